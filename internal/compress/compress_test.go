@@ -23,6 +23,14 @@ func TestRoundTrip(t *testing.T) {
 	}
 }
 
+// TestSecondFrame: the size that the first frame announces bounds all that follows it, too.
+func TestSecondFrame(t *testing.T) {
+	b := append(Encode(make([]byte, 1024)), Encode(make([]byte, 1<<20))[1:]...)
+	if out, err := Decode(b, 4<<20); err == nil {
+		t.Errorf("%d bytes were decoded where 1024 were announced", len(out))
+	}
+}
+
 func FuzzDecode(f *testing.F) {
 	f.Add([]byte{})
 	f.Add(Encode([]byte("short")))
