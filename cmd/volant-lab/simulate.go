@@ -3,6 +3,7 @@ package main
 import (
 	"bufio"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -14,12 +15,13 @@ import (
 	"time"
 
 	"volant/controller/fleet"
+	"volant/hostagent/home"
 	"volant/hostagent/modules"
 	"volant/hostagent/sim"
 )
 
-// Of the descriptors a process may have, each agent needs two, a socket and a
-// lock; and the process some of its own.
+// Of the descriptors a process may have, each agent needs a socket and a lock, and two more
+// to call a server; and the process some of its own.
 const (
 	simDescriptors = 2
 	simSpare       = 100
@@ -27,10 +29,11 @@ const (
 
 type simulateCmd struct {
 	dirFlag
-	Agents  int  `help:"How many." default:"100"`
-	Memory  bool `help:"Keep no journal on disk."`
-	Modules bool `help:"Answer as this machine does, with the modules that are built in. Default: as ping does, whatever is asked."`
-	First   int  `help:"Number of the first; the process is one of several then: it prints its hosts and ends with its standard input." hidden:""`
+	Agents  int    `help:"How many." default:"100"`
+	Memory  bool   `help:"Keep no journal on disk."`
+	Modules bool   `help:"Answer as this machine does, with the modules that are built in. Default: as ping does, whatever is asked."`
+	Call    string `help:"A JSON file that names a server which they call besides." hidden:""`
+	First   int    `help:"Number of the first; the process is one of several then: it prints its hosts and ends with its standard input." hidden:""`
 }
 
 // Help is shown by --help.
@@ -48,7 +51,19 @@ func (c *simulateCmd) Run(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	here := min(c.Agents, (limit-simSpare)/simDescriptors)
+	each := simDescriptors
+	var call *home.Call
+	if c.Call != "" {
+		text, err := os.ReadFile(c.Call)
+		if err == nil {
+			err = json.Unmarshal(text, &call)
+		}
+		if err != nil {
+			return fmt.Errorf("reading --call: %w", err)
+		}
+		each *= 2
+	}
+	here := min(c.Agents, (limit-simSpare)/each)
 	if c.Agents < 1 || here < 1 {
 		return fmt.Errorf("%d agents cannot be simulated with %d descriptors", c.Agents, limit)
 	}
@@ -68,7 +83,7 @@ func (c *simulateCmd) Run(ctx context.Context) error {
 		}
 		defer rest.close()
 	}
-	opt := sim.Options{Agents: here, Dir: filepath.Join(agents, strconv.Itoa(first)), Memory: c.Memory}
+	opt := sim.Options{Agents: here, Dir: filepath.Join(agents, strconv.Itoa(first)), Memory: c.Memory, Call: call}
 	if c.Modules {
 		opt.Runner = modules.NewRunner(modules.RunnerOptions{})
 	}
@@ -123,7 +138,10 @@ func (c *simulateCmd) startRest(first, n int) (*simRest, error) {
 	if err != nil {
 		return nil, err
 	}
-	args := []string{"simulate", "--dir", c.Dir, "--agents", strconv.Itoa(n), "--first", strconv.Itoa(first)}
+	args := []string{"simulate", "--dir", c.Dir, "--agents", strconv.Itoa(n), "--first", strconv.Itoa(first), "--call=" + c.Call}
+	if c.Modules {
+		args = append(args, "--modules")
+	}
 	if c.Memory {
 		args = append(args, "--memory")
 	}

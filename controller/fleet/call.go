@@ -79,14 +79,7 @@ func (d *dialer) callNow(ctx context.Context, timeout time.Duration, suspected f
 	}
 	defer release()
 	began()
-	begin := time.Now()
-	defer func() {
-		outcome := "ok"
-		if err != nil {
-			outcome = "failed"
-		}
-		d.f.cfg.Metrics.Connected("call", outcome, time.Since(begin))
-	}()
+	defer d.f.countConnect("call", time.Now(), &err)
 	ctx, cancel := context.WithTimeout(ctx, timeout+time.Duration(len(d.f.dials))*extraPerHandshake)
 	defer cancel()
 	addr, err := net.ResolveUDPAddr("udp", p.Address)

@@ -15,6 +15,7 @@ import (
 	"volant/metrics"
 	"volant/stage"
 	"volant/wire"
+	"volant/wire/relay"
 	"volant/wire/session"
 )
 
@@ -75,6 +76,7 @@ type Fleet struct {
 	mu        sync.Mutex // guards what follows
 	links     map[linkKey]*hostLink
 	endpoints map[string]*session.Endpoint // by network, udp4 and udp6
+	sockets   map[string]*relay.Client     // by path
 	closed    bool
 	over      bool // Close waits for what was begun; nothing more begins
 	slow      bool // the warning about SSH was given
@@ -141,6 +143,7 @@ func New(cfg Config) (*Fleet, error) {
 		cfg: cfg, log: cfg.Log, run: wire.NewRunID(), id: id, pins: pinStore{dir: cfg.StateDir},
 		ssh: make(chan struct{}, cfg.MaxSSH), dials: make(chan struct{}, cfg.MaxDials),
 		blobs: newBlobCache(), shared: shared, links: map[linkKey]*hostLink{}, endpoints: map[string]*session.Endpoint{},
+		sockets: map[string]*relay.Client{},
 	}
 	if f.cfg.Run != (wire.RunID{}) {
 		f.run = f.cfg.Run
@@ -231,6 +234,9 @@ func (f *Fleet) Close() error {
 	for _, e := range f.endpoints {
 		errs = append(errs, e.Close())
 	}
+	for _, s := range f.sockets {
+		errs = append(errs, s.Close())
+	}
 	return errors.Join(errs...)
 }
 
@@ -300,6 +306,15 @@ func (f *Fleet) watch() {
 			}
 		}
 	}
+}
+
+// countConnect counts an attempt to connect in the metrics. It is made for defer.
+func (f *Fleet) countConnect(way string, begin time.Time, err *error) {
+	outcome := "ok"
+	if *err != nil {
+		outcome = "failed"
+	}
+	f.cfg.Metrics.Connected(way, outcome, time.Since(begin))
 }
 
 // acquire takes a token, bounded by ctx.

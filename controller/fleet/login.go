@@ -189,14 +189,7 @@ func (d *dialer) bridge(ctx context.Context, ssh bootstrap.Session, home string)
 
 // tunnel makes a link over a stream, which ends with it.
 func (f *Fleet) tunnel(ctx context.Context, rw io.ReadWriteCloser, agent ed25519.PublicKey) (c *conn, err error) {
-	begin := time.Now()
-	defer func() {
-		outcome := "ok"
-		if err != nil {
-			outcome = "failed"
-		}
-		f.cfg.Metrics.Connected("ssh", outcome, time.Since(begin))
-	}()
+	defer f.countConnect("ssh", time.Now(), &err)
 	e := session.NewTunnel(rw, f.id)
 	ctx, cancel := context.WithTimeout(ctx, dialTimeout)
 	defer cancel()

@@ -6,12 +6,12 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
-	"net"
 	"os"
 	"path/filepath"
 	"time"
 
 	"volant/wire/relay"
+	"volant/wire/session"
 )
 
 // Relay is the way to an agent that calls the server, since nobody can reach its host.
@@ -80,21 +80,60 @@ func (e *relayError) Unwrap() error { return e.err }
 
 // viaRelay makes a link to an agent through its connection to the server.
 func (d *dialer) viaRelay(ctx context.Context, r *Relay) (*conn, error) {
-	ctx, cancel := context.WithTimeout(ctx, relayWithin)
+	asking, cancel := context.WithTimeout(ctx, relayWithin)
 	defer cancel()
-	var dialer net.Dialer
-	c, err := dialer.DialContext(ctx, "unix", r.Socket)
+	s, err := d.f.socket(r.Socket).Open(asking)
 	if err != nil {
 		return nil, &relayError{fmt.Errorf("volant serve does not run here, or not with the same directory: %w", err)}
 	}
-	stop := context.AfterFunc(ctx, func() { _ = c.SetDeadline(time.Now()) })
-	err = relay.Ask(c, r.Agent)
-	if !stop() && err == nil {
-		err = context.Cause(ctx)
+	stop := context.AfterFunc(asking, s.Reset)
+	w, err := relay.Ask(s, r.Agent)
+	if !stop() {
+		err = context.Cause(asking)
+	}
+	var c *conn
+	if err == nil {
+		c, err = d.f.overRelay(ctx, relay.Local{Stream: s}, r.Agent, w.Streams)
 	}
 	if err != nil {
-		_ = c.Close()
+		s.Reset()
 		return nil, &relayError{err}
 	}
-	return d.f.tunnel(ctx, c, r.Agent)
+	return c, nil
+}
+
+// overRelay shakes hands with the agent at the other end of a stream of the relay.
+func (f *Fleet) overRelay(ctx context.Context, rw io.ReadWriteCloser, agent ed25519.PublicKey, streams bool) (c *conn, err error) {
+	release, err := acquire(ctx, f.dials)
+	if err != nil {
+		return nil, err
+	}
+	defer release()
+	if !streams {
+		return f.tunnel(ctx, rw, agent)
+	}
+	defer f.countConnect("relay", time.Now(), &err)
+	ctx, cancel := context.WithTimeout(ctx, helloTimeout+time.Duration(len(f.dials))*extraPerHandshake)
+	defer cancel()
+	link, err := f.id.DialStream(ctx, rw, agent)
+	if err != nil {
+		if ctx.Err() != nil {
+			err = errSilent
+		}
+		return nil, err
+	}
+	if c, err = f.handshake(ctx, link, nil); err != nil {
+		_ = link.Close(session.CodeProtocol, err.Error())
+	}
+	return c, err
+}
+
+// socket is the run's connection to a local socket.
+func (f *Fleet) socket(path string) *relay.Client {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if f.sockets[path] == nil {
+		f.sockets[path] = &relay.Client{Socket: path}
+	}
+	return f.sockets[path]
 }

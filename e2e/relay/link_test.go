@@ -5,12 +5,14 @@ import (
 	"crypto/ed25519"
 	"crypto/rand"
 	"errors"
+	"fmt"
 	"io"
 	"log/slog"
 	"net"
 	"net/http"
 	"path/filepath"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -133,7 +135,8 @@ func (s *site) ask(key ed25519.PublicKey) (net.Conn, error) {
 	if err != nil {
 		return nil, err
 	}
-	return c, wire.Ask(c, key)
+	_, err = wire.Ask(c, key)
+	return c, err
 }
 
 // TestCall: an agent is let in with a token, gets a name that nobody has, and is led to.
@@ -282,5 +285,94 @@ func TestLyingRelay(t *testing.T) {
 		}
 		cancel()
 		_, _ = dialled.Close(), served.Close()
+	}
+}
+
+// TestLyingRelayOnStreams is TestLyingRelay for links that are TLS inside the relay's stream.
+// The relay also reads along.
+func TestLyingRelayOnStreams(t *testing.T) {
+	const secret = "the result of a task"
+	controller, agent, liar := identity(t), identity(t), identity(t)
+	allow := func(k ed25519.PublicKey) error {
+		if !k.Equal(controller.Public()) {
+			return home.ErrNotServed
+		}
+		return nil
+	}
+	for _, tc := range []struct {
+		name          string
+		dials, serves *session.Identity
+		want          error
+	}{
+		{"the relay is the agent", controller, liar, session.ErrPin},
+		{"the relay is the controller", liar, agent, session.ErrNotServed},
+		{"the relay does as it should", controller, agent, nil},
+	} {
+		near, fromRun := net.Pipe()
+		far, fromAgent := net.Pipe()
+		var seen strings.Builder
+		var all sync.WaitGroup
+		all.Go(func() { _, _ = io.Copy(fromAgent, fromRun); _ = fromAgent.Close() })
+		all.Go(func() { _, _ = io.Copy(io.MultiWriter(&seen, fromRun), fromAgent); _ = fromRun.Close() })
+		all.Go(func() {
+			c, err := tc.serves.AcceptStream(t.Context(), far, allow)
+			if (err == nil) != (tc.want == nil) {
+				t.Errorf("%s: the agent accepted: %v", tc.name, err)
+			}
+			if err == nil {
+				s, _ := c.OpenStream(t.Context())
+				_, _ = io.WriteString(s, secret)
+				_ = s.Close()
+			}
+		})
+		c, err := tc.dials.DialStream(t.Context(), near, agent.Public())
+		if err == nil {
+			var s session.Stream
+			if s, err = c.AcceptStream(t.Context()); err == nil {
+				if got, err := io.ReadAll(s); string(got) != secret {
+					t.Errorf("%s: %q, %v", tc.name, got, err)
+				}
+			}
+			_ = c.Close(session.CodeDone, "")
+		}
+		if !errors.Is(err, tc.want) {
+			t.Errorf("%s: %v", tc.name, err)
+		}
+		if all.Wait(); seen.Len() == 0 || strings.Contains(seen.String(), secret) {
+			t.Errorf("%s: the relay saw %q", tc.name, seen.String())
+		}
+	}
+}
+
+// TestManyLinks: one run has more links through a local socket than it could have sockets.
+func TestManyLinks(t *testing.T) {
+	const agents, each = 20, 250
+	s := newSite(t)
+	token := s.token(agents)
+	client := wire.Client{Socket: s.socket}
+	defer client.Close() //nolint:errcheck // it cannot fail
+	var links []session.Stream
+	for range agents {
+		id := identity(t)
+		s.caller(id, "web", token)
+		for range each {
+			link, err := client.Open(t.Context())
+			if err == nil {
+				_, err = wire.Ask(link, id.Public())
+			}
+			if err == nil {
+				_, err = fmt.Fprintln(link, len(links))
+			}
+			if err != nil {
+				t.Fatal(err)
+			}
+			links = append(links, link)
+		}
+	}
+	for want, link := range links {
+		var got int
+		if _, err := fmt.Fscanln(link, &got); err != nil || got != want {
+			t.Fatalf("link %d: %d, %v", want, got, err)
+		}
 	}
 }

@@ -1,41 +1,26 @@
 // Package relay_test measures agents that call `volant serve`: whether all come back after
-// the server was killed, without coming at once, and what an idle one costs.
+// the server was killed, without coming at once, what an idle one costs, and how long runs take.
 package relay_test
 
 import (
 	"bytes"
-	"context"
-	"crypto/ed25519"
-	"crypto/rand"
 	"flag"
 	"fmt"
 	"io"
-	"log/slog"
 	"net"
 	"net/http"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"regexp"
-	"runtime"
 	"strconv"
 	"strings"
-	"sync"
 	"syscall"
 	"testing"
 	"time"
-
-	"golang.org/x/sys/unix"
-
-	"volant/hostagent/callhome"
-	"volant/hostagent/home"
-	"volant/wire/session"
 )
 
-var (
-	counts = flag.String("relay.agents", "", "how many agents call, such as 1000,10000")
-	loud   = flag.Bool("relay.log", false, "print what the agents log")
-)
+var counts = flag.String("relay.agents", "", "how many agents call, such as 1000,10000")
 
 // backWithin is how long all agents may take to come back.
 const backWithin = time.Minute
@@ -45,7 +30,6 @@ func TestComeBack(t *testing.T) {
 	if *counts == "" {
 		t.Skip("make bench-relay measures this")
 	}
-	raise(t)
 	for text := range strings.SplitSeq(*counts, ",") {
 		n, err := strconv.Atoi(text)
 		if err != nil {
@@ -59,54 +43,16 @@ func comeBack(t *testing.T, n int) {
 	s := newServer(t, n)
 	s.start()
 	begun := time.Now()
-	var all sync.WaitGroup
-	defer all.Wait()
-	ctx, cancel := context.WithCancel(t.Context())
-	defer cancel()
-	log := slog.New(slog.DiscardHandler)
-	if *loud {
-		log = slog.New(slog.NewTextHandler(os.Stderr, nil))
-	}
-	for i := range n {
-		call := s.call
-		all.Go(func() { // ends with the test
-			h := home.Home(filepath.Join(s.dir, "agents", strconv.Itoa(i)))
-			if err := os.MkdirAll(string(h), 0o700); err != nil {
-				t.Error(err)
-				return
-			}
-			if err := h.AddCall(call); err != nil {
-				t.Error(err)
-				return
-			}
-			_, key, err := ed25519.GenerateKey(rand.Reader)
-			if err != nil {
-				t.Error(err)
-				return
-			}
-			id, err := session.NewIdentity(key)
-			if err != nil {
-				t.Error(err)
-				return
-			}
-			hello := callhome.Hello("1.0.0")
-			hello.Name = "host" + strconv.Itoa(i)
-			c := callhome.Caller{Home: h, Identity: id, Hello: hello, Log: log, Steady: true}
-			c.Run(ctx)
-		})
-		if i%100 == 99 {
-			time.Sleep(50 * time.Millisecond)
-		}
-	}
+	s.simulate(n)
 	s.until(n, 10*time.Minute)
 	fmt.Printf("%d agents, connected for the first time in %.0f s\n", n, time.Since(begun).Seconds())
-	runtime.GC()
 	time.Sleep(5 * time.Second)
 	used := s.processor()
 	const idle = 30 * time.Second
 	time.Sleep(idle)
 	percent := 100 * (s.processor() - used).Seconds() / idle.Seconds()
 	fmt.Printf("idle: the server takes %d MB, %.0f KB an agent, and %.1f %% of a processor\n", s.memory()>>20, float64(s.memory()-s.empty)/float64(n)/1e3, percent)
+	s.compare(n) // it also brings the agents into step
 	s.kill()
 	s.start()
 	down := time.Now()
@@ -126,6 +72,9 @@ func comeBack(t *testing.T, n int) {
 	if took > backWithin {
 		t.Errorf("they took %s", took)
 	}
+	if n >= 1000 && most > n/5 {
+		t.Errorf("%d of %d agents came within one second", most, n)
+	}
 	fmt.Printf("%d agents at most came within a second\n", most)
 	fmt.Printf("%d agents, all back in %.0f s\n", n, took.Seconds())
 }
@@ -135,7 +84,7 @@ type server struct {
 	t     *testing.T
 	dir   string
 	page  string
-	call  home.Call
+	call  []byte // what agents have to know to call, as JSON
 	cmd   *exec.Cmd
 	empty int64 // memory without agents
 }
@@ -169,7 +118,7 @@ func newServer(t *testing.T, n int) *server {
 	if found == nil {
 		t.Fatalf("the program for hosts has no call: %s", script)
 	}
-	s.call = call(t, found[1])
+	s.call = found[1]
 	s.kill()
 	return s
 }
@@ -267,17 +216,4 @@ func free(t *testing.T) string {
 	}
 	defer l.Close() //nolint:errcheck // nothing came
 	return l.Addr().String()
-}
-
-// raise allows this process as many open files as it may have.
-func raise(t *testing.T) {
-	t.Helper()
-	var l unix.Rlimit
-	if err := unix.Getrlimit(unix.RLIMIT_NOFILE, &l); err != nil {
-		t.Fatal(err)
-	}
-	l.Cur = l.Max
-	if err := unix.Setrlimit(unix.RLIMIT_NOFILE, &l); err != nil {
-		t.Fatal(err)
-	}
 }

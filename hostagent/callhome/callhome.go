@@ -123,7 +123,7 @@ var errUnknown = errors.New("the server does not know this host, and its token i
 // hold serves what comes over a connection until it ends.
 func (c *Caller) hold(ctx context.Context, s home.Call, conn session.Conn) error {
 	defer conn.Close(session.CodeShutdown, "the agent ends") //nolint:errcheck // it may have ended
-	welcome, err := c.greet(ctx, conn, s.Token)
+	welcome, beats, err := c.greet(ctx, conn, s.Token)
 	if err != nil {
 		return err
 	}
@@ -141,6 +141,7 @@ func (c *Caller) hold(ctx context.Context, s home.Call, conn session.Conn) error
 	defer end()
 	work.Go(func() { c.renew(ctx, s) })                     // ends with ctx
 	work.Go(func() { c.follow(ctx, conn, s.Addresses[0]) }) // as above
+	work.Go(func() { beat(ctx, beats) })                    // as above
 	links := make(chan struct{}, maxLinks)
 	for {
 		stream, err := conn.AcceptStream(ctx)
@@ -189,21 +190,38 @@ func (c *Caller) note(s home.Call, w relay.Welcome) {
 	}
 }
 
-// greet says who calls.
-func (c *Caller) greet(ctx context.Context, conn session.Conn, token string) (w relay.Welcome, err error) {
+// greet says who calls, on a stream that then carries the heartbeats.
+func (c *Caller) greet(ctx context.Context, conn session.Conn, token string) (w relay.Welcome, stream session.Stream, err error) {
 	ctx, cancel := context.WithTimeout(ctx, relay.AnswerWithin)
 	defer cancel()
-	stream, err := conn.OpenStream(ctx)
+	stream, err = conn.OpenStream(ctx)
 	if err != nil {
-		return w, err
+		return w, nil, err
 	}
 	defer context.AfterFunc(ctx, stream.Reset)()
 	hello := c.Hello
 	hello.Token = token
 	if err := relay.Write(stream, hello); err != nil {
-		return w, err
+		return w, nil, err
 	}
-	return w, relay.Read(stream, &w)
+	err = relay.Read(stream, &w)
+	return w, stream, err
+}
+
+// beat sends heartbeats until ctx ends. Their intervals vary, so that agents which a run has
+// brought into step fall out of it again.
+func beat(ctx context.Context, stream session.Stream) {
+	defer context.AfterFunc(ctx, stream.Reset)()
+	for {
+		select {
+		case <-time.After(session.Heartbeat - rand.N(session.Heartbeat/3)):
+		case <-ctx.Done():
+			return
+		}
+		if _, err := stream.Write(make([]byte, relay.HeartbeatSize)); err != nil {
+			return
+		}
+	}
 }
 
 // renew keeps up the leases of the server's controllers.

@@ -17,7 +17,7 @@ func Hello(release string) relay.Hello {
 	if err != nil || name == "" {
 		name = "localhost"
 	}
-	h := relay.Hello{Name: name[:min(len(name), maxName)], Release: release, User: "root"}
+	h := relay.Hello{Name: name[:min(len(name), maxName)], Release: release, User: "root", Streams: true}
 	if u, err := user.Current(); err == nil {
 		h.User = u.Username
 	}

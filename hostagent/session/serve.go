@@ -113,7 +113,7 @@ func Serve(ctx context.Context, h home.Home, cfg Config, opt ServeOptions) error
 	var conns sync.WaitGroup
 	caller := callhome.Caller{
 		Home: h, Identity: id, Log: a.log, Hello: callhome.Hello(cfg.Version),
-		Serve: func(ctx context.Context, rw io.ReadWriteCloser) { a.serveTunnel(ctx, rw, id, g.Allow) },
+		Serve: func(ctx context.Context, rw io.ReadWriteCloser) { a.ServeRelayed(ctx, rw, id, g.Allow) },
 	}
 	conns.Go(func() { caller.Run(ctx) }) // ends with ctx
 	in.accept(ctx, a, id, g, &conns)

@@ -8,12 +8,15 @@ import (
 	"crypto/ed25519"
 	"errors"
 	"fmt"
+	"io"
 	"log/slog"
 	"net"
 	"os"
 	"path/filepath"
 	"sync"
 
+	"volant/hostagent/callhome"
+	"volant/hostagent/home"
 	agent "volant/hostagent/session"
 	"volant/hostagent/subtask"
 	"volant/internal/py/value"
@@ -29,6 +32,7 @@ type Options struct {
 	Allow  func(ed25519.PublicKey) error // nil: everybody
 	Ports  int                           // first port; 0: any free ones
 	Memory bool                          // no journal on disk
+	Call   *home.Call                    // a server that all of them call besides; nil: none
 	Log    *slog.Logger
 }
 
@@ -109,6 +113,18 @@ func (s *Sim) start(ctx context.Context, i int, opt Options) error {
 			s.wg.Go(func() { _ = a.ServeConn(ctx, conn) }) // ends with the connection
 		}
 	})
+	if opt.Call == nil {
+		return nil
+	}
+	c := callhome.Caller{
+		Home: home.Home(dir), Identity: id, Hello: callhome.Hello(cfg.Version), Log: slog.New(slog.DiscardHandler), Steady: true,
+		Serve: func(ctx context.Context, rw io.ReadWriteCloser) { a.ServeRelayed(ctx, rw, id, opt.Allow) },
+	}
+	c.Hello.Name = fmt.Sprintf("c%d", ep.Addr().Port)
+	if err := c.Home.AddCall(*opt.Call); err != nil {
+		return err
+	}
+	s.wg.Go(func() { c.Run(ctx) }) // ends with ctx
 	return nil
 }
 

@@ -1,24 +1,21 @@
 // Package relay is what agents that call home and the relay of a server say to each other.
 //
 // An agent dials the relay and keeps that connection. It opens one stream, on which it says
-// a Hello and gets a Welcome. For each link that a run of the server wants to the agent, the
-// relay opens a stream, which carries the datagrams of that link (see session.NewTunnel).
-// The link is authenticated and encrypted end to end, so the relay sees none of it and can
-// speak for neither side.
+// a Hello and gets a Welcome; its heartbeats follow there. For each link that a run of the
+// server wants to the agent, the relay opens a stream, which carries that link (see
+// session.Identity.DialStream). The link is authenticated and encrypted end to end, so the
+// relay sees none of it and can speak for neither side.
 //
 // A run asks the relay through a local socket: with the agent's key, to which a Welcome
-// answers. Then the datagrams follow.
+// answers. Then the link follows.
 package relay
 
 import (
-	"crypto/ed25519"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
 	"time"
-
-	"volant/wire/session"
 )
 
 // MaxLine bounds a message, in bytes.
@@ -26,6 +23,11 @@ const MaxLine = 16 << 10
 
 // AnswerWithin bounds the wait for a message.
 const AnswerWithin = 10 * time.Second
+
+// HeartbeatSize is how many bytes an agent sends as a heartbeat. A server that was restarted
+// answers that with a stateless reset. It must not answer QUIC's own keep-alive, which is too
+// short, so the agent would only notice by its timeout.
+const HeartbeatSize = 48
 
 // Hello is what an agent says of itself.
 type Hello struct {
@@ -35,6 +37,9 @@ type Hello struct {
 	System  string `json:"system,omitempty"` // such as Debian GNU/Linux 13 (trixie)
 	// Token lets an agent in that the server does not know yet.
 	Token string `json:"token,omitempty"`
+	// Streams says that the agent accepts session.Identity.DialStream. Older agents only
+	// accept a tunnel.
+	Streams bool `json:"streams,omitempty"`
 }
 
 // Welcome answers a Hello.
@@ -45,6 +50,8 @@ type Welcome struct {
 	// Gone says that the server does not know the agent and its token is of no use: calling
 	// again soon is in vain.
 	Gone bool `json:"gone,omitempty"`
+	// Streams tells a run what the agent said in its Hello.
+	Streams bool `json:"streams,omitempty"`
 }
 
 // Write sends a message: a line of JSON.
@@ -77,39 +84,4 @@ func Read(r io.Reader, message any) error {
 			return err
 		}
 	}
-}
-
-// Ask asks the relay at the other end of a local socket for an agent.
-func Ask(rw io.ReadWriter, agent ed25519.PublicKey) error {
-	if _, err := rw.Write(agent); err != nil {
-		return fmt.Errorf("asking the relay: %w", err)
-	}
-	var w Welcome
-	if err := Read(rw, &w); err != nil {
-		return fmt.Errorf("asking the relay: %w", err)
-	}
-	if w.Refused != "" {
-		return errors.New(w.Refused)
-	}
-	return nil
-}
-
-// Asked reads which agent a run asks for.
-func Asked(r io.Reader) (ed25519.PublicKey, error) {
-	key := make(ed25519.PublicKey, ed25519.PublicKeySize)
-	_, err := io.ReadFull(r, key)
-	return key, err
-}
-
-// lastBytes is how long a stream has for what was written to it when it is closed.
-const lastBytes = time.Second
-
-// Channel is a stream that carries datagrams. Close ends both directions.
-type Channel struct{ session.Stream }
-
-// Close implements io.Closer.
-func (c Channel) Close() error {
-	err := c.Stream.Close()
-	time.AfterFunc(lastBytes, c.Reset)
-	return err
 }

@@ -45,6 +45,23 @@ func endpoint(t *testing.T, id *Identity) *Endpoint {
 // pairs make the two ends of a connection: the agent's and the controller's.
 var pairs = map[string]func(t *testing.T) (agent, controller Conn){
 	"pipe": func(*testing.T) (Conn, Conn) { return Pipe() },
+	"stream": func(t *testing.T) (Conn, Conn) {
+		a, c := identity(t), identity(t)
+		x, y := net.Pipe()
+		accepted := make(chan Conn, 1)
+		go func() { // ends with the handshake
+			conn, err := a.AcceptStream(t.Context(), x, pinned(c.Public()))
+			if err != nil {
+				t.Error(err)
+			}
+			accepted <- conn
+		}()
+		conn, err := c.DialStream(t.Context(), y, a.Public())
+		if err != nil {
+			t.Fatal(err)
+		}
+		return <-accepted, conn
+	},
 	"tunnel": func(t *testing.T) (Conn, Conn) {
 		a, c := identity(t), identity(t)
 		x, y := net.Pipe()

@@ -1,11 +1,18 @@
 package relay
 
 import (
+	"context"
+	"crypto/ed25519"
 	"errors"
 	"fmt"
+	"io"
 	"io/fs"
 	"net"
 	"os"
+	"sync"
+	"time"
+
+	wire "volant/wire/relay"
 )
 
 // ListenRuns opens the socket by which runs ask for agents. Every user of the machine may
@@ -22,4 +29,72 @@ func ListenRuns(path string) (*net.UnixListener, error) {
 		return nil, errors.Join(fmt.Errorf("opening the socket for runs: %w", err), l.Close())
 	}
 	return l, nil
+}
+
+// acceptRuns leads runs to agents, until l is closed.
+func (r *Relay) acceptRuns(ctx context.Context, l *net.UnixListener) {
+	places := make(chan struct{}, maxRuns)
+	var runs sync.WaitGroup
+	defer runs.Wait()
+	for {
+		c, err := l.AcceptUnix()
+		if err != nil {
+			if errors.Is(err, net.ErrClosed) {
+				return
+			}
+			r.Log.Warn("A run cannot be led to an agent", "error", err)
+			time.Sleep(100 * time.Millisecond)
+			continue
+		}
+		places <- struct{}{}
+		runs.Go(func() { // ends with the run's connection, or with ctx
+			defer func() { <-places }()
+			wire.ServeLocal(ctx, c, r.lead)
+		})
+	}
+}
+
+// lead connects a run with an agent until either ends.
+func (r *Relay) lead(ctx context.Context, run io.ReadWriteCloser, key ed25519.PublicKey) {
+	stream, w := r.open(ctx, key)
+	_ = wire.Write(run, w) // Splice notices a run that has gone
+	if stream != nil {
+		wire.Splice(ctx, run, stream)
+	}
+}
+
+// open opens a stream to an agent. Where there is none, the answer for the run says why.
+func (r *Relay) open(ctx context.Context, key ed25519.PublicKey) (io.ReadWriteCloser, wire.Welcome) {
+	a := r.find(ctx, key)
+	if a == nil {
+		return nil, wire.Welcome{Refused: r.Hosts.absent(ctx, key)}
+	}
+	stream, err := a.conn.OpenStream(ctx)
+	if err != nil {
+		return nil, wire.Welcome{Refused: "the agent has just left"}
+	}
+	return wire.Channel{Stream: stream}, wire.Welcome{Streams: a.streams}
+}
+
+// find returns an agent that is connected. It waits for one only while all come back after a
+// start of the relay.
+func (r *Relay) find(ctx context.Context, key ed25519.PublicKey) *agent {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if a := r.agents[string(key)]; a != nil || time.Since(r.Begun) > comeBack {
+		return a
+	}
+	came := r.awaited[string(key)]
+	if came == nil {
+		came = make(chan struct{})
+		r.awaited[string(key)] = came
+	}
+	r.mu.Unlock()
+	select {
+	case <-came:
+	case <-ctx.Done():
+	case <-time.After(waitFor):
+	}
+	r.mu.Lock()
+	return r.agents[string(key)]
 }

@@ -41,16 +41,17 @@ type Relay struct {
 
 	greeted chan struct{} // holds one for each agent that has not said yet who it is
 
-	mu     sync.Mutex
-	agents map[string]*agent // by key
-	came   chan struct{}     // closed when another agent has connected
+	mu      sync.Mutex
+	agents  map[string]*agent        // by key
+	awaited map[string]chan struct{} // by key: closed when that agent connects
 }
 
 // agent is one that is connected.
 type agent struct {
-	conn  session.Conn
-	name  string // of the host
-	since time.Time
+	conn    session.Conn
+	name    string // of the host
+	since   time.Time
+	streams bool // see wire.Hello
 }
 
 // New makes a relay.
@@ -58,16 +59,16 @@ func New(o Options) *Relay {
 	if o.Begun.IsZero() {
 		o.Begun = time.Now()
 	}
-	return &Relay{Options: o, greeted: make(chan struct{}, maxNew), agents: map[string]*agent{}, came: make(chan struct{})}
+	return &Relay{Options: o, greeted: make(chan struct{}, maxNew), agents: map[string]*agent{}, awaited: map[string]chan struct{}{}}
 }
 
 const (
-	maxAsking = 4096 // runs that ask at a time
-	maxNew    = 1024 // agents that have not said yet who they are
+	maxRuns = 4096 // that are connected at a time
+	maxNew  = 1024 // agents that have not said yet who they are
 	// comeBack is how long after the start of the relay its agents may take to call again.
 	comeBack = time.Minute
 	// waitFor is how long a run waits for an agent then.
-	waitFor      = 30 * time.Second
+	waitFor      = 40 * time.Second
 	httpWithin   = 5 * time.Minute
 	headerWithin = 10 * time.Second
 	handshake    = 10 * time.Second
@@ -165,22 +166,27 @@ func (r *Relay) keep(ctx context.Context, conn session.Conn) {
 		_ = conn.Close(session.CodeReconnect, "too many agents call at once")
 		return
 	}
-	welcome, err := r.greet(ctx, conn)
+	welcome, beats, err := r.greet(ctx, conn)
 	<-r.greeted
 	if err != nil || welcome.Refused != "" {
 		r.Log.Info("An agent was not let in", "from", conn.RemoteAddr(), "key", session.Fingerprint(key), "error", err, "reason", welcome.Refused)
 		time.AfterFunc(time.Second, func() { _ = conn.Close(session.CodeRefused, welcome.Refused) }) // it reads the reason first
 		return
 	}
-	a := &agent{conn: conn, name: welcome.Name, since: time.Now()}
+	a := &agent{conn: conn, name: welcome.Name, since: time.Now(), streams: welcome.Streams}
 	r.mu.Lock()
 	before := r.agents[string(key)]
 	r.agents[string(key)] = a
-	close(r.came)
-	r.came = make(chan struct{})
+	if came := r.awaited[string(key)]; came != nil {
+		close(came)
+		delete(r.awaited, string(key))
+	}
 	r.mu.Unlock()
 	if before != nil {
 		_ = before.conn.Close(session.CodeReplaced, "the agent has called again")
+	}
+	for beat := make([]byte, wire.HeartbeatSize); err == nil; {
+		_, err = beats.Read(beat)
 	}
 	<-conn.Context().Done()
 	r.mu.Lock()
@@ -191,23 +197,25 @@ func (r *Relay) keep(ctx context.Context, conn session.Conn) {
 	r.Hosts.left(key)
 }
 
-func (r *Relay) greet(ctx context.Context, conn session.Conn) (w wire.Welcome, err error) {
+// greet answers the Hello of an agent. Its heartbeats follow on the same stream.
+func (r *Relay) greet(ctx context.Context, conn session.Conn) (w wire.Welcome, beats io.Reader, err error) {
 	ctx, cancel := context.WithTimeout(ctx, wire.AnswerWithin)
 	defer cancel()
 	stream, err := conn.AcceptStream(ctx)
 	if err != nil {
-		return w, err
+		return w, nil, err
 	}
 	defer context.AfterFunc(ctx, stream.Reset)()
 	var hello wire.Hello
 	if err := wire.Read(stream, &hello); err != nil {
-		return w, err
+		return w, nil, err
 	}
 	if w, err = r.Hosts.admit(ctx, conn.Peer(), conn.RemoteAddr(), hello); err != nil {
 		r.Log.Error("It cannot be looked up who calls", "error", err)
-		return wire.Welcome{Refused: "the server cannot look up who calls"}, wire.Write(stream, wire.Welcome{Refused: "the server cannot look up who calls"})
+		w = wire.Welcome{Refused: "the server cannot look up who calls"}
 	}
-	return w, errors.Join(wire.Write(stream, w), stream.Close())
+	w.Streams = hello.Streams
+	return w, stream, errors.Join(wire.Write(stream, w), stream.Close())
 }
 
 // endAll tells all agents that the server ends, so that they come back soon.
@@ -275,83 +283,4 @@ func (r *Relay) present() []string {
 		out = append(out, key)
 	}
 	return out
-}
-
-// find waits for an agent. One that is not there is waited for only while all come back
-// after a start of the relay.
-func (r *Relay) find(ctx context.Context, key ed25519.PublicKey) *agent {
-	ctx, cancel := context.WithTimeout(ctx, waitFor)
-	defer cancel()
-	for {
-		r.mu.Lock()
-		a, came := r.agents[string(key)], r.came
-		r.mu.Unlock()
-		if a != nil || time.Since(r.Begun) > comeBack {
-			return a
-		}
-		select {
-		case <-came:
-		case <-ctx.Done():
-			return nil
-		}
-	}
-}
-
-// acceptRuns leads runs to agents.
-func (r *Relay) acceptRuns(ctx context.Context, l *net.UnixListener) {
-	asking := make(chan struct{}, maxAsking)
-	for {
-		c, err := l.AcceptUnix()
-		if err != nil {
-			if errors.Is(err, net.ErrClosed) {
-				return
-			}
-			r.Log.Warn("A run cannot be led to an agent", "error", err)
-			time.Sleep(100 * time.Millisecond)
-			continue
-		}
-		asking <- struct{}{}
-		go func() { // ends with the run's connection, or that of the agent
-			defer func() { <-asking }()
-			r.lead(ctx, c)
-		}()
-	}
-}
-
-func (r *Relay) lead(ctx context.Context, c *net.UnixConn) {
-	defer c.Close() //nolint:errcheck // the run has gone
-	_ = c.SetDeadline(time.Now().Add(waitFor + headerWithin))
-	key, err := wire.Asked(c)
-	if err != nil {
-		return
-	}
-	a := r.find(ctx, key)
-	if a == nil {
-		_ = wire.Write(c, wire.Welcome{Refused: r.Hosts.absent(ctx, key)}) // as above
-		return
-	}
-	stream, err := a.conn.OpenStream(ctx)
-	if err != nil {
-		_ = wire.Write(c, wire.Welcome{Refused: "the agent has just left"}) // as above
-		return
-	}
-	defer stream.Reset()
-	if err := errors.Join(wire.Write(c, wire.Welcome{}), c.SetDeadline(time.Time{})); err != nil {
-		return
-	}
-	ended := make(chan struct{}, 2)
-	go func() { // ends with c, which this function closes
-		_, _ = io.Copy(stream, c)
-		_ = stream.Close()
-		ended <- struct{}{}
-	}()
-	go func() { // ends with stream, which this function resets
-		_, _ = io.Copy(c, stream)
-		ended <- struct{}{}
-	}()
-	<-ended
-	select { // what was said last may be on its way
-	case <-ended:
-	case <-time.After(time.Second):
-	}
 }
