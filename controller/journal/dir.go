@@ -13,6 +13,7 @@ import (
 	"strings"
 	"time"
 
+	"volant/internal/filelock"
 	"volant/wire"
 )
 
@@ -83,7 +84,7 @@ func read(path, name string, key ed25519.PrivateKey) *Run {
 	if st, err := f.Stat(); err == nil {
 		r.Size, r.Changed = st.Size(), st.ModTime()
 	}
-	r.Running = held(f)
+	r.Running = filelock.Held(f)
 	p, _, err := load(f, key)
 	if err != nil {
 		r.Err = err

@@ -13,6 +13,7 @@ import (
 	"github.com/klauspost/compress/zstd"
 	"golang.org/x/sys/unix"
 
+	"volant/internal/filelock"
 	"volant/internal/lazyregexp"
 )
 
@@ -190,13 +191,7 @@ func (r *Reader) end() (*End, error) {
 }
 
 // Writing tells whether a run has the file.
-func (r *Reader) Writing() bool {
-	if unix.Flock(int(r.f.Fd()), unix.LOCK_SH|unix.LOCK_NB) != nil {
-		return true
-	}
-	_ = unix.Flock(int(r.f.Fd()), unix.LOCK_UN)
-	return false
-}
+func (r *Reader) Writing() bool { return filelock.Held(r.f) }
 
 // Going tells whether a run writes the record of this path.
 func Going(path string) bool {

@@ -13,10 +13,10 @@ import (
 	"sync"
 	"time"
 
-	"golang.org/x/sys/unix"
 	"lukechampine.com/blake3"
 
 	"volant/internal/atomicfile"
+	"volant/internal/filelock"
 )
 
 // Limits of records that come from elsewhere.
@@ -184,7 +184,7 @@ func (r *Receiver) open(id, from string) (*coming, error) {
 		if err != nil {
 			return nil, fmt.Errorf("receiving a record: %w", err)
 		}
-		if err := unix.Flock(int(f.Fd()), unix.LOCK_EX|unix.LOCK_NB); err != nil {
+		if err := filelock.Hold(f); err != nil {
 			return nil, errors.Join(fmt.Errorf("receiving a record: %w", err), f.Close())
 		}
 		c = &coming{from: from, f: f}

@@ -9,7 +9,8 @@ import (
 	"time"
 
 	"github.com/klauspost/compress/zstd"
-	"golang.org/x/sys/unix"
+
+	"volant/internal/filelock"
 )
 
 const (
@@ -54,7 +55,7 @@ func newWriter(f *os.File) (*writer, error) {
 		return nil, errors.Join(fmt.Errorf("making the record of the run: %w", err), f.Close())
 	}
 	w := &writer{f: f, enc: enc, wake: make(chan struct{}, 1), done: make(chan struct{})}
-	if err = unix.Flock(int(f.Fd()), unix.LOCK_EX|unix.LOCK_NB); err == nil {
+	if err = filelock.Hold(f); err == nil {
 		err = w.continueAt()
 	}
 	if err != nil {

@@ -1,0 +1,34 @@
+package record
+
+import (
+	"os"
+	"path/filepath"
+	"testing"
+	"time"
+
+	"golang.org/x/sys/unix"
+)
+
+// TestProbedWhileCreated: a server that probes the lock of a new record does not cost the run
+// its record. A second writer is refused.
+func TestProbedWhileCreated(t *testing.T) {
+	path := filepath.Join(t.TempDir(), "run"+Suffix)
+	probe, err := os.Create(path)
+	if err == nil {
+		err = unix.Flock(int(probe.Fd()), unix.LOCK_SH)
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	time.AfterFunc(50*time.Millisecond, func() { _ = probe.Close() })
+	w, err := create(path)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if _, err := create(path); err == nil || !Going(path) {
+		t.Error("the record is not locked")
+	}
+	if err := w.close([]byte("{}")); err != nil {
+		t.Error(err)
+	}
+}

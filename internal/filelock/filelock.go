@@ -1,0 +1,34 @@
+// Package filelock tells whether a process is working on a file. That process holds an
+// exclusive flock. Others find out by taking a shared lock and releasing it at once.
+package filelock
+
+import (
+	"errors"
+	"os"
+	"time"
+
+	"golang.org/x/sys/unix"
+)
+
+// probeTimeout is the longest that Hold waits for callers of Held.
+const probeTimeout = 5 * time.Second
+
+// Hold locks f until it is closed. It fails at once if another process holds the file, but
+// waits for those that only probe it.
+func Hold(f *os.File) error {
+	for end := time.Now().Add(probeTimeout); ; time.Sleep(time.Millisecond) {
+		err := unix.Flock(int(f.Fd()), unix.LOCK_EX|unix.LOCK_NB)
+		if !errors.Is(err, unix.EWOULDBLOCK) || Held(f) || time.Now().After(end) {
+			return err
+		}
+	}
+}
+
+// Held reports whether somebody holds the file. The caller must not hold it through f.
+func Held(f *os.File) bool {
+	if unix.Flock(int(f.Fd()), unix.LOCK_SH|unix.LOCK_NB) != nil {
+		return true
+	}
+	_ = unix.Flock(int(f.Fd()), unix.LOCK_UN)
+	return false
+}
