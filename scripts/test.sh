@@ -24,6 +24,16 @@ if ! command -v chromium >/dev/null; then
   fi
   command -v chromium >/dev/null || echo "test: no chromium (Debian: apt-get install chromium): the pages are not tried in a browser" >&2
 fi
+# Tests start PostgreSQL themselves. The service of the package is not started.
+postgres() { command -v initdb >/dev/null || compgen -G '/usr/lib/postgresql/*/bin/initdb' >/dev/null; }
+if ! postgres; then
+  if [ "$(id -u)" = 0 ] && command -v apt-get >/dev/null; then
+    export DEBIAN_FRONTEND=noninteractive
+    RUNLEVEL=1 apt-get install -y -qq --no-install-recommends postgresql >/dev/null 2>&1 ||
+      { apt-get update -qq >/dev/null 2>&1 && RUNLEVEL=1 apt-get install -y -qq --no-install-recommends postgresql >/dev/null 2>&1; } || true
+  fi
+  postgres || echo "test: no PostgreSQL (Debian: apt-get install postgresql): the tests of several servers are skipped" >&2
+fi
 export VOLANT_ANSIBLE_CORE=$PWD/.cache/reference VOLANT_BIN=$PWD/bin
 go test -timeout 25m ./...
 scripts/conformance.sh "" --fast

@@ -87,7 +87,7 @@ func (s *Server) state(ctx context.Context) (metrics.ServerState, error) {
 		return metrics.ServerState{}, err
 	}
 	s.sums.state = metrics.ServerState{
-		Runs: runs, Hosts: fleet.ByState(), IndexDelay: s.live.Delay(now), ScheduleDelay: s.runner.Late(), DatabaseBytes: s.db.Size(), Expires: map[string]time.Time{},
+		Runs: runs, Hosts: fleet.ByState(), IndexDelay: s.live.Delay(now), ScheduleDelay: s.runner.Late(), DatabaseBytes: s.db.Size(ctx), Expires: map[string]time.Time{},
 		Findings: fleet.Open(), Paused: paused != nil, Undelivered: undelivered,
 	}
 	if s.certificates != nil {

@@ -86,7 +86,7 @@ func Open(ctx context.Context, o Options) (*Server, error) {
 	if s.lock, err = datadir.Lock(o.Dir); err != nil {
 		return nil, err
 	}
-	if s.db, err = store.Open(ctx, filepath.Join(o.Dir, datadir.Database)); err != nil {
+	if s.db, err = OpenDatabase(ctx, o.Dir, o.Settings, o.Environ); err != nil {
 		return nil, errors.Join(err, s.lock.Close())
 	}
 	records := record.Dir(filepath.Join(o.Dir, datadir.Records))

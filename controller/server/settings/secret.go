@@ -76,6 +76,9 @@ func (s *Settings) SealKeyPath(dir string) string {
 // server starts gets them.
 func (s *Settings) SecretVariables() []string {
 	var out []string
+	if s.Database != "" {
+		out = append(out, "PGPASSWORD", "PGSSLPASSWORD") // the driver reads them
+	}
 	for _, secret := range s.Secrets {
 		if secret.Variable != "" && !slices.Contains(out, secret.Variable) {
 			out = append(out, secret.Variable)

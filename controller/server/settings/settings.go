@@ -35,6 +35,9 @@ type Settings struct {
 	OIDC      *access.OIDC `yaml:"oidc"`     // nil: people log in with passwords alone
 	Keep      Keep         `yaml:"keep"`
 
+	Database       string `yaml:"database"`        // URL of PostgreSQL, maybe with a password; "": SQLite
+	DatabaseSecret string `yaml:"database_secret"` // the entry of Secrets with its password
+
 	Projects   map[string]Project  `yaml:"projects"`
 	Secrets    map[string]Secret   `yaml:"secrets"`
 	SealKey    string              `yaml:"seal_key"` // file; "": SealKeyName
@@ -161,6 +164,9 @@ func (s *Settings) Check() error {
 		}
 	}
 	if err := s.checkSecrets(); err != nil {
+		return err
+	}
+	if err := s.checkDatabase(); err != nil {
 		return err
 	}
 	if err := s.checkNotify(); err != nil {

@@ -1,8 +1,10 @@
-// Package store is the database of the server: SQLite in one file. Packages that keep
-// something there write their own SQL; the tables are made by the files in migrations.
+// Package store is the database of the server: SQLite in one file, or PostgreSQL, which
+// several servers can share. Packages that keep something there write their own SQL; the
+// tables are made by the files in migrations.
 //
-// The SQL is what SQLite and PostgreSQL have in common: BIGINT, times as milliseconds
-// since 1970, $1 for arguments, numbered in the order in which they first appear.
+// The SQL is what both engines have in common: BIGINT, times as milliseconds since 1970,
+// $1 for arguments, numbered in the order in which they first appear. Text sorts by its
+// bytes on both.
 package store
 
 import (
@@ -10,71 +12,71 @@ import (
 	"database/sql"
 	"errors"
 	"fmt"
-	"net/url"
-	"os"
-	"path/filepath"
-
-	_ "modernc.org/sqlite" // the engine
+	"time"
 )
 
-// options of every connection. auto_vacuum must stand first: it counts for a new file
-// alone.
-const options = "?_pragma=auto_vacuum(2)&_pragma=journal_mode(WAL)&_pragma=synchronous(NORMAL)&_pragma=busy_timeout(10000)" +
-	"&_pragma=foreign_keys(1)&_pragma=journal_size_limit(67108864)&_txlock=immediate"
+// ErrUnavailable says that PostgreSQL does not answer. The store reconnects by itself.
+var ErrUnavailable = errors.New("the database does not answer")
 
-// readers is how many queries run at a time.
-const readers = 4
-
-// DB is an open database. SQLite has one writer at a time, so there is one connection
-// that writes.
+// DB is an open database.
 type DB struct {
-	write, read *sql.DB
-	path        string
-}
-
-// Open opens the database file, and brings its tables up to date.
-func Open(ctx context.Context, path string) (*DB, error) {
-	if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
-		return nil, fmt.Errorf("opening the database: %w", err)
-	}
-	f, err := os.OpenFile(path, os.O_RDWR|os.O_CREATE, 0o600) // SQLite would let others read it
-	if err != nil {
-		return nil, fmt.Errorf("opening the database: %w", err)
-	}
-	if err := f.Close(); err != nil {
-		return nil, fmt.Errorf("opening the database: %w", err)
-	}
-	name := "file:" + (&url.URL{Path: path}).EscapedPath() + options
-	d := &DB{path: path}
-	if d.write, err = sql.Open("sqlite", name); err != nil {
-		return nil, fmt.Errorf("opening the database: %w", err)
-	}
-	d.write.SetMaxOpenConns(1)
-	if d.read, err = sql.Open("sqlite", name+"&_pragma=query_only(1)"); err != nil {
-		return nil, errors.Join(fmt.Errorf("opening the database: %w", err), d.write.Close())
-	}
-	d.read.SetMaxOpenConns(readers)
-	if err := migrate(ctx, d.write); err != nil {
-		return nil, errors.Join(fmt.Errorf("opening the database %s: %w", path, err), d.Close())
-	}
-	return d, nil
+	write, read *sql.DB   // write has one connection
+	path        string    // of SQLite
+	pg          *postgres // nil with SQLite
+	topics      topics
 }
 
 // Close closes the database.
-func (d *DB) Close() error { return errors.Join(d.read.Close(), d.write.Close()) }
+func (d *DB) Close() error {
+	var err error
+	if d.pg != nil {
+		err = d.pg.close()
+	}
+	return errors.Join(err, d.read.Close(), d.write.Close())
+}
+
+// Shared tells whether this is PostgreSQL, which other servers may use at the same time.
+func (d *DB) Shared() bool { return d.pg != nil }
 
 // Read runs queries. Rows are read and closed before anything is sent to a client: a
 // slow one would keep the log of changes from being merged.
 func (d *DB) Read() *sql.DB { return d.read }
 
-// Write runs do in a transaction, which is kept if do returns nil.
+// Write runs do in a transaction, which is kept if do returns nil. Only one such
+// transaction runs at a time, over all servers, so do may read and then write.
+//
+// PostgreSQL ends a transaction that sends nothing for idleTimeout, so do must not do slow
+// work. If the connection breaks during the commit, Write fails though the transaction may
+// have been kept.
 func (d *DB) Write(ctx context.Context, do func(tx *sql.Tx) error) error {
-	tx, err := d.write.BeginTx(ctx, nil)
+	if d.pg == nil {
+		return transact(ctx, d.write, do)
+	}
+	return transact(ctx, d.write, func(tx *sql.Tx) error {
+		if err := d.pg.lock(ctx, tx); err != nil {
+			return fmt.Errorf("writing to the database: %w", err)
+		}
+		return do(tx)
+	})
+}
+
+// WriteUnlocked is Write, but on PostgreSQL it does not wait for other writers. It is for
+// statements that are correct by themselves, such as the renewal of a lease.
+func (d *DB) WriteUnlocked(ctx context.Context, do func(tx *sql.Tx) error) error {
+	if d.pg == nil {
+		return transact(ctx, d.write, do)
+	}
+	return transact(ctx, d.pg.unlocked, do)
+}
+
+func transact(ctx context.Context, db *sql.DB, do func(tx *sql.Tx) error) error {
+	tx, err := db.BeginTx(ctx, nil)
 	if err != nil {
 		return fmt.Errorf("writing to the database: %w", err)
 	}
+	defer tx.Rollback() //nolint:errcheck // do's error says more; after a commit it does nothing
 	if err := do(tx); err != nil {
-		return errors.Join(err, tx.Rollback())
+		return err
 	}
 	if err := tx.Commit(); err != nil {
 		return fmt.Errorf("writing to the database: %w", err)
@@ -82,46 +84,40 @@ func (d *DB) Write(ctx context.Context, do func(tx *sql.Tx) error) error {
 	return nil
 }
 
-// Shrink gives space of deleted rows back to the file system.
-func (d *DB) Shrink(ctx context.Context) error {
-	if _, err := d.write.ExecContext(ctx, "PRAGMA incremental_vacuum"); err != nil {
-		return fmt.Errorf("shrinking the database: %w", err)
+// NowSQL is an SQL expression for the database's clock, in milliseconds since 1970.
+func (d *DB) NowSQL() string {
+	if d.pg != nil {
+		return "CAST(extract(epoch FROM clock_timestamp()) * 1000 AS BIGINT)"
 	}
-	return nil
+	return "CAST(unixepoch('subsec') * 1000 AS BIGINT)"
 }
 
-// Size is how many bytes the database takes on disk.
-func (d *DB) Size() int64 {
-	var sum int64
-	for _, suffix := range []string{"", "-wal"} {
-		if st, err := os.Stat(d.path + suffix); err == nil {
-			sum += st.Size()
+// Now reads the database's clock, which is the same for all servers.
+func (d *DB) Now(ctx context.Context) (time.Time, error) {
+	var ms int64
+	if err := d.read.QueryRowContext(ctx, "SELECT "+d.NowSQL()).Scan(&ms); err != nil {
+		return time.Time{}, fmt.Errorf("reading the clock of the database: %w", err)
+	}
+	return time.UnixMilli(ms), nil
+}
+
+// Down tells whether PostgreSQL has stopped answering, and when. Meanwhile all calls fail at
+// once with ErrUnavailable.
+func (d *DB) Down() (since time.Time, down bool) {
+	if d.pg != nil {
+		if o := d.pg.outage.Load(); o != nil {
+			return o.since, true
 		}
 	}
-	return sum
+	return time.Time{}, false
 }
 
-// Copy writes a sound copy of a database to a new file, while others write to it, also
-// other processes.
-func Copy(ctx context.Context, from, to string) error {
-	db, err := sql.Open("sqlite", "file:"+(&url.URL{Path: from}).EscapedPath()+options)
-	if err != nil {
-		return fmt.Errorf("copying the database: %w", err)
+// Size is how many bytes the database takes on disk, 0 if that is not known.
+func (d *DB) Size(ctx context.Context) int64 {
+	if d.pg == nil {
+		return d.fileSize()
 	}
-	if _, err = db.ExecContext(ctx, "VACUUM INTO $1", to); err != nil {
-		err = fmt.Errorf("copying the database: %w", err)
-	}
-	return errors.Join(err, db.Close())
-}
-
-// Sound says what is damaged in the file, if anything is.
-func (d *DB) Sound(ctx context.Context) error {
-	var found string
-	if err := d.read.QueryRowContext(ctx, "PRAGMA quick_check(1)").Scan(&found); err != nil {
-		return fmt.Errorf("checking the database: %w", err)
-	}
-	if found != "ok" {
-		return fmt.Errorf("the database is damaged: %s", found)
-	}
-	return nil
+	var size int64
+	_ = d.read.QueryRowContext(ctx, "SELECT pg_database_size(current_database())").Scan(&size) // 0 then
+	return size
 }

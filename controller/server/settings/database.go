@@ -1,0 +1,26 @@
+package settings
+
+import (
+	"errors"
+	"net/url"
+	"strings"
+)
+
+// checkDatabase never repeats a value: it may be a password.
+func (s *Settings) checkDatabase() error {
+	if s.Database == "" {
+		if s.DatabaseSecret != "" {
+			return errors.New("database_secret is the password of PostgreSQL, but database names none")
+		}
+		return nil
+	}
+	u, err := url.Parse(s.Database)
+	// With an unescaped / ? or #, a part of the password would pass for the name of the host or the database.
+	if err != nil || u.Scheme != "postgres" && u.Scheme != "postgresql" || u.Opaque != "" || strings.Contains(u.EscapedPath()+u.RawQuery+u.Fragment, "@") || strings.Count(s.Database, "@") > 1 {
+		return errors.New("database takes a URL such as postgres://volant@db.example.com/volant; special characters in it must be percent-encoded")
+	}
+	if _, ok := s.Secrets[s.DatabaseSecret]; s.DatabaseSecret != "" && !ok {
+		return errors.New("database_secret takes the name of an entry of secrets, not the password itself")
+	}
+	return nil
+}

@@ -1,0 +1,97 @@
+package store
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+)
+
+const (
+	pingInterval      = time.Second
+	reconnectInterval = 250 * time.Millisecond
+)
+
+// outage is a time in which PostgreSQL does not answer.
+type outage struct {
+	since time.Time
+	err   error
+}
+
+// subscribe opens the connection that receives notifications.
+func (p *postgres) subscribe(ctx context.Context) (*pgx.Conn, error) {
+	conn, err := pgx.ConnectConfig(ctx, p.config)
+	if err != nil {
+		return nil, err
+	}
+	ctx, cancel := context.WithTimeout(ctx, connectTimeout)
+	defer cancel()
+	if _, err := conn.Exec(ctx, "LISTEN "+channel); err != nil {
+		return nil, errors.Join(err, conn.Close(ctx))
+	}
+	return conn, nil
+}
+
+// monitor receives notifications, detects outages and reconnects, until ctx ends.
+func (d *DB) monitor(ctx context.Context, conn *pgx.Conn) {
+	for {
+		err := d.receive(ctx, conn)
+		closing, cancel := context.WithTimeout(context.WithoutCancel(ctx), connectTimeout)
+		_ = conn.Close(closing) // it may be broken
+		cancel()
+		if ctx.Err() != nil {
+			return
+		}
+		since := time.Now()
+		d.pg.outage.Store(&outage{since, fmt.Errorf("%w: %w", ErrUnavailable, err)})
+		d.pg.sockets.closeAll()
+		for conn, err = d.pg.subscribe(ctx); err != nil; conn, err = d.pg.subscribe(ctx) {
+			d.pg.outage.Store(&outage{since, fmt.Errorf("%w: %w", ErrUnavailable, err)})
+			select {
+			case <-time.After(reconnectInterval):
+			case <-ctx.Done():
+				return
+			}
+		}
+		d.pg.outage.Store(nil)
+		d.topics.wakeAll() // notifications were lost meanwhile
+	}
+}
+
+// receive wakes listeners and pings until the connection fails.
+func (d *DB) receive(ctx context.Context, conn *pgx.Conn) error {
+	for {
+		waiting, cancel := context.WithTimeout(ctx, pingInterval)
+		for waiting.Err() == nil {
+			n, err := conn.WaitForNotification(waiting)
+			if n != nil {
+				d.topics.wake(n.Payload)
+			}
+			if err != nil && waiting.Err() == nil {
+				cancel()
+				return err
+			}
+		}
+		cancel()
+		if err := d.pg.ping(ctx, conn); err != nil {
+			return err
+		}
+	}
+}
+
+// endStalledWriter ends the session that holds the write lock and waits for its client in
+// the middle of a statement. idle_in_transaction_session_timeout does not cover that case.
+const endStalledWriter = `SELECT pg_terminate_backend(a.pid) FROM pg_locks l JOIN pg_stat_activity a ON a.pid = l.pid
+	WHERE l.locktype = 'advisory' AND l.classid = 0 AND l.objid = $1 AND l.granted AND a.datname = current_database() AND a.usename = current_user
+	AND a.wait_event_type = 'Client' AND a.state_change < clock_timestamp() - make_interval(secs => $2)`
+
+func (p *postgres) ping(ctx context.Context, conn *pgx.Conn) error {
+	ctx, cancel := context.WithTimeout(ctx, connectTimeout)
+	defer cancel()
+	if p.waiting.Load() {
+		_, _ = conn.Exec(ctx, endStalledWriter, uint32(writeLock), idleTimeout.Seconds()) // the ping finds a broken connection
+	}
+	return conn.Ping(ctx)
+}

@@ -1,0 +1,96 @@
+package store
+
+import (
+	"context"
+	"database/sql"
+	"errors"
+	"fmt"
+	"net/url"
+	"os"
+	"path/filepath"
+
+	"github.com/pressly/goose/v3"
+	_ "modernc.org/sqlite" // the engine
+)
+
+// options of every connection. auto_vacuum must stand first: it counts for a new file
+// alone.
+const options = "?_pragma=auto_vacuum(2)&_pragma=journal_mode(WAL)&_pragma=synchronous(NORMAL)&_pragma=busy_timeout(10000)" +
+	"&_pragma=foreign_keys(1)&_pragma=journal_size_limit(67108864)&_txlock=immediate"
+
+// readers is how many queries run at a time.
+const readers = 4
+
+// Open opens the database file, and brings its tables up to date.
+func Open(ctx context.Context, path string) (*DB, error) {
+	if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
+		return nil, fmt.Errorf("opening the database: %w", err)
+	}
+	f, err := os.OpenFile(path, os.O_RDWR|os.O_CREATE, 0o600) // SQLite would let others read it
+	if err != nil {
+		return nil, fmt.Errorf("opening the database: %w", err)
+	}
+	if err := f.Close(); err != nil {
+		return nil, fmt.Errorf("opening the database: %w", err)
+	}
+	name := "file:" + (&url.URL{Path: path}).EscapedPath() + options
+	d := &DB{path: path}
+	if d.write, err = sql.Open("sqlite", name); err != nil {
+		return nil, fmt.Errorf("opening the database: %w", err)
+	}
+	d.write.SetMaxOpenConns(1)
+	if d.read, err = sql.Open("sqlite", name+"&_pragma=query_only(1)"); err != nil {
+		return nil, errors.Join(fmt.Errorf("opening the database: %w", err), d.write.Close())
+	}
+	d.read.SetMaxOpenConns(readers)
+	if err := migrate(ctx, d.write, goose.DialectSQLite3, sqliteWords); err != nil {
+		return nil, errors.Join(fmt.Errorf("opening the database %s: %w", path, err), d.Close())
+	}
+	return d, nil
+}
+
+// Shrink gives space of deleted rows back to the file system. PostgreSQL reuses it by itself.
+func (d *DB) Shrink(ctx context.Context) error {
+	if d.pg != nil {
+		return nil
+	}
+	if _, err := d.write.ExecContext(ctx, "PRAGMA incremental_vacuum"); err != nil {
+		return fmt.Errorf("shrinking the database: %w", err)
+	}
+	return nil
+}
+
+func (d *DB) fileSize() int64 {
+	var sum int64
+	for _, suffix := range []string{"", "-wal"} {
+		if st, err := os.Stat(d.path + suffix); err == nil {
+			sum += st.Size()
+		}
+	}
+	return sum
+}
+
+// Copy writes a sound copy of a database to a new file, while others write to it, also
+// other processes.
+func Copy(ctx context.Context, from, to string) error {
+	db, err := sql.Open("sqlite", "file:"+(&url.URL{Path: from}).EscapedPath()+options)
+	if err != nil {
+		return fmt.Errorf("copying the database: %w", err)
+	}
+	if _, err = db.ExecContext(ctx, "VACUUM INTO $1", to); err != nil {
+		err = fmt.Errorf("copying the database: %w", err)
+	}
+	return errors.Join(err, db.Close())
+}
+
+// Sound says what is damaged in the file, if anything is.
+func (d *DB) Sound(ctx context.Context) error {
+	var found string
+	if err := d.read.QueryRowContext(ctx, "PRAGMA quick_check(1)").Scan(&found); err != nil {
+		return fmt.Errorf("checking the database: %w", err)
+	}
+	if found != "ok" {
+		return fmt.Errorf("the database is damaged: %s", found)
+	}
+	return nil
+}

@@ -1,0 +1,166 @@
+// Package storetest starts a real PostgreSQL for tests.
+package storetest
+
+import (
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"net"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"sync/atomic"
+	"syscall"
+	"testing"
+
+	"github.com/jackc/pgx/v5"
+)
+
+// nobody runs PostgreSQL for root, as which it refuses to start.
+const nobody = 65534
+
+// Postgres is a server on a loopback port.
+type Postgres struct {
+	Addr     string
+	Password string // of the user volant, who owns the databases and is no superuser
+
+	bin, dir  string
+	databases atomic.Int64
+	remove    func() error
+}
+
+// Start starts a server that ends with the test. It skips the test if PostgreSQL is not installed.
+func Start(t testing.TB) *Postgres {
+	t.Helper()
+	p, err := start()
+	check(t, err)
+	t.Cleanup(func() { check(t, p.remove()) })
+	return p
+}
+
+var errNotInstalled = errors.New("PostgreSQL is not installed (Debian: apt-get install postgresql)")
+
+func check(t testing.TB, err error) {
+	t.Helper()
+	if errors.Is(err, errNotInstalled) {
+		t.Skip(err)
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+func start() (p *Postgres, err error) {
+	found, _ := filepath.Glob("/usr/lib/postgresql/*/bin/initdb") // the pattern is valid
+	if path, err := exec.LookPath("initdb"); err == nil {
+		found = append(found, path)
+	}
+	if len(found) == 0 {
+		return nil, errNotInstalled
+	}
+	p = &Postgres{bin: filepath.Dir(found[len(found)-1]), Password: rand.Text()}
+	if p.dir, err = os.MkdirTemp("/tmp", "volant-postgres-"); err != nil { // nobody may not be able to enter TMPDIR
+		return nil, err
+	}
+	if err := p.removeAtExit(); err != nil {
+		return nil, errors.Join(err, os.RemoveAll(p.dir))
+	}
+	if err := p.create(); err != nil {
+		return nil, errors.Join(err, p.remove())
+	}
+	return p, nil
+}
+
+// removeAtExit starts a shell that stops and removes the server when its input closes. That
+// also happens when the test is killed.
+func (p *Postgres) removeAtExit() error {
+	if os.Geteuid() == 0 {
+		if err := os.Chown(p.dir, nobody, nobody); err != nil {
+			return err
+		}
+	}
+	cmd := p.command("/bin/sh", "-c", `read -r _; "$1/pg_ctl" stop -D data -m immediate; rm -rf "$2"`, "sh", p.bin, p.dir)
+	in, err := cmd.StdinPipe()
+	if err != nil {
+		return err
+	}
+	p.remove = func() error { return errors.Join(in.Close(), cmd.Wait()) }
+	return cmd.Start()
+}
+
+func (p *Postgres) create() error {
+	if err := p.run("initdb", "-D", "data", "-U", "postgres", "-E", "UTF8", "--locale=C.UTF-8", "--no-sync", "--wal-segsize=1", "--auth-local=trust", "--auth-host=scram-sha-256"); err != nil {
+		return err
+	}
+	l, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		return err
+	}
+	p.Addr = l.Addr().String()
+	if err := errors.Join(l.Close(), p.resume()); err != nil {
+		return err
+	}
+	return p.administer("CREATE ROLE volant LOGIN PASSWORD '" + p.Password + "'")
+}
+
+func (p *Postgres) command(program string, args ...string) *exec.Cmd {
+	cmd := exec.Command(program, args...)
+	cmd.Dir, cmd.Env, cmd.SysProcAttr = p.dir, []string{"PATH=/usr/bin:/bin"}, &syscall.SysProcAttr{Setsid: true}
+	if os.Geteuid() == 0 {
+		cmd.SysProcAttr.Credential = &syscall.Credential{Uid: nobody, Gid: nobody}
+	}
+	return cmd
+}
+
+func (p *Postgres) run(program string, args ...string) error {
+	if out, err := p.command(filepath.Join(p.bin, program), args...).CombinedOutput(); err != nil {
+		return fmt.Errorf("%s: %w\n%s%s", program, err, out, p.Log())
+	}
+	return nil
+}
+
+func (p *Postgres) port() string {
+	_, port, _ := net.SplitHostPort(p.Addr) // it is that of a listener
+	return port
+}
+
+func (p *Postgres) resume() error {
+	return p.run("pg_ctl", "start", "-w", "-D", "data", "-l", "log", "-o", "-h 127.0.0.1 -p "+p.port()+" -k "+p.dir+" -c fsync=off -c full_page_writes=off -c max_connections=200")
+}
+
+func (p *Postgres) administer(statement string) error {
+	ctx := context.Background()
+	conn, err := pgx.Connect(ctx, "user=postgres dbname=postgres host="+p.dir+" port="+p.port())
+	if err != nil {
+		return err
+	}
+	_, err = conn.Exec(ctx, statement)
+	return errors.Join(err, conn.Close(ctx))
+}
+
+// Database creates an empty database and returns its URL.
+func (p *Postgres) Database(t testing.TB) string {
+	t.Helper()
+	name := fmt.Sprint("volant", p.databases.Add(1))
+	check(t, p.administer("CREATE DATABASE "+name+" OWNER volant"))
+	return "postgres://volant:" + p.Password + "@" + p.Addr + "/" + name + "?sslmode=disable"
+}
+
+// Stop ends the server as a crash would.
+func (p *Postgres) Stop(t testing.TB) {
+	t.Helper()
+	check(t, p.run("pg_ctl", "stop", "-D", "data", "-m", "immediate"))
+}
+
+// Resume starts the server again after Stop, on the same port.
+func (p *Postgres) Resume(t testing.TB) {
+	t.Helper()
+	check(t, p.resume())
+}
+
+// Log is what the server has logged. It has every statement that failed.
+func (p *Postgres) Log() string {
+	text, _ := os.ReadFile(filepath.Join(p.dir, "log")) // there is none before the first start
+	return string(text)
+}
