@@ -30,6 +30,10 @@ type Welcome struct {
 	MaxResult  uint64 `cbor:"6,keyasint,omitempty"` // bytes of one result; 0 is the default
 	MaxFile    uint64 `cbor:"7,keyasint,omitempty"` // bytes of one staged file; 0 is no limit
 	Compressed bool   `cbor:"8,keyasint,omitempty"` // results may be compressed
+
+	// Only runs of servers that share a fleet have these.
+	Fence   *Fence   `cbor:"20,keyasint,omitempty"`
+	Revoked [][]byte `cbor:"21,keyasint,omitempty"` // controller keys of servers that were shut out
 }
 
 // Refused ends a link before or instead of Welcome; it is the last frame.

@@ -22,6 +22,7 @@ import (
 	"volant/cmd/internal/argparse"
 	"volant/cmd/internal/private"
 	"volant/controller/events"
+	"volant/controller/lease"
 	"volant/controller/run"
 	"volant/controller/union"
 	"volant/controller/usererr"
@@ -59,6 +60,7 @@ type process struct {
 	meter   *meter // of commands that run tasks
 	// recording is what stays on record of the run, nil for commands that run nothing.
 	recording *recording
+	lease     *lease.Lease // of a run that one of several servers started
 	// tty opens the terminal that the process belongs to; nil for none.
 	tty           func() (*os.File, error)
 	passwords     *passwords                // made by asking
@@ -186,6 +188,10 @@ func start(argv []string) int {
 		private.Files()
 	}
 	if drives[sub] {
+		var err error
+		if p.lease, err = inheritedLease(ctx, cancel); err != nil {
+			return p.code(ctx, err)
+		}
 		p.out.inBackground = !isTerminal(os.Stdout)
 		log.SetOutput(io.Discard) // quic-go writes there about socket buffers, of which the run warns once
 		defer collect()()
@@ -212,6 +218,9 @@ func start(argv []string) int {
 // code shows the error that ended a command, writes its metrics and returns its
 // exit code.
 func (p *process) code(ctx context.Context, err error) int {
+	if err != nil && p.lease.Lost() {
+		err = &exit{code: run.CodeInterrupted, err: lease.ErrLost}
+	}
 	code := p.report(ctx, err)
 	p.meter.end(p, code)
 	p.recording.end(p, code, err)

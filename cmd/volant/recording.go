@@ -19,6 +19,7 @@ import (
 
 	"volant/controller/config"
 	"volant/controller/events"
+	"volant/controller/fleet"
 	"volant/controller/journal"
 	"volant/controller/record"
 	"volant/controller/run"
@@ -293,8 +294,11 @@ func (c *recording) hosts(j *project, r *run.Request, callback string) {
 }
 
 // digestKey is for digests that tell values apart without giving them away: only this
-// controller has it. It is nil where there is none.
+// controller has it, or the servers that share a fleet. It is nil where there is none.
 func digestKey(j *project) []byte {
+	if shared := fleet.ReadCluster(j.StateDir()).DigestKey; shared != nil {
+		return shared
+	}
 	key, err := j.Identity()
 	if err != nil {
 		return nil

@@ -97,6 +97,7 @@ func (f *Fleet) handshake(ctx context.Context, quic session.Conn, suspected func
 		Clock: time.Now().UnixNano(), MaxResult: f.cfg.MaxResult, MaxFile: f.cfg.MaxFile,
 		Compressed: quic.Peer() != nil, // not within this process
 	}
+	w.Fence, w.Revoked = f.cfg.Lease.Fence(), f.revoked
 	c.send(w)
 	if h.Clock != 0 {
 		f.cfg.Metrics.Skew(time.Since(time.Unix(0, h.Clock)))

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"volant/bootstrap"
+	"volant/controller/lease"
 	"volant/metrics"
 	"volant/stage"
 	"volant/wire"
@@ -44,6 +45,8 @@ type Config struct {
 	// there; zero: random ones. A run that is resumed has those it began with.
 	Run        wire.RunID
 	SessionKey []byte
+	// Lease ties the run to one of several servers; nil for other runs.
+	Lease *lease.Lease
 	// Dial logs in over SSH; nil: bootstrap.Dial.
 	Dial func(ctx context.Context, o bootstrap.Options) (bootstrap.Session, error)
 	// Local starts the local session and returns the controller's end of its
@@ -68,6 +71,8 @@ type Fleet struct {
 	blobs *blobCache
 	// shared: known_hosts and ssh_config are read once a run, not once a host
 	shared *bootstrap.Shared
+	// revoked are the keys of servers that were shut out. Every agent is told.
+	revoked [][]byte
 
 	ctx    context.Context // ends with Close; links are built under it
 	cancel context.CancelFunc
@@ -111,7 +116,8 @@ type linkKey struct {
 
 // New makes a fleet without links. Close ends it.
 func New(cfg Config) (*Fleet, error) {
-	id, err := session.NewIdentity(cfg.Key)
+	cluster := ReadCluster(cfg.StateDir)
+	id, err := session.NewIdentity(cfg.Key, cluster.Vouchers...)
 	if err != nil {
 		return nil, err
 	}
@@ -143,7 +149,7 @@ func New(cfg Config) (*Fleet, error) {
 		cfg: cfg, log: cfg.Log, run: wire.NewRunID(), id: id, pins: pinStore{dir: cfg.StateDir},
 		ssh: make(chan struct{}, cfg.MaxSSH), dials: make(chan struct{}, cfg.MaxDials),
 		blobs: newBlobCache(), shared: shared, links: map[linkKey]*hostLink{}, endpoints: map[string]*session.Endpoint{},
-		sockets: map[string]*relay.Client{},
+		sockets: map[string]*relay.Client{}, revoked: cluster.Revoked,
 	}
 	if f.cfg.Run != (wire.RunID{}) {
 		f.run = f.cfg.Run

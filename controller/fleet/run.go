@@ -164,6 +164,9 @@ func (x *exchange) deliver(ctx context.Context) (*wire.Outcome, error) {
 		case !errors.Is(err, errLink):
 			return nil, err
 		}
+		if err := x.l.fenced(c); err != nil {
+			return nil, err
+		}
 		lost = time.Now()
 		x.ans.Reconnects++
 		if flaps.lost(up, lost, x.messages != heard, x.l.window) {
@@ -179,6 +182,9 @@ func (x *exchange) deliver(ctx context.Context) (*wire.Outcome, error) {
 // errLink means that the connection was lost.
 func (x *exchange) tryConn(ctx context.Context, c *conn) (*wire.Outcome, error) {
 	for {
+		if err := x.l.f.cfg.Lease.Wait(ctx); err != nil {
+			return nil, err
+		}
 		begin := time.Now()
 		s, err := c.take(ctx)
 		if err != nil {

@@ -15,6 +15,7 @@ import (
 	"volant/controller/config"
 	"volant/controller/events"
 	"volant/controller/inventory"
+	"volant/controller/lease"
 	"volant/controller/playbook"
 	"volant/controller/plugins"
 	"volant/controller/template"
@@ -37,6 +38,7 @@ type Surroundings struct {
 	Release string             // version of this program
 	Agents  bootstrap.Binaries // programs for hosts
 	Ask     Questions
+	Lease   *lease.Lease // of a run that one of several servers started; else nil
 	// FewHosts, where set, is told of plays on few hosts, see strategy.Options.
 	FewHosts func() (over func())
 	// Secret, where set, is told what must not be shown to others: passwords, decrypted

@@ -243,7 +243,7 @@ func same(a, b []home.Call) bool {
 		return false
 	}
 	for i := range a {
-		if !a[i].Relay.Equal(b[i].Relay) || len(a[i].Controllers) != len(b[i].Controllers) || a[i].Token != b[i].Token ||
+		if !a[i].Relay.Equal(b[i].Relay) || a[i].Token != b[i].Token ||
 			len(a[i].Addresses) != len(b[i].Addresses) || a[i].Addresses[0] != b[i].Addresses[0] {
 			return false
 		}

@@ -126,6 +126,11 @@ func (h Home) saveCalls(list []Call) error {
 func (h Home) Renew(c Call) error {
 	return h.changeControllers(func(list []Controller) []Controller {
 		now := time.Now().UTC().Truncate(time.Second)
+		if calls, err := h.Calls(); err == nil { // controllers come and go while the connection lasts
+			if i := slices.IndexFunc(calls, func(o Call) bool { return o.Relay.Equal(c.Relay) }); i >= 0 {
+				c = calls[i]
+			}
+		}
 		for _, k := range c.Controllers {
 			i := slices.IndexFunc(list, func(o Controller) bool { return o.Key.Equal(k.Key) })
 			switch {

@@ -17,6 +17,8 @@ import (
 //
 //	key            the agent's Ed25519 key, bound to machine-id
 //	keys           controller keys it serves, with their leases
+//	revoked.json   controller keys that no voucher lets in
+//	fences.json    leases of servers that have expired
 //	port           UDP port, chosen once
 //	login.json     the environment of a login, from the last SSH contact
 //	agent.json     who serves now: pid, start time, port, version

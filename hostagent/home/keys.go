@@ -94,19 +94,24 @@ func (h Home) Grant(c Controller, ttl time.Duration) error {
 }
 
 // Revoke removes the controllers for which match is true, and no longer calls their servers.
-func (h Home) Revoke(match func(Controller) bool) error {
-	if err := h.endCalls(match); err != nil { // first: a call renews the lease
-		return err
-	}
-	return h.changeControllers(func(list []Controller) []Controller {
+func (h Home) Revoke(match func(Controller) bool) error { return h.revoke(match, nil) }
+
+// revoke also keeps vouchers from letting in what it removes, and the keys of gone.
+func (h Home) revoke(match func(Controller) bool, gone []ed25519.PublicKey) error {
+	var failed error
+	err := h.changeControllers(func(list []Controller) []Controller {
 		out := []Controller{}
 		for _, c := range list {
-			if !match(c) {
+			if match(c) {
+				gone = append(gone, c.Key)
+			} else {
 				out = append(out, c)
 			}
 		}
+		failed = errors.Join(h.endCalls(match), h.addRevoked(gone)) // a call would renew the lease
 		return out
 	})
+	return errors.Join(err, failed)
 }
 
 // Controllers lists the keys and their leases.

@@ -62,6 +62,9 @@ type Agent struct {
 	// allow reports an error when a controller may no longer use its link, which was
 	// accepted at up. nil: every link may be used.
 	allow func(key ed25519.PublicKey, up time.Time) error
+	// shutOut revokes keys of controllers; nil for an agent without a home.
+	shutOut func([]ed25519.PublicKey) error
+	fences  fences
 
 	mu         sync.Mutex // guards what follows
 	sessions   map[sessionKey]*agentSession
@@ -122,6 +125,7 @@ func (a *Agent) session(key sessionKey, w *wire.Welcome, l *link) (*agentSession
 			return nil, err
 		}
 		s.exec.LimitFiles(int64(min(w.MaxFile, wire.MaxBlob)))
+		s.fence = w.Fence
 		a.sessions[key] = s
 	}
 	if a.freeMemory != nil {

@@ -66,7 +66,11 @@ func (a *Agent) ServeConn(ctx context.Context, conn session.Conn) error {
 		_ = conn.Close(session.CodeProtocol, err.Error())
 		return err
 	}
-	sess, err := a.session(sessionKey{controller: string(conn.Peer()), run: w.Run}, w, l)
+	sess, err := a.admit(w, l)
+	if errors.Is(err, errFenced) {
+		_ = conn.Close(session.CodeFenced, err.Error())
+		return err
+	}
 	if err != nil {
 		l.send(&wire.Refused{Code: wire.RefusedBusy, Text: err.Error()})
 		_ = conn.Close(session.CodeRefused, err.Error())

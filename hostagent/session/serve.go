@@ -85,7 +85,8 @@ func Serve(ctx context.Context, h home.Home, cfg Config, opt ServeOptions) error
 	}
 	s.Exe, _ = proc.Executable()
 	g := home.NewGate(h, a.log)
-	a.allow = g.Serves
+	a.allow, a.shutOut, a.fences.path = g.Serves, h.ShutOut, h.Path("fences.json")
+	id.AcceptVouchers(g.Redeem)
 	in, err := openSockets(h, a, id, g, opt)
 	if err != nil {
 		return err

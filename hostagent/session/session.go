@@ -43,6 +43,7 @@ type agentSession struct {
 	cancel context.CancelCauseFunc
 
 	journal *journal.Journal
+	fence   *wire.Fence // nil: the run has no lease
 
 	mu             sync.Mutex // guards what follows
 	link           *link

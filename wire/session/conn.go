@@ -66,6 +66,7 @@ const (
 	CodeShutdown  Code = 4 // the process ends
 	CodeRefused   Code = 5 // a Refused message has the reason
 	CodeReconnect Code = 6 // closed to connect again
+	CodeFenced    Code = 7 // the lease of the run has expired
 )
 
 // ClosedError says that the other side closed the connection.

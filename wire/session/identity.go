@@ -27,11 +27,13 @@ var ErrNotServed = errors.New("the other side refused our key")
 type Identity struct {
 	key  ed25519.PrivateKey
 	cert tls.Certificate
+
+	redeem func(ed25519.PublicKey, []Voucher) bool // nil: vouchers are ignored
 }
 
 // NewIdentity makes the certificate of key. Its validity is far both ways, for
 // clocks that are wrong: only the key counts.
-func NewIdentity(key ed25519.PrivateKey) (*Identity, error) {
+func NewIdentity(key ed25519.PrivateKey, vouchers ...Voucher) (*Identity, error) {
 	if len(key) != ed25519.PrivateKeySize {
 		return nil, fmt.Errorf("making an identity: key of %d bytes", len(key))
 	}
@@ -41,6 +43,9 @@ func NewIdentity(key ed25519.PrivateKey) (*Identity, error) {
 		NotBefore:    time.Date(1970, 1, 1, 0, 0, 0, 0, time.UTC),
 		NotAfter:     time.Date(9999, 12, 31, 23, 59, 59, 0, time.UTC),
 		KeyUsage:     x509.KeyUsageDigitalSignature,
+	}
+	if err := addVouchers(t, vouchers); err != nil {
+		return nil, fmt.Errorf("making a certificate: %w", err)
 	}
 	der, err := x509.CreateCertificate(rand.Reader, t, t, key.Public(), key)
 	if err != nil {
@@ -91,7 +96,7 @@ func (id *Identity) tlsConfig(allow func(ed25519.PublicKey) error) *tls.Config {
 			if err != nil {
 				return err
 			}
-			return allow(k)
+			return id.admit(k, s.PeerCertificates[0], allow)
 		},
 	}
 }
