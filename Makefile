@@ -49,6 +49,10 @@ cores: build reference ## every way a Python module runs, with ansible-core 2.17
 modules: reference ## every case of the native modules beside the Python ones (root: users, tables and lists change in a sandbox; 20 minutes)
 	@scripts/modules.sh $(REFERENCE) $(CACHE)/collections
 
+.PHONY: plugins
+plugins: build reference ## plugins of the community package, ARA, Molecule and mocks of Windows and switches, beside ansible-core
+	@scripts/plugins.sh $(REFERENCE) $(CACHE)/community
+
 race: ## the tests under the race detector
 	CGO_ENABLED=1 VOLANT_ANSIBLE_CORE=$(REFERENCE) $(GO) test -race -timeout 30m $(PKG)
 

@@ -10,5 +10,10 @@ type Elsewhere struct {
 	Delegate    *value.Dict // variables by which a delegate is reached; nil for others
 	Environment *value.Dict
 	Collections []string
-	Roles       []string // directories whose modules and plugins count, too
+	// Keywords are the connection and become options of the task and the command line.
+	Keywords *value.Dict
+	// SearchPath is where the task's files and templates are looked for.
+	SearchPath []string
+	// Library and ModuleUtils are the directories of that kind that roles and playbooks bring.
+	Library, ModuleUtils []string
 }

@@ -53,3 +53,18 @@ func TestElsewhere(t *testing.T) {
 	out, code := l.runEnv(env, 3*time.Minute, "volant", "playbook", "-i", l.inventory(), "-i", devices, "-i", more, mixed)
 	l.want(out, code, 0, "changed: [h1]", "changed: [sw1]", "changed: [box]")
 }
+
+// TestAgentless: a host with volant_agent=none is reached by ansible-core's ssh plugin. Its
+// tasks find encrypted files of their role, and its answers are untrusted.
+func TestAgentless(t *testing.T) {
+	l := newLab(t, "process", "1")
+	l.file("ansible.cfg", "[defaults]\nvault_password_file = "+l.file("password", "of-the-vault")+"\n[ssh_connection]\nssh_args = -o ControlMaster=no\nusetty = false\ntransfer_method = piped\n")
+	out, code := l.run(time.Minute, "volant", "vault", "encrypt", l.file("roles/r/files/say.sh", "#!/bin/sh\nprintf %s "+l.file("private", "not for hosts")))
+	l.want(out, code, 0)
+	l.file("roles/r/tasks/main.yml", "- {script: say.sh, register: said}\n- meta: reset_connection\n- debug: {msg: \"{{ lookup('file', said.stdout) }}\"}\n")
+	out, code = l.playbook("- {hosts: all, gather_facts: false, vars: {volant_agent: none}, roles: [r]}\n")
+	l.want(out, code, 2, "changed: [h1]", "named by a managed host")
+	if out, code := l.exec("h1", "test ! -e ~/.local/share/volant-agent"); code != 0 {
+		t.Errorf("an agent was installed: %s", out)
+	}
+}

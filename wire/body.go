@@ -326,6 +326,10 @@ func (m *Become) append(b []byte) []byte {
 	f.texts(7, m.Prompts)
 	f.Bool(8, m.Wrap)
 	f.Int(9, m.Timeout)
+	if m.Plugin != nil {
+		f.key(10)
+		f.B = m.Plugin.append(f.B)
+	}
 	return f.B
 }
 
@@ -354,6 +358,12 @@ func (m *Become) parse(p *Parser) error {
 			return p.Bool(&m.Wrap)
 		case 9:
 			return p.Int64(&m.Timeout)
+		case 10:
+			if p.null() {
+				return nil
+			}
+			m.Plugin = new(BecomePlugin)
+			return m.Plugin.parse(p)
 		}
 		return p.Skip()
 	})

@@ -106,6 +106,8 @@ type Become struct {
 	Prompts  []string `cbor:"7,keyasint,omitempty"`
 	Wrap     bool     `cbor:"8,keyasint,omitempty"` // wrap_execution of pbrun and pfexec, alternative_method of sudosu
 	Timeout  int64    `cbor:"9,keyasint,omitempty"` // seconds for a prompt or success; 0: the agent's
+	// Plugin replaces Exe, Flags, Chdir, Prompts and Wrap where Method is BecomeByPlugin.
+	Plugin *BecomePlugin `cbor:"10,keyasint,omitempty"`
 }
 
 // TaskFile is a file the sub-task needs. It is staged under a name of the

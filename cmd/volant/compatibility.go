@@ -95,13 +95,13 @@ func pluginTables(w io.Writer) {
 	table(w, "Plugins of other kinds", "kind", "there are", "of the reference not")
 	row(w, "callback", codes(callbacks)+"; beside one of them "+codes(notifiers)+"; all others are Python plugins", "")
 	row(w, "connection", codes(run.Connections)+"; `chroot`, `docker`, `podman` and `volant.command` (whose `volant_command` is any program that runs a command line there) run the agent in a pipe; `volant.relay` is for [hosts that nobody can reach](../calling.md); those between are reached through SSH and the agent; all others, of ansible-core, collections and projects, run in ansible-core itself on the controller, which is slower", "")
-	row(w, "become", codes(run.Becomes), codes([]string{"runas"}))
+	row(w, "become", codes(run.Becomes)+"; all others are [Python plugins](plugins.md#become-plugins)", "")
 	row(w, "strategy", codes(run.Strategies)+"; Mitogen's `mitogen`, `mitogen_linear`, `mitogen_free` and `mitogen_host_pinned` mean these, and one in Python that derives from one of them runs as that one", "")
 	row(w, "cache", codes(run.Caches)+"; all others are Python plugins", "")
 	row(w, "inventory", codes([]string{"advanced_host_list", "auto", "constructed", "generator", "host_list", "ini", "script", "toml", "yaml"}), "")
 	row(w, "vars", code("host_group_vars"), "")
-	row(w, "shell", codes(run.Shells), codes([]string{"cmd", "powershell"}))
-	fmt.Fprint(w, "\nFilters, tests, lookups, actions, callbacks, caches, connections, inventory and vars plugins in Python, of projects, roles and collections, run in a helper process of ansible-core's own Python. Python plugins of the other kinds are not loaded; using one is refused before the run.\n")
+	row(w, "shell", codes(run.Shells)+"; a host with another shell [gets no agent](plugins.md#hosts-without-an-agent)", "")
+	fmt.Fprint(w, "\n[Plugins in Python](plugins.md) tells how those of projects, roles and collections run.\n")
 }
 
 func codes(list []string) string {

@@ -68,6 +68,7 @@ func consoleMain(ctx context.Context, p *process, args []string) error {
 		return j.listHosts(c.task.Pattern)
 	}
 	signal.Reset(os.Interrupt) // it ends the task, not the console
+	defer c.KeepConnections()()
 	return c.loop(ctx)
 }
 

@@ -38,6 +38,7 @@ type Catalog struct {
 
 	mu             sync.Mutex // guards what follows
 	library, utils []string
+	pluginDirs     []string
 	resolved       map[string]resolved
 	checks         map[string]bool   // files of modules: whether they work in check mode
 	moved          map[string]string // by kind and name: what ansible-core sends elsewhere
@@ -52,21 +53,35 @@ type resolved struct {
 
 var _ playbook.Plugins = (*Catalog)(nil)
 
-// AddDir makes the library and module_utils directories below dir (a playbook's
-// or a role's) known.
+// AddDir makes the modules and plugins below dir (a playbook's or a role's) known.
 func (c *Catalog) AddDir(dir string) {
-	if c.Dir != nil {
+	entries, _ := os.ReadDir(dir) // what cannot be read has none
+	plugins := slices.ContainsFunc(entries, func(e os.DirEntry) bool { return strings.HasSuffix(e.Name(), "_plugins") })
+	if plugins && c.Dir != nil {
 		c.Dir(dir)
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	if plugins && !has(c.pluginDirs, dir) {
+		c.pluginDirs = append(c.pluginDirs, dir)
+	}
 	for sub, to := range map[string]*[]string{"library": &c.library, "module_utils": &c.utils} {
+		if !slices.ContainsFunc(entries, func(e os.DirEntry) bool { return e.Name() == sub }) {
+			continue
+		}
 		path := filepath.Join(dir, sub)
 		if st, err := os.Stat(path); err == nil && st.IsDir() && !has(*to, path) {
 			*to = append(*to, path)
 			clear(c.resolved)
 		}
 	}
+}
+
+// dirsWithPlugins are those of AddDir's directories that have plugins.
+func (c *Catalog) dirsWithPlugins() []string {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return slices.Clip(c.pluginDirs)
 }
 
 // Scope is where the union looks for the names of a task with that search list.

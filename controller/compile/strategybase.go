@@ -54,8 +54,11 @@ func (h *Have) StrategyBase(name string) string {
 
 // strategyFile is the file of a strategy in Python, "" for none.
 func (h *Have) strategyFile(name string) string {
-	if strings.Count(name, ".") >= 2 {
-		return h.Catalog.plugin("strategy", name, nil)
+	if ns := strings.SplitN(name, ".", 3); len(ns) == 3 {
+		if h.Catalog.plugin("strategy", name, nil) == "" {
+			return ""
+		}
+		return filepath.Join(h.Catalog.collection(ns[0]+"."+ns[1]), "plugins", "strategy", strings.ReplaceAll(ns[2], ".", "/")+".py")
 	}
 	for _, dir := range h.Configured["strategy"] {
 		if f := filepath.Join(dir, name+".py"); isFile(f) {

@@ -3,6 +3,7 @@ package compile
 import (
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"volant/actions"
@@ -19,7 +20,7 @@ type Have struct {
 	Connections, Becomes, Strategies, Shells, Caches []string
 	// Configured are the configured plugin directories by kind.
 	Configured map[string][]string
-	// Python says that filters, tests, lookups, actions and caches written in Python run.
+	// Python says that plugins written in Python run, except strategies.
 	Python bool
 	// Dirs are the directories whose filter_plugins, test_plugins,
 	// lookup_plugins and action_plugins a project may have.
@@ -91,7 +92,7 @@ func (h *Have) Plugin(kind, name string, collections []string) (string, bool) {
 	}
 	if h.installed(kind, name, short, collections) {
 		switch {
-		case own == nil && kind != "cache" && kind != "connection":
+		case kind == "strategy":
 			return notLoaded, true
 		case h.Python:
 			return "", true
@@ -133,7 +134,7 @@ func (h *Have) installed(kind, name, short string, collections []string) bool {
 
 // projectPlugin finds a plugin of the project by name.
 func (h *Have) projectPlugin(kind, name string) string {
-	for _, dir := range h.Dirs {
+	for _, dir := range slices.Concat(h.Dirs, h.Catalog.dirsWithPlugins()) {
 		dir = filepath.Join(dir, kind+"_plugins")
 		file := filepath.Join(dir, name+".py")
 		if _, err := os.Stat(file); err == nil {

@@ -6,7 +6,8 @@
 //
 // A frame is 4 bytes of length, big endian, and a JSON object. The first frame
 // to a helper says where things are ("path", "collections"); then each frame
-// has an "op": dirs, find, filter, test, lookup, action, wants, inventory, vars.
+// has an "op": dirs, find, filter, test, lookup, action, wants, inventory, vars,
+// cache, setting, become_variables, become, elsewhere, disconnect.
 // The answer is one frame with "value", "error" (exceptions, outermost first) or
 // "undefined" (the hint). Before it the helper may send any number of "note"
 // frames (messages to show) and, but in a filter or test, of "ask" frames

@@ -49,9 +49,13 @@ func (h *Helper) Elsewhere(e *actions.Elsewhere) actions.Spec {
 		frame.Set("delegate", simple(e.Delegate))
 		frame.Set("environment", simple(e.Environment))
 		h.mu.Lock()
-		dirs := slices.Concat([]string{r.Controller.Basedir()}, h.dirs, e.Roles)
+		dirs := slices.Concat([]string{r.Controller.Basedir()}, h.dirs)
 		h.mu.Unlock()
 		frame.Set("args", args)
+		frame.Set("keywords", e.Keywords)
+		frame.Set("search", value.Strings(e.SearchPath...))
+		frame.Set("library", value.Strings(e.Library...))
+		frame.Set("module_utils", value.Strings(e.ModuleUtils...))
 		frame.Set("host", e.Host)
 		frame.Set("connection", e.Connection)
 		frame.Set("basedir", r.Controller.Basedir())
@@ -65,7 +69,7 @@ func (h *Helper) Elsewhere(e *actions.Elsewhere) actions.Spec {
 		if b.sink == nil {
 			b.sink = usererr.Discard
 		}
-		v, err := h.executors().call(ctx, frame, b.serve)
+		v, err := h.executors().call(ctx, frame, h.serveExecutor(e.Host, b))
 		if err != nil {
 			return nil, explainTask(err, r, "connection "+value.Repr(e.Connection))
 		}
@@ -79,4 +83,23 @@ func (h *Helper) Elsewhere(e *actions.Elsewhere) actions.Spec {
 		}
 		return res, nil
 	}}
+}
+
+// serveExecutor answers the executor of a task on host.
+func (h *Helper) serveExecutor(host string, b *bridge) serve {
+	return func(frame *value.Dict) *value.Dict {
+		if frame.Lookup("ask") == "decrypt" {
+			return h.sources()(frame)
+		}
+		if frame.Lookup("note") != "connection" {
+			return b.serve(frame)
+		}
+		if socket, ok := frame.Str("socket"); ok {
+			h.sockets.Store(socket, host)
+		}
+		if h.opt.Secret != nil {
+			h.opt.Secret(frame.Lookup("passwords"))
+		}
+		return nil
+	}
 }

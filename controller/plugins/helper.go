@@ -38,6 +38,8 @@ type Options struct {
 	Configured map[string][]string
 	// Vault opens what inventory plugins read encrypted. May be nil.
 	Vault Decrypter
+	// Secret is told the passwords that connection plugins use. May be nil.
+	Secret func(v any)
 }
 
 // Decrypter opens vault-encrypted data; controller/vault has it.
@@ -61,6 +63,9 @@ type Helper struct {
 	opt   Options
 	slots chan struct{} // holds one for each process there is
 	idle  chan *process
+
+	becomes becomes
+	sockets sync.Map // of persistent connections: path to the name of the host
 
 	mu     sync.Mutex // guards what follows
 	dirs   []string
@@ -96,12 +101,18 @@ func (h *Helper) AddDir(dir string) {
 		return
 	}
 	has := false
-	for _, kind := range []string{"filter", "test", "lookup", "action", "inventory", "vars", "callback"} {
-		if holdsPython(filepath.Join(dir, kind+"_plugins")) {
-			h.kinds[kind], has = true, true
-			if kind == "vars" {
-				h.vars.Add(1)
-			}
+	entries, _ := os.ReadDir(dir) // what cannot be read has no plugins
+	for _, e := range entries {
+		kind, ok := strings.CutSuffix(e.Name(), "_plugins")
+		if !ok || !holdsPython(filepath.Join(dir, e.Name())) {
+			continue
+		}
+		h.kinds[kind], has = true, true
+		switch kind {
+		case "vars":
+			h.vars.Add(1)
+		case "become":
+			h.becomes.addDir(filepath.Join(dir, e.Name()))
 		}
 	}
 	// A module_utils directory counts only for modules.
@@ -118,6 +129,7 @@ func holdsPython(dir string) bool {
 
 // Close ends the processes. Calls made later fail.
 func (h *Helper) Close() {
+	h.Disconnect(context.Background(), "")
 	h.mu.Lock()
 	h.closed = true
 	apart := h.apart

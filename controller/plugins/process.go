@@ -41,6 +41,9 @@ var elsewhereSource string
 //go:embed action.py
 var actionSource string
 
+//go:embed become.py
+var becomeSource string
+
 //go:embed cache.py
 var cacheSource string
 
@@ -108,7 +111,7 @@ func (h *Helper) launch(source string, stdout, stderr io.Writer) (*process, erro
 
 // start starts a helper and tells it where things are.
 func (h *Helper) start(ctx context.Context) (*process, error) {
-	p, err := h.launch(helperSource+textsSource+rulesSource+guardSource+inventorySource+varsSource+cacheSource+elsewhereSource+actionSource, h.opt.Stdout, nil)
+	p, err := h.launch(helperSource+textsSource+rulesSource+guardSource+inventorySource+varsSource+cacheSource+becomeSource+elsewhereSource+actionSource, h.opt.Stdout, nil)
 	if err != nil {
 		return nil, err
 	}

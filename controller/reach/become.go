@@ -29,26 +29,53 @@ func (h *Host) Becoming(ctx context.Context) (bool, error) {
 
 // BecomeUser is the user that modules run as if Becoming.
 func (h *Host) BecomeUser(ctx context.Context) (string, error) {
-	method, err := h.BecomeMethod(ctx)
+	method, inPython, err := h.becomeMethod(ctx)
 	if err != nil {
 		return "", err
 	}
-	return h.optionText(ctx, "become", method, "become_user", given(h.keywords.BecomeUser))
+	if !inPython {
+		return h.optionText(ctx, "become", method, "become_user", given(h.keywords.BecomeUser))
+	}
+	if plugin, err := h.Connection(ctx); err != nil || h.Agentless(ctx, plugin) { // ansible-core's executor asks the plugin
+		return h.keywords.BecomeUser, err
+	}
+	b, err := h.pluginBecome(ctx, method)
+	if b == nil {
+		return "", err
+	}
+	return b.User, nil
 }
 
-// BecomeMethod is the short name of the become plugin.
+// BecomeMethod is the short name of a built-in become method, or that of a plugin as it was written.
 func (h *Host) BecomeMethod(ctx context.Context) (string, error) {
+	method, _, err := h.becomeMethod(ctx)
+	return method, err
+}
+
+func (h *Host) becomeMethod(ctx context.Context) (method string, inPython bool, err error) {
 	name, err := h.Text(ctx, "ansible_become_method")
 	if err != nil {
-		return "", err
+		return "", false, err
 	}
 	name = cmp.Or(name, h.keywords.BecomeMethod, "sudo")
+	if h.set.inPython(name) {
+		return name, true, nil
+	}
 	short := builtin(name)
 	if known := h.set.Becomes; known != nil && !slices.Contains(known, short) {
-		return "", fmt.Errorf("Invalid become method specified, could not find matching plugin: '%s'. "+ //nolint:staticcheck // ansible-core's text
-			"Use `ansible-doc -t become -l` to list available plugins.", name)
+		return "", false, unknownMethod(name)
 	}
-	return short, nil
+	return short, false, nil
+}
+
+func unknownMethod(name string) error {
+	return fmt.Errorf("Invalid become method specified, could not find matching plugin: '%s'. "+ //nolint:staticcheck // ansible-core's text
+		"Use `ansible-doc -t become -l` to list available plugins.", name)
+}
+
+// alreadyUser reports whether becoming user is left out because that user logs in.
+func (h *Host) alreadyUser(user, login string) bool {
+	return user != "" && user == login && (h.set.Config == nil || !h.set.Config.Bool("BECOME_ALLOW_SAME_USER"))
 }
 
 // become decides as which user modules run, and how the agent becomes that user. It
@@ -58,17 +85,25 @@ func (h *Host) become(ctx context.Context, login string, within time.Duration) (
 	if on, err := h.Becoming(ctx); !on || err != nil {
 		return nil, err
 	}
-	method, err := h.BecomeMethod(ctx)
+	method, inPython, err := h.becomeMethod(ctx)
 	if err != nil {
 		return nil, err
 	}
 	if h.keywords.BecomeChosen && h.Local(ctx) {
 		return nil, refused("become_exe or become_flags")
 	}
+	if inPython {
+		b, err := h.pluginBecome(ctx, method)
+		if b == nil || h.alreadyUser(b.User, login) {
+			return nil, err
+		}
+		b.Timeout = int64(within / time.Second)
+		return b, nil
+	}
 	o := becomeOptions{Host: h, ctx: ctx, method: method}
 	b := &wire.Become{Method: method, Timeout: int64(within / time.Second)}
 	b.User = o.text("become_user", given(h.keywords.BecomeUser))
-	if b.User != "" && b.User == login && (h.set.Config == nil || !h.set.Config.Bool("BECOME_ALLOW_SAME_USER")) {
+	if h.alreadyUser(b.User, login) {
 		return nil, o.err
 	}
 	b.Password = o.text("become_pass", given(h.set.Login.BecomePassword))

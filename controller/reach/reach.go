@@ -36,6 +36,8 @@ type Settings struct {
 	Log     *slog.Logger
 	// Secret is told the passwords that hosts are reached with; nil for nobody.
 	Secret func(v any)
+	// BecomePlugins has the methods that are not among Becomes; may be nil.
+	BecomePlugins BecomePlugins
 
 	options options
 }
@@ -155,8 +157,8 @@ func (h *Host) Target(ctx context.Context) (*Target, error) {
 		return h.relay(ctx)
 	}
 	_, piped := pipePlugins[short]
-	if !logsIn(short) && !piped {
-		return nil, fmt.Errorf("the connection plugin '%s' was not found", plugin)
+	if h.Agentless(ctx, plugin) {
+		return nil, &NotBuiltIn{Connection: plugin}
 	}
 	t := &Target{Fleet: fleet.Target{Name: h.name}}
 	o := &t.Fleet.SSH

@@ -6,6 +6,7 @@ import (
 	"os"
 	"path/filepath"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"golang.org/x/sys/unix"
@@ -25,6 +26,9 @@ type links struct {
 	fleet *fleet.Fleet
 	local sync.WaitGroup // the local session
 	tmp   string         // directory of the local session, removed at the end
+
+	reused uint32      // how many runs had these links before
+	lost   atomic.Bool // a host was waited for in vain
 }
 
 var _ task.Transports = (*links)(nil)
@@ -92,11 +96,18 @@ func (t *links) localDir(p *Project) (string, error) {
 }
 
 // Local implements execute.Transports.
-func (t *links) Local(ctx context.Context) (task.Transport, error) { return t.fleet.Local(ctx) }
+func (t *links) Local(ctx context.Context) (task.Transport, error) {
+	return t.forRun(t.fleet.Local(ctx))
+}
 
 // Remote implements execute.Transports.
 func (t *links) Remote(ctx context.Context, target fleet.Target) (task.Transport, error) {
-	return t.fleet.Link(ctx, target)
+	begin := time.Now()
+	l, err := t.fleet.Link(ctx, target)
+	if err != nil && time.Since(begin) > target.SSH.Timeout {
+		t.lost.Store(true)
+	}
+	return t.forRun(l, err)
 }
 
 // Reset implements execute.Transports: the next sub-task finds a new connection,

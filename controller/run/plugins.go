@@ -64,7 +64,7 @@ func (p *Project) Names(u *union.Union, dirs ...string) (names *compile.Catalog,
 	core := u.Core()
 	opt := plugins.Options{
 		Python: core.Python, Dir: p.Dir, Stdout: p.tell().Output(), Sink: p.tell(), Routed: names.Routed,
-		CollectionDir: u.CollectionDir, Handler: u.Handler,
+		CollectionDir: u.CollectionDir, Handler: u.Handler, Secret: p.Secret,
 		Configured: map[string][]string{
 			"filter":    p.Config.Strings("DEFAULT_FILTER_PLUGIN_PATH"),
 			"test":      p.Config.Strings("DEFAULT_TEST_PLUGIN_PATH"),
@@ -72,6 +72,7 @@ func (p *Project) Names(u *union.Union, dirs ...string) (names *compile.Catalog,
 			"action":    p.Config.Strings("DEFAULT_ACTION_PLUGIN_PATH"),
 			"inventory": p.Config.Strings("DEFAULT_INVENTORY_PLUGIN_PATH"),
 			"vars":      p.Config.Strings("DEFAULT_VARS_PLUGIN_PATH"),
+			"become":    p.Config.Strings("BECOME_PLUGIN_PATH"),
 			"callback":  p.Config.Strings("DEFAULT_CALLBACK_PLUGIN_PATH"),
 		},
 	}

@@ -78,6 +78,7 @@ type Project struct {
 
 	store    *vars.Store // of the run; nil before there is one
 	messages messages
+	kept     *keptLinks // nil: each run has its own connections
 	ahead    *ahead.Run // of the run; nil: nothing is read ahead
 }
 

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"path/filepath"
+	"sync"
 
 	"volant/controller/compile"
 	"volant/controller/events"
@@ -154,11 +155,12 @@ func (r *Prepared) Run(ctx context.Context, listen func(*events.Bus) error) (*Su
 // playbook i.
 func (r *Prepared) drive(ctx context.Context, bus *events.Bus, dir string, load func(i int) (*playbook.Playbook, error), n int) (*Summary, error) {
 	p, q, j := r.project, &r.request, r.journal
-	tr, err := p.connect(dir, j)
+	tr, err := p.acquireLinks(dir, j)
 	if err != nil {
 		return nil, errors.Join(err, j.w.Close())
 	}
-	defer tr.Close()
+	release := sync.OnceFunc(func() { p.releaseLinks(ctx, tr) })
+	defer release()
 	opt := strategy.Options{
 		Shared: task.Shared{
 			Config: p.Config, Store: r.store, Engine: p.Engine, Loader: r.Loader, Names: r.Names, Actions: p.foreignAction, Elsewhere: p.elsewhere(), Files: p.Files,
@@ -167,6 +169,9 @@ func (r *Prepared) drive(ctx context.Context, bus *events.Bus, dir string, load 
 		},
 		Resume:  resume.Options{Journal: j.w, Past: j.past, Unpack: journal.Unpacker{Decrypt: p.Vault.DecryptString}, BootID: stage.BootID()},
 		Compile: r.Compile, FewHosts: p.FewHosts, Forks: p.forks(q), StartAt: q.StartAt, Step: q.Step, Prompt: p.Ask.Line, Line: p.Ask.Input,
+	}
+	if p.plugins != nil {
+		opt.BecomePlugins, opt.Disconnect = p.plugins, p.plugins.Disconnect
 	}
 	have := p.Have(r.Names)
 	have.Dirs = append(have.Dirs, dir)
@@ -179,7 +184,7 @@ func (r *Prepared) drive(ctx context.Context, bus *events.Bus, dir string, load 
 	runner := strategy.New(opt)
 	code, err := runner.Run(ctx, load, n)
 	j.w.Sync() // before agents are told to forget
-	tr.Close()
+	release()
 	saveRequests()
 	if used, dropped := opt.Ahead.Counts(); used+dropped > 0 {
 		bus.Event(events.ReadAhead{Used: used, Dropped: dropped})

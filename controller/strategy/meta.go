@@ -3,12 +3,14 @@ package strategy
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"strings"
 
 	"volant/controller/compile"
 	"volant/controller/events"
 	"volant/controller/playbook"
+	"volant/controller/reach"
 	"volant/controller/task"
 	"volant/controller/usererr"
 	"volant/internal/py/value"
@@ -188,6 +190,10 @@ func (b *batch) resetConnection(ctx context.Context, step *compile.Step, h *host
 		return err
 	}
 	t, err := x.Target(ctx)
+	if disconnect := b.runner.opt.Disconnect; disconnect != nil && errors.As(err, new(*reach.NotBuiltIn)) {
+		disconnect(ctx, h.name)
+		return nil
+	}
 	if err != nil {
 		return err
 	}

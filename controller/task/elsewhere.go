@@ -4,7 +4,6 @@ import (
 	"context"
 
 	"volant/actions"
-	"volant/controller/reach"
 	"volant/controller/usererr"
 	"volant/internal/py/value"
 )
@@ -13,14 +12,14 @@ import (
 // of an action.
 const moduleFailed = "_module_failed"
 
-// elsewhere is what runs the task where the host's connection plugin is none of ours; nil
+// elsewhere is what runs the task on a host that gets no agent; nil
 // where an agent does, or the controller alone.
 func (it *item) elsewhere(ctx context.Context) *actions.Spec {
 	if it.runner.opt.Elsewhere == nil {
 		return nil
 	}
 	plugin, err := it.useKeywords().Connection(ctx)
-	if err != nil || reach.Ours(plugin) {
+	if err != nil || !it.reach.Agentless(ctx, plugin) {
 		return nil
 	}
 	if own, ok := actions.Lookup(it.resolved); ok && own.Controller {
@@ -33,13 +32,17 @@ func (it *item) elsewhere(ctx context.Context) *actions.Spec {
 	for _, v := range it.keywords.environment {
 		e.Environment.Set(v.Name, v.Value)
 	}
-	if it.Task.Role != nil {
-		e.Roles = []string{it.Task.Role.Path}
-	}
+	scope := it.unionScope()
+	e.SearchPath, e.Library, e.ModuleUtils = it.Task.SearchPath(), scope.Library, scope.ModuleUtils
 	spec := it.runner.opt.Elsewhere(e)
 	run := spec.Run
 	spec.Run = func(ctx context.Context, r *actions.Run) (actions.Result, error) {
+		if e.Keywords, err = it.reach.PluginKeywords(ctx); err != nil {
+			return nil, err
+		}
 		res, err := run(ctx, r)
+		it.untrustedAnswer = true
+		it.runner.opt.Ahead.Acted()
 		if err == nil && value.Truth(res.Lookup(moduleFailed)) {
 			msg, _ := res.Str("msg")
 			res.Set("exception", &moduleError{err: &usererr.Error{Msg: msg, AsIs: true}})

@@ -41,6 +41,10 @@ type Shared struct {
 	Becomes   []string // the become methods there are; nil for any
 	Log       *slog.Logger
 	Secret    func(v any) // told the passwords that hosts are reached with; may be nil
+	// Disconnect closes the connections that Elsewhere keeps open to a host. May be nil.
+	Disconnect func(ctx context.Context, host string)
+	// BecomePlugins has the become methods in Python; may be nil.
+	BecomePlugins reach.BecomePlugins
 	// Explain asks hosts who changed what check mode would change back.
 	Explain bool
 	// Read is told of the controller's files that actions read; may be nil.
@@ -110,7 +114,7 @@ type Runner struct {
 func NewRunner(opt Shared) *Runner {
 	return &Runner{
 		opt:   opt,
-		reach: reach.Settings{Login: opt.Login, Config: opt.Config, Becomes: opt.Becomes, Check: opt.Check, Log: opt.Log, Secret: opt.Secret},
+		reach: reach.Settings{Login: opt.Login, Config: opt.Config, Becomes: opt.Becomes, BecomePlugins: opt.BecomePlugins, Check: opt.Check, Log: opt.Log, Secret: opt.Secret},
 	}
 }
 

@@ -16,6 +16,8 @@ import (
 	"io"
 	"log/slog"
 	"time"
+
+	"volant/wire"
 )
 
 // Params are the task's become keywords and variables. For empty fields the method's
@@ -32,6 +34,8 @@ type Params struct {
 	Wrap bool
 	// Timeout is for a prompt or success; 0: the Config's.
 	Timeout time.Duration
+	// Plugin is the command line of a method that is not built in; else nil.
+	Plugin *wire.BecomePlugin
 }
 
 // Error is a failure to become, in ansible-core's words.

@@ -28,7 +28,8 @@ func reachable(cfg Config, p Params) (string, error) {
 	if err := restore(cfg.Binary); err != nil {
 		return "", err
 	}
-	if userOf(p) == "root" || openToAll(cfg.Binary) {
+	// A plugin that names no user may become any.
+	if p.User == "root" || p.User == "" && p.Plugin == nil || openToAll(cfg.Binary) {
 		return cfg.Binary, nil
 	}
 	copying.Lock()

@@ -17,6 +17,7 @@ type plan struct {
 	method  string
 	line    string         // for /bin/sh -c
 	mark    string         // printed when the privilege is there
+	input   string         // written after the mark, which it prints again; "" for nothing
 	prompt  *regexp.Regexp // asks for the password; nil when none is expected
 	fail    []string       // the password was wrong
 	missing []string       // a password is needed
@@ -176,6 +177,9 @@ func promptText(name, id string) string {
 
 // newPlan builds the command line of p's method around argv.
 func newPlan(p Params, argv []string) (*plan, error) {
+	if p.Plugin != nil {
+		return pluginPlan(p, argv)
+	}
 	name := p.Method
 	if i := strings.LastIndexByte(name, '.'); i >= 0 { // community.general.doas, ansible.builtin.sudo
 		name = name[i+1:]
@@ -210,15 +214,11 @@ func newPlan(p Params, argv []string) (*plan, error) {
 	if m.echoes {
 		pl.tty = true
 	}
-	words := make([]string, len(argv))
-	for i, a := range argv {
-		words[i] = shlex.Quote(a)
-	}
 	begin := "echo "
 	if m.echoes { // before the mark: nothing is sent until that is seen
 		begin = "stty raw -echo ; echo "
 	}
-	c.echo = shlex.Quote(begin + pl.mark + " ; exec " + strings.Join(words, " "))
+	c.echo = shlex.Quote(begin + pl.mark + " ; exec " + quoteAll(argv))
 	c.wrapped = "/bin/sh -c " + c.echo
 	if name == "sudo" && p.Chdir != "" {
 		c.exe = "cd " + shlex.Quote(p.Chdir) + " && " + c.exe

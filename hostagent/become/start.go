@@ -186,7 +186,13 @@ func start(ctx context.Context, cfg Config, p Params, pl *plan) (*process, error
 	read := make(chan struct{})
 	go func() { // ends at the mark or with standard output; the caller reads on from there
 		defer close(read)
-		tell(w.readToMark(pl, &preamble, tell))
+		s := w.readToMark(pl, &preamble, tell)
+		if s == sawMark && pl.input != "" {
+			_, _ = io.WriteString(w.stdin, pl.input) // if that fails, the output ends
+			preamble.Reset()
+			s = w.readToMark(pl, &preamble, tell)
+		}
+		tell(s)
 	}()
 	if w.tty != nil {
 		go func() { // ends when the last process has closed the terminal

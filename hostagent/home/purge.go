@@ -14,6 +14,7 @@ import (
 	"volant/hostagent/become"
 	"volant/hostagent/idle"
 	"volant/hostagent/proc"
+	"volant/wire"
 )
 
 // How long the removal of one user's files may take, and how long it waits for a worker
@@ -34,10 +35,13 @@ type BecomeRecord struct {
 	Exe      string  `json:"exe,omitempty"`
 	Flags    *string `json:"flags,omitempty"`
 	Password bool    `json:"password,omitempty"` // a password is needed
+
+	Plugin *wire.BecomePlugin `json:"plugin,omitempty"`
 }
 
 func (b BecomeRecord) same(o BecomeRecord) bool {
 	return b.Method == o.Method && b.User == o.User && b.Exe == o.Exe && b.Password == o.Password &&
+		(b.Plugin == nil) == (o.Plugin == nil) && (b.Plugin == nil || b.Plugin.Line == o.Plugin.Line) &&
 		(b.Flags == nil) == (o.Flags == nil) && (b.Flags == nil || *b.Flags == *o.Flags)
 }
 
@@ -83,7 +87,7 @@ func (h Home) purgeWorkers(ctx context.Context) error {
 func purge(ctx context.Context, cfg become.Config, b BecomeRecord) error {
 	ctx, cancel := context.WithTimeout(ctx, purgeTimeout)
 	defer cancel()
-	w, err := become.Start(ctx, cfg, become.Params{Method: b.Method, User: b.User, Exe: b.Exe, Flags: b.Flags})
+	w, err := become.Start(ctx, cfg, become.Params{Method: b.Method, User: b.User, Exe: b.Exe, Flags: b.Flags, Plugin: b.Plugin})
 	if err != nil {
 		return err
 	}

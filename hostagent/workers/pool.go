@@ -56,6 +56,9 @@ func keyOf(o Client, b *wire.Become) workerKey {
 	}
 	k := workerKey{controller: o.Controller, become: strings.Join(
 		append([]string{b.Method, b.User, b.Exe, flags, b.Chdir, fmt.Sprint(b.Wrap)}, b.Prompts...), "\x00")}
+	if b.Plugin != nil {
+		k.become += "\x00" + b.Plugin.Line
+	}
 	if b.Password != "" {
 		k.session = o.Session
 		k.become += "\x00" + b.Password // in memory only; another password is another worker
@@ -161,7 +164,7 @@ func (p *Pool) start(ctx context.Context, key workerKey, b *wire.Become, made ru
 	}
 	proc, err := p.cfg.Start(ctx, cfg, become.Params{
 		Method: b.Method, User: b.User, Exe: b.Exe, Flags: b.Flags, Password: b.Password, Chdir: b.Chdir, Prompts: b.Prompts,
-		Wrap: b.Wrap, Timeout: time.Duration(b.Timeout) * time.Second,
+		Wrap: b.Wrap, Timeout: time.Duration(b.Timeout) * time.Second, Plugin: b.Plugin,
 	})
 	if err != nil {
 		return nil, err
@@ -194,7 +197,7 @@ func (p *Pool) recordBecome(b *wire.Become) {
 	if user == "" {
 		user = "root"
 	}
-	home.Home(dir).RecordBecome(home.BecomeRecord{Method: b.Method, User: user, Exe: b.Exe, Flags: b.Flags, Password: b.Password != ""})
+	home.Home(dir).RecordBecome(home.BecomeRecord{Method: b.Method, User: user, Exe: b.Exe, Flags: b.Flags, Password: b.Password != "", Plugin: b.Plugin})
 }
 
 // exitMessage is the end of a worker's standard error, or else err.

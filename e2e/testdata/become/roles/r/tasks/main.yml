@@ -1,0 +1,3 @@
+- raw: printenv GATE_USER
+  become_method: encoded
+  register: encoded

@@ -1,0 +1,2 @@
+#!/bin/sh
+echo "$GATE_USER $GATE_REALM"
