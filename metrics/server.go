@@ -64,6 +64,8 @@ type ServerState struct {
 	Paused        bool                 // no run begins
 	Undelivered   int                  // notices of a day
 	Connected     int                  // agents that call the server
+	Servers       map[string]int       // that share the database, by state
+	OwnRuns       int                  // that this server owns now
 	Expires       map[string]time.Time // what stops working then: a certificate, a token
 
 	// What has names of jobs and hosts, nil for who may not know them.
@@ -112,6 +114,11 @@ func (s *Server) Write(w io.Writer, now *ServerState) error {
 	gauge("volant_server_notices_undelivered", "Notices of the last day that have not arrived for certain.").WithLabelValues().Set(float64(now.Undelivered))
 	gauge("volant_server_database_bytes", "Size of the database.").WithLabelValues().Set(float64(now.DatabaseBytes))
 	gauge("volant_server_agents_connected", "Agents of hosts that nobody can reach, which are connected to the server.").WithLabelValues().Set(float64(now.Connected))
+	servers := gauge("volant_server_servers", "Servers that share the database, by state: up, draining, drained, down, shut out.", "state")
+	for is, n := range now.Servers {
+		servers.WithLabelValues(is).Set(float64(n))
+	}
+	gauge("volant_server_owned_runs", "Runs that this server owns now.").WithLabelValues().Set(float64(now.OwnRuns))
 	expires := gauge("volant_server_expires_timestamp_seconds", "When something stops working unless it is renewed.", "what")
 	for what, at := range now.Expires {
 		expires.WithLabelValues(label(what)).Set(seconds(at))

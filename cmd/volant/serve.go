@@ -28,8 +28,8 @@ type serveOptions struct {
 
 	Projects       []string `placeholder:"NAME,..." help:"With secret set: the projects that may use it."`
 	PassphraseFile string   `placeholder:"FILE" help:"With backup and restore: a file with the passphrase. Default: it is asked for."`
-	Action         string   `arg:"" optional:"" help:"admin, backup, restore, secret, reindex, import, check, schema or convert."`
-	Files          []string `arg:"" optional:"" sep:"none" help:"The file of a backup, - for standard output or input; records to import; the name of an administrator; the project whose volant.yml is checked; set NAME, list, rm NAME or rekey for secrets; or what Semaphore or AWX wrote out, and the folder for the new volant.yml."`
+	Action         string   `arg:"" optional:"" help:"admin, backup, restore, secret, reindex, import, check, schema, convert, servers, drain, undrain or shut-out."`
+	Files          []string `arg:"" optional:"" sep:"none" help:"The file of a backup, - for standard output or input; records to import; the name of an administrator; the server to drain, undrain or shut out; the project whose volant.yml is checked; set NAME, list, rm NAME or rekey for secrets; or what Semaphore or AWX wrote out, and the folder for the new volant.yml."`
 }
 
 // serveActions are what volant serve can do besides serving, with how many files each
@@ -48,6 +48,11 @@ var serveActions = map[string]struct {
 	"check":   {0, 1, checkJobs},
 	"schema":  {0, 0, jobsSchema},
 	"convert": {1, 2, convertJobs},
+
+	"servers":  {0, 0, onServers((*serversCommand).list)},
+	"drain":    {0, 1, onServers((*serversCommand).drain)},
+	"undrain":  {0, 1, onServers((*serversCommand).undrain)},
+	"shut-out": {1, 1, onServers((*serversCommand).shutOut)},
 }
 
 // serveMain is the server.

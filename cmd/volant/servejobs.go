@@ -30,9 +30,6 @@ func checkJobs(_ context.Context, j *project, _ string, opt *serveOptions) error
 	if len(mistakes) > 0 {
 		return &exit{code: run.CodeOptions}
 	}
-	for _, text := range f.Ahead() {
-		j.Display.Note("%s", text)
-	}
 	noun := "jobs"
 	if len(f.Jobs) == 1 {
 		noun = "job"

@@ -3,6 +3,7 @@ package server
 import (
 	"context"
 	"crypto/ed25519"
+	"encoding/hex"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -35,7 +36,7 @@ func (s *Server) newRelay(ctx context.Context) error {
 	if s.Settings.Relay.Listen == "" {
 		return nil
 	}
-	key, err := RelayKey(s.Dir)
+	key, err := s.cluster.RelayKey(ctx, filepath.Join(s.Dir, relayKey))
 	if err != nil {
 		return err
 	}
@@ -44,21 +45,21 @@ func (s *Server) newRelay(ctx context.Context) error {
 		return err
 	}
 	hosts := relay.NewHosts(s.db, s.Log)
-	s.enrolled = make(chan struct{}, 1)
-	hosts.Changed = func() {
-		select {
-		case s.enrolled <- struct{}{}:
-		default: // it is known that there is something new
-		}
-	}
+	hosts.Changed = func() { s.db.Notify(callersTopic) }
 	s.writeInventories(ctx, hosts)
 	web := &relay.Web{Hosts: hosts, Agents: s.Agents, Address: s.Settings.Relay.Address, Key: id.Public(), Log: s.Log, Controllers: s.controllers}
 	if err := s.writeCall(ctx, hosts, id.Public()); err != nil {
 		return err
 	}
 	s.relay = relay.New(relay.Options{Identity: id, Hosts: hosts, Address: s.Settings.Relay.Address, Web: web.Handler(), Log: s.Log})
+	if s.db.Shared() {
+		s.relay.Peers = &relay.Peers{Addresses: s.cluster.Relays, Token: hex.EncodeToString(s.cluster.Sealer.Derive("relay peers"))}
+	}
 	return nil
 }
+
+// callersTopic is notified when hosts that call came or went, on any server.
+const callersTopic = "callers"
 
 // restAfterInventory says how long after an inventory was written the next one waits, so many
 // times as long as it took: thousands of hosts may be enrolled at once.
@@ -66,15 +67,18 @@ const restAfterInventory = 10
 
 // keepInventories writes the inventories of hosts that call when some came or went, until ctx
 // ends.
-func (s *Server) keepInventories(ctx context.Context) {
+func (s *Server) keepInventories(ctx context.Context, changed <-chan struct{}) {
 	for {
 		select {
-		case <-s.enrolled:
+		case <-changed:
 		case <-ctx.Done():
 			return
 		}
 		begun := time.Now()
 		s.writeInventories(ctx, s.relay.Hosts)
+		if s.db.Shared() {
+			_ = s.relay.DropRemoved(ctx) // writeInventories has reported a database that fails
+		}
 		select {
 		case <-time.After(restAfterInventory * time.Since(begun)):
 		case <-ctx.Done():
@@ -145,9 +149,9 @@ func (s *Server) connected() map[string]time.Time {
 	return s.relay.Names()
 }
 
-// controllers are the keys of the server's runs.
+// controllers are the keys of the runs of all servers.
 func (s *Server) controllers() (map[string]ed25519.PublicKey, error) {
-	out := map[string]ed25519.PublicKey{}
+	out := s.cluster.Controllers()
 	for dir, u := range s.runner.StateDirs() {
 		name := s.Name
 		if u != nil {
@@ -207,10 +211,15 @@ func (s *Server) serveRelay(ctx context.Context) error {
 	}
 	ctx, cancel := context.WithCancel(ctx) // also where serving fails
 	defer cancel()
+	changed, stop := s.db.Listen(callersTopic)
+	defer stop()
+	if s.db.Shared() {
+		s.db.Notify(callersTopic) // others may have enrolled hosts since newRelay
+	}
 	kept := make(chan struct{})
 	go func() { // ends with ctx
 		defer close(kept)
-		s.keepInventories(ctx)
+		s.keepInventories(ctx, changed)
 	}()
 	err = s.relay.Serve(ctx, udp, tcp, local...)
 	cancel()

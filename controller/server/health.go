@@ -83,12 +83,13 @@ func (s *Server) state(ctx context.Context) (metrics.ServerState, error) {
 	tokens, terr := s.access.Expiring(ctx, tokensWithin)
 	paused, perr := s.runner.Paused(ctx)
 	undelivered, nerr := s.notifier.Undelivered(ctx)
-	if err = errors.Join(err, ferr, terr, perr, nerr); err != nil {
+	servers, ownRuns, serr := s.serversByState(ctx)
+	if err = errors.Join(err, ferr, terr, perr, nerr, serr); err != nil {
 		return metrics.ServerState{}, err
 	}
 	s.sums.state = metrics.ServerState{
 		Runs: runs, Hosts: fleet.ByState(), IndexDelay: s.live.Delay(now), ScheduleDelay: s.runner.Late(), DatabaseBytes: s.db.Size(ctx), Expires: map[string]time.Time{},
-		Findings: fleet.Open(), Paused: paused != nil, Undelivered: undelivered,
+		Findings: fleet.Open(), Paused: paused != nil, Undelivered: undelivered, Servers: servers, OwnRuns: ownRuns,
 	}
 	if s.certificates != nil {
 		s.sums.state.Expires["certificate"] = s.certificates.expires()

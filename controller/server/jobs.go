@@ -24,6 +24,7 @@ func (s *Server) jobs() []job {
 			return s.history.Clean(ctx, s.Settings.Keep.Records(), now)
 		}},
 		{"forgetting old schedules", 24 * time.Hour, s.runner.Forget},
+		{"forgetting old servers", 24 * time.Hour, s.cluster.Forget},
 		{"forgetting old notices", 24 * time.Hour, s.notifier.Forget},
 		{"telling runs that old records are looked after", time.Hour, func(_ context.Context, now time.Time) error {
 			return s.history.Records().Tended(now)

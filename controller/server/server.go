@@ -8,6 +8,7 @@
 //	live      runs that go on
 //	access    who may do what
 //	runner    jobs and their schedules
+//	cluster   leases and keys of servers that share a database
 //	notify    tells people when the outcome of a job changes
 //	pages     what a browser shows
 //	relay     where agents call that nobody can reach
@@ -31,6 +32,7 @@ import (
 	"volant/controller/server/access"
 	"volant/controller/server/api"
 	"volant/controller/server/backup"
+	"volant/controller/server/cluster"
 	"volant/controller/server/datadir"
 	"volant/controller/server/history"
 	"volant/controller/server/live"
@@ -63,8 +65,8 @@ type Server struct {
 	history      *history.History
 	runner       *runner.Runner
 	notifier     *notify.Notifier
-	relay        *relay.Relay  // nil: no agent calls
-	enrolled     chan struct{} // holds one when hosts that call came or went
+	relay        *relay.Relay // nil: no agent calls
+	cluster      *cluster.Member
 	live         *live.Watcher
 	receiver     *record.Receiver
 	access       *access.Access
@@ -112,6 +114,9 @@ func Open(ctx context.Context, o Options) (*Server, error) {
 			}
 		}
 	}
+	if err := s.join(ctx); err != nil {
+		return nil, errors.Join(err, s.Close())
+	}
 	address := o.Settings.Address(listening(o.Settings.Listen))
 	if s.notifier, err = notify.New(notify.Config{
 		DB: s.db, History: s.history, Settings: o.Settings, Address: address, Wants: s.runner.Notify, Secret: s.runner.OwnSecret, Log: o.Log, Now: time.Now,
@@ -155,7 +160,7 @@ func (s *Server) Separates() bool { return s.runner.Separates() }
 // Close closes the data directory.
 func (s *Server) Close() error {
 	s.receiver.Close()
-	return errors.Join(s.db.Close(), s.lock.Close())
+	return errors.Join(s.cluster.Close(), s.db.Close(), s.lock.Close())
 }
 
 // Limits of requests.
@@ -201,6 +206,8 @@ func (s *Server) Serve(ctx context.Context, l net.Listener) error {
 		case <-ctx.Done():
 		}
 	}()
+	member := make(chan error, 1)
+	go func() { member <- s.cluster.Run(ctx) }() // ends with ctx
 	called := make(chan error, 1)
 	go func() { called <- s.serveRelay(ctx) }() // ends with ctx
 	h := &http.Server{
@@ -223,6 +230,8 @@ func (s *Server) Serve(ctx context.Context, l net.Listener) error {
 		watched <- nil
 	case err = <-called:
 		called <- nil
+	case err = <-member:
+		member <- nil
 	}
 	cancel()
 	closing, done := context.WithTimeout(context.WithoutCancel(ctx), closeWithin)
@@ -233,5 +242,5 @@ func (s *Server) Serve(ctx context.Context, l net.Listener) error {
 	<-worked
 	<-kept
 	<-told
-	return errors.Join(err, <-watched, <-ran, <-called)
+	return errors.Join(err, <-watched, <-ran, <-called, <-member)
 }

@@ -31,6 +31,8 @@ var rules = []rule{
 	{path: "/api/v1/facts", read: Viewer, write: Operator, report: true},
 	{path: "/api/v1/access", read: Administrator, write: Administrator},
 	{path: "/api/v1/access", read: Administrator, write: Administrator},
+	{path: "/api/v1/servers", read: Viewer, write: Administrator},
+	{path: "/servers", read: Viewer, write: Administrator},
 	{path: "/account", read: Viewer, write: Viewer, person: true},
 	{path: "/logout", read: Viewer, write: Viewer, person: true},
 	{path: "/access", read: Administrator, write: Administrator},

@@ -66,6 +66,7 @@ func Register(mux humago.Mux, o Options) *API {
 	a.access()
 	a.callers()
 	a.jobs()
+	a.servers()
 	mux.HandleFunc("/api/", func(w http.ResponseWriter, r *http.Request) {
 		Problem(w, http.StatusNotFound, "There is no such operation; /openapi.json lists them.")
 	})

@@ -32,6 +32,8 @@ type request struct {
 	Run     string       `json:"run,omitempty" doc:"The name of its run, as soon as there is one"`
 	Error   string       `json:"error,omitempty"`
 	Waits   string       `json:"waits,omitempty" doc:"What it waits for"`
+	Server  string       `json:"server,omitempty" doc:"The id of the server that runs it; before that, of the one that was asked"`
+	Retry   int64        `json:"retry,omitempty" doc:"The request that runs the job again, since this run was interrupted"`
 }
 
 func (a *API) requestOf(ctx context.Context, q *runner.Request) (*answer[request], error) {
@@ -39,7 +41,7 @@ func (a *API) requestOf(ctx context.Context, q *runner.Request) (*answer[request
 	if err != nil {
 		return nil, a.failed(err)
 	}
-	return &answer[request]{request{q.ID, q.Project, q.Job, q.State, q.Who, q.Asked, q.Run, q.Error, waits}}, nil
+	return &answer[request]{request{q.ID, q.Project, q.Job, q.State, q.Who, q.Asked, q.Run, q.Error, waits, q.Server, q.Retry}}, nil
 }
 
 // runInput is a run that is asked for.

@@ -22,6 +22,10 @@ const (
 	Projects = "projects"
 	// Enrolled is the inventory of hosts whose agents call.
 	Enrolled = "enrolled.yml"
+	// ClusterID names the server among those that share a database.
+	ClusterID = "cluster.id"
+	// Lease tells runs whether their server still owns them.
+	Lease = "server.lease"
 	// lockName is a file whose lock the server holds. It goes with the process, however
 	// that ends.
 	lockName = "server.lock"
@@ -55,6 +59,15 @@ func Lock(dir string) (*os.File, error) {
 	return f, nil
 }
 
+// InUse tells whether a server runs on the directory.
+func InUse(dir string) bool {
+	f, err := Lock(dir)
+	if err == nil {
+		_ = f.Close() // only locked
+	}
+	return errors.Is(err, ErrInUse)
+}
+
 // Own gives a file that root made in the directory to the directory's owner, as which the
 // server runs.
 func Own(dir, path string) error {
@@ -85,7 +98,7 @@ var scratch = []string{".backup-", ".restoring", ".volant-", ".import-", ".cache
 func Scratch(name string) bool {
 	base := filepath.Base(name)
 	switch base {
-	case lockName, Database + "-wal", Database + "-shm", Database + "-journal":
+	case lockName, Lease, Database + "-wal", Database + "-shm", Database + "-journal":
 		return true
 	}
 	return filepath.Ext(base) == ".new" || slices.ContainsFunc(scratch, func(prefix string) bool { return strings.HasPrefix(base, prefix) })

@@ -169,17 +169,6 @@ func requirements(f *yamlfile.File, dir string, named []yamlfile.At[string]) []s
 	return out
 }
 
-// Ahead names what the file asks for and this release does not do yet.
-func (f *File) Ahead() []string {
-	var out []string
-	for _, j := range f.Jobs {
-		if j.Retry {
-			out = append(out, "This release does not follow retry of the job "+j.Name+" yet.")
-		}
-	}
-	return out
-}
-
 func nameForm(name string) bool {
 	return name != "" && strings.Trim(name, ".") != "" && // which would lead elsewhere in an address
 		len(name) <= 100 && utf8.ValidString(name) && strings.Trim(name, " ") == name &&

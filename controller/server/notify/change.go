@@ -103,6 +103,9 @@ func (o *over) outcome() string {
 	if o.limited {
 		return ""
 	}
+	if strings.HasPrefix(o.text, runner.ServerLost) {
+		return string(record.StateInterrupted)
+	}
 	if o.state == "broken" {
 		if runner.ByItself(o.who) {
 			return "failed"

@@ -27,11 +27,15 @@ func (h *Hosts) Inventory(ctx context.Context, socket string) ([]byte, error) {
 		Children map[string]*group `json:"children"`
 	}{group{map[string]map[string]string{}}, map[string]*group{}}
 	for _, o := range list {
+		o.Name = plain.Replace(o.Name) // others may write to the database
 		all.Hosts[o.Name] = map[string]string{
-			"ansible_connection": "volant.relay", "ansible_user": o.User, "volant_relay": socket, "volant_agent_key": encoded(o.Agent),
-			"volant_seen": o.Seen.UTC().Format(time.RFC3339), "volant_system": plain.Replace(o.System), "volant_address": o.Address,
+			"ansible_connection": "volant.relay", "ansible_user": plain.Replace(o.User), "volant_relay": socket, "volant_agent_key": encoded(o.Agent),
+			"volant_seen": o.Seen.UTC().Format(time.RFC3339), "volant_system": plain.Replace(o.System), "volant_address": plain.Replace(o.Address),
 		}
 		for _, name := range o.Groups {
+			if !groupForm.MatchString(name) {
+				continue
+			}
 			if all.Children[name] == nil {
 				all.Children[name] = &group{map[string]map[string]string{}}
 			}

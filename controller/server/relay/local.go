@@ -65,24 +65,32 @@ func (r *Relay) lead(ctx context.Context, run io.ReadWriteCloser, key ed25519.Pu
 
 // open opens a stream to an agent. Where there is none, the answer for the run says why.
 func (r *Relay) open(ctx context.Context, key ed25519.PublicKey) (io.ReadWriteCloser, wire.Welcome) {
-	a := r.find(ctx, key)
-	if a == nil {
-		return nil, wire.Welcome{Refused: r.Hosts.absent(ctx, key)}
+	switch here, at := r.find(ctx, key); {
+	case here != nil:
+		return here.open(ctx)
+	case at != nil:
+		return at.open(ctx, key)
 	}
-	stream, err := a.conn.OpenStream(ctx)
-	if err != nil {
-		return nil, wire.Welcome{Refused: "the agent has just left"}
-	}
-	return wire.Channel{Stream: stream}, wire.Welcome{Streams: a.streams}
+	return nil, wire.Welcome{Refused: r.Hosts.absent(ctx, key)}
 }
 
-// find returns an agent that is connected. It waits for one only while all come back after a
-// start of the relay.
-func (r *Relay) find(ctx context.Context, key ed25519.PublicKey) *agent {
+// open is Relay.open for an agent that is connected here. A nil agent has left.
+func (a *agent) open(ctx context.Context) (io.ReadWriteCloser, wire.Welcome) {
+	if a != nil {
+		if stream, err := a.conn.OpenStream(ctx); err == nil {
+			return wire.Channel{Stream: stream}, wire.Welcome{Streams: a.streams}
+		}
+	}
+	return nil, wire.Welcome{Refused: "the agent has just left"}
+}
+
+// find returns an agent that is connected here, or the peer that has it. It waits for one only
+// while agents come back after a start of the relay or the loss of a peer.
+func (r *Relay) find(ctx context.Context, key ed25519.PublicKey) (here *agent, at *peer) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if a := r.agents[string(key)]; a != nil || time.Since(r.Begun) > comeBack {
-		return a
+	if here, at, _ = r.locate(key); here != nil || at != nil || time.Since(r.Begun) > comeBack && time.Since(r.peerLost) > comeBack {
+		return here, at
 	}
 	came := r.awaited[string(key)]
 	if came == nil {
@@ -96,5 +104,14 @@ func (r *Relay) find(ctx context.Context, key ed25519.PublicKey) *agent {
 	case <-time.After(waitFor):
 	}
 	r.mu.Lock()
-	return r.agents[string(key)]
+	here, at, _ = r.locate(key)
+	return here, at
+}
+
+// arrived wakes the runs that wait for an agent. The caller holds mu.
+func (r *Relay) arrived(key ed25519.PublicKey) {
+	if came := r.awaited[string(key)]; came != nil {
+		close(came)
+		delete(r.awaited, string(key))
+	}
 }

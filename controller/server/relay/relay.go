@@ -33,6 +33,7 @@ type Options struct {
 	Log *slog.Logger
 	// Begun is when the server started, zero for now: agents take a while to come back.
 	Begun time.Time
+	Peers *Peers // nil for a single server
 }
 
 // Relay knows which agents are connected.
@@ -41,9 +42,12 @@ type Relay struct {
 
 	greeted chan struct{} // holds one for each agent that has not said yet who it is
 
-	mu      sync.Mutex
-	agents  map[string]*agent        // by key
-	awaited map[string]chan struct{} // by key: closed when that agent connects
+	mu       sync.Mutex
+	agents   map[string]*agent        // by key
+	awaited  map[string]chan struct{} // by key: closed when that agent connects
+	version  uint64                   // of agents, for peers
+	peers    map[*peer]bool
+	peerLost time.Time // when a peer last stopped answering
 }
 
 // agent is one that is connected.
@@ -59,7 +63,7 @@ func New(o Options) *Relay {
 	if o.Begun.IsZero() {
 		o.Begun = time.Now()
 	}
-	return &Relay{Options: o, greeted: make(chan struct{}, maxNew), agents: map[string]*agent{}, awaited: map[string]chan struct{}{}}
+	return &Relay{Options: o, greeted: make(chan struct{}, maxNew), agents: map[string]*agent{}, awaited: map[string]chan struct{}{}, version: 1, peers: map[*peer]bool{}}
 }
 
 const (
@@ -93,7 +97,7 @@ func (r *Relay) Serve(ctx context.Context, udp *net.UDPConn, tcp net.Listener, l
 	var work sync.WaitGroup
 	defer func() { cancel(); work.Wait() }()
 	web := &pool{conns: make(chan net.Conn), closed: make(chan struct{}), at: tcp.Addr()}
-	h := &http.Server{Handler: r.Web, ReadHeaderTimeout: headerWithin, ReadTimeout: headerWithin, WriteTimeout: httpWithin, ErrorLog: slog.NewLogLogger(r.Log.Handler(), slog.LevelDebug)}
+	h := &http.Server{Handler: r.web(ctx), ReadHeaderTimeout: headerWithin, ReadTimeout: headerWithin, WriteTimeout: httpWithin, ErrorLog: slog.NewLogLogger(r.Log.Handler(), slog.LevelDebug)}
 	end := sync.OnceFunc(func() {
 		r.endAll()
 		_ = e.Close()
@@ -107,6 +111,7 @@ func (r *Relay) Serve(ctx context.Context, udp *net.UDPConn, tcp net.Listener, l
 	for _, l := range local {
 		work.Go(func() { r.acceptRuns(ctx, l) }) // ends with l
 	}
+	work.Go(func() { r.keepPeers(ctx) })             // ends with ctx
 	work.Go(func() { r.Hosts.Keep(ctx, r.present) }) // ends with ctx
 	for {
 		conn, err := l.Accept(ctx)
@@ -177,10 +182,8 @@ func (r *Relay) keep(ctx context.Context, conn session.Conn) {
 	r.mu.Lock()
 	before := r.agents[string(key)]
 	r.agents[string(key)] = a
-	if came := r.awaited[string(key)]; came != nil {
-		close(came)
-		delete(r.awaited, string(key))
-	}
+	r.version++
+	r.arrived(key)
 	r.mu.Unlock()
 	if before != nil {
 		_ = before.conn.Close(session.CodeReplaced, "the agent has called again")
@@ -192,6 +195,7 @@ func (r *Relay) keep(ctx context.Context, conn session.Conn) {
 	r.mu.Lock()
 	if r.agents[string(key)] == a {
 		delete(r.agents, string(key))
+		r.version++
 	}
 	r.mu.Unlock()
 	r.Hosts.left(key)
@@ -246,14 +250,12 @@ func (r *Relay) Withdraw(key ed25519.PublicKey) {
 	}
 }
 
-// Connected tells since when an agent is connected; zero: it is not.
+// Connected tells since when an agent is connected to any server; zero: it is not.
 func (r *Relay) Connected(key ed25519.PublicKey) time.Time {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if a := r.agents[string(key)]; a != nil {
-		return a.since
-	}
-	return time.Time{}
+	_, _, since := r.locate(key)
+	return since
 }
 
 // Names are the hosts that are connected, and since when.
@@ -261,6 +263,11 @@ func (r *Relay) Names() map[string]time.Time {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	out := make(map[string]time.Time, len(r.agents))
+	for p := range r.peers {
+		for _, a := range p.agents {
+			out[a.Name] = a.Since
+		}
+	}
 	for _, a := range r.agents {
 		out[a.name] = a.since
 	}

@@ -61,17 +61,10 @@ func (r *Runner) checkCommand(p *access.Person, project string, j *jobs.Job, c *
 		return nil, mistake("You may not run commands on the hosts of %s. Its %s names the groups that may, under adhoc.", project, jobs.Name)
 	}
 	c.Module = cmp.Or(c.Module, "command")
+	if err := c.staysOnHosts(j); err != nil {
+		return nil, err
+	}
 	switch {
-	case strings.TrimSpace(c.Pattern) == "":
-		return nil, mistake("Say on which hosts this is to run.")
-	case strings.Contains(c.Pattern, "{{"), strings.Contains(c.Pattern, "{%"), strings.Contains(c.Pattern, "{#"):
-		return nil, mistake("The hosts of a command cannot be a template: templates run programs on the server.")
-	case !moduleForm.MatchString(c.Module):
-		return nil, mistake("%q is no name of a module.", c.Module)
-	case !j.Adhoc.May(c.Module):
-		return nil, mistake("The server does not run %s by itself, since it may work on the server, too. %s can name it under adhoc.modules.", c.Module, jobs.Name)
-	case c.BecomeUser != "" && !userForm.MatchString(c.BecomeUser):
-		return nil, mistake("%q is no name of a user.", c.BecomeUser)
 	case strings.Contains(c.Args, record.Hidden):
 		return nil, mistake("The arguments have %s in place of a secret. Type them again.", record.Hidden)
 	case len(c.Args) > maxArguments:
@@ -85,10 +78,33 @@ func (r *Runner) checkCommand(p *access.Person, project string, j *jobs.Job, c *
 	return secret, nil
 }
 
+// staysOnHosts refuses a command that could run code on the server. It is checked again at the
+// start: the project may have changed, and others may write to the database.
+func (c *Command) staysOnHosts(j *jobs.Job) error {
+	switch {
+	case j.Adhoc == nil:
+		return mistake("The job %s takes no command.", j.Name)
+	case strings.TrimSpace(c.Pattern) == "":
+		return mistake("Say on which hosts this is to run.")
+	case strings.Contains(c.Pattern, "{{"), strings.Contains(c.Pattern, "{%"), strings.Contains(c.Pattern, "{#"):
+		return mistake("The hosts of a command cannot be a template: templates run programs on the server.")
+	case !moduleForm.MatchString(c.Module):
+		return mistake("%q is no name of a module.", c.Module)
+	case !j.Adhoc.May(c.Module):
+		return mistake("The server does not run %s by itself, since it may work on the server, too. %s can name it under adhoc.modules.", c.Module, jobs.Name)
+	case c.BecomeUser != "" && !userForm.MatchString(c.BecomeUser):
+		return mistake("%q is no name of a user.", c.BecomeUser)
+	}
+	return nil
+}
+
 // adhocCommand is the command line of an ad-hoc command. Where it may run is up to the job: a
 // limit also keeps it off the server itself.
 func (r *Runner) adhocCommand(ctx context.Context, q *Request, j *jobs.Job, secret map[string]string, texts *given) ([]string, error) {
 	c := q.Options.Command
+	if err := c.staysOnHosts(j); err != nil {
+		return nil, err
+	}
 	text := c.Args
 	if c.Hidden {
 		var ok bool

@@ -1,7 +1,9 @@
 package runner
 
 import (
+	"cmp"
 	"context"
+	"database/sql"
 	"fmt"
 	"slices"
 	"strings"
@@ -63,8 +65,15 @@ func (r *Runner) catchUp(ctx context.Context) error {
 		if len(back) > 1 {
 			hosts = fmt.Sprintf("%d hosts are back, which", len(back))
 		}
-		_, err = r.Ask(access.With(ctx, &access.Person{Name: scheduler, Role: access.Operator}), p.project, p.job.Name,
-			Options{Check: p.Check, Limit: strings.Join(back, ",")}, hosts+" missed the last run.")
+		_, err = r.ask(access.With(ctx, &access.Person{Name: scheduler, Role: access.Operator}), p.project, p.job.Name,
+			Options{Check: p.Check, Limit: strings.Join(back, ",")}, hosts+" missed the last run.", func(tx *sql.Tx, request int64) error {
+				others, err := readRequests(ctx, tx, isOpen+" AND project = $1 AND job = $2 AND id <> $3", p.project, p.job.Name, request)
+				if len(others) > 0 || err != nil { // another server has just asked
+					return cmp.Or(err, errTwice)
+				}
+				return nil
+			})
+		err = ignoring(err, errTwice)
 		if m, ok := err.(Mistake); ok { //nolint:errorlint // it is never wrapped
 			r.Log.Info("A job is not made up for now", "project", p.project, "job", p.job.Name, "reason", string(m)) // its window is closed, for example
 			continue

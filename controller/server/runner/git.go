@@ -82,6 +82,7 @@ func (r *Runner) Fetch(ctx context.Context, name string) error {
 	ctx, cancel := context.WithTimeout(ctx, fetchWithin)
 	defer cancel()
 	before := filepath.Base(r.place(name))
+	shared, sharedErr := r.sharedCommit(ctx, name)
 	commit, branch, err := r.checkout(ctx, name, p)
 	var mistakes []string
 	if err != nil {
@@ -97,7 +98,14 @@ func (r *Runner) Fetch(ctx context.Context, name string) error {
 	repo.mistakes, repo.commit = mistakes, commit
 	delete(r.files, name)
 	r.mu.Unlock()
+	if r.DB.Shared() { // without the database, followCommits shares the commit later
+		before, err = shared, errors.Join(err, sharedErr)
+		defer r.look()
+	}
 	if err != nil || len(mistakes) > 0 || commit == before {
+		return err
+	}
+	if moved, err := r.shareCommit(ctx, name, before, commit); !moved || err != nil {
 		return err
 	}
 	r.pushed(ctx, name, branch, before)

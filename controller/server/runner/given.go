@@ -15,9 +15,9 @@ import (
 // the last process that has them, however that ends. So secrets are in no argument, no
 // environment and no directory, and a run needs nothing of the server after its start.
 type given struct {
-	texts  []string
-	record *os.File     // behind the texts; may be nil
-	user   *osuser.User // that the process works as
+	texts []string
+	files []*os.File   // behind the texts: the lease and the record
+	user  *osuser.User // that the process works as
 }
 
 // add returns the path by which the process opens a text.
@@ -27,28 +27,33 @@ func (g *given) add(text string) string {
 }
 
 // next is the number of the next open file: three are standard input and output.
-func (g *given) next() int { return 3 + len(g.texts) }
+func (g *given) next() int { return 3 + len(g.texts) + len(g.files) }
+
+// addFile takes over an open file and returns its number in the process. No text may follow.
+func (g *given) addFile(f *os.File) int {
+	g.files = append(g.files, f)
+	return g.next() - 1
+}
+
+func (g *given) close() (err error) {
+	for _, f := range g.files {
+		err = errors.Join(err, f.Close())
+	}
+	return err
+}
 
 // start starts a process with the texts.
 func (g *given) start(cmd *exec.Cmd) (err error) {
-	defer func() {
-		if g.record != nil && len(cmd.ExtraFiles) <= len(g.texts) {
-			cmd.ExtraFiles = append(cmd.ExtraFiles, g.record) // it did not come to that
-		}
-		for _, f := range cmd.ExtraFiles { // the process has its own
-			err = errors.Join(err, f.Close())
-		}
-	}()
+	defer func() { err = errors.Join(err, g.close()) }() // the process has its own
+	behind := g.files
 	for _, text := range g.texts {
 		var f *os.File
 		if err := g.user.Do(func() (err error) { f, err = memoryFile(text); return err }); err != nil {
 			return fmt.Errorf("handing secrets over: %w", err)
 		}
-		cmd.ExtraFiles = append(cmd.ExtraFiles, f)
+		cmd.ExtraFiles, g.files = append(cmd.ExtraFiles, f), append(g.files, f)
 	}
-	if g.record != nil {
-		cmd.ExtraFiles = append(cmd.ExtraFiles, g.record)
-	}
+	cmd.ExtraFiles = append(cmd.ExtraFiles, behind...)
 	return cmd.Start()
 }
 

@@ -36,7 +36,7 @@ func (r *Runner) Successes(ctx context.Context) (map[string]Success, error) {
 			var last, first int64
 			err := r.DB.Read().QueryRowContext(ctx, `SELECT coalesce((SELECT r.ended FROM runs r WHERE r.job = j.id AND r.state IN ('ok', 'changed') AND NOT r.checked AND r.limited = j.limited ORDER BY r.id DESC LIMIT 1), 0),
 				coalesce((SELECT r.begun FROM runs r WHERE r.job = j.id ORDER BY r.id LIMIT 1), 0)
-				FROM (SELECT id, $1 AS limited FROM jobs WHERE name = $2) j`, p.job.Limit, name).Scan(&last, &first)
+				FROM (SELECT id, CAST($1 AS TEXT) AS limited FROM jobs WHERE name = $2) j`, p.job.Limit, name).Scan(&last, &first)
 			if err != nil && !errors.Is(err, sql.ErrNoRows) {
 				return nil, fmt.Errorf("reading the last success of a job: %w", err)
 			}

@@ -21,7 +21,7 @@ type Project struct {
 	// Mistakes are those of its volant.yml, each with its place. As long as there are
 	// some, the jobs are those of the last file without.
 	Mistakes []string
-	Ahead    []string // what the file asks for and this release does not do
+	Ahead    []string // what the file asks for and the server's settings lack
 
 	requirements []string // files that name what runs need
 }
@@ -88,7 +88,7 @@ func (r *Runner) project(name string) *Project {
 		p.Mistakes = append(p.Mistakes, jobs.Line(m))
 	}
 	if len(mistakes) == 0 {
-		p.Jobs, p.Ahead, p.requirements = f.Jobs, append(f.Ahead(), r.nobody(f.Jobs)...), f.Requirements
+		p.Jobs, p.Ahead, p.requirements = f.Jobs, r.nobody(f.Jobs), f.Requirements
 	}
 	if repo := r.repositories[name]; repo != nil { // of a newer commit that is not used
 		p.Mistakes = append(p.Mistakes, repo.mistakes...)

@@ -16,6 +16,7 @@ import (
 	"volant/controller/server/access"
 	"volant/controller/server/jobs"
 	"volant/controller/server/yamlfile"
+	"volant/wire"
 )
 
 // State is where a request is.
@@ -73,6 +74,18 @@ type Request struct {
 	Begun        time.Time
 	Run          string
 	Error        string
+	Server       string // the id of its owner; before it runs, of the server that was asked
+	Attempt      int    // 1, and higher for retries
+	Retry        int64  // the request that repeats it; 0 for none
+
+	hosts         int    // an estimate
+	sealed        string // secret answers
+	stop, stopped int64  // interrupts that were asked for, and sent
+	mayRetry      bool
+
+	// While it is claimed:
+	beside []*Request // the running requests that it does not conflict with
+	fence  *wire.Fence
 }
 
 // Mistake is an error that whoever asks can put right. Its text is shown as it is.
@@ -98,7 +111,7 @@ func (r *Runner) AskOnce(ctx context.Context, project, job string, o Options, re
 	q, err := r.ask(ctx, project, job, o, reason, func(tx *sql.Tx, request int64) error {
 		err := tx.QueryRowContext(ctx, `SELECT a.id FROM requests b JOIN requests a ON a.id BETWEEN b.id - 100 AND b.id - 1
 			WHERE b.id = $1 AND a.project = b.project AND a.job = b.job AND a.who = b.who AND a.options = b.options AND a.reason = b.reason
-				AND abs(b.asked - a.asked) < CASE WHEN a.state = 'over' THEN $2 ELSE $3 END AND a.state <> 'withdrawn' ORDER BY a.id LIMIT 1`,
+				AND abs(b.asked - a.asked) < CASE WHEN a.state = 'over' THEN CAST($2 AS BIGINT) ELSE $3 END AND a.state <> 'withdrawn' ORDER BY a.id LIMIT 1`,
 			request, doubleClick.Milliseconds(), twiceWithin.Milliseconds()).Scan(&first)
 		if errors.Is(err, sql.ErrNoRows) {
 			return nil
@@ -179,18 +192,18 @@ func (r *Runner) ask(ctx context.Context, project, job string, o Options, reason
 	if changes && !o.Anyway && !r.InWindow(j) {
 		return nil, mistake("Hosts may not be changed now: the windows of this job are closed. Check mode is possible at any time.")
 	}
-	q := &Request{Project: project, Job: job, State: Waiting, Who: p.Name, Reason: reason, Asked: r.Now()}
+	q := &Request{Project: project, Job: job, State: Waiting, Who: p.Name, Reason: reason, Asked: r.Now(), Server: r.Cluster.ID, Attempt: 1}
 	if o.Commit = ""; changes && j.Approve != "" {
 		q.State, o.Commit = Asked, r.commit(project)
 	}
 	q.Options = o
 	options, err := json.Marshal(o)
-	if err != nil {
+	if err := errors.Join(err, r.sealAnswers(q, secret)); err != nil {
 		return nil, err
 	}
 	err = r.DB.Write(ctx, func(tx *sql.Tx) error {
-		err := tx.QueryRowContext(ctx, "INSERT INTO requests (project, job, state, options, who, reason, asked) VALUES ($1, $2, $3, $4, $5, $6, $7) RETURNING id",
-			q.Project, q.Job, string(q.State), string(options), q.Who, q.Reason, q.Asked.UnixMilli()).Scan(&q.ID)
+		err := tx.QueryRowContext(ctx, "INSERT INTO requests (project, job, state, options, who, reason, asked, server, sealed) VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9) RETURNING id",
+			q.Project, q.Job, string(q.State), string(options), q.Who, q.Reason, q.Asked.UnixMilli(), q.Server, q.sealed).Scan(&q.ID)
 		if err != nil {
 			return err
 		}
@@ -199,11 +212,12 @@ func (r *Runner) ask(ctx context.Context, project, job string, o Options, reason
 	if err != nil {
 		return nil, fmt.Errorf("asking for a run: %w", err)
 	}
-	if len(secret) > 0 {
+	if len(secret) > 0 && q.sealed == "" {
 		r.mu.Lock()
 		r.secrets[q.ID] = secret
 		r.mu.Unlock()
 	}
+	r.changed()
 	r.look() // before the log, which may wait for the database
 	r.Access.Log(ctx, "run asked for", project+"/"+job, q.told())
 	r.History.Changes.Add() // whoever has to agree sees it
@@ -262,6 +276,9 @@ func (r *Runner) commit(project string) string {
 
 // allowed says why a request must not begin, although it was right when it was asked for.
 func (r *Runner) allowed(ctx context.Context, q *Request) error {
+	if q.stop > 0 { // while its server was about to start it
+		return mistake("It was cancelled before it began.")
+	}
 	if q.Approved != "" && q.Options.Commit != r.commit(q.Project) {
 		return mistake("The project has changed since %s agreed to this run. Ask for it again.", q.Approved)
 	}
@@ -346,8 +363,18 @@ func (r *Runner) Latest(ctx context.Context, project, job string) ([]*Request, e
 	return r.requests(ctx, "project = $1 AND job = $2 AND run = '' ORDER BY id DESC LIMIT 5", project, job)
 }
 
-func (r *Runner) requests(ctx context.Context, where string, args ...any) (out []*Request, err error) {
-	rows, err := r.DB.Read().QueryContext(ctx, "SELECT id, project, job, state, options, who, reason, asked, approved, begun, run, error FROM requests WHERE "+where, args...)
+func (r *Runner) requests(ctx context.Context, where string, args ...any) ([]*Request, error) {
+	return readRequests(ctx, r.DB.Read(), where, args...)
+}
+
+// querier is the database or a transaction.
+type querier interface {
+	QueryContext(context.Context, string, ...any) (*sql.Rows, error)
+}
+
+func readRequests(ctx context.Context, from querier, where string, args ...any) (out []*Request, err error) {
+	rows, err := from.QueryContext(ctx, `SELECT id, project, job, state, options, who, reason, asked, approved, begun, run, error,
+		server, attempt, retry, hosts, sealed, stop, stopped, may_retry FROM requests WHERE `+where, args...)
 	if err != nil {
 		return nil, fmt.Errorf("reading the queue of runs: %w", err)
 	}
@@ -356,7 +383,8 @@ func (r *Runner) requests(ctx context.Context, where string, args ...any) (out [
 		var q Request
 		var options string
 		var asked, begun int64
-		if err := rows.Scan(&q.ID, &q.Project, &q.Job, &q.State, &options, &q.Who, &q.Reason, &asked, &q.Approved, &begun, &q.Run, &q.Error); err != nil {
+		if err := rows.Scan(&q.ID, &q.Project, &q.Job, &q.State, &options, &q.Who, &q.Reason, &asked, &q.Approved, &begun, &q.Run, &q.Error,
+			&q.Server, &q.Attempt, &q.Retry, &q.hosts, &q.sealed, &q.stop, &q.stopped, &q.mayRetry); err != nil {
 			return nil, fmt.Errorf("reading the queue of runs: %w", err)
 		}
 		if err := json.Unmarshal([]byte(options), &q.Options); err != nil {
@@ -379,5 +407,6 @@ func (r *Runner) set(ctx context.Context, query string, args ...any) error {
 	if err != nil {
 		return fmt.Errorf("writing to the queue of runs: %w", err)
 	}
+	r.changed()
 	return nil
 }

@@ -78,27 +78,49 @@ func reaches(p *Project) (out []*jobs.Job) {
 }
 
 func (r *Runner) revoke(ctx context.Context, p *Project, key string, j *jobs.Job) {
-	within, cancel := context.WithTimeout(ctx, revokeWithin)
+	r.Access.Log(ctx, "key revoked", key, r.onHosts(ctx, p, j, "agent", "keys", "--revoke", key))
+}
+
+// SpreadRevocations has all hosts told at once of a server that was shut out. Each later run
+// tells its hosts, too.
+func (r *Runner) SpreadRevocations() {
+	select {
+	case r.revocations <- struct{}{}:
+	default:
+	}
+}
+
+// contactHosts asks all hosts a question. The revoked keys travel with every link.
+func (r *Runner) contactHosts(ctx context.Context) {
+	for _, p := range r.Projects() {
+		for _, j := range reaches(p) {
+			r.Access.Log(ctx, "key revoked", "of a server that was shut out", r.onHosts(ctx, p, j, "ask", "kernel"))
+		}
+	}
+}
+
+// onHosts runs a command of volant on the inventory of a job, and says for the log where it worked.
+func (r *Runner) onHosts(ctx context.Context, p *Project, j *jobs.Job, command ...string) string {
+	ctx, cancel := context.WithTimeout(ctx, revokeWithin)
 	defer cancel()
 	u := r.accounts[p.Name]
 	texts := given{user: u.User}
-	args, err := r.command(within, &Request{Project: p.Name}, j, nil, &texts)
+	args, err := r.command(ctx, &Request{Project: p.Name}, j, nil, &texts)
 	if err = errors.Join(u.err, err); err != nil {
-		r.Access.Log(ctx, "key revoked", key, fmt.Sprintf("not on the hosts of %s: %s", p.Name, err))
-		return
+		return fmt.Sprintf("not on the hosts of %s: %s", p.Name, err)
 	}
-	cmd := exec.CommandContext(within, r.Program, append([]string{"agent", "keys", "--revoke", key}, args[1:]...)...)
-	cmd.Dir, cmd.Env = r.place(p.Name), r.environ(p.Name)
+	needed, _ := r.needed(p.Name) // the inventory may do without
+	cmd := exec.CommandContext(ctx, r.Program, append(command, args[1:]...)...)
+	cmd.Dir, cmd.Env = r.place(p.Name), append(r.environ(p.Name), needed...)
 	u.Prepare(cmd)
 	var said bytes.Buffer
-	cmd.Stderr = &said
-	how := "on the hosts of " + p.Name
+	cmd.Stderr, cmd.WaitDelay = &said, time.Second
 	if err = texts.start(cmd); err == nil {
 		err = cmd.Wait()
 	}
 	if err != nil {
 		text, _, _ := strings.Cut(strings.TrimSpace(said.String()), "\n")
-		how = fmt.Sprintf("not on all hosts of %s: %s (%s)", p.Name, text, err)
+		return fmt.Sprintf("not on all hosts of %s: %s (%s)", p.Name, text, err)
 	}
-	r.Access.Log(ctx, "key revoked", key, how)
+	return "on the hosts of " + p.Name
 }

@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"volant/controller/server/access"
+	"volant/controller/server/cluster"
 	"volant/controller/server/history"
 	"volant/controller/server/live"
 	"volant/controller/server/secrets"
@@ -34,6 +35,9 @@ type Runner struct {
 	// What Run does, to tell whether it is late.
 	schedules, queue duty
 	questions        atomic.Int32 // that hosts are asked
+	// yielded are requests that could begin but have not, and since when. Only Run uses it.
+	yielded     map[int64]time.Time
+	revocations chan struct{} // holds one when hosts are to be told of revoked keys
 
 	mu           sync.Mutex
 	files        map[string]*readProject // by the name of the project
@@ -52,6 +56,7 @@ type Config struct {
 	Dir      string // the data directory
 	Program  string // volant
 	DB       *store.DB
+	Cluster  *cluster.Member // nil: a single server that is not listed
 	History  *history.History
 	Live     *live.Watcher
 	Access   *access.Access
@@ -69,10 +74,13 @@ func New(c Config) *Runner {
 	if c.Now == nil {
 		c.Now = time.Now
 	}
+	if c.Cluster == nil {
+		c.Cluster = cluster.New(cluster.Config{DB: c.DB})
+	}
 	return &Runner{
 		Config: c, store: secrets.New(c.Dir, c.Settings, c.Environ), accounts: accounts(c.Settings.Projects), wake: make(chan struct{}, 1), files: map[string]*readProject{}, repositories: map[string]*repository{},
 		secrets: map[int64]map[string]string{}, children: map[int64]*child{}, interrupted: map[int64]time.Time{},
-		ended: map[int64]bool{}, adopted: map[int64]bool{}, needs: map[string]*need{}, ending: make(chan struct{}),
+		ended: map[int64]bool{}, adopted: map[int64]bool{}, needs: map[string]*need{}, ending: make(chan struct{}), revocations: make(chan struct{}, 1),
 	}
 }
 
@@ -110,6 +118,7 @@ func (r *Runner) Run(ctx context.Context) error {
 					r.Log.Warn("A project cannot be brought up to date", "project", name, "error", err)
 				}
 				r.History.Changes.Add() // pages that are open show its jobs
+				r.followCommits(ctx, name)
 			})
 		}
 	}
@@ -122,6 +131,16 @@ func (r *Runner) Run(ctx context.Context) error {
 	if r.Connected != nil {
 		r.work.Go(func() { r.CatchUp(ctx) }) // ends with ctx
 	}
+	r.serveQueue(ctx)
+	return nil
+}
+
+// serveQueue looks at the queue whenever something may have changed, until ctx ends.
+func (r *Runner) serveQueue(ctx context.Context) {
+	queue, stopQueue := r.DB.Listen(queueTopic)
+	defer stopQueue()
+	servers, stopServers := r.DB.Listen(cluster.Topic)
+	defer stopServers()
 	for {
 		_, changed := r.History.Changes.Value() // before the look: nothing is missed
 		r.queue.begins(r.Now())
@@ -132,15 +151,21 @@ func (r *Runner) Run(ctx context.Context) error {
 			r.queue.next(time.Time{})
 		}
 		var later <-chan time.Time
-		if open || err != nil {
+		if len(r.yielded) > 0 && err == nil && r.DB.Shared() {
+			later = time.After(yieldFor / 2)
+		} else if open || err != nil || r.DB.Shared() { // a server that dies sends no notification
 			later = time.After(again)
 		}
 		select {
 		case <-r.wake:
 		case <-changed:
+		case <-queue:
+		case <-servers:
+		case <-r.revocations:
+			r.work.Go(func() { r.contactHosts(ctx) }) // ends with ctx
 		case <-later:
 		case <-ctx.Done():
-			return nil
+			return
 		}
 	}
 }
@@ -155,44 +180,37 @@ func (r *Runner) step(ctx context.Context) (open bool, err error) {
 		return true, err
 	}
 	r.forgetEnded(list)
-	var running []*Request
+	var waiting, running []*Request
 	for _, q := range list {
-		if q.State == Running {
-			if back, err := r.requeued(ctx, q); err != nil {
+		if q.State == Running && r.Cluster.Is(q.Server) {
+			if err := r.supervise(ctx, q); err != nil {
 				return true, err
-			} else if back { // it has its turn below
-				continue
 			}
-			if r.lost(q) {
-				if err := r.set(ctx, "UPDATE requests SET state = 'broken', error = $1 WHERE id = $2 AND run = '' AND state = 'running'",
-					"The server ended while it started this run, which left no record.", q.ID); err != nil {
-					return true, err
-				}
-				continue
-			}
-			if r.hasEnded(q) { // its record says so soon
-				continue
-			}
-			running = append(running, q)
-			r.guard(ctx, q)
 		}
-	}
-	paused, err := r.Paused(ctx)
-	if err != nil {
-		return true, err
-	}
-	for _, q := range list {
-		if q.State != Waiting || len(running) >= r.Settings.RunsAtOnce || paused.holds(q) {
-			continue
-		}
-		obstacle, err := r.obstacle(ctx, q, running)
-		if err != nil {
-			return true, err
-		}
-		if obstacle == "" {
-			r.start(ctx, q)
+		switch q.State {
+		case Waiting:
+			waiting = append(waiting, q)
+		case Running:
 			running = append(running, q)
 		}
 	}
-	return len(list) > 0, nil
+	return len(list) > 0, r.startWaiting(ctx, waiting, running)
+}
+
+// supervise looks after a running request of this server, and updates its State.
+func (r *Runner) supervise(ctx context.Context, q *Request) error {
+	if back, err := r.requeued(ctx, q); back || err != nil {
+		return err
+	}
+	if r.lost(q) {
+		q.State = Broken
+		return r.set(ctx, "UPDATE requests SET state = 'broken', sealed = '', error = $1 WHERE id = $2 AND run = '' AND state = 'running'",
+			"The server ended while it started this run, which left no record.", q.ID)
+	}
+	if r.hasEnded(q) { // its record says so soon
+		q.State = Over
+		return nil
+	}
+	r.guard(ctx, q)
+	return r.obeyStop(ctx, q)
 }

@@ -52,8 +52,13 @@ func (r *Runner) plans() []planned {
 	return out
 }
 
+// reconnectsOnly is a topic that nobody notifies. Its listeners wake when PostgreSQL is back.
+const reconnectsOnly = "reconnects"
+
 // Schedule asks for runs when their time has come, until ctx ends.
 func (r *Runner) Schedule(ctx context.Context) {
+	back, stop := r.DB.Listen(reconnectsOnly)
+	defer stop()
 	for {
 		r.schedules.begins(r.Now())
 		next, failed := r.Now().Add(planEvery), false
@@ -74,6 +79,7 @@ func (r *Runner) Schedule(ctx context.Context) {
 		}
 		select {
 		case <-time.After(max(0, next.Sub(r.Now()))):
+		case <-back:
 		case <-ctx.Done():
 			return
 		}
@@ -82,6 +88,9 @@ func (r *Runner) Schedule(ctx context.Context) {
 
 // due asks for what a schedule wants by now, and returns when it comes next.
 func (r *Runner) due(ctx context.Context, p planned) (next time.Time, err error) {
+	if err := r.Cluster.CheckClock(); err != nil { // it would fire early, or undo what others fired
+		return next, err
+	}
 	now := r.Now()
 	name := p.name()
 	var seen int64
@@ -158,10 +167,13 @@ func (r *Runner) fire(ctx context.Context, p planned, name string, at time.Time,
 	}
 	why, err := "", error(nil)
 	late := r.Now().Sub(at)
+	if r.DB.Shared() { // a time at which the server waited for PostgreSQL is not missed
+		late -= r.schedules.late(r.Now())
+	}
 	if late > missedAfter && (p.Missed != "once" || p.Within > 0 && late > time.Duration(p.Within)) {
 		why = "The server did not run at that time." + earlier
-	} else if why, err = r.overlap(ctx, p); err != nil {
-		return err
+	} else if why, err = r.overlap(ctx, p, at); err != nil {
+		return ignoring(err, errFired)
 	}
 	if why == "" {
 		_, err := r.ask(access.With(ctx, &access.Person{Name: scheduler, Role: access.Operator}), p.project, p.job.Name, Options{Check: p.Check},
@@ -185,10 +197,15 @@ func ignoring(err, expected error) error {
 
 // overlap says why a run must not be asked for while another of the job is open, and does
 // what the schedule wants of that one.
-func (r *Runner) overlap(ctx context.Context, p planned) (why string, err error) {
+func (r *Runner) overlap(ctx context.Context, p planned, at time.Time) (why string, err error) {
 	open, err := r.Open(ctx)
 	if err != nil {
 		return "", err
+	}
+	var fired bool // by another server, whose run is then among the open ones
+	err = r.DB.Read().QueryRowContext(ctx, "SELECT EXISTS (SELECT 1 FROM firings WHERE schedule = $1 AND planned = $2)", p.name(), at.UnixMilli()).Scan(&fired)
+	if fired || err != nil {
+		return "", cmp.Or(err, errFired)
 	}
 	for _, q := range open {
 		if q.Project != p.project || q.Job != p.job.Name {
@@ -200,7 +217,7 @@ func (r *Runner) overlap(ctx context.Context, p planned) (why string, err error)
 			return "The one before still waits.", nil
 		case q.State != Running: // somebody asked for another one
 		case p.Overlap == "cancel":
-			if err := r.interrupt(q); err != nil {
+			if err := ignoring(r.stop(ctx, q, q.Error), errTwice); err != nil {
 				r.Log.Warn("A run cannot be interrupted for the next one", "run", q.Run, "error", err)
 			}
 		case p.Overlap != "queue":

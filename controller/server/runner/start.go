@@ -2,7 +2,6 @@ package runner
 
 import (
 	"context"
-	"database/sql"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -18,6 +17,7 @@ import (
 	"time"
 
 	"volant/controller/journal"
+	"volant/controller/lease"
 	"volant/controller/record"
 	"volant/controller/server/datadir"
 	"volant/controller/server/jobs"
@@ -36,10 +36,10 @@ var passed = []string{"PATH", "HOME", "USER", "LOGNAME", "LANG", "LC_ALL", "TZ",
 
 // start starts the process of a request. What goes wrong is noted there.
 func (r *Runner) start(ctx context.Context, q *Request) {
-	r.mu.Lock()
-	secret := r.secrets[q.ID]
-	r.mu.Unlock()
-	err := r.launch(ctx, q, secret)
+	err := r.launch(ctx, q, r.answers(q))
+	if err == nil && q.State == Waiting { // it was not claimed
+		return
+	}
 	if errors.Is(err, errQueue) { // the disk is full or the database busy: it waits for the next look
 		r.Log.Warn("A run cannot begin yet", "project", q.Project, "job", q.Job, "error", err)
 		return
@@ -51,8 +51,9 @@ func (r *Runner) start(ctx context.Context, q *Request) {
 		return
 	}
 	r.Log.Warn("A run cannot be started", "project", q.Project, "job", q.Job, "error", err)
+	was := q.State // another server may have claimed one that waited
 	q.State = Broken
-	if err := r.set(ctx, "UPDATE requests SET state = 'broken', error = $1 WHERE id = $2", err.Error(), q.ID); err != nil {
+	if err := r.set(ctx, "UPDATE requests SET state = 'broken', sealed = '', error = $1 WHERE id = $2 AND state = $3", err.Error(), q.ID, string(was)); err != nil {
 		r.Log.Error("A run that did not start cannot be noted", "error", err)
 	}
 }
@@ -99,9 +100,12 @@ func (r *Runner) launch(ctx context.Context, q *Request, secret map[string]strin
 	cmd.Env = append(cmd.Env, needed...)
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true}
 	u.Prepare(cmd)
+	if err := r.grant(q, cmd, &texts); err != nil {
+		return errors.Join(err, texts.close())
+	}
 	id, err := r.lend(q, cmd, &texts)
 	if err != nil {
-		return err
+		return errors.Join(err, texts.close())
 	}
 	if err := texts.start(cmd); err != nil {
 		if id != "" {
@@ -136,12 +140,16 @@ func (r *Runner) lend(q *Request, cmd *exec.Cmd, texts *given) (id string, err e
 	for range 100 { // runs that begin at the same time have other names
 		begun := time.Now()
 		id = journal.Name(begun, journal.RunID(begun))
-		texts.record, err = r.History.Records().Begin(id, record.Started{Job: q.Project + "/" + q.Job, Request: q.ID, User: q.Who, Begun: begun})
+		var f *os.File
+		f, err = r.History.Records().Begin(id, record.Started{Job: q.Project + "/" + q.Job, Request: q.ID, User: q.Who, Begun: begun})
 		if errors.Is(err, fs.ErrExist) {
 			continue
 		}
-		cmd.Env = append(cmd.Env, record.FileVariable+"="+strconv.Itoa(texts.next()), record.BegunVariable+"="+begun.Format(time.RFC3339Nano))
-		return id, err
+		if err != nil {
+			return "", err
+		}
+		cmd.Env = append(cmd.Env, record.FileVariable+"="+strconv.Itoa(texts.addFile(f)), record.BegunVariable+"="+begun.Format(time.RFC3339Nano))
+		return id, nil
 	}
 	return "", err
 }
@@ -149,26 +157,15 @@ func (r *Runner) lend(q *Request, cmd *exec.Cmd, texts *given) (id string, err e
 // errQueue says that the database did not answer, so that nothing was noted.
 var errQueue = errors.New("using the queue of runs")
 
-// begins notes that a request begins, unless it was withdrawn meanwhile. This comes before
-// the start: after a crash between the two, it is not started again.
-func (r *Runner) begins(ctx context.Context, q *Request) (ok bool, err error) {
-	q.Begun = r.Now()
-	err = r.DB.Write(ctx, func(tx *sql.Tx) error {
-		done, err := tx.ExecContext(ctx, "UPDATE requests SET state = 'running', begun = $1 WHERE id = $2 AND state = 'waiting'", q.Begun.UnixMilli(), q.ID)
-		if err != nil {
-			return err
-		}
-		n, err := done.RowsAffected()
-		ok = n > 0
+// grant gives a run the lease under which its request was claimed.
+func (r *Runner) grant(q *Request, cmd *exec.Cmd, texts *given) error {
+	f, err := r.Cluster.OpenLease()
+	if f == nil || err != nil {
 		return err
-	})
-	if err != nil {
-		return false, fmt.Errorf("%w: %w", errQueue, err)
 	}
-	if ok {
-		q.State = Running
-	}
-	return ok, nil
+	text, err := json.Marshal(lease.Grant{File: texts.addFile(f), Fence: *q.fence})
+	cmd.Env = append(cmd.Env, lease.Variable+"="+string(text))
+	return err
 }
 
 // unheardFor is how long after the end of a process its record may appear.
@@ -183,7 +180,10 @@ func (r *Runner) unheard(id int64, err error) {
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), unheardFor)
 	defer cancel()
-	_ = r.set(ctx, "UPDATE requests SET state = 'broken', error = $1 WHERE id = $2 AND run = '' AND state = 'running'", text+".", id) // the server may have been closed
+	if q, err := r.Request(ctx, id); err != nil || q.Run != "" || r.awaitsIndex(q) {
+		return
+	}
+	_ = r.set(ctx, "UPDATE requests SET state = 'broken', sealed = '', error = $1 WHERE id = $2 AND run = '' AND state = 'running'", text+".", id) // the server may have been closed
 }
 
 // command is the command line of a run. Variables may be secret, so that they are among what

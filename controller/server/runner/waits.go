@@ -22,8 +22,8 @@ func (r *Runner) Waits(ctx context.Context, q *Request) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	if len(running) >= r.Settings.RunsAtOnce {
-		return "The server has as many runs as it may have at a time.", nil
+	if why, err := r.noServer(ctx, running); why != "" || err != nil {
+		return why, err
 	}
 	return r.obstacle(ctx, q, running)
 }
@@ -51,6 +51,9 @@ func (r *Runner) Tells(ctx context.Context, q *Request) (string, error) {
 // one of another job on the same hosts. Which hosts a job has is told by its last run; one
 // that never ran could be on any.
 func (r *Runner) obstacle(ctx context.Context, q *Request, running []*Request) (string, error) {
+	if behind, err := r.behind(ctx, q.Project); behind || err != nil {
+		return "This server has another commit of the project than the others, and fetches it.", err
+	}
 	j, err := r.Job(q.Project, q.Job)
 	if err != nil {
 		if _, ok := r.Settings.Projects[q.Project]; ok {

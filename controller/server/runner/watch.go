@@ -3,7 +3,6 @@ package runner
 import (
 	"bufio"
 	"context"
-	"database/sql"
 	"errors"
 	"fmt"
 	"maps"
@@ -17,33 +16,10 @@ import (
 	"golang.org/x/sys/unix"
 
 	"volant/controller/record"
-	"volant/controller/server/access"
 )
 
 // startWithin is how long after its start a run may have no record yet.
 const startWithin = time.Minute
-
-// follow notes which records belong to requests, and which runs are over. It works as
-// well for runs that an earlier server started. A record of another server, which was
-// imported, may have the same number, but is older.
-func (r *Runner) follow(ctx context.Context) error {
-	err := r.DB.Write(ctx, func(tx *sql.Tx) error {
-		// The order of a CROSS JOIN is kept: few requests, and an index for their runs.
-		if _, err := tx.ExecContext(ctx, `UPDATE requests SET state = 'running', error = '', run = found.run FROM
-			(SELECT q.id, r.id AS run FROM requests q CROSS JOIN runs r WHERE q.run = '' AND q.state IN ('running', 'broken') AND q.begun > $1
-				AND r.request = q.id AND r.request > 0 AND r.origin = '' AND r.begun >= q.begun - $2) found
-			WHERE requests.id = found.id`, r.Now().Add(-recordWithin).UnixMilli(), startWithin.Milliseconds()); err != nil {
-			return err
-		}
-		_, err := tx.ExecContext(ctx, `UPDATE requests SET state = 'over' WHERE `+isOpen+` AND state = 'running' AND run <> ''
-			AND (SELECT state FROM runs WHERE id = requests.run) <> 'running'`)
-		return err
-	})
-	if err != nil {
-		return fmt.Errorf("writing to the queue of runs: %w", err)
-	}
-	return nil
-}
 
 // recordWithin is how long after the start of a run its record may become known.
 const recordWithin = 24 * time.Hour
@@ -110,9 +86,12 @@ func (r *Runner) forgetEnded(open []*Request) {
 // lost tells whether a request has neither a record nor a process of this server: an
 // earlier one was killed while it started the run.
 func (r *Runner) lost(q *Request) bool {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	return q.Run == "" && r.children[q.ID] == nil && r.Now().Sub(q.Begun) > startWithin
+	return q.Run == "" && !r.isChild(q.ID) && r.Now().Sub(q.Begun) > startWithin && !r.awaitsIndex(q)
+}
+
+// awaitsIndex tells whether a record is here that the index lacks, as after an outage of PostgreSQL.
+func (r *Runner) awaitsIndex(q *Request) bool {
+	return r.DB.Shared() && r.Now().Sub(q.Begun) < recordWithin && r.hasRecord(q)
 }
 
 // guard interrupts a run that takes too long, or that has failed on too many hosts.
@@ -150,18 +129,15 @@ func (r *Runner) guard(ctx context.Context, q *Request) {
 	if why == "" || told && r.Now().Sub(last) < endWithin {
 		return
 	}
-	if err := r.interrupt(q); err != nil {
+	if told || q.stop > 0 {
+		_ = r.interruptOnce(q) // it may have ended
 		return
 	}
-	r.mu.Lock()
-	r.interrupted[q.ID] = r.Now()
-	r.mu.Unlock()
-	if !told {
-		if err := r.set(ctx, "UPDATE requests SET error = $1 WHERE id = $2", EndedByServer+why+".", q.ID); err != nil {
-			r.Log.Warn("Why a run was interrupted cannot be noted", "run", q.Run, "error", err)
-		}
-		r.Access.Log(ctx, "run interrupted", q.Run, why)
+	if err := r.stop(ctx, q, EndedByServer+why+"."); err != nil {
+		r.Log.Warn("A run cannot be interrupted, or the reason cannot be noted", "run", q.Run, "error", err)
+		return
 	}
+	r.Access.Log(ctx, "run interrupted", q.Run, why)
 }
 
 // EndedByServer begins the text of a request whose run was interrupted since it took too
@@ -174,50 +150,6 @@ const endWithin = time.Minute
 // twiceWithin is how soon after the first a second click or press of Enter is no wish of its
 // own.
 const twiceWithin = 3 * time.Second
-
-// Cancel interrupts a run, or takes a request back.
-func (r *Runner) Cancel(ctx context.Context, id int64) error {
-	q, err := r.Request(ctx, id)
-	if err != nil {
-		return err
-	}
-	p := access.From(ctx)
-	if p == nil || !p.Role.May(access.Operator) {
-		return mistake("This needs the role operator.")
-	}
-	switch q.State {
-	case Asked, Waiting:
-		if err := r.set(ctx, "UPDATE requests SET state = 'withdrawn', error = $1 WHERE id = $2 AND state IN ('asked', 'waiting')", "Withdrawn by "+p.Name+".", id); err != nil {
-			return err
-		}
-	case Running:
-		r.mu.Lock()
-		last, told := r.interrupted[id]
-		if again := told && r.Now().Sub(last).Abs() < twiceWithin; again { // a second interrupt would leave hosts in the middle of a task
-			r.mu.Unlock()
-			return nil
-		}
-		r.interrupted[id] = r.Now()
-		r.mu.Unlock()
-		if err := r.interrupt(q); err != nil {
-			r.mu.Lock()
-			delete(r.interrupted, id)
-			r.mu.Unlock()
-			return err
-		}
-		if err := r.set(ctx, "UPDATE requests SET error = $1 WHERE id = $2 AND run <> ''", "Cancelled by "+p.Name+".", id); err != nil {
-			return err
-		}
-	default:
-		return mistake("This run is over.")
-	}
-	r.mu.Lock()
-	delete(r.secrets, id)
-	r.mu.Unlock()
-	r.Access.Log(ctx, "run cancelled", q.Project+"/"+q.Job, q.Run)
-	r.look()
-	return nil
-}
 
 // interrupt does what Ctrl-C does on a terminal.
 func (r *Runner) interrupt(q *Request) error {

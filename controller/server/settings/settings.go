@@ -54,6 +54,8 @@ type Settings struct {
 type Relay struct {
 	Listen  string `yaml:"listen"`  // address and port, for UDP and TCP; "": there is no relay
 	Address string `yaml:"address"` // as hosts reach it
+	// PeerAddress is how other servers reach this one, past the load balancer.
+	PeerAddress string `yaml:"peer_address"`
 }
 
 // Project is a folder whose jobs the server runs, or a git repository.
@@ -177,6 +179,9 @@ func (s *Settings) Check() error {
 	}
 	if s.Relay.Address != "" && !relayAddress.MatchString(s.Relay.Address) {
 		return fmt.Errorf("relay.address: %q is no host with a port, such as relay.example.com:8441", s.Relay.Address)
+	}
+	if a := s.Relay.PeerAddress; a != "" && (s.Relay.Listen == "" || !relayAddress.MatchString(a)) {
+		return fmt.Errorf("relay.peer_address: %q takes relay.listen, and is a host with a port, such as 10.0.0.5:8441", a)
 	}
 	if s.RunsAtOnce < 1 {
 		return errors.New("runs_at_once: this server would run nothing")

@@ -1,0 +1,45 @@
+package api
+
+import (
+	"context"
+	"errors"
+	"net/http"
+
+	"github.com/danielgtaylor/huma/v2"
+
+	"volant/controller/server/cluster"
+	"volant/controller/server/runner"
+)
+
+func (a *API) servers() {
+	if a.Runner == nil {
+		return
+	}
+	huma.Register(a.huma, operation("list-servers", "/servers", "The servers that share the database"),
+		func(ctx context.Context, _ *struct{}) (*answer[[]cluster.Server], error) {
+			list, err := cluster.List(ctx, a.Runner.DB)
+			if err != nil {
+				return nil, a.failed(err)
+			}
+			return &answer[[]cluster.Server]{list}, nil
+		})
+	a.drain(operation("drain-server", "/servers/{server}/drain", "Let a server finish its runs and start no others"), true)
+	a.drain(operation("undrain-server", "/servers/{server}/undrain", "Let a server start runs again"), false)
+}
+
+func (a *API) drain(o huma.Operation, drain bool) {
+	o.Method = http.MethodPost
+	huma.Register(a.huma, o, func(ctx context.Context, in *struct {
+		Server string `path:"server" maxLength:"300" doc:"Its id or name"`
+	},
+	) (*answer[cluster.Server], error) {
+		s, err := a.Runner.Drain(ctx, in.Server, drain)
+		if m, ok := errors.AsType[runner.Mistake](err); ok {
+			return nil, huma.Error404NotFound(string(m))
+		}
+		if err != nil {
+			return nil, a.failed(err)
+		}
+		return &answer[cluster.Server]{s}, nil
+	})
+}

@@ -1,0 +1,77 @@
+package server
+
+import (
+	"context"
+	"fmt"
+	"net"
+	"os"
+
+	"volant/controller/server/cluster"
+	"volant/controller/server/secrets"
+	"volant/controller/server/settings"
+)
+
+// Sealer protects what the server of a data directory tells the others.
+func Sealer(dir string, set *settings.Settings) (*cluster.Sealer, error) {
+	secret, err := secrets.NewSealed(dir, set).Derive("volant servers")
+	if err != nil {
+		return nil, err
+	}
+	return cluster.NewSealer(secret)
+}
+
+// join makes this server one of those that use the database.
+func (s *Server) join(ctx context.Context) (err error) {
+	machine, _ := os.Hostname()                        // its id tells servers apart in any case
+	_, port, _ := net.SplitHostPort(s.Settings.Listen) // Listen reports a wrong address
+	c := cluster.Config{
+		DB: s.db, Dir: s.Dir, Name: machine + ":" + port, Release: s.Release, Slots: s.Settings.RunsAtOnce, Log: s.Log,
+		StateDirs: s.runner.StateDirs(), Revoked: s.runner.SpreadRevocations,
+	}
+	if s.db.Shared() {
+		if c.Sealer, err = Sealer(s.Dir, s.Settings); err != nil {
+			return err
+		}
+		if c.Relay, err = s.peerAddress(ctx); err != nil {
+			return err
+		}
+	}
+	s.cluster = cluster.New(c)
+	s.runner.Cluster = s.cluster
+	return s.cluster.Join(ctx)
+}
+
+// peerAddress is where other servers reach this one's relay. For a relay that listens on all
+// addresses, the default is the one that PostgreSQL sees, or the machine's name if PostgreSQL is
+// on this machine.
+func (s *Server) peerAddress(ctx context.Context) (string, error) {
+	r := s.Settings.Relay
+	if r.Listen == "" || r.PeerAddress != "" {
+		return r.PeerAddress, nil
+	}
+	host, port, _ := net.SplitHostPort(r.Listen) // serveRelay reports a wrong address
+	if host != "" && !net.ParseIP(host).IsUnspecified() {
+		return r.Listen, nil
+	}
+	err := s.db.Read().QueryRowContext(ctx, "SELECT coalesce(host(inet_client_addr()), '')").Scan(&host)
+	if err == nil && (host == "" || net.ParseIP(host).IsLoopback()) {
+		host, err = os.Hostname()
+	}
+	if err != nil {
+		return "", fmt.Errorf("finding the address of this server, which relay.peer_address can name: %w", err)
+	}
+	return net.JoinHostPort(host, port), nil
+}
+
+// serversByState counts servers for the metrics, and the runs of this one.
+func (s *Server) serversByState(ctx context.Context) (byState map[string]int, ownRuns int, err error) {
+	list, err := cluster.List(ctx, s.db)
+	byState = map[string]int{}
+	for _, state := range cluster.States {
+		byState[state] = 0
+	}
+	for _, o := range list {
+		byState[o.State]++
+	}
+	return byState, cluster.ByID(list, s.cluster.ID).Runs, err
+}

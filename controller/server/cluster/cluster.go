@@ -1,0 +1,215 @@
+// Package cluster coordinates the servers that share a database; docs/adr/0014-several-servers.md
+// has the reasons. A server on SQLite is a cluster of one, without heartbeats or shared keys.
+//
+//	Member.Join   registers this server and takes a lease
+//	Member.Run    renews it, expires those of silent servers, and exchanges keys and pins
+//	List, Drain, ShutOut   are what administrators do
+//	Sealer        protects what servers tell each other through the database
+package cluster
+
+import (
+	"context"
+	"crypto/rand"
+	"database/sql"
+	"errors"
+	"fmt"
+	"io/fs"
+	"log/slog"
+	"os"
+	"path/filepath"
+	"strings"
+	"sync"
+	"time"
+
+	"volant/controller/lease"
+	"volant/controller/server/datadir"
+	"volant/controller/server/osuser"
+	"volant/controller/server/store"
+	"volant/internal/atomicfile"
+	"volant/stage"
+)
+
+// Topic is notified when a server comes, goes or is drained.
+const Topic = "servers"
+
+// onlyID is the id of a server on SQLite.
+const onlyID = "local"
+
+// idLength is that of other ids.
+const idLength = 12
+
+// Config describes this server.
+type Config struct {
+	DB      *store.DB
+	Dir     string // the data directory
+	Name    string // for people
+	Release string
+	Slots   int     // runs at a time
+	Sealer  *Sealer // nil on SQLite
+	Log     *slog.Logger
+	// Relay is the address at which other servers reach its relay; "" for none.
+	Relay string
+	// StateDirs are those of its runs, with their users.
+	StateDirs map[string]*osuser.User
+	// Revoked is called when runs have new keys to take off the hosts.
+	Revoked func()
+}
+
+// Member is this server. Several goroutines may use it.
+type Member struct {
+	Config
+	ID   string
+	file *os.File // has state, for runs; nil on SQLite
+
+	mu      sync.Mutex
+	state   lease.State
+	servers []Server        // at the last heartbeat
+	skew    time.Duration   // of this machine's clock, then
+	cards   map[string]card // of servers that are trusted, by id
+}
+
+// New makes a member, which begins with Join.
+func New(c Config) *Member { return &Member{Config: c, ID: onlyID} }
+
+// ID reads the id of the server of a data directory.
+func ID(db *store.DB, dir string) (string, error) {
+	if !db.Shared() {
+		return onlyID, nil
+	}
+	path := filepath.Join(dir, datadir.ClusterID)
+	b, err := os.ReadFile(path)
+	if err != nil {
+		return "", fmt.Errorf("reading the id of this server: %w", err)
+	}
+	if id := strings.TrimSpace(string(b)); len(id) == idLength {
+		return id, nil
+	}
+	return "", errors.New(path + " holds no id of a server; remove it to get a new one")
+}
+
+// Join registers the server. After a quick restart it has the lease that it had, so that its
+// runs go on.
+func (m *Member) Join(ctx context.Context) (err error) {
+	if !m.DB.Shared() {
+		if err := m.register(ctx, 0); err != nil { // pages work on a full disk, too
+			m.Log.Warn("The server cannot be listed", "error", err)
+		}
+		return nil
+	}
+	if m.ID, err = ID(m.DB, m.Dir); errors.Is(err, fs.ErrNotExist) {
+		m.ID = strings.ToLower(rand.Text()[:idLength])
+		err = atomicfile.Write(filepath.Join(m.Dir, datadir.ClusterID), []byte(m.ID+"\n"), atomicfile.Options{Mode: 0o600, Anew: true, Sync: true})
+	}
+	if err != nil {
+		return err
+	}
+	if err := m.refuseCopy(ctx); err != nil {
+		return err
+	}
+	if m.file, err = os.OpenFile(filepath.Join(m.Dir, datadir.Lease), os.O_RDWR|os.O_CREATE, 0o600); err != nil {
+		return fmt.Errorf("opening the lease file: %w", err)
+	}
+	before, err := lease.Read(m.file)
+	if err != nil || (lease.Now()-before.Written).Abs() > lease.StopAfter { // no run waits for it
+		before.Number = 0
+	}
+	if err := m.register(ctx, before.Number); err != nil {
+		return err
+	}
+	m.warnOfOtherKeys(ctx)
+	return nil
+}
+
+// Close closes the lease file. The lease stays for a restart.
+func (m *Member) Close() error {
+	if m == nil || m.file == nil {
+		return nil
+	}
+	return m.file.Close()
+}
+
+// Errors that end a server.
+var (
+	ErrShutOut = errors.New("this server was shut out; it can join again with a new data directory")
+	ErrCopy    = errors.New("another server runs with a copy of this data directory; give each server a new one with only server.yml, seal.key and the secrets")
+)
+
+func (m *Member) place() string { return stage.BootID() + " " + m.Dir }
+
+// refuseCopy fails if a server with this id sends heartbeats from another place.
+func (m *Member) refuseCopy(ctx context.Context) error {
+	first, err := m.self(ctx)
+	if err != nil || first.place == m.place() || !first.up {
+		return err
+	}
+	select {
+	case <-time.After(maxGap):
+	case <-ctx.Done():
+	}
+	second, err := m.self(ctx)
+	if err == nil && !second.Seen.Equal(first.Seen) {
+		return ErrCopy
+	}
+	return err
+}
+
+// self is this server's row, or the zero value.
+func (m *Member) self(ctx context.Context) (Server, error) {
+	list, err := List(ctx, m.DB)
+	return ByID(list, m.ID), err
+}
+
+// register writes the server's row. It keeps the lease with the number keep if that is still
+// valid. A new number is the time, so that it is higher than all before even after the
+// database was restored from a backup.
+func (m *Member) register(ctx context.Context, keep int64) error {
+	asked, now := lease.Now(), m.DB.NowSQL()
+	var number int64
+	err := m.DB.WriteUnlocked(ctx, func(tx *sql.Tx) error {
+		// An import from the other engine may have brought servers along.
+		if _, err := tx.ExecContext(ctx, "DELETE FROM servers WHERE (id = $1) = $2", onlyID, m.DB.Shared()); err != nil {
+			return err
+		}
+		return tx.QueryRowContext(ctx, `INSERT INTO servers (id, name, place, release, key_id, slots, started, seen, lease)
+			VALUES ($1, $2, $3, $4, $5, $6, `+now+`, `+now+`, `+now+`)
+			ON CONFLICT (id) DO UPDATE SET name = excluded.name, place = excluded.place, release = excluded.release, key_id = excluded.key_id,
+				slots = excluded.slots, started = excluded.started, seen = excluded.seen,
+				lease = CASE WHEN servers.lease = $7 AND servers.expired < servers.lease THEN servers.lease
+					WHEN excluded.lease > servers.lease THEN excluded.lease ELSE servers.lease + 1 END
+			WHERE NOT servers.shut_out RETURNING lease`, m.ID, m.Name, m.place(), m.Release, m.Sealer.ID(), m.Slots, keep).Scan(&number)
+	})
+	if errors.Is(err, sql.ErrNoRows) {
+		return errors.Join(ErrShutOut, m.confirm(0, asked))
+	}
+	if err != nil {
+		return fmt.Errorf("registering this server: %w", err)
+	}
+	defer m.DB.Notify(Topic)
+	return m.confirm(number, asked)
+}
+
+func (m *Member) warnOfOtherKeys(ctx context.Context) {
+	list, _ := List(ctx, m.DB) // the heartbeat reports a database that does not answer
+	for _, s := range list {
+		if s.up && s.KeyID != m.Sealer.ID() {
+			m.Log.Warn("Another server has another seal key, so the two share no enrolled hosts, relay or secret answers; copy seal.key", "server", s.Name)
+		}
+	}
+}
+
+// Run keeps the server in the cluster until ctx ends, or returns why it must end.
+func (m *Member) Run(ctx context.Context) error {
+	if !m.DB.Shared() {
+		<-ctx.Done()
+		return nil
+	}
+	ctx, cancel := context.WithCancel(ctx)
+	var work sync.WaitGroup
+	defer work.Wait()
+	defer cancel()
+	work.Go(func() { m.exchange(ctx) }) // ends with ctx
+	return m.heartbeats(ctx)
+}
+
+// Is tells whether an id is that of this server. On SQLite every id is.
+func (m *Member) Is(id string) bool { return id == m.ID || !m.DB.Shared() }

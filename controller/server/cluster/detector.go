@@ -1,0 +1,48 @@
+package cluster
+
+import "time"
+
+const (
+	// expireAfter is how long a server must be seen to send no heartbeat.
+	expireAfter = 7*time.Second - beatEvery/10 // so that jitter does not cost a whole beat
+	// graceAfterGap replaces it for servers that were not heard since the observer itself
+	// had no database. They may need longer to connect again.
+	graceAfterGap = 20 * time.Second
+	// maxGap is the longest time between two observations that count as continuous.
+	maxGap = 3500 * time.Millisecond
+)
+
+// detector finds silent servers. It counts only time in which the observer could write its own
+// heartbeats, so an outage of the database expires no lease. The zero value is ready.
+type detector struct {
+	last    time.Duration // of the observation before
+	watched map[string]watched
+}
+
+type watched struct {
+	seen     time.Time // its last heartbeat; only compared for equality
+	deadline time.Duration
+}
+
+// silent takes an observation and returns the servers whose leases are to expire.
+func (d *detector) silent(list []Server, now time.Duration) (out []Server) {
+	before, allowed := d.watched, expireAfter
+	if before == nil || now-d.last > maxGap {
+		before, allowed = nil, graceAfterGap
+	}
+	d.last, d.watched = now, map[string]watched{}
+	for _, s := range list {
+		w, known := before[s.ID]
+		if !known || !w.seen.Equal(s.Seen) {
+			w = watched{s.Seen, now + allowed}
+			if s.answers { // it has connected again
+				w.deadline = now + expireAfter
+			}
+		}
+		d.watched[s.ID] = w
+		if s.expired < s.lease && now >= w.deadline {
+			out = append(out, s)
+		}
+	}
+	return out
+}

@@ -1,0 +1,71 @@
+package cluster
+
+import (
+	"context"
+	"crypto/ed25519"
+	"database/sql"
+	"errors"
+	"io/fs"
+	"os"
+
+	"volant/internal/keyfile"
+)
+
+// RelayKey returns the key by which agents know the relay, and keeps it in a file. It is the
+// same on all servers, since a load balancer may send an agent to any. The first one's counts.
+func (m *Member) RelayKey(ctx context.Context, path string) (ed25519.PrivateKey, error) {
+	if !m.DB.Shared() {
+		return keyfile.Load(path)
+	}
+	_, err := os.Stat(path)
+	isNew := errors.Is(err, fs.ErrNotExist)
+	_, own, err := ed25519.GenerateKey(nil)
+	if !isNew {
+		own, err = keyfile.Load(path)
+	}
+	if err != nil {
+		return nil, err
+	}
+	key, err := m.agreeOnRelayKey(ctx, own, isNew)
+	if err != nil || !isNew && key.Equal(own) {
+		return key, err
+	}
+	if !isNew {
+		m.Log.Warn("The relay takes the key of the other servers", "former_key", path+".old")
+		if err := os.Rename(path, path+".old"); err != nil {
+			return nil, err
+		}
+	}
+	return key, keyfile.Replace(path, key)
+}
+
+func (m *Member) agreeOnRelayKey(ctx context.Context, own ed25519.PrivateKey, isNew bool) (key ed25519.PrivateKey, err error) {
+	err = m.DB.Write(ctx, func(tx *sql.Tx) error {
+		shared, _, err := values[ed25519.PrivateKey](ctx, m.Sealer, tx, kindRelay, 0)
+		if key = shared["key"]; err != nil || key != nil {
+			return err
+		}
+		var inUse bool
+		if err := tx.QueryRowContext(ctx, "SELECT EXISTS (SELECT 1 FROM callers) OR EXISTS (SELECT 1 FROM shared_values WHERE kind = $1)", kindRelay).Scan(&inUse); err != nil {
+			return err
+		}
+		if inUse && isNew {
+			return errors.New("agents know the relay by a key that this server cannot read: start the server that has relay.key first, and copy its seal.key to this one")
+		}
+		key = own
+		return m.Sealer.put(ctx, tx, kindRelay, "key", key)
+	})
+	return key, err
+}
+
+// Relays are the addresses of the relays of other servers that held a lease at the last heartbeat.
+func (m *Member) Relays() (out []string) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	for _, s := range m.servers {
+		if address := m.cards[s.ID].Relay; address != "" && s.expired < s.lease {
+			out = append(out, address)
+		}
+	}
+	return out
+}

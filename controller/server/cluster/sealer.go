@@ -1,0 +1,113 @@
+package cluster
+
+import (
+	"context"
+	"crypto/aes"
+	"crypto/cipher"
+	"crypto/hmac"
+	"crypto/sha256"
+	"database/sql"
+	"encoding/base64"
+	"encoding/hex"
+	"encoding/json"
+	"errors"
+	"fmt"
+)
+
+// Sealer encrypts and authenticates values with a key that all servers have and the database
+// has not. Whoever can only write to the database cannot make a value that a server accepts.
+type Sealer struct {
+	secret []byte
+	aead   cipher.AEAD
+}
+
+// NewSealer derives its keys from a random secret.
+func NewSealer(secret []byte) (*Sealer, error) {
+	s := &Sealer{secret: secret}
+	block, err := aes.NewCipher(s.Derive("values"))
+	if err == nil {
+		s.aead, err = cipher.NewGCMWithRandomNonce(block)
+	}
+	return s, err
+}
+
+// Derive returns a key of 32 bytes for a purpose.
+func (s *Sealer) Derive(purpose string) []byte {
+	mac := hmac.New(sha256.New, s.secret)
+	mac.Write([]byte("volant servers\x00" + purpose))
+	return mac.Sum(nil)
+}
+
+// ID names the key without giving it away. It is "" for a nil Sealer.
+func (s *Sealer) ID() string {
+	if s == nil {
+		return ""
+	}
+	return hex.EncodeToString(s.Derive("id")[:4])
+}
+
+// Seal encrypts the JSON of a value. It opens only with the same label.
+func (s *Sealer) Seal(label string, value any) (string, error) {
+	text, err := json.Marshal(value)
+	return base64.StdEncoding.EncodeToString(s.aead.Seal(nil, nil, text, []byte(label))), err
+}
+
+// Open is the reverse of Seal.
+func (s *Sealer) Open(label, sealed string, value any) error {
+	if s == nil {
+		return errors.New("this server shares no key with others")
+	}
+	b, err := base64.StdEncoding.DecodeString(sealed)
+	if err == nil {
+		b, err = s.aead.Open(nil, nil, b, []byte(label))
+	}
+	if err != nil {
+		return err
+	}
+	return json.Unmarshal(b, value)
+}
+
+// Kinds of shared values.
+const (
+	kindCard    = "card"
+	kindRevoked = "revoked"
+	kindPin     = "pin"
+	kindRelay   = "relay"
+)
+
+// valuesTopic is notified when a shared value has changed.
+const valuesTopic = "shared values"
+
+// put writes a shared value, in a transaction of store.DB.Write.
+func (s *Sealer) put(ctx context.Context, tx *sql.Tx, kind, name string, value any) error {
+	sealed, err := s.Seal(kind+" "+name, value)
+	if err != nil {
+		return err
+	}
+	_, err = tx.ExecContext(ctx, `INSERT INTO shared_values (key_id, kind, name, sealed, version)
+		VALUES ($1, $2, $3, $4, (SELECT coalesce(max(version), 0) + 1 FROM shared_values WHERE key_id = $1 AND kind = $2))
+		ON CONFLICT (key_id, kind, name) DO UPDATE SET sealed = excluded.sealed, version = excluded.version`, s.ID(), kind, name, sealed)
+	return err
+}
+
+// values reads the shared values of a kind that have changed after a version, by name, and
+// returns the latest version. It leaves out rows that no server with this key has written.
+func values[T any](ctx context.Context, s *Sealer, from querier, kind string, after int64) (out map[string]T, version int64, err error) {
+	rows, err := from.QueryContext(ctx, "SELECT name, sealed, version FROM shared_values WHERE key_id = $1 AND kind = $2 AND version > $3 ORDER BY version", s.ID(), kind, after)
+	if err != nil {
+		return nil, after, fmt.Errorf("reading what other servers share: %w", err)
+	}
+	defer func() { err = errors.Join(err, rows.Close()) }()
+	out, version = map[string]T{}, after
+	for rows.Next() {
+		var name, sealed string
+		if err := rows.Scan(&name, &sealed, &version); err != nil {
+			return nil, after, fmt.Errorf("reading what other servers share: %w", err)
+		}
+		var v T
+		if s.Open(kind+" "+name, sealed, &v) == nil {
+			out[name] = v
+		}
+	}
+	return out, version, rows.Err()
+}

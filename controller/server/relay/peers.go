@@ -1,0 +1,213 @@
+package relay
+
+import (
+	"context"
+	"crypto/ed25519"
+	"crypto/tls"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"slices"
+	"sync"
+	"time"
+
+	wire "volant/wire/relay"
+	"volant/wire/session"
+)
+
+// An agent calls one server, and runs of all servers need it. So each relay keeps a TLS
+// connection to the TCP port of each other one. It learns there which agents are connected,
+// and opens a stream for each link to one of them. This works without the database.
+
+const (
+	peerPoll    = 500 * time.Millisecond
+	peerTimeout = 5 * time.Second
+	maxPeerList = 64 << 20 // bytes
+)
+
+// Peers are the relays of the other servers.
+type Peers struct {
+	Addresses func() []string
+	Token     string // proves that a client is one of the servers
+}
+
+// peer is a connection to another relay.
+type peer struct {
+	conn   session.Conn
+	agents map[string]peerAgent // by key; guarded by Relay.mu
+}
+
+// peerAgent is an agent that is connected to another relay.
+type peerAgent struct {
+	Key   []byte    `json:"key"`
+	Name  string    `json:"name"`
+	Since time.Time `json:"since"`
+}
+
+// peerRequest begins a stream. It asks for a link to an agent, or else for a peerList.
+type peerRequest struct {
+	Agent   []byte `json:"agent,omitempty"`
+	Version uint64 `json:"version,omitempty"` // of the list that the asking relay has
+}
+
+// peerList has no agents if its version is the one that was asked with.
+type peerList struct {
+	Version uint64      `json:"version"`
+	Agents  []peerAgent `json:"agents"`
+}
+
+// keepPeers follows the relays of other servers until ctx ends.
+func (r *Relay) keepPeers(ctx context.Context) {
+	var work sync.WaitGroup
+	defer work.Wait()
+	following := map[string]context.CancelFunc{}
+	for r.Peers != nil && ctx.Err() == nil {
+		addresses := r.Peers.Addresses()
+		for address, stop := range following {
+			if !slices.Contains(addresses, address) {
+				stop()
+				delete(following, address)
+			}
+		}
+		for _, address := range addresses {
+			if following[address] == nil {
+				ctx, stop := context.WithCancel(ctx)
+				following[address] = stop
+				work.Go(func() { r.keepPeer(ctx, address) }) // ends with ctx
+			}
+		}
+		sleep(ctx, peerPoll)
+	}
+}
+
+func sleep(ctx context.Context, d time.Duration) {
+	select {
+	case <-time.After(d):
+	case <-ctx.Done():
+	}
+}
+
+func (r *Relay) keepPeer(ctx context.Context, address string) {
+	for warned := false; ctx.Err() == nil; sleep(ctx, peerPoll) {
+		conn, err := r.dialPeer(ctx, address)
+		if err == nil {
+			warned = false
+			err = r.follow(ctx, &peer{conn: conn})
+		}
+		if !warned && ctx.Err() == nil {
+			warned = true
+			r.Log.Warn("The relay of another server does not answer; its relay.peer_address names where it is", "address", address, "error", err)
+		}
+	}
+}
+
+// dialPeer upgrades an HTTPS connection to a mux. All relays have the same key.
+func (r *Relay) dialPeer(ctx context.Context, address string) (session.Conn, error) {
+	ctx, cancel := context.WithTimeout(ctx, peerTimeout)
+	defer cancel()
+	transport := &http.Transport{TLSHandshakeTimeout: peerTimeout, TLSClientConfig: &tls.Config{
+		MinVersion: tls.VersionTLS13, InsecureSkipVerify: true, //nolint:gosec // the key is pinned instead
+		VerifyConnection: func(s tls.ConnectionState) error {
+			if !r.Identity.Public().Equal(s.PeerCertificates[0].PublicKey) {
+				return session.ErrPin
+			}
+			return nil
+		},
+	}}
+	defer transport.CloseIdleConnections()
+	req, err := http.NewRequestWithContext(ctx, http.MethodGet, "https://"+address+peerPath, http.NoBody)
+	if err != nil {
+		return nil, err
+	}
+	req.Header = http.Header{"Connection": {"Upgrade"}, "Upgrade": {peerProtocol}, "Authorization": {"Bearer " + r.Peers.Token}}
+	resp, err := transport.RoundTrip(req)
+	if err != nil {
+		return nil, err
+	}
+	rw, ok := resp.Body.(io.ReadWriteCloser)
+	if !ok || resp.StatusCode != http.StatusSwitchingProtocols {
+		return nil, errors.Join(fmt.Errorf("it answers %s", resp.Status), resp.Body.Close())
+	}
+	return session.NewMux(rw, session.MuxOptions{Window: peerWindow, Buffer: peerBuffer}), nil
+}
+
+// follow keeps the list of a peer's agents up to date until it stops answering.
+func (r *Relay) follow(ctx context.Context, p *peer) error {
+	defer p.conn.Close(session.CodeDone, "") //nolint:errcheck // it may have ended
+	defer func() {
+		r.mu.Lock()
+		defer r.mu.Unlock()
+		delete(r.peers, p)
+		r.peerLost = time.Now() // its agents will call another server
+	}()
+	for version := uint64(0); ; sleep(ctx, peerPoll) {
+		var list peerList
+		s, err := p.ask(ctx, peerRequest{Version: version}, func(s io.Reader) error { return json.NewDecoder(io.LimitReader(s, maxPeerList)).Decode(&list) })
+		if err != nil {
+			return err
+		}
+		s.Reset()
+		if list.Version == version {
+			continue
+		}
+		version = list.Version
+		r.mu.Lock()
+		r.peers[p], p.agents = true, make(map[string]peerAgent, len(list.Agents))
+		for _, a := range list.Agents {
+			p.agents[string(a.Key)] = a
+			r.arrived(a.Key)
+		}
+		r.mu.Unlock()
+	}
+}
+
+// ask opens a stream with a request, and has its answer read.
+func (p *peer) ask(ctx context.Context, req peerRequest, read func(io.Reader) error) (session.Stream, error) {
+	if err := ctx.Err(); err != nil {
+		return nil, err
+	}
+	ctx, cancel := context.WithTimeout(ctx, peerTimeout)
+	defer cancel()
+	s, err := p.conn.OpenStream(ctx)
+	if err != nil {
+		return nil, err
+	}
+	defer context.AfterFunc(ctx, s.Reset)()
+	if err = wire.Write(s, req); err == nil {
+		err = read(s)
+	}
+	if err != nil {
+		s.Reset()
+		return nil, err
+	}
+	return s, nil
+}
+
+// open is Relay.open for an agent of the peer.
+func (p *peer) open(ctx context.Context, key ed25519.PublicKey) (_ io.ReadWriteCloser, w wire.Welcome) {
+	s, err := p.ask(ctx, peerRequest{Agent: key}, func(s io.Reader) error { return wire.Read(s, &w) })
+	if err != nil {
+		return nil, wire.Welcome{Refused: "the server that this host calls does not answer"}
+	}
+	if w.Refused != "" {
+		s.Reset()
+		return nil, w
+	}
+	return wire.Local{Stream: s}, w
+}
+
+// locate finds the latest connection of an agent, here or at a peer. An earlier one may not
+// have timed out yet. The caller holds mu.
+func (r *Relay) locate(key ed25519.PublicKey) (here *agent, at *peer, since time.Time) {
+	if here = r.agents[string(key)]; here != nil {
+		since = here.since
+	}
+	for p := range r.peers {
+		if a, ok := p.agents[string(key)]; ok && a.Since.After(since) {
+			here, at, since = nil, p, a.Since
+		}
+	}
+	return here, at, since
+}

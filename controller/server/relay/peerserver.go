@@ -1,0 +1,109 @@
+package relay
+
+import (
+	"context"
+	"crypto/subtle"
+	"encoding/json"
+	"io"
+	"net/http"
+	"sync"
+
+	wire "volant/wire/relay"
+	"volant/wire/session"
+)
+
+const (
+	peerPath     = "/peer"
+	peerProtocol = "volant-peer/1"
+	maxPeerLinks = 1 << 18
+	peerWindow   = 1 << 20
+	peerBuffer   = 64 << 10
+)
+
+// web answers HTTP on the TCP port: other servers, and new hosts.
+func (r *Relay) web(ctx context.Context) http.Handler {
+	if r.Peers == nil {
+		return r.Web
+	}
+	return http.HandlerFunc(func(w http.ResponseWriter, req *http.Request) {
+		switch {
+		case req.URL.Path != peerPath:
+			r.Web.ServeHTTP(w, req)
+		case subtle.ConstantTimeCompare([]byte(req.Header.Get("Authorization")), []byte("Bearer "+r.Peers.Token)) != 1:
+			http.Error(w, "This is for servers with the same seal key.", http.StatusForbidden)
+		default:
+			c, _, err := http.NewResponseController(w).Hijack()
+			if err != nil {
+				return
+			}
+			_, _ = io.WriteString(c, "HTTP/1.1 101 Switching Protocols\r\nConnection: Upgrade\r\nUpgrade: "+peerProtocol+"\r\n\r\n") // the mux notices a failure
+			r.servePeer(ctx, session.NewMux(c, session.MuxOptions{Accept: maxPeerLinks, Window: peerWindow, Buffer: peerBuffer}))
+		}
+	})
+}
+
+// servePeer answers another relay until its connection or ctx ends.
+func (r *Relay) servePeer(ctx context.Context, conn session.Conn) {
+	var streams sync.WaitGroup
+	defer streams.Wait()
+	defer conn.Close(session.CodeShutdown, "the server ends") //nolint:errcheck // it may have ended
+	for {
+		s, err := conn.AcceptStream(ctx)
+		if err != nil {
+			return
+		}
+		streams.Go(func() { r.answerPeer(s) }) // ends with the stream
+	}
+}
+
+func (r *Relay) answerPeer(s session.Stream) {
+	defer s.Reset()
+	var req peerRequest
+	if wire.Read(s, &req) != nil {
+		return
+	}
+	if req.Agent == nil {
+		_ = json.NewEncoder(s).Encode(r.listFor(req.Version)) // the peer has gone
+		return
+	}
+	r.mu.Lock()
+	a := r.agents[string(req.Agent)]
+	r.mu.Unlock()
+	stream, w := a.open(s.Context())
+	_ = wire.Write(s, w) // Splice notices a peer that has gone
+	if stream != nil {
+		wire.Splice(s.Context(), wire.Local{Stream: s}, stream)
+	}
+}
+
+// listFor lists the agents that are connected here, unless the peer has this version.
+func (r *Relay) listFor(version uint64) peerList {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	list := peerList{Version: r.version}
+	if version != r.version {
+		for key, a := range r.agents {
+			list.Agents = append(list.Agents, peerAgent{[]byte(key), a.name, a.since})
+		}
+	}
+	return list
+}
+
+// DropRemoved ends the connections of hosts that were removed through another server.
+func (r *Relay) DropRemoved(ctx context.Context) error {
+	present := r.present() // first: whoever is connected was in the database before
+	list, err := r.Hosts.List(ctx)
+	if err != nil {
+		return err
+	}
+	known := make(map[string]bool, len(list))
+	for _, h := range list {
+		known[string(h.Agent)] = true
+	}
+	for _, key := range present {
+		if !known[key] {
+			r.Withdraw([]byte(key))
+		}
+	}
+	return nil
+}
