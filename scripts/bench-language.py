@@ -5,12 +5,32 @@ Processor time (user and system, children included), wall time and peak memory o
 same machine. VOLANT is a directory of shims, REFERENCE the directory of ansible-core's commands.
 """
 import os
+import shutil
 import sys
 import tempfile
 import time
 
 ours, theirs = map(os.path.abspath, sys.argv[1:3])
 quick = len(sys.argv) > 3  # a first look: the large ones are left out
+
+ROLE_TASKS = """\
+- name: packages STEP of ROLE
+  ansible.builtin.package: {name: "{{ ROLE_vSTEP.packages }}", state: present}
+  tags: [packages]
+- name: directories STEP of ROLE
+  file: {path: "{{ ROLE_vSTEP.path }}/{{ item }}", state: directory, mode: "0755"}
+  loop: [etc, log]
+- name: configuration STEP of ROLE
+  template: {src: conf.j2, dest: "{{ ROLE_vSTEP.path }}/etc/conf"}
+  notify: restart ROLE
+- name: status STEP of ROLE
+  command: ROLE --status {{ ROLE_vSTEP.path | quote }}
+  register: status
+  changed_when: false
+- name: line STEP of ROLE
+  lineinfile: path=/etc/ROLE line="stepSTEP={{ weight | default(1) }}"
+  when: status.stdout is search('STEP')
+"""
 
 
 def measure(argv, cwd):
@@ -41,8 +61,29 @@ def row(what, argv, cwd, reference=True):
 
 
 def write(path, text):
+    os.makedirs(os.path.dirname(path), exist_ok=True)
     with open(path, 'w') as f:
         f.write(text)
+
+
+def big_project(top: str, hosts: list[str]) -> None:
+    """300 roles of 30 tasks, 50 plays of 6 roles, and the hosts in 50 groups; every tenth host has a file of variables."""
+    for r in range(300):
+        role, name = '%s/roles/role%d' % (top, r), 'role%d' % r
+        steps = [ROLE_TASKS.replace('ROLE', name).replace('STEP', str(i)) for i in range(6)]
+        write(role + '/tasks/main.yml', ''.join(steps[:3]) + '- import_tasks: more.yml\n')
+        write(role + '/tasks/more.yml', ''.join(steps[3:]))
+        write(role + '/defaults/main.yml', ''.join('%s_v%d: {path: "/srv/{{ region }}/%d", packages: [a, b]}\n' % (name, i, i) for i in range(20)))
+        write(role + '/handlers/main.yml', '- name: restart %s\n  service: {name: %s, state: restarted}\n' % (name, name))
+        write(role + '/templates/conf.j2', '{%% for k, v in %s_v0 | dictsort %%}\n{{ k }} = {{ v | to_json }}\n{%% endfor %%}\n' % name)
+        write(role + '/meta/main.yml', 'dependencies: [%s]\n' % ('role0' if r and r % 6 == 0 else ''))
+    for g in range(50):
+        write('%s/group_vars/rack%d.yml' % (top, g), ''.join('setting%d: %d\n' % (i, g) for i in range(20)))
+    for h in hosts[::10]:
+        write('%s/host_vars/%s.yml' % (top, h), 'serial_number: %s\n' % h)
+    write(top + '/site.yml', ''.join(
+        '- hosts: rack%d\n  become: true\n  roles: [%s]\n' % (g, ', '.join('role%d' % (6 * g + i) for i in range(6))) for g in range(50)))
+    write(top + '/ansible.cfg', '[defaults]\ninventory = hosts.ini\n')
 
 
 with tempfile.TemporaryDirectory() as d:
@@ -73,3 +114,10 @@ with tempfile.TemporaryDirectory() as d:
     write(d + '/one.ini', 'h00000 rack=0\n[all:vars]\nregion=north\n')
     row('2,000 look-ups of variables, 1 host', ['ansible-playbook', '-i', 'one.ini', 'lookup1.yml'], d)
     row('2,000 look-ups of variables, 10,000 hosts', ['ansible-playbook', '-i', 'hosts.ini', 'lookup10000.yml'], d, not quick)
+    big = d + '/big'
+    big_project(big, hosts)
+    shutil.copy(d + '/hosts.ini', big)
+    for option in ('--syntax-check', '--list-tasks', '--list-hosts'):
+        row('300 roles, 10,000 hosts: `%s`' % option, ['ansible-playbook', 'site.yml', option], big, not quick)
+    row('the same: `ansible-inventory --list`', ['ansible-inventory', '--list'], big, not quick)
+    row('the same: `volant check`', [os.path.realpath(ours + '/ansible'), 'check'], big, False)
