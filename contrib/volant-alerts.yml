@@ -42,6 +42,10 @@ groups:
         expr: volant_server_index_delay_seconds > 600
         annotations:
           summary: "The server does not show the latest runs. Is its disk full? journalctl -u volant"
+      - alert: VolantDatabaseDown
+        expr: volant_server_database_up == 0
+        annotations:
+          summary: "The server cannot reach PostgreSQL, so it starts no runs. journalctl -u volant"
       - alert: VolantServerGone
         expr: (volant_server_info offset 1h) unless on (instance) volant_server_info
         for: 2m

@@ -60,6 +60,7 @@ type ServerState struct {
 	IndexDelay    time.Duration  // how long a record has waited for the index
 	ScheduleDelay time.Duration  // how long schedules and the queue of runs have waited to be looked after
 	DatabaseBytes int64
+	DatabaseDown  bool                 // then the rest is what was known last
 	Findings      map[string]int       // hosts with something that needs a look, by state
 	Paused        bool                 // no run begins
 	Undelivered   int                  // notices of a day
@@ -112,6 +113,11 @@ func (s *Server) Write(w io.Writer, now *ServerState) error {
 	}
 	gauge("volant_server_paused", "Whether an administrator has paused all runs: 1 or 0.").WithLabelValues().Set(paused)
 	gauge("volant_server_notices_undelivered", "Notices of the last day that have not arrived for certain.").WithLabelValues().Set(float64(now.Undelivered))
+	up := 1.0
+	if now.DatabaseDown {
+		up = 0
+	}
+	gauge("volant_server_database_up", "Whether the database answers: 1 or 0.").WithLabelValues().Set(up)
 	gauge("volant_server_database_bytes", "Size of the database.").WithLabelValues().Set(float64(now.DatabaseBytes))
 	gauge("volant_server_agents_connected", "Agents of hosts that nobody can reach, which are connected to the server.").WithLabelValues().Set(float64(now.Connected))
 	servers := gauge("volant_server_servers", "Servers that share the database, by state: up, draining, drained, down, shut out.", "state")

@@ -5,16 +5,13 @@ import (
 	"crypto/ed25519"
 	"errors"
 	"fmt"
-	"os"
 	"path/filepath"
 	"time"
 
 	"volant/controller/run"
 	"volant/controller/server"
-	"volant/controller/server/datadir"
 	"volant/controller/server/relay"
 	"volant/controller/server/settings"
-	"volant/controller/server/store"
 )
 
 // enrolOptions are those of volant agent enrol.
@@ -41,11 +38,7 @@ func (p *project) enrolHosts(ctx context.Context, opt *agentOptions) (err error)
 	if set.Relay.Address == "" {
 		return fmt.Errorf("the server has no relay that hosts could call: set relay in %s", filepath.Join(dir, settings.Name))
 	}
-	database := filepath.Join(dir, datadir.Database)
-	if _, err := os.Stat(database); err != nil {
-		return fmt.Errorf("%s has no data of a server; --server-dir names another directory: %w", dir, err)
-	}
-	db, err := store.Open(ctx, database)
+	db, err := serverDatabase(ctx, dir, set, "--server-dir")
 	if err != nil {
 		return err
 	}

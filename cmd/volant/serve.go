@@ -28,8 +28,8 @@ type serveOptions struct {
 
 	Projects       []string `placeholder:"NAME,..." help:"With secret set: the projects that may use it."`
 	PassphraseFile string   `placeholder:"FILE" help:"With backup and restore: a file with the passphrase. Default: it is asked for."`
-	Action         string   `arg:"" optional:"" help:"admin, backup, restore, secret, reindex, import, check, schema, convert, servers, drain, undrain or shut-out."`
-	Files          []string `arg:"" optional:"" sep:"none" help:"The file of a backup, - for standard output or input; records to import; the name of an administrator; the server to drain, undrain or shut out; the project whose volant.yml is checked; set NAME, list, rm NAME or rekey for secrets; or what Semaphore or AWX wrote out, and the folder for the new volant.yml."`
+	Action         string   `arg:"" optional:"" help:"admin, backup, restore, secret, reindex, export, import, check, schema, convert, servers, drain, undrain or shut-out."`
+	Files          []string `arg:"" optional:"" sep:"none" help:"The file of a backup, - for standard output or input; the file of an export; records to import; the name of an administrator; the server to drain, undrain or shut out; the project whose volant.yml is checked; set NAME, list, rm NAME or rekey for secrets; or what Semaphore or AWX wrote out, and the folder for the new volant.yml."`
 }
 
 // serveActions are what volant serve can do besides serving, with how many files each
@@ -44,6 +44,7 @@ var serveActions = map[string]struct {
 	"restore": {1, 1, restoreServer},
 	"secret":  {1, 2, changeSecrets},
 	"reindex": {0, 0, reindexServer},
+	"export":  {1, 1, exportServer},
 	"import":  {1, 1 << 20, importToServer},
 	"check":   {0, 1, checkJobs},
 	"schema":  {0, 0, jobsSchema},

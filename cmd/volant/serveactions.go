@@ -14,6 +14,7 @@ import (
 	"volant/controller/server"
 	"volant/controller/server/backup"
 	"volant/controller/server/datadir"
+	"volant/controller/server/settings"
 	"volant/controller/source"
 	"volant/internal/atomicfile"
 )
@@ -32,8 +33,7 @@ func backupServer(ctx context.Context, j *project, dir string, opt *serveOptions
 		if err != nil {
 			return err
 		}
-		_, err = backup.Write(ctx, dir, j.direct(), passphrase)
-		return err
+		return writeBackup(ctx, dir, j.direct(), passphrase)
 	}
 	path := j.Absolute(name)
 	if below, err := filepath.Rel(dir, path); err == nil && filepath.IsLocal(below) {
@@ -43,10 +43,7 @@ func backupServer(ctx context.Context, j *project, dir string, opt *serveOptions
 	if err != nil {
 		return err
 	}
-	err = atomicfile.Fill(path, 0o600, func(w io.Writer) error {
-		_, err := backup.Write(ctx, dir, w, passphrase)
-		return err
-	})
+	err = atomicfile.Fill(path, 0o600, func(w io.Writer) error { return writeBackup(ctx, dir, w, passphrase) })
 	if err != nil {
 		return err
 	}
@@ -74,6 +71,11 @@ func restoreServer(ctx context.Context, j *project, dir string, opt *serveOption
 		return err
 	}
 	if _, err := backup.Restore(ctx, in, dir, passphrase); err != nil {
+		return err
+	}
+	if export := filepath.Join(dir, datadir.Export); backup.IsExport(export) {
+		_, err = fmt.Fprintf(j.stdout, "The data directory is restored. If the database was lost too, name an empty one in %s, and fill it with:\n  volant serve import %s --dir %s\n"+
+			"Then remove that file, and start the server with: volant serve --dir %[3]s\n", settings.Name, export, dir)
 		return err
 	}
 	_, err = fmt.Fprintf(j.stdout, "The backup is restored. Start the server with: volant serve --dir %s\n", dir)
@@ -111,15 +113,19 @@ func (p *project) passphrase(ctx context.Context, opt *serveOptions, isNew bool)
 
 // reindexServer makes the index of the records again.
 func reindexServer(ctx context.Context, j *project, dir string, _ *serveOptions) error {
-	return server.Reindex(ctx, dir, func(n, of int) {
+	return server.Reindex(ctx, dir, os.Environ(), func(n, of int) {
 		if n == of || n%1000 == 0 {
 			_, _ = fmt.Fprintf(j.stdout, "%d of %d runs are in the index.\n", n, of)
 		}
 	})
 }
 
-// importToServer puts records into the server's directory, which notices them by itself.
-func importToServer(_ context.Context, j *project, dir string, opt *serveOptions) error {
+// importToServer loads an export, or puts records into the server's directory, which notices
+// them by itself.
+func importToServer(ctx context.Context, j *project, dir string, opt *serveOptions) error {
+	if path := j.Absolute(opt.Files[0]); len(opt.Files) == 1 && backup.IsExport(path) {
+		return importExport(ctx, j, dir, path)
+	}
 	records := filepath.Join(dir, datadir.Records)
 	return j.importInto(record.Dir(records), opt.Files, func(path string) error { return datadir.Own(dir, path) })
 }

@@ -5,13 +5,9 @@ import (
 	"errors"
 	"fmt"
 	"net"
-	"os"
-	"path/filepath"
 
 	"volant/controller/server/access"
-	"volant/controller/server/datadir"
 	"volant/controller/server/settings"
-	"volant/controller/server/store"
 )
 
 // admitAdministrator prints a link with which somebody is an administrator. The server may
@@ -21,11 +17,7 @@ func admitAdministrator(ctx context.Context, j *project, dir string, opt *serveO
 	if err != nil {
 		return err
 	}
-	database := filepath.Join(dir, datadir.Database)
-	if _, err := os.Stat(database); err != nil {
-		return fmt.Errorf("%s has no data of a server; --dir names another directory: %w", dir, err)
-	}
-	db, err := store.Open(ctx, database)
+	db, err := serverDatabase(ctx, dir, set, "--dir")
 	if err != nil {
 		return err
 	}

@@ -35,8 +35,7 @@ type secretWork struct {
 	projects []string
 }
 
-// changeSecrets seals secrets in the data directory, lists or removes them. The server may
-// run.
+// changeSecrets seals secrets, lists or removes them. The server may run.
 func changeSecrets(ctx context.Context, j *project, dir string, opt *serveOptions) error {
 	action, ok := secretActions[opt.Files[0]]
 	if !ok {
@@ -53,7 +52,15 @@ func changeSecrets(ctx context.Context, j *project, dir string, opt *serveOption
 	if action.named {
 		w.name = opt.Files[1]
 	}
-	return action.do(ctx, j, w)
+	if set.Database == "" {
+		return action.do(ctx, j, w)
+	}
+	db, err := serverDatabase(ctx, dir, set, "--dir")
+	if err != nil {
+		return err
+	}
+	w.sealed.In(db)
+	return errors.Join(action.do(ctx, j, w), db.Close())
 }
 
 func setSecret(ctx context.Context, j *project, w *secretWork) error {
@@ -148,5 +155,8 @@ func rekeySecrets(_ context.Context, j *project, w *secretWork) error {
 		return err
 	}
 	_, err := fmt.Fprintf(j.stdout, "The secrets are sealed with a new key, %s.\n", w.sealed.Key())
+	if err == nil && w.set.Database != "" {
+		_, err = fmt.Fprintln(j.stdout, "Copy it to the other servers, and restart all of them.")
+	}
 	return err
 }

@@ -25,6 +25,9 @@ type brought struct {
 	bytes int      // of the segments that are taken
 	facts []string // that the lines name
 	whole bool     // the record ends with them
+	hosts bool     // the Hosts line is among them
+
+	identity string // of the record, if they begin it
 }
 
 // checked reads the lines of whole segments, and refuses what no run writes. It keeps none
@@ -69,11 +72,15 @@ func (b *brought) line(raw []byte, id string, first bool) error {
 	if err != nil {
 		return refuse("%s", err)
 	}
+	if _, ok := l.(*Hosts); ok {
+		b.hosts = true
+	}
 	run, _ := l.(*Run)
 	if first {
 		if err := beginning(run, id); err != nil {
 			return err
 		}
+		b.identity = identity(raw)
 	} else if run != nil && run.ID != id {
 		return refuse("a line is of the run %q, not of %s", clip(run.ID), id)
 	}

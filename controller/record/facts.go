@@ -192,6 +192,11 @@ func (d Dir) FactsOf(name string) (*value.Dict, error) {
 	if err != nil {
 		return nil, nil //nolint:nilerr // see above
 	}
+	return DecodeFacts(b)
+}
+
+// DecodeFacts reads the content of a file of facts.
+func DecodeFacts(b []byte) (*value.Dict, error) {
 	dec, err := theDecoder()
 	if err != nil {
 		return nil, err

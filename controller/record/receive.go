@@ -243,12 +243,23 @@ func (r *Receiver) Close() {
 // TakeFacts keeps facts that a record names. Their name is their digest, so that nobody
 // can give those of another host.
 func (r *Receiver) TakeFacts(name string, body io.Reader) error {
-	if !factsForm.MatchString(name) {
-		return refuse("%q is not the name of facts", clip(name))
-	}
 	b, err := io.ReadAll(io.LimitReader(body, maxFactFile+1))
 	if err != nil {
 		return fmt.Errorf("receiving facts: %w", err)
+	}
+	if err := CheckFacts(name, b); err != nil {
+		return err
+	}
+	if err := os.MkdirAll(filepath.Dir(r.dir.factsPath(name)), 0o700); err != nil {
+		return fmt.Errorf("receiving facts: %w", err)
+	}
+	return atomicfile.Replace(r.dir.factsPath(name), b, 0o600)
+}
+
+// CheckFacts refuses a file of facts that is too large, damaged or of another name.
+func CheckFacts(name string, b []byte) error {
+	if !factsForm.MatchString(name) {
+		return refuse("%q is not the name of facts", clip(name))
 	}
 	if len(b) > maxFactFile {
 		return refuse("facts of more than %d MB", maxFactFile>>20)
@@ -267,10 +278,7 @@ func (r *Receiver) TakeFacts(name string, body io.Reader) error {
 	if sum := blake3.Sum256(text); fmt.Sprintf("%x", sum[:16]) != name {
 		return refuse("these facts have another name")
 	}
-	if err := os.MkdirAll(filepath.Dir(r.dir.factsPath(name)), 0o700); err != nil {
-		return fmt.Errorf("receiving facts: %w", err)
-	}
-	return atomicfile.Replace(r.dir.factsPath(name), b, 0o600)
+	return nil
 }
 
 // From is who sent a record; "" of one that was written here or imported.

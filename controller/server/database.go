@@ -2,6 +2,8 @@ package server
 
 import (
 	"context"
+	"fmt"
+	"os"
 	"path/filepath"
 
 	"volant/controller/server/datadir"
@@ -24,4 +26,26 @@ func OpenDatabase(ctx context.Context, dir string, set *settings.Settings, envir
 		}
 	}
 	return store.Connect(ctx, set.Database, password)
+}
+
+// checkImported refuses to begin a new PostgreSQL database while the data directory has older
+// data. Accounts and schedules would seem lost, and nothing could be imported afterwards.
+func (s *Server) checkImported(ctx context.Context) error {
+	if !s.db.Shared() {
+		return nil
+	}
+	var used bool
+	if err := s.db.Read().QueryRowContext(ctx, "SELECT EXISTS (SELECT 1 FROM people) OR EXISTS (SELECT 1 FROM invitations) OR EXISTS (SELECT 1 FROM runs)").Scan(&used); err != nil || used {
+		return err
+	}
+	for name, advice := range map[string]string{
+		datadir.Database: "run `volant serve export FILE` without the setting database, then `volant serve import FILE` with it",
+		datadir.Export:   "load it with `volant serve import`",
+	} {
+		path := filepath.Join(s.Dir, name)
+		if _, err := os.Stat(path); err == nil {
+			return fmt.Errorf("the PostgreSQL database is empty, but %s has data: %s; or move the file away", path, advice)
+		}
+	}
+	return nil
 }

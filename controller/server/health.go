@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"volant/controller/server/access"
+	"volant/controller/server/store"
 	"volant/metrics"
 )
 
@@ -25,7 +26,9 @@ func (s *Server) healthy(w http.ResponseWriter, r *http.Request) {
 	w.Header().Set("Content-Type", "text/plain; charset=utf-8")
 	var n int
 	if err := s.db.Read().QueryRowContext(ctx, "SELECT count(*) FROM days").Scan(&n); err != nil {
-		s.Log.Error("The database does not answer", "error", err)
+		if _, down := s.db.Down(); !down { // that is logged once
+			s.Log.Error("The database does not answer", "error", err)
+		}
 		w.WriteHeader(http.StatusServiceUnavailable)
 		_, _ = io.WriteString(w, "The database does not answer. The log of the server says why.\n") // a client that left
 		return
@@ -49,6 +52,12 @@ func (s *Server) measured(w http.ResponseWriter, r *http.Request) {
 	state, err := s.state(r.Context())
 	if err == nil && access.From(r.Context()) != nil {
 		err = s.named(r.Context(), &state)
+	}
+	if _, down := s.db.Down(); down || errors.Is(err, store.ErrUnavailable) { // the alert needs an answer
+		s.sums.mu.Lock()
+		state, err = s.sums.state, nil
+		s.sums.mu.Unlock()
+		state.DatabaseDown, state.IndexDelay, state.ScheduleDelay = true, s.live.Delay(time.Now()), s.runner.Late()
 	}
 	if s.relay != nil {
 		state.Connected = s.relay.Count()

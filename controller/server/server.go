@@ -4,6 +4,7 @@
 //	datadir   the data directory
 //	settings  the server's own file
 //	store     the database
+//	archive   the records of all servers, in PostgreSQL
 //	history   the index of the records
 //	live      runs that go on
 //	access    who may do what
@@ -91,6 +92,9 @@ func Open(ctx context.Context, o Options) (*Server, error) {
 	if s.db, err = OpenDatabase(ctx, o.Dir, o.Settings, o.Environ); err != nil {
 		return nil, errors.Join(err, s.lock.Close())
 	}
+	if err := s.checkImported(ctx); err != nil {
+		return nil, errors.Join(err, s.db.Close(), s.lock.Close())
+	}
 	records := record.Dir(filepath.Join(o.Dir, datadir.Records))
 	s.history = history.New(s.db, records)
 	s.live = live.New(s.history, o.Log)
@@ -160,7 +164,11 @@ func (s *Server) Separates() bool { return s.runner.Separates() }
 // Close closes the data directory.
 func (s *Server) Close() error {
 	s.receiver.Close()
-	return errors.Join(s.cluster.Close(), s.db.Close(), s.lock.Close())
+	var err error
+	if a := s.history.Archive(); a != nil {
+		err = a.Close()
+	}
+	return errors.Join(err, s.cluster.Close(), s.db.Close(), s.lock.Close())
 }
 
 // Limits of requests.

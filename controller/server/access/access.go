@@ -89,10 +89,17 @@ const (
 
 // Keep writes down what could wait and forgets what is old, until ctx ends.
 func (a *Access) Keep(ctx context.Context) {
-	t := time.NewTicker(keepEvery)
+	every := keepEvery
+	if a.db.Shared() { // other servers wait for the sessions
+		every = pause
+	}
+	t := time.NewTicker(every)
 	defer t.Stop()
-	for n := 0; ; n++ {
-		if n%60 == 0 {
+	revoked, stop := a.db.Listen(topic)
+	defer stop()
+	for cleaned := (time.Time{}); ; {
+		if time.Since(cleaned) >= time.Hour {
+			cleaned = time.Now()
 			if err := a.Clean(ctx); err != nil && ctx.Err() == nil {
 				a.log.Warn("Old logins and log entries are not removed", "error", err)
 			}
@@ -101,6 +108,8 @@ func (a *Access) Keep(ctx context.Context) {
 		case <-ctx.Done():
 			a.Flush(context.WithoutCancel(ctx))
 			return
+		case <-revoked:
+			a.known.forget(func(string, *login) bool { return false })
 		case <-t.C:
 			a.Flush(ctx)
 		}
@@ -153,27 +162,17 @@ func changed(ctx context.Context, tx *sql.Tx, query string, args ...any) (bool, 
 	return n > 0, err
 }
 
-// queryer is a database or a transaction.
-type queryer interface {
-	QueryContext(ctx context.Context, query string, args ...any) (*sql.Rows, error)
-	QueryRowContext(ctx context.Context, query string, args ...any) *sql.Row
-}
+type queryer = store.Queryer
 
 // list reads the rows of a query.
 func list[T any](ctx context.Context, q queryer, scan func(*sql.Rows, *T) error, query string, args ...any) (out []T, err error) {
-	rows, err := q.QueryContext(ctx, query, args...)
-	if err != nil {
-		return nil, fmt.Errorf("reading the database: %w", err)
-	}
-	defer func() { err = errors.Join(err, rows.Close()) }()
-	for rows.Next() {
+	err = store.Each(ctx, q, func(r *sql.Rows) error {
 		var v T
-		if err := scan(rows, &v); err != nil {
-			return nil, fmt.Errorf("reading the database: %w", err)
-		}
+		err := scan(r, &v)
 		out = append(out, v)
-	}
-	if err := rows.Err(); err != nil {
+		return err
+	}, query, args...)
+	if err != nil {
 		return nil, fmt.Errorf("reading the database: %w", err)
 	}
 	return out, nil

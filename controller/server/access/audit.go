@@ -83,7 +83,7 @@ func (a *Access) Entries(ctx context.Context, q LogQuery) ([]Entry, error) {
 	}
 	if q.Text != "" {
 		pattern := "%" + strings.NewReplacer(`\`, `\\`, "%", `\%`, "_", `\_`).Replace(q.Text) + "%"
-		add(`(target LIKE ? ESCAPE '\' OR detail LIKE ? ESCAPE '\' OR address LIKE ? ESCAPE '\')`, pattern)
+		add(fmt.Sprintf(`(target %[1]s ? ESCAPE '\' OR detail %[1]s ? ESCAPE '\' OR address %[1]s ? ESCAPE '\')`, a.db.Like()), pattern)
 	}
 	if !q.Since.IsZero() {
 		add("at >= ?", q.Since.UnixMilli())

@@ -7,7 +7,8 @@ import (
 
 const (
 	// freshFor is how long a session or token is not looked up again. Changes that are
-	// made here count at once; this is for those of another server.
+	// made here count at once; this is for those of a command. With PostgreSQL, each
+	// request looks it up.
 	freshFor   = 5 * time.Second
 	maxCached  = 10_000
 	maxUnsaved = 1000 // sessions that the database has not taken yet

@@ -185,7 +185,7 @@ func (a *Access) who(r *http.Request) (*Person, error) {
 // find looks a login up. Where the database does not answer, what it said last counts.
 func (a *Access) find(ctx context.Context, sum string, look func(context.Context, string) (*login, error)) (*login, error) {
 	l, fresh, change := a.known.get(sum)
-	if !fresh {
+	if !fresh || a.db.Shared() && !l.unsaved { // another server may have ended it just now
 		ctx, cancel := context.WithTimeout(ctx, patience)
 		defer cancel()
 		now, err := look(ctx, sum)
@@ -193,8 +193,13 @@ func (a *Access) find(ctx context.Context, sum string, look func(context.Context
 		case err != nil && l == nil:
 			return nil, err
 		case err != nil:
-			a.log.Warn("The database does not answer; who was logged in goes on", "error", err)
+			if _, down := a.db.Down(); !down { // that is logged once
+				a.log.Warn("The database does not answer; who was logged in goes on", "error", err)
+			}
 		case now == nil:
+			if l != nil {
+				a.known.forget(func(string, *login) bool { return false })
+			}
 			return nil, nil
 		default:
 			if l != nil && l.used.After(now.used) { // that waits to be written down

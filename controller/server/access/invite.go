@@ -51,12 +51,13 @@ func scanInvitation(r *sql.Rows, i *Invitation) error {
 }
 
 // FirstLink makes the link with which the first administrator chooses a name and a
-// password. It replaces the one before. Where there is an administrator, path is "".
+// password. It replaces the one before, unless several servers have each printed their own.
+// Where there is an administrator, path is "".
 func (a *Access) FirstLink(ctx context.Context) (path string, expires time.Time, err error) {
 	secret := newSecret()
 	now := time.Now()
 	err = a.db.Write(ctx, func(tx *sql.Tx) error {
-		if err := execute(ctx, tx, "DELETE FROM invitations WHERE kind = $1", string(forFirst)); err != nil {
+		if err := execute(ctx, tx, "DELETE FROM invitations WHERE kind = $1 AND (expires < $2 OR NOT $3)", string(forFirst), now.UnixMilli(), a.db.Shared()); err != nil {
 			return err
 		}
 		if err := othersDecide(ctx, tx, 0); !errors.Is(err, errLast) {
@@ -214,7 +215,7 @@ func (a *Access) Accept(ctx context.Context, secret, name, password string) (*Pe
 	if err != nil {
 		return nil, err
 	}
-	a.known.forget(func(_ string, l *login) bool { return l.person.ID == p.ID })
+	a.revoked(func(_ string, l *login) bool { return l.person.ID == p.ID })
 	return p, nil
 }
 
@@ -232,6 +233,9 @@ func (a *Access) accept(ctx context.Context, tx *sql.Tx, i *Invitation, p *Perso
 		case err == nil: // somebody came by OIDC meanwhile
 			return errLink
 		case !errors.Is(err, errLast):
+			return err
+		}
+		if err := execute(ctx, tx, "DELETE FROM invitations WHERE kind = $1", string(forFirst)); err != nil { // those of other servers
 			return err
 		}
 	}

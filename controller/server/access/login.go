@@ -31,7 +31,11 @@ func (a *Access) Login(ctx context.Context, typed, password string) (*Person, er
 		account += " " + network(address)
 	}
 	counted := map[string]allowance{account: perAccount, "address " + network(address): perAddress}
-	if wait := a.attempts.take(counted); wait > 0 {
+	wait, err := a.takeAttempt(ctx, counted)
+	if err != nil {
+		return nil, err
+	}
+	if wait > 0 {
 		return nil, mistake("Too many attempts. Try again in %d seconds.", int(wait.Seconds())+1)
 	}
 	p, hash := &Person{Name: name}, ""
@@ -41,14 +45,14 @@ func (a *Access) Login(ctx context.Context, typed, password string) (*Person, er
 	}
 	ok, err := a.hasher.matches(ctx, hash, password)
 	if err != nil {
-		a.attempts.give(counted)
+		a.giveAttempt(ctx, counted)
 		return nil, err
 	}
 	if !ok || nameErr != nil {
 		a.failed(ctx, p)
 		return nil, errWrong
 	}
-	a.attempts.give(counted)
+	a.giveAttempt(ctx, counted)
 	return p, nil
 }
 

@@ -321,7 +321,7 @@ func (p *Provider) person(ctx context.Context, claims map[string]any) (*Person, 
 	subject := p.subject(claims)
 	who := &Person{Role: p.role(claims)}
 	var refused error
-	defer p.a.known.forget(func(_ string, l *login) bool { return refused != nil && l.person.ID == who.ID })
+	defer p.a.revoked(func(_ string, l *login) bool { return refused != nil && l.person.ID == who.ID })
 	err := p.a.db.Write(ctx, func(tx *sql.Tx) error {
 		had, err := accountIn(ctx, tx, "subject = $1", subject)
 		if err != nil {

@@ -78,7 +78,7 @@ func (a *Access) SetRole(ctx context.Context, name string, role Role, reason str
 	if role.rank() == 0 {
 		return mistake("Choose a role.")
 	}
-	defer a.known.forget(func(string, *login) bool { return false })
+	defer a.revoked(func(string, *login) bool { return false })
 	return a.db.Write(ctx, func(tx *sql.Tx) error {
 		p, err := accountIn(ctx, tx, "removed = 0 AND name = $1", name)
 		switch {

@@ -26,7 +26,11 @@ func TestFirstStart(t *testing.T) {
 	if in := time.Until(expires); in < 23*time.Hour || in > 24*time.Hour {
 		t.Errorf("the link expires in %s", in)
 	}
-	s.browser().get(old).want(t, http.StatusNotFound, "of no use any more")
+	if s.db.Shared() { // another server may have printed it
+		s.browser().get(old).want(t, http.StatusOK, "first administrator")
+	} else {
+		s.browser().get(old).want(t, http.StatusNotFound, "of no use any more")
+	}
 	s.browser().get(path).want(t, http.StatusOK, "first administrator")
 	s.browser().post(path, "name", "ana", "password", password, "again", "another").want(t, http.StatusUnprocessableEntity, "not the same")
 	s.browser().post(path, "name", "ana", "password", "short", "again", "short").want(t, http.StatusUnprocessableEntity, "at least 12", `value="ana"`)
@@ -43,6 +47,7 @@ func TestFirstStart(t *testing.T) {
 	}
 	wg.Wait()
 	close(won)
+	s.browser().get(old).want(t, http.StatusNotFound, "of no use any more")
 	people, err := s.access.People(t.Context())
 	if err != nil {
 		t.Fatal(err)

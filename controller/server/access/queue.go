@@ -86,7 +86,7 @@ func (q *queue) write(ctx context.Context, list []statement) error {
 	// A reader who leaves does not undo what he did.
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), patience)
 	defer cancel()
-	return q.db.Write(ctx, func(tx *sql.Tx) error {
+	return q.db.WriteUnlocked(ctx, func(tx *sql.Tx) error {
 		for _, s := range list {
 			if s.wanted != nil && !s.wanted() {
 				continue

@@ -83,7 +83,7 @@ func (a *Access) End(w http.ResponseWriter, r *http.Request) {
 	}
 	sum := digest(c.Value)
 	a.known.forget(func(d string, _ *login) bool { return d == sum })
-	a.later.add(statement{query: "DELETE FROM sessions WHERE digest = $1", args: []any{sum}})
+	a.later.add(statement{query: "DELETE FROM sessions WHERE digest = $1", args: []any{sum}, done: func() { a.db.NotifyOthers(topic) }})
 	a.later.flush(r.Context())
 	a.known.forget(func(string, *login) bool { return false })
 	http.SetCookie(w, a.cookie(r, c.Name, "", 0))
@@ -153,7 +153,7 @@ func (a *Access) change(ctx context.Context, person int64, but string, do func(t
 	gone := func(digest string, l *login) bool { return l.person.ID == person && digest != but }
 	a.known.forget(gone) // before, so that it is not written down afterwards
 	err := a.db.Write(ctx, do)
-	a.known.forget(gone)
+	a.revoked(gone)
 	return err
 }
 

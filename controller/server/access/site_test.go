@@ -21,6 +21,7 @@ import (
 	"volant/controller/server/live"
 	"volant/controller/server/pages"
 	"volant/controller/server/store"
+	"volant/controller/server/store/storetest"
 	"volant/internal/leaktest"
 )
 
@@ -43,7 +44,7 @@ func newSite(t *testing.T, o access.Options) *site {
 	t.Helper()
 	s := &site{t: t, dir: t.TempDir()}
 	var err error
-	if s.db, err = store.Open(t.Context(), filepath.Join(s.dir, "volant.db")); err != nil {
+	if s.db, err = storetest.Open(t, filepath.Join(s.dir, "volant.db")); err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() {

@@ -162,7 +162,7 @@ func (a *Access) RemoveToken(ctx context.Context, id int64) error {
 	if p == nil {
 		return tokenNotFound
 	}
-	defer a.known.forget(func(string, *login) bool { return false })
+	defer a.revoked(func(string, *login) bool { return false })
 	return a.db.Write(ctx, func(tx *sql.Tx) error {
 		var owner int64
 		var name, of string

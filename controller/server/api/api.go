@@ -20,6 +20,7 @@ import (
 	"volant/controller/server/notify"
 	"volant/controller/server/relay"
 	"volant/controller/server/runner"
+	"volant/controller/server/store"
 )
 
 // Options are what the API needs.
@@ -93,6 +94,9 @@ var quiet = sync.OnceFunc(func() {
 
 // failed is the answer for an error of ours.
 func (a *API) failed(err error) error {
+	if _, down := a.History.Down(); down || errors.Is(err, store.ErrUnavailable) {
+		return huma.Error503ServiceUnavailable("The database does not answer. Try again later.")
+	}
 	if errors.Is(err, fs.ErrNotExist) {
 		return huma.Error404NotFound("There is no run of this name on record.")
 	}

@@ -22,7 +22,7 @@ import (
 	"volant/controller/server/history"
 	"volant/controller/server/live"
 	"volant/controller/server/sample"
-	"volant/controller/server/store"
+	"volant/controller/server/store/storetest"
 )
 
 // collecting is a mux that remembers what it serves.
@@ -50,7 +50,7 @@ type service struct {
 func newService(t *testing.T) *service {
 	t.Helper()
 	dir := t.TempDir()
-	db, err := store.Open(t.Context(), filepath.Join(dir, "volant.db"))
+	db, err := storetest.Open(t, filepath.Join(dir, "volant.db"))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -230,7 +230,7 @@ func TestReport(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if r, err := record.Dir(s.records).Summary(run.ID()); err != nil || r.State != record.StateRunning {
+	if _, r, err := s.history.Summary(t.Context(), run.ID()); err != nil || r.State != record.StateRunning {
 		t.Errorf("while the run goes on: %v, %v", r, err)
 	}
 	if err := run.End(); err != nil {
@@ -243,7 +243,11 @@ func TestReport(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	got, err := os.ReadFile(record.Dir(s.records).Path(run.ID()))
+	stored, err := s.history.Record(t.Context(), run.ID())
+	if err != nil {
+		t.Fatal(err)
+	}
+	got, err := os.ReadFile(stored.Path(run.ID()))
 	if err != nil || string(got) != string(want) {
 		t.Errorf("the server has %d bytes of %d: %v", len(got), len(want), err)
 	}
@@ -254,7 +258,7 @@ func TestReport(t *testing.T) {
 	if err != nil || h.Kernel != "web2" {
 		t.Errorf("the facts did not come along: %+v, %v", h, err)
 	}
-	if from := record.Dir(s.records).From(run.ID()); from != "ana" {
+	if from := stored.From(run.ID()); from != "ana" {
 		t.Errorf("sent by %q", from)
 	}
 
@@ -302,7 +306,11 @@ func TestRefusedRecords(t *testing.T) {
 			t.Errorf("%s: status %d", path, resp.StatusCode)
 		}
 	}
-	if left, err := os.ReadDir(s.records); err != nil || len(left) != 0 {
+	if archive := s.history.Archive(); archive != nil {
+		if left, err := archive.IDs(t.Context()); err != nil || len(left) != 0 {
+			t.Errorf("something stayed: %v, %v", left, err)
+		}
+	} else if left, err := os.ReadDir(s.records); err != nil || len(left) != 0 {
 		t.Errorf("something stayed: %v, %v", left, err)
 	}
 }

@@ -36,12 +36,16 @@ func detailsOf(list []*record.Detail) []detail {
 
 func (a *API) details() {
 	huma.Register(a.huma, operation("get-task", "/runs/{run}/tasks/{number}", "What a task did, on which hosts"),
-		func(_ context.Context, in *struct {
+		func(ctx context.Context, in *struct {
 			RunInput
 			Number int `path:"number" minimum:"1" doc:"The number of the task in the run"`
 		},
 		) (*answer[[]detail], error) {
-			r, list, err := a.History.Records().TaskDetails(in.Run, in.Number)
+			dir, err := a.History.Record(ctx, in.Run)
+			if err != nil {
+				return nil, a.failed(err)
+			}
+			r, list, err := dir.TaskDetails(in.Run, in.Number)
 			if err != nil {
 				return nil, a.failed(err)
 			}
@@ -51,12 +55,16 @@ func (a *API) details() {
 			return &answer[[]detail]{detailsOf(list)}, nil
 		})
 	huma.Register(a.huma, operation("get-host-in-run", "/runs/{run}/hosts/{host}", "What happened on a host in a run"),
-		func(_ context.Context, in *struct {
+		func(ctx context.Context, in *struct {
 			RunInput
 			Host string `path:"host" doc:"The name of the host in the inventory"`
 		},
 		) (*answer[[]detail], error) {
-			_, list, err := a.History.Records().HostDetails(in.Run, in.Host)
+			dir, err := a.History.Record(ctx, in.Run)
+			if err != nil {
+				return nil, a.failed(err)
+			}
+			_, list, err := dir.HostDetails(in.Run, in.Host)
 			if err != nil {
 				return nil, a.failed(err)
 			}

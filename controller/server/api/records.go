@@ -41,7 +41,7 @@ func (a *API) records() {
 		Body   received
 	}, error,
 	) {
-		size, missing, err := a.Receiver.Take(in.Run, sender(ctx), in.Offset, bytes.NewReader(in.RawBody))
+		size, missing, err := a.take(ctx, in.Run, in.Offset, in.RawBody)
 		out := &struct {
 			Status int
 			Body   received
@@ -59,16 +59,30 @@ func (a *API) records() {
 		OperationID: "send-facts", Method: http.MethodPost, Path: "/api/v1/facts/{name}", Summary: "Send facts that a record names", DefaultStatus: http.StatusNoContent,
 		MaxBodyBytes: maxBody, BodyReadTimeout: bodyWithin,
 	}
-	huma.Register(a.huma, facts, func(_ context.Context, in *struct {
+	huma.Register(a.huma, facts, func(ctx context.Context, in *struct {
 		Name    string `path:"name" pattern:"^[0-9a-f]{32}$" doc:"The digest of the facts"`
 		RawBody []byte `contentType:"application/zstd"`
 	},
 	) (*struct{}, error) {
-		if err := a.Receiver.TakeFacts(in.Name, bytes.NewReader(in.RawBody)); err != nil {
+		if err := a.takeFacts(ctx, in.Name, in.RawBody); err != nil {
 			return nil, a.refused(err)
 		}
 		return nil, nil
 	})
+}
+
+func (a *API) take(ctx context.Context, id string, offset int64, body []byte) (size int64, missing []string, err error) {
+	if archive := a.History.Archive(); archive != nil {
+		return archive.Receive(ctx, id, sender(ctx), offset, body)
+	}
+	return a.Receiver.Take(id, sender(ctx), offset, bytes.NewReader(body))
+}
+
+func (a *API) takeFacts(ctx context.Context, name string, body []byte) error {
+	if archive := a.History.Archive(); archive != nil {
+		return archive.ReceiveFacts(ctx, name, body)
+	}
+	return a.Receiver.TakeFacts(name, bytes.NewReader(body))
 }
 
 // sender is who sends a record: the person, not the token, which may be renewed.

@@ -92,13 +92,13 @@ func (a *API) runs() {
 			return &answer[[]*history.Run]{list}, nil
 		})
 	huma.Register(a.huma, operation("get-run", "/runs/{run}", "What came of a run"),
-		func(_ context.Context, in *RunInput) (*answer[*runReport], error) {
-			if going := a.Live.Get(in.Run); going != nil {
+		func(ctx context.Context, in *RunInput) (*answer[*runReport], error) {
+			if going := a.Live.Find(ctx, in.Run); going != nil {
 				var out *runReport
 				going.View(func(r *record.Report, _ uint64) { out = reportOf(r) })
 				return &answer[*runReport]{out}, nil
 			}
-			r, err := a.History.Records().Read(in.Run)
+			r, err := a.History.Report(ctx, in.Run)
 			if err != nil {
 				return nil, a.failed(err)
 			}
@@ -108,15 +108,16 @@ func (a *API) runs() {
 	a.events()
 	download := operation("get-record", "/runs/{run}/record", "The record of a run, as its file")
 	download.Responses = binary("application/zstd", "Lines of JSON, compressed by zstd")
-	huma.Register(a.huma, download, func(_ context.Context, in *struct {
+	huma.Register(a.huma, download, func(ctx context.Context, in *struct {
 		RunInput
 		Follow bool `query:"follow" doc:"Go on until the run has ended"`
 	},
 	) (*huma.StreamResponse, error) {
-		if _, err := a.History.Records().Summary(in.Run); err != nil {
+		dir, _, err := a.History.Summary(ctx, in.Run)
+		if err != nil {
 			return nil, a.failed(err)
 		}
-		path := a.History.Records().Path(in.Run)
+		path := dir.Path(in.Run)
 		return &huma.StreamResponse{Body: func(ctx huma.Context) {
 			ctx.SetHeader("Content-Type", "application/zstd")
 			ctx.SetHeader("Content-Disposition", fmt.Sprintf("attachment; filename=%q", in.Run+record.Suffix))
@@ -125,13 +126,14 @@ func (a *API) runs() {
 	})
 	text := operation("get-text", "/runs/{run}/text", "A run as the terminal showed it")
 	text.Responses = binary("text/plain", "What the terminal showed, without colours")
-	huma.Register(a.huma, text, func(_ context.Context, in *RunInput) (*huma.StreamResponse, error) {
-		if _, err := a.History.Records().Summary(in.Run); err != nil {
+	huma.Register(a.huma, text, func(ctx context.Context, in *RunInput) (*huma.StreamResponse, error) {
+		dir, _, err := a.History.Summary(ctx, in.Run)
+		if err != nil {
 			return nil, a.failed(err)
 		}
 		return &huma.StreamResponse{Body: func(ctx huma.Context) {
 			ctx.SetHeader("Content-Type", "text/plain; charset=utf-8")
-			if err := a.History.Records().WriteText(ctx.Context(), ctx.BodyWriter(), in.Run); err != nil && ctx.Context().Err() == nil {
+			if err := dir.WriteText(ctx.Context(), ctx.BodyWriter(), in.Run); err != nil && ctx.Context().Err() == nil {
 				a.Log.Warn("The text of a run is not complete", "run", in.Run, "error", err)
 			}
 		}}, nil
@@ -142,7 +144,7 @@ func (a *API) runs() {
 		if p := access.From(ctx); p == nil || !p.Role.May(access.Administrator) {
 			return nil, huma.Error403Forbidden("This needs the role administrator.")
 		}
-		if _, err := a.History.Records().Summary(in.Run); err != nil {
+		if _, _, err := a.History.Summary(ctx, in.Run); err != nil {
 			return nil, a.failed(err)
 		}
 		err := a.History.Forget(ctx, in.Run)
@@ -247,7 +249,7 @@ func (a *API) events() {
 	sse.Register(a.huma, operation("follow-run", "/runs/{run}/events", "Follow a run that goes on, by server-sent events"),
 		map[string]any{"progress": progress{}, "ended": ended{}},
 		func(ctx context.Context, in *RunInput, send sse.Sender) {
-			run := a.Live.Get(in.Run)
+			run := a.Live.Find(ctx, in.Run)
 			for known := uint64(0); run != nil; {
 				version, over, err := run.Wait(ctx, known)
 				if err != nil || send.Data(progressOf(run)) != nil {

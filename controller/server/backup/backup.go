@@ -14,6 +14,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"time"
 
 	"filippo.io/age"
@@ -27,11 +28,31 @@ import (
 
 // Write writes the data directory to out. It returns how many files that were.
 func Write(ctx context.Context, dir string, out io.Writer, passphrase string) (files int, err error) {
+	database := filepath.Join(dir, datadir.Database)
+	if _, err := os.Stat(database); err != nil {
+		return 0, fmt.Errorf("making a backup: %s has no data of a server: %w", dir, err)
+	}
+	w := &writer{ctx: ctx, database: datadir.Database}
+	return w.all(dir, out, passphrase, func(path string) error { return store.Copy(ctx, database, path) })
+}
+
+// WriteShared is Write for a server on PostgreSQL. The backup has an export in place of the
+// database file, the records and the sealed secrets.
+func WriteShared(ctx context.Context, db *store.DB, dir string, out io.Writer, passphrase string) (files int, err error) {
+	w := &writer{ctx: ctx, database: datadir.Export}
+	return w.all(dir, out, passphrase, func(path string) error {
+		_, err := Export(ctx, db, dir, path)
+		return err
+	})
+}
+
+// all writes the backup. copyTo writes the database to a new file.
+func (w *writer) all(dir string, out io.Writer, passphrase string, copyTo func(path string) error) (files int, err error) {
 	recipient, err := age.NewScryptRecipient(passphrase)
 	if err != nil {
 		return 0, fmt.Errorf("making a backup: %w", err)
 	}
-	database, err := copyOf(ctx, dir)
+	database, err := copyOf(dir, copyTo)
 	if err != nil {
 		return 0, fmt.Errorf("making a backup: %w", err)
 	}
@@ -44,10 +65,10 @@ func Write(ctx context.Context, dir string, out io.Writer, passphrase string) (f
 	if err != nil {
 		return 0, fmt.Errorf("making a backup: %w", err)
 	}
-	w := &writer{ctx: ctx, tar: tar.NewWriter(packed)}
+	w.tar = tar.NewWriter(packed)
 	// The database comes first: what runs add meanwhile is in the records, and the index
 	// catches up with them.
-	err = w.file(datadir.Database, database)
+	err = w.file(w.database, database)
 	if err == nil {
 		err = w.tree(dir)
 	}
@@ -67,10 +88,7 @@ func Write(ctx context.Context, dir string, out io.Writer, passphrase string) (f
 const scratchName = ".backup-"
 
 // copyOf is a sound copy of the database, which has no name any more.
-func copyOf(ctx context.Context, dir string) (*os.File, error) {
-	if _, err := os.Stat(filepath.Join(dir, datadir.Database)); err != nil {
-		return nil, fmt.Errorf("%s has no data of a server: %w", dir, err)
-	}
+func copyOf(dir string, copyTo func(path string) error) (*os.File, error) {
 	left, _ := filepath.Glob(filepath.Join(dir, scratchName+"*"))
 	for _, path := range left { // of a backup that was killed
 		if st, err := os.Stat(path); err == nil && time.Since(st.ModTime()) > 24*time.Hour {
@@ -82,7 +100,7 @@ func copyOf(ctx context.Context, dir string) (*os.File, error) {
 		return nil, err
 	}
 	path := filepath.Join(scratch, datadir.Database)
-	err = store.Copy(ctx, filepath.Join(dir, datadir.Database), path)
+	err = copyTo(path)
 	var f *os.File
 	if err == nil {
 		f, err = os.Open(path)
@@ -94,14 +112,19 @@ func copyOf(ctx context.Context, dir string) (*os.File, error) {
 }
 
 type writer struct {
-	ctx   context.Context //nolint:containedctx // of the one call that it is made for
-	tar   *tar.Writer
-	files int
+	ctx      context.Context //nolint:containedctx // of the one call that it is made for
+	tar      *tar.Writer
+	files    int
+	database string // its name in the backup
 }
 
 // tree writes everything else of the data directory.
 func (w *writer) tree(dir string) error {
-	return w.walk(dir, "", func(name string) bool { return name != datadir.Database && name != datadir.Projects })
+	omitted := []string{datadir.Database, datadir.Export, datadir.Projects}
+	if w.database == datadir.Export {
+		omitted = append(omitted, datadir.Records, secrets.SealedName)
+	}
+	return w.walk(dir, "", func(name string) bool { return !slices.Contains(omitted, name) })
 }
 
 // below writes what a user of a project has, below a name.
@@ -151,7 +174,7 @@ func (w *writer) directory(name string) error {
 // sealKey writes the key of sealed secrets where it is not in the data directory: they would
 // be lost without it.
 func (w *writer) sealKey(dir string) error {
-	if _, err := os.Stat(filepath.Join(dir, secrets.SealedName)); errors.Is(err, fs.ErrNotExist) {
+	if _, err := os.Stat(filepath.Join(dir, secrets.SealedName)); errors.Is(err, fs.ErrNotExist) && w.database != datadir.Export {
 		return nil
 	}
 	set, err := settings.Read(dir)

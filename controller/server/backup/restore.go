@@ -58,7 +58,7 @@ func Restore(ctx context.Context, in io.Reader, dir, passphrase string) (files i
 		return 0, source.cause(err)
 	}
 	restored := filepath.Join(dir, restoringName)
-	if err := checked(ctx, filepath.Join(restored, datadir.Database)); err != nil {
+	if err := checked(ctx, restored); err != nil {
 		return 0, err
 	}
 	names, err := os.ReadDir(restored)
@@ -183,8 +183,12 @@ func put(root *os.Root, dir string, h *tar.Header, content io.Reader) error {
 	return datadir.Own(dir, filepath.Join(root.Name(), name))
 }
 
-// checked opens the database once, which refuses one of a later release.
-func checked(ctx context.Context, path string) error {
+// checked opens the database once, which refuses one that this release cannot use.
+func checked(ctx context.Context, dir string) error {
+	path := filepath.Join(dir, datadir.Database)
+	if export := filepath.Join(dir, datadir.Export); IsExport(export) {
+		path = export
+	}
 	if _, err := os.Stat(path); err != nil {
 		return fmt.Errorf("%w: it has no database", ErrDamaged)
 	}

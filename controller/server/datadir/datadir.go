@@ -18,6 +18,10 @@ import (
 const (
 	Database = "volant.db"
 	Records  = "records"
+	// Export is the content of PostgreSQL in a backup, and after a restore.
+	Export = "export.db"
+	// RecordCache has copies of the records of other servers.
+	RecordCache = ".cache-records"
 	// Projects has what is fetched from git repositories, and can be fetched again.
 	Projects = "projects"
 	// Enrolled is the inventory of hosts whose agents call.

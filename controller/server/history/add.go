@@ -30,6 +30,9 @@ var ErrRecord = errors.New("the record cannot be read")
 
 // Stale are the runs whose records are not in the index, or otherwise, the oldest first.
 func (h *History) Stale(ctx context.Context) ([]string, error) {
+	if h.archive != nil {
+		return h.archive.Pending(ctx)
+	}
 	type known struct{ size, modified int64 }
 	had := map[string]known{}
 	err := rows(ctx, h.db.Read(), func(r *sql.Rows) error {
@@ -55,21 +58,32 @@ func (h *History) Stale(ctx context.Context) ([]string, error) {
 
 // Add puts the record of a run into the index, or puts it there again.
 func (h *History) Add(ctx context.Context, id string) error {
+	if h.archive != nil {
+		return h.addShared(ctx, id)
+	}
 	r, err := h.records.Read(id)
 	if err != nil {
 		return fmt.Errorf("%w: %w", ErrRecord, err)
 	}
-	a := &adding{h: h, r: r, name: JobName(r.Summary), from: h.records.From(id), hosts: map[string]int64{}, begun: r.Begun.UnixMilli()}
-	if a.from != "" && h.Own != nil && h.Own(a.name) {
-		a.name += ", sent by " + a.from
-	}
+	a := h.adding(h.records, r)
 	if err := h.write(ctx, func(tx *sql.Tx) error { return a.run(ctx, tx) }); err != nil {
 		return err
 	}
 	if h.Facts != nil {
 		h.Facts(r)
 	}
-	return h.addFacts(ctx, r.Facts)
+	if len(r.Facts) == 0 {
+		return nil
+	}
+	return h.write(ctx, func(tx *sql.Tx) error { return h.addFacts(ctx, tx, r.Facts) })
+}
+
+func (h *History) adding(dir record.Dir, r *record.Report) *adding {
+	a := &adding{h: h, r: r, name: JobName(r.Summary), from: dir.From(r.ID), hosts: map[string]int64{}, begun: r.Begun.UnixMilli()}
+	if a.from != "" && h.Own != nil && h.Own(a.name) {
+		a.name += ", sent by " + a.from
+	}
+	return a
 }
 
 // adding is one run on its way into the index.
@@ -209,7 +223,8 @@ func (a *adding) jobOf(ctx context.Context, tx *sql.Tx) error {
 		return nil
 	}
 	id, err := one[int64](ctx, tx, `INSERT INTO jobs (name, run, at) VALUES ($1, $2, $3) ON CONFLICT (name) DO UPDATE
-		SET run = max(jobs.run, excluded.run), at = max(jobs.at, excluded.at) RETURNING id`, a.name, a.r.ID, a.begun)
+		SET run = CASE WHEN jobs.run > excluded.run THEN jobs.run ELSE excluded.run END, at = CASE WHEN jobs.at > excluded.at THEN jobs.at ELSE excluded.at END
+		RETURNING id`, a.name, a.r.ID, a.begun)
 	a.job = sql.NullInt64{Int64: id, Valid: true}
 	return err
 }
@@ -232,7 +247,7 @@ func (a *adding) row(ctx context.Context, tx *sql.Tx, states string) error {
 		limit, variables, checked = r.Limit, r.Variables, r.Check
 	}
 	var modified int64
-	if st, err := os.Stat(a.h.records.Path(r.ID)); err == nil {
+	if st, err := os.Stat(r.Path); err == nil {
 		modified = st.ModTime().UnixNano()
 	}
 	set := sql.NullInt64{Int64: a.set, Valid: a.set != 0}
@@ -282,11 +297,11 @@ func (a *adding) findings(ctx context.Context, tx *sql.Tx) error {
 	}
 	for _, list := range [][]*record.Finding{r.Wrong, judged, others} { // what is wrong explains most
 		for _, f := range list[:min(len(list), maxFindings)] {
-			task, err := textID(ctx, tx, f.Task)
+			task, err := a.h.textID(ctx, tx, f.Task)
 			if err != nil {
 				return err
 			}
-			message, err := textID(ctx, tx, f.Message+f.Diff)
+			message, err := a.h.textID(ctx, tx, f.Message+f.Diff)
 			if err != nil {
 				return err
 			}
@@ -340,7 +355,7 @@ func (a *adding) tasks(ctx context.Context, tx *sql.Tx) error {
 		return err
 	}
 	for _, name := range names {
-		id, err := textID(ctx, tx, name)
+		id, err := a.h.textID(ctx, tx, name)
 		if err != nil {
 			return err
 		}
@@ -396,7 +411,7 @@ func (a *adding) states(ctx context.Context, tx *sql.Tx) error {
 	inventory := InventoryName(a.r.Summary)
 	if a.r.Hosts != nil && a.r.Limit == "" && !a.r.State.Bad() {
 		if err := execute(ctx, tx, `INSERT INTO job_inventories (job, inventory, whole) VALUES ($1, $2, $3)
-			ON CONFLICT (job, inventory) DO UPDATE SET whole = max(whole, excluded.whole)`, a.job, inventory, a.begun); err != nil {
+			ON CONFLICT (job, inventory) DO UPDATE SET whole = excluded.whole WHERE job_inventories.whole < excluded.whole`, a.job, inventory, a.begun); err != nil {
 			return err
 		}
 	}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"volant/controller/record"
+	"volant/controller/server/store"
 )
 
 // cleaned is how many rows are removed in one transaction: others wait for it.
@@ -15,7 +16,7 @@ const cleaned = 1000
 
 // Clean forgets records and what the index has of them, as far as keep says.
 func (h *History) Clean(ctx context.Context, keep record.Keep, now time.Time) error {
-	if err := h.records.Clean(keep, now); err != nil {
+	if err := h.cleanRecords(ctx, keep, now); err != nil {
 		return err
 	}
 	for _, query := range []string{
@@ -51,15 +52,31 @@ func (h *History) Clean(ctx context.Context, keep record.Keep, now time.Time) er
 	return h.db.Shrink(ctx)
 }
 
+// cleanRecords cleans this server's directory and the archive.
+func (h *History) cleanRecords(ctx context.Context, keep record.Keep, now time.Time) error {
+	if h.archive == nil {
+		return h.records.Clean(keep, now)
+	}
+	if _, down := h.db.Down(); down { // the directory has records that are nowhere else
+		return store.ErrUnavailable
+	}
+	return errors.Join(h.records.Clean(keep, now), h.archive.Clean(ctx, keep, now))
+}
+
 // Forget removes the record of a run and what the index has of it.
 func (h *History) Forget(ctx context.Context, id string) error {
-	if err := h.records.Remove(id); err != nil && !errors.Is(err, os.ErrNotExist) {
-		return err
-	}
-	return h.write(ctx, func(tx *sql.Tx) error {
+	unlist := func(tx *sql.Tx) error {
 		if err := execute(ctx, tx, "DELETE FROM findings WHERE run = $1", id); err != nil {
 			return err
 		}
 		return execute(ctx, tx, "DELETE FROM runs WHERE id = $1", id)
-	})
+	}
+	if h.archive != nil {
+		defer h.Changes.Add()
+		return h.archive.Remove(ctx, id, unlist)
+	}
+	if err := h.records.Remove(id); err != nil && !errors.Is(err, os.ErrNotExist) {
+		return err
+	}
+	return h.write(ctx, unlist)
 }

@@ -7,10 +7,19 @@ type Counter struct {
 	mu   sync.Mutex
 	n    uint64
 	next chan struct{}
+	// publish, where set, tells other servers of a change.
+	publish func()
 }
 
 // Add counts a change.
 func (c *Counter) Add() {
+	c.count()
+	if c.publish != nil {
+		c.publish()
+	}
+}
+
+func (c *Counter) count() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.n++

@@ -16,52 +16,47 @@ import (
 const maxPackages = 20_000
 
 // addFacts notes which facts of hosts are the latest, and what hosts are found by.
-func (h *History) addFacts(ctx context.Context, all []*record.Facts) error {
+func (h *History) addFacts(ctx context.Context, tx *sql.Tx, all []*record.Facts) error {
 	latest := map[[2]string]string{}
 	for _, f := range all {
 		latest[[2]string{f.Kind, f.Host}] = f.Facts
 	}
-	if len(latest) == 0 {
-		return nil
-	}
 	read := map[string]*value.Dict{} // many hosts have the same packages
-	return h.write(ctx, func(tx *sql.Tx) error {
-		for key, name := range latest {
-			kind, host := key[0], key[1]
-			column := "facts"
-			if kind == record.PackageFacts {
-				column = "packages"
-			} else if kind != "" {
-				continue
-			}
-			had, err := one[string](ctx, tx, "SELECT "+column+" FROM hosts WHERE name = $1", host)
-			if err != nil {
-				return err
-			}
-			if had == name {
-				continue
-			}
-			facts, ok := read[name]
-			if !ok {
-				if facts, err = h.records.FactsOf(name); err != nil {
-					facts = nil // damaged ones are as good as none
-				}
-				read[name] = facts
-			}
-			if facts == nil {
-				continue
-			}
-			if kind == record.PackageFacts {
-				err = packagesOf(ctx, tx, host, name, facts)
-			} else {
-				err = factsOf(ctx, tx, host, name, facts)
-			}
-			if err != nil {
-				return err
-			}
+	for key, name := range latest {
+		kind, host := key[0], key[1]
+		column := "facts"
+		if kind == record.PackageFacts {
+			column = "packages"
+		} else if kind != "" {
+			continue
 		}
-		return nil
-	})
+		had, err := one[string](ctx, tx, "SELECT "+column+" FROM hosts WHERE name = $1", host)
+		if err != nil {
+			return err
+		}
+		if had == name {
+			continue
+		}
+		facts, ok := read[name]
+		if !ok {
+			if facts, err = h.readFacts(ctx, name); err != nil {
+				facts = nil // damaged ones are as good as none
+			}
+			read[name] = facts
+		}
+		if facts == nil {
+			continue
+		}
+		if kind == record.PackageFacts {
+			err = packagesOf(ctx, tx, host, name, facts)
+		} else {
+			err = factsOf(ctx, tx, host, name, facts)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 func factsOf(ctx context.Context, tx *sql.Tx, host, name string, facts *value.Dict) error {

@@ -79,6 +79,7 @@ type fleetCache struct {
 	mu      sync.Mutex
 	version uint64
 	until   time.Time
+	made    time.Time
 	byGroup map[string]*Fleet
 }
 
@@ -86,14 +87,18 @@ type fleetCache struct {
 // as long as it took to make. Thus a large fleet takes a tenth of a processor at most.
 const restAfter = 10
 
+// sharedFleetAge bounds the age of an answer when the notification of another server is lost.
+const sharedFleetAge = 30 * time.Second
+
 // cachedFleet is Fleet without what people said about findings.
 func (h *History) cachedFleet(ctx context.Context, group string) (*Fleet, error) {
 	c := &h.fleet
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	begun := time.Now()
-	if v, _ := h.Changes.Value(); c.byGroup == nil || v != c.version && begun.After(c.until) {
-		c.version, c.byGroup = v, map[string]*Fleet{}
+	expired := h.db.Shared() && begun.Sub(c.made) > sharedFleetAge
+	if v, _ := h.Changes.Value(); c.byGroup == nil || expired || v != c.version && begun.After(c.until) {
+		c.version, c.made, c.byGroup = v, begun, map[string]*Fleet{}
 	}
 	if f := c.byGroup[group]; f != nil {
 		return f, nil
@@ -164,7 +169,7 @@ func (h *History) makeFleet(ctx context.Context, group string) (*Fleet, error) {
 	err = rows(ctx, db, func(r *sql.Rows) error {
 		var s hostState
 		err := r.Scan(&s.job, &s.host, &s.state, &s.since, &s.run, &s.finding, &s.by)
-		if names[s.host] == "" {
+		if names[s.host] == "" || jobs[s.job] == nil { // added since the queries above
 			return err
 		}
 		if byJob[s.job] == nil {

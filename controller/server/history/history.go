@@ -16,6 +16,7 @@ import (
 	"fmt"
 
 	"volant/controller/record"
+	"volant/controller/server/archive"
 	"volant/controller/server/store"
 )
 
@@ -23,6 +24,7 @@ import (
 type History struct {
 	db      *store.DB
 	records record.Dir
+	archive *archive.Archive // nil with SQLite
 	// Changes counts those of the index.
 	Changes Counter
 	// Own tells whether a job is one that this server runs. A run that somebody sends counts
@@ -34,9 +36,15 @@ type History struct {
 }
 
 // New makes the index of a directory of records.
-func New(db *store.DB, records record.Dir) *History { return &History{db: db, records: records} }
+func New(db *store.DB, records record.Dir) *History {
+	h := &History{db: db, records: records}
+	if db.Shared() {
+		h.share()
+	}
+	return h
+}
 
-// Records are those that the index is of.
+// Records is the directory that this server's runs write to. Record finds those of all servers.
 func (h *History) Records() record.Dir { return h.records }
 
 // write runs do in a transaction, and notes that something changed.
@@ -46,28 +54,14 @@ func (h *History) write(ctx context.Context, do func(tx *sql.Tx) error) error {
 }
 
 // rows runs a query and gives each row to scan.
-func rows(ctx context.Context, q queryer, scan func(*sql.Rows) error, query string, args ...any) (err error) {
-	r, err := q.QueryContext(ctx, query, args...)
-	if err != nil {
-		return fmt.Errorf("reading the database: %w", err)
-	}
-	defer func() { err = errors.Join(err, r.Close()) }()
-	for r.Next() {
-		if err := scan(r); err != nil {
-			return fmt.Errorf("reading the database: %w", err)
-		}
-	}
-	if err := r.Err(); err != nil {
+func rows(ctx context.Context, q queryer, scan func(*sql.Rows) error, query string, args ...any) error {
+	if err := store.Each(ctx, q, scan, query, args...); err != nil {
 		return fmt.Errorf("reading the database: %w", err)
 	}
 	return nil
 }
 
-// queryer is a database or a transaction.
-type queryer interface {
-	QueryContext(ctx context.Context, query string, args ...any) (*sql.Rows, error)
-	QueryRowContext(ctx context.Context, query string, args ...any) *sql.Row
-}
+type queryer = store.Queryer
 
 // one reads a single value; missing is its zero.
 func one[T any](ctx context.Context, q queryer, query string, args ...any) (T, error) {

@@ -12,7 +12,7 @@ import (
 	"volant/controller/record"
 	"volant/controller/server/history"
 	"volant/controller/server/sample"
-	"volant/controller/server/store"
+	"volant/controller/server/store/storetest"
 )
 
 // fixture is an index, and a way to run things an hour ago, one a minute.
@@ -25,7 +25,7 @@ type fixture struct {
 func newFixture(t *testing.T) *fixture {
 	t.Helper()
 	dir := t.TempDir()
-	db, err := store.Open(t.Context(), filepath.Join(dir, "volant.db"))
+	db, err := storetest.Open(t, filepath.Join(dir, "volant.db"))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -85,10 +85,10 @@ func (h *History) Host(ctx context.Context, name string) (*Host, error) {
 		}
 		return b.At.Compare(a.At)
 	})
-	if out.Facts, err = h.records.FactsOf(facts); err != nil {
+	if out.Facts, err = h.readFacts(ctx, facts); err != nil {
 		out.Facts = nil // as if they were not kept any more
 	}
-	if p, err := h.records.FactsOf(packages); err == nil && p != nil {
+	if p, err := h.readFacts(ctx, packages); err == nil && p != nil {
 		out.Packages = Packages(p)
 	}
 	return out, nil
@@ -119,7 +119,7 @@ func (h *History) Hosts(ctx context.Context, q HostQuery) ([]*HostLine, error) {
 		w.add("h.id IN (SELECT host FROM host_groups WHERE name = ?)", q.Group)
 	}
 	if q.Text != "" {
-		w.add(`h.name LIKE ? ESCAPE '\'`, like(q.Text))
+		w.add(`h.name `+h.db.Like()+` ? ESCAPE '\'`, like(q.Text))
 	}
 	out := []*HostLine{}
 	byID := map[int64]*HostLine{}

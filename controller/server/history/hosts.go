@@ -54,7 +54,19 @@ func hostSet(ctx context.Context, tx *sql.Tx, names []string, at int64) (set int
 	return set, ids, nil
 }
 
+// maxKey is the longest name that is indexed as it is. PostgreSQL takes keys of 2,700 bytes at most.
+const maxKey = 2000
+
+// keyOf shortens a name that is too long for an index, and keeps it unique.
+func keyOf(name string) string {
+	if len(name) <= maxKey {
+		return name
+	}
+	return clipped(name, maxTitle) + digestOf(name)
+}
+
 func hostID(ctx context.Context, tx *sql.Tx, name string, at int64) (int64, error) {
+	name = keyOf(name)
 	id, err := one[int64](ctx, tx, "SELECT id FROM hosts WHERE name = $1", name)
 	if id != 0 || err != nil {
 		return id, err
@@ -111,7 +123,7 @@ func inventory(ctx context.Context, tx *sql.Tx, s *record.Summary, at int64) err
 			continue
 		}
 		for _, host := range l.Members(name) {
-			if err := execute(ctx, tx, "INSERT INTO host_groups (name, host, inventory) VALUES ($1, $2, $3) ON CONFLICT DO NOTHING", name, ids[host], id); err != nil {
+			if err := execute(ctx, tx, "INSERT INTO host_groups (name, host, inventory) VALUES ($1, $2, $3) ON CONFLICT DO NOTHING", keyOf(name), ids[host], id); err != nil {
 				return err
 			}
 		}
@@ -120,7 +132,7 @@ func inventory(ctx context.Context, tx *sql.Tx, s *record.Summary, at int64) err
 }
 
 // textID finds or adds a text.
-func textID(ctx context.Context, tx *sql.Tx, text string) (int64, error) {
+func (h *History) textID(ctx context.Context, tx *sql.Tx, text string) (int64, error) {
 	digest := digestOf(text)
 	id, err := one[int64](ctx, tx, "SELECT id FROM texts WHERE digest = $1", digest)
 	if id != 0 || err != nil {
@@ -128,6 +140,9 @@ func textID(ctx context.Context, tx *sql.Tx, text string) (int64, error) {
 	}
 	if id, err = one[int64](ctx, tx, "INSERT INTO texts (digest, body) VALUES ($1, $2) RETURNING id", digest, text); err != nil {
 		return 0, err
+	}
+	if h.db.Shared() { // PostgreSQL keeps its index itself
+		return id, nil
 	}
 	return id, execute(ctx, tx, "INSERT INTO texts_index (rowid, body) VALUES ($1, $2)", id, text)
 }

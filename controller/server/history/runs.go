@@ -139,7 +139,7 @@ func (h *History) Runs(ctx context.Context, q Query) ([]*Run, error) {
 		w.add("r.commit_id >= ? AND r.commit_id < ?", q.Commit, q.Commit+"g") // hexadecimal digits end before g
 	}
 	if q.Text != "" {
-		w.add(`r.title LIKE ? ESCAPE '\'`, like(q.Text))
+		w.add(`r.title `+h.db.Like()+` ? ESCAPE '\'`, like(q.Text))
 	}
 	if q.Check != "" {
 		w.add("r.checked = ?", q.Check == "yes")

@@ -59,7 +59,7 @@ func (h *History) Search(ctx context.Context, text string) (*Found, error) {
 	if text == "" {
 		return f, nil
 	}
-	names, err := h.names(ctx, `SELECT name FROM hosts WHERE name LIKE $1 ESCAPE '\' LIMIT 1000`, like(text))
+	names, err := h.names(ctx, `SELECT name FROM hosts WHERE name `+h.db.Like()+` $1 ESCAPE '\' LIMIT 1000`, like(text))
 	if err != nil {
 		return nil, err
 	}
@@ -99,12 +99,15 @@ func (h *History) findRuns(ctx context.Context, f *Found, text string) error {
 			return err
 		}
 	}
-	return rows(ctx, h.db.Read(), take, from+`r.job IN (SELECT id FROM jobs WHERE name LIKE $1 ESCAPE '\') ORDER BY r.id DESC LIMIT 5`, like(text))
+	return rows(ctx, h.db.Read(), take, from+`r.job IN (SELECT id FROM jobs WHERE name `+h.db.Like()+` $1 ESCAPE '\') ORDER BY r.id DESC LIMIT 5`, like(text))
 }
 
 func (h *History) findTexts(ctx context.Context, f *Found, text string) error {
 	phrase := `"` + strings.ReplaceAll(text, `"`, `""`) + `"`
-	const matching = "SELECT rowid FROM texts_index WHERE texts_index MATCH $1 ORDER BY rowid DESC LIMIT 500"
+	matching := "SELECT rowid FROM texts_index WHERE texts_index MATCH $1 ORDER BY rowid DESC LIMIT 500"
+	if h.db.Shared() {
+		phrase, matching = like(text), `SELECT id FROM texts WHERE body COLLATE "default" ILIKE $1 ORDER BY id DESC LIMIT 500`
+	}
 	// Each of the two indexes gives its latest, so that a common task does not make
 	// the search long.
 	err := rows(ctx, h.db.Read(), func(r *sql.Rows) error {
@@ -139,7 +142,7 @@ func (h *History) findPackages(ctx context.Context, f *Found, text string) error
 		byID[id] = &p
 		f.Packages = append(f.Packages, &p)
 		return err
-	}, `SELECT id, name, version FROM packages WHERE name LIKE $1 ESCAPE '\' ORDER BY length(name), name, version LIMIT 30`, like(text))
+	}, `SELECT id, name, version FROM packages WHERE name `+h.db.Like()+` $1 ESCAPE '\' ORDER BY length(name), name, version LIMIT 30`, like(text))
 	if err != nil || len(byID) == 0 {
 		return err
 	}
@@ -152,5 +155,5 @@ func (h *History) findPackages(ctx context.Context, f *Found, text string) error
 			}
 		}
 		return err
-	}, "SELECT s.members, group_concat(h.name, char(10)) FROM package_sets s JOIN hosts h ON h.packages = s.digest GROUP BY s.digest")
+	}, "SELECT s.members, string_agg(h.name, '\n') FROM package_sets s JOIN hosts h ON h.packages = s.digest GROUP BY s.digest")
 }

@@ -12,6 +12,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/fsnotify/fsnotify"
@@ -47,11 +48,21 @@ type Watcher struct {
 	runs    map[string]*Run
 	waiting map[string]time.Time // records that are not in the index yet, since when
 	ready   chan struct{}        // closed when all records were looked at once
+
+	// With several servers:
+	failed     map[string]bool // records that retry adds
+	unfollowed []*Run          // runs of other servers that share has yet to follow
+	copied     chan struct{}   // holds one when there are some
+	behind     atomic.Bool     // all records are to be looked at again
 }
 
 // New makes a watcher, which begins with Watch.
 func New(h *history.History, log *slog.Logger) *Watcher {
-	return &Watcher{history: h, log: log, runs: map[string]*Run{}, waiting: map[string]time.Time{}, ready: make(chan struct{})}
+	w := &Watcher{history: h, log: log, runs: map[string]*Run{}, waiting: map[string]time.Time{}, ready: make(chan struct{})}
+	if a := h.Archive(); a != nil {
+		w.failed, w.copied, a.Changed = map[string]bool{}, make(chan struct{}, 1), w.copyChanged
+	}
+	return w
 }
 
 // Ready is closed when the index has all records that were there at the start.
@@ -104,6 +115,9 @@ func (w *Watcher) Watch(ctx context.Context) error {
 	dir := string(w.history.Records())
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return fmt.Errorf("watching the records: %w", err)
+	}
+	if w.history.Archive() != nil {
+		w.work.Go(func() { w.share(ctx) }) // ends with ctx
 	}
 	ready := sync.OnceFunc(func() { close(w.ready) })
 	for {
@@ -160,6 +174,7 @@ func (w *Watcher) catchUp(ctx context.Context) {
 	stale, err := w.history.Stale(ctx)
 	if err != nil && ctx.Err() == nil {
 		w.log.Error("The records cannot be compared with their index", "error", err)
+		w.behind.Store(true)
 	}
 	for _, id := range stale { // the oldest first: since when a host is so is told by their order
 		if ctx.Err() != nil {
@@ -195,7 +210,7 @@ func (w *Watcher) look(ctx context.Context, id string) {
 		w.add(ctx, id)
 		return
 	}
-	run := newRun(id, r)
+	run := newRun(w.history.Records(), id, r)
 	w.mu.Lock()
 	if w.runs[id] != nil {
 		w.mu.Unlock()
@@ -212,7 +227,8 @@ func (w *Watcher) look(ctx context.Context, id string) {
 // follow reads a run's lines as they come.
 func (w *Watcher) follow(ctx context.Context, run *Run) {
 	defer run.reader.Close() //nolint:errcheck // only read
-	listed := false
+	listed := run.remote     // by its own server
+	var uploaded uint64
 	for {
 		going := run.reader.Writing() // before the rest is read: it is complete then
 		if err := run.read(); err != nil {
@@ -222,6 +238,10 @@ func (w *Watcher) follow(ctx context.Context, run *Run) {
 		if !going {
 			break
 		}
+		if a := w.history.Archive(); a != nil && !run.remote && (uploaded == 0 || uploaded < run.lines) {
+			uploaded = run.lines
+			a.Track(run.ID)
+		}
 		if !listed && run.known() { // the list of runs has it from now on
 			listed = true
 			w.add(ctx, run.ID)
@@ -230,7 +250,9 @@ func (w *Watcher) follow(ctx context.Context, run *Run) {
 			return
 		}
 	}
-	w.add(ctx, run.ID)
+	if !run.remote {
+		w.add(ctx, run.ID)
+	}
 	w.mu.Lock()
 	delete(w.runs, run.ID)
 	w.mu.Unlock()
@@ -251,6 +273,12 @@ func (w *Watcher) add(ctx context.Context, id string) {
 	w.log.Warn("A run cannot be put into the index", "run", id, "error", err)
 	if errors.Is(err, history.ErrRecord) {
 		w.waits(id, false)
+		return
+	}
+	if w.history.Archive() != nil {
+		w.mu.Lock()
+		defer w.mu.Unlock()
+		w.failed[id] = true
 		return
 	}
 	w.work.Go(func() { // ends with ctx

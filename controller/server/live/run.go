@@ -14,15 +14,18 @@ type Run struct {
 	ID     string
 	reader *record.Reader
 	more   chan struct{} // has an element when the file has changed
+	remote bool          // it runs on another server
+	lines  uint64        // read so far
 
 	mu      sync.Mutex
 	builder *record.Builder
 	ended   bool
+	version uint64 // counts lines, so that it is the same on every server
 	changes history.Counter
 }
 
-func newRun(id string, r *record.Reader) *Run {
-	s := &record.Summary{Run: &record.Run{ID: id}, State: record.StateRunning}
+func newRun(dir record.Dir, id string, r *record.Reader) *Run {
+	s := &record.Summary{Run: &record.Run{ID: id}, State: record.StateRunning, Path: dir.Path(id)}
 	return &Run{ID: id, reader: r, more: make(chan struct{}, 1), builder: record.NewBuilder(s)}
 }
 
@@ -59,6 +62,7 @@ func (r *Run) read() error {
 			return err
 		}
 		changed = true
+		r.lines++
 		r.mu.Lock()
 		r.builder.Line(l)
 		r.mu.Unlock()
@@ -69,6 +73,15 @@ func (r *Run) tell(ended bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.ended = r.ended || ended
+	r.version = max(r.version+1, r.lines)
+	r.changes.Add()
+}
+
+// touch has open pages load again.
+func (r *Run) touch() {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.version++
 	r.changes.Add()
 }
 
@@ -85,8 +98,7 @@ func (r *Run) known() bool {
 func (r *Run) View(do func(report *record.Report, version uint64)) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	version, _ := r.changes.Value()
-	do(r.builder.Report(), version)
+	do(r.builder.Report(), r.version)
 }
 
 // Wait waits until there is a later version than one that is known. ended says that no
@@ -94,8 +106,8 @@ func (r *Run) View(do func(report *record.Report, version uint64)) {
 func (r *Run) Wait(ctx context.Context, known uint64) (version uint64, ended bool, err error) {
 	for {
 		r.mu.Lock()
-		version, next := r.changes.Value()
-		ended = r.ended
+		_, next := r.changes.Value()
+		version, ended = r.version, r.ended
 		r.mu.Unlock()
 		if version > known || ended {
 			return version, ended, nil

@@ -56,8 +56,9 @@ func (n *Notifier) judge(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
+		list = slices.DeleteFunc(list, n.leaveToOthers)
 		for _, o := range list {
-			if err := n.tell(ctx, o); err != nil {
+			if err := n.tell(ctx, o); err != nil && !errors.Is(err, errTaken) {
 				return err
 			}
 		}
@@ -71,7 +72,7 @@ func (n *Notifier) judge(ctx context.Context) error {
 func (n *Notifier) ended(ctx context.Context) (list []*over, err error) {
 	rows, err := n.DB.Read().QueryContext(ctx, `SELECT q.id, q.project, q.job, q.options, q.who, q.state, q.run, q.error, coalesce(r.state, ''), coalesce(r.ended, 0), coalesce(r.failed, 0), coalesce(r.unreachable, 0),
 		(SELECT count(*) FROM host_jobs h WHERE h.job = r.job AND h.run = r.id AND h.state = 'drifted')
-		FROM requests q LEFT JOIN runs r ON r.id = q.run WHERE NOT q.judged AND q.state IN ('over', 'broken') ORDER BY q.begun, q.id LIMIT $1`, judged)
+		FROM requests q LEFT JOIN runs r ON r.id = q.run WHERE NOT q.judged AND q.state IN ('over', 'broken') AND coalesce(r.state, '') <> 'running' ORDER BY q.begun, q.id LIMIT $1`, judged)
 	if err != nil {
 		return nil, fmt.Errorf("reading what became of runs: %w", err)
 	}
@@ -191,7 +192,7 @@ func (n *Notifier) tell(ctx context.Context, o *over) error {
 		it := news{target: target, last: last, knows: knows}
 		if tell {
 			if about[knows] == nil {
-				about[knows] = n.about(o, knows)
+				about[knows] = n.about(ctx, o, knows)
 			}
 			notice := *about[knows]
 			notice.Before, notice.Outcome = cmp.Or(last, "ok"), knows
@@ -200,6 +201,9 @@ func (n *Notifier) tell(ctx context.Context, o *over) error {
 		list = append(list, it)
 	}
 	return n.DB.Write(ctx, func(tx *sql.Tx) error {
+		if err := changeOne(ctx, tx, "UPDATE requests SET judged = true WHERE id = $1 AND NOT judged", o.id); err != nil {
+			return err
+		}
 		for _, it := range list {
 			if it.knows != it.last {
 				if _, err := tx.ExecContext(ctx, "INSERT INTO told (job, checked, target, outcome) VALUES ($1, $2, $3, $4) ON CONFLICT (job, checked, target) DO UPDATE SET outcome = excluded.outcome",
@@ -212,9 +216,6 @@ func (n *Notifier) tell(ctx context.Context, o *over) error {
 					return err
 				}
 			}
-		}
-		if _, err := tx.ExecContext(ctx, "UPDATE requests SET judged = true WHERE id = $1", o.id); err != nil {
-			return fmt.Errorf("noting that a run was told: %w", err)
 		}
 		return nil
 	})
@@ -234,7 +235,7 @@ const (
 )
 
 // about describes a run.
-func (n *Notifier) about(o *over, outcome string) *Notice {
+func (n *Notifier) about(ctx context.Context, o *over, outcome string) *Notice {
 	job := o.project + "/" + o.job
 	out := &Notice{Title: fmt.Sprintf(titles[outcome], job), Job: job, Check: o.checked, Run: o.run, Who: o.who, URL: n.Address + "/runs/" + url.PathEscape(o.run), Text: line(o.text)}
 	if o.run == "" {
@@ -247,7 +248,7 @@ func (n *Notifier) about(o *over, outcome string) *Notice {
 	if outcome == "ok" {
 		return out
 	}
-	r, err := n.History.Records().Read(o.run)
+	r, err := n.History.Report(ctx, o.run)
 	if err != nil { // the page says more
 		n.Log.Warn("A notice has no details, since the record cannot be read", "run", o.run, "error", err)
 		return out

@@ -49,11 +49,12 @@ type Notifier struct {
 	Config
 	templates map[string]*template.Template // by the names of targets
 	wake      chan struct{}
+	unknown   map[int64]time.Time // see leaveToOthers
 }
 
 // New reads the templates of the settings.
 func New(c Config) (*Notifier, error) {
-	n := &Notifier{Config: c, templates: map[string]*template.Template{}, wake: make(chan struct{}, 1)}
+	n := &Notifier{Config: c, templates: map[string]*template.Template{}, wake: make(chan struct{}, 1), unknown: map[int64]time.Time{}}
 	for name, target := range c.Settings.Notify {
 		if target.Webhook == nil {
 			continue
@@ -77,10 +78,13 @@ const (
 
 // Run makes notices of changes and sends them, until ctx ends.
 func (n *Notifier) Run(ctx context.Context) {
-	if err := n.resume(ctx); err != nil && ctx.Err() == nil {
-		n.Log.Error("Notices of an earlier server cannot be looked after", "error", err)
-	}
-	for {
+	for resumed := (time.Time{}); ; {
+		if resumed.IsZero() || n.DB.Shared() && time.Since(resumed) > claimFor {
+			resumed = time.Now()
+			if err := n.resume(ctx); err != nil && ctx.Err() == nil {
+				n.Log.Error("Notices of an earlier server cannot be looked after", "error", err)
+			}
+		}
 		_, changed := n.History.Changes.Value() // before the look: nothing is missed
 		err := n.judge(ctx)
 		next, serr := n.send(ctx)

@@ -20,7 +20,7 @@ import (
 	"volant/controller/server/history"
 	"volant/controller/server/sample"
 	"volant/controller/server/settings"
-	"volant/controller/server/store"
+	"volant/controller/server/store/storetest"
 )
 
 // fixture is a notifier whose clock the test sets. Its webhooks lead to a server of the test.
@@ -39,7 +39,7 @@ type fixture struct {
 func newFixture(t *testing.T, on ...string) *fixture {
 	t.Helper()
 	dir := t.TempDir()
-	db, err := store.Open(t.Context(), filepath.Join(dir, "volant.db"))
+	db, err := storetest.Open(t, filepath.Join(dir, "volant.db"))
 	if err != nil {
 		t.Fatal(err)
 	}

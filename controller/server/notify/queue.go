@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"math"
 	"sync"
 	"time"
 )
@@ -70,6 +71,7 @@ type waiting struct {
 	id     int64
 	way    string
 	at     time.Time
+	due    int64 // as the database has it
 	tries  int
 	notice *Notice
 }
@@ -87,7 +89,11 @@ func (n *Notifier) send(ctx context.Context) (next time.Time, err error) {
 		var all sync.WaitGroup
 		errs := make([]error, len(list))
 		for i, w := range list {
-			all.Go(func() { errs[i] = n.try(ctx, w) }) // ends with the time that a try has, or with ctx
+			all.Go(func() { // ends with the time that a try has, or with ctx
+				if err := n.try(ctx, w); !errors.Is(err, errTaken) {
+					errs[i] = err
+				}
+			})
 		}
 		all.Wait()
 		if err := errors.Join(errs...); err != nil || ctx.Err() != nil {
@@ -105,7 +111,7 @@ func (n *Notifier) send(ctx context.Context) (next time.Time, err error) {
 }
 
 func (n *Notifier) due(ctx context.Context) (out []*waiting, err error) {
-	rows, err := n.DB.Read().QueryContext(ctx, `SELECT id, target, way, at, body, (SELECT count(*) FROM notice_tries t WHERE t.notice = notices.id)
+	rows, err := n.DB.Read().QueryContext(ctx, `SELECT id, target, way, at, due, body, (SELECT count(*) FROM notice_tries t WHERE t.notice = notices.id)
 		FROM notices WHERE state = 'waiting' AND (due <= $1 OR due > $2) ORDER BY due, id LIMIT $3`, n.Now().UnixMilli(), n.Now().Add(2*lastPause).UnixMilli(), atOnce) // the clock was ahead when one is due that late
 	if err != nil {
 		return nil, fmt.Errorf("reading the notices that wait: %w", err)
@@ -115,7 +121,7 @@ func (n *Notifier) due(ctx context.Context) (out []*waiting, err error) {
 		w := &waiting{notice: &Notice{}}
 		var target, body string
 		var at int64
-		if err := rows.Scan(&w.id, &target, &w.way, &at, &body, &w.tries); err != nil {
+		if err := rows.Scan(&w.id, &target, &w.way, &at, &w.due, &body, &w.tries); err != nil {
 			return nil, fmt.Errorf("reading the notices that wait: %w", err)
 		}
 		if err := json.Unmarshal([]byte(body), w.notice); err != nil {
@@ -135,14 +141,17 @@ const tryWithin = 30 * time.Second
 
 // try sends a notice and notes what came of it.
 func (n *Notifier) try(ctx context.Context, w *waiting) error {
-	handed := func() error { return n.note(ctx, w.id, Sending, w.at, "", false) }
+	if err := n.claim(ctx, w); err != nil {
+		return err
+	}
+	handed := func() error { return n.note(ctx, w, Sending, time.UnixMilli(w.due), "", false) }
 	within, cancel := context.WithTimeout(ctx, tryWithin)
 	defer cancel()
 	var err error
 	to, known := n.Settings.Notify[w.notice.Target]
 	switch {
 	case !known, w.way == "mail" && len(to.Mail) == 0, w.way == "webhook" && to.Webhook == nil:
-		return n.note(ctx, w.id, GivenUp, w.at, "The settings do not name this place any more.", true)
+		return n.note(ctx, w, GivenUp, w.at, "The settings do not name this place any more.", true)
 	case w.way == "mail":
 		err = n.mail(within, w, to.Mail, handed)
 	default:
@@ -156,42 +165,52 @@ func (n *Notifier) try(ctx context.Context, w *waiting) error {
 	pause := min(lastPause, firstPause<<min(w.tries, 10))
 	switch {
 	case err == nil:
-		return n.note(ctx, w.id, Sent, now, "", true)
+		return n.note(ctx, w, Sent, now, "", true)
 	case errors.Is(err, errUnsure):
 		n.Log.Warn("A notice was handed over without an answer", "target", w.notice.Target, "way", w.way, "error", err)
-		return n.note(ctx, w.id, Unsure, now, err.Error(), true)
+		return n.note(ctx, w, Unsure, now, err.Error(), true)
 	case w.tries+1 >= mostTries || now.Add(pause).Sub(w.at) > longestWait:
 		n.Log.Error("A notice is given up", "target", w.notice.Target, "way", w.way, "title", w.notice.Title, "error", err)
-		return n.note(ctx, w.id, GivenUp, now, err.Error(), true)
+		return n.note(ctx, w, GivenUp, now, err.Error(), true)
 	}
 	n.Log.Warn("A notice cannot be sent now", "target", w.notice.Target, "way", w.way, "again_in", pause, "error", err)
-	return n.note(ctx, w.id, Waiting, now.Add(pause), err.Error(), true)
+	return n.note(ctx, w, Waiting, now.Add(pause), err.Error(), true)
 }
 
 // note writes down where a notice is, and a try if there was one.
-func (n *Notifier) note(ctx context.Context, id int64, state State, due time.Time, text string, tried bool) error {
-	return n.DB.Write(ctx, func(tx *sql.Tx) error {
-		if _, err := tx.ExecContext(ctx, "UPDATE notices SET state = $1, due = $2 WHERE id = $3", string(state), due.UnixMilli(), id); err != nil {
-			return fmt.Errorf("noting a notice: %w", err)
+func (n *Notifier) note(ctx context.Context, w *waiting, state State, due time.Time, text string, tried bool) error {
+	err := n.DB.Write(ctx, func(tx *sql.Tx) error {
+		if err := changeOne(ctx, tx, "UPDATE notices SET state = $1, due = $2 WHERE id = $3 AND due = $4 AND (state IN ('waiting', 'sending') OR $5)",
+			string(state), due.UnixMilli(), w.id, w.due, tried); err != nil {
+			return err
 		}
 		if !tried {
 			return nil
 		}
-		if _, err := tx.ExecContext(ctx, "INSERT INTO notice_tries (notice, at, error) VALUES ($1, $2, $3)", id, n.Now().UnixMilli(), text); err != nil {
+		if _, err := tx.ExecContext(ctx, "INSERT INTO notice_tries (notice, at, error) VALUES ($1, $2, $3)", w.id, n.Now().UnixMilli(), text); err != nil {
 			return fmt.Errorf("noting a notice: %w", err)
 		}
 		return nil
 	})
+	if err == nil {
+		w.due = due.UnixMilli()
+	}
+	return err
 }
 
-// resume looks after what an earlier server was sending when it ended.
+// resume looks after what a server was sending when it ended. With several servers, those are
+// the notices whose claim has run out.
 func (n *Notifier) resume(ctx context.Context) error {
+	before := int64(math.MaxInt64)
+	if n.DB.Shared() {
+		before = n.Now().UnixMilli()
+	}
 	return n.DB.Write(ctx, func(tx *sql.Tx) error {
 		for _, query := range []string{
-			"INSERT INTO notice_tries (notice, at, error) SELECT id, due, 'The server ended meanwhile; it may have arrived.' FROM notices WHERE state = 'sending'",
-			"UPDATE notices SET state = 'maybe sent' WHERE state = 'sending'",
+			"INSERT INTO notice_tries (notice, at, error) SELECT id, due, 'The server ended meanwhile; it may have arrived.' FROM notices WHERE state = 'sending' AND due <= $1",
+			"UPDATE notices SET state = 'maybe sent' WHERE state = 'sending' AND due <= $1",
 		} {
-			if _, err := tx.ExecContext(ctx, query); err != nil {
+			if _, err := tx.ExecContext(ctx, query, before); err != nil {
 				return fmt.Errorf("noting a notice: %w", err)
 			}
 		}

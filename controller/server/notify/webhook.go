@@ -52,7 +52,13 @@ func (n *Notifier) post(ctx context.Context, w *waiting, to *settings.Webhook, h
 	}
 	var noted error
 	begun := false
-	ctx = httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{GotConn: func(httptrace.GotConnInfo) { noted, begun = handed(), true }})
+	ctx = httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{GotConn: func(got httptrace.GotConnInfo) {
+		if noted = handed(); noted != nil && n.DB.Shared() {
+			_ = got.Conn.Close() // nothing is sent: another server may send it
+			return
+		}
+		begun = true
+	}})
 	r, err := http.NewRequestWithContext(ctx, http.MethodPost, address, bytes.NewReader(body.Bytes()))
 	if err != nil {
 		return errors.New("the address of the webhook cannot be read")

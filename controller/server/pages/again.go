@@ -29,7 +29,7 @@ type markedHost struct {
 
 // again shows which hosts a run can be repeated on.
 func (p *Pages) again(w http.ResponseWriter, r *http.Request) {
-	report, err := p.report(r.PathValue("run"))
+	report, err := p.report(r.Context(), r.PathValue("run"))
 	if err != nil {
 		p.missing(w, r, err)
 		return
@@ -58,7 +58,7 @@ const maxMarks = 4 << 20
 
 // marked leads from marked hosts to the preview of a run on them, whose address names them.
 func (p *Pages) marked(w http.ResponseWriter, r *http.Request) {
-	report, err := p.report(r.PathValue("run"))
+	report, err := p.report(r.Context(), r.PathValue("run"))
 	if err != nil {
 		p.missing(w, r, err)
 		return
@@ -86,7 +86,7 @@ func (p *Pages) marked(w http.ResponseWriter, r *http.Request) {
 
 // againOn leads to the preview of a run on the hosts of a kind.
 func (p *Pages) againOn(w http.ResponseWriter, r *http.Request) {
-	s, err := p.History.Records().Summary(r.PathValue("run"))
+	_, s, err := p.History.Summary(r.Context(), r.PathValue("run"))
 	if err != nil {
 		p.missing(w, r, err)
 		return
@@ -122,7 +122,7 @@ func (p *Pages) expect(ctx context.Context, job string, hosts []string) (*expect
 		return nil, err
 	}
 	out.Since = len(real) > 0 && real[0].ID > out.Check.ID
-	report, err := p.report(out.Check.ID)
+	report, err := p.report(ctx, out.Check.ID)
 	if err != nil { // its record was too old
 		return nil, nil //nolint:nilerr // nothing is known then
 	}

@@ -1,6 +1,7 @@
 package pages
 
 import (
+	"context"
 	"net/http"
 	"slices"
 	"sync"
@@ -23,8 +24,8 @@ type reportCache struct {
 }
 
 // report reads the record of a run that has ended.
-func (p *Pages) report(id string) (*record.Report, error) {
-	s, err := p.History.Records().Summary(id)
+func (p *Pages) report(ctx context.Context, id string) (*record.Report, error) {
+	dir, s, err := p.History.Summary(ctx, id)
 	if err != nil {
 		return nil, err
 	}
@@ -38,7 +39,7 @@ func (p *Pages) report(id string) (*record.Report, error) {
 		return r, nil
 	}
 	c.mu.Unlock()
-	r, err := p.History.Records().Read(id)
+	r, err := dir.Read(id)
 	if err != nil {
 		return nil, err
 	}

@@ -45,7 +45,7 @@ func (p *Pages) liveFleet(w http.ResponseWriter, r *http.Request) {
 
 // liveRun tells of changes of a run that goes on.
 func (p *Pages) liveRun(w http.ResponseWriter, r *http.Request) {
-	run := p.Live.Get(r.PathValue("run"))
+	run := p.Live.Find(r.Context(), r.PathValue("run"))
 	p.tell(w, r, func(ctx context.Context, known uint64) (news, error) {
 		if run == nil { // it has ended since the page was made
 			return news{Version: known + 1, Ended: true}, nil

@@ -10,6 +10,7 @@ import (
 	"crypto/sha256"
 	"embed"
 	"encoding/hex"
+	"errors"
 	"fmt"
 	"html/template"
 	"io/fs"
@@ -26,6 +27,7 @@ import (
 	"volant/controller/server/notify"
 	"volant/controller/server/relay"
 	"volant/controller/server/runner"
+	"volant/controller/server/store"
 )
 
 //go:embed templates static
@@ -146,6 +148,7 @@ type Page struct {
 	Person  *access.Person
 	Query   string // what was searched for
 	Late    string // for how long schedules have waited, "" while they are followed
+	Outage  bool   // the database does not answer
 	Data    any
 }
 
@@ -175,6 +178,7 @@ func (p *Pages) execute(name string, page *Page, part bool) ([]byte, error) {
 	if t == nil {
 		return nil, fmt.Errorf("there is no page %q", name)
 	}
+	_, page.Outage = p.History.Down()
 	from := "layout"
 	if part {
 		from = "part"
@@ -209,6 +213,10 @@ func (p *Pages) Error(w http.ResponseWriter, r *http.Request, status int, err er
 	if r.Context().Err() != nil { // the reader left
 		return
 	}
+	if _, down := p.History.Down(); status >= http.StatusInternalServerError && (down || errors.Is(err, store.ErrUnavailable)) {
+		p.outage(w, r)
+		return
+	}
 	text := map[int]string{http.StatusNotFound: "There is nothing at this address.", http.StatusForbidden: "Your role does not allow this."}[status]
 	switch {
 	case status >= http.StatusInternalServerError:
@@ -218,6 +226,17 @@ func (p *Pages) Error(w http.ResponseWriter, r *http.Request, status int, err er
 		text = err.Error()
 	}
 	p.Render(w, r, status, "error", &Page{Title: http.StatusText(status), Data: text})
+}
+
+// outage answers for a page that needs the database. It loads again when that is back.
+func (p *Pages) outage(w http.ResponseWriter, r *http.Request) {
+	page := &Page{Title: "No database", Data: "This needs the database. Try again when it is back."}
+	if r.Method == http.MethodGet && access.From(r.Context()) != nil {
+		page.Live = "/live"
+		page.Version, _ = p.History.Changes.Value()
+	}
+	w.Header().Set("Volant-Outage", "database") // the script shows this error, and no other
+	p.Render(w, r, http.StatusServiceUnavailable, "error", page)
 }
 
 func (p *Pages) asset(w http.ResponseWriter, r *http.Request) {

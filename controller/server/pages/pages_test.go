@@ -18,7 +18,7 @@ import (
 	"volant/controller/server/runner"
 	"volant/controller/server/sample"
 	"volant/controller/server/settings"
-	"volant/controller/server/store"
+	"volant/controller/server/store/storetest"
 )
 
 // site is pages over made-up records, seen by a person who is logged in.
@@ -32,7 +32,7 @@ type site struct {
 func newSite(t testing.TB) *site {
 	t.Helper()
 	dir := t.TempDir()
-	db, err := store.Open(t.Context(), filepath.Join(dir, "volant.db"))
+	db, err := storetest.Open(t, filepath.Join(dir, "volant.db"))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -7,6 +7,7 @@ import (
 	"html/template"
 	"io/fs"
 	"net/http"
+	"path/filepath"
 	"slices"
 	"strconv"
 	"time"
@@ -75,7 +76,7 @@ func (p *Pages) run(w http.ResponseWriter, r *http.Request) {
 	id := r.PathValue("run")
 	page := &Page{Section: "runs"}
 	part := r.Header.Get(partOnly) != ""
-	if going := p.Live.Get(id); going != nil {
+	if going := p.Live.Find(r.Context(), id); going != nil {
 		before, expected := p.around(r, id)
 		var number int64
 		going.View(func(report *record.Report, _ uint64) { number = report.Request })
@@ -108,7 +109,7 @@ func (p *Pages) run(w http.ResponseWriter, r *http.Request) {
 		write(w, http.StatusOK, body)
 		return
 	}
-	report, err := p.report(id)
+	report, err := p.report(r.Context(), id)
 	if err != nil {
 		p.missing(w, r, err)
 		return
@@ -145,7 +146,7 @@ func (p *Pages) missing(w http.ResponseWriter, r *http.Request, err error) {
 func (p *Pages) around(r *http.Request, id string) (before string, tasks int) {
 	before, err := p.History.Before(r.Context(), id)
 	if err == nil && before != "" {
-		if report, err := p.report(before); err == nil {
+		if report, err := p.report(r.Context(), before); err == nil {
 			tasks = len(report.Tasks)
 		}
 	}
@@ -155,7 +156,7 @@ func (p *Pages) around(r *http.Request, id string) (before string, tasks int) {
 func (p *Pages) runPage(r *record.Report, before string) *runPage {
 	page := &runPage{
 		ID: r.ID, Title: history.Title(r.Summary), State: r.State, Run: r.Run, Asked: r.Hosts, Source: r.Source, Took: r.Took(),
-		Hosts: r.Recaps(), Spent: r.Spent, Before: before, Inventory: history.InventoryName(r.Summary), From: p.History.Records().From(r.ID), Tasks: len(r.Tasks), MoreTasks: max(0, len(r.Tasks)-shownTasks), Cut: r.Cut,
+		Hosts: r.Recaps(), Spent: r.Spent, Before: before, Inventory: history.InventoryName(r.Summary), From: record.Dir(filepath.Dir(r.Path)).From(r.ID), Tasks: len(r.Tasks), MoreTasks: max(0, len(r.Tasks)-shownTasks), Cut: r.Cut,
 	}
 	page.Stopping, page.Silent = slices.Clone(r.Stopping), slices.Clone(r.Silent) // a run that goes on changes its own
 	page.Stopped = r.Interrupted - len(r.Stopping) - len(r.Silent)
@@ -311,7 +312,12 @@ func (p *Pages) task(w http.ResponseWriter, r *http.Request) {
 		p.Error(w, r, http.StatusNotFound, nil)
 		return
 	}
-	report, details, err := p.History.Records().TaskDetails(id, number)
+	dir, err := p.History.Record(r.Context(), id)
+	if err != nil {
+		p.missing(w, r, err)
+		return
+	}
+	report, details, err := dir.TaskDetails(id, number)
 	if err != nil {
 		p.missing(w, r, err)
 		return
@@ -348,7 +354,12 @@ type hostTask struct {
 
 func (p *Pages) hostInRun(w http.ResponseWriter, r *http.Request) {
 	id, host := r.PathValue("run"), hostOf(r.PathValue("host"))
-	report, details, err := p.History.Records().HostDetails(id, host)
+	dir, err := p.History.Record(r.Context(), id)
+	if err != nil {
+		p.missing(w, r, err)
+		return
+	}
+	report, details, err := dir.HostDetails(id, host)
 	if err != nil {
 		p.missing(w, r, err)
 		return
@@ -375,7 +386,7 @@ func (p *Pages) compare(w http.ResponseWriter, r *http.Request) {
 	var both [2]*record.Report
 	for i, name := range []string{"other", "run"} {
 		var err error
-		if both[i], err = p.report(r.PathValue(name)); err != nil {
+		if both[i], err = p.report(r.Context(), r.PathValue(name)); err != nil {
 			p.missing(w, r, err)
 			return
 		}
@@ -388,12 +399,13 @@ func (p *Pages) compare(w http.ResponseWriter, r *http.Request) {
 // text shows the run as the terminal did.
 func (p *Pages) text(w http.ResponseWriter, r *http.Request) {
 	id := r.PathValue("run")
-	if _, err := p.History.Records().Summary(id); err != nil {
+	dir, _, err := p.History.Summary(r.Context(), id)
+	if err != nil {
 		p.missing(w, r, err)
 		return
 	}
 	w.Header().Set("Content-Type", "text/plain; charset=utf-8")
-	if err := p.History.Records().WriteText(r.Context(), w, id); err != nil && r.Context().Err() == nil {
+	if err := dir.WriteText(r.Context(), w, id); err != nil && r.Context().Err() == nil {
 		p.Log.Warn("The text of a run is not complete", "run", id, "error", err)
 		_, _ = fmt.Fprintln(w, "\n(The rest of this run cannot be read.)")
 	}

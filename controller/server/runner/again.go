@@ -25,11 +25,11 @@ const (
 // on those that which names and, where only is not empty, that are in it. before is the
 // request of that run. Answers that were secret are not known any more.
 func (r *Runner) Again(ctx context.Context, run string, which Which, only []string) (before *Request, o Options, err error) {
-	s, err := r.History.Records().Summary(run)
+	dir, s, err := r.History.Summary(ctx, run)
 	if err != nil {
 		return nil, o, err
 	}
-	if s.Request == 0 || r.History.Records().From(run) != "" {
+	if s.Request == 0 || dir.From(run) != "" {
 		return nil, o, mistake("This server did not start that run, so it cannot run it again.")
 	}
 	if before, err = r.Request(ctx, s.Request); err != nil {
@@ -40,7 +40,7 @@ func (r *Runner) Again(ctx context.Context, run string, which Which, only []stri
 	if (which == All || which == "") && len(only) == 0 {
 		return before, o, nil
 	}
-	report, err := r.History.Records().Read(run)
+	report, err := dir.Read(run)
 	if err != nil {
 		return nil, o, err
 	}

@@ -78,7 +78,7 @@ func New(c Config) *Runner {
 		c.Cluster = cluster.New(cluster.Config{DB: c.DB})
 	}
 	return &Runner{
-		Config: c, store: secrets.New(c.Dir, c.Settings, c.Environ), accounts: accounts(c.Settings.Projects), wake: make(chan struct{}, 1), files: map[string]*readProject{}, repositories: map[string]*repository{},
+		Config: c, store: secrets.New(c.Dir, c.Settings, c.Environ).In(c.DB), accounts: accounts(c.Settings.Projects), wake: make(chan struct{}, 1), files: map[string]*readProject{}, repositories: map[string]*repository{},
 		secrets: map[int64]map[string]string{}, children: map[int64]*child{}, interrupted: map[int64]time.Time{},
 		ended: map[int64]bool{}, adopted: map[int64]bool{}, needs: map[string]*need{}, ending: make(chan struct{}), revocations: make(chan struct{}, 1),
 	}

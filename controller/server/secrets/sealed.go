@@ -17,6 +17,7 @@ import (
 
 	"volant/controller/server/datadir"
 	"volant/controller/server/settings"
+	"volant/controller/server/store"
 	"volant/internal/atomicfile"
 )
 
@@ -34,7 +35,10 @@ type Entry struct {
 
 // Sealed are the secrets that the data directory has. The server and commands may use them
 // at the same time.
-type Sealed struct{ dir, path, key string }
+type Sealed struct {
+	dir, path, key string
+	db             *store.DB // nil: they are in the file at path
+}
 
 // NewSealed are those of a data directory.
 func NewSealed(dir string, s *settings.Settings) *Sealed {
@@ -67,14 +71,25 @@ func (s *Sealed) read(project, name string) (string, error) {
 
 // All opens the sealed secrets.
 func (s *Sealed) All() (map[string]Entry, error) {
-	out := map[string]Entry{}
-	b, err := os.ReadFile(s.path)
+	all, _, err := s.open()
+	return all, err
+}
+
+// open returns the secrets, and how they are stored.
+func (s *Sealed) open() (all map[string]Entry, encrypted []byte, err error) {
+	encrypted, err = s.load()
 	if errors.Is(err, fs.ErrNotExist) {
-		return out, nil
+		return map[string]Entry{}, nil, nil
 	}
 	if err != nil {
-		return nil, fmt.Errorf("opening the sealed secrets: %w", err)
+		return nil, nil, fmt.Errorf("opening the sealed secrets: %w", err)
 	}
+	all, err = s.decrypt(encrypted)
+	return all, encrypted, err
+}
+
+func (s *Sealed) decrypt(b []byte) (map[string]Entry, error) {
+	out := map[string]Entry{}
 	key, err := s.identity()
 	if err != nil {
 		return nil, fmt.Errorf("opening the sealed secrets: %w", err)
@@ -102,7 +117,7 @@ func (s *Sealed) Change(do func(all map[string]Entry) error) error {
 		return err
 	}
 	defer unlock()
-	all, err := s.All()
+	all, encrypted, err := s.open()
 	if err != nil {
 		return err
 	}
@@ -116,7 +131,7 @@ func (s *Sealed) Change(do func(all map[string]Entry) error) error {
 	if err != nil {
 		return fmt.Errorf("sealing secrets: %w", err)
 	}
-	return s.write(all, key.Recipient())
+	return s.write(&encrypted, all, key.Recipient())
 }
 
 // Rekey seals the secrets with a new key. Whenever it is broken off, the key that is there
@@ -127,7 +142,7 @@ func (s *Sealed) Rekey() error {
 		return err
 	}
 	defer unlock()
-	all, err := s.All()
+	all, encrypted, err := s.open()
 	if err != nil {
 		return err
 	}
@@ -143,7 +158,7 @@ func (s *Sealed) Rekey() error {
 	}
 	key, err := age.GenerateX25519Identity()
 	if err == nil {
-		err = s.write(all, old.Recipient(), key.Recipient())
+		err = s.write(&encrypted, all, old.Recipient(), key.Recipient())
 	}
 	if err == nil {
 		err = s.writeKey(key)
@@ -151,7 +166,7 @@ func (s *Sealed) Rekey() error {
 	if err != nil {
 		return fmt.Errorf("changing the key of secrets: %w", err)
 	}
-	return s.write(all, key.Recipient())
+	return s.write(&encrypted, all, key.Recipient())
 }
 
 // lock keeps other commands from changing the secrets meanwhile.
@@ -166,7 +181,8 @@ func (s *Sealed) lock() (unlock func(), err error) {
 	return func() { _ = d.Close() }, nil
 }
 
-func (s *Sealed) write(all map[string]Entry, to ...age.Recipient) error {
+// write replaces the secrets that were stored as encrypted, and updates that.
+func (s *Sealed) write(encrypted *[]byte, all map[string]Entry, to ...age.Recipient) error {
 	text, err := json.Marshal(all)
 	if err == nil && len(text) > maxSealed {
 		err = fmt.Errorf("they are longer than %d MB together", maxSealed>>20)
@@ -183,7 +199,8 @@ func (s *Sealed) write(all map[string]Entry, to ...age.Recipient) error {
 		err = w.Close()
 	}
 	if err == nil {
-		err = s.put(s.path, sealed.Bytes())
+		err = s.save(*encrypted, sealed.Bytes())
+		*encrypted = sealed.Bytes()
 	}
 	if err != nil {
 		return fmt.Errorf("sealing secrets: %w", err)

@@ -6,6 +6,8 @@
 //	seal.key      the key that opens them, unless the settings name another place
 //
 // Both can be used without Volant, too: age -d -i seal.key secrets.age
+//
+// With PostgreSQL, the content of secrets.age is in the database.
 package secrets
 
 import (

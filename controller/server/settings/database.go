@@ -4,6 +4,9 @@ import (
 	"errors"
 	"net/url"
 	"strings"
+
+	"volant/controller/usererr"
+	"volant/internal/lazyregexp"
 )
 
 // checkDatabase never repeats a value: it may be a password.
@@ -24,3 +27,14 @@ func (s *Settings) checkDatabase() error {
 	}
 	return nil
 }
+
+// withoutPassword keeps an error from showing lines of a file that may have the URL of a database.
+func withoutPassword(file []byte, err error) error {
+	if e, ok := errors.AsType[*usererr.Error](err); ok && databaseURL.MatchString(string(file)) {
+		e.Redacted = true
+		e.Msg = databaseURL.ReplaceAllString(e.Msg, "postgres://...")
+	}
+	return err
+}
+
+var databaseURL = lazyregexp.New(`postgres(ql)?:/\S*`)

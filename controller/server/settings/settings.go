@@ -121,7 +121,7 @@ func Read(dir string) (*Settings, error) {
 	}
 	f := yamlfile.File{Path: path, Noun: "setting"}
 	if f.Read(text, s); len(f.Mistakes()) > 0 {
-		return nil, f.Mistakes()[0]
+		return nil, withoutPassword(text, f.Mistakes()[0])
 	}
 	names := []*string{&s.TLS.Certificate, &s.TLS.Key}
 	if s.OIDC != nil {

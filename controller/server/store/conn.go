@@ -26,10 +26,13 @@ func (c connector) Connect(ctx context.Context) (driver.Conn, error) {
 	generation := c.pg.sockets.current()
 	inner, err := c.Connector.Connect(ctx)
 	if err != nil {
-		return nil, fmt.Errorf("%w: %w", ErrUnavailable, err)
+		return nil, unavailable(err)
 	}
 	return &conn{inner.(*stdlib.Conn), &c.pg.sockets, generation}, nil
 }
+
+// unavailable keeps only the text of its cause: a missing socket must not pass for a missing file.
+func unavailable(cause error) error { return fmt.Errorf("%w: %s", ErrUnavailable, cause.Error()) }
 
 // conn is a connection that takes the same arguments as one of SQLite.
 type conn struct {

@@ -3,7 +3,7 @@ package store
 import (
 	"context"
 	"errors"
-	"fmt"
+	"strings"
 	"time"
 
 	"github.com/jackc/pgx/v5"
@@ -45,10 +45,10 @@ func (d *DB) monitor(ctx context.Context, conn *pgx.Conn) {
 			return
 		}
 		since := time.Now()
-		d.pg.outage.Store(&outage{since, fmt.Errorf("%w: %w", ErrUnavailable, err)})
+		d.pg.outage.Store(&outage{since, unavailable(err)})
 		d.pg.sockets.closeAll()
 		for conn, err = d.pg.subscribe(ctx); err != nil; conn, err = d.pg.subscribe(ctx) {
-			d.pg.outage.Store(&outage{since, fmt.Errorf("%w: %w", ErrUnavailable, err)})
+			d.pg.outage.Store(&outage{since, unavailable(err)})
 			select {
 			case <-time.After(reconnectInterval):
 			case <-ctx.Done():
@@ -67,7 +67,9 @@ func (d *DB) receive(ctx context.Context, conn *pgx.Conn) error {
 		for waiting.Err() == nil {
 			n, err := conn.WaitForNotification(waiting)
 			if n != nil {
-				d.topics.wake(n.Payload)
+				if sender, topic, _ := strings.Cut(n.Payload, " "); sender != d.topics.sender {
+					d.topics.wake(topic)
+				}
 			}
 			if err != nil && waiting.Err() == nil {
 				cancel()

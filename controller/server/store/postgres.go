@@ -2,6 +2,7 @@ package store
 
 import (
 	"context"
+	"crypto/rand"
 	"database/sql"
 	"errors"
 	"fmt"
@@ -61,7 +62,7 @@ func Connect(ctx context.Context, url, password string) (*DB, error) {
 	p.unlocked = p.pool(unlockedWriters, false)
 	// With one connection, a frozen server is in the queue for the write lock only once.
 	d := &DB{pg: p, write: p.pool(1, false), read: p.pool(postgresReaders, true)}
-	d.topics.queued = make(chan struct{}, 1)
+	d.topics.sender, d.topics.queued = rand.Text(), make(chan struct{}, 1)
 	ctx, p.stop = context.WithCancel(context.WithoutCancel(ctx))
 	p.running.Go(func() { d.monitor(ctx, conn) }) // ends with Close
 	p.running.Go(func() { d.publish(ctx) })       // ends with Close

@@ -9,7 +9,6 @@ import (
 	"os"
 	"path/filepath"
 
-	"github.com/pressly/goose/v3"
 	_ "modernc.org/sqlite" // the engine
 )
 
@@ -43,7 +42,7 @@ func Open(ctx context.Context, path string) (*DB, error) {
 		return nil, errors.Join(fmt.Errorf("opening the database: %w", err), d.write.Close())
 	}
 	d.read.SetMaxOpenConns(readers)
-	if err := migrate(ctx, d.write, goose.DialectSQLite3, sqliteWords); err != nil {
+	if err := migrateSQLite(ctx, d.write); err != nil {
 		return nil, errors.Join(fmt.Errorf("opening the database %s: %w", path, err), d.Close())
 	}
 	return d, nil

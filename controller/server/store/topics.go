@@ -5,11 +5,12 @@ import (
 	"sync"
 )
 
-// channel carries all notifications of PostgreSQL. The payload is the topic.
+// channel carries all notifications of PostgreSQL. The payload is the sender, a space and the topic.
 const channel = "volant"
 
 // topics are the listeners of this process, and the notifications that wait to be sent.
 type topics struct {
+	sender    string // random; it tells this process's notifications from others
 	mu        sync.Mutex
 	listeners map[chan struct{}]string
 	unsent    map[string]bool
@@ -36,8 +37,13 @@ func (d *DB) Listen(topic string) (woken <-chan struct{}, stop func()) {
 
 // Notify wakes the listeners of a topic on all servers, this one too. It never blocks.
 func (d *DB) Notify(topic string) {
+	d.topics.wake(topic)
+	d.NotifyOthers(topic)
+}
+
+// NotifyOthers is Notify without the listeners of this server.
+func (d *DB) NotifyOthers(topic string) {
 	t := &d.topics
-	t.wake(topic)
 	if d.pg == nil {
 		return
 	}
@@ -65,7 +71,7 @@ func (d *DB) publish(ctx context.Context) {
 		t.mu.Unlock()
 		sending, cancel := context.WithTimeout(context.WithoutCancel(ctx), connectTimeout)
 		for topic := range unsent {
-			_, _ = d.pg.unlocked.ExecContext(sending, "SELECT pg_notify($1, $2)", channel, topic) // listeners also poll
+			_, _ = d.pg.unlocked.ExecContext(sending, "SELECT pg_notify($1, $2)", channel, t.sender+" "+topic) // listeners also poll
 		}
 		cancel()
 	}

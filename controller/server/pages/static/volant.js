@@ -47,7 +47,7 @@ async function refresh() {
   const answer = await fetch(location.href, { headers: { "Volant-Part": "main" }, cache: "no-store" })
   if (answer.status === 401) location.reload()
   if (answer.redirected) location.replace(answer.url) // what was waited for has begun
-  if (!answer.ok || answer.redirected) return
+  if (!answer.ok && !answer.headers.has("Volant-Outage") || answer.redirected) return
   const text = await answer.text()
   const open = new Set([...main.querySelectorAll("details[open][id]")].map(d => d.id))
   const focus = document.activeElement && main.contains(document.activeElement) ? document.activeElement.id : ""

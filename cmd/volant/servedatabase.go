@@ -1,0 +1,99 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+
+	"volant/controller/run"
+	"volant/controller/server"
+	"volant/controller/server/backup"
+	"volant/controller/server/datadir"
+	"volant/controller/server/settings"
+	"volant/controller/server/store"
+)
+
+// serverDatabase opens the database of a server that has run before. flag is the option that
+// names its directory.
+func serverDatabase(ctx context.Context, dir string, set *settings.Settings, flag string) (*store.DB, error) {
+	if _, err := os.Stat(filepath.Join(dir, datadir.Database)); err != nil && set.Database == "" {
+		return nil, fmt.Errorf("%s has no data of a server; %s names another directory: %w", dir, flag, err)
+	}
+	return server.OpenDatabase(ctx, dir, set, os.Environ())
+}
+
+// exportServer writes the database and the records into one file. The server may run.
+func exportServer(ctx context.Context, j *project, dir string, opt *serveOptions) (err error) {
+	if opt.Files[0] == standardStream {
+		return &exit{code: run.CodeUsage, err: errors.New("an export cannot go to standard output; name a file")}
+	}
+	set, err := settings.Read(dir)
+	if err != nil {
+		return err
+	}
+	db, err := serverDatabase(ctx, dir, set, "--dir")
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, db.Close()) }()
+	skipped, err := backup.Export(ctx, db, dir, j.Absolute(opt.Files[0]))
+	if err != nil {
+		return err
+	}
+	for _, path := range skipped {
+		_, _ = fmt.Fprintf(j.stderr, "%s is left out: it is damaged, or the database has another record of its name.\n", path)
+	}
+	_, err = fmt.Fprintf(j.stdout, "The export is in %s. It is not encrypted, and has neither %s nor the keys of the data directory.\n", opt.Files[0], settings.Name)
+	return err
+}
+
+// importExport loads an export into the database that the settings name.
+func importExport(ctx context.Context, j *project, dir, path string) (err error) {
+	set, err := settings.Read(dir)
+	if err != nil {
+		return err
+	}
+	lock, err := datadir.Lock(dir)
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, lock.Close()) }()
+	db, err := server.OpenDatabase(ctx, dir, set, os.Environ())
+	if err != nil {
+		return err
+	}
+	err = errors.Join(backup.Import(ctx, db, dir, path), db.Close())
+	advice := "create a new one, and import before a server starts on it"
+	if file := filepath.Join(dir, datadir.Database); !db.Shared() {
+		advice, err = "move "+file+" away first", errors.Join(err, datadir.Own(dir, file))
+	}
+	if errors.Is(err, store.ErrNotEmpty) {
+		return fmt.Errorf("%w; %s", err, advice)
+	}
+	if err != nil {
+		return err
+	}
+	_, err = fmt.Fprintf(j.stdout, "The export is imported. Start the server with: volant serve --dir %s\n", dir)
+	return err
+}
+
+// writeBackup writes a backup, with an export of PostgreSQL if the server uses that.
+func writeBackup(ctx context.Context, dir string, out io.Writer, passphrase string) error {
+	set, err := settings.Read(dir)
+	if err != nil {
+		return err
+	}
+	if set.Database == "" {
+		_, err := backup.Write(ctx, dir, out, passphrase)
+		return err
+	}
+	db, err := serverDatabase(ctx, dir, set, "--dir")
+	if err != nil {
+		return err
+	}
+	_, err = backup.WriteShared(ctx, db, dir, out, passphrase)
+	return errors.Join(err, db.Close())
+}

@@ -1,0 +1,145 @@
+package backup
+
+import (
+	"context"
+	"database/sql"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
+
+	"golang.org/x/sys/unix"
+
+	"volant/controller/record"
+	"volant/controller/server/archive"
+	"volant/controller/server/datadir"
+	"volant/controller/server/secrets"
+	"volant/controller/server/store"
+)
+
+// An export moves a server's data from one database to another. It is an SQLite file with the
+// tables of the migrations. Records, facts and sealed secrets are in tables too, as they are in
+// PostgreSQL, so a later release reads an export by migrating it.
+
+// exportID is the application_id of an export, at exportIDOffset in the file.
+const (
+	exportID       = 0x566f6c78 // Volx
+	exportIDOffset = 68
+)
+
+// IsExport tells an export from a record and from other files.
+func IsExport(path string) bool {
+	f, err := os.OpenFile(path, os.O_RDONLY|unix.O_NONBLOCK, 0) // a pipe is not waited for
+	if err != nil {
+		return false
+	}
+	defer f.Close() //nolint:errcheck // only read
+	var head [exportIDOffset + 4]byte
+	_, err = f.ReadAt(head[:], 0)
+	return err == nil && string(head[:16]) == "SQLite format 3\x00" && binary.BigEndian.Uint32(head[exportIDOffset:]) == exportID
+}
+
+// Export writes the database and the records of a data directory to a new file. Servers may
+// run. It returns the files that were left out because they are no usable records.
+func Export(ctx context.Context, db *store.DB, dir, path string) (skipped []string, err error) {
+	if _, err := os.Lstat(path); err == nil {
+		return nil, fmt.Errorf("%s exists already; name a new file", path)
+	}
+	scratch, err := os.MkdirTemp(filepath.Dir(path), scratchName)
+	if err != nil {
+		return nil, fmt.Errorf("exporting: %w", err)
+	}
+	defer func() { err = errors.Join(err, os.RemoveAll(scratch)) }()
+	unfinished := filepath.Join(scratch, datadir.Database)
+	export, err := store.Open(ctx, unfinished)
+	if err != nil {
+		return nil, err
+	}
+	skipped, err = fill(ctx, export, db, dir)
+	if err = errors.Join(err, export.Close()); err != nil {
+		return nil, fmt.Errorf("exporting: %w", err)
+	}
+	if _, err := os.Stat(unfinished + "-wal"); err == nil { // closing moves it into the file, and does not say when that fails
+		return nil, errors.New("exporting: the file could not be completed; is the disk full?")
+	}
+	return skipped, os.Rename(unfinished, path)
+}
+
+func fill(ctx context.Context, export, db *store.DB, dir string) (skipped []string, err error) {
+	if err := store.Transfer(ctx, db, export, nil); err != nil {
+		return nil, err
+	}
+	if !db.Shared() {
+		if err := secrets.Pack(ctx, export, dir); err != nil {
+			return nil, err
+		}
+	}
+	if skipped, err = archive.Pack(ctx, export, record.Dir(filepath.Join(dir, datadir.Records))); err != nil {
+		return nil, err
+	}
+	return skipped, export.Write(ctx, func(tx *sql.Tx) error {
+		_, err := tx.ExecContext(ctx, fmt.Sprint("PRAGMA application_id = ", exportID))
+		return err
+	})
+}
+
+// Import loads an export into the empty database of a data directory, which the caller has
+// locked. After an error the database is still empty.
+func Import(ctx context.Context, db *store.DB, dir, path string) (err error) {
+	scratch, err := os.MkdirTemp(dir, scratchName)
+	if err != nil {
+		return fmt.Errorf("importing: %w", err)
+	}
+	defer func() { err = errors.Join(err, os.RemoveAll(scratch)) }()
+	work := filepath.Join(scratch, datadir.Database) // migrating and unpacking change it
+	if err := copyFile(ctx, path, work); err != nil {
+		return fmt.Errorf("importing: %w", err)
+	}
+	export, err := store.Open(ctx, work)
+	if err != nil {
+		return fmt.Errorf("%s cannot be read: %w", path, err)
+	}
+	if err = export.Sound(ctx); err == nil {
+		err = store.Transfer(ctx, export, db, func() error {
+			if db.Shared() {
+				return nil
+			}
+			return unpackFiles(ctx, export, dir)
+		})
+	}
+	if err = errors.Join(err, export.Close()); err != nil {
+		return fmt.Errorf("importing %s: %w", path, err)
+	}
+	return nil
+}
+
+// unpackFiles moves to the data directory what a single server keeps in files.
+func unpackFiles(ctx context.Context, export *store.DB, dir string) error {
+	if err := secrets.Unpack(ctx, export, dir); err != nil {
+		return err
+	}
+	records := filepath.Join(dir, datadir.Records)
+	if err := archive.Unpack(ctx, export, record.Dir(records)); err != nil {
+		return err
+	}
+	return filepath.WalkDir(records, func(path string, _ fs.DirEntry, err error) error {
+		return errors.Join(err, datadir.Own(dir, path))
+	})
+}
+
+func copyFile(ctx context.Context, from, to string) error {
+	in, err := os.Open(from)
+	if err != nil {
+		return err
+	}
+	defer in.Close() //nolint:errcheck // only read
+	out, err := os.OpenFile(to, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
+	if err != nil {
+		return err
+	}
+	_, err = io.Copy(out, reader{ctx, in})
+	return errors.Join(err, out.Close())
+}

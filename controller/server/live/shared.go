@@ -1,0 +1,112 @@
+package live
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"time"
+
+	"volant/controller/record"
+)
+
+// This file has what differs when several servers share the database.
+
+// sharedRetry is how soon a record is tried again that the database did not take.
+const sharedRetry = time.Second
+
+// Find is Get, and also finds a run that has only just begun on another server.
+func (w *Watcher) Find(ctx context.Context, id string) *Run {
+	if run := w.Get(id); run != nil || w.history.Archive() == nil {
+		return run
+	}
+	_, _ = w.history.Record(ctx, id) // it calls copyChanged; the caller meets an error when it reads the record
+	return w.Get(id)
+}
+
+// share follows the runs of other servers, and retries what failed, until ctx ends.
+func (w *Watcher) share(ctx context.Context) {
+	w.work.Go(func() { w.history.Share(ctx, w.log) }) // ends with ctx
+	w.work.Go(func() { w.retry(ctx) })                // ends with ctx
+	for {
+		select {
+		case <-w.copied:
+		case <-ctx.Done():
+			return
+		}
+		w.mu.Lock()
+		for _, run := range w.unfollowed {
+			w.work.Go(func() { w.follow(ctx, run) }) // ends with the run, or with ctx
+		}
+		w.unfollowed = nil
+		w.mu.Unlock()
+	}
+}
+
+// copyChanged is told that the copy of another server's record has grown or ended.
+func (w *Watcher) copyChanged(dir record.Dir, id string) {
+	if run := w.Get(id); run != nil {
+		run.wake()
+		return
+	}
+	r, err := record.Open(dir.Path(id))
+	if err != nil {
+		w.log.Warn("A record cannot be read", "run", id, "error", err)
+		return
+	}
+	run := newRun(dir, id, r)
+	run.remote = true
+	running := r.Writing() && run.read() == nil
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if !running || w.runs[id] != nil {
+		_ = r.Close() // only read
+		return
+	}
+	w.runs[id], w.unfollowed = run, append(w.unfollowed, run)
+	select {
+	case w.copied <- struct{}{}:
+	default:
+	}
+}
+
+// retry adds the records that failed, the oldest first. After an outage it looks at all
+// records: the database may have come back from a replica that lacks the latest.
+func (w *Watcher) retry(ctx context.Context) {
+	var next time.Time
+	wasDown := false
+	for pause := sharedRetry; ; {
+		select {
+		case <-time.After(sharedRetry):
+		case <-ctx.Done():
+			return
+		}
+		_, down := w.history.Down()
+		if down != wasDown {
+			for _, run := range w.Running() {
+				run.touch() // its page says so
+			}
+		}
+		if wasDown = down; down {
+			w.behind.Store(true)
+			next, pause = time.Time{}, sharedRetry
+			continue
+		}
+		if time.Now().Before(next) {
+			continue
+		}
+		w.mu.Lock()
+		failed := slices.Sorted(maps.Keys(w.failed))
+		clear(w.failed)
+		w.mu.Unlock()
+		for _, id := range failed {
+			w.add(ctx, id)
+		}
+		if w.behind.Swap(false) {
+			w.catchUp(ctx)
+		}
+		if pause = min(2*pause, retryAfter); len(failed) == 0 {
+			pause = sharedRetry
+		}
+		next = time.Now().Add(pause - sharedRetry)
+	}
+}

@@ -1,0 +1,100 @@
+package secrets
+
+import (
+	"bytes"
+	"context"
+	"database/sql"
+	"errors"
+	"io/fs"
+	"os"
+	"path/filepath"
+
+	"volant/controller/server/store"
+)
+
+// In keeps the sealed secrets in db if several servers share it, and returns s. The key stays a
+// file. db may be nil.
+func (s *Sealed) In(db *store.DB) *Sealed {
+	if db != nil && db.Shared() {
+		s.db = db
+	}
+	return s
+}
+
+// In is Sealed.In for the sealed secrets of s.
+func (s *Store) In(db *store.DB) *Store {
+	s.sealed.In(db)
+	return s
+}
+
+// load returns the encrypted secrets, or fs.ErrNotExist.
+func (s *Sealed) load() ([]byte, error) {
+	if s.db == nil {
+		return os.ReadFile(s.path)
+	}
+	return stored(context.Background(), s.db.Read()) // the store has timeouts
+}
+
+func stored(ctx context.Context, q store.Queryer) (body []byte, err error) {
+	if err = q.QueryRowContext(ctx, "SELECT body FROM sealed_secrets").Scan(&body); errors.Is(err, sql.ErrNoRows) {
+		return nil, fs.ErrNotExist
+	}
+	return body, err
+}
+
+// save replaces the encrypted secrets. The lock of the data directory does not hold on other
+// servers, so the database must still have what the change began with.
+func (s *Sealed) save(before, body []byte) error {
+	if s.db == nil {
+		return s.put(s.path, body)
+	}
+	return replace(context.Background(), s.db, before, body) // the store has timeouts
+}
+
+func replace(ctx context.Context, db *store.DB, before, body []byte) error {
+	return db.Write(ctx, func(tx *sql.Tx) error {
+		current, err := stored(ctx, tx)
+		if err != nil && !errors.Is(err, fs.ErrNotExist) {
+			return err
+		}
+		if !bytes.Equal(current, before) {
+			return errors.New("they were changed on another server meanwhile; try again")
+		}
+		_, err = tx.ExecContext(ctx, "INSERT INTO sealed_secrets (id, body) VALUES (1, $1) ON CONFLICT (id) DO UPDATE SET body = excluded.body", body)
+		return err
+	})
+}
+
+// Pack adds the sealed secrets of a data directory to an export. They stay encrypted.
+func Pack(ctx context.Context, export *store.DB, dir string) error {
+	body, err := os.ReadFile(filepath.Join(dir, SealedName))
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	return replace(ctx, export, nil, body)
+}
+
+// Unpack moves the sealed secrets of an export into a data directory. It does not replace others.
+func Unpack(ctx context.Context, export *store.DB, dir string) error {
+	body, err := stored(ctx, export.Read())
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	s := &Sealed{dir: dir, path: filepath.Join(dir, SealedName)}
+	if current, err := s.load(); err == nil && !bytes.Equal(current, body) {
+		return errors.New(s.path + " has other secrets than the export; move it away first")
+	}
+	if err := s.put(s.path, body); err != nil {
+		return err
+	}
+	return export.Write(ctx, func(tx *sql.Tx) error {
+		_, err := tx.ExecContext(ctx, "DELETE FROM sealed_secrets")
+		return err
+	})
+}

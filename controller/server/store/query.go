@@ -1,0 +1,46 @@
+package store
+
+import (
+	"context"
+	"database/sql"
+	"errors"
+)
+
+// Queryer is a database or a transaction.
+type Queryer interface {
+	QueryContext(ctx context.Context, query string, args ...any) (*sql.Rows, error)
+	QueryRowContext(ctx context.Context, query string, args ...any) *sql.Row
+}
+
+// Each runs a query and calls scan for each row.
+func Each(ctx context.Context, q Queryer, scan func(*sql.Rows) error, query string, args ...any) (err error) {
+	rows, err := q.QueryContext(ctx, query, args...)
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, rows.Close()) }()
+	for rows.Next() {
+		if err := scan(rows); err != nil {
+			return err
+		}
+	}
+	return rows.Err()
+}
+
+// Strings runs a query that has one column.
+func Strings(ctx context.Context, q Queryer, query string, args ...any) ([]string, error) {
+	var out []string
+	err := Each(ctx, q, func(r *sql.Rows) error {
+		out = append(out, "")
+		return r.Scan(&out[len(out)-1])
+	}, query, args...)
+	return out, err
+}
+
+// Like is the SQL operator that matches a pattern and ignores the case of ASCII letters.
+func (d *DB) Like() string {
+	if d.pg != nil {
+		return "ILIKE"
+	}
+	return "LIKE"
+}
