@@ -19,7 +19,7 @@ func TestWhyPython(t *testing.T) {
 		"filter_plugins/own.py":     "class FilterModule: filters = lambda s: {'own_one': 1}\n",
 		"lookup_plugins/seek.py":    "",
 		"connection_plugins/tin.py": "",
-		"terminal_plugins/box.py":   "",
+		"strategy_plugins/box.py":   "",
 		coll + "action/driven.py":   "",
 		coll + "modules/driven.py":  "#!/usr/bin/python\n",
 	})
@@ -31,13 +31,13 @@ func TestWhyPython(t *testing.T) {
 		want map[string]string // by kind and name; "" for no refusal
 	}{
 		"without ansible-core": {&Have{Catalog: &Catalog{}, Natives: []string{"ping"}}, map[string]string{
-			"filter own_one": setup, "lookup seek": setup, "connection tin": setup, "terminal box": notLoaded, "action own": setup, "action blockinfile": setup,
+			"filter own_one": setup, "lookup seek": setup, "connection tin": setup, "strategy box": notLoaded, "action own": setup, "action blockinfile": setup,
 		}},
 		"without Python": {&Have{Catalog: with}, map[string]string{
-			"filter own_one": noPython, "lookup seek": noPython, "connection tin": noPython, "terminal box": notLoaded, "action own": noPython, "action acme.tools.driven": noPython,
+			"filter own_one": noPython, "lookup seek": noPython, "connection tin": noPython, "strategy box": notLoaded, "action own": noPython, "action acme.tools.driven": noPython,
 		}},
 		"with Python": {&Have{Catalog: python, Python: true}, map[string]string{
-			"filter own_one": "", "lookup seek": "", "connection tin": "", "terminal box": notLoaded, "action ansible.legacy.own": "", "action acme.tools.driven": "",
+			"filter own_one": "", "lookup seek": "", "connection tin": "", "strategy box": notLoaded, "action ansible.legacy.own": "", "action acme.tools.driven": "",
 			// what is beside the playbook does not stand in for ansible-core's own
 			"action ansible.builtin.ping": "",
 		}},
