@@ -105,9 +105,14 @@ func (r *Run) fill() {
 		}
 		h := newHost(r)
 		list := r.last.Lists[k.List]
+		agents := make([]string, len(k.Agents))
+		for i, key := range k.Agents {
+			agents[i] = string(key)
+		}
+		h.last = make([]step, 0, min(len(list)/2, maxSteps))
 		for i := 0; i+1 < len(list) && len(h.last) < maxSteps; i += 2 {
 			if int(list[i]) < len(requests) && int(list[i+1]) < len(k.Agents) {
-				h.last = append(h.last, step{requests[list[i]], string(k.Agents[list[i+1]])})
+				h.last = append(h.last, step{requests[list[i]], agents[list[i+1]]})
 			}
 		}
 		r.hosts[k.Name] = h

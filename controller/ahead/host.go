@@ -34,7 +34,6 @@ type Host struct {
 	window *window    // what is read ahead; nil: nothing
 	size   int        // of the next window
 	acting bool       // the last request changed something: the host is not as it should be yet
-	buf    []byte
 }
 
 // step is one request and the agent that it went to.
@@ -126,13 +125,17 @@ func (h *Host) request(req *fleet.Request, password bool) *request {
 		plain.Password = ""
 		task.Become = &plain
 	}
+	buf := buffers.Get().(*[]byte)
+	defer buffers.Put(buf)
 	var err error
-	if h.buf, err = task.AppendBody(h.buf[:0]); err != nil {
-		h.buf = nil
+	if *buf, err = task.AppendBody((*buf)[:0]); err != nil {
 		return nil
 	}
-	return h.r.intern(h.buf, password, acts(req))
+	return h.r.intern(*buf, password, acts(req))
 }
+
+// buffers are what requests are encoded in, to be compared.
+var buffers = sync.Pool{New: func() any { return new([]byte) }}
 
 // programs are the modules that run a program of anybody's choice.
 var programs = map[string]bool{"command": true, "shell": true, "raw": true}
@@ -152,7 +155,12 @@ func acts(req *fleet.Request) bool {
 
 // keep notes a request that was made.
 func (h *Host) keep(q *request, agent ed25519.PublicKey) {
-	if q != nil && len(agent) > 0 && len(h.made) < maxSteps {
+	n := len(h.made)
+	switch {
+	case q == nil || len(agent) == 0 || n >= maxSteps:
+	case n < len(h.last) && h.last[n].agent == string(agent): // shares the key's memory
+		h.made = append(slices.Grow(h.made, len(h.last)-n), step{q, h.last[n].agent})
+	default:
 		h.made = append(h.made, step{q, string(agent)})
 	}
 }

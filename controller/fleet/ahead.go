@@ -1,6 +1,7 @@
 package fleet
 
 import (
+	"bytes"
 	"context"
 	"crypto/ed25519"
 	"errors"
@@ -41,12 +42,23 @@ func (r *Reading) begin(c *conn, id wire.TaskID) []byte {
 	if len(r.Tasks) == 0 || len(r.Agent) == 0 || !r.Agent.Equal(c.quic.Peer()) {
 		return nil
 	}
-	b, err := frame.Marshal(&wire.Guesses{Tasks: r.Tasks})
-	if err != nil {
-		return nil
+	g := c.f.guesses.Load()
+	if g == nil || !slices.EqualFunc(g.tasks, r.Tasks, bytes.Equal) {
+		b, err := frame.Marshal(&wire.Guesses{Tasks: r.Tasks})
+		if err != nil {
+			return nil
+		}
+		g = &guesses{r.Tasks, compress.Encode(b)}
+		c.f.guesses.Store(g)
 	}
 	r.c, r.id, r.ended = c, id, false
-	return compress.Encode(b)
+	return g.encoded
+}
+
+// guesses are the latest that were encoded. Most hosts of a play get the same.
+type guesses struct {
+	tasks   [][]byte
+	encoded []byte
 }
 
 // follow makes a slot available whose sub-task is done, once what is read ahead has come.

@@ -90,7 +90,7 @@ func (d *dialer) callNow(ctx context.Context, timeout time.Duration, suspected f
 	if err != nil {
 		return nil, err
 	}
-	ctx, stop := untilRefused(ctx, addr)
+	ctx, stop := untilRefused(ctx, addr, probeAfter+time.Duration(len(d.f.dials)-1)*probePerHandshake)
 	defer stop()
 	conn, err := e.Dial(ctx, addr, p.Agent)
 	if err != nil {
@@ -113,15 +113,18 @@ func (d *dialer) callNow(ctx context.Context, timeout time.Duration, suspected f
 var errRefused = errors.New("nothing listens there")
 
 // probeAfter is how long an agent may take before it is asked whether anything
-// listens at its port at all.
-const probeAfter = 100 * time.Millisecond
+// listens at its port at all. Each other handshake at the same time adds to that.
+const (
+	probeAfter        = 100 * time.Millisecond
+	probePerHandshake = 5 * time.Millisecond
+)
 
 // untilRefused ends the context early when the host says that the port is
 // closed: QUIC's shared socket is not told, a socket connected to the port is.
-func untilRefused(ctx context.Context, addr *net.UDPAddr) (context.Context, func()) {
+func untilRefused(ctx context.Context, addr *net.UDPAddr, after time.Duration) (context.Context, func()) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	done := make(chan struct{})
-	timer := time.AfterFunc(probeAfter, func() {
+	timer := time.AfterFunc(after, func() {
 		defer close(done)
 		if portClosed(ctx, addr) {
 			cancel(errRefused)

@@ -9,6 +9,7 @@ import (
 	"log/slog"
 	"net"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"volant/bootstrap"
@@ -60,15 +61,16 @@ type Config struct {
 
 // Fleet keeps the links of one run.
 type Fleet struct {
-	cfg   Config
-	log   *slog.Logger
-	run   wire.RunID
-	key   [wire.SessionKeyLen]byte // seals results that wait on agents
-	id    *session.Identity
-	pins  pinStore
-	ssh   chan struct{} // a token per SSH session
-	dials chan struct{} // a token per QUIC handshake
-	blobs *blobCache
+	cfg     Config
+	log     *slog.Logger
+	run     wire.RunID
+	key     [wire.SessionKeyLen]byte // seals results that wait on agents
+	id      *session.Identity
+	pins    pinStore
+	ssh     chan struct{} // a token per SSH session
+	dials   chan struct{} // a token per QUIC handshake
+	blobs   *blobCache
+	guesses atomic.Pointer[guesses]
 	// shared: known_hosts and ssh_config are read once a run, not once a host
 	shared *bootstrap.Shared
 	// revoked are the keys of servers that were shut out. Every agent is told.

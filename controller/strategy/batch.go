@@ -43,8 +43,8 @@ type batch struct {
 	startedRoles    map[*playbook.Role]map[string]bool // hosts on which a task of the role ran
 	completedRoles  map[*playbook.Role]map[string]bool
 
-	msgs chan message
-	wg   sync.WaitGroup
+	msgs    chan message
+	drivers drivers
 }
 
 // host is one host of a batch.
@@ -52,14 +52,14 @@ type host struct {
 	name   string
 	index  int
 	cursor *compile.Cursor
-	jobs   chan func() // what its driver does next
 	busy   bool
 	next   *compile.Step // the step it was moved to before its turn; nil: none
 	// pending are notifications by name, in order, until the next flush.
 	pending []string
 	read    bool // its variables could be read
 	working atomic.Bool
-	silent  bool // it did not say that it stopped; belongs to its driver
+	jobs    sync.WaitGroup // that were given to drivers
+	silent  bool           // it did not say that it stopped; belongs to its driver
 }
 
 // message is what a driver tells the coordinator: an event, or that its job is
@@ -74,12 +74,13 @@ type message struct {
 
 // running is a task on a host in progress.
 type running struct {
-	h    *host
-	step *compile.Step
-	task *events.Task
-	seq  uint32 // of the tasks of the run on the host
-	held []events.Event
-	done *task.Outcome
+	h     *host
+	step  *compile.Step
+	task  *events.Task
+	seq   uint32 // of the tasks of the run on the host
+	place int    // in lockstep.all
+	held  []events.Event
+	done  *task.Outcome
 
 	edits *task.Edits // what the operator changed in the debugger
 }
@@ -88,24 +89,13 @@ type running struct {
 // long, and a quarter less processor time. See docs/adr/0006-one-processor.md.
 const fewHosts = 32
 
-// run starts the drivers, walks the plan and ends the drivers.
+// run walks the plan and ends the drivers.
 func (b *batch) run(ctx context.Context, walk func(context.Context) (int, error)) (int, error) {
 	if few := b.runner.opt.FewHosts; few != nil && len(b.hosts) <= fewHosts {
 		defer few()()
 	}
 	outer := ctx
 	ctx, cancel := context.WithCancel(ctx)
-	through := make(chan *host, len(b.hosts))
-	for _, h := range b.hosts {
-		b.wg.Go(func() { // ends when the host's job channel is closed below
-			for job := range h.jobs {
-				h.working.Store(true)
-				job()
-				h.working.Store(false)
-			}
-			through <- h
-		})
-	}
 	b.publishPlayHosts()
 	code, err := walk(ctx)
 	stopping := map[*host]bool{}
@@ -113,12 +103,16 @@ func (b *batch) run(ctx context.Context, walk func(context.Context) (int, error)
 		stopping = b.stopping()
 	}
 	cancel()
-	for _, h := range b.hosts {
-		close(h.jobs)
+	through := make(chan *host, len(stopping))
+	for h := range stopping {
+		b.drivers.do(func() {
+			h.jobs.Wait()
+			through <- h
+		})
 	}
 	done := make(chan struct{})
 	go func() { // ends when every driver has
-		b.wg.Wait()
+		b.drivers.close()
 		close(done)
 	}()
 	for ended := false; !ended; {

@@ -30,11 +30,11 @@ func (b *batch) linear(ctx context.Context) (int, error) {
 		}
 		left := b.reachable()
 		wanted := map[*compile.Step]bool{}
-		next := make(map[*host]*compile.Step, len(left))
-		for _, h := range left {
+		next := make([]*compile.Step, len(left))
+		for i, h := range left {
 			if s := b.nextStep(h); s != nil {
 				wanted[s] = true
-				next[h] = s
+				next[i] = s
 			}
 		}
 		step := b.plan.Lockstep(cur, wanted)
@@ -43,8 +43,8 @@ func (b *batch) linear(ctx context.Context) (int, error) {
 		}
 		cur = step
 		var group []*host
-		for _, h := range left {
-			if next[h] == step {
+		for i, h := range left {
+			if next[i] == step {
 				b.advanceTo(h, step)
 				group = append(group, h)
 			}
@@ -253,6 +253,7 @@ type lockstep struct {
 
 	all       []*running
 	turn      int // index in all of the host whose events are shown at once
+	lastHeld  int // the highest index in all of which something was held back
 	unordered bool
 	oldest    time.Time // when the oldest event that is held back came
 	done      []finished
@@ -263,12 +264,13 @@ type lockstep struct {
 // run starts the task on each host of the group, on as many at once as limit allows, and
 // handles their messages until all are done.
 func (l *lockstep) run(ctx context.Context, group []*host) ([]finished, error) {
+	l.all, l.done = make([]*running, 0, len(group)), make([]finished, 0, len(group))
 	next := 0
 	tick := time.NewTimer(holdBack)
 	defer tick.Stop()
 	for l.finished < len(group) {
 		for next < len(group) && (l.limit == 0 || l.working < l.limit) {
-			j := &running{h: group[next], step: l.step, task: l.ev}
+			j := &running{h: group[next], step: l.step, task: l.ev, place: next}
 			l.all = append(l.all, j)
 			next++
 			o, err := l.b.resumed(j)
@@ -340,6 +342,7 @@ func (l *lockstep) take(ctx context.Context, m message) error {
 		l.turn++
 		return l.catchUp(ctx)
 	}
+	l.lastHeld = max(l.lastHeld, j.place)
 	if l.oldest.IsZero() {
 		l.oldest = time.Now()
 	}
@@ -364,11 +367,8 @@ func (l *lockstep) catchUp(ctx context.Context) error {
 		l.turn++
 	}
 	l.oldest = time.Time{}
-	for _, j := range l.all[min(l.turn+1, len(l.all)):] {
-		if len(j.held) > 0 || j.done != nil {
-			l.oldest = time.Now()
-			break
-		}
+	if l.lastHeld > l.turn {
+		l.oldest = time.Now()
 	}
 	return nil
 }
@@ -419,7 +419,7 @@ func (l *lockstep) end(ctx context.Context, j *running) error {
 	return nil
 }
 
-// start passes the task to the goroutine of the host.
+// start passes the task to a driver, which runs it on the host.
 func (b *batch) start(ctx context.Context, j *running, begin time.Time) {
 	h := j.h
 	if j.step.Splice != nil && j.step.Splice.Flush {
@@ -430,13 +430,21 @@ func (b *batch) start(ctx context.Context, j *running, begin time.Time) {
 	b.runner.opt.Bus.Event(events.HostStart{Host: h.name, Task: j.task})
 	say := func(m message) {
 		m.h, m.job = h, j
+		select { // without the lock of ctx, which all hosts share
+		case b.msgs <- m:
+			return
+		default:
+		}
 		select {
 		case b.msgs <- m:
 		case <-ctx.Done():
 		}
 	}
 	changed := j.edits
-	h.jobs <- func() {
+	h.jobs.Add(1)
+	h.working.Store(true)
+	b.drivers.do(func() {
+		defer h.jobs.Done()
 		x := b.newExec(j.step, h, j.task, func(e events.Event) { say(message{ev: e}) })
 		x.CaughtUp = func() {
 			taken := make(chan struct{})
@@ -449,6 +457,7 @@ func (b *batch) start(ctx context.Context, j *running, begin time.Time) {
 		x.Seq, x.Edits, x.Journal = j.seq, changed, b.runner.resume.Task(j.step, h.name, j.seq, j.task)
 		o := x.Do(ctx, begin)
 		h.silent = x.Silent
+		h.working.Store(ctx.Err() != nil) // an interrupted host is still to be reported
 		say(message{done: o})
-	}
+	})
 }

@@ -354,7 +354,7 @@ func (r *Runner) newBatch(p *playbook.Play, v *playbook.Values, hosts []string) 
 		runner: r, play: plan.Play, values: v, plan: plan, byName: map[string]*host{}, removed: map[string]int{},
 		notified: map[*playbook.Task]map[string]bool{}, allHandlerNames: map[*playbook.Task]*handlerNames{},
 		startedRoles: map[*playbook.Role]map[string]bool{}, completedRoles: map[*playbook.Role]map[string]bool{},
-		msgs: make(chan message, 256), stepwise: r.opt.Step,
+		msgs: make(chan message, 256+2*len(hosts)), stepwise: r.opt.Step,
 	}
 	r.named.nextBatch()
 	r.opt.Store.Renew()
@@ -363,7 +363,7 @@ func (r *Runner) newBatch(p *playbook.Play, v *playbook.Values, hosts []string) 
 		return nil, err
 	}
 	for i, name := range hosts {
-		h := &host{name: name, index: i, cursor: plan.NewCursor(name), jobs: make(chan func(), 1)}
+		h := &host{name: name, index: i, cursor: plan.NewCursor(name)}
 		b.hosts = append(b.hosts, h)
 		b.byName[name] = h
 	}

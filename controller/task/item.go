@@ -113,9 +113,11 @@ func (x *HostTask) noLog(ctx context.Context, it *item) {
 	if hide {
 		it.out.Value.Set("_ansible_no_log", true)
 	}
-	ev := *it.out.Shown
-	ev.NoLog = hide
-	it.out.Shown = &ev
+	if it.out.Shown.NoLog != hide {
+		ev := *it.out.Shown
+		ev.NoLog = hide
+		it.out.Shown = &ev
+	}
 }
 
 // run finds the host that the item runs on, evaluates `when`, renders keywords and
@@ -230,9 +232,11 @@ func (it *item) validate(ctx context.Context) error {
 	it.keywords = f
 	it.out.IgnoreErrors, it.out.IgnoreUnreachable = f.ignoreErrors, f.ignoreUnreachable
 	it.out.RunOnce, it.out.DelegateFacts = f.runOnce, f.delegateFacts
-	ev := *it.out.Shown
-	ev.Check, ev.Diff, ev.NoLog, ev.IgnoreUnreachable = f.check, f.diff, f.noLog, f.ignoreUnreachable
-	it.out.Shown = &ev
+	if was := it.out.Shown; was.Check != f.check || was.Diff != f.diff || was.NoLog != f.noLog || was.IgnoreUnreachable != f.ignoreUnreachable {
+		ev := *was
+		ev.Check, ev.Diff, ev.NoLog, ev.IgnoreUnreachable = f.check, f.diff, f.noLog, f.ignoreUnreachable
+		it.out.Shown = &ev
+	}
 	err = it.renderArgs(s)
 	it.connUntrusted = it.connUntrusted || s.Saw()
 	return err

@@ -178,7 +178,7 @@ func (c *Context) below(name string) (v any, marked, ok bool) {
 	if v, ok := c.magicVar(name); ok {
 		return v, namesHosts[name] && c.store.named.Load(), true
 	}
-	if v, ok := c.store.opt.Run.Get(name); ok {
+	if v, ok := c.store.opt.Run.GetText(name); ok {
 		return v, false, true
 	}
 	if !c.store.merge {
@@ -246,7 +246,7 @@ func (c *Context) walk(name string, f func(v any, marked bool) bool) {
 func (c *Context) walkFrom(name string, f func(v any, marked bool, from *value.Dict) bool) {
 	dicts := func(ds ...*value.Dict) bool {
 		for _, d := range ds {
-			if v, ok := d.Get(name); ok && !f(v, false, d) {
+			if v, ok := d.GetText(name); ok && !f(v, false, d) {
 				return false
 			}
 		}
@@ -269,7 +269,7 @@ func (c *Context) walkFrom(name string, f func(v any, marked bool, from *value.D
 	if c.play != nil && (!dicts(c.step.roles...) || !dicts(c.files...) || !dicts(c.play.vars)) {
 		return
 	}
-	if v, ok := c.facts.top.Get(name); ok && !f(v, !c.facts.own[name] && !trustedFact(strings.TrimPrefix(name, "ansible_"), v), nil) {
+	if v, ok := c.facts.top.GetText(name); ok && !f(v, !c.facts.own[name] && !trustedFact(strings.TrimPrefix(name, "ansible_"), v), nil) {
 		return
 	}
 	if c.host != "" {
@@ -282,7 +282,7 @@ func (c *Context) walkFrom(name string, f func(v any, marked bool, from *value.D
 		}
 	}
 	for _, d := range c.layer.dicts {
-		if v, ok := d.Get(name); ok && !f(v, c.state.marked(name), d) {
+		if v, ok := d.GetText(name); ok && !f(v, c.state.marked(name), d) {
 			return
 		}
 	}

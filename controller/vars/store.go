@@ -161,6 +161,9 @@ func (s *Store) host(name string) *hostState {
 
 // table is a layer that changes, with a mark on each value.
 type table struct {
+	// lengths has a bit for the length of each name. Most look-ups find nothing, and need no lock.
+	lengths atomic.Uint64
+
 	mu    sync.RWMutex
 	m     map[string]entry
 	names []string
@@ -172,6 +175,9 @@ type entry struct {
 }
 
 func (t *table) get(name string) (entry, bool) {
+	if t.lengths.Load()&(1<<(len(name)%64)) == 0 {
+		return entry{}, false
+	}
 	t.mu.RLock()
 	e, ok := t.m[name]
 	t.mu.RUnlock()
@@ -188,6 +194,7 @@ func (t *table) set(name string, v any, marked bool) {
 		t.names = append(t.names, name)
 	}
 	t.m[name] = entry{v, marked}
+	t.lengths.Or(1 << (len(name) % 64))
 }
 
 func (t *table) list() []string {

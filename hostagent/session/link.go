@@ -213,11 +213,11 @@ func (l *link) refill() {
 	}
 }
 
-// slotBusy counts a slot that got work, and opens another if too few are idle.
+// slotBusy counts a slot that got work, and opens more if it was the last idle one.
 func (l *link) slotBusy() {
 	l.mu.Lock()
 	l.waiting--
-	few := l.waiting < wire.IdleSlots
+	few := l.waiting == 0
 	l.mu.Unlock()
 	if few {
 		l.refill()

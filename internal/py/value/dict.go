@@ -220,6 +220,16 @@ func (d *Dict) Get(key any) (any, bool) {
 	return nil, false
 }
 
+// GetText is Get for a key that is a string. It does not allocate.
+func (d *Dict) GetText(key string) (any, bool) {
+	if d.Len() > 0 {
+		if i := d.findText(key); i >= 0 {
+			return d.vals[i], true
+		}
+	}
+	return nil, false
+}
+
 // Lookup returns the value of key, or nil.
 func (d *Dict) Lookup(key any) any {
 	v, _ := d.Get(key)
