@@ -48,20 +48,20 @@ type Options struct {
 	LocalUser string // name of that user
 	AuthSock  string // SSH_AUTH_SOCK; "" for none
 	// Getenv reads the environment, for options that name variables; nil: none is set.
-	Getenv func(name string) (string, bool)
+	Getenv func(name string) (string, bool) `json:"-"`
 	// Kerberos says that the user has a ticket: GSSAPI could log in.
 	Kerberos bool
 	// Askpass is this program, for the system's ssh to ask for secrets: started
 	// with AskpassEnv set it has to call AnswerAskpass. "": nothing is answered.
 	Askpass string
 	// Ask asks the user for a passphrase or PIN; nil: nobody is there.
-	Ask func(ctx context.Context, prompt string) (string, error)
+	Ask func(ctx context.Context, prompt string) (string, error) `json:"-"`
 
 	// Told gets messages about who logs in and why, which a verbose run shows; nil: nobody
 	// wants them.
-	Told   func(text string)
-	Log    *slog.Logger // nil discards
-	Shared *Shared      // nil: files are read again for each Dial
+	Told   func(text string) `json:"-"`
+	Log    *slog.Logger      `json:"-"` // nil discards
+	Shared *Shared           `json:"-"` // nil: files are read again for each Dial
 
 	jump bool // this is a jump host
 }

@@ -18,6 +18,7 @@ type Hello struct {
 	Memory     uint64 `cbor:"14,keyasint,omitempty"` // bytes the agent holds
 	Digest     string `cbor:"15,keyasint,omitempty"` // the first 16 hex digits of the SHA-256 of its program; empty where not known
 	Transient  bool   `cbor:"16,keyasint,omitempty"` // it ends with the run
+	Pooling    bool   `cbor:"17,keyasint,omitempty"` // it accepts pooled connections
 }
 
 // Welcome answers Hello and binds the link to a session.

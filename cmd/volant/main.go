@@ -108,6 +108,7 @@ var commands = map[string]command{
 	"completion":    completionMain,
 	"compatibility": compatibilityMain, // of the project's own making
 	"manual":        manualMain,        // of the project's own making
+	"pool":          poolMain,          // by runs only
 	"worker":        workerMain,        // by the local session only
 	"job":           jobMain,           // by the local session only
 	"release":       releaseMain,       // by the local session only
@@ -117,7 +118,7 @@ var commands = map[string]command{
 var drives = map[string]bool{"playbook": true, "adhoc": true, "ask": true, "console": true}
 
 // hidden are the commands that no user calls.
-var hidden = map[string]bool{"worker": true, "job": true, "release": true, "compatibility": true, "manual": true}
+var hidden = map[string]bool{"pool": true, "worker": true, "job": true, "release": true, "compatibility": true, "manual": true}
 
 func find(name string) command { return commands[name] }
 

@@ -21,11 +21,12 @@ const (
 
 // conn is one connection that is up.
 type conn struct {
-	f     *Fleet
-	quic  session.Conn
-	hello *wire.Hello
-	owner *hostLink    // set before any sub-task uses it
-	udp   *net.UDPAddr // where the agent was called; nil for every other way
+	f      *Fleet
+	quic   session.Conn
+	hello  *wire.Hello
+	owner  *hostLink    // set before any sub-task uses it
+	udp    *net.UDPAddr // where the agent was called; nil for every other way
+	pooled bool         // it came from the pool
 
 	ctlMu sync.Mutex // guards ctl
 	ctl   *frame.Writer

@@ -70,6 +70,12 @@ func (d *dialer) reach(ctx context.Context, attempt int) (*conn, error) {
 	if d.target.Transient == enrol.TransientAlways {
 		return d.transient(ctx)
 	}
+	if c := d.fromPool(ctx); c != nil {
+		if d.outdated(c) {
+			return d.upgrade(ctx, c)
+		}
+		return c, nil
+	}
 	var callErr error
 	renew := d.renew.Swap(false)
 	if p := d.pin.Load(); p != nil && d.target.Way != "" && !renew {

@@ -14,6 +14,7 @@ import (
 
 	"volant/bootstrap"
 	"volant/controller/lease"
+	"volant/controller/pool"
 	"volant/metrics"
 	"volant/stage"
 	"volant/wire"
@@ -48,6 +49,8 @@ type Config struct {
 	SessionKey []byte
 	// Lease ties the run to one of several servers; nil for other runs.
 	Lease *lease.Lease
+	// Pooling keeps connections between runs; nil: none are kept or used.
+	Pooling *Pooling
 	// Dial logs in over SSH; nil: bootstrap.Dial.
 	Dial func(ctx context.Context, o bootstrap.Options) (bootstrap.Session, error)
 	// Local starts the local session and returns the controller's end of its
@@ -69,6 +72,8 @@ type Fleet struct {
 	pins    pinStore
 	ssh     chan struct{} // a token per SSH session
 	dials   chan struct{} // a token per QUIC handshake
+	opens   chan struct{} // a token per link that is opened through the pool
+	pool    *pool.Client  // nil without Config.Pooling
 	blobs   *blobCache
 	guesses atomic.Pointer[guesses]
 	// shared: known_hosts and ssh_config are read once a run, not once a host
@@ -153,6 +158,9 @@ func New(cfg Config) (*Fleet, error) {
 		blobs: newBlobCache(), shared: shared, links: map[linkKey]*hostLink{}, endpoints: map[string]*session.Endpoint{},
 		sockets: map[string]*relay.Client{}, revoked: cluster.Revoked,
 	}
+	if cfg.Pooling != nil {
+		f.pool, f.opens = pool.NewClient(pool.Config{StateDir: cfg.StateDir, Key: cfg.Key}), make(chan struct{}, maxPooledOpens)
+	}
 	if f.cfg.Run != (wire.RunID{}) {
 		f.run = f.cfg.Run
 	}
@@ -209,7 +217,7 @@ func (f *Fleet) link(key linkKey, set func(*hostLink)) *hostLink {
 }
 
 // Close says Goodbye on every link, which ends the run's sessions, and closes
-// everything. It takes at most two seconds.
+// everything. It waits two seconds at most for the agents.
 func (f *Fleet) Close() error {
 	f.mu.Lock()
 	if f.closed {
@@ -223,10 +231,19 @@ func (f *Fleet) Close() error {
 	}
 	f.mu.Unlock()
 	var bye sync.WaitGroup
+	var keep []pool.Host // guarded by mu
 	for _, l := range links {
-		bye.Go(l.goodbye)
+		bye.Go(func() {
+			if h, ok := l.forPool(len(links)); ok {
+				f.mu.Lock()
+				keep = append(keep, h)
+				f.mu.Unlock()
+			}
+			l.goodbye()
+		})
 	}
 	bye.Wait()
+	f.closePool(keep)
 	f.cancel()
 	f.mu.Lock()
 	f.over = true

@@ -49,6 +49,9 @@ func (p *Project) connect(dir string, j *Journal) (*links, error) {
 		Warn:  func(text string) { p.tell().Warning(errors.New(text)) },
 		Local: func(context.Context) (session.Conn, error) { return t.session(p, dir) },
 	}
+	if cfg.Pooling, err = p.pooling(); err != nil {
+		return nil, err
+	}
 	if j.header != nil {
 		cfg.Run, cfg.SessionKey = j.header.Run, j.header.SessionKey
 	}

@@ -50,6 +50,9 @@ type link struct {
 //	agent        Hello, Pull, Pull           Result, Pull
 //	controller                 Welcome, Task
 func (a *Agent) ServeConn(ctx context.Context, conn session.Conn) error {
+	if session.Pooled(conn) {
+		return a.servePooled(ctx, conn)
+	}
 	s, err := conn.OpenStream(ctx)
 	if err != nil {
 		return fmt.Errorf("opening the control stream: %w", err)
@@ -258,6 +261,6 @@ func (a *Agent) hello() *wire.Hello {
 		BootID: a.bootID, JournalID: a.currentJournalID(), Clock: time.Now().UnixNano(),
 		Hostname: host, User: a.user, UID: int64(os.Getuid()),
 		System: runtime.GOOS, Arch: runtime.GOARCH, PID: int64(os.Getpid()),
-		Slots: wire.MaxSlots, Memory: m.Sys - m.HeapReleased, Digest: a.cfg.Digest, Transient: a.cfg.Transient,
+		Slots: wire.MaxSlots, Memory: m.Sys - m.HeapReleased, Digest: a.cfg.Digest, Transient: a.cfg.Transient, Pooling: true,
 	}
 }

@@ -7,14 +7,11 @@ import (
 	"fmt"
 	"io"
 	"net"
-	"os"
-	"path/filepath"
 	"sync"
 	"time"
 
-	"golang.org/x/sys/unix"
-
 	"volant/hostagent/home"
+	"volant/internal/unixsock"
 	"volant/wire/session"
 )
 
@@ -23,54 +20,17 @@ import (
 const socketName = "link"
 
 const (
-	tunnelIdle    = time.Minute // a tunnel without a link is closed
-	maxTunnels    = 256         // at once
-	maxSocketPath = 100         // sun_path holds 107 bytes
+	tunnelIdle = time.Minute // a tunnel without a link is closed
+	maxTunnels = 256         // at once
 )
 
-// socketPath is the path to bind or connect to. A path that is too long for a socket goes
-// through a directory in /proc/self/fd, which the caller closes.
-func socketPath(h home.Home) (path string, dir *os.File, err error) {
-	if path = h.Path(socketName); len(path) <= maxSocketPath {
-		return path, nil, nil
-	}
-	if dir, err = os.Open(string(h)); err != nil {
-		return "", nil, err
-	}
-	return filepath.Join("/proc/self/fd", fmt.Sprint(dir.Fd()), socketName), dir, nil
-}
-
 // listenLocal binds the local socket, reachable for this user alone.
-func listenLocal(h home.Home) (*net.UnixListener, error) {
-	path, dir, err := socketPath(h)
-	if err != nil {
-		return nil, fmt.Errorf("opening the local socket: %w", err)
-	}
-	if dir != nil {
-		defer dir.Close() //nolint:errcheck // nothing was written
-	}
-	_ = os.Remove(h.Path(socketName)) // left by an earlier agent
-	old := unix.Umask(0o177)
-	l, err := net.ListenUnix("unix", &net.UnixAddr{Net: "unix", Name: path})
-	unix.Umask(old)
-	if err != nil {
-		return nil, fmt.Errorf("opening the local socket: %w", err)
-	}
-	l.SetUnlinkOnClose(false) // the path may belong to a successor by then
-	return l, nil
-}
+func listenLocal(h home.Home) (*net.UnixListener, error) { return unixsock.Listen(h.Path(socketName)) }
 
 // Bridge connects standard input and output of `volant-agent bridge` with the
 // agent that serves the home, until either ends.
 func Bridge(h home.Home, in io.Reader, out io.Writer, ready func() error) error {
-	path, dir, err := socketPath(h)
-	if err != nil {
-		return fmt.Errorf("connecting to the agent: %w", err)
-	}
-	if dir != nil {
-		defer dir.Close() //nolint:errcheck // nothing was written
-	}
-	c, err := net.DialUnix("unix", nil, &net.UnixAddr{Net: "unix", Name: path})
+	c, err := unixsock.Dial(context.Background(), h.Path(socketName))
 	if err != nil {
 		return fmt.Errorf("connecting to the agent: %w", err)
 	}
@@ -95,14 +55,14 @@ func Bridge(h home.Home, in io.Reader, out io.Writer, ready func() error) error 
 func (a *Agent) acceptLocal(ctx context.Context, l *net.UnixListener, id *session.Identity, g *home.Gate, conns *sync.WaitGroup) {
 	tokens := make(chan struct{}, maxTunnels)
 	for {
-		c, err := l.AcceptUnix()
+		c, err := unixsock.Accept(l)
 		if err != nil {
 			if !errors.Is(err, net.ErrClosed) {
 				a.log.Error("Local socket ended", "err", err)
 			}
 			return
 		}
-		if !ownPeer(c) || len(tokens) == cap(tokens) {
+		if len(tokens) == cap(tokens) {
 			_ = c.Close()
 			continue
 		}
@@ -112,20 +72,6 @@ func (a *Agent) acceptLocal(ctx context.Context, l *net.UnixListener, id *sessio
 			a.serveTunnel(ctx, c, id, g.Allow)
 		})
 	}
-}
-
-// ownPeer reports whether the other end of a local connection runs as this user or as root.
-func ownPeer(c *net.UnixConn) bool {
-	raw, err := c.SyscallConn()
-	if err != nil {
-		return false
-	}
-	ok := false
-	_ = raw.Control(func(fd uintptr) {
-		cred, err := unix.GetsockoptUcred(int(fd), unix.SOL_SOCKET, unix.SO_PEERCRED)
-		ok = err == nil && (int(cred.Uid) == os.Getuid() || cred.Uid == 0)
-	})
-	return ok
 }
 
 // serveTunnel serves the links that come over one stream. It returns when the stream or ctx

@@ -9,6 +9,7 @@ import (
 	"net"
 	"sync"
 
+	"volant/internal/unixsock"
 	"volant/wire/session"
 )
 
@@ -35,7 +36,7 @@ func (c *Client) Open(ctx context.Context) (session.Stream, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.conn == nil || c.conn.Context().Err() != nil {
-		socket, err := new(net.Dialer).DialContext(ctx, "unix", c.Socket)
+		socket, err := unixsock.Dial(ctx, c.Socket)
 		if err != nil {
 			return nil, err
 		}

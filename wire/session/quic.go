@@ -138,7 +138,13 @@ func (e *Endpoint) quicConfig(dialler bool) *quic.Config {
 // when it owns another. The connection is up only when its first frame has
 // come: until then the other side may still refuse.
 func (e *Endpoint) Dial(ctx context.Context, addr net.Addr, pin ed25519.PublicKey) (Conn, error) {
-	c, err := e.tr.Dial(ctx, addr, e.id.tlsConfig(pinned(pin)), e.quicConfig(true))
+	return e.dial(ctx, addr, pin, alpn)
+}
+
+func (e *Endpoint) dial(ctx context.Context, addr net.Addr, pin ed25519.PublicKey, protocol string) (Conn, error) {
+	config := e.id.tlsConfig(pinned(pin))
+	config.NextProtos = []string{protocol}
+	c, err := e.tr.Dial(ctx, addr, config, e.quicConfig(true))
 	if err != nil {
 		return nil, fmt.Errorf("dialling %s: %w", addr, mapErr(err))
 	}
@@ -153,7 +159,9 @@ type Listener struct {
 
 // Listen accepts peers whose key allow accepts; allow must not block for long.
 func (e *Endpoint) Listen(allow func(ed25519.PublicKey) error) (*Listener, error) {
-	l, err := e.tr.Listen(e.id.tlsConfig(allow), e.quicConfig(false))
+	config := e.id.tlsConfig(allow)
+	config.NextProtos = append(config.NextProtos, pooledALPN)
+	l, err := e.tr.Listen(config, e.quicConfig(false))
 	if err != nil {
 		return nil, fmt.Errorf("listening on %s: %w", e.conn.LocalAddr(), err)
 	}

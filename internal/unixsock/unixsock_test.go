@@ -1,4 +1,4 @@
-package session
+package unixsock
 
 import (
 	"fmt"
@@ -12,7 +12,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// TestOwnPeer: the local socket is for the agent's user and root alone, whoever
+// TestOwnPeer: the local socket is for its user and root alone, whoever
 // could reach it.
 func TestOwnPeer(t *testing.T) {
 	dir, err := os.MkdirTemp("", "peer") //nolint:usetesting // other users cannot reach a directory of t.TempDir

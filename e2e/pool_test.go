@@ -1,0 +1,80 @@
+package e2e
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+)
+
+// TestKeptConnections: a later run uses the connection that the pool has kept, through SSH or
+// not. That gives no access which a new connection would not have.
+func TestKeptConnections(t *testing.T) {
+	for name, setting := range map[string]string{"ssh": "VOLANT_AGENT_LISTEN=none", "udp": "VOLANT_KEEP_CONNECTIONS=5m"} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			l := newLab(t, "process", "1")
+			l.env = append(l.env, setting)
+			key, err := os.ReadFile(filepath.Join(l.dir, "keys", "id.pub"))
+			if err != nil {
+				t.Fatal(err)
+			}
+			authorize := func(text string) {
+				t.Helper()
+				out, code := l.exec("h1", `mkdir -p ~/.ssh && echo '`+text+`' > ~/.ssh/authorized_keys`)
+				l.want(out, code, 0)
+			}
+			authorize(string(key))
+			if l.pooled(0) {
+				t.Error("the first run found a connection")
+			}
+			l.until("a pooled connection", func() bool { return l.pooled(0) })
+			if l.pooled(0, "VOLANT_KEEP_CONNECTIONS=no") {
+				t.Error("keep_connections = no used the pool")
+			}
+			if name == "ssh" && l.pooled(0, "ANSIBLE_SSH_EXTRA_ARGS=-o ConnectionAttempts=1") {
+				t.Error("other options of ssh, which may lead to another host, used the same connection")
+			}
+			authorize("# nobody")
+			l.pooled(4)
+			authorize(string(key))
+			l.until("a pooled connection", func() bool { return l.pooled(0) })
+
+			out, code := l.run(time.Minute, "volant", "agent", "uninstall", "-i", l.inventory(), "all")
+			l.want(out, code, 0)
+			l.until("the end of the pool", func() bool {
+				sockets, _ := filepath.Glob(filepath.Join(l.home, "state", "pool*.sock"))
+				return len(sockets) == 0
+			})
+		})
+	}
+}
+
+// pooled pings the hosts, and reports whether the run had its only connection from the pool.
+func (l *lab) pooled(wantCode int, env ...string) bool {
+	l.t.Helper()
+	file := filepath.Join(l.home, "run.prom")
+	out, code := l.runEnv(append(append(l.env, env...), "VOLANT_METRICS_FILE="+file), time.Minute, "volant", "adhoc", "-i", l.inventory(), "-m", "ping", "all")
+	l.want(out, code, wantCode)
+	text, err := os.ReadFile(file)
+	if err != nil {
+		l.t.Fatal(err)
+	}
+	var ways []string
+	for line := range strings.Lines(string(text)) {
+		if strings.HasPrefix(line, "volant_run_connects{") && !strings.HasSuffix(line, " 0\n") {
+			ways = append(ways, line)
+		}
+	}
+	return len(ways) == 1 && strings.Contains(ways[0], `way="pool"`)
+}
+
+func (l *lab) until(what string, done func() bool) {
+	l.t.Helper()
+	for end := time.Now().Add(30 * time.Second); !done(); time.Sleep(100 * time.Millisecond) {
+		if time.Now().After(end) {
+			l.t.Fatal("waited in vain for " + what)
+		}
+	}
+}
