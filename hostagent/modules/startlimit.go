@@ -71,9 +71,12 @@ func (r *runner) pythonWhenAllowed(ctx context.Context, henv *subtask.Env, t *wi
 			unit = s
 		}
 	}
+	if !startsUnits[builtin(t.Module)] || t.Check || unit == "" || strings.HasPrefix(unit, "-") {
+		return run()
+	}
 	env := r.env(henv, t, environ)
 	bin, ok := env.binPath("systemctl")
-	if !startsUnits[builtin(t.Module)] || t.Check || unit == "" || strings.HasPrefix(unit, "-") || !ok {
+	if !ok {
 		return run()
 	}
 	scope, _ := args.Str("scope")

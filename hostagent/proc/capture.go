@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"sync"
 	"sync/atomic"
 	"syscall"
 	"time"
@@ -59,11 +60,15 @@ func (c *Capture) keep(p []byte) {
 	}
 }
 
+var readBuffers = sync.Pool{New: func() any { return new([32 << 10]byte) }}
+
 // Read copies until the end of the stream, or until Finish gives up waiting;
 // it is run in a goroutine of its own.
 func (c *Capture) Read() {
 	defer close(c.done)
-	b := make([]byte, 32<<10)
+	buffer := readBuffers.Get().(*[32 << 10]byte)
+	defer readBuffers.Put(buffer)
+	b := buffer[:]
 	for {
 		n, err := c.r.Read(b)
 		c.keep(b[:n])

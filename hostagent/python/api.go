@@ -48,4 +48,7 @@ type Output struct {
 	Truncated      bool          // one of the streams was longer than MaxOutput
 	Work           time.Duration // from fork to end
 	Cold           bool          // a server had to be started first
+
+	imports   int  // see event
+	preloaded bool // it ran in a server of its own
 }

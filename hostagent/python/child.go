@@ -63,16 +63,12 @@ func layoutOf(base, extra string) layout {
 	return l
 }
 
-// run forks one child and waits for it.
-func (s *server) run(ctx context.Context, r *Request, forked func(int), output func(int, []byte)) (Output, error) {
-	args, err := moduleArgs(r.Args)
-	if err != nil {
-		return Output{}, fmt.Errorf("encoding module arguments: %w", err)
-	}
+// newSpawnRequest is r as server.py reads it, without the arguments.
+func newSpawnRequest(r *Request) *spawnRequest {
 	l := layoutOf(r.BaseDir, r.ExtraDir)
 	req := &spawnRequest{
 		Path: filepath.Join(r.ExtraDir, filepath.FromSlash(r.File)), FQN: r.FQN, Extra: r.ExtraDir,
-		Isolate: l.isolate, Packages: l.packages, Args: string(args), Cwd: rawStr(r.Cwd), Umask: r.Umask, Memory: r.MaxMemory, NoFile: max(r.MaxFiles, 0),
+		Isolate: l.isolate, Packages: l.packages, Cwd: rawStr(r.Cwd), Umask: r.Umask, Memory: r.MaxMemory, NoFile: max(r.MaxFiles, 0),
 		Logged: r.Logged,
 	}
 	if req.Packages == nil {
@@ -83,6 +79,17 @@ func (s *server) run(ctx context.Context, r *Request, forked func(int), output f
 			req.Env = append(req.Env, [2]rawStr{rawStr(k), rawStr(v)})
 		}
 	}
+	return req
+}
+
+// run forks one child and waits for it.
+func (s *server) run(ctx context.Context, r *Request, forked func(int), output func(int, []byte)) (Output, error) {
+	args, err := moduleArgs(r.Args)
+	if err != nil {
+		return Output{}, fmt.Errorf("encoding module arguments: %w", err)
+	}
+	req := newSpawnRequest(r)
+	req.Args = string(args)
 	stdin, err := openStdin(r.Stdin)
 	if err != nil {
 		return Output{}, err
@@ -125,7 +132,7 @@ func (s *server) wait(ctx context.Context, events <-chan event, outs *streams, f
 			case e.Status != nil:
 				close(gone)
 				out := outs.finish()
-				out.RC = *e.Status
+				out.RC, out.imports = *e.Status, e.Imports
 				out.Work = time.Duration(e.Work * float64(time.Second))
 				if ctx.Err() != nil {
 					return out, ctx.Err()

@@ -277,7 +277,17 @@ func (p *Pool) run(ctx context.Context, r *Request, forked func(pgid int), outpu
 			}
 			return Output{}, err
 		}
+		module := preloadKeyOf(r)
+		if own := s.preloads.find(module); own != nil {
+			if out, err := own.run(ctx, r, forked, output); !errors.Is(err, errServerEnded) {
+				out.preloaded = true
+				return out, err
+			}
+		}
 		out, err := s.run(ctx, r, forked, output)
+		if out.imports > 0 && available() > 4*p.opt.MinFree {
+			s.preloads.consider(s, module, r, out.imports)
+		}
 		out.Cold = cold
 		if errors.Is(err, errServerEnded) && try < 3 {
 			p.mu.Lock()

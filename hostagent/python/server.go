@@ -48,19 +48,26 @@ type server struct {
 
 	files *hostenv.Files // what it read when it started
 	made  uint64         // their stamp then
+
+	preloads preloads // servers forked from this one
 }
+
+// maxEvent bounds the bytes of an event.
+const maxEvent = 1 << 20
 
 // event is one line from the server.
 type event struct {
-	ID         int      `json:"id"`
-	PID        int      `json:"pid"`
-	Status     *int     `json:"status"`
-	Work       float64  `json:"work"`
-	Error      string   `json:"error"`
-	Ready      bool     `json:"ready"`
-	Version    string   `json:"version"`
-	Executable string   `json:"executable"`
-	Files      []string `json:"files"` // what an interpreter reads at its start
+	ID         int             `json:"id"`
+	PID        int             `json:"pid"`
+	Status     *int            `json:"status"`
+	Work       float64         `json:"work"`
+	Error      string          `json:"error"`
+	Ready      bool            `json:"ready"`
+	Version    string          `json:"version"`
+	Executable string          `json:"executable"`
+	Files      []string        `json:"files"`   // what an interpreter reads at its start
+	Read       map[string]bool `json:"read"`    // what a preloaded module read, and whether it existed
+	Imports    int             `json:"imports"` // Python modules that the module imports in each run; 0: none, or unknown
 }
 
 // spawnRequest is what server.py reads; see there.
@@ -78,6 +85,7 @@ type spawnRequest struct {
 	Memory   int64       `json:"memory"`
 	NoFile   int64       `json:"nofile"`
 	Logged   bool        `json:"logged"`
+	Preload  string      `json:"preload,omitempty"` // preload.py: asks for a server instead of a run
 }
 
 // tail keeps the last bytes written to it.
@@ -112,24 +120,32 @@ func (e *startError) Error() string {
 	return fmt.Sprintf("the Python server did not start (rc %d): %s", e.Output.RC, e.Output.Stderr)
 }
 
-// startServer runs script with the interpreter and waits until it has
-// imported what modules share.
-func startServer(ctx context.Context, interpreter, script, base string, idle time.Duration, environ []string) (*server, error) {
+// newServer returns a server without a process, and the process's end of its control socket.
+func newServer() (*server, *os.File, error) {
 	pair, err := unix.Socketpair(unix.AF_UNIX, unix.SOCK_STREAM|unix.SOCK_CLOEXEC, 0)
 	if err != nil {
-		return nil, fmt.Errorf("making the control socket: %w", err)
+		return nil, nil, fmt.Errorf("making the control socket: %w", err)
 	}
-	theirs := os.NewFile(uintptr(pair[1]), "control")
-	defer theirs.Close() // for an early return; closing twice does no harm
-	ours := os.NewFile(uintptr(pair[0]), "control")
+	ours, theirs := os.NewFile(uintptr(pair[0]), "control"), os.NewFile(uintptr(pair[1]), "control")
 	conn, err := net.FileConn(ours)
 	ours.Close()
 	if err != nil {
-		return nil, fmt.Errorf("using the control socket: %w", err)
+		theirs.Close()
+		return nil, nil, fmt.Errorf("using the control socket: %w", err)
 	}
-	s := &server{
+	return &server{
 		control: conn.(*net.UnixConn), stderr: new(tail), waiting: make(map[int]chan event),
 		ready: make(chan event, 1), done: make(chan struct{}), used: time.Now(),
+		preloads: preloads{modules: map[preloadKey]*candidate{}},
+	}, theirs, nil
+}
+
+// startServer runs script with the interpreter and waits until it has
+// imported what modules share.
+func startServer(ctx context.Context, interpreter, script, base string, idle time.Duration, environ []string) (*server, error) {
+	s, theirs, err := newServer()
+	if err != nil {
+		return nil, err
 	}
 	begin := time.Now()
 	argv := commandLine(interpreter, environ, script, base, fmt.Sprint(int(idle.Seconds())))
@@ -178,7 +194,7 @@ func systemFiles() []string {
 }
 
 // current reports whether an interpreter that starts now would be like this one.
-func (s *server) current() bool { return s.files.Stamp() == s.made }
+func (s *server) current() bool { return s.files == nil || s.files.Stamp() == s.made }
 
 func (s *server) kill() {
 	s.control.Close()
@@ -187,7 +203,9 @@ func (s *server) kill() {
 
 // read dispatches the server's lines until it ends.
 func (s *server) read() {
+	defer s.preloads.close()
 	sc := bufio.NewScanner(s.control)
+	sc.Buffer(nil, maxEvent)
 	announced := false
 	for sc.Scan() {
 		var e event
@@ -228,9 +246,9 @@ func (s *server) read() {
 // ends.
 func (s *server) submit(req *spawnRequest, stdin, stdout, stderr *os.File) (<-chan event, func(), error) {
 	s.mu.Lock()
-	if s.readErr != nil {
+	if s.readErr != nil || s.retired {
 		s.mu.Unlock()
-		return nil, nil, s.readErr
+		return nil, nil, errServerEnded
 	}
 	s.next++
 	req.ID = s.next
@@ -244,24 +262,34 @@ func (s *server) submit(req *spawnRequest, stdin, stdout, stderr *os.File) (<-ch
 		s.used = time.Now()
 		s.mu.Unlock()
 	}
-	body, err := json.Marshal(req)
-	if err != nil {
+	if err := s.send(req, stdin, stdout, stderr); err != nil {
 		forget()
-		return nil, nil, fmt.Errorf("encoding a request: %w", err)
-	}
-	rights := unix.UnixRights(int(stdin.Fd()), int(stdout.Fd()), int(stderr.Fd()))
-	head := binary.BigEndian.AppendUint32(nil, uint32(len(body)))
-	s.write.Lock()
-	_, _, err = s.control.WriteMsgUnix(head, rights, nil)
-	if err == nil {
-		_, err = s.control.Write(body)
-	}
-	s.write.Unlock()
-	if err != nil {
-		forget()
-		return nil, nil, errServerEnded
+		return nil, nil, err
 	}
 	return ch, forget, nil
+}
+
+// send writes a request with its descriptors.
+func (s *server) send(req *spawnRequest, files ...*os.File) error {
+	body, err := json.Marshal(req)
+	if err != nil {
+		return fmt.Errorf("encoding a request: %w", err)
+	}
+	fds := make([]int, len(files))
+	for i, f := range files {
+		fds[i] = int(f.Fd())
+	}
+	message := append(binary.BigEndian.AppendUint32(nil, uint32(len(body))), body...)
+	s.write.Lock()
+	defer s.write.Unlock()
+	n, _, err := s.control.WriteMsgUnix(message, unix.UnixRights(fds...), nil)
+	if err == nil && n < len(message) {
+		_, err = s.control.Write(message[n:])
+	}
+	if err != nil {
+		return errServerEnded
+	}
+	return nil
 }
 
 // busy reports how many children run, and when the server was last used.

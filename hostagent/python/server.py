@@ -11,6 +11,9 @@
 # Where a sub-task is likely to be followed by another one like it, its child is
 # forked ahead, while nothing waits for it: it gets the request over a socket of
 # its own, and says its status there before it exits.
+#
+# A request with one descriptor asks for a server of a single module, with that
+# descriptor as its socket: see preload.py.
 
 import atexit
 import gc
@@ -19,6 +22,7 @@ import json
 import locale
 import marshal
 import os
+import re
 import select
 import signal
 import socket
@@ -26,10 +30,13 @@ import struct
 import sys
 import threading
 import time
+import types
+from importlib.machinery import ModuleSpec, SourceFileLoader
 
 CONTROL_FD = 3
 MAX_REQUEST = 256 << 20
 MAX_CODE = 512
+MAX_REPORT = 32 << 10
 
 # Standard modules worth importing once when a module's code names them: all
 # without side effects. Names that are only attributes do no harm.
@@ -50,6 +57,7 @@ PRELOAD = (
     'ansible.module_utils._internal._json._profiles._module_legacy_c2m',
     'ansible.module_utils._internal._json._profiles._module_legacy_m2c',
     'runpy',
+    'resource',
 )
 
 
@@ -101,8 +109,12 @@ def rehearse():
     saved = dict((n, getattr(basic, n)) for n in names if hasattr(basic, n))
     environ, stdout, was = dict(os.environ), sys.stdout, locale.setlocale(locale.LC_ALL)
     os.environ['LC_ALL'] = 'C'
+    journal = getattr(basic, 'journal', None)
+    sendv = getattr(journal, 'sendv', None)
     try:
-        for unused in range(8):  # as often as the interpreter wants before it specialises code
+        if sendv is not None:
+            journal.sendv = Quiet().syslog
+        for n in range(8):  # as often as the interpreter wants before it specialises code
             basic._ANSIBLE_ARGS = json.dumps({'ANSIBLE_MODULE_ARGS': {
                 'text': 'a', 'number': '1', 'flag': 'yes', 'list': 'a,b', 'sub': {'text': 'b'}, 'mode': '0644',
                 '_ansible_check_mode': False, '_ansible_no_log': False, '_ansible_diff': False, '_ansible_verbosity': 0,
@@ -111,7 +123,10 @@ def rehearse():
                 basic._ANSIBLE_PROFILE = 'legacy'
             if 'syslog' in saved:
                 basic.syslog = Quiet()
-            basic.has_journal = False
+            if sendv is None:
+                basic.has_journal = False
+            re.compile(r'^[ \t]*([#;a-z]?.*)(?:a|%s)\s+$' % re.escape('b.%d' % n))
+            today()
             sys.stdout = io.StringIO()
             try:
                 basic.AnsibleModule(
@@ -129,6 +144,8 @@ def rehearse():
     finally:
         for name, val in saved.items():
             setattr(basic, name, val)
+        if sendv is not None:
+            journal.sendv = sendv
         sys.stdout = stdout
         os.environ.clear()
         os.environ.update(environ)
@@ -175,6 +192,28 @@ def receive(sock):
     return body, fds
 
 
+def constants(code: types.CodeType) -> set:
+    """The strings that are written in the code."""
+    found = set()
+    for constant in code.co_consts:
+        if isinstance(constant, types.CodeType):
+            found |= constants(constant)
+        elif isinstance(constant, str):
+            found.add(constant)
+    return found
+
+
+def report(code: types.CodeType, modules_before: int) -> bytes:
+    """What a child tells the server of a module: how much it imported, and the regular expressions that it compiled.
+    Only those written in its code count, since others may contain its arguments."""
+    try:
+        written = constants(code)
+        patterns = [(key[1], int(key[2])) for key in re._cache if key[1] in written]
+        return marshal.dumps((len(sys.modules) - modules_before, patterns))[:MAX_REPORT]
+    except Exception:
+        return b''
+
+
 class Ahead(object):
     """A child that waits for its request: forked while the server had that code and environment."""
 
@@ -204,7 +243,10 @@ class Server(object):
         self.streams = streams()
         self.base = base
         self.idle = idle
-        self.children = {}  # pid -> (request id, start)
+        self.children = {}  # pid -> (request id, start, path)
+        self.imports = {}  # path -> how many Python modules a run imported
+        self.forks = set()  # pids of the servers of single modules
+        self.preloaded = None  # in such a server: the rest of the module's code, and its output so far
         self.code = {}  # path -> code object
         self.ahead = None  # the child forked ahead
         self.telling = {}  # descriptor of its socket -> (socket, pid): children that say their status
@@ -224,7 +266,6 @@ class Server(object):
         """The module's code, compiled once; None lets the child fail as it would have."""
         code = self.code.get(path)
         if code is None:
-            from importlib.machinery import SourceFileLoader
             try:
                 loader = SourceFileLoader(fqn, path)
                 # The core knows who deprecates something by its file's place in the package.
@@ -233,7 +274,7 @@ class Server(object):
             except Exception:
                 return None
             if len(self.code) >= MAX_CODE:
-                self.code = {}
+                self.code, self.imports = {}, {}
             self.code[path] = code
             self.warm(code)
         return code
@@ -280,7 +321,7 @@ class Server(object):
         """Says how a child ended, once."""
         child = self.children.pop(pid, None)
         if child is not None:
-            self.send(id=child[0], status=rc, work=time.monotonic() - child[1])
+            self.send(id=child[0], status=rc, work=time.monotonic() - child[1], imports=self.imports.get(child[2], 0))
             self.last = time.monotonic()
 
     def reap(self):
@@ -291,28 +332,84 @@ class Server(object):
                 return
             if not pid:
                 return
+            self.forks.discard(pid)
             if self.ahead is not None and self.ahead.pid == pid:
                 self.dismiss()
             if os.WIFSIGNALED(status):
                 rc = 128 + os.WTERMSIG(status)
             else:
                 rc = os.WEXITSTATUS(status)
-            self.over(pid, rc)
             for fd, (_sock, whose) in list(self.telling.items()):
                 if whose == pid:  # what it left behind may hold the other end
                     self.told(fd)
+            self.over(pid, rc)
 
     def told(self, fd):
         """What a child says on its socket: its status, as it is about to exit, or nothing, when it was killed."""
         sock, pid = self.telling.pop(fd)
         self.poll.unregister(fd)
         try:
-            said = sock.recv(1, socket.MSG_DONTWAIT)
+            said = sock.recv(1 + MAX_REPORT, socket.MSG_DONTWAIT)
         except OSError:
             said = b''
         sock.close()
+        if len(said) > 1 and pid in self.children:
+            self.learn(self.children[pid][2], said[1:])
         if said:
             self.over(pid, said[0])
+
+    def learn(self, path: str, said: bytes) -> None:
+        """Takes a child's report, so that later children find its regular expressions compiled."""
+        self.imports[path] = 0
+        try:
+            imports, patterns = marshal.loads(said)
+            self.imports[path] = max(0, int(imports))
+            for pattern, flags in patterns:
+                re.compile(pattern, flags)
+        except Exception:
+            pass  # cut off
+
+    def fork_server(self, req: dict, control: int) -> None:
+        """Forks a server for one module. If that fails, the end of its socket says so."""
+        code = self.load(req['path'], req['fqn'])
+        try:
+            self.surround(req['env'])
+            pid = os.fork()
+        except (OSError, ValueError):
+            return
+        if pid:
+            self.forks.add(pid)
+            return
+        try:
+            self.become_child()
+            os.set_inheritable(control, False)
+            server = Server(socket.socket(fileno=control), self.base, self.idle)
+            server.environ, server.code = self.environ, {req['path']: code}
+            server.preload(req, code)
+            server.serve()
+        finally:
+            os._exit(0)
+
+    def preload(self, req: dict, code: types.CodeType) -> None:
+        """Runs the first statements of this server's module."""
+        library = {'__name__': 'preload'}
+        exec(req['preload'], library)
+        sys.stdin, sys.stdout, sys.stderr = sys.__stdin__, sys.__stdout__, sys.__stderr__ = self.streams
+        today()
+        search_path(req, self.base)
+        namespace = new_main(req['fqn'], req['path'], req['extra'])
+        rest, output, files = library['preload'](req['path'], code, namespace, (self.base, req['extra']))
+        self.preloaded = rest, output
+        self.settle()
+        self.send(ready=True, read=files)
+        self.prepare()
+
+    def end(self) -> None:
+        """Gives the servers forked from this one a moment to end, so that none is left to init."""
+        until = time.monotonic() + 0.5
+        while self.forks and time.monotonic() < until:
+            time.sleep(0.002)
+            self.reap()
 
     def spawn(self, req, fds):
         self.last = time.monotonic()
@@ -322,8 +419,9 @@ class Server(object):
         env, ahead = req.pop('env'), self.ahead
         if ahead is not None and code is not None and ahead.code.get(req['path']) is code and ahead.environ == env:
             self.ahead = None
+            req['report'] = req['path'] not in self.imports
             if ahead.hand(req, fds):
-                self.children[ahead.pid] = (req['id'], self.last)
+                self.children[ahead.pid] = (req['id'], self.last, req['path'])
                 self.telling[ahead.sock.fileno()] = (ahead.sock, ahead.pid)
                 self.poll.register(ahead.sock.fileno(), select.POLLIN)
                 self.send(id=req['id'], pid=ahead.pid)
@@ -337,7 +435,7 @@ class Server(object):
             self.send(id=req['id'], error=str(ex))
             return
         if pid:
-            self.children[pid] = (req['id'], start)
+            self.children[pid] = (req['id'], start, req['path'])
             self.send(id=req['id'], pid=pid)
             return
         status = 1
@@ -375,11 +473,12 @@ class Server(object):
             if got is None:
                 os._exit(0)  # dismissed
             req, fds = marshal.loads(got[0]), got[1]
-            status = self.child(req, self.code.get(req['path']), fds)
+            code, modules = self.code.get(req['path']), len(sys.modules)
+            status = self.child(req, code, fds)
             if os.getpid() == own:  # not what the module forked, which leaves by the same way
                 for fd in (0, 1, 2):
                     os.close(fd)
-                theirs.send(bytes([status & 0xff]))
+                theirs.send(bytes([status & 0xff]) + (report(code, modules) if req['report'] else b''))
         finally:
             os._exit(status & 0xff)
 
@@ -395,8 +494,19 @@ class Server(object):
                 os.dup2(have, want)
             for have in fds:
                 os.close(have)
-            sys.stdin, sys.stdout, sys.stderr = sys.__stdin__, sys.__stdout__, sys.__stderr__ = self.streams
-            return run(req, code, self.base)
+            today()
+            surroundings(req)
+            if self.preloaded is not None:
+                code, output = self.preloaded
+                for fd, text in enumerate(output, 1):
+                    if text:
+                        os.write(fd, text)
+            else:
+                sys.stdin, sys.stdout, sys.stderr = sys.__stdin__, sys.__stdout__, sys.__stderr__ = self.streams
+                search_path(req, self.base)
+                if code is not None:
+                    new_main(req['fqn'], req['path'], req['extra'])
+            return run(req, code)
         except BaseException:
             try:
                 import traceback
@@ -444,15 +554,15 @@ class Server(object):
                 try:
                     if len(fds) == 3:
                         self.spawn(req, fds)
+                    elif len(fds) == 1 and 'preload' in req:
+                        self.fork_server(req, fds[0])
                     else:
                         self.send(id=req['id'], error='descriptors did not arrive')
                 finally:
                     for have in fds:
                         os.close(have)
             self.reap()
-            if self.children:
-                continue
-            if time.monotonic() - self.last > self.idle:
+            if not self.children and not self.forks and time.monotonic() - self.last > self.idle:
                 return
             if not self.poll.poll(0):
                 self.prepare()
@@ -461,7 +571,6 @@ class Server(object):
 def make_way():
     """Before a module runs a program that refuses to work while a user has a process or a file is open, idle processes
     of the agent end: its own program, from which this server was started, sees to that."""
-    import re
     import subprocess
     concerned = re.compile(r'\b(l?userdel|l?usermod|deluser|umount)\b')
     program = '/proc/%d/exe' % os.getppid()
@@ -531,6 +640,7 @@ def surroundings(req):
 def search_path(req, base):
     """The module's own files first, then the core's, then what the environment adds."""
     extra = req['extra']
+    sys.argv = [req['path']]
     added = [p for p in os.environ.get('PYTHONPATH', '').split(os.pathsep) if p and p not in sys.path]
     sys.path[:0] = [extra] + added
     if req.get('isolate'):
@@ -545,11 +655,7 @@ def search_path(req, base):
             package.__path__.insert(0, os.path.join(extra, *name.split('.')))
 
 
-def run(req, code, base):
-    today()
-    surroundings(req)
-    search_path(req, base)
-    sys.argv = [req['path']]
+def run(req, code):
     gc.enable()
     status = 0
     try:
@@ -598,7 +704,7 @@ def main(req, code):
         basic._ANSIBLE_PROFILE = 'legacy'
     if req['logged']:  # by the agent, before it left the task to us
         basic.AnsibleModule._log_invocation = lambda self: None
-    extra, fqn, path = req['extra'], req['fqn'], req['path']
+    extra, fqn = req['extra'], req['fqn']
     if code is None:
         loader = None
         try:
@@ -612,7 +718,7 @@ def main(req, code):
         runpy.run_module(mod_name=fqn, init_globals=dict(_module_fqn=fqn, _modlib_path=extra), run_name='__main__', alter_sys=True)
         return
     try:
-        execute(code, fqn, path, extra)
+        exec(code, sys.modules['__main__'].__dict__)
         if hasattr(basic, '_ANSIBLE_PROFILE'):
             raise RuntimeError('New-style module did not handle its own exit.')
     except Exception as ex:
@@ -622,10 +728,8 @@ def main(req, code):
         loader._handle_exception(ex, 'legacy')
 
 
-def execute(code, fqn, path, extra):
-    """Runs code as __main__ the way `python -m` would, so that a module that respawns itself finds its source."""
-    from importlib.machinery import ModuleSpec, SourceFileLoader
-    import types
+def new_main(fqn: str, path: str, extra: str) -> dict:
+    """Makes __main__ the way `python -m` would, so that a module that respawns itself finds its source."""
     loader = SourceFileLoader(fqn, path)
     spec = ModuleSpec(fqn, loader, origin=path)
     spec.has_location = True
@@ -636,7 +740,7 @@ def execute(code, fqn, path, extra):
         _module_fqn=fqn, _modlib_path=extra,
     )
     sys.modules['__main__'] = module
-    exec(code, module.__dict__)
+    return module.__dict__
 
 
 def start():
@@ -657,6 +761,7 @@ def start():
     server.settle()
     server.send(ready=True, version='%d.%d.%d' % sys.version_info[:3], executable=sys.executable, files=start_files())
     server.serve()
+    server.end()
 
 
 if __name__ == '__main__':
