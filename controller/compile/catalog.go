@@ -40,8 +40,7 @@ type Catalog struct {
 	library, utils []string
 	pluginDirs     []string
 	resolved       map[string]resolved
-	checks         map[string]bool   // files of modules: whether they work in check mode
-	moved          map[string]string // by kind and name: what ansible-core sends elsewhere
+	checks         map[string]bool // files of modules: whether they work in check mode
 }
 
 type resolved struct {

@@ -65,7 +65,7 @@ func (u *Union) qualifiedAction(name string) (full, redirect string, err error) 
 	if err != nil {
 		return "", "", err
 	}
-	if to := r.Actions[strings.Join(rest, ".")]; to != nil {
+	if to := r.Actions.get(strings.Join(rest, ".")); to != nil {
 		if t := to.Tombstone; t != nil {
 			return "", "", &RemovedError{Msg: t.removed(name, "action plugin", collection), Version: t.Version, Date: t.Date, Collection: collection}
 		}
@@ -95,10 +95,10 @@ func (u *Union) Handler(name string) string {
 		return ""
 	}
 	r, err := u.cache.routing(runtime)
-	if err != nil || r.Modules[parts[2]] == nil || r.Modules[parts[2]].Action == "" {
+	if err != nil || r.Modules.get(parts[2]) == nil || r.Modules.get(parts[2]).Action == "" {
 		return ""
 	}
-	full, err := u.Action(r.Modules[parts[2]].Action, Scope{})
+	full, err := u.Action(r.Modules.get(parts[2]).Action, Scope{})
 	if err != nil {
 		return ""
 	}

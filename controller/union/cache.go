@@ -17,7 +17,7 @@ import (
 
 // cacheHead begins the cache's file; it changes when what is kept per file
 // changes.
-const cacheHead = "volant union 2\n"
+const cacheHead = "volant union 3\n"
 
 // maxCached bounds how many files are remembered. Beyond it only those of the
 // present run are kept.
@@ -32,6 +32,7 @@ type fact struct {
 	Scanned map[string][]string `json:"i,omitempty"` // optional imports begin with "?"
 	Style   Style               `json:"y,omitempty"`
 	Shebang string              `json:"b,omitempty"`
+	Marked  bool                `json:"m,omitempty"` // it contains replacer
 	Routing *routing            `json:"r,omitempty"`
 }
 
@@ -65,7 +66,7 @@ func openCache(dir string) *cache {
 	if dir == "" {
 		return c
 	}
-	c.path = filepath.Join(dir, "union.cache")
+	c.path = filepath.Join(dir, "union-3.cache") // releases with another format keep their own
 	if b, err := os.ReadFile(c.path); err == nil {
 		c.records = readRecords(b)
 	}
@@ -88,7 +89,7 @@ func readRecords(b []byte) map[string][]byte {
 		b = b[used+int(n):]
 		return piece
 	}
-	records := make(map[string][]byte, 4096)
+	records := make(map[string][]byte, 256)
 	for len(b) > 0 {
 		path := next()
 		record := next()
@@ -183,7 +184,7 @@ func (c *cache) file(path string) (*fact, error) {
 	if err != nil {
 		return nil, fmt.Errorf("reading %s: %w", path, err)
 	}
-	f = &fact{Size: int64(len(b)), ModTime: st.ModTime().UnixNano(), Hash: stage.HashBytes(b), Style: classify(b), Shebang: shebangOf(b)}
+	f = &fact{Size: int64(len(b)), ModTime: st.ModTime().UnixNano(), Hash: stage.HashBytes(b), Style: classify(b), Shebang: shebangOf(b), Marked: bytes.Contains(b, replacer)}
 	c.mu.Lock()
 	c.files[path], c.paths[f.Hash], c.dirty = f, path, true
 	c.mu.Unlock()

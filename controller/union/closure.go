@@ -79,8 +79,10 @@ func (u *Union) buildModule(m *Module, f *found, fqn string, utils []string) err
 		if err := w.moduleFile(f.path, fqn); err != nil {
 			return err
 		}
-		if err := u.replaced(w, m, f.path); err != nil {
-			return err
+		if info.Marked {
+			if err := u.replaced(w, m, f.path); err != nil {
+				return err
+			}
 		}
 	default:
 		m.File = filepath.Base(f.path)
@@ -104,11 +106,7 @@ func (u *Union) replaced(w *walk, m *Module, path string) error {
 	if err != nil {
 		return fmt.Errorf("reading %s: %w", path, err)
 	}
-	text := string(b)
-	if !strings.Contains(text, string(replacer)) {
-		return nil
-	}
-	w.add(m.File, []byte(strings.ReplaceAll(text, string(replacer), "from ansible.module_utils.basic import *")))
+	w.add(m.File, []byte(strings.ReplaceAll(string(b), string(replacer), "from ansible.module_utils.basic import *")))
 	return nil
 }
 
@@ -340,7 +338,7 @@ func (w *walk) redirect(collection string, parts, rest []string, optional bool) 
 	if err != nil {
 		return false, err
 	}
-	to := r.ModuleUtils[strings.Join(rest, ".")]
+	to := r.ModuleUtils.get(strings.Join(rest, "."))
 	if to == nil || to.Redirect == "" {
 		return false, nil
 	}

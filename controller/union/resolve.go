@@ -174,7 +174,7 @@ func (u *Union) qualified(name string, deprecated *[]usererr.Deprecation) (*foun
 	if err != nil {
 		return nil, "", err
 	}
-	if to := r.Modules[strings.Join(rest, ".")]; to != nil {
+	if to := r.Modules.get(strings.Join(rest, ".")); to != nil {
 		if t := to.Tombstone; t != nil {
 			return nil, "", &RemovedError{Msg: t.removed(name, "module", collection), Version: t.Version, Date: t.Date, Collection: collection}
 		}
@@ -193,7 +193,7 @@ func (u *Union) qualified(name string, deprecated *[]usererr.Deprecation) (*foun
 	if path := u.inDir(dir, rest[len(rest)-1]); path != "" {
 		return &found{name: name, path: path, builtin: collection == "ansible.builtin"}, "", nil
 	}
-	if to := r.Actions[strings.Join(rest, ".")]; to != nil && to.Tombstone != nil {
+	if to := r.Actions.get(strings.Join(rest, ".")); to != nil && to.Tombstone != nil {
 		t := to.Tombstone
 		return nil, "", &RemovedError{Msg: t.removed(name, "action plugin", collection), Version: t.Version, Date: t.Date, Collection: collection}
 	}
@@ -315,8 +315,10 @@ func listModules(dir string) map[string]string {
 			continue
 		}
 		path := filepath.Join(dir, file)
-		if st, err := os.Stat(path); err != nil || !st.Mode().IsRegular() {
-			continue
+		if !e.Type().IsRegular() { // it may be a link to a file
+			if st, err := os.Stat(path); err != nil || !st.Mode().IsRegular() {
+				continue
+			}
 		}
 		base := strings.TrimSuffix(file, filepath.Ext(file))
 		if _, taken := names[base]; !taken {

@@ -28,12 +28,13 @@ type notice struct {
 	Text    string `yaml:"warning_text" json:"text,omitempty"`
 }
 
-// routing is the part of a meta/runtime.yml that concerns modules.
+// routing is the part of a meta/runtime.yml that concerns plugins.
 type routing struct {
-	Modules     map[string]*route `json:"m,omitempty"`
-	ModuleUtils map[string]*route `json:"u,omitempty"`
-	Actions     map[string]*route `json:"c,omitempty"`
-	Groups      map[string][]any  `json:"g,omitempty"`
+	Modules     routeTable       `json:"m,omitempty"`
+	ModuleUtils routeTable       `json:"u,omitempty"`
+	Actions     routeTable       `json:"c,omitempty"`
+	Plugins     routeTable       `json:"p,omitempty"` // the other kinds, by kind, a space and name
+	Groups      map[string][]any `json:"g,omitempty"`
 }
 
 // readRouting parses the file; a missing one gives an empty routing.
@@ -57,13 +58,42 @@ func readRouting(path string) (*routing, error) {
 			Modules     map[string]*route `yaml:"modules"`
 			ModuleUtils map[string]*route `yaml:"module_utils"`
 			Actions     map[string]*route `yaml:"action"`
+			Others      map[string]any    `yaml:",inline"`
 		} `yaml:"plugin_routing"`
 		Groups map[string][]any `yaml:"action_groups"`
 	}
 	if err := yaml.Unmarshal(b, &doc); err != nil {
 		return nil, fmt.Errorf("reading collection metadata %s: %w", path, err)
 	}
-	return &routing{doc.Routing.Modules, doc.Routing.ModuleUtils, doc.Routing.Actions, doc.Groups}, nil
+	r := &doc.Routing
+	return &routing{newRouteTable(r.Modules), newRouteTable(r.ModuleUtils), newRouteTable(r.Actions), redirects(r.Others), doc.Groups}, nil
+}
+
+// redirects collects the redirects of all kinds of plugin. It skips what is malformed.
+func redirects(kinds map[string]any) routeTable {
+	all := map[string]*route{}
+	for kind, v := range kinds {
+		routes, _ := v.(map[string]any)
+		for name, v := range routes {
+			r, _ := v.(map[string]any)
+			if to, ok := r["redirect"].(string); ok {
+				all[kind+" "+name] = &route{Redirect: to}
+			}
+		}
+	}
+	return newRouteTable(all)
+}
+
+// Redirect is the full name of a plugin that moved from ansible-core to a collection, or "".
+// kind is "filter", "callback" or the like.
+func (u *Union) Redirect(kind, name string) string {
+	_, runtime := u.collection("ansible.builtin")
+	if r, err := u.cache.routing(runtime); err == nil {
+		if to := r.Plugins.get(kind + " " + name); to != nil {
+			return to.Redirect
+		}
+	}
+	return ""
 }
 
 // removed is the text of a tombstone.
