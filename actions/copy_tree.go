@@ -95,6 +95,10 @@ func (t *tree) walk(dir, to string, parents []string, follow bool) error {
 		if len(t.files)+len(t.dirs)+len(t.links) > maxTree {
 			return fmt.Errorf("%s holds more than %d files", dir, maxTree)
 		}
+		if e.Type().IsRegular() {
+			t.files = append(t.files, entry{from, dest})
+			continue
+		}
 		link := e.Type()&fs.ModeSymlink != 0
 		info, err := os.Stat(from)
 		switch {

@@ -12,6 +12,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"volant/internal/fileio"
 )
 
 // Area is the directory for the staging directories of one process. It has the process's
@@ -195,7 +197,7 @@ func (d *Dir) Create(suffix string) (*os.File, error) {
 }
 
 func createNew(path string) (*os.File, error) {
-	return os.OpenFile(path, os.O_RDWR|os.O_CREATE|os.O_EXCL, 0o600)
+	return fileio.OpenFile(path, os.O_RDWR|os.O_CREATE|os.O_EXCL, 0o600)
 }
 
 func sweep(parent string) {

@@ -11,9 +11,10 @@ import (
 	"sync"
 	"time"
 
-	"volant/internal/atomicfile"
-
 	"lukechampine.com/blake3"
+
+	"volant/internal/atomicfile"
+	"volant/internal/fileio"
 )
 
 // ErrHash says that content is not what its name says.
@@ -30,7 +31,7 @@ func Receive(w io.Writer, r io.Reader, h Hash, limit int64) (int64, error) {
 	if limit >= 0 {
 		r = io.LimitReader(r, limit+1)
 	}
-	n, err := io.Copy(io.MultiWriter(w, sum), r)
+	n, err := fileio.Copy(io.MultiWriter(w, sum), r)
 	switch {
 	case err != nil:
 		return n, err

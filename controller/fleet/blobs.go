@@ -28,6 +28,7 @@ func (x *exchange) serve(ctx context.Context, s *slot, b *budget, want *wire.Wan
 	if n := len(want.Hashes); n == 0 || n > wire.MaxWant {
 		return violation("asks for %d files at once", n)
 	}
+	flushedAt := x.ans.Sent
 	for _, h := range want.Hashes {
 		if ctx.Err() != nil {
 			return context.Cause(ctx)
@@ -38,8 +39,14 @@ func (x *exchange) serve(ctx context.Context, s *slot, b *budget, want *wire.Wan
 		if err := x.serveOne(s, h); err != nil {
 			return err
 		}
+		if x.ans.Sent-flushedAt >= sampleSize { // small files share packets
+			flushedAt = x.ans.Sent
+			if err := flushed(s); err != nil {
+				return err
+			}
+		}
 	}
-	return nil
+	return flushed(s)
 }
 
 func (x *exchange) serveOne(s *slot, h wire.Hash) error {
@@ -77,8 +84,8 @@ func (x *exchange) serveOne(s *slot, h wire.Hash) error {
 	}
 }
 
-func flushed(s *slot, m wire.Message) error {
-	if err := s.w.Send(m); err != nil {
+func flushed(s *slot, ms ...wire.Message) error {
+	if err := s.w.Send(ms...); err != nil {
 		return &lostSlot{err}
 	}
 	return nil
@@ -123,6 +130,9 @@ func sendBlob(s *slot, h wire.Hash, size int64, open func() (io.ReadCloser, erro
 		return 0, flushed(s, &wire.NoBlob{Hash: h, Text: err.Error()})
 	}
 	sample = sample[:n]
+	if err != nil { // the sample is the whole file
+		return int64(n), putSmall(s, h, size, sample)
+	}
 	enc := wire.EncodingPlain
 	if n > worthwhile && pays(sample) {
 		enc = wire.EncodingZstd
@@ -151,6 +161,26 @@ func sendBlob(s *slot, h wire.Hash, size int64, open func() (io.ReadCloser, erro
 		return sent, flushed(s, &wire.NoBlob{Hash: h, Text: err.Error()})
 	}
 	return sent, flushed(s, &wire.Data{Last: true})
+}
+
+// putSmall queues a file that fits into one Data. The caller flushes.
+func putSmall(s *slot, h wire.Hash, size int64, content []byte) error {
+	b := encode(content)
+	if err := errors.Join(s.w.Put(&wire.Blob{Hash: h, Size: size, Encoding: b.enc}), s.w.Put(&wire.Data{Data: b.data, Last: true})); err != nil {
+		return &lostSlot{err}
+	}
+	return nil
+}
+
+// encode compresses a blob if that pays.
+func encode(raw []byte) *encoded {
+	b := &encoded{size: len(raw), data: raw}
+	if len(raw) > worthwhile {
+		if z := encoder.EncodeAll(raw, nil); len(z) < len(raw)*9/10 {
+			b.enc, b.data = wire.EncodingZstd, z
+		}
+	}
+	return b
 }
 
 func pays(sample []byte) bool {
@@ -205,12 +235,7 @@ func (c *blobCache) get(h wire.Hash, union Opener) (*encoded, error) {
 	if err != nil {
 		return nil, err
 	}
-	b = &encoded{size: len(raw), data: raw}
-	if len(raw) > worthwhile {
-		if z := encoder.EncodeAll(raw, nil); len(z) < len(raw)*9/10 {
-			b.enc, b.data = wire.EncodingZstd, z
-		}
-	}
+	b = encode(raw)
 	if len(b.data) <= maxCachedBlob {
 		c.mu.Lock()
 		if c.bytes+len(b.data) <= cacheBytes {

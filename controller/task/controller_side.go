@@ -5,7 +5,6 @@ import (
 	"crypto/sha1"
 	"encoding/hex"
 	"fmt"
-	"io"
 	"os"
 	"strings"
 
@@ -14,6 +13,7 @@ import (
 	"volant/controller/playbook"
 	"volant/controller/template"
 	"volant/controller/usererr"
+	"volant/internal/fileio"
 	"volant/internal/py/value"
 	"volant/stage"
 )
@@ -152,14 +152,9 @@ func (c *controllerSide) Open(path string, decrypt bool) (actions.Source, error)
 
 // vaulted reports whether the file begins as an encrypted one does.
 func (r *Runner) vaulted(path string) bool {
-	f, err := os.Open(path)
-	if err != nil {
-		return false
-	}
-	defer f.Close() //nolint:errcheck // only read
-	head := make([]byte, len("$ANSIBLE_VAULT"))
-	n, _ := io.ReadFull(f, head)
-	return string(head[:n]) == "$ANSIBLE_VAULT"
+	const mark = "$ANSIBLE_VAULT"
+	var head strings.Builder
+	return fileio.CopyFile(&head, path, int64(len(mark))) == nil && head.String() == mark
 }
 
 // Content implements actions.Controller.

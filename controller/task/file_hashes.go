@@ -12,6 +12,7 @@ import (
 
 	"lukechampine.com/blake3"
 
+	"volant/internal/fileio"
 	"volant/stage"
 )
 
@@ -60,11 +61,11 @@ func (c *fileHashes) file(path string) (stage.File, string, error) {
 	if err := h.update(path); err != nil {
 		return stage.File{}, "", err
 	}
-	return stage.File{Hash: h.hash, Size: h.stamp.size, Open: func() (io.ReadCloser, error) { return os.Open(path) }}, h.sha1, nil
+	return stage.File{Hash: h.hash, Size: h.stamp.size, Open: func() (io.ReadCloser, error) { return fileio.Open(path) }}, h.sha1, nil
 }
 
 func (h *hashed) update(path string) error {
-	f, err := os.Open(path)
+	f, err := fileio.Open(path)
 	if err != nil {
 		return err
 	}
@@ -94,7 +95,7 @@ func (h *hashed) update(path string) error {
 func feed(r io.Reader, size int64, a, b io.Writer) (n int64, err error) {
 	const piece = 1 << 20
 	if size < 4*piece {
-		return io.Copy(io.MultiWriter(a, b), r)
+		return fileio.Copy(io.MultiWriter(a, b), r)
 	}
 	pieces, free := make(chan []byte), make(chan []byte, 2)
 	free <- make([]byte, piece)

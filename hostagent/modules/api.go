@@ -85,6 +85,7 @@ type Env struct {
 	truncated    bool // a command's output went beyond the limit
 	acted        bool // the module may have changed something
 	refused      bool // the module was to read only, and would have changed something
+	brief        bool // see subtask.Env
 }
 
 // Getenv returns the value of a variable of the sub-task's environment.

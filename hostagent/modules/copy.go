@@ -7,10 +7,10 @@ import (
 	"encoding/hex"
 	"errors"
 	"io"
-	"os"
 	"strings"
 	"syscall"
 
+	"volant/internal/fileio"
 	"volant/internal/py"
 	"volant/internal/py/shlex"
 	"volant/internal/py/value"
@@ -164,7 +164,7 @@ func (r *copyRun) lookAtSource(ctx context.Context) error {
 
 // digests are the SHA-1 and MD5 of a file, read once.
 func digests(ctx context.Context, path string) (sha, md string, err error) {
-	f, err := os.Open(path)
+	f, err := fileio.Open(path)
 	if err != nil {
 		return "", "", err
 	}

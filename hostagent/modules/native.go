@@ -171,6 +171,9 @@ func native[A any](run func(context.Context, *call, *A) (Result, error), rules .
 		if env.truncated {
 			return nil, errTooLarge
 		}
+		if err == nil && env.brief && !res.Bool("failed") {
+			return value.DictOf("changed", res.Bool("changed")), nil
+		}
 		if err == nil {
 			return c.finish(res, checked.NoLog), nil
 		}

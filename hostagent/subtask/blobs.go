@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"sync"
 
 	"github.com/klauspost/compress/zstd"
 
@@ -61,6 +62,9 @@ func noBlob(m *wire.NoBlob) error {
 	return fmt.Errorf("%w: %s", errNoBlob, m.Text)
 }
 
+// decoders are unused ones. They have buffers, but no goroutines.
+var decoders sync.Pool
+
 // blobReader reads the content of one blob from the conversation.
 type blobReader struct {
 	t    *Conversation
@@ -87,6 +91,9 @@ func (b *blobReader) open() error {
 			return errors.New("a blob that was not wanted next")
 		}
 		if m.Encoding == wire.EncodingZstd {
+			if b.dec, _ = decoders.Get().(*zstd.Decoder); b.dec != nil {
+				return b.dec.Reset(pieces{b})
+			}
 			b.dec, err = zstd.NewReader(pieces{b}, zstd.WithDecoderConcurrency(1),
 				zstd.WithDecoderMaxMemory(16<<20), zstd.WithDecoderMaxWindow(8<<20))
 			return err
@@ -108,13 +115,14 @@ func (b *blobReader) Read(p []byte) (int, error) {
 	return pieces{b}.Read(p)
 }
 
-// drain skips what was not read and closes the decoder.
+// drain skips what was not read and releases the decoder.
 func (b *blobReader) drain() error {
 	for !b.last && b.err == nil {
 		b.fill()
 	}
-	if b.dec != nil {
-		b.dec.Close()
+	if b.dec != nil && b.dec.Reset(nil) == nil {
+		decoders.Put(b.dec)
+		b.dec = nil
 	}
 	return b.err
 }

@@ -45,6 +45,7 @@ type Env struct {
 	Cwd     string        // working directory of a login (connection: local: the playbook's directory)
 	Environ []string      // environment of a login as KEY=VALUE, without the task's own
 	Umask   int           // of a login; -1: the process's
+	Brief   bool          // of a result that did not fail, only "changed" is used
 	Log     *slog.Logger
 
 	// Layout writes the files of a manifest into a directory, once per distinct manifest,

@@ -13,6 +13,7 @@ import (
 	"strings"
 	"syscall"
 
+	"volant/internal/fileio"
 	"volant/internal/py/value"
 	"volant/stage"
 	"volant/wire"
@@ -27,6 +28,7 @@ type tree struct {
 	copy     *value.Dict
 	file     *value.Dict
 	entries  []treeEntry
+	changed  bool // an entry changed the host
 }
 
 // treeEntry is a file, or arguments for the file module.
@@ -35,6 +37,7 @@ type treeEntry struct {
 	staged           string // path of the staged content; empty when the host has it
 	other            *value.Dict
 	size             int64
+	found            state // while staging; 0: not compared yet
 }
 
 var errTree = errors.New("malformed arguments of " + wire.TreeModule)
@@ -113,13 +116,8 @@ func (t *tree) compare(e *treeEntry) state {
 	case !st.Mode().IsRegular() || st.Size() != e.size:
 		return stateDiffers
 	}
-	f, err := os.Open(path)
-	if err != nil {
-		return stateDiffers
-	}
-	defer f.Close()   //nolint:errcheck // nothing was written
 	sum := sha1.New() //nolint:gosec // as above
-	if _, err := io.Copy(sum, f); err != nil || hex.EncodeToString(sum.Sum(nil)) != e.sha1 {
+	if err := fileio.CopyFile(sum, path, e.size+1); err != nil || hex.EncodeToString(sum.Sum(nil)) != e.sha1 {
 		return stateDiffers
 	}
 	return stateSame
@@ -141,7 +139,7 @@ func (t *tree) stage(ctx context.Context, fetch stage.Fetch, task *wire.Task, di
 		if ctx.Err() != nil {
 			return context.Cause(ctx)
 		}
-		if t.compare(e) == stateDiffers {
+		if e.found = t.compare(e); e.found == stateDiffers {
 			want, lacking = append(want, task.Files[files].Hash), append(lacking, e)
 		}
 		files++
@@ -168,7 +166,9 @@ func (t *tree) stage(ctx context.Context, fetch stage.Fetch, task *wire.Task, di
 
 // run goes through the entries and runs the file or copy module where one is needed.
 func (t *tree) run(ctx context.Context, runner Runner, env *Env, task *wire.Task) (*wire.Outcome, error) {
-	changed, done, left := false, 0, ""
+	done, left := 0, ""
+	brief := *env
+	brief.Brief = true
 	readOnly := true
 	var failed *value.Dict
 	for i := range t.entries {
@@ -181,11 +181,11 @@ func (t *tree) run(ctx context.Context, runner Runner, env *Env, task *wire.Task
 			break
 		}
 		if module == "" { // no module is needed
-			changed = changed || args != nil
+			t.changed = t.changed || args != nil
 			done++
 			continue
 		}
-		out, err := runner.Run(ctx, env, nativeTask(task, module, args))
+		out, err := runner.Run(ctx, &brief, nativeTask(task, module, args))
 		if err != nil {
 			return nil, err
 		}
@@ -201,10 +201,10 @@ func (t *tree) run(ctx context.Context, runner Runner, env *Env, task *wire.Task
 			failed = res
 			break
 		}
-		changed = changed || out.Result.Bool("changed")
+		t.changed = t.changed || out.Result.Bool("changed")
 		done++
 	}
-	d := value.DictOf("changed", changed, "done", int64(done))
+	d := value.DictOf("changed", t.changed, "done", int64(done))
 	if left != "" {
 		d.Set("left", left)
 	}
@@ -221,7 +221,10 @@ func (t *tree) step(task *wire.Task, e *treeEntry) (module string, args *value.D
 	if e.other != nil {
 		return "ansible.legacy.file", e.other, ""
 	}
-	switch t.compare(e) {
+	if e.found == 0 || t.changed { // through a link, an earlier entry may be the same file
+		e.found = t.compare(e)
+	}
+	switch e.found {
 	case stateKeep:
 		return "", nil, ""
 	case stateSame:

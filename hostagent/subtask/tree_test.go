@@ -185,3 +185,16 @@ func TestTreeRefuses(t *testing.T) {
 		t.Errorf("staged: %v", err)
 	}
 }
+
+// A file that was right while staging is compared again after an earlier entry changed the host.
+func TestTreeComparesAgainAfterAChange(t *testing.T) {
+	tr := &tree{dest: t.TempDir() + "/", force: true, file: value.NewDict(0)}
+	e := &treeEntry{name: "gone", found: stateSame}
+	if module, _, _ := tr.step(&wire.Task{}, e); module != "ansible.legacy.file" {
+		t.Errorf("before a change: module %q", module)
+	}
+	tr.changed = true
+	if _, _, left := tr.step(&wire.Task{}, e); left != "it changed meanwhile" {
+		t.Errorf("after a change: %q", left)
+	}
+}

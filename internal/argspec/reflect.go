@@ -3,8 +3,10 @@ package argspec
 import (
 	"fmt"
 	"reflect"
+	"slices"
 	"strconv"
 	"strings"
+	"sync"
 
 	"volant/internal/py/value"
 )
@@ -117,24 +119,38 @@ func Fill(params *value.Dict, into any) error {
 }
 
 func fill(params *value.Dict, s reflect.Value) error {
-	t := s.Type()
-	for i := range t.NumField() {
-		f := t.Field(i)
-		tag, ok := f.Tag.Lookup("arg")
-		if !ok {
-			if f.Anonymous {
-				if err := fill(params, s.Field(i)); err != nil {
-					return err
-				}
-			}
-			continue
-		}
-		name, _, _ := strings.Cut(tag, ",")
-		if err := set(s.Field(i), params.Lookup(name)); err != nil {
-			return fmt.Errorf("argument %s: %w", name, err)
+	fields, ok := argFields.Load(s.Type())
+	if !ok {
+		fields, _ = argFields.LoadOrStore(s.Type(), fieldsOf(s.Type(), nil))
+	}
+	for _, f := range fields.([]argField) {
+		if err := set(s.FieldByIndex(f.index), params.Lookup(f.name)); err != nil {
+			return fmt.Errorf("argument %s: %w", f.name, err)
 		}
 	}
 	return nil
+}
+
+// argField is a field of a struct that holds an argument.
+type argField struct {
+	name  string
+	index []int
+}
+
+// argFields caches fieldsOf by type.
+var argFields sync.Map
+
+func fieldsOf(t reflect.Type, parent []int) (fields []argField) {
+	for i := range t.NumField() {
+		f, index := t.Field(i), append(slices.Clip(parent), i)
+		if tag, ok := f.Tag.Lookup("arg"); ok {
+			name, _, _ := strings.Cut(tag, ",")
+			fields = append(fields, argField{name, index})
+		} else if f.Anonymous {
+			fields = append(fields, fieldsOf(f.Type, index)...)
+		}
+	}
+	return fields
 }
 
 func set(f reflect.Value, v any) error {

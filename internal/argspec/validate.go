@@ -64,7 +64,10 @@ func Validate(spec *Spec, args *value.Dict) *Result {
 
 // ValidateIn is Validate in the given environment.
 func ValidateIn(env Environment, spec *Spec, args *value.Dict) *Result {
-	res := &Result{Params: plain(args, 0).(*value.Dict)}
+	res := &Result{Params: value.NewDict(max(args.Len(), len(spec.Options)+1))} // each option gets a value
+	for k, e := range args.All() {
+		res.Params.Set(plain(k, 1), plain(e, 1))
+	}
 	v := &validator{env: env, res: res}
 	v.level(spec, res.Params, "", nil)
 	v.reportUnsupported()
@@ -247,15 +250,9 @@ func appendTexts(out []string, v any, depth int) []string {
 }
 
 func (v *validator) unknown(spec *Spec, params *value.Dict, aliases map[string]string, path []string) {
-	known := map[any]bool{}
-	for _, o := range spec.Options {
-		known[o.Name] = true
-	}
-	for a := range aliases {
-		known[a] = true
-	}
 	for k := range params.All() {
-		if known[k] {
+		name, isText := k.(string)
+		if _, isAlias := aliases[name]; isText && (isAlias || spec.has(name)) {
 			continue
 		}
 		u := unsupported{name: strings.Join(append(path[:len(path):len(path)], value.Str(k)), ".")}
@@ -296,8 +293,9 @@ func (v *validator) reportUnsupported() {
 // defaults fills in options that were not given: first those whose default is not None.
 // With all set, every other option becomes None.
 func (v *validator) defaults(spec *Spec, params *value.Dict, all bool) {
-	for _, o := range spec.Options {
-		if params.Has(o.Name) {
+	for i := range spec.Options {
+		o := &spec.Options[i]
+		if o.Default == nil && !all || params.Has(o.Name) {
 			continue
 		}
 		if o.Default != nil {
@@ -449,4 +447,14 @@ func (v *validator) below(o *Option, params *value.Dict, prefix string, path []s
 		}
 		v.level(o.Options, sub, under+".", path)
 	}
+}
+
+// has reports whether there is an option of this name.
+func (s *Spec) has(name string) bool {
+	for i := range s.Options {
+		if s.Options[i].Name == name {
+			return true
+		}
+	}
+	return false
 }
