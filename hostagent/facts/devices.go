@@ -58,11 +58,12 @@ func deviceLinks() links {
 		}
 	}
 	l["masters"] = map[string][]string{}
-	slaves, _ := filepath.Glob("/sys/block/*/slaves/*")
-	for _, p := range slaves {
-		parts := strings.Split(p, "/")
-		device, target := parts[3], parts[5]
-		l["masters"][target] = append(l["masters"][target], device)
+	disks, _ := os.ReadDir("/sys/block")
+	for _, disk := range disks {
+		slaves, _ := os.ReadDir("/sys/block/" + disk.Name() + "/slaves")
+		for _, slave := range slaves {
+			l["masters"][slave.Name()] = append(l["masters"][slave.Name()], disk.Name())
+		}
 	}
 	return l
 }
@@ -95,7 +96,7 @@ func blockDevices(r *run) (*value.Dict, error) {
 	pci = func() string {
 		text := ""
 		if lspci := r.tool("lspci"); lspci != "" {
-			text, _ = r.command(lspci, "-D")
+			text, _ = r.cachedCommand(deviceState(), lspci, "-D")
 		}
 		pci = func() string { return text }
 		return text
@@ -225,8 +226,11 @@ func partitions(dir, disk string, all links) (*value.Dict, error) {
 	if err != nil {
 		return out, nil //nolint:nilerr // the device was removed meanwhile
 	}
-	name := regexp.MustCompile("(" + regexp.QuoteMeta(disk) + `[p]?\d+)`)
+	name := lazyregexp.New("(" + regexp.QuoteMeta(disk) + `[p]?\d+)`)
 	for _, e := range entries {
+		if !strings.Contains(e.Name(), disk) {
+			continue
+		}
 		m := name.FindStringSubmatch(e.Name())
 		if m == nil {
 			continue

@@ -14,10 +14,12 @@ import (
 	"os/exec"
 	"path/filepath"
 	"runtime"
+	"slices"
 	"strings"
 	"sync"
 	"time"
 
+	"volant/internal/fileio"
 	"volant/internal/procs"
 	"volant/internal/py"
 	"volant/internal/py/value"
@@ -289,16 +291,11 @@ const maxFile = 4 << 20
 // read returns a file's content without white space around it, or def when it
 // cannot be read or is empty.
 func read(path, def string) string {
-	f, err := os.Open(path)
-	if err != nil {
+	var b strings.Builder
+	if fileio.CopyFile(&b, path, maxFile) != nil {
 		return def
 	}
-	defer f.Close()
-	b, err := io.ReadAll(io.LimitReader(f, maxFile))
-	if err != nil {
-		return def
-	}
-	if s := strings.TrimSpace(string(b)); s != "" {
+	if s := strings.TrimSpace(b.String()); s != "" {
 		return s
 	}
 	return def
@@ -329,7 +326,11 @@ func exists(path string) bool {
 // system's own directories. Empty when there is none.
 func (r *run) tool(name string) string {
 	dirs := filepath.SplitList(r.getenv("PATH"))
-	for _, d := range append(dirs, "/sbin", "/usr/sbin", "/usr/local/sbin") {
+	dirs = append(dirs, "/sbin", "/usr/sbin", "/usr/local/sbin")
+	for i, d := range dirs {
+		if slices.Contains(dirs[:i], d) {
+			continue
+		}
 		p := filepath.Join(d, name)
 		if info, err := os.Stat(p); err == nil && info.Mode().IsRegular() && info.Mode().Perm()&0o111 != 0 {
 			return p

@@ -1,6 +1,7 @@
 package facts
 
 import (
+	"fmt"
 	"strconv"
 	"strings"
 	"time"
@@ -35,7 +36,6 @@ func mounts(r *run) (*value.Dict, error) {
 		source = "/proc/mounts"
 	}
 	binds := bindMounts()
-	uuids := r.diskUUIDs()
 	type mount struct {
 		info *value.Dict
 		size chan *value.Dict
@@ -79,6 +79,12 @@ func mounts(r *run) (*value.Dict, error) {
 			m.size = nil
 		}
 	}
+	devices := make([]string, len(order))
+	for i, point := range order {
+		devices[i], _ = all[point].info.Str("device")
+	}
+	state := uuidState("/run/udev/data", devices)
+	uuids := r.diskUUIDs(state)
 	list := &value.List{Items: make([]any, 0, len(order))}
 	deadline := time.NewTimer(r.req.Timeout)
 	defer deadline.Stop()
@@ -108,7 +114,7 @@ func mounts(r *run) (*value.Dict, error) {
 			m.info.Update(size)
 			uuid, ok := uuids[device]
 			if !ok {
-				uuid = r.udevUUID(device)
+				uuid = r.udevUUID(state, device)
 			}
 			m.info.Set("uuid", uuid)
 		}
@@ -151,14 +157,37 @@ func bindMounts() map[string]bool {
 	return out
 }
 
+// uuidState is what the UUIDs of mounted devices depend on. lsblk takes them from udev's
+// database, whose entries are replaced by renaming. It reads a device that has no entry
+// there, and then the state is unknown.
+func uuidState(database string, devices []string) string {
+	state := deviceState()
+	if state == "" {
+		return ""
+	}
+	for _, device := range devices {
+		var st unix.Stat_t
+		if !strings.HasPrefix(device, "/dev/") || unix.Stat(device, &st) != nil {
+			continue
+		}
+		number := uint64(st.Rdev) //nolint:unconvert // it has 32 bits on some machines
+		entry := fmt.Sprintf("%s/b%d:%d", database, unix.Major(number), unix.Minor(number))
+		if !exists(entry) {
+			return ""
+		}
+		state += device + stamp([]string{entry})
+	}
+	return state
+}
+
 // diskUUIDs maps device paths to file system UUIDs as lsblk lists them.
-func (r *run) diskUUIDs() map[string]string {
+func (r *run) diskUUIDs(state string) map[string]string {
 	out := map[string]string{}
 	lsblk := r.tool("lsblk")
 	if lsblk == "" {
 		return out
 	}
-	text, ok := r.command(lsblk, "--list", "--noheadings", "--paths", "--output", "NAME,UUID", "--exclude", "2")
+	text, ok := r.cachedCommand(state, lsblk, "--list", "--noheadings", "--paths", "--output", "NAME,UUID", "--exclude", "2")
 	if !ok {
 		return out
 	}
@@ -176,12 +205,12 @@ func (r *run) diskUUIDs() map[string]string {
 	return out
 }
 
-func (r *run) udevUUID(device string) string {
+func (r *run) udevUUID(state, device string) string {
 	udevadm := r.tool("udevadm")
 	if udevadm == "" {
 		return "N/A"
 	}
-	out, ok := r.command(udevadm, "info", "--query", "property", "--name", device)
+	out, ok := r.cachedCommand(state, udevadm, "info", "--query", "property", "--name", device)
 	if m := udevID.FindStringSubmatch(out); ok && m != nil {
 		return m[1]
 	}

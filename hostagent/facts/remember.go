@@ -30,8 +30,51 @@ const maxCachedAnswers = 64 << 10
 // in device, inode, size or times. With a cache directory it also finds the answers of
 // earlier processes.
 func (r *run) cached(key string, files []string, ask func() (string, error)) (string, error) {
-	key += "\x00" + strings.Join(files, "\x00")
-	now := stamp(files)
+	return r.cachedWhile(key+"\x00"+strings.Join(files, "\x00"), stamp(files), ask)
+}
+
+// cachedCommand runs a program, unless it ran before in the same state: all that its output
+// depends on. An empty state is unknown.
+func (r *run) cachedCommand(state, path string, args ...string) (out string, ok bool) {
+	if state == "" {
+		return r.command(path, args...)
+	}
+	now := fmt.Sprintf("%s%x", stamp([]string{path}), sha256.Sum256([]byte(state)))
+	text, err := r.cachedWhile(path+"\x00"+strings.Join(args, "\x00"), now, func() (string, error) {
+		if out, ok = r.command(path, args...); !ok {
+			return "", fmt.Errorf("%s failed", path)
+		}
+		return out, nil
+	})
+	if err != nil {
+		return out, false
+	}
+	return text, true
+}
+
+// deviceState changes when the kernel adds, changes or removes a device. It is empty if the
+// kernel does not tell.
+func deviceState() string {
+	boot, events := read("/proc/sys/kernel/random/boot_id", ""), read("/sys/kernel/uevent_seqnum", "")
+	if boot == "" || events == "" {
+		return ""
+	}
+	return boot + " " + events
+}
+
+// privilegeState is what the capabilities of a new process depend on.
+func privilegeState() string {
+	var b strings.Builder
+	for _, line := range lines("/proc/self/status") {
+		if strings.HasPrefix(line, "Cap") || strings.HasPrefix(line, "Uid:") || strings.HasPrefix(line, "NoNewPrivs:") {
+			b.WriteString(line)
+		}
+	}
+	return b.String()
+}
+
+// cachedWhile returns what ask returned the last time, if now, a line of text, was the same.
+func (r *run) cachedWhile(key, now string, ask func() (string, error)) (string, error) {
 	cachedAnswers.Lock()
 	m, ok := cachedAnswers.entries[key]
 	cachedAnswers.Unlock()

@@ -55,3 +55,39 @@ func TestRememberedOnDisk(t *testing.T) {
 		t.Errorf("after garbage: %q, asked %d times", s, asked)
 	}
 }
+
+func TestCachedCommand(t *testing.T) {
+	r := &run{ctx: t.Context(), host: &Host{Cache: t.TempDir()}}
+	last := ""
+	for i, step := range []struct {
+		state, status string
+		runs          bool
+	}{{"a", "0", true}, {"a", "0", false}, {"b", "0", true}, {"", "0", true}, {"", "0", true}, {"a", "1", true}, {"a", "1", true}} {
+		out, ok := r.cachedCommand(step.state, "/bin/sh", "-c", "echo $$; exit "+step.status)
+		if (out != last) != step.runs || ok != (step.status == "0") {
+			t.Errorf("step %d: %q after %q, ok %v", i, out, last, ok)
+		}
+		last = out
+	}
+}
+
+func TestUUIDsFollowUdev(t *testing.T) {
+	if deviceState() == "" {
+		t.Skip("the kernel does not count device events")
+	}
+	database, devices := t.TempDir(), []string{"/dev/null"}
+	last := uuidState(database, devices)
+	if last != "" {
+		t.Errorf("a device that udev does not know has the state %q", last)
+	}
+	for _, entry := range []string{"E:ID_FS_UUID=1", "E:ID_FS_UUID=22"} {
+		if err := os.WriteFile(database+"/b1:3", []byte(entry), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		now := uuidState(database, devices)
+		if now == "" || now == last {
+			t.Errorf("%s: state %q after %q", entry, now, last)
+		}
+		last = now
+	}
+}

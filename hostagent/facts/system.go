@@ -32,7 +32,7 @@ func capabilities(r *run) (*value.Dict, error) {
 	if capsh == "" {
 		return none, nil
 	}
-	out, ok := r.command(capsh, "--print")
+	out, ok := r.cachedCommand(privilegeState(), capsh, "--print")
 	if !ok {
 		return none, nil
 	}
