@@ -9,7 +9,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"net"
 	"os"
 	"strconv"
 	"strings"
@@ -75,44 +74,6 @@ func ask(socket, destination, path string) (Properties, error) {
 	}
 	p := d.properties()
 	return p, d.err
-}
-
-// request sends the call with serial 2 and returns its answer.
-func request(socket, destination string, question []byte) (*decoder, error) {
-	c, err := net.DialTimeout("unix", socket, patience)
-	if err != nil {
-		return nil, err
-	}
-	defer c.Close()
-	if err := c.SetDeadline(time.Now().Add(patience)); err != nil {
-		return nil, err
-	}
-	r := bufio.NewReaderSize(c, 64<<10)
-	if err := greet(c, r); err != nil {
-		return nil, err
-	}
-	calls := [][]byte{}
-	if destination != "" {
-		calls = append(calls, call(1, "org.freedesktop.DBus", "/org/freedesktop/DBus", "org.freedesktop.DBus", "Hello"))
-	}
-	for _, m := range append(calls, question) {
-		if _, err := c.Write(m); err != nil {
-			return nil, err
-		}
-	}
-	for {
-		m, err := read(r)
-		if err != nil {
-			return nil, err
-		}
-		if m.replyTo != 2 {
-			continue // the answer to Hello, and signals
-		}
-		if m.kind != methodReturn {
-			return nil, errors.New("systemd refuses to answer")
-		}
-		return &decoder{b: m.body}, nil
-	}
 }
 
 // greet authenticates as the process's user.

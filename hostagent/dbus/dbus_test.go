@@ -127,6 +127,22 @@ func TestUnit(t *testing.T) {
 	}
 }
 
+func TestConnectionIsKeptAndReplaced(t *testing.T) {
+	socket, _ := serve(t, answer(2, body()), answer(2, body())) // accepts one client
+	for range 2 {
+		if _, err := ask(socket, "", "/x"); err != nil {
+			t.Fatal(err)
+		}
+	}
+	restarted, _ := serve(t, answer(2, body()))
+	c, _ := kept.Load(socket)
+	c.(*conn).Close()
+	kept.Store(restarted, c)
+	if _, err := ask(restarted, "", "/x"); err != nil {
+		t.Errorf("after the connection broke: %v", err)
+	}
+}
+
 func TestBadAnswers(t *testing.T) {
 	refused := answer(2, nil)
 	refused[1] = 3

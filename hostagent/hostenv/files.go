@@ -1,8 +1,8 @@
 package hostenv
 
 import (
+	"crypto/sha256"
 	"encoding/binary"
-	"hash/maphash"
 	"os"
 	"path/filepath"
 	"strings"
@@ -51,9 +51,7 @@ func NewFiles(paths ...string) *Files {
 	return &Files{paths: paths, dirs: map[string]listing{}, blind: map[string]state{}, watch: newWatch()}
 }
 
-var seed = maphash.MakeSeed()
-
-// Stamp is another number after any of the files changed.
+// Stamp is another number after any of the files changed. It is the same in every process.
 func (f *Files) Stamp() uint64 {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -87,7 +85,8 @@ func (f *Files) look() {
 			f.add(name)
 		}
 	}
-	f.stamp = maphash.Bytes(seed, f.buf)
+	sum := sha256.Sum256(f.buf)
+	f.stamp = binary.LittleEndian.Uint64(sum[:])
 }
 
 func (f *Files) add(path string) state {

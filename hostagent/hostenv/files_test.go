@@ -56,3 +56,19 @@ func TestFiles(t *testing.T) {
 		last = now
 	}
 }
+
+func TestFileWithTwoNamesIsNotSeenByItsDirectory(t *testing.T) {
+	path := t.TempDir() + "/shadow"
+	if err := os.WriteFile(path, nil, 0o200); err != nil {
+		t.Fatal(err)
+	}
+	if !onlyInDirectory(path) {
+		t.Skip("the kernel does not tell mount points")
+	}
+	if err := os.Link(path, t.TempDir()+"/other"); err != nil {
+		t.Fatal(err)
+	}
+	if onlyInDirectory(path) || onlyInDirectory(t.TempDir()) {
+		t.Error("a change through the other name, or within a directory, would be missed")
+	}
+}

@@ -68,7 +68,7 @@ func (w *watch) cover(path string) bool {
 	}
 	for {
 		err := w.add(path)
-		if err == nil {
+		if err == nil || errors.Is(err, unix.EACCES) && onlyInDirectory(path) {
 			return w.add(filepath.Dir(path)) == nil
 		}
 		if !errors.Is(err, unix.ENOENT) && !errors.Is(err, unix.ENOTDIR) {
@@ -88,6 +88,14 @@ func (w *watch) cover(path string) bool {
 			return true
 		}
 	}
+}
+
+// onlyInDirectory reports whether a file can be changed only through its directory. A watch
+// on that directory then sees all changes, also of a file that we may not read.
+func onlyInDirectory(path string) bool {
+	var st unix.Statx_t
+	return unix.Statx(unix.AT_FDCWD, path, unix.AT_SYMLINK_NOFOLLOW, unix.STATX_TYPE|unix.STATX_NLINK, &st) == nil &&
+		st.Mode&unix.S_IFMT == unix.S_IFREG && st.Nlink == 1 && st.Attributes_mask&^st.Attributes&unix.STATX_ATTR_MOUNT_ROOT != 0
 }
 
 func (w *watch) add(path string) error {

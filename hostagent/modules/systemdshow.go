@@ -57,6 +57,11 @@ func (u *unit) show() (*ran, error) {
 	shownUnits.mu.Lock()
 	kept := shownUnits.kept[key]
 	shownUnits.mu.Unlock()
+	if kept == nil {
+		if kept = loadShown(u.Cache, key, before); kept != nil {
+			keepShown(key, kept)
+		}
+	}
 	if kept != nil {
 		if out, ok := kept.again(before); ok {
 			return &ran{stdout: []byte(out)}, nil
@@ -71,13 +76,18 @@ func (u *unit) show() (*ran, error) {
 	if err != nil || !sameUnit(before, after) || !slices.Contains(fresh.lines, "Id="+plainText(after["Id"])) {
 		return r, nil
 	}
+	key.answer(u.Cache, after).save(string(r.stdout))
+	keepShown(key, fresh)
+	return r, nil
+}
+
+func keepShown(key shownKey, s *shownUnit) {
 	shownUnits.mu.Lock()
+	defer shownUnits.mu.Unlock()
 	if shownUnits.kept == nil || len(shownUnits.kept) >= maxShown {
 		shownUnits.kept = map[shownKey]*shownUnit{}
 	}
-	shownUnits.kept[key] = fresh
-	shownUnits.mu.Unlock()
-	return r, nil
+	shownUnits.kept[key] = s
 }
 
 // shownKey is the key of the unit's output in the cache; false where it must not be cached.
@@ -99,7 +109,8 @@ func (u *unit) shownKey() (shownKey, bool) {
 		return k, false
 	}
 	k.systemctl = fmt.Sprint(u.systemctl[0], info.Size(), info.ModTime().UnixNano())
-	k.environ = strings.Join(u.Environ, "\x00")
+	// SUDO_COMMAND has a random mark in each worker.
+	k.environ = strings.Join(slices.DeleteFunc(slices.Clone(u.Environ), func(kv string) bool { return strings.HasPrefix(kv, "SUDO_COMMAND=") }), "\x00")
 	if zone, err := os.Lstat("/etc/localtime"); err == nil {
 		target, _ := os.Readlink("/etc/localtime")
 		k.zone = fmt.Sprint(target, zone.ModTime().UnixNano())

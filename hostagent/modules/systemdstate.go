@@ -1,6 +1,7 @@
 package modules
 
 import (
+	"fmt"
 	"path/filepath"
 	"strings"
 	"sync"
@@ -55,9 +56,14 @@ func (u *unit) fileState() (string, bool) {
 	if k, ok := s.known[name]; ok && k.identity == id {
 		return k.state, true
 	}
-	state, err := dbus.FileState(name)
-	if err != nil {
-		return "", false
+	saved := newUnitAnswer(u.Cache, "is-enabled "+name, fmt.Sprint(id, s.dirsStamp, s.linksStamp))
+	state, ok := saved.load()
+	if !ok {
+		var err error
+		if state, err = dbus.FileState(name); err != nil {
+			return "", false
+		}
+		saved.save(state)
 	}
 	if len(s.known) < maxFileStates {
 		s.known[name] = fileState{id, state}

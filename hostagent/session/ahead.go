@@ -227,6 +227,20 @@ func (a *readAhead) wait() {
 	}
 }
 
+// waitBriefly lets a few pending lines be written before the next sub-task. Else both need a
+// worker at once, and a second worker costs sudo and a Python server of its own.
+func (a *readAhead) waitBriefly() {
+	a.mu.Lock()
+	logged := a.logged
+	a.mu.Unlock()
+	if logged != nil {
+		select {
+		case <-logged:
+		case <-time.After(stopWithin):
+		}
+	}
+}
+
 // log writes lines until there are no more.
 func (a *readAhead) log(s *agentSession) {
 	s.agent.busy.add(1)

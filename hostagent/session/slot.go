@@ -60,6 +60,9 @@ func (l *link) slot() {
 			waiting = false
 			l.slotBusy()
 			l.ahead.stop()
+			if m.Become != nil {
+				l.ahead.waitBriefly()
+			}
 			t.Task = r.Body()
 			err = l.task(s, t, m)
 		case *wire.Collect:
