@@ -25,11 +25,13 @@ import (
 
 	"volant/controller/record"
 	"volant/controller/server/sample"
+	"volant/controller/server/store/storetest"
 )
 
 var (
 	measure  = flag.Bool("measure", false, "measure the pages of a year of runs (make bench-pages)")
 	yearRuns = flag.Int("runs", 2000, "runs of that year, on 500 hosts each")
+	idleFor  = flag.Duration("idle", time.Minute, "how long the idle server is measured; 0 leaves that out")
 )
 
 const (
@@ -53,6 +55,12 @@ func TestMeasure(t *testing.T) {
 	large := writeLarge(t, records, hosts, groups)
 	t.Logf("%d runs x %d hosts written in %.0f s", *yearRuns, benchHosts, time.Since(begun).Seconds())
 
+	if storetest.OnPostgres() {
+		if err := os.WriteFile(filepath.Join(dir, "server.yml"), []byte("database: "+storetest.URL(t)), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		t.Log("on PostgreSQL, whose own memory and processor time are not counted")
+	}
 	s := startServer(t, dir)
 	t.Logf("first page after the start of the program: %.2f s", s.ready.Seconds())
 	begun = time.Now()
@@ -75,7 +83,9 @@ func TestMeasure(t *testing.T) {
 		median, slowest := s.times(t, p.path, 40)
 		t.Logf("%-32s median %6.1f ms, slowest %6.1f ms (wanted: %d ms)", p.name, ms(median), ms(slowest), p.most.Milliseconds())
 	}
-	s.idle(t)
+	if *idleFor > 0 {
+		s.idle(t)
+	}
 	s.crowd(t, records, hosts, groups)
 }
 
@@ -252,11 +262,11 @@ func (s *program) used(t *testing.T) (cpu time.Duration, memory int) {
 // idle measures a server that nobody asks.
 func (s *program) idle(t *testing.T) {
 	t.Helper()
-	time.Sleep(2 * time.Minute) // memory goes back to the system
+	time.Sleep(2 * *idleFor) // memory goes back to the system
 	before, _ := s.used(t)
-	time.Sleep(time.Minute)
+	time.Sleep(*idleFor)
 	after, memory := s.used(t)
-	t.Logf("idle: %d MB, %d ms of processor time in a minute (wanted: 60 MB, none)", memory, (after - before).Milliseconds())
+	t.Logf("idle: %d MB, %d ms of processor time in %s (wanted: 60 MB, none)", memory, (after - before).Milliseconds(), *idleFor)
 }
 
 // crowd measures many readers while many runs go on.

@@ -97,7 +97,9 @@ func (a *Access) Guard(next http.Handler) http.Handler {
 		}
 		path := partsOf(r.URL)
 		p, err := a.who(r)
+		_, down := a.db.Down()
 		switch {
+		case err != nil && down && isOpen(path): // /metrics must be able to say so
 		case err != nil && !isMistake(err):
 			a.log.Error("It cannot be found out who makes a request", "error", err)
 			a.refuse(w, r, http.StatusServiceUnavailable, errors.New("The database does not answer. The log of the server says more.")) //nolint:staticcheck // shown as it is

@@ -27,6 +27,13 @@ func MarkIndexed(ctx context.Context, tx *sql.Tx, id string, at Location) (bool,
 	return len(marked) > 0, err
 }
 
+// Postpone has servers try a record that could not be read only once an hour. One of a later
+// release may be able to.
+func (a *Archive) Postpone(ctx context.Context, id string) error {
+	_, err := a.update(ctx, "UPDATE records SET index_due = "+a.db.NowSQL()+" + $1 WHERE id = $2 AND index_due > 0 RETURNING id", time.Hour.Milliseconds(), id)
+	return err
+}
+
 // indexDue indexes the records that no server is about to index, the oldest first. Each is
 // reserved for a while, so that servers do not read the same one.
 func (a *Archive) indexDue(ctx context.Context, index func(ctx context.Context, id string) error) (failed error) {

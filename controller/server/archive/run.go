@@ -111,21 +111,23 @@ func (a *Archive) renew(ctx context.Context) error {
 	return err
 }
 
-// expirer returns a function that marks records as abandoned when their lease has ended. It
-// does so only after the database has answered for the time of a lease: during an outage,
-// no server could renew one.
+// expirer returns a function that marks records as abandoned when their lease has ended. No
+// server could renew a lease while the database was stalled or down, so they get time for that.
 func (a *Archive) expirer() func(context.Context) error {
-	var since, last time.Time
+	var last, graceEnd time.Time
+	failed := false
 	return func(ctx context.Context) error {
 		now, err := a.db.Now(ctx)
-		if err != nil {
-			last = time.Time{}
+		switch {
+		case err != nil:
+			failed = true
 			return err
+		case failed: // they have to reconnect first
+			failed, graceEnd = false, now.Add(a.Lease*5/2)
+		case now.Sub(last) > a.Lease/2 && graceEnd.Before(now.Add(a.Lease)):
+			graceEnd = now.Add(a.Lease)
 		}
-		if now.Sub(last).Abs() > a.Lease/2 {
-			since = now
-		}
-		if last = now; now.Sub(since) < a.Lease {
+		if last = now; now.Before(graceEnd) {
 			return nil
 		}
 		ids, err := a.update(ctx, `UPDATE records SET state = 'abandoned', revision = revision + 1, index_due = 1 WHERE id IN

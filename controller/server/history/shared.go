@@ -128,13 +128,10 @@ func (h *History) readStored(ctx context.Context, id string) (archive.Location, 
 		return at, nil, err
 	}
 	r, err := at.Dir.Read(id)
-	if err == nil {
-		return at, r, nil
+	if err != nil {
+		return at, nil, errors.Join(fmt.Errorf("%w: %w", ErrRecord, err), h.archive.Postpone(ctx, id))
 	}
-	return at, nil, errors.Join(fmt.Errorf("%w: %w", ErrRecord, err), h.db.Write(ctx, func(tx *sql.Tx) error {
-		_, err := archive.MarkIndexed(ctx, tx, id, at) // or all servers would try it for ever
-		return err
-	}))
+	return at, r, nil
 }
 
 // readFacts reads facts that a record of any server names; nil if they are not kept any more.

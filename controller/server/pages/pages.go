@@ -48,7 +48,7 @@ type Options struct {
 type Pages struct {
 	Options
 	templates map[string]*template.Template
-	static    map[string]asset // by path
+	static    map[string]asset // by path, and by name
 	reports   reportCache
 	mains     mainCache
 }
@@ -75,6 +75,7 @@ func New(o Options) (*Pages, error) {
 		at := "/static/" + hex.EncodeToString(sum[:6]) + "/" + f.Name()
 		kind := map[string]string{".css": "text/css; charset=utf-8", ".js": "text/javascript; charset=utf-8", ".svg": "image/svg+xml"}[path.Ext(f.Name())]
 		hashed[f.Name()], p.static[at] = at, asset{kind, body}
+		p.static[f.Name()] = p.static[at]
 	}
 	funcs := functions()
 	funcs["static"] = func(name string) string { return hashed[name] }
@@ -241,11 +242,16 @@ func (p *Pages) outage(w http.ResponseWriter, r *http.Request) {
 
 func (p *Pages) asset(w http.ResponseWriter, r *http.Request) {
 	a, ok := p.static[r.URL.Path]
+	caching := "public, max-age=31536000, immutable" // the address has the content's digest
+	if !ok && p.History.Archive() != nil {           // during an upgrade, a server of another release may have made the page
+		a, ok = p.static[path.Base(r.URL.Path)]
+		caching = "no-store"
+	}
 	if !ok {
 		http.NotFound(w, r)
 		return
 	}
 	w.Header().Set("Content-Type", a.kind)
-	w.Header().Set("Cache-Control", "public, max-age=31536000, immutable") // the address has the content's digest
+	w.Header().Set("Cache-Control", caching)
 	http.ServeContent(w, r, "", time.Time{}, bytes.NewReader(a.body))
 }

@@ -1,0 +1,39 @@
+package backup_test
+
+import (
+	"errors"
+	"os"
+	"path/filepath"
+	"testing"
+
+	"github.com/klauspost/compress/zstd"
+
+	"volant/controller/record"
+	"volant/controller/server/backup"
+	"volant/controller/server/history"
+	"volant/controller/server/store/storetest"
+)
+
+// TestFirstExport imports a file that commit 127ec27 wrote, where the format began.
+func TestFirstExport(t *testing.T) {
+	dir := t.TempDir()
+	path := filepath.Join(dir, "first.db")
+	packed, err := os.ReadFile("testdata/export-127ec27.db.zst")
+	plain, zerr := zstd.DecodeTo(nil, packed)
+	db, derr := storetest.Open(t, filepath.Join(dir, "volant.db"))
+	if err := errors.Join(err, zerr, derr, os.WriteFile(path, plain, 0o600)); err != nil {
+		t.Fatal(err)
+	}
+	if err := backup.Import(t.Context(), db, dir, path); err != nil || !backup.IsExport(path) {
+		t.Fatalf("it is not taken as an export: %v", err)
+	}
+	h := history.New(db, record.Dir(filepath.Join(dir, "records")))
+	runs, err := h.Runs(t.Context(), history.Query{})
+	if err != nil || len(runs) != 1 {
+		t.Fatalf("runs: %v, %v", runs, err)
+	}
+	r, err := h.Report(t.Context(), runs[0].ID)
+	if err = errors.Join(err, db.Close()); err != nil || r.End == nil || len(r.Tasks) == 0 {
+		t.Errorf("its record: %+v, %v", r, err)
+	}
+}

@@ -1,0 +1,231 @@
+package live_test
+
+import (
+	"bytes"
+	"context"
+	"crypto/rand"
+	"database/sql"
+	"errors"
+	"io/fs"
+	"log/slog"
+	"os"
+	"path/filepath"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"volant/controller/record"
+	"volant/controller/server/history"
+	"volant/controller/server/live"
+	"volant/controller/server/sample"
+	"volant/controller/server/store"
+	"volant/controller/server/store/storetest"
+)
+
+func must(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+func eventually(t *testing.T, what string, is func() bool) {
+	t.Helper()
+	for end := time.Now().Add(time.Minute); !is(); time.Sleep(20 * time.Millisecond) {
+		if time.Now().After(end) {
+			t.Fatal("this never came true: " + what)
+		}
+	}
+}
+
+// node is the part of a server that deals with records.
+type node struct {
+	*history.History
+	*live.Watcher
+	t    *testing.T
+	db   *store.DB
+	dir  string
+	stop func() // it tells nobody, as if the server were killed
+}
+
+const lease = 3 * time.Second
+
+func startNode(t *testing.T, url, dir string) *node {
+	t.Helper()
+	if dir == "" {
+		dir = filepath.Join(t.TempDir(), "records")
+	}
+	n := &node{t: t, db: storetest.Connect(t, url), dir: dir}
+	n.History = history.New(n.db, record.Dir(dir))
+	n.Archive().Lease = lease
+	n.Watcher = live.New(n.History, slog.New(slog.NewTextHandler(t.Output(), nil)))
+	ctx, cancel := context.WithCancel(t.Context())
+	done := make(chan error, 1)
+	go func() { done <- n.Watch(ctx) }() // ends with stop
+	n.stop = sync.OnceFunc(func() {
+		cancel()
+		must(t, errors.Join(<-done, n.Archive().Close()))
+	})
+	t.Cleanup(n.stop)
+	<-n.Ready()
+	return n
+}
+
+// lists waits until the index has a run in a state.
+func (n *node) lists(id string, state record.State) {
+	n.t.Helper()
+	eventually(n.t, id+" is listed as "+string(state), func() bool {
+		var is record.State
+		return n.db.Read().QueryRow("SELECT state FROM runs WHERE id = $1", id).Scan(&is) == nil && is == state
+	})
+}
+
+// follows waits until the live view of a run has so many tasks.
+func (n *node) follows(id string, tasks int) {
+	n.t.Helper()
+	eventually(n.t, id+" is followed", func() (is bool) {
+		if run := n.Get(id); run != nil {
+			run.View(func(r *record.Report, _ uint64) { is = len(r.Tasks) == tasks })
+		}
+		return is
+	})
+}
+
+// has compares the record that n reads with a file.
+func (n *node) has(id, original string) {
+	n.t.Helper()
+	dir, err := n.Record(n.t.Context(), id)
+	must(n.t, err)
+	got, err := os.ReadFile(dir.Path(id))
+	want, werr := os.ReadFile(record.Dir(original).Path(id))
+	if must(n.t, errors.Join(err, werr)); !bytes.Equal(got, want) {
+		n.t.Errorf("%s has %d bytes, and the original %d", id, len(got), len(want))
+	}
+}
+
+func changing(hosts ...string) sample.Run {
+	task := sample.Task{Name: "Größe \x00 \xff", On: func(string) sample.Outcome { return sample.Outcome{Is: record.Changed} }}
+	return sample.Run{Hosts: hosts, Tasks: []sample.Task{task, task}, Facts: func(string) map[string]string { return map[string]string{"kernel": "6.1"} }}
+}
+
+// TestDeadServer follows a run of another server, which dies and comes back.
+func TestDeadServer(t *testing.T) {
+	t.Parallel()
+	url := storetest.URL(t)
+	a, b := startNode(t, url, ""), startNode(t, url, "")
+	var long strings.Builder
+	for range 300 {
+		long.WriteString(rand.Text())
+	}
+	run, err := sample.Begin(a.dir, changing("web1", "odd\x00\xff", long.String()))
+	must(t, err)
+	id := run.ID()
+	run.Step()
+	b.follows(id, 2)
+	b.lists(id, record.StateRunning)
+
+	a.stop()
+	b.lists(id, record.StateInterrupted)
+	eventually(t, "the live view ends", func() bool { return b.Get(id) == nil })
+	if r, err := b.Report(t.Context(), id); err != nil || r.State != record.StateInterrupted || len(r.Tasks) != 2 {
+		t.Fatalf("without its server: %+v, %v", r, err)
+	}
+
+	a = startNode(t, url, a.dir)
+	b.lists(id, record.StateRunning)
+	run.Step()
+	b.follows(id, 3)
+	must(t, run.End())
+	b.lists(id, record.StateChanged)
+	b.has(id, a.dir)
+	if h, err := b.Host(t.Context(), "web1"); err != nil || h.Facts == nil || h.Kernel != "6.1" {
+		t.Errorf("facts on the other server: %+v, %v", h, err)
+	}
+	if found, err := b.Search(t.Context(), "GRÖß"); err != nil || len(found.Findings) == 0 {
+		t.Errorf("search: %+v, %v", found, err)
+	}
+}
+
+// TestOutage has runs end, begin and go on while PostgreSQL is gone for longer than a lease.
+func TestOutage(t *testing.T) {
+	t.Parallel()
+	pg := storetest.Start(t)
+	url := pg.Database(t)
+	a, b := startNode(t, url, ""), startNode(t, url, "")
+	ends, err := sample.Begin(a.dir, changing("web1"))
+	must(t, err)
+	goesOn, err := sample.Begin(a.dir, changing("web2"))
+	must(t, err)
+	b.follows(ends.ID(), 1)
+	b.follows(goesOn.ID(), 1)
+	view := b.Get(goesOn.ID())
+
+	pg.Stop(t)
+	goesOn.Step()
+	must(t, ends.End())
+	whole, err := sample.Write(a.dir, changing("web3"))
+	must(t, err)
+	a.has(whole, a.dir)
+	if _, err := b.Record(t.Context(), whole); err == nil || errors.Is(err, fs.ErrNotExist) {
+		t.Errorf("a record that may exist: %v", err)
+	}
+	time.Sleep(lease)
+	pg.Resume(t)
+
+	b.lists(ends.ID(), record.StateOK)
+	b.lists(whole, record.StateChanged)
+	b.follows(goesOn.ID(), 2)
+	if b.Get(goesOn.ID()) != view {
+		t.Error("the outage interrupted a run")
+	}
+	b.has(ends.ID(), a.dir)
+	b.has(whole, a.dir)
+	must(t, goesOn.End())
+}
+
+// TestReceived sends each segment of a record to another server.
+func TestReceived(t *testing.T) {
+	t.Parallel()
+	url, laptop := storetest.URL(t), t.TempDir()
+	nodes := []*node{startNode(t, url, ""), startNode(t, url, "")}
+	id, err := sample.Write(laptop, changing("web1"))
+	must(t, err)
+	r, err := record.Open(record.Dir(laptop).Path(id))
+	must(t, err)
+	first, err := r.Segments(0, 1)
+	must(t, err)
+	rest, err := r.Segments(int64(len(first)), 1<<20)
+	must(t, errors.Join(err, r.Close()))
+
+	size, _, err := nodes[0].Archive().Receive(t.Context(), id, "ana", 0, first)
+	must(t, err)
+	if nodes[1].Find(t.Context(), id) == nil {
+		t.Error("the other server does not have the run at once")
+	}
+	_, _, err = nodes[1].Archive().Receive(t.Context(), id, "ana", 0, first)
+	if refused, ok := errors.AsType[*record.Refused](err); !ok || refused.Size != size {
+		t.Errorf("sent twice: %v", err)
+	}
+	if _, _, err := nodes[1].Archive().Receive(t.Context(), id, "ben", size, rest); err == nil {
+		t.Error("somebody else added to the record")
+	}
+	_, _, err = nodes[1].Archive().Receive(t.Context(), id, "ana", size, rest)
+	must(t, err)
+	nodes[0].lists(id, record.StateChanged)
+	nodes[0].has(id, laptop)
+
+	must(t, nodes[0].db.Write(t.Context(), func(tx *sql.Tx) error {
+		_, err := tx.Exec("UPDATE runs SET state = 'marked'")
+		return err
+	}))
+	must(t, errors.Join(nodes[0].Add(t.Context(), id), nodes[1].Add(t.Context(), id)))
+	nodes[0].lists(id, "marked") // nobody has indexed it again
+	must(t, nodes[1].Reindex(t.Context(), func(int, int) {}))
+	nodes[0].lists(id, record.StateChanged)
+
+	must(t, nodes[0].Forget(t.Context(), id))
+	if _, err := nodes[1].Record(t.Context(), id); !errors.Is(err, fs.ErrNotExist) {
+		t.Errorf("after it was removed: %v", err)
+	}
+}

@@ -1,0 +1,57 @@
+package store_test
+
+import (
+	"errors"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+
+	"volant/controller/server/store"
+	"volant/controller/server/store/storetest"
+)
+
+// TestLaterRelease uses a database that a later release has migrated.
+func TestLaterRelease(t *testing.T) {
+	t.Parallel()
+	url, path := storetest.URL(t), filepath.Join(t.TempDir(), "volant.db")
+	for _, open := range []func() (*store.DB, error){
+		func() (*store.DB, error) { return store.Open(t.Context(), path) },
+		func() (*store.DB, error) { return store.Connect(t.Context(), url, "") },
+	} {
+		const insert = "INSERT INTO pause (id, who, reason, since) VALUES ($1, '', '', 0)"
+		running, err := open()
+		must(t, err)
+		must(t, exec(t, running, insert, 1))
+		must(t, exec(t, running, "ALTER TABLE pause ADD COLUMN later TEXT NOT NULL DEFAULT ''; INSERT INTO goose_db_version (version_id, is_applied) VALUES (9999, true)"))
+		must(t, exec(t, running, insert, 2))
+		restarted, err := open()
+		must(t, err)
+		must(t, exec(t, restarted, insert, 3))
+		if err := store.Transfer(t.Context(), running, restarted, nil); err == nil || !strings.Contains(err.Error(), "later release") {
+			t.Errorf("an export that would lack a column: %v", err)
+		}
+		must(t, errors.Join(exec(t, running, "UPDATE compatibility SET oldest = 9999"), running.Close(), restarted.Close()))
+		if _, err := open(); err == nil || !strings.Contains(err.Error(), "later release") {
+			t.Errorf("after a migration that is not compatible: %v", err)
+		}
+	}
+}
+
+// TestMigrationsOnlyAdd holds migrations to what the release before can run on.
+func TestMigrationsOnlyAdd(t *testing.T) {
+	comment := regexp.MustCompile(`--.*`)
+	additive := regexp.MustCompile(`^($|CREATE TABLE |CREATE INDEX |DROP INDEX |UPDATE |ALTER TABLE \w+ ADD COLUMN \w+ (\S+$|.* DEFAULT ))`)
+	files, err := filepath.Glob("migrations/*.sql")
+	must(t, err)
+	for _, file := range files[16:] {
+		text, err := os.ReadFile(file)
+		must(t, err)
+		for statement := range strings.SplitSeq(comment.ReplaceAllString(string(text), ""), ";") {
+			if !additive.MatchString(strings.TrimSpace(statement)) && !strings.Contains(string(text), "UPDATE compatibility") {
+				t.Errorf("%s may break the release before; see 00016_compatibility.sql: %s", file, statement)
+			}
+		}
+	}
+}
