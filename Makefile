@@ -69,6 +69,17 @@ fuzz: ## every fuzz target, and templates against ansible-core, for T each (make
 chaos: ## random faults against real agents: every sub-task ran once or is reported lost (make chaos SEED=n RUNS=n)
 	@scripts/chaos.sh "$(SEED)" "$(RUNS)"
 
+.PHONY: chaos-servers e2e-servers bench-servers
+chaos-servers: build ## three servers on PostgreSQL, killed, frozen and cut off at random: nothing lost, nothing twice (SEED=n RUNS=n)
+	@$(GO) test -c -o bin/servers.test ./e2e/servers
+	@VOLANT_BIN=$(CURDIR)/bin bin/servers.test -test.run TestChaos -servers.seed $(or $(SEED),1) -servers.runs $(or $(RUNS),100)
+
+e2e-servers: build ## the slow tests of several servers, with PostgreSQL stopped for OUTAGE (2m)
+	@VOLANT_BIN=$(CURDIR)/bin $(GO) test ./e2e/servers -count=1 -timeout 0 -v -args -servers.outage $(or $(OUTAGE),2m)
+
+bench-servers: build ## one, two and three servers on PostgreSQL: idle cost, click to first task, many runs, take-over (SERVERS=n for one number)
+	@for n in $(or $(SERVERS),1 2 3); do VOLANT_BIN=$(CURDIR)/bin $(GO) test ./e2e/servers -run TestFigures -count=1 -v -args -servers.figures $$n || exit 1; done
+
 soak: ## the same runs again and again for T: memory, descriptors and goroutines of both ends stay flat (make soak T=10m)
 	@scripts/soak.sh $(T)
 
@@ -114,8 +125,8 @@ bench-pages: build ## pages of `volant serve` with a year of runs, in time and m
 	@VOLANT_TEST_POSTGRES=$(POSTGRES) VOLANT_BIN=$(CURDIR)/bin $(GO) test ./e2e/browser -run 'TestMeasure|TestDrawn' -count=1 -timeout 60m -v -measure -runs $(or $(RUNS),2000)
 
 bench-serve: T := $(if $(filter command line environment,$(origin T)),$(T),5m)
-bench-serve: build ## schedules of `volant serve` on 500 simulated hosts for T (5m), 2,000 runs an hour, the server killed every minute: none late, lost or doubled (SEED=n)
-	@VOLANT_BIN=$(CURDIR)/bin $(GO) test ./e2e/serve -run TestSchedules -count=1 -timeout 0 -v -args -serve.time $(T) -serve.seed $(or $(SEED),1)
+bench-serve: build ## schedules of `volant serve` on 500 simulated hosts for T (5m), 2,000 runs an hour, the server killed every minute: none late, lost or doubled (SEED=n; SERVERS=n on PostgreSQL)
+	@VOLANT_BIN=$(CURDIR)/bin $(GO) test ./e2e/serve -run TestSchedules -count=1 -timeout 0 -v -args -serve.time $(T) -serve.seed $(or $(SEED),1) -serve.servers $(or $(SERVERS),0)
 
 bench-relay: build ## 1,000 and 10,000 simulated agents that call `volant serve`, which is killed and started again (AGENTS_CALLING=n for one number)
 	@VOLANT_BIN=$(CURDIR)/bin $(GO) test ./e2e/relay -run TestComeBack -count=1 -timeout 30m -v -args -relay.agents $(or $(AGENTS_CALLING),1000$(comma)10000)

@@ -46,7 +46,7 @@ func completionMain(_ context.Context, p *process, args []string) error {
 var choices = map[string][]string{
 	"volant agent":      {"status", "upgrade", "keys", "uninstall"},
 	"volant completion": {"bash", "zsh", "fish"},
-	"volant serve":      {"admin", "backup", "restore", "secret", "reindex", "export", "import", "check", "schema", "convert"},
+	"volant serve":      {"admin", "backup", "restore", "secret", "reindex", "export", "import", "check", "schema", "convert", "servers", "drain", "undrain", "shut-out"},
 }
 
 // words are the spellings of a command's options, those of them that take a value, and

@@ -39,17 +39,19 @@ const (
 
 // bench is a server on simulated hosts.
 type bench struct {
-	t       *testing.T
-	bin     string
-	dir     string // the data directory
-	project string
-	log     *os.File
-	server  *exec.Cmd
-	begun   time.Time
-	downs   []span
-	seen    map[string]*record.Summary // records that were read
-	used    time.Duration              // processor time of servers
-	runs    time.Duration              // and of their runs
+	t        *testing.T
+	bin      string
+	dir      string // the data directory
+	project  string
+	log      *os.File
+	server   *exec.Cmd
+	others   []*bench // further servers, which are not killed
+	database string   // URL of PostgreSQL; "": SQLite
+	begun    time.Time
+	downs    []span
+	seen     map[string]*record.Summary // records that were read
+	used     time.Duration              // processor time of servers
+	runs     time.Duration              // and of their runs
 }
 
 // span is a time without a server: from the kill until the next process has begun. What
@@ -70,7 +72,9 @@ func TestSchedules(t *testing.T) {
 	if b.log, err = os.Create(filepath.Join(t.TempDir(), "log")); err != nil {
 		t.Fatal(err)
 	}
+	b.share()
 	b.start()
+	b.startOthers()
 	time.Sleep(3 * time.Second)
 	firstMemory := b.memory()
 	fmt.Printf("%d simulated hosts, %d jobs, seed %d; the server takes %d MB\n", hosts, minutely+slowly, *seed, firstMemory)
@@ -96,6 +100,10 @@ func TestSchedules(t *testing.T) {
 	lastMemory := b.memory()
 	s := b.count(end)
 	b.stop()
+	for _, o := range b.others {
+		o.stop()
+		b.used, b.runs = b.used+o.used, b.runs+o.runs
+	}
 	for _, w := range s.wrong[:min(len(s.wrong), 50)] {
 		fmt.Println(w)
 	}
@@ -188,12 +196,17 @@ func (b *bench) write() {
 		fmt.Fprintf(&jobs, "  j%02d: {playbook: p%02d.yml, limit: g%02d, schedules: [{every: %s, spread: %s, missed: once}]}\n", i, i%playbooks, i, every, every)
 	}
 	b.put(b.project, "volant.yml", jobs.String())
+	b.configure()
+}
+
+// configure writes the settings of the server.
+func (b *bench) configure() {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		b.t.Fatal(err)
 	}
 	_ = l.Close() // a free port
-	b.put(b.dir, "server.yml", fmt.Sprintf("listen: %s\nprojects:\n  bench: {path: %s}\n", l.Addr(), b.project))
+	b.put(b.dir, "server.yml", fmt.Sprintf("listen: %s\ndatabase: %q\nprojects:\n  bench: {path: %s}\n", l.Addr(), b.database, b.project))
 }
 
 // first runs each job once: on which hosts it runs is known then.

@@ -74,6 +74,9 @@ func (b *bench) count(until time.Time) *sums {
 			}
 			delay := runs[0].Begun.Sub(at)
 			for _, d := range b.downs {
+				if filepath.Dir(filepath.Dir(runs[0].Path)) != b.dir { // its server was never away
+					break
+				}
 				if without := earlier(d.to, runs[0].Begun).Sub(later(d.from, at)); without > 0 {
 					delay -= without
 				}
@@ -141,12 +144,21 @@ func (b *bench) records() map[int64][]*record.Summary {
 		}
 		out[r.Request] = append(out[r.Request], r)
 	}
+	for _, o := range b.others {
+		for request, runs := range o.records() {
+			out[request] = append(out[request], runs...)
+		}
+	}
 	return out
 }
 
 // firings are the planned times of each job.
 func (b *bench) firings() map[string]map[time.Time]firing {
-	db, err := sql.Open("sqlite", "file:"+filepath.Join(b.dir, "volant.db")+"?_pragma=busy_timeout(10000)&_pragma=query_only(1)")
+	engine, name := "sqlite", "file:"+filepath.Join(b.dir, "volant.db")+"?_pragma=busy_timeout(10000)&_pragma=query_only(1)"
+	if b.database != "" {
+		engine, name = "pgx", b.database
+	}
+	db, err := sql.Open(engine, name)
 	if err != nil {
 		b.t.Fatal(err)
 	}

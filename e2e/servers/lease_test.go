@@ -1,0 +1,105 @@
+package servers_test
+
+import (
+	"flag"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"volant/controller/lease"
+)
+
+var outage = flag.Duration("servers.outage", 0, "for how long TestOutage stops PostgreSQL; also enables the other slow tests")
+
+const retried = "  site: {retry: true}\n"
+
+func slow(t *testing.T) {
+	t.Helper()
+	if *outage == 0 {
+		t.Skip("make e2e-servers runs this")
+	}
+	t.Parallel()
+}
+
+// stoppedItself expects that a run got no further than its first task, and ended by its lease.
+func (n *node) stoppedItself(q request) {
+	n.t.Helper()
+	s := n.recordEnds(q.run)
+	if got := n.done("h1", q.id); got != "1" || s.End == nil || !strings.Contains(s.End.Error, lease.ErrLost.Error()) {
+		n.t.Errorf("the old run has done steps %q, and ended with %+v", got, s.End)
+	}
+}
+
+// TestCutOff: a server that is cut off cannot know that it was replaced. The agent stops its run
+// when the retry arrives.
+func TestCutOff(t *testing.T) {
+	t.Parallel()
+	s := newSite(t, 1, retried)
+	a := s.add()
+	id, _ := a.askHeld("site")
+	b := s.add()
+	a.cut.Store(true)
+	first := s.ends(id, "interrupted")
+	if q := s.ends(first.retry, "changed"); q.server != b.id || s.done("h1", q.id) != "123" {
+		t.Errorf("the retry: %+v", q)
+	}
+	a.stoppedItself(first)
+}
+
+// TestFrozen: a machine that wakes does not go on, although no other run has been on the host.
+func TestFrozen(t *testing.T) {
+	slow(t)
+	s := newSite(t, 1, "  site: {}\n")
+	a := s.add()
+	id, release := a.askHeld("site")
+	s.add()
+	a.signal(syscall.SIGSTOP, true)
+	release()
+	q := s.ends(id, "interrupted")
+	a.signal(syscall.SIGCONT, true)
+	a.stoppedItself(q)
+	if next := s.ends(a.ask("site"), "changed"); q.retry != 0 || next.server != a.id {
+		t.Errorf("without retry: %+v; then %+v", q, next)
+	}
+}
+
+// TestRestart: a quick restart ends no run.
+func TestRestart(t *testing.T) {
+	slow(t)
+	s := newSite(t, 1, retried)
+	a := s.add()
+	id, release := a.askHeld("site")
+	s.add()
+	a.kill(false)
+	a.start()
+	time.Sleep(10 * time.Second) // longer than a lease
+	release()
+	if q := s.ends(id, "changed"); q.retry != 0 || q.text != "" {
+		t.Errorf("%+v", q)
+	}
+}
+
+// TestOutage: runs go on without PostgreSQL, and none is taken over when it returns, even from
+// a server that connects later than the others.
+func TestOutage(t *testing.T) {
+	slow(t)
+	s := newSite(t, 1, "  short: {retry: true, parallel: true}\n  long: {retry: true, parallel: true}\n")
+	a, _ := s.add(), s.add()
+	long, releaseLong := a.askHeld("long")
+	short, releaseShort := a.askHeld("short")
+	s.pg.Stop(t)
+	time.Sleep(*outage)
+	releaseShort()
+	s.until("the run ends without the database", func() bool { return s.done("h1", short) == "123" })
+	a.cut.Store(true)
+	s.resumeDatabase()
+	time.Sleep(12 * time.Second)
+	a.cut.Store(false)
+	s.ends(short, "changed")
+	releaseLong()
+	s.ends(long, "changed")
+	if odd := s.requests("q.attempt > 1 OR q.error <> ''"); len(odd) > 0 {
+		t.Errorf("%+v", odd)
+	}
+}

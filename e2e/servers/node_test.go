@@ -1,0 +1,172 @@
+package servers_test
+
+import (
+	"fmt"
+	"net"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"sync/atomic"
+	"syscall"
+	"time"
+
+	"volant/controller/record"
+)
+
+// node is one server. It reaches PostgreSQL through a proxy of its own.
+type node struct {
+	*site
+	id, dir, logs  string
+	address, relay string
+	cut            atomic.Bool // the proxy passes nothing on, and closes nothing
+	process        *os.Process
+	ended          chan struct{}
+	runs           []*os.Process // that its processes have started
+}
+
+// add starts another server, with the seal key of the first.
+func (s *site) add() *node {
+	s.t.Helper()
+	n := &node{site: s, dir: s.t.TempDir(), logs: s.t.TempDir(), address: s.freeAddress(), relay: s.freeAddress()}
+	s.write(n.dir, "server.yml", fmt.Sprintf("listen: %s\ndatabase: %q\nrelay: {listen: %q, address: %[3]q}\nprojects:\n  infra: {path: %q}\n",
+		n.address, strings.Replace(s.url, s.pg.Addr, n.proxy(), 1), n.relay, s.project))
+	if len(s.nodes) > 0 {
+		s.write(n.dir, "seal.key", s.read(s.nodes[0].dir, "seal.key"))
+	}
+	s.nodes = append(s.nodes, n)
+	s.t.Cleanup(func() {
+		n.kill(true)
+		if log := s.read(n.logs, "log"); s.t.Failed() {
+			s.t.Logf("the log of %s ends with:\n%s", n.id, log[max(0, len(log)-5000):])
+		}
+	})
+	n.start()
+	n.id = strings.TrimSpace(s.read(n.dir, "cluster.id"))
+	if s.client == nil {
+		s.until("the link is printed", func() bool { return strings.Contains(s.read(n.logs, "log"), "counts once") })
+		s.login(n)
+	}
+	return n
+}
+
+func (n *node) start() {
+	n.t.Helper()
+	starts := func() int { return strings.Count(n.read(n.logs, "log"), "The pages are at") }
+	before := starts()
+	log, err := os.OpenFile(filepath.Join(n.logs, "log"), os.O_WRONLY|os.O_CREATE|os.O_APPEND, 0o600)
+	n.must(err)
+	cmd := exec.Command(program("volant"), "serve", "--dir", n.dir)
+	cmd.Stdout, cmd.Stderr = log, log
+	n.must(cmd.Start())
+	n.must(log.Close())
+	ended := make(chan struct{})
+	n.process, n.ended = cmd.Process, ended
+	go func() { // ends with the server
+		_ = cmd.Wait()
+		close(ended)
+	}()
+	n.until("the server has started", func() bool { return starts() > before || n.hasEnded() })
+	if n.hasEnded() {
+		n.t.Fatal("the server does not start")
+	}
+}
+
+func (n *node) hasEnded() bool {
+	select {
+	case <-n.ended:
+		return true
+	default:
+		return false
+	}
+}
+
+// signal signals the server, and its runs if they are to share its fate.
+func (n *node) signal(sig syscall.Signal, runs bool) {
+	if n.process.Signal(syscall.SIGSTOP) == nil { // it starts no more
+		n.findRuns()
+	}
+	for _, p := range n.runs {
+		if runs {
+			_ = p.Signal(sig) // it may have ended; its pidfd never stands for another process
+		}
+	}
+	_ = n.process.Signal(sig)
+}
+
+func (n *node) findRuns() {
+	all, _ := filepath.Glob("/proc/[0-9]*")
+	for _, dir := range all {
+		if strings.Contains(n.read(dir, "status"), fmt.Sprintf("\nPPid:\t%d\n", n.process.Pid)) {
+			pid, _ := strconv.Atoi(filepath.Base(dir))
+			if p, err := os.FindProcess(pid); err == nil {
+				n.runs = append(n.runs, p)
+			}
+		}
+	}
+}
+
+func (n *node) kill(runs bool) {
+	n.signal(syscall.SIGKILL, runs)
+	<-n.ended
+}
+
+// serve runs an action of volant serve on this server's data directory.
+func (n *node) serve(args ...string) string {
+	n.t.Helper()
+	return n.command("volant", append([]string{"serve", "--dir", n.dir}, args...)...)
+}
+
+func (n *node) records() record.Dir { return record.Dir(filepath.Join(n.dir, "records")) }
+
+// recordEnds waits until the process of a run of this server has ended.
+func (n *node) recordEnds(run string) (s *record.Summary) {
+	n.t.Helper()
+	n.until("the process of the run ends", func() bool {
+		var err error
+		s, err = n.records().Summary(run)
+		return err == nil && s.State != record.StateRunning
+	})
+	return s
+}
+
+// proxy returns an address that leads to PostgreSQL until the test ends.
+func (n *node) proxy() string {
+	l, err := net.Listen("tcp", "127.0.0.1:0")
+	n.must(err)
+	n.t.Cleanup(func() {
+		n.cut.Store(false)
+		_ = l.Close()
+	})
+	go func() { // ends with l
+		for {
+			in, err := l.Accept()
+			if err != nil {
+				return
+			}
+			out, err := net.Dial("tcp", n.pg.Addr)
+			if err != nil {
+				_ = in.Close()
+				continue
+			}
+			go n.forward(in, out) // both end with the server
+			go n.forward(out, in)
+		}
+	}()
+	return l.Addr().String()
+}
+
+func (n *node) forward(to, from net.Conn) {
+	defer to.Close() //nolint:errcheck // it may be closed
+	buf := make([]byte, 32<<10)
+	for {
+		size, err := from.Read(buf)
+		for n.cut.Load() {
+			time.Sleep(50 * time.Millisecond)
+		}
+		if _, werr := to.Write(buf[:size]); err != nil || werr != nil {
+			return
+		}
+	}
+}
