@@ -1,0 +1,126 @@
+package cluster
+
+import (
+	"context"
+	"database/sql"
+	"errors"
+	"log/slog"
+	"testing"
+	"time"
+
+	"volant/controller/fleet"
+	"volant/controller/server/osuser"
+	"volant/controller/server/store/storetest"
+)
+
+func must(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+// TestDetector: time without the database does not count against another server.
+func TestDetector(t *testing.T) {
+	for _, c := range []struct{ from, to, want time.Duration }{{0, 0, 7}, {2, 300, 320}} {
+		var d detector
+		at := time.Duration(0)
+		for ; at < 1000; at++ {
+			if (at < c.from || at >= c.to) && len(d.silent([]Server{{ID: "a", lease: 1, answers: at < 2}}, at*time.Second)) > 0 {
+				break
+			}
+		}
+		if at != c.want {
+			t.Errorf("with an outage from second %d to %d, the lease expires at %d, want %d", c.from, c.to, at, c.want)
+		}
+	}
+}
+
+func join(t *testing.T, url, dir, secret string) (*Member, error) {
+	t.Helper()
+	sealer, err := NewSealer([]byte(secret))
+	must(t, err)
+	m := New(Config{DB: storetest.Connect(t, url), Dir: dir, Name: "ctl", Slots: 1, Sealer: sealer, Log: slog.New(slog.DiscardHandler), StateDirs: map[string]*osuser.User{dir: nil}})
+	t.Cleanup(func() { must(t, m.Close()) })
+	return m, m.Join(t.Context())
+}
+
+func (m *Member) exec(t *testing.T, query string, args ...any) {
+	t.Helper()
+	must(t, m.DB.Write(t.Context(), func(tx *sql.Tx) error {
+		_, err := tx.ExecContext(context.Background(), query, args...)
+		return err
+	}))
+}
+
+// TestLeaseNumbers: a restart keeps the number, and an expiry raises it.
+func TestLeaseNumbers(t *testing.T) {
+	url, dir := storetest.URL(t), t.TempDir()
+	first, err := join(t, url, dir, "key")
+	must(t, err)
+	m, err := join(t, url, dir, "key")
+	if must(t, err); m.number() != first.number() {
+		t.Error("a restart has changed the lease")
+	}
+	m.exec(t, "UPDATE servers SET expired = lease")
+	must(t, m.DB.Write(t.Context(), func(tx *sql.Tx) error {
+		f, err := m.Fence(t.Context(), tx)
+		if f != nil {
+			t.Error("an expired lease starts runs")
+		}
+		return err
+	}))
+	if must(t, m.renew(t.Context())); m.number() <= first.number() {
+		t.Error("an expired lease was renewed")
+	}
+	m.exec(t, "UPDATE servers SET place = 'elsewhere'")
+	if err := m.renew(t.Context()); !errors.Is(err, ErrCopy) {
+		t.Errorf("beside a copy: %v", err)
+	}
+}
+
+// TestDatabaseIsNotTrusted: rows alone get nobody a voucher, and undo no shut-out.
+func TestDatabaseIsNotTrusted(t *testing.T) {
+	url, ctx := storetest.URL(t), t.Context()
+	var all []*Member
+	for _, secret := range []string{"key", "key", "another key"} {
+		m, err := join(t, url, t.TempDir(), secret)
+		must(t, err)
+		must(t, m.exchangeKeys(ctx))
+		all = append(all, m)
+	}
+	a, b := all[0], all[1]
+	a.exec(t, "UPDATE shared_values SET key_id = $1", a.Sealer.ID())
+	if must(t, a.exchangeKeys(ctx)); len(a.cards) != 1 || a.cards[b.ID].Keys == nil || len(fleet.ReadCluster(a.Dir).Vouchers) != 1 {
+		t.Errorf("it vouches for %v", a.cards)
+	}
+	_, err := ShutOut(ctx, a.DB, a.Sealer, b.ID)
+	must(t, errors.Join(err, a.exchangeKeys(ctx)))
+	if _, err := join(t, url, b.Dir, "key"); !errors.Is(err, ErrShutOut) {
+		t.Errorf("joining again: %v", err)
+	}
+	a.exec(t, "DELETE FROM shared_values WHERE kind = $1", kindRevoked)
+	a.exec(t, "UPDATE servers SET shut_out = FALSE")
+	if must(t, a.exchangeKeys(ctx)); len(a.cards) != 0 || len(fleet.ReadCluster(a.Dir).Revoked) != 1 {
+		t.Errorf("after the rows were deleted, it vouches for %v", a.cards)
+	}
+}
+
+// TestOneRelayKey: servers take the key of the first, and never make a second one.
+func TestOneRelayKey(t *testing.T) {
+	url := storetest.URL(t)
+	key := func(secret string) (string, error) {
+		m, err := join(t, url, t.TempDir(), secret)
+		must(t, err)
+		k, err := m.RelayKey(t.Context(), m.Dir+"/relay.key")
+		return string(k), err
+	}
+	first, err := key("key")
+	must(t, err)
+	if second, err := key("key"); err != nil || second != first {
+		t.Errorf("the second server has another key: %v", err)
+	}
+	if _, err := key("another key"); err == nil {
+		t.Error("a server without the seal key serves a relay that agents do not know")
+	}
+}

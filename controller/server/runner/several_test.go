@@ -1,0 +1,122 @@
+package runner
+
+import (
+	"errors"
+	"log/slog"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"volant/controller/record"
+	"volant/controller/server/access"
+	"volant/controller/server/cluster"
+	"volant/controller/server/history"
+	"volant/controller/server/live"
+	"volant/controller/server/settings"
+	"volant/controller/server/store/storetest"
+)
+
+func must(t *testing.T, errs ...error) {
+	t.Helper()
+	if err := errors.Join(errs...); err != nil {
+		t.Fatal(err)
+	}
+}
+
+// pair are two servers on one PostgreSQL database.
+func pair(t *testing.T, set *settings.Settings) (a, b *Runner) {
+	t.Helper()
+	url, log := storetest.URL(t), slog.New(slog.DiscardHandler)
+	one := func() *Runner {
+		dir, db := t.TempDir(), storetest.Connect(t, url)
+		people, err := access.New(db, log, access.Options{})
+		sealer, serr := cluster.NewSealer([]byte("key"))
+		m := cluster.New(cluster.Config{DB: db, Dir: dir, Slots: set.RunsAtOnce, Sealer: sealer, Log: log})
+		must(t, err, serr, m.Join(t.Context()))
+		t.Cleanup(func() { must(t, m.Close()) })
+		h := history.New(db, record.Dir(filepath.Join(dir, "records")))
+		return New(Config{Dir: dir, Program: "/bin/false", DB: db, Cluster: m, History: h, Live: live.New(h, log), Access: people, Settings: set, Log: log, Environ: os.Environ()})
+	}
+	return one(), one()
+}
+
+func (r *Runner) claims(t *testing.T, id int64) bool {
+	t.Helper()
+	ok, err := r.begins(t.Context(), r.stateOf(t, id))
+	must(t, err)
+	return ok
+}
+
+// TestClaimRace: of two servers that both saw nothing run, only one starts a run.
+func TestClaimRace(t *testing.T) {
+	single, ana, _ := queue(t, "jobs:\n  site: {playbook: site.yml}\n")
+	a, b := pair(t, single.Settings)
+	first := ask(ana, t, a, Options{})
+	second, err := b.AskOnce(ana, "infra", "site", Options{}, "another one")
+	if must(t, err); !a.claims(t, first.ID) || b.claims(t, first.ID) || b.claims(t, second.ID) {
+		t.Error("not exactly one claim has succeeded")
+	}
+}
+
+// TestRetries: a retry has the secret answers, and the third attempt is the last.
+func TestRetries(t *testing.T) {
+	single, ana, _ := queue(t, "jobs:\n  site: {playbook: site.yml, retry: true, prompts: {word: {type: secret}}}\n")
+	a, b := pair(t, single.Settings)
+	attempts := 0
+	for id := ask(ana, t, a, Options{Answers: map[string]string{"word": "wardrobe"}}).ID; id != 0 && attempts <= maxAttempts; attempts++ {
+		if b.answers(b.stateOf(t, id))["word"] != "wardrobe" || !a.claims(t, id) {
+			t.Fatalf("request %d cannot run", id)
+		}
+		must(t, b.set(ana, "UPDATE requests SET lease = 0"), b.follow(ana), a.follow(ana)) // a lease that has expired
+		q := b.stateOf(t, id)
+		if id = q.Retry; q.sealed != "" || !strings.HasPrefix(q.Error, ServerLost) {
+			t.Errorf("%+v", q)
+		}
+	}
+	if open, err := a.Open(ana); attempts != maxAttempts || len(open) != 0 || err != nil {
+		t.Errorf("%d attempts, %d open, %v", attempts, len(open), err)
+	}
+}
+
+// TestFiredElsewhere: a server that comes second does not cancel the run of the same firing.
+// A time that came during an outage is not missed.
+func TestFiredElsewhere(t *testing.T) {
+	single, ctx, _ := queue(t, "jobs:\n  site: {playbook: site.yml, schedules: [{every: 1h, overlap: cancel}]}\n")
+	a, b := pair(t, single.Settings)
+	p, at := a.plans()[0], time.Now().Add(-10*time.Minute)
+	a.schedules.next(at)
+	b.schedules.next(at)
+	must(t, a.fire(ctx, p, p.name(), at, 0))
+	a.claims(t, 1)
+	must(t, b.fire(ctx, p, p.name(), at, 0))
+	if open, err := b.Open(ctx); err != nil || len(open) != 1 || open[0].stop != 0 {
+		t.Errorf("%+v, %v", open, err)
+	}
+	_, err := b.Successes(ctx)
+	_, kerr := b.ownKeys(ctx)
+	must(t, err, kerr, b.Forget(ctx, time.Now()), b.Cluster.Forget(ctx, time.Now()))
+}
+
+// TestPushOnce: a push runs its jobs once, and not on a server that still has the old commit.
+func TestPushOnce(t *testing.T) {
+	const jobs = "jobs:\n  site: {playbook: site.yml, push: main}\n"
+	g, set, ctx := newRemote(t), settings.Defaults(), t.Context()
+	g.commit(jobs)
+	set.Projects = map[string]settings.Project{"infra": {Git: g.dir}}
+	a, b := pair(t, set)
+	must(t, a.Fetch(ctx, "infra"), b.Fetch(ctx, "infra"))
+	g.commit(jobs + "# changed\n")
+	must(t, a.Fetch(ctx, "infra"))
+	if why, err := b.obstacle(ctx, b.stateOf(t, 1), nil); err != nil || !strings.Contains(why, "another commit") {
+		t.Errorf("with the old commit: %q, %v", why, err)
+	}
+	a.claims(t, 1)
+	must(t, b.Fetch(ctx, "infra"))
+	behind, err := b.behind(ctx, "infra")
+	open, oerr := b.Open(ctx)
+	if must(t, err, oerr); behind || len(open) != 1 {
+		t.Errorf("behind: %t, %d requests", behind, len(open))
+	}
+}
