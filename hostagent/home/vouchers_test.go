@@ -14,7 +14,9 @@ import (
 // TestVouchers: only a controller that is served can vouch, only for the key that it names, and
 // never for longer than its own lease.
 func TestVouchers(t *testing.T) {
-	private := func(n byte) ed25519.PrivateKey { return ed25519.NewKeyFromSeed(bytes.Repeat([]byte{n}, ed25519.SeedSize)) }
+	private := func(n byte) ed25519.PrivateKey {
+		return ed25519.NewKeyFromSeed(bytes.Repeat([]byte{n}, ed25519.SeedSize))
+	}
 	public := func(n byte) ed25519.PublicKey { return private(n).Public().(ed25519.PublicKey) }
 	const revokedBefore, enrolled, holder, stranger, shutOut = 0, 1, 2, 3, 4
 	h, g := openGate(t)
