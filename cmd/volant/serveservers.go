@@ -6,8 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"os"
-	"path/filepath"
 	"slices"
 	"text/tabwriter"
 	"time"
@@ -38,10 +36,7 @@ func onServers(do func(*serversCommand, context.Context) error) func(context.Con
 		if err != nil {
 			return err
 		}
-		if _, err := os.Stat(filepath.Join(dir, datadir.Database)); err != nil && set.Database == "" {
-			return fmt.Errorf("%s has no data of a server; --dir names another directory: %w", dir, err)
-		}
-		db, err := server.OpenDatabase(ctx, dir, set, os.Environ())
+		db, err := serverDatabase(ctx, dir, set, "--dir")
 		if err != nil {
 			return err
 		}

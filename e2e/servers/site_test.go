@@ -15,6 +15,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -88,11 +89,20 @@ func (s *site) command(name string, args ...string) string {
 	return string(out)
 }
 
+var portsTried atomic.Int32
+
+// freeAddress has a port below those of outgoing connections and agents, which could take it
+// while its server is down.
 func (s *site) freeAddress() string {
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	s.must(err)
-	s.must(l.Close())
-	return l.Addr().String()
+	for range 1000 {
+		port := 10000 + (os.Getpid()*100+int(portsTried.Add(1)))%10000
+		if l, err := net.Listen("tcp", fmt.Sprint("127.0.0.1:", port)); err == nil {
+			s.must(l.Close())
+			return l.Addr().String()
+		}
+	}
+	s.t.Fatal("no port is free")
+	return ""
 }
 
 func (s *site) until(what string, done func() bool) {
@@ -194,7 +204,7 @@ func (s *site) ends(id int64, outcome string) (q request) {
 // askHeld starts a run on h1 that stays in its first task until release is called.
 func (n *node) askHeld(job string) (id int64, release func()) {
 	n.t.Helper()
-	n.must(n.db.Read().QueryRow("SELECT nextval(pg_get_serial_sequence('requests', 'id')) + 1").Scan(&id))
+	n.must(n.db.Read().QueryRow("SELECT coalesce(max(id), 0) + 1 FROM requests").Scan(&id))
 	hold := fmt.Sprintf("hold-%d-1", id)
 	n.write(n.project, hold, "")
 	n.ask(job)

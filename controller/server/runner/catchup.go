@@ -35,7 +35,7 @@ func (r *Runner) CatchUp(ctx context.Context) {
 			return
 		}
 		if err := r.catchUp(ctx); err != nil && ctx.Err() == nil {
-			r.Log.Error("Jobs cannot be made up for on hosts that are back", "error", err)
+			r.report("Jobs cannot be made up for on hosts that are back", err)
 		}
 	}
 }

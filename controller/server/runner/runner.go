@@ -11,6 +11,7 @@ package runner
 
 import (
 	"context"
+	"errors"
 	"log/slog"
 	"sync"
 	"sync/atomic"
@@ -84,6 +85,14 @@ func New(c Config) *Runner {
 	}
 }
 
+// report logs the error of something that is tried again every few seconds. An outage of the
+// database is logged once, by the heartbeat.
+func (r *Runner) report(message string, err error, args ...any) {
+	if !errors.Is(err, store.ErrUnavailable) {
+		r.Log.Error(message, append(args, "error", err)...)
+	}
+}
+
 // look makes Run look at the queue.
 func (r *Runner) look() {
 	select {
@@ -146,7 +155,7 @@ func (r *Runner) serveQueue(ctx context.Context) {
 		r.queue.begins(r.Now())
 		open, err := r.step(ctx)
 		if err != nil && ctx.Err() == nil {
-			r.Log.Error("The queue of runs cannot be looked after", "error", err)
+			r.report("The queue of runs cannot be looked after", err)
 		} else {
 			r.queue.next(time.Time{})
 		}

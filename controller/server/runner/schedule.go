@@ -65,7 +65,7 @@ func (r *Runner) Schedule(ctx context.Context) {
 		for _, p := range r.plans() {
 			at, err := r.due(ctx, p)
 			if err != nil && ctx.Err() == nil {
-				r.Log.Error("A schedule cannot be followed", "schedule", p.name(), "error", err)
+				r.report("A schedule cannot be followed", err, "schedule", p.name())
 				failed = true
 			}
 			if err == nil && !at.IsZero() && at.Before(next) {
