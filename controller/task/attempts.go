@@ -281,6 +281,9 @@ func (it *item) act(ctx context.Context) (*value.Dict, error) {
 	if err := it.badName(); err != nil {
 		return nil, err
 	}
+	if err := it.runner.opt.Lease.Wait(ctx); err != nil { // also for actions that send no sub-task
+		return nil, err
+	}
 	tctx, cancel := ctx, context.CancelFunc(func() {})
 	if it.keywords.timeout > 0 {
 		tctx, cancel = context.WithTimeout(ctx, it.keywords.timeout)

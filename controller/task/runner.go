@@ -12,6 +12,7 @@ import (
 	"volant/controller/events"
 	"volant/controller/fleet"
 	"volant/controller/inventory"
+	"volant/controller/lease"
 	"volant/controller/playbook"
 	"volant/controller/reach"
 	"volant/controller/template"
@@ -31,7 +32,8 @@ type Shared struct {
 	Files     *yaml.Files
 	Bus       *events.Bus
 	Transport Transports
-	Ahead     *ahead.Run // nil: nothing is read ahead
+	Ahead     *ahead.Run   // nil: nothing is read ahead
+	Lease     *lease.Lease // nil: the run needs none
 	// Actions finds an action that is not ours by its full name. May be nil.
 	Actions func(resolved string) (actions.Spec, bool)
 	// Elsewhere runs tasks on hosts whose connection plugin is not ours. May be nil.

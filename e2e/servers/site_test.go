@@ -107,6 +107,11 @@ func (s *site) freeAddress() string {
 
 func (s *site) until(what string, done func() bool) {
 	s.t.Helper()
+	defer func(begun time.Time) {
+		if took := time.Since(begun); took > 3*time.Second && testing.Verbose() {
+			s.t.Logf("%.1f s until %s", took.Seconds(), what)
+		}
+	}(time.Now())
 	for end := time.Now().Add(90 * time.Second); !done(); time.Sleep(25 * time.Millisecond) {
 		if time.Now().After(end) {
 			s.t.Fatalf("timed out waiting until %s", what)
