@@ -22,6 +22,11 @@ func (l *link) slot() {
 	defer func() { l.slotClosed(waiting) }()
 	s, err := l.conn.OpenStream(l.conn.Context())
 	if err != nil {
+		// Streams fail before the connection's context ends. Until then refill would spin.
+		select {
+		case <-l.conn.Context().Done():
+		case <-time.After(reopenAfter):
+		}
 		return
 	}
 	r := frame.NewReader(s)
@@ -176,3 +181,6 @@ func (l *link) outcome(ctx context.Context, id wire.TaskID) ([]byte, error) {
 	}
 	return body, nil
 }
+
+// reopenAfter is the pause after a slot could not be opened.
+const reopenAfter = 10 * time.Millisecond
