@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"log/slog"
 	"net"
+	"runtime"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -72,10 +73,14 @@ type Fleet struct {
 	pins    pinStore
 	ssh     chan struct{} // a token per SSH session
 	dials   chan struct{} // a token per QUIC handshake
+	probes  chan struct{} // a token per silent link that is probed
 	opens   chan struct{} // a token per link that is opened through the pool
 	pool    *pool.Client  // nil without Config.Pooling
 	blobs   *blobCache
 	guesses atomic.Pointer[guesses]
+	// unanswered has a token per request that waits for its first answer; see pace.
+	unanswered chan struct{}
+	hosts      atomic.Int32 // len(links)
 	// shared: known_hosts and ssh_config are read once a run, not once a host
 	shared *bootstrap.Shared
 	// revoked are the keys of servers that were shut out. Every agent is told.
@@ -158,6 +163,7 @@ func New(cfg Config) (*Fleet, error) {
 		blobs: newBlobCache(), shared: shared, links: map[linkKey]*hostLink{}, endpoints: map[string]*session.Endpoint{},
 		sockets: map[string]*relay.Client{}, revoked: cluster.Revoked,
 	}
+	f.unanswered, f.probes = make(chan struct{}, pacedPerProcessor*runtime.NumCPU()), make(chan struct{}, maxSuspects)
 	if cfg.Pooling != nil {
 		f.pool, f.opens = pool.NewClient(pool.Config{StateDir: cfg.StateDir, Key: cfg.Key}), make(chan struct{}, maxPooledOpens)
 	}
@@ -212,12 +218,13 @@ func (f *Fleet) link(key linkKey, set func(*hostLink)) *hostLink {
 			l.window = f.cfg.Reconnect
 		}
 		f.links[key] = l
+		f.hosts.Add(1)
 	}
 	return l
 }
 
 // Close says Goodbye on every link, which ends the run's sessions, and closes
-// everything. It waits two seconds at most for the agents.
+// everything. It waits two seconds at most for each agent.
 func (f *Fleet) Close() error {
 	f.mu.Lock()
 	if f.closed {
@@ -233,7 +240,9 @@ func (f *Fleet) Close() error {
 	var bye sync.WaitGroup
 	var keep []pool.Host // guarded by mu
 	for _, l := range links {
+		answered, _ := l.current().pace(f.ctx) // which has not ended
 		bye.Go(func() {
+			defer answered()
 			if h, ok := l.forPool(len(links)); ok {
 				f.mu.Lock()
 				keep = append(keep, h)

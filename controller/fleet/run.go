@@ -24,11 +24,12 @@ const settleTimeout = 5 * time.Second
 // exchange is one sub-task between sending it and its result. It may take several
 // connections.
 type exchange struct {
-	l    *hostLink
-	r    *Request
-	sent *wire.Hello // from the agent that it was last sent to; nil: not sent yet
-	ans  Answer
-	due  *wait // watches whether the agent answers in time
+	l     *hostLink
+	r     *Request
+	sent  *wire.Hello // from the agent that it was last sent to; nil: not sent yet
+	ans   Answer
+	due   *wait  // watches whether the agent answers in time
+	paced func() // lets another request go; see conn.pace
 	// broken counts slots lost while the link stayed up.
 	broken   int
 	messages int                // how many messages the agent sent about this sub-task
@@ -287,6 +288,9 @@ func (x *exchange) onSlot(ctx context.Context, c *conn, s *slot) (body []byte, a
 			x.r.Sending(c.hello, c.quic.Peer() == nil || c.hello.Transient)
 		}
 	}
+	if x.paced, err = c.pace(ctx); err != nil {
+		return nil, false, err
+	}
 	x.ans.RoundTrips++
 	x.due = c.expect()
 	defer x.answered()
@@ -305,6 +309,9 @@ func (x *exchange) onSlot(ctx context.Context, c *conn, s *slot) (body []byte, a
 
 // answered stops the watch for an overdue answer.
 func (x *exchange) answered() {
+	if x.paced != nil {
+		x.paced()
+	}
 	if x.due != nil {
 		x.due.answered.Store(true)
 	}

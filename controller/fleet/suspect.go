@@ -26,6 +26,9 @@ const (
 	dialAfter  = time.Second
 	listenStep = 20 * time.Millisecond
 	maxProbes  = 4 // of one wait: from then on Silence decides
+	// maxSuspects is how many agents are probed at a time. When thousands are silent, the cause
+	// is load here, and probing them all would add to it.
+	maxSuspects = 16
 )
 
 // wait is something sent that the agent owes an answer to.
@@ -141,6 +144,14 @@ func (c *conn) suspect(n uint64) {
 	suspected := func() bool {
 		received, _ := c.quic.Packets()
 		return c.alive() && received == n
+	}
+	release, err := acquire(ctx, c.f.probes)
+	if err != nil {
+		return
+	}
+	defer release()
+	if !suspected() {
+		return
 	}
 	c.f.log.Debug("Agent does not answer", "remote", c.quic.RemoteAddr())
 	go c.send(&wire.Ping{N: uint64(time.Now().UnixNano())}) // ends when written, or with the connection
