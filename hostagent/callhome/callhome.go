@@ -86,6 +86,7 @@ func (c *Caller) keep(ctx context.Context, s home.Call) {
 		begun := time.Now()
 		conn, err := c.dial(ctx, s, tcp)
 		if tcp = tcp || err != nil; err == nil {
+			tcp = conn.RemoteAddr() == session.TunnelAddr.String() // else UDP works again
 			err = c.hold(ctx, s, conn)
 		}
 		if ctx.Err() != nil {

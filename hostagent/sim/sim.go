@@ -14,6 +14,7 @@ import (
 	"os"
 	"path/filepath"
 	"sync"
+	"time"
 
 	"volant/hostagent/callhome"
 	"volant/hostagent/home"
@@ -23,6 +24,9 @@ import (
 	"volant/wire"
 	"volant/wire/session"
 )
+
+// callEvery spaces the first calls, as installing hosts does.
+const callEvery = 10 * time.Millisecond
 
 // Options say what to run.
 type Options struct {
@@ -125,6 +129,7 @@ func (s *Sim) start(ctx context.Context, i int, opt Options) error {
 		return err
 	}
 	s.wg.Go(func() { c.Run(ctx) }) // ends with ctx
+	time.Sleep(callEvery)
 	return nil
 }
 

@@ -55,7 +55,7 @@ type tunnel struct {
 // read hands datagrams on until the stream ends or is not what it should be.
 func (t *tunnel) read() {
 	defer t.Close()
-	r := bufio.NewReaderSize(t.rw, 64<<10)
+	r := bufio.NewReaderSize(t.rw, 8<<10)
 	var head [2]byte
 	for {
 		if _, err := io.ReadFull(r, head[:]); err != nil {
