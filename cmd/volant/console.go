@@ -191,7 +191,7 @@ func (c *console) run(ctx context.Context, module, args string) {
 func (c *recording) another(p *process, args []string) *recording {
 	n := &recording{begun: time.Now(), secrets: c.secrets}
 	n.run = journal.RunID(n.begun)
-	n.start(p, args, journal.Name(n.begun, n.run), false)
+	n.start(p, args, journal.Name(n.begun, n.run, 0), false)
 	return n
 }
 

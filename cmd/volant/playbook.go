@@ -85,7 +85,7 @@ func playbookMain(ctx context.Context, p *process, args []string) error {
 			return err
 		}
 	}
-	return j.playbooks(ctx, &opt, &run.Journal{Args: args, Command: p.name, Begun: p.recording.begun, Run: p.recording.run})
+	return j.playbooks(ctx, &opt, &run.Journal{Args: args, Command: p.name, Begun: p.recording.begun, Run: p.recording.run, Request: p.serverRequest()})
 }
 
 // findPlaybook refuses what is no file and no playbook of a collection.

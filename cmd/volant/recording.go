@@ -69,7 +69,7 @@ func newRecording(p *process, args []string) *recording {
 	if c.off = p.meter.line == nil || !p.meter.runs(); c.off {
 		return c
 	}
-	c.start(p, args, journal.Name(c.begun, c.run), false)
+	c.start(p, args, journal.Name(c.begun, c.run, p.serverRequest()), false)
 	return c
 }
 
@@ -92,12 +92,17 @@ func (c *recording) start(p *process, args []string, id string, resumed bool) {
 		user = asked
 	}
 	job, _ := p.getenv("VOLANT_JOB")
-	text, _ := p.getenv("VOLANT_REQUEST")
-	request, _ := strconv.ParseInt(text, 10, 64) // 0 for none
 	host, _ := os.Hostname()
 	c.r = record.New(record.Run{
-		ID: id, Begun: c.begun, Command: p.command, Args: record.Arguments(args), User: cmp.Or(user, run.UserName()), Machine: host, Dir: p.dir, Release: release(), Resumed: resumed, Job: job, Request: request,
+		ID: id, Begun: c.begun, Command: p.command, Args: record.Arguments(args), User: cmp.Or(user, run.UserName()), Machine: host, Dir: p.dir, Release: release(), Resumed: resumed, Job: job, Request: p.serverRequest(),
 	}, c.secrets)
+}
+
+// serverRequest is the number under which a server has started this process; 0 for none.
+func (p *process) serverRequest() int64 {
+	text, _ := p.getenv("VOLANT_REQUEST")
+	n, _ := strconv.ParseInt(text, 10, 64)
+	return n
 }
 
 // secret returns a function that is told each password and decrypted text when it is

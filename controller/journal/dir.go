@@ -37,9 +37,14 @@ func RunID(begun time.Time) wire.RunID {
 	return id
 }
 
-// Name makes the name of a run: when it began, and a few digits of its id.
-func Name(begin time.Time, run wire.RunID) string {
-	return begin.UTC().Format("20060102-150405-") + run.String()[:4]
+// Name makes the name of a run: when it began, and a few digits of its id. Schedules start many
+// runs in the same instant, so the number of the server's request follows, unless it is 0.
+func Name(begin time.Time, run wire.RunID, request int64) string {
+	name := begin.UTC().Format("20060102-150405-") + run.String()[:4]
+	if request > 0 {
+		name += fmt.Sprintf("%04x", uint16(request))
+	}
+	return name
 }
 
 // List reads a directory's runs, the newest first. A directory that does not

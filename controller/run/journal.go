@@ -28,6 +28,7 @@ type Journal struct {
 	Command string   // the name that the program was called by
 	Begun   time.Time
 	Run     wire.RunID // of a new run
+	Request int64      // of the server that started it; 0: none did
 
 	header *journal.Header
 	w      *journal.Writer // nil: nothing is kept
@@ -138,7 +139,7 @@ func (j *Journal) begin(p *Project, playbooks []string) error {
 	}
 	var w *journal.Writer
 	if err == nil {
-		w, err = journal.Create(filepath.Join(dir, journal.Name(j.Begun, h.Run)+journal.Suffix), key, h)
+		w, err = journal.Create(filepath.Join(dir, journal.Name(j.Begun, h.Run, j.Request)+journal.Suffix), key, h)
 	}
 	if err != nil {
 		p.tell().Verbose(1, "This run cannot be resumed: "+err.Error())

@@ -139,7 +139,7 @@ func (r *Runner) lend(q *Request, cmd *exec.Cmd, texts *given) (id string, err e
 	}
 	for range 100 { // runs that begin at the same time have other names
 		begun := time.Now()
-		id = journal.Name(begun, journal.RunID(begun))
+		id = journal.Name(begun, journal.RunID(begun), q.ID)
 		var f *os.File
 		f, err = r.History.Records().Begin(id, record.Started{Job: q.Project + "/" + q.Job, Request: q.ID, User: q.Who, Begun: begun})
 		if errors.Is(err, fs.ErrExist) {
