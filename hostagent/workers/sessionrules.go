@@ -4,6 +4,7 @@ import (
 	"os"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"volant/hostagent/hostenv"
@@ -26,9 +27,12 @@ const (
 )
 
 // rules tells whether a new session would be like an earlier one.
-type rules struct{ files *hostenv.Files }
+type rules struct{ files func() *hostenv.Files }
 
-func newRules(files []string) *rules { return &rules{hostenv.NewFiles(files...)} }
+// newRules watches the files from the first worker on: a user has only so many inotify instances.
+func newRules(files []string) *rules {
+	return &rules{sync.OnceValue(func() *hostenv.Files { return hostenv.NewFiles(files...) })}
+}
 
 // ruleStamp identifies the settings that a session was made from.
 type ruleStamp struct {
@@ -38,7 +42,7 @@ type ruleStamp struct {
 
 // stamp identifies the current settings.
 func (r *rules) stamp() ruleStamp {
-	s := ruleStamp{files: r.files.Stamp()}
+	s := ruleStamp{files: r.files().Stamp()}
 	if b, err := os.ReadFile(nameServices); err == nil && asksDirectory(string(b)) {
 		s.expires = time.Now().Add(directoryAge)
 	}
@@ -47,7 +51,7 @@ func (r *rules) stamp() ruleStamp {
 
 // same reports whether a session made now would have the settings of s.
 func (r *rules) same(s ruleStamp) bool {
-	return r.files.Stamp() == s.files && (s.expires.IsZero() || time.Now().Before(s.expires))
+	return r.files().Stamp() == s.files && (s.expires.IsZero() || time.Now().Before(s.expires))
 }
 
 // asksDirectory reports whether an nsswitch.conf(5) takes users, groups or sudo's
