@@ -96,10 +96,10 @@ func (n *node) signal(sig syscall.Signal, runs bool) {
 }
 
 func (n *node) findRuns() {
-	all, _ := filepath.Glob("/proc/[0-9]*")
-	for _, dir := range all {
-		if strings.Contains(n.read(dir, "status"), fmt.Sprintf("\nPPid:\t%d\n", n.process.Pid)) {
-			pid, _ := strconv.Atoi(filepath.Base(dir))
+	threads, _ := filepath.Glob(fmt.Sprintf("/proc/%d/task/*", n.process.Pid))
+	for _, dir := range threads {
+		for child := range strings.FieldsSeq(n.read(dir, "children")) {
+			pid, _ := strconv.Atoi(child)
 			if p, err := os.FindProcess(pid); err == nil {
 				n.runs = append(n.runs, p)
 			}

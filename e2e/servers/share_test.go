@@ -49,12 +49,20 @@ func TestShare(t *testing.T) {
 	s.ends(next, "changed")
 	s.must(b.call("/servers", "", nil))
 
+	s.write(s.project, "volant.yml", "jobs: {site: {inventory: hosts, playbook: steps.yml}}\n") // the caller knows no other address
 	if !a.reaches() {
 		t.Fatal("the first server does not reach the host")
 	}
 	b.serve("shut-out", a.id)
 	s.until("the server that was shut out ends", a.hasEnded)
-	s.until("its key and its voucher are refused", func() bool { return !a.reaches() })
+	s.until("the host was told", func() bool {
+		var n int
+		s.must(s.db.Read().QueryRow("SELECT count(*) FROM audit WHERE action = 'key revoked' AND detail LIKE 'on the hosts%'").Scan(&n))
+		return n > 0
+	})
+	if a.reaches() {
+		t.Error("its key or its voucher still opens the host")
+	}
 	s.ends(b.ask("site"), "changed")
 	if list := b.serve("servers"); !regexp.MustCompile(a.id + ` +shut out`).MatchString(list) {
 		t.Errorf("the list:\n%s", list)
