@@ -95,9 +95,8 @@ func (r *chaosRun) faultNamed(name string) {
 	}
 }
 
-// serverAgain happens to agents that call. They may take longer to come back than a
-// controller waits here.
-var serverAgain = fault{"server ended and started again", false, func(r *chaosRun) { r.server.again(r) }}
+// serverAgain happens to agents that call.
+var serverAgain = fault{"server ended and started again", true, func(r *chaosRun) { r.server.again(r) }}
 
 // fault does one, chosen by the seed.
 func (r *chaosRun) fault() {
@@ -114,9 +113,7 @@ func (r *chaosRun) fault() {
 
 func (r *chaosRun) happens(f fault, format string, args ...any) {
 	r.faults++
-	// A server learns the new address of an agent with the agent's next packet, which may
-	// take longer than controllers wait here.
-	r.lossy = r.lossy || !f.lossless || r.server != nil && strings.HasPrefix(f.name, "address")
+	r.lossy = r.lossy || !f.lossless
 	r.tell(format, args...)
 	f.do(r)
 }

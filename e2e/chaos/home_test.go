@@ -112,7 +112,7 @@ func (s *server) bridge(ctx context.Context, agent ed25519.PublicKey) (io.ReadWr
 	c, err := d.DialContext(ctx, "unix", s.socket())
 	if err == nil {
 		defer context.AfterFunc(ctx, func() { _ = c.Close() })()
-		if err = wire.Ask(c, agent); err == nil {
+		if _, err = wire.Ask(c, agent); err == nil {
 			return c, nil
 		}
 		_ = c.Close()

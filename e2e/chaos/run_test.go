@@ -204,13 +204,15 @@ func (v *visit) EnsureAgent(ctx context.Context, b bootstrap.Binaries, e bootstr
 func (r *chaosRun) newFleet(life context.Context) (*fleet.Fleet, error) {
 	ssh := &visit{r.agent, life, r.relay.addr(), r.server}
 	state := filepath.Join(r.dir, "state", fmt.Sprint(r.faults))
+	window := reconnect
 	if r.server != nil {
+		window = 0 // the default: agents that call take longer to come back
 		if err := r.server.link(state); err != nil {
 			return nil, err
 		}
 	}
 	return fleet.New(fleet.Config{
-		Key: r.key, Name: "chaos", StateDir: state, Reconnect: reconnect, Silence: 2 * time.Second,
+		Key: r.key, Name: "chaos", StateDir: state, Reconnect: window, Silence: 2 * time.Second,
 		Dial: func(context.Context, bootstrap.Options) (bootstrap.Session, error) {
 			if life.Err() != nil {
 				return nil, &bootstrap.Error{Kind: bootstrap.KindConnect, Msg: "this controller is dead"}
