@@ -126,10 +126,10 @@ bench-pages: build ## pages of `volant serve` with a year of runs, in time and m
 
 bench-serve: T := $(if $(filter command line environment,$(origin T)),$(T),5m)
 bench-serve: build ## schedules of `volant serve` on 500 simulated hosts for T (5m), 2,000 runs an hour, the server killed every minute: none late, lost or doubled (SEED=n; SERVERS=n on PostgreSQL)
-	@VOLANT_BIN=$(CURDIR)/bin $(GO) test ./e2e/serve -run TestSchedules -count=1 -timeout 0 -v -args -serve.time $(T) -serve.seed $(or $(SEED),1) -serve.servers $(or $(SERVERS),0)
+	@scripts/measure.sh ./e2e/serve TestSchedules -serve.time $(T) -serve.seed $(or $(SEED),1) -serve.servers $(or $(SERVERS),0)
 
 bench-relay: build ## 1,000 and 10,000 simulated agents that call `volant serve`, which is killed and started again (AGENTS_CALLING=n for one number)
-	@VOLANT_BIN=$(CURDIR)/bin $(GO) test ./e2e/relay -run TestComeBack -count=1 -timeout 30m -v -args -relay.agents $(or $(AGENTS_CALLING),1000$(comma)10000)
+	@scripts/measure.sh ./e2e/relay TestComeBack -relay.agents $(or $(AGENTS_CALLING),1000$(comma)10000)
 
 bench-templates: reference ## a template rendered here, by Jinja2 and by ansible-core, as a table
 	@VOLANT_ANSIBLE_CORE=$(REFERENCE) $(GO) test ./controller/template/difftest -run TestSpeed -count=1 -v -args -difftest.speed
@@ -154,4 +154,4 @@ clean: ## remove what was built
 	rm -rf bin dist cmd/volant/agents
 
 help: ## this list
-	@awk -F ':.*## ' '/^[a-z0-9]+:.*## /{printf "  %-12s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
+	@awk -F ':.*## ' '/^[a-z0-9-]+:.*## /{printf "  %-16s %s\n", $$1, $$2}' $(MAKEFILE_LIST)

@@ -6,6 +6,7 @@
 #   memory and descriptors a link       of the controller while the links are held
 #   reconnect storm                     the controller killed at 10,000 links and started again
 #   few descriptors                     the same with ulimit -n 256
+#   kept connections                    the next run, with keep_connections
 #   cold bootstrap of 100 hosts         the process lab: SSH, upload, enrolment, ping
 # SIZES="1000 10000" COLD=100 choose how much. The last line says "bench-links: ok" or what fell short.
 set -euo pipefail
@@ -81,6 +82,11 @@ for n in $sizes; do
   [ "$(ok_hosts)" = "$n" ] || fell "only $(ok_hosts) of $n came back"
   ( ulimit -n 256; timed "the same with ulimit -n 256" "$bin/volant" playbook -i "$work/sim$n/inventory.ini" "$work/ping.yml" ) || fell "few descriptors $n"
   [ "$(ok_hosts)" = "$n" ] || fell "only $(ok_hosts) of $n with 256 descriptors"
+  VOLANT_KEEP_CONNECTIONS=10m "$bin/volant" playbook -i "$work/sim$n/inventory.ini" "$work/ping.yml" > "$work/out" || fell "filling the pool $n"
+  sleep $((2 + n / 300)) # the pool connects
+  timed "the next run, with kept connections" "$bin/volant" playbook -i "$work/sim$n/inventory.ini" "$work/ping.yml" || fell "kept $n"
+  [ "$(ok_hosts)" = "$n" ] || fell "only $(ok_hosts) of $n over kept connections"
+  rm "$VOLANT_STATE_DIR"/pool*.sock # ends the pool
   kill "$sim"; wait "$sim" 2>/dev/null || true; sim=
 done
 

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """bench.py [SECTION...]: whole runs beside ansible-core, for docs/reference/performance.md, as text and as JSON in dist/bench.json.
 
-Sections: roles cold modules community budget memory many fleet first. Needs root (systemd hosts), and what
+Sections: roles ordinary cold modules community budget memory many fleet first. Needs root (systemd hosts), and what
 scripts/bench.sh prepares. RUNS (3), TASKS (100), MODULES and FLEET (10,100,1000) change how much is measured.
 """
 import json
@@ -125,6 +125,25 @@ def roles():
     for r in results:
         if r['name'] == 'ansible-core, pipelining' and r['times_volant'] < 100:
             OVER.append('roles: %.0f times pipelining, wanted 100' % r['times_volant'])
+
+
+def ordinary() -> None:
+    """The roles on one host where sudo wants a password, and where only SSH reaches the agent."""
+    rows = []
+    for name, inventory, env in (('UDP, no password', 'inventory.ini', {}), ('sudo wants a password', 'inventory-ops.ini', {}),
+                                       ('only SSH', 'inventory.ini', {'VOLANT_AGENT_LISTEN': 'none'})):
+        hosts = ['-i', os.path.join(LAB.dir, inventory)]
+        times = []
+        for _unused in range(3 + 3 * RUNS):
+            times.append(run(['volant', 'playbook', '--limit', 'h1', PLAYBOOK] + hosts, env)[0])
+            time.sleep(0.3)
+        run(['volant', 'agent', 'uninstall', 'h1'] + hosts)
+        median = statistics.median(times[3:])
+        rows.append([name, median, within(name, median, 0.2, 's')])
+    for _unused in range(2):
+        volant(LAB, PLAYBOOK)
+    table('the play on one host', ['circumstances', 'median s', 'budget'], rows)
+    RESULTS['ordinary'] = {name: median for name, median, _cell in rows}
 
 
 def first():
@@ -317,7 +336,7 @@ def budget():
     RESULTS['budget'] = steps
 
 
-SECTIONS = (roles, cold, modules, community, budget, memory, many, fleet, first)
+SECTIONS = (roles, ordinary, cold, modules, community, budget, memory, many, fleet, first)
 
 
 def main():
@@ -327,7 +346,7 @@ def main():
     with tempfile.TemporaryDirectory(prefix='volant-bench.') as SCRATCH:
         ENV['VOLANT_STATE_DIR'] = SCRATCH + '/state'
         print('load average at the start: ' + ' '.join('%.1f' % x for x in os.getloadavg()))
-        on_lab = set(wanted) & {'roles', 'cold', 'modules', 'community', 'budget', 'memory'}
+        on_lab = set(wanted) & {'roles', 'ordinary', 'cold', 'modules', 'community', 'budget', 'memory'}
         if on_lab:
             LAB = Lab('systemd', 2)
         try:

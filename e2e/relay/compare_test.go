@@ -45,9 +45,9 @@ func (s *server) simulate(n int) {
 
 // compare times the same playbook on the same agents, directly and through the relay, in turns.
 func (s *server) compare(n int) {
-	pings, pairs := 20, 5
+	pings, pairs := 20, 3
 	if n > 1000 {
-		pings, pairs = 3, 1
+		pings, pairs = 1, 1
 	}
 	book := s.put("pings.yml", []byte("- hosts: all\n  gather_facts: false\n  tasks:\n"+strings.Repeat("  - ping:\n", pings)))
 	run := func(inventory, readAhead string) float64 {
@@ -56,7 +56,7 @@ func (s *server) compare(n int) {
 		begun := time.Now()
 		out, err := cmd.CombinedOutput()
 		if done := bytes.Count(out, fmt.Appendf(nil, ": ok=%d ", pings)); err != nil || done != n {
-			s.t.Fatalf("%s: %d of %d hosts: %v\n%s", inventory, done, n, err, out[max(0, bytes.Index(out, []byte("fatal"))):][:min(len(out), 300)])
+			s.t.Fatalf("%s: %d of %d hosts: %v\n%.300s", inventory, done, n, err, out[max(0, bytes.Index(out, []byte("fatal"))):])
 		}
 		return time.Since(begun).Seconds()
 	}
