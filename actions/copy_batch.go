@@ -4,7 +4,10 @@ import (
 	"context"
 	"errors"
 	"strings"
+	"sync"
+	"sync/atomic"
 
+	"volant/internal/procs"
 	"volant/internal/py"
 	"volant/internal/py/value"
 	"volant/stage"
@@ -145,6 +148,7 @@ func (b *batcher) some(ctx context.Context, i int) (ans TreeAnswer, all bool, er
 	mode, _ := b.args.Str("mode")
 	file := b.fileModuleArgs()
 	file.Delete("src") // goes as _original_basename
+	defer b.prefetch(i + len(steps))()
 	ans, err = b.host.Tree(ctx, value.DictOf("dest", b.dest, "force", option(b.args, "force", true), "preserve", mode == "preserve",
 		"copy", without(b.args, "content", "decrypt"), "file", file, "entries", entries), files...)
 	if err != nil {
@@ -171,6 +175,35 @@ func (b *batcher) some(ctx context.Context, i int) (ans TreeAnswer, all bool, er
 		}
 	}
 	return ans, ans.Done == len(steps), nil
+}
+
+// Prefetcher is a Controller that can hash a file before it is opened.
+type Prefetcher interface {
+	// Prefetch makes a later Open of a small file cheap. It is safe for concurrent use.
+	Prefetch(path string)
+}
+
+// prefetch hashes the files of the batch that begins at i, while the host works on the one
+// before. stop returns when it has ended.
+func (b *batcher) prefetch(i int) (stop func()) {
+	p, ok := b.Controller.(Prefetcher)
+	if !ok || i >= len(b.t.files) {
+		return func() {}
+	}
+	var stopped atomic.Bool
+	var running sync.WaitGroup
+	running.Go(func() {
+		defer procs.All()()
+		for _, f := range b.t.files[i:min(i+batchEntries, len(b.t.files))] {
+			if !stopped.Load() {
+				p.Prefetch(f.from)
+			}
+		}
+	})
+	return func() {
+		stopped.Store(true)
+		running.Wait()
+	}
 }
 
 // run does every step until one fails, and returns its result. last is the

@@ -127,7 +127,8 @@ func (c *controllerSide) Open(path string, decrypt bool) (actions.Source, error)
 	if !st.Mode().IsRegular() {
 		return actions.Source{}, fmt.Errorf("%s is not a file", path)
 	}
-	if decrypt && c.runner.vaulted(path) {
+	f, sum, known := c.runner.hashes.plain(path, st)
+	if !known && decrypt && c.runner.vaulted(path) {
 		b, _, err := c.runner.opt.Files.Read(path)
 		if err != nil {
 			return actions.Source{}, err
@@ -137,9 +138,10 @@ func (c *controllerSide) Open(path string, decrypt bool) (actions.Source, error)
 		src.Path, src.Mode = actions.LocalTmp(c.runner.opt.Home), 0o600
 		return src, nil
 	}
-	f, sum, err := c.runner.hashes.file(path)
-	if err != nil {
-		return actions.Source{}, err
+	if !known {
+		if f, sum, err = c.runner.hashes.file(path); err != nil {
+			return actions.Source{}, err
+		}
 	}
 	if c.runner.opt.Read != nil {
 		c.runner.opt.Read(path, func() [32]byte { return f.Hash })
@@ -152,9 +154,8 @@ func (c *controllerSide) Open(path string, decrypt bool) (actions.Source, error)
 
 // vaulted reports whether the file begins as an encrypted one does.
 func (r *Runner) vaulted(path string) bool {
-	const mark = "$ANSIBLE_VAULT"
 	var head strings.Builder
-	return fileio.CopyFile(&head, path, int64(len(mark))) == nil && head.String() == mark
+	return fileio.CopyFile(&head, path, int64(len(vaultMark))) == nil && head.String() == vaultMark
 }
 
 // Content implements actions.Controller.
@@ -287,5 +288,17 @@ func (c *controllerSide) Display(text string) {
 func (c *controllerSide) catchUp() {
 	if c.CaughtUp != nil {
 		c.CaughtUp()
+	}
+}
+
+// Prefetch implements actions.Prefetcher.
+func (c *controllerSide) Prefetch(path string) {
+	const small = 1 << 20
+	st, err := os.Stat(path)
+	if err != nil || !st.Mode().IsRegular() || st.Size() > small {
+		return
+	}
+	if _, _, known := c.runner.hashes.plain(path, st); !known {
+		_, _, _ = c.runner.hashes.file(path) // Open reports errors
 	}
 }

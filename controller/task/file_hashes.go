@@ -29,6 +29,7 @@ type hashed struct {
 	stamp stamp // zero: not known
 	hash  stage.Hash
 	sha1  string
+	plain bool // it is not encrypted, and was stable when it was read
 }
 
 // stamp tells a file from what it was before.
@@ -38,6 +39,7 @@ type stamp struct {
 }
 
 const (
+	vaultMark = "$ANSIBLE_VAULT"
 	maxHashes = 100_000
 	// stableAfter is how old a file must be before the clock of the file system
 	// cannot hide that it is written again.
@@ -61,7 +63,25 @@ func (c *fileHashes) file(path string) (stage.File, string, error) {
 	if err := h.update(path); err != nil {
 		return stage.File{}, "", err
 	}
-	return stage.File{Hash: h.hash, Size: h.stamp.size, Open: func() (io.ReadCloser, error) { return fileio.Open(path) }}, h.sha1, nil
+	return h.staged(path), h.sha1, nil
+}
+
+// plain is file without reading, for a file that is known to be unchanged and not encrypted.
+func (c *fileHashes) plain(path string, st os.FileInfo) (_ stage.File, sum string, known bool) {
+	c.mu.Lock()
+	h := c.files[path]
+	c.mu.Unlock()
+	if h == nil {
+		return stage.File{}, "", false
+	}
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	now, _ := stampOf(st)
+	return h.staged(path), h.sha1, h.plain && now == h.stamp
+}
+
+func (h *hashed) staged(path string) stage.File {
+	return stage.File{Hash: h.hash, Size: h.stamp.size, Open: func() (io.ReadCloser, error) { return fileio.Open(path) }}
 }
 
 func (h *hashed) update(path string) error {
@@ -84,6 +104,9 @@ func (h *hashed) update(path string) error {
 	if err != nil {
 		return err
 	}
+	var head [len(vaultMark)]byte
+	_, err = f.ReadAt(head[:], 0)
+	h.plain = !young && (err == nil || errors.Is(err, io.EOF)) && string(head[:]) != vaultMark
 	now.size = n
 	h.stamp, h.sha1 = now, hex.EncodeToString(old.Sum(nil))
 	name.Sum(h.hash[:0])

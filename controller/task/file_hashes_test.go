@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"volant/stage"
@@ -93,4 +94,30 @@ func TestHashesKept(t *testing.T) {
 	if _, sum, err := c.file(path); err != nil || sum != "kept" {
 		t.Fatalf("%s %v", sum, err)
 	}
+}
+
+func TestOnlyStablePlainFilesAreKnown(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		path := filepath.Join(t.TempDir(), "f")
+		var c fileHashes
+		known := func(text string, read bool) bool {
+			err := os.WriteFile(path, []byte(text), 0o600)
+			if err == nil && read {
+				_, _, err = c.file(path)
+			}
+			st, serr := os.Stat(path)
+			if err != nil || serr != nil {
+				t.Fatal(err, serr)
+			}
+			_, _, ok := c.plain(path, st)
+			return ok
+		}
+		if known("young", true) {
+			t.Error("a file that was just written is known")
+		}
+		time.Sleep(200 * 365 * 24 * time.Hour) // the clock of the test begins in 2000
+		if !known("stable", true) || known("changed", false) || known(vaultMark+";1.1", true) {
+			t.Error("not just the stable file in plain text is known")
+		}
+	})
 }

@@ -238,7 +238,7 @@ func digest(ctx context.Context, path, algorithm string) (string, error) {
 }
 
 // fipsOn reports whether the kernel is in FIPS mode, in which md5 is refused.
-func fipsOn() bool {
+var fipsOn = sync.OnceValue(func() bool { // set at boot
 	b, err := os.ReadFile("/proc/sys/crypto/fips_enabled")
 	return err == nil && strings.TrimSpace(string(b)) == "1"
-}
+})

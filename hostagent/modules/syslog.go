@@ -28,6 +28,7 @@ func (c *call) logInvocation(params *value.Dict, secrets []string, hiddenOptions
 	c.logged = true
 	names, texts := invocation(params, secrets, hiddenOptions)
 	var b strings.Builder
+	b.Grow(32 * len(names))
 	if c.LogInfo != "" {
 		b.WriteString(c.LogInfo + " ")
 	}
@@ -84,6 +85,7 @@ var reservedFields = map[string]bool{
 
 // invocation is the arguments as the log shows them.
 func invocation(params *value.Dict, secrets []string, hiddenOptions map[string]bool) (names, texts []string) {
+	names, texts = make([]string, 0, params.Len()), make([]string, 0, params.Len())
 	for k, v := range params.All() {
 		name, _ := value.Text(k)
 		text := "NOT_LOGGING_PARAMETER"
