@@ -11,15 +11,15 @@ import (
 	"volant/wire/session"
 )
 
-// counted is a connection of which only the packets matter.
-type counted struct {
+// packetCounter is a connection of which only the packets matter.
+type packetCounter struct {
 	session.Conn
 	received atomic.Uint64
 }
 
-func (*counted) Peer() ed25519.PublicKey            { return make([]byte, ed25519.PublicKeySize) }
-func (*counted) RTT() time.Duration                 { return 0 }
-func (c *counted) Packets() (received, sent uint64) { return c.received.Load(), 0 }
+func (*packetCounter) Peer() ed25519.PublicKey            { return make([]byte, ed25519.PublicKeySize) }
+func (*packetCounter) RTT() time.Duration                 { return 0 }
+func (c *packetCounter) Packets() (received, sent uint64) { return c.received.Load(), 0 }
 
 // TestPace: how long a request holds up the next one, where only one may be unanswered.
 func TestPace(t *testing.T) {
@@ -35,7 +35,7 @@ func TestPace(t *testing.T) {
 		"a silent host": {2, false, 0, pacedFor + pacedAtMost},
 	} {
 		synctest.Test(t, func(t *testing.T) {
-			link := &counted{}
+			link := &packetCounter{}
 			c := &conn{f: &Fleet{unanswered: make(chan struct{}, 1)}, quic: link, udp: &net.UDPAddr{}}
 			c.f.hosts.Store(tc.hosts)
 			begin := time.Now()
