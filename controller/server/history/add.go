@@ -10,6 +10,7 @@ import (
 	"path"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -375,19 +376,17 @@ func (a *adding) seen(ctx context.Context, tx *sql.Tx) error {
 	if at > time.Now().Add(time.Hour).UnixMilli() { // of a machine whose clock is wrong
 		at = a.begun
 	}
-	silent := slices.ContainsFunc(a.recap, unanswered)
-	if !silent {
-		return execute(ctx, tx, "UPDATE hosts SET last_seen = $1 WHERE last_seen < $1 AND id IN (SELECT host FROM set_hosts WHERE host_set = $2)", at, a.set)
-	}
+	statement := "UPDATE hosts SET last_seen = $1 WHERE last_seen < $1 AND id IN (SELECT host FROM set_hosts WHERE host_set = $2)"
+	var silent []string
 	for i, host := range a.recap {
 		if unanswered(host) {
-			continue
-		}
-		if err := execute(ctx, tx, "UPDATE hosts SET last_seen = $1 WHERE last_seen < $1 AND id = $2", at, a.ids[i]); err != nil {
-			return err
+			silent = append(silent, strconv.FormatInt(a.ids[i], 10))
 		}
 	}
-	return nil
+	if len(silent) > 0 {
+		statement += " AND id NOT IN (" + strings.Join(silent, ",") + ")"
+	}
+	return execute(ctx, tx, statement, at, a.set)
 }
 
 func unanswered(h *record.HostRecap) bool { return h.Unreachable > 0 && h.OK+h.Failed == 0 }

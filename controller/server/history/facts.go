@@ -21,20 +21,14 @@ func (h *History) addFacts(ctx context.Context, tx *sql.Tx, all []*record.Facts)
 	for _, f := range all {
 		latest[[2]string{f.Kind, f.Host}] = f.Facts
 	}
+	err := dropKnown(ctx, tx, latest)
+	if err != nil {
+		return err
+	}
 	read := map[string]*value.Dict{} // many hosts have the same packages
 	for key, name := range latest {
 		kind, host := key[0], key[1]
-		column := "facts"
-		if kind == record.PackageFacts {
-			column = "packages"
-		} else if kind != "" {
-			continue
-		}
-		had, err := one[string](ctx, tx, "SELECT "+column+" FROM hosts WHERE name = $1", host)
-		if err != nil {
-			return err
-		}
-		if had == name {
+		if kind != "" && kind != record.PackageFacts {
 			continue
 		}
 		facts, ok := read[name]
@@ -52,6 +46,35 @@ func (h *History) addFacts(ctx context.Context, tx *sql.Tx, all []*record.Facts)
 		} else {
 			err = factsOf(ctx, tx, host, name, facts)
 		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// hostsPerQuery saves round trips to PostgreSQL, during which other servers cannot write.
+const hostsPerQuery = 100
+
+// dropKnown removes from latest, which is by kind and host, the facts that hosts have already.
+func dropKnown(ctx context.Context, tx *sql.Tx, latest map[[2]string]string) error {
+	var hosts []any
+	for key := range latest {
+		hosts = append(hosts, key[1])
+	}
+	for batch := range slices.Chunk(hosts, hostsPerQuery) {
+		var w where
+		w.add("name IN (?"+strings.Repeat(", ?", len(batch)-1)+")", batch...)
+		err := rows(ctx, tx, func(r *sql.Rows) error {
+			var host, facts, packages string
+			err := r.Scan(&host, &facts, &packages)
+			for kind, name := range map[string]string{"": facts, record.PackageFacts: packages} {
+				if key := [2]string{kind, host}; latest[key] == name {
+					delete(latest, key)
+				}
+			}
+			return err
+		}, "SELECT name, facts, packages FROM hosts"+w.String(), w.args...)
 		if err != nil {
 			return err
 		}

@@ -171,6 +171,10 @@ func (w *Watcher) listen(ctx context.Context, dir string, ready func()) error {
 
 // catchUp adds the records that the index has not, or has otherwise.
 func (w *Watcher) catchUp(ctx context.Context) {
+	if _, down := w.history.Down(); down {
+		w.behind.Store(true)
+		return
+	}
 	stale, err := w.history.Stale(ctx)
 	if err != nil && ctx.Err() == nil {
 		w.log.Error("The records cannot be compared with their index", "error", err)
