@@ -27,6 +27,7 @@ func TestMain(m *testing.M) {
 }
 
 // Job i runs on host i mod chaosHosts, so that jobs compete for hosts. Even ones have retry.
+// A third of them last longer than a lease.
 const chaosJobs, chaosHosts = 10, 5
 
 // chaos is what was done to a site.
@@ -61,21 +62,26 @@ func TestChaos(t *testing.T) {
 	})
 	jobs := ""
 	for i := range chaosJobs {
-		jobs += fmt.Sprintf("  j%d: {limit: h%d, retry: %t, vars: {pause: 0.5}, schedules: [{every: 1m, spread: 1m, missed: once, overlap: queue}]}\n", i, i%chaosHosts+1, i%2 == 0)
+		jobs += fmt.Sprintf("  j%d: {limit: h%d, retry: %t, vars: {pause: %.1f}, schedules: [{every: 1m, spread: 1m, missed: once, overlap: queue}]}\n", i, i%chaosHosts+1, i%2 == 0, []float64{0.1, 3, 1}[i%3])
 	}
-	c.site = newSite(t, chaosHosts, jobs)
+	c.site = newSite(t, chaosHosts, pausesAndSchedules.ReplaceAllString(jobs, ""))
 	for range 3 {
 		c.add()
 	}
-	c.begun = time.Now()
 	for i := range chaosJobs { // the hosts of each job are known afterwards
 		c.ends(c.nodes[i%3].ask(fmt.Sprint("j", i)), "changed")
 	}
+	c.setJobs(jobs)
+	c.until("the schedules are known", func() bool {
+		var n int
+		return c.db.Read().QueryRow("SELECT count(*) FROM schedules").Scan(&n) == nil && n == chaosJobs
+	})
+	c.begun = time.Now()
 	faults, clicks := rand.New(rand.NewPCG(*seed, 0)), rand.New(rand.NewPCG(*seed, 1))
 	for len(c.clicked) < *runs {
 		c.round(faults, clicks)
 	}
-	total = c.check(c.settle())
+	total = c.check(c.settle(jobs))
 }
 
 // round injects one or two faults, keeps asking for runs meanwhile, and heals them.
@@ -123,6 +129,8 @@ func (c *chaos) inject(target, kind int) (name string, undo func()) {
 	}
 	n, from, withRuns := c.nodes[target-1], time.Now(), kind%2 == 1
 	var heal func()
+	owned := "?" // while PostgreSQL is down
+	_ = c.db.Read().QueryRow("SELECT count(*) FROM requests WHERE state = 'running' AND server = $1", n.id).Scan(&owned)
 	switch kind {
 	case 0, 1:
 		n.kill(withRuns)
@@ -137,7 +145,7 @@ func (c *chaos) inject(target, kind int) (name string, undo func()) {
 	if withRuns {
 		name += " with its runs"
 	}
-	return fmt.Sprintf("server %d %s", target, name), func() {
+	return fmt.Sprintf("server %d (%s running) %s", target, owned, name), func() {
 		heal()
 		if kind == 1 || time.Since(from) > 4*time.Second { // a shorter one must cost nothing
 			c.hits = append(c.hits, hit{n.id, from, time.Now()})
@@ -146,11 +154,10 @@ func (c *chaos) inject(target, kind int) (name string, undo func()) {
 }
 
 // settle ends the schedules and waits until nothing runs. It returns up to when they had to fire.
-func (c *chaos) settle() time.Time {
+func (c *chaos) settle(jobs string) time.Time {
 	end := time.Now()
 	time.Sleep(10 * time.Second)
-	c.write(c.project, "volant.new", schedulesKey.ReplaceAllString(c.read(c.project, "volant.yml"), ""))
-	c.must(os.Rename(c.project+"/volant.new", c.project+"/volant.yml"))
+	c.setJobs(pausesAndSchedules.ReplaceAllString(jobs, ""))
 	time.Sleep(time.Second)
 	c.until("nothing runs", func() bool { return len(c.requests("q.state IN ('waiting', 'running') OR r.state = 'running'")) == 0 })
 	return end

@@ -10,7 +10,7 @@ import (
 	"volant/controller/record"
 )
 
-var schedulesKey = regexp.MustCompile(`, schedules: \[.*\]`)
+var pausesAndSchedules = regexp.MustCompile(`, vars: .*\]`)
 
 func (c *chaos) violation(format string, args ...any) {
 	c.violations++
@@ -71,6 +71,7 @@ func (c *chaos) checkRequest(q request, records []*record.Summary) {
 		c.violation("the record says %s of %+v", records[0].State, q)
 	case finished && done != "123", q.outcome == "" && done != "":
 		c.violation("the host has done the steps %q of %+v", done, q)
+	case q.state == "withdrawn" && len(c.requests("q.retry = $1 AND r.state = 'changed'", q.id)) == 1: // a retry that was not needed
 	case !finished && q.outcome != "interrupted" && q.state != "broken":
 		c.violation("neither finished nor interrupted: %+v", q)
 	case (!finished || q.retry != 0) && !wasHit:

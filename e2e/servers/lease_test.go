@@ -103,3 +103,23 @@ func TestOutage(t *testing.T) {
 		t.Errorf("%+v", odd)
 	}
 }
+
+// TestFinishedAfterAll: the true end of a run that was cut off replaces "interrupted", and makes
+// its retry needless.
+func TestFinishedAfterAll(t *testing.T) {
+	slow(t)
+	s := newSite(t, 1, retried)
+	a := s.add()
+	id, release := a.askHeld("site")
+	s.add()
+	for _, n := range s.nodes { // the retry has to wait
+		s.must(a.call("/api/v1/servers/"+n.id+"/drain", "{}", nil))
+	}
+	a.cut.Store(true)
+	q := s.ends(id, "interrupted")
+	release()
+	a.recordEnds(q.run)
+	a.cut.Store(false)
+	s.until("the retry is withdrawn", func() bool { return s.request(q.retry).state == "withdrawn" })
+	s.ends(id, "changed")
+}

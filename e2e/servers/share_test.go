@@ -49,7 +49,7 @@ func TestShare(t *testing.T) {
 	s.ends(next, "changed")
 	s.must(b.call("/servers", "", nil))
 
-	s.write(s.project, "volant.yml", "jobs: {site: {inventory: hosts, playbook: steps.yml}}\n") // the caller knows no other address
+	s.setJobs(retried) // the caller knows no other address
 	if !a.reaches() {
 		t.Fatal("the first server does not reach the host")
 	}

@@ -58,8 +58,13 @@ func newSite(t *testing.T, hosts int, jobs string) *site {
 	s.write(s.project, "steps.yml", play)
 	s.write(s.project, "hosts", s.read(s.lab, "inventory.ini"))
 	s.write(s.project, "ansible.cfg", "[defaults]\ninterpreter_python = /usr/bin/python3\n")
-	s.write(s.project, "volant.yml", "defaults: {inventory: hosts, playbook: steps.yml}\njobs:\n"+jobs)
+	s.setJobs(jobs)
 	return s
+}
+
+func (s *site) setJobs(jobs string) {
+	s.write(s.project, "volant.new", "defaults: {inventory: hosts, playbook: steps.yml}\njobs:\n"+jobs)
+	s.must(os.Rename(filepath.Join(s.project, "volant.new"), filepath.Join(s.project, "volant.yml")))
 }
 
 func (s *site) must(err error) {

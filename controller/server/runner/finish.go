@@ -133,7 +133,7 @@ func (q *Request) lostText() string {
 		text = ServerLost + " before a record arrived. The run may have begun."
 	}
 	if q.Retry != 0 {
-		text += fmt.Sprintf(" Request %d runs the job again.", q.Retry)
+		text += fmt.Sprintf(" Its retry is request %d.", q.Retry)
 	}
 	return text
 }
@@ -151,4 +151,17 @@ func (r *Runner) retry(ctx context.Context, tx *sql.Tx, q *Request) error {
 	return tx.QueryRowContext(ctx, `INSERT INTO requests (project, job, state, options, who, reason, asked, approved, server, sealed, attempt)
 		VALUES ($1, $2, 'waiting', $3, $4, $5, $6, $7, $8, $9, $10) RETURNING id`,
 		q.Project, q.Job, string(options), q.Who, reason, r.Now().UnixMilli(), q.Approved, r.Cluster.ID, q.sealed, q.Attempt+1).Scan(&q.Retry)
+}
+
+// withdrawNeedless withdraws a retry that still waits when the run before turns out to have
+// finished: its server could not say so in time.
+func (r *Runner) withdrawNeedless(ctx context.Context, q *Request) error {
+	var finished bool
+	err := r.DB.Read().QueryRowContext(ctx, `SELECT EXISTS (SELECT 1 FROM requests q JOIN runs r ON r.id = q.run
+		WHERE q.project = $1 AND q.job = $2 AND q.retry = $3 AND r.state NOT IN ('running', 'interrupted'))`, q.Project, q.Job, q.ID).Scan(&finished)
+	if err != nil || !finished {
+		return err
+	}
+	q.State = Withdrawn
+	return r.set(ctx, "UPDATE requests SET state = 'withdrawn', sealed = '', error = $1 WHERE id = $2 AND state = 'waiting'", "The run before has finished after all.", q.ID)
 }

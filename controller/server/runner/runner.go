@@ -192,9 +192,12 @@ func (r *Runner) step(ctx context.Context) (open bool, err error) {
 	var waiting, running []*Request
 	for _, q := range list {
 		if q.State == Running && r.Cluster.Is(q.Server) {
-			if err := r.supervise(ctx, q); err != nil {
-				return true, err
-			}
+			err = r.supervise(ctx, q)
+		} else if q.State == Waiting && q.Attempt > 1 {
+			err = r.withdrawNeedless(ctx, q)
+		}
+		if err != nil {
+			return true, err
 		}
 		switch q.State {
 		case Waiting:
