@@ -2,11 +2,15 @@
 # bench-data.sh: a directory of 2,000 files (100 MB), a file of 2 GB, fetch of 1 GB and slurp, with volant and
 # with ansible-core (pipelining) on the same systemd host (root), one after the other: time, and the memory of
 # the largest process at either end. Also as JSON in dist/bench-data.json.
+# ONLY=loop is a loop of the file module. ONLY=small is a directory of small files, beside rsync over SSH: ansible-core
+# would take hours for it.
 #
 #   ONLY='tree|slurp'   only the cases whose name matches
 #   SCALE=0.1           smaller files
 #   FILES=200           fewer of them in the directory
-#   SIDES=volant        only one side
+#   SIDES=volant        only some sides: volant, ansible-core, rsync
+#   ITEMS=1000          items of the loop
+#   SMALL=10000         number of small files
 set -euo pipefail
 cd "$(dirname "$0")/.."
 export PATH=$PWD/bin:$PATH ANSIBLE_NOCOLOR=1
@@ -19,7 +23,7 @@ trap 'exit 130' INT TERM
 volant-lab systemd up --hosts 1 --dir "$work/lab"
 export VOLANT_STATE_DIR=$work/state
 cat >"$work/bench.py" <<'END'
-import json, os, random, re, subprocess, sys, threading, time
+import json, os, random, re, shlex, subprocess, sys, threading, time
 
 work, reference, only, scale, count = sys.argv[1], sys.argv[2], re.compile(sys.argv[3]), float(sys.argv[4]), int(sys.argv[5])
 inventory = work + "/lab/inventory.ini"
@@ -109,13 +113,35 @@ def run(command):
     return {"seconds": round(seconds, 2), "controller_mb": top["controller"] // 1024, "host_mb": top["host"] // 1024}
 
 
+def wanted(*names: str) -> bool:
+    return any(only.search(name) for name in names)
+
+
+def rsync() -> list[str]:
+    """Installs rsync on the host. The command logs in as the inventory says."""
+    host("command -v rsync || { apt-get update -q && apt-get install -qy rsync; }")
+    v = dict(re.findall(r"ansible_(\w+)=(.*)", open(inventory).read()))
+    ssh = "ssh -i %s %s" % (shlex.quote(v["ssh_private_key_file"]), v["ssh_common_args"])
+    return ["rsync", "-rc", "-e", ssh, work + "/small/", "%(user)s@%(host)s:/var/tmp/bench-small/" % v]  # -c: by content, as copy
+
+
+small = wanted("small files, first", "small files, unchanged")
+for i in range(int(os.environ.get("SMALL", "10000")) if small else 0):
+    os.makedirs(f"{work}/small/d{i % 100:02}", exist_ok=True)
+    with open(f"{work}/small/d{i % 100:02}/f{i}.conf", "w") as f:
+        f.writelines(f"key{n} = {i * n}\n" for n in range(10 + i % 120))
 files = work + "/tree"
-for i in range(count):
+for i in range(count if wanted("tree, first", "tree, unchanged") else 0):
     os.makedirs(f"{files}/d{i % 50:02}", exist_ok=True)
     fill(f"{files}/d{i % 50:02}/f{i:04}.dat", int(50 * 1024 * scale) + i)
 cases = {
     "tree, first": "copy: {src: %s/tree/, dest: /var/tmp/bench-tree/}" % work,
     "tree, unchanged": None,
+    "small files, first": "copy: {src: %s/small/, dest: /var/tmp/bench-small/}" % work,
+    "small files, unchanged": None,
+    "loop, first": "{file: {path: '/var/tmp/bench-loop/{{ item }}', state: directory, mode: '0755'}, loop: '{{ range(%d) | list }}'}"
+                   % int(os.environ.get("ITEMS", "1000")),
+    "loop, unchanged": None,
     "2 GB, first": "copy: {src: %s/big, dest: /var/tmp/bench-big}" % work,
     "2 GB, unchanged": None,
     "fetch 1 GB, first": "fetch: {src: /var/tmp/bench-fetch, dest: %s/fetched/}" % work,
@@ -125,14 +151,18 @@ cases = {
 }
 if any(only.search(c) for c in cases if c.startswith("2 GB")):
     fill(work + "/big", int(2048 * MB * scale))
-host("head -c %d /dev/urandom > /var/tmp/bench-fetch; cp /var/tmp/bench-fetch /var/tmp/bench-secret; chmod 600 /var/tmp/bench-secret; "
-     "head -c %d /dev/urandom > /var/tmp/bench-slurp" % (1024 * MB * scale, 20 * MB * scale))
+if wanted(*(c for c in cases if c.startswith("fetch"))):
+    host("head -c %d /dev/urandom > /var/tmp/bench-fetch; cp /var/tmp/bench-fetch /var/tmp/bench-secret; chmod 600 /var/tmp/bench-secret" % (1024 * MB * scale))
+host("head -c %d /dev/urandom > /var/tmp/bench-slurp" % (20 * MB * scale))
 open(work + "/ansible.cfg", "w").write("[defaults]\ninterpreter_python=/usr/bin/python3\n")
 sides = {"volant": ["volant", "playbook"], "ansible-core": [reference + "/bin/ansible-playbook"]}
-sides = {name: words for name, words in sides.items() if name in os.environ.get("SIDES", "volant,ansible-core").split(",")}
+chosen = os.environ.get("SIDES", "volant,ansible-core,rsync").split(",")
+sides = {name: words for name, words in sides.items() if name in chosen}
 for words in sides.values():  # agents there, interpreters started once
     open(work + "/ping.yml", "w").write("- hosts: all\n  gather_facts: false\n  tasks: [ping: {}]\n")
     run([*words, "-i", inventory, work + "/ping.yml"])
+if small and "rsync" in chosen:
+    sides["rsync"] = rsync()
 table, last = [], ""
 for case, task in cases.items():
     task = last = task or last
@@ -141,20 +171,23 @@ for case, task in cases.items():
     row = {"case": case}
     open(work + "/case.yml", "w").write("- hosts: all\n  gather_facts: false\n  become: %s\n  tasks:\n  - %s\n" % (str("become" in case).lower(), task))
     for side, words in sides.items():
+        if side == ("ansible-core" if case.startswith("small") else "rsync"):
+            row[side] = {}
+            continue
         if "first" in case or "become" in case:
-            host("rm -rf /var/tmp/bench-tree /var/tmp/bench-big")
+            host("rm -rf /var/tmp/bench-tree /var/tmp/bench-big /var/tmp/bench-small /var/tmp/bench-loop")
             subprocess.run(["rm", "-rf", work + "/fetched"], check=True)
-        row[side] = run([*words, "-i", inventory, work + "/case.yml"])
+        row[side] = run(words if side == "rsync" else [*words, "-i", inventory, work + "/case.yml"])
     table.append(row)
     print(json.dumps(row), flush=True)
 json.dump(table, open("dist/bench-data.json", "w"), indent=1)
 print("\n| |" + "".join(" %s | controller | host |" % side for side in sides) + " times |")
 print("| ---" * (3 * len(sides) + 2) + " |")
 for row in table:
-    cells, took = [row["case"]], [row[side].get("seconds") for side in sides]
+    cells, took = [row["case"]], [row[side].get("seconds") for side in sides if row[side]]
     for side in sides:
         r = row[side]
-        cells += ["%.2f s" % r["seconds"], "%d MB" % r["controller_mb"], "%d MB" % r["host_mb"]] if "seconds" in r else ["failed", "", ""]
+        cells += ["%.2f s" % r["seconds"], "%d MB" % r["controller_mb"], "%d MB" % r["host_mb"]] if "seconds" in r else ["failed" if r else "", "", ""]
     cells.append("%.1f" % (took[1] / took[0]) if len(took) == 2 and all(took) else "")
     print("| " + " | ".join(cells) + " |")
 for row in table:
