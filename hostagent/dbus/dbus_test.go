@@ -136,7 +136,7 @@ func TestConnectionIsKeptAndReplaced(t *testing.T) {
 	}
 	restarted, _ := serve(t, answer(2, body()))
 	c, _ := kept.Load(socket)
-	c.(*conn).Close()
+	_ = c.(*conn).Close()
 	kept.Store(restarted, c)
 	if _, err := ask(restarted, "", "/x"); err != nil {
 		t.Errorf("after the connection broke: %v", err)

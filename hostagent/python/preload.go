@@ -144,11 +144,11 @@ func (s *server) fork(r *Request) (*server, error) {
 	if err != nil {
 		return nil, err
 	}
-	defer theirs.Close()
+	defer theirs.Close() //nolint:errcheck // the server has its own copy
 	req := newSpawnRequest(r)
 	req.Preload = preloadSource
 	if err := s.send(req, theirs); err != nil {
-		forked.control.Close()
+		_ = forked.control.Close()
 		return nil, err
 	}
 	go forked.read() // ends when the process ends or the server is retired

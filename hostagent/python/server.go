@@ -130,7 +130,7 @@ func newServer() (*server, *os.File, error) {
 	conn, err := net.FileConn(ours)
 	ours.Close()
 	if err != nil {
-		theirs.Close()
+		_ = theirs.Close()
 		return nil, nil, fmt.Errorf("using the control socket: %w", err)
 	}
 	return &server{
