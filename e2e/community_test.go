@@ -37,7 +37,8 @@ func communityProject(t *testing.T) *lab {
 	l := &lab{t: t, bin: bin, home: home, env: []string{
 		"HOME=" + home, "PATH=" + venv + "/bin:/usr/bin:/bin", "LANG=C.UTF-8", "VOLANT_ANSIBLE_CORE=" + venv, "ANSIBLE_NOCOLOR=1",
 	}}
-	l.file("ansible.cfg", "[defaults]\nforks = 1\nhost_key_checking = false\ndeprecation_warnings = false\ninterpreter_python = "+venv+"/bin/python\n")
+	l.file("ansible.cfg", "[defaults]\nforks = 1\nhost_key_checking = false\ndeprecation_warnings = false\ninterpreter_python = "+venv+"/bin/python\n"+
+		"[persistent_connection]\nconnect_timeout = 120\ncommand_timeout = 120\n")
 	l.file("hosts", "one ansible_connection=local\n")
 	return l
 }
@@ -152,6 +153,8 @@ func TestCommunityCaches(t *testing.T) {
 // noNetwork keeps plugins from the servers that they call by default.
 const noNetwork = `import sys
 def refuse(event: str, args: tuple) -> None:
+    if event == 'socket.getaddrinfo' and args[0] == '127.0.0.1':  # ansible-core's self-test; it sends nothing
+        return
     if event in ('socket.connect', 'socket.sendto', 'socket.getaddrinfo', 'socket.gethostbyname', 'socket.gethostbyaddr'):
         raise OSError('this test has no network')
 sys.addaudithook(refuse)
@@ -161,6 +164,7 @@ sys.addaudithook(refuse)
 // the warnings and the exit code that it has with ansible-core.
 func TestCommunityPluginsLoad(t *testing.T) {
 	l := communityProject(t)
+	l.startMocks() // which also keeps opentelemetry from gRPC, whose sockets are not Python's
 	l.env = append(l.env, "PYTHONPATH="+filepath.Dir(l.file("python/sitecustomize.py", noNetwork)), "ANSIBLE_LOG_FOLDER="+l.home, "ANSIBLE_CACHE_PLUGIN_CONNECTION=facts")
 	l.file("short.yml", "- {hosts: all, gather_facts: false, tasks: [set_fact: {a: 1, cacheable: true}]}\n")
 	complaint := regexp.MustCompile(`(?m)^\[(WARNING|ERROR)\].*|^exit \d+`)

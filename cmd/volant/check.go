@@ -90,6 +90,7 @@ func checkMain(ctx context.Context, p *process, args []string) error {
 		}
 	}
 	c.preflight()
+	c.configuredPlugins()
 	if err := c.callbacksLoad(ctx); err != nil {
 		return err
 	}

@@ -7,6 +7,7 @@ import (
 	"sync"
 
 	"volant/controller/events"
+	"volant/controller/inventory"
 	"volant/internal/py/value"
 )
 
@@ -53,4 +54,19 @@ func (c *checker) callbacksLoad(ctx context.Context) error {
 		c.warn(strings.TrimSpace(w), value.Pos{})
 	}
 	return ctx.Err()
+}
+
+// configuredPlugins warns of cache and vars plugins that the configuration names and that are
+// not installed.
+func (c *checker) configuredPlugins() {
+	missing := func(kind, name string) {
+		if _, known := c.support.Have.Plugin(kind, name, nil); name != "" && !known {
+			c.warn("No "+kind+" plugin named '"+name+"' is installed; the run goes on without it.", value.Pos{})
+		}
+	}
+	missing("cache", c.Config.String("CACHE_PLUGIN"))
+	enabled, _ := inventory.EnabledVars(c.Config)
+	for _, name := range enabled {
+		missing("vars", name)
+	}
 }

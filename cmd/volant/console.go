@@ -159,7 +159,10 @@ func (c *console) isModule(name string) bool {
 	defer end()
 	names.AddDir(dir)
 	names.Sink = nil // a program may have any name
-	_, ok, err := names.Action(name, nil)
+	resolved, ok, err := names.Action(name, nil)
+	if ok && u == nil { // without ansible-core every name resolves
+		ok = name == "meta" || strings.HasPrefix(name, "include_") || strings.HasPrefix(name, "import_") || c.Have(names).Action(resolved, nil) == ""
+	}
 	return ok && err == nil
 }
 

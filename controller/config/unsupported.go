@@ -3,36 +3,22 @@ package config
 // ignored are settings that we do not act on and that a user may miss: setting
 // one gives a warning, which ends with the reason.
 var ignored = map[string]string{
-	"ANSIBLE_CONNECTION_PATH":                 "there is no persistent connection helper",
 	"ANSIBLE_COW_ACCEPTLIST":                  noCows,
 	"ANSIBLE_COW_PATH":                        noCows,
 	"ANSIBLE_COW_SELECTION":                   noCows,
-	"BECOME_PLUGIN_PATH":                      noPython,
 	"COLLECTIONS_ON_ANSIBLE_VERSION_MISMATCH": "collections' requires_ansible is not looked at",
-	"DEFAULT_CLICONF_PLUGIN_PATH":             noNetwork,
-	"DEFAULT_CONNECTION_PLUGIN_PATH":          "hosts are reached through the agent",
-	"DEFAULT_HTTPAPI_PLUGIN_PATH":             noNetwork,
 	"DEFAULT_JINJA2_EXTENSIONS":               "templates have no extensions",
 	"DEFAULT_KEEP_REMOTE_FILES":               "staged files are removed when their task ends",
-	"DEFAULT_NETCONF_PLUGIN_PATH":             noNetwork,
-	"DEFAULT_TERMINAL_PLUGIN_PATH":            noNetwork,
 	"DISPLAY_TRACEBACK":                       "there are no Python tracebacks",
 	"DOC_FRAGMENT_PLUGIN_PATH":                "fragments are those of ansible-core and of collections",
 	"MODULE_IGNORE_EXTS":                      "the default is built in",
-	"NETCONF_SSH_CONFIG":                      noNetwork,
-	"NETWORK_GROUP_MODULES":                   noNetwork,
 	"PARAMIKO_HOST_KEY_AUTO_ADD":              "SSH is Volant's own",
 	"PARAMIKO_LOOK_FOR_KEYS":                  "SSH is Volant's own",
-	"PERSISTENT_COMMAND_TIMEOUT":              noNetwork,
-	"PERSISTENT_CONNECT_RETRY_TIMEOUT":        noNetwork,
-	"PERSISTENT_CONNECT_TIMEOUT":              noNetwork,
-	"PERSISTENT_CONTROL_PATH_DIR":             noNetwork,
 	"PLAYBOOK_VARS_ROOT":                      "group_vars and host_vars are those beside the playbook",
 	"PLUGIN_FILTERS_CFG":                      "no module is filtered out",
 	"SSH_AGENT":                               noAgent,
 	"SSH_AGENT_EXECUTABLE":                    noAgent,
 	"SSH_AGENT_KEY_LIFETIME":                  noAgent,
-	"WIN_ASYNC_STARTUP_TIMEOUT":               "Windows hosts are not supported",
 	"_TEMPLAR_SANDBOX_MODE":                   "templates reach no Python objects",
 	"_TEMPLAR_UNKNOWN_TYPE_CONVERSION":        "templates reach no Python objects",
 	"_TEMPLAR_UNKNOWN_TYPE_ENCOUNTERED":       "templates reach no Python objects",
@@ -42,9 +28,8 @@ var ignored = map[string]string{
 // withoutEffect are settings that nothing here acts on and nobody misses: they concern
 // other commands, ansible-core's own workings, or nothing any more.
 var withoutEffect = map[string]string{
-	"DEFAULT_STRATEGY_PLUGIN_PATH":                 "strategies are built in; a play with another one is refused",
 	"ACTION_WARNINGS":                              "the reference does not read it either",
-	"COLOR_CONSOLE_PROMPT":                         "there is no console command",
+	"COLOR_CONSOLE_PROMPT":                         "the prompt has the colour of highlights",
 	"COVERAGE_REMOTE_OUTPUT":                       forTests,
 	"COVERAGE_REMOTE_PATHS":                        forTests,
 	"DEFAULT_ALLOW_UNSAFE_LOOKUPS":                 "the reference does not read it either",
@@ -81,17 +66,28 @@ var withoutEffect = map[string]string{
 	"_ANSIBALLZ_COVERAGE_CONFIG":                   forTests,
 	"_ANSIBALLZ_DEBUGPY_CONFIG":                    "modules are not wrapped in AnsiballZ",
 	"_ANSIBALLZ_PYDEVD_CONFIG":                     "modules are not wrapped in AnsiballZ",
-	"_ANSIBLE_CONNECTION_PATH":                     "there is no persistent connection helper",
 	"_MODULE_METADATA":                             forTests,
 	"_Z_TEST_ENTRY":                                forTests,
 	"_Z_TEST_ENTRY_2":                              forTests,
 	"_Z_TEST_ENTRY_3":                              forTests,
+
+	"ANSIBLE_CONNECTION_PATH":          agentless,
+	"DEFAULT_CLICONF_PLUGIN_PATH":      agentless,
+	"DEFAULT_HTTPAPI_PLUGIN_PATH":      agentless,
+	"DEFAULT_NETCONF_PLUGIN_PATH":      agentless,
+	"NETCONF_SSH_CONFIG":               agentless,
+	"NETWORK_GROUP_MODULES":            agentless,
+	"PERSISTENT_COMMAND_TIMEOUT":       agentless,
+	"PERSISTENT_CONNECT_RETRY_TIMEOUT": agentless,
+	"PERSISTENT_CONNECT_TIMEOUT":       agentless,
+	"PERSISTENT_CONTROL_PATH_DIR":      agentless,
+	"WIN_ASYNC_STARTUP_TIMEOUT":        agentless,
+	"_ANSIBLE_CONNECTION_PATH":         agentless,
 }
 
 const (
-	noPython  = "Python plugins of this kind are not loaded"
 	noGalaxy  = "read by ansible-galaxy, which is ansible-core's own"
-	noNetwork = "network platforms are not supported"
+	agentless = "read by ansible-core, for hosts without an agent"
 	noCows    = "there are no cows"
 	noAgent   = "an ssh-agent that runs is used (SSH_AUTH_SOCK); none is started"
 	noWorkers = "there are no worker processes"

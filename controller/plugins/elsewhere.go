@@ -53,6 +53,7 @@ func (h *Helper) Elsewhere(e *actions.Elsewhere) actions.Spec {
 		h.mu.Unlock()
 		frame.Set("args", args)
 		frame.Set("keywords", e.Keywords)
+		frame.Set("role", r.Controller.RolePath())
 		frame.Set("search", value.Strings(e.SearchPath...))
 		frame.Set("library", value.Strings(e.Library...))
 		frame.Set("module_utils", value.Strings(e.ModuleUtils...))

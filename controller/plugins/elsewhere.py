@@ -49,6 +49,7 @@ def executor_variables(channel: Channel, frame: dict) -> dict:
 def executor_task(frame: dict, loader: object) -> object:
     from ansible.playbook.block import Block
     from ansible.playbook.play import Play
+    from ansible.playbook.role import Role
     from ansible.playbook.task import Task
 
     said = frame['task']
@@ -61,6 +62,9 @@ def executor_task(frame: dict, loader: object) -> object:
     t.connection, t.environment = frame['connection'], [decode(frame['environment'])]
     t.retries, t.collections = None, frame['collections'] or None
     t._loader = loader
+    if frame['role']:  # actions for network devices look for their files there
+        t._role = Role()
+        t._role._role_path, t._role._role_name = frame['role'], os.path.basename(frame['role'])
     Task.get_search_path = lambda self: list(frame['search'])  # on the class: actions copy their task
     return t
 
@@ -130,10 +134,12 @@ def plain(result):
         said = [w if isinstance(w, (str, dict)) else summary(w, kind) for w in out.pop(kind, None) or ()]
         if said:
             out[kind] = said
+    if 'failed_modules' in out:  # of gather_facts
+        out['failed_modules'] = {name: {k: v for k, v in plain(r).items() if k != '_module_failed'} for name, r in out['failed_modules'].items()}
     why = out.get('exception', '')
     if not isinstance(why, str):
         del out['exception']
-        chain = why.event.chain
+        chain = why and why.event.chain
         out['_module_failed'] = bool(chain and chain.event.msg.startswith('Module failed'))
     return out
 

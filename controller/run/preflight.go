@@ -32,7 +32,7 @@ func (p *Project) Have(names *compile.Catalog) *compile.Have {
 		Configured: map[string][]string{
 			"strategy": p.Config.Strings("DEFAULT_STRATEGY_PLUGIN_PATH"), "connection": p.Config.Strings("DEFAULT_CONNECTION_PLUGIN_PATH"),
 			"become": p.Config.Strings("BECOME_PLUGIN_PATH"), "cache": p.Config.Strings("DEFAULT_CACHE_PLUGIN_PATH"),
-			"terminal": p.Config.Strings("DEFAULT_TERMINAL_PLUGIN_PATH"),
+			"terminal": p.Config.Strings("DEFAULT_TERMINAL_PLUGIN_PATH"), "vars": p.Config.Strings("DEFAULT_VARS_PLUGIN_PATH"),
 		},
 	}
 }
