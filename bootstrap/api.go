@@ -86,6 +86,8 @@ type Binary struct {
 	Gzip   []byte // gzip of the executable
 	Size   int64  // of the executable, bytes
 	SHA256 string // hex, of the executable
+
+	repacked *repacked // nil: it is always sent as Gzip
 }
 
 // Enrolment is what the controller wants of the agent; see enrol.Request.

@@ -86,7 +86,7 @@ func (p *packed) load(goarch string) (Binary, error) {
 	if err != nil {
 		return Binary{}, fmt.Errorf("reading the packed agent: %w", err)
 	}
-	return Binary{Gzip: z, Size: d.Size, SHA256: d.SHA256}, nil
+	return Binary{Gzip: z, Size: d.Size, SHA256: d.SHA256, repacked: new(repacked)}, nil
 }
 
 // Digest implements Digester.
@@ -180,5 +180,5 @@ func (l *loose) read(goarch string) (Binary, error) {
 		return Binary{}, fmt.Errorf("reading the agent: %w", err)
 	}
 	z, d, err := Pack(b, l.version, gzip.BestSpeed)
-	return Binary{Gzip: z, Size: d.Size, SHA256: d.SHA256}, err
+	return Binary{Gzip: z, Size: d.Size, SHA256: d.SHA256, repacked: new(repacked)}, err
 }

@@ -3,6 +3,7 @@ package bootstrap
 import (
 	"bytes"
 	"io"
+	"strings"
 	"sync"
 )
 
@@ -38,17 +39,18 @@ func (a *agentOnDemand) seen(p []byte) {
 		return
 	}
 	var wanted *Binary
-	if p, err := parseProbe(string(said)); err == nil && p.installs {
-		if b, ok := a.agents[p.wants]; ok {
+	host, err := parseProbe(string(said))
+	if err == nil && host.installs {
+		if b, ok := a.agents[host.wants]; ok {
 			wanted = &b
 			a.asked()
 		}
 	}
-	a.settle(wanted)
+	a.settle(wanted, host)
 }
 
 // settle ends the wait for the host's word: it gets this agent, or none where that is nil.
-func (a *agentOnDemand) settle(b *Binary) {
+func (a *agentOnDemand) settle(b *Binary, host *probed) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if a.over {
@@ -56,7 +58,8 @@ func (a *agentOnDemand) settle(b *Binary) {
 	}
 	a.over, a.said, a.body = true, nil, bytes.NewReader(nil)
 	if b != nil {
-		a.chosen, a.body = *b, bytes.NewReader(b.Gzip)
+		packing, data := b.packedFor(host)
+		a.chosen, a.body = *b, io.MultiReader(strings.NewReader(packing), bytes.NewReader(data))
 	}
 	close(a.settled)
 }

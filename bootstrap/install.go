@@ -205,16 +205,16 @@ const (
 
 // upload puts the agent on the host and does what then says.
 func (c *Client) upload(ctx context.Context, bin Binary, p *probed, request []byte, then string) (Output, error) {
-	unpack, body := "gzip -dc", io.Reader(bytes.NewReader(bin.Gzip))
+	packing, body := bin.packedFor(p)
 	if !p.gzip {
 		raw, err := bin.raw()
 		if err != nil {
 			return Output{}, hostError(KindUpload, err, "Unpacking the agent for %s: %v", p.goarch, err)
 		}
-		unpack, body = "cat", bytes.NewReader(raw)
+		packing, body = "none\n", raw
 	}
-	script := strings.NewReplacer("HOME_DIR", shlex.Quote(p.home), "SHORT", short(bin), "UNPACK", unpack, "DIGEST", bin.SHA256, "ENROL", then).Replace(shellscript.Line(uploadScript))
-	out, err := c.script(ctx, uploadWithin, script, io.MultiReader(bytes.NewReader(append(request, '\n')), body))
+	script := strings.NewReplacer("HOME_DIR", shlex.Quote(p.home), "SHORT", short(bin), "DIGEST", bin.SHA256, "ENROL", then).Replace(shellscript.Line(uploadScript))
+	out, err := c.script(ctx, uploadWithin, script, io.MultiReader(bytes.NewReader(append(request, '\n')), strings.NewReader(packing), bytes.NewReader(body)))
 	if err != nil {
 		return out, err
 	}
@@ -261,7 +261,7 @@ func (c *Client) scriptWith(ctx context.Context, within time.Duration, script st
 			within = uploadWithin
 			late.Reset(within)
 		}
-		defer agent.settle(nil)
+		defer agent.settle(nil, nil)
 		in, seen = append(in, agent), agent.seen
 	}
 	out, err := c.run(limited, `exec /bin/sh -c 'IFS= read -r l && eval "$l"'`, io.MultiReader(in...), maxChatter, seen)

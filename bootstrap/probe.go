@@ -2,7 +2,6 @@ package bootstrap
 
 import (
 	"bytes"
-	"compress/gzip"
 	"context"
 	"crypto/rand"
 	_ "embed"
@@ -12,6 +11,8 @@ import (
 	"io/fs"
 	"strconv"
 	"strings"
+
+	"github.com/klauspost/compress/gzip"
 
 	"volant/internal/shellscript"
 )
@@ -29,7 +30,7 @@ type probed struct {
 	sent            Binary // that agent
 	found           string // version of another agent that is there
 	build           string // and the first 16 hex digits of its SHA-256
-	gzip            bool
+	gzip, zstd      bool
 	python          string
 	refused         []string // candidate directories and why not
 }
@@ -65,7 +66,7 @@ func (c *Client) probe(ctx context.Context, bins Binaries, request []byte, then,
 	may, upload := "false", ":"
 	if install != "" {
 		may = "true"
-		upload = strings.NewReplacer("HOME_DIR", `"$d"`, "SHORT", "$w", "UNPACK", "gzip -dc", "DIGEST", `"$sum"`, "ENROL", install).Replace(shellscript.Line(uploadScript))
+		upload = strings.NewReplacer("HOME_DIR", `"$d"`, "SHORT", "$w", "DIGEST", `"$sum"`, "ENROL", install).Replace(shellscript.Line(uploadScript))
 	}
 	script := strings.NewReplacer("ENROL", then, "WANTED) ;; ", wanted.String(), "RANDOM_NAME", strings.ToLower(rand.Text()[:12]),
 		"MAY_INSTALL", may, "INSTALL", upload).Replace(shellscript.Line(probeScript))
@@ -106,6 +107,8 @@ func parseProbe(text string) (*probed, error) {
 			p.uid = value
 		case "gzip":
 			p.gzip = true
+		case "zstd":
+			p.zstd = true
 		case "python":
 			p.python = clip(value, 256)
 		case "home":
@@ -165,5 +168,7 @@ func (b Binary) raw() ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	return io.ReadAll(io.LimitReader(z, b.Size+1))
+	out := bytes.NewBuffer(make([]byte, 0, min(b.Size, maxBinary)+bytes.MinRead))
+	_, err = out.ReadFrom(io.LimitReader(z, b.Size+1))
+	return out.Bytes(), err
 }

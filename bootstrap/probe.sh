@@ -31,6 +31,7 @@ u=$(id -u)
 echo "uid $u"
 z=
 command -v gzip > /dev/null 2>&1 && z=yes && echo "gzip yes"
+command -v zstd > /dev/null 2>&1 && echo "zstd yes"
 for p in python3 /usr/bin/python3 /usr/libexec/platform-python; do
   q=$(command -v "$p" 2> /dev/null) && { echo "python $q"; break; }
 done

@@ -1,24 +1,33 @@
 #!/bin/sh
-# upload.sh installs the agent. Standard input is the request, one line, and then the agent.
+# upload.sh installs the agent. Standard input is a line with the request, a line that says how
+# the agent is packed, and the agent.
 #
 # The agent arrives under a name of its own and is renamed only when it is what was sent. It
-# computes its digest itself, in a third of the time that sha256sum takes. The request goes
+# computes its digest itself, in a third of the time that sha256sum takes. For zstd, the
+# controller has checked the digest and zstd checks its own checksum. The request goes
 # through builtins only, so it is in no argument list. Whatever ends this program before
 # the agent is renamed, nothing is left. Once the connection is lost, whatever it prints
 # ends it by SIGPIPE.
 #
-# Replaced before it is sent: HOME_DIR, SHORT and DIGEST (of the agent), UNPACK and ENROL by commands.
+# Replaced before it is sent: HOME_DIR, SHORT and DIGEST (of the agent), ENROL by a command.
 # shellcheck disable=SC2034 # ENROL uses req
 IFS= read -r req || exit 1
+read -r packing || exit 1
+unpack() {
+  case $packing in
+    none) cat;;
+    *) "$packing" -dc;;
+  esac
+}
 d=HOME_DIR
 o=$(umask)
 n="$d/bin/volant-agent-SHORT"
 t="$d/bin/.new.$$"
 umask 077
-trap 'rm -f "$t"; rmdir "$d/bin" "$d" 2> /dev/null' 0
+trap '[ ! -e "$t" ] || rm -f "$t"; [ -e "$n" ] || rmdir "$d/bin" "$d" 2> /dev/null' 0
 trap 'exit 1' HUP INT PIPE TERM
-mkdir -p "$d/bin" || { echo VOLANT-UPLOAD write; exit 1; }
-if ! UNPACK > "$t"; then
+[ -d "$d/bin" ] || mkdir -p "$d/bin" || { echo VOLANT-UPLOAD write; exit 1; }
+if ! unpack > "$t"; then
   cat > /dev/null
   echo
   echo VOLANT-UPLOAD write
@@ -26,7 +35,11 @@ if ! UNPACK > "$t"; then
   exit 1
 fi
 chmod 755 "$t" || { echo VOLANT-UPLOAD write; exit 1; }
-s=$("$t" version --digest 2> /dev/null) || s=$(sha256sum < "$t")
+if [ "$packing" = zstd ] && [ -s "$t" ]; then
+  s=DIGEST
+else
+  s=$("$t" version --digest 2> /dev/null) || s=$(sha256sum < "$t")
+fi
 case $s in
   DIGEST*) ;;
   *) echo; echo VOLANT-UPLOAD digest "$s"; exit 1;;

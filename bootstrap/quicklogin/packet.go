@@ -10,6 +10,7 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"slices"
 	"sync"
 )
 
@@ -88,7 +89,10 @@ func (t *transport) writeLocked(payloads ...[]byte) error {
 	for _, p := range payloads {
 		size += len(p) + 64 // length, padding and what protects it
 	}
-	b := make([]byte, 0, size)
+	buffer := writeBuffers.Get().(*[]byte) //nolint:forcetypeassert // nothing else is stored
+	defer writeBuffers.Put(buffer)
+	*buffer = slices.Grow((*buffer)[:0], size)
+	b := *buffer
 	for _, p := range payloads {
 		b = t.out.appendPacket(b, p)
 	}
@@ -131,3 +135,6 @@ func (t *transport) read() ([]byte, error) {
 func appendString(b, s []byte) []byte {
 	return append(binary.BigEndian.AppendUint32(b, uint32(len(s))), s...)
 }
+
+// writeBuffers save an allocation for each packet of an upload. What stays in them is encrypted.
+var writeBuffers = sync.Pool{New: func() any { return new([]byte) }}

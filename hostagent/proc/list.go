@@ -1,11 +1,15 @@
 package proc
 
 import (
+	"bytes"
 	"iter"
+	"math"
 	"os"
 	"path/filepath"
 	"strconv"
 	"strings"
+
+	"volant/internal/fileio"
 )
 
 // PIDs yields the numbers of the processes that run. dir is where the kernel shows
@@ -30,12 +34,14 @@ func PIDs(dir string) iter.Seq[int] {
 // kernel and processes that ended meanwhile are left out.
 func Commands(dir string) iter.Seq2[int, []string] {
 	return func(yield func(int, []string) bool) {
+		var line bytes.Buffer
 		for pid := range PIDs(dir) {
-			line, err := os.ReadFile(filepath.Join(dir, strconv.Itoa(pid), "cmdline"))
-			if err != nil || len(line) == 0 {
+			line.Reset()
+			err := fileio.CopyFile(&line, filepath.Join(dir, strconv.Itoa(pid), "cmdline"), math.MaxInt32)
+			if err != nil || line.Len() == 0 {
 				continue
 			}
-			if !yield(pid, strings.Split(strings.TrimSuffix(string(line), "\x00"), "\x00")) {
+			if !yield(pid, strings.Split(strings.TrimSuffix(line.String(), "\x00"), "\x00")) {
 				return
 			}
 		}
