@@ -5,6 +5,7 @@ import (
 	"context"
 	"slices"
 	"strings"
+	"sync"
 
 	"volant/controller/inventory"
 	"volant/controller/vars"
@@ -85,6 +86,8 @@ func inventoryMain(ctx context.Context, p *process, args []string) error {
 
 // inventoryReport makes the outputs of the inventory command.
 type inventoryReport struct {
+	usualVars int // how many variables the last host had
+
 	inv          *inventory.Inventory
 	store        *vars.Store
 	dirs         *inventory.VarsDirs
@@ -160,7 +163,7 @@ var internalVars = []string{
 // hostVars are the variables of a host: with --export only its own, else all that apply
 // to it.
 func (r *inventoryReport) hostVars(h *inventory.Host) (*value.Dict, error) {
-	out := value.NewDict(0)
+	out := value.NewDict(r.usualVars)
 	if r.export {
 		v, err := r.withFiles(h.Vars, h)
 		if err != nil {
@@ -173,16 +176,21 @@ func (r *inventoryReport) hostVars(h *inventory.Host) (*value.Dict, error) {
 	if err != nil {
 		return nil, err
 	}
-	for name := range c.Names() {
-		if slices.Contains(internalVars, name) {
-			continue
-		}
-		if v, _, ok := c.Lookup(name); ok {
-			out.Set(name, v)
-		}
+	for name, v := range c.Except(internalSet()) {
+		out.Set(name, v)
 	}
+	r.usualVars = out.Len()
 	return out, nil
 }
+
+// internalSet is internalVars as a set.
+var internalSet = sync.OnceValue(func() map[string]bool {
+	set := map[string]bool{}
+	for _, name := range internalVars {
+		set[name] = true
+	}
+	return set
+})
 
 func (r *inventoryReport) withFiles(d *value.Dict, h *inventory.Host, groups ...*inventory.Group) (*value.Dict, error) {
 	bases := r.inv.Bases()
@@ -352,8 +360,12 @@ func (r *inventoryReport) script() (*value.Dict, error) {
 		if err != nil {
 			return nil, err
 		}
+		for i := range v.Len() { // in place: v is made for this host
+			_, e := v.At(i)
+			v.SetAt(i, markUnsafe(e))
+		}
 		if v.Len() > 0 {
-			hostvars.Set(h.Name, markUnsafe(v))
+			hostvars.Set(h.Name, v)
 		}
 	}
 	out.Set("_meta", value.DictOf("hostvars", hostvars, "profile", "inventory_legacy"))

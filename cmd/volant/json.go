@@ -1,7 +1,7 @@
 package main
 
 import (
-	"sort"
+	"slices"
 	"strings"
 	"time"
 	"unicode/utf8"
@@ -25,8 +25,9 @@ func indentedJSON(v any, style jsonStyle) string {
 
 // text writes a string.
 func (j jsonStyle) text(b *strings.Builder, s string) {
+	var room [128]byte
 	if j.ascii {
-		b.Write(pyjson.AppendString(nil, s))
+		b.Write(pyjson.AppendString(room[:0], s))
 		return
 	}
 	b.WriteByte('"')
@@ -36,7 +37,7 @@ func (j jsonStyle) text(b *strings.Builder, s string) {
 			n = len(s)
 		}
 		if n > 0 {
-			quoted := pyjson.AppendString(nil, s[:n])
+			quoted := pyjson.AppendString(room[:0], s[:n])
 			b.Write(quoted[1 : len(quoted)-1])
 			s = s[n:]
 			continue
@@ -119,7 +120,8 @@ func (j jsonStyle) object(b *strings.Builder, d *value.Dict, indent string) {
 		}
 		entries = append(entries, entry{key, v})
 	}
-	sort.SliceStable(entries, func(i, j int) bool { return entries[i].key < entries[j].key })
+	slices.SortStableFunc(entries, func(a, b entry) int { return strings.Compare(a.key, b.key) })
+	b.Grow(64 * len(entries)) // which doubles the buffer where append adds a quarter
 	deeper := indent + "    "
 	for i, e := range entries {
 		if i == 0 {

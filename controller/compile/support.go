@@ -5,6 +5,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 
 	"volant/actions"
 )
@@ -29,6 +30,8 @@ type Have struct {
 
 var _ Support = (*Have)(nil)
 
+var builtInActions = sync.OnceValue(actions.Names)
+
 const notLoaded = "it is a Python plugin of a kind that Volant does not load"
 
 // Action implements Support.
@@ -42,7 +45,7 @@ func (h *Have) Action(resolved string, collections []string) string {
 	switch {
 	case actions.Own(resolved):
 		return ""
-	case !inCollection && has(actions.Names(), short):
+	case !inCollection && has(builtInActions(), short):
 		return ""
 	case c.Actions != nil: // it knows all that there are
 	case !inCollection && h.projectPlugin("action", short) != "", inCollection && c.plugin("action", resolved, nil) != "":

@@ -70,6 +70,10 @@ type Inventory struct {
 	gorder []*Group
 	merge  bool
 
+	// inventory_file and inventory_dir of the hosts of the source that is being read
+	sourceFile, sourceDir any
+	bases                 []string // see Bases
+
 	source    string   // being read
 	again     bool     // the sources are read again
 	processed []string // read so far, for constructed
@@ -277,7 +281,9 @@ func (inv *Inventory) GroupsVar() *value.Dict {
 
 // Bases are the directories in which group_vars and host_vars are looked for: one for
 // each source, in order.
-func (inv *Inventory) Bases() []string {
+func (inv *Inventory) Bases() []string { return slices.Clip(inv.bases) }
+
+func (inv *Inventory) findBases() []string {
 	var out []string
 	for _, s := range inv.Sources {
 		st, err := os.Stat(s)
@@ -344,7 +350,7 @@ func (inv *Inventory) addHost(name, group string, port int) error {
 		}
 		var file, dir any
 		if inv.source != "" {
-			file, dir = inv.source, sourceDir(inv.source)
+			file, dir = inv.sourceFile, inv.sourceDir
 		}
 		h.Vars.Set("inventory_file", file)
 		h.Vars.Set("inventory_dir", dir)

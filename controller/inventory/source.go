@@ -50,6 +50,7 @@ func (inv *Inventory) findPlugin(ctx context.Context, name, source string) (plug
 // read reads all sources.
 func (inv *Inventory) read(ctx context.Context) error {
 	inv.clear()
+	inv.bases = inv.findBases()
 	parsed := false
 	for _, s := range inv.Sources {
 		if s == "" {
@@ -113,7 +114,7 @@ func (inv *Inventory) readSource(ctx context.Context, source string, depth int) 
 		return inv.readDir(ctx, source, depth)
 	}
 	inv.opt.Sink.Verbose(4, "setting up inventory plugins")
-	inv.source = source
+	inv.source, inv.sourceFile, inv.sourceDir = source, source, sourceDir(source)
 	defer func() { inv.source = "" }()
 	var failures []error
 	known := false

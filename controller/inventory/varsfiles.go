@@ -32,8 +32,14 @@ type VarsDirs struct {
 
 	mu      sync.Mutex // guards the maps
 	answers map[string]*answer
-	dirs    map[string]map[string]bool // names in a vars directory; nil: there is none
-	results map[string]varsResult
+	dirs    map[[2]string]*varsDir // by base and kind
+}
+
+// varsDir is a directory group_vars or host_vars.
+type varsDir struct {
+	path    string
+	names   map[string]bool       // of its entries; nil: there is no such directory
+	results map[string]varsResult // by host or group
 }
 
 type varsResult struct {
@@ -47,7 +53,7 @@ func NewVarsDirs(opt Options, stage string) *VarsDirs {
 	d := &VarsDirs{
 		off: set.noVarsFiles || !filesRunAt(opt.Config, stage), files: opt.Files, exts: set.varsExts, sink: opt.Sink, merge: set.merge,
 		plugins: opt.VarsPlugins, stage: stage, answers: map[string]*answer{},
-		dirs: map[string]map[string]bool{}, results: map[string]varsResult{},
+		dirs: map[[2]string]*varsDir{},
 	}
 	if d.sink == nil {
 		d.sink = usererr.Discard
@@ -66,7 +72,7 @@ func (d *VarsDirs) Quiet() *VarsDirs {
 	}
 	q := &VarsDirs{
 		off: d.off, files: d.files, exts: d.exts, sink: usererr.Discard, merge: d.merge, quiet: true, stage: d.stage,
-		answers: map[string]*answer{}, dirs: map[string]map[string]bool{}, results: map[string]varsResult{},
+		answers: map[string]*answer{}, dirs: map[[2]string]*varsDir{},
 	}
 	if d.plugins != nil {
 		q.plugins = asked{d}
@@ -95,28 +101,19 @@ func (d *VarsDirs) load(base, kind, name string) (*value.Dict, error) {
 	}
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	dir := filepath.Join(base, kind)
-	names, ok := d.dirs[dir]
-	if !ok {
-		names = d.list(dir, kind)
-		d.dirs[dir] = names
-	}
-	if names == nil {
+	dir := d.dir(base, kind)
+	if dir.names == nil {
 		return nil, nil
 	}
-	key := dir + "\x00" + name
-	if r, ok := d.results[key]; ok {
+	if r, ok := dir.results[name]; ok {
 		return r.vars, r.err
 	}
 	var r varsResult
-	if real, err := filepath.EvalSymlinks(base); err == nil {
-		dir = filepath.Join(real, kind)
-	}
 	read := d.files.LoadFile
 	if d.quiet {
 		read = d.files.LoadQuietly
 	}
-	for _, file := range d.find(dir, name, names) {
+	for _, file := range d.find(dir.path, name, dir.names) {
 		v, _, err := read(file)
 		if d.quiet && d.files.Unsaid(file) {
 			d.held.Store(true)
@@ -136,8 +133,24 @@ func (d *VarsDirs) load(base, kind, name string) (*value.Dict, error) {
 			break
 		}
 	}
-	d.results[key] = r
+	dir.results[name] = r
 	return r.vars, r.err
+}
+
+// dir returns base/kind, which is listed once. d is locked.
+func (d *VarsDirs) dir(base, kind string) *varsDir {
+	key := [2]string{filepath.Clean(base), kind}
+	if dir := d.dirs[key]; dir != nil {
+		return dir
+	}
+	dir := &varsDir{path: filepath.Join(base, kind), results: map[string]varsResult{}}
+	if dir.names = d.list(dir.path, kind); dir.names != nil {
+		if real, err := filepath.EvalSymlinks(base); err == nil {
+			dir.path = filepath.Join(real, kind)
+		}
+	}
+	d.dirs[key] = dir
+	return dir
 }
 
 // list reads a vars directory's names, so that thousands of hosts without a

@@ -59,6 +59,7 @@ func (l *Loader) plays(file string, vars *value.Dict) ([]*Play, error) {
 	case len(list.Items) == 0:
 		return nil, usererr.New(usererr.Parser, value.Pos{}, "A playbook must contain at least one play: %s", l.unfrack(file))
 	}
+	defer l.prefetchRoles(list)()
 	var out []*Play
 	for i, item := range list.Items {
 		d, ok := item.(*value.Dict)

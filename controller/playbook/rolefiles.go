@@ -76,6 +76,11 @@ func (c *Config) combine(a, b *value.Dict) *value.Dict {
 
 // below reports whether path, links resolved, is in dir.
 func below(path, dir string) bool {
+	if name, ok := strings.CutPrefix(path, dir+"/"); ok && !strings.Contains(name, "/") {
+		if st, err := os.Lstat(path); err == nil && st.Mode().IsRegular() {
+			return true
+		}
+	}
 	p, err1 := filepath.EvalSymlinks(path)
 	d, err2 := filepath.EvalSymlinks(dir)
 	if err1 != nil || err2 != nil {

@@ -55,10 +55,14 @@ func SplitArgs(text string) ([]string, error) {
 				add(token)
 				appended = true
 			}
+			braces := strings.ContainsAny(token, "{}")
 			for _, d := range []struct {
 				depth       *int
 				open, close string
 			}{{&print, "{{", "}}"}, {&block, "{%", "%}"}, {&remark, "{#", "#}"}} {
+				if !braces {
+					break
+				}
 				before := *d.depth
 				*d.depth = max(0, before+strings.Count(token, d.open)-strings.Count(token, d.close))
 				if *d.depth != before && !appended {

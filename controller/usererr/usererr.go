@@ -113,7 +113,10 @@ type link struct {
 // maxDepth bounds a chain of causes.
 const maxDepth = 10
 
-func chain(err error, depth int) *link {
+func chain(err error, depth int) *link { return chainWith(err, depth, (*Error).context) }
+
+// chainWith is chain with a choice of context: an excerpt costs reading a file.
+func chainWith(err error, depth int, context func(*Error) string) *link {
 	if depth > maxDepth {
 		return &link{msg: "Maximum depth exceeded, omitting further events."}
 	}
@@ -125,16 +128,16 @@ func chain(err error, depth int) *link {
 		}
 		// A wrapping in Go's way adds context to the text: keep the text, and
 		// what the link inside knows.
-		l := chain(inner, depth+1)
+		l := chainWith(inner, depth+1, context)
 		l.msg, l.next = strings.TrimSpace(err.Error()), nil
 		return l
 	}
-	l := &link{msg: strings.TrimSpace(e.Msg), context: e.context(), help: e.Help, apart: e.During || len(e.Parts) > 0, parts: e.Parts}
+	l := &link{msg: strings.TrimSpace(e.Msg), context: context(e), help: e.Help, apart: e.During || len(e.Parts) > 0, parts: e.Parts}
 	if e.AsIs {
 		l.msg = e.Msg
 	}
 	if e.Cause != nil && !e.NoFollow {
-		l.next = chain(e.Cause, depth+1)
+		l.next = chainWith(e.Cause, depth+1, context)
 	}
 	return l
 }
@@ -146,7 +149,7 @@ func Brief(err error) string {
 		return ""
 	}
 	var parts []string
-	for l := chain(err, 0); l != nil; l = l.next {
+	for l := chainWith(err, 0, func(*Error) string { return "" }); l != nil; l = l.next {
 		parts = append(parts, l.msg)
 	}
 	return join(parts)

@@ -106,10 +106,8 @@ func (c *Context) ShowAs(host string) { c.shownAs = host }
 // All returns every variable, unrendered.
 func (c *Context) All() *value.Dict {
 	d := value.NewDict(64)
-	for n := range c.Names() {
-		if v, _, ok := c.Lookup(n); ok {
-			d.Set(n, v)
-		}
+	for n, v := range c.Except(nil) {
+		d.Set(n, v)
 	}
 	return d
 }
@@ -292,16 +290,25 @@ func (c *Context) walkFrom(name string, f func(v any, marked bool, from *value.D
 // Names implements template.Vars.
 func (c *Context) Names() iter.Seq[string] {
 	return func(yield func(string) bool) {
-		seen := map[string]bool{}
+		for name := range c.Except(nil) {
+			if !yield(name) {
+				return
+			}
+		}
+	}
+}
+
+// Except gives the variables in the order of Names. Those in skip are not even looked up.
+func (c *Context) Except(skip map[string]bool) iter.Seq2[string, any] {
+	return func(yield func(string, any) bool) {
+		seen := make(map[string]bool, 48)
 		emit := func(name string) bool {
-			if seen[name] {
+			if skip[name] || seen[name] {
 				return true
 			}
 			seen[name] = true
-			if _, _, ok := c.Lookup(name); !ok {
-				return true
-			}
-			return yield(name)
+			v, _, ok := c.Lookup(name)
+			return !ok || yield(name, v)
 		}
 		dicts := func(ds ...*value.Dict) bool {
 			for i := len(ds) - 1; i >= 0; i-- {

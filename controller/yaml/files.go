@@ -38,8 +38,9 @@ type Files struct {
 	// Done, when closed, ends the waiting for pipes; nil waits for ever.
 	Done <-chan struct{}
 
-	mu    sync.Mutex // guards cache
-	cache map[string]*loaded
+	mu         sync.Mutex // guards the maps
+	prefetched map[string]*prefetched
+	cache      map[string]*loaded
 }
 
 type loaded struct {
@@ -177,7 +178,10 @@ func (f *Files) load(path string) *loaded {
 	l = &loaded{said: &notes{}}
 	var data []byte
 	if data, l.encrypted, l.err = f.text(path, l.said); l.err == nil {
-		if l.v, l.err = Load(data, f.options(path, l.encrypted, l.said)); l.encrypted && f.Secret != nil {
+		if l.v = f.takePrefetched(path, data); l.v == nil {
+			l.v, l.err = Load(data, f.options(path, l.encrypted, l.said))
+		}
+		if l.encrypted && f.Secret != nil {
 			f.Secret(l.v)
 		}
 	}
@@ -194,7 +198,7 @@ func (f *Files) load(path string) *loaded {
 func (f *Files) Forget() {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	f.cache = nil
+	f.cache, f.prefetched = nil, nil
 }
 
 // LoadString parses text the operator wrote elsewhere (-e, a file already

@@ -12,6 +12,10 @@ import (
 
 // key makes a mapping's key: text is plain, whoever wrote it.
 func (c *constructor) key(n *yamlv4.Node) (any, error) {
+	if n.Kind == yamlv4.ScalarNode && n.Anchor == "" && c.depth < maxDepth && tag(n) == tagStr { // most keys: no template is made
+		c.values++
+		return c.texts.Keep(n.Value), nil
+	}
 	k, err := c.object(n)
 	if t, ok := k.(*value.Template); ok {
 		return t.Text, err
