@@ -137,7 +137,9 @@ func TestCommunityCallbacks(t *testing.T) {
 		"community.general.": "diy dense counter_enabled default_without_diff selective tasks_only timestamp unixy", "ansible.posix.": "debug jsonl",
 	} {
 		for name := range strings.FieldsSeq(names) {
-			t.Run(name, func(t *testing.T) { sideBySide(t, "ANSIBLE_STDOUT_CALLBACK="+collection+name+run+" 2> errors; cat errors", "one") })
+			t.Run(name, func(t *testing.T) {
+				sideBySide(t, "ANSIBLE_STDOUT_CALLBACK="+collection+name+run+" 2> errors; cat errors", "one")
+			})
 		}
 	}
 }

@@ -114,7 +114,7 @@ func (l *hostLink) get(ctx context.Context, since time.Time) (*conn, error) {
 			n--
 			continue
 		}
-		if !again || final(a.err) || time.Since(since) > l.window || l.f.ctx.Err() != nil {
+		if !again && !serverRestarts(a.err, since) || final(a.err) || time.Since(since) > l.window || l.f.ctx.Err() != nil {
 			return nil, &Unreachable{Host: l.name, Err: a.err}
 		}
 		pause := min(100*time.Millisecond<<min(n, 6), 5*time.Second)

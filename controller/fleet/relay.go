@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/ed25519"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"os"
@@ -71,7 +72,19 @@ func (d *dialer) anyWay(ctx context.Context, p *pin) (*conn, error) {
 const relayWithin = 45 * time.Second
 
 // relayError says why the relay does not lead to an agent.
-type relayError struct{ err error }
+type relayError struct {
+	err        error
+	serverGone bool // it may be restarting
+}
+
+// restartWithin is how long a host's first link waits for a server that restarts.
+const restartWithin = 10 * time.Second
+
+// serverRestarts reports whether a first link that failed is worth another attempt.
+func serverRestarts(err error, since time.Time) bool {
+	e, ok := errors.AsType[*relayError](err)
+	return ok && e.serverGone && time.Since(since) < restartWithin
+}
 
 func (e *relayError) Error() string {
 	return "Failed to reach the host through the server: " + e.err.Error()
@@ -84,7 +97,7 @@ func (d *dialer) viaRelay(ctx context.Context, r *Relay) (*conn, error) {
 	defer cancel()
 	s, err := d.f.socket(r.Socket).Open(asking)
 	if err != nil {
-		return nil, &relayError{fmt.Errorf("volant serve does not run here, or not with the same directory: %w", err)}
+		return nil, &relayError{fmt.Errorf("volant serve does not run here, or not with the same directory: %w", err), true}
 	}
 	stop := context.AfterFunc(asking, s.Reset)
 	w, err := relay.Ask(s, r.Agent)
@@ -97,7 +110,7 @@ func (d *dialer) viaRelay(ctx context.Context, r *Relay) (*conn, error) {
 	}
 	if err != nil {
 		s.Reset()
-		return nil, &relayError{err}
+		return nil, &relayError{err, errors.Is(err, session.ErrLost)}
 	}
 	return c, nil
 }

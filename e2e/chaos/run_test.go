@@ -113,6 +113,9 @@ func (r *chaosRun) run() {
 		return
 	}
 	defer func() { _ = r.relay.Close() }() // the last one
+	if r.server != nil { // the first link stands for SSH, which a restart of the server would not break
+		r.task("before", "first", 0, 0, 0)
+	}
 	var work sync.WaitGroup
 	if r.step > 0 {
 		happens := make(chan struct{})

@@ -40,6 +40,9 @@ const (
 	muxLinger = time.Second
 )
 
+// ErrLost says that the stream under a mux ended without a reason.
+var ErrLost = errors.New("the connection was lost")
+
 // MuxOptions describe one end of a mux.
 type MuxOptions struct {
 	// Accept is how many streams the other side may have open. Only one side opens streams,
@@ -146,7 +149,7 @@ func (m *mux) end(cause error) {
 	}
 	// These two would tell a stream that the other side has ended or cancelled it on purpose.
 	if errors.Is(cause, io.EOF) || errors.Is(cause, ErrReset) {
-		cause = errors.New("the connection was lost")
+		cause = ErrLost
 	}
 	m.cancel(cause)
 	for _, s := range m.streams {
