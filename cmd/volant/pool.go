@@ -3,11 +3,13 @@ package main
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"os"
 
 	"volant/controller/pool"
+	"volant/controller/run"
 )
 
 // maxPoolConfig bounds what the pool reads of its standard input.
@@ -15,7 +17,10 @@ const maxPoolConfig = 64 << 10
 
 // poolMain is the process that keeps connections between runs. A run starts it, with the
 // controller's key on standard input.
-func poolMain(ctx context.Context, p *process, _ []string) error {
+func poolMain(ctx context.Context, p *process, args []string) error {
+	if len(args) > 0 {
+		return &exit{code: run.CodeUsage, err: errors.New("volant pool keeps connections between runs, and only a run starts it; see the setting keep_connections")}
+	}
 	var cfg pool.Config
 	if err := json.NewDecoder(io.LimitReader(p.stdin, maxPoolConfig)).Decode(&cfg); err != nil {
 		return fmt.Errorf("reading the settings of the connection pool: %w", err)

@@ -86,6 +86,9 @@ func (c *serversCommand) audit(ctx context.Context, action string, s cluster.Ser
 
 func (c *serversCommand) setDrain(ctx context.Context, drain bool, action string) (cluster.Server, error) {
 	s, err := c.target(ctx)
+	if err == nil && !drain && s.State == "shut out" {
+		err = fmt.Errorf("%s is shut out; it can join again only with a new data directory", s.Name)
+	}
 	if err == nil {
 		err = cluster.Drain(ctx, c.db, s.ID, drain)
 	}

@@ -47,6 +47,7 @@ type jobsPage struct {
 	Paused   *runner.Pause
 	Settings string // the file that names projects
 	Trust    string // which projects are not apart; "" for none
+	Shared   bool   // the database is PostgreSQL
 	Admin    bool
 }
 
@@ -64,7 +65,7 @@ type jobLast struct {
 
 func (p *Pages) jobs(w http.ResponseWriter, r *http.Request) {
 	version, _ := p.History.Changes.Value()
-	page := &jobsPage{Settings: filepath.Join(p.Runner.Dir, settings.Name), Trust: p.Runner.Trust()}
+	page := &jobsPage{Settings: filepath.Join(p.Runner.Dir, settings.Name), Trust: p.Runner.Trust(), Shared: p.Runner.DB.Shared()}
 	last, err := p.History.Latest(r.Context())
 	for _, project := range p.Runner.Projects() {
 		of := projectJobs{Project: project}

@@ -3,12 +3,14 @@ package store
 import (
 	"context"
 	"database/sql/driver"
+	"errors"
 	"fmt"
 	"net"
 	"strings"
 	"sync"
 
 	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/stdlib"
 )
 
@@ -32,7 +34,18 @@ func (c connector) Connect(ctx context.Context) (driver.Conn, error) {
 }
 
 // unavailable keeps only the text of its cause: a missing socket must not pass for a missing file.
-func unavailable(cause error) error { return fmt.Errorf("%w: %s", ErrUnavailable, cause.Error()) }
+func unavailable(cause error) error {
+	if answer, ok := errors.AsType[*pgconn.PgError](cause); ok {
+		return refusedError(answer.Message)
+	}
+	return fmt.Errorf("%w: %s", ErrUnavailable, strings.TrimSpace(cause.Error()))
+}
+
+// refusedError is an ErrUnavailable for which PostgreSQL gave a reason, such as a wrong password.
+type refusedError string
+
+func (e refusedError) Error() string { return "PostgreSQL says: " + string(e) }
+func (refusedError) Unwrap() error   { return ErrUnavailable }
 
 // conn is a connection that takes the same arguments as one of SQLite.
 type conn struct {
