@@ -51,6 +51,8 @@ type Config struct {
 	Relay string
 	// StateDirs are those of its runs, with their users.
 	StateDirs map[string]*osuser.User
+	// Projects are those that it can run.
+	Projects map[string]bool
 	// Revoked is called when runs have new keys to take off the hosts.
 	Revoked func()
 }

@@ -41,6 +41,8 @@ type card struct {
 	Keys map[string]ed25519.PublicKey `json:"keys"`
 	// Vouchers are those that it has signed, by server id and user.
 	Vouchers map[string]session.Voucher `json:"vouchers"`
+	// Projects are those that it can run; nil: it does not say.
+	Projects map[string]bool `json:"projects"`
 }
 
 func userName(u *osuser.User) string {
@@ -112,7 +114,7 @@ func (m *Member) exchangeKeys(ctx context.Context) error {
 
 // ownCard signs a voucher for each key that another server has for the same user.
 func (m *Member) ownCard(others map[string]card) (own card, failed error) {
-	own = card{Name: m.Name, Relay: m.Relay, Keys: map[string]ed25519.PublicKey{}, Vouchers: map[string]session.Voucher{}}
+	own = card{Name: m.Name, Relay: m.Relay, Projects: m.Projects, Keys: map[string]ed25519.PublicKey{}, Vouchers: map[string]session.Voucher{}}
 	expires := time.Now().Truncate(day).Add(voucherLife) // the card changes once a day
 	for dir, u := range m.StateDirs {
 		key, err := controllerKey(dir, u)
@@ -175,6 +177,14 @@ func (m *Member) Controllers() map[string]ed25519.PublicKey {
 		}
 	}
 	return out
+}
+
+// LacksProject tells whether another server is known to be unable to run a project.
+func (m *Member) LacksProject(id, project string) bool {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	projects := m.cards[id].Projects
+	return projects != nil && !projects[project]
 }
 
 // readFile reads a small file that a project's user may have replaced by something else.

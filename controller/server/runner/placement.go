@@ -104,6 +104,17 @@ func (r *Runner) estimateHosts(ctx context.Context, q *Request) (n int, err erro
 	return max(1, n), err
 }
 
+// Runnable are the projects that this server can run.
+func (r *Runner) Runnable() map[string]bool {
+	out := map[string]bool{}
+	for name := range r.Settings.Projects {
+		if r.accounts[name].err == nil {
+			out[name] = true
+		}
+	}
+	return out
+}
+
 // forOthers tells whether a request would fail here, while another server may be able to run it.
 func (r *Runner) forOthers(q *Request, servers []cluster.Server) bool {
 	others := slices.DeleteFunc(slices.Clone(servers), func(s cluster.Server) bool { return !s.Up() || r.Cluster.Is(s.ID) })
@@ -111,7 +122,7 @@ func (r *Runner) forOthers(q *Request, servers []cluster.Server) bool {
 		return false
 	}
 	if _, ok := r.Settings.Projects[q.Project]; !ok || r.accounts[q.Project].err != nil {
-		return true
+		return slices.ContainsFunc(others, func(s cluster.Server) bool { return !r.Cluster.LacksProject(s.ID, q.Project) })
 	}
 	if q.sealed != "" && r.answers(q) == nil {
 		return slices.ContainsFunc(others, func(s cluster.Server) bool { return s.KeyID != r.Cluster.Sealer.ID() })

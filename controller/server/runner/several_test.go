@@ -6,6 +6,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -57,6 +58,31 @@ func TestClaimRace(t *testing.T) {
 	second, err := b.AskOnce(ana, "infra", "site", Options{}, "another one")
 	if must(t, err); !a.claims(t, first.ID) || b.claims(t, first.ID) || b.claims(t, second.ID) {
 		t.Error("not exactly one claim has succeeded")
+	}
+}
+
+// TestProjectRemoved: a request waits for a server that has its project, and fails if none has.
+func TestProjectRemoved(t *testing.T) {
+	single, ana, _ := queue(t, "jobs:\n  site: {playbook: site.yml}\n")
+	for want, other := range map[State]*settings.Settings{Waiting: single.Settings, Broken: settings.Defaults()} {
+		a, b := pair(t, single.Settings)
+		id := ask(ana, t, a, Options{}).ID
+		a.Settings, b.Settings = settings.Defaults(), other
+		var members sync.WaitGroup
+		t.Cleanup(members.Wait)
+		for _, r := range []*Runner{a, b} {
+			r.Cluster.Projects = r.Runnable()
+			members.Go(func() { _ = r.Cluster.Run(t.Context()) })
+		}
+		for end := time.Now().Add(time.Minute); !a.Cluster.LacksProject(b.Cluster.ID, "unknown"); time.Sleep(10 * time.Millisecond) {
+			if time.Now().After(end) {
+				t.Fatal("the servers do not learn of each other's projects")
+			}
+		}
+		_, err := a.step(ana)
+		if q := a.stateOf(t, id); err != nil || q.State != want {
+			t.Errorf("the request is %s, not %s: %v", q.State, want, err)
+		}
 	}
 }
 
