@@ -119,6 +119,7 @@ func (d dialer) dial(ctx context.Context, h Host) (session.Conn, error) {
 		return d.udp.DialPooled(ctx, addr, h.Agent)
 	}
 	h.SSH.Getenv = d.getenv
+	h.SSH.ExtraArgs += " -a" // the system's ssh would forward the ssh-agent beyond the end of the run
 	ssh, err := bootstrap.Dial(ctx, *h.SSH)
 	if err != nil {
 		return nil, err
