@@ -75,8 +75,12 @@ func (f *Files) look() {
 	f.looked = time.Now()
 	f.buf, f.newest = f.buf[:0], 0
 	clear(f.blind)
+	above := map[string]bool{}
 	for _, path := range f.paths {
 		dir, deep := strings.CutSuffix(path, "/")
+		if f.watch != nil {
+			f.watch.coverAbove(dir, above)
+		}
 		s := f.add(dir)
 		if !deep || s == (state{}) {
 			continue

@@ -1,6 +1,7 @@
 package hostenv
 
 import (
+	"errors"
 	"os"
 	"path/filepath"
 	"testing"
@@ -70,5 +71,25 @@ func TestFileWithTwoNamesIsNotSeenByItsDirectory(t *testing.T) {
 	}
 	if onlyInDirectory(path) || onlyInDirectory(t.TempDir()) {
 		t.Error("a change through the other name, or within a directory, would be missed")
+	}
+}
+
+func TestFilesSeeChangesFarAbove(t *testing.T) {
+	for _, c := range []struct{ name, from, to string }{
+		{"a link is replaced", "/next", "/current"},
+		{"its target is renamed", "/release", "/old"},
+	} {
+		dir := t.TempDir()
+		if err := errors.Join(os.MkdirAll(dir+"/release/lib/pkg", 0o755), os.Symlink("release", dir+"/current"), os.Symlink("other", dir+"/next")); err != nil {
+			t.Fatal(err)
+		}
+		f := NewFiles(dir + "/current/lib/pkg")
+		before := f.Stamp()
+		if err := os.Rename(dir+c.from, dir+c.to); err != nil {
+			t.Fatal(err)
+		}
+		if f.Stamp() == before {
+			t.Errorf("%s: no change seen", c.name)
+		}
 	}
 }

@@ -90,6 +90,19 @@ func (w *watch) cover(path string) bool {
 	}
 }
 
+// coverAbove watches the directories and links on the way to a path for being renamed or
+// replaced. It skips those in done, and adds the others.
+func (w *watch) coverAbove(path string, done map[string]bool) {
+	defer runtime.KeepAlive(w)
+	const replaced = unix.IN_MOVE_SELF | unix.IN_DELETE_SELF | unix.IN_MASK_ADD
+	for dir := filepath.Dir(path); !done[dir]; dir = filepath.Dir(dir) {
+		done[dir] = true
+		if _, err := unix.InotifyAddWatch(w.fd, dir, replaced); err == nil { // else lookAgain bounds the delay
+			_, _ = unix.InotifyAddWatch(w.fd, dir, replaced|unix.IN_DONT_FOLLOW)
+		}
+	}
+}
+
 // onlyInDirectory reports whether a file can be changed only through its directory. A watch
 // on that directory then sees all changes, also of a file that we may not read.
 func onlyInDirectory(path string) bool {
