@@ -9,14 +9,17 @@ from __future__ import annotations
 import __future__
 import ast
 import contextlib
+import grp
 import json
 import os
 import posix
+import pwd
 import random
 import signal
 import stat
 import sys
-from types import CodeType, FrameType
+import time
+from types import BuiltinFunctionType, CodeType, FrameType
 from typing import Any, Callable, Iterator, NoReturn
 
 TRIAL_SECONDS = 30
@@ -56,7 +59,21 @@ class Observed:
 
     def __call__(self, path: Any, *args: Any, **options: Any) -> Any:
         self.trial.reads(path)
+        of_link = self.function.__name__ in ('lstat', 'readlink') or not options.get('follow_symlinks', True)
+        if of_link and not isinstance(path, int):
+            self.trial.reads_link(os.fsdecode(path))
         return self.function(path, *args, **options)
+
+
+class Refused:
+    """Wraps a function of the system. The profiler misses calls from C, such as those of map and functools.partial."""
+
+    def __init__(self, function: Callable[..., Any], trial: Trial) -> None:
+        self.function, self.trial = function, trial
+
+    def __call__(self, *args: Any, **options: Any) -> Any:
+        self.trial.refuse()
+        return self.function(*args, **options)
 
 
 class Trial:
@@ -65,7 +82,7 @@ class Trial:
     def __init__(self, constant_dirs: tuple[str, ...]) -> None:
         self.constant_dirs = tuple(d + '/' for d in constant_dirs)
         self.files: dict[str, bool] = {}  # whether each exists
-        self.stat = os.stat
+        self.stat, self.lstat = os.stat, os.lstat
         self.basic = sys.modules['ansible.module_utils.basic']
 
     def begin(self) -> None:
@@ -73,6 +90,11 @@ class Trial:
             observed = Observed(getattr(os, name), self)
             setattr(os, name, observed)
             setattr(posix, name, observed)
+        for module in (os, time, pwd, grp):
+            for name, function in list(vars(module).items()):
+                asks = module is not os or name.startswith(('get', 'urandom', 'statvfs'))
+                if asks and isinstance(function, BuiltinFunctionType) and name not in HARMLESS:
+                    setattr(module, name, Refused(function, self))
         del self.basic._ANSIBLE_ARGS
         self.basic.__getattr__ = self.missing_attribute
         sys.setprofile(self.called)
@@ -117,6 +139,13 @@ class Trial:
         elif event.startswith(SYSTEM_EVENTS):
             self.refuse()
 
+    def reads_link(self, path: str) -> None:
+        """Notes the directory of what is or may become a link. The agent follows links, so it misses a change of the link itself."""
+        with contextlib.suppress(OSError):
+            if not stat.S_ISLNK(self.lstat(path).st_mode):
+                return
+        self.reads(os.path.dirname(path), listed=True)
+
     def reads(self, path: Any, listed: bool = False, entries: bool = False) -> None:
         """Notes a file that is read. With entries, the attributes of the files in a directory count, too."""
         path = '' if path is None or isinstance(path, int) else os.fsdecode(path)
@@ -156,6 +185,7 @@ def run_trial(parts: list[CodeType], namespace: dict[str, Any], constant_dirs: t
         os.dup2(null, 1)
         os.dup2(null, 2)
         trial, reported = Trial(constant_dirs), 0
+        trial.reads('/etc/localtime')  # time.timezone and time.tzname are read without a call
         trial.begin()
         for part in parts:
             exec(part, namespace)

@@ -84,6 +84,8 @@ func TestPreloadSeesChanges(t *testing.T) {
 		{"installed package", "sys.path.append(DIR)\ntry: from new import V\nexcept ImportError: V = 0", "new.py"},
 		{"clock", "import datetime\nV = str(datetime.datetime.now())", ""},
 		{"process", "V = os.getpid()", ""},
+		{"call from C", "import functools\nV = functools.partial(os.getpid)()", ""},
+		{"dangling link", "V = os.path.islink(DIR + '/link')", ""},
 		{"random", "import random\nV = random.random()", ""},
 		{"generator", "import random\nR = random.Random()\ndef __getattr__(name): return R.random()", ""},
 		{"kernel", "with open('/proc/self/stat') as f: V = f.read()", ""},
@@ -98,6 +100,11 @@ func TestPreloadSeesChanges(t *testing.T) {
 			out, _ := r.preload(t, req)
 			if c.file != "" {
 				put(t, dir, c.file, "V = 'changed'")
+			}
+			if c.name == "dangling link" {
+				if err := os.Symlink("nowhere", dir+"/link"); err != nil {
+					t.Fatal(err)
+				}
 			}
 			if c.name == "environment" {
 				req.Environ = append(req.Environ, "COLOUR=red")
