@@ -64,3 +64,18 @@ func TestConsoleKeepsConnections(t *testing.T) {
 		t.Errorf("the workers of three tasks: %q\n%s", got, out)
 	}
 }
+
+func TestConsoleKeepsFacts(t *testing.T) {
+	l := gateLab(t)
+	l.file("input", "set_fact a=kept\nsetup gather_subset=!all\ndebug msg={{a}}-{{ansible_system}}\n")
+	out, code := l.run(time.Minute, "/bin/sh", "-c", `"$0" console < input`, filepath.Join(l.bin, "volant"))
+	l.want(out, code, 0, "kept-Linux")
+}
+
+func TestLocalBecomeRunsInPlaybookDirectory(t *testing.T) {
+	l := gateLab(t)
+	book := l.file("roles/local.yml", "[{hosts: localhost, gather_facts: false, tasks: [{shell: 'echo $GATE_USER in ${PWD##*/}'}]}]")
+	l.env = append(l.env, "ANSIBLE_COLLECTIONS_PATH="+filepath.Join(l.home, "collections"))
+	out, code := l.run(time.Minute, "volant", "playbook", "-v", "-b", "--become-method=acme.tools.gate", book)
+	l.want(out, code, 0, "keeper in roles")
+}

@@ -12,8 +12,8 @@ import (
 // keptIdle is how long connections stay open after a run.
 const keptIdle = 5 * time.Minute
 
-// KeepConnections makes the project's runs share their connections, as the tasks of a console
-// do. The runs must not overlap and must have no journal. The caller calls end.
+// KeepConnections makes the project's runs share their connections and facts, as the tasks of a
+// console do. The runs must not overlap and must have no journal. The caller calls end.
 func (p *Project) KeepConnections() (end func()) {
 	p.kept = &keptLinks{}
 	return p.kept.close

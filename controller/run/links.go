@@ -70,7 +70,7 @@ func (t *links) session(p *Project, dir string) (session.Conn, error) {
 	a, err := agent.New(agent.Config{
 		Runner: modules.NewRunner(modules.RunnerOptions{}), Version: p.Release, CacheDir: cache, StagingDir: filepath.Join(cache, "staging"),
 		Login: func() home.Login { return login },
-		Start: become.Start, Become: become.Config{Binary: p.Program, Args: []string{"worker"}, Local: true}, Log: p.debugLog(),
+		Start: become.Start, Become: become.Config{Binary: p.Program, Args: []string{"worker"}, Cwd: dir, Local: true}, Log: p.debugLog(),
 	})
 	if err != nil {
 		return nil, err

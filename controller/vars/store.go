@@ -120,6 +120,17 @@ func (s *Store) Adopt(quiet *Store) {
 	})
 }
 
+// Inherit takes over the facts and variables that tasks set in an earlier Store, which must
+// not be used again.
+func (s *Store) Inherit(earlier *Store) {
+	s.named.Store(earlier.named.Load())
+	for name, v := range earlier.hosts.Range {
+		h, _ := v.(*hostState)
+		h.built.Store(nil)
+		s.hosts.Store(name, h)
+	}
+}
+
 // Extra are the variables of -e. They must not be changed.
 func (s *Store) Extra() *value.Dict { return s.extra }
 

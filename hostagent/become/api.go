@@ -59,6 +59,7 @@ type Config struct {
 	Dir     string        // agent's own directory: remembers where the copy is that other users can reach; "": not remembered
 	Timeout time.Duration // for prompt or success; 0: 12 s, as ansible-core (10 + 2)
 	Env     []string      // environment for the become command; nil: the agent's
+	Cwd     string        // where the become command starts; "": HOME of Env
 	Log     *slog.Logger  // nil discards
 	// Local words failures as the connection "local" of ansible-core does.
 	Local bool

@@ -344,6 +344,9 @@ func launch(cfg Config, pl *plan) (*process, io.ReadCloser, error) {
 			}
 		}
 	}
+	if st, err := os.Stat(cfg.Cwd); err == nil && st.IsDir() {
+		cmd.Dir = cfg.Cwd
+	}
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true}
 	w := &process{cmd: cmd, done: make(chan struct{}), stderrEnded: make(chan struct{})}
 	if pl.tty {
