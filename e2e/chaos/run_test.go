@@ -113,7 +113,7 @@ func (r *chaosRun) run() {
 		return
 	}
 	defer func() { _ = r.relay.Close() }() // the last one
-	if r.server != nil { // the first link stands for SSH, which a restart of the server would not break
+	if r.server != nil {                   // the first link stands for SSH, which a restart of the server would not break
 		r.task("before", "first", 0, 0, 0)
 	}
 	var work sync.WaitGroup
