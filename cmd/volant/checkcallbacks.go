@@ -60,7 +60,7 @@ func (c *checker) callbacksLoad(ctx context.Context) error {
 // not installed.
 func (c *checker) configuredPlugins() {
 	missing := func(kind, name string) {
-		if _, known := c.support.Have.Plugin(kind, name, nil); name != "" && !known {
+		if _, known := c.support.Plugin(kind, name, nil); name != "" && !known {
 			c.warn("No "+kind+" plugin named '"+name+"' is installed; the run goes on without it.", value.Pos{})
 		}
 	}

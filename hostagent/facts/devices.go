@@ -8,6 +8,7 @@ import (
 	"sort"
 	"strconv"
 	"strings"
+	"sync"
 
 	"volant/internal/lazyregexp"
 	"volant/internal/py/value"
@@ -226,12 +227,12 @@ func partitions(dir, disk string, all links) (*value.Dict, error) {
 	if err != nil {
 		return out, nil //nolint:nilerr // the device was removed meanwhile
 	}
-	name := lazyregexp.New("(" + regexp.QuoteMeta(disk) + `[p]?\d+)`)
+	name := sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile("(" + regexp.QuoteMeta(disk) + `[p]?\d+)`) })
 	for _, e := range entries {
 		if !strings.Contains(e.Name(), disk) {
 			continue
 		}
-		m := name.FindStringSubmatch(e.Name())
+		m := name().FindStringSubmatch(e.Name())
 		if m == nil {
 			continue
 		}

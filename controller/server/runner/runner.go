@@ -89,7 +89,7 @@ func New(c Config) *Runner {
 // database is logged once, by the heartbeat.
 func (r *Runner) report(message string, err error, args ...any) {
 	if !errors.Is(err, store.ErrUnavailable) {
-		r.Log.Error(message, append(args, "error", err)...)
+		r.Log.Error(message, append(args, "error", err)...) //nolint:sloglint // callers pass constants
 	}
 }
 
