@@ -50,7 +50,7 @@ func (p *Project) pooling() (*fleet.Pooling, error) {
 
 // parseIdle reads "no", seconds, or a time with units.
 func parseIdle(text string) (time.Duration, error) {
-	if text = strings.ToLower(text); text == "no" || text == "false" {
+	if text = strings.ToLower(text); text == "no" || text == "false" || text == "off" {
 		return 0, nil
 	}
 	if _, err := strconv.Atoi(text); err == nil {

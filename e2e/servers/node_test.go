@@ -1,6 +1,7 @@
 package servers_test
 
 import (
+	"cmp"
 	"fmt"
 	"net"
 	"os"
@@ -57,7 +58,7 @@ func (n *node) start() {
 	before := starts()
 	log, err := os.OpenFile(filepath.Join(n.logs, "log"), os.O_WRONLY|os.O_CREATE|os.O_APPEND, 0o600)
 	n.must(err)
-	cmd := exec.Command(program("volant"), "serve", "--dir", n.dir)
+	cmd := exec.Command(cmp.Or(n.program, program("volant")), "serve", "--dir", n.dir)
 	cmd.Stdout, cmd.Stderr = log, log
 	n.must(cmd.Start())
 	n.must(log.Close())

@@ -25,6 +25,7 @@ import (
 
 // site is a database, its servers, a project and hosts.
 type site struct {
+	program      string // that servers are started with; "": this build
 	t            *testing.T
 	pg           *storetest.Postgres
 	url          string

@@ -79,6 +79,19 @@ func TestLeaseNumbers(t *testing.T) {
 	}
 }
 
+// TestNameOfReplacement: a server that was shut out gives up its name.
+func TestNameOfReplacement(t *testing.T) {
+	url := storetest.URL(t)
+	old, err := join(t, url, t.TempDir(), "key")
+	must(t, err)
+	old.exec(t, "UPDATE servers SET shut_out = TRUE")
+	m, err := join(t, url, t.TempDir(), "key")
+	must(t, err)
+	if s, err := Find(t.Context(), m.DB, "ctl"); err != nil || s.ID != m.ID {
+		t.Errorf("%+v, %v", s, err)
+	}
+}
+
 // TestDatabaseIsNotTrusted: rows alone get nobody a voucher, and undo no shut-out.
 func TestDatabaseIsNotTrusted(t *testing.T) {
 	url, ctx := storetest.URL(t), t.Context()

@@ -107,6 +107,9 @@ func Find(ctx context.Context, db *store.DB, name string) (Server, error) {
 		return Server{}, err
 	}
 	list = slices.DeleteFunc(list, func(s Server) bool { return s.ID != name && s.Name != name })
+	if slices.ContainsFunc(list, func(s Server) bool { return !s.shutOut }) { // a replacement has taken the name
+		list = slices.DeleteFunc(list, func(s Server) bool { return s.shutOut })
+	}
 	switch len(list) {
 	case 0:
 		return Server{}, fmt.Errorf("there is no server %.100q; %w", name, ErrUnknown)

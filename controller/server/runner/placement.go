@@ -172,8 +172,8 @@ func update(ctx context.Context, tx *sql.Tx, query string, args ...any) (bool, e
 	return n > 0, err
 }
 
-// noServer says why no server takes another run; "" if one does.
-func (r *Runner) noServer(ctx context.Context, running []*Request) (string, error) {
+// noServer says why no server takes another run of a project; "" if one does.
+func (r *Runner) noServer(ctx context.Context, project string, running []*Request) (string, error) {
 	servers, err := cluster.List(ctx, r.DB)
 	servers = slices.DeleteFunc(servers, func(s cluster.Server) bool { return !s.Up() })
 	switch {
@@ -181,6 +181,8 @@ func (r *Runner) noServer(ctx context.Context, running []*Request) (string, erro
 		return "", err
 	case len(servers) > 0 && !slices.ContainsFunc(servers, func(s cluster.Server) bool { return !s.Draining }):
 		return "Every server is drained. volant serve undrain lets one start runs again.", nil
+	case len(servers) > 1 && !slices.ContainsFunc(servers, func(s cluster.Server) bool { return !s.Draining && !r.Cluster.LacksProject(s.ID, project) }):
+		return "Every server that has this project is drained or down.", nil
 	case len(servers) <= 1 && r.owned(running) >= r.Settings.RunsAtOnce:
 		return "The server has as many runs as it may have at a time.", nil
 	case len(servers) > 1 && !slices.ContainsFunc(servers, cluster.Server.TakesRuns):

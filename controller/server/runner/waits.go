@@ -22,7 +22,7 @@ func (r *Runner) Waits(ctx context.Context, q *Request) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	if why, err := r.noServer(ctx, running); why != "" || err != nil {
+	if why, err := r.noServer(ctx, q.Project, running); why != "" || err != nil {
 		return why, err
 	}
 	return r.obstacle(ctx, q, running)
