@@ -32,6 +32,11 @@ var departures = []struct {
 		"a copied directory whose only file lies deeper is changed; ansible-core says so from 2.20.2 on",
 	},
 	{
+		regexp.MustCompile(`^trees / owners of a tree / check / `),
+		regexp.MustCompile(`^(/t01/(dest|diff|path|warnings): |(\+\+\+ after(: /WORK/files/single/below/f)?|@@ .* @@|[-+]?[ {}]*("(path|state)": .*)?|\+single)$|\[WARNING\]: failed to look up group nosuch\. )`),
+		"the same copied directory has the result of its file, not that of the directory above the file",
+	},
+	{
 		regexp.MustCompile(`^users / commands / first / direct$`), // the recap is in the last pass
 		regexp.MustCompile(`^target +: ok=\d+ +changed=13[01] `),
 		"the task of the copied directory counts as changed",
