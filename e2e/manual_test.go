@@ -39,6 +39,7 @@ var notRun = map[string]string{
 	"volant agent keys -i inventory --rev": "there is one controller: TestKeys",
 	"volant bench":                         "runs ansible-core for a minute: make bench",
 	"volant playbook --resume":             "no run was interrupted: TestResumeInterrupted",
+	"volant pool":                          "runs start it: TestKeptConnections",
 	"volant serve":                         "goes on until it is interrupted: TestServe",
 	"volant setup":                         "downloads ansible-core: make demo",
 	"volant setup --":                      "TestOffline",

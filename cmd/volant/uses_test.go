@@ -26,6 +26,7 @@ func TestNamedBeforeConnecting(t *testing.T) {
 		{"strategy", "strategy_plugins = plugins\nstrategy = loud_linear", "", "p.yml", "The strategy 'loud_linear' (setting DEFAULT_STRATEGY, DIR/ansible.cfg)"},
 		{"connection", "transport = tin", "", "p.yml", ""},
 		{"connection of a host", "", "h1\nh2 ansible_connection='{{ c }}' c=tin", "p.yml", ""},
+		{"connection without ansible-core", "", "h1 ansible_connection=tin", "p.yml", "The connection 'tin' (ansible_connection of h1)"},
 		{"become", "", "h1 ansible_become_method=up", "up.yml", "The become 'up' (ansible_become_method of h1)"},
 		{"shell", "", "h1 ansible_shell_type=odd", "p.yml", "The shell 'odd' (ansible_shell_type of h1)"},
 		{"a switch, which is ansible-core's", "", "h1 ansible_connection=tin ansible_network_os=box ansible_shell_type=odd", "p.yml", ""},
@@ -50,8 +51,12 @@ func TestNamedBeforeConnecting(t *testing.T) {
 					t.Fatal(err)
 				}
 			}
+			env := map[string]string{}
+			if tt.want == "" && !strings.Contains(tt.hosts, "=local") { // connections in Python need ansible-core
+				env["VOLANT_ANSIBLE_CORE"] = filepath.Dir(filepath.Dir(referencePython(t)))
+			}
 			for command, where := range map[string]int{"playbook": 1, "check": 0} {
-				out, errs, code := own(t, dir, command, tt.play)
+				out, errs, code := ownWith(t, env, dir, command, tt.play)
 				said := strings.ReplaceAll([]string{out, errs}[where], dir, "DIR")
 				if tt.want == "" && code != 0 || tt.want != "" && (code != run.CodeParser || !strings.Contains(said, tt.want+" cannot run here: ") || strings.Contains(out, "PLAY [")) {
 					t.Errorf("%s: %d\n%s%s\nwant %s", command, code, out, errs, tt.want)

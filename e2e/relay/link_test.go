@@ -224,8 +224,12 @@ func TestRevoked(t *testing.T) {
 	id := identity(t)
 	h := s.caller(id, "web", s.token(1))
 	s.joined(h)
-	if list, err := h.Controllers(); err != nil || len(list) != 1 {
-		t.Errorf("the connection did not renew the lease of the server's key: %v, %v", list, err)
+	for end := time.Now().Add(20 * time.Second); ; time.Sleep(time.Millisecond) { // it follows the answer
+		if list, err := h.Controllers(); len(list) == 1 {
+			break
+		} else if time.Now().After(end) {
+			t.Fatalf("the connection did not renew the lease of the server's key: %v, %v", list, err)
+		}
 	}
 	if err := h.Revoke(func(home.Controller) bool { return true }); err != nil {
 		t.Fatal(err)
