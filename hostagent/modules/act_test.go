@@ -38,6 +38,7 @@ func set(words string) map[string]bool {
 var unguarded = map[string]string{
 	"(e *Env) start":        "run calls Act",
 	"(d *database) ask":     "getent reads",
+	"(a unitAnswer) save":   "a file in the agent's own cache",
 	"readIndex":             "apt-helper cat-file reads",
 	"(k *knownHost) sane":   "a file in the sub-task's own directory, for ssh-keygen to read",
 	"(f *fileRun) touch":    "removes what createFile made, which calls Act",
@@ -89,6 +90,9 @@ func funcName(fn *ast.FuncDecl) string {
 		return fn.Name.Name
 	}
 	recv := fn.Recv.List[0]
+	if name, ok := recv.Type.(*ast.Ident); ok && len(recv.Names) > 0 {
+		return "(" + recv.Names[0].Name + " " + name.Name + ") " + fn.Name.Name
+	}
 	star, ok := recv.Type.(*ast.StarExpr)
 	if !ok || len(recv.Names) == 0 {
 		return fn.Name.Name
