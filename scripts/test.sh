@@ -35,5 +35,6 @@ if ! postgres; then
   postgres || echo "test: no PostgreSQL (Debian: apt-get install postgresql): the tests of several servers are skipped" >&2
 fi
 export VOLANT_ANSIBLE_CORE=$PWD/.cache/reference VOLANT_BIN=$PWD/bin
-go test -timeout 25m ./...
+# Many tests wait for timeouts, so one more package runs than there are processors. lint.sh has run vet.
+go test -p $(($(nproc) + 1)) -vet=off -timeout 25m ./...
 scripts/conformance.sh "" --fast

@@ -40,7 +40,7 @@ func TestNotices(t *testing.T) {
 	f.start()
 	defer func() { f.stop() }()
 	run := func(job string) string {
-		at, _ := f.post("ana", "/jobs/infra/"+job, url.Values{"what": {"run"}})
+		at, _ := f.post("ana", "/jobs/infra/"+job, url.Values{"what": {"run"}, "reason": {time.Now().String()}}) // no double click
 		return at
 	}
 	wait := func(want string) {

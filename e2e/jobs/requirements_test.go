@@ -57,12 +57,12 @@ func TestRequirements(t *testing.T) {
 		t.Errorf("the run says:\n%s", text)
 	}
 	begun := time.Now()
-	at, _ = f.post("ana", "/jobs/infra/greet", url.Values{"what": {"run"}})
+	at, _ = f.post("ana", "/jobs/infra/greet", url.Values{"what": {"run"}, "reason": {"second"}}) // without a reason it may count as a double click
 	f.until(at, "1 host ok")
 	t.Logf("the second run took %d ms", time.Since(begun).Milliseconds())
 
 	f.write(map[string]string{"requirements.yml": "roles:\n  - {src: 'git+file://" + elsewhere + "/gone', name: greeter}\n"})
-	at, _ = f.post("ana", "/jobs/infra/greet", url.Values{"what": {"run"}})
+	at, _ = f.post("ana", "/jobs/infra/greet", url.Values{"what": {"run"}, "reason": {"third"}})
 	for end := time.Now().Add(time.Minute); ; time.Sleep(100 * time.Millisecond) {
 		if _, body := f.get("ana", at); strings.Contains(body, "did not run") && strings.Contains(body, "What the project needs cannot be installed. requirements.yml: ") && strings.Contains(body, "/gone") {
 			break
