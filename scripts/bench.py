@@ -137,7 +137,7 @@ def ordinary() -> None:
         for _unused in range(3 + 3 * RUNS):
             times.append(run(['volant', 'playbook', '--limit', 'h1', PLAYBOOK] + hosts, env)[0])
             time.sleep(0.3)
-        run(['volant', 'agent', 'uninstall', 'h1'] + hosts)
+        run(['volant', 'agent', 'uninstall', 'h1'] + hosts, check=inventory == 'inventory.ini')  # root's cache needs the password
         median = statistics.median(times[3:])
         rows.append([name, median, within(name, median, 0.2, 's')])
     for _unused in range(2):
