@@ -123,8 +123,8 @@ def compare(name, lab, playbook, *args):
 def roles():
     results = compare('roles', LAB, PLAYBOOK)
     for r in results:
-        if r['name'] == 'ansible-core, pipelining' and r['times_volant'] < 100:
-            OVER.append('roles: %.0f times pipelining, wanted 100' % r['times_volant'])
+        if r['name'] == 'ansible-core, pipelining' and r['times_volant'] < 200:
+            OVER.append('roles: %.0f times pipelining, wanted 200' % r['times_volant'])
 
 
 def ordinary() -> None:
@@ -258,7 +258,7 @@ def fleet():
             wall, cpu, agents = ((best[21][i] - best[1][i]) for i in range(3))
             out[n] = {'wall_20': wall, 'run': best[21][0], 'connect_run': best[1][0], 'controller_us': cpu * 1e6 / n / 20, 'agent_us': agents * 1e6 / n / 20,
                       'connect_controller_us': best[1][1] * 1e6 / n, 'connect_agent_us': best[1][2] * 1e6 / n}
-            cell = within('20 pings on 1,000 hosts, links up', wall, 2, 's') if n == 1000 else ''
+            cell = within('20 pings on 1,000 hosts, links up', wall, 1.5, 's') if n == 1000 else ''
             rows.append([n, best[21][0], wall, out[n]['controller_us'], out[n]['agent_us'], out[n]['connect_controller_us'], cell])
         finally:
             sim.send_signal(signal.SIGINT)
@@ -328,7 +328,7 @@ def budget():
     for name, unit, allowed, floor in (
             ('load', 'ms a run', 30, 'process start 3'), ('compile', 'ms a run', 5, ''), ('union', 'ms a host', 5, 'cached 0'),
             ('connect', 'ms a host', 10, 'handshake 1.5'), ('facts', 'ms a host', 10, ''), ('prepare and render', 'ms a task and host', 0.15, 'expression 0.00025'),
-            ('wire', 'ms a round trip', 0.5, 'exchange 0.085'), ('host', 'ms a host', 30, ''), ('barrier', 'ms a task and host', 1, ''),
+            ('wire', 'ms a round trip', 0.5, 'exchange 0.085'), ('host', 'ms a host', 20, ''), ('barrier', 'ms a task and host', 1, ''),
             ('exit', 'ms a run', 10, ''), ('whole run', 'ms', 150, ''), ('controller CPU', 'ms a run', 100, ''), ('syntax check', 'ms', 30, '')):
         rows.append([name, steps[name], unit, within('budget, ' + name, steps[name], allowed, 'ms'), floor])
     table('budget of a converged run: %s, %d hosts, %d tasks, %d of them on hosts' % (os.path.basename(PLAYBOOK), hosts, count, ran),
