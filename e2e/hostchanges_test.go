@@ -190,6 +190,9 @@ func TestHostChangesBetweenTasks(t *testing.T) {
 	b.WriteString(head + daemons)
 	for _, c := range hostChanges {
 		fmt.Fprintf(&b, "    - shell: %s\n      become: true\n      register: made\n      until: made is success\n      retries: 20\n      delay: 1\n    - include_tasks: look.yml\n      vars: {change: %q}\n", quoted(c.shell), c.name)
+		if c.name == "login user expired" { // the host undoes that in the background; a failed sudo is not retried
+			b.WriteString("    - pause: {seconds: 2}\n")
+		}
 	}
 	site := l.file("site.yml", b.String()+tail)
 	again := l.file("again.yml", head+"    - include_tasks: look.yml\n      vars: {change: another run}\n"+tail)
