@@ -43,6 +43,7 @@ type process struct {
 	out            *bufferedStdout // what stdout is, where it is the process's own
 	getenv         func(string) (string, bool)
 	dir, home      string
+	sharedCores    bool // see run.Surroundings
 	color          bool // standard output is a terminal
 	width          int  // of the terminal, 0 when there is none
 	// describe, where set, is given the options of a command instead of their
@@ -165,7 +166,7 @@ func start(argv []string) int {
 	// A pipe that nobody reads is found out by writing to it; whatever is run
 	// from here has the signal's default again.
 	signal.Notify(make(chan os.Signal, 1), syscall.SIGPIPE)
-	p := &process{stdin: os.Stdin, getenv: os.LookupEnv, tty: controlling, out: newBufferedStdout(os.Stdout, cancel)}
+	p := &process{stdin: os.Stdin, getenv: os.LookupEnv, sharedCores: true, tty: controlling, out: newBufferedStdout(os.Stdout, cancel)}
 	p.stdout, p.stderr = p.out, orderedStderr{os.Stderr, p.out}
 	p.dir, _ = os.Getwd()
 	p.home, _ = os.UserHomeDir()

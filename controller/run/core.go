@@ -94,10 +94,12 @@ func (p *Project) coreDirs() []string {
 	if d := p.DataDir(); d != "" {
 		dirs = append(dirs, filepath.Join(d, "ansible-core"))
 	}
-	if u, err := user.Current(); err == nil && u.HomeDir != "" && u.HomeDir != p.Home {
-		dirs = append(dirs, filepath.Join(u.HomeDir, ".local/share/volant/ansible-core"))
+	if p.SharedCores {
+		if u, err := user.Current(); err == nil && u.HomeDir != "" && u.HomeDir != p.Home {
+			dirs = append(dirs, filepath.Join(u.HomeDir, ".local/share/volant/ansible-core"))
+		}
+		dirs = append(dirs, SystemCore)
 	}
-	dirs = append(dirs, SystemCore)
 	if self := p.Program; self != "" {
 		if real, err := filepath.EvalSymlinks(self); err == nil {
 			self = real

@@ -39,6 +39,9 @@ type Surroundings struct {
 	Agents  bootstrap.Binaries // programs for hosts
 	Ask     Questions
 	Lease   *lease.Lease // of a run that one of several servers started; else nil
+	// SharedCores says that ansible-core is also looked for where `volant setup` puts it for
+	// the machine and for the user's account, whatever Home and Getenv say.
+	SharedCores bool
 	// FewHosts, where set, is told of plays on few hosts, see strategy.Options.
 	FewHosts func() (over func())
 	// Secret, where set, is told what must not be shown to others: passwords, decrypted
