@@ -1,6 +1,8 @@
 package main
 
 import (
+	"context"
+	"os"
 	"runtime"
 	"runtime/debug"
 	"runtime/metrics"
@@ -8,14 +10,15 @@ import (
 )
 
 const (
-	// collectorSlack is memory that is asked for and never touched, so that none is
-	// used: the garbage collector counts it and waits until that much more was
-	// allocated. Most runs end before it starts.
+	// collectorSlack is how much garbage may pile up besides the usual share. Most runs end
+	// before the first collection.
 	collectorSlack = 64 << 20
+	// smallestHeap is the size at which Go collects for the first time, at 100 percent.
+	smallestHeap = 4 << 20
 	// largeHeap is from where the collector may not let as much again pile up: a
 	// run with so much has thousands of hosts, and memory matters more than a few
 	// seconds of it.
-	largeHeap      = 256 << 20
+	largeHeap      = 192 << 20
 	largePercent   = 40
 	collectorLooks = 2 * time.Second
 	// Between two looks, less than quietBytes or a thirty-second of the live heap is no
@@ -37,48 +40,55 @@ func (h heapState) percent() int {
 	if h.live > largeHeap {
 		return largePercent
 	}
-	return 100
+	return 100 + int(100*collectorSlack/max(h.live, smallestHeap))
 }
 
 // gives tells whether memory is to be given back: what a burst of connections
 // needed is over and would be kept for as long as the run lasts.
 func (h heapState) gives(before heapState) bool {
-	return h.allocated-before.allocated < max(quietBytes, h.live/32) && h.held > max(h.live, collectorSlack)+worthGiving
+	return h.allocated-before.allocated < max(quietBytes, h.live/32) && h.held > h.live+worthGiving
 }
 
-// collect steers the garbage collector until the function it returns is called.
+// collect steers the garbage collector until the function it returns is called. GOGC in the
+// environment has precedence.
 func collect() (stop func()) {
-	slack := make([]byte, collectorSlack)
-	end, ended := make(chan struct{}), make(chan struct{})
-	go func() { // ends with end
-		defer close(ended)
-		ticks := time.NewTicker(collectorLooks)
-		defer ticks.Stop()
-		before, given, percent := readHeap(), uint64(0), 100
-		for {
-			select {
-			case <-end:
-				return
-			case <-ticks.C:
-			}
-			now := readHeap()
-			if p := now.percent(); p != percent {
-				debug.SetGCPercent(p)
-				percent = p
-			}
-			// Again only after as much was allocated as made it worth it.
-			if now.gives(before) && now.allocated-given > worthGiving {
-				debug.FreeOSMemory()
-				now = readHeap()
-				given = now.allocated
-			}
-			before = now
+	ctx, stop := context.WithCancel(context.Background())
+	if os.Getenv("GOGC") == "" {
+		debug.SetGCPercent(heapState{}.percent())
+		steerAfterCollection(ctx)
+	}
+	go giveBack(ctx) // ends with ctx
+	return stop
+}
+
+// steerAfterCollection sets the collector's percentage after each collection, until ctx ends.
+func steerAfterCollection(ctx context.Context) {
+	runtime.AddCleanup(new(*byte), func(ctx context.Context) {
+		if ctx.Err() == nil {
+			debug.SetGCPercent(readHeap().percent())
+			steerAfterCollection(ctx)
 		}
-	}()
-	return func() {
-		close(end)
-		<-ended
-		runtime.KeepAlive(slack)
+	}, ctx)
+}
+
+// giveBack returns memory to the system after bursts, until ctx ends.
+func giveBack(ctx context.Context) {
+	var before heapState
+	var given uint64
+	for ticks := time.Tick(collectorLooks); ; {
+		select {
+		case <-ctx.Done():
+			return
+		case <-ticks:
+		}
+		now := readHeap()
+		// Again only after as much was allocated as made it worth it.
+		if now.gives(before) && now.allocated-given > worthGiving {
+			debug.FreeOSMemory()
+			now = readHeap()
+			given = now.allocated
+		}
+		before = now
 	}
 }
 
