@@ -73,7 +73,7 @@ func (d *dialer) call(ctx context.Context, timeout time.Duration, suspected func
 // callNow is call that says when its turn has come.
 func (d *dialer) callNow(ctx context.Context, timeout time.Duration, suspected func() bool, began func()) (c *conn, err error) {
 	p := d.pin.Load()
-	release, err := acquire(ctx, d.f.dials)
+	release, err := d.f.backlog.acquire(ctx, d.f.dials)
 	if err != nil {
 		return nil, err
 	}
@@ -89,6 +89,9 @@ func (d *dialer) callNow(ctx context.Context, timeout time.Duration, suspected f
 	e, err := d.f.endpoint(addr.IP)
 	if err != nil {
 		return nil, err
+	}
+	if d.f.large() {
+		e.KeepPacketsSmall()
 	}
 	ctx, stop := untilRefused(ctx, addr, probeAfter+time.Duration(len(d.f.dials)-1)*probePerHandshake)
 	defer stop()

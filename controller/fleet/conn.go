@@ -16,8 +16,16 @@ import (
 
 const (
 	helloTimeout = 5 * time.Second
-	ackDelay     = time.Second // an Ack that no Task carried is sent alone
+	// An Ack that no Task carried is sent alone after a while. With many hosts it takes longer
+	// until each gets its next Task.
+	minAckDelay     = time.Second
+	ackDelayPerHost = 3 * time.Millisecond
+	maxAckDelay     = 30 * time.Second
 )
+
+func (f *Fleet) ackDelay() time.Duration {
+	return min(minAckDelay+time.Duration(f.hosts.Load())*ackDelayPerHost, maxAckDelay)
+}
 
 // conn is one connection that is up.
 type conn struct {
@@ -121,10 +129,13 @@ func (e *versionError) Error() string {
 func (c *conn) alive() bool { return c != nil && c.quic.Context().Err() == nil }
 
 // send sends on the control stream; a failure shows on the connection.
-func (c *conn) send(m wire.Message) {
+func (c *conn) send(messages ...wire.Message) {
 	c.ctlMu.Lock()
 	defer c.ctlMu.Unlock()
-	_ = c.ctl.Send(m)
+	for _, m := range messages {
+		_ = c.ctl.Put(m)
+	}
+	_ = c.ctl.Flush()
 }
 
 // accept takes the slots the agent opens.
@@ -139,8 +150,10 @@ func (c *conn) accept(ctx context.Context) {
 			_ = c.quic.Close(session.CodeProtocol, "too many streams")
 			break
 		}
-		c.f.cfg.Metrics.Slots(1)
-		context.AfterFunc(s.Context(), func() { c.f.cfg.Metrics.Slots(-1) })
+		if m := c.f.cfg.Metrics; m != nil {
+			m.Slots(1)
+			context.AfterFunc(s.Context(), func() { m.Slots(-1) })
+		}
 		c.put(&slot{s: s, r: frame.NewReader(s), w: frame.NewWriter(s)})
 	}
 	c.f.cfg.Metrics.Links(-1)
@@ -304,7 +317,7 @@ func (c *conn) ack(id wire.TaskID) {
 // wakeAcks has the acks, and what was used, sent in a while. mu is held.
 func (c *conn) wakeAcks() {
 	if c.ackTimer == nil { // as it is while Tasks carry them: setting a timer wakes a thread
-		c.ackTimer = time.AfterFunc(ackDelay, c.flushAcks)
+		c.ackTimer = time.AfterFunc(c.f.ackDelay(), c.flushAcks)
 	}
 }
 
@@ -319,7 +332,7 @@ func (c *conn) takeAcks() []wire.TaskID {
 // flushAcks sends what no Task carried for so long. It is ackTimer's.
 func (c *conn) flushAcks() {
 	c.mu.Lock()
-	acks, used, rest := c.acks, c.used, ackDelay-time.Since(c.ackSince)
+	acks, used, rest := c.acks, c.used, c.f.ackDelay()-time.Since(c.ackSince)
 	if len(acks)+len(used) > 0 && rest > 0 {
 		c.ackTimer.Reset(rest)
 		c.mu.Unlock()

@@ -80,6 +80,7 @@ type Fleet struct {
 	guesses atomic.Pointer[guesses]
 	// unanswered has a token per request that waits for its first answer; see pace.
 	unanswered chan struct{}
+	backlog    backlog      // who waits for dials, opens and unanswered
 	hosts      atomic.Int32 // len(links)
 	// shared: known_hosts and ssh_config are read once a run, not once a host
 	shared *bootstrap.Shared
@@ -99,6 +100,12 @@ type Fleet struct {
 	slow      bool // the warning about SSH was given
 	small     bool // the warning about socket buffers was given
 }
+
+// largeFleet is from how many hosts on the packets of each link add up to more than large
+// packets save.
+const largeFleet = 100
+
+func (f *Fleet) large() bool { return f.hosts.Load() >= largeFleet }
 
 // warnSlowPath warns, once, of a host that UDP does not reach.
 func (f *Fleet) warnSlowPath(host, address string) {
@@ -161,11 +168,11 @@ func New(cfg Config) (*Fleet, error) {
 		cfg: cfg, log: cfg.Log, run: wire.NewRunID(), id: id, pins: pinStore{dir: cfg.StateDir},
 		ssh: make(chan struct{}, cfg.MaxSSH), dials: make(chan struct{}, cfg.MaxDials),
 		blobs: newBlobCache(), shared: shared, links: map[linkKey]*hostLink{}, endpoints: map[string]*session.Endpoint{},
-		sockets: map[string]*relay.Client{}, revoked: cluster.Revoked,
+		sockets: map[string]*relay.Client{}, revoked: cluster.Revoked, backlog: backlog{moved: make(chan struct{}, 1)},
 	}
 	f.unanswered, f.probes = make(chan struct{}, pacedPerProcessor*runtime.NumCPU()), make(chan struct{}, maxSuspects)
 	if cfg.Pooling != nil {
-		f.pool, f.opens = pool.NewClient(pool.Config{StateDir: cfg.StateDir, Key: cfg.Key}), make(chan struct{}, maxPooledOpens)
+		f.pool, f.opens = pool.NewClient(pool.Config{StateDir: cfg.StateDir, Key: cfg.Key}), make(chan struct{}, opensPerProcessor*runtime.NumCPU())
 	}
 	if f.cfg.Run != (wire.RunID{}) {
 		f.run = f.cfg.Run

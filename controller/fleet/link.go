@@ -208,10 +208,11 @@ func (l *hostLink) goodbye() {
 	if c == nil {
 		return
 	}
+	var last []wire.Message
 	for _, u := range c.takeUsed() {
-		c.send(u)
+		last = append(last, u)
 	}
-	c.send(&wire.Goodbye{})
+	c.send(append(last, &wire.Goodbye{})...)
 	select {
 	case <-c.quic.Context().Done():
 	case <-time.After(2 * time.Second):

@@ -20,7 +20,7 @@ func (c *conn) pace(ctx context.Context) (answered func(), err error) {
 	if c == nil || int(c.f.hosts.Load()) <= cap(c.f.unanswered) || c.quic.Peer() == nil {
 		return func() {}, nil
 	}
-	release, err := acquire(ctx, c.f.unanswered)
+	release, err := c.f.backlog.acquire(ctx, c.f.unanswered)
 	if err != nil {
 		return nil, context.Cause(ctx)
 	}

@@ -26,9 +26,11 @@ type Pooling struct {
 }
 
 const (
-	maxPooledOpens = 512 // that wait for their Hello at a time
-	extraPerOpen   = 5 * time.Millisecond
-	poolAddTimeout = 5 * time.Second
+	// opensPerProcessor links wait for their Hello at a time. With more, answers queue up for
+	// so long that QUIC sends them again.
+	opensPerProcessor = 48
+	extraPerOpen      = 5 * time.Millisecond
+	poolAddTimeout    = 5 * time.Second
 )
 
 // throughSSH reports whether the agent is known not to answer over UDP.
@@ -63,7 +65,7 @@ func (d *dialer) fromPool(ctx context.Context) *conn {
 	if f.pool == nil || !f.pool.Found() || p == nil || d.lastMet.Load() != nil || d.target.Way != "" {
 		return nil
 	}
-	release, err := acquire(ctx, f.opens)
+	release, err := f.backlog.acquire(ctx, f.opens)
 	if err != nil {
 		return nil
 	}

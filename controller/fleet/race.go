@@ -2,7 +2,6 @@ package fleet
 
 import (
 	"context"
-	"sync"
 	"time"
 
 	"volant/wire/session"
@@ -13,70 +12,45 @@ import (
 // ended. When first fails before second began, its error is returned; else
 // second's.
 func (d *dialer) race(ctx context.Context, first func(ctx context.Context, began func()) (*conn, error), second func(context.Context) (*conn, error)) (*conn, error) {
+	ctx, stop := context.WithCancel(ctx)
+	defer stop()
 	type end struct {
-		lv  *conn
-		err error
+		conn *conn
+		err  error
 	}
-	ctx1, stop1 := context.WithCancel(ctx)
-	ctx2, stop2 := context.WithCancel(ctx)
-	defer stop1()
-	defer stop2()
-	began := make(chan struct{})
-	ends1, ends2 := make(chan end, 1), make(chan end, 1)
-	if !d.f.spawn(func() { // ends with its context at the latest
-		c, err := first(ctx1, sync.OnceFunc(func() { close(began) }))
-		ends1 <- end{c, err}
-	}) {
-		return nil, errOver
+	var timer *time.Timer
+	ended := make(chan end, 1)
+	runSecond := func() { // ends with ctx at the latest
+		c, err := second(ctx)
+		if ended <- (end{c, err}); err == nil {
+			stop()
+		}
 	}
-	// reap closes what came second.
-	reap := func(ends chan end) {
-		wait := func() { // ends with the attempt that was just cancelled
-			if e := <-ends; e.lv != nil {
-				_ = e.lv.quic.Close(session.CodeReconnect, "another way was faster")
+	c, err := first(ctx, func() {
+		if timer != nil {
+			return
+		}
+		timer = time.AfterFunc(parallelAfter+time.Duration(len(d.f.dials))*extraPerHandshake, func() {
+			if !d.f.spawn(runSecond) {
+				ended <- end{nil, errOver}
 			}
-		}
-		if !d.f.spawn(wait) {
-			wait()
+		})
+	})
+	if timer == nil || timer.Stop() {
+		return c, err
+	}
+	if err != nil {
+		e := <-ended
+		return e.conn, e.err
+	}
+	stop()
+	closeSecond := func() { // ends with the attempt that was just cancelled
+		if e := <-ended; e.conn != nil {
+			_ = e.conn.quic.Close(session.CodeReconnect, "another way was faster")
 		}
 	}
-	var e1 end
-	select {
-	case e1 = <-ends1:
-		return e1.lv, e1.err
-	case <-began:
+	if !d.f.spawn(closeSecond) {
+		closeSecond()
 	}
-	timer := time.NewTimer(parallelAfter + time.Duration(len(d.f.dials))*extraPerHandshake)
-	defer timer.Stop()
-	select {
-	case e1 = <-ends1:
-		return e1.lv, e1.err
-	case <-timer.C:
-	}
-	if !d.f.spawn(func() { // ends with its context at the latest
-		c, err := second(ctx2)
-		ends2 <- end{c, err}
-	}) {
-		ends2 <- end{nil, errOver}
-	}
-	select {
-	case e1 = <-ends1:
-		if e1.err == nil {
-			stop2()
-			reap(ends2)
-			return e1.lv, nil
-		}
-		e2 := <-ends2
-		return e2.lv, e2.err
-	case e2 := <-ends2:
-		if e2.err == nil {
-			stop1()
-			reap(ends1)
-			return e2.lv, nil
-		}
-		if e1 = <-ends1; e1.err == nil {
-			return e1.lv, nil
-		}
-		return nil, e2.err
-	}
+	return c, nil
 }

@@ -117,7 +117,7 @@ func (d *dialer) viaRelay(ctx context.Context, r *Relay) (*conn, error) {
 
 // overRelay shakes hands with the agent at the other end of a stream of the relay.
 func (f *Fleet) overRelay(ctx context.Context, rw io.ReadWriteCloser, agent ed25519.PublicKey, streams bool) (c *conn, err error) {
-	release, err := acquire(ctx, f.dials)
+	release, err := f.backlog.acquire(ctx, f.dials)
 	if err != nil {
 		return nil, err
 	}

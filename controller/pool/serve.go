@@ -52,6 +52,7 @@ func Serve(ctx context.Context, cfg Config, getenv func(string) (string, bool), 
 		return fmt.Errorf("opening a UDP socket: %w", err)
 	}
 	d := dialer{id, session.NewEndpoint(udp, id), getenv}
+	d.udp.KeepPacketsSmall()
 	defer d.udp.Close() //nolint:errcheck // the agents were told
 	l, err := unixsock.Listen(path)
 	if err != nil {

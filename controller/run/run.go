@@ -168,7 +168,8 @@ func (r *Prepared) drive(ctx context.Context, bus *events.Bus, dir string, load 
 			Check: q.Check, Diff: q.Diff || p.Config.Bool("DIFF_ALWAYS"), Verbosity: p.Display.Verbosity, Keys: p.Ask.Keys, Home: p.Home, Secret: p.Secret, Read: p.Read, Explain: q.Explain,
 		},
 		Resume:  resume.Options{Journal: j.w, Past: j.past, Unpack: journal.Unpacker{Decrypt: p.Vault.DecryptString}, BootID: stage.BootID()},
-		Compile: r.Compile, FewHosts: p.FewHosts, Forks: p.forks(q), StartAt: q.StartAt, Step: q.Step, Prompt: p.Ask.Line, Line: p.Ask.Input,
+		Compile: r.Compile, FewHosts: p.FewHosts, WaitForRoom: tr.fleet.WaitForRoom,
+		Forks: p.forks(q), StartAt: q.StartAt, Step: q.Step, Prompt: p.Ask.Line, Line: p.Ask.Input,
 	}
 	if p.plugins != nil {
 		opt.BecomePlugins, opt.Disconnect = p.plugins, p.plugins.Disconnect

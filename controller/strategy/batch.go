@@ -94,6 +94,7 @@ func (b *batch) run(ctx context.Context, walk func(context.Context) (int, error)
 	if few := b.runner.opt.FewHosts; few != nil && len(b.hosts) <= fewHosts {
 		defer few()()
 	}
+	b.drivers.room = b.runner.opt.WaitForRoom
 	outer := ctx
 	ctx, cancel := context.WithCancel(ctx)
 	b.publishPlayHosts()

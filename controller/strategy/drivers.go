@@ -6,7 +6,8 @@ import "sync"
 // there are only as many goroutines as jobs block at a time. Tasks that are skipped or were
 // read ahead run one after another on a few stacks, which stay in the processor's cache.
 type drivers struct {
-	all sync.WaitGroup
+	all  sync.WaitGroup
+	room func() // see Options.WaitForRoom; may be nil
 
 	mu     sync.Mutex // guards what follows
 	jobs   []func()
@@ -40,6 +41,9 @@ func (d *drivers) wake() {
 func (d *drivers) drive() {
 	woken := make(chan struct{}, 1)
 	for more := true; more; _, more = <-woken {
+		if d.room != nil {
+			d.room()
+		}
 		d.mu.Lock()
 		d.waking = false
 		for len(d.jobs) > 0 {

@@ -35,6 +35,9 @@ type Options struct {
 	// FewHosts is called before a play works on few hosts, which one processor does
 	// best, and what it returns afterwards. May be nil.
 	FewHosts func() (over func())
+	// WaitForRoom is called before the number of tasks under way grows. It may block while
+	// connections have a backlog. May be nil.
+	WaitForRoom func()
 
 	// StrategyBase is the built-in strategy that one in Python derives from, "" for none.
 	// May be nil.

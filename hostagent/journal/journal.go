@@ -113,10 +113,12 @@ func Open(path string, key []byte) (*Journal, error) {
 	return j, nil
 }
 
+// ownStart is when this process began.
+var ownStart = sync.OnceValue(func() string { return stage.ProcessStart(os.Getpid()) })
+
 // open is Open without a key.
 func open(path string) (*Journal, error) {
-	j := &Journal{path: path, entries: map[wire.TaskID]*entry{}, pid: os.Getpid()}
-	j.start = stage.ProcessStart(j.pid)
+	j := &Journal{path: path, entries: map[wire.TaskID]*entry{}, pid: os.Getpid(), start: ownStart()}
 	if path == "" {
 		return j, nil
 	}

@@ -34,6 +34,7 @@ func openSockets(h home.Home, a *Agent, id *session.Identity, g *home.Gate, opt 
 		return nil, errors.Join(err, in.close())
 	}
 	in.ep = session.NewEndpoint(udp, id)
+	in.ep.KeepPacketsSmall()
 	if n := in.ep.BufferShortfall(); n > 0 {
 		a.log.Warn("The kernel allows less UDP buffer than wanted (net.core.rmem_max); large transfers are slower", "missing_bytes", n)
 	}

@@ -103,6 +103,7 @@ func (s *Sim) start(ctx context.Context, i int, opt Options) error {
 		return errors.Join(err, a.Close())
 	}
 	ep := session.NewEndpoint(udp, id)
+	ep.KeepPacketsSmall()
 	l, err := ep.Listen(opt.Allow)
 	if err != nil {
 		return errors.Join(err, ep.Close(), a.Close())

@@ -100,3 +100,12 @@ func (id *Identity) tlsConfig(allow func(ed25519.PublicKey) error) *tls.Config {
 		},
 	}
 }
+
+// dialConfig is for a link to the side that owns pin. Of the two post-quantum key exchanges
+// it offers the one with P-256, which Go computes in half the time of X25519. Plain P-256 is
+// for a peer where GODEBUG has turned them off.
+func (id *Identity) dialConfig(pin ed25519.PublicKey) *tls.Config {
+	c := id.tlsConfig(pinned(pin))
+	c.CurvePreferences = []tls.CurveID{tls.SecP256r1MLKEM768, tls.CurveP256}
+	return c
+}

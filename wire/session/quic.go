@@ -9,6 +9,7 @@ import (
 	"net"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/quic-go/quic-go"
@@ -34,7 +35,8 @@ type Endpoint struct {
 	id         *Identity
 	conn       net.PacketConn
 	tr         *quic.Transport
-	packet     uint16 // bytes of the first packets; larger ones are tried while the connection is up
+	packet     uint16      // bytes of the first packets
+	small      atomic.Bool // see KeepPacketsSmall
 	handshakes handshakes
 	// buffer is the receive buffer the kernel gave, in bytes; 0: not known.
 	buffer int
@@ -68,6 +70,10 @@ func (e *Endpoint) Addr() *net.UDPAddr {
 // ManyBehindOne is for a side that hundreds of hosts call from one address, that of their
 // network. It is called before Listen.
 func (e *Endpoint) ManyBehindOne() { e.handshakes.manyBehindOne = true }
+
+// KeepPacketsSmall turns path MTU discovery off for new connections. It costs each of them ten
+// packets, as many as a short run needs, and only pays for a side that sends large files.
+func (e *Endpoint) KeepPacketsSmall() { e.small.Store(true) }
 
 // Restarted reports whether a connection ended since the other side lost it, as a process
 // that was killed and started again does.
@@ -122,11 +128,12 @@ func (e *Endpoint) closeConns() {
 
 func (e *Endpoint) quicConfig(dialler bool) *quic.Config {
 	c := &quic.Config{
-		InitialPacketSize:     e.packet,
-		HandshakeIdleTimeout:  handshakeTimeout,
-		MaxIdleTimeout:        idleTimeout,
-		MaxIncomingStreams:    wire.MaxSlots + 16,
-		MaxIncomingUniStreams: -1,
+		InitialPacketSize:       e.packet,
+		HandshakeIdleTimeout:    handshakeTimeout,
+		MaxIdleTimeout:          idleTimeout,
+		MaxIncomingStreams:      wire.MaxSlots + 16,
+		MaxIncomingUniStreams:   -1,
+		DisablePathMTUDiscovery: e.small.Load(),
 	}
 	if dialler {
 		c.KeepAlivePeriod = Heartbeat
@@ -142,7 +149,7 @@ func (e *Endpoint) Dial(ctx context.Context, addr net.Addr, pin ed25519.PublicKe
 }
 
 func (e *Endpoint) dial(ctx context.Context, addr net.Addr, pin ed25519.PublicKey, protocol string) (Conn, error) {
-	config := e.id.tlsConfig(pinned(pin))
+	config := e.id.dialConfig(pin)
 	config.NextProtos = []string{protocol}
 	c, err := e.tr.Dial(ctx, addr, config, e.quicConfig(true))
 	if err != nil {
@@ -217,7 +224,7 @@ func (q *quicConn) OpenStream(ctx context.Context) (Stream, error) {
 	if err != nil {
 		return nil, mapErr(err)
 	}
-	return newQUICStream(s), nil
+	return &quicStream{Stream: s}, nil
 }
 
 func (q *quicConn) AcceptStream(ctx context.Context) (Stream, error) {
@@ -225,7 +232,7 @@ func (q *quicConn) AcceptStream(ctx context.Context) (Stream, error) {
 	if err != nil {
 		return nil, mapErr(err)
 	}
-	return newQUICStream(s), nil
+	return &quicStream{Stream: s}, nil
 }
 
 func (q *quicConn) Peer() ed25519.PublicKey  { return q.peer }
@@ -242,43 +249,14 @@ func (q *quicConn) Close(code Code, reason string) error {
 	return q.c.CloseWithError(quic.ApplicationErrorCode(code), reason)
 }
 
-type quicStream struct {
-	*quic.Stream
-	ctx    context.Context
-	cancel context.CancelCauseFunc
-}
-
-func newQUICStream(s *quic.Stream) *quicStream {
-	q := &quicStream{Stream: s}
-	q.ctx, q.cancel = context.WithCancelCause(context.Background())
-	context.AfterFunc(s.Context(), func() { q.cancel(mapErr(context.Cause(s.Context()))) })
-	return q
-}
-
-func (q *quicStream) Context() context.Context { return q.ctx }
-
-func (q *quicStream) Read(p []byte) (int, error) {
-	n, err := q.Stream.Read(p)
-	return n, mapErr(err)
-}
-
-func (q *quicStream) Write(p []byte) (int, error) {
-	n, err := q.Stream.Write(p)
-	return n, mapErr(err)
-}
-
-func (q *quicStream) Reset() {
-	q.CancelRead(0)
-	q.CancelWrite(0)
-}
-
 // mapErr turns quic-go's errors into this package's where a caller branches.
 func mapErr(err error) error {
+	if err == nil { // before the variables below are allocated
+		return nil
+	}
 	var stream *quic.StreamError
 	var app *quic.ApplicationError
 	switch {
-	case err == nil:
-		return nil
 	case errors.As(err, &stream) && stream.Remote:
 		return ErrReset
 	case errors.As(err, &app) && app.Remote:

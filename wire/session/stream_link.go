@@ -31,7 +31,7 @@ func AgentMux(rw io.ReadWriteCloser, controller ed25519.PublicKey, remote string
 // both sides, and a mux inside. It takes over rw. Errors are those of Endpoint.Dial.
 func (id *Identity) DialStream(ctx context.Context, rw io.ReadWriteCloser, pin ed25519.PublicKey) (Conn, error) {
 	begin := time.Now()
-	c := tls.Client(plainConn{rw}, id.tlsConfig(pinned(pin)))
+	c := tls.Client(plainConn{rw}, id.dialConfig(pin))
 	if err := c.HandshakeContext(ctx); err != nil {
 		_ = rw.Close()
 		return nil, err
