@@ -25,13 +25,17 @@ type Dict struct {
 	// index has 1 + the position of each key, where its hash points to or behind;
 	// a power of two in length, never full; nil while small.
 	index []int32
+	// filter has the bit of each key that is a text, see filterBit. A variable is looked for
+	// in many mappings, and most of them do not have it.
+	filter uint64
 	// Places is where the mapping was written, when a file loader made it.
 	Places *Places
 }
 
 // NewDict returns an empty Dict with room for n entries.
 func NewDict(n int) *Dict {
-	return &Dict{keys: make([]any, 0, n), vals: make([]any, 0, n)}
+	both := make([]any, 2*n)
+	return &Dict{keys: both[:0:n], vals: both[n:n]}
 }
 
 // DictOf builds a Dict from alternating keys and values.
@@ -183,7 +187,25 @@ func (d *Dict) find(key any) int {
 	}
 }
 
+// filterBit is a hash of six bits that costs next to nothing.
+func filterBit(s string) uint64 {
+	if s == "" {
+		return 1
+	}
+	return 1 << ((uint(len(s))*5 + uint(s[len(s)-1])) % 64)
+}
+
+// note adds a key to the filter.
+func (d *Dict) note(key any) {
+	if s, ok := text(key); ok {
+		d.filter |= filterBit(s)
+	}
+}
+
 func (d *Dict) findText(s string) int {
+	if d.filter&filterBit(s) == 0 {
+		return -1
+	}
 	if d.index == nil {
 		for i, k := range d.keys {
 			if t, ok := text(k); ok && t == s {
@@ -250,6 +272,7 @@ func (d *Dict) Set(key, v any) {
 
 // put puts v under key, which is not there.
 func (d *Dict) put(key, v any) {
+	d.note(key)
 	d.keys = append(d.keys, key)
 	d.vals = append(d.vals, v)
 	switch {
@@ -305,12 +328,16 @@ func (d *Dict) Delete(key any) bool {
 	}
 	d.keys = append(d.keys[:i], d.keys[i+1:]...)
 	d.vals = append(d.vals[:i], d.vals[i+1:]...)
+	d.filter = 0
+	for _, k := range d.keys {
+		d.note(k)
+	}
 	d.reindex()
 	return true
 }
 
 // Clear removes every entry.
-func (d *Dict) Clear() { d.keys, d.vals, d.index = nil, nil, nil }
+func (d *Dict) Clear() { d.keys, d.vals, d.index, d.filter = nil, nil, nil, 0 }
 
 // At returns entry i in order, 0 <= i < Len.
 func (d *Dict) At(i int) (key, v any) { return d.keys[i], d.vals[i] }
@@ -348,7 +375,7 @@ func (d *Dict) Clone() *Dict {
 	}
 	c.keys = append(c.keys, d.keys...)
 	c.vals = append(c.vals, d.vals...)
-	c.index = slices.Clone(d.index)
+	c.index, c.filter = slices.Clone(d.index), d.filter
 	return c
 }
 
