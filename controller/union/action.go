@@ -86,21 +86,25 @@ func (u *Union) qualifiedAction(name string) (full, redirect string, err error) 
 // module's collection names for it (action_plugin), or "". name is the module's
 // canonical one.
 func (u *Union) Handler(name string) string {
-	parts := strings.SplitN(name, ".", 3)
-	if len(parts) < 3 {
-		return ""
-	}
-	_, runtime := u.collection(parts[0] + "." + parts[1])
-	if runtime == "" {
-		return ""
-	}
-	r, err := u.cache.routing(runtime)
-	if err != nil || r.Modules.get(parts[2]) == nil || r.Modules.get(parts[2]).Action == "" {
-		return ""
-	}
-	full, err := u.Action(r.Modules.get(parts[2]).Action, Scope{})
+	full, err := u.handlers.get(name, Scope{}, u.handler)
 	if err != nil {
 		return ""
 	}
 	return full
+}
+
+func (u *Union) handler(name string, scope Scope) (string, error) {
+	parts := strings.SplitN(name, ".", 3)
+	if len(parts) < 3 {
+		return "", nil
+	}
+	_, runtime := u.collection(parts[0] + "." + parts[1])
+	if runtime == "" {
+		return "", ErrNotFound // the run may still install it
+	}
+	r, err := u.cache.routing(runtime)
+	if err != nil || r.Modules.get(parts[2]) == nil || r.Modules.get(parts[2]).Action == "" {
+		return "", err
+	}
+	return u.Action(r.Modules.get(parts[2]).Action, scope)
 }

@@ -33,8 +33,13 @@ type found struct {
 var ignoredExts = []string{".pyo", ".pyc", ".swp", ".bak", "~", ".rpm", ".md", ".txt", ".rst", ".yaml", ".yml", ".ini", ".ps1"}
 
 // Resolve finds the module a task's name stands for and what it needs. The
-// error wraps ErrNotFound when there is none, or is a *RemovedError.
+// error wraps ErrNotFound when there is none, or is a *RemovedError. The module is
+// shared and must not be changed.
 func (u *Union) Resolve(name string, scope Scope) (*Module, error) {
+	return u.modules.get(name, scope, u.resolve)
+}
+
+func (u *Union) resolve(name string, scope Scope) (*Module, error) {
 	f, err := u.find(name, scope)
 	if err != nil {
 		return nil, err

@@ -20,6 +20,9 @@ type Union struct {
 	opt   Options
 	cache *cache
 
+	modules  recent[*Module]
+	handlers recent[string]
+
 	baseOnce sync.Once
 	base     *stage.Manifest
 	baseHash stage.Hash
