@@ -65,6 +65,8 @@ type Prepared struct {
 	journal *Journal
 	end     func()
 	task    *taskPlay // of Request.Task
+
+	prefetch sync.WaitGroup
 }
 
 // Prepare reads the inventory and the variables, and prepares the loading of playbooks.
@@ -83,6 +85,9 @@ func (p *Project) Prepare(ctx context.Context, u *union.Union, r Request, j *Jou
 			}
 			j.seen(path, data)
 		}
+	}
+	if u != nil && j != nil {
+		out.prefetch.Go(u.Prefetch) // Close waits for it
 	}
 	out.Names, out.end = p.Names(u, dirs...)
 	for _, d := range dirs {
@@ -120,6 +125,7 @@ func (r *Prepared) gather(ctx context.Context) error {
 // Close ends what Prepare started.
 func (r *Prepared) Close() {
 	r.end()
+	r.prefetch.Wait()
 	if r.modules != nil {
 		_ = r.modules.Save() // a cache that cannot be kept costs time only
 	}

@@ -72,6 +72,10 @@ func (u *Union) buildModule(m *Module, f *found, fqn string, utils []string) err
 		return err
 	}
 	m.Path, m.FQN, m.Style, m.Shebang, m.Hash = f.path, fqn, info.Style, info.Shebang, info.Hash
+	utils = slices.DeleteFunc(utils, func(dir string) bool { // else each import is looked for there
+		_, err := os.Stat(dir)
+		return err != nil
+	})
 	w := &walk{u: u, utils: utils, module: fqn, extra: make(map[string]stage.ManifestFile), done: make(map[string]bool)}
 	switch m.Style {
 	case StylePython:

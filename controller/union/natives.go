@@ -20,13 +20,16 @@ var nativeModules = map[string][2]string{
 // nativeMayStandIn reports whether a found file is a collection's that
 // has a native, of a version we know.
 func (u *Union) nativeMayStandIn(f *found) bool {
+	known, ok := nativeModules[f.name]
+	if !ok {
+		return false
+	}
 	m := collectionFQN.FindStringSubmatch(filepath.ToSlash(f.path))
 	if m == nil {
 		return false
 	}
 	parts := strings.Split(m[1], "/")
-	known, ok := nativeModules[f.name]
-	if !ok || f.name != parts[1]+"."+parts[2]+"."+parts[len(parts)-1] {
+	if f.name != parts[1]+"."+parts[2]+"."+parts[len(parts)-1] {
 		return false
 	}
 	root := filepath.Dir(filepath.Dir(filepath.Dir(f.path)))

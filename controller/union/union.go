@@ -70,6 +70,15 @@ func namespaceInit(version string) []byte {
 	return []byte(b)
 }
 
+// Prefetch reads what every run needs of ansible-core. It is for a goroutine of its own, while
+// the playbooks are parsed. Whoever needs a part gets its error then.
+func (u *Union) Prefetch() {
+	modules, runtime := u.collection("ansible.builtin")
+	u.inDir(modules, "")
+	_, _ = u.cache.routing(runtime)
+	_, _, _ = u.Base()
+}
+
 // Base returns the manifest of the core's module_utils and its hash.
 func (u *Union) Base() (*stage.Manifest, stage.Hash, error) {
 	u.baseOnce.Do(func() {
