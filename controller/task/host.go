@@ -33,6 +33,8 @@ type managedHost struct {
 	noTree     bool // the agent does not know directories
 	// resolving is the time that finding the modules of the next sub-task took.
 	resolving time.Duration
+	// connecting is the time that the sub-task waited for the first link to its host.
+	connecting time.Duration
 }
 
 var (

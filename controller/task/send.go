@@ -18,7 +18,7 @@ func (h *managedHost) send(ctx context.Context, req *fleet.Request) (*value.Dict
 	h.sent++
 	req.Task.ID = wire.TaskID{Host: h.Host, Step: h.Seq, Item: h.index, Attempt: h.attempt, N: h.sent}
 	begin := time.Now()
-	h.readAhead = false
+	h.readAhead, h.connecting = false, 0
 	ans, err := h.deliver(ctx, req)
 	wall := time.Since(begin)
 	h.Silent = h.Silent || errors.Is(err, fleet.ErrNotStopped)
@@ -32,7 +32,7 @@ func (h *managedHost) send(ctx context.Context, req *fleet.Request) (*value.Dict
 		}
 		ev.RoundTrips, ev.Sent, ev.Received = ans.RoundTrips, ans.Sent, ans.Received
 		ev.Work = time.Duration(ans.Timings.Work)
-		ev.Connect, ev.ReadAhead = ans.Connect, h.readAhead
+		ev.Connect, ev.ReadAhead = h.connecting+ans.Connect, h.readAhead
 		if h.readAhead { // the host did the work while others were under way
 			ev.Work = min(ev.Work, wall)
 		}
@@ -143,11 +143,13 @@ func (h *managedHost) connect(ctx context.Context) error {
 	if h.runner.opt.Transport == nil {
 		return errors.New("no way to reach hosts")
 	}
+	begin := time.Now()
 	if t.Local {
 		h.transport, err = h.runner.opt.Transport.Local(ctx)
 	} else {
 		h.transport, err = h.runner.opt.Transport.Remote(ctx, t.Fleet)
 	}
+	h.connecting = time.Since(begin)
 	if err != nil {
 		return h.sendError(ctx, err)
 	}
