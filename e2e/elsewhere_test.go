@@ -68,3 +68,13 @@ func TestAgentless(t *testing.T) {
 		t.Errorf("an agent was installed: %s", out)
 	}
 }
+
+// TestAgentlessDelegate: a delegate is reached with its own login, not with that of the task's host.
+func TestAgentlessDelegate(t *testing.T) {
+	l := newLab(t, "process", "1")
+	l.file("ansible.cfg", "[ssh_connection]\nssh_args = -o ControlMaster=no\nusetty = false\n")
+	hosts := l.file("other.ini", "h1 volant_agent=none\nother ansible_ssh_executable=/bin/false\n")
+	site := l.file("site.yml", "- {hosts: other, gather_facts: false, tasks: [{raw: 'true', delegate_to: h1}]}\n")
+	out, code := l.run(time.Minute, "volant", "playbook", "-i", l.inventory(), "-i", hosts, site)
+	l.want(out, code, 0, "changed: [other -> h1")
+}

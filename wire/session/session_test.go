@@ -3,6 +3,7 @@ package session
 import (
 	"context"
 	"crypto/ed25519"
+	"crypto/tls"
 	"errors"
 	"io"
 	"net"
@@ -261,5 +262,13 @@ func TestPins(t *testing.T) {
 	}
 	if !errors.Is(err, ErrNotServed) {
 		t.Errorf("wrong controller key: %v", err)
+	}
+}
+
+// TestPostQuantum: of the key exchanges that are offered, the hybrid one is taken, and at once.
+func TestPostQuantum(t *testing.T) {
+	_, controller := pairs["tunnel"](t)
+	if s := controller.(*quicConn).c.ConnectionState().TLS; s.CurveID != tls.SecP256r1MLKEM768 || s.HelloRetryRequest {
+		t.Errorf("%s, retried: %v", s.CurveID, s.HelloRetryRequest)
 	}
 }
