@@ -8,11 +8,13 @@
 #   few descriptors                     the same with ulimit -n 256
 #   kept connections                    the next run, with keep_connections
 #   cold bootstrap of 100 hosts         the process lab: SSH, upload, enrolment, ping
-# SIZES="1000 10000" COLD=100 choose how much. The last line says "bench-links: ok" or what fell short.
+#   hosts that only SSH reaches         the same lab: logins of the next run; a host takes 35 MB of memory
+# SIZES="1000 10000" COLD=100 THROUGH_SSH=100 choose how much. The last line says "bench-links: ok" or what fell short.
 set -euo pipefail
 bin=${VOLANT_BIN:-$PWD/bin}
-sizes=${SIZES:-1000 10000}
+sizes=${SIZES-1000 10000}
 cold=${COLD:-100}
+through=${THROUGH_SSH:-100}
 work=$(mktemp -d /tmp/volant-bench-links-XXXX)
 sim=
 cleanup() {
@@ -71,8 +73,9 @@ for n in $sizes; do
   [ "$(ok_hosts)" = "$n" ] || fell "only $(ok_hosts) of $n answered"
 
   "$bin/volant" playbook -i "$work/sim$n/inventory.ini" "$work/hold.yml" > "$work/hold.log" 2>&1 &
-  hold=$!
+  hold=$! begin=$(date +%s%3N)
   for _ in $(seq 1200); do grep -q '"msg": "held"' "$work/hold.log" && break; kill -0 $hold 2>/dev/null || break; sleep 0.1; done
+  printf '%-44s %7d ms\n' "until all $n have answered" $(($(date +%s%3N) - begin))
   sleep 10 # what connecting needed is given back once that is over
   rss=$(awk '/VmRSS/{print $2}' "/proc/$hold/status"); fds=$(ls "/proc/$hold/fd" | wc -l)
   a=$(awk '{print $14+$15}' "/proc/$hold/stat"); sleep 10; b=$(awk '{print $14+$15}' "/proc/$hold/stat")
@@ -96,6 +99,20 @@ if [ "$cold" -gt 0 ]; then
   timed "cold bootstrap of $cold process-lab hosts" "$bin/volant" playbook -i "$work/cold/inventory.ini" "$work/ping.yml" || fell "cold bootstrap"
   [ "$(ok_hosts)" = "$cold" ] || fell "only $(ok_hosts) of $cold were installed"
   timed "the same again, agents resident" "$bin/volant" playbook -i "$work/cold/inventory.ini" "$work/ping.yml" || fell "warm"
+  "$bin/volant-lab" down --dir "$work/cold" > /dev/null
+fi
+
+if [ "$through" -gt 0 ]; then
+  "$bin/volant-lab" process up --hosts "$through" --dir "$work/cold" > /dev/null
+  export VOLANT_STATE_DIR="$work/sshstate" VOLANT_AGENT_LISTEN=none
+  ping=("$bin/volant" playbook -i "$work/cold/inventory.ini" "$work/ping.yml")
+  VOLANT_KEEP_CONNECTIONS=no "${ping[@]}" > "$work/out" 2>&1 || fell "installing $through"
+  VOLANT_KEEP_CONNECTIONS=10m timed "$through hosts through SSH, a login each" "${ping[@]}" || fell "through SSH"
+  sleep $((2 + through / 25)) # the pool logs in
+  timed "the next run" "${ping[@]}" --metrics-file "$work/ssh.prom" || fell "kept SSH"
+  pooled=$(awk '/^volant_connects_total.*way="pool"/{print $NF}' "$work/ssh.prom")
+  echo "its logins: $((through - ${pooled:-0}))"
+  [ "$pooled" = "$through" ] || fell "logins despite kept connections"
 fi
 [ -z "$short" ] || { echo "bench-links:${short#;}"; exit 1; }
 echo "bench-links: ok"

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """bench.py [SECTION...]: whole runs beside ansible-core, for docs/reference/performance.md, as text and as JSON in dist/bench.json.
 
-Sections: roles ordinary cold modules community budget memory many fleet first. Needs root (systemd hosts), and what
+Sections: roles ordinary cold modules community budget before memory many fleet first. Needs root (systemd hosts), and what
 scripts/bench.sh prepares. RUNS (3), TASKS (100), MODULES and FLEET (10,100,1000) change how much is measured.
 """
 import json
@@ -120,11 +120,16 @@ def compare(name, lab, playbook, *args):
     return RESULTS[name]
 
 
-def roles():
-    results = compare('roles', LAB, PLAYBOOK)
+def at_least(name: str, results: list[dict], wanted: dict[str, int]) -> None:
+    """Notes each contender that Volant does not beat by the wanted factor."""
     for r in results:
-        if r['name'] == 'ansible-core, pipelining' and r['times_volant'] < 200:
-            OVER.append('roles: %.0f times pipelining, wanted 200' % r['times_volant'])
+        for contender, times in wanted.items():
+            if contender in r['name'] and r['times_volant'] < times:
+                OVER.append('%s: %.0f times %s, wanted %d' % (name, r['times_volant'], contender, times))
+
+
+def roles():
+    at_least('roles', compare('roles', LAB, PLAYBOOK), {'pipelining': 200, 'Mitogen': 130})
 
 
 def ordinary() -> None:
@@ -221,7 +226,25 @@ def community():
         print('\n== community: skipped, there are no collections')
         return
     volant(LAB, 'bench/community.yml')
-    compare('community', LAB, 'bench/community.yml', '--only', 'volant,pipelining,mitogen')
+    results = compare('community', LAB, 'bench/community.yml', '--only', 'volant,pipelining,mitogen')
+    at_least('community', results, {'pipelining': 60, 'Mitogen': 30})
+
+
+def before() -> None:
+    """The roles and the modules in Python beside an earlier build, each with its own agents, in turns."""
+    if not ENV.get('BEFORE'):
+        return
+    plays = [PLAYBOOK] + (['bench/community.yml'] if ENV.get('ANSIBLE_COLLECTIONS_PATH') else [])
+    programs = [ENV['BEFORE'], 'volant']
+    times: dict[tuple[str, str], list[float]] = {}
+    for program in programs * 2:
+        run(['volant', 'agent', 'uninstall', '-i', LAB.inventory])
+        for playbook in plays:
+            took = [run([program, 'playbook', '-i', LAB.inventory, playbook])[0] for _unused in range(3 + 2 * RUNS)]
+            times.setdefault((program, playbook), []).extend(took[3:])
+    rows = [[os.path.basename(p)] + [statistics.median(times[program, p]) for program in programs] for p in plays]
+    table('beside an earlier build, median seconds', ['play', 'before', 'now'], rows)
+    RESULTS['before'] = [dict(zip(('play', 'before', 'now'), r)) for r in rows]
 
 
 def many():
@@ -258,7 +281,7 @@ def fleet():
             wall, cpu, agents = ((best[21][i] - best[1][i]) for i in range(3))
             out[n] = {'wall_20': wall, 'run': best[21][0], 'connect_run': best[1][0], 'controller_us': cpu * 1e6 / n / 20, 'agent_us': agents * 1e6 / n / 20,
                       'connect_controller_us': best[1][1] * 1e6 / n, 'connect_agent_us': best[1][2] * 1e6 / n}
-            cell = within('20 pings on 1,000 hosts, links up', wall, 1.5, 's') if n == 1000 else ''
+            cell = within('20 pings on 1,000 hosts, links up', wall, 1, 's') if n == 1000 else ''
             rows.append([n, best[21][0], wall, out[n]['controller_us'], out[n]['agent_us'], out[n]['connect_controller_us'], cell])
         finally:
             sim.send_signal(signal.SIGINT)
@@ -299,6 +322,12 @@ def memory():
     table('sizes', ['binary', 'MB'], [[k, v / 1e6] for k, v in RESULTS['sizes'].items()])
 
 
+def round_trip() -> float:
+    """Mean milliseconds of a round trip of the play on one host, without the host's work. Nothing is read ahead."""
+    doc = profile(LAB, PLAYBOOK, '--limit', 'h1', env={'VOLANT_READ_AHEAD': 'no'})[2]
+    return doc['hosts']['h1']['wire'] * 1000 / sum(t['round_trips'] for t in doc['tasks'])
+
+
 def budget():
     """DESIGN's budget, step by step: the converged play, the fastest of ten runs of each step."""
     runs = [profile(LAB, PLAYBOOK) for _unused in range(10)]
@@ -316,8 +345,7 @@ def budget():
         least(phase, lambda w, c, d, p=phase: sum(h[p] for h in d['hosts'].values()) * 1000 / hosts)
     least('facts', lambda w, c, d: sum(t['seconds']['host'] for t in d['tasks'] if t['name'] == 'Gathering Facts') * 1000 / hosts)
     least('prepare and render', lambda w, c, d: sum(h['render'] + h['queue'] for h in d['hosts'].values()) * 1000 / count)
-    trips = sum(t['round_trips'] for t in runs[0][2]['tasks'])
-    least('wire', lambda w, c, d: sum(h['wire'] for h in d['hosts'].values()) * 1000 / trips)
+    steps['wire'] = min(round_trip() for _unused in range(10))
     least('host', lambda w, c, d: sum(h['host'] for h in d['hosts'].values()) * 1000 / hosts)
     least('barrier', lambda w, c, d: sum(h['barrier'] for h in d['hosts'].values()) * 1000 / count)
     least('exit', lambda w, c, d: (w - d['total']) * 1000)
@@ -327,7 +355,7 @@ def budget():
     rows = []
     for name, unit, allowed, floor in (
             ('load', 'ms a run', 30, 'process start 3'), ('compile', 'ms a run', 5, ''), ('union', 'ms a host', 5, 'cached 0'),
-            ('connect', 'ms a host', 10, 'handshake 1.5'), ('facts', 'ms a host', 10, ''), ('prepare and render', 'ms a task and host', 0.15, 'expression 0.00025'),
+            ('connect', 'ms a host', 10, 'handshake 1.5'), ('facts', 'ms a host', 5, ''), ('prepare and render', 'ms a task and host', 0.15, 'expression 0.00025'),
             ('wire', 'ms a round trip', 0.5, 'exchange 0.085'), ('host', 'ms a host', 20, ''), ('barrier', 'ms a task and host', 1, ''),
             ('exit', 'ms a run', 10, ''), ('whole run', 'ms', 150, ''), ('controller CPU', 'ms a run', 100, ''), ('syntax check', 'ms', 30, '')):
         rows.append([name, steps[name], unit, within('budget, ' + name, steps[name], allowed, 'ms'), floor])
@@ -336,7 +364,7 @@ def budget():
     RESULTS['budget'] = steps
 
 
-SECTIONS = (roles, ordinary, cold, modules, community, budget, memory, many, fleet, first)
+SECTIONS = (roles, ordinary, cold, modules, community, budget, before, memory, many, fleet, first)
 
 
 def main():
@@ -344,9 +372,9 @@ def main():
     wanted = sys.argv[1:] or [f.__name__ for f in SECTIONS]
     PLAYBOOK = ENV.get('PLAYBOOK', 'bench/modules.yml')
     with tempfile.TemporaryDirectory(prefix='volant-bench.') as SCRATCH:
-        ENV['VOLANT_STATE_DIR'] = SCRATCH + '/state'
+        ENV['VOLANT_STATE_DIR'], ENV['XDG_CACHE_HOME'] = SCRATCH + '/state', SCRATCH + '/cache'
         print('load average at the start: ' + ' '.join('%.1f' % x for x in os.getloadavg()))
-        on_lab = set(wanted) & {'roles', 'ordinary', 'cold', 'modules', 'community', 'budget', 'memory'}
+        on_lab = set(wanted) & {'roles', 'ordinary', 'cold', 'modules', 'community', 'budget', 'before', 'memory'}
         if on_lab:
             LAB = Lab('systemd', 2)
         try:
