@@ -85,9 +85,10 @@ func (a *Area) Close() error {
 
 // Dir is the staging directory of one sub-task at a time, mode 0700.
 type Dir struct {
-	path string
-	area *Area
-	used bool // its path was given away
+	path  string
+	area  *Area
+	used  bool   // its path was given away
+	taken string // a name that Create found in use
 }
 
 // Get returns an empty directory that no one else has.
@@ -159,7 +160,7 @@ func (d *Dir) Put() {
 		_ = os.RemoveAll(d.path)
 		return
 	}
-	d.used = false
+	d.used, d.taken = false, ""
 	d.area.give(d)
 }
 
@@ -182,9 +183,12 @@ func (d *Dir) Create(suffix string) (*os.File, error) {
 	} else if name == "" || name == "." || name == ".." {
 		name = ".source"
 	}
-	f, err := createNew(filepath.Join(d.Path(), name))
-	if !errors.Is(err, os.ErrExist) {
-		return f, err
+	if name != d.taken {
+		f, err := createNew(filepath.Join(d.Path(), name))
+		if !errors.Is(err, os.ErrExist) {
+			return f, err
+		}
+		d.taken = name
 	}
 	if !whole {
 		return createNew(filepath.Join(d.Path(), randomName()+suffix))

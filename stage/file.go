@@ -5,6 +5,7 @@ package stage
 import (
 	"bytes"
 	"io"
+	"slices"
 
 	"lukechampine.com/blake3"
 
@@ -15,7 +16,34 @@ import (
 type Hash = wire.Hash
 
 // HashBytes returns the name of the blob b.
-func HashBytes(b []byte) Hash { return blake3.Sum256(b) }
+func HashBytes(b []byte) (h Hash) {
+	if len(b) <= hashChunk || len(b) > shortWrite {
+		return blake3.Sum256(b)
+	}
+	sum := hasher{blake3.New(len(h), nil)}
+	_, _ = sum.Write(b) // a hash cannot fail
+	sum.Sum(h[:0])
+	return h
+}
+
+const (
+	hashChunk  = 1024 // BLAKE3's unit
+	shortWrite = 4 * hashChunk
+)
+
+// hasher passes short writes on chunk by chunk. For more than a chunk the library starts
+// goroutines, which takes longer than hashing a small file.
+type hasher struct{ *blake3.Hasher }
+
+func (h hasher) Write(b []byte) (int, error) {
+	if len(b) > shortWrite {
+		return h.Hasher.Write(b)
+	}
+	for chunk := range slices.Chunk(b, hashChunk) {
+		_, _ = h.Hasher.Write(chunk) // a hash cannot fail
+	}
+	return len(b), nil
+}
 
 // HashReader returns the name of the blob that r gives, and its length.
 func HashReader(r io.Reader) (h Hash, n int64, err error) {

@@ -27,7 +27,7 @@ type Fetch func(ctx context.Context, want []Hash, each func(i int, r io.Reader) 
 // Receive copies one blob from r to w in constant memory. It is refused when it
 // is longer than limit (negative: no limit) or does not match h.
 func Receive(w io.Writer, r io.Reader, h Hash, limit int64) (int64, error) {
-	sum := blake3.New(len(h), nil)
+	sum := hasher{blake3.New(len(h), nil)}
 	if limit >= 0 {
 		r = io.LimitReader(r, limit+1)
 	}

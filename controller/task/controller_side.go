@@ -292,13 +292,4 @@ func (c *controllerSide) catchUp() {
 }
 
 // Prefetch implements actions.Prefetcher.
-func (c *controllerSide) Prefetch(path string) {
-	const small = 1 << 20
-	st, err := os.Stat(path)
-	if err != nil || !st.Mode().IsRegular() || st.Size() > small {
-		return
-	}
-	if _, _, known := c.runner.hashes.plain(path, st); !known {
-		_, _, _ = c.runner.hashes.file(path) // Open reports errors
-	}
-}
+func (c *controllerSide) Prefetch(path string) { c.runner.hashes.prefetch(path) }

@@ -1,6 +1,7 @@
 package task
 
 import (
+	"bytes"
 	"crypto/sha1" //nolint:gosec // what ansible-core's modules compare
 	"encoding/hex"
 	"errors"
@@ -39,8 +40,9 @@ type stamp struct {
 }
 
 const (
-	vaultMark = "$ANSIBLE_VAULT"
-	maxHashes = 100_000
+	vaultMark     = "$ANSIBLE_VAULT"
+	maxHashes     = 100_000
+	maxPrefetched = 1 << 20 // bytes of one file
 	// stableAfter is how old a file must be before the clock of the file system
 	// cannot hide that it is written again.
 	stableAfter = 2 * time.Second
@@ -48,7 +50,41 @@ const (
 
 // file makes a staged file of the one at path, and its SHA-1.
 func (c *fileHashes) file(path string) (stage.File, string, error) {
+	h := c.entry(path)
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if err := h.update(path); err != nil {
+		return stage.File{}, "", err
+	}
+	return h.staged(path), h.sha1, nil
+}
+
+// prefetch hashes a small file with few system calls, so that plain knows it. It skips
+// files that plain could not use.
+func (c *fileHashes) prefetch(path string) {
+	st, err := os.Stat(path)
+	if err != nil || !st.Mode().IsRegular() || st.Size() > maxPrefetched {
+		return
+	}
+	now, young := stampOf(st)
+	h := c.entry(path)
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if young || now == h.stamp {
+		return
+	}
+	b := bytes.NewBuffer(make([]byte, 0, now.size))
+	if err := fileio.CopyFile(b, path, now.size+1); err != nil || int64(b.Len()) != now.size {
+		return
+	}
+	sum := sha1.Sum(b.Bytes()) //nolint:gosec // as above
+	h.stamp, h.hash, h.sha1 = now, stage.HashBytes(b.Bytes()), hex.EncodeToString(sum[:])
+	h.plain = !bytes.HasPrefix(b.Bytes(), []byte(vaultMark))
+}
+
+func (c *fileHashes) entry(path string) *hashed {
 	c.mu.Lock()
+	defer c.mu.Unlock()
 	h := c.files[path]
 	if h == nil {
 		if c.files == nil || len(c.files) >= maxHashes {
@@ -57,13 +93,7 @@ func (c *fileHashes) file(path string) (stage.File, string, error) {
 		h = new(hashed)
 		c.files[path] = h
 	}
-	c.mu.Unlock()
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	if err := h.update(path); err != nil {
-		return stage.File{}, "", err
-	}
-	return h.staged(path), h.sha1, nil
+	return h
 }
 
 // plain is file without reading, for a file that is known to be unchanged and not encrypted.

@@ -96,6 +96,26 @@ func TestHashesKept(t *testing.T) {
 	}
 }
 
+func TestPrefetchAgreesWithReading(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		time.Sleep(200 * 365 * 24 * time.Hour) // the files are stable
+		for text, plain := range map[string]bool{"": true, "short": true, string(make([]byte, 3000)): true, vaultMark + ";1.1": false} {
+			path := filepath.Join(t.TempDir(), "f")
+			if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
+				t.Fatal(err)
+			}
+			var ahead, inTurn fileHashes
+			ahead.prefetch(path)
+			st, _ := os.Stat(path)
+			got, gotSum, known := ahead.plain(path, st)
+			want, wantSum, err := inTurn.file(path)
+			if err != nil || known != plain || got.Hash != want.Hash || got.Size != want.Size || gotSum != wantSum {
+				t.Errorf("%.20q: %v %s, known %v; want %v %s (%v)", text, got, gotSum, known, want, wantSum, err)
+			}
+		}
+	})
+}
+
 func TestOnlyStablePlainFilesAreKnown(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		path := filepath.Join(t.TempDir(), "f")

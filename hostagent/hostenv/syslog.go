@@ -8,7 +8,6 @@ import (
 	"strconv"
 	"strings"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"golang.org/x/sys/unix"
@@ -18,19 +17,20 @@ const (
 	logSocket     = "/dev/log"
 	journalSocket = "/run/systemd/journal/socket"
 
-	maxLate  = 64          // lines that wait for a busy log
-	lateFor  = time.Second // how long each does
-	lateStep = 5 * time.Millisecond
+	maxQueued  = 1 << 20     // bytes of the lines that wait for a busy log
+	logTimeout = time.Second // a log that takes no line for so long is stalled
 )
 
 // logger is a connection to a log's socket.
 type logger struct {
 	path string
 
-	mu     sync.Mutex // guards what follows
-	fd     int        // 0: not connected
-	stream bool       // lines end with a zero byte
-	late   atomic.Int64
+	mu      sync.Mutex // guards what follows
+	fd      int        // 0: not connected
+	stream  bool       // lines end with a zero byte
+	queue   [][]byte   // lines that wait; drain runs while there are any
+	queued  int        // their bytes
+	stalled bool
 }
 
 var (
@@ -41,7 +41,8 @@ var (
 // Syslog writes a line to the host's log as syslog(3) does. It never waits; where
 // there is no log it does nothing.
 func Syslog(priority int, ident, msg string, zone *time.Location) {
-	b := append(strconv.AppendInt([]byte("<"), int64(priority), 10), '>')
+	b := append(make([]byte, 0, 32+len(ident)+len(msg)), '<')
+	b = append(strconv.AppendInt(b, int64(priority), 10), '>')
 	b = time.Now().In(zone).AppendFormat(b, "Jan _2 15:04:05 ")
 	syslog.write(append(append(append(b, ident...), ": "...), msg...))
 }
@@ -63,27 +64,78 @@ func Journal(fields []string) {
 	journal.write(b)
 }
 
-func (l *logger) write(b []byte) {
-	err := l.send(b)
-	if !errors.Is(err, unix.EAGAIN) {
-		return // written, or there is no log
-	}
-	if l.late.Add(1) > maxLate {
-		l.late.Add(-1)
-		return
-	}
-	go func() { // ends when the log takes it, or soon
-		defer l.late.Add(-1)
-		for end := time.Now().Add(lateFor); errors.Is(err, unix.EAGAIN) && time.Now().Before(end); err = l.send(b) {
-			time.Sleep(lateStep)
-		}
-	}()
+// AwaitLog waits until the queue has room. Whoever writes many lines in a row calls it
+// before each, so that none is dropped. It does not wait for a stalled log.
+func AwaitLog() {
+	syslog.await(maxQueued / 2)
+	journal.await(maxQueued / 2)
 }
 
-// send writes to the socket, connecting again when the log was restarted.
-func (l *logger) send(b []byte) error {
+// FlushLog waits until the queued lines are written, or for logTimeout.
+func FlushLog() {
+	syslog.await(0)
+	journal.await(0)
+}
+
+// await waits until at most limit bytes are queued.
+func (l *logger) await(limit int) {
+	for range logTimeout / time.Millisecond {
+		l.mu.Lock()
+		done := l.queued <= limit || l.stalled
+		l.mu.Unlock()
+		if done {
+			return
+		}
+		time.Sleep(time.Millisecond)
+	}
+}
+
+// write sends a line, or queues it if the log is busy. A full queue drops it.
+func (l *logger) write(b []byte) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
+	if len(l.queue) == 0 && !l.busy(b) || l.queued >= maxQueued {
+		return
+	}
+	l.queue, l.queued = append(l.queue, b), l.queued+len(b)
+	if len(l.queue) == 1 {
+		go l.drain()
+	}
+}
+
+// busy sends a line, and reports whether it has to be sent again. The caller holds mu.
+func (l *logger) busy(b []byte) bool {
+	again := errors.Is(l.send(b), unix.EAGAIN)
+	l.stalled = l.stalled && again
+	return again
+}
+
+// drain sends the queued lines in order. It drops them if the log stalls.
+func (l *logger) drain() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for progress := time.Now(); len(l.queue) > 0; {
+		if b := l.queue[0]; !l.busy(b) {
+			l.queue, l.queued, progress = l.queue[1:], l.queued-len(b), time.Now()
+			continue
+		}
+		if time.Since(progress) > logTimeout {
+			l.stalled = true
+			break
+		}
+		var socket []unix.PollFd // none while a connection is refused
+		if l.fd != 0 {
+			socket = []unix.PollFd{{Fd: int32(l.fd), Events: unix.POLLOUT}} //nolint:gosec // a descriptor
+		}
+		l.mu.Unlock()
+		_, _ = unix.Poll(socket, 50) // the next send tells
+		l.mu.Lock()
+	}
+	l.queue, l.queued = nil, 0
+}
+
+// send writes to the socket, connecting again when the log was restarted. The caller holds mu.
+func (l *logger) send(b []byte) error {
 	var err error
 	for range 2 {
 		if l.fd == 0 {

@@ -14,6 +14,7 @@ import (
 
 	"volant/hostagent/hostenv"
 	"volant/hostagent/proc"
+	"volant/hostagent/subtask"
 	"volant/internal/argspec"
 	"volant/internal/py/value"
 )
@@ -86,6 +87,8 @@ type Env struct {
 	acted        bool // the module may have changed something
 	refused      bool // the module was to read only, and would have changed something
 	brief        bool // see subtask.Env
+
+	onLog func(subtask.Relog) // subtask.Env.Logged
 }
 
 // Getenv returns the value of a variable of the sub-task's environment.

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"sync"
 
+	"volant/hostagent/hostenv"
 	"volant/hostagent/python"
 	"volant/hostagent/subtask"
 	"volant/internal/py/value"
@@ -52,8 +53,9 @@ func NewRunner(opt RunnerOptions) subtask.Runner {
 	return &runner{opt: opt, log: log}
 }
 
-// Close ends the Python servers.
+// Close ends the Python servers, and writes the lines that wait for the host's log.
 func (r *runner) Close() error {
+	hostenv.FlushLog()
 	r.mu.Lock()
 	p := r.pool
 	r.pool = nil
@@ -200,6 +202,7 @@ func (r *runner) env(henv *subtask.Env, t *wire.Task, environ []string) *Env {
 	e := &Env{
 		Name: builtin(t.Module), Check: t.Check, Diff: t.Diff, Environ: environ, Cwd: henv.Cwd, Umask: henv.Umask, Tmpdir: henv.Staging,
 		Forked: henv.Forked, Cache: henv.Cache, ReadOnly: t.Mode == wire.ModeRead, LogOnly: t.Mode == wire.ModeLog, brief: henv.Brief,
+		onLog: henv.Logged,
 	}
 	if henv.Output != nil {
 		e.Output = func(stream int, p []byte) { henv.Output(uint8(stream), p) }

@@ -2,8 +2,10 @@ package modules
 
 import (
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"volant/hostagent/hostenv"
 	"volant/internal/py/value"
@@ -26,36 +28,72 @@ func (c *call) logInvocation(params *value.Dict, secrets []string, hiddenOptions
 		return
 	}
 	c.logged = true
-	names, texts := invocation(params, secrets, hiddenOptions)
+	line := &logLine{ident: "ansible-" + c.Name, info: c.LogInfo, secrets: secrets}
+	line.names, line.texts = invocation(params, secrets, hiddenOptions)
+	var known bool
+	if line.facility, known = facilities[c.Facility]; !known {
+		line.facility = facilities["LOG_USER"]
+	}
+	if hostenv.JournalInPython(c.Python) {
+		line.python = filepath.Base(pythonProgram(c.Python))
+	} else {
+		line.zone = c.zone()
+	}
+	line.write()
+	if c.onLog != nil {
+		c.onLog(line.repeat)
+	}
+}
+
+// logLine is a module's line in the host's log.
+type logLine struct {
+	ident, info  string
+	names, texts []string // of the arguments
+	secrets      []string
+	facility     int
+	zone         *time.Location
+	python       string // name of the interpreter if it writes to the journal, else empty
+}
+
+// repeat is a subtask.Relog.
+func (l *logLine) repeat(pairs ...string) {
+	for pair := range slices.Chunk(pairs, 2) {
+		if i := slices.Index(l.names, pair[0]); i >= 0 {
+			l.texts[i] = loggedText(pair[1], l.secrets)
+		}
+	}
+	hostenv.AwaitLog()
+	l.write()
+}
+
+func (l *logLine) write() {
+	names, texts := l.names, l.texts
 	var b strings.Builder
 	b.Grow(32 * len(names))
-	if c.LogInfo != "" {
-		b.WriteString(c.LogInfo + " ")
+	if l.info != "" {
+		b.WriteString(l.info + " ")
 	}
 	b.WriteString("Invoked")
 	for i, n := range names {
 		if i == 0 {
 			b.WriteString(" with")
 		}
-		b.WriteString(" " + n + "=" + texts[i])
+		for _, s := range [...]string{" ", n, "=", texts[i]} {
+			b.WriteString(s)
+		}
 	}
 	msg := b.String()
-	if len(secrets) > 0 {
-		msg, _ = censor(msg, secrets, 0).(string)
+	if len(l.secrets) > 0 {
+		msg, _ = censor(msg, l.secrets, 0).(string)
 	}
-	facility, known := facilities[c.Facility]
-	if !known {
-		facility = facilities["LOG_USER"]
-	}
-	ident := "ansible-" + c.Name
-	if !hostenv.JournalInPython(c.Python) {
-		hostenv.Syslog(facility<<3|informational, ident, msg, c.zone())
+	if l.python == "" {
+		hostenv.Syslog(l.facility<<3|informational, l.ident, msg, l.zone)
 		return
 	}
 	// Where Python has systemd's library, modules write to the journal itself.
 	fields := []string{
-		"MESSAGE", ident + " " + msg, "SYSLOG_FACILITY", strconv.Itoa(facility), "MODULE", "basic.py", "CODE_FUNC", "log",
-		"SYSLOG_IDENTIFIER", filepath.Base(pythonProgram(c.Python)),
+		"MESSAGE", l.ident + " " + msg, "SYSLOG_FACILITY", strconv.Itoa(l.facility), "MODULE", "basic.py", "CODE_FUNC", "log",
+		"SYSLOG_IDENTIFIER", l.python,
 	}
 	for i, n := range names {
 		n = strings.ToUpper(n)
@@ -90,14 +128,20 @@ func invocation(params *value.Dict, secrets []string, hiddenOptions map[string]b
 		name, _ := value.Text(k)
 		text := "NOT_LOGGING_PARAMETER"
 		if !hiddenOptions[name] {
-			text = withoutPasswords(value.Str(v))
-			if len(secrets) > 0 {
-				text, _ = censor(text, secrets, 0).(string)
-			}
+			text = loggedText(value.Str(v), secrets)
 		}
 		names, texts = append(names, name), append(texts, text)
 	}
 	return names, texts
+}
+
+// loggedText is the value of an argument without passwords and secrets.
+func loggedText(text string, secrets []string) string {
+	text = withoutPasswords(text)
+	if len(secrets) > 0 {
+		text, _ = censor(text, secrets, 0).(string)
+	}
+	return text
 }
 
 // withoutPasswords hides what looks like the password in user:password@host, with or

@@ -59,4 +59,10 @@ type Env struct {
 	Output func(stream uint8, p []byte)
 	// Send sends a file to the controller.
 	Send func(ctx context.Context, path string) (size int64, err error)
+	// Logged, if set, is called when a built-in module has left its line in the host's log.
+	Logged func(Relog)
 }
+
+// Relog writes a module's line to the host's log again. pairs are the names and values of
+// the arguments that differ.
+type Relog func(pairs ...string)

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"volant/hostagent/home"
+	"volant/internal/procs"
 	"volant/internal/py/value"
 	"volant/stage"
 	"volant/wire"
@@ -112,6 +113,7 @@ func (x *Executor) Execute(ctx context.Context, t *Conversation, task *wire.Task
 	defer dir.Put()
 	var tr *tree
 	if task.Module == wire.TreeModule {
+		defer procs.All()() // packets and the host's log are served beside the files
 		if tr, err = readTree(task, x.login().Cwd); err != nil {
 			return Fault(wire.FaultInternal, false, err)
 		}

@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
-	"os"
 	"path/filepath"
 	"strings"
 	"syscall"
@@ -21,14 +20,15 @@ import (
 
 // tree is one sub-task of wire.TreeModule, which copies a directory in one exchange.
 type tree struct {
-	cwd      string
-	dest     string
-	force    bool
-	preserve bool
-	copy     *value.Dict
-	file     *value.Dict
-	entries  []treeEntry
-	changed  bool // an entry changed the host
+	cwd        string
+	dest       string
+	force      bool
+	preserve   bool
+	copy       *value.Dict
+	file       *value.Dict
+	entries    []treeEntry
+	changed    bool // an entry changed the host
+	precedents precedents
 }
 
 // treeEntry is a file, or arguments for the file module.
@@ -37,7 +37,10 @@ type treeEntry struct {
 	staged           string // path of the staged content; empty when the host has it
 	other            *value.Dict
 	size             int64
-	found            state // while staging; 0: not compared yet
+	found            state     // while staging; 0: not compared yet
+	refreshed        bool      // compared in its turn
+	absent           bool      // nothing has the name
+	attrs            fileAttrs // of what has it
 }
 
 var errTree = errors.New("malformed arguments of " + wire.TreeModule)
@@ -97,23 +100,31 @@ const (
 	stateUnclear                  // only the stat module can tell
 )
 
-func (t *tree) compare(e *treeEntry) state {
+// path is where an entry's file belongs.
+func (t *tree) path(e *treeEntry) string {
 	path := t.dest + e.name
-	if strings.ContainsAny(path, "$\x00") {
-		return stateUnclear // a module would expand variables in it
-	}
 	if !filepath.IsAbs(path) {
 		path = filepath.Join(t.cwd, path)
 	}
-	st, err := os.Lstat(path)
-	switch {
-	case errors.Is(err, fs.ErrNotExist), errors.Is(err, syscall.ENOTDIR):
+	return path
+}
+
+func (t *tree) compare(e *treeEntry) state {
+	if strings.ContainsAny(t.dest, "$\x00") || strings.ContainsAny(e.name, "$\x00") {
+		return stateUnclear // a module would expand variables in it
+	}
+	path := t.path(e)
+	var st syscall.Stat_t
+	err := syscall.Lstat(path, &st)
+	e.absent, e.attrs = errors.Is(err, fs.ErrNotExist), attrsOf(&st)
+	switch kind := st.Mode & syscall.S_IFMT; {
+	case e.absent, errors.Is(err, syscall.ENOTDIR):
 		return stateDiffers
-	case err != nil, st.IsDir():
+	case err != nil, kind == syscall.S_IFDIR:
 		return stateUnclear
 	case !t.force:
 		return stateKeep
-	case !st.Mode().IsRegular() || st.Size() != e.size:
+	case kind != syscall.S_IFREG || st.Size != e.size:
 		return stateDiffers
 	}
 	sum := sha1.New() //nolint:gosec // as above
@@ -167,15 +178,18 @@ func (t *tree) stage(ctx context.Context, fetch stage.Fetch, task *wire.Task, di
 // run goes through the entries and runs the file or copy module where one is needed.
 func (t *tree) run(ctx context.Context, runner Runner, env *Env, task *wire.Task) (*wire.Outcome, error) {
 	done, left := 0, ""
-	brief := *env
-	brief.Brief = true
 	readOnly := true
 	var failed *value.Dict
 	for i := range t.entries {
 		if ctx.Err() != nil {
 			return nil, context.Cause(ctx)
 		}
-		module, args, mark := t.step(task, &t.entries[i])
+		e := &t.entries[i]
+		if t.followPrecedent(e) {
+			done++
+			continue
+		}
+		module, args, mark := t.step(task, e)
 		if mark != "" {
 			left = mark
 			break
@@ -185,7 +199,7 @@ func (t *tree) run(ctx context.Context, runner Runner, env *Env, task *wire.Task
 			done++
 			continue
 		}
-		out, err := runner.Run(ctx, &brief, nativeTask(task, module, args))
+		out, err := t.runModule(ctx, runner, *env, nativeTask(task, module, args), e)
 		if err != nil {
 			return nil, err
 		}
@@ -214,6 +228,13 @@ func (t *tree) run(ctx context.Context, runner Runner, env *Env, task *wire.Task
 	return &wire.Outcome{Result: wire.Dict{Dict: d}, Path: "native", ReadOnly: readOnly}, nil
 }
 
+// refresh compares a file in its turn, unless what staging found still holds.
+func (t *tree) refresh(e *treeEntry) {
+	if !e.refreshed && (e.found == 0 || t.changed) { // through a link, an earlier entry may be the same file
+		e.found, e.refreshed = t.compare(e), true
+	}
+}
+
 // step returns the module that an entry needs, and its arguments. Without a module, args is
 // not nil if the entry would change in check mode. left tells why the controller has to do
 // the entry and all after it.
@@ -221,9 +242,7 @@ func (t *tree) step(task *wire.Task, e *treeEntry) (module string, args *value.D
 	if e.other != nil {
 		return "ansible.legacy.file", e.other, ""
 	}
-	if e.found == 0 || t.changed { // through a link, an earlier entry may be the same file
-		e.found = t.compare(e)
-	}
+	t.refresh(e)
 	switch e.found {
 	case stateKeep:
 		return "", nil, ""

@@ -1,0 +1,123 @@
+package subtask_test
+
+import (
+	"context"
+	"crypto/sha1" //nolint:gosec // what the modules compare
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"slices"
+	"strings"
+	"syscall"
+	"testing"
+
+	"github.com/google/go-cmp/cmp"
+
+	"volant/hostagent/modules"
+	"volant/hostagent/subtask"
+	"volant/internal/py/value"
+	"volant/stage"
+	"volant/wire"
+)
+
+// treeFiles hold their own names. link is a link to a, so link/3 replaces a/3.
+var treeFiles = strings.Fields("a/1 a/2 a/3 a/4.sh a/5.sh link/0 link/3 new/1 new/2 new/3 setgid/1 setgid/2")
+
+// countingRunner counts the runs of the real modules, and notes the files in place of the host's log.
+type countingRunner struct {
+	subtask.Runner
+	runs   int
+	logged []string
+}
+
+func (r *countingRunner) Run(ctx context.Context, env *subtask.Env, t *wire.Task) (*wire.Outcome, error) {
+	name, _ := t.Args.Str("_original_basename")
+	r.runs, r.logged = r.runs+1, append(r.logged, t.Module+" "+name)
+	env.Logged(func(pairs ...string) {
+		r.logged = append(r.logged, t.Module+" "+pairs[slices.Index(pairs, "_original_basename")+1])
+	})
+	return r.Runner.Run(ctx, env, t)
+}
+
+func must(t *testing.T, errs ...error) {
+	t.Helper()
+	if err := errors.Join(errs...); err != nil {
+		t.Fatal(err)
+	}
+}
+
+// copyBatch copies files in one sub-task, and returns how many it did.
+func copyBatch(t *testing.T, r subtask.Runner, area *stage.Area, dest string, args *value.Dict, names []string) int {
+	t.Helper()
+	task := &wire.Task{Options: wire.Dict{Dict: value.DictOf("no_log", true)}}
+	entries, blobs := value.ListOf(), map[stage.Hash]string{}
+	for _, name := range names {
+		hash, mode := stage.HashBytes([]byte(name)), "0644"
+		if strings.HasSuffix(name, ".sh") {
+			mode = "0755"
+		}
+		blobs[hash] = name
+		task.Files = append(task.Files, wire.TaskFile{Hash: hash, Size: int64(len(name))})
+		entries.Items = append(entries.Items, value.ListOf(name, fmt.Sprintf("%x", sha1.Sum([]byte(name))), mode)) //nolint:gosec // see import
+	}
+	file := args.Clone()
+	file.Delete("validate")
+	task.Args.Dict = value.DictOf("dest", dest, "force", true, "preserve", args.Lookup("mode") == "preserve", "copy", args, "file", file, "entries", entries)
+	dir, err := area.Get()
+	must(t, err)
+	defer dir.Put()
+	out, err := subtask.RunTree(t.Context(), r, task, dir, func(_ context.Context, want []stage.Hash, each func(int, io.Reader) error) error {
+		for i, h := range want {
+			must(t, each(i, strings.NewReader(blobs[h])))
+		}
+		return nil
+	})
+	must(t, err)
+	done, _ := out.Result.Lookup("done").(int64)
+	if done == 0 {
+		t.Fatal(value.Repr(out.Result.Dict))
+	}
+	return int(done)
+}
+
+// copyTwice copies treeFiles, spoils some, and copies again. It describes the files after each pass.
+func copyTwice(t *testing.T, args *value.Dict, batch int) (seen []string, runs int) {
+	t.Helper()
+	dest := t.TempDir() + "/"
+	area, err := stage.OpenArea(t.TempDir())
+	must(t, err, os.Mkdir(dest+"a", 0o700), os.Symlink("a", dest+"link"), os.Mkdir(dest+"setgid", 0o700))
+	_ = os.Chown(dest+"setgid", -1, 7) // needs root
+	must(t, syscall.Chmod(dest+"setgid", 0o2770))
+	r := &countingRunner{Runner: modules.NewRunner(modules.RunnerOptions{})}
+	for range 2 {
+		for left := treeFiles; len(left) > 0; {
+			left = left[copyBatch(t, r, area, dest, args, left[:min(batch, len(left))]):]
+		}
+		for _, name := range treeFiles {
+			var st syscall.Stat_t
+			text, err := os.ReadFile(dest + name)
+			must(t, err, syscall.Lstat(dest+name, &st))
+			seen = append(seen, fmt.Sprintf("%s %o %d:%d %s", name, st.Mode, st.Uid, st.Gid, text))
+		}
+		_ = os.Chown(dest+"new/2", 9, -1) // needs root
+		must(t, os.Chmod(dest+"a/2", 0o700), os.Chmod(dest+"a/5.sh", 0o644), os.WriteFile(dest+"new/3", []byte("NEW/3"), 0))
+	}
+	must(t, r.Close(), area.Close())
+	return append(seen, r.logged...), r.runs
+}
+
+func TestPrecedentsDoWhatTheModulesDo(t *testing.T) {
+	cases := [][]any{{}, {"mode", "0604"}, {"mode", "a+rX"}, {"mode", "preserve"}, {"validate", "/bin/true %s"}}
+	if os.Geteuid() == 0 {
+		cases = append(cases, []any{"owner", "3", "group", "4", "mode", "6755"})
+	}
+	for _, pairs := range cases {
+		args := value.DictOf(pairs...)
+		want, all := copyTwice(t, args, 1)
+		got, runs := copyTwice(t, args, len(treeFiles))
+		if diff := cmp.Diff(want, got); diff != "" || (runs == all) != args.Has("validate") {
+			t.Errorf("%v: %d of %d modules ran\n%s", pairs, runs, all, diff)
+		}
+	}
+}
