@@ -138,6 +138,9 @@ func onlyFiles(db string, also ...string) bool {
 		f := strings.Fields(line)
 		if len(f) > 0 && f[0] == db+":" {
 			for _, s := range f[1:] {
+				if s == "compat" && withoutNIS("/etc/"+db) {
+					continue
+				}
 				if s != "files" && !slices.Contains(also, s) {
 					return false
 				}
@@ -146,6 +149,18 @@ func onlyFiles(db string, also ...string) bool {
 		}
 	}
 	return true
+}
+
+// withoutNIS reports whether a file has no line that begins with + or -. The source compat
+// then reads that file alone.
+func withoutNIS(path string) bool {
+	b, err := os.ReadFile(path)
+	for line := range bytes.Lines(b) {
+		if bytes.IndexAny(bytes.TrimSpace(line), "+-") == 0 {
+			return false
+		}
+	}
+	return err == nil
 }
 
 // userName is the name of a user, or the number as text.

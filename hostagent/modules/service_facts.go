@@ -112,7 +112,7 @@ func (s *services) systemd() error {
 	} else if err := s.units(string(r.stdout)); err != nil {
 		return err
 	}
-	if r, err = s.ask(bin, "list-unit-files", "--no-pager", "--type", "service", "--all"); err != nil {
+	if r, err = s.listUnitFiles(bin); err != nil {
 		return err
 	}
 	if r.rc != 0 {

@@ -1,0 +1,96 @@
+package modules
+
+import (
+	"errors"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strings"
+	"syscall"
+	"time"
+)
+
+const maxUnitFiles = 20_000
+
+// listUnitFiles runs `systemctl list-unit-files`, for which systemd takes about half a second.
+// The output is cached while the unit files are unchanged. Its column of presets may be outdated.
+func (s *services) listUnitFiles(bin string) (*ran, error) {
+	var saved unitAnswer
+	if s.Cache != "" && s.Getenv("SYSTEMD_OFFLINE") == "" {
+		r, err := s.ask(bin, "show", "--property=UnitPath")
+		if err != nil {
+			return nil, err
+		}
+		if dirs, ok := strings.CutPrefix(string(r.stdout), "UnitPath=/"); ok && !strings.ContainsAny(dirs, `"\`) {
+			if state, err := unitFilesState(strings.Fields("/" + dirs)); err == nil {
+				saved = newUnitAnswer(s.Cache, "list-unit-files", identities([]string{bin})+state)
+			}
+		}
+	}
+	if text, ok := saved.load(); ok {
+		return &ran{stdout: []byte(text)}, nil
+	}
+	r, err := s.ask(bin, "list-unit-files", "--no-pager", "--type", "service", "--all")
+	if err == nil && r.rc == 0 {
+		saved.save(string(r.stdout))
+	}
+	return r, err
+}
+
+// unitFilesState describes the files and links below dirs. Scopes are left out: each login makes one.
+func unitFilesState(dirs []string) (string, error) {
+	var state strings.Builder
+	files := 0
+	add := func(path string, e fs.DirEntry, err error) error {
+		if errors.Is(err, fs.ErrNotExist) || strings.HasSuffix(path, ".scope") {
+			return nil
+		}
+		if err != nil || e.IsDir() {
+			return err
+		}
+		if files++; files > maxUnitFiles {
+			return errors.New("too many unit files")
+		}
+		text, err := unitFileState(path, e)
+		state.WriteString(path + "\x00" + text + "\x00")
+		return err
+	}
+	for _, dir := range dirs {
+		if err := filepath.WalkDir(dir+"/", add); err != nil {
+			return "", err
+		}
+	}
+	return state.String(), nil
+}
+
+// unitFileState is the target of a link, and the identity of the file that the path leads to.
+func unitFileState(path string, e fs.DirEntry) (target string, err error) {
+	if e.Type() == fs.ModeSymlink {
+		if target, err = os.Readlink(path); err != nil {
+			return "", err
+		}
+	}
+	st, err := os.Stat(path)
+	switch {
+	case errors.Is(err, fs.ErrNotExist):
+		return target, nil
+	case err != nil:
+		return "", err
+	case st.IsDir():
+		return "", errors.New("a link to a directory")
+	case !st.Mode().IsRegular(): // masked
+		return target, nil
+	case justChanged(st.Sys().(*syscall.Stat_t).Ctim):
+		return "", errors.New("a unit file has just changed")
+	}
+	return target + "\x00" + identity(st), nil
+}
+
+// justChanged reports whether the next change of a file could get the same ctime.
+func justChanged(ctime syscall.Timespec) bool {
+	tick := 50 * time.Millisecond
+	if ctime.Nsec == 0 { // the file system counts seconds
+		tick = 2 * time.Second
+	}
+	return time.Since(time.Unix(0, ctime.Nano())) < tick
+}
