@@ -88,7 +88,10 @@ func (h *Helper) apply(c *jinja.Context, kind, full, name string, a jinja.Args) 
 
 // Lookup returns a lookup in Python.
 func (h *Helper) Lookup(name string) (*template.Lookup, bool) {
-	found := h.find("lookup", name)
+	found, native := &plugin{}, h.isFlattened(name)
+	if !native {
+		found = h.find("lookup", name)
+	}
 	if found == nil {
 		return nil, false
 	}
@@ -96,11 +99,11 @@ func (h *Helper) Lookup(name string) (*template.Lookup, bool) {
 		if found.err != nil {
 			return nil, loadError("lookup", name, found.err)
 		}
-		return h.lookup(l, name)
+		return h.lookup(l, name, native)
 	}}, true
 }
 
-func (h *Helper) lookup(l *template.LookupCall, name string) ([]any, error) {
+func (h *Helper) lookup(l *template.LookupCall, name string, flattened bool) ([]any, error) {
 	terms, err := given(l.C, l.Terms)
 	if err != nil {
 		return nil, err
@@ -131,7 +134,12 @@ func (h *Helper) lookup(l *template.LookupCall, name string) ([]any, error) {
 		}
 	}
 	q := &questions{l: l}
-	v, err := h.call(l.C.Ctx(), frame, q.answer)
+	var v any
+	if leaves := value.ListOf(); flattened && l.Opts.Len() == 0 && flatten(leaves, terms.Items...) {
+		v, err = decode(leaves, 0)
+	} else {
+		v, err = h.call(l.C.Ctx(), frame, q.answer)
+	}
 	if err != nil {
 		return nil, explain(err, value.Repr(l.Name)+" lookup", l.Scope)
 	}

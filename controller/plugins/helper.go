@@ -40,6 +40,13 @@ type Options struct {
 	Vault Decrypter
 	// Secret is told the passwords that connection plugins use. May be nil.
 	Secret func(v any)
+	// VersionIn reports whether a collection is installed in a version from first on and
+	// below end. Nil leaves all its plugins to Python.
+	VersionIn func(collection, first, end string) bool
+	// CacheDir keeps which plugins collections have; "" for nowhere.
+	CacheDir string
+	// Packages is the directory of Python's packages. A change there outdates the cache.
+	Packages string
 }
 
 // Decrypter opens vault-encrypted data; controller/vault has it.
@@ -63,6 +70,9 @@ type Helper struct {
 	opt   Options
 	slots chan struct{} // holds one for each process there is
 	idle  chan *process
+
+	nativeFlattened func() bool
+	preloading      atomic.Pointer[preloading] // the latest
 
 	becomes becomes
 	sockets sync.Map // of persistent connections: path to the name of the host
@@ -90,6 +100,7 @@ func New(opt Options) *Helper {
 	return &Helper{
 		opt: opt, slots: make(chan struct{}, maxHelpers), idle: make(chan *process, maxHelpers),
 		kinds: map[string]bool{}, found: map[string]*plugin{},
+		nativeFlattened: sync.OnceValue(func() bool { return opt.VersionIn != nil && opt.VersionIn("community.general", "9.5", "12.7") }),
 	}
 }
 
@@ -129,6 +140,10 @@ func holdsPython(dir string) bool {
 
 // Close ends the processes. Calls made later fail.
 func (h *Helper) Close() {
+	if p := h.preloading.Load(); p != nil {
+		p.cancel()
+		<-p.done
+	}
 	h.Disconnect(context.Background(), "")
 	h.mu.Lock()
 	h.closed = true
@@ -153,10 +168,7 @@ func (h *Helper) may(kind, name string) bool {
 	if parts := strings.SplitN(name, ".", 3); len(parts) == 3 {
 		return h.opt.CollectionDir != nil && h.opt.CollectionDir(parts[0]+"."+parts[1]) != ""
 	}
-	h.mu.Lock()
-	own := h.kinds[kind]
-	h.mu.Unlock()
-	if own || slices.ContainsFunc(h.opt.Configured[kind], holdsPython) {
+	if h.hasOwn(kind) {
 		return true
 	}
 	if h.opt.Routed != nil {
@@ -177,7 +189,7 @@ func (h *Helper) find(kind, name string) *plugin {
 	p, known := h.found[key]
 	h.mu.Unlock()
 	if !known {
-		p = h.load(kind, name)
+		p = h.findCached(kind, name)
 		h.mu.Lock()
 		h.found[key] = p
 		h.mu.Unlock()
@@ -188,11 +200,14 @@ func (h *Helper) find(kind, name string) *plugin {
 	return p
 }
 
-func (h *Helper) load(kind, name string) *plugin {
+// caller is call or callNow.
+type caller func(ctx context.Context, frame *value.Dict, on serve) (any, error)
+
+func (h *Helper) load(ctx context.Context, call caller, kind, name string) *plugin {
 	frame := op("find")
 	frame.Set("kind", kind)
 	frame.Set("name", name)
-	v, err := h.call(context.Background(), frame, nil)
+	v, err := call(ctx, frame, nil)
 	if err != nil {
 		return &plugin{err: err}
 	}
@@ -215,6 +230,18 @@ func op(name string) *value.Dict {
 
 // call runs one frame on a helper of the pool.
 func (h *Helper) call(ctx context.Context, frame *value.Dict, on serve) (any, error) {
+	if p := h.preloading.Load(); p != nil {
+		select {
+		case <-p.done:
+		case <-ctx.Done():
+			return nil, ctx.Err()
+		}
+	}
+	return h.callNow(ctx, frame, on)
+}
+
+// callNow is call without waiting for plugins that load in the background.
+func (h *Helper) callNow(ctx context.Context, frame *value.Dict, on serve) (any, error) {
 	p, err := h.take(ctx)
 	if err != nil {
 		return nil, err

@@ -76,6 +76,12 @@ func (p *Project) Names(u *union.Union, dirs ...string) (names *compile.Catalog,
 			"callback":  p.Config.Strings("DEFAULT_CALLBACK_PLUGIN_PATH"),
 		},
 	}
+	if dir := p.CacheDir(); dir != "" {
+		opt.CacheDir, opt.Packages = filepath.Join(dir, "plugins"), filepath.Dir(core.Path)
+	}
+	if p.Config.Bool("VOLANT_NATIVE_MODULES") {
+		opt.VersionIn = u.VersionIn
+	}
 	if p.Vault != nil {
 		opt.Vault = p.Vault
 	}

@@ -32,7 +32,16 @@ func (u *Union) nativeMayStandIn(f *found) bool {
 	if f.name != parts[1]+"."+parts[2]+"."+parts[len(parts)-1] {
 		return false
 	}
-	root := filepath.Dir(filepath.Dir(filepath.Dir(f.path)))
+	return versionIn(filepath.Dir(filepath.Dir(filepath.Dir(f.path))), known[0], known[1])
+}
+
+// VersionIn reports whether a collection is installed in a version from first on and below end.
+func (u *Union) VersionIn(collection, first, end string) bool {
+	root := u.CollectionDir(collection)
+	return root != "" && versionIn(root, first, end)
+}
+
+func versionIn(root, first, end string) bool {
 	b, err := os.ReadFile(filepath.Join(root, "MANIFEST.json"))
 	if err != nil {
 		return false // a checkout, of a state in between
@@ -45,7 +54,7 @@ func (u *Union) nativeMayStandIn(f *found) bool {
 	if json.Unmarshal(b, &manifest) != nil {
 		return false
 	}
-	return !versionBelow(manifest.Info.Version, known[0]) && versionBelow(manifest.Info.Version, known[1])
+	return !versionBelow(manifest.Info.Version, first) && versionBelow(manifest.Info.Version, end)
 }
 
 // versionBelow compares dotted numbers; what is no number counts as too new.
