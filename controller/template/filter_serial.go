@@ -314,7 +314,7 @@ func fromYAML(c *jinja.Context, a []any) (any, error) {
 		return out, yamlError(err)
 	}
 	if s := of(c); s != nil {
-		s.deprecate("The from_yaml filter ignored non-string input of type '"+value.TypeName(a[0])+"'.", a[0], "", "2.23")
+		s.deprecate("The from_yaml filter ignored non-string input of type '"+value.TypeName(a[0])+"'.", ignoredInput(a[0]), "", "2.23")
 	}
 	return a[0], nil
 }
@@ -331,9 +331,19 @@ func fromYAMLAll(c *jinja.Context, a []any) (any, error) {
 		return value.ListOf(out...), nil
 	}
 	if s := of(c); s != nil {
-		s.deprecate("The from_yaml_all filter ignored non-string input of type '"+value.TypeName(a[0])+"'.", a[0], "", "2.23")
+		s.deprecate("The from_yaml_all filter ignored non-string input of type '"+value.TypeName(a[0])+"'.", ignoredInput(a[0]), "", "2.23")
 	}
 	return a[0], nil
+}
+
+// ignoredInput is what a warning shows of a value. Lists and dicts may hold secrets, so
+// only their position is shown.
+func ignoredInput(v any) any {
+	switch v.(type) {
+	case bool, int64, float64:
+		return value.Str(v)
+	}
+	return v
 }
 
 // yamlError returns the innermost error of a YAML loader, which has PyYAML's text.

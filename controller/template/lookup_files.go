@@ -3,6 +3,7 @@ package template
 import (
 	"strings"
 
+	"volant/controller/usererr"
 	"volant/internal/py"
 	"volant/internal/py/value"
 )
@@ -93,11 +94,8 @@ func templateLookup(l *LookupCall) ([]any, error) {
 		return nil, err
 	}
 	o.NoTrimBlocks = !trim
-	for _, name := range []string{"convert_data", "jinja2_native"} {
-		if l.Opts.Has(name) {
-			l.Scope.deprecate(name+" option. Reason: This option is no longer used in the Ansible Core code base.\nAlternatives: Jinja2 native mode is now the default and only option, which is mutually exclusive with this option.", nil, "", "2.23")
-		}
-	}
+	l.deprecateTemplateOption("convert_data", ", which is mutually exclusive with this option")
+	l.deprecateTemplateOption("jinja2_native", "")
 	extra, _ := l.Opts.Lookup("template_vars").(*value.Dict)
 	var out []any
 	for _, term := range l.Terms {
@@ -153,4 +151,14 @@ func fileglobLookup(l *LookupCall) ([]any, error) {
 		}
 	}
 	return out, nil
+}
+
+// deprecateTemplateOption warns if the template lookup is given an option that has no effect.
+func (l *LookupCall) deprecateTemplateOption(name, more string) {
+	if l.Opts.Has(name) {
+		d := usererr.Deprecation{Version: "2.23", Plugin: "lookup plugin 'template'"}
+		d.Msg = name + " option. Reason: This option is no longer used in the Ansible Core code base.\n" +
+			"Alternatives: Jinja2 native mode is now the default and only option" + more + "."
+		l.Scope.sink().Deprecated(d)
+	}
 }
