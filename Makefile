@@ -16,7 +16,7 @@ PKG ?= ./...
 
 comma := ,
 
-.PHONY: build install uninstall dist dist-test demo test e2e diff cores modules race lint fuzz chaos soak golden docs bench bench-data bench-links bench-pages bench-serve bench-relay bench-templates bench-language conformance cover clean help needs reference
+.PHONY: build install uninstall dist dist-test demo test e2e diff cores modules race lint fuzz chaos soak golden docs bench bench-data bench-public bench-links bench-pages bench-serve bench-relay bench-templates bench-language conformance cover clean help needs reference
 
 build: needs ## static bin/volant (agents inside), bin/volant-agent, bin/volant-lab, bin/volant-corpus
 	@mkdir -p bin dist/agents
@@ -117,6 +117,9 @@ bench: build reference ## volant beside ansible-core with pipelining on two syst
 
 bench-data: build reference ## large directories and files beside ansible-core on a systemd host (root; FILES=n SCALE=x ONLY=regexp)
 	@scripts/bench-data.sh
+
+bench-public: build reference ## roles of k3s-ansible, devsec.hardening and DebOps beside ansible-core on systemd hosts (root; K3S=dir HARDENING=dir DEBOPS=dir)
+	@scripts/bench-public.sh
 
 bench-links: build ## connects, memory a link, reconnect storm with 1,000 and 10,000 simulated agents; 100 hosts bootstrapped (SIZES="1000" COLD=0 for less)
 	@scripts/bench-links.sh
