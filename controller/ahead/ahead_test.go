@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
+	"time"
 
 	"volant/controller/fleet"
 	"volant/internal/py/value"
@@ -94,6 +95,27 @@ func TestGuesses(t *testing.T) {
 	_, other, _ := ed25519.GenerateKey(nil)
 	if c := load(opt.File, other); len(c.Requests) != 0 {
 		t.Error("another controller reads the file")
+	}
+}
+
+func TestSlowRequestsAreNotGuessed(t *testing.T) {
+	_, key, _ := ed25519.GenerateKey(nil)
+	opt := Options{File: File(t.TempDir(), "x"), Key: key}
+	for i, run := range []struct {
+		work    time.Duration
+		guesses int
+	}{{0, 0}, {2 * maxWork, 1}, {0, 0}, {0, 1}} {
+		r, h := New(opt), &host{readOnly: true}
+		h.send(t, r, false, asking("ping"))
+		r.Acted() // this host sends no answers ahead
+		_, _, _ = r.Host("h").Send(t.Context(), asking("service_facts"), false, func(ctx context.Context, req *fleet.Request) (*fleet.Answer, error) {
+			ans, err := h.run(ctx, req)
+			ans.Timings.Work = int64(run.work)
+			return ans, err
+		})
+		if err := r.Save(); err != nil || h.guesses[0] != run.guesses {
+			t.Errorf("run %d: %d guesses, want %d (%v)", i, h.guesses[0], run.guesses, err)
+		}
 	}
 }
 

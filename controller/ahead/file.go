@@ -142,7 +142,7 @@ func (r *Run) Save() error {
 	same := len(r.hosts) == len(r.last.Hosts)
 	for name, h := range r.hosts {
 		names = append(names, name)
-		same = same && slices.Equal(h.kept(), h.last)
+		same = same && slices.Equal(h.kept(), h.last) && !slices.ContainsFunc(h.last, func(s step) bool { return s.acts.Load() != s.actedBefore })
 	}
 	if same {
 		return nil

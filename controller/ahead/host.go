@@ -17,6 +17,9 @@ const (
 	// maxAge is how old an answer may be: modules look at the clock, and other people work
 	// on hosts, too.
 	maxAge = 5 * time.Second
+	// maxWork is how long a request may have taken to be read ahead the next time. The fleet
+	// waits no longer for such an answer, and the host would begin the work again.
+	maxWork = time.Second
 	// maxSteps bounds the requests of one host that are kept.
 	maxSteps = 2000
 	// maxGuessBytes bounds what is sent along with one request, before it is compressed.
@@ -93,7 +96,8 @@ func (h *Host) Send(ctx context.Context, req *fleet.Request, secret bool, run fu
 	h.acting = !ans.ReadOnly
 	if q != nil {
 		h.keep(q, ans.Agent)
-		q.acts.Store(acts(req) || strings.HasPrefix(ans.Path, "python")) // what is left to Python is never read ahead
+		slow := ans.ReadOnly && time.Duration(ans.Timings.Work) > maxWork
+		q.acts.Store(slow || acts(req) || strings.HasPrefix(ans.Path, "python")) // what is left to Python is never read ahead
 		h.acting = h.acting && !q.acts.Load()
 	}
 	if req.Ahead != nil && ans.ReadOnly {

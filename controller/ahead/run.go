@@ -48,8 +48,10 @@ type request struct {
 	body []byte // the encoded Task, without its ID and without a password
 	// password: the task became another user with a password.
 	password bool
-	// acts: it is no use to send it ahead, as no agent answers it without acting.
+	// acts: it is no use to send it ahead, as no agent answers it without acting, or in time.
 	acts atomic.Bool
+	// actedBefore is what acts was at first.
+	actedBefore bool
 }
 
 // New reads the requests of the last run. A file that is missing or cannot be read is none.
@@ -112,6 +114,7 @@ func (r *Run) intern(body []byte, password, acts bool) *request {
 		}
 	}
 	q := &request{body: bytes.Clone(body), password: password}
+	q.actedBefore = acts
 	q.acts.Store(acts)
 	r.requests[sum] = append(r.requests[sum], q)
 	return q
