@@ -138,7 +138,10 @@ func onlyFiles(db string, also ...string) bool {
 		f := strings.Fields(line)
 		if len(f) > 0 && f[0] == db+":" {
 			for _, s := range f[1:] {
-				if s == "compat" && withoutNIS("/etc/"+db) {
+				if s == "compat" {
+					if b, err := os.ReadFile("/etc/" + db); err != nil || !withoutNIS(b) {
+						return false
+					}
 					continue
 				}
 				if s != "files" && !slices.Contains(also, s) {
@@ -153,14 +156,13 @@ func onlyFiles(db string, also ...string) bool {
 
 // withoutNIS reports whether a file has no line that begins with + or -. The source compat
 // then reads that file alone.
-func withoutNIS(path string) bool {
-	b, err := os.ReadFile(path)
+func withoutNIS(b []byte) bool {
 	for line := range bytes.Lines(b) {
 		if bytes.IndexAny(bytes.TrimSpace(line), "+-") == 0 {
 			return false
 		}
 	}
-	return err == nil
+	return true
 }
 
 // userName is the name of a user, or the number as text.

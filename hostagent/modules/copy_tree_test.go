@@ -1,11 +1,11 @@
-package subtask_test
+package modules_test
 
 import (
+	"bytes"
 	"context"
 	"crypto/sha1" //nolint:gosec // what the modules compare
 	"errors"
 	"fmt"
-	"io"
 	"os"
 	"slices"
 	"strings"
@@ -19,6 +19,7 @@ import (
 	"volant/internal/py/value"
 	"volant/stage"
 	"volant/wire"
+	"volant/wire/frame"
 )
 
 // treeFiles hold their own names. link is a link to a, so link/3 replaces a/3.
@@ -47,10 +48,30 @@ func must(t *testing.T, errs ...error) {
 	}
 }
 
+// serving is a conversation with a controller that has these blobs.
+func serving(blobs map[stage.Hash]string) *subtask.Conversation {
+	var sent bytes.Buffer
+	var answers []wire.Message
+	return subtask.NewConversation(func() (wire.Message, error) {
+		if len(answers) == 0 {
+			m, err := frame.NewReader(&sent).Read()
+			if err != nil {
+				return nil, err
+			}
+			for _, h := range m.(*wire.Want).Hashes {
+				answers = append(answers, &wire.Blob{Hash: h}, &wire.Data{Data: []byte(blobs[h]), Last: true})
+			}
+		}
+		next := answers[0]
+		answers = answers[1:]
+		return next, nil
+	}, frame.NewWriter(&sent))
+}
+
 // copyBatch copies files in one sub-task, and returns how many it did.
-func copyBatch(t *testing.T, r subtask.Runner, area *stage.Area, dest string, args *value.Dict, names []string) int {
+func copyBatch(t *testing.T, x *subtask.Executor, dest string, args *value.Dict, names []string) int {
 	t.Helper()
-	task := &wire.Task{Options: wire.Dict{Dict: value.DictOf("no_log", true)}}
+	task := &wire.Task{Module: wire.TreeModule, Options: wire.Dict{Dict: value.DictOf("no_log", true)}}
 	entries, blobs := value.ListOf(), map[stage.Hash]string{}
 	for _, name := range names {
 		hash, mode := stage.HashBytes([]byte(name)), "0644"
@@ -64,16 +85,10 @@ func copyBatch(t *testing.T, r subtask.Runner, area *stage.Area, dest string, ar
 	file := args.Clone()
 	file.Delete("validate")
 	task.Args.Dict = value.DictOf("dest", dest, "force", true, "preserve", args.Lookup("mode") == "preserve", "copy", args, "file", file, "entries", entries)
-	dir, err := area.Get()
-	must(t, err)
-	defer dir.Put()
-	out, err := subtask.RunTree(t.Context(), r, task, dir, func(_ context.Context, want []stage.Hash, each func(int, io.Reader) error) error {
-		for i, h := range want {
-			must(t, each(i, strings.NewReader(blobs[h])))
-		}
-		return nil
-	})
-	must(t, err)
+	out := x.Execute(t.Context(), serving(blobs), task, subtask.Hooks{Started: func() error { return nil }})
+	if out.Fault != nil {
+		t.Fatal(out.Fault)
+	}
 	done, _ := out.Result.Lookup("done").(int64)
 	if done == 0 {
 		t.Fatal(value.Repr(out.Result.Dict))
@@ -85,14 +100,14 @@ func copyBatch(t *testing.T, r subtask.Runner, area *stage.Area, dest string, ar
 func copyTwice(t *testing.T, args *value.Dict, batch int) (seen []string, runs int) {
 	t.Helper()
 	dest := t.TempDir() + "/"
-	area, err := stage.OpenArea(t.TempDir())
+	r := &countingRunner{Runner: modules.NewRunner(modules.RunnerOptions{})}
+	x, err := subtask.NewExecutor(subtask.Config{Runner: r, CacheDir: t.TempDir(), StagingDir: t.TempDir()})
 	must(t, err, os.Mkdir(dest+"a", 0o700), os.Symlink("a", dest+"link"), os.Mkdir(dest+"setgid", 0o700))
 	_ = os.Chown(dest+"setgid", -1, 7) // needs root
 	must(t, syscall.Chmod(dest+"setgid", 0o2770))
-	r := &countingRunner{Runner: modules.NewRunner(modules.RunnerOptions{})}
 	for range 2 {
 		for left := treeFiles; len(left) > 0; {
-			left = left[copyBatch(t, r, area, dest, args, left[:min(batch, len(left))]):]
+			left = left[copyBatch(t, x, dest, args, left[:min(batch, len(left))]):]
 		}
 		for _, name := range treeFiles {
 			var st syscall.Stat_t
@@ -103,7 +118,7 @@ func copyTwice(t *testing.T, args *value.Dict, batch int) (seen []string, runs i
 		_ = os.Chown(dest+"new/2", 9, -1) // needs root
 		must(t, os.Chmod(dest+"a/2", 0o700), os.Chmod(dest+"a/5.sh", 0o644), os.WriteFile(dest+"new/3", []byte("NEW/3"), 0))
 	}
-	must(t, r.Close(), area.Close())
+	must(t, x.Close())
 	return append(seen, r.logged...), r.runs
 }
 
