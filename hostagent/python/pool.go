@@ -285,6 +285,7 @@ func (p *Pool) run(ctx context.Context, r *Request, forked func(pgid int), outpu
 			}
 		}
 		out, err := s.run(ctx, r, forked, output)
+		s.countRun()
 		if out.imports > 0 && available() > 4*p.opt.MinFree {
 			s.preloads.consider(s, module, r, out.imports)
 		}

@@ -18,6 +18,7 @@ import random
 import signal
 import stat
 import sys
+import tempfile
 import time
 from types import BuiltinFunctionType, CodeType, FrameType
 from typing import Any, Callable, Iterator, NoReturn
@@ -224,10 +225,17 @@ def reseeding() -> Iterator[None]:
         os.register_at_fork(after_in_child=generator.seed)
 
 
+def memory_file() -> int:
+    if hasattr(os, 'memfd_create'):  # builds for an old C library, such as conda's, lack it
+        return os.memfd_create('output')
+    with tempfile.TemporaryFile(dir='/dev/shm') as file:
+        return os.dup(file.fileno())
+
+
 def run_captured(parts: list[CodeType], namespace: dict[str, Any]) -> list[bytes]:
     """Runs statements and returns their standard output and error."""
     for fd in (1, 2):
-        capture = os.memfd_create('output')
+        capture = memory_file()
         os.dup2(capture, fd)
         os.close(capture)
     descriptors = os.listdir('/proc/self/fd')

@@ -12,6 +12,7 @@ import (
 	"os"
 	"os/exec"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"time"
 
@@ -49,7 +50,8 @@ type server struct {
 	files *hostenv.Files // what it read when it started
 	made  uint64         // their stamp then
 
-	preloads preloads // servers forked from this one
+	runs     atomic.Int64 // of a general server
+	preloads preloads     // servers forked from this one
 }
 
 // maxEvent bounds the bytes of an event.
@@ -86,6 +88,7 @@ type spawnRequest struct {
 	NoFile   int64       `json:"nofile"`
 	Logged   bool        `json:"logged"`
 	Preload  string      `json:"preload,omitempty"` // preload.py: asks for a server instead of a run
+	Tune     string      `json:"tune,omitempty"`    // memory.py: asks the server to use it
 }
 
 // tail keeps the last bytes written to it.

@@ -13,8 +13,10 @@
 # its own, and says its status there before it exits.
 #
 # A request with one descriptor asks for a server of a single module, with that
-# descriptor as its socket: see preload.py.
+# descriptor as its socket: see preload.py. One without any brings memory.py.
 
+import _signal  # what a child calls is taken from C: each wrapper costs it page faults
+import _socket
 import atexit
 import gc
 import io
@@ -37,6 +39,8 @@ CONTROL_FD = 3
 MAX_REQUEST = 256 << 20
 MAX_CODE = 512
 MAX_REPORT = 32 << 10
+MAX_AHEAD = 4
+SPARE_MILLISECONDS = 1000  # an idle server keeps more than one child ahead for so long
 
 # Standard modules worth importing once when a module's code names them: all
 # without side effects. Names that are only attributes do no harm.
@@ -49,6 +53,10 @@ posixpath pprint pty pwd queue random re select selectors shlex shutil signal sm
 string struct subprocess syslog tarfile tempfile textwrap threading time traceback types typing urllib
 urllib.error urllib.parse urllib.request uuid warnings xml.etree.ElementTree zipfile zlib
 '''.split())
+
+# Shared libraries that the core loads. Loaded first, they do not cut the heap into pieces too small for huge pages.
+LIBRARIES = ('_hashlib', '_decimal', '_bz2', '_lzma', '_uuid', 'resource', 'systemd._journal', 'systemd._reader',
+             'systemd._daemon', 'systemd.id128', 'ansible.module_utils.compat.selinux')
 
 PRELOAD = (
     'ansible.module_utils.basic',
@@ -101,7 +109,7 @@ class Quiet(object):
     syslog = openlog
 
 
-def rehearse():
+def rehearse(times: int = 8) -> None:
     """Goes once through what every module does at its start and end, so that children find caches filled, code
     specialised and lazy imports done instead of doing each anew. The state it leaves is put back."""
     import ansible.module_utils.basic as basic
@@ -114,10 +122,11 @@ def rehearse():
     try:
         if sendv is not None:
             journal.sendv = Quiet().syslog
-        for n in range(8):  # as often as the interpreter wants before it specialises code
+        for _unused in range(times):  # the interpreter specialises code after up to 8 runs
             basic._ANSIBLE_ARGS = json.dumps({'ANSIBLE_MODULE_ARGS': {
                 'text': 'a', 'number': '1', 'flag': 'yes', 'list': 'a,b', 'sub': {'text': 'b'}, 'mode': '0644',
                 '_ansible_check_mode': False, '_ansible_no_log': False, '_ansible_diff': False, '_ansible_verbosity': 0,
+                '_ansible_selinux_special_fs': ['nfs'], '_ansible_module_name': 'a', 'file': '/a',
             }}).encode()
             if '_ANSIBLE_PROFILE' in saved:
                 basic._ANSIBLE_PROFILE = 'legacy'
@@ -125,7 +134,8 @@ def rehearse():
                 basic.syslog = Quiet()
             if sendv is None:
                 basic.has_journal = False
-            re.compile(r'^[ \t]*([#;a-z]?.*)(?:a|%s)\s+$' % re.escape('b.%d' % n))
+            re.compile(r'^[ \t]*([#;a-z]?.*)(?:a|%s)\s+$' % re.escape('b.%d' % len(re._cache)))
+            re.match(r'(?: |\t)*(?P<a>[^]]+?)(=|$)\d{%d}' % len(re._cache), 'a', re.I)
             today()
             sys.stdout = io.StringIO()
             try:
@@ -134,7 +144,8 @@ def rehearse():
                         text=dict(type='str', choices=['a', 'b'], aliases=['name']), number=dict(type='int', default=3),
                         flag=dict(type='bool', default=False), list=dict(type='list', elements='str'),
                         sub=dict(type='dict', options=dict(text=dict(type='str', required=True))), path=dict(type='path'),
-                        secret=dict(type='str', no_log=True)),
+                        secret=dict(type='str', no_log=True), file=dict(type='path')),
+                    mutually_exclusive=[['text', 'path']], required_if=[('flag', True, ['text'])],
                     supports_check_mode=True, add_file_common_args=True, required_one_of=[['text', 'path']],
                 ).exit_json(changed=False, rc=0, stdout='a', list=['a', 1, None, True, {'b': 1.5}])
             except SystemExit:
@@ -203,12 +214,17 @@ def constants(code: types.CodeType) -> set:
     return found
 
 
+def imported(text: str) -> bool:
+    """Whether memory.py made a string immortal. Python does so itself with single characters and names, and 3.12 with more."""
+    return sys.version_info >= (3, 13) and sys.getrefcount(text) >= 1 << 31 and len(text) > 1 and not ('_%s' % text).isidentifier()
+
+
 def report(code: types.CodeType, modules_before: int) -> bytes:
     """What a child tells the server of a module: how much it imported, and the regular expressions that it compiled.
-    Only those written in its code count, since others may contain its arguments."""
+    Only those written in its code or imports count, since others may contain its arguments."""
     try:
         written = constants(code)
-        patterns = [(key[1], int(key[2])) for key in re._cache if key[1] in written]
+        patterns = [(key[1], int(key[2])) for key in re._cache if key[1] in written or imported(key[1])]
         return marshal.dumps((len(sys.modules) - modules_before, patterns))[:MAX_REPORT]
     except Exception:
         return b''
@@ -222,7 +238,7 @@ class Ahead(object):
 
     def hand(self, req, fds):
         """Gives it its request; False when it is not there any more, or the request would make the server wait."""
-        body = marshal.dumps(req)
+        body = marshal.dumps(req, 2)  # this version interns no strings
         if len(body) > 64 << 10:
             return False
         try:
@@ -248,7 +264,9 @@ class Server(object):
         self.forks = set()  # pids of the servers of single modules
         self.preloaded = None  # in such a server: the rest of the module's code, and its output so far
         self.code = {}  # path -> code object
-        self.ahead = None  # the child forked ahead
+        self.ahead = []  # the children forked ahead, all alike
+        self.hits = 0  # requests that they served since some were of no use
+        self.memory = None  # the functions of memory.py, once the server is busy
         self.telling = {}  # descriptor of its socket -> (socket, pid): children that say their status
         self.poll = select.poll()
         self.wake_r, self.wake_w = os.pipe()
@@ -295,8 +313,29 @@ class Server(object):
     def settle(self):
         """Makes what was imported cheap to share."""
         gc.collect()
+        if self.memory is not None:
+            self.memory['immortalize']([*self.code.values(), self.streams, self.preloaded], third_party=self.preloaded is not None)
+            gc.collect()  # empties the free lists
         fill(self.keep)
         gc.freeze()
+        if self.memory is not None:
+            try:
+                self.memory['collapse']()
+            except OSError:
+                pass  # a kernel without huge pages
+
+    def tune(self, source: str) -> None:
+        """Begins to use memory.py."""
+        library = {'__name__': 'memory'}
+        try:
+            exec(source, library)
+            library['pack_code'](lambda: (rehearse(1), finish()), lambda: fill(self.keep))
+        except (ImportError, OSError):
+            return  # a Python without ctypes, or no room for a process
+        rehearse()
+        self.memory = library
+        self.dismiss()
+        self.settle()
 
     def surround(self, env):
         """The server takes on the environment and locale of its children: they inherit both."""
@@ -333,7 +372,7 @@ class Server(object):
             if not pid:
                 return
             self.forks.discard(pid)
-            if self.ahead is not None and self.ahead.pid == pid:
+            if any(child.pid == pid for child in self.ahead):
                 self.dismiss()
             if os.WIFSIGNALED(status):
                 rc = 128 + os.WTERMSIG(status)
@@ -383,8 +422,8 @@ class Server(object):
         try:
             self.become_child()
             os.set_inheritable(control, False)
-            server = Server(socket.socket(fileno=control), self.base, self.idle)
-            server.environ, server.code = self.environ, {req['path']: code}
+            server = Server(_socket.socket(fileno=control), self.base, self.idle)
+            server.environ, server.code, server.memory = self.environ, {req['path']: code}, self.memory
             server.preload(req, code)
             server.serve()
         finally:
@@ -416,9 +455,10 @@ class Server(object):
         code = None
         if not req.get('isolate'):
             code = self.load(req['path'], req['fqn'])
-        env, ahead = req.pop('env'), self.ahead
+        env, ahead = req.pop('env'), self.ahead[0] if self.ahead else None
         if ahead is not None and code is not None and ahead.code.get(req['path']) is code and ahead.environ == env:
-            self.ahead = None
+            del self.ahead[0]
+            self.hits += 1
             req['report'] = req['path'] not in self.imports
             if ahead.hand(req, fds):
                 self.children[ahead.pid] = (req['id'], self.last, req['path'])
@@ -446,14 +486,19 @@ class Server(object):
             os._exit(status & 0xff)
 
     def prepare(self):
-        """Forks a child ahead, like the last one, where none waits that is."""
+        """Forks children ahead, like the last one, unless one waits. After each fork the server copies the pages that it
+        writes to, so several forks in a row are cheaper."""
         if not self.code or self.environ is None:
             return
-        if self.ahead is not None:
-            if len(self.ahead.code) == len(self.code) and self.ahead.environ == self.environ:
+        if self.ahead:
+            if len(self.ahead[0].code) == len(self.code) and self.ahead[0].environ == self.environ:
                 return
             self.dismiss()
-        ours, theirs = socket.socketpair()
+        for _unused in range(min(MAX_AHEAD, 1 + self.hits // 4)):
+            self.fork_ahead()
+
+    def fork_ahead(self) -> None:
+        ours, theirs = _socket.socketpair()
         try:
             pid = os.fork()
         except OSError:
@@ -462,7 +507,7 @@ class Server(object):
             return
         if pid:
             theirs.close()
-            self.ahead = Ahead(pid, ours, dict(self.code), self.environ)
+            self.ahead.append(Ahead(pid, ours, dict(self.code), self.environ))
             return
         status = 1
         try:
@@ -482,10 +527,11 @@ class Server(object):
         finally:
             os._exit(status & 0xff)
 
-    def dismiss(self):
-        """Lets the child that was forked ahead go: its socket ends."""
-        self.ahead.sock.close()
-        self.ahead = None
+    def dismiss(self, keep: int = 0) -> None:
+        """Ends children that were forked ahead, by closing their sockets."""
+        self.hits = 0
+        while len(self.ahead) > keep:
+            self.ahead.pop().sock.close()
 
     def child(self, req, code, fds):
         """The module, in the child."""
@@ -518,16 +564,16 @@ class Server(object):
 
     def become_child(self):
         signal.set_wakeup_fd(-1)
-        signal.signal(signal.SIGCHLD, signal.SIG_DFL)
-        signal.signal(signal.SIGTERM, signal.SIG_DFL)
+        _signal.signal(_signal.SIGCHLD, _signal.SIG_DFL)
+        _signal.signal(_signal.SIGTERM, _signal.SIG_DFL)
         os.setpgid(0, 0)
         self.control.close()
         os.close(self.wake_r)
         os.close(self.wake_w)
         for sock, _pid in self.telling.values():
             sock.close()
-        if self.ahead is not None:
-            self.ahead.sock.close()
+        for child in self.ahead:
+            child.sock.close()
 
     def serve(self):
         signal.set_wakeup_fd(self.wake_w)
@@ -535,7 +581,10 @@ class Server(object):
         self.poll.register(self.control.fileno(), select.POLLIN)
         self.poll.register(self.wake_r, select.POLLIN)
         while True:
-            for fd, _event in self.poll.poll(30000):
+            events = self.poll.poll(SPARE_MILLISECONDS if len(self.ahead) > 1 else 30000)
+            if not events:
+                self.dismiss(keep=1)
+            for fd, _event in events:
                 if fd in self.telling:
                     self.told(fd)
                     continue
@@ -556,6 +605,8 @@ class Server(object):
                         self.spawn(req, fds)
                     elif len(fds) == 1 and 'preload' in req:
                         self.fork_server(req, fds[0])
+                    elif 'tune' in req:
+                        self.tune(req['tune'])
                     else:
                         self.send(id=req['id'], error='descriptors did not arrive')
                 finally:
@@ -698,7 +749,9 @@ def finish():
 
 def main(req, code):
     args = req['args'].encode()
-    import ansible.module_utils.basic as basic
+    if PRELOAD[0] not in sys.modules:
+        __import__(PRELOAD[0])
+    basic = sys.modules[PRELOAD[0]]
     basic._ANSIBLE_ARGS = args
     if hasattr(basic, '_ANSIBLE_PROFILE'):
         basic._ANSIBLE_PROFILE = 'legacy'
@@ -745,13 +798,13 @@ def new_main(fqn: str, path: str, extra: str) -> dict:
 
 def start():
     base, idle = sys.argv[1], float(sys.argv[2])
-    control = socket.socket(fileno=CONTROL_FD)
+    control = _socket.socket(fileno=CONTROL_FD)
     os.set_inheritable(CONTROL_FD, False)
     here = os.path.dirname(os.path.realpath(__file__))
     sys.path = [p for p in sys.path if p not in ('', '.', here)]
     sys.path.insert(0, base)
     gc.disable()
-    for name in PRELOAD:
+    for name in LIBRARIES + PRELOAD:
         if not try_import(name) and name == PRELOAD[0]:
             __import__(name)  # the reason, on stderr
     rehearse()
