@@ -1,6 +1,8 @@
 package facts
 
 import (
+	"cmp"
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -46,7 +48,7 @@ func (l links) facts() *value.Dict {
 }
 
 // deviceLinks reads /dev/disk and who is built on whom.
-func deviceLinks() links {
+func deviceLinks(block sysDir, disks []string) links {
 	l := links{}
 	for kind, dir := range map[string]string{"ids": "/dev/disk/by-id", "uuids": "/dev/disk/by-uuid", "labels": "/dev/disk/by-label"} {
 		l[kind] = map[string][]string{}
@@ -59,28 +61,28 @@ func deviceLinks() links {
 		}
 	}
 	l["masters"] = map[string][]string{}
-	disks, _ := os.ReadDir("/sys/block")
 	for _, disk := range disks {
-		slaves, _ := os.ReadDir("/sys/block/" + disk.Name() + "/slaves")
-		for _, slave := range slaves {
-			l["masters"][slave.Name()] = append(l["masters"][slave.Name()], disk.Name())
+		for _, slave := range block.list(disk + "/slaves") {
+			l["masters"][slave] = append(l["masters"][slave], disk)
 		}
 	}
 	return l
 }
 
 var (
-	pciPath   = lazyregexp.New(`.+/([a-f0-9]{4}:[a-f0-9]{2}:[0|1][a-f0-9]\.[0-7])/`)
+	pciPath   = lazyregexp.New(`^.+/([a-f0-9]{4}:[a-f0-9]{2}:[0|1][a-f0-9]\.[0-7])/`)
 	scheduler = lazyregexp.New(`^.*?(\[(.*)\])`)
 	sgSerial  = lazyregexp.New(`(?:Unit serial|Serial) number:\s+(\w+)`)
 )
 
 // blockDevices describes every disk and its partitions, loop devices included.
 func blockDevices(r *run) (*value.Dict, error) {
-	entries, err := os.ReadDir("/sys/block")
-	if err != nil {
-		return value.DictOf("devices", value.NewDict(0)), nil //nolint:nilerr // as ansible-core
+	block := openSysDir("/sys/block")
+	defer block.close()
+	if block == noSysDir {
+		return value.DictOf("devices", value.NewDict(0)), nil // as ansible-core
 	}
+	entries := block.list(".")
 	wwns := map[string]string{}
 	byID, _ := os.ReadDir("/dev/disk/by-id")
 	for _, e := range byID {
@@ -90,7 +92,7 @@ func blockDevices(r *run) (*value.Dict, error) {
 			}
 		}
 	}
-	all := deviceLinks()
+	all := deviceLinks(block, entries)
 	devices := value.NewDict(len(entries))
 	sgInq := r.tool("sg_inq")
 	var pci func() string
@@ -103,17 +105,17 @@ func blockDevices(r *run) (*value.Dict, error) {
 		return text
 	}
 	for _, e := range entries {
-		d, name, err := r.blockDevice(e.Name(), all, sgInq)
+		d, target, err := r.blockDevice(e, all, sgInq)
 		if err != nil {
-			return nil, err
+			return nil, fmt.Errorf("disk %s: %w", e, err)
 		}
 		if d == nil {
 			continue
 		}
+		name := filepath.Base(target)
 		if wwn, ok := wwns[name]; ok {
 			d.Set("wwn", wwn)
 		}
-		target, _ := os.Readlink("/sys/block/" + e.Name())
 		d.Set("host", "")
 		if m := pciPath.FindStringSubmatch("/sys/block/" + target); m != nil {
 			for _, line := range strings.Split(pci(), "\n") {
@@ -127,6 +129,7 @@ func blockDevices(r *run) (*value.Dict, error) {
 	return value.DictOf("devices", devices, "device_links", all.facts()), nil
 }
 
+// blockDevice returns the facts of a disk, and its directory relative to /sys/block.
 func (r *run) blockDevice(block string, all links, sgInq string) (*value.Dict, string, error) {
 	virtual := int64(1)
 	target, err := os.Readlink("/sys/block/" + block)
@@ -143,11 +146,13 @@ func (r *run) blockDevice(block string, all links, sgInq string) (*value.Dict, s
 			}
 		}
 	}
-	dir := filepath.Join("/sys/block", target)
-	name := filepath.Base(dir)
+	dir := openSysDir(filepath.Join("/sys/block", target))
+	defer dir.close()
+	device := dir.sub("device")
+	defer device.close()
 	d := value.DictOf("virtual", virtual, "links", all.of(block))
 	for _, key := range []string{"vendor", "model", "sas_address", "sas_device_handle"} {
-		d.Set(key, content(dir+"/device/"+key))
+		d.Set(key, device.content(key))
 	}
 	serial := ""
 	if sgInq != "" {
@@ -157,25 +162,25 @@ func (r *run) blockDevice(block string, all links, sgInq string) (*value.Dict, s
 			}
 		}
 	} else {
-		serial = read("/sys/block/"+block+"/device/serial", "")
+		serial = device.read("serial")
 	}
 	if serial != "" {
 		d.Set("serial", serial)
 	}
-	d.Set("removable", content(dir+"/removable"))
-	if read(dir+"/queue/discard_max_hw_bytes", "") == "0" {
+	d.Set("removable", dir.content("removable"))
+	if dir.read("queue/discard_max_hw_bytes") == "0" {
 		d.Set("support_discard", "0")
 	} else {
-		d.Set("support_discard", content(dir+"/queue/discard_granularity"))
+		d.Set("support_discard", dir.content("queue/discard_granularity"))
 	}
-	parts, err := partitions(dir, name, all)
+	parts, err := partitions(dir, filepath.Base(target), all)
 	if err != nil {
 		return nil, "", err
 	}
 	d.Set("partitions", parts)
-	d.Set("rotational", content(dir+"/queue/rotational"))
+	d.Set("rotational", dir.content("queue/rotational"))
 	mode := ""
-	if m := scheduler.FindStringSubmatch(read(dir+"/queue/scheduler", "")); m != nil {
+	if m := scheduler.FindStringSubmatch(dir.read("queue/scheduler")); m != nil {
 		mode = m[2]
 	}
 	d.Set("scheduler_mode", mode)
@@ -183,15 +188,15 @@ func (r *run) blockDevice(block string, all links, sgInq string) (*value.Dict, s
 		return nil, "", err
 	}
 	d.Set("holders", holders(dir))
-	return d, name, nil
+	return d, target, nil
 }
 
 // sizes sets sectors, sectorsize and size; missing is what an absent size is.
-func sizes(d *value.Dict, dir string, missing any) error {
-	var sector any = read(dir+"/queue/logical_block_size", "")
+func sizes(d *value.Dict, dir sysDir, missing any) error {
+	var sector any = dir.read("queue/logical_block_size")
 	if sector == "" {
 		sector = any(int64(512))
-		if s := read(dir+"/queue/hw_sector_size", ""); s != "" {
+		if s := dir.read("queue/hw_sector_size"); s != "" {
 			sector = s
 		}
 	}
@@ -200,19 +205,19 @@ func sizes(d *value.Dict, dir string, missing any) error {
 	if s, ok := sector.(string); ok {
 		n, err := strconv.ParseInt(s, 10, 64)
 		if err != nil || n <= 0 {
-			return fmt.Errorf("reading the sector size of %s: %q", dir, s)
+			return fmt.Errorf("reading the sector size: %q", s)
 		}
 		bytes = n
 	}
-	text := read(dir+"/size", "")
+	text := dir.read("size")
 	if text == "" && missing == nil {
-		return fmt.Errorf("%s has no size", dir)
+		return errors.New("it has no size")
 	}
 	n := int64(0)
 	if text != "" {
 		var err error
 		if n, err = strconv.ParseInt(text, 10, 64); err != nil {
-			return fmt.Errorf("reading the size of %s: %w", dir, err)
+			return fmt.Errorf("reading the size: %w", err)
 		}
 	}
 	sectors := n * 512 / bytes
@@ -221,52 +226,46 @@ func sizes(d *value.Dict, dir string, missing any) error {
 	return nil
 }
 
-func partitions(dir, disk string, all links) (*value.Dict, error) {
+func partitions(dir sysDir, disk string, all links) (*value.Dict, error) {
 	out := value.NewDict(4)
-	entries, err := os.ReadDir(dir)
-	if err != nil {
-		return out, nil //nolint:nilerr // the device was removed meanwhile
-	}
-	name := sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile("(" + regexp.QuoteMeta(disk) + `[p]?\d+)`) })
-	for _, e := range entries {
-		if !strings.Contains(e.Name(), disk) {
+	pattern := sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(regexp.QuoteMeta(disk) + `[p]?\d+`) })
+	for _, entry := range dir.list(".") {
+		if !strings.Contains(entry, disk) {
 			continue
 		}
-		m := name().FindStringSubmatch(e.Name())
-		if m == nil {
-			continue
-		}
-		part := m[1]
-		sub := dir + "/" + part
-		p := value.DictOf("links", all.of(part))
-		start := content(sub + "/start")
-		if start == nil {
-			start = int64(0)
-		}
-		p.Set("start", start)
-		if err := sizes(p, sub, int64(0)); err != nil {
-			return nil, err
-		}
-		var uuid any
-		for kind, devices := range all {
-			if kind == "uuids" && len(devices[part]) > 0 {
-				uuid = devices[part][0]
+		if name := pattern().FindString(entry); name != "" {
+			p, err := partition(dir, name, all)
+			if err != nil {
+				return nil, fmt.Errorf("partition %s: %w", name, err)
 			}
+			out.Set(name, p)
 		}
-		p.Set("uuid", uuid)
-		p.Set("holders", holders(sub))
-		out.Set(part, p)
 	}
 	return out, nil
 }
 
+func partition(disk sysDir, name string, all links) (*value.Dict, error) {
+	dir := disk.sub(name)
+	defer dir.close()
+	p := value.DictOf("links", all.of(name), "start", cmp.Or[any](dir.content("start"), int64(0)))
+	if err := sizes(p, dir, int64(0)); err != nil {
+		return nil, err
+	}
+	var uuid any
+	if uuids := all["uuids"][name]; len(uuids) > 0 {
+		uuid = uuids[0]
+	}
+	p.Set("uuid", uuid)
+	p.Set("holders", holders(dir))
+	return p, nil
+}
+
 // holders are the device-mapper names built on a device.
-func holders(dir string) *value.List {
+func holders(dir sysDir) *value.List {
 	l := value.ListOf()
-	entries, _ := os.ReadDir(dir + "/holders")
-	for _, e := range entries {
-		if strings.HasPrefix(e.Name(), "dm-") {
-			l.Items = append(l.Items, read(dir+"/holders/"+e.Name()+"/dm/name", e.Name()))
+	for _, name := range dir.list("holders") {
+		if strings.HasPrefix(name, "dm-") {
+			l.Items = append(l.Items, cmp.Or(dir.read("holders/"+name+"/dm/name"), name))
 		}
 	}
 	return l

@@ -61,6 +61,7 @@ type collector struct {
 	ids     []string // further names that select it
 	needs   []string // collectors whose facts it reads
 	minimal bool     // part of the subset `min`
+	slow    bool     // started before the others
 	collect func(*run) (*value.Dict, error)
 }
 
@@ -76,12 +77,12 @@ var table = []collector{
 	{name: "facter", collect: absentTool("facter", "cfacter")},
 	{name: "fibre_channel_wwn", collect: fibreChannel},
 	{name: "fips", minimal: true, collect: fips},
-	{name: "hardware", ids: []string{"processor", "processor_cores", "processor_count", "mounts", "devices"}, needs: []string{"platform"}, collect: hardware},
+	{name: "hardware", ids: []string{"processor", "processor_cores", "processor_count", "mounts", "devices"}, needs: []string{"platform"}, slow: true, collect: hardware},
 	{name: "iscsi", collect: iscsi},
 	{name: "loadavg", collect: loadAverage},
-	{name: "local", minimal: true, collect: local},
+	{name: "local", minimal: true, slow: true, collect: local},
 	{name: "lsb", minimal: true, collect: lsb},
-	{name: "network", ids: []string{"interfaces", "default_ipv4", "default_ipv6", "all_ipv4_addresses", "all_ipv6_addresses"}, needs: []string{"distribution", "platform"}, collect: network},
+	{name: "network", ids: []string{"interfaces", "default_ipv4", "default_ipv6", "all_ipv4_addresses", "all_ipv6_addresses"}, needs: []string{"distribution", "platform"}, slow: true, collect: network},
 	{name: "nvme", collect: nvme},
 	{name: "ohai", collect: absentTool("ohai")},
 	{name: "pkg_mgr", needs: []string{"distribution"}, minimal: true, collect: packageManager},
@@ -126,25 +127,7 @@ func Collect(ctx context.Context, host *Host, req *Request) (*Output, error) {
 	r.system.platform = sync.OnceValues(func() (*value.Dict, error) { return platformOf(r) })
 
 	defer procs.All()()
-	found := make([]*value.Dict, len(selected))
-	errs := make([]error, len(selected))
-	// Collectors mostly wait for commands: more at once than CPUs pays, but a
-	// small host is not flooded with processes.
-	places := make(chan struct{}, 4*runtime.GOMAXPROCS(0))
-	var wg sync.WaitGroup
-	for i, c := range selected {
-		places <- struct{}{}
-		wg.Go(func() { // ends with its collector, which ctx bounds
-			defer func() { <-places }()
-			defer func() { // what one host's files look like must not end its agent
-				if p := recover(); p != nil {
-					errs[i] = fmt.Errorf("internal error: %v", p)
-				}
-			}()
-			found[i], errs[i] = c.collect(r)
-		})
-	}
-	wg.Wait()
+	found, errs := r.collectAll(selected)
 	facts := value.NewDict(128)
 	for i := range selected {
 		if err := errs[i]; err != nil {
@@ -167,6 +150,41 @@ func Collect(ctx context.Context, host *Host, req *Request) (*Output, error) {
 	facts.Set("gather_subset", subset)
 	facts.Set("module_setup", true)
 	return &Output{Facts: filter(facts, req.Filter), Warnings: r.warned}, nil
+}
+
+// collectAll runs collectors in parallel, the slow ones first.
+func (r *run) collectAll(selected []collector) ([]*value.Dict, []error) {
+	found, errs := make([]*value.Dict, len(selected)), make([]error, len(selected))
+	todo := make(chan int, len(selected))
+	for _, slow := range []bool{true, false} {
+		for i, c := range selected {
+			if c.slow == slow {
+				todo <- i
+			}
+		}
+	}
+	close(todo)
+	// Collectors may wait for commands: more at once than CPUs pays, but a
+	// small host is not flooded with processes.
+	var wg sync.WaitGroup
+	for range min(len(selected), 4*runtime.GOMAXPROCS(0)) {
+		wg.Go(func() { // ends with the collectors, which ctx bounds
+			for i := range todo {
+				found[i], errs[i] = r.collect(selected[i])
+			}
+		})
+	}
+	wg.Wait()
+	return found, errs
+}
+
+func (r *run) collect(c collector) (found *value.Dict, err error) {
+	defer func() { // what one host's files look like must not end its agent
+		if p := recover(); p != nil {
+			err = fmt.Errorf("internal error: %v", p)
+		}
+	}()
+	return c.collect(r)
 }
 
 // choose selects collectors as gather_subset does, what they need included.
@@ -299,14 +317,6 @@ func read(path, def string) string {
 		return s
 	}
 	return def
-}
-
-// content is read with None for what is not there.
-func content(path string) any {
-	if s := read(path, ""); s != "" {
-		return s
-	}
-	return nil
 }
 
 func lines(path string) []string {

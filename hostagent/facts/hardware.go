@@ -20,11 +20,15 @@ func hardware(r *run) (*value.Dict, error) {
 		return nil, &HandBack{Reason: "hardware of this kind is read by Python"}
 	}
 	parts := []func(*run) (*value.Dict, error){processors, memory, firmware, blockDevices, uptime, volumes, mounts}
+	const disks = 3 // the slowest part, which must not wait for a processor
 	found, errs := make([]*value.Dict, len(parts)), make([]error, len(parts))
 	var wg sync.WaitGroup
 	for i, part := range parts {
-		wg.Go(func() { found[i], errs[i] = part(r) })
+		if i != disks {
+			wg.Go(func() { found[i], errs[i] = part(r) })
+		}
 	}
+	found[disks], errs[disks] = parts[disks](r)
 	wg.Wait()
 	out := value.NewDict(64)
 	for i := range parts {

@@ -28,6 +28,9 @@ func packageManager(r *run) (*value.Dict, error) {
 	family, _ := dist.Str("os_family")
 	name := "unknown"
 	for _, p := range packageManagers {
+		if family == "RedHat" || family == "Debian" {
+			break // decided below
+		}
 		if exists(p.path) && (family != "Altlinux" || p.path != "/usr/bin/pkg") {
 			name = p.name
 		}

@@ -19,6 +19,9 @@ var (
 )
 
 func unescape(s string) string {
+	if !strings.Contains(s, `\`) {
+		return s
+	}
 	return octal.ReplaceAllStringFunc(s, func(m string) string {
 		n, err := strconv.ParseUint(m[1:], 8, 32)
 		if err != nil {

@@ -137,8 +137,10 @@ func device(path, name string) (d *value.Dict, mac any, err error) {
 	if exists(in("operstate")) {
 		d.Set("active", read(in("operstate"), "") != "down")
 	}
-	if p, err := filepath.EvalSymlinks(in("device", "driver", "module")); err == nil {
-		d.Set("module", filepath.Base(p))
+	if module := in("device", "driver", "module"); exists(module) {
+		if p, err := filepath.EvalSymlinks(module); err == nil {
+			d.Set("module", filepath.Base(p))
+		}
 	}
 	if exists(in("type")) {
 		kind, ok := interfaceTypes[read(in("type"), "")]
