@@ -16,19 +16,25 @@ import (
 // mounted over a file.
 const lookAgain = time.Second
 
-// Files tells whether files changed, without reading them. It checks them only after the
-// kernel reported a change, so asking costs one system call. It is safe for concurrent use.
+// watchAfter is the number of stat calls after which Files begins to use inotify. The exit of
+// a process that used it takes about 10 ms longer, and a run may wait for a worker's exit.
+const watchAfter = 1000
+
+// Files tells whether files changed, without reading them. Once it is asked often, it checks
+// them only after the kernel reported a change, so asking costs one system call. It is safe
+// for concurrent use.
 type Files struct {
 	paths []string
 
-	mu     sync.Mutex // guards what follows
-	dirs   map[string]listing
-	watch  *watch           // nil where there is no inotify
-	blind  map[string]state // files that the kernel reports nothing of
-	buf    []byte
-	stamp  uint64
-	looked time.Time
-	newest int64
+	mu        sync.Mutex // guards what follows
+	dirs      map[string]listing
+	watch     *watch           // nil at first, and where there is no inotify
+	unwatched int              // stat calls left before the watch begins
+	blind     map[string]state // files that the kernel reports nothing of
+	buf       []byte
+	stamp     uint64
+	looked    time.Time
+	newest    int64
 }
 
 // listing is the names in a directory while the directory is the same.
@@ -48,7 +54,7 @@ type state struct {
 // NewFiles watches the paths, none of which needs to exist. Of a directory it sees
 // which files are there, and with a slash behind its name also what happens to them.
 func NewFiles(paths ...string) *Files {
-	return &Files{paths: paths, dirs: map[string]listing{}, blind: map[string]state{}, watch: newWatch()}
+	return &Files{paths: paths, dirs: map[string]listing{}, blind: map[string]state{}, unwatched: watchAfter}
 }
 
 // Stamp is another number after any of the files changed. It is the same in every process.
@@ -57,6 +63,9 @@ func (f *Files) Stamp() uint64 {
 	defer f.mu.Unlock()
 	if f.watch != nil && time.Since(f.looked) < lookAgain && f.watch.quiet() && f.sameBlind() {
 		return f.stamp
+	}
+	if f.watch == nil && f.unwatched <= 0 {
+		f.watch, f.unwatched = newWatch(), watchAfter
 	}
 	f.look()
 	return f.stamp
@@ -96,7 +105,9 @@ func (f *Files) look() {
 func (f *Files) add(path string) state {
 	watched := f.watch != nil && f.watch.cover(path)
 	s := stat(path)
-	if f.watch != nil && !watched {
+	if f.watch == nil {
+		f.unwatched--
+	} else if !watched {
 		f.blind[path] = s
 	}
 	f.buf = s.append(f.buf)

@@ -10,10 +10,24 @@ import (
 
 // TestFiles: each of these changes gives another stamp, and doing nothing none.
 func TestFiles(t *testing.T) {
+	t.Run("new", func(t *testing.T) { testFiles(t, NewFiles) })
+	t.Run("watched", func(t *testing.T) { testFiles(t, watchedFiles) })
+}
+
+// watchedFiles returns Files that were asked often enough to use inotify.
+func watchedFiles(paths ...string) *Files {
+	f := NewFiles(paths...)
+	for range watchAfter + 1 {
+		f.Stamp()
+	}
+	return f
+}
+
+func testFiles(t *testing.T, newFiles func(...string) *Files) {
 	dir := t.TempDir()
 	file, sub := filepath.Join(dir, "file"), filepath.Join(dir, "sub")
 	link := filepath.Join(dir, "link")
-	f := NewFiles(file, sub+"/", link, filepath.Join(dir, "a/b/c"))
+	f := newFiles(file, sub+"/", link, filepath.Join(dir, "a/b/c"))
 	must := func(err error) {
 		t.Helper()
 		if err != nil {
@@ -83,7 +97,7 @@ func TestFilesSeeChangesFarAbove(t *testing.T) {
 		if err := errors.Join(os.MkdirAll(dir+"/release/lib/pkg", 0o755), os.Symlink("release", dir+"/current"), os.Symlink("other", dir+"/next")); err != nil {
 			t.Fatal(err)
 		}
-		f := NewFiles(dir + "/current/lib/pkg")
+		f := watchedFiles(dir + "/current/lib/pkg")
 		before := f.Stamp()
 		if err := os.Rename(dir+c.from, dir+c.to); err != nil {
 			t.Fatal(err)

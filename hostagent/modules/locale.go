@@ -128,7 +128,10 @@ func (e *Env) parsable(ctx context.Context) string {
 		return parsableOnce.name
 	}
 	found := "C"
-	if bin, ok := e.binPath("locale"); ok {
+	bin, ok := e.binPath("locale")
+	if _, err := os.Stat("/usr/lib/locale/C.utf8/LC_IDENTIFICATION"); err == nil && bin == "/usr/bin/locale" {
+		found = "C.utf8" // glibc's `locale -a` lists each directory that has this file
+	} else if ok {
 		if r, err := e.run(ctx, &command{argv: []string{bin, "-a"}, reads: true}); err == nil && r.rc == 0 {
 			have := strings.Fields(string(r.stdout))
 			for _, l := range []string{"C.utf8", "C.UTF-8", "en_US.utf8", "en_US.UTF-8"} {

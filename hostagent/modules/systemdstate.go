@@ -2,7 +2,9 @@ package modules
 
 import (
 	"fmt"
+	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 
@@ -71,6 +73,25 @@ func (u *unit) fileState() (string, bool) {
 	return state, true
 }
 
+// linkDirs lists the directories of the links that enable units.
+func linkDirs() (found []string) {
+	for _, dir := range unitDirs {
+		f, err := os.Open(dir)
+		if err != nil {
+			continue
+		}
+		names, _ := f.Readdirnames(-1)
+		_ = f.Close()
+		for _, name := range names {
+			if kind := filepath.Ext(name); kind == ".wants" || kind == ".requires" || kind == ".upholds" {
+				found = append(found, dir+"/"+name)
+			}
+		}
+	}
+	slices.Sort(found)
+	return found
+}
+
 // refresh empties the cache when a unit or link was added or removed. The caller holds the
 // lock.
 func (s *unitFiles) refresh() {
@@ -81,14 +102,7 @@ func (s *unitFiles) refresh() {
 	if s.links != nil && dirs == s.dirsStamp && s.links.Stamp() == s.linksStamp {
 		return
 	}
-	var links []string
-	for _, dir := range unitDirs {
-		for _, kind := range []string{"wants", "requires", "upholds"} {
-			found, _ := filepath.Glob(dir + "/*." + kind)
-			links = append(links, found...)
-		}
-	}
-	s.links, s.dirsStamp = hostenv.NewFiles(links...), dirs
+	s.links, s.dirsStamp = hostenv.NewFiles(linkDirs()...), dirs
 	s.linksStamp = s.links.Stamp()
 	s.known = map[string]fileState{}
 }
