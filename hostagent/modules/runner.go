@@ -25,6 +25,8 @@ type RunnerOptions struct {
 	// of each in bytes; 0: the defaults of package python.
 	Children int
 	Memory   int64
+	// Resident says that the process outlives the run of a playbook.
+	Resident bool
 	// NoNative sends everything that has a Python module there.
 	NoNative bool
 	// KeepStderr adds what a Python module wrote to standard error to its
@@ -74,7 +76,7 @@ func (r *runner) python(env *subtask.Env) *python.Pool {
 		if dir == "" {
 			dir = filepath.Join(env.Cache, "python")
 		}
-		r.pool = python.NewPool(python.Options{Dir: dir, Children: r.opt.Children, Log: r.log})
+		r.pool = python.NewPool(python.Options{Dir: dir, Children: r.opt.Children, Resident: r.opt.Resident, Log: r.log})
 	}
 	return r.pool
 }

@@ -5,13 +5,20 @@ import _ "embed"
 //go:embed memory.py
 var memorySource string
 
-// tuneAfter is the number of runs after which a server begins to use memory.py. That costs
-// tens of milliseconds once, which a server with few runs would not get back.
-const tuneAfter = 16
+// A server begins to use memory.py after so many runs. That costs about as much as it saves
+// in 30 runs, so a server that ends with the playbook waits longer.
+const (
+	tuneAfter           = 16
+	tuneShortLivedAfter = 128
+)
 
 // countRun counts a run in a general server, and tunes the server when that is due.
-func (s *server) countRun() {
-	if s.runs.Add(1) != tuneAfter {
+func (s *server) countRun(resident bool) {
+	due := int64(tuneShortLivedAfter)
+	if resident {
+		due = tuneAfter
+	}
+	if s.runs.Add(1) != due {
 		return
 	}
 	_ = s.send(&spawnRequest{Tune: memorySource}) // the next run notices a server that has ended

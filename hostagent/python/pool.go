@@ -30,6 +30,7 @@ type Options struct {
 	// also waits until MinFree bytes of memory are available; 0: 64 MiB.
 	Children int
 	MinFree  int64
+	Resident bool // the pool outlives the run of a playbook
 	Log      *slog.Logger
 }
 
@@ -285,7 +286,7 @@ func (p *Pool) run(ctx context.Context, r *Request, forked func(pgid int), outpu
 			}
 		}
 		out, err := s.run(ctx, r, forked, output)
-		s.countRun()
+		s.countRun(p.opt.Resident)
 		if out.imports > 0 && available() > 4*p.opt.MinFree {
 			s.preloads.consider(s, module, r, out.imports)
 		}

@@ -30,7 +30,7 @@ func newRig(t testing.TB) *rig {
 	core := coretest.Find(t)
 	base := t.TempDir()
 	core.Base(t, base)
-	p := NewPool(Options{Dir: t.TempDir()})
+	p := NewPool(Options{Dir: t.TempDir(), Resident: true})
 	t.Cleanup(func() {
 		if err := p.Close(); err != nil {
 			t.Error(err)

@@ -159,6 +159,9 @@ func (p *Pool) start(ctx context.Context, key workerKey, b *wire.Become, made ru
 		cfg.Args = []string{"worker"}
 	}
 	cfg.Args = append(slices.Clone(cfg.Args), idle.WorkerFlag)
+	if b.Password != "" && !cfg.Local {
+		cfg.Args = append(cfg.Args, "--one-run")
+	}
 	if login := p.cfg.Login(); cfg.Env == nil {
 		cfg.Env = login.Environ
 	}
