@@ -5,6 +5,7 @@ import (
 	"crypto/ed25519"
 	"io"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -150,13 +151,13 @@ func TestAgentSaysUnasked(t *testing.T) {
 		"that it wants nothing":          {&wire.Want{}, false, buffered},
 	} {
 		t.Run(name, func(t *testing.T) {
-			said := 0
+			var said atomic.Int64
 			a := &liar{say: func(w *frame.Writer, _ *wire.Task) error {
 				for {
 					if err := w.Send(test.m); err != nil {
 						return err
 					}
-					said++
+					said.Add(1)
 				}
 			}}
 			l := a.link(t)
@@ -170,8 +171,8 @@ func TestAgentSaysUnasked(t *testing.T) {
 			if err == nil || ctx.Err() != nil {
 				t.Errorf("answer %+v, error %v", ans, err)
 			}
-			if said > test.most {
-				t.Errorf("it said so %d times", said)
+			if n := int(said.Load()); n > test.most {
+				t.Errorf("it said so %d times", n)
 			}
 		})
 	}
