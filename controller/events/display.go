@@ -332,6 +332,9 @@ func (d *Display) Deprecated(p usererr.Deprecation) { d.deprecated(deprecationEr
 // DeprecationOf is a deprecation of the controller's as a task has it.
 func DeprecationOf(p usererr.Deprecation) Deprecation {
 	out := Deprecation{Msg: p.Msg, Help: p.Help, Pos: p.Pos, Version: p.Version, Date: p.Date, Collection: "ansible.builtin"}
+	if p.Pos.IsZero() {
+		out.Excerpt = p.Excerpt
+	}
 	if p.By != nil {
 		out.Collection, out.Plugin, out.PluginType = p.By.Collection, p.By.Plugin, p.By.Type
 	}

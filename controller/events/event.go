@@ -208,6 +208,8 @@ type Deprecation struct {
 	// itself), empty when not known; Plugin and PluginType narrow it down.
 	Collection, Plugin, PluginType string
 	Pos                            value.Pos
+	// Excerpt is shown below an unknown origin, see usererr.Error.
+	Excerpt string
 }
 
 // Timing says where the time of a task on a host went.

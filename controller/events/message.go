@@ -173,4 +173,6 @@ func deprecationError(d usererr.Deprecation) error {
 	return &e
 }
 
-func (p Deprecation) err() error { return &usererr.Error{Msg: p.Text(), Help: p.Help, Pos: p.Pos} }
+func (p Deprecation) err() error {
+	return &usererr.Error{Msg: p.Text(), Help: p.Help, Pos: p.Pos, Excerpt: p.Excerpt}
+}

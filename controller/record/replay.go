@@ -244,7 +244,7 @@ func (p *Replay) result(r *Result) *events.Outcome {
 	}
 	for _, d := range r.Deprecations {
 		o.Deprecations = append(o.Deprecations, events.Deprecation{
-			Msg: d.Msg, Help: d.Help, Pos: value.Pos{File: d.File, Line: d.Line, Column: d.Column},
+			Msg: d.Msg, Help: d.Help, Pos: value.Pos{File: d.File, Line: d.Line, Column: d.Column}, Excerpt: d.Excerpt,
 			Version: d.Version, Date: d.Date, Collection: d.Collection, Plugin: d.Plugin, PluginType: d.PluginType,
 		})
 	}

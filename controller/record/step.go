@@ -318,7 +318,7 @@ func (r *Recorder) happened(kind, host string, t *events.Task, o *events.Outcome
 	}
 	for _, d := range o.Deprecations {
 		l.Deprecations = append(l.Deprecations, &Deprecation{
-			Text:    Text{Msg: r.Secrets.kept(d.Msg), Help: r.Secrets.Hide(d.Help), File: d.Pos.File, Line: d.Pos.Line, Column: d.Pos.Column},
+			Text:    Text{Msg: r.Secrets.kept(d.Msg), Help: r.Secrets.Hide(d.Help), File: d.Pos.File, Line: d.Pos.Line, Column: d.Pos.Column, Excerpt: r.Secrets.kept(d.Excerpt)},
 			Version: d.Version, Date: d.Date, Collection: d.Collection, Plugin: d.Plugin, PluginType: d.PluginType,
 		})
 	}

@@ -4,6 +4,7 @@ import (
 	"strings"
 	"testing"
 
+	"volant/controller/events"
 	"volant/controller/template"
 	"volant/controller/usererr"
 	"volant/internal/py/value"
@@ -14,7 +15,10 @@ type lastDeprecation struct {
 	text string
 }
 
-func (s *lastDeprecation) Deprecated(d usererr.Deprecation) { s.text = d.Text() + d.Excerpt }
+func (s *lastDeprecation) Deprecated(d usererr.Deprecation) {
+	ofTask := events.DeprecationOf(d)
+	s.text = ofTask.Text() + ofTask.Excerpt
+}
 
 // The texts end as those of ansible-core 2.19.12 do.
 func TestDeprecationTexts(t *testing.T) {

@@ -156,7 +156,7 @@ func fileglobLookup(l *LookupCall) ([]any, error) {
 // deprecateTemplateOption warns if the template lookup is given an option that has no effect.
 func (l *LookupCall) deprecateTemplateOption(name, more string) {
 	if l.Opts.Has(name) {
-		d := usererr.Deprecation{Version: "2.23", Plugin: "lookup plugin 'template'"}
+		d := usererr.Deprecation{Version: "2.23", By: &usererr.Deprecator{Collection: "ansible.builtin", Plugin: "template", Type: "lookup"}}
 		d.Msg = name + " option. Reason: This option is no longer used in the Ansible Core code base.\n" +
 			"Alternatives: Jinja2 native mode is now the default and only option" + more + "."
 		l.Scope.sink().Deprecated(d)

@@ -205,7 +205,7 @@ func (l *LookupCall) splitOn(what string, items []any, seps string) []candidate 
 		}
 		t := value.Str(item)
 		if strings.ContainsAny(t, seps) {
-			l.Scope.deprecate("Automatic splitting of "+what+" on "+value.Repr(seps)+" is deprecated.", t, "Provide a list of paths for "+what+" instead.", "2.23")
+			l.Scope.deprecate("Automatic splitting of "+what+" on "+value.Repr(seps)+" is deprecated.", nil, "Provide a list of paths for "+what+" instead.", "2.23")
 		}
 		for t != "" || len(out) == 0 {
 			i := strings.IndexAny(t, seps)
