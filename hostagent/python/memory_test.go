@@ -29,7 +29,7 @@ m.exit_json(runs=m.runs, env=list(os.environ.items()), locale=locale.setlocale(l
 	req.Environ = []string{"LANG=C.UTF-8", "COLOUR=red"}
 	want := r.run(t, req)
 	pids := map[any]bool{}
-	for range tuneAfter + 8 { // the last two batches of children are of the tuned server
+	for range tuneAfter + 4 {
 		got := r.run(t, req)
 		want.Set("tuned", len(pids) >= tuneAfter || got.Bool("tuned"))
 		pid := got.Lookup("pid")

@@ -39,8 +39,6 @@ CONTROL_FD = 3
 MAX_REQUEST = 256 << 20
 MAX_CODE = 512
 MAX_REPORT = 32 << 10
-MAX_AHEAD = 4
-SPARE_MILLISECONDS = 1000  # an idle server keeps more than one child ahead for so long
 
 # Standard modules worth importing once when a module's code names them: all
 # without side effects. Names that are only attributes do no harm.
@@ -264,8 +262,7 @@ class Server(object):
         self.forks = set()  # pids of the servers of single modules
         self.preloaded = None  # in such a server: the rest of the module's code, and its output so far
         self.code = {}  # path -> code object
-        self.ahead = []  # the children forked ahead, all alike
-        self.hits = 0  # requests that they served since some were of no use
+        self.ahead = None  # the child forked ahead
         self.memory = None  # the functions of memory.py, once the server is busy
         self.telling = {}  # descriptor of its socket -> (socket, pid): children that say their status
         self.poll = select.poll()
@@ -334,7 +331,8 @@ class Server(object):
             return  # a Python without ctypes, or no room for a process
         rehearse()
         self.memory = library
-        self.dismiss()
+        if self.ahead is not None:
+            self.dismiss()
         self.settle()
 
     def surround(self, env):
@@ -372,7 +370,7 @@ class Server(object):
             if not pid:
                 return
             self.forks.discard(pid)
-            if any(child.pid == pid for child in self.ahead):
+            if self.ahead is not None and self.ahead.pid == pid:
                 self.dismiss()
             if os.WIFSIGNALED(status):
                 rc = 128 + os.WTERMSIG(status)
@@ -455,10 +453,9 @@ class Server(object):
         code = None
         if not req.get('isolate'):
             code = self.load(req['path'], req['fqn'])
-        env, ahead = req.pop('env'), self.ahead[0] if self.ahead else None
+        env, ahead = req.pop('env'), self.ahead
         if ahead is not None and code is not None and ahead.code.get(req['path']) is code and ahead.environ == env:
-            del self.ahead[0]
-            self.hits += 1
+            self.ahead = None
             req['report'] = req['path'] not in self.imports
             if ahead.hand(req, fds):
                 self.children[ahead.pid] = (req['id'], self.last, req['path'])
@@ -486,18 +483,13 @@ class Server(object):
             os._exit(status & 0xff)
 
     def prepare(self):
-        """Forks children ahead, like the last one, unless one waits. After each fork the server copies the pages that it
-        writes to, so several forks in a row are cheaper."""
+        """Forks a child ahead, like the last one, where none waits that is."""
         if not self.code or self.environ is None:
             return
-        if self.ahead:
-            if len(self.ahead[0].code) == len(self.code) and self.ahead[0].environ == self.environ:
+        if self.ahead is not None:
+            if len(self.ahead.code) == len(self.code) and self.ahead.environ == self.environ:
                 return
             self.dismiss()
-        for _unused in range(min(MAX_AHEAD, 1 + self.hits // 4)):
-            self.fork_ahead()
-
-    def fork_ahead(self) -> None:
         ours, theirs = _socket.socketpair()
         try:
             pid = os.fork()
@@ -507,7 +499,7 @@ class Server(object):
             return
         if pid:
             theirs.close()
-            self.ahead.append(Ahead(pid, ours, dict(self.code), self.environ))
+            self.ahead = Ahead(pid, ours, dict(self.code), self.environ)
             return
         status = 1
         try:
@@ -527,11 +519,10 @@ class Server(object):
         finally:
             os._exit(status & 0xff)
 
-    def dismiss(self, keep: int = 0) -> None:
-        """Ends children that were forked ahead, by closing their sockets."""
-        self.hits = 0
-        while len(self.ahead) > keep:
-            self.ahead.pop().sock.close()
+    def dismiss(self):
+        """Lets the child that was forked ahead go: its socket ends."""
+        self.ahead.sock.close()
+        self.ahead = None
 
     def child(self, req, code, fds):
         """The module, in the child."""
@@ -572,8 +563,8 @@ class Server(object):
         os.close(self.wake_w)
         for sock, _pid in self.telling.values():
             sock.close()
-        for child in self.ahead:
-            child.sock.close()
+        if self.ahead is not None:
+            self.ahead.sock.close()
 
     def serve(self):
         signal.set_wakeup_fd(self.wake_w)
@@ -581,10 +572,7 @@ class Server(object):
         self.poll.register(self.control.fileno(), select.POLLIN)
         self.poll.register(self.wake_r, select.POLLIN)
         while True:
-            events = self.poll.poll(SPARE_MILLISECONDS if len(self.ahead) > 1 else 30000)
-            if not events:
-                self.dismiss(keep=1)
-            for fd, _event in events:
+            for fd, _event in self.poll.poll(30000):
                 if fd in self.telling:
                     self.told(fd)
                     continue
