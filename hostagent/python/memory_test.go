@@ -1,11 +1,25 @@
 package python
 
 import (
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 
 	"volant/internal/py/value"
 )
+
+// newTunableRig prefers a Python that has immortal objects.
+func newTunableRig(t *testing.T) *rig {
+	t.Helper()
+	r := newRig(t)
+	for _, pattern := range []string{"/usr/bin/python3.1[2-4]", os.Getenv("HOME") + "/.pyenv/versions/3.1[2-4].*[0-9]/bin/python3"} {
+		if found, _ := filepath.Glob(pattern); len(found) > 0 {
+			r.core.Python = found[len(found)-1]
+		}
+	}
+	return r
+}
 
 // tune runs a module until the general server uses memory.py.
 func (r *rig) tune(t *testing.T) {
@@ -17,7 +31,7 @@ func (r *rig) tune(t *testing.T) {
 }
 
 func TestTunedServerGivesSameResults(t *testing.T) {
-	r := newRig(t)
+	r := newTunableRig(t)
 	req := r.source(t, "look", head+`import gc, locale
 AnsibleModule.runs = getattr(AnsibleModule, 'runs', 0) + 1
 m = AnsibleModule(dict(a={}))
@@ -41,7 +55,7 @@ m.exit_json(runs=m.runs, env=list(os.environ.items()), locale=locale.setlocale(l
 }
 
 func TestTunedServerRunsFinalizers(t *testing.T) {
-	r := newRig(t)
+	r := newTunableRig(t)
 	req, _ := r.withLibrary(t, "freed = []\nclass C:\n  def __del__(self): freed.append(1)\nowner = {'c': C()}",
 		"delattr(mine, 'owner') or len(mine.freed)")
 	r.preload(t, req) // this server is replaced
@@ -52,7 +66,7 @@ func TestTunedServerRunsFinalizers(t *testing.T) {
 }
 
 func TestTunedServerCachesImportedPatterns(t *testing.T) {
-	r := newRig(t)
+	r := newTunableRig(t)
 	r.tune(t)
 	req, _ := r.withLibrary(t, `import re
 def cached(argument):

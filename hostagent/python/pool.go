@@ -282,6 +282,7 @@ func (p *Pool) run(ctx context.Context, r *Request, forked func(pgid int), outpu
 		if own := s.preloads.find(module); own != nil {
 			if out, err := own.run(ctx, r, forked, output); !errors.Is(err, errServerEnded) {
 				out.preloaded = true
+				s.countRun(p.opt.Resident)
 				return out, err
 			}
 		}

@@ -718,6 +718,33 @@ def exit_status(ex):
     return 1
 
 
+FINALIZED = []  # kept, so that no finalizer runs twice
+
+
+def flush_file(file: io.IOBase) -> None:
+    if file.writable() and file.seekable():  # a pipe might block
+        file.flush()
+
+
+def finalize() -> None:
+    """Flushes the files that the task left open, and runs the finalizers of its objects. Those of the server are frozen and not listed."""
+    objects = gc.get_objects()
+    classes = {cls for cls in set(map(type, objects))  # finalizers in C only free what the kernel frees, too
+               if hasattr(cls, '__del__') and (isinstance(cls.__del__, types.FunctionType) or issubclass(cls, io.IOBase))}
+    if not classes:
+        return
+    FINALIZED.extend(x for x in objects if type(x) in classes)
+    flushes = [(flush_file, x) for x in FINALIZED if type(x).__module__ == '_io']
+    finalizers = [(type(x).__del__, x) for x in FINALIZED if type(x).__module__ != '_io' and x is not sys.stdout and x is not sys.stderr]
+    if threading.active_count() > 1:  # a daemon thread may still use them
+        finalizers = []
+    for call, x in flushes + finalizers + flushes:
+        try:
+            call(x)
+        except Exception:  # the interpreter goes on, too
+            pass
+
+
 def finish():
     """What an interpreter does before it goes, without tearing down what the server imported."""
     try:
@@ -726,6 +753,10 @@ def finish():
         pass
     try:
         atexit._run_exitfuncs()
+    except BaseException:
+        pass
+    try:
+        finalize()
     except BaseException:
         pass
     for stream in (sys.stdout, sys.stderr):

@@ -1,0 +1,31 @@
+package python
+
+import (
+	"os"
+	"path/filepath"
+	"testing"
+
+	"volant/internal/py/value"
+)
+
+// TestExitFinalizes: what a module leaves to the interpreter's exit is done, and once.
+func TestExitFinalizes(t *testing.T) {
+	r, dir := newTunableRig(t), t.TempDir()
+	r.tune(t)
+	got := r.run(t, r.source(t, "untidy", head+`import tempfile
+m = AnsibleModule(dict(dir={}))
+log = open(m.params['dir'] + '/log', 'a')
+log.write('written')
+class Last:
+    scratch = tempfile.NamedTemporaryFile(dir=m.params['dir'])
+    def __del__(self, log=log):
+        log.write(', finalized')
+last = Last()
+m.exit_json()
+`, value.DictOf("dir", dir)))
+	text, err := os.ReadFile(filepath.Join(dir, "log"))
+	left, _ := os.ReadDir(dir)
+	if err != nil || got.Bool("failed") || string(text) != "written, finalized" || len(left) != 1 {
+		t.Errorf("log %q, files %v, result %s: %v", text, left, value.Repr(got), err)
+	}
+}
