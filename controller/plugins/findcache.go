@@ -71,7 +71,7 @@ func (h *Helper) findEntryOf(kind, name string) (path, key string) {
 		return nil
 	}
 	_ = add(h.opt.Packages, nil, nil)
-	for _, part := range []string{"MANIFEST.json", "meta/", "plugins/plugin_utils/", "plugins/" + kind + "/"} {
+	for _, part := range []string{"MANIFEST.json", "meta/", "plugins/plugin_utils/", "plugins/module_utils/", "plugins/" + kind + "/"} {
 		_ = filepath.WalkDir(dir+"/"+part, add) // add returns no error
 	}
 	file := fmt.Sprintf("%x%02x", slot[0]&15, slot[1]) // 4,096 files at most

@@ -49,6 +49,10 @@ func TestFindCache(t *testing.T) {
 	run("first run", true, false, true)
 	run("ends while Python starts", true, true, false)
 	run("cached", true, true, true)
+	if err := os.Mkdir(dir+"/plugins/module_utils", 0o700); err != nil {
+		t.Fatal(err)
+	}
+	run("what filters may import has changed", true, false, false)
 	write("class FilterModule:\n    def filters(self):\n        return {}\n")
 	run("filters removed", false, false, false)
 }
