@@ -28,6 +28,7 @@ var pages = map[string]manual.Page{
 			{Term: "volant playbook -i lab/inventory.ini site.yml", Text: "use them"},
 			{Term: "volant-lab exec --dir lab h1 'ls -l'", Text: "look inside, without SSH"},
 			{Term: "volant-lab shape --dir lab h1 --delay 50 --loss 1", Text: "a slow and lossy network (systemd labs)"},
+			{Term: "volant-lab simulate --agents 200 --dir sim &", Text: "agents without hosts, until interrupted; runs need VOLANT_STATE_DIR=sim/state"},
 			{Term: "volant-lab down --dir lab", Text: "stop and remove everything"},
 		},
 		See: []string{"volant"},

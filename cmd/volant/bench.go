@@ -136,7 +136,7 @@ func findContenders(ctx context.Context, opt *benchOptions) (list []contender, s
 			}
 		}
 		if err != nil {
-			return list, []string{"no ansible-playbook to compare with: " + err.Error()}, nil
+			return list, []string{"no ansible-playbook to compare with: " + err.Error() + "; name one with --ansible"}, nil
 		}
 	}
 	argv := append([]string{ansible}, common...)
