@@ -15,6 +15,7 @@ import (
 	"volant/controller/server/backup"
 	"volant/controller/server/secrets"
 	"volant/controller/server/settings"
+	"volant/e2e/accounts"
 )
 
 // addUser makes a user of this machine for the time of the test.
@@ -26,7 +27,7 @@ func addUser(t *testing.T, name string) (home string) {
 	}
 	home = filepath.Join(top, name)
 	t.Cleanup(func() {
-		if out, err := exec.Command("userdel", name).CombinedOutput(); err != nil {
+		if out, err := accounts.Change(t, exec.Command("userdel", name)); err != nil {
 			t.Errorf("userdel: %v\n%s", err, out)
 		}
 		if err := os.RemoveAll(top); err != nil {
@@ -36,7 +37,7 @@ func addUser(t *testing.T, name string) (home string) {
 	if err := os.Chmod(top, 0o755); err != nil {
 		t.Fatal(err)
 	}
-	if out, err := exec.Command("useradd", "--system", "--create-home", "--home-dir", home, "--shell", "/usr/sbin/nologin", name).CombinedOutput(); err != nil {
+	if out, err := accounts.Change(t, exec.Command("useradd", "--system", "--create-home", "--home-dir", home, "--shell", "/usr/sbin/nologin", name)); err != nil {
 		t.Fatalf("useradd: %v\n%s", err, out)
 	}
 	return home

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"volant/controller/fleet"
+	"volant/e2e/accounts"
 	"volant/hostagent/become"
 	agent "volant/hostagent/session"
 	"volant/stage"
@@ -146,6 +147,7 @@ func becomeTask(module, password string, kv ...any) *fleet.Request {
 }
 
 func TestBecome(t *testing.T) {
+	accounts.Freeze(t)
 	s := &noSudo{t: t}
 	key, addr := becomeAgent(t, s)
 	rel := newRelay(t, addr)
