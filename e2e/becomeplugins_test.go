@@ -6,15 +6,12 @@ import (
 	"strings"
 	"testing"
 	"time"
-
-	"volant/e2e/accounts"
 )
 
 // gateLab is a host and a project whose become plugins run the program testdata/become/gate.
 func gateLab(t *testing.T) *lab {
 	t.Helper()
 	l := newLab(t, "process", "1")
-	accounts.Freeze(t)
 	if err := os.CopyFS(l.home, os.DirFS("testdata/become")); err != nil {
 		t.Fatal(err)
 	}

@@ -15,10 +15,9 @@ import (
 	"volant/controller/server/backup"
 	"volant/controller/server/secrets"
 	"volant/controller/server/settings"
-	"volant/e2e/accounts"
 )
 
-// addUser makes a user of this machine for the time of the test.
+// addUser makes a user. The test must be inPrivateEtc.
 func addUser(t *testing.T, name string) (home string) {
 	t.Helper()
 	top, err := os.MkdirTemp("", "volant-home-") //nolint:usetesting // others cannot enter that of a test
@@ -27,7 +26,7 @@ func addUser(t *testing.T, name string) (home string) {
 	}
 	home = filepath.Join(top, name)
 	t.Cleanup(func() {
-		if out, err := accounts.Change(t, exec.Command("userdel", name)); err != nil {
+		if out, err := exec.Command("userdel", name).CombinedOutput(); err != nil { // it fails if a process is left
 			t.Errorf("userdel: %v\n%s", err, out)
 		}
 		if err := os.RemoveAll(top); err != nil {
@@ -37,7 +36,7 @@ func addUser(t *testing.T, name string) (home string) {
 	if err := os.Chmod(top, 0o755); err != nil {
 		t.Fatal(err)
 	}
-	if out, err := accounts.Change(t, exec.Command("useradd", "--system", "--create-home", "--home-dir", home, "--shell", "/usr/sbin/nologin", name)); err != nil {
+	if out, err := exec.Command("useradd", "--system", "--create-home", "--home-dir", home, "--shell", "/usr/sbin/nologin", name).CombinedOutput(); err != nil {
 		t.Fatalf("useradd: %v\n%s", err, out)
 	}
 	return home
@@ -47,8 +46,8 @@ func addUser(t *testing.T, name string) (home string) {
 // project, whose job runs meanwhile. Its own secrets work, and so does all that the server does
 // with its runs.
 func TestApart(t *testing.T) {
-	if os.Getuid() != 0 {
-		t.Skip("making users takes root")
+	if !inPrivateEtc(t) {
+		return
 	}
 	f := bareFixture(t)
 	names := map[string]string{"infra": fmt.Sprintf("volant-a%d", os.Getpid()), "shop": fmt.Sprintf("volant-b%d", os.Getpid())}

@@ -13,7 +13,6 @@ import (
 	"time"
 
 	"volant/controller/fleet"
-	"volant/e2e/accounts"
 	"volant/hostagent/become"
 	agent "volant/hostagent/session"
 	"volant/stage"
@@ -147,7 +146,6 @@ func becomeTask(module, password string, kv ...any) *fleet.Request {
 }
 
 func TestBecome(t *testing.T) {
-	accounts.Freeze(t)
 	s := &noSudo{t: t}
 	key, addr := becomeAgent(t, s)
 	rel := newRelay(t, addr)
