@@ -71,7 +71,8 @@ func (f *Files) Stamp() uint64 {
 	return f.stamp
 }
 
-// ChangedSince reports whether any of the files changed after t.
+// ChangedSince reports whether any of the files changed after t. A time in the future does not
+// count: that file changed before the clock was set back.
 func (f *Files) ChangedSince(t time.Time) bool {
 	f.Stamp()
 	f.mu.Lock()
@@ -111,7 +112,9 @@ func (f *Files) add(path string) state {
 		f.blind[path] = s
 	}
 	f.buf = s.append(f.buf)
-	f.newest = max(f.newest, s.ctime)
+	if s.ctime > f.newest && s.ctime <= time.Now().UnixNano() {
+		f.newest = s.ctime
+	}
 	return s
 }
 

@@ -5,6 +5,7 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
+	"testing/synctest"
 	"time"
 )
 
@@ -106,4 +107,18 @@ func TestFilesSeeChangesFarAbove(t *testing.T) {
 			t.Errorf("%s: no change seen", c.name)
 		}
 	}
+}
+
+// TestClockBehindFiles: a host without a battery may boot with a clock that is behind its
+// files. They have not changed since any moment of that boot.
+func TestClockBehindFiles(t *testing.T) {
+	dir := t.TempDir()
+	if !NewFiles(dir).ChangedSince(time.Now().Add(-time.Hour)) {
+		t.Error("a new directory has not changed in the last hour")
+	}
+	synctest.Test(t, func(t *testing.T) { // its clock begins in 2000
+		if NewFiles(dir).ChangedSince(time.Now()) {
+			t.Error("a directory from the future has changed")
+		}
+	})
 }
