@@ -21,6 +21,10 @@ func (e *callFailed) Error() string { return e.err.Error() }
 
 var errSilent = errors.New("it does not answer")
 
+// errLoginOutdated says that an agent refused the controller that had just enrolled. It does so
+// when users or login files changed in between, as they do while cloud-init runs.
+var errLoginOutdated = errors.New("the agent refused this controller right after its login (the agent's log says why)")
+
 // callStarted dials an agent that SSH just spoke to.
 func (d *dialer) callStarted(ctx context.Context, began func()) (*conn, error) {
 	var err error
@@ -30,7 +34,10 @@ func (d *dialer) callStarted(ctx context.Context, began func()) (*conn, error) {
 		if c, err = d.callNow(ctx, dialTimeout, nil, began); err == nil {
 			return c, nil
 		}
-		if errors.Is(err, session.ErrPin) || errors.Is(err, session.ErrNotServed) {
+		if errors.Is(err, session.ErrNotServed) {
+			return nil, err
+		}
+		if errors.Is(err, session.ErrPin) {
 			break // not a matter of patience
 		}
 		select {

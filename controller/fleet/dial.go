@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -23,6 +24,7 @@ const (
 	retryDirectAfter  = 24 * time.Hour         // before UDP is tried again for an agent that only SSH reached
 	waySSH            = "ssh"
 	sshEvery          = 3 // while a link is lost, every third attempt asks SSH
+	maxLogins         = 3 // in one attempt, see errLoginOutdated
 )
 
 // dialer builds links to a remote agent: call it where its pin is known, else
@@ -56,6 +58,10 @@ type dialer struct {
 
 func (d *dialer) build(ctx context.Context, attempt int) (*conn, error) {
 	c, err := d.reach(ctx, attempt)
+	for logins := 1; logins < maxLogins && errors.Is(err, errLoginOutdated); logins++ {
+		d.renew.Store(true)
+		c, err = d.reach(ctx, attempt)
+	}
 	if p := d.pin.Load(); err == nil && p != nil {
 		d.lastMet.Store(&enrol.Met{Boot: c.hello.BootID, Home: p.Home, At: time.Now()})
 	}
@@ -167,7 +173,7 @@ func (d *dialer) callOrBridge(ctx context.Context, ssh bootstrap.Session, info b
 	case info.Port == 0: // agent_listen is none
 		c, err = bridge(ctx)
 	case known:
-		if c, err = bridge(ctx); err == nil {
+		if c, err = bridge(ctx); err == nil || errors.Is(err, session.ErrNotServed) {
 			break
 		}
 		fallthrough
@@ -189,6 +195,9 @@ func (d *dialer) callOrBridge(ctx context.Context, ssh bootstrap.Session, info b
 		d.held.keep(ssh)
 	default:
 		_ = ssh.Close()
+	}
+	if errors.Is(err, session.ErrNotServed) {
+		err = &callError{fmt.Errorf("%w: %w", errLoginOutdated, err)}
 	}
 	return c, err
 }
