@@ -152,7 +152,8 @@ func TestBehindNAT(t *testing.T) {
 		t.Skip("this takes a minute, and the programs in VOLANT_BIN")
 	}
 	for name, udp := range map[string]bool{"u": true, "t": false} {
-		t.Run(name, func(t *testing.T) { // one after the other: an agent ends what an earlier one left in the same home
+		t.Run(name, func(t *testing.T) {
+			t.Parallel() // two agents with the same path of their homes, as in containers
 			n := newNetwork(t, name, udp)
 			n.serve()
 			data := filepath.Join(n.dir, "data")

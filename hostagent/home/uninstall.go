@@ -103,7 +103,7 @@ type process struct {
 func (p process) alive() bool { return stage.Alive(p.pid, p.start) }
 
 // processes are those that run the home's program: agents, also earlier ones that
-// finish their sub-tasks, bridges and background jobs.
+// finish their sub-tasks, bridges and background jobs. Those of containers are left out.
 func (h Home) processes() (list []process) {
 	var s Serving
 	if b, err := os.ReadFile(h.Path("agent.json")); err == nil && json.Unmarshal(b, &s) == nil && stage.Alive(s.PID, s.Start) {
@@ -117,7 +117,7 @@ func (h Home) processes() (list []process) {
 		if p.job && errors.Is(syscall.Kill(pid, 0), syscall.EPERM) {
 			continue // another user's: see PurgeWorker
 		}
-		if pid != os.Getpid() && p.alive() && !slices.Contains(list, p) {
+		if pid != os.Getpid() && proc.Shares(pid, string(h)) && p.alive() && !slices.Contains(list, p) {
 			list = append(list, p)
 		}
 	}

@@ -64,7 +64,7 @@ func (u *unit) outdated(l Login) bool {
 		return false
 	}
 	for pid, argv := range proc.Commands("/proc") {
-		if len(argv) != 2 || !strings.HasSuffix(argv[0], "systemd") || argv[1] != "--user" {
+		if len(argv) != 2 || !strings.HasSuffix(argv[0], "systemd") || argv[1] != "--user" || !proc.Shares(pid, "/etc") {
 			continue
 		}
 		st, err := os.Stat("/proc/" + strconv.Itoa(pid))

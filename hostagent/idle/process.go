@@ -39,7 +39,7 @@ type process struct {
 func processes(dir string) (list []process) {
 	for pid, argv := range proc.Commands(dir) {
 		p := process{pid: pid, argv: argv}
-		if p.kind = kindOf(p.argv); p.kind == 0 {
+		if p.kind = kindOf(p.argv); p.kind == 0 || !proc.Shares(pid, "/etc") { // a container has its own users and mounts
 			continue
 		}
 		status, err := os.ReadFile(filepath.Join(dir, strconv.Itoa(pid), "status"))
@@ -89,11 +89,10 @@ func ancestors(dir string) map[int]bool {
 }
 
 func kindOf(argv []string) kind {
-	ours := strings.HasPrefix(filepath.Base(argv[0]), "volant")
-	switch {
-	case ours && len(argv) > 1 && argv[1] == "serve":
+	switch name := filepath.Base(argv[0]); {
+	case strings.HasPrefix(name, "volant-agent") && len(argv) > 1 && argv[1] == "serve": // `volant serve` is the server
 		return agent
-	case ours && len(argv) > 2 && argv[1] == "worker" && argv[2] == WorkerFlag:
+	case strings.HasPrefix(name, "volant") && len(argv) > 2 && argv[1] == "worker" && argv[2] == WorkerFlag:
 		return worker
 	case len(argv) > 3 && slices.ContainsFunc(argv[1:], func(a string) bool { return strings.HasSuffix(a, "/python/server.py") }):
 		return server

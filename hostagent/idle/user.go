@@ -81,8 +81,8 @@ const ReleasedFile = "/run/volant-agent-released"
 // busy reports whether an agent runs a sub-task or has a background job. One
 // without the file is of an earlier release.
 func busy(p process) bool {
-	for _, argv := range proc.Commands("/proc") {
-		if len(argv) > 1 && argv[1] == "job" && strings.HasPrefix(argv[0], p.home()+"/bin/") {
+	for pid, argv := range proc.Commands("/proc") {
+		if len(argv) > 1 && argv[1] == "job" && strings.HasPrefix(argv[0], p.home()+"/bin/") && proc.Shares(pid, p.home()) {
 			return true
 		}
 	}

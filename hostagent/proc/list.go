@@ -2,6 +2,8 @@ package proc
 
 import (
 	"bytes"
+	"errors"
+	"io/fs"
 	"iter"
 	"math"
 	"os"
@@ -46,4 +48,17 @@ func Commands(dir string) iter.Seq2[int, []string] {
 			}
 		}
 	}
+}
+
+// Shares reports whether an absolute path names the same file for a process as for this one.
+// For a process in a container it does not. Of a path that does not exist, the directory above
+// counts. The answer is yes where the kernel does not show the process's root.
+func Shares(pid int, path string) bool {
+	ours, err := os.Stat(path)
+	if err != nil {
+		above := filepath.Dir(path)
+		return above == path || Shares(pid, above)
+	}
+	theirs, err := os.Stat(filepath.Join("/proc", strconv.Itoa(pid), "root", path))
+	return errors.Is(err, fs.ErrPermission) || err == nil && os.SameFile(ours, theirs)
 }
