@@ -11,6 +11,7 @@ for d in "$VOLANT_AGENT_HOME" "$r" "$HOME/.local/share/volant-agent" /var/tmp/vo
     echo VOLANT-AGENT
     exec "$d/bin/volant-agent" ARGUMENTS --home "$d"
   }
+  [ -z "$VOLANT_AGENT_HOME" ] || break
 done
 echo
 echo VOLANT-NO-AGENT
