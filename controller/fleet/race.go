@@ -2,6 +2,7 @@ package fleet
 
 import (
 	"context"
+	"errors"
 	"time"
 
 	"volant/wire/session"
@@ -41,6 +42,9 @@ func (d *dialer) race(ctx context.Context, first func(ctx context.Context, began
 	}
 	if err != nil {
 		e := <-ended
+		if e.err != nil && errors.Is(err, session.ErrNotServed) {
+			return nil, err // the agent's answer says more than the failure of another way
+		}
 		return e.conn, e.err
 	}
 	stop()
