@@ -24,10 +24,9 @@ func loginFiles(home string) []string {
 // loginWatch tells whether a login would have another environment than the recorded one.
 // One goroutine at a time may use it.
 type loginWatch struct {
-	login         stamp // of login.json
-	files         *hostenv.Files
-	stamp         uint64 // of the files when login.json was read
-	changedBefore bool   // the files had changed between the login and then
+	login stamp // of login.json
+	files *hostenv.Files
+	stamp uint64 // of the files when login.json was read
 }
 
 func (w *loginWatch) changed(h Home) bool {
@@ -37,7 +36,8 @@ func (w *loginWatch) changed(h Home) bool {
 	}
 	if w.files == nil || record != w.login {
 		w.login, w.files = record, hostenv.NewFiles(loginFiles(h.loadLogin().Home)...)
-		w.stamp, w.changedBefore = w.files.Stamp(), w.files.ChangedSince(record.mtime)
+		w.stamp = w.files.Stamp()
 	}
-	return w.changedBefore || w.files.Stamp() != w.stamp
+	// A clock that is behind hides a change until it is corrected, so the times are compared anew.
+	return w.files.Stamp() != w.stamp || w.files.ChangedSince(record.mtime)
 }

@@ -6,6 +6,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"testing/synctest"
+	"time"
 )
 
 // TestLoginEnvironmentChanges: after a change of what a login's environment is made
@@ -60,5 +62,26 @@ func TestGroupsOfProcesses(t *testing.T) {
 	}
 	if hasGroups(os.Getpid(), append(groups, 4711)) {
 		t.Error("this process has a group that it never got")
+	}
+}
+
+// TestChangeSeenOnceClockIsRight: a host changes after a login, and then boots with a clock
+// that is behind.
+func TestChangeSeenOnceClockIsRight(t *testing.T) {
+	h, _ := openGate(t)
+	home := t.TempDir()
+	if err := h.saveLogin(Login{Home: home}); err != nil {
+		t.Fatal(err)
+	}
+	if err := os.Chtimes(h.Path("login.json"), time.Time{}, time.Now().Add(-time.Second)); err != nil {
+		t.Fatal(err)
+	}
+	if err := os.WriteFile(filepath.Join(home, ".bashrc"), nil, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	var w loginWatch
+	synctest.Test(t, func(*testing.T) { w.changed(h) }) // its clock begins in 2000
+	if !w.changed(h) {
+		t.Error("the change was missed")
 	}
 }
