@@ -61,7 +61,8 @@ func TestApart(t *testing.T) {
 	}
 	for path, text := range map[string]string{
 		"infra/volant.yml": "defaults: {inventory: hosts, parallel: true}\njobs:\n  spy: {playbook: spy.yml, secrets: {own: own}}\n  slow: {playbook: slow.yml}\n  theirs: {playbook: slow.yml, secrets: {a: theirs}}\n",
-		"infra/hosts":      playbooks["hosts"], "shop/hosts": playbooks["hosts"], "infra/slow.yml": playbooks["slow.yml"], "shop/slow.yml": playbooks["slow.yml"],
+		"infra/hosts":      playbooks["hosts"], "shop/hosts": playbooks["hosts"], "infra/slow.yml": playbooks["slow.yml"],
+		"shop/slow.yml":   strings.Replace(playbooks["slow.yml"], "sleep 30", "sleep 180", 1), // it lasts for most of the test
 		"shop/volant.yml": "jobs:\n  slow: {playbook: slow.yml, inventory: hosts, parallel: true, secrets: {theirs: theirs}}\n",
 		"infra/spy.yml": strings.NewReplacer("DIR", f.dir, "HOME", homes["shop"], "NAME", names["shop"], "OWN", names["infra"], "SERVER", fmt.Sprint(os.Getpid())).Replace(`
 - hosts: localhost

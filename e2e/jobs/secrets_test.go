@@ -189,7 +189,7 @@ jobs:
 	write(t, filepath.Join(f.project, "group_vars", "all", "vault.yml"), string(vaulted)+"\nexpected: '0'\n")
 
 	infra := []string{"infra"}
-	f.environ = []string{"WINDOW=" + variableSecret, "HOME=" + t.TempDir()} // git notes the host's key there
+	f.environ = []string{"WINDOW=" + variableSecret, "HOME=" + t.TempDir(), "PATH=" + sshForGit(t) + ":" + os.Getenv("PATH")}
 	remote := repository(t, f.project, inventory)
 	f.with = func(set *settings.Settings) {
 		set.Projects["remote"] = settings.Project{Git: remote, Key: "login"}
@@ -220,4 +220,20 @@ jobs:
 	line := strings.Split(key, "\n")[2]
 	write(t, filepath.Join(f.dir, "log"), f.log.String())
 	holds(t, f.dir, sealedSecret, variableSecret, vaultSecret, line)
+}
+
+// sshForGit returns a directory with an ssh that keeps git from noting host keys in the real
+// ~/.ssh. OpenSSH does not look at HOME.
+func sshForGit(t *testing.T) (dir string) {
+	t.Helper()
+	ssh, err := exec.LookPath("ssh")
+	if err != nil {
+		t.Skip(err)
+	}
+	dir = t.TempDir()
+	script := "#!/bin/sh\nexec " + ssh + " ${GIT_SSH_COMMAND:+-oUserKnownHostsFile=" + dir + "/known_hosts} \"$@\"\n"
+	if err := os.WriteFile(filepath.Join(dir, "ssh"), []byte(script), 0o700); err != nil {
+		t.Fatal(err)
+	}
+	return dir
 }

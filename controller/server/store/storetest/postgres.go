@@ -93,7 +93,7 @@ func (p *Postgres) create() error {
 	if err := p.run("initdb", "-D", "data", "-U", "postgres", "-E", "UTF8", "--locale=C.UTF-8", "--no-sync", "--wal-segsize=1", "--auth-local=trust", "--auth-host=scram-sha-256"); err != nil {
 		return err
 	}
-	l, err := net.Listen("tcp", "127.0.0.1:0")
+	l, err := listenLow()
 	if err != nil {
 		return err
 	}
@@ -163,4 +163,18 @@ func (p *Postgres) Resume(t testing.TB) {
 func (p *Postgres) Log() string {
 	text, _ := os.ReadFile(filepath.Join(p.dir, "log")) // there is none before the first start
 	return string(text)
+}
+
+var portsTried atomic.Int32
+
+// listenLow finds a port below those of outgoing connections and agents, which could take it
+// while PostgreSQL is stopped.
+func listenLow() (l net.Listener, err error) {
+	for range 100 {
+		port := 2000 + (os.Getpid()*13+int(portsTried.Add(1)))%6000
+		if l, err = net.Listen("tcp", fmt.Sprint("127.0.0.1:", port)); err == nil {
+			break
+		}
+	}
+	return l, err
 }
