@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"os"
+	"os/exec"
 	"strings"
 
 	"golang.org/x/sys/unix"
@@ -52,6 +53,9 @@ func CurrentLogin() Login {
 	// The Go runtime has raised our own soft limit of open files. The shell that started us
 	// has the one of the login.
 	b, err := os.ReadFile(fmt.Sprintf("/proc/%d/limits", os.Getppid()))
+	if err != nil { // hidepid hides sshd; a child gets the limit that we began with
+		b, err = exec.Command("cat", "/proc/self/limits").Output() //nolint:noctx // it ends at once
+	}
 	if err != nil {
 		b, _ = os.ReadFile("/proc/self/limits")
 	}
