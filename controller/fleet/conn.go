@@ -15,7 +15,8 @@ import (
 )
 
 const (
-	helloTimeout = 5 * time.Second
+	helloTimeout   = 5 * time.Second
+	holdWelcomeFor = time.Second // agents wait 15 s for it
 	// An Ack that no Task carried is sent alone after a while. With many hosts it takes longer
 	// until each gets its next Task.
 	minAckDelay     = time.Second
@@ -38,6 +39,8 @@ type conn struct {
 
 	ctlMu sync.Mutex // guards ctl
 	ctl   *frame.Writer
+	// heldWelcome sends a Welcome that no sub-task took along; nil: none is held.
+	heldWelcome atomic.Pointer[time.Timer]
 
 	active atomic.Int32 // sub-tasks under way
 	// suspected: somebody looks whether the agent is still there.
@@ -107,7 +110,7 @@ func (f *Fleet) handshake(ctx context.Context, quic session.Conn, suspected func
 		Compressed: quic.Peer() != nil, // not within this process
 	}
 	w.Fence, w.Revoked = f.cfg.Lease.Fence(), f.revoked
-	c.send(w)
+	c.welcome(w, suspected == nil && f.large())
 	if h.Clock != 0 {
 		f.cfg.Metrics.Skew(time.Since(time.Unix(0, h.Clock)))
 	}
@@ -116,6 +119,24 @@ func (f *Fleet) handshake(ctx context.Context, quic session.Conn, suspected func
 		return nil, errOver
 	}
 	return c, nil
+}
+
+// welcome sends Welcome. With hold it waits for the first sub-task, so that both leave in one
+// packet.
+func (c *conn) welcome(w *wire.Welcome, hold bool) {
+	if !hold {
+		c.send(w)
+		return
+	}
+	_ = c.ctl.Put(w) // a failure shows on the connection
+	c.heldWelcome.Store(time.AfterFunc(holdWelcomeFor, func() { c.send() }))
+}
+
+// releaseWelcome sends a Welcome that is held.
+func (c *conn) releaseWelcome() {
+	if timer := c.heldWelcome.Swap(nil); timer != nil && timer.Stop() {
+		c.send()
+	}
 }
 
 // versionError says that the agent speaks another protocol: it is replaced over SSH.

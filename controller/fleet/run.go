@@ -294,6 +294,7 @@ func (x *exchange) onSlot(ctx context.Context, c *conn, s *slot) (body []byte, a
 	x.ans.RoundTrips++
 	x.due = c.expect()
 	defer x.answered()
+	c.releaseWelcome()
 	if err := s.w.Flush(); err != nil {
 		return nil, false, &lostSlot{err}
 	}

@@ -53,17 +53,12 @@ func (a *Agent) ServeConn(ctx context.Context, conn session.Conn) error {
 	if session.Pooled(conn) {
 		return a.servePooled(ctx, conn)
 	}
-	s, err := conn.OpenStream(ctx)
-	if err != nil {
-		return fmt.Errorf("opening the control stream: %w", err)
-	}
-	l := &link{agent: a, conn: conn, since: time.Now(), ctl: frame.NewWriter(s), welcomed: make(chan struct{})}
-	if err := l.ctl.Send(a.hello()); err != nil {
-		return fmt.Errorf("saying hello: %w", err)
-	}
+	l := &link{agent: a, conn: conn, since: time.Now(), welcomed: make(chan struct{})}
 	defer l.slots.Wait() // running sub-tasks finish, with or without a link
-	l.refill()
-	r := frame.NewReader(s)
+	r, err := l.greet(ctx)
+	if err != nil {
+		return err
+	}
 	w, err := l.welcome(ctx, r)
 	if err != nil {
 		_ = conn.Close(session.CodeProtocol, err.Error())
@@ -98,6 +93,31 @@ func (a *Agent) ServeConn(ctx context.Context, conn session.Conn) error {
 		sess.detach(l)
 	}
 	return nil
+}
+
+// greet opens the control stream and the first slots. It writes Hello and their Pulls without a
+// pause, so that they leave in one packet.
+func (l *link) greet(ctx context.Context) (control *frame.Reader, err error) {
+	hello := l.agent.hello()
+	var streams [1 + wire.IdleSlots]session.Stream
+	for i := range streams {
+		if streams[i], err = l.conn.OpenStream(ctx); err != nil {
+			return nil, fmt.Errorf("opening the first streams: %w", err)
+		}
+	}
+	l.ctl = frame.NewWriter(streams[0])
+	if err := l.ctl.Send(hello); err != nil {
+		return nil, fmt.Errorf("saying hello: %w", err)
+	}
+	for _, s := range streams[1:] {
+		pull(s)
+	}
+	l.waiting, l.open = wire.IdleSlots, wire.IdleSlots
+	l.slots.Add(wire.IdleSlots)
+	for _, s := range streams[1:] {
+		go l.slot(s) // ends with its stream, or when enough other slots are idle
+	}
+	return frame.NewReader(streams[0]), nil
 }
 
 // greeted waits for the controller's Welcome. It reports false when the connection ended
@@ -212,7 +232,7 @@ func (l *link) refill() {
 		l.waiting++
 		l.open++
 		l.slots.Add(1)
-		go l.slot() // ends with its stream, or when enough other slots are idle
+		go l.openSlot() // ends with its stream, or when enough other slots are idle
 	}
 }
 

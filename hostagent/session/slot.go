@@ -15,11 +15,8 @@ import (
 
 func isReset(err error) bool { return errors.Is(err, session.ErrReset) }
 
-// slot opens a stream to the controller, asks for one sub-task after another, and runs
-// them. It returns when the stream ends.
-func (l *link) slot() {
-	waiting := true
-	defer func() { l.slotClosed(waiting) }()
+// openSlot opens a stream to the controller and serves it as a slot.
+func (l *link) openSlot() {
 	s, err := l.conn.OpenStream(l.conn.Context())
 	if err != nil {
 		// Streams fail before the connection's context ends. Until then refill would spin.
@@ -27,14 +24,27 @@ func (l *link) slot() {
 		case <-l.conn.Context().Done():
 		case <-time.After(reopenAfter):
 		}
+		l.slotClosed(true)
 		return
 	}
+	pull(s)
+	l.slot(s)
+}
+
+// pull sends the first Pull of a slot. After a failure, the slot's first read fails too.
+func pull(s session.Stream) {
+	if frame.NewWriter(s).Send(&wire.Pull{}) != nil {
+		s.Reset()
+	}
+}
+
+// slot runs one sub-task after another on a stream that has pulled. It returns when the
+// stream ends.
+func (l *link) slot(s session.Stream) {
+	waiting := true
+	defer func() { l.slotClosed(waiting) }()
 	r := frame.NewReader(s)
-	w := frame.NewWriter(s)
-	t := subtask.NewConversation(r.Read, w)
-	if err := t.Send(&wire.Pull{}); err != nil {
-		return
-	}
+	t := subtask.NewConversation(r.Read, frame.NewWriter(s))
 	for {
 		m, err := r.Read()
 		if !l.greeted() {
