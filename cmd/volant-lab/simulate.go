@@ -18,6 +18,7 @@ import (
 	"volant/hostagent/home"
 	"volant/hostagent/modules"
 	"volant/hostagent/sim"
+	"volant/internal/heap"
 )
 
 // Of the descriptors a process may have, each agent needs a socket and a lock, and two more
@@ -26,6 +27,9 @@ const (
 	simDescriptors = 2
 	simSpare       = 100
 )
+
+// simHugePages is from how many agents on huge pages pay.
+const simHugePages = 1000
 
 type simulateCmd struct {
 	dirFlag
@@ -86,6 +90,9 @@ func (c *simulateCmd) Run(ctx context.Context) error {
 	opt := sim.Options{Agents: here, Dir: filepath.Join(agents, strconv.Itoa(first)), Memory: c.Memory, Call: call}
 	if c.Modules {
 		opt.Runner = modules.NewRunner(modules.RunnerOptions{})
+	}
+	if here >= simHugePages {
+		heap.PreferHugePages()
 	}
 	s, err := sim.Start(opt)
 	if err != nil {

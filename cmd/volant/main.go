@@ -26,6 +26,7 @@ import (
 	"volant/controller/run"
 	"volant/controller/union"
 	"volant/controller/usererr"
+	"volant/internal/heap"
 	"volant/internal/suggest"
 	"volant/wire"
 )
@@ -196,7 +197,7 @@ func start(argv []string) int {
 		}
 		p.out.inBackground = !isTerminal(os.Stdout)
 		log.SetOutput(io.Discard) // quic-go writes there about socket buffers, of which the run warns once
-		defer collect()()
+		defer heap.Steer()()
 	}
 	switch sub {
 	case "--version", "version":

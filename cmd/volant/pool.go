@@ -10,6 +10,7 @@ import (
 
 	"volant/controller/pool"
 	"volant/controller/run"
+	"volant/internal/heap"
 )
 
 // maxPoolConfig bounds what the pool reads of its standard input.
@@ -25,6 +26,6 @@ func poolMain(ctx context.Context, p *process, args []string) error {
 	if err := json.NewDecoder(io.LimitReader(p.stdin, maxPoolConfig)).Decode(&cfg); err != nil {
 		return fmt.Errorf("reading the settings of the connection pool: %w", err)
 	}
-	defer collect()()
+	defer heap.Steer()()
 	return pool.Serve(ctx, cfg, p.getenv, func() { _, _ = fmt.Fprintln(os.Stdout) })
 }

@@ -82,6 +82,8 @@ type Fleet struct {
 	unanswered chan struct{}
 	backlog    backlog      // who waits for dials, opens and unanswered
 	hosts      atomic.Int32 // len(links)
+	// Hosts of the batch, connections made, and those of them over UDP; see prepareHeap.
+	expected, connected, called atomic.Int64
 	// shared: known_hosts and ssh_config are read once a run, not once a host
 	shared *bootstrap.Shared
 	// revoked are the keys of servers that were shut out. Every agent is told.

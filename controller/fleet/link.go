@@ -149,6 +149,9 @@ func (l *hostLink) try(a *attempt, n int, bound time.Duration) {
 	}
 	a.conn, a.err = l.build.build(ctx, n)
 	l.finish(a)
+	if a.err == nil {
+		l.f.prepareHeap(a.conn)
+	}
 }
 
 // finish takes over what an attempt gave.

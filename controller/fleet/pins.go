@@ -1,6 +1,7 @@
 package fleet
 
 import (
+	"bytes"
 	"crypto/ed25519"
 	"crypto/sha256"
 	"encoding/hex"
@@ -14,6 +15,7 @@ import (
 	"time"
 
 	"volant/bootstrap/enrol"
+	"volant/internal/fileio"
 )
 
 // pin is what is remembered of an agent: one file per (address, SSH port, user).
@@ -66,12 +68,16 @@ func (s pinStore) file(k linkKey) string {
 	return filepath.Join(s.dir, "pins", name[:min(len(name), 80)]+"-"+hex.EncodeToString(sum[:6])+".json")
 }
 
+// maxPin bounds the file of a pin, in bytes.
+const maxPin = 1 << 20
+
 // load returns the pin of k, nil when there is none that can be used.
 func (s pinStore) load(k linkKey) (*pin, error) {
 	if s.dir == "" {
 		return nil, nil
 	}
-	b, err := os.ReadFile(s.file(k))
+	var b bytes.Buffer
+	err := fileio.CopyFile(&b, s.file(k), maxPin)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, nil
 	}
@@ -79,7 +85,7 @@ func (s pinStore) load(k linkKey) (*pin, error) {
 		return nil, fmt.Errorf("reading a pin: %w", err)
 	}
 	p := new(pin)
-	if err := json.Unmarshal(b, p); err != nil {
+	if err := json.Unmarshal(b.Bytes(), p); err != nil {
 		return nil, fmt.Errorf("reading a pin: %w", err)
 	}
 	if p.Host != k.host || p.Port != k.port || p.User != k.user || len(p.Agent) != ed25519.PublicKeySize {

@@ -19,6 +19,7 @@ import (
 	"time"
 
 	"volant/bootstrap"
+	"volant/internal/heap"
 	"volant/wire/relay"
 	"volant/wire/session"
 )
@@ -47,6 +48,9 @@ const (
 	// failedFor is how long a failed login is not repeated, at most. Hosts may ban who fails often.
 	failedFor = 15 * time.Minute
 )
+
+// hugePagesFrom is from how many connections on huge pages pay.
+const hugePagesFrom = 2000
 
 // pool is the connections.
 type pool struct {
@@ -117,6 +121,9 @@ func (p *pool) add(ctx context.Context, h Host) {
 		return
 	}
 	p.entries[h.ID] = &entry{idle: h.Idle, users: 1}
+	if len(p.entries) == hugePagesFrom {
+		heap.PreferHugePages()
+	}
 	if p.queue = append(p.queue, h); p.dialers < maxDials {
 		p.dialers++
 		p.work.Go(func() { p.dialQueued(ctx) }) // ends with the queue

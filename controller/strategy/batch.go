@@ -94,6 +94,9 @@ func (b *batch) run(ctx context.Context, walk func(context.Context) (int, error)
 	if few := b.runner.opt.FewHosts; few != nil && len(b.hosts) <= fewHosts {
 		defer few()()
 	}
+	if expect := b.runner.opt.ExpectHosts; expect != nil {
+		expect(len(b.hosts))
+	}
 	b.drivers.room = b.runner.opt.WaitForRoom
 	outer := ctx
 	ctx, cancel := context.WithCancel(ctx)

@@ -38,6 +38,8 @@ type Options struct {
 	// WaitForRoom is called before the number of tasks under way grows. It may block while
 	// connections have a backlog. May be nil.
 	WaitForRoom func()
+	// ExpectHosts is told the size of each batch before it begins. It may be nil.
+	ExpectHosts func(hosts int)
 
 	// StrategyBase is the built-in strategy that one in Python derives from, "" for none.
 	// May be nil.

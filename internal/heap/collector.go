@@ -1,4 +1,5 @@
-package main
+// Package heap tunes the garbage collector and the pages of a process that works on many hosts.
+package heap
 
 import (
 	"context"
@@ -6,6 +7,7 @@ import (
 	"runtime"
 	"runtime/debug"
 	"runtime/metrics"
+	"sync"
 	"time"
 )
 
@@ -21,6 +23,10 @@ const (
 	largeHeap      = 192 << 20
 	largePercent   = 40
 	collectorLooks = 2 * time.Second
+	// While the heap grows towards an expected size, it is looked at more often. The cleanup
+	// that follows a collection comes too late in a busy process.
+	growthLooks = 50 * time.Millisecond
+	growthLasts = time.Minute
 	// Between two looks, less than quietBytes or a thirty-second of the live heap is no
 	// burst: that much is allocated to keep thousands of links alive. After a burst
 	// memory is given back to the system from worthGiving on.
@@ -33,14 +39,25 @@ type heapState struct {
 	live      uint64 // marked by the last collection
 	held      uint64 // of the heap, used or not, and not given back to the system
 	allocated uint64 // since the process began
+	roots     uint64 // stacks and global variables, of which the percentage is taken too
 }
 
-// percent is how much garbage may pile up over what lives.
-func (h heapState) percent() int {
-	if h.live > largeHeap {
-		return largePercent
+// steering is the state of Steer.
+var steering struct {
+	sync.Mutex                 // guards what follows, and the collector's percentage
+	ctx        context.Context // ends with Steer; nil: the percentage is left alone
+	expected   uint64          // see Expect
+	percent    int             // as last set
+}
+
+// percent is how much garbage may pile up over what lives, in a heap that will grow to expected.
+func (h heapState) percent(expected uint64) int {
+	live := max(h.live, smallestHeap)
+	usual := largePercent
+	if live <= largeHeap {
+		usual = 100 + int(100*collectorSlack/live)
 	}
-	return 100 + int(100*collectorSlack/max(h.live, smallestHeap))
+	return max(usual, int(100*(max(expected, live)-live)/(live+h.roots)))
 }
 
 // gives tells whether memory is to be given back: what a burst of connections
@@ -49,23 +66,57 @@ func (h heapState) gives(before heapState) bool {
 	return h.allocated-before.allocated < max(quietBytes, h.live/32) && h.held > h.live+worthGiving
 }
 
-// collect steers the garbage collector until the function it returns is called. GOGC in the
+// Steer steers the garbage collector until the function it returns is called. GOGC in the
 // environment has precedence.
-func collect() (stop func()) {
+func Steer() (stop func()) {
 	ctx, stop := context.WithCancel(context.Background())
 	if os.Getenv("GOGC") == "" {
-		debug.SetGCPercent(heapState{}.percent())
+		steering.Lock()
+		defer steering.Unlock()
+		steering.ctx, steering.expected, steering.percent = ctx, 0, heapState{}.percent(0)
+		debug.SetGCPercent(steering.percent)
 		steerAfterCollection(ctx)
 	}
 	go giveBack(ctx) // ends with ctx
 	return stop
 }
 
-// steerAfterCollection sets the collector's percentage after each collection, until ctx ends.
+// Expect tells that the heap is about to grow to size bytes. Collecting before that would cost
+// time and not lower the peak. It does nothing without Steer.
+func Expect(size uint64) {
+	steering.Lock()
+	defer steering.Unlock()
+	if steering.ctx != nil && size > 0 {
+		steering.expected = size
+		go steerGrowth(steering.ctx) // ends after growthLasts
+	}
+}
+
+func steerGrowth(ctx context.Context) {
+	for end := time.Now().Add(growthLasts); ctx.Err() == nil && time.Now().Before(end); time.Sleep(growthLooks) {
+		steer(ctx)
+	}
+	steering.Lock()
+	steering.expected = 0
+	steering.Unlock()
+	steer(ctx)
+}
+
+// steer sets the collector's percentage for the heap as it is now, unless ctx has ended.
+func steer(ctx context.Context) {
+	steering.Lock()
+	defer steering.Unlock()
+	if p := readHeap().percent(steering.expected); p != steering.percent && ctx.Err() == nil { // setting it stops all goroutines
+		steering.percent = p
+		debug.SetGCPercent(p)
+	}
+}
+
+// steerAfterCollection calls steer after each collection, until ctx ends.
 func steerAfterCollection(ctx context.Context) {
 	runtime.AddCleanup(new(*byte), func(ctx context.Context) {
 		if ctx.Err() == nil {
-			debug.SetGCPercent(readHeap().percent())
+			steer(ctx)
 			steerAfterCollection(ctx)
 		}
 	}, ctx)
@@ -99,8 +150,10 @@ func readHeap() heapState {
 		{Name: "/memory/classes/heap/unused:bytes"},
 		{Name: "/memory/classes/heap/free:bytes"},
 		{Name: "/gc/heap/allocs:bytes"},
+		{Name: "/gc/scan/stack:bytes"},
+		{Name: "/gc/scan/globals:bytes"},
 	}
 	metrics.Read(s)
 	n := func(i int) uint64 { return s[i].Value.Uint64() }
-	return heapState{live: n(0), held: n(1) + n(2) + n(3), allocated: n(4)}
+	return heapState{live: n(0), held: n(1) + n(2) + n(3), allocated: n(4), roots: n(5) + n(6)}
 }

@@ -1,0 +1,28 @@
+package fleet
+
+import "volant/internal/heap"
+
+const (
+	// manyLinks is from how many links on it pays to prepare the heap for the rest.
+	manyLinks = 500
+	// heapPerLink is the heap that a QUIC link takes in the end, with its share of garbage.
+	heapPerLink = 56 << 10
+)
+
+// Expect tells how many hosts are about to be worked on.
+func (f *Fleet) Expect(hosts int) { f.expected.Store(int64(hosts)) }
+
+// prepareHeap counts a new connection. The first ones tell which share of the hosts needs a
+// QUIC link of its own: those of the pool and the relay do not.
+func (f *Fleet) prepareHeap(c *conn) {
+	if c.udp != nil {
+		f.called.Add(1)
+	}
+	if f.connected.Add(1) != manyLinks {
+		return
+	}
+	if links := f.expected.Load() * f.called.Load() / manyLinks; links >= 4*manyLinks {
+		heap.PreferHugePages()
+		heap.Expect(uint64(links * heapPerLink))
+	}
+}

@@ -1,0 +1,74 @@
+package heap
+
+import (
+	"bytes"
+	"math"
+	"os"
+	"runtime/debug"
+	"strings"
+	"sync"
+	"unsafe"
+
+	"golang.org/x/sys/unix"
+)
+
+// hugeRange is how much address space is marked for huge pages. Only what gets used takes memory.
+const hugeRange = 2 << 30
+
+var hugeOnce sync.Once
+
+// PreferHugePages lets the heap grow into huge pages where the kernel gives them only on request.
+// The state of thousands of links is spread over more small pages than a processor's TLB holds.
+// The first call costs a collection; later ones do nothing.
+func PreferHugePages() {
+	hugeOnce.Do(func() {
+		size := reservable()
+		if size == 0 || !hugeOnRequest() {
+			return
+		}
+		steering.Lock()
+		defer steering.Unlock()
+		defer debug.SetGCPercent(debug.SetGCPercent(-1))
+		markHuge(size)
+		debug.FreeOSMemory()
+	})
+}
+
+// markHuge allocates a block and marks its addresses. Go has no setting for huge pages, but
+// it uses these addresses again once the block is collected.
+//
+//go:noinline
+func markHuge(size int) {
+	var block strings.Builder // unlike make, it never writes to what it allocates
+	block.Grow(size)
+	block.WriteByte(0)
+	_ = unix.Madvise(unsafe.Slice(unsafe.StringData(block.String()), size), unix.MADV_HUGEPAGE) // without it, only slower
+}
+
+// hugeOnRequest reports whether the kernel wants to be asked, and GODEBUG does not forbid it.
+func hugeOnRequest() bool {
+	const dir = "/sys/kernel/mm/transparent_hugepage/"
+	mode, _ := os.ReadFile(dir + "enabled")
+	size, _ := os.ReadFile(dir + "hpage_pmd_size") // 512 MiB on some arm64 kernels
+	return bytes.Contains(mode, []byte("[madvise]")) && string(size) == "2097152\n" && !strings.Contains(os.Getenv("GODEBUG"), "disablethp=1")
+}
+
+// reservable is how much address space can be taken safely. It is 0 where unused addresses
+// count against a limit, since Go ends a process that cannot allocate.
+func reservable() int {
+	const strict = "2\n"
+	if mode, err := os.ReadFile("/proc/sys/vm/overcommit_memory"); err != nil || string(mode) == strict {
+		return 0
+	}
+	for _, resource := range []int{unix.RLIMIT_AS, unix.RLIMIT_DATA} {
+		var limit unix.Rlimit
+		if unix.Getrlimit(resource, &limit) != nil || limit.Cur != unix.RLIM_INFINITY {
+			return 0
+		}
+	}
+	var system unix.Sysinfo_t
+	if unix.Sysinfo(&system) != nil || debug.SetMemoryLimit(-1) != math.MaxInt64 {
+		return 0
+	}
+	return int(min(hugeRange, system.Totalram*uint64(system.Unit)/4))
+}
