@@ -21,6 +21,9 @@ type Hello struct {
 	Pooling    bool   `cbor:"17,keyasint,omitempty"` // it accepts pooled connections
 }
 
+// MaxKeepBecome bounds Welcome.KeepBecome, in seconds.
+const MaxKeepBecome = 3600
+
 // Welcome answers Hello and binds the link to a session.
 type Welcome struct {
 	Version    uint32 `cbor:"1,keyasint"` // the version to speak from here on
@@ -31,6 +34,7 @@ type Welcome struct {
 	MaxResult  uint64 `cbor:"6,keyasint,omitempty"` // bytes of one result; 0 is the default
 	MaxFile    uint64 `cbor:"7,keyasint,omitempty"` // bytes of one staged file; 0 is no limit
 	Compressed bool   `cbor:"8,keyasint,omitempty"` // results may be compressed
+	KeepBecome uint32 `cbor:"9,keyasint,omitempty"` // seconds for which a worker that needed a password may serve later sessions
 
 	// Only runs of servers that share a fleet have these.
 	Fence   *Fence   `cbor:"20,keyasint,omitempty"`

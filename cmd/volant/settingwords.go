@@ -12,6 +12,7 @@ var wordsOf = map[string]settingWords{
 	"VOLANT_AGENT_LISTEN":      {"10.0.0.7", ""},
 	"VOLANT_AGENT_PORT":        {"24000", ""},
 	"VOLANT_AGENT_UPGRADE":     {"manual", ""},
+	"VOLANT_KEEP_BECOME":       {"15m", ""},
 	"VOLANT_KEEP_CONNECTIONS":  {"15m", ""},
 	"VOLANT_REACH":             {"any", ""},
 	"VOLANT_ANSIBLE_CORE":      {"/opt/ansible", ""},

@@ -107,6 +107,7 @@ func (f *Fleet) handshake(ctx context.Context, quic session.Conn, suspected func
 	w := &wire.Welcome{
 		Version: min(h.Version, wire.Version), Controller: f.cfg.Name, Run: f.run, SessionKey: f.key[:],
 		Clock: time.Now().UnixNano(), MaxResult: f.cfg.MaxResult, MaxFile: f.cfg.MaxFile,
+		KeepBecome: uint32(f.cfg.KeepBecome / time.Second),
 		Compressed: quic.Peer() != nil, // not within this process
 	}
 	w.Fence, w.Revoked = f.cfg.Lease.Fence(), f.revoked

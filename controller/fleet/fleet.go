@@ -50,6 +50,8 @@ type Config struct {
 	SessionKey []byte
 	// Lease ties the run to one of several servers; nil for other runs.
 	Lease *lease.Lease
+	// KeepBecome is how long a worker that needed a password may serve later runs.
+	KeepBecome time.Duration
 	// Pooling keeps connections between runs; nil: none are kept or used.
 	Pooling *Pooling
 	// Dial logs in over SSH; nil: bootstrap.Dial.

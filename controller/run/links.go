@@ -52,6 +52,9 @@ func (p *Project) connect(dir string, j *Journal) (*links, error) {
 	if cfg.Pooling, err = p.pooling(); err != nil {
 		return nil, err
 	}
+	if cfg.KeepBecome, err = parseKeepBecome(p.Config.String("VOLANT_KEEP_BECOME")); err != nil {
+		return nil, err
+	}
 	if j.header != nil {
 		cfg.Run, cfg.SessionKey = j.header.Run, j.header.SessionKey
 	}

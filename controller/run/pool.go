@@ -20,6 +20,7 @@ import (
 	"volant/controller/usererr"
 	"volant/internal/lazyregexp"
 	"volant/internal/py/value"
+	"volant/wire"
 )
 
 const (
@@ -46,6 +47,15 @@ func (p *Project) pooling() (*fleet.Pooling, error) {
 		}
 		return autoIdle(ssh, hosts, by == "schedule")
 	}}, nil
+}
+
+// parseKeepBecome reads the setting keep_become.
+func parseKeepBecome(text string) (time.Duration, error) {
+	keep, err := parseIdle(text)
+	if err != nil || keep > wire.MaxKeepBecome*time.Second {
+		return 0, usererr.New(usererr.Options, value.Pos{}, "keep_become is %q. It must be no, or a time such as 15m, up to 1h.", text)
+	}
+	return keep, nil
 }
 
 // parseIdle reads "no", seconds, or a time with units.

@@ -126,6 +126,7 @@ func (a *Agent) session(key sessionKey, w *wire.Welcome, l *link) (*agentSession
 		}
 		s.exec.LimitFiles(int64(min(w.MaxFile, wire.MaxBlob)))
 		s.fence = w.Fence
+		s.client = workers.Client{Controller: key.controller, Session: key.String(), Keep: time.Duration(min(w.KeepBecome, wire.MaxKeepBecome)) * time.Second}
 		a.sessions[key] = s
 	}
 	if a.freeMemory != nil {

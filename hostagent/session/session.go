@@ -43,6 +43,7 @@ type agentSession struct {
 	cancel context.CancelCauseFunc
 
 	journal *journal.Journal
+	client  workers.Client
 	fence   *wire.Fence // nil: the run has no lease
 
 	mu             sync.Mutex // guards what follows
@@ -235,7 +236,7 @@ func (s *agentSession) run(t *subtask.Conversation, task *wire.Task, watch conte
 // encoded it, nil where none did; out then lacks the result.
 func (s *agentSession) execute(ctx context.Context, t *subtask.Conversation, task *wire.Task, h subtask.Hooks) (out *wire.Outcome, body []byte) {
 	if task.Become != nil {
-		return s.agent.workers.Execute(ctx, workers.Client{Controller: s.key.controller, Session: s.key.String()}, t, task, h)
+		return s.agent.workers.Execute(ctx, s.client, t, task, h)
 	}
 	return s.exec.Execute(ctx, t, task, h), nil
 }

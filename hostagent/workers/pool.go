@@ -6,6 +6,7 @@ package workers
 
 import (
 	"context"
+	"crypto/rand"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -34,38 +35,6 @@ const (
 	stderrInText     = 1000             // bytes of a worker's standard error in an error message
 )
 
-// workerKey tells which sub-tasks may share a worker: those of one controller that become
-// the same user in the same way. A worker that was started with a password serves only the
-// session that gave it.
-type workerKey struct {
-	controller string
-	session    string // empty when no password was needed
-	become     string
-}
-
-// Client names the controller and the session that a sub-task belongs to.
-type Client struct {
-	Controller string // its key; empty for a local session
-	Session    string // its name
-}
-
-func keyOf(o Client, b *wire.Become) workerKey {
-	flags := "-"
-	if b.Flags != nil {
-		flags = "+" + *b.Flags
-	}
-	k := workerKey{controller: o.Controller, become: strings.Join(
-		append([]string{b.Method, b.User, b.Exe, flags, b.Chdir, fmt.Sprint(b.Wrap)}, b.Prompts...), "\x00")}
-	if b.Plugin != nil {
-		k.become += "\x00" + b.Plugin.Line
-	}
-	if b.Password != "" {
-		k.session = o.Session
-		k.become += "\x00" + b.Password // in memory only; another password is another worker
-	}
-	return k
-}
-
 // worker is a process of another user. It runs one sub-task at a time.
 type worker struct {
 	key  workerKey
@@ -76,7 +45,16 @@ type worker struct {
 	idle *time.Timer
 	// rules identifies the system's settings when the worker started. Workers of older
 	// settings are replaced: they have the groups, umask, limits and environment of then.
-	rules ruleStamp
+	rules   ruleStamp
+	started time.Time
+}
+
+// idleFor is how long the worker may wait for work from now on.
+func (w *worker) idleFor() time.Duration {
+	if w.key.keep == 0 {
+		return workerIdle
+	}
+	return w.key.keep - time.Since(w.started)
 }
 
 func (w *worker) send(ms ...wire.Message) error {
@@ -98,6 +76,7 @@ type Config struct {
 type Pool struct {
 	cfg      Config
 	rules    *rules     // what sessions are made from
+	salt     string     // of the passwords in keys
 	becomeMu sync.Mutex // guards the record in the home
 
 	mu    sync.Mutex // guards what follows
@@ -107,18 +86,18 @@ type Pool struct {
 
 // NewPool makes an empty pool. CloseAll ends its workers.
 func NewPool(cfg Config) *Pool {
-	return &Pool{cfg: cfg, rules: newRules(sessionRules), warm: map[workerKey][]*worker{}}
+	return &Pool{cfg: cfg, salt: rand.Text(), rules: newRules(sessionRules), warm: map[workerKey][]*worker{}}
 }
 
 // get returns an idle worker or starts one.
 func (p *Pool) get(ctx context.Context, o Client, b *wire.Become) (*worker, error) {
-	key := keyOf(o, b)
+	key := p.keyOf(o, b)
 	p.mu.Lock()
 	for n := len(p.warm[key]); n > 0; n = len(p.warm[key]) {
 		w := p.warm[key][n-1]
 		p.warm[key] = p.warm[key][:n-1]
 		if w.idle.Stop() {
-			if !p.rules.same(w.rules) {
+			if !p.rules.same(w.rules) || w.idleFor() <= 0 {
 				p.count--
 				go w.proc.Close() //nolint:errcheck // ends with the process, which is bounded
 				continue
@@ -159,7 +138,7 @@ func (p *Pool) start(ctx context.Context, key workerKey, b *wire.Become, made ru
 		cfg.Args = []string{"worker"}
 	}
 	cfg.Args = append(slices.Clone(cfg.Args), idle.WorkerFlag)
-	if b.Password != "" && !cfg.Local {
+	if key.session != "" && !cfg.Local {
 		cfg.Args = append(cfg.Args, "--one-run")
 	}
 	if login := p.cfg.Login(); cfg.Env == nil {
@@ -173,7 +152,7 @@ func (p *Pool) start(ctx context.Context, key workerKey, b *wire.Become, made ru
 		return nil, err
 	}
 	p.recordBecome(b)
-	w := &worker{key: key, rules: made, proc: proc, r: frame.NewReader(proc), w: frame.NewWriter(proc)}
+	w := &worker{key: key, rules: made, started: time.Now(), proc: proc, r: frame.NewReader(proc), w: frame.NewWriter(proc)}
 	hello := time.AfterFunc(workerHello, func() { _ = proc.Close() })
 	m, err := w.r.Read()
 	if !hello.Stop() || err != nil {
@@ -219,7 +198,7 @@ func exitMessage(proc become.Worker, err error) string {
 func (p *Pool) put(w *worker) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	w.idle = time.AfterFunc(workerIdle, func() { p.retire(w) })
+	w.idle = time.AfterFunc(w.idleFor(), func() { p.retire(w) })
 	p.warm[w.key] = append(p.warm[w.key], w)
 }
 

@@ -332,6 +332,7 @@ func TestWorkersOfOthers(t *testing.T) {
 	session := func(controller string, run byte) Client {
 		return Client{Controller: controller, Session: controller + string(run)}
 	}
+	keyOf := NewPool(Config{}).keyOf
 	mine := keyOf(session("a", 1), &wire.Become{User: "u"})
 	hush := keyOf(session("a", 1), &wire.Become{User: "u", Password: "hush"})
 	for name, test := range map[string]struct {

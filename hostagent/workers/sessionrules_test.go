@@ -16,6 +16,29 @@ import (
 	"volant/wire/frame"
 )
 
+// countingPool has workers that answer every sub-task, and counts their starts.
+func countingPool(started *int) *Pool {
+	return NewPool(Config{
+		Runner: finding{}, Login: func() home.Login { return home.Login{} },
+		Start: func(context.Context, become.Config, become.Params) (become.Worker, error) {
+			*started++
+			h := newHostile()
+			go func() { // ends with Close
+				in, out := frame.NewReader(h.hears), frame.NewWriter(h.says)
+				_ = out.Send(&wire.Worker{Version: wire.Version})
+				for {
+					if _, err := in.Read(); err != nil {
+						return
+					}
+					body, _ := frame.Marshal(&wire.Outcome{})
+					_ = out.Send(&wire.Result{Data: body})
+				}
+			}()
+			return h, nil
+		},
+	})
+}
+
 // TestWorkersOfOldRules: a worker is a session of its user, and has what one is
 // made from as it was when it started. A sub-task runs in a session that is made
 // from what there is now, as with sudo for each task.
@@ -33,25 +56,7 @@ func TestWorkersOfOldRules(t *testing.T) {
 		t.Fatal(err)
 	}
 	started := 0
-	p := NewPool(Config{
-		Runner: finding{}, Login: func() home.Login { return home.Login{} },
-		Start: func(context.Context, become.Config, become.Params) (become.Worker, error) {
-			started++
-			h := newHostile()
-			go func() { // ends with Close
-				in, out := frame.NewReader(h.hears), frame.NewWriter(h.says)
-				_ = out.Send(&wire.Worker{Version: wire.Version})
-				for {
-					if _, err := in.Read(); err != nil {
-						return
-					}
-					body, _ := frame.Marshal(&wire.Outcome{})
-					_ = out.Send(&wire.Result{Data: body})
-				}
-			}()
-			return h, nil
-		},
-	})
+	p := countingPool(&started)
 	defer p.CloseAll()
 	p.rules = newRules([]string{defs, filepath.Join(dir, "environment"), rules + "/"})
 	for _, step := range []struct {

@@ -1,0 +1,35 @@
+package e2e
+
+import (
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+)
+
+// TestKeepBecome: with keep_become, a later run uses the same session of the real sudo, but only
+// while its password is right.
+func TestKeepBecome(t *testing.T) {
+	l := newLab(t, "systemd", "1")
+	// session returns output that is new with each call of sudo.
+	session := func(keep string, wantCode int, args ...string) string {
+		t.Helper()
+		args = append([]string{"adhoc", "all", "-i", filepath.Join(l.dir, "inventory-ops.ini"), "-b", "-a", "printenv SUDO_COMMAND"}, args...)
+		out, code := l.runEnv(append(l.env, "VOLANT_KEEP_BECOME="+keep), time.Minute, "volant", args...)
+		l.want(out, code, wantCode)
+		_, mark, _ := strings.Cut(out, "BECOME-SUCCESS-")
+		mark, _, _ = strings.Cut(mark, " ")
+		return mark
+	}
+	if first := session("no", 0); first == session("no", 0) {
+		t.Errorf("the session %q outlived its run", first)
+	}
+	if first := session("5m", 0); first != session("5m", 0) {
+		t.Errorf("the session %q was not kept", first)
+	}
+	session("2h", 1)
+	session("5m", 2, "-e", "ansible_become_password=wrong")
+	out, code := l.exec("h1", "echo ops:another | chpasswd")
+	l.want(out, code, 0)
+	session("5m", 2)
+}

@@ -1,0 +1,54 @@
+package workers
+
+import (
+	"io"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"volant/hostagent/subtask"
+	"volant/wire"
+	"volant/wire/frame"
+)
+
+// TestKeptPassword: which later run gets the worker that an earlier one opened with a password.
+func TestKeptPassword(t *testing.T) {
+	const keep = 20 * time.Second // less than directoryAge
+	synctest.Test(t, func(t *testing.T) {
+		started := 0
+		p := countingPool(&started)
+		p.rules = newRules(nil)
+		defer p.CloseAll()
+		for _, run := range []struct {
+			name, controller, password string
+			keep, after                time.Duration
+			starts                     int
+		}{
+			{"by default", "a", "secret", 0, 0, 1},
+			{"by default, again", "a", "secret", 0, 0, 1},
+			{"the first that keeps", "a", "secret", keep, 0, 1},
+			{"the same", "a", "secret", keep, 0, 0},
+			{"another password", "a", "Secret", keep, 0, 1},
+			{"no password", "a", "", keep, 0, 1},
+			{"another controller", "b", "secret", keep, 0, 1},
+			{"one that does not keep", "a", "secret", 0, 0, 1},
+			{"a shorter time", "a", "secret", keep / 2, 0, 1},
+			{"just in time", "a", "secret", keep, keep - time.Second, 0},
+			{"too late", "a", "secret", keep, time.Second, 1},
+		} {
+			time.Sleep(run.after)
+			started = 0
+			out, _ := p.Execute(t.Context(), Client{run.controller, run.name, run.keep}, subtask.NewConversation(nil, frame.NewWriter(io.Discard)),
+				&wire.Task{Module: "ping", Become: &wire.Become{Password: run.password}}, subtask.Hooks{Started: func() error { return nil }})
+			p.CloseSession(run.name)
+			if out.Fault != nil || started != run.starts {
+				t.Errorf("%s: %d workers started, fault %v", run.name, started, out.Fault)
+			}
+		}
+		time.Sleep(keep)
+		synctest.Wait()
+		if p.count != 1 {
+			t.Errorf("%d workers are left, want only the one without a password", p.count)
+		}
+	})
+}
