@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"syscall"
 
 	"volant/hostagent/python"
@@ -126,21 +127,26 @@ type call struct {
 	params *value.Dict
 }
 
-// native makes a Module of a function over an argument struct.
-func native[A any](run func(context.Context, *call, *A) (Result, error), rules ...rule) Module {
-	var zero A
-	spec := argspec.Reflect(zero)
+// specOf returns the options of an argument struct, and which of their names take secrets.
+func specOf(args any, rules []rule) (spec *argspec.Spec, secret map[string]bool) {
+	spec, secret = argspec.Reflect(args), map[string]bool{}
 	for _, r := range rules {
 		r(spec)
 	}
-	secret := map[string]bool{}
 	for _, o := range spec.Options {
 		secret[o.Name] = o.NoLog
 		for _, name := range o.Aliases {
 			secret[name] = o.NoLog
 		}
 	}
+	return spec, secret
+}
+
+// native makes a Module of a function over an argument struct.
+func native[A any](run func(context.Context, *call, *A) (Result, error), rules ...rule) Module {
+	specOnce := sync.OnceValues(func() (*argspec.Spec, map[string]bool) { return specOf(*new(A), rules) })
 	return func(ctx context.Context, env *Env, args *value.Dict) (Result, error) {
+		spec, secret := specOnce()
 		checked := argspec.ValidateIn(env.args(), spec, args)
 		c := &call{Env: env, params: checked.Params}
 		env.warnings = append(env.warnings, checked.Warnings...)
