@@ -115,6 +115,10 @@ dist-test: dist ## the packages on new systemd hosts: installed, used, upgraded 
 bench: build reference ## volant beside ansible-core with pipelining on two systemd hosts (root)
 	@scripts/bench.sh
 
+.PHONY: bench-all
+bench-all: ## bench, bench-links, bench-language, loops and small files, one after the other (root, an hour; BEFORE=path/volant)
+	@ONLY='loop|small' $(MAKE) -j1 --keep-going bench bench-links bench-language bench-data
+
 bench-data: build reference ## large directories and files beside ansible-core on a systemd host (root; FILES=n SCALE=x ONLY=regexp)
 	@scripts/bench-data.sh
 

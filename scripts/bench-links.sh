@@ -9,6 +9,8 @@
 #   kept connections                    the next run, with keep_connections
 #   cold bootstrap of 100 hosts         the process lab: SSH, upload, enrolment, ping
 #   hosts that only SSH reaches         the same lab: logins of the next run; a host takes 35 MB of memory
+#   floors                              QUIC alone on as many links; only unpacking as many agents
+# BEFORE=path/volant also connects and installs with an earlier build. Both builds call the same simulated agents.
 # SIZES="1000 10000" COLD=100 THROUGH_SSH=100 choose how much. The last line says "bench-links: ok" or what fell short.
 set -euo pipefail
 bin=${VOLANT_BIN:-$PWD/bin}
@@ -61,7 +63,20 @@ fell() { short="$short; $1"; tail -n 5 "$work/out" || true; }
 
 ok_hosts() { grep -cE '^[a-z0-9]+ +: ok=1 ' "$work/out" || true; }
 
+# hold_links NAME PROGRAM: starts a run that keeps its $n links, and says when all have answered. Its pid is in $hold.
+hold_links() {
+  local begin
+  : > "$work/hold.log"
+  "$2" playbook -i "$work/sim$n/inventory.ini" "$work/hold.yml" > "$work/hold.log" 2>&1 &
+  hold=$! begin=$(date +%s%3N)
+  for _ in $(seq 1200); do grep -q '"msg": "held"' "$work/hold.log" && break; kill -0 $hold 2>/dev/null || break; sleep 0.1; done
+  printf '%-44s %7d ms\n' "$1" $(($(date +%s%3N) - begin))
+  [ "$(grep -c '^ok: ' "$work/hold.log")" = $((n + 1)) ] || short="$short; $1"
+}
+
 for n in $sizes; do
+  go test ./wire/session -run '^$' -bench BareLinks -benchtime "${n}x" > "$work/out" || fell "floor $n"
+  sed -n 's/^BenchmarkBareLinks[-0-9]*/floor, QUIC alone:/p' "$work/out" | tr -s ' \t' ' '
   "$bin/volant-lab" simulate --agents "$n" --memory --dir "$work/sim$n" > "$work/sim.log" 2>&1 &
   sim=$!
   until grep -q simulated "$work/sim.log"; do
@@ -72,10 +87,11 @@ for n in $sizes; do
   timed "warm connect of $n agents and a ping each" "$bin/volant" playbook -i "$work/sim$n/inventory.ini" "$work/ping.yml" || fell "connect $n"
   [ "$(ok_hosts)" = "$n" ] || fell "only $(ok_hosts) of $n answered"
 
-  "$bin/volant" playbook -i "$work/sim$n/inventory.ini" "$work/hold.yml" > "$work/hold.log" 2>&1 &
-  hold=$! begin=$(date +%s%3N)
-  for _ in $(seq 1200); do grep -q '"msg": "held"' "$work/hold.log" && break; kill -0 $hold 2>/dev/null || break; sleep 0.1; done
-  printf '%-44s %7d ms\n' "until all $n have answered" $(($(date +%s%3N) - begin))
+  if [ -n "${BEFORE:-}" ]; then
+    timed "the same with the earlier build" "$BEFORE" playbook -i "$work/sim$n/inventory.ini" "$work/ping.yml" || echo "it failed: $(ok_hosts) answered"
+    sleep $((n / 250)) # until the links that it did not close have timed out
+  fi
+  hold_links "until all $n have answered" "$bin/volant"
   sleep 10 # what connecting needed is given back once that is over
   rss=$(awk '/VmRSS/{print $2}' "/proc/$hold/status"); fds=$(ls "/proc/$hold/fd" | wc -l)
   a=$(awk '{print $14+$15}' "/proc/$hold/stat"); sleep 10; b=$(awk '{print $14+$15}' "/proc/$hold/stat")
@@ -89,6 +105,8 @@ for n in $sizes; do
   sleep $((2 + n / 300)) # the pool connects
   timed "the next run, with kept connections" "$bin/volant" playbook -i "$work/sim$n/inventory.ini" "$work/ping.yml" || fell "kept $n"
   [ "$(ok_hosts)" = "$n" ] || fell "only $(ok_hosts) of $n over kept connections"
+  hold_links "the same, until all have answered" "$bin/volant"
+  kill -9 $hold; wait $hold 2>/dev/null || true
   rm "$VOLANT_STATE_DIR"/pool*.sock # ends the pool
   kill "$sim"; wait "$sim" 2>/dev/null || true; sim=
 done
@@ -100,6 +118,17 @@ if [ "$cold" -gt 0 ]; then
   [ "$(ok_hosts)" = "$cold" ] || fell "only $(ok_hosts) of $cold were installed"
   timed "the same again, agents resident" "$bin/volant" playbook -i "$work/cold/inventory.ini" "$work/ping.yml" || fell "warm"
   "$bin/volant-lab" down --dir "$work/cold" > /dev/null
+  if [ -n "${BEFORE:-}" ]; then
+    "$bin/volant-lab" process up --hosts "$cold" --dir "$work/cold" > /dev/null
+    VOLANT_STATE_DIR="$work/beforestate" timed "cold bootstrap with the earlier build" "$BEFORE" playbook -i "$work/cold/inventory.ini" "$work/ping.yml" || echo "it failed"
+    "$bin/volant-lab" down --dir "$work/cold" > /dev/null
+  fi
+  if command -v zstd > /dev/null; then
+    zstd -q "$bin/volant-agent" -o "$work/agent.zst"
+    seq -f "$work/unpacked%g" "$cold" > "$work/names"
+    timed "floor: only unpacking $cold agents" xargs -a "$work/names" -n 1 -P "$(nproc)" zstd -qd "$work/agent.zst" -o || fell "unpacking"
+    rm -f "$work"/unpacked*
+  fi
 fi
 
 if [ "$through" -gt 0 ]; then

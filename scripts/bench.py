@@ -136,7 +136,8 @@ def ordinary() -> None:
     """The roles on one host where sudo wants a password, and where only SSH reaches the agent."""
     rows = []
     for name, inventory, env in (('UDP, no password', 'inventory.ini', {}), ('sudo wants a password', 'inventory-ops.ini', {}),
-                                       ('only SSH', 'inventory.ini', {'VOLANT_AGENT_LISTEN': 'none'})):
+                                 ('the same with keep_become', 'inventory-ops.ini', {'VOLANT_KEEP_BECOME': '5m'}),
+                                 ('only SSH', 'inventory.ini', {'VOLANT_AGENT_LISTEN': 'none'})):
         hosts = ['-i', os.path.join(LAB.dir, inventory)]
         times = []
         for _unused in range(3 + 3 * RUNS):
@@ -228,6 +229,10 @@ def community():
     volant(LAB, 'bench/community.yml')
     results = compare('community', LAB, 'bench/community.yml', '--only', 'volant,pipelining,mitogen')
     at_least('community', results, {'pipelining': 60, 'Mitogen': 30})
+    pings = play('python-pings', ['ping:'] * 50, '  become: true\n')
+    floor = statistics.median([volant(LAB, pings, env={'VOLANT_NATIVE_MODULES': 'false'})[0] for _unused in range(3 + RUNS)][3:])
+    table('as many tasks of a Python module that does nothing', ['median s'], [[floor]])
+    RESULTS['python_pings'] = floor
 
 
 def before() -> None:
@@ -328,6 +333,11 @@ def round_trip() -> float:
     return doc['hosts']['h1']['wire'] * 1000 / sum(t['round_trips'] for t in doc['tasks'])
 
 
+def facts_time(doc: dict) -> float:
+    """Mean milliseconds that a host of a profiled run took for its facts."""
+    return sum(t['seconds']['host'] for t in doc['tasks'] if t['name'] == 'Gathering Facts') * 1000 / len(doc['hosts'])
+
+
 def budget():
     """DESIGN's budget, step by step: the converged play, the fastest of ten runs of each step."""
     runs = [profile(LAB, PLAYBOOK) for _unused in range(10)]
@@ -343,7 +353,8 @@ def budget():
     least('compile', lambda w, c, d: d['compile'] * 1000)
     for phase in ('union', 'connect'):
         least(phase, lambda w, c, d, p=phase: sum(h[p] for h in d['hosts'].values()) * 1000 / hosts)
-    least('facts', lambda w, c, d: sum(t['seconds']['host'] for t in d['tasks'] if t['name'] == 'Gathering Facts') * 1000 / hosts)
+    least('facts', lambda w, c, d: facts_time(d))
+    steps['facts, one host alone'] = min(facts_time(profile(LAB, PLAYBOOK, '--limit', 'h1')[2]) for _unused in range(10))
     least('prepare and render', lambda w, c, d: sum(h['render'] + h['queue'] for h in d['hosts'].values()) * 1000 / count)
     steps['wire'] = min(round_trip() for _unused in range(10))
     least('host', lambda w, c, d: sum(h['host'] for h in d['hosts'].values()) * 1000 / hosts)
@@ -355,7 +366,8 @@ def budget():
     rows = []
     for name, unit, allowed, floor in (
             ('load', 'ms a run', 30, 'process start 3'), ('compile', 'ms a run', 5, ''), ('union', 'ms a host', 5, 'cached 0'),
-            ('connect', 'ms a host', 10, 'handshake 1.5'), ('facts', 'ms a host', 5, ''), ('prepare and render', 'ms a task and host', 0.15, 'expression 0.00025'),
+            ('connect', 'ms a host', 10, 'handshake 1.5'), ('facts', 'ms a host', 5, ''), ('facts, one host alone', 'ms', 5, ''),
+            ('prepare and render', 'ms a task and host', 0.15, 'expression 0.00025'),
             ('wire', 'ms a round trip', 0.5, 'exchange 0.085'), ('host', 'ms a host', 20, ''), ('barrier', 'ms a task and host', 1, ''),
             ('exit', 'ms a run', 10, ''), ('whole run', 'ms', 150, ''), ('controller CPU', 'ms a run', 100, ''), ('syntax check', 'ms', 30, '')):
         rows.append([name, steps[name], unit, within('budget, ' + name, steps[name], allowed, 'ms'), floor])

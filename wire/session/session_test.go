@@ -19,7 +19,7 @@ func TestMain(m *testing.M) {
 	leaktest.Main(m)
 }
 
-func identity(t *testing.T) *Identity {
+func identity(t testing.TB) *Identity {
 	t.Helper()
 	_, key, err := ed25519.GenerateKey(nil)
 	if err != nil {
@@ -32,7 +32,7 @@ func identity(t *testing.T) *Identity {
 	return id
 }
 
-func endpoint(t *testing.T, id *Identity) *Endpoint {
+func endpoint(t testing.TB, id *Identity) *Endpoint {
 	t.Helper()
 	udp, err := net.ListenUDP("udp4", &net.UDPAddr{IP: net.IPv4(127, 0, 0, 1)})
 	if err != nil {
