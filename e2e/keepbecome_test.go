@@ -8,7 +8,7 @@ import (
 )
 
 // TestKeepBecome: with keep_become, a later run uses the same session of the real sudo, but only
-// while its password is right.
+// while its password is right and the rules allow it.
 func TestKeepBecome(t *testing.T) {
 	l := newLab(t, "systemd", "1")
 	// session returns output that is new with each call of sudo.
@@ -29,7 +29,20 @@ func TestKeepBecome(t *testing.T) {
 	}
 	session("2h", 1)
 	session("5m", 2, "-e", "ansible_become_password=wrong")
-	out, code := l.exec("h1", "echo ops:another | chpasswd")
-	l.want(out, code, 0)
-	session("5m", 2)
+	for _, step := range []struct {
+		command  string
+		wantCode int
+	}{
+		{"chmod 750 /etc/sudoers.d; touch /opt/rules; echo '@include /opt/rules' > /etc/sudoers.d/zz", 0},
+		{"echo 'ops ALL=(ALL) !ALL' > /opt/rules", 2},
+		{": > /opt/rules", 0},
+		{"echo 'ops ALL=(ALL) !ALL' > /etc/sudoers.d/zz", 2},
+		{": > /etc/sudoers.d/zz", 0},
+		{"echo ops:another | chpasswd", 2},
+	} {
+		t.Log(step.command)
+		out, code := l.exec("h1", step.command)
+		l.want(out, code, 0)
+		session("5m", step.wantCode)
+	}
 }

@@ -2,6 +2,7 @@ package fleet
 
 import (
 	"bytes"
+	"errors"
 	"io"
 	"testing"
 	"testing/synctest"
@@ -28,7 +29,7 @@ func TestHeldWelcome(t *testing.T) {
 				return frame.NewReader(&sent).Read()
 			}
 			c.welcome(&wire.Welcome{}, true)
-			if m, err := read(); err != io.EOF {
+			if m, err := read(); !errors.Is(err, io.EOF) {
 				t.Fatalf("%s: %v was not held: %v", name, m, err)
 			}
 			next(c)

@@ -1,6 +1,7 @@
 package workers
 
 import (
+	"cmp"
 	"crypto/sha256"
 	"fmt"
 	"strings"
@@ -13,7 +14,7 @@ import (
 type Client struct {
 	Controller string // its key; empty for a local session
 	Session    string // its name
-	// Keep is how long after its start a worker that needed a password serves other sessions
+	// Keep is how long after its start root's worker that needed a password serves other sessions
 	// with the same password. With 0 it ends with this session.
 	Keep time.Duration
 }
@@ -43,7 +44,9 @@ func (p *Pool) keyOf(o Client, b *wire.Become) workerKey {
 		return k
 	}
 	k.password = sha256.Sum256([]byte(p.salt + b.Password))
-	if k.keep = o.Keep; k.keep == 0 {
+	if o.Keep > 0 && cmp.Or(b.User, "root") == "root" { // others cannot see all of sudo's rules change
+		k.keep = o.Keep
+	} else {
 		k.session = o.Session
 	}
 	return k

@@ -2,6 +2,7 @@ package workers
 
 import (
 	"io"
+	"strconv"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -51,4 +52,17 @@ func TestKeptPassword(t *testing.T) {
 			t.Errorf("%d workers are left, want only the one without a password", p.count)
 		}
 	})
+}
+
+// TestIdleWorkersMakeRoom: a loop over more users than an agent has workers does not fail.
+func TestIdleWorkersMakeRoom(t *testing.T) {
+	p := countingPool(new(int))
+	defer p.CloseAll()
+	for user := range 2 * maxWorkers {
+		w, err := p.get(t.Context(), Client{}, &wire.Become{User: strconv.Itoa(user)})
+		if err != nil || p.count > maxWorkers {
+			t.Fatalf("user %d: %d workers, %v", user, p.count, err)
+		}
+		p.put(w)
+	}
 }

@@ -30,7 +30,7 @@ const (
 	workerEnd        = 25 * time.Second // from Cancel to the worker's Result
 	maxWorkers       = 64               // workers of one agent
 	maxForked        = 1000             // process groups of one sub-task that are journalled
-	maxExitedWorkers = 3                // workers that turn out to have exited before one sub-task fails
+	maxExitedWorkers = 3                // new workers that turn out to have exited before one sub-task fails
 	reportBecomeAt   = 4                // verbosity from which the outcome has the command that started the worker
 	stderrInText     = 1000             // bytes of a worker's standard error in an error message
 )
@@ -116,7 +116,7 @@ func (p *Pool) get(ctx context.Context, o Client, b *wire.Become) (*worker, erro
 		p.mu.Unlock()
 		return nil, errors.New("this agent cannot become another user")
 	}
-	if p.count >= maxWorkers {
+	if p.count >= maxWorkers && !p.evict() {
 		p.mu.Unlock()
 		return nil, fmt.Errorf("more than %d workers at once", maxWorkers)
 	}
@@ -129,6 +129,21 @@ func (p *Pool) get(ctx context.Context, o Client, b *wire.Become) (*worker, erro
 		p.mu.Unlock()
 	}
 	return w, err
+}
+
+// evict ends an idle worker to make room. It reports whether there was one. mu is held.
+func (p *Pool) evict() bool {
+	for key, list := range p.warm {
+		if len(list) > 0 && list[0].idle.Stop() {
+			go list[0].proc.Close() //nolint:errcheck // ends with the process, which is bounded
+			if p.warm[key] = list[1:]; len(list) == 1 {
+				delete(p.warm, key)
+			}
+			p.count--
+			return true
+		}
+	}
+	return false
 }
 
 func (p *Pool) start(ctx context.Context, key workerKey, b *wire.Become, made ruleStamp) (*worker, error) {
@@ -264,7 +279,7 @@ func (p *Pool) Execute(ctx context.Context, o Client, t *subtask.Conversation, t
 	var queue time.Duration
 	var out *wire.Outcome
 	var body []byte
-	for try := 0; ; try++ {
+	for try, exited := 0, 0; ; try++ {
 		var err error
 		if w, err = p.get(ctx, o, task.Become); err != nil {
 			return becomeFault(ctx, err), nil
@@ -283,7 +298,10 @@ func (p *Pool) Execute(ctx context.Context, o Client, t *subtask.Conversation, t
 			break
 		}
 		p.drop(w)
-		if !r.exitedIdle || try == maxExitedWorkers {
+		if !w.started.Before(begin) { // any number of older ones may be outdated
+			exited++
+		}
+		if !r.exitedIdle || exited > maxExitedWorkers {
 			break
 		}
 	}

@@ -344,6 +344,7 @@ func TestWorkersOfOthers(t *testing.T) {
 		"another user's":               {mine, keyOf(session("a", 1), &wire.Become{User: "v"}), false},
 		"with a password":              {mine, hush, false},
 		"with the password once more":  {hush, keyOf(session("a", 1), &wire.Become{User: "u", Password: "hush"}), true},
+		"kept, but not root's":         {hush, keyOf(Client{"a", "a\x01", time.Hour}, &wire.Become{User: "u", Password: "hush"}), true},
 		"with another password":        {hush, keyOf(session("a", 1), &wire.Become{User: "u", Password: "loud"}), false},
 		"with a password, a later run": {hush, keyOf(session("a", 2), &wire.Become{User: "u", Password: "hush"}), false},
 	} {

@@ -21,9 +21,9 @@ import (
 
 // Run is the worker's side: it sends a Worker message to w and then runs one sub-task at a
 // time, as this process's user, until r ends. A running sub-task is finished first. Without
-// a sub-task, idle.Signal also ends the worker.
+// a sub-task, idle.Signal also ends the worker. So does a change of sudo's rules.
 func Run(ctx context.Context, runner subtask.Runner, log *slog.Logger, r io.Reader, w io.Writer) error {
-	login := home.CurrentLogin()
+	login, rulesChanged := home.CurrentLogin(), watchHiddenRules()
 	_ = os.Chdir("/") // sub-tasks start in the directory of the login; an idle worker must not keep it from being unmounted
 	dirs, err := home.NewWorkerDirs()
 	if err != nil {
@@ -66,6 +66,9 @@ func Run(ctx context.Context, runner subtask.Runner, log *slog.Logger, r io.Read
 		task, ok := m.(*wire.Task)
 		if !ok {
 			continue // belongs to a sub-task that ended early
+		}
+		if rulesChanged() {
+			return t.Send(&wire.Goodbye{}) // the agent asks sudo for another worker
 		}
 		if err := runTask(ctx, x, in, t, task); err != nil {
 			return err
