@@ -28,9 +28,6 @@ const (
 	simSpare       = 100
 )
 
-// simHugePages is from how many agents on huge pages pay.
-const simHugePages = 1000
-
 type simulateCmd struct {
 	dirFlag
 	Agents  int    `help:"How many." default:"100"`
@@ -91,7 +88,7 @@ func (c *simulateCmd) Run(ctx context.Context) error {
 	if c.Modules {
 		opt.Runner = modules.NewRunner(modules.RunnerOptions{})
 	}
-	if here >= simHugePages {
+	if here >= heap.ManyLinks {
 		heap.PreferHugePages()
 	}
 	s, err := sim.Start(opt)

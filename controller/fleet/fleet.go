@@ -85,7 +85,7 @@ type Fleet struct {
 	backlog    backlog      // who waits for dials, opens and unanswered
 	hosts      atomic.Int32 // len(links)
 	// Hosts of the batch, connections made, and those of them over UDP; see prepareHeap.
-	expected, connected, called atomic.Int64
+	expected, connected, overUDP atomic.Int64
 	// shared: known_hosts and ssh_config are read once a run, not once a host
 	shared *bootstrap.Shared
 	// revoked are the keys of servers that were shut out. Every agent is told.

@@ -3,8 +3,8 @@ package fleet
 import "volant/internal/heap"
 
 const (
-	// manyLinks is from how many links on it pays to prepare the heap for the rest.
-	manyLinks = 500
+	// sampledLinks is how many connections are made before the size of the heap is estimated.
+	sampledLinks = 500
 	// heapPerLink is the heap that a QUIC link takes in the end, with its share of garbage.
 	heapPerLink = 56 << 10
 )
@@ -16,12 +16,12 @@ func (f *Fleet) Expect(hosts int) { f.expected.Store(int64(hosts)) }
 // QUIC link of its own: those of the pool and the relay do not.
 func (f *Fleet) prepareHeap(c *conn) {
 	if c.udp != nil {
-		f.called.Add(1)
+		f.overUDP.Add(1)
 	}
-	if f.connected.Add(1) != manyLinks {
+	if f.connected.Add(1) != sampledLinks {
 		return
 	}
-	if links := f.expected.Load() * f.called.Load() / manyLinks; links >= 4*manyLinks {
+	if links := f.expected.Load() * f.overUDP.Load() / sampledLinks; links >= heap.ManyLinks {
 		heap.PreferHugePages()
 		heap.Expect(uint64(links * heapPerLink))
 	}

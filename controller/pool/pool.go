@@ -49,9 +49,6 @@ const (
 	failedFor = 15 * time.Minute
 )
 
-// hugePagesFrom is from how many connections on huge pages pay.
-const hugePagesFrom = 2000
-
 // pool is the connections.
 type pool struct {
 	dial func(context.Context, Host) (session.Conn, error)
@@ -121,7 +118,7 @@ func (p *pool) add(ctx context.Context, h Host) {
 		return
 	}
 	p.entries[h.ID] = &entry{idle: h.Idle, users: 1}
-	if len(p.entries) == hugePagesFrom {
+	if len(p.entries) == heap.ManyLinks {
 		heap.PreferHugePages()
 	}
 	if p.queue = append(p.queue, h); p.dialers < maxDials {

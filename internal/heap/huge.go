@@ -15,6 +15,9 @@ import (
 // hugeRange is how much address space is marked for huge pages. Only what gets used takes memory.
 const hugeRange = 2 << 30
 
+// ManyLinks is the smallest number of QUIC connections for which tuning the heap pays.
+const ManyLinks = 2000
+
 var hugeOnce sync.Once
 
 // PreferHugePages lets the heap grow into huge pages where the kernel gives them only on request.
