@@ -52,8 +52,8 @@ func (p *Project) pooling() (*fleet.Pooling, error) {
 // parseKeepBecome reads the setting keep_become.
 func parseKeepBecome(text string) (time.Duration, error) {
 	keep, err := parseIdle(text)
-	if err != nil || keep > wire.MaxKeepBecome*time.Second {
-		return 0, usererr.New(usererr.Options, value.Pos{}, "keep_become is %q. It must be no, or a time such as 15m, up to 1h.", text)
+	if err != nil || keep > 0 && keep < time.Second || keep > wire.MaxKeepBecome*time.Second {
+		return 0, usererr.New(usererr.Options, value.Pos{}, "keep_become is %q. It must be no, or a time from 1s to 1h, such as 15m.", text)
 	}
 	return keep, nil
 }

@@ -36,3 +36,16 @@ func TestAutoIdle(t *testing.T) {
 		}
 	}
 }
+
+func TestParseKeepBecome(t *testing.T) {
+	for text, want := range map[string]time.Duration{"no": 0, "1": time.Second, "1h": time.Hour} {
+		if got, err := parseKeepBecome(text); err != nil || got != want {
+			t.Errorf("%q: %v, %v", text, got, err)
+		}
+	}
+	for _, text := range []string{"", "yes", "-1", "500ms", "61m"} {
+		if _, err := parseKeepBecome(text); err == nil {
+			t.Errorf("%q is accepted", text)
+		}
+	}
+}
