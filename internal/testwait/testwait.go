@@ -1,0 +1,43 @@
+// Package testwait lets tests wait for a condition instead of a fixed time.
+package testwait
+
+import (
+	"testing"
+	"time"
+)
+
+// Timeout is how long Until waits. Only a failing test waits that long, so it allows for a
+// heavily loaded machine.
+const Timeout = 2 * time.Minute
+
+// Until polls cond until it is true. After Timeout it fails the test with "expected " and
+// the description. It must be called from the test's goroutine.
+func Until(t testing.TB, description string, cond func() bool) {
+	t.Helper()
+	Within(t, Timeout, description, cond)
+}
+
+// Within is Until for a test in which the time limit is part of the expectation.
+func Within(t testing.TB, limit time.Duration, description string, cond func() bool) {
+	t.Helper()
+	if !Poll(limit, cond) {
+		t.Fatalf("expected %s within %v", description, limit)
+	}
+}
+
+// Poll reports whether cond became true within limit. It is for other goroutines, and for
+// callers that write their own failure message. The interval grows from 1 ms to 100 ms.
+func Poll(limit time.Duration, cond func() bool) bool {
+	deadline := time.Now().Add(limit)
+	for interval := time.Millisecond; ; interval = min(interval*3/2, 100*time.Millisecond) {
+		// Read the clock first, so that cond is evaluated once more after a long stall.
+		expired := time.Now().After(deadline)
+		if cond() {
+			return true
+		}
+		if expired {
+			return false
+		}
+		time.Sleep(interval)
+	}
+}

@@ -1,0 +1,26 @@
+package testwait
+
+import (
+	"testing"
+	"testing/synctest"
+	"time"
+)
+
+func TestPollReturnsSoonAfterTheConditionOrTheLimit(t *testing.T) {
+	for _, c := range []struct {
+		trueAfter, returnsAfter time.Duration
+		want                    bool
+	}{
+		{0, 0, true},
+		{3 * time.Second, 3 * time.Second, true},
+		{time.Hour, time.Minute, false},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			start := time.Now()
+			got := Poll(time.Minute, func() bool { return time.Since(start) >= c.trueAfter })
+			if late := time.Since(start) - c.returnsAfter; got != c.want || late < 0 || late > 100*time.Millisecond {
+				t.Errorf("true after %v: got %v after %v, want %v after %v", c.trueAfter, got, time.Since(start), c.want, c.returnsAfter)
+			}
+		})
+	}
+}
