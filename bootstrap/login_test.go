@@ -8,7 +8,9 @@ import (
 	"crypto/elliptic"
 	"crypto/rand"
 	"crypto/rsa"
+	"encoding/json"
 	"errors"
+	"flag"
 	"fmt"
 	"io"
 	"net"
@@ -148,18 +150,45 @@ func (s *loginServer) serve(c net.Conn, config *ssh.ServerConfig) {
 
 // outcome is what became of a login, and what the host was given for it.
 type outcome struct {
-	In        bool
-	Passwords string
-	Noted     string // what was added to known_hosts
+	In        bool   `json:"in"`
+	Passwords string `json:"passwords,omitempty"`
+	Noted     string `json:"noted,omitempty"` // what was added to known_hosts
+}
+
+var record = flag.Bool("record", false, "log in with the installed ssh and rewrite "+outcomesFile)
+
+// outcomesFile holds what OpenSSH 10.5 did in the cases of TestLogin. It is recorded so that the
+// test does not depend on the version or the build options of the installed ssh.
+const outcomesFile = "testdata/logins.json"
+
+// recordedOutcomes reads outcomesFile. With -record, the map is written back when t ends.
+func recordedOutcomes(t *testing.T) map[string]outcome {
+	t.Helper()
+	outcomes := map[string]outcome{}
+	if *record {
+		t.Cleanup(func() {
+			text, err := json.MarshalIndent(outcomes, "", "  ")
+			if err := errors.Join(err, os.WriteFile(outcomesFile, append(text, '\n'), 0o600)); err != nil {
+				t.Error(err)
+			}
+		})
+		return outcomes
+	}
+	text, err := os.ReadFile(outcomesFile)
+	if err := errors.Join(err, json.Unmarshal(text, &outcomes)); err != nil {
+		t.Fatal(err)
+	}
+	return outcomes
 }
 
 // TestLogin: our own client gets in where ssh gets in, gives away what ssh gives
-// away, and notes what ssh notes. ssh itself says what is right.
+// away, and notes what ssh notes.
 //
 // In known_hosts NAME is the host's with its port, and RSA, ED, EC its keys;
 // OTHER is another key.
 func TestLogin(t *testing.T) {
 	needSSH(t)
+	outcomes := recordedOutcomes(t)
 	dir := t.TempDir()
 	key := filepath.Join(dir, "key")
 	writeKey(t, key, "")
@@ -259,7 +288,9 @@ func TestLogin(t *testing.T) {
 		}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			t.Parallel()
+			if !*record {
+				t.Parallel()
+			}
 			user := signer.PublicKey()
 			if tc.noKey {
 				user = nil
@@ -290,24 +321,38 @@ func TestLogin(t *testing.T) {
 				if strings.Contains(noted, "|1|") { // the salt differs
 					noted = "hashed"
 				}
+				noted = strings.NewReplacer(public(s.keys["ED"]), "ED", fmt.Sprintf("]:%d", s.port), "]:PORT").Replace(noted)
 				s.mu.Lock()
 				defer s.mu.Unlock()
 				return outcome{err == nil, strings.Join(s.passwords, " "), noted}
 			}
-			right := attempt(func() error { return sshLogin(t, s.port, key, "right", args) })
-			got := attempt(func() error {
-				c, err := Dial(t.Context(), Options{
-					Host: "127.0.0.1", Port: s.port, User: "u", PrivateKeyFile: key, Password: "right", HomeDir: accountHome(),
-					LocalUser: "u", CommonArgs: args, SSH: SSHNative,
+			if *record {
+				outcomes[name] = attempt(func() error { return sshLogin(t, s.port, key, "right", args) })
+			}
+			want, ok := outcomes[name]
+			if !ok {
+				t.Fatalf("expected an entry in %s; run the test with -record", outcomesFile)
+			}
+			// Options are read by sshconfig for a foreign home, and by ssh -G for the account's.
+			homes := map[string]string{"sshconfig": t.TempDir()}
+			if !strings.Contains(name, "exchange") { // which ones ssh -G knows depends on its build
+				homes["ssh -G"] = accountHome()
+			}
+			for reader, home := range homes {
+				got := attempt(func() error {
+					c, err := Dial(t.Context(), Options{
+						Host: "127.0.0.1", Port: s.port, User: "u", PrivateKeyFile: key, Password: "right", HomeDir: home,
+						LocalUser: "u", CommonArgs: args, SSH: SSHNative,
+					})
+					if err != nil {
+						t.Log(err)
+						return err
+					}
+					return c.Close()
 				})
-				if err != nil {
-					t.Log(err)
-					return err
+				if got != want {
+					t.Errorf("options read by %s: got %+v, expected %+v", reader, got, want)
 				}
-				return c.Close()
-			})
-			if got != right {
-				t.Errorf("%+v, ssh: %+v", got, right)
 			}
 		})
 	}

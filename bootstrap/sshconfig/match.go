@@ -7,27 +7,26 @@ import (
 )
 
 func (r *reading) matchBlock(path string, s statement, outer bool) error {
+	words, err := splitWords(s.rest)
+	if err != nil {
+		return err
+	}
+	if len(words) == 0 {
+		return errors.New("missing criteria for Match")
+	}
 	r.active = outer
-	criteria := 0
-	for rest := s.rest; strings.TrimLeft(rest, blank) != ""; criteria++ {
-		word, after, err := nextWord(rest)
-		if err != nil {
-			return err
-		}
-		if word == "" || word[0] == '#' {
-			break
-		}
+	for len(words) > 0 {
+		word, argument, _ := strings.Cut(words[0], "=")
+		words = words[1:]
 		name, not := strings.CutPrefix(strings.ToLower(word), "!")
-		argument := ""
 		if name != "all" && name != "final" && name != "canonical" {
-			if argument, after, err = nextWord(after); err != nil {
-				return err
+			for ; argument == "" && len(words) > 0; words = words[1:] {
+				argument = strings.TrimPrefix(words[0], "=") // older releases accept "host = web"
 			}
 			if argument == "" {
 				return fmt.Errorf("missing argument for Match %s", name)
 			}
 		}
-		rest = after
 		if !r.active && name != "final" { // a command is not run in vain, as with ssh
 			continue
 		}
@@ -36,9 +35,6 @@ func (r *reading) matchBlock(path string, s statement, outer bool) error {
 			return err
 		}
 		r.active = r.active && yes != not
-	}
-	if criteria == 0 {
-		return errors.New("missing criteria for Match")
 	}
 	r.applied(path, s)
 	return nil

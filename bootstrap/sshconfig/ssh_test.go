@@ -2,7 +2,9 @@ package sshconfig
 
 import (
 	"context"
+	"flag"
 	"fmt"
+	"maps"
 	"os"
 	"os/exec"
 	"os/user"
@@ -11,6 +13,8 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+
+	"github.com/google/go-cmp/cmp"
 )
 
 // machine is this one, as ssh sees it.
@@ -31,7 +35,7 @@ func machine(t *testing.T) Machine {
 func needSSH(t *testing.T) {
 	t.Helper()
 	if _, err := exec.LookPath("ssh"); err != nil {
-		t.Skip("there is no ssh program here")
+		t.Skip("needs the ssh program (openssh-client)")
 	}
 }
 
@@ -43,8 +47,7 @@ func write(t *testing.T, file, text string) string {
 	return file
 }
 
-// configs are ssh_config texts; DIR is the directory of the file. ssh itself
-// says what is right.
+// configs are ssh_config texts; DIR is the directory of the file.
 var configs = map[string]string{
 	"nothing":                    "",
 	"first value counts":         "Host web\n Port 1\nHost *\n Port 2\n User x\n",
@@ -77,8 +80,9 @@ var configs = map[string]string{
 	"match canonical":            "Match canonical all\n Port 3\n",
 	"canonical names":            "CanonicalizeHostname yes\nMatch canonical all\n Port 3\n",
 	"match with quotes":          "Match host \"web,db1\"\n Port 3\n",
+	"match with single quotes":   "Match host 'db1'\n Port 3\n",
 	"match exec":                 "Match host web exec \"test %n = web\"\n Port 3\nMatch exec false\n Port 4\n",
-	"match exec by host":         "Match originalhost db1 exec \"test %h:%p:%r = db1:22:$USER\"\n Port 3\nMatch !exec true\n Port 4\n",
+	"match exec by host":         "Match originalhost db1 exec \"test %h:%p:%r = db1:22:%u\"\n Port 3\nMatch !exec true\n Port 4\n",
 	"jump":                       "Host web\n ProxyJump u@j1:2222,j2\n",
 	"jump, then command":         "ProxyJump j\nProxyCommand nc %h %p\n",
 	"command, then jump":         "ProxyCommand sh -c \"nc %h %p\"\nProxyJump j\n",
@@ -123,39 +127,113 @@ var compared = []string{
 	"kbdinteractiveauthentication", "pubkeyacceptedalgorithms", "stricthostkeychecking", "hashknownhosts", "nohostauthenticationforlocalhost",
 }
 
-// TestRead: our own reading of each text gives what ssh -G says.
+var record = flag.Bool("record", false, "check Read against the installed ssh and rewrite "+answersFile)
+
+// answersFile holds readings that OpenSSH 10.5 confirmed. TestRead does not ask the installed
+// ssh, because releases and even patch levels disagree: before 10.3 and its backports,
+// "ProxyJump none" also disabled a later ProxyCommand.
+const answersFile = "testdata/answers.txt"
+
+var readHosts = []string{"web", "Web", "db1", "10.0.0.1", "me@web"}
+
+// writeConfig writes one of configs, and the files that it may include, to a new directory.
+func writeConfig(t *testing.T, text string) (file string) {
+	t.Helper()
+	dir := t.TempDir()
+	write(t, filepath.Join(dir, "more"), "Host db*\n Port 7\n User more\n")
+	write(t, filepath.Join(dir, "block"), "User block\nHost none\n")
+	return write(t, filepath.Join(dir, "config"), strings.ReplaceAll(text, "DIR", dir))
+}
+
+func question(m Machine, host, file string) Question {
+	run := func(command string) bool { return exec.Command("sh", "-c", command).Run() == nil }
+	return Question{Machine: m, Host: host, Args: []string{"-F", file}, Exec: run}
+}
+
+// TestRead expects Read to give the recorded answer for each text and host.
 func TestRead(t *testing.T) {
-	needSSH(t)
-	m := machine(t)
-	for name, text := range configs {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			dir := t.TempDir()
-			write(t, filepath.Join(dir, "more"), "Host db*\n Port 7\n User more\n")
-			write(t, filepath.Join(dir, "block"), "User block\nHost none\n")
-			file := write(t, filepath.Join(dir, "config"), strings.ReplaceAll(text, "DIR", dir))
-			for _, host := range []string{"web", "Web", "db1", "10.0.0.1", "me@web"} {
-				q := Question{Machine: m, Host: host, Args: []string{"-F", file}, Exec: func(command string) bool { return exec.Command("sh", "-c", command).Run() == nil }}
-				right, refused := ask(t.Context(), "ssh", q)
-				got, err := new(Files).Read(q)
-				if (err == nil) != (refused == nil) {
-					t.Fatalf("%s: %v; ssh: %v", host, err, refused)
-				}
-				if err != nil {
-					continue
-				}
-				for _, k := range compared {
-					want := strings.Join(right.Values[k], "|")
-					if v := strings.Join(got.Values[k], "|"); v != want && (got.Values[k] != nil || k == "host" || right.Values[k] != nil && slices.Contains([]string{"proxyjump", "proxycommand"}, k)) &&
-						strings.ReplaceAll(v, "|", " ") != strings.ReplaceAll(want, "|", " ") {
-						t.Errorf("%s: %s is %q, ssh says %q", host, k, v, want)
-					}
-				}
-				if !got.guessed && !complete(got, right) {
-					t.Errorf("%s: read %v, ssh %v", host, got.read, right.read)
-				}
+	m := Machine{Home: "/home/ann", User: "ann", UID: 1000, Name: "control.example"}
+	m.Getenv = func(name string) (string, bool) { return m.Home, name == "HOME" }
+	var got strings.Builder
+	for _, name := range slices.Sorted(maps.Keys(configs)) {
+		file := writeConfig(t, configs[name])
+		fmt.Fprintln(&got, name)
+		for _, host := range readHosts {
+			fmt.Fprintf(&got, "  %s:%s\n", host, strings.ReplaceAll(describe(question(m, host, file)), filepath.Dir(file), "DIR"))
+			if *record {
+				compareWithSSH(t, name, question(machine(t), host, file))
 			}
-		})
+		}
+	}
+	if *record && !t.Failed() {
+		write(t, answersFile, got.String())
+	}
+	want, err := os.ReadFile(answersFile)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if diff := cmp.Diff(string(want), got.String()); diff != "" {
+		t.Errorf("expected the answers in %s (-want +got):\n%s", answersFile, diff)
+	}
+}
+
+// describe returns what Read answers, on one line.
+func describe(q Question) string {
+	a, err := new(Files).Read(q)
+	if err != nil {
+		return " error"
+	}
+	var line strings.Builder
+	for _, k := range compared {
+		if v := a.Values[k]; v != nil {
+			fmt.Fprintf(&line, " %s=%s", k, strings.Join(v, "|"))
+		}
+	}
+	for _, file := range slices.Sorted(maps.Keys(a.read)) {
+		fmt.Fprintf(&line, " <%s", filepath.Base(file))
+	}
+	return line.String()
+}
+
+// compareWithSSH expects Read to answer as ssh -G does.
+func compareWithSSH(t *testing.T, name string, q Question) {
+	t.Helper()
+	right, refused := ask(t.Context(), "ssh", q)
+	got, err := new(Files).Read(q)
+	if (err == nil) != (refused == nil) {
+		t.Errorf("%s, %s: error %v, expected that of ssh: %v", name, q.Host, err, refused)
+	}
+	if err != nil || refused != nil {
+		return
+	}
+	for _, k := range compared {
+		if got.Values[k] == nil && !slices.Contains([]string{"host", "proxyjump", "proxycommand"}, k) {
+			continue // ssh prints its default
+		}
+		if v, want := strings.Join(got.Values[k], " "), strings.Join(right.Values[k], " "); v != want {
+			t.Errorf("%s, %s: %s is %q, expected %q", name, q.Host, k, v, want)
+		}
+	}
+	if !got.guessed && !complete(got, right) {
+		t.Errorf("%s, %s: read %v, expected %v", name, q.Host, got.read, right.read)
+	}
+}
+
+// TestAnswerFollowsProgram expects ssh's answer for every host where ssh and Read disagree.
+func TestAnswerFollowsProgram(t *testing.T) {
+	needSSH(t)
+	program := write(t, filepath.Join(t.TempDir(), "ssh"), "#!/bin/sh\nssh \"$@\" | grep -v '^proxycommand '\n")
+	if err := os.Chmod(program, 0o700); err != nil { //nolint:gosec // a program
+		t.Fatal(err)
+	}
+	for _, command := range []string{"nc %h %p", "nc gateway 22"} {
+		file, s := writeConfig(t, "ProxyJump none\nProxyCommand "+command+"\n"), new(Source)
+		for _, host := range []string{"web1", "web2"} {
+			a, err := s.Answer(t.Context(), program, question(machine(t), host, file))
+			if err != nil || a.First("proxycommand") != "" || a.First("hostname") != host {
+				t.Errorf("%s with %q: got %v, %v; expected no ProxyCommand", host, command, a, err)
+			}
+		}
 	}
 }
 
@@ -185,10 +263,7 @@ func TestAnswer(t *testing.T) {
 	for name, text := range configs {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			dir := t.TempDir()
-			write(t, filepath.Join(dir, "more"), "Host db*\n Port 7\n User more\n")
-			write(t, filepath.Join(dir, "block"), "User block\nHost none\n")
-			file := write(t, filepath.Join(dir, "config"), strings.ReplaceAll(text, "DIR", dir))
+			file := writeConfig(t, text)
 			s := new(Source)
 			for i, host := range []string{"web", "db1", "10.0.0.1", "db2", "Web", "10.0.0.2", "web"} {
 				q := Question{Machine: m, Host: host, Args: []string{"-F", file, "-o", fmt.Sprintf("IdentityFile=key%d", i)}}

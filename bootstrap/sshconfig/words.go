@@ -63,21 +63,3 @@ func splitWords(s string) ([]string, error) {
 		words, s = append(words, w.String()), s[i:]
 	}
 }
-
-// nextWord takes a word of a Match line, which also ends at an equals sign.
-func nextWord(s string) (word, rest string, err error) {
-	s = strings.TrimLeft(s, blank)
-	if strings.HasPrefix(s, `"`) {
-		word, rest, ok := strings.Cut(s[1:], `"`)
-		if !ok {
-			return "", "", errQuote
-		}
-		return word, strings.TrimLeft(rest, blank), nil
-	}
-	i := strings.IndexAny(s, blank+"=")
-	if i < 0 {
-		return s, "", nil
-	}
-	rest = strings.TrimLeft(s[i:], blank)
-	return s[:i], strings.TrimLeft(strings.TrimPrefix(rest, "="), blank), nil
-}
