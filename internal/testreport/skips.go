@@ -1,0 +1,67 @@
+package main
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"os"
+	"regexp"
+	"slices"
+	"strings"
+)
+
+// skipList maps "package test" to the kind of its line in scripts/skips.txt, which explains the kinds.
+type skipList map[string]string
+
+func readSkips(path string) (skipList, error) {
+	data, err := os.ReadFile(path)
+	if err != nil {
+		return nil, err
+	}
+	skips := skipList{}
+	for i, line := range strings.Split(string(data), "\n") {
+		line, _, _ = strings.Cut(line, "#")
+		f := strings.Fields(line)
+		if len(f) == 0 {
+			continue
+		}
+		if len(f) != 3 || !slices.Contains([]string{"system", "release", "target", "machine"}, f[0]) {
+			return nil, fmt.Errorf("%s:%d: expected system, release, target or machine, then a package and a test", path, i+1)
+		}
+		skips[f[1]+" "+f[2]] = f[0]
+	}
+	return skips, nil
+}
+
+// arguments returns the arguments of go test that run the tests of a kind.
+func (s skipList) arguments(kind string) ([]string, error) {
+	packages, patterns := map[string]bool{}, map[string]bool{}
+	for name, k := range s {
+		if k == kind {
+			pkg, test, _ := strings.Cut(name, " ")
+			packages["./"+pkg] = true
+			patterns["^"+strings.ReplaceAll(regexp.QuoteMeta(test), "/", "$/^")+"$"] = true
+		}
+	}
+	if len(packages) == 0 {
+		return nil, fmt.Errorf("no test is listed as %q", kind)
+	}
+	return append([]string{"-run", strings.Join(slices.Sorted(maps.Keys(patterns)), "|")}, slices.Sorted(maps.Keys(packages))...), nil
+}
+
+// check compares the results of make test and make test-system with the list.
+func (s skipList) check(results []result) error {
+	var problems []error
+	tests := outcomes(results)
+	for _, name := range slices.Sorted(maps.Keys(tests)) {
+		if kind := s[name]; tests[name].Action == "skip" && (kind == "" || kind == "system") {
+			problems = append(problems, fmt.Errorf("unexpected skip of %s: %s", name, tests[name].Reason))
+		}
+	}
+	for _, name := range slices.Sorted(maps.Keys(s)) {
+		if _, ok := tests[name]; !ok {
+			problems = append(problems, fmt.Errorf("%s is in the list of skips, but there is no such test", name))
+		}
+	}
+	return errors.Join(problems...)
+}
