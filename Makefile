@@ -8,6 +8,7 @@ endif
 LDFLAGS := -s -w -X volant/wire.Build=$(VERSION) -X main.version=$(VERSION)
 BUILD := CGO_ENABLED=0 $(GO) build -trimpath -buildvcs=false -ldflags '$(LDFLAGS)'
 AGENTS := amd64 arm64
+BIN := bin
 CACHE := $(CURDIR)/.cache
 # ansible-core, the reference and the source of the Python modules.
 REFERENCE := $(CACHE)/reference
@@ -18,26 +19,50 @@ comma := ,
 
 .PHONY: build install uninstall dist dist-test demo test e2e diff cores modules race lint fuzz chaos soak golden docs bench bench-data bench-public bench-links bench-pages bench-serve bench-relay bench-templates bench-language conformance cover clean help needs reference
 
-build: needs ## static bin/volant (agents inside), bin/volant-agent, bin/volant-lab, bin/volant-corpus
-	@mkdir -p bin dist/agents
-	@for arch in $(AGENTS); do \
+# programs ARCH...: volant with the agents of these architectures inside, volant-agent and volant-lab.
+define programs
+	@mkdir -p $(BIN) dist/agents
+	@for arch in $(1); do \
 		GOOS=linux GOARCH=$$arch $(BUILD) -o dist/agents/volant-agent-linux-$$arch ./cmd/volant-agent || exit 1; \
 	done
 	@rm -rf cmd/volant/agents
-	@$(GO) run ./bootstrap/pack $(VERSION) cmd/volant/agents $(foreach a,$(AGENTS),$(a)=dist/agents/volant-agent-linux-$(a))
-	$(BUILD) -tags release -o bin/volant ./cmd/volant
-	$(BUILD) -o bin/volant-agent ./cmd/volant-agent
-	$(BUILD) -o bin/volant-lab ./cmd/volant-lab
-	$(BUILD) -o bin/volant-corpus ./cmd/volant-corpus
+	@CGO_ENABLED=0 $(GO) run -trimpath ./bootstrap/pack $(VERSION) cmd/volant/agents $(foreach a,$(1),$(a)=dist/agents/volant-agent-linux-$(a))
+	$(BUILD) -tags release -o $(BIN)/ ./cmd/volant ./cmd/volant-agent ./cmd/volant-lab
+endef
 
-demo: build ## several hosts, a playbook through SSH bootstrap and QUIC, twice; recap and metrics; cleans up
+build: needs ## static bin/volant (agents inside), bin/volant-agent, bin/volant-lab, bin/volant-corpus
+	$(call programs,$(AGENTS))
+	$(BUILD) -o $(BIN)/ ./cmd/volant-corpus
+
+.PHONY: native test-system test-release test-slow test-needs system-needs
+native: needs ## as build, with only the agent for this machine's architecture and without volant-corpus
+	$(call programs,$(shell $(GO) env GOARCH))
+
+demo: native ## several hosts, a playbook through SSH bootstrap and QUIC, twice; recap and metrics; cleans up
 	@scripts/demo.sh
 
-test: build reference ## everything that decides whether a change is good, in under 10 minutes
-	@scripts/test.sh
+test: native test-needs ## unit and end-to-end tests, in under 10 minutes; passes without root
+	@scripts/isolate.sh scripts/test.sh default conformance
 
-e2e: build reference ## end to end on real systemd hosts (root) besides the process lab
-	@VOLANT_SYSTEMD_LAB=1 VOLANT_ANSIBLE_CORE=$(REFERENCE) $(GO) test -count=1 -timeout 30m ./e2e/... ./bootstrap/... ./hostagent/become ./cmd/volant-lab/...
+test-system: system-needs native ## real OpenSSH, sudo, systemd hosts and Prometheus, the server on PostgreSQL, the race detector (root)
+	@scripts/isolate.sh scripts/test.sh hosts postgres race
+
+test-release: system-needs ## everything, for hours; continues where it stopped and ends with a table (root; STEPS="diff cores" for some)
+	@scripts/test-release.sh $(STEPS)
+
+test-slow: system-needs build ## the Go tests that are too slow for CI, such as those that build the released commits (root)
+	@scripts/isolate.sh scripts/test.sh release
+
+e2e: system-needs native ## the part of test-system that runs on systemd hosts (root)
+	@scripts/isolate.sh scripts/test.sh hosts
+
+test-needs: reference
+	@scripts/packages.sh python test
+	@scripts/collections.sh $(REFERENCE) $(CACHE)/collections
+
+system-needs: test-needs
+	@test "$$(id -u)" = 0 || { echo "volant: systemd hosts need root; make test does not" >&2; exit 1; }
+	@scripts/packages.sh system
 
 diff: build reference ## results, output and hosts beside ansible-core's on two systemd hosts (root, half an hour; VOLANT_DIFF_ONLY=^copy for a part)
 	@mkdir -p $(CACHE)/diff
@@ -46,24 +71,27 @@ diff: build reference ## results, output and hosts beside ansible-core's on two 
 cores: build reference ## every way a Python module runs, with ansible-core 2.17 to 2.21 and every Python 3.7+ of this machine
 	@scripts/cores.sh
 
-modules: reference ## every case of the native modules beside the Python ones (root: users, tables and lists change in a sandbox; 20 minutes)
+modules: test-needs ## every case of the native modules beside the Python ones (root: users, tables and lists change in a sandbox; 20 minutes)
 	@scripts/modules.sh $(REFERENCE) $(CACHE)/collections
 
 .PHONY: plugins
 plugins: build reference ## plugins of the community package, ARA, Molecule and mocks of Windows and switches, beside ansible-core
 	@scripts/plugins.sh $(REFERENCE) $(CACHE)/community
 
-race: ## the tests under the race detector
-	CGO_ENABLED=1 VOLANT_ANSIBLE_CORE=$(REFERENCE) $(GO) test -race -timeout 30m $(PKG)
+race: native test-needs ## the tests of make test under the race detector (PKG=./wire/... for some)
+	CGO_ENABLED=1 VOLANT_BIN=$(CURDIR)/bin VOLANT_ANSIBLE_CORE=$(REFERENCE) VOLANT_TEST_COLLECTIONS=$(CACHE)/collections \
+		scripts/isolate.sh $(GO) test -race -trimpath -count=1 -timeout 1h $(PKG)
 
-lint: ## gofmt, go vet, and golangci-lint where it is installed
+lint: reference ## gofmt, go vet, shellcheck, golangci-lint, ruff and mypy, which it installs
+	@scripts/packages.sh lint
 	@scripts/lint.sh
 
 .PHONY: lint-tools
-lint-tools: ## fetch golangci-lint into .cache/tools
+lint-tools: reference ## only install the linters, in .cache/tools
+	@scripts/packages.sh lint
 	@scripts/lint.sh tools
 
-fuzz: ## every fuzz target, and templates against ansible-core, for T each (make fuzz T=10m)
+fuzz: reference ## every fuzz target, and templates against ansible-core, for T each (make fuzz T=10m)
 	@scripts/fuzz.sh $(T)
 
 chaos: ## random faults against real agents: every sub-task ran once or is reported lost (make chaos SEED=n RUNS=n)
@@ -147,9 +175,9 @@ bench-language: build reference ## start-up, 10,000 hosts, includes and look-ups
 conformance: build reference ## ansible-core's own integration targets (TARGETS="a b"); with CORPUS=DIR recorded cases
 	@scripts/conformance.sh "$(CORPUS)" $(TARGETS)
 
-cover: ## test coverage as dist/cover.html
-	@mkdir -p dist
-	$(GO) test -coverprofile=dist/cover.out $(PKG) && $(GO) tool cover -html=dist/cover.out -o dist/cover.html
+cover: ## make test with coverage, end-to-end tests included; the report is dist/cover.html
+	@scripts/cover.sh $(MAKE) --no-print-directory test
+	$(GO) tool cover -html=$(CACHE)/results/cover.out -o dist/cover.html
 
 needs:
 	@scripts/needs.sh

@@ -18,11 +18,15 @@ trap 'exit 130' INT TERM
 say() { printf '\n\033[1m== %s\033[0m\n' "$*"; }
 [ -t 1 ] || say() { printf '\n== %s\n' "$*"; }
 
+# The tests share this image of the hosts (scripts/isolate.sh).
+lab() { XDG_CACHE_HOME=/var/cache volant-lab "$@"; }
+
 say "ansible-core, the source of the Python modules"
+python3 -c 'import ensurepip' 2>/dev/null || scripts/packages.sh python
 volant setup
 
 say "$hosts $kind hosts"
-if ! volant-lab "$kind" up --hosts "$hosts" --dir "$dir/lab"; then
+if ! lab "$kind" up --hosts "$hosts" --dir "$dir/lab"; then
   [ "$kind" = systemd ] || exit 1
   echo "systemd hosts cannot be started here; going on with hosts that are processes"
   volant-lab down --dir "$dir/lab" >/dev/null 2>&1 || true

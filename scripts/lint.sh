@@ -1,30 +1,46 @@
 #!/usr/bin/env bash
-# lint.sh: gofmt and go vet over everything, shellcheck over shell programs where it is installed, and golangci-lint with
-# .golangci.yml over what is newer than the first release. `lint.sh tools` fetches golangci-lint into .cache/tools; CI
-# always does.
+# lint.sh: gofmt, go vet and shellcheck check everything. golangci-lint checks Go lines newer than commit 4848190. ruff checks
+# Python files added after commit a5dd2967, and mypy those of them that are not tests. `lint.sh tools` only installs the linters.
 set -euo pipefail
 cd "$(dirname "$0")/.."
-version=v2.15.0
-released=4848190 # older lines are not looked at for their own sake
-tools=$PWD/.cache/tools
-if [ "${1:-}" = tools ]; then
-  [ -x "$tools/golangci-lint" ] || GOBIN=$tools GOFLAGS=-mod=mod go install "github.com/golangci/golangci-lint/v2/cmd/golangci-lint@$version"
-  exit
+export CGO_ENABLED=0 GOFLAGS="${GOFLAGS:-} -trimpath -buildvcs=false" # as make build, whose cache then serves
+go_since=4848190 python_since=a5dd2967
+golangci=v2.15.0 ruff=0.17.8 mypy=2.5.0
+tools=$PWD/.cache/tools/$golangci-$ruff-$mypy
+
+if [ ! -x "$tools/golangci-lint" ]; then
+  echo "lint: installing golangci-lint $golangci in $tools"
+  GOBIN=$tools go install -ldflags '-s -w' "github.com/golangci/golangci-lint/v2/cmd/golangci-lint@$golangci"
 fi
-# shellcheck disable=SC2046 # no file of ours has a blank in its name
-bad=$(gofmt -l $(git ls-files '*.go'))
-[ -z "$bad" ] || { echo "not gofmt-ed:"; echo "$bad"; exit 1; }
-go vet ./...
-if command -v shellcheck >/dev/null; then
-  git ls-files -z '*.sh' ':!*/testdata/*' | xargs -0 shellcheck --severity=warning
-else
-  echo "lint: shellcheck is missing (package shellcheck): shell programs are not checked"
+if [ ! -x "$tools/python/bin/mypy" ]; then
+  echo "lint: installing ruff $ruff and mypy $mypy in $tools"
+  .cache/reference/bin/python -m venv "$tools/python"
+  "$tools/python/bin/pip" install -q --disable-pip-version-check "ruff==$ruff" "mypy==$mypy"
 fi
-PATH=$tools:$PATH
-if ! command -v golangci-lint >/dev/null; then
-  echo "lint: golangci-lint is missing (make lint-tools fetches it): gofmt and go vet only"
-elif ! git cat-file -e "$released^{commit}" 2>/dev/null; then
-  echo "lint: this checkout lacks commit $released: gofmt and go vet only"
-else
-  golangci-lint run --new-from-rev="$released"
+[ "${1-}" != tools ] || exit 0
+
+for commit in $go_since $python_since; do
+  git cat-file -e "$commit^{commit}" 2>/dev/null || { echo "lint: this clone lacks commit $commit: run git fetch --unshallow" >&2; exit 1; }
+done
+failed=()
+check() { "${@:2}" || failed+=("$1"); }
+files() { git ls-files -z --cached --others --exclude-standard "$@"; }
+formatted() { ! files '*.go' | xargs -0 gofmt -l | sed 's/$/: not formatted with gofmt/' | grep .; }
+shell() { files '*.sh' .ci/run ':!*/testdata/*' | xargs -0 shellcheck --severity=warning; }
+# new_python COMMAND...: runs it on the added Python files that $except does not match. A renamed file is not new.
+new_python() {
+  { git diff -z --name-only --find-renames --diff-filter=A $python_since -- '*.py'; git ls-files -z --others --exclude-standard '*.py'; } |
+    { grep -zvE "${except:-^$}" || true; } | xargs -0 -r "$tools/python/bin/$1" "${@:2}"
+}
+
+check gofmt formatted
+check shellcheck shell
+check ruff new_python ruff check --quiet
+except='(^|/)(testdata/|test_[^/]*$)' check mypy new_python mypy
+check "go vet" go vet ./...
+check golangci-lint "$tools/golangci-lint" run --allow-serial-runners --new-from-rev=$go_since
+if [ ${#failed[@]} -gt 0 ]; then
+  echo "lint: failed: ${failed[*]}" >&2
+  exit 1
 fi
+echo "lint: passed"

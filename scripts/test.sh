@@ -1,40 +1,67 @@
 #!/usr/bin/env bash
-# test.sh: formatting, vet, every test of the tree with real SSH, real QUIC and the real reference, and
-# the quick targets of ansible-core's own integration suite.
+# test.sh SUITE...: runs suites of tests, keeps their results in .cache/results and prints a summary.
+#   default      every package
+#   conformance  the fast targets of ansible-core's integration suite
+#   hosts        the tests that scripts/skips.txt lists as "system"
+#   postgres     the suites of the store and the server on PostgreSQL
+#   race         the packages with the most concurrency, under the race detector
+#   release      the tests that scripts/skips.txt lists as "release"
+# With VOLANT_TEST_COVER, which scripts/cover.sh sets, all suites but race write coverage data there.
 set -euo pipefail
 cd "$(dirname "$0")/.."
-# As make build has it: what that compiled serves vet, the tests and the programs that they build, too.
+# The flags of make build, so that the tests and the programs that they build share its cache.
 export CGO_ENABLED=0 GOFLAGS="${GOFLAGS:-} -trimpath -buildvcs=false"
-scripts/lint.sh
-# The module cron is compared with Python's where there is a crontab. Its daemon is not started.
-if ! command -v crontab >/dev/null; then
-  if [ "$(id -u)" = 0 ] && command -v apt-get >/dev/null; then
-    export DEBIAN_FRONTEND=noninteractive
-    RUNLEVEL=1 apt-get install -y -qq --no-install-recommends cron >/dev/null 2>&1 ||
-      { apt-get update -qq >/dev/null 2>&1 && RUNLEVEL=1 apt-get install -y -qq --no-install-recommends cron >/dev/null 2>&1; } || true
+export VOLANT_ANSIBLE_CORE=$PWD/.cache/reference VOLANT_TEST_COLLECTIONS=$PWD/.cache/collections VOLANT_BIN=${VOLANT_BIN:-$PWD/bin}
+results=.cache/results
+concurrent=(./wire/session ./hostagent/{session,workers,journal} ./controller/{ahead,fleet,pool,strategy,trust}
+  ./controller/server/{cluster,live,relay,runner})
+
+# go_test SUITE ARGUMENT...: many tests wait for timeouts, so more packages run at once than there are processors.
+go_test() {
+  local suite=$1 before=() after=()
+  shift
+  if [ -n "${VOLANT_TEST_COVER-}" ] && [ "$suite" != race ]; then
+    before=(-cover -coverpkg=volant/... -overlay "$VOLANT_TEST_COVER/overlay.json")
+    after=(-args "-test.gocoverdir=$VOLANT_TEST_COVER/tests")
   fi
-  command -v crontab >/dev/null || echo "test: no crontab (Debian: apt-get install cron): the tests of the module cron are skipped" >&2
+  go test -json -count=1 -vet=off -timeout "${TIMEOUT:-20m}" -p $(($(nproc) + 1)) "${before[@]}" "$@" "${after[@]}" |
+    "$results/testreport" follow "$results/$suite.json"
+}
+
+# listed SUITE KIND: runs the tests that scripts/skips.txt lists under KIND.
+listed() {
+  local selected
+  read -ra selected < <("$results/testreport" select scripts/skips.txt "$2") && [ ${#selected[@]} -gt 0 ] && go_test "$1" "${selected[@]}"
+}
+
+suite() {
+  case $1 in
+  default) go_test default ./... ;;
+  conformance) scripts/conformance.sh "" --fast ;;
+  hosts) VOLANT_SYSTEMD_LAB=1 listed hosts system ;;
+  postgres)
+    # shellcheck disable=SC2046 # a list of words
+    VOLANT_TEST_POSTGRES=1 go_test postgres $(grep -rlE 'storetest\.(Open|OnPostgres)\(' --include='*_test.go' cmd controller | sed 's,^,./,; s,/[^/]*$,,' | sort -u)
+    ;;
+  race) CGO_ENABLED=1 go_test race -race "${concurrent[@]}" ;;
+  release) VOLANT_SYSTEMD_LAB=1 VOLANT_TEST_RELEASE=1 TIMEOUT=2h listed release release ;;
+  *) echo "test.sh: unknown suite $1" >&2 && return 2 ;;
+  esac
+}
+
+mkdir -p $results
+go build -o $results/testreport ./internal/testreport
+failed=() files=()
+for name; do
+  echo "== $name"
+  rm -f "$results/$name.json"
+  start=$SECONDS
+  suite "$name" || failed+=("$name")
+  echo "== $name took $((SECONDS - start)) s"
+  [ ! -f "$results/$name.json" ] || files+=("$results/$name.json")
+done
+[ ${#files[@]} = 0 ] || $results/testreport summary "${files[@]}" || true # failures are in $failed
+if [ ${#failed[@]} -gt 0 ]; then
+  echo "failed suites: ${failed[*]}" >&2
+  exit 1
 fi
-# The pages of the server are looked at with a browser.
-if ! command -v chromium >/dev/null; then
-  if [ "$(id -u)" = 0 ] && command -v apt-get >/dev/null; then
-    export DEBIAN_FRONTEND=noninteractive
-    apt-get install -y -qq --no-install-recommends chromium fonts-dejavu-core >/dev/null 2>&1 ||
-      { apt-get update -qq >/dev/null 2>&1 && apt-get install -y -qq --no-install-recommends chromium fonts-dejavu-core >/dev/null 2>&1; } || true
-  fi
-  command -v chromium >/dev/null || echo "test: no chromium (Debian: apt-get install chromium): the pages are not tried in a browser" >&2
-fi
-# Tests start PostgreSQL themselves. The service of the package is not started.
-postgres() { command -v initdb >/dev/null || compgen -G '/usr/lib/postgresql/*/bin/initdb' >/dev/null; }
-if ! postgres; then
-  if [ "$(id -u)" = 0 ] && command -v apt-get >/dev/null; then
-    export DEBIAN_FRONTEND=noninteractive
-    RUNLEVEL=1 apt-get install -y -qq --no-install-recommends postgresql >/dev/null 2>&1 ||
-      { apt-get update -qq >/dev/null 2>&1 && RUNLEVEL=1 apt-get install -y -qq --no-install-recommends postgresql >/dev/null 2>&1; } || true
-  fi
-  postgres || echo "test: no PostgreSQL (Debian: apt-get install postgresql): the tests of several servers are skipped" >&2
-fi
-export VOLANT_ANSIBLE_CORE=$PWD/.cache/reference VOLANT_BIN=$PWD/bin
-# Many tests wait for timeouts, so one more package runs than there are processors. lint.sh has run vet.
-go test -p $(($(nproc) + 1)) -vet=off -timeout 25m ./...
-scripts/conformance.sh "" --fast

@@ -1,0 +1,45 @@
+#!/usr/bin/env bash
+# isolate.sh COMMAND...: runs tests with an empty home directory and without the user's Ansible and SSH settings. For root,
+# /etc, /var/lib and the real home directory are read-only as well, so a test that writes there fails.
+set -euo pipefail
+lab_cache=/var/cache/volant-lab
+if [ "${1-}" = --mount ]; then # the second stage, in a new mount namespace
+  shift
+  mkdir -p "$GOCACHE" "$GOMODCACHE"
+  for dir in /etc /var/lib ~root; do
+    mount --rbind "$dir" "$dir"
+    mount -o remount,bind,ro "$dir"
+  done
+  for dir in "$PWD" "$GOCACHE" "$GOMODCACHE" "${TMPDIR:-/tmp}"; do # may be below one of those
+    if [ ! -w "$dir" ]; then
+      mount --rbind "$dir" "$dir"
+      mount -o remount,bind,rw "$dir"
+    fi
+  done
+  cd "$PWD"
+  exec "$@"
+fi
+[ -z "${VOLANT_TEST_ISOLATED-}" ] || exec "$@"
+
+# Go, pip and pyenv keep their caches and registry settings.
+for name in GOCACHE GOMODCACHE GOPATH GOENV; do export "$name=$(go env "$name")"; done
+for file in "${XDG_CONFIG_HOME:-$HOME/.config}/pip/pip.conf" "$HOME/.pip/pip.conf"; do
+  [ ! -f "$file" ] || export PIP_CONFIG_FILE=${PIP_CONFIG_FILE:-$file}
+done
+[ ! -d "$HOME/.pyenv" ] || export PYENV_ROOT=${PYENV_ROOT:-$HOME/.pyenv}
+unset "${!ANSIBLE_@}" "${!XDG_@}" SSH_AUTH_SOCK
+HOME=$(mktemp -d "${TMPDIR:-/tmp}/volant-home.XXXXXX")
+trap 'rm -rf "$HOME"' EXIT
+export HOME VOLANT_TEST_ISOLATED=1
+if [ "$(id -u)" != 0 ]; then
+  "$@"
+  exit
+fi
+mkdir -p $lab_cache "$HOME/.cache"
+ln -s $lab_cache "$HOME/.cache/volant-lab"
+if unshare --mount true 2>/dev/null; then
+  unshare --mount "$0" --mount "$@"
+else
+  echo "isolate: mount namespaces are not available, so /etc, /var/lib and the home directory stay writable" >&2
+  "$@"
+fi

@@ -1,0 +1,48 @@
+#!/usr/bin/env bash
+# packages.sh SET...: installs the missing Debian packages of the named sets and prints which. Without root or apt it
+# prints what is missing and succeeds: tests that need those packages report a skip.
+set -euo pipefail
+declare -A sets=(
+  [python]="python3 python3-venv"
+  [lint]="git shellcheck"
+  [test]="acl chromium cron curl dpkg-dev fonts-dejavu-core git gnupg iproute2 openssh-client postgresql procps python3-apt
+    python3-packaging rsync sudo tzdata unzip xz-utils zstd"
+  [system]="debian-archive-keyring debootstrap gcc libc6-dev prometheus prometheus-node-exporter systemd-container"
+)
+wanted=()
+for set; do
+  # shellcheck disable=SC2206 # a list of words
+  wanted+=(${sets[$set]:?unknown set of packages})
+done
+if ! command -v apt-get >/dev/null; then
+  echo "packages: no apt-get; install the equivalents of these Debian packages: ${wanted[*]}" >&2
+  exit 0
+fi
+missing=()
+for package in "${wanted[@]}"; do
+  [ "$(dpkg-query -W -f '${db:Status-Status}' "$package" 2>/dev/null)" = installed ] || missing+=("$package")
+done
+[ ${#missing[@]} -gt 0 ] || exit 0
+if [ "$(id -u)" != 0 ]; then
+  echo "packages: not installed, because that needs root: ${missing[*]}" >&2
+  exit 0
+fi
+
+echo "packages: installing ${missing[*]}"
+log=$(mktemp)
+remove=("$log")
+trap 'rm -f "${remove[@]}"' EXIT
+# Tests start their own servers, so the packages must not start theirs.
+policy=/usr/sbin/policy-rc.d
+if [ ! -e $policy ]; then
+  remove+=("$policy")
+  printf '#!/bin/sh\nexit 101\n' >$policy
+  chmod +x $policy
+fi
+export DEBIAN_FRONTEND=noninteractive
+apt-get update -q >"$log" 2>&1 || true # an unrelated repository may be unreachable
+apt-get install -qy --no-install-recommends -o DPkg::Lock::Timeout=300 "${missing[@]}" >>"$log" 2>&1 || {
+  tail -n 20 "$log" >&2
+  echo "packages: installation failed" >&2
+  exit 1
+}
