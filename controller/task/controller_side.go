@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/sha1"
 	"encoding/hex"
+	"errors"
 	"fmt"
 	"os"
 	"strings"
@@ -13,6 +14,7 @@ import (
 	"volant/controller/playbook"
 	"volant/controller/template"
 	"volant/controller/usererr"
+	"volant/controller/vault"
 	"volant/internal/fileio"
 	"volant/internal/py/value"
 	"volant/stage"
@@ -130,6 +132,9 @@ func (c *controllerSide) Open(path string, decrypt bool) (actions.Source, error)
 	f, sum, known := c.runner.hashes.plain(path, st)
 	if !known && decrypt && c.runner.vaulted(path) {
 		b, _, err := c.runner.opt.Files.Read(path)
+		if e, ok := errors.AsType[*usererr.Error](err); ok && e.Msg == vault.NoSecrets {
+			return actions.Source{}, &usererr.Error{Kind: usererr.Parser, Msg: "A vault password or secret must be specified to decrypt " + path}
+		}
 		if err != nil {
 			return actions.Source{}, err
 		}
