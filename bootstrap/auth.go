@@ -33,7 +33,6 @@ type authenticator struct {
 	answered map[string]bool // questions that got the password
 	loaded   []fileKey       // keys that were read from files, for AddKeysToAgent
 	keys     []ssh.Signer    // what byKey tries, in this order
-	read     []ssh.Signer    // what byKey takes first, as it was read already; nil: it reads them
 	inAgent  map[string]bool // public keys of the ssh-agent
 }
 
@@ -78,9 +77,7 @@ const publicKey = "publickey"
 
 func (a *authenticator) byKey() ssh.AuthMethod {
 	return ssh.PublicKeysCallback(func() ([]ssh.Signer, error) {
-		if a.keys, a.read = a.read, nil; a.keys == nil {
-			a.keys = a.used.watch(a.signers())
-		}
+		a.keys = a.used.watch(a.signers())
 		return a.keys, nil
 	})
 }

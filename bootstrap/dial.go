@@ -15,8 +15,6 @@ import (
 	"syscall"
 	"time"
 
-	"volant/bootstrap/quicklogin"
-
 	"golang.org/x/crypto/ssh"
 )
 
@@ -174,12 +172,7 @@ func login(ctx context.Context, o Options, s *settings, via *Client) (c *Client,
 	}
 	config.KeyExchanges, config.Ciphers, config.MACs = s.offer.kex.offered, s.offer.ciphers.offered, s.offer.macs.offered
 	began := &firstByte{Conn: conn}
-	sc, channels, requests, err := auth.handshake(began, net.JoinHostPort(s.hostName, strconv.Itoa(s.port)), config)
-	if errors.Is(err, quicklogin.ErrOther) {
-		_ = conn.Close()
-		o.Shared.unusual.Store(true)
-		return login(ctx, o, s, via)
-	}
+	sc, channels, requests, err := ssh.NewClientConn(began, net.JoinHostPort(s.hostName, strconv.Itoa(s.port)), config)
 	if err != nil {
 		conn.Close()
 		var e *Error

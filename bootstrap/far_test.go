@@ -13,7 +13,8 @@ import (
 )
 
 // TestFarHost holds how many round trips a login takes, and an installation behind it. What
-// TCP's congestion window adds to the upload is not counted.
+// TCP's congestion window adds to the upload is not counted. The login is that of
+// x/crypto/ssh, which takes seven (ADR 0011).
 func TestFarHost(t *testing.T) {
 	l := newLab(t, "process", 1)
 	o := l.options("h1")
@@ -33,14 +34,14 @@ func TestFarHost(t *testing.T) {
 		o.CommonArgs = "-F none -o UserKnownHostsFile=" + file + " -o StrictHostKeyChecking=yes -o IdentitiesOnly=yes"
 		return o
 	}
-	netdelay.AtMost(t, "login", 4.5, func(d time.Duration) { dial(t, at(d)) })
-	netdelay.AtMost(t, "login and installation", 10.2, func(d time.Duration) {
+	netdelay.AtMost(t, "login", 7.5, func(d time.Duration) { dial(t, at(d)) })
+	netdelay.AtMost(t, "login and installation", 13.2, func(d time.Duration) {
 		_ = os.RemoveAll(l.path("hosts/h1/home/.local"))
 		if info, err := ensure(t, at(d)); err != nil || !info.Installed {
 			t.Fatalf("%+v, %v", info, err)
 		}
 	})
-	netdelay.AtMost(t, "login and enrolment", 8.2, func(d time.Duration) {
+	netdelay.AtMost(t, "login and enrolment", 10.5, func(d time.Duration) {
 		if info, err := ensure(t, at(d)); err != nil || info.Installed {
 			t.Fatalf("%+v, %v", info, err)
 		}

@@ -2,7 +2,6 @@ package bootstrap
 
 import (
 	"sync"
-	"sync/atomic"
 
 	"volant/bootstrap/knownhosts"
 	"volant/bootstrap/sshconfig"
@@ -18,10 +17,6 @@ type Shared struct {
 
 	keyMu sync.Mutex // guards keys; locked while the user is asked, so that he is asked once
 	keys  map[string]*unlocked
-
-	// unusual says that a host wanted another login than quicklogin's. Most hosts of a run are
-	// alike, so it is not tried again.
-	unusual atomic.Bool
 
 	useMu sync.Mutex // guards uses
 	uses  map[string]keyUse
