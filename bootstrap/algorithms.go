@@ -65,12 +65,25 @@ func (s *Shared) offer(a *sshconfig.Answer) offer {
 	if a.Default("ciphers") { // AES-GCM costs our own client less than ssh's first choice
 		key.ciphers = ""
 	}
+	if a.Default("kexalgorithms") {
+		key.kex = withMLKEM(key.kex)
+	}
 	if o, ok := s.offers.Load(key); ok {
 		return o.(offer) //nolint:forcetypeassert // nothing else is stored
 	}
 	o := key.choose()
 	s.offers.Store(key, o)
 	return o
+}
+
+// withMLKEM puts ML-KEM first in ssh's default list of key exchanges. Before OpenSSH 9.9, the only
+// post-quantum exchange in that list is sntrup761, which x/crypto/ssh lacks. A list without
+// X25519, as in FIPS mode, is left alone, because the hybrid exchange contains X25519.
+func withMLKEM(list string) string {
+	if !slices.Contains(strings.Split(list, ","), ssh.KeyExchangeCurve25519) {
+		return list
+	}
+	return ssh.KeyExchangeMLKEM768X25519 + "," + list
 }
 
 func (k offerKey) choose() offer {

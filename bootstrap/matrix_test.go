@@ -298,6 +298,17 @@ var situations = []situation{
 		}),
 	},
 	{
+		group: "host", name: "`KexAlgorithms mlkem768x25519-sha256` only", outcome: "agent installed, whichever version the controller's `ssh` has",
+		setup: func(*bench) string {
+			return `echo 'KexAlgorithms mlkem768x25519-sha256' > /etc/ssh/sshd_config.d/b-kex.conf && sshd -t && systemctl restart ssh`
+		},
+		options: as("deploy", func(_ *testing.T, _ *bench, o *Options) { o.HomeDir = accountHome() }), // so that ssh -G is asked
+		native:  true,
+		check: func(_ *testing.T, b *bench, _ Options) {
+			b.exec("h1", "rm /etc/ssh/sshd_config.d/b-kex.conf && systemctl restart ssh")
+		},
+	},
+	{
 		group: "host", name: "`MaxSessions 1`", outcome: installed,
 		setup: func(b *bench) string { return b.user("m-one", "/bin/bash", sshd("m-one", "MaxSessions 1")) }, options: as("m-one"),
 	},

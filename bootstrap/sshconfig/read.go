@@ -1,6 +1,7 @@
 package sshconfig
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"net"
@@ -27,6 +28,9 @@ type Answer struct {
 	read   map[string]bool     // the files among it that could be read
 	blocks string              // the Host and Match lines that applied
 	set    map[string][]string // what our own reading found; nil: ssh alone knows
+	// skipped holds the keywords of blocks that our own reading did not apply. In an answer of
+	// ssh it is nil unless ssh may have applied them.
+	skipped map[string]bool
 	// guessed says that only ssh can tell whether a Match applied.
 	guessed bool
 	// exec is set when a command had a part in the answer, which may therefore change at
@@ -44,7 +48,9 @@ func (a *Answer) First(keyword string) string {
 
 // Default says that no file and no option sets the keyword, so that its value is
 // ssh's own. It is false where only ssh can tell.
-func (a *Answer) Default(keyword string) bool { return a.set != nil && a.set[keyword] == nil }
+func (a *Answer) Default(keyword string) bool {
+	return a.set != nil && a.set[keyword] == nil && !a.skipped[keyword]
+}
 
 // repeated are keywords whose later values count, too.
 var repeated = map[string]bool{"identityfile": true, "certificatefile": true, "sendenv": true, "localforward": true, "remoteforward": true, "dynamicforward": true}
@@ -78,7 +84,8 @@ type reading struct {
 
 // Read answers from the files themselves, for machines without an ssh program.
 func (f *Files) Read(q Question) (*Answer, error) {
-	r := &reading{q: q, files: f, a: &Answer{Values: map[string][]string{}, seen: seen{}, read: map[string]bool{}}, active: true}
+	r := &reading{q: q, files: f, active: true}
+	r.a = &Answer{Values: map[string][]string{}, seen: seen{}, read: map[string]bool{}, skipped: map[string]bool{}}
 	if name, at, ok := cutLast(q.Host, "@"); ok { // as ssh takes user@host
 		r.q.Host, r.a.Values["user"] = at, []string{name}
 	}
@@ -163,6 +170,8 @@ func (r *reading) file(path string, depth int, system bool) error {
 		default:
 			if r.active {
 				err = r.set(s.keyword, s.rest)
+			} else {
+				r.a.skipped[s.keyword] = true
 			}
 		}
 		if _, inner := errors.AsType[*syntaxError](err); inner {
@@ -205,7 +214,7 @@ func (r *reading) hostBlock(path string, s statement, outer bool) error {
 	if err != nil {
 		return err
 	}
-	r.active = outer && MatchList(r.q.Host, patterns)
+	r.active = outer && MatchList(cmp.Or(r.host, r.q.Host), patterns) // the final pass sees HostName
 	r.applied(path, s)
 	return nil
 }

@@ -144,8 +144,11 @@ var fileLists = []string{"userknownhostsfile", "globalknownhostsfile"}
 // with adds what our own reading knows better: what was set at all, and where the
 // names in a list of files end, since they may hold blanks.
 func (a *Answer) with(own *Answer) *Answer {
-	if !own.guessed && complete(own, a) {
+	if complete(own, a) {
 		a.set = own.Values
+	}
+	if own.guessed || canonical(own) {
+		a.skipped = own.skipped
 	}
 	for _, k := range fileLists {
 		if named := own.Values[k]; named != nil && strings.Join(named, " ") == strings.Join(a.Values[k], " ") {

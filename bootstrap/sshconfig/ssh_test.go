@@ -77,6 +77,7 @@ var configs = map[string]string{
 	"match originalhost":         "Host web\n HostName db1\nMatch originalhost web host db1\n Port 3\nMatch originalhost=WEB\n Port 4\n",
 	"match user":                 "Host web\n User u\nMatch user u,v\n Port 3\nMatch user root localuser *\n Port 4\n",
 	"match final":                "Host web\n HostName a.b\nMatch final host *.b\n Port 3\n User final\nMatch final all\n ForwardAgent yes\nHost *\n Port 4\n",
+	"host in the final pass":     "Host web\n HostName a.b\nHost a.b\n Port 3\nMatch final all\n User final\n",
 	"match canonical":            "Match canonical all\n Port 3\n",
 	"canonical names":            "CanonicalizeHostname yes\nMatch canonical all\n Port 3\n",
 	"match with quotes":          "Match host \"web,db1\"\n Port 3\n",
