@@ -85,6 +85,9 @@ func (d Dir) Summary(id string) (*Summary, error) {
 // maxHead is how many lines may stand in front of the Hosts line.
 const maxHead = 1000
 
+// maxColumns bounds the width at which a run is shown again, since a record may come from elsewhere.
+const maxColumns = 2000
+
 // Summarize reads the beginning and the end of a file.
 func Summarize(path string) (*Summary, error) {
 	r, err := Open(path)
@@ -118,6 +121,9 @@ func Summarize(path string) (*Summary, error) {
 		if _, begun := line.(*Playbook); begun || s.Hosts != nil || line == nil {
 			break
 		}
+	}
+	if s.Hosts != nil {
+		s.Shown.Columns = min(s.Shown.Columns, maxColumns)
 	}
 	if s.Run == nil {
 		return s, errNoBeginning

@@ -332,7 +332,8 @@ func statsOf(l *Recap) *events.Stats {
 	return s
 }
 
-// WriteText writes a run as the terminal showed it, without colours, until ctx ends.
+// WriteText writes a run as the terminal showed it, without colours, until ctx ends. It
+// does not quote the source of errors: a record from elsewhere could name any file of a server.
 func (d Dir) WriteText(ctx context.Context, w io.Writer, id string) error {
 	s, err := d.Summary(id)
 	if err != nil {
@@ -370,6 +371,7 @@ func (d Dir) WriteText(ctx context.Context, w io.Writer, id string) error {
 		if l == nil {
 			break
 		}
+		withoutSource(l)
 		p.Line(l)
 	}
 	p.Flush()

@@ -73,6 +73,35 @@ func (t *Text) warning() events.Warning {
 	return events.Warning{Msg: t.Msg, Help: t.Help, Pos: value.Pos{File: t.File, Line: t.Line, Column: t.Column}, Excerpt: t.Excerpt, Cause: t.Cause.err()}
 }
 
+// withoutSource keeps the errors and warnings of a line from quoting the files that they name.
+func withoutSource(l Line) {
+	switch l := l.(type) {
+	case *Message:
+		l.Error.withoutSource()
+	case *Result:
+		l.Error.withoutSource()
+		for _, w := range l.Warnings {
+			w.withoutSource()
+		}
+		for _, d := range l.Deprecations {
+			d.withoutSource()
+		}
+	}
+}
+
+// withoutSource moves line and column into the file's name. The origin reads the same, but
+// there is no line to quote.
+func (t *Text) withoutSource() {
+	for ; t != nil; t = t.Cause {
+		if t.File != "" {
+			t.File, t.Line, t.Column = value.Pos{File: t.File, Line: t.Line, Column: t.Column}.String(), 0, 0
+		}
+		for _, p := range t.Parts {
+			p.withoutSource()
+		}
+	}
+}
+
 // secretArgument is an option of a task or a command line that holds a secret, as
 // name=value.
 var secretArgument = lazyregexp.New(`(?i)(\b[\w.-]*(?:pass|` + secretWords + `)=)('[^']*'|"(?:[^"\\]|\\.)*"|\S*[^\s,])`)
