@@ -144,7 +144,7 @@ func short(s string) string {
 }
 
 // hostName makes a name for the inventory of what a host calls itself. Patterns have a
-// meaning for other characters.
+// meaning for other characters, and a host named 127.0.0.1 would get the tasks for localhost.
 func hostName(s string) string {
 	s = strings.Map(func(r rune) rune {
 		if r >= 'a' && r <= 'z' || r >= 'A' && r <= 'Z' || r >= '0' && r <= '9' || strings.ContainsRune("._-", r) {
@@ -152,7 +152,7 @@ func hostName(s string) string {
 		}
 		return '-'
 	}, s)
-	if s = strings.Trim(s, "-."); s == "" || s == "all" || s == "localhost" || s == "ungrouped" {
+	if s = strings.Trim(s, "-."); s == "" || s == "all" || s == "localhost" || s == "127.0.0.1" || s == "ungrouped" {
 		s = "host"
 	}
 	return s[:min(len(s), maxText)]
