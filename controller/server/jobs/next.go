@@ -45,7 +45,7 @@ func (s *Schedule) next(after time.Time) time.Time {
 	if err != nil {
 		return time.Time{}
 	}
-	if f := strings.Fields(s.Cron); len(f) < 2 || strings.HasPrefix(f[1], "*") {
+	if f := strings.Fields(s.Cron); len(f) < 2 || f[0] == "@every" || strings.HasPrefix(f[1], "*") {
 		return times.Next(after.In(zone))
 	}
 	// The clock on the wall, as if there were no zones: each of its times comes once.
