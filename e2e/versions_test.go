@@ -11,6 +11,14 @@ import (
 	"time"
 )
 
+// skipUnlessReleaseTier skips tests that build other versions.
+func skipUnlessReleaseTier(t *testing.T) {
+	t.Helper()
+	if os.Getenv("VOLANT_TEST_RELEASE") != "1" {
+		t.Skip("runs in make test-release")
+	}
+}
+
 // built makes the named commands as another version of this tree: of a release,
 // and of a range of protocol versions, 0 being this tree's own.
 func built(t *testing.T, lab, release string, oldest, newest int, names ...string) string {
@@ -71,6 +79,25 @@ func built(t *testing.T, lab, release string, oldest, newest int, names ...strin
 	return bin
 }
 
+// builtAt builds the controller and the agent of a commit, with a release older than any other.
+func builtAt(t *testing.T, commit string) string {
+	t.Helper()
+	source, bin := t.TempDir(), t.TempDir()
+	const release = "0.0.1"
+	for _, args := range [][]string{
+		{"git", "-C", "..", "archive", "-o", filepath.Join(source, "source.tar"), commit},
+		{"tar", "-C", source, "-xf", filepath.Join(source, "source.tar")},
+		{"go", "build", "-C", source, "-trimpath", "-buildvcs=false", "-ldflags", "-s -w -X volant/wire.Build=" + release + " -X main.version=" + release, "-o", bin + "/", "./cmd/volant", "./cmd/volant-agent"},
+	} {
+		cmd := exec.CommandContext(t.Context(), args[0], args[1:]...)
+		cmd.Env = append(os.Environ(), "CGO_ENABLED=0")
+		if out, err := cmd.CombinedOutput(); err != nil {
+			t.Fatalf("building commit %s: %s: %v\n%s", commit, args[0], err, out)
+		}
+	}
+	return bin
+}
+
 // together is a directory of a controller, the agent that it installs, and the lab.
 func together(t *testing.T, controller, agent string) string {
 	t.Helper()
@@ -90,13 +117,54 @@ func (l *lab) with(dir string) *lab {
 	return &other
 }
 
+// TestReleasedBuilds: this tree works with the agents, keys and caches of each released
+// commit and replaces its agents, and the released controller works with the new ones.
+func TestReleasedBuilds(t *testing.T) {
+	skipUnlessReleaseTier(t)
+	for _, r := range releasedCommits {
+		t.Run(r.commit, func(t *testing.T) {
+			l := newLab(t, "process", "1")
+			old := l.with(builtAt(t, r.commit))
+			ours := l.with(built(t, l.bin, "1.0.0", 0, 0, "volant", "volant-agent"))
+			sshd := func(action string) {
+				out, code := l.run(time.Minute, "volant-lab", "sshd", action, "--dir", l.dir, "h1")
+				l.want(out, code, 0)
+			}
+			const play = `
+- hosts: all
+  tasks:
+    - copy: {content: "{{ ansible_facts.system }}", dest: ./kept}
+    - command: cat kept
+      register: r
+      changed_when: false
+    - assert: {that: r.stdout == 'Linux'}
+`
+			// Without SSH, a controller can only use the agent that is there.
+			for _, step := range []struct {
+				controller     *lab
+				ssh            bool
+				changed, agent string
+			}{{old, true, "1", "0.0.1"}, {ours, false, "0", "0.0.1"}, {ours, true, "0", "1.0.0"}, {old, false, "0", "1.0.0"}} {
+				if !step.ssh {
+					sshd("stop")
+				}
+				out, code := step.controller.playbook(play)
+				l.want(out, code, 0, "ok=4", "changed="+step.changed, "unreachable=0")
+				if !step.ssh {
+					sshd("start")
+				}
+				out, code = ours.run(time.Minute, "volant", "agent", "status", "-i", l.inventory())
+				l.want(out, code, 0, "running", " "+step.agent+", ")
+			}
+		})
+	}
+}
+
 // TestProtocols: controllers and agents of neighbouring versions of the protocol
 // work together; where there is no common one, the agent is replaced unless it is
 // the newer one, which is left alone with a clear word.
 func TestProtocols(t *testing.T) {
-	if os.Getenv("VOLANT_SYSTEMD_LAB") != "1" {
-		t.Skip("set VOLANT_SYSTEMD_LAB=1: the commands are built several times")
-	}
+	skipUnlessReleaseTier(t)
 	l := newLab(t, "process", "5")
 	ours := l.with(built(t, l.bin, "1.0.0", 0, 0, "volant", "volant-agent"))
 	next := l.with(built(t, l.bin, "2.0.0", 1, 2, "volant", "volant-agent"))
@@ -170,9 +238,7 @@ func TestProtocols(t *testing.T) {
 // TestManualUpgrade: where agent_upgrade is manual, an older agent serves until somebody
 // asks for another; groups may say otherwise.
 func TestManualUpgrade(t *testing.T) {
-	if os.Getenv("VOLANT_SYSTEMD_LAB") != "1" {
-		t.Skip("set VOLANT_SYSTEMD_LAB=1: the commands are built twice")
-	}
+	skipUnlessReleaseTier(t)
 	l := newLab(t, "process", "2")
 	before := l.with(built(t, l.bin, "1.0.0", 0, 0, "volant"))
 	after := l.with(built(t, l.bin, "2.0.0", 0, 0, "volant"))
@@ -193,6 +259,7 @@ func TestManualUpgrade(t *testing.T) {
 // task for another run: the task runs once, its result arrives, and that run goes
 // on with the new agent.
 func TestUpgradeWhileRunning(t *testing.T) {
+	skipUnlessReleaseTier(t)
 	l := newLab(t, "systemd", "1")
 	before := l.with(built(t, l.bin, "0.0.1", 0, 0, "volant", "volant-agent"))
 	after := l.with(built(t, l.bin, "0.0.2", 0, 0, "volant", "volant-agent"))
@@ -204,7 +271,7 @@ func TestUpgradeWhileRunning(t *testing.T) {
 - hosts: all
   gather_facts: false
   tasks:
-    - shell: echo started >> `+mark+`; sleep 6; echo finished
+    - shell: echo started >> `+mark+`; until test -e `+mark+`.go; do sleep 0.1; done; echo finished
       register: r
     - assert: {that: r.stdout == 'finished'}
     - command: echo after
@@ -212,6 +279,8 @@ func TestUpgradeWhileRunning(t *testing.T) {
 				before.eventually("h1", "grep -c started "+mark, "1", 30*time.Second)
 				out, code := after.run(time.Minute, "volant", "agent", "upgrade", "-i", inv)
 				after.want(out, code, 0, " 0.0.2, ", "(was 0.0.1)")
+				out, code = l.exec("h1", "touch "+mark+".go")
+				after.want(out, code, 0)
 			}, func(out string, code int) { before.want(out, code, 0, "ok=3", "failed=0", "unreachable=0") }, "-i", inv)
 			if n, _ := l.exec("h1", "grep -c started "+mark); strings.TrimSpace(n) != "1" {
 				t.Errorf("the task ran %s times", n)
