@@ -16,12 +16,7 @@ import (
 // compressed, and then raw bytes. What a server accepts from a sender must also pass an
 // import, no other file may be quoted, and a small record must take little memory.
 func FuzzFile(f *testing.F) {
-	const id = "20260102-030405-abcd"
-	b, err := os.ReadFile("testdata/every-line.jsonl")
-	if err != nil {
-		f.Fatal(err)
-	}
-	all := strings.TrimSpace(string(b))
+	all := everyLine(f)
 	lines := strings.Split(all, "\n")
 	f.Add(all, []byte{})
 	f.Add(lines[0], packed(f, lines[1:]...))
@@ -37,12 +32,38 @@ func FuzzFile(f *testing.F) {
 	for _, line := range lines[6:] { // short inputs mutate better
 		f.Add(strings.Join([]string{lines[0], lines[4], lines[5], line}, "\n"), []byte{})
 	}
-	dir, secret := Dir(f.TempDir()), rand.Text()
+	f.Fuzz(fileChecker(f))
+}
+
+// TestMissingValues makes the checks of FuzzFile with each value of a record missing or null.
+func TestMissingValues(t *testing.T) {
+	all, check := everyLine(t), fileChecker(t)
+	for _, key := range regexp.MustCompile(`"\w+":`).FindAllStringIndex(all, -1) {
+		for _, instead := range []string{`"other":`, all[key[0]:key[1]] + `null,"other":`} {
+			check(t, all[:key[0]]+instead+all[key[1]:], nil)
+		}
+	}
+}
+
+// everyLine is a record with each type of line. /FILE stands for a file of the reading machine.
+func everyLine(tb testing.TB) string {
+	tb.Helper()
+	b, err := os.ReadFile("testdata/every-line.jsonl")
+	if err != nil {
+		tb.Fatal(err)
+	}
+	return strings.TrimSpace(string(b))
+}
+
+func fileChecker(tb testing.TB) func(t *testing.T, text string, raw []byte) {
+	tb.Helper()
+	const id = "20260102-030405-abcd"
+	dir, secret := Dir(tb.TempDir()), rand.Text()
 	private := filepath.Join(string(dir), "private")
 	if err := os.WriteFile(private, []byte(secret), 0o600); err != nil {
-		f.Fatal(err)
+		tb.Fatal(err)
 	}
-	f.Fuzz(func(t *testing.T, text string, raw []byte) {
+	return func(t *testing.T, text string, raw []byte) {
 		if len(text)+len(raw) > 16<<10 {
 			return
 		}
@@ -73,7 +94,7 @@ func FuzzFile(f *testing.F) {
 		if used := allocated() - before; len(raw) == 0 && used > 256<<20 {
 			t.Errorf("reading %d bytes allocated %d MB, want at most 256", len(text), used>>20)
 		}
-	})
+	}
 }
 
 func allocated() uint64 {

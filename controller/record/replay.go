@@ -78,7 +78,11 @@ func (p *Replay) Line(l Line) {
 	case *Include:
 		p.Bus.Event(events.Include{File: l.File, Hosts: l.Hosts, Label: decode(l.Label)})
 	case *Message:
-		p.Bus.Event(events.Message{Kind: messageKind(l.Kind), Level: l.Level, Text: l.Text, Host: l.Host, Err: l.Error.err()})
+		m := events.Message{Kind: messageKind(l.Kind), Level: l.Level, Text: l.Text, Host: l.Host, Err: l.Error.err()}
+		if m.Err == nil && (m.Kind == events.WarningMessage || m.Kind == events.DeprecationMessage || m.Kind == events.ErrorMessage) {
+			m.Err = errors.New(l.Text) // these are shown by their error
+		}
+		p.Bus.Event(m)
 	case *Recap:
 		p.at(l.At)
 		p.Bus.Event(events.StatsReady{Stats: statsOf(l)})
