@@ -7,6 +7,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"volant/internal/testwait"
 )
 
 // TestAccessLost: whoever may no longer log in over SSH may no longer use the
@@ -65,14 +67,7 @@ func TestAccessLost(t *testing.T) {
     - pause: {seconds: 2}
     - ping:
 `, func() {
-			for end := time.Now().Add(time.Minute); ; time.Sleep(50 * time.Millisecond) {
-				if _, err := os.Stat(started); err == nil {
-					break
-				}
-				if time.Now().After(end) {
-					t.Fatal("nothing runs")
-				}
-			}
+			testwait.Until(t, "the first task to start", func() bool { return exists(started) })
 			authorize(other)
 			l.file("gone", "")
 		}, func(out string, code int) {
@@ -114,7 +109,7 @@ func TestAccessLost(t *testing.T) {
 // TestAccessOfSSHD is the same with a real SSH server: one change after the other,
 // whether it costs a login, and whether the agent still serves.
 func TestAccessOfSSHD(t *testing.T) {
-	l := newLab(t, "systemd", "1")
+	l := parallelHost(t)
 	l.env = append(l.env, "VOLANT_RECONNECT=3")
 	logins := func() string {
 		out, _ := l.exec("h1", "journalctl -q -u ssh --no-pager | grep -c Accepted")

@@ -6,7 +6,6 @@ import (
 	"io/fs"
 	"math/rand/v2"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -31,6 +30,9 @@ const playsTogether = 40
 // common directory is what others read next.
 func TestReadAheadChangesNothing(t *testing.T) {
 	l := newLab(t, "process", "3")
+	if os.Getuid() != 0 {
+		t.Run("plays with become", func(t *testing.T) { t.Skip("su without a password needs root") })
+	}
 	used := 0
 	for seed := *aheadSeed; seed < *aheadSeed+uint64((*aheadPlays+playsTogether-1)/playsTogether); seed++ {
 		g := &aheadPlay{r: rand.New(rand.NewPCG(seed, 7)), dir: filepath.Join(l.home, "w")}
@@ -161,7 +163,7 @@ func (g *aheadPlay) play() {
 	if g.r.IntN(10) > 0 { // most facts take programs to tell
 		fmt.Fprintf(&g.text, "  gather_subset: ['!all', '!min', date_time]\n")
 	}
-	if _, err := exec.LookPath("su"); err == nil && os.Getuid() == 0 && g.r.IntN(3) == 0 {
+	if os.Getuid() == 0 && g.r.IntN(3) == 0 {
 		fmt.Fprintf(&g.text, "  become: true\n  become_method: su\n")
 	}
 	if g.r.IntN(6) == 0 {

@@ -40,12 +40,12 @@ func TestCallbacksAsInCore(t *testing.T) {
 			_ = c.Close()
 		}
 	}()
-	hosts := fmt.Sprintf("[up]\nh[1:2] ansible_connection=local ansible_python_interpreter=%s/bin/python\n[down]\ngone ansible_host=127.0.0.1 ansible_port=%d\n",
+	hosts := fmt.Sprintf("[up]\nh[1:2] ansible_connection=local ansible_python_interpreter=%s/bin/python\n[down]\ngone ansible_host=127.0.0.1 ansible_port=%d ansible_ssh_common_args='-F none'\n",
 		core, nobody.Addr().(*net.TCPAddr).Port) //nolint:forcetypeassert // it is one
 	if err := os.WriteFile(filepath.Join(dir, "hosts"), []byte(hosts), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	env := append(os.Environ(), "VOLANT_ANSIBLE_CORE="+core, "ANSIBLE_SSH_RETRIES=0")
+	env := append(os.Environ(), "VOLANT_ANSIBLE_CORE="+core, "ANSIBLE_SSH_RETRIES=0", "HOME="+t.TempDir(), remoteTmp)
 	for _, name := range []string{"ANSIBLE_ASYNC_DIR", "VOLANT_STATE_DIR", "XDG_CACHE_HOME"} {
 		env = append(env, name+"="+filepath.Join(dir, "state"))
 	}

@@ -35,7 +35,8 @@ func communityProject(t *testing.T) *lab {
 		t.Fatal(err)
 	}
 	l := &lab{t: t, bin: bin, home: home, env: []string{
-		"HOME=" + home, "PATH=" + venv + "/bin:/usr/bin:/bin", "LANG=C.UTF-8", "VOLANT_ANSIBLE_CORE=" + venv, "ANSIBLE_NOCOLOR=1",
+		"HOME=" + home, "PATH=" + venv + "/bin:/usr/bin:/bin", "LANG=C.UTF-8", "VOLANT_ANSIBLE_CORE=" + venv, "ANSIBLE_NOCOLOR=1", remoteTmp,
+		"GOCOVERDIR=" + os.Getenv("GOCOVERDIR"),
 	}}
 	l.file("ansible.cfg", "[defaults]\nforks = 1\nhost_key_checking = false\ndeprecation_warnings = false\ninterpreter_python = "+venv+"/bin/python\n"+
 		"[persistent_connection]\nconnect_timeout = 120\ncommand_timeout = 120\n")

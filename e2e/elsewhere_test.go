@@ -2,7 +2,6 @@ package e2e
 
 import (
 	"os"
-	"os/exec"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -26,10 +25,7 @@ func TestElsewhere(t *testing.T) {
 	if err := os.Chmod(filepath.Join(project, "docker"), 0o755); err != nil { //nolint:gosec // it is run
 		t.Fatal(err)
 	}
-	python, err := exec.LookPath("python3")
-	if err != nil {
-		t.Skip(err)
-	}
+	python := filepath.Join(core, "bin", "python3")
 	devices := l.file("devices.ini", "[devices]\nsw1 ansible_connection=mine mine_greeting='hello {{ inventory_hostname }}' ansible_host=10.0.0.1\n"+
 		"sw2 ansible_connection=mine ansible_host=away\n[devices:vars]\nansible_python_interpreter="+python+"\n")
 	site := filepath.Join(project, "site.yml")

@@ -28,10 +28,8 @@ func TestExecutionEnvironment(t *testing.T) {
 	from, to := must(t, nil, python, "-c", packages), must(t, nil, filepath.Join(venv, "bin", "python3"), "-c", packages)
 	must(t, nil, "cp", "-a", strings.TrimSpace(from)+"/.", strings.TrimSpace(to))
 	python = filepath.Join(venv, "bin", "python3")
-	pip := exec.CommandContext(t.Context(), python, "-m", "pip", "install", "-q", "--disable-pip-version-check", "--root-user-action=ignore", "ansible-runner==2.4.1")
-	if out, err := pip.CombinedOutput(); err != nil {
-		t.Skipf("ansible-runner cannot be installed: %s", out)
-	}
+	// pip downloads nothing if the reference environment has the package.
+	must(t, nil, python, "-m", "pip", "install", "-q", "--disable-pip-version-check", "--root-user-action=ignore", "ansible-runner==2.4.1")
 	arch := strings.TrimSpace(must(t, nil, "go", "env", "GOARCH"))
 	wheel := strings.TrimSpace(must(t, nil, python, filepath.Join(here(t), "scripts/dist/volant_wheel.py"), filepath.Join(bin, "volant"), arch, "0.1.0", dir))
 	must(t, nil, python, "-m", "pip", "install", "-q", "--no-index", "--disable-pip-version-check", "--root-user-action=ignore", filepath.Join(dir, wheel))
@@ -50,9 +48,12 @@ func TestExecutionEnvironment(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	env := slices.DeleteFunc(os.Environ(), func(v string) bool { return strings.HasPrefix(v, "VOLANT_") || strings.HasPrefix(v, "ANSIBLE_") })
+	env := slices.DeleteFunc(os.Environ(), func(v string) bool {
+		return strings.HasPrefix(v, "VOLANT_") || strings.HasPrefix(v, "ANSIBLE_") || strings.HasPrefix(v, "XDG_")
+	})
 	env = append(env, "HOME="+dir, "PATH="+filepath.Join(dir, "names")+":"+filepath.Join(venv, "bin")+":"+os.Getenv("PATH"))
-	cmd := exec.CommandContext(t.Context(), "bash", "-ec", "set -o pipefail; ansible-runner transmit job -p site.yml | ansible-runner worker --private-data-dir there | ansible-runner process job")
+	cmd := exec.CommandContext(t.Context(), "bash", "-ec", `set -o pipefail; runner="python3 -m ansible_runner"
+$runner transmit job -p site.yml | $runner worker --private-data-dir there | $runner process job`)
 	cmd.Dir, cmd.Env, cmd.WaitDelay = dir, env, 5*time.Second
 	out, _ := cmd.CombinedOutput() // a host fails
 	if status, err := os.ReadFile(filepath.Join(project, "artifacts/status")); err != nil || string(status) != "failed" {

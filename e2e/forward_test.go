@@ -42,7 +42,7 @@ func keyring(t *testing.T) string {
 // TestForwardAgent: tasks on a host that the connection forwards the user's
 // ssh-agent to have it, as long as the run lasts, and nobody else has.
 func TestForwardAgent(t *testing.T) {
-	l := newLab(t, "systemd", "1")
+	l := parallelHost(t)
 	l.env = append(l.env, "SSH_AUTH_SOCK="+keyring(t))
 	site := l.file("site.yml", `
 - hosts: h1

@@ -13,6 +13,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"volant/internal/testwait"
 )
 
 // TestAliases: ten names of one machine in an inventory have one agent and one
@@ -69,7 +71,7 @@ func terminalPair(t *testing.T) (user, program *os.File) {
 	t.Helper()
 	user, err := os.OpenFile("/dev/ptmx", os.O_RDWR|unix.O_NOCTTY, 0)
 	if err != nil {
-		t.Skip(err)
+		t.Fatalf("opening a pseudo terminal: %v", err)
 	}
 	t.Cleanup(func() { _ = user.Close() })
 	n := 0
@@ -80,15 +82,14 @@ func terminalPair(t *testing.T) (user, program *os.File) {
 		program, err = os.OpenFile(fmt.Sprintf("/dev/pts/%d", n), os.O_RDWR|unix.O_NOCTTY, 0)
 	}
 	if err != nil {
-		t.Skip(err)
+		t.Fatalf("opening a pseudo terminal: %v", err)
 	}
 	t.Cleanup(func() { _ = program.Close() })
 	return user, program
 }
 
-// TestInterruptedBootstrap: Ctrl-C at a question, while SSH is dialled and while
-// the agent is uploaded ends the run with the reference's code at once; the
-// terminal is as it was, and on the host nothing is left of what was begun.
+// TestInterruptedBootstrap: Ctrl-C at a question and while SSH is dialled ends
+// the run with the reference's code at once, and the terminal is as it was.
 func TestInterruptedBootstrap(t *testing.T) {
 	t.Run("at a question", func(t *testing.T) {
 		l := newLab(t, "process", "1")
@@ -145,56 +146,55 @@ func TestInterruptedBootstrap(t *testing.T) {
 				begin = time.Now()
 				_, err := os.Stat(mark)
 				return err == nil
-			}, 1, "adhoc", "-i", l.inventory(), "-m", "ping", "-e", "volant_ssh="+ssh, "-e", "ansible_ssh_extra_args='-o ProxyCommand="+proxy+"'", "all")
+			}, "adhoc", "-i", l.inventory(), "-m", "ping", "-e", "volant_ssh="+ssh, "-e", "ansible_ssh_extra_args='-o ProxyCommand="+proxy+"'", "all")
 			if code != 99 || time.Since(begin) > 40*time.Second {
 				t.Errorf("%s: exit %d after %v:\n%s", ssh, code, time.Since(begin), out)
 			}
 			pid, _ := os.ReadFile(mark)
-			for end := time.Now().Add(patience * 5 * time.Second); ; time.Sleep(50 * time.Millisecond) {
+			if !testwait.Poll(patience*5*time.Second, func() bool {
 				stat, err := os.ReadFile("/proc/" + strings.TrimSpace(string(pid)) + "/stat")
-				if err != nil || bytes.Contains(stat, []byte(") Z ")) { // gone, whoever is to take note of it
-					break
-				}
-				if time.Now().After(end) {
-					t.Errorf("%s: the proxy command runs on", ssh)
-					break
-				}
-			}
-		}
-	})
-	t.Run("while the agent is uploaded", func(t *testing.T) {
-		l := newLab(t, "systemd", "1")
-		was, _ := l.exec("h1", tree)
-		for _, ssh := range []string{"native", "openssh"} {
-			if out, code := l.run(time.Minute, "volant-lab", "shape", "--dir", l.dir, "h1", "--delay", "300"); code != 0 {
-				t.Fatal(out)
-			}
-			out, code := l.interrupted(func() bool {
-				n, _ := l.exec("h1", "ls -A /home/deploy/.local/share/volant-agent/bin 2>/dev/null | grep -c '^.new' || true")
-				return strings.TrimSpace(n) == "1"
-			}, 1, "adhoc", "-i", l.inventory(), "-m", "ping", "-e", "volant_ssh="+ssh, "all")
-			if code != 99 {
-				t.Errorf("%s: exit %d:\n%s", ssh, code, out)
-			}
-			if out, code := l.run(time.Minute, "volant-lab", "shape", "--dir", l.dir, "h1"); code != 0 {
-				t.Fatal(out)
-			}
-			l.exec("h1", "pkill -KILL -x sshd-session; true") // what persists of ssh's own connection
-			l.eventually("h1", "find /home/deploy/.local/share/volant-agent /var/tmp /tmp /dev/shm -name '*volant*' -o -name '.new*' 2>/dev/null; pgrep -l volant", "", 20*time.Second)
-		}
-		is, _ := l.exec("h1", tree)
-		for _, line := range strings.Split(is, "\n") {
-			if !strings.Contains(was, line) && !strings.Contains(line, "/home/deploy/.local") && !strings.Contains(line, "/home/deploy/.cache") {
-				t.Errorf("new: %s", line)
+				return err != nil || bytes.Contains(stat, []byte(") Z ")) // gone, whoever is to take note of it
+			}) {
+				t.Errorf("%s: expected the proxy command to end", ssh)
 			}
 		}
 	})
 }
 
+// TestInterruptedUploadLeavesNothing: Ctrl-C while the agent is uploaded leaves no file or
+// process on the host.
+func TestInterruptedUploadLeavesNothing(t *testing.T) {
+	l := parallelHost(t)
+	was, _ := l.exec("h1", tree)
+	for _, ssh := range []string{"native", "openssh"} {
+		if out, code := l.run(time.Minute, "volant-lab", "shape", "--dir", l.dir, "h1", "--delay", "300"); code != 0 {
+			t.Fatal(out)
+		}
+		out, code := l.interrupted(func() bool {
+			n, _ := l.exec("h1", "ls -A /home/deploy/.local/share/volant-agent/bin 2>/dev/null | grep -c '^.new' || true")
+			return strings.TrimSpace(n) == "1"
+		}, "adhoc", "-i", l.inventory(), "-m", "ping", "-e", "volant_ssh="+ssh, "all")
+		if code != 99 {
+			t.Errorf("%s: exit %d:\n%s", ssh, code, out)
+		}
+		if out, code := l.run(time.Minute, "volant-lab", "shape", "--dir", l.dir, "h1"); code != 0 {
+			t.Fatal(out)
+		}
+		l.exec("h1", "pkill -KILL -x sshd-session; true") // what persists of ssh's own connection
+		l.eventually("h1", "find /home/deploy/.local/share/volant-agent /var/tmp /tmp /dev/shm -name '*volant*' -o -name '.new*' 2>/dev/null; pgrep -l volant", "", 20*time.Second)
+	}
+	is, _ := l.exec("h1", tree)
+	for _, line := range strings.Split(is, "\n") {
+		if !strings.Contains(was, line) && !strings.Contains(line, "/home/deploy/.local") && !strings.Contains(line, "/home/deploy/.cache") {
+			t.Errorf("new: %s", line)
+		}
+	}
+}
+
 // TestPipeTargets: anything that runs a command with standard input and output is
 // a target: a chroot and a container of systemd, through their programs.
 func TestPipeTargets(t *testing.T) {
-	l := newLab(t, "systemd", "1")
+	l := parallelHost(t)
 	root := filepath.Join(l.dir, "hosts", "h1", "root")
 	// A tree of its own that nobody else runs in.
 	tree := filepath.Join(t.TempDir(), "tree")
@@ -214,10 +214,6 @@ func TestPipeTargets(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			l := *l
 			l.t = t
-			program := map[string]string{"chroot": "chroot", "nspawn": "systemd-nspawn"}[name]
-			if _, err := exec.LookPath(program); err != nil {
-				t.Skip(err)
-			}
 			inv := l.file(name+".ini", "target "+vars+" ansible_python_interpreter=/usr/bin/python3\n")
 			out, code := l.run(3*time.Minute, "volant", "playbook", "-i", inv, l.file("site.yml", `
 - hosts: all
@@ -248,18 +244,10 @@ func TestPipeTargets(t *testing.T) {
 				t.Error("it was done to this machine")
 			}
 			// The agent was there for the run only.
-			ctx, cancel := context.WithTimeout(t.Context(), patience*20*time.Second)
-			defer cancel()
-			for {
-				out, _ := exec.CommandContext(ctx, "pgrep", "-f", "volant-agent.*"+target).CombinedOutput()
-				if len(bytes.TrimSpace(out)) == 0 || ctx.Err() != nil {
-					break
-				}
-				time.Sleep(100 * time.Millisecond)
-			}
-			if ctx.Err() != nil {
-				t.Error("the agent lives on")
-			}
+			testwait.Within(t, patience*20*time.Second, "the agent to end", func() bool {
+				processes, _ := filepath.Glob("/proc/[0-9]*/root/etc/volant-lab-mark") // those whose root is the target
+				return len(processes) == 0
+			})
 		})
 	}
 }

@@ -181,6 +181,7 @@ const daemons = `
 // what ansible-core saw is kept: asking it takes ten minutes on a busy machine, so
 // -timeout has to be longer.
 func TestHostChangesBetweenTasks(t *testing.T) {
+	releaseTier(t)
 	l := newLab(t, "systemd", "1")
 	l.env = append(l.env, "ANSIBLE_PIPELINING=1") // else ansible-core needs ACLs to become another user than root
 	l.file("library/probe.py", probe)

@@ -394,7 +394,7 @@ func TestHostileWants(t *testing.T) {
 	hashes := []wire.Hash{wire.Hash(blake3.Sum256(secret))}
 	passwd, err := os.ReadFile("/etc/passwd")
 	if err != nil {
-		t.Skip(err)
+		t.Fatal(err)
 	}
 	hashes = append(hashes, wire.Hash(blake3.Sum256(passwd)))
 	refused := make(chan string, 100)
@@ -503,7 +503,7 @@ func TestHostileFetch(t *testing.T) {
 
 func TestHostileSilence(t *testing.T) {
 	l, agents := newEvil(t, func(tk *hostile.Talk) error { return wait(tk) })
-	out, code := l.interrupted(func() bool { return len(agents[0].Tasks()) > 0 }, 1,
+	out, code := l.interrupted(func() bool { return len(agents[0].Tasks()) > 0 },
 		"playbook", "-i", l.inventory(), l.file("site.yml", "- hosts: all\n  tasks:\n  - command: id\n"))
 	l.want(out, code, 99)
 }

@@ -153,8 +153,9 @@ complete ansible-playbook -i `+inventory+` -l w`)
 // TestOffline: an archive of `volant setup --bundle` has all that a machine without a network
 // needs to run a module of a collection.
 func TestOffline(t *testing.T) {
-	if os.Getenv("VOLANT_SYSTEMD_LAB") != "1" || os.Getuid() != 0 {
-		t.Skip("set VOLANT_SYSTEMD_LAB=1, as root: packages are fetched, and the network is taken away")
+	releaseTier(t) // it downloads ansible-core
+	if os.Getuid() != 0 {
+		t.Skip("needs root")
 	}
 	bin, err := binaries()
 	if err != nil {
@@ -181,9 +182,9 @@ m.exit_json(msg="hello " + m.params["name"])
 		}
 	}
 	env := []string{"HOME=" + dir, "XDG_STATE_HOME=", "XDG_CACHE_HOME=", "VOLANT_ANSIBLE_CORE=", "PATH=/usr/sbin:/usr/bin:/sbin:/bin"}
-	out := must(t, env, "unshare", "-m", "sh", "-exc", `cd "$1"; mkdir -p /var/lib/volant; mount -t tmpfs none /var/lib/volant
+	out := must(t, env, "unshare", "-m", "sh", "-exc", `cd "$1"; mount -t tmpfs none /var/lib
 "$2/volant" setup --python "$3" --bundle site.tar.gz -r requirements.yml
-umount /var/lib/volant; mount -t tmpfs none /var/lib/volant
+umount /var/lib; mount -t tmpfs none /var/lib
 tar -xzf site.tar.gz
 exec unshare -n sh -exc 'ip link set lo up; site/volant setup --python "$1" --wheels site; site/volant playbook site.yml' sh "$3"`,
 		"sh", dir, bin, filepath.Join(reference(t), "bin/python3"))

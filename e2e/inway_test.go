@@ -11,7 +11,7 @@ import (
 // of whoever removes or changes their user, by a module or a command, whether tasks
 // became the user or logged in as them. Nothing of ours is left in their homes.
 func TestUsersChangeAfterUse(t *testing.T) {
-	l := newLab(t, "systemd", "1")
+	l := parallelHost(t)
 	l.file("library/mine.py", "from ansible.module_utils.basic import AnsibleModule\nAnsibleModule({}).exit_json()\n")
 	l.file("use.yml", `
 - shell: id {{ who }} 2>/dev/null || useradd -m -s /bin/bash {{ who }}; install -d -o {{ who }} /home/{{ who }}/.ssh; cp ~deploy/.ssh/authorized_keys /home/{{ who }}/.ssh/; chown {{ who }} /home/{{ who }}/.ssh/*

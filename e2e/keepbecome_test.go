@@ -10,7 +10,7 @@ import (
 // TestKeepBecome: with keep_become, a later run uses the same session of the real sudo, but only
 // while its password is right and the rules allow it.
 func TestKeepBecome(t *testing.T) {
-	l := newLab(t, "systemd", "1")
+	l := parallelHost(t)
 	// session returns output that is new with each call of sudo.
 	session := func(keep string, wantCode int, args ...string) string {
 		t.Helper()

@@ -6,6 +6,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"volant/internal/testwait"
 )
 
 // operator is another controller on the same lab, with a key of its own.
@@ -84,15 +86,10 @@ func TestKeys(t *testing.T) {
     - pause: {seconds: 2}
     - ping:
 `, func() {
-			for end := time.Now().Add(time.Minute); ; time.Sleep(50 * time.Millisecond) {
+			testwait.Until(t, "the first task to start on both hosts", func() bool {
 				text, _ := os.ReadFile(filepath.Join(l.home, "started"))
-				if strings.Count(string(text), "started") == 2 {
-					break
-				}
-				if time.Now().After(end) {
-					t.Fatal("nothing runs")
-				}
-			}
+				return strings.Count(string(text), "started") == 2
+			})
 			out, code := a.run(time.Minute, "volant", "agent", "keys", "--revoke", theirs, "-i", l.inventory())
 			a.want(out, code, 0, mine[0])
 			if strings.Contains(out, theirs) {

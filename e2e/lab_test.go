@@ -12,6 +12,8 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"volant/internal/testwait"
 )
 
 // binaries builds the commands once and returns their directory.
@@ -57,20 +59,51 @@ type lab struct {
 // modules are skipped without it.
 func reference(t *testing.T) string {
 	t.Helper()
-	if dir := os.Getenv("VOLANT_ANSIBLE_CORE"); dir != "" {
-		if _, err := os.Stat(filepath.Join(dir, "bin", "ansible-playbook")); err == nil {
-			return dir
-		}
+	dir := os.Getenv("VOLANT_ANSIBLE_CORE")
+	if dir == "" {
+		t.Skip("VOLANT_ANSIBLE_CORE names no ansible-core (make reference)")
 	}
-	path, err := exec.LookPath("ansible-playbook")
-	if err != nil {
-		t.Skip("ansible-core is not installed")
+	if !exists(filepath.Join(dir, "bin", "ansible-playbook")) {
+		t.Fatalf("expected ansible-core in VOLANT_ANSIBLE_CORE=%s", dir)
 	}
-	if path, err = filepath.EvalSymlinks(path); err != nil {
-		t.Skip(err)
-	}
-	return filepath.Dir(filepath.Dir(path))
+	return dir
 }
+
+func exists(path string) bool {
+	_, err := os.Stat(path)
+	return err == nil
+}
+
+// releaseTier skips a test that is too slow for the other tiers.
+func releaseTier(t *testing.T) {
+	t.Helper()
+	if os.Getenv("VOLANT_TEST_RELEASE") != "1" {
+		t.Skip("runs in make test-release")
+	}
+}
+
+// systemTier skips a test that needs systemd hosts where there are none.
+func systemTier(t *testing.T) {
+	t.Helper()
+	if os.Getenv("VOLANT_SYSTEMD_LAB") != "1" {
+		t.Skip("runs in make test-system")
+	}
+	if os.Getuid() != 0 {
+		t.Skip("needs root")
+	}
+}
+
+// parallelHost starts one systemd host for a test that runs in parallel with others.
+func parallelHost(t *testing.T) *lab {
+	t.Helper()
+	systemTier(t)
+	t.Parallel()
+	return newLab(t, "systemd", "1")
+}
+
+// remoteTmp keeps ansible-core out of the real home directory on hosts that are this machine.
+// It looks up the default, ~/.ansible/tmp, in the user database.
+const remoteTmp = "ANSIBLE_REMOTE_TMP=$HOME/.ansible/tmp"
 
 // newLab starts n hosts of the kind and takes them down with the test.
 func newLab(t *testing.T, kind string, n string) *lab {
@@ -78,8 +111,8 @@ func newLab(t *testing.T, kind string, n string) *lab {
 	if testing.Short() {
 		t.Skip("end-to-end tests are long")
 	}
-	if kind == "systemd" && (os.Getenv("VOLANT_SYSTEMD_LAB") != "1" || os.Getuid() != 0) {
-		t.Skip("hosts with systemd need root and VOLANT_SYSTEMD_LAB=1")
+	if kind == "systemd" {
+		systemTier(t)
 	}
 	core := reference(t)
 	bin, err := binaries()
@@ -90,6 +123,9 @@ func newLab(t *testing.T, kind string, n string) *lab {
 	l.env = append(os.Environ(), "ANSIBLE_NOCOLOR=1", "VOLANT_ANSIBLE_CORE="+core, "HOME="+l.home,
 		"VOLANT_STATE_DIR="+filepath.Join(l.home, "state"), "XDG_CACHE_HOME="+filepath.Join(l.home, "cache"), "XDG_STATE_HOME="+filepath.Join(l.home, "xdg"),
 		"ANSIBLE_CONFIG="+filepath.Join(l.home, "ansible.cfg"))
+	if kind == "process" {
+		l.env = append(l.env, remoteTmp)
+	}
 	l.file("ansible.cfg", "[defaults]\n")
 	t.Cleanup(func() {
 		if out, code := l.run(time.Minute, "volant-lab", "down", "--dir", l.dir); code != 0 {
@@ -136,9 +172,8 @@ func (l *lab) runEnv(env []string, limit time.Duration, name string, args ...str
 	return out.String(), cmd.ProcessState.ExitCode()
 }
 
-// interrupted runs volant and, once ready says so, interrupts it as Ctrl-C
-// does: times times, a second apart.
-func (l *lab) interrupted(ready func() bool, times int, args ...string) (string, int) {
+// interrupted runs volant and, once ready says so, interrupts it as Ctrl-C does.
+func (l *lab) interrupted(ready func() bool, args ...string) (string, int) {
 	l.t.Helper()
 	ctx, cancel := context.WithTimeout(context.Background(), patience*time.Minute)
 	defer cancel()
@@ -149,15 +184,10 @@ func (l *lab) interrupted(ready func() bool, times int, args ...string) (string,
 	if err := cmd.Start(); err != nil {
 		l.t.Fatal(err)
 	}
-	for !ready() && ctx.Err() == nil {
-		time.Sleep(20 * time.Millisecond)
+	if !testwait.Poll(patience*time.Minute, ready) {
+		cancel()
 	}
-	for i := range times {
-		if i > 0 {
-			time.Sleep(time.Second)
-		}
-		_ = cmd.Process.Signal(os.Interrupt)
-	}
+	_ = cmd.Process.Signal(os.Interrupt)
 	_ = cmd.Wait()
 	if ctx.Err() != nil {
 		l.t.Fatalf("still running minutes after it began:\n%s", out.String())
@@ -189,6 +219,18 @@ func (l *lab) file(name, text string) string {
 func (l *lab) exec(host, cmd string) (string, int) {
 	l.t.Helper()
 	return l.run(time.Minute, "volant-lab", "exec", "--dir", l.dir, host, cmd)
+}
+
+// eventually waits until a command on a host prints want.
+func (l *lab) eventually(host, cmd, want string, limit time.Duration) {
+	l.t.Helper()
+	var out string
+	if !testwait.Poll(patience*limit, func() bool {
+		out, _ = l.exec(host, cmd)
+		return strings.TrimSpace(out) == want
+	}) {
+		l.t.Fatalf("expected %s on %s to print %q, got %q", cmd, host, want, out)
+	}
 }
 
 var recapLine = regexp.MustCompile(`(?m)^(\S+)\s+: (ok=.*)$`)

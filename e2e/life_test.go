@@ -20,6 +20,33 @@ const lingers = `mkdir -p /var/lib/systemd/linger && touch /var/lib/systemd/ling
 const tree = `find / -xdev \( -path /proc -o -path /sys -o -path /dev -o -path /run -o -path /tmp -o -path /var/log -o -path /var/lib/systemd -o -path /var/cache \) -prune ` +
 	`-o -printf '%p %y %m %u\n' | sort; ls -A /tmp /var/tmp /dev/shm | grep -i volant; ls -A /var/lib/systemd/linger 2>/dev/null`
 
+// loggedOut waits until h1 has no login session.
+func (l *lab) loggedOut() {
+	l.t.Helper()
+	l.eventually("h1", "systemctl list-units --no-legend 'session-*.scope'", "", 20*time.Second)
+}
+
+// forEachOwner runs a subtest for each kind of agent, with the inventory that installs it
+// and the unit that its status shows.
+func (l *lab) forEachOwner(t *testing.T, test func(t *testing.T, l *lab, inventory string, unit any)) {
+	for _, c := range []struct {
+		name, inventory, before string
+		unit                    any
+	}{
+		{"root's", "inventory-root.ini", "true", "system"},
+		{"a user's, no unit", "inventory.ini", "true", nil},
+		{"a user's, a unit", "inventory.ini", lingers, "user"},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			l := *l
+			l.t = t
+			out, code := l.exec("h1", c.before)
+			l.want(out, code, 0)
+			test(t, &l, filepath.Join(l.dir, c.inventory), c.unit)
+		})
+	}
+}
+
 // agentStates are what volant agent says of hosts.
 func (l *lab) agentStates(action string, args ...string) []map[string]any {
 	l.t.Helper()
@@ -35,7 +62,7 @@ func (l *lab) agentStates(action string, args ...string) []map[string]any {
 // TestLogout: an agent that systemd ends with its login has that kept open for
 // the run; a command that runs on is not ended, and nothing is run twice.
 func TestLogout(t *testing.T) {
-	l := newLab(t, "systemd", "1")
+	l := parallelHost(t)
 	if out, code := l.exec("h1", harsh); code != 0 {
 		t.Fatal(out)
 	}
@@ -66,7 +93,7 @@ func TestLogout(t *testing.T) {
 // TestLingering: where a user's services may run on, the agent is one of them:
 // it outlives logout, sshd, the network and a boot, and is met without SSH.
 func TestLingering(t *testing.T) {
-	l := newLab(t, "systemd", "1")
+	l := parallelHost(t)
 	if out, code := l.exec("h1", lingers+" && "+harsh); code != 0 {
 		t.Fatal(out)
 	}
@@ -80,7 +107,7 @@ func TestLingering(t *testing.T) {
 	if state["state"] != "running" || state["unit"] != "user" {
 		t.Fatalf("the agent is %v", state)
 	}
-	time.Sleep(2 * time.Second) // everything is logged out
+	l.loggedOut()
 	l.exec("h1", "systemctl stop ssh.socket ssh")
 	ping()
 	for name, during := range map[string]string{
@@ -93,7 +120,7 @@ func TestLingering(t *testing.T) {
 - hosts: all
   gather_facts: false
   tasks:
-    - shell: echo started >> /tmp/`+mark+`; sleep 5; echo finished
+    - shell: echo started >> /tmp/`+mark+`; `+held+`; echo finished
       register: r
     - assert: {that: r.stdout == 'finished'}
 `, func() {
@@ -101,6 +128,7 @@ func TestLingering(t *testing.T) {
 				if out, code := l.exec("h1", during); code != 0 {
 					t.Fatal(out)
 				}
+				l.release()
 			}, func(out string, code int) { l.want(out, code, 0, "failed=0", "unreachable=0") })
 			if n, _ := l.exec("h1", "grep -c started /tmp/"+mark); strings.TrimSpace(n) != "1" {
 				t.Errorf("the task ran %s times", n)
@@ -119,7 +147,7 @@ func TestLingering(t *testing.T) {
 
 // TestDetachedReboot: an agent that nothing keeps is started again over SSH.
 func TestDetachedReboot(t *testing.T) {
-	l := newLab(t, "systemd", "1")
+	l := parallelHost(t)
 	for range 2 {
 		out, code := l.run(time.Minute, "volant", "adhoc", "-i", l.inventory(), "-m", "ping", "all")
 		l.want(out, code, 0, "pong")
@@ -135,18 +163,10 @@ func TestDetachedReboot(t *testing.T) {
 // TestUninstallLeavesNothing: after uninstall a host has the files it had before
 // the agent ever came, whoever the agent belonged to and became.
 func TestUninstallLeavesNothing(t *testing.T) {
-	l := newLab(t, "systemd", "1")
-	for name, c := range map[string]struct{ inventory, before string }{
-		"root's":            {"inventory-root.ini", "true"},
-		"a user's, a unit":  {"inventory.ini", lingers + "; loginctl enable-linger deploy"},
-		"a user's, no unit": {"inventory.ini", "loginctl disable-linger deploy; loginctl terminate-user deploy; true"},
-	} {
-		t.Run(name, func(t *testing.T) {
-			l.exec("h1", c.before)
-			time.Sleep(time.Second)
-			inv := filepath.Join(l.dir, c.inventory)
-			was, _ := l.exec("h1", tree)
-			out, code := l.run(3*time.Minute, "volant", "playbook", "-i", inv, l.file("all.yml", `
+	l := parallelHost(t)
+	l.forEachOwner(t, func(t *testing.T, l *lab, inv string, unit any) {
+		was, _ := l.exec("h1", tree)
+		out, code := l.run(3*time.Minute, "volant", "playbook", "-i", inv, l.file("all.yml", `
 - hosts: all
   tasks:
     - shell: "true"
@@ -161,25 +181,27 @@ func TestUninstallLeavesNothing(t *testing.T) {
       ignore_errors: true
     - file: {path: /tmp/x, state: absent}
 `))
-			l.want(out, code, 0, "unreachable=0")
-			out, code = l.run(time.Minute, "volant", "agent", "uninstall", "-i", inv)
-			l.want(out, code, 0, "removed")
-			time.Sleep(2 * time.Second) // for logins to end
-			is, _ := l.exec("h1", tree)
-			before, after := strings.Split(was, "\n"), strings.Split(is, "\n")
-			for _, line := range after {
-				if !slices.Contains(before, line) && !strings.Contains(line, "/__pycache__") {
-					t.Errorf("new: %s", line)
-				}
+		l.want(out, code, 0, "unreachable=0")
+		if s := l.agentStates("status", "-i", inv)[0]; s["unit"] != unit {
+			t.Errorf("expected the unit %v: %v", unit, s)
+		}
+		out, code = l.run(time.Minute, "volant", "agent", "uninstall", "-i", inv)
+		l.want(out, code, 0, "removed")
+		l.loggedOut()
+		is, _ := l.exec("h1", tree)
+		before, after := strings.Split(was, "\n"), strings.Split(is, "\n")
+		for _, line := range after {
+			if !slices.Contains(before, line) && !strings.Contains(line, "/__pycache__") {
+				t.Errorf("new: %s", line)
 			}
-			for _, line := range before {
-				if !slices.Contains(after, line) {
-					t.Errorf("gone: %s", line)
-				}
+		}
+		for _, line := range before {
+			if !slices.Contains(after, line) {
+				t.Errorf("gone: %s", line)
 			}
-			if out, _ := l.exec("h1", "pgrep -al volant; systemctl list-units --all | grep -i volant; systemctl list-unit-files | grep -i volant"); strings.TrimSpace(out) != "" {
-				t.Errorf("left: %s", out)
-			}
-		})
-	}
+		}
+		if out, _ := l.exec("h1", "pgrep -al volant; systemctl list-units --all | grep -i volant; systemctl list-unit-files | grep -i volant"); strings.TrimSpace(out) != "" {
+			t.Errorf("left: %s", out)
+		}
+	})
 }

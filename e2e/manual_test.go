@@ -88,7 +88,7 @@ func TestManual(t *testing.T) {
 		return map[string]string{"h1 ": "web1 ", "h2 ": "web2 ", "h3 ": "db1 "}[h]
 	})
 	l.file("site/inventory", named+"\n[web]\nweb1\nweb2\n")
-	l.file("site/site.yml", "- hosts: all\n  tasks:\n    - copy: {content: \"{{ inventory_hostname }}\\n\", dest: ~/managed}\n")
+	l.file("site/site.yml", "- hosts: all\n  tasks:\n    - copy: {content: \"{{ inventory_hostname }}\\n\", dest: '{{ ansible_env.HOME }}/managed'}\n")
 	env := slices.DeleteFunc(os.Environ(), func(v string) bool {
 		return strings.HasPrefix(v, "VOLANT_") || strings.HasPrefix(v, "ANSIBLE_") || strings.HasPrefix(v, "XDG_") || strings.HasPrefix(v, "HOME=")
 	})

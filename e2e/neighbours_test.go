@@ -75,7 +75,7 @@ while time.time() < end and not os.path.exists('/home/mallory/stop'):
 // that all may write to, reads nothing of it, changes nothing of it, and has
 // nobody run anything of hers; and the run is as any other.
 func TestNeighbours(t *testing.T) {
-	l := newLab(t, "systemd", "1")
+	l := parallelHost(t)
 	setup := `useradd -m -s /bin/bash mallory; useradd -M -s /bin/bash homeless; ` +
 		`mkdir -p /etc/ssh/keys; cp /home/deploy/.ssh/authorized_keys /etc/ssh/keys/homeless; chmod 644 /etc/ssh/keys/homeless; ` +
 		`printf 'Match User homeless\nAuthorizedKeysFile /etc/ssh/keys/%%u\n' > /etc/ssh/sshd_config.d/z-homeless.conf; systemctl reload ssh; ` +

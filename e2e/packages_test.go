@@ -38,6 +38,7 @@ func one(t *testing.T, pattern string) string {
 // TestPackages: the packages of `make dist`, each on a host that is new: installed over
 // one of the first build, a playbook run on another host by both, removed.
 func TestPackages(t *testing.T) {
+	releaseTier(t)
 	dist := os.Getenv("VOLANT_DIST")
 	if dist == "" {
 		t.Skip("make dist-test makes the packages and names them in VOLANT_DIST")
@@ -119,6 +120,7 @@ systemctl daemon-reload && systemctl enable -q --now volant-site.timer && system
 // TestUpgradeAndBack: a controller of the first build leaves an agent, its keys, a journal
 // and caches. This build works with all of them, and that one again after it.
 func TestUpgradeAndBack(t *testing.T) {
+	releaseTier(t)
 	l := newLab(t, "systemd", "2")
 	bin, _ := older(t, l)
 	if err := os.Remove(filepath.Join(bin, "volant-lab")); err != nil {

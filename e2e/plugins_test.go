@@ -63,7 +63,7 @@ func TestPlugins(t *testing.T) {
 `)
 	out, code := l.runEnv(env, 3*time.Minute, "volant", "playbook", "-i", l.inventory(), book)
 	l.want(out, code, 2, "ROLE!", "the file of h1", "module transferred transferred", `"msg": "as asked"`, "changed=1 ")
-	if left, _ := filepath.Glob(filepath.Join(l.dir, "*", "home", ".ansible", "tmp", "*")); len(left) > 0 {
+	if left, _ := filepath.Glob(filepath.Join(l.dir, "hosts", "*", "home", ".ansible", "tmp", "*")); len(left) > 0 {
 		t.Errorf("left on the host: %v", left)
 	}
 	if b, err := os.ReadFile(filepath.Join(l.home, "back")); err != nil || string(b) != "transferred" {

@@ -6,6 +6,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"volant/internal/testwait"
 )
 
 // TestKeptConnections: a later run uses the connection that the pool has kept, through SSH or
@@ -29,7 +31,7 @@ func TestKeptConnections(t *testing.T) {
 			if l.pooled(0) {
 				t.Error("the first run found a connection")
 			}
-			l.until("a pooled connection", func() bool { return l.pooled(0) })
+			testwait.Until(t, "a pooled connection", func() bool { return l.pooled(0) })
 			if l.pooled(0, "VOLANT_KEEP_CONNECTIONS=no") {
 				t.Error("keep_connections = no used the pool")
 			}
@@ -39,11 +41,11 @@ func TestKeptConnections(t *testing.T) {
 			authorize("# nobody")
 			l.pooled(4)
 			authorize(string(key))
-			l.until("a pooled connection", func() bool { return l.pooled(0) })
+			testwait.Until(t, "a pooled connection", func() bool { return l.pooled(0) })
 
 			out, code := l.run(time.Minute, "volant", "agent", "uninstall", "-i", l.inventory(), "all")
 			l.want(out, code, 0)
-			l.until("the end of the pool", func() bool {
+			testwait.Until(t, "the end of the pool", func() bool {
 				sockets, _ := filepath.Glob(filepath.Join(l.home, "state", "pool*.sock"))
 				return len(sockets) == 0
 			})
@@ -68,13 +70,4 @@ func (l *lab) pooled(wantCode int, env ...string) bool {
 		}
 	}
 	return len(ways) == 1 && strings.Contains(ways[0], `way="pool"`)
-}
-
-func (l *lab) until(what string, done func() bool) {
-	l.t.Helper()
-	for end := time.Now().Add(30 * time.Second); !done(); time.Sleep(100 * time.Millisecond) {
-		if time.Now().After(end) {
-			l.t.Fatal("waited in vain for " + what)
-		}
-	}
 }

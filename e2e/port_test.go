@@ -116,7 +116,7 @@ func TestHostilePort(t *testing.T) {
 			var sent int
 			var wg sync.WaitGroup
 			wg.Go(func() { sent = attack(ctx) }) // ends with ctx
-			time.Sleep(500 * time.Millisecond)
+			time.Sleep(500 * time.Millisecond)   // the load lasts this long before the run starts
 			answers(t)
 			wg.Wait()
 			after, now := v.cost(t)
@@ -171,7 +171,7 @@ func TestHostilePort(t *testing.T) {
 				_, _ = tr.Dial(ctx, v.addr, conf, &quic.Config{HandshakeIdleTimeout: 4 * time.Second})
 			})
 			if i%50 == 0 {
-				time.Sleep(20 * time.Millisecond)
+				time.Sleep(20 * time.Millisecond) // paces the load
 			}
 		}
 		wg.Wait()

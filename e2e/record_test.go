@@ -12,6 +12,8 @@ import (
 	"time"
 
 	"github.com/klauspost/compress/zstd"
+
+	"volant/internal/testwait"
 )
 
 // TestRecordShowsTheRun: what the terminal showed can be shown again, for each way that
@@ -208,23 +210,23 @@ func TestRecordOfBrokenRuns(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer cmd.Process.Kill() //nolint:errcheck // it may have ended
-	for end := time.Now().Add(20 * time.Second); ; {
+	if !testwait.Poll(testwait.Timeout, func() bool {
 		out, _ = l.run(time.Minute, "volant", "runs", "events", "last", "--format", "record")
-		if strings.Contains(out, `"action":"shell"`) {
-			break
-		}
-		if time.Now().After(end) {
-			t.Fatalf("nothing of the run that goes on:\n%s", out)
-		}
+		return strings.Contains(out, `"action":"shell"`)
+	}) {
+		t.Fatalf("expected the shell task in the record:\n%s", out)
 	}
 	out, code = l.run(time.Minute, "volant", "runs", "-n", "1")
 	l.want(out, code, 0, "running")
 	followed := make(chan string, 1)
 	go func() {
-		out, _ := l.run(time.Minute, "volant", "runs", "follow")
+		out, _ := l.run(time.Minute, "/bin/sh", "-c", `"$0" runs follow 2>&1 | tee followed`, filepath.Join(l.bin, "volant"))
 		followed <- out
 	}()
-	time.Sleep(time.Second) // some of it is followed
+	testwait.Until(t, "the follower to show the first task", func() bool {
+		text, _ := os.ReadFile(filepath.Join(l.home, "followed"))
+		return strings.Contains(string(text), "TASK [ping]")
+	})
 	if err := cmd.Process.Signal(syscall.SIGKILL); err != nil {
 		t.Fatal(err)
 	}

@@ -33,7 +33,7 @@ func newSampler(words map[string]string) *sampler {
 				return
 			default:
 				s.look()
-				time.Sleep(5 * time.Millisecond)
+				time.Sleep(5 * time.Millisecond) // the sampling interval
 			}
 		}
 	})

@@ -10,7 +10,7 @@ import (
 // unit allows, five times in ten seconds without more, which ansible-core is too slow
 // to meet. We wait and say so.
 func TestRestartedTooOften(t *testing.T) {
-	l := newLab(t, "systemd", "1")
+	l := parallelHost(t)
 	if out, code := l.exec("h1", `for n in a b c d; do printf '[Unit]\nStartLimitBurst=2\nStartLimitIntervalSec=5\n[Service]\nExecStart=/bin/sleep 1000\n[Install]\nWantedBy=multi-user.target\n' >/etc/systemd/system/often-$n.service; done
 systemctl enable often-a often-b often-c often-d`); code != 0 {
 		t.Fatal(out)

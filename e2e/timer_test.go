@@ -10,7 +10,7 @@ import (
 
 // TestFailedTimer: the units that users get as examples tell of a run that failed, and why.
 func TestFailedTimer(t *testing.T) {
-	l := newLab(t, "systemd", "1")
+	l := parallelHost(t)
 	root := filepath.Join(l.dir, "hosts", "h1", "root")
 	must(t, nil, "cp", filepath.Join(l.bin, "volant"), root+"/usr/local/bin/")
 	for _, unit := range []string{"volant-site.service", "volant-notify@.service"} {

@@ -1,12 +1,13 @@
 package e2e
 
 import (
-	"os"
 	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
 	"time"
+
+	"volant/internal/testwait"
 )
 
 // TestResumedTrust: what a run that is gone on with reads on the controller, and
@@ -34,14 +35,7 @@ func TestResumedTrust(t *testing.T) {
 	if err := cmd.Start(); err != nil {
 		t.Fatal(err)
 	}
-	for end := time.Now().Add(time.Minute); ; time.Sleep(10 * time.Millisecond) {
-		if _, err := os.Stat(waits); err == nil {
-			break
-		}
-		if time.Now().After(end) {
-			t.Fatal("nothing runs")
-		}
-	}
+	testwait.Until(t, "the waiting task to start", func() bool { return exists(waits) })
 	_ = cmd.Process.Kill()
 	_ = cmd.Wait()
 	l.file("go", "")

@@ -7,6 +7,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"volant/internal/testwait"
 )
 
 // ownProcesses are the command lines of processes that mention dir.
@@ -45,14 +47,7 @@ func TestUninstallWhileATaskRuns(t *testing.T) {
   tasks:
     - shell: touch `+after+`
 `, func() {
-		for end := time.Now().Add(time.Minute); ; time.Sleep(50 * time.Millisecond) {
-			if _, err := os.Stat(started); err == nil {
-				break
-			}
-			if time.Now().After(end) {
-				t.Fatal("nothing runs")
-			}
-		}
+		testwait.Until(t, "the second task to start", func() bool { return exists(started) })
 		begin := time.Now()
 		out, code := l.run(time.Minute, "volant", "agent", "uninstall", "-i", l.inventory())
 		l.want(out, code, 0, "removed")
@@ -81,20 +76,11 @@ func TestUninstallWhileATaskRuns(t *testing.T) {
 // TestUninstallOfUnits is the same on a real host, whoever the agent belongs to,
 // with tasks under another user and a background job.
 func TestUninstallOfUnits(t *testing.T) {
-	l := newLab(t, "systemd", "1")
+	l := parallelHost(t)
 	const ours = `pgrep -a volant; pgrep -af 'sleep 86[.]'; ss -Hlunp | grep volant; systemctl list-units --all | grep -i volant; systemctl list-unit-files | grep -i volant`
-	for name, c := range map[string]struct{ inventory, before string }{
-		"root's":            {"inventory-root.ini", "true"},
-		"a user's, a unit":  {"inventory.ini", lingers + "; loginctl enable-linger deploy"},
-		"a user's, no unit": {"inventory.ini", "loginctl disable-linger deploy; loginctl terminate-user deploy; true"},
-	} {
-		t.Run(name, func(t *testing.T) {
-			l.t = t
-			l.exec("h1", c.before)
-			time.Sleep(time.Second)
-			inv := filepath.Join(l.dir, c.inventory)
-			was, _ := l.exec("h1", tree)
-			l.playbookBackground(t, `
+	l.forEachOwner(t, func(t *testing.T, l *lab, inv string, _ any) {
+		was, _ := l.exec("h1", tree)
+		l.playbookBackground(t, `
 - hosts: all
   gather_facts: false
   tasks:
@@ -112,25 +98,24 @@ func TestUninstallOfUnits(t *testing.T) {
   tasks:
     - ping:
 `, func() {
-				l.eventually("h1", "pgrep -cx sleep", "3", 30*time.Second)
-				begin := time.Now()
-				out, code := l.run(time.Minute, "volant", "agent", "uninstall", "-i", inv)
-				l.want(out, code, 0, "removed")
-				t.Logf("uninstalled in %v", time.Since(begin))
-			}, func(out string, code int) {
-				l.want(out, code, 4, "unreachable=1", "uninstalled from this host while it was in use")
-			}, "-i", inv)
-			time.Sleep(2 * time.Second) // for logins to end
-			if out, _ := l.exec("h1", ours); strings.TrimSpace(out) != "" {
-				t.Errorf("left: %s", out)
+			l.eventually("h1", "pgrep -cx sleep", "3", 30*time.Second)
+			begin := time.Now()
+			out, code := l.run(time.Minute, "volant", "agent", "uninstall", "-i", inv)
+			l.want(out, code, 0, "removed")
+			t.Logf("uninstalled in %v", time.Since(begin))
+		}, func(out string, code int) {
+			l.want(out, code, 4, "unreachable=1", "uninstalled from this host while it was in use")
+		}, "-i", inv)
+		l.loggedOut()
+		if out, _ := l.exec("h1", ours); strings.TrimSpace(out) != "" {
+			t.Errorf("left: %s", out)
+		}
+		is, _ := l.exec("h1", tree)
+		before := strings.Split(was, "\n")
+		for line := range strings.SplitSeq(is, "\n") {
+			if !slices.Contains(before, line) && !strings.Contains(line, "/__pycache__") {
+				t.Errorf("new: %s", line)
 			}
-			is, _ := l.exec("h1", tree)
-			before := strings.Split(was, "\n")
-			for line := range strings.SplitSeq(is, "\n") {
-				if !slices.Contains(before, line) && !strings.Contains(line, "/__pycache__") {
-					t.Errorf("new: %s", line)
-				}
-			}
-		})
-	}
+		}
+	})
 }

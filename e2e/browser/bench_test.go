@@ -26,6 +26,7 @@ import (
 	"volant/controller/record"
 	"volant/controller/server/sample"
 	"volant/controller/server/store/storetest"
+	"volant/internal/testwait"
 )
 
 var (
@@ -64,7 +65,7 @@ func TestMeasure(t *testing.T) {
 	s := startServer(t, dir)
 	t.Logf("first page after the start of the program: %.2f s", s.ready.Seconds())
 	begun = time.Now()
-	s.until(t, "/runs?until=2000-01-01", func(string) bool { return s.gauge(t, "volant_server_runs") >= float64(*yearRuns) })
+	testwait.Within(t, 20*time.Minute, "all runs to be indexed", func() bool { return s.gauge(t, "volant_server_runs") >= float64(*yearRuns) })
 	t.Logf("all runs indexed after %.0f s", time.Since(begun).Seconds())
 
 	for _, p := range []struct {
@@ -202,16 +203,6 @@ func (s *program) get(t *testing.T, path string) string {
 	return string(body)
 }
 
-func (s *program) until(t *testing.T, path string, ok func(body string) bool) {
-	t.Helper()
-	for end := time.Now().Add(20 * time.Minute); time.Now().Before(end); time.Sleep(time.Second) {
-		if ok(s.get(t, path)) {
-			return
-		}
-	}
-	t.Fatalf("%s does not come to what is waited for", path)
-}
-
 // gauge sums a metric of the server.
 func (s *program) gauge(t *testing.T, name string) float64 {
 	t.Helper()
@@ -264,7 +255,7 @@ func (s *program) idle(t *testing.T) {
 	t.Helper()
 	time.Sleep(2 * *idleFor) // memory goes back to the system
 	before, _ := s.used(t)
-	time.Sleep(*idleFor)
+	time.Sleep(*idleFor) // the measured interval
 	after, memory := s.used(t)
 	t.Logf("idle: %d MB, %d ms of processor time in %s (wanted: 60 MB, none)", memory, (after - before).Milliseconds(), *idleFor)
 }
@@ -294,7 +285,7 @@ func (s *program) crowd(t *testing.T, records string, hosts []string, groups map
 			run.Step()
 			begun.Done()
 			for ctx.Err() == nil && run.Step() {
-				time.Sleep(500 * time.Millisecond)
+				time.Sleep(500 * time.Millisecond) // paces the load
 			}
 			if err := run.End(); err != nil {
 				t.Error(err)
@@ -302,7 +293,7 @@ func (s *program) crowd(t *testing.T, records string, hosts []string, groups map
 		})
 	}
 	begun.Wait()
-	time.Sleep(2 * time.Second)
+	time.Sleep(2 * time.Second) // the load lasts this long before it is measured
 	var mu sync.Mutex
 	var all []time.Duration
 	var pages atomic.Int64

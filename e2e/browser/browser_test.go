@@ -28,6 +28,7 @@ import (
 	"volant/controller/server"
 	"volant/controller/server/sample"
 	"volant/controller/server/settings"
+	"volant/internal/testwait"
 )
 
 // programs are names of the browser.
@@ -169,14 +170,13 @@ func (s *site) open(path string) {
 func (s *site) says(text string) {
 	s.t.Helper()
 	var body string
-	for end := time.Now().Add(90 * time.Second); time.Now().Before(end); time.Sleep(100 * time.Millisecond) {
+	if !testwait.Poll(testwait.Timeout, func() bool {
 		// While the browser goes to another page, this fails.
 		body, _ = chromedp.Run(s.ctx, chromedp.Evaluate[string]("location.pathname + location.search + '\\n' + document.body.innerText + [...document.querySelectorAll('input[readonly]')].map(i => i.value).join(' ')"))
-		if strings.Contains(body, text) {
-			return
-		}
+		return strings.Contains(body, text)
+	}) {
+		s.t.Fatalf("expected %q on the page:\n%s", text, body)
 	}
-	s.t.Fatalf("the page does not say %q:\n%s", text, body)
 }
 
 // click clicks on the first link or button with a text, or that begins so.

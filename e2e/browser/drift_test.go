@@ -81,7 +81,7 @@ func TestDriftMended(t *testing.T) {
 	s.login()
 	job := func(button, says string) {
 		t.Helper()
-		time.Sleep(time.Second) // two clicks at once are one run
+		time.Sleep(time.Second) // the gap between clicks: two at once are one run
 		s.open("/jobs/infra/site")
 		s.click(button)
 		s.says(says)
@@ -102,10 +102,18 @@ func TestDriftMended(t *testing.T) {
 	s.open("/")
 	s.says("1 drifted")
 	s.says("-bye world")
-	if systemd {
+	t.Run("who changed it", func(t *testing.T) {
+		if os.Getenv("VOLANT_SYSTEMD_LAB") != "1" && !systemd {
+			t.Skip("runs in make test-system")
+		}
+		if !systemd {
+			t.Skip("needs root")
+		}
+		defer func(parent *testing.T) { s.t = parent }(s.t)
+		s.t = t
 		s.says("mallory changed it")
 		s.says("sudo sed -i s/hello/bye/")
-	}
+	})
 	s.click("Mend on this host")
 	s.says("Run it")
 	limit, err := chromedp.Run(s.ctx, chromedp.Evaluate[string]("document.querySelector('[name=limit]').value"))

@@ -5,9 +5,10 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
-	"time"
 
 	"github.com/chromedp/chromedp"
+
+	"volant/internal/testwait"
 )
 
 var pictures = flag.Bool("pictures", false, "write the pictures of the manual anew")
@@ -23,7 +24,10 @@ func TestPictures(t *testing.T) {
 	s.says("The replica is 4 hours behind")
 	for name, path := range map[string]string{"fleet": "/", "run": "/runs/" + s.runs[len(s.runs)-4]} {
 		s.open(path)
-		time.Sleep(500 * time.Millisecond) // a script shows times in the zone of the browser
+		testwait.Until(t, "the script to show times in the zone of the browser", func() bool {
+			loaded, _ := chromedp.Run(s.ctx, chromedp.Evaluate[bool]("document.readyState == 'complete'"))
+			return loaded
+		})
 		png, err := chromedp.Run(s.ctx, chromedp.FullScreenshot(100))
 		if err != nil {
 			t.Fatal(err)

@@ -19,6 +19,7 @@ import (
 
 	"volant/bootstrap"
 	"volant/bootstrap/enrol"
+	"volant/internal/testwait"
 	"volant/wire"
 )
 
@@ -95,7 +96,7 @@ func (a *agent) killAll() {
 	defer a.one.Unlock()
 	for range 3 { // what one started meanwhile is met the next time
 		kill()
-		time.Sleep(5 * time.Millisecond)
+		time.Sleep(5 * time.Millisecond) // the duration of the fault: a child that was just forked becomes visible
 	}
 }
 
@@ -200,15 +201,8 @@ func (a *agent) uninstall(r *chaosRun) {
 	a.mu.Lock()
 	a.rep.PID = 0
 	a.mu.Unlock()
-	for end := time.Now().Add(30 * time.Second); ; time.Sleep(50 * time.Millisecond) {
-		left := a.processes()
-		if len(left) == 0 {
-			return
-		}
-		if time.Now().After(end) {
-			r.violate("processes after the end: %v", left)
-			return
-		}
+	if !testwait.Poll(30*time.Second, func() bool { return len(a.processes()) == 0 }) {
+		r.violate("processes after the end: %v", a.processes())
 	}
 }
 

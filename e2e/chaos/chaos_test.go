@@ -74,6 +74,9 @@ func TestChaos(t *testing.T) {
 	if *only != "" && !slices.ContainsFunc(kinds, func(f fault) bool { return f.name == *only }) {
 		t.Fatalf("there is no fault %q", *only)
 	}
+	if !ownBoot() {
+		t.Run("full disks and power cuts", func(t *testing.T) { t.Skip("these faults need root, for mounts") })
+	}
 	var faults, violations, done atomic.Int64
 	var wg sync.WaitGroup
 	tokens := make(chan struct{}, *jobs)

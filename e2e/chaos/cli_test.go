@@ -202,7 +202,7 @@ func (c *cliRun) harm() {
 			c.cut()
 		}
 	case 3:
-		time.Sleep(time.Duration(c.rng.IntN(1500)) * time.Millisecond)
+		time.Sleep(time.Duration(c.rng.IntN(1500)) * time.Millisecond) // how long the controller stays down
 	}
 }
 

@@ -121,8 +121,8 @@ func (r *chaosRun) happens(f fault, format string, args ...any) {
 // pause waits for as many milliseconds, and returns how long it was.
 func (r *chaosRun) pause(from, to int) time.Duration {
 	begin := time.Now()
-	time.Sleep(time.Duration(from+r.rng.IntN(to-from)) * time.Millisecond)
-	return time.Since(begin) // longer on a busy machine
+	time.Sleep(time.Duration(from+r.rng.IntN(to-from)) * time.Millisecond) // the duration of a fault
+	return time.Since(begin)                                               // longer on a busy machine
 }
 
 // luck is chance for another relay: the one before still uses its own.

@@ -17,6 +17,7 @@ import (
 	callers "volant/controller/server/relay"
 	"volant/controller/server/store"
 	"volant/hostagent/home"
+	"volant/internal/testwait"
 	wire "volant/wire/relay"
 	"volant/wire/session"
 )
@@ -79,16 +80,12 @@ func (s *server) start() error {
 func (s *server) again(r *chaosRun) {
 	s.stop()
 	r.pause(10, 2000)
-	for try := 0; ; try++ { // the port may be in use for a moment
-		err := s.start()
-		if err == nil {
-			return
-		}
-		if try == 100 {
-			r.violate("the server does not start again: %v", err)
-			return
-		}
-		time.Sleep(20 * time.Millisecond)
+	var err error
+	if !testwait.Poll(30*time.Second, func() bool { // the port may be in use for a moment
+		err = s.start()
+		return err == nil
+	}) {
+		r.violate("the server does not start again: %v", err)
 	}
 }
 

@@ -132,7 +132,7 @@ func (r *relay) back(from *net.UDPAddr) *net.UDPConn {
 				return
 			}
 			if err != nil {
-				time.Sleep(time.Millisecond) // refused: the agent is down
+				time.Sleep(time.Millisecond) // paces the reads while the agent is down and they are refused
 				continue
 			}
 			r.pass(buf[:n], false, func(p []byte) { _, _ = r.front.WriteToUDP(p, from) })

@@ -22,6 +22,7 @@ import (
 	"volant/bootstrap"
 	"volant/controller/fleet"
 	"volant/internal/py/value"
+	"volant/internal/testwait"
 	"volant/stage"
 	"volant/wire"
 )
@@ -135,7 +136,7 @@ func (r *chaosRun) run() {
 		work.Go(func() { r.host(fmt.Sprintf("h%d", h), rng, 4+rng.IntN(6)) })
 	}
 	for range 1 + r.rng.IntN(3) {
-		time.Sleep(time.Duration(r.rng.IntN(400)) * time.Millisecond)
+		time.Sleep(time.Duration(r.rng.IntN(400)) * time.Millisecond) // the random time of the next fault
 		r.fault()
 	}
 	r.finish(&work)
@@ -421,15 +422,12 @@ func (r *chaosRun) judge() {
 	if slices.ContainsFunc(tasks, func(t *task) bool { return t.abandoned }) {
 		grace = silence // the agent waits for a file that its controller no longer sends
 	}
-	for end := time.Now().Add(grace); ; time.Sleep(50 * time.Millisecond) {
-		left := append(r.agent.stagedFiles(), r.agent.processes()...)
-		if len(left) == 0 {
-			return
-		}
-		if time.Now().After(end) {
-			r.violate("left behind: %v", left)
-			return
-		}
+	var left []string
+	if !testwait.Poll(grace, func() bool {
+		left = append(r.agent.stagedFiles(), r.agent.processes()...)
+		return len(left) == 0
+	}) {
+		r.violate("left behind: %v", left)
 	}
 }
 

@@ -10,7 +10,6 @@ import (
 	"strings"
 	"syscall"
 	"testing"
-	"time"
 
 	"volant/controller/server/backup"
 	"volant/controller/server/secrets"
@@ -130,27 +129,17 @@ func TestApart(t *testing.T) {
 		at, _ := f.post("ana", "/jobs/"+job, url.Values{"what": {"run"}})
 		return at
 	}
-	says := func(at, text string) {
-		t.Helper()
-		body := ""
-		for end := time.Now().Add(20 * time.Second); time.Now().Before(end); time.Sleep(50 * time.Millisecond) {
-			if _, body = f.get("ana", at); strings.Contains(body, text) {
-				return
-			}
-		}
-		t.Errorf("%s does not say %q:\n%s", at, text, body)
-	}
 	theirs := run("shop/slow")
 	f.until(theirs, "Take a while")
 	if text := f.recap(run("infra/spy")); !strings.Contains(text, "failed=0") {
 		t.Errorf("what a job found:\n%s", text)
 	}
-	f.fetched("remote/where")
+	f.says("/jobs", "/jobs/remote/where")
 	if text := f.recap(run("remote/where")); strings.Count(text, "failed=0") != 2 || !strings.Contains(text, "unreachable=0") {
 		t.Errorf("a job from a repository:\n%s", text)
 	}
-	says(run("infra/theirs"), "The project infra has no secret theirs")
-	says(run("gone/slow"), "this machine has no user volant-nobody")
+	f.says(run("infra/theirs"), "The project infra has no secret theirs")
+	f.says(run("gone/slow"), "this machine has no user volant-nobody")
 	f.stop()
 	f.start()
 	f.until(theirs, "Take a while")

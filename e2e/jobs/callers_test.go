@@ -12,7 +12,6 @@ import (
 	"strings"
 	"syscall"
 	"testing"
-	"time"
 
 	"volant/controller/server/relay"
 	"volant/controller/server/settings"
@@ -92,13 +91,7 @@ func TestCatchUp(t *testing.T) {
 		_ = again.Process.Signal(syscall.SIGTERM)
 		_ = again.Wait()
 	})
-	for end := time.Now().Add(time.Minute); ; time.Sleep(200 * time.Millisecond) {
-		if _, body := f.get("ana", "/runs?who=schedule"); strings.Contains(body, "1 changed") || strings.Contains(body, `class="state changed"`) {
-			break
-		}
-		if time.Now().After(end) {
-			_, body := f.get("ana", "/runs")
-			t.Fatalf("the job was not made up for:\n%s", body)
-		}
-	}
+	f.await("/runs?who=schedule", "a run that catches up", func(_, body string) bool {
+		return strings.Contains(body, "1 changed") || strings.Contains(body, `class="state changed"`)
+	})
 }

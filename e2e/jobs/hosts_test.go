@@ -12,7 +12,8 @@ import (
 	"regexp"
 	"strings"
 	"testing"
-	"time"
+
+	"volant/internal/testwait"
 )
 
 // fleetFiles make the project one of several hosts, all on this machine. On those whose name
@@ -21,7 +22,7 @@ var fleetFiles = map[string]string{
 	"hosts": "[web]\nweb1\nweb2\nweb3\n[db]\ndb1\n[all:vars]\nansible_connection=local\n",
 	"fleet.yml": "- hosts: all\n  gather_facts: false\n  tasks:\n" +
 		"    - {name: Work, command: \"grep -q {{ inventory_hostname }} broken\", args: {chdir: '{{ playbook_dir }}'}, register: r, failed_when: r.rc == 0}\n",
-	"linger.yml": "- hosts: web\n  gather_facts: false\n  tasks:\n    - {name: Linger, command: sleep 30}\n",
+	"linger.yml": "- hosts: web\n  gather_facts: false\n  tasks:\n    - {name: Linger, shell: 'touch {{ playbook_dir }}/{{ inventory_hostname }}.started; exec sleep 600'}\n",
 	"broken":     "web2\n",
 	"volant.yml": `
 defaults: {inventory: hosts}
@@ -192,17 +193,16 @@ func TestStopped(t *testing.T) {
 	f := newFixture(t)
 	f.write(fleetFiles)
 	cmd := f.laptop()("playbook", "infra/linger")
-	var shown bytes.Buffer
-	cmd.Stdout, cmd.Stderr = &shown, &shown
-	if err := cmd.Start(); err != nil {
-		t.Fatal(err)
-	}
-	time.Sleep(2 * time.Second)
+	shown := startShowing(t, cmd, "TASK [Linger]")
+	testwait.Until(t, "the task to start on three hosts", func() bool {
+		started, _ := filepath.Glob(filepath.Join(f.project, "*.started"))
+		return len(started) == 3
+	})
 	if err := cmd.Process.Signal(os.Interrupt); err != nil {
 		t.Fatal(err)
 	}
 	_ = cmd.Wait() // its code is looked at
-	text := shown.String()
+	text := shown()
 	if code := cmd.ProcessState.ExitCode(); code != 99 || !strings.Contains(text, "Interrupted. 3 hosts are still at work: web1, web2, web3\n") || !strings.Contains(text, "All hosts have stopped.\n") {
 		t.Errorf("after Ctrl-C: exit %d\n%s", code, text)
 	}

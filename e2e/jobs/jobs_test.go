@@ -22,6 +22,7 @@ import (
 
 	"volant/controller/server"
 	"volant/controller/server/settings"
+	"volant/internal/testwait"
 )
 
 const password = "three blue kettles"
@@ -170,14 +171,54 @@ func (f *fixture) read(r *http.Response) (at, body string) {
 // until waits until a page leads to a run that says something.
 func (f *fixture) until(path, text string) (run string) {
 	f.t.Helper()
-	var at, body string
-	for end := time.Now().Add(time.Minute); time.Now().Before(end); time.Sleep(50 * time.Millisecond) {
-		if at, body = f.get("ana", path); strings.HasPrefix(at, "/runs/") && strings.Contains(body, text) {
-			return strings.TrimPrefix(at, "/runs/")
-		}
+	at, _ := f.await(path, fmt.Sprintf("a run with %q", text), func(at, body string) bool {
+		return strings.HasPrefix(at, "/runs/") && strings.Contains(body, text)
+	})
+	return strings.TrimPrefix(at, "/runs/")
+}
+
+// says waits until a page has all the texts, and returns it.
+func (f *fixture) says(path string, texts ...string) string {
+	f.t.Helper()
+	_, body := f.await(path, fmt.Sprintf("%q", texts), func(_, body string) bool {
+		return !slices.ContainsFunc(texts, func(text string) bool { return !strings.Contains(body, text) })
+	})
+	return body
+}
+
+// await loads a page until ok accepts it.
+func (f *fixture) await(path, description string, ok func(at, body string) bool) (at, body string) {
+	f.t.Helper()
+	if !testwait.Poll(testwait.Timeout, func() bool {
+		at, body = f.get("ana", path)
+		return ok(at, body)
+	}) {
+		f.t.Fatalf("expected %s at %s, which leads to %s:\n%s", description, path, at, body)
 	}
-	f.t.Fatalf("%s leads to %s, which does not say %q:\n%s", path, at, text, body)
-	return ""
+	return at, body
+}
+
+// startShowing starts a command and waits until it has printed text. The result returns
+// its output so far.
+func startShowing(t *testing.T, cmd *exec.Cmd, text string) (shown func() string) {
+	t.Helper()
+	file, err := os.Create(filepath.Join(t.TempDir(), "output"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	cmd.Stdout, cmd.Stderr = file, file
+	if err := errors.Join(cmd.Start(), file.Close()); err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = cmd.Process.Kill() })
+	shown = func() string {
+		b, _ := os.ReadFile(file.Name())
+		return string(b)
+	}
+	if !testwait.Poll(testwait.Timeout, func() bool { return strings.Contains(shown(), text) }) {
+		t.Fatalf("expected the command to print %q:\n%s", text, shown())
+	}
+	return shown
 }
 
 // TestRun runs a job from its page. A secret answer is in no argument, no environment, no
@@ -258,28 +299,15 @@ func TestOn(t *testing.T) {
 
 	// Ctrl-C interrupts the run on the server.
 	slow := command("infra/slow")
-	var shown bytes.Buffer
-	slow.Stdout, slow.Stderr = &shown, &shown
-	if err := slow.Start(); err != nil {
-		t.Fatal(err)
-	}
-	time.Sleep(2 * time.Second)
+	shown := startShowing(t, slow, "Take a while")
 	if err := slow.Process.Signal(os.Interrupt); err != nil {
 		t.Fatal(err)
 	}
 	_ = slow.Wait() // its code is looked at
-	if code := slow.ProcessState.ExitCode(); code != 99 || !strings.Contains(shown.String(), "Take a while") {
-		t.Errorf("after Ctrl-C: exit %d\n%s", code, &shown)
+	if code := slow.ProcessState.ExitCode(); code != 99 || !strings.Contains(shown(), "Take a while") {
+		t.Errorf("after Ctrl-C: exit %d\n%s", code, shown())
 	}
-	for end := time.Now().Add(10 * time.Second); ; time.Sleep(100 * time.Millisecond) {
-		_, body := f.get("ana", "/jobs")
-		if !strings.Contains(body, "state going") {
-			break
-		}
-		if time.Now().After(end) {
-			t.Fatalf("the run goes on:\n%s", body)
-		}
-	}
+	f.await("/jobs", "no running job", func(_, body string) bool { return !strings.Contains(body, "state going") })
 }
 
 // TestPause holds what has not begun.
@@ -289,12 +317,7 @@ func TestPause(t *testing.T) {
 		t.Errorf("paused:\n%s", body)
 	}
 	cmd := f.laptop()("playbook", "infra/slow", "--reason", "a test")
-	var shown bytes.Buffer
-	cmd.Stdout, cmd.Stderr = &shown, &shown
-	if err := cmd.Start(); err != nil {
-		t.Fatal(err)
-	}
-	time.Sleep(2 * time.Second)
+	shown := startShowing(t, cmd, "It waits: ")
 	at := "/requests/1"
 	if _, body := f.get("ana", at); !strings.Contains(body, "ana has paused all runs: the network is being mended") || !strings.Contains(body, "a test") {
 		t.Errorf("while paused:\n%s", body)
@@ -304,8 +327,8 @@ func TestPause(t *testing.T) {
 	f.post("ana", at+"/cancel", nil)
 	f.until(at, "interrupted")
 	_ = cmd.Wait() // its code is looked at
-	if code := cmd.ProcessState.ExitCode(); code != 99 || !strings.Contains(shown.String(), "It waits: ana has paused all runs: the network is being mended") {
-		t.Errorf("the terminal ends with %d:\n%s", code, &shown)
+	if code := cmd.ProcessState.ExitCode(); code != 99 || !strings.Contains(shown(), "It waits: ana has paused all runs: the network is being mended") {
+		t.Errorf("the terminal ends with %d:\n%s", code, shown())
 	}
 }
 
@@ -345,15 +368,7 @@ func TestRemoved(t *testing.T) {
 	at, _ := f.post("ben", "/jobs/infra/slow", url.Values{"what": {"run"}})
 	f.post("ana", "/access/people/ben/remove", url.Values{"reason": {"left"}})
 	f.post("ana", "/pause", nil)
-	for end := time.Now().Add(20 * time.Second); ; time.Sleep(100 * time.Millisecond) {
-		_, body := f.get("ana", at)
-		if strings.Contains(body, "ben has no access to this server any more") {
-			return
-		}
-		if time.Now().After(end) {
-			t.Fatalf("the run of somebody who was removed:\n%s", body)
-		}
-	}
+	f.says(at, "ben has no access to this server any more")
 }
 
 // TestWindows: outside its windows a job changes nothing, unless an administrator says why.

@@ -36,7 +36,7 @@ func inPrivateEtc(t *testing.T) bool {
 	cmd.SysProcAttr = &syscall.SysProcAttr{Unshareflags: syscall.CLONE_NEWNS} // Go makes all mounts private then
 	switch out, err := cmd.CombinedOutput(); {
 	case errors.Is(err, syscall.EPERM):
-		t.Skip("no mount namespace: ", err)
+		t.Skip("a mount namespace needs root with CAP_SYS_ADMIN")
 	case err != nil:
 		t.Fatalf("%v\n%s", err, out)
 	case strings.Contains(string(out), "--- SKIP: "+t.Name()):

@@ -63,13 +63,7 @@ func TestRequirements(t *testing.T) {
 
 	f.write(map[string]string{"requirements.yml": "roles:\n  - {src: 'git+file://" + elsewhere + "/gone', name: greeter}\n"})
 	at, _ = f.post("ana", "/jobs/infra/greet", url.Values{"what": {"run"}, "reason": {"third"}})
-	for end := time.Now().Add(time.Minute); ; time.Sleep(100 * time.Millisecond) {
-		if _, body := f.get("ana", at); strings.Contains(body, "did not run") && strings.Contains(body, "What the project needs cannot be installed. requirements.yml: ") && strings.Contains(body, "/gone") {
-			break
-		} else if time.Now().After(end) {
-			t.Fatalf("a role that is not there:\n%s", body)
-		}
-	}
+	f.says(at, "did not run", "What the project needs cannot be installed. requirements.yml: ", "/gone")
 	if _, body := f.get("ana", "/jobs"); !strings.Contains(body, "requirements.yml: ") {
 		t.Errorf("the list of jobs does not say so:\n%s", body)
 	}
@@ -99,23 +93,13 @@ func TestRequirementsOfCommit(t *testing.T) {
 	f.with = func(set *settings.Settings) { set.Projects = map[string]settings.Project{"infra": {Git: repository}} }
 	f.start()
 	t.Cleanup(func() { f.stop() })
-	says := func(text string) {
-		t.Helper()
-		for end := time.Now().Add(time.Minute); ; time.Sleep(100 * time.Millisecond) {
-			if _, body := f.get("ana", "/jobs"); strings.Contains(body, text) {
-				return
-			} else if time.Now().After(end) {
-				t.Fatalf("the jobs do not say %q:\n%s", text, body)
-			}
-		}
-	}
-	says("/jobs/infra/site")
+	f.says("/jobs", "/jobs/infra/site")
 	commit(map[string]string{
 		"site.yml":         "- hosts: localhost\n  gather_facts: false\n  tasks: [{debug: {msg: 'the second commit'}}]\n",
 		"requirements.yml": "roles: [{src: 'git+file:///gone', name: greeter}]\n",
 	})
 	f.post("ana", "/jobs/infra", nil)
-	says("requirements.yml: greeter was NOT installed")
+	f.says("/jobs", "requirements.yml: greeter was NOT installed")
 	at, _ := f.post("ana", "/jobs/infra/site", url.Values{"what": {"run"}})
 	run := f.until(at, "1 host ok")
 	if _, text := f.get("ana", "/runs/"+run+"/text"); !strings.Contains(text, "the first commit") {

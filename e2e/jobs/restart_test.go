@@ -1,7 +1,6 @@
 package jobs_test
 
 import (
-	"bufio"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -11,10 +10,11 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"strings"
+	"regexp"
 	"syscall"
 	"testing"
-	"time"
+
+	"volant/internal/testwait"
 )
 
 // manyJobs is how many runs go on while the server is killed.
@@ -24,60 +24,34 @@ const manyJobs = 20
 type process struct {
 	cmd     *exec.Cmd
 	address string
-	link    string
+	shown   func() string // its output so far
 }
 
 func startProcess(t *testing.T, program, dir string) *process {
 	t.Helper()
 	p := &process{cmd: exec.Command(program, "serve", "--dir", dir, "--listen", "127.0.0.1:0")}
-	out, err := p.cmd.StdoutPipe()
-	if err != nil {
-		t.Fatal(err)
-	}
-	p.cmd.Stderr = os.Stderr
-	if err := p.cmd.Start(); err != nil {
-		t.Fatal(err)
-	}
+	p.shown = startShowing(t, p.cmd, "The pages are at ")
 	t.Cleanup(func() {
 		if p.cmd.ProcessState == nil {
 			_ = p.cmd.Process.Signal(syscall.SIGTERM) // a server that ended already
 			_ = p.cmd.Wait()
 		}
+		if t.Failed() {
+			t.Log(p.shown())
+		}
 	})
-	lines := make(chan string)
-	go func() { // ends with the process
-		for s := bufio.NewScanner(out); s.Scan(); {
-			select {
-			case lines <- s.Text():
-			case <-time.After(time.Second): // nobody reads any more
-			}
-		}
-	}()
-	for p.address == "" {
-		select {
-		case line := <-lines:
-			if _, at, ok := strings.Cut(line, "http://"); ok {
-				u, err := url.Parse("http://" + at)
-				if err != nil {
-					t.Fatal(err)
-				}
-				p.address = "http://" + u.Host
-			}
-		case <-time.After(20 * time.Second):
-			t.Fatal("the server does not say where it is")
-		}
-	}
-	for { // the link for the first administrator, if nobody can log in yet
-		select {
-		case line := <-lines:
-			if _, path, ok := strings.Cut(line, "/first/"); ok {
-				p.link = "/first/" + path
-			}
-			continue
-		case <-time.After(300 * time.Millisecond):
-		}
-		return p
-	}
+	p.address = regexp.MustCompile(`The pages are at (http://[^/]+)`).FindStringSubmatch(p.shown())[1]
+	return p
+}
+
+// firstLink waits for the link of the first administrator.
+func (p *process) firstLink(t *testing.T) (link string) {
+	t.Helper()
+	testwait.Until(t, "the server to print a link", func() bool {
+		link = regexp.MustCompile(`/first/\S+`).FindString(p.shown())
+		return link != ""
+	})
+	return link
 }
 
 // nextRelease is what the build calls itself that takes the place of the first.
@@ -114,7 +88,7 @@ func TestKilled(t *testing.T) {
 		text += fmt.Sprintf("  job%d: {vars: {number: %d}}\n", i, i)
 	}
 	const site = "- hosts: localhost\n  gather_facts: false\n  tasks:\n    - {name: Begin, shell: 'echo begun >> marks{{ number }}'}\n" +
-		"    - {name: Work, command: sleep 12}\n    - {name: End, shell: 'echo ended >> marks{{ number }}'}\n"
+		"    - {name: Work, wait_for: {path: '{{ playbook_dir }}/upgraded', timeout: 600}}\n    - {name: End, shell: 'echo ended >> marks{{ number }}'}\n"
 	for path, text := range map[string]string{
 		filepath.Join(project, "volant.yml"): text, filepath.Join(project, "site.yml"): site, filepath.Join(project, "hosts"): "localhost ansible_connection=local\n",
 		filepath.Join(dir, "server.yml"): fmt.Sprintf("projects: {infra: {path: %q}}\nruns_at_once: %d\n", project, manyJobs),
@@ -138,7 +112,7 @@ func TestKilled(t *testing.T) {
 		}
 		_ = r.Body.Close() // not read
 	}
-	post(server.link, url.Values{"name": {"ana"}, "password": {password}, "again": {password}})
+	post(server.firstLink(t), url.Values{"name": {"ana"}, "password": {password}, "again": {password}})
 	for i := range manyJobs {
 		post(fmt.Sprintf("/jobs/infra/job%d", i), url.Values{"what": {"run"}})
 	}
@@ -162,12 +136,12 @@ func TestKilled(t *testing.T) {
 	wait := func(state string) {
 		t.Helper()
 		var got map[string]int
-		for end := time.Now().Add(2 * time.Minute); time.Now().Before(end); time.Sleep(100 * time.Millisecond) {
-			if got = states(); got[state] == manyJobs {
-				return
-			}
+		if !testwait.Poll(testwait.Timeout, func() bool {
+			got = states()
+			return got[state] == manyJobs
+		}) {
+			t.Fatalf("expected all runs to be %s: %v", state, got)
 		}
-		t.Fatalf("not all runs are %s: %v", state, got)
 	}
 	wait("running")
 	for i, signal := range []syscall.Signal{syscall.SIGKILL, syscall.SIGTERM, syscall.SIGTERM} {
@@ -194,6 +168,7 @@ func TestKilled(t *testing.T) {
 	if got := states(); got["running"] != manyJobs {
 		t.Errorf("after the upgrade the runs are: %v", got)
 	}
+	write(t, filepath.Join(project, "upgraded"), "")
 	wait("changed")
 	for i := range manyJobs {
 		marks, err := os.ReadFile(filepath.Join(project, fmt.Sprintf("marks%d", i)))

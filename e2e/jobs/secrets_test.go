@@ -10,7 +10,6 @@ import (
 	"regexp"
 	"strings"
 	"testing"
-	"time"
 
 	"volant/controller/server/secrets"
 	"volant/controller/server/settings"
@@ -107,20 +106,6 @@ func repository(t *testing.T, project, inventory string) string {
 	return "ssh://root@127.0.0.1:" + port + project
 }
 
-// fetched waits until a job of a repository is known.
-func (f *fixture) fetched(job string) {
-	f.t.Helper()
-	for end := time.Now().Add(20 * time.Second); ; time.Sleep(100 * time.Millisecond) {
-		_, body := f.get("ana", "/jobs")
-		if strings.Contains(body, "/jobs/"+job) {
-			return
-		}
-		if time.Now().After(end) {
-			f.t.Fatalf("the repository was not fetched:\n%s", body)
-		}
-	}
-}
-
 func write(t *testing.T, path, text string) {
 	t.Helper()
 	if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
@@ -129,16 +114,9 @@ func write(t *testing.T, path, text string) {
 }
 
 // recap waits for the end of a run, and returns what it said.
-func (f *fixture) recap(at string) (text string) {
+func (f *fixture) recap(at string) string {
 	f.t.Helper()
-	run := f.until(at, "")
-	for end := time.Now().Add(time.Minute); time.Now().Before(end); time.Sleep(50 * time.Millisecond) {
-		if _, text = f.get("ana", "/runs/"+run+"/text"); strings.Contains(text, "PLAY RECAP") {
-			return text
-		}
-	}
-	f.t.Fatalf("the run has not ended:\n%s", text)
-	return ""
+	return f.says("/runs/"+f.until(at, "")+"/text", "PLAY RECAP")
 }
 
 // holds fails where a file below dir has one of the texts.
@@ -207,7 +185,7 @@ jobs:
 	}
 	f.start()
 	t.Cleanup(func() { f.stop() })
-	f.fetched("remote/native")
+	f.says("/jobs", "/jobs/remote/native")
 	for _, job := range []string{"native", "openssh"} {
 		at, _ := f.post("ana", "/jobs/infra/"+job, url.Values{"what": {"run"}})
 		text := f.recap(at)
@@ -228,7 +206,7 @@ func sshForGit(t *testing.T) (dir string) {
 	t.Helper()
 	ssh, err := exec.LookPath("ssh")
 	if err != nil {
-		t.Skip(err)
+		t.Fatalf("expected ssh (Debian: openssh-client): %v", err)
 	}
 	dir = t.TempDir()
 	script := "#!/bin/sh\nexec " + ssh + " ${GIT_SSH_COMMAND:+-oUserKnownHostsFile=" + dir + "/known_hosts} \"$@\"\n"

@@ -12,6 +12,7 @@ import (
 
 	"volant/controller/fleet"
 	"volant/hostagent/sim"
+	"volant/internal/testwait"
 )
 
 // garbage fills b as somebody would who knows QUIC's headers and no key, and
@@ -65,7 +66,7 @@ func TestFloodedController(t *testing.T) {
 				for b := make([]byte, 1500); ctx.Err() == nil; sent++ {
 					_, _ = from.WriteToUDP(b[:garbage(b, sent)], port)
 					if sent%20 == 0 {
-						time.Sleep(time.Millisecond) // the attacker is on our processors, too
+						time.Sleep(time.Millisecond) // paces the load, whose sender is on our processors, too
 					}
 				}
 			})
@@ -87,10 +88,8 @@ func TestFloodedController(t *testing.T) {
 			if after := heap(); after > before+16<<20 {
 				t.Errorf("memory went from %d to %d", before, after)
 			}
-			for end := time.Now().Add(10 * time.Second); runtime.NumGoroutine() > routines+20; time.Sleep(10 * time.Millisecond) {
-				if time.Now().After(end) {
-					t.Fatalf("%d goroutines, %d before", runtime.NumGoroutine(), routines)
-				}
+			if !testwait.Poll(10*time.Second, func() bool { return runtime.NumGoroutine() <= routines+20 }) {
+				t.Fatalf("%d goroutines, %d before", runtime.NumGoroutine(), routines)
 			}
 		})
 	}

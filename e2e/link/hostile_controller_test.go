@@ -309,7 +309,7 @@ func TestHostileController(t *testing.T) {
 			over <- n
 		}()
 		for last := uint32(0); ; { // until the agent reads no more, as nobody reads its answers
-			time.Sleep(200 * time.Millisecond)
+			time.Sleep(200 * time.Millisecond) // proves that nothing more is sent
 			now := sent.Load()
 			if now == last && now > 0 {
 				break

@@ -21,7 +21,7 @@ func TestPathBecomesNarrow(t *testing.T) {
 		l := link(t, newFleet(t, ssh, quick))
 		for range 30 { // the path is found to be wide
 			run(t, l, task("big", "n", int64(50_000)))
-			time.Sleep(5 * time.Millisecond)
+			time.Sleep(5 * time.Millisecond) // paces the load: path MTU probes are some round trips apart
 		}
 		rel.width.Store(1280 - 28)
 		late, cancel := context.WithTimeout(t.Context(), time.Minute)

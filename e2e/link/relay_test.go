@@ -7,6 +7,8 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"volant/internal/testwait"
 )
 
 // relay passes datagrams between a controller and an agent until it is cut.
@@ -81,10 +83,8 @@ func (r *relay) cutUntilDialled() {
 	before := r.dials.Load()
 	r.cut.Store(true)
 	r.wg.Go(func() { // ends with the next call, or soon
-		for end := time.Now().Add(time.Minute); r.dials.Load() == before && time.Now().Before(end); {
-			time.Sleep(10 * time.Millisecond)
-		}
-		time.Sleep(time.Second)
+		testwait.Poll(time.Minute, func() bool { return r.dials.Load() != before })
+		time.Sleep(time.Second) // the remaining duration of the fault
 		r.cut.Store(false)
 	})
 }

@@ -23,6 +23,7 @@ import (
 	"volant/bootstrap"
 	"volant/bootstrap/enrol"
 	"volant/controller/fleet"
+	"volant/internal/testwait"
 )
 
 // sshProcess is SSH to a process's home: commands run as the SSH server runs
@@ -259,11 +260,7 @@ func TestTransient(t *testing.T) {
 	if err := f.Close(); err != nil {
 		t.Fatal(err)
 	}
-	for end := time.Now().Add(time.Minute); syscall.Kill(pid, 0) == nil; time.Sleep(20 * time.Millisecond) {
-		if time.Now().After(end) {
-			t.Fatal("the agent outlives its run")
-		}
-	}
+	testwait.Within(t, time.Minute, "the agent to end with its run", func() bool { return syscall.Kill(pid, 0) != nil })
 	var left []string
 	_ = filepath.WalkDir(p.home, func(path string, d os.DirEntry, err error) error {
 		if rel, _ := filepath.Rel(p.home, path); err == nil && rel != "." && rel != "cache" && !strings.HasPrefix(rel, "cache/") && !strings.HasPrefix(rel, "staging") {
@@ -306,11 +303,10 @@ func TestKilledIsNoticed(t *testing.T) {
 	t.Run("frozen", func(t *testing.T) { // nothing answers, but somebody listens: waited for, and it runs once
 		pid := p.last().PID
 		_ = syscall.Kill(pid, syscall.SIGSTOP)
-		for end := time.Now().Add(time.Minute); time.Now().Before(end); time.Sleep(time.Millisecond) { // until it took effect
-			if b, _ := os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid)); bytes.Contains(b, []byte(") T ")) {
-				break
-			}
-		}
+		testwait.Until(t, "the agent to stop", func() bool {
+			b, _ := os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid))
+			return bytes.Contains(b, []byte(") T "))
+		})
 		begin := time.Now()
 		time.AfterFunc(2500*time.Millisecond, func() { _ = syscall.Kill(pid, syscall.SIGCONT) })
 		run(t, l, task("echo"))

@@ -1,7 +1,6 @@
 package madeup
 
 import (
-	"errors"
 	"flag"
 	"fmt"
 	"os"
@@ -10,8 +9,6 @@ import (
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
-
-	"volant/controller/template/difftest"
 )
 
 var (
@@ -42,9 +39,6 @@ func TestProjects(t *testing.T) {
 		}
 	}
 	p, err := Start(t.Context(), *volant, work)
-	if errors.Is(err, difftest.ErrNoReference) {
-		t.Skip(err)
-	}
 	if err != nil {
 		t.Fatal(err)
 	}

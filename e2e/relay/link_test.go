@@ -20,6 +20,7 @@ import (
 	"volant/controller/server/store"
 	"volant/hostagent/callhome"
 	"volant/hostagent/home"
+	"volant/internal/testwait"
 	wire "volant/wire/relay"
 	"volant/wire/session"
 )
@@ -119,15 +120,13 @@ func (s *site) caller(id *session.Identity, name, token string) home.Home {
 	return h
 }
 
-func (s *site) joined(h home.Home) *home.Joined {
+func (s *site) joined(h home.Home) (j *home.Joined) {
 	s.t.Helper()
-	for end := time.Now().Add(20 * time.Second); time.Now().Before(end); time.Sleep(5 * time.Millisecond) {
-		if j := h.Joined(s.id.Public()); j != nil {
-			return j
-		}
-	}
-	s.t.Fatal("the relay did not answer")
-	return nil
+	testwait.Until(s.t, "an answer of the relay", func() bool {
+		j = h.Joined(s.id.Public())
+		return j != nil
+	})
+	return j
 }
 
 func (s *site) ask(key ed25519.PublicKey) (net.Conn, error) {
@@ -201,17 +200,13 @@ func TestRemove(t *testing.T) {
 	id := identity(t)
 	h := s.caller(id, "web", s.token(10))
 	s.joined(h)
-	for s.Connected(id.Public()).IsZero() {
-		time.Sleep(time.Millisecond)
-	}
+	testwait.Until(t, "the host to connect", func() bool { return !s.Connected(id.Public()).IsZero() })
 	key, err := s.Hosts.Remove(t.Context(), "web")
 	if err != nil || !key.Equal(id.Public()) {
 		t.Fatal(key, err)
 	}
 	s.Withdraw(key)
-	for s.joined(h).Refused == "" { // it calls again within a second
-		time.Sleep(time.Millisecond)
-	}
+	testwait.Until(t, "the next call to be refused", func() bool { return s.joined(h).Refused != "" })
 	s.Begun = time.Now().Add(-time.Hour) // nobody is waited for any more
 	if _, err := s.ask(id.Public()); err == nil || !strings.Contains(err.Error(), "does not call this server") {
 		t.Error(err)
@@ -224,19 +219,14 @@ func TestRevoked(t *testing.T) {
 	id := identity(t)
 	h := s.caller(id, "web", s.token(1))
 	s.joined(h)
-	for end := time.Now().Add(20 * time.Second); ; time.Sleep(time.Millisecond) { // it follows the answer
-		if list, err := h.Controllers(); len(list) == 1 {
-			break
-		} else if time.Now().After(end) {
-			t.Fatalf("the connection did not renew the lease of the server's key: %v, %v", list, err)
-		}
-	}
+	testwait.Until(t, "the connection to renew the lease of the server's key", func() bool {
+		list, _ := h.Controllers()
+		return len(list) == 1
+	})
 	if err := h.Revoke(func(home.Controller) bool { return true }); err != nil {
 		t.Fatal(err)
 	}
-	for !s.Connected(id.Public()).IsZero() {
-		time.Sleep(time.Millisecond)
-	}
+	testwait.Until(t, "the host to disconnect", func() bool { return s.Connected(id.Public()).IsZero() })
 	if list, err := h.Controllers(); err != nil || len(list) != 0 {
 		t.Errorf("the key is served again: %v, %v", list, err)
 	}

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"volant/controller/record"
+	"volant/internal/testwait"
 )
 
 // network is three machines: a server, a router that lets nobody in, and a host behind it.
@@ -29,18 +30,18 @@ const serverAddress = "203.0.113.1"
 func newNetwork(t *testing.T, name string, udp bool) *network {
 	t.Helper()
 	if os.Getuid() != 0 {
-		t.Skip("network namespaces take root")
+		t.Skip("network namespaces need root")
 	}
-	for _, program := range []string{"ip", "nft", "unshare", "curl"} {
+	for program, pkg := range map[string]string{"ip": "iproute2", "nft": "nftables", "curl": "curl"} {
 		if _, err := exec.LookPath(program); err != nil {
-			t.Skip(err)
+			t.Skipf("%s is not installed (Debian: %s)", program, pkg)
 		}
 	}
 	base := fmt.Sprintf("v%d%s", os.Getpid()%100000, name)
 	n := &network{t: t, server: base + "s", router: base + "r", host: base + "h", dir: t.TempDir()}
 	for _, ns := range []string{n.server, n.router, n.host} {
 		if out, err := exec.Command("ip", "netns", "add", ns).CombinedOutput(); err != nil {
-			t.Skipf("no network namespaces here: %s", out)
+			t.Skipf("network namespaces need root with CAP_SYS_ADMIN: %s", out)
 		}
 		t.Cleanup(func() { _ = exec.Command("ip", "netns", "del", ns).Run() })
 	}
@@ -53,7 +54,7 @@ ip link add out type veth peer name eth0 netns `+n.server+`
 ip link add in type veth peer name eth0 netns `+n.host+`
 ip addr add 203.0.113.2/24 dev out; ip addr add 192.168.5.1/24 dev in
 ip link set out up; ip link set in up; ip link set lo up
-sysctl -qw net.ipv4.ip_forward=1
+echo 1 > /proc/sys/net/ipv4/ip_forward
 nft -f - << END
 table ip nat {
 	chain post {
@@ -135,7 +136,10 @@ func (n *network) boot(script string) string {
 	if err := os.WriteFile(id, []byte(fmt.Sprintf("%032x\n", time.Now().UnixNano())), 0o644); err != nil {
 		n.t.Fatal(err)
 	}
-	command := `mount --bind ` + id + ` /etc/machine-id; for d in /run /var/lib /var/tmp; do mount -t tmpfs tmpfs $d; done; hostname laptop; ` + script
+	// This machine may have no /etc/machine-id to mount over.
+	command := `for d in /run /var/lib /var/tmp; do mount -t tmpfs tmpfs $d; done
+mkdir /run/etc /run/work; mount -t overlay overlay -o lowerdir=/etc,upperdir=/run/etc,workdir=/run/work /etc
+cp --remove-destination ` + id + ` /etc/machine-id; hostname laptop; ` + script
 	ctx, cancel := context.WithTimeout(n.t.Context(), 2*time.Minute)
 	defer cancel()
 	out, err := exec.CommandContext(ctx, "ip", "netns", "exec", n.host, "unshare", "--mount", "--uts", "sh", "-euc", command).CombinedOutput()
@@ -169,14 +173,7 @@ func TestBehindNAT(t *testing.T) {
 				return
 			}
 			records := record.Dir(filepath.Join(data, "records"))
-			for end := time.Now().Add(3 * time.Minute); ; time.Sleep(time.Second) {
-				if ran(records) {
-					break
-				}
-				if time.Now().After(end) {
-					t.Fatal("no run went through on the host")
-				}
-			}
+			testwait.Within(t, 3*time.Minute, "a scheduled run on the host", func() bool { return ran(records) })
 		})
 	}
 }
@@ -197,13 +194,11 @@ func (n *network) move(data string) {
 		out, _ := n.on(ctx, n.server, "VOLANT_STATE_DIR="+data+" "+program()+" playbook -i "+filepath.Join(data, "enrolled.yml")+" "+site).CombinedOutput()
 		done <- string(out)
 	}()
-	for end := time.Now().Add(time.Minute); ; time.Sleep(20 * time.Millisecond) {
-		if _, err := os.Stat(log); err == nil {
-			break
-		}
-		if time.Now().After(end) {
-			n.t.Fatalf("the task does not begin: %s", <-done)
-		}
+	if !testwait.Poll(time.Minute, func() bool {
+		_, err := os.Stat(log)
+		return err == nil
+	}) {
+		n.t.Fatalf("expected the task to start: %s", <-done)
 	}
 	n.must(n.host, "ip addr del 192.168.5.2/24 dev eth0; ip addr add 192.168.5.77/24 dev eth0; ip route replace default via 192.168.5.1")
 	out := <-done

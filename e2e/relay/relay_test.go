@@ -18,6 +18,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"volant/internal/testwait"
 )
 
 var counts = flag.String("relay.agents", "", "how many agents call, such as 1000,10000")
@@ -44,12 +46,14 @@ func comeBack(t *testing.T, n int) {
 	s.start()
 	begun := time.Now()
 	s.simulate(n)
-	s.until(n, 10*time.Minute)
+	if !testwait.Poll(10*time.Minute, func() bool { return s.connected() >= n }) {
+		t.Fatalf("expected %d connected agents, got %d", n, s.connected())
+	}
 	fmt.Printf("%d agents, connected for the first time in %.0f s\n", n, time.Since(begun).Seconds())
-	time.Sleep(5 * time.Second)
+	time.Sleep(5 * time.Second) // the measurement excludes the connecting
 	used := s.processor()
 	const idle = 30 * time.Second
-	time.Sleep(idle)
+	time.Sleep(idle) // the measured interval
 	percent := 100 * (s.processor() - used).Seconds() / idle.Seconds()
 	fmt.Printf("idle: the server takes %d MB, %.0f KB an agent, and %.1f %% of a processor\n", s.memory()>>20, float64(s.memory()-s.empty)/float64(n)/1e3, percent)
 	s.compare(n) // it also brings the agents into step
@@ -66,7 +70,7 @@ func comeBack(t *testing.T, n int) {
 		if time.Since(down) > 3*backWithin {
 			t.Fatalf("only %d of %d agents are back after %s", now, n, 3*backWithin)
 		}
-		time.Sleep(time.Second)
+		time.Sleep(time.Second) // the interval in which arrivals are counted
 	}
 	took := time.Since(down)
 	if took > backWithin {
@@ -103,7 +107,7 @@ func newServer(t *testing.T, n int) *server {
 		t.Fatal(err)
 	}
 	s.start()
-	time.Sleep(time.Second)
+	time.Sleep(time.Second) // memory is measured at this age of the server
 	s.empty = s.memory()
 	out, err := exec.Command(program(), "agent", "enrol", "--server-dir", data, "--hosts", strconv.Itoa(n)).Output()
 	if err != nil {
@@ -135,14 +139,11 @@ func (s *server) start() {
 	}
 	cmd := s.cmd
 	s.t.Cleanup(func() { _ = cmd.Process.Kill(); _ = cmd.Wait() })
-	for end := time.Now().Add(time.Minute); ; time.Sleep(20 * time.Millisecond) {
-		if r, err := http.Get(s.page + "/healthz"); err == nil {
-			_ = r.Body.Close()
-			return
-		}
-		if time.Now().After(end) {
-			s.t.Fatalf("the server does not start: %s", log.String())
-		}
+	if !testwait.Poll(time.Minute, func() bool {
+		r, err := http.Get(s.page + "/healthz")
+		return err == nil && r.Body.Close() == nil
+	}) {
+		s.t.Fatalf("expected the server to start: %s", log.String())
 	}
 }
 
@@ -171,15 +172,6 @@ func (s *server) connected() int {
 		s.t.Fatal(err)
 	}
 	return int(n)
-}
-
-func (s *server) until(n int, within time.Duration) {
-	s.t.Helper()
-	for end := time.Now().Add(within); s.connected() < n; time.Sleep(200 * time.Millisecond) {
-		if time.Now().After(end) {
-			s.t.Fatalf("only %d of %d agents are connected after %s", s.connected(), n, within)
-		}
-	}
 }
 
 // memory is what the server's process has in memory, in bytes.

@@ -75,7 +75,7 @@ func TestSchedules(t *testing.T) {
 	b.share()
 	b.start()
 	b.startOthers()
-	time.Sleep(3 * time.Second)
+	time.Sleep(3 * time.Second) // memory is measured at this age of the server
 	firstMemory := b.memory()
 	fmt.Printf("%d simulated hosts, %d jobs, seed %d; the server takes %d MB\n", hosts, minutely+slowly, *seed, firstMemory)
 	r := rand.New(rand.NewPCG(*seed, 0))
@@ -86,7 +86,7 @@ func TestSchedules(t *testing.T) {
 		if next.After(end) {
 			break
 		}
-		time.Sleep(time.Until(next))
+		time.Sleep(time.Until(next)) // the planned time of the fault
 		memory := b.memory()
 		away := time.Duration(0)
 		if n%4 == 0 { // schedules have to make up for a time
@@ -237,7 +237,7 @@ func (b *bench) start() {
 func (b *bench) kill(away time.Duration) {
 	from := time.Now()
 	b.end(syscall.SIGKILL)
-	time.Sleep(away)
+	time.Sleep(away) // the duration of the fault
 	b.start()
 	b.downs = append(b.downs, span{from, time.Now()})
 }

@@ -9,6 +9,7 @@ import (
 
 	"volant/controller/record"
 	_ "volant/controller/server/store" // has the engine
+	"volant/internal/testwait"
 )
 
 // sums are what came of planned times.
@@ -165,11 +166,11 @@ func (b *bench) firings() map[string]map[time.Time]firing {
 	defer db.Close() //nolint:errcheck // only read
 	const query = `SELECT substr(f.schedule, 7, 3), f.planned, f.request, f.why || coalesce(q.error, ''), coalesce(q.state, 'none'), coalesce(q.begun, 0)
 		FROM firings f LEFT JOIN requests q ON q.id = f.request`
-	rows, err := db.Query(query)
-	for try := 0; err != nil && try < 50; try++ { // the server may just have been killed, or begin
-		time.Sleep(100 * time.Millisecond)
+	var rows *sql.Rows
+	testwait.Poll(5*time.Second, func() bool { // the server may just have been killed, or begin
 		rows, err = db.Query(query)
-	}
+		return err == nil
+	})
 	if err != nil {
 		b.t.Fatal(err)
 	}

@@ -4,11 +4,11 @@ import (
 	"flag"
 	"os"
 	"path/filepath"
-	"time"
 
 	"volant/controller/server/secrets"
 	"volant/controller/server/settings"
 	"volant/controller/server/store/storetest"
+	"volant/internal/testwait"
 )
 
 var servers = flag.Int("serve.servers", 0, "how many servers share PostgreSQL; 0: one on SQLite")
@@ -41,7 +41,11 @@ func (b *bench) startOthers() {
 	if len(b.others) == 0 {
 		return
 	}
-	time.Sleep(3 * time.Second)
+	db := storetest.Connect(b.t, b.database)
+	testwait.Until(b.t, "a pin of every host in the database", func() bool {
+		var n int
+		return db.Read().QueryRowContext(b.t.Context(), "SELECT count(*) FROM shared_values WHERE kind = 'pin'").Scan(&n) == nil && n >= hosts
+	})
 	for _, o := range b.others {
 		o.start()
 	}

@@ -10,6 +10,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"volant/internal/testwait"
 )
 
 var (
@@ -72,7 +74,7 @@ func TestChaos(t *testing.T) {
 		c.ends(c.nodes[i%3].ask(fmt.Sprint("j", i)), "changed")
 	}
 	c.setJobs(jobs)
-	c.until("the schedules are known", func() bool {
+	testwait.Until(c.t, "the schedules to be known", func() bool {
 		var n int
 		return c.db.Read().QueryRow("SELECT count(*) FROM schedules").Scan(&n) == nil && n == chaosJobs
 	})
@@ -98,11 +100,11 @@ func (c *chaos) round(faults, clicks *rand.Rand) {
 					c.clicked = append(c.clicked, id)
 				}
 			})
-			time.Sleep(every)
+			time.Sleep(every) // paces the load
 		}
 	}
 	clickFor(time.Second, 200*time.Millisecond)
-	time.Sleep(time.Duration(faults.IntN(500)) * time.Millisecond)
+	time.Sleep(time.Duration(faults.IntN(500)) * time.Millisecond) // the random time of the fault
 	lasts := []time.Duration{0, 2, 6, 8, 12, 12}[faults.IntN(6)] * time.Second
 	targets := faults.Perm(len(c.nodes) + 1)[:1+faults.IntN(2)]
 	slices.Sort(targets)
@@ -118,7 +120,7 @@ func (c *chaos) round(faults, clicks *rand.Rand) {
 		undo()
 	}
 	asking.Wait()
-	time.Sleep(2 * time.Second)
+	time.Sleep(2 * time.Second) // the time without a fault before the next one
 }
 
 // inject hits PostgreSQL (target 0) or a server.
@@ -156,9 +158,9 @@ func (c *chaos) inject(target, kind int) (name string, undo func()) {
 // settle ends the schedules and waits until nothing runs. It returns up to when they had to fire.
 func (c *chaos) settle(jobs string) time.Time {
 	end := time.Now()
-	time.Sleep(10 * time.Second)
+	time.Sleep(10 * time.Second) // how late a schedule may fire
 	c.setJobs(pausesAndSchedules.ReplaceAllString(jobs, ""))
-	time.Sleep(time.Second)
-	c.until("nothing runs", func() bool { return len(c.requests("q.state IN ('waiting', 'running') OR r.state = 'running'")) == 0 })
+	time.Sleep(time.Second) // proves that no schedule fires after its removal
+	testwait.Until(c.t, "all runs to end", func() bool { return len(c.requests("q.state IN ('waiting', 'running') OR r.state = 'running'")) == 0 })
 	return end
 }

@@ -7,6 +7,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"volant/internal/testwait"
 )
 
 var figures = flag.Int("servers.figures", 0, "of how many servers TestFigures measures")
@@ -45,7 +47,7 @@ func TestFigures(t *testing.T) {
 	id, _ := a.askHeld("site")
 	a.kill(true)
 	begun = time.Now()
-	s.until("the retry begins", func() bool { return s.done("h1", s.request(id).retry) != "" })
+	testwait.Until(s.t, "the retry to start", func() bool { return s.done("h1", s.request(id).retry) != "" })
 	again := time.Since(begun)
 	s.ends(id, "interrupted")
 	fmt.Printf("  server killed: first task of the retry after %.1f s, run shown as interrupted after %.1f s\n", again.Seconds(), time.Since(begun).Seconds())
@@ -59,13 +61,12 @@ func (n *node) clickTime() time.Duration {
 	var times []time.Duration
 	for range 11 {
 		begun := time.Now()
-		for id := n.ask("site"); ; time.Sleep(time.Millisecond) {
-			if n.done("h1", id) != "" || time.Since(begun) > time.Minute {
-				times = append(times, time.Since(begun))
-				n.ends(id, "changed")
-				break
-			}
+		id := n.ask("site")
+		for n.done("h1", id) == "" && time.Since(begun) < time.Minute {
+			time.Sleep(time.Millisecond) // the resolution of the measurement
 		}
+		times = append(times, time.Since(begun))
+		n.ends(id, "changed")
 	}
 	slices.Sort(times)
 	return times[len(times)/2].Round(time.Millisecond)
@@ -83,9 +84,9 @@ func (n *node) idle() string {
 		n.must(err)
 		return user + system
 	}
-	time.Sleep(2 * time.Second)
+	time.Sleep(2 * time.Second) // the measurement excludes the start
 	before := ticks()
-	time.Sleep(seconds * time.Second)
+	time.Sleep(seconds * time.Second) // the measured interval
 	var kb int
 	_, rss, _ := strings.Cut(n.read(dir, "status"), "VmRSS:")
 	_, err := fmt.Sscan(rss, &kb)

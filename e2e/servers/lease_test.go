@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"volant/controller/lease"
+	"volant/internal/testwait"
 )
 
 var outage = flag.Duration("servers.outage", 0, "for how long TestOutage stops PostgreSQL; also enables the other slow tests")
@@ -89,12 +90,12 @@ func TestOutage(t *testing.T) {
 	long, releaseLong := a.askHeld("long")
 	short, releaseShort := a.askHeld("short")
 	s.pg.Stop(t)
-	time.Sleep(*outage)
+	time.Sleep(*outage) // the duration of the fault
 	releaseShort()
-	s.until("the run ends without the database", func() bool { return s.done("h1", short) == "123" })
+	testwait.Until(s.t, "the run to end without the database", func() bool { return s.done("h1", short) == "123" })
 	a.cut.Store(true)
 	s.resumeDatabase()
-	time.Sleep(12 * time.Second)
+	time.Sleep(12 * time.Second) // this server stays cut off for longer than a lease
 	a.cut.Store(false)
 	s.ends(short, "changed")
 	releaseLong()
@@ -120,6 +121,6 @@ func TestFinishedAfterAll(t *testing.T) {
 	release()
 	a.recordEnds(q.run)
 	a.cut.Store(false)
-	s.until("the retry is withdrawn", func() bool { return s.request(q.retry).state == "withdrawn" })
+	testwait.Until(s.t, "the retry to be withdrawn", func() bool { return s.request(q.retry).state == "withdrawn" })
 	s.ends(id, "changed")
 }

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"volant/controller/record"
+	"volant/internal/testwait"
 )
 
 // node is one server. It reaches PostgreSQL through a proxy of its own.
@@ -46,7 +47,7 @@ func (s *site) add() *node {
 	n.start()
 	n.id = strings.TrimSpace(s.read(n.dir, "cluster.id"))
 	if s.client == nil {
-		s.until("the link is printed", func() bool { return strings.Contains(s.read(n.logs, "log"), "counts once") })
+		testwait.Until(s.t, "the link to be printed", func() bool { return strings.Contains(s.read(n.logs, "log"), "counts once") })
 		s.login(n)
 	}
 	return n
@@ -68,7 +69,7 @@ func (n *node) start() {
 		_ = cmd.Wait()
 		close(ended)
 	}()
-	n.until("the server has started", func() bool { return starts() > before || n.hasEnded() })
+	testwait.Until(n.t, "the server to start", func() bool { return starts() > before || n.hasEnded() })
 	if n.hasEnded() {
 		n.t.Fatal("the server does not start")
 	}
@@ -124,7 +125,7 @@ func (n *node) records() record.Dir { return record.Dir(filepath.Join(n.dir, "re
 // recordEnds waits until the process of a run of this server has ended.
 func (n *node) recordEnds(run string) (s *record.Summary) {
 	n.t.Helper()
-	n.until("the process of the run ends", func() bool {
+	testwait.Until(n.t, "the process of the run to end", func() bool {
 		var err error
 		s, err = n.records().Summary(run)
 		return err == nil && s.State != record.StateRunning
@@ -164,7 +165,7 @@ func (n *node) forward(to, from net.Conn) {
 	for {
 		size, err := from.Read(buf)
 		for n.cut.Load() {
-			time.Sleep(50 * time.Millisecond)
+			time.Sleep(50 * time.Millisecond) // simulates a stalled connection
 		}
 		if _, werr := to.Write(buf[:size]); err != nil || werr != nil {
 			return

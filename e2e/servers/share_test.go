@@ -14,6 +14,7 @@ import (
 	"volant/controller/fleet"
 	"volant/controller/server/relay"
 	"volant/internal/keyfile"
+	"volant/internal/testwait"
 )
 
 // TestShare uses two servers as one, and then shuts the first out. Only the first ever logs in.
@@ -54,8 +55,8 @@ func TestShare(t *testing.T) {
 		t.Fatal("the first server does not reach the host")
 	}
 	b.serve("shut-out", a.id)
-	s.until("the server that was shut out ends", a.hasEnded)
-	s.until("the host was told", func() bool {
+	testwait.Until(s.t, "the server that was shut out to end", a.hasEnded)
+	testwait.Until(s.t, "the host to be notified", func() bool {
 		var n int
 		s.must(s.db.Read().QueryRow("SELECT count(*) FROM audit WHERE action = 'key revoked' AND detail LIKE 'on the hosts%'").Scan(&n))
 		return n > 0
@@ -87,7 +88,7 @@ func TestAccessEndsWithSSH(t *testing.T) {
 }
 
 func (n *node) awaitSharing() {
-	n.until("the server has a voucher and a pin", func() bool {
+	testwait.Until(n.t, "the server to have a voucher and a pin", func() bool {
 		pins, _ := filepath.Glob(filepath.Join(fleet.PinsDir(n.dir), "*.json"))
 		return len(pins) > 0 && len(fleet.ReadCluster(n.dir).Vouchers) > 0
 	})

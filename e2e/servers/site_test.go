@@ -21,6 +21,7 @@ import (
 
 	"volant/controller/server/store"
 	"volant/controller/server/store/storetest"
+	"volant/internal/testwait"
 )
 
 // site is a database, its servers, a project and hosts.
@@ -111,20 +112,6 @@ func (s *site) freeAddress() string {
 	return ""
 }
 
-func (s *site) until(what string, done func() bool) {
-	s.t.Helper()
-	defer func(begun time.Time) {
-		if took := time.Since(begun); took > 3*time.Second && testing.Verbose() {
-			s.t.Logf("%.1f s until %s", took.Seconds(), what)
-		}
-	}(time.Now())
-	for end := time.Now().Add(90 * time.Second); !done(); time.Sleep(25 * time.Millisecond) {
-		if time.Now().After(end) {
-			s.t.Fatalf("timed out waiting until %s", what)
-		}
-	}
-}
-
 // login makes the first administrator. Cookies ignore ports, so the login counts on all servers.
 func (s *site) login(n *node) {
 	const password = "three blue kettles"
@@ -202,7 +189,7 @@ func (s *site) request(id int64) request { return s.requests("q.id = $1", id)[0]
 // ends waits for the end of a request, and expects an outcome.
 func (s *site) ends(id int64, outcome string) (q request) {
 	s.t.Helper()
-	s.until(fmt.Sprint("the end of request ", id), func() bool {
+	testwait.Until(s.t, fmt.Sprint("the end of request ", id), func() bool {
 		q = s.request(id)
 		return q.state != "waiting" && q.state != "running" && q.outcome != "running"
 	})
@@ -219,7 +206,7 @@ func (n *node) askHeld(job string) (id int64, release func()) {
 	hold := fmt.Sprintf("hold-%d-1", id)
 	n.write(n.project, hold, "")
 	n.ask(job)
-	n.until("the run is in its first task", func() bool { return n.done("h1", id) == "1" && n.request(id).run != "" })
+	testwait.Until(n.t, "the run to be in its first task", func() bool { return n.done("h1", id) == "1" && n.request(id).run != "" })
 	return id, func() { n.must(os.Remove(filepath.Join(n.project, hold))) }
 }
 
