@@ -29,7 +29,7 @@ const playsTogether = 40
 // without. The hosts of the lab share the files of this machine, so what one does in the
 // common directory is what others read next.
 func TestReadAheadChangesNothing(t *testing.T) {
-	l := newLab(t, "process", "3")
+	l := becomeLab(t, "3")
 	if os.Getuid() != 0 {
 		t.Run("plays with become", func(t *testing.T) { t.Skip("su without a password needs root") })
 	}

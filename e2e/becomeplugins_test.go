@@ -11,7 +11,7 @@ import (
 // gateLab is a host and a project whose become plugins run the program testdata/become/gate.
 func gateLab(t *testing.T) *lab {
 	t.Helper()
-	l := newLab(t, "process", "1")
+	l := becomeLab(t, "1")
 	if err := os.CopyFS(l.home, os.DirFS("testdata/become")); err != nil {
 		t.Fatal(err)
 	}

@@ -8,6 +8,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -53,6 +54,7 @@ type lab struct {
 	dir  string // of the lab: inventory.ini, keys
 	home string // of the controller: state, cache
 	env  []string
+	wrap []string // the command through which run starts programs, if any
 }
 
 // reference is the virtual environment of ansible-core; tests that run Python
@@ -108,6 +110,25 @@ const remoteTmp = "ANSIBLE_REMOTE_TMP=$HOME/.ansible/tmp"
 // newLab starts n hosts of the kind and takes them down with the test.
 func newLab(t *testing.T, kind string, n string) *lab {
 	t.Helper()
+	return wrappedLab(t, kind, n, nil)
+}
+
+// becomeLab is a process lab for tasks with become. Root's workers always use
+// /var/lib/volant-agent, so root gets an empty /var/lib.
+func becomeLab(t *testing.T, n string) *lab {
+	t.Helper()
+	if os.Getuid() != 0 {
+		return newLab(t, "process", n)
+	}
+	wrap := []string{"unshare", "--mount", "sh", "-c", `mount -t tmpfs none /var/lib && exec "$@"`, "sh"}
+	if out, err := exec.CommandContext(t.Context(), wrap[0], append(wrap[1:], "true")...).CombinedOutput(); err != nil {
+		t.Skipf("a private /var/lib needs root with CAP_SYS_ADMIN: %v: %s", err, out)
+	}
+	return wrappedLab(t, "process", n, wrap)
+}
+
+func wrappedLab(t *testing.T, kind, n string, wrap []string) *lab {
+	t.Helper()
 	if testing.Short() {
 		t.Skip("end-to-end tests are long")
 	}
@@ -119,7 +140,7 @@ func newLab(t *testing.T, kind string, n string) *lab {
 	if err != nil {
 		t.Fatal(err)
 	}
-	l := &lab{t: t, kind: kind, bin: bin, dir: filepath.Join(t.TempDir(), "lab"), home: t.TempDir()}
+	l := &lab{t: t, kind: kind, bin: bin, dir: filepath.Join(t.TempDir(), "lab"), home: t.TempDir(), wrap: wrap}
 	l.env = append(os.Environ(), "ANSIBLE_NOCOLOR=1", "VOLANT_ANSIBLE_CORE="+core, "HOME="+l.home,
 		"VOLANT_STATE_DIR="+filepath.Join(l.home, "state"), "XDG_CACHE_HOME="+filepath.Join(l.home, "cache"), "XDG_STATE_HOME="+filepath.Join(l.home, "xdg"),
 		"ANSIBLE_CONFIG="+filepath.Join(l.home, "ansible.cfg"))
@@ -155,7 +176,8 @@ func (l *lab) runEnv(env []string, limit time.Duration, name string, args ...str
 	if !strings.Contains(name, "/") {
 		name = filepath.Join(l.bin, name)
 	}
-	cmd := exec.CommandContext(ctx, name, args...)
+	argv := slices.Concat(l.wrap, []string{name}, args)
+	cmd := exec.CommandContext(ctx, argv[0], argv[1:]...)
 	cmd.Env = env
 	cmd.Dir = l.home
 	var out bytes.Buffer
