@@ -10,7 +10,7 @@ import (
 
 // TestExitFinalizes: what a module leaves to the interpreter's exit is done, and once.
 func TestExitFinalizes(t *testing.T) {
-	r, dir := newTunableRig(t), t.TempDir()
+	r, dir := newRig(t), t.TempDir()
 	r.tune(t)
 	got := r.run(t, r.source(t, "untidy", head+`import tempfile
 m = AnsibleModule(dict(dir={}))

@@ -5,8 +5,8 @@ import _ "embed"
 //go:embed memory.py
 var memorySource string
 
-// A server begins to use memory.py after so many runs. That costs about as much as it saves
-// in 30 runs, so a server that ends with the playbook waits longer.
+// A server begins to use memory.py after so many runs. Moving the heap pays off only over
+// many runs, so a server that ends with the playbook waits longer.
 const (
 	tuneAfter           = 16
 	tuneShortLivedAfter = 128

@@ -107,7 +107,7 @@ class Quiet(object):
     syslog = openlog
 
 
-def rehearse(times: int = 8) -> None:
+def rehearse() -> None:
     """Goes once through what every module does at its start and end, so that children find caches filled, code
     specialised and lazy imports done instead of doing each anew. The state it leaves is put back."""
     import ansible.module_utils.basic as basic
@@ -120,7 +120,7 @@ def rehearse(times: int = 8) -> None:
     try:
         if sendv is not None:
             journal.sendv = Quiet().syslog
-        for _unused in range(times):  # the interpreter specialises code after up to 8 runs
+        for _unused in range(8):  # the interpreter specialises code after up to 8 runs
             basic._ANSIBLE_ARGS = json.dumps({'ANSIBLE_MODULE_ARGS': {
                 'text': 'a', 'number': '1', 'flag': 'yes', 'list': 'a,b', 'sub': {'text': 'b'}, 'mode': '0644',
                 '_ansible_check_mode': False, '_ansible_no_log': False, '_ansible_diff': False, '_ansible_verbosity': 0,
@@ -212,17 +212,12 @@ def constants(code: types.CodeType) -> set:
     return found
 
 
-def imported(text: str) -> bool:
-    """Whether memory.py made a string immortal. Python does so itself with single characters and names, and 3.12 with more."""
-    return sys.version_info >= (3, 13) and sys.getrefcount(text) >= 1 << 31 and len(text) > 1 and not ('_%s' % text).isidentifier()
-
-
 def report(code: types.CodeType, modules_before: int) -> bytes:
     """What a child tells the server of a module: how much it imported, and the regular expressions that it compiled.
-    Only those written in its code or imports count, since others may contain its arguments."""
+    Only those written in its code count, since others may contain its arguments."""
     try:
         written = constants(code)
-        patterns = [(key[1], int(key[2])) for key in re._cache if key[1] in written or imported(key[1])]
+        patterns = [(key[1], int(key[2])) for key in re._cache if key[1] in written]
         return marshal.dumps((len(sys.modules) - modules_before, patterns))[:MAX_REPORT]
     except Exception:
         return b''
@@ -310,9 +305,6 @@ class Server(object):
     def settle(self):
         """Makes what was imported cheap to share."""
         gc.collect()
-        if self.memory is not None:
-            self.memory['immortalize']([*self.code.values(), self.streams, self.preloaded], third_party=self.preloaded is not None)
-            gc.collect()  # empties the free lists
         fill(self.keep)
         gc.freeze()
         if self.memory is not None:
@@ -326,10 +318,8 @@ class Server(object):
         library = {'__name__': 'memory'}
         try:
             exec(source, library)
-            library['pack_code'](lambda: (rehearse(1), finish()), lambda: fill(self.keep))
-        except (ImportError, OSError):
-            return  # a Python without ctypes, or no room for a process
-        rehearse()
+        except ImportError:
+            return  # a Python without ctypes
         self.memory = library
         if self.ahead is not None:
             self.dismiss()
