@@ -32,6 +32,7 @@ func TestForwards(t *testing.T) {
 		"a pipe to nowhere": {Options{Host: "h", AuthSock: "/run/mine", ExtraArgs: "-A", Command: []string{"docker"}}, ""},
 	} {
 		c.o.HomeDir, c.o.Getenv = home, func(name string) (string, bool) { return "/run/other", name == "OTHER_AGENT" }
+		c.o.SSHArgs = "-F " + filepath.Join(home, ".ssh", "config") // without /etc/ssh/ssh_config
 		if got := Forwards(c.o); got != (c.want != "") {
 			t.Errorf("%s: %v", name, got)
 		}
@@ -42,7 +43,7 @@ func TestForwards(t *testing.T) {
 }
 
 func BenchmarkForwards(b *testing.B) {
-	o := Options{Host: "h1", Port: 2222, User: "deploy", AuthSock: "/run/mine", HomeDir: "/root", CommonArgs: "-o UserKnownHostsFile=/x -o StrictHostKeyChecking=yes", Shared: new(Shared)}
+	o := Options{Host: "h1", Port: 2222, User: "deploy", AuthSock: "/run/mine", HomeDir: b.TempDir(), CommonArgs: "-o UserKnownHostsFile=/x -o StrictHostKeyChecking=yes", Shared: new(Shared)}
 	b.ReportAllocs()
 	for b.Loop() {
 		Forwards(o)

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
+	"runtime"
 	"strings"
 	"syscall"
 	"testing"
@@ -181,12 +182,12 @@ func TestEnsureAgentWithoutGzip(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	p := &probed{goarch: "amd64", home: l.path("hosts/h1/home/agent"), freeKiB: -1}
+	p := &probed{goarch: runtime.GOARCH, home: l.path("hosts/h1/home/agent"), freeKiB: -1}
 	o := l.options("h1")
 	bins := selfBinaries()
-	b, err := bins.Open("amd64")
+	b, err := bins.Open(runtime.GOARCH)
 	if err != nil {
-		t.Skip(err)
+		t.Fatal(err)
 	}
 	out, err := dial(t, o).upload(t.Context(), b, p, []byte(`{"controller":"AAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA="}`), uploadEnrols)
 	if err != nil {
@@ -226,7 +227,10 @@ func TestUnfitHosts(t *testing.T) {
 				t.Fatal(err)
 			}
 			if err := syscall.Mount("tmpfs", agent, "tmpfs", 0, options); err != nil {
-				t.Skipf("cannot mount: %v", err)
+				if errors.Is(err, syscall.EPERM) {
+					t.Skip("mounts a file system: needs root with CAP_SYS_ADMIN")
+				}
+				t.Fatal(err)
 			}
 			t.Cleanup(func() { _ = syscall.Unmount(agent, syscall.MNT_DETACH) })
 			if fill { // to the last byte

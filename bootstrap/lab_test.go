@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"volant/bootstrap/enrol"
+	"volant/internal/testwait"
 )
 
 // TestMain lets the test binary be the agent that the tests install: it is
@@ -36,6 +37,7 @@ func TestMain(m *testing.M) {
 			os.Exit(relay(os.Args[2]))
 		}
 	}
+	_ = os.Unsetenv("SSH_AUTH_SOCK") // the ssh program must not offer the developer's keys
 	code := m.Run()
 	if labBuilt {
 		if tool, err := labTool(); err == nil {
@@ -75,7 +77,7 @@ func testAgent(args []string) int {
 			return 1
 		}
 		_ = os.Rename(state+".new", state)
-		time.Sleep(time.Hour)
+		time.Sleep(time.Hour) // the lifetime of this agent, unless the lab ends it first
 	case "enrol":
 		if _, err := enrol.ReadRequest(os.Stdin); err != nil {
 			_ = enrol.WriteReply(os.Stdout, enrol.Reply{Error: err.Error()})
@@ -93,12 +95,7 @@ func testAgent(args []string) int {
 			if err := cmd.Start(); err != nil {
 				return 1
 			}
-			for range 6000 {
-				if read() && r.PID == cmd.Process.Pid {
-					break
-				}
-				time.Sleep(10 * time.Millisecond)
-			}
+			testwait.Poll(time.Minute, func() bool { return read() && r.PID == cmd.Process.Pid })
 			r.Started = true
 		}
 		_ = enrol.WriteReply(os.Stdout, r)
@@ -130,7 +127,7 @@ type testLab struct {
 func newLab(t *testing.T, kind string, hosts int) *testLab {
 	t.Helper()
 	if testing.Short() {
-		t.Skip("starts lab hosts")
+		t.Skip("-short: starts lab hosts")
 	}
 	labBuilt = true
 	tool, err := labTool()

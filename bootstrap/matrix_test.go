@@ -34,9 +34,13 @@ func (b *bench) user(name, shell, more string) string {
 		`cat /root/locked.pub >> $H/.ssh/authorized_keys; chown -R $U:$U $H; chmod 700 $H/.ssh; %[4]s`, name, shell, b.secret, more)
 }
 
-// sshd sets options for the user, and reloads.
+// restartSSHD returns when sshd listens with its new configuration, which a reload does not
+// wait for. reset-failed clears systemd's limit on the rate of starts.
+const restartSSHD = "sshd -t && systemctl reset-failed ssh && systemctl restart ssh"
+
+// sshd sets options for the user, and restarts sshd.
 func sshd(user, options string) string {
-	return fmt.Sprintf(`printf 'Match User %[1]s\n%[2]s\n' > /etc/ssh/sshd_config.d/z-%[1]s.conf; sshd -t && systemctl reload ssh; sleep 0.5; `, user, strings.ReplaceAll(options, "\n", `\n`))
+	return fmt.Sprintf(`printf 'Match User %[1]s\n%[2]s\n' > /etc/ssh/sshd_config.d/z-%[1]s.conf; `+restartSSHD+`; `, user, strings.ReplaceAll(options, "\n", `\n`))
 }
 
 // situation is one row of the matrix in docs/reference/compatibility.md.
@@ -279,7 +283,7 @@ var situations = []situation{
 	{
 		group: "host", name: "another port", outcome: installed,
 		setup: func(b *bench) string {
-			return `printf 'Port 22\nPort 2222\n' > /etc/ssh/sshd_config.d/a-port.conf; systemctl restart ssh; sleep 1`
+			return `printf 'Port 22\nPort 2222\n' > /etc/ssh/sshd_config.d/a-port.conf; ` + restartSSHD
 		},
 		options: as("deploy", func(t *testing.T, b *bench, o *Options) {
 			knownHosts(t, o, "["+o.Host+"]:2222 "+b.hostKey+"\n")
@@ -300,12 +304,12 @@ var situations = []situation{
 	{
 		group: "host", name: "`KexAlgorithms mlkem768x25519-sha256` only", outcome: "agent installed, whichever version the controller's `ssh` has",
 		setup: func(*bench) string {
-			return `echo 'KexAlgorithms mlkem768x25519-sha256' > /etc/ssh/sshd_config.d/b-kex.conf && sshd -t && systemctl restart ssh`
+			return `echo 'KexAlgorithms mlkem768x25519-sha256' > /etc/ssh/sshd_config.d/b-kex.conf && ` + restartSSHD
 		},
 		options: as("deploy", func(_ *testing.T, _ *bench, o *Options) { o.HomeDir = accountHome() }), // so that ssh -G is asked
 		native:  true,
 		check: func(_ *testing.T, b *bench, _ Options) {
-			b.exec("h1", "rm /etc/ssh/sshd_config.d/b-kex.conf && systemctl restart ssh")
+			b.exec("h1", "rm /etc/ssh/sshd_config.d/b-kex.conf && "+restartSSHD)
 		},
 	},
 	{
@@ -315,11 +319,11 @@ var situations = []situation{
 	{
 		group: "host", name: "`MaxStartups 2:50:4`, 24 logins at once", outcome: "all get in: tried again with growing, random pauses",
 		setup: func(b *bench) string {
-			return `echo 'MaxStartups 2:50:4' > /etc/ssh/sshd_config.d/b-startups.conf; systemctl restart ssh; sleep 1`
+			return `echo 'MaxStartups 2:50:4' > /etc/ssh/sshd_config.d/b-startups.conf; ` + restartSSHD
 		},
 		options: as("deploy"), native: true,
 		check: func(t *testing.T, b *bench, o Options) {
-			defer b.exec("h1", "rm /etc/ssh/sshd_config.d/b-startups.conf; systemctl restart ssh; sleep 1")
+			defer b.exec("h1", "rm /etc/ssh/sshd_config.d/b-startups.conf; "+restartSSHD)
 			var wait sync.WaitGroup
 			for range 24 {
 				wait.Go(func() { // ends with its login
@@ -404,7 +408,7 @@ func (b *bench) sixth(t *testing.T) {
 	}
 	_ = os.WriteFile("/proc/sys/net/ipv6/conf/"+lab.Bridge+"/disable_ipv6", []byte("0"), 0o644)
 	if out, err := exec.Command("ip", "-6", "addr", "replace", "fd77::1/64", "dev", lab.Bridge, "nodad").CombinedOutput(); err != nil {
-		t.Skipf("no IPv6 here: %s", out)
+		t.Skipf("needs IPv6 on the lab's bridge: %s", out)
 	}
 }
 
@@ -443,7 +447,7 @@ func (b *bench) hostCertificate() string {
 		b.t.Fatal(err)
 	}
 	cert := strings.TrimSpace(string(b.sign(b.t, key, b.options("h1").Host, ssh.HostCert)))
-	return fmt.Sprintf(`echo '%s' > /etc/ssh/ssh_host_ed25519_key-cert.pub; echo 'HostCertificate /etc/ssh/ssh_host_ed25519_key-cert.pub' > /etc/ssh/sshd_config.d/a-cert.conf; systemctl reload ssh; sleep 0.5`, cert)
+	return fmt.Sprintf(`echo '%s' > /etc/ssh/ssh_host_ed25519_key-cert.pub; echo 'HostCertificate /etc/ssh/ssh_host_ed25519_key-cert.pub' > /etc/ssh/sshd_config.d/a-cert.conf; `, cert) + restartSSHD
 }
 
 // TestMatrix puts an agent on a real host in every situation, by our own client

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"volant/bootstrap/knownhosts"
+	"volant/internal/testwait"
 
 	"golang.org/x/crypto/ssh"
 	"golang.org/x/crypto/ssh/agent"
@@ -27,9 +28,13 @@ func forServer(t *testing.T, s *loginServer, key string) Options {
 	if err := os.WriteFile(file, []byte(knownhosts.Name("127.0.0.1", s.port)+" "+public(s.keys["ED"])+"\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
+	args := "-F none -o UserKnownHostsFile=" + file + " -o GlobalKnownHostsFile=none"
+	if key == "" {
+		args += " -o IdentityFile=none" // not the default keys in the real home
+	}
 	return Options{
 		Host: "127.0.0.1", Port: s.port, User: "u", PrivateKeyFile: key, HomeDir: accountHome(), LocalUser: "u", Timeout: time.Minute,
-		CommonArgs: "-F none -o UserKnownHostsFile=" + file + " -o GlobalKnownHostsFile=none",
+		CommonArgs: args,
 	}
 }
 
@@ -93,7 +98,7 @@ func TestManyAgentKeys(t *testing.T) {
 	}
 	s := serveLogins(t, fourth.PublicKey(), "ED", nil)
 	o := forServer(t, s, "")
-	o.AuthSock, o.CommonArgs = socket, o.CommonArgs+" -o IdentityFile=none"
+	o.AuthSock = socket
 	for range 5 {
 		s.reset()
 		if c, err := Dial(t.Context(), o); err != nil || c.Close() != nil || len(s.offered) != 4 {
@@ -144,12 +149,8 @@ func TestSharedConnection(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer func() { cancel(); _ = master.Wait() }()
-	for end := time.Now().Add(30 * time.Second); !alive(); time.Sleep(20 * time.Millisecond) {
-		if time.Now().After(end) {
-			t.Fatal("the user's own connection does not come up")
-		}
-	}
-	o.PrivateKeyFile = ""
+	testwait.Until(t, "the user's shared connection", alive)
+	o.PrivateKeyFile, o.ExtraArgs = "", "-o IdentityFile=none"
 	for name, args := range map[string]string{
 		"as it is":        " -o ControlPath=" + control,
 		"with a master":   " -o ControlMaster=auto -o ControlPersist=60s -o ControlPath=" + control,

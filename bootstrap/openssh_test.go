@@ -5,15 +5,18 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
+
+	"volant/internal/testwait"
 )
 
 func needSSH(t *testing.T) {
 	t.Helper()
 	if _, err := exec.LookPath("ssh"); err != nil {
-		t.Skip("there is no ssh program here")
+		t.Skip("needs the ssh program (openssh-client)")
 	}
 }
 
@@ -69,15 +72,13 @@ func TestOpenSSH(t *testing.T) {
 		if _, err := os.Stat(dir); !os.IsNotExist(err) {
 			t.Errorf("%s is still there: %v", dir, err)
 		}
-		for end := time.Now().Add(30 * time.Second); ; time.Sleep(50 * time.Millisecond) { // killed, and not yet taken down
-			out, _ := exec.Command("pgrep", "-f", filepath.Base(dir)).Output()
-			if len(out) == 0 {
-				break
-			}
-			if time.Now().After(end) {
-				t.Fatalf("processes: %s", out)
-			}
-		}
+		testwait.Until(t, "the ssh processes to end", func() bool {
+			commands, _ := filepath.Glob("/proc/[0-9]*/cmdline")
+			return !slices.ContainsFunc(commands, func(file string) bool {
+				b, _ := os.ReadFile(file)
+				return strings.Contains(string(b), filepath.Base(dir))
+			})
+		})
 	})
 	t.Run("jump hosts", func(t *testing.T) {
 		o := open(Options{Host: "h3", CommonArgs: "-F " + l.path("ssh_config") + " -J h1,h2", HomeDir: t.TempDir(), LocalUser: "x"})

@@ -11,7 +11,7 @@ import (
 // TestUploadByZstd: the agent arrives whole, and one that is damaged in any way is not installed.
 func TestUploadByZstd(t *testing.T) {
 	if _, err := exec.LookPath("zstd"); err != nil {
-		t.Skip(err)
+		t.Skip("needs the zstd program")
 	}
 	l := newLab(t, "process", 1)
 	c := dial(t, l.options("h1"))

@@ -8,6 +8,8 @@ import (
 	"path/filepath"
 	"testing"
 	"time"
+
+	"volant/internal/testwait"
 )
 
 // TestSSHRefusal: what ssh says may speak of several things, and one of them is
@@ -69,12 +71,11 @@ func TestHangingConfiguration(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), 3*time.Minute)
 		defer cancel()
 		go func() { // ends with ctx at the latest
-			for ctx.Err() == nil {
-				if _, err := os.Stat(pid); err == nil {
-					cancel() // once it ponders
-				}
-				time.Sleep(10 * time.Millisecond)
-			}
+			defer cancel()
+			testwait.Poll(testwait.Timeout, func() bool {
+				_, err := os.Stat(pid)
+				return err == nil || ctx.Err() != nil
+			})
 		}()
 		begin := time.Now()
 		if _, err := Dial(ctx, o); err == nil || time.Since(begin) > time.Minute {
@@ -98,14 +99,10 @@ func TestHangingConfiguration(t *testing.T) {
 // stillThere waits a while for a process to go; one that nobody has reaped
 // yet is gone.
 func stillThere(path string) bool {
-	for range 600 {
+	return !testwait.Poll(30*time.Second, func() bool {
 		b, err := os.ReadFile(filepath.Join(path, "stat"))
-		if err != nil || bytes.Contains(b, []byte(") Z ")) {
-			return false
-		}
-		time.Sleep(50 * time.Millisecond)
-	}
-	return true
+		return err != nil || bytes.Contains(b, []byte(") Z "))
+	})
 }
 
 // TestRefusedPasswordsAreNotTriedAgain: a wrong password given again and again

@@ -18,7 +18,7 @@ func TestCiphers(t *testing.T) {
 		{"a", "-c " + ssh.CipherChaCha20Poly1305 + "," + ssh.CipherAES128GCM, ssh.CipherChaCha20Poly1305},
 		{"a", "-o Ciphers=^" + ssh.CipherAES256CTR, ssh.CipherAES256CTR},
 	} {
-		r, err := findRoute(t.Context(), Options{Host: tc.host, HomeDir: accountHome(), LocalUser: "u", CommonArgs: "-F none " + tc.args, Shared: shared}, 0)
+		r, err := findRoute(t.Context(), Options{Host: tc.host, HomeDir: accountHome(), LocalUser: "u", CommonArgs: "-F none -o IdentityFile=none " + tc.args, Shared: shared}, 0)
 		if err != nil || r.s.offer.ciphers.offered[0] != tc.want {
 			t.Errorf("%s %s: %v, %v", tc.host, tc.args, r.s.offer.ciphers.offered, err)
 		}
@@ -34,7 +34,7 @@ func BenchmarkRoutes(b *testing.B) {
 		b.Fatal(err)
 	}
 	for b.Loop() {
-		o := Options{HomeDir: accountHome(), LocalUser: "u", CommonArgs: "-F " + file, Shared: new(Shared)}
+		o := Options{HomeDir: accountHome(), LocalUser: "u", CommonArgs: "-o IdentityFile=none -F " + file, Shared: new(Shared)}
 		for i := range 1000 {
 			o.Host, o.Port = fmt.Sprintf("web%d.example", i), 1000+i
 			if _, err := findRoute(b.Context(), o, 0); err != nil {

@@ -8,6 +8,8 @@ import (
 	"testing"
 
 	"golang.org/x/crypto/ssh"
+
+	"volant/internal/testwait"
 )
 
 // TestLoginKey: the agent is told the key that the host let in, whoever logs in
@@ -29,23 +31,18 @@ func TestLoginKey(t *testing.T) {
 	direct.CommonArgs += " -o IdentityFile=" + stranger
 	jump := Options{Host: "h2", CommonArgs: "-F " + l.path("ssh_config") + " -J h1", HomeDir: t.TempDir(), LocalUser: "x"}
 	agent := l.options("h1")
-	agent.PrivateKeyFile, agent.CommonArgs = "", strings.Replace(agent.CommonArgs, "IdentitiesOnly=yes", "IdentitiesOnly=no", 1)
+	agent.PrivateKeyFile, agent.CommonArgs = "", strings.Replace(agent.CommonArgs, "IdentitiesOnly=yes", "IdentitiesOnly=no -o IdentityFile=none", 1)
 	agent.AuthSock = filepath.Join(t.TempDir(), "agent")
 	cmd := exec.Command("ssh-agent", "-D", "-a", agent.AuthSock)
 	if err := cmd.Start(); err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = cmd.Process.Kill(); _ = cmd.Wait() })
-	for range 100 {
+	testwait.Until(t, "ssh-add to reach the ssh-agent", func() bool {
 		add := exec.Command("ssh-add", "-q", stranger, l.path("keys", "id"))
 		add.Env = append(os.Environ(), "SSH_AUTH_SOCK="+agent.AuthSock)
-		if err = add.Run(); err == nil {
-			break
-		}
-	}
-	if err != nil {
-		t.Fatal(err)
-	}
+		return add.Run() == nil
+	})
 	for name, o := range map[string]Options{"a file": direct, "a jump host": jump, "ssh-agent": agent} {
 		for _, who := range []string{SSHNative, SSHOpen} {
 			t.Run(name+", "+who, func(t *testing.T) {

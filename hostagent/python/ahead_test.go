@@ -7,31 +7,37 @@ import (
 	"strings"
 	"syscall"
 	"testing"
-	"time"
 
 	"volant/internal/py/value"
+	"volant/internal/testwait"
 )
 
 // ahead waits for the child that the rig's only server has forked ahead.
 func (r *rig) ahead(t *testing.T) int {
 	t.Helper()
-	last, same := 0, 0
-	for until := time.Now().Add(time.Minute); time.Now().Before(until); time.Sleep(5 * time.Millisecond) {
+	child, same := 0, 0
+	testwait.Until(t, "a child forked ahead", func() bool {
 		for _, e := range r.pool.servers {
-			child := onlyChild(t, e.s.cmd.Process.Pid)
-			if child == 0 || child != last {
-				last, same = child, 0
+			last := child
+			if child = onlyChild(t, e.s.cmd.Process.Pid); child == 0 || child != last {
+				same = 0
 				continue
 			}
 			// A module's own child may still be ending (running, or not waited for);
 			// the one ahead sleeps until it is given something.
 			if same++; same >= 10 && asleep(child) {
-				return child
+				return true
 			}
 		}
-	}
-	t.Fatal("no child is forked ahead")
-	return 0
+		return false
+	})
+	return child
+}
+
+// ended tells whether a process is gone or a zombie.
+func ended(pid string) bool {
+	b, err := os.ReadFile("/proc/" + pid + "/stat")
+	return err != nil || strings.Contains(string(b), ") Z ")
 }
 
 // onlyChild is the one child of a process, 0 where there is none or more.
@@ -39,7 +45,7 @@ func onlyChild(t *testing.T, pid int) int {
 	t.Helper()
 	b, err := os.ReadFile(fmt.Sprintf("/proc/%d/task/%d/children", pid, pid))
 	if err != nil {
-		t.Skip("the kernel does not list children")
+		t.Skipf("needs a kernel with CONFIG_PROC_CHILDREN: %v", err)
 	}
 	f := strings.Fields(string(b))
 	if len(f) != 1 {
@@ -120,13 +126,7 @@ func TestAheadIsPassedBy(t *testing.T) {
 	if err := syscall.Kill(child, syscall.SIGKILL); err != nil {
 		t.Fatal(err)
 	}
-	for { // until it is dead
-		b, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", child))
-		if err != nil || strings.Contains(string(b), ") Z ") {
-			break
-		}
-		time.Sleep(time.Millisecond)
-	}
+	testwait.Until(t, "the killed child to end", func() bool { return ended(strconv.Itoa(child)) })
 	if res := r.run(t, req); res.Lookup("pid") == int64(child) || res.Bool("failed") {
 		t.Errorf("after %d was killed: %s", child, value.Repr(res))
 	}

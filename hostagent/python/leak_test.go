@@ -21,7 +21,7 @@ func serverState(t *testing.T, pid int) (fds, rss, children int) {
 	// Page by page: what status says is off by a share of every processor there is.
 	b, err := os.ReadFile(fmt.Sprintf("/proc/%d/smaps_rollup", pid))
 	if err != nil {
-		t.Skip("the kernel does not add up mappings")
+		t.Skipf("needs a kernel with smaps_rollup: %v", err)
 	}
 	for line := range strings.Lines(string(b)) {
 		if f := strings.Fields(line); len(f) > 1 && f[0] == "Rss:" {
@@ -30,7 +30,7 @@ func serverState(t *testing.T, pid int) (fds, rss, children int) {
 	}
 	b, err = os.ReadFile(fmt.Sprintf("/proc/%d/task/%d/children", pid, pid))
 	if err != nil {
-		t.Skip("the kernel does not list children")
+		t.Skipf("needs a kernel with CONFIG_PROC_CHILDREN: %v", err)
 	}
 	return len(open), rss, len(strings.Fields(string(b)))
 }
@@ -38,7 +38,7 @@ func serverState(t *testing.T, pid int) (fds, rss, children int) {
 // TestNothingLeaks runs a module a thousand times in one server.
 func TestNothingLeaks(t *testing.T) {
 	if testing.Short() {
-		t.Skip("takes half a minute")
+		t.Skip("-short: runs a module 1,200 times")
 	}
 	r := newRig(t)
 	req := r.source(t, "quick", "import sys\nprint('{\"changed\": false}')\nsys.exit(0)\n", value.DictOf("text", strings.Repeat("x", 10_000)))

@@ -5,9 +5,9 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 
 	"volant/internal/py/value"
+	"volant/internal/testwait"
 )
 
 // withLibrary returns a module that imports the library "mine" and returns result, and a
@@ -35,17 +35,15 @@ func put(t *testing.T, dir, name, text string) {
 // preload runs a module until it runs in a server of its own.
 func (r *rig) preload(t *testing.T, req *Request) (last Output, runs int) {
 	t.Helper()
-	for until := time.Now().Add(time.Minute); time.Now().Before(until); time.Sleep(clockTick) {
-		out, err := r.pool.Run(t.Context(), req, nil, nil)
-		if err != nil || out.RC != 0 {
-			t.Fatalf("%v: %s%s", err, out.Stdout, out.Stderr)
+	testwait.Until(t, "the module to get a server of its own", func() bool {
+		var err error
+		if last, err = r.pool.Run(t.Context(), req, nil, nil); err != nil || last.RC != 0 {
+			t.Fatalf("%v: %s%s", err, last.Stdout, last.Stderr)
 		}
-		if runs++; out.preloaded {
-			return out, runs
-		}
-	}
-	t.Fatal("the module got no server of its own")
-	return Output{}, 0
+		runs++
+		return last.preloaded
+	})
+	return last, runs
 }
 
 // forget retires the servers of single modules, to make room for the next case.

@@ -16,6 +16,7 @@ import (
 
 	"volant/hostagent/python/coretest"
 	"volant/internal/py/value"
+	"volant/internal/testwait"
 	"volant/wire"
 )
 
@@ -28,6 +29,7 @@ type rig struct {
 
 func newRig(t testing.TB) *rig {
 	core := coretest.Find(t)
+	t.Setenv("HOME", t.TempDir()) // Python reads packages from there, and modules write to it
 	base := t.TempDir()
 	core.Base(t, base)
 	p := NewPool(Options{Dir: t.TempDir(), Resident: true})
@@ -186,12 +188,10 @@ time.sleep(300)
 `, value.NewDict(0))
 	ctx, cancel := context.WithCancel(t.Context())
 	go func() {
-		for end := time.Now().Add(time.Minute); time.Now().Before(end); {
-			if b, err := os.ReadFile(file); err == nil && len(b) > 0 {
-				break
-			}
-			time.Sleep(20 * time.Millisecond)
-		}
+		testwait.Poll(testwait.Timeout, func() bool {
+			b, err := os.ReadFile(file)
+			return err == nil && len(b) > 0
+		})
 		cancel()
 	}()
 	if _, err := r.pool.Run(ctx, req, nil, nil); !errors.Is(err, context.Canceled) {
@@ -203,16 +203,7 @@ time.sleep(300)
 	}
 	for _, pid := range strings.Fields(string(b)) {
 		// A killed process is there until the kernel has taken it down.
-		for end := time.Now().Add(time.Minute); ; time.Sleep(5 * time.Millisecond) {
-			stat, err := os.ReadFile("/proc/" + pid + "/stat")
-			if err != nil || strings.Contains(string(stat), ") Z ") {
-				break
-			}
-			if time.Now().After(end) {
-				t.Errorf("process %s is still there", pid)
-				break
-			}
-		}
+		testwait.Until(t, "process "+pid+" to end", func() bool { return ended(pid) })
 	}
 }
 
@@ -305,7 +296,7 @@ func TestPackagesChange(t *testing.T) {
 	const python = "/usr/bin/python3"
 	version, err := exec.Command(python, "-c", "import sys; print('%d.%d' % sys.version_info[:2]); sys.exit(sys.version_info < (3, 8))").Output()
 	if err != nil {
-		t.Skip("no system Python that is new enough")
+		t.Skipf("needs Python 3.8 or newer at %s: %v", python, err)
 	}
 	user := t.TempDir()
 	site := filepath.Join(user, "lib", "python"+strings.TrimSpace(string(version)), "site-packages")

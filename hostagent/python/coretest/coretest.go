@@ -42,7 +42,7 @@ func Find(t testing.TB) Core {
 	py := strings.TrimPrefix(strings.TrimSpace(line), "#!")
 	out, err := exec.Command(py, "-c", "import ansible; print(ansible.__path__[0])").Output()
 	if err != nil {
-		t.Skip("the ansible on PATH does not say where its package is")
+		t.Skipf("no ansible-core: %s is not a Python script that can import it (%v); set VOLANT_ANSIBLE_CORE", script, err)
 	}
 	return Core{strings.TrimSpace(string(out)), py}
 }
