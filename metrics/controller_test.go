@@ -4,6 +4,7 @@ import (
 	"maps"
 	"os"
 	"path/filepath"
+	"reflect"
 	"regexp"
 	"slices"
 	"strings"
@@ -126,12 +127,29 @@ func TestServer(t *testing.T) {
 	}
 }
 
+// TestNilMeasuresNothing: a run without metrics calls every measuring method on a nil Controller.
 func TestNilMeasuresNothing(t *testing.T) {
-	var c *Controller
-	c.RunStarted(time.Now())
-	c.TaskDone("a", "ok", 1)
-	c.HostEnded("h", map[string]int{"ok": 1})
-	c.RunEnded(time.Now(), 1, 0, nil, 0)
+	for method, call := range reflect.ValueOf((*Controller)(nil)).Methods() {
+		if method.Name == "Write" || method.Name == "WriteFile" {
+			continue // they report and do not measure
+		}
+		var args []reflect.Value
+		for in := range call.Type().Ins() {
+			arg := reflect.New(in).Elem()
+			if arg.CanInt() {
+				arg.SetInt(1) // some methods ignore zero
+			}
+			args = append(args, arg)
+		}
+		func() {
+			defer func() {
+				if p := recover(); p != nil {
+					t.Errorf("expected %s to do nothing on a nil Controller, got panic: %v", method.Name, p)
+				}
+			}()
+			call.Call(args)
+		}()
+	}
 }
 
 // TestDocumented holds docs/metrics.md to the names there are.

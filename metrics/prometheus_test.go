@@ -2,7 +2,6 @@ package metrics
 
 import (
 	"bytes"
-	"context"
 	"encoding/json"
 	"fmt"
 	"io"
@@ -22,6 +21,8 @@ import (
 
 	"github.com/prometheus/common/expfmt"
 	"github.com/prometheus/common/model"
+
+	"volant/internal/testwait"
 )
 
 // program finds an installed program by one of its names.
@@ -67,27 +68,20 @@ func serve(t *testing.T, path string, args ...string) (string, *bytes.Buffer) {
 // get asks until there is an answer that will do.
 func get(t *testing.T, url string, good func(body []byte) bool) []byte {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
-	defer cancel()
-	var last string
-	for {
-		req, err := http.NewRequestWithContext(ctx, http.MethodGet, url, nil)
+	client := http.Client{Timeout: time.Minute}
+	var body []byte
+	if !testwait.Poll(time.Minute, func() bool {
+		res, err := client.Get(url)
 		if err != nil {
-			t.Fatal(err)
+			return false
 		}
-		if res, err := http.DefaultClient.Do(req); err == nil {
-			body, err := io.ReadAll(res.Body)
-			_ = res.Body.Close()
-			if last = string(body); err == nil && res.StatusCode == http.StatusOK && good(body) {
-				return body
-			}
-		}
-		select {
-		case <-ctx.Done():
-			t.Fatalf("%s: %v; last answer:\n%s", url, ctx.Err(), last)
-		case <-time.After(100 * time.Millisecond):
-		}
+		body, err = io.ReadAll(res.Body)
+		_ = res.Body.Close()
+		return err == nil && res.StatusCode == http.StatusOK && good(body)
+	}) {
+		t.Fatalf("%s: expected a matching response; the last was:\n%s", url, body)
 	}
+	return body
 }
 
 // exporter runs node_exporter over a directory.

@@ -12,6 +12,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"volant/internal/testwait"
 )
 
 // TestMain lets the test binary be volant-lab: its background processes are itself.
@@ -73,7 +75,10 @@ func TestProcessLabs(t *testing.T) {
 	if _, err := runLab(t, "exec", "--dir", b, "h1", "exit 7"); err == nil || err.(*exec.ExitError).ExitCode() != 7 {
 		t.Errorf("status of a command: %v", err)
 	}
-	if _, err := exec.LookPath("ssh"); err == nil {
+	t.Run("down ends what an SSH session started", func(t *testing.T) {
+		if _, err := exec.LookPath("ssh"); err != nil {
+			t.Skip("ssh is not installed")
+		}
 		out, err := exec.Command("ssh", "-F", filepath.Join(a, "ssh_config"), "h3", "sleep 300 > /dev/null 2>&1 & echo $!").Output()
 		if err != nil {
 			t.Fatalf("ssh: %v %s", err, out)
@@ -90,7 +95,7 @@ func TestProcessLabs(t *testing.T) {
 		if left.alive() {
 			t.Error("what a session left behind outlives the lab")
 		}
-	}
+	})
 	mustLab(t, "down", "--dir", a)
 	if exists(a) {
 		t.Errorf("%s is left", a)
@@ -196,12 +201,7 @@ func TestSystemdLabs(t *testing.T) {
 	}
 	mustLab(t, "shape", "--dir", a, "h1", "--up")
 	mustLab(t, "shape", "--dir", a, "h1")
-	for try := 0; answer() > 100*time.Millisecond; try++ { // the bridge may need a moment
-		if try == 20 {
-			t.Fatal("still slow without shaping")
-		}
-		time.Sleep(50 * time.Millisecond)
-	}
+	testwait.Until(t, "a fast answer without shaping", func() bool { return answer() <= 100*time.Millisecond })
 	mustLab(t, "shape", "--dir", a, "h1", "--delay", "20") // down ends this one too
 	mustLab(t, "down", "--dir", a)
 	if exists(a) || exists("/sys/class/net/"+l.Bridge) || mounted(filepath.Join(a, "hosts/h1/root")) {
@@ -272,15 +272,12 @@ func TestSimulate(t *testing.T) {
 			if end == syscall.SIGTERM && err != nil {
 				t.Error(err)
 			}
-			for i := 0; ; i++ {
-				left := childrenOf(dir) // by now somebody else may have a port of theirs
-				if len(left) == 0 {
-					break
-				}
-				if i == 3000 || end == syscall.SIGTERM {
-					t.Fatalf("processes %v outlive the first", left)
-				}
-				time.Sleep(20 * time.Millisecond)
+			limit := testwait.Timeout
+			if end == syscall.SIGTERM {
+				limit = 0 // it waits for its children
+			}
+			if !testwait.Poll(limit, func() bool { return len(childrenOf(dir)) == 0 }) {
+				t.Fatalf("expected no processes after the first exited, got %v", childrenOf(dir))
 			}
 			if _, err := os.Stat(filepath.Join(dir, "agents")); end == syscall.SIGTERM && !os.IsNotExist(err) {
 				t.Errorf("the agents' directory: %v", err)

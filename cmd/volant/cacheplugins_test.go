@@ -11,7 +11,7 @@ import (
 // that fails says so once.
 func TestCachePlugins(t *testing.T) {
 	if os.Getenv("VOLANT_ANSIBLE_CORE") == "" {
-		t.Skip("VOLANT_ANSIBLE_CORE is not set")
+		t.Skip("no ansible-core: set VOLANT_ANSIBLE_CORE")
 	}
 	dir := t.TempDir()
 	const options = `

@@ -12,7 +12,7 @@ import (
 // says nothing of those that do.
 func TestCheckCallbacks(t *testing.T) {
 	if os.Getenv("VOLANT_ANSIBLE_CORE") == "" {
-		t.Skip("VOLANT_ANSIBLE_CORE is not set")
+		t.Skip("no ansible-core: set VOLANT_ANSIBLE_CORE")
 	}
 	dir := t.TempDir()
 	const good = "from ansible.plugins.callback import CallbackBase\nclass CallbackModule(CallbackBase):\n    CALLBACK_NEEDS_ENABLED = True\n"

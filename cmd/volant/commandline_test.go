@@ -120,14 +120,17 @@ func referencePython(t *testing.T) string {
 	t.Helper()
 	python, err := difftest.Python()
 	if errors.Is(err, difftest.ErrNoReference) {
-		t.Skip(err)
+		t.Skip("no ansible-core: set VOLANT_ANSIBLE_CORE")
 	}
 	if err != nil {
 		t.Fatal(err)
 	}
 	out, err := exec.CommandContext(t.Context(), python, "-c", "import ansible.release as r; print(r.__version__)").Output()
-	if err != nil || !strings.HasPrefix(string(out), "2.19.") {
-		t.Skipf("ansible-core is %s, %v", out, err)
+	if err != nil {
+		t.Fatalf("reading the version of ansible-core: %v", err)
+	}
+	if !strings.HasPrefix(string(out), "2.19.") {
+		t.Skipf("needs ansible-core 2.19, found %s", bytes.TrimSpace(out))
 	}
 	return python
 }

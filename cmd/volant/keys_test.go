@@ -14,6 +14,7 @@ import (
 	"golang.org/x/term"
 
 	"volant/actions"
+	"volant/internal/testwait"
 )
 
 // screen is what a prompt wrote.
@@ -62,10 +63,11 @@ func TestKeys(t *testing.T) {
 			typed := make(chan struct{})
 			go func() { // ends soon: somebody types once keys are read one by one
 				defer close(typed)
-				for end := time.Now().Add(time.Minute); time.Now().Before(end); time.Sleep(time.Millisecond) {
-					if now, err := unix.IoctlGetTermios(int(inner.Fd()), unix.TCGETS); err == nil && now.Lflag&unix.ICANON == 0 {
-						break
-					}
+				if !testwait.Poll(testwait.Timeout, func() bool {
+					now, err := unix.IoctlGetTermios(int(inner.Fd()), unix.TCGETS)
+					return err == nil && now.Lflag&unix.ICANON == 0
+				}) {
+					t.Error("expected the terminal to leave canonical mode")
 				}
 				_, _ = outer.WriteString(tc.type_)
 			}()

@@ -26,35 +26,37 @@ func TestLogOfCommands(t *testing.T) {
 		{"playbook --list-tasks p.yml", "first task", true},
 		{"adhoc -i h1, all --list-hosts", "h1", true},
 	} {
-		dir := t.TempDir()
-		for name, text := range map[string]string{
-			"ansible.cfg": "[defaults]\nnocows = 1\nlog_path = log\n", "pw": "one\n", "secret.yml": "topsecret: 42\n", "p.yml": play,
-		} {
-			if err := os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600); err != nil {
+		t.Run(tt.command, func(t *testing.T) {
+			dir := t.TempDir()
+			for name, text := range map[string]string{
+				"ansible.cfg": "[defaults]\nnocows = 1\nlog_path = log\n", "pw": "one\n", "secret.yml": "topsecret: 42\n", "p.yml": play,
+			} {
+				if err := os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600); err != nil {
+					t.Fatal(err)
+				}
+			}
+			if _, errs, code := runAt(t, dir, "vault", "encrypt", "--vault-password-file", "pw", "secret.yml"); code != 0 {
+				t.Fatal(errs)
+			}
+			if err := os.Remove(filepath.Join(dir, "log")); err != nil && !os.IsNotExist(err) {
 				t.Fatal(err)
 			}
-		}
-		if _, errs, code := runAt(t, dir, "vault", "encrypt", "--vault-password-file", "pw", "secret.yml"); code != 0 {
-			t.Fatal(errs)
-		}
-		if err := os.Remove(filepath.Join(dir, "log")); err != nil && !os.IsNotExist(err) {
-			t.Fatal(err)
-		}
-		t.Chdir(dir)
-		words := strings.Fields(tt.command)
-		out, errs, code := runAt(t, dir, words[0], words[1:]...)
-		if strings.Contains(errs, "ansible-core") && code != 0 {
-			continue // its documentation is needed
-		}
-		if code != 0 || !strings.Contains(out, tt.shown) {
-			t.Errorf("%s: %d %q %q", tt.command, code, out, errs)
-		}
-		log, err := os.ReadFile(filepath.Join(dir, "log"))
-		if err != nil && !os.IsNotExist(err) {
-			t.Fatal(err)
-		}
-		if logged := strings.Contains(string(log), tt.shown); logged != tt.logged {
-			t.Errorf("%s: in the log: %v, want %v\n%s", tt.command, logged, tt.logged, log)
-		}
+			t.Chdir(dir)
+			words := strings.Fields(tt.command)
+			out, errs, code := runAt(t, dir, words[0], words[1:]...)
+			if strings.Contains(errs, "ansible-core") && code != 0 && os.Getenv("VOLANT_ANSIBLE_CORE") == "" {
+				t.Skip("no ansible-core: set VOLANT_ANSIBLE_CORE")
+			}
+			if code != 0 || !strings.Contains(out, tt.shown) {
+				t.Errorf("%s: %d %q %q", tt.command, code, out, errs)
+			}
+			log, err := os.ReadFile(filepath.Join(dir, "log"))
+			if err != nil && !os.IsNotExist(err) {
+				t.Fatal(err)
+			}
+			if logged := strings.Contains(string(log), tt.shown); logged != tt.logged {
+				t.Errorf("%s: in the log: %v, want %v\n%s", tt.command, logged, tt.logged, log)
+			}
+		})
 	}
 }

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"errors"
 	"os"
 	"path/filepath"
 	"testing"
@@ -12,5 +13,11 @@ func TestMain(m *testing.M) {
 	if aliases[name] != "" || passedOn[name] || len(os.Args) > 1 && commands[os.Args[1]] != nil {
 		os.Exit(start(os.Args))
 	}
-	os.Exit(m.Run())
+	// ansible-core, which tests start with this environment, reads and writes below HOME.
+	home, err := os.MkdirTemp("", "volant-home-")
+	if err := errors.Join(err, os.Setenv("HOME", home)); err != nil {
+		panic(err)
+	}
+	defer func() { _ = os.RemoveAll(home) }()
+	m.Run()
 }

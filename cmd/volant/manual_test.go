@@ -127,7 +127,7 @@ func TestCompletion(t *testing.T) {
 	out, _ := called(t, "completion", "bash")
 	bash, err := exec.LookPath("bash")
 	if err != nil {
-		t.Skip("no bash")
+		t.Skip("bash is not installed")
 	}
 	got, err := exec.Command(bash, "-c", out+`
 COMP_WORDS=(volant playbook --list-ta); COMP_CWORD=2; _volant; echo "${COMPREPLY[@]}"

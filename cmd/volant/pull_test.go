@@ -9,7 +9,6 @@ import (
 	"testing"
 
 	"volant/controller/run"
-	"volant/hostagent/facts"
 )
 
 // program runs this program by a name, in a directory that is its home, too. input is its
@@ -35,7 +34,7 @@ func program(t *testing.T, dir, input string, env []string, name string, args ..
 // TestPull fetches a repository that changes and runs its playbooks.
 func TestPull(t *testing.T) {
 	if _, err := exec.LookPath("git"); err != nil {
-		t.Skip(err)
+		t.Skip("git is not installed")
 	}
 	dir := t.TempDir()
 	commit := func(file, text string) {
@@ -44,7 +43,7 @@ func TestPull(t *testing.T) {
 			t.Fatal(err)
 		}
 		cmd := exec.CommandContext(t.Context(), "sh", "-c", "git init -q -b main . && git add . && git -c user.name=a -c user.email=a@b commit -qm x")
-		cmd.Dir = filepath.Join(dir, "up")
+		cmd.Dir, cmd.Env = filepath.Join(dir, "up"), []string{"HOME=" + dir, "PATH=" + os.Getenv("PATH"), "GIT_CONFIG_NOSYSTEM=1"}
 		if out, err := cmd.CombinedOutput(); err != nil {
 			t.Fatalf("%v: %s", err, out)
 		}
@@ -55,11 +54,7 @@ func TestPull(t *testing.T) {
 	if err := os.Mkdir(filepath.Join(dir, "up"), 0o700); err != nil {
 		t.Fatal(err)
 	}
-	node, _ := os.Hostname()
-	full, ok := facts.FullName(node)
-	if !ok {
-		t.Skip("this host's name is not in /etc/hosts")
-	}
+	full := thisHost(t.Context()).full
 	commit("hosts", "localhost\n")
 	commit("ansible.cfg", "[defaults]\ninventory = hosts\n") // is that of the run
 	commit("local.yml", play("debug: msg='local {{ x }}'"))

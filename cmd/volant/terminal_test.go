@@ -24,7 +24,7 @@ func pty(t *testing.T) (near, far *os.File) {
 	t.Helper()
 	near, err := os.OpenFile("/dev/ptmx", os.O_RDWR|unix.O_NOCTTY, 0)
 	if err != nil {
-		t.Skip(err)
+		t.Fatal(err)
 	}
 	t.Cleanup(func() { near.Close() })
 	if err := unix.IoctlSetPointerInt(int(near.Fd()), unix.TIOCSPTLCK, 0); err != nil {
@@ -85,7 +85,7 @@ func TestOneQuestionAtATime(t *testing.T) {
 				t.Errorf("%q is not seen to be on the terminal", one)
 			}
 			go answer(second)
-			time.Sleep(100 * time.Millisecond)
+			time.Sleep(100 * time.Millisecond) // proves that the second question does not take the terminal
 			if _, err := near.WriteString("1\n"); err != nil {
 				t.Fatal(err)
 			}

@@ -22,7 +22,7 @@ class VarsModule(BaseVarsPlugin):
 // collection run where and when ansible-core runs them.
 func TestVarsPlugins(t *testing.T) {
 	if os.Getenv("VOLANT_ANSIBLE_CORE") == "" {
-		t.Skip("VOLANT_ANSIBLE_CORE is not set")
+		t.Skip("no ansible-core: set VOLANT_ANSIBLE_CORE")
 	}
 	dir := t.TempDir()
 	for name, text := range map[string]string{

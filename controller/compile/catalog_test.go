@@ -29,8 +29,11 @@ func write(t *testing.T, dir string, files map[string]string) {
 func core(t *testing.T) *union.Core {
 	t.Helper()
 	c, err := union.FindCore(union.Places{Env: os.Getenv("VOLANT_ANSIBLE_CORE"), PATH: filepath.SplitList(os.Getenv("PATH"))})
+	if err != nil && os.Getenv("VOLANT_ANSIBLE_CORE") == "" {
+		t.Skip("no ansible-core: set VOLANT_ANSIBLE_CORE")
+	}
 	if err != nil {
-		t.Skipf("no ansible-core: %v", err)
+		t.Fatal(err)
 	}
 	return c
 }

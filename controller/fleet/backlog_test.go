@@ -1,6 +1,7 @@
 package fleet
 
 import (
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -15,13 +16,14 @@ func TestBacklog(t *testing.T) {
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			b, tokens := backlog{moved: make(chan struct{}, 1)}, make(chan struct{}, 1)
+			var holders sync.WaitGroup
 			for range fullBacklog + beyond {
-				go func() {
+				holders.Go(func() {
 					if release, err := b.acquire(t.Context(), tokens); err == nil {
-						time.Sleep(tt.held)
+						time.Sleep(tt.held) // how long the token is held
 						release()
 					}
-				}()
+				})
 			}
 			synctest.Wait()
 			begin := time.Now()
@@ -30,7 +32,7 @@ func TestBacklog(t *testing.T) {
 			if took := time.Since(begin); took != tt.want {
 				t.Errorf("%s: waited %s, want %s", name, took, tt.want)
 			}
-			time.Sleep(time.Hour)
+			holders.Wait()
 			if b.waiting.Load() != 0 || b.stalled.Load() {
 				t.Errorf("%s: the backlog is not empty at the end", name)
 			}

@@ -70,7 +70,7 @@ func FuzzLink(f *testing.F) {
 			go func() { // ends with the connection
 				say(control)
 				say(slot)
-				time.Sleep(5 * time.Millisecond)
+				time.Sleep(5 * time.Millisecond) // the simulated agent stays connected this long
 				_ = theirs.Close(session.CodeDone, "")
 			}()
 			return ours, nil

@@ -17,7 +17,7 @@ func TestHeldWelcome(t *testing.T) {
 	for name, next := range map[string]func(*conn){
 		"a sub-task":      (*conn).releaseWelcome,
 		"another message": func(c *conn) { c.send(&wire.Goodbye{}) },
-		"nothing":         func(*conn) { time.Sleep(holdWelcomeFor) },
+		"nothing":         func(*conn) { time.Sleep(holdWelcomeFor) }, // the hold expires
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			var sent bytes.Buffer
@@ -36,7 +36,7 @@ func TestHeldWelcome(t *testing.T) {
 			if m, err := read(); err != nil || m.Kind() != wire.KindWelcome {
 				t.Fatalf("%s: %v came first: %v", name, m, err)
 			}
-			time.Sleep(time.Minute)
+			time.Sleep(time.Minute) // proves that no timer sends a second Welcome
 			for m, err := read(); err == nil; m, err = read() {
 				if m.Kind() == wire.KindWelcome {
 					t.Errorf("%s: a second Welcome", name)

@@ -368,7 +368,7 @@ func TestDiskFull(t *testing.T) {
 	}
 	full, err := os.OpenFile("/dev/full", os.O_WRONLY, 0)
 	if err != nil {
-		t.Skip(err)
+		t.Fatal(err)
 	}
 	real := w.f
 	w.f = full

@@ -40,7 +40,7 @@ func TestSilentServer(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			l, write := held(t)
 			defer time.AfterFunc(c.back, func() { write(c.number, 0) }).Stop()
-			time.Sleep(PauseAfter)
+			time.Sleep(PauseAfter) // the server is silent this long
 			err := l.Wait(t.Context())
 			if (err == nil) != c.goesOn || l.Lost() == c.goesOn || (l.now()-min(c.back, StopAfter)).Abs() > poll {
 				t.Errorf("%+v: %v after %s", c, err, l.now())

@@ -42,7 +42,7 @@ func TestFeedOrder(t *testing.T) {
 		f.add([]byte("1"), nil)
 		f.hold(s.write("TASK"))
 		s.want(t, "PLAY")
-		time.Sleep(maxLoad - time.Millisecond) // they are being loaded
+		time.Sleep(maxLoad - time.Millisecond) // loading the callbacks takes just under the limit
 		f.finished(0)
 		s.want(t, "PLAY")
 		if got := string(f.next()); got != "1" {
@@ -60,9 +60,9 @@ func TestFeedOrder(t *testing.T) {
 
 		f.add([]byte("3"), nil) // takes long
 		f.hold(s.write("ok"))
-		time.Sleep(maxLag - time.Millisecond)
+		time.Sleep(maxLag - time.Millisecond) // the callback lags by just under the limit
 		s.want(t, "PLAY", "TASK", "of 2", "late")
-		time.Sleep(time.Millisecond)
+		time.Sleep(time.Millisecond) // the lag reaches the limit
 		s.want(t, "PLAY", "TASK", "of 2", "late", "ok")
 		f.lost()
 		synctest.Wait()

@@ -39,10 +39,10 @@ func TestFlattenedNeedsNoPython(t *testing.T) {
 
 func TestFlattenedIsThePythonPlugin(t *testing.T) {
 	root := os.Getenv("VOLANT_TEST_COLLECTIONS")
-	dir := filepath.Join(root, "ansible_collections/community/general")
-	if _, err := os.Stat(dir); err != nil {
-		t.Skip("VOLANT_TEST_COLLECTIONS has no community.general")
+	if root == "" {
+		t.Skip("no collections: set VOLANT_TEST_COLLECTIONS")
 	}
+	dir := filepath.Join(root, "ansible_collections/community/general")
 	python, _ := project(t)
 	python.opt.Collections, python.opt.CollectionDir = []string{root}, func(string) string { return dir }
 	opt := python.opt

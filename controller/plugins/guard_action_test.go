@@ -114,29 +114,31 @@ func (g *guarded) run(t *testing.T, action string, args, host *value.Dict, marke
 	return fmt.Sprint(value.Repr(res), f.sent), err
 }
 
+// checkAction expects want in an action's output, or a refusal if want is empty.
+func checkAction(t *testing.T, what, out string, err error, want string) {
+	t.Helper()
+	if want == "" && (err == nil || !strings.Contains(err.Error(), "was named by a managed host")) {
+		t.Errorf("%s: %v; want a refusal: %s", what, err, out)
+	}
+	if want != "" && (err != nil || !strings.Contains(out, want)) {
+		t.Errorf("%s: %v; want %s: %s", what, err, want, out)
+	}
+}
+
 // TestActionsThatRead: an action plugin reads and sends what the operator named,
 // and nothing that a host did.
 func TestActionsThatRead(t *testing.T) {
 	g := guardedProject(t)
 	own, secret := g.dir+"/data/own.txt", g.dir+"/private/secret.txt"
 	none := value.NewDict(0)
-	check := func(what, out string, err error, want string) {
-		t.Helper()
-		if want == "" && (err == nil || !strings.Contains(err.Error(), "was named by a managed host")) {
-			t.Errorf("%s: %v; want a refusal: %s", what, err, out)
-		}
-		if want != "" && (err != nil || !strings.Contains(out, want)) {
-			t.Errorf("%s: %v; want %s: %s", what, err, want, out)
-		}
-	}
 	for way, want := range map[string]string{
 		"needle": "text of own.txt", "transfer": "text of own.txt", "read": "text of own.txt", "fetch": "{", "remote": "file " + own,
 		"local": "'exists': True", "local command": "text of own.txt",
 	} {
 		out, err := g.run(t, "ansible.legacy.sends", value.DictOf("src", own, "way", way, "more", secret), none, "more")
-		check(way+" beside a host's data", out, err, want)
+		checkAction(t, way+" beside a host's data", out, err, want)
 		out, err = g.run(t, "ansible.legacy.sends", value.DictOf("src", trust.Keep(own), "way", way, "more", secret), none, "src", "more")
-		check(way+" of a name known as the operator's", out, err, want)
+		checkAction(t, way+" of a name known as the operator's", out, err, want)
 		if way == "fetch" {
 			if err := os.WriteFile(own, []byte("text of own.txt"), 0o600); err != nil {
 				t.Fatal(err)
@@ -147,18 +149,24 @@ func TestActionsThatRead(t *testing.T) {
 			refusal = "file " + secret
 		}
 		out, err = g.run(t, "ansible.legacy.sends", value.DictOf("src", secret, "way", way), none, "src")
-		check(way+" of a host's name", out, err, refusal)
+		checkAction(t, way+" of a host's name", out, err, refusal)
 		out, err = g.run(t, "ansible.legacy.sends", value.DictOf("way", way), value.DictOf("sends_src", secret))
-		check(way+" of a host's variable", out, err, refusal)
+		checkAction(t, way+" of a host's variable", out, err, refusal)
 	}
 	out, err := g.run(t, "ansible.legacy.sends", value.DictOf("src", "near.txt", "way", "needle"), none, "src")
-	check("a name below the searched directories", out, err, "text of near.txt")
+	checkAction(t, "a name below the searched directories", out, err, "text of near.txt")
 	out, err = g.run(t, "ansible.legacy.sends", value.DictOf("src", "../../private/secret.txt", "way", "needle"), none, "src")
-	check("a name above them", out, err, "")
+	checkAction(t, "a name above them", out, err, "")
+}
 
+// TestCollectionActionsReadOnlyOperatorPaths is TestActionsThatRead for ansible.posix.
+func TestCollectionActionsReadOnlyOperatorPaths(t *testing.T) {
+	g := guardedProject(t)
 	if len(g.h.opt.Collections) == 0 {
-		return
+		t.Skip("no collections: set VOLANT_TEST_COLLECTIONS")
 	}
+	own, secret := g.dir+"/data/own.txt", g.dir+"/private/secret.txt"
+	none := value.NewDict(0)
 	// In place of rsync: it tells what it was asked for.
 	if err := os.WriteFile(g.dir+"/rsync", []byte("#!/bin/sh\necho \"$@\"\n"), 0o700); err != nil { //nolint:gosec // it is run
 		t.Fatal(err)
@@ -175,10 +183,10 @@ func TestActionsThatRead(t *testing.T) {
 		{value.DictOf("src", own, "dest", "/srv", "rsync_opts", value.ListOf("--rsh="+secret)), "rsync_opts", ""},
 	} {
 		out, err := g.run(t, "ansible.posix.synchronize", c.args, none, c.marked)
-		check("synchronize "+value.Repr(c.args), out, err, c.want)
+		checkAction(t, "synchronize "+value.Repr(c.args), out, err, c.want)
 	}
-	out, err = g.run(t, "ansible.posix.patch", value.DictOf("src", own, "dest", secret), none, "dest")
-	check("patch", out, err, "text of own.txt")
+	out, err := g.run(t, "ansible.posix.patch", value.DictOf("src", own, "dest", secret), none, "dest")
+	checkAction(t, "patch", out, err, "text of own.txt")
 	out, err = g.run(t, "ansible.posix.patch", value.DictOf("src", secret, "dest", own), none, "src")
-	check("patch", out, err, "")
+	checkAction(t, "patch", out, err, "")
 }

@@ -48,8 +48,11 @@ type guarded struct {
 func guardedProject(t testing.TB) *guarded {
 	t.Helper()
 	core, err := union.FindCore(union.Places{Env: os.Getenv("VOLANT_ANSIBLE_CORE"), PATH: filepath.SplitList(os.Getenv("PATH"))})
+	if err != nil && os.Getenv("VOLANT_ANSIBLE_CORE") == "" {
+		t.Skip("no ansible-core: set VOLANT_ANSIBLE_CORE")
+	}
 	if err != nil {
-		t.Skip("no ansible-core: ", err)
+		t.Fatal(err)
 	}
 	dir, err := filepath.EvalSymlinks(t.TempDir())
 	if err != nil {
@@ -238,7 +241,7 @@ func TestFiltersAndTests(t *testing.T) {
 func TestCollectionPlugins(t *testing.T) {
 	g := guardedProject(t)
 	if len(g.h.opt.Collections) == 0 {
-		t.Skip("VOLANT_TEST_COLLECTIONS names no collections")
+		t.Skip("no collections: set VOLANT_TEST_COLLECTIONS")
 	}
 	for _, host := range []string{"", "/", "/etc/passwd", "a//b", "../x", "https://example.org/a", "x"} {
 		r := value.Repr(host)

@@ -88,8 +88,11 @@ class LookupModule(LookupBase):
 func project(t *testing.T) (*Helper, *strings.Builder) {
 	t.Helper()
 	core, err := union.FindCore(union.Places{Env: os.Getenv("VOLANT_ANSIBLE_CORE"), PATH: filepath.SplitList(os.Getenv("PATH"))})
+	if err != nil && os.Getenv("VOLANT_ANSIBLE_CORE") == "" {
+		t.Skip("no ansible-core: set VOLANT_ANSIBLE_CORE")
+	}
 	if err != nil {
-		t.Skip("no ansible-core: ", err)
+		t.Fatal(err)
 	}
 	dir := t.TempDir()
 	for name, text := range map[string]string{
@@ -106,7 +109,7 @@ func project(t *testing.T) (*Helper, *strings.Builder) {
 		}
 	}
 	var out strings.Builder
-	opt := Options{Python: core.Python, Dir: dir, Stdout: &out}
+	opt := Options{Python: core.Python, Dir: dir, Stdout: &out, Environ: append(os.Environ(), "HOME="+t.TempDir())}
 	if opt.Python == "" {
 		opt.Python, opt.Path = "python3", filepath.Dir(core.Path)
 	}

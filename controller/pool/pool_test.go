@@ -21,15 +21,18 @@ func TestIdle(t *testing.T) {
 		p.work.Wait()
 		run, local := net.Pipe()
 		p.work.Go(func() { p.link(t.Context(), local, h.ID) })
-		if time.Sleep(time.Hour); p.sweep(false) {
+		time.Sleep(time.Hour) // in use for longer than the idle time
+		if p.sweep(false) {
 			t.Fatal("closed while a run used it")
 		}
 		_ = run.Close()
 		p.work.Wait()
-		if time.Sleep(h.Idle - time.Second); p.sweep(false) {
+		time.Sleep(h.Idle - time.Second) // idle for just under the limit
+		if p.sweep(false) {
 			t.Fatal("closed before its idle time was over")
 		}
-		if time.Sleep(time.Second); !p.sweep(false) {
+		time.Sleep(time.Second) // the idle time reaches the limit
+		if !p.sweep(false) {
 			t.Fatal("kept for longer than its idle time")
 		}
 		<-agent.Context().Done()
@@ -47,7 +50,7 @@ func TestRefusedLogin(t *testing.T) {
 		for range 30 {
 			p.add(t.Context(), Host{ID: ID{1}, Idle: time.Hour})
 			p.work.Wait()
-			time.Sleep(time.Minute)
+			time.Sleep(time.Minute) // the interval between runs
 			p.sweep(false)
 		}
 		if logins != 2 {

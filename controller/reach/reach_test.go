@@ -12,8 +12,6 @@ import (
 	"testing"
 	"time"
 
-	"volant/controller/usererr"
-
 	gocmp "github.com/google/go-cmp/cmp"
 	"github.com/rogpeppe/go-internal/txtar"
 
@@ -22,6 +20,7 @@ import (
 	"volant/controller/playbook"
 	"volant/controller/reach"
 	"volant/controller/template"
+	"volant/controller/usererr"
 	"volant/controller/vars"
 	"volant/controller/yaml"
 	"volant/internal/py/value"
@@ -121,7 +120,11 @@ func TestReached(t *testing.T) {
 				i = len(archive.Files)
 				archive.Files = append(archive.Files, txtar.File{Name: "want"})
 			}
-			if core := os.Getenv("VOLANT_ANSIBLE_CORE"); core != "" {
+			t.Run("ansible-core", func(t *testing.T) {
+				core := os.Getenv("VOLANT_ANSIBLE_CORE")
+				if core == "" {
+					t.Skip("no ansible-core: set VOLANT_ANSIBLE_CORE")
+				}
 				now := s.reference(t, core)
 				if *update {
 					archive.Files[i].Data = []byte(now)
@@ -131,7 +134,7 @@ func TestReached(t *testing.T) {
 				} else if d := diff(string(archive.Files[i].Data), now); d != "" {
 					t.Errorf("ansible-core answers otherwise now (-recorded +now):\n%s", d)
 				}
-			}
+			})
 			if d := diff(string(archive.Files[i].Data), s.ours(t)); d != "" {
 				t.Errorf("-ansible-core +volant:\n%s", d)
 			}

@@ -72,7 +72,7 @@ func TestBeginIsWatched(t *testing.T) {
 	d := Dir(t.TempDir())
 	w, err := fsnotify.NewWatcher()
 	if err != nil {
-		t.Skip(err) // too many are open on this machine
+		t.Fatal(err)
 	}
 	defer w.Close() //nolint:errcheck // nothing is left to do
 	if err := w.Add(string(d)); err != nil {

@@ -262,7 +262,7 @@ func TestTorn(t *testing.T) {
 		}
 	}
 	all, last := count(id), 0
-	for cut := 0; cut <= len(whole); cut += 1 + cut%7 {
+	for cut := range len(whole) + 1 {
 		if err := os.WriteFile(dir.Path("cut"), whole[:cut], 0o600); err != nil {
 			t.Fatal(err)
 		}
@@ -271,9 +271,6 @@ func TestTorn(t *testing.T) {
 			t.Fatalf("%d bytes have %d lines, fewer bytes had %d", cut, n, last)
 		}
 		last = n
-		if cut%5 != 0 {
-			continue
-		}
 		r := New(Run{ID: "cut", Begun: time.Now()}, nil)
 		if err := r.Open(string(dir)); err != nil {
 			t.Fatal(err)

@@ -11,6 +11,7 @@ import (
 
 	"volant/controller/record"
 	"volant/controller/server/sample"
+	"volant/internal/testwait"
 	"volant/stage/disktest"
 )
 
@@ -34,13 +35,13 @@ func TestFullDisk(t *testing.T) {
 	shows := func(path, want string) {
 		t.Helper()
 		var got string
-		for end := time.Now().Add(20 * time.Second); time.Now().Before(end); time.Sleep(50 * time.Millisecond) {
+		if !testwait.Poll(testwait.Timeout, func() bool {
 			var status int
-			if status, got = getBy(t, ana, address+path); status == http.StatusOK && strings.Contains(got, want) {
-				return
-			}
+			status, got = getBy(t, ana, address+path)
+			return status == http.StatusOK && strings.Contains(got, want)
+		}) {
+			t.Fatalf("expected %s to show %s:\n%s", path, want, got)
 		}
-		t.Errorf("%s does not show %s:\n%s", path, want, got)
 	}
 	shows("/runs", first)
 

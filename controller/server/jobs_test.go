@@ -31,7 +31,7 @@ func TestWork(t *testing.T) {
 			defer close(ended)
 			s.work(ctx, []job{{"daily", 24 * time.Hour, note("daily", 2)}, {"hourly", time.Hour, func(context.Context, time.Time) error { return nil }}})
 		}()
-		time.Sleep(49*time.Hour + time.Minute)
+		time.Sleep(49*time.Hour + time.Minute) // the period in which jobs are scheduled
 		cancel()
 		<-ended
 		want := []time.Duration{0, time.Hour, 2 * time.Hour, 26 * time.Hour}

@@ -18,6 +18,7 @@ import (
 	"volant/controller/server/datadir"
 	"volant/controller/server/sample"
 	"volant/controller/server/settings"
+	"volant/internal/testwait"
 )
 
 func options(t *testing.T) server.Options {
@@ -93,18 +94,11 @@ func TestServe(t *testing.T) {
 	if _, err := server.Open(t.Context(), o); !errors.Is(err, datadir.ErrInUse) {
 		t.Errorf("a second server on the same directory: %v", err)
 	}
-	var body []byte
-	for end := time.Now().Add(10 * time.Second); time.Now().Before(end) && !strings.Contains(string(body), id); time.Sleep(20 * time.Millisecond) {
-		r, err := ana.Get(address + "/runs")
-		if err != nil {
-			t.Fatal(err)
-		}
-		body, err = io.ReadAll(r.Body)
-		if err = errors.Join(err, r.Body.Close()); err != nil {
-			t.Fatal(err)
-		}
-	}
-	if !strings.Contains(string(body), id) {
+	var body string
+	if !testwait.Poll(testwait.Timeout, func() bool {
+		_, body = getBy(t, ana, address+"/runs")
+		return strings.Contains(body, id)
+	}) {
 		t.Errorf("a run that was there before the server is not listed: %s", body)
 	}
 }
@@ -146,9 +140,10 @@ func TestHealthAndMetrics(t *testing.T) {
 		t.Errorf("health: %d %q", status, body)
 	}
 	var body string
-	for end := time.Now().Add(20 * time.Second); time.Now().Before(end) && !strings.Contains(body, `volant_server_runs{state="ok"} 1`); time.Sleep(100 * time.Millisecond) {
+	testwait.Until(t, "the run in the metrics", func() bool {
 		_, body = get(t, address+"/metrics")
-	}
+		return strings.Contains(body, `volant_server_runs{state="ok"} 1`)
+	})
 	for _, want := range []string{
 		`volant_server_runs{state="ok"} 1`, `volant_server_hosts{state="ok"} 1`, `volant_server_hosts{state="failing"} 0`, "volant_server_index_delay_seconds 0",
 		"volant_server_database_bytes ", `volant_server_requests_total{kind="other",status="200"}`, "process_resident_memory_bytes ", `volant_server_info{version="1.2.3"} 1`,

@@ -14,6 +14,7 @@ import (
 	"volant/controller/server"
 	"volant/controller/server/sample"
 	"volant/controller/server/store/storetest"
+	"volant/internal/testwait"
 )
 
 // pair is two servers on one database, and a browser whose cookies reach both.
@@ -53,15 +54,15 @@ func (p *pair) post(address string, form url.Values) string {
 // shows waits until a page has a status and a text.
 func (p *pair) shows(address string, want int, text string, headers ...string) string {
 	p.t.Helper()
-	for end := time.Now().Add(30 * time.Second); ; time.Sleep(50 * time.Millisecond) {
-		status, body := getBy(p.t, p.ana, address, append(headers, "Accept", "text/html, application/json")...)
-		if status == want && strings.Contains(body, text) {
-			return body
-		}
-		if time.Now().After(end) {
-			p.t.Fatalf("%s: status %d, want %d and %q:\n%s", address, status, want, text, body)
-		}
+	var status int
+	var body string
+	if !testwait.Poll(30*time.Second, func() bool {
+		status, body = getBy(p.t, p.ana, address, append(headers, "Accept", "text/html, application/json")...)
+		return status == want && strings.Contains(body, text)
+	}) {
+		p.t.Fatalf("%s: status %d, want %d and %q:\n%s", address, status, want, text, body)
 	}
+	return body
 }
 
 func (p *pair) token() string {

@@ -16,6 +16,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"volant/internal/testwait"
 )
 
 // certificate writes a certificate for this machine with a serial number.
@@ -71,15 +73,12 @@ func TestTLS(t *testing.T) {
 		t.Errorf("serial number %d", got)
 	}
 	put(t, filepath.Join(o.Dir, "cert.pem"), []byte("half a certif"))
-	time.Sleep(1100 * time.Millisecond) // files are looked at once a second
+	time.Sleep(1100 * time.Millisecond) // proves that the next reload, due after a second, keeps the certificate
 	if got := serial(); got != 1 {
 		t.Errorf("with a broken file the serial number is %d", got)
 	}
 	certificate(t, o.Dir, 2)
-	time.Sleep(1100 * time.Millisecond)
-	if got := serial(); got != 2 {
-		t.Errorf("after the renewal the serial number is %d", got)
-	}
+	testwait.Within(t, 10*time.Second, "the renewed certificate", func() bool { return serial() == 2 })
 	if c, err := tls.Dial("tcp", host, &tls.Config{InsecureSkipVerify: true, MaxVersion: tls.VersionTLS11}); err == nil { //nolint:gosec // it is refused
 		_ = c.Close()
 		t.Error("TLS 1.1 is spoken")

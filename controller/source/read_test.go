@@ -39,7 +39,7 @@ func TestRead(t *testing.T) {
 	}
 	want, err := os.ReadFile("/proc/version")
 	if err != nil {
-		t.Skip("no /proc")
+		t.Fatal(err)
 	}
 	if data, err := Read(nil, "/proc/version", 1<<20); err != nil || string(data) != string(want) {
 		t.Errorf("a file without a size: %q, %v", data, err)

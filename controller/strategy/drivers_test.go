@@ -15,10 +15,10 @@ func TestDrivers(t *testing.T) {
 		var done atomic.Int32
 		begin := time.Now()
 		for range rounds {
-			time.Sleep(time.Second)
+			time.Sleep(time.Second) // the interval between rounds
 			for i := range jobs {
 				d.do(func() {
-					time.Sleep(time.Duration(i%3) * time.Second)
+					time.Sleep(time.Duration(i%3) * time.Second) // the duration of the job
 					done.Add(1)
 				})
 			}

@@ -11,6 +11,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/google/go-cmp/cmp"
@@ -144,68 +145,65 @@ func good(context.Context, string, *wire.Task) (*value.Dict, error) {
 }
 
 func TestResultsInHostOrder(t *testing.T) {
-	others := make(chan bool, 4) // of two tasks
-	s := &scripted{answer: func(_ context.Context, host string, _ *wire.Task) (*value.Dict, error) {
-		if host == "a" { // the last
-			for range 2 {
-				<-others
+	synctest.Test(t, func(t *testing.T) {
+		s := &scripted{answer: func(_ context.Context, host string, _ *wire.Task) (*value.Dict, error) {
+			if host == "a" {
+				time.Sleep(20 * time.Millisecond) // a slow host, which answers last
 			}
-			time.Sleep(20 * time.Millisecond)
-		} else {
-			others <- true
+			return value.DictOf("changed", false), nil
+		}}
+		code, out, err := run(t.Context(), t, "a\nb\nc\n", pings, s)
+		if err != nil || code != 0 {
+			t.Fatal(code, err, out)
 		}
-		return value.DictOf("changed", false), nil
-	}}
-	code, out, err := run(t.Context(), t, "a\nb\nc\n", pings, s)
-	if err != nil || code != 0 {
-		t.Fatal(code, err, out)
-	}
-	want := []string{"TASK [ping]", "ok: [a]", "ok: [b]", "ok: [c]", "TASK [ping]", "ok: [a]", "ok: [b]", "ok: [c]"}
-	if diff := cmp.Diff(want, lines(out, "TASK", "ok")); diff != "" {
-		t.Error(diff)
-	}
+		want := []string{"TASK [ping]", "ok: [a]", "ok: [b]", "ok: [c]", "TASK [ping]", "ok: [a]", "ok: [b]", "ok: [c]"}
+		if diff := cmp.Diff(want, lines(out, "TASK", "ok")); diff != "" {
+			t.Error(diff)
+		}
+	})
 }
 
 func TestLateHostHoldsNobodyForLong(t *testing.T) {
-	s := &scripted{answer: func(_ context.Context, host string, _ *wire.Task) (*value.Dict, error) {
-		if host == "a" {
-			time.Sleep(4 * time.Second)
+	synctest.Test(t, func(t *testing.T) {
+		s := &scripted{answer: func(_ context.Context, host string, _ *wire.Task) (*value.Dict, error) {
+			if host == "a" {
+				time.Sleep(4 * time.Second) // a host that is slower than results are held back
+			}
+			return value.DictOf("changed", false), nil
+		}}
+		_, out, err := run(t.Context(), t, "a\nb\nc\n", "- hosts: all\n  gather_facts: false\n  tasks:\n    - ping:\n", s)
+		if err != nil {
+			t.Fatal(err)
 		}
-		return value.DictOf("changed", false), nil
-	}}
-	_, out, err := run(t.Context(), t, "a\nb\nc\n", "- hosts: all\n  gather_facts: false\n  tasks:\n    - ping:\n", s)
-	if err != nil {
-		t.Fatal(err)
-	}
-	got := lines(out, "ok")
-	if len(got) != 3 || got[2] != "ok: [a]" {
-		t.Errorf("shown in the order %v", got)
-	}
+		got := lines(out, "ok")
+		if len(got) != 3 || got[2] != "ok: [a]" {
+			t.Errorf("shown in the order %v", got)
+		}
+	})
 }
 
 func TestForksBound(t *testing.T) {
-	s := new(scripted)
-	s.answer = func(_ context.Context, _ string, _ *wire.Task) (*value.Dict, error) {
-		for end := time.Now().Add(5 * time.Second); s.most.Load() < 2 && time.Now().Before(end); {
-			time.Sleep(5 * time.Millisecond) // until there is another beside it
+	synctest.Test(t, func(t *testing.T) {
+		s := new(scripted)
+		s.answer = func(_ context.Context, _ string, _ *wire.Task) (*value.Dict, error) {
+			time.Sleep(5 * time.Millisecond) // the duration of a task, in which every permitted host starts
+			return value.DictOf("changed", false), nil
 		}
-		time.Sleep(5 * time.Millisecond)
-		return value.DictOf("changed", false), nil
-	}
-	for _, name := range []string{"linear", "free", "host_pinned"} {
-		s.most.Store(0)
-		site := strings.Replace(pings, "  tasks:", "  strategy: "+name+"\n  tasks:", 1)
-		code, out, err := run(t.Context(), t, "h[1:8]\n", site, s, func(o *strategy.Options) { o.Forks = 3 })
-		if err != nil || code != 0 {
-			t.Fatal(name, code, err, out)
+		for _, name := range []string{"linear", "free", "host_pinned"} {
+			s.most.Store(0)
+			site := strings.Replace(pings, "  tasks:", "  strategy: "+name+"\n  tasks:", 1)
+			code, out, err := run(t.Context(), t, "h[1:8]\n", site, s, func(o *strategy.Options) { o.Forks = 3 })
+			if err != nil || code != 0 {
+				t.Fatal(name, code, err, out)
+			}
+			if n := s.most.Load(); n != 3 {
+				t.Errorf("%s: %d concurrent hosts, want 3", name, n)
+			}
+			if n := len(lines(out, "ok: ")); n != 16 {
+				t.Errorf("%s: %d results\n%s", name, n, out)
+			}
 		}
-		if n := s.most.Load(); n > 3 || n < 2 {
-			t.Errorf("%s: %d hosts at once", name, n)
-		}
-		if n := len(lines(out, "ok: ")); n != 16 {
-			t.Errorf("%s: %d results\n%s", name, n, out)
-		}
-	}
+	})
 }
 
 // TestTurns: whose turn it is where fewer hosts may work than there are.

@@ -19,7 +19,7 @@ type slowToConnect struct {
 }
 
 func (s *slowToConnect) Remote(ctx context.Context, t fleet.Target) (task.Transport, error) {
-	time.Sleep(time.Second)
+	time.Sleep(time.Second) // a slow connection
 	return s.scripted.Remote(ctx, t)
 }
 

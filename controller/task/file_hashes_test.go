@@ -72,33 +72,35 @@ func TestHashes(t *testing.T) {
 
 // TestHashesKept: what is settled is not read again.
 func TestHashesKept(t *testing.T) {
-	path := filepath.Join(t.TempDir(), "f")
-	if err := os.WriteFile(path, []byte("one"), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	var c fileHashes
-	if _, _, err := c.file(path); err != nil {
-		t.Fatal(err)
-	}
-	h := c.files[path]
-	st, err := os.Stat(path)
-	if err != nil {
-		t.Fatal(err)
-	}
-	s, young := stampOf(st)
-	if !young || s != h.stamp {
-		t.Fatalf("%+v %v", s, young)
-	}
-	time.Sleep(stableAfter + 100*time.Millisecond)
-	h.sha1 = "kept"
-	if _, sum, err := c.file(path); err != nil || sum != "kept" {
-		t.Fatalf("%s %v", sum, err)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		path := filepath.Join(t.TempDir(), "f")
+		if err := os.WriteFile(path, []byte("one"), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		var c fileHashes
+		if _, _, err := c.file(path); err != nil {
+			t.Fatal(err)
+		}
+		h := c.files[path]
+		st, err := os.Stat(path)
+		if err != nil {
+			t.Fatal(err)
+		}
+		s, young := stampOf(st)
+		if !young || s != h.stamp {
+			t.Fatalf("%+v %v", s, young)
+		}
+		time.Sleep(time.Until(time.Unix(0, max(s.mtime, s.changed))) + stableAfter) // the file ages until it is stable
+		h.sha1 = "kept"
+		if _, sum, err := c.file(path); err != nil || sum != "kept" {
+			t.Fatalf("%s %v", sum, err)
+		}
+	})
 }
 
 func TestPrefetchAgreesWithReading(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		time.Sleep(200 * 365 * 24 * time.Hour) // the files are stable
+		time.Sleep(200 * 365 * 24 * time.Hour) // the files age until they are stable
 		for text, plain := range map[string]bool{"": true, "short": true, string(make([]byte, 3000)): true, vaultMark + ";1.1": false} {
 			path := filepath.Join(t.TempDir(), "f")
 			if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
@@ -135,7 +137,7 @@ func TestOnlyStablePlainFilesAreKnown(t *testing.T) {
 		if known("young", true) {
 			t.Error("a file that was just written is known")
 		}
-		time.Sleep(200 * 365 * 24 * time.Hour) // the clock of the test begins in 2000
+		time.Sleep(200 * 365 * 24 * time.Hour) // the files age; the fake clock starts in 2000
 		if !known("stable", true) || known("changed", false) || known(vaultMark+";1.1", true) {
 			t.Error("not just the stable file in plain text is known")
 		}

@@ -11,18 +11,32 @@ import (
 
 	"volant/controller/template"
 	"volant/internal/py/value"
+	"volant/internal/testwait"
 )
 
+// TestPipeEnds: a command that ignores SIGTERM is killed two seconds after its task is canceled.
 func TestPipeEnds(t *testing.T) {
-	ctx, cancel := context.WithTimeout(t.Context(), 200*time.Millisecond)
+	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
-	s := template.New(template.Options{}).Scope(ctx, varMap{d: value.NewDict(0)}, template.ScopeOptions{Basedir: t.TempDir()})
-	start := time.Now()
-	if _, _, err := s.Render(op("{{ lookup('pipe', 'trap \"\" TERM; sleep 300') }}")); err == nil {
-		t.Error("no error")
-	}
-	if d := time.Since(start); d > time.Minute {
-		t.Errorf("took %s", d)
+	dir := t.TempDir()
+	s := template.New(template.Options{}).Scope(ctx, varMap{d: value.NewDict(0)}, template.ScopeOptions{Basedir: dir})
+	ended := make(chan error, 1)
+	go func() { // ends with ctx
+		_, _, err := s.Render(op("{{ lookup('pipe', 'trap \"\" TERM; : > ready; sleep 300') }}"))
+		ended <- err
+	}()
+	testwait.Until(t, "the command to ignore SIGTERM", func() bool {
+		_, err := os.Stat(filepath.Join(dir, "ready"))
+		return err == nil
+	})
+	cancel()
+	select {
+	case err := <-ended:
+		if err == nil {
+			t.Error("expected the canceled lookup to fail")
+		}
+	case <-time.After(10 * time.Second):
+		t.Error("expected the lookup to return within 10s of its cancellation")
 	}
 }
 

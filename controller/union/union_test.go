@@ -84,8 +84,11 @@ func TestClassify(t *testing.T) {
 func core(t testing.TB) *Core {
 	t.Helper()
 	c, err := FindCore(Places{Env: os.Getenv("VOLANT_ANSIBLE_CORE"), PATH: filepath.SplitList(os.Getenv("PATH"))})
+	if err != nil && os.Getenv("VOLANT_ANSIBLE_CORE") == "" {
+		t.Skip("no ansible-core: set VOLANT_ANSIBLE_CORE")
+	}
 	if err != nil {
-		t.Skip(err)
+		t.Fatal(err)
 	}
 	return c
 }
@@ -298,7 +301,7 @@ for sub in ('module_utils', 'modules'):
 `
 	out, err := exec.Command(py, "-c", script, c.Path).Output()
 	if err != nil {
-		t.Skip(err)
+		t.Fatalf("listing imports with Python: %v", err)
 	}
 	n := 0
 	for line := range strings.Lines(string(out)) {

@@ -210,7 +210,7 @@ func TestReadAgain(t *testing.T) {
 // TestFingerprints: they are those of ssh-keygen.
 func TestFingerprints(t *testing.T) {
 	if _, err := exec.LookPath("ssh-keygen"); err != nil {
-		t.Skip(err)
+		t.Skip("ssh-keygen is not installed")
 	}
 	for _, kind := range []string{"ed25519", "ecdsa", "rsa"} {
 		file := filepath.Join(t.TempDir(), "id")

@@ -15,6 +15,10 @@ import (
 // TestSystemdLab runs this test binary on a real Debian host, as users whose
 // sudo asks and does not ask, and lets it become others there.
 func TestSystemdLab(t *testing.T) {
+	if login := os.Getenv("INNER"); login != "" {
+		becomeOnHost(t, login, os.Getenv("PASSWORD"))
+		return
+	}
 	if os.Getenv("VOLANT_SYSTEMD_LAB") == "" || os.Geteuid() != 0 {
 		t.Skip("set VOLANT_SYSTEMD_LAB=1, as root, to start a systemd host")
 	}
@@ -54,9 +58,9 @@ func TestSystemdLab(t *testing.T) {
 		`printf 'permit nopass deploy as root\npermit ops as root\npermit nopass deploy as other\n' > /etc/doas.conf; chmod 400 /etc/doas.conf`)
 	each := func(user string) {
 		t.Helper()
-		out := run("exec", "--dir", lab, "h1", fmt.Sprintf("su - %s -c 'INNER=%s PASSWORD=%s become.test -test.v -test.run ^TestInner$'",
+		out := run("exec", "--dir", lab, "h1", fmt.Sprintf("su - %s -c 'INNER=%s PASSWORD=%s become.test -test.v -test.run ^TestSystemdLab$'",
 			user, user, strings.TrimSpace(string(password))))
-		if !strings.Contains(out, "--- PASS: TestInner") {
+		if !strings.Contains(out, "--- PASS: TestSystemdLab/") {
 			t.Error(out)
 		}
 		t.Log(out)
@@ -69,12 +73,8 @@ func TestSystemdLab(t *testing.T) {
 	each("ops")
 }
 
-// TestInner is what runs on the host.
-func TestInner(t *testing.T) {
-	login, password := os.Getenv("INNER"), os.Getenv("PASSWORD")
-	if login == "" {
-		t.Skip("runs on a lab host")
-	}
+// becomeOnHost is the part of TestSystemdLab that runs on the host.
+func becomeOnHost(t *testing.T, login, password string) {
 	cases := map[string]struct {
 		p    Params
 		who  string

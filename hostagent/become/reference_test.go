@@ -87,13 +87,13 @@ for case in json.load(sys.stdin):
 json.dump(out, sys.stdout)
 `
 
-// TestReference holds the table against the plugins themselves. Collections are
-// looked for where ansible-core looks, and in VOLANT_COLLECTIONS.
+// TestReference holds the table against the plugins themselves. Those of collections
+// are loaded from VOLANT_TEST_COLLECTIONS.
 func TestReference(t *testing.T) {
 	core := os.Getenv("VOLANT_ANSIBLE_CORE")
 	python := filepath.Join(core, "bin", "python")
 	if _, err := os.Stat(python); core == "" || err != nil {
-		t.Skip("set VOLANT_ANSIBLE_CORE to a virtual environment with ansible-core")
+		t.Skip("no ansible-core: set VOLANT_ANSIBLE_CORE")
 	}
 	type question struct {
 		Plugin  string         `json:"plugin"`
@@ -131,9 +131,10 @@ func TestReference(t *testing.T) {
 		t.Fatal(err)
 	}
 	cmd := exec.Command(python, "-c", referenceLines)
-	cmd.Env = append(os.Environ(), "ANSIBLE_HOME="+t.TempDir())
-	if dir := os.Getenv("VOLANT_COLLECTIONS"); dir != "" {
-		cmd.Env = append(cmd.Env, "ANSIBLE_COLLECTIONS_PATH="+dir)
+	collections := os.Getenv("VOLANT_TEST_COLLECTIONS")
+	cmd.Env = []string{"HOME=" + t.TempDir(), "LC_ALL=C.UTF-8", "ANSIBLE_COLLECTIONS_SCAN_SYS_PATH=false"}
+	if collections != "" {
+		cmd.Env = append(cmd.Env, "ANSIBLE_COLLECTIONS_PATH="+collections)
 	}
 	cmd.Stdin = bytes.NewReader(in)
 	var stderr bytes.Buffer
@@ -146,16 +147,23 @@ func TestReference(t *testing.T) {
 	if err := json.Unmarshal(out, &lines); err != nil || len(lines) != len(lineCases) {
 		t.Fatalf("%v: %s", err, out)
 	}
-	absent := 0
 	for i, line := range lines {
-		if line == nil {
-			absent++
-			continue
-		}
-		want := strings.Replace(lineCases[i].want, "stty raw -echo ; ", "", 1)
-		if got := strings.Join(strings.Fields(*line), " "); got != want { // ansible-core leaves blanks for what is empty
-			t.Errorf("%s: the reference's line is\n%s\nnot\n%s", lineCases[i].plugin, got, want)
-		}
+		t.Run(lineCases[i].plugin, func(t *testing.T) {
+			if line == nil && collections == "" {
+				t.Skip("no collections: set VOLANT_TEST_COLLECTIONS")
+			}
+			if line == nil {
+				if name := strings.Split(lineCases[i].plugin, "."); len(name) == 3 {
+					if _, err := os.Stat(filepath.Join(collections, "ansible_collections", name[0], name[1])); err != nil {
+						t.Skipf("the collection %s.%s is not installed", name[0], name[1])
+					}
+				}
+				t.Fatal("expected ansible-core to load the plugin")
+			}
+			want := strings.Replace(lineCases[i].want, "stty raw -echo ; ", "", 1)
+			if got := strings.Join(strings.Fields(*line), " "); got != want { // ansible-core leaves blanks for what is empty
+				t.Errorf("%s: the reference's line is\n%s\nnot\n%s", lineCases[i].plugin, got, want)
+			}
+		})
 	}
-	t.Logf("%d lines compared, %d plugins are not installed", len(lines)-absent, absent)
 }

@@ -250,7 +250,7 @@ func TestRealSu(t *testing.T) {
 		t.Skip("needs root")
 	}
 	if _, err := exec.LookPath("su"); err != nil {
-		t.Skip(err)
+		t.Skip("su is not installed")
 	}
 	cfg, _ := setup(t)
 	if err := os.WriteFile(cfg.Binary, []byte("#!/bin/sh\nid -un\nexec cat\n"), 0o755); err != nil {

@@ -15,7 +15,7 @@ import (
 func TestCopyIsNotBusy(t *testing.T) {
 	program, err := exec.LookPath("true")
 	if err != nil {
-		t.Skip(err)
+		t.Fatal(err)
 	}
 	over := make(chan struct{})
 	var wg sync.WaitGroup

@@ -29,7 +29,7 @@ func reference(t *testing.T) string {
 	}
 	ansible, err := exec.LookPath("ansible")
 	if err != nil {
-		t.Skip("ansible-core is not installed")
+		t.Skip("no ansible-core: set VOLANT_ANSIBLE_CORE")
 	}
 	return filepath.Join(filepath.Dir(ansible), "python")
 }
@@ -42,7 +42,7 @@ var volatile = regexp.MustCompile(`^ansible_(date_time|loadavg|uptime_seconds|me
 func TestAgainstReference(t *testing.T) {
 	python := reference(t)
 	if _, err := user.LookupId(strconv.Itoa(os.Getuid())); err != nil {
-		t.Skip("neither side has facts of an account that has no entry: ", err)
+		t.Skip("the current user has no passwd entry:", err)
 	}
 	differ := differences(t, python)
 	for range 2 { // a machine may change between two gatherings
@@ -213,7 +213,7 @@ func TestFilter(t *testing.T) {
 func BenchmarkCollect(b *testing.B) {
 	python, err := exec.LookPath("python3")
 	if err != nil {
-		b.Skip(err)
+		b.Skip("python3 is not installed")
 	}
 	for b.Loop() {
 		if _, err := Collect(context.Background(), &Host{Environ: os.Environ(), Python: python}, &Request{}); err != nil {

@@ -2,6 +2,7 @@ package home
 
 import (
 	"bufio"
+	"errors"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -29,8 +30,10 @@ func startLookalike(t *testing.T, h Home, setup string) (pid int) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := cmd.Start(); err != nil {
-		t.Skip("no mount namespace: ", err)
+	if err := cmd.Start(); errors.Is(err, os.ErrPermission) {
+		t.Skip("needs root with permission to create a mount namespace")
+	} else if err != nil {
+		t.Fatal(err)
 	}
 	t.Cleanup(func() { _, _ = in.Close(), cmd.Wait() })
 	if _, err := bufio.NewReader(out).ReadString('\n'); err != nil {

@@ -2,6 +2,7 @@ package home
 
 import (
 	"context"
+	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
@@ -45,48 +46,50 @@ func (p *policy) selinux() selinux {
 // where that can be made.
 func TestSELinuxLabels(t *testing.T) {
 	for _, withRules := range []bool{false, true} {
-		if withRules && os.Getuid() != 0 {
-			continue // rules are root's
-		}
-		p := &policy{t: t, dir: t.TempDir(), labels: map[string]string{"volant-agent-1": "var_lib_t", "volant-agent": "var_lib_t"}}
-		tools, bin := t.TempDir(), filepath.Join(t.TempDir(), "bin")
-		t.Setenv("PATH", tools)
-		label := []string{"chcon -t"}
-		if withRules {
-			label = []string{"semanage fcontext", "restorecon -F"}
-			if err := os.WriteFile(filepath.Join(tools, "semanage"), []byte("#!/bin/sh\n"), 0o755); err != nil {
-				t.Fatal(err)
+		t.Run(fmt.Sprint("rules=", withRules), func(t *testing.T) {
+			if withRules && os.Getuid() != 0 {
+				t.Skip("needs root to add an SELinux rule")
 			}
-		}
-		for _, dir := range []string{bin, filepath.Join(p.dir, "targeted")} {
-			if err := os.Mkdir(dir, 0o755); err != nil {
-				t.Fatal(err)
+			p := &policy{t: t, dir: t.TempDir(), labels: map[string]string{"volant-agent-1": "var_lib_t", "volant-agent": "var_lib_t"}}
+			tools, bin := t.TempDir(), filepath.Join(t.TempDir(), "bin")
+			t.Setenv("PATH", tools)
+			label := []string{"chcon -t"}
+			if withRules {
+				label = []string{"semanage fcontext", "restorecon -F"}
+				if err := os.WriteFile(filepath.Join(tools, "semanage"), []byte("#!/bin/sh\n"), 0o755); err != nil {
+					t.Fatal(err)
+				}
 			}
-		}
-		for name := range p.labels {
-			if err := os.WriteFile(filepath.Join(bin, name), nil, 0o755); err != nil {
-				t.Fatal(err)
+			for _, dir := range []string{bin, filepath.Join(p.dir, "targeted")} {
+				if err := os.Mkdir(dir, 0o755); err != nil {
+					t.Fatal(err)
+				}
 			}
-		}
-		steps := []struct {
-			name string
-			do   func(selinux)
-			want []string
-		}{
-			{"new", func(s selinux) { s.label(t.Context(), bin) }, label},
-			{"again", func(s selinux) { s.label(t.Context(), bin) }, nil},
-			{"upgraded", func(s selinux) { p.labels["volant-agent-1"] = "var_lib_t"; s.label(t.Context(), bin) }, label[len(label)-1:]},
-			{"removed", func(s selinux) { s.removeRule(t.Context(), bin) }, map[bool][]string{true: {"semanage fcontext"}}[withRules]},
-		}
-		for _, step := range steps {
-			p.ran = nil
-			step.do(p.selinux())
-			if diff := cmp.Diff(step.want, p.ran); diff != "" {
-				t.Errorf("rules %v, %s: %s", withRules, step.name, diff)
+			for name := range p.labels {
+				if err := os.WriteFile(filepath.Join(bin, name), nil, 0o755); err != nil {
+					t.Fatal(err)
+				}
 			}
-			if strings.Contains(strings.Join([]string{p.labels["volant-agent"], p.labels["volant-agent-1"]}, " "), "var") {
-				t.Errorf("%s: %v", step.name, p.labels)
+			steps := []struct {
+				name string
+				do   func(selinux)
+				want []string
+			}{
+				{"new", func(s selinux) { s.label(t.Context(), bin) }, label},
+				{"again", func(s selinux) { s.label(t.Context(), bin) }, nil},
+				{"upgraded", func(s selinux) { p.labels["volant-agent-1"] = "var_lib_t"; s.label(t.Context(), bin) }, label[len(label)-1:]},
+				{"removed", func(s selinux) { s.removeRule(t.Context(), bin) }, map[bool][]string{true: {"semanage fcontext"}}[withRules]},
 			}
-		}
+			for _, step := range steps {
+				p.ran = nil
+				step.do(p.selinux())
+				if diff := cmp.Diff(step.want, p.ran); diff != "" {
+					t.Errorf("rules %v, %s: %s", withRules, step.name, diff)
+				}
+				if strings.Contains(strings.Join([]string{p.labels["volant-agent"], p.labels["volant-agent-1"]}, " "), "var") {
+					t.Errorf("%s: %v", step.name, p.labels)
+				}
+			}
+		})
 	}
 }

@@ -60,7 +60,7 @@ func testFiles(t *testing.T, newFiles func(...string) *Files) {
 		{"the directory goes", func() { must(os.RemoveAll(sub)) }},
 		{"a path appears, with two directories above it", func() { must(os.MkdirAll(filepath.Join(dir, "a/b/c"), 0o755)) }},
 	} {
-		time.Sleep(5 * time.Millisecond) // the kernel's clock for files has ticks
+		time.Sleep(5 * time.Millisecond) // separates the changes by a tick of the kernel's file clock
 		c.do()
 		now := f.Stamp()
 		if now == last {

@@ -10,8 +10,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
-	"time"
 
+	"volant/internal/testwait"
 	"volant/stage"
 	"volant/wire"
 	"volant/wire/frame"
@@ -170,14 +170,12 @@ func TestJournalDamagedAnywhere(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	for end := time.Now().Add(time.Minute); !stage.Zombie(dying.Process.Pid) && time.Now().Before(end); {
-		time.Sleep(time.Millisecond)
-	}
 	t.Cleanup(func() {
 		_ = other.Process.Kill()
 		_ = other.Wait()
 		_ = dying.Wait()
 	})
+	testwait.Until(t, "the process to exit", func() bool { return stage.Zombie(dying.Process.Pid) })
 	if stage.Alive(dying.Process.Pid, stage.ProcessStart(dying.Process.Pid)) {
 		t.Error("a process that ended is alive until its parent looks")
 	}

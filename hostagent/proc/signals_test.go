@@ -22,7 +22,7 @@ func TestIgnoreSignals(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		time.Sleep(50 * time.Millisecond)
+		time.Sleep(50 * time.Millisecond) // proves that the signals do not end this process
 		out, err := exec.Command("grep", "SigIgn", "/proc/self/status").Output()
 		if err != nil {
 			t.Fatal(err)

@@ -37,7 +37,7 @@ func TestKeptPassword(t *testing.T) {
 			{"just in time", "a", "secret", keep, keep - time.Second, 0},
 			{"too late", "a", "secret", keep, time.Second, 1},
 		} {
-			time.Sleep(run.after)
+			time.Sleep(run.after) // the idle time between runs
 			started = 0
 			out, _ := p.Execute(t.Context(), Client{run.controller, run.name, run.keep}, subtask.NewConversation(nil, frame.NewWriter(io.Discard)),
 				&wire.Task{Module: "ping", Become: &wire.Become{Password: run.password}}, subtask.Hooks{Started: func() error { return nil }})
@@ -46,7 +46,7 @@ func TestKeptPassword(t *testing.T) {
 				t.Errorf("%s: %d workers started, fault %v", run.name, started, out.Fault)
 			}
 		}
-		time.Sleep(keep)
+		time.Sleep(keep) // the idle workers expire
 		synctest.Wait()
 		if p.count != 1 {
 			t.Errorf("%d workers are left, want only the one without a password", p.count)

@@ -132,7 +132,7 @@ func TestDirectoryServices(t *testing.T) {
 		if !r.same(remote) {
 			t.Error("a new session is out of date")
 		}
-		time.Sleep(directoryAge)
+		time.Sleep(directoryAge) // the session expires
 		if r.same(remote) || !r.same(local) {
 			t.Error("a session of a directory's user is kept, or a local one is not")
 		}

@@ -9,9 +9,13 @@ import (
 	"testing"
 )
 
-// TestMounts runs TestInside where it may mount file systems of its own.
+// TestMounts runs itself again in namespaces where it may mount file systems.
 func TestMounts(t *testing.T) {
-	cmd := exec.Command(os.Args[0], "-test.run=^TestInside$", "-test.v")
+	if dir := os.Getenv("ATOMICFILE_INSIDE"); dir != "" {
+		writeOnMounts(t, dir)
+		return
+	}
+	cmd := exec.Command(os.Args[0], "-test.run=^TestMounts$", "-test.v")
 	cmd.Env = append(os.Environ(), "ATOMICFILE_INSIDE="+t.TempDir())
 	cmd.SysProcAttr = &syscall.SysProcAttr{
 		Cloneflags:  syscall.CLONE_NEWUSER | syscall.CLONE_NEWNS,
@@ -21,24 +25,22 @@ func TestMounts(t *testing.T) {
 	out, err := cmd.CombinedOutput()
 	switch {
 	case errors.Is(err, syscall.EPERM), errors.Is(err, syscall.ENOSPC), strings.Contains(string(out), "SKIP"):
-		t.Skipf("no namespaces: %v %s", err, out)
+		t.Skipf("mounting in a user namespace is not permitted: %v %s", err, out)
 	case err != nil:
 		t.Errorf("%v\n%s", err, out)
 	}
 }
 
-// TestInside: a full disk leaves the old content; a file that cannot be replaced,
+// writeOnMounts: a full disk leaves the old content; a file that cannot be replaced,
 // as something is mounted on it or its directory is read-only, is written.
-func TestInside(t *testing.T) {
-	dir := os.Getenv("ATOMICFILE_INSIDE")
-	if dir == "" {
-		t.Skip("run by TestMounts")
-	}
+func writeOnMounts(t *testing.T, dir string) {
 	t.Chdir(dir)
 	mount := func(from, to, kind string, flags uintptr, data string) {
 		t.Helper()
-		if err := syscall.Mount(from, to, kind, flags, data); err != nil {
-			t.Skipf("SKIP: mounting %s: %v", to, err)
+		if err := syscall.Mount(from, to, kind, flags, data); errors.Is(err, os.ErrPermission) {
+			t.Skipf("mounting %s is not permitted", to)
+		} else if err != nil {
+			t.Fatalf("mounting %s: %v", to, err)
 		}
 	}
 	for _, d := range []string{"small", "fixed"} {

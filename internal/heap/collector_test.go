@@ -8,6 +8,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"volant/internal/testwait"
 )
 
 func TestCollector(t *testing.T) {
@@ -42,14 +44,13 @@ func TestCollectorFollowsHeap(t *testing.T) {
 	live := make([]byte, 2*largeHeap)
 	defer runtime.KeepAlive(live)
 	percent := []metrics.Sample{{Name: "/gc/gogc:percent"}}
-	for range 100 {
+	if !testwait.Poll(20*time.Second, func() bool {
 		runtime.GC()
-		time.Sleep(20 * time.Millisecond)
-		if metrics.Read(percent); percent[0].Value.Uint64() == largePercent {
-			return
-		}
+		metrics.Read(percent)
+		return percent[0].Value.Uint64() == largePercent
+	}) {
+		t.Errorf("GOGC is %d, want %d", percent[0].Value.Uint64(), largePercent)
 	}
-	t.Errorf("%d percent", percent[0].Value.Uint64())
 }
 
 func TestPercentOfExpectedHeap(t *testing.T) {
@@ -70,11 +71,11 @@ func TestExpectEnds(t *testing.T) {
 		steering.Unlock()
 		goal := []metrics.Sample{{Name: "/gc/heap/goal:bytes"}}
 		Expect(1 << 30)
-		time.Sleep(time.Second)
+		time.Sleep(time.Second) // within the period of expected growth
 		if metrics.Read(goal); goal[0].Value.Uint64()>>20 < 800 {
 			t.Errorf("the next collection is at %d bytes", goal[0].Value.Uint64())
 		}
-		time.Sleep(growthLasts)
+		time.Sleep(growthLasts) // the period expires
 		if metrics.Read(goal); goal[0].Value.Uint64() > 2*collectorSlack {
 			t.Errorf("the next collection is still at %d bytes", goal[0].Value.Uint64())
 		}

@@ -76,7 +76,7 @@ func relay(from, to net.Conn, delay time.Duration, waited bool) {
 	var sender sync.WaitGroup
 	sender.Go(func() { // ends when chunks is closed
 		for c := range chunks {
-			time.Sleep(time.Until(c.due))
+			time.Sleep(time.Until(c.due)) // the simulated latency
 			_, _ = to.Write(c.data)
 		}
 		if tcp, ok := to.(*net.TCPConn); ok {
@@ -96,7 +96,7 @@ func relay(from, to net.Conn, delay time.Duration, waited bool) {
 			chunks <- chunk{due, append([]byte(nil), buf[:n]...)}
 		}
 		if err != nil {
-			time.Sleep(delay)
+			time.Sleep(delay) // the simulated latency
 			return
 		}
 	}
@@ -118,7 +118,7 @@ func UDP(t testing.TB, to string, roundTrip time.Duration) string {
 		datagrams := make(chan chunk, 1<<12)
 		all.Go(func() {
 			for d := range datagrams {
-				time.Sleep(time.Until(d.due))
+				time.Sleep(time.Until(d.due)) // the simulated latency
 				write(d.data)
 			}
 		})

@@ -32,24 +32,26 @@ func TestOwnPeer(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	peers := map[int]bool{os.Getuid(): true}
-	if os.Getuid() == 0 {
-		peers[65534] = false
-	}
-	for uid, want := range peers {
-		failed := make(chan error, 1)
-		go func() { failed <- connectAs(uid, path) }()
-		c, err := l.AcceptUnix()
-		if err != nil {
-			t.Fatal(err)
-		}
-		if got := ownPeer(c); got != want {
-			t.Errorf("user %d: %v", uid, got)
-		}
-		_ = c.Close()
-		if err := <-failed; err != nil {
-			t.Error(err)
-		}
+	for name, uid := range map[string]int{"same user": os.Getuid(), "other user": 65534} {
+		t.Run(name, func(t *testing.T) {
+			want := name == "same user"
+			if !want && os.Getuid() != 0 {
+				t.Skip("needs root to connect as another user")
+			}
+			failed := make(chan error, 1)
+			go func() { failed <- connectAs(uid, path) }()
+			c, err := l.AcceptUnix()
+			if err != nil {
+				t.Fatal(err)
+			}
+			if got := ownPeer(c); got != want {
+				t.Errorf("user %d: %v", uid, got)
+			}
+			_ = c.Close()
+			if err := <-failed; err != nil {
+				t.Error(err)
+			}
+		})
 	}
 }
 

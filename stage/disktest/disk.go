@@ -22,8 +22,10 @@ type Disk struct {
 func New(t testing.TB, kib int) *Disk {
 	t.Helper()
 	dir := t.TempDir()
-	if err := syscall.Mount("tmpfs", dir, "tmpfs", 0, fmt.Sprintf("size=%dk,mode=0755", kib)); err != nil {
-		t.Skip("no disk of our own: ", err)
+	if err := syscall.Mount("tmpfs", dir, "tmpfs", 0, fmt.Sprintf("size=%dk,mode=0755", kib)); errors.Is(err, os.ErrPermission) {
+		t.Skip("needs root with permission to mount a tmpfs")
+	} else if err != nil {
+		t.Fatal(err)
 	}
 	t.Cleanup(func() {
 		if err := syscall.Unmount(dir, syscall.MNT_DETACH); err != nil {

@@ -20,7 +20,7 @@ func muxPair(t *testing.T, o MuxOptions) (opens, accepts Conn) {
 	opens, accepts = NewMux(x, MuxOptions{Window: o.Window}), NewMux(y, o)
 	t.Cleanup(func() {
 		_ = opens.Close(CodeDone, "")
-		time.Sleep(muxLinger)
+		time.Sleep(muxLinger) // the linger period expires on the fake clock
 	})
 	return opens, accepts
 }

@@ -96,13 +96,13 @@ func TestAttempts(t *testing.T) {
 					t.Errorf("after %d minutes ana is locked out: %v", i, err)
 				}
 			}
-			time.Sleep(time.Minute)
+			time.Sleep(time.Minute) // the interval between bursts of guesses
 		}
 		if most := minutes + perAccount.burst; guesses > most || refused == 0 {
 			t.Errorf("%d guesses, %d refused; want at most %d", guesses, refused, most)
 		}
 		// From a new address she waits a minute at most.
-		time.Sleep(time.Minute)
+		time.Sleep(time.Minute) // the limit recovers
 		if _, err := a.Login(from(t, "203.0.113.5"), "ana", password); err != nil {
 			t.Errorf("a minute after the attack ana is locked out elsewhere: %v", err)
 		}
@@ -183,7 +183,7 @@ func TestExpiry(t *testing.T) {
 				t.Errorf("day %d: expiring: %+v, %v", days, soon, err)
 			}
 			a.Flush(t.Context())
-			time.Sleep(day)
+			time.Sleep(day) // sessions and tokens age
 		}
 		// A token that is used once a day, a moment before somebody logs in.
 		if !here(program(forever)) {
@@ -200,7 +200,7 @@ func TestExpiry(t *testing.T) {
 		if err := a.Clean(t.Context()); err != nil {
 			t.Fatal(err)
 		}
-		time.Sleep(auditDays*day + time.Second)
+		time.Sleep(auditDays*day + time.Second) // the audit log ages past its retention
 		if !here(program(forever)) {
 			t.Error("a token for ever expired")
 		}
@@ -219,7 +219,7 @@ func TestExpiry(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		time.Sleep(invitedLasts + time.Second)
+		time.Sleep(invitedLasts + time.Second)                                                                   // the invitation expires
 		if _, err := a.Accept(t.Context(), strings.TrimPrefix(link, "/invite/"), "", password); err != errLink { //nolint:errorlint // as it is
 			t.Errorf("an old invitation: %v", err)
 		}

@@ -12,7 +12,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/google/go-cmp/cmp"
 
@@ -23,6 +22,7 @@ import (
 	"volant/controller/server/live"
 	"volant/controller/server/sample"
 	"volant/controller/server/store/storetest"
+	"volant/internal/testwait"
 )
 
 // collecting is a mux that remembers what it serves.
@@ -224,8 +224,15 @@ func TestReport(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for run.Step() {
-		time.Sleep(400 * time.Millisecond) // the recorder writes what it has twice a second
+	size := func() int64 {
+		st, err := os.Stat(record.Dir(dir).Path(run.ID()))
+		if err != nil {
+			t.Fatal(err)
+		}
+		return st.Size()
+	}
+	for before := size(); run.Step(); before = size() {
+		testwait.Until(t, "the recorder to write the task", func() bool { return size() > before })
 		if err := sender.More(t.Context()); err != nil {
 			t.Fatal(err)
 		}

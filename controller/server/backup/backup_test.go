@@ -83,7 +83,7 @@ func TestBackup(t *testing.T) {
 	written := make(chan error, 1)
 	go func() { // ends with cancel
 		for n := 20; ; n++ {
-			time.Sleep(10 * time.Millisecond)
+			time.Sleep(10 * time.Millisecond) // paces the writes during the backup
 			if _, err := add(ctx, n); err != nil || ctx.Err() != nil {
 				if ctx.Err() != nil {
 					err = nil

@@ -8,6 +8,7 @@ import (
 	"volant/controller/record"
 	"volant/controller/server/history"
 	"volant/controller/server/sample"
+	"volant/internal/testwait"
 )
 
 // TestMarks: who looks after a finding is said as long as it lasts, and a silenced one needs
@@ -24,18 +25,17 @@ func TestMarks(t *testing.T) {
 	// fleet waits until it is so: an answer is used for a little while.
 	fleet := func(when string, good func(*history.Fleet) bool) *history.Fleet {
 		t.Helper()
-		for end := time.Now().Add(10 * time.Second); ; time.Sleep(20 * time.Millisecond) {
-			got, err := f.Fleet(t.Context(), "")
-			if err != nil {
+		var got *history.Fleet
+		if !testwait.Poll(10*time.Second, func() bool {
+			var err error
+			if got, err = f.Fleet(t.Context(), ""); err != nil {
 				t.Fatal(err)
 			}
-			if good(got) {
-				return got
-			}
-			if time.Now().After(end) {
-				t.Fatalf("%s: looks %+v, silenced %+v", when, got.Looks, got.Silenced)
-			}
+			return good(got)
+		}) {
+			t.Fatalf("%s: looks %+v, silenced %+v", when, got.Looks, got.Silenced)
 		}
+		return got
 	}
 	failing("web1", "web2")
 	look := fleet("failing", func(f *history.Fleet) bool { return len(f.Looks) == 1 }).Looks[0]

@@ -13,6 +13,7 @@ import (
 	"volant/controller/server/history"
 	"volant/controller/server/sample"
 	"volant/controller/server/store/storetest"
+	"volant/internal/testwait"
 )
 
 // fixture is an index, and a way to run things an hour ago, one a minute.
@@ -56,16 +57,16 @@ func (f *fixture) run(r sample.Run) string {
 func (f *fixture) states(when string, want history.States) {
 	f.t.Helper()
 	var diff string
-	for end := time.Now().Add(10 * time.Second); time.Now().Before(end); time.Sleep(20 * time.Millisecond) {
+	if !testwait.Poll(10*time.Second, func() bool {
 		fleet, err := f.Fleet(f.t.Context(), "")
 		if err != nil {
 			f.t.Fatal(err)
 		}
-		if diff = cmp.Diff(want, fleet.States); diff == "" {
-			return
-		}
+		diff = cmp.Diff(want, fleet.States)
+		return diff == ""
+	}) {
+		f.t.Errorf("%s: %s", when, diff)
 	}
-	f.t.Errorf("%s: %s", when, diff)
 }
 
 // site is a run of one task, which ends so on some hosts.

@@ -21,21 +21,13 @@ import (
 	"volant/controller/server/sample"
 	"volant/controller/server/store"
 	"volant/controller/server/store/storetest"
+	"volant/internal/testwait"
 )
 
 func must(t *testing.T, err error) {
 	t.Helper()
 	if err != nil {
 		t.Fatal(err)
-	}
-}
-
-func eventually(t *testing.T, what string, is func() bool) {
-	t.Helper()
-	for end := time.Now().Add(time.Minute); !is(); time.Sleep(20 * time.Millisecond) {
-		if time.Now().After(end) {
-			t.Fatal("this never came true: " + what)
-		}
 	}
 }
 
@@ -75,7 +67,7 @@ func startNode(t *testing.T, url, dir string) *node {
 // lists waits until the index has a run in a state.
 func (n *node) lists(id string, state record.State) {
 	n.t.Helper()
-	eventually(n.t, id+" is listed as "+string(state), func() bool {
+	testwait.Until(n.t, id+" to be listed as "+string(state), func() bool {
 		var is record.State
 		return n.db.Read().QueryRow("SELECT state FROM runs WHERE id = $1", id).Scan(&is) == nil && is == state
 	})
@@ -84,7 +76,7 @@ func (n *node) lists(id string, state record.State) {
 // follows waits until the live view of a run has so many tasks.
 func (n *node) follows(id string, tasks int) {
 	n.t.Helper()
-	eventually(n.t, id+" is followed", func() (is bool) {
+	testwait.Until(n.t, id+" to be followed", func() (is bool) {
 		if run := n.Get(id); run != nil {
 			run.View(func(r *record.Report, _ uint64) { is = len(r.Tasks) == tasks })
 		}
@@ -127,7 +119,7 @@ func TestDeadServer(t *testing.T) {
 
 	a.stop()
 	b.lists(id, record.StateInterrupted)
-	eventually(t, "the live view ends", func() bool { return b.Get(id) == nil })
+	testwait.Until(t, "the live view to end", func() bool { return b.Get(id) == nil })
 	if r, err := b.Report(t.Context(), id); err != nil || r.State != record.StateInterrupted || len(r.Tasks) != 2 {
 		t.Fatalf("without its server: %+v, %v", r, err)
 	}
@@ -170,7 +162,7 @@ func TestOutage(t *testing.T) {
 	if _, err := b.Record(t.Context(), whole); err == nil || errors.Is(err, fs.ErrNotExist) {
 		t.Errorf("a record that may exist: %v", err)
 	}
-	time.Sleep(lease)
+	time.Sleep(lease) // the duration of the outage
 	pg.Resume(t)
 
 	b.lists(ends.ID(), record.StateOK)

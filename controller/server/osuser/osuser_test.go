@@ -18,7 +18,7 @@ import (
 func stranger(t *testing.T) *User {
 	t.Helper()
 	if os.Getuid() != 0 {
-		t.Skip("working as another user takes root")
+		t.Skip("needs root to run as another user")
 	}
 	return &User{Name: "stranger", Home: "/", uid: 64873, gid: 64874}
 }

@@ -32,7 +32,7 @@ type remote struct {
 func newRemote(t *testing.T) *remote {
 	t.Helper()
 	if _, err := exec.LookPath("git"); err != nil {
-		t.Skip("there is no git here")
+		t.Skip("git is not installed")
 	}
 	g := &remote{t, t.TempDir()}
 	g.git("init", "-q", "-b", "main")
@@ -42,7 +42,7 @@ func newRemote(t *testing.T) *remote {
 func (g *remote) git(args ...string) string {
 	g.t.Helper()
 	cmd := exec.Command("git", append([]string{"-c", "user.name=ana", "-c", "user.email=ana@example.com"}, args...)...)
-	cmd.Dir = g.dir
+	cmd.Dir, cmd.Env = g.dir, []string{"PATH=" + os.Getenv("PATH"), "GIT_CONFIG_NOSYSTEM=1", "GIT_CONFIG_GLOBAL=" + os.DevNull}
 	out, err := cmd.CombinedOutput()
 	if err != nil {
 		g.t.Fatalf("git %v: %v\n%s", args, err, out)
@@ -60,6 +60,11 @@ func (g *remote) commit(volantYML string) string {
 	g.git("add", "volant.yml", "site.yml")
 	g.git("commit", "-q", "-m", "a change")
 	return g.git("rev-parse", "HEAD")
+}
+
+// environ is the environment of a server whose user has an empty home directory.
+func environ(t *testing.T) []string {
+	return []string{"PATH=" + os.Getenv("PATH"), "HOME=" + t.TempDir()}
 }
 
 func newRunner(t *testing.T, set *settings.Settings) *Runner {
@@ -80,7 +85,7 @@ func newRunner(t *testing.T, set *settings.Settings) *Runner {
 		t.Fatal(err)
 	}
 	h := history.New(db, record.Dir(filepath.Join(dir, "records")))
-	return New(Config{Dir: dir, Program: "/bin/false", DB: db, History: h, Live: live.New(h, log), Access: people, Settings: set, Log: log, Environ: os.Environ(), Now: time.Now})
+	return New(Config{Dir: dir, Program: "/bin/false", DB: db, History: h, Live: live.New(h, log), Access: people, Settings: set, Log: log, Environ: environ(t), Now: time.Now})
 }
 
 // TestGit follows a repository: a broken commit keeps the last good one, and a push runs

@@ -15,6 +15,7 @@ import (
 	"volant/controller/server/access"
 	"volant/controller/server/datadir"
 	"volant/controller/server/settings"
+	"volant/internal/testwait"
 )
 
 // queue is a runner with one project, whose program ends at once. Its clock is set by the
@@ -422,15 +423,16 @@ func TestTooLong(t *testing.T) {
 	for want := 1; want <= 2; want++ {
 		for range 3 {
 			r.guard(t.Context(), q)
-			time.Sleep(100 * time.Millisecond)
+			time.Sleep(100 * time.Millisecond) // paces the checks, so that repeated signals would not merge
 		}
-		for end := time.Now().Add(10 * time.Second); ; time.Sleep(10 * time.Millisecond) {
-			text, err := os.ReadFile(heard)
-			if n := len(text) / 2; n == want {
-				break
-			} else if n > want || time.Now().After(end) {
-				t.Fatalf("%d interrupts, want %d: %v", n, want, err)
-			}
+		n := 0
+		testwait.Until(t, "an interrupt", func() bool {
+			text, _ := os.ReadFile(heard) // the first interrupt creates it
+			n = len(text) / 2
+			return n >= want
+		})
+		if n != want {
+			t.Fatalf("%d interrupts, want %d", n, want)
 		}
 		*now = now.Add(2 * endWithin)
 	}

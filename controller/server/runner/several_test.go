@@ -3,7 +3,6 @@ package runner
 import (
 	"errors"
 	"log/slog"
-	"os"
 	"path/filepath"
 	"strings"
 	"sync"
@@ -17,6 +16,7 @@ import (
 	"volant/controller/server/live"
 	"volant/controller/server/settings"
 	"volant/controller/server/store/storetest"
+	"volant/internal/testwait"
 )
 
 func must(t *testing.T, errs ...error) {
@@ -38,7 +38,7 @@ func pair(t *testing.T, set *settings.Settings) (a, b *Runner) {
 		must(t, err, serr, m.Join(t.Context()))
 		t.Cleanup(func() { must(t, m.Close()) })
 		h := history.New(db, record.Dir(filepath.Join(dir, "records")))
-		return New(Config{Dir: dir, Program: "/bin/false", DB: db, Cluster: m, History: h, Live: live.New(h, log), Access: people, Settings: set, Log: log, Environ: os.Environ()})
+		return New(Config{Dir: dir, Program: "/bin/false", DB: db, Cluster: m, History: h, Live: live.New(h, log), Access: people, Settings: set, Log: log, Environ: environ(t)})
 	}
 	return one(), one()
 }
@@ -74,11 +74,7 @@ func TestProjectRemoved(t *testing.T) {
 			r.Cluster.Projects = r.Runnable()
 			members.Go(func() { _ = r.Cluster.Run(t.Context()) })
 		}
-		for end := time.Now().Add(time.Minute); !a.Cluster.LacksProject(b.Cluster.ID, "unknown"); time.Sleep(10 * time.Millisecond) {
-			if time.Now().After(end) {
-				t.Fatal("the servers do not learn of each other's projects")
-			}
-		}
+		testwait.Until(t, "the servers to learn of each other's projects", func() bool { return a.Cluster.LacksProject(b.Cluster.ID, "unknown") })
 		_, err := a.step(ana)
 		if q := a.stateOf(t, id); err != nil || q.State != want {
 			t.Errorf("the request is %s, not %s: %v", q.State, want, err)

@@ -10,6 +10,7 @@ import (
 
 	"volant/controller/server/store"
 	"volant/controller/server/store/storetest"
+	"volant/internal/testwait"
 )
 
 func must(t *testing.T, err error) {
@@ -100,9 +101,10 @@ func TestOutage(t *testing.T) {
 	receive(t, woken)
 
 	pg.Stop(t)
-	for _, down := a.Down(); !down; _, down = a.Down() {
-		time.Sleep(10 * time.Millisecond)
-	}
+	testwait.Until(t, "the outage to be detected", func() bool {
+		_, down := a.Down()
+		return down
+	})
 	if _, err := a.Now(t.Context()); !errors.Is(err, store.ErrUnavailable) || strings.Contains(err.Error(), pg.Password) {
 		t.Errorf("during the outage: %v", err)
 	}

@@ -35,7 +35,7 @@ func sides(t *testing.T, file string) (*Reference, *Ours) {
 	}
 	ref, err := StartReference(t.Context(), vars, t.TempDir())
 	if errors.Is(err, ErrNoReference) {
-		t.Skip(err)
+		t.Skip("no ansible-core: set VOLANT_ANSIBLE_CORE")
 	}
 	if err != nil {
 		t.Fatal(err)

@@ -47,7 +47,7 @@ json.dump(out, sys.stdout)
 func TestAgainstPython(t *testing.T) {
 	python, err := exec.LookPath("python3")
 	if err != nil {
-		t.Skip("no python3")
+		t.Skip("python3 is not installed")
 	}
 	in := make([]any, len(cases))
 	for i, c := range cases {

@@ -39,12 +39,12 @@ func Start(t testing.TB) *Postgres {
 	return p
 }
 
-var errNotInstalled = errors.New("PostgreSQL is not installed (Debian: apt-get install postgresql)")
+var errNotInstalled = errors.New("initdb not found")
 
 func check(t testing.TB, err error) {
 	t.Helper()
 	if errors.Is(err, errNotInstalled) {
-		t.Skip(err)
+		t.Skip("PostgreSQL is not installed (Debian: apt-get install postgresql)")
 	}
 	if err != nil {
 		t.Fatal(err)
