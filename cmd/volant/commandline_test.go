@@ -3,9 +3,11 @@ package main
 import (
 	"bufio"
 	"bytes"
+	"compress/gzip"
 	"context"
 	"encoding/json"
 	"errors"
+	"io"
 	"os"
 	"os/exec"
 	"strconv"
@@ -95,13 +97,22 @@ func TestUsages(t *testing.T) {
 	}
 }
 
-// Generated command lines, refused by the ansible-core that is installed.
+// Generated command lines with the whole refusal. They are recorded, because argparse words and
+// folds it differently from one patch release of Python to the next. With Python 3.11.7:
+//
+//	python testdata/commandlines.py 400 11 | gzip -9n >testdata/commandlines.jsonl.gz
 func TestCommandLinesBesideTheReference(t *testing.T) {
-	python := referencePython(t)
-	seed := "11"
-	out, err := exec.CommandContext(t.Context(), python, "testdata/commandlines.py", "400", seed).Output()
+	packed, err := os.ReadFile("testdata/commandlines.jsonl.gz")
 	if err != nil {
-		t.Fatalf("the generator: %v", err)
+		t.Fatal(err)
+	}
+	unpacked, err := gzip.NewReader(bytes.NewReader(packed))
+	if err != nil {
+		t.Fatal(err)
+	}
+	out, err := io.ReadAll(unpacked)
+	if n := bytes.Count(out, []byte("\n")); err != nil || n != 400 {
+		t.Fatalf("expected 400 command lines, got %d: %v", n, err)
 	}
 	for lines := bufio.NewScanner(bytes.NewReader(out)); lines.Scan(); {
 		var c refused
