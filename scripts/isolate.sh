@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# isolate.sh COMMAND...: runs tests with an empty home directory and without the user's Ansible and SSH settings. For root,
+# isolate.sh COMMAND...: runs tests with an empty home directory and without the user's Ansible, Python and SSH settings. For root,
 # /etc, /var/lib and the real home directory are read-only as well, so a test that writes there fails.
 set -euo pipefail
 lab_cache=/var/cache/volant-lab
@@ -27,7 +27,7 @@ for file in "${XDG_CONFIG_HOME:-$HOME/.config}/pip/pip.conf" "$HOME/.pip/pip.con
   [ ! -f "$file" ] || export PIP_CONFIG_FILE=${PIP_CONFIG_FILE:-$file}
 done
 [ ! -d "$HOME/.pyenv" ] || export PYENV_ROOT=${PYENV_ROOT:-$HOME/.pyenv}
-unset "${!ANSIBLE_@}" "${!XDG_@}" SSH_AUTH_SOCK
+unset "${!ANSIBLE_@}" "${!PYTHON@}" "${!XDG_@}" SSH_AUTH_SOCK
 HOME=$(mktemp -d "${TMPDIR:-/tmp}/volant-home.XXXXXX")
 trap 'rm -rf "$HOME"' EXIT
 export HOME VOLANT_TEST_ISOLATED=1

@@ -554,5 +554,7 @@ def main():
     helper = Helper(channel)
     channel.send({'value': None})
     while True:
-        channel.send(helper.answer(channel.receive()))
+        answer = helper.answer(channel.receive())
+        sys.stdout.flush()  # what plugins printed: this process ends by being killed
+        channel.send(answer)
 
