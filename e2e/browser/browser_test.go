@@ -67,7 +67,7 @@ func newSiteWith(t *testing.T, days int, change func(*settings.Settings)) *site 
 			t.Fatal(err)
 		}
 	}
-	served, err := server.Open(t.Context(), server.Options{Dir: dir, Log: slog.New(slog.DiscardHandler), Settings: set, Release: "1.2.3", Program: filepath.Join(os.Getenv("VOLANT_BIN"), "volant"), Environ: os.Environ()})
+	served, err := server.Open(t.Context(), server.Options{Dir: dir, Log: slog.New(slog.DiscardHandler), Settings: set, Release: "1.2.3", Program: filepath.Join(os.Getenv("VOLANT_BIN"), "volant"), Environ: append(os.Environ(), "HOME="+t.TempDir(), "XDG_CACHE_HOME=")})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -22,6 +22,7 @@ func serve(t *testing.T, settings string) *site {
 		t.Fatal(err)
 	}
 	cmd := exec.Command(filepath.Join(os.Getenv("VOLANT_BIN"), "volant"), "serve", "--dir", dir, "--listen", "127.0.0.1:0")
+	cmd.Env = append(os.Environ(), "HOME="+t.TempDir(), "XDG_CACHE_HOME=")
 	out, err := cmd.StdoutPipe()
 	if err != nil {
 		t.Fatal(err)

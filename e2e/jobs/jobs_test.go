@@ -81,7 +81,12 @@ func bareFixture(t *testing.T) *fixture {
 	if os.Getenv("VOLANT_BIN") == "" {
 		t.Skip("VOLANT_BIN names no directory with volant")
 	}
-	return &fixture{t: t, dir: t.TempDir(), project: t.TempDir(), people: map[string]*http.Client{}}
+	return &fixture{t: t, dir: t.TempDir(), project: t.TempDir(), people: map[string]*http.Client{}, environ: ownHome(t)}
+}
+
+// ownHome is an environment that keeps runs out of the real home directory.
+func ownHome(t *testing.T) []string {
+	return []string{"HOME=" + t.TempDir(), "XDG_CACHE_HOME="}
 }
 
 // start starts the server, again after stop.

@@ -13,9 +13,20 @@ import (
 	"volant/controller/server/settings"
 )
 
+// coreOnPath lets the server's processes find ansible-core. They do not get VOLANT_ANSIBLE_CORE.
+func coreOnPath(t *testing.T) {
+	t.Helper()
+	core := os.Getenv("VOLANT_ANSIBLE_CORE")
+	if core == "" {
+		t.Skip("VOLANT_ANSIBLE_CORE names no ansible-core (make reference)")
+	}
+	t.Setenv("PATH", filepath.Join(core, "bin")+":"+os.Getenv("PATH"))
+}
+
 // TestRequirements: a role from git, a collection and a Python package are there when a job
 // runs, and are installed once. What cannot be had is said.
 func TestRequirements(t *testing.T) {
+	coreOnPath(t)
 	f := newFixture(t)
 	elsewhere := t.TempDir()
 	for name, text := range map[string]string{
@@ -71,6 +82,7 @@ func TestRequirements(t *testing.T) {
 
 // TestRequirementsOfCommit: a commit that names what cannot be had is not used.
 func TestRequirementsOfCommit(t *testing.T) {
+	coreOnPath(t)
 	repository := t.TempDir()
 	commit := func(files map[string]string) {
 		t.Helper()

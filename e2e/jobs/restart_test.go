@@ -30,6 +30,7 @@ type process struct {
 func startProcess(t *testing.T, program, dir string) *process {
 	t.Helper()
 	p := &process{cmd: exec.Command(program, "serve", "--dir", dir, "--listen", "127.0.0.1:0")}
+	p.cmd.Env = append(os.Environ(), "HOME="+dir, "XDG_CACHE_HOME=")
 	p.shown = startShowing(t, p.cmd, "The pages are at ")
 	t.Cleanup(func() {
 		if p.cmd.ProcessState == nil {

@@ -167,7 +167,7 @@ jobs:
 	write(t, filepath.Join(f.project, "group_vars", "all", "vault.yml"), string(vaulted)+"\nexpected: '0'\n")
 
 	infra := []string{"infra"}
-	f.environ = []string{"WINDOW=" + variableSecret, "HOME=" + t.TempDir(), "PATH=" + sshForGit(t) + ":" + os.Getenv("PATH")}
+	f.environ = append(f.environ, "WINDOW="+variableSecret, "PATH="+sshForGit(t)+":"+os.Getenv("PATH"))
 	remote := repository(t, f.project, inventory)
 	f.with = func(set *settings.Settings) {
 		set.Projects["remote"] = settings.Project{Git: remote, Key: "login"}

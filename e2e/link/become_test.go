@@ -65,7 +65,7 @@ func (s *noSudo) start(_ context.Context, _ become.Config, p become.Params) (bec
 	if err != nil {
 		return nil, err
 	}
-	w := &plainWorker{cmd: exec.Command(os.Args[0], "worker"), in: inW, out: outR, done: make(chan struct{})}
+	w := &plainWorker{cmd: privateVarLib(os.Args[0], "worker"), in: inW, out: outR, done: make(chan struct{})}
 	w.cmd.Env = append(os.Environ(), asAgent+"=1", "TMPDIR="+s.t.TempDir(), "HOME=/")
 	w.cmd.Stdin, w.cmd.Stdout, w.cmd.Stderr = inR, outW, os.Stderr
 	if err := w.cmd.Start(); err != nil {
@@ -89,9 +89,21 @@ func (s *noSudo) count() int {
 	return len(s.started)
 }
 
+// privateVarLib is a command that has an empty /var/lib if it is root's. Root's workers always
+// use /var/lib/volant-agent.
+func privateVarLib(args ...string) *exec.Cmd {
+	if os.Getuid() == 0 {
+		args = append([]string{"unshare", "--mount", "sh", "-c", `mount -t tmpfs none /var/lib && exec "$@"`, "sh"}, args...)
+	}
+	return exec.Command(args[0], args[1:]...)
+}
+
 // becomeAgent is an agent over UDP whose workers s starts.
 func becomeAgent(t *testing.T, s *noSudo) (ed25519.PublicKey, *net.UDPAddr) {
 	t.Helper()
+	if out, err := privateVarLib("true").CombinedOutput(); err != nil {
+		t.Skipf("a private /var/lib needs root with CAP_SYS_ADMIN: %v: %s", err, out)
+	}
 	dir := t.TempDir()
 	a, err := agent.New(agent.Config{
 		Runner: new(scripted), CacheDir: filepath.Join(dir, "cache"), StagingDir: filepath.Join(dir, "staging"),

@@ -76,9 +76,16 @@ END`)
 	return n
 }
 
+// environ keeps runs out of the real home directory.
+func (n *network) environ() []string {
+	return append(os.Environ(), "HOME="+n.dir, "XDG_CACHE_HOME=")
+}
+
 // on is a command on one of the machines.
 func (n *network) on(ctx context.Context, machine, script string) *exec.Cmd {
-	return exec.CommandContext(ctx, "ip", "netns", "exec", machine, "sh", "-euc", script)
+	cmd := exec.CommandContext(ctx, "ip", "netns", "exec", machine, "sh", "-euc", script)
+	cmd.Env = n.environ()
+	return cmd
 }
 
 func (n *network) must(machine, script string) string {
@@ -113,7 +120,7 @@ func (n *network) serve() {
 	if err != nil {
 		n.t.Fatal(err)
 	}
-	cmd.Stdout, cmd.Stderr = log, log
+	cmd.Env, cmd.Stdout, cmd.Stderr = n.environ(), log, log
 	if err := cmd.Start(); err != nil {
 		n.t.Fatal(err)
 	}

@@ -60,6 +60,7 @@ func (n *node) start() {
 	log, err := os.OpenFile(filepath.Join(n.logs, "log"), os.O_WRONLY|os.O_CREATE|os.O_APPEND, 0o600)
 	n.must(err)
 	cmd := exec.Command(cmp.Or(n.program, program("volant")), "serve", "--dir", n.dir)
+	cmd.Env = append(os.Environ(), "HOME="+n.logs, "XDG_CACHE_HOME=")
 	cmd.Stdout, cmd.Stderr = log, log
 	n.must(cmd.Start())
 	n.must(log.Close())

@@ -97,7 +97,7 @@ func (n *node) awaitSharing() {
 // reaches tells whether the files of this server open the hosts.
 func (n *node) reaches() bool {
 	cmd := exec.Command(program("volant"), "ask", "-i", "hosts", "kernel")
-	cmd.Dir, cmd.Env = n.project, append(os.Environ(), "VOLANT_STATE_DIR="+n.dir)
+	cmd.Dir, cmd.Env = n.project, append(os.Environ(), "VOLANT_STATE_DIR="+n.dir, "HOME="+n.logs, "XDG_CACHE_HOME=")
 	return cmd.Run() == nil
 }
 
