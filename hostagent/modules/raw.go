@@ -7,6 +7,7 @@ import (
 	"os"
 	"strings"
 
+	"volant/hostagent/proc"
 	"volant/internal/py/value"
 )
 
@@ -22,7 +23,7 @@ func rawModule(ctx context.Context, env *Env, args *value.Dict) (Result, error) 
 		if ok && name != "" && name != "_raw_params" && name != "executable" {
 			line = strings.ReplaceAll(line, name, path)
 			if dir := env.tmpdir(); dir != "" && strings.HasPrefix(path, dir+"/") { // staged: a script to run
-				if err := os.Chmod(path, 0o700); err != nil {
+				if err := makeExecutable(path); err != nil {
 					return nil, fmt.Errorf("making a staged file executable: %w", err)
 				}
 			}
@@ -53,4 +54,19 @@ func shellWords(e *osError) string {
 		return "not found"
 	}
 	return value.Strerror(e.errno)
+}
+
+// makeExecutable replaces a staged file with an executable copy. A process that was forked
+// during staging may still have the original open for writing, and running that would fail
+// with ETXTBSY.
+func makeExecutable(path string) error {
+	staged, err := os.Open(path)
+	if err != nil {
+		return err
+	}
+	defer func() { _ = staged.Close() }()
+	if err := os.Remove(path); err != nil {
+		return err
+	}
+	return errors.Join(proc.WriteProgram(path, staged), os.Chmod(path, 0o700))
 }
