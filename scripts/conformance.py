@@ -1,48 +1,34 @@
 #!/usr/bin/env python3
 """Run ansible-core's own integration targets, unmodified, and say which pass.
 
-usage: conformance.py --suite DIR --reference VENV [--bin SHIMS] [--lab PROGRAM] [--cache DIR] [--doc FILE]
-                      [--timeout S] [--no-sandbox] [--missing] [--fast] [TARGET ...]
-
---suite DIR      an unpacked source distribution of ansible-core (test/integration/targets)
---reference VENV a virtual environment holding that ansible-core
---bin SHIMS      put first on PATH: the commands under test; without it ansible-core itself runs
---cache DIR      reference.json (what ansible-core passes: the denominator), score.json and the logs
---doc FILE       write the table of the score there
---lab PROGRAM    volant-lab: targets that need services get a throw-away host of it that runs systemd
---missing        only targets without a recorded outcome
---fast           only the targets of FAST, and no table
-
 A target is run as ansible-test runs it: its runme.sh, or a play over its role, in a fresh copy of the
-targets it needs, with a local `testhost` in the inventory and ansible-test's environment. Where root
-can, each target gets a throw-away system (an overlay of this one that is gone afterwards, or a host of
-the lab), so that targets may make users and change files; elsewhere such targets are skipped.
+targets it needs, with a local `testhost` in the inventory and ansible-test's environment. Except with
+--fast, each target gets a throw-away system, which requires root: an overlay of this system without a
+network, or a host of the lab.
 
-Outcomes: passed; failed; later (it failed and brings Python plugins of kinds that are not loaded, or names
-internals of ansible-core);
-differs (it asserts what is different on purpose); skipped (cannot run here); and, where the reference
-itself does not pass, alike (ended after the same results as the reference) or out.
-Exit status: 0 when nothing failed that passed in the recorded score, else 1; 2 wrong usage.
-With --fast: 1 as well when a target of FAST failed.
+A target that does not pass has failed, unless conformance_results.py lists that very failure.
+Exit status: 0 on success; 1 if a target failed, or passed although it is listed; 2 for a usage error.
 """
 import argparse
 import fnmatch
 import hashlib
 import json
 import os
-import re
 import shutil
 import signal
 import subprocess
 import sys
 import time
 
+sys.dont_write_bytecode = True  # no __pycache__ in the checkout
+import conformance_results as results
+
 # The targets of the language on Linux hosts; a name may be a pattern.
 LANGUAGE = '''
 adhoc ansible-inventory ansible-vault any_errors_fatal args assert async async_extra_data async_fail become
-become_su blocks builtin_vars_prompt callback_default changed_when check_mode cli command_nonexisting
+become_su blocks builtin_vars_prompt callback_default changed_when check_mode cli
 command_shell conditionals config connection_local connection_ssh debug debugger delegate_to environment
-error_from_connection failed_when gathering gathering_facts group_by groupby_filter handler_race handlers hash
+error_from_connection failed_when gathering gathering_facts group_by handler_race handlers hash
 hosts_field ignore_errors ignore_unreachable import_tasks include_import include_import_tasks_nested
 include_vars include_vars-ad-hoc include_when_parent_is_dynamic include_when_parent_is_static includes
 includes_race inventory inventory-invalid-group inventory_advanced_host_list inventory_constructed
@@ -75,25 +61,11 @@ special_vars_hosts split strategy_free strategy_host_pinned strategy_linear tags
 templating_lookups templating_settings test_files unvault var_inheritance vars_files
 '''.split()
 
-# They need services, a journal or a name of their own: a host that runs systemd.
-BOOTED = {'hostname', 'module_no_log', 'reboot', 'service', 'service_facts', 'systemd'}
+# They need services, a journal, a name of their own or a package mirror: a host that runs systemd.
+BOOTED = {'cron', 'hostname', 'module_no_log', 'package', 'package_facts', 'reboot', 'service', 'service_facts', 'systemd'}
 
 # They need a host that is not the controller: it is reached by SSH.
 REMOTE = {'fetch'}
-
-# What targets assert that is different on purpose.
-DIFFERS = {
-    'adhoc': "expects a warning of untrusted text that only a setting for ansible-core's own tests turns on",
-    'connection_ssh': 'expects sshpass to hang on a prompt it does not know; Volant speaks SSH itself',
-    'copy': 'sends a file whose path the result of a module gave (docs/adr/0002-provenance.md)',
-    'fetch': 'reads with a lookup a file whose path the result of a module gave (docs/adr/0002-provenance.md)',
-    'template': 'reads with a lookup a file whose path the result of a module gave (docs/adr/0002-provenance.md)',
-    'delegate_to': 'expects one SSH session for each name of a machine; here all names share one agent (and it brings a connection plugin)',
-}
-
-# Kinds of Python plugins that are not loaded (filters, tests, lookups, actions and inventories are).
-PLUGINS = ('become', 'cache', 'callback', 'connection', 'strategy', 'vars')
-TAIL = 4000  # characters of a log kept as the reason
 
 
 class Target:
@@ -111,34 +83,6 @@ class Target:
 
     def setups(self):
         return self.listed('setup/once') + self.listed('setup/always')
-
-    def plugins(self):
-        """What this target brings that is not loaded here."""
-        found = []
-        for folder, _, files in os.walk(self.path):
-            rel = os.path.relpath(folder, self.path)
-            parts = rel.split(os.sep)
-            kinds = [p[:-len('_plugins')] for p in parts if p.endswith('_plugins')]
-            if 'plugins' in parts[:-1]:
-                kinds.append(parts[parts.index('plugins') + 1])
-            python = sorted(f for f in files if f.endswith('.py') and f != '__init__.py')
-            if any(k in PLUGINS for k in kinds):
-                found += [os.path.join(rel, f) for f in python]
-            elif rel != '.' and not {'library', 'module_utils', 'modules'} & set(parts):
-                for name in python:  # in a directory that a setting names
-                    with open(os.path.join(folder, name), encoding='utf-8', errors='replace') as source:
-                        if re.search(r'^class (Connection|CallbackModule)\b', source.read(), re.M):
-                            found.append(os.path.join(rel, name))
-            elif rel == '.':
-                for name in python:
-                    with open(os.path.join(folder, name), encoding='utf-8', errors='replace') as source:
-                        if re.search(r'^\s*(from|import) ansible\b(?!\.module_utils)', source.read(), re.M):
-                            found.append(name)
-            for name in files:
-                if name.endswith(('.yml', '.yaml', '.j2')):  # what ansible-core keeps for its own tests
-                    with open(os.path.join(folder, name), encoding='utf-8', errors='replace') as source:
-                        found += re.findall(r'ansible\._protomatter\.\w+', source.read())
-        return sorted(set(found))
 
 
 def read_aliases(path):
@@ -224,7 +168,7 @@ def run_target(job, target, root, integration, inventory, config, output, python
     paths.insert(0, injector)
     version = '%d.%d' % tuple(job['version'])
     home = os.environ['HOME']
-    if job.get('fast'):  # this system stays; it keeps nothing
+    if job['private_home']:  # this system stays; it keeps nothing
         home = os.path.join(job['work'], 'home')
         os.makedirs(home, exist_ok=True)
     env = dict(
@@ -242,6 +186,8 @@ def run_target(job, target, root, integration, inventory, config, output, python
         ANSIBLE_TEST_PYTHON_VERSION=version, ANSIBLE_TEST_PYTHON_INTERPRETER=python,
         OUTPUT_DIR=output, INVENTORY_PATH=inventory, VOLANT_ANSIBLE_CORE=job['reference'],
     )
+    if job['sandbox']:  # it has no network
+        env.update(PIP_NO_INDEX='1', PIP_FIND_LINKS=job['wheels'])
     for alias in target.aliases:
         if alias.startswith('env/set/'):
             key, value = alias[len('env/set/'):].split('/', 1)
@@ -289,8 +235,10 @@ def enter(job):
     root = overlay(job['sandbox'], '', '', job['layer'])
     os.chroot(root)
     os.chdir('/')
+    os.environ['HOME'] = os.path.expanduser('~root')  # where ssh and sshd look for keys
     os.makedirs(job['work'])
     os.chmod(job['work'], 0o755)
+    sh('ip', 'link', 'set', 'lo', 'up')
     make_keys()
     if job['ssh']:
         serve_ssh()
@@ -309,7 +257,6 @@ def make_keys():
 
 def serve_ssh():
     """An SSH server on this namespace's own loopback that takes us without asking."""
-    sh('ip', 'link', 'set', 'lo', 'up')
     home = os.path.join(os.environ['HOME'], '.ssh')
     os.makedirs('/run/sshd')
     sh('/usr/sbin/sshd')
@@ -352,6 +299,9 @@ def can_sandbox():
 
 def layer(cache):
     """The layer of packages for the sandbox, made once; '' where it cannot be made."""
+    if not shutil.which('apt-get'):
+        print('conformance: the throw-away systems require apt-get', flush=True)
+        return ''
     path = os.path.abspath(os.path.join(cache, 'layer'))
     upper, stamp = os.path.join(path, 'upper'), os.path.join(path, 'stamp')
     below = hashlib.sha256(PACKAGES.encode())  # a layer above another set of packages would undo that one
@@ -360,7 +310,7 @@ def layer(cache):
             below.update(f.read())
     if not os.path.exists(stamp) or open(stamp, encoding='utf-8').read() != below.hexdigest():
         shutil.rmtree(path, ignore_errors=True)
-    if not os.path.exists(os.path.join(upper, 'usr/sbin/sshd')) and shutil.which('apt-get'):
+    if not os.path.exists(os.path.join(upper, 'usr/sbin/sshd')):
         base = '/tmp/conformance-layer-%d' % os.getpid()
         os.mkdir(base)
         job = dict(build=path, sandbox=base)
@@ -381,7 +331,7 @@ def run_one(job, log, timeout, host=None):
     if host:
         self = host.command('python3', HOST + '/conformance.py', '--inside', json.dumps(job))
     elif job['sandbox']:
-        self = ['unshare', '-m', '-p', '-f', '--kill-child'] + (['-n'] if job.get('ssh') else []) + self
+        self = ['unshare', '-m', '-p', '-f', '--kill-child'] + ([] if 'build' in job else ['-n']) + self
     began = time.monotonic()
     with open(log, 'wb') as out:
         child = subprocess.Popen(self, stdin=subprocess.DEVNULL, stdout=out, stderr=subprocess.STDOUT, start_new_session=True)
@@ -431,13 +381,13 @@ class Host:
         if not os.path.exists(os.path.join(site, 'ansible')):
             shutil.rmtree(site, ignore_errors=True)
             sh(os.path.join(reference, 'bin', 'pip'), 'install', '-q', '--disable-pip-version-check', '--python-version', version,
-               '--only-binary=:all:', '--target', site, 'ansible-core==' + core, 'passlib', 'bcrypt')
+               '--only-binary=:all:', '--target', site, 'ansible-core==' + core, 'cryptography<51', 'passlib', 'bcrypt')
         packages = '%s/venv/lib/python%s/site-packages' % (HOST, version)
         self.run('sh', '-c', 'mkdir -p %s && python3 -m venv --without-pip %s/venv' % (HOST, HOST))
         root = os.path.dirname(os.path.dirname(os.path.dirname(suite)))
         self.send(root, ['test/integration/targets', 'test/support/integration'], HOST)
         self.send(site, ['.'], packages)
-        self.send(os.path.dirname(os.path.abspath(__file__)), ['conformance.py'], HOST)
+        self.send(os.path.dirname(os.path.abspath(__file__)), ['conformance.py', 'conformance_results.py'], HOST)
         self.run('sh', '-c', 'cd %s/venv/bin && for f in %s/bin/ansible*; do { echo "#!%s/venv/bin/python"; tail -n +2 $f; } > ${f##*/}; '
                  'chmod 755 ${f##*/}; done; mkdir -p ~/.ssh' % (HOST, packages, HOST))
         if shims:
@@ -463,74 +413,36 @@ def run_booted(job, options, log):
         return run_one(inner, log, options.timeout, host)
 
 
-# ---------------------------------------------------------------- the score
-def recaps(log):
-    """The results counted in all recaps of a log: what two runs have in common that end at the same place."""
+# ---------------------------------------------------------------- the results
+def obstacle(target: Target, options: argparse.Namespace) -> str:
+    """Why this machine cannot run the target; empty if it can."""
+    if options.sandboxed:
+        return 'requires volant-lab (--lab)' if target.name in BOOTED and not options.lab else ''
+    return '' if target.name in FAST else 'requires a throw-away system (root, without --fast)'
+
+
+def attempt(job: dict, options: argparse.Namespace, log: str) -> results.Result:
+    """Run one target and evaluate its exit status and log."""
+    name = job['target']
+    listed = results.LISTED.get(name)
+    if listed and not listed.ending:
+        return results.Result(listed.outcome, listed.reason)
+    if why := obstacle(Target(job['suite'], name), options):
+        return results.Result('failed', 'Not run: ' + why)
+    os.mkdir(job['sandbox'] or job['work'])
+    try:
+        code, _ = run_booted(job, options, log) if name in BOOTED else run_one(job, log, options.timeout)
+    except subprocess.CalledProcessError as e:
+        return results.Result('failed', 'Not run: %s %s' % (e, (e.stderr or b'')[-500:]))
+    finally:
+        shutil.rmtree(job['sandbox'] or job['work'], ignore_errors=True)
     with open(log, encoding='utf-8', errors='replace') as f:
-        return [' '.join(line.split()) for line in f if re.match(r'\S+\s+: ok=\d+', line)]
+        return results.evaluate(code, f.read(), listed if options.bin else None)
 
 
-def reason(log):
-    """What a reader wants to see first of a log: its last failure, else its end."""
-    with open(log, encoding='utf-8', errors='replace') as f:
-        text = f.read()[-200000:]
-    lines = text.splitlines()
-    marks = [i for i, line in enumerate(lines) if re.match(r'fatal: |\[ERROR\]|ERROR|failed: |\+ exit 1|Traceback|AssertionError|panic:', line)]
-    start = max(marks[-1] - 3, 0) if marks else max(len(lines) - 15, 0)
-    return '\n'.join(lines[start:start + 40])[-TAIL:]
-
-
-def skipped(target, options):
-    if target.name in BOOTED:
-        if options.lab and options.sandboxed:
-            return ''
-        return 'needs a host that runs systemd (root and volant-lab)'
-    if ('needs/ssh' in target.aliases or target.name in REMOTE) and not options.layer:
-        return 'needs an SSH server, and no throw-away system with one can be made here'
-    if 'needs/httptester' in target.aliases:
-        return 'needs a web server of ansible-test'
-    if not options.sandboxed and ('destructive' in target.aliases or 'needs/root' in target.aliases or target.setups()):
-        return 'changes the system, and no throw-away system can be made here'
-    return ''
-
-
-def table(score, known, core, suite):
-    lines = ['# Conformance', '',
-             "ansible-core %s's own integration targets, unmodified, run by `make conformance` with the commands of Volant first on" % core,
-             'PATH, each in a throw-away system. Counted are the targets that ansible-core itself passes there. Of those that it does',
-             'not (most want a network or a web server of its makers) `alike` ended after the very same results as ansible-core.',
-             'ansible-core was run here on %d of the %d; the others are taken as passed by it.' % (
-                 len([n for n in score if n in known]), len(score)), '']
-    note = {'out': 'not counted: ansible-core does not pass it there', 'alike': 'alike: ends where ansible-core does'}
-    parts = (('The language', LANGUAGE), ('Actions and modules', MODULES))
-    lines += ['**All: %s**' % summary(score), '']
-    for title, patterns in parts:
-        names = [n for n in chosen(suite, patterns) if n in score]
-        lines += ['## ' + title, '', '**%s**' % summary({n: score[n] for n in names}), '', '| target | outcome |', '|---|---|']
-        for name in sorted(names):
-            entry = score[name]
-            outcome = note.get(entry['outcome'], entry['outcome'])
-            if entry['outcome'] == 'later':
-                outcome = 'later: brings ' + ', '.join('`%s`' % p for p in shown(entry['plugins']))
-            elif entry['outcome'] in ('skipped', 'differs'):
-                outcome += ': ' + entry['reason']
-            lines.append('| %s | %s |' % (name, outcome))
-        lines.append('')
-    return '\n'.join(lines)
-
-
-def shown(plugins):
-    """Names of plugins, the first few."""
-    names = [p if p.startswith('ansible.') else '/'.join(p.split(os.sep)[-2:]) for p in plugins]
-    return names[:3] + (['...'] if len(names) > 3 else [])
-
-
-def summary(score):
-    count = {}
-    for entry in score.values():
-        count[entry['outcome']] = count.get(entry['outcome'], 0) + 1
-    text = '%d passed, %d failed, %d later' % tuple(count.get(k, 0) for k in ('passed', 'failed', 'later'))
-    return text + ''.join(', %d %s' % (count[k], k) for k in ('differs', 'alike', 'skipped', 'out') if k in count)
+def volant_version(shims: str) -> str:
+    volant = os.path.realpath(os.path.join(shims, 'ansible-playbook'))
+    return subprocess.run([volant, 'version'], check=True, capture_output=True, text=True).stdout.split()[1]
 
 
 def load(path):
@@ -551,7 +463,10 @@ def chosen(suite, patterns):
     names = sorted(os.listdir(suite))
     out = []
     for pattern in patterns:
-        out += [n for n in names if fnmatch.fnmatchcase(n, pattern) and n not in out]
+        found = fnmatch.filter(names, pattern)
+        if not found:
+            raise LookupError('no target matches %r' % pattern)
+        out += [n for n in found if n not in out]
     return out
 
 
@@ -568,96 +483,61 @@ def main():
         job = json.loads(sys.argv[2])
         return build(job) if 'build' in job else enter(job) if job['sandbox'] else run_inside(job)
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument('--suite', required=True)
-    parser.add_argument('--reference', required=True)
-    parser.add_argument('--bin')
-    parser.add_argument('--cache', default='.cache/conformance')
-    parser.add_argument('--doc')
-    parser.add_argument('--timeout', type=float, default=300)
-    parser.add_argument('--no-sandbox', action='store_true')
-    parser.add_argument('--lab')
-    parser.add_argument('--missing', action='store_true')
-    parser.add_argument('--fast', action='store_true')
-    parser.add_argument('target', nargs='*')
+    parser.add_argument('--suite', required=True, help='an unpacked source distribution of ansible-core')
+    parser.add_argument('--reference', required=True, help='a virtual environment with that ansible-core')
+    parser.add_argument('--bin', help="the directory of Volant's shims; if empty, ansible-core itself runs")
+    parser.add_argument('--cache', default='.cache/conformance', help='the directory for logs and results.json; targets install from its wheels/')
+    parser.add_argument('--doc', help='write the page there, from the latest result of every target')
+    parser.add_argument('--timeout', type=float, default=600, help='seconds for each target')
+    parser.add_argument('--lab', help='the volant-lab program, for targets that need systemd')
+    parser.add_argument('--fast', action='store_true', help='only the quick targets that need no root; their results are not recorded')
+    parser.add_argument('target', nargs='*', help='names or patterns; all by default')
     options = parser.parse_args()
     suite = os.path.abspath(os.path.join(options.suite, 'test', 'integration', 'targets'))
     if not os.path.isdir(suite):
         parser.error('%s holds no integration targets' % options.suite)
     reference = os.path.abspath(options.reference)
     package, core, version = facts(reference)
-    options.sandboxed = can_sandbox() and not options.no_sandbox and not options.fast
+    try:
+        names = chosen(suite, options.target or (FAST if options.fast else LANGUAGE + MODULES))
+    except LookupError as e:
+        parser.error(str(e))
+    if options.doc and (options.fast or not options.bin):
+        parser.error('--doc requires --bin and cannot be combined with --fast')
+    options.sandboxed = not options.fast and can_sandbox()
     os.makedirs(options.cache, exist_ok=True)
-    options.layer = layer(options.cache) if options.sandboxed else ''
-    known_path = os.path.join(options.cache, 'reference.json')
-    score_path = os.path.join(options.cache, 'score.json')
-    known, score = load(known_path), load(score_path)
-    logs = os.path.abspath(os.path.join(options.cache, 'logs' if options.bin else 'reference-logs'))
+    packages = layer(options.cache) if options.sandboxed else ''
+    if options.sandboxed and not packages:
+        return 1
+    recorded = os.path.join(options.cache, 'results.json')
+    build_version = volant_version(options.bin) if options.bin else ''
+    logs = os.path.abspath(os.path.join(options.cache, ('fast-' if options.fast else '') + ('logs' if options.bin else 'reference-logs')))
     os.makedirs(logs, exist_ok=True)
-    names = chosen(suite, options.target or (FAST if options.fast else LANGUAGE + MODULES))
-    if options.missing:
-        names = [n for n in names if n not in (score if options.bin else known)]
-    fell, ran = False, {}
+    ran = []
     for name in names:
-        target = Target(suite, name)
         log = os.path.join(logs, name + '.log')
         work = '/tmp/conformance-%d-%s' % (os.getpid(), name)
         job = dict(target=name, suite=suite, reference=reference, bin=os.path.abspath(options.bin) if options.bin else '',
-                   package=package, core=core, version=version, work=work, fast=options.fast, sandbox=work + '.system' if options.sandboxed else '',
-                   layer=options.layer, ssh='needs/ssh' in target.aliases or name in REMOTE,
+                   package=package, core=core, version=version, work=work, private_home=not options.sandboxed,
+                   sandbox=work + '.system' if options.sandboxed else '',
+                   wheels=os.path.abspath(os.path.join(options.cache, 'wheels')),
+                   layer=packages, ssh='needs/ssh' in Target(suite, name).aliases or name in REMOTE,
                    modules=os.path.join(os.path.dirname(os.path.dirname(suite)), 'support', 'integration', 'plugins', 'modules'))
-        before = score.get(name, {}).get('outcome')
-        why, code, seconds = skipped(target, options), 0, 0.0
-        theirs = known.get(name, {})
-        if options.bin and not why and theirs.get('outcome') == 'skipped':
-            entry = dict(outcome='out', reason=theirs.get('reason', ''))
-        elif why:
-            entry = dict(outcome='skipped', reason=why)
-        else:
-            if job['sandbox']:
-                os.mkdir(job['sandbox'])
-            else:
-                os.mkdir(work)
-            try:
-                if name in BOOTED:
-                    code, seconds = run_booted(job, options, log)
-                else:
-                    code, seconds = run_one(job, log, options.timeout)
-            finally:
-                shutil.rmtree(job['sandbox'] or work, ignore_errors=True)
-            plugins = target.plugins()
-            if code == 0:
-                entry = dict(outcome='passed')
-            elif code is None:
-                entry = dict(outcome='failed', reason='no end after %g s\n%s' % (options.timeout, reason(log)))
-            else:
-                entry = dict(outcome='failed', reason=reason(log))
-            if options.bin and entry['outcome'] == 'failed':
-                if theirs.get('outcome') == 'failed':
-                    entry['outcome'] = 'alike' if theirs.get('recaps') and theirs['recaps'] == recaps(log) else 'out'
-                elif name in DIFFERS:
-                    entry.update(outcome='differs', log=entry['reason'], reason=DIFFERS[name])
-                elif plugins:
-                    entry.update(outcome='later', plugins=plugins)
-            if not options.bin:
-                entry['recaps'] = recaps(log)
-            entry['seconds'] = round(seconds, 1)
-        fell = fell or (before == 'passed' and entry['outcome'] not in ('passed', 'skipped')) or (
-            options.fast and entry['outcome'] not in ('passed', 'skipped'))
-        print('%-34s %s%s' % (name, entry['outcome'], '' if entry['outcome'] in ('passed', 'out') else
-                              '  ' + (entry.get('reason') or '').strip().replace('\n', ' | ')[:160]), flush=True)
-        mine, path = (score, score_path) if options.bin else (known, known_path)
-        ran[name] = entry
-        if options.fast:
-            continue
-        if not options.bin and code is None:  # a slow machine says nothing about the target
-            continue
-        mine[name] = entry
-        save(path, {**load(path), name: entry})
-    print(summary(ran))
-    if options.doc and options.bin and not options.fast:
+        result = attempt(job, options, log)
+        ran.append(result)
+        print(('%-34s %-8s %s' % (name, result.outcome, result.reason)).rstrip(), flush=True)
+        if result.excerpt:
+            print('%s\n    The whole log is %s' % (result.excerpt, log), flush=True)
+        if options.bin and not options.fast:
+            save(recorded, {**load(recorded), name: [result.outcome, result.reason, build_version]})
+    if options.doc:
+        every, latest = chosen(suite, LANGUAGE + MODULES), load(recorded)
+        if missing := [n for n in every if n not in latest]:
+            parser.error('--doc requires a result for every target; run ' + ' '.join(missing))
         with open(options.doc, 'w', encoding='utf-8') as f:
-            f.write(table({n: e for n, e in score.items() if n in chosen(suite, LANGUAGE + MODULES)}, known, core, suite))
-    return 1 if fell else 0
+            f.write(results.page(core, {n: results.Result(*latest[n][:2]) for n in every}, [latest[n][2] for n in every]))
+    print('conformance: ' + results.summary(ran))
+    return 1 if any(r.is_error for r in ran) else 0
 
 
 if __name__ == '__main__':

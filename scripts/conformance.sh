@@ -1,9 +1,8 @@
 #!/usr/bin/env bash
-# conformance.sh [CORPUS] [ARGUMENT...]: how much of what ansible-core does, Volant does.
-# With CORPUS, the recorded playbook and template cases in that folder; without, ansible-core's own
-# integration targets (arguments go to conformance.py: names of targets, --fast). Nothing of them is
-# kept in the repository: they are fetched from PyPI into .cache once. With --fast (as part of
-# `make test`) those that take a second, with the reference of the tests and no throw-away systems.
+# conformance.sh [CORPUS] [ARGUMENT...]: checks that Volant behaves like ansible-core.
+# With CORPUS, runs the recorded playbook and template cases in that directory. With an empty CORPUS, runs
+# ansible-core's own integration targets, which are fetched from PyPI into .cache once. The arguments go to
+# conformance.py: names of targets, --doc FILE, or first --fast for the quick targets that need no root.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 corpus=${1-}
@@ -27,15 +26,20 @@ version=2.19.12
 cache=.cache/conformance
 suite=$cache/ansible_core-$version
 if [ ! -d "$suite" ]; then
-  .cache/reference/bin/pip download -q --disable-pip-version-check --no-deps --no-binary :all: -d "$cache" "ansible-core==$version" || {
-    echo "volant: the suite of ansible-core $version cannot be fetched: no way to PyPI?" >&2
-    [ "${1-}" != --fast ] || { echo "volant: SKIPPED: the fast targets of ansible-core's suite" >&2; exit 0; }
+  # Unpacked aside, so that an interrupted run leaves no partial suite.
+  download=$(mktemp -d "$cache/download.XXXXXX")
+  if ! .cache/reference/bin/pip download -q --disable-pip-version-check --no-deps --no-binary ansible-core -d "$download" "ansible-core==$version"; then
+    rm -rf "$download"
+    echo "conformance: cannot fetch the source of ansible-core $version from PyPI" >&2
     exit 1
-  }
-  tar -xzf "$cache/ansible_core-$version.tar.gz" -C "$cache"
+  fi
+  tar -xzf "$download/ansible_core-$version.tar.gz" -C "$download"
+  mv "$download/ansible_core-$version" "$suite"
+  rm -rf "$download"
 fi
+python3 -B scripts/test_conformance_results.py -q
 if [ "${1-}" = --fast ]; then
-  exec python3 scripts/conformance.py --suite "$suite" --reference .cache/reference --cache "$cache" --bin "$shims" --timeout 60 "$@"
+  exec python3 scripts/conformance.py --suite "$suite" --reference .cache/reference --cache "$cache" --bin "$shims" "$@"
 fi
 # A Python of the system's where there is one: other users of the targets must be able to run it.
 venv=$cache/venv
@@ -44,8 +48,8 @@ if ! "$venv/bin/python" -c 'import ansible, passlib, pexpect' 2>/dev/null; then
   if /usr/bin/python3 -c 'import sys, ensurepip; raise SystemExit(sys.version_info < (3, 11))' 2>/dev/null; then python=/usr/bin/python3; fi
   rm -rf "$venv"
   "$python" -m venv "$venv"
-  "$venv/bin/pip" install -q --disable-pip-version-check "ansible-core==$version" passlib bcrypt pexpect==4.8.0
+  "$venv/bin/pip" install -q --disable-pip-version-check "ansible-core==$version" 'cryptography<51' passlib bcrypt pexpect==4.8.0
 fi
-run() { python3 scripts/conformance.py --suite "$suite" --reference "$venv" --cache "$cache" --lab bin/volant-lab "$@"; }
-run --missing "$@" # what ansible-core itself passes is the denominator; found out once
-run --bin "$shims" --doc docs/reference/conformance.md "$@"
+# What targets install with pip. Their systems have no network.
+"$venv/bin/pip" download -q --disable-pip-version-check -d "$cache/wheels" passlib==1.7.4 pexpect==4.9.0 tomli tomli-w
+exec python3 scripts/conformance.py --suite "$suite" --reference "$venv" --cache "$cache" --lab bin/volant-lab --bin "$shims" "$@"
