@@ -13,11 +13,13 @@ const (
 	emptyURL   = "of what is empty but no text the reference's urlsplit makes parts that cannot be stored"
 	whichError = "of several errors another one is told of first"
 	lazyKind   = "the reference tells literals and results from variables in the text of an error"
+	sliceKey   = "since Python 3.12 a slice is hashable, so slicing a dict fails as a missing key"
 )
 
 var (
 	setFilters = lazyregexp.New(`\b(union|intersect|difference|symmetric_difference)\b`)
 	markupRepr = lazyregexp.New(`Markup\(('[^']*'|"[^"]*")\)`)
+	sliceRepr  = lazyregexp.New(`slice\([^()]*\)$`)
 	lazyName   = strings.NewReplacer("ansible._internal._templating._lazy_containers.", "", "_AnsibleLazyTemplateList", "list",
 		"_AnsibleLazyTemplateDict", "dict", "_AnsibleLazyAccessTuple", "tuple", "Markup", "str")
 )
@@ -40,6 +42,8 @@ func Explained(text string, reference, ours Answer) string {
 		return lazyKind
 	case lazyName.Replace(markupRepr.ReplaceAllString(reference.Error, "$1")) == lazyName.Replace(ours.Error):
 		return lazyKind
+	case reference.Class == ours.Class && sliceRepr.ReplaceAllString(reference.Error, "unhashable type: 'slice'") == ours.Error:
+		return sliceKey
 	case strings.HasSuffix(reference.Error, "is unsupported for variable storage.") && reference.Class != ours.Class:
 		return whichError
 	}
