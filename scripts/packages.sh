@@ -5,8 +5,8 @@ set -euo pipefail
 declare -A sets=(
   [python]="python3 python3-venv"
   [lint]="git shellcheck"
-  [test]="acl chromium cron curl dpkg-dev fonts-dejavu-core git gnupg iproute2 openssh-client postgresql procps python3-apt
-    python3-packaging rsync sudo tzdata unzip xz-utils zstd"
+  [test]="acl chromium cron curl dpkg-dev fonts-dejavu-core git gnupg iproute2 jq nftables openssh-client postgresql procps
+    python3-apt python3-packaging rsync sudo tzdata unzip xz-utils zstd"
   [system]="debian-archive-keyring debootstrap gcc libc6-dev prometheus prometheus-node-exporter systemd-container"
 )
 wanted=()

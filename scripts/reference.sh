@@ -6,8 +6,9 @@ dir=$1 want=2.19.12
 if [ -x "$dir/bin/ansible" ] && "$dir/bin/python" -c "import ansible.release as r; raise SystemExit(r.__version__ != '$want')" 2>/dev/null; then
   exit 0
 fi
+# The system's Python comes first: tests run it as other users, too.
 find_python() {
-  for python in python3.13 python3.12 python3.11 python3; do
+  for python in /usr/bin/python3 python3.13 python3.12 python3.11 python3; do
     if "$python" -c 'import sys, ensurepip; raise SystemExit(sys.version_info < (3, 11))' 2>/dev/null; then return; fi
   done
   return 1
@@ -20,5 +21,5 @@ echo "reference: installing ansible-core $want in $dir"
 rm -rf "$dir"
 "$python" -m venv "$dir"
 # From cryptography 51 on, this ansible-core begins every output with a warning of Python's.
-"$dir/bin/pip" install -q --disable-pip-version-check "ansible-core==$want" 'cryptography<51' passlib bcrypt ||
+"$dir/bin/pip" install -q --disable-pip-version-check "ansible-core==$want" 'cryptography<51' passlib bcrypt ansible-runner==2.4.1 ||
   { echo "volant: pip cannot install ansible-core==$want: no way to PyPI?" >&2; rm -rf "$dir"; exit 1; }

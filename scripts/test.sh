@@ -28,17 +28,17 @@ go_test() {
     "$results/testreport" follow "$results/$suite.json"
 }
 
-# listed SUITE KIND: runs the tests that scripts/skips.txt lists under KIND.
+# listed SUITE KIND FLAG...: runs the tests that scripts/skips.txt lists under KIND.
 listed() {
   local selected
-  read -ra selected < <("$results/testreport" select scripts/skips.txt "$2") && [ ${#selected[@]} -gt 0 ] && go_test "$1" "${selected[@]}"
+  read -ra selected < <("$results/testreport" select scripts/skips.txt "$2") && [ ${#selected[@]} -gt 0 ] && go_test "$1" "${@:3}" "${selected[@]}"
 }
 
 suite() {
   case $1 in
   default) go_test default ./... ;;
   conformance) scripts/conformance.sh "" --fast ;;
-  hosts) VOLANT_SYSTEMD_LAB=1 listed hosts system ;;
+  hosts) VOLANT_SYSTEMD_LAB=1 listed hosts system -parallel 4 ;;
   postgres)
     # shellcheck disable=SC2046 # a list of words
     VOLANT_TEST_POSTGRES=1 go_test postgres $(grep -rlE 'storetest\.(Open|OnPostgres)\(' --include='*_test.go' cmd controller | sed 's,^,./,; s,/[^/]*$,,' | sort -u)
