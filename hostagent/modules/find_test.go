@@ -48,6 +48,8 @@ func TestFindIsThePythonModule(t *testing.T) {
 		{name: "age ctime", args: arg("age", "1h", "age_stamp", "ctime", "recurse", true), setup: tree},
 		{name: "size", args: arg("size", "3", "recurse", true), setup: tree},
 		{name: "size negative", args: arg("size", "-3b", "recurse", true), setup: tree},
+		{name: "size exactly the minimum", args: arg("size", "5", "recurse", true), setup: tree},
+		{name: "size exactly the maximum", args: arg("size", "-5", "recurse", true), setup: tree},
 		{name: "size any", args: arg("size", "1k", "recurse", true, "file_type", "any"), setup: tree},
 		{name: "size bad", args: arg("size", "1x"), setup: tree},
 		{name: "contains", args: arg("contains", "one", "recurse", true), setup: tree},

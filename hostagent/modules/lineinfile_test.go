@@ -50,6 +50,7 @@ func TestLineinfileIsThePythonModule(t *testing.T) {
 		{name: "insertafter with regexp", args: arg("regexp", "^new=", "line", "new=1", "insertafter", "^two"), setup: f},
 		{name: "insertafter open end", args: arg("line", "new", "insertafter", "^two"), setup: open},
 		{name: "insertbefore", args: arg("line", "new", "insertbefore", "^two"), setup: f},
+		{name: "insertbefore first match", args: arg("line", "new", "insertbefore", "o", "firstmatch", true), setup: f},
 		{name: "insertbefore first line", args: arg("line", "new", "insertbefore", "^one"), setup: f},
 		{name: "insertbefore BOF", args: arg("line", "new", "insertbefore", "BOF"), setup: f},
 		{name: "insertbefore none", args: arg("line", "new", "insertbefore", "zzz"), setup: f},

@@ -1,7 +1,9 @@
 package access_test
 
 import (
+	"fmt"
 	"net/http"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -221,5 +223,38 @@ func TestWayBackIn(t *testing.T) {
 		b := s.browser()
 		b.post(link, "password", password, "again", password).want(t, http.StatusSeeOther)
 		b.get("/access").want(t, http.StatusOK, name)
+	}
+}
+
+// TestOnlyOwnerOrAdministratorRemovesToken: other users get the response for an unknown token.
+func TestOnlyOwnerOrAdministratorRemovesToken(t *testing.T) {
+	s := newSite(t, access.Options{})
+	admin := s.first()
+	owner := s.add(admin, "ben", access.Viewer)
+	for name, c := range map[string]struct {
+		user    *browser
+		removes bool
+	}{
+		"viewer":        {s.add(admin, "cora", access.Viewer), false},
+		"operator":      {s.add(admin, "dan", access.Operator), false},
+		"owner":         {owner, true},
+		"administrator": {admin, true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			secret := owner.post("/account/tokens", "name", name, "scope", "read", "days", "90").want(t, http.StatusCreated).secret(t)
+			tokens, err := s.access.Tokens(t.Context(), 0)
+			if err != nil {
+				t.Fatal(err)
+			}
+			id := tokens[slices.IndexFunc(tokens, func(k access.Token) bool { return k.Name == name })].ID
+			response := c.user.post(fmt.Sprintf("/account/tokens/%d/remove", id))
+			if c.removes {
+				response.want(t, http.StatusSeeOther)
+				owner.bearer(secret, http.MethodGet, "/api/v1/runs").want(t, http.StatusUnauthorized)
+			} else {
+				response.want(t, http.StatusNotFound, "no such token")
+				owner.bearer(secret, http.MethodGet, "/api/v1/runs").want(t, http.StatusOK)
+			}
+		})
 	}
 }

@@ -242,3 +242,30 @@ func TestApprovedCommit(t *testing.T) {
 		t.Errorf("the present commit: %v", err)
 	}
 }
+
+// TestCommitAfterApprovalPreventsStart: an approval is for one commit, also while the run is queued.
+func TestCommitAfterApprovalPreventsStart(t *testing.T) {
+	g := newRemote(t)
+	const job = "jobs:\n  site: {playbook: site.yml, approve: leads}\n"
+	set := settings.Defaults()
+	set.Projects = map[string]settings.Project{"infra": {Git: g.dir}}
+	set.Groups = map[string][]string{"leads": {"ben"}}
+	r := newRunner(t, set)
+	push := func(text string) {
+		t.Helper()
+		g.commit(text)
+		if err := r.Fetch(t.Context(), "infra"); err != nil {
+			t.Fatal(err)
+		}
+	}
+	push(job)
+	q := ask(access.With(t.Context(), &access.Person{Name: "ana", Role: access.Operator}), t, r, Options{})
+	if err := r.Approve(access.With(t.Context(), &access.Person{Name: "ben", Role: access.Operator}), q.ID); err != nil {
+		t.Fatal(err)
+	}
+	push(job + "# changed\n")
+	steps(t, r)
+	if got := r.stateOf(t, q.ID); got.State != Broken || !strings.Contains(got.Error, "project has changed") {
+		t.Errorf("expected the run not to start because the project changed, got state %s, error %q", got.State, got.Error)
+	}
+}
