@@ -125,15 +125,14 @@ func (t *tarball) look() error {
 	case syscall.Access(t.absPath(a.Src), 4) != nil:
 		return fail("Source '" + a.Src + "' not readable")
 	}
-	if syscall.Access(a.Dest, 1) != nil {
-		return handBack("dest cannot be entered")
-	}
 	t.src = filepath.Clean(t.absPath(a.Src))
 	switch {
 	case st.Size == 0:
 		return fail("Invalid archive '" + t.src + "', the file is 0 bytes")
 	case !isDir(a.Dest):
 		return fail("Destination '" + a.Dest + "' is not a directory")
+	case syscall.Access(a.Dest, 1) != nil:
+		return handBack("dest cannot be entered")
 	}
 	f, err := os.Open(t.src)
 	if err != nil {
