@@ -42,7 +42,7 @@ func BenchmarkNatives(b *testing.B) {
 			for b.Loop() {
 				env := &Env{Name: c.module, Umask: 0o22, Environ: os.Environ(), Cwd: dir, Tmpdir: given(dir), Python: "/usr/bin/python3"}
 				if _, err := Table[c.module](context.Background(), env, c.args.Clone()); err != nil {
-					b.Skip(err)
+					b.Skipf("the native module does not handle this on this machine: %v", err)
 				}
 			}
 			b.ReportMetric(float64((cpuTime()-before).Microseconds())/float64(b.N), "cpu-µs/op")

@@ -42,11 +42,11 @@ func TestLargeFilesAreLeftToPython(t *testing.T) {
 				runtime.ReadMemStats(&is)
 				var h *HandBack
 				if msg, _ := res.Str("msg"); strings.HasPrefix(msg, "Failed to find required executable") {
-					t.Skip(msg)
+					t.Skipf("needs a program: %s", msg)
 				} else if !errors.As(err, &h) {
 					t.Errorf("%v, %v", value.Repr(res), err)
 				} else if strings.HasPrefix(h.Reason, "there is no ") {
-					t.Skip(h.Reason)
+					t.Skipf("needs a program: %s", h.Reason)
 				}
 				if n := is.TotalAlloc - was.TotalAlloc; n > size/2 {
 					t.Errorf("takes %d MiB", n>>20)

@@ -50,6 +50,9 @@ func (r *caseRun) both(t *testing.T) {
 		r.phase(t, 0, false)
 	}
 	for _, native := range []bool{true, false} {
+		if !native && r.native.results[1] == nil && r.native.results[2] == nil {
+			return // both runs were handed back
+		}
 		r.phase(t, 1, native)
 		if !r.once {
 			r.phase(t, 2, native)
@@ -72,11 +75,7 @@ func (r *caseRun) phase(t *testing.T, i int, native bool) {
 	}
 	out = &r.native
 	before := r.state(t)
-	compare := func(*value.Dict) {}
-	// Where the state takes programs to tell, the run that finds nothing to do is enough.
-	if everyCase || r.box == nil && !r.sampled || i == 2 {
-		compare = r.ahead(t, what, r.module, r.args, check, before)
-	}
+	compare := r.ahead(t, what, r.module, r.args, check, before)
 	res := r.run(t, true, r.module, r.args, check)
 	compare(res)
 	out.states[i] = r.state(t)
@@ -84,14 +83,15 @@ func (r *caseRun) phase(t *testing.T, i int, native bool) {
 	var h *HandBack
 	if err, _ := res.Lookup("error").(error); errors.As(err, &h) {
 		if allowed := r.handBack || r.either || r.handBackCheck && check; !allowed {
-			t.Errorf("%s: %v", what, err)
+			t.Errorf("%s: expected a native result: %v", what, err)
+		} else {
+			t.Logf("%s: handed back to Python: %s", what, h.Reason)
 		}
 		if unchanged != "" {
 			t.Errorf("%s: handed back after a change: %s", what, unchanged)
 		}
-		if !check {
+		if i == 1 && !r.once { // the second run needs what the first leaves
 			_ = r.ask(t, false)
-			out.states[i] = r.state(t)
 		}
 		return
 	}
@@ -149,7 +149,9 @@ func (r *caseRun) files(t *testing.T) []string {
 	t.Helper()
 	dirs := []string{r.dir}
 	if r.box != nil {
-		dirs = append(dirs, r.box.uppers()...)
+		for _, dir := range r.box.dirs {
+			dirs = append(dirs, r.box.upper(dir))
+		}
 	}
 	out := r.state(t)
 	for _, dir := range dirs {

@@ -79,7 +79,7 @@ func TestCommandIsThePythonModule(t *testing.T) {
 // TestTimesAreInTheTasksZone sets TZ as a task's environment does.
 func TestTimesAreInTheTasksZone(t *testing.T) {
 	if _, err := time.LoadLocation("Asia/Tokyo"); err != nil {
-		t.Skip(err)
+		t.Skipf("needs tzdata: %v", err)
 	}
 	noon := time.Date(2026, 1, 2, 12, 0, 0, 5000, time.UTC)
 	env := &Env{Name: "command", Umask: -1, Environ: []string{"PATH=/usr/bin:/bin", "TZ=Asia/Tokyo"}, Now: func() time.Time { return noon }}

@@ -123,16 +123,24 @@ func copyTwice(t *testing.T, args *value.Dict, batch int) (seen []string, runs i
 }
 
 func TestPrecedentsDoWhatTheModulesDo(t *testing.T) {
-	cases := [][]any{{}, {"mode", "0604"}, {"mode", "a+rX"}, {"mode", "preserve"}, {"validate", "/bin/true %s"}}
-	if os.Geteuid() == 0 {
-		cases = append(cases, []any{"owner", "3", "group", "4", "mode", "6755"})
-	}
-	for _, pairs := range cases {
+	for _, pairs := range [][]any{
+		{},
+		{"mode", "0604"},
+		{"mode", "a+rX"},
+		{"mode", "preserve"},
+		{"validate", "/bin/true %s"},
+		{"owner", "3", "group", "4", "mode", "6755"},
+	} {
 		args := value.DictOf(pairs...)
-		want, all := copyTwice(t, args, 1)
-		got, runs := copyTwice(t, args, len(treeFiles))
-		if diff := cmp.Diff(want, got); diff != "" || (runs == all) != args.Has("validate") {
-			t.Errorf("%v: %d of %d modules ran\n%s", pairs, runs, all, diff)
-		}
+		t.Run(value.Repr(args), func(t *testing.T) {
+			if args.Has("owner") && os.Geteuid() != 0 {
+				t.Skip("changing a file's owner needs root")
+			}
+			want, all := copyTwice(t, args, 1)
+			got, runs := copyTwice(t, args, len(treeFiles))
+			if diff := cmp.Diff(want, got); diff != "" || (runs == all) != args.Has("validate") {
+				t.Errorf("%v: %d of %d modules ran\n%s", pairs, runs, all, diff)
+			}
+		})
 	}
 }

@@ -1,7 +1,6 @@
 package modules
 
 import (
-	"os/exec"
 	"regexp"
 	"testing"
 
@@ -9,12 +8,7 @@ import (
 )
 
 func TestCronIsThePythonModule(t *testing.T) {
-	if _, err := exec.LookPath("crontab"); err != nil {
-		t.Skip("no crontab")
-	}
-	if !inSandbox(t) {
-		return
-	}
+	needs(t, "crontab")
 	tab := shell(`printf '%s\n' 'PATH=/bin' 'A="1"' '#Ansible: one' '0 1 * * * true' '# a comment' '5 5 * * * plain' '#Ansible: two' '@daily false' | crontab -`)
 	file := shell(`printf '%s\n' 'MAILTO=root' '#Ansible: one' '0 1 * * * root true' >/etc/cron.d/mine; chmod 600 /etc/cron.d/mine`)
 	arg := func(kv ...any) *value.Dict { return value.DictOf(kv...) }
@@ -79,6 +73,7 @@ func TestCronIsThePythonModule(t *testing.T) {
 }
 
 func TestKnownHostsIsThePythonModule(t *testing.T) {
+	needs(t, "ssh-keygen")
 	const (
 		ed    = "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIJ0TQwFMvNaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa"
 		other = "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIJ0TQwFMvNbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbb"
@@ -91,7 +86,6 @@ func TestKnownHostsIsThePythonModule(t *testing.T) {
 		return a
 	}
 	d := newDiffer(t)
-	d.sampled = true
 	d.test(t, "known_hosts", []diffCase{
 		{name: "there", args: arg("name", "one.example.com", "key", "one.example.com "+ed), setup: f},
 		{name: "there, with comment", args: arg("name", "one.example.com", "key", "one.example.com "+ed+" me@here\n"), setup: f},

@@ -1,19 +1,13 @@
 package modules
 
 import (
-	"os/exec"
 	"testing"
 
 	"volant/internal/py/value"
 )
 
 func TestDebconfIsThePythonModule(t *testing.T) {
-	if !inSandbox(t) {
-		return
-	}
-	if _, err := exec.LookPath("debconf-set-selections"); err != nil {
-		t.Skip("there is no debconf")
-	}
+	needs(t, "debconf-set-selections")
 	set := shell("printf 'mine mine/text string one two\nmine mine/bool boolean true\n' | debconf-set-selections")
 	arg := func(kv ...any) *value.Dict {
 		a := value.DictOf("name", "mine")
@@ -21,7 +15,8 @@ func TestDebconfIsThePythonModule(t *testing.T) {
 		return a
 	}
 	d := systemWide(t)
-	d.unordered = true // debconf-show is a hash of Perl's
+	d.box.start(t, "rm -f /var/cache/debconf/*") // the machine's own answers are slow to load
+	d.unordered = true                           // debconf-show is a hash of Perl's
 	d.test(t, "debconf", []diffCase{
 		{name: "ask", args: arg(), setup: set},
 		{name: "there", args: arg("question", "mine/text", "vtype", "string", "value", "one two"), setup: set},

@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -31,7 +32,7 @@ type diffCase struct {
 	handBack bool
 	// handBackCheck says so of check mode only.
 	handBackCheck bool
-	// either leaves it open which path is taken.
+	// either allows both paths. The case is skipped if the native hands back every run.
 	either bool
 	once   bool // no second run: it would not be comparable
 	// checkChanges says that the Python module changes something in check mode:
@@ -56,10 +57,8 @@ type differ struct {
 	gitState bool
 	// unordered is for what a program of the host lists in another order each time.
 	unordered bool
-	// sampled has a third of the cases run where not all are asked for.
-	sampled bool
-	acted   bool                                                      // the native that ran last may have changed something
-	source  func(t testing.TB, dir, module string) (file, fqn string) // of the Python module; nil: the core's
+	acted     bool                                                      // the native that ran last may have changed something
+	source    func(t testing.TB, dir, module string) (file, fqn string) // of the Python module; nil: the core's
 }
 
 func newDiffer(t *testing.T) *differ {
@@ -67,6 +66,40 @@ func newDiffer(t *testing.T) *differ {
 	d := &differ{core: core, py: newPythonSide(t, core), laidOut: map[string]layout{}, dir: filepath.Join(t.TempDir(), "work")}
 	d.env = append(os.Environ(), "LANG=C.UTF-8")
 	return d
+}
+
+// systemTier skips a test whose programs are too slow for make test.
+func systemTier(t *testing.T) {
+	t.Helper()
+	if os.Getenv("VOLANT_SYSTEMD_LAB") != "1" {
+		t.Skip("runs in make test-system")
+	}
+}
+
+// needs skips the test unless the programs are installed.
+func needs(t *testing.T, programs ...string) {
+	t.Helper()
+	for _, program := range programs {
+		if _, err := exec.LookPath(program); err != nil {
+			t.Skip("needs " + program)
+		}
+	}
+}
+
+// systemPython returns the system's interpreter. It skips the test unless the Debian package
+// python3-NAME is installed for each name.
+func systemPython(t *testing.T, names ...string) string {
+	t.Helper()
+	const python = "/usr/bin/python3"
+	if !exists(python) {
+		t.Skip("needs " + python)
+	}
+	for _, name := range names {
+		if !exists("/usr/lib/python3/dist-packages/" + name) {
+			t.Skip("needs python3-" + name)
+		}
+	}
+	return python
 }
 
 // place puts the case's directory in for D/ in arguments.
@@ -325,20 +358,16 @@ func (d *differ) lines(v any) []string {
 	return out
 }
 
-// everyCase asks for all cases; else a third of those that change the machine,
-// or start many programs, is run, which takes the time a test may take.
-var everyCase = os.Getenv("VOLANT_TEST_MODULES") == "all"
-
 var phases = [3]string{"check mode", "first run", "second run"}
 
 func (d *differ) test(t *testing.T, module string, cases []diffCase) {
-	for i, c := range cases {
-		if (d.box != nil || d.sampled) && !everyCase && i%3 != 0 {
-			continue
-		}
+	for _, c := range cases {
 		t.Run(c.name, func(t *testing.T) {
 			r := &caseRun{differ: d, diffCase: &c, module: module, args: place(c.args, d.dir).(*value.Dict)}
 			r.both(t)
+			if r.either && r.native.results == [3]*value.Dict{} {
+				t.Skip("random arguments that the native module hands back to Python")
+			}
 			for i, what := range phases {
 				n, p := r.native.results[i], r.python.results[i]
 				if n == nil || i == 0 && c.checkChanges {
@@ -369,6 +398,19 @@ func all(steps ...func(*testing.T, string)) func(*testing.T, string) {
 		for _, s := range steps {
 			s(t, dir)
 		}
+	}
+}
+
+// cached runs a setup once, and afterwards copies what it left in the case's directory.
+func cached(t *testing.T, setup func(*testing.T, string)) func(*testing.T, string) {
+	kept := filepath.Join(t.TempDir(), "kept")
+	return func(t *testing.T, dir string) {
+		if exists(kept) {
+			shell("exec cp -a "+kept+"/. .")(t, dir)
+			return
+		}
+		setup(t, dir)
+		shell("exec cp -a . "+kept)(t, dir)
 	}
 }
 
@@ -406,7 +448,7 @@ func hardlink(name, to string) func(*testing.T, string) {
 func chown(name string, uid, gid int) func(*testing.T, string) {
 	return func(t *testing.T, dir string) {
 		if os.Getuid() != 0 {
-			t.Skip("not root")
+			t.Skip("changing a file's owner needs root")
 		}
 		must(t, os.Lchown(filepath.Join(dir, name), uid, gid))
 	}

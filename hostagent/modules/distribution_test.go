@@ -60,14 +60,8 @@ var distributions = []struct {
 // TestDistributionFacts has both setups look at the files of other
 // distributions in the place of the host's own.
 func TestDistributionFacts(t *testing.T) {
-	if !inSandbox(t) {
-		return
-	}
 	d := systemWide(t)
-	d.python = "/usr/bin/python3"
-	if !exists(d.python) {
-		t.Skip("there is no system python3")
-	}
+	d.python = systemPython(t)
 	var cases []diffCase
 	for _, x := range distributions {
 		setup := func(t *testing.T, _ string) {

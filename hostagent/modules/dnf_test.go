@@ -2,7 +2,6 @@ package modules
 
 import (
 	"os"
-	"os/exec"
 	"path/filepath"
 	"testing"
 
@@ -67,28 +66,50 @@ func TestDnfHandsBack(t *testing.T) {
 	}
 }
 
-// rpmHost skips a test where the packages are not as e2e/testdata/diff/host.sh
-// makes them, which is not done to a machine that is no test's own.
-func rpmHost(t *testing.T) *differ {
+// rpmSystem builds a repository in /srv/rpm and installs some of its packages. Debian's rpm
+// looks for its database in the home directory.
+const rpmSystem = `rm -rf /var/lib/rpm /var/lib/dnf /etc/dnf /etc/yum.repos.d /srv/rpm
+mkdir -p /var/lib/rpm /etc/yum.repos.d /srv/rpm
+ln -s /var/lib/rpm ~/.rpmdb
+cd /srv/rpm
+build() { # NAME VERSION [PROVIDES]
+	printf 'Name: %s\nVersion: %s\nRelease: 1\nSummary: a test\nLicense: none\nBuildArch: noarch\n%s\n%%description\nx\n%%files\n' $1 $2 "${3:+Provides: $3}" >x.spec
+	rpmbuild -bb --quiet --define "_topdir $PWD/build" --define "_rpmdir $PWD/repo" x.spec
+}
+build lab-release 9 system-release
+build lab-one 1.0 lab-capability
+build lab.dot 1
+build java-11-lab 11
+build lab-old 1.0
+for binding in dnf libdnf5 rpm; do build python3-$binding 1; done
+rpm -i --nodeps repo/noarch/*.rpm
+build lab-old 2.0
+build lab-available 1.0
+build lab-other 1.0
+createrepo_c -q repo
+printf '[lab]\nname=lab\nbaseurl=file:///srv/rpm/repo\ngpgcheck=0\n' >/etc/yum.repos.d/lab.repo
+`
+
+// rpmHost is a differ whose sandbox has the packages of rpmSystem.
+func rpmHost(t *testing.T, libraries ...string) *differ {
 	t.Helper()
-	if os.Getuid() != 0 || exec.Command("rpm", "-q", "lab-release").Run() != nil {
-		t.Skip("needs root, rpm and the packages of the test hosts")
-	}
-	d := newDiffer(t)
-	d.python = "/usr/bin/python3"
+	systemTier(t)
+	needs(t, "rpmbuild", "createrepo_c")
+	t.Setenv("HOME", t.TempDir())
+	d := systemWide(t)
+	d.python = systemPython(t, libraries...)
 	d.noDiff = true
+	d.box.start(t, rpmSystem)
 	return d
 }
 
 // dnfCases are what both generations answer alike.
 func dnfCases() []diffCase {
 	a := value.DictOf
-	one := shell(`rpm -q lab-one lab-old-1.0 || rpm -U --nodeps --oldpackage --force /srv/rpm/repo/noarch/lab-one-1.0-1.noarch.rpm /srv/rpm/repo/noarch/lab-old-1.0-1.noarch.rpm
-for p in lab-available lab-other; do ! rpm -q $p || rpm -e $p; done`)
 	back := func(name string, args *value.Dict) diffCase {
 		return diffCase{name: name, args: args, handBack: true}
 	}
-	cases := []diffCase{
+	return []diffCase{
 		{name: "installed", args: a("name", "lab-one")},
 		{name: "installed, several", args: a("name", value.ListOf("lab-one", " lab-release"), "state", "installed")},
 		{name: "present, comma list", args: a("pkg", "lab-one,lab-release", "state", "present")},
@@ -122,18 +143,10 @@ for p in lab-available lab-other; do ! rpm -q $p || rpm -e $p; done`)
 		back("empty", a("name", "")),
 		back("spaces", a("name", "lab-one lab-old")),
 	}
-	for i := range cases {
-		cases[i].setup = one
-	}
-	return cases
 }
 
 func TestDnfIsThePythonModule(t *testing.T) {
-	d := rpmHost(t)
-	if exec.Command(d.python, "-c", "import dnf").Run() != nil {
-		t.Skip("needs python3-dnf")
-	}
-	d.test(t, "dnf", dnfCases())
+	rpmHost(t, "dnf").test(t, "dnf", dnfCases())
 }
 
 // libdnf5 stands for the library that Debian does not have, so far as the
@@ -163,21 +176,15 @@ func TestDnf5IsThePythonModule(t *testing.T) {
 	must(t, os.Mkdir(filepath.Join(lib, "libdnf5"), 0o755))
 	must(t, os.WriteFile(filepath.Join(lib, "libdnf5", "__init__.py"), []byte(libdnf5), 0o644))
 	d.env = append(d.env, "PYTHONPATH="+lib)
-	var cases []diffCase
-	for _, c := range dnfCases() {
-		if !c.handBack { // the others are the library's work
-			cases = append(cases, c)
-		}
+	cases := dnfCases()
+	for i := range cases {
+		cases[i].once = cases[i].handBack // a second run would need the real library to do the first
 	}
 	d.test(t, "dnf5", cases)
 }
 
 func TestPackageFactsOfRPMAreThePythonModules(t *testing.T) {
-	d := rpmHost(t)
-	if exec.Command(d.python, "-c", "import rpm").Run() != nil {
-		t.Skip("needs python3-rpm")
-	}
-	d.test(t, "package_facts", []diffCase{
+	rpmHost(t, "rpm").test(t, "package_facts", []diffCase{
 		{name: "rpm", args: value.DictOf("manager", "rpm")},
 		{name: "by other names", args: value.DictOf("manager", value.ListOf("dnf", "Yum"))},
 		{name: "all of them", args: value.DictOf("manager", "rpm", "strategy", "all"), handBack: true},

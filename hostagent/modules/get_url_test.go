@@ -41,7 +41,6 @@ func TestGetURLIsThePythonModule(t *testing.T) {
 	other := mkfile("f", "other\n", 0o640)
 	old := all(other, chtimes("f", 1500000000))
 	d := newDiffer(t)
-	d.sampled = true
 	d.env = append(d.env, "HOME=/nonexistent")
 	d.volatile = func(s string) string { return downloadName.ReplaceAllString(s, "TMP") }
 	d.test(t, "get_url", []diffCase{
@@ -82,9 +81,6 @@ func TestGetURLIsThePythonModule(t *testing.T) {
 }
 
 func TestHostnameIsThePythonModule(t *testing.T) {
-	if !inSandbox(t) {
-		return
-	}
 	// It stands for systemd's, which a sandbox has not.
 	fake := shell(`mkdir -p /usr/local/bin; cat >/usr/local/bin/hostnamectl <<'X'
 #!/bin/sh
@@ -116,16 +112,13 @@ printf 'hosts: files\n' >/etc/nsswitch.conf; printf '127.0.0.1 localhost\n127.0.
 var downloadName = regexp.MustCompile(`/[^\s']*/Test[^/]+/\d+/tmp\w+`)
 
 func TestAptRepositoryIsThePythonModule(t *testing.T) {
-	if !inSandbox(t) {
-		return
-	}
-	if !exists("/usr/lib/python3/dist-packages/apt/__init__.py") {
-		t.Skip("needs python3-apt")
-	}
 	lists := shell(`printf '%s\n' '# deb http://old.example/ x main' 'deb   [arch=amd64]  http://a.example/debian stable main # note' >/etc/apt/sources.list
 printf 'deb http://b.example/ stable  main\n#deb http://c.example/ stable main\n' >/etc/apt/sources.list.d/b.list`)
 	d := systemWide(t)
-	d.python = "/usr/bin/python3"
+	d.python = systemPython(t, "apt")
+	// Both modules require gpg, but these cases never run it.
+	d.box.start(t, aptSystem+"mkdir -p /etc/apt/sources.list.d /usr/local/bin; ln -sf /bin/false /usr/local/bin/gpg")
+	d.env = append(d.env, "PATH=/usr/local/bin:/usr/bin:/bin")
 	d.test(t, "apt_repository", []diffCase{
 		{name: "there", args: value.DictOf("repo", "deb [arch=amd64] http://a.example/debian stable main"), setup: lists, once: true},
 		{name: "there, spaces", args: value.DictOf("repo", "  deb http://b.example/   stable main", "filename", "b"), setup: lists, once: true},

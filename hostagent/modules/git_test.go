@@ -8,20 +8,21 @@ import (
 )
 
 func TestGitIsThePythonModule(t *testing.T) {
-	const id = "export GIT_AUTHOR_NAME=a GIT_AUTHOR_EMAIL=a@b GIT_COMMITTER_NAME=a GIT_COMMITTER_EMAIL=a@b GIT_AUTHOR_DATE=2020-01-01T00:00:00Z GIT_COMMITTER_DATE=2020-01-01T00:00:00Z GIT_CONFIG_GLOBAL=/dev/null; "
+	needs(t, "git")
+	const id = "export GIT_AUTHOR_NAME=a GIT_AUTHOR_EMAIL=a@b GIT_COMMITTER_NAME=a GIT_COMMITTER_EMAIL=a@b GIT_AUTHOR_DATE=2020-01-01T00:00:00Z GIT_COMMITTER_DATE=2020-01-01T00:00:00Z GIT_CONFIG_NOSYSTEM=1 GIT_TEMPLATE_DIR=; "
 	made := t.TempDir()
 	shell(id+`git init -q -b main up; cd up; echo 1 >f; git add f; git commit -qm one; git tag v1; git tag -a -m two v2; git branch dev; git checkout -q dev; echo 2 >f; git commit -qam dev; git checkout -q main`)(t, made)
 	origin := shell("cp -a " + made + "/up .")
-	clone := all(origin, shell(id+`git clone -q "file://$PWD/up" w`))
-	ahead := all(clone, shell(id+`cd up; echo 3 >f; git commit -qam three`))
+	clone := cached(t, all(origin, shell(id+`git clone -q "file://$PWD/up" w`)))
+	ahead := cached(t, all(clone, shell(id+`cd up; echo 3 >f; git commit -qam three`)))
 	arg := func(kv ...any) *value.Dict {
 		a := value.DictOf("repo", "file://@D/up", "dest", "@D/w")
 		a.Update(value.DictOf(kv...))
 		return a
 	}
 	d := newDiffer(t)
-	d.gitState, d.sampled = true, true
-	d.env = append(d.env, "GIT_ALLOW_PROTOCOL=file")
+	d.gitState = true
+	d.env = append(d.env, "GIT_ALLOW_PROTOCOL=file", "GIT_CONFIG_NOSYSTEM=1", "GIT_TEMPLATE_DIR=")
 	d.test(t, "git", []diffCase{
 		{name: "up to date", args: arg(), setup: clone},
 		{name: "path as repo", args: arg("repo", "@D/up"), setup: clone},
@@ -75,10 +76,7 @@ func TestGitIsThePythonModule(t *testing.T) {
 
 func TestPackageFactsIsThePythonModule(t *testing.T) {
 	d := newDiffer(t)
-	d.python = "/usr/bin/python3"
-	if !exists("/usr/lib/python3/dist-packages/apt/__init__.py") {
-		t.Skip("needs python3-apt")
-	}
+	d.python = systemPython(t, "apt")
 	// Images of containers keep no cache of the package lists, which takes seconds to make.
 	dir := t.TempDir()
 	all(mkdir("parts", 0o755), mkfile("apt.conf", fmt.Sprintf("Dir::Etc::parts %q;\nDir::Cache::pkgcache %q;\nDir::Cache::srcpkgcache %q;\n",

@@ -76,10 +76,7 @@ func TestGitHandsBackBeforeItResets(t *testing.T) {
 
 // TestUserHandsBackBeforeItMakes: without shadow nothing is made that Python would then find there.
 func TestUserHandsBackBeforeItMakes(t *testing.T) {
-	if !inSandbox(t) {
-		return
-	}
-	newSandbox(t).fresh(t)
+	newSandbox(t)
 	dir := t.TempDir()
 	must(t, os.Remove("/etc/shadow"))
 	_, err := alone(t, "user", dir, map[string]string{"useradd": "touch " + dir + "/made; echo new:x:7:7::/nonexistent:/bin/sh >>/etc/passwd"},
@@ -98,7 +95,7 @@ func TestDownloadThatStalls(t *testing.T) {
 			for range 6 {
 				fmt.Fprint(w, "part ")
 				w.(http.Flusher).Flush()
-				time.Sleep(600 * time.Millisecond)
+				time.Sleep(600 * time.Millisecond) // simulates a slow server
 			}
 			return
 		}

@@ -1,8 +1,6 @@
 package modules
 
 import (
-	"context"
-	"log/slog"
 	"os"
 	"path/filepath"
 	"strings"
@@ -11,21 +9,9 @@ import (
 
 	"volant/internal/py/pyjson"
 	"volant/internal/py/value"
+	"volant/internal/testwait"
 	"volant/wire"
 )
-
-// TestMain lets the test's binary be the process of a background job.
-func TestMain(m *testing.M) {
-	if len(os.Args) > 1 && os.Args[1] == "job" {
-		if err := RunJob(context.Background(), os.Stdin, os.Stdout, slog.New(slog.DiscardHandler)); err != nil {
-			os.Exit(1)
-		}
-		os.Exit(0)
-	}
-	code := m.Run()
-	closePythonSide()
-	os.Exit(code)
-}
 
 // startTestJob starts task as a job and returns its status file.
 func startTestJob(t *testing.T, rig *runnerRig, task *wire.Task, dir string, seconds int64) string {
@@ -50,19 +36,17 @@ func startTestJob(t *testing.T, rig *runnerRig, task *wire.Task, dir string, sec
 // jobEnd waits for a job's final status and its directory's removal.
 func jobEnd(t *testing.T, file string) *value.Dict {
 	t.Helper()
-	for end := time.Now().Add(2 * time.Minute); time.Now().Before(end); time.Sleep(20 * time.Millisecond) {
+	var status *value.Dict
+	testwait.Until(t, "the job to end", func() bool {
 		b, err := os.ReadFile(file)
 		must(t, err)
 		v, err := pyjson.Decode(b)
 		must(t, err)
-		d := v.(*value.Dict)
+		status = v.(*value.Dict)
 		_, err = os.Stat(filepath.Join(filepath.Dir(file), jobDirPrefix+filepath.Base(file)))
-		if !d.Has("started") && os.IsNotExist(err) {
-			return d
-		}
-	}
-	t.Fatal("the job did not end")
-	return nil
+		return !status.Has("started") && os.IsNotExist(err)
+	})
+	return status
 }
 
 func TestJob(t *testing.T) {

@@ -14,9 +14,6 @@ import (
 // TestAuthorizedKeyLeavesWhatIsNotTheUsers: a link that a user makes must not have root give files away, or write the
 // user's key where another's are.
 func TestAuthorizedKeyLeavesWhatIsNotTheUsers(t *testing.T) {
-	if !inSandbox(t) {
-		return
-	}
 	box := newSandbox(t)
 	const like = "%s %o %d"
 	look := func(path string) string {

@@ -11,9 +11,7 @@ import (
 // TestLocalFacts has both setups read the same directory of local facts.
 func TestLocalFacts(t *testing.T) {
 	d := newDiffer(t)
-	if d.python = "/usr/bin/python3"; !exists(d.python) {
-		t.Skip("there is no system python3")
-	}
+	d.python = systemPython(t)
 	var cases []diffCase
 	for _, c := range []struct {
 		name, file, text string

@@ -4,6 +4,7 @@ import (
 	"archive/zip"
 	"crypto/sha256"
 	"encoding/hex"
+	"errors"
 	"fmt"
 	"os"
 	"os/exec"
@@ -57,44 +58,68 @@ func makeWheels(t *testing.T, dir string) {
 // copy of its pip: ensurepip takes seconds to unpack another.
 func virtualenv(t *testing.T, python, dir, lib string) {
 	t.Helper()
-	pip := filepath.Join(filepath.Dir(python), "pip3")
 	sites, _ := filepath.Glob(filepath.Join(filepath.Dir(python), "../lib/python3*/site-packages"))
-	copied := len(sites) == 1 && exists(pip) && exists(sites[0]+"/pip")
+	copied := len(sites) == 1 && exists(sites[0]+"/pip")
 	args := []string{"-m", "venv", dir}
 	if copied {
 		args = append(args, "--without-pip")
 	}
 	if out, err := exec.Command(python, args...).CombinedOutput(); err != nil {
-		t.Skipf("no virtual environments here: %v: %s", err, out)
+		t.Fatalf("failed to create a virtual environment: %v: %s", err, out)
 	}
 	must(t, os.Mkdir(lib, 0o755))
 	script := "mv * " + lib
 	if copied {
-		script = "cp -a $(ls -d " + sites[0] + "/* | grep -E '/(pip|setuptools|pkg_resources|_?distutils)[^/]*$') " + lib + `
-sed "1s,.*,#!` + dir + `/bin/python," ` + pip + ` >$b/pip3; chmod 755 $b/pip3; cp $b/pip3 $b/pip`
+		script = "cp -a $(ls -d " + sites[0] + "/* | grep -E '/(pip|setuptools|pkg_resources|_?distutils)[^/]*$') " + lib
 	}
-	shell("b="+dir+"/bin; cd "+dir+"/lib/python3*/site-packages; "+script+"; echo "+lib+" >own.pth")(t, lib)
+	shell("cd "+dir+"/lib/python3*/site-packages; "+script+"; echo "+lib+" >own.pth")(t, lib)
 }
 
-// TestPipIsThePythonModule installs into virtual environments, which takes
-// half a second for each time pip starts: a tenth of the cases runs where not
-// all are asked for.
+// warmPip makes the pip of the virtual environment in dir start fast until the test ends. It
+// listens on the socket that WARM_PIP names.
+func warmPip(t *testing.T, dir string) {
+	t.Helper()
+	script, err := filepath.Abs("testdata/warmpip.py")
+	must(t, err)
+	for _, name := range []string{"pip", "pip3"} {
+		mkfile(name, fmt.Sprintf("#!%s/bin/python -S\nexec(open(%q).read())\n", dir, script), 0o755)(t, dir+"/bin")
+	}
+	server := exec.Command(dir+"/bin/python", script, "serve")
+	server.Stderr = t.Output()
+	in, err := server.StdinPipe()
+	must(t, err)
+	out, err := server.StdoutPipe()
+	must(t, err)
+	must(t, server.Start())
+	t.Cleanup(func() { must(t, errors.Join(in.Close(), server.Wait())) })
+	_, err = fmt.Fscanf(out, "ready\n")
+	must(t, err)
+}
+
+// TestPipIsThePythonModule installs into virtual environments.
 func TestPipIsThePythonModule(t *testing.T) {
-	d := newDiffer(t)
+	systemTier(t)
 	links := t.TempDir()
 	makeWheels(t, links)
-	for _, kv := range []string{"PIP_NO_INDEX=1", "PIP_FIND_LINKS=" + links, "PIP_DISABLE_PIP_VERSION_CHECK=1", "PIP_NO_INPUT=1",
-		"PYTHONDONTWRITEBYTECODE=1", "HOME=" + links, "PIP_CACHE_DIR=" + links} {
-		d.env = append(d.env, kv)
+	for name, v := range map[string]string{
+		"PIP_NO_INDEX": "1", "PIP_FIND_LINKS": links, "PIP_DISABLE_PIP_VERSION_CHECK": "1", "PIP_NO_INPUT": "1",
+		"PIP_CACHE_DIR": links, "PIP_CONFIG_FILE": os.DevNull, "PYTHONDONTWRITEBYTECODE": "1",
+	} {
+		t.Setenv(name, v)
 	}
-	must(t, os.MkdirAll(d.dir, 0o755))
-	virtualenv(t, d.core.Python, d.dir+"/venv", links+"/lib")
-	kept := filepath.Join(links, "venv")
-	must(t, os.Rename(d.dir+"/venv", kept))
+	t.Setenv("WARM_PIP", filepath.Join(t.TempDir(), "socket"))
+	d := newDiffer(t)
 	d.volatile = func(s string) string { return pipTemporary.ReplaceAllString(s, "some file$2") }
+	virtualenv(t, d.core.Python, d.dir+"/venv", links+"/lib")
+	warmPip(t, d.dir+"/venv")
+	shell("cp -a venv "+links)(t, d.dir)
 
+	setups := map[string]func(*testing.T, string){}
 	with := func(script string) func(*testing.T, string) {
-		return shell("cp -a " + kept + " venv; export PIP_NO_INDEX=1 PIP_FIND_LINKS=" + links + " PYTHONDONTWRITEBYTECODE=1 PIP_DISABLE_PIP_VERSION_CHECK=1\n" + script)
+		if setups[script] == nil {
+			setups[script] = cached(t, shell("cp -a "+links+"/venv .\n"+script))
+		}
+		return setups[script]
 	}
 	l := func(items ...any) *value.List { return value.ListOf(items...) }
 	venv := func(kv ...any) *value.Dict { return value.DictOf(append([]any{"virtualenv", "@D/venv"}, kv...)...) }
@@ -130,10 +155,10 @@ func TestPipIsThePythonModule(t *testing.T) {
 		{name: "a repository that fails", args: name("git+file:///nowhere/x"), once: true},
 
 		{name: "requirements", args: venv("requirements", "@D/r.txt"), setup: lines("# these\nvtpip-a==1.0\n\nvtpip-c[more] >=2 # and more\n")},
-		{name: "requirements are", args: venv("requirements", "r.txt", "chdir", "@D"), setup: all(lines("vtpip-a\n"), shell("export PIP_NO_INDEX=1 PIP_FIND_LINKS="+links+"; "+get+"--no-compile vtpip-a"))},
-		{name: "requirements, latest", args: venv("requirements", "@D/r.txt", "state", "latest"), setup: all(lines("vtpip-a\n"), shell("export PIP_NO_INDEX=1 PIP_FIND_LINKS="+links+"; "+get+"--no-compile vtpip-a==1.0"))},
-		{name: "requirements again", args: venv("requirements", "@D/r.txt", "state", "forcereinstall"), setup: all(lines("vtpip-a\n"), shell("export PIP_NO_INDEX=1 PIP_FIND_LINKS="+links+"; "+get+"--no-compile vtpip-a"))},
-		{name: "requirements, absent", args: venv("requirements", "@D/r.txt", "state", "absent"), setup: all(lines("vtpip-a\n"), shell("export PIP_NO_INDEX=1 PIP_FIND_LINKS="+links+"; "+get+"--no-compile vtpip-a"))},
+		{name: "requirements are", args: venv("requirements", "r.txt", "chdir", "@D"), setup: all(with(get+"vtpip-a"), mkfile("r.txt", "vtpip-a\n", 0o644))},
+		{name: "requirements, latest", args: venv("requirements", "@D/r.txt", "state", "latest"), setup: all(with(get+"vtpip-a==1.0"), mkfile("r.txt", "vtpip-a\n", 0o644))},
+		{name: "requirements again", args: venv("requirements", "@D/r.txt", "state", "forcereinstall"), setup: all(with(get+"vtpip-a"), mkfile("r.txt", "vtpip-a\n", 0o644))},
+		{name: "requirements, absent", args: venv("requirements", "@D/r.txt", "state", "absent"), setup: all(with(get+"vtpip-a"), mkfile("r.txt", "vtpip-a\n", 0o644))},
 		{name: "requirements with options", args: venv("requirements", "@D/r.txt"), setup: lines("--no-index\nvtpip-a\n")},
 		{name: "requirements, nothing there", args: venv("requirements", "@D/none.txt")},
 		{name: "requirements, unknown", args: venv("requirements", "@D/r.txt"), setup: lines("vtpip-nothing\n")},
@@ -169,11 +194,7 @@ func TestPipIsThePythonModule(t *testing.T) {
 			cases[i].setup = with("")
 		}
 	}
-	for i, c := range cases {
-		if everyCase || i%10 == 0 {
-			d.test(t, "pip", []diffCase{c})
-		}
-	}
+	d.test(t, "pip", cases)
 }
 
 var pipTemporary = regexp.MustCompile(`pip-req-build-\w+|/tmp/pip-[\w-]+(/[\w.-]+)*|\d+:\d+:\d+\.\d+|(/__pycache__/vtpip\S+\.pyc \S+ \S+).*`)
@@ -316,7 +337,7 @@ func TestPipTextIsPackagings(t *testing.T) {
 	in := []string{"a", "A.b_c", "a>=1", "a >= 1 , <2,!=1.5", "a[y, x]==1.*", "a~=1.2", "a [z] <3, >1.9, ~=1.10", "a==1.10", "a!=1.1.*", "a<1.9", "a>1.10"}
 	out, err := exec.Command(d.core.Python, append([]string{"-c", script}, in...)...).CombinedOutput()
 	if err != nil {
-		t.Skipf("no packaging library: %v: %s", err, out)
+		t.Fatalf("expected ansible-core's interpreter to have packaging: %v: %s", err, out)
 	}
 	for i, line := range strings.Split(strings.TrimSpace(string(out)), "\n") {
 		p, err := parsePip(in[i])

@@ -50,9 +50,6 @@ func posix(t *testing.T, d *differ) *differ {
 }
 
 func TestPosixSysctlIsThePythonModule(t *testing.T) {
-	if !inSandbox(t) {
-		return
-	}
 	arg := func(kv ...any) *value.Dict {
 		a := value.DictOf("sysctl_file", "@D/s.conf", "reload", false)
 		a.Update(value.DictOf(kv...))
@@ -60,6 +57,7 @@ func TestPosixSysctlIsThePythonModule(t *testing.T) {
 	}
 	f := mkfile("s.conf", "# mine\nvm.swappiness = 60\n\n; other\nkernel.x=1\nkernel.x=2\nnet.ipv4.ip_forward=1", 0o640)
 	d := posix(t, systemWide(t))
+	needs(t, "sysctl")
 	d.test(t, "ansible.posix.sysctl", []diffCase{
 		{name: "new", args: arg("name", "vm.x", "value", "1"), setup: f},
 		{name: "new file", args: arg("name", "vm.x", "value", "1")},
@@ -103,7 +101,6 @@ func TestPosixMountIsThePythonModule(t *testing.T) {
 	f := mkfile("fstab", "# fstab\n\n/dev/vda / ext4 defaults 0 1\n/dev/vdy /mnt/other\text4 noatime 0 0\n/swap none swap sw 0 0\nproc /proc proc defaults 0 0", 0o644)
 	there := mkfile("fstab", "/dev/vdz /mnt/data ext4 defaults 0 0\n", 0o644)
 	fstab := posix(t, newDiffer(t))
-	fstab.sampled = true
 	fstab.test(t, "ansible.posix.mount", []diffCase{
 		{name: "new", args: arg(), setup: f},
 		{name: "there", args: arg(), setup: there},
@@ -136,9 +133,6 @@ func TestPosixMountIsThePythonModule(t *testing.T) {
 }
 
 func TestPosixAuthorizedKeyIsThePythonModule(t *testing.T) {
-	if !inSandbox(t) {
-		return
-	}
 	const (
 		one = "ssh-ed25519 AAAAone one@here"
 		two = "ssh-rsa AAAAtwo two words"

@@ -18,9 +18,6 @@ type pythonSide struct {
 	pool *python.Pool
 }
 
-// baseVariable tells a test in a sandbox where its parent laid out the base.
-const baseVariable = "VOLANT_TEST_BASE"
-
 var side struct {
 	sync.Mutex
 	*pythonSide
@@ -35,11 +32,8 @@ func newPythonSide(t *testing.T, core coretest.Core) *pythonSide {
 	}
 	dir, err := os.MkdirTemp("", "volant-modules-") //nolint:usetesting // for all tests
 	must(t, err)
-	s := &pythonSide{dir: dir, base: os.Getenv(baseVariable), pool: python.NewPool(python.Options{Dir: filepath.Join(dir, "pool")})}
-	if s.base == "" {
-		s.base = filepath.Join(dir, "base")
-		core.Base(t, s.base)
-	}
+	s := &pythonSide{dir: dir, base: filepath.Join(dir, "base"), pool: python.NewPool(python.Options{Dir: filepath.Join(dir, "pool")})}
+	core.Base(t, s.base)
 	side.pythonSide = s
 	return s
 }

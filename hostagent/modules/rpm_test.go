@@ -13,10 +13,8 @@ import (
 
 // TestReadRPM compares a database as we read it with what rpm lists.
 func TestReadRPM(t *testing.T) {
+	rpmHost(t)
 	path, _ := rpmStamp()
-	if path == "" {
-		t.Skip("no rpm database")
-	}
 	ours, err := readRPM(path)
 	must(t, err)
 	theirs, err := listRPM(t.Context(), &call{Env: &Env{Environ: os.Environ(), Umask: -1}})

@@ -1,10 +1,8 @@
 package modules
 
 import (
-	"bytes"
 	"errors"
 	"fmt"
-	"io/fs"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -16,7 +14,6 @@ import (
 	"testing"
 	"time"
 
-	"volant/hostagent/python/coretest"
 	"volant/internal/py/value"
 )
 
@@ -24,110 +21,97 @@ import (
 // mount namespace of its own, each lies under an overlay that a case throws away.
 var sandboxed = []string{"/etc", "/var", "/home", "/srv", "/opt", "/usr/local"}
 
-const sandboxMark = "VOLANT_TEST_SANDBOX"
-
-// inSandbox reports whether the test runs in a sandbox. Where it does not, the
-// test is run in one, in a process of its own beside other tests, and is done.
-func inSandbox(t *testing.T) bool {
-	t.Helper()
-	if os.Getenv(sandboxMark) != "" {
-		return true
-	}
-	if os.Getuid() != 0 {
-		t.Skip("needs root")
-	}
-	t.Parallel()
-	name := "^" + strings.ReplaceAll(regexp.QuoteMeta(t.Name()), "/", "$/^") + "$"
-	args := []string{"-test.run=" + name, "-test.timeout=30m", "-test.v"}
-	if part := os.Getenv("VOLANT_TEST_CASE"); part != "" { // for work on one case
-		args[0] = "-test.run=" + name + "/" + part
-	}
-	cmd := exec.Command(os.Args[0], args...)
-	cmd.Env = append(os.Environ(), sandboxMark+"=1", baseVariable+"="+newPythonSide(t, coretest.Find(t)).base)
-	var out bytes.Buffer
-	cmd.Stdout, cmd.Stderr = &out, &out
-	cmd.SysProcAttr = &syscall.SysProcAttr{Cloneflags: syscall.CLONE_NEWNS | syscall.CLONE_NEWUTS | syscall.CLONE_NEWIPC}
-	err := cmd.Run()
-	switch {
-	case errors.Is(err, syscall.EPERM):
-		t.Skipf("no namespaces here: %v", err)
-	case err != nil:
-		t.Fatalf("in the sandbox: %v\n%s", err, out.String())
-	case strings.Contains(out.String(), "--- SKIP: "+t.Name()+" "):
-		t.Skip(out.String())
-	case testing.Verbose():
-		t.Log(out.String())
-	}
-	return false
-}
-
-// sandbox is the throw-away state of the machine.
+// sandbox is the throw-away state of the machine. It covers the whole process, so tests of
+// this package must not run in parallel.
 type sandbox struct {
 	dirs   []string // that cases may change
-	layers string   // a tmpfs with an upper directory each
-	n      int
+	layers string   // a tmpfs with the layers of each
 }
 
-// newSandbox makes a sandbox of sandboxed and more directories, which may hold others of them.
+// newSandbox makes a sandbox of sandboxed and more directories.
 func newSandbox(t *testing.T, more ...string) *sandbox {
 	t.Helper()
-	must(t, syscall.Mount("", "/", "", syscall.MS_REC|syscall.MS_PRIVATE, ""))
-	layers, err := os.MkdirTemp("/tmp", ".sandbox-")
-	must(t, err)
-	s := &sandbox{dirs: append(more, sandboxed...), layers: layers}
-	must(t, syscall.Mount("tmpfs", s.layers, "tmpfs", 0, "mode=755"))
-	t.Cleanup(func() {
-		s.drop()
-		_ = syscall.Unmount(s.layers, syscall.MNT_DETACH)
-		_ = os.Remove(s.layers)
-	})
+	if errNoSandbox != nil {
+		t.Skipf("changes the system: %v", errNoSandbox)
+	}
+	s := &sandbox{layers: t.TempDir()}
+	tmpfs(t, s.layers)
+	for _, dir := range append(more, sandboxed...) {
+		if isDir(dir) {
+			must(t, os.Mkdir(s.base(dir), 0o755))
+			mounted(t, dir, s.mount(dir))
+			s.dirs = append(s.dirs, dir)
+		}
+	}
 	return s
 }
 
+// upper holds the changes that a case made to dir.
 func (s *sandbox) upper(dir string) string {
-	return filepath.Join(s.layers, fmt.Sprint(s.n), strings.ReplaceAll(dir, "/", "_"))
+	return filepath.Join(s.layers, strings.ReplaceAll(dir, "/", "_"))
 }
 
-// uppers are the directories that hold what changed.
-func (s *sandbox) uppers() []string {
-	var out []string
-	for _, dir := range s.dirs {
-		out = append(out, s.upper(dir))
-	}
-	return out
-}
+// base holds the changes to dir that every case starts from.
+func (s *sandbox) base(dir string) string { return s.upper(dir) + ".base" }
 
-func (s *sandbox) drop() {
-	for _, dir := range s.dirs {
-		if s.n > 0 {
-			_ = syscall.Unmount(dir, syscall.MNT_DETACH)
-		}
-	}
-	if s.n > 0 {
-		_ = os.RemoveAll(filepath.Join(s.layers, fmt.Sprint(s.n)))
+func (s *sandbox) mount(dir string) error { return overlay(dir, s.base(dir)+":"+dir, s.upper(dir)) }
+
+// remount replaces the overlay on dir, and calls between while there is none. It panics on
+// failure, because later cases would change the machine's own directory.
+func (s *sandbox) remount(dir string, between func() error) {
+	if err := errors.Join(syscall.Unmount(dir, syscall.MNT_DETACH), between(), s.mount(dir)); err != nil {
+		panic(fmt.Errorf("failed to replace the overlay on %s: %w", dir, err))
 	}
 }
 
-// fresh gives the machine its own state back.
+// fresh undoes the changes of a case. Unchanged directories stay mounted: a new /etc can
+// restart the Python server.
 func (s *sandbox) fresh(t *testing.T) {
 	t.Helper()
-	s.drop()
-	s.n++
 	for _, dir := range s.dirs {
-		if !isDir(dir) {
-			continue
-		}
-		up, work := s.upper(dir), s.upper(dir)+".work"
-		must(t, os.MkdirAll(up, 0o755))
-		must(t, os.MkdirAll(work, 0o755))
-		opt := "lowerdir=" + dir + ",upperdir=" + up + ",workdir=" + work
-		if err := syscall.Mount("overlay", dir, "overlay", 0, opt); err != nil {
-			t.Skipf("no overlays here: %v", err)
+		changes, err := os.ReadDir(s.upper(dir))
+		must(t, err)
+		if len(changes) > 0 {
+			s.remount(dir, func() error { return os.RemoveAll(s.upper(dir)) })
 		}
 	}
 }
 
-// settled marks what is there now as the state to compare with.
+// start runs a script once; every case then starts from the system that it leaves.
+func (s *sandbox) start(t *testing.T, script string) {
+	t.Helper()
+	shell(script)(t, t.TempDir())
+	for _, dir := range s.dirs {
+		s.remount(dir, func() error { return syscall.Rename(s.upper(dir), s.base(dir)) })
+	}
+}
+
+// overlay mounts an overlay of lower on dir that keeps all changes in upper.
+func overlay(dir, lower, upper string) error {
+	work := upper + ".work"
+	if err := errors.Join(os.RemoveAll(work), os.Mkdir(work, 0o755), os.Mkdir(upper, 0o755)); err != nil {
+		return err
+	}
+	return syscall.Mount("overlay", dir, "overlay", 0, "index=off,lowerdir="+lower+",upperdir="+upper+",workdir="+work)
+}
+
+// tmpfs covers dir with an empty file system until the test ends.
+func tmpfs(t *testing.T, dir string) {
+	t.Helper()
+	mounted(t, dir, syscall.Mount("tmpfs", dir, "tmpfs", 0, "mode=755"))
+}
+
+// mounted checks the result of a mount on dir, and unmounts it when the test ends.
+func mounted(t *testing.T, dir string, err error) {
+	t.Helper()
+	if errors.Is(err, syscall.ENODEV) {
+		t.Skip("needs a kernel with overlayfs and tmpfs")
+	}
+	must(t, err)
+	t.Cleanup(func() { must(t, syscall.Unmount(dir, syscall.MNT_DETACH)) })
+}
+
+// state lists what has changed since the last call of fresh.
 func (s *sandbox) state(t *testing.T) []string {
 	t.Helper()
 	var out []string
@@ -135,10 +119,7 @@ func (s *sandbox) state(t *testing.T) []string {
 		up := s.upper(dir)
 		err := filepath.WalkDir(up, func(path string, e os.DirEntry, err error) error {
 			if err != nil || path == up {
-				if errors.Is(err, fs.ErrNotExist) {
-					return nil
-				}
-				return err
+				return ignoreMissing(err)
 			}
 			line, err := sandboxLine(dir+strings.TrimPrefix(path, up), path)
 			if line != "" {
@@ -153,7 +134,7 @@ func (s *sandbox) state(t *testing.T) []string {
 }
 
 // ignoredState are files that no two runs leave alike.
-var ignoredState = regexp.MustCompile(`^/var/(log|cache|tmp)(/|$)|^/etc/\.pwd\.lock|^/etc/ld\.so\.cache`)
+var ignoredState = regexp.MustCompile(`^/var/(log|cache|tmp|lib/rpm|lib/dnf)(/|$)|^/var/lib$|^/etc/\.pwd\.lock|^/etc/ld\.so\.cache`)
 
 func sandboxLine(name, path string) (string, error) {
 	if ignoredState.MatchString(name) {
@@ -201,7 +182,6 @@ var (
 func systemWide(t *testing.T, more ...string) *differ {
 	t.Helper()
 	box := newSandbox(t, more...)
-	box.fresh(t)
 	d := newDiffer(t)
 	d.box = box
 	return d

@@ -19,7 +19,7 @@ func TestUnitFilesState(t *testing.T) {
 		if _, err := unitFilesState(dirs); err == nil {
 			t.Error("a file that was just written is trusted")
 		}
-		time.Sleep(200 * 365 * 24 * time.Hour) // the clock of the test begins in 2000
+		time.Sleep(200 * 365 * 24 * time.Hour) // the files' age is the input: the test's clock starts in 2000
 		last, _ := unitFilesState(dirs)
 		after := func(name string, changes bool, failed error) {
 			now, err := unitFilesState(dirs)

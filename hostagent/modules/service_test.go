@@ -2,7 +2,6 @@ package modules
 
 import (
 	"os"
-	"syscall"
 	"testing"
 
 	"volant/internal/py/value"
@@ -56,9 +55,6 @@ esac
 `
 
 func TestServiceIsThePythonModule(t *testing.T) {
-	if !inSandbox(t) {
-		return
-	}
 	d := systemWide(t)
 	d.noDiff = true
 	setup := shell(initScripts)
@@ -152,9 +148,7 @@ func TestServiceIsThePythonModule(t *testing.T) {
 	})
 	t.Run("systemd", func(t *testing.T) {
 		hostTools(t, map[string]string{"/usr/bin/systemctl": unitTool})
-		must(t, os.MkdirAll("/run/systemd", 0o755))
-		must(t, syscall.Mount("tmpfs", "/run/systemd", "tmpfs", 0, "mode=755"))
-		t.Cleanup(func() { _ = syscall.Unmount("/run/systemd", syscall.MNT_DETACH) })
+		tmpfs(t, "/run")
 		must(t, os.MkdirAll("/run/systemd/system", 0o755))
 		units := shell("for u in web fails broken busy quiet; do echo ActiveState=inactive >/var/lib/unit-$u; echo disabled >/var/lib/enabled-$u; done; echo >/var/lib/unit-mute; rm /var/lib/enabled-fails")
 		d.test(t, "service", cases(units, all(units, shell("echo ActiveState=active >/var/lib/unit-web; echo enabled >/var/lib/enabled-web")),

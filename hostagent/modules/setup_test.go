@@ -10,16 +10,7 @@ import (
 
 // The facts themselves are compared in package facts; here the module is.
 func TestSetupModule(t *testing.T) {
-	python := ""
-	for _, p := range []string{"/usr/bin/python3", "/usr/local/bin/python3"} {
-		if _, err := os.Stat(p); err == nil {
-			python = p
-			break
-		}
-	}
-	if python == "" {
-		t.Skip("there is no system python3")
-	}
+	python := systemPython(t)
 	run := func(env *Env, args *value.Dict) (*value.Dict, error) {
 		env.Environ, env.Name = os.Environ(), "setup"
 		return Table["setup"](t.Context(), env, args)

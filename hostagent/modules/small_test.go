@@ -31,9 +31,6 @@ func TestGetentIsThePythonModule(t *testing.T) {
 }
 
 func TestGroupIsThePythonModule(t *testing.T) {
-	if !inSandbox(t) {
-		return
-	}
 	g := shell("groupadd -g 7001 made")
 	systemWide(t).test(t, "group", []diffCase{
 		{name: "new", args: value.DictOf("name", "fresh")},
@@ -152,9 +149,6 @@ printf '\nnetwork  0:off 1:off 2:on 3:on 4:on 5:on 6:off\nold\t0:off\t1:off\t2:o
 `
 
 func TestServiceFactsOfInitScriptsAreThePythonModules(t *testing.T) {
-	if !inSandbox(t) {
-		return
-	}
 	const service = `case $1 in network) exit 0;; old) echo "old is stopped"; exit 3;; rights) echo "Permission denied" >&2; exit 4;; esac; echo "$1: unrecognized" >&2; exit 1`
 	d := systemWide(t)
 	all := []diffCase{{name: "all", args: value.DictOf()}}

@@ -145,7 +145,7 @@ Architecture: all
 // modules, so that every argument set may change units.
 const systemctlState = `mkdir -p bin units; cat >bin/systemctl <<'X'
 #!/bin/sh
-d=$(dirname "$(dirname "$0")")/units
+d=${0%/bin/*}/units
 while :; do case "$1" in --user|--global|--no-block|--force) shift;; *) break;; esac; done
 u=$2; [ "$1" = disable ] || [ "$1" = enable ] && u=$2
 f=$d/${u%.service}
@@ -186,15 +186,6 @@ func TestSystemdIsThePythonModule(t *testing.T) {
 		add(unit+" disabled", "name", unit, "enabled", false)
 		add(unit+" masked", "name", unit, "masked", true)
 		add(unit+" unmasked", "name", unit, "masked", false)
-	}
-	if !everyCase { // a fifth of them
-		kept := cases[:0]
-		for i, c := range cases {
-			if i%5 == 0 {
-				kept = append(kept, c)
-			}
-		}
-		cases = kept
 	}
 	add("all at once", "name", "down", "state", "started", "enabled", true, "masked", false, "daemon_reload", true)
 	add("reload only", "daemon_reload", true)

@@ -3,8 +3,6 @@ package modules
 import (
 	"os"
 	"path/filepath"
-	"strings"
-	"syscall"
 	"testing"
 
 	"volant/internal/py/value"
@@ -15,16 +13,9 @@ import (
 func hostTools(t *testing.T, tools map[string]string) {
 	t.Helper()
 	layers := t.TempDir()
-	must(t, syscall.Mount("tmpfs", layers, "tmpfs", 0, "mode=755"))
-	t.Cleanup(func() { _ = syscall.Unmount(layers, syscall.MNT_DETACH) })
+	tmpfs(t, layers)
 	for _, dir := range []string{"/usr/sbin", "/usr/bin"} {
-		up, work := filepath.Join(layers, strings.ReplaceAll(dir, "/", "_")), filepath.Join(layers, strings.ReplaceAll(dir, "/", "_")+".work")
-		must(t, os.MkdirAll(up, 0o755))
-		must(t, os.MkdirAll(work, 0o755))
-		if err := syscall.Mount("overlay", dir, "overlay", 0, "lowerdir="+dir+",upperdir="+up+",workdir="+work); err != nil {
-			t.Skipf("no overlays here: %v", err)
-		}
-		t.Cleanup(func() { _ = syscall.Unmount(dir, syscall.MNT_DETACH) })
+		mounted(t, dir, overlay(dir, dir, filepath.Join(layers, filepath.Base(dir))))
 	}
 	for path, script := range tools {
 		must(t, ignoreMissing(os.Remove(path)))
@@ -94,9 +85,6 @@ done
 `
 
 func TestSysvinitIsThePythonModule(t *testing.T) {
-	if !inSandbox(t) {
-		return
-	}
 	d := systemWide(t)
 	d.noDiff = true
 	setup := shell(initScripts)

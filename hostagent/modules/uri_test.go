@@ -66,7 +66,6 @@ func TestURIIsThePythonModule(t *testing.T) {
 		return a
 	}
 	d := newDiffer(t)
-	d.sampled = true
 	d.env = append(d.env, "HOME=/nonexistent")
 	var cases []diffCase
 	for _, path := range []string{"/text", "/json", "/charset", "/suffix", "/script", "/broken", "/untyped", "/empty", "/none", "/teapot", "/broke", "/chunked", "/echo"} {

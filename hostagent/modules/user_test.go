@@ -10,9 +10,6 @@ import (
 const someHash = "$6$abcdefgh$iIwJqWGWPRTlGOGpjwEkLJgz8b5pNxpFaLqAoaKbgwZb0dWz2d5gGQqkqUcNA1EpJIgVQHmO1T0A6zQrYkS6b0"
 
 func TestUserIsThePythonModule(t *testing.T) {
-	if !inSandbox(t) {
-		return
-	}
 	l := func(items ...any) *value.List { return value.ListOf(items...) }
 	u := shell("useradd -m -u 7001 -c 'Some One' -s /bin/sh someone; groupadd extra; groupadd more")
 	arg := func(kv ...any) *value.Dict {
@@ -21,6 +18,9 @@ func TestUserIsThePythonModule(t *testing.T) {
 		return a
 	}
 	d := systemWide(t)
+	needs(t, "ssh-keygen")
+	keys := t.TempDir()
+	shell("ssh-keygen -q -t rsa -b 2048 -N '' -C fixed -f id_rsa")(t, keys)
 	d.test(t, "user", []diffCase{
 		{name: "there", args: value.DictOf("name", "root")},
 		{name: "as it is", args: value.DictOf("name", "root", "uid", int64(0), "group", "root", "home", "/root")},
@@ -90,8 +90,7 @@ func TestUserIsThePythonModule(t *testing.T) {
 		{name: "no such group for usermod", args: arg("group", "nobody-there"), setup: u},
 		{name: "number taken", args: arg("uid", int64(0)), setup: u},
 		{name: "several at once", args: arg("uid", int64(7011), "groups", "extra", "comment", "", "shell", "/bin/false", "password", "!"), setup: u},
-		{name: "key there", args: arg("generate_ssh_key", true), setup: all(u, shell("mkdir /home/someone/.ssh; ssh-keygen -q -t rsa -b 2048 -N '' -C fixed -f /home/someone/.ssh/id_rsa; "+
-			"cp /tmp/.vkey /home/someone/.ssh/id_rsa 2>/dev/null && cp /tmp/.vkey.pub /home/someone/.ssh/id_rsa.pub || { cp /home/someone/.ssh/id_rsa /tmp/.vkey; cp /home/someone/.ssh/id_rsa.pub /tmp/.vkey.pub; }"))},
+		{name: "key there", args: arg("generate_ssh_key", true), setup: all(u, shell("cp -a "+keys+" /home/someone/.ssh"))},
 		{name: "key in a home that is gone", args: arg("generate_ssh_key", true, "create_home", false), setup: all(u, shell("rm -r /home/someone"))},
 		{name: "key with a passphrase", args: arg("generate_ssh_key", true, "ssh_key_passphrase", "abcdefg"), setup: u, handBack: true, once: true},
 		{name: "removed", args: arg("state", "absent"), setup: u},
