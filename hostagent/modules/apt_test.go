@@ -393,11 +393,13 @@ awk:
 
 // TestAptIsAskedOnce asks apt-cache again only once what it tells from has changed.
 func TestAptIsAskedOnce(t *testing.T) {
+	needs(t, "dpkg")
+	newSandbox(t).start(t, aptSystem)
 	bin := t.TempDir()
 	must(t, os.WriteFile(bin+"/apt-cache", []byte("#!/bin/sh\necho x >>"+bin+"/calls\nshift\nfor n; do [ $n = none ] || printf '%s:\\n  Installed: (none)\\n  Candidate: 1\\n  Version table:\\n     1 500\\n' $n; done\n"), 0o755))
 	m := &aptTask{ctx: t.Context(), call: &call{Env: &Env{Umask: -1, Environ: []string{"PATH=" + bin + ":/usr/bin:/bin"}}}, a: &aptArgs{}}
 	if m.aptState() == "" {
-		t.Skip("the configuration in /etc/apt moves apt's directories")
+		t.Fatal("expected the state of apt to be known")
 	}
 	aptKnown.known, aptKnown.state = nil, ""
 	for i := range 3 {

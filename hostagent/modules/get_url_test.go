@@ -81,8 +81,9 @@ func TestGetURLIsThePythonModule(t *testing.T) {
 }
 
 func TestHostnameIsThePythonModule(t *testing.T) {
-	// It stands for systemd's, which a sandbox has not.
-	fake := shell(`mkdir -p /usr/local/bin; cat >/usr/local/bin/hostnamectl <<'X'
+	d := systemWide(t)
+	// A stand-in for systemd's hostnamectl, which needs a running systemd.
+	d.box.start(t, `mkdir -p /usr/local/bin; cat >/usr/local/bin/hostnamectl <<'X'
 #!/bin/sh
 case "$*" in
 "--transient status") cat /etc/transient;;
@@ -94,18 +95,17 @@ esac
 X
 chmod 755 /usr/local/bin/hostnamectl; echo one.example >/etc/hostname; echo one.example >/etc/transient
 printf 'hosts: files\n' >/etc/nsswitch.conf; printf '127.0.0.1 localhost\n127.0.1.1 %s.example.org %s\n' "$(hostname)" "$(hostname)" >/etc/hosts`)
-	d := systemWide(t)
 	d.env = append(d.env, "PATH=/usr/local/bin:/usr/bin:/bin")
 	d.test(t, "hostname", []diffCase{
-		{name: "as it is", args: value.DictOf("name", "one.example", "use", "systemd"), setup: fake},
-		{name: "changes", args: value.DictOf("name", "two", "use", "debian"), setup: fake},
-		{name: "static changes", args: value.DictOf("name", "one.example", "use", "systemd"), setup: all(fake, shell("echo x >/etc/hostname"))},
-		{name: "transient changes", args: value.DictOf("name", "one.example", "use", "systemd"), setup: all(fake, shell("echo x >/etc/transient"))},
-		{name: "cannot be", args: value.DictOf("name", "bad", "use", "systemd"), setup: fake},
-		{name: "too long", args: value.DictOf("name", strings.Repeat("a", 65), "use", "systemd"), setup: fake},
-		{name: "file", args: value.DictOf("name", "two", "use", "redhat"), setup: fake, handBack: true, once: true},
-		{name: "bad strategy", args: value.DictOf("name", "two", "use", "x"), setup: fake},
-		{name: "no name", args: value.DictOf(), setup: fake},
+		{name: "as it is", args: value.DictOf("name", "one.example", "use", "systemd")},
+		{name: "changes", args: value.DictOf("name", "two", "use", "debian")},
+		{name: "static changes", args: value.DictOf("name", "one.example", "use", "systemd"), setup: shell("echo x >/etc/hostname")},
+		{name: "transient changes", args: value.DictOf("name", "one.example", "use", "systemd"), setup: shell("echo x >/etc/transient")},
+		{name: "cannot be", args: value.DictOf("name", "bad", "use", "systemd")},
+		{name: "too long", args: value.DictOf("name", strings.Repeat("a", 65), "use", "systemd")},
+		{name: "file", args: value.DictOf("name", "two", "use", "redhat"), handBack: true, once: true},
+		{name: "bad strategy", args: value.DictOf("name", "two", "use", "x")},
+		{name: "no name", args: value.DictOf()},
 	})
 }
 
