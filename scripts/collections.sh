@@ -2,7 +2,7 @@
 # collections.sh REFERENCE DIR: extracts the collections that tests use from the community package into DIR, once.
 set -euo pipefail
 reference=$1 dir=$2 version=12.3.0
-collections="ansible/posix ansible/utils community/general"
+collections="ansible/posix ansible/utils community/general containers/podman"
 [ "$(cat "$dir/contents" 2>/dev/null)" != "$version $collections" ] || exit 0
 echo "collections: installing $collections of ansible $version in $dir"
 download=$(mktemp -d)
