@@ -11,14 +11,6 @@ import (
 	"time"
 )
 
-// skipUnlessReleaseTier skips tests that build other versions.
-func skipUnlessReleaseTier(t *testing.T) {
-	t.Helper()
-	if os.Getenv("VOLANT_TEST_RELEASE") != "1" {
-		t.Skip("runs in make test-release")
-	}
-}
-
 // built makes the named commands as another version of this tree: of a release,
 // and of a range of protocol versions, 0 being this tree's own.
 func built(t *testing.T, lab, release string, oldest, newest int, names ...string) string {
@@ -120,7 +112,7 @@ func (l *lab) with(dir string) *lab {
 // TestReleasedBuilds: this tree works with the agents, keys and caches of each released
 // commit and replaces its agents, and the released controller works with the new ones.
 func TestReleasedBuilds(t *testing.T) {
-	skipUnlessReleaseTier(t)
+	releaseTier(t)
 	for _, r := range releasedCommits {
 		t.Run(r.commit, func(t *testing.T) {
 			l := newLab(t, "process", "1")
@@ -164,7 +156,7 @@ func TestReleasedBuilds(t *testing.T) {
 // work together; where there is no common one, the agent is replaced unless it is
 // the newer one, which is left alone with a clear word.
 func TestProtocols(t *testing.T) {
-	skipUnlessReleaseTier(t)
+	releaseTier(t)
 	l := newLab(t, "process", "5")
 	ours := l.with(built(t, l.bin, "1.0.0", 0, 0, "volant", "volant-agent"))
 	next := l.with(built(t, l.bin, "2.0.0", 1, 2, "volant", "volant-agent"))
@@ -238,7 +230,7 @@ func TestProtocols(t *testing.T) {
 // TestManualUpgrade: where agent_upgrade is manual, an older agent serves until somebody
 // asks for another; groups may say otherwise.
 func TestManualUpgrade(t *testing.T) {
-	skipUnlessReleaseTier(t)
+	releaseTier(t)
 	l := newLab(t, "process", "2")
 	before := l.with(built(t, l.bin, "1.0.0", 0, 0, "volant"))
 	after := l.with(built(t, l.bin, "2.0.0", 0, 0, "volant"))
@@ -259,7 +251,7 @@ func TestManualUpgrade(t *testing.T) {
 // task for another run: the task runs once, its result arrives, and that run goes
 // on with the new agent.
 func TestUpgradeWhileRunning(t *testing.T) {
-	skipUnlessReleaseTier(t)
+	releaseTier(t)
 	l := newLab(t, "systemd", "1")
 	before := l.with(built(t, l.bin, "0.0.1", 0, 0, "volant", "volant-agent"))
 	after := l.with(built(t, l.bin, "0.0.2", 0, 0, "volant", "volant-agent"))
