@@ -51,7 +51,7 @@ wait_for_connection
 # Quick ones that every change is tried with; Python plugins, networks and root are not needed.
 FAST = '''
 any_errors_fatal args changed_when check_mode conditionals debug environment failed_when group_by hash
-hosts_field ignore_errors import_tasks include_import_tasks_nested include_vars-ad-hoc
+hosts_field ignore_errors import_tasks include_vars-ad-hoc
 include_when_parent_is_dynamic include_when_parent_is_static includes inventory-invalid-group
 inventory_constructed inventory_ini inventory_yaml limit_inventory lookup_dict lookup_file lookup_fileglob
 lookup_indexed_items lookup_inventory_hostnames lookup_items lookup_lines lookup_list lookup_nested
@@ -535,7 +535,8 @@ def main():
         if missing := [n for n in every if n not in latest]:
             parser.error('--doc requires a result for every target; run ' + ' '.join(missing))
         with open(options.doc, 'w', encoding='utf-8') as f:
-            f.write(results.page(core, {n: results.Result(*latest[n][:2]) for n in every}, [latest[n][2] for n in every]))
+            versions = [latest[n][2] for n in every if latest[n][0] != 'skipped']
+            f.write(results.page(core, {n: results.Result(*latest[n][:2]) for n in every}, versions))
     print('conformance: ' + results.summary(ran))
     return 1 if any(r.is_error for r in ran) else 0
 

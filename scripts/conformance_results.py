@@ -160,7 +160,8 @@ them. Each runs in a throw-away system, which requires root. `make test` runs th
 
 A target stops at its first failure, so the rest of a target in the tables below is not tested. Each row is an entry in
 `scripts/conformance_results.py` that describes one specific failure. Any other failure of that target counts as failed.
-The command exits with status 1 if a target fails, or if a listed target passes.
+The command exits with status 1 if a target fails, or if a listed target passes. `callback_default` and `wait_for` depend
+on timing and can fail on an overloaded machine.
 
 ```sh
 make conformance TARGETS="copy lookup_env"                      # some targets; logs are in .cache/conformance/logs
@@ -172,7 +173,7 @@ SECTIONS: Mapping[Outcome, str] = {"failed": "Failed", "differs": "Different on 
 
 
 def page(core: str, results: Mapping[str, Result], versions: Iterable[str]) -> str:
-    """Returns the page. versions has the version of Volant that produced each result."""
+    """Returns the page. versions has the version of Volant for each target that ran."""
     builds = " and ".join(f"`{version}` ({count} targets)" for version, count in Counter(versions).most_common())
     text = PAGE.format(
         total=len(results), core=core, summary=summary(results.values()), builds=f"The results are from Volant {builds}."
