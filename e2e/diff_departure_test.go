@@ -43,7 +43,7 @@ var departures = []struct {
 	},
 	{
 		regexp.MustCompile(`^users / commands / first / plain$`),
-		regexp.MustCompile(`^(/t0[12]/stdout(_lines/\d+)?: |/home/(plain|deploy)$|/REMOTE_TMP/TMP$|0002$|uid=1002\(plain\) |plain$|changed: \[target\] => \{"changed": true, |", "stdout_lines": )`),
+		regexp.MustCompile(`^(/t0[12]/stdout(_lines/\d+)?: |/home/(plain|deploy)$|/REMOTE_TMP$|0002$|uid=1002\(plain\) |plain$|changed: \[target\] => \{"changed": true, |", "stdout_lines": )`),
 		"where the login's home is closed to the user it becomes, a command starts in that user's own home",
 	},
 	{

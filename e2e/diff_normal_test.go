@@ -3,104 +3,45 @@ package e2e
 import (
 	"encoding/json"
 	"fmt"
+	"reflect"
 	"regexp"
 	"slices"
 	"strings"
+	"testing"
 )
 
 // volatileKeys are result keys whose value is a time, a number the kernel
 // chose or the like: only their type is compared.
 var volatileKeys = map[string]bool{
-	"start": true, "end": true, "delta": true, "mtime": true, "atime": true, "ctime": true, "birthtime": true, "inode": true, "dev": true,
-	"elapsed": true, "cache_update_time": true, "results_file": true, "ansible_job_id": true, "version_": true,
-	"last_modified": true, "date": true, "child_pid": true, "user_input": true,
+	"start": true, "end": true, "stop": true, "delta": true, "atime": true, "ctime": true, "birthtime": true, "inode": true, "dev": true,
+	"elapsed": true, "cache_update_time": true, "results_file": true, "ansible_job_id": true,
+	"last_modified": true, "date": true, "child_pid": true,
 	// facts
 	"ansible_date_time": true, "ansible_loadavg": true, "ansible_machine_id": true, "ansible_memfree_mb": true, "ansible_swapfree_mb": true,
 	"ansible_memory_mb": true, "ansible_uptime_seconds": true, "ansible_ssh_host_key_ed25519_public": true, "ansible_ssh_host_key_rsa_public": true,
 	"ansible_ssh_host_key_ecdsa_public": true, "macaddress": true, "block_available": true, "block_used": true, "inode_available": true,
 	"inode_used": true, "size_available": true, "SSH_CLIENT": true, "SSH_CONNECTION": true,
-	// what the login shell adds when it starts another
-	"SHLVL": true, "_": true,
 }
 
 // unitVolatile are properties of a unit that are new whenever it runs, or come
 // from the process that started the lab.
 var unitVolatile = regexp.MustCompile(`Timestamp|PID$|^(ControlGroupId|InvocationID|CPUUsageNSec|ControlGroup|IO\w+(Bytes|Operations)|IP\w+(Bytes|Packets)|EffectiveMemory\w+|Memory(Current|Peak|Available|Swap\w+|ZSwap\w*)|TasksCurrent|StateChange\w*|NextElapse\w*|CPUScheduling\w+|Nice|TimerSlackNSec)$`)
 
-// agentUnit are services that are there because an agent is.
-var agentUnit = regexp.MustCompile(`^(volant-agent|user@\d+|user-runtime-dir@\d+)\.service$`)
+// agentUnits are services that are there because an agent is.
+const agentUnits = `(?:volant-agent|user@\d+|user-runtime-dir@\d+)\.service`
+
+var agentUnit = regexp.MustCompile(`^` + agentUnits + `$`)
 
 // unordered are lists that the reference makes of a set.
 var unordered = map[string]bool{
 	"ansible_interfaces": true, "ansible_mounts": true, "ansible_virtualization_tech_guest": true, "ansible_virtualization_tech_host": true,
 }
 
-// volatileText replaces what differs between any two runs.
-var volatileText = []struct {
-	re *regexp.Regexp
-	to string
-}{
-	// The reference's raw has a terminal, ours has none.
-	{regexp.MustCompile(`(?:\r|\\r)+(?:\n|\\n)`), "\n"},
-	{regexp.MustCompile(`\\n`), "\n"},
-	{regexp.MustCompile(`"stderr": "Shared connection to [\d.]+ closed\.\s*", "stderr_lines": \["Shared connection to [\d.]+ closed\."\]`), `"stderr": "", "stderr_lines": []`},
-	{regexp.MustCompile(`Shared connection to [\d.]+ closed\.\n?("|\z)`), "$1"},
-	{regexp.MustCompile(`Shared connection to [\d.]+ closed\.`), ""},
-	{regexp.MustCompile(`(?:\x1b|\\u001b)\[[\d;:]*m`), ""},
-	{regexp.MustCompile(`(?s)(Reboot command failed\. Error was: ')(?:, )?([^"]*?)\s*(?:, )?'`), "$1$2'"},
-	{regexp.MustCompile(`(?m)^ASYNC POLL on .*\n`), ""},
-	{regexp.MustCompile(`muxclient: master hello exchange failed\s*`), ""},
-	{regexp.MustCompile(`\baa[a-z0-9_]{8}\.bb`), "aaRANDOM.bb"},
-	{regexp.MustCompile(`/ansible\.[a-z0-9_]{8}`), "/ansible.RANDOM"},
-	{regexp.MustCompile(`Fetched ([\d.]+ [kMG]?B) in \d+s \([\d.,]+ [kMG]?B/s\)`), "Fetched $1"},
-	{regexp.MustCompile(`Paused for [\d.]+ seconds`), "Paused for N seconds"},
-	{regexp.MustCompile(`BECOME-SUCCESS-[^"]*`), "BECOME"},
-	{regexp.MustCompile(`10\.77\.\d+\.(\d+)`), "10.77.0.$1"},
-	{regexp.MustCompile(`/[^ "'\\]*/work-(?:ref|vol)\b`), "/WORK"},
-	{regexp.MustCompile(`(?:/[^ "'\\:;,]*)?/ansible-tmp-\d+\.\d+-\d+-\d+`), "/REMOTE_TMP"},
-	{regexp.MustCompile(`/[^ "'\\:;,]*/ansible-local-[^/ "'\\]*/tmp[a-z0-9_]{8}`), "/LOCAL_TMP"},
-	{regexp.MustCompile(`/[^ "'\\:;,]*/ansible-local-[^/ "'\\]*/\.[a-z0-9_]{8}\b`), "/LOCAL_TMP"},
-	{regexp.MustCompile(`^\.[a-z0-9_]{8}$|"\.[a-z0-9_]{8}"`), ".RANDOM"},
-	{regexp.MustCompile(`"stdout": "\n`), `"stdout": "`},
-	{regexp.MustCompile(`"stdout_lines": \[""(?:, )?`), `"stdout_lines": [`},
-	{regexp.MustCompile(`/REMOTE_TMP/(?:tmp[a-z0-9_]{8})`), "/REMOTE_TMP/TMP"},
-	{regexp.MustCompile(`\.\d+\.(20\d\d-\d\d-\d\d@\d\d:\d\d:\d\d~)`), ".PID.STAMP~"},
-	{regexp.MustCompile(`\bj\d{10,14}\.\d+\b`), "JOBID"},
-	{regexp.MustCompile(`\b20\d\d-\d\d-\d\d[ T@]\d\d:\d\d:\d\d(?:\.\d+)?`), "STAMP"},
-	{regexp.MustCompile(`/[^ "]*ansible-moduletmp-[\d.]+-[a-z0-9_]{8}(?:/tmp[a-z0-9_]{8})?`), "/REMOTE_TMP/TMP"},
-	{regexp.MustCompile(`/[^ "]*\*{8}[^ "]*`), "/MASKED"},
-	{regexp.MustCompile(`(?m)(?:^\[WARNING\]: )?Module remote_tmp \S+ did not exist and was created[^"\n]*\n?`), ""},
-	{regexp.MustCompile(`(?m)^\[WARNING\]: Unable to use '\S+' as temporary directory[^\n]*\n\n.*\n\n<<< caused by >>>\n\n.*\n\n`), ""},
-	{regexp.MustCompile(`^Unable to use '\S+' as temporary directory.*$`), ""},
-	{regexp.MustCompile(`(?:, )?"[0-9a-f]{64}  [^"\s]*\.git/(?:index|logs)[^"\s]*"`), ""},
-	{regexp.MustCompile(`[0-9a-f]{64}  [^"\s]*\.git/(?:index|logs)[^"\s]*\n?`), ""},
-	{regexp.MustCompile(`={15}\d{19}==`), "BOUNDARY"},
-	{regexp.MustCompile(`[A-Z][a-z]{2}, \d\d [A-Z][a-z]{2} 20\d\d \d\d:\d\d:\d\d GMT`), "DATE"},
-	{regexp.MustCompile(`\bpid=\d+`), "pid=N"},
-	{regexp.MustCompile(`(start|stop)_time=\[[^]]*\]`), "${1}_time=[]"},
-	{regexp.MustCompile(`(?m)"status": \{"A.*$`), `"status": UNIT`},
-	// Password salts, and who is logged in.
-	{regexp.MustCompile(`\$y\$j9T\$[./A-Za-z0-9$]+`), "HASH"},
-	{regexp.MustCompile(`(?:"(?:volant-agent|user@\d+|user-runtime-dir@\d+)\.service": \{[^}]*\}(?:, )?)`), ""},
-	// A Python set's order.
-	{regexp.MustCompile(`(Valid booleans include:) .*?('(?:\n|$|"|\\n)|\d(?:\n|$|"|\\n))`), "$1 SET"},
-	{regexp.MustCompile(`(?s)(extract the file is installed\.)\n.*?(Origin:|\.\.\.ignoring|\z)`), "$1\n$2"},
-	{regexp.MustCompile(`\b\d:\d\d:\d\d\.\d{6}\b`), "DELTA"},
-	{regexp.MustCompile(`\b1[789]\d{8}(?:\.\d+)?\b`), "EPOCH"},
-	{regexp.MustCompile(`"((?:a|c|m|birth)time|elapsed|inode|dev|child_pid)": [\d.]+`), `"$1": N`},
-}
-
-func normalText(s string) string {
-	for _, v := range volatileText {
-		s = v.re.ReplaceAllString(s, v.to)
-	}
-	return s
-}
-
 // normal returns a decoded JSON value without what is volatile.
 func normal(v any) any {
 	switch v := v.(type) {
 	case map[string]any:
+		withoutTerminal(v)
 		out := map[string]any{}
 		unit := v["ActiveState"] != nil && v["LoadState"] != nil // of systemctl show
 		for k, e := range v {
@@ -113,15 +54,10 @@ func normal(v any) any {
 				out[k] = strings.Join(words, " ")
 				continue
 			}
-			if text, ok := e.(string); ok && k == "stdout" { // sudo ends its prompt with a newline
-				e = strings.TrimPrefix(strings.TrimPrefix(text, "\r"), "\n")
-			}
-			if volatileKeys[k] || k == "version" && v["attr_flags"] != nil { // of an inode
+			mtime, _ := e.(float64)
+			if volatileKeys[k] || k == "mtime" && mtime >= firstRunTime || k == "version" && v["attr_flags"] != nil { // of an inode
 				out[k] = fmt.Sprintf("<%T>", e)
 				continue
-			}
-			if list, ok := e.([]any); ok && k == "stdout_lines" && len(list) > 0 && list[0] == "" { // the same newline
-				e = list[1:]
 			}
 			if agentUnit.MatchString(k) { // the agent is a service too
 				continue
@@ -135,6 +71,7 @@ func normal(v any) any {
 		if list, ok := out["warnings"].([]any); ok && len(list) == 0 {
 			delete(out, "warnings")
 		}
+		// A login shell sets these when it starts another program.
 		delete(out, "SHLVL")
 		delete(out, "_")
 		return out
@@ -205,7 +142,7 @@ func diffValues(lines *[]string, at string, a, b any) {
 		}
 		return
 	}
-	if show(a) != show(b) {
+	if !reflect.DeepEqual(a, b) {
 		if x, ok := a.(string); ok {
 			if y, ok := b.(string); ok && strings.Contains(x, "\n") {
 				*lines = append(*lines, at+": lines:\n"+diffText(x, y))
@@ -259,4 +196,26 @@ func diffText(a, b string) string {
 		}
 	}
 	return out.String()
+}
+
+func TestResultsDifferAfterNormalization(t *testing.T) {
+	long := strings.Repeat("x", 1000)
+	for name, pair := range map[string][2]string{
+		"the end of a long text":       {`{"msg": "` + long + `a"}`, `{"msg": "` + long + `b"}`},
+		"line ends without a terminal": {`{"stdout": "a\r\n", "stderr": ""}`, `{"stdout": "a\n", "stderr": ""}`},
+		"a leading empty line":         {`{"stdout": "\na", "stderr": ""}`, `{"stdout": "a", "stderr": ""}`},
+		"an escaped newline":           {`{"msg": "a\\nb"}`, `{"msg": "a\nb"}`},
+		"a time that a snippet set":    {`{"mtime": 1704153600}`, `{"mtime": 1798232618}`},
+	} {
+		var values [2]any
+		for i, text := range pair {
+			if err := json.Unmarshal([]byte(text), &values[i]); err != nil {
+				t.Fatal(err)
+			}
+		}
+		var lines []string
+		if diffValues(&lines, "", normal(values[0]), normal(values[1])); len(lines) == 0 {
+			t.Errorf("%s: got no difference, want one", name)
+		}
+	}
 }
