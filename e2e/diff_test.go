@@ -236,7 +236,7 @@ func compareDiff(t *testing.T, files []*diffFile, ref, ours *diffSide) {
 				if ra == nil || rb == nil {
 					lines = append(lines, "no results dumped by: "+strings.Join(slices.Concat(missing(ra, "reference"), missing(rb, "volant")), ", "))
 				}
-				texts := [2]string{normalText(a[name].text), normalText(b[name].text)}
+				texts := [2]string{normalPrinted(a[name].text), normalPrinted(b[name].text)}
 				if len(lines) > 0 { // what results show is said already
 					for i := range texts {
 						texts[i] = resultText.ReplaceAllString(texts[i], " => RESULT")
