@@ -49,10 +49,10 @@ const (
 // printedRewrites apply to printed output only, before textRewrites.
 var printedRewrites = []rewrite{
 	{
-		why:   "ansible-core runs raw and script in a terminal, which adds carriage returns, colors, ssh's farewell and a newline after sudo's prompt",
+		why:   "ansible-core runs raw and script in a terminal, which adds carriage returns, colors and ssh's farewell",
 		apply: within(`(?m)^.*"(?:module_)?stderr": "`+sshClosed+`.*$`, withoutPrintedTerminal),
 		same: [2]string{
-			`{"stderr": "Shared connection to 10.77.1.11 closed.\r\n", "stderr_lines": ["Shared connection to 10.77.1.11 closed."], "stdout": "\r\n\u001b[1ma\r\n", "stdout_lines": ["", "\u001b[1ma"]}`,
+			`{"stderr": "Shared connection to 10.77.1.11 closed.\r\n", "stderr_lines": ["Shared connection to 10.77.1.11 closed."], "stdout": "\u001b[1ma\r\n", "stdout_lines": ["\u001b[1ma"]}`,
 			`{"stderr": "", "stderr_lines": [], "stdout": "a\n", "stdout_lines": ["a"]}`,
 		},
 		apart: [2]string{`{"stderr": "", "stdout": "a\r\n"}`, `{"stderr": "", "stdout": "a\n"}`},
@@ -111,6 +111,15 @@ var printedRewrites = []rewrite{
 		same:  [2]string{"[WARNING]: Unable to use '/t' as temporary directory, falling back to x\n\nUnable to use '/t'\n\n<<< caused by >>>\n\n[Errno 13] y\n\n", ""},
 		apart: [2]string{"[WARNING]: Unable to use '/t' as a cache\n", ""},
 	},
+}
+
+// passwordRewrite applies to everything that a snippet named "with password" prints, including the
+// dump of its results, in which quotes and backslashes are escaped once more.
+var passwordRewrite = rewrite{
+	why:   "in ansible-core's terminal, the newline that ends sudo's password prompt becomes part of stdout",
+	apply: replacing(`("stdout\\?": \\?")\\+r\\+n|("stdout_lines": \[)""(?:, )?`, "$1$2"),
+	same:  [2]string{`"stdout": "\r\na", "stdout_lines": ["", "a"] \"stdout\": \"\\r\\n\"`, `"stdout": "a", "stdout_lines": ["a"] \"stdout\": \"\"`},
+	apart: [2]string{`"stdout": "\na"`, `"stdout": "a"`},
 }
 
 // textRewrites apply to printed output and to each string of a registered result.
@@ -273,8 +282,7 @@ var (
 	withoutSSHClosed       = replacing(sshClosed+`(?:\r\n|\\r\\n)?`, "")
 	withoutColors          = replacing(`(?:\x1b|\\u001b)\[[\d;:]*m`, "")
 	withoutCarriageReturns = replacing(`(?:\r|\\r)+\n`, "\n")
-	printedTerminal        = strings.NewReplacer(`"stderr_lines": [""]`, `"stderr_lines": []`, `stdout": "\r\n`, `stdout": "`,
-		`"stdout_lines": ["", `, `"stdout_lines": [`, `"stdout_lines": [""]`, `"stdout_lines": []`, `\r\n`, `\n`)
+	printedTerminal        = strings.NewReplacer(`"stderr_lines": [""]`, `"stderr_lines": []`, `\r\n`, `\n`)
 )
 
 // withoutPrintedTerminal is withoutTerminal for a result that was printed on one line.
@@ -290,7 +298,7 @@ func withoutTerminal(result map[string]any) {
 			continue
 		}
 		stdout, _ := result[prefix+"stdout"].(string)
-		stdout = strings.ReplaceAll(strings.TrimPrefix(withoutColors(stdout), "\r\n"), "\r\n", "\n")
+		stdout = strings.ReplaceAll(withoutColors(stdout), "\r\n", "\n")
 		for key, text := range map[string]string{prefix + "stdout": stdout, prefix + "stderr": withoutSSHClosed(stderr)} {
 			result[key] = text
 			if _, ok := result[key+"_lines"]; ok {
@@ -316,14 +324,14 @@ func normalText(s string) string { return rewritten(s, textRewrites) }
 func normalPrinted(s string) string { return normalText(rewritten(s, printedRewrites)) }
 
 func TestRewrites(t *testing.T) {
-	for i, r := range slices.Concat(printedRewrites, textRewrites) {
+	for i, r := range slices.Concat(printedRewrites, textRewrites, []rewrite{passwordRewrite}) {
 		if r.why == "" || r.same[0] == r.same[1] {
 			t.Errorf("rewrite %d: want a reason and an example of two different texts", i)
 		}
 		if a, b := r.apply(r.same[0]), r.apply(r.same[1]); a != b {
 			t.Errorf("%s: got %q and %q, want them equal", r.why, a, b)
 		}
-		if a := normalPrinted(r.apart[0]); a == normalPrinted(r.apart[1]) {
+		if a := normalPrinted(r.apply(r.apart[0])); a == normalPrinted(r.apply(r.apart[1])) {
 			t.Errorf("%s: %q and %q both became %q, want them to stay different", r.why, r.apart[0], r.apart[1], a)
 		}
 	}

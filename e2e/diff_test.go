@@ -206,6 +206,9 @@ func sections(out string) map[string]section {
 			end = at[i+1][0]
 		}
 		name, text := out[m[2]:m[3]], out[m[1]:end]
+		if strings.Contains(name, " / with password / ") {
+			text = passwordRewrite.apply(text)
+		}
 		var sec section
 		if d := dumpTask.FindStringSubmatchIndex(text); d != nil {
 			var inner string
