@@ -158,7 +158,9 @@ func (d *download) request(w *web) (*http.Response, error) {
 		extra.Set("If-Modified-Since", d.since.Format(http.TimeFormat))
 	}
 	return w.do(d.ctx, method, extra, func(next *http.Request, via []*http.Request) error {
-		next.Method = http.MethodGet // also of a HEAD, as Python has it
+		if next.Method == http.MethodHead { // Python follows with HEAD since 3.13, and with GET before
+			return errors.New("redirect in check mode")
+		}
 		if len(via) >= 10 {
 			return errors.New("too many redirects")
 		}

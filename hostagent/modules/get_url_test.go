@@ -47,7 +47,7 @@ func TestGetURLIsThePythonModule(t *testing.T) {
 		{name: "new", args: arg("/f.txt")},
 		{name: "new with mode", args: arg("/f.txt", "mode", "0600", "owner", "nobody")},
 		{name: "into directory", args: arg("/f.txt", "dest", "@D")},
-		{name: "into directory, moved", args: arg("/moved", "dest", "@D/")},
+		{name: "into directory, moved", args: arg("/moved", "dest", "@D/"), handBackCheck: true},
 		{name: "named by the server", args: arg("/named", "dest", "@D"), handBack: true},
 		{name: "newer there", args: arg("/f.txt"), setup: other},
 		{name: "older there", args: arg("/f.txt"), setup: old},
