@@ -51,7 +51,8 @@ func TestExecutionEnvironment(t *testing.T) {
 	env := slices.DeleteFunc(os.Environ(), func(v string) bool {
 		return strings.HasPrefix(v, "VOLANT_") || strings.HasPrefix(v, "ANSIBLE_") || strings.HasPrefix(v, "XDG_")
 	})
-	env = append(env, "HOME="+dir, "PATH="+filepath.Join(dir, "names")+":"+filepath.Join(venv, "bin")+":"+os.Getenv("PATH"))
+	// The recorded events have colors, which ansible-core shows only on a terminal of a known type.
+	env = append(env, "TERM=xterm", "HOME="+dir, "PATH="+filepath.Join(dir, "names")+":"+filepath.Join(venv, "bin")+":"+os.Getenv("PATH"))
 	cmd := exec.CommandContext(t.Context(), "bash", "-ec", `set -o pipefail; runner="python3 -m ansible_runner"
 $runner transmit job -p site.yml | $runner worker --private-data-dir there | $runner process job`)
 	cmd.Dir, cmd.Env, cmd.WaitDelay = dir, env, 5*time.Second

@@ -41,6 +41,22 @@ func addUser(t *testing.T, name string) (home string) {
 	return home
 }
 
+// shareProgram points VOLANT_BIN to a copy of volant that other users can run, wherever the
+// checkout is.
+func shareProgram(t *testing.T) {
+	t.Helper()
+	dir := t.TempDir()
+	for _, d := range []string{filepath.Dir(dir), dir} {
+		if err := os.Chmod(d, 0o711); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if out, err := exec.Command("install", filepath.Join(os.Getenv("VOLANT_BIN"), "volant"), dir).CombinedOutput(); err != nil {
+		t.Fatalf("copying volant: %v\n%s", err, out)
+	}
+	t.Setenv("VOLANT_BIN", dir)
+}
+
 // TestApart: a job of one project tries to read what belongs to the server and to another
 // project, whose job runs meanwhile. Its own secrets work, and so does all that the server does
 // with its runs.
@@ -49,6 +65,7 @@ func TestApart(t *testing.T) {
 		return
 	}
 	f := bareFixture(t)
+	shareProgram(t)
 	names := map[string]string{"infra": fmt.Sprintf("volant-a%d", os.Getpid()), "shop": fmt.Sprintf("volant-b%d", os.Getpid())}
 	homes, projects := map[string]string{}, map[string]string{}
 	for project, name := range names {

@@ -7,7 +7,7 @@ import (
 
 // TestZone: the values are those of Python's time module on the same day.
 func TestZone(t *testing.T) {
-	day := time.Date(2026, 12, 24, 10, 0, 0, 0, time.UTC)
+	day := time.Date(2024, 12, 24, 10, 0, 0, 0, time.UTC) // in the past: tzdata revises future rules
 	for _, c := range []struct{ tz, standard, summer, now string }{
 		{"Europe/Dublin", "GMT", "IST", "GMT +0000"},
 		{"Australia/Sydney", "AEST", "AEDT", "AEDT +1100"},
