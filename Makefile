@@ -71,8 +71,8 @@ diff: build reference ## results, output and hosts beside ansible-core's on two 
 cores: build reference ## every way a Python module runs, with ansible-core 2.17 to 2.21 and every Python 3.7+ of this machine
 	@scripts/cores.sh
 
-modules: test-needs ## every case of the native modules beside the Python ones (root: users, tables and lists change in a sandbox; 20 minutes)
-	@scripts/modules.sh $(REFERENCE) $(CACHE)/collections
+modules: system-needs ## the native modules beside the Python ones: every case, and more random ones than make test (root)
+	@scripts/isolate.sh scripts/modules.sh $(REFERENCE) $(CACHE)/collections
 
 .PHONY: plugins
 plugins: build reference ## plugins of the community package, ARA, Molecule and mocks of Windows and switches, beside ansible-core

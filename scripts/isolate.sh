@@ -10,6 +10,9 @@ if [ "${1-}" = --mount ]; then # the second stage, in a new mount namespace
     mount --rbind "$dir" "$dir"
     mount -o remount,bind,ro "$dir"
   done
+  for dir in /etc/ansible /var/lib/volant /var/lib/volant-agent; do # what this machine's own Ansible and Volant use
+    [ ! -d $dir ] || mount -t tmpfs -o ro,mode=755 hidden $dir
+  done
   for dir in "$PWD" "$GOCACHE" "$GOMODCACHE" "${TMPDIR:-/tmp}"; do # may be below one of those
     if [ ! -w "$dir" ]; then
       mount --rbind "$dir" "$dir"

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"maps"
@@ -54,8 +55,10 @@ func (s skipList) check(results []result) error {
 	var problems []error
 	tests := outcomes(results)
 	for _, name := range slices.Sorted(maps.Keys(tests)) {
-		if kind := s[name]; tests[name].Action == "skip" && (kind == "" || kind == "system") {
-			problems = append(problems, fmt.Errorf("unexpected skip of %s: %s", name, tests[name].Reason))
+		r := tests[name]
+		parent, _, _ := strings.Cut(r.Test, "/")
+		if kind := cmp.Or(s[name], s[r.Package+" "+parent]); r.Action == "skip" && (kind == "" || kind == "system") {
+			problems = append(problems, fmt.Errorf("unexpected skip of %s: %s", name, r.Reason))
 		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(s)) {

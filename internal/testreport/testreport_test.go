@@ -86,6 +86,7 @@ func TestReportOfRealRunsNamesSkipsAndFailures(t *testing.T) {
 		{[]string{"check", system, plain}, false, "unexpected skip of sample TestHosts/systemd: needs systemd hosts"},
 		{[]string{"check", list(""), plain}, false, "unexpected skip of sample TestHosts/systemd"},
 		{[]string{"check", list("release sample TestHosts/systemd"), plain}, true, "1 skipped"},
+		{[]string{"check", list("target sample TestHosts"), plain}, true, "1 skipped"},
 		{[]string{"check", list("release sample TestRemoved"), plain, hosts}, false, "there is no such test"},
 		{[]string{"check", list("\nlater sample TestHosts"), plain}, false, "skips.txt:2: expected"},
 		{[]string{"select", system, "release"}, false, "no test is listed"},
