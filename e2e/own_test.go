@@ -59,7 +59,7 @@ func TestOwnWord(t *testing.T) {
   gather_facts: true
   tasks:
   - {copy: {content: home, dest: "{{ ansible_env.HOME }}/own"}}
-  - {copy: {src: "{{ ansible_facts.env.HOME }}/own", dest: "{{ ansible_user_dir }}/own2"}, when: ansible_facts.env.HOME == ansible_env.HOME}
+  - {copy: {src: "{{ ansible_facts.env.HOME }}/own", dest: "{{ playbook_dir }}/own{{ ansible_user_dir | hash }}"}, when: ansible_facts.env.HOME == ansible_env.HOME}
   - {command: "echo {{ ansible_env.HOME }}/own", register: echoed}
   - {copy: {src: "{{ echoed.stdout }}", dest: "{{ playbook_dir }}/own2"}}
   - {add_host: {name: evil0, home: "{{ ansible_env.HOME }}"}}

@@ -21,7 +21,7 @@ const held = "until [ -e /tmp/release ]; do sleep 0.1; done; rm /tmp/release"
 
 func (l *lab) release() {
 	l.t.Helper()
-	out, code := l.exec("h1", "install -o deploy /dev/null /tmp/release")
+	out, code := l.exec("h1", "install -o deploy /dev/null /tmp/release.new && mv /tmp/release.new /tmp/release")
 	l.want(out, code, 0)
 }
 

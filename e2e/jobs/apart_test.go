@@ -41,7 +41,7 @@ func addUser(t *testing.T, name string) (home string) {
 	return home
 }
 
-// shareProgram points VOLANT_BIN to a copy of volant that other users can run, wherever the
+// shareProgram points VOLANT_BIN to a copy of the programs that other users can run, wherever the
 // checkout is.
 func shareProgram(t *testing.T) {
 	t.Helper()
@@ -51,8 +51,8 @@ func shareProgram(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if out, err := exec.Command("install", filepath.Join(os.Getenv("VOLANT_BIN"), "volant"), dir).CombinedOutput(); err != nil {
-		t.Fatalf("copying volant: %v\n%s", err, out)
+	if out, err := exec.Command("cp", "-a", os.Getenv("VOLANT_BIN")+"/.", dir).CombinedOutput(); err != nil {
+		t.Fatalf("copying the programs: %v\n%s", err, out)
 	}
 	t.Setenv("VOLANT_BIN", dir)
 }
