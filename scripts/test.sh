@@ -36,7 +36,7 @@ listed() {
 
 suite() {
   case $1 in
-  default) go_test default ./... ;;
+  default) go_test default ./hostagent/modules ./e2e ./e2e/jobs ./... ;; # the longest first
   conformance) scripts/conformance.sh "" --fast ;;
   hosts) VOLANT_SYSTEMD_LAB=1 listed hosts system -parallel 4 ;;
   postgres)

@@ -26,8 +26,8 @@ func readSkips(path string) (skipList, error) {
 		if len(f) == 0 {
 			continue
 		}
-		if len(f) != 3 || !slices.Contains([]string{"system", "release", "target", "machine"}, f[0]) {
-			return nil, fmt.Errorf("%s:%d: expected system, release, target or machine, then a package and a test", path, i+1)
+		if len(f) != 3 || !slices.Contains([]string{"system", "release", "target", "other"}, f[0]) {
+			return nil, fmt.Errorf("%s:%d: expected system, release, target or other, then a package and a test", path, i+1)
 		}
 		skips[f[1]+" "+f[2]] = f[0]
 	}

@@ -1,0 +1,31 @@
+package volant
+
+import (
+	"os"
+	"os/exec"
+	"strings"
+	"testing"
+)
+
+// A test waits for a condition, with internal/testwait or testing/synctest. Where elapsed time
+// is the input, a comment on the line of the sleep or above it says so.
+func TestEverySleepInATestHasAReason(t *testing.T) {
+	const call = "time.Sleep" + "(" // in two parts, so that this line is no match
+	files, err := exec.Command("git", "grep", "-lF", "--untracked", call, "--", "*_test.go").Output()
+	if err != nil {
+		t.Fatal(err)
+	}
+	for file := range strings.FieldsSeq(string(files)) {
+		source, err := os.ReadFile(file)
+		if err != nil {
+			t.Fatal(err)
+		}
+		lines := strings.Split(string(source), "\n")
+		for i, line := range lines {
+			_, after, found := strings.Cut(line, call)
+			if found && !strings.Contains(after, "// ") && !strings.HasPrefix(strings.TrimSpace(lines[i-1]), "//") {
+				t.Errorf("%s:%d: expected a wait for a condition, or a comment that says why time must pass", file, i+1)
+			}
+		}
+	}
+}
