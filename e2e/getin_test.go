@@ -184,7 +184,7 @@ func TestInterruptedUploadLeavesNothing(t *testing.T) {
 		l.eventually("h1", "find /home/deploy/.local/share/volant-agent /var/tmp /tmp /dev/shm -name '*volant*' -o -name '.new*' 2>/dev/null; pgrep -l volant", "", 20*time.Second)
 	}
 	is, _ := l.exec("h1", tree)
-	for _, line := range strings.Split(is, "\n") {
+	for line := range strings.SplitSeq(is, "\n") {
 		if !strings.Contains(was, line) && !strings.Contains(line, "/home/deploy/.local") && !strings.Contains(line, "/home/deploy/.cache") {
 			t.Errorf("new: %s", line)
 		}

@@ -29,7 +29,7 @@ func TestHashes(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		defer r.Close()
+		defer func() { _ = r.Close() }()
 		b, err := io.ReadAll(r)
 		if err != nil || string(b) != want || f.Hash != stage.HashBytes(b) || f.Size != int64(len(b)) || len(sum) != 40 {
 			t.Fatalf("%q %v: %+v %s", b, err, f, sum)
