@@ -38,7 +38,7 @@ build: needs ## static bin/volant (agents inside), bin/volant-agent, bin/volant-
 native: needs ## as build, with only the agent for this machine's architecture and without volant-corpus
 	$(call programs,$(shell $(GO) env GOARCH))
 
-demo: native ## several hosts, a playbook through SSH bootstrap and QUIC, twice; recap and metrics; cleans up
+demo: native ## several hosts, a playbook through SSH bootstrap and QUIC, twice; recap and metrics; removes the hosts
 	@scripts/demo.sh
 
 test: native test-needs ## unit and end-to-end tests, in under 10 minutes; passes without root
