@@ -2,6 +2,7 @@
 # and says what is missing where it cannot.
 SHELL := /bin/bash
 GO ?= go
+$(if $(word 2,$(CURDIR)),$(error the path of the checkout must not contain a space))
 ifndef VERSION
 VERSION := $(shell scripts/version.sh)
 endif
@@ -47,7 +48,7 @@ test: native test-needs ## unit and end-to-end tests, in under 10 minutes; passe
 test-system: system-needs native ## real OpenSSH, sudo, systemd hosts and Prometheus, the server on PostgreSQL, the race detector (root)
 	@scripts/isolate.sh scripts/test.sh hosts postgres race
 
-test-release: system-needs ## everything, for hours; continues where it stopped and ends with a table (root; STEPS="diff cores" for some)
+test-release: system-needs lint-tools ## everything, for hours; continues where it stopped and ends with a table (root; STEPS="diff cores" for some)
 	@scripts/test-release.sh $(STEPS)
 
 test-slow: system-needs build ## the Go tests that are too slow for CI, such as those that build the released commits (root)

@@ -25,7 +25,7 @@ done
 failed=()
 check() { "${@:2}" || failed+=("$1"); }
 files() { git ls-files -z --cached --others --exclude-standard "$@"; }
-formatted() { ! files '*.go' | xargs -0 gofmt -l | sed 's/$/: not formatted with gofmt/' | grep .; }
+formatted() { files '*.go' | xargs -0 gofmt -l | awk '{ print $0 ": not formatted with gofmt" } END { exit NR > 0 }'; }
 shell() { files '*.sh' .ci/run ':!*/testdata/*' | xargs -0 shellcheck --severity=warning; }
 # new_python COMMAND...: runs it on the added Python files that $except does not match. A renamed file is not new.
 new_python() {

@@ -12,7 +12,11 @@ for name; do
 done
 [ "$(id -u)" = 0 ] || { echo "test-release: needs root for systemd hosts" >&2; exit 2; }
 
-tree=$({ git rev-parse HEAD; git diff HEAD; git ls-files -z --others --exclude-standard | xargs -0 -r sha256sum; } | sha256sum | cut -c 1-12)
+# These would narrow a step, whose result would then stand for the whole.
+unset MAKEFLAGS MFLAGS STEPS PKG TARGETS CORPUS RUNS VERSIONS PYTHONS VOLANT_DIFF_ONLY VOLANT_TEST_FUZZ
+
+digest() { { git rev-parse HEAD; git diff HEAD; git ls-files -z --others --exclude-standard | xargs -0 -r sha256sum; } | sha256sum | cut -c 1-12; }
+tree=$(digest)
 state=.cache/release/$tree
 mkdir -p "$state"
 result() { cat "$state/$1.result" 2>/dev/null || echo "not-run -"; }
@@ -35,6 +39,7 @@ for step in "${steps[@]}"; do
   start=$SECONDS verdict=passed
   # shellcheck disable=SC2086 # a target and its arguments
   scripts/isolate.sh make --no-print-directory $step >"$state/$name.log" 2>&1 </dev/null || { verdict=failed; failed=1; }
+  [ "$(digest)" = "$tree" ] || { echo "test-release: the tree changed during the step $name" >&2; exit 1; }
   echo "$verdict $((SECONDS - start))" >"$state/$name.result"
 done
 exit $failed

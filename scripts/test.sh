@@ -28,10 +28,12 @@ go_test() {
     "$results/testreport" follow "$results/$suite.json"
 }
 
-# listed SUITE KIND FLAG...: runs the tests that scripts/skips.txt lists under KIND.
+# listed SUITE KIND FLAG...: runs the tests that scripts/skips.txt lists under KIND. None of them may skip.
 listed() {
   local selected
-  read -ra selected < <("$results/testreport" select scripts/skips.txt "$2") && [ ${#selected[@]} -gt 0 ] && go_test "$1" "${@:3}" "${selected[@]}"
+  read -ra selected < <("$results/testreport" select scripts/skips.txt "$2")
+  [ ${#selected[@]} -gt 0 ] && go_test "$1" "${@:3}" "${selected[@]}" || return
+  ! grep -q '"Action":"skip"' "$results/$1.json" || { echo "expected no skip in the suite $1" >&2 && return 1; }
 }
 
 suite() {
@@ -60,7 +62,7 @@ for name; do
   echo "== $name took $((SECONDS - start)) s"
   [ ! -f "$results/$name.json" ] || files+=("$results/$name.json")
 done
-[ ${#files[@]} = 0 ] || $results/testreport summary "${files[@]}" || true # failures are in $failed
+[ ${#files[@]} = 0 ] || $results/testreport summary "${files[@]}" || failed+=(summary)
 if [ ${#failed[@]} -gt 0 ]; then
   echo "failed suites: ${failed[*]}" >&2
   exit 1

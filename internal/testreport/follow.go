@@ -53,6 +53,9 @@ func follow(in io.Reader, out io.Writer) ([]result, error) {
 			if e.Action == "skip" {
 				e.Reason = skipReason(output)
 			}
+			if e.Test == "" && e.Action == "pass" && exitedEarly(output) {
+				e.Action, output = "fail", []string{"FAIL\t" + e.Package + ": exited before its tests finished\n"}
+			}
 			if e.Action == "fail" {
 				fmt.Fprint(out, strings.Join(output, ""))
 			}
@@ -62,6 +65,12 @@ func follow(in io.Reader, out io.Writer) ([]result, error) {
 			results = append(results, e.result)
 		}
 	}
+}
+
+// exitedEarly reports whether go test accepted a test program that never printed its verdict.
+func exitedEarly(output []string) bool {
+	accepted := slices.ContainsFunc(output, func(line string) bool { return strings.HasPrefix(line, "ok  \t") })
+	return accepted && !slices.ContainsFunc(output, func(line string) bool { return strings.HasSuffix(line, "PASS\n") })
 }
 
 // endPackage prints the package's line. After a timeout or a crash, the cause is in the output

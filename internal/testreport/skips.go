@@ -54,11 +54,13 @@ func (s skipList) arguments(kind string) ([]string, error) {
 func (s skipList) check(results []result) error {
 	var problems []error
 	tests := outcomes(results)
-	for _, name := range slices.Sorted(maps.Keys(tests)) {
-		r := tests[name]
+	for _, r := range results {
+		if r.Action != "skip" || r.Test == "" {
+			continue
+		}
 		parent, _, _ := strings.Cut(r.Test, "/")
-		if kind := cmp.Or(s[name], s[r.Package+" "+parent]); r.Action == "skip" && (kind == "" || kind == "system") {
-			problems = append(problems, fmt.Errorf("unexpected skip of %s: %s", name, r.Reason))
+		if kind := cmp.Or(s[r.name()], s[r.Package+" "+parent]); kind == "" || kind == "system" && tests[r.name()].Action == "skip" {
+			problems = append(problems, fmt.Errorf("unexpected skip of %s: %s", r.name(), r.Reason))
 		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(s)) {

@@ -11,7 +11,7 @@ import (
 
 const sample = `package sample
 
-import ("os"; "testing")
+import ("os"; "syscall"; "testing")
 
 func TestPasses(t *testing.T) { t.Log("noise") }
 func TestHosts(t *testing.T) {
@@ -22,6 +22,7 @@ func TestHosts(t *testing.T) {
 }
 func TestCrashes(t *testing.T) {
 	if os.Getenv("CRASH") != "" { println("the cause"); os.Exit(3) }
+	if os.Getenv("EXIT") != "" { syscall.Exit(0) }
 }
 `
 
@@ -73,6 +74,7 @@ func TestReportOfRealRunsNamesSkipsAndFailures(t *testing.T) {
 	if !strings.Contains(printed, "the cause") {
 		t.Errorf("expected the output of the test that crashed, got:\n%s", printed)
 	}
+	exited, _ := suite("EXIT")
 
 	for _, c := range []struct {
 		args []string
@@ -81,6 +83,8 @@ func TestReportOfRealRunsNamesSkipsAndFailures(t *testing.T) {
 	}{
 		{[]string{"summary", plain}, true, "skipped (1): needs systemd hosts\n    sample TestHosts/systemd\n4 passed, 0 failed, 1 skipped\n"},
 		{[]string{"summary", crashed, plain}, false, "failed: sample"},
+		{[]string{"summary", exited}, false, "failed: sample"},
+		{[]string{"check", list(""), hosts, plain}, false, "unexpected skip of sample TestHosts/systemd"},
 		{[]string{"summary", write(t, filepath.Join(dir, "empty.json"), "[]")}, false, "0 passed"},
 		{[]string{"check", system, hosts, plain}, true, "5 passed, 0 failed, 0 skipped\n"},
 		{[]string{"check", system, plain}, false, "unexpected skip of sample TestHosts/systemd: needs systemd hosts"},
