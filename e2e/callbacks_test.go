@@ -84,7 +84,8 @@ func TestCallbacksAsInCore(t *testing.T) {
 // run. Those of one task are in the order of hosts.
 func callsOf(t *testing.T, text string) []string {
 	t.Helper()
-	passing := regexp.MustCompile(`"(start|end|delta|jid|ansible_job_id|results_file|after_header|src|_uses_shell)": ("[^"]*"|true)(, )?|kex_exchange[^"]*`)
+	// How ssh words a connection that is closed at once depends on its version and on timing.
+	passing := regexp.MustCompile(`"(start|end|delta|jid|ansible_job_id|results_file|after_header|src|_uses_shell)": ("[^"]*"|true)(, )?|(kex_exchange|Connection (closed|reset) by 127)[^"]*`)
 	var out []string
 	from := 0
 	for line := range strings.Lines(text) {

@@ -15,8 +15,8 @@ func TestDebconfIsThePythonModule(t *testing.T) {
 		return a
 	}
 	d := systemWide(t)
-	d.box.start(t, "rm -f /var/cache/debconf/*") // the machine's own answers are slow to load
-	d.unordered = true                           // debconf-show is a hash of Perl's
+	d.box.start(t, "rm -rf /var/cache/debconf/*") // the machine's own answers are slow to load
+	d.unordered = true                            // debconf-show is a hash of Perl's
 	d.test(t, "debconf", []diffCase{
 		{name: "ask", args: arg(), setup: set},
 		{name: "there", args: arg("question", "mine/text", "vtype", "string", "value", "one two"), setup: set},

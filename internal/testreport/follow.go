@@ -34,6 +34,8 @@ type event struct {
 func follow(in io.Reader, out io.Writer) ([]result, error) {
 	var results []result
 	running := map[string][]string{} // the output so far, by name
+	// By package: go test accepts any program that exits with 0, even before it printed its verdict.
+	accepted, finished := map[string]bool{}, map[string]bool{}
 	for events := json.NewDecoder(in); ; {
 		var e event
 		if err := events.Decode(&e); errors.Is(err, io.EOF) {
@@ -47,13 +49,15 @@ func follow(in io.Reader, out io.Writer) ([]result, error) {
 			fmt.Fprint(out, e.Output)
 		case "output":
 			running[e.name()] = append(running[e.name()], e.Output)
+			accepted[e.Package] = accepted[e.Package] || strings.HasPrefix(e.Output, "ok  \t")
+			finished[e.Package] = finished[e.Package] || e.Test == "" && strings.HasSuffix(e.Output, "PASS\n")
 		case "pass", "fail", "skip":
 			output := running[e.name()]
 			delete(running, e.name())
 			if e.Action == "skip" {
 				e.Reason = skipReason(output)
 			}
-			if e.Test == "" && e.Action == "pass" && exitedEarly(output) {
+			if e.Test == "" && e.Action == "pass" && accepted[e.Package] && !finished[e.Package] {
 				e.Action, output = "fail", []string{"FAIL\t" + e.Package + ": exited before its tests finished\n"}
 			}
 			if e.Action == "fail" {
@@ -65,12 +69,6 @@ func follow(in io.Reader, out io.Writer) ([]result, error) {
 			results = append(results, e.result)
 		}
 	}
-}
-
-// exitedEarly reports whether go test accepted a test program that never printed its verdict.
-func exitedEarly(output []string) bool {
-	accepted := slices.ContainsFunc(output, func(line string) bool { return strings.HasPrefix(line, "ok  \t") })
-	return accepted && !slices.ContainsFunc(output, func(line string) bool { return strings.HasSuffix(line, "PASS\n") })
 }
 
 // endPackage prints the package's line. After a timeout or a crash, the cause is in the output
