@@ -57,8 +57,8 @@ func follow(in io.Reader, out io.Writer) ([]result, error) {
 			if e.Action == "skip" {
 				e.Reason = skipReason(output)
 			}
-			if e.Test == "" && e.Action == "pass" && accepted[e.Package] && !finished[e.Package] {
-				e.Action, output = "fail", []string{"FAIL\t" + e.Package + ": exited before its tests finished\n"}
+			if accepted[e.Package] && !finished[e.Package] {
+				e.Test, e.Action, output = "", "fail", []string{"FAIL\t" + e.Package + ": exited before its tests finished\n"}
 			}
 			if e.Action == "fail" {
 				fmt.Fprint(out, strings.Join(output, ""))
