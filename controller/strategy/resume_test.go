@@ -19,6 +19,7 @@ import (
 	"volant/controller/strategy"
 	"volant/controller/task"
 	"volant/internal/py/value"
+	"volant/internal/testwait"
 	"volant/wire"
 	"volant/wire/frame"
 )
@@ -250,15 +251,17 @@ func resumeEverywhere(t *testing.T, site string, random bool, stride int) {
 	if err := j.Err(); err != nil {
 		t.Fatal(err)
 	}
-	if len(whole.moments) < 80 {
-		t.Fatalf("only %d moments", len(whole.moments))
+	var moments []moment
+	// The journal's own goroutine may still be acknowledging what it synced.
+	testwait.Until(t, "agents to keep no answer", func() bool {
+		whole.mu.Lock()
+		defer whole.mu.Unlock()
+		moments = whole.moments
+		return len(whole.kept) == 0
+	})
+	if len(moments) < 80 {
+		t.Fatalf("only %d moments", len(moments))
 	}
-	whole.mu.Lock()
-	if len(whole.kept) > 0 {
-		t.Errorf("agents still keep %d answers", len(whole.kept))
-	}
-	moments := whole.moments
-	whole.mu.Unlock()
 	for i := 0; i < len(moments); i += stride {
 		m := moments[i]
 		torn, boot := 0, "controller"
