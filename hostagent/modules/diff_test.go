@@ -300,6 +300,11 @@ func snapshot(t *testing.T, dir string) []string {
 		switch st.Mode & syscall.S_IFMT {
 		case syscall.S_IFREG:
 			b, err := os.ReadFile(path)
+			if os.IsPermission(err) { // without root, of a mode that keeps the owner out
+				must(t, syscall.Chmod(path, 0o400))
+				b, err = os.ReadFile(path)
+				must(t, syscall.Chmod(path, st.Mode&0o7777))
+			}
 			if err != nil {
 				return err
 			}
