@@ -17,10 +17,11 @@ import (
 
 	"volant/controller/record"
 	"volant/controller/server/access"
+	"volant/controller/server/cluster"
 	"volant/controller/server/history"
 	"volant/controller/server/live"
 	"volant/controller/server/settings"
-	"volant/controller/server/store"
+	"volant/controller/server/store/storetest"
 )
 
 // remote is a git repository that somebody pushes to.
@@ -70,7 +71,7 @@ func environ(t *testing.T) []string {
 func newRunner(t *testing.T, set *settings.Settings) *Runner {
 	t.Helper()
 	dir := t.TempDir()
-	db, err := store.Open(t.Context(), filepath.Join(dir, "volant.db"))
+	db, err := storetest.Open(t, filepath.Join(dir, "volant.db"))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -85,7 +86,11 @@ func newRunner(t *testing.T, set *settings.Settings) *Runner {
 		t.Fatal(err)
 	}
 	h := history.New(db, record.Dir(filepath.Join(dir, "records")))
-	return New(Config{Dir: dir, Program: "/bin/false", DB: db, History: h, Live: live.New(h, log), Access: people, Settings: set, Log: log, Environ: environ(t), Now: time.Now})
+	var member *cluster.Member
+	if storetest.OnPostgres() {
+		member = join(t, db, dir, set)
+	}
+	return New(Config{Dir: dir, Program: "/bin/false", DB: db, Cluster: member, History: h, Live: live.New(h, log), Access: people, Settings: set, Log: log, Environ: environ(t), Now: time.Now})
 }
 
 // TestGit follows a repository: a broken commit keeps the last good one, and a push runs

@@ -175,7 +175,7 @@ func TestOtherServersRecord(t *testing.T) {
 		err := r.DB.Write(t.Context(), func(tx *sql.Tx) error {
 			_, err := tx.ExecContext(t.Context(), `INSERT INTO runs (id, title, command, state, code, begun, ended, who, machine, directory, origin, commit_id, branch, dirty, checked, limited,
 				variables, tasks, ok, changed, failed, unreachable, states, size, modified, error, request)
-				VALUES ($1, '', '', 'running', 0, $2, 0, '', '', '', '', '', '', 0, 0, '', '', 0, 0, 0, 0, 0, '', 0, 0, '', $3)`, id, begun.UnixMilli(), q.ID)
+				VALUES ($1, '', '', 'running', 0, $2, 0, '', '', '', '', '', '', false, false, '', '', 0, 0, 0, 0, 0, '', 0, 0, '', $3)`, id, begun.UnixMilli(), q.ID)
 			return err
 		})
 		if err != nil {

@@ -8,6 +8,7 @@ import (
 
 // TestYear: a look at the queue reads what is open, and not all that ever was.
 func TestYear(t *testing.T) {
+	t.Setenv("VOLANT_TEST_POSTGRES", "") // the plans are SQLite's
 	r, _, now := queue(t, "jobs:\n  site: {playbook: site.yml}\n")
 	plans := map[string][]any{
 		`SELECT q.id, r.id AS run FROM requests q CROSS JOIN runs r WHERE q.run = '' AND q.state IN ('running', 'broken') AND q.begun > $1

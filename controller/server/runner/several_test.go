@@ -15,6 +15,7 @@ import (
 	"volant/controller/server/history"
 	"volant/controller/server/live"
 	"volant/controller/server/settings"
+	"volant/controller/server/store"
 	"volant/controller/server/store/storetest"
 	"volant/internal/testwait"
 )
@@ -26,6 +27,16 @@ func must(t *testing.T, errs ...error) {
 	}
 }
 
+// join makes a server a member of the cluster on a PostgreSQL database until the test ends.
+func join(t *testing.T, db *store.DB, dir string, set *settings.Settings) *cluster.Member {
+	t.Helper()
+	sealer, err := cluster.NewSealer([]byte("key"))
+	m := cluster.New(cluster.Config{DB: db, Dir: dir, Slots: set.RunsAtOnce, Sealer: sealer, Log: slog.New(slog.DiscardHandler)})
+	must(t, err, m.Join(t.Context()))
+	t.Cleanup(func() { must(t, m.Close()) })
+	return m
+}
+
 // pair are two servers on one PostgreSQL database.
 func pair(t *testing.T, set *settings.Settings) (a, b *Runner) {
 	t.Helper()
@@ -33,10 +44,8 @@ func pair(t *testing.T, set *settings.Settings) (a, b *Runner) {
 	one := func() *Runner {
 		dir, db := t.TempDir(), storetest.Connect(t, url)
 		people, err := access.New(db, log, access.Options{})
-		sealer, serr := cluster.NewSealer([]byte("key"))
-		m := cluster.New(cluster.Config{DB: db, Dir: dir, Slots: set.RunsAtOnce, Sealer: sealer, Log: log})
-		must(t, err, serr, m.Join(t.Context()))
-		t.Cleanup(func() { must(t, m.Close()) })
+		must(t, err)
+		m := join(t, db, dir, set)
 		h := history.New(db, record.Dir(filepath.Join(dir, "records")))
 		return New(Config{Dir: dir, Program: "/bin/false", DB: db, Cluster: m, History: h, Live: live.New(h, log), Access: people, Settings: set, Log: log, Environ: environ(t)})
 	}
