@@ -6,6 +6,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"volant/internal/testneed"
 )
 
 // gateLab is a host and a project whose become plugins run the program testdata/become/gate.
@@ -25,6 +27,7 @@ func gateLab(t *testing.T) *lab {
 // TestBecomePlugins: become plugins of a project, a role and a collection give the results
 // that they give with ansible-core.
 func TestBecomePlugins(t *testing.T) {
+	testneed.Programs(t, "ssh")
 	l := gateLab(t)
 	const want = "RESULTS encoded,from-ini,of-h1,variable,replaced keeper keyword / Task failed: Incorrect gate password / Task failed: Missing gate password"
 	out, code := l.run(time.Minute, filepath.Join(reference(t), "bin", "ansible-playbook"), "site.yml")

@@ -12,11 +12,14 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"volant/internal/testneed"
 )
 
 // TestCallbacksAsInCore compares what a callback in Python is told of a run, and in which
 // order, with what ansible-core tells it.
 func TestCallbacksAsInCore(t *testing.T) {
+	testneed.Programs(t, "ssh")
 	core := reference(t)
 	bin, err := binaries()
 	if err != nil {

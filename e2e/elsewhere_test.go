@@ -8,6 +8,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"volant/internal/testneed"
 )
 
 // changing is what two runs never have in common.
@@ -53,6 +55,7 @@ func TestElsewhere(t *testing.T) {
 // TestAgentless: a host with volant_agent=none is reached by ansible-core's ssh plugin. Its
 // tasks find encrypted files of their role, and its answers are untrusted.
 func TestAgentless(t *testing.T) {
+	testneed.Programs(t, "ssh")
 	l := newLab(t, "process", "1")
 	l.file("ansible.cfg", "[defaults]\nvault_password_file = "+l.file("password", "of-the-vault")+"\n[ssh_connection]\nssh_args = -o ControlMaster=no\nusetty = false\ntransfer_method = piped\n")
 	out, code := l.run(time.Minute, "volant", "vault", "encrypt", l.file("roles/r/files/say.sh", "#!/bin/sh\nprintf %s "+l.file("private", "not for hosts")))
@@ -67,6 +70,7 @@ func TestAgentless(t *testing.T) {
 
 // TestAgentlessDelegate: a delegate is reached with its own login, not with that of the task's host.
 func TestAgentlessDelegate(t *testing.T) {
+	testneed.Programs(t, "ssh")
 	l := newLab(t, "process", "1")
 	l.file("ansible.cfg", "[ssh_connection]\nssh_args = -o ControlMaster=no\nusetty = false\n")
 	hosts := l.file("other.ini", "h1 volant_agent=none\nother ansible_ssh_executable=/bin/false\n")

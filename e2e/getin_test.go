@@ -14,6 +14,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"volant/internal/testneed"
 	"volant/internal/testwait"
 )
 
@@ -133,6 +134,7 @@ func TestInterruptedBootstrap(t *testing.T) {
 		}
 	})
 	t.Run("while SSH is dialled", func(t *testing.T) {
+		testneed.Programs(t, "ssh")
 		l := newLab(t, "process", "1")
 		mark := filepath.Join(l.home, "dialling")
 		proxy := l.file("proxy", "#!/bin/sh\necho $$ > "+mark+".new\nmv "+mark+".new "+mark+"\nexec sleep 600\n")

@@ -10,6 +10,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"volant/internal/testneed"
 )
 
 // firstWeek are the pages that a new user reads, in this order.
@@ -80,6 +82,7 @@ func reason(line string) (why, entry string) {
 // TestManual runs the commands of the first pages of the manual on three hosts, one after
 // the other as a reader would, in a project of its own.
 func TestManual(t *testing.T) {
+	testneed.Programs(t, "ssh", "uptime", "jq")
 	l := newLab(t, "process", "3")
 	hosts, err := os.ReadFile(l.inventory())
 	if err != nil {

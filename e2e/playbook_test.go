@@ -7,6 +7,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"volant/internal/testneed"
 )
 
 func demo(t *testing.T) string {
@@ -22,6 +24,7 @@ func demo(t *testing.T) string {
 // second pass that changes nothing and makes no SSH connection, and the same
 // recaps as the reference gives on the same hosts.
 func TestDemoPlaybook(t *testing.T) {
+	testneed.Programs(t, "ssh")
 	l := newLab(t, "process", "3")
 	metrics := filepath.Join(l.home, "m.prom")
 	first, code := l.run(3*time.Minute, "volant", "playbook", "-i", l.inventory(), demo(t))

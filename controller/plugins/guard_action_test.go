@@ -13,6 +13,7 @@ import (
 	"volant/controller/template"
 	"volant/controller/trust"
 	"volant/internal/py/value"
+	"volant/internal/testneed"
 	"volant/stage"
 )
 
@@ -161,6 +162,7 @@ func TestActionsThatRead(t *testing.T) {
 
 // TestCollectionActionsReadOnlyOperatorPaths is TestActionsThatRead for ansible.posix.
 func TestCollectionActionsReadOnlyOperatorPaths(t *testing.T) {
+	testneed.Programs(t, "ssh", "rsync")
 	g := guardedProject(t)
 	if len(g.h.opt.Collections) == 0 {
 		t.Skip("no collections: set VOLANT_TEST_COLLECTIONS")

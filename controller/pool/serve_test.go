@@ -7,10 +7,12 @@ import (
 	"testing"
 
 	"volant/bootstrap"
+	"volant/internal/testneed"
 )
 
 // TestNoAgentForwarding: a kept connection does not forward the ssh-agent, whatever the run did.
 func TestNoAgentForwarding(t *testing.T) {
+	testneed.Programs(t, "ssh")
 	for _, args := range []string{"-A", "-o ForwardAgent=yes"} {
 		ssh := filepath.Join(t.TempDir(), "ssh") // prints the settings of the login, and connects nowhere
 		script := "#!/bin/sh\n[ \"$1\" = -v ] || exec ssh -G \"$@\"\nssh -G \"$@\" > \"$0.settings\"\nexit 255\n"

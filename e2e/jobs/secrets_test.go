@@ -13,6 +13,7 @@ import (
 
 	"volant/controller/server/secrets"
 	"volant/controller/server/settings"
+	"volant/internal/testneed"
 )
 
 // Secrets of the test below. Each comes from another place.
@@ -143,6 +144,7 @@ func holds(t *testing.T, dir string, texts ...string) {
 // and variables. They are in no file, argument, environment or record; only the server's own
 // environment has the one that was put there.
 func TestSecrets(t *testing.T) {
+	testneed.Programs(t, "ssh")
 	f := bareFixture(t)
 	key, inventory := lab(t, f.project)
 	write(t, filepath.Join(f.project, "volant.yml"), `

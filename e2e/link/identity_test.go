@@ -52,6 +52,9 @@ func TestClone(t *testing.T) {
 		t.Fatal(err)
 	}
 	original := p.last()
+	if original.Machine == "" {
+		t.Skip("needs a machine ID in /etc/machine-id")
+	}
 	kill(t, original.PID)
 	path := filepath.Join(p.home, "key")
 	b, err := os.ReadFile(path)
