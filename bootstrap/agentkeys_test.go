@@ -11,8 +11,6 @@ import (
 
 	"golang.org/x/crypto/ssh"
 	"golang.org/x/crypto/ssh/agent"
-
-	"volant/internal/testneed"
 )
 
 // boundAgent signs only for those who say which host it is for, as ssh does and as
@@ -92,7 +90,6 @@ func TestAgentKeys(t *testing.T) {
 // TestAddKeysToAgent: the key that logged in goes to the ssh-agent where ssh_config
 // wants that, and not otherwise.
 func TestAddKeysToAgent(t *testing.T) {
-	testneed.Programs(t, "ssh") // only ssh converts a lifetime such as 1h to seconds
 	file := filepath.Join(t.TempDir(), "key")
 	writeKey(t, file, "")
 	s := serveLogins(t, signerOf(t, file).PublicKey(), "ED", nil)

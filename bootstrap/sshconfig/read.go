@@ -302,6 +302,12 @@ func (r *reading) finish() error {
 		}
 		r.a.Values["connecttimeout"] = []string{strconv.Itoa(n)}
 	}
+	if words := strings.Fields(r.a.First("addkeystoagent")); len(words) > 0 {
+		if n, err := secondsOf(words[len(words)-1]); err == nil { // a lifetime
+			words[len(words)-1] = strconv.Itoa(n)
+			r.a.Values["addkeystoagent"] = []string{strings.Join(words, " ")}
+		}
+	}
 	r.a.Values["host"], r.a.Values["hostname"] = []string{r.q.Host}, []string{t.Host}
 	r.a.Values["user"], r.a.Values["port"] = []string{t.User}, []string{strconv.Itoa(t.Port)}
 	if a := r.a.Values["hostkeyalias"]; a != nil {
