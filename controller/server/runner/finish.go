@@ -50,6 +50,7 @@ func (r *Runner) link(ctx context.Context) error {
 	if err := r.DB.Read().QueryRowContext(ctx, "SELECT EXISTS "+found, args...).Scan(&some); err != nil || !some {
 		return err
 	}
+	defer r.History.Changes.Add() // an open page of the request moves to the run, which may have ended already
 	return r.set(ctx, `UPDATE requests SET state = 'running', error = CASE WHEN stop > 0 THEN error ELSE '' END, run = found.run FROM `+found+` found
 		WHERE requests.id = found.id`, args...)
 }

@@ -61,14 +61,20 @@ async function refresh() {
 // Events tell that the page has changed. Where none arrive, since a proxy holds them back, the page asks.
 function live(address) {
   const begun = Date.now()
-  let version = main.dataset.version, over = false, busy = false, heard = 0
+  let version = main.dataset.version, over = false, busy = false, pending = null, heard = 0
   async function changed(news) {
-    if (String(news.version) === version && !news.ended || busy) return
+    if (String(news.version) === version && !news.ended) return
+    if (busy) { // the refresh in progress may be older than this change
+      pending = news
+      return
+    }
+    pending = null
     version = String(news.version)
     over = Boolean(news.ended)
     busy = true
     try { await refresh() } finally { busy = false }
     if (over) events.close()
+    else if (pending) await changed(pending)
   }
   const events = new EventSource(address + "?version=" + version)
   events.addEventListener("here", () => { heard = Date.now() })
