@@ -105,7 +105,8 @@ func TestNeighbours(t *testing.T) {
     - command: cat {{ secret_file | default('/dev/null') }}
       become: true
       become_user: nobody
-    - shell: echo {{ secret | quote }} > /dev/null
+    - shell: cat > /dev/null # not in the command line, which every user can read
+      args: {stdin: "{{ secret }}"}
       no_log: true
       become: true
       become_user: nobody

@@ -264,8 +264,8 @@ touch -d 2024-02-03T04:05:06Z /var/lib/apt/lists`)
 		{name: "update", args: a("update_cache", true), once: true}, // a second update within a second does not show
 		{name: "update, nothing there", args: a("update_cache", true), once: true, setup: shell("rm -rf /var/lib/apt/lists/*; touch -d 2024-02-03T04:05:06Z /var/lib/apt/lists")},
 		{name: "update, stale", args: a("cache_valid_time", int64(3600), "update_cache", true)},
-		{name: "update, install", args: name("vt-plain", "update_cache", true), setup: shell("rm -rf /var/lib/apt/lists/*; touch -d 2024-02-03T04:05:06Z /var/lib/apt/lists")},
-		{name: "update, absent", args: name("vt-plain", "update_cache", true, "state", "absent"), setup: shell(get + "vt-plain")},
+		{name: "update, install", args: name("vt-plain", "update_cache", true), once: true, setup: shell("rm -rf /var/lib/apt/lists/*; touch -d 2024-02-03T04:05:06Z /var/lib/apt/lists")},
+		{name: "update, absent", args: name("vt-plain", "update_cache", true, "state", "absent"), once: true, setup: shell(get + "vt-plain")},
 		{name: "update, upgrade", args: a("update_cache", true, "upgrade", "dist", "cache_valid_time", int64(60)), setup: shell(get + "vt-plain=1.0")},
 		{name: "update, unknown", args: name("vt-nothing", "update_cache", true)},
 		{name: "update, odd name", args: name("vt-plain:all", "update_cache", true), handBack: true},
