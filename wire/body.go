@@ -136,6 +136,7 @@ func (m *Task) AppendBody(b []byte) ([]byte, error) {
 	}
 	f.Int(17, int64(m.Mode))
 	f.Bytes(18, m.Ahead)
+	f.Bool(19, m.NoFastPaths)
 	return f.B, nil
 }
 
@@ -198,6 +199,8 @@ func (m *Task) ParseBody(b []byte) error {
 			return err
 		case 18:
 			return p.Bytes(&m.Ahead)
+		case 19:
+			return p.Bool(&m.NoFastPaths)
 		}
 		return p.Skip()
 	})

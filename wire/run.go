@@ -34,6 +34,8 @@ type Task struct {
 	// Result, up to the first that would change something. An agent that does not know
 	// them leaves them out.
 	Ahead []byte `cbor:"18,keyasint,omitempty"`
+	// NoFastPaths asks for new processes: no warm worker or interpreter, and no cached answer.
+	NoFastPaths bool `cbor:"19,keyasint,omitempty"`
 }
 
 // Guesses are the sub-tasks that will probably come next: encoded Tasks without IDs.

@@ -16,7 +16,7 @@ import (
 func (r *Prepared) readAhead(opt *strategy.Options) (save func()) {
 	p, q := r.project, &r.request
 	dir := p.CacheDir()
-	if !p.Config.Bool("VOLANT_READ_AHEAD") || dir == "" || r.task != nil {
+	if !p.fastPath("VOLANT_READ_AHEAD") || dir == "" || r.task != nil {
 		return func() {}
 	}
 	key, err := p.Identity()

@@ -46,7 +46,7 @@ func (p *Project) Modules(modulePath []string, playbookDirs ...string) (*union.U
 	for _, d := range playbookDirs {
 		collections = append(collections, filepath.Join(d, "collections"))
 	}
-	natives, facts := p.Config.Bool("VOLANT_NATIVE_MODULES"), p.Config.String("VOLANT_FACTS")
+	natives, facts := p.fastPath("VOLANT_NATIVE_MODULES"), p.Config.String("VOLANT_FACTS")
 	return union.New(union.Options{
 		Python: func(short string) bool { return !natives || short == "setup" && facts == "python" },
 		Core:   core, Collections: append(collections, p.Config.Strings("COLLECTIONS_PATHS")...),

@@ -79,7 +79,7 @@ func (p *Project) Names(u *union.Union, dirs ...string) (names *compile.Catalog,
 	if dir := p.CacheDir(); dir != "" {
 		opt.CacheDir, opt.Packages = filepath.Join(dir, "plugins"), filepath.Dir(core.Path)
 	}
-	if p.Config.Bool("VOLANT_NATIVE_MODULES") {
+	if p.fastPath("VOLANT_NATIVE_MODULES") {
 		opt.VersionIn = u.VersionIn
 	}
 	if p.Vault != nil {

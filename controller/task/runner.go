@@ -110,6 +110,7 @@ type Runner struct {
 	moduleOptions moduleOptionsCache
 	hashes        fileHashes // of controller files
 	registered    sync.Map   // names of registered variables -> *playbook.Task that set them last
+	noFastPaths   bool
 }
 
 // NewRunner returns the Runner of a run.
@@ -117,6 +118,8 @@ func NewRunner(opt Shared) *Runner {
 	return &Runner{
 		opt:   opt,
 		reach: reach.Settings{Login: opt.Login, Config: opt.Config, Becomes: opt.Becomes, BecomePlugins: opt.BecomePlugins, Check: opt.Check, Log: opt.Log, Secret: opt.Secret},
+
+		noFastPaths: opt.Config != nil && !opt.Config.Bool("VOLANT_FAST_PATHS"),
 	}
 }
 

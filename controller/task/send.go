@@ -17,6 +17,7 @@ import (
 func (h *managedHost) send(ctx context.Context, req *fleet.Request) (*value.Dict, error) {
 	h.sent++
 	req.Task.ID = wire.TaskID{Host: h.Host, Step: h.Seq, Item: h.index, Attempt: h.attempt, N: h.sent}
+	req.Task.NoFastPaths = h.runner.noFastPaths
 	begin := time.Now()
 	h.readAhead, h.connecting = false, 0
 	ans, err := h.deliver(ctx, req)
