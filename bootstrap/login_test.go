@@ -300,11 +300,12 @@ func TestLogin(t *testing.T) {
 			}
 			s := serveLogins(t, user, tc.types, tc.server)
 			at := knownhosts.Name("127.0.0.1", s.port)
-			text := strings.ReplaceAll(tc.known, "NAME", at)
+			// One pass, because the Base64 of a random key can contain a placeholder.
+			placeholders := []string{"NAME", at, "OTHER", public(other)}
 			for k, v := range s.keys {
-				text = strings.ReplaceAll(text, k, public(v))
+				placeholders = append(placeholders, k, public(v))
 			}
-			text = strings.ReplaceAll(text, "OTHER", public(other))
+			text := strings.NewReplacer(placeholders...).Replace(tc.known)
 			file := filepath.Join(t.TempDir(), "known_hosts")
 			args := fmt.Sprintf("-F none -o UserKnownHostsFile=%s -o GlobalKnownHostsFile=none %s", file, tc.args)
 			attempt := func(login func() error) outcome {
