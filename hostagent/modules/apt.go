@@ -281,7 +281,9 @@ func (m *aptTask) update(before time.Time) (bool, time.Time, error) {
 	why := ""
 	var notices []string // that the attempt before left
 	for i := range m.a.UpdateCacheRetries {
-		r, err := m.run(m.ctx, &command{argv: []string{m.aptGet, "update", "-o", "quiet=0"}, env: []string{"LC_ALL=" + m.locale}})
+		// The Python module reports the audit messages of apt 3's library, but not apt-get's own.
+		argv := []string{m.aptGet, "update", "-o", "quiet=0", "-o", "APT::Audit=true", "-o", "APT::Get::Update::SourceListWarnings=false"}
+		r, err := m.run(m.ctx, &command{argv: argv, env: []string{"LC_ALL=" + m.locale}})
 		if err != nil {
 			return false, before, err
 		}
@@ -325,7 +327,7 @@ func aptErrors(before []string, text string) (why string, left []string) {
 		case kind == "E" || kind == "W":
 			all = append(all, kind+":"+rest)
 			last = len(all)
-		case kind == "N":
+		case kind == "N" || kind == "A":
 			all = append(all, "W:"+rest)
 		case strings.HasPrefix(line, "   ") && len(all) > 0:
 			all[len(all)-1] += "\n" + line[3:]

@@ -339,6 +339,7 @@ func TestSplitAptSpec(t *testing.T) {
 func TestAptErrors(t *testing.T) {
 	for in, want := range map[string]string{
 		"E: one\n":                       "E:one",
+		"A: audit\nE: one\n":             "W:audit, E:one",
 		"W: a\nN: b\nE: c\n   d\nN: e\n": "W:a, W:b, E:c\nd",
 		"N: only\n":                      "",
 		"text\n":                         "",
