@@ -138,7 +138,7 @@ uninstall: ## remove what install put below PREFIX
 dist: build ## packages for users in dist/: .deb, .rpm, .tar.gz and Python wheels, each for amd64 and arm64
 	@scripts/dist.sh $(VERSION) $(AGENTS)
 
-dist-test: dist ## the packages on new systemd hosts: installed, used, upgraded from the first build, removed (root)
+dist-test: dist ## the packages on new systemd hosts: installed, used, upgraded from the releases, removed (root)
 	@VOLANT_SYSTEMD_LAB=1 VOLANT_TEST_RELEASE=1 VOLANT_DIST=$(CURDIR)/dist VOLANT_BIN=$(CURDIR)/bin VOLANT_ANSIBLE_CORE=$(REFERENCE) $(GO) test -count=1 -timeout 1h -run 'TestPackages|TestUpgradeAndBack' -v ./e2e
 
 bench: build reference ## volant beside ansible-core with pipelining on two systemd hosts (root)

@@ -9,19 +9,16 @@ import (
 	"time"
 )
 
-// firstBuild is the oldest commit that users may have a build of.
-const firstBuild = "4848190"
-
 // older packs the program of that commit and returns the program's directory and that of
 // the packages.
-func older(t *testing.T, l *lab) (bin, packages string) {
+func older(t *testing.T, l *lab, commit string) (bin, packages string) {
 	t.Helper()
 	source, packages := t.TempDir(), t.TempDir()
-	must(t, nil, "sh", "-c", "git -C '"+here(t)+"' archive "+firstBuild+" | tar -x -C '"+source+"'")
-	must(t, nil, "make", "-C", source, "build", "VERSION="+firstBuild, "AGENTS=amd64")
+	must(t, nil, "sh", "-c", "git -C '"+here(t)+"' archive "+commit+" | tar -x -C '"+source+"'")
+	must(t, nil, "make", "-C", source, "build", "VERSION="+commit, "AGENTS=amd64")
 	bin = filepath.Join(source, "bin")
 	must(t, []string{"SOURCE_DATE_EPOCH=1790000000", "HELPER=" + filepath.Join(l.bin, "volant")},
-		filepath.Join(here(t), "scripts/dist/pack.sh"), filepath.Join(bin, "volant"), "amd64", "0.0.0-20261201040735-"+firstBuild, packages)
+		filepath.Join(here(t), "scripts/dist/pack.sh"), filepath.Join(bin, "volant"), "amd64", "0.0.0-20261201040735-"+commit, packages)
 	return bin, packages
 }
 
@@ -36,7 +33,7 @@ func one(t *testing.T, pattern string) string {
 }
 
 // TestPackages: the packages of `make dist`, each on a host that is new: installed over
-// one of the first build, a playbook run on another host by both, removed.
+// one of the latest release, a playbook run on another host by both, removed.
 func TestPackages(t *testing.T) {
 	releaseTier(t)
 	dist := os.Getenv("VOLANT_DIST")
@@ -44,7 +41,7 @@ func TestPackages(t *testing.T) {
 		t.Skip("make dist-test makes the packages and names them in VOLANT_DIST")
 	}
 	l := newLab(t, "systemd", "3")
-	_, old := older(t, l)
+	_, old := older(t, l, releasedCommits[len(releasedCommits)-1].commit)
 	on := func(host string) func(command string) string {
 		return func(command string) string {
 			l.t.Helper()
@@ -117,12 +114,18 @@ systemctl daemon-reload && systemctl enable -q --now volant-site.timer && system
 	}
 }
 
-// TestUpgradeAndBack: a controller of the first build leaves an agent, its keys, a journal
+// TestUpgradeAndBack: a controller of each release leaves an agent, its keys, a journal
 // and caches. This build works with all of them, and that one again after it.
 func TestUpgradeAndBack(t *testing.T) {
 	releaseTier(t)
+	for _, r := range releasedCommits {
+		t.Run(r.commit, func(t *testing.T) { upgradeAndBack(t, r.commit) })
+	}
+}
+
+func upgradeAndBack(t *testing.T, commit string) {
 	l := newLab(t, "systemd", "2")
-	bin, _ := older(t, l)
+	bin, _ := older(t, l, commit)
 	if err := os.Remove(filepath.Join(bin, "volant-lab")); err != nil {
 		t.Fatal(err)
 	}
