@@ -273,7 +273,7 @@ touch -d 2024-02-03T04:05:06Z /var/lib/apt/lists`)
 		{name: "update fails", args: a("update_cache", true, "update_cache_retries", int64(2), "update_cache_retry_max_delay", int64(0)),
 			setup: shell("echo 'deb file:/nowhere x main' >>/etc/apt/sources.list")},
 		{name: "update fails, package", args: name("vt-plain", "update_cache", true, "update_cache_retries", int64(1), "update_cache_retry_max_delay", int64(0)),
-			setup: shell("echo 'deb [trusted=yes] copy:/nowhere ./' >>/etc/apt/sources.list")},
+			setup: shell("echo 'deb [trusted=yes] copy:/nowhere ./' >/etc/apt/sources.list")}, // alone: messages of two methods come in any order
 		{name: "update reaches nobody", args: a("update_cache", true, "update_cache_retries", int64(1), "update_cache_retry_max_delay", int64(0)), once: true,
 			setup: shell("echo 'deb http://127.0.0.1:9/debian x main' >>/etc/apt/sources.list")},
 		{name: "update of two lists alike", args: a("update_cache", true, "update_cache_retries", int64(1)), once: true,
