@@ -9,6 +9,8 @@ import (
 	"slices"
 
 	"golang.org/x/crypto/ssh"
+
+	"volant/internal/fileid"
 )
 
 // keysBeyond names a private key that only the ssh program can use. Where there
@@ -41,7 +43,7 @@ const (
 )
 
 type keyUse struct {
-	st  os.FileInfo
+	id  fileid.ID
 	use string
 }
 
@@ -56,14 +58,15 @@ func (s *Shared) keyUse(path string) string {
 	}
 	s.useMu.Lock()
 	defer s.useMu.Unlock()
-	if k, ok := s.uses[path]; ok && k.st.Size() == st.Size() && k.st.ModTime().Equal(st.ModTime()) {
+	id := fileid.Of(st).Key()
+	if k, ok := s.uses[path]; ok && k.id == id {
 		return k.use
 	}
 	if s.uses == nil {
 		s.uses = map[string]keyUse{}
 	}
 	use := useOf(path)
-	s.uses[path] = keyUse{st, use}
+	s.uses[path] = keyUse{id, use}
 	return use
 }
 

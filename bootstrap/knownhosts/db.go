@@ -14,6 +14,8 @@ import (
 	"sync"
 
 	"golang.org/x/crypto/ssh"
+
+	"volant/internal/fileid"
 )
 
 // Status is what known_hosts files say of a host's key.
@@ -43,12 +45,13 @@ type DB struct {
 
 type cached struct {
 	*file
-	st os.FileInfo // when it was read
+	id   fileid.ID // when it was read
+	racy bool      // it had not settled then
 }
 
 // current says whether the file is as it was read.
 func (c *cached) current(st os.FileInfo) bool {
-	return c != nil && c.st.Size() == st.Size() && c.st.ModTime().Equal(st.ModTime()) && os.SameFile(c.st, st)
+	return c != nil && !c.racy && c.id == fileid.Of(st)
 }
 
 // Name is how a host is written in known_hosts: in lower case, with its port if
@@ -101,7 +104,9 @@ func (d *DB) refresh(path string) {
 	if d.files == nil {
 		d.files = map[string]*cached{}
 	}
-	d.files[path] = &cached{load(path), st}
+	id := fileid.Of(st)
+	racy := !id.Settled()
+	d.files[path] = &cached{load(path), id, racy}
 }
 
 // Check says what is known of the key that the host showed. A certificate is
@@ -175,12 +180,12 @@ func (d *DB) Add(path, name string, key ssh.PublicKey, hash bool) error {
 	_, err = io.WriteString(f, text)
 	after, serr := f.Stat()
 	// A thousand new hosts must not read the file a thousand times.
-	if c := d.files[path]; err == nil && serr == nil && c != nil && c.current(before) && after.Size() == before.Size()+int64(len(text)) {
+	if c := d.files[path]; err == nil && serr == nil && c != nil && c.id == fileid.Of(before) && after.Size() == before.Size()+int64(len(text)) {
 		l := parse([]byte(text))
 		l.file, l.number = path, c.lines+1
 		c.add(l)
 		c.lines++
-		c.st = after
+		c.id, c.racy = fileid.Of(after), false
 	}
 	return errors.Join(err, f.Close())
 }

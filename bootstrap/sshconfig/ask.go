@@ -10,6 +10,8 @@ import (
 	"strings"
 	"syscall"
 	"time"
+
+	"volant/internal/fileid"
 )
 
 // Refusal is the error that ssh printed instead of an answer.
@@ -57,7 +59,7 @@ func ask(ctx context.Context, program string, q Question) (*Answer, error) {
 		line = strings.TrimRight(line, "\r\n")
 		if file, ok := strings.CutPrefix(line, "debug1: Reading configuration data "); ok {
 			file = absolute(file)
-			a.seen[file], _ = statOrNil(file)
+			a.seen[file] = fileid.Stat(file).Key()
 			a.read[file] = true
 		}
 		a.exec = a.exec || strings.HasPrefix(line, "debug1: Executing command:")

@@ -7,6 +7,8 @@ import (
 	"path/filepath"
 	"strings"
 	"sync"
+
+	"volant/internal/fileid"
 )
 
 const (
@@ -30,45 +32,34 @@ type Files struct {
 }
 
 type loadedFile struct {
-	st         os.FileInfo
+	id         fileid.ID
 	statements []statement
 }
 
-// seen is what a path was when a file was read; nil: there was none.
-type seen map[string]os.FileInfo
+// seen is what a path was when a file was read; zero: there was none.
+type seen map[string]fileid.ID
 
 // unchanged says whether all paths are as they were.
 func (s seen) unchanged() bool {
 	for path, was := range s {
-		now, err := os.Stat(path)
-		if err != nil || was == nil {
-			if err != nil && was == nil {
-				continue
-			}
-			return false
-		}
-		if !sameState(was, now) {
+		if fileid.Stat(path) != was {
 			return false
 		}
 	}
 	return true
 }
 
-func sameState(a, b os.FileInfo) bool {
-	return os.SameFile(a, b) && a.Size() == b.Size() && a.ModTime().Equal(b.ModTime())
-}
-
 // load reads a file. What was found there is noted in s.
 func (f *Files) load(path string, s seen) ([]statement, error) {
 	st, err := os.Stat(path)
+	id := fileid.Of(st).Key()
+	s[path] = id
 	if err != nil {
-		s[path] = nil
 		return nil, err
 	}
-	s[path] = st
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if l := f.loaded[path]; l != nil && sameState(l.st, st) {
+	if l := f.loaded[path]; l != nil && l.id == id {
 		return l.statements, nil
 	}
 	r, err := os.Open(path)
@@ -80,7 +71,7 @@ func (f *Files) load(path string, s seen) ([]statement, error) {
 	if err != nil {
 		return nil, err
 	}
-	l := &loadedFile{st: st}
+	l := &loadedFile{id: id}
 	number := 0
 	for line := range strings.Lines(string(text)) {
 		number++
@@ -103,24 +94,16 @@ func included(pattern string, s seen) []string {
 		dir = filepath.Dir(dir)
 	}
 	if dir != pattern {
-		s[dir], _ = statOrNil(dir)
+		s[dir] = fileid.Stat(dir).Key()
 	}
 	found, err := filepath.Glob(pattern)
 	if err != nil {
 		return nil
 	}
 	if len(found) == 0 && dir == pattern {
-		s[pattern] = nil
+		s[pattern] = fileid.ID{}
 	}
 	return found
-}
-
-func statOrNil(path string) (os.FileInfo, error) {
-	st, err := os.Stat(path)
-	if err != nil {
-		return nil, err
-	}
-	return st, nil
 }
 
 // homeOf is the home directory of another user, "" if there is none.

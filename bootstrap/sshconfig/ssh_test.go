@@ -15,6 +15,9 @@ import (
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
+
+	"volant/internal/fileid"
+	"volant/internal/testwait"
 )
 
 // machine is this one, as ssh sees it.
@@ -302,6 +305,7 @@ func TestAskedOnce(t *testing.T) {
 	s := new(Source)
 	all := func(user string) {
 		t.Helper()
+		testwait.Until(t, "the file to settle", fileid.Stat(file).Settled)
 		for i := range 20 {
 			host := fmt.Sprintf("web%d", i)
 			a, err := s.Answer(context.Background(), program, Question{Machine: m, Host: host, Args: []string{"-F", file, "-o", fmt.Sprintf("Port=%d", 1000+i)}})

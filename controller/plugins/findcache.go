@@ -13,6 +13,7 @@ import (
 	"strings"
 
 	"volant/internal/atomicfile"
+	"volant/internal/fileid"
 	"volant/internal/fileio"
 )
 
@@ -66,7 +67,7 @@ func (h *Helper) findEntryOf(kind, name string) (path, key string) {
 			return fs.SkipDir
 		}
 		if st, err := os.Stat(path); err == nil {
-			fmt.Fprintln(sum, path, st.Mode(), st.Size(), st.ModTime().UnixNano())
+			fmt.Fprintln(sum, path, fileid.Of(st).Key())
 		}
 		return nil
 	}

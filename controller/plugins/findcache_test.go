@@ -5,7 +5,9 @@ import (
 	"path/filepath"
 	"testing"
 
+	"volant/internal/fileid"
 	"volant/internal/py/value"
+	"volant/internal/testwait"
 )
 
 // rendered is the value of an expression as Python shows it, or its error.
@@ -29,6 +31,7 @@ func TestFindCache(t *testing.T) {
 		if err := os.WriteFile(dir+"/plugins/filter/f.py", []byte(text), 0o600); err != nil {
 			t.Fatal(err)
 		}
+		testwait.Until(t, "the plugin to settle", fileid.Stat(dir+"/plugins/filter/f.py").Settled)
 	}
 	run := func(name string, found, cached, call bool) {
 		h := New(opt)

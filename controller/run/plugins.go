@@ -76,7 +76,7 @@ func (p *Project) Names(u *union.Union, dirs ...string) (names *compile.Catalog,
 			"callback":  p.Config.Strings("DEFAULT_CALLBACK_PLUGIN_PATH"),
 		},
 	}
-	if dir := p.CacheDir(); dir != "" {
+	if dir := p.CacheDir(); dir != "" && p.fastPaths() {
 		opt.CacheDir, opt.Packages = filepath.Join(dir, "plugins"), filepath.Dir(core.Path)
 	}
 	if p.fastPath("VOLANT_NATIVE_MODULES") {

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"volant/controller/server/settings"
+	"volant/internal/fileid"
 	"volant/internal/lazyregexp"
 )
 
@@ -25,14 +26,8 @@ type certificates struct {
 
 	mu     sync.Mutex // guards what follows
 	now    *tls.Certificate
-	state  [2]fileState // of the files as they were last read
+	state  [2]fileid.ID // of the files as they were last read
 	looked time.Time
-}
-
-// fileState tells whether a file is another one than before.
-type fileState struct {
-	size     int64
-	modified time.Time
 }
 
 // lookAgain is how often the files are looked at, at most.
@@ -51,13 +46,13 @@ func newCertificates(files settings.TLS, log *slog.Logger) (*certificates, error
 	return c, nil
 }
 
-func (c *certificates) look() (state [2]fileState, err error) {
+func (c *certificates) look() (state [2]fileid.ID, err error) {
 	for i, name := range []string{c.files.Certificate, c.files.Key} {
 		st, err := os.Stat(name)
 		if err != nil {
 			return state, err
 		}
-		state[i] = fileState{st.Size(), st.ModTime()}
+		state[i] = fileid.Of(st).Key()
 	}
 	return state, nil
 }
@@ -91,7 +86,9 @@ func (c *certificates) get(*tls.ClientHelloInfo) (*tls.Certificate, error) {
 		c.state = state
 		return c.now, nil
 	}
-	c.log.Info("The certificate was renewed", "expires", pair.Leaf.NotAfter)
+	if !pair.Leaf.Equal(c.now.Leaf) {
+		c.log.Info("The certificate was renewed", "expires", pair.Leaf.NotAfter)
+	}
 	c.now, c.state = pair, state
 	return c.now, nil
 }

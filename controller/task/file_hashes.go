@@ -8,11 +8,10 @@ import (
 	"io"
 	"os"
 	"sync"
-	"syscall"
-	"time"
 
 	"lukechampine.com/blake3"
 
+	"volant/internal/fileid"
 	"volant/internal/fileio"
 	"volant/stage"
 )
@@ -27,25 +26,17 @@ type fileHashes struct {
 // hashed is one file; its mutex lets one caller read it.
 type hashed struct {
 	mu    sync.Mutex
-	stamp stamp // zero: not known
+	stamp fileid.ID // zero: not known
+	size  int64
 	hash  stage.Hash
 	sha1  string
-	plain bool // it is not encrypted, and was stable when it was read
-}
-
-// stamp tells a file from what it was before.
-type stamp struct {
-	dev, ino             uint64
-	size, mtime, changed int64
+	plain bool // it is not encrypted
 }
 
 const (
 	vaultMark     = "$ANSIBLE_VAULT"
 	maxHashes     = 100_000
 	maxPrefetched = 1 << 20 // bytes of one file
-	// stableAfter is how old a file must be before the clock of the file system
-	// cannot hide that it is written again.
-	stableAfter = 2 * time.Second
 )
 
 // file makes a staged file of the one at path, and its SHA-1.
@@ -66,19 +57,19 @@ func (c *fileHashes) prefetch(path string) {
 	if err != nil || !st.Mode().IsRegular() || st.Size() > maxPrefetched {
 		return
 	}
-	now, young := stampOf(st)
+	now := fileid.Of(st)
 	h := c.entry(path)
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	if young || now == h.stamp {
+	if !now.Settled() || now == h.stamp {
 		return
 	}
-	b := bytes.NewBuffer(make([]byte, 0, now.size))
-	if err := fileio.CopyFile(b, path, now.size+1); err != nil || int64(b.Len()) != now.size {
+	b := bytes.NewBuffer(make([]byte, 0, now.Size))
+	if err := fileio.CopyFile(b, path, now.Size+1); err != nil || int64(b.Len()) != now.Size {
 		return
 	}
 	sum := sha1.Sum(b.Bytes()) //nolint:gosec // as above
-	h.stamp, h.hash, h.sha1 = now, stage.HashBytes(b.Bytes()), hex.EncodeToString(sum[:])
+	h.stamp, h.size, h.hash, h.sha1 = now, now.Size, stage.HashBytes(b.Bytes()), hex.EncodeToString(sum[:])
 	h.plain = !bytes.HasPrefix(b.Bytes(), []byte(vaultMark))
 }
 
@@ -106,12 +97,11 @@ func (c *fileHashes) plain(path string, st os.FileInfo) (_ stage.File, sum strin
 	}
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	now, _ := stampOf(st)
-	return h.staged(path), h.sha1, h.plain && now == h.stamp
+	return h.staged(path), h.sha1, h.plain && fileid.Of(st) == h.stamp
 }
 
 func (h *hashed) staged(path string) stage.File {
-	return stage.File{Hash: h.hash, Size: h.stamp.size, Open: func() (io.ReadCloser, error) { return fileio.Open(path) }}
+	return stage.File{Hash: h.hash, Size: h.size, Open: func() (io.ReadCloser, error) { return fileio.Open(path) }}
 }
 
 func (h *hashed) update(path string) error {
@@ -124,20 +114,20 @@ func (h *hashed) update(path string) error {
 	if err != nil {
 		return err
 	}
-	now, young := stampOf(st)
-	if now == h.stamp && !young {
+	now := fileid.Of(st).Key()
+	if now == h.stamp {
 		return nil
 	}
 	old, name := sha1.New(), blake3.New(len(h.hash), nil) //nolint:gosec // as above
-	h.stamp = stamp{}
+	h.stamp = fileid.ID{}
 	n, err := feed(f, st.Size(), old, name)
 	if err != nil {
 		return err
 	}
 	var head [len(vaultMark)]byte
 	_, err = f.ReadAt(head[:], 0)
-	h.plain = !young && (err == nil || errors.Is(err, io.EOF)) && string(head[:]) != vaultMark
-	now.size = n
+	h.plain = (err == nil || errors.Is(err, io.EOF)) && string(head[:]) != vaultMark
+	h.size = n
 	h.stamp, h.sha1 = now, hex.EncodeToString(old.Sum(nil))
 	name.Sum(h.hash[:0])
 	return nil
@@ -177,14 +167,4 @@ func feed(r io.Reader, size int64, a, b io.Writer) (n int64, err error) {
 			return n, err
 		}
 	}
-}
-
-func stampOf(st os.FileInfo) (s stamp, young bool) {
-	s = stamp{size: st.Size(), mtime: st.ModTime().UnixNano()}
-	sys, ok := st.Sys().(*syscall.Stat_t)
-	if ok {
-		s.dev, s.ino, s.changed = sys.Dev, sys.Ino, sys.Ctim.Nano()
-	}
-	latest := max(s.mtime, s.changed)
-	return s, !ok || time.Since(time.Unix(0, latest)) < stableAfter
 }

@@ -11,6 +11,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"volant/internal/fileid"
 	"volant/stage"
 )
 
@@ -77,20 +78,17 @@ func TestHashesKept(t *testing.T) {
 		if err := os.WriteFile(path, []byte("one"), 0o600); err != nil {
 			t.Fatal(err)
 		}
+		time.Sleep(time.Until(time.Unix(0, fileid.Stat(path).Ctime))) // the fake clock reaches the time of the write
 		var c fileHashes
 		if _, _, err := c.file(path); err != nil {
 			t.Fatal(err)
 		}
 		h := c.files[path]
-		st, err := os.Stat(path)
-		if err != nil {
-			t.Fatal(err)
+		time.Sleep(fileid.Tick) // the file settles
+		h.sha1 = "unsettled"
+		if _, sum, err := c.file(path); err != nil || sum == "unsettled" {
+			t.Fatalf("got %s, %v; expected a file that had not settled to be read again", sum, err)
 		}
-		s, young := stampOf(st)
-		if !young || s != h.stamp {
-			t.Fatalf("%+v %v", s, young)
-		}
-		time.Sleep(time.Until(time.Unix(0, max(s.mtime, s.changed))) + stableAfter) // the file ages until it is stable
 		h.sha1 = "kept"
 		if _, sum, err := c.file(path); err != nil || sum != "kept" {
 			t.Fatalf("%s %v", sum, err)
@@ -124,6 +122,9 @@ func TestOnlyStablePlainFilesAreKnown(t *testing.T) {
 		var c fileHashes
 		known := func(text string, read bool) bool {
 			err := os.WriteFile(path, []byte(text), 0o600)
+			if text == "young" {
+				time.Sleep(time.Until(time.Unix(0, fileid.Stat(path).Ctime))) // the fake clock reaches the time of the write
+			}
 			if err == nil && read {
 				_, _, err = c.file(path)
 			}

@@ -10,14 +10,13 @@ import (
 	"strings"
 	"syscall"
 	"time"
+
+	"volant/internal/fileid"
 )
 
 const (
 	maxFile  = 1 << 20 // bytes; of a larger file only the stamp counts
 	maxFiles = 512     // files that are read
-	// settled is how long ago a file must have changed before its stamp is trusted: two
-	// changes within one tick of the kernel's clock have the same stamp.
-	settled = time.Second
 )
 
 // files reads files and remembers their stamps, also of those that do not exist. So a few
@@ -27,15 +26,15 @@ type files struct {
 	seen   map[string]stamp
 	modes  map[string]stamp // stamps of directories of which only owner and mode count
 	latest time.Time        // last change of a file in seen
+	racy   bool             // a file in seen had not settled when it was read
 	blind  bool             // a directory could not be listed
 }
 
 // stamp differs when a file has changed.
 type stamp struct {
-	dev, ino           uint64
-	size, mtime, ctime int64
-	mode, uid          uint32
-	err                syscall.Errno
+	fileid.ID
+	mode, uid uint32
+	err       syscall.Errno
 }
 
 func stampOf(path string) stamp {
@@ -45,19 +44,22 @@ func stampOf(path string) stamp {
 		errors.As(err, &no)
 		return stamp{err: no}
 	}
-	return stamp{dev: uint64(st.Dev), ino: st.Ino, size: st.Size, mtime: st.Mtim.Nano(), ctime: st.Ctim.Nano(), mode: st.Mode, uid: st.Uid}
+	return stamp{ID: fileid.OfStat(&st), mode: st.Mode, uid: st.Uid}
 }
 
 // owned is the stamp with owner and mode alone.
-func (s stamp) owned() stamp { return stamp{ino: s.ino, mode: s.mode, uid: s.uid, err: s.err} }
+func (s stamp) owned() stamp {
+	s.ID = fileid.ID{Ino: s.Ino}
+	return s
+}
 
 func newFiles(root string) *files {
 	return &files{root: root, seen: map[string]stamp{}, modes: map[string]stamp{}}
 }
 
 // changed reports whether a file has changed since it was read, or may have.
-func (f *files) changed(now time.Time) bool {
-	if now.Sub(f.latest) < settled {
+func (f *files) changed() bool {
+	if f.racy {
 		return true
 	}
 	for path, s := range f.seen {
@@ -77,8 +79,8 @@ func (f *files) look(path string) stamp {
 	s, ok := f.seen[path]
 	if !ok {
 		s = stampOf(f.root + path)
-		f.seen[path] = s
-		if at := time.Unix(0, s.ctime); s.err == 0 && at.After(f.latest) {
+		f.seen[path], f.racy = s, f.racy || !s.Settled()
+		if at := time.Unix(0, s.Ctime); s.err == 0 && at.After(f.latest) {
 			f.latest = at
 		}
 	}
@@ -95,7 +97,7 @@ func (f *files) read(path string) (text string, whole bool) {
 	if s.err == syscall.ENOENT || s.err == syscall.ENOTDIR {
 		return "", true
 	}
-	if s.err == 0 && s.mode&syscall.S_IFMT == syscall.S_IFREG && s.size <= maxFile {
+	if s.err == 0 && s.mode&syscall.S_IFMT == syscall.S_IFREG && s.Size <= maxFile {
 		if file, err := os.Open(f.root + path); err == nil {
 			defer file.Close() //nolint:errcheck // only read
 			if b, err := io.ReadAll(io.LimitReader(file, maxFile)); err == nil {
@@ -103,7 +105,9 @@ func (f *files) read(path string) (text string, whole bool) {
 			}
 		}
 	}
-	return fmt.Sprintf("unread %+v", s), false
+	// Digests of this text are stored, so its format is fixed.
+	return fmt.Sprintf("unread {dev:%d ino:%d size:%d mtime:%d ctime:%d mode:%d uid:%d err:%d}",
+		s.Dev, s.Ino, s.Size, s.Mtime, s.Ctime, s.mode, s.uid, s.err), false
 }
 
 // list returns the files that a pattern names, in order, and sees it when there

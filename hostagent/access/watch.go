@@ -27,7 +27,7 @@ func NewWatch(a Account) *Watch { return &Watch{account: a} }
 // Host is what the files say now. It reads those that have changed. The caller must not
 // change the answer.
 func (w *Watch) Host(now time.Time) *Host {
-	if w.host == nil || !now.Before(w.host.until) || w.files.changed(now) {
+	if w.host == nil || !now.Before(w.host.until) || w.files.changed() {
 		w.files = newFiles(w.account.root)
 		w.host = read(w.files, w.account, now)
 	}

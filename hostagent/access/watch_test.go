@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"golang.org/x/crypto/ssh"
+
+	"volant/internal/testwait"
 )
 
 // newKey is a line of authorized keys, and the key's fingerprint.
@@ -196,11 +198,9 @@ func TestReadAgain(t *testing.T) {
 	mine, _ := newKey(t)
 	r := newTree(t, mine)
 	w := NewWatch(r.account)
-	now := time.Now().Add(2 * settled) // whatever changed just now may change again unseen
-	h := w.Host(now)
-	if w.Host(now) != h {
-		t.Error("read again without a change")
-	}
+	now := time.Now()
+	var h *Host
+	testwait.Until(t, "the files to settle and not be read again", func() bool { h = w.Host(now); return w.Host(now) == h })
 	r.edit(keysFile, "# keys", "#")
 	if w.Host(now) == h {
 		t.Error("a change was not seen")

@@ -13,10 +13,14 @@ import (
 	"golang.org/x/sys/unix"
 
 	"volant/hostagent/proc"
+	"volant/internal/fileid"
 )
 
 // copying is locked while a copy is made.
 var copying sync.Mutex
+
+// sourceSuffix names the file beside a copy that holds the fileid.ID of its original.
+const sourceSuffix = ".source"
 
 // publicDirs are where a copy may lie that every user can run.
 var publicDirs = []string{"/var/tmp", "/tmp", "/dev/shm"}
@@ -104,8 +108,8 @@ func openToAll(path string) bool {
 }
 
 // sound reports an error when the copy at path must not be used. It and its directory must
-// belong to us, be no links and not be writable by others, and size and time must be those
-// of the original.
+// belong to us, be no links and not be writable by others, and it must have been made
+// from this version of the original.
 func sound(path, original string) error {
 	if !filepath.IsAbs(path) {
 		return fmt.Errorf("%q is no absolute path", path)
@@ -123,15 +127,7 @@ func sound(path, original string) error {
 			return fmt.Errorf("%s is not what it was", p)
 		}
 	}
-	a, err := os.Stat(path)
-	if err != nil {
-		return err
-	}
-	b, err := os.Stat(original)
-	if err != nil {
-		return err
-	}
-	if a.Size() != b.Size() || !a.ModTime().Equal(b.ModTime()) {
+	if from, _ := os.ReadFile(path + sourceSuffix); string(from) != fmt.Sprint(fileid.Stat(original)) {
 		return fmt.Errorf("%s is another version", path)
 	}
 	return nil
@@ -168,7 +164,7 @@ func copyTo(base, original string) (path string, err error) {
 	if err := errors.Join(proc.WriteProgram(path, in), os.Chmod(path, 0o755)); err != nil {
 		return "", fmt.Errorf("copying to %s: %w", path, err)
 	}
-	if err := errors.Join(os.Chtimes(path, st.ModTime(), st.ModTime()), os.Chmod(dir, 0o755)); err != nil {
+	if err := errors.Join(os.WriteFile(path+sourceSuffix, fmt.Append(nil, fileid.Of(st)), 0o600), os.Chmod(dir, 0o755)); err != nil {
 		return "", err
 	}
 	return path, sound(path, original)

@@ -6,10 +6,10 @@ import (
 	"log/slog"
 	"os"
 	"sync"
-	"syscall"
 	"time"
 
 	"volant/hostagent/access"
+	"volant/internal/fileid"
 )
 
 // ErrNotServed refuses a controller that is not enrolled, or whose lease is over.
@@ -26,7 +26,7 @@ type Gate struct {
 	log  *slog.Logger
 
 	mu        sync.Mutex // guards what follows
-	listStamp stamp      // of the list
+	listStamp fileid.ID  // of the list
 	list      []Controller
 	// What the host's files say about SSH access, for which account, and when they were
 	// checked.
@@ -36,29 +36,12 @@ type Gate struct {
 	hostCheckedAt time.Time
 	env           loginWatch
 	// The account's files and the day when they last allowed a login.
-	accounts [2]stamp
+	accounts [2]fileid.ID
 	today    int64
 }
 
 // NewGate is the gate of h. log may be nil.
 func NewGate(h Home, log *slog.Logger) *Gate { return &Gate{home: h, log: log} }
-
-// stamp is what changes when a file is written or replaced.
-type stamp struct {
-	mtime time.Time
-	size  int64
-	inode uint64
-}
-
-func stampOf(path string) (s stamp) {
-	if st, err := os.Stat(path); err == nil {
-		s.mtime, s.size = st.ModTime(), st.Size()
-		if sys, ok := st.Sys().(*syscall.Stat_t); ok {
-			s.inode = sys.Ino
-		}
-	}
-	return s
-}
 
 // Allow reports an error when a controller may not connect. The handshake waits for it, so
 // it reads only what has changed.
@@ -71,7 +54,7 @@ func (g *Gate) Serves(key ed25519.PublicKey, up time.Time) error {
 	defer g.mu.Unlock()
 	// Links that are up go on when something removed the home: sub-tasks do not need it. An
 	// uninstall ends the agent before it removes the home.
-	if now := stampOf(g.home.Path("keys")); now != g.listStamp && (up.IsZero() || now != (stamp{})) {
+	if now := fileid.Stat(g.home.Path("keys")).Key(); now != g.listStamp && (up.IsZero() || now != (fileid.ID{})) {
 		list, err := g.home.readControllers()
 		if err != nil {
 			return ErrNotServed
@@ -118,7 +101,7 @@ func (g *Gate) stillLogsIn(c *Controller, up, now time.Time) error {
 // accountAllowed reports an error when the agent's account may not log in today. The caller
 // holds mu.
 func (g *Gate) accountAllowed(today int64) error {
-	now := [2]stamp{stampOf("/etc/passwd"), stampOf("/etc/shadow")}
+	now := [2]fileid.ID{fileid.Stat("/etc/passwd").Key(), fileid.Stat("/etc/shadow").Key()}
 	if now == g.accounts && today == g.today {
 		return nil
 	}

@@ -6,6 +6,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"volant/internal/fileid"
 )
 
 // openGate is the gate of a home of the test's own.
@@ -17,7 +19,7 @@ func openGate(t *testing.T) (Home, *Gate) {
 	}
 	g := &Gate{home: h}
 	// Whoever runs the tests counts as somebody who may log in; TestLoginAllowed has the others.
-	g.accounts, g.today = [2]stamp{stampOf("/etc/passwd"), stampOf("/etc/shadow")}, time.Now().Unix()/86400
+	g.accounts, g.today = [2]fileid.ID{fileid.Stat("/etc/passwd"), fileid.Stat("/etc/shadow")}, time.Now().Unix()/86400
 	return h, g
 }
 
@@ -48,7 +50,6 @@ func TestKeysOfFormat1(t *testing.T) {
 		t.Errorf("on the day of its login: %v", err)
 	}
 	write(time.Now().Add(-25 * time.Hour))
-	g.listStamp = stamp{} // it was written in place, perhaps within a tick of the clock
 	if err := g.Allow(key); err == nil || !strings.Contains(err.Error(), "more than a day ago") && !strings.Contains(err.Error(), "has changed") {
 		t.Errorf("a day later: %v", err)
 	}

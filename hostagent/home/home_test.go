@@ -6,6 +6,9 @@ import (
 	"path/filepath"
 	"testing"
 	"time"
+
+	"volant/internal/fileid"
+	"volant/internal/testwait"
 )
 
 func TestLoginAllowed(t *testing.T) {
@@ -70,13 +73,14 @@ func TestHome(t *testing.T) {
 	}
 	g := &Gate{home: h}
 	// Whoever runs the tests counts as somebody who may log in; TestLoginAllowed has the others.
-	g.accounts, g.today = [2]stamp{stampOf("/etc/passwd"), stampOf("/etc/shadow")}, time.Now().Unix()/86400
+	g.accounts, g.today = [2]fileid.ID{fileid.Stat("/etc/passwd"), fileid.Stat("/etc/shadow")}, time.Now().Unix()/86400
 	if g.Allow(pub) == nil {
 		t.Error("an unknown key is served")
 	}
 	if err := h.Grant(Controller{Key: pub, Name: "me"}, time.Hour); err != nil {
 		t.Fatal(err)
 	}
+	testwait.Until(t, "the list of keys to settle", fileid.Stat(h.Path("keys")).Settled)
 	if err := g.Allow(pub); err != nil {
 		t.Error(err)
 	}

@@ -1,7 +1,10 @@
 package home
 
 import (
+	"time"
+
 	"volant/hostagent/hostenv"
+	"volant/internal/fileid"
 )
 
 // loginFiles are the files from which sshd, PAM and the login shell make the environment,
@@ -24,14 +27,14 @@ func loginFiles(home string) []string {
 // loginWatch tells whether a login would have another environment than the recorded one.
 // One goroutine at a time may use it.
 type loginWatch struct {
-	login stamp // of login.json
+	login fileid.ID // of login.json
 	files *hostenv.Files
 	stamp uint64 // of the files when login.json was read
 }
 
 func (w *loginWatch) changed(h Home) bool {
-	record := stampOf(h.Path("login.json"))
-	if record == (stamp{}) {
+	record := fileid.Stat(h.Path("login.json")) // replaced by each login, never written in place
+	if record == (fileid.ID{}) {
 		return false // nobody logged in
 	}
 	if w.files == nil || record != w.login {
@@ -39,5 +42,5 @@ func (w *loginWatch) changed(h Home) bool {
 		w.stamp = w.files.Stamp()
 	}
 	// A clock that is behind hides a change until it is corrected, so the times are compared anew.
-	return w.files.Stamp() != w.stamp || w.files.ChangedSince(record.mtime)
+	return w.files.Stamp() != w.stamp || w.files.ChangedSince(time.Unix(0, record.Mtime))
 }

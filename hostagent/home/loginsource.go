@@ -7,7 +7,8 @@ import (
 	"strconv"
 	"sync"
 	"syscall"
-	"time"
+
+	"volant/internal/fileid"
 )
 
 // LoginSource returns a function that gives the recorded login and reads it again when it
@@ -15,20 +16,20 @@ import (
 // login; changed is called when they differ.
 func (h Home) LoginSource(changed func()) func() Login {
 	var mu sync.Mutex // guards what follows
-	var mtime, groups time.Time
+	var record, groups fileid.ID
 	l := h.loadLogin()
 	return func() Login {
 		mu.Lock()
 		defer mu.Unlock()
 		fresh := false
-		if st, err := os.Stat(h.Path("login.json")); err == nil && !st.ModTime().Equal(mtime) {
-			mtime, l = st.ModTime(), h.loadLogin()
+		if id := fileid.Stat(h.Path("login.json")).Key(); id != (fileid.ID{}) && id != record {
+			record, l = id, h.loadLogin()
 			fresh = true
 		}
 		if os.Getuid() == 0 {
-			if t := groupsChanged(); fresh || !t.Equal(groups) {
-				first := groups.IsZero()
-				groups = t
+			if id := fileid.Stat("/etc/group").Key(); fresh || id != groups {
+				first := groups == fileid.ID{}
+				groups = id
 				if setGroups(l.Groups) && !first && changed != nil {
 					go changed() // ends with the servers it closes
 				}
@@ -36,15 +37,6 @@ func (h Home) LoginSource(changed func()) func() Login {
 		}
 		return l
 	}
-}
-
-// groupsChanged is when /etc/group last changed.
-func groupsChanged() time.Time {
-	st, err := os.Stat("/etc/group")
-	if err != nil {
-		return time.Time{}
-	}
-	return st.ModTime()
 }
 
 // setGroups gives this process the groups that /etc/group has for its user and those of the

@@ -1,14 +1,17 @@
 package hostenv
 
 import (
+	"bytes"
 	"crypto/sha256"
 	"encoding/binary"
 	"os"
 	"path/filepath"
 	"strings"
 	"sync"
-	"syscall"
 	"time"
+
+	"volant/internal/fileid"
+	"volant/internal/fileio"
 )
 
 // lookAgain is how long the state of the files is trusted without a report of the kernel.
@@ -28,9 +31,11 @@ type Files struct {
 
 	mu        sync.Mutex // guards what follows
 	dirs      map[string]listing
-	watch     *watch           // nil at first, and where there is no inotify
-	unwatched int              // stat calls left before the watch begins
-	blind     map[string]state // files that the kernel reports nothing of
+	watch     *watch               // nil at first, and where there is no inotify
+	unwatched int                  // stat calls left before the watch begins
+	blind     map[string]fileid.ID // files that the kernel reports nothing of
+	unsettled map[string]unsettled
+	rewrites  int // writes that kept the ID of a file
 	buf       []byte
 	stamp     uint64
 	looked    time.Time
@@ -39,25 +44,23 @@ type Files struct {
 
 // listing is the names in a directory while the directory is the same.
 type listing struct {
-	state state
+	id    fileid.ID
 	names []string
 }
 
-// state changes with a file: its content, its attributes, or another file in its
-// place. The zero state is that of a file that is not there.
-type state struct {
-	dev, ino uint64
-	size     int64
-	ctime    int64
+// unsettled is a file that was seen so soon after a change that another write could keep its ID.
+type unsettled struct {
+	id      fileid.ID
+	content [sha256.Size]byte
 }
 
 // NewFiles watches the paths, none of which needs to exist. Of a directory it sees
 // which files are there, and with a slash behind its name also what happens to them.
 func NewFiles(paths ...string) *Files {
-	return &Files{paths: paths, dirs: map[string]listing{}, blind: map[string]state{}, unwatched: watchAfter}
+	return &Files{paths: paths, dirs: map[string]listing{}, blind: map[string]fileid.ID{}, unsettled: map[string]unsettled{}, unwatched: watchAfter}
 }
 
-// Stamp is another number after any of the files changed. It is the same in every process.
+// Stamp is another number after any of the files changed.
 func (f *Files) Stamp() uint64 {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -92,35 +95,39 @@ func (f *Files) look() {
 			f.watch.coverAbove(dir, above)
 		}
 		s := f.add(dir)
-		if !deep || s == (state{}) {
+		if !deep || s == (fileid.ID{}) {
 			continue
 		}
 		for _, name := range f.list(dir, s) {
 			f.add(name)
 		}
 	}
-	sum := sha256.Sum256(f.buf)
+	sum := sha256.Sum256(binary.AppendVarint(f.buf, int64(f.rewrites)))
 	f.stamp = binary.LittleEndian.Uint64(sum[:])
 }
 
-func (f *Files) add(path string) state {
+func (f *Files) add(path string) fileid.ID {
 	watched := f.watch != nil && f.watch.cover(path)
-	s := stat(path)
+	s := fileid.Stat(path)
 	if f.watch == nil {
 		f.unwatched--
 	} else if !watched {
-		f.blind[path] = s
+		f.blind[path] = s.Key()
 	}
-	f.buf = s.append(f.buf)
-	if s.ctime > f.newest && s.ctime <= time.Now().UnixNano() {
-		f.newest = s.ctime
+	f.compareUnsettled(path, s)
+	f.buf = binary.AppendUvarint(binary.AppendUvarint(f.buf, s.Dev), s.Ino)
+	for _, n := range []int64{s.Size, s.Mtime, s.Ctime} {
+		f.buf = binary.AppendVarint(f.buf, n)
+	}
+	if s.Ctime > f.newest && s.Ctime <= time.Now().UnixNano() {
+		f.newest = s.Ctime
 	}
 	return s
 }
 
 func (f *Files) sameBlind() bool {
 	for path, was := range f.blind {
-		if stat(path) != was {
+		if fileid.Stat(path) != was {
 			return false
 		}
 	}
@@ -128,11 +135,11 @@ func (f *Files) sameBlind() bool {
 }
 
 // list is the paths of what is in a directory.
-func (f *Files) list(dir string, s state) []string {
-	if l, ok := f.dirs[dir]; ok && l.state == s {
+func (f *Files) list(dir string, s fileid.ID) []string {
+	if l, ok := f.dirs[dir]; ok && l.id == s {
 		return l.names
 	}
-	l := listing{state: s}
+	l := listing{id: s.Key()}
 	entries, _ := os.ReadDir(dir) // of one that may not be read, only its own state is known
 	for _, e := range entries {
 		l.names = append(l.names, filepath.Join(dir, e.Name()))
@@ -141,17 +148,33 @@ func (f *Files) list(dir string, s state) []string {
 	return l.names
 }
 
-func stat(path string) state {
-	var st syscall.Stat_t
-	if syscall.Stat(path, &st) != nil {
-		return state{}
+// compareUnsettled notices a write that kept the ID of a file, by its content.
+func (f *Files) compareUnsettled(path string, id fileid.ID) {
+	was, ok := f.unsettled[path]
+	delete(f.unsettled, path)
+	again, settled := ok && was.id == id, id.Settled()
+	if settled && !again {
+		return
 	}
-	return state{uint64(st.Dev), st.Ino, st.Size, st.Ctim.Nano()} //nolint:unconvert // Dev has 32 bits on some machines
+	now := unsettled{id, sha256.Sum256(content(path))}
+	if again && now != was {
+		f.rewrites++
+	}
+	if !settled {
+		f.unsettled[path] = now
+	}
 }
 
-func (s state) append(b []byte) []byte {
-	for _, n := range []uint64{s.dev, s.ino, uint64(s.size), uint64(s.ctime)} {
-		b = binary.LittleEndian.AppendUint64(b, n)
+// content returns the start of a regular file or the names in a directory, if they can be read.
+func content(path string) []byte {
+	var b bytes.Buffer
+	if st, err := os.Stat(path); err == nil && st.Mode().IsRegular() {
+		_ = fileio.CopyFile(&b, path, 1<<20)
+	} else if err == nil && st.IsDir() {
+		entries, _ := os.ReadDir(path)
+		for _, e := range entries {
+			b.WriteString(e.Name() + "/")
+		}
 	}
-	return b
+	return b.Bytes()
 }

@@ -6,6 +6,8 @@ import (
 	"path/filepath"
 	"strings"
 	"sync"
+
+	"volant/internal/fileid"
 )
 
 // opensslDirs are where distributions put OpenSSL's certificates and settings. A host uses
@@ -16,7 +18,7 @@ var opensslDirs = []string{"/usr/lib/ssl", "/etc/pki/tls", "/etc/ssl"}
 var roots struct {
 	sync.Mutex // guards what follows
 	file       string
-	state      state
+	state      fileid.ID
 	pool       *x509.CertPool
 }
 
@@ -37,14 +39,14 @@ func Roots() *x509.CertPool {
 	return pool
 }
 
-func bundle() (string, state) {
+func bundle() (string, fileid.ID) {
 	for _, dir := range opensslDirs {
-		if stat(dir) != (state{}) {
+		if fileid.Stat(dir) != (fileid.ID{}) {
 			file := filepath.Join(dir, "cert.pem")
-			return file, stat(file)
+			return file, fileid.Stat(file).Key()
 		}
 	}
-	return "", state{}
+	return "", fileid.ID{}
 }
 
 // OpenSSLFiles are the files that OpenSSL reads its settings from when a process

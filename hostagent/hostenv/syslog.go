@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"volant/internal/fileid"
 )
 
 const (
@@ -158,7 +160,7 @@ func (l *logger) send(b []byte) error {
 }
 
 func (l *logger) connect() error {
-	if stat(l.path) == (state{}) {
+	if fileid.Stat(l.path) == (fileid.ID{}) {
 		return unix.ENOENT
 	}
 	for _, kind := range []int{unix.SOCK_DGRAM, unix.SOCK_STREAM} {
@@ -213,9 +215,9 @@ func JournalInPython(interpreter string) bool {
 	if now := p.files.Stamp(); now != p.stamp {
 		p.files = NewFiles(append(journalModules(interpreter), interpreter, "/run/systemd/system")...) // its version may be another
 		p.stamp, p.has = p.files.Stamp(), false
-		if stat("/run/systemd/system") != (state{}) {
+		if fileid.Stat("/run/systemd/system") != (fileid.ID{}) {
 			for _, file := range journalModules(interpreter) {
-				p.has = p.has || stat(file) != (state{})
+				p.has = p.has || fileid.Stat(file) != (fileid.ID{})
 			}
 		}
 	}

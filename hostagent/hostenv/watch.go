@@ -7,6 +7,8 @@ import (
 	"runtime"
 
 	"golang.org/x/sys/unix"
+
+	"volant/internal/fileid"
 )
 
 // events are those that change what a file or directory holds, or who may read it.
@@ -84,7 +86,7 @@ func (w *watch) cover(path string) bool {
 		if err != nil {
 			return false
 		}
-		if stat(missing) == (state{}) { // else it was made just now
+		if fileid.Stat(missing) == (fileid.ID{}) { // else it was made just now
 			return true
 		}
 	}

@@ -7,6 +7,8 @@ import (
 	"strings"
 	"sync"
 	"time"
+
+	"volant/internal/fileid"
 )
 
 const (
@@ -22,7 +24,7 @@ var zones struct {
 }
 
 type zone struct {
-	state state
+	state fileid.ID
 	loc   *time.Location
 }
 
@@ -39,7 +41,7 @@ func Zone(tz string, set bool) *time.Location {
 			return time.UTC
 		}
 	}
-	s := stat(file)
+	s := fileid.Stat(file).Key()
 	key := file
 	if set {
 		key = "TZ=" + tz
@@ -50,7 +52,7 @@ func Zone(tz string, set bool) *time.Location {
 		return z.loc
 	}
 	z := zone{state: s, loc: time.UTC}
-	if data, err := os.ReadFile(file); err == nil && s != (state{}) {
+	if data, err := os.ReadFile(file); err == nil && s != (fileid.ID{}) {
 		if loc, err := time.LoadLocationFromTZData(zoneName(file), data); err == nil {
 			z.loc = loc
 		}

@@ -3,6 +3,7 @@ package fileid
 
 import (
 	"io/fs"
+	"math/rand/v2"
 	"os"
 	"syscall"
 	"time"
@@ -55,4 +56,13 @@ func (id ID) Settled() bool {
 		tick = Tick
 	}
 	return time.Since(time.Unix(0, id.Ctime)).Abs() >= tick
+}
+
+// Key returns the ID to store with a cache entry. If the file has not settled, the result equals
+// no other ID, so the entry is never used. Call it before the file is read.
+func (id ID) Key() ID {
+	if !id.Settled() {
+		id.Size = -1 - rand.Int64() //nolint:gosec // no secret
+	}
+	return id
 }

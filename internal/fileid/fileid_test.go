@@ -5,6 +5,7 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"volant/internal/testwait"
@@ -46,4 +47,18 @@ func TestNewFileIsNotSettled(t *testing.T) {
 			t.Errorf("%s: got %v, expected %v", name, got, tc.want)
 		}
 	}
+}
+
+func TestKeyOfUnsettledFileMatchesNothing(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		id := ID{Ino: 1, Size: 3, Ctime: time.Now().UnixNano()}
+		first := id.Key()
+		if second := id.Key(); first == id || first == second {
+			t.Errorf("got the keys %+v and %+v for %+v, expected three different values", first, second, id)
+		}
+		time.Sleep(Tick) // the file settles
+		if got := id.Key(); got != id {
+			t.Errorf("settled file: got %+v, expected %+v", got, id)
+		}
+	})
 }

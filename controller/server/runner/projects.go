@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"volant/controller/server/jobs"
+	"volant/internal/fileid"
 )
 
 // Project is a folder with its jobs.
@@ -27,9 +28,8 @@ type Project struct {
 }
 
 type readProject struct {
-	modified time.Time
-	size     int64
-	until    time.Time // then it is read again, since it had mistakes that another file may mend
+	id    fileid.ID
+	until time.Time // then it is read again, since it had mistakes that another file may mend
 	*Project
 }
 
@@ -63,7 +63,8 @@ func (r *Runner) project(name string) *Project {
 	had, u := r.files[name], r.accounts[name]
 	var st os.FileInfo
 	err := u.Do(func() (err error) { st, err = os.Stat(filepath.Join(dir, jobs.Name)); return err })
-	if err == nil && had != nil && had.size == st.Size() && had.modified.Equal(st.ModTime()) && (had.until.IsZero() || r.Now().Before(had.until)) {
+	id := fileid.Of(st).Key()
+	if err == nil && had != nil && had.id == id && (had.until.IsZero() || r.Now().Before(had.until)) {
 		return had.Project
 	}
 	p := &Project{Name: name, Path: dir}
@@ -94,13 +95,10 @@ func (r *Runner) project(name string) *Project {
 		p.Mistakes = append(p.Mistakes, repo.mistakes...)
 		p.Commit = filepath.Base(dir)
 	}
-	read := &readProject{Project: p}
+	read := &readProject{id: id, Project: p}
 	if len(mistakes) > 0 {
 		now := r.Now()
 		read.until = now.Add(max(again, 10*now.Sub(begun)))
-	}
-	if st != nil {
-		read.modified, read.size = st.ModTime(), st.Size()
 	}
 	r.files[name] = read
 	return p
