@@ -29,7 +29,7 @@ func assemble(ctx context.Context, r *Run) (Result, error) {
 		return r.Host.Module(ctx, "ansible.legacy.assemble", args)
 	}
 	if err := r.refuse("src", src); err != nil {
-		return nil, err
+		return nil, remoteSrcFirst(err)
 	}
 	found, err := r.Controller.Find("files", src)
 	if err != nil {
@@ -90,7 +90,10 @@ func fragments(r *Run, dir string) (parts []part, err error) {
 	if len(entries) > maxFragments {
 		return nil, Fail("%s holds more than %d files", dir, maxFragments)
 	}
-	delimiter, _ := r.Args.Str("delimiter")
+	delimiter, isText := r.Args.Str("delimiter")
+	if v := r.Args.Lookup("delimiter"); !isText && present(v) {
+		return nil, Fail("delimiter must be a string, not %s", typeName(v))
+	}
 	delimiter = unescape(delimiter)
 	hidden := option(r.Args, "ignore_hidden", false)
 	between := "" // what ends the fragment before

@@ -29,6 +29,9 @@ func copyAction(ctx context.Context, r *Run) (Result, error) {
 			return nil, Fail(`Invalid parameter specified: "%s"`, internal)
 		}
 	}
+	if err := Sendable("ansible.legacy.copy", without(r.Args, "content")); err != nil {
+		return nil, err
+	}
 	content := r.Args.Lookup("content")
 	src, _ := r.Args.Str("src")
 	dest, _ := r.Args.Str("dest")
@@ -67,7 +70,7 @@ func copyAction(ctx context.Context, r *Run) (Result, error) {
 		return c.copySource(ctx, opened(source), name)
 	}
 	if err := r.refuseSent("src", src); err != nil {
-		return nil, err
+		return nil, remoteSrcFirst(err)
 	}
 	found, err := r.Controller.Find("files", src)
 	if err != nil {
@@ -131,7 +134,9 @@ func ahead(ctx context.Context, open func() (Source, error)) opener {
 
 // contentBytes is the text a content argument writes: mappings and lists as JSON.
 func contentBytes(content any) ([]byte, error) {
-	switch content.(type) {
+	switch content := content.(type) {
+	case []byte:
+		return content, nil
 	case *value.Dict, *value.List:
 		text, err := value.EncodeJSON(content, value.JSONStyle{Indent: -1})
 		if err != nil {

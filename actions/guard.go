@@ -31,6 +31,12 @@ func (t *Task) refuseBelow(arg, name string) error {
 	return t.refuse(arg, name)
 }
 
+// remoteSrcFirst adds the likeliest remedy to the refusal of an action that has the option
+// remote_src: a path that a host sent is usually a path on that host.
+func remoteSrcFirst(refused error) error {
+	return Fail("If the file is on the managed host, set `remote_src: true`. Without it, the file is read on the controller, but %v", refused)
+}
+
 func refusal(arg string) string {
 	return "the '" + arg + "' of this task was named by a managed host, and a controller file a host chose is never read"
 }

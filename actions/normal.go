@@ -42,7 +42,10 @@ func raw(ctx context.Context, r *Run) (Result, error) {
 	if r.Check {
 		return value.DictOf("skipped", true), nil
 	}
-	line, _ := r.Args.Str("_raw_params")
+	line := ""
+	if v := r.Args.Lookup("_raw_params"); v != nil {
+		line = value.Str(v)
+	}
 	executable, _ := r.Args.Str("executable")
 	res, err := r.Host.Raw(ctx, line, executable)
 	if err != nil {

@@ -21,12 +21,14 @@ type Spec struct {
 	// Early says that the action has answers, in check mode and on a local
 	// connection, that come before anything is looked at.
 	Early bool
+	// Bytes are the arguments that take bytes in place of text.
+	Bytes []string
 }
 
 // table holds every action plugin of ansible-core under its short name.
 var table = map[string]Spec{
 	"add_host":               {Run: addHost, Controller: true, Once: true},
-	"assemble":               {Run: assemble},
+	"assemble":               {Run: assemble, Bytes: []string{"delimiter"}},
 	"assert":                 {Run: assert, Controller: true},
 	"async_status":           {Run: asyncStatus},
 	"command":                {Run: command, Async: true},
@@ -40,9 +42,9 @@ var table = map[string]Spec{
 	"include_vars":           {Run: includeVars, Controller: true},
 	"package":                {Run: packageAction, Async: true},
 	"pause":                  {Run: pause, Controller: true, Once: true},
-	"raw":                    {Run: raw},
+	"raw":                    {Run: raw, Bytes: []string{"_raw_params"}},
 	"reboot":                 {Run: reboot, Args: rebootArgs, Early: true},
-	"script":                 {Run: script},
+	"script":                 {Run: script, Bytes: []string{"_raw_params", "cmd"}},
 	"service":                {Run: service, Async: true},
 	"set_fact":               {Run: setFact, Controller: true},
 	"set_stats":              {Run: setStats, Controller: true, Args: []string{"aggregate", "data", "per_host"}},
@@ -106,6 +108,7 @@ func Start(ctx context.Context, r *Run) (Result, error) {
 	case r.Check && spec.NoCheck:
 		return nil, &Skip{Msg: "This action (" + r.Action + ") does not support check mode."}
 	}
+	r.Args = decoded(r.Args, spec.Bytes)
 	if spec.Args != nil {
 		if bad := unknownArgs(r, spec.Args); len(bad) > 0 {
 			return nil, Fail("Invalid options for %s: %s", r.Action, strings.Join(bad, ","))

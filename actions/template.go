@@ -24,8 +24,11 @@ func template(ctx context.Context, r *Run) (Result, error) {
 	if err != nil {
 		return nil, err
 	}
-	src, hasSrc := r.Args.Str("src")
-	dest, hasDest := r.Args.Str("dest")
+	src, hasSrc, srcErr := textOption(r.Args, "src")
+	dest, hasDest, destErr := textOption(r.Args, "dest")
+	if err := cmp.Or(srcErr, destErr, Sendable("ansible.legacy.copy", r.Args)); err != nil {
+		return nil, err
+	}
 	switch {
 	case r.Args.Lookup("state") != nil:
 		return nil, Fail("'state' cannot be specified on a template")
@@ -61,6 +64,7 @@ func template(ctx context.Context, r *Run) (Result, error) {
 	// ansible-core copies a temporary file, and shows its name.
 	source.Path = LocalTmp(r.Home) + "/" + path.Base(found)
 	args.Set("src", source.Path)
+	args.Set("dest", dest)
 	source.Mode = uint32(info.Mode().Perm())
 	task := *r.Task
 	task.Args = args
@@ -108,20 +112,13 @@ func templateOptions(args *value.Dict) (TemplateOptions, error) {
 		"comment_start_string": &opt.CommentStart, "comment_end_string": &opt.CommentEnd,
 		"output_encoding": &opt.OutputEncoding,
 	} {
-		v, ok := args.Get(name)
-		if !ok || v == nil {
-			continue
+		text, ok, err := textOption(args, name)
+		if err != nil {
+			return opt, err
 		}
-		text, isText := value.Text(v)
-		if !isText {
-			switch v.(type) {
-			case bool, int64, float64:
-				text = value.Str(v)
-			default:
-				return opt, fmt.Errorf("Invalid value provided for 'string': %s", value.Repr(v)) //nolint:staticcheck // ansible-core's text
-			}
+		if ok {
+			*field = text
 		}
-		*field = text
 	}
 	switch opt.NewlineSequence {
 	case `\n`:
@@ -137,4 +134,16 @@ func templateOptions(args *value.Dict) (TemplateOptions, error) {
 	opt.TrimBlocks = option(args, "trim_blocks", true)
 	opt.LstripBlocks = option(args, "lstrip_blocks", false)
 	return opt, nil
+}
+
+// textOption returns an option as text. Numbers and booleans are converted.
+func textOption(args *value.Dict, name string) (text string, given bool, err error) {
+	v := args.Lookup(name)
+	switch v.(type) {
+	case nil:
+		return "", false, nil
+	case string, *value.Template, bool, int64, float64:
+		return value.Str(v), true, nil
+	}
+	return "", false, fmt.Errorf("Invalid value provided for 'string': %s", value.Repr(v)) //nolint:staticcheck // ansible-core's text
 }

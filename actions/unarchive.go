@@ -43,7 +43,7 @@ func unarchive(ctx context.Context, r *Run) (Result, error) {
 	var source Source
 	if !remote {
 		if err := r.refuseSent("src", src); err != nil {
-			return nil, err
+			return nil, remoteSrcFirst(err)
 		}
 		if strings.HasPrefix(src, "~/") && r.Home != "" {
 			src = r.Home + src[1:]

@@ -21,7 +21,7 @@ func uri(ctx context.Context, r *Run) (Result, error) {
 	open := func(name, arg string) error {
 		from, _, _ := strings.Cut(arg, ".")
 		if err := r.refuse(from, name); err != nil {
-			return err
+			return remoteSrcFirst(err)
 		}
 		found, err := r.Controller.Find("files", name)
 		if err != nil {

@@ -121,6 +121,9 @@ func (h *managedHost) builtins(names ...string) bool {
 
 // request is a module's sub-task.
 func (h *managedHost) request(ctx context.Context, name string, args *value.Dict, files []stage.File) (*fleet.Request, error) {
+	if err := actions.Sendable(name, args); err != nil {
+		return nil, err
+	}
 	req := &fleet.Request{Files: files}
 	t := &req.Task
 	t.Module = name

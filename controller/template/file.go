@@ -98,6 +98,9 @@ func (s *Scope) TemplateFile(path, src string, opt FileOptions, extra *value.Dic
 	if v == value.Omit {
 		return nil, sub.mark, omitted(t)
 	}
+	if b, ok := v.([]byte); ok {
+		return b, sub.mark, nil
+	}
 	out := ""
 	if v != nil {
 		out = value.Str(v)
