@@ -218,7 +218,7 @@ type Worker struct {
 // could not be run at all.
 type Outcome struct {
 	Result  Dict    `cbor:"1,keyasint"`
-	Path    string  `cbor:"2,keyasint,omitempty"` // native, python, raw, or "python (handed back: why)"
+	Path    string  `cbor:"2,keyasint,omitempty"` // native, python, raw, "python (handed back: why)" or "python (new process: why)"
 	Timings Timings `cbor:"3,keyasint,omitempty"`
 	Fault   *Fault  `cbor:"4,keyasint,omitempty"`
 	// Found is the interpreter that discovery found; nil when Task.Python did

@@ -153,6 +153,9 @@ func (h *managedHost) request(ctx context.Context, name string, args *value.Dict
 	if err := h.interpreter(ctx, t.Python); err != nil {
 		return nil, err
 	}
+	if _, err := h.shell(ctx); err != nil {
+		return nil, err
+	}
 	t.Options = wire.Dict{Dict: h.options(ctx, name)} // modules name themselves as they were called
 	t.Check, t.Diff = h.keywords.check, h.keywords.diff
 	t.Environment = h.keywords.environment
@@ -180,11 +183,16 @@ func (h *item) unionScope() union.Scope { return h.runner.opt.Names.Scope(h.coll
 // options are ansible-core's _ansible_ arguments of a module. They are shared
 // between hosts and not to be changed.
 func (h *managedHost) options(ctx context.Context, name string) *value.Dict {
-	k := moduleOptions{name: name, noLog: h.keywords.noLog || h.runner.opt.Config != nil && h.quiet(ctx)}
+	return h.runner.moduleOptions.of(h.optionsKey(ctx, name), h.runner)
+}
+
+func (h *managedHost) optionsKey(ctx context.Context, name string) moduleOptions {
+	shell, _ := h.shell(ctx) // request and Raw report the error
+	k := moduleOptions{name: name, shell: shell, noLog: h.keywords.noLog || h.runner.opt.Config != nil && h.quiet(ctx)}
 	if h.runner.opt.Config != nil {
 		k.logInfo = cmp.Or(h.connText(ctx, "ansible_target_log_info"), h.runner.opt.Config.String("TARGET_LOG_INFO"))
 	}
-	return h.runner.moduleOptions.of(k, h.runner)
+	return k
 }
 
 // quiet tells whether modules leave nothing of their arguments in the log of
@@ -197,7 +205,27 @@ func (h *managedHost) quiet(ctx context.Context) bool {
 	return h.runner.opt.Config.Bool("DEFAULT_NO_TARGET_SYSLOG")
 }
 
-// shell is what command lines run in.
+// shell is the executable that starts modules and command lines on the host.
+func (h *managedHost) shell(ctx context.Context) (string, error) {
+	shell, err := h.reached(ctx).Text(ctx, "ansible_shell_executable")
+	return cmp.Or(shell, h.runner.shell()), err
+}
+
+// rawShell returns the shell of a command line. Without become, the raw action does not use the shell
+// executable: its line goes to the connection, which over SSH means the user's login shell.
+func (h *managedHost) rawShell(ctx context.Context) (shell string, login bool, err error) {
+	if shell, err = h.shell(ctx); err != nil || actions.Short(h.resolved) != "raw" {
+		return shell, false, err
+	}
+	t, err := h.resolveTarget(ctx)
+	if err != nil || t.Become != nil {
+		return shell, false, err
+	}
+	program, _, _ := strings.Cut(h.runner.shell(), " ")
+	return program, !t.Local, nil
+}
+
+// shell is the setting executable.
 func (r *Runner) shell() string {
 	if r.opt.Config == nil {
 		return "/bin/sh"
@@ -208,8 +236,12 @@ func (r *Runner) shell() string {
 // Raw implements actions.Host.
 func (h *managedHost) Raw(ctx context.Context, cmd, executable string, files ...stage.File) (actions.Result, error) {
 	args := value.DictOf("_raw_params", cmd)
+	options := h.optionsKey(ctx, rawModule)
 	if executable == "" {
-		executable = h.runner.shell()
+		var err error
+		if executable, options.loginShell, err = h.rawShell(ctx); err != nil {
+			return nil, err
+		}
 	}
 	if executable != "/bin/sh" {
 		args.Set("executable", executable)
@@ -217,7 +249,7 @@ func (h *managedHost) Raw(ctx context.Context, cmd, executable string, files ...
 	req := &fleet.Request{Files: files}
 	req.Task.Module, req.Task.Native = rawModule, true
 	req.Task.Args = wire.Dict{Dict: args}
-	req.Task.Options = wire.Dict{Dict: h.options(ctx, rawModule)}
+	req.Task.Options = wire.Dict{Dict: h.runner.moduleOptions.of(options, h.runner)}
 	if len(files) > 0 {
 		req.Task.Environment = h.keywords.environment
 	}
@@ -256,10 +288,16 @@ func (h *managedHost) Tree(ctx context.Context, args *value.Dict, files ...stage
 	t.Args = wire.Dict{Dict: args}
 	t.Options = wire.Dict{Dict: h.options(ctx, wire.TreeModule)}
 	t.Check, t.Environment = h.keywords.check, h.keywords.environment
+	if h.runner.opt.Modules != nil { // the agent declines where the interpreter may add something to a module
+		t.Python = &wire.Python{}
+		if err := h.interpreter(ctx, t.Python); err != nil {
+			return ans, err
+		}
+	}
 	res, err := h.send(ctx, req)
 	var f *wire.Fault
 	if errors.As(err, &f) && f.Code == wire.FaultModule {
-		h.noTree = true // an agent of before there were trees
+		h.noTree = true // the agent is too old, or declined
 		return ans, actions.ErrNoTree
 	}
 	if err != nil {

@@ -12,6 +12,9 @@ type moduleOptions struct {
 	name    string
 	noLog   bool
 	logInfo string
+	shell   string
+	// loginShell asks that a raw line runs in the shell of the login user.
+	loginShell bool
 }
 
 // maxModuleOptions bounds how many are kept: names and texts may be templates.
@@ -44,9 +47,12 @@ func (m *moduleOptionsCache) of(k moduleOptions, r *Runner) *value.Dict {
 func (k moduleOptions) dict(r *Runner) *value.Dict {
 	d := value.DictOf(
 		"verbosity", int64(r.opt.Verbosity), "no_log", k.noLog, "version", union.CoreVersion, "module_name", k.name,
-		"shell_executable", r.shell(), "keep_remote_files", false, "remote_tmp", "~/.ansible/tmp",
+		"shell_executable", k.shell, "keep_remote_files", false, "remote_tmp", "~/.ansible/tmp",
 		"ignore_unknown_opts", false,
 	)
+	if k.loginShell {
+		d.Set("login_shell", true)
+	}
 	c := r.opt.Config
 	if c == nil {
 		return d

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"syscall"
 
+	"volant/hostagent/proc"
 	"volant/internal/argspec"
 	"volant/internal/py"
 	"volant/internal/py/value"
@@ -350,7 +351,7 @@ func (e *Env) createFile(p string) error {
 		return err
 	}
 	defer syscall.Close(fd)
-	if int(e.umask()) != processUmask() {
+	if int(e.umask()) != proc.Umask() {
 		return syscall.Fchmod(fd, 0o666&^e.umask())
 	}
 	return nil
@@ -364,7 +365,7 @@ func (e *Env) makeDir(p string) error {
 	if err := syscall.Mkdir(p, 0o777); err != nil {
 		return err
 	}
-	if int(e.umask()) != processUmask() {
+	if int(e.umask()) != proc.Umask() {
 		var st syscall.Stat_t
 		if err := syscall.Stat(p, &st); err != nil {
 			return err

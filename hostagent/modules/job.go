@@ -29,7 +29,7 @@ type jobSpec struct {
 	Task    []byte            // the sub-task, as on the wire
 	Status  string            // status file
 	Dir     string            // directory of its own, with the staged files; removed at the end
-	Cache   string            // for its Python server's file
+	Cache   string            // directory that outlives the job
 	Home    string            // of the user
 	Cwd     string            // working directory
 	Environ []string          // of a login

@@ -114,7 +114,7 @@ const jobOver = time.Second
 
 // run is the job itself.
 func (s *jobSpec) run(ctx context.Context, t *wire.Task, log *slog.Logger) error {
-	r := NewRunner(RunnerOptions{Log: log, PythonDir: filepath.Join(s.Dir, "python"), KeepStderr: true})
+	r := NewRunner(RunnerOptions{Log: log, OneTask: true, KeepStderr: true})
 	defer r.Close()
 	var group atomic.Int64
 	henv := &subtask.Env{

@@ -1,6 +1,7 @@
 package modules
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -8,6 +9,7 @@ import (
 	"strings"
 
 	"volant/hostagent/proc"
+	"volant/internal/lazyregexp"
 	"volant/internal/py/value"
 )
 
@@ -15,6 +17,15 @@ import (
 // are checked, and the result has only rc, stdout and stderr. An argument other
 // than these is a staged file: its path replaces its name in the line.
 func rawModule(ctx context.Context, env *Env, args *value.Dict) (Result, error) {
+	return runRaw(ctx, env, args, proc.Launch{Login: env.Environ})
+}
+
+// chdirPrefix matches how the script action begins a line for its option chdir.
+var chdirPrefix = lazyregexp.New(`^cd (?:[^\s'"]|'[^']*'|"'")+ && `)
+
+// runRaw is rawModule with the task's environment apart from the login's. A shell in launch replaces
+// the argument executable.
+func runRaw(ctx context.Context, env *Env, args *value.Dict, launch proc.Launch) (Result, error) {
 	line, _ := args.Str("_raw_params")
 	shell, _ := args.Str("executable")
 	for k, v := range args.All() {
@@ -29,13 +40,13 @@ func rawModule(ctx context.Context, env *Env, args *value.Dict) (Result, error) 
 			}
 		}
 	}
-	if shell == "" {
-		shell = "/bin/sh"
-	}
-	r, err := env.run(ctx, &command{argv: []string{shell, "-c", line}, live: true})
+	launch.Shell = cmp.Or(launch.Shell, shell)
+	chdir := chdirPrefix.FindString(line)
+	argv, environ, input := launch.Command(chdir, line[len(chdir):])
+	r, err := env.run(ctx, &command{argv: argv, env: environ, bare: true, stdin: input, live: true})
 	var oe *osError
 	if errors.As(err, &oe) {
-		return value.DictOf("rc", int64(127), "stdout", "", "stderr", "/bin/sh: 1: "+shell+": "+shellWords(oe)+"\n"), nil
+		return value.DictOf("rc", int64(127), "stdout", "", "stderr", "/bin/sh: 1: "+argv[0]+": "+shellWords(oe)+"\n"), nil
 	}
 	if err != nil {
 		return nil, err

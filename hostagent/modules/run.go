@@ -4,9 +4,7 @@ import (
 	"context"
 	"os"
 	"os/exec"
-	"strconv"
 	"strings"
-	"sync"
 	"syscall"
 	"time"
 
@@ -36,27 +34,12 @@ type ran struct {
 // still holds them open is left alone, as run_command does.
 const quiet = time.Second
 
-// processUmask is this process's umask, which never changes.
-var processUmask = sync.OnceValue(func() int {
-	b, err := os.ReadFile("/proc/self/status")
-	if err == nil {
-		for line := range strings.Lines(string(b)) {
-			if v, ok := strings.CutPrefix(line, "Umask:"); ok {
-				if n, err := strconv.ParseInt(strings.TrimSpace(v), 8, 32); err == nil {
-					return int(n)
-				}
-			}
-		}
-	}
-	return 0o22
-})
-
 // umask is the sub-task's.
 func (e *Env) umask() uint32 {
 	if e.Umask >= 0 {
 		return uint32(e.Umask)
 	}
-	return uint32(processUmask())
+	return uint32(proc.Umask())
 }
 
 // run starts a command and waits for it. An error is the *osError of starting
@@ -88,11 +71,11 @@ func (e *Env) run(ctx context.Context, c *command) (*ran, error) {
 	}
 	idle.Before(ctx, c.argv, dir)
 	argv := c.argv
-	if e.Umask >= 0 && e.Umask != processUmask() {
+	if e.Umask >= 0 && e.Umask != proc.Umask() {
 		if _, err := os.Stat(at(dir, file)); err != nil || syscall.Access(at(dir, file), 1) != nil {
 			return nil, asOSError(accessError(at(dir, file)), c.argv[0], true)
 		}
-		argv = append([]string{"/bin/sh", "-c", "umask " + strconv.FormatInt(int64(e.Umask), 8) + `; exec "$@"`, "sh", file}, argv[1:]...)
+		argv = proc.WithUmask(e.Umask, append([]string{file}, argv[1:]...))
 		file = "/bin/sh"
 	}
 	return e.start(ctx, c, &exec.Cmd{Path: file, Args: argv, Env: environ, Dir: dir})

@@ -10,6 +10,7 @@ import (
 	"sync"
 
 	"volant/hostagent/hostenv"
+	"volant/hostagent/proc"
 	"volant/hostagent/python"
 	"volant/hostagent/subtask"
 	"volant/internal/py/value"
@@ -27,6 +28,8 @@ type RunnerOptions struct {
 	Memory   int64
 	// Resident says that the process outlives the run of a playbook.
 	Resident bool
+	// OneTask says that the process ends after one sub-task, so a Python server would not pay off.
+	OneTask bool
 	// NoNative sends everything that has a Python module there.
 	NoNative bool
 	// KeepStderr adds what a Python module wrote to standard error to its
@@ -44,7 +47,10 @@ type runner struct {
 	pool *python.Pool
 }
 
-var _ subtask.Finder = (*runner)(nil)
+var (
+	_ subtask.Finder = (*runner)(nil)
+	_ subtask.Gate   = (*runner)(nil)
+)
 
 // NewRunner returns the Runner that agents, workers and the local session use.
 func NewRunner(opt RunnerOptions) subtask.Runner {
@@ -76,7 +82,7 @@ func (r *runner) python(env *subtask.Env) *python.Pool {
 		if dir == "" {
 			dir = filepath.Join(env.Cache, "python")
 		}
-		r.pool = python.NewPool(python.Options{Dir: dir, Children: r.opt.Children, Resident: r.opt.Resident, Log: r.log})
+		r.pool = python.NewPool(python.Options{Dir: dir, Cache: env.Cache, Children: r.opt.Children, Resident: r.opt.Resident, Log: r.log})
 	}
 	return r.pool
 }
@@ -104,13 +110,15 @@ func (r *runner) Run(ctx context.Context, henv *subtask.Env, t *wire.Task) (*wir
 	if args == nil {
 		args = value.NewDict(0)
 	}
-	environ := environment(henv.Environ, t)
-	short := builtin(t.Module)
-	if short == "raw" {
-		return r.raw(ctx, henv, t, args, environ)
+	launch := launchOf(henv.Environ, t)
+	if builtin(t.Module) == "raw" {
+		return r.raw(ctx, henv, t, args, launch)
 	}
-	environ = coerceLocale(environ)
-	found := discover(ctx, t.Python, environ)
+	if t.Mode != wire.ModeRun && !launch.Plain() { // even discovery would run the shell
+		return wouldAct(), nil
+	}
+	environ := coerceLocale(launch.Environ())
+	found := discover(ctx, t.Python, launch)
 	out, err := r.choose(ctx, henv, t, args, environ, found)
 	if out != nil {
 		out.Found = found.wire()
@@ -120,43 +128,92 @@ func (r *runner) Run(ctx context.Context, henv *subtask.Env, t *wire.Task) (*wir
 
 // Find implements subtask.Finder.
 func (r *runner) Find(ctx context.Context, environ []string, t *wire.Task) *wire.Interpreter {
-	return discover(ctx, t.Python, coerceLocale(environment(environ, t))).wire()
+	return discover(ctx, t.Python, launchOf(environ, t)).wire()
 }
 
-// choose runs the module in Go. If there is none, or if it hands the task back, the
-// Python module runs.
+// AllowsNative implements subtask.Gate.
+func (r *runner) AllowsNative(ctx context.Context, henv *subtask.Env, t *wire.Task) bool {
+	if t.Python == nil {
+		return true
+	}
+	launch := launchOf(henv.Environ, t)
+	start := r.startup(ctx, henv, t, coerceLocale(launch.Environ()), discover(ctx, t.Python, launch))
+	return start.Why == "" || start.Absent
+}
+
+// startup tells whether the shell and the interpreter would add anything to the Python module that a
+// native one replaces.
+func (r *runner) startup(ctx context.Context, henv *subtask.Env, t *wire.Task, environ []string, found discovery) *python.Startup {
+	if t.Python == nil || builtin(t.Module) == "async_status" { // it reads what the agent wrote, as the agent's user
+		return &python.Startup{}
+	}
+	return r.python(henv).Inspect(ctx, &python.Request{Interpreter: found.Path, Environ: environ, Cwd: henv.Cwd, Launch: launchOf(henv.Environ, t)})
+}
+
+// choose runs the module in Go. The Python module runs if there is none, if it hands the task back,
+// or if the shell or the interpreter may add something to a module.
 func (r *runner) choose(ctx context.Context, henv *subtask.Env, t *wire.Task, args *value.Dict, environ []string, found discovery) (*wire.Outcome, error) {
-	why, logged := "", false
-	short := builtin(t.Module)
-	native, ok := Table[short]
+	var run pythonRun
+	_, native := Table[builtin(t.Module)]
 	sent := t.Python != nil && t.Python.File != ""
-	if ok && t.Native && (!r.opt.NoNative || !sent) {
-		env := r.env(henv, t, environ)
-		env.Python = found.Path
-		res, err := native(ctx, env, args.Clone())
-		var h *HandBack
-		switch isBack := errors.As(err, &h); {
-		case env.refused || isBack && env.ReadOnly: // whatever the module made of that
-			return wouldAct(), nil
-		case isBack:
-			why, logged = h.Reason, env.logged
-		case err != nil:
+	if native = native && t.Native && (!r.opt.NoNative || !sent); native {
+		start := r.startup(ctx, henv, t, environ, found)
+		if err := ctx.Err(); err != nil {
 			return nil, err
-		default:
-			res.Set("_ansible_parsed", true)
-			return &wire.Outcome{Result: wire.Dict{Dict: res}, Path: "native", ReadOnly: readsFirst[short] && !env.acted}, nil
+		}
+		if start.Why == "" || start.Absent || !sent {
+			if out, err := r.runNative(ctx, henv, t, args, environ, found, start, &run); out != nil || err != nil {
+				return out, err
+			}
+			native = false
+		} else if t.Mode != wire.ModeRun {
+			return wouldAct(), nil
 		}
 	}
 	if !sent {
 		const cure = "and the controller has no ansible-core to send. `volant setup` installs one there."
-		if why != "" {
-			return fault(wire.FaultInterpreter, fmt.Sprintf("The module %s needs Python for this (%s), %s", t.Module, why, cure)), nil
+		if run.why != "" {
+			return fault(wire.FaultInterpreter, fmt.Sprintf("The module %s needs Python for this (%s), %s", t.Module, run.why, cure)), nil
 		}
 		return fault(wire.FaultModule, fmt.Sprintf("The module %s is not built into the agent, %s", t.Module, cure)), nil
 	}
-	return r.pythonWhenAllowed(ctx, henv, t, args, environ, func() (*wire.Outcome, error) {
-		return r.runPython(ctx, henv, t, args, environ, found, why, logged)
+	out, err := r.pythonWhenAllowed(ctx, henv, t, args, environ, func() (*wire.Outcome, error) {
+		return r.runPython(ctx, henv, t, args, environ, found, &run)
 	})
+	if err == nil && native && run.noInterpreter && found.Path == python.Discover(ctx, "auto", t.Python.Fallback, launchOf(henv.Environ, t)).Path {
+		// Discovery found the shim of a version that is not active. The host counts as one without Python.
+		if out, err := r.runNative(ctx, henv, t, args, environ, discovery{}, &python.Startup{}, &run); out != nil || err != nil {
+			return out, err
+		}
+	}
+	return out, err
+}
+
+// runNative runs the module in Go. If that hands the task back, it fills in back and returns nil.
+func (r *runner) runNative(ctx context.Context, henv *subtask.Env, t *wire.Task, args *value.Dict, environ []string, found discovery, start *python.Startup, back *pythonRun) (*wire.Outcome, error) {
+	short := builtin(t.Module)
+	env := r.env(henv, t, environ)
+	env.Python = found.Path
+	if start.NoLocale { // as AnsibleModule does
+		l := env.parsable(ctx)
+		env.Environ = (&proc.Launch{Login: environ, Vars: []string{"LANG=" + l, "LC_ALL=" + l, "LC_MESSAGES=" + l}}).Environ()
+	}
+	if start.Why != "" && !start.Absent {
+		env.Warn("The module ran without its interpreter, although %s. The controller has no ansible-core; `volant setup` installs one.", start.Why)
+	}
+	res, err := Table[short](ctx, env, args.Clone())
+	var h *HandBack
+	switch isBack := errors.As(err, &h); {
+	case env.refused || isBack && env.ReadOnly: // whatever the module made of that
+		return wouldAct(), nil
+	case isBack:
+		back.why, back.logged = h.Reason, env.logged
+		return nil, nil
+	case err != nil:
+		return nil, err
+	}
+	res.Set("_ansible_parsed", true)
+	return &wire.Outcome{Result: wire.Dict{Dict: res}, Path: "native", ReadOnly: readsFirst[short] && !env.acted}, nil
 }
 
 // readsAhead reports whether a sub-task can run in another mode than ModeRun: by a native
@@ -172,25 +229,14 @@ func fault(code wire.FaultCode, text string) *wire.Outcome {
 	return &wire.Outcome{Fault: &wire.Fault{Code: code, Text: text}}
 }
 
-// environment is the login's environment with the task's on top.
-func environment(login []string, t *wire.Task) []string {
-	if len(t.Environment) == 0 {
-		return login
-	}
-	set := make(map[string]bool, len(t.Environment))
+// launchOf returns how ansible-core would start the sub-task.
+func launchOf(login []string, t *wire.Task) proc.Launch {
+	l := proc.Launch{Login: login}
+	l.Shell, _ = value.Text(taskOption(t, "shell_executable"))
 	for _, v := range t.Environment {
-		set[v.Name] = true
+		l.Vars = append(l.Vars, v.Name+"="+v.Value)
 	}
-	out := make([]string, 0, len(login)+len(t.Environment))
-	for _, kv := range login {
-		if k, _, _ := strings.Cut(kv, "="); !set[k] {
-			out = append(out, kv)
-		}
-	}
-	for _, v := range t.Environment {
-		out = append(out, v.Name+"="+v.Value)
-	}
-	return out
+	return l
 }
 
 func taskOption(t *wire.Task, name string) any {
@@ -225,8 +271,12 @@ func (r *runner) env(henv *subtask.Env, t *wire.Task, environ []string) *Env {
 	return e
 }
 
-func (r *runner) raw(ctx context.Context, henv *subtask.Env, t *wire.Task, args *value.Dict, environ []string) (*wire.Outcome, error) {
-	res, err := rawModule(ctx, r.env(henv, t, environ), args)
+func (r *runner) raw(ctx context.Context, henv *subtask.Env, t *wire.Task, args *value.Dict, launch proc.Launch) (*wire.Outcome, error) {
+	launch.Shell = ""
+	if taskOption(t, "login_shell") == true {
+		launch.Shell, _ = proc.Getenv(launch.Login, "SHELL")
+	}
+	res, err := runRaw(ctx, r.env(henv, t, launch.Login), args, launch)
 	if err != nil {
 		return nil, err
 	}
@@ -241,7 +291,7 @@ type discovery struct {
 
 // discover settles the interpreter, looking for one when the configured value
 // asks for that.
-func discover(ctx context.Context, p *wire.Python, environ []string) discovery {
+func discover(ctx context.Context, p *wire.Python, launch proc.Launch) discovery {
 	if p == nil {
 		return discovery{}
 	}
@@ -252,7 +302,7 @@ func discover(ctx context.Context, p *wire.Python, environ []string) discovery {
 	if mode == "" {
 		mode = "auto"
 	}
-	return discovery{Discovered: python.Discover(ctx, mode, p.Fallback, environ), asked: true}
+	return discovery{Discovered: python.Discover(ctx, mode, p.Fallback, launch), asked: true}
 }
 
 // wire is the discovery as the controller gets it; nil when it did not ask for one.

@@ -31,7 +31,14 @@ func joinOnce(base, extra string) error {
 	return python.Join(base, extra)
 }
 
-func (r *runner) runPython(ctx context.Context, henv *subtask.Env, t *wire.Task, args *value.Dict, environ []string, found discovery, why string, logged bool) (*wire.Outcome, error) {
+// pythonRun is what the runner and runPython tell each other besides the task and its outcome.
+type pythonRun struct {
+	why           string // the native module handed the task back
+	logged        bool   // it left the line in the host's log
+	noInterpreter bool   // see python.Output
+}
+
+func (r *runner) runPython(ctx context.Context, henv *subtask.Env, t *wire.Task, args *value.Dict, environ []string, found discovery, back *pythonRun) (*wire.Outcome, error) {
 	base, err := henv.Layout(ctx, t.Python.Base)
 	if err != nil {
 		return nil, err
@@ -50,7 +57,7 @@ func (r *runner) runPython(ctx context.Context, henv *subtask.Env, t *wire.Task,
 		Name: builtin(t.Module), FQN: t.Python.FQN, File: t.Python.File, Style: int(t.Python.Style), Args: internalArgs(henv, t, args),
 		Interpreter: interp, BaseDir: base, BaseHash: t.Python.Base.String(), ExtraDir: extra,
 		Environ: environ, Cwd: henv.Cwd, Umask: henv.Umask, TempDir: henv.Staging(), MaxFiles: t.Python.NoFile,
-		Logged: logged,
+		Logged: back.logged, Launch: launchOf(henv.Environ, t), NewProcess: t.NoFastPaths || r.opt.OneTask,
 	}
 	out, err := r.python(henv).Run(ctx, req, henv.Forked, nil)
 	if err != nil {
@@ -60,9 +67,15 @@ func (r *runner) runPython(ctx context.Context, henv *subtask.Env, t *wire.Task,
 	if r.opt.KeepStderr && len(out.Stderr) > 0 && res.Bool("_ansible_parsed") {
 		res.Set("stderr", string(out.Stderr))
 	}
+	back.noInterpreter = out.NoInterpreter
 	path := "python"
-	if why != "" {
-		path = "python (handed back: " + why + ")"
+	switch {
+	case back.why != "":
+		path = "python (handed back: " + back.why + ")"
+	case out.Why != "":
+		path = "python (new process: " + out.Why + ")"
+	case t.NoFastPaths:
+		path = "python (new process: fast paths are off)"
 	}
 	o := &wire.Outcome{Result: wire.Dict{Dict: res}, Path: path}
 	o.Timings.Work = int64(out.Work)

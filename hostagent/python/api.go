@@ -1,12 +1,13 @@
 // Package python runs ansible-core's Python modules: in a warm server that
-// forks per sub-task (new-style Python), or as a process of their own (binary,
-// want-JSON and old-style modules). It also finds the interpreter and turns
+// forks per sub-task (new-style Python, where the shell and the interpreter are known
+// to add nothing), or as a process of their own. It also finds the interpreter and turns
 // what a module printed into its result, as ansible-core does.
 package python
 
 import (
 	"time"
 
+	"volant/hostagent/proc"
 	"volant/internal/py/value"
 )
 
@@ -31,14 +32,15 @@ type Request struct {
 	BaseHash    string      // names BaseDir's content: with Interpreter the key of the server
 	ExtraDir    string      // where the module's own files are laid out
 	Environ     []string    // KEY=VALUE, complete
+	Launch      proc.Launch // how a new process gets Environ; zero: /bin/sh has it already
+	NewProcess  bool        // use no server
 	Cwd         string      // empty: home directory
 	Umask       int         // -1: unchanged
 	TempDir     string      // the sub-task's staging directory, for arguments files
 	MaxOutput   int64       // bytes of stdout and of stderr kept; 0: 64 MiB
 	MaxMemory   int64       // bytes of address space a child may have; 0: unlimited
 	MaxFiles    int64       // files a warm server's child may have open, as far as the host allows; 0: unchanged
-	Stdin       []byte
-	Logged      bool // the host's log has the line that a module leaves when it begins
+	Logged      bool        // the host's log has the line that a module leaves when it begins
 }
 
 // Output is what a module's process left behind.
@@ -48,6 +50,8 @@ type Output struct {
 	Truncated      bool          // one of the streams was longer than MaxOutput
 	Work           time.Duration // from fork to end
 	Cold           bool          // a server had to be started first
+	Why            string        // why a new-style module ran in a new process although Request.NewProcess was false
+	NoInterpreter  bool          // the shell or a wrapper found no interpreter, so the module did not run
 
 	imports   int  // see event
 	preloaded bool // it ran in a server of its own

@@ -3,7 +3,6 @@ package python
 import (
 	"context"
 	"fmt"
-	"io"
 	"os"
 	"path/filepath"
 	"strings"
@@ -90,7 +89,7 @@ func (s *server) run(ctx context.Context, r *Request, forked func(int), output f
 	}
 	req := newSpawnRequest(r)
 	req.Args = string(args)
-	stdin, err := openStdin(r.Stdin)
+	stdin, err := openStdin(nil)
 	if err != nil {
 		return Output{}, err
 	}
@@ -127,6 +126,8 @@ func (s *server) wait(ctx context.Context, events <-chan event, outs *streams, f
 				out := outs.finish()
 				out.RC = 1
 				return out, fmt.Errorf("the Python server ended while the module ran")
+			case e.Variable != "":
+				return Output{Why: e.Variable + " affects an import"}, errOtherEnvironment
 			case e.Error != "":
 				return Output{}, fmt.Errorf("starting the module: %s", e.Error)
 			case e.Status != nil:
@@ -218,29 +219,4 @@ func (s *streams) close() {
 			s.w[i].Close()
 		}
 	}
-}
-
-// openStdin gives the bytes as a file to read: an unlinked temporary when
-// there are any, else /dev/null.
-func openStdin(b []byte) (*os.File, error) {
-	if len(b) == 0 {
-		f, err := os.Open(os.DevNull)
-		if err != nil {
-			return nil, fmt.Errorf("opening the module's input: %w", err)
-		}
-		return f, nil
-	}
-	f, err := os.CreateTemp("", "stdin-")
-	if err != nil {
-		return nil, fmt.Errorf("writing the module's input: %w", err)
-	}
-	os.Remove(f.Name())
-	if _, err = f.Write(b); err == nil {
-		_, err = f.Seek(0, io.SeekStart)
-	}
-	if err != nil {
-		f.Close()
-		return nil, fmt.Errorf("writing the module's input: %w", err)
-	}
-	return f, nil
 }

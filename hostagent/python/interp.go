@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io/fs"
 	"os/exec"
+	"slices"
 	"strings"
 	"syscall"
 
@@ -30,83 +31,19 @@ func lookPath(name string, environ []string) (string, error) {
 	return proc.Find(name, path)
 }
 
-// plain reports whether a shell would take the word as it stands.
-func plain(s string) bool {
-	for _, r := range s {
-		if r >= 'a' && r <= 'z' || r >= 'A' && r <= 'Z' || r >= '0' && r <= '9' || strings.ContainsRune("/._+-:@%,", r) {
-			continue
-		}
-		return false
-	}
-	return s != ""
-}
-
-// commandLine is how the interpreter is run with args: directly when it is one
-// plain word, else through the shell, which is what ansible-core always does
-// (it may hold arguments, ~ and variables).
-func commandLine(interpreter string, environ []string, args ...string) []string {
-	if plain(interpreter) {
-		if path, err := lookPath(interpreter, environ); err == nil {
-			return append([]string{path}, args...)
-		}
-		return append([]string{interpreter}, args...)
-	}
-	line := "exec " + interpreter
-	for _, a := range args {
-		line += " " + shlex.Quote(a)
-	}
-	return []string{"/bin/sh", "-c", line}
-}
-
-// atStart reports whether a variable means something only when a process starts:
-// to the dynamic linker, the C library, OpenSSL or Python itself. PYTHONPATH is not
-// one, as a module's child takes it over.
-func atStart(name string) bool {
-	switch name {
-	case "HOME", "GLIBC_TUNABLES", "LOCPATH", "TZDIR": // HOME: of the user's packages
-		return true
-	case "PYTHONPATH", "PYTHONIOENCODING":
-		return false
-	}
-	for _, prefix := range []string{"PYTHON", "LD_", "OPENSSL_", "MALLOC_"} {
-		if strings.HasPrefix(name, prefix) {
-			return true
-		}
-	}
-	return false
-}
-
 // keyOf names the server that can run the request.
-func keyOf(r *Request) key {
-	k := key{interpreter: r.Interpreter, base: r.BaseHash}
-	if plain(r.Interpreter) && !strings.HasPrefix(r.Interpreter, "/") {
-		if path, err := lookPath(r.Interpreter, r.Environ); err == nil {
-			k.interpreter = path
-		}
-	}
-	for _, kv := range r.Environ {
-		if name, _, _ := strings.Cut(kv, "="); atStart(name) {
-			k.start += kv + "\x00"
-		}
-	}
-	return k
-}
+func keyOf(r *Request, s *Startup) key { return key{r.BaseHash, s.Key + s.Values} }
 
-// serverEnviron is the environment of the server itself. Children replace it
-// with their own; what Python reads only at its start is taken from it.
-func serverEnviron(environ []string) []string {
-	env := []string{"LC_CTYPE=C.UTF-8", "PYTHONIOENCODING=utf-8"}
-	for _, kv := range environ {
-		switch k, _, _ := strings.Cut(kv, "="); k {
-		case "PATH", "USER", "LOGNAME", "LANG", "TMPDIR":
+// serverEnviron is the environment of the server itself: the login's, and of the task's what Python
+// reads when it starts. Children replace it with their own.
+func serverEnviron(r *Request, s *Startup) []string {
+	env := slices.Clone(r.Launch.Login)
+	for _, kv := range r.Environ {
+		if name, _, _ := strings.Cut(kv, "="); atStart(name) || altersStart(name) || slices.Contains(s.Vars, name) {
 			env = append(env, kv)
-		default:
-			if atStart(k) {
-				env = append(env, kv)
-			}
 		}
 	}
-	return env
+	return append([]string{}, env...)
 }
 
 // notFound is the output of a shell that does not find an interpreter or cannot run it.
@@ -117,6 +54,8 @@ func notFound(interpreter string, err error) Output {
 		rc, why = 127, "not found"
 	case errors.Is(err, fs.ErrPermission):
 		why = "Permission denied"
+	case errors.Is(err, syscall.ENOEXEC):
+		why = "Exec format error"
 	}
 	return Output{RC: rc, Stderr: []byte("/bin/sh: 1: " + interpreter + ": " + why + "\n")}
 }
@@ -134,13 +73,9 @@ const fallbackInterpreter = "/usr/bin/python3"
 // Discover looks for Python as ansible-core does: the first of the
 // candidates that the shell's `command -v` finds. mode is auto, auto_silent,
 // auto_legacy or auto_legacy_silent.
-func Discover(_ context.Context, mode string, candidates, environ []string) Discovered {
+func Discover(ctx context.Context, mode string, candidates []string, launch proc.Launch) Discovered {
 	silent := strings.HasSuffix(mode, "_silent")
-	for _, c := range candidates {
-		p, err := lookPath(c, environ)
-		if err != nil || syscall.Access(p, 1) != nil || !strings.HasPrefix(p, "/") {
-			continue
-		}
+	if p := firstFound(ctx, candidates, launch); p != "" {
 		d := Discovered{Path: p, Found: true}
 		if !silent {
 			d.Warnings = append(d.Warnings, fmt.Sprintf("Host %%s is using the discovered Python interpreter at %s, "+
@@ -158,6 +93,35 @@ func Discover(_ context.Context, mode string, candidates, environ []string) Disc
 		d.Warnings = append(d.Warnings, "No python interpreters found for host %s (tried ["+strings.Join(quoted, ", ")+"]).")
 	}
 	return d
+}
+
+// firstFound returns the path of the first candidate that the shell finds. The task's environment
+// has no part in it.
+func firstFound(ctx context.Context, candidates []string, launch proc.Launch) string {
+	if launch.Plain() {
+		for _, c := range candidates {
+			if p, err := lookPath(c, launch.Login); err == nil && syscall.Access(p, 1) == nil && strings.HasPrefix(p, "/") {
+				return p
+			}
+		}
+		return ""
+	}
+	const mark = "VOLANT-FOUND" // a profile may print something
+	line := "echo " + mark
+	for _, c := range candidates {
+		line += "; command -v " + shlex.Quote(c)
+	}
+	launch.Vars = nil
+	argv, environ, _ := launch.Command("", line+"; echo "+mark)
+	out, _, _ := runCommand(ctx, &Request{Environ: environ, Umask: -1}, &command{argv: argv, environ: environ}, nil, nil)
+	if parts := strings.Split(string(out.Stdout), mark); len(parts) == 3 {
+		for p := range strings.Lines(parts[1]) {
+			if strings.HasPrefix(p, "/") {
+				return strings.TrimSpace(p)
+			}
+		}
+	}
+	return ""
 }
 
 // IsDiscovery reports whether the configured interpreter asks for discovery.

@@ -22,9 +22,10 @@ import (
 
 // Options of a Pool.
 type Options struct {
-	Dir  string        // private directory of this user, for server.py
-	Idle time.Duration // a server without work ends after this; 0: 15 minutes
-	Max  int           // warm servers at most; 0: 4
+	Dir   string        // private directory of this user, for server.py
+	Cache string        // private directory that outlives the process; empty: there is none
+	Idle  time.Duration // a server without work ends after this; 0: 15 minutes
+	Max   int           // warm servers at most; 0: 4
 	// Children bounds how many modules run at once; 0: twice the CPUs, at least
 	// 8, for most of a module's time is often waiting. Beside others a module
 	// also waits until MinFree bytes of memory are available; 0: 64 MiB.
@@ -41,13 +42,16 @@ type Pool struct {
 	script string
 	slots  chan struct{} // one for each module that may run
 
-	mu      sync.Mutex // guards servers
-	servers map[key]*entry
+	inspecting chan struct{} // held while an interpreter is traced
+
+	mu       sync.Mutex // guards what follows
+	startups map[string]*Startup
+	servers  map[key]*entry
 }
 
 // key says which modules can share a server: those whose interpreter, core and
 // start would be the same.
-type key struct{ interpreter, base, start string }
+type key struct{ base, start string }
 
 // entry is a server or the wait for one.
 type entry struct {
@@ -73,7 +77,10 @@ func NewPool(opt Options) *Pool {
 	if opt.Log == nil {
 		opt.Log = slog.New(slog.DiscardHandler)
 	}
-	return &Pool{opt: opt, servers: make(map[key]*entry), slots: make(chan struct{}, opt.Children)}
+	return &Pool{
+		opt: opt, servers: make(map[key]*entry), slots: make(chan struct{}, opt.Children),
+		inspecting: make(chan struct{}, 1), startups: map[string]*Startup{},
+	}
 }
 
 // Close ends every server. Children that still run are not touched.
@@ -105,7 +112,8 @@ func (p *Pool) writeScript() (string, error) {
 		return "", fmt.Errorf("making the Python server's directory: %w", err)
 	}
 	script := filepath.Join(p.opt.Dir, "server.py")
-	if err := atomicfile.Replace(script, serverSource, 0o600); err != nil {
+	release := atomicfile.Replace(filepath.Join(p.opt.Dir, "release.py"), []byte(releaseSource), 0o600)
+	if err := errors.Join(release, atomicfile.Replace(script, serverSource, 0o600)); err != nil {
 		return "", fmt.Errorf("writing the Python server: %w", err)
 	}
 	p.script = script
@@ -113,12 +121,12 @@ func (p *Pool) writeScript() (string, error) {
 }
 
 // get returns a server for the request, starting one when there is none.
-func (p *Pool) get(ctx context.Context, r *Request) (*server, bool, error) {
+func (p *Pool) get(ctx context.Context, r *Request, start *Startup) (*server, bool, error) {
 	script, err := p.writeScript()
 	if err != nil {
 		return nil, false, err
 	}
-	k := keyOf(r)
+	k := keyOf(r, start)
 	for {
 		p.mu.Lock()
 		e := p.servers[k]
@@ -130,7 +138,7 @@ func (p *Pool) get(ctx context.Context, r *Request) (*server, bool, error) {
 		}
 		p.mu.Unlock()
 		if cold {
-			e.s, e.err = startServer(ctx, r.Interpreter, script, r.BaseDir, p.opt.Idle, r.Environ)
+			e.s, e.err = startServer(ctx, r, start, script, p.opt.Idle)
 			if e.err != nil {
 				p.drop(k, e)
 			}
@@ -211,8 +219,8 @@ func moduleArgs(args *value.Dict) ([]byte, error) {
 
 func appendJSONString(b []byte, s string) []byte { return pyjson.AppendString(b, s) }
 
-// Run runs a new-style Python module in a child of a warm server, and every
-// other module as a process of its own. forked is called with the process
+// Run runs a new-style Python module in a child of a warm server if Inspect allows it,
+// and every other module as a process of its own. forked is called with the process
 // group, output with pieces of both streams (1 or 2) as they come; both may be
 // nil. When ctx ends the group gets TERM, then KILL. An error means that
 // nothing was run, or is ctx's, or a *wire.Fault for output beyond the limit.
@@ -269,8 +277,29 @@ func (p *Pool) run(ctx context.Context, r *Request, forked func(pgid int), outpu
 	if r.Style != StylePython {
 		return runProcess(ctx, r, forked, output)
 	}
+	if r.NewProcess {
+		return launch(ctx, r, forked, output)
+	}
+	start := p.Inspect(ctx, r)
+	why := start.Why
+	if why == "" {
+		out, err := p.runWarm(ctx, r, start, forked, output)
+		if !errors.Is(err, errOtherEnvironment) {
+			return out, err
+		}
+		why = out.Why
+	}
+	if err := ctx.Err(); err != nil {
+		return Output{}, err
+	}
+	out, err := launch(ctx, r, forked, output)
+	out.Why = why
+	return out, err
+}
+
+func (p *Pool) runWarm(ctx context.Context, r *Request, start *Startup, forked func(pgid int), output func(stream int, b []byte)) (Output, error) {
 	for try := 0; ; try++ {
-		s, cold, err := p.get(ctx, r)
+		s, cold, err := p.get(ctx, r, start)
 		if err != nil {
 			var failed *startError
 			if errors.As(err, &failed) {
@@ -294,7 +323,7 @@ func (p *Pool) run(ctx context.Context, r *Request, forked func(pgid int), outpu
 		out.Cold = cold
 		if errors.Is(err, errServerEnded) && try < 3 {
 			p.mu.Lock()
-			if k := keyOf(r); p.servers[k] != nil && p.servers[k].s == s {
+			if k := keyOf(r, start); p.servers[k] != nil && p.servers[k].s == s {
 				delete(p.servers, k)
 			}
 			p.mu.Unlock()

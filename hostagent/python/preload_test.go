@@ -17,8 +17,7 @@ func (r *rig) withLibrary(t *testing.T, library, result string) (*Request, strin
 	dir, data := t.TempDir(), t.TempDir()
 	put(t, dir, "plain.py", "")
 	put(t, dir, "mine.py", "import os, sys\nDIR = "+value.Repr(data)+"\n"+library+"\n")
-	req := r.source(t, "uses", "'doc'\n"+head+"import plain\n'no doc'\nimport mine\nAnsibleModule(dict(a={})).exit_json(got="+result+")\n", value.NewDict(0))
-	req.Environ = append(req.Environ, "PYTHONPATH="+dir)
+	req := r.source(t, "uses", "'doc'\n"+head+"sys.path.append("+value.Repr(dir)+")\nimport plain\n'no doc'\nimport mine\nAnsibleModule(dict(a={})).exit_json(got="+result+")\n", value.NewDict(0))
 	if err := os.Symlink(filepath.Join(dir, "mine.py"), filepath.Join(data, "mine.py")); err != nil {
 		t.Fatal(err)
 	}

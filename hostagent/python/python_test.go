@@ -343,8 +343,8 @@ func TestInterpreterIsAScript(t *testing.T) {
 	if res := r.run(t, req); res.Lookup("ok") != int64(1) {
 		t.Error(value.Repr(res))
 	}
-	req.Interpreter = write("closes", "#!/bin/sh\nexec 3>&-\nexec "+r.core.Python+" \"$@\"\n")
-	if res := r.run(t, req); !res.Bool("failed") {
+	req.Interpreter = write("background", "#!/bin/sh\n"+r.core.Python+" \"$1\" </dev/null &\nwait\n")
+	if res := r.run(t, req); res.Lookup("ok") != int64(1) {
 		t.Error(value.Repr(res))
 	}
 	req.Interpreter = write("bad", "#!/bin/sh\necho no such thing >&2\nexit 9\n")

@@ -8,6 +8,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
 	"net"
 	"os"
 	"os/exec"
@@ -19,6 +20,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"volant/hostagent/hostenv"
+	"volant/internal/fileid"
 )
 
 //go:embed server.py
@@ -26,6 +28,9 @@ var serverSource []byte
 
 // errServerEnded says that the server ended.
 var errServerEnded = errors.New("the Python server ended")
+
+// errOtherEnvironment says that the server imported something under another value of a variable. Nothing was run.
+var errOtherEnvironment = errors.New("the Python server has another environment")
 
 // server is one warm Python process. Its reader goroutine ends when the
 // process closes its end of the control socket.
@@ -42,6 +47,9 @@ type server struct {
 	readErr error // set when the reader ended
 	used    time.Time
 	retired bool
+	// imported are the files of the packages that it imported from the host.
+	imported map[string]fileid.ID
+	stale    bool // one of them may have changed while it was imported
 
 	ready   chan event
 	done    chan struct{} // closed when the process was waited for
@@ -59,17 +67,18 @@ const maxEvent = 1 << 20
 
 // event is one line from the server.
 type event struct {
-	ID         int             `json:"id"`
-	PID        int             `json:"pid"`
-	Status     *int            `json:"status"`
-	Work       float64         `json:"work"`
-	Error      string          `json:"error"`
-	Ready      bool            `json:"ready"`
-	Version    string          `json:"version"`
-	Executable string          `json:"executable"`
-	Files      []string        `json:"files"`   // what an interpreter reads at its start
-	Read       map[string]bool `json:"read"`    // what a preloaded module read, and whether it existed
-	Imports    int             `json:"imports"` // Python modules that the module imports in each run; 0: none, or unknown
+	ID       int             `json:"id"`
+	PID      int             `json:"pid"`
+	Status   *int            `json:"status"`
+	Work     float64         `json:"work"`
+	Error    string          `json:"error"`
+	Ready    bool            `json:"ready"`
+	Version  string          `json:"version"`
+	Files    []string        `json:"files"`    // of packages that the server has just imported from the host
+	Since    float64         `json:"since"`    // when it began to, in seconds since the epoch
+	Variable string          `json:"variable"` // see errOtherEnvironment
+	Read     map[string]bool `json:"read"`     // what a preloaded module read, and whether it existed
+	Imports  int             `json:"imports"`  // Python modules that the module imports in each run; 0: none, or unknown
 }
 
 // spawnRequest is what server.py reads; see there.
@@ -145,16 +154,16 @@ func newServer() (*server, *os.File, error) {
 
 // startServer runs script with the interpreter and waits until it has
 // imported what modules share.
-func startServer(ctx context.Context, interpreter, script, base string, idle time.Duration, environ []string) (*server, error) {
+func startServer(ctx context.Context, r *Request, start *Startup, script string, idle time.Duration) (*server, error) {
 	s, theirs, err := newServer()
 	if err != nil {
 		return nil, err
 	}
 	begin := time.Now()
-	argv := commandLine(interpreter, environ, script, base, fmt.Sprint(int(idle.Seconds())))
+	interpreter, _ := r.program()
 	// The server outlives the request that started it: no CommandContext.
-	s.cmd = exec.Command(argv[0], argv[1:]...)
-	s.cmd.Env = serverEnviron(environ)
+	s.cmd = exec.Command(interpreter, script, r.BaseDir, fmt.Sprint(int(idle.Seconds()))) //nolint:gosec,noctx // the configured interpreter
+	s.cmd.Env = serverEnviron(r, start)
 	s.cmd.Dir = "/"
 	s.cmd.ExtraFiles = []*os.File{theirs}
 	s.cmd.Stdout, s.cmd.Stderr = s.stderr, s.stderr
@@ -175,7 +184,7 @@ func startServer(ctx context.Context, interpreter, script, base string, idle tim
 	case e, ok := <-s.ready:
 		if ok {
 			s.Version = e.Version
-			s.files = hostenv.NewFiles(append(systemFiles(), e.Files...)...)
+			s.files = hostenv.NewFiles(append(systemFiles(), start.Files...)...)
 			if s.made = s.files.Stamp(); s.files.ChangedSince(begin) {
 				s.made++ // it may have read them before: the next module gets another server
 			}
@@ -193,11 +202,34 @@ func startServer(ctx context.Context, interpreter, script, base string, idle tim
 // systemFiles are the files that the C library and OpenSSL read once in a process. The
 // cache of the dynamic linker is written whenever a shared library is replaced.
 func systemFiles() []string {
-	return append(hostenv.OpenSSLFiles(), "/etc/ld.so.cache", "/etc/ld.so.preload", "/etc/nsswitch.conf", "/usr/lib/locale", "/usr/lib/locale/locale-archive")
+	return append(hostenv.OpenSSLFiles(), "/etc/ld.so.cache", "/etc/ld.so.preload", "/etc/nsswitch.conf")
 }
 
 // current reports whether an interpreter that starts now would be like this one.
-func (s *server) current() bool { return s.files == nil || s.files.Stamp() == s.made }
+func (s *server) current() bool {
+	s.mu.Lock()
+	imported, stale := s.imported, s.stale
+	s.mu.Unlock()
+	for path, id := range imported {
+		stale = stale || fileid.Stat(path) != id
+	}
+	return !stale && (s.files == nil || s.files.Stamp() == s.made)
+}
+
+// noteImports adds to the files that current checks. Only the reader goroutine calls it.
+func (s *server) noteImports(e *event) {
+	imported, stale := map[string]fileid.ID{}, s.stale
+	maps.Copy(imported, s.imported)
+	since := time.Unix(0, int64(e.Since*float64(time.Second))).Add(-clockTick)
+	for _, path := range e.Files {
+		id := fileid.Stat(path)
+		changed := time.Unix(0, id.Ctime)
+		imported[path], stale = id, stale || changed.After(since) && changed.Before(time.Now())
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.imported, s.stale = imported, stale
+}
 
 func (s *server) kill() {
 	s.control.Close()
@@ -214,6 +246,10 @@ func (s *server) read() {
 		var e event
 		if json.Unmarshal(sc.Bytes(), &e) != nil {
 			break
+		}
+		if len(e.Files) > 0 {
+			s.noteImports(&e)
+			continue
 		}
 		if e.Ready {
 			if !announced {

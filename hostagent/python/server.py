@@ -75,26 +75,37 @@ def try_import(name):
         return False
 
 
-def start_files():
-    """What a new interpreter would read at its start: when any of it changes, this server is out of date."""
-    import site
-    dirs = list(sys.path)
-    try:
-        dirs += site.getsitepackages()
-        if site.ENABLE_USER_SITE is not None:
-            dirs.append(site.getusersitepackages())
-    except Exception:
-        pass  # an old virtualenv has a module of its own
-    found = [sys.executable, os.path.join(sys.prefix, 'pyvenv.cfg'), os.path.join(os.path.dirname(sys.executable), 'pyvenv.cfg')]
-    for path in dirs:
-        found.append(path)
+class Imports(object):
+    """Notes what the server's imports depend on: variables, and files of packages that are installed on the host."""
+
+    def __init__(self, base):
+        self.own = (base + '/', os.path.dirname(os.__file__) + '/')
+        self.environ = [[k, v] for k, v in os.environ.items()]  # all imports have this one
+        self.variables = {}
+        self.seen = set(sys.modules)
+
+    def load(self, names):
+        """Imports those that exist, and returns the event that names the new files."""
+        since, cls = time.time(), type(os.environ)
+        get, environ = cls.__getitem__, dict(self.environ)
+
+        def noting(mapping, key):
+            self.variables[os.fsdecode(key)] = environ.get(os.fsdecode(key))
+            return get(mapping, key)
+        cls.__getitem__ = noting
         try:
-            found += [os.path.join(path, name) for name in os.listdir(path) if name.endswith('.pth')]
-        except OSError:
-            pass  # not there yet, or an archive
-    for name in ('sitecustomize', 'usercustomize'):
-        found.append(getattr(sys.modules.get(name), '__file__', None))
-    return sorted(set(path for path in found if path and path.startswith('/')))
+            for name in names:
+                try_import(name)
+        finally:
+            cls.__getitem__ = get
+        paths = [getattr(module, '__dict__', {}).get('__file__') for name, module in list(sys.modules.items()) if name not in self.seen]
+        self.seen = set(sys.modules)
+        return dict(since=since, files=[p for p in paths if isinstance(p, str) and ('-packages/' in p or not p.startswith(self.own))])
+
+    def differs(self, env):
+        """A variable that an import read, and that has another value in env."""
+        env = dict(env) if self.variables else {}
+        return next((name for name, val in self.variables.items() if env.get(name) != val), None)
 
 
 class Quiet(object):
@@ -245,7 +256,8 @@ class Ahead(object):
 
 
 class Server(object):
-    def __init__(self, control, base, idle):
+    def __init__(self, control, base, idle, imported):
+        self.imported = imported
         self.control = control
         self.environ = None  # that of the last request
         self.keep = []
@@ -291,15 +303,19 @@ class Server(object):
 
     def warm(self, code):
         """Imports in the server what the code will import, where that is the core's or harmless."""
+        names = []
         for name in code.co_names:
             if name in sys.modules:
                 continue
             if name in STDLIB:
-                try_import(name)
+                names.append(name)
             elif name.startswith('ansible.module_utils.'):
                 path = os.path.join(self.base, *name.split('.'))
                 if os.path.exists(path + '.py') or os.path.exists(os.path.join(path, '__init__.py')):
-                    try_import(name)
+                    names.append(name)
+        if names:
+            self.surround(self.imported.environ)
+            self.send(**self.imported.load(names))
         self.settle()
 
     def settle(self):
@@ -410,7 +426,7 @@ class Server(object):
         try:
             self.become_child()
             os.set_inheritable(control, False)
-            server = Server(_socket.socket(fileno=control), self.base, self.idle)
+            server = Server(_socket.socket(fileno=control), self.base, self.idle, self.imported)
             server.environ, server.code, server.memory = self.environ, {req['path']: code}, self.memory
             server.preload(req, code)
             server.serve()
@@ -439,11 +455,16 @@ class Server(object):
             self.reap()
 
     def spawn(self, req, fds):
-        self.last = time.monotonic()
+        begin = time.monotonic()
         code = None
         if not req.get('isolate'):
             code = self.load(req['path'], req['fqn'])
         env, ahead = req.pop('env'), self.ahead
+        variable = self.imported.differs(env)
+        if variable:
+            self.send(id=req['id'], variable=variable)
+            return
+        self.last = begin
         if ahead is not None and code is not None and ahead.code.get(req['path']) is code and ahead.environ == env:
             self.ahead = None
             req['report'] = req['path'] not in self.imports
@@ -597,30 +618,6 @@ class Server(object):
                 self.prepare()
 
 
-def make_way():
-    """Before a module runs a program that refuses to work while a user has a process or a file is open, idle processes
-    of the agent end: its own program, from which this server was started, sees to that."""
-    import subprocess
-    concerned = re.compile(r'\b(l?userdel|l?usermod|deluser|umount)\b')
-    program = '/proc/%d/exe' % os.getppid()
-    try:
-        if not re.match(r'volant(-agent(-\w+)?)?( \(deleted\))?$', os.path.basename(os.readlink(program))):
-            return  # another program would take the command below for something else
-    except OSError:
-        return
-    init = subprocess.Popen.__init__
-
-    def popen(self, args, *more, **named):
-        words = [args] if isinstance(args, (str, bytes)) else list(args) if isinstance(args, (list, tuple)) else []
-        try:
-            if any(concerned.search(os.fsdecode(w)) for w in words[:1]):
-                os.spawnv(os.P_WAIT, program, ['volant-agent', 'release', '--'] + words)
-        except (OSError, TypeError, ValueError):
-            pass  # the program will say what is in its way
-        init(self, args, *more, **named)
-    subprocess.Popen.__init__ = popen
-
-
 def streams():
     """The standard streams of a child, made before it is there: they are what its descriptors 0 to 2 will be."""
     return (
@@ -667,11 +664,10 @@ def surroundings(req):
 
 
 def search_path(req, base):
-    """The module's own files first, then the core's, then what the environment adds."""
+    """The module's own files first, then the core's."""
     extra = req['extra']
     sys.argv = [req['path']]
-    added = [p for p in os.environ.get('PYTHONPATH', '').split(os.pathsep) if p and p not in sys.path]
-    sys.path[:0] = [extra] + added
+    sys.path.insert(0, extra)
     if req.get('isolate'):
         # The module brings files of its own in place of the core's: nothing imported before may stay.
         for name in list(sys.modules):
@@ -813,15 +809,19 @@ def start():
     sys.path = [p for p in sys.path if p not in ('', '.', here)]
     sys.path.insert(0, base)
     gc.disable()
-    for name in LIBRARIES + PRELOAD:
-        if not try_import(name) and name == PRELOAD[0]:
-            __import__(name)  # the reason, on stderr
+    imported = Imports(base)
+    files = imported.load(LIBRARIES + PRELOAD)
+    __import__(PRELOAD[0])  # if it failed: the reason, on stderr
     rehearse()
     if os.geteuid() == 0:
-        make_way()
-    server = Server(control, base, idle)
+        release = {}
+        with open(os.path.join(here, 'release.py')) as source:
+            exec(source.read(), release)
+        release['make_way'](os.getppid())
+    server = Server(control, base, idle, imported)
     server.settle()
-    server.send(ready=True, version='%d.%d.%d' % sys.version_info[:3], executable=sys.executable, files=start_files())
+    server.send(**files)
+    server.send(ready=True, version='%d.%d.%d' % sys.version_info[:3])
     server.serve()
     server.end()
 

@@ -31,9 +31,15 @@ type Runner interface {
 
 // A Finder is a Runner that finds Python on the host.
 type Finder interface {
-	// Find looks for Python in the environment of a login, with that of the sub-task on
-	// top. It returns nil when the sub-task does not ask for it.
+	// Find looks for Python in the environment of a login. It returns nil when
+	// the sub-task does not ask for it.
 	Find(ctx context.Context, environ []string, t *wire.Task) *wire.Interpreter
+}
+
+// A Gate is a Runner that knows when native modules cannot replace Python modules.
+type Gate interface {
+	// AllowsNative reports whether the sub-task's shell and interpreter add nothing to a module.
+	AllowsNative(ctx context.Context, env *Env, t *wire.Task) bool
 }
 
 // Env is what a sub-task may use on the host. It is made per sub-task.

@@ -113,6 +113,10 @@ func (x *Executor) Execute(ctx context.Context, t *Conversation, task *wire.Task
 	defer dir.Put()
 	var tr *tree
 	if task.Module == wire.TreeModule {
+		l := x.login()
+		if g, ok := x.runner.(Gate); ok && !g.AllowsNative(ctx, &Env{Cache: x.cache, Cwd: l.Cwd, Environ: l.Environ}, task) {
+			return Fault(wire.FaultModule, false, errors.New("each file needs a Python module"))
+		}
 		defer procs.All()() // packets and the host's log are served beside the files
 		if tr, err = readTree(task, x.login().Cwd); err != nil {
 			return Fault(wire.FaultInternal, false, err)

@@ -1,0 +1,1 @@
+echo {a,b} "[$1]" "$COLOR" "${FROM_PROFILE-}" "$PWD"
