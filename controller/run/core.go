@@ -33,7 +33,7 @@ func (p *Project) Modules(modulePath []string, playbookDirs ...string) (*union.U
 		return nil, err
 	}
 	cache := ""
-	if dir := p.CacheDir(); dir != "" {
+	if dir := p.CacheDir(); dir != "" && p.fastPaths() {
 		cache = filepath.Join(dir, "union")
 	}
 	var dirs []string

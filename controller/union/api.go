@@ -49,6 +49,8 @@ type Module struct {
 	File string
 	// Deprecations are of the names that routing led through.
 	Deprecations []usererr.Deprecation
+
+	from *built
 }
 
 // Core is an installed ansible-core.

@@ -12,22 +12,23 @@ import (
 
 	"github.com/fxamacker/cbor/v2"
 
+	"volant/internal/fileid"
 	"volant/stage"
 )
 
 // cacheHead begins the cache's file; it changes when what is kept per file
 // changes.
-const cacheHead = "volant union 3\n"
+const cacheHead = "volant union 4\n"
 
 // maxCached bounds how many files are remembered. Beyond it only those of the
 // present run are kept.
 const maxCached = 20000
 
-// fact is what is known of a file's content, good while size and time stay.
+// fact is what is known of a file's content, valid while its ID stays the same.
 type fact struct {
-	Size    int64      `json:"s"`
-	ModTime int64      `json:"t"`
-	Hash    stage.Hash `json:"h"`
+	Size int64      `json:"s"`
+	ID   fileid.ID  `json:"d"`
+	Hash stage.Hash `json:"h"`
 	// Scan results by the name the file was scanned under.
 	Scanned map[string][]string `json:"i,omitempty"` // optional imports begin with "?"
 	Style   Style               `json:"y,omitempty"`
@@ -66,7 +67,7 @@ func openCache(dir string) *cache {
 	if dir == "" {
 		return c
 	}
-	c.path = filepath.Join(dir, "union-3.cache") // releases with another format keep their own
+	c.path = filepath.Join(dir, "union-4.cache") // releases with another format keep their own
 	if b, err := os.ReadFile(c.path); err == nil {
 		c.records = readRecords(b)
 	}
@@ -174,7 +175,8 @@ func (c *cache) file(path string) (*fact, error) {
 	c.mu.Lock()
 	f := c.known(path)
 	c.mu.Unlock()
-	if f != nil && f.Size == st.Size() && f.ModTime == st.ModTime().UnixNano() {
+	id := fileid.Of(st).Key()
+	if f != nil && f.ID == id {
 		c.mu.Lock()
 		c.paths[f.Hash] = path
 		c.mu.Unlock()
@@ -184,7 +186,7 @@ func (c *cache) file(path string) (*fact, error) {
 	if err != nil {
 		return nil, fmt.Errorf("reading %s: %w", path, err)
 	}
-	f = &fact{Size: int64(len(b)), ModTime: st.ModTime().UnixNano(), Hash: stage.HashBytes(b), Style: classify(b), Shebang: shebangOf(b), Marked: bytes.Contains(b, replacer)}
+	f = &fact{Size: int64(len(b)), ID: id, Hash: stage.HashBytes(b), Style: classify(b), Shebang: shebangOf(b), Marked: bytes.Contains(b, replacer)}
 	c.mu.Lock()
 	c.files[path], c.paths[f.Hash], c.dirty = f, path, true
 	c.mu.Unlock()

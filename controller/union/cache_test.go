@@ -4,6 +4,10 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
+	"time"
+
+	"volant/internal/fileid"
+	"volant/internal/testwait"
 )
 
 // TestCacheSurvives holds that what one run learned is there for the next, also
@@ -48,4 +52,54 @@ func TestCacheSurvives(t *testing.T) {
 			t.Errorf("with %d bytes of cache: %+v, %v", len(damaged), f, err)
 		}
 	}
+}
+
+func TestChangedModuleIsSeenDespiteSameSizeAndTime(t *testing.T) {
+	dir := t.TempDir()
+	opt := Options{Core: core(t), Adjacent: []string{dir + "/library"}, ModuleUtilsPath: []string{dir + "/module_utils"}, CacheDir: t.TempDir()}
+	write := func(n string) {
+		texts := map[string]string{
+			"library/py.py": "from ansible.module_utils.own import n\n", "module_utils/own.py": "n = " + n, "library/sh.sh": "#!/bin/sh\necho " + n,
+		}
+		files(t, dir, texts)
+		for name := range texts {
+			if err := os.Chtimes(filepath.Join(dir, name), time.Unix(1e9, 0), time.Unix(1e9, 0)); err != nil {
+				t.Fatal(err)
+			}
+		}
+		for name := range texts {
+			testwait.Until(t, name+" to settle", fileid.Stat(filepath.Join(dir, name)).Settled)
+		}
+	}
+	u, last := New(opt), map[string]*Module{}
+	expect := func(when string, changed map[string]bool) {
+		t.Helper()
+		for name, want := range changed {
+			m, err := u.Resolve(name, Scope{})
+			if err != nil {
+				t.Fatal(err)
+			}
+			if got := last[name] == nil || m.ExtraHash != last[name].ExtraHash; got != want {
+				t.Errorf("%s: %s changed: got %v, expected %v", when, name, got, want)
+			}
+			last[name] = m
+		}
+	}
+	write("1")
+	expect("at first", map[string]bool{"py": true, "sh": true})
+	if err := u.Save(); err != nil {
+		t.Fatal(err)
+	}
+	write("2")
+	u = New(opt)
+	expect("in the next run", map[string]bool{"py": true, "sh": true})
+	write("3")
+	expect("before the first task", map[string]bool{"py": true, "sh": true})
+	for _, m := range last {
+		if _, err := u.Python(m); err != nil {
+			t.Fatal(err)
+		}
+	}
+	write("4")
+	expect("after the first task", map[string]bool{"py": false, "sh": true})
 }

@@ -9,6 +9,7 @@ import (
 	"sort"
 	"strings"
 
+	"volant/internal/fileid"
 	"volant/internal/lazyregexp"
 	"volant/stage"
 )
@@ -43,17 +44,24 @@ func (u *Union) fqnOf(f *found) string {
 func (u *Union) build(f *found, scope Scope) (*Module, error) {
 	utils := append(slices.Clone(u.opt.ModuleUtilsPath), scope.ModuleUtils...)
 	k := buildKey{f.path, u.fqnOf(f), strings.Join(utils, "\x00")}
-	u.mu.Lock()
-	b := u.built[k]
-	if b == nil {
-		b = new(built)
-		u.built[k] = b
+	get := func(outdated *built) (b *built, made bool) {
+		u.mu.Lock()
+		if b = u.built[k]; b == outdated {
+			b = &built{files: map[string]fileid.ID{}}
+			u.built[k] = b
+		}
+		u.mu.Unlock()
+		b.once.Do(func() {
+			b.mod.from, made = b, true
+			b.err = u.buildModule(&b.mod, f, k.fqn, utils)
+			b.native = u.nativeMayStandIn(f)
+		})
+		return b, made
 	}
-	u.mu.Unlock()
-	b.once.Do(func() {
-		b.err = u.buildModule(&b.mod, f, k.fqn, utils)
-		b.native = u.nativeMayStandIn(f)
-	})
+	b, made := get(nil)
+	if !made && !b.current() {
+		b, _ = get(b)
+	}
 	if b.err != nil {
 		return nil, b.err
 	}
@@ -72,11 +80,12 @@ func (u *Union) buildModule(m *Module, f *found, fqn string, utils []string) err
 		return err
 	}
 	m.Path, m.FQN, m.Style, m.Shebang, m.Hash = f.path, fqn, info.Style, info.Shebang, info.Hash
+	m.from.files[f.path] = info.ID
 	utils = slices.DeleteFunc(utils, func(dir string) bool { // else each import is looked for there
 		_, err := os.Stat(dir)
 		return err != nil
 	})
-	w := &walk{u: u, utils: utils, module: fqn, extra: make(map[string]stage.ManifestFile), done: make(map[string]bool)}
+	w := &walk{u: u, files: m.from.files, utils: utils, module: fqn, extra: make(map[string]stage.ManifestFile), done: make(map[string]bool)}
 	switch m.Style {
 	case StylePython:
 		m.File = strings.ReplaceAll(fqn, ".", "/") + ".py"
@@ -120,7 +129,8 @@ type walk struct {
 	utils  []string
 	module string
 	extra  map[string]stage.ManifestFile
-	done   map[string]bool // names looked at
+	done   map[string]bool      // names looked at
+	files  map[string]fileid.ID // those that were read
 }
 
 func (w *walk) add(path string, b []byte) {
@@ -134,6 +144,7 @@ func (w *walk) addFile(path, file string) error {
 	if err != nil {
 		return err
 	}
+	w.files[file] = f.ID
 	w.extra[path] = stage.ManifestFile{Path: path, Hash: f.Hash, Size: f.Size}
 	return nil
 }

@@ -36,7 +36,12 @@ var ignoredExts = []string{".pyo", ".pyc", ".swp", ".bak", "~", ".rpm", ".md", "
 // error wraps ErrNotFound when there is none, or is a *RemovedError. The module is
 // shared and must not be changed.
 func (u *Union) Resolve(name string, scope Scope) (*Module, error) {
-	return u.modules.get(name, scope, u.resolve)
+	m, err := u.modules.get(name, scope, u.resolve)
+	if err == nil && !m.from.current() {
+		u.modules.answers.Delete(name)
+		return u.modules.get(name, scope, u.resolve)
+	}
+	return m, err
 }
 
 func (u *Union) resolve(name string, scope Scope) (*Module, error) {

@@ -9,7 +9,9 @@ import (
 	"path/filepath"
 	"strings"
 	"sync"
+	"sync/atomic"
 
+	"volant/internal/fileid"
 	"volant/stage"
 	"volant/wire"
 )
@@ -47,6 +49,23 @@ type built struct {
 	once   sync.Once
 	mod    Module
 	err    error
+
+	files map[string]fileid.ID // those that mod was made from
+	fixed atomic.Bool          // it is a Python module that was sent to a host
+}
+
+// current reports whether the module is still the one to run. ansible-core packs a Python module
+// when it first runs it, and reads other modules for each task.
+func (b *built) current() bool {
+	if b.fixed.Load() {
+		return true
+	}
+	for path, id := range b.files {
+		if fileid.Stat(path) != id {
+			return false
+		}
+	}
+	return b.err == nil
 }
 
 // New returns a Union for the installed core. It reads only its cache.
@@ -166,6 +185,9 @@ func (u *Union) Python(m *Module) (*wire.Python, error) {
 	_, base, err := u.Base()
 	if err != nil {
 		return nil, err
+	}
+	if m.from != nil && m.Style == StylePython {
+		m.from.fixed.Store(true)
 	}
 	return &wire.Python{
 		Base: base, Extra: m.ExtraHash, FQN: m.FQN, File: m.File, Style: uint8(m.Style),
