@@ -99,7 +99,7 @@ func blockDevices(r *run) (*value.Dict, error) {
 	pci = func() string {
 		text := ""
 		if lspci := r.tool("lspci"); lspci != "" {
-			text, _ = r.cachedCommand(deviceState(), lspci, "-D")
+			text, _ = r.cachedCommand(pciState(), lspci, "-D")
 		}
 		pci = func() string { return text }
 		return text

@@ -45,6 +45,7 @@ type Host struct {
 	Python  string           // interpreter that Python modules would run with
 	Now     func() time.Time // nil: time.Now
 	Cache   string           // private directory for the cached output of slow commands; empty: they are cached in memory only
+	NoCache bool             // no cached output is used
 	// Run runs a script of FactPath; nil: hosts that have one are left to Python.
 	Run func(ctx context.Context, path string) (rc int, stdout, stderr []byte, err error)
 }

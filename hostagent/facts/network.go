@@ -9,6 +9,7 @@ import (
 	"strings"
 	"sync"
 
+	"volant/hostagent/hostenv"
 	"volant/internal/lazyregexp"
 	"volant/internal/py/value"
 )
@@ -22,6 +23,9 @@ func network(r *run) (*value.Dict, error) {
 	ip := r.tool("ip")
 	if ip == "" {
 		return value.NewDict(0), nil
+	}
+	if !hostenv.SystemBinary(ip) {
+		return nil, &HandBack{Reason: ip + " may be a wrapper"}
 	}
 	var default4, default6 *value.Dict
 	var wg sync.WaitGroup

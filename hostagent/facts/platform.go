@@ -6,10 +6,12 @@ import (
 	"fmt"
 	"net"
 	"os"
+	"path/filepath"
 	"strings"
 
 	"golang.org/x/sys/unix"
 
+	"volant/hostagent/hostenv"
 	"volant/internal/py/pyjson"
 	"volant/internal/py/value"
 )
@@ -90,7 +92,8 @@ func (r *run) python() (*value.Dict, error) {
 	if r.host.Python == "" {
 		return nil, &HandBack{Reason: "no interpreter is known yet"}
 	}
-	text, err := r.cached("python", []string{r.host.Python}, func() (string, error) {
+	known := filepath.IsAbs(r.host.Python) && hostenv.Compiled(r.host.Python)
+	text, err := r.cached("python", known, []string{r.host.Python, filepath.Join(r.host.Python, "../../pyvenv.cfg")}, func() (string, error) {
 		out, ok := r.command(r.host.Python, "-c", probe)
 		if !ok {
 			return "", fmt.Errorf("%s does not answer", r.host.Python)

@@ -9,9 +9,10 @@ import (
 	"path/filepath"
 	"strings"
 	"sync"
-	"syscall"
 
+	"volant/hostagent/hostenv"
 	"volant/internal/atomicfile"
+	"volant/internal/fileid"
 )
 
 // cachedAnswers has the output of slow commands, valid while the files that they read are
@@ -28,15 +29,18 @@ const maxCachedAnswers = 64 << 10
 
 // cached returns what ask returned the last time, unless one of the files has changed since
 // in device, inode, size or times. With a cache directory it also finds the answers of
-// earlier processes.
-func (r *run) cached(key string, files []string, ask func() (string, error)) (string, error) {
+// earlier processes. Nothing is cached unless known says that the files are all the inputs.
+func (r *run) cached(key string, known bool, files []string, ask func() (string, error)) (string, error) {
+	if !known {
+		return ask()
+	}
 	return r.cachedWhile(key+"\x00"+strings.Join(files, "\x00"), stamp(files), ask)
 }
 
 // cachedCommand runs a program, unless it ran before in the same state: all that its output
 // depends on. An empty state is unknown.
 func (r *run) cachedCommand(state, path string, args ...string) (out string, ok bool) {
-	if state == "" {
+	if state == "" || !hostenv.SystemBinary(path) {
 		return r.command(path, args...)
 	}
 	now := fmt.Sprintf("%s%x", stamp([]string{path}), sha256.Sum256([]byte(state)))
@@ -62,6 +66,14 @@ func deviceState() string {
 	return boot + " " + events
 }
 
+// pciState is what the output of lspci depends on: the devices and the list of their names.
+func pciState() string {
+	if state := deviceState(); state != "" {
+		return state + stamp([]string{"/usr/share/misc/pci.ids", "/usr/share/misc/pci.ids.gz", "/usr/share/hwdata/pci.ids"})
+	}
+	return ""
+}
+
 // privilegeState is what the capabilities of a new process depend on.
 func privilegeState() string {
 	var b strings.Builder
@@ -75,6 +87,16 @@ func privilegeState() string {
 
 // cachedWhile returns what ask returned the last time, if now, a line of text, was the same.
 func (r *run) cachedWhile(key, now string, ask func() (string, error)) (string, error) {
+	if r.host.NoCache {
+		return ask()
+	}
+	var variables []string
+	for _, kv := range r.host.Environ {
+		if strings.HasPrefix(kv, "PYTHON") || strings.HasPrefix(kv, "LD_") {
+			variables = append(variables, kv)
+		}
+	}
+	now += fmt.Sprintf("%x", sha256.Sum256(fmt.Appendf(nil, "%q", variables)))
 	cachedAnswers.Lock()
 	m, ok := cachedAnswers.entries[key]
 	cachedAnswers.Unlock()
@@ -136,14 +158,7 @@ func writeCached(file, text string) error {
 func stamp(files []string) string {
 	var b strings.Builder
 	for _, f := range files {
-		info, err := os.Stat(f)
-		if err != nil {
-			b.WriteString("-;")
-			continue
-		}
-		if st, ok := info.Sys().(*syscall.Stat_t); ok {
-			fmt.Fprintf(&b, "%d:%d:%d:%d.%d:%d.%d;", st.Dev, st.Ino, st.Size, st.Mtim.Sec, st.Mtim.Nsec, st.Ctim.Sec, st.Ctim.Nsec)
-		}
+		fmt.Fprint(&b, fileid.Stat(f).Key())
 	}
 	return b.String()
 }

@@ -4,6 +4,9 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
+
+	"volant/internal/fileid"
+	"volant/internal/testwait"
 )
 
 func TestRememberedOnDisk(t *testing.T) {
@@ -13,6 +16,7 @@ func TestRememberedOnDisk(t *testing.T) {
 		if err := os.WriteFile(file, []byte(s), 0o600); err != nil {
 			t.Fatal(err)
 		}
+		testwait.Until(t, "the file to settle", fileid.Stat(file).Settled)
 	}
 	write("one")
 	r := &run{host: &Host{Cache: dir}}
@@ -22,7 +26,7 @@ func TestRememberedOnDisk(t *testing.T) {
 		cachedAnswers.Lock()
 		clear(cachedAnswers.entries) // as in a new process
 		cachedAnswers.Unlock()
-		s, err := r.cached("test", []string{file}, func() (string, error) {
+		s, err := r.cached("test", true, []string{file}, func() (string, error) {
 			asked++
 			b, err := os.ReadFile(file)
 			return string(b) + "\nsaid", err
@@ -89,5 +93,19 @@ func TestUUIDsFollowUdev(t *testing.T) {
 			t.Errorf("%s: state %q after %q", entry, now, last)
 		}
 		last = now
+	}
+}
+
+func TestCommandRunsWhenInputsAreUnknown(t *testing.T) {
+	wrapper := t.TempDir() + "/sh"
+	if err := os.Symlink("/bin/sh", wrapper); err != nil {
+		t.Fatal(err)
+	}
+	for program, host := range map[string]*Host{wrapper: {}, "/bin/sh": {NoCache: true}} {
+		r := &run{ctx: t.Context(), host: host}
+		first, _ := r.cachedCommand("state", program, "-c", "echo $$")
+		if second, ok := r.cachedCommand("state", program, "-c", "echo $$"); !ok || first == second {
+			t.Errorf("%s with %+v: got %q twice, expected two processes", program, host, second)
+		}
 	}
 }

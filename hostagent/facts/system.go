@@ -306,7 +306,7 @@ func systemd(r *run) (*value.Dict, error) {
 	if bin == "" || !bootedWithSystemd() {
 		return value.NewDict(0), nil
 	}
-	out, err := r.cached("systemctl", []string{bin}, func() (string, error) {
+	out, err := r.cached("systemctl", hostenv.SystemBinary(bin), []string{bin}, func() (string, error) {
 		out, ok := r.command(bin, "--version")
 		if !ok {
 			return "", fmt.Errorf("%s --version failed", bin)
@@ -342,7 +342,12 @@ func userFacts(r *run) (*value.Dict, error) {
 		}
 	}
 	uid := strconv.Itoa(os.Getuid())
-	byName, byID := passwdEntry(name, uid)
+	entries := lines("/etc/passwd")
+	if !hostenv.FilesFirst(hostenv.Sources("passwd")) {
+		out, _ := r.command(r.tool("getent"), "passwd", "--", name, uid) // it fails if one of them is unknown
+		entries = strings.Split(out, "\n")
+	}
+	byName, byID := passwdEntry(entries, name, uid)
 	if name == "" && byID != nil {
 		name = byID[0]
 	}
@@ -360,8 +365,8 @@ func userFacts(r *run) (*value.Dict, error) {
 		"real_group_id", int64(syscall.Getgid()), "effective_group_id", int64(syscall.Getgid())), nil
 }
 
-func passwdEntry(name, uid string) (byName, byID []string) {
-	for _, line := range lines("/etc/passwd") {
+func passwdEntry(entries []string, name, uid string) (byName, byID []string) {
+	for _, line := range entries {
 		f := strings.Split(line, ":")
 		if len(f) != 7 {
 			continue
@@ -380,7 +385,12 @@ func passwdEntry(name, uid string) (byName, byID []string) {
 func lsb(r *run) (*value.Dict, error) {
 	out := value.NewDict(5)
 	if bin := r.tool("lsb_release"); bin != "" {
-		text, err := r.cached("lsb", []string{bin, "/etc/os-release", "/etc/lsb-release", "/etc/debian_version", "/etc/apt/sources.list"}, func() (string, error) {
+		files := []string{
+			bin, "/etc/os-release", "/usr/lib/os-release", "/etc/lsb-release", "/etc/lsb-release.d", "/etc/debian_version", "/etc/redhat-release",
+			"/etc/dpkg/origins/default", "/etc/apt/sources.list",
+		}
+		known := hostenv.SystemProgram(bin) && r.getenv("LSB_OS_RELEASE") == "" && r.getenv("LSB_ETC_LSB_RELEASE") == ""
+		text, err := r.cached("lsb", known, files, func() (string, error) {
 			text, ok := r.command(bin, "-a")
 			if !ok {
 				return "", fmt.Errorf("%s -a failed", bin)

@@ -51,6 +51,7 @@ func TestPlainSettings(t *testing.T) {
 		"[system_default_sect]\nMinProtocol = TLSv1.2\nCipherString = DEFAULT:@SECLEVEL=2\n": true,
 		"# MinProtocol = TLSv1.3\n":               true,
 		"MinProtocol = TLSv1.3\n":                 false,
+		".include = /etc/policy\n":                false,
 		"CipherString = DEFAULT@SECLEVEL=3\n":     false,
 		"system_default_sect.MaxProtocol=TLSv1.2": false,
 	} {

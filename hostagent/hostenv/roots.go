@@ -92,6 +92,9 @@ var plain struct {
 func plainSettings(text string) bool {
 	for line := range strings.Lines(text) {
 		line, _, _ = strings.Cut(line, "#")
+		if strings.HasPrefix(strings.TrimSpace(line), ".include") {
+			return false
+		}
 		key, val, ok := strings.Cut(line, "=")
 		if !ok {
 			continue

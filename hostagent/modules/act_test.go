@@ -6,6 +6,7 @@ import (
 	"go/ast"
 	"go/parser"
 	"go/token"
+	"go/types"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -37,7 +38,7 @@ func set(words string) map[string]bool {
 // unguarded are functions that change something without a call of Env.Act in front of it.
 var unguarded = map[string]string{
 	"(e *Env) start":        "run calls Act",
-	"(d *database) ask":     "getent reads",
+	"(d *database) lookUp":  "getent reads",
 	"(a unitAnswer) save":   "a file in the agent's own cache",
 	"readIndex":             "apt-helper cat-file reads",
 	"(k *knownHost) sane":   "a file in the sub-task's own directory, for ssh-keygen to read",
@@ -97,7 +98,7 @@ func funcName(fn *ast.FuncDecl) string {
 	if !ok || len(recv.Names) == 0 {
 		return fn.Name.Name
 	}
-	return "(" + recv.Names[0].Name + " *" + star.X.(*ast.Ident).Name + ") " + fn.Name.Name
+	return "(" + recv.Names[0].Name + " *" + types.ExprString(star.X) + ") " + fn.Name.Name
 }
 
 // guard walks through a function's blocks.

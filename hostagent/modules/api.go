@@ -70,6 +70,7 @@ type Env struct {
 	LogOnly         bool          // the module does no more than leave its line in the host's log
 	Cache           string        // private directory of this user's that outlives tasks; empty: there is none
 	Python          string        // interpreter that a hand-back would use, when known
+	NoPython        bool          // there is no Python module to hand back to
 	NoFastPaths     bool          // no cached answer is used
 
 	Facility string // of the host's log: "LOG_USER" when empty

@@ -159,7 +159,10 @@ func (m *aptTask) covered() error {
 	case a.CacheValidTime > 1<<32 || a.CacheValidTime < -1<<32:
 		return handBack("a cache_valid_time of centuries")
 	}
-	var err error
+	err := m.plainApt("apt-get", "apt-cache", "apt-mark", "dpkg")
+	if err != nil {
+		return err
+	}
 	if m.packages, err = dpkg.installed(); err != nil {
 		return handBack("%v", err)
 	}
@@ -201,7 +204,7 @@ func (m *aptTask) covered() error {
 		}
 	}
 	m.options = fmt.Sprintf("%s -o DPkg::Lock::Timeout=%d", strings.Join(options, " "), a.LockTimeout)
-	return nil
+	return m.readable()
 }
 
 // plainDeb is a file's path that needs no quoting.

@@ -6,7 +6,6 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	"volant/internal/lazyregexp"
 	"volant/internal/py"
 	"volant/internal/py/value"
 )
@@ -48,6 +47,9 @@ func parseAptSource(line string) (s aptSource, rest string) {
 
 // aptRepository is the apt_repository module where the sources are as asked.
 func aptRepository(_ context.Context, c *call, a *aptRepositoryArgs) (Result, error) {
+	if err := c.plainApt(); err != nil {
+		return nil, err
+	}
 	packages, err := dpkg.installed()
 	switch {
 	case err != nil:
@@ -56,8 +58,6 @@ func aptRepository(_ context.Context, c *call, a *aptRepositoryArgs) (Result, er
 		return nil, handBack("python3-apt is not installed")
 	case strings.HasPrefix(a.Repo, "ppa:"):
 		return nil, handBack("a PPA")
-	case c.ownAptDirs():
-		return nil, handBack("apt's directories are set in its configuration")
 	case a.Repo == "":
 		return nil, fail("Please set argument 'repo' to a non-empty value")
 	}
@@ -88,20 +88,6 @@ func aptRepository(_ context.Context, c *call, a *aptRepositoryArgs) (Result, er
 	}
 	return value.DictOf("changed", false, "repo", a.Repo, "sources_added", value.ListOf(), "sources_removed", value.ListOf(), "state", a.State,
 		"diff", value.ListOf()), nil
-}
-
-// aptDirs is how apt's configuration sets where its lists of sources are.
-var aptDirs = lazyregexp.New(`(?i)\bdir::etc|\bdir\s*\{`)
-
-// ownAptDirs reports whether apt may look for its lists elsewhere.
-func (c *call) ownAptDirs() bool {
-	files, _ := filepath.Glob("/etc/apt/apt.conf.d/*")
-	for _, f := range append(files, "/etc/apt/apt.conf") {
-		if b, err := c.readEdited(f); isHandBack(err) || aptDirs.Match(b) {
-			return true
-		}
-	}
-	return c.Getenv("APT_CONFIG") != ""
 }
 
 // aptSources reads the lists of sources in the old form.

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"volant/internal/py/value"
+	"volant/internal/testwait"
 )
 
 // debs are the packages of the repository that cases install from: their
@@ -399,9 +400,7 @@ func TestAptIsAskedOnce(t *testing.T) {
 	bin := t.TempDir()
 	must(t, os.WriteFile(bin+"/apt-cache", []byte("#!/bin/sh\necho x >>"+bin+"/calls\nshift\nfor n; do [ $n = none ] || printf '%s:\\n  Installed: (none)\\n  Candidate: 1\\n  Version table:\\n     1 500\\n' $n; done\n"), 0o755))
 	m := &aptTask{ctx: t.Context(), call: &call{Env: &Env{Umask: -1, Environ: []string{"PATH=" + bin + ":/usr/bin:/bin"}}}, a: &aptArgs{}}
-	if m.aptState() == "" {
-		t.Fatal("expected the state of apt to be known")
-	}
+	testwait.Until(t, "the state of apt to be known", func() bool { state := m.aptState(); return state != "" && state == m.aptState() })
 	aptKnown.known, aptKnown.state = nil, ""
 	for i := range 3 {
 		known := map[string]*aptPackage{}

@@ -257,9 +257,6 @@ var plainPinned = lazyregexp.New(`^[a-z0-9][a-z0-9+.-]*$`)
 // unpinned reports, by handing back, that apt's preferences may say something
 // of a package by its name.
 func (m *aptTask) unpinned(name string) error {
-	if m.ownAptDirs() {
-		return handBack("apt's directories are set in its configuration")
-	}
 	files, _ := filepath.Glob("/etc/apt/preferences.d/*")
 	for _, f := range append(files, "/etc/apt/preferences") {
 		b, err := m.readEdited(f)

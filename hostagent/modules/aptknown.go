@@ -91,16 +91,24 @@ func (a *aptAnswers) put(state, release, name string, p *aptPackage) {
 const maxAptFiles = 1000
 
 // aptState is what apt-cache tells from: apt's configuration and lists, and
-// dpkg's status, by name, size and times. Empty: that is not known.
+// dpkg's status, and the machine ID for phased updates. Empty: that is not known.
 func (m *aptTask) aptState() string {
-	if m.ownAptDirs() {
+	if m.NoFastPaths {
 		return ""
 	}
+	return treeState("/etc/apt", "/var/lib/apt/lists", dpkgStatus, "/var/lib/dpkg/arch", "/etc/machine-id")
+}
+
+// treeState changes with the files below the paths. Empty: that is not known.
+func treeState(paths ...string) string {
 	var b strings.Builder
 	n := 0
-	for _, top := range []string{"/etc/apt", "/var/lib/apt/lists", dpkgStatus, "/var/lib/dpkg/arch"} {
+	for _, top := range paths {
 		err := filepath.WalkDir(top, func(path string, e os.DirEntry, err error) error {
 			if errors.Is(err, os.ErrNotExist) && path == top {
+				return nil
+			}
+			if errors.Is(err, fs.ErrPermission) && e != nil { // apt cannot list it either
 				return nil
 			}
 			if err != nil {
@@ -110,8 +118,14 @@ func (m *aptTask) aptState() string {
 				return fs.SkipAll
 			}
 			info, err := os.Stat(path)
+			if errors.Is(err, fs.ErrNotExist) { // a link to nothing
+				return nil
+			}
 			if err != nil {
 				return err
+			}
+			if info.IsDir() && !e.IsDir() {
+				return errors.New("a link to a directory")
 			}
 			b.WriteString(path + " " + identity(info) + "\n")
 			return nil

@@ -161,7 +161,8 @@ func (d *differ) run(t *testing.T, native bool, module string, args *value.Dict,
 }
 
 func (d *differ) environment(module string, check bool, tmp string) *Env {
-	return &Env{Name: module, Check: check, Diff: !d.noDiff, Version: "2.19.12", Environ: d.env, Cwd: d.dir, Umask: 0o22, Tmpdir: given(tmp), Python: cmp2.Or(d.python, d.core.Python)}
+	// NoPython has the native module report invalid arguments, so that its messages are compared.
+	return &Env{NoPython: true, Name: module, Check: check, Diff: !d.noDiff, Version: "2.19.12", Environ: d.env, Cwd: d.dir, Umask: 0o22, Tmpdir: given(tmp), Python: cmp2.Or(d.python, d.core.Python)}
 }
 
 // ahead runs the module in read mode, which must leave everything as it is. compare then

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"os"
 	"strings"
-	"sync"
 )
 
 // dpkgPackages is what dpkg has of a package, by architecture: `all` and the
@@ -25,11 +24,7 @@ func (p dpkgPackages) native(name string) bool { return p[name][""].state == dpk
 // dpkg is the database of installed packages, read once per change.
 var dpkg dpkgCache
 
-type dpkgCache struct {
-	mu       sync.Mutex
-	stamp    string
-	packages dpkgPackages
-}
+type dpkgCache struct{ memo[dpkgPackages] }
 
 const dpkgStatus = "/var/lib/dpkg/status"
 
@@ -48,18 +43,7 @@ func (c *dpkgCache) installed() (dpkgPackages, error) {
 	if info.Size() > maxStatus {
 		return nil, errors.New("dpkg's status is too large")
 	}
-	now := identity(info)
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if c.packages != nil && c.stamp == now {
-		return c.packages, nil
-	}
-	packages, err := readDpkg(dpkgStatus)
-	if err != nil {
-		return nil, err
-	}
-	c.packages, c.stamp = packages, now
-	return packages, nil
+	return c.get(identity(info), func() (dpkgPackages, error) { return readDpkg(dpkgStatus) })
 }
 
 // readDpkg parses the status file: Package, Status, Version and Architecture

@@ -8,9 +8,10 @@ import (
 	"slices"
 	"strings"
 	"sync"
-	"time"
 
+	"volant/hostagent/hostenv"
 	"volant/hostagent/proc"
+	"volant/internal/fileio"
 )
 
 // localeDir is where glibc keeps locales, compiled one by one or in an archive.
@@ -78,72 +79,54 @@ func hasLocale(name string) bool {
 			return true
 		}
 	}
-	return archived.has(normal)
+	return inLocaleArchive(normal)
 }
 
-// archived is the archive of compiled locales as it was last read.
-var archived localeArchive
+// archived is the start of the archive of compiled locales, which has their names.
+var archived memo[[]byte]
 
-type localeArchive struct {
-	mu    sync.Mutex
-	size  int64
-	mtime time.Time
-	names []byte
-}
+const localeArchive = localeDir + "/locale-archive"
 
-// has reports whether the archive holds the locale.
-func (a *localeArchive) has(name string) bool {
-	path := filepath.Join(localeDir, "locale-archive")
-	info, err := os.Stat(path)
+func inLocaleArchive(name string) bool {
+	info, err := os.Stat(localeArchive)
 	if err != nil {
 		return false
 	}
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	if a.size != info.Size() || !a.mtime.Equal(info.ModTime()) {
-		f, err := os.Open(path)
-		if err != nil {
-			return false
-		}
-		defer f.Close()
-		head := make([]byte, 256<<10) // the names are in front of the locales themselves
-		n, _ := f.Read(head)
-		a.names, a.size, a.mtime = head[:n], info.Size(), info.ModTime()
-	}
-	return bytes.Contains(a.names, []byte("\x00"+name+"\x00"))
+	names, _ := archived.get(identity(info), func() ([]byte, error) {
+		var head bytes.Buffer
+		err := fileio.CopyFile(&head, localeArchive, 256<<10)
+		return head.Bytes(), err
+	})
+	return bytes.Contains(names, []byte("\x00"+name+"\x00"))
 }
 
-// parsableOnce keeps what parsable found: a host's locales change rarely.
-var parsableOnce struct {
-	sync.Mutex
-	name string
-	at   time.Time
-}
+// parsableLocale is what parsable found while the host's locales are unchanged.
+var parsableLocale memo[string]
 
 // parsable is get_best_parsable_locale: the locale in which words are read.
 func (e *Env) parsable(ctx context.Context) string {
-	parsableOnce.Lock()
-	defer parsableOnce.Unlock()
-	if parsableOnce.name != "" && time.Since(parsableOnce.at) < time.Minute {
-		return parsableOnce.name
-	}
-	found := "C"
 	bin, ok := e.binPath("locale")
-	if _, err := os.Stat("/usr/lib/locale/C.utf8/LC_IDENTIFICATION"); err == nil && bin == "/usr/bin/locale" {
-		found = "C.utf8" // glibc's `locale -a` lists each directory that has this file
-	} else if ok {
-		if r, err := e.run(ctx, &command{argv: []string{bin, "-a"}, reads: true}); err == nil && r.rc == 0 {
+	if !ok {
+		return "C"
+	}
+	key := ""
+	if hostenv.SystemProgram(bin) {
+		if exists(localeDir + "/C.utf8/LC_IDENTIFICATION") {
+			return "C.utf8" // glibc's `locale -a` lists each directory that has this file
+		}
+		key = identities([]string{bin, localeDir, localeArchive})
+	}
+	found, _ := parsableLocale.get(key, func() (string, error) {
+		r, err := e.run(ctx, &command{argv: []string{bin, "-a"}, reads: true})
+		if err == nil && r.rc == 0 {
 			have := strings.Fields(string(r.stdout))
 			for _, l := range []string{"C.utf8", "C.UTF-8", "en_US.utf8", "en_US.UTF-8"} {
 				if slices.Contains(have, l) {
-					found = l
-					break
+					return l, nil
 				}
 			}
 		}
-	}
-	if ctx.Err() == nil {
-		parsableOnce.name, parsableOnce.at = found, time.Now()
-	}
+		return "C", err
+	})
 	return found
 }

@@ -3,27 +3,36 @@ package modules
 import (
 	"bytes"
 	"context"
-	"fmt"
 	"os"
 	"os/exec"
 	"slices"
 	"strconv"
 	"strings"
 	"sync"
-	"syscall"
+	"sync/atomic"
 	"time"
+
+	"volant/hostagent/hostenv"
+	"volant/internal/fileid"
 )
 
 // database is one of passwd and group, read again when the file changed.
 type database struct {
 	path, getent string
 
-	mu   sync.Mutex // guards what follows
-	seen string     // the file's identity when it was read
+	mu   sync.Mutex   // guards what follows
+	seen [2]fileid.ID // of the file and of nsswitch.conf when they were read
 	byID map[uint32]string
 	ids  map[string]uint32
 	rest map[string][]string
+	// first says that the name service asks the file before other sources, only that it has no others.
+	first, only bool
+	asked       map[string][]string // answers of getent since the last module or command started
+	askedAt     uint64              // namesAge then
 }
+
+// maxAsked bounds the answers of getent that are kept.
+const maxAsked = 4096
 
 var (
 	users  = &database{path: "/etc/passwd", getent: "passwd"}
@@ -31,34 +40,31 @@ var (
 )
 
 func (d *database) load() {
-	st, err := os.Stat(d.path)
-	if err != nil {
-		d.byID, d.ids, d.rest = nil, nil, nil
-		return
-	}
-	now := identity(st)
+	now := [2]fileid.ID{fileid.Stat(d.path).Key(), fileid.Stat("/etc/nsswitch.conf").Key()}
 	if d.byID != nil && now == d.seen {
 		return
 	}
-	b, err := os.ReadFile(d.path)
-	if err != nil {
-		return
-	}
-	d.seen = now
+	b, _ := os.ReadFile(d.path) // one that cannot be read has no entries
+	d.seen, d.asked = now, nil
+	d.only = onlyFiles(d.getent)
+	d.first = d.only || hostenv.FilesFirst(hostenv.Sources(d.getent)) && withoutNIS(b)
 	d.byID, d.ids, d.rest = map[uint32]string{}, map[string]uint32{}, map[string][]string{}
 	for line := range bytes.Lines(b) {
 		d.add(strings.TrimRight(string(line), "\n"))
 	}
 }
 
-// identity tells one content of a file from another without reading it.
-func identity(st os.FileInfo) string {
-	id := fmt.Sprintf("%d %d", st.Size(), st.ModTime().UnixNano())
-	if sys, ok := st.Sys().(*syscall.Stat_t); ok {
-		id += fmt.Sprintf(" %d %d.%d", sys.Ino, sys.Ctim.Sec, sys.Ctim.Nsec)
-	}
-	return id
+func (d *database) forget() {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.byID = nil
 }
+
+// namesAge counts the calls of forgetNames.
+var namesAge atomic.Uint64
+
+// forgetNames drops the answers of the name service, whose changes cannot be seen.
+func forgetNames() { namesAge.Add(1) }
 
 func (d *database) add(line string) {
 	f := strings.Split(line, ":")
@@ -80,9 +86,21 @@ func (d *database) add(line string) {
 
 // ask looks a name or number up where the name service has more than files.
 func (d *database) ask(key string) []string {
+	if age := namesAge.Load(); d.asked == nil || age != d.askedAt || len(d.asked) >= maxAsked {
+		d.asked, d.askedAt = map[string][]string{}, age
+	}
+	f, ok := d.asked[key]
+	if !ok {
+		f = d.lookUp(key)
+		d.asked[key] = f
+	}
+	return f
+}
+
+func (d *database) lookUp(key string) []string {
 	ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
 	defer cancel()
-	out, err := exec.CommandContext(ctx, "getent", d.getent, key).Output()
+	out, err := exec.CommandContext(ctx, "getent", d.getent, "--", key).Output()
 	if err != nil {
 		return nil
 	}
@@ -97,10 +115,10 @@ func (d *database) name(id uint32) (string, bool) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.load()
-	if n, ok := d.byID[id]; ok {
+	if n, ok := d.byID[id]; ok && d.first {
 		return n, true
 	}
-	if onlyFiles(d.getent) {
+	if d.only {
 		return "", false
 	}
 	if f := d.ask(strconv.FormatUint(uint64(id), 10)); f != nil {
@@ -113,10 +131,10 @@ func (d *database) id(name string) (uint32, bool) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.load()
-	if id, ok := d.ids[name]; ok {
+	if id, ok := d.ids[name]; ok && d.first {
 		return id, true
 	}
-	if onlyFiles(d.getent) || name == "" {
+	if d.only || name == "" {
 		return 0, false
 	}
 	if f := d.ask(name); f != nil && f[0] == name {
@@ -130,25 +148,13 @@ func (d *database) id(name string) (uint32, bool) {
 // onlyFiles reports whether the name service of the database reads nothing
 // but local files, and what is in also.
 func onlyFiles(db string, also ...string) bool {
-	b, err := os.ReadFile("/etc/nsswitch.conf")
-	if err != nil {
-		return true
-	}
-	for line := range strings.Lines(string(b)) {
-		f := strings.Fields(line)
-		if len(f) > 0 && f[0] == db+":" {
-			for _, s := range f[1:] {
-				if s == "compat" {
-					if b, err := os.ReadFile("/etc/" + db); err != nil || !withoutNIS(b) {
-						return false
-					}
-					continue
-				}
-				if s != "files" && !slices.Contains(also, s) {
-					return false
-				}
+	for _, s := range hostenv.Sources(db) {
+		if s == "compat" {
+			if b, err := os.ReadFile("/etc/" + db); err != nil || !withoutNIS(b) {
+				return false
 			}
-			return true
+		} else if s != "files" && !slices.Contains(also, s) {
+			return false
 		}
 	}
 	return true
@@ -186,10 +192,10 @@ func (d *database) entry(name string) []string {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.load()
-	if f, ok := d.rest[name]; ok {
+	if f, ok := d.rest[name]; ok && d.first {
 		return f
 	}
-	if onlyFiles(d.getent) || name == "" {
+	if d.only || name == "" {
 		return nil
 	}
 	if f := d.ask(name); f != nil && f[0] == name {

@@ -148,6 +148,13 @@ func native[A any](run func(context.Context, *call, *A) (Result, error), rules .
 	return func(ctx context.Context, env *Env, args *value.Dict) (Result, error) {
 		spec, secret := specOnce()
 		checked := argspec.ValidateIn(env.args(), spec, args)
+		if len(checked.Errors) > 0 && !env.NoPython { // the installed Python module may know more options or values
+			return nil, handBack("an option or value that the native module does not accept")
+		}
+		if env.NoFastPaths {
+			forgetHost()
+		}
+		forgetNames()
 		c := &call{Env: env, params: checked.Params}
 		env.warnings = append(env.warnings, checked.Warnings...)
 		if err := firstError(env, checked); err != "" {

@@ -10,7 +10,6 @@ import (
 	"os/exec"
 	"slices"
 	"strings"
-	"sync"
 	"time"
 
 	"volant/internal/py/value"
@@ -50,7 +49,7 @@ func packageFacts(ctx context.Context, c *call, a *packageFactsArgs) (Result, er
 		rpm = true
 	}
 	if rpm {
-		packages, err := rpmFacts.get(ctx, c)
+		packages, err := rpmPackageFacts(ctx, c)
 		if err != nil && ctx.Err() == nil {
 			err = handBack("%v", err)
 		}
@@ -62,7 +61,7 @@ func packageFacts(ctx context.Context, c *call, a *packageFactsArgs) (Result, er
 	if _, ok := c.binPath("apk"); ok {
 		return nil, handBack("there is apk")
 	}
-	packages, err := aptPackages.get(ctx, c)
+	packages, err := aptPackageFacts(ctx, c)
 	if err != nil {
 		if h := (*HandBack)(nil); errors.As(err, &h) {
 			return nil, err
@@ -147,18 +146,15 @@ func lowerByte(c byte) byte {
 }
 
 // aptPackages is what apt knows of the installed packages, read once per change.
-var aptPackages aptPackagesCache
-
-type aptPackagesCache struct {
-	mu    sync.Mutex // guards the rest, and is held while it is read
-	seen  string
-	facts *value.Dict
-}
+var aptPackages memo[*value.Dict]
 
 // aptIndex is a package list that apt uses, and the origin its release names.
 type aptIndex struct{ file, origin string }
 
-func (a *aptPackagesCache) get(ctx context.Context, c *call) (*value.Dict, error) {
+func aptPackageFacts(ctx context.Context, c *call) (*value.Dict, error) {
+	if err := c.plainApt("apt-get"); err != nil {
+		return nil, err
+	}
 	installed, err := dpkg.installed()
 	if err != nil {
 		return nil, err
@@ -179,17 +175,7 @@ func (a *aptPackagesCache) get(ctx context.Context, c *call) (*value.Dict, error
 		}
 		seen += x.file + x.origin + identity(info) + "\n"
 	}
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	if a.facts != nil && a.seen == seen {
-		return a.facts, nil
-	}
-	facts, err := aptFacts(ctx, indexes)
-	if err != nil {
-		return nil, err
-	}
-	a.seen, a.facts = seen, facts
-	return facts, nil
+	return aptPackages.get(seen, func() (*value.Dict, error) { return aptFacts(ctx, indexes) })
 }
 
 // aptIndexes asks apt for the package lists of its sources, in their order.

@@ -336,7 +336,7 @@ func (p *pipTask) watch() (changed func() (bool, error), err error) {
 	if deref(p.a.Requirements) == "" && !vcs || p.a.State == "absent" {
 		return nil, nil
 	}
-	if !vcs && deref(p.a.ExtraArgs) == "" && !p.a.Editable && p.listable() {
+	if !vcs && deref(p.a.ExtraArgs) == "" && !p.a.Editable && p.configuration() != nil {
 		if before := pipInstalled(p.path); before != nil {
 			return func() (bool, error) {
 				after := pipInstalled(p.path)

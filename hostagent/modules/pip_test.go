@@ -204,20 +204,25 @@ func TestPipIsRunOnce(t *testing.T) {
 	d := newDiffer(t)
 	dir := t.TempDir()
 	shell(`mkdir -p v/bin; touch v/bin/activate
-cat >v/bin/pip3 <<'X'
-#!/bin/sh
-echo "$*" >>"${0%pip3}calls"
-case "$*" in *list*) echo x==1;; *nothing*) echo Successfully installed nothing;; *) echo "Requirement already satisfied: x in y (1)";; esac
-X
+printf '#!%s/v/bin/python\nimport sys\nfrom pip._internal.cli.main import main\nif __name__ == "__main__":\n    sys.exit(main())\n' $PWD >v/bin/pip3
 chmod +x v/bin/pip3
 ln -s `+d.core.Python+` v/bin/python
 printf 'home = /usr/bin\ninclude-system-site-packages = false\n' >v/pyvenv.cfg
 site=$(v/bin/python -c 'import sys; print("v/lib/python%d.%d/site-packages" % sys.version_info[:2])')
 mkdir -p $site/x-1.dist-info; ln -s $PWD/$site v/site
-printf 'Name: x\nVersion: 1\n' >$site/x-1.dist-info/METADATA`)(t, dir)
+printf 'Name: x\nVersion: 1\n' >$site/x-1.dist-info/METADATA
+mkdir -p $site/pip/_internal/cli
+cat >$site/pip/_internal/cli/main.py <<'X'
+import sys
+def main():
+    print(sys.argv, file=open(sys.prefix + '/bin/calls', 'a'))
+    print('x==1' if 'list' in sys.argv else 'Successfully installed nothing' if 'nothing' in sys.argv else 'Requirement already satisfied: x in y (1)')
+X`)(t, dir)
+	noFastPaths := false
 	run := func(check bool, environ []string, kv ...any) {
 		t.Helper()
-		env := &Env{Name: "pip", Environ: append([]string{"PATH=/usr/bin:/bin", "HOME=" + dir, "TMPDIR=" + dir}, environ...), Umask: -1, Python: d.core.Python, Check: check}
+		settleFiles(t)
+		env := &Env{Name: "pip", NoFastPaths: noFastPaths, Environ: append([]string{"PATH=/usr/bin:/bin", "HOME=" + dir, "TMPDIR=" + dir, "PYTHONDONTWRITEBYTECODE=1"}, environ...), Umask: -1, Python: d.core.Python, Check: check}
 		res, err := Table["pip"](t.Context(), env, value.DictOf(append([]any{"virtualenv", dir + "/v"}, kv...)...))
 		if err != nil || res.Bool("failed") || res.Lookup("stdout") == "" {
 			t.Fatalf("%v %v", res, err)
@@ -266,6 +271,31 @@ printf 'Name: x\nVersion: 1\n' >$site/x-1.dist-info/METADATA`)(t, dir)
 	must(t, os.WriteFile(dir+"/r.txt", []byte("x\ny\n"), 0o644))
 	run(false, none, "requirements", dir+"/r.txt")
 	expect(1, "other requirements")
+	for _, c := range []struct {
+		what, setup, variable string
+		runs                  int
+	}{
+		{"an index in pip.conf", `printf '[global]\nindex_url = https://example.org/x\n' >v/pip.conf`, "", 1},
+		{"PIP_CONSTRAINT", "", "PIP_CONSTRAINT=c.txt", 2},
+		{"PYTHONPATH", "", "PYTHONPATH=" + dir + "/more", 2},
+		{"constraints in pip.conf", `printf '[install]\nconstraint = c.txt\n' >v/pip.conf`, "", 2},
+		{"upgrade in XDG_CONFIG_DIRS", `rm v/pip.conf; mkdir -p xdg/pip; printf '[install]\nupgrade = 1\n' >xdg/pip/pip.conf`, "XDG_CONFIG_DIRS=/none:" + dir + "/xdg", 2},
+		{"upgrade in PIP_CONFIG_FILE", "", "PIP_CONFIG_FILE=" + dir + "/xdg/pip/pip.conf", 2},
+		{"an editable install", "echo /src >v/site/x.pth", "", 2},
+		{"sitecustomize", "rm v/site/x.pth; echo import os >v/site/sitecustomize.py", "", 2},
+		{"a wrapper", "rm v/site/sitecustomize.py; cp v/bin/pip3 kept; sed -i '2i import os' v/bin/pip3", "", 2},
+		{"the usual launcher again", "cp kept v/bin/pip3", "", 1},
+	} {
+		shell(c.setup)(t, dir)
+		for range 2 {
+			run(false, append(strings.Fields(c.variable), none...), "name", "x")
+		}
+		expect(c.runs, c.what)
+	}
+	noFastPaths = true
+	run(false, none, "name", "x")
+	expect(1, "without fast paths")
+	noFastPaths = false
 	sum := sha256.Sum224([]byte(dir + "/v"))
 	state := dir + "/.cache/pip/selfcheck/" + hex.EncodeToString(sum[:])
 	must(t, os.MkdirAll(filepath.Dir(state), 0o755))
@@ -276,6 +306,18 @@ printf 'Name: x\nVersion: 1\n' >$site/x-1.dist-info/METADATA`)(t, dir)
 			run(false, nil, "name", "x")
 		}
 		expect(want, fmt.Sprintf("looked for %d days ago", days))
+	}
+}
+
+func TestPipRequirementsThatAreUnderstood(t *testing.T) {
+	for line, want := range map[string]bool{
+		"": true, "# a": true, "a": true, "a[b, c] >=1, <2 # why": true, `a==1 ; python_version < "3.9" \`: true, "    --hash=sha256:ab": true,
+		"-r more.txt": false, "-c c.txt": false, "-e .": false, "./src": false, "a @ file:///a.whl": false, "a==${V}": false,
+		"a-1-py3-none-any.whl": false, "a.tar.gz": false, "--find-links /x": false, "a --config-settings x=y": false,
+	} {
+		if got := pipEasy.MatchString(line) && !pipArchive.MatchString(line); got != want {
+			t.Errorf("%q: got %v, expected %v", line, got, want)
+		}
 	}
 }
 

@@ -14,7 +14,6 @@ import (
 	"time"
 
 	"volant/internal/lazyregexp"
-	"volant/internal/py"
 )
 
 // pipMemory caches the output of pip where it had nothing to do. pip takes half a second to
@@ -87,14 +86,11 @@ var sessionsOwn = lazyregexp.New(`^(SSH_\w+|XDG_SESSION_\w+|XDG_RUNTIME_DIR|SUDO
 
 // inputs is all that decides what pip says; empty: that is not known.
 func (p *pipTask) inputs(cmd, env []string) string {
-	files, plain := p.plainSettings()
-	if !plain || len(p.path) == 0 || !p.easyRequirements() || slices.ContainsFunc(p.packages, func(q *pipPackage) bool { return q.name == "" }) {
+	files := p.configuration()
+	if files == nil || slices.ContainsFunc(p.packages, func(q *pipPackage) bool { return q.name == "" || pipArchive.MatchString(q.text) }) {
 		return ""
 	}
-	files = append(files, p.selfCheck(), p.pip[0])
-	if list := deref(p.a.Requirements); list != "" {
-		files = append(files, py.Join(p.dir, list))
-	}
+	files = append(files, p.selfCheck())
 	for _, dir := range p.path {
 		files = append(files, dir)
 		entries, err := os.ReadDir(dir)
@@ -108,8 +104,6 @@ func (p *pipTask) inputs(cmd, env []string) string {
 				files = append(files, path, path+"/METADATA", path+"/INSTALLER", path+"/direct_url.json")
 			case ".egg-info", ".pth":
 				files = append(files, path, path+"/PKG-INFO", path+"/requires.txt")
-			case ".egg-link", ".egg":
-				return ""
 			}
 		}
 	}

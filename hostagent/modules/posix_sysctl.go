@@ -6,6 +6,7 @@ import (
 	"path/filepath"
 	"strings"
 
+	"volant/hostagent/hostenv"
 	"volant/internal/argspec"
 	"volant/internal/lazyregexp"
 	"volant/internal/py"
@@ -95,7 +96,7 @@ var plainSysctl = lazyregexp.New(`^[A-Za-z0-9_-]+(\.[A-Za-z0-9_-]+)*$`)
 // current reads the kernel's value; where /proc does not answer plainly,
 // sysctl is asked.
 func (s *sysctlRun) current() error {
-	if plainSysctl.MatchString(s.a.Name) {
+	if plainSysctl.MatchString(s.a.Name) && hostenv.SystemBinary(s.bin) {
 		if b, err := os.ReadFile("/proc/sys/" + strings.ReplaceAll(s.a.Name, ".", "/")); err == nil {
 			text := string(b)
 			s.now = &text

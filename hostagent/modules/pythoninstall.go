@@ -3,8 +3,11 @@ package modules
 import (
 	"context"
 	"os"
+	"path/filepath"
 	"strings"
 	"sync"
+
+	"volant/hostagent/hostenv"
 )
 
 // pythonInstall is what is asked of an interpreter.
@@ -41,7 +44,7 @@ func (c *call) pythonInstall(ctx context.Context, interpreter string) (*pythonIn
 	if err != nil || !strings.HasPrefix(interpreter, "/") {
 		return nil, handBack("no interpreter found")
 	}
-	key := interpreter + "\n" + identity(info)
+	key := interpreter + "\n" + identity(info) + identities([]string{filepath.Join(interpreter, "../../pyvenv.cfg")})
 	for _, kv := range c.Environ {
 		if strings.HasPrefix(kv, "PYTHON") || strings.HasPrefix(kv, "HOME=") {
 			key += "\n" + kv
@@ -50,7 +53,7 @@ func (c *call) pythonInstall(ctx context.Context, interpreter string) (*pythonIn
 	pythonInstalls.Lock()
 	in := pythonInstalls.known[key]
 	pythonInstalls.Unlock()
-	if in != nil && in.seen == identities(in.path) {
+	if in != nil && !c.NoFastPaths && hostenv.Compiled(interpreter) && in.seen == identities(in.path) {
 		return in, nil
 	}
 	r, err := c.run(ctx, &command{argv: []string{interpreter, "-B", "-c", pythonQuestion}, reads: true})

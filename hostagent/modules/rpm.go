@@ -7,7 +7,9 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
-	"sync"
+
+	"volant/hostagent/hostenv"
+	"volant/internal/fileid"
 )
 
 // rpmPackages are the names of the installed packages, and all that they provide.
@@ -16,11 +18,7 @@ type rpmPackages struct{ names, provides map[string]bool }
 // rpmDB is the database of installed packages, read once per change.
 var rpmDB rpmCache
 
-type rpmCache struct {
-	mu       sync.Mutex
-	stamp    string
-	packages *rpmPackages
-}
+type rpmCache struct{ memo[*rpmPackages] }
 
 // rpmFiles are the places of rpm's database since version 4; the first that exists counts.
 // Only that of SQLite is read here; for the others rpm is asked.
@@ -40,11 +38,10 @@ func (r *rpmCache) installed(ctx context.Context, c *call) (*rpmPackages, error)
 	if path == "" {
 		return nil, errors.New("there is no rpm database")
 	}
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if r.packages != nil && r.stamp == stamp {
-		return r.packages, nil
-	}
+	return r.get(stamp.key(), func() (*rpmPackages, error) { return readInstalled(ctx, c, path, stamp) })
+}
+
+func readInstalled(ctx context.Context, c *call, path string, stamp rpmState) (*rpmPackages, error) {
 	p, err := readRPM(path)
 	if err != nil {
 		if p, err = listRPM(ctx, c); err != nil {
@@ -57,12 +54,14 @@ func (r *rpmCache) installed(ctx context.Context, c *call) (*rpmPackages, error)
 	if _, now := rpmStamp(); now != stamp {
 		return nil, errors.New("the rpm database is being changed")
 	}
-	r.packages, r.stamp = p, stamp
 	return p, nil
 }
 
 // rpmElsewhere is an error where rpm is configured to use another place.
 func (c *call) rpmElsewhere() error {
+	if bin, ok := c.binPath("rpm"); ok && !hostenv.SystemBinary(bin) || c.Getenv("RPM_CONFIGDIR") != "" {
+		return errors.New("rpm may be a wrapper, or RPM_CONFIGDIR is set")
+	}
 	home := c.Getenv("HOME")
 	files, _ := filepath.Glob("/etc/rpm/macros*")
 	for _, f := range append(files, home+"/.rpmmacros", home+"/.config/rpm/macros") {
@@ -73,22 +72,25 @@ func (c *call) rpmElsewhere() error {
 	return nil
 }
 
-// rpmStamp is the database's file and what of it changes with every transaction.
-func rpmStamp() (path, stamp string) {
+// rpmState identifies the database's file and its logs, which change with every transaction.
+type rpmState [3]fileid.ID
+
+func (s rpmState) key() string { return fmt.Sprint(s[0].Key(), s[1].Key(), s[2].Key()) }
+
+// rpmStamp returns the database's file and its state.
+func rpmStamp() (path string, stamp rpmState) {
 	for _, f := range rpmFiles {
-		info, err := os.Stat(f)
-		if err != nil {
+		if stamp[0] = fileid.Stat(f); stamp[0] == (fileid.ID{}) {
 			continue
 		}
-		stamp = f + identity(info)
-		for _, beside := range []string{"-wal", "-journal"} {
-			if info, err := os.Stat(f + beside); err == nil && info.Size() > 0 {
-				stamp += beside + identity(info)
+		for i, beside := range []string{"-wal", "-journal"} {
+			if id := fileid.Stat(f + beside); id.Size > 0 {
+				stamp[i+1] = id
 			}
 		}
 		return f, stamp
 	}
-	return "", ""
+	return "", stamp
 }
 
 // readRPM reads an SQLite database that nobody is writing to: its log is empty.

@@ -5,23 +5,16 @@ import (
 	"errors"
 	"fmt"
 	"strings"
-	"sync"
 
 	"volant/internal/py/value"
 )
 
 // rpmFacts are the installed packages as package_facts shows them, read once
 // per change.
-var rpmFacts rpmFactsCache
+var rpmFacts memo[*value.Dict]
 
-type rpmFactsCache struct {
-	mu    sync.Mutex // guards the rest, and is held while it is read
-	stamp string
-	facts *value.Dict
-}
-
-// get has rpm list the packages, in the order in which its library gives them.
-func (r *rpmFactsCache) get(ctx context.Context, c *call) (*value.Dict, error) {
+// rpmPackageFacts has rpm list the packages, in the order in which its library gives them.
+func rpmPackageFacts(ctx context.Context, c *call) (*value.Dict, error) {
 	installed, err := rpmDB.installed(ctx, c)
 	if err != nil {
 		return nil, err
@@ -31,26 +24,16 @@ func (r *rpmFactsCache) get(ctx context.Context, c *call) (*value.Dict, error) {
 		return nil, errors.New("rpm or python3-rpm is not installed")
 	}
 	_, stamp := rpmStamp()
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if r.facts != nil && r.stamp == stamp {
-		return r.facts, nil
-	}
-	ran, err := c.run(ctx, &command{argv: []string{bin, "-qa", "--qf", `%{NAME}\t%{VERSION}\t%{RELEASE}\t%{EPOCH}\t%{ARCH}\n`}, env: []string{"LC_ALL=C"}, reads: true})
-	switch {
-	case err != nil:
-		return nil, fmt.Errorf("running rpm: %w", err)
-	case ran.rc != 0 || len(ran.stderr) > 0:
-		return nil, errors.New("rpm cannot list the packages")
-	}
-	facts, err := readRPMFacts(string(ran.stdout))
-	if err != nil {
-		return nil, err
-	}
-	if _, now := rpmStamp(); now == stamp {
-		r.facts, r.stamp = facts, stamp
-	}
-	return facts, nil
+	return rpmFacts.get(stamp.key(), func() (*value.Dict, error) {
+		ran, err := c.run(ctx, &command{argv: []string{bin, "-qa", "--qf", `%{NAME}\t%{VERSION}\t%{RELEASE}\t%{EPOCH}\t%{ARCH}\n`}, env: []string{"LC_ALL=C"}, reads: true})
+		switch {
+		case err != nil:
+			return nil, fmt.Errorf("running rpm: %w", err)
+		case ran.rc != 0 || len(ran.stderr) > 0:
+			return nil, errors.New("rpm cannot list the packages")
+		}
+		return readRPMFacts(string(ran.stdout))
+	})
 }
 
 // readRPMFacts reads rpm's list; what a package does not have is Python's None

@@ -8,6 +8,7 @@ import (
 	"syscall"
 	"time"
 
+	"volant/hostagent/hostenv"
 	"volant/hostagent/idle"
 	"volant/hostagent/proc"
 )
@@ -65,6 +66,12 @@ func (e *Env) run(ctx context.Context, c *command) (*ran, error) {
 	if err != nil {
 		return nil, asOSError(err, c.argv[0], true)
 	}
+	if c.reads && !hostenv.SystemProgram(file) && file != e.Python { // a wrapper may do anything
+		if err := e.Act(); err != nil {
+			return nil, err
+		}
+	}
+	defer forgetNames()
 	dir := c.dir
 	if dir == "" {
 		dir = e.Cwd

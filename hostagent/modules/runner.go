@@ -250,7 +250,7 @@ func (r *runner) env(henv *subtask.Env, t *wire.Task, environ []string) *Env {
 	e := &Env{
 		Name: builtin(t.Module), Check: t.Check, Diff: t.Diff, Environ: environ, Cwd: henv.Cwd, Umask: henv.Umask, Tmpdir: henv.Staging,
 		Forked: henv.Forked, Cache: henv.Cache, ReadOnly: t.Mode == wire.ModeRead, LogOnly: t.Mode == wire.ModeLog, brief: henv.Brief,
-		onLog: henv.Logged, NoFastPaths: t.NoFastPaths,
+		onLog: henv.Logged, NoFastPaths: t.NoFastPaths, NoPython: t.Python == nil || t.Python.File == "",
 	}
 	if henv.Output != nil {
 		e.Output = func(stream int, p []byte) { henv.Output(uint8(stream), p) }

@@ -5,6 +5,7 @@ import (
 	"os"
 	"strings"
 
+	"volant/hostagent/hostenv"
 	"volant/internal/lazyregexp"
 	"volant/internal/py/value"
 )
@@ -119,7 +120,7 @@ func (s *services) systemd() error {
 		s.Warn("Could not get unit files data from systemd: %s", r.stderr)
 		return nil
 	}
-	return s.unitFiles(bin, string(r.stdout), listed)
+	return s.unitFiles(bin, string(r.stdout), listed && hostenv.SystemBinary(bin))
 }
 
 // badState reports whether a unit's state stays as its status.

@@ -6,8 +6,8 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
-	"syscall"
-	"time"
+
+	"volant/internal/fileid"
 )
 
 const maxUnitFiles = 20_000
@@ -16,7 +16,7 @@ const maxUnitFiles = 20_000
 // The output is cached while the unit files are unchanged. Its column of presets may be outdated.
 func (s *services) listUnitFiles(bin string) (*ran, error) {
 	var saved unitAnswer
-	if s.Cache != "" && s.Getenv("SYSTEMD_OFFLINE") == "" {
+	if s.Cache != "" && s.plainSystemctl(bin) {
 		r, err := s.ask(bin, "show", "--property=UnitPath")
 		if err != nil {
 			return nil, err
@@ -80,17 +80,8 @@ func unitFileState(path string, e fs.DirEntry) (target string, err error) {
 		return "", errors.New("a link to a directory")
 	case !st.Mode().IsRegular(): // masked
 		return target, nil
-	case justChanged(st.Sys().(*syscall.Stat_t).Ctim):
+	case !fileid.Of(st).Settled():
 		return "", errors.New("a unit file has just changed")
 	}
 	return target + "\x00" + identity(st), nil
-}
-
-// justChanged reports whether the next change of a file could get the same ctime.
-func justChanged(ctime syscall.Timespec) bool {
-	tick := 50 * time.Millisecond
-	if ctime.Nsec == 0 { // the file system counts seconds
-		tick = 2 * time.Second
-	}
-	return time.Since(time.Unix(0, ctime.Nano())) < tick
 }

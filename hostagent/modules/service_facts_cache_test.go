@@ -6,6 +6,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"volant/internal/fileid"
 )
 
 func TestUnitFilesState(t *testing.T) {
@@ -16,10 +18,11 @@ func TestUnitFilesState(t *testing.T) {
 		if err := errors.Join(write(dir+"/a.service", "a"), os.Mkdir(dir+"/x.wants", 0o700)); err != nil {
 			t.Fatal(err)
 		}
+		time.Sleep(time.Until(time.Unix(0, fileid.Stat(dir+"/a.service").Ctime))) // the fake clock reaches the time of the write
 		if _, err := unitFilesState(dirs); err == nil {
 			t.Error("a file that was just written is trusted")
 		}
-		time.Sleep(200 * 365 * 24 * time.Hour) // the files' age is the input: the test's clock starts in 2000
+		time.Sleep(24 * time.Hour) // the files' age is the input
 		last, _ := unitFilesState(dirs)
 		after := func(name string, changes bool, failed error) {
 			now, err := unitFilesState(dirs)

@@ -3,13 +3,13 @@ package modules
 import (
 	"encoding/binary"
 	"fmt"
-	"os"
 	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
 
 	"volant/hostagent/dbus"
+	"volant/hostagent/hostenv"
 )
 
 // `systemctl show` costs as much as twenty other tasks, and formats some 250 properties in
@@ -58,7 +58,7 @@ func (u *unit) show() (*ran, error) {
 	kept := shownUnits.kept[key]
 	shownUnits.mu.Unlock()
 	if kept == nil {
-		if kept = loadShown(u.Cache, key, before); kept != nil {
+		if kept = loadShown(u.answers(), key, before); kept != nil {
 			keepShown(key, kept)
 		}
 	}
@@ -76,7 +76,7 @@ func (u *unit) show() (*ran, error) {
 	if err != nil || !sameUnit(before, after) || !slices.Contains(fresh.lines, "Id="+plainText(after["Id"])) {
 		return r, nil
 	}
-	key.answer(u.Cache, after).save(string(r.stdout))
+	key.answer(u.answers(), after).save(string(r.stdout))
 	keepShown(key, fresh)
 	return r, nil
 }
@@ -92,7 +92,7 @@ func keepShown(key shownKey, s *shownUnit) {
 
 // shownKey is the key of the unit's output in the cache; false where it must not be cached.
 func (u *unit) shownKey() (shownKey, bool) {
-	if len(u.systemctl) != 1 || u.Getenv("SYSTEMD_OFFLINE") != "" || inChroot() {
+	if len(u.systemctl) != 1 || !u.plainSystemctl(u.systemctl[0]) {
 		return shownKey{}, false
 	}
 	k := shownKey{unit: u.name}
@@ -104,18 +104,25 @@ func (u *unit) shownKey() (shownKey, bool) {
 	if !unitSuffixes[filepath.Ext(u.name)] {
 		k.unit += ".service"
 	}
-	info, err := os.Stat(u.systemctl[0])
-	if err != nil {
-		return k, false
-	}
-	k.systemctl = fmt.Sprint(u.systemctl[0], info.Size(), info.ModTime().UnixNano())
+	k.systemctl, k.zone = identities(u.systemctl), identities([]string{"/etc/localtime"})
 	// SUDO_COMMAND has a random mark in each worker.
 	k.environ = strings.Join(slices.DeleteFunc(slices.Clone(u.Environ), func(kv string) bool { return strings.HasPrefix(kv, "SUDO_COMMAND=") }), "\x00")
-	if zone, err := os.Lstat("/etc/localtime"); err == nil {
-		target, _ := os.Readlink("/etc/localtime")
-		k.zone = fmt.Sprint(target, zone.ModTime().UnixNano())
-	}
 	return k, true
+}
+
+// plainSystemctl reports whether systemctl is known to ask the systemd that the agent asks, and to
+// print its answer unchanged.
+func (e *Env) plainSystemctl(bin string) bool {
+	for _, kv := range e.Environ {
+		switch name, _, _ := strings.Cut(kv, "="); name {
+		case "SYSTEMD_EXEC_PID", "SYSTEMD_PAGER", "SYSTEMD_LESS", "SYSTEMD_EDITOR":
+		default:
+			if strings.HasPrefix(name, "SYSTEMD_") || strings.HasPrefix(name, "SYSTEMCTL_") || name == "DBUS_SYSTEM_BUS_ADDRESS" || name == "LD_PRELOAD" {
+				return false
+			}
+		}
+	}
+	return !e.NoFastPaths && hostenv.SystemBinary(bin) && !inChroot()
 }
 
 // unitSuffixes are the endings that make a word a unit's full name.

@@ -41,7 +41,7 @@ type fileState struct{ identity, state string }
 // fileState is whether the unit is enabled on the disk, false where systemd cannot
 // be asked.
 func (u *unit) fileState() (string, bool) {
-	if u.Getenv("SYSTEMD_OFFLINE") != "" || inChroot() {
+	if !u.plainSystemctl(u.systemctl[0]) {
 		return "", false
 	}
 	name := u.name
@@ -50,7 +50,7 @@ func (u *unit) fileState() (string, bool) {
 	}
 	fragment, _ := u.status.Str("FragmentPath")
 	dropIns, _ := u.status.Str("DropInPaths")
-	id := identities(append(strings.Fields(dropIns), fragment))
+	id := identities(append(append(strings.Fields(dropIns), fragment), filesOfUnit(name)...))
 	s := &fileStates
 	s.Lock()
 	defer s.Unlock()
@@ -58,7 +58,7 @@ func (u *unit) fileState() (string, bool) {
 	if k, ok := s.known[name]; ok && k.identity == id {
 		return k.state, true
 	}
-	saved := newUnitAnswer(u.Cache, "is-enabled "+name, fmt.Sprint(id, s.dirsStamp, s.linksStamp))
+	saved := newUnitAnswer(u.answers(), "is-enabled "+name, fmt.Sprint(id, s.dirsStamp, s.linksStamp))
 	state, ok := saved.load()
 	if !ok {
 		var err error
@@ -71,6 +71,27 @@ func (u *unit) fileState() (string, bool) {
 		s.known[name] = fileState{id, state}
 	}
 	return state, true
+}
+
+// filesOfUnit lists the files that may have a unit's [Install] section. They count before systemd
+// has loaded them.
+func filesOfUnit(name string) (files []string) {
+	names := []string{name}
+	if template, _, ok := strings.Cut(name, "@"); ok {
+		names = append(names, template+"@"+filepath.Ext(name))
+	}
+	for _, dir := range unitDirs {
+		for _, n := range names {
+			if exists(dir + "/" + n) {
+				files = append(files, dir+"/"+n)
+			}
+			dropIns, _ := os.ReadDir(dir + "/" + n + ".d")
+			for _, e := range dropIns {
+				files = append(files, dir+"/"+n+".d/"+e.Name())
+			}
+		}
+	}
+	return files
 }
 
 // linkDirs lists the directories of the links that enable units.

@@ -8,6 +8,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"volant/hostagent/hostenv"
 	"volant/internal/lazyregexp"
 	"volant/internal/py"
 	"volant/internal/py/value"
@@ -144,7 +145,7 @@ func (u *account) look() error {
 			break
 		}
 	}
-	if u.shadow == nil && !onlyFiles("shadow") {
+	if u.shadow == nil && !onlyFiles("shadow") || !hostenv.FilesFirst(hostenv.Sources("shadow")) {
 		return handBack("shadow is not in files only")
 	}
 	return nil

@@ -1,0 +1,17 @@
+package hostenv
+
+// Forget empties the caches of this package.
+func Forget() {
+	zones.Lock()
+	zones.known = nil
+	zones.Unlock()
+	roots.Lock()
+	roots.pool = nil
+	roots.Unlock()
+	plain.Lock()
+	plain.stamp = 0
+	plain.Unlock()
+	pythons.Lock()
+	pythons.known = nil
+	pythons.Unlock()
+}
