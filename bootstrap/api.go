@@ -99,6 +99,7 @@ type AgentInfo struct {
 	DialAddress string    // host:port to dial over UDP: the address SSH reached, and the agent's port; behind a jump host it may not be reachable
 	HostKey     []byte    // the SSH host key that vouched for it, wire format
 	HostKeyOK   bool      // that key was verified, not just accepted
+	Route       string    // of the login; see Destination
 	Installed   bool      // this call uploaded a binary
 	Build       string    // the first 16 hex digits of the agent's SHA-256 where it is the one of Binaries; "": another one serves
 	Python      string    // a python3 found by the probe; "" none

@@ -44,7 +44,7 @@ var onlyOpen = []struct {
 
 // beyond names what of the answer only the ssh program does; "" for nothing.
 func beyond(o Options, a *sshconfig.Answer, s *settings) string {
-	if name := filepath.Base(o.Executable); o.Executable != "" && name != "ssh" || strings.Contains(o.Executable, "/") && !samePath(o.Executable) {
+	if otherProgram(o) {
 		return "ansible_ssh_executable"
 	}
 	for _, k := range onlyOpen {
@@ -71,6 +71,11 @@ func beyond(o Options, a *sshconfig.Answer, s *settings) string {
 		return "a shared connection (ControlPath)"
 	}
 	return o.Shared.keysBeyond(s)
+}
+
+// otherProgram reports whether ansible_ssh_executable names something other than the ssh of PATH.
+func otherProgram(o Options) bool {
+	return o.Executable != "" && filepath.Base(o.Executable) != "ssh" || strings.Contains(o.Executable, "/") && !samePath(o.Executable)
 }
 
 // gssapiArgument says whether the login's own arguments ask for GSSAPI.

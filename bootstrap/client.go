@@ -25,6 +25,7 @@ type Client struct {
 	loginKey    string            // fingerprint of the key that logged in; "" where it is not known, or was none
 	direct      bool              // the host's address is reachable from here as it was named
 	host        string            // as it was named
+	route       string            // see Destination
 	showVerbose func(text string) // see Options; may be nil
 }
 

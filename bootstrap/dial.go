@@ -53,7 +53,7 @@ func Dial(ctx context.Context, o Options) (*Client, error) {
 }
 
 // dialOnce logs in by our own client or by the system's ssh.
-func dialOnce(ctx context.Context, o Options) (*Client, error) {
+func dialOnce(ctx context.Context, o Options) (c *Client, err error) {
 	if len(o.Command) > 0 {
 		return dialPipe(o)
 	}
@@ -61,6 +61,11 @@ func dialOnce(ctx context.Context, o Options) (*Client, error) {
 	if err != nil {
 		return nil, err
 	}
+	defer func() {
+		if c != nil {
+			c.route = r.to.Route
+		}
+	}()
 	told := func(why string) {
 		if o.Told != nil {
 			o.Told(fmt.Sprintf("<%s> SSH: logging in with the system's ssh, for %s", o.Host, why))
@@ -78,7 +83,7 @@ func dialOnce(ctx context.Context, o Options) (*Client, error) {
 	case r.beyond != "":
 		o.Log.Warn("There is no ssh program on this machine; trying without", "host", o.Host, "needed_for", r.beyond)
 	}
-	c, err := dialNative(ctx, r)
+	c, err = dialNative(ctx, r)
 	if why := r.better(err); why != "" && there && ctx.Err() == nil {
 		told(why)
 		return dialOpen(ctx, r)

@@ -53,7 +53,7 @@ func (c *Client) EnsureAgent(ctx context.Context, bins Binaries, e Enrolment) (A
 	if err != nil {
 		return AgentInfo{}, err
 	}
-	info := AgentInfo{Python: p.python, HostKey: c.hostKey, HostKeyOK: c.verified}
+	info := AgentInfo{Python: p.python, HostKey: c.hostKey, HostKeyOK: c.verified, Route: c.route}
 	damaged := func() bool {
 		_, err := enrol.ParseReply(string(out.Stdout))
 		return errors.Is(err, enrol.ErrNoReply)

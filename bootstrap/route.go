@@ -29,6 +29,7 @@ type route struct {
 	// beyond says what of it only the ssh program can do; "" where our own client
 	// can do everything.
 	beyond string
+	to     Destination
 }
 
 // findRoute asks ssh_config how to reach the host.
@@ -43,6 +44,7 @@ func findRoute(ctx context.Context, o Options, depth int) (*route, error) {
 	}
 	r := &route{o: o, s: s, beyond: beyond(o, a, s)}
 	if s.proxyJump == "" {
+		r.to = destinationOf(o, a, nil)
 		return r, nil
 	}
 	if depth >= maxJumps {
@@ -55,6 +57,7 @@ func findRoute(ctx context.Context, o Options, depth int) (*route, error) {
 	if r.via, err = findRoute(ctx, hop, depth+1); err != nil {
 		return nil, err
 	}
+	r.to = destinationOf(o, a, &r.via.to)
 	if r.beyond == "" && r.via.beyond != "" {
 		r.beyond = r.via.beyond + " of the jump host " + hop.Host
 	}

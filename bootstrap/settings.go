@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"time"
 
 	"volant/bootstrap/sshconfig"
@@ -249,8 +250,12 @@ func files(names []string, t sshconfig.Tokens, usual ...string) []string {
 func yes(v string) bool { return v == "yes" || v == "true" }
 func no(v string) bool  { return v == "no" || v == "false" }
 
+var machineName = sync.OnceValue(func() string {
+	name, _ := os.Hostname()
+	return name
+})
+
 // machine is what ssh_config may ask of this machine.
 func (o Options) machine() sshconfig.Machine {
-	name, _ := os.Hostname()
-	return sshconfig.Machine{Home: o.HomeDir, User: o.LocalUser, UID: os.Getuid(), Name: name, Getenv: o.Getenv}
+	return sshconfig.Machine{Home: o.HomeDir, User: o.LocalUser, UID: os.Getuid(), Name: machineName(), Getenv: o.Getenv}
 }

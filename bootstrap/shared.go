@@ -15,6 +15,8 @@ type Shared struct {
 	known  knownhosts.DB
 	offers sync.Map // offerKey: offer
 
+	destinations destinations
+
 	keyMu sync.Mutex // guards keys; locked while the user is asked, so that he is asked once
 	keys  map[string]*unlocked
 

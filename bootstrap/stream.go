@@ -39,7 +39,7 @@ func (c *Client) Transient(ctx context.Context, bins Binaries, e Enrolment) (Age
 	if e.Transient == "" {
 		e.Transient = enrol.TransientAlways
 	}
-	info := AgentInfo{HostKey: c.hostKey, HostKeyOK: c.verified}
+	info := AgentInfo{HostKey: c.hostKey, HostKeyOK: c.verified, Route: c.route}
 	e.LoginKey = c.loginKey
 	request, err := json.Marshal(e)
 	if err != nil {

@@ -5,6 +5,7 @@ import (
 	"os"
 	"os/user"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 
@@ -21,7 +22,8 @@ const (
 type statement struct {
 	number  int // from 1
 	keyword string
-	rest    string // behind the keyword
+	rest    string   // behind the keyword
+	hosts   []string // the patterns of a Host line; nil if they do not parse
 }
 
 // Files holds ssh_config files, and reads one again when it has changed. Its
@@ -76,7 +78,11 @@ func (f *Files) load(path string, s seen) ([]statement, error) {
 	for line := range strings.Lines(string(text)) {
 		number++
 		if keyword, rest := splitKeyword(line); keyword != "" {
-			l.statements = append(l.statements, statement{number, keyword, rest})
+			st := statement{number: number, keyword: keyword, rest: rest}
+			if keyword == "host" {
+				st.hosts, _ = splitWords(rest) // hostBlock reports the error
+			}
+			l.statements = append(l.statements, st)
 		}
 	}
 	if f.loaded == nil {
@@ -88,13 +94,15 @@ func (f *Files) load(path string, s seen) ([]statement, error) {
 
 // included are the files that a pattern of Include names. The directories that
 // were looked at are noted in s.
-func included(pattern string, s seen) []string {
+func (*Files) included(pattern string, s seen) []string {
 	dir := pattern
 	for strings.ContainsAny(dir, "*?[") {
 		dir = filepath.Dir(dir)
-	}
-	if dir != pattern {
 		s[dir] = fileid.Stat(dir).Key()
+		matches, _ := filepath.Glob(dir) // a bad pattern matches nothing
+		for _, m := range matches {
+			s[m] = fileid.Stat(m).Key()
+		}
 	}
 	found, err := filepath.Glob(pattern)
 	if err != nil {
@@ -103,7 +111,9 @@ func included(pattern string, s seen) []string {
 	if len(found) == 0 && dir == pattern {
 		s[pattern] = fileid.ID{}
 	}
-	return found
+	return slices.DeleteFunc(found, func(f string) bool { // as glob(3): a wildcard matches no leading dot
+		return strings.HasPrefix(filepath.Base(f), ".") && !strings.HasPrefix(filepath.Base(pattern), ".")
+	})
 }
 
 // homeOf is the home directory of another user, "" if there is none.

@@ -33,6 +33,8 @@ type Answer struct {
 	skipped map[string]bool
 	// guessed says that only ssh can tell whether a Match applied.
 	guessed bool
+	// routeGuessed says that a keyword of Routing may depend on such a Match, or on a file that only ssh finds.
+	routeGuessed bool
 	// exec is set when a command had a part in the answer, which may therefore change at
 	// any time.
 	exec bool
@@ -72,7 +74,7 @@ var aliases = map[string]string{
 // reading is one question on its way through the files.
 type reading struct {
 	q      Question
-	files  *Files
+	files  fileSource
 	a      *Answer
 	host   string // HostName's, in the final pass: as it was resolved
 	final  bool   // this is the second pass
@@ -83,7 +85,9 @@ type reading struct {
 }
 
 // Read answers from the files themselves, for machines without an ssh program.
-func (f *Files) Read(q Question) (*Answer, error) {
+func (f *Files) Read(q Question) (*Answer, error) { return readFrom(f, q) }
+
+func readFrom(f fileSource, q Question) (*Answer, error) {
 	r := &reading{q: q, files: f, active: true}
 	r.a = &Answer{Values: map[string][]string{}, seen: seen{}, read: map[string]bool{}, skipped: map[string]bool{}}
 	if name, at, ok := cutLast(q.Host, "@"); ok { // as ssh takes user@host
@@ -168,6 +172,7 @@ func (r *reading) file(path string, depth int, system bool) error {
 		case "include":
 			err = r.include(s.rest, depth, system)
 		default:
+			r.a.routeGuessed = r.a.routeGuessed || r.a.guessed && slices.Contains(Routing, s.keyword)
 			if r.active {
 				err = r.set(s.keyword, s.rest)
 			} else {
@@ -190,7 +195,8 @@ func (r *reading) include(rest string, depth int, system bool) error {
 		return err
 	}
 	for _, p := range patterns {
-		p = r.tokens().Tilde(p)
+		r.a.routeGuessed = r.a.routeGuessed || strings.ContainsAny(p, "%$")
+		p = Tokens{Machine: r.q.Machine}.Tilde(p)
 		switch {
 		case filepath.IsAbs(p):
 		case system:
@@ -198,7 +204,7 @@ func (r *reading) include(rest string, depth int, system bool) error {
 		default:
 			p = filepath.Join(r.q.Home, ".ssh", p)
 		}
-		for _, f := range included(p, r.a.seen) {
+		for _, f := range r.files.included(p, r.a.seen) {
 			if err := r.file(f, depth+1, system); err != nil {
 				if _, ok := errors.AsType[*syntaxError](err); ok {
 					return err
@@ -210,11 +216,12 @@ func (r *reading) include(rest string, depth int, system bool) error {
 }
 
 func (r *reading) hostBlock(path string, s statement, outer bool) error {
-	patterns, err := splitWords(s.rest)
-	if err != nil {
-		return err
+	if s.hosts == nil {
+		if _, err := splitWords(s.rest); err != nil {
+			return err
+		}
 	}
-	r.active = outer && MatchList(cmp.Or(r.host, r.q.Host), patterns) // the final pass sees HostName
+	r.active = outer && MatchList(cmp.Or(r.host, r.q.Host), s.hosts) // the final pass sees HostName
 	r.applied(path, s)
 	return nil
 }

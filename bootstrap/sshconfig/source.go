@@ -17,6 +17,8 @@ import (
 // for concurrent use.
 type Source struct {
 	Files
+	// Uncached has ssh asked every question.
+	Uncached bool
 
 	cacheMu sync.Mutex // guards kept
 	cache   map[string]*cachedAnswer
@@ -42,7 +44,7 @@ func (s *Source) Answer(ctx context.Context, program string, q Question) (*Answe
 	if err != nil { // ssh may see it in another way
 		return ask(ctx, program, q)
 	}
-	if own.exec || canonical(own) {
+	if own.exec || canonical(own) || s.Uncached {
 		a, err := ask(ctx, program, q)
 		if err != nil {
 			return nil, err

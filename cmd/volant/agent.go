@@ -305,11 +305,7 @@ func (w *agentWork) uninstall(ctx context.Context, c *bootstrap.Client, t fleet.
 		}
 		*s = agentState{Host: s.Host, State: "removed", Was: was, Error: s.Error}
 	}
-	user := t.SSH.User
-	if user == "" {
-		user = t.SSH.LocalUser
-	}
-	return fleet.RemovePin(w.j.StateDir(), t.SSH.Host, t.SSH.Port, user)
+	return fleet.RemovePin(ctx, w.j.StateDir(), t)
 }
 
 func (w *agentWork) keys(ctx context.Context, c *bootstrap.Client, t fleet.Target, s *agentState) error {

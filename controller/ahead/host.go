@@ -35,6 +35,7 @@ type Host struct {
 	at     int        // where in last the next request is expected
 	made   []step     // of this run
 	window *window    // what is read ahead; nil: nothing
+	link   any        // of the last request
 	size   int        // of the next window
 	acting bool       // the last request changed something: the host is not as it should be yet
 }
@@ -57,6 +58,20 @@ type window struct {
 }
 
 func newHost(r *Run) *Host { return &Host{r: r, size: wire.MaxAhead} }
+
+// Via names the link of the next request, and returns h. Answers that were read ahead over
+// another link are of another machine, and are dropped. link must be comparable.
+func (h *Host) Via(link any) *Host {
+	if h == nil || !h.mu.TryLock() { // see Send
+		return h
+	}
+	defer h.mu.Unlock()
+	if h.link != link {
+		h.link = link
+		h.closeWindow()
+	}
+	return h
+}
 
 // Send makes a request with run, unless its answer was read ahead. secret says that nothing
 // of the request may be kept. early tells whether the answer was read ahead.

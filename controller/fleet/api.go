@@ -3,7 +3,7 @@
 // If a connection is lost, it is made again, and no sub-task runs twice.
 //
 //	f, err := fleet.New(fleet.Config{...})  one per run
-//	l, err := f.Link(ctx, target)           one per (address, port, user); shared
+//	l, err := f.Link(ctx, target)           one per destination of SSH; shared
 //	a, err := l.Run(ctx, &fleet.Request{})  one sub-task
 //	f.Close()                               Goodbye to every agent
 package fleet
@@ -24,7 +24,7 @@ import (
 // Target is a host to link to.
 type Target struct {
 	Name string            // inventory name, for messages
-	SSH  bootstrap.Options // how to log in; Host, Port and User also name the link
+	SSH  bootstrap.Options // how to log in; where that leads also names the link
 	// Enrol are wishes for the agent: port, listen address. Controller and
 	// Protocol are filled in by the fleet.
 	Enrol enrol.Request

@@ -7,6 +7,7 @@ import (
 	"net"
 	"os"
 	"slices"
+	"strings"
 	"syscall"
 	"time"
 
@@ -57,18 +58,21 @@ func (e *callError) Error() string { return bootstrap.ViaSSH + e.err.Error() }
 func (e *callError) Unwrap() error { return e.err }
 
 // sameAddress tells whether the host's name still stands for the address the
-// agent was met at. A name that only ssh_config knows is taken as it is.
+// agent was met at. While the name service fails, it is taken as it is.
 func (d *dialer) sameAddress(ctx context.Context) bool {
 	host, _, err := net.SplitHostPort(d.pin.Load().Address)
 	if err != nil {
 		return false
 	}
-	if host == d.key.host {
+	if strings.EqualFold(host, d.to.HostName) {
 		return true
 	}
 	ctx, cancel := context.WithTimeout(ctx, resolveAfter)
 	defer cancel()
-	addrs, err := bootstrap.LookupHost(ctx, d.key.host)
+	addrs, err := bootstrap.LookupHost(ctx, d.to.HostName)
+	if dns, ok := errors.AsType[*net.DNSError](err); ok && dns.IsNotFound {
+		return false
+	}
 	return err != nil || slices.Contains(addrs, host)
 }
 

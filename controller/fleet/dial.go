@@ -41,6 +41,7 @@ type dialer struct {
 	f      *Fleet
 	target Target
 	key    linkKey
+	to     bootstrap.Destination
 
 	once sync.Once // loads pin
 	// These are atomic: a dial that was too slow may still write them while the next
@@ -54,6 +55,8 @@ type dialer struct {
 	forwarder agentForwarder
 	// renew makes the next build go to SSH first; restart also replaces the agent.
 	renew, restart atomic.Bool
+	// strayed says that a repeated login led to another destination than that of key.
+	strayed atomic.Bool
 }
 
 func (d *dialer) build(ctx context.Context, attempt int) (*conn, error) {
@@ -83,7 +86,7 @@ func (d *dialer) reach(ctx context.Context, attempt int) (*conn, error) {
 		return c, nil
 	}
 	var callErr error
-	renew := d.renew.Swap(false)
+	renew := d.renew.Swap(false) || d.needsLogin()
 	if p := d.pin.Load(); p != nil && d.target.Way != "" && !renew {
 		c, err := d.anyWay(ctx, p)
 		if err == nil || d.target.Way == WayRelay {
@@ -218,6 +221,7 @@ func (d *dialer) markPortClosed() { d.refused.Store(true) }
 // relogin goes back to SSH, which renews what only a login gives: environment,
 // groups and limits. An agent that is not root's has to be replaced for that.
 func (d *dialer) relogin(c *conn) {
+	d.f.shared.ForgetDestinations()
 	d.renew.Store(true)
 	d.restart.Store(c == nil || c.hello.UID != 0)
 }
@@ -235,6 +239,7 @@ func (d *dialer) storePin(info bootstrap.AgentInfo) {
 		Agent: info.Agent, Address: info.DialAddress, HostKey: info.HostKey, HostKeyOK: info.HostKeyOK,
 		Home: info.Home, Version: info.Version, Build: cmp.Or(info.Build, otherBuild), Enrolled: time.Now().UTC().Truncate(time.Second),
 	}
+	d.noteRoute(p, info)
 	old := d.pin.Load()
 	if old != nil && old.Address == p.Address {
 		p.Way, p.Called, p.Warned = old.Way, old.Called, old.Warned

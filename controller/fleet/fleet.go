@@ -9,6 +9,7 @@ import (
 	"log/slog"
 	"net"
 	"runtime"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -54,6 +55,8 @@ type Config struct {
 	KeepBecome time.Duration
 	// Pooling keeps connections between runs; nil: none are kept or used.
 	Pooling *Pooling
+	// NoFastPaths has each link confirmed by a login, and ssh asked about each host.
+	NoFastPaths bool
 	// Dial logs in over SSH; nil: bootstrap.Dial.
 	Dial func(ctx context.Context, o bootstrap.Options) (bootstrap.Session, error)
 	// Local starts the local session and returns the controller's end of its
@@ -97,6 +100,7 @@ type Fleet struct {
 
 	mu        sync.Mutex // guards what follows
 	links     map[linkKey]*hostLink
+	replaced  []*hostLink                  // links that never came up, and whose key another one has now
 	endpoints map[string]*session.Endpoint // by network, udp4 and udp6
 	sockets   map[string]*relay.Client     // by path
 	closed    bool
@@ -130,13 +134,6 @@ func (f *Fleet) warn(text string) {
 	f.log.Warn(text)
 }
 
-// linkKey names a link: ten aliases of a machine share one.
-type linkKey struct {
-	host string
-	port int
-	user string
-}
-
 // New makes a fleet without links. Close ends it.
 func New(cfg Config) (*Fleet, error) {
 	cluster := ReadCluster(cfg.StateDir)
@@ -160,6 +157,9 @@ func New(cfg Config) (*Fleet, error) {
 		cfg.Log = slog.New(slog.DiscardHandler)
 	}
 	shared := new(bootstrap.Shared)
+	if cfg.NoFastPaths {
+		shared.AlwaysAsk()
+	}
 	if cfg.Dial == nil {
 		cfg.Dial = func(ctx context.Context, o bootstrap.Options) (bootstrap.Session, error) {
 			if o.Shared == nil {
@@ -192,14 +192,16 @@ func New(cfg Config) (*Fleet, error) {
 // Link returns the link to t, connected. The first call for a target connects;
 // later and concurrent ones share it. An error is *Unreachable or the context's.
 func (f *Fleet) Link(ctx context.Context, t Target) (Link, error) {
-	key := linkKey{host: t.SSH.Host, port: t.SSH.Port, user: t.SSH.User}
-	if key.user == "" {
-		key.user = t.SSH.LocalUser
-	}
-	l := f.link(key, func(l *hostLink) {
-		l.build, l.name = &dialer{f: f, target: t, key: key}, t.Name
+	key, to := keyOf(ctx, f.shared, &t)
+	l := f.link(key, &t, func(l *hostLink) {
+		l.build, l.name = &dialer{f: f, target: t, key: key, to: to}, t.Name
 		l.window = t.Reconnect
 	})
+	if d, ok := l.build.(*dialer); ok && d.strayed.Swap(false) {
+		if err := l.Reset(ctx); err != nil {
+			return nil, err
+		}
+	}
 	if _, err := l.get(ctx, time.Now()); err != nil {
 		return nil, err
 	}
@@ -211,17 +213,21 @@ func (f *Fleet) Local(ctx context.Context) (Link, error) {
 	if f.cfg.Local == nil {
 		return nil, &Unreachable{Host: "localhost", Err: errors.New("there is no local session")}
 	}
-	l := f.link(linkKey{}, func(l *hostLink) { l.build, l.name = localBuilder{f: f}, "localhost" })
+	l := f.link(linkKey{}, nil, func(l *hostLink) { l.build, l.name = localBuilder{f: f}, "localhost" })
 	if _, err := l.get(ctx, time.Now()); err != nil {
 		return nil, err
 	}
 	return l, nil
 }
 
-func (f *Fleet) link(key linkKey, set func(*hostLink)) *hostLink {
+func (f *Fleet) link(key linkKey, t *Target, set func(*hostLink)) *hostLink {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	l := f.links[key]
+	if l != nil && l.neverUp(t) {
+		f.replaced, l = append(f.replaced, l), nil
+		f.hosts.Add(-1)
+	}
 	if l == nil {
 		l = &hostLink{f: f}
 		set(l)
@@ -243,7 +249,7 @@ func (f *Fleet) Close() error {
 		return nil
 	}
 	f.closed = true
-	links := make([]*hostLink, 0, len(f.links))
+	links := slices.Grow(f.replaced, len(f.links))
 	for _, l := range f.links {
 		links = append(links, l)
 	}

@@ -55,12 +55,12 @@ func TestOutdated(t *testing.T) {
 func TestOlderAgentReturns(t *testing.T) {
 	pins := pinStore{dir: t.TempDir()}
 	run := func(release string) *dialer {
-		d := &dialer{f: &Fleet{cfg: Config{Binaries: carried{release, "b"}}, pins: pins}, key: linkKey{"h1", 22, "u"}}
+		d := &dialer{f: &Fleet{cfg: Config{Binaries: carried{release, "b"}}, pins: pins}, key: linkKey{"h1", 22, "u", ""}}
 		d.pin.Store(&pin{})
 		return d
 	}
 	older := &conn{hello: &wire.Hello{Agent: "0a1b2c3"}}
-	if err := pins.save(linkKey{"h1", 22, "u"}, &pin{}); err != nil {
+	if err := pins.save(linkKey{"h1", 22, "u", ""}, &pin{}); err != nil {
 		t.Fatal(err)
 	}
 	if !run("1.0.0").outdated(older) {
@@ -74,7 +74,7 @@ func TestOlderAgentReturns(t *testing.T) {
 		t.Error("a newer release does not replace it")
 	}
 	yesterday := time.Now().Add(-leaveOlderFor)
-	if err := os.Chtimes(pins.installedFile(linkKey{"h1", 22, "u"}), yesterday, yesterday); err != nil {
+	if err := os.Chtimes(pins.installedFile(linkKey{"h1", 22, "u", ""}), yesterday, yesterday); err != nil {
 		t.Fatal(err)
 	}
 	if !run("1.0.0").outdated(older) {

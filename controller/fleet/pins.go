@@ -2,6 +2,7 @@ package fleet
 
 import (
 	"bytes"
+	"context"
 	"crypto/ed25519"
 	"crypto/sha256"
 	"encoding/hex"
@@ -14,11 +15,12 @@ import (
 	"strings"
 	"time"
 
+	"volant/bootstrap"
 	"volant/bootstrap/enrol"
 	"volant/internal/fileio"
 )
 
-// pin is what is remembered of an agent: one file per (address, SSH port, user).
+// pin is what is remembered of an agent: one file per linkKey.
 type pin struct {
 	Host      string            `json:"host"` // as dialled over SSH
 	Port      int               `json:"port"`
@@ -34,6 +36,10 @@ type pin struct {
 	Way       string            `json:"way,omitempty"`   // "ssh": calls were not answered
 	Called    time.Time         `json:"called,omitzero"` // when that was
 	Warned    bool              `json:"warned,omitzero"` // the user was told of it
+	// Resolved is false in pins of earlier releases, whose key has no route.
+	Resolved bool `json:"resolved,omitzero"`
+	// Elsewhere says that the login took another route than that of the key.
+	Elsewhere bool `json:"elsewhere,omitzero"`
 }
 
 // otherBuild is pin.Build where another controller's agent serves. Pins of earlier
@@ -58,7 +64,11 @@ type pinStore struct{ dir string }
 
 // file is a readable name made unambiguous by a hash.
 func (s pinStore) file(k linkKey) string {
-	sum := sha256.Sum256(fmt.Appendf(nil, "%s\x00%d\x00%s", k.host, k.port, k.user))
+	id := fmt.Appendf(nil, "%s\x00%d\x00%s", k.host, k.port, k.user)
+	if k.route != "" {
+		id = append(append(id, 0), k.route...)
+	}
+	sum := sha256.Sum256(id)
 	name := strings.Map(func(r rune) rune {
 		if r >= 'a' && r <= 'z' || r >= 'A' && r <= 'Z' || r >= '0' && r <= '9' || strings.ContainsRune(".-_@", r) {
 			return r
@@ -126,9 +136,13 @@ func (s pinStore) save(k linkKey, p *pin) error {
 	return nil
 }
 
-// RemovePin forgets an agent.
-func RemovePin(stateDir, host string, port int, user string) error {
-	s, k := pinStore{dir: stateDir}, linkKey{host: host, port: port, user: user}
+// RemovePin forgets the agent that t leads to.
+func RemovePin(ctx context.Context, stateDir string, t Target) error {
+	k, _ := keyOf(ctx, new(bootstrap.Shared), &t)
+	return pinStore{dir: stateDir}.remove(k)
+}
+
+func (s pinStore) remove(k linkKey) error {
 	_ = os.Remove(s.installedFile(k)) // it counts for a day at most
 	if err := os.Remove(s.file(k)); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return fmt.Errorf("removing a pin: %w", err)

@@ -26,7 +26,7 @@ func TestSlowWayIsToldOnce(t *testing.T) {
 		}
 		defer f.Close() //nolint:errcheck // it was only read
 		for _, host := range hosts {
-			d := &dialer{f: f, key: linkKey{host, 22, "u"}}
+			d := &dialer{f: f, key: linkKey{host, 22, "u", ""}}
 			d.load()
 			if d.remember(way); way == waySSH {
 				d.warnSlowPath()

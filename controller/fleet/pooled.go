@@ -52,9 +52,9 @@ func (d *dialer) pooledHost(ctx context.Context, p *pin) pool.Host {
 	}
 	ctx, cancel := context.WithTimeout(ctx, resolveAfter)
 	defer cancel()
-	addresses, _ := bootstrap.LookupHost(ctx, ssh.Host) // none for a name that only ssh_config knows
+	addresses, _ := bootstrap.LookupHost(ctx, d.to.HostName) // none for a name that only a jump host knows
 	slices.Sort(addresses)
-	way, _ := json.Marshal([]any{p.Agent, ssh, dir, addresses, d.target.Enrol}) // plain data
+	way, _ := json.Marshal([]any{p.Agent, d.key.route, ssh, dir, addresses, d.target.Enrol}) // plain data
 	h.ID, h.SSH, h.Home = sha256.Sum256(way), &ssh, p.Home
 	return h
 }
@@ -63,6 +63,9 @@ func (d *dialer) pooledHost(ctx context.Context, p *pin) pool.Host {
 func (d *dialer) fromPool(ctx context.Context) *conn {
 	f, p := d.f, d.pin.Load()
 	if f.pool == nil || !f.pool.Found() || p == nil || d.lastMet.Load() != nil || d.target.Way != "" {
+		return nil
+	}
+	if d.needsLogin() && (p.Elsewhere || !p.throughSSH()) { // a kept SSH connection is a login, as with ControlPersist
 		return nil
 	}
 	release, err := f.backlog.acquire(ctx, f.opens)
@@ -99,7 +102,7 @@ func (l *hostLink) forPool(hosts int) (h pool.Host, ok bool) {
 		return h, false
 	}
 	p := d.pin.Load()
-	if p == nil || p.throughSSH() != (c.udp == nil) {
+	if p == nil || p.Elsewhere || p.throughSSH() != (c.udp == nil) {
 		return h, false
 	}
 	var ssh *bootstrap.Options

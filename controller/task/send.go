@@ -83,7 +83,7 @@ func (h *managedHost) exchange(ctx context.Context, req *fleet.Request) (*fleet.
 		h.runner.opt.Ahead.Note(req, ans, err)
 		return ans, err
 	}
-	ans, early, err := h.runner.opt.Ahead.Host(h.Host).Send(ctx, req, h.keywords.noLog, h.transport.Run)
+	ans, early, err := h.runner.opt.Ahead.Host(h.Host).Via(h.transport).Send(ctx, req, h.keywords.noLog, h.transport.Run)
 	h.readAhead = early
 	return ans, err
 }

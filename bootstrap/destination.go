@@ -1,0 +1,192 @@
+package bootstrap
+
+import (
+	"cmp"
+	"context"
+	"crypto/sha256"
+	"encoding/hex"
+	"errors"
+	"strconv"
+	"strings"
+	"sync"
+	"time"
+
+	"volant/bootstrap/sshconfig"
+)
+
+// Destination is where a login leads once ssh_config and the arguments of ssh are applied.
+type Destination struct {
+	// Route tells apart logins with the same Host, Port and User that lead to different
+	// machines or accounts. It is "" if those three say it all.
+	Route string
+	// HostName is the name or address that is connected to.
+	HostName string
+	// Opaque says that a program of the user's chooses the machine, or that the configuration
+	// is in error. Only a login tells where it leads.
+	Opaque bool
+}
+
+const (
+	// recheckAfter bounds how long one look at the files serves the hosts of one task.
+	recheckAfter = 10 * time.Millisecond
+	maxAsking    = 16 // ssh programs at a time
+)
+
+// destinations remembers where logins lead, for as long as ssh_config is unchanged.
+type destinations struct {
+	mu      sync.Mutex // guards what follows, and the entries
+	files   *sshconfig.Snapshot
+	known   map[loginKey]*destinationEntry
+	check   uint64 // counts the looks at the files
+	checked time.Time
+	asking  chan struct{} // a token per ssh program
+}
+
+// loginKey is what of Options can change the destination.
+type loginKey struct {
+	host, user, args, common, extra, executable string
+	port                                        int
+}
+
+type destinationEntry struct {
+	Destination
+	check uint64 // the look at the files that it was last used with
+}
+
+// Destination returns where a login with these options leads now. It is called for every
+// task of every host. The hosts of a task share one look at the files; a host's next task
+// takes a new one.
+func (s *Shared) Destination(ctx context.Context, o Options) Destination {
+	if len(o.Command) > 0 {
+		return Destination{Route: digest(o.Command), HostName: o.Host, Opaque: true}
+	}
+	ds, key := &s.destinations, loginKey{o.Host, o.User, o.SSHArgs, o.CommonArgs, o.ExtraArgs, o.Executable, o.Port}
+	ds.mu.Lock()
+	e := ds.known[key]
+	if e != nil && e.check == ds.check || time.Since(ds.checked) > recheckAfter {
+		ds.check, ds.checked = ds.check+1, time.Now()
+		if ds.files != nil && !ds.files.Current() {
+			ds.files = nil
+		}
+	}
+	if ds.files == nil {
+		ds.files, ds.known, e = new(sshconfig.Snapshot), map[loginKey]*destinationEntry{}, nil
+	}
+	if e != nil {
+		e.check = ds.check
+		ds.mu.Unlock()
+		return e.Destination
+	}
+	if ds.asking == nil {
+		ds.asking = make(chan struct{}, maxAsking)
+	}
+	files, known, check := ds.files, ds.known, ds.check
+	ds.mu.Unlock()
+
+	o.Shared = s
+	d, err := followRoute(o, 0, func(o Options) (*sshconfig.Answer, error) { return s.routing(ctx, files, o) })
+	if err != nil { // the login reports it
+		return Destination{Route: digest([]string{o.SSHArgs, o.CommonArgs, o.ExtraArgs, o.Executable}), HostName: o.Host, Opaque: true}
+	}
+	ds.mu.Lock()
+	defer ds.mu.Unlock()
+	known[key] = &destinationEntry{d, check}
+	return d
+}
+
+// ForgetDestinations has the commands and name lookups of ssh_config evaluated again.
+func (s *Shared) ForgetDestinations() {
+	s.destinations.mu.Lock()
+	defer s.destinations.mu.Unlock()
+	s.destinations.files = nil
+}
+
+// AlwaysAsk has the ssh program asked about each host. Call it before the first use.
+func (s *Shared) AlwaysAsk() { s.config.Uncached = true }
+
+// routing answers from the files where they alone decide the route, and asks ssh otherwise.
+func (s *Shared) routing(ctx context.Context, files *sshconfig.Snapshot, o Options) (*sshconfig.Answer, error) {
+	q, err := question(o)
+	if err != nil {
+		return nil, err
+	}
+	if a, err := files.Read(q); err == nil && a.RouteKnown() && !s.config.Uncached {
+		return a, nil
+	}
+	select {
+	case s.destinations.asking <- struct{}{}:
+		defer func() { <-s.destinations.asking }()
+		return answer(ctx, o)
+	case <-ctx.Done():
+		return nil, ctx.Err()
+	}
+}
+
+// followRoute follows a login through its jump hosts.
+func followRoute(o Options, depth int, ask func(Options) (*sshconfig.Answer, error)) (Destination, error) {
+	a, err := ask(o)
+	if err != nil {
+		return Destination{}, err
+	}
+	var via *Destination
+	if jumps := a.First("proxyjump"); jumps != "" && jumps != "none" {
+		if depth >= maxJumps {
+			return Destination{}, errors.New("too many jump hosts")
+		}
+		s, err := settle(o, a)
+		if err != nil {
+			return Destination{}, err
+		}
+		hop, err := jumpOptions(o, strings.Split(s.proxyJump, ","))
+		if err != nil {
+			return Destination{}, err
+		}
+		d, err := followRoute(hop, depth+1, ask)
+		if err != nil {
+			return Destination{}, err
+		}
+		via = &d
+	}
+	return destinationOf(o, a, via), nil
+}
+
+// destinationOf is the destination of one login. via is that of its jump host, nil for none.
+func destinationOf(o Options, a *sshconfig.Answer, via *Destination) Destination {
+	d := Destination{HostName: a.First("hostname")}
+	var differs []string
+	for _, keyword := range sshconfig.Routing {
+		v, usual := a.First(keyword), "none"
+		switch keyword {
+		case "hostname":
+			v, usual = strings.ToLower(v), strings.ToLower(o.Host)
+		case "port":
+			usual = strconv.Itoa(cmp.Or(o.Port, 22))
+		case "user":
+			usual = cmp.Or(o.User, o.LocalUser, v)
+		case "addressfamily":
+			usual = "any"
+		case "proxyjump":
+			if v = ""; via != nil {
+				v, d.Opaque = via.Route, via.Opaque
+			}
+		case "proxycommand":
+			d.Opaque = d.Opaque || v != "" && v != usual
+		}
+		if v != "" && (v != usual || o.jump) { // nothing else names a jump host
+			differs = append(differs, keyword, v)
+		}
+	}
+	if otherProgram(o) {
+		d.Opaque, differs = true, append(differs, o.Executable, o.SSHArgs, o.CommonArgs, o.ExtraArgs)
+	}
+	if differs != nil {
+		d.Route = digest(differs)
+	}
+	return d
+}
+
+// digest hashes words that may hold secrets.
+func digest(words []string) string {
+	sum := sha256.Sum256([]byte(strings.Join(words, "\x00")))
+	return hex.EncodeToString(sum[:16])
+}

@@ -1,0 +1,52 @@
+package e2e
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+)
+
+// TestTasksFollowSSHConfig changes where one inventory host leads, between tasks and between
+// runs, while the agents of both machines are known.
+func TestTasksFollowSSHConfig(t *testing.T) {
+	t.Parallel()
+	l := newLab(t, "process", "2")
+	text, err := os.ReadFile(filepath.Join(l.dir, "ssh_config"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, h := range []string{"h1", "h2"} {
+		l.file(h+".conf", strings.Replace(string(text), "Host "+h+"\n", "Host web\n", 1))
+		if out, code := l.exec(h, `echo `+h+` > "$HOME/name"`); code != 0 {
+			t.Fatal(out)
+		}
+	}
+	l.file("main.conf", "Include "+l.home+"/current.conf\n")
+	l.file("exec.conf", "Match exec \"grep -q h1 "+l.home+"/choice\"\nInclude "+l.home+"/h1.conf\nMatch all\nInclude "+l.home+"/h2.conf\n")
+	hosts := l.file("web.ini", "web\n")
+	play := func(steps ...string) {
+		t.Helper()
+		book := "- hosts: web\n  gather_facts: false\n  tasks:\n"
+		for _, step := range steps {
+			switch what, arg, _ := strings.Cut(step, " "); what {
+			case "use":
+				book += "  - {raw: 'cd " + l.home + "; cp " + arg + ".conf current.conf; echo " + arg + " > choice', delegate_to: localhost}\n"
+			case "reset":
+				book += "  - {meta: reset_connection, vars: {ansible_ssh_args: -F " + l.home + "/exec.conf}}\n"
+			default:
+				book += "  - {name: " + step + ", slurp: {src: ~/name}, register: r, failed_when: \"r.content | b64decode | trim != '" + arg + "'\", " +
+					"vars: {ansible_ssh_args: -F " + l.home + "/" + what + ".conf}}\n"
+			}
+		}
+		out, code := l.run(3*time.Minute, "volant", "playbook", "-i", hosts, l.file("site.yml", book))
+		l.want(out, code, 0)
+	}
+	play("h1 h1", "h2 h2", "h1 h1", "use h1", "main h1", "use h2", "main h2",
+		"exec h2", "use h1", "reset", "exec h1", "use h2", "reset", "exec h2")
+	for _, h := range []string{"h1", "h1", "h2"} { // the later runs read ahead
+		l.file("current.conf", "Include "+l.home+"/"+h+".conf\n")
+		play("h1 h1", "main "+h, "h1 h1")
+	}
+}
