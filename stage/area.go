@@ -87,8 +87,9 @@ func (a *Area) Close() error {
 type Dir struct {
 	path  string
 	area  *Area
-	used  bool   // its path was given away
-	taken string // a name that Create found in use
+	used  bool       // its path was given away
+	taken string     // a name that Create found in use
+	other *elsewhere // see Prefer
 }
 
 // Get returns an empty directory that no one else has.
@@ -128,6 +129,9 @@ func (a *Area) fresh() (string, error) {
 // Path is where it is. Who does not ask for it leaves nothing there, which
 // spares looking for it: most sub-tasks stage nothing.
 func (d *Dir) Path() string {
+	if d.other != nil && d.other.open() {
+		return d.other.path
+	}
 	if d.used {
 		return d.path
 	}
@@ -145,6 +149,10 @@ func (d *Dir) Path() string {
 // Put removes what the sub-task left and keeps the directory for the next one.
 // A directory that cannot be emptied, or that was replaced, is not used again.
 func (d *Dir) Put() {
+	if d.other != nil {
+		d.other.remove()
+		d.other, d.taken = nil, ""
+	}
 	if !d.used {
 		d.area.give(d)
 		return

@@ -89,6 +89,8 @@ func checkMain(ctx context.Context, p *process, args []string) error {
 			return err
 		}
 	}
+	c.inert = inertVariables{c, map[*value.Dict]bool{}}
+	c.inert.project(ctx)
 	c.preflight()
 	c.configuredPlugins()
 	if err := c.callbacksLoad(ctx); err != nil {
@@ -108,6 +110,7 @@ type checker struct {
 	mode    compile.CheckMode
 	plays   []*playbook.Play
 	report  checkReport
+	inert   inertVariables
 	seen    map[string]bool
 	tasks   map[string]*checkModule
 }

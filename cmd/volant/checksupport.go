@@ -75,6 +75,7 @@ func (w *watching) Unloadable(t *playbook.Task, err error) {
 
 // Step implements compile.Watcher.
 func (w *watching) Step(t *playbook.Task, kw playbook.Keywords) {
+	w.c.inert.task(t)
 	name := t.Resolved
 	if name == "" {
 		name = t.ActionName()

@@ -50,6 +50,33 @@ func settingsText(w io.Writer) {
 			}
 		}
 	}
+	inertText(w)
+}
+
+// inertText lists the variables and plugin options without effect.
+func inertText(w io.Writer) {
+	fmt.Fprint(w, "\n## Variables and plugin options without effect\n\nVolant honors every other variable of ansible-core's settings and of its shell, connection and "+
+		"become plugins.\nA warning appears once per run and in `volant check`, unless the value is the default.\n\n"+
+		"| of | variables, environment and keys | why | a warning |\n| --- | --- | --- | --- |\n")
+	for _, in := range config.InertOptions {
+		names := "all of its own"
+		if in.Options != nil {
+			var all []string
+			for _, s := range in.Settings() {
+				all = append(append(all, s.Vars...), s.Env...)
+				for _, e := range s.Ini {
+					all = append(all, "["+e.Section+"] "+e.Key)
+				}
+			}
+			names = codes(all)
+		}
+		row(w, in.Kind+" "+code(in.Plugin), names, in.Why, yes(in.Warn))
+	}
+	for _, s := range config.Settings() {
+		if acted, why, warns := config.Standing(s.Name); !acted && len(s.Vars) > 0 {
+			row(w, code(s.Name), codes(s.Vars), why, yes(warns))
+		}
+	}
 }
 
 // settingRow has a setting under its key, with the variables that set it, too.

@@ -205,7 +205,7 @@ func (c *Config) Warnings() []string {
 			}
 		}
 	}
-	return out
+	return append(out, c.optionWarnings()...)
 }
 
 // isDefault reports whether v, which was set, is what the setting is without it.

@@ -22,6 +22,8 @@ type Login struct {
 	Password, BecomePassword    string
 	LocalUser                   string                     // who runs the controller, and what is local
 	Host                        func(o *bootstrap.Options) // fills in what the options must know of this machine; may be nil
+
+	timeoutGiven bool // by the command line
 }
 
 // Keywords are the keywords of a task that say how a host is reached. What the
@@ -44,7 +46,7 @@ func (l *Login) Configure(c *config.Config) {
 	l.PrivateKey = cmp.Or(l.PrivateKey, c.String("DEFAULT_PRIVATE_KEY_FILE"))
 	l.Become = l.Become || c.Bool("DEFAULT_BECOME")
 	l.BecomeMethod = cmp.Or(l.BecomeMethod, c.String("DEFAULT_BECOME_METHOD"))
-	if l.Timeout > 0 {
+	if l.timeoutGiven = l.Timeout > 0; l.timeoutGiven {
 		return
 	}
 	l.Timeout = time.Duration(c.Int("DEFAULT_TIMEOUT")) * time.Second

@@ -160,3 +160,17 @@ func orNothing(s *string) any {
 	}
 	return *s
 }
+
+// configured is what the environment or the file sets a connection plugin's option to, nil for nothing.
+func (h *Host) configured(plugin, name string) any {
+	return h.set.options.of(h.set.Config, optionKey{"connection", plugin, name}).set
+}
+
+// above is given, except for a value that only repeats a general setting: paramiko's own
+// setting ranks above that.
+func (h *Host) above(plugin, name, v, setting string) any {
+	if plugin == "paramiko_ssh" && h.set.Config != nil && v == h.set.Config.String(setting) && h.configured(plugin, name) != nil {
+		return nil
+	}
+	return given(v)
+}

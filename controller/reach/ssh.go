@@ -8,6 +8,7 @@ import (
 
 	"volant/bootstrap"
 	"volant/controller/playbook"
+	"volant/internal/py/shlex"
 	"volant/internal/py/value"
 )
 
@@ -24,9 +25,9 @@ func (h *Host) sshOptions(ctx context.Context, plugin string, o *bootstrap.Optio
 		plugin, name string
 		given        any
 	}{
-		{&o.User, own, "remote_user", given(h.keywords.RemoteUser)},
+		{&o.User, own, "remote_user", h.above(own, "remote_user", h.keywords.RemoteUser, "DEFAULT_REMOTE_USER")},
 		{&o.Password, own, "password", given(login.Password)},
-		{&o.PrivateKeyFile, own, "private_key_file", given(login.PrivateKey)},
+		{&o.PrivateKeyFile, own, "private_key_file", h.above(own, "private_key_file", login.PrivateKey, "DEFAULT_PRIVATE_KEY_FILE")},
 		{&o.SSHArgs, "ssh", "ssh_args", nil},
 		{&o.CommonArgs, "ssh", "ssh_common_args", given(login.SSHCommonArgs)},
 		{&o.ExtraArgs, "ssh", "ssh_extra_args", given(login.SSHExtraArgs)},
@@ -49,6 +50,17 @@ func (h *Host) sshOptions(ctx context.Context, plugin string, o *bootstrap.Optio
 	}
 	h.secret(o.Password, o.Passphrase, o.PrivateKey)
 	var err error
+	if own == "ssh" {
+		mechanism, err := h.optionText(ctx, "connection", own, "password_mechanism", nil)
+		if bad.keep(err); mechanism == "disable" {
+			o.Password = ""
+		}
+	} else {
+		command, err := h.optionText(ctx, "connection", own, "proxy_command", nil)
+		if bad.keep(err); command != "" { // first, so that it counts
+			o.SSHArgs = "-o " + shlex.Quote("ProxyCommand="+command) + " " + o.SSHArgs
+		}
+	}
 	if o.ControlPath != "" { // written for Python's % operator
 		dir, err := h.optionText(ctx, "connection", "ssh", "control_path_dir", nil)
 		bad.keep(err)
@@ -105,6 +117,9 @@ func (h *Host) port(ctx context.Context, plugin string) (int, error) {
 		if h.keywords.Port != 0 {
 			keyword = int64(h.keywords.Port)
 		}
+		if keyword == nil && plugin == "paramiko_ssh" {
+			keyword = h.configured(plugin, "port")
+		}
 		v, err = h.option(ctx, "connection", "ssh", "port", keyword)
 	}
 	if v == nil || err != nil {
@@ -124,6 +139,9 @@ func (h *Host) timeout(ctx context.Context, plugin string) (time.Duration, error
 		names = names[1:]
 	}
 	v, err := h.Value(ctx, names...)
+	if v == nil && err == nil && plugin == "paramiko_ssh" && !h.set.Login.timeoutGiven {
+		v = h.configured(plugin, "timeout")
+	}
 	if v == nil || err != nil {
 		return h.set.Login.Timeout, err
 	}

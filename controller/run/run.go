@@ -183,7 +183,6 @@ func (r *Prepared) drive(ctx context.Context, bus *events.Bus, dir string, load 
 	have := p.Have(r.Names)
 	have.Dirs = append(have.Dirs, dir)
 	opt.StrategyBase = have.StrategyBase
-	opt.AsyncDir, _ = p.Getenv("ANSIBLE_ASYNC_DIR")
 	if r.task != nil {
 		opt.Excerpt = r.task.shown
 	}

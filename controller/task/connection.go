@@ -124,7 +124,37 @@ func (it *item) targetName() string {
 
 // asyncDir is where background jobs keep their status.
 func (it *item) asyncDir(ctx context.Context) string {
-	return cmp.Or(it.connText(ctx, "ansible_async_dir"), it.runner.opt.AsyncDir, "~/.ansible_async")
+	dir, _ := it.reached(ctx).AsyncDir(ctx) // a variable that does not render counts as unset
+	return cmp.Or(dir, "~/.ansible_async")
+}
+
+// remoteTmp is where tasks keep their temporary files.
+func (it *item) remoteTmp(ctx context.Context) string {
+	dir, _ := it.reached(ctx).RemoteTmp(ctx) // as in asyncDir
+	return cmp.Or(dir, "~/.ansible/tmp")
+}
+
+// ownText is a variable of the task's own host, also under delegate_to; "" for none.
+func (it *item) ownText(ctx context.Context, name string) string {
+	v, _, ok := it.vars.Own(name)
+	if !ok || v == nil {
+		return ""
+	}
+	v, _, err := it.Scope(ctx, it.vars).Render(v)
+	if err != nil {
+		return ""
+	}
+	return value.Str(v)
+}
+
+// deprecationsOff reports whether a variable turns off the task's deprecation warnings.
+func (x *HostTask) deprecationsOff() bool {
+	if x.Vars == nil {
+		return false
+	}
+	v, _, _ := x.Vars.Own("ansible_deprecation_warnings")
+	on, ok := playbook.ToBool(v)
+	return v != nil && ok && !on
 }
 
 // addConnectionVars makes the connection's settings variables of the item where

@@ -1,6 +1,7 @@
 package task
 
 import (
+	"cmp"
 	"sync"
 
 	"volant/controller/union"
@@ -9,10 +10,11 @@ import (
 
 // moduleOptions is what the _ansible_ arguments of a module depend on.
 type moduleOptions struct {
-	name    string
-	noLog   bool
-	logInfo string
-	shell   string
+	name                string
+	noLog               bool
+	logInfo             string
+	remoteTmp, facility string
+	shell               string
 	// loginShell asks that a raw line runs in the shell of the login user.
 	loginShell bool
 }
@@ -47,7 +49,7 @@ func (m *moduleOptionsCache) of(k moduleOptions, r *Runner) *value.Dict {
 func (k moduleOptions) dict(r *Runner) *value.Dict {
 	d := value.DictOf(
 		"verbosity", int64(r.opt.Verbosity), "no_log", k.noLog, "version", union.CoreVersion, "module_name", k.name,
-		"shell_executable", k.shell, "keep_remote_files", false, "remote_tmp", "~/.ansible/tmp",
+		"shell_executable", k.shell, "keep_remote_files", false, "remote_tmp", k.remoteTmp,
 		"ignore_unknown_opts", false,
 	)
 	if k.loginShell {
@@ -57,7 +59,7 @@ func (k moduleOptions) dict(r *Runner) *value.Dict {
 	if c == nil {
 		return d
 	}
-	d.Set("syslog_facility", c.String("DEFAULT_SYSLOG_FACILITY"))
+	d.Set("syslog_facility", cmp.Or(k.facility, c.String("DEFAULT_SYSLOG_FACILITY")))
 	d.Set("selinux_special_fs", value.Strings(c.Strings("DEFAULT_SELINUX_SPECIAL_FS")...))
 	if k.logInfo != "" {
 		d.Set("target_log_info", k.logInfo)

@@ -56,10 +56,9 @@ type Shared struct {
 	Verbosity   int
 	// Keys asks on the terminal key by key, as actions.Controller.Prompt; nil when
 	// there is none.
-	Keys     func(ctx context.Context, text string, keys actions.Keys) (typed string, interactive bool, err error)
-	Home     string // home directory of who runs the controller
-	AsyncDir string // of background jobs where no variable says; empty: ~/.ansible_async
-	Excerpt  string // shown as the source of tasks that are in no file (ad hoc)
+	Keys    func(ctx context.Context, text string, keys actions.Keys) (typed string, interactive bool, err error)
+	Home    string // home directory of who runs the controller
+	Excerpt string // shown as the source of tasks that are in no file (ad hoc)
 }
 
 // Transport carries sub-tasks to one host; fleet.Link is one.

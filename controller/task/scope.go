@@ -71,6 +71,9 @@ func (x *HostTask) warn(w events.Warning) {
 }
 
 func (x *HostTask) deprecate(d events.Deprecation) {
+	if x.deprecationsOff() {
+		return
+	}
 	if !slices.Contains(x.deprecations, d) {
 		x.deprecations = append(x.deprecations, d)
 	}

@@ -48,8 +48,10 @@ func (s *Store) noteReserved(d *value.Dict) {
 	if _, seen := s.looked.LoadOrStore(d, true); seen {
 		return
 	}
-	for k := range d.All() {
-		if name, ok := value.Text(k); ok && reserved[name] {
+	for k, v := range d.All() {
+		name, _ := value.Text(k)
+		s.warnInert(name, v, d)
+		if reserved[name] {
 			s.taken.Store(name, true)
 			s.anyTaken.Store(true)
 		}

@@ -36,6 +36,7 @@ type Executor struct {
 	cache   string
 	login   func() home.Login
 	session string
+	become  bool
 	maxFile int64 // bytes of one staged file; 0: no limit
 	log     *slog.Logger
 }
@@ -47,6 +48,7 @@ type Config struct {
 	StagingDir string            // of this process, and what earlier processes left
 	Login      func() home.Login // nil: the environment of this process
 	Log        *slog.Logger
+	Become     bool // the process is a become user's
 }
 
 // NewExecutor opens the cache and a staging area. Close it to remove the area.
@@ -68,7 +70,7 @@ func NewExecutor(cfg Config) (*Executor, error) {
 	if log == nil {
 		log = slog.New(slog.DiscardHandler)
 	}
-	return &Executor{runner: cfg.Runner, area: area, store: store, cache: cfg.CacheDir, login: login, log: log}, nil
+	return &Executor{runner: cfg.Runner, area: area, store: store, cache: cfg.CacheDir, login: login, become: cfg.Become, log: log}, nil
 }
 
 // ForSession returns an Executor for the sub-tasks of one session.
@@ -111,6 +113,7 @@ func (x *Executor) Execute(ctx context.Context, t *Conversation, task *wire.Task
 		return Fault(wire.FaultInternal, false, err)
 	}
 	defer dir.Put()
+	x.useRemoteTmp(task, dir)
 	var tr *tree
 	if task.Module == wire.TreeModule {
 		l := x.login()

@@ -30,7 +30,7 @@ func Run(ctx context.Context, runner subtask.Runner, log *slog.Logger, r io.Read
 		return err
 	}
 	defer dirs.Release()
-	x, err := subtask.NewExecutor(subtask.Config{Runner: runner, CacheDir: dirs.Cache, StagingDir: dirs.Staging, Login: func() home.Login { return login }, Log: log})
+	x, err := subtask.NewExecutor(subtask.Config{Become: true, Runner: runner, CacheDir: dirs.Cache, StagingDir: dirs.Staging, Login: func() home.Login { return login }, Log: log})
 	if err != nil {
 		return err
 	}
