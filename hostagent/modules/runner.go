@@ -180,13 +180,19 @@ func (r *runner) choose(ctx context.Context, henv *subtask.Env, t *wire.Task, ar
 	out, err := r.pythonWhenAllowed(ctx, henv, t, args, environ, func() (*wire.Outcome, error) {
 		return r.runPython(ctx, henv, t, args, environ, found, &run)
 	})
-	if err == nil && native && run.noInterpreter && found.Path == python.Discover(ctx, "auto", t.Python.Fallback, launchOf(henv.Environ, t)).Path {
-		// Discovery found the shim of a version that is not active. The host counts as one without Python.
+	if err == nil && native && run.noInterpreter && discovered(ctx, henv, t, found.Path) {
+		// It is the shim of a version that is not active. The host counts as one without Python.
 		if out, err := r.runNative(ctx, henv, t, args, environ, discovery{}, &python.Startup{}, &run); out != nil || err != nil {
 			return out, err
 		}
 	}
 	return out, err
+}
+
+// discovered reports whether discovery would choose the interpreter, without the help of a profile.
+func discovered(ctx context.Context, henv *subtask.Env, t *wire.Task, interpreter string) bool {
+	launch := launchOf(henv.Environ, t)
+	return launch.Plain() && python.Discover(ctx, "auto", t.Python.Fallback, launch).Path == interpreter
 }
 
 // runNative runs the module in Go. If that hands the task back, it fills in back and returns nil.

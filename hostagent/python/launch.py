@@ -33,7 +33,7 @@ class ModuleLoader(SourceFileLoader):
     def get_code(self, fullname: str) -> CodeType | None:
         code = super().get_code(fullname)
         if code is not None:
-            _imp._fix_co_filename(code, self.place)
+            _imp._fix_co_filename(code, self.place)  # type: ignore[attr-defined]
         return code
 
 

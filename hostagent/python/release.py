@@ -22,7 +22,7 @@ def make_way(agent: int) -> None:
     def popen(self: Any, args: Any, *more: Any, **named: Any) -> None:
         words = [args] if isinstance(args, (str, bytes)) else list(args) if isinstance(args, (list, tuple)) else []
         try:
-            if any(concerned.search(os.fsdecode(w)) for w in words[:1]):
+            if any(concerned.search(os.fsdecode(w)) for w in words[:3]):  # the program, or a shell's line
                 os.spawnv(os.P_WAIT, program, ['volant-agent', 'release', '--', *words])
         except (OSError, TypeError, ValueError):
             pass  # the program will say what is in its way

@@ -202,7 +202,7 @@ func startServer(ctx context.Context, r *Request, start *Startup, script string,
 // systemFiles are the files that the C library and OpenSSL read once in a process. The
 // cache of the dynamic linker is written whenever a shared library is replaced.
 func systemFiles() []string {
-	return append(hostenv.OpenSSLFiles(), "/etc/ld.so.cache", "/etc/ld.so.preload", "/etc/nsswitch.conf")
+	return append(hostenv.OpenSSLFiles(), "/etc/ld.so.cache", "/etc/nsswitch.conf")
 }
 
 // current reports whether an interpreter that starts now would be like this one.

@@ -24,6 +24,7 @@ if TYPE_CHECKING:
     from typing import Any, NoReturn
 
 STDLIB = os.path.dirname(os.__file__)
+PRELOAD = '/etc/ld.so.preload'
 # Standard modules that startup code may import. They have no settings that a native module would have to follow.
 INERT_MODULES = frozenset('''
 __future__ abc builtins collections contextlib errno functools importlib itertools operator os pathlib re site stat sys types typing
@@ -34,6 +35,7 @@ PURE_FUNCTIONS = frozenset('_getframe _path_normpath _path_splitroot_ex exc_info
 IMPURE_FUNCTIONS = frozenset(('breakpoint', 'input', 'open', 'print'))
 # Attributes of sys that site and crash reporters set.
 SETTABLE = frozenset('__interactivehook__ _home excepthook exec_prefix meta_path path path_hooks prefix'.split())
+MODULE_ATTRIBUTES = frozenset('__cached__ __file__ __loader__ __name__ __package__ __spec__'.split())  # set by importlib
 # An import hook that answers for one of these may alter it.
 HOOK_SAMPLES = 'ansible ansible.module_utils.basic http.client json platform shutil socket ssl subprocess tempfile urllib.request'.split()
 
@@ -67,7 +69,7 @@ def culprit(frame: FrameType | None) -> str:
 
 class Trace:
     def __init__(self) -> None:
-        self.files = {sys.executable}
+        self.files = {sys.executable, STDLIB + '/sitecustomize.py', PRELOAD}  # Debian's is a link
         self.variables: set[str] = set()
         self.before: list[tuple[str, Any, dict[str, Any]]] = []
         self.stat, self.load = os.stat, builtins.__import__
@@ -132,6 +134,10 @@ class Trace:
             self.variables.add(os.fsdecode(frame.f_locals['key']))
         elif code is type(os.environ).__iter__.__code__ and culprit(frame):
             self.report(f'{culprit(frame)} reads the whole environment')
+        elif code.co_name == 'get_code':  # a module that fails is not in sys.modules later
+            path = getattr(frame.f_locals.get('self'), 'path', None)
+            if isinstance(path, str) and not in_stdlib(path):
+                self.files.add(path)
         elif code.co_name == 'import_module':
             self.imports(str(frame.f_locals.get('name')), frame)
         elif code.co_name == 'create_module' and type(frame.f_locals.get('self')).__name__ == 'ExtensionFileLoader':
@@ -149,13 +155,15 @@ class Trace:
             self.report('it changes its privileges')
         if given != dict(os.environb) or str(os.geteuid()) != sys.argv[1] or os.getcwd() != '/':
             self.report('it changes its environment')
+        if os.path.exists(PRELOAD) and os.path.getsize(PRELOAD) > 1:
+            self.report(f'{PRELOAD} is not empty')
         if sys.getfilesystemencoding() != 'utf-8':
             self.report('its encoding is not UTF-8')
 
     def run(self) -> NoReturn:
         self.check_process()
         hooks = list(sys.meta_path)
-        os.stat, builtins.__import__ = self.observed_stat, self.observed_import  # type: ignore[assignment]
+        os.stat, builtins.__import__ = self.observed_stat, self.observed_import
         for name, module in list(sys.modules.items()):
             self.remember(name, vars(module))
         sys.setprofile(self.event)
@@ -167,8 +175,8 @@ class Trace:
         self.files.update(site.getsitepackages())
         for name, now, before in self.before:
             for key, was in before.items():
-                same = now.get(key) is was or isinstance(was, str) and now.get(key) == was
-                if not same and not (name == 'sys' and key in SETTABLE):
+                same = now.get(key) is was
+                if not same and key not in MODULE_ATTRIBUTES and not (name == 'sys' and key in SETTABLE):
                     self.report(f'its startup replaces {name}.{key}')
         for directory in sys.path:
             if directory == STDLIB:
