@@ -17,6 +17,9 @@ import (
 	"volant/internal/py/value"
 )
 
+//go:embed bytecode.py
+var bytecodeSource string
+
 //go:embed helper.py
 var helperSource string
 
@@ -93,7 +96,7 @@ func (h *Helper) launch(source string, stdout, stderr io.Writer) (*process, erro
 		stderr = p.errs
 	}
 	p.cmd = exec.Command(h.opt.Python, "-") //nolint:noctx // it outlives the call that starts it; its owner ends it
-	p.cmd.Stdin = strings.NewReader(source)
+	p.cmd.Stdin = strings.NewReader(bytecodeSource + source)
 	p.cmd.Stdout, p.cmd.Stderr = stdout, stderr
 	p.cmd.Dir, p.cmd.Env = h.opt.Dir, h.opt.Environ
 	p.cmd.ExtraFiles = []*os.File{in, theirs}
