@@ -5,7 +5,7 @@ package modules
 var Coverage = map[string]struct{ Native, Back string }{
 	"apt": {
 		"what is as asked, told by dpkg's status and apt-cache; installing, removing, upgrading and cleaning up by the command lines that the Python module runs; names with a version or the beginning of one, patterns of names, names that others provide; every state; debs that are installed; updating the lists; default_release",
-		"debs that are not installed, or to be fetched; names with an architecture, other patterns of versions; dpkg_options and releases that need quoting; a version of a package that apt's preferences name; upgrading where there is aptitude, but for dist; packages that dpkg has not installed in full; lists that are locked, or no root to update them; python3-apt missing",
+		"debs that are not installed, or to be fetched; names with an architecture, other patterns of versions; dpkg_options and releases that need quoting; a version of a package that apt's preferences name; upgrading where there is aptitude, but for dist; packages that dpkg has not installed in full; lists that are locked, or no root to update them; python3-apt missing; APT_CONFIG, or apt's directories set in its configuration; sources or preferences that apt rejects; a wrapper for apt-get, apt-cache, apt-mark or dpkg",
 	},
 	"apt_repository": {
 		"sources that are as asked: there and enabled, or absent",
@@ -43,17 +43,17 @@ var Coverage = map[string]struct{ Native, Back string }{
 	},
 	"package_facts": {
 		"packages of dpkg, as apt's library tells of them, and of rpm",
-		"other package managers, or all of them; apk installed; python3-apt or python3-rpm missing; a package that dpkg has not installed in full, or of which there are several builds",
+		"other package managers, or all of them; apk installed; python3-apt or python3-rpm missing; a package that dpkg has not installed in full, or of which there are several builds; APT_CONFIG, or apt's directories set in its configuration; a wrapper for apt-get or rpm",
 	},
 	"pip": {
-		"names, with versions and extras, paths and URLs, requirements, by the pip commands that the Python module runs; what requirements changed is told by the directories of packages, without asking pip twice; where pip had nothing to do, what it said is kept while nothing changes; check mode",
+		"names, with versions and extras, paths and URLs, requirements, by the pip commands that the Python module runs; what requirements changed is told by the directories of packages, without asking pip twice; where pip had nothing to do, its output is reused while nothing changes and its whole configuration is understood; check mode",
 		"making a virtual environment, but for check mode; requirements with markers, URLs of their own or unusual versions; in check mode, conditions on versions that are more than numbers; no pip; an interpreter without the packaging library",
 	},
 	"ping": {"everything", ""},
 	"raw":  {"everything", ""},
 	"setup": {
 		"every subset on Linux distributions with an os-release; filter",
-		"an unknown subset; local facts that are no plain files or not UTF-8; SELinux is on; distributions told by other files, and centos; s390, Xen and OpenVZ hosts; puppet's facter or ohai installed; a user that is not in /etc/passwd; no interpreter found",
+		"an unknown subset; local facts that are no plain files or not UTF-8; SELinux is on; distributions told by other files, and centos; s390, Xen and OpenVZ hosts; puppet's facter or ohai installed; a user that is not in /etc/passwd; a wrapper for ip; no interpreter found",
 	},
 	"shell": {"everything", "no command at all; an argument with a zero byte"},
 	"slurp": {"everything", "files beyond the bound of a result"},
