@@ -34,7 +34,7 @@ var may = map[string]string{
 var mayInside = map[string]string{
 	"hostagent/journal":  "",
 	"hostagent/home":     "access become dbus hostenv idle proc",
-	"hostagent/subtask":  "home",
+	"hostagent/subtask":  "home proc",
 	"hostagent/workers":  "become home hostenv idle subtask",
 	"hostagent/callhome": "home",
 	"hostagent/session":  "become callhome home idle journal proc subtask workers",

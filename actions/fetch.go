@@ -55,7 +55,7 @@ func fetch(ctx context.Context, r *Run) (Result, error) {
 	if sum := have.checksum; err != nil || sum == "" || sum == "1" {
 		return fetchUnread(ctx, r, src, dest, failMissing)
 	}
-	target, err := fetchTarget(r, src, dest)
+	target, err := awaitTarget(ctx, r, src, dest)
 	if err != nil {
 		return nil, err
 	}
@@ -107,20 +107,20 @@ func fetchUnread(ctx context.Context, r *Run, src, dest string, failMissing bool
 	if err != nil {
 		return nil, Fail("the content the host sent is no base64: %v", err)
 	}
-	target, err := fetchTarget(r, src, dest)
+	target, err := awaitTarget(ctx, r, src, dest)
 	if err != nil {
 		return nil, err
 	}
 	sum := sha1.Sum(data) //nolint:gosec // see import
 	remote := hex.EncodeToString(sum[:])
-	local, localMD5, err := target.sums()
+	local, localMD5, err := target.awaitSums(ctx)
 	if err != nil {
 		return nil, err
 	}
 	if local == remote {
 		return unfetched(src, target, local, localMD5), nil
 	}
-	w, err := target.create()
+	w, err := target.create(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -132,14 +132,14 @@ func fetchUnread(ctx context.Context, r *Run, src, dest string, failMissing bool
 
 // fetchFile streams the file when the controller's copy differs.
 func fetchFile(ctx context.Context, r *Run, src string, target *fetchDest, remote string) (Result, error) {
-	local, localMD5, err := target.sums()
+	local, localMD5, err := target.awaitSums(ctx)
 	if err != nil {
 		return nil, err
 	}
 	if local == remote {
 		return unfetched(src, target, local, localMD5), nil
 	}
-	w, err := target.create()
+	w, err := target.create(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -270,7 +270,7 @@ type fetchWriter struct {
 	md5  hash.Hash
 }
 
-func (d *fetchDest) create() (*fetchWriter, error) {
+func (d *fetchDest) create(ctx context.Context) (*fetchWriter, error) {
 	if err := os.MkdirAll(d.root, 0o755); err != nil {
 		return nil, Fail("making %s: %v", d.root, err)
 	}
@@ -293,7 +293,7 @@ func (d *fetchDest) create() (*fetchWriter, error) {
 	exclusive := os.O_CREATE | os.O_EXCL | os.O_WRONLY
 	old, statErr := root.Stat(d.name)
 	if statErr == nil && !old.Mode().IsRegular() && !old.IsDir() {
-		if w.file, err = root.OpenFile(d.name, os.O_WRONLY, 0); err != nil {
+		if w.file, err = d.openSpecial(ctx, root, old.Mode()&fs.ModeNamedPipe != 0); err != nil {
 			return nil, errors.Join(Fail("Failed to fetch the file. %v", err), root.Close())
 		}
 		return w, nil

@@ -25,7 +25,7 @@ func TestFetchIntoPipe(t *testing.T) {
 		b, _ := os.ReadFile(path)
 		got <- string(b)
 	}()
-	w, err := d.create()
+	w, err := d.create(t.Context())
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -71,7 +71,7 @@ func sealer(key ed25519.PrivateKey) (cipher.AEAD, error) {
 // load reads a file. What cannot be read is as good as none: it costs time only.
 func load(path string, key ed25519.PrivateKey) *contents {
 	info, err := os.Stat(path)
-	if err != nil || info.Size() > maxFile {
+	if err != nil || !info.Mode().IsRegular() || info.Size() > maxFile {
 		return &contents{}
 	}
 	sealed, err := os.ReadFile(path)

@@ -3,6 +3,7 @@ package ahead
 import (
 	"context"
 	"crypto/ed25519"
+	"errors"
 	"slices"
 	"strings"
 	"sync"
@@ -106,6 +107,9 @@ func (h *Host) Send(ctx context.Context, req *fleet.Request, secret bool, run fu
 	h.r.Note(req, ans, err)
 	if err != nil || ans == nil || ans.Outcome == nil {
 		h.acting = true
+		if q != nil && errors.Is(ctx.Err(), context.DeadlineExceeded) { // it would block again
+			q.acts.Store(true)
+		}
 		return ans, false, err
 	}
 	h.acting = !ans.ReadOnly
@@ -163,6 +167,9 @@ var programs = map[string]bool{"command": true, "shell": true, "raw": true}
 func acts(req *fleet.Request) bool {
 	t := &req.Task
 	if !t.Native || len(t.Files) > 0 || req.Sink != nil || t.Async > 0 {
+		return true
+	}
+	if b := t.Become; b != nil && b.Plugin != nil { // its command may be anything
 		return true
 	}
 	if !programs[t.Module[strings.LastIndexByte(t.Module, '.')+1:]] {

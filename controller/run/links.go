@@ -55,6 +55,9 @@ func (p *Project) connect(dir string, j *Journal) (*links, error) {
 	if cfg.KeepBecome, err = parseKeepBecome(p.Config.String("VOLANT_KEEP_BECOME")); err != nil {
 		return nil, err
 	}
+	if !p.fastPaths() {
+		cfg.KeepBecome = 0
+	}
 	if j.header != nil {
 		cfg.Run, cfg.SessionKey = j.header.Run, j.header.SessionKey
 	}

@@ -37,7 +37,7 @@ func (p *Project) pooling() (*fleet.Pooling, error) {
 	if text != "auto" && err != nil {
 		return nil, usererr.New(usererr.Options, value.Pos{}, "keep_connections is %q. It must be auto, no, or a time such as 15m.", text)
 	}
-	if text != "auto" && set == 0 || p.Program == "" {
+	if text != "auto" && set == 0 || p.Program == "" || !p.fastPaths() {
 		return nil, nil
 	}
 	by, _ := p.Getenv("VOLANT_REQUESTED_BY")

@@ -100,7 +100,15 @@ func (c *controllerSide) Find(dir, name string) (string, error) {
 		return "", fileNotFound("", nil)
 	}
 	// Unlike lookups actions look beside the playbook last only, and once.
-	path, tried, ok := c.scopeIn(c.ctx, c.vars, c.Task.SearchPath()).FindFile(dir, name)
+	var (
+		path  string
+		tried []string
+		ok    bool
+	)
+	scope := c.scopeIn(c.ctx, c.vars, c.Task.SearchPath())
+	if err := fileio.Await(c.ctx, func() { path, tried, ok = scope.FindFile(dir, name) }); err != nil {
+		return "", err
+	}
 	if ok {
 		return path, nil
 	}
@@ -129,7 +137,11 @@ func (c *controllerSide) Open(path string, decrypt bool) (actions.Source, error)
 	if !st.Mode().IsRegular() {
 		return actions.Source{}, fmt.Errorf("%s is not a file", path)
 	}
-	f, sum, known := c.runner.hashes.plain(path, st)
+	hashes := &c.runner.hashes
+	if c.runner.noFastPaths {
+		hashes = new(fileHashes)
+	}
+	f, sum, known := hashes.plain(path, st)
 	if !known && decrypt && c.runner.vaulted(path) {
 		b, _, err := c.runner.opt.Files.Read(path)
 		if e, ok := errors.AsType[*usererr.Error](err); ok && e.Msg == vault.NoSecrets {
@@ -144,7 +156,7 @@ func (c *controllerSide) Open(path string, decrypt bool) (actions.Source, error)
 		return src, nil
 	}
 	if !known {
-		if f, sum, err = c.runner.hashes.file(path); err != nil {
+		if f, sum, err = hashes.file(path); err != nil {
 			return actions.Source{}, err
 		}
 	}
@@ -196,7 +208,15 @@ func (c *controllerSide) TemplateFile(path, src, dest string, o actions.Template
 
 // LoadVars implements actions.Controller.
 func (c *controllerSide) LoadVars(path string) (any, bool, error) {
-	return c.runner.opt.Files.LoadFile(path)
+	var (
+		vars   any
+		marked bool
+		err    error
+	)
+	if err := fileio.Await(c.ctx, func() { vars, marked, err = c.runner.opt.Files.LoadFile(path) }); err != nil {
+		return nil, false, err
+	}
+	return vars, marked, err
 }
 
 // Var implements actions.Controller.

@@ -127,6 +127,9 @@ func (h *hashed) update(path string) error {
 	var head [len(vaultMark)]byte
 	_, err = f.ReadAt(head[:], 0)
 	h.plain = (err == nil || errors.Is(err, io.EOF)) && string(head[:]) != vaultMark
+	if n != st.Size() { // a file of /proc or /sys, whose content changes while its ID does not
+		now = fileid.ID{}
+	}
 	h.size = n
 	h.stamp, h.sha1 = now, hex.EncodeToString(old.Sum(nil))
 	name.Sum(h.hash[:0])

@@ -30,7 +30,7 @@ type managedHost struct {
 	// thenResult is the result of what followed in the last sub-task, nil when nothing did.
 	thenResult *value.Dict
 	readAhead  bool // the last answer was read ahead
-	noTree     bool // the agent does not know directories
+	noTree     bool // directories are copied entry by entry
 	// resolving is the time that finding the modules of the next sub-task took.
 	resolving time.Duration
 	// connecting is the time that the sub-task waited for the first link to its host.
@@ -93,7 +93,7 @@ func (h *managedHost) StatThen(ctx context.Context, args *value.Dict, next actio
 	if err != nil {
 		return nil, nil, err
 	}
-	if next.Same.Len()+next.Differs.Len() > 0 && h.builtins("ansible.legacy.copy", "ansible.legacy.file") { // else it is a stat like any
+	if next.Same.Len()+next.Differs.Len() > 0 && !h.runner.noFastPaths && h.builtins("ansible.legacy.copy", "ansible.legacy.file") { // else it is a stat like any
 		req.Task.Then = &wire.Then{Checksum: next.Checksum, Same: wire.Dict{Dict: next.Same}, Differs: wire.Dict{Dict: next.Differs}}
 		req.Later = next.File
 	}
@@ -280,7 +280,7 @@ func (h *managedHost) Get(ctx context.Context, path string, sink stage.Sink) err
 
 // Tree implements actions.TreeHost.
 func (h *managedHost) Tree(ctx context.Context, args *value.Dict, files ...stage.File) (ans actions.TreeAnswer, err error) {
-	if h.noTree || !h.builtins("ansible.legacy.copy", "ansible.legacy.file", "ansible.legacy.stat") {
+	if h.noTree || h.runner.noFastPaths || !h.builtins("ansible.legacy.copy", "ansible.legacy.file", "ansible.legacy.stat") {
 		return ans, actions.ErrNoTree
 	}
 	req := &fleet.Request{Files: files}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 	"time"
 
 	"volant/actions"
@@ -28,6 +29,8 @@ func (h *managedHost) send(ctx context.Context, req *fleet.Request) (*value.Dict
 	h.resolving = 0
 	if ans != nil && ans.Outcome != nil {
 		ev.Path = ans.Path
+		// A tree runs only native modules, so what sent this one to Python must apply to the rest.
+		h.noTree = h.noTree || strings.HasPrefix(ans.Path, "python")
 		if ans.Then.Dict != nil {
 			ev.Module = "ansible.legacy.copy"
 		}

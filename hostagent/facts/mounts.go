@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strconv"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"golang.org/x/sys/unix"
@@ -13,9 +14,8 @@ import (
 )
 
 var (
-	octal   = lazyregexp.New(`\\[0-9]{3}`)
-	udevID  = lazyregexp.New(`ID_FS_UUID=(.*)\n`)
-	maxHung = 64 // mounts that may hang at once before the rest is not asked
+	octal  = lazyregexp.New(`\\[0-9]{3}`)
+	udevID = lazyregexp.New(`ID_FS_UUID=(.*)\n`)
 )
 
 func unescape(s string) string {
@@ -72,15 +72,17 @@ func mounts(r *run) (*value.Dict, error) {
 		all[point] = m
 		// A statfs of a dead server cannot be interrupted: its goroutine ends
 		// when the kernel lets it, and the facts do not wait for it.
-		select {
-		case hung <- struct{}{}:
-			go func() {
-				defer func() { <-hung }()
-				m.size <- mountSize(point)
-			}()
-		default:
+		if overdue.Load() >= maxOverdue {
 			m.size = nil
+			continue
 		}
+		go func() {
+			late := time.AfterFunc(overdueAfter, func() { overdue.Add(1) })
+			m.size <- mountSize(point)
+			if !late.Stop() {
+				overdue.Add(-1)
+			}
+		}()
 	}
 	devices := make([]string, len(order))
 	for i, point := range order {
@@ -126,8 +128,17 @@ func mounts(r *run) (*value.Dict, error) {
 	return value.DictOf("mounts", list), nil
 }
 
-// hung bounds the goroutines that wait for file systems, over all gatherings.
-var hung = make(chan struct{}, maxHung)
+const (
+	overdueAfter = 500 * time.Millisecond
+	maxOverdue   = 64 // from then on no file system is asked
+)
+
+// overdue counts the calls that have waited for a file system for long, over all gatherings.
+var overdue atomic.Int64
+
+// Blocked reports whether an earlier gathering still waits for a file system. Each further one
+// would leave another thread behind.
+func Blocked() bool { return overdue.Load() > 0 }
 
 func mountSize(point string) *value.Dict {
 	var st unix.Statfs_t

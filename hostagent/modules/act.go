@@ -1,6 +1,10 @@
 package modules
 
-import "errors"
+import (
+	"errors"
+
+	"volant/hostagent/subtask"
+)
 
 // errWouldAct ends a module that is to read only, before it changes anything.
 var errWouldAct = errors.New("the module would change the host")
@@ -8,8 +12,12 @@ var errWouldAct = errors.New("the module would change the host")
 // Act is called before a module changes anything on the host, and before it runs a
 // command that is not known to only read. A module of readsFirst that does not call it
 // breaks reading ahead: its answer would count for one that changed nothing. The error
-// ends the module; a module that goes on all the same gives no result.
+// ends the module; a module that goes on all the same gives no result. Call it again
+// after reading that may have blocked: it also stops a module that was abandoned meanwhile.
 func (e *Env) Act() error {
+	if e.abandoned != nil && e.abandoned() {
+		return subtask.ErrAbandoned
+	}
 	if e.ReadOnly {
 		e.refused = true
 		return errWouldAct

@@ -91,6 +91,8 @@ type Env struct {
 	brief        bool // see subtask.Env
 
 	onLog func(subtask.Relog) // subtask.Env.Logged
+
+	abandoned func() bool // subtask.Env.Abandoned
 }
 
 // Getenv returns the value of a variable of the sub-task's environment.

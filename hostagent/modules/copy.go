@@ -143,6 +143,9 @@ func (r *copyRun) lookAtSource(ctx context.Context) error {
 	}
 	switch {
 	case isFile(p):
+		if err := r.onlyPlain(p); err != nil {
+			return err
+		}
 		sha, md, err := digests(ctx, p)
 		if err != nil {
 			return handBack("the checksum of src: %v", err)
@@ -260,6 +263,9 @@ func (r *copyRun) lookAtDest(ctx context.Context) (any, *value.Dict, error) {
 		}
 		if !a.Force {
 			return nil, value.DictOf("msg", "file already exists", "src", r.src, "dest", r.dest, "changed", false), nil
+		}
+		if err := r.onlyPlain(r.dest); err != nil {
+			return nil, nil, err
 		}
 		if syscall.Access(r.absPath(r.dest), 4) == nil && isFile(r.absPath(r.dest)) {
 			s, err := digest(ctx, r.absPath(r.dest), "sha1")

@@ -17,6 +17,9 @@ const maxEdited = 64 << 20
 
 // readEdited reads a file that is edited in memory.
 func (c *call) readEdited(path string) ([]byte, error) {
+	if err := c.onlyPlain(path); err != nil {
+		return nil, err
+	}
 	f, err := os.Open(c.absPath(path))
 	if err != nil {
 		return nil, err

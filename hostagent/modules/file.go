@@ -57,6 +57,9 @@ func fileModule(ctx context.Context, c *call, a *fileArgs) (Result, error) {
 		f.warnOfUnknownOwners()
 	}
 	if a.Peek != nil {
+		if err := c.onlyPlain(a.Path); err != nil {
+			return nil, err
+		}
 		return value.DictOf("path", a.Path, "changed", false, "appears_binary", looksBinary(c.absPath(a.Path))), nil
 	}
 	if err := f.readTimes(state); err != nil {
@@ -270,7 +273,7 @@ func (f *fileRun) absent() (*value.Dict, error) {
 			return nil, err
 		}
 		if prev == "directory" {
-			if err := os.RemoveAll(f.absPath(p)); err != nil {
+			if err := f.removeAll(f.absPath(p)); err != nil {
 				return nil, fail("rmtree failed: " + pyPathError(err, true))
 			}
 		} else if err := syscall.Unlink(f.absPath(p)); err != nil && err != syscall.ENOENT {

@@ -61,6 +61,9 @@ func getURL(ctx context.Context, c *call, a *getURLArgs) (Result, error) {
 	if err := d.sum(); err != nil {
 		return nil, err
 	}
+	if err := d.onlyPlain(d.dest); err != nil {
+		return nil, err
+	}
 	if !isDir(d.absPath(d.dest)) && exists(d.absPath(d.dest)) {
 		if done, err := d.there(); done || err != nil {
 			return d.res, err

@@ -21,6 +21,9 @@ func (g *gitTask) depth() string {
 // clone makes the working copy.
 func (g *gitTask) clone() (Result, error) {
 	a, parent := g.a, filepath.Dir(g.dest)
+	if err := g.Act(); err != nil {
+		return nil, err
+	}
 	_ = os.MkdirAll(parent, 0o777) // git says it better
 	words := []string{"clone", "--origin", a.Remote}
 	branch, err := g.refsOf(g.repo, "-h", "refs/heads/"+a.Version)

@@ -38,6 +38,9 @@ func (c *call) temporaryCopy(from, dir string) (string, error) {
 
 // copyContent is shutil.copyfile.
 func copyContent(from, to string, mode os.FileMode) error {
+	if st, err := os.Stat(from); err == nil && st.Mode()&os.ModeNamedPipe != 0 {
+		return fmt.Errorf("`%s` is a named pipe", from)
+	}
 	in, err := os.Open(from)
 	if err != nil {
 		return err
@@ -180,6 +183,9 @@ func (r *mover) atomicMove(from, shown, dest string, keep bool) error {
 			return r.raised(err, shown)
 		}
 	}
+	if err := r.Act(); err != nil {
+		return err
+	}
 	if err := syscall.Rename(from, to); err != nil {
 		switch err {
 		case syscall.EPERM, syscall.EXDEV, syscall.EACCES, syscall.ETXTBSY, syscall.EBUSY:
@@ -252,6 +258,9 @@ func (r *mover) moveAcross(from, shown, dest string, was *syscall.Stat_t, keep b
 			return unsafe()
 		}
 		return raise("Failed to replace "+value.Repr(dest)+" with "+value.Repr([]byte(shown))+".", asOSError(err, shown, true).Error())
+	}
+	if err := r.Act(); err != nil {
+		return err
 	}
 	if err := syscall.Rename(tmp.Name(), to); err != nil {
 		if r.unsafe && err == syscall.EBUSY {

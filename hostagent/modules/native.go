@@ -174,6 +174,9 @@ func native[A any](run func(context.Context, *call, *A) (Result, error), rules .
 			c.logInvocation(given, checked.NoLog, secret)
 			return value.NewDict(0), nil
 		}
+		if err := c.onlyLocalArgs(spec); err != nil {
+			return nil, err
+		}
 		res, err := run(ctx, c, &a)
 		switch {
 		case c.Check && c.ReadOnly && isSkip(err):

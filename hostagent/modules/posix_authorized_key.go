@@ -212,6 +212,9 @@ func (f *keyFile) place(write bool) error {
 	if a.Path != nil {
 		dir, f.path = py.Dirname(*a.Path), *a.Path
 	}
+	if err := f.onlyLocal(f.path); err != nil {
+		return err
+	}
 	uid, _ := py.Int(entry[2], 10)
 	gid, _ := py.Int(entry[3], 10)
 	o := &keyOwner{uid: int(uid), gid: int(gid), trust: a.Follow || uid == 0 || os.Geteuid() != 0}

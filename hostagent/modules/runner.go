@@ -199,7 +199,7 @@ func discovered(ctx context.Context, henv *subtask.Env, t *wire.Task, interprete
 func (r *runner) runNative(ctx context.Context, henv *subtask.Env, t *wire.Task, args *value.Dict, environ []string, found discovery, start *python.Startup, back *pythonRun) (*wire.Outcome, error) {
 	short := builtin(t.Module)
 	env := r.env(henv, t, environ)
-	env.Python = found.Path
+	env.Python, env.NoPython = found.Path, env.NoPython || start.Absent
 	if start.NoLocale { // as AnsibleModule does
 		l := env.parsable(ctx)
 		env.Environ = (&proc.Launch{Login: environ, Vars: []string{"LANG=" + l, "LC_ALL=" + l, "LC_MESSAGES=" + l}}).Environ()
@@ -256,7 +256,7 @@ func (r *runner) env(henv *subtask.Env, t *wire.Task, environ []string) *Env {
 	e := &Env{
 		Name: builtin(t.Module), Check: t.Check, Diff: t.Diff, Environ: environ, Cwd: henv.Cwd, Umask: henv.Umask, Tmpdir: henv.Staging,
 		Forked: henv.Forked, Cache: henv.Cache, ReadOnly: t.Mode == wire.ModeRead, LogOnly: t.Mode == wire.ModeLog, brief: henv.Brief,
-		onLog: henv.Logged, NoFastPaths: t.NoFastPaths, NoPython: t.Python == nil || t.Python.File == "",
+		onLog: henv.Logged, abandoned: henv.Abandoned, NoFastPaths: t.NoFastPaths, NoPython: t.Python == nil || t.Python.File == "",
 	}
 	if henv.Output != nil {
 		e.Output = func(stream int, p []byte) { henv.Output(uint8(stream), p) }

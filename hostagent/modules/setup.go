@@ -7,6 +7,7 @@ import (
 
 	"volant/hostagent/facts"
 	"volant/internal/argspec"
+	"volant/internal/mounts"
 	"volant/internal/py/value"
 )
 
@@ -19,6 +20,10 @@ type setupArgs struct {
 
 // setup gathers facts; package facts says what it leaves to Python.
 func setup(ctx context.Context, c *call, a *setupArgs) (Result, error) {
+	// Facts ask every mounted file system for its size.
+	if len(mounts.Current()) > 0 && (c.ReadOnly || facts.Blocked() && !c.NoPython) {
+		return nil, handBack("a file system may not answer")
+	}
 	out, err := facts.Collect(ctx,
 		&facts.Host{Environ: c.Environ, Python: c.Python, Now: c.Now, Cache: c.Cache, NoCache: c.NoFastPaths, Run: c.factScript},
 		&facts.Request{Subset: a.GatherSubset, Filter: a.Filter, Timeout: time.Duration(a.GatherTimeout) * time.Second, FactPath: a.FactPath})

@@ -19,6 +19,9 @@ type slurpArgs struct {
 const maxSlurp = 48 << 20
 
 func slurp(_ context.Context, c *call, a *slurpArgs) (Result, error) {
+	if err := c.onlyPlain(a.Src); err != nil {
+		return nil, err
+	}
 	b, err := readAll(c.absPath(a.Src))
 	if h, ok := err.(*HandBack); ok { //nolint:errorlint // made right here
 		return nil, h

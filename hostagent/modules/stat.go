@@ -69,6 +69,9 @@ func statModule(ctx context.Context, c *call, a *statArgs) (Result, error) {
 		if a.Algorithm == "md5" && fipsOn() {
 			return nil, handBack("md5 with FIPS mode on")
 		}
+		if err := c.onlyPlain(path); err != nil {
+			return nil, err
+		}
 		sum, err := digest(ctx, path, a.Algorithm)
 		if err != nil {
 			return nil, raise(asOSError(err, a.Path, true).Error())

@@ -42,6 +42,9 @@ func tempfile(_ context.Context, c *call, a *tempfileArgs) (Result, error) {
 	case !isDir(dir) || unix.Access(dir, unix.W_OK|unix.X_OK) != nil:
 		return nil, handBack("the directory is not writable")
 	}
+	if err := c.Act(); err != nil {
+		return nil, err
+	}
 	for range 100 {
 		path := py.Join(dir, a.Prefix+randomName()+a.Suffix)
 		var err error

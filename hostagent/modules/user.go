@@ -169,6 +169,9 @@ func (u *account) finishUp() error {
 	if a.Home != nil {
 		home = *a.Home
 	}
+	if err := u.onlyLocal(home); err != nil {
+		return err
+	}
 	if a.CreateHome && !exists(u.absPath(home)) {
 		if !u.Check {
 			if err := u.makeHome(home); err != nil {

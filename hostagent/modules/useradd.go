@@ -425,6 +425,9 @@ func (u *account) ownHome(path string) error {
 		if err != nil || e.Type()&os.ModeSymlink != 0 {
 			return err
 		}
+		if err := u.Act(); err != nil {
+			return err
+		}
 		return os.Lchown(p, int(uid), int(gid))
 	})
 	if err != nil {

@@ -19,6 +19,8 @@ const (
 	// stopWithin is how long a sub-task waits for what is read ahead to end, which may hold
 	// the worker that it needs.
 	stopWithin = 50 * time.Millisecond
+	// readWithin bounds the work on one list. The controller uses no older answers.
+	readWithin = 5 * time.Second
 	// logWithin bounds how long the lines of one Used take.
 	logWithin = 5 * time.Second
 	// maxReadLists bounds the lists that a link remembers until the controller says what it
@@ -137,7 +139,7 @@ func (s *agentSession) readOnly(ctx context.Context, t *subtask.Conversation, ta
 
 // begin counts a list that is worked on, until end is called.
 func (a *readAhead) begin(ctx context.Context) (_ context.Context, end func()) {
-	ctx, cancel := context.WithCancel(ctx)
+	ctx, cancel := context.WithTimeout(ctx, readWithin)
 	r := &reading{cancel: cancel, done: make(chan struct{})}
 	a.mu.Lock()
 	defer a.mu.Unlock()

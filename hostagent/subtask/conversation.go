@@ -167,7 +167,7 @@ func (t *Conversation) withdrawn(ctx context.Context, err error) error {
 }
 
 // sendFile sends a file to the controller.
-func (t *Conversation) sendFile(ctx context.Context, path string) (int64, error) {
+func (r *tether) sendFile(ctx context.Context, path string) (int64, error) {
 	f, err := os.Open(path)
 	if err != nil {
 		return 0, err
@@ -181,9 +181,8 @@ func (t *Conversation) sendFile(ctx context.Context, path string) (int64, error)
 		if n > 0 {
 			_, _ = sum.Write(buf[:n])
 			size += int64(n)
-			t.CountContent(n)
-			if serr := t.Send(&wire.Data{Data: buf[:n]}); serr != nil {
-				return size, t.withdrawn(ctx, serr)
+			if serr := r.send(&wire.Data{Data: buf[:n]}, n); serr != nil {
+				return size, r.t.withdrawn(ctx, serr)
 			}
 		}
 		if ctx.Err() != nil {
@@ -193,14 +192,14 @@ func (t *Conversation) sendFile(ctx context.Context, path string) (int64, error)
 			break
 		}
 		if err != nil {
-			_ = t.Send(&wire.FileDone{Size: size, Text: err.Error()})
+			_ = r.send(&wire.FileDone{Size: size, Text: err.Error()}, 0)
 			return size, err
 		}
 	}
 	done := &wire.FileDone{Size: size}
 	sum.Sum(done.Hash[:0])
-	if err := t.Send(done); err != nil {
-		return size, t.withdrawn(ctx, err)
+	if err := r.send(done, 0); err != nil {
+		return size, r.t.withdrawn(ctx, err)
 	}
 	return size, nil
 }

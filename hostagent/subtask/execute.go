@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"runtime/debug"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"volant/hostagent/home"
@@ -39,6 +40,8 @@ type Executor struct {
 	become  bool
 	maxFile int64 // bytes of one staged file; 0: no limit
 	log     *slog.Logger
+	// abandoned counts the abandoned sub-tasks that are still blocked.
+	abandoned *atomic.Int64
 }
 
 // Config is what NewExecutor needs.
@@ -70,7 +73,7 @@ func NewExecutor(cfg Config) (*Executor, error) {
 	if log == nil {
 		log = slog.New(slog.DiscardHandler)
 	}
-	return &Executor{runner: cfg.Runner, area: area, store: store, cache: cfg.CacheDir, login: login, become: cfg.Become, log: log}, nil
+	return &Executor{runner: cfg.Runner, area: area, store: store, cache: cfg.CacheDir, login: login, become: cfg.Become, log: log, abandoned: new(atomic.Int64)}, nil
 }
 
 // ForSession returns an Executor for the sub-tasks of one session.
@@ -96,8 +99,44 @@ type Hooks struct {
 }
 
 // Execute fetches the files of a sub-task, runs its module, and removes the files. It
-// always returns an outcome.
-func (x *Executor) Execute(ctx context.Context, t *Conversation, task *wire.Task, h Hooks) (out *wire.Outcome) {
+// always returns an outcome, and soon after ctx ends even if the module is blocked.
+func (x *Executor) Execute(ctx context.Context, t *Conversation, task *wire.Task, h Hooks) *wire.Outcome {
+	if x.abandoned.Load() >= maxAbandoned && task.Python != nil && task.Python.File != "" {
+		task.Native = false
+	}
+	output := func(uint8, []byte) {}
+	if task.Live {
+		s := t.listen()
+		defer close(s.moduleEnded)
+		output = s.put
+	}
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	r := &tether{t: t, hooks: h}
+	done := make(chan *wire.Outcome, 1)
+	go func() { done <- x.execute(ctx, cancel, r, task, output) }() // ends with the module, or with the process
+	select {
+	case out := <-done:
+		return out
+	case <-ctx.Done():
+	}
+	if out := r.await(done); out != nil {
+		return out
+	}
+	x.log.Warn("Module is blocked and was abandoned", "module", task.Module)
+	x.abandoned.Add(1)
+	go func() { // ends with the module, or with the process
+		<-done
+		x.abandoned.Add(-1)
+	}()
+	return x.failure(ctx, ErrAbandoned, wire.FaultInternal, r.started)
+}
+
+// Blocked reports whether an abandoned sub-task is still blocked. Only the end of the process
+// releases what it holds.
+func (x *Executor) Blocked() bool { return x.abandoned.Load() > 0 }
+
+func (x *Executor) execute(ctx context.Context, cancel context.CancelCauseFunc, t *tether, task *wire.Task, output func(uint8, []byte)) (out *wire.Outcome) {
 	begin := time.Now()
 	defer func() {
 		if p := recover(); p != nil {
@@ -132,19 +171,16 @@ func (x *Executor) Execute(ctx context.Context, t *Conversation, task *wire.Task
 	if err != nil {
 		return x.failure(ctx, err, wire.FaultStage, false)
 	}
-	if err := h.Started(); err != nil {
+	if err := t.start(); err != nil {
 		return Fault(wire.FaultInternal, false, err)
 	}
 	staged := time.Since(begin)
-	t.Started(0)
 
 	if task.Timeout > 0 {
-		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeoutCause(ctx, time.Duration(task.Timeout), errTimeout)
-		defer cancel()
+		defer time.AfterFunc(time.Duration(task.Timeout), func() { cancel(errTimeout) }).Stop()
 	}
 	start := time.Now()
-	out, err = x.run(ctx, t, task, dir, h, tr, later)
+	out, err = x.run(ctx, t, task, dir, output, tr, later)
 	if err != nil {
 		return x.failure(ctx, err, wire.FaultInternal, true)
 	}
@@ -158,7 +194,7 @@ func (x *Executor) Execute(ctx context.Context, t *Conversation, task *wire.Task
 	return out
 }
 
-func (x *Executor) run(ctx context.Context, t *Conversation, task *wire.Task, dir *stage.Dir, h Hooks, tr *tree, later string) (*wire.Outcome, error) {
+func (x *Executor) run(ctx context.Context, t *tether, task *wire.Task, dir *stage.Dir, output func(uint8, []byte), tr *tree, later string) (*wire.Outcome, error) {
 	l := x.login()
 	env := &Env{
 		Session: x.session, Staging: dir.Path, Cache: x.cache, Log: x.log,
@@ -166,18 +202,7 @@ func (x *Executor) run(ctx context.Context, t *Conversation, task *wire.Task, di
 		Layout: func(ctx context.Context, m stage.Hash) (string, error) {
 			return x.store.Layout(ctx, m, t.fetch)
 		},
-		Forked: func(group int) {
-			if h.Forked != nil {
-				h.Forked(group)
-			}
-		},
-		Output: func(uint8, []byte) {},
-		Send:   t.sendFile,
-	}
-	if task.Live {
-		s := t.listen()
-		defer close(s.moduleEnded)
-		env.Output = s.put
+		Forked: t.forked, Output: output, Send: t.sendFile, Abandoned: t.cut.Load,
 	}
 	if task.Module == wire.GetModule {
 		return get(ctx, env, task)
@@ -194,7 +219,7 @@ func (x *Executor) run(ctx context.Context, t *Conversation, task *wire.Task, di
 
 // stage puts the sub-task's files into dir and their paths into its arguments. Of a tree it
 // stages only the files that the host lacks.
-func (x *Executor) stage(ctx context.Context, t *Conversation, task *wire.Task, dir *stage.Dir, tr *tree) error {
+func (x *Executor) stage(ctx context.Context, t *tether, task *wire.Task, dir *stage.Dir, tr *tree) error {
 	if len(task.Files) == 0 {
 		return nil
 	}
@@ -229,7 +254,7 @@ func (x *Executor) fits(f *wire.TaskFile) error {
 }
 
 // stageFiles puts files into dir and returns their paths.
-func stageFiles(ctx context.Context, t *Conversation, dir *stage.Dir, files ...wire.TaskFile) ([]string, error) {
+func stageFiles(ctx context.Context, t *tether, dir *stage.Dir, files ...wire.TaskFile) ([]string, error) {
 	want := make([]stage.Hash, len(files))
 	for i := range files {
 		want[i] = files[i].Hash

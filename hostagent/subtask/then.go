@@ -4,6 +4,7 @@ import (
 	"context"
 	"path/filepath"
 
+	"volant/internal/mounts"
 	"volant/internal/py/value"
 	"volant/stage"
 	"volant/wire"
@@ -11,7 +12,7 @@ import (
 
 // stageThen stages the file that copy will need if stat finds another one. It returns an
 // empty path when the host has the same file, or when that cannot be told yet.
-func (x *Executor) stageThen(ctx context.Context, t *Conversation, task *wire.Task, dir *stage.Dir) (string, error) {
+func (x *Executor) stageThen(ctx context.Context, t *tether, task *wire.Task, dir *stage.Dir) (string, error) {
 	next := task.Then
 	if next == nil || next.File == nil || task.Check || next.Differs.Len() == 0 {
 		return "", nil
@@ -23,8 +24,8 @@ func (x *Executor) stageThen(ctx context.Context, t *Conversation, task *wire.Ta
 		return "", err
 	}
 	path, _ := task.Args.Str("path")
-	there := tree{cwd: x.login().Cwd, dest: path, force: next.Checksum != ""}
-	if task.Args.Bool("follow") && filepath.IsAbs(path) {
+	there := tree{cwd: x.login().Cwd, dest: path, force: next.Checksum != "", remote: mounts.Current()}
+	if task.Args.Bool("follow") && filepath.IsAbs(path) && !there.remote.Holds(path) {
 		if real, err := filepath.EvalSymlinks(path); err == nil {
 			there.dest = real
 		}

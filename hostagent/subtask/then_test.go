@@ -6,6 +6,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"sync/atomic"
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
@@ -124,7 +125,7 @@ func TestThen(t *testing.T) {
 			if r.path == "" {
 				r.path = "native"
 			}
-			x := &Executor{runner: r, area: area, login: func() home.Login { return home.Login{Cwd: "/"} }, maxFile: 1000}
+			x := &Executor{runner: r, area: area, login: func() home.Login { return home.Login{Cwd: "/"} }, maxFile: 1000, abandoned: new(atomic.Int64)}
 			h := stage.HashBytes([]byte(text))
 			task := &wire.Task{
 				Module: "ansible.legacy.stat", Args: wire.Dict{Dict: value.DictOf("path", path)}, Python: new(wire.Python),

@@ -13,6 +13,7 @@ import (
 	"syscall"
 
 	"volant/internal/fileio"
+	"volant/internal/mounts"
 	"volant/internal/py/value"
 	"volant/stage"
 	"volant/wire"
@@ -29,6 +30,7 @@ type tree struct {
 	entries    []treeEntry
 	changed    bool // an entry changed the host
 	precedents precedents
+	remote     mounts.Remote
 }
 
 // treeEntry is a file, or arguments for the file module.
@@ -50,7 +52,7 @@ func readTree(task *wire.Task, cwd string) (*tree, error) {
 	if a == nil {
 		return nil, errTree
 	}
-	t := &tree{cwd: cwd, force: a.Bool("force"), preserve: a.Bool("preserve")}
+	t := &tree{cwd: cwd, force: a.Bool("force"), preserve: a.Bool("preserve"), remote: mounts.Current()}
 	var ok [4]bool
 	var list *value.List
 	t.dest, ok[0] = a.Str("dest")
@@ -114,13 +116,16 @@ func (t *tree) compare(e *treeEntry) state {
 		return stateUnclear // a module would expand variables in it
 	}
 	path := t.path(e)
+	if t.remote.Holds(path) {
+		return stateUnclear
+	}
 	var st syscall.Stat_t
 	err := syscall.Lstat(path, &st)
 	e.absent, e.attrs = errors.Is(err, fs.ErrNotExist), attrsOf(&st)
 	switch kind := st.Mode & syscall.S_IFMT; {
 	case e.absent, errors.Is(err, syscall.ENOTDIR):
 		return stateDiffers
-	case err != nil, kind == syscall.S_IFDIR:
+	case err != nil, kind == syscall.S_IFDIR, fileio.Blocks(path, &st):
 		return stateUnclear
 	case !t.force:
 		return stateKeep

@@ -73,6 +73,9 @@ func Run(ctx context.Context, runner subtask.Runner, log *slog.Logger, r io.Read
 		if err := runTask(ctx, x, in, t, task); err != nil {
 			return err
 		}
+		if x.Blocked() {
+			return t.Send(&wire.Goodbye{}) // the blocked system call ends with this process
+		}
 	}
 }
 

@@ -1,0 +1,98 @@
+package e2e
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+)
+
+// blockedPlay runs each of the tasks with a timeout, and expects it to time out promptly.
+func blockedPlay(hosts string, tasks ...string) string {
+	var text strings.Builder
+	text.WriteString("- hosts: " + hosts + "\n  gather_facts: false\n  tasks:\n  - ping:\n")
+	for _, task := range tasks {
+		fmt.Fprintf(&text, `  - set_fact: {begin: "{{ now().timestamp() }}"}
+  - %s
+    timeout: 1
+    register: r
+    ignore_errors: true
+  - assert: {that: [r is timedout, now().timestamp() - begin | float < 14], quiet: true}
+`, task)
+	}
+	return text.String() + "  - ping:\n"
+}
+
+func TestPipeObeysTimeoutAndKeepsNoReader(t *testing.T) {
+	t.Parallel()
+	l := newLab(t, "process", "1")
+	pipe, unread := filepath.Join(l.home, "pipe"), filepath.Join(l.home, "unread")
+	if err := errors.Join(syscall.Mkfifo(pipe, 0o600), syscall.Mkfifo(unread, 0o600)); err != nil {
+		t.Fatal(err)
+	}
+	out, code := l.playbook(blockedPlay("localhost,h1", "slurp: {src: "+pipe+"}", "fetch: {src: /etc/passwd, flat: true, dest: "+unread+"}"))
+	l.want(out, code, 0)
+	if _, err := os.OpenFile(pipe, os.O_WRONLY|syscall.O_NONBLOCK, 0); !errors.Is(err, syscall.ENXIO) {
+		t.Errorf("got %v, expected that the pipe has no reader", err)
+	}
+}
+
+// deadMount mounts a FUSE file system whose server never answers.
+func deadMount(t *testing.T, dir string) {
+	t.Helper()
+	if err := os.Mkdir(dir, 0o700); err != nil {
+		t.Fatal(err)
+	}
+	fd, err := syscall.Open("/dev/fuse", syscall.O_RDWR|syscall.O_CLOEXEC, 0)
+	if err != nil {
+		t.Skipf("a FUSE mount needs root and /dev/fuse: %v", err)
+	}
+	t.Cleanup(func() {
+		_ = syscall.Close(fd)
+		_ = syscall.Unmount(dir, syscall.MNT_DETACH)
+	})
+	if err := syscall.Mount("dead", dir, "fuse", 0, fmt.Sprintf("fd=%d,rootmode=40000,user_id=0,group_id=0,allow_other", fd)); err != nil {
+		t.Skipf("a FUSE mount needs root with CAP_SYS_ADMIN: %v", err)
+	}
+}
+
+// The mount is visible to other tests, and would block those that look at every file system.
+func TestDeadMountObeysTimeoutAndInterrupt(t *testing.T) {
+	releaseTier(t)
+	// One mount for each host: the kernel lets a process wait for another's lookup even after SIGKILL.
+	dir := t.TempDir()
+	for _, host := range []string{"localhost", "h1"} {
+		deadMount(t, dir+"/"+host)
+		if err := errors.Join(os.Mkdir(dir+"/links-"+host, 0o700), os.Symlink(dir+"/"+host+"/x", dir+"/links-"+host+"/dead")); err != nil {
+			t.Fatal(err)
+		}
+	}
+	dead, links := dir+"/{{ inventory_hostname }}", dir+"/links-{{ inventory_hostname }}"
+	l := becomeLab(t, "1")
+	l.file("tree/a", "a")
+	l.file("tree/b", "b")
+	hidden := "find: paths='" + links + "'" // no argument leads to the mount, so the native module blocks
+	out, code := l.playbook(blockedPlay("localhost,h1",
+		"stat: path='"+dead+"/x'",
+		"command: "+dead+"/program",
+		"copy: content=x dest='"+links+"/dead' follow=true",
+		"copy: src=tree/ dest='"+dead+"/tree'",
+		hidden+"\n    become: true\n    become_method: su",
+		hidden,
+		"copy: src='"+dir+"/localhost/x' dest='"+links+"'",
+		"fetch: src=/etc/passwd flat=true dest='"+dir+"/localhost/fetched'",
+	))
+	l.want(out, code, 0)
+
+	begun := filepath.Join(l.home, "begun")
+	site := l.file("interrupted.yml", "- hosts: localhost,h1\n  gather_facts: false\n  tasks:\n  - copy: {content: x, dest: "+begun+"}\n  - "+hidden+"\n")
+	out, code = l.interrupted(func() bool {
+		st, err := os.Stat(begun)
+		return err == nil && time.Since(st.ModTime()) > time.Second
+	}, "playbook", "-i", l.inventory(), site)
+	l.want(out, code, 99)
+}

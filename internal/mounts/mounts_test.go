@@ -1,0 +1,45 @@
+package mounts
+
+import (
+	"os"
+	"path/filepath"
+	"slices"
+	"testing"
+)
+
+func TestParseFindsRemoteFileSystems(t *testing.T) {
+	got := parse(`1 0 0:1 / / rw - fuse.fuse-overlayfs overlay rw
+2 1 0:2 / /home rw shared:1 - nfs4 server:/home rw
+3 1 0:3 / /mnt/a\040b rw - fuse.sshfs me@server: rw
+4 1 0:4 / /proc/sys/fs/binfmt_misc rw - autofs systemd-1 rw
+5 1 0:5 / /system rw - autofs systemd-1 rw
+6 1 8:1 / /srv rw - ext4 /dev/sda1 rw
+7 1 0:6 / /mnt/connections rw - fusectl fusectl rw
+malformed - nfs
+`)
+	if want := (Remote{"/home", "/mnt/a b", "/system"}); !slices.Equal(got, want) {
+		t.Errorf("got %q, expected %q", got, want)
+	}
+}
+
+func TestPathsAreFollowedUpToTheMountPoint(t *testing.T) {
+	dir, err := filepath.EvalSymlinks(t.TempDir())
+	if err != nil {
+		t.Fatal(err)
+	}
+	for name, target := range map[string]string{"absolute": dir + "/mnt/nfs", "relative": "./mnt/../absolute/x", "parent": "mnt", "loop": "loop"} {
+		if err := os.Symlink(target, filepath.Join(dir, name)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	r := Remote{dir + "/mnt/nfs"}
+	for name, want := range map[string][2]bool{
+		"mnt/nfs": {true, true}, "mnt//nfs/a/b": {true, true}, "mnt/nfs/../x": {true, true}, "absolute/a": {true, true},
+		"relative": {true, true}, "parent/nfs": {true, true}, "parent": {false, true}, "mnt/": {false, true},
+		"mnt/nfs2": {}, "mn": {}, "loop/x": {},
+	} {
+		if got := [2]bool{r.Holds(dir + "/" + name), r.Within(dir + "/" + name)}; got != want {
+			t.Errorf("%s: Holds and Within are %v, expected %v", name, got, want)
+		}
+	}
+}
