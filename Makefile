@@ -176,6 +176,10 @@ bench-language: build reference ## start-up, 10,000 hosts, includes and look-ups
 conformance: build reference ## ansible-core's own integration targets (TARGETS="a b"); with CORPUS=DIR recorded cases
 	@scripts/conformance.sh "$(CORPUS)" $(TARGETS)
 
+.PHONY: collections
+collections: native ## integration targets of community.general, ansible.posix and community.crypto (root; COLLECTIONS="DIR..." TARGETS="a b")
+	@scripts/collection_targets.sh --targets "$(TARGETS)" $(COLLECTIONS)
+
 cover: ## make test with coverage, end-to-end tests included; the report is dist/cover.html
 	@scripts/cover.sh $(MAKE) --no-print-directory test
 	$(GO) tool cover -html=$(CACHE)/results/cover.out -o dist/cover.html

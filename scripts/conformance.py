@@ -282,7 +282,7 @@ def build(job):
     os.chmod(policy, 0o755)
     code = subprocess.call(['chroot', root, 'sh', '-c', 'export DEBIAN_FRONTEND=noninteractive; apt-get update -qq && '
                             'apt-get install -y -qq --no-install-recommends %s '
-                            '&& localedef -i en_US -f UTF-8 en_US.UTF-8 && ssh-keygen -A && apt-get clean && rm -rf /var/lib/apt/lists/*' % PACKAGES])
+                            '&& localedef -i en_US -f UTF-8 en_US.UTF-8 && ssh-keygen -A && apt-get clean && rm -rf /var/lib/apt/lists/*' % job['packages']])
     os.unlink(policy)
     return code
 
@@ -297,14 +297,14 @@ def can_sandbox():
     return subprocess.run(['unshare', '-m', '-p', '-f', 'true'], capture_output=True, check=False).returncode == 0
 
 
-def layer(cache):
+def layer(cache, packages=PACKAGES):
     """The layer of packages for the sandbox, made once; '' where it cannot be made."""
     if not shutil.which('apt-get'):
         print('conformance: the throw-away systems require apt-get', flush=True)
         return ''
     path = os.path.abspath(os.path.join(cache, 'layer'))
     upper, stamp = os.path.join(path, 'upper'), os.path.join(path, 'stamp')
-    below = hashlib.sha256(PACKAGES.encode())  # a layer above another set of packages would undo that one
+    below = hashlib.sha256(packages.encode())  # a layer above another set of packages would undo that one
     if os.path.exists('/var/lib/dpkg/status'):
         with open('/var/lib/dpkg/status', 'rb') as f:
             below.update(f.read())
@@ -313,7 +313,7 @@ def layer(cache):
     if not os.path.exists(os.path.join(upper, 'usr/sbin/sshd')):
         base = '/tmp/conformance-layer-%d' % os.getpid()
         os.mkdir(base)
-        job = dict(build=path, sandbox=base)
+        job = dict(build=path, sandbox=base, packages=packages)
         code, _ = run_one(job, os.path.join(cache, 'layer.log'), 600)
         os.rmdir(base)
         if code:

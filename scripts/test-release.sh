@@ -4,7 +4,7 @@
 set -euo pipefail
 cd "$(dirname "$0")/.."
 # Each step is a make target with its arguments.
-steps=(lint test test-system test-slow modules diff conformance cores plugins dist-test race chaos chaos-servers e2e-servers madeup
+steps=(lint test test-system test-slow modules diff conformance collections cores plugins dist-test race chaos chaos-servers e2e-servers madeup
   "soak T=10m" "fuzz T=1m")
 names=" ${steps[*]%% *} "
 for name; do
@@ -35,6 +35,10 @@ for step in "${steps[@]}"; do
   name=${step%% *}
   [[ $# = 0 || " $* " == *" $name "* ]] || continue
   [[ $(result "$name") != passed* ]] || continue
+  if [[ $name = collections && -z ${COLLECTIONS-} ]]; then
+    echo "== collections: not run, because COLLECTIONS names no checkouts"
+    continue
+  fi
   echo "== make $step"
   start=$SECONDS verdict=passed
   # shellcheck disable=SC2086 # a target and its arguments
