@@ -191,6 +191,8 @@ type Task struct {
 	TaskFile string // the file the task was written in; empty for ad hoc
 	// FactModules is what gather_facts runs, the FACTS_MODULES setting.
 	FactModules []string
+	// FactsParallel is the variable ansible_facts_parallel, nil if it is not set.
+	FactsParallel any
 	// NetworkOS is the platform that variables say the host is, "" for none;
 	// NetworkFacts are the modules that gather facts of platforms, by name. Both
 	// may be nil.

@@ -18,15 +18,27 @@ func gatherFacts(ctx context.Context, r *Run) (Result, error) {
 		return nil, err
 	}
 	args := r.Args.Clone()
-	limit := moduleLimit(r, len(modules))
+	parallel := r.FactsParallel
+	if parallel == nil {
+		parallel = args.Lookup("parallel")
+	}
+	limit := moduleLimit(r, parallel, len(modules))
 	args.Delete("parallel")
+	var results []Result
+	if h, ok := r.Host.(ParallelHost); ok && parallel != nil && truth(parallel) && len(modules) > 1 {
+		if results, err = factsInParallel(ctx, r, h, modules, args, limit); err != nil {
+			return nil, err
+		}
+	}
 	facts := value.NewDict(64)
 	res := value.DictOf("ansible_facts", facts)
 	failed, skipped := value.NewDict(0), value.NewDict(0)
 	said := value.ListOf() // what each of the failed had to say
-	for _, module := range modules {
-		got, err := factsOf(ctx, r, module, factArgs(r, module, args), limit)
-		if err != nil {
+	for i, module := range modules {
+		var got Result
+		if results != nil {
+			got = results[i]
+		} else if got, err = factsOf(ctx, r, module, factArgs(r, module, args), limit); err != nil {
 			return nil, err
 		}
 		switch {
@@ -69,10 +81,10 @@ func gatherFacts(ctx context.Context, r *Run) (Result, error) {
 
 // moduleLimit is how long a module may take that has no gather_timeout of its
 // own, 0 for as long as it wants: it bounds those that run in parallel.
-func moduleLimit(r *Run, modules int) time.Duration {
+func moduleLimit(r *Run, asked any, modules int) time.Duration {
 	parallel := modules > 1
-	if v, ok := r.Args.Get("parallel"); ok && v != nil {
-		parallel = truth(v)
+	if asked != nil {
+		parallel = truth(asked)
 	}
 	seconds, err := strconv.Atoi(value.Str(r.Args.Lookup("gather_timeout")))
 	if !parallel || err != nil || seconds <= 0 {

@@ -12,6 +12,7 @@ import (
 	"volant/actions"
 	"volant/controller/events"
 	"volant/internal/py/value"
+	"volant/wire"
 )
 
 // jobID is the name of a background job, in ansible-core's form.
@@ -21,6 +22,23 @@ func jobID() string {
 		n = big.NewInt(time.Now().UnixNano() % 1_000_000_000_000)
 	}
 	return fmt.Sprintf("j%012d.%d", n.Int64(), os.Getpid())
+}
+
+// asJob makes a sub-task a background job that may take that many seconds.
+func (h *managedHost) asJob(ctx context.Context, t *wire.Task, seconds int64) {
+	t.Async, t.JobID = seconds, jobID()
+	t.Options.Dict = t.Options.Clone()
+	t.Options.Set("async_dir", h.asyncDir(ctx))
+}
+
+// Background implements actions.ParallelHost.
+func (h *managedHost) Background(ctx context.Context, name string, args *value.Dict, limit time.Duration) (actions.Result, error) {
+	req, err := h.request(ctx, name, args, nil)
+	if err != nil {
+		return nil, err
+	}
+	h.asJob(ctx, &req.Task, int64(limit/time.Second))
+	return h.answer(ctx, req)
 }
 
 // poll waits for the background job that res describes.

@@ -87,6 +87,9 @@ func (it *item) actionRun(ctx context.Context) *actions.Run {
 	if v, ok := it.connVar(ctx, "ansible_facts_modules"); ok {
 		t.FactModules = playbook.TextList(v)
 	}
+	if actions.Short(t.Action) == "gather_facts" {
+		t.FactsParallel, _ = it.connVar(ctx, "ansible_facts_parallel")
+	}
 	if len(t.FactModules) == 0 {
 		t.FactModules = []string{"smart"}
 	}

@@ -65,11 +65,8 @@ func (h *managedHost) module(ctx context.Context, name string, args *value.Dict,
 	if err != nil {
 		return nil, err
 	}
-	if t := &req.Task; job {
-		t.Async = int64(h.keywords.async)
-		t.JobID = jobID()
-		t.Options.Dict = t.Options.Clone()
-		t.Options.Set("async_dir", h.asyncDir(ctx))
+	if job {
+		h.asJob(ctx, &req.Task, int64(h.keywords.async))
 	}
 	return h.answer(ctx, req)
 }
