@@ -151,6 +151,15 @@ func (l *hostLink) try(a *attempt, n int, bound time.Duration) {
 	l.finish(a)
 	if a.err == nil {
 		l.f.prepareHeap(a.conn)
+		context.AfterFunc(a.conn.quic.Context(), func() { l.logInIfAsked(a.conn) })
+	}
+}
+
+// logInIfAsked reconnects without waiting for the next sub-task if the agent closed c to get a
+// new login. Background jobs would end with the agent.
+func (l *hostLink) logInIfAsked(c *conn) {
+	if closed, ok := errors.AsType[*session.ClosedError](session.Cause(c.quic)); ok && closed.Code == session.CodeLogIn {
+		_, _ = l.get(l.f.ctx, time.Now()) // the next sub-task reports a failure
 	}
 }
 

@@ -75,7 +75,7 @@ func (h Home) Enrol(ctx context.Context, exe, version string, e Enrolment) (s *S
 	if s = h.Serving(); s == nil {
 		h.endOrphans(ctx)
 	}
-	e.Restart = e.Restart || s != nil && !e.Local && s.hasOldLimits(before, login)
+	e.Restart = e.Restart || s != nil && !e.Local && (s.hasOldLimits(before, login) || s.Scope.needsLogin())
 	listen := listenOn(e.Listen, arrivedAt(os.Getenv("SSH_CONNECTION")), s)
 	u := h.unit(e.NoUnit)
 	if u != nil && u.outdated(login) {

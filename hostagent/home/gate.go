@@ -24,6 +24,8 @@ const recheckAfter = time.Second
 type Gate struct {
 	home Home
 	log  *slog.Logger
+	// Scope is the agent's logind session, if it has one. Set it before the first use.
+	Scope *Scope
 
 	mu        sync.Mutex // guards what follows
 	listStamp fileid.ID  // of the list
@@ -88,6 +90,9 @@ func (g *Gate) stillLogsIn(c *Controller, up, now time.Time) error {
 	why := g.host.Ended(c.Login, c.Renewed, up, now)
 	if why == "" && up.IsZero() && g.env.changed(g.home) { // a run keeps the environment in which it began
 		why = "the environment of logins may have changed"
+	}
+	if why == "" && up.IsZero() && g.Scope.needsLogin() {
+		why = "the agent's login session has ended"
 	}
 	if why == "" {
 		return nil

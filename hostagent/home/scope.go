@@ -1,23 +1,38 @@
 package home
 
 import (
+	"context"
+	"encoding/binary"
+	"errors"
 	"fmt"
+	"io/fs"
 	"os"
+	"path/filepath"
+	"strings"
+	"time"
+
+	"golang.org/x/sys/unix"
 
 	"volant/hostagent/dbus"
 	"volant/internal/lazyregexp"
 )
 
 // sessionScope is the cgroup of a login session, as systemd names it.
-var sessionScope = lazyregexp.New(`(?m)/session-[^/\n]+\.scope(/|$)`)
+var sessionScope = lazyregexp.New(`(?m)/session-([^/\n]+)\.scope(/|$)`)
 
-// killUserProcessesOn is the value of KillUserProcesses when logind ends a session's
-// processes with it.
-const killUserProcessesOn = "b:\x01\x00\x00\x00"
+const (
+	// killUserProcessesOn is the value of KillUserProcesses when logind ends a session's
+	// processes with it.
+	killUserProcessesOn = "b:\x01\x00\x00\x00"
+	// logindSessions has a file for each session that logind knows.
+	logindSessions = "/run/systemd/sessions"
+	// timeToLogIn is how long a controller may need to replace a session that logind dropped.
+	timeToLogIn = 5 * time.Second
+)
 
-// EndsWithSession reports whether systemd ends the agent with the login that started it.
-// That is so without a unit (lingering is not allowed) when KillUserProcesses is on. It is
-// assumed where that cannot be found out.
+// EndsWithSession reports whether the login that started the agent must stay open, because
+// systemd may end the agent without it. That is so without a unit (lingering is not allowed)
+// when KillUserProcesses is on. It is assumed where that cannot be found out.
 func (s *Serving) EndsWithSession() bool {
 	if s.Unit != "" {
 		return false
@@ -27,5 +42,70 @@ func (s *Serving) EndsWithSession() bool {
 		return false
 	}
 	p, err := dbus.Logins()
-	return err != nil || p["KillUserProcesses"] == killUserProcessesOn
+	return err != nil || p["KillUserProcesses"] == killUserProcessesOn || stopsAtOnce(p)
+}
+
+// stopsAtOnce reports whether logind stops a user without sessions too soon for a new login.
+func stopsAtOnce(logind dbus.Properties) bool {
+	delay, ok := strings.CutPrefix(logind["UserStopDelayUSec"], "t:")
+	return ok && len(delay) == 8 && binary.LittleEndian.Uint64([]byte(delay)) < uint64(timeToLogIn.Microseconds())
+}
+
+// Scope is the logind session in which an agent without a unit runs. When logind restarts, it
+// drops the sessions that have logged out. UserStopDelaySec later, it stops all processes of a
+// user who has no other session. A new login in between prevents that.
+type Scope struct {
+	File string `json:"file"` // logind's record of the session
+	// Held says that the delay is too short for a new login, so each run needs an open one.
+	Held bool `json:"held,omitempty"`
+}
+
+// CurrentScope returns the session of this process, or nil if logind knows none.
+func CurrentScope() *Scope {
+	cgroups, _ := os.ReadFile("/proc/self/cgroup")
+	m := sessionScope.Regexp().FindSubmatch(cgroups)
+	if m == nil {
+		return nil
+	}
+	s := &Scope{File: filepath.Join(logindSessions, string(m[1]))}
+	if s.dropped() {
+		return nil
+	}
+	p, _ := dbus.Logins() // without an answer, the default delay is assumed
+	s.Held = stopsAtOnce(p)
+	return s
+}
+
+func (s *Scope) dropped() bool {
+	_, err := os.Stat(s.File)
+	return errors.Is(err, fs.ErrNotExist)
+}
+
+// needsLogin reports whether the agent must move to the session of a new login. s may be nil.
+func (s *Scope) needsLogin() bool {
+	if s == nil {
+		return false
+	}
+	record, err := os.ReadFile(s.File)
+	return errors.Is(err, fs.ErrNotExist) || s.Held && strings.Contains(string(record), "\nSTATE=closing\n")
+}
+
+// WaitUntilDropped returns nil when logind has dropped the session. It fails when ctx ends.
+func (s *Scope) WaitUntilDropped(ctx context.Context) error {
+	fd, err := unix.InotifyInit1(unix.IN_CLOEXEC | unix.IN_NONBLOCK)
+	if err != nil {
+		return fmt.Errorf("watching the login session: %w", err)
+	}
+	events := os.NewFile(uintptr(fd), "inotify")
+	defer events.Close() //nolint:errcheck // only read
+	if _, err := unix.InotifyAddWatch(fd, filepath.Dir(s.File), unix.IN_DELETE); err != nil {
+		return fmt.Errorf("watching the login session: %w", err)
+	}
+	defer context.AfterFunc(ctx, func() { _ = events.SetReadDeadline(time.Now()) })()
+	for buf := make([]byte, 4096); !s.dropped(); {
+		if _, err := events.Read(buf); err != nil {
+			return fmt.Errorf("watching the login session: %w", err)
+		}
+	}
+	return nil
 }

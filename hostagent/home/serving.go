@@ -27,6 +27,7 @@ type Serving struct {
 	Agent    []byte    `json:"agent"` // its public key
 	Since    time.Time `json:"since"`
 	Unit     string    `json:"unit,omitempty"` // kind of systemd unit that restarts it, "system" or "user"
+	Scope    *Scope    `json:"scope,omitempty"`
 }
 
 // LockServing takes the lock of the agent that serves the home.

@@ -84,7 +84,9 @@ func Serve(ctx context.Context, h home.Home, cfg Config, opt ServeOptions) error
 		Agent: id.Public(), Listen: opt.Listen, Since: time.Now().UTC().Truncate(time.Second), Unit: opt.Unit,
 	}
 	s.Exe, _ = proc.Executable()
+	s.Scope = home.CurrentScope()
 	g := home.NewGate(h, a.log)
+	g.Scope = s.Scope
 	a.allow, a.shutOut, a.fences.path = g.Serves, h.ShutOut, h.Path("fences.json")
 	id.AcceptVouchers(g.Redeem)
 	in, err := openSockets(h, a, id, g, opt)
@@ -111,6 +113,9 @@ func Serve(ctx context.Context, h home.Home, cfg Config, opt ServeOptions) error
 		case <-ctx.Done():
 		}
 	}()
+	if s.Scope != nil {
+		go a.guardScope(ctx, s.Scope) // ends with ctx
+	}
 	var conns sync.WaitGroup
 	caller := callhome.Caller{
 		Home: h, Identity: id, Log: a.log, Hello: callhome.Hello(cfg.Version),

@@ -67,6 +67,7 @@ const (
 	CodeRefused   Code = 5 // a Refused message has the reason
 	CodeReconnect Code = 6 // closed to connect again
 	CodeFenced    Code = 7 // the lease of the run has expired
+	CodeLogIn     Code = 8 // the agent ends soon unless the controller logs in over SSH
 )
 
 // ClosedError says that the other side closed the connection.
