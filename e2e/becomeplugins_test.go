@@ -45,7 +45,7 @@ func TestBecomePlugins(t *testing.T) {
   become_method: acme.tools.gate
   tasks:
     - {command: printenv GATE_PID, register: first}
-    - {command: printenv GATE_PID, register: second, failed_when: first.stdout != second.stdout}
+    - {command: printenv GATE_PID, register: second, failed_when: first.stdout == second.stdout}
     - {ping: , become_method: careless, ignore_errors: true}
     - {ping: , become_method: absent, ignore_errors: true}
     - {ping: , delegate_to: localhost}
@@ -57,10 +57,15 @@ func TestBecomePlugins(t *testing.T) {
 // TestConsoleKeepsConnections: the tasks of a console share a session. A worker that needed a
 // password lives as long as its session. Each task still runs for itself.
 func TestConsoleKeepsConnections(t *testing.T) {
-	l := gateLab(t)
+	if os.Getuid() != 0 {
+		t.Skip("needs root")
+	}
+	testneed.Programs(t, "sudo")
+	l := becomeLab(t, "1")
+	l.env = append(l.env, "ANSIBLE_BECOME_ALLOW_SAME_USER=1", "ANSIBLE_BECOME_PASS=unused", "ANSIBLE_INVENTORY="+l.inventory())
 	pids := filepath.Join(l.home, "pids")
-	l.file("input", strings.Repeat("!echo $GATE_PID >> "+pids+"\n", 3))
-	out, code := l.run(time.Minute, "/bin/sh", "-c", `"$0" console -b --playbook-dir . < input`, filepath.Join(l.bin, "volant"))
+	l.file("input", strings.Repeat("!echo $PPID >> "+pids+"\n", 3))
+	out, code := l.run(time.Minute, "/bin/sh", "-c", `"$0" console -b < input`, filepath.Join(l.bin, "volant"))
 	l.want(out, code, 0)
 	text, _ := os.ReadFile(pids)
 	if got := strings.Fields(string(text)); len(got) != 3 || got[0] != got[1] || got[0] != got[2] {

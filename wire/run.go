@@ -212,6 +212,7 @@ type Worker struct {
 	UID     int64  `cbor:"2,keyasint"`
 	User    string `cbor:"3,keyasint,omitempty"`
 	PID     int64  `cbor:"4,keyasint,omitempty"`
+	Session []byte `cbor:"5,keyasint,omitempty"` // digest of its environment, umask, groups and limits
 }
 
 // Outcome is what became of a sub-task: a result, or a fault when the module

@@ -150,12 +150,14 @@ type workerCmd struct {
 	Ends   bool `name:"ends-on-usr1" hidden:"" help:"Tells other processes that SIGUSR1 ends this worker when it is idle."`
 	OneRun bool `hidden:"" help:"This worker ends with the run that started it."`
 	Purge  bool `hidden:"" help:"Remove what workers of this user cached."`
+
+	AgentHome string `hidden:"" help:"The directory of root's agent, if it is not the usual one."`
 }
 
 // Run implements the command.
 func (c workerCmd) Run() error {
 	if c.Purge {
-		err := home.PurgeWorker()
+		err := home.PurgeWorker(home.Home(c.AgentHome))
 		if err != nil {
 			fmt.Println(err) // the agent reads it there
 		}
@@ -170,7 +172,7 @@ func (c workerCmd) Run() error {
 	if err != nil {
 		return err
 	}
-	return workers.Run(ctx, newRunner(log, !c.OneRun), log, in, out)
+	return workers.Run(ctx, home.Home(c.AgentHome), newRunner(log, !c.OneRun), log, in, out)
 }
 
 type releaseCmd struct {

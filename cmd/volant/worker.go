@@ -28,7 +28,7 @@ func workerMain(_ context.Context, _ *process, _ []string) error {
 	if err != nil {
 		return err
 	}
-	return workers.Run(ctx, modules.NewRunner(modules.RunnerOptions{Log: log}), log, in, out)
+	return workers.Run(ctx, "", modules.NewRunner(modules.RunnerOptions{Log: log}), log, in, out)
 }
 
 // releaseMain ends idle workers that would be in the way of a command that a

@@ -63,6 +63,9 @@ type Config struct {
 	Log     *slog.Logger  // nil discards
 	// Local words failures as the connection "local" of ansible-core does.
 	Local bool
+	Umask *int // of the become command; nil: the agent's
+	// Copy remembers the path of the copy if there is no Dir; nil: not remembered.
+	Copy *string
 
 	public []string // where a copy may lie that every user can run; nil: publicDirs
 }

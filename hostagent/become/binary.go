@@ -38,6 +38,9 @@ func reachable(cfg Config, p Params) (string, error) {
 	}
 	copying.Lock()
 	defer copying.Unlock()
+	if cfg.Copy != nil && sound(*cfg.Copy, cfg.Binary) == nil {
+		return *cfg.Copy, nil
+	}
 	note := ""
 	if cfg.Dir != "" {
 		note = filepath.Join(cfg.Dir, "worker-copy")
@@ -65,6 +68,8 @@ func reachable(cfg Config, p Params) (string, error) {
 			if err := os.WriteFile(note, []byte(path+"\n"), 0o600); err != nil {
 				return "", err
 			}
+		} else if cfg.Copy != nil {
+			*cfg.Copy = path
 		}
 		return path, nil
 	}
@@ -173,6 +178,14 @@ func copyTo(base, original string) (path string, err error) {
 // RemoveCopy removes the copy that workers of other users ran from, when there
 // is one: for the agent's uninstall, and for what it leaves at its end.
 func RemoveCopy(cfg Config) error {
+	if cfg.Dir == "" {
+		copying.Lock()
+		defer copying.Unlock()
+		if cfg.Copy == nil || sound(*cfg.Copy, cfg.Binary) != nil {
+			return nil
+		}
+		return os.RemoveAll(filepath.Dir(*cfg.Copy))
+	}
 	note := filepath.Join(cfg.Dir, "worker-copy")
 	b, err := os.ReadFile(note)
 	if errors.Is(err, os.ErrNotExist) {

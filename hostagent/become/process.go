@@ -97,7 +97,7 @@ func (w *process) Write(p []byte) (int, error) { return w.stdin.Write(p) }
 func (w *process) Stderr() string { return w.stderr.String() }
 
 // Command is what /bin/sh was given.
-func (w *process) Command() string { return w.cmd.Args[len(w.cmd.Args)-1] }
+func (w *process) Command() string { return w.line }
 
 // PID is that of the shell or what it became; it leads the process group.
 func (w *process) PID() int { return w.cmd.Process.Pid }

@@ -139,6 +139,7 @@ func userOf(p Params) string {
 // process is a started become command; it becomes the Worker.
 type process struct {
 	cmd         *exec.Cmd
+	line        string
 	stdin       io.WriteCloser
 	stdout      *bufio.Reader
 	raw         io.Closer // below stdout
@@ -334,7 +335,11 @@ func (w *process) ended(pl *plan, preamble *bytes.Buffer, signs <-chan sign) (*p
 
 // launch starts the become command with pipes, and a terminal where the method reads from one.
 func launch(cfg Config, pl *plan) (*process, io.ReadCloser, error) {
-	cmd := exec.Command("/bin/sh", "-c", pl.line)
+	line := pl.line
+	if cfg.Umask != nil {
+		line = fmt.Sprintf("umask %03o; %s", *cfg.Umask, line)
+	}
+	cmd := exec.Command("/bin/sh", "-c", line)
 	cmd.Env = cfg.Env
 	cmd.Dir = "/"
 	for _, kv := range cfg.Env {
@@ -348,7 +353,7 @@ func launch(cfg Config, pl *plan) (*process, io.ReadCloser, error) {
 		cmd.Dir = cfg.Cwd
 	}
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true}
-	w := &process{cmd: cmd, done: make(chan struct{}), stderrEnded: make(chan struct{})}
+	w := &process{cmd: cmd, line: pl.line, done: make(chan struct{}), stderrEnded: make(chan struct{})}
 	if pl.tty {
 		t, err := openTerminal()
 		if err != nil {

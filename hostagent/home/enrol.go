@@ -61,7 +61,7 @@ func (h Home) Enrol(ctx context.Context, exe, version string, e Enrolment) (s *S
 	if err != nil {
 		return nil, false, err
 	}
-	before, login := h.loadLogin(), CurrentLogin()
+	before, login := h.loadLogin(), SSHLogin()
 	if err := h.saveLogin(login); err != nil {
 		return nil, false, err
 	}

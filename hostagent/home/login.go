@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
+	"slices"
 	"strings"
 
 	"golang.org/x/sys/unix"
@@ -28,27 +29,37 @@ type Limit struct {
 	Hard string `json:"hard"`
 }
 
-// sshOnly are the variables that belong to one SSH connection.
-var sshOnly = map[string]bool{"SSH_AUTH_SOCK": true, "SSH_TTY": true, "SSH_ORIGINAL_COMMAND": true, "OLDPWD": true, "SHLVL": true, "_": true}
-
 // CurrentLogin is the environment of this process.
-func CurrentLogin() Login {
-	l := Login{Umask: unix.Umask(0o077)}
-	unix.Umask(l.Umask)
-	for _, kv := range os.Environ() {
+func CurrentLogin() Login { return currentLogin() }
+
+// SSHLogin is the environment of this process without what belongs to one SSH connection.
+func SSHLogin() Login { return currentLogin("SSH_AUTH_SOCK", "SSH_TTY", "SSH_ORIGINAL_COMMAND") }
+
+// without returns environ without the named variables and those that a shell maintains.
+func without(environ []string, names ...string) []string {
+	return slices.DeleteFunc(environ, func(kv string) bool {
 		name, _, _ := strings.Cut(kv, "=")
-		if !sshOnly[name] {
-			l.Environ = append(l.Environ, kv)
+		return name == "OLDPWD" || name == "SHLVL" || name == "_" || slices.Contains(names, name)
+	})
+}
+
+// WorkingDir returns where a module that starts in dir works. As in ansible-core, it leaves a
+// directory that it cannot read.
+func WorkingDir(dir, home string) string {
+	for _, d := range []string{dir, home, os.TempDir()} {
+		if d != "" && unix.Access(d, unix.R_OK) == nil {
+			return d
 		}
 	}
+	return "/"
+}
+
+func currentLogin(omit ...string) Login {
+	l := Login{Umask: unix.Umask(0o077), Environ: without(os.Environ(), omit...)}
+	unix.Umask(l.Umask)
 	l.Home, _ = os.UserHomeDir()
-	l.Cwd, _ = os.Getwd()
-	for _, dir := range []string{l.Home, os.TempDir(), "/"} { // as a module of ansible-core does when it cannot read its working directory
-		if l.Cwd != "" && unix.Access(l.Cwd, unix.R_OK) == nil {
-			break
-		}
-		l.Cwd = dir
-	}
+	dir, _ := os.Getwd()
+	l.Cwd = WorkingDir(dir, l.Home)
 	l.Groups, _ = os.Getgroups()
 	// The Go runtime has raised our own soft limit of open files. The shell that started us
 	// has the one of the login.
@@ -105,7 +116,7 @@ func (h Home) loadLogin() Login {
 	var l Login
 	b, err := os.ReadFile(h.Path("login.json"))
 	if err != nil || json.Unmarshal(b, &l) != nil {
-		return CurrentLogin()
+		return SSHLogin()
 	}
 	return l
 }

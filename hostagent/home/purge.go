@@ -70,7 +70,7 @@ func (h Home) purgeWorkers(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("finding this executable: %w", err)
 	}
-	cfg := become.Config{Binary: exe, Args: []string{"worker", "--purge"}, Dir: string(h), Env: h.loadLogin().Environ}
+	cfg := become.Config{Binary: exe, Args: append([]string{"worker", "--purge"}, h.WorkerArgs()...), Dir: string(h), Env: h.loadLogin().Environ}
 	var errs []error
 	for _, b := range h.becomeRecords() {
 		err := errors.New("a password is needed to become that user")
@@ -102,12 +102,15 @@ func purge(ctx context.Context, cfg become.Config, b BecomeRecord) error {
 
 // PurgeWorker runs as another user while an agent is uninstalled. It ends the user's
 // background jobs of that agent and removes what workers cached, unless the user has an
-// agent of his own.
-func PurgeWorker() error {
+// agent of his own. agentHome is as for NewWorkerDirs.
+func PurgeWorker(agentHome Home) error {
 	if exe, err := proc.Executable(); err == nil {
 		agent := Home(filepath.Dir(filepath.Dir(exe)))
 		jobs := slices.DeleteFunc(agent.processes(), func(p process) bool { return !p.job })
 		end(context.Background(), jobs, descendants(jobs))
+	}
+	if agentHome != "" && os.Getuid() == 0 {
+		return nil // the cache is removed with that home
 	}
 	dir, err := os.UserHomeDir()
 	cache := Home(idle.CacheOf(os.Getuid()))

@@ -1,6 +1,7 @@
 package home
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -28,10 +29,19 @@ func (h Home) workerDirs(release func()) WorkerDirs {
 	return WorkerDirs{Cache: h.Path("cache"), Staging: h.Path("staging"), Release: release}
 }
 
-// NewWorkerDirs finds the directories of a worker that runs as this process's user.
-func NewWorkerDirs() (WorkerDirs, error) {
+// WorkerArgs returns the arguments with which root's agent in an unusual home tells its workers of it.
+func (h Home) WorkerArgs() []string {
+	if os.Getuid() != 0 || h == "" || h == DefaultHome(0, "") {
+		return nil
+	}
+	return []string{"--agent-home", string(h)}
+}
+
+// NewWorkerDirs finds the directories of a worker that runs as this process's user. Root's
+// are in agent, if that is not empty.
+func NewWorkerDirs(agent Home) (WorkerDirs, error) {
 	if os.Getuid() == 0 {
-		if h := DefaultHome(0, ""); h.Open() == nil && h.writable() {
+		if h := cmp.Or(agent, DefaultHome(0, "")); h.Open() == nil && h.writable() {
 			return h.workerDirs(func() {}), nil
 		}
 	}

@@ -238,7 +238,9 @@ func (s *agentSession) execute(ctx context.Context, t *subtask.Conversation, tas
 	if task.Become != nil {
 		return s.agent.workers.Execute(ctx, s.client, t, task, h)
 	}
-	return s.exec.Execute(ctx, t, task, h), nil
+	out = s.exec.Execute(ctx, t, task, h)
+	s.agent.workers.Ran(out)
+	return out, nil
 }
 
 // encode returns out encoded. body is that encoding where it exists already. An outcome

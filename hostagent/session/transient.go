@@ -34,7 +34,7 @@ func ServeTransient(ctx context.Context, h home.Home, cfg Config, controller ed2
 	if err != nil {
 		return err
 	}
-	login := home.CurrentLogin()
+	login := home.SSHLogin()
 	cfg.CacheDir, cfg.StagingDir, cfg.JournalDir = h.Path("cache"), h.Path("staging"), ""
 	cfg.Login, cfg.Transient = func() home.Login { return login }, true
 	a, err := New(cfg)

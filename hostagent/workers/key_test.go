@@ -59,7 +59,7 @@ func TestIdleWorkersMakeRoom(t *testing.T) {
 	p := countingPool(new(int))
 	defer p.CloseAll()
 	for user := range 2 * maxWorkers {
-		w, err := p.get(t.Context(), Client{}, &wire.Become{User: strconv.Itoa(user)})
+		w, err := p.get(t.Context(), Client{}, &wire.Task{Become: &wire.Become{User: strconv.Itoa(user)}})
 		if err != nil || p.count > maxWorkers {
 			t.Fatalf("user %d: %d workers, %v", user, p.count, err)
 		}

@@ -13,6 +13,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"volant/hostagent/become"
@@ -47,6 +48,12 @@ type worker struct {
 	// settings are replaced: they have the groups, umask, limits and environment of then.
 	rules   ruleStamp
 	started time.Time
+	login   home.Login // from which it was started
+	// hidden says that neither the agent nor the worker sees all inputs of its session. The
+	// digest of a new worker then tells whether that session is still current.
+	hidden  bool
+	digest  []byte
+	checked checkpoint
 }
 
 // idleFor is how long the worker may wait for work from now on.
@@ -75,9 +82,10 @@ type Config struct {
 // Pool keeps the agent's workers.
 type Pool struct {
 	cfg      Config
-	rules    *rules     // what sessions are made from
-	salt     string     // of the passwords in keys
-	becomeMu sync.Mutex // guards the record in the home
+	rules    *rules        // what sessions are made from
+	salt     string        // of the passwords in keys
+	becomeMu sync.Mutex    // guards the record in the home
+	changes  atomic.Uint64 // counts sub-tasks that may have changed the host
 
 	mu    sync.Mutex // guards what follows
 	warm  map[workerKey][]*worker
@@ -86,49 +94,45 @@ type Pool struct {
 
 // NewPool makes an empty pool. CloseAll ends its workers.
 func NewPool(cfg Config) *Pool {
+	cfg.Become.Copy = new(string)
 	return &Pool{cfg: cfg, salt: rand.Text(), rules: newRules(sessionRules), warm: map[workerKey][]*worker{}}
 }
 
-// get returns an idle worker or starts one.
-func (p *Pool) get(ctx context.Context, o Client, b *wire.Become) (*worker, error) {
-	key := p.keyOf(o, b)
+// takeIdle returns an idle worker whose known inputs are unchanged, or nil.
+func (p *Pool) takeIdle(key workerKey, login home.Login) *worker {
 	p.mu.Lock()
+	defer p.mu.Unlock()
 	for n := len(p.warm[key]); n > 0; n = len(p.warm[key]) {
 		w := p.warm[key][n-1]
 		p.warm[key] = p.warm[key][:n-1]
-		if w.idle.Stop() {
-			if !p.rules.same(w.rules) || w.idleFor() <= 0 {
-				p.count--
-				go w.proc.Close() //nolint:errcheck // ends with the process, which is bounded
-				continue
-			}
-			select {
-			case <-w.proc.Done(): // it exited while it was idle
-				p.count--
-				continue
-			default:
-				p.mu.Unlock()
-				return w, nil
+		if !w.idle.Stop() {
+			continue
+		}
+		select {
+		case <-w.proc.Done(): // it exited while it was idle
+		default:
+			if w.rules.current() && w.idleFor() > 0 && sameLogin(w.login, login) {
+				return w
 			}
 		}
+		p.count--
+		go w.proc.Close() //nolint:errcheck // ends with the process, which is bounded
 	}
+	return nil
+}
+
+// reserve counts a worker that is about to start.
+func (p *Pool) reserve() error {
+	p.mu.Lock()
+	defer p.mu.Unlock()
 	if p.cfg.Start == nil {
-		p.mu.Unlock()
-		return nil, errors.New("this agent cannot become another user")
+		return errors.New("this agent cannot become another user")
 	}
 	if p.count >= maxWorkers && !p.evict() {
-		p.mu.Unlock()
-		return nil, fmt.Errorf("more than %d workers at once", maxWorkers)
+		return fmt.Errorf("more than %d workers at once", maxWorkers)
 	}
 	p.count++
-	p.mu.Unlock()
-	w, err := p.start(ctx, key, b, p.rules.stamp())
-	if err != nil {
-		p.mu.Lock()
-		p.count--
-		p.mu.Unlock()
-	}
-	return w, err
+	return nil
 }
 
 // evict ends an idle worker to make room. It reports whether there was one. mu is held.
@@ -146,38 +150,61 @@ func (p *Pool) evict() bool {
 	return false
 }
 
-func (p *Pool) start(ctx context.Context, key workerKey, b *wire.Become, made ruleStamp) (*worker, error) {
+func paramsOf(b *wire.Become) become.Params {
+	return become.Params{
+		Method: b.Method, User: b.User, Exe: b.Exe, Flags: b.Flags, Password: b.Password, Chdir: b.Chdir, Prompts: b.Prompts,
+		Wrap: b.Wrap, Timeout: time.Duration(b.Timeout) * time.Second, Plugin: b.Plugin,
+	}
+}
+
+func (p *Pool) start(ctx context.Context, key workerKey, b *wire.Become, login home.Login, made ruleStamp) (w *worker, err error) {
+	if err := p.reserve(); err != nil {
+		return nil, err
+	}
+	defer func() {
+		if err != nil {
+			p.mu.Lock()
+			p.count--
+			p.mu.Unlock()
+		}
+	}()
 	cfg := p.cfg.Become
 	cfg.Log = p.cfg.Log
 	if cfg.Args == nil {
 		cfg.Args = []string{"worker"}
 	}
 	cfg.Args = append(slices.Clone(cfg.Args), idle.WorkerFlag)
-	if key.session != "" && !cfg.Local {
+	if (key.session != "" || made.unknown != "") && !cfg.Local {
 		cfg.Args = append(cfg.Args, "--one-run")
 	}
-	if login := p.cfg.Login(); cfg.Env == nil {
+	cfg.Args = append(cfg.Args, home.Home(cfg.Dir).WorkerArgs()...)
+	if cfg.Env == nil {
 		cfg.Env = login.Environ
 	}
-	proc, err := p.cfg.Start(ctx, cfg, become.Params{
-		Method: b.Method, User: b.User, Exe: b.Exe, Flags: b.Flags, Password: b.Password, Chdir: b.Chdir, Prompts: b.Prompts,
-		Wrap: b.Wrap, Timeout: time.Duration(b.Timeout) * time.Second, Plugin: b.Plugin,
-	})
+	if cfg.Cwd == "" {
+		cfg.Cwd = login.Cwd
+	}
+	if login.Umask >= 0 {
+		cfg.Umask = &login.Umask
+	}
+	proc, err := p.cfg.Start(ctx, cfg, paramsOf(b))
 	if err != nil {
 		return nil, err
 	}
 	p.recordBecome(b)
-	w := &worker{key: key, rules: made, started: time.Now(), proc: proc, r: frame.NewReader(proc), w: frame.NewWriter(proc)}
+	w = &worker{key: key, rules: made, login: login, started: time.Now(), proc: proc, r: frame.NewReader(proc), w: frame.NewWriter(proc)}
 	hello := time.AfterFunc(workerHello, func() { _ = proc.Close() })
 	m, err := w.r.Read()
 	if !hello.Stop() || err != nil {
 		_ = proc.Close()
 		return nil, fmt.Errorf("the worker did not start: %s", exitMessage(proc, err))
 	}
-	if h, ok := m.(*wire.Worker); !ok || h.Version != wire.Version {
+	h, ok := m.(*wire.Worker)
+	if !ok || h.Version != wire.Version {
 		_ = proc.Close()
 		return nil, fmt.Errorf("the worker is not of this agent's version")
 	}
+	w.digest, w.hidden = h.Session, made.unreadable && h.UID != 0 || b.Chdir != ""
 	return w, nil
 }
 
@@ -251,8 +278,13 @@ func (p *Pool) CloseController(key string) {
 	p.closeIf(func(k workerKey) bool { return k.controller == key })
 }
 
-// CloseAll ends the idle workers.
-func (p *Pool) CloseAll() { p.closeIf(func(workerKey) bool { return true }) }
+// CloseAll ends the idle workers. An agent without a home also removes its program's copy.
+func (p *Pool) CloseAll() {
+	p.closeIf(func(workerKey) bool { return true })
+	if p.cfg.Become.Dir == "" {
+		_ = become.RemoveCopy(p.cfg.Become) // it is in a temporary directory
+	}
+}
 
 func (p *Pool) closeIf(match func(workerKey) bool) {
 	p.mu.Lock()
@@ -279,22 +311,27 @@ func (p *Pool) Execute(ctx context.Context, o Client, t *subtask.Conversation, t
 	var queue time.Duration
 	var out *wire.Outcome
 	var body []byte
+	var unknown string
 	for try, exited := 0, 0; ; try++ {
 		var err error
-		if w, err = p.get(ctx, o, task.Become); err != nil {
+		if w, err = p.get(ctx, o, task); err != nil {
 			return becomeFault(ctx, err), nil
 		}
-		queue = time.Since(begin)
+		queue, unknown = time.Since(begin), w.rules.unknown
 		if try == 0 {
 			if err := h.Started(); err != nil { // before the worker can begin; the journal entry is withdrawn if it does not
-				p.put(w)
+				p.release(w, o, task)
 				return subtask.Fault(wire.FaultInternal, false, err), nil
 			}
 		}
 		r := &relay{w: w, t: t, h: h, cancelTimeout: workerEnd}
 		var healthy bool
-		if out, body, healthy = r.run(ctx, task); healthy {
-			p.put(w)
+		if out, body, healthy = r.run(ctx, task); mayHaveChanged(out) {
+			p.changes.Add(1)
+			w.checked.changes++
+		}
+		if healthy {
+			p.release(w, o, task)
 			break
 		}
 		p.drop(w)
@@ -306,7 +343,7 @@ func (p *Pool) Execute(ctx context.Context, o Client, t *subtask.Conversation, t
 		}
 	}
 	told := task.Options.Dict != nil && verbosity(task) >= reportBecomeAt
-	if body == nil || !told && queue < reportQueueAbove && out.Found == nil {
+	if body == nil || !told && unknown == "" && queue < reportQueueAbove && out.Found == nil {
 		return out, body
 	}
 	out = new(wire.Outcome) // with the result
@@ -314,6 +351,9 @@ func (p *Pool) Execute(ctx context.Context, o Client, t *subtask.Conversation, t
 		return subtask.Fault(wire.FaultInternal, true, fmt.Errorf("decoding the worker's result: %w", err)), nil
 	}
 	out.Timings.Queue += int64(queue)
+	if unknown != "" && !task.NoFastPaths {
+		out.Path += " (new worker: " + unknown + ")"
+	}
 	if told {
 		out.Became = w.proc.Command()
 	}
@@ -341,11 +381,16 @@ func verbosity(task *wire.Task) int64 {
 	return n
 }
 
+// errNotAhead refuses to run arbitrary code for a sub-task that may never be asked for.
+var errNotAhead = errors.New("the sub-task needs a new worker")
+
 func becomeFault(ctx context.Context, err error) *wire.Outcome {
 	var be *become.Error
 	switch {
 	case ctx.Err() != nil:
 		return subtask.Fault(wire.FaultCancelled, false, subtask.ErrCancelled)
+	case errors.Is(err, errNotAhead):
+		return subtask.Fault(wire.FaultWouldAct, false, err)
 	case errors.As(err, &be) && be.Exited:
 		// In ansible-core this is a module whose output is not a result.
 		return &wire.Outcome{Path: "become", Result: wire.Dict{Dict: value.DictOf(

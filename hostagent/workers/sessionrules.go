@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"volant/hostagent/become"
 	"volant/hostagent/hostenv"
 )
 
@@ -16,7 +17,7 @@ import (
 var sessionRules = []string{
 	"/etc/passwd", "/etc/shadow", "/etc/group", nameServices, "/etc/login.defs", "/etc/environment", "/etc/default/locale",
 	"/etc/locale.conf", "/etc/security/", "/etc/security/limits.d/", "/etc/pam.d/", "/etc/pam.conf", "/etc/shells", "/etc/sudoers", "/etc/sudoers.d/",
-	"/etc/sudo.conf", "/etc/doas.conf",
+	"/etc/sudo.conf", "/etc/doas.conf", "/etc/doas.d/", "/etc/default/su", "/etc/default/login",
 }
 
 const (
@@ -26,32 +27,73 @@ const (
 	directoryAge = 30 * time.Second
 )
 
-// rules tells whether a new session would be like an earlier one.
-type rules struct{ files func() *hostenv.Files }
+// maxWatches bounds the lists of files that are watched for new workers.
+const maxWatches = 8
 
-// newRules watches the files from the first worker on: a user has only so many inotify instances.
-func newRules(files []string) *rules {
-	return &rules{sync.OnceValue(func() *hostenv.Files { return hostenv.NewFiles(files...) })}
+// rules finds the inputs of new sessions.
+type rules struct {
+	always  []string // inputs of every session
+	sudoers string
+	pam     []string
+
+	mu sync.Mutex // guards watches
+	// watches are shared by workers with the same inputs: a user has only so many inotify instances.
+	watches map[string]*hostenv.Files
+}
+
+func newRules(always []string) *rules {
+	return &rules{always: always, sudoers: sudoersFile(), pam: pamDirs, watches: map[string]*hostenv.Files{}}
 }
 
 // ruleStamp identifies the settings that a session was made from.
 type ruleStamp struct {
-	files   uint64
-	expires time.Time // zero: never
+	unknown    string // why they cannot be known; the session then serves one sub-task
+	unreadable bool   // the agent may not read sudoers, so it does not know the files named there
+	files      *hostenv.Files
+	was        uint64
+	expires    time.Time // zero: never
 }
 
-// stamp identifies the current settings.
-func (r *rules) stamp() ruleStamp {
-	s := ruleStamp{files: r.files().Stamp()}
+// stamp identifies the current settings of a session for p, started in the environment env.
+func (r *rules) stamp(p become.Params, env []string) (s ruleStamp) {
+	in := become.InputsOf(p, env)
+	if in.Unknown != "" {
+		return ruleStamp{unknown: in.Unknown}
+	}
+	paths, arbitrary := pamInputs(r.pam, in.Method)
+	if arbitrary {
+		return ruleStamp{unknown: "PAM runs a program or reads the user's files"}
+	}
+	if in.Method == "sudo" {
+		s.unreadable = readRules(r.sudoers) == ""
+		paths = slices.Concat(paths, []string{r.sudoers}, includedRules(r.sudoers))
+	}
+	paths = slices.Concat(r.always, paths, in.Files)
+	slices.Sort(paths)
+	s.files = r.watch(slices.Compact(paths))
+	s.was = s.files.Stamp()
 	if b, err := os.ReadFile(nameServices); err == nil && asksDirectory(string(b)) {
 		s.expires = time.Now().Add(directoryAge)
 	}
 	return s
 }
 
-// same reports whether a session made now would have the settings of s.
-func (r *rules) same(s ruleStamp) bool {
-	return r.files().Stamp() == s.files && (s.expires.IsZero() || time.Now().Before(s.expires))
+func (r *rules) watch(paths []string) *hostenv.Files {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	key := strings.Join(paths, "\x00")
+	if r.watches[key] == nil {
+		if len(r.watches) >= maxWatches {
+			clear(r.watches)
+		}
+		r.watches[key] = hostenv.NewFiles(paths...)
+	}
+	return r.watches[key]
+}
+
+// current reports whether a session made now would have the settings of s.
+func (s ruleStamp) current() bool {
+	return s.files.Stamp() == s.was && (s.expires.IsZero() || time.Now().Before(s.expires))
 }
 
 // asksDirectory reports whether an nsswitch.conf(5) takes users, groups or sudo's

@@ -127,13 +127,13 @@ func TestDirectoryServices(t *testing.T) {
 	}
 	synctest.Test(t, func(t *testing.T) {
 		r := newRules(nil)
-		local, remote := r.stamp(), r.stamp()
+		local, remote := r.stamp(become.Params{}, nil), r.stamp(become.Params{}, nil)
 		local.expires, remote.expires = time.Time{}, time.Now().Add(directoryAge)
-		if !r.same(remote) {
+		if !remote.current() {
 			t.Error("a new session is out of date")
 		}
 		time.Sleep(directoryAge) // the session expires
-		if r.same(remote) || !r.same(local) {
+		if remote.current() || !local.current() {
 			t.Error("a session of a directory's user is kept, or a local one is not")
 		}
 	})

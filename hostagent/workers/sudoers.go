@@ -8,6 +8,7 @@ import (
 
 	"volant/hostagent/hostenv"
 	"volant/internal/fileio"
+	"volant/internal/lazyregexp"
 )
 
 // Bounds of what is read of sudoers.
@@ -16,10 +17,37 @@ const (
 	maxSudoersBytes = 16 << 20 // of one file
 )
 
+var (
+	envFile    = lazyregexp.New(`env_file\s*=\s*(?:"([^"]+)"|((?:\\.|[^\s,\\])+))`)
+	movedRules = lazyregexp.New(`(?m)^\s*Plugin\s.*\ssudoers_file=([^\s:]+)`)
+)
+
+// sudoersFile returns the file that sudo reads first.
+func sudoersFile() string {
+	if m := movedRules.Regexp().FindStringSubmatch(readRules("/etc/sudo.conf")); m != nil {
+		return m[1]
+	}
+	for _, path := range []string{"/etc/sudoers-rs", "/etc/sudoers", "/usr/etc/sudoers"} {
+		if _, err := os.Stat(path); err == nil {
+			return path
+		}
+	}
+	return "/etc/sudoers"
+}
+
+// readRules returns the text of a regular file, or "" if it cannot be read.
+func readRules(path string) string {
+	var text strings.Builder
+	if info, err := os.Stat(path); err == nil && info.Mode().IsRegular() {
+		_ = fileio.CopyFile(&text, path, maxSudoersBytes)
+	}
+	return text.String()
+}
+
 // watchHiddenRules watches the rules of sudo that the agent may be unable to see. Only a worker
 // of root can read where they are.
 func watchHiddenRules() (changed func() bool) {
-	paths := slices.DeleteFunc(includedRules("/etc/sudoers"), agentSees)
+	paths := slices.DeleteFunc(includedRules(sudoersFile()), agentSees)
 	if len(paths) == 0 {
 		return func() bool { return false }
 	}
@@ -35,15 +63,16 @@ func agentSees(path string) bool {
 	return slices.Contains(sessionRules, path) && (err != nil || info.Mode()&othersList == othersList)
 }
 
-// includedRules lists what a sudoers file includes, at any depth. Directories end with a slash.
+// includedRules lists what a sudoers file includes at any depth, and the files that env_file
+// and restricted_env_file name. Directories end with a slash.
 func includedRules(sudoers string) (paths []string) {
 	files := []string{sudoers}
 	for i := 0; i < min(len(files), maxSudoersFiles); i++ {
-		var text strings.Builder
-		if info, err := os.Stat(files[i]); err == nil && info.Mode().IsRegular() {
-			_ = fileio.CopyFile(&text, files[i], maxSudoersBytes) // an unreadable file includes nothing
+		text := strings.ReplaceAll(readRules(files[i]), "\\\n", " ")
+		for _, m := range envFile.Regexp().FindAllStringSubmatch(text, maxSudoersFiles-len(paths)) {
+			paths = append(paths, m[1]+strings.ReplaceAll(m[2], `\`, ""))
 		}
-		for line := range strings.Lines(text.String()) {
+		for line := range strings.Lines(text) {
 			path := includedBy(line, filepath.Dir(files[i]))
 			if path == "" || len(paths) == maxSudoersFiles || slices.Contains(paths, path) {
 				continue

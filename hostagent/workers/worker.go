@@ -21,23 +21,30 @@ import (
 
 // Run is the worker's side: it sends a Worker message to w and then runs one sub-task at a
 // time, as this process's user, until r ends. A running sub-task is finished first. Without
-// a sub-task, idle.Signal also ends the worker. So does a change of sudo's rules.
-func Run(ctx context.Context, runner subtask.Runner, log *slog.Logger, r io.Reader, w io.Writer) error {
+// a sub-task, idle.Signal also ends the worker. So does a change of sudo's rules. agent is the
+// home of root's agent if that started the worker, else empty.
+func Run(ctx context.Context, agent home.Home, runner subtask.Runner, log *slog.Logger, r io.Reader, w io.Writer) error {
+	startDir, _ := os.Getwd()
 	login, rulesChanged := home.CurrentLogin(), watchHiddenRules()
 	_ = os.Chdir("/") // sub-tasks start in the directory of the login; an idle worker must not keep it from being unmounted
-	dirs, err := home.NewWorkerDirs()
+	dirs, err := home.NewWorkerDirs(agent)
 	if err != nil {
 		return err
 	}
 	defer dirs.Release()
-	x, err := subtask.NewExecutor(subtask.Config{Become: true, Runner: runner, CacheDir: dirs.Cache, StagingDir: dirs.Staging, Login: func() home.Login { return login }, Log: log})
+	current := func() home.Login {
+		l := login
+		l.Cwd = home.WorkingDir(startDir, l.Home) // the directories or their modes may have changed
+		return l
+	}
+	x, err := subtask.NewExecutor(subtask.Config{Become: true, Runner: runner, CacheDir: dirs.Cache, StagingDir: dirs.Staging, Login: current, Log: log})
 	if err != nil {
 		return err
 	}
 	defer x.Close() //nolint:errcheck // what is left is removed by the next worker
 	in := &workerInput{r: frame.NewReader(bufio.NewReaderSize(r, 64<<10)), ch: make(chan wire.Message)}
 	t := subtask.NewConversation(in.next, frame.NewWriter(w))
-	hello := &wire.Worker{Version: wire.Version, UID: int64(os.Getuid()), PID: int64(os.Getpid())}
+	hello := &wire.Worker{Version: wire.Version, UID: int64(os.Getuid()), PID: int64(os.Getpid()), Session: sessionDigest(login)}
 	if u, err := user.Current(); err == nil {
 		hello.User = u.Username
 	}
