@@ -62,6 +62,7 @@ func (h Home) Enrol(ctx context.Context, exe, version string, e Enrolment) (s *S
 		return nil, false, err
 	}
 	before, login := h.loadLogin(), SSHLogin()
+	moves := !e.Local && h.Serving().movesTo(&login, before)
 	if err := h.saveLogin(login); err != nil {
 		return nil, false, err
 	}
@@ -75,7 +76,7 @@ func (h Home) Enrol(ctx context.Context, exe, version string, e Enrolment) (s *S
 	if s = h.Serving(); s == nil {
 		h.endOrphans(ctx)
 	}
-	e.Restart = e.Restart || s != nil && !e.Local && (s.hasOldLimits(before, login) || s.Scope.needsLogin())
+	e.Restart = e.Restart || moves || s != nil && !e.Local && s.hasOldLimits(before, login)
 	listen := listenOn(e.Listen, arrivedAt(os.Getenv("SSH_CONNECTION")), s)
 	u := h.unit(e.NoUnit)
 	if u != nil && u.outdated(login) {

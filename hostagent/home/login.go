@@ -20,6 +20,8 @@ type Login struct {
 	Cwd     string   `json:"cwd"`
 	Groups  []int    `json:"groups,omitempty"` // supplementary groups
 	Limits  []Limit  `json:"limits,omitempty"` // of a process that the login started
+	// Sessionless counts the logins in a row that got no logind session when the agent needed one.
+	Sessionless int `json:"sessionless,omitempty"`
 }
 
 // Limit is one resource limit, as /proc/PID/limits shows it.

@@ -90,6 +90,21 @@ func (s *Scope) needsLogin() bool {
 	return errors.Is(err, fs.ErrNotExist) || s.Held && strings.Contains(string(record), "\nSTATE=closing\n")
 }
 
+// movesTo reports whether the agent must be replaced by one in the session of this login. A
+// restarted logind may number sessions from 1 again, and creates none while the old scope of
+// that number exists. The gate then asks for another login. s may be nil.
+func (s *Serving) movesTo(login *Login, before Login) bool {
+	const maxLogins = 3 // as many as a controller tries
+	if s == nil || !s.Scope.needsLogin() {
+		return false
+	}
+	if CurrentScope() == nil && before.Sessionless+1 < maxLogins {
+		login.Sessionless = before.Sessionless + 1
+		return false
+	}
+	return true
+}
+
 // WaitUntilDropped returns nil when logind has dropped the session. It fails when ctx ends.
 func (s *Scope) WaitUntilDropped(ctx context.Context) error {
 	fd, err := unix.InotifyInit1(unix.IN_CLOEXEC | unix.IN_NONBLOCK)
