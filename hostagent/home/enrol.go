@@ -62,6 +62,9 @@ func (h Home) Enrol(ctx context.Context, exe, version string, e Enrolment) (s *S
 		return nil, false, err
 	}
 	before, login := h.loadLogin(), SSHLogin()
+	if !e.Local {
+		login.RecordStartup(ctx)
+	}
 	moves := !e.Local && h.Serving().movesTo(&login, before)
 	if err := h.saveLogin(login); err != nil {
 		return nil, false, err

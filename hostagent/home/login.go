@@ -18,8 +18,9 @@ type Login struct {
 	Umask   int      `json:"umask"` // -1: the process's own
 	Home    string   `json:"home"`
 	Cwd     string   `json:"cwd"`
-	Groups  []int    `json:"groups,omitempty"` // supplementary groups
-	Limits  []Limit  `json:"limits,omitempty"` // of a process that the login started
+	Groups  []int    `json:"groups,omitempty"`  // supplementary groups
+	Limits  []Limit  `json:"limits,omitempty"`  // of a process that the login started
+	Startup *Startup `json:"startup,omitempty"` // nil: its shell reads no startup files
 	// Sessionless counts the logins in a row that got no logind session when the agent needed one.
 	Sessionless int `json:"sessionless,omitempty"`
 }

@@ -10,14 +10,23 @@ import (
 // loginFiles are the files from which sshd, PAM and the login shell make the environment,
 // groups, limits and umask of a command.
 func loginFiles(home string) []string {
-	files := []string{
+	files := append(shellFiles(home),
 		"/etc/environment", "/etc/default/locale", "/etc/locale.conf", "/etc/login.defs", "/etc/security/pam_env.conf",
-		"/etc/passwd", "/etc/group", "/etc/security/limits.conf", "/etc/security/limits.d/",
+		"/etc/passwd", "/etc/group", "/etc/security/limits.conf", "/etc/security/limits.d/", "/etc/pam.d/")
+	if home != "" {
+		files = append(files, home+"/.pam_environment", home+"/.ssh/environment")
+	}
+	return files
+}
+
+// shellFiles are the startup files that shells read before a command of sshd.
+func shellFiles(home string) []string {
+	files := []string{
 		"/etc/bash.bashrc", "/etc/bashrc", "/etc/zshenv", "/etc/zsh/zshenv",
 		"/etc/fish/config.fish", "/etc/fish/conf.d/", "/etc/csh.cshrc", "/etc/tcsh.tcshrc",
 	}
 	if home != "" {
-		for _, name := range []string{".bashrc", ".zshenv", ".pam_environment", ".ssh/environment", ".cshrc", ".tcshrc", ".config/fish/config.fish", ".config/fish/conf.d/"} {
+		for _, name := range []string{".bashrc", ".zshenv", ".cshrc", ".tcshrc", ".config/fish/config.fish", ".config/fish/conf.d/"} {
 			files = append(files, home+"/"+name)
 		}
 	}

@@ -5,6 +5,7 @@
 package session
 
 import (
+	"context"
 	"crypto/ed25519"
 	"errors"
 	"log/slog"
@@ -59,6 +60,7 @@ type Agent struct {
 	busy            busyFile      // locked while sub-tasks run, for other processes to see
 	close           func() error  // closeAll, once
 	workers         *workers.Pool
+	shell           *home.Shell
 	// allow reports an error when a controller may no longer use its link, which was
 	// accepted at up. nil: every link may be used.
 	allow func(key ed25519.PublicKey, up time.Time) error
@@ -99,6 +101,8 @@ func New(cfg Config) (*Agent, error) {
 		l := home.CurrentLogin()
 		cfg.Login = func() home.Login { return l }
 	}
+	a.shell = home.NewShell(cfg.Login)
+	cfg.Login = a.shell.Login
 	x, err := subtask.NewExecutor(subtask.Config{Runner: cfg.Runner, CacheDir: cfg.CacheDir, StagingDir: cfg.StagingDir, Login: cfg.Login, Log: a.log})
 	if err != nil {
 		return nil, err
@@ -106,6 +110,19 @@ func New(cfg Config) (*Agent, error) {
 	a.exec = x
 	a.workers = workers.NewPool(workers.Config{Runner: cfg.Runner, Login: cfg.Login, Start: cfg.Start, Become: cfg.Become, Log: a.log})
 	return a, nil
+}
+
+// refreshLogin runs the login shell's startup files before a sub-task, if their effect may have
+// changed. Little of that effect passes become, so there a change by an earlier task counts only
+// if it is to one of the usual files.
+func (a *Agent) refreshLogin(ctx context.Context, session string, task *wire.Task) {
+	var changes uint64
+	if task.Become == nil {
+		changes = a.workers.Changes()
+	}
+	if err := a.shell.Refresh(ctx, session, changes, task.NoFastPaths); err != nil {
+		a.log.Warn("The last known login environment is used", "err", err)
+	}
 }
 
 // session returns the session of key, made if it is new, with l as its link.

@@ -235,6 +235,7 @@ func (s *agentSession) run(t *subtask.Conversation, task *wire.Task, watch conte
 // execute runs a sub-task as the user that it asks for. body is the outcome as the worker
 // encoded it, nil where none did; out then lacks the result.
 func (s *agentSession) execute(ctx context.Context, t *subtask.Conversation, task *wire.Task, h subtask.Hooks) (out *wire.Outcome, body []byte) {
+	s.agent.refreshLogin(ctx, s.client.Session, task)
 	if task.Become != nil {
 		return s.agent.workers.Execute(ctx, s.client, t, task, h)
 	}

@@ -35,6 +35,7 @@ func ServeTransient(ctx context.Context, h home.Home, cfg Config, controller ed2
 		return err
 	}
 	login := home.SSHLogin()
+	login.RecordStartup(ctx)
 	cfg.CacheDir, cfg.StagingDir, cfg.JournalDir = h.Path("cache"), h.Path("staging"), ""
 	cfg.Login, cfg.Transient = func() home.Login { return login }, true
 	a, err := New(cfg)

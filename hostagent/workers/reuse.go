@@ -32,6 +32,9 @@ func (p *Pool) Ran(out *wire.Outcome) {
 	}
 }
 
+// Changes counts the sub-tasks so far that may have changed the host.
+func (p *Pool) Changes() uint64 { return p.changes.Load() }
+
 func mayHaveChanged(out *wire.Outcome) bool {
 	return !out.ReadOnly && (out.Fault == nil || out.Fault.Started)
 }
