@@ -216,11 +216,11 @@ func (p *iniParser) host(line, group string) error {
 // value types a value: a Python literal if it is one, else text.
 func (p *iniParser) value(text string) any {
 	if plainText(text) {
-		return value.NewTemplate(trust.Load(text), p.pos)
+		return value.NewTemplate(trust.LoadSource(text), p.pos)
 	}
 	v, err := literal(text)
 	if err != nil {
-		return value.NewTemplate(trust.Load(text), p.pos)
+		return value.NewTemplate(trust.LoadSource(text), p.pos)
 	}
 	return p.trusted(v)
 }
@@ -241,9 +241,9 @@ func plainText(s string) bool {
 func (p *iniParser) trusted(v any) any {
 	switch v := v.(type) {
 	case string:
-		return value.NewTemplate(trust.Load(v), p.pos)
+		return value.NewTemplate(trust.LoadSource(v), p.pos)
 	case pyComplex:
-		return value.NewTemplate(trust.Load(string(v)), p.pos)
+		return value.NewTemplate(trust.LoadSource(string(v)), p.pos)
 	case *value.List:
 		pos := p.pos
 		v.Place = &pos

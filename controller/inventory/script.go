@@ -154,7 +154,7 @@ func startError(err error, path string) error {
 func trustScript(v any, pos value.Pos, inv *Inventory) any {
 	switch v := v.(type) {
 	case string:
-		return value.NewTemplate(trust.Load(v), pos)
+		return value.NewTemplate(trust.LoadSource(v), pos)
 	case *value.List:
 		for i, e := range v.Items {
 			v.Items[i] = trustScript(e, pos, inv)

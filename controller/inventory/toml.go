@@ -185,7 +185,7 @@ func fromToml(v any, order *keyOrder, pos value.Pos) any {
 		}
 		return l
 	case string:
-		return value.NewTemplate(trust.Load(v), pos)
+		return value.NewTemplate(trust.LoadSource(v), pos)
 	case time.Time:
 		return v
 	case toml.LocalDate:

@@ -90,6 +90,8 @@ type Plugin struct {
 	Embedded bool
 	// Texts says that arguments may be *value.Template.
 	Texts bool
+	// Context says that Call reads variables by name, also those that the template sets.
+	Context bool
 	// Direct says that a global function gets its arguments just as they are,
 	// markers and unrendered items included (lookup, query, undef).
 	Direct bool

@@ -82,6 +82,12 @@ func (p *compiler) scan(body []stmt) {
 		case *attrExpr:
 			p.t.mutates = p.t.mutates || mutators[x.name]
 			p.t.counts = p.t.counts || x.name == "count"
+		case *filterExpr:
+			pl, ok := lookupFilter(p.table, x.name)
+			p.t.shares = p.t.shares || ok && pl.Context
+		case *testExpr:
+			pl, ok := lookupTest(p.table, x.name)
+			p.t.shares = p.t.shares || ok && pl.Context
 		case *nameExpr:
 			p.t.escapes = p.t.escapes || x.name == "self"
 		case *constExpr:

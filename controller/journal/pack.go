@@ -273,7 +273,7 @@ func (u Unpacker) tuple(t value.Tuple, depth int) (any, error) {
 	pos := func() value.Pos { return value.Pos{File: str(2), Line: int(num(3)), Column: int(num(4))} }
 	switch mark {
 	case markTemplate:
-		return value.NewTemplate(trust.Load(str(1)), pos()), nil
+		return value.NewTemplate(trust.LoadSource(str(1)), pos()), nil
 	case markVault:
 		out := &value.Vault{Ciphertext: str(1), Pos: pos()}
 		if u.Decrypt != nil {

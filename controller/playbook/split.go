@@ -164,11 +164,10 @@ func ParseKV(args any, freeForm bool) (*value.Dict, error) {
 // likeText is text that was taken out of from: a template at the same place if
 // that is one, else plain.
 func likeText(from any, text string) any {
-	text = trust.Load(text)
 	if t, ok := from.(*value.Template); ok {
-		return value.NewTemplate(text, t.Pos)
+		return value.NewTemplate(trust.LoadSource(text), t.Pos)
 	}
-	return text
+	return trust.Load(text)
 }
 
 // unquote takes away a pair of quotes around s.

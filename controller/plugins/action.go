@@ -10,10 +10,8 @@ import (
 	"strings"
 
 	"volant/actions"
-	"volant/controller/jinja"
+	"volant/controller/template"
 	"volant/controller/trust"
-	"volant/controller/usererr"
-	"volant/internal/lazyregexp"
 	"volant/internal/py/shlex"
 	"volant/internal/py/value"
 	"volant/stage"
@@ -77,23 +75,19 @@ func isFile(path string) bool {
 
 // run runs an action plugin; what it does on the host are sub-tasks of the task.
 func (h *Helper) run(ctx context.Context, r *actions.Run, name string) (actions.Result, error) {
-	args, err := codec{raw: true}.encode(asWritten(r.RawArgs, r.Args, 0), 0)
+	s, done := h.session(ctx)
+	defer done()
+	b, end, err := h.bridge(ctx, s, r)
 	if err != nil {
 		return nil, err
 	}
-	frame := op("action")
-	frame.Set("name", name)
-	frame.Set("args", args)
-	frame.Set("basedir", r.Controller.Basedir())
-	frame.Set("task", taskOf(r))
-	if own := textsOfArgs(r); own.untrusted {
-		own.tell(frame)
+	defer end()
+	args, err := codec{view: b.view}.encode(r.Args, 0)
+	if err != nil {
+		return nil, err
 	}
-	b := &bridge{ctx: ctx, r: r, sink: h.opt.Sink}
-	if b.sink == nil {
-		b.sink = usererr.Discard
-	}
-	v, err := h.call(ctx, frame, b.serve)
+	frame := value.DictOf("op", "action", "name", name, "args", args, "task", taskOf(r))
+	v, err := b.view.call(ctx, "", frame, textsOfArgs(r), b.serve)
 	if b.fatal != nil {
 		return nil, b.fatal
 	}
@@ -103,40 +97,21 @@ func (h *Helper) run(ctx context.Context, r *actions.Run, name string) (actions.
 	return b.outcome(v)
 }
 
-// asWritten is a rendered argument, in which texts that hold no template are the
-// operator's own again: a plugin may evaluate them as expressions.
-func asWritten(raw, v any, depth int) any {
-	if depth > maxDepth {
-		return v
+// scoped is the controller's side of a task, which gives action plugins their variables.
+type scoped interface {
+	PluginScope() (s *template.Scope, done func(untrusted bool))
+}
+
+// bridge begins an action. The caller calls end.
+func (h *Helper) bridge(ctx context.Context, s *session, r *actions.Run) (b *bridge, end func(), err error) {
+	c, ok := r.Controller.(scoped)
+	if !ok {
+		return nil, nil, errors.New("an action plugin in Python was called outside of a task")
 	}
-	switch v := v.(type) {
-	case string:
-		if t, ok := raw.(*value.Template); ok && t.Text == v && !jinja.LooksTemplate(v) {
-			return t
-		}
-	case *value.Dict:
-		from, ok := raw.(*value.Dict)
-		if !ok {
-			return v
-		}
-		out := value.NewDict(v.Len())
-		for k, e := range v.All() {
-			was, _ := from.Get(k)
-			out.Set(k, asWritten(was, e, depth+1))
-		}
-		return out
-	case *value.List:
-		from, ok := raw.(*value.List)
-		if !ok || from.Len() != v.Len() {
-			return v
-		}
-		out := &value.List{Items: make([]any, len(v.Items))}
-		for i, e := range v.Items {
-			out.Items[i] = asWritten(from.Items[i], e, depth+1)
-		}
-		return out
-	}
-	return v
+	scope, done := c.PluginScope()
+	w := &view{s: s, out: scope.Outside(), sink: h.sink()}
+	earlier := s.tainted // the plugin may have kept a host's text from then
+	return &bridge{ctx: ctx, r: r, view: w}, func() { done(earlier || w.untrusted) }, nil
 }
 
 // textsOfArgs sorts the texts in the arguments of a task.
@@ -198,7 +173,7 @@ func (b *bridge) outcome(v any) (actions.Result, error) {
 type bridge struct {
 	ctx   context.Context //nolint:containedctx // of the one action it serves
 	r     *actions.Run
-	sink  usererr.Sink
+	view  *view
 	fatal error // the host could not be reached or the sub-task is lost
 	// exceptions are those of modules' results, by the text that stands for
 	// them while the plugin has them.
@@ -225,11 +200,17 @@ func (b *bridge) shown(res actions.Result, err error) (any, error) {
 }
 
 func (b *bridge) serve(frame *value.Dict) *value.Dict {
-	if frame.Has("note") {
-		note(b.sink, frame)
-		return nil
+	switch frame.Lookup("ask") {
+	case "module", "raw", "put", "get", "reset":
+		b.view.s.tainted = true // by the host's answer, or by its error
+	case "find":
+	default:
+		return b.view.answer(frame)
 	}
-	v, untrusted, err := b.asked(frame)
+	v, err := b.done(frame)
+	if err == nil {
+		v, err = encode(v, 0)
+	}
 	if err != nil {
 		var gone *actions.Unreachable
 		if errors.As(err, &gone) || errors.Is(err, actions.ErrLost) {
@@ -237,36 +218,13 @@ func (b *bridge) serve(frame *value.Dict) *value.Dict {
 		}
 		return refusal(err.Error())
 	}
-	return reply(v, untrusted)
+	return value.DictOf("value", v)
 }
-
-// asked answers a question of the plugin. untrusted says that the answer is a
-// variable that holds text of a managed host.
-func (b *bridge) asked(frame *value.Dict) (v any, untrusted bool, err error) {
-	switch what, _ := frame.Str("ask"); what {
-	case "variable":
-		name, _ := frame.Str("name")
-		if !identifier.MatchString(name) {
-			v, _, err = b.r.Controller.VarOrError(name)
-			return v, false, err
-		}
-		return b.r.Controller.Render(value.NewTemplate("{{ "+name+" }}", value.Pos{}))
-	case "host":
-		return b.r.Controller.Render(hostVars(frame))
-	}
-	v, err = b.done(frame)
-	return v, false, err
-}
-
-// identifier is what the name of a variable looks like in a template.
-var identifier = lazyregexp.New(`^[A-Za-z_][A-Za-z0-9_]*$`)
 
 // done does what the plugin asks for.
 func (b *bridge) done(frame *value.Dict) (any, error) {
 	word := func(key string) string { s, _ := frame.Str(key); return s }
 	switch c := b.r.Controller; word("ask") {
-	case "names":
-		return value.Strings(c.Vars()...), nil
 	case "find":
 		return c.Find(word("dir"), word("name"))
 	case "module":

@@ -1,9 +1,6 @@
 package plugins
 
 import (
-	"encoding/base64"
-
-	"volant/controller/template"
 	"volant/controller/usererr"
 	"volant/internal/py/value"
 )
@@ -20,6 +17,9 @@ func answer(d *value.Dict, c codec) (any, error) {
 	}
 	if chain, ok := d.Lookup("error").(*value.List); ok {
 		return nil, exceptions(chain.Items)
+	}
+	if c.later {
+		return d.Lookup("value"), nil
 	}
 	return c.decode(d.Lookup("value"), 0)
 }
@@ -83,65 +83,4 @@ func note(sink usererr.Sink, frame *value.Dict) {
 		level, _ := value.ToInt(frame.Lookup("level"))
 		sink.Verbose(int(level), msg)
 	}
-}
-
-// questions answers what a lookup asks while it runs, and shows its messages.
-type questions struct {
-	l *template.LookupCall
-	// untrusted says that an answer held text of a managed host.
-	untrusted bool
-}
-
-func (q *questions) answer(frame *value.Dict) *value.Dict {
-	if frame.Has("note") {
-		note(q.l.Sink(), frame)
-		return nil
-	}
-	v, untrusted, err := q.asked(frame)
-	if err != nil {
-		return refusal(err.Error())
-	}
-	q.untrusted = q.untrusted || untrusted
-	return reply(v, untrusted)
-}
-
-// reply is the frame that answers a question with v.
-func reply(v any, untrusted bool) *value.Dict {
-	e, err := encode(v, 0)
-	if err != nil {
-		return refusal(err.Error())
-	}
-	d := value.NewDict(2)
-	d.Set("value", e)
-	if untrusted {
-		textsOf(v).tell(d)
-	}
-	return d
-}
-
-func (q *questions) asked(frame *value.Dict) (v any, untrusted bool, err error) {
-	switch what, _ := frame.Str("ask"); what {
-	case "names":
-		return value.Strings(q.l.Variables()...), false, nil
-	case "variable":
-		name, _ := frame.Str("name")
-		return q.l.Read(name)
-	case "host":
-		return q.l.Render(hostVars(frame))
-	case "decrypt":
-		text, _ := frame.Str("data")
-		data, err := base64.StdEncoding.DecodeString(text)
-		if err != nil {
-			return nil, false, err
-		}
-		data, err = q.l.Decrypt(data)
-		return data, false, err
-	}
-	return nil, false, &usererr.Error{Msg: "the helper for Python plugins asked what nobody answers"}
-}
-
-// hostVars is a template that gives the variables of the host asked for.
-func hostVars(frame *value.Dict) *value.Template {
-	name, _ := frame.Str("name")
-	return value.NewTemplate("{{ hostvars["+value.Repr(name)+"] }}", value.Pos{})
 }

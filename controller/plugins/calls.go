@@ -1,6 +1,8 @@
 package plugins
 
 import (
+	"errors"
+
 	"volant/controller/jinja"
 	"volant/controller/template"
 	"volant/controller/trust"
@@ -27,7 +29,7 @@ func (h *Helper) plugin(kind, name string) (*jinja.Plugin, bool) {
 			return nil, loadError(kind, name, found.err)
 		}}, true
 	}
-	return &jinja.Plugin{Name: found.name, Markers: found.markers, Call: func(c *jinja.Context, a jinja.Args) (any, error) {
+	return &jinja.Plugin{Name: found.name, Markers: found.markers, Context: found.context, Lazy: true, Texts: true, Call: func(c *jinja.Context, a jinja.Args) (any, error) {
 		return h.apply(c, kind, found.name, name, a)
 	}}, true
 }
@@ -37,38 +39,69 @@ func loadError(kind, name string, err error) error {
 	return &usererr.Error{Kind: usererr.Template, Class: "AnsibleTemplatePluginLoadError", Msg: "The " + kind + " plugin " + value.Repr(name) + " failed to load.", Cause: err}
 }
 
-// apply runs a filter or test.
-func (h *Helper) apply(c *jinja.Context, kind, full, name string, a jinja.Args) (any, error) {
-	args, err := given(c, a.Pos)
+// viewOf begins a call from a template. The caller calls done.
+func (h *Helper) viewOf(c *jinja.Context) (w *view, done func(), err error) {
+	out, ok := template.OutsideOf(c)
+	if !ok {
+		return nil, nil, errors.New("a Python plugin was called outside of a task")
+	}
+	s, done := h.session(c.Ctx())
+	return &view{s: s, out: out, c: c, sink: template.SinkOf(c.Data())}, done, nil
+}
+
+// invoke runs a filter, test or lookup. Only those texts of its result are known as the operator's
+// that cannot be a managed host's.
+func (h *Helper) invoke(c *jinja.Context, kind, name string, pos []any, named *value.Dict, untrusted bool, more *value.Dict) (any, error) {
+	w, done, err := h.viewOf(c)
 	if err != nil {
 		return nil, err
 	}
-	kwargs := value.NewDict(len(a.Kw))
-	for i, k := range a.Kw {
-		one := []any{k.Value}
-		e, err := given(c, one)
-		if err != nil {
-			return nil, err
-		}
-		a.Kw[i].Value = one[0]
-		kwargs.Set(k.Name, e.Items[0])
+	defer done()
+	args, err := codec{view: w}.encodeItems(pos, 0)
+	if err != nil {
+		return nil, err
 	}
-	frame := op(kind)
-	frame.Set("name", name)
-	frame.Set("args", args)
-	frame.Set("kwargs", kwargs)
-	var own *ownTexts
-	if c.Untrusted() {
-		own = textsOf(a.Pos...)
-		for _, k := range a.Kw {
-			own.add(k.Value, trust.Known, 0)
-		}
-		if own.untrusted {
-			own.tell(frame)
+	kwargs, err := codec{view: w}.encodeDict(named, 0)
+	if err != nil {
+		return nil, err
+	}
+	frame := value.DictOf("op", kind, "name", name, "args", args, "kwargs", kwargs)
+	frame.Update(more)
+	own := textsOf()
+	if untrusted = untrusted || c.Untrusted(); untrusted {
+		own = textsOf(pos...)
+		for _, v := range named.All() {
+			own.add(v, trust.Known, 0)
 		}
 	}
-	sink := template.SinkOf(c.Data())
-	v, err := h.call(c.Ctx(), frame, notes(sink))
+	v, err := w.call(c.Ctx(), kind+" "+name, frame, own, w.answer)
+	if err != nil {
+		return nil, err
+	}
+	if !own.untrusted && w.s.tainted {
+		own.keep(value.ListOf(pos...))
+		own.keep(named)
+	}
+	switch {
+	case w.s.tainted: // also by an earlier call, whose text the plugin may have kept
+		w.out.Taint()
+		for text := range w.own {
+			own.own[text] = struct{}{}
+		}
+		return own.relink(v), nil
+	case untrusted: // another part of the template read a host's
+		return trust.KeepAll(v), nil
+	}
+	return v, nil
+}
+
+// apply runs a filter or test.
+func (h *Helper) apply(c *jinja.Context, kind, full, name string, a jinja.Args) (any, error) {
+	named := value.NewDict(len(a.Kw))
+	for _, k := range a.Kw {
+		named.Set(k.Name, k.Value)
+	}
+	v, err := h.invoke(c, kind, name, a.Pos, named, false, value.NewDict(0))
 	if err != nil {
 		return nil, explain(err, value.Repr(full)+" "+kind, c.Data())
 	}
@@ -77,11 +110,8 @@ func (h *Helper) apply(c *jinja.Context, kind, full, name string, a jinja.Args) 
 		dep := usererr.Deprecation{Version: "2.23"}
 		dep.Pos = c.Pos()
 		dep.Msg = "The test plugin " + value.Repr(full) + " returned a non-boolean result of type " + class + ". Test plugins must have a boolean result."
-		sink.Deprecated(dep)
+		template.SinkOf(c.Data()).Deprecated(dep)
 		return d.Bool("truth"), nil
-	}
-	if own != nil && own.untrusted {
-		v = own.relink(v)
 	}
 	return v, nil
 }
@@ -104,58 +134,47 @@ func (h *Helper) Lookup(name string) (*template.Lookup, bool) {
 }
 
 func (h *Helper) lookup(l *template.LookupCall, name string, flattened bool) ([]any, error) {
-	terms, err := given(l.C, l.Terms)
-	if err != nil {
-		return nil, err
+	if flattened && l.Opts.Len() == 0 {
+		if items, ok := flattenedHere(l); ok {
+			return items, nil
+		}
 	}
-	opts := []any{l.Opts}
-	kwargs, err := given(l.C, opts)
-	if err != nil {
-		return nil, err
-	}
-	frame := op("lookup")
-	frame.Set("name", name)
-	frame.Set("terms", terms)
-	frame.Set("kwargs", kwargs.Items[0])
-	frame.Set("basedir", l.Basedir())
-	own := textsOf()
+	more := value.NewDict(1)
 	if l.Untrusted || l.C.Untrusted() {
-		own = textsOf(l.Terms...)
-		if d, ok := opts[0].(*value.Dict); ok {
-			for _, v := range d.All() {
-				own.add(v, trust.Known, 0)
-			}
-		}
-		if own.untrusted {
-			own.tell(frame)
-			if dirs, ok, err := l.Variable("ansible_search_path"); ok && err == nil {
-				frame.Set("search", dirs)
-			}
+		if dirs, ok, err := l.Variable("ansible_search_path"); ok && err == nil {
+			more.Set("search", dirs)
 		}
 	}
-	q := &questions{l: l}
-	var v any
-	if leaves := value.ListOf(); flattened && l.Opts.Len() == 0 && flatten(leaves, terms.Items...) {
-		v, err = decode(leaves, 0)
-	} else {
-		v, err = h.call(l.C.Ctx(), frame, q.answer)
-	}
+	v, err := h.invoke(l.C, "lookup", name, l.Terms, l.Opts, l.Untrusted, more)
 	if err != nil {
 		return nil, explain(err, value.Repr(l.Name)+" lookup", l.Scope)
 	}
-	if q.untrusted && !own.untrusted {
-		own.keep(value.ListOf(l.Terms...))
-		own.keep(l.Opts)
-	}
-	switch {
-	case own.untrusted || q.untrusted:
-		v = own.relink(v)
-	case l.C.Untrusted(): // another part of the template read a host's
-		v = trust.KeepAll(v)
+	if l.With {
+		v = plainTexts(v)
 	}
 	list, ok := v.(*value.List)
 	if !ok {
 		return nil, &usererr.Error{Msg: "the lookup returned no list"}
 	}
 	return list.Items, nil
+}
+
+// plainTexts returns v with strings in place of the texts that need no rendering, as loops expect them.
+func plainTexts(v any) any {
+	switch v := v.(type) {
+	case *value.Template:
+		if !jinja.LooksTemplate(v.Text) {
+			return v.Text
+		}
+	case *value.List:
+		for i, e := range v.Items {
+			v.Items[i] = plainTexts(e)
+		}
+	case *value.Dict:
+		for i := range v.Len() {
+			_, e := v.At(i)
+			v.SetAt(i, plainTexts(e))
+		}
+	}
+	return v
 }

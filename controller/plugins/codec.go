@@ -9,7 +9,6 @@ import (
 	"strings"
 	"time"
 
-	"volant/controller/jinja"
 	"volant/controller/trust"
 	"volant/internal/py/value"
 )
@@ -40,34 +39,13 @@ func tagged(kind string, v any) *value.Dict {
 // back is data, but where variables are carried as they were written (raw).
 type codec struct {
 	raw   bool
+	view  *view     // of the call that the values belong to; may be nil
+	later bool      // the caller decodes the answer
 	vault Decrypter // opens the encrypted strings that come back; may be nil
 }
 
 // encode is codec.encode of rendered values.
 func encode(v any, depth int) (any, error) { return codec{}.encode(v, depth) }
-
-// given encodes the arguments of a call. Those that templates read bit by bit, such
-// as ansible_facts, become plain ones.
-func given(c *jinja.Context, args []any) (*value.List, error) {
-	out, err := encodeItems(args, 0)
-	if !errors.As(err, new(*errType)) {
-		return out, err
-	}
-	for i, v := range args {
-		if _, isMarker := v.(*value.Undefined); isMarker {
-			continue
-		}
-		if args[i], err = c.Finalize(v); err != nil {
-			return nil, err
-		}
-	}
-	return encodeItems(args, 0)
-}
-
-// encodeItems is codec.encodeItems of rendered values.
-func encodeItems(items []any, depth int) (*value.List, error) {
-	return codec{}.encodeItems(items, depth)
-}
 
 // decode is codec.decode of data: its text is never a template.
 func decode(v any, depth int) (any, error) { return codec{}.decode(v, depth) }
@@ -77,6 +55,11 @@ func decode(v any, depth int) (any, error) { return codec{}.decode(v, depth) }
 func (c codec) encode(v any, depth int) (any, error) {
 	if depth > maxDepth {
 		return nil, errDeep
+	}
+	if c.view != nil {
+		if out, ok, err := c.view.special(c, v, depth); ok {
+			return out, err
+		}
 	}
 	switch v := v.(type) {
 	case *value.Template:
@@ -104,7 +87,7 @@ func (c codec) encode(v any, depth int) (any, error) {
 	case *value.Undefined:
 		return tagged("undefined", v.Hint), nil
 	case *value.List:
-		return encodeItems(v.Items, depth)
+		return c.encodeItems(v.Items, depth)
 	case value.Tuple:
 		items, err := c.encodeItems(v, depth)
 		return tagged("tuple", items), err
@@ -144,7 +127,7 @@ func (c codec) encodeDict(d *value.Dict, depth int) (any, error) {
 		if err != nil {
 			return nil, err
 		}
-		key, err := c.encode(k, depth+1)
+		key, err := encode(k, depth+1)
 		if err != nil {
 			return nil, err
 		}
@@ -183,6 +166,11 @@ func (c codec) decode(v any, depth int) (any, error) {
 			return out, nil
 		}
 		name, _ := value.Text(kind)
+		if c.view != nil {
+			if out, ok, err := c.view.returned(name, v); ok {
+				return out, err
+			}
+		}
 		return c.decodeTagged(name, v.Lookup("v"), depth)
 	}
 	return v, nil
@@ -288,5 +276,5 @@ func (c codec) written(kind string, v any) (any, error) {
 	file, _ := value.Text(list.Items[1])
 	line, _ := value.ToInt(list.Items[2])
 	column, _ := value.ToInt(list.Items[3])
-	return value.NewTemplate(trust.Load(text), value.Pos{File: file, Line: int(line), Column: int(column)}), nil
+	return value.NewTemplate(trust.LoadSource(text), value.Pos{File: file, Line: int(line), Column: int(column)}), nil
 }

@@ -7,7 +7,6 @@ import (
 	"strings"
 
 	"volant/actions"
-	"volant/controller/usererr"
 	"volant/internal/py/value"
 )
 
@@ -41,7 +40,12 @@ func (h *Helper) executors() *Helper {
 // ansible-core's own executor and through its connection plugins.
 func (h *Helper) Elsewhere(e *actions.Elsewhere) actions.Spec {
 	return actions.Spec{Async: true, Run: func(ctx context.Context, r *actions.Run) (actions.Result, error) {
-		args, err := codec{raw: true}.encode(asWritten(r.RawArgs, r.Args, 0), 0)
+		b, end, err := h.bridge(ctx, &session{h: h}, r)
+		if err != nil {
+			return nil, err
+		}
+		defer end()
+		args, err := codec{view: b.view}.encode(r.Args, 0)
 		if err != nil {
 			return nil, err
 		}
@@ -65,10 +69,6 @@ func (h *Helper) Elsewhere(e *actions.Elsewhere) actions.Spec {
 		frame.Set("task", taskOf(r))
 		if own := textsOfArgs(r); own.untrusted {
 			own.tell(frame)
-		}
-		b := &bridge{ctx: ctx, r: r, sink: h.opt.Sink}
-		if b.sink == nil {
-			b.sink = usererr.Discard
 		}
 		v, err := h.executors().call(ctx, frame, h.serveExecutor(e.Host, b))
 		if err != nil {

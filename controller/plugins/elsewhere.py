@@ -33,7 +33,7 @@ class ControllerVault:
 
 def executor_variables(channel: Channel, frame: dict) -> dict:
     """The task's variables, rendered."""
-    lazy, variables = Vars(channel), {}
+    lazy, variables = Whole(channel), {}
     for name in lazy:
         if name in ('vars', 'play_hosts'):  # the second is deprecated: reading it warns
             continue

@@ -15,6 +15,7 @@ import (
 	"volant/internal/atomicfile"
 	"volant/internal/fileid"
 	"volant/internal/fileio"
+	"volant/internal/py/value"
 )
 
 // maxFindEntry bounds what is read of a findEntry's file.
@@ -25,10 +26,14 @@ const maxFindEntry = 4096
 type findEntry struct {
 	Key     string `json:"key"` // a hash of the question, and of the files that the answer depends on
 	Markers bool   `json:"markers"`
+	Context bool   `json:"context"`
 }
 
 // findCached is load, but it does not wait for a helper if an earlier run found the plugin.
 func (h *Helper) findCached(kind, name string) *plugin {
+	if h.opt.NoFastPaths {
+		return h.load(context.Background(), h.callApart, kind, name)
+	}
 	path, key := h.findEntryOf(kind, name)
 	if path == "" {
 		return h.load(context.Background(), h.call, kind, name)
@@ -36,7 +41,7 @@ func (h *Helper) findCached(kind, name string) *plugin {
 	var text bytes.Buffer
 	var entry findEntry
 	if fileio.CopyFile(&text, path, maxFindEntry) == nil && json.Unmarshal(text.Bytes(), &entry) == nil && entry.Key == key {
-		cached := &plugin{name: name, markers: entry.Markers}
+		cached := &plugin{name: name, markers: entry.Markers, context: entry.Context}
 		h.preload(func(ctx context.Context) {
 			if *h.load(ctx, h.callNow, kind, name) != *cached && ctx.Err() == nil {
 				_ = os.Remove(path) // in this run, the call reports the error
@@ -46,10 +51,17 @@ func (h *Helper) findCached(kind, name string) *plugin {
 	}
 	p := h.load(context.Background(), h.call, kind, name)
 	if p.name == name && os.MkdirAll(h.opt.CacheDir, 0o700) == nil { // a redirect depends on other collections
-		b, _ := json.Marshal(findEntry{key, p.markers}) //nolint:errchkjson // a string and a bool
-		_ = atomicfile.Replace(path, b, 0o600)          // else the next run asks again
+		b, _ := json.Marshal(findEntry{key, p.markers, p.context}) //nolint:errchkjson // a string and bools
+		_ = atomicfile.Replace(path, b, 0o600)                     // else the next run asks again
 	}
 	return p
+}
+
+// callApart is call in a worker of its own, so that no helper keeps what it loads.
+func (h *Helper) callApart(ctx context.Context, frame *value.Dict, _ serve) (any, error) {
+	s, done := h.session(ctx)
+	defer done()
+	return s.call(ctx, "", frame, func(*value.Dict) *value.Dict { return nil })
 }
 
 // findEntryOf returns the file and the current key of a plugin's entry; no file if it is not cached.

@@ -3,6 +3,8 @@ package plugins
 import (
 	"slices"
 
+	"volant/controller/template"
+	"volant/controller/trust"
 	"volant/internal/py"
 	"volant/internal/py/value"
 )
@@ -25,6 +27,25 @@ func (h *Helper) hasOwn(kind string) bool {
 	own := h.kinds[kind]
 	h.mu.Unlock()
 	return own || slices.ContainsFunc(h.opt.Configured[kind], holdsPython)
+}
+
+// flattenedHere computes the lookup. ok is false for terms that are left to Python.
+func flattenedHere(l *template.LookupCall) (out []any, ok bool) {
+	terms, err := codec{}.encodeItems(l.Terms, 0)
+	leaves := value.ListOf()
+	if err != nil || !flatten(leaves, terms.Items...) {
+		return nil, false
+	}
+	v, err := decode(leaves, 0)
+	if l.Untrusted || l.C.Untrusted() {
+		if own := textsOf(l.Terms...); own.untrusted {
+			v = own.relink(v)
+		} else {
+			v = trust.KeepAll(v)
+		}
+	}
+	list, _ := v.(*value.List)
+	return items(list), err == nil
 }
 
 // flatten appends the leaves of encoded terms to out. The texts "None" and "null" end the list

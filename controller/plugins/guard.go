@@ -4,6 +4,7 @@ import (
 	"cmp"
 
 	"volant/actions"
+	"volant/controller/jinja"
 	"volant/controller/template"
 	"volant/controller/trust"
 	"volant/internal/py/value"
@@ -50,6 +51,12 @@ func (t *ownTexts) add(v any, known func(string) bool, depth int) {
 		} else {
 			t.untrusted = true
 		}
+	case jinja.Mapping:
+		if facts, ok := template.FactsOf(v); ok {
+			t.add(facts, known, depth)
+		}
+	case jinja.Iterator: // its texts are not seen here
+		t.untrusted = t.untrusted || !known("?")
 	case value.Markup:
 		t.add(string(v), known, depth)
 	case *value.Template:

@@ -23,13 +23,17 @@ class Guard(FileRules, CommandRules):
         self.core = threading.local()
         self.lock = threading.Lock()
         self.code = {}
+        self.calls = 0
+        self.refusals = {}  # the first of each call
+        self.reads = 0  # how often text of a host was read
+        self.templates = set()  # of variables that plugins were given unrendered
         self.roots = set()  # of libraries
 
     def begin(self, frame):
         """A call begins. It is watched when the controller says which of its texts are the operator's."""
-        self.number += 1
+        self.number = self.calls = self.calls + 1
         self.armed = False
-        self.given = [v for k in ('args', 'kwargs', 'terms') for v in values(frame.get(k))]
+        self.given = [v for k in ('args', 'kwargs') for v in values(frame.get(k))]
         self.frame = frame
         if 'own' in frame:
             self.learn(self.given, frame['own'])
@@ -47,13 +51,33 @@ class Guard(FileRules, CommandRules):
                 data += more
         for line in data.splitlines():
             refused = json.loads(line)
-            if refused.pop('call') == self.number:
-                sys.path[:] = self.libraries  # it may have got what it did not get to use
-                return {'refused': refused}
-        return None
+            self.refusals.setdefault(refused.pop('call'), refused)
+        if self.number not in self.refusals:
+            return None
+        sys.path[:] = self.libraries  # it may have got what it did not get to use
+        return {'refused': self.refusals.pop(self.number)}
+
+    @contextlib.contextmanager
+    def suspended(self):
+        """Another call runs in the middle of this one."""
+        outer = {k: v for k, v in vars(self).items() if k not in ('pipe', 'calls', 'reads')}
+        trusting, self.core.on = getattr(self.core, 'on', False), False
+        try:
+            yield
+        finally:
+            vars(self).update(outer)
+            self.core.on = trusting
+
+    def learn_own(self, value):
+        """A part of an argument was rendered, and holds no text of a host."""
+        if self.armed:
+            self.pending.append((None, list(strings(value)), None))
+        else:
+            self.given.append(value)
 
     def learn(self, value, own, variable=None):
         """Text of a host came: value holds it, among the operator's own."""
+        self.reads += 1
         if not self.armed:
             self._arm()
         self.pending.append((value, own, variable))
@@ -63,7 +87,6 @@ class Guard(FileRules, CommandRules):
             self.pipe = os.pipe()
             for fd in self.pipe:
                 os.set_blocking(fd, False)
-            self._forked()
             os.register_at_fork(after_in_child=self._in_child)
             sys.addaudithook(self._event)
         self.host, self.facts, self.mine = Texts(), Texts(), Texts()
@@ -75,7 +98,7 @@ class Guard(FileRules, CommandRules):
             self.pending.append((None, list(strings(self.given)), None))
         self.armed = True
 
-    def _forked(self):
+    def watch_forks(self):
         """Processes that a plugin starts with multiprocessing are forks of this one, and watched like it."""
         import multiprocessing.context as context
         import multiprocessing.popen_fork as fork
@@ -98,7 +121,7 @@ class Guard(FileRules, CommandRules):
                 if variable is None:
                     self.mine.add(own)
                 # Variables that a plugin reads without being told to, such as all facts, name files by chance.
-                told = variable is None or isinstance(value, str) and not variable.startswith('ansible_')
+                told = variable is None or is_text(value) and not variable.startswith('ansible_')
                 (self.host if told else self.facts).add(others)
                 del self.pending[0]  # last: a process that is forked meanwhile sorts it again
 
@@ -145,6 +168,10 @@ class Guard(FileRules, CommandRules):
                 out |= self.code[name]
             f = f.f_back
         return out
+
+
+def is_text(v):
+    return isinstance(v, str) or isinstance(v, dict) and v.get('~') in ('template', 'decrypted')
 
 
 def constants(v):

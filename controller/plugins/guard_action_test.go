@@ -29,31 +29,7 @@ type fakeRun struct {
 
 func (f *fakeRun) Basedir() string { return f.dir + "/play" }
 
-func (f *fakeRun) Vars() (names []string) {
-	for k := range f.vars.d.All() {
-		names = append(names, k.(string))
-	}
-	for k := range f.vars.host {
-		names = append(names, k)
-	}
-	return names
-}
-
-func (f *fakeRun) Render(v any) (any, bool, error) { return f.scope.Render(v) }
-
-func (f *fakeRun) VarOrError(name string) (any, bool, error) {
-	v, _, ok := f.vars.Lookup(name)
-	if !ok {
-		return nil, false, nil
-	}
-	out, _, err := f.scope.Render(v)
-	return out, true, err
-}
-
-func (f *fakeRun) Var(name string) (any, bool) {
-	v, ok, err := f.VarOrError(name)
-	return v, ok && err == nil
-}
+func (f *fakeRun) PluginScope() (*template.Scope, func(bool)) { return f.scope, func(bool) {} }
 
 func (f *fakeRun) Find(dir, name string) (string, error) {
 	if filepath.IsAbs(name) {

@@ -1,7 +1,9 @@
 package plugins
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"io"
 	"os"
 	"path/filepath"
@@ -47,6 +49,8 @@ type Options struct {
 	CacheDir string
 	// Packages is the directory of Python's packages. A change there outdates the cache.
 	Packages string
+	// NoFastPaths gives every task a new worker, which loads its plugins by itself.
+	NoFastPaths bool
 }
 
 // Decrypter opens vault-encrypted data; controller/vault has it.
@@ -57,8 +61,7 @@ type Decrypter interface {
 
 // maxHelpers bounds the helper processes. Another one is started when a call
 // has waited for its patience, which doubles with each process there is: calls
-// wait for one another seldom, and never for good, though a lookup that reads a
-// variable made by another plugin holds two.
+// wait for one another seldom, and never for good.
 const (
 	maxHelpers = 64
 	patience   = 20 * time.Millisecond
@@ -70,6 +73,8 @@ type Helper struct {
 	opt   Options
 	slots chan struct{} // holds one for each process there is
 	idle  chan *process
+
+	workers *workers
 
 	nativeFlattened func() bool
 	preloading      atomic.Pointer[preloading] // the latest
@@ -90,6 +95,7 @@ type Helper struct {
 type plugin struct {
 	name    string // as errors print it; "" when there is none
 	markers bool
+	context bool  // it is given the template's context
 	err     error // why it does not load
 }
 
@@ -99,7 +105,7 @@ var _ jinja.Table = (*Helper)(nil)
 func New(opt Options) *Helper {
 	return &Helper{
 		opt: opt, slots: make(chan struct{}, maxHelpers), idle: make(chan *process, maxHelpers),
-		kinds: map[string]bool{}, found: map[string]*plugin{},
+		workers: newWorkers(), kinds: map[string]bool{}, found: map[string]*plugin{},
 		nativeFlattened: sync.OnceValue(func() bool { return opt.VersionIn != nil && opt.VersionIn("community.general", "9.5", "12.7") }),
 	}
 }
@@ -151,6 +157,13 @@ func (h *Helper) Close() {
 	h.mu.Unlock()
 	if apart != nil {
 		apart.Close()
+	}
+	for len(h.workers.idle) > 0 {
+		select {
+		case p := <-h.workers.idle:
+			h.retire(p)
+		default:
+		}
 	}
 	for {
 		select {
@@ -215,7 +228,7 @@ func (h *Helper) load(ctx context.Context, call caller, kind, name string) *plug
 	if !d.Bool("found") {
 		return &plugin{}
 	}
-	p := &plugin{markers: d.Bool("markers")}
+	p := &plugin{markers: d.Bool("markers"), context: d.Bool("context")}
 	if p.name, _ = d.Str("name"); p.name == "" {
 		p.name = name
 	}
@@ -230,33 +243,50 @@ func op(name string) *value.Dict {
 
 // call runs one frame on a helper of the pool.
 func (h *Helper) call(ctx context.Context, frame *value.Dict, on serve) (any, error) {
-	if p := h.preloading.Load(); p != nil {
-		select {
-		case <-p.done:
-		case <-ctx.Done():
-			return nil, ctx.Err()
-		}
+	if err := h.preloaded(ctx); err != nil {
+		return nil, err
 	}
 	return h.callNow(ctx, frame, on)
 }
 
+// preloaded waits for the plugins that load in the background.
+func (h *Helper) preloaded(ctx context.Context) error {
+	if p := h.preloading.Load(); p != nil {
+		select {
+		case <-p.done:
+		case <-ctx.Done():
+			return ctx.Err()
+		}
+	}
+	return nil
+}
+
 // callNow is call without waiting for plugins that load in the background.
-func (h *Helper) callNow(ctx context.Context, frame *value.Dict, on serve) (any, error) {
+func (h *Helper) callNow(ctx context.Context, frame *value.Dict, on serve) (v any, err error) {
+	err = h.use(ctx, func(p *process) error {
+		v, err = p.call(ctx, frame, on)
+		return err
+	})
+	return v, err
+}
+
+// use calls f with a helper of the pool.
+func (h *Helper) use(ctx context.Context, f func(p *process) error) error {
 	p, err := h.take(ctx)
 	if err != nil {
-		return nil, err
+		return err
 	}
 	if err := h.introduce(ctx, p); err != nil {
 		h.drop(p)
-		return nil, err
+		return err
 	}
-	v, err := p.call(ctx, frame, on)
-	if _, died := err.(*errDied); died || ctx.Err() != nil { //nolint:errorlint // it is never wrapped
+	err = f(p)
+	if errors.As(err, new(*errDied)) || ctx.Err() != nil {
 		h.drop(p)
-		return nil, err
+		return cmp.Or(err, ctx.Err())
 	}
 	h.give(p)
-	return v, err
+	return err
 }
 
 // introduce tells a process of the directories that came since its last call.

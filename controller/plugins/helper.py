@@ -5,9 +5,13 @@
 import base64
 import collections.abc as abc
 import contextlib
+import contextvars
 import datetime
+import gc
+import importlib
 import json
 import os
+import socket
 import struct
 import sys
 from collections import ChainMap
@@ -21,6 +25,8 @@ class Gone(Exception):
 
 
 class Channel:
+    nested = None  # answers a call that the controller makes while it works out an answer
+
     def __init__(self):
         os.set_inheritable(3, False)
         os.set_inheritable(4, False)
@@ -47,14 +53,28 @@ class Channel:
         self.out.flush()
 
     def ask(self, what, **more):
-        """Asks the controller while a call goes on; the answer comes next."""
-        self.send(dict(more, ask=what))
-        answer = self.receive()
-        if 'error' in answer:
-            raise AnsibleError(answer['error'])
-        if 'own' in answer:
-            guard.learn(answer.get('value'), answer['own'], more.get('name', ''))
-        return decode(answer.get('value'))
+        """Asks the controller while a call goes on. The result is MISSING for a variable that nobody set."""
+        watching = sys.getprofile()
+        sys.setprofile(None)
+        try:
+            self.send(dict(more, ask=what))
+            while 'op' in (answer := self.receive()):
+                self.send(self.nested(answer))
+            if 'error' in answer:
+                raise AnsibleError(answer['error'])
+            if 'missing' in answer:
+                return MISSING
+            if 'own' in answer:
+                guard.learn(answer.get('value'), answer['own'], more.get('name'))
+            elif what == 'ref' and more['name'] is None:
+                guard.learn_own(answer.get('value'))
+            Ref.variable = more.get('name')
+            return decode(answer.get('value'))
+        finally:
+            sys.setprofile(watching)
+
+
+MISSING = object()
 
 
 def tagged(name, value):
@@ -107,6 +127,8 @@ def decode(v):
     if '~' not in v:
         return {k: decode(i) for k, i in v.items()}
     kind, inner = v['~'], v.get('v')
+    if kind == 'template':
+        return trusted(inner)
     if kind == 'bytes':
         return base64.b64decode(inner)
     if kind == 'datetime':
@@ -122,9 +144,9 @@ def decode(v):
     if kind == 'float':
         return float(inner)
     if kind == 'undefined':
-        return undefined(inner)
-    if kind == 'template':
-        return trusted(inner)
+        return undefined(inner, v.get('failed'))
+    if kind in ('ref', 'decrypted', 'hostvars', 'omit'):
+        return of_task(kind, inner, v)
     if kind == 'vault':
         return encrypted(inner)
     raise ValueError('no value is called %r' % kind)
@@ -132,7 +154,15 @@ def decode(v):
 
 def trusted(text):
     """What the operator wrote: it may hold templates, and be an expression."""
-    return TrustedAsTemplate().tag(text) if TrustedAsTemplate else text
+    if not TrustedAsTemplate:
+        return text
+    if not TRUSTED:  # tag() takes several times as long as making its result
+        sample = TrustedAsTemplate().tag('x')
+        TRUSTED.extend((type(sample)._instance_factory, sample._ansible_tags_mapping))
+    return TRUSTED[0](text, TRUSTED[1])
+
+
+TRUSTED = []
 
 
 class Encoded:
@@ -151,126 +181,13 @@ def marker(v):
     return tagged('undefined', hint)
 
 
-def undefined(hint):
+def undefined(hint, failed=False):
     if UndefinedMarker is not None:
-        return UndefinedMarker(hint=hint)
+        with contextlib.nullcontext() if TemplateContext.current(optional=True) else rendering(Templar()):
+            made = CapturedExceptionMarker(AnsibleError(hint)) if failed else UndefinedMarker(hint=hint)
+        made._undefined_hint = hint
+        return made
     return Undefined(hint=hint)
-
-
-class Lazy(dict):
-    """A dict whose items are fetched one by one when they are read."""
-
-    def __init__(self, channel):
-        super().__init__()
-        self._channel = channel
-        self._names = None
-
-    def _fetch(self, name):
-        raise NotImplementedError()
-
-    def _list(self):
-        raise NotImplementedError()
-
-    def _all(self):
-        if self._names is None:
-            self._names = dict.fromkeys(self._list())
-        return self._names
-
-    def __contains__(self, name):
-        return name in self._all()
-
-    def __iter__(self):
-        return iter(self._all())
-
-    def __len__(self):
-        return len(self._all())
-
-    def __getitem__(self, name):
-        if not dict.__contains__(self, name):
-            if name not in self:
-                raise KeyError(name)
-            dict.__setitem__(self, name, self._fetch(name))
-        return dict.__getitem__(self, name)
-
-    def __setitem__(self, name, v):
-        self._all()[name] = None
-        dict.__setitem__(self, name, v)
-
-    def __delitem__(self, name):
-        del self._all()[name]
-        dict.pop(self, name, None)
-
-    def pop(self, name, *default):
-        if name not in self:
-            return dict.pop(self, name, *default)
-        v = self[name]
-        del self[name]
-        return v
-
-    def setdefault(self, name, default=None):
-        if name not in self:
-            self[name] = default
-        return self[name]
-
-    def update(self, *args, **kwargs):
-        for k, v in dict(*args, **kwargs).items():
-            self[k] = v
-
-    def get(self, name, default=None):
-        return self[name] if name in self else default
-
-    def keys(self):
-        return self._all().keys()
-
-    def items(self):
-        return [(k, self[k]) for k in self]
-
-    def values(self):
-        return [self[k] for k in self]
-
-    def copy(self):
-        return {k: self[k] for k in self}
-
-    def __copy__(self):
-        return self.copy()
-
-    def __deepcopy__(self, memo):
-        return self.copy()
-
-    def __or__(self, other):
-        return {**self.copy(), **other}
-
-    def __bool__(self):
-        return True
-
-
-class HostVars(Lazy):
-    """The variables of every host."""
-
-    def _list(self):
-        hosts = list((self._channel.ask('variable', name='groups') or {}).get('all', ()))
-        return hosts + [h for h in [self._channel.ask('variable', name='inventory_hostname')] if h not in hosts]
-
-    def __contains__(self, name):  # localhost is there though no inventory names it
-        return name in self._all() or name in ('localhost', '127.0.0.1', '::1')
-
-    def _fetch(self, name):
-        return self._channel.ask('host', name=name)
-
-
-class Vars(Lazy):
-    """The variables of the task."""
-
-    def _list(self):
-        return list(self._channel.ask('names')) + ['hostvars', 'vars']
-
-    def _fetch(self, name):
-        if name == 'vars':
-            return self
-        return HostVars(self._channel) if name == 'hostvars' else self._channel.ask('variable', name=name)
-
-    def copy(self):
-        return {k: self[k] for k in self if k not in ('hostvars', 'vars')}
 
 
 def report(ex):
@@ -289,7 +206,10 @@ def report(ex):
 class Helper:
     def __init__(self, channel):
         self.channel = channel
-        self.templar = None
+        self.state = None  # of a worker
+        self.loaded = []  # by a worker, since its last answer
+        self.warm = set()
+        self.functions = {}
         self.action = None
         self.inventory = None
         self.variables = None
@@ -302,12 +222,78 @@ class Helper:
             out = self.outcome(frame)
         finally:
             refused = guard.end()
-        return refused or out
+        out = refused or out
+        if self.state is not None and frame['op'] != 'reset':
+            self.state.known = self.state.known and frame['op'] in ('filter', 'test', 'lookup')
+            out['state'] = self.state.verdict()
+            if out['state'] == 'unknown':
+                out.update(self.loaded_since())
+        return out
+
+    def answer_nested(self, frame):
+        """Answers a call while another one waits for a variable."""
+        with guard.suspended():
+            return contextvars.Context().run(self.answer, frame)
+
+    def do_reap(self, frame):
+        for pid in frame['reap']:
+            with contextlib.suppress(ChildProcessError):
+                os.waitpid(pid, 0)
+
+    def do_fork(self, frame):
+        """Forks a worker, which talks on the socket that the controller has sent."""
+        with socket.socket(fileno=os.dup(5)) as control:
+            (fd,) = socket.recv_fds(control, 1, 1)[1]
+        try:
+            self.do_reap(frame)
+            for name in frame['warm']:
+                self.warm.add(name)
+                with contextlib.suppress(Exception):  # the worker that needs it reports the error
+                    self.load(*name.split(' ', 1))
+            sys.stdout.flush()
+            gc.freeze()  # a collection in the worker would copy every page
+            pid = os.fork()
+            if pid:
+                return pid
+            os.close(5)
+            os.dup2(fd, 3, inheritable=False)
+            os.dup2(fd, 4, inheritable=False)
+        finally:
+            os.close(fd)
+        try:
+            guard.pid, self.state, self.modules = os.getpid(), State(), set(sys.modules)
+            serve(self)
+        finally:
+            os._exit(0)
+
+    def do_reset(self, frame):
+        return self.state.reset()
+
+    def load(self, kind, name):
+        """Loads what a worker had to load, so that later workers have it."""
+        if kind == 'module':
+            importlib.import_module(name)
+        elif kind in ('filter', 'test'):
+            self.function(kind, name)
+        elif kind == 'bridge':
+            self.action = self.action or bridge(self.channel)
+        else:
+            getattr(loading, kind + '_loader').get(name, class_only=True)
+
+    def loaded_since(self):
+        """The plugins and libraries that this worker has loaded and its helper has not."""
+        libraries = tuple(p + '/' for p in sys.path if os.path.basename(p).startswith(('python3', 'lib-dynload', 'site-packages', 'dist-packages')))
+        fresh = [name for name in sys.modules if name not in self.modules]
+        self.modules.update(fresh)
+        names, self.loaded = self.loaded, []
+        names += ['module ' + name for name in fresh if str(getattr(sys.modules[name], '__file__', '')).startswith(libraries)
+                  and not name.startswith(('ansible.plugins.', 'ansible_collections'))]
+        return {'loaded': names, 'late': self.warm.issuperset(names)}
 
     def outcome(self, frame):
         try:
             out = getattr(self, 'do_' + frame['op'])(frame)
-            return {'value': out.json if isinstance(out, Encoded) else encode(out)}
+            return {'value': out.json if isinstance(out, Encoded) else encode(out, keep=tags if frame.get('view') else None)}
         except Gone:
             raise
         except Exception as ex:  # a plugin may raise anything
@@ -323,6 +309,7 @@ class Helper:
             if d not in self.dirs:
                 self.dirs.add(d)
                 loading.add_all_plugin_dirs(d)
+                self.functions.clear()
 
     @staticmethod
     def loader(kind):
@@ -339,78 +326,79 @@ class Helper:
         if kind == 'lookup':
             found = self.loader(kind).get(frame['name'], class_only=True)
         else:
-            found = self.instance(kind, frame['name'])
+            found = self.function(kind, frame['name'])
         if found is None:
             return {'found': False}
         return {
             'found': True,
             'name': getattr(found, 'ansible_name', None) or frame['name'],
             'markers': bool(getattr(found, 'accept_args_markers', False)),
+            'context': passes(getattr(found, 'j2_function', None)) == 'context',
         }
 
     def function(self, kind, name):
-        found = self.instance(kind, name)
-        fn = getattr(found, 'j2_function', None)
-        if fn is None:
-            raise AnsibleError('The %s plugin %r was not found.' % (kind, name))
-        wants = getattr(getattr(fn, 'jinja_pass_arg', None), 'name', None)
-        if wants is None:
-            return fn, ()
-        env = self.environment()
-        first = {'environment': lambda: env, 'context': lambda: env.from_string('').new_context({}),
-                 'eval_context': lambda: EvalContext(env)}[wants]()
-        return fn, (first,)
-
-    def environment(self):
-        t = self.outside()
-        return getattr(getattr(t, '_engine', None), 'environment', None) or getattr(t, 'environment', None)
-
-    def outside(self):
-        """A templar without variables, for filters and tests."""
-        if self.templar is None:
-            self.templar = Templar(loader=self.files(), variables={})
-        return self.templar
+        if (kind, name) not in self.functions:
+            found = self.instance(kind, name)
+            if found is None:
+                return None
+            self.functions[kind, name] = found
+        return self.functions[kind, name]
 
     def files(self):
         return Loader(self.channel)
 
-    def context(self, templar):
-        """What plugins of 2.19 and newer find around them: the render that calls them."""
-        engine = getattr(templar, '_engine', None)
-        if TemplateContext is None or engine is None:
-            return contextlib.nullcontext()
-        return TemplateContext(template_value='', templar=engine, options=TemplateOptions.DEFAULT)
-
-    def apply(self, kind, frame):
-        fn, first = self.function(kind, frame['name'])
-        with self.context(self.outside()):  # markers of what is undefined can only be made in one
-            args, kwargs = [decode(a) for a in frame['args']], {k: decode(v) for k, v in frame['kwargs'].items()}
-            return fn(*first, *args, **kwargs)
-
-    def do_filter(self, frame):
-        out = self.apply('filter', frame)
-        if isinstance(out, (abc.Iterator, abc.ItemsView, abc.KeysView, abc.ValuesView, range)):
-            out = list(out)
-        return out
-
-    def do_test(self, frame):
-        out = self.apply('test', frame)
-        return out if is_marker(out) or isinstance(out, bool) else {'type': repr(type(out)), 'truth': bool(out)}
-
-    def do_lookup(self, frame):
-        variables = Vars(self.channel)
+    def templar(self, frame):
         loader = self.files()
         loader.set_basedir(frame['basedir'])
-        templar = Templar(loader=loader, variables=variables)
-        plugin = loading.lookup_loader.get(frame['name'], loader=loader, templar=templar)
+        return Templar(loader=loader, variables=Vars(self.channel))
+
+    def invoke(self, frame, templar, plugin, root, call):
+        """Calls a filter, test or lookup as a template does, and returns the encoded result."""
+        def run():
+            with markers(getattr(plugin, 'accept_lazy_markers', False)):
+                out = call(*args, **kwargs)
+                return list(out) if isinstance(out, (abc.Iterator, abc.ItemsView, abc.KeysView, abc.ValuesView, range)) else out
+
+        with rendering(templar):  # markers of what is undefined can only be made in one
+            Ref.variable = None
+            args, kwargs = [argument(a) for a in frame['args']], {k: argument(v) for k, v in frame['kwargs'].items()}
+            out = self.state.run(run, root, frame['watch'])
+            with markers(True):
+                return Encoded(encode(out, keep=tags))
+
+    def apply(self, kind, frame, finish=lambda out: out):
+        plugin = self.function(kind, frame['name'])
+        fn = getattr(plugin, 'j2_function', None)
+        if fn is None:
+            raise AnsibleError('The %s plugin %r was not found.' % (kind, frame['name']))
+        templar = self.templar(frame)
+        first = ()
+        if wants := passes(fn):
+            env = getattr(getattr(templar, '_engine', None), 'environment', None) or templar.environment
+            with rendering(templar):
+                first = ({'environment': lambda: env, 'eval_context': lambda: EvalContext(env),
+                          'context': lambda: context_of(env, templar.available_variables)}[wants](),)
+        return self.invoke(frame, templar, plugin, fn, lambda *args, **kwargs: finish(fn(*first, *args, **kwargs)))
+
+    def do_filter(self, frame):
+        return self.apply('filter', frame)
+
+    def do_test(self, frame):
+        return self.apply('test', frame, lambda out: out if is_marker(out) or isinstance(out, bool) else {'type': repr(type(out)), 'truth': bool(out)})
+
+    def do_lookup(self, frame):
+        templar = self.templar(frame)
+        plugin = loading.lookup_loader.get(frame['name'], loader=templar._loader, templar=templar)
         if plugin is None:
             raise AnsibleError('The lookup plugin %r was not found.' % frame['name'])
-        with self.context(templar):
-            terms, kwargs = [decode(t) for t in frame['terms']], {k: decode(v) for k, v in frame['kwargs'].items()}
-            out = plugin.run(terms, variables=variables, **kwargs)
-        if isinstance(out, (str, bytes)) or not isinstance(out, abc.Sequence):
-            raise TypeError('returned %s instead of %s' % (type(out), list))
-        return list(out)
+
+        def run(*terms, **kwargs):
+            out = plugin.run(list(terms), variables=templar.available_variables, **kwargs)
+            if isinstance(out, (str, bytes)) or not isinstance(out, abc.Sequence):
+                raise TypeError('returned %s instead of %s' % (type(out), list))
+            return out if isinstance(out, list) else list(out)
+
+        return self.invoke(frame, templar, plugin, type(plugin), run)
 
     def do_setting(self, frame):
         kind, plugin = frame['kind'], frame['plugin']
@@ -420,7 +408,7 @@ class Helper:
         if frame['name'] not in settings.config.get_configuration_definitions(kind, plugin):
             return {'known': False}
         value, origin = settings.config.get_config_value_and_origin(
-            frame['name'], plugin_type=kind, plugin_name=plugin, variables=ChainMap(Vars(self.channel), vars(settings)))
+            frame['name'], plugin_type=kind, plugin_name=plugin, variables=ChainMap(Whole(self.channel), vars(settings)))
         return {'known': True, 'value': value, 'origin': origin}
 
     def do_wants(self, frame):
@@ -449,7 +437,34 @@ class Helper:
     def do_action(self, frame):
         if self.action is None:
             self.action = bridge(self.channel)
+            self.loaded.append('bridge action')
         return self.action(self, frame)
+
+
+def passes(function):
+    """What Jinja gives a filter or test before its arguments, if anything."""
+    return getattr(getattr(function, 'jinja_pass_arg', None), 'name', None)
+
+
+def note_loads(helper):
+    """Has a worker note the plugins that it loads."""
+    def noting(kind, get):
+        def wrapper(name, *args, **kwargs):
+            if helper.state is not None:
+                helper.loaded.append('%s %s' % (kind, name))
+            return get(name, *args, **kwargs)
+        return wrapper
+
+    for kind in ('filter', 'test', 'lookup', 'action', 'shell', 'connection'):
+        loader = getattr(loading, kind + '_loader')
+        loader.get = noting(kind, loader.get)
+
+
+def serve(helper):
+    while True:
+        answer = helper.answer(helper.channel.receive())
+        sys.stdout.flush()  # what plugins printed: this process ends by being killed
+        helper.channel.send(answer)
 
 
 def quiet(channel):
@@ -503,9 +518,9 @@ def main():
     from jinja2 import Undefined, UndefinedError
     from jinja2.nodes import EvalContext
     try:
-        from ansible._internal._templating._jinja_common import UndefinedMarker
+        from ansible._internal._templating._jinja_common import CapturedExceptionMarker, UndefinedMarker
     except ImportError:
-        UndefinedMarker = None
+        CapturedExceptionMarker = UndefinedMarker = None
 
     try:
         from ansible._internal._templating._utils import TemplateContext
@@ -523,18 +538,6 @@ def main():
     except ImportError:
         TrustedAsTemplate = None
 
-    try:
-        from ansible._internal._templating import _jinja_bits
-        flatten = _jinja_bits._flatten_and_lazify_vars
-    except (ImportError, AttributeError):
-        pass
-    else:
-        def layers(mapping):
-            """What is rendered already needs none of the templates' lazy containers."""
-            return iter([mapping]) if isinstance(mapping, Lazy) else flatten(mapping)
-
-        _jinja_bits._flatten_and_lazify_vars = layers
-
     class Loader(DataLoader):
         def __init__(self, channel):
             super().__init__()
@@ -547,14 +550,411 @@ def main():
 
     names.update(AnsibleError=AnsibleError, settings=settings, loading=loading, Templar=Templar, Display=Display, Undefined=Undefined,
                  UndefinedError=UndefinedError, EvalContext=EvalContext, UndefinedMarker=UndefinedMarker, Loader=Loader,
+                 CapturedExceptionMarker=CapturedExceptionMarker,
                  TemplateContext=TemplateContext, TemplateOptions=TemplateOptions, TrustedAsTemplate=TrustedAsTemplate, best_deprecator=best_deprecator)
     quiet(channel)
     loading.init_plugin_loader(start.get('collections') or [])
     guard.roots = {normal(p) for p in [*sys.path, *(start.get('collections') or [])] if p.startswith('/')}
+    os.set_inheritable(5, False)
+    state = {'__name__': '__main__'}
+    exec(start['state'], state)
+    names['State'] = state['State']
+    adapt(channel)
+    guard.watch_forks()
     helper = Helper(channel)
+    channel.nested = helper.answer_nested
+    note_loads(helper)
     channel.send({'value': None})
-    while True:
-        answer = helper.answer(channel.receive())
-        sys.stdout.flush()  # what plugins printed: this process ends by being killed
-        channel.send(answer)
+    serve(helper)
 
+
+# What filters, tests, lookups and actions see of a task: its variables, hostvars, and values that
+# the controller renders when they are read (view.go).
+
+class Ref:
+    """A template or encrypted value in a list or dict. ansible-core's lazy containers resolve it."""
+
+    variable = None  # that the value being decoded belongs to; None for an argument
+
+    def __init__(self, number):
+        self.number, self.variable = number, Ref.variable
+
+    def resolve(self):
+        return core.channel.ask('ref', id=self.number, name=self.variable)
+
+
+class Variable:
+    """A variable that the controller renders when ansible-core's templar comes upon it."""
+
+    def __init__(self, source, name):
+        self.source, self.name = source, name
+
+    def resolve(self):
+        return self.source.rendered(self.name)
+
+
+class Core:
+    """The parts of ansible-core 2.19 and newer that adapt() found; None for older ones."""
+
+    channel = lazy = omit = vaulted = call_context = encrypted = None
+
+
+core = Core()
+
+
+def of_task(kind, inner, whole):
+    """Decodes the kinds of values that belong to a task."""
+    if kind == 'ref':
+        return Ref(inner) if core.lazy else Ref(inner).resolve()
+    if kind == 'decrypted':
+        return core.vaulted(ciphertext=whole['from']).tag(inner) if core.vaulted else inner
+    if kind == 'omit':
+        return core.omit
+    hosts = core.HostVars.__new__(core.HostVars)
+    return hosts if inner is None else host_variables(inner)
+
+
+def argument(encoded):
+    """An argument of a plugin. A container that holds templates or markers is a lazy one."""
+    v = decode(encoded)
+    if core.lazy and (type(v) is Ref or isinstance(v, (dict, list, tuple)) and pending(v)):
+        return TemplateContext.current().templar.template(v)
+    return v
+
+
+def pending(v):
+    for e in v.values() if isinstance(v, dict) else v:
+        if isinstance(e, (Ref, Undefined)) or isinstance(e, (dict, list, tuple)) and pending(e):
+            return True
+    return False
+
+
+def tags(v):
+    """Encodes what plain JSON would lose of a plugin's result."""
+    kind = type(v)
+    if kind is str or core.lazy is None:
+        return None
+    if isinstance(v, str):
+        if (vaulted := core.vaulted.get_tag(v)) is not None:
+            return {'~': 'decrypted', 'v': str.__str__(v), 'from': str.__str__(vaulted.ciphertext)}
+        return tagged('template', str.__str__(v)) if TrustedAsTemplate.is_tagged_on(v) else None
+    if kind is Ref:
+        return tagged('ref', v.number)
+    if kind is core.encrypted:
+        return tags(v._decrypt())
+    if v is core.omit:
+        return tagged('omit', None)
+    if TemplateContext.current(optional=True) is None:
+        return None
+    if kind is core.HostVars or kind is core.HostVarsVars and isinstance(v._vars, Rendered):
+        return tagged('hostvars', getattr(v, '_host', None))
+    if isinstance(v, core.lazy) and not isinstance(v, tuple):  # what the plugin did not read stays unrendered
+        raw = v._non_lazy_copy()
+        if isinstance(v, dict):
+            return encode({k: e if type(e) is Ref else v[k] for k, e in raw.items()}, keep=tags)
+        return encode([e if type(e) is Ref else v[i] for i, e in enumerate(raw)], keep=tags)
+    return None
+
+
+def rendering(templar):
+    """What plugins of 2.19 and newer find around them: the render that calls them."""
+    engine = getattr(templar, '_engine', None)
+    if TemplateContext is None or engine is None:
+        return contextlib.nullcontext()
+    return TemplateContext(template_value='', templar=engine, options=TemplateOptions.DEFAULT)
+
+
+def markers(accepted):
+    """Unless markers are accepted, reading one out of a container ends the plugin."""
+    return core.call_context(accept_lazy_markers=accepted) if core.call_context else contextlib.nullcontext()
+
+
+def context_of(env, variables):
+    """The Jinja context of a filter or test."""
+    return env.context_class(env, ChainMap(Layer(variables), env.globals), None, {}, globals=env.globals)
+
+
+class Vars(dict):
+    """The variables of the task or of a host as they were written. Each is fetched when it is read."""
+
+    raw = True
+
+    def __init__(self, channel, host=''):
+        super().__init__()
+        self._channel, self._host = channel, host
+        self._names, self._has, self._rendered = None, {}, {}
+        self._tainted = set()  # names whose values hold text of a managed host
+        self._edited = False  # then the controller's variables are no longer these
+
+    def _ask(self, name, **how):
+        if not self._host and name == 'vars':
+            return self
+        if not self._host and name == 'hostvars' and not self._channel.ask('has', name=name):
+            return of_task('hostvars', None, None)
+        before = guard.reads
+        v = self._channel.ask('variable', name=name, host=self._host, **how)
+        if guard.reads != before:
+            self._tainted.add(name)
+        return v
+
+    def _fetch(self, name):
+        if not self.raw or not core.lazy:
+            return self._ask(name, whole=True)
+        v = self._ask(name, raw=True)
+        if isinstance(v, str) and '{' in v and not name.startswith('ansible_'):
+            guard.templates.add(str.__str__(v))
+        return v
+
+    def rendered(self, name):
+        if name not in self._rendered:
+            self._rendered[name] = self._ask(name)
+        guard.reads += name in self._tainted
+        return self._rendered[name]
+
+    def _all(self):
+        if self._names is None:
+            names = self._channel.ask('names', host=self._host)
+            self._names = dict.fromkeys([*names, *([] if self._host else ['hostvars', 'vars'])])
+        return self._names
+
+    def __contains__(self, name):
+        if self._names is not None and (name in self._names or self._edited):
+            return name in self._names
+        if not isinstance(name, str):
+            return False
+        if name not in self._has:
+            self._has[name] = not self._host and name in ('hostvars', 'vars') or self._channel.ask('has', name=name, host=self._host) is True
+        return self._has[name]
+
+    def __iter__(self):
+        return iter(self._all())
+
+    def __len__(self):
+        return len(self._all())
+
+    def __getitem__(self, name):
+        if not dict.__contains__(self, name):
+            v = self._fetch(name) if isinstance(name, str) and (not self._edited or name in self) else MISSING
+            if v is MISSING:
+                raise KeyError(name)
+            dict.__setitem__(self, name, v)
+        guard.reads += name in self._tainted
+        return dict.__getitem__(self, name)
+
+    def __setitem__(self, name, v):
+        self._all()[name], self._edited = None, True
+        dict.__setitem__(self, name, v)
+
+    def __delitem__(self, name):
+        del self._all()[name]
+        self._edited = True
+        dict.pop(self, name, None)
+
+    def pop(self, name, *default):
+        if name not in self:
+            return dict.pop(self, name, *default)
+        v = self[name]
+        del self[name]
+        return v
+
+    def setdefault(self, name, default=None):
+        if name not in self:
+            self[name] = default
+        return self[name]
+
+    def update(self, *args, **kwargs):
+        for k, v in dict(*args, **kwargs).items():
+            self[k] = v
+
+    def get(self, name, default=None):
+        try:
+            return self[name]
+        except KeyError:
+            return default
+
+    def keys(self):
+        return self._all().keys()
+
+    def items(self):
+        return abc.ItemsView(self)
+
+    def values(self):
+        return abc.ValuesView(self)
+
+    def copy(self):
+        new = type(self)(self._channel, self._host)
+        dict.update(new, dict.items(self))
+        new._names, new._edited, new._tainted = self._names and dict(self._names), self._edited, self._tainted
+        return new
+
+    __copy__ = copy
+
+    def __deepcopy__(self, memo):
+        new = memo[id(self)] = self.copy()
+        dict.update(new, importlib.import_module('copy').deepcopy(dict(dict.items(self)), memo))
+        return new
+
+    def __or__(self, other):
+        new = self.copy()
+        new.update(other)
+        return new
+
+    def __ror__(self, other):
+        new = self.copy()
+        new.update({k: v for k, v in other.items() if k not in self})
+        return new
+
+    def __ior__(self, other):
+        self.update(other)
+        return self
+
+    def __eq__(self, other):
+        return self is other or isinstance(other, abc.Mapping) and len(self) == len(other) and dict(self.items()) == other
+
+    def __ne__(self, other):
+        return not self == other
+
+    def __repr__(self):
+        return repr({k: self[k] for k in self if k != 'vars'})
+
+    def __bool__(self):
+        return True
+
+
+class Whole(Vars):
+    """The variables of the task, each rendered all through."""
+
+    raw = False
+
+
+class Rendered(abc.Mapping):
+    """Variables for a templar, which has the controller render them."""
+
+    def __init__(self, source):
+        self.source = source
+
+    def __getitem__(self, name):
+        if not isinstance(name, str) or self.source.rendered(name) is MISSING:
+            raise KeyError(name)
+        return Variable(self.source, name) if core.lazy else self.source[name]
+
+    def __contains__(self, name):
+        return name in self.source
+
+    def __iter__(self):
+        return iter(self.source)
+
+    def __len__(self):
+        return len(self.source)
+
+
+class Layer(abc.Mapping):
+    """Variables as a template reads them. Once a plugin has changed or added any, Python renders them."""
+
+    def __init__(self, source):
+        self.source, self.values_read = source, {}
+        self.templar = TemplateContext.current().templar if core.lazy else None
+
+    def _read(self, name):
+        source = self.source
+        if self.templar is None:
+            return source.get(name, MISSING)
+        if isinstance(source, Rendered):
+            source = source.source
+        elif source._edited or self.templar.available_variables is not source or isinstance(dict.get(source, name), (dict, list)):
+            return source.get(name, MISSING)
+        return source.rendered(name)
+
+    def __getitem__(self, name):
+        v = self._read(name) if isinstance(name, str) else MISSING
+        if v is MISSING:
+            raise KeyError(name)
+        if isinstance(v, Vars):
+            return Layer(v)
+        if name not in self.values_read:
+            self.values_read[name] = self.templar.template(v) if self.templar else v
+        return self.values_read[name]
+
+    def __contains__(self, name):
+        return isinstance(name, str) and self._read(name) is not MISSING
+
+    def __iter__(self):
+        return iter(self.source)
+
+    def __len__(self):
+        return len(self.source)
+
+    def __bool__(self):
+        return True
+
+
+def host_variables(host):
+    if core.lazy is None:
+        return Whole(core.channel, host)
+    return core.HostVarsVars(Rendered(Vars(core.channel, host)), loader=None, host=host)
+
+
+def adapt_hostvars(channel):
+    """Has ansible-core's own class for hostvars ask the controller."""
+    from ansible.vars.hostvars import HostVars, HostVarsVars
+
+    def known(self, host):
+        return isinstance(host, str) and host != '' and channel.ask('known', name=str.__str__(host))
+
+    def entry(make):
+        return lambda self, host_name: make(str.__str__(host_name)) if host_name in self else undefined('hostvars[%r]' % (host_name,))
+
+    def unsupported(name):
+        def fail(self):
+            raise AnsibleError('hostvars.%s is private to ansible-core, and Volant does not support it.' % name)
+        return property(fail)
+
+    HostVars.__contains__ = known
+    HostVars.__iter__ = lambda self: iter(channel.ask('hosts'))
+    HostVars.__len__ = lambda self: len(channel.ask('hosts'))
+    HostVars.__getitem__ = entry(host_variables)
+    HostVars.raw_get = entry(lambda host: Vars(channel, host))
+    HostVars._inventory, HostVars._variable_manager = unsupported('_inventory'), unsupported('_variable_manager')
+    core.HostVars, core.HostVarsVars = HostVars, HostVarsVars
+
+
+def adapt(channel):
+    """Makes ansible-core's templating work with the classes above."""
+    core.channel = channel
+    adapt_hostvars(channel)
+    if TemplateContext is None:
+        return
+    from ansible._internal._datatag._tags import VaultedValue
+    from ansible._internal._templating import _engine, _jinja_bits, _jinja_common, _lazy_containers, _transform, _utils
+    from ansible.parsing.vault import EncryptedString
+
+    core.lazy, core.omit, core.vaulted = _lazy_containers._AnsibleLazyTemplateMixin, _utils.Omit, VaultedValue
+    core.call_context, core.encrypted = _jinja_common.JinjaCallContext, EncryptedString
+    _transform._type_transform_mapping.update({Ref: Ref.resolve, Variable: Variable.resolve, Vars: lambda v: dict(v.items())})
+    flatten, compile_template = _jinja_bits._flatten_and_lazify_vars, _engine.TemplateEngine._compile_template
+
+    def layers(mapping):
+        if isinstance(mapping, Layer):
+            return iter([mapping])
+        return iter([Layer(mapping)]) if isinstance(mapping, (Vars, Rendered)) else flatten(mapping)
+
+    def decrypt(v):
+        text = channel.ask('decrypt', data=base64.b64encode(v._ciphertext.encode()).decode('ascii')).decode()
+        return VaultedValue(ciphertext=v._ciphertext).tag(text)
+
+    def compile_guarded(self, template, *args, **kwargs):
+        """A variable whose template reads a host's text is that host's for the guard, as if the controller had rendered it."""
+        compiled = compile_template(self, template, *args, **kwargs)
+        if template not in guard.templates:
+            return compiled
+
+        def render(variables):
+            before = guard.reads
+            out = compiled(variables)
+            if guard.reads != before and isinstance(out, str):
+                guard.learn(str.__str__(out), [], '')
+            return out
+        return render
+
+    _jinja_bits._flatten_and_lazify_vars, _engine.TemplateEngine._compile_template = layers, compile_guarded
+    EncryptedString._decrypt = decrypt

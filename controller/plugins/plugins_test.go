@@ -80,7 +80,7 @@ class LookupModule(LookupBase):
             return [self._templar.template(TrustedAsTemplate().tag('{{ who }}-{{ d }}'))]
         if terms[0] == 'file':
             return [self._loader.get_text_file_contents(terms[1])] if hasattr(self._loader, 'get_text_file_contents') else []
-        return ['%s-%s-%s' % (t, self.get_option('opt'), variables.get('who')) for t in terms]
+        return ['%s-%s-%s' % (t, self.get_option('opt'), self._templar.template(variables.get('who'))) for t in terms]
 `
 
 // project makes a directory of plugins and a Helper that knows it; tests are

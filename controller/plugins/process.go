@@ -11,6 +11,7 @@ import (
 	"os"
 	"os/exec"
 	"strings"
+	"sync"
 	"time"
 
 	"volant/internal/py/pyjson"
@@ -22,6 +23,9 @@ var bytecodeSource string
 
 //go:embed helper.py
 var helperSource string
+
+//go:embed state.py
+var stateSource string
 
 //go:embed texts.py
 var textsSource string
@@ -59,9 +63,18 @@ var callbacksSource string
 // maxFrame bounds a frame either way.
 const maxFrame = 64 << 20
 
-// process is one running helper. It serves one call at a time.
+// process is one running helper, or a worker that a helper forked. It serves one call at a time.
 type process struct {
-	cmd  *exec.Cmd
+	cmd     *exec.Cmd // nil for a worker
+	os      *os.Process
+	parent  *process    // of a worker
+	control *os.File    // of a helper: carries the sockets of its workers
+	warmed  int         // how much of workers.warm it has loaded
+	last    *value.Dict // the frame that ended the latest call
+
+	mu     sync.Mutex // guards killed
+	killed []any      // IDs of workers that the helper may wait for
+
 	to   *os.File
 	from *bufio.Reader
 	raw  *os.File
@@ -76,11 +89,11 @@ type process struct {
 // make are variables as they were written.
 func (p *process) codec(frame *value.Dict) codec {
 	name, _ := frame.Str("op")
-	return codec{raw: name == "inventory" || name == "vars", vault: p.vault}
+	return codec{raw: name == "inventory" || name == "vars", vault: p.vault, later: frame.Has("view")}
 }
 
 // launch starts a process of ansible-core's Python that runs source.
-func (h *Helper) launch(source string, stdout, stderr io.Writer) (*process, error) {
+func (h *Helper) launch(source string, stdout, stderr io.Writer, more ...*os.File) (*process, error) {
 	ours, theirs, err := os.Pipe()
 	if err != nil {
 		return nil, err
@@ -99,7 +112,7 @@ func (h *Helper) launch(source string, stdout, stderr io.Writer) (*process, erro
 	p.cmd.Stdin = strings.NewReader(bytecodeSource + source)
 	p.cmd.Stdout, p.cmd.Stderr = stdout, stderr
 	p.cmd.Dir, p.cmd.Env = h.opt.Dir, h.opt.Environ
-	p.cmd.ExtraFiles = []*os.File{in, theirs}
+	p.cmd.ExtraFiles = append([]*os.File{in, theirs}, more...)
 	p.cmd.WaitDelay = time.Second
 	err = p.cmd.Start()
 	_ = in.Close()
@@ -109,16 +122,24 @@ func (h *Helper) launch(source string, stdout, stderr io.Writer) (*process, erro
 		_ = to.Close()
 		return nil, fmt.Errorf("starting %s for Python plugins: %w", h.opt.Python, err)
 	}
+	p.os = p.cmd.Process
 	return p, nil
 }
 
 // start starts a helper and tells it where things are.
 func (h *Helper) start(ctx context.Context) (*process, error) {
-	p, err := h.launch(helperSource+textsSource+rulesSource+guardSource+inventorySource+varsSource+cacheSource+becomeSource+elsewhereSource+actionSource, h.opt.Stdout, nil)
+	control, theirs, err := socketPair()
 	if err != nil {
 		return nil, err
 	}
-	hello := value.NewDict(2)
+	defer theirs.Close() //nolint:errcheck // a socket
+	p, err := h.launch(helperSource+textsSource+rulesSource+guardSource+inventorySource+varsSource+cacheSource+becomeSource+elsewhereSource+actionSource, h.opt.Stdout, nil, theirs)
+	if err != nil {
+		_ = control.Close()
+		return nil, err
+	}
+	p.control = control
+	hello := value.DictOf("state", stateSource)
 	hello.Set("path", h.opt.Path)
 	hello.Set("collections", value.Strings(h.opt.Collections...))
 	if _, err := p.call(ctx, hello, nil); err != nil {
@@ -128,12 +149,36 @@ func (h *Helper) start(ctx context.Context) (*process, error) {
 	return p, nil
 }
 
-// end kills the process and waits for it.
+// end kills the process. A helper waits for its workers when it next forks.
 func (p *process) end() {
+	if p.parent == nil && p.control != nil {
+		p.reap()
+	}
 	_ = p.to.Close()
-	_ = p.cmd.Process.Kill()
+	_ = p.os.Kill()
+	if p.parent != nil {
+		p.parent.mu.Lock()
+		p.parent.killed = append(p.parent.killed, int64(p.os.Pid))
+		p.parent.mu.Unlock()
+		_ = p.os.Release()
+		return
+	}
 	_ = p.cmd.Wait()
 	_ = p.raw.Close()
+	_ = p.control.Close()
+}
+
+// reap has a helper wait for the workers that have ended, so that none is left to init.
+func (p *process) reap() {
+	p.mu.Lock()
+	killed := p.killed
+	p.killed = nil
+	p.mu.Unlock()
+	if len(killed) > 0 {
+		ctx, cancel := context.WithTimeout(context.Background(), time.Second)
+		defer cancel()
+		_, _ = p.call(ctx, value.DictOf("op", "reap", "reap", value.ListOf(killed...)), nil) // else init does it
+	}
 }
 
 // serve answers what the helper says before its answer: notes (reply nil) and
@@ -148,7 +193,12 @@ func (e *errDied) Error() string { return e.why }
 // call sends a frame and returns the answer. When ctx ends first, or the helper
 // fails, the process is of no further use.
 func (p *process) call(ctx context.Context, frame *value.Dict, on serve) (any, error) {
-	stop := context.AfterFunc(ctx, func() { _ = p.cmd.Process.Kill() })
+	stop := context.AfterFunc(ctx, func() {
+		_ = p.os.Kill()
+		if p.parent != nil {
+			_ = p.raw.Close() // a process that the plugin forked may hold the other end
+		}
+	})
 	defer stop()
 	v, err := p.exchange(frame, on)
 	if ctx.Err() != nil {
@@ -158,6 +208,7 @@ func (p *process) call(ctx context.Context, frame *value.Dict, on serve) (any, e
 }
 
 func (p *process) exchange(frame *value.Dict, on serve) (any, error) {
+	p.last = nil
 	if err := p.send(frame); err != nil {
 		return nil, err
 	}
@@ -181,6 +232,7 @@ func (p *process) exchange(frame *value.Dict, on serve) (any, error) {
 			}
 			continue
 		}
+		p.last = got
 		return answer(got, p.codec(frame))
 	}
 }
@@ -245,9 +297,12 @@ func (p *process) next() (*value.Dict, error) {
 
 // died says what is known of a helper that went away.
 func (p *process) died(err error) error {
-	_ = p.cmd.Process.Kill()
-	_ = p.cmd.Wait() // what it wrote is complete then
+	_ = p.os.Kill()
 	why := "the helper for Python plugins ended"
+	if p.parent != nil {
+		return &errDied{fmt.Sprintf("%s: %s", why, err)}
+	}
+	_ = p.cmd.Wait() // what it wrote is complete then
 	if p.cmd.ProcessState != nil && !p.cmd.ProcessState.Exited() {
 		why += " (" + p.cmd.ProcessState.String() + ")"
 	}

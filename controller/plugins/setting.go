@@ -13,7 +13,12 @@ func (h *Helper) Setting(l *template.LookupCall, name, kind, plugin string) (v a
 	frame.Set("kind", kind)
 	frame.Set("plugin", plugin)
 	frame.Set("name", name)
-	got, err := h.call(l.C.Ctx(), frame, (&questions{l: l}).answer)
+	w, done, err := h.viewOf(l.C)
+	if err != nil {
+		return nil, "", false, err
+	}
+	defer done()
+	got, err := w.call(l.C.Ctx(), "", frame, textsOf(), w.answer)
 	if err != nil {
 		return nil, "", false, err
 	}

@@ -178,7 +178,7 @@ func (r *Prepared) drive(ctx context.Context, bus *events.Bus, dir string, load 
 		Forks: p.forks(q), StartAt: q.StartAt, Step: q.Step, Prompt: p.Ask.Line, Line: p.Ask.Input,
 	}
 	if p.plugins != nil {
-		opt.BecomePlugins, opt.Disconnect = p.plugins, p.plugins.Disconnect
+		opt.BecomePlugins, opt.Disconnect, opt.PluginTask = p.plugins, p.plugins.Disconnect, p.plugins.Task
 	}
 	have := p.Have(r.Names)
 	have.Dirs = append(have.Dirs, dir)

@@ -124,7 +124,7 @@ func (t *Task) arguments() (*value.Dict, error) {
 func trusted(v any, pos value.Pos) any {
 	switch v := v.(type) {
 	case string:
-		return value.NewTemplate(trust.Load(v), pos)
+		return value.NewTemplate(trust.LoadSource(v), pos)
 	case *value.List:
 		for i, e := range v.Items {
 			v.Items[i] = trusted(e, pos)

@@ -45,6 +45,8 @@ type Shared struct {
 	Secret    func(v any) // told the passwords that hosts are reached with; may be nil
 	// Disconnect closes the connections that Elsewhere keeps open to a host. May be nil.
 	Disconnect func(ctx context.Context, host string)
+	// PluginTask gives the Python plugins of one task on one host a state of their own. May be nil.
+	PluginTask func(ctx context.Context) (task context.Context, end func())
 	// BecomePlugins has the become methods in Python; may be nil.
 	BecomePlugins reach.BecomePlugins
 	// Explain asks hosts who changed what check mode would change back.

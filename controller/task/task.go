@@ -101,6 +101,11 @@ func (x *HostTask) safely(ctx context.Context, begin time.Time) (o *Outcome) {
 	v.Set("ansible_search_path", value.Strings(x.search...), false)
 	x.Edits.Apply(v)
 	x.Vars = v
+	if begin := x.runner.opt.PluginTask; begin != nil {
+		var end func()
+		ctx, end = begin(ctx)
+		defer end()
+	}
 	start := time.Now()
 	o = x.run(ctx)
 	spent := x.timing

@@ -5,6 +5,7 @@ import (
 	"unsafe"
 
 	"volant/controller/jinja"
+	"volant/controller/trust"
 	"volant/internal/py/value"
 )
 
@@ -78,6 +79,8 @@ func (s *Scope) decrypt(v *value.Vault) any {
 	if v.Decrypt == nil || err != nil {
 		r = s.marker(vaultError(v, &undecryptable{v, err}))
 	} else {
+		text = trust.KeepDecrypted(text, v.Ciphertext)
+		r = text
 		s.remember(text, origin{vault: v})
 	}
 	if s.secrets == nil {
@@ -99,8 +102,11 @@ func vaulted(c *jinja.Context, v any) *value.Vault {
 			return u.v
 		}
 	case string:
-		if s := of(c); s != nil {
+		if s := of(c); s != nil && s.originOf(v).vault != nil {
 			return s.originOf(v).vault
+		}
+		if from := trust.TagsOf(v).Ciphertext; from != "" { // another scope decrypted it
+			return &value.Vault{Ciphertext: from, Decrypt: func() (string, error) { return v, nil }}
 		}
 	}
 	return nil

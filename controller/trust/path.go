@@ -15,7 +15,7 @@ func KeepPath(path string) string {
 	if len(path) > maxPath || !strings.Contains(path, "/") || Path(path) {
 		return path
 	}
-	return keep(path, true)
+	return keep(path, true, nil)
 }
 
 // Path reports whether no text of a managed host in text has a slash.

@@ -25,7 +25,8 @@ import (
 // bytes, so that a whole text can be told from a part of one.
 type block struct {
 	start, end uintptr
-	path       bool // it holds a text of KeepPath instead
+	path       bool  // it holds a text of KeepPath instead
+	tags       *Tags // of all its texts; may be nil
 	// first is gone once nothing refers to the block any more. Its address may
 	// then be that of something else.
 	first weak.Pointer[byte]
@@ -46,10 +47,10 @@ var index [shards]struct {
 }
 
 // newBlock returns zeroed memory for texts and their zero bytes.
-func newBlock(size int, path bool) []byte {
+func newBlock(size int, path bool, tags *Tags) []byte {
 	buf := make([]byte, max(size, minBlock))
 	first := unsafe.SliceData(buf)
-	b := block{start: uintptr(unsafe.Pointer(first)), first: weak.Make(first), path: path}
+	b := block{start: uintptr(unsafe.Pointer(first)), first: weak.Make(first), path: path, tags: tags}
 	b.end = b.start + uintptr(len(buf))
 	for page := b.start >> pageBits; page <= (b.end-1)>>pageBits; page++ {
 		s := &index[page%shards]
@@ -100,6 +101,15 @@ func find(text string) (known, path bool) {
 	if text == "" {
 		return true, false
 	}
+	b := blockOf(text)
+	return b.start != 0, b.path
+}
+
+// blockOf returns the block in which text lies whole, or the zero block.
+func blockOf(text string) block {
+	if text == "" {
+		return block{}
+	}
 	data := unsafe.StringData(text)
 	at := uintptr(unsafe.Pointer(data))
 	page := at >> pageBits
@@ -114,11 +124,14 @@ func find(text string) (known, path bool) {
 	}
 	s.RUnlock()
 	if found.start == 0 {
-		return false, false
+		return found
 	}
 	before := *(*byte)(unsafe.Add(unsafe.Pointer(data), -1))
 	behind := *(*byte)(unsafe.Add(unsafe.Pointer(data), len(text)))
-	return before == 0 && behind == 0, found.path
+	if before != 0 || behind != 0 {
+		return block{}
+	}
+	return found
 }
 
 // Keep returns text in memory that is known to hold the operator's.
@@ -126,11 +139,11 @@ func Keep(text string) string {
 	if Known(text) {
 		return text
 	}
-	return keep(text, false)
+	return keep(text, false, nil)
 }
 
-func keep(text string, path bool) string {
-	buf := newBlock(len(text)+2, path)
+func keep(text string, path bool, tags *Tags) string {
+	buf := newBlock(len(text)+2, path, tags)
 	copy(buf[1:], text)
 	return unsafe.String(&buf[1], len(text))
 }
@@ -138,6 +151,7 @@ func keep(text string, path bool) string {
 // Arena keeps many texts, such as those of a file, in few blocks. The zero Arena
 // is ready. It is used by one goroutine at a time.
 type Arena struct {
+	tags *Tags
 	rest []byte
 	size int // of the last block
 }
@@ -156,11 +170,14 @@ func (a *Arena) Keep(text string) string {
 	}
 	need := len(text) + 2
 	if need > arenaBlock/4 {
+		if a.tags != nil {
+			return keep(text, false, a.tags)
+		}
 		return Keep(text)
 	}
 	if len(a.rest) < need {
 		a.size = min(max(2*a.size, firstBlock, need), arenaBlock)
-		a.rest = newBlock(a.size, false)
+		a.rest = newBlock(a.size, false, a.tags)
 	}
 	copy(a.rest[1:], text)
 	s := unsafe.String(&a.rest[1], len(text))
@@ -170,6 +187,9 @@ func (a *Arena) Keep(text string) string {
 
 // loaded are arenas for what is loaded at the start and lives as long as the run.
 var loaded = sync.Pool{New: func() any { return new(Arena) }}
+
+// sources are those of LoadSource.
+var sources = sync.Pool{New: func() any { return &Arena{tags: &Tags{Source: true}} }}
 
 // Load is Keep for one of many texts that are read from files and command lines
 // and stay in memory together.

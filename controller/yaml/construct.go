@@ -237,11 +237,10 @@ func (c *constructor) str(n *yamlv4.Node) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	s = c.texts.Keep(s)
 	if c.o.Trusted && c.unsafe == 0 {
-		return value.NewTemplate(s, c.pos(n)), nil
+		return value.NewTemplate(trust.LoadSource(s), c.pos(n)), nil
 	}
-	return s, nil
+	return c.texts.Keep(s), nil
 }
 
 func (c *constructor) vault(n *yamlv4.Node) (any, error) {

@@ -52,7 +52,7 @@ func (o *Options) adopt(v any) any {
 	case string:
 		v = trust.Load(v)
 		if o.Trusted {
-			return value.NewTemplate(v, value.Pos{File: o.File})
+			return value.NewTemplate(trust.LoadSource(v), value.Pos{File: o.File})
 		}
 	case *value.List:
 		v.Place = &value.Pos{File: o.File}

@@ -1,0 +1,310 @@
+package plugins
+
+import (
+	"bufio"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"slices"
+	"sync"
+	"syscall"
+	"time"
+
+	"volant/internal/py/value"
+)
+
+// ansible-core forks a worker for each task on each host, so that what a filter, test, lookup or
+// action changes in its process lasts until that task ends. Here a session stands for that
+// worker. Its calls go to a fork of a helper. The fork serves another session only if it has
+// proved that it is as it was when it was forked (state.py).
+
+const (
+	// maxWorkers bounds the forks that exist at a time, maxIdle those that no task uses.
+	maxWorkers, maxIdle = 256, 64
+	// workerPatience is how long a call waits for a worker before another is forked.
+	workerPatience = 5 * time.Millisecond
+	// maxMisses is how many workers in a row a plugin may use up before its calls are no longer watched.
+	maxMisses = 4
+)
+
+// workers are the forks of a Helper.
+type workers struct {
+	slots   chan struct{} // holds one for each
+	idle    chan *process
+	forking chan struct{} // holds one while a helper forks
+
+	mu     sync.Mutex // guards what follows
+	misses map[string]int
+	warm   []any // what workers had to load, and helpers load before they fork
+	warmed map[string]bool
+}
+
+func newWorkers() *workers {
+	return &workers{
+		slots: make(chan struct{}, maxWorkers), idle: make(chan *process, maxIdle), forking: make(chan struct{}, 1),
+		misses: map[string]int{}, warmed: map[string]bool{},
+	}
+}
+
+// session is the Python state of one task on one host.
+type session struct {
+	h *Helper
+
+	mu      sync.Mutex // held during a call, except while the controller answers a question
+	p       *process   // the worker, while a call runs or it has state of this task
+	depth   int        // calls in progress: a variable that a plugin reads may need another plugin
+	state   string     // of p: "clean", "changed" (it can be reset) or "unknown"
+	ended   bool
+	tainted bool  // the worker was given text of a managed host
+	refs    []ref // values that the worker may ask for
+}
+
+type sessionKey struct{}
+
+// Task begins a task on a host. Plugins that are called with the returned context share their
+// state until end is called. With any other context, each call has a state of its own.
+func (h *Helper) Task(ctx context.Context) (task context.Context, end func()) {
+	s := &session{h: h}
+	return context.WithValue(ctx, sessionKey{}, s), func() { s.end(ctx) }
+}
+
+// session returns the session of a call, locked. The caller calls done.
+func (h *Helper) session(ctx context.Context) (s *session, done func()) {
+	if s, ok := ctx.Value(sessionKey{}).(*session); ok && s.h == h {
+		s.mu.Lock()
+		if !s.ended {
+			return s, s.leave
+		}
+		s.mu.Unlock()
+	}
+	s = &session{h: h}
+	s.mu.Lock()
+	return s, func() {
+		s.leave()
+		s.end(ctx)
+	}
+}
+
+// leave unlocks the session. A worker that keeps nothing of it is free for others.
+func (s *session) leave() {
+	if s.depth == 0 && s.p != nil && s.state == "clean" {
+		s.h.park(s.p)
+		s.p = nil
+	}
+	if s.depth == 0 && s.p == nil {
+		s.refs, s.tainted = nil, false
+	}
+	s.mu.Unlock()
+}
+
+func (s *session) end(ctx context.Context) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	p := s.p
+	s.ended, s.p, s.refs = true, nil, nil
+	if p == nil {
+		return
+	}
+	if s.state == "changed" {
+		if ok, _ := p.call(ctx, op("reset"), nil); ok == true {
+			s.h.park(p)
+			return
+		}
+	}
+	s.h.retire(p)
+}
+
+// call runs a frame in the session's worker. plugin names the plugin if its calls may be watched.
+func (s *session) call(ctx context.Context, plugin string, frame *value.Dict, on serve) (any, error) {
+	w := s.h.workers
+	if s.p == nil {
+		p, err := s.h.worker(ctx)
+		if err != nil {
+			return nil, err
+		}
+		s.p, s.state = p, "clean"
+	}
+	w.mu.Lock()
+	watch := plugin != "" && !s.h.opt.NoFastPaths && s.state != "unknown" && w.misses[plugin] < maxMisses
+	w.mu.Unlock()
+	frame.Set("watch", watch)
+	p := s.p
+	s.depth++
+	v, err := p.call(ctx, frame, func(asked *value.Dict) *value.Dict {
+		s.mu.Unlock()
+		defer s.mu.Lock()
+		return on(asked)
+	})
+	s.depth--
+	if s.p != p { // it ended in a nested call
+		return v, err
+	}
+	if errors.As(err, new(*errDied)) || ctx.Err() != nil {
+		s.h.retire(p)
+		s.p = nil
+		return nil, err
+	}
+	if last := p.last; last != nil {
+		s.state, _ = last.Str("state")
+		w.learn(plugin, watch, s.state == "unknown", last)
+	}
+	return v, err
+}
+
+// learn notes how a call left its worker.
+func (w *workers) learn(plugin string, watched, usedUp bool, last *value.Dict) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	fresh := false
+	loaded, _ := last.Lookup("loaded").(*value.List)
+	for _, name := range texts(loaded) {
+		if !w.warmed[name] {
+			w.warmed[name], w.warm, fresh = true, append(w.warm, name), true
+		}
+	}
+	switch {
+	case !watched:
+	case fresh || !usedUp:
+		delete(w.misses, plugin)
+	case loaded == nil || last.Bool("late"):
+		w.misses[plugin]++
+	}
+}
+
+// worker returns a worker that no task uses.
+func (h *Helper) worker(ctx context.Context) (*process, error) {
+	w := h.workers
+	for {
+		var p *process
+		var turn chan struct{}
+		var wait <-chan time.Time
+		if len(w.slots) == 0 {
+			turn = w.forking
+		} else {
+			wait = time.After(workerPatience)
+		}
+		for p == nil {
+			select {
+			case p = <-w.idle:
+			case <-ctx.Done():
+				return nil, ctx.Err()
+			case <-wait:
+				turn = w.forking
+			case turn <- struct{}{}:
+				return h.forkInTurn(ctx)
+			}
+		}
+		h.mu.Lock()
+		current := p.dirs == len(h.dirs)
+		h.mu.Unlock()
+		if current {
+			return p, nil
+		}
+		h.retire(p)
+	}
+}
+
+// forkInTurn forks a worker, and then lets the next caller do so.
+func (h *Helper) forkInTurn(ctx context.Context) (p *process, err error) {
+	w := h.workers
+	defer func() { <-w.forking }()
+	select {
+	case w.slots <- struct{}{}:
+	case p := <-w.idle: // the limit is reached, or one came free meanwhile
+		h.mu.Lock()
+		current := p.dirs == len(h.dirs)
+		h.mu.Unlock()
+		if current {
+			return p, nil
+		}
+		p.end() // the new one takes its slot
+	case <-ctx.Done():
+		return nil, ctx.Err()
+	}
+	if err = h.preloaded(ctx); err == nil {
+		err = h.use(ctx, func(parent *process) error {
+			w.mu.Lock()
+			warm := slices.Clone(w.warm[parent.warmed:])
+			w.mu.Unlock()
+			if h.opt.NoFastPaths {
+				warm = nil
+			}
+			parent.warmed += len(warm)
+			p, err = parent.fork(ctx, warm)
+			return err
+		})
+	}
+	if err != nil {
+		<-w.slots
+	}
+	return p, err
+}
+
+// fork has a helper load warm and fork.
+func (p *process) fork(ctx context.Context, warm []any) (*process, error) {
+	ours, theirs, err := socketPair()
+	if err != nil {
+		return nil, err
+	}
+	err = syscall.Sendmsg(int(p.control.Fd()), []byte{0}, syscall.UnixRights(int(theirs.Fd())), nil, 0)
+	_ = theirs.Close()
+	if err != nil {
+		_ = ours.Close()
+		return nil, p.died(err)
+	}
+	p.mu.Lock()
+	frame := value.DictOf("op", "fork", "warm", value.ListOf(warm...), "reap", value.ListOf(p.killed...))
+	p.killed = nil
+	p.mu.Unlock()
+	v, err := p.call(ctx, frame, nil)
+	pid, _ := v.(int64)
+	if err == nil && pid <= 1 {
+		err = &errDied{"the helper for Python plugins sent an invalid process ID"}
+	}
+	var child *os.Process
+	if err == nil {
+		child, err = os.FindProcess(int(pid))
+	}
+	if err != nil {
+		_ = ours.Close()
+		return nil, fmt.Errorf("forking a worker for Python plugins: %w", err)
+	}
+	return &process{
+		parent: p, os: child, to: ours, raw: ours, from: bufio.NewReaderSize(ours, 16<<10), errs: p.errs, dirs: p.dirs, limit: p.limit, vault: p.vault,
+	}, nil
+}
+
+// socketPair returns connected sockets. A read of ours ends when it is closed.
+func socketPair() (ours, theirs *os.File, err error) {
+	syscall.ForkLock.RLock()
+	defer syscall.ForkLock.RUnlock()
+	fds, err := syscall.Socketpair(syscall.AF_UNIX, syscall.SOCK_STREAM, 0)
+	if err != nil {
+		return nil, nil, fmt.Errorf("making a socket for Python plugins: %w", err)
+	}
+	syscall.CloseOnExec(fds[0])
+	syscall.CloseOnExec(fds[1])
+	_ = syscall.SetNonblock(fds[0], true) // it works when blocking, too
+	return os.NewFile(uintptr(fds[0]), "plugins"), os.NewFile(uintptr(fds[1]), "plugins"), nil
+}
+
+// park keeps a clean worker for the next call.
+func (h *Helper) park(p *process) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if !h.closed {
+		select {
+		case h.workers.idle <- p:
+			return
+		default:
+		}
+	}
+	h.retire(p)
+}
+
+// retire ends a worker.
+func (h *Helper) retire(p *process) {
+	p.end()
+	<-h.workers.slots
+}

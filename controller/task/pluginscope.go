@@ -1,0 +1,9 @@
+package task
+
+import "volant/controller/template"
+
+// PluginScope returns a scope over the task's variables for an action plugin in Python.
+// The action calls done with whether it read text of a managed host.
+func (c *controllerSide) PluginScope() (s *template.Scope, done func(untrusted bool)) {
+	return c.Scope(c.ctx, c.vars), c.read
+}
