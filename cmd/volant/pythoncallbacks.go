@@ -26,6 +26,7 @@ type pythonCallbacks struct {
 func (p *project) inPython(stdout string, opt *playbookOptions) (python plugins.CallbackOptions, builtIn []string) {
 	name := shortCallback(stdout)
 	known := slices.Contains(callbacks, name) || slices.Contains(notifiers, name)
+	known = known && name != "yaml" // the built-in one only resembles the collection's
 	if p.Python() != nil && (p.ownCallback(stdout, opt) || !known && p.callbackFile(stdout, opt) != "") {
 		python.Stdout = stdout
 	}
@@ -160,7 +161,7 @@ func (p *project) callbackFile(name string, opt *playbookOptions) string {
 		}
 	}
 	if h := p.Python(); h != nil {
-		if to := h.Routed("callback", name); to != "" && !slices.Contains(notifiers, shortCallback(to)) && !slices.Contains(callbacks, shortCallback(to)) {
+		if to := h.Routed("callback", name); to != "" && (name == "yaml" || !slices.Contains(notifiers, shortCallback(to)) && !slices.Contains(callbacks, shortCallback(to))) {
 			return p.callbackFile(to, opt)
 		}
 	}

@@ -10,7 +10,7 @@ import (
 
 // task loads a task, handler or include statement.
 func (l *Loader) task(d *value.Dict, w where, kind Include) (*Task, error) {
-	t := &Task{ID: l.id(), Pos: d.Pos(), Parent: w.parent, Role: w.role, Handler: w.handlers, Include: kind}
+	t := &Task{ID: l.id(), Pos: d.Pos(), Source: d, Parent: w.parent, Role: w.role, Handler: w.handlers, Include: kind}
 	if t.Pos.IsZero() {
 		t.Excerpt = usererr.Shorten(value.Str(d))
 	}

@@ -21,7 +21,8 @@ type Task struct {
 	ID       uint64
 	Keywords Keywords // raw, own ones only: see Effective
 	Vars     *value.Dict
-	Pos      value.Pos // of the task's mapping
+	Pos      value.Pos   // of the task's mapping
+	Source   *value.Dict // that mapping, for callbacks; nil for an implicit task
 	// Action is the module or action as written, a *value.Template when it
 	// may be one. Resolved is its full name, empty while Action is a template.
 	Action   any

@@ -189,7 +189,8 @@ class World:
         if frame['file']:
             place = {'path' if frame['file'].startswith('/') else 'description': frame['file']}
             thing._origin = Origin(line_num=frame['line'] or None, col_num=frame['column'] or None, **place)
-        thing._ds = thing._origin.tag(dict(frame['keywords'])) if frame['file'] else dict(frame['keywords'])
+        source = dict(frame.get('source') or frame['keywords'])
+        thing._ds = thing._origin.tag(source) if frame['file'] else source
         for name, v in frame['keywords'].items():
             self.keyword(thing, name, v)
         thing.vars = frame['vars'] or {}

@@ -350,7 +350,7 @@ class Helper:
     def templar(self, frame):
         loader = self.files()
         loader.set_basedir(frame['basedir'])
-        return Templar(loader=loader, variables=Vars(self.channel))
+        return loader, Templar(loader=loader, variables=Vars(self.channel))
 
     def invoke(self, frame, templar, plugin, root, call):
         """Calls a filter, test or lookup as a template does, and returns the encoded result."""
@@ -371,7 +371,7 @@ class Helper:
         fn = getattr(plugin, 'j2_function', None)
         if fn is None:
             raise AnsibleError('The %s plugin %r was not found.' % (kind, frame['name']))
-        templar = self.templar(frame)
+        _, templar = self.templar(frame)
         first = ()
         if wants := passes(fn):
             env = getattr(getattr(templar, '_engine', None), 'environment', None) or templar.environment
@@ -387,8 +387,8 @@ class Helper:
         return self.apply('test', frame, lambda out: out if is_marker(out) or isinstance(out, bool) else {'type': repr(type(out)), 'truth': bool(out)})
 
     def do_lookup(self, frame):
-        templar = self.templar(frame)
-        plugin = loading.lookup_loader.get(frame['name'], loader=templar._loader, templar=templar)
+        loader, templar = self.templar(frame)
+        plugin = loading.lookup_loader.get(frame['name'], loader=loader, templar=templar)
         if plugin is None:
             raise AnsibleError('The lookup plugin %r was not found.' % frame['name'])
 
@@ -958,3 +958,4 @@ def adapt(channel):
 
     _jinja_bits._flatten_and_lazify_vars, _engine.TemplateEngine._compile_template = layers, compile_guarded
     EncryptedString._decrypt = decrypt
+    globals()['EncryptedString'] = EncryptedString

@@ -44,9 +44,6 @@ class Sources:
         EncryptedString = getattr(vault, 'EncryptedString', None)
         if EncryptedString is None:
             from ansible.parsing.yaml.objects import AnsibleVaultEncryptedUnicode as EncryptedString
-        else:
-            EncryptedString._decrypt = lambda v: channel.ask(
-                'decrypt', data=base64.b64encode(v._ciphertext.encode()).decode('ascii')).decode()
         self.wrapper = getattr(manager, '_InventoryDataWrapper', None)
         self.data, self.host, self.variables = InventoryData, Host, variables
         self.plugins = {}  # found by wants, wanted by read
