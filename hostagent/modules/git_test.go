@@ -78,10 +78,11 @@ func TestPackageFactsIsThePythonModule(t *testing.T) {
 	d := newDiffer(t)
 	d.python = systemPython(t, "apt")
 	// Images of containers keep no cache of the package lists, which takes seconds to make.
-	dir := t.TempDir()
-	all(mkdir("parts", 0o755), mkfile("apt.conf", fmt.Sprintf("Dir::Etc::parts %q;\nDir::Cache::pkgcache %q;\nDir::Cache::srcpkgcache %q;\n",
-		dir+"/parts", dir+"/packages.bin", dir+"/sources.bin"), 0o644))(t, dir)
-	d.env = append(d.env, "APT_CONFIG="+dir+"/apt.conf")
+	if errNoSandbox == nil {
+		newSandbox(t)
+		dir := t.TempDir()
+		mkfile("zz-test", fmt.Sprintf("Dir::Cache::pkgcache %q;\nDir::Cache::srcpkgcache %q;\n", dir+"/packages.bin", dir+"/sources.bin"), 0o644)(t, "/etc/apt/apt.conf.d")
+	}
 	d.test(t, "package_facts", []diffCase{
 		{name: "all", args: value.DictOf(), once: true},
 		{name: "apt", args: value.DictOf("manager", "APT"), once: true},
