@@ -370,6 +370,7 @@ var situations = []situation{
 	{group: "circumstances", name: "the host's clock decades off", outcome: "agent installed, tasks run once", elsewhere: "make chaos"},
 	{group: "circumstances", name: "another user of the host plants links and directories, and races", outcome: "installed elsewhere, nothing read or changed", elsewhere: "e2e TestNeighbours"},
 	{group: "circumstances", name: "`KillUserProcesses`", outcome: "the login is kept for the run", elsewhere: "e2e TestLogout"},
+	{group: "circumstances", name: "logind, sshd or dbus restarts; `daemon-reexec`", outcome: "tasks continue; without lingering, a restart of logind needs a new SSH login within `UserStopDelaySec`", elsewhere: "e2e TestServiceRestarts"},
 	{group: "circumstances", name: "`/proc` with `hidepid=2`", outcome: "the agent is found again", elsewhere: "e2e TestHiddenProcesses"},
 	{group: "circumstances", name: "an agent of an older release or protocol", outcome: "replaced; worked with where SSH is shut", elsewhere: "e2e TestProtocols, TestUpgradeWhileRunning"},
 	{group: "circumstances", name: "an agent of a newer release", outcome: "worked with and left alone", elsewhere: "e2e TestProtocols"},
