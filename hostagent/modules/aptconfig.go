@@ -61,16 +61,11 @@ func (m *aptTask) readable() error {
 		if _, ok := accepted.load(); ok {
 			return true, nil
 		}
-		argv := []string{m.aptGet, "indextargets", "--no-release-info"}
-		if pins, _ := filepath.Glob("/etc/apt/preferences.d/*"); pins != nil || exists("/etc/apt/preferences") {
-			argv = []string{filepath.Dir(m.aptGet) + "/apt-cache", "policy", "apt"} // slower: it reads the lists too
-		}
-		r, err := m.run(m.ctx, &command{argv: argv, env: m.env, reads: true})
-		if m.ctx.Err() != nil {
-			return false, m.ctx.Err()
-		}
-		if err != nil || r.rc != 0 {
-			return false, handBack("apt rejects its sources or preferences")
+		// Reading the lists can take seconds. Without them, no default release is valid.
+		_, err := m.aptCache("-o", "Dir::State::lists=/nonexistent", "-o", "Dir::Cache::pkgcache=", "-o", "Dir::Cache::srcpkgcache=",
+			"-o", "APT::Default-Release=", "policy", "apt")
+		if err != nil {
+			return false, err
 		}
 		accepted.save("")
 		return true, nil

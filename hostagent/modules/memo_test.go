@@ -95,11 +95,12 @@ func TestAptHandsBackUnknownInputs(t *testing.T) {
 	cache := t.TempDir()
 	for _, c := range []struct{ setup, variable, why string }{
 		{},
-		{setup: "echo nonsense >/etc/apt/sources.list", why: "apt rejects"},
-		{setup: "echo Pin-Priority: 1 >/etc/apt/preferences.d/x", why: "apt rejects"},
+		{setup: "echo nonsense >/etc/apt/sources.list", why: "apt-cache failed"},
+		{setup: "echo Pin-Priority: 1 >/etc/apt/preferences.d/x", why: "apt-cache failed"},
 		{setup: `printf 'Package: x\nPin: version 1\nPin-Priority: 1\n' >/etc/apt/preferences.d/x`},
 		{setup: `echo 'Dir::State::status "/x";' >/etc/apt/apt.conf.d/x`, why: "directories"},
 		{setup: "mkdir -p /usr/local/bin; echo >/usr/local/bin/apt-mark; chmod +x /usr/local/bin/apt-mark", why: "wrapper"},
+		{setup: `echo 'APT::Default-Release "stable";' >/etc/apt/apt.conf.d/x`},
 		{variable: "APT_CONFIG=/x", why: "APT_CONFIG"},
 	} {
 		box.fresh(t)
