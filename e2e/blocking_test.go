@@ -9,6 +9,10 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"volant/hostagent/home"
+	"volant/internal/testwait"
+	"volant/stage"
 )
 
 // blockedPlay runs each of the tasks with a timeout, and expects it to time out promptly.
@@ -95,4 +99,15 @@ func TestDeadMountObeysTimeoutAndInterrupt(t *testing.T) {
 		return err == nil && time.Since(st.ModTime()) > time.Second
 	}, "playbook", "-i", l.inventory(), site)
 	l.want(out, code, 99)
+
+	agent := home.Home(filepath.Join(l.dir, "hosts/h1/home/.local/share/volant-agent")).Serving()
+	if agent == nil {
+		t.Fatal("expected the agent to be running")
+	}
+	if err := syscall.Kill(agent.PID, syscall.SIGTERM); err != nil {
+		t.Fatal(err)
+	}
+	testwait.Until(t, "the end of an agent with abandoned modules", func() bool {
+		return stage.ProcessStart(agent.PID) != agent.Start || stage.Zombie(agent.PID)
+	})
 }

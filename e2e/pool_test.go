@@ -35,6 +35,9 @@ func TestKeptConnections(t *testing.T) {
 			if l.pooled(0, "VOLANT_KEEP_CONNECTIONS=no") {
 				t.Error("keep_connections = no used the pool")
 			}
+			if l.pooled(0, "VOLANT_FAST_PATHS=off") {
+				t.Error("fast_paths = off used the pool")
+			}
 			if name == "ssh" && l.pooled(0, "ANSIBLE_SSH_EXTRA_ARGS=-o ConnectionAttempts=1") {
 				t.Error("other options of ssh, which may lead to another host, used the same connection")
 			}

@@ -13,11 +13,11 @@ func TestCopyShortcutsFollowTheSettings(t *testing.T) {
 		l.file("tree/"+name, name)
 	}
 	site := l.file("site.yml", "- hosts: h1\n  gather_facts: false\n  tasks:\n  - copy: {src: tree/, dest: '{{ playbook_dir }}/copy'}\n")
-	for setting, native := range map[string]bool{"VOLANT_FAST_PATHS=on": true, "VOLANT_FAST_PATHS=off": false, "VOLANT_NATIVE_MODULES=off": false} {
+	for setting, want := range map[string]string{"VOLANT_FAST_PATHS=on": " 2 sub-tasks", "VOLANT_FAST_PATHS=off": " 6 sub-tasks", "VOLANT_NATIVE_MODULES=off": " 6 sub-tasks"} {
 		out, code := l.runEnv(append(l.env, setting), time.Minute, "volant", "playbook", "-i", l.inventory(), site, "--profile")
 		l.want(out, code, 0)
-		if strings.Contains(out, "volant.tree") != native {
-			t.Errorf("%s: expected a directory copied in one sub-task to be %v:\n%s", setting, native, out)
+		if !strings.Contains(out, want) {
+			t.Errorf("%s: expected%s:\n%s", setting, want, out)
 		}
 	}
 }

@@ -106,7 +106,8 @@ def run_inside(job: Job) -> int:
         return subprocess.call(["./runme.sh"], cwd=targets / job.target, env=env)
     play = {"hosts": "testhost", "gather_facts": "gather_facts/no" not in aliases, "vars": {"output_dir": str(output)}}
     (integration / "run.yml").write_text(json.dumps([play | {"roles": [job.target]}]))
-    return subprocess.call(["ansible-playbook", "run.yml", "-i", "inventory"], cwd=integration, env=env | {"ANSIBLE_ROLES_PATH": str(targets)})
+    env["ANSIBLE_ROLES_PATH"] = str(targets)
+    return subprocess.call(["ansible-playbook", "run.yml", "-i", "inventory"], cwd=integration, env=env)
 
 
 def failure(log: str) -> str:
@@ -204,7 +205,8 @@ def main() -> int:
             elif result.exists() and not named and (kept := json.loads(result.read_text()))[0] != "failed":
                 outcome, reason = kept
             else:
-                outcome, reason = compare(Job(collection, path.name, checkouts, str(cache), packages, str(state / "shims")), options.timeout)
+                job = Job(collection, path.name, checkouts, str(cache), packages, str(state / "shims"))
+                outcome, reason = compare(job, options.timeout)
                 result.write_text(json.dumps([outcome, reason]))
             counts[collection][outcome] += 1
             print(f"{name:<56} {outcome:<15} {reason}".rstrip(), flush=True)
