@@ -34,12 +34,13 @@ const (
 
 // destinations remembers where logins lead, for as long as ssh_config is unchanged.
 type destinations struct {
-	mu      sync.Mutex // guards what follows, and the entries
-	files   *sshconfig.Snapshot
-	known   map[loginKey]*destinationEntry
-	check   uint64 // counts the looks at the files
-	checked time.Time
-	asking  chan struct{} // a token per ssh program
+	mu       sync.Mutex // guards what follows, and the entries
+	files    *sshconfig.Snapshot
+	known    map[loginKey]*destinationEntry
+	unrouted map[loginKey]bool // by the arguments alone; see sshconfig.Answer.Unrouted
+	check    uint64            // counts the looks at the files
+	checked  time.Time
+	asking   chan struct{} // a token per ssh program
 }
 
 // loginKey is what of Options can change the destination.
@@ -71,6 +72,11 @@ func (s *Shared) Destination(ctx context.Context, o Options) Destination {
 	}
 	if ds.files == nil {
 		ds.files, ds.known, e = new(sshconfig.Snapshot), map[loginKey]*destinationEntry{}, nil
+		ds.unrouted = map[loginKey]bool{}
+	}
+	if e == nil && !s.config.Uncached && ds.isUnrouted(o) {
+		e = &destinationEntry{Destination: Destination{HostName: strings.ToLower(o.Host)}}
+		ds.known[key] = e
 	}
 	if e != nil {
 		e.check = ds.check
@@ -92,6 +98,23 @@ func (s *Shared) Destination(ctx context.Context, o Options) Destination {
 	defer ds.mu.Unlock()
 	known[key] = &destinationEntry{d, check}
 	return d
+}
+
+// isUnrouted reports whether all hosts with the arguments of o are reached as they are named,
+// which spares a large fleet one reading per host. The caller holds mu.
+func (ds *destinations) isUnrouted(o Options) bool {
+	key := loginKey{args: o.SSHArgs, common: o.CommonArgs, extra: o.ExtraArgs, executable: o.Executable}
+	unrouted, ok := ds.unrouted[key]
+	if !ok {
+		anyHost := o
+		anyHost.Host, anyHost.Port, anyHost.User = "host", 0, ""
+		if q, err := question(anyHost); err == nil && !otherProgram(o) {
+			a, err := ds.files.Read(q)
+			unrouted = err == nil && a.Unrouted()
+		}
+		ds.unrouted[key] = unrouted
+	}
+	return unrouted && !strings.Contains(o.Host, "@")
 }
 
 // ForgetDestinations has the commands and name lookups of ssh_config evaluated again.

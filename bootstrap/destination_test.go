@@ -36,6 +36,7 @@ func TestDestination(t *testing.T) {
 		{"Port 2223", false},
 		{"HostName other", false},
 		{"User deploy", false},
+		{"Host Web\nPort 2225", false},
 		{"AddressFamily inet6", false},
 		{"Match exec true\nPort 2224", false},
 		{"Host Web\nProxyJump a", false},

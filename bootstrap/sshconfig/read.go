@@ -35,6 +35,7 @@ type Answer struct {
 	guessed bool
 	// routeGuessed says that a keyword of Routing may depend on such a Match, or on a file that only ssh finds.
 	routeGuessed bool
+	routeSet     bool // an argument or a block that applied sets a keyword of Routing
 	// exec is set when a command had a part in the answer, which may therefore change at
 	// any time.
 	exec bool
@@ -111,6 +112,7 @@ func readFrom(f fileSource, q Question) (*Answer, error) {
 		}
 	}
 	r.a.blocks = r.blocks.String()
+	r.a.routeSet = slices.ContainsFunc(Routing, func(k string) bool { return r.a.Values[k] != nil })
 	return r.a, r.finish()
 }
 

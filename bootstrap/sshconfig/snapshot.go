@@ -1,6 +1,9 @@
 package sshconfig
 
-import "sync"
+import (
+	"slices"
+	"sync"
+)
 
 // fileSource gives a reading its files.
 type fileSource interface {
@@ -74,3 +77,9 @@ var Routing = []string{"hostname", "port", "user", "proxyjump", "proxycommand", 
 // RouteKnown reports whether the files alone decide the keywords of Routing. Otherwise they
 // depend on a command, the network or the name service, and only ssh can tell.
 func (a *Answer) RouteKnown() bool { return !a.routeGuessed && !canonical(a) }
+
+// Unrouted reports whether nothing in the arguments or the files changes the route of any host.
+func (a *Answer) Unrouted() bool {
+	return a.RouteKnown() && !a.routeSet && !a.skipped["canonicalizehostname"] && a.Values["canonicalizehostname"] == nil &&
+		!slices.ContainsFunc(Routing, func(k string) bool { return a.skipped[k] })
+}
