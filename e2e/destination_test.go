@@ -49,4 +49,18 @@ func TestTasksFollowSSHConfig(t *testing.T) {
 		l.file("current.conf", "Include "+l.home+"/"+h+".conf\n")
 		play("h1 h1", "main "+h, "h1 h1")
 	}
+
+	// A destination that refuses the login is unreachable, whatever agents are known. Other
+	// arguments for the same destination then get their own attempt.
+	l.env = append(l.env, "VOLANT_STATE_DIR="+filepath.Join(l.home, "new-state"))
+	out, code := l.run(3*time.Minute, "volant", "playbook", "-i", hosts, l.file("site.yml", `- hosts: web
+  gather_facts: false
+  vars: {ansible_ssh_args: "-F {{ playbook_dir }}/{{ to | default('h1') }}.conf {{ more | default('') }}"}
+  tasks:
+    - raw: "true"
+    - {raw: "true", vars: {to: h2, more: -o PubkeyAuthentication=no}, ignore_unreachable: true, register: refused}
+    - {raw: "true", vars: {to: h2}}
+    - assert: {that: refused is unreachable}
+`))
+	l.want(out, code, 0)
 }

@@ -55,23 +55,15 @@ GITHUB = Listed("skipped", "Clones repositories from github.com.")
 LISTED: Mapping[str, Listed] = {
     "connection_local": Listed(
         "failed",
-        "`ansible_local_become_strip_preamble: false` is ignored: what the become program prints before the command"
-        " starts never appears in a result.",
+        "`ansible_local_become_strip_preamble: false` only gives a warning: what the become program prints before"
+        " the command starts never appears in a result.",
         task_failed(r'"assertion": "preamble_visible.stdout is contains \"stdout noise\""'),
     ),
     "connection_ssh": Listed(
         "failed",
-        "A task whose `ansible_ssh_args` select another port (`-F FILE`) still reaches the host's known agent. The target"
-        " can also stop earlier, depending on timing: it expects sshpass, which Volant does not use, to hang for 5 seconds.",
-        r"(?:\nExpected to time out and we did not\. Exiting with failure\.\n\+ exit 1"
-        r"|/check_ssh_defaults\.yml:25:17\n(?:[^\n]*\n){6}(?:fatal: [^\n]*has no attribute 'unreachable'\"\}\n){2}"
-        r"(?:\nTASK [^\n]*\n)*\nPLAY RECAP \*+(?:\nssh-[^\n]*){2})",
-    ),
-    "gathering_facts": Listed(
-        "failed",
-        "With `parallel: true`, fact modules still run one after another. The target's modules wait for each other"
-        " and time out.",
-        re.escape('"msg": "The following modules failed to execute: dummy1, dummy2."\n}'),
+        "The target expects sshpass, which Volant does not use, to hang for 5 seconds on a wrong prompt. Volant reports"
+        " the failed login at once.",
+        r"\nExpected to time out and we did not\. Exiting with failure\.\n\+ exit 1",
     ),
     "loop-connection": Listed(
         "failed",
