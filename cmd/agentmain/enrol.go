@@ -101,7 +101,7 @@ func (c *enrolCmd) transient(h home.Home, req enrol.Request) error {
 	}
 	answered := false
 	err = session.ServeTransient(ctx, h, session.Config{
-		Runner: newRunner(log, false), Version: wire.Release(), Digest: digestOf(exe), Log: log,
+		Runner: newRunner(log), Version: wire.Release(), Digest: digestOf(exe), Log: log,
 		Start: startWorker, Become: become.Config{Binary: exe, Dir: string(h), Log: log},
 	}, req.Controller, channel{in, out}, func(s home.Serving) error {
 		answered = true

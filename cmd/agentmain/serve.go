@@ -92,7 +92,7 @@ func (c *serveCmd) serve(ctx context.Context, say func(string)) error {
 	}
 	log := slog.New(slog.NewTextHandler(boundedLog{os.Stderr}, &slog.HandlerOptions{Level: level}))
 	cfg := session.Config{
-		Runner: newRunner(log, true), Version: wire.Release(), Log: log,
+		Runner: newRunner(log), Version: wire.Release(), Log: log,
 		Digest: digestOf(exe), Start: startWorker, Become: become.Config{Binary: exe, Dir: string(h), Log: log},
 	}
 	opt := session.ServeOptions{Port: c.Port, Listen: c.Listen, Unit: c.Unit, Ready: func(home.Serving) {
@@ -148,7 +148,7 @@ func (b boundedLog) Write(p []byte) (int, error) {
 
 type workerCmd struct {
 	Ends   bool `name:"ends-on-usr1" hidden:"" help:"Tells other processes that SIGUSR1 ends this worker when it is idle."`
-	OneRun bool `hidden:"" help:"This worker ends with the run that started it."`
+	OneRun bool `hidden:"" help:"Has no effect. Agents of earlier releases pass it."`
 	Purge  bool `hidden:"" help:"Remove what workers of this user cached."`
 
 	AgentHome string `hidden:"" help:"The directory of root's agent, if it is not the usual one."`
@@ -172,7 +172,7 @@ func (c workerCmd) Run() error {
 	if err != nil {
 		return err
 	}
-	return workers.Run(ctx, home.Home(c.AgentHome), newRunner(log, !c.OneRun), log, in, out)
+	return workers.Run(ctx, home.Home(c.AgentHome), newRunner(log), log, in, out)
 }
 
 type releaseCmd struct {

@@ -47,7 +47,7 @@ const maxSpec = 256 << 20
 // startJob starts the module as a process of its own that outlives us and
 // answers once its status file says so.
 func (r *runner) startJob(ctx context.Context, henv *subtask.Env, t *wire.Task) (*wire.Outcome, error) {
-	dir, err := asyncDir(henv, t)
+	dir, err := r.asyncDir(ctx, henv, t)
 	if err != nil {
 		return fault(wire.FaultInternal, err.Error()), nil
 	}
@@ -81,14 +81,14 @@ func (r *runner) startJob(ctx context.Context, henv *subtask.Env, t *wire.Task) 
 }
 
 // asyncDir is where jobs keep their status, made when it is missing.
-func asyncDir(henv *subtask.Env, t *wire.Task) (string, error) {
+func (r *runner) asyncDir(ctx context.Context, henv *subtask.Env, t *wire.Task) (string, error) {
 	dir, _ := value.Text(taskOption(t, "async_dir"))
 	if dir == "" {
 		dir = "~/.ansible_async"
 	}
 	switch {
 	case dir == "~" || strings.HasPrefix(dir, "~/"):
-		dir = filepath.Join(henv.Home, dir[1:])
+		dir = filepath.Join(r.shellHome(ctx, henv, t), dir[1:])
 	case !filepath.IsAbs(dir):
 		dir = filepath.Join(henv.Cwd, dir)
 	}
@@ -96,6 +96,23 @@ func asyncDir(henv *subtask.Env, t *wire.Task) (string, error) {
 		return "", fmt.Errorf("could not create directory: %s: %w", dir, err)
 	}
 	return dir, nil
+}
+
+// shellHome is what ~ means to the shell executable. The action async_status asks it, too.
+func (r *runner) shellHome(ctx context.Context, henv *subtask.Env, t *wire.Task) string {
+	launch := launchOf(henv.Environ, t)
+	if launch.Plain() {
+		return henv.Home
+	}
+	launch.Vars = nil
+	argv, _, _ := launch.Command("", "echo ~")
+	if got, err := r.env(henv, t, launch.Login).run(ctx, &command{argv: argv}); err == nil {
+		out := strings.TrimSpace(string(got.stdout))
+		if home := out[strings.LastIndexByte(out, '\n')+1:]; filepath.IsAbs(home) {
+			return home
+		}
+	}
+	return henv.Home
 }
 
 // start moves the staged files to the job, writes its status and starts it.

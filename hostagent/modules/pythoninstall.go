@@ -3,21 +3,20 @@ package modules
 import (
 	"context"
 	"os"
-	"path/filepath"
 	"strings"
 	"sync"
 
-	"volant/hostagent/hostenv"
+	"volant/hostagent/python"
 )
 
 // pythonInstall is what is asked of an interpreter.
 type pythonInstall struct {
-	executable string   // as it names itself
-	prefix     string   // sys.prefix
-	packaging  string   // files of the libraries; empty: there is none
-	pip        string   // of pip
-	path       []string // where it looks for packages
-	seen       string   // what the directories of path were when it was asked
+	executable string          // as it names itself
+	prefix     string          // sys.prefix
+	packaging  string          // files of the libraries; empty: there is none
+	pip        string          // of pip
+	path       []string        // where it looks for packages
+	start      *python.Startup // when it was asked
 }
 
 const pythonQuestion = `import site, sys
@@ -29,7 +28,7 @@ def at(name):
         return ''
 print('\n'.join([sys.executable, sys.prefix, at('packaging.requirements'), at('pip')] + [p for p in sys.path if p] + [site.getusersitepackages()] * bool(site.ENABLE_USER_SITE)))`
 
-// pythonInstalls caches answers while their directories are unchanged.
+// pythonInstalls caches answers while the interpreter starts alike and runs no unknown code.
 var pythonInstalls struct {
 	sync.Mutex
 	known map[string]*pythonInstall
@@ -40,20 +39,15 @@ const maxPythons = 32
 
 // pythonInstall asks an interpreter where its packages are.
 func (c *call) pythonInstall(ctx context.Context, interpreter string) (*pythonInstall, error) {
-	info, err := os.Stat(interpreter)
-	if err != nil || !strings.HasPrefix(interpreter, "/") {
+	if _, err := os.Stat(interpreter); err != nil || !strings.HasPrefix(interpreter, "/") {
 		return nil, handBack("no interpreter found")
 	}
-	key := interpreter + "\n" + identity(info) + identities([]string{filepath.Join(interpreter, "../../pyvenv.cfg")})
-	for _, kv := range c.Environ {
-		if strings.HasPrefix(kv, "PYTHON") || strings.HasPrefix(kv, "HOME=") {
-			key += "\n" + kv
-		}
-	}
+	start := python.NewPool(python.Options{Cache: c.Cache}).Inspect(ctx, &python.Request{Interpreter: interpreter, Environ: c.Environ, Cwd: c.Cwd})
+	key := start.Key
 	pythonInstalls.Lock()
 	in := pythonInstalls.known[key]
 	pythonInstalls.Unlock()
-	if in != nil && !c.NoFastPaths && hostenv.Compiled(interpreter) && in.seen == identities(in.path) {
+	if in != nil && !c.NoFastPaths && start.Same(in.start) {
 		return in, nil
 	}
 	r, err := c.run(ctx, &command{argv: []string{interpreter, "-B", "-c", pythonQuestion}, reads: true})
@@ -67,7 +61,7 @@ func (c *call) pythonInstall(ctx context.Context, interpreter string) (*pythonIn
 	if len(lines) < 5 {
 		return nil, handBack("%s does not tell of its packages", interpreter)
 	}
-	in = &pythonInstall{lines[0], lines[1], lines[2], lines[3], lines[4:], identities(lines[4:])}
+	in = &pythonInstall{lines[0], lines[1], lines[2], lines[3], lines[4:], start}
 	pythonInstalls.Lock()
 	defer pythonInstalls.Unlock()
 	if pythonInstalls.known == nil || len(pythonInstalls.known) >= maxPythons {

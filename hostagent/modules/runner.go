@@ -26,8 +26,6 @@ type RunnerOptions struct {
 	// of each in bytes; 0: the defaults of package python.
 	Children int
 	Memory   int64
-	// Resident says that the process outlives the run of a playbook.
-	Resident bool
 	// OneTask says that the process ends after one sub-task, so a Python server would not pay off.
 	OneTask bool
 	// NoNative sends everything that has a Python module there.
@@ -82,7 +80,7 @@ func (r *runner) python(env *subtask.Env) *python.Pool {
 		if dir == "" {
 			dir = filepath.Join(env.Cache, "python")
 		}
-		r.pool = python.NewPool(python.Options{Dir: dir, Cache: env.Cache, Children: r.opt.Children, Resident: r.opt.Resident, Log: r.log})
+		r.pool = python.NewPool(python.Options{Dir: dir, Cache: env.Cache, Children: r.opt.Children, Log: r.log})
 	}
 	return r.pool
 }

@@ -11,7 +11,6 @@ import (
 // TestExitFinalizes: what a module leaves to the interpreter's exit is done, and once.
 func TestExitFinalizes(t *testing.T) {
 	r, dir := newRig(t), t.TempDir()
-	r.tune(t)
 	got := r.run(t, r.source(t, "untidy", head+`import tempfile
 m = AnsibleModule(dict(dir={}))
 log = open(m.params['dir'] + '/log', 'a')
@@ -27,5 +26,14 @@ m.exit_json()
 	left, _ := os.ReadDir(dir)
 	if err != nil || got.Bool("failed") || string(text) != "written, finalized" || len(left) != 1 {
 		t.Errorf("log %q, files %v, result %s: %v", text, left, value.Repr(got), err)
+	}
+}
+
+func TestPreloadedServerRunsFinalizers(t *testing.T) {
+	r := newRig(t)
+	req, _ := r.withLibrary(t, "freed = []\nclass C:\n  def __del__(self): freed.append(1)\nowner = {'c': C()}",
+		"delattr(mine, 'owner') or len(mine.freed)")
+	if out, _ := r.preload(t, req); Parse(out, "").Lookup("got") != int64(1) {
+		t.Errorf("the finalizer did not run: %s", out.Stdout)
 	}
 }

@@ -31,7 +31,6 @@ type Options struct {
 	// also waits until MinFree bytes of memory are available; 0: 64 MiB.
 	Children int
 	MinFree  int64
-	Resident bool // the pool outlives the run of a playbook
 	Log      *slog.Logger
 }
 
@@ -311,12 +310,10 @@ func (p *Pool) runWarm(ctx context.Context, r *Request, start *Startup, forked f
 		if own := s.preloads.find(module); own != nil {
 			if out, err := own.run(ctx, r, forked, output); !errors.Is(err, errServerEnded) {
 				out.preloaded = true
-				s.countRun(p.opt.Resident)
 				return out, err
 			}
 		}
 		out, err := s.run(ctx, r, forked, output)
-		s.countRun(p.opt.Resident)
 		if out.imports > 0 && available() > 4*p.opt.MinFree {
 			s.preloads.consider(s, module, r, out.imports)
 		}

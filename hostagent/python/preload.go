@@ -128,18 +128,6 @@ func (p *preloads) makeRoom(imports int) bool {
 	return n < maxPreloaded
 }
 
-// renew retires all servers. The next run of each module starts a new one.
-func (p *preloads) renew() {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	for _, c := range p.modules {
-		if c.server != nil {
-			c.drop()
-			c.skip = 0
-		}
-	}
-}
-
 // close retires all servers.
 func (p *preloads) close() {
 	p.mu.Lock()

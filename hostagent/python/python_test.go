@@ -32,7 +32,7 @@ func newRig(t testing.TB) *rig {
 	t.Setenv("HOME", t.TempDir()) // Python reads packages from there, and modules write to it
 	base := t.TempDir()
 	core.Base(t, base)
-	p := NewPool(Options{Dir: t.TempDir(), Resident: true})
+	p := NewPool(Options{Dir: t.TempDir()})
 	t.Cleanup(func() {
 		if err := p.Close(); err != nil {
 			t.Error(err)

@@ -13,7 +13,6 @@ import (
 	"os"
 	"os/exec"
 	"sync"
-	"sync/atomic"
 	"syscall"
 	"time"
 
@@ -58,8 +57,7 @@ type server struct {
 	files *hostenv.Files // what it read when it started
 	made  uint64         // their stamp then
 
-	runs     atomic.Int64 // of a general server
-	preloads preloads     // servers forked from this one
+	preloads preloads // servers forked from this one
 }
 
 // maxEvent bounds the bytes of an event.
@@ -97,7 +95,6 @@ type spawnRequest struct {
 	NoFile   int64       `json:"nofile"`
 	Logged   bool        `json:"logged"`
 	Preload  string      `json:"preload,omitempty"` // preload.py: asks for a server instead of a run
-	Tune     string      `json:"tune,omitempty"`    // memory.py: asks the server to use it
 }
 
 // tail keeps the last bytes written to it.

@@ -13,7 +13,7 @@
 # its own, and says its status there before it exits.
 #
 # A request with one descriptor asks for a server of a single module, with that
-# descriptor as its socket: see preload.py. One without any brings memory.py.
+# descriptor as its socket: see preload.py.
 
 import _signal  # what a child calls is taken from C: each wrapper costs it page faults
 import _socket
@@ -51,10 +51,6 @@ posixpath pprint pty pwd queue random re select selectors shlex shutil signal sm
 string struct subprocess syslog tarfile tempfile textwrap threading time traceback types typing urllib
 urllib.error urllib.parse urllib.request uuid warnings xml.etree.ElementTree zipfile zlib
 '''.split())
-
-# Shared libraries that the core loads. Loaded first, they do not cut the heap into pieces too small for huge pages.
-LIBRARIES = ('_hashlib', '_decimal', '_bz2', '_lzma', '_uuid', 'resource', 'systemd._journal', 'systemd._reader',
-             'systemd._daemon', 'systemd.id128', 'ansible.module_utils.compat.selinux')
 
 PRELOAD = (
     'ansible.module_utils.basic',
@@ -270,7 +266,6 @@ class Server(object):
         self.preloaded = None  # in such a server: the rest of the module's code, and its output so far
         self.code = {}  # path -> code object
         self.ahead = None  # the child forked ahead
-        self.memory = None  # the functions of memory.py, once the server is busy
         self.telling = {}  # descriptor of its socket -> (socket, pid): children that say their status
         self.poll = select.poll()
         self.wake_r, self.wake_w = os.pipe()
@@ -323,23 +318,6 @@ class Server(object):
         gc.collect()
         fill(self.keep)
         gc.freeze()
-        if self.memory is not None:
-            try:
-                self.memory['collapse']()
-            except OSError:
-                pass  # a kernel without huge pages
-
-    def tune(self, source: str) -> None:
-        """Begins to use memory.py."""
-        library = {'__name__': 'memory'}
-        try:
-            exec(source, library)
-        except ImportError:
-            return  # a Python without ctypes
-        self.memory = library
-        if self.ahead is not None:
-            self.dismiss()
-        self.settle()
 
     def surround(self, env):
         """The server takes on the environment and locale of its children: they inherit both."""
@@ -427,7 +405,7 @@ class Server(object):
             self.become_child()
             os.set_inheritable(control, False)
             server = Server(_socket.socket(fileno=control), self.base, self.idle, self.imported)
-            server.environ, server.code, server.memory = self.environ, {req['path']: code}, self.memory
+            server.environ, server.code = self.environ, {req['path']: code}
             server.preload(req, code)
             server.serve()
         finally:
@@ -604,8 +582,6 @@ class Server(object):
                         self.spawn(req, fds)
                     elif len(fds) == 1 and 'preload' in req:
                         self.fork_server(req, fds[0])
-                    elif 'tune' in req:
-                        self.tune(req['tune'])
                     else:
                         self.send(id=req['id'], error='descriptors did not arrive')
                 finally:
@@ -810,7 +786,7 @@ def start():
     sys.path.insert(0, base)
     gc.disable()
     imported = Imports(base)
-    files = imported.load(LIBRARIES + PRELOAD)
+    files = imported.load(PRELOAD)
     __import__(PRELOAD[0])  # if it failed: the reason, on stderr
     rehearse()
     if os.geteuid() == 0:

@@ -89,6 +89,7 @@ func (p *Pool) Inspect(ctx context.Context, r *Request) *Startup {
 		var lasting bool
 		s, lasting = trace(ctx, path, r.Environ)
 		if s.Key = key; !lasting {
+			s.IDs = nil
 			return s
 		}
 		p.store(file, s)
@@ -140,6 +141,11 @@ func values(names, environ []string) string {
 		}
 	}
 	return digest(set)
+}
+
+// Same reports whether both are starts that add nothing, with the same files and variables.
+func (s *Startup) Same(o *Startup) bool {
+	return s.Why == "" && o.Why == "" && s.Key == o.Key && s.Values == o.Values && s.IDs != nil && slices.Equal(s.IDs, o.IDs)
 }
 
 func (s *Startup) current(environ []string) bool {

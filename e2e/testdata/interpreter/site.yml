@@ -25,7 +25,11 @@
     - copy: {dest: "{{ dir }}/.profile", content: "export FROM_PROFILE=2 COLOR=blue\n"}
     - {script: plain.sh, args: {chdir: /}, vars: {ansible_shell_executable: "{{ login }}"}, register: script}
     - {raw: 'echo $FROM_PROFILE', args: {executable: "{{ login }}"}, register: bare}
-    - {command: printenv FROM_PROFILE, async: 60, poll: 1, vars: {ansible_shell_executable: "{{ login }}"}, register: job}
+    - command: printenv FROM_PROFILE
+      async: 60
+      poll: 1
+      vars: {ansible_shell_executable: "{{ login }}", ansible_connection: local} # ~ is the HOME of that shell
+      register: job
     - assert:
         that:
           - first.stdout_lines == ['1', 'red']
