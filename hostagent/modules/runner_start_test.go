@@ -60,3 +60,12 @@ func TestRawUsesLoginShell(t *testing.T) {
 		t.Errorf("got %q, want bash's expansion", got)
 	}
 }
+
+func TestJobDirectoryFollowsShell(t *testing.T) {
+	rig, home := newRunnerRig(t, RunnerOptions{}), t.TempDir()
+	rig.env.Home = t.TempDir()
+	task := &wire.Task{Options: wire.Dict{Dict: value.DictOf("shell_executable", "echo hello; HOME="+home+" /bin/sh")}}
+	if dir, err := rig.r.(*runner).asyncDir(t.Context(), rig.env, task); err != nil || dir != home+"/.ansible_async" {
+		t.Errorf("got %s, %v, want a directory in %s", dir, err, home)
+	}
+}

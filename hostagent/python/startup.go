@@ -5,8 +5,8 @@ import (
 	"context"
 	"crypto/sha256"
 	_ "embed"
+	"encoding/hex"
 	"encoding/json"
-	"fmt"
 	"io"
 	"os"
 	"path/filepath"
@@ -15,6 +15,7 @@ import (
 	"strings"
 	"time"
 
+	"volant/hostagent/hostenv"
 	"volant/hostagent/proc"
 	"volant/internal/atomicfile"
 	"volant/internal/fileid"
@@ -45,6 +46,9 @@ type Startup struct {
 	Values string // digest of Vars
 	Files  []string
 	IDs    []fileid.ID
+
+	watch *hostenv.Files // of Files, once it is cached: cheaper than comparing IDs
+	stamp uint64
 }
 
 // Inspect tells how the shell and the interpreter of r start. It runs nothing but a CPython
@@ -94,6 +98,10 @@ func (p *Pool) Inspect(ctx context.Context, r *Request) *Startup {
 		}
 		p.store(file, s)
 	}
+	watch := hostenv.NewFiles(s.Files...)
+	if stamp := watch.Stamp(); s.current(r.Environ) {
+		s.watch, s.stamp = watch, stamp
+	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if len(p.startups) >= maxStartups {
@@ -129,7 +137,8 @@ func allAbsolute(list string) bool {
 }
 
 func digest(texts []string) string {
-	return fmt.Sprintf("%x", sha256.Sum256([]byte(strings.Join(texts, "\x00"))))
+	sum := sha256.Sum256([]byte(strings.Join(texts, "\x00")))
+	return hex.EncodeToString(sum[:])
 }
 
 // values returns the digest of what the variables are set to.
@@ -151,6 +160,9 @@ func (s *Startup) Same(o *Startup) bool {
 func (s *Startup) current(environ []string) bool {
 	if s == nil || len(s.IDs) != len(s.Files) || s.Values != values(s.Vars, environ) {
 		return false
+	}
+	if s.watch != nil {
+		return s.watch.Stamp() == s.stamp
 	}
 	for i, file := range s.Files {
 		if fileid.Stat(file) != s.IDs[i] {

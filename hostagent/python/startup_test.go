@@ -166,3 +166,11 @@ m.exit_json(parent=os.getppid(), umask=os.umask(0), stdin=sys.stdin.read())
 		t.Error("the pool kept something, want nothing")
 	}
 }
+
+// BenchmarkInspect is the check before each native module.
+func BenchmarkInspect(b *testing.B) {
+	p, r := NewPool(Options{}), &Request{Interpreter: "/usr/bin/python3", Environ: os.Environ()}
+	for b.Loop() {
+		p.Inspect(b.Context(), r)
+	}
+}

@@ -174,9 +174,6 @@ func (p *Pool) start(ctx context.Context, key workerKey, b *wire.Become, login h
 		cfg.Args = []string{"worker"}
 	}
 	cfg.Args = append(slices.Clone(cfg.Args), idle.WorkerFlag)
-	if (key.session != "" || made.unknown != "") && !cfg.Local {
-		cfg.Args = append(cfg.Args, "--one-run")
-	}
 	cfg.Args = append(cfg.Args, home.Home(cfg.Dir).WorkerArgs()...)
 	if cfg.Env == nil {
 		cfg.Env = login.Environ

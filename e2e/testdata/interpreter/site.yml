@@ -28,7 +28,7 @@
     - command: printenv FROM_PROFILE
       async: 60
       poll: 1
-      vars: {ansible_shell_executable: "{{ login }}", ansible_connection: local} # ~ is the HOME of that shell
+      vars: {ansible_shell_executable: "{{ login }}", ansible_async_dir: "{{ dir }}/jobs"}
       register: job
     - assert:
         that:
