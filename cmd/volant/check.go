@@ -34,12 +34,13 @@ type checkOptions struct {
 
 // checkReport is what check found; --json prints it so.
 type checkReport struct {
-	Playbooks []string      `json:"playbooks"`
-	Problems  []checkFault  `json:"problems"` // the project cannot run with them
-	Warnings  []checkFault  `json:"warnings"`
-	Unjudged  []checkFault  `json:"unjudged"` // tasks of which check mode cannot say what they would do
-	Modules   []checkModule `json:"modules"`
-	OK        bool          `json:"ok"`
+	Playbooks  []string      `json:"playbooks"`
+	Problems   []checkFault  `json:"problems"` // the project cannot run with them
+	Warnings   []checkFault  `json:"warnings"`
+	Unjudged   []checkFault  `json:"unjudged"`   // tasks of which check mode cannot say what they would do
+	Unfollowed []checkFault  `json:"unfollowed"` // includes whose tasks are neither checked nor counted
+	Modules    []checkModule `json:"modules"`
+	OK         bool          `json:"ok"`
 }
 
 // checkFault is one finding with its place.
@@ -79,7 +80,7 @@ func checkMain(ctx context.Context, p *process, args []string) error {
 	if err != nil {
 		return err
 	}
-	c := &checker{report: checkReport{Playbooks: []string{}, Problems: []checkFault{}, Warnings: []checkFault{}, Unjudged: []checkFault{}, Modules: []checkModule{}}, project: j, dir: shown, seen: map[string]bool{}, tasks: map[string]*checkModule{}}
+	c := &checker{report: checkReport{Playbooks: []string{}, Problems: []checkFault{}, Warnings: []checkFault{}, Unjudged: []checkFault{}, Unfollowed: []checkFault{}, Modules: []checkModule{}}, project: j, dir: shown, seen: map[string]bool{}, tasks: map[string]*checkModule{}}
 	if err := c.prepare(ctx, &opt, paths); err != nil {
 		return err
 	}
@@ -177,23 +178,39 @@ func (c *checker) path(path string) error {
 		return usererr.New(usererr.Options, value.Pos{}, "%s", value.OSError(err, path))
 	}
 	if !st.IsDir() {
-		c.load(path)
+		c.load(path, false)
 		return nil
 	}
 	found, err := c.find(path)
 	if err != nil {
 		return err
 	}
-	for _, f := range found {
-		c.load(f)
+	role := isRole(path)
+	if role { // its examples and tests name it
+		c.loader.Config.RolesPath = append(slices.Clip(c.loader.Config.RolesPath), filepath.Dir(path))
 	}
-	if len(found) == 0 {
-		if _, err := os.Stat(filepath.Join(path, "tasks")); err != nil {
-			return usererr.New(usererr.Options, value.Pos{}, "there is no playbook and no role in %s", path)
-		}
+	for _, f := range found {
+		c.load(f, role)
+	}
+	if _, err := os.Stat(filepath.Join(path, "tasks")); err != nil && len(found) == 0 {
+		return usererr.New(usererr.Options, value.Pos{}, "there is no playbook and no role in %s", path)
+	}
+	used := slices.ContainsFunc(c.plays, func(p *playbook.Play) bool {
+		return slices.ContainsFunc(p.Roles, func(r *playbook.Role) bool { return r.Path == path })
+	})
+	if len(found) == 0 || role && !used {
 		c.role(path)
 	}
 	return nil
+}
+
+// isRole reports whether a directory has the layout of a role. Projects may have tasks/main.yml, too.
+func isRole(dir string) bool {
+	has := func(sub string) bool {
+		found, _ := fs.Glob(os.DirFS(dir), sub+"/main*")
+		return len(found) > 0
+	}
+	return has("tasks") && (has("meta") || has("defaults"))
 }
 
 // notPlaybooks are directories of a project that hold no playbooks.
@@ -250,10 +267,15 @@ func (c *checker) isPlaybook(path string) bool {
 	return false
 }
 
-func (c *checker) load(path string) {
+// load loads a playbook. An example of a role may name it as it is called once it is installed.
+func (c *checker) load(path string, example bool) {
 	c.report.Playbooks = append(c.report.Playbooks, c.short(path))
 	c.support.Dirs = append(c.support.Dirs, filepath.Dir(path))
 	book, err := c.loader.Load(path)
+	if err != nil && example && strings.HasPrefix(usererr.Brief(err), "the role '") {
+		c.warn("This playbook was not checked: "+usererr.Brief(err), posOf(err))
+		return
+	}
 	if err != nil {
 		c.problem(err, value.Pos{})
 		return
@@ -295,7 +317,7 @@ func (c *checker) preflight() {
 		}
 		plans = append(plans, plan)
 	}
-	for _, r := range compile.Preflight(plans, c.support) {
+	for _, r := range c.support.byCollection(compile.Preflight(plans, c.support)) {
 		switch {
 		case r.Unknown:
 			c.warn(r.Text(), r.Pos)
@@ -311,7 +333,13 @@ func (c *checker) preflight() {
 const ifReached = " The include fails if it is reached."
 
 // Warning implements usererr.Sink.
-func (c *checker) Warning(err error) { c.warn(usererr.Brief(err), posOf(err)) }
+func (c *checker) Warning(err error) {
+	text := usererr.Brief(err)
+	if strings.HasPrefix(text, "Error loading plugin '") && strings.Contains(text, "No module named 'ansible_collections.") {
+		return // a missing collection is reported where a task needs it
+	}
+	c.warn(text, posOf(err))
+}
 
 // Verbose implements usererr.Sink.
 func (*checker) Verbose(int, string) {}
@@ -391,6 +419,7 @@ func (c *checker) print(p *process, asJSON bool) error {
 	slices.SortStableFunc(r.Problems, place)
 	slices.SortStableFunc(r.Warnings, place)
 	slices.SortStableFunc(r.Unjudged, place)
+	slices.SortStableFunc(r.Unfollowed, place)
 	r.OK = len(r.Problems) == 0
 	if asJSON {
 		out, err := json.MarshalIndent(r, "", "  ")
@@ -425,6 +454,7 @@ func (c *checker) text(p *process) {
 	list("Cannot run", r.Problems)
 	list("Warnings", r.Warnings)
 	list("Check mode cannot tell what these tasks would do", r.Unjudged)
+	list("Includes that were not checked", r.Unfollowed)
 	path := ""
 	total := 0
 	for _, m := range r.Modules {

@@ -1,8 +1,10 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"iter"
+	"slices"
 	"strings"
 
 	"volant/actions"
@@ -54,14 +56,72 @@ func (w *watching) Action(resolved string, collections []string) string {
 
 // text is a refusal in the words of a run.
 func (w *watching) text(r compile.Refusal) string {
-	if r.Why != unresolved {
+	if r.Why != unresolved || r.Note != "" {
 		return r.Text()
 	}
-	text := unresolved + " '" + r.Name + "'. This often indicates a misspelling, missing collection, or incorrect module path."
-	if ns := strings.SplitN(r.Name, ".", 3); len(ns) == 3 && w.Catalog.Union != nil && w.Catalog.Union.CollectionDir(ns[0]+"."+ns[1]) == "" {
-		text += " The collection " + ns[0] + "." + ns[1] + " is not installed."
+	return unresolved + " '" + r.Name + "'. This often indicates a misspelling, missing collection, or incorrect module path."
+}
+
+// missingCollection returns the collection of a plugin's full name if it is not installed, or "".
+func (w *watching) missingCollection(name string) string {
+	if ns := strings.SplitN(name, ".", 3); len(ns) == 3 && w.Catalog.Union != nil && w.Catalog.Union.CollectionDir(ns[0]+"."+ns[1]) == "" &&
+		name != "ansible.builtin."+ns[2] && name != "ansible.legacy."+ns[2] {
+		return ns[0] + "." + ns[1]
 	}
-	return text
+	return ""
+}
+
+// byCollection joins the refusals of plugins whose collection is not installed: one for each
+// collection, at a place where it stops the run if there is one.
+func (w *watching) byCollection(list []compile.Refusal) (out []compile.Refusal) {
+	at := map[string]int{}
+	names := map[string][]string{}
+	certain := func(r compile.Refusal) bool { return !r.Unknown && !r.Included }
+	for _, r := range list {
+		collection := w.missingCollection(r.Name)
+		if collection == "" || r.Note != "" || r.Why != unresolved && !r.Unknown {
+			out = append(out, r)
+			continue
+		}
+		if i, seen := at[collection]; !seen {
+			at[collection] = len(out)
+			out = append(out, r)
+		} else if certain(r) && !certain(out[i]) {
+			out[i] = r
+		}
+		names[collection] = append(names[collection], strings.TrimPrefix(r.Name, collection+"."))
+	}
+	for collection, i := range at {
+		r := &out[i]
+		text := w.text(*r) + " The collection " + collection + " is not installed."
+		if used := names[collection]; len(used) > 1 {
+			slices.Sort(used)
+			text += " The project uses these of its plugins: " + strings.Join(slices.Compact(used), ", ") + "."
+		}
+		r.Note = text
+	}
+	return out
+}
+
+// Unfollowed implements compile.Watcher.
+func (w *watching) Unfollowed(t *playbook.Task) {
+	if f := w.c.fault("The name of what this includes is known only in a run.", t.Pos); !w.c.twice(f) {
+		w.c.report.Unfollowed = append(w.c.report.Unfollowed, f)
+	}
+}
+
+// placed gives a place to the warnings that have none, such as those of filters.
+type placed struct {
+	*checker
+	pos value.Pos
+}
+
+// Warning implements usererr.Sink.
+func (p placed) Warning(err error) { p.warn(usererr.Brief(err), cmp.Or(posOf(err), p.pos)) }
+
+// Deprecated implements usererr.Sink.
+func (p placed) Deprecated(d usererr.Deprecation) {
+	p.warn(usererr.Brief(&d.Error), cmp.Or(d.Pos, p.pos))
 }
 
 // Unloadable implements compile.Watcher.
@@ -141,7 +201,7 @@ func (w *watching) condition(cond any, k playbook.Keyword, pos value.Pos) {
 	if ok {
 		pos = t.Pos
 	}
-	_, err := w.c.Engine.Scope(w.ctx, noVars{}, template.ScopeOptions{Basedir: w.c.Dir, Sink: w.c}).Condition(cond)
+	_, err := w.c.Engine.Scope(w.ctx, noVars{}, template.ScopeOptions{Basedir: w.c.Dir, Sink: placed{w.c, pos}}).Condition(cond)
 	if err == nil {
 		return
 	}

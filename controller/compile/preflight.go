@@ -6,6 +6,7 @@ import (
 
 	"volant/controller/playbook"
 	"volant/controller/usererr"
+	"volant/internal/lazyregexp"
 	"volant/internal/py/value"
 )
 
@@ -25,6 +26,8 @@ type Support interface {
 type Watcher interface {
 	Step(t *playbook.Task, kw playbook.Keywords)
 	Unloadable(t *playbook.Task, err error)
+	// Unfollowed is told of a dynamic include whose name only a run can tell.
+	Unfollowed(t *playbook.Task)
 }
 
 // Refusal is a statement of the project that cannot run.
@@ -236,43 +239,54 @@ func (f *preflight) names(t *playbook.Task, list []used, pos value.Pos, collecti
 // include follows a dynamic include whose name is written out. What cannot be
 // loaded is left for the run to find.
 func (f *preflight) include(t *playbook.Task) {
-	if t.Include != playbook.IncludeTasks && t.Include != playbook.IncludeRole || len(f.files) > maxAhead {
+	watcher, watched := f.support.(Watcher)
+	if t.Include != playbook.IncludeTasks && t.Include != playbook.IncludeRole || !watched && len(f.files) > maxAhead {
 		return
+	}
+	// name returns a name without templates. Only a Watcher gets those with directories filled in.
+	name := func(v any) (text string, ok bool) {
+		text = value.Str(v)
+		if watched && playbook.MaybeTemplate(v) {
+			if text = f.withDirectories(t, text); !playbook.MaybeTemplate(value.NewTemplate(text, value.Pos{})) {
+				return text, true
+			}
+			watcher.Unfollowed(t)
+		}
+		return text, !playbook.MaybeTemplate(v)
 	}
 	scratch := f.plan.Play.Clone()
 	l := f.plan.loader.Quiet()
 	var loaded *playbook.Included
 	var err error
 	if t.Include == playbook.IncludeTasks {
-		raw := t.Args.Lookup("_raw_params")
-		if playbook.MaybeTemplate(raw) {
+		target, ok := name(t.Args.Lookup("_raw_params"))
+		if !ok {
 			return
 		}
-		file := l.LocateTasks(t, scratch, value.Str(raw), func(inc *playbook.Task) string {
-			return value.Str(inc.Args.Lookup("_raw_params"))
+		file := l.LocateTasks(t, scratch, target, func(inc *playbook.Task) string {
+			return f.withDirectories(inc, value.Str(inc.Args.Lookup("_raw_params")))
 		})
 		if f.once(t, file) {
 			return
 		}
 		loaded, err = l.LoadTasks(t, scratch, file, nil)
 	} else {
-		name := t.RoleArgs.Name
+		role, ok := name(t.RoleArgs.Name)
 		from := map[string]string{}
 		for k, v := range t.RoleArgs.From {
-			if playbook.MaybeTemplate(v) {
-				return
+			if ok {
+				from[k], ok = name(v)
 			}
-			from[k] = value.Str(v)
 		}
-		if playbook.MaybeTemplate(name) || f.once(t, fmt.Sprint("role ", value.Str(name), from)) {
+		if !ok || f.once(t, fmt.Sprint("role ", role, from)) {
 			return
 		}
 		skip := value.DictOf("rolespec_validate", false)
-		loaded, err = l.LoadRole(t, scratch, value.Str(name), from, skip, nil)
+		loaded, err = l.LoadRole(t, scratch, role, from, skip, nil)
 	}
 	if err != nil {
-		if w, ok := f.support.(Watcher); ok {
-			w.Unloadable(t, err)
+		if watched {
+			watcher.Unloadable(t, err)
 		}
 		return
 	}
@@ -280,6 +294,20 @@ func (f *preflight) include(t *playbook.Task) {
 	f.blocks(loaded.Blocks)
 	f.blocks(loaded.Handlers)
 	f.within--
+}
+
+var directoryVariable = lazyregexp.New(`\{\{\s*(?:role_path|playbook_dir)\s*\}\}`)
+
+// withDirectories replaces {{ role_path }} and {{ playbook_dir }} in an argument of t.
+func (f *preflight) withDirectories(t *playbook.Task, text string) string {
+	for _, m := range directoryVariable.FindAllString(text, -1) {
+		if strings.Contains(m, "playbook_dir") {
+			text = strings.ReplaceAll(text, m, f.plan.Play.Dir)
+		} else if t.Role != nil {
+			text = strings.ReplaceAll(text, m, t.Role.Path)
+		}
+	}
+	return text
 }
 
 // once reports whether the file was followed before, and notes it.
