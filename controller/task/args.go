@@ -37,6 +37,9 @@ func (it *item) renderArgs(s *template.Scope) error {
 		for k, v := range out.Dict.All() {
 			it.out.FactValues.Set(k, s.Held(args.Lookup(k), v))
 		}
+		if it.index > 0 {
+			it.accumulator.share(out.Dict, it.out.FactValues)
+		}
 		it.out.FactValues.Places = it.Task.Args.Places
 		if err := it.renderNames(s, out.Dict, it.Task.Args, &out); err != nil {
 			return err

@@ -62,6 +62,7 @@ type HostTask struct {
 	loopErr  error    // an undefined loop, raised once the task was not skipped
 	warnings []events.Warning
 
+	accumulator     accumulator
 	deprecations    []events.Deprecation
 	timing          events.Timing
 	loopValues      []any // what the loop variable holds for each item

@@ -26,3 +26,9 @@ func Path(text string) bool {
 	known, _ := find(text)
 	return known
 }
+
+// Movable reports whether a copy of text is as trusted as text: nothing is known of it.
+func Movable(text string) bool {
+	known, _ := find(text)
+	return !known
+}

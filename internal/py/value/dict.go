@@ -376,6 +376,9 @@ func (d *Dict) Clone() *Dict {
 	c.keys = append(c.keys, d.keys...)
 	c.vals = append(c.vals, d.vals...)
 	c.index, c.filter = slices.Clone(d.index), d.filter
+	if c.index == nil {
+		c.reindex() // see Sharer
+	}
 	return c
 }
 
