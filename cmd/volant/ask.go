@@ -36,6 +36,12 @@ func askMain(ctx context.Context, p *process, args []string) error {
 	if err := parse(p, &opt, "Ask all hosts at once.", args); err != nil {
 		return err
 	}
+	listed := false
+	defer func() {
+		if opt.Hosts && !opt.JSON && !listed { // also after an error: --limit takes an empty file for all hosts
+			_, _ = fmt.Fprintln(p.stdout, "!all")
+		}
+	}()
 	q, err := ask.Parse(strings.Join(opt.Question, " "))
 	if err != nil {
 		return &exit{code: run.CodeUsage, err: fmt.Errorf("the question cannot be read: %w", err)}
@@ -52,6 +58,7 @@ func askMain(ctx context.Context, p *process, args []string) error {
 	if err != nil {
 		return err
 	}
+	listed = len(answers.Matching()) > 0
 	return j.answered(&opt, q, answers, time.Since(begun))
 }
 

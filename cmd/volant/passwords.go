@@ -239,6 +239,9 @@ func (p *project) passwordFile(ctx context.Context, path string) (string, error)
 			if len(secret) > maxPassword {
 				return "", plainError("The password file %s is too large", path)
 			}
+			if warning := source.PasswordWarning(path, secret); warning != "" {
+				usererr.Warn(p.Display, "%s", warning)
+			}
 			secret = bytes.TrimSpace(secret)
 		}
 	}

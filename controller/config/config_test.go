@@ -74,14 +74,14 @@ reconnect = 5
 
 func TestErrors(t *testing.T) {
 	for text, want := range map[string]string{
-		"x=1\n":                        "File contains no section headers.\nfile: '<string>', line: 1\n'x=1\\n'",
-		"[defaults]\nforks\n":          "Source contains parsing errors: '<string>'\n\t[line  2]: 'forks\\n'",
-		"[defaults]\na=1\na=2\n":       "While reading from '<string>' [line  3]: option 'a' in section 'defaults' already exists",
-		"[a]\n[a]\n":                   "While reading from '<string>' [line  2]: section 'a' already exists",
-		"[defaults]\nforks=x\n":        "has an invalid value: Invalid value provided for 'integer': 'x'",
-		"[defaults]\ngathering=x\n":    "Invalid value 'x' for config 'DEFAULT_GATHERING'.",
-		"[defaults]\ninventory=\xff\n": "because the config file was not utf8 encoded",
-		"[volant]\nagent=sometimes\n":  "Invalid value 'sometimes' for config 'VOLANT_AGENT'.",
+		"x=1\n":                       "File contains no section headers.\nfile: '<string>', line: 1\n'x=1\\n'",
+		"[defaults]\nforks\n":         "Source contains parsing errors: '<string>'\n\t[line  2]: 'forks\\n'",
+		"[defaults]\na=1\na=2\n":      "While reading from '<string>' [line  3]: option 'a' in section 'defaults' already exists",
+		"[a]\n[a]\n":                  "While reading from '<string>' [line  2]: section 'a' already exists",
+		"[defaults]\nforks=x\n":       "has an invalid value: Invalid value provided for 'integer': 'x'",
+		"[defaults]\ngathering=x\n":   "Invalid value 'x' for config 'DEFAULT_GATHERING'.",
+		"\xff\xfe[\x00d\x00]\x00":     "because the config file was not utf8 encoded",
+		"[volant]\nagent=sometimes\n": "Invalid value 'sometimes' for config 'VOLANT_AGENT'.",
 	} {
 		_, _, err := load(t, text, nil)
 		if err == nil || !strings.Contains(err.Error(), want) || usererr.KindOf(err) != usererr.Options {

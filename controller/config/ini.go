@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"strings"
 	"unicode"
-	"unicode/utf8"
 
 	"volant/controller/source"
 	"volant/controller/usererr"
@@ -47,10 +46,10 @@ func readIni(path string) (*iniFile, error) {
 	if len(data) > maxFile {
 		return nil, usererr.New(usererr.Options, posNone, "The configuration file %s is larger than %d bytes.", path, maxFile)
 	}
-	if !utf8.Valid(data) {
-		return nil, usererr.New(usererr.Options, posNone, "Error reading config file(%s) because the config file was not utf8 encoded", path)
+	if source.Wide(data) {
+		return nil, usererr.New(usererr.Options, posNone, "Error reading config file(%s) because the config file was not utf8 encoded: it is UTF-16 or UTF-32 text.", path)
 	}
-	f, err := parseIni(string(data))
+	f, err := parseIni(strings.TrimPrefix(string(data), source.BOM))
 	if err != nil {
 		return nil, usererr.New(usererr.Options, posNone, "Error reading config file (%s): %s", path, err)
 	}

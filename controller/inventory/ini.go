@@ -7,6 +7,7 @@ import (
 	"strings"
 	"unicode"
 
+	"volant/controller/source"
 	"volant/controller/trust"
 	"volant/controller/usererr"
 	"volant/internal/lazyregexp"
@@ -36,17 +37,17 @@ type iniParser struct {
 	order   []*pending
 }
 
-func parseIniFile(_ context.Context, inv *Inventory, source string) error {
-	data, _, err := inv.opt.Files.Read(source)
-	if err == nil && wideText(data) {
+func parseIniFile(_ context.Context, inv *Inventory, path string) error {
+	data, _, err := inv.opt.Files.Read(path)
+	if err == nil && source.Wide(data) {
 		err = iniError("The file is UTF-16 or UTF-32 text.")
 	}
 	if err == nil {
-		p := &iniParser{inv: inv, pos: value.Pos{File: source}, pending: map[string]*pending{}}
-		err = p.parse(string(data))
+		p := &iniParser{inv: inv, pos: value.Pos{File: path}, pending: map[string]*pending{}}
+		err = p.parse(strings.TrimPrefix(string(data), source.BOM))
 	}
 	if err != nil {
-		return &usererr.Error{Kind: usererr.Parser, Msg: "Failed to parse inventory.", Pos: value.Pos{File: source}, Cause: err}
+		return &usererr.Error{Kind: usererr.Parser, Msg: "Failed to parse inventory.", Pos: value.Pos{File: path}, Cause: err}
 	}
 	return nil
 }

@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"strings"
 
+	"volant/controller/source"
 	"volant/controller/usererr"
 	"volant/internal/lazyregexp"
 	"volant/internal/py/pyregexp"
@@ -72,16 +73,23 @@ func (inv *Inventory) Limit(patterns ...string) error {
 		if err != nil {
 			return usererr.New(usererr.Generic, value.Pos{}, "Unable to find limit file b'%s'", name)
 		}
+		if source.Wide(data) {
+			return usererr.New(usererr.Generic, value.Pos{}, "The limit file %s cannot be read: it is UTF-16 or UTF-32 text.", value.Repr(name)).
+				WithHelp("Save this file in the encoding UTF-8.")
+		}
 		if among {
 			only = map[string]bool{}
 		}
-		for _, line := range strings.Split(string(data), "\n") {
+		for _, line := range source.Lines(data) {
 			if line = strings.TrimSpace(line); among {
 				only[line] = true
 			} else {
 				out = append(out, line)
 			}
 		}
+	}
+	if len(patterns) > 0 && only == nil && !slices.ContainsFunc(out, func(p string) bool { return p != "" }) {
+		usererr.Warn(inv.opt.Sink, "The limit %s is empty, so it excludes no host. To match no host, use the pattern '!all'.", value.Repr(strings.Join(patterns, ",")))
 	}
 	inv.limit, inv.only = out, only
 	return nil

@@ -8,7 +8,12 @@ import (
 
 func (p *parser) expression(condexpr bool) expr {
 	p.enter()
-	defer p.leave()
+	links, below := p.links, p.below
+	p.links, p.below = 0, 0
+	defer func() {
+		p.links, p.below = links, max(below, p.links+p.below)
+		p.leave()
+	}()
 	if condexpr {
 		return p.cond()
 	}
@@ -35,7 +40,7 @@ func (p *parser) cond() expr {
 // chain counts the parts of long expressions such as a + b + c or x.y.z. Evaluating them
 // is recursive, so their number is limited.
 func (p *parser) chain() {
-	if p.links++; p.links > maxLinks {
+	if p.links++; p.links+p.below > maxLinks {
 		p.fail("expression has too many parts", p.cur().line)
 	}
 }

@@ -18,6 +18,7 @@ type parser struct {
 	name  string
 	deep  int
 	links int        // see chain
+	below int        // the longest chain within those parts
 	tags  []string   // open tags
 	ends  [][]string // the tags that may end each open body
 }

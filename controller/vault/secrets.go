@@ -164,6 +164,9 @@ func (v *Vault) fromFile(ctx context.Context, w *Wanted, from, id string, sink u
 	if len(data) > maxPassword {
 		return nil, loading, &usererr.Error{Msg: "The vault password file " + path + " is too large."}
 	}
+	if warning := source.PasswordWarning(path, data); warning != "" {
+		usererr.Warn(sink, "%s", warning)
+	}
 	data = bytes.TrimSpace(data)
 	if IsEncrypted(data) {
 		if data, _, err = v.Open(data, value.Pos{}); err != nil {
