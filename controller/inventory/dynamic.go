@@ -113,7 +113,6 @@ func (inv *Inventory) makeMember(host, group string, parents []string, again boo
 // Refresh reads the sources again (meta: refresh_inventory), keeping what
 // AddHost and AddToGroup added.
 func (inv *Inventory) Refresh(ctx context.Context) error {
-	inv.opt.Files.Forget()
 	inv.again = true
 	if err := inv.read(ctx); err != nil {
 		return err

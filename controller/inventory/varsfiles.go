@@ -10,6 +10,7 @@ import (
 
 	"volant/controller/usererr"
 	"volant/controller/yaml"
+	"volant/internal/fileid"
 	"volant/internal/py/value"
 )
 
@@ -22,8 +23,7 @@ type VarsDirs struct {
 	exts  []string
 	sink  usererr.Sink
 	merge bool
-	quiet bool        // what there is to be said of a file is left to the next reader
-	held  atomic.Bool // and there is something
+	quiet bool // what there is to be said of a file is left to the next reader
 
 	plugins VarsPlugins // may be nil
 	stage   string
@@ -39,6 +39,7 @@ type VarsDirs struct {
 type varsDir struct {
 	path    string
 	names   map[string]bool       // of its entries; nil: there is no such directory
+	id      fileid.ID             // of the directory when it was listed; zero: names may be incomplete
 	results map[string]varsResult // by host or group
 }
 
@@ -80,12 +81,6 @@ func (d *VarsDirs) Quiet() *VarsDirs {
 	return q
 }
 
-// Silent reports whether a reader that Quiet returned read files alone, and had
-// nothing to say of them.
-func (d *VarsDirs) Silent() bool {
-	return d == nil || (d.plugins == nil || d.plugins.HasVars() == 0) && !d.held.Load()
-}
-
 // asked are the vars plugins of a reader with their answers.
 type asked struct{ d *VarsDirs }
 
@@ -113,11 +108,12 @@ func (d *VarsDirs) load(base, kind, name string) (*value.Dict, error) {
 	if d.quiet {
 		read = d.files.LoadQuietly
 	}
-	for _, file := range d.find(dir.path, name, dir.names) {
+	names := dir.names
+	if d.files.NoFastPaths || fileid.Stat(dir.path) != dir.id { // a task may have added files
+		names = nil
+	}
+	for _, file := range d.find(dir.path, name, names) {
 		v, _, err := read(file)
-		if d.quiet && d.files.Unsaid(file) {
-			d.held.Store(true)
-		}
 		if err == nil && value.Truth(v) {
 			vars, ok := v.(*value.Dict)
 			if !ok {
@@ -144,6 +140,9 @@ func (d *VarsDirs) dir(base, kind string) *varsDir {
 		return dir
 	}
 	dir := &varsDir{path: filepath.Join(base, kind), results: map[string]varsResult{}}
+	if id := fileid.Stat(dir.path); id.Settled() {
+		dir.id = id
+	}
 	if dir.names = d.list(dir.path, kind); dir.names != nil {
 		if real, err := filepath.EvalSymlinks(base); err == nil {
 			dir.path = filepath.Join(real, kind)
@@ -161,7 +160,6 @@ func (d *VarsDirs) list(dir, kind string) map[string]bool {
 		return nil
 	}
 	if !st.IsDir() {
-		d.held.Store(true)
 		usererr.Warn(d.sink, "Found %s that is not a directory, skipping: %s", kind, dir)
 		return nil
 	}
@@ -177,10 +175,11 @@ func (d *VarsDirs) list(dir, kind string) map[string]bool {
 }
 
 // find returns the files of a name: what has exactly that name, else what has
-// it with a known extension; a directory stands for the files in it.
+// it with a known extension; a directory stands for the files in it. names are the
+// entries of dir, nil if they are not known.
 func (d *VarsDirs) find(dir, name string, names map[string]bool) []string {
 	for _, ext := range append([]string{""}, d.exts...) {
-		if !strings.Contains(name, "/") && !names[name+ext] {
+		if names != nil && !strings.Contains(name, "/") && !names[name+ext] {
 			continue
 		}
 		path := filepath.Join(dir, name+ext)

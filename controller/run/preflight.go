@@ -42,7 +42,6 @@ func (p *Project) Have(names *compile.Catalog) *compile.Have {
 func (r *Prepared) preflight(ctx context.Context) error {
 	p := r.project
 	quiet := r.store.Quiet()
-	defer r.store.Adopt(quiet)
 	support := p.RequiredPlugins(ctx, r.Names, p.Inventory, quiet, r.login)
 	var plays []*playbook.Play
 	for _, f := range r.request.Playbooks {

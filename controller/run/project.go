@@ -92,7 +92,7 @@ func (p *Project) Secrets(ctx context.Context, wanted vault.Wanted, ask vault.Te
 	if _, err := p.Vault.Load(ctx, wanted, ask, p.tell()); err != nil {
 		return err
 	}
-	p.Files = &yaml.Files{Vault: p.Vault, Sink: p.tell(), Done: ctx.Done(), Secret: p.Secret}
+	p.Files = &yaml.Files{Vault: p.Vault, Sink: p.tell(), Done: ctx.Done(), Secret: p.Secret, NoFastPaths: !p.fastPaths()}
 	if p.Read != nil {
 		p.Files.Seen = func(path string, data []byte) { p.Read(path, func() [32]byte { return blake3.Sum256(data) }) }
 	}
@@ -113,6 +113,7 @@ func (p *Project) Secrets(ctx context.Context, wanted vault.Wanted, ask vault.Te
 		AllowBrokenConditionals: p.Config.Bool("ALLOW_BROKEN_CONDITIONALS"),
 		NoEmbeddedTemplates:     !p.Config.Bool("ALLOW_EMBEDDED_TEMPLATES"),
 		ManagedString:           p.Config.String("DEFAULT_MANAGED_STR"),
+		NoCache:                 !p.fastPaths(),
 		Settings:                settings{p},
 		Secret:                  p.Secret,
 		Read:                    p.Read,

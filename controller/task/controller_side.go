@@ -216,7 +216,7 @@ func (c *controllerSide) LoadVars(path string) (any, bool, error) {
 		marked bool
 		err    error
 	)
-	if err := fileio.Await(c.ctx, func() { vars, marked, err = c.runner.opt.Files.LoadFile(path) }); err != nil {
+	if err := fileio.Await(c.ctx, func() { vars, marked, err = c.runner.opt.Files.LoadCurrent(path) }); err != nil {
 		return nil, false, err
 	}
 	return vars, marked, err

@@ -18,7 +18,16 @@ const (
 
 // Condition evaluates a when, failed_when, changed_when, until or assert
 // expression by ansible-core's rule: the result must be a bool.
-func (s *Scope) Condition(v any) (bool, error) {
+func (s *Scope) Condition(v any) (holds bool, err error) {
+	err = s.orNested(func() (err error) {
+		s.state.epoch++
+		holds, err = s.holds(v)
+		return err
+	})
+	return holds, err
+}
+
+func (s *Scope) holds(v any) (bool, error) {
 	outer := s.mark
 	s.mark = false
 	defer func() { s.mark = outer }()
@@ -150,7 +159,10 @@ func (s *Scope) indirect(expr *value.Template) (any, value.Pos, error) {
 func (s *Scope) Expression(t *value.Template) (out any, marked bool, err error) {
 	outer := s.mark
 	s.mark = false
-	out, err = s.evaluate(t, asExpression)
+	err = s.orNested(func() (err error) {
+		out, err = s.evaluate(t, asExpression)
+		return err
+	})
 	if tt, ok := out.(*value.Template); ok {
 		out = tt.Text
 	}

@@ -93,6 +93,8 @@ type Options struct {
 	NoEmbeddedTemplates bool
 	// ManagedString is DEFAULT_MANAGED_STR; "" is its default.
 	ManagedString string
+	// NoCache makes every variable volatile, and compiles template files at each use.
+	NoCache bool
 	// Limits bound one render; zero fields mean jinja's defaults.
 	Limits jinja.Limits
 }
@@ -156,7 +158,8 @@ type ScopeOptions struct {
 }
 
 // Scope renders for one task on one host. It is used by one goroutine at a
-// time and is cheap to make. Variables that are templates are rendered once.
+// time and is cheap to make. Variables that are templates are rendered once,
+// unless they are volatile.
 // Everything it runs ends with the context it was made with.
 type Scope struct {
 	e    *Engine
@@ -165,8 +168,8 @@ type Scope struct {
 	opt  *ScopeOptions // shared with the scopes of other hosts
 
 	done    map[templateKey]*rendered
-	others  map[string]*Scope // scopes of hosts, for hostvars
-	ofHost  bool              // it is one of those, in which there is no hostvars
+	state   *scopeState
+	ofHost  bool // it is read through hostvars, and has no hostvars itself
 	secrets map[*value.Vault]any
 	origins map[textID]origin
 	// mark says that the render in progress read what a managed host sent.
@@ -183,5 +186,22 @@ type Scope struct {
 
 // Scope returns a scope over vars.
 func (e *Engine) Scope(ctx context.Context, vars Vars, opt ScopeOptions) *Scope {
-	return &Scope{e: e, ctx: ctx, vars: vars, opt: &opt}
+	all := &struct { // one allocation
+		scope Scope
+		opt   ScopeOptions
+		state scopeState
+	}{opt: opt}
+	all.scope = Scope{e: e, ctx: ctx, vars: vars, opt: &all.opt, state: &all.state}
+	return &all.scope
+}
+
+// scopeState is what a scope shares with those that it makes.
+type scopeState struct {
+	others                         map[string]*Scope // scopes of hosts, for hostvars
+	missedHostvars, nestedHostvars bool              // see orNested
+	// volatile counts the calls that may give another value next time: random numbers,
+	// the time, and lookups that do more than read.
+	volatile int
+	// epoch counts the outermost templates. A volatile value is kept within one.
+	epoch int
 }

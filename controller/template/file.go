@@ -68,7 +68,7 @@ func (l layered) Names() iter.Seq[string] {
 // with is a scope of its own with more variables; what it renders is kept
 // apart from what this one renders.
 func (s *Scope) with(top *value.Dict) *Scope {
-	return &Scope{e: s.e, ctx: s.ctx, vars: layered{s.vars, top}, opt: s.opt, depth: s.depth}
+	return &Scope{e: s.e, ctx: s.ctx, vars: layered{s.vars, top}, opt: s.opt, state: s.state, depth: s.depth, ofHost: s.ofHost}
 }
 
 // TemplateFile renders the template at path, found already, as the template
@@ -88,10 +88,13 @@ func (s *Scope) TemplateFile(path, src string, opt FileOptions, extra *value.Dic
 		paths = append(paths, joinPath(p, "templates"), p)
 	}
 	t := value.NewTemplate(data, value.Pos{File: path})
-	v, err := sub.renderText(t, opt.jinja(), paths)
-	if err == nil {
-		v, err = sub.finalize(v, t)
-	}
+	var v any
+	err = sub.orNested(func() (err error) {
+		if v, err = sub.renderText(t, opt.jinja(), paths); err == nil {
+			v, err = sub.finalize(v, t)
+		}
+		return err
+	})
 	if err != nil {
 		return nil, sub.mark, err
 	}
@@ -140,7 +143,8 @@ func (s *Scope) templateLookup(path, src string, opt FileOptions, extra *value.D
 		return nil, err
 	}
 	// What is still lazy belongs to the file's own variables.
-	return sub.whole(v), nil
+	v, _ = sub.bind(s, v, 0)
+	return v, nil
 }
 
 // fileScope is a scope with the variables every template file sees.
@@ -255,6 +259,9 @@ type fileProgram struct {
 
 // fileProgram compiles the text of a file, once per text and options.
 func (e *Engine) fileProgram(text, name string, o jinja.Options) (*jinja.Template, error) {
+	if e.opt.NoCache {
+		return jinja.Compile(text, name, e.table, o)
+	}
 	key := fileKey{text, name, o}
 	if p, ok := e.files.Load(key); ok {
 		fp := p.(*fileProgram)

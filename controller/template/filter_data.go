@@ -14,9 +14,9 @@ var dataFilters = map[string]*jinja.Plugin{
 	"dict2items":      def("dict_to_list_of_dict_key_value_elements(mydict, key_name='key', value_name='value')", dict2items),
 	"extract":         lazy(def("extract(item, container, morekeys=None)", extract)),
 	"flatten":         def("flatten(mylist, levels=None, skip_nulls=True)", flattenFilter),
-	"items2dict":      def("list_of_dict_key_value_elements_to_dict(mylist, key_name='key', value_name='value')", items2dict),
+	"items2dict":      lazy(def("list_of_dict_key_value_elements_to_dict(mylist, key_name='key', value_name='value')", items2dict)),
 	"mandatory":       markers(lazy(def("mandatory(a, msg=None)", mandatory))),
-	"rekey_on_member": def("rekey_on_member(data, key, duplicates='error')", rekeyOnMember),
+	"rekey_on_member": lazy(def("rekey_on_member(data, key, duplicates='error')", rekeyOnMember)),
 	"subelements":     def("subelements(obj, subelements, skip_missing=False)", subelementsFilter),
 	"ternary":         markers(lazy(def("ternary(value, true_val, false_val, none_val=None)", ternary))),
 	"type_debug":      markers(lazy(def("type_debug(obj)", typeDebug))),
@@ -424,9 +424,16 @@ func items2dict(c *jinja.Context, a []any) (any, error) {
 	}
 	out := value.NewDict(len(items))
 	for _, item := range items {
+		item, err := entry(c, item)
+		if err != nil {
+			return nil, err
+		}
 		var kv [2]any
 		for i, name := range []any{a[1], a[2]} {
 			v, ok, err := subscript(c, item, name)
+			if err == nil {
+				v, err = entry(c, v)
+			}
 			if err != nil {
 				return nil, err
 			}
@@ -444,6 +451,21 @@ func items2dict(c *jinja.Context, a []any) (any, error) {
 		out.Set(kv[0], kv[1])
 	}
 	return out, nil
+}
+
+// entry renders one entry of a lazy container, but not what it contains. An undefined one is
+// the error.
+func entry(c *jinja.Context, v any) (any, error) {
+	v, err := c.Read(v)
+	switch v := v.(type) {
+	case *value.Undefined:
+		return nil, v
+	case *value.Template:
+		return v.Text, nil
+	case value.Markup:
+		return string(v), nil
+	}
+	return v, err
 }
 
 // errType is what subscript returns if the value has no items, or none by such a key.
@@ -496,6 +518,10 @@ func rekeyOnMember(c *jinja.Context, a []any) (any, error) {
 	}
 	out := value.NewDict(len(items))
 	for _, item := range items {
+		item, err := entry(c, item)
+		if err != nil {
+			return nil, err
+		}
 		d, ok := item.(*value.Dict)
 		if !ok {
 			return nil, failf("List item is not a valid dict")
@@ -503,6 +529,9 @@ func rekeyOnMember(c *jinja.Context, a []any) (any, error) {
 		key, ok := d.Get(a[1])
 		if !ok {
 			return nil, failf("Key %s was not found.", value.Repr(a[1]))
+		}
+		if key, err = entry(c, key); err != nil {
+			return nil, err
 		}
 		if !value.Hashable(key) {
 			return nil, value.TypeErrorf("unhashable type: '%s'", value.TypeName(value.Unhashable(key)))

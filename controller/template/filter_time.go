@@ -20,6 +20,7 @@ var timeFilters = map[string]*jinja.Plugin{
 func strftimeFilter(c *jinja.Context, a []any) (any, error) {
 	t := time.Now()
 	if s := of(c); s != nil {
+		s.state.volatile++
 		t = s.e.opt.Now()
 	}
 	if a[1] != nil {

@@ -58,18 +58,18 @@ func (h *hostVars) Len() int { return len(h.s.opt.Hosts.Hosts()) }
 // other is the scope of a host whose variables are read through hostvars; nil when
 // there is no such host.
 func (s *Scope) other(host string) (*Scope, error) {
-	if sub, ok := s.others[host]; ok {
+	if sub, ok := s.state.others[host]; ok {
 		return sub, nil
 	}
 	vars, err := s.opt.Hosts.HostVars(host)
 	if err != nil || vars == nil {
 		return nil, err
 	}
-	sub := &Scope{e: s.e, ctx: s.ctx, vars: vars, opt: s.opt, depth: s.depth, ofHost: true}
-	if s.others == nil {
-		s.others = map[string]*Scope{}
+	sub := &Scope{e: s.e, ctx: s.ctx, vars: vars, opt: s.opt, state: s.state, depth: s.depth, ofHost: !s.state.nestedHostvars}
+	if s.state.others == nil {
+		s.state.others = map[string]*Scope{}
 	}
-	s.others[host] = sub
+	s.state.others[host] = sub
 	return sub, nil
 }
 
@@ -96,21 +96,11 @@ func (v *allVars) Item(c *jinja.Context, key any) (any, bool, error) {
 		r, ok, err := v.s.Resolve(name)
 		return private(c, r), ok, err
 	}
-	outer := v.s.mark
-	v.s.mark = false
-	v.s.depth = v.reader.depth
-	r, ok, err := v.s.Resolve(name)
-	if f, isFacts := r.(*factVars); isFacts && v.reader != nil {
-		r = &factVars{v.reader, f.f}
-	}
-	if err == nil && ok {
-		r = private(c, v.s.whole(r))
-	}
-	if v.s.mark {
-		v.reader.mark, v.reader.source = true, v.s.source
-	}
-	v.s.mark = outer
-	return r, ok, err
+	r, err := v.reader.from(v.s, func() (r any, err error) {
+		r, ok, err = v.s.Resolve(name)
+		return r, err
+	})
+	return private(c, r), ok, err
 }
 
 // private is a copy of what a template that changes containers is given.
@@ -121,18 +111,20 @@ func private(c *jinja.Context, v any) any {
 	return value.Copy(v)
 }
 
-// whole renders everything inside v here and now; what fails is a marker.
-func (s *Scope) whole(v any) any {
-	switch v.(type) {
-	case *value.List, *value.Dict, value.Tuple:
-	default:
-		return v
+// orNested runs a render. In ansible-core, hostvars is undefined in a variable that is itself
+// read through hostvars. A render that fails after it came upon that runs again with hostvars
+// defined everywhere, so that it gives a value and never differs from one that succeeds there.
+func (s *Scope) orNested(render func() error) error {
+	st := s.state
+	err := render()
+	if err == nil || !st.missedHostvars || st.nestedHostvars || s.depth > 0 || s.ctx.Err() != nil {
+		return err
 	}
-	r, err := s.context(value.Pos{}).Realize(v)
-	if err != nil {
-		return s.marker(asFault(err, nil, false))
-	}
-	return r
+	done, others := s.done, st.others
+	s.done, st.others, st.nestedHostvars = nil, nil, true
+	err = render()
+	s.done, st.others, st.nestedHostvars = done, others, false
+	return err
 }
 
 // Keys implements jinja.Mapping.

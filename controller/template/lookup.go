@@ -65,6 +65,7 @@ func nowGlobal(c *jinja.Context, a jinja.Args) (any, error) {
 	if s == nil {
 		return nil, errNoScope
 	}
+	s.state.volatile++
 	t := s.e.opt.Now().Local()
 	if truth(c, v[0]) {
 		t = t.UTC()
@@ -214,6 +215,9 @@ func (s *Scope) lookup(l *LookupCall) (any, error) {
 	results, err := s.runLookup(p, l)
 	if s.e.opt.Acted != nil && mayAct(l.Name) {
 		s.e.opt.Acted()
+	}
+	if base, _ := short(l.Name); mayAct(l.Name) || base == "random_choice" {
+		s.state.volatile++
 	}
 	if err != nil {
 		var u *value.Undefined

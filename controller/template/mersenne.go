@@ -203,6 +203,9 @@ var randomFilters = map[string]*jinja.Plugin{
 }
 
 func randomFilter(c *jinja.Context, a []any) (any, error) {
+	if a[len(a)-1] == nil { // no seed
+		volatile(c)
+	}
 	r, err := newRandom(a[3])
 	if err != nil {
 		return nil, err
@@ -269,6 +272,9 @@ func randRange(c *jinja.Context, r *random, start, end, step any) (any, error) {
 }
 
 func shuffleFilter(c *jinja.Context, a []any) (any, error) {
+	if a[len(a)-1] == nil { // no seed
+		volatile(c)
+	}
 	items, err := iterate(c, a[0])
 	if err != nil {
 		var u *value.Undefined

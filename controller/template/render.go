@@ -17,7 +17,10 @@ import (
 func (s *Scope) Render(v any) (out any, marked bool, err error) {
 	outer := s.mark
 	s.mark = false
-	out, err = s.final(v)
+	err = s.orNested(func() (err error) {
+		out, err = s.final(v)
+		return err
+	})
 	out, marked = s.judge(out, s.mark)
 	s.mark, s.saw = outer, s.saw || marked
 	if err != nil {
@@ -52,6 +55,7 @@ func (s *Scope) final(v any) (any, error) {
 	case nil:
 		return nil, nil
 	case *value.Template:
+		s.state.epoch++
 		r, err := s.Template(v)
 		if err != nil {
 			return nil, err

@@ -23,6 +23,9 @@ type rendered struct {
 	v      any
 	marked bool
 	busy   bool
+	// A volatile value is rendered again after its epoch; see scopeState.
+	volatile bool
+	epoch    int
 }
 
 // options of values written in YAML: what they say in {{ }} is not escaped
@@ -36,7 +39,9 @@ func (s *Scope) Resolve(name string) (any, bool, error) {
 	v, marked, ok := s.vars.Lookup(name)
 	if !ok {
 		switch {
-		case name == "hostvars" && s.opt.Hosts != nil && !s.ofHost:
+		case name == "hostvars" && s.ofHost:
+			s.state.missedHostvars = true
+		case name == "hostvars" && s.opt.Hosts != nil:
 			return &hostVars{s}, true, nil
 		case name == "vars":
 			return &allVars{s: s, kind: "dict"}, true, nil
@@ -51,6 +56,11 @@ func (s *Scope) Resolve(name string) (any, bool, error) {
 	}
 	if name == "play_hosts" {
 		s.deprecated("The `play_hosts` magic variable is deprecated.", "Use `ansible_play_batch` instead.", "2.23")
+	}
+	if t, ok := v.(*value.Template); ok {
+		if r := s.done[t]; r != nil && r.volatile {
+			r.epoch = -1 // each template that names the variable gets a value of its own
+		}
 	}
 	v, err := s.Value(v)
 	return v, true, err
@@ -87,7 +97,7 @@ func (s *Scope) Template(t *value.Template) (any, error) {
 	if !possiblyTemplate(t.Text) {
 		return t, nil
 	}
-	if r := s.done[t]; r != nil {
+	if r := s.done[t]; r != nil && (!r.volatile || r.epoch == s.state.epoch) {
 		if r.busy {
 			return s.marker(recursionError(t)), nil
 		}
@@ -104,7 +114,9 @@ func (s *Scope) Template(t *value.Template) (any, error) {
 	outer, at := s.mark, s.at
 	s.mark = false
 	s.depth++
+	calls := s.state.volatile
 	v, err := s.run(t)
+	r.volatile, r.epoch = s.state.volatile != calls || s.e.opt.NoCache, s.state.epoch
 	s.depth--
 	s.at = at
 	r.v, r.marked, r.busy = v, s.mark, false
@@ -121,6 +133,9 @@ func (s *Scope) Template(t *value.Template) (any, error) {
 
 // nested is what a template gave that another one reads.
 func (s *Scope) nested(r *rendered) any {
+	if r.volatile {
+		s.state.volatile++
+	}
 	switch {
 	case r.marked:
 		s.mark = true
@@ -132,6 +147,10 @@ func (s *Scope) nested(r *rendered) any {
 
 // run renders t without caching; failures are markers.
 func (s *Scope) run(t *value.Template) (any, error) {
+	if c, _ := t.Program.Load().(*compiled); c != nil && c.binding != nil {
+		b := c.binding
+		return s.from(b.scope, func() (any, error) { return b.scope.Template(b.template) })
+	}
 	prog, err := s.e.program(t, asValue)
 	if err != nil {
 		return s.marker(asFault(err, t, false)), nil
@@ -180,6 +199,13 @@ func (s *Scope) render(pos value.Pos) *jinja.Render {
 	return r
 }
 
+// volatile notes that a filter or function gave a value that may differ next time.
+func volatile(c *jinja.Context) {
+	if s := of(c); s != nil {
+		s.state.volatile++
+	}
+}
+
 // marker makes an error a value that raises it when it is used.
 func (s *Scope) marker(err error) *value.Undefined {
 	return &value.Undefined{Hint: err.Error(), Err: err}
@@ -188,8 +214,9 @@ func (s *Scope) marker(err error) *value.Undefined {
 // compiled is what Template.Program holds: what an engine made of the text as
 // a value, a conditional and a bare expression, as far as it was asked.
 type compiled struct {
-	e     *Engine
-	forms [3]*program
+	e       *Engine
+	forms   [3]*program
+	binding *binding // nil: it is rendered in the scope that reads it
 }
 
 // The forms a text is compiled in.

@@ -139,7 +139,10 @@ func (s *Scope) ExpressionReplacing(t *value.Template) (out any, marked bool, er
 func (s *Scope) Container(v any) (out any, marked bool, err error) {
 	outer := s.mark
 	s.mark = false
-	out, err = s.container(v)
+	err = s.orNested(func() (err error) {
+		out, err = s.container(v)
+		return err
+	})
 	out, marked = s.judge(out, s.mark)
 	s.mark, s.saw = outer, s.saw || marked
 	return out, marked, err
@@ -172,6 +175,14 @@ func (s *Scope) container(v any) (any, error) {
 // With gives the items of a loop `with_NAME: raw`. dir is the subdirectory the
 // task's action reads from ("files", "templates").
 func (s *Scope) With(name string, raw any, dir string) (items []any, marked bool, err error) {
+	err = s.orNested(func() (err error) {
+		items, marked, err = s.loopItems(name, raw, dir)
+		return err
+	})
+	return items, marked, err
+}
+
+func (s *Scope) loopItems(name string, raw any, dir string) (items []any, marked bool, err error) {
 	terms := raw
 	outer := s.mark
 	s.mark = false

@@ -21,9 +21,8 @@ type Play struct {
 	name  string // rendered
 	vars  *value.Dict
 
-	mu    sync.Mutex // guards steps and files
+	mu    sync.Mutex // guards steps
 	steps map[*playbook.Task]*stepLayers
-	files *[]*value.Dict // of vars_files, once read
 
 	batch atomic.Pointer[Batch]
 }
@@ -52,43 +51,9 @@ func (s *Store) Play(p *playbook.Play, name string, prompted *value.Dict) *Play 
 // SetBatch says who takes part from now on. b must not be changed afterwards.
 func (p *Play) SetBatch(b *Batch) { p.batch.Store(b) }
 
-// varsFiles returns the dicts of vars_files for host, from the top.
+// varsFiles returns the dicts of vars_files for host, from the top. As in ansible-core, each
+// task sees the files as they are when it starts.
 func (p *Play) varsFiles(ctx context.Context, c *Context) ([]*value.Dict, error) {
-	if len(p.play.VarsFiles) == 0 {
-		return nil, nil
-	}
-	for _, it := range p.play.VarsFiles {
-		if templated(it) { // facts and variables may change what it names
-			return p.readVarsFiles(ctx, c)
-		}
-	}
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	if p.files == nil {
-		out, err := p.readVarsFiles(ctx, c)
-		if err != nil {
-			return nil, err
-		}
-		p.files = &out
-	}
-	return *p.files, nil
-}
-
-func templated(v any) bool {
-	switch v := v.(type) {
-	case *value.Template:
-		return strings.Contains(v.Text, "{{") || strings.Contains(v.Text, "{%")
-	case *value.List:
-		for _, e := range v.Items {
-			if templated(e) {
-				return true
-			}
-		}
-	}
-	return false
-}
-
-func (p *Play) readVarsFiles(ctx context.Context, c *Context) ([]*value.Dict, error) {
 	var out []*value.Dict
 	for _, item := range p.play.VarsFiles {
 		names := []any{item}
@@ -123,7 +88,7 @@ func (p *Play) readVarsFiles(ctx context.Context, c *Context) ([]*value.Dict, er
 			if !ok {
 				continue
 			}
-			read := p.store.opt.Files.LoadFile
+			read := p.store.opt.Files.LoadVarsFile
 			if p.store.quiet {
 				read = p.store.opt.Files.LoadQuietly
 			}
@@ -185,7 +150,7 @@ func findIn(dirs []string, sub, name, home string) (string, bool) {
 		}
 	}
 	for _, t := range tries {
-		if st, err := os.Stat(t); err == nil && !st.IsDir() {
+		if _, err := os.Stat(t); err == nil && name != "" {
 			return t, true
 		}
 	}

@@ -100,26 +100,6 @@ func (s *Store) Quiet() *Store {
 	return q
 }
 
-// Adopt takes over the variables of hosts that a Store of Quiet has read, unless
-// something is to be said of them. So hosts that read each other's variables need
-// not wait for each other.
-func (s *Store) Adopt(quiet *Store) {
-	if !quiet.opt.Dirs.Silent() {
-		return
-	}
-	quiet.hosts.Range(func(name, v any) bool {
-		from, _ := v.(*hostState)
-		b := from.built.Load()
-		if host, _ := name.(string); b != nil && b.gen == [2]uint64{s.gen.Load(), s.opt.Dirs.Generation()} {
-			for _, d := range b.dicts {
-				s.noteReserved(d)
-			}
-			s.host(host).built.Store(b)
-		}
-		return true
-	})
-}
-
 // Inherit takes over the facts and variables that tasks set in an earlier Store, which must
 // not be used again.
 func (s *Store) Inherit(earlier *Store) {

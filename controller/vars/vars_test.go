@@ -309,26 +309,3 @@ func TestQuiet(t *testing.T) {
 		}
 	}
 }
-
-// TestAdopt: what a look ahead read is taken over, unless it is still to be said.
-func TestAdopt(t *testing.T) {
-	for file, reads := range map[string]bool{"x: 1\n": false, "x: 1\nx: 1\n": true} {
-		s, dir, said := observed(t, "", map[string]string{"hosts": "h\n", "play/host_vars/h.yml": file}, nil)
-		play := filepath.Join(dir, "play")
-		quiet := s.Quiet()
-		if _, err := quiet.Host("h", play); err != nil {
-			t.Fatal(err)
-		}
-		s.Adopt(quiet)
-		if err := os.RemoveAll(play); err != nil {
-			t.Fatal(err)
-		}
-		v, err := s.Host("h", play)
-		if err != nil {
-			t.Fatal(err)
-		}
-		if _, _, adopted := v.Lookup("x"); adopted == reads || len(said.texts) != 0 {
-			t.Errorf("%q: adopted %v, said %q", file, adopted, said.texts)
-		}
-	}
-}

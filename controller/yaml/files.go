@@ -3,15 +3,19 @@ package yaml
 import (
 	"bytes"
 	"context"
+	"crypto/sha256"
 	"errors"
 	"fmt"
 	"io/fs"
+	"os"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"unicode/utf8"
 
 	"volant/controller/source"
 	"volant/controller/usererr"
+	"volant/internal/fileid"
 	"volant/internal/py/value"
 )
 
@@ -23,7 +27,7 @@ type Decrypter interface {
 	DecryptString(ciphertext string, pos value.Pos) (string, error)
 }
 
-// Files reads the operator's files: decrypted when encrypted, parsed once. It
+// Files reads the operator's files: decrypted when encrypted, parsed once per version. It
 // is safe for concurrent use; what LoadFile returns is shared and must not be
 // changed.
 type Files struct {
@@ -37,17 +41,23 @@ type Files struct {
 	Secret func(v any)
 	// Done, when closed, ends the waiting for pipes; nil waits for ever.
 	Done <-chan struct{}
+	// NoFastPaths turns off Prefetch, and has files read where their metadata would be compared.
+	NoFastPaths bool
 
-	mu         sync.Mutex // guards the maps
+	mu         sync.RWMutex // guards the maps
 	prefetched map[string]*prefetched
-	cache      map[string]*loaded
+	latest     map[string]*loaded // the version that was read last
+	pinned     map[string]*loaded // the version that counts for the rest of the run
 }
 
 type loaded struct {
 	v         any
 	encrypted bool
 	err       error
-	said      *notes // nil once it was shown
+	said      atomic.Pointer[notes] // nil once it was shown
+	digest    [sha256.Size]byte
+	id        fileid.ID // zero: only the content tells whether the file has changed
+	stream    bool      // a pipe or device, which can be read only once
 }
 
 // notes keeps what was to be said of a file until somebody wants to hear it.
@@ -137,14 +147,38 @@ func (f *Files) text(path string, sink usererr.Sink) (data []byte, encrypted boo
 }
 
 // LoadFile reads and parses a file the operator wrote: its strings are
-// trusted. encrypted says that its values must not be shown.
+// trusted. encrypted says that its values must not be shown. As in ansible-core, the
+// version that is first loaded counts for the rest of the run.
 func (f *Files) LoadFile(path string) (v any, encrypted bool, err error) {
 	l := f.load(path)
-	f.mu.Lock()
-	said := l.said
-	l.said = nil
-	f.mu.Unlock()
-	if said != nil && f.Sink != nil {
+	f.pin(path, l)
+	return f.told(l)
+}
+
+// LoadVarsFile is LoadFile for vars_files, of which only encrypted ones are kept.
+func (f *Files) LoadVarsFile(path string) (v any, encrypted bool, err error) {
+	l := f.load(path)
+	if l.encrypted {
+		f.pin(path, l)
+	}
+	return f.told(l)
+}
+
+// LoadCurrent is LoadFile for the version of the file that is there now.
+func (f *Files) LoadCurrent(path string) (v any, encrypted bool, err error) {
+	return f.told(f.current(path))
+}
+
+// LoadQuietly is LoadFile for looking ahead. It leaves warnings, and the choice of the
+// version, to the LoadFile after it.
+func (f *Files) LoadQuietly(path string) (v any, encrypted bool, err error) {
+	l := f.load(path)
+	return l.v, l.encrypted, l.err
+}
+
+// told shows the warnings about a file once.
+func (f *Files) told(l *loaded) (v any, encrypted bool, err error) {
+	if said := l.said.Swap(nil); said != nil && f.Sink != nil {
 		for _, say := range *said {
 			say(f.Sink)
 		}
@@ -152,53 +186,63 @@ func (f *Files) LoadFile(path string) (v any, encrypted bool, err error) {
 	return l.v, l.encrypted, l.err
 }
 
-// LoadQuietly is LoadFile that leaves what there is to be said of the file to
-// the LoadFile after it.
-func (f *Files) LoadQuietly(path string) (v any, encrypted bool, err error) {
-	l := f.load(path)
-	return l.v, l.encrypted, l.err
-}
-
-// Unsaid reports whether there is something to say of a file that LoadQuietly
-// read and LoadFile did not.
-func (f *Files) Unsaid(path string) bool {
+func (f *Files) pin(path string, l *loaded) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	l := f.cache[path]
-	return l != nil && l.said != nil && len(*l.said) > 0
+	if l.err == nil && f.pinned[path] == nil {
+		if f.pinned == nil {
+			f.pinned = map[string]*loaded{}
+		}
+		f.pinned[path] = l
+	}
 }
 
 func (f *Files) load(path string) *loaded {
-	f.mu.Lock()
-	l := f.cache[path]
-	f.mu.Unlock()
+	f.mu.RLock()
+	l := f.pinned[path]
+	f.mu.RUnlock()
 	if l != nil {
 		return l
 	}
-	l = &loaded{said: &notes{}}
+	return f.current(path)
+}
+
+// current parses a file unless it is the same as when it was last parsed.
+func (f *Files) current(path string) *loaded {
+	f.mu.RLock()
+	last := f.latest[path]
+	f.mu.RUnlock()
+	info, err := os.Stat(path)
+	id := fileid.Of(info)
+	if last != nil && (last.stream || last.id == id && id != fileid.ID{}) {
+		return last
+	}
+	l := &loaded{stream: err == nil && !info.Mode().IsRegular() && !info.IsDir()}
+	settled := id.Settled()
+	said := &notes{}
 	var data []byte
-	if data, l.encrypted, l.err = f.text(path, l.said); l.err == nil {
-		if l.v = f.takePrefetched(path, data); l.v == nil {
-			l.v, l.err = Load(data, f.options(path, l.encrypted, l.said))
+	if data, l.encrypted, l.err = f.text(path, said); l.err == nil {
+		l.digest = sha256.Sum256(data)
+		if settled && !f.NoFastPaths && id.Size > 0 { // files of /proc have no size
+			l.id = id
+		}
+		if last != nil && last.digest == l.digest && last.encrypted == l.encrypted {
+			l.v, l.err, said = last.v, last.err, last.said.Swap(nil)
+		} else if l.v = f.takePrefetched(path, data); l.v == nil {
+			l.v, l.err = Load(data, f.options(path, l.encrypted, said))
 		}
 		if l.encrypted && f.Secret != nil {
 			f.Secret(l.v)
 		}
 	}
+	l.said.Store(said)
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if f.cache == nil {
-		f.cache = map[string]*loaded{}
+	if f.latest == nil {
+		f.latest = map[string]*loaded{}
 	}
-	f.cache[path] = l
+	f.latest[path] = l
 	return l
-}
-
-// Forget drops what LoadFile kept, so that changed files are read again.
-func (f *Files) Forget() {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	f.cache, f.prefetched = nil, nil
 }
 
 // LoadString parses text the operator wrote elsewhere (-e, a file already

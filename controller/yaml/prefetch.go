@@ -21,6 +21,9 @@ type prefetched struct {
 // Prefetch parses a file that will probably be loaded. It has no effect but speed: it decrypts
 // nothing and reports nothing, and its result is used only if the file is still the same.
 func (f *Files) Prefetch(path string) {
+	if f.NoFastPaths {
+		return
+	}
 	p := f.prefetchedAt(path)
 	p.once.Do(func() {
 		if st, err := os.Stat(path); err != nil || !st.Mode().IsRegular() || st.Size() > maxPrefetch {
