@@ -25,9 +25,10 @@ BY_NAME: Mapping[str, str] = {
         android_sdk ansible_galaxy_install cargo cpanm gem github_* ipify_facts lookup_dig npm pipx* pnpm terraform yarn""",
     "installs software that the test system lacks": """
         apache2_* archive cloud_init_data_facts connection_wsl consul cronvar decompress django_* ejabberd_user firewalld* flatpak*
-        iso_extract java_* jboss keycloak_* ldap_* listen_ports_facts lookup_passwordstore mail mqtt odbc pids redis_info sensu_*""",
+        iso_extract java_* jboss keycloak_* ldap_* listen_ports_facts lookup_passwordstore mail mqtt odbc pids redis_info sensu_*
+        ssh_config""",
     "needs systemd": "homectl systemd_*",
-    "changes the kernel's state or the clock": "shutdown sysctl timezone",
+    "needs block devices or changes the kernel's state": "iso_customize shutdown sysctl timezone",
     "is for another operating system": """
         apk copr dnf_versionlock homebrew* launchd osx_defaults pacman pkgng seboolean sefcontext selinux sysrc zypper*""",
 }

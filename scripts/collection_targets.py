@@ -58,7 +58,10 @@ def enter(job: Job, base: str) -> None:
     sh("mount", "-t", "sysfs", "-o", "ro", "sysfs", root + "/sys")
     sh("mount", "--bind", "-o", "ro", root + "/proc/sys", root + "/proc/sys")
     for name, checkout in job.checkouts.items():
-        sh("mount", "--mkdir", "--bind", "-o", "ro", checkout, f"{root}{WORK}/ansible_collections/{name.replace('.', '/')}")
+        upper, work = tempfile.mkdtemp(dir=base), tempfile.mkdtemp(dir=base)
+        os.chmod(upper, 0o755)
+        point = f"{root}{WORK}/ansible_collections/{name.replace('.', '/')}"
+        sh("mount", "--mkdir", "-t", "overlay", "-o", f"lowerdir={checkout},upperdir={upper},workdir={work}", "overlay", point)
     sh("ip", "link", "set", "lo", "up")
     os.chroot(root)
     os.chdir("/")
@@ -70,14 +73,15 @@ def enter(job: Job, base: str) -> None:
 def run_inside(job: Job) -> int:
     """Runs a target as ansible-test does, and returns its exit status."""
     tests = WORK / "ansible_collections" / job.collection.replace(".", "/") / "tests"
-    integration, output, venv = WORK / "tests/integration", WORK / "output", Path(job.cache, "venv")
+    copy = tests / "output/.tmp/integration" / job.target / "tests"  # inside the collection, which makes it the default one
+    integration, output, venv = copy / "integration", WORK / "output", Path(job.cache, "venv")
     targets = integration / "targets"
     aliases = aliases_in(tests / "integration/targets" / job.target / "aliases")
     for source in (tests / "integration/targets").iterdir():
         if source.name == job.target or source.name.startswith(("setup_", "prepare_")) or f"needs/target/{source.name}" in aliases:
             shutil.copytree(source, targets / source.name, symlinks=True)
     if (tests / "utils").is_dir():
-        shutil.copytree(tests / "utils", WORK / "tests/utils", symlinks=True)
+        shutil.copytree(tests / "utils", copy / "utils", symlinks=True)
     output.mkdir()
     (WORK / "bin").mkdir()
     shutil.copy(next(venv.glob("lib/*/site-packages/ansible_test/_util/target/injector/virtualenv.sh")), WORK / "bin")
