@@ -93,6 +93,11 @@ func checkMain(ctx context.Context, p *process, args []string) error {
 	c.inert = inertVariables{c, map[*value.Dict]bool{}}
 	c.inert.project(ctx)
 	c.preflight()
+	if h := c.Python(); h != nil {
+		for _, w := range h.Unsupported() {
+			c.warn(w.Msg, w.Pos)
+		}
+	}
 	c.configuredPlugins()
 	if err := c.callbacksLoad(ctx); err != nil {
 		return err

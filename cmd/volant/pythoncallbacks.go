@@ -1,6 +1,7 @@
 package main
 
 import (
+	"bytes"
 	"context"
 	"os"
 	"path/filepath"
@@ -10,6 +11,7 @@ import (
 
 	"volant/controller/events"
 	"volant/controller/plugins"
+	"volant/internal/fileio"
 	"volant/internal/lazyregexp"
 )
 
@@ -53,7 +55,8 @@ func (p *project) inPython(stdout string, opt *playbookOptions) (python plugins.
 			python.Enabled = append(python.Enabled, n)
 		}
 	}
-	for _, n := range p.silentCallbacks(opt, seen) {
+	silent := p.silentCallbacks(opt, seen)
+	for _, n := range silent {
 		if p.Python() == nil {
 			p.notLoaded(n)
 			continue
@@ -61,6 +64,13 @@ func (p *project) inPython(stdout string, opt *playbookOptions) (python plugins.
 		python.Others = true
 	}
 	python.Others = python.Others || len(python.Enabled) > 0
+	for _, n := range slices.Concat(silent, python.Enabled, []string{python.Stdout}) {
+		var text bytes.Buffer
+		if n != "" && fileio.CopyFile(&text, p.callbackFile(n, opt), maxCallback) == nil && setsVariables.Match(text.Bytes()) {
+			python.SetsVariables = true
+			python.SetsVariablesLater = python.SetsVariablesLater || hearsOfTasks.Match(text.Bytes())
+		}
+	}
 	return python, builtIn
 }
 
@@ -68,6 +78,7 @@ func (p *project) inPython(stdout string, opt *playbookOptions) (python plugins.
 func (c *pythonCallbacks) start(ctx context.Context, p *project, opt plugins.CallbackOptions) (events.Callback, error) {
 	opt.Args, opt.AdHoc, opt.Verbosity = c.args, c.adhoc, p.Display.Verbosity
 	opt.Display, opt.Out, opt.Err, opt.Inventory = p.Display, p.direct(), p.directError(), p.ReadInventory
+	opt.SetVariables, opt.Interrupted = p.SetVariables, ctx.Done()
 	running, err := p.Python().Callbacks(opt)
 	if err != nil {
 		return nil, err
@@ -96,6 +107,13 @@ func (c *pythonCallbacks) close(ctx context.Context) {
 // asksToBeEnabled is what a callback has that does nothing unless it is
 // enabled, or that is for standard output.
 var asksToBeEnabled = lazyregexp.New(`(?m)^\s*(?:CALLBACK_NEEDS_(?:ENABLED|WHITELIST)\s*=\s*True|CALLBACK_TYPE\s*=\s*['"]stdout['"])`)
+
+// setsVariables matches the source of a callback that may set variables, and hearsOfTasks that of one
+// that may do so during a play. Where they miss one, the run warns and then waits for it.
+var (
+	setsVariables = lazyregexp.New(`\.vars\b|\bset_(?:variable|host_variable|host_facts|nonpersistent_facts)\b|extra_vars(?:\[[^\]\n]*\]\s*=[^=]|\.update\b)`)
+	hearsOfTasks  = lazyregexp.New(`\bv2_(?:runner_\w+|playbook_on_(?:handler_)?task_start|on_any)\b`)
+)
 
 // maxCallback bounds what is read of a callback's file.
 const maxCallback = 1 << 20

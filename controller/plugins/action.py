@@ -118,8 +118,17 @@ def bridge(channel):
         pc.no_log, pc.timeout = said['no_log'], 10
         return pc
 
+    class ThisTask(Task):
+        def get_variable_manager(self):
+            raise AnsibleError('_task.get_variable_manager is private to ansible-core, and Volant does not support it.')
+
+        def get_play(self):
+            raise AnsibleError('_task.get_play is private to ansible-core, and Volant does not support it.')
+
+    ThisTask.__name__ = 'Task'
+
     def task(said, args):
-        t = Task()
+        t = ThisTask()
         t.action, t.args, t.name = said['action'], args, said['name'] or None
         t.async_val, t.poll = said['async'], said['poll']
         t.check_mode, t.diff, t.no_log = said['check'], said['diff'], said['no_log']

@@ -18,8 +18,10 @@ func (c *Callbacks) Event(e events.Event) {
 	case events.PlaybookStart:
 		c.plays, c.playing = -1, nil
 		c.tell("start", "", "path", e.Path)
+		c.sync(e)
 	case events.PlayStart:
 		c.play(e.Play)
+		c.sync(e)
 	case events.NoHostsMatched:
 		c.tell("plain", "v2_playbook_on_no_hosts_matched", "method", "v2_playbook_on_no_hosts_matched")
 	case events.NoHostsRemaining:
@@ -27,6 +29,7 @@ func (c *Callbacks) Event(e events.Event) {
 	case events.TaskStart:
 		if id, ok := c.task(e.Task.Source); ok {
 			c.tell("task", "", "task", id, "name", nameOf(e.Task))
+			c.sync(e)
 		}
 	case events.HostStart:
 		if id, ok := c.task(e.Task.Source); ok {

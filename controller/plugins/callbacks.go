@@ -9,11 +9,13 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"time"
 
 	"volant/controller/events"
 	"volant/controller/inventory"
+	"volant/controller/playbook"
 	"volant/controller/usererr"
 	"volant/internal/py/pyjson"
 	"volant/internal/py/value"
@@ -33,6 +35,12 @@ type CallbackOptions struct {
 	Out, Err io.Writer
 	// Inventory calls f with the hosts and groups, which do not change meanwhile.
 	Inventory func(f func(*inventory.Inventory))
+	// SetsVariables has playbooks and plays wait for the callbacks, which may set variables.
+	// With SetsVariablesLater, tasks wait, too. Both end when Interrupted is closed.
+	SetsVariables, SetsVariablesLater bool
+	Interrupted                       <-chan struct{}
+	// SetVariables gives effect to those variables. play is the one about to start, or nil.
+	SetVariables func(play *playbook.Play, changes []VariableChange)
 }
 
 // Callbacks are the callback plugins in Python of a run, in a process of their own. They
@@ -52,6 +60,12 @@ type Callbacks struct {
 	things  map[any]int64 // plays, blocks, roles and tasks that were described
 	plays   int64         // of the playbook
 	playing any
+
+	syncs   int64            // sync frames that were sent
+	synced  atomic.Int64     // and answered
+	news    chan struct{}    // of an answer
+	mu      sync.Mutex       // guards changes
+	changes []VariableChange // that have not taken effect yet
 }
 
 var _ events.Callback = (*Callbacks)(nil)
@@ -74,7 +88,10 @@ func (h *Helper) Callbacks(opt CallbackOptions) (*Callbacks, error) {
 	if err != nil {
 		return nil, err
 	}
-	c := &Callbacks{h: h, opt: opt, p: p, feed: newFeed(), ready: make(chan struct{}), over: make(chan struct{}), things: map[any]int64{}}
+	c := &Callbacks{h: h, opt: opt, p: p, feed: newFeed(), ready: make(chan struct{}), over: make(chan struct{}), things: map[any]int64{}, news: make(chan struct{}, 1)}
+	if h.opt.NoFastPaths {
+		c.opt.SetsVariables, c.opt.SetsVariablesLater = true, true
+	}
 	h.mu.Lock()
 	dirs := slices.Clone(h.dirs)
 	h.mu.Unlock()
@@ -205,6 +222,8 @@ func (c *Callbacks) hear() (interrupted bool, failed error) {
 		switch {
 		case frame.Has("interrupted"):
 			interrupted = true
+		case frame.Has("synced"):
+			c.heardSync(frame)
 		case frame.Has("done"):
 			n, _ := value.ToInt(frame.Lookup("done"))
 			c.feed.finished(int(n))

@@ -120,6 +120,7 @@ def begin(feed, start):
     from ansible.utils.display import Display
     from ansible._internal._datatag._tags import Origin, TrustedAsTemplate
     from ansible.module_utils._internal import _messages as messages
+    from jinja2 import Undefined
     names.update({k: v for k, v in locals().items() if k not in ('feed', 'start', 'names')}, RawResult=task_result._RawTaskResult)
 
     (AdHocCLI if start['adhoc'] else PlaybookCLI)(start['args']).parse()

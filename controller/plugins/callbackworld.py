@@ -20,6 +20,31 @@ def later(name, fill):
     return property(read, write)
 
 
+def duplicate(v):
+    if isinstance(v, dict):
+        return {k: duplicate(e) for k, e in v.items()}
+    return [duplicate(e) for e in v] if isinstance(v, list) else v
+
+
+def same(a, b):
+    """Whether a is still what b is a duplicate of. Nothing is decrypted."""
+    if isinstance(b, dict):
+        return isinstance(a, dict) and a.keys() == b.keys() and all(same(a[k], e) for k, e in b.items())
+    if isinstance(b, list):
+        return isinstance(a, list) and len(a) == len(b) and all(map(same, a, b))
+    if a is b or type(a) is not type(b) or isinstance(a, EncryptedString):
+        return a is b
+    return a == b and TrustedAsTemplate.is_tagged_on(a) == TrustedAsTemplate.is_tagged_on(b)
+
+
+SENT = set()  # the trusted texts that the controller sent
+
+
+def trusted(text, tag=trusted):
+    SENT.add(text)
+    return tag(text)
+
+
 def classes(world):
     """ansible-core's classes, whose costly parts are made when they are read."""
     from ansible.executor.task_queue_manager import TaskQueueManager
@@ -89,6 +114,18 @@ def classes(world):
             world.remember()
             return super().get_vars(*args, **kwargs)
 
+        def set_host_variable(self, host, varname, value):
+            world.note('include_vars', host, {varname: value})
+            super().set_host_variable(host, varname, value)
+
+        def set_host_facts(self, host, facts):
+            world.note('fact', host, facts)
+            super().set_host_facts(host, facts)
+
+        def set_nonpersistent_facts(self, host, facts):
+            world.note('set_fact', host, facts)
+            super().set_nonpersistent_facts(host, facts)
+
     for kind in ThisHost, ThisPlay, ThisPlaybook:
         kind.__name__ = kind.__qualname__ = kind.__name__.removeprefix('This')
     return types.SimpleNamespace(Host=ThisHost, Inventory=ThisInventory, Playbook=ThisPlaybook, Play=ThisPlay, Manager=Manager, Variables=Variables)
@@ -113,6 +150,12 @@ class World:
         C.CACHE_PLUGIN = 'memory'  # the controller keeps the facts
         self.inventory = self.made.Inventory(self.loader, sources=start['sources'], parse=False)
         self.variables = self.made.Variables(loader=self.loader, inventory=self.inventory, version_info=CLI.version_info(gitinfo=False))
+        self.changes = []  # of variables, since the last sync
+        self.watched = {}  # by kind and owner: how to get the variables, and a copy of them
+        self.untrusted = False  # callbacks may have seen text of a managed host
+        self.watch('extra', '', lambda: self.variables.extra_vars)
+        from ansible.vars.hostvars import HostVars
+        HostVars(self.inventory, self.variables, self.loader)  # which makes itself known to the variables
         self.manager = self.made.Manager(start['stdout'], start['others'], start['tree'])
 
     def load_plugins(self, native):
@@ -140,6 +183,7 @@ class World:
         return self.data
 
     def fill(self, data, have):
+        self.compare()
         for host in self.hosts.values():
             host.vars, host.groups = {}, []
         for name, variables in have['hosts']:
@@ -156,6 +200,44 @@ class World:
             for member in g['children'] + g['hosts']:
                 data.add_child(group.name, member)
         self.data = data
+        for kind, things in ('host', data.hosts), ('group', data.groups):
+            for name, thing in things.items():
+                self.watch(kind, name, lambda thing=thing: thing.vars)
+
+    # Variables that callbacks set.
+
+    def watch(self, kind, owner, variables):
+        self.watched[kind, owner] = variables, duplicate(variables())
+
+    def note(self, kind, owner, variables):
+        self.changes += [{'of': kind, 'owner': str(owner), 'name': str(k), 'value': v} for k, v in variables.items()]
+
+    def compare(self):
+        for (kind, owner), (variables, before) in self.watched.items():
+            now = variables()
+            if not same(now, before):
+                self.note(kind, owner, {k: v for k, v in now.items() if k not in before or not same(v, before[k])})
+                self.changes += [{'of': kind, 'owner': owner, 'name': str(k)} for k in before if k not in now]
+                self.watch(kind, owner, variables)
+
+    def written(self, v):
+        """Keeps the trust of a text, unless the callback may have given it to a host's."""
+        if isinstance(v, EncryptedString):
+            return tagged('vault', str.__str__(v._ciphertext))
+        if isinstance(v, str) and TrustedAsTemplate.is_tagged_on(v) and (not self.untrusted or v in SENT or getattr(Origin.get_tag(v), 'path', None)):
+            return tagged('template', [str.__str__(v), '', 0, 0])
+        return None
+
+    def do_sync(self, frame):
+        self.compare()
+        changes, self.changes = self.changes, []
+        encoded = []
+        for change in changes:
+            try:
+                encoded.append(encode(change, keep=self.written))
+            except (TypeError, ValueError) as ex:
+                Display().warning('The variable %r that a callback plugin set is ignored: %s' % (change['name'], ex))
+        self.feed.send({'synced': frame['number'], 'changes': encoded, 'untrusted': self.untrusted})
 
     def remember(self):
         """Takes over what tasks set, as far as nobody has asked for it yet."""
@@ -166,11 +248,12 @@ class World:
                 if not isinstance(facts, dict):
                     continue
                 if task.action in C._ACTION_SET_FACT:
-                    self.variables.set_nonpersistent_facts(host, dict(facts))
+                    self.made.Variables.__base__.set_nonpersistent_facts(self.variables, host, dict(facts))
                 else:
-                    self.variables.set_host_facts(host, dict(facts))
+                    self.made.Variables.__base__.set_host_facts(self.variables, host, dict(facts))
             if task.register:
-                self.variables.set_nonpersistent_facts(host, {task.register: {k: v for k, v in result.items() if not k.startswith('_ansible_')}})
+                registered = {k: v for k, v in result.items() if not k.startswith('_ansible_')}
+                self.made.Variables.__base__.set_nonpersistent_facts(self.variables, host, {task.register: registered})
 
     def load(self, book):
         """All plays of a playbook. What is to be said of them was said by the controller."""
@@ -252,6 +335,7 @@ class World:
         return task, {**task.dumped, **frame['fields']}
 
     def result(self, frame):
+        self.untrusted = True
         task, fields = self.task(frame)
         res = frame['result']
         if frame['method'] not in ('v2_runner_retry', 'v2_runner_on_async_poll', 'v2_runner_on_async_ok', 'v2_runner_on_async_failed'):
@@ -283,18 +367,23 @@ class World:
         play.name, play.hosts, play._finalized = frame['name'], frame['hosts'], True
         for callback in self.manager._callback_plugins:
             callback.set_play_context(PlayContext(play, {}, None))
+        self.watch('play', '', lambda: play.vars)
         self.call('v2_playbook_on_play_start', play)
 
     def do_plain(self, frame):
         self.call(frame['method'])
 
     def do_task(self, frame):
+        self.untrusted = True  # from here on, names of tasks and hosts may come from results
         task = self.things[frame['task']]
         task.name = frame['name']
+        before = duplicate([task.args, task.vars])
         if isinstance(task, Handler):
             self.call('v2_playbook_on_handler_task_start', task)
         else:
             self.call('v2_playbook_on_task_start', task, is_conditional=False)
+        if not same([task.args, task.vars], before):
+            Display().warning('A callback plugin changed the arguments or variables of the task %r. Volant ignores such changes.' % task.get_name())
 
     def do_host(self, frame):
         self.call('v2_runner_on_start', self.host(frame['host']), self.things[frame['task']])

@@ -169,7 +169,9 @@ func (c *Context) Own(name string) (v any, marked, ok bool) {
 		}
 		return o.v, o.marked, true
 	}
-	return c.below(name)
+	v, marked, ok = c.below(name)
+	_, distrusted := c.store.distrusted.get(name)
+	return v, marked || distrusted && ok, ok
 }
 
 func (c *Context) below(name string) (v any, marked, ok bool) {

@@ -60,17 +60,18 @@ type Options struct {
 // Store holds the variables of a run. Lookups may come from many goroutines;
 // changes from the coordinator alone.
 type Store struct {
-	opt      Options
-	extra    *value.Dict
-	quiet    bool // what there is to be said of a file is left to the next reader
-	merge    bool // DEFAULT_HASH_BEHAVIOUR is merge
-	inject   bool // INJECT_FACTS_AS_VARS
-	invMu    sync.RWMutex
-	gen      atomic.Uint64 // of the inventory: host layers of an older one are stale
-	hosts    sync.Map      // of *hostState by name: with a lock, hosts that read each other's variables wait in turns
-	looked   sync.Map      // dicts looked through for reserved names, and places warned of
-	taken    sync.Map      // reserved names that some dict sets
-	anyTaken atomic.Bool
+	opt        Options
+	extra      *value.Dict
+	quiet      bool // what there is to be said of a file is left to the next reader
+	merge      bool // DEFAULT_HASH_BEHAVIOUR is merge
+	inject     bool // INJECT_FACTS_AS_VARS
+	invMu      sync.RWMutex
+	gen        atomic.Uint64 // of the inventory: host layers of an older one are stale
+	hosts      sync.Map      // of *hostState by name: with a lock, hosts that read each other's variables wait in turns
+	looked     sync.Map      // dicts looked through for reserved names, and places warned of
+	taken      sync.Map      // reserved names that some dict sets
+	anyTaken   atomic.Bool
+	distrusted table // names that callbacks set after they had seen text of a managed host
 	// named: a managed host influenced the name of a host or group.
 	named atomic.Bool
 }
@@ -111,7 +112,7 @@ func (s *Store) Inherit(earlier *Store) {
 	}
 }
 
-// Extra are the variables of -e. They must not be changed.
+// Extra are the variables of -e. They must not be changed while tasks run.
 func (s *Store) Extra() *value.Dict { return s.extra }
 
 // Change runs f with the inventory to itself; every host's layers are built
@@ -122,6 +123,9 @@ func (s *Store) Change(f func(inv *inventory.Inventory)) {
 	f(s.opt.Inventory)
 	s.gen.Add(1)
 }
+
+// Distrust has every variable of that name count as text of a managed host.
+func (s *Store) Distrust(name string) { s.distrusted.set(name, nil, true) }
 
 // Renew has vars plugins asked again.
 func (s *Store) Renew() { s.opt.Dirs.Renew() }

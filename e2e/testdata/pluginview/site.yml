@@ -94,3 +94,12 @@
       assert: {quiet: true, that: "0 | process == item"}
       loop: [[null, false, false, false], [set, true, true, true]]
     - *process
+    - {name: callbacks, debug: msg=started}
+    - name: variables that a callback set
+      assert:
+        quiet: true
+        that:
+          - of_play[0] == 'one' and of_play[1] | length == 10
+          - "[of_group, of_run, included, ansible_facts.gathered] == [1, 2, 3, 4]"
+          - of_host == inventory_hostname and hostvars.b.of_host == 'b'
+          - task_keys == ['name', 'debug']
