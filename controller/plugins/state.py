@@ -42,7 +42,7 @@ PURE_MODULES = frozenset(
     "builtins math _operator _functools itertools _json _struct binascii _codecs unicodedata _hashlib _abc _string _bisect _heapq "
     "_collections _sre _blake2 _md5 _sha1 _sha2 _sha256 _sha512 zlib".split()
 )
-PURE_TYPES = (
+PURE_TYPES: tuple[type, ...] = (
     str, bytes, bytearray, int, float, dict, list, tuple, set, frozenset, type, BaseException, re.Pattern, re.Match, collections.deque,
     datetime.date, datetime.time, datetime.timedelta, types.MappingProxyType, types.GeneratorType, type({}.keys()), type({}.items()),
 )

@@ -51,7 +51,7 @@ func newWorkers() *workers {
 type session struct {
 	h *Helper
 
-	mu      sync.Mutex // held during a call, except while the controller answers a question
+	mu      sync.Mutex // held while the worker runs, but not while the controller answers a question
 	p       *process   // the worker, while a call runs or it has state of this task
 	depth   int        // calls in progress: a variable that a plugin reads may need another plugin
 	state   string     // of p: "clean", "changed" (it can be reset) or "unknown"
@@ -69,25 +69,27 @@ func (h *Helper) Task(ctx context.Context) (task context.Context, end func()) {
 	return context.WithValue(ctx, sessionKey{}, s), func() { s.end(ctx) }
 }
 
-// session returns the session of a call, locked. The caller calls done.
+// session returns the session of a call. The caller calls done.
 func (h *Helper) session(ctx context.Context) (s *session, done func()) {
 	if s, ok := ctx.Value(sessionKey{}).(*session); ok && s.h == h {
 		s.mu.Lock()
+		defer s.mu.Unlock()
 		if !s.ended {
+			s.depth++
 			return s, s.leave
 		}
-		s.mu.Unlock()
 	}
-	s = &session{h: h}
-	s.mu.Lock()
-	return s, func() {
-		s.leave()
-		s.end(ctx)
+	own := &session{h: h, depth: 1}
+	return own, func() {
+		own.leave()
+		own.end(ctx)
 	}
 }
 
-// leave unlocks the session. A worker that keeps nothing of it is free for others.
+// leave ends a call. A worker that keeps nothing of the session is free for others.
 func (s *session) leave() {
+	s.mu.Lock()
+	s.depth--
 	if s.depth == 0 && s.p != nil && s.state == "clean" {
 		s.h.park(s.p)
 		s.p = nil
@@ -117,6 +119,8 @@ func (s *session) end(ctx context.Context) {
 
 // call runs a frame in the session's worker. plugin names the plugin if its calls may be watched.
 func (s *session) call(ctx context.Context, plugin string, frame *value.Dict, on serve) (any, error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
 	w := s.h.workers
 	if s.p == nil {
 		p, err := s.h.worker(ctx)
@@ -130,13 +134,11 @@ func (s *session) call(ctx context.Context, plugin string, frame *value.Dict, on
 	w.mu.Unlock()
 	frame.Set("watch", watch)
 	p := s.p
-	s.depth++
 	v, err := p.call(ctx, frame, func(asked *value.Dict) *value.Dict {
 		s.mu.Unlock()
 		defer s.mu.Lock()
 		return on(asked)
 	})
-	s.depth--
 	if s.p != p { // it ended in a nested call
 		return v, err
 	}
