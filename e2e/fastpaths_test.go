@@ -1,0 +1,126 @@
+package e2e
+
+import (
+	"bufio"
+	"encoding/json"
+	"flag"
+	"fmt"
+	"math/rand/v2"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"volant/internal/testneed"
+)
+
+var (
+	fastPathPlays = flag.Int("fastpaths.plays", playsPerSeed, "how many generated plays run with fast paths on and off")
+	fastPathSeed  = flag.Int("fastpaths.seed", 1, "the first seed of generated plays")
+)
+
+// playsPerSeed is the size of one playbook. Each seed starts with new hosts, so it can run alone.
+const playsPerSeed = 20
+
+// TestFastPathsChangeNothing runs generated plays on two equal hosts, with fast paths on and
+// off, and changes both between tasks and between runs. Results and hosts must stay equal.
+func TestFastPathsChangeNothing(t *testing.T) {
+	if os.Getuid() != 0 {
+		t.Skip("a private /etc needs root")
+	}
+	testneed.Programs(t, "sudo", "su", "/usr/bin/python3")
+	for n := 0; n*playsPerSeed < *fastPathPlays; n++ {
+		seed := *fastPathSeed + n
+		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
+			g := playGenerator{rand.New(rand.NewPCG(uint64(seed), 0))}
+			playbook := g.playbook(n*playsPerSeed, playsPerSeed)
+			changes := []string{g.changesBetweenRuns(), g.changesBetweenRuns()}
+			on, off := newWorld(t, "on"), newWorld(t, "off")
+			for run, change := range changes { // the second run has the first one's caches and processes
+				var fast, ordinary map[string]any
+				var both sync.WaitGroup
+				both.Go(func() { fast = on.play(change, playbook) })
+				both.Go(func() { ordinary = off.play(change, playbook) })
+				both.Wait()
+				var differences []string
+				diffValues(&differences, "", ordinary, fast)
+				if len(differences) > 0 {
+					t.Fatalf("run %d: expected the same with fast paths as without (the reference):\n%s\nchanges before each run:\n%s\nplaybook:\n%s",
+						run+1, strings.Join(differences, "\n"), strings.Join(changes, "\n"), playbook)
+				}
+			}
+		})
+	}
+}
+
+// world is a controller and one host in a mount namespace of their own.
+type world struct{ *lab }
+
+func newWorld(t *testing.T, fastPaths string) world {
+	t.Helper()
+	holder := exec.Command("unshare", "--mount", "sh", "testdata/fastpaths/world.sh") //nolint:noctx // it outlives t.Context, until the lab is down
+	holder.Stderr = t.Output()
+	input, err := holder.StdinPipe()
+	if err != nil {
+		t.Fatal(err)
+	}
+	output, err := holder.StdoutPipe()
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := holder.Start(); err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _, _ = input.Close(), holder.Wait() })
+	if line, _ := bufio.NewReader(output).ReadString('\n'); line != "ready\n" {
+		t.Fatalf("expected world.sh to print ready, got %q", line)
+	}
+	l := wrappedLab(t, "process", "1", []string{"nsenter", "--mount", "--target", fmt.Sprint(holder.Process.Pid)})
+	l.env = append(l.env, "VOLANT_FAST_PATHS="+fastPaths, "ANSIBLE_CALLBACKS_ENABLED=volant.jsonl",
+		"VOLANT_JSONL_FILE="+filepath.Join(l.home, "events.jsonl"), "ANSIBLE_PYTHON_INTERPRETER=/usr/bin/python3")
+	return world{l}
+}
+
+// hostState prints everything that the plays can change.
+const hostState = `cd /run/w; find files -printf '%p %y %m %U:%G %l\n' | sort; grep -r '' files | sort
+stat -c %Y files/time; grep -E '^(app|guest|extra):' /etc/passwd /etc/group`
+
+// play makes the change, runs the playbook, and returns the results by task and the host's state.
+func (w world) play(change, playbook string) map[string]any {
+	if out, code := w.run(time.Minute, "/bin/sh", "-c", change+`; cp "$0" /run/w/project; rm -f "$VOLANT_JSONL_FILE"`, w.file("site.yml", playbook)); code != 0 {
+		w.t.Errorf("expected the change to succeed: %s", out)
+	}
+	if out, code := w.run(5*time.Minute, "volant", "playbook", "-i", w.inventory(), "/run/w/project/site.yml"); code != 0 {
+		w.t.Errorf("expected exit code 0, got %d:\n%s", code, out)
+	}
+	events, err := os.ReadFile(filepath.Join(w.home, "events.jsonl"))
+	if err != nil {
+		w.t.Error(err)
+	}
+	seen := map[string]any{}
+	failed := 0
+	for line := range strings.Lines(strings.NewReplacer(w.dir, "LAB", w.home, "CONTROLLER").Replace(string(events))) {
+		var e struct {
+			Event, Task, Status string
+			Result, Warnings    any
+		}
+		if err := json.Unmarshal([]byte(line), &e); err != nil {
+			w.t.Error(err)
+		}
+		if e.Event == "result" {
+			seen[e.Task] = normal(map[string]any{"status": e.Status, "result": e.Result, "warnings": e.Warnings})
+			if e.Status == "failed" {
+				failed++
+			}
+		}
+	}
+	// Equal failures everywhere would hide a broken world.
+	if tasks := strings.Count(playbook, "{name: play "); len(seen) != tasks || failed > tasks/3 {
+		w.t.Errorf("expected %d results, most of them successful; got %d with %d failures", tasks, len(seen), failed)
+	}
+	seen["host"], _ = w.run(time.Minute, "/bin/sh", "-c", hostState)
+	return seen
+}
