@@ -176,6 +176,11 @@ bench-language: build reference ## start-up, 10,000 hosts, includes and look-ups
 conformance: build reference ## ansible-core's own integration targets (TARGETS="a b"); with CORPUS=DIR recorded cases
 	@scripts/conformance.sh "$(CORPUS)" $(TARGETS)
 
+.PHONY: fast-paths
+fast-paths: native reference ## generated plays with fast paths on and off (root; SEED=n PLAYS=n)
+	@VOLANT_BIN=$(CURDIR)/bin VOLANT_ANSIBLE_CORE=$(REFERENCE) scripts/isolate.sh $(GO) test -trimpath ./e2e -run TestFastPathsChangeNothing -count=1 -timeout 0 -v \
+		-fastpaths.seed $(or $(SEED),1) -fastpaths.plays $(or $(PLAYS),2000)
+
 .PHONY: collections
 collections: native ## integration targets of community.general, ansible.posix and community.crypto (root; COLLECTIONS="DIR..." TARGETS="a b")
 	@scripts/collection_targets.sh --targets "$(TARGETS)" $(COLLECTIONS)

@@ -155,10 +155,10 @@ func (g playGenerator) pick(texts ...string) string {
 
 func (g playGenerator) subject() subject { return subjects[g.IntN(len(subjects))] }
 
-// playbook returns n plays, numbered from first.
-func (g playGenerator) playbook(first, n int) string {
+// playbook returns n plays.
+func (g playGenerator) playbook(n int) string {
 	var b strings.Builder
-	for play := first; play < first+n; play++ {
+	for play := range n {
 		fmt.Fprintf(&b, "- hosts: all\n  gather_facts: false\n  ignore_errors: true\n  tasks:\n")
 		s := g.subject()
 		context := g.pick(s.contexts...)

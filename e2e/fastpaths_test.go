@@ -36,7 +36,7 @@ func TestFastPathsChangeNothing(t *testing.T) {
 		seed := *fastPathSeed + n
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			g := playGenerator{rand.New(rand.NewPCG(uint64(seed), 0))}
-			playbook := g.playbook(n*playsPerSeed, playsPerSeed)
+			playbook := g.playbook(playsPerSeed)
 			changes := []string{g.changesBetweenRuns(), g.changesBetweenRuns()}
 			on, off := newWorld(t, "on"), newWorld(t, "off")
 			for run, change := range changes { // the second run has the first one's caches and processes
