@@ -264,6 +264,7 @@ var pages = map[string]manual.Page{
 			{Term: "0", Text: "Everything will run, warnings aside."},
 			{Term: "2", Text: "The command line is wrong."},
 			{Term: "4", Text: "Something cannot run, or does not load."},
+			{Term: "5", Text: "The directory has no playbook and no role, or the configuration is invalid."},
 		},
 		Examples: []manual.Item{
 			{Term: "volant check .", Text: "the project of the current directory"},

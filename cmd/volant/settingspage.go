@@ -56,7 +56,7 @@ func settingsText(w io.Writer) {
 // inertText lists the variables and plugin options without effect.
 func inertText(w io.Writer) {
 	fmt.Fprint(w, "\n## Variables and plugin options without effect\n\nVolant honors every other variable of ansible-core's settings and of its shell, connection and "+
-		"become plugins.\nA warning appears once per run and in `volant check`, unless the value is the default.\n\n"+
+		"become plugins.\nThose marked *yes* give a warning once per run and in `volant check`, unless the value is the default.\n\n"+
 		"| of | variables, environment and keys | why | a warning |\n| --- | --- | --- | --- |\n")
 	for _, in := range config.InertOptions {
 		names := "all of its own"

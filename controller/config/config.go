@@ -52,6 +52,7 @@ type Setting struct {
 	Vars, Keywords []string
 	Choices        []string
 	Deprecated     *Removal
+	Strict         bool // of a Bool: text that is neither true nor false is an error, not false
 }
 
 // Value is a setting's value and where it came from: "default", "env: NAME",

@@ -77,6 +77,7 @@ func TestErrors(t *testing.T) {
 		"x=1\n":                       "File contains no section headers.\nfile: '<string>', line: 1\n'x=1\\n'",
 		"[defaults]\nforks\n":         "Source contains parsing errors: '<string>'\n\t[line  2]: 'forks\\n'",
 		"[defaults]\na=1\na=2\n":      "While reading from '<string>' [line  3]: option 'a' in section 'defaults' already exists",
+		"[volant]\nfast_paths=ture\n": "Invalid value provided for 'boolean': 'ture'",
 		"[a]\n[a]\n":                  "While reading from '<string>' [line  2]: section 'a' already exists",
 		"[defaults]\nforks=x\n":       "has an invalid value: Invalid value provided for 'integer': 'x'",
 		"[defaults]\ngathering=x\n":   "Invalid value 'x' for config 'DEFAULT_GATHERING'.",

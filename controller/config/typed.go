@@ -3,6 +3,7 @@ package config
 import (
 	"fmt"
 	"math"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -67,6 +68,9 @@ func (c *Config) typed(s Setting, raw any, origin, label string) (Value, error) 
 		raw = t.Text
 	}
 	v, ok := c.convert(s.Type, raw, origin)
+	if text, isText := raw.(string); isText && s.Strict && !Truth(text) {
+		ok = slices.Contains([]string{"n", "no", "off", "0", "false", "f"}, strings.ToLower(strings.TrimSpace(text)))
+	}
 	if !ok {
 		return Value{}, usererr.New(usererr.Options, posNone, "Config %s from %s has an invalid value.", name, pyRepr(origin)).
 			Because(fmt.Errorf("Invalid value provided for '%s': %s", s.Type, show(raw))) //nolint:staticcheck // ansible-core's text
