@@ -136,7 +136,7 @@ func (x *HostTask) run(ctx context.Context) *Outcome {
 	}
 	if len(items) == 0 {
 		o := x.newOutcome(value.DictOf("changed", false, "skipped", true, "skipped_reason", "No items in the list", "results", value.ListOf()))
-		o.Loop = true
+		o.Loop, o.RunOnce = true, value.Truth(x.Step.Keywords.Value(playbook.RunOnce))
 		x.putWarnings(o)
 		return o
 	}

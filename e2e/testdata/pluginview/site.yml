@@ -103,3 +103,6 @@
           - "[of_group, of_run, included, ansible_facts.gathered] == [1, 2, 3, 4]"
           - of_host == inventory_hostname and hostvars.b.of_host == 'b'
           - task_keys == ['name', 'debug']
+    - {debug: , loop: [], run_once: true, register: nothing}
+    - name: run_once registers an empty loop on every host
+      assert: {quiet: true, that: "nothing.results == []"}
