@@ -79,6 +79,8 @@ type Helper struct {
 	nativeFlattened func() bool
 	preloading      atomic.Pointer[preloading] // the latest
 
+	overrides overrides
+
 	becomes becomes
 	sockets sync.Map // of persistent connections: path to the name of the host
 
@@ -96,6 +98,7 @@ type plugin struct {
 	name    string // as errors print it; "" when there is none
 	markers bool
 	context bool  // it is given the template's context
+	builtin bool  // it is ansible-core's or Jinja's
 	err     error // why it does not load
 }
 
@@ -128,6 +131,8 @@ func (h *Helper) AddDir(dir string) {
 		switch kind {
 		case "vars":
 			h.vars.Add(1)
+		case "filter", "test", "lookup":
+			h.overrides.addDir(kind, filepath.Join(dir, e.Name()))
 		case "become":
 			h.becomes.addDir(filepath.Join(dir, e.Name()))
 		}
@@ -228,7 +233,7 @@ func (h *Helper) load(ctx context.Context, call caller, kind, name string) *plug
 	if !d.Bool("found") {
 		return &plugin{}
 	}
-	p := &plugin{markers: d.Bool("markers"), context: d.Bool("context")}
+	p := &plugin{markers: d.Bool("markers"), context: d.Bool("context"), builtin: d.Bool("builtin")}
 	if p.name, _ = d.Str("name"); p.name == "" {
 		p.name = name
 	}

@@ -331,6 +331,7 @@ class Helper:
             return {'found': False}
         return {
             'found': True,
+            'builtin': str(getattr(found, 'ansible_name', '')).startswith('ansible.builtin.'),
             'name': getattr(found, 'ansible_name', None) or frame['name'],
             'markers': bool(getattr(found, 'accept_args_markers', False)),
             'context': passes(getattr(found, 'j2_function', None)) == 'context',

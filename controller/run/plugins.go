@@ -42,6 +42,10 @@ func (l latePlugins) Test(name string) (*jinja.Plugin, bool) {
 // Global implements jinja.Table.
 func (l latePlugins) Global(string) (any, bool) { return nil, false }
 
+func (l latePlugins) overrides(kind, name string) bool {
+	return l.p.plugins != nil && l.p.plugins.Overrides(kind, name)
+}
+
 // lookup finds a lookup likewise.
 func (l latePlugins) lookup(name string) (*template.Lookup, bool) {
 	if l.p.plugins == nil {

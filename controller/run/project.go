@@ -119,6 +119,7 @@ func (p *Project) Secrets(ctx context.Context, wanted vault.Wanted, ask vault.Te
 		Read:                    p.Read,
 		Acted:                   func() { p.ahead.Acted() },
 		Plugins:                 latePlugins{p},
+		Overrides:               latePlugins{p}.overrides,
 		Lookups:                 latePlugins{p}.lookup,
 	})
 	return nil

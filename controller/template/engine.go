@@ -70,6 +70,8 @@ type Options struct {
 	Plugins jinja.Table
 	// Lookups resolves a project's own lookups likewise. May be nil.
 	Lookups func(name string) (*Lookup, bool)
+	// Overrides reports whether the project replaces a built-in filter, test or lookup. May be nil.
+	Overrides func(kind, name string) bool
 	// Secret is told what lookups give that read secrets; nil for nobody.
 	Secret func(v any)
 	// Read is told of each file that templates and lookups read; nil for nobody.
@@ -121,7 +123,7 @@ func New(opt Options) *Engine {
 		opt.ManagedString = "Ansible managed"
 	}
 	e := &Engine{opt: opt}
-	e.table = &table{project: opt.Plugins}
+	e.table = &table{project: opt.Plugins, overrides: opt.Overrides}
 	return e
 }
 

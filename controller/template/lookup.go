@@ -165,14 +165,12 @@ func (s *Scope) Lookup(name string, terms []any, opts *value.Dict, marked bool, 
 
 // lookup returns the lookup called name.
 func (e *Engine) lookup(name string) (*Lookup, bool) {
-	base, qualified := short(name)
-	if l, ok := builtinLookups[base]; ok {
-		return l, true
+	base, _ := short(name)
+	l, ok := builtinLookups[base]
+	if own, ask := e.table.own("lookup", name, ok); ask && e.opt.Lookups != nil {
+		return e.opt.Lookups(own)
 	}
-	if e.opt.Lookups != nil && !qualified {
-		return e.opt.Lookups(name)
-	}
-	return nil, false
+	return l, ok
 }
 
 // HasLookup reports whether a lookup of that name can run, for checks before a
@@ -213,10 +211,10 @@ func (s *Scope) lookup(l *LookupCall) (any, error) {
 
 	s.mark = s.mark || l.Untrusted
 	results, err := s.runLookup(p, l)
-	if s.e.opt.Acted != nil && mayAct(l.Name) {
+	if s.e.opt.Acted != nil && s.e.mayAct(l.Name) {
 		s.e.opt.Acted()
 	}
-	if base, _ := short(l.Name); mayAct(l.Name) || base == "random_choice" {
+	if base, _ := short(l.Name); s.e.mayAct(l.Name) || base == "random_choice" {
 		s.state.volatile++
 	}
 	if err != nil {
@@ -252,14 +250,15 @@ func (s *Scope) lookup(l *LookupCall) (any, error) {
 
 // mayAct reports whether a lookup may do more than read: it runs a program, writes a password,
 // asks a server, or is a project's own.
-func mayAct(name string) bool {
+func (e *Engine) mayAct(name string) bool {
 	base, _ := short(name)
 	for _, t := range []map[string]*Lookup{execLookups, passwordLookups, urlLookups} {
 		if t[base] != nil {
 			return true
 		}
 	}
-	return builtinLookups[base] == nil
+	_, own := e.table.own("lookup", name, builtinLookups[base] != nil)
+	return own
 }
 
 func values(d *value.Dict) []any {

@@ -30,8 +30,21 @@ func named(tables ...map[string]*jinja.Plugin) map[string]*jinja.Plugin {
 	return out
 }
 
-// table resolves names for the compiler: ours, Jinja's, then the project's.
-type table struct{ project jinja.Table }
+// table resolves names for the compiler: the project's replacements, ours, Jinja's, then the project's.
+type table struct {
+	project   jinja.Table
+	overrides func(kind, name string) bool // may be nil
+}
+
+// own returns the name under which the project's plugins are asked, and whether they are. They are
+// asked for a built-in name only if the project replaces it.
+func (t *table) own(kind, name string, builtin bool) (string, bool) {
+	if strings.HasPrefix(name, "ansible.builtin.") {
+		return "", false
+	}
+	name, _ = short(name)
+	return name, !builtin || t.overrides != nil && t.overrides(kind, name)
+}
 
 // short takes the prefixes off that name what is built in.
 func short(name string) (string, bool) {
@@ -43,26 +56,24 @@ func short(name string) (string, bool) {
 
 // Filter implements jinja.Table.
 func (t *table) Filter(name string) (*jinja.Plugin, bool) {
-	return find(t, name, builtinFilters, jinja.Builtins.Filter, func(p jinja.Table) (*jinja.Plugin, bool) { return p.Filter(name) })
+	return t.find("filter", name, builtinFilters, jinja.Table.Filter)
 }
 
 // Test implements jinja.Table.
 func (t *table) Test(name string) (*jinja.Plugin, bool) {
-	return find(t, name, builtinTests, jinja.Builtins.Test, func(p jinja.Table) (*jinja.Plugin, bool) { return p.Test(name) })
+	return t.find("test", name, builtinTests, jinja.Table.Test)
 }
 
-func find(t *table, name string, ours map[string]*jinja.Plugin, builtin func(string) (*jinja.Plugin, bool), project func(jinja.Table) (*jinja.Plugin, bool)) (*jinja.Plugin, bool) {
-	base, qualified := short(name)
-	if p, ok := ours[base]; ok {
-		return p, true
+func (t *table) find(kind, name string, ours map[string]*jinja.Plugin, in func(jinja.Table, string) (*jinja.Plugin, bool)) (*jinja.Plugin, bool) {
+	base, _ := short(name)
+	p, ok := ours[base]
+	if !ok {
+		p, ok = in(jinja.Builtins, base)
 	}
-	if p, ok := builtin(base); ok {
-		return p, true
+	if own, ask := t.own(kind, name, ok); ask && t.project != nil {
+		return in(t.project, own)
 	}
-	if t.project != nil && !qualified {
-		return project(t.project)
-	}
-	return nil, false
+	return p, ok
 }
 
 // Global implements jinja.Table.
