@@ -2,6 +2,7 @@ package reach
 
 import (
 	"context"
+	"slices"
 	"strings"
 	"sync"
 
@@ -65,8 +66,8 @@ func (p *options) of(c *config.Config, key optionKey) *option {
 // the configuration file and the default. An empty text is a value.
 func (h *Host) option(ctx context.Context, kind, plugin, name string, given any) (any, error) {
 	o := h.set.options.of(h.set.Config, optionKey{kind, plugin, name})
-	for i := len(o.vars) - 1; i >= 0; i-- {
-		if v, _, err := h.get(ctx, o.vars[i]); v != nil || err != nil {
+	for _, variable := range slices.Backward(o.vars) {
+		if v, _, err := h.get(ctx, variable); v != nil || err != nil {
 			return v, err
 		}
 	}

@@ -84,8 +84,7 @@ func (it *item) wait(ctx context.Context, jid string) (*value.Dict, error) {
 			if ctx.Err() != nil || left <= it.keywords.poll {
 				return nil, err
 			}
-			var gone *actions.Unreachable
-			if !errors.As(err, &gone) {
+			if _, gone := errors.AsType[*actions.Unreachable](err); !gone {
 				it.Verbose(4, fmt.Sprintf("Exception during async poll, retrying... (%s)", err))
 			}
 			continue

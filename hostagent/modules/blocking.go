@@ -88,7 +88,7 @@ func (e *Env) empty(parent int, name string) {
 		if err := e.Act(); err != nil {
 			return
 		}
-		if unix.Unlinkat(fd, entry, 0) == unix.EISDIR { //nolint:errorlint // a bare errno
+		if unix.Unlinkat(fd, entry, 0) == unix.EISDIR {
 			if e.empty(fd, entry); e.Act() == nil {
 				_ = unix.Unlinkat(fd, entry, unix.AT_REMOVEDIR)
 			}

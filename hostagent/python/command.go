@@ -76,11 +76,11 @@ func runInShell(ctx context.Context, r *Request, interpreter string, c *command,
 		out, read, err := runCommand(ctx, r, &command{argv: words, environ: launch.Environ(), input: c.input, third: c.third}, forked, output)
 		return out, read == 0, err
 	}
-	line := interpreter
+	line := []string{interpreter}
 	for _, word := range words {
-		line += " " + shlex.Quote(word)
+		line = append(line, shlex.Quote(word))
 	}
-	argv, environ, vars := launch.Command("", strings.TrimSpace(line))
+	argv, environ, vars := launch.Command("", strings.TrimSpace(strings.Join(line, " ")))
 	out, read, err := runCommand(ctx, r, &command{argv: argv, environ: environ, input: slices.Concat(vars, c.input), third: c.third}, forked, output)
 	return out, read <= int64(len(vars)), err
 }

@@ -107,12 +107,12 @@ func firstFound(ctx context.Context, candidates []string, launch proc.Launch) st
 		return ""
 	}
 	const mark = "VOLANT-FOUND" // a profile may print something
-	line := "echo " + mark
+	var line strings.Builder
 	for _, c := range candidates {
-		line += "; command -v " + shlex.Quote(c)
+		line.WriteString("; command -v " + shlex.Quote(c))
 	}
 	launch.Vars = nil
-	argv, environ, _ := launch.Command("", line+"; echo "+mark)
+	argv, environ, _ := launch.Command("", "echo "+mark+line.String()+"; echo "+mark)
 	out, _, _ := runCommand(ctx, &Request{Environ: environ, Umask: -1}, &command{argv: argv, environ: environ}, nil, nil)
 	if parts := strings.Split(string(out.Stdout), mark); len(parts) == 3 {
 		for p := range strings.Lines(parts[1]) {
