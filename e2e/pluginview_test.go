@@ -16,6 +16,6 @@ func TestPluginView(t *testing.T) {
 		t.Fatal(err)
 	}
 	out, code := l.runEnv(append(l.env, "VOLANT_ANSIBLE_CORE="+core), 5*time.Minute, "volant", "playbook", "-i", filepath.Join(dir, "inventory.yml"),
-		"--vault-password-file", filepath.Join(dir, "password"), filepath.Join(dir, "site.yml"))
+		"-M", filepath.Join(dir, "modules"), "--vault-password-file", filepath.Join(dir, "password"), filepath.Join(dir, "site.yml"))
 	l.want(out, code, 0, "PLAY RECAP", "ignored=1")
 }

@@ -66,7 +66,11 @@ func (p *project) inPython(stdout string, opt *playbookOptions) (python plugins.
 	python.Others = python.Others || len(python.Enabled) > 0
 	for _, n := range slices.Concat(silent, python.Enabled, []string{python.Stdout}) {
 		var text bytes.Buffer
-		if n != "" && fileio.CopyFile(&text, p.callbackFile(n, opt), maxCallback) == nil && setsVariables.Match(text.Bytes()) {
+		if n == "" || fileio.CopyFile(&text, p.callbackFile(n, opt), maxCallback) != nil {
+			continue
+		}
+		python.Prints = python.Prints || printsLines.Match(text.Bytes())
+		if setsVariables.Match(text.Bytes()) {
 			python.SetsVariables = true
 			python.SetsVariablesLater = python.SetsVariablesLater || hearsOfTasks.Match(text.Bytes())
 		}
@@ -114,6 +118,9 @@ var (
 	setsVariables = lazyregexp.New(`\.vars\b|\bset_(?:variable|host_variable|host_facts|nonpersistent_facts)\b|extra_vars(?:\[[^\]\n]*\]\s*=[^=]|\.update\b)`)
 	hearsOfTasks  = lazyregexp.New(`\bv2_(?:runner_\w+|playbook_on_(?:handler_)?task_start|on_any)\b`)
 )
+
+// printsLines matches the source of a callback that writes to the screen.
+var printsLines = lazyregexp.New(`\.(?:display|banner)\(|\bp?print\(|\bsys\.std(?:out|err)\b`)
 
 // maxCallback bounds what is read of a callback's file.
 const maxCallback = 1 << 20

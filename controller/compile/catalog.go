@@ -33,7 +33,7 @@ type Catalog struct {
 	Actions func(resolved string) bool
 	// UncheckedGroups leaves out warnings about the metadata of action groups.
 	UncheckedGroups bool
-	// Dir is told of each directory whose plugins become known. May be nil.
+	// Dir is told of each directory whose plugins or modules become known. May be nil.
 	Dir func(dir string)
 
 	mu             sync.Mutex // guards what follows
@@ -56,7 +56,7 @@ var _ playbook.Plugins = (*Catalog)(nil)
 func (c *Catalog) AddDir(dir string) {
 	entries, _ := os.ReadDir(dir) // what cannot be read has none
 	plugins := slices.ContainsFunc(entries, func(e os.DirEntry) bool { return strings.HasSuffix(e.Name(), "_plugins") })
-	if plugins && c.Dir != nil {
+	if c.Dir != nil && (plugins || slices.ContainsFunc(entries, func(e os.DirEntry) bool { return e.Name() == "library" })) {
 		c.Dir(dir)
 	}
 	c.mu.Lock()

@@ -82,7 +82,7 @@ func (h *Helper) run(ctx context.Context, r *actions.Run, name string) (actions.
 		return nil, err
 	}
 	defer end()
-	args, err := codec{view: b.view}.encode(r.Args, 0)
+	args, err := codec{view: b.view}.encodeNamed(r.Args)
 	if err != nil {
 		return nil, err
 	}

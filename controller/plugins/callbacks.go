@@ -35,6 +35,8 @@ type CallbackOptions struct {
 	Out, Err io.Writer
 	// Inventory calls f with the hosts and groups, which do not change meanwhile.
 	Inventory func(f func(*inventory.Inventory))
+	// Prints has the screen wait longer for the callbacks, which write to it, too.
+	Prints bool
 	// SetsVariables has playbooks and plays wait for the callbacks, which may set variables.
 	// With SetsVariablesLater, tasks wait, too. Both end when Interrupted is closed.
 	SetsVariables, SetsVariablesLater bool
@@ -88,7 +90,7 @@ func (h *Helper) Callbacks(opt CallbackOptions) (*Callbacks, error) {
 	if err != nil {
 		return nil, err
 	}
-	c := &Callbacks{h: h, opt: opt, p: p, feed: newFeed(), ready: make(chan struct{}), over: make(chan struct{}), things: map[any]int64{}, news: make(chan struct{}, 1)}
+	c := &Callbacks{h: h, opt: opt, p: p, feed: newFeed(opt.Prints || h.opt.NoFastPaths), ready: make(chan struct{}), over: make(chan struct{}), things: map[any]int64{}, news: make(chan struct{}, 1)}
 	if h.opt.NoFastPaths {
 		c.opt.SetsVariables, c.opt.SetsVariablesLater = true, true
 	}
@@ -131,7 +133,7 @@ func (c *Callbacks) Ready(ctx context.Context) error {
 	}
 }
 
-// Settle waits until the screen shows what it was to show so far, for at most two seconds.
+// Settle waits until the screen shows what it was to show so far, which the feed limits in time.
 func (c *Callbacks) Settle() { c.feed.settle() }
 
 // closeWithin is how long callbacks have to end when the run was interrupted.

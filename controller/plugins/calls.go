@@ -61,7 +61,7 @@ func (h *Helper) invoke(c *jinja.Context, kind, name string, pos []any, named *v
 	if err != nil {
 		return nil, err
 	}
-	kwargs, err := codec{view: w}.encodeDict(named, 0)
+	kwargs, err := codec{view: w}.encodeNamed(named)
 	if err != nil {
 		return nil, err
 	}

@@ -116,18 +116,31 @@ func (c codec) encodeItems(items []any, depth int) (*value.List, error) {
 }
 
 func (c codec) encodeDict(d *value.Dict, depth int) (any, error) {
+	return c.encodeEntries(d, codec{view: c.view}, depth)
+}
+
+// encodeNamed encodes the named arguments of a call. Their names carry no tags.
+func (c codec) encodeNamed(d *value.Dict) (any, error) { return c.encodeEntries(d, codec{}, 0) }
+
+// encodeEntries encodes d as an object if all its keys are plain strings, and as pairs otherwise.
+func (c codec) encodeEntries(d *value.Dict, ofKeys codec, depth int) (any, error) {
 	plain := !d.Has(tag)
+	keys := make([]any, 0, d.Len())
 	for k := range d.All() {
-		_, isText := value.Text(k)
-		plain = plain && isText
-	}
-	out, pairs := value.NewDict(d.Len()), &value.List{}
-	for k, v := range d.All() {
-		e, err := c.encode(v, depth+1)
+		if text, ok := value.Text(k); ok {
+			k = text
+		}
+		key, err := ofKeys.encode(k, depth+1)
 		if err != nil {
 			return nil, err
 		}
-		key, err := encode(k, depth+1)
+		_, isText := key.(string)
+		plain, keys = plain && isText, append(keys, key)
+	}
+	out, pairs := value.NewDict(d.Len()), &value.List{}
+	for i, key := range keys {
+		_, v := d.At(i)
+		e, err := c.encode(v, depth+1)
 		if err != nil {
 			return nil, err
 		}

@@ -45,7 +45,7 @@ func (h *Helper) Elsewhere(e *actions.Elsewhere) actions.Spec {
 			return nil, err
 		}
 		defer end()
-		args, err := codec{view: b.view}.encode(r.Args, 0)
+		args, err := codec{view: b.view}.encodeNamed(r.Args)
 		if err != nil {
 			return nil, err
 		}

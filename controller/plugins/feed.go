@@ -10,10 +10,12 @@ import (
 // meanwhile, in their order:
 //
 //	put  -> frames -> sent -> the callbacks work -> done
-//	hold -> held: written when the frames from before it are done, or after maxLag
+//	hold -> held: written when the frames from before it are done, or after lag
 //
 // So hosts wait for callbacks only when too much is kept.
 type feed struct {
+	lag time.Duration // how long the screen waits for callbacks
+
 	mu      sync.Mutex // guards what follows
 	changed sync.Cond  // its lock is mu
 
@@ -51,10 +53,15 @@ const (
 	maxKept = 64 << 20
 	// maxLag is how long the screen waits for callbacks, maxLoad until they are loaded.
 	maxLag, maxLoad = 2 * time.Second, 10 * time.Second
+	// maxLagPrinting replaces both for callbacks that print, whose lines would be out of order.
+	maxLagPrinting = time.Minute
 )
 
-func newFeed() *feed {
-	f := &feed{begun: time.Now()}
+func newFeed(prints bool) *feed {
+	f := &feed{lag: maxLag, begun: time.Now()}
+	if prints {
+		f.lag = maxLagPrinting
+	}
 	f.changed.L = &f.mu
 	return f
 }
@@ -122,7 +129,7 @@ func (f *feed) finished(n int) {
 	if !f.loaded {
 		f.loaded = true
 		for i := range f.held {
-			f.held[i].until = time.Now().Add(maxLag)
+			f.held[i].until = time.Now().Add(f.lag)
 		}
 	}
 	for f.done < n && len(f.sent) > 0 {
@@ -142,7 +149,7 @@ func (f *feed) hold(write func()) {
 		write()
 		return
 	}
-	f.held = append(f.held, held{write, f.put, time.Now().Add(maxLag)})
+	f.held = append(f.held, held{write, f.put, time.Now().Add(f.lag)})
 	f.changed.Broadcast()
 	f.mu.Unlock()
 }
@@ -179,7 +186,7 @@ func (f *feed) show() {
 		first := f.held[0]
 		until := first.until
 		if !f.loaded {
-			until = f.begun.Add(maxLoad)
+			until = f.begun.Add(max(maxLoad, f.lag))
 		}
 		if left := time.Until(until); f.done < first.after && left > 0 && !f.gone {
 			wake := time.AfterFunc(left, f.changed.Broadcast)
@@ -198,7 +205,7 @@ func (f *feed) show() {
 	}
 }
 
-// settle waits until all is shown that was to be shown so far, for at most maxLag.
+// settle waits until all is shown that was to be shown so far, for at most f.lag.
 func (f *feed) settle() {
 	shown := make(chan struct{})
 	f.hold(func() { close(shown) })

@@ -36,7 +36,7 @@ func (s *screen) want(t *testing.T, lines ...string) {
 // for two seconds at most.
 func TestFeedOrder(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		f, s := newFeed(), &screen{}
+		f, s := newFeed(false), &screen{}
 		go f.show() // ends with lost
 		f.hold(s.write("PLAY"))
 		f.add([]byte("1"), nil)
@@ -69,11 +69,36 @@ func TestFeedOrder(t *testing.T) {
 	})
 }
 
+// TestFeedKeepsOrderOfPrintingCallbacks checks that the lines of a callback that loads and
+// works slowly come before what followed their event.
+func TestFeedKeepsOrderOfPrintingCallbacks(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f, s := newFeed(true), &screen{}
+		go f.show() // ends with lost
+		f.add([]byte("1"), nil)
+		f.hold(s.write("ok"))
+		time.Sleep(2 * maxLoad) // the callbacks load slowly
+		f.finished(0)
+		f.next()
+		time.Sleep(2 * maxLag) // and work slowly
+		f.insert(0, s.write("of 1"))
+		f.finished(1)
+		s.want(t, "of 1", "ok")
+
+		f.add([]byte("2"), nil)
+		f.hold(s.write("RECAP"))
+		time.Sleep(maxLagPrinting) // a callback hangs
+		s.want(t, "of 1", "ok", "RECAP")
+		f.lost()
+		synctest.Wait()
+	})
+}
+
 // TestFeedFull: events wait for the callbacks only when too much is kept, and the feed
 // tells how long they did.
 func TestFeedFull(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		f := newFeed()
+		f := newFeed(false)
 		half := make([]byte, maxKept/2)
 		begin := time.Now()
 		f.add(half, nil)
@@ -93,7 +118,7 @@ func TestFeedFull(t *testing.T) {
 // TestFeedLost: when the process ends, what it was to show is shown without it, in order.
 func TestFeedLost(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		f, s := newFeed(), &screen{}
+		f, s := newFeed(false), &screen{}
 		go f.show() // ends with lost
 		for _, line := range []string{"1", "2", "3"} {
 			f.add([]byte(line), s.write(line))

@@ -113,7 +113,7 @@ func New(opt Options) *Helper {
 	}
 }
 
-// AddDir makes the plugins below dir (a playbook's or a role's) known.
+// AddDir makes the plugins and modules below dir (a playbook's or a role's) known.
 func (h *Helper) AddDir(dir string) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -137,8 +137,8 @@ func (h *Helper) AddDir(dir string) {
 			h.becomes.addDir(filepath.Join(dir, e.Name()))
 		}
 	}
-	// A module_utils directory counts only for modules.
-	if has {
+	// Plugins may look for modules in library. A module_utils directory counts only for modules.
+	if has || slices.ContainsFunc(entries, func(e os.DirEntry) bool { return e.Name() == "library" }) {
 		h.dirs = append(h.dirs, dir)
 		clear(h.found)
 	}

@@ -105,7 +105,7 @@ def encode(v, depth=0, keep=None):
     if isinstance(v, datetime.date):
         return tagged('date', v.isoformat())
     if isinstance(v, abc.Mapping):
-        if all(isinstance(k, str) for k in v) and '~' not in v:
+        if all(isinstance(k, str) and (keep is not tags or tags(k) is None) for k in v) and '~' not in v:
             return {str.__str__(k): encode(v[k], depth + 1, keep) for k in v}
         return tagged('dict', [[encode(k, depth + 1, keep), encode(v[k], depth + 1, keep)] for k in v])
     if isinstance(v, tuple):
@@ -555,6 +555,9 @@ def main():
                  TemplateContext=TemplateContext, TemplateOptions=TemplateOptions, TrustedAsTemplate=TrustedAsTemplate, best_deprecator=best_deprecator)
     quiet(channel)
     loading.init_plugin_loader(start.get('collections') or [])
+    for d in start.get('library') or []:
+        if d not in settings.DEFAULT_MODULE_PATH:  # from --module-path
+            loading.module_loader.add_directory(d)
     guard.roots = {normal(p) for p in [*sys.path, *(start.get('collections') or [])] if p.startswith('/')}
     os.set_inheritable(5, False)
     state = {'__name__': '__main__'}

@@ -148,4 +148,6 @@ def strings(v):
 
 def values(v):
     """The values of keyword arguments, whose names the operator wrote, or of a list."""
-    return list(v.values()) if isinstance(v, dict) and '~' not in v else v or []
+    if isinstance(v, dict):
+        return [v] if '~' in v else list(v.values())
+    return v or []

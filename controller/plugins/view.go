@@ -113,7 +113,7 @@ func (w *view) mapping(c codec, m jinja.Mapping, depth int) (any, error) {
 	keys, err := m.Keys(w.context())
 	pairs := &value.List{}
 	for _, k := range keys {
-		key, err := encode(k, depth)
+		key, err := codec{view: w}.encode(k, depth)
 		if err != nil {
 			return nil, err
 		}

@@ -70,6 +70,7 @@ func (p *Project) Names(u *union.Union, dirs ...string) (names *compile.Catalog,
 		Python: core.Python, Dir: p.Dir, Stdout: p.tell().Output(), Sink: p.tell(), Routed: names.Routed,
 		CollectionDir: u.CollectionDir, Handler: u.Handler, Secret: p.Secret, NoFastPaths: !p.fastPaths(),
 		Configured: map[string][]string{
+			"module":    u.ModulePath(),
 			"filter":    p.Config.Strings("DEFAULT_FILTER_PLUGIN_PATH"),
 			"test":      p.Config.Strings("DEFAULT_TEST_PLUGIN_PATH"),
 			"lookup":    p.Config.Strings("DEFAULT_LOOKUP_PLUGIN_PATH"),

@@ -76,6 +76,9 @@ func New(opt Options) *Union {
 // Core returns the core the union was made for.
 func (u *Union) Core() *Core { return u.opt.Core }
 
+// ModulePath returns the module directories of the command line and the configuration.
+func (u *Union) ModulePath() []string { return u.opt.ModulePath }
+
 // Save keeps what was learned of files for the next run.
 func (u *Union) Save() error { return u.cache.save() }
 

@@ -7,6 +7,7 @@ import (
 
 	yamlv4 "go.yaml.in/yaml/v4"
 
+	"volant/controller/trust"
 	"volant/internal/py/value"
 )
 
@@ -14,6 +15,9 @@ import (
 func (c *constructor) key(n *yamlv4.Node) (any, error) {
 	if n.Kind == yamlv4.ScalarNode && n.Anchor == "" && c.depth < maxDepth && tag(n) == tagStr { // most keys: no template is made
 		c.values++
+		if c.o.Trusted && c.unsafe == 0 {
+			return trust.LoadSource(n.Value), nil
+		}
 		return c.texts.Keep(n.Value), nil
 	}
 	k, err := c.object(n)

@@ -45,6 +45,30 @@
           - lookup('probe', 'render', 'token') == 'hush'
           - lookup('probe', 'other', 'label') == 'of b'
           - lookup('probe', 'render', 'sent').stdout | length == 11
+    - name: keys have tags
+      assert:
+        quiet: true
+        that:
+          - written | key_tags == ['trusted', 'plain']
+          - written.a | key_tags == ['trusted']
+          - written | same | key_tags == ['trusted', 'plain']
+          - "written | combine({'c': 1}) | key_tags == ['trusted', 'plain', 'plain']"
+          - written | list | tags == ['trusted', 'plain']
+          - written | dict2items | map(attribute='key') | tags == ['trusted', 'plain']
+          - marked | key_tags == ['plain']
+          - "{'a': 1} | key_tags == ['plain']"
+          - sent | key_tags | unique == ['plain']
+      vars:
+        written: {a: {b: "{{ word }}"}, 1: x}
+        marked: !unsafe {a: 1}
+    - name: the module loader does not know a role's library before the role is included
+      assert: {quiet: true, that: not 'of_role' | module_exists}
+    - name: the module loader knows --module-path
+      assert: {quiet: true, that: "'of_option' | module_exists"}
+    - set_fact: {late_role: modules}
+    - include_role: {name: "{{ late_role }}"}
+    - name: the module loader knows a role's library
+      assert: {quiet: true, that: "'of_role' | module_exists and not 'nope' | module_exists"}
     - name: tags
       assert:
         quiet: true

@@ -4,6 +4,7 @@ import random
 
 import jinja2
 from ansible._internal._datatag._tags import TrustedAsTemplate, VaultedValue
+from ansible.plugins.loader import module_loader
 from ansible.vars.hostvars import HostVars, HostVarsVars
 
 SEEN = []
@@ -60,6 +61,8 @@ class FilterModule:
             "context_hosts": jinja2.pass_context(lambda c, _: hosts(c["hostvars"])),
             "hosts": hosts,
             "tags": tags,
+            "key_tags": lambda v: tags(list(v)),
+            "module_exists": lambda name: module_loader.find_plugin(name) is not None,
             "same": lambda v: v,
             "pick": lambda v, key: v[key],
             "only": lambda v, key: {key: v[key]},

@@ -1,0 +1,1 @@
+"""A module that plugins look for. No task runs it."""
