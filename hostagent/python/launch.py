@@ -83,7 +83,8 @@ def run(req: dict[str, Any], library: str) -> None:
         basic.AnsibleModule._log_invocation = lambda self: None
     if hasattr(basic, '_ANSIBLE_PROFILE'):  # 2.19 and later
         from ansible.module_utils._internal._ansiballz import _loader
-        _loader.run_module(json_params=args.encode(), profile='legacy', module_fqn=req['fqn'], modlib_path=library, extensions={})
+        more: dict[str, Any] = {'secrets': frozenset()} if 'secrets' in _loader.run_module.__code__.co_varnames else {}  # 2.22
+        _loader.run_module(json_params=args.encode(), profile='legacy', module_fqn=req['fqn'], modlib_path=library, extensions={}, **more)
     else:
         import runpy
         basic._ANSIBLE_ARGS = args.encode()

@@ -746,7 +746,8 @@ def main(req, code):
         except ImportError:
             pass
         if loader is not None:
-            loader.run_module(json_params=args, profile='legacy', module_fqn=fqn, modlib_path=extra, extensions={})
+            more = {'secrets': frozenset()} if 'secrets' in loader.run_module.__code__.co_varnames else {}  # 2.22
+            loader.run_module(json_params=args, profile='legacy', module_fqn=fqn, modlib_path=extra, extensions={}, **more)
             return
         import runpy
         runpy.run_module(mod_name=fqn, init_globals=dict(_module_fqn=fqn, _modlib_path=extra), run_name='__main__', alter_sys=True)
