@@ -28,31 +28,46 @@ const playsPerSeed = 20
 // TestFastPathsChangeNothing runs generated plays on two equal hosts, with fast paths on and
 // off, and changes both between tasks and between runs. Results and hosts must stay equal.
 func TestFastPathsChangeNothing(t *testing.T) {
-	if os.Getuid() != 0 {
-		t.Skip("a private /etc needs root")
-	}
-	testneed.Programs(t, "sudo", "su", "/usr/bin/python3")
 	for n := 0; n*playsPerSeed < *fastPathPlays; n++ {
 		seed := *fastPathSeed + n
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			g := playGenerator{rand.New(rand.NewPCG(uint64(seed), 0))}
 			playbook := g.playbook(playsPerSeed)
-			changes := []string{g.changesBetweenRuns(), g.changesBetweenRuns()}
-			on, off := newWorld(t, "on"), newWorld(t, "off")
-			for run, change := range changes { // the second run has the first one's caches and processes
-				var fast, ordinary map[string]any
-				var both sync.WaitGroup
-				both.Go(func() { fast = on.play(change, playbook) })
-				both.Go(func() { ordinary = off.play(change, playbook) })
-				both.Wait()
-				var differences []string
-				diffValues(&differences, "", ordinary, fast)
-				if len(differences) > 0 {
-					t.Fatalf("run %d: expected the same with fast paths as without (the reference):\n%s\nchanges before each run:\n%s\nplaybook:\n%s",
-						run+1, strings.Join(differences, "\n"), strings.Join(changes, "\n"), playbook)
-				}
-			}
+			compareFastPaths(t, playbook, g.changesBetweenRuns(), g.changesBetweenRuns())
 		})
+	}
+}
+
+// These plays are reduced from generated ones that showed a difference.
+func TestFastPathsAgreeOnGroupsAndFailedTimes(t *testing.T) {
+	compareFastPaths(t, `
+- hosts: all
+  gather_facts: false
+  ignore_errors: true
+  tasks:
+    - {name: play 0 task 0, probe: {}}
+    - {name: play 0 task 1, raw: "sed -i 's/^extra:.*/&root/' /etc/group"}
+    - {name: play 0 task 2, probe: {}}
+    - {name: play 0 task 3, file: {path: /run/w/files, modification_time: "202001010000.00"}, become: true, become_user: app}
+`, "true")
+}
+
+// compareFastPaths runs the playbook after each change. A later run has the caches and processes of the earlier ones.
+func compareFastPaths(t *testing.T, playbook string, changes ...string) {
+	t.Helper()
+	on, off := newWorld(t, "on"), newWorld(t, "off")
+	for run, change := range changes {
+		var fast, ordinary map[string]any
+		var both sync.WaitGroup
+		both.Go(func() { fast = on.play(change, playbook) })
+		both.Go(func() { ordinary = off.play(change, playbook) })
+		both.Wait()
+		var differences []string
+		diffValues(&differences, "", ordinary, fast)
+		if len(differences) > 0 {
+			t.Fatalf("run %d: expected the same with fast paths as without (the reference):\n%s\nchanges before each run:\n%s\nplaybook:\n%s",
+				run+1, strings.Join(differences, "\n"), strings.Join(changes, "\n"), playbook)
+		}
 	}
 }
 
@@ -61,6 +76,13 @@ type world struct{ *lab }
 
 func newWorld(t *testing.T, fastPaths string) world {
 	t.Helper()
+	if os.Getuid() != 0 {
+		t.Skip("a private /etc needs root")
+	}
+	testneed.Programs(t, "sudo", "su", "/usr/bin/python3")
+	if out, err := exec.CommandContext(t.Context(), "unshare", "--mount", "true").CombinedOutput(); err != nil {
+		t.Skipf("a private /etc needs root with CAP_SYS_ADMIN: %v: %s", err, out)
+	}
 	holder := exec.Command("unshare", "--mount", "sh", "testdata/fastpaths/world.sh") //nolint:noctx // it outlives t.Context, until the lab is down
 	holder.Stderr = t.Output()
 	input, err := holder.StdinPipe()

@@ -13,8 +13,8 @@ import (
 
 // LoginSource returns a function that gives the recorded login and reads it again when it
 // has changed. An agent of root also gives its process the supplementary groups of a new
-// login; changed is called when they differ.
-func (h Home) LoginSource(changed func()) func() Login {
+// login.
+func (h Home) LoginSource() func() Login {
 	var mu sync.Mutex // guards what follows
 	var record, groups fileid.ID
 	l := h.loadLogin()
@@ -28,11 +28,8 @@ func (h Home) LoginSource(changed func()) func() Login {
 		}
 		if os.Getuid() == 0 {
 			if id := fileid.Stat("/etc/group").Key(); fresh || id != groups {
-				first := groups == fileid.ID{}
 				groups = id
-				if setGroups(l.Groups) && !first && changed != nil {
-					go changed() // ends with the servers it closes
-				}
+				setGroups(l.Groups)
 			}
 		}
 		return l
@@ -40,8 +37,8 @@ func (h Home) LoginSource(changed func()) func() Login {
 }
 
 // setGroups gives this process the groups that /etc/group has for its user and those of the
-// login. It reports whether they changed.
-func setGroups(login []int) bool {
+// login.
+func setGroups(login []int) {
 	want := slices.Clone(login)
 	if u, err := user.Current(); err == nil {
 		ids, _ := u.GroupIds()
@@ -55,8 +52,10 @@ func setGroups(login []int) bool {
 	want = slices.Compact(want)
 	have, err := os.Getgroups()
 	if err != nil || len(want) == 0 {
-		return false
+		return
 	}
 	slices.Sort(have)
-	return !slices.Equal(slices.Compact(have), want) && syscall.Setgroups(want) == nil
+	if !slices.Equal(slices.Compact(have), want) {
+		_ = syscall.Setgroups(want) // without the capability, the groups of the start stay
+	}
 }

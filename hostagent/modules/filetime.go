@@ -105,6 +105,7 @@ func (f *fileRun) setTimes(p string, diff *value.Dict) (bool, error) {
 		return false, nil
 	}
 	if !f.Check {
+		unchanged := !f.mustGoOn()
 		if err := f.Act(); err != nil {
 			return false, err
 		}
@@ -113,6 +114,9 @@ func (f *fileRun) setTimes(p string, diff *value.Dict) (bool, error) {
 			err = syscall.UtimesNano(f.absPath(p), []syscall.Timespec{{Nsec: utimeNow}, {Nsec: utimeNow}})
 		} else {
 			err = syscall.UtimesNano(f.absPath(p), []syscall.Timespec{timespec(wantA), timespec(wantM)})
+		}
+		if err != nil && unchanged { // Python's message names the file only since 3.13
+			return false, handBack("the times cannot be set")
 		}
 		if err != nil {
 			return false, bad(err)

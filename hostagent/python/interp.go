@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"os"
 	"os/exec"
 	"slices"
 	"strings"
@@ -32,7 +33,10 @@ func lookPath(name string, environ []string) (string, error) {
 }
 
 // keyOf names the server that can run the request.
-func keyOf(r *Request, s *Startup) key { return key{r.BaseHash, s.Key + s.Values} }
+func keyOf(r *Request, s *Startup) key {
+	groups, _ := os.Getgroups() // an agent of root changes its own
+	return key{r.BaseHash, s.Key + s.Values + fmt.Sprint(groups)}
+}
 
 // serverEnviron is the environment of the server itself: the login's, and of the task's what Python
 // reads when it starts. Children replace it with their own.

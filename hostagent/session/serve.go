@@ -65,8 +65,7 @@ func Serve(ctx context.Context, h home.Home, cfg Config, opt ServeOptions) error
 		return err
 	}
 	cfg.CacheDir, cfg.StagingDir, cfg.JournalDir = h.Path("cache"), h.Path("staging"), h.Path("journal")
-	runner := cfg.Runner
-	cfg.Login = h.LoginSource(func() { _ = runner.Close() })
+	cfg.Login = h.LoginSource()
 	if _, err := journal.Sweep(cfg.JournalDir, nil); err != nil {
 		return err
 	}
