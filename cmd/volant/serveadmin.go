@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"net"
 
-	"volant/controller/server/access"
+	"volant/controller/server/auth"
 	"volant/controller/server/settings"
 )
 
@@ -22,7 +22,7 @@ func admitAdministrator(ctx context.Context, j *project, dir string, opt *serveO
 		return err
 	}
 	defer func() { err = errors.Join(err, db.Close()) }()
-	a, err := access.New(db, j.serverLog(), access.Options{})
+	a, err := auth.New(db, j.serverLog(), auth.Options{})
 	if err != nil {
 		return err
 	}

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"volant/controller/run"
-	"volant/controller/server/jobs/convert"
+	"volant/controller/server/importer"
 	"volant/controller/server/settings"
 )
 
@@ -27,7 +27,7 @@ func convertJobs(_ context.Context, j *project, _ string, opt *serveOptions) err
 	if name == standardStream {
 		name = "standard input"
 	}
-	r, err := convert.Convert(text, time.Now())
+	r, err := importer.Convert(text, time.Now())
 	if err != nil {
 		return &exit{code: run.CodeOptions, err: fmt.Errorf("%s cannot be converted: %w", name, err)}
 	}
@@ -53,11 +53,11 @@ func readConverted(j *project, name string) ([]byte, error) {
 		defer f.Close() //nolint:errcheck // only read
 		in = f
 	}
-	return io.ReadAll(io.LimitReader(in, convert.MaxSize+1))
+	return io.ReadAll(io.LimitReader(in, importer.MaxSize+1))
 }
 
 // printConverted prints each volant.yml, with the settings of the server as a comment.
-func printConverted(j *project, r *convert.Result) error {
+func printConverted(j *project, r *importer.Result) error {
 	var b bytes.Buffer
 	for text := range bytes.Lines(r.Server) {
 		if text[0] != '#' {
@@ -84,7 +84,7 @@ func printConverted(j *project, r *convert.Result) error {
 }
 
 // writeConverted writes all files into a folder, or none if one of them is there.
-func writeConverted(j *project, r *convert.Result, dir string) error {
+func writeConverted(j *project, r *importer.Result, dir string) error {
 	type file struct {
 		path string
 		text []byte

@@ -12,7 +12,7 @@ import (
 
 	"volant/controller/run"
 	"volant/controller/server"
-	"volant/controller/server/access"
+	"volant/controller/server/auth"
 	"volant/controller/server/cluster"
 	"volant/controller/server/datadir"
 	"volant/controller/server/settings"
@@ -77,9 +77,9 @@ func (c *serversCommand) target(ctx context.Context) (cluster.Server, error) {
 }
 
 func (c *serversCommand) audit(ctx context.Context, action string, s cluster.Server) error {
-	a, err := access.New(c.db, c.serverLog(), access.Options{})
+	a, err := auth.New(c.db, c.serverLog(), auth.Options{})
 	if err == nil {
-		a.Log(access.With(ctx, &access.Person{Name: run.ControllerName()}), action, s.Name, "on the command line")
+		a.Log(auth.With(ctx, &auth.Person{Name: run.ControllerName()}), action, s.Name, "on the command line")
 	}
 	return err
 }

@@ -10,7 +10,7 @@ import (
 	"sync"
 	"time"
 
-	"volant/controller/server/access"
+	"volant/controller/server/auth"
 	"volant/controller/server/store"
 	"volant/metrics"
 )
@@ -50,7 +50,7 @@ const sumsFor = 5 * time.Second
 // are logged in.
 func (s *Server) measured(w http.ResponseWriter, r *http.Request) {
 	state, err := s.state(r.Context())
-	if err == nil && access.From(r.Context()) != nil {
+	if err == nil && auth.From(r.Context()) != nil {
 		err = s.named(r.Context(), &state)
 	}
 	if _, down := s.db.Down(); down || errors.Is(err, store.ErrUnavailable) { // the alert needs an answer

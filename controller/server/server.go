@@ -7,11 +7,11 @@
 //	archive   the records of all servers, in PostgreSQL
 //	history   the index of the records
 //	live      runs that go on
-//	access    who may do what
+//	auth      who may do what
 //	runner    jobs and their schedules
 //	cluster   leases and keys of servers that share a database
 //	notify    tells people when the outcome of a job changes
-//	pages     what a browser shows
+//	ui        what a browser shows
 //	relay     where agents call that nobody can reach
 //	backup    copies of the data directory
 //	api       the same for programs, and receives records
@@ -30,19 +30,19 @@ import (
 
 	"volant/bootstrap"
 	"volant/controller/record"
-	"volant/controller/server/access"
 	"volant/controller/server/api"
+	"volant/controller/server/auth"
 	"volant/controller/server/backup"
 	"volant/controller/server/cluster"
 	"volant/controller/server/datadir"
 	"volant/controller/server/history"
 	"volant/controller/server/live"
 	"volant/controller/server/notify"
-	"volant/controller/server/pages"
 	"volant/controller/server/relay"
 	"volant/controller/server/runner"
 	"volant/controller/server/settings"
 	"volant/controller/server/store"
+	"volant/controller/server/ui"
 	"volant/metrics"
 )
 
@@ -70,7 +70,7 @@ type Server struct {
 	cluster      *cluster.Member
 	live         *live.Watcher
 	receiver     *record.Receiver
-	access       *access.Access
+	access       *auth.Access
 	certificates *certificates // nil without TLS
 	metrics      *metrics.Server
 	sums         sums
@@ -99,7 +99,7 @@ func Open(ctx context.Context, o Options) (*Server, error) {
 	s.history = history.New(s.db, records)
 	s.live = live.New(s.history, o.Log)
 	s.receiver = record.NewReceiver(records)
-	if s.access, err = access.New(s.db, o.Log, access.Options{
+	if s.access, err = auth.New(s.db, o.Log, auth.Options{
 		OIDC: o.Settings.OIDC, URL: o.Settings.URL, Proxies: o.Settings.Proxies.Contains, Session: time.Duration(o.Settings.Sessions),
 	}); err != nil {
 		return nil, errors.Join(err, s.Close())
@@ -130,7 +130,7 @@ func Open(ctx context.Context, o Options) (*Server, error) {
 	if err := s.newRelay(ctx); err != nil {
 		return nil, errors.Join(err, s.Close())
 	}
-	p, err := pages.New(pages.Options{Runner: s.runner, Relay: s.relay, Notifier: s.notifier, History: s.history, Live: s.live, Access: s.access, Log: o.Log})
+	p, err := ui.New(ui.Options{Runner: s.runner, Relay: s.relay, Notifier: s.notifier, History: s.history, Live: s.live, Access: s.access, Log: o.Log})
 	if err != nil {
 		return nil, errors.Join(err, s.Close())
 	}
@@ -153,7 +153,7 @@ func (listening) Network() string { return "tcp" }
 func (l listening) String() string { return string(l) }
 
 // FirstLink is the path with which the first administrator logs in, and how long it
-// counts. It is "" where there is one; see access.FirstLink.
+// counts. It is "" where there is one; see auth.FirstLink.
 func (s *Server) FirstLink(ctx context.Context) (path string, expires time.Time, err error) {
 	return s.access.FirstLink(ctx)
 }

@@ -6,24 +6,24 @@ import (
 
 	"github.com/danielgtaylor/huma/v2"
 
-	"volant/controller/server/access"
+	"volant/controller/server/auth"
 )
 
 // person is somebody who has access, or had it.
 type person struct {
-	Name      string      `json:"name"`
-	Role      access.Role `json:"role"`
-	LastLogin time.Time   `json:"last_login,omitzero"`
-	Removed   time.Time   `json:"removed,omitzero" doc:"When access was taken away"`
+	Name      string    `json:"name"`
+	Role      auth.Role `json:"role"`
+	LastLogin time.Time `json:"last_login,omitzero"`
+	Removed   time.Time `json:"removed,omitzero" doc:"When access was taken away"`
 }
 
 // token is what is known of a token: not its secret.
 type token struct {
-	Name    string       `json:"name"`
-	Person  string       `json:"person"`
-	Scope   access.Scope `json:"scope"`
-	Expires time.Time    `json:"expires,omitzero" doc:"Missing for one that lasts"`
-	Used    time.Time    `json:"last_used,omitzero"`
+	Name    string     `json:"name"`
+	Person  string     `json:"person"`
+	Scope   auth.Scope `json:"scope"`
+	Expires time.Time  `json:"expires,omitzero" doc:"Missing for one that lasts"`
+	Used    time.Time  `json:"last_used,omitzero"`
 }
 
 // entry is a line of the log.
@@ -74,7 +74,7 @@ func (a *API) access() {
 			Most   int       `query:"most" minimum:"1" maximum:"1000" default:"100" doc:"At most so many"`
 		},
 		) (*answer[[]entry], error) {
-			list, err := a.Access.Entries(ctx, access.LogQuery(*in))
+			list, err := a.Access.Entries(ctx, auth.LogQuery(*in))
 			if err != nil {
 				return nil, a.failed(err)
 			}

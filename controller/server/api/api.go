@@ -14,7 +14,7 @@ import (
 	"github.com/danielgtaylor/huma/v2/adapters/humago"
 
 	"volant/controller/record"
-	"volant/controller/server/access"
+	"volant/controller/server/auth"
 	"volant/controller/server/history"
 	"volant/controller/server/live"
 	"volant/controller/server/notify"
@@ -28,7 +28,7 @@ type Options struct {
 	History  *history.History
 	Live     *live.Watcher
 	Receiver *record.Receiver
-	Access   *access.Access
+	Access   *auth.Access
 	Runner   *runner.Runner
 	Notifier *notify.Notifier
 	Relay    *relay.Relay // nil: no host calls

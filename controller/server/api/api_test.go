@@ -16,8 +16,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"volant/controller/record"
-	"volant/controller/server/access"
 	"volant/controller/server/api"
+	"volant/controller/server/auth"
 	"volant/controller/server/history"
 	"volant/controller/server/live"
 	"volant/controller/server/sample"
@@ -65,14 +65,14 @@ func newService(t *testing.T) *service {
 	s.watcher = live.New(s.history, log)
 	receiver := record.NewReceiver(record.Dir(s.records))
 	t.Cleanup(receiver.Close)
-	people, err := access.New(db, log, access.Options{})
+	people, err := auth.New(db, log, auth.Options{})
 	if err != nil {
 		t.Fatal(err)
 	}
 	s.api = api.Register(s.mux, api.Options{Access: people, History: s.history, Live: s.watcher, Receiver: receiver, Log: log, Release: "1.2.3"})
 	s.Server = httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		name := strings.TrimPrefix(r.Header.Get("Authorization"), "Bearer ")
-		s.mux.ServeHTTP(w, r.WithContext(access.With(r.Context(), &access.Person{Name: name, Role: access.Administrator})))
+		s.mux.ServeHTTP(w, r.WithContext(auth.With(r.Context(), &auth.Person{Name: name, Role: auth.Administrator})))
 	}))
 	t.Cleanup(s.Close)
 	return s

@@ -10,7 +10,7 @@ import (
 
 	"github.com/danielgtaylor/huma/v2"
 
-	"volant/controller/server/access"
+	"volant/controller/server/auth"
 	"volant/controller/server/relay"
 )
 
@@ -58,7 +58,7 @@ func (a *API) callers() {
 		}
 	},
 	) (*answer[enrolled], error) {
-		e := relay.Enrolment{Hosts: in.Body.Hosts, Groups: in.Body.Groups, Expires: time.Now().AddDate(0, 0, in.Body.Days), Who: access.From(ctx).Name}
+		e := relay.Enrolment{Hosts: in.Body.Hosts, Groups: in.Body.Groups, Expires: time.Now().AddDate(0, 0, in.Body.Days), Who: auth.From(ctx).Name}
 		if err := e.Check(time.Now()); err != nil {
 			return nil, huma.Error422UnprocessableEntity(err.Error())
 		}

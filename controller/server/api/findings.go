@@ -8,7 +8,7 @@ import (
 
 	"github.com/danielgtaylor/huma/v2"
 
-	"volant/controller/server/access"
+	"volant/controller/server/auth"
 	"volant/controller/server/history"
 )
 
@@ -24,7 +24,7 @@ func (a *API) findings() {
 	},
 	) (*answer[*history.Mark], error) {
 		m := &history.Mark{Reason: in.Body.Reason, Until: in.Body.Until, About: in.Body.About}
-		if p := access.From(ctx); p != nil {
+		if p := auth.From(ctx); p != nil {
 			m.Who = p.Name
 		}
 		err := a.History.Mark(ctx, m)

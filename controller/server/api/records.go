@@ -11,7 +11,7 @@ import (
 	"github.com/danielgtaylor/huma/v2"
 
 	"volant/controller/record"
-	"volant/controller/server/access"
+	"volant/controller/server/auth"
 )
 
 // received tells a sender how much of a record is here.
@@ -87,7 +87,7 @@ func (a *API) takeFacts(ctx context.Context, name string, body []byte) error {
 
 // sender is who sends a record: the person, not the token, which may be renewed.
 func sender(ctx context.Context) string {
-	if p := access.From(ctx); p != nil {
+	if p := auth.From(ctx); p != nil {
 		return p.Name
 	}
 	return "somebody"

@@ -13,7 +13,7 @@ import (
 	"github.com/danielgtaylor/huma/v2/sse"
 
 	"volant/controller/record"
-	"volant/controller/server/access"
+	"volant/controller/server/auth"
 	"volant/controller/server/history"
 	"volant/controller/server/live"
 )
@@ -141,7 +141,7 @@ func (a *API) runs() {
 	remove := operation("remove-run", "/runs/{run}", "Remove the record of a run: for administrators")
 	remove.Method, remove.DefaultStatus = http.MethodDelete, http.StatusNoContent
 	huma.Register(a.huma, remove, func(ctx context.Context, in *RunInput) (*struct{}, error) {
-		if p := access.From(ctx); p == nil || !p.Role.May(access.Administrator) {
+		if p := auth.From(ctx); p == nil || !p.Role.May(auth.Administrator) {
 			return nil, huma.Error403Forbidden("This needs the role administrator.")
 		}
 		if _, _, err := a.History.Summary(ctx, in.Run); err != nil {

@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"volant/controller/record"
-	"volant/controller/server/access"
+	"volant/controller/server/auth"
 	"volant/controller/server/jobs"
 	"volant/internal/lazyregexp"
 )
@@ -56,8 +56,8 @@ var (
 
 // checkCommand refuses a command that a person may not run, or that would do something on
 // the server: whoever runs commands gets to hosts alone. It takes secrets out of it.
-func (r *Runner) checkCommand(p *access.Person, project string, j *jobs.Job, c *Command) (secret map[string]string, err error) {
-	if !p.Role.May(access.Administrator) && !slices.ContainsFunc(j.Adhoc.Groups, func(g string) bool { return slices.Contains(r.Settings.Groups[g], p.Name) }) {
+func (r *Runner) checkCommand(p *auth.Person, project string, j *jobs.Job, c *Command) (secret map[string]string, err error) {
+	if !p.Role.May(auth.Administrator) && !slices.ContainsFunc(j.Adhoc.Groups, func(g string) bool { return slices.Contains(r.Settings.Groups[g], p.Name) }) {
 		return nil, mistake("You may not run commands on the hosts of %s. Its %s names the groups that may, under adhoc.", project, jobs.Name)
 	}
 	c.Module = cmp.Or(c.Module, "command")

@@ -13,7 +13,7 @@ import (
 	"time"
 
 	questions "volant/controller/ask"
-	"volant/controller/server/access"
+	"volant/controller/server/auth"
 )
 
 const (
@@ -35,7 +35,7 @@ func (r *Runner) AskHosts(ctx context.Context, project, job, question string) (*
 	if err != nil {
 		return nil, mistake("The question cannot be read: %s.", err)
 	}
-	if who := access.From(ctx); who == nil || !who.Role.May(access.Operator) {
+	if who := auth.From(ctx); who == nil || !who.Role.May(auth.Operator) {
 		return nil, mistake("Asking hosts takes the role operator.")
 	}
 	if r.questions.Add(1) > mostQuestions {

@@ -5,7 +5,7 @@ import (
 	"database/sql"
 	"errors"
 
-	"volant/controller/server/access"
+	"volant/controller/server/auth"
 )
 
 // Cancel interrupts a run, or takes a request back.
@@ -14,8 +14,8 @@ func (r *Runner) Cancel(ctx context.Context, id int64) error {
 	if err != nil {
 		return err
 	}
-	p := access.From(ctx)
-	if p == nil || !p.Role.May(access.Operator) {
+	p := auth.From(ctx)
+	if p == nil || !p.Role.May(auth.Operator) {
 		return mistake("This needs the role operator.")
 	}
 	switch q.State {

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"volant/controller/server/access"
+	"volant/controller/server/auth"
 )
 
 // Hosts that call the server may be away when a schedule comes. Where it says catch_up, the
@@ -65,7 +65,7 @@ func (r *Runner) catchUp(ctx context.Context) error {
 		if len(back) > 1 {
 			hosts = fmt.Sprintf("%d hosts are back, which", len(back))
 		}
-		_, err = r.ask(access.With(ctx, &access.Person{Name: scheduler, Role: access.Operator}), p.project, p.job.Name,
+		_, err = r.ask(auth.With(ctx, &auth.Person{Name: scheduler, Role: auth.Operator}), p.project, p.job.Name,
 			Options{Check: p.Check, Limit: strings.Join(back, ",")}, hosts+" missed the last run.", func(tx *sql.Tx, request int64) error {
 				others, err := readRequests(ctx, tx, isOpen+" AND project = $1 AND job = $2 AND id <> $3", p.project, p.job.Name, request)
 				if len(others) > 0 || err != nil { // another server has just asked

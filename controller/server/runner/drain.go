@@ -4,13 +4,13 @@ import (
 	"context"
 	"errors"
 
-	"volant/controller/server/access"
+	"volant/controller/server/auth"
 	"volant/controller/server/cluster"
 )
 
 // Drain keeps a server from starting runs, or lets it start them again, for the person of ctx.
 func (r *Runner) Drain(ctx context.Context, server string, drain bool) (cluster.Server, error) {
-	if p := access.From(ctx); p == nil || !p.Role.May(access.Administrator) {
+	if p := auth.From(ctx); p == nil || !p.Role.May(auth.Administrator) {
 		return cluster.Server{}, mistake("This needs the role administrator.")
 	}
 	s, err := cluster.Find(ctx, r.DB, server)

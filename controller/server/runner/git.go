@@ -14,7 +14,7 @@ import (
 	"sync"
 	"time"
 
-	"volant/controller/server/access"
+	"volant/controller/server/auth"
 	"volant/controller/server/jobs"
 	"volant/controller/server/settings"
 	"volant/internal/lazyregexp"
@@ -288,7 +288,7 @@ func (r *Runner) pushed(ctx context.Context, name, branch, before string) {
 		r.Log.Error("Jobs that follow a push cannot be asked for", "project", name, "error", err)
 		return
 	}
-	ctx = access.With(ctx, &access.Person{Name: pushes, Role: access.Operator})
+	ctx = auth.With(ctx, &auth.Person{Name: pushes, Role: auth.Operator})
 	for _, j := range r.project(name).Jobs {
 		if j.Push == "" || j.Push != branch {
 			continue

@@ -16,7 +16,7 @@ import (
 	"time"
 
 	"volant/controller/record"
-	"volant/controller/server/access"
+	"volant/controller/server/auth"
 	"volant/controller/server/cluster"
 	"volant/controller/server/history"
 	"volant/controller/server/live"
@@ -81,7 +81,7 @@ func newRunner(t *testing.T, set *settings.Settings) *Runner {
 		}
 	})
 	log := slog.New(slog.DiscardHandler)
-	people, err := access.New(db, log, access.Options{})
+	people, err := auth.New(db, log, auth.Options{})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -224,7 +224,7 @@ func TestApprovedCommit(t *testing.T) {
 	set.Groups = map[string][]string{"leads": {"ben"}}
 	r := newRunner(t, set)
 	as := func(name string) context.Context {
-		return access.With(t.Context(), &access.Person{Name: name, Role: access.Operator})
+		return auth.With(t.Context(), &auth.Person{Name: name, Role: auth.Operator})
 	}
 	ask := func() int64 {
 		t.Helper()
@@ -264,8 +264,8 @@ func TestCommitAfterApprovalPreventsStart(t *testing.T) {
 		}
 	}
 	push(job)
-	q := ask(access.With(t.Context(), &access.Person{Name: "ana", Role: access.Operator}), t, r, Options{})
-	if err := r.Approve(access.With(t.Context(), &access.Person{Name: "ben", Role: access.Operator}), q.ID); err != nil {
+	q := ask(auth.With(t.Context(), &auth.Person{Name: "ana", Role: auth.Operator}), t, r, Options{})
+	if err := r.Approve(auth.With(t.Context(), &auth.Person{Name: "ben", Role: auth.Operator}), q.ID); err != nil {
 		t.Fatal(err)
 	}
 	push(job + "# changed\n")

@@ -8,7 +8,7 @@ import (
 	"time"
 	"unicode/utf8"
 
-	"volant/controller/server/access"
+	"volant/controller/server/auth"
 )
 
 // Pause says that no run begins, since when and why.
@@ -41,8 +41,8 @@ func (r *Runner) Paused(ctx context.Context) (*Pause, error) {
 // SetPause holds all runs that have not begun, or lets them go on. Those that run are not
 // touched.
 func (r *Runner) SetPause(ctx context.Context, hold bool, reason string) error {
-	p := access.From(ctx)
-	if p == nil || !p.Role.May(access.Administrator) {
+	p := auth.From(ctx)
+	if p == nil || !p.Role.May(auth.Administrator) {
 		return mistake("This needs the role administrator.")
 	}
 	if hold && reason == "" {

@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"volant/controller/server/access"
+	"volant/controller/server/auth"
 	"volant/controller/server/datadir"
 	"volant/controller/server/settings"
 	"volant/internal/testwait"
@@ -35,7 +35,7 @@ func queue(t *testing.T, volantYML string) (_ *Runner, ana context.Context, now 
 	r := newRunner(t, set)
 	at := time.Date(2026, 1, 3, 2, 0, 0, 0, time.UTC) // a Saturday
 	r.Now = func() time.Time { return at }
-	return r, access.With(t.Context(), &access.Person{Name: "ana", Role: access.Operator}), &at
+	return r, auth.With(t.Context(), &auth.Person{Name: "ana", Role: auth.Operator}), &at
 }
 
 func (r *Runner) stateOf(t *testing.T, id int64) *Request {
@@ -68,7 +68,7 @@ func TestWindowAtStart(t *testing.T) {
 	r, ana, now := queue(t, "jobs:\n  site: {playbook: site.yml, approve: leads, windows: [\"sat 01:00-05:00 UTC\"]}\n")
 	q := ask(ana, t, r, Options{})
 	*now = now.Add(8 * time.Hour)
-	if err := r.Approve(access.With(t.Context(), &access.Person{Name: "ben", Role: access.Operator}), q.ID); err != nil {
+	if err := r.Approve(auth.With(t.Context(), &auth.Person{Name: "ben", Role: auth.Operator}), q.ID); err != nil {
 		t.Fatal(err)
 	}
 	steps(t, r)
@@ -239,11 +239,11 @@ func TestWhoAgrees(t *testing.T) {
 	r, ana, _ := queue(t, "jobs:\n  site: {playbook: site.yml, approve: leads}\n")
 	r.Settings.Groups["leads"] = []string{"ana", "ben"}
 	q := ask(ana, t, r, Options{})
-	ben := access.With(t.Context(), &access.Person{Name: "ben", Role: access.Operator})
-	carla := access.With(t.Context(), &access.Person{Name: "carla", Role: access.Administrator})
+	ben := auth.With(t.Context(), &auth.Person{Name: "ben", Role: auth.Operator})
+	carla := auth.With(t.Context(), &auth.Person{Name: "carla", Role: auth.Administrator})
 	for ctx, want := range map[context.Context]int{ana: 0, ben: 1, carla: 0} {
 		if list, err := r.ForMe(ctx); err != nil || len(list) != want {
-			t.Errorf("%s has to agree to %d requests, %v", access.From(ctx).Name, len(list), err)
+			t.Errorf("%s has to agree to %d requests, %v", auth.From(ctx).Name, len(list), err)
 		}
 	}
 	if err := r.Approve(ben, q.ID); err != nil {

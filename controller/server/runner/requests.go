@@ -13,7 +13,7 @@ import (
 	"time"
 	"unicode/utf8"
 
-	"volant/controller/server/access"
+	"volant/controller/server/auth"
 	"volant/controller/server/jobs"
 	"volant/controller/server/yamlfile"
 	"volant/wire"
@@ -133,7 +133,7 @@ func (r *Runner) ask(ctx context.Context, project, job string, o Options, reason
 	if err != nil {
 		return nil, err
 	}
-	p := access.From(ctx)
+	p := auth.From(ctx)
 	if p == nil {
 		return nil, mistake("Nobody asks for this run.")
 	}
@@ -183,7 +183,7 @@ func (r *Runner) ask(ctx context.Context, project, job string, o Options, reason
 	if changes && j.Approve != "" && len(r.Settings.Groups[j.Approve]) == 0 {
 		return nil, mistake("Nobody could agree to this run: the server's settings have no people in the group %s.", j.Approve)
 	}
-	if o.Anyway && !p.Role.May(access.Administrator) {
+	if o.Anyway && !p.Role.May(auth.Administrator) {
 		return nil, mistake("Only an administrator may run this outside its windows.")
 	}
 	if o.Anyway && reason == "" {
@@ -306,7 +306,7 @@ func (r *Runner) Approve(ctx context.Context, id int64) error {
 	if err != nil {
 		return err
 	}
-	p := access.From(ctx)
+	p := auth.From(ctx)
 	if p != nil && q.Approved == p.Name { // a second click
 		return nil
 	}
@@ -323,7 +323,7 @@ func (r *Runner) Approve(ctx context.Context, id int64) error {
 }
 
 // refuseApproval says why a person cannot agree to a request.
-func (r *Runner) refuseApproval(p *access.Person, q *Request) error {
+func (r *Runner) refuseApproval(p *auth.Person, q *Request) error {
 	j, err := r.Job(q.Project, q.Job)
 	if err != nil {
 		return err

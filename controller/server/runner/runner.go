@@ -17,7 +17,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"volant/controller/server/access"
+	"volant/controller/server/auth"
 	"volant/controller/server/cluster"
 	"volant/controller/server/history"
 	"volant/controller/server/live"
@@ -60,7 +60,7 @@ type Config struct {
 	Cluster  *cluster.Member // nil: a single server that is not listed
 	History  *history.History
 	Live     *live.Watcher
-	Access   *access.Access
+	Access   *auth.Access
 	Settings *settings.Settings
 	Log      *slog.Logger
 	Environ  []string // of the server

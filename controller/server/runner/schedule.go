@@ -8,7 +8,7 @@ import (
 	"fmt"
 	"time"
 
-	"volant/controller/server/access"
+	"volant/controller/server/auth"
 	"volant/controller/server/jobs"
 )
 
@@ -176,7 +176,7 @@ func (r *Runner) fire(ctx context.Context, p planned, name string, at time.Time,
 		return ignoring(err, errFired)
 	}
 	if why == "" {
-		_, err := r.ask(access.With(ctx, &access.Person{Name: scheduler, Role: access.Operator}), p.project, p.job.Name, Options{Check: p.Check},
+		_, err := r.ask(auth.With(ctx, &auth.Person{Name: scheduler, Role: auth.Operator}), p.project, p.job.Name, Options{Check: p.Check},
 			"Planned for "+at.Format("2 January 15:04 MST")+"."+earlier, func(tx *sql.Tx, request int64) error { return note(tx, request, "") })
 		m, ok := errors.AsType[Mistake](err)
 		if !ok {

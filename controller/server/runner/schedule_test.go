@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"volant/controller/server/access"
+	"volant/controller/server/auth"
 )
 
 // plan looks after the schedules at a time, and returns how many requests there are then.
@@ -141,7 +141,7 @@ func TestScheduleObeys(t *testing.T) {
 	if skipped, err := r.Skipped(t.Context(), "infra", "site"); err != nil || len(skipped) != 1 || !strings.Contains(skipped[0].Why, "windows") {
 		t.Errorf("what was left out: %+v, %v", skipped, err)
 	}
-	admin := access.With(t.Context(), &access.Person{Name: "ben", Role: access.Administrator})
+	admin := auth.With(t.Context(), &auth.Person{Name: "ben", Role: auth.Administrator})
 	if err := r.SetPause(admin, true, "the network is down"); err != nil {
 		t.Fatal(err)
 	}

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"volant/controller/record"
-	"volant/controller/server/access"
+	"volant/controller/server/auth"
 	"volant/controller/server/cluster"
 	"volant/controller/server/history"
 	"volant/controller/server/live"
@@ -43,7 +43,7 @@ func pair(t *testing.T, set *settings.Settings) (a, b *Runner) {
 	url, log := storetest.URL(t), slog.New(slog.DiscardHandler)
 	one := func() *Runner {
 		dir, db := t.TempDir(), storetest.Connect(t, url)
-		people, err := access.New(db, log, access.Options{})
+		people, err := auth.New(db, log, auth.Options{})
 		must(t, err)
 		m := join(t, db, dir, set)
 		h := history.New(db, record.Dir(filepath.Join(dir, "records")))

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"volant/controller/server/access"
+	"volant/controller/server/auth"
 )
 
 // Waits says what a request waits for, "" when it begins at the next look.
@@ -99,7 +99,7 @@ func (r *Runner) obstacle(ctx context.Context, q *Request, running []*Request) (
 
 // MayApprove tells whether the person of ctx can agree to a request.
 func (r *Runner) MayApprove(ctx context.Context, q *Request) bool {
-	return r.refuseApproval(access.From(ctx), q) == nil
+	return r.refuseApproval(auth.From(ctx), q) == nil
 }
 
 // ForMe are the requests that wait for the person of ctx to agree.

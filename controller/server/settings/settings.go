@@ -15,7 +15,7 @@ import (
 	"unicode"
 
 	"volant/controller/record"
-	"volant/controller/server/access"
+	"volant/controller/server/auth"
 	"volant/controller/server/yamlfile"
 	"volant/internal/lazyregexp"
 )
@@ -26,14 +26,14 @@ const Name = "server.yml"
 // Settings are what the file may say. docs/server.md explains every key; a test compares
 // the two.
 type Settings struct {
-	Listen    string       `yaml:"listen"`
-	URL       string       `yaml:"url"` // the address that people know the server by
-	TLS       TLS          `yaml:"tls"`
-	PlainHTTP bool         `yaml:"plain_http"`
-	Proxies   Networks     `yaml:"proxies"`  // whose X-Forwarded-* headers are believed
-	Sessions  Duration     `yaml:"sessions"` // how long a login in a browser lasts
-	OIDC      *access.OIDC `yaml:"oidc"`     // nil: people log in with passwords alone
-	Keep      Keep         `yaml:"keep"`
+	Listen    string     `yaml:"listen"`
+	URL       string     `yaml:"url"` // the address that people know the server by
+	TLS       TLS        `yaml:"tls"`
+	PlainHTTP bool       `yaml:"plain_http"`
+	Proxies   Networks   `yaml:"proxies"`  // whose X-Forwarded-* headers are believed
+	Sessions  Duration   `yaml:"sessions"` // how long a login in a browser lasts
+	OIDC      *auth.OIDC `yaml:"oidc"`     // nil: people log in with passwords alone
+	Keep      Keep       `yaml:"keep"`
 
 	Database       string `yaml:"database"`        // URL of PostgreSQL, maybe with a password; "": SQLite
 	DatabaseSecret string `yaml:"database_secret"` // the entry of Secrets with its password

@@ -11,7 +11,7 @@ import (
 	"github.com/google/go-cmp/cmp/cmpopts"
 
 	"volant/controller/record"
-	"volant/controller/server/access"
+	"volant/controller/server/auth"
 	"volant/controller/usererr"
 )
 
@@ -41,9 +41,9 @@ oidc: {issuer: "https://sso.example.com", client_id: volant, client_secret_file:
 	}
 	want := &Settings{
 		Listen: "0.0.0.0:443", URL: "https://volant.example.com", TLS: TLS{filepath.Join(dir, "cert.pem"), "/etc/key.pem"}, Sessions: Duration(12 * time.Hour),
-		OIDC: &access.OIDC{
+		OIDC: &auth.OIDC{
 			Issuer: "https://sso.example.com", ClientID: "volant", SecretFile: filepath.Join(dir, "secret"), Scopes: []string{"groups"},
-			Groups: map[string]access.Role{"ops": access.Operator, "*": access.Viewer},
+			Groups: map[string]auth.Role{"ops": auth.Operator, "*": auth.Viewer},
 		},
 		Keep: Keep{Duration(30 * day), 500 << 20, Duration(400 * day)}, RunsAtOnce: 10,
 	}

@@ -1,0 +1,168 @@
+package auth
+
+import (
+	"sync"
+	"time"
+)
+
+const (
+	// freshFor is how long a session or token is not looked up again. Changes that are
+	// made here count at once; this is for those of a command. With PostgreSQL, each
+	// request looks it up.
+	freshFor   = 5 * time.Second
+	maxCached  = 10_000
+	maxUnsaved = 1000 // sessions that the database has not taken yet
+	// usedEvery is how often it is written down that a session or token was used.
+	usedEvery = 10 * time.Minute
+)
+
+// login is a session or a token, with the person that it belongs to.
+type login struct {
+	person  Person
+	expires time.Time // zero for never
+	used    time.Time
+	address string // that it was last used from
+
+	read    time.Time // when the database said so
+	written time.Time // what the database has as used
+	unsaved bool      // the database has not taken it yet
+}
+
+// cache are the logins that were used last, by digest.
+type cache struct {
+	later *queue
+
+	mu      sync.Mutex
+	logins  map[string]*login
+	changes int // counts calls of forget
+}
+
+// get finds a login, and tells whether it need not be looked up again. change is for put.
+func (c *cache) get(digest string) (l *login, fresh bool, change int) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if had := c.logins[digest]; had != nil {
+		copied := *had
+		l, fresh = &copied, had.unsaved || time.Since(had.read) < freshFor
+	}
+	return l, fresh, c.changes
+}
+
+// put keeps what the database said, unless something has changed since get.
+func (c *cache) put(digest string, l *login, change int) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.changes != change {
+		return
+	}
+	if c.logins == nil {
+		c.logins = map[string]*login{}
+	}
+	if old := c.logins[digest]; old != nil && old.used.After(l.used) {
+		l.used, l.address = old.used, old.address
+	}
+	c.room()
+	copied := *l
+	c.logins[digest] = &copied
+}
+
+// room makes room for one more. Which one goes does not matter: it is read again.
+func (c *cache) room() {
+	if len(c.logins) < maxUnsaved {
+		return
+	}
+	unsaved := 0
+	for _, l := range c.logins {
+		if l.unsaved {
+			unsaved++
+		}
+	}
+	for digest, l := range c.logins {
+		if len(c.logins) < maxCached && unsaved < maxUnsaved {
+			return
+		}
+		if l.unsaved && unsaved < maxUnsaved {
+			continue
+		}
+		if l.unsaved {
+			unsaved--
+		}
+		c.drop(digest, l)
+	}
+}
+
+func (c *cache) drop(digest string, l *login) {
+	c.note(digest, l)
+	delete(c.logins, digest)
+}
+
+// begin adds a session that the database does not have yet.
+func (c *cache) begin(digest string, l *login) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.logins == nil {
+		c.logins = map[string]*login{}
+	}
+	c.room()
+	l.unsaved = true
+	c.logins[digest] = l
+}
+
+func (c *cache) isUnsaved(digest string) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	l := c.logins[digest]
+	return l != nil && l.unsaved
+}
+
+// saved notes that the database has a session.
+func (c *cache) saved(digest string) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if l := c.logins[digest]; l != nil {
+		l.unsaved = false
+	}
+}
+
+// touch notes that a login is used.
+func (c *cache) touch(digest, address string) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if l := c.logins[digest]; l != nil {
+		l.used, l.address = time.Now(), address
+	}
+}
+
+// used writes down which logins were used, if that is not known to the database.
+func (c *cache) used() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for digest, l := range c.logins {
+		c.note(digest, l)
+	}
+}
+
+func (c *cache) note(digest string, l *login) {
+	if l.unsaved || l.used.Sub(l.written) < usedEvery {
+		return
+	}
+	l.written = l.used
+	query := "UPDATE sessions SET used = $1, address = $2 WHERE digest = $3"
+	if l.person.Token != "" {
+		query = "UPDATE tokens SET used = $1, address = $2 WHERE digest = $3"
+	}
+	c.later.add(statement{query: query, args: []any{l.used.UnixMilli(), l.address, digest}})
+}
+
+// forget has every login looked up again, and drops those that are gone: they may be
+// known here alone.
+func (c *cache) forget(gone func(digest string, l *login) bool) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.changes++
+	for digest, l := range c.logins {
+		if !l.unsaved || gone(digest, l) {
+			c.drop(digest, l)
+		}
+	}
+}

@@ -1,0 +1,266 @@
+package auth_test
+
+import (
+	"crypto"
+	"crypto/ecdsa"
+	"crypto/elliptic"
+	"crypto/rand"
+	"crypto/sha256"
+	"encoding/base64"
+	"encoding/json"
+	"maps"
+	"net/http"
+	"net/http/httptest"
+	"net/url"
+	"os"
+	"path/filepath"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/coreos/go-oidc/v3/oidc"
+	"github.com/coreos/go-oidc/v3/oidc/oidctest"
+
+	"volant/controller/server/auth"
+)
+
+// provider is a small OpenID Connect provider: whoever comes is logged in as the person
+// whose claims it has.
+type provider struct {
+	t      *testing.T
+	key    *ecdsa.PrivateKey
+	server *httptest.Server
+
+	mu     sync.Mutex
+	claims map[string]any
+	info   map[string]any // of /userinfo
+	codes  map[string]url.Values
+	// spoil changes the claims of a token before it is signed.
+	spoil func(map[string]any)
+}
+
+func newProvider(t *testing.T) *provider {
+	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
+	if err != nil {
+		t.Fatal(err)
+	}
+	p := &provider{t: t, key: key, codes: map[string]url.Values{}}
+	found := &oidctest.Server{PublicKeys: []oidctest.PublicKey{{PublicKey: key.Public(), KeyID: "k", Algorithm: oidc.ES256}}}
+	mux := http.NewServeMux()
+	mux.HandleFunc("/.well-known/openid-configuration", func(w http.ResponseWriter, _ *http.Request) {
+		u := p.server.URL
+		p.write(w, map[string]any{
+			"issuer": u, "authorization_endpoint": u + "/auth", "token_endpoint": u + "/token", "userinfo_endpoint": u + "/userinfo", "jwks_uri": u + "/keys",
+			"id_token_signing_alg_values_supported": []string{oidc.ES256},
+		})
+	})
+	mux.HandleFunc("/auth", p.auth)
+	mux.HandleFunc("/token", p.token)
+	mux.HandleFunc("/userinfo", func(w http.ResponseWriter, _ *http.Request) { p.write(w, p.info) })
+	mux.Handle("/", found)
+	p.server = httptest.NewServer(mux)
+	found.SetIssuer(p.server.URL)
+	t.Cleanup(p.server.Close)
+	return p
+}
+
+func (p *provider) write(w http.ResponseWriter, v any) {
+	w.Header().Set("Content-Type", "application/json")
+	if err := json.NewEncoder(w).Encode(v); err != nil {
+		p.t.Error(err)
+	}
+}
+
+func (p *provider) auth(w http.ResponseWriter, r *http.Request) {
+	q := r.URL.Query()
+	if q.Get("client_id") != "volant" || q.Get("code_challenge_method") != "S256" || !strings.Contains(q.Get("scope"), "openid") {
+		p.t.Errorf("a login asks for %v", q)
+	}
+	code := rand.Text()
+	p.mu.Lock()
+	p.codes[code] = q
+	p.mu.Unlock()
+	http.Redirect(w, r, q.Get("redirect_uri")+"?code="+code+"&state="+url.QueryEscape(q.Get("state")), http.StatusFound)
+}
+
+func (p *provider) token(w http.ResponseWriter, r *http.Request) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	asked, ok := p.codes[r.FormValue("code")]
+	delete(p.codes, r.FormValue("code"))
+	sum := sha256.Sum256([]byte(r.FormValue("code_verifier")))
+	_, secret, _ := r.BasicAuth()
+	if !ok || base64.RawURLEncoding.EncodeToString(sum[:]) != asked.Get("code_challenge") || secret != "s3cret" || r.FormValue("redirect_uri") != asked.Get("redirect_uri") {
+		http.Error(w, `{"error":"invalid_grant"}`, http.StatusBadRequest)
+		return
+	}
+	claims := map[string]any{"iss": p.server.URL, "aud": "volant", "nonce": asked.Get("nonce"), "exp": time.Now().Add(time.Hour).Unix(), "iat": time.Now().Unix()}
+	maps.Copy(claims, p.claims)
+	if p.spoil != nil {
+		p.spoil(claims)
+	}
+	text, err := json.Marshal(claims)
+	if err != nil {
+		p.t.Error(err)
+	}
+	p.write(w, map[string]any{"access_token": "a", "token_type": "Bearer", "id_token": oidctest.SignIDToken(crypto.PrivateKey(p.key), "k", oidc.ES256, string(text))})
+}
+
+// login goes the way of a browser, from the login page back to this server.
+func (p *provider) login(b *browser, next string) answer {
+	b.t.Helper()
+	return b.get(p.visit(b, next))
+}
+
+// visit goes to the provider, and returns where that sends the browser.
+func (p *provider) visit(b *browser, next string) (back string) {
+	b.t.Helper()
+	return p.sent(b, b.get("/oidc/login?next="+url.QueryEscape(next)).want(b.t, http.StatusSeeOther, p.server.URL).Location)
+}
+
+func (p *provider) sent(b *browser, to string) (back string) {
+	b.t.Helper()
+	there := newBrowser(b.t, p.server.URL)
+	return strings.TrimPrefix(there.get(strings.TrimPrefix(to, p.server.URL)).want(b.t, http.StatusFound).Location, b.url)
+}
+
+func TestOIDC(t *testing.T) {
+	p := newProvider(t)
+	secret := filepath.Join(t.TempDir(), "secret")
+	if err := os.WriteFile(secret, []byte("s3cret\n"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	s := newSite(t, auth.Options{OIDC: &auth.OIDC{
+		Name: "Keycloak", Issuer: p.server.URL, ClientID: "volant", SecretFile: secret, GroupsClaim: "realm_access.roles",
+		Groups: map[string]auth.Role{"ops": auth.Operator, "all": auth.Viewer, "leads": auth.Administrator},
+	}})
+	admin := s.first()
+	as := func(subject, name string, groups ...any) {
+		p.claims = map[string]any{"sub": subject, "preferred_username": name, "realm_access": map[string]any{"roles": append([]any{}, groups...)}}
+	}
+	ben := s.browser()
+	ben.get("/login").want(t, http.StatusOK, "Log in with Keycloak")
+	as("1", "Ben", "all", "ops", 7)
+	p.login(ben, "/runs?state=bad").want(t, http.StatusSeeOther, "/runs?state=bad")
+	ben.get("/account").want(t, http.StatusOK, "ben", "operator")
+	token := ben.post("/account/tokens", "name", "CI", "scope", "admin", "days", "30").want(t, http.StatusCreated).secret(t)
+
+	// Roles follow the groups, and the name stays.
+	as("1", "benjamin", "all")
+	p.login(s.browser(), "/").want(t, http.StatusSeeOther)
+	ben.get("/account").want(t, http.StatusOK, "ben</h1>", "viewer")
+	ben.bearer(token, "POST", "/api/v1/jobs").want(t, http.StatusForbidden)
+	as("1", "ben", "other")
+	p.login(s.browser(), "/").want(t, http.StatusForbidden, "none of your groups has a role")
+	ben.get("/account").want(t, http.StatusSeeOther, "/login")
+	ben.bearer(token, "GET", "/api/v1/jobs").want(t, http.StatusUnauthorized, "no role any more")
+
+	as("2", "eve")
+	p.login(s.browser(), "/").want(t, http.StatusForbidden, "Keycloak knows you as eve")
+	as("3", "ana", "leads") // who is another ana
+	p.login(s.browser(), "/").want(t, http.StatusForbidden, "not yours at Keycloak")
+	as("4", `CORP\cora<script>`, "leads")
+	cora := s.browser()
+	p.login(cora, "//evil.example").want(t, http.StatusSeeOther).wantLocation(t, "/")
+	cora.get("/access").want(t, http.StatusOK, "corp_cora_script_")
+
+	// Who is removed stays out, whatever the groups say, until somebody lets him in.
+	cora.post("/access/people/ben/remove").want(t, http.StatusSeeOther)
+	as("1", "ben", "ops")
+	p.login(s.browser(), "/").want(t, http.StatusForbidden, "taken away your access")
+	admin.get("/access/people/ben").want(t, http.StatusOK, "Let in again")
+	admin.post("/access/people/ben/restored").want(t, http.StatusSeeOther)
+	p.login(s.browser(), "/").want(t, http.StatusSeeOther)
+
+	// Groups can be in the answer about the person alone.
+	p.claims = map[string]any{"sub": "5", "preferred_username": "dan"}
+	p.info = map[string]any{"sub": "5", "realm_access": map[string]any{"roles": []string{"ops"}}}
+	p.login(s.browser(), "/").want(t, http.StatusSeeOther)
+	p.info["sub"] = "6"
+	p.login(s.browser(), "/").want(t, http.StatusForbidden, "does not answer as it should")
+}
+
+func (a answer) wantLocation(t *testing.T, want string) {
+	t.Helper()
+	if a.Location != want {
+		t.Errorf("%s leads to %q, want %q", a.Request.URL.Path, a.Location, want)
+	}
+}
+
+// TestOIDCRefused: answers that are of another login, or not of the provider.
+func TestOIDCRefused(t *testing.T) {
+	p := newProvider(t)
+	secret := filepath.Join(t.TempDir(), "secret")
+	if err := os.WriteFile(secret, []byte("s3cret"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	o := &auth.OIDC{Issuer: p.server.URL, ClientID: "volant", SecretFile: secret, Groups: map[string]auth.Role{"*": auth.Viewer}}
+	s := newSite(t, auth.Options{OIDC: o})
+	p.claims = map[string]any{"sub": "1", "preferred_username": "ben", "groups": "all"}
+	const again, wrong = "began in another browser", "does not answer as it should"
+
+	back := p.visit(s.browser(), "/")
+	s.browser().get(back).want(t, http.StatusForbidden, again) // a link that somebody was sent
+	b := s.browser()
+	back = p.visit(b, "/")
+	b.get(strings.Replace(back, "state=", "state=x", 1)).want(t, http.StatusForbidden, again)
+	b.get(back).want(t, http.StatusForbidden, again) // the first answer was the only one
+	b = s.browser()
+	p.visit(b, "/")
+	b.get("/oidc/callback?error=access_denied").want(t, http.StatusForbidden)
+
+	for name, spoil := range map[string]func(map[string]any){
+		"nonce": func(c map[string]any) { c["nonce"] = "x" }, "audience": func(c map[string]any) { c["aud"] = "other" },
+		"issuer": func(c map[string]any) { c["iss"] = "https://evil.example" }, "time": func(c map[string]any) { c["exp"] = time.Now().Add(-time.Hour).Unix() },
+	} {
+		p.spoil = spoil
+		if got := p.login(s.browser(), "/"); got.StatusCode != http.StatusForbidden || !strings.Contains(got.Body, wrong) {
+			t.Errorf("a token with another %s: status %d", name, got.StatusCode)
+		}
+	}
+	p.spoil = nil
+	p.login(s.browser(), "/").want(t, http.StatusSeeOther)
+
+	p.server.Close()
+	gone := newSite(t, auth.Options{OIDC: o})
+	gone.first()
+	gone.browser().get("/oidc/login").want(t, http.StatusBadGateway, wrong, "<label>Name")
+	gone.browser().post("/login", "name", "ana", "password", password).want(t, http.StatusSeeOther)
+	newSite(t, auth.Options{}).browser().get("/oidc/login").want(t, http.StatusNotFound)
+}
+
+// TestConnect: somebody with a password logs in with the provider, too. The only
+// administrator stays one, whatever the groups say.
+func TestConnect(t *testing.T) {
+	p := newProvider(t)
+	secret := filepath.Join(t.TempDir(), "secret")
+	if err := os.WriteFile(secret, []byte("s3cret"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	s := newSite(t, auth.Options{OIDC: &auth.OIDC{Name: "Keycloak", Issuer: p.server.URL, ClientID: "volant", SecretFile: secret, Groups: map[string]auth.Role{"all": auth.Viewer}}})
+	ana := s.first()
+	ben := s.add(ana, "ben", auth.Operator)
+	p.claims = map[string]any{"sub": "1", "preferred_username": "ana", "groups": []string{"all"}}
+	connect := func(b *browser) string {
+		t.Helper()
+		_, to, _ := strings.Cut(b.post("/account/oidc").want(t, http.StatusOK, "Continue there").Header.Get("Refresh"), "url=")
+		return p.sent(b, to)
+	}
+	s.browser().get(connect(ana)).want(t, http.StatusForbidden) // in another browser
+	back := connect(ben)
+	ben.post("/logout")
+	ben.post("/login", "name", "ana", "password", password).want(t, http.StatusSeeOther)
+	ben.get(back).want(t, http.StatusForbidden, "session has ended meanwhile") // it was for ben
+	ana.get(connect(ana)).want(t, http.StatusSeeOther, "/account?done=connected")
+	ana.get("/account?done=connected").want(t, http.StatusOK, "both ways")
+	b := s.browser()
+	p.login(b, "/access").want(t, http.StatusSeeOther)
+	b.get("/access").want(t, http.StatusOK)
+	ben.post("/login", "name", "ben", "password", password).want(t, http.StatusSeeOther)
+	ben.get(connect(ben)).want(t, http.StatusForbidden, "belongs to the account ana")
+
+	ana.post("/access/people/ben/role", "role", "administrator").want(t, http.StatusSeeOther)
+	p.login(b, "/").want(t, http.StatusSeeOther)
+	b.get("/access").want(t, http.StatusForbidden) // now that there is another one, the groups count
+}

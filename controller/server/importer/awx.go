@@ -1,0 +1,473 @@
+package importer
+
+import (
+	"maps"
+	"slices"
+	"strings"
+
+	"volant/controller/server/jobs"
+)
+
+// awx converts what `awx export` writes. Its objects name each other by natural keys, which
+// are the name together with that of the organization.
+type awx struct {
+	*conversion
+	top         *object
+	projectOf   map[string]*object
+	inventoryOf map[string]*object
+	credential  map[string]*object
+	sources     map[string][]*object // of inventories
+	projects    map[string]*project
+	jobs        map[string]*job
+	homes       map[string]*project
+	inventories map[string]string // of jobs, to see what a schedule changes
+	seen        map[string]bool   // schedules, which stand in two places
+}
+
+func newAWX(c *conversion, top *object) *awx {
+	a := &awx{
+		conversion: c, top: top, sources: map[string][]*object{}, projects: map[string]*project{}, jobs: map[string]*job{},
+		homes: map[string]*project{}, inventories: map[string]string{}, seen: map[string]bool{},
+		projectOf: byKey(top.objects("projects")), inventoryOf: byKey(top.objects("inventory")), credential: byKey(top.objects("credentials")),
+	}
+	for _, o := range top.objects("inventory_sources") {
+		_, id := ref(o, "inventory")
+		a.sources[id] = append(a.sources[id], o)
+	}
+	return a
+}
+
+// ref reads what an object refers to.
+func ref(o *object, key string) (name, id string) {
+	if _, ok := o.get(key).(map[string]any); !ok { // a number, or nothing
+		return "", ""
+	}
+	return identity(o.object(key))
+}
+
+// identity is that of an object, or of a key that leads to one.
+func identity(k *object) (name, id string) {
+	k.get("name")
+	k.get("organization")
+	if _, ok := k.get("natural_key").(map[string]any); ok {
+		k = k.object("natural_key")
+	}
+	name = k.text("name")
+	org := ""
+	if fields, ok := k.get("organization").(map[string]any); ok {
+		org, _ = fields["name"].(string)
+	}
+	return name, org + "\x00" + name
+}
+
+func byKey(list []*object) map[string]*object {
+	out := map[string]*object{}
+	for _, o := range list {
+		_, id := identity(o)
+		out[id] = o
+	}
+	return out
+}
+
+// awxParts are parts of an export without a counterpart.
+var awxParts = []struct{ key, what, why string }{
+	{"notification_templates", "notifications", "Notices have no counterpart yet."},
+	{"execution_environments", "execution environments", "Playbooks run with the Python and the collections of the server."},
+	{"credential_types", "types of credentials", "Secrets are files, and variables with their contents."},
+	{"organizations", "organizations", "A server has projects and groups of people."},
+	{"teams", "teams", "Write them under groups of server.yml if they agree to runs."},
+	{"users", "users", "Invite them on the server's page."},
+	{"applications", "applications", "Programs use tokens."},
+}
+
+func (a *awx) convert() {
+	for _, t := range a.top.objects("job_templates") {
+		if a.stop() {
+			return
+		}
+		a.template(t)
+	}
+	for _, w := range a.top.objects("workflow_job_templates") {
+		if a.stop() {
+			return
+		}
+		a.workflow(w)
+	}
+	for _, s := range a.top.objects("schedules") {
+		a.schedule(s, "")
+	}
+	for _, part := range awxParts {
+		var list []string
+		for _, o := range a.top.objects(part.key) {
+			list = append(list, o.text("name")+o.text("username"))
+		}
+		if len(list) > 0 {
+			a.note(part.what, "%s: left out. %s", quoted(list), part.why)
+		}
+	}
+	for _, id := range slices.Sorted(maps.Keys(a.sources)) {
+		for _, s := range a.sources[id] {
+			for _, o := range s.object("related").objects("schedules") {
+				a.schedule(o, "")
+			}
+		}
+	}
+	a.unused()
+	for _, key := range a.top.left() {
+		a.note(key, "It has no counterpart here.")
+	}
+}
+
+// unused names what no job needs.
+func (a *awx) unused() {
+	for _, part := range []struct {
+		what string
+		list map[string]*object
+		used func(id string, o *object) bool
+	}{
+		{"projects", a.projectOf, func(id string, _ *object) bool { return a.projects[id] != nil }},
+		{"inventories", a.inventoryOf, func(_ string, o *object) bool { return o.read["kind"] }},
+		{"credentials", a.credential, func(id string, o *object) bool { return o.read["inputs"] || a.secrets["credential "+id] != nil }},
+	} {
+		var list []string
+		for _, id := range slices.Sorted(maps.Keys(part.list)) {
+			if o := part.list[id]; !part.used(id, o) {
+				list = append(list, o.text("name"))
+			}
+		}
+		if len(list) > 0 {
+			a.note(part.what, "%s: left out. No job uses them.", quoted(list))
+		}
+	}
+}
+
+// project is the one that a project of AWX becomes.
+func (a *awx) project(name, id string) *project {
+	if p := a.projects[id]; p != nil {
+		return p
+	}
+	p := a.addProject(name, "the project "+name)
+	a.projects[id] = p
+	o := a.projectOf[id]
+	if o == nil {
+		p.settings.Path = "/srv/" + p.name
+		a.note("project "+name, "The export does not say where it is. Write its address into server.yml, or export projects, too.")
+		return p
+	}
+	about := "project " + name
+	switch kind := o.text("scm_type"); kind {
+	case "git":
+		a.setGit(p, about, o.text("scm_url"), o.text("scm_branch"))
+		if title, id := ref(o, "credential"); id != "" && p.settings.Git != "" {
+			if strings.HasPrefix(p.settings.Git, "http") {
+				p.settings.Token = a.secretFor(p, "credential "+id, title, "the password or token of the credential "+title)
+			} else {
+				p.settings.Key = a.secretFor(p, "credential "+id, title, "the private SSH key of the credential "+title)
+			}
+		}
+	case "":
+		p.settings.Path = "/srv/" + p.name
+		a.note(about, "Its folder on AWX was /var/lib/awx/projects/%s. Copy it to the server, and write the new folder into server.yml.", o.text("local_path"))
+	default:
+		p.settings.Path = "/srv/" + p.name
+		a.note(about, "It comes from %s. Projects here are git repositories and folders.", kind)
+	}
+	for _, part := range []struct{ key, why string }{
+		{"scm_refspec", "Its refspec has no counterpart; a project has one branch."},
+		{"scm_update_on_launch", fetched},
+		{"signature_validation_credential", "Signatures of its commits are not checked here."},
+		{"allow_override", "Jobs could choose a branch. A project has one here."},
+	} {
+		if !empty(o.get(part.key)) {
+			a.note(about, "%s", part.why)
+		}
+	}
+	return p
+}
+
+// awxReasons are for what a job template has and a job has not. What is "" needs no word.
+var awxReasons = map[string]string{
+	"natural_key": "", "related": "", "organization": "", "ask_limit_on_launch": "", "ask_diff_mode_on_launch": "", "ask_job_type_on_launch": "",
+	"ask_labels_on_launch": "", "ask_instance_groups_on_launch": "", "ask_execution_environment_on_launch": "", "ask_job_slice_count_on_launch": "",
+	"ask_forks_on_launch": "", "ask_timeout_on_launch": "", "ask_verbosity_on_launch": "", "prevent_instance_group_fallback": "", "unified_job_template": "",
+	"instance_id":                  "",
+	"instance_groups":              "It ran on certain instances. The server runs all jobs itself.",
+	"execution_environment":        "It runs in an execution environment. Playbooks here run with the Python and the collections of the server.",
+	"verbosity":                    "Its verbosity has no counterpart. The record of a run has every result.",
+	"force_handlers":               "It runs handlers after failures, too. Set force_handlers in ansible.cfg or in the play.",
+	"use_fact_cache":               "It keeps facts. Set fact_caching in ansible.cfg.",
+	"become_enabled":               "It runs as another user (--become). Set become in the play or in ansible.cfg.",
+	"allow_simultaneous":           "It ran several times at once. A job runs once at a time here.",
+	"job_slice_count":              "",
+	"host_config_key":              "Hosts could call for it (provisioning callback). A program can start it with a token; see docs/jobs.md.",
+	"webhook_service":              "A webhook started it. Name a branch under push, and a secret under webhook in server.yml.",
+	"webhook_credential":           "",
+	"ask_variables_on_launch":      "People could write any variables at the start. Name those that they need under prompts.",
+	"ask_inventory_on_launch":      "People could choose the inventory at the start. A job has its own here.",
+	"ask_credential_on_launch":     "People could choose credentials at the start. A job has its own here.",
+	"ask_tags_on_launch":           "People could choose tags at the start. Make a job for each choice.",
+	"ask_skip_tags_on_launch":      "",
+	"ask_scm_branch_on_launch":     "People could choose a branch at the start. A project has one branch here.",
+	"custom_virtualenv":            "It runs in a virtualenv of its own. Playbooks here run with the Python of the server.",
+	"labels":                       "",
+	"opa_query_path":               "A policy (OPA) allowed its runs, which has no counterpart here.",
+	"notification_templates_error": "",
+}
+
+func (a *awx) template(t *object) {
+	title, id := identity(t)
+	projectName, projectID := ref(t, "project")
+	book := local(t.text("playbook"))
+	if projectName == "" || book == "" {
+		a.note("job template "+title, "It has no project, or no playbook in it.")
+		return
+	}
+	p := a.project(projectName, projectID)
+	j := &job{playbook: []string{book}}
+	j.describe(t.text("description"))
+	p.add(j, title)
+	a.jobs[id], a.homes[id] = j, p
+	if vars, err := a.variables(t.get("extra_vars")); err != nil {
+		j.lack("Its variables are left out: %s.", err)
+	} else {
+		a.setVars(p, j, vars)
+	}
+	if t.number("job_slice_count") > 1 {
+		j.note("It was cut into several runs. One run has all hosts here.")
+	}
+	if t.text("start_at_task") != "" {
+		j.lack("It starts at a certain task, which has no counterpart here.")
+	}
+	_, a.inventories[id] = ref(t, "inventory")
+	a.launch(p, j, t, "")
+	related := t.object("related")
+	for _, k := range related.objects("credentials") {
+		a.login(p, j, k)
+	}
+	if spec := related.object("survey_spec"); t.flag("survey_enabled") {
+		for _, q := range spec.objects("spec") {
+			a.question(j, q)
+		}
+	} else if len(spec.list("spec")) > 0 {
+		j.note("It has a survey that is turned off.")
+	}
+	a.others(j, related)
+	j.rest(t, awxReasons)
+	for _, s := range related.objects("schedules") {
+		a.schedule(s, id)
+	}
+	j.rest(related, awxReasons)
+}
+
+// others notes what belongs to a template besides.
+func (a *awx) others(j *job, related *object) {
+	var notices, labels []string
+	for _, key := range sortedKeys(related.fields) {
+		if strings.HasPrefix(key, "notification_templates") {
+			for _, n := range related.objects(key) {
+				if name := line(n.text("name")); !slices.Contains(notices, name) {
+					notices = append(notices, name)
+				}
+			}
+		}
+	}
+	for _, l := range related.objects("labels") {
+		labels = append(labels, l.text("name"))
+	}
+	if len(notices) > 0 {
+		j.note("Its notifications have no counterpart yet: %s.", quoted(notices))
+	}
+	if len(labels) > 0 {
+		j.note("Its labels have no counterpart: %s.", quoted(labels))
+	}
+}
+
+// launch reads what templates, schedules and steps of workflows have alike. usual is the
+// inventory that changes nothing.
+func (a *awx) launch(p *project, j *job, o *object, usual string) {
+	if name, id := ref(o, "inventory"); id != "" && id != usual {
+		j.inventory = nil
+		a.inventory(p, j, name, id)
+	}
+	if limit := o.text("limit"); limit != "" {
+		j.limit = limit
+	}
+	if tags := commas(o.text("job_tags")); len(tags) > 0 {
+		j.tags = tags
+	}
+	if tags := commas(o.text("skip_tags")); len(tags) > 0 {
+		j.skipTags = tags
+	}
+	switch o.text("job_type") {
+	case "check":
+		j.check = true
+	case "run":
+		j.check = false
+	}
+	j.diff = j.diff || o.flag("diff_mode")
+	if n := o.number("forks"); n > 0 {
+		j.forks = n
+	}
+	if text := o.text("timeout"); !strings.HasPrefix(text, "-") { // -1 is none
+		if n := o.number("timeout"); n > 0 {
+			j.seconds = n
+		}
+	}
+	if branch := o.text("scm_branch"); branch != "" && branch != p.settings.Branch {
+		j.lack("It runs the branch %s. Make a second project in server.yml with this branch.", branch)
+	}
+}
+
+// login follows a credential.
+func (a *awx) login(p *project, j *job, k *object) {
+	title, id := identity(k)
+	kind := k.object("credential_type")
+	var inputs *object
+	if o := a.credential[id]; o != nil {
+		inputs = o.object("inputs")
+	}
+	has := func(key string) bool { return inputs != nil && !empty(inputs.fields[key]) }
+	secret := func(part, what string) string {
+		return a.secretFor(p, "credential "+id+part, title+part, "the "+what+" of the credential "+title)
+	}
+	switch kind.text("kind") {
+	case "ssh":
+		if has("ssh_key_data") || inputs == nil {
+			j.sshKey = secret("", "private SSH key")
+		}
+		if has("password") {
+			j.secret("ansible_password", secret(" password", "password"))
+		}
+		if has("become_password") {
+			j.secret("ansible_become_password", secret(" become", "password for become"))
+		}
+		if has("username") {
+			j.note("The credential %s logs in as %s. Write it into the inventory as ansible_user, or into ansible.cfg as remote_user.", title, inputs.text("username"))
+		}
+		if has("ssh_key_unlock") {
+			j.note("The key of %s has a passphrase. The server needs one without.", title)
+		}
+		if has("become_username") || has("become_method") && inputs.text("become_method") != "sudo" {
+			j.note("The credential %s sets how and as whom to become. Write this into ansible.cfg.", title)
+		}
+	case "vault":
+		j.vault = append(j.vault, secret("", "password of ansible-vault"))
+	default:
+		what := kind.text("name")
+		if what == "" {
+			what = "an unknown type"
+		}
+		j.note("The credential %s (%s) is left out. Make secrets of what the playbook needs, and name them under secrets.", title, what)
+	}
+}
+
+// question is one of a survey.
+func (a *awx) question(j *job, q *object) {
+	name := q.text("variable")
+	p := jobs.Prompt{Text: q.text("question_name"), Needed: q.flag("required")}
+	if about := q.text("question_description"); about != "" {
+		p.Text += " (" + about + ")"
+	}
+	choices := q.texts("choices")
+	if len(choices) == 1 {
+		choices = lines(choices[0])
+	}
+	if def := q.get("default"); def != nil && def != "" {
+		p.Default = q.text("default")
+	}
+	bounds := false
+	switch kind := q.text("type"); kind {
+	case "text", "textarea":
+		p.Type = jobs.Text
+		bounds = q.number("min") > 0 || q.number("max") > 0 && q.number("max") != 1024 // as AWX fills them in
+	case "password":
+		p.Type, p.Default = jobs.Secret, nil
+		if q.text("default") != "" {
+			j.note("The prompt %s had a secret as its default, which is left out.", name)
+		}
+	case "integer", "float":
+		p.Type = jobs.Number
+		bounds = !empty(q.get("min")) || !empty(q.get("max"))
+	case "multiplechoice":
+		p.Type, p.Choices = jobs.Choice, choices
+	case "multiselect":
+		list := []any{}
+		for _, s := range lines(q.text("default")) {
+			list = append(list, s)
+		}
+		if j.vars == nil {
+			j.vars = map[string]any{}
+		}
+		if !hides(name, list) {
+			j.vars[name] = list
+		}
+		j.note("The prompt %s takes several choices, which has no counterpart. The variable has its default.", name)
+		return
+	default:
+		j.note("The prompt %s is one of the type %s, which has no counterpart here.", name, kind)
+		return
+	}
+	if bounds {
+		j.note("The bounds of the prompt %s are not checked.", name)
+	}
+	j.ask(name, p)
+}
+
+func lines(text string) []string {
+	var out []string
+	for part := range strings.SplitSeq(text, "\n") {
+		if part = strings.TrimSpace(part); part != "" {
+			out = append(out, part)
+		}
+	}
+	return out
+}
+
+// schedule follows one. id is that of its template, if it stands there.
+func (a *awx) schedule(s *object, id string) {
+	name := s.text("name")
+	target := s.object("unified_job_template")
+	title, kind := target.text("name"), target.text("type")
+	if id == "" {
+		_, id = identity(target)
+	}
+	key := kind + "\x00" + id + "\x00" + name
+	if kind == "" { // it stands at its template
+		key = "job_template\x00" + id + "\x00" + name
+	}
+	if a.seen[key] {
+		return
+	}
+	a.seen[key] = true
+	switch kind {
+	case "job_template", "workflow_job_template", "":
+	case "project":
+		a.note("schedule "+name, "It updates the project %s. The server looks for new commits at a push, at its start, and by a button.", title)
+		return
+	default:
+		a.note("schedule "+name, "It runs %s (%s), which has no counterpart here.", title, strings.ReplaceAll(kind, "_", " "))
+		return
+	}
+	j, p := a.jobs[id], a.homes[id]
+	if j == nil {
+		a.note("schedule "+name, "What it runs is not among the jobs.")
+		return
+	}
+	with := j.clone()
+	if vars, err := a.variables(s.get("extra_data")); err != nil {
+		with.lack("The variables of the schedule %s are left out: %s.", name, err)
+	} else {
+		a.answer(p, with, vars)
+	}
+	a.launch(p, with, s, a.inventories[id])
+	for _, k := range s.object("related").objects("credentials") {
+		a.login(p, with, k)
+	}
+	s.text("description")
+	times, why := fromRules(s.text("rrule"), a.now)
+	if on, ok := s.get("enabled").(bool); ok && !on {
+		why = "it is turned off"
+	}
+	with.rest(s, awxReasons)
+	a.setSchedule(p, j, timed{name: name, with: with, times: times, why: why})
+}

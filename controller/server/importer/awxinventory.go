@@ -1,0 +1,116 @@
+package importer
+
+import (
+	"slices"
+)
+
+// inventory gives a job the inventory that one of AWX becomes.
+func (a *awx) inventory(p *project, j *job, name, id string) {
+	o := a.inventoryOf[id]
+	if o == nil {
+		j.lack("Its inventory %s is not in the export. Name another under inventory.", name)
+		return
+	}
+	if path, ok := p.paths[id]; ok {
+		j.inventory = []string{path}
+		return
+	}
+	about := "inventory " + name
+	if kind := o.text("kind"); kind != "" {
+		j.lack("Its inventory %s is a %s one, which has no counterpart here. Patterns under limit, and the plugin constructed, can do the same.", name, kind)
+		return
+	}
+	for _, s := range a.sources[id] {
+		title, kind := s.text("name"), s.text("source")
+		_, from := ref(s, "source_project")
+		if path := local(s.text("source_path")); kind == "scm" && path != "" && a.projects[from] == p {
+			j.inventory = append(j.inventory, path)
+			p.paths[id] = path
+			a.note(about, "It is the file %s of the project. Hosts and variables that AWX had besides are left out.", path)
+			return
+		}
+		a.note(about, "Its source %s (%s) is not asked again: it has the hosts of the day of the export. Inventory plugins can ask it.", title, kind)
+	}
+	vars, hosts, groups := a.hosts(o, about)
+	all := map[string]any{"hosts": hosts}
+	if len(vars) > 0 {
+		all["vars"] = vars
+	}
+	if len(groups) > 0 {
+		all["children"] = groups
+	}
+	text, left, err := structured(map[string]any{"all": all})
+	if err != nil {
+		j.lack("Its inventory %s is left out: %s.", name, err)
+		return
+	}
+	if len(left) > 0 {
+		a.note(about, "%s: left out, as these look like secrets. Put them into files encrypted with ansible-vault.", quoted(left))
+	}
+	j.inventory = []string{p.file(id, name, ".yml", text)}
+}
+
+// hosts reads variables, hosts and groups of an inventory. Groups have their hosts and
+// children by name.
+func (a *awx) hosts(o *object, about string) (vars, hosts, groups map[string]any) {
+	read := func(o *object, what string) map[string]any {
+		vars, err := a.variables(o.get("variables"))
+		if err != nil {
+			a.note(about, "The variables of %s are left out: %s.", what, err)
+		}
+		return vars
+	}
+	vars, hosts, groups = read(o, "all hosts"), map[string]any{}, map[string]any{}
+	related := o.object("related")
+	member := func(group, kind, name string) {
+		g, ok := groups[group].(map[string]any)
+		if !ok {
+			g = map[string]any{}
+			groups[group] = g
+		}
+		list, ok := g[kind].(map[string]any)
+		if !ok {
+			list = map[string]any{}
+			g[kind] = list
+		}
+		list[name] = nil
+	}
+	var off []string
+	for _, h := range related.objects("hosts") {
+		name := h.text("name")
+		if on, ok := h.get("enabled").(bool); ok && !on {
+			off = append(off, name)
+			continue
+		}
+		hosts[name] = read(h, "the host "+name)
+		for _, g := range h.object("related").objects("groups") {
+			member(g.text("name"), "hosts", name)
+		}
+	}
+	for _, g := range related.objects("groups") {
+		name := g.text("name")
+		if vars := read(g, "the group "+name); len(vars) > 0 {
+			made, ok := groups[name].(map[string]any)
+			if !ok {
+				made = map[string]any{}
+				groups[name] = made
+			}
+			made["vars"] = vars
+		} else if groups[name] == nil {
+			groups[name] = map[string]any{}
+		}
+		members := g.object("related")
+		for _, h := range members.objects("hosts") {
+			if name := h.text("name"); !slices.Contains(off, name) {
+				member(g.text("name"), "hosts", name)
+			}
+		}
+		for _, c := range members.objects("children") {
+			member(name, "children", c.text("name"))
+		}
+	}
+	if len(off) > 0 {
+		a.note(about, "Hosts that are turned off are left out: %s.", quoted(off))
+	}
+	return vars, hosts, groups
+}

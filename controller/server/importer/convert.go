@@ -1,0 +1,286 @@
+// Package importer makes a volant.yml of what other servers for Ansible write out: a project
+// backup of Semaphore UI, or an export of AWX and Ansible Automation Platform.
+//
+//	Convert  finds out what a text is and gives the files to write, with notes
+//	Note     is something that has no counterpart, with the reason
+//
+// Nothing is dropped without a note. Passwords and keys never reach the files: they become
+// names of secrets, which the server's settings lead to files.
+package importer
+
+import (
+	"bytes"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"time"
+
+	"volant/controller/server/jobs"
+	"volant/controller/server/settings"
+)
+
+// MaxSize bounds a text to convert.
+const MaxSize = 64 << 20
+
+// deepest is how deep lists and objects may be within each other.
+const deepest = 60
+
+// Result are the files that a conversion makes.
+type Result struct {
+	From     string // the program that wrote the text
+	Projects []Project
+	// Server are the settings that server.yml needs for the projects.
+	Server []byte
+	Notes  []Note
+}
+
+// Project is a folder or repository with its own volant.yml.
+type Project struct {
+	Name  string
+	Jobs  int
+	Files []File // the first is volant.yml; the others are inventories
+}
+
+// File is one to write. Its path is relative to the project.
+type File struct {
+	Path string
+	Text []byte
+}
+
+// Note names something that was not taken over as it was, and why.
+type Note struct {
+	About string // such as: job Patch
+	Text  string
+}
+
+// String is the note in one line.
+func (n Note) String() string { return n.About + ": " + n.Text }
+
+// Convert reads a backup or an export. now decides which schedules are over.
+func Convert(text []byte, now time.Time) (*Result, error) {
+	if len(text) > MaxSize {
+		return nil, fmt.Errorf("it is larger than %d MiB", MaxSize>>20)
+	}
+	if len(bytes.TrimSpace(text)) == 0 {
+		return nil, errors.New("it is empty")
+	}
+	d := json.NewDecoder(bytes.NewReader(text))
+	d.UseNumber()
+	var v any
+	if err := d.Decode(&v); err != nil {
+		return nil, fmt.Errorf("it is no JSON: %w", err)
+	}
+	if _, err := d.Token(); !errors.Is(err, io.EOF) {
+		return nil, errors.New("it is no JSON: there is more after its end")
+	}
+	fields, ok := v.(map[string]any)
+	if !ok {
+		return nil, errUnknown
+	}
+	if tooDeep(v, deepest) {
+		return nil, fmt.Errorf("its lists and objects are more than %d deep", deepest)
+	}
+	c := &conversion{now: now, secrets: map[string]*secret{}, taken: taken{}, groups: map[string]bool{}, values: maxValues}
+	top := &object{first: &c.wrong, fields: fields, read: map[string]bool{}}
+	switch {
+	case has(fields, "templates") && (has(fields, "repositories") || has(fields, "meta")):
+		c.from = "Semaphore"
+		newSemaphore(c, top).convert()
+	case has(fields, "job_templates") || has(fields, "workflow_job_templates"):
+		c.from = "AWX"
+		newAWX(c, top).convert()
+	default:
+		return nil, errUnknown
+	}
+	if errors.Is(c.wrong, errMany) {
+		return nil, errMany
+	}
+	if c.wrong != nil {
+		return nil, fmt.Errorf("it is no %s file as that program writes it: %w", c.from, c.wrong)
+	}
+	return c.result()
+}
+
+var errUnknown = errors.New("it is neither a project backup of Semaphore (with templates and repositories) nor an export of AWX (with job_templates)")
+
+// maxJobs is far above what people have. It bounds memory and time.
+const maxJobs = 5000
+
+var errMany = fmt.Errorf("it would be more than %d jobs", maxJobs)
+
+func has(fields map[string]any, key string) bool {
+	_, ok := fields[key]
+	return ok
+}
+
+func tooDeep(v any, most int) bool {
+	if most < 0 {
+		return true
+	}
+	switch v := v.(type) {
+	case map[string]any:
+		for _, e := range v {
+			if tooDeep(e, most-1) {
+				return true
+			}
+		}
+	case []any:
+		for _, e := range v {
+			if tooDeep(e, most-1) {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// conversion is what is known so far of the files to write.
+type conversion struct {
+	now      time.Time
+	from     string
+	wrong    error // the first mistake in the input
+	projects []*project
+	taken    taken // names of projects and secrets
+	count    int   // of jobs
+	values   int   // how many variables may still be read
+	secrets  map[string]*secret
+	order    []*secret
+	groups   map[string]bool // of people who approve
+	notes    []Note
+}
+
+// project becomes a volant.yml, and an entry of the server's settings.
+type project struct {
+	name     string
+	about    string // what it was, such as: repository Infra
+	settings settings.Project
+	jobs     []*job
+	names    taken // of jobs
+	files    []File
+	paths    map[string]string // of inventories, by their keys
+	folder   taken             // names in the folder of inventories
+}
+
+// secret is a file that somebody has to fill in.
+type secret struct {
+	name, what string
+	projects   []string
+}
+
+// schedule is one of a job.
+type schedule struct {
+	Every string `yaml:"every,omitempty"`
+	Cron  string `yaml:"cron,omitempty"`
+	Zone  string `yaml:"zone,omitempty"`
+	Check bool   `yaml:"check,omitempty"`
+}
+
+// job is one of volant.yml.
+type job struct {
+	name, description     string
+	playbook, inventory   []string
+	limit                 string
+	tags, skipTags        []string
+	check, diff           bool
+	forks, seconds        int
+	vars                  map[string]any
+	prompts               map[string]jobs.Prompt
+	sshKey, push, approve string
+	vault                 []string
+	secrets               map[string]string
+	schedules             []schedule
+	notes                 []string
+	lacks                 bool // what decides where it runs, or with what: it gets no schedules
+}
+
+// stop counts a job. It tells whether there is no use in going on.
+func (c *conversion) stop() bool {
+	if c.count++; c.count > maxJobs && c.wrong == nil {
+		c.wrong = errMany
+	}
+	return c.wrong != nil
+}
+
+func (c *conversion) note(about, format string, args ...any) {
+	c.notes = append(c.notes, Note{About: line(about), Text: line(fmt.Sprintf(format, args...))})
+}
+
+func (j *job) note(format string, args ...any) {
+	j.notes = append(j.notes, line(fmt.Sprintf(format, args...)))
+}
+
+// lack is a note for what a job had better not run without.
+func (j *job) lack(format string, args ...any) {
+	j.note(format, args...)
+	j.lacks = true
+}
+
+// rest notes what an object has that nobody read. reasons say why it has no counterpart.
+func (j *job) rest(o *object, reasons map[string]string) {
+	for _, key := range o.left() {
+		if why, ok := reasons[key]; !ok {
+			j.note("%s has no counterpart.", key)
+		} else if why != "" {
+			j.note("%s", why)
+		}
+	}
+}
+
+// addProject makes a project with a name of its own.
+func (c *conversion) addProject(title, about string) *project {
+	p := &project{name: c.taken.free(slug(title), "-"), about: line(about), names: taken{}, paths: map[string]string{}, folder: taken{}}
+	c.projects = append(c.projects, p)
+	return p
+}
+
+// add gives a job to the project. Names have fewer letters than elsewhere.
+func (p *project) add(j *job, title string) {
+	j.name = p.names.free(jobName(title), " ")
+	if j.name != title {
+		j.note("Its name was %q.", line(title))
+	}
+	p.jobs = append(p.jobs, j)
+}
+
+// secretFor is the name of a secret that a project uses. key tells apart what has the same
+// title, and what says what belongs into the file.
+func (c *conversion) secretFor(p *project, key, title, what string) string {
+	s := c.secrets[key]
+	if s == nil {
+		s = &secret{name: c.taken.free(slug(title), "-"), what: line(what)}
+		c.secrets[key] = s
+		c.order = append(c.order, s)
+	}
+	if !slices.Contains(s.projects, p.name) {
+		s.projects = append(s.projects, p.name)
+	}
+	return s.name
+}
+
+// setVars gives variables to a job. Passwords among them become secrets.
+func (c *conversion) setVars(p *project, j *job, vars map[string]any) {
+	if j.vars == nil {
+		j.vars = map[string]any{}
+	}
+	for _, name := range strip(vars, "") {
+		if name.nested {
+			j.note("The variable %s looks like a secret and is left out. Put it into a file encrypted with ansible-vault.", name.path)
+			continue
+		}
+		delete(j.vars, name.path)
+		j.secret(name.path, c.secretFor(p, "variable "+name.path, name.path, "the value of the variable "+name.path))
+	}
+	for name, v := range vars {
+		j.vars[name] = v
+		delete(j.secrets, name)
+	}
+}
+
+func (j *job) secret(variable, name string) {
+	if j.secrets == nil {
+		j.secrets = map[string]string{}
+	}
+	j.secrets[variable] = name
+}

@@ -1,0 +1,98 @@
+package importer
+
+import (
+	"strings"
+
+	"volant/controller/playbook"
+)
+
+// folder is where inventories are written. It is no usual name, so that an ansible.cfg with a
+// folder of inventories does not read them, too.
+const folder = "imported-inventories"
+
+// file adds an inventory to the project, once for each key.
+func (p *project) file(key, title, ending string, text []byte) string {
+	if name, ok := p.paths[key]; ok {
+		return name
+	}
+	name := folder + "/" + p.folder.free(slug(title), "-") + ending
+	p.paths[key] = name
+	p.files = append(p.files, File{Path: name, Text: text})
+	return name
+}
+
+// structured writes an inventory from its values. It returns the names of what was left out.
+func structured(vars map[string]any) (text []byte, out []string, err error) {
+	for _, r := range strip(vars, "") {
+		out = append(out, r.path)
+	}
+	m := newMapping()
+	for _, name := range []string{"all"} { // first, as people write it
+		if v, ok := vars[name]; ok {
+			m.add(name, v)
+			delete(vars, name)
+		}
+	}
+	if len(vars) > 0 {
+		rest := newMapping()
+		if err := rest.Encode(vars); err != nil {
+			return nil, nil, err
+		}
+		m.Content = append(m.Content, rest.Content...)
+	}
+	text, err = m.bytes()
+	return text, out, err
+}
+
+// plainInventory takes secrets out of an inventory in the form of INI.
+func plainInventory(text string) (clean string, left []string) {
+	var b strings.Builder
+	variables := false // in a section of variables
+	for raw := range strings.SplitSeq(strings.ReplaceAll(text, "\r\n", "\n"), "\n") {
+		trimmed := strings.TrimSpace(raw)
+		switch {
+		case trimmed == "":
+			b.WriteByte('\n')
+			continue
+		case trimmed[0] == '#' || trimmed[0] == ';':
+			if !secretNames.MatchString(trimmed) && !secretValues.MatchString(trimmed) {
+				b.WriteString(trimmed + "\n")
+			}
+			continue
+		case trimmed[0] == '[':
+			section, _, _ := strings.Cut(trimmed, "]")
+			variables = strings.HasSuffix(section, ":vars")
+			b.WriteString(section + "]\n")
+			continue
+		}
+		if variables {
+			name, v, _ := strings.Cut(trimmed, "=")
+			name = strings.TrimSpace(name)
+			if hides(name, strings.TrimSpace(v)) {
+				left = append(left, name)
+				continue
+			}
+			b.WriteString(trimmed + "\n")
+			continue
+		}
+		parts, err := playbook.SplitArgs(trimmed)
+		if err != nil { // nothing can be said about what follows the name
+			parts = strings.Fields(trimmed)[:1]
+			left = append(left, "all variables of "+parts[0])
+		}
+		var keep []string
+		for i, part := range parts {
+			if strings.HasPrefix(part, "#") {
+				break
+			}
+			name, v, pair := strings.Cut(part, "=")
+			if i > 0 && (pair && hides(name, strings.Trim(v, `"'`)) || !pair && (secretNames.MatchString(part) || secretValues.MatchString(part))) {
+				left = append(left, parts[0]+"."+name)
+				continue
+			}
+			keep = append(keep, part)
+		}
+		b.WriteString(strings.Join(keep, " ") + "\n")
+	}
+	return strings.TrimRight(b.String(), "\n") + "\n", left
+}

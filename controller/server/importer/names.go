@@ -1,0 +1,87 @@
+package importer
+
+import (
+	"strconv"
+	"strings"
+	"unicode"
+	"unicode/utf8"
+
+	"golang.org/x/text/unicode/norm"
+)
+
+// longestName leaves room for a number behind it.
+const longestName = 80
+
+// letters keeps ASCII letters, digits and some more; é becomes e, and the rest a blank.
+func letters(text, more string) string {
+	var b strings.Builder
+	for _, r := range norm.NFD.String(text) {
+		switch {
+		case unicode.Is(unicode.Mn, r):
+		case r < utf8.RuneSelf && (unicode.IsLetter(r) || unicode.IsDigit(r)) || strings.ContainsRune(more, r):
+			b.WriteRune(r)
+		default:
+			b.WriteByte(' ')
+		}
+	}
+	return strings.Join(strings.Fields(b.String()), " ")
+}
+
+// jobName is a name as volant.yml takes it.
+func jobName(text string) string {
+	name := letters(text, "._-")
+	if name == "" {
+		name = "job"
+	}
+	return strings.TrimSpace(name[:min(len(name), longestName)])
+}
+
+// slug is a name for projects, secrets and files.
+func slug(text string) string {
+	name := strings.Trim(strings.ReplaceAll(letters(strings.ToLower(text), "._-"), " ", "-"), "-._")
+	if name == "" {
+		name = "unnamed"
+	}
+	return strings.Trim(name[:min(len(name), longestName)], "-._")
+}
+
+// taken are names that somebody has, with how often each was asked for.
+type taken map[string]int
+
+// free is a name that nobody has yet.
+func (t taken) free(name, between string) string {
+	out := name
+	for t[out] > 0 {
+		t[name]++
+		out = name + between + strconv.Itoa(t[name])
+	}
+	t[out] = 1
+	return out
+}
+
+// longestLine bounds what a note quotes.
+const longestLine = 400
+
+// line makes one line of a text that may have anything in it.
+func line(text string) string {
+	text = strings.Join(strings.FieldsFunc(text, func(r rune) bool {
+		return unicode.IsSpace(r) || !unicode.IsPrint(r) || r == utf8.RuneError
+	}), " ")
+	if len(text) <= longestLine {
+		return text
+	}
+	cut := longestLine
+	for !utf8.RuneStart(text[cut]) {
+		cut--
+	}
+	return text[:cut] + "..."
+}
+
+// quoted are names, one after the other.
+func quoted(names []string) string {
+	const most = 20
+	if len(names) > most {
+		names = append(names[:most:most], "and "+strconv.Itoa(len(names)-most)+" more")
+	}
+	return strings.Join(names, ", ")
+}

@@ -1,0 +1,170 @@
+package importer
+
+import (
+	"encoding/json"
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+)
+
+// object is a JSON object that knows which of its keys were read, so that the others can be
+// named.
+type object struct {
+	first  *error // the first mistake of the whole text
+	path   string // where it stands, such as templates[2]
+	fields map[string]any
+	read   map[string]bool
+}
+
+// get gives a value, nil if there is none.
+func (o *object) get(key string) any {
+	o.read[key] = true
+	return o.fields[key]
+}
+
+func (o *object) at(key string) string {
+	if o.path == "" {
+		return key
+	}
+	return o.path + "." + key
+}
+
+func (o *object) wrong(key, want string) {
+	if *o.first == nil {
+		*o.first = fmt.Errorf("%s is not %s", o.at(key), want)
+	}
+}
+
+// text gives a text, also of a number.
+func (o *object) text(key string) string {
+	switch v := o.get(key).(type) {
+	case nil:
+	case string:
+		return v
+	case json.Number:
+		return v.String()
+	default:
+		o.wrong(key, "a text")
+	}
+	return ""
+}
+
+// word gives a text, or none where there is something else.
+func (o *object) word(key string) string {
+	s, _ := o.get(key).(string)
+	return s
+}
+
+func (o *object) flag(key string) bool {
+	v := o.get(key)
+	on, ok := v.(bool)
+	if v != nil && !ok {
+		o.wrong(key, "true or false")
+	}
+	return on
+}
+
+func (o *object) number(key string) int {
+	text := o.text(key)
+	if text == "" {
+		return 0
+	}
+	n, err := strconv.ParseInt(text, 10, 32)
+	if err != nil || n < 0 {
+		o.wrong(key, "a number")
+	}
+	return int(n)
+}
+
+// object gives an empty one where there is none.
+func (o *object) object(key string) *object {
+	v := o.get(key)
+	fields, ok := v.(map[string]any)
+	if v != nil && !ok {
+		o.wrong(key, "an object")
+	}
+	return &object{first: o.first, path: o.at(key), fields: fields, read: map[string]bool{}}
+}
+
+func (o *object) list(key string) []any {
+	v := o.get(key)
+	items, ok := v.([]any)
+	if v != nil && !ok {
+		o.wrong(key, "a list")
+	}
+	return items
+}
+
+func (o *object) objects(key string) []*object {
+	var out []*object
+	for i, v := range o.list(key) {
+		fields, ok := v.(map[string]any)
+		name := key + "[" + strconv.Itoa(i) + "]"
+		if !ok {
+			o.wrong(name, "an object")
+			continue
+		}
+		out = append(out, &object{first: o.first, path: o.at(name), fields: fields, read: map[string]bool{}})
+	}
+	return out
+}
+
+// texts gives a list of texts; a single text is a list of one.
+func (o *object) texts(key string) []string {
+	if s, ok := o.get(key).(string); ok {
+		if s == "" {
+			return nil
+		}
+		return []string{s}
+	}
+	var out []string
+	for _, v := range o.list(key) {
+		switch v := v.(type) {
+		case string:
+			out = append(out, v)
+		case json.Number:
+			out = append(out, v.String())
+		default:
+			o.wrong(key, "a list of texts")
+		}
+	}
+	return out
+}
+
+// left are the keys that say something and were not read.
+func (o *object) left() []string {
+	var out []string
+	for _, key := range slices.Sorted(maps.Keys(o.fields)) {
+		if !o.read[key] && !empty(o.fields[key]) {
+			out = append(out, line(key))
+		}
+	}
+	return out
+}
+
+// empty tells whether a value is the one that means nothing.
+func empty(v any) bool {
+	switch v := v.(type) {
+	case nil:
+		return true
+	case bool:
+		return !v
+	case string:
+		return v == "" || v == "{}" || v == "[]"
+	case json.Number:
+		return v == "0"
+	case []any:
+		return len(v) == 0
+	case map[string]any:
+		for _, e := range v {
+			if !empty(e) {
+				return false
+			}
+		}
+		return true
+	}
+	return false
+}
+
+func sortedKeys(m map[string]any) []string { return slices.Sorted(maps.Keys(m)) }

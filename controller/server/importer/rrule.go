@@ -1,0 +1,415 @@
+package importer
+
+import (
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+)
+
+// maxRule bounds the text of a recurrence rule.
+const maxRule = 10_000
+
+var errRule = "its rule cannot be read"
+
+// fromRules turns the recurrence rules of a schedule of AWX (RFC 5545) into schedules that
+// come at the same times. Where there are none, why says so, and what is returned is the
+// nearest, if there is one.
+func fromRules(text string, now time.Time) (out []schedule, why string) {
+	var (
+		start time.Time
+		rules []string
+		zone  = "UTC"
+	)
+	if len(text) > maxRule {
+		return nil, errRule
+	}
+	for part := range strings.FieldsSeq(text) {
+		name, v, ok := strings.Cut(part, ":")
+		name, parameter, _ := strings.Cut(name, ";")
+		switch strings.ToUpper(name) {
+		case "DTSTART":
+			if tz, found := strings.CutPrefix(parameter, "TZID="); found {
+				zone = tz
+			}
+			place, err := time.LoadLocation(zone)
+			if err != nil || zone == "Local" || zone == "" {
+				return nil, "it has the time zone " + line(zone) + ", which is not known here"
+			}
+			if start, err = time.ParseInLocation("20060102T150405", strings.TrimSuffix(v, "Z"), place); err != nil {
+				return nil, errRule
+			}
+		case "RRULE":
+			rules = append(rules, v)
+		default:
+			if ok {
+				return nil, "it has exceptions (" + line(name) + ")"
+			}
+			return nil, errRule
+		}
+	}
+	if start.IsZero() || len(rules) == 0 {
+		return nil, errRule
+	}
+	for _, text := range rules {
+		r, err := readRule(text)
+		if err != nil {
+			return nil, errRule
+		}
+		s, problem := r.schedule(start)
+		if problem != "" {
+			return nil, problem
+		}
+		if s.Cron != "" {
+			s.Zone = zone
+		}
+		if !slices.Contains(out, s) {
+			out = append(out, s)
+		}
+		if why == "" {
+			why = r.ends(start, now)
+		}
+	}
+	if why == "" && start.After(now) {
+		why = "it begins only on " + start.Format(time.DateOnly)
+	}
+	return out, why
+}
+
+// rule is one RRULE.
+type rule struct {
+	freq     string
+	interval int
+	by       map[string][]string
+	until    string
+	count    int
+}
+
+func readRule(text string) (*rule, error) {
+	r := &rule{interval: 1, by: map[string][]string{}}
+	for part := range strings.SplitSeq(strings.ToUpper(text), ";") {
+		key, v, ok := strings.Cut(part, "=")
+		var err error
+		switch {
+		case part == "" || key == "WKST": // the first day of the week counts for intervals only
+		case !ok || v == "":
+			err = fmt.Errorf("%q has no value", part)
+		case key == "FREQ":
+			r.freq = v
+		case key == "INTERVAL":
+			r.interval, err = strconv.Atoi(v)
+		case key == "COUNT":
+			r.count, err = strconv.Atoi(v)
+		case key == "UNTIL":
+			r.until = v
+		default:
+			r.by[key] = strings.Split(v, ",")
+		}
+		if err != nil {
+			return nil, err
+		}
+	}
+	if r.interval < 1 || r.interval > 1_000_000 {
+		return nil, fmt.Errorf("an interval of %d", r.interval)
+	}
+	return r, nil
+}
+
+// ends says that a rule comes to an end, which schedules here do not.
+func (r *rule) ends(start, now time.Time) string {
+	if r.count == 1 {
+		return "it runs only once, on " + start.Format("2006-01-02 15:04")
+	}
+	if r.count > 1 {
+		return fmt.Sprintf("it ends after %d runs", r.count)
+	}
+	if r.until == "" {
+		return ""
+	}
+	if len(r.until) < len("20060102") {
+		return errRule
+	}
+	until, err := time.Parse("20060102", r.until[:8])
+	if err != nil {
+		return errRule
+	}
+	if until.Before(now.AddDate(0, 0, -1)) {
+		return "it has ended on " + until.Format(time.DateOnly)
+	}
+	return "it ends on " + until.Format(time.DateOnly)
+}
+
+// fields are those of cron. An empty list is every value.
+type fields struct {
+	minutes, hours, months []int
+	days, weekdays         []string
+}
+
+// schedule gives the times of a rule, or says why there is no schedule with just these.
+func (r *rule) schedule(start time.Time) (schedule, string) {
+	for key := range r.by {
+		if !slices.Contains([]string{"BYMINUTE", "BYHOUR", "BYDAY", "BYMONTHDAY", "BYMONTH", "BYSETPOS"}, key) {
+			return schedule{}, "cron has nothing like " + line(key)
+		}
+	}
+	var f fields
+	var err error
+	lists := map[string]*[]int{"BYMINUTE": &f.minutes, "BYHOUR": &f.hours, "BYMONTH": &f.months}
+	most := map[string]int{"BYMINUTE": 59, "BYHOUR": 23, "BYMONTH": 12}
+	for key, list := range lists {
+		if *list, err = numbers(r.by[key], most[key]); err != nil {
+			return schedule{}, errRule
+		}
+	}
+	if why := r.clock(start, &f); why != "" {
+		if every := r.every(); every != "" {
+			return schedule{Every: every}, ""
+		}
+		return schedule{}, why
+	}
+	if why := r.days(start, &f); why != "" {
+		return schedule{}, why
+	}
+	cron := strings.Join([]string{
+		numberField(f.minutes, 0, 59), numberField(f.hours, 0, 23), textField(f.days), numberField(f.months, 1, 12), textField(f.weekdays),
+	}, " ")
+	return schedule{Cron: cron}, ""
+}
+
+// every is the interval of a rule that says nothing else, for those that do not fit into an
+// hour or a day.
+func (r *rule) every() string {
+	unit := map[string]string{"MINUTELY": "m", "HOURLY": "h"}[r.freq]
+	if unit == "" || len(r.by) > 0 {
+		return ""
+	}
+	return strconv.Itoa(r.interval) + unit
+}
+
+// clock finds the minutes and hours.
+func (r *rule) clock(start time.Time, f *fields) string {
+	freq, interval := r.freq, r.interval
+	if freq == "MINUTELY" && interval%60 == 0 {
+		freq, interval = "HOURLY", interval/60
+		if len(f.minutes) > 0 {
+			return "its minutes are restricted twice"
+		}
+	}
+	uneven := fmt.Sprintf("an interval of %d does not fit into an hour or a day, and it has other conditions", r.interval)
+	switch freq {
+	case "MINUTELY":
+		if 60%interval != 0 {
+			return uneven
+		}
+		if f.minutes = both(steps(start.Minute(), interval, 0, 59), f.minutes); len(f.minutes) == 0 {
+			return "it never comes"
+		}
+	case "HOURLY":
+		if 24%interval != 0 {
+			return uneven
+		}
+		if f.hours = both(steps(start.Hour(), interval, 0, 23), f.hours); len(f.hours) == 0 {
+			return "it never comes"
+		}
+	case "DAILY", "WEEKLY", "MONTHLY", "YEARLY":
+		if len(f.hours) == 0 {
+			f.hours = []int{start.Hour()}
+		}
+	default:
+		return "it repeats " + line(strings.ToLower(r.freq))
+	}
+	if len(f.minutes) == 0 {
+		f.minutes = []int{start.Minute()}
+	}
+	return ""
+}
+
+var weekdays = map[string]string{"SU": "sun", "MO": "mon", "TU": "tue", "WE": "wed", "TH": "thu", "FR": "fri", "SA": "sat"}
+
+// days finds days, months and days of the week.
+func (r *rule) days(start time.Time, f *fields) string {
+	monthDays, byDay, position := r.by["BYMONTHDAY"], r.by["BYDAY"], r.by["BYSETPOS"]
+	switch {
+	case r.interval > 1 && (r.freq == "DAILY" || r.freq == "WEEKLY" || r.freq == "YEARLY"):
+		return fmt.Sprintf("cron cannot count: it comes every %d %s", r.interval, map[string]string{"DAILY": "days", "WEEKLY": "weeks", "YEARLY": "years"}[r.freq])
+	case r.freq == "MONTHLY" && 12%r.interval != 0:
+		return fmt.Sprintf("cron cannot count: it comes every %d months", r.interval)
+	case r.freq == "MONTHLY" && r.interval > 1:
+		if f.months = both(steps(int(start.Month()), r.interval, 1, 12), f.months); len(f.months) == 0 {
+			return "it never comes"
+		}
+	}
+	if len(monthDays)+len(byDay) == 0 { // the start says the day
+		switch r.freq {
+		case "WEEKLY":
+			f.weekdays = []string{strings.ToLower(start.Weekday().String()[:3])}
+		case "YEARLY":
+			if len(f.months) == 0 {
+				f.months = []int{int(start.Month())}
+			}
+			f.days = []string{strconv.Itoa(start.Day())}
+		case "MONTHLY":
+			f.days = []string{strconv.Itoa(start.Day())}
+		}
+	}
+	if len(monthDays) > 0 && len(byDay) > 0 {
+		return "cron cannot say that a day has to be both of the week and of the month"
+	}
+	if len(position) > 0 {
+		return r.position(f)
+	}
+	for _, d := range monthDays {
+		n, err := strconv.Atoi(d)
+		switch {
+		case err != nil || n == 0 || n > 31 || n < -31:
+			return errRule
+		case n == -1:
+			f.days = append(f.days, "L")
+		case n < 0:
+			f.days = append(f.days, "L-"+strconv.Itoa(-n-1))
+		default:
+			f.days = append(f.days, strconv.Itoa(n))
+		}
+	}
+	for _, d := range byDay {
+		name := weekdays[d[max(len(d)-2, 0):]]
+		if name == "" {
+			return errRule
+		}
+		if nth := d[:len(d)-2]; nth != "" {
+			if r.freq != "MONTHLY" && (r.freq != "YEARLY" || len(f.months) == 0) {
+				return "it counts days of the week in a year"
+			}
+			suffix := occurrence(nth)
+			if suffix == "" {
+				return "cron has no day like " + line(d)
+			}
+			name += suffix
+		}
+		f.weekdays = append(f.weekdays, name)
+	}
+	return ""
+}
+
+// position is that of BYSETPOS: the first monday, or the last day.
+func (r *rule) position(f *fields) string {
+	byDay, position := r.by["BYDAY"], r.by["BYSETPOS"]
+	const other = "cron has nothing like its BYSETPOS"
+	if r.freq != "MONTHLY" && (r.freq != "YEARLY" || len(f.months) != 1) || len(position) != 1 || len(f.hours) != 1 || len(f.minutes) != 1 {
+		return other
+	}
+	switch len(byDay) {
+	case 1:
+		name, suffix := weekdays[byDay[0]], occurrence(position[0])
+		if name == "" || suffix == "" {
+			return other
+		}
+		f.weekdays = []string{name + suffix}
+		return ""
+	case 7: // any day
+		n, err := strconv.Atoi(position[0])
+		for _, d := range byDay {
+			if weekdays[d] == "" {
+				return other
+			}
+		}
+		if err == nil && n >= 1 && n <= 31 {
+			f.days = []string{strconv.Itoa(n)}
+			return ""
+		}
+		if n == -1 {
+			f.days = []string{"L"}
+			return ""
+		}
+	}
+	return other
+}
+
+// occurrence is how cron says the first or last day of its kind in a month.
+func occurrence(text string) string {
+	n, err := strconv.Atoi(text)
+	switch {
+	case err == nil && n >= 1 && n <= 5:
+		return "#" + strconv.Itoa(n)
+	case n == -1:
+		return "#L"
+	}
+	return ""
+}
+
+// steps are all values of a field that are a multiple of interval away from one.
+func steps(from, interval, least, most int) []int {
+	var out []int
+	for n := least + (from-least)%interval; n <= most; n += interval {
+		out = append(out, n)
+	}
+	return out
+}
+
+// both are the values of a list that the other has, too. An empty one restricts nothing.
+func both(list, other []int) []int {
+	if len(other) == 0 {
+		return list
+	}
+	return slices.DeleteFunc(list, func(n int) bool { return !slices.Contains(other, n) })
+}
+
+func numbers(list []string, most int) ([]int, error) {
+	var out []int
+	for _, text := range list {
+		n, err := strconv.Atoi(text)
+		if err != nil || n < 0 || n > most {
+			return nil, fmt.Errorf("%q is out of range", text)
+		}
+		out = append(out, n)
+	}
+	slices.Sort(out)
+	return slices.Compact(out), nil
+}
+
+// numberField writes values as cron does: *, */15, or one by one.
+func numberField(list []int, least, most int) string {
+	switch n := len(list); {
+	case n == 0 || n == most-least+1:
+		return "*"
+	case n > 2 && list[0] == least && slices.Equal(list, steps(least, list[1]-least, least, most)):
+		return "*/" + strconv.Itoa(list[1]-least)
+	}
+	var out []string
+	for _, n := range list {
+		out = append(out, strconv.Itoa(n))
+	}
+	return strings.Join(out, ",")
+}
+
+func textField(list []string) string {
+	if len(list) == 0 {
+		return "*"
+	}
+	return strings.Join(list, ",")
+}
+
+// fromCron reads a schedule of Semaphore, whose cron may have a zone before it. zone is used
+// where it has none.
+func fromCron(text, zone string) (schedule, string) {
+	text = strings.TrimSpace(text)
+	for _, prefix := range []string{"CRON_TZ=", "TZ="} {
+		if rest, ok := strings.CutPrefix(text, prefix); ok {
+			zone, text, _ = strings.Cut(rest, " ")
+			text = strings.TrimSpace(text)
+			break
+		}
+	}
+	if span, ok := strings.CutPrefix(text, "@every "); ok {
+		d, err := time.ParseDuration(strings.TrimSpace(span))
+		if err != nil || d < time.Minute || d%time.Minute != 0 {
+			return schedule{}, "it does not repeat in full minutes"
+		}
+		if d%time.Hour == 0 {
+			return schedule{Every: strconv.Itoa(int(d/time.Hour)) + "h"}, ""
+		}
+		return schedule{Every: strconv.Itoa(int(d/time.Minute)) + "m"}, ""
+	}
+	return schedule{Cron: text, Zone: zone}, ""
+}

@@ -1,0 +1,115 @@
+package importer
+
+import (
+	"fmt"
+	"maps"
+	"net/url"
+	"slices"
+	"strings"
+
+	"volant/internal/lazyregexp"
+)
+
+var (
+	// secretNames are those of variables that hold passwords and keys.
+	secretNames = lazyregexp.New(`(?i)passw|passphrase|secret|token|credential|(api|access|private|auth|encryption|host_config)_?key|(^|[_-])(pass|pwd|pw|psk)([_-]|$)`)
+	// leads are names of variables that say where a secret is, not what it is.
+	leads = lazyregexp.New(`(?i)[_-](file|path|dir|url|name|id|ttl|length)$`)
+	// secretValues are passwords in addresses and commands, keys, and what other programs
+	// write in the place of a secret.
+	secretValues = lazyregexp.New(`PRIVATE KEY-----|\$encrypted\$|\$ANSIBLE_VAULT|://[^/\s@]*:[^/\s@]+@|sshpass\s+-p|(?i:bearer|basic)\s+[\w.=+/-]{16}|\b(gh[pousr]_|github_pat_|glpat-|xox[abprs]-|AKIA|hvs\.)\w`)
+	// reference is a template that only names another variable.
+	reference = lazyregexp.New(`^\s*\{\{[\w\s.\[\]]+\}\}\s*$`)
+)
+
+// hides tells whether a variable holds a secret, by its name or its value.
+func hides(name string, v any) bool {
+	switch v := v.(type) {
+	case nil, bool:
+		return false
+	case encrypted:
+		return true
+	case string:
+		if secretValues.MatchString(v) {
+			return true
+		}
+		if v == "" || reference.MatchString(v) {
+			return false
+		}
+	case []any:
+		for _, e := range v {
+			if _, ok := e.(map[string]any); !ok && hides(name, e) {
+				return true
+			}
+		}
+		return false
+	case map[string]any:
+		return false
+	}
+	return secretNames.MatchString(name) && !leads.MatchString(name)
+}
+
+// removed is a variable that was taken out.
+type removed struct {
+	path   string
+	nested bool // within another, or of several values
+}
+
+// strip takes secrets out of variables, in place.
+func strip(vars map[string]any, within string) []removed {
+	var out []removed
+	for _, name := range slices.Sorted(maps.Keys(vars)) {
+		path := strings.TrimPrefix(within+"."+name, ".")
+		v := vars[name]
+		if hides(name, v) {
+			_, text := v.(string)
+			_, cipher := v.(encrypted)
+			_, several := v.([]any)
+			out = append(out, removed{path: path, nested: within != "" || cipher || several || text && !variableName.MatchString(name)})
+			delete(vars, name)
+			continue
+		}
+		out = append(out, stripWithin(v, path)...)
+	}
+	return out
+}
+
+var variableName = lazyregexp.New(`^[A-Za-z_]\w*$`)
+
+func stripWithin(v any, path string) []removed {
+	switch v := v.(type) {
+	case map[string]any:
+		return strip(v, path)
+	case []any:
+		var out []removed
+		for i, e := range v {
+			out = append(out, stripWithin(e, fmt.Sprintf("%s[%d]", path, i))...)
+		}
+		return out
+	}
+	return nil
+}
+
+// gitURL is an address without the password that may be in it.
+func gitURL(text string) (clean string, hadPassword bool) {
+	text = line(text)
+	if !strings.Contains(text, "://") { // a path, or USER@HOST:PATH
+		if user, _, ok := strings.Cut(text, "@"); ok && strings.Contains(user, ":") {
+			return "", true
+		}
+		return text, false
+	}
+	u, err := url.Parse(text)
+	if err != nil || u.Host == "" && u.Scheme != "file" {
+		return "", true
+	}
+	_, hadPassword = u.User.Password()
+	if u.Scheme == "http" || u.Scheme == "https" {
+		hadPassword = hadPassword || u.User != nil || u.RawQuery != ""
+		u.User = nil
+	} else if u.User != nil {
+		u.User = url.User(u.User.Username())
+	}
+	u.RawQuery, u.Fragment = "", ""
+	return u.String(), hadPassword
+}

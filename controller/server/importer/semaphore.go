@@ -1,0 +1,491 @@
+package importer
+
+import (
+	"cmp"
+	"encoding/json"
+	"maps"
+	"slices"
+	"strings"
+
+	"volant/controller/server/jobs"
+)
+
+// semaphore converts a project backup of Semaphore UI. Its objects name each other.
+type semaphore struct {
+	*conversion
+	top          *object
+	keys         map[string]string // type by name
+	repositories map[string]*object
+	environments map[string]*object
+	inventories  map[string]*object
+	projects     map[string]*project // by repository
+	jobs         map[string]*job     // by template
+	homes        map[string]*project // by template
+	inUTC        []string            // schedules without a time zone
+}
+
+func newSemaphore(c *conversion, top *object) *semaphore {
+	return &semaphore{
+		conversion: c, top: top, keys: map[string]string{}, projects: map[string]*project{}, jobs: map[string]*job{}, homes: map[string]*project{},
+		repositories: byName(top.objects("repositories")), environments: byName(top.objects("environments")), inventories: byName(top.objects("inventories")),
+	}
+}
+
+func byName(list []*object) map[string]*object {
+	out := map[string]*object{}
+	for _, o := range list {
+		out[o.text("name")] = o
+	}
+	return out
+}
+
+// semaphoreParts are parts of a backup without a counterpart.
+var semaphoreParts = []struct{ key, what, why string }{
+	{"integrations", "integrations", "Programs start jobs by a request, and pushes start them by a webhook of the project."},
+	{"integration_aliases", "addresses of integrations", "Programs start jobs by a request."},
+	{"workflows", "workflows", "Nothing follows another job here; a job can run several playbooks one after the other."},
+	{"runners", "runners", "The server runs all jobs itself."},
+	{"roles", "roles", "People get their roles on the server's page."},
+	{"secret_storages", "secret storages", "Secrets are files on the server."},
+	{"proxies", "proxies", "Jobs follow ssh_config of the server's user: name the jump host there, with ProxyJump."},
+	{"host_configs", "SSH settings of hosts", "Jobs follow ssh_config of the server's user."},
+	{"views", "views", "The page shows all jobs of a project together."},
+}
+
+func (s *semaphore) convert() {
+	meta := s.top.object("meta")
+	title := meta.text("name")
+	if meta.flag("alert") || meta.text("alert_chat") != "" {
+		s.note("project "+title, "Alerts have no counterpart here.")
+	}
+	if meta.number("max_parallel_tasks") > 0 {
+		s.note("project "+title, "The number of jobs at once is runs_at_once in server.yml, for all projects together.")
+	}
+	s.top.text("version")
+	for _, k := range s.top.objects("keys") {
+		name := k.text("name")
+		s.keys[name] = k.text("type")
+		if owner := k.text("owner"); owner == "variable" || owner == "environment" {
+			s.keys[name] = "none"
+			s.note("secret "+name, "It belongs to a group of variables. Name it under secrets of the jobs that use it.")
+		}
+	}
+	for _, t := range s.top.objects("templates") {
+		if s.stop() {
+			return
+		}
+		s.template(t)
+	}
+	for _, o := range s.top.objects("schedules") {
+		s.schedule(o)
+	}
+	for _, part := range semaphoreParts {
+		var list []string
+		if part.key == "integration_aliases" {
+			if n := len(s.top.texts(part.key)); n > 0 {
+				s.note(part.what, "They are left out. %s", part.why)
+			}
+			continue
+		}
+		for _, o := range s.top.objects(part.key) {
+			list = append(list, o.text("name")+o.text("title"))
+		}
+		if len(list) > 0 {
+			s.note(part.what, "%s: left out. %s", quoted(list), part.why)
+		}
+	}
+	s.unused()
+	for _, key := range s.top.left() {
+		s.note(key, "It has no counterpart here.")
+	}
+}
+
+// unused names what no job needs.
+func (s *semaphore) unused() {
+	if len(s.inUTC) > 0 {
+		s.note("schedules", "%s: in UTC, the default of Semaphore. The backup does not say which time zone the server had.", quoted(s.inUTC))
+	}
+	for _, part := range []struct {
+		what, key string
+		list      map[string]*object
+	}{{"repositories", "git_url", s.repositories}, {"inventories", "inventory", s.inventories}, {"groups of variables", "json", s.environments}} {
+		var list []string
+		for _, name := range slices.Sorted(maps.Keys(part.list)) {
+			if !part.list[name].read[part.key] {
+				list = append(list, name)
+			}
+		}
+		if len(list) > 0 {
+			s.note(part.what, "%s: left out. No job uses them.", quoted(list))
+		}
+	}
+	var keys []string
+	for _, name := range slices.Sorted(maps.Keys(s.keys)) {
+		if s.keys[name] != "none" && s.secrets["key "+name] == nil {
+			keys = append(keys, name)
+		}
+	}
+	if len(keys) > 0 {
+		s.note("keys", "%s: left out. No job uses them.", quoted(keys))
+	}
+}
+
+// project is the one that a repository becomes.
+func (s *semaphore) project(name string) *project {
+	if p := s.projects[name]; p != nil {
+		return p
+	}
+	if name == "" {
+		name = "project"
+	}
+	p := s.addProject(name, "the repository "+name)
+	s.projects[name] = p
+	o := s.repositories[name]
+	if o == nil {
+		p.settings.Path = "/srv/" + p.name
+		s.note("repository "+name, "The file does not say where it is. Write its address into server.yml.")
+		return p
+	}
+	s.setGit(p, "repository "+name, o.text("git_url"), o.text("git_branch"))
+	if p.settings.Git != "" {
+		s.note("repository "+name, "%s", fetched)
+	}
+	if key := o.text("ssh_key"); s.keys[key] == "ssh" && p.settings.Git != "" {
+		p.settings.Key = s.key(p, key)
+	} else if s.keys[key] == "login_password" && p.settings.Git != "" {
+		p.settings.Token = s.key(p, key)
+	}
+	return p
+}
+
+// fetched is what is different about new commits.
+const fetched = "New commits were fetched before each run. Here a webhook tells the server of them; see docs/jobs.md."
+
+// setGit says where a project comes from.
+func (c *conversion) setGit(p *project, about, address, branch string) {
+	clean, secret := gitURL(address)
+	path := strings.TrimPrefix(clean, "file://")
+	switch {
+	case strings.HasPrefix(path, "/"):
+		p.settings.Path = path
+	case clean == "":
+		p.settings.Path = "/srv/" + p.name
+		c.note(about, "It has no address that can be used. Write the right one into server.yml.")
+	default:
+		p.settings.Git, p.settings.Branch = clean, line(branch)
+	}
+	if secret {
+		c.note(about, "Its address had a password in it, which is left out.")
+	}
+}
+
+// key is the secret that a key of Semaphore becomes.
+func (s *semaphore) key(p *project, name string) string {
+	what := map[string]string{"ssh": "the private SSH key ", "login_password": "the password of the key "}[s.keys[name]]
+	if what == "" {
+		what = "the key "
+	}
+	return s.secretFor(p, "key "+name, name, what+name)
+}
+
+// templateReasons are for what a template has and a job has not. What is "" needs no word.
+var templateReasons = map[string]string{
+	"view": "", "suppress_success_alerts": "", "project_id": "",
+	"type":                          "It builds or deploys versions, which have no counterpart here.",
+	"start_version":                 "",
+	"build_template":                "It deploys what another job built. Nothing follows another job here.",
+	"autorun":                       "It runs after another one. Nothing follows another job here; a playbook can import the other.",
+	"runner_tag":                    "It asks for a certain runner. The server runs all jobs itself.",
+	"executor_image":                "It runs in a container image. The server runs all jobs itself.",
+	"working_directory":             "It has a working directory. Jobs run in the folder of volant.yml.",
+	"allow_override_args_in_task":   "People could change its arguments at the start. Prompts are the way here.",
+	"allow_override_branch_in_task": "People could choose a branch at the start. A project has one branch here.",
+	"allow_parallel_tasks":          "It ran several times at once. A job runs once at a time here.",
+	"roles":                         "Some people had rights for it alone. Roles are those of the server here.",
+	"jwt_params":                    "It got a token for other services, which has no counterpart here.",
+}
+
+// paramReasons are for the options of a template for Ansible.
+var paramReasons = map[string]string{
+	"allow_override_limit": "", "allow_debug": "", "debug": "", "debug_level": "", // a limit and check mode can be chosen at each start
+	"allow_override_inventory":           "People could choose the inventory at the start. A job has its own here.",
+	"allow_override_tags":                "People could choose tags at the start. Make a job for each choice.",
+	"allow_override_skip_tags":           "",
+	"skip_galaxy_install":                "",
+	"allow_override_skip_galaxy_install": "",
+}
+
+func (s *semaphore) template(t *object) {
+	title := t.text("name")
+	if app := t.text("app"); app != "" && app != "ansible" {
+		s.note("template "+title, "It runs %s. Jobs here run playbooks.", app)
+		return
+	}
+	book := local(t.text("playbook"))
+	if book == "" {
+		s.note("template "+title, "Its playbook is not within the repository.")
+		return
+	}
+	p := s.project(t.text("repository"))
+	j := &job{playbook: []string{book}}
+	j.describe(t.text("description"))
+	p.add(j, title)
+	s.jobs[title], s.homes[title] = j, p
+
+	groups := t.texts("environments")
+	if name := t.text("environment"); name != "" {
+		groups = append(groups, name)
+	}
+	for _, name := range groups {
+		s.environment(p, j, name)
+	}
+	if name := t.text("inventory"); name != "" {
+		s.inventory(p, j, name)
+	}
+	s.params(j, t.object("task_params"))
+	s.texts(p, j, t.get("arguments"))
+	unfold(t, "survey_vars")
+	for _, v := range t.objects("survey_vars") {
+		s.survey(j, v)
+	}
+	if name := t.text("vault_key"); name != "" {
+		j.vault = append(j.vault, s.key(p, name))
+	}
+	for _, v := range t.objects("vaults") {
+		if name := v.text("vault_key"); name != "" {
+			j.vault = append(j.vault, s.key(p, name))
+		} else if v.text("script") != "" {
+			j.note("A script gives a vault password. Secrets are files here.")
+		}
+	}
+	if branch := t.text("git_branch"); branch != "" && branch != p.settings.Branch {
+		j.lack("It runs the branch %s. Make a second project in server.yml with this branch.", branch)
+	}
+	if text := t.text("cron"); text != "" {
+		s.cron(p, j, "cron", text, true, j.clone())
+	}
+	j.rest(t, templateReasons)
+}
+
+// unfold makes a list of one that stands in a text, as releases up to 2.12 write it.
+func unfold(o *object, key string) {
+	text, ok := o.fields[key].(string)
+	if !ok || text == "" {
+		return
+	}
+	var list []any
+	d := json.NewDecoder(strings.NewReader(text))
+	d.UseNumber()
+	if d.Decode(&list) == nil { // else it is no list
+		o.fields[key] = list
+	}
+}
+
+// texts reads arguments, which are a list in a text.
+func (s *semaphore) texts(p *project, j *job, v any) {
+	text, ok := v.(string)
+	if !ok || text == "" {
+		return
+	}
+	var args []string
+	if json.Unmarshal([]byte(text), &args) != nil {
+		j.lack("Its arguments cannot be read and are left out.")
+		return
+	}
+	s.arguments(p, j, args)
+}
+
+func (s *semaphore) params(j *job, o *object) {
+	if limit := o.texts("limit"); len(limit) > 0 {
+		j.limit = strings.Join(limit, ",")
+	}
+	if tags := o.texts("tags"); len(tags) > 0 {
+		j.tags = tags
+	}
+	if tags := o.texts("skip_tags"); len(tags) > 0 {
+		j.skipTags = tags
+	}
+	j.check = j.check || o.flag("dry_run")
+	j.diff = j.diff || o.flag("diff")
+	j.rest(o, paramReasons)
+}
+
+func (s *semaphore) environment(p *project, j *job, name string) {
+	o := s.environments[name]
+	if o == nil {
+		j.lack("Its group of variables %s is not in the file.", name)
+		return
+	}
+	vars, err := s.variables(o.get("json"))
+	if err != nil {
+		j.lack("The variables of %s are left out: %s.", name, err)
+	} else {
+		s.setVars(p, j, vars)
+	}
+	environ, err := s.variables(o.get("env"))
+	if err != nil || len(environ) > 0 {
+		j.note("The group of variables %s sets the environment of ansible-playbook (%s). A play can do so with environment.", name, quoted(sortedKeys(environ)))
+	}
+	if o.text("password") != "" {
+		j.note("The group of variables %s has a vault password. Make a secret of it and name it under vault.", name)
+	}
+}
+
+func (s *semaphore) inventory(p *project, j *job, name string) {
+	o := s.inventories[name]
+	if o == nil {
+		j.lack("Its inventory %s is not in the file.", name)
+		return
+	}
+	text := o.text("inventory")
+	switch kind := o.text("type"); kind {
+	case "file":
+		path := local(text)
+		if other := o.text("repository"); other != "" && s.projects[other] != p || path == "" {
+			j.lack("Its inventory %s is not within the repository. Name another under inventory.", name)
+			break
+		}
+		j.inventory = []string{path}
+	case "static", "static-yaml", "":
+		key := "inventory " + name
+		if path, ok := p.paths[key]; ok {
+			j.inventory = []string{path}
+			break
+		}
+		var left []string
+		if kind == "static-yaml" {
+			vars, err := s.variables(text)
+			var clean []byte
+			if err == nil {
+				clean, left, err = structured(vars)
+			}
+			if err != nil {
+				j.lack("Its inventory %s is left out: %s.", name, err)
+				break
+			}
+			j.inventory = []string{p.file(key, name, ".yml", clean)}
+		} else {
+			var clean string
+			clean, left = plainInventory(text)
+			j.inventory = []string{p.file(key, name, ".ini", []byte(clean))}
+		}
+		if len(left) > 0 {
+			s.note("inventory "+name, "%s: left out, as these look like secrets. Put them into files encrypted with ansible-vault.", quoted(left))
+		}
+	default:
+		j.lack("Its inventory %s is one of %s, which has no counterpart here.", name, kind)
+	}
+	if proxy := o.text("proxy"); proxy != "" {
+		j.lack("The hosts of its inventory %s are reached through the proxy %s. Write it into ssh_config of the server's user, with ProxyJump.", name, proxy)
+	}
+	switch key := o.text("ssh_key"); s.keys[key] {
+	case "ssh":
+		j.sshKey = s.key(p, key)
+	case "login_password":
+		j.secret("ansible_password", s.key(p, key))
+		j.note("The key %s has a login name, too. Write it into the inventory as ansible_user.", key)
+	}
+	if key := o.text("become_key"); s.keys[key] == "login_password" {
+		j.secret("ansible_become_password", s.key(p, key))
+	}
+}
+
+func (s *semaphore) survey(j *job, o *object) {
+	p := jobs.Prompt{Text: o.text("title"), Needed: o.flag("required")}
+	if about := o.text("description"); about != "" {
+		p.Text = strings.TrimSpace(p.Text + " (" + about + ")")
+	}
+	name := o.text("name")
+	for _, v := range o.objects("values") {
+		p.Choices = append(p.Choices, v.text("value"))
+	}
+	switch def := o.get("default_value").(type) {
+	case nil:
+	case map[string]any: // as backups have it
+		j.note("The default of the prompt %s is not in the backup. Write it under default.", name)
+	default:
+		if list := o.texts("default_value"); len(list) > 0 && def != "" {
+			p.Default = list[0]
+		}
+	}
+	switch kind := o.text("type"); kind {
+	case "", "text":
+		p.Type, p.Choices = jobs.Text, nil
+	case "int":
+		p.Type, p.Choices = jobs.Number, nil
+	case "enum":
+		p.Type = jobs.Choice
+	case "secret":
+		p.Type, p.Choices = jobs.Secret, nil
+	default:
+		j.note("The prompt %s is one of the type %s, which has no counterpart here.", name, kind)
+		return
+	}
+	if o.text("target") == "env" {
+		j.note("The prompt %s was a variable of the environment. It is one of Ansible here.", name)
+	}
+	j.ask(name, p)
+}
+
+// schedule reads one of newer backups, where they stand by themselves.
+func (s *semaphore) schedule(o *object) {
+	name, template := o.text("name"), o.text("template")
+	if name == "" && template == "" { // in place of one whose template is gone
+		return
+	}
+	j, p := s.jobs[template], s.homes[template]
+	if j == nil {
+		s.note("schedule "+name, "What it runs is not among the jobs.")
+		return
+	}
+	active, ok := o.get("active").(bool)
+	if o.text("type") == "run_at" {
+		j.note("The schedule %s is left out: %s.", name, strings.TrimSpace("it runs only once "+o.word("run_at")))
+		return
+	}
+	if o.text("checkable_repository") != "" {
+		if j.lacks {
+			j.note("The schedule %s is left out: something is missing, see above.", name)
+			return
+		}
+		j.push = cmp.Or(p.settings.Branch, "main")
+		j.note("The schedule %s looked for new commits. Now the job runs when the branch moves.", name)
+		return
+	}
+	with := j.clone()
+	params := o.object("task_params")
+	vars, err := s.variables(params.get("environment"))
+	if err != nil {
+		with.lack("The variables of the schedule %s are left out: %s.", name, err)
+	} else {
+		s.answer(p, with, vars)
+	}
+	s.texts(p, with, params.get("arguments"))
+	s.params(with, params.object("params"))
+	if inventory := cmp.Or(params.word("inventory"), params.word("inventory_name")); inventory != "" {
+		s.inventory(p, with, inventory)
+	}
+	if params.text("inventory_id") != "" && len(params.word("inventory")+params.word("inventory_name")) == 0 {
+		with.lack("The schedule %s has an inventory of its own, which the backup does not name.", name)
+	}
+	if branch := params.text("git_branch"); branch != "" && branch != p.settings.Branch {
+		with.lack("The schedule %s runs the branch %s. A project has one branch here.", name, branch)
+	}
+	with.rest(params, map[string]string{"id": "", "project_id": "", "message": "", "version": ""})
+	s.cron(p, j, name, o.text("cron_format"), active || !ok, with)
+}
+
+func (s *semaphore) cron(p *project, j *job, name, text string, active bool, with *job) {
+	times, why := fromCron(text, "UTC")
+	if times.Zone == "UTC" && !strings.Contains(text, "TZ=") {
+		s.inUTC = append(s.inUTC, j.name+" "+name)
+	}
+	t := timed{name: name, with: with, why: why}
+	if why == "" {
+		t.times = []schedule{times}
+	}
+	if !active {
+		t.why = "it is turned off"
+	}
+	s.setSchedule(p, j, t)
+}

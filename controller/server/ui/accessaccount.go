@@ -1,0 +1,132 @@
+package ui
+
+import (
+	"net/http"
+	"strconv"
+
+	"volant/controller/server/auth"
+)
+
+// accountPage is what a person sees of his own login.
+type accountPage struct {
+	form
+	*auth.Account
+	Sessions []auth.Session
+	Tokens   []auth.Token
+	Scopes   []choice
+	Lasting  []choice
+	Server   string // its address, for the example of a report
+	Provider string // of OpenID Connect, "" for none
+}
+
+func (p *Pages) account(w http.ResponseWriter, r *http.Request) {
+	p.showAccount(w, r, http.StatusOK, form{Done: doneIn(r)})
+}
+
+func (p *Pages) showAccount(w http.ResponseWriter, r *http.Request, status int, f form) {
+	ctx, me := r.Context(), personOf(r)
+	page := &accountPage{form: f, Scopes: scopes(me.Role), Lasting: lasting(me.Role), Server: p.Access.Base(r)}
+	if o := p.Access.Provider(); o != nil {
+		page.Provider = o.Name()
+	}
+	var err error
+	if page.Account, err = p.Access.Account(ctx, me.Name); err == nil {
+		page.Sessions, err = p.Access.Sessions(ctx, me.ID)
+	}
+	if err == nil {
+		page.Tokens, err = p.Access.Tokens(ctx, me.ID)
+	}
+	if err != nil {
+		p.Error(w, r, http.StatusInternalServerError, err)
+		return
+	}
+	if page.Account == nil { // removed in this moment
+		http.Redirect(w, r, "/login", http.StatusSeeOther)
+		return
+	}
+	p.Render(w, r, status, "account", &Page{Title: "Your account", Section: "account", Data: page})
+}
+
+func (p *Pages) changePassword(w http.ResponseWriter, r *http.Request) {
+	if !p.read(w, r) {
+		return
+	}
+	password := r.PostForm.Get("password")
+	err := error(auth.Mistake("The two new passwords are not the same."))
+	if password == r.PostForm.Get("again") {
+		err = p.Access.SetPassword(r.Context(), r.PostForm.Get("old"), password)
+	}
+	if err != nil {
+		if p.mistaken(w, r, err) {
+			p.showAccount(w, r, http.StatusUnprocessableEntity, wrong("password", err, nil))
+		}
+		return
+	}
+	back(w, r, "/account", "password")
+}
+
+// connectOIDC lets somebody with a password log in with the provider, too.
+func (p *Pages) connectOIDC(w http.ResponseWriter, r *http.Request) {
+	o := p.Access.Provider()
+	if o == nil {
+		p.Error(w, r, http.StatusNotFound, nil)
+		return
+	}
+	to, err := o.Start(w, r, "/account?done=connected", true)
+	if err != nil {
+		if p.mistaken(w, r, err) {
+			p.showAccount(w, r, http.StatusBadGateway, wrong("oidc", err, nil))
+		}
+		return
+	}
+	// Browsers do not follow a form to another site, as the policy of these pages asks.
+	w.Header().Set("Refresh", "0; url="+to)
+	p.Render(w, r, http.StatusOK, "continue", &Page{Title: o.Name(), Section: "account", Data: map[string]string{"Name": o.Name(), "To": to}})
+}
+
+func (p *Pages) makeToken(w http.ResponseWriter, r *http.Request) {
+	if !p.read(w, r) {
+		return
+	}
+	name, scope := r.PostForm.Get("name"), r.PostForm.Get("scope")
+	days, err := strconv.Atoi(r.PostForm.Get("days"))
+	if err != nil {
+		days = auth.TokenDays
+	}
+	secret, err := p.Access.NewToken(r.Context(), name, auth.Scope(scope), days)
+	if err != nil {
+		if p.mistaken(w, r, err) {
+			p.showAccount(w, r, http.StatusUnprocessableEntity, wrong("token", err, map[string]string{"token": clipped(name), "scope": scope}))
+		}
+		return
+	}
+	p.showAccount(w, r, http.StatusCreated, form{Secret: secret})
+}
+
+// removeToken is for the page of all tokens, too.
+func (p *Pages) removeToken(w http.ResponseWriter, r *http.Request) {
+	if err := p.Access.RemoveToken(r.Context(), idOf(r)); err != nil {
+		if p.mistaken(w, r, err) {
+			p.Error(w, r, http.StatusNotFound, err)
+		}
+		return
+	}
+	page := "/account"
+	if below := "/access/"; len(r.URL.Path) > len(below) && r.URL.Path[:len(below)] == below {
+		page = "/access"
+	}
+	back(w, r, page, "token")
+}
+
+func (p *Pages) endSession(w http.ResponseWriter, r *http.Request) {
+	id := idOf(r)
+	if err := p.Access.EndSession(r.Context(), personOf(r).ID, id); err != nil {
+		p.Error(w, r, http.StatusInternalServerError, err)
+		return
+	}
+	what := "session"
+	if id == 0 {
+		what = "sessions"
+	}
+	back(w, r, "/account", what)
+}

@@ -1,0 +1,181 @@
+package ui
+
+import (
+	"context"
+	"net/http"
+	"net/url"
+	"time"
+
+	"volant/controller/server/auth"
+)
+
+// soon is how long before its end a token is pointed out.
+const soon = 14 * 24 * time.Hour
+
+// accessPage is who may do what.
+type accessPage struct {
+	form
+	People      []auth.Account
+	Invitations []auth.Invitation
+	Tokens      []auth.Token
+	Expiring    []auth.Token
+	Keys        []auth.Key
+	Roles       []auth.Role
+	For         string // whom the link is for
+	Callers     bool   // hosts may call
+}
+
+func (p *Pages) people(w http.ResponseWriter, r *http.Request) {
+	p.showAccess(w, r, http.StatusOK, &accessPage{form: form{Done: doneIn(r)}})
+}
+
+func (p *Pages) showAccess(w http.ResponseWriter, r *http.Request, status int, page *accessPage) {
+	ctx := r.Context()
+	page.Roles, page.Callers = auth.Roles, p.Relay != nil
+	var err error
+	if page.People, err = p.Access.People(ctx); err == nil {
+		page.Invitations, err = p.Access.Invitations(ctx)
+	}
+	if err == nil {
+		page.Tokens, err = p.Access.Tokens(ctx, 0)
+	}
+	if err == nil {
+		page.Expiring, err = p.Access.Expiring(ctx, soon)
+	}
+	if err == nil {
+		page.Keys, err = p.Access.Keys(ctx, "")
+	}
+	if err != nil {
+		p.Error(w, r, http.StatusInternalServerError, err)
+		return
+	}
+	p.Render(w, r, status, "access", &Page{Title: "Access", Section: "access", Data: page})
+}
+
+func (p *Pages) invite(w http.ResponseWriter, r *http.Request) {
+	if !p.read(w, r) {
+		return
+	}
+	name, role := r.PostForm.Get("name"), r.PostForm.Get("role")
+	link, err := p.Access.Invite(r.Context(), name, auth.Role(role))
+	if err != nil {
+		if p.mistaken(w, r, err) {
+			p.showAccess(w, r, http.StatusUnprocessableEntity, &accessPage{form: wrong("invite", err, map[string]string{"name": clipped(name), "role": role})})
+		}
+		return
+	}
+	p.showAccess(w, r, http.StatusCreated, &accessPage{form: form{Secret: p.Access.Base(r) + link}, For: name})
+}
+
+func (p *Pages) withdraw(w http.ResponseWriter, r *http.Request) {
+	if err := p.Access.Withdraw(r.Context(), idOf(r)); err != nil {
+		p.Error(w, r, http.StatusInternalServerError, err)
+		return
+	}
+	back(w, r, "/access", "invitation")
+}
+
+// personPage is one of the people.
+type personPage struct {
+	form
+	*auth.Account
+	Sessions []auth.Session
+	Tokens   []auth.Token
+	Keys     []auth.Key
+	Log      []auth.Entry
+	Roles    []auth.Role
+	Me       bool
+}
+
+func (p *Pages) person(w http.ResponseWriter, r *http.Request) {
+	p.showPerson(w, r, http.StatusOK, form{Done: doneIn(r)})
+}
+
+const shownEntries = 20
+
+func (p *Pages) showPerson(w http.ResponseWriter, r *http.Request, status int, f form) {
+	ctx, name := r.Context(), r.PathValue("name")
+	page := &personPage{form: f, Roles: auth.Roles, Me: personOf(r).Name == name}
+	var err error
+	if page.Account, err = p.Access.Account(ctx, name); err != nil {
+		p.Error(w, r, http.StatusInternalServerError, err)
+		return
+	}
+	if page.Account == nil {
+		p.Error(w, r, http.StatusNotFound, auth.Mistake("There is no such person."))
+		return
+	}
+	if page.Sessions, err = p.Access.Sessions(ctx, page.ID); err == nil {
+		page.Tokens, err = p.Access.Tokens(ctx, page.ID)
+	}
+	if err == nil {
+		page.Keys, err = p.Access.Keys(ctx, name)
+	}
+	if err == nil {
+		page.Log, err = p.Access.Entries(ctx, auth.LogQuery{Who: name, Most: shownEntries})
+	}
+	if err != nil {
+		p.Error(w, r, http.StatusInternalServerError, err)
+		return
+	}
+	p.Render(w, r, status, "person", &Page{Title: name, Section: "access", Data: page})
+}
+
+// revokeKeys takes the keys that nobody else uses off the hosts that the server reaches.
+func (p *Pages) revokeKeys(ctx context.Context, name string) {
+	if p.Runner == nil {
+		return
+	}
+	keys, err := p.Access.Keys(ctx, name)
+	var alone []string
+	for _, k := range keys {
+		if len(k.Others(name)) == 0 {
+			alone = append(alone, k.Fingerprint)
+		}
+	}
+	if err == nil {
+		err = p.Runner.Revoke(ctx, alone)
+	}
+	if err != nil {
+		p.Log.Error("The keys of somebody who was removed cannot be revoked", "person", name, "error", err)
+	}
+}
+
+// changePerson does what a form of a person's page asks for.
+func (p *Pages) changePerson(w http.ResponseWriter, r *http.Request) {
+	if !p.read(w, r) {
+		return
+	}
+	ctx, name, action := r.Context(), r.PathValue("name"), r.PathValue("action")
+	reason := r.PostForm.Get("reason")
+	page := "/access/people/" + url.PathEscape(name)
+	var err error
+	switch action {
+	case "role":
+		err = p.Access.SetRole(ctx, name, auth.Role(r.PostForm.Get("role")), reason)
+	case "remove":
+		if err = p.Access.Remove(ctx, name, reason); err == nil {
+			p.revokeKeys(ctx, name)
+			http.Redirect(w, r, page, http.StatusSeeOther) // which says what is left to do
+			return
+		}
+	case "restored":
+		err = p.Access.Restore(ctx, name)
+	case "password":
+		var link string
+		if link, err = p.Access.PasswordLink(ctx, name); err == nil {
+			p.showPerson(w, r, http.StatusCreated, form{Secret: p.Access.Base(r) + link})
+			return
+		}
+	default:
+		p.Error(w, r, http.StatusNotFound, nil)
+		return
+	}
+	if err != nil {
+		if p.mistaken(w, r, err) {
+			p.showPerson(w, r, http.StatusUnprocessableEntity, wrong(action, err, map[string]string{"reason": clipped(reason)}))
+		}
+		return
+	}
+	back(w, r, page, action)
+}

@@ -1,0 +1,149 @@
+package ui
+
+import (
+	"context"
+	"errors"
+	"io"
+	"net/http"
+	"net/url"
+	"slices"
+	"strconv"
+	"strings"
+
+	"volant/controller/record"
+	"volant/controller/server/history"
+	"volant/controller/server/runner"
+)
+
+// againPage offers the hosts of a run for another one.
+type againPage struct {
+	ID, Title                string
+	All, Failed, Unreachable int
+	Hosts                    []markedHost // those that are not done first
+}
+
+type markedHost struct {
+	*record.HostRecap
+	Place int // among the hosts by name, see runner.Marked
+}
+
+// again shows which hosts a run can be repeated on.
+func (p *Pages) again(w http.ResponseWriter, r *http.Request) {
+	report, err := p.report(r.Context(), r.PathValue("run"))
+	if err != nil {
+		p.missing(w, r, err)
+		return
+	}
+	page := &againPage{ID: report.ID, Title: history.Title(report.Summary)}
+	places := map[string]int{}
+	for i, h := range runner.Took(report) {
+		places[h] = i
+	}
+	for _, h := range report.Recaps() {
+		page.Hosts = append(page.Hosts, markedHost{h, places[h.Host]})
+		page.All++
+		if h.Failed > 0 {
+			page.Failed++
+		}
+		if h.Unreachable > 0 {
+			page.Unreachable++
+		}
+	}
+	slices.SortStableFunc(page.Hosts, func(a, b markedHost) int { return worst(b.HostRecap) - worst(a.HostRecap) })
+	p.Render(w, r, http.StatusOK, "again", &Page{Title: "Run again: " + page.Title, Section: "runs", Data: page})
+}
+
+// maxMarks bounds the form with the marked hosts.
+const maxMarks = 4 << 20
+
+// marked leads from marked hosts to the preview of a run on them, whose address names them.
+func (p *Pages) marked(w http.ResponseWriter, r *http.Request) {
+	report, err := p.report(r.Context(), r.PathValue("run"))
+	if err != nil {
+		p.missing(w, r, err)
+		return
+	}
+	body, err := io.ReadAll(http.MaxBytesReader(w, r.Body, maxMarks))
+	if err != nil {
+		p.Error(w, r, http.StatusBadRequest, err)
+		return
+	}
+	var places []int
+	for field := range strings.SplitSeq(string(body), "&") { // there may be more than a form may have
+		if text, ok := strings.CutPrefix(field, "on="); ok {
+			if i, err := strconv.Atoi(text); err == nil {
+				places = append(places, i)
+			}
+		}
+	}
+	which := runner.Marked(places, len(runner.Took(report)))
+	if which == "" {
+		p.Error(w, r, http.StatusUnprocessableEntity, errors.New("No host is marked.")) //nolint:staticcheck // shown as it is
+		return
+	}
+	http.Redirect(w, r, againURL(report.Summary, which), http.StatusSeeOther)
+}
+
+// againOn leads to the preview of a run on the hosts of a kind.
+func (p *Pages) againOn(w http.ResponseWriter, r *http.Request) {
+	_, s, err := p.History.Summary(r.Context(), r.PathValue("run"))
+	if err != nil {
+		p.missing(w, r, err)
+		return
+	}
+	http.Redirect(w, r, againURL(s, runner.Which(r.PathValue("which"))), http.StatusSeeOther)
+}
+
+// againURL is the address of the preview of a run on some hosts of another.
+func againURL(s *record.Summary, which runner.Which) string {
+	project, job, _ := strings.Cut(s.Job, "/")
+	return "/jobs/" + url.PathEscape(project) + "/" + url.PathEscape(job) + "?" + url.Values{"again": {s.ID}, "on": {string(which)}}.Encode()
+}
+
+// expected is what a run would probably change, as its last check found.
+type expected struct {
+	Check    *history.Run
+	Since    bool // something ran since, so that it may be different now
+	Findings []*record.Finding
+	More     int // that are not shown
+	Clean    bool
+}
+
+// expect finds what the last check of a job found on some hosts; nil hosts are all. It is
+// nil where there was no check.
+func (p *Pages) expect(ctx context.Context, job string, hosts []string) (*expected, error) {
+	checks, err := p.History.Runs(ctx, history.Query{Job: job, Check: "yes", Most: 1})
+	if err != nil || len(checks) == 0 || checks[0].Ended.IsZero() {
+		return nil, err
+	}
+	out := &expected{Check: checks[0]}
+	real, err := p.History.Runs(ctx, history.Query{Job: job, Check: "no", Most: 1})
+	if err != nil {
+		return nil, err
+	}
+	out.Since = len(real) > 0 && real[0].ID > out.Check.ID
+	report, err := p.report(ctx, out.Check.ID)
+	if err != nil { // its record was too old
+		return nil, nil //nolint:nilerr // nothing is known then
+	}
+	wanted := map[string]bool{}
+	for _, h := range hosts {
+		wanted[h] = true
+	}
+	looked := hosts == nil || slices.ContainsFunc(report.Recaps(), func(h *record.HostRecap) bool { return wanted[h.Host] })
+	if !looked {
+		return nil, nil
+	}
+	for _, f := range slices.Concat(report.Wrong, report.Changed) {
+		some := *f
+		if hosts != nil {
+			some.Hosts = slices.DeleteFunc(slices.Clone(f.Hosts), func(h string) bool { return !wanted[h] })
+		}
+		if len(some.Hosts) > 0 {
+			out.Findings = append(out.Findings, &some)
+		}
+	}
+	out.Clean = len(out.Findings) == 0
+	out.Findings, out.More = firstFindings(out.Findings)
+	return out, nil
+}

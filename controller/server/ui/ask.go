@@ -1,0 +1,72 @@
+package ui
+
+import (
+	"errors"
+	"net/http"
+	"net/url"
+	"strings"
+
+	"volant/controller/ask"
+	"volant/controller/server/auth"
+	"volant/controller/server/runner"
+)
+
+// askPage asks the hosts of a job.
+type askPage struct {
+	Jobs     []string
+	Job      string
+	Question string
+	Mistake  string
+	Result   *ask.Result
+	Matching []string
+	Run      string // address of the job on the hosts that match
+	Forms    any
+	May      bool
+}
+
+func (p *Pages) askForm(w http.ResponseWriter, r *http.Request) {
+	p.showAsk(w, r, http.StatusOK, &askPage{Job: r.URL.Query().Get("job"), Question: r.URL.Query().Get("question")})
+}
+
+func (p *Pages) showAsk(w http.ResponseWriter, r *http.Request, status int, page *askPage) {
+	for _, project := range p.Runner.Projects() {
+		for _, j := range project.Jobs {
+			page.Jobs = append(page.Jobs, project.Name+"/"+j.Name)
+		}
+	}
+	page.Forms = ask.Forms
+	if who := auth.From(r.Context()); who != nil {
+		page.May = who.Role.May(auth.Operator)
+	}
+	p.Render(w, r, status, "ask", &Page{Title: "Ask the hosts", Section: "hosts", Data: page})
+}
+
+func (p *Pages) askHosts(w http.ResponseWriter, r *http.Request) {
+	r.Body = http.MaxBytesReader(w, r.Body, maxForm)
+	if err := r.ParseForm(); err != nil {
+		p.Error(w, r, http.StatusBadRequest, err)
+		return
+	}
+	page := &askPage{Job: r.PostForm.Get("job"), Question: strings.TrimSpace(r.PostForm.Get("question"))}
+	project, name, _ := strings.Cut(page.Job, "/")
+	result, err := p.Runner.AskHosts(r.Context(), project, name, page.Question)
+	if m, ok := errors.AsType[runner.Mistake](err); ok {
+		page.Mistake = string(m)
+		p.showAsk(w, r, http.StatusUnprocessableEntity, page)
+		return
+	}
+	if err != nil {
+		p.Error(w, r, http.StatusInternalServerError, err)
+		return
+	}
+	page.Result = result
+	for _, g := range result.Answers {
+		if g.Matches {
+			page.Matching = append(page.Matching, g.Hosts...)
+		}
+	}
+	if limit := strings.Join(page.Matching, ","); limit != "" && len(limit) <= longestLimit {
+		page.Run = "/jobs/" + url.PathEscape(project) + "/" + url.PathEscape(name) + "?limit=" + url.QueryEscape(limit)
+	}
+	p.showAsk(w, r, http.StatusOK, page)
+}

@@ -1,0 +1,68 @@
+package ui
+
+import (
+	"errors"
+	"net/http"
+	"strconv"
+	"strings"
+	"time"
+
+	"volant/controller/server/auth"
+	"volant/controller/server/history"
+)
+
+// mark notes that the reader looks after a finding, or silences it.
+func (p *Pages) mark(w http.ResponseWriter, r *http.Request) {
+	r.Body = http.MaxBytesReader(w, r.Body, maxForm)
+	if err := r.ParseForm(); err != nil {
+		p.Error(w, r, http.StatusBadRequest, err)
+		return
+	}
+	m := &history.Mark{
+		Reason: strings.TrimSpace(r.PostForm.Get("reason")),
+		About:  history.About{State: history.State(r.PostForm.Get("state")), Job: r.PostForm.Get("job"), Task: r.PostForm.Get("task")},
+	}
+	if who := auth.From(r.Context()); who != nil {
+		m.Who = who.Name
+	}
+	if r.PostForm.Get("what") == "silence" {
+		day, err := time.ParseInLocation(time.DateOnly, r.PostForm.Get("until"), time.Local)
+		if err != nil {
+			p.Error(w, r, http.StatusUnprocessableEntity, errors.New("Choose the day until which this needs no look.")) //nolint:staticcheck // shown as it is
+			return
+		}
+		m.Until = day.AddDate(0, 0, 1) // the day counts
+	}
+	err := p.History.Mark(r.Context(), m)
+	if mistake, ok := errors.AsType[history.Mistake](err); ok {
+		p.Error(w, r, http.StatusUnprocessableEntity, mistake)
+		return
+	}
+	if err != nil {
+		p.Error(w, r, http.StatusInternalServerError, err)
+		return
+	}
+	if p.Access != nil {
+		action, detail := m.Entry()
+		p.Access.Log(r.Context(), action, m.About.String(), detail)
+	}
+	http.Redirect(w, r, "/", http.StatusSeeOther)
+}
+
+// unmark takes a mark back.
+func (p *Pages) unmark(w http.ResponseWriter, r *http.Request) {
+	id, err := strconv.ParseInt(r.PathValue("mark"), 10, 64)
+	if err != nil {
+		p.Error(w, r, http.StatusNotFound, nil)
+		return
+	}
+	m, err := p.History.Unmark(r.Context(), id)
+	if err != nil {
+		p.Error(w, r, http.StatusInternalServerError, err)
+		return
+	}
+	if m != nil && p.Access != nil {
+		p.Access.Log(r.Context(), "finding open again", m.About.String(), "")
+	}
+	http.Redirect(w, r, "/", http.StatusSeeOther)
+}

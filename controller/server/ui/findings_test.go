@@ -1,0 +1,70 @@
+package ui_test
+
+import (
+	"net/http"
+	"net/http/httptest"
+	"net/url"
+	"strings"
+	"testing"
+	"time"
+
+	"volant/controller/record"
+	"volant/controller/server/sample"
+)
+
+// TestSilence silences a finding on the first page, and lets it speak again.
+func TestSilence(t *testing.T) {
+	s := newSite(t)
+	s.add(sample.Run{Begun: time.Now().Add(-time.Minute), Hosts: sample.Names("web", 3), Tasks: []sample.Task{
+		{Name: "Install <nginx>", On: func(string) sample.Outcome { return sample.Outcome{Is: record.Failed, Message: "no space"} }},
+	}})
+	post := func(path string, form url.Values, want int) {
+		t.Helper()
+		r := httptest.NewRequest(http.MethodPost, path, strings.NewReader(form.Encode()))
+		r.Header.Set("Content-Type", "application/x-www-form-urlencoded")
+		w := httptest.NewRecorder()
+		if s.ServeHTTP(w, r); w.Code != want {
+			t.Errorf("%s %v: status %d, want %d: %s", path, form, w.Code, want, w.Body)
+		}
+	}
+	look := func(want string) {
+		t.Helper()
+		if page := s.get("/", http.StatusOK); !strings.Contains(page, want) {
+			t.Errorf("the first page does not have %q:\n%s", want, page)
+		}
+	}
+	fleet, err := s.history.Fleet(t.Context(), "")
+	if err != nil || len(fleet.Looks) != 1 {
+		t.Fatalf("%+v, %v", fleet, err)
+	}
+	form := url.Values{"state": {"failing"}, "job": {fleet.Looks[0].Job}, "task": {"Install <nginx>"}, "reason": {"disk <ordered>"}, "what": {"take"}}
+	post("/findings", form, http.StatusSeeOther)
+	look("ana looks after it")
+	form.Set("what", "silence")
+	post("/findings", form, http.StatusUnprocessableEntity)
+	form.Set("until", time.Now().AddDate(0, 0, 7).Format(time.DateOnly))
+	post("/findings", form, http.StatusSeeOther)
+	look("1 finding silenced")
+	look("disk &lt;ordered&gt;")
+	look("Nothing else.")
+	post("/findings/2/end", nil, http.StatusSeeOther)
+	look("ana looks after it")
+}
+
+// TestLate: every page says that schedules are late.
+func TestLate(t *testing.T) {
+	s := newSite(t)
+	now := time.Now()
+	s.runner.Now = func() time.Time { return now }
+	s.runner.Awaited()
+	const text = "Planned runs have not begun for 2 min"
+	if page := s.get("/runs", http.StatusOK); strings.Contains(page, text) {
+		t.Error("at first they are late")
+	}
+	now = now.Add(2 * time.Minute)
+	for _, path := range []string{"/", "/runs", "/jobs", "/hosts"} {
+		if page := s.get(path, http.StatusOK); !strings.Contains(page, text) {
+			t.Errorf("%s does not say so:\n%s", path, page)
+		}
+	}
+}

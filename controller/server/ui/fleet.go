@@ -1,0 +1,145 @@
+package ui
+
+import (
+	"crypto/sha256"
+	"encoding/hex"
+	"html/template"
+	"net/http"
+	"net/url"
+	"strings"
+	"time"
+
+	"volant/controller/record"
+	"volant/controller/server/auth"
+	"volant/controller/server/history"
+	"volant/controller/server/runner"
+)
+
+// fleetPage is the first page.
+type fleetPage struct {
+	*history.Fleet
+	Group   string
+	Groups  []string
+	Bar     template.HTML
+	Running []*goingRun
+	Changes []*history.Change
+	ForMe   []*runner.Request // runs that wait for the reader to agree
+	Grid    *grid
+	Lines   []jobLine
+	May     bool // the reader may look after findings
+	// Mend has the address of the job that mends each of Looks, "" where there is none.
+	Mend []string
+}
+
+type jobLine struct {
+	*history.JobLine
+	Cells template.HTML
+}
+
+// goingRun is a run that goes on, in one line.
+type goingRun struct {
+	ID, Title, Who string
+	Begun          time.Time
+	Task           string // that it is at
+	Number, Of     int    // of tasks; Of is that of the last run, 0 if not known
+	Done, Hosts    int    // hosts that are done with the task
+	Counts         record.Counts
+}
+
+func (p *Pages) fleet(w http.ResponseWriter, r *http.Request) {
+	ctx := r.Context()
+	version, _ := p.History.Changes.Value()
+	group := r.URL.Query().Get("group")
+	f, err := p.History.Fleet(ctx, group)
+	if err != nil {
+		p.Error(w, r, http.StatusInternalServerError, err)
+		return
+	}
+	page := &fleetPage{Fleet: f, Group: group, Grid: newGrid(f.Columns), Running: p.running()}
+	page.Bar = bar(share{"ok", "as they should be", f.OK}, share{"changed", "drifted", f.Drifted}, share{"failed", "failing", f.Failing},
+		share{"lost", "silent", f.Silent}, share{"waits", "not rolled out", f.Intended + f.New}, share{"none", "unknown", f.Unknown})
+	for _, l := range f.Looks {
+		page.Mend = append(page.Mend, p.mend(l))
+	}
+	for _, j := range f.Jobs {
+		page.Lines = append(page.Lines, jobLine{j, page.Grid.line(j.States)})
+	}
+	if page.Groups, err = p.History.Groups(ctx); err == nil {
+		page.Changes, err = p.History.LatestChanges(ctx, time.Now().Add(-24*time.Hour), group)
+	}
+	if err == nil && p.Runner != nil {
+		page.ForMe, err = p.Runner.ForMe(ctx)
+	}
+	if err != nil {
+		p.Error(w, r, http.StatusInternalServerError, err)
+		return
+	}
+	if who := auth.From(ctx); who != nil {
+		page.May = who.Role.May(auth.Operator)
+	}
+	p.Render(w, r, http.StatusOK, "fleet", &Page{Title: "Fleet", Section: "fleet", Live: "/live", Version: version, Data: page})
+}
+
+// longestLimit is how long a list of hosts in an address may be: proxies cut longer ones.
+const longestLimit = 4000
+
+// mend is the address of the job that mends what needs a look, with these hosts as its
+// limit. It is "" for what no job of this server can mend.
+func (p *Pages) mend(l *history.Look) string {
+	project, name, ok := strings.Cut(l.Job, "/")
+	if p.Runner == nil || !ok || l.State == history.Silent {
+		return ""
+	}
+	if j, err := p.Runner.Job(project, name); err != nil || j.Check {
+		return ""
+	}
+	to := "/jobs/" + url.PathEscape(project) + "/" + url.PathEscape(name)
+	if limit := strings.Join(l.Hosts, ","); len(limit) <= longestLimit {
+		return to + "?limit=" + url.QueryEscape(limit)
+	}
+	return to + "?finding=" + lookName(l)
+}
+
+// lookName tells what needs a look from other things.
+func lookName(l *history.Look) string {
+	sum := sha256.Sum256([]byte(string(l.State) + "\x00" + l.Job + "\x00" + l.Task + "\x00" + l.Message))
+	return hex.EncodeToString(sum[:8])
+}
+
+// limitOf are the hosts that an address of a job asks for.
+func (p *Pages) limitOf(r *http.Request) string {
+	v := r.URL.Query()
+	if name := v.Get("finding"); name != "" {
+		if f, err := p.History.Fleet(r.Context(), ""); err == nil { // else all hosts would be meant
+			for _, l := range f.Looks {
+				if lookName(l) == name {
+					return strings.Join(l.Hosts, ",")
+				}
+			}
+		}
+		return "!all" // nothing is like this any more
+	}
+	return v.Get("limit")
+}
+
+// running are the runs that go on.
+func (p *Pages) running() []*goingRun {
+	var out []*goingRun
+	for _, run := range p.Live.Running() {
+		run.View(func(r *record.Report, _ uint64) { out = append(out, goingOf(r)) })
+	}
+	return out
+}
+
+// goingOf says where a run is.
+func goingOf(r *record.Report) *goingRun {
+	g := &goingRun{ID: r.ID, Title: history.Title(r.Summary), Who: r.User, Begun: r.Begun, Number: len(r.Tasks), Counts: record.Count(r.Recaps())}
+	if g.Number > 0 {
+		t := r.Tasks[g.Number-1]
+		g.Task, g.Hosts = t.Name, len(t.Play.Hosts)
+		for range t.ByHost {
+			g.Done++
+		}
+	}
+	return g
+}

@@ -1,0 +1,192 @@
+package ui
+
+import (
+	"fmt"
+	"html/template"
+	"net/url"
+	"strings"
+	"time"
+
+	"volant/controller/record"
+	"volant/controller/server/history"
+)
+
+// functions are those of the templates.
+func functions() template.FuncMap {
+	return template.FuncMap{
+		"at": at, "ago": func(t time.Time) string { return ago(time.Since(t)) }, "took": took, "seconds": func(ms int64) string { return took(time.Duration(ms) * time.Millisecond) },
+		"class": class, "word": record.Word, "short": short, "hosts": someHosts, "count": count, "lines": func(s string) []string { return strings.Split(strings.TrimRight(s, "\n"), "\n") }, "diffclass": diffClass,
+		"marked": func(id int, l *history.Look, may bool) map[string]any {
+			return dict("May", may, "ID", id, "Mark", l.Mark, "State", l.State, "Job", l.Job, "Task", l.Task)
+		},
+		"dict": dict, "limited": limited, "hostURL": hostURL, "first": first, "join": strings.Join, "oneline": oneLine, "marked_code": markedCode, "loginhint": loginHint, "letter": func(b byte) string { return string(rune(b)) },
+	}
+}
+
+// hostURL is the address of a host's page, or of another page about a host, which ends
+// with its name.
+func hostURL(parts ...string) string {
+	name := url.PathEscape(parts[len(parts)-1])
+	if name == "." || name == ".." { // browsers would take it for a directory
+		name = "%00" + name
+	}
+	if len(parts) == 1 {
+		return "/hosts/" + name
+	}
+	return "/runs/" + url.PathEscape(parts[0]) + "/hosts/" + name
+}
+
+// hostOf is the name that hostURL wrote.
+func hostOf(value string) string { return strings.TrimPrefix(value, "\x00") }
+
+// at is a time, which a script shows in the reader's zone.
+func at(t time.Time) template.HTML {
+	if t.IsZero() {
+		return "never"
+	}
+	form := "2 Jan 15:04"
+	if t.Year() != time.Now().Year() {
+		form = "2 Jan 2006"
+	}
+	return template.HTML(fmt.Sprintf(`<time datetime="%s" title="%s">%s</time>`, //nolint:gosec // times alone
+		t.UTC().Format(time.RFC3339), t.Format("Monday, 2 January 2006, 15:04:05 MST"), t.Format(form)))
+}
+
+func ago(d time.Duration) string {
+	unit := func(n int, name string) string { return count(n, name) + " ago" }
+	switch {
+	case d < 10*time.Second:
+		return "just now"
+	case d < time.Minute:
+		return unit(int(d.Seconds()), "second")
+	case d < time.Hour:
+		return unit(int(d.Minutes()), "minute")
+	case d < 48*time.Hour:
+		return unit(int(d.Hours()), "hour")
+	}
+	return unit(int(d.Hours()/24), "day")
+}
+
+// took is a duration for people.
+func took(d time.Duration) string {
+	switch {
+	case d == 0:
+		return ""
+	case d < time.Second:
+		return fmt.Sprintf("%.2f s", d.Seconds())
+	case d < time.Minute:
+		return fmt.Sprintf("%.1f s", d.Seconds())
+	case d < time.Hour:
+		return strings.TrimSuffix(fmt.Sprintf("%d min %d s", int(d.Minutes()), int(d.Seconds())%60), " 0 s")
+	}
+	return strings.TrimSuffix(fmt.Sprintf("%d h %d min", int(d.Hours()), int(d.Minutes())%60), " 0 min")
+}
+
+// count writes a number with its noun, such as 1 host or 3 hosts.
+func count(n int, noun string) string {
+	if n != 1 {
+		noun += "s"
+	}
+	return fmt.Sprintf("%d %s", n, noun)
+}
+
+// class is how a state looks: each has a colour and a shape.
+func class(state any) string {
+	switch fmt.Sprint(state) {
+	case string(record.StateFailed), string(record.StateSomeFailed), string(history.Failing):
+		return "failed"
+	case string(record.StateChanged), string(history.Drifted):
+		return "changed"
+	case string(record.StateUnreachable), string(record.StateSomeUnreachable), string(history.Silent):
+		return "lost"
+	case string(history.Intended), string(history.Fresh):
+		return "waits"
+	case string(record.StateRunning):
+		return "going"
+	case string(record.StateOK):
+		return "ok"
+	}
+	return "none"
+}
+
+// limited is a limit as people read it: a long list of hosts was a file.
+func limited(limit string) string {
+	const chosen = "hosts that were chosen one by one"
+	own, _, ok := strings.Cut(limit, "&@")
+	if own = strings.TrimSuffix(own, ","); ok && own != "" {
+		return own + ", of these " + chosen
+	} else if ok {
+		return chosen
+	}
+	return limit
+}
+
+func short(commit string) string { return commit[:min(8, len(commit))] }
+
+// shownHosts is how many hosts a line names.
+const shownHosts = 4
+
+// someHosts names a few hosts.
+func someHosts(names []string) string {
+	if len(names) <= shownHosts {
+		return strings.Join(names, ", ")
+	}
+	return fmt.Sprintf("%s and %d others", strings.Join(names[:shownHosts-1], ", "), len(names)-shownHosts+1)
+}
+
+func first(n int, names []string) []string { return names[:min(n, len(names))] }
+
+// oneLine is the beginning of a message.
+func oneLine(s string) string {
+	s = record.Headline(s)
+	if len(s) > 300 {
+		return strings.ToValidUTF8(s[:300], "") + "..."
+	}
+	return s
+}
+
+// loginHint says how to let a job log in to hosts that refused it, "" for other messages.
+func loginHint(message string) string {
+	switch {
+	case strings.Contains(message, "Host key verification failed"):
+		return "The user of the server does not know the keys of these hosts. Log in once as this user with `ssh`, or set `ssh_common_args = -o StrictHostKeyChecking=accept-new` under `[ssh_connection]` in the project's `ansible.cfg`."
+	case strings.Contains(message, "Permission denied (publickey"):
+		return "The hosts do not accept the key. `ssh_key` in `volant.yml` names the secret with the private key, and `ansible_user` in the inventory who logs in."
+	}
+	return ""
+}
+
+// markedCode shows what stands between backticks as code.
+func markedCode(s string) template.HTML {
+	var out strings.Builder
+	for i, part := range strings.Split(s, "`") {
+		part = template.HTMLEscapeString(part)
+		if i%2 == 1 {
+			part = "<code>" + part + "</code>"
+		}
+		out.WriteString(part)
+	}
+	return template.HTML(out.String()) //nolint:gosec // escaped above
+}
+
+// diffClass is how a line of a difference looks.
+func diffClass(line string) string {
+	switch {
+	case strings.HasPrefix(line, "+++"), strings.HasPrefix(line, "---"), strings.HasPrefix(line, "@@"):
+		return "head"
+	case strings.HasPrefix(line, "+"):
+		return "add"
+	case strings.HasPrefix(line, "-"):
+		return "del"
+	}
+	return ""
+}
+
+// dict gives a template several values by name.
+func dict(pairs ...any) map[string]any {
+	out := map[string]any{}
+	for i := 0; i+1 < len(pairs); i += 2 {
+		out[fmt.Sprint(pairs[i])] = pairs[i+1]
+	}
+	return out
+}

@@ -1,0 +1,32 @@
+package ui
+
+import (
+	"strings"
+	"testing"
+	"time"
+)
+
+// TestLoginHint: whoever starts the first job learns what the server lacks.
+func TestLoginHint(t *testing.T) {
+	for message, want := range map[string]string{
+		"Failed to connect to the host via ssh: Host key verification failed.":                        "StrictHostKeyChecking=accept-new",
+		"Failed to connect to the host via ssh: deploy@web1: Permission denied (publickey,password).": "`ssh_key`",
+		"Failed to connect to the host via ssh: connect to host web1 port 22: Connection refused":     "",
+		"Could not create the directory: Permission denied":                                           "",
+	} {
+		if got := loginHint(message); !strings.Contains(got, want) || want == "" && got != "" {
+			t.Errorf("%q: %q, want %q", message, got, want)
+		}
+	}
+}
+
+// TestTook: whole minutes and hours have no rest.
+func TestTook(t *testing.T) {
+	for d, want := range map[time.Duration]string{
+		time.Minute: "1 min", 70 * time.Second: "1 min 10 s", 2 * time.Hour: "2 h", 90 * time.Minute: "1 h 30 min",
+	} {
+		if got := took(d); got != want {
+			t.Errorf("%v: %q, want %q", d, got, want)
+		}
+	}
+}

@@ -1,0 +1,135 @@
+package ui
+
+import (
+	"fmt"
+	"net/http"
+	"slices"
+	"strings"
+
+	"volant/controller/record"
+	"volant/controller/server/history"
+	"volant/internal/py/value"
+)
+
+// hostsPage lists hosts.
+type hostsPage struct {
+	Hosts  []*history.HostLine
+	All    int
+	Groups []string
+	Group  string
+	State  string
+	Text   string
+	Ask    bool // they can be asked
+}
+
+const shownHostLines = 2000
+
+func (p *Pages) hosts(w http.ResponseWriter, r *http.Request) {
+	v := r.URL.Query()
+	page := &hostsPage{Group: v.Get("group"), State: v.Get("state"), Text: v.Get("text"), Ask: p.Runner != nil}
+	version, _ := p.History.Changes.Value()
+	var err error
+	page.Hosts, err = p.History.Hosts(r.Context(), history.HostQuery{Group: page.Group, State: history.State(page.State), Text: page.Text})
+	if err == nil {
+		page.Groups, err = p.History.Groups(r.Context())
+	}
+	if err != nil {
+		p.Error(w, r, http.StatusInternalServerError, err)
+		return
+	}
+	page.All = len(page.Hosts)
+	page.Hosts = page.Hosts[:min(shownHostLines, len(page.Hosts))]
+	p.Render(w, r, http.StatusOK, "hosts", &Page{Title: "Hosts", Section: "hosts", Live: "/live", Version: version, Data: page})
+}
+
+// hostPage is what is known of a host.
+type hostPage struct {
+	*history.Host
+	Runs     []*history.Run
+	FactRows []factRow
+}
+
+type factRow struct{ Name, Value string }
+
+const shownHostRuns = 30
+
+func (p *Pages) host(w http.ResponseWriter, r *http.Request) {
+	name := hostOf(r.PathValue("host"))
+	version, _ := p.History.Changes.Value()
+	h, err := p.History.Host(r.Context(), name)
+	if err != nil {
+		p.Error(w, r, http.StatusInternalServerError, err)
+		return
+	}
+	if h == nil {
+		p.Error(w, r, http.StatusNotFound, fmt.Errorf("No run has met a host %q.", name)) //nolint:staticcheck // shown as it is
+		return
+	}
+	page := &hostPage{Host: h}
+	if page.Runs, err = p.History.Runs(r.Context(), history.Query{Host: name, Most: shownHostRuns}); err != nil {
+		p.Error(w, r, http.StatusInternalServerError, err)
+		return
+	}
+	if h.Facts != nil {
+		page.FactRows = factRows("", h.Facts, 0)
+		slices.SortFunc(page.FactRows, func(a, b factRow) int { return strings.Compare(a.Name, b.Name) })
+	}
+	p.Render(w, r, http.StatusOK, "host", &Page{Title: name, Section: "hosts", Live: "/live", Version: version, Data: page})
+}
+
+const (
+	maxFactRows = 3000
+	maxFact     = 500
+	maxDepth    = 6
+)
+
+// factRows writes facts as one name a line, such as default_ipv4.address.
+func factRows(prefix string, d *value.Dict, depth int) []factRow {
+	var out []factRow
+	for k, v := range d.All() {
+		name := prefix + value.Str(k)
+		if inner, ok := v.(*value.Dict); ok && depth < maxDepth {
+			out = append(out, factRows(name+".", inner, depth+1)...)
+			continue
+		}
+		text := value.Str(v)
+		if list, ok := v.(*value.List); ok && plain(list) {
+			words := make([]string, len(list.Items))
+			for i, it := range list.Items {
+				words[i] = value.Str(it)
+			}
+			text = strings.Join(words, ", ")
+		}
+		if len(text) > maxFact {
+			text = strings.ToValidUTF8(text[:maxFact], "") + "..."
+		}
+		if out = append(out, factRow{record.Cell(name), record.Cell(text)}); len(out) > maxFactRows {
+			break
+		}
+	}
+	return out
+}
+
+func plain(l *value.List) bool {
+	return !slices.ContainsFunc(l.Items, func(v any) bool {
+		switch v.(type) {
+		case *value.Dict, *value.List:
+			return true
+		}
+		return false
+	})
+}
+
+func (p *Pages) search(w http.ResponseWriter, r *http.Request) {
+	text := strings.TrimSpace(r.URL.Query().Get("q"))
+	if len(text) > maxFact {
+		p.Error(w, r, http.StatusBadRequest, fmt.Errorf("A search takes at most %d characters.", maxFact)) //nolint:staticcheck // shown as it is
+		return
+	}
+	found, err := p.History.Search(r.Context(), text)
+	if err != nil {
+		p.Error(w, r, http.StatusInternalServerError, err)
+		return
+	}
+	p.Render(w, r, http.StatusOK, "search", &Page{Title: "Search", Query: text, Data: found})
+}

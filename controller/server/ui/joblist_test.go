@@ -1,0 +1,37 @@
+package ui_test
+
+import (
+	"net/http"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"volant/controller/server/settings"
+)
+
+// TestJobPages: the list has the next planned time, and hosts that somebody chose are those
+// of a single command, too.
+func TestJobPages(t *testing.T) {
+	s := newSite(t)
+	dir := t.TempDir()
+	for name, text := range map[string]string{
+		"site.yml":   "- hosts: all\n",
+		"volant.yml": "adhoc: {}\njobs:\n  site: {playbook: site.yml, schedules: [{every: 10m, check: true}]}\n",
+	} {
+		if err := os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	s.runner.Settings.Projects = map[string]settings.Project{"infra": {Path: dir}}
+	for path, want := range map[string]string{
+		"/jobs":                         ", next <time",
+		"/jobs/infra/site":              "every 10 min</span>",
+		"/jobs/infra/adhoc?limit=h2,h3": `name="pattern" value="h2,h3"`,
+		"/ask":                          "as <code>setup</code> gathers them",
+	} {
+		if page := s.get(path, http.StatusOK); !strings.Contains(page, want) {
+			t.Errorf("%s does not have %q:\n%s", path, want, page)
+		}
+	}
+}

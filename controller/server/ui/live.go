@@ -1,0 +1,109 @@
+package ui
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"strconv"
+	"time"
+)
+
+const (
+	// tellEvery is how often a page hears of changes at most.
+	tellEvery = 500 * time.Millisecond
+	// stillHere is how often something is sent at least, so that proxies keep the
+	// connection.
+	stillHere = 15 * time.Second
+)
+
+// news says that a page has changed.
+type news struct {
+	Version uint64 `json:"version"`
+	Ended   bool   `json:"ended,omitempty"` // no more will come
+}
+
+// waiter waits for a version after one that is known.
+type waiter func(ctx context.Context, known uint64) (news, error)
+
+// liveFleet tells of changes of the index, and of runs that begin or go on.
+func (p *Pages) liveFleet(w http.ResponseWriter, r *http.Request) {
+	p.tell(w, r, func(ctx context.Context, known uint64) (news, error) {
+		for {
+			n, next := p.History.Changes.Value()
+			if n != known {
+				return news{Version: n}, nil
+			}
+			select {
+			case <-next:
+			case <-ctx.Done():
+				return news{Version: n}, ctx.Err()
+			}
+		}
+	})
+}
+
+// liveRun tells of changes of a run that goes on.
+func (p *Pages) liveRun(w http.ResponseWriter, r *http.Request) {
+	run := p.Live.Find(r.Context(), r.PathValue("run"))
+	p.tell(w, r, func(ctx context.Context, known uint64) (news, error) {
+		if run == nil { // it has ended since the page was made
+			return news{Version: known + 1, Ended: true}, nil
+		}
+		version, ended, err := run.Wait(ctx, known)
+		return news{version, ended}, err
+	})
+}
+
+// tell sends news as server-sent events, each with its version as id, so that a
+// connection that broke goes on where it was. With ?poll it answers at once: for proxies
+// that hold events back.
+func (p *Pages) tell(w http.ResponseWriter, r *http.Request, wait waiter) {
+	known, _ := strconv.ParseUint(r.URL.Query().Get("version"), 10, 64)
+	if last := r.Header.Get("Last-Event-ID"); last != "" {
+		known, _ = strconv.ParseUint(last, 10, 64)
+	}
+	if r.URL.Query().Has("poll") {
+		ctx, cancel := context.WithTimeout(r.Context(), 0)
+		defer cancel()
+		n, _ := wait(ctx, known) // an answer without news
+		w.Header().Set("Content-Type", "application/json")
+		w.Header().Set("Cache-Control", "no-store")
+		_ = json.NewEncoder(w).Encode(n) // a reader who left
+		return
+	}
+	w.Header().Set("Content-Type", "text/event-stream")
+	w.Header().Set("Cache-Control", "no-store")
+	w.Header().Set("X-Accel-Buffering", "no") // nginx would collect them
+	out := http.NewResponseController(w)
+	_ = out.SetWriteDeadline(time.Time{})
+	const here = "event: here\ndata: {}\n\n" // the script asks by itself where none of these arrive
+	if _, err := fmt.Fprint(w, here); err != nil || out.Flush() != nil {
+		return
+	}
+	for {
+		ctx, cancel := context.WithTimeout(r.Context(), stillHere)
+		n, err := wait(ctx, known)
+		cancel()
+		text := here
+		switch {
+		case r.Context().Err() != nil:
+			return
+		case err == nil:
+			body, jerr := json.Marshal(n)
+			if jerr != nil {
+				return
+			}
+			text = fmt.Sprintf("id: %d\nevent: change\ndata: %s\n\n", n.Version, body)
+			known = n.Version
+		}
+		if _, err := fmt.Fprint(w, text); err != nil || out.Flush() != nil || n.Ended {
+			return
+		}
+		select {
+		case <-time.After(tellEvery):
+		case <-r.Context().Done():
+			return
+		}
+	}
+}

@@ -1,0 +1,62 @@
+package ui
+
+import (
+	"errors"
+	"net/http"
+	"strconv"
+
+	"volant/controller/server/auth"
+	"volant/controller/server/notify"
+)
+
+// shownNotices is how many a page has.
+const shownNotices = 100
+
+// noticesPage lists what people were told.
+type noticesPage struct {
+	List    []*notify.Delivery
+	Older   int64 // than this one there may be more; 0: there are none
+	Targets []string
+	Admin   bool
+}
+
+func (p *Pages) notices(w http.ResponseWriter, r *http.Request) {
+	before, _ := strconv.ParseInt(r.URL.Query().Get("before"), 10, 64) // else from the latest on
+	list, err := p.Notifier.List(r.Context(), before, shownNotices)
+	if err != nil {
+		p.Error(w, r, http.StatusInternalServerError, err)
+		return
+	}
+	page := &noticesPage{List: list, Targets: p.Notifier.Targets()}
+	if len(list) == shownNotices {
+		page.Older = list[len(list)-1].ID
+	}
+	if who := auth.From(r.Context()); who != nil {
+		page.Admin = who.Role.May(auth.Administrator)
+	}
+	p.Render(w, r, http.StatusOK, "notices", &Page{Title: "Notices", Section: "jobs", Data: page})
+}
+
+// testNotice lets an administrator see whether notices arrive.
+func (p *Pages) testNotice(w http.ResponseWriter, r *http.Request) {
+	who := auth.From(r.Context())
+	if who == nil || !who.Role.May(auth.Administrator) {
+		p.Error(w, r, http.StatusForbidden, nil)
+		return
+	}
+	r.Body = http.MaxBytesReader(w, r.Body, maxForm)
+	target := r.PostFormValue("target")
+	err := p.Notifier.Test(r.Context(), target, who.Name)
+	if m, ok := errors.AsType[notify.Mistake](err); ok {
+		p.Error(w, r, http.StatusUnprocessableEntity, m)
+		return
+	}
+	if err != nil {
+		p.Error(w, r, http.StatusInternalServerError, err)
+		return
+	}
+	if p.Access != nil {
+		p.Access.Log(r.Context(), "notice tested", target, "")
+	}
+	http.Redirect(w, r, "/notices", http.StatusSeeOther)
+}

@@ -1,0 +1,257 @@
+// Package ui is what the server shows in a browser. Pages are made here as HTML, and
+// work without scripts but for live updates.
+//
+// Texts of hosts and users are never trusted: html/template escapes them, and the few
+// places that make HTML themselves (draw.go) write numbers and fixed names alone.
+package ui
+
+import (
+	"bytes"
+	"crypto/sha256"
+	"embed"
+	"encoding/hex"
+	"errors"
+	"fmt"
+	"html/template"
+	"io/fs"
+	"log/slog"
+	"net/http"
+	"path"
+	"strings"
+	"time"
+	"unicode"
+
+	"volant/controller/server/auth"
+	"volant/controller/server/history"
+	"volant/controller/server/live"
+	"volant/controller/server/notify"
+	"volant/controller/server/relay"
+	"volant/controller/server/runner"
+	"volant/controller/server/store"
+)
+
+//go:embed templates static
+var files embed.FS
+
+// Options are what pages need.
+type Options struct {
+	History  *history.History
+	Live     *live.Watcher
+	Runner   *runner.Runner   // nil: no jobs are run
+	Notifier *notify.Notifier // nil: nobody is told
+	Access   *auth.Access     // nil for pages without logins
+	Relay    *relay.Relay     // nil: no host calls
+	Log      *slog.Logger
+}
+
+// Pages makes pages.
+type Pages struct {
+	Options
+	templates map[string]*template.Template
+	static    map[string]asset // by path, and by name
+	reports   reportCache
+	mains     mainCache
+}
+
+type asset struct {
+	kind string
+	body []byte
+}
+
+// New reads the templates.
+func New(o Options) (*Pages, error) {
+	p := &Pages{Options: o, templates: map[string]*template.Template{}, static: map[string]asset{}}
+	hashed := map[string]string{} // name to path
+	static, err := fs.ReadDir(files, "static")
+	if err != nil {
+		return nil, err
+	}
+	for _, f := range static {
+		body, err := files.ReadFile("static/" + f.Name())
+		if err != nil {
+			return nil, err
+		}
+		sum := sha256.Sum256(body)
+		at := "/static/" + hex.EncodeToString(sum[:6]) + "/" + f.Name()
+		kind := map[string]string{".css": "text/css; charset=utf-8", ".js": "text/javascript; charset=utf-8", ".svg": "image/svg+xml"}[path.Ext(f.Name())]
+		hashed[f.Name()], p.static[at] = at, asset{kind, body}
+		p.static[f.Name()] = p.static[at]
+	}
+	funcs := functions()
+	funcs["static"] = func(name string) string { return hashed[name] }
+	layout, err := template.New("").Funcs(funcs).ParseFS(files, "templates/layout.html", "templates/*parts.html")
+	if err != nil {
+		return nil, fmt.Errorf("reading the templates of pages: %w", err)
+	}
+	all, err := fs.Glob(files, "templates/*.html")
+	if err != nil {
+		return nil, err
+	}
+	for _, f := range all {
+		name := strings.TrimSuffix(path.Base(f), ".html")
+		if name == "layout" || strings.HasSuffix(name, "parts") {
+			continue
+		}
+		t, err := layout.Clone()
+		if err == nil {
+			t, err = t.ParseFS(files, f)
+		}
+		if err != nil {
+			return nil, fmt.Errorf("reading the templates of pages: %w", err)
+		}
+		p.templates[name] = t
+	}
+	return p, nil
+}
+
+// Register adds the pages to a mux. What it serves is for people who are logged in, but
+// for /static/.
+func (p *Pages) Register(mux *http.ServeMux) {
+	mux.HandleFunc("GET /static/", p.asset)
+	mux.HandleFunc("GET /{$}", p.fleet)
+	mux.HandleFunc("GET /runs", p.runs)
+	mux.HandleFunc("GET /runs.csv", p.spreadsheet)
+	mux.HandleFunc("GET /runs/{run}", p.run)
+	mux.HandleFunc("GET /runs/{run}/text", p.text)
+	mux.HandleFunc("GET /runs/{run}/tasks/{task}", p.task)
+	mux.HandleFunc("GET /runs/{run}/hosts/{host}", p.hostInRun)
+	mux.HandleFunc("GET /runs/{run}/compare/{other}", p.compare)
+	mux.HandleFunc("GET /hosts", p.hosts)
+	mux.HandleFunc("GET /hosts/{host}", p.host)
+	mux.HandleFunc("GET /search", p.search)
+	mux.HandleFunc("GET /live", p.liveFleet)
+	mux.HandleFunc("POST /findings", p.mark)
+	mux.HandleFunc("POST /findings/{mark}/end", p.unmark)
+	if p.Runner != nil {
+		p.registerJobs(mux)
+	}
+	if p.Notifier != nil {
+		mux.HandleFunc("GET /notices", p.notices)
+		mux.HandleFunc("POST /notices", p.testNotice)
+	}
+	mux.HandleFunc("GET /live/{run}", p.liveRun)
+	if p.Access != nil {
+		p.registerAccess(mux)
+		if p.Relay != nil {
+			p.registerCallers(mux)
+		}
+	}
+	mux.HandleFunc("/", func(w http.ResponseWriter, r *http.Request) { p.Error(w, r, http.StatusNotFound, nil) })
+}
+
+// Page is what a template is given.
+type Page struct {
+	Title   string
+	Section string // of the navigation: fleet, runs, hosts or access
+	// Live is where the page hears of changes; "" for one that has none.
+	Live    string
+	Version uint64 // of what it shows, where there is a Live
+	Person  *auth.Person
+	Query   string // what was searched for
+	Late    string // for how long schedules have waited, "" while they are followed
+	Outage  bool   // the database does not answer
+	Data    any
+}
+
+// partOnly is the header of requests for the main part of a page, which scripts put in
+// place of the one that is shown.
+const partOnly = "Volant-Part"
+
+// Render writes a page.
+func (p *Pages) Render(w http.ResponseWriter, r *http.Request, status int, name string, page *Page) {
+	page.Person = auth.From(r.Context())
+	if p.Runner != nil && page.Person != nil {
+		if late := p.Runner.Late(); late > runner.TooLate {
+			page.Late = took(late)
+		}
+	}
+	body, err := p.execute(name, page, r.Header.Get(partOnly) != "")
+	if err != nil {
+		p.Log.Error("A page cannot be made", "page", name, "error", err)
+		http.Error(w, "This page cannot be made; the server's log says why.", http.StatusInternalServerError)
+		return
+	}
+	write(w, status, body)
+}
+
+func (p *Pages) execute(name string, page *Page, part bool) ([]byte, error) {
+	t := p.templates[name]
+	if t == nil {
+		return nil, fmt.Errorf("there is no page %q", name)
+	}
+	_, page.Outage = p.History.Down()
+	from := "layout"
+	if part {
+		from = "part"
+	}
+	var b bytes.Buffer
+	err := t.ExecuteTemplate(&b, from, page)
+	return bytes.Map(visible, b.Bytes()), err
+}
+
+// visible replaces what changes the order in which a browser shows the text around it:
+// names and messages come from hosts.
+func visible(r rune) rune {
+	if r < 0x80 && r >= ' ' || r == '\n' || r == '\t' || r == '\r' {
+		return r
+	}
+	if unicode.IsControl(r) || unicode.Is(unicode.Bidi_Control, r) {
+		return '?'
+	}
+	return r
+}
+
+func write(w http.ResponseWriter, status int, body []byte) {
+	w.Header().Set("Content-Type", "text/html; charset=utf-8")
+	w.Header().Set("Cache-Control", "no-store")
+	w.WriteHeader(status)
+	_, _ = w.Write(body) // a reader who left
+}
+
+// Error writes a page that says what went wrong. err goes to the log where the server is
+// at fault, and to the reader otherwise.
+func (p *Pages) Error(w http.ResponseWriter, r *http.Request, status int, err error) {
+	if r.Context().Err() != nil { // the reader left
+		return
+	}
+	if _, down := p.History.Down(); status >= http.StatusInternalServerError && (down || errors.Is(err, store.ErrUnavailable)) {
+		p.outage(w, r)
+		return
+	}
+	text := map[int]string{http.StatusNotFound: "There is nothing at this address.", http.StatusForbidden: "Your role does not allow this."}[status]
+	switch {
+	case status >= http.StatusInternalServerError:
+		p.Log.Error("A page cannot be shown", "path", r.URL.Path, "error", err)
+		text = "The server could not do this. Its log says why."
+	case err != nil:
+		text = err.Error()
+	}
+	p.Render(w, r, status, "error", &Page{Title: http.StatusText(status), Data: text})
+}
+
+// outage answers for a page that needs the database. It loads again when that is back.
+func (p *Pages) outage(w http.ResponseWriter, r *http.Request) {
+	page := &Page{Title: "No database", Data: "This needs the database. Try again when it is back."}
+	if r.Method == http.MethodGet && auth.From(r.Context()) != nil {
+		page.Live = "/live"
+		page.Version, _ = p.History.Changes.Value()
+	}
+	w.Header().Set("Volant-Outage", "database") // the script shows this error, and no other
+	p.Render(w, r, http.StatusServiceUnavailable, "error", page)
+}
+
+func (p *Pages) asset(w http.ResponseWriter, r *http.Request) {
+	a, ok := p.static[r.URL.Path]
+	caching := "public, max-age=31536000, immutable" // the address has the content's digest
+	if !ok && p.History.Archive() != nil {           // during an upgrade, a server of another release may have made the page
+		a, ok = p.static[path.Base(r.URL.Path)]
+		caching = "no-store"
+	}
+	if !ok {
+		http.NotFound(w, r)
+		return
+	}
+	w.Header().Set("Content-Type", a.kind)
+	w.Header().Set("Cache-Control", caching)
+	http.ServeContent(w, r, "", time.Time{}, bytes.NewReader(a.body))
+}
