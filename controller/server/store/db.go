@@ -20,6 +20,7 @@ var ErrUnavailable = errors.New("the database does not answer")
 
 // DB is an open database.
 type DB struct {
+	Reader
 	write, read *sql.DB   // write has one connection
 	path        string    // of SQLite
 	pg          *postgres // nil with SQLite

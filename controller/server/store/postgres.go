@@ -62,6 +62,7 @@ func Connect(ctx context.Context, url, password string) (*DB, error) {
 	p.unlocked = p.pool(unlockedWriters, false)
 	// With one connection, a frozen server is in the queue for the write lock only once.
 	d := &DB{pg: p, write: p.pool(1, false), read: p.pool(postgresReaders, true)}
+	d.Reader = Reader{d.read, d}
 	d.topics.sender, d.topics.queued = rand.Text(), make(chan struct{}, 1)
 	ctx, p.stop = context.WithCancel(context.WithoutCancel(ctx))
 	p.running.Go(func() { d.monitor(ctx, conn) }) // ends with Close

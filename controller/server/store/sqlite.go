@@ -42,6 +42,7 @@ func Open(ctx context.Context, path string) (*DB, error) {
 		return nil, errors.Join(fmt.Errorf("opening the database: %w", err), d.write.Close())
 	}
 	d.read.SetMaxOpenConns(readers)
+	d.Reader = Reader{d.read, d}
 	if err := migrateSQLite(ctx, d.write); err != nil {
 		return nil, errors.Join(fmt.Errorf("opening the database %s: %w", path, err), d.Close())
 	}
