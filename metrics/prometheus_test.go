@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io"
 	"maps"
-	"net"
 	"net/http"
 	"net/http/httptest"
 	"net/url"
@@ -22,6 +21,7 @@ import (
 	"github.com/prometheus/common/expfmt"
 	"github.com/prometheus/common/model"
 
+	"volant/internal/freeport"
 	"volant/internal/testwait"
 )
 
@@ -41,14 +41,7 @@ func program(t *testing.T, names ...string) string {
 // and returns the address and what it prints.
 func serve(t *testing.T, path string, args ...string) (string, *bytes.Buffer) {
 	t.Helper()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	addr := l.Addr().String()
-	if err := l.Close(); err != nil {
-		t.Fatal(err)
-	}
+	addr := freeport.Address(t).String()
 	out := &bytes.Buffer{}
 	cmd := exec.CommandContext(t.Context(), path, append(args, "--web.listen-address="+addr)...)
 	cmd.Stdout, cmd.Stderr = out, out

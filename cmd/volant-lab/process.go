@@ -5,7 +5,6 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
-	"net"
 	"os"
 	"os/user"
 	"path/filepath"
@@ -14,6 +13,7 @@ import (
 	"time"
 
 	"volant/cmd/internal/private"
+	"volant/internal/freeport"
 )
 
 type processCmd struct {
@@ -81,14 +81,12 @@ func (l *lab) addProcessHosts(n int) error {
 	if _, err := makeKey(l.path("keys", "id"), "volant-lab"); err != nil {
 		return err
 	}
-	// All ports are held until the last is chosen, so that none is given twice.
 	for i := len(l.Hosts) + 1; i <= n; i++ {
-		ln, err := net.Listen("tcp", "127.0.0.1:0")
+		address, err := freeport.Reserve()
 		if err != nil {
-			return fmt.Errorf("finding a free port: %w", err)
+			return err
 		}
-		defer ln.Close()
-		h := host{Name: fmt.Sprintf("h%d", i), Address: "127.0.0.1", Port: ln.Addr().(*net.TCPAddr).Port}
+		h := host{Name: fmt.Sprintf("h%d", i), Address: "127.0.0.1", Port: address.Port}
 		if err := os.MkdirAll(l.path("hosts", h.Name, "home"), 0o755); err != nil {
 			return err
 		}

@@ -17,6 +17,7 @@ import (
 	callers "volant/controller/server/relay"
 	"volant/controller/server/store"
 	"volant/hostagent/home"
+	"volant/internal/freeport"
 	"volant/internal/testwait"
 	wire "volant/wire/relay"
 	"volant/wire/session"
@@ -37,7 +38,11 @@ func newServer(dir string) (*server, error) {
 	if err != nil {
 		return nil, err
 	}
-	s := &server{dir: dir, address: loopback(0)}
+	reserved, err := freeport.Reserve()
+	if err != nil {
+		return nil, err
+	}
+	s := &server{dir: dir, address: loopback(reserved.Port)}
 	if s.id, err = session.NewIdentity(key); err != nil {
 		return nil, err
 	}

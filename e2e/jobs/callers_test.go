@@ -3,7 +3,6 @@ package jobs_test
 import (
 	"crypto/ed25519"
 	"encoding/json"
-	"net"
 	"net/url"
 	"os"
 	"os/exec"
@@ -15,6 +14,7 @@ import (
 
 	"volant/controller/server/relay"
 	"volant/controller/server/settings"
+	"volant/internal/freeport"
 	"volant/internal/keyfile"
 )
 
@@ -22,14 +22,7 @@ import (
 // it is back, without anybody asking.
 func TestCatchUp(t *testing.T) {
 	f := bareFixture(t)
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	port := l.Addr().String()
-	if err := l.Close(); err != nil {
-		t.Fatal(err)
-	}
+	port := freeport.Address(t).String()
 	f.with = func(s *settings.Settings) { s.Relay = settings.Relay{Listen: port, Address: port} }
 	f.write(map[string]string{
 		"volant.yml": "jobs: {laptops: {playbook: p.yml, inventory: volant.enrolled, schedules: [{cron: '0 0 29 2 *', zone: UTC, catch_up: 7d}]}}\n",

@@ -14,6 +14,7 @@ import (
 
 	"volant/controller/fleet"
 	"volant/hostagent/home"
+	"volant/internal/freeport"
 )
 
 // TestEarlierHome: an agent that takes over the home of an earlier release keeps
@@ -39,14 +40,7 @@ func TestEarlierHome(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	free, err := net.ListenUDP("udp4", &net.UDPAddr{IP: net.IPv4(127, 0, 0, 1)})
-	if err != nil {
-		t.Fatal(err)
-	}
-	port := free.LocalAddr().(*net.UDPAddr).Port
-	if err := free.Close(); err != nil {
-		t.Fatal(err)
-	}
+	port := freeport.Address(t).Port
 	pub, key, err := ed25519.GenerateKey(nil)
 	if err != nil {
 		t.Fatal(err)

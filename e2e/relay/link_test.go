@@ -20,6 +20,7 @@ import (
 	"volant/controller/server/store"
 	"volant/hostagent/callhome"
 	"volant/hostagent/home"
+	"volant/internal/freeport"
 	"volant/internal/testwait"
 	wire "volant/wire/relay"
 	"volant/wire/session"
@@ -60,13 +61,13 @@ func newSiteAt(t *testing.T, overUDP bool) *site {
 	t.Cleanup(func() { _ = db.Close() })
 	s := &site{t: t, id: identity(t), socket: filepath.Join(t.TempDir(), "s")}
 	s.Relay = relay.New(relay.Options{Identity: s.id, Hosts: relay.NewHosts(db, log), Web: http.NotFoundHandler(), Log: log})
-	udp, err := net.ListenUDP("udp4", &net.UDPAddr{IP: net.IPv4(127, 0, 0, 1)})
+	udp, err := net.ListenUDP("udp4", net.UDPAddrFromAddrPort(freeport.Address(t).AddrPort()))
 	if err != nil {
 		t.Fatal(err)
 	}
 	s.address = udp.LocalAddr().String()
 	if !overUDP {
-		s.address = "127.0.0.1:0"
+		s.address = freeport.Address(t).String()
 	}
 	tcp, err := net.Listen("tcp4", s.address)
 	if err != nil {

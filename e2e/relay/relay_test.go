@@ -7,7 +7,6 @@ import (
 	"flag"
 	"fmt"
 	"io"
-	"net"
 	"net/http"
 	"os"
 	"os/exec"
@@ -19,6 +18,7 @@ import (
 	"testing"
 	"time"
 
+	"volant/internal/freeport"
 	"volant/internal/testwait"
 )
 
@@ -96,7 +96,7 @@ type server struct {
 func newServer(t *testing.T, n int) *server {
 	t.Helper()
 	s := &server{t: t, dir: t.TempDir()}
-	page, relay := free(t), free(t)
+	page, relay := freeport.Address(t).String(), freeport.Address(t).String()
 	s.page = "http://" + page
 	data := filepath.Join(s.dir, "data")
 	if err := os.MkdirAll(data, 0o700); err != nil {
@@ -197,15 +197,4 @@ func (s *server) processor() time.Duration {
 	user, _ := strconv.Atoi(f[11])
 	system, _ := strconv.Atoi(f[12])
 	return time.Duration(user+system) * 10 * time.Millisecond
-}
-
-// free is an address of this machine that nobody listens at.
-func free(t *testing.T) string {
-	t.Helper()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer l.Close() //nolint:errcheck // nothing came
-	return l.Addr().String()
 }

@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"maps"
 	"math/rand/v2"
-	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -19,6 +18,7 @@ import (
 	"time"
 
 	"volant/controller/record"
+	"volant/internal/freeport"
 )
 
 var (
@@ -201,12 +201,7 @@ func (b *bench) write() {
 
 // configure writes the settings of the server.
 func (b *bench) configure() {
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		b.t.Fatal(err)
-	}
-	_ = l.Close() // a free port
-	b.put(b.dir, "server.yml", fmt.Sprintf("listen: %s\ndatabase: %q\nprojects:\n  bench: {path: %s}\n", l.Addr(), b.database, b.project))
+	b.put(b.dir, "server.yml", fmt.Sprintf("listen: %s\ndatabase: %q\nprojects:\n  bench: {path: %s}\n", freeport.Address(b.t), b.database, b.project))
 }
 
 // first runs each job once: on which hosts it runs is known then.

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"volant/controller/record"
+	"volant/internal/freeport"
 	"volant/internal/testwait"
 )
 
@@ -31,7 +32,7 @@ type node struct {
 // add starts another server, with the seal key of the first.
 func (s *site) add() *node {
 	s.t.Helper()
-	n := &node{site: s, dir: s.t.TempDir(), logs: s.t.TempDir(), address: s.freeAddress(), relay: s.freeAddress()}
+	n := &node{site: s, dir: s.t.TempDir(), logs: s.t.TempDir(), address: freeport.Address(s.t).String(), relay: freeport.Address(s.t).String()}
 	s.write(n.dir, "server.yml", fmt.Sprintf("listen: %s\ndatabase: %q\nrelay: {listen: %q, address: %[3]q}\nprojects:\n  infra: {path: %q}\n",
 		n.address, strings.Replace(s.url, s.pg.Addr, n.proxy(), 1), n.relay, s.project))
 	if len(s.nodes) > 0 {

@@ -6,7 +6,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
-	"net"
 	"net/http"
 	"net/http/cookiejar"
 	"net/url"
@@ -15,7 +14,6 @@ import (
 	"path/filepath"
 	"regexp"
 	"strings"
-	"sync/atomic"
 	"testing"
 	"time"
 
@@ -94,22 +92,6 @@ func (s *site) command(name string, args ...string) string {
 		s.t.Fatalf("%s %s: %s\n%s", name, args, err, out)
 	}
 	return string(out)
-}
-
-var portsTried atomic.Int32
-
-// freeAddress has a port below those of outgoing connections and agents, which could take it
-// while its server is down.
-func (s *site) freeAddress() string {
-	for range 1000 {
-		port := 10000 + (os.Getpid()*100+int(portsTried.Add(1)))%10000
-		if l, err := net.Listen("tcp", fmt.Sprint("127.0.0.1:", port)); err == nil {
-			s.must(l.Close())
-			return l.Addr().String()
-		}
-	}
-	s.t.Fatal("no port is free")
-	return ""
 }
 
 // login makes the first administrator. Cookies ignore ports, so the login counts on all servers.

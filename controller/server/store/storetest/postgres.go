@@ -15,6 +15,8 @@ import (
 	"testing"
 
 	"github.com/jackc/pgx/v5"
+
+	"volant/internal/freeport"
 )
 
 // nobody runs PostgreSQL for root, as which it refuses to start.
@@ -93,12 +95,12 @@ func (p *Postgres) create() error {
 	if err := p.run("initdb", "-D", "data", "-U", "postgres", "-E", "UTF8", "--locale=C.UTF-8", "--no-sync", "--wal-segsize=1", "--auth-local=trust", "--auth-host=scram-sha-256"); err != nil {
 		return err
 	}
-	l, err := listenLow()
+	address, err := freeport.Reserve()
 	if err != nil {
 		return err
 	}
-	p.Addr = l.Addr().String()
-	if err := errors.Join(l.Close(), p.resume()); err != nil {
+	p.Addr = address.String()
+	if err := p.resume(); err != nil {
 		return err
 	}
 	return p.administer("CREATE ROLE volant LOGIN PASSWORD '" + p.Password + "'")
@@ -163,18 +165,4 @@ func (p *Postgres) Resume(t testing.TB) {
 func (p *Postgres) Log() string {
 	text, _ := os.ReadFile(filepath.Join(p.dir, "log")) // there is none before the first start
 	return string(text)
-}
-
-var portsTried atomic.Int32
-
-// listenLow finds a port below those of outgoing connections and agents, which could take it
-// while PostgreSQL is stopped.
-func listenLow() (l net.Listener, err error) {
-	for range 100 {
-		port := 2000 + (os.Getpid()*13+int(portsTried.Add(1)))%6000
-		if l, err = net.Listen("tcp", fmt.Sprint("127.0.0.1:", port)); err == nil {
-			break
-		}
-	}
-	return l, err
 }
