@@ -19,6 +19,8 @@ const (
 // login is a session or a token, with the person that it belongs to.
 type login struct {
 	person  Person
+	scope   Scope // of a token
+	session string
 	expires time.Time // zero for never
 	used    time.Time
 	address string // that it was last used from

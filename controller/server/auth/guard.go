@@ -96,7 +96,7 @@ func (a *Access) Guard(next http.Handler) http.Handler {
 			return
 		}
 		path := partsOf(r.URL)
-		p, err := a.who(r)
+		l, err := a.who(r)
 		_, down := a.db.Down()
 		switch {
 		case err != nil && down && isOpen(path): // /metrics must be able to say so
@@ -104,18 +104,18 @@ func (a *Access) Guard(next http.Handler) http.Handler {
 			a.log.Error("It cannot be found out who makes a request", "error", err)
 			a.refuse(w, r, http.StatusServiceUnavailable, errors.New("The database does not answer. The log of the server says more.")) //nolint:staticcheck // shown as it is
 			return
-		case p != nil && (p.scope != Report || !isOpen(path)): // which only sends records, and sees what everybody sees
-			r = r.WithContext(With(r.Context(), p))
+		case l != nil && (l.scope != Report || !isOpen(path)): // which only sends records, and sees what everybody sees
+			r = r.WithContext(context.WithValue(With(r.Context(), &l.person), sessionKey{}, l.session))
 		}
 		if isOpen(path) {
 			next.ServeHTTP(w, r)
 			return
 		}
-		if p == nil {
+		if l == nil {
 			a.ask(w, r, err)
 			return
 		}
-		if err := allowed(p, ruleOf(path), r.Method); err != nil {
+		if err := allowed(l, ruleOf(path), r.Method); err != nil {
 			a.refuse(w, r, http.StatusForbidden, err)
 			return
 		}
@@ -128,7 +128,8 @@ func isMistake(err error) bool {
 	return ok
 }
 
-func allowed(p *Person, r rule, method string) error {
+func allowed(l *login, r rule, method string) error {
+	p := &l.person
 	needs := r.write
 	if method == http.MethodGet || method == http.MethodHead {
 		needs = r.read
@@ -136,7 +137,7 @@ func allowed(p *Person, r rule, method string) error {
 	switch {
 	case p.Token != "" && r.person:
 		return mistake("This is for people who are logged in, not for tokens.")
-	case p.scope == Report && !r.report:
+	case l.scope == Report && !r.report:
 		return mistake("This token only sends records.")
 	case !p.Role.May(needs) && p.Token != "":
 		return mistake("This needs the role %s, and the token gives the role %s.", needs, p.Role)
@@ -148,7 +149,7 @@ func allowed(p *Person, r rule, method string) error {
 
 // who finds the person of a request, nil for nobody. A Mistake says why a token does not
 // count.
-func (a *Access) who(r *http.Request) (*Person, error) {
+func (a *Access) who(r *http.Request) (*login, error) {
 	ctx := r.Context()
 	if header := r.Header.Get("Authorization"); header != "" {
 		kind, text, _ := strings.Cut(header, " ")
@@ -169,7 +170,7 @@ func (a *Access) who(r *http.Request) (*Person, error) {
 			return nil, mistake("The person whose token this is has no role any more.")
 		}
 		a.known.touch(sum, addressIn(ctx))
-		return &l.person, nil
+		return l, nil
 	}
 	c, err := r.Cookie(a.cookieName(r))
 	if err != nil || c.Value == "" {
@@ -181,7 +182,7 @@ func (a *Access) who(r *http.Request) (*Person, error) {
 		return nil, err
 	}
 	a.known.touch(sum, addressIn(ctx))
-	return &l.person, nil
+	return l, nil
 }
 
 // find looks a login up. Where the database does not answer, what it said last counts.
@@ -216,10 +217,10 @@ func (a *Access) find(ctx context.Context, sum string, look func(context.Context
 
 func (a *Access) session(ctx context.Context, sum string) (*login, error) {
 	l := &login{read: time.Now()}
-	l.person.session = sum
+	l.session = sum
 	var expires, used int64
-	err := a.db.Read().QueryRowContext(ctx, "SELECT p.id, p.name, p.role, s.expires, s.used, s.address FROM sessions s JOIN people p ON p.id = s.person WHERE s.digest = $1 AND p.removed = 0", sum).
-		Scan(&l.person.ID, &l.person.Name, &l.person.Role, &expires, &used, &l.address)
+	err := a.db.Read().QueryRowContext(ctx, "SELECT p.id, p.name, p.role, p.unconfirmed, s.expires, s.used, s.address FROM sessions s JOIN people p ON p.id = s.person WHERE s.digest = $1 AND p.removed = 0", sum).
+		Scan(&l.person.ID, &l.person.Name, &l.person.Role, &l.person.Unconfirmed, &expires, &used, &l.address)
 	l.expires, l.used, l.written = timeOf(expires), timeOf(used), timeOf(used)
 	return found(l, err)
 }
@@ -228,9 +229,11 @@ func (a *Access) token(ctx context.Context, sum string) (*login, error) {
 	l := &login{read: time.Now()}
 	p := &l.person
 	var expires, used int64
-	err := a.db.Read().QueryRowContext(ctx, "SELECT p.id, p.name, p.role, t.name, t.scope, t.expires, t.used, t.address FROM tokens t JOIN people p ON p.id = t.person WHERE t.digest = $1 AND p.removed = 0", sum).
-		Scan(&p.ID, &p.Name, &p.Role, &p.Token, &p.scope, &expires, &used, &l.address)
-	p.Role = lower(p.Role, p.scope.role())
+	err := a.db.Read().QueryRowContext(ctx, "SELECT p.id, p.name, p.role, p.unconfirmed, t.name, t.scope, t.expires, t.used, t.address FROM tokens t JOIN people p ON p.id = t.person WHERE t.digest = $1 AND p.removed = 0", sum).
+		Scan(&p.ID, &p.Name, &p.Role, &p.Unconfirmed, &p.Token, &l.scope, &expires, &used, &l.address)
+	if p.Role.May(l.scope.role()) {
+		p.Role = l.scope.role()
+	}
 	l.expires, l.used, l.written = timeOf(expires), timeOf(used), timeOf(used)
 	return found(l, err)
 }

@@ -100,7 +100,7 @@ func (a *Access) Invite(ctx context.Context, typed string, role Role) (path stri
 	if err != nil {
 		return "", err
 	}
-	if role.rank() == 0 {
+	if !role.Valid() {
 		return "", mistake("Choose a role.")
 	}
 	secret := newSecret()

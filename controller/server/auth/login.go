@@ -99,10 +99,10 @@ func (a *Access) SetPassword(ctx context.Context, old, password string) error {
 	if err != nil {
 		return err
 	}
-	return a.change(ctx, p.ID, p.session, func(tx *sql.Tx) error {
+	return a.change(ctx, p.ID, current(ctx), func(tx *sql.Tx) error {
 		return errors.Join(
 			execute(ctx, tx, "UPDATE people SET password = $1 WHERE id = $2", hash, p.ID),
-			endSessions(ctx, tx, p.ID, p.session),
+			endSessions(ctx, tx, p.ID, current(ctx)),
 			a.note(ctx, tx, "password changed", p.Name, "other sessions ended"),
 		)
 	})

@@ -74,7 +74,7 @@ func (o *OIDC) Check() error {
 		return errors.New("oidc.groups is missing: without it nobody has a role")
 	}
 	for group, role := range o.Groups {
-		if role.rank() == 0 {
+		if !role.Valid() {
 			return fmt.Errorf("oidc.groups.%s: %q is no role; there are viewer, operator and administrator", group, role)
 		}
 	}
@@ -303,7 +303,7 @@ func claim(claims map[string]any, name string) any {
 func (p *Provider) role(claims map[string]any) Role {
 	best := p.o.Groups["*"]
 	add := func(v any) {
-		if name, ok := v.(string); ok && p.o.Groups[name].rank() > best.rank() {
+		if name, ok := v.(string); ok && p.o.Groups[name].May(best) {
 			best = p.o.Groups[name]
 		}
 	}

@@ -75,7 +75,7 @@ func othersDecide(ctx context.Context, tx *sql.Tx, id int64) error {
 
 // SetRole gives a person another role.
 func (a *Access) SetRole(ctx context.Context, name string, role Role, reason string) error {
-	if role.rank() == 0 {
+	if !role.Valid() {
 		return mistake("Choose a role.")
 	}
 	defer a.revoked(func(string, *login) bool { return false })

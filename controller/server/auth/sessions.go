@@ -55,8 +55,8 @@ func (a *Access) Begin(w http.ResponseWriter, r *http.Request, p *Person, how st
 	sum := digest(secret)
 	address := addressIn(ctx)
 	who := *p
-	who.session, who.Token, who.scope = sum, "", ""
-	a.known.begin(sum, &login{person: who, expires: now.Add(lasts), used: now, written: now, address: address})
+	who.Token = ""
+	a.known.begin(sum, &login{person: who, session: sum, expires: now.Add(lasts), used: now, written: now, address: address})
 	a.later.add(statement{
 		query: "INSERT INTO sessions (digest, person, begun, expires, used, address, browser) VALUES ($1, $2, $3, $4, $3, $5, $6) ON CONFLICT DO NOTHING",
 		args:  []any{sum, p.ID, now.UnixMilli(), now.Add(lasts).UnixMilli(), address, browserOf(r.UserAgent())},
@@ -136,10 +136,8 @@ func (a *Access) EndSession(ctx context.Context, person, id int64) error {
 
 // current is the session of a request.
 func current(ctx context.Context) string {
-	if p := From(ctx); p != nil {
-		return p.session
-	}
-	return ""
+	sum, _ := ctx.Value(sessionKey{}).(string)
+	return sum
 }
 
 // endSessions ends the sessions of a person, but for one.

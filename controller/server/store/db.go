@@ -122,3 +122,6 @@ func (d *DB) Size(ctx context.Context) int64 {
 	_ = d.read.QueryRowContext(ctx, "SELECT pg_database_size(current_database())").Scan(&size) // 0 then
 	return size
 }
+
+// PoolsForTests returns the connection pools. Only package storetest calls it.
+func (d *DB) PoolsForTests() (read, write *sql.DB) { return d.read, d.write }

@@ -1,0 +1,58 @@
+package model
+
+import (
+	"slices"
+	"time"
+)
+
+// Role determines what a user may do. Each role includes the ones before it.
+type Role string
+
+// The roles. A user whose OIDC groups grant none has the role "".
+const (
+	Viewer        Role = "viewer"        // sees everything
+	Operator      Role = "operator"      // also sends records and runs jobs
+	Administrator Role = "administrator" // also manages access
+)
+
+// Roles lists the roles in ascending order.
+var Roles = []Role{Viewer, Operator, Administrator}
+
+// Valid reports whether r is one of Roles.
+func (r Role) Valid() bool { return slices.Contains(Roles, r) }
+
+// May reports whether the role includes another.
+func (r Role) May(wanted Role) bool {
+	return r.Valid() && slices.Index(Roles, r) >= slices.Index(Roles, wanted)
+}
+
+// User is the user on whose behalf something is done.
+type User struct {
+	ID   int64
+	Name string
+	Role Role // with a token, limited to what the token allows
+	// Token is the name of the token that was used, or "" for a browser session.
+	Token string
+	// Unconfirmed is set while the name rests only on an OIDC claim that the user may have chosen.
+	Unconfirmed bool
+}
+
+// InGroup reports whether the user belongs to a group of server.yml, given the names that it
+// lists. An unconfirmed name grants no membership.
+func (u *User) InGroup(members []string) bool {
+	return u != nil && !u.Unconfirmed && slices.Contains(members, u.Name)
+}
+
+// Account is a stored user. Removal keeps the account and its last role: check Active.
+type Account struct {
+	User
+	Password   bool     // has a local password
+	OIDC       bool     // is linked to an OIDC identity
+	OIDCGroups []string // sent by the provider at the last login
+	Created    time.Time
+	LastLogin  time.Time
+	Removed    time.Time // zero unless the user was removed
+}
+
+// Active reports whether the account exists and was not removed.
+func (a *Account) Active() bool { return a != nil && a.Removed.IsZero() }
