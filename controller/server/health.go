@@ -57,7 +57,7 @@ func (s *Server) measured(w http.ResponseWriter, r *http.Request) {
 		s.sums.mu.Lock()
 		state, err = s.sums.state, nil
 		s.sums.mu.Unlock()
-		state.DatabaseDown, state.IndexDelay, state.ScheduleDelay = true, s.live.Delay(time.Now()), s.runner.Late()
+		state.DatabaseDown, state.IndexDelay, state.ScheduleDelay = true, s.live.Delay(time.Now()), s.scheduleDelay()
 	}
 	if s.relay != nil {
 		state.Connected = s.relay.Count()
@@ -97,7 +97,7 @@ func (s *Server) state(ctx context.Context) (metrics.ServerState, error) {
 		return metrics.ServerState{}, err
 	}
 	s.sums.state = metrics.ServerState{
-		Runs: runs, Hosts: fleet.ByState(), IndexDelay: s.live.Delay(now), ScheduleDelay: s.runner.Late(), DatabaseBytes: s.db.Size(ctx), Expires: map[string]time.Time{},
+		Runs: runs, Hosts: fleet.ByState(), IndexDelay: s.live.Delay(now), ScheduleDelay: s.scheduleDelay(), DatabaseBytes: s.db.Size(ctx), Expires: map[string]time.Time{},
 		Findings: fleet.Open(), Paused: paused != nil, Undelivered: undelivered, Servers: servers, OwnRuns: ownRuns,
 	}
 	if s.certificates != nil {
@@ -125,7 +125,7 @@ func (s *Server) named(ctx context.Context, state *metrics.ServerState) error {
 	if err != nil {
 		return err
 	}
-	successes, err := s.runner.Successes(ctx)
+	successes, err := s.scheduler.Successes(ctx)
 	if err != nil {
 		return err
 	}

@@ -8,7 +8,8 @@
 //	history   the index of the records
 //	live      runs that go on
 //	auth      who may do what
-//	runner    jobs and their schedules
+//	runner    runs jobs
+//	scheduler requests runs at scheduled times
 //	cluster   leases and keys of servers that share a database
 //	notify    tells people when the outcome of a job changes
 //	ui        what a browser shows
@@ -28,6 +29,8 @@ import (
 	"path/filepath"
 	"time"
 
+	"golang.org/x/sync/errgroup"
+
 	"volant/bootstrap"
 	"volant/controller/record"
 	"volant/controller/server/api"
@@ -40,6 +43,7 @@ import (
 	"volant/controller/server/notify"
 	"volant/controller/server/relay"
 	"volant/controller/server/runner"
+	"volant/controller/server/scheduler"
 	"volant/controller/server/settings"
 	"volant/controller/server/store"
 	"volant/controller/server/ui"
@@ -65,6 +69,7 @@ type Server struct {
 	db           *store.DB
 	history      *history.History
 	runner       *runner.Runner
+	scheduler    *scheduler.Scheduler
 	notifier     *notify.Notifier
 	relay        *relay.Relay // nil: no agent calls
 	cluster      *cluster.Member
@@ -105,7 +110,7 @@ func Open(ctx context.Context, o Options) (*Server, error) {
 		return nil, errors.Join(err, s.Close())
 	}
 	s.runner = runner.New(runner.Config{
-		Dir: o.Dir, Program: o.Program, DB: s.db, History: s.history, Live: s.live, Access: s.access, Settings: o.Settings, Log: o.Log, Environ: o.Environ, Now: time.Now, Connected: s.connected,
+		Dir: o.Dir, Program: o.Program, DB: s.db, History: s.history, Live: s.live, Access: s.access, Settings: o.Settings, Log: o.Log, Environ: o.Environ, Now: time.Now,
 	})
 	s.history.Own, s.history.Facts = s.runner.Has, s.runner.Facts
 	if s.runner.Separates() {
@@ -121,6 +126,11 @@ func Open(ctx context.Context, o Options) (*Server, error) {
 	if err := s.join(ctx); err != nil {
 		return nil, errors.Join(err, s.Close())
 	}
+	s.scheduler = scheduler.New(scheduler.Config{
+		DB: s.db, Log: o.Log, Now: time.Now, CheckClock: s.cluster.CheckClock, Connected: s.connected, Unreachable: s.history.Silent,
+		Jobs:   s.runner.AllJobs,
+		Submit: s.runner.SubmitScheduled,
+	})
 	address := o.Settings.Address(listening(o.Settings.Listen))
 	if s.notifier, err = notify.New(notify.Config{
 		DB: s.db, History: s.history, Settings: o.Settings, Address: address, Wants: s.runner.Notify, Secret: s.runner.OwnSecret, Log: o.Log, Now: time.Now,
@@ -130,7 +140,7 @@ func Open(ctx context.Context, o Options) (*Server, error) {
 	if err := s.newRelay(ctx); err != nil {
 		return nil, errors.Join(err, s.Close())
 	}
-	p, err := ui.New(ui.Options{Runner: s.runner, Relay: s.relay, Notifier: s.notifier, History: s.history, Live: s.live, Access: s.access, Log: o.Log})
+	p, err := ui.New(ui.Options{Runner: s.runner, Scheduler: s.scheduler, Relay: s.relay, Notifier: s.notifier, History: s.history, Live: s.live, Access: s.access, Log: o.Log})
 	if err != nil {
 		return nil, errors.Join(err, s.Close())
 	}
@@ -181,43 +191,38 @@ const (
 	closeWithin  = 5 * time.Second
 )
 
-// Serve answers requests until ctx ends.
+// Serve answers requests and runs all background work until ctx is canceled or a part fails.
+// Running jobs outlive it.
 func (s *Server) Serve(ctx context.Context, l net.Listener) error {
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
-	watched, worked, kept := make(chan error, 1), make(chan struct{}), make(chan struct{})
-	go func() { // ends with ctx
-		defer close(kept)
-		s.access.Keep(ctx)
-	}()
-	go func() { watched <- s.live.Watch(ctx) }() // ends with ctx
-	told := make(chan struct{})
-	go func() { // ends with ctx
-		defer close(told)
-		s.notifier.Run(ctx)
-	}()
-	ran := make(chan error, 1)
+	g, ctx := errgroup.WithContext(ctx)
+	start := func(run func(context.Context) error) { g.Go(func() error { return run(ctx) }) }
+	// Parts that act on runs wait until the records of an earlier server are indexed.
+	startIndexed := func(run func(context.Context) error) {
+		g.Go(func() error {
+			select {
+			case <-s.live.Ready():
+				return run(ctx)
+			case <-ctx.Done():
+				return nil
+			}
+		})
+	}
 	s.runner.Awaited()
-	go func() { // ends with ctx, but not the runs
-		select {
-		case <-s.live.Ready(): // what an earlier server started is known then
-			ran <- s.runner.Run(ctx)
-		case <-ctx.Done():
-			ran <- nil
-		}
-	}()
-	go func() { // ends with ctx
-		defer close(worked)
-		select {
-		case <-s.live.Ready():
-			s.work(ctx, s.jobs())
-		case <-ctx.Done():
-		}
-	}()
-	member := make(chan error, 1)
-	go func() { member <- s.cluster.Run(ctx) }() // ends with ctx
-	called := make(chan error, 1)
-	go func() { called <- s.serveRelay(ctx) }() // ends with ctx
+	start(func(ctx context.Context) error { return s.serveHTTP(ctx, l) })
+	start(s.serveRelay)
+	start(s.cluster.Run)
+	start(s.live.Watch)
+	start(func(ctx context.Context) error { s.access.Keep(ctx); return nil })
+	start(func(ctx context.Context) error { s.notifier.Run(ctx); return nil })
+	startIndexed(s.runner.Run)
+	startIndexed(s.scheduler.Run)
+	for _, c := range s.chores() {
+		startIndexed(func(ctx context.Context) error { return c.run(ctx, s.Log) })
+	}
+	return g.Wait()
+}
+
+func (s *Server) serveHTTP(ctx context.Context, l net.Listener) error {
 	h := &http.Server{
 		Handler: s.handler, ReadHeaderTimeout: headerWithin, ReadTimeout: bodyWithin, WriteTimeout: answerWithin, IdleTimeout: idleFor,
 		MaxHeaderBytes: maxHeader, BaseContext: func(net.Listener) context.Context { return ctx }, ErrorLog: slog.NewLogLogger(s.Log.Handler(), slog.LevelDebug),
@@ -229,26 +234,18 @@ func (s *Server) Serve(ctx context.Context, l net.Listener) error {
 	}
 	served := make(chan error, 1)
 	go func() { served <- serve() }() // ends with Shutdown
-	var err error
 	select {
+	case err := <-served:
+		return errors.Join(fmt.Errorf("serving: %w", err), h.Close())
 	case <-ctx.Done():
-	case err = <-served:
-		err = fmt.Errorf("serving: %w", err)
-	case err = <-watched:
-		watched <- nil
-	case err = <-called:
-		called <- nil
-	case err = <-member:
-		member <- nil
 	}
-	cancel()
-	closing, done := context.WithTimeout(context.WithoutCancel(ctx), closeWithin)
-	defer done()
-	if serr := h.Shutdown(closing); serr != nil {
-		_ = h.Close() // what does not end is broken off
+	closing, cancel := context.WithTimeout(context.WithoutCancel(ctx), closeWithin)
+	defer cancel()
+	if h.Shutdown(closing) != nil {
+		_ = h.Close() // abort the requests that did not finish in time
 	}
-	<-worked
-	<-kept
-	<-told
-	return errors.Join(err, <-watched, <-ran, <-called, <-member)
+	return nil
 }
+
+// scheduleDelay is how long the scheduler or the queue has been behind.
+func (s *Server) scheduleDelay() time.Duration { return max(s.scheduler.Delay(), s.runner.Late()) }

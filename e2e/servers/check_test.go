@@ -106,7 +106,7 @@ func (c *chaos) checkFirings(job string, end time.Time) (n int) {
 		var why string
 		c.must(rows.Scan(&planned, &why))
 		at := time.UnixMilli(planned)
-		if gap := at.Sub(last); gap > time.Minute || n > 0 && gap < time.Minute || why != "" && why != "The one before still waits." {
+		if gap := at.Sub(last); gap > time.Minute || n > 0 && gap < time.Minute || why != "" && why != "The previous run is still queued." {
 			c.violation("%s fired %s after the time before: %s", job, gap, why)
 		}
 		last = at

@@ -37,16 +37,9 @@ func (d *duty) late(now time.Time) time.Duration {
 	return max(0, now.Sub(d.due))
 }
 
-// TooLate is from when on people are told that schedules are late.
-const TooLate = time.Minute
+// Awaited starts the clock of Late, although Run may be called later.
+func (r *Runner) Awaited() { r.queue.begins(r.Now()) }
 
-// Awaited says that schedules and the queue are to be looked after from now on, although
-// Run may begin later.
-func (r *Runner) Awaited() { r.schedules.begins(r.Now()) }
-
-// Late is for how long planned times or the queue of runs have waited to be looked after.
-// Runs that wait for others, a window or a person are not late.
-func (r *Runner) Late() time.Duration {
-	now := r.Now()
-	return max(r.schedules.late(now), r.queue.late(now))
-}
+// Late is how long the queue has been behind. Runs that wait for other runs, a window or an
+// approval do not count.
+func (r *Runner) Late() time.Duration { return r.queue.late(r.Now()) }

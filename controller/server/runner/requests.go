@@ -282,7 +282,7 @@ func (r *Runner) allowed(ctx context.Context, q *Request) error {
 	if q.Approved != "" && q.Options.Commit != r.commit(q.Project) {
 		return mistake("The project has changed since %s agreed to this run. Ask for it again.", q.Approved)
 	}
-	if q.Who == pushes || q.Who == scheduler {
+	if ByItself(q.Who) {
 		return nil
 	}
 	who, err := r.Access.Account(ctx, q.Who)

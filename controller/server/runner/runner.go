@@ -34,8 +34,8 @@ type Runner struct {
 	wake     chan struct{}
 	work     sync.WaitGroup
 	// What Run does, to tell whether it is late.
-	schedules, queue duty
-	questions        atomic.Int32 // that hosts are asked
+	queue     duty
+	questions atomic.Int32 // that hosts are asked
 	// yielded are requests that could begin but have not, and since when. Only Run uses it.
 	yielded     map[int64]time.Time
 	revocations chan struct{} // holds one when hosts are to be told of revoked keys
@@ -66,8 +66,6 @@ type Config struct {
 	Environ  []string // of the server
 	// Now tells the time; nil: the clock does.
 	Now func() time.Time
-	// Connected are the hosts that call the server, and since when; nil: none can.
-	Connected func() map[string]time.Time
 }
 
 // New makes a runner, which begins with Run.
@@ -136,10 +134,6 @@ func (r *Runner) Run(ctx context.Context) error {
 			r.ready(p, time.Time{})
 		}
 	})
-	r.work.Go(func() { r.Schedule(ctx) }) // ends with ctx
-	if r.Connected != nil {
-		r.work.Go(func() { r.CatchUp(ctx) }) // ends with ctx
-	}
 	r.serveQueue(ctx)
 	return nil
 }

@@ -111,23 +111,12 @@ func TestRetries(t *testing.T) {
 	}
 }
 
-// TestFiredElsewhere: a server that comes second does not cancel the run of the same firing.
-// A time that came during an outage is not missed.
-func TestFiredElsewhere(t *testing.T) {
-	single, ctx, _ := queue(t, "jobs:\n  site: {playbook: site.yml, schedules: [{every: 1h, overlap: cancel}]}\n")
-	a, b := pair(t, single.Settings)
-	p, at := a.plans()[0], time.Now().Add(-10*time.Minute)
-	a.schedules.next(at)
-	b.schedules.next(at)
-	must(t, a.fire(ctx, p, p.name(), at, 0))
-	a.claims(t, 1)
-	must(t, b.fire(ctx, p, p.name(), at, 0))
-	if open, err := b.Open(ctx); err != nil || len(open) != 1 || open[0].stop != 0 {
-		t.Errorf("%+v, %v", open, err)
-	}
-	_, err := b.Successes(ctx)
-	_, kerr := b.ownKeys(ctx)
-	must(t, err, kerr, b.Forget(ctx, time.Now()), b.Cluster.Forget(ctx, time.Now()))
+// TestCleanupOnPostgres runs the queries that no other test runs on PostgreSQL.
+func TestCleanupOnPostgres(t *testing.T) {
+	single, ctx, _ := queue(t, "jobs:\n  site: {playbook: site.yml}\n")
+	_, b := pair(t, single.Settings)
+	_, err := b.ownKeys(ctx)
+	must(t, err, b.Forget(ctx, time.Now()), b.Cluster.Forget(ctx, time.Now()))
 }
 
 // TestPushOnce: a push runs its jobs once, and not on a server that still has the old commit.

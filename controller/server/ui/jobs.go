@@ -16,7 +16,9 @@ import (
 	"volant/controller/server/auth"
 	"volant/controller/server/history"
 	"volant/controller/server/jobs"
+	"volant/controller/server/model"
 	"volant/controller/server/runner"
+	"volant/controller/server/scheduler"
 	"volant/controller/server/settings"
 )
 
@@ -70,13 +72,7 @@ func (p *Pages) jobs(w http.ResponseWriter, r *http.Request) {
 	for _, project := range p.Runner.Projects() {
 		of := projectJobs{Project: project}
 		for _, j := range project.Jobs {
-			line := jobLast{Job: j, Last: last[project.Name+"/"+j.Name]}
-			for _, c := range p.Runner.Coming(project.Name, j.Name) {
-				if len(c.Times) > 0 && (line.Next.IsZero() || c.Times[0].Before(line.Next)) {
-					line.Next = c.Times[0]
-				}
-			}
-			of.Lines = append(of.Lines, line)
+			of.Lines = append(of.Lines, jobLast{Job: j, Last: last[project.Name+"/"+j.Name], Next: scheduler.Next(project.Name, j, time.Now())})
 		}
 		page.Projects = append(page.Projects, of)
 	}
@@ -114,8 +110,8 @@ type jobPage struct {
 	Mistake  string
 	Anyway   bool              // outside its windows
 	Asked    []*runner.Request // the last that had no run, and those that wait for one
-	Coming   []runner.Coming   // by its schedules
-	Skipped  []runner.Firing
+	Coming   []scheduler.Times // by its schedules
+	Skipped  []model.Firing
 	Approves []string
 	May      bool // the reader may run it
 	Admin    bool
@@ -179,8 +175,8 @@ func (p *Pages) showJob(w http.ResponseWriter, r *http.Request, status int, page
 		page.Asked, err = p.Runner.Latest(r.Context(), project, name)
 	}
 	if err == nil {
-		page.Coming = p.Runner.Coming(project, name)
-		page.Skipped, err = p.Runner.Skipped(r.Context(), project, name)
+		page.Coming = scheduler.Upcoming(project, page.Job, time.Now(), 5)
+		page.Skipped, err = p.Scheduler.Skipped(r.Context(), project, page.Job)
 	}
 	if err == nil {
 		page.Paused, err = p.Runner.Paused(r.Context())

@@ -27,6 +27,7 @@ import (
 	"volant/controller/server/notify"
 	"volant/controller/server/relay"
 	"volant/controller/server/runner"
+	"volant/controller/server/scheduler"
 	"volant/controller/server/store"
 )
 
@@ -35,13 +36,14 @@ var files embed.FS
 
 // Options are what pages need.
 type Options struct {
-	History  *history.History
-	Live     *live.Watcher
-	Runner   *runner.Runner   // nil: no jobs are run
-	Notifier *notify.Notifier // nil: nobody is told
-	Access   *auth.Access     // nil for pages without logins
-	Relay    *relay.Relay     // nil: no host calls
-	Log      *slog.Logger
+	History   *history.History
+	Live      *live.Watcher
+	Runner    *runner.Runner       // nil: no jobs are run
+	Scheduler *scheduler.Scheduler // required with Runner
+	Notifier  *notify.Notifier     // nil: nobody is told
+	Access    *auth.Access         // nil for pages without logins
+	Relay     *relay.Relay         // nil: no host calls
+	Log       *slog.Logger
 }
 
 // Pages makes pages.
@@ -161,7 +163,7 @@ const partOnly = "Volant-Part"
 func (p *Pages) Render(w http.ResponseWriter, r *http.Request, status int, name string, page *Page) {
 	page.Person = auth.From(r.Context())
 	if p.Runner != nil && page.Person != nil {
-		if late := p.Runner.Late(); late > runner.TooLate {
+		if late := max(p.Runner.Late(), p.Scheduler.Delay()); late > scheduler.MaxDelay {
 			page.Late = took(late)
 		}
 	}

@@ -16,6 +16,7 @@ import (
 	"volant/controller/server/live"
 	"volant/controller/server/runner"
 	"volant/controller/server/sample"
+	"volant/controller/server/scheduler"
 	"volant/controller/server/settings"
 	"volant/controller/server/store/storetest"
 	"volant/controller/server/ui"
@@ -44,7 +45,7 @@ func newSite(t testing.TB) *site {
 	log := slog.New(slog.DiscardHandler)
 	h := history.New(db, record.Dir(filepath.Join(dir, "records")))
 	jobs := runner.New(runner.Config{Dir: "/srv/volant", DB: db, History: h, Settings: settings.Defaults()})
-	p, err := ui.New(ui.Options{History: h, Live: live.New(h, log), Log: log, Runner: jobs})
+	p, err := ui.New(ui.Options{History: h, Live: live.New(h, log), Log: log, Runner: jobs, Scheduler: scheduler.New(scheduler.Config{DB: db})})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -1,4 +1,4 @@
-package runner
+package scheduler
 
 import (
 	"fmt"
@@ -7,9 +7,7 @@ import (
 	"time"
 )
 
-// TestReturned: a job is made up for on hosts that have come back since they missed it, and
-// not on all of them at once.
-func TestReturned(t *testing.T) {
+func TestCatchUpTakesReconnectedHostsInTurns(t *testing.T) {
 	run := time.Date(2027, 1, 10, 3, 30, 0, 0, time.UTC)
 	missed := map[string]time.Time{"back": run, "first": run, "away": run, "blind": run}
 	connected := map[string]time.Time{
@@ -17,14 +15,14 @@ func TestReturned(t *testing.T) {
 		"blind": run.Add(-time.Hour), // it was connected, and the run did not reach it all the same
 		"other": run.Add(time.Hour),
 	}
-	if got := returned(missed, connected); !slices.Equal(got, []string{"first", "back"}) {
-		t.Error(got)
+	if got := reconnected(missed, connected); !slices.Equal(got, []string{"first", "back"}) {
+		t.Errorf("got %v, want first and back", got)
 	}
 	for i := range 400 {
 		name := fmt.Sprint("laptop", i)
 		missed[name], connected[name] = run, run.Add(time.Minute)
 	}
-	if got := returned(missed, connected); len(got) != returnedAtOnce {
-		t.Errorf("%d hosts at once", len(got))
+	if got := reconnected(missed, connected); len(got) != maxCatchUpHosts {
+		t.Errorf("got %d hosts, want %d", len(got), maxCatchUpHosts)
 	}
 }

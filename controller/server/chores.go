@@ -1,0 +1,51 @@
+package server
+
+import (
+	"context"
+	"log/slog"
+	"time"
+)
+
+// chore is periodic maintenance.
+type chore struct {
+	name     string
+	interval time.Duration
+	do       func(ctx context.Context, now time.Time) error
+}
+
+// choreRetry is the longest wait before a failed chore is retried.
+const choreRetry = time.Hour
+
+func (s *Server) chores() []chore {
+	const day = 24 * time.Hour
+	return []chore{
+		{"recording daily host status", time.Hour, s.history.NoteDay},
+		{"deleting old records", day, func(ctx context.Context, now time.Time) error {
+			return s.history.Clean(ctx, s.Settings.Keep.Records(), now)
+		}},
+		{"deleting old requests", day, s.runner.Forget},
+		{"deleting old firings", day, s.scheduler.Prune},
+		{"deleting old servers", day, s.cluster.Forget},
+		{"deleting old notifications", day, s.notifier.Forget},
+		{"marking the record directory as managed", time.Hour, func(_ context.Context, now time.Time) error {
+			return s.history.Records().Tended(now)
+		}},
+	}
+}
+
+// run repeats the chore until ctx is canceled. It starts immediately, so that a server that is
+// restarted every night still does its daily chores.
+func (c chore) run(ctx context.Context, log *slog.Logger) error {
+	for {
+		wait := c.interval
+		if err := c.do(ctx, time.Now()); err != nil && ctx.Err() == nil {
+			log.Error("Maintenance failed", "task", c.name, "error", err)
+			wait = min(wait, choreRetry)
+		}
+		select {
+		case <-time.After(wait):
+		case <-ctx.Done():
+			return nil
+		}
+	}
+}

@@ -1,0 +1,26 @@
+package model
+
+import "time"
+
+// ScheduleUser is the requester of scheduled runs.
+const ScheduleUser = "schedule"
+
+// ScheduledRun is a run that the scheduler requests.
+type ScheduledRun struct {
+	Project, Job string
+	Check        bool
+	Limit        string
+	Reason       string
+	// Overlap is the schedule's policy for a run of the job that is still running: "queue",
+	// "cancel", or anything else to skip this one.
+	Overlap string
+	// CatchUp marks a run for hosts that missed one. It is skipped while the job has any open request.
+	CatchUp bool
+}
+
+// Firing is a scheduled time and its outcome: a request, or the reason why there is none.
+type Firing struct {
+	Time    time.Time
+	Request int64
+	Reason  string
+}

@@ -1,0 +1,255 @@
+// Package scheduler requests runs at the times that the schedules of jobs name, and for hosts
+// that missed one. Every server runs a scheduler. A scheduled time is recorded in the transaction
+// that adds its request, so it fires once, however many servers there are and whenever they stop.
+package scheduler
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"iter"
+	"log/slog"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"volant/controller/server/jobs"
+	"volant/controller/server/model"
+	"volant/controller/server/store"
+)
+
+const (
+	// reloadInterval is the longest time between two passes: volant.yml may have changed.
+	reloadInterval = 30 * time.Second
+	retryInterval  = 5 * time.Second
+	// missedAfter is how long after a scheduled time a server may start and still fire it.
+	missedAfter = time.Minute
+	// maxClockStep is how far the clock may be set back without a scheduled time firing twice.
+	maxClockStep    = time.Hour
+	firingRetention = 400 * 24 * time.Hour
+)
+
+// MaxDelay is the delay above which users are warned that runs start late.
+const MaxDelay = time.Minute
+
+// Config holds the dependencies of a Scheduler.
+type Config struct {
+	DB  *store.DB
+	Log *slog.Logger
+	Now func() time.Time
+	// Jobs yields each job with the name of its project.
+	Jobs iter.Seq2[string, *jobs.Job]
+	// Submit requests a run. It calls record in the transaction that adds the request, and an error
+	// from record aborts it. If the run is not admitted, Submit has no effect and returns the reason.
+	Submit func(ctx context.Context, run model.ScheduledRun, record func(tx *store.Tx, request int64) error) (rejected string, err error)
+	// CheckClock fails while this server's clock disagrees with the database's.
+	CheckClock func() error
+	// Connected returns the hosts with outbound agents and when each connected.
+	Connected func() map[string]time.Time
+	// Unreachable returns the hosts that the last run of PROJECT/JOB did not reach, with that run's
+	// time, if it is after since.
+	Unreachable func(ctx context.Context, job string, since time.Time) (map[string]time.Time, error)
+}
+
+// Scheduler fires schedules. It is safe for concurrent use.
+type Scheduler struct {
+	Config
+	due atomic.Pointer[time.Time] // when the next pass must have finished; nil before Run
+	// failingSince is the start of the first pass that failed since the last one that succeeded.
+	failingSince time.Time
+}
+
+// New returns a scheduler, which does nothing until Run is called.
+func New(c Config) *Scheduler { return &Scheduler{Config: c} }
+
+// entry is one schedule of a job.
+type entry struct {
+	*jobs.Schedule
+	project string
+	job     *jobs.Job
+	// name is the key in the database and the seed of the spread. Servers of all releases must
+	// agree on it, or they would fire the same time separately.
+	name string
+}
+
+func entriesOf(project string, j *jobs.Job) []entry {
+	out := make([]entry, len(j.Schedules))
+	for i := range j.Schedules {
+		s := &j.Schedules[i]
+		out[i] = entry{s, project, j, fmt.Sprintf("%s/%s %s%s %s %v", project, j.Name, time.Duration(s.Every), s.Cron, s.Zone, s.Check)}
+	}
+	return out
+}
+
+func (s *Scheduler) entries() []entry {
+	var out []entry
+	for project, j := range s.Jobs {
+		out = append(out, entriesOf(project, j)...)
+	}
+	return out
+}
+
+func (e entry) next(after time.Time) time.Time { return e.Next(e.name, after) }
+
+// Run fires schedules until ctx is canceled.
+func (s *Scheduler) Run(ctx context.Context) error {
+	reconnected, stop := s.DB.Listen("reconnects") // never notified, but listeners wake when PostgreSQL is back
+	defer stop()
+	hosts := time.NewTicker(catchUpInterval)
+	defer hosts.Stop()
+	s.due.Store(new(s.Now()))
+	timer := time.NewTimer(0)
+	defer timer.Stop()
+	for {
+		select {
+		case <-ctx.Done():
+			return nil
+		case <-hosts.C:
+			s.logFailure(ctx, s.catchUp(ctx))
+			continue
+		case <-timer.C:
+		case <-reconnected:
+		}
+		next, err := s.pass(ctx)
+		s.logFailure(ctx, err)
+		timer.Reset(next.Sub(s.Now()))
+	}
+}
+
+func (s *Scheduler) logFailure(ctx context.Context, err error) {
+	if err != nil && ctx.Err() == nil && !errors.Is(err, store.ErrUnavailable) { // the heartbeat logs an outage once
+		s.Log.Error("Scheduling failed", "error", err)
+	}
+}
+
+// Delay is how long the scheduler has been behind.
+func (s *Scheduler) Delay() time.Duration {
+	if due := s.due.Load(); due != nil {
+		return max(0, s.Now().Sub(*due))
+	}
+	return 0
+}
+
+// pass fires what is due and returns the time of the next pass.
+func (s *Scheduler) pass(ctx context.Context) (time.Time, error) {
+	now := s.Now()
+	if s.failingSince.IsZero() {
+		s.failingSince = now
+	}
+	next, err := s.fireDue(ctx, now)
+	if err != nil {
+		return s.Now().Add(retryInterval), err
+	}
+	s.failingSince = time.Time{}
+	s.due.Store(&next)
+	return next, nil
+}
+
+func (s *Scheduler) fireDue(ctx context.Context, now time.Time) (next time.Time, err error) {
+	next = now.Add(reloadInterval)
+	entries := s.entries()
+	if len(entries) == 0 {
+		return next, nil
+	}
+	if err := s.CheckClock(); err != nil { // it would fire early, or rewind what others fired
+		return next, err
+	}
+	cursors, err := s.cursors(ctx, entries, now)
+	if err != nil {
+		return next, err
+	}
+	for _, e := range entries {
+		var last time.Time
+		count, at := 0, e.next(cursors[e.name])
+		for ; !at.IsZero() && !at.After(now); at = e.next(at) {
+			last = at
+			count++
+		}
+		if !at.IsZero() && at.Before(next) {
+			next = at
+		}
+		if count == 0 {
+			continue
+		}
+		// One schedule that fails must not hold up the others.
+		if ferr := s.fire(ctx, e, last, count-1); ferr != nil && !errors.Is(ferr, store.ErrFired) {
+			err = fmt.Errorf("firing %q: %w", e.name, ferr)
+		}
+	}
+	return next, err
+}
+
+// cursors returns the time up to which each schedule has been handled. A new schedule starts now.
+// So does one that fired while the clock was far ahead, which would otherwise wait for that time.
+func (s *Scheduler) cursors(ctx context.Context, entries []entry, now time.Time) (map[string]time.Time, error) {
+	cursors, err := s.DB.ScheduleCursors(ctx)
+	if err != nil {
+		return nil, err
+	}
+	var writes []func(*store.Tx) error
+	for _, e := range entries {
+		switch cursor, known := cursors[e.name]; {
+		case !known:
+			writes = append(writes, func(tx *store.Tx) error { return tx.AddSchedule(ctx, e.name, now) })
+		case cursor.Sub(now) > maxClockStep:
+			s.Log.Warn("The clock was set back; the schedule continues from now", "schedule", e.name)
+			writes = append(writes, func(tx *store.Tx) error { return tx.RewindSchedule(ctx, e.name, now) })
+		default:
+			continue
+		}
+		cursors[e.name] = now
+	}
+	for batch := range slices.Chunk(writes, 200) { // other writers wait for each transaction
+		err := s.DB.Update(ctx, func(tx *store.Tx) error {
+			for _, write := range batch {
+				if err := write(tx); err != nil {
+					return err
+				}
+			}
+			return nil
+		})
+		if err != nil {
+			return nil, fmt.Errorf("storing schedules: %w", err)
+		}
+	}
+	return cursors, nil
+}
+
+// fire requests the run of a scheduled time, or records why there is none. missed counts the
+// earlier times that have not fired.
+func (s *Scheduler) fire(ctx context.Context, e entry, at time.Time, missed int) error {
+	earlier := ""
+	if missed == 1 {
+		earlier = " 1 earlier time was missed."
+	} else if missed > 1 {
+		earlier = fmt.Sprintf(" %d earlier times were missed.", missed)
+	}
+	reason := "No server was running at that time."
+	// Time that this server spent on other schedules or waiting for the database does not count.
+	late := s.failingSince.Sub(at)
+	if late <= missedAfter || e.Missed == "once" && (e.Within == 0 || late <= time.Duration(e.Within)) {
+		run := model.ScheduledRun{
+			Project: e.project, Job: e.job.Name, Check: e.Check, Overlap: string(e.Overlap),
+			Reason: "Scheduled for " + at.Format("2 January 15:04 MST") + "." + earlier,
+		}
+		var err error
+		reason, err = s.Submit(ctx, run, func(tx *store.Tx, request int64) error {
+			return tx.AddFiring(ctx, e.name, model.Firing{Time: at, Request: request}, s.Now())
+		})
+		if reason == "" || err != nil {
+			return err
+		}
+	}
+	err := s.DB.Update(ctx, func(tx *store.Tx) error {
+		return tx.AddFiring(ctx, e.name, model.Firing{Time: at, Reason: reason + earlier}, s.Now())
+	})
+	if err == nil {
+		s.Log.Warn("A scheduled run was skipped", "project", e.project, "job", e.job.Name, "time", at, "reason", reason+earlier)
+	}
+	return err
+}
+
+// Prune deletes old firings.
+func (s *Scheduler) Prune(ctx context.Context, now time.Time) error {
+	return s.DB.Update(ctx, func(tx *store.Tx) error { return tx.DeleteFirings(ctx, now.Add(-firingRetention)) })
+}

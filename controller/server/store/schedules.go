@@ -1,0 +1,127 @@
+package store
+
+import (
+	"context"
+	"database/sql"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	"volant/controller/server/model"
+)
+
+// ErrFired means that a scheduled time is already recorded, usually by another server.
+var ErrFired = errors.New("the scheduled time is already recorded")
+
+// ScheduleCursors returns, by schedule name, the time up to which each schedule has been handled.
+func (r Reader) ScheduleCursors(ctx context.Context) (map[string]time.Time, error) {
+	out := map[string]time.Time{}
+	err := Each(ctx, r.q, func(rows *sql.Rows) error {
+		var name string
+		var seen int64
+		err := rows.Scan(&name, &seen)
+		out[name] = time.UnixMilli(seen)
+		return err
+	}, "SELECT name, seen FROM schedules")
+	if err != nil {
+		return nil, fmt.Errorf("reading schedules: %w", err)
+	}
+	return out, nil
+}
+
+// AddSchedule starts a schedule at the given time, unless it is already known.
+func (t *Tx) AddSchedule(ctx context.Context, name string, start time.Time) error {
+	_, err := t.SQL.ExecContext(ctx, "INSERT INTO schedules (name, seen) VALUES ($1, $2) ON CONFLICT DO NOTHING", name, start.UnixMilli())
+	return err
+}
+
+// RewindSchedule moves a schedule's cursor back and deletes the firings after it.
+func (t *Tx) RewindSchedule(ctx context.Context, name string, to time.Time) error {
+	if _, err := t.SQL.ExecContext(ctx, "DELETE FROM firings WHERE schedule = $1 AND planned > $2", name, to.UnixMilli()); err != nil {
+		return err
+	}
+	_, err := t.SQL.ExecContext(ctx, "UPDATE schedules SET seen = $1 WHERE name = $2", to.UnixMilli(), name)
+	return err
+}
+
+// AddFiring records a firing and advances the schedule's cursor to it. It returns ErrFired for a duplicate.
+func (t *Tx) AddFiring(ctx context.Context, schedule string, f model.Firing, now time.Time) error {
+	added, err := t.SQL.ExecContext(ctx, "INSERT INTO firings (schedule, planned, at, request, why) VALUES ($1, $2, $3, $4, $5) ON CONFLICT DO NOTHING",
+		schedule, f.Time.UnixMilli(), now.UnixMilli(), f.Request, f.Reason)
+	if err != nil {
+		return err
+	}
+	if n, err := added.RowsAffected(); err != nil {
+		return err
+	} else if n == 0 {
+		return ErrFired
+	}
+	_, err = t.SQL.ExecContext(ctx, "UPDATE schedules SET seen = $1 WHERE name = $2 AND seen < $1", f.Time.UnixMilli(), schedule)
+	return err
+}
+
+// SkippedFirings returns the latest firings of a schedule that requested no run, newest first.
+func (r Reader) SkippedFirings(ctx context.Context, schedule string, limit int) ([]model.Firing, error) {
+	var out []model.Firing
+	err := Each(ctx, r.q, func(rows *sql.Rows) error {
+		var planned int64
+		var reason string
+		err := rows.Scan(&planned, &reason)
+		out = append(out, model.Firing{Time: time.UnixMilli(planned), Reason: reason})
+		return err
+	}, "SELECT planned, why FROM firings WHERE schedule = $1 AND why <> '' ORDER BY planned DESC LIMIT $2", schedule, limit)
+	if err != nil {
+		return nil, fmt.Errorf("reading skipped firings: %w", err)
+	}
+	return out, nil
+}
+
+// DeleteFirings deletes the firings that were scheduled before a time.
+func (t *Tx) DeleteFirings(ctx context.Context, before time.Time) error {
+	_, err := t.SQL.ExecContext(ctx, "DELETE FROM firings WHERE planned < $1", before.UnixMilli())
+	return err
+}
+
+// JobProgress holds when a job first ran and when it last succeeded. A zero time means never.
+type JobProgress struct{ FirstRun, LastSuccess time.Time }
+
+// JobProgress returns the progress of the jobs in limits, which maps PROJECT/JOB to the job's own
+// limit. Only runs with that limit count as a success, and check runs never do.
+func (r Reader) JobProgress(ctx context.Context, limits map[string]string) (map[string]JobProgress, error) {
+	const batch = 400
+	out := map[string]JobProgress{}
+	scan := func(rows *sql.Rows) error {
+		var name string
+		var first, last sql.NullInt64
+		err := rows.Scan(&name, &first, &last)
+		var p JobProgress
+		if first.Int64 > 0 {
+			p.FirstRun = time.UnixMilli(first.Int64)
+		}
+		if last.Int64 > 0 {
+			p.LastSuccess = time.UnixMilli(last.Int64)
+		}
+		out[name] = p
+		return err
+	}
+	var values []string
+	var args []any
+	left := len(limits)
+	for name, limit := range limits {
+		args = append(args, name, limit)
+		values = append(values, fmt.Sprintf("(CAST($%d AS TEXT), CAST($%d AS TEXT))", len(args)-1, len(args)))
+		if left--; left > 0 && len(values) < batch {
+			continue
+		}
+		err := Each(ctx, r.q, scan, `WITH wanted (name, limited) AS (VALUES `+strings.Join(values, ", ")+`)
+			SELECT j.name, (SELECT r.begun FROM runs r WHERE r.job = j.id ORDER BY r.id LIMIT 1),
+				(SELECT r.ended FROM runs r WHERE r.job = j.id AND r.state IN ('ok', 'changed') AND NOT r.checked AND r.limited = w.limited ORDER BY r.id DESC LIMIT 1)
+			FROM wanted w JOIN jobs j ON j.name = w.name`, args...)
+		if err != nil {
+			return nil, fmt.Errorf("reading the last success of jobs: %w", err)
+		}
+		values, args = nil, nil
+	}
+	return out, nil
+}
