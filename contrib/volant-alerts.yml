@@ -64,7 +64,7 @@ groups:
       - alert: VolantJobNotSucceeded
         expr: volant_server_job_missed_times >= 3
         annotations:
-          summary: "{{ $labels.job }} has not gone through for {{ $value }} planned times."
+          summary: "{{ $labels.volant_job }} has not succeeded for {{ $value }} scheduled times."
       # Silenced findings are left out.
       - alert: VolantHostsDrifted
         expr: volant_server_finding_hosts{state="drifted"} > 0

@@ -114,9 +114,9 @@ func TestServer(t *testing.T) {
 		`volant_server_requests_total{kind="page",status="200"} 1`, `volant_server_request_seconds_bucket{kind="page",le="0.005"} 1`,
 		`volant_server_requests_total{kind="live",status="200"} 1`, `volant_server_records_received_total 1`, `volant_server_runs{state="ok"} 7`,
 		`volant_server_hosts{state="failing"} 2`, `volant_server_index_delay_seconds 3`, `volant_server_expires_timestamp_seconds{what="certificate"} 2000`,
-		`volant_server_job_hosts{job="infra/site",state="ok"} 5`, `volant_server_host_last_seen_timestamp_seconds{host="web2"} 0`,
+		`volant_server_job_hosts{job="infra/site",state="ok",volant_job="infra/site"} 5`, `volant_server_host_last_seen_timestamp_seconds{host="web2"} 0`,
 		`volant_server_schedule_delay_seconds 120`, `volant_server_finding_hosts{state="drifted"} 3`, `volant_server_paused 1`, `volant_server_notices_undelivered 1`,
-		`volant_server_job_last_success_timestamp_seconds{job="infra/site"} 900`, `volant_server_job_missed_times{job="infra/site"} 4`,
+		`volant_server_job_last_success_timestamp_seconds{job="infra/site",volant_job="infra/site"} 900`, `volant_server_job_missed_times{job="infra/site",volant_job="infra/site"} 4`,
 	} {
 		if !slices.Contains(lines, want) {
 			t.Errorf("missing %s in\n%s", want, strings.Join(lines, "\n"))

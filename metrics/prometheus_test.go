@@ -164,7 +164,7 @@ func TestAlerts(t *testing.T) {
 	firing := func(body []byte) bool {
 		var answer struct {
 			Data struct {
-				Alerts []struct{ Labels map[string]string }
+				Alerts []struct{ Labels, Annotations map[string]string }
 			}
 		}
 		if err := json.Unmarshal(body, &answer); err != nil {
@@ -172,6 +172,9 @@ func TestAlerts(t *testing.T) {
 		}
 		got = nil
 		for _, a := range answer.Data.Alerts {
+			if summary := a.Annotations["summary"]; a.Labels["alertname"] == "VolantJobNotSucceeded" && !strings.HasPrefix(summary, "infra/site ") {
+				t.Errorf("got the summary %q, want one that names infra/site", summary)
+			}
 			got = append(got, strings.Join([]string{a.Labels["alertname"], a.Labels["playbook"], a.Labels["inventory"], a.Labels["file"]}, " "))
 		}
 		slices.Sort(got)
@@ -193,5 +196,14 @@ func TestAlerts(t *testing.T) {
 		if !bytes.Contains(body, []byte(`"metric":`)) {
 			t.Errorf("%s shows nothing: %s", panel.name, body)
 		}
+		if strings.Contains(expr, "volant_server_job_") && !bytes.Contains(body, []byte(`"volant_job":"infra/site"`)) {
+			t.Errorf("%s must have a series for each job: %s", panel.name, body)
+		}
+	}
+	// Prometheus renames scraped labels that collide with its own.
+	collisions := `{__name__=~"volant_.+",exported_job!="",volant_job=""} or {__name__=~"volant_.+",exported_instance!=""}`
+	body := get(t, "http://"+server+"/api/v1/query?query="+url.QueryEscape(collisions), func([]byte) bool { return true })
+	if !bytes.Contains(body, []byte(`"result":[]`)) {
+		t.Errorf("want no series that is identified only by a renamed label: %s", body)
 	}
 }

@@ -129,24 +129,31 @@ func (s *Server) Write(w io.Writer, now *ServerState) error {
 	for what, at := range now.Expires {
 		expires.WithLabelValues(label(what)).Set(seconds(at))
 	}
-	last := gauge("volant_server_job_last_run_timestamp_seconds", "When a job last began.", "job")
-	success := gauge("volant_server_job_last_success_timestamp_seconds", "When a job with schedules last went through, check mode left out; 0 for never.", "job")
-	missed := gauge("volant_server_job_missed_times", "Planned times of a job since it last went through, up to 10.", "job")
-	jobHosts := gauge("volant_server_job_hosts", "Hosts of a job by how its last run left them.", "job", "state")
+	// Prometheus renames a scraped label "job" to "exported_job", so queries use "volant_job".
+	jobGauge := func(name, help string, labels ...string) func(job string, values ...string) prometheus.Gauge {
+		v := gauge(name, help, append([]string{"job", "volant_job"}, labels...)...)
+		return func(job string, values ...string) prometheus.Gauge {
+			return v.WithLabelValues(append([]string{label(job), label(job)}, values...)...)
+		}
+	}
+	last := jobGauge("volant_server_job_last_run_timestamp_seconds", "When a job last began.")
+	success := jobGauge("volant_server_job_last_success_timestamp_seconds", "When a job with schedules last went through, check mode left out; 0 for never.")
+	missed := jobGauge("volant_server_job_missed_times", "Planned times of a job since it last went through, up to 10.")
+	jobHosts := jobGauge("volant_server_job_hosts", "Hosts of a job by how its last run left them.", "state")
 	for _, j := range now.Jobs {
 		if !j.Last.IsZero() {
-			last.WithLabelValues(label(j.Name)).Set(seconds(j.Last))
+			last(j.Name).Set(seconds(j.Last))
 		}
 		if j.Scheduled {
 			at := 0.0
 			if !j.Success.IsZero() {
 				at = seconds(j.Success)
 			}
-			success.WithLabelValues(label(j.Name)).Set(at)
-			missed.WithLabelValues(label(j.Name)).Set(float64(j.Missed))
+			success(j.Name).Set(at)
+			missed(j.Name).Set(float64(j.Missed))
 		}
 		for is, n := range j.Hosts {
-			jobHosts.WithLabelValues(label(j.Name), is).Set(float64(n))
+			jobHosts(j.Name, is).Set(float64(n))
 		}
 	}
 	seen := gauge("volant_server_host_last_seen_timestamp_seconds", "When a host last answered a run; 0 for never.", "host")

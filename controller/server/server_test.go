@@ -170,7 +170,7 @@ func TestHealthAndMetrics(t *testing.T) {
 	if err = errors.Join(err, r.Body.Close()); err != nil {
 		t.Fatal(err)
 	}
-	for _, want := range []string{`what="token CI of ana"`, `host="web1"`, `volant_server_job_hosts{job="secret/site.yml",state="ok"} 1`} {
+	for _, want := range []string{`what="token CI of ana"`, `host="web1"`, `volant_server_job_hosts{job="secret/site.yml",state="ok",volant_job="secret/site.yml"} 1`} {
 		if !strings.Contains(string(text), want) {
 			t.Errorf("who is logged in does not see %s in:\n%s", want, text)
 		}
