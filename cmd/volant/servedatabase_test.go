@@ -71,11 +71,11 @@ func (d *dataDirs) content(dir string) map[string]any {
 	db, err := store.Open(ctx, filepath.Join(d.home, dir, "volant.db"))
 	d.check(err)
 	h := history.New(db, record.Dir(records))
-	var errs [4]error
+	var errs [3]error
 	out["runs"], errs[0] = h.Runs(ctx, history.Query{})
 	out["search"], errs[1] = h.Search(ctx, "Configure")
 	out["stale"], errs[2] = h.Stale(ctx)
-	out["invitations"], errs[3] = store.Strings(ctx, db.Read(), "SELECT digest FROM invitations WHERE name = 'ana'")
+	out["invitations"] = storetest.Column[string](t, db, "SELECT digest FROM invitations WHERE name = 'ana'")
 	d.check(errors.Join(errors.Join(errs[:]...), db.Close()))
 	return out
 }

@@ -34,8 +34,7 @@ func (s *Server) checkImported(ctx context.Context) error {
 	if !s.db.Shared() {
 		return nil
 	}
-	var used bool
-	if err := s.db.Read().QueryRowContext(ctx, "SELECT EXISTS (SELECT 1 FROM people) OR EXISTS (SELECT 1 FROM invitations) OR EXISTS (SELECT 1 FROM runs)").Scan(&used); err != nil || used {
+	if used, err := s.db.Used(ctx); err != nil || used {
 		return err
 	}
 	for name, advice := range map[string]string{

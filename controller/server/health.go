@@ -24,8 +24,7 @@ func (s *Server) healthy(w http.ResponseWriter, r *http.Request) {
 	defer cancel()
 	w.Header().Set("Cache-Control", "no-store")
 	w.Header().Set("Content-Type", "text/plain; charset=utf-8")
-	var n int
-	if err := s.db.Read().QueryRowContext(ctx, "SELECT count(*) FROM days").Scan(&n); err != nil {
+	if _, err := s.db.Used(ctx); err != nil {
 		if _, down := s.db.Down(); !down { // that is logged once
 			s.Log.Error("The database does not answer", "error", err)
 		}

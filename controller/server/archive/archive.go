@@ -16,9 +16,7 @@ package archive
 
 import (
 	"context"
-	"database/sql"
 	"errors"
-	"fmt"
 	"hash/crc32"
 	"io/fs"
 	"os"
@@ -79,7 +77,7 @@ func New(db *store.DB, own record.Dir) *Archive {
 type Location struct {
 	Dir      record.Dir
 	Running  bool
-	revision int64
+	Revision int64 // see store.Tx.MarkRecordIndexed
 }
 
 // Locate returns the directory that has a record as the database has it. It uploads or
@@ -101,13 +99,13 @@ func (a *Archive) locate(ctx context.Context, id string) (Location, error) {
 	if err != nil {
 		return Location{}, err
 	}
-	if !e.exists() {
+	if !e.Exists() {
 		return Location{}, errors.Join(fs.ErrNotExist, a.drop(id))
 	}
 	if current {
-		return Location{a.own, e.state == open, e.revision}, a.drop(id)
+		return Location{a.own, e.State == store.RecordOpen, e.Revision}, a.drop(id)
 	}
-	return Location{a.cache, e.state == open, e.revision}, a.download(ctx, e)
+	return Location{a.cache, e.State == store.RecordOpen, e.Revision}, a.download(ctx, e)
 }
 
 // Dir is Locate for readers. Without the database, it falls back on what this server has.
@@ -138,24 +136,12 @@ func (a *Archive) lock(id string) (unlock func()) {
 }
 
 // write runs a transaction that locks the rows it changes.
-func (a *Archive) write(ctx context.Context, do func(tx *sql.Tx) error) error {
+func (a *Archive) write(ctx context.Context, do func(tx *store.Tx) error) error {
 	select {
 	case a.writers <- struct{}{}:
 		defer func() { <-a.writers }()
 	case <-ctx.Done():
 		return ctx.Err()
 	}
-	return a.db.WriteUnlocked(ctx, do)
-}
-
-// update runs a statement that returns the names of runs.
-func (a *Archive) update(ctx context.Context, statement string, args ...any) (ids []string, err error) {
-	err = a.db.WriteUnlocked(ctx, func(tx *sql.Tx) error {
-		ids, err = store.Strings(ctx, tx, statement, args...)
-		return err
-	})
-	if err != nil {
-		return nil, fmt.Errorf("updating the stored records: %w", err)
-	}
-	return ids, nil
+	return a.db.UpdateUnlocked(ctx, do)
 }

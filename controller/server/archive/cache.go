@@ -2,7 +2,6 @@ package archive
 
 import (
 	"context"
-	"database/sql"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -13,6 +12,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"volant/controller/record"
 	"volant/controller/server/store"
 	"volant/internal/filelock"
 )
@@ -34,45 +34,45 @@ func (a *Archive) copyOf(id string) *cached {
 var errReplaced = errors.New("the record changed while it was read")
 
 // download brings the copy of a record up to date. The record is locked.
-func (a *Archive) download(ctx context.Context, e entry) error {
-	c := cached{generation: e.generation}
-	old := a.copyOf(e.id)
-	if _, err := os.Stat(a.cache.Path(e.id)); err == nil && old != nil && old.generation == e.generation && old.size <= e.size {
+func (a *Archive) download(ctx context.Context, e store.Record) error {
+	c := cached{generation: e.Generation}
+	old := a.copyOf(e.ID)
+	if _, err := os.Stat(a.cache.Path(e.ID)); err == nil && old != nil && old.generation == e.Generation && old.size <= e.Size {
 		c = *old
 	} else {
 		old = nil
-		if err := errors.Join(a.emptyCache(), a.drop(e.id), os.MkdirAll(string(a.cache), 0o700), a.cache.SetOrigin(e.id, e.origin)); err != nil {
+		if err := errors.Join(a.emptyCache(), a.drop(e.ID), os.MkdirAll(string(a.cache), 0o700), a.cache.SetOrigin(e.ID, record.Origin{From: e.From, Started: e.Started})); err != nil {
 			return fmt.Errorf("caching the record: %w", err)
 		}
 	}
 	wasRunning := c.held != nil
-	outdated := old == nil || c.size < e.size || wasRunning != (e.state == open)
+	outdated := old == nil || c.size < e.Size || wasRunning != (e.State == store.RecordOpen)
 	if outdated {
 		if err := a.refresh(ctx, e, &c); err != nil {
 			if !wasRunning { // half a copy would look like an interrupted run
-				_ = a.drop(e.id) // the next download tries again
+				_ = a.drop(e.ID) // the next download tries again
 			}
 			return fmt.Errorf("downloading the record: %w", err)
 		}
 	}
 	c.used = time.Now()
 	a.mu.Lock()
-	a.copies[e.id] = &c
+	a.copies[e.ID] = &c
 	a.mu.Unlock()
 	if outdated && (wasRunning || c.held != nil) && a.Changed != nil {
-		a.Changed(a.cache, e.id)
+		a.Changed(a.cache, e.ID)
 	}
 	return nil
 }
 
 // refresh appends the new bytes to a copy, and locks or unlocks it.
-func (a *Archive) refresh(ctx context.Context, e entry, c *cached) (err error) {
+func (a *Archive) refresh(ctx context.Context, e store.Record, c *cached) (err error) {
 	f := c.held
 	if f == nil {
-		if f, err = os.OpenFile(a.cache.Path(e.id), os.O_RDWR|os.O_CREATE, 0o600); err != nil {
+		if f, err = os.OpenFile(a.cache.Path(e.ID), os.O_RDWR|os.O_CREATE, 0o600); err != nil {
 			return err
 		}
-		if e.state == open {
+		if e.State == store.RecordOpen {
 			err = filelock.Hold(f)
 		}
 	}
@@ -80,8 +80,8 @@ func (a *Archive) refresh(ctx context.Context, e entry, c *cached) (err error) {
 		err = a.fetch(ctx, e, f, c.size)
 	}
 	if err == nil {
-		c.size, c.held = e.size, nil
-		if e.state == open {
+		c.size, c.held = e.Size, nil
+		if e.State == store.RecordOpen {
 			c.held = f
 		}
 	}
@@ -99,23 +99,17 @@ func release(f *os.File) {
 }
 
 // fetch writes the bytes of a record from offset on to f, and sets its time.
-func (a *Archive) fetch(ctx context.Context, e entry, f *os.File, offset int64) error {
-	for offset < e.size {
+func (a *Archive) fetch(ctx context.Context, e store.Record, f *os.File, offset int64) error {
+	for offset < e.Size {
 		from := offset
-		err := store.Each(ctx, a.db.Read(), func(r *sql.Rows) error {
-			var start int64
-			var body sql.RawBytes
-			if err := r.Scan(&start, &body); err != nil {
-				return err
-			}
+		err := a.db.EachRecordChunk(ctx, &e, from, min(e.Size, from+batchSize), func(start int64, body []byte) error {
 			if start != offset {
 				return errReplaced
 			}
 			n, err := f.WriteAt(body, offset)
 			offset += int64(n)
 			return err
-		}, "SELECT c.start, c.body FROM record_chunks c JOIN records r ON r.id = c.run WHERE c.run = $1 AND r.generation = $2 AND c.start >= $3 AND c.start < $4 ORDER BY c.start",
-			e.id, e.generation, from, min(e.size, from+batchSize))
+		})
 		if err != nil {
 			return err
 		}
@@ -123,7 +117,7 @@ func (a *Archive) fetch(ctx context.Context, e entry, f *os.File, offset int64) 
 			return errReplaced
 		}
 	}
-	return os.Chtimes(f.Name(), time.Time{}, time.Unix(0, e.modified))
+	return os.Chtimes(f.Name(), time.Time{}, time.Unix(0, e.Modified))
 }
 
 // drop removes a copy, if there is one. The record is locked.

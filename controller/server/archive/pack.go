@@ -2,7 +2,6 @@ package archive
 
 import (
 	"context"
-	"database/sql"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -37,16 +36,14 @@ func Pack(ctx context.Context, export *store.DB, dir record.Dir) (skipped []stri
 	if err != nil {
 		return nil, err
 	}
-	_, err = a.update(ctx, `UPDATE records SET index_due = 0 WHERE index_due > 0 AND state = 'closed'
-		AND EXISTS (SELECT 1 FROM runs r WHERE r.id = records.id AND r.modified = records.modified AND r.state <> 'running') RETURNING id`)
-	return skipped, err
+	return skipped, export.Update(ctx, func(tx *store.Tx) error { return tx.MarkExportIndexed(ctx) })
 }
 
 // Unpack moves the records and facts of an export into a directory. A file that is newer than
 // the export's record stays.
 func Unpack(ctx context.Context, export *store.DB, dir record.Dir) error {
 	a := New(export, dir)
-	list, err := a.entries(ctx, "true")
+	list, err := export.Records(ctx)
 	if err != nil {
 		return err
 	}
@@ -55,30 +52,25 @@ func Unpack(ctx context.Context, export *store.DB, dir record.Dir) error {
 	}
 	for _, e := range list {
 		if err := a.unpack(ctx, e); err != nil {
-			return fmt.Errorf("writing the record %.100q: %w", e.id, err)
+			return fmt.Errorf("writing the record %.100q: %w", e.ID, err)
 		}
 	}
-	if err := store.Each(ctx, export.Read(), a.unpackFacts, "SELECT name, used, body FROM record_facts"); err != nil {
+	if err := export.EachRecordFacts(ctx, a.unpackFacts); err != nil {
 		return fmt.Errorf("writing facts: %w", err)
 	}
-	return export.Write(ctx, func(tx *sql.Tx) error {
-		// A single server indexes a record again when its time is not that in the index.
-		_, err := tx.ExecContext(ctx, `UPDATE runs SET modified = 0 WHERE id IN (SELECT id FROM records WHERE state = 'open' OR index_due > 0);
-			DELETE FROM records; DELETE FROM record_chunks; DELETE FROM record_facts`)
-		return err
-	})
+	return export.Update(ctx, func(tx *store.Tx) error { return tx.DeleteUnpackedRecords(ctx) })
 }
 
-func (a *Archive) unpack(ctx context.Context, e entry) error {
-	if !validName(e.id) {
+func (a *Archive) unpack(ctx context.Context, e store.Record) error {
+	if !validName(e.ID) {
 		return errors.New("this is not the name of a run")
 	}
-	path := a.own.Path(e.id)
-	if st, err := os.Stat(path); err == nil && st.ModTime().UnixNano() > e.modified || record.Going(path) {
+	path := a.own.Path(e.ID)
+	if st, err := os.Stat(path); err == nil && st.ModTime().UnixNano() > e.Modified || record.Going(path) {
 		return nil
 	}
-	if !e.exists() {
-		if err := a.own.Remove(e.id); !errors.Is(err, fs.ErrNotExist) {
+	if !e.Exists() {
+		if err := a.own.Remove(e.ID); !errors.Is(err, fs.ErrNotExist) {
 			return err
 		}
 		return nil
@@ -88,22 +80,16 @@ func (a *Archive) unpack(ctx context.Context, e entry) error {
 		return err
 	}
 	err = a.fetch(ctx, e, f, 0)
-	if err == nil && e.stripped {
+	if err == nil && e.Stripped {
 		err = f.Chmod(record.StrippedMode)
 	}
-	if err = errors.Join(err, f.Close(), a.own.SetOrigin(e.id, e.origin)); err != nil {
+	if err = errors.Join(err, f.Close(), a.own.SetOrigin(e.ID, record.Origin{From: e.From, Started: e.Started})); err != nil {
 		return errors.Join(err, os.Remove(f.Name()))
 	}
 	return os.Rename(f.Name(), path)
 }
 
-func (a *Archive) unpackFacts(row *sql.Rows) error {
-	var name string
-	var used int64
-	var body []byte
-	if err := row.Scan(&name, &used, &body); err != nil {
-		return err
-	}
+func (a *Archive) unpackFacts(name string, used time.Time, body []byte) error {
 	path, ok := a.own.FactsPath(name)
 	if !ok {
 		return fmt.Errorf("%.100q is not the name of facts", name)
@@ -114,5 +100,5 @@ func (a *Archive) unpackFacts(row *sql.Rows) error {
 	if err := atomicfile.Replace(path, body, 0o600); err != nil {
 		return err
 	}
-	return os.Chtimes(path, time.Time{}, time.UnixMilli(used))
+	return os.Chtimes(path, time.Time{}, used)
 }

@@ -3,12 +3,12 @@ package archive
 import (
 	"cmp"
 	"context"
-	"database/sql"
 	"errors"
 	"fmt"
 	"time"
 
 	"volant/controller/record"
+	"volant/controller/server/store"
 )
 
 // factsDelay is how long the index waits for each file of facts that the sender is asked for.
@@ -36,7 +36,7 @@ func (a *Archive) Receive(ctx context.Context, id, from string, offset int64, bo
 	_, _, err = a.upload(ctx, id) // the sender may write to this server's directory
 	unlock()
 	if err == nil {
-		err = a.write(ctx, func(tx *sql.Tx) error { return a.storePiece(ctx, tx, id, from, offset, piece, delay) })
+		err = a.write(ctx, func(tx *store.Tx) error { return a.storePiece(ctx, tx, id, from, offset, piece, delay) })
 	}
 	if errors.Is(err, errOwn) {
 		if dir, err := a.Dir(ctx, id); err == nil && dir.Has(id, offset, body) {
@@ -53,39 +53,39 @@ func (a *Archive) Receive(ctx context.Context, id, from string, offset int64, bo
 	return offset + int64(len(piece.Bytes)), missing, nil
 }
 
-func (a *Archive) storePiece(ctx context.Context, tx *sql.Tx, id, from string, offset int64, piece *record.Piece, delay time.Duration) error {
-	e, err := lockEntry(ctx, tx, id)
+func (a *Archive) storePiece(ctx context.Context, tx *store.Tx, id, from string, offset int64, piece *record.Piece, delay time.Duration) error {
+	e, err := tx.LockRecord(ctx, id)
 	switch {
 	case err != nil:
 		return err
-	case e.exists() && e.origin.From == "":
+	case e.Exists() && e.From == "":
 		return errOwn
-	case e.exists() && e.origin.From != from:
+	case e.Exists() && e.From != from:
 		return &record.Refused{Reason: "this record was sent by somebody else", Size: -1}
-	case e.size != offset:
-		return &record.Refused{Reason: fmt.Sprintf("%d bytes of this record are here, not %d", e.size, offset), Size: e.size}
+	case e.Size != offset:
+		return &record.Refused{Reason: fmt.Sprintf("%d bytes of this record are here, not %d", e.Size, offset), Size: e.Size}
 	}
-	opened := e.state != open
+	opened := e.State != store.RecordOpen
 	if opened {
-		var n int
-		if err := tx.QueryRowContext(ctx, "SELECT count(*) FROM records WHERE state = 'open' AND origin = $1", from).Scan(&n); err != nil {
+		n, err := tx.CountOpenRecords(ctx, from)
+		if err != nil {
 			return err
 		}
 		if n >= record.MaxReceiving {
 			return fmt.Errorf("%s sends %d records at a time already", from, n)
 		}
 	}
-	e.state, e.origin.From, e.digest, e.modified = open, from, cmp.Or(e.digest, piece.Identity), time.Now().UnixNano()
+	e.State, e.From, e.Digest, e.Modified = store.RecordOpen, from, cmp.Or(e.Digest, piece.Identity), time.Now().UnixNano()
 	if piece.Last {
-		e.state = closed
+		e.State = store.RecordClosed
 	}
-	if err := e.append(ctx, tx, piece.Bytes); err != nil {
+	if err := tx.AppendRecord(ctx, &e, piece.Bytes); err != nil {
 		return err
 	}
 	if opened || piece.Hosts || piece.Last {
-		if err := a.revise(ctx, tx, &e, delay); err != nil {
+		if err := tx.ReviseRecord(ctx, &e, delay); err != nil {
 			return err
 		}
 	}
-	return a.save(ctx, tx, &e, record.ReceiveTimeout)
+	return tx.SaveRecord(ctx, &e, record.ReceiveTimeout)
 }

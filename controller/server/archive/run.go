@@ -7,11 +7,11 @@ import (
 	"log/slog"
 	"maps"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 
 	"volant/controller/record"
+	"volant/controller/server/store"
 )
 
 const (
@@ -84,7 +84,7 @@ func (a *Archive) uploadTracked(ctx context.Context) (failed error) {
 		switch {
 		case err != nil && !errors.Is(err, ErrUnusable):
 			a.tracked[id], failed = true, err
-		case (!current || e.state != open) && !a.tracked[id]:
+		case (!current || e.State != store.RecordOpen) && !a.tracked[id]:
 			delete(a.tracked, id)
 		}
 		a.mu.Unlock()
@@ -101,8 +101,7 @@ func (a *Archive) renew(ctx context.Context) error {
 	if len(ids) == 0 {
 		return nil
 	}
-	renewed, err := a.update(ctx, "UPDATE records SET expires = "+a.db.NowSQL()+` + $1 WHERE id IN
-		(SELECT id FROM records WHERE state = 'open' AND id = ANY(string_to_array($2, '/')) FOR UPDATE SKIP LOCKED) RETURNING id`, a.Lease.Milliseconds(), strings.Join(ids, "/"))
+	renewed, err := a.db.RenewRecords(ctx, ids, a.Lease)
 	for _, id := range ids {
 		if !slices.Contains(renewed, id) || !record.Going(a.own.Path(id)) {
 			a.Track(id)
@@ -130,8 +129,7 @@ func (a *Archive) expirer() func(context.Context) error {
 		if last = now; now.Before(graceEnd) {
 			return nil
 		}
-		ids, err := a.update(ctx, `UPDATE records SET state = 'abandoned', revision = revision + 1, index_due = 1 WHERE id IN
-			(SELECT id FROM records WHERE state = 'open' AND expires < $1 FOR UPDATE SKIP LOCKED) RETURNING id`, now.UnixMilli())
+		ids, err := a.db.AbandonRecords(ctx, now)
 		if len(ids) > 0 {
 			a.db.Notify(topicChanged)
 			a.db.Notify(topicDue)
@@ -142,7 +140,7 @@ func (a *Archive) expirer() func(context.Context) error {
 
 // followOthers updates the copies of runs that go on elsewhere, or did so until now.
 func (a *Archive) followOthers(ctx context.Context) (failed error) {
-	running, err := a.entries(ctx, "state = 'open'")
+	running, err := a.db.OpenRecords(ctx)
 	if err != nil {
 		return err
 	}
@@ -154,9 +152,9 @@ func (a *Archive) followOthers(ctx context.Context) (failed error) {
 		}
 	}
 	for _, e := range running {
-		_, own := a.tracked[e.id]
-		c := a.copies[e.id]
-		outdated[e.id] = !own && (c == nil || c.held == nil || c.size != e.size)
+		_, own := a.tracked[e.ID]
+		c := a.copies[e.ID]
+		outdated[e.ID] = !own && (c == nil || c.held == nil || c.size != e.Size)
 	}
 	a.mu.Unlock()
 	for id, is := range outdated {

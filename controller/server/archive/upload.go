@@ -3,12 +3,12 @@ package archive
 import (
 	"cmp"
 	"context"
-	"database/sql"
 	"errors"
 	"fmt"
 	"io/fs"
 
 	"volant/controller/record"
+	"volant/controller/server/store"
 )
 
 // batchSize is about how many bytes one transaction or query moves.
@@ -33,17 +33,17 @@ func (a *Archive) Track(id string) {
 type ownFile struct {
 	*record.Reader
 	fs.FileInfo
-	state  state
+	state  store.RecordState
 	digest string
 }
 
 func (a *Archive) openOwn(id string) (f *ownFile, err error) {
-	f = &ownFile{state: closed}
+	f = &ownFile{state: store.RecordClosed}
 	if f.Reader, err = record.Open(a.own.Path(id)); err != nil {
 		return nil, err
 	}
 	if f.Writing() { // before the rest is read: it is complete otherwise
-		f.state = open
+		f.state = store.RecordOpen
 	}
 	if f.FileInfo, err = f.Stat(); err == nil {
 		f.digest, err = f.Identity()
@@ -61,9 +61,9 @@ var errRaced = errors.New("another server changed the record meanwhile")
 
 // upload stores what this server's file has and the database has not. current says that the
 // file has all that is stored. The record is locked.
-func (a *Archive) upload(ctx context.Context, id string) (e entry, current bool, err error) {
+func (a *Archive) upload(ctx context.Context, id string) (e store.Record, current bool, err error) {
 	for {
-		if e, err = a.entry(ctx, id); err != nil {
+		if e, err = a.db.Record(ctx, id); err != nil {
 			return e, false, err
 		}
 		f, err := a.openOwn(id)
@@ -81,28 +81,28 @@ func (a *Archive) upload(ctx context.Context, id string) (e entry, current bool,
 	}
 }
 
-func (a *Archive) uploadFile(ctx context.Context, e *entry, f *ownFile) (current bool, err error) {
+func (a *Archive) uploadFile(ctx context.Context, e *store.Record, f *ownFile) (current bool, err error) {
 	switch {
-	case e.state == removed && f.state == closed && f.ModTime().UnixNano() <= e.modified: // a newer file was imported again
-		return false, a.own.Remove(e.id)
-	case !e.exists():
-	case e.digest != "" && f.digest != "" && e.digest != f.digest:
+	case e.State == store.RecordRemoved && f.state == store.RecordClosed && f.ModTime().UnixNano() <= e.Modified: // a newer file was imported again
+		return false, a.own.Remove(e.ID)
+	case !e.Exists():
+	case e.Digest != "" && f.digest != "" && e.Digest != f.digest:
 		return false, fmt.Errorf("%w: the database has another record of this name", ErrUnusable)
-	case f.Size() < e.size, e.stripped != f.stripped(), e.stripped && e.generation > 0:
+	case f.Size() < e.Size, e.Stripped != f.stripped(), e.Stripped && e.Generation > 0:
 		return false, nil // the file is an old copy, or one of the two has lost its results
-	case e.origin.From != "" && f.Size() == e.size && e.state == open && f.state == closed:
+	case e.From != "" && f.Size() == e.Size && e.State == store.RecordOpen && f.state == store.RecordClosed:
 		return false, nil // its sender goes on through the database
 	}
 	for more := true; more; {
-		b, err := f.Segments(e.size, batchSize)
+		b, err := f.Segments(e.Size, batchSize)
 		if err != nil {
 			return false, fmt.Errorf("reading the record: %w", err)
 		}
-		if len(b) == 0 && e.state == f.state {
+		if len(b) == 0 && e.State == f.state {
 			break
 		}
 		more = len(b) >= batchSize
-		if err := a.write(ctx, func(tx *sql.Tx) error { return a.storeBatch(ctx, tx, e, f, b, more) }); err != nil {
+		if err := a.write(ctx, func(tx *store.Tx) error { return a.storeBatch(ctx, tx, e, f, b, more) }); err != nil {
 			return false, fmt.Errorf("uploading the record: %w", err)
 		}
 		a.db.NotifyOthers(topicChanged)
@@ -111,32 +111,33 @@ func (a *Archive) uploadFile(ctx context.Context, e *entry, f *ownFile) (current
 }
 
 // storeBatch appends b if the row still is as e says, and updates e.
-func (a *Archive) storeBatch(ctx context.Context, tx *sql.Tx, e *entry, f *ownFile, b []byte, more bool) error {
-	was, err := lockEntry(ctx, tx, e.id)
+func (a *Archive) storeBatch(ctx context.Context, tx *store.Tx, e *store.Record, f *ownFile, b []byte, more bool) error {
+	was, err := tx.LockRecord(ctx, e.ID)
 	if err != nil {
 		return err
 	}
 	if was != *e {
 		return errRaced
 	}
-	if !was.exists() {
-		e.origin, e.stripped = a.own.Origin(e.id), f.stripped()
+	if !was.Exists() {
+		origin := a.own.Origin(e.ID)
+		e.From, e.Started, e.Stripped = origin.From, origin.Started, f.stripped()
 	}
-	e.state, e.digest, e.modified = f.state, cmp.Or(e.digest, f.digest), f.ModTime().UnixNano()
+	e.State, e.Digest, e.Modified = f.state, cmp.Or(e.Digest, f.digest), f.ModTime().UnixNano()
 	if more {
-		e.state = open
+		e.State = store.RecordOpen
 	}
-	if err := e.append(ctx, tx, b); err != nil {
+	if err := tx.AppendRecord(ctx, e, b); err != nil {
 		return err
 	}
-	if err := a.save(ctx, tx, e, a.Lease); err != nil {
+	if err := tx.SaveRecord(ctx, e, a.Lease); err != nil {
 		return err
 	}
 	switch {
-	case was.state == open && e.state == open:
+	case was.State == store.RecordOpen && e.State == store.RecordOpen:
 		return nil
-	case was.state == abandoned && e.state == open: // the index says that it was interrupted
-		return a.revise(ctx, tx, e, 0)
+	case was.State == store.RecordAbandoned && e.State == store.RecordOpen: // the index says that it was interrupted
+		return tx.ReviseRecord(ctx, e, 0)
 	}
-	return a.revise(ctx, tx, e, a.Lease) // this server indexes it, unless it dies first
+	return tx.ReviseRecord(ctx, e, a.Lease) // this server indexes it, unless it dies first
 }

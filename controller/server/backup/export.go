@@ -2,7 +2,6 @@ package backup
 
 import (
 	"context"
-	"database/sql"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -24,11 +23,8 @@ import (
 // tables of the migrations. Records, facts and sealed secrets are in tables too, as they are in
 // PostgreSQL, so a later release reads an export by migrating it.
 
-// exportID is the application_id of an export, at exportIDOffset in the file.
-const (
-	exportID       = 0x566f6c78 // Volx
-	exportIDOffset = 68
-)
+// exportIDOffset is where an SQLite file has its application_id.
+const exportIDOffset = 68
 
 // IsExport tells an export from a record and from other files.
 func IsExport(path string) bool {
@@ -39,7 +35,7 @@ func IsExport(path string) bool {
 	defer f.Close() //nolint:errcheck // only read
 	var head [exportIDOffset + 4]byte
 	_, err = f.ReadAt(head[:], 0)
-	return err == nil && string(head[:16]) == "SQLite format 3\x00" && binary.BigEndian.Uint32(head[exportIDOffset:]) == exportID
+	return err == nil && string(head[:16]) == "SQLite format 3\x00" && binary.BigEndian.Uint32(head[exportIDOffset:]) == store.ExportID
 }
 
 // Export writes the database and the records of a data directory to a new file. Servers may
@@ -80,10 +76,7 @@ func fill(ctx context.Context, export, db *store.DB, dir string) (skipped []stri
 	if skipped, err = archive.Pack(ctx, export, record.Dir(filepath.Join(dir, datadir.Records))); err != nil {
 		return nil, err
 	}
-	return skipped, export.Write(ctx, func(tx *sql.Tx) error {
-		_, err := tx.ExecContext(ctx, fmt.Sprint("PRAGMA application_id = ", exportID))
-		return err
-	})
+	return skipped, export.Update(ctx, func(tx *store.Tx) error { return tx.MarkExport(ctx) })
 }
 
 // Import loads an export into the empty database of a data directory, which the caller has

@@ -73,7 +73,7 @@ func (h *History) Forget(ctx context.Context, id string) error {
 	}
 	if h.archive != nil {
 		defer h.Changes.Add()
-		return h.archive.Remove(ctx, id, unlist)
+		return h.archive.Remove(ctx, id, func(tx *store.Tx) error { return unlist(tx.SQL) })
 	}
 	if err := h.records.Remove(id); err != nil && !errors.Is(err, os.ErrNotExist) {
 		return err

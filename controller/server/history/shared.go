@@ -108,7 +108,7 @@ func (h *History) addShared(ctx context.Context, id string) error {
 		return err
 	}
 	return h.write(ctx, func(tx *sql.Tx) error {
-		first, err := archive.MarkIndexed(ctx, tx, id, at)
+		first, err := h.db.Wrap(tx).MarkRecordIndexed(ctx, id, at.Revision)
 		if err == nil && first {
 			err = h.adding(at.Dir, r).run(ctx, tx)
 		}

@@ -24,3 +24,8 @@ func (d *DB) Update(ctx context.Context, do func(*Tx) error) error {
 
 // Wrap returns the Tx of a transaction that Write started.
 func (d *DB) Wrap(tx *sql.Tx) *Tx { return &Tx{Reader{tx, d}, tx} }
+
+// UpdateUnlocked is Update with the guarantees of WriteUnlocked.
+func (d *DB) UpdateUnlocked(ctx context.Context, do func(*Tx) error) error {
+	return d.WriteUnlocked(ctx, func(tx *sql.Tx) error { return do(d.Wrap(tx)) })
+}
