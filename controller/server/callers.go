@@ -88,7 +88,7 @@ func (s *Server) keepInventories(ctx context.Context, changed <-chan struct{}) {
 }
 
 func (s *Server) writeInventories(ctx context.Context, hosts *relay.Hosts) {
-	for dir, u := range s.runner.StateDirs() {
+	for dir, u := range s.projects.StateDirs() {
 		text, err := hosts.Inventory(ctx, filepath.Join(dir, fleet.RelaySocket))
 		if err == nil {
 			err = put(u, filepath.Join(dir, datadir.Enrolled), text)
@@ -133,7 +133,7 @@ func (s *Server) writeCall(ctx context.Context, hosts *relay.Hosts, key ed25519.
 	if err != nil {
 		return err
 	}
-	for dir, u := range s.runner.StateDirs() {
+	for dir, u := range s.projects.StateDirs() {
 		if err := put(u, filepath.Join(dir, fleet.CallFile), text); err != nil {
 			return fmt.Errorf("writing what agents call: %w", err)
 		}
@@ -152,7 +152,7 @@ func (s *Server) connected() map[string]time.Time {
 // controllers are the keys of the runs of all servers.
 func (s *Server) controllers() (map[string]ed25519.PublicKey, error) {
 	out := s.cluster.Controllers()
-	for dir, u := range s.runner.StateDirs() {
+	for dir, u := range s.projects.StateDirs() {
 		name := s.Name
 		if u != nil {
 			_, machine, _ := strings.Cut(s.Name, "@")
@@ -194,7 +194,7 @@ func (s *Server) serveRelay(ctx context.Context) error {
 		return errors.Join(fmt.Errorf("opening the port of the relay: %w", err), udp.Close())
 	}
 	var local []*net.UnixListener
-	for dir, u := range s.runner.StateDirs() {
+	for dir, u := range s.projects.StateDirs() {
 		err = errors.Join(err, u.Do(func() error {
 			l, err := relay.ListenRuns(filepath.Join(dir, fleet.RelaySocket))
 			if err == nil {

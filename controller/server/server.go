@@ -8,6 +8,7 @@
 //	history   the index of the records
 //	live      runs that go on
 //	auth      who may do what
+//	projects  git repositories, volant.yml and requirements
 //	runner    runs jobs
 //	scheduler requests runs at scheduled times
 //	cluster   leases and keys of servers that share a database
@@ -41,6 +42,7 @@ import (
 	"volant/controller/server/history"
 	"volant/controller/server/live"
 	"volant/controller/server/notify"
+	"volant/controller/server/projects"
 	"volant/controller/server/relay"
 	"volant/controller/server/runner"
 	"volant/controller/server/scheduler"
@@ -68,6 +70,7 @@ type Server struct {
 	lock         *os.File
 	db           *store.DB
 	history      *history.History
+	projects     *projects.Manager
 	runner       *runner.Runner
 	scheduler    *scheduler.Scheduler
 	notifier     *notify.Notifier
@@ -109,15 +112,18 @@ func Open(ctx context.Context, o Options) (*Server, error) {
 	}); err != nil {
 		return nil, errors.Join(err, s.Close())
 	}
-	s.runner = runner.New(runner.Config{
-		Dir: o.Dir, Program: o.Program, DB: s.db, History: s.history, Live: s.live, Access: s.access, Settings: o.Settings, Log: o.Log, Environ: o.Environ, Now: time.Now,
+	s.projects = projects.New(projects.Config{
+		Dir: o.Dir, Program: o.Program, DB: s.db, Records: records, Settings: o.Settings, Log: o.Log, Env: o.Environ, Changed: s.history.Changes.Add,
 	})
-	s.history.Own, s.history.Facts = s.runner.Has, s.runner.Facts
-	if s.runner.Separates() {
+	s.runner = runner.New(runner.Config{
+		Dir: o.Dir, Program: o.Program, DB: s.db, History: s.history, Live: s.live, Access: s.access, Settings: o.Settings, Log: o.Log, Projects: s.projects, Now: time.Now,
+	})
+	s.history.Own, s.history.Facts = s.projects.HasJob, s.projects.Facts
+	if s.projects.Separates() {
 		if err := os.Chmod(o.Dir, 0o700); err != nil { // whatever is in it
 			return nil, errors.Join(fmt.Errorf("closing the data directory to others: %w", err), s.Close())
 		}
-		for _, u := range s.runner.Users() {
+		for _, u := range s.projects.Users() {
 			if err := backup.HandOver(o.Dir, u); err != nil {
 				return nil, errors.Join(err, s.Close())
 			}
@@ -133,7 +139,7 @@ func Open(ctx context.Context, o Options) (*Server, error) {
 	})
 	address := o.Settings.Address(listening(o.Settings.Listen))
 	if s.notifier, err = notify.New(notify.Config{
-		DB: s.db, History: s.history, Settings: o.Settings, Address: address, Wants: s.runner.Notify, Secret: s.runner.OwnSecret, Log: o.Log, Now: time.Now,
+		DB: s.db, History: s.history, Settings: o.Settings, Address: address, Wants: s.projects.Notify, Secret: s.projects.OwnSecret, Log: o.Log, Now: time.Now,
 	}); err != nil {
 		return nil, errors.Join(err, s.Close())
 	}
@@ -169,7 +175,7 @@ func (s *Server) FirstLink(ctx context.Context) (path string, expires time.Time,
 }
 
 // Separates tells whether some project works as another user of the machine.
-func (s *Server) Separates() bool { return s.runner.Separates() }
+func (s *Server) Separates() bool { return s.projects.Separates() }
 
 // Close closes the data directory.
 func (s *Server) Close() error {
@@ -214,6 +220,7 @@ func (s *Server) Serve(ctx context.Context, l net.Listener) error {
 	start(s.live.Watch)
 	start(func(ctx context.Context) error { s.access.Keep(ctx); return nil })
 	start(func(ctx context.Context) error { s.notifier.Run(ctx); return nil })
+	startIndexed(s.projects.Run)
 	startIndexed(s.runner.Run)
 	startIndexed(s.scheduler.Run)
 	for _, c := range s.chores() {

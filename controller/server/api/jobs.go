@@ -73,7 +73,7 @@ func (a *API) jobs() {
 	huma.Register(a.huma, operation("list-jobs", "/jobs", "What the server runs"),
 		func(context.Context, *struct{}) (*answer[[]job], error) {
 			out := []job{}
-			for _, p := range a.Runner.Projects() {
+			for _, p := range a.Runner.Projects.List() {
 				for _, j := range p.Jobs {
 					it := job{Project: p.Name, Name: j.Name, Description: j.Description, Playbooks: []string{}, Prompts: []string{}, Approve: j.Approve}
 					for _, path := range j.Playbook {

@@ -10,6 +10,7 @@ import (
 	"volant/controller/record"
 	"volant/controller/server/auth"
 	"volant/controller/server/jobs"
+	"volant/controller/server/osuser"
 	"volant/internal/lazyregexp"
 )
 
@@ -100,7 +101,7 @@ func (c *Command) staysOnHosts(j *jobs.Job) error {
 
 // adhocCommand is the command line of an ad-hoc command. Where it may run is up to the job: a
 // limit also keeps it off the server itself.
-func (r *Runner) adhocCommand(ctx context.Context, q *Request, j *jobs.Job, secret map[string]string, texts *given) ([]string, error) {
+func (r *Runner) adhocCommand(ctx context.Context, q *Request, j *jobs.Job, secret map[string]string, texts *osuser.Files) ([]string, error) {
 	c := q.Options.Command
 	if err := c.staysOnHosts(j); err != nil {
 		return nil, err
@@ -123,7 +124,7 @@ func (r *Runner) adhocCommand(ctx context.Context, q *Request, j *jobs.Job, secr
 	args[0] = "adhoc"
 	args = append(args, "--module-name", c.Module)
 	if text != "" {
-		args = append(args, "--args-file", texts.add(text))
+		args = append(args, "--args-file", texts.Add(text))
 	}
 	if c.Become {
 		args = append(args, "--become")

@@ -14,6 +14,7 @@ import (
 
 	questions "volant/controller/ask"
 	"volant/controller/server/auth"
+	"volant/controller/server/osuser"
 )
 
 const (
@@ -27,7 +28,7 @@ const (
 // AskHosts puts a question to the hosts of a job, as `volant ask` does, with the job's
 // inventory, limit and key. Nothing changes there.
 func (r *Runner) AskHosts(ctx context.Context, project, job, question string) (*questions.Result, error) {
-	j, err := r.Job(project, job)
+	j, err := r.Projects.Job(project, job)
 	if err != nil {
 		return nil, err
 	}
@@ -44,15 +45,15 @@ func (r *Runner) AskHosts(ctx context.Context, project, job, question string) (*
 	}
 	defer r.questions.Add(-1)
 	r.Access.Log(ctx, "hosts asked", project+"/"+job, q.Text)
-	u := r.accounts[project]
-	if u.err != nil {
-		return nil, u.err
-	}
-	needed, err := r.needed(project)
+	u, err := r.Projects.User(project)
 	if err != nil {
 		return nil, err
 	}
-	texts := given{user: u.User}
+	needed, err := r.Projects.RunEnviron(project)
+	if err != nil {
+		return nil, err
+	}
+	texts := osuser.Files{User: u}
 	args := []string{"ask", "--json"}
 	args = append(args, r.inventories(project, j)...)
 	if j.Limit != "" {
@@ -68,12 +69,12 @@ func (r *Runner) AskHosts(ctx context.Context, project, job, question string) (*
 	ctx, cancel := context.WithTimeout(ctx, askedWithin)
 	defer cancel()
 	cmd := exec.CommandContext(ctx, r.Program, slices.Concat(args, keys, []string{"--", q.Text})...) //nolint:gosec // this program; the question is one argument
-	cmd.Dir, cmd.Env = r.place(project), append(r.environ(project), needed...)
+	cmd.Dir, cmd.Env = r.Projects.Path(project), append(r.Projects.Environ(project), needed...)
 	u.Prepare(cmd)
 	out, said := &limited{most: maxAnswers}, &limited{most: 4096}
 	cmd.Stdout, cmd.Stderr = out, said
 	cmd.WaitDelay = time.Second
-	if err := texts.start(cmd); err != nil {
+	if err := texts.Start(cmd); err != nil {
 		return nil, err
 	}
 	err = cmd.Wait()

@@ -7,6 +7,7 @@ import (
 
 	"volant/controller/inventory"
 	"volant/controller/server/jobs"
+	"volant/controller/server/osuser"
 )
 
 // wildcards are those of patterns, as QuoteMeta leaves them, with their regular expressions.
@@ -66,7 +67,7 @@ func plainHost(name string) bool {
 
 // limitOf is what --limit of a run says: the hosts that its job may have, of those the ones
 // that were asked for by a pattern, and of those the ones that were chosen one by one.
-func limitOf(q *Request, j *jobs.Job, texts *given) (string, error) {
+func limitOf(q *Request, j *jobs.Job, texts *osuser.Files) (string, error) {
 	pattern, err := within(j.Limit, q.Options.Limit)
 	if err != nil || len(q.Options.Hosts) == 0 {
 		return pattern, err
@@ -78,5 +79,5 @@ func limitOf(q *Request, j *jobs.Job, texts *given) (string, error) {
 	if pattern != "" {
 		pattern = strings.Join(inventory.SplitPatterns(pattern), ",") + ","
 	}
-	return pattern + "&@" + texts.add(strings.Join(names, "\n")+"\n"), nil
+	return pattern + "&@" + texts.Add(strings.Join(names, "\n")+"\n"), nil
 }

@@ -12,6 +12,7 @@ import (
 	"volant/controller/config"
 	"volant/controller/inventory"
 	"volant/controller/server/jobs"
+	"volant/controller/server/osuser"
 )
 
 func TestWithin(t *testing.T) {
@@ -61,15 +62,15 @@ func TestManyHosts(t *testing.T) {
 		t.Fatal(err)
 	}
 	for own, want := range map[string]int{"": many/2 + 1, "web": many / 2, "all,!web0.example.com": many / 2, "db": 1} {
-		var texts given
+		var texts osuser.Files
 		q := &Request{Options: Options{Hosts: append([]string{"db1"}, chosen...)}}
 		limit, err := limitOf(q, &jobs.Job{Limit: own}, &texts)
 		limit, ok := strings.CutSuffix(limit, "&@/proc/self/fd/3")
-		if err != nil || len(texts.texts) != 1 || !ok {
+		if err != nil || len(texts.Texts) != 1 || !ok {
 			t.Fatalf("%q: %s, %v", own, limit, err)
 		}
 		path := filepath.Join(dir, "limit")
-		if err := os.WriteFile(path, []byte(texts.texts[0]), 0o600); err != nil {
+		if err := os.WriteFile(path, []byte(texts.Texts[0]), 0o600); err != nil {
 			t.Fatal(err)
 		}
 		inv, err := inventory.Load(t.Context(), []string{filepath.Join(dir, "hosts")}, inventory.Options{Config: c, Dir: dir})

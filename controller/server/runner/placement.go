@@ -108,7 +108,7 @@ func (r *Runner) estimateHosts(ctx context.Context, q *Request) (n int, err erro
 func (r *Runner) Runnable() map[string]bool {
 	out := map[string]bool{}
 	for name := range r.Settings.Projects {
-		if r.accounts[name].err == nil {
+		if _, err := r.Projects.User(name); err == nil {
 			out[name] = true
 		}
 	}
@@ -121,13 +121,14 @@ func (r *Runner) forOthers(q *Request, servers []cluster.Server) bool {
 	if len(others) == 0 {
 		return false
 	}
-	if _, ok := r.Settings.Projects[q.Project]; !ok || r.accounts[q.Project].err != nil {
+	_, userErr := r.Projects.User(q.Project)
+	if _, ok := r.Settings.Projects[q.Project]; !ok || userErr != nil {
 		return slices.ContainsFunc(others, func(s cluster.Server) bool { return !r.Cluster.LacksProject(s.ID, q.Project) })
 	}
 	if q.sealed != "" && r.answers(q) == nil {
 		return slices.ContainsFunc(others, func(s cluster.Server) bool { return s.KeyID != r.Cluster.Sealer.ID() })
 	}
-	_, err := r.Job(q.Project, q.Job)
+	_, err := r.Projects.Job(q.Project, q.Job)
 	return err != nil && cluster.ByID(others, q.Server).Up()
 }
 
@@ -135,7 +136,7 @@ func (r *Runner) forOthers(q *Request, servers []cluster.Server) bool {
 // comes before the start: after a crash between the two, it is not started again.
 func (r *Runner) begins(ctx context.Context, q *Request) (ok bool, err error) {
 	q.Begun = r.Now()
-	j, err := r.Job(q.Project, q.Job)
+	j, err := r.Projects.Job(q.Project, q.Job)
 	mayRetry := err == nil && j.Retry
 	err = r.DB.Write(ctx, func(tx *sql.Tx) error {
 		running, err := readRequests(ctx, tx, isOpen+" AND state = 'running'")

@@ -14,6 +14,8 @@ import (
 
 	"volant/controller/server/auth"
 	"volant/controller/server/datadir"
+	"volant/controller/server/osuser"
+	"volant/controller/server/projects"
 	"volant/controller/server/settings"
 	"volant/internal/testwait"
 )
@@ -35,6 +37,7 @@ func queue(t *testing.T, volantYML string) (_ *Runner, ana context.Context, now 
 	r := newRunner(t, set)
 	at := time.Date(2026, 1, 3, 2, 0, 0, 0, time.UTC) // a Saturday
 	r.Now = func() time.Time { return at }
+	r.Projects.Now = r.Now
 	return r, auth.With(t.Context(), &auth.Person{Name: "ana", Role: auth.Operator}), &at
 }
 
@@ -207,16 +210,16 @@ func TestNoTemplates(t *testing.T) {
 `)
 	const template = `{{ lookup("pipe", "id") }}`
 	q := ask(ana, t, r, Options{Answers: map[string]string{"motd": template, "pin": template, "kept": "{{ own }}"}})
-	j, err := r.Job("infra", "site")
+	j, err := r.Projects.Job("infra", "site")
 	if err != nil {
 		t.Fatal(err)
 	}
-	var texts given
+	var texts osuser.Files
 	if _, err := r.command(t.Context(), q, j, map[string]string{"pin": template}, &texts); err != nil {
 		t.Fatal(err)
 	}
 	var got map[string]any
-	if err := json.Unmarshal([]byte(texts.texts[0]), &got); err != nil {
+	if err := json.Unmarshal([]byte(texts.Texts[0]), &got); err != nil {
 		t.Fatal(err)
 	}
 	for name, want := range map[string]string{"motd": template, "pin": template, "password": "{{ hunter22 }}"} {
@@ -329,7 +332,8 @@ func TestBrokenFile(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	clear(r.files) // as after a start
+	r.Projects = projects.New(r.Projects.Config) // as after a start
+	r.Projects.Now = r.Now
 	steps(t, r)
 	if got := r.stateOf(t, q.ID); got.State != Waiting {
 		t.Errorf("it is %s: %s", got.State, got.Error)
@@ -352,7 +356,7 @@ func TestAskEnrolled(t *testing.T) {
 		t.Fatal(err)
 	}
 	_, err := r.AskHosts(ana, "infra", "site", "package bash")
-	if err == nil || !strings.Contains(err.Error(), "--inventory "+filepath.Join(r.stateDir("infra"), datadir.Enrolled)) {
+	if err == nil || !strings.Contains(err.Error(), "--inventory "+filepath.Join(r.Projects.StateDir("infra"), datadir.Enrolled)) {
 		t.Errorf("it is asked with %v", err)
 	}
 }
@@ -374,16 +378,16 @@ func TestUnnoted(t *testing.T) {
 // TestMended: a mistake that another file had is gone without a change of volant.yml.
 func TestMended(t *testing.T) {
 	r, _, now := queue(t, "jobs:\n  site: {playbook: [site.yml, more.yml]}\n")
-	p := r.Projects()[0]
-	if len(p.Mistakes) != 1 {
-		t.Fatal(p.Mistakes)
+	p := r.Projects.List()[0]
+	if len(p.Errors) != 1 {
+		t.Fatal(p.Errors)
 	}
 	if err := os.WriteFile(filepath.Join(p.Path, "more.yml"), []byte("- hosts: all\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	*now = now.Add(2 * again)
-	if p := r.Projects()[0]; len(p.Mistakes) != 0 || len(p.Jobs) != 1 {
-		t.Errorf("it still says %q", p.Mistakes)
+	if p := r.Projects.List()[0]; len(p.Errors) != 0 || len(p.Jobs) != 1 {
+		t.Errorf("it still says %q", p.Errors)
 	}
 }
 
@@ -393,8 +397,8 @@ func TestNobodyAgrees(t *testing.T) {
 	if _, err := r.Ask(ana, "infra", "site", Options{}, ""); err == nil || !strings.Contains(err.Error(), "no people in the group nobody") {
 		t.Error(err)
 	}
-	if p := r.Projects()[0]; len(p.Ahead) != 1 {
-		t.Errorf("the page says %q", p.Ahead)
+	if p := r.Projects.List()[0]; len(p.Warnings) != 1 {
+		t.Errorf("the page says %q", p.Warnings)
 	}
 }
 

@@ -7,7 +7,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"path/filepath"
 	"slices"
 	"strings"
 	"time"
@@ -15,6 +14,7 @@ import (
 
 	"volant/controller/server/auth"
 	"volant/controller/server/jobs"
+	"volant/controller/server/model"
 	"volant/controller/server/yamlfile"
 	"volant/wire"
 )
@@ -89,10 +89,7 @@ type Request struct {
 }
 
 // Mistake is an error that whoever asks can put right. Its text is shown as it is.
-type Mistake string
-
-// Error implements error.
-func (m Mistake) Error() string { return string(m) }
+type Mistake = model.UserError
 
 func mistake(format string, args ...any) error { return Mistake(fmt.Sprintf(format, args...)) }
 
@@ -129,7 +126,7 @@ var errTwice = errors.New("this was asked for already")
 
 // ask is Ask. with is done in the transaction that puts the request into the queue.
 func (r *Runner) ask(ctx context.Context, project, job string, o Options, reason string, with func(tx *sql.Tx, request int64) error) (*Request, error) {
-	j, err := r.Job(project, job)
+	j, err := r.Projects.Job(project, job)
 	if err != nil {
 		return nil, err
 	}
@@ -194,7 +191,7 @@ func (r *Runner) ask(ctx context.Context, project, job string, o Options, reason
 	}
 	q := &Request{Project: project, Job: job, State: Waiting, Who: p.Name, Reason: reason, Asked: r.Now(), Server: r.Cluster.ID, Attempt: 1}
 	if o.Commit = ""; changes && j.Approve != "" {
-		q.State, o.Commit = Asked, r.commit(project)
+		q.State, o.Commit = Asked, r.Projects.Commit(project)
 	}
 	q.Options = o
 	options, err := json.Marshal(o)
@@ -266,20 +263,12 @@ func (q *Request) told() string {
 	return strings.Join(parts, ": ")
 }
 
-// commit is that of a project in git, "" for a folder.
-func (r *Runner) commit(project string) string {
-	if r.Settings.Projects[project].Git == "" {
-		return ""
-	}
-	return filepath.Base(r.place(project))
-}
-
 // allowed says why a request must not begin, although it was right when it was asked for.
 func (r *Runner) allowed(ctx context.Context, q *Request) error {
 	if q.stop > 0 { // while its server was about to start it
 		return mistake("It was cancelled before it began.")
 	}
-	if q.Approved != "" && q.Options.Commit != r.commit(q.Project) {
+	if q.Approved != "" && q.Options.Commit != r.Projects.Commit(q.Project) {
 		return mistake("The project has changed since %s agreed to this run. Ask for it again.", q.Approved)
 	}
 	if ByItself(q.Who) {
@@ -324,7 +313,7 @@ func (r *Runner) Approve(ctx context.Context, id int64) error {
 
 // refuseApproval says why a person cannot agree to a request.
 func (r *Runner) refuseApproval(p *auth.Person, q *Request) error {
-	j, err := r.Job(q.Project, q.Job)
+	j, err := r.Projects.Job(q.Project, q.Job)
 	if err != nil {
 		return err
 	}
@@ -333,7 +322,7 @@ func (r *Runner) refuseApproval(p *auth.Person, q *Request) error {
 		return mistake("Nobody has to agree to this run any more.")
 	case p == nil || p.Name == q.Who:
 		return mistake("This takes a second person.")
-	case q.Options.Commit != r.commit(q.Project):
+	case q.Options.Commit != r.Projects.Commit(q.Project):
 		return mistake("The project has changed since this run was asked for. Ask for it again.")
 	case !slices.Contains(r.Settings.Groups[j.Approve], p.Name):
 		return mistake("This takes somebody of the group %s.", j.Approve)

@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"volant/controller/server/jobs"
+	"volant/controller/server/osuser"
+	"volant/controller/server/projects"
 )
 
 // revokeWithin bounds how long all hosts of a project may take.
@@ -24,7 +26,7 @@ func (r *Runner) Revoke(ctx context.Context, keys []string) error {
 	if err != nil {
 		return err
 	}
-	for _, p := range r.Projects() {
+	for _, p := range r.Projects.List() {
 		for _, key := range keys {
 			if slices.Contains(own[""], key) || slices.Contains(own[p.Name], key) {
 				continue
@@ -52,7 +54,7 @@ func (r *Runner) ownKeys(ctx context.Context) (_ map[string][]string, err error)
 		if err := rows.Scan(&project, &key); err != nil {
 			return nil, fmt.Errorf("reading the keys of the server: %w", err)
 		}
-		if r.accounts[project].User == nil {
+		if u, _ := r.Projects.User(project); u == nil {
 			project = ""
 		}
 		out[project] = append(out[project], key)
@@ -61,7 +63,7 @@ func (r *Runner) ownKeys(ctx context.Context) (_ map[string][]string, err error)
 }
 
 // reaches are the different ways in which the jobs of a project reach hosts.
-func reaches(p *Project) (out []*jobs.Job) {
+func reaches(p *projects.Project) (out []*jobs.Job) {
 	var had []string
 	for _, j := range p.Jobs {
 		only := &jobs.Job{Inventory: j.Inventory, SSHKey: j.SSHKey, Vault: j.Vault}
@@ -77,7 +79,7 @@ func reaches(p *Project) (out []*jobs.Job) {
 	return out
 }
 
-func (r *Runner) revoke(ctx context.Context, p *Project, key string, j *jobs.Job) {
+func (r *Runner) revoke(ctx context.Context, p *projects.Project, key string, j *jobs.Job) {
 	r.Access.Log(ctx, "key revoked", key, r.onHosts(ctx, p, j, "agent", "keys", "--revoke", key))
 }
 
@@ -92,7 +94,7 @@ func (r *Runner) SpreadRevocations() {
 
 // contactHosts asks all hosts a question. The revoked keys travel with every link.
 func (r *Runner) contactHosts(ctx context.Context) {
-	for _, p := range r.Projects() {
+	for _, p := range r.Projects.List() {
 		for _, j := range reaches(p) {
 			r.Access.Log(ctx, "key revoked", "of a server that was shut out", r.onHosts(ctx, p, j, "ask", "kernel"))
 		}
@@ -100,22 +102,22 @@ func (r *Runner) contactHosts(ctx context.Context) {
 }
 
 // onHosts runs a command of volant on the inventory of a job, and says for the log where it worked.
-func (r *Runner) onHosts(ctx context.Context, p *Project, j *jobs.Job, command ...string) string {
+func (r *Runner) onHosts(ctx context.Context, p *projects.Project, j *jobs.Job, command ...string) string {
 	ctx, cancel := context.WithTimeout(ctx, revokeWithin)
 	defer cancel()
-	u := r.accounts[p.Name]
-	texts := given{user: u.User}
+	u, userErr := r.Projects.User(p.Name)
+	texts := osuser.Files{User: u}
 	args, err := r.command(ctx, &Request{Project: p.Name}, j, nil, &texts)
-	if err = errors.Join(u.err, err); err != nil {
+	if err = errors.Join(userErr, err); err != nil {
 		return fmt.Sprintf("not on the hosts of %s: %s", p.Name, err)
 	}
-	needed, _ := r.needed(p.Name) // the inventory may do without
+	needed, _ := r.Projects.RunEnviron(p.Name) // the inventory may do without
 	cmd := exec.CommandContext(ctx, r.Program, append(command, args[1:]...)...)
-	cmd.Dir, cmd.Env = r.place(p.Name), append(r.environ(p.Name), needed...)
+	cmd.Dir, cmd.Env = r.Projects.Path(p.Name), append(r.Projects.Environ(p.Name), needed...)
 	u.Prepare(cmd)
 	var said bytes.Buffer
 	cmd.Stderr, cmd.WaitDelay = &said, time.Second
-	if err = texts.start(cmd); err == nil {
+	if err = texts.Start(cmd); err == nil {
 		err = cmd.Wait()
 	}
 	if err != nil {

@@ -2,7 +2,6 @@
 // a session of its own, so that it outlives a restart of the server: what is known of it
 // afterwards is its record, which it keeps locked until it ends.
 //
-//	Projects   are folders with a volant.yml
 //	Ask        puts a run into the queue, or before a second person
 //	Again      is what to ask for to repeat a run on some of its hosts
 //	Run        starts what waits, and looks after what runs
@@ -21,7 +20,7 @@ import (
 	"volant/controller/server/cluster"
 	"volant/controller/server/history"
 	"volant/controller/server/live"
-	"volant/controller/server/secrets"
+	"volant/controller/server/projects"
 	"volant/controller/server/settings"
 	"volant/controller/server/store"
 )
@@ -29,10 +28,8 @@ import (
 // Runner runs jobs. Several goroutines may use it.
 type Runner struct {
 	Config
-	store    *secrets.Store
-	accounts map[string]account // of projects that work as another user
-	wake     chan struct{}
-	work     sync.WaitGroup
+	wake chan struct{}
+	work sync.WaitGroup
 	// What Run does, to tell whether it is late.
 	queue     duty
 	questions atomic.Int32 // that hosts are asked
@@ -40,16 +37,13 @@ type Runner struct {
 	yielded     map[int64]time.Time
 	revocations chan struct{} // holds one when hosts are to be told of revoked keys
 
-	mu           sync.Mutex
-	files        map[string]*readProject // by the name of the project
-	repositories map[string]*repository
-	secrets      map[int64]map[string]string // answers of requests that wait, which are not stored
-	children     map[int64]*child            // processes of this server, by their requests
-	interrupted  map[int64]time.Time         // requests whose runs the server ended
-	ended        map[int64]bool              // requests whose processes are gone: their places are free
-	needs        map[string]*need            // by their directories
-	adopted      map[int64]bool              // requests whose processes an earlier server started
-	ending       chan struct{}               // closed when Run ends
+	mu          sync.Mutex
+	secrets     map[int64]map[string]string // answers of requests that wait, which are not stored
+	children    map[int64]*child            // processes of this server, by their requests
+	interrupted map[int64]time.Time         // requests whose runs the server ended
+	ended       map[int64]bool              // requests whose processes are gone: their places are free
+	adopted     map[int64]bool              // requests whose processes an earlier server started
+	ending      chan struct{}               // closed when Run ends
 }
 
 // Config is what a runner needs.
@@ -63,7 +57,7 @@ type Config struct {
 	Access   *auth.Access
 	Settings *settings.Settings
 	Log      *slog.Logger
-	Environ  []string // of the server
+	Projects *projects.Manager
 	// Now tells the time; nil: the clock does.
 	Now func() time.Time
 }
@@ -76,11 +70,13 @@ func New(c Config) *Runner {
 	if c.Cluster == nil {
 		c.Cluster = cluster.New(cluster.Config{DB: c.DB})
 	}
-	return &Runner{
-		Config: c, store: secrets.New(c.Dir, c.Settings, c.Environ).In(c.DB), accounts: accounts(c.Settings.Projects), wake: make(chan struct{}, 1), files: map[string]*readProject{}, repositories: map[string]*repository{},
+	r := &Runner{
+		Config: c, wake: make(chan struct{}, 1),
 		secrets: map[int64]map[string]string{}, children: map[int64]*child{}, interrupted: map[int64]time.Time{},
-		ended: map[int64]bool{}, adopted: map[int64]bool{}, needs: map[string]*need{}, ending: make(chan struct{}), revocations: make(chan struct{}, 1),
+		ended: map[int64]bool{}, adopted: map[int64]bool{}, ending: make(chan struct{}), revocations: make(chan struct{}, 1),
 	}
+	c.Projects.Pushed, c.Projects.InUse = r.pushed, r.inUse
+	return r
 }
 
 // report logs the error of something that is tried again every few seconds. An outage of the
@@ -107,33 +103,6 @@ const again = 5 * time.Second
 func (r *Runner) Run(ctx context.Context) error {
 	defer r.work.Wait()
 	defer close(r.ending)
-	if text := r.Trust(); text != "" {
-		r.Log.Warn("Projects are not apart", "reason", text)
-	}
-	if err := r.store.Check(); err != nil {
-		r.Log.Error("Jobs do not get their secrets", "error", err)
-	}
-	for _, a := range r.accounts {
-		if a.err != nil {
-			r.Log.Error("A project cannot run", "error", a.err)
-		}
-	}
-	for name, p := range r.Settings.Projects {
-		if p.Git != "" {
-			r.work.Go(func() { // ends with ctx
-				if err := r.Fetch(ctx, name); err != nil && ctx.Err() == nil {
-					r.Log.Warn("A project cannot be brought up to date", "project", name, "error", err)
-				}
-				r.History.Changes.Add() // pages that are open show its jobs
-				r.followCommits(ctx, name)
-			})
-		}
-	}
-	r.work.Go(func() { // ends with what is installed, or with ctx
-		for _, p := range r.Projects() {
-			r.ready(p, time.Time{})
-		}
-	})
 	r.serveQueue(ctx)
 	return nil
 }

@@ -17,7 +17,7 @@ func ByItself(who string) bool { return who == model.ScheduleUser || who == push
 
 // AllJobs yields each job with the name of its project.
 func (r *Runner) AllJobs(yield func(string, *jobs.Job) bool) {
-	for _, p := range r.Projects() {
+	for _, p := range r.Projects.List() {
 		for _, j := range p.Jobs {
 			if !yield(p.Name, j) {
 				return

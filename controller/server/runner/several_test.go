@@ -14,6 +14,7 @@ import (
 	"volant/controller/server/cluster"
 	"volant/controller/server/history"
 	"volant/controller/server/live"
+	"volant/controller/server/projects/gittest"
 	"volant/controller/server/settings"
 	"volant/controller/server/store"
 	"volant/controller/server/store/storetest"
@@ -47,7 +48,7 @@ func pair(t *testing.T, set *settings.Settings) (a, b *Runner) {
 		must(t, err)
 		m := join(t, db, dir, set)
 		h := history.New(db, record.Dir(filepath.Join(dir, "records")))
-		return New(Config{Dir: dir, Program: "/bin/false", DB: db, Cluster: m, History: h, Live: live.New(h, log), Access: people, Settings: set, Log: log, Environ: environ(t)})
+		return New(Config{Dir: dir, Program: "/bin/false", DB: db, Cluster: m, History: h, Live: live.New(h, log), Access: people, Settings: set, Log: log, Projects: newProjects(t, dir, db, h, set)})
 	}
 	return one(), one()
 }
@@ -80,6 +81,7 @@ func TestProjectRemoved(t *testing.T) {
 		var members sync.WaitGroup
 		t.Cleanup(members.Wait)
 		for _, r := range []*Runner{a, b} {
+			r.Projects.Settings = r.Settings
 			r.Cluster.Projects = r.Runnable()
 			members.Go(func() { _ = r.Cluster.Run(t.Context()) })
 		}
@@ -122,19 +124,19 @@ func TestCleanupOnPostgres(t *testing.T) {
 // TestPushOnce: a push runs its jobs once, and not on a server that still has the old commit.
 func TestPushOnce(t *testing.T) {
 	const jobs = "jobs:\n  site: {playbook: site.yml, push: main}\n"
-	g, set, ctx := newRemote(t), settings.Defaults(), t.Context()
-	g.commit(jobs)
-	set.Projects = map[string]settings.Project{"infra": {Git: g.dir}}
+	g, set, ctx := gittest.New(t), settings.Defaults(), t.Context()
+	g.Commit(jobs)
+	set.Projects = map[string]settings.Project{"infra": {Git: g.Dir}}
 	a, b := pair(t, set)
-	must(t, a.Fetch(ctx, "infra"), b.Fetch(ctx, "infra"))
-	g.commit(jobs + "# changed\n")
-	must(t, a.Fetch(ctx, "infra"))
+	must(t, a.Projects.Sync(ctx, "infra"), b.Projects.Sync(ctx, "infra"))
+	g.Commit(jobs + "# changed\n")
+	must(t, a.Projects.Sync(ctx, "infra"))
 	if why, err := b.obstacle(ctx, b.stateOf(t, 1), nil); err != nil || !strings.Contains(why, "another commit") {
 		t.Errorf("with the old commit: %q, %v", why, err)
 	}
 	a.claims(t, 1)
-	must(t, b.Fetch(ctx, "infra"))
-	behind, err := b.behind(ctx, "infra")
+	must(t, b.Projects.Sync(ctx, "infra"))
+	behind, err := b.Projects.Behind(ctx, "infra")
 	open, oerr := b.Open(ctx)
 	if must(t, err, oerr); behind || len(open) != 1 {
 		t.Errorf("behind: %t, %d requests", behind, len(open))

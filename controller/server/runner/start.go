@@ -10,7 +10,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"slices"
 	"strconv"
 	"strings"
 	"syscall"
@@ -21,7 +20,7 @@ import (
 	"volant/controller/record"
 	"volant/controller/server/datadir"
 	"volant/controller/server/jobs"
-	"volant/controller/server/secrets"
+	"volant/controller/server/osuser"
 )
 
 // child is a process that this server started.
@@ -30,9 +29,6 @@ type child struct {
 	dir     string
 	begun   time.Time // by a clock that nobody sets
 }
-
-// passed are the variables of the server's environment that a run has, too.
-var passed = []string{"PATH", "HOME", "USER", "LOGNAME", "LANG", "LC_ALL", "TZ", "TMPDIR", "XDG_STATE_HOME", "XDG_DATA_HOME", "XDG_CACHE_HOME", "SSL_CERT_FILE", "SSL_CERT_DIR"}
 
 // start starts the process of a request. What goes wrong is noted there.
 func (r *Runner) start(ctx context.Context, q *Request) {
@@ -58,36 +54,24 @@ func (r *Runner) start(ctx context.Context, q *Request) {
 	}
 }
 
-// environ is the environment of the programs that the server starts for a project.
-func (r *Runner) environ(project string) []string {
-	u := r.accounts[project].User
-	out := []string{"VOLANT_STATE_DIR=" + r.stateDir(project)}
-	for _, kv := range r.store.Environ() {
-		if name, _, _ := strings.Cut(kv, "="); slices.Contains(passed, name) {
-			out = append(out, kv)
-		}
-	}
-	return u.Environ(out)
-}
-
 func (r *Runner) launch(ctx context.Context, q *Request, secret map[string]string) error {
-	j, err := r.Job(q.Project, q.Job)
+	j, err := r.Projects.Job(q.Project, q.Job)
 	if err != nil {
 		return err
 	}
 	if err := r.allowed(ctx, q); err != nil {
 		return err
 	}
-	u := r.accounts[q.Project]
-	if u.err != nil {
-		return u.err
+	u, err := r.Projects.User(q.Project)
+	if err != nil {
+		return err
 	}
-	texts := given{user: u.User}
+	texts := osuser.Files{User: u}
 	args, err := r.command(ctx, q, j, secret, &texts)
 	if err != nil {
 		return err
 	}
-	needed, err := r.needed(q.Project)
+	needed, err := r.Projects.RunEnviron(q.Project)
 	if err != nil {
 		return err
 	}
@@ -95,19 +79,19 @@ func (r *Runner) launch(ctx context.Context, q *Request, secret map[string]strin
 		return err
 	}
 	cmd := exec.Command(r.Program, args...) //nolint:noctx // it outlives the server
-	cmd.Dir = r.place(q.Project)
-	cmd.Env = append(r.environ(q.Project), "VOLANT_JOB="+q.Project+"/"+q.Job, "VOLANT_REQUEST="+strconv.FormatInt(q.ID, 10), "VOLANT_REQUESTED_BY="+q.Who)
+	cmd.Dir = r.Projects.Path(q.Project)
+	cmd.Env = append(r.Projects.Environ(q.Project), "VOLANT_JOB="+q.Project+"/"+q.Job, "VOLANT_REQUEST="+strconv.FormatInt(q.ID, 10), "VOLANT_REQUESTED_BY="+q.Who)
 	cmd.Env = append(cmd.Env, needed...)
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true}
 	u.Prepare(cmd)
 	if err := r.grant(q, cmd, &texts); err != nil {
-		return errors.Join(err, texts.close())
+		return errors.Join(err, texts.Close())
 	}
 	id, err := r.lend(q, cmd, &texts)
 	if err != nil {
-		return errors.Join(err, texts.close())
+		return errors.Join(err, texts.Close())
 	}
-	if err := texts.start(cmd); err != nil {
+	if err := texts.Start(cmd); err != nil {
 		if id != "" {
 			err = errors.Join(err, r.History.Records().Discard(id))
 		}
@@ -133,8 +117,8 @@ func (r *Runner) launch(ctx context.Context, q *Request, secret map[string]strin
 
 // lend makes the record of a run that works as another user, and that cannot see the records
 // of the server. It returns the name of the run; "" for one that makes its own.
-func (r *Runner) lend(q *Request, cmd *exec.Cmd, texts *given) (id string, err error) {
-	if texts.user == nil {
+func (r *Runner) lend(q *Request, cmd *exec.Cmd, texts *osuser.Files) (id string, err error) {
+	if texts.User == nil {
 		return "", nil
 	}
 	for range 100 { // runs that begin at the same time have other names
@@ -148,7 +132,7 @@ func (r *Runner) lend(q *Request, cmd *exec.Cmd, texts *given) (id string, err e
 		if err != nil {
 			return "", err
 		}
-		cmd.Env = append(cmd.Env, record.FileVariable+"="+strconv.Itoa(texts.addFile(f)), record.BegunVariable+"="+begun.Format(time.RFC3339Nano))
+		cmd.Env = append(cmd.Env, record.FileVariable+"="+strconv.Itoa(texts.AddFile(f)), record.BegunVariable+"="+begun.Format(time.RFC3339Nano))
 		return id, nil
 	}
 	return "", err
@@ -158,12 +142,12 @@ func (r *Runner) lend(q *Request, cmd *exec.Cmd, texts *given) (id string, err e
 var errQueue = errors.New("using the queue of runs")
 
 // grant gives a run the lease under which its request was claimed.
-func (r *Runner) grant(q *Request, cmd *exec.Cmd, texts *given) error {
+func (r *Runner) grant(q *Request, cmd *exec.Cmd, texts *osuser.Files) error {
 	f, err := r.Cluster.OpenLease()
 	if f == nil || err != nil {
 		return err
 	}
-	text, err := json.Marshal(lease.Grant{File: texts.addFile(f), Fence: *q.fence})
+	text, err := json.Marshal(lease.Grant{File: texts.AddFile(f), Fence: *q.fence})
 	cmd.Env = append(cmd.Env, lease.Variable+"="+string(text))
 	return err
 }
@@ -188,7 +172,7 @@ func (r *Runner) unheard(id int64, err error) {
 
 // command is the command line of a run. Variables may be secret, so that they are among what
 // the process is given, as keys and passwords are.
-func (r *Runner) command(ctx context.Context, q *Request, j *jobs.Job, secret map[string]string, texts *given) (args []string, err error) {
+func (r *Runner) command(ctx context.Context, q *Request, j *jobs.Job, secret map[string]string, texts *osuser.Files) (args []string, err error) {
 	if q.Options.Command != nil {
 		return r.adhocCommand(ctx, q, j, secret, texts)
 	}
@@ -244,7 +228,7 @@ func (r *Runner) command(ctx context.Context, q *Request, j *jobs.Job, secret ma
 		}
 	}
 	for name, from := range j.Secrets {
-		text, err := r.secret(ctx, q.Project, from)
+		text, err := r.Projects.Secret(ctx, q.Project, from)
 		if err != nil {
 			return nil, err
 		}
@@ -254,7 +238,7 @@ func (r *Runner) command(ctx context.Context, q *Request, j *jobs.Job, secret ma
 		return args, nil
 	}
 	variables, err := json.Marshal(vars)
-	return append(args, "--extra-vars", "@"+texts.add(string(variables))), err
+	return append(args, "--extra-vars", "@"+texts.Add(string(variables))), err
 }
 
 // inventories are the options with those of a job.
@@ -262,7 +246,7 @@ func (r *Runner) inventories(project string, j *jobs.Job) (args []string) {
 	for _, i := range j.Inventory {
 		path := i.Value
 		if path == jobs.Enrolled {
-			path = filepath.Join(r.stateDir(project), datadir.Enrolled)
+			path = filepath.Join(r.Projects.StateDir(project), datadir.Enrolled)
 		}
 		args = append(args, "--inventory", path)
 	}
@@ -270,20 +254,20 @@ func (r *Runner) inventories(project string, j *jobs.Job) (args []string) {
 }
 
 // keys are the options with what opens the hosts and the vault of a job.
-func (r *Runner) keys(ctx context.Context, project string, j *jobs.Job, texts *given) (args []string, err error) {
+func (r *Runner) keys(ctx context.Context, project string, j *jobs.Job, texts *osuser.Files) (args []string, err error) {
 	if j.SSHKey != "" {
-		key, err := r.secret(ctx, project, j.SSHKey)
+		key, err := r.Projects.Secret(ctx, project, j.SSHKey)
 		if err != nil {
 			return nil, err
 		}
-		args = append(args, "--private-key", texts.add(key+"\n"))
+		args = append(args, "--private-key", texts.Add(key+"\n"))
 	}
 	for _, name := range j.Vault {
-		password, err := r.secret(ctx, project, name)
+		password, err := r.Projects.Secret(ctx, project, name)
 		if err != nil {
 			return nil, err
 		}
-		args = append(args, "--vault-id", name+"@"+texts.add(password))
+		args = append(args, "--vault-id", name+"@"+texts.Add(password))
 	}
 	return args, nil
 }
@@ -295,13 +279,4 @@ func literal(v any) any {
 		return map[string]string{"__ansible_unsafe": text}
 	}
 	return v
-}
-
-// secret reads a secret that the project may use.
-func (r *Runner) secret(ctx context.Context, project, name string) (string, error) {
-	text, err := r.store.Read(ctx, project, name)
-	if errors.Is(err, secrets.ErrUnknown) {
-		return "", mistake("The project %s has no secret %s. The server's settings and volant serve secret name secrets with the projects that may use them.", project, name)
-	}
-	return text, err
 }

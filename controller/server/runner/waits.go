@@ -32,7 +32,7 @@ func (r *Runner) Waits(ctx context.Context, q *Request) (string, error) {
 func (r *Runner) Tells(ctx context.Context, q *Request) (string, error) {
 	switch q.State {
 	case Asked:
-		j, err := r.Job(q.Project, q.Job)
+		j, err := r.Projects.Job(q.Project, q.Job)
 		if err != nil {
 			return err.Error(), nil //nolint:nilerr // this is what it waits for
 		}
@@ -51,14 +51,14 @@ func (r *Runner) Tells(ctx context.Context, q *Request) (string, error) {
 // one of another job on the same hosts. Which hosts a job has is told by its last run; one
 // that never ran could be on any.
 func (r *Runner) obstacle(ctx context.Context, q *Request, running []*Request) (string, error) {
-	if behind, err := r.behind(ctx, q.Project); behind || err != nil {
+	if behind, err := r.Projects.Behind(ctx, q.Project); behind || err != nil {
 		return "This server has another commit of the project than the others, and fetches it.", err
 	}
-	j, err := r.Job(q.Project, q.Job)
+	j, err := r.Projects.Job(q.Project, q.Job)
 	if err != nil {
 		if _, ok := r.Settings.Projects[q.Project]; ok {
-			if p := r.project(q.Project); len(p.Jobs) == 0 && len(p.Mistakes) > 0 { // the server has started since the last good file
-				return "The jobs of the project are not known: " + p.Mistakes[0], nil
+			if p := r.Projects.Get(q.Project); len(p.Jobs) == 0 && len(p.Errors) > 0 { // the server has started since the last good file
+				return "The jobs of the project are not known: " + p.Errors[0], nil
 			}
 		}
 		return "", nil //nolint:nilerr // the start says what is wrong
@@ -66,7 +66,7 @@ func (r *Runner) obstacle(ctx context.Context, q *Request, running []*Request) (
 	if !q.Options.Check && !q.Options.Anyway && !r.InWindow(j) { // it closed while others ran, or before somebody agreed
 		return "The windows of the job are closed.", nil
 	}
-	if !r.ready(r.project(q.Project), q.Asked) {
+	if !r.Projects.Ready(r.Projects.Get(q.Project), q.Asked) {
 		return "What the project needs is being installed: roles, collections, Python packages.", nil
 	}
 	for _, other := range running {

@@ -96,7 +96,7 @@ func (r *Runner) awaitsIndex(q *Request) bool {
 
 // guard interrupts a run that takes too long, or that has failed on too many hosts.
 func (r *Runner) guard(ctx context.Context, q *Request) {
-	j, err := r.Job(q.Project, q.Job)
+	j, err := r.Projects.Job(q.Project, q.Job)
 	if err != nil || q.Run == "" {
 		return
 	}
@@ -156,7 +156,7 @@ func (r *Runner) interrupt(q *Request) error {
 	r.mu.Lock()
 	own := r.children[q.ID]
 	r.mu.Unlock()
-	u := r.accounts[q.Project].User
+	u, _ := r.Projects.User(q.Project) // without its user, a project has no runs
 	if own != nil && u == nil {
 		return own.process.Signal(os.Interrupt)
 	}

@@ -29,7 +29,7 @@ func (p *Pages) askForm(w http.ResponseWriter, r *http.Request) {
 }
 
 func (p *Pages) showAsk(w http.ResponseWriter, r *http.Request, status int, page *askPage) {
-	for _, project := range p.Runner.Projects() {
+	for _, project := range p.Runner.Projects.List() {
 		for _, j := range project.Jobs {
 			page.Jobs = append(page.Jobs, project.Name+"/"+j.Name)
 		}

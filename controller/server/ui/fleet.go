@@ -90,7 +90,7 @@ func (p *Pages) mend(l *history.Look) string {
 	if p.Runner == nil || !ok || l.State == history.Silent {
 		return ""
 	}
-	if j, err := p.Runner.Job(project, name); err != nil || j.Check {
+	if j, err := p.Runner.Projects.Job(project, name); err != nil || j.Check {
 		return ""
 	}
 	to := "/jobs/" + url.PathEscape(project) + "/" + url.PathEscape(name)

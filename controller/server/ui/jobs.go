@@ -17,6 +17,7 @@ import (
 	"volant/controller/server/history"
 	"volant/controller/server/jobs"
 	"volant/controller/server/model"
+	"volant/controller/server/projects"
 	"volant/controller/server/runner"
 	"volant/controller/server/scheduler"
 	"volant/controller/server/settings"
@@ -54,7 +55,7 @@ type jobsPage struct {
 }
 
 type projectJobs struct {
-	*runner.Project
+	*projects.Project
 	Lines []jobLast
 }
 
@@ -67,9 +68,9 @@ type jobLast struct {
 
 func (p *Pages) jobs(w http.ResponseWriter, r *http.Request) {
 	version, _ := p.History.Changes.Value()
-	page := &jobsPage{Settings: filepath.Join(p.Runner.Dir, settings.Name), Trust: p.Runner.Trust(), Shared: p.Runner.DB.Shared()}
+	page := &jobsPage{Settings: filepath.Join(p.Runner.Dir, settings.Name), Trust: p.Runner.Projects.Trust(), Shared: p.Runner.DB.Shared()}
 	last, err := p.History.Latest(r.Context())
-	for _, project := range p.Runner.Projects() {
+	for _, project := range p.Runner.Projects.List() {
 		of := projectJobs{Project: project}
 		for _, j := range project.Jobs {
 			of.Lines = append(of.Lines, jobLast{Job: j, Last: last[project.Name+"/"+j.Name], Next: scheduler.Next(project.Name, j, time.Now())})
@@ -147,7 +148,7 @@ func (p *Pages) repeats(ctx context.Context, page *jobPage) error {
 func (p *Pages) showJob(w http.ResponseWriter, r *http.Request, status int, page *jobPage) {
 	project, name := r.PathValue("project"), r.PathValue("job")
 	var err error
-	if page.Job, err = p.Runner.Job(project, name); err != nil {
+	if page.Job, err = p.Runner.Projects.Job(project, name); err != nil {
 		p.Error(w, r, http.StatusNotFound, err)
 		return
 	}
@@ -252,7 +253,7 @@ func (p *Pages) ask(w http.ResponseWriter, r *http.Request) {
 
 // fetch looks for new commits of a project.
 func (p *Pages) fetch(w http.ResponseWriter, r *http.Request) {
-	err := p.Runner.Fetch(r.Context(), r.PathValue("project"))
+	err := p.Runner.Projects.Sync(r.Context(), r.PathValue("project"))
 	if m, ok := errors.AsType[runner.Mistake](err); ok {
 		p.Error(w, r, http.StatusNotFound, m)
 		return
@@ -282,7 +283,7 @@ const maxHook = 5 << 20
 func (p *Pages) hook(w http.ResponseWriter, r *http.Request) {
 	body, err := io.ReadAll(http.MaxBytesReader(w, r.Body, maxHook))
 	if err == nil {
-		err = p.Runner.Hook(r.Context(), r.PathValue("project"), r.Header, body)
+		err = p.Runner.Projects.Webhook(r.Context(), r.PathValue("project"), r.Header, body)
 	}
 	if err != nil {
 		p.Log.Warn("A webhook was refused", "project", r.PathValue("project"), "error", err)
@@ -338,7 +339,7 @@ func (p *Pages) request(w http.ResponseWriter, r *http.Request) {
 			return
 		}
 	}
-	if j, err := p.Runner.Job(q.Project, q.Job); err == nil {
+	if j, err := p.Runner.Projects.Job(q.Project, q.Job); err == nil {
 		page.Group, page.Does = j.Approve, j
 		for _, name := range p.Runner.Settings.Groups[j.Approve] {
 			if name != q.Who {

@@ -14,6 +14,7 @@ import (
 	"volant/controller/server/auth"
 	"volant/controller/server/history"
 	"volant/controller/server/live"
+	"volant/controller/server/projects"
 	"volant/controller/server/runner"
 	"volant/controller/server/sample"
 	"volant/controller/server/scheduler"
@@ -44,7 +45,7 @@ func newSite(t testing.TB) *site {
 	})
 	log := slog.New(slog.DiscardHandler)
 	h := history.New(db, record.Dir(filepath.Join(dir, "records")))
-	jobs := runner.New(runner.Config{Dir: "/srv/volant", DB: db, History: h, Settings: settings.Defaults()})
+	jobs := runner.New(runner.Config{Dir: "/srv/volant", DB: db, History: h, Settings: settings.Defaults(), Projects: projects.New(projects.Config{DB: db, Settings: settings.Defaults()})})
 	p, err := ui.New(ui.Options{History: h, Live: live.New(h, log), Log: log, Runner: jobs, Scheduler: scheduler.New(scheduler.Config{DB: db})})
 	if err != nil {
 		t.Fatal(err)

@@ -1,4 +1,4 @@
-package runner
+package projects
 
 import (
 	"io"
@@ -33,9 +33,15 @@ func accounts(projects map[string]settings.Project) map[string]account {
 	return out
 }
 
+// User returns the user that a project runs as, or nil for the server's own user. The error
+// says why the server cannot run it.
+func (m *Manager) User(project string) (*osuser.User, error) {
+	return m.accounts[project].User, m.accounts[project].err
+}
+
 // Users are those that projects work as, other than the server's own.
-func (r *Runner) Users() (out []*osuser.User) {
-	for _, a := range r.accounts {
+func (m *Manager) Users() (out []*osuser.User) {
+	for _, a := range m.accounts {
 		if a.User != nil {
 			out = append(out, a.User)
 		}
@@ -44,11 +50,11 @@ func (r *Runner) Users() (out []*osuser.User) {
 }
 
 // Separates tells whether some project works as a user of its own.
-func (r *Runner) Separates() bool { return len(r.Users()) > 0 }
+func (m *Manager) Separates() bool { return len(m.Users()) > 0 }
 
 // Trust says which projects are not apart from others; "" where each is.
-func (r *Runner) Trust() string {
-	projects := r.Settings.Projects
+func (m *Manager) Trust() string {
+	projects := m.Settings.Projects
 	by := map[string][]string{} // names of projects by their user
 	for _, name := range slices.Sorted(maps.Keys(projects)) {
 		by[projects[name].User] = append(by[projects[name].User], name)
@@ -72,30 +78,30 @@ func (r *Runner) Trust() string {
 	return strings.Join(out, " ")
 }
 
-// stateDir is where the runs of a project keep their key and what they know of agents.
-func (r *Runner) stateDir(project string) string {
-	if u := r.accounts[project].User; u != nil {
+// StateDir is where the runs of a project keep their key and what they know of agents.
+func (m *Manager) StateDir(project string) string {
+	if u := m.accounts[project].User; u != nil {
 		return u.StateDir()
 	}
-	return r.Dir
+	return m.Dir
 }
 
 // StateDirs are those of all runs, with the users that they belong to. The server's own has
 // none.
-func (r *Runner) StateDirs() map[string]*osuser.User {
-	out := map[string]*osuser.User{r.Dir: nil}
-	for project := range r.Settings.Projects {
-		out[r.stateDir(project)] = r.accounts[project].User
+func (m *Manager) StateDirs() map[string]*osuser.User {
+	out := map[string]*osuser.User{m.Dir: nil}
+	for project := range m.Settings.Projects {
+		out[m.StateDir(project)] = m.accounts[project].User
 	}
 	return out
 }
 
 // folder is where a project in git is kept.
-func (r *Runner) folder(name string) string {
-	if u := r.accounts[name].User; u != nil {
+func (m *Manager) folder(name string) string {
+	if u := m.accounts[name].User; u != nil {
 		return filepath.Join(u.StateDir(), "projects", name)
 	}
-	return filepath.Join(r.Dir, "projects", name)
+	return filepath.Join(m.Dir, "projects", name)
 }
 
 // maxFacts bounds the facts of one host, as they are kept.
@@ -103,19 +109,19 @@ const maxFacts = 4 << 20
 
 // Facts takes over facts that a record names. Runs that work as another user keep them
 // where the server has to look for them.
-func (r *Runner) Facts(report *record.Report) {
-	known := r.History.Records().Started(report.ID)
+func (m *Manager) Facts(report *record.Report) {
+	known := m.Records.Started(report.ID)
 	if known == nil {
 		return
 	}
 	project, _, _ := strings.Cut(known.Job, "/")
-	u := r.accounts[project].User
+	u := m.accounts[project].User
 	if u == nil {
 		return
 	}
-	theirs, ours := record.Dir(filepath.Join(u.StateDir(), "records")), record.NewReceiver(r.History.Records())
+	theirs, ours := record.Dir(filepath.Join(u.StateDir(), "records")), record.NewReceiver(m.Records)
 	for _, f := range report.Facts {
-		if r.History.Records().HasFacts(f.Facts) {
+		if m.Records.HasFacts(f.Facts) {
 			continue
 		}
 		var text []byte
@@ -132,7 +138,7 @@ func (r *Runner) Facts(report *record.Report) {
 			err = ours.TakeFacts(f.Facts, strings.NewReader(string(text)))
 		}
 		if err != nil && !os.IsNotExist(err) { // they are not kept for ever
-			r.Log.Warn("Facts of a run cannot be taken over", "run", report.ID, "error", err)
+			m.Log.Warn("Facts of a run cannot be taken over", "run", report.ID, "error", err)
 			return
 		}
 	}

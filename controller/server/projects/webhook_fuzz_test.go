@@ -1,4 +1,4 @@
-package runner
+package projects
 
 import (
 	"crypto/hmac"

@@ -1,4 +1,4 @@
-package runner
+package projects
 
 import (
 	"bytes"
@@ -14,8 +14,8 @@ import (
 	"sync"
 	"time"
 
-	"volant/controller/server/auth"
 	"volant/controller/server/jobs"
+	"volant/controller/server/osuser"
 	"volant/controller/server/settings"
 	"volant/internal/lazyregexp"
 )
@@ -48,15 +48,15 @@ type repository struct {
 	commit   string   // that they are of
 }
 
-// place is the folder that the next run of a project uses; "" where there is none yet.
-func (r *Runner) place(name string) string {
-	p := r.Settings.Projects[name]
+// Path is the folder that the next run of a project uses; "" where there is none yet.
+func (m *Manager) Path(name string) string {
+	p := m.Settings.Projects[name]
 	if p.Git == "" {
 		return p.Path
 	}
 	var path string
-	err := r.accounts[name].Do(func() (err error) {
-		path, err = filepath.EvalSymlinks(filepath.Join(r.folder(name), current))
+	err := m.accounts[name].Do(func() (err error) {
+		path, err = filepath.EvalSymlinks(filepath.Join(m.folder(name), current))
 		return err
 	})
 	if err != nil {
@@ -65,70 +65,80 @@ func (r *Runner) place(name string) string {
 	return path
 }
 
-// Fetch looks for new commits of a project in git. A commit whose volant.yml has a mistake
+// Commit is that of a project in git, "" for a folder.
+func (m *Manager) Commit(project string) string {
+	if m.Settings.Projects[project].Git == "" {
+		return ""
+	}
+	return filepath.Base(m.Path(project))
+}
+
+// Sync looks for new commits of a project in git. A commit whose volant.yml has a mistake
 // is not used: the last good one goes on.
-func (r *Runner) Fetch(ctx context.Context, name string) error {
-	p, ok := r.Settings.Projects[name]
+func (m *Manager) Sync(ctx context.Context, name string) error {
+	p, ok := m.Settings.Projects[name]
 	if !ok || p.Git == "" {
 		return mistake("The project %s is not in git.", name)
 	}
-	u := r.accounts[name]
+	u := m.accounts[name]
 	if u.err != nil {
 		return u.err
 	}
-	repo := r.repository(name)
+	repo := m.repository(name)
 	repo.fetching.Lock()
 	defer repo.fetching.Unlock()
 	ctx, cancel := context.WithTimeout(ctx, fetchWithin)
 	defer cancel()
-	before := filepath.Base(r.place(name))
-	shared, sharedErr := r.sharedCommit(ctx, name)
-	commit, branch, err := r.checkout(ctx, name, p)
+	before := filepath.Base(m.Path(name))
+	shared, sharedErr := m.sharedCommit(ctx, name)
+	commit, branch, err := m.checkout(ctx, name, p)
 	var mistakes []string
 	if err != nil {
 		mistakes = []string{err.Error()}
 	} else if commit != before {
-		if perr := r.prepare(name, commit); perr != nil {
+		if perr := m.prepare(name, commit); perr != nil {
 			mistakes = []string{perr.Error()}
 		} else {
-			err = u.Do(func() (err error) { mistakes, err = r.use(name, commit); return err })
+			err = u.Do(func() (err error) { mistakes, err = m.use(name, commit); return err })
 		}
 	}
-	r.mu.Lock()
+	m.mu.Lock()
 	repo.mistakes, repo.commit = mistakes, commit
-	delete(r.files, name)
-	r.mu.Unlock()
-	if r.DB.Shared() { // without the database, followCommits shares the commit later
+	delete(m.files, name)
+	m.mu.Unlock()
+	if m.DB.Shared() { // without the database, followCommits shares the commit later
 		before, err = shared, errors.Join(err, sharedErr)
-		defer r.look()
+		defer m.Changed()
 	}
 	if err != nil || len(mistakes) > 0 || commit == before {
 		return err
 	}
-	if moved, err := r.shareCommit(ctx, name, before, commit); !moved || err != nil {
+	if moved, err := m.shareCommit(ctx, name, before, commit); !moved || err != nil {
 		return err
 	}
-	r.pushed(ctx, name, branch, before)
+	if commitForm.MatchString(before) { // the first commit that the server sees is no push
+		m.Pushed(ctx, name, branch)
+	}
 	return nil
 }
 
-func (r *Runner) repository(name string) *repository {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if r.repositories[name] == nil {
-		r.repositories[name] = &repository{}
+func (m *Manager) repository(name string) *repository {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if m.repositories[name] == nil {
+		m.repositories[name] = &repository{}
 	}
-	return r.repositories[name]
+	return m.repositories[name]
 }
 
 // checkout brings the newest commit of the project's branch here. Without one in the
 // settings it is the branch that the repository calls its own.
-func (r *Runner) checkout(ctx context.Context, name string, p settings.Project) (commit, branch string, err error) {
-	top, u := r.folder(name), r.accounts[name]
+func (m *Manager) checkout(ctx context.Context, name string, p settings.Project) (commit, branch string, err error) {
+	top, u := m.folder(name), m.accounts[name]
 	if err := u.Do(func() error { return os.MkdirAll(top, 0o700) }); err != nil {
 		return "", "", err
 	}
-	git := func(args ...string) (string, error) { return r.git(ctx, name, p, top, args...) }
+	git := func(args ...string) (string, error) { return m.git(ctx, name, p, top, args...) }
 	remove := func(name string) error { return u.Do(func() error { return os.RemoveAll(filepath.Join(top, name)) }) }
 	if !u.Exists(filepath.Join(top, mirror, "HEAD")) {
 		if _, err := git("clone", "--quiet", "--mirror", "--", p.Git, mirror); err != nil {
@@ -173,8 +183,8 @@ func (r *Runner) checkout(ctx context.Context, name string, p settings.Project) 
 }
 
 // use makes a checkout the one that runs use, if its volant.yml has no mistake.
-func (r *Runner) use(name, commit string) (mistakes []string, err error) {
-	top := r.folder(name)
+func (m *Manager) use(name, commit string) (mistakes []string, err error) {
+	top := m.folder(name)
 	_, wrong, err := jobs.Read(filepath.Join(top, commit))
 	if errors.Is(err, fs.ErrNotExist) {
 		return []string{"The commit " + commit[:12] + " has no " + jobs.Name + "."}, nil
@@ -182,8 +192,8 @@ func (r *Runner) use(name, commit string) (mistakes []string, err error) {
 	if err != nil {
 		return nil, err
 	}
-	for _, m := range wrong {
-		mistakes = append(mistakes, strings.TrimPrefix(jobs.Line(m), filepath.Join(top, commit)+"/"))
+	for _, e := range wrong {
+		mistakes = append(mistakes, strings.TrimPrefix(jobs.Line(e), filepath.Join(top, commit)+"/"))
 	}
 	if len(mistakes) > 0 {
 		return mistakes, nil
@@ -195,21 +205,19 @@ func (r *Runner) use(name, commit string) (mistakes []string, err error) {
 	if err := errors.Join(os.Symlink(commit, link), os.Rename(link, filepath.Join(top, current))); err != nil {
 		return nil, err
 	}
-	return nil, r.tidy(name, top, commit)
+	return nil, m.tidy(name, top, commit)
 }
 
 // tidy removes checkouts that are old and that no run uses.
-func (r *Runner) tidy(name, top, commit string) error {
+func (m *Manager) tidy(name, top, commit string) error {
 	entries, err := os.ReadDir(top)
 	if err != nil {
 		return err
 	}
-	r.mu.Lock()
 	used := map[string]bool{commit: true}
-	for _, c := range r.children {
-		used[filepath.Base(c.dir)] = true
+	for _, dir := range m.InUse() {
+		used[filepath.Base(dir)] = true
 	}
-	r.mu.Unlock()
 	type old struct {
 		path string
 		at   time.Time
@@ -231,36 +239,36 @@ func (r *Runner) tidy(name, top, commit string) error {
 
 // git runs git with the project's key or token. ssh closes all open files when it starts, so
 // that it opens the key as one of the git that started it.
-func (r *Runner) git(ctx context.Context, name string, p settings.Project, dir string, args ...string) (string, error) {
+func (m *Manager) git(ctx context.Context, name string, p settings.Project, dir string, args ...string) (string, error) {
 	own := []string{"-c", "protocol.ext.allow=never", "-c", "core.hooksPath=/dev/null", "-c", "advice.detachedHead=false"}
 	cmd := exec.CommandContext(ctx, "git", append(own, args...)...)
 	cmd.Dir = dir
-	u := r.accounts[name].User
+	u := m.accounts[name].User
 	u.Prepare(cmd)
-	cmd.Env = append(slices.DeleteFunc(r.environ(name), func(kv string) bool { return strings.HasPrefix(kv, "LC_ALL=") }),
+	cmd.Env = append(slices.DeleteFunc(m.Environ(name), func(kv string) bool { return strings.HasPrefix(kv, "LC_ALL=") }),
 		"GIT_TERMINAL_PROMPT=0", "GIT_ASKPASS=/bin/false", "SSH_ASKPASS=/bin/false", "LC_ALL=C")
-	texts := given{user: u}
+	texts := osuser.Files{User: u}
 	ssh := "ssh -o BatchMode=yes -o StrictHostKeyChecking=accept-new"
 	if p.Key != "" {
-		key, err := r.secret(ctx, name, p.Key)
+		key, err := m.Secret(ctx, name, p.Key)
 		if err != nil {
 			return "", err
 		}
-		ssh += " -o IdentitiesOnly=yes -i " + strings.Replace(texts.add(key+"\n"), "self", "$PPID", 1)
+		ssh += " -o IdentitiesOnly=yes -i " + strings.Replace(texts.Add(key+"\n"), "self", "$PPID", 1)
 	}
 	if p.Token != "" {
-		token, err := r.secret(ctx, name, p.Token)
+		token, err := m.Secret(ctx, name, p.Token)
 		if err != nil {
 			return "", err
 		}
 		// The first helper that is named in the environment forgets those of the machine.
 		cmd.Env = append(cmd.Env, "GIT_CONFIG_COUNT=2", "GIT_CONFIG_KEY_0=credential.helper", "GIT_CONFIG_VALUE_0=",
-			"GIT_CONFIG_KEY_1=credential.helper", "GIT_CONFIG_VALUE_1=!f() { echo username=oauth2; echo password=$(cat "+texts.add(token)+"); }; f")
+			"GIT_CONFIG_KEY_1=credential.helper", "GIT_CONFIG_VALUE_1=!f() { echo username=oauth2; echo password=$(cat "+texts.Add(token)+"); }; f")
 	}
 	cmd.Env = append(cmd.Env, "GIT_SSH_COMMAND="+ssh)
 	var out, errs bytes.Buffer
 	cmd.Stdout, cmd.Stderr = &out, &errs
-	err := texts.start(cmd)
+	err := texts.Start(cmd)
 	if err == nil {
 		err = cmd.Wait()
 	}
@@ -272,32 +280,4 @@ func (r *Runner) git(ctx context.Context, name string, p settings.Project, dir s
 		return "", fmt.Errorf("git: %s (%w)", text, err)
 	}
 	return strings.TrimSpace(out.String()), nil
-}
-
-// pushes is who asks for runs that follow a push.
-const pushes = "push"
-
-// pushed asks for the jobs that run when the branch moves. Several pushes while one waits
-// are one run.
-func (r *Runner) pushed(ctx context.Context, name, branch, before string) {
-	if !commitForm.MatchString(before) { // the first commit that the server sees is no push
-		return
-	}
-	open, err := r.Open(ctx)
-	if err != nil {
-		r.Log.Error("Jobs that follow a push cannot be asked for", "project", name, "error", err)
-		return
-	}
-	ctx = auth.With(ctx, &auth.Person{Name: pushes, Role: auth.Operator})
-	for _, j := range r.project(name).Jobs {
-		if j.Push == "" || j.Push != branch {
-			continue
-		}
-		if slices.ContainsFunc(open, func(q *Request) bool { return q.Project == name && q.Job == j.Name && q.State != Running }) {
-			continue
-		}
-		if _, err := r.Ask(ctx, name, j.Name, Options{}, "The branch moved."); err != nil {
-			r.Log.Warn("A job does not follow a push", "project", name, "job", j.Name, "error", err)
-		}
-	}
 }

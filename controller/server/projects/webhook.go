@@ -1,4 +1,4 @@
-package runner
+package projects
 
 import (
 	"context"
@@ -10,14 +10,14 @@ import (
 	"strings"
 )
 
-// Hook is told by GitHub, GitLab, Gitea or Forgejo that somebody has pushed. body is what
+// Webhook is told by GitHub, GitLab, Gitea or Forgejo that somebody has pushed. body is what
 // they sent; the header has its signature, or the secret itself (GitLab).
-func (r *Runner) Hook(ctx context.Context, name string, header http.Header, body []byte) error {
-	p, ok := r.Settings.Projects[name]
+func (m *Manager) Webhook(ctx context.Context, name string, header http.Header, body []byte) error {
+	p, ok := m.Settings.Projects[name]
 	if !ok || p.Git == "" || p.Webhook == "" {
 		return mistake("This project takes no webhooks.")
 	}
-	secret, err := r.secret(ctx, name, p.Webhook)
+	secret, err := m.Secret(ctx, name, p.Webhook)
 	if err != nil {
 		return err
 	}
@@ -25,17 +25,17 @@ func (r *Runner) Hook(ctx context.Context, name string, header http.Header, body
 		return mistake("The signature is wrong: the secret there and the one here differ.")
 	}
 	ctx, cancel := context.WithCancel(context.WithoutCancel(ctx)) // whoever calls does not wait
-	r.work.Go(func() {                                            // ends with the fetch
+	m.work.Go(func() {                                            // ends with the fetch
 		defer cancel()
 		go func() { // ends with the fetch, or with the server
 			select {
-			case <-r.ending:
+			case <-m.ending:
 				cancel()
 			case <-ctx.Done():
 			}
 		}()
-		if err := r.Fetch(ctx, name); err != nil {
-			r.Log.Warn("A project cannot be brought up to date", "project", name, "error", err)
+		if err := m.Sync(ctx, name); err != nil {
+			m.Log.Warn("A project cannot be brought up to date", "project", name, "error", err)
 		}
 	})
 	return nil

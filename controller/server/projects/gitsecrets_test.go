@@ -1,4 +1,4 @@
-package runner
+package projects
 
 import (
 	"net/http"
@@ -10,21 +10,22 @@ import (
 	"strings"
 	"testing"
 
+	"volant/controller/server/projects/gittest"
 	"volant/controller/server/settings"
 )
 
 // TestGitToken fetches from a server that wants a token, which is in no argument and no
 // environment of git.
 func TestGitToken(t *testing.T) {
-	g := newRemote(t)
-	want := g.commit("jobs:\n  site: {playbook: site.yml}\n")
+	g := gittest.New(t)
+	want := g.Commit("jobs:\n  site: {playbook: site.yml}\n")
 	program, err := exec.LookPath("git")
 	if err != nil {
 		t.Fatal(err)
 	}
 	const token = "walnut-cabinet-17"
 	asked := 0
-	backend := &cgi.Handler{Path: program, Args: []string{"http-backend"}, Env: []string{"GIT_HTTP_EXPORT_ALL=1", "GIT_PROJECT_ROOT=" + g.dir}}
+	backend := &cgi.Handler{Path: program, Args: []string{"http-backend"}, Env: []string{"GIT_HTTP_EXPORT_ALL=1", "GIT_PROJECT_ROOT=" + g.Dir}}
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if _, password, _ := r.BasicAuth(); password != token {
 			w.Header().Set("WWW-Authenticate", "Basic")
@@ -50,11 +51,11 @@ func TestGitToken(t *testing.T) {
 	set := settings.Defaults()
 	set.Projects = map[string]settings.Project{"infra": {Git: server.URL + "/.git", Token: "token"}}
 	set.Secrets = map[string]settings.Secret{"token": {File: file, Projects: []string{"infra"}}}
-	r := newRunner(t, set)
-	if err := r.Fetch(t.Context(), "infra"); err != nil {
+	m := newManager(t, set)
+	if err := m.Sync(t.Context(), "infra"); err != nil {
 		t.Fatal(err)
 	}
-	if p := r.Projects()[0]; p.Commit != want || asked == 0 {
+	if p := m.List()[0]; p.Commit != want || asked == 0 {
 		t.Errorf("%+v, after %d requests", p, asked)
 	}
 }

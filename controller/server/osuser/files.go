@@ -1,4 +1,4 @@
-package runner
+package osuser
 
 import (
 	"errors"
@@ -7,48 +7,47 @@ import (
 	"os/exec"
 
 	"golang.org/x/sys/unix"
-
-	"volant/controller/server/osuser"
 )
 
-// given are texts that a process gets as open files. They are in memory alone, and gone with
+// Files are texts that a process gets as open files. They are in memory alone, and gone with
 // the last process that has them, however that ends. So secrets are in no argument, no
 // environment and no directory, and a run needs nothing of the server after its start.
-type given struct {
-	texts []string
-	files []*os.File   // behind the texts: the lease and the record
-	user  *osuser.User // that the process works as
+type Files struct {
+	Texts []string
+	files []*os.File // behind the texts: the lease and the record
+	User  *User      // that the process works as
 }
 
-// add returns the path by which the process opens a text.
-func (g *given) add(text string) string {
-	g.texts = append(g.texts, text)
+// Add returns the path by which the process opens a text.
+func (g *Files) Add(text string) string {
+	g.Texts = append(g.Texts, text)
 	return fmt.Sprintf("/proc/self/fd/%d", g.next()-1)
 }
 
 // next is the number of the next open file: three are standard input and output.
-func (g *given) next() int { return 3 + len(g.texts) + len(g.files) }
+func (g *Files) next() int { return 3 + len(g.Texts) + len(g.files) }
 
-// addFile takes over an open file and returns its number in the process. No text may follow.
-func (g *given) addFile(f *os.File) int {
+// AddFile takes over an open file and returns its number in the process. No text may follow.
+func (g *Files) AddFile(f *os.File) int {
 	g.files = append(g.files, f)
 	return g.next() - 1
 }
 
-func (g *given) close() (err error) {
+// Close closes the files of a process that is not started.
+func (g *Files) Close() (err error) {
 	for _, f := range g.files {
 		err = errors.Join(err, f.Close())
 	}
 	return err
 }
 
-// start starts a process with the texts.
-func (g *given) start(cmd *exec.Cmd) (err error) {
-	defer func() { err = errors.Join(err, g.close()) }() // the process has its own
+// Start starts a process with the texts.
+func (g *Files) Start(cmd *exec.Cmd) (err error) {
+	defer func() { err = errors.Join(err, g.Close()) }() // the process has its own
 	behind := g.files
-	for _, text := range g.texts {
+	for _, text := range g.Texts {
 		var f *os.File
-		if err := g.user.Do(func() (err error) { f, err = memoryFile(text); return err }); err != nil {
+		if err := g.User.Do(func() (err error) { f, err = memoryFile(text); return err }); err != nil {
 			return fmt.Errorf("handing secrets over: %w", err)
 		}
 		cmd.ExtraFiles, g.files = append(cmd.ExtraFiles, f), append(g.files, f)

@@ -1,4 +1,4 @@
-package runner
+package projects
 
 import (
 	"bytes"
@@ -39,12 +39,12 @@ type need struct {
 }
 
 // needsOf is the directory with what a project needs, "" for nothing.
-func (r *Runner) needsOf(p *Project) (string, error) {
+func (m *Manager) needsOf(p *Project) (string, error) {
 	if len(p.requirements) == 0 || p.Path == "" {
 		return "", nil
 	}
 	sum := sha256.New()
-	err := r.accounts[p.Name].Do(func() error {
+	err := m.accounts[p.Name].Do(func() error {
 		for _, name := range p.requirements {
 			text, err := readRequirements(filepath.Join(p.Path, name))
 			if err != nil {
@@ -54,7 +54,7 @@ func (r *Runner) needsOf(p *Project) (string, error) {
 		}
 		return nil
 	})
-	return filepath.Join(r.folder(p.Name), "requirements", hex.EncodeToString(sum.Sum(nil)[:16])), err
+	return filepath.Join(m.folder(p.Name), "requirements", hex.EncodeToString(sum.Sum(nil)[:16])), err
 }
 
 func readRequirements(path string) ([]byte, error) {
@@ -68,16 +68,16 @@ func readRequirements(path string) ([]byte, error) {
 	return os.ReadFile(path)
 }
 
-// ready tells whether nothing has to be waited for: all is installed, or cannot be, which the
+// Ready tells whether nothing has to be waited for: all is installed, or cannot be, which the
 // start of a run says. It begins to install. What failed before since is tried again.
-func (r *Runner) ready(p *Project, since time.Time) bool {
-	dir, err := r.needsOf(p)
+func (m *Manager) Ready(p *Project, since time.Time) bool {
+	dir, err := m.needsOf(p)
 	if dir == "" || err != nil {
 		return true
 	}
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if n := r.needs[dir]; n != nil {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if n := m.needs[dir]; n != nil {
 		select {
 		case <-n.done:
 			if n.err == nil || n.at.After(since) {
@@ -86,53 +86,52 @@ func (r *Runner) ready(p *Project, since time.Time) bool {
 		default:
 			return false
 		}
-	} else if r.accounts[p.Name].Exists(dir) {
+	} else if m.accounts[p.Name].Exists(dir) {
 		return true
 	}
-	r.install(p, dir)
+	m.install(p, dir)
 	return false
 }
 
-// install begins to install. r.mu is held.
-func (r *Runner) install(p *Project, dir string) *need {
+// install begins to install. m.mu is held.
+func (m *Manager) install(p *Project, dir string) *need {
 	n := &need{done: make(chan struct{})}
-	r.needs[dir] = n
-	r.work.Go(func() { // ends within installWithin, or with the server
-		err := r.installInto(p, dir)
-		r.mu.Lock()
-		n.err, n.at = err, r.Now()
-		r.mu.Unlock()
+	m.needs[dir] = n
+	m.work.Go(func() { // ends within installWithin, or with the server
+		err := m.installInto(p, dir)
+		m.mu.Lock()
+		n.err, n.at = err, m.Now()
+		m.mu.Unlock()
 		close(n.done)
 		if err != nil {
-			r.Log.Warn("The requirements of a project cannot be installed", "project", p.Name, "error", err)
+			m.Log.Warn("The requirements of a project cannot be installed", "project", p.Name, "error", err)
 		}
-		r.History.Changes.Add() // pages say so
-		r.look()
+		m.Changed() // pages say so
 	})
 	return n
 }
 
 // prepare installs what a commit needs, if its volant.yml can be read.
-func (r *Runner) prepare(name, commit string) error {
-	p := &Project{Name: name, Path: filepath.Join(r.folder(name), commit)}
-	_ = r.accounts[name].Do(func() error { // what is wrong with the file is said by use
+func (m *Manager) prepare(name, commit string) error {
+	p := &Project{Name: name, Path: filepath.Join(m.folder(name), commit)}
+	_ = m.accounts[name].Do(func() error { // what is wrong with the file is said by use
 		f, mistakes, err := jobs.Read(p.Path)
 		if err == nil && len(mistakes) == 0 {
 			p.requirements = f.Requirements
 		}
 		return err
 	})
-	return r.installNow(p)
+	return m.installNow(p)
 }
 
 // installNow installs what a project needs, and waits for that.
-func (r *Runner) installNow(p *Project) error {
-	dir, err := r.needsOf(p)
-	if dir == "" || err != nil || r.accounts[p.Name].Exists(dir) {
+func (m *Manager) installNow(p *Project) error {
+	dir, err := m.needsOf(p)
+	if dir == "" || err != nil || m.accounts[p.Name].Exists(dir) {
 		return err
 	}
-	r.mu.Lock()
-	n := r.needs[dir]
+	m.mu.Lock()
+	n := m.needs[dir]
 	over := n == nil
 	if n != nil {
 		select {
@@ -142,29 +141,29 @@ func (r *Runner) installNow(p *Project) error {
 		}
 	}
 	if over {
-		n = r.install(p, dir)
+		n = m.install(p, dir)
 	}
-	r.mu.Unlock()
+	m.mu.Unlock()
 	<-n.done
 	return n.err
 }
 
 // missing is why what a project needs is not there, nil if it is or may still come.
-func (r *Runner) missing(p *Project) error {
-	dir, err := r.needsOf(p)
+func (m *Manager) missing(p *Project) error {
+	dir, err := m.needsOf(p)
 	if dir == "" || err != nil {
 		return err
 	}
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if n := r.needs[dir]; n != nil {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if n := m.needs[dir]; n != nil {
 		return n.err
 	}
 	return nil
 }
 
-func (r *Runner) installInto(p *Project, dir string) error {
-	fresh, u := dir+".new", r.accounts[p.Name]
+func (m *Manager) installInto(p *Project, dir string) error {
+	fresh, u := dir+".new", m.accounts[p.Name]
 	if err := u.Do(func() error { return errors.Join(os.RemoveAll(fresh), os.MkdirAll(fresh, 0o700)) }); err != nil {
 		return err
 	}
@@ -181,7 +180,7 @@ func (r *Runner) installInto(p *Project, dir string) error {
 				if taken > maxInstalled {
 					stop(fmt.Errorf("it takes more than %d GB", maxInstalled>>30))
 				}
-			case <-r.ending:
+			case <-m.ending:
 				stop(errors.New("the server ends"))
 			case <-ctx.Done():
 				return
@@ -189,8 +188,8 @@ func (r *Runner) installInto(p *Project, dir string) error {
 		}
 	}()
 	for _, name := range p.requirements {
-		cmd := exec.CommandContext(ctx, r.Program, "setup", "--into", fresh, "--requirements", name)
-		cmd.Dir, cmd.Env = p.Path, r.environ(p.Name)
+		cmd := exec.CommandContext(ctx, m.Program, "setup", "--into", fresh, "--requirements", name)
+		cmd.Dir, cmd.Env = p.Path, m.Environ(p.Name)
 		cmd.WaitDelay = time.Second
 		u.Prepare(cmd)
 		var said bytes.Buffer
@@ -206,7 +205,7 @@ func (r *Runner) installInto(p *Project, dir string) error {
 		}
 	}
 	return u.Do(func() error {
-		r.forgetNeeds(filepath.Dir(dir))
+		m.forgetNeeds(filepath.Dir(dir))
 		return os.Rename(fresh, dir)
 	})
 }
@@ -246,38 +245,38 @@ func size(dir string) (total int64) {
 }
 
 // forgetNeeds removes what no run has used for long.
-func (r *Runner) forgetNeeds(top string) {
+func (m *Manager) forgetNeeds(top string) {
 	entries, err := os.ReadDir(top)
 	if err != nil {
 		return
 	}
 	for _, e := range entries {
-		if st, err := e.Info(); err == nil && r.Now().Sub(st.ModTime()) > keepRequirements {
+		if st, err := e.Info(); err == nil && m.Now().Sub(st.ModTime()) > keepRequirements {
 			_ = os.RemoveAll(filepath.Join(top, e.Name())) // it is tried again the next time
 		}
 	}
 }
 
-// needed is the environment of a run in which it finds what the project needs, besides what
+// RunEnviron is the environment of a run in which it finds what the project needs, besides what
 // the project's own settings name.
-func (r *Runner) needed(project string) ([]string, error) {
-	p := r.project(project)
-	if err := r.missing(p); err != nil {
+func (m *Manager) RunEnviron(project string) ([]string, error) {
+	p := m.Get(project)
+	if err := m.missing(p); err != nil {
 		return nil, mistake("What the project needs cannot be installed. %s", err)
 	}
-	dir, err := r.needsOf(p)
+	dir, err := m.needsOf(p)
 	if dir == "" || err != nil {
 		return nil, err
 	}
 	environ := map[string]string{}
-	for _, kv := range r.environ(project) {
+	for _, kv := range m.Environ(project) {
 		name, text, _ := strings.Cut(kv, "=")
 		environ[name] = text
 	}
 	var c *config.Config
-	err = r.accounts[project].Do(func() error {
+	err = m.accounts[project].Do(func() error {
 		c = config.Salvage(config.Source{Getenv: func(name string) (string, bool) { v, ok := environ[name]; return v, ok }, Dir: p.Path, Home: environ["HOME"]})
-		now := r.Now()
+		now := m.Now()
 		return os.Chtimes(dir, now, now) // see forgetNeeds
 	})
 	if err != nil {
