@@ -162,7 +162,7 @@ func TestDocumented(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	have := map[string]bool{"volant_bench_median_seconds": true, "volant_bench_ratio": true}
+	have := map[string]bool{"volant_bench_median_seconds": true, "volant_bench_ratio": true, "volant_job": true} // the last is a label
 	parser := expfmt.NewTextParser(model.LegacyValidation)
 	server, err := parser.TextToMetricFamilies(strings.NewReader(served(t)))
 	if err != nil {
