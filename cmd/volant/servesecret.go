@@ -13,6 +13,7 @@ import (
 	"volant/controller/run"
 	"volant/controller/server/secrets"
 	"volant/controller/server/settings"
+	"volant/controller/source"
 	"volant/internal/suggest"
 )
 
@@ -116,7 +117,7 @@ func secretText(ctx context.Context, j *project, name string) ([]byte, error) {
 		return nil, fmt.Errorf("reading the secret: %w", err)
 	case len(text) > secrets.Max:
 		return nil, fmt.Errorf("a secret has %d bytes at most", secrets.Max)
-	case len(bytes.TrimSpace(text)) == 0:
+	case len(bytes.TrimSpace(source.UTF8(text))) == 0:
 		return nil, errors.New("standard input has no secret")
 	}
 	return text, nil

@@ -13,6 +13,8 @@ import (
 	"os"
 	"strings"
 	"time"
+
+	"volant/controller/source"
 )
 
 // Server is where records are sent to.
@@ -226,7 +228,7 @@ func (s *Server) Request(ctx context.Context, method, path, kind string, body io
 		if err != nil {
 			return nil, fmt.Errorf("reading the token of the server: %w", err)
 		}
-		req.Header.Set("Authorization", "Bearer "+strings.TrimSpace(string(token)))
+		req.Header.Set("Authorization", "Bearer "+strings.TrimSpace(string(source.UTF8(token))))
 	}
 	return req, nil
 }

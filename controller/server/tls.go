@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"volant/controller/server/settings"
+	"volant/controller/source"
 	"volant/internal/fileid"
 	"volant/internal/lazyregexp"
 )
@@ -58,7 +59,15 @@ func (c *certificates) look() (state [2]fileid.ID, err error) {
 }
 
 func (c *certificates) read() (*tls.Certificate, error) {
-	pair, err := tls.LoadX509KeyPair(c.files.Certificate, c.files.Key)
+	certificate, err := os.ReadFile(c.files.Certificate)
+	if err != nil {
+		return nil, err
+	}
+	key, err := os.ReadFile(c.files.Key)
+	if err != nil {
+		return nil, err
+	}
+	pair, err := tls.X509KeyPair(source.UTF8(certificate), source.UTF8(key))
 	return &pair, err
 }
 

@@ -19,6 +19,8 @@ import (
 
 	"github.com/coreos/go-oidc/v3/oidc"
 	"golang.org/x/oauth2"
+
+	"volant/controller/source"
 )
 
 // OIDC is a provider of OpenID Connect, such as Keycloak, Entra ID or GitLab. The
@@ -243,7 +245,7 @@ func (p *Provider) config(ctx context.Context, r *http.Request) (*oauth2.Config,
 			p.a.log.Error("The secret of the OIDC client cannot be read", "error", err)
 			return nil, nil, errProvider
 		}
-		c.ClientSecret = strings.TrimSpace(string(secret))
+		c.ClientSecret = strings.TrimSpace(string(source.UTF8(secret)))
 	}
 	return c, p.found, nil
 }

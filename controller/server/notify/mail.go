@@ -21,6 +21,7 @@ import (
 
 	"volant/controller/record"
 	"volant/controller/server/settings"
+	"volant/controller/source"
 )
 
 // letter writes the mail about a notice. Its subject may have texts of users, which stay
@@ -74,7 +75,7 @@ func (n *Notifier) mail(ctx context.Context, w *waiting, to []string, handed fun
 		if err != nil {
 			return err
 		}
-		if err := c.Auth(authOf(c, s, strings.TrimRight(string(password), "\r\n"))); err != nil {
+		if err := c.Auth(authOf(c, s, strings.TrimRight(string(source.UTF8(password)), "\r\n"))); err != nil {
 			return fmt.Errorf("logging in at %s: %w", s.Server, err)
 		}
 	}

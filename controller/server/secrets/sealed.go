@@ -18,6 +18,7 @@ import (
 	"volant/controller/server/datadir"
 	"volant/controller/server/settings"
 	"volant/controller/server/store"
+	"volant/controller/source"
 	"volant/internal/atomicfile"
 )
 
@@ -222,7 +223,7 @@ func (s *Sealed) identity() (*age.X25519Identity, error) {
 	if err != nil {
 		return nil, err
 	}
-	for line := range strings.Lines(string(b)) { // as age-keygen writes it, with comments
+	for line := range strings.Lines(string(source.UTF8(b))) { // as age-keygen writes it, with comments
 		if line = strings.TrimSpace(line); line != "" && line[0] != '#' {
 			key, err := age.ParseX25519Identity(line)
 			if err != nil {

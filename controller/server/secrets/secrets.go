@@ -21,6 +21,7 @@ import (
 	"time"
 
 	"volant/controller/server/settings"
+	"volant/controller/source"
 )
 
 // Max bounds a secret.
@@ -45,12 +46,23 @@ func New(dir string, s *settings.Settings, environ []string) *Store {
 	return &Store{settings: s, dir: dir, environ: environ, sealed: NewSealed(dir, s), said: map[string]*said{}}
 }
 
-// Read returns a secret without line ends behind it, if the project may use it.
+// Read returns a secret as text, if the project may use it.
 func (s *Store) Read(ctx context.Context, project, name string) (string, error) {
+	raw, err := s.raw(ctx, project, name)
+	return asText(raw), err
+}
+
+// VaultPasswords returns what Read does, followed by the secret's own bytes if they differ.
+// ansible-vault takes a byte order mark as part of the password, so a vault may need either.
+func (s *Store) VaultPasswords(ctx context.Context, project, name string) ([]string, error) {
+	raw, err := s.raw(ctx, project, name)
+	return slices.Compact([]string{asText(raw), strings.TrimRight(raw, "\r\n")}), err
+}
+
+func (s *Store) raw(ctx context.Context, project, name string) (string, error) {
 	from, ok := s.settings.Secrets[name]
 	if !ok {
-		text, err := s.sealed.read(project, name)
-		return strings.TrimRight(text, "\r\n"), err
+		return s.sealed.read(project, name)
 	}
 	if !slices.Contains(from.Projects, project) {
 		return "", ErrUnknown
@@ -58,14 +70,25 @@ func (s *Store) Read(ctx context.Context, project, name string) (string, error) 
 	return s.text(ctx, name, from)
 }
 
+// asText returns a secret in UTF-8, without a byte order mark and without trailing line ends.
+// Private keys get LF line ends, because OpenSSH rejects CRLF.
+func asText(raw string) string {
+	text := strings.TrimRight(string(source.UTF8([]byte(raw))), "\r\n")
+	if strings.HasSuffix(text, "PRIVATE KEY-----") {
+		return strings.ReplaceAll(text, "\r\n", "\n")
+	}
+	return text
+}
+
 // Own returns a secret that the server's settings name for the server itself.
 func (s *Store) Own(ctx context.Context, name string) (string, error) {
 	if from, ok := s.settings.Secrets[name]; ok {
-		return s.text(ctx, name, from)
+		raw, err := s.text(ctx, name, from)
+		return asText(raw), err
 	}
 	all, err := s.sealed.All()
 	if e, ok := all[name]; ok {
-		return strings.TrimRight(string(e.Text), "\r\n"), nil
+		return asText(string(e.Text)), nil
 	}
 	return "", fmt.Errorf("the secret %s cannot be read: %w", name, cmp.Or(err, ErrUnknown))
 }
@@ -85,7 +108,7 @@ func (s *Store) text(ctx context.Context, name string, from settings.Secret) (st
 			err = fmt.Errorf("the environment of the server has no %s", from.Variable)
 		}
 	}
-	if text = strings.TrimRight(text, "\r\n"); text == "" && err == nil {
+	if asText(text) == "" && err == nil {
 		err = errors.New("it is empty")
 	}
 	if err != nil {

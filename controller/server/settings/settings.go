@@ -17,6 +17,7 @@ import (
 	"volant/controller/record"
 	"volant/controller/server/auth"
 	"volant/controller/server/yamlfile"
+	"volant/controller/source"
 	"volant/internal/lazyregexp"
 )
 
@@ -121,7 +122,7 @@ func Read(dir string) (*Settings, error) {
 	}
 	f := yamlfile.File{Path: path, Noun: "setting"}
 	if f.Read(text, s); len(f.Mistakes()) > 0 {
-		return nil, withoutPassword(text, f.Mistakes()[0])
+		return nil, withoutPassword(source.UTF8(text), f.Mistakes()[0])
 	}
 	names := []*string{&s.TLS.Certificate, &s.TLS.Key}
 	if s.OIDC != nil {

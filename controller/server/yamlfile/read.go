@@ -18,6 +18,7 @@ import (
 
 	"go.yaml.in/yaml/v4"
 
+	"volant/controller/source"
 	"volant/controller/usererr"
 	"volant/internal/py/value"
 	"volant/internal/suggest"
@@ -61,6 +62,7 @@ func (f *File) wrong(n *yaml.Node, format string, args ...any) {
 
 // Read reads YAML into a struct. What is not in the text stays as it is.
 func (f *File) Read(text []byte, into any) {
+	text = source.UTF8(text)
 	var doc yaml.Node
 	if err := yaml.Unmarshal(text, &doc); err != nil {
 		var at *yaml.LoadError
