@@ -58,6 +58,7 @@ func Register(mux humago.Mux, o Options) *API {
 		"session": {Type: "apiKey", In: "cookie", Name: "volant", Description: "The login of a browser."},
 	}
 	a := &API{Options: o, huma: humago.New(mux, config)}
+	a.huma.UseMiddleware(checkBody)
 	a.fleet()
 	a.findings()
 	a.notices()

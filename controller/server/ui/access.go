@@ -61,23 +61,6 @@ func (p *Pages) mistaken(w http.ResponseWriter, r *http.Request, err error) bool
 	return false
 }
 
-// maxForm is the size of the largest form, in bytes.
-const maxForm = 64 << 10
-
-// read reads the fields of a form.
-func (p *Pages) read(w http.ResponseWriter, r *http.Request) bool {
-	r.Body = http.MaxBytesReader(w, r.Body, maxForm)
-	if err := r.ParseForm(); err != nil {
-		status := http.StatusBadRequest
-		if _, ok := errors.AsType[*http.MaxBytesError](err); ok {
-			status = http.StatusRequestEntityTooLarge
-		}
-		p.Error(w, r, status, errors.New("This form is too long, or is not one.")) //nolint:staticcheck // shown as it is
-		return false
-	}
-	return true
-}
-
 func idOf(r *http.Request) int64 {
 	id, err := strconv.ParseInt(r.PathValue("id"), 10, 64)
 	if err != nil {
@@ -127,9 +110,6 @@ func (p *Pages) login(w http.ResponseWriter, r *http.Request) {
 }
 
 func (p *Pages) loggingIn(w http.ResponseWriter, r *http.Request) {
-	if !p.read(w, r) {
-		return
-	}
 	next, name := auth.Local(r.PostForm.Get("next")), r.PostForm.Get("name")
 	who, err := p.Access.Login(r.Context(), name, r.PostForm.Get("password"))
 	if err != nil {
@@ -212,9 +192,6 @@ func (p *Pages) invited(w http.ResponseWriter, r *http.Request) {
 
 func (p *Pages) accept(w http.ResponseWriter, r *http.Request) {
 	secret := r.PathValue("secret")
-	if !p.read(w, r) {
-		return
-	}
 	name, password := r.PostForm.Get("name"), r.PostForm.Get("password")
 	err := error(auth.Mistake("The two passwords are not the same."))
 	var who *auth.Person

@@ -48,9 +48,6 @@ func (p *Pages) showAccount(w http.ResponseWriter, r *http.Request, status int, 
 }
 
 func (p *Pages) changePassword(w http.ResponseWriter, r *http.Request) {
-	if !p.read(w, r) {
-		return
-	}
 	password := r.PostForm.Get("password")
 	err := error(auth.Mistake("The two new passwords are not the same."))
 	if password == r.PostForm.Get("again") {
@@ -85,9 +82,6 @@ func (p *Pages) connectOIDC(w http.ResponseWriter, r *http.Request) {
 }
 
 func (p *Pages) makeToken(w http.ResponseWriter, r *http.Request) {
-	if !p.read(w, r) {
-		return
-	}
 	name, scope := r.PostForm.Get("name"), r.PostForm.Get("scope")
 	days, err := strconv.Atoi(r.PostForm.Get("days"))
 	if err != nil {

@@ -53,9 +53,6 @@ func (p *Pages) showAccess(w http.ResponseWriter, r *http.Request, status int, p
 }
 
 func (p *Pages) invite(w http.ResponseWriter, r *http.Request) {
-	if !p.read(w, r) {
-		return
-	}
 	name, role := r.PostForm.Get("name"), r.PostForm.Get("role")
 	link, err := p.Access.Invite(r.Context(), name, auth.Role(role))
 	if err != nil {
@@ -143,9 +140,6 @@ func (p *Pages) revokeKeys(ctx context.Context, name string) {
 
 // changePerson does what a form of a person's page asks for.
 func (p *Pages) changePerson(w http.ResponseWriter, r *http.Request) {
-	if !p.read(w, r) {
-		return
-	}
 	ctx, name, action := r.Context(), r.PathValue("name"), r.PathValue("action")
 	reason := r.PostForm.Get("reason")
 	page := "/access/people/" + url.PathEscape(name)

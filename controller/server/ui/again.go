@@ -3,7 +3,6 @@ package ui
 import (
 	"context"
 	"errors"
-	"io"
 	"net/http"
 	"net/url"
 	"slices"
@@ -53,9 +52,6 @@ func (p *Pages) again(w http.ResponseWriter, r *http.Request) {
 	p.Render(w, r, http.StatusOK, "again", &Page{Title: "Run again: " + page.Title, Section: "runs", Data: page})
 }
 
-// maxMarks bounds the form with the marked hosts.
-const maxMarks = 4 << 20
-
 // marked leads from marked hosts to the preview of a run on them, whose address names them.
 func (p *Pages) marked(w http.ResponseWriter, r *http.Request) {
 	report, err := p.report(r.Context(), r.PathValue("run"))
@@ -63,18 +59,14 @@ func (p *Pages) marked(w http.ResponseWriter, r *http.Request) {
 		p.missing(w, r, err)
 		return
 	}
-	body, err := io.ReadAll(http.MaxBytesReader(w, r.Body, maxMarks))
-	if err != nil {
-		p.Error(w, r, http.StatusBadRequest, err)
-		return
-	}
 	var places []int
-	for field := range strings.SplitSeq(string(body), "&") { // there may be more than a form may have
-		if text, ok := strings.CutPrefix(field, "on="); ok {
-			if i, err := strconv.Atoi(text); err == nil {
-				places = append(places, i)
-			}
+	for _, text := range r.PostForm["on"] {
+		i, err := strconv.Atoi(text)
+		if err != nil {
+			p.Error(w, r, http.StatusBadRequest, errors.New("The selection of hosts is malformed.")) //nolint:staticcheck // shown as it is
+			return
 		}
+		places = append(places, i)
 	}
 	which := runner.Marked(places, len(runner.Took(report)))
 	if which == "" {

@@ -42,11 +42,6 @@ func (p *Pages) showAsk(w http.ResponseWriter, r *http.Request, status int, page
 }
 
 func (p *Pages) askHosts(w http.ResponseWriter, r *http.Request) {
-	r.Body = http.MaxBytesReader(w, r.Body, maxForm)
-	if err := r.ParseForm(); err != nil {
-		p.Error(w, r, http.StatusBadRequest, err)
-		return
-	}
 	page := &askPage{Job: r.PostForm.Get("job"), Question: strings.TrimSpace(r.PostForm.Get("question"))}
 	project, name, _ := strings.Cut(page.Job, "/")
 	result, err := p.Runner.AskHosts(r.Context(), project, name, page.Question)

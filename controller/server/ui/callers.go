@@ -50,9 +50,6 @@ func (p *Pages) showCallers(w http.ResponseWriter, r *http.Request, status int, 
 
 // enrol makes the command that installs the agent on hosts.
 func (p *Pages) enrol(w http.ResponseWriter, r *http.Request) {
-	if !p.read(w, r) {
-		return
-	}
 	values := map[string]string{}
 	for _, name := range []string{"hosts", "days", "groups"} {
 		values[name] = clipped(r.PostForm.Get(name))

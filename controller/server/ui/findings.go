@@ -13,11 +13,6 @@ import (
 
 // mark notes that the reader looks after a finding, or silences it.
 func (p *Pages) mark(w http.ResponseWriter, r *http.Request) {
-	r.Body = http.MaxBytesReader(w, r.Body, maxForm)
-	if err := r.ParseForm(); err != nil {
-		p.Error(w, r, http.StatusBadRequest, err)
-		return
-	}
 	m := &history.Mark{
 		Reason: strings.TrimSpace(r.PostForm.Get("reason")),
 		About:  history.About{State: history.State(r.PostForm.Get("state")), Job: r.PostForm.Get("job"), Task: r.PostForm.Get("task")},

@@ -205,11 +205,6 @@ func (p *Pages) showJob(w http.ResponseWriter, r *http.Request, status int, page
 }
 
 func (p *Pages) ask(w http.ResponseWriter, r *http.Request) {
-	r.Body = http.MaxBytesReader(w, r.Body, maxForm)
-	if err := r.ParseForm(); err != nil {
-		p.Error(w, r, http.StatusBadRequest, err)
-		return
-	}
 	o := runner.Options{Limit: strings.TrimSpace(r.PostForm.Get("limit")), Check: r.PostForm.Get("what") == "check", Anyway: r.PostForm.Get("anyway") != "", Answers: map[string]string{}}
 	for name := range r.PostForm {
 		if prompt, ok := strings.CutPrefix(name, "prompt."); ok {
@@ -263,7 +258,6 @@ func (p *Pages) fetch(w http.ResponseWriter, r *http.Request) {
 
 // pause holds all runs, or lets them go on.
 func (p *Pages) pause(w http.ResponseWriter, r *http.Request) {
-	r.Body = http.MaxBytesReader(w, r.Body, maxForm)
 	err := p.Runner.SetPause(r.Context(), r.PostFormValue("hold") != "", strings.TrimSpace(r.PostFormValue("reason")))
 	if m, ok := errors.AsType[runner.Mistake](err); ok {
 		p.Error(w, r, http.StatusUnprocessableEntity, m)

@@ -44,7 +44,6 @@ func (p *Pages) testNotice(w http.ResponseWriter, r *http.Request) {
 		p.Error(w, r, http.StatusForbidden, nil)
 		return
 	}
-	r.Body = http.MaxBytesReader(w, r.Body, maxForm)
 	target := r.PostFormValue("target")
 	err := p.Notifier.Test(r.Context(), target, who.Name)
 	if m, ok := errors.AsType[notify.Mistake](err); ok {

@@ -108,7 +108,9 @@ func New(o Options) (*Pages, error) {
 
 // Register adds the pages to a mux. What it serves is for people who are logged in, but
 // for /static/.
-func (p *Pages) Register(mux *http.ServeMux) {
+func (p *Pages) Register(root *http.ServeMux) {
+	mux := http.NewServeMux()
+	root.Handle("/", p.withForm(mux))
 	mux.HandleFunc("GET /static/", p.asset)
 	mux.HandleFunc("GET /{$}", p.fleet)
 	mux.HandleFunc("GET /runs", p.runs)
