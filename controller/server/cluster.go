@@ -53,7 +53,7 @@ func (s *Server) peerAddress(ctx context.Context) (string, error) {
 	if host != "" && !net.ParseIP(host).IsUnspecified() {
 		return r.Listen, nil
 	}
-	err := s.db.Read().QueryRowContext(ctx, "SELECT coalesce(host(inet_client_addr()), '')").Scan(&host)
+	host, err := s.db.ClientAddress(ctx)
 	if err == nil && (host == "" || net.ParseIP(host).IsLoopback()) {
 		host, err = os.Hostname()
 	}
@@ -65,7 +65,7 @@ func (s *Server) peerAddress(ctx context.Context) (string, error) {
 
 // serversByState counts servers for the metrics, and the runs of this one.
 func (s *Server) serversByState(ctx context.Context) (byState map[string]int, ownRuns int, err error) {
-	list, err := cluster.List(ctx, s.db)
+	list, err := s.db.Servers(ctx)
 	byState = map[string]int{}
 	for _, state := range cluster.States {
 		byState[state] = 0

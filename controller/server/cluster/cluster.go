@@ -10,7 +10,6 @@ package cluster
 import (
 	"context"
 	"crypto/rand"
-	"database/sql"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -32,10 +31,7 @@ import (
 // Topic is notified when a server comes, goes or is drained.
 const Topic = "servers"
 
-// onlyID is the id of a server on SQLite.
-const onlyID = "local"
-
-// idLength is that of other ids.
+// idLength is that of the IDs of servers on PostgreSQL.
 const idLength = 12
 
 // Config describes this server.
@@ -71,12 +67,12 @@ type Member struct {
 }
 
 // New makes a member, which begins with Join.
-func New(c Config) *Member { return &Member{Config: c, ID: onlyID} }
+func New(c Config) *Member { return &Member{Config: c, ID: store.LocalServer} }
 
 // ID reads the id of the server of a data directory.
 func ID(db *store.DB, dir string) (string, error) {
 	if !db.Shared() {
-		return onlyID, nil
+		return store.LocalServer, nil
 	}
 	path := filepath.Join(dir, datadir.ClusterID)
 	b, err := os.ReadFile(path)
@@ -141,7 +137,7 @@ func (m *Member) place() string { return stage.BootID() + " " + m.Dir }
 // refuseCopy fails if a server with this id sends heartbeats from another place.
 func (m *Member) refuseCopy(ctx context.Context) error {
 	first, err := m.self(ctx)
-	if err != nil || first.place == m.place() || !first.up {
+	if err != nil || first.Place == m.place() || !first.Up() {
 		return err
 	}
 	select {
@@ -157,43 +153,34 @@ func (m *Member) refuseCopy(ctx context.Context) error {
 
 // self is this server's row, or the zero value.
 func (m *Member) self(ctx context.Context) (Server, error) {
-	list, err := List(ctx, m.DB)
+	list, err := m.DB.Servers(ctx)
 	return ByID(list, m.ID), err
 }
 
 // register writes the server's row. It keeps the lease with the number keep if that is still
-// valid. A new number is the time, so that it is higher than all before even after the
-// database was restored from a backup.
+// valid.
 func (m *Member) register(ctx context.Context, keep int64) error {
-	asked, now := lease.Now(), m.DB.NowSQL()
+	asked := lease.Now()
+	self := Server{ID: m.ID, Name: m.Name, Place: m.place(), Release: m.Release, KeyID: m.Sealer.ID(), Slots: m.Slots, Lease: keep}
 	var number int64
-	err := m.DB.WriteUnlocked(ctx, func(tx *sql.Tx) error {
-		// An import from the other engine may have brought servers along.
-		if _, err := tx.ExecContext(ctx, "DELETE FROM servers WHERE (id = $1) = $2", onlyID, m.DB.Shared()); err != nil {
-			return err
-		}
-		return tx.QueryRowContext(ctx, `INSERT INTO servers (id, name, place, release, key_id, slots, started, seen, lease)
-			VALUES ($1, $2, $3, $4, $5, $6, `+now+`, `+now+`, `+now+`)
-			ON CONFLICT (id) DO UPDATE SET name = excluded.name, place = excluded.place, release = excluded.release, key_id = excluded.key_id,
-				slots = excluded.slots, started = excluded.started, seen = excluded.seen,
-				lease = CASE WHEN servers.lease = $7 AND servers.expired < servers.lease THEN servers.lease
-					WHEN excluded.lease > servers.lease THEN excluded.lease ELSE servers.lease + 1 END
-			WHERE NOT servers.shut_out RETURNING lease`, m.ID, m.Name, m.place(), m.Release, m.Sealer.ID(), m.Slots, keep).Scan(&number)
+	err := m.DB.UpdateUnlocked(ctx, func(tx *store.Tx) (err error) {
+		number, err = tx.RegisterServer(ctx, self)
+		return err
 	})
-	if errors.Is(err, sql.ErrNoRows) {
-		return errors.Join(ErrShutOut, m.confirm(0, asked))
-	}
 	if err != nil {
 		return fmt.Errorf("registering this server: %w", err)
+	}
+	if number == 0 {
+		return errors.Join(ErrShutOut, m.confirm(0, asked))
 	}
 	defer m.DB.Notify(Topic)
 	return m.confirm(number, asked)
 }
 
 func (m *Member) warnOfOtherKeys(ctx context.Context) {
-	list, _ := List(ctx, m.DB) // the heartbeat reports a database that does not answer
+	list, _ := m.DB.Servers(ctx) // the heartbeat reports a database that does not answer
 	for _, s := range list {
-		if s.up && s.KeyID != m.Sealer.ID() {
+		if s.Up() && s.KeyID != m.Sealer.ID() {
 			m.Log.Warn("Another server has another seal key, so the two share no enrolled hosts, relay or secret answers; copy seal.key", "server", s.Name)
 		}
 	}

@@ -1,8 +1,6 @@
 package cluster
 
 import (
-	"context"
-	"database/sql"
 	"errors"
 	"log/slog"
 	"testing"
@@ -10,6 +8,7 @@ import (
 
 	"volant/controller/fleet"
 	"volant/controller/server/osuser"
+	"volant/controller/server/store"
 	"volant/controller/server/store/storetest"
 )
 
@@ -26,7 +25,7 @@ func TestDetector(t *testing.T) {
 		var d detector
 		at := time.Duration(0)
 		for ; at < 1000; at++ {
-			if (at < c.from || at >= c.to) && len(d.silent([]Server{{ID: "a", lease: 1, answers: at < 2}}, at*time.Second)) > 0 {
+			if (at < c.from || at >= c.to) && len(d.silent([]Server{{ID: "a", Lease: 1, Silence: at * time.Second}}, at*time.Second)) > 0 {
 				break
 			}
 		}
@@ -45,14 +44,6 @@ func join(t *testing.T, url, dir, secret string) (*Member, error) {
 	return m, m.Join(t.Context())
 }
 
-func (m *Member) exec(t *testing.T, query string, args ...any) {
-	t.Helper()
-	must(t, m.DB.Write(t.Context(), func(tx *sql.Tx) error {
-		_, err := tx.ExecContext(context.Background(), query, args...)
-		return err
-	}))
-}
-
 // TestLeaseNumbers: a restart keeps the number, and an expiry raises it.
 func TestLeaseNumbers(t *testing.T) {
 	url, dir := storetest.URL(t), t.TempDir()
@@ -62,8 +53,8 @@ func TestLeaseNumbers(t *testing.T) {
 	if must(t, err); m.number() != first.number() {
 		t.Error("a restart has changed the lease")
 	}
-	m.exec(t, "UPDATE servers SET expired = lease")
-	must(t, m.DB.Write(t.Context(), func(tx *sql.Tx) error {
+	storetest.Exec(t, m.DB, "UPDATE servers SET expired = lease")
+	must(t, m.DB.Update(t.Context(), func(tx *store.Tx) error {
 		f, err := m.Fence(t.Context(), tx)
 		if f != nil {
 			t.Error("an expired lease starts runs")
@@ -73,7 +64,7 @@ func TestLeaseNumbers(t *testing.T) {
 	if must(t, m.renew(t.Context())); m.number() <= first.number() {
 		t.Error("an expired lease was renewed")
 	}
-	m.exec(t, "UPDATE servers SET place = 'elsewhere'")
+	storetest.Exec(t, m.DB, "UPDATE servers SET place = 'elsewhere'")
 	if err := m.renew(t.Context()); !errors.Is(err, ErrCopy) {
 		t.Errorf("beside a copy: %v", err)
 	}
@@ -84,7 +75,7 @@ func TestNameOfReplacement(t *testing.T) {
 	url := storetest.URL(t)
 	old, err := join(t, url, t.TempDir(), "key")
 	must(t, err)
-	old.exec(t, "UPDATE servers SET shut_out = TRUE")
+	storetest.Exec(t, old.DB, "UPDATE servers SET shut_out = TRUE")
 	m, err := join(t, url, t.TempDir(), "key")
 	must(t, err)
 	if s, err := Find(t.Context(), m.DB, "ctl"); err != nil || s.ID != m.ID {
@@ -103,7 +94,7 @@ func TestDatabaseIsNotTrusted(t *testing.T) {
 		all = append(all, m)
 	}
 	a, b := all[0], all[1]
-	a.exec(t, "UPDATE shared_values SET key_id = $1", a.Sealer.ID())
+	storetest.Exec(t, a.DB, "UPDATE shared_values SET key_id = $1", a.Sealer.ID())
 	if must(t, a.exchangeKeys(ctx)); len(a.cards) != 1 || a.cards[b.ID].Keys == nil || len(fleet.ReadCluster(a.Dir).Vouchers) != 1 {
 		t.Errorf("it vouches for %v", a.cards)
 	}
@@ -112,8 +103,8 @@ func TestDatabaseIsNotTrusted(t *testing.T) {
 	if _, err := join(t, url, b.Dir, "key"); !errors.Is(err, ErrShutOut) {
 		t.Errorf("joining again: %v", err)
 	}
-	a.exec(t, "DELETE FROM shared_values WHERE kind = $1", kindRevoked)
-	a.exec(t, "UPDATE servers SET shut_out = FALSE")
+	storetest.Exec(t, a.DB, "DELETE FROM shared_values WHERE kind = $1", kindRevoked)
+	storetest.Exec(t, a.DB, "UPDATE servers SET shut_out = FALSE")
 	if must(t, a.exchangeKeys(ctx)); len(a.cards) != 0 || len(fleet.ReadCluster(a.Dir).Revoked) != 1 {
 		t.Errorf("after the rows were deleted, it vouches for %v", a.cards)
 	}

@@ -1,11 +1,13 @@
 package cluster
 
-import "time"
+import (
+	"time"
+
+	"volant/controller/server/model"
+)
 
 const (
-	// expireAfter is how long a server must be seen to send no heartbeat.
-	expireAfter = 7*time.Second - beatEvery/10 // so that jitter does not cost a whole beat
-	// graceAfterGap replaces it for servers that were not heard since the observer itself
+	// graceAfterGap replaces the lease timeout for servers that were not heard since the observer itself
 	// had no database. They may need longer to connect again.
 	graceAfterGap = 20 * time.Second
 	// maxGap is the longest time between two observations that count as continuous.
@@ -26,7 +28,7 @@ type watched struct {
 
 // silent takes an observation and returns the servers whose leases are to expire.
 func (d *detector) silent(list []Server, now time.Duration) (out []Server) {
-	before, allowed := d.watched, expireAfter
+	before, allowed := d.watched, model.LeaseTimeout
 	if before == nil || now-d.last > maxGap {
 		before, allowed = nil, graceAfterGap
 	}
@@ -35,12 +37,12 @@ func (d *detector) silent(list []Server, now time.Duration) (out []Server) {
 		w, known := before[s.ID]
 		if !known || !w.seen.Equal(s.Seen) {
 			w = watched{s.Seen, now + allowed}
-			if s.answers { // it has connected again
-				w.deadline = now + expireAfter
+			if s.Responsive() { // it has connected again
+				w.deadline = now + model.LeaseTimeout
 			}
 		}
 		d.watched[s.ID] = w
-		if s.expired < s.lease && now >= w.deadline {
+		if s.HasLease() && now >= w.deadline {
 			out = append(out, s)
 		}
 	}

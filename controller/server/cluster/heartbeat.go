@@ -1,19 +1,21 @@
 package cluster
 
 import (
+	"cmp"
 	"context"
-	"database/sql"
 	"errors"
 	"fmt"
 	"os"
+	"slices"
 	"time"
 
 	"volant/controller/lease"
+	"volant/controller/server/model"
+	"volant/controller/server/store"
 	"volant/wire"
 )
 
 const (
-	beatEvery   = time.Second
 	beatTimeout = 2 * time.Second
 	// maxSkew is how far a server's clock may be from the database's while it fires schedules.
 	maxSkew = 30 * time.Second
@@ -21,7 +23,7 @@ const (
 
 // heartbeats renews the lease until ctx ends.
 func (m *Member) heartbeats(ctx context.Context) error {
-	tick := time.NewTicker(beatEvery)
+	tick := time.NewTicker(model.HeartbeatInterval)
 	defer tick.Stop()
 	var others detector
 	for failing := false; ; {
@@ -50,7 +52,7 @@ func (m *Member) beat(ctx context.Context, others *detector) error {
 	if err := m.renew(ctx); err != nil {
 		return err
 	}
-	list, err := List(ctx, m.DB)
+	list, err := m.DB.Servers(ctx)
 	if err != nil {
 		return err
 	}
@@ -58,7 +60,7 @@ func (m *Member) beat(ctx context.Context, others *detector) error {
 	m.servers, m.skew = list, time.Since(ByID(list, m.ID).Seen)
 	m.mu.Unlock()
 	for _, s := range others.silent(list, lease.Now()) {
-		expired, err := m.update(ctx, "UPDATE servers SET expired = lease WHERE id = $1 AND seen = $2 AND expired < lease", s.ID, s.Seen.UnixMilli())
+		expired, err := m.DB.ExpireServerLease(ctx, s)
 		if err != nil {
 			return err
 		}
@@ -74,7 +76,7 @@ func (m *Member) beat(ctx context.Context, others *detector) error {
 // stop themselves.
 func (m *Member) renew(ctx context.Context) error {
 	asked, number := lease.Now(), m.number()
-	held, err := m.update(ctx, "UPDATE servers SET seen = "+m.DB.NowSQL()+" WHERE id = $1 AND lease = $2 AND place = $3 AND expired < lease", m.ID, number, m.place())
+	held, err := m.DB.RenewServerLease(ctx, m.ID, m.place(), number)
 	if err != nil {
 		return err
 	}
@@ -89,24 +91,10 @@ func (m *Member) renew(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if self.up && self.place != m.place() {
+	if self.Up() && self.Place != m.place() {
 		return ErrCopy
 	}
 	return m.register(ctx, 0)
-}
-
-// update runs one statement and reports whether it changed a row.
-func (m *Member) update(ctx context.Context, query string, args ...any) (changed bool, err error) {
-	err = m.DB.WriteUnlocked(ctx, func(tx *sql.Tx) error {
-		done, err := tx.ExecContext(ctx, query, args...)
-		if err != nil {
-			return err
-		}
-		n, err := done.RowsAffected()
-		changed = n > 0
-		return err
-	})
-	return changed, err
 }
 
 func (m *Member) number() int64 {
@@ -156,18 +144,19 @@ func (m *Member) CheckClock() error {
 
 // Fence is the lease for a run that begins in this transaction. It is nil if the server may
 // start none: it is drained, or its lease has expired.
-func (m *Member) Fence(ctx context.Context, tx *sql.Tx) (*wire.Fence, error) {
-	list, err := readServers(ctx, m.DB, tx, "expired DESC")
+func (m *Member) Fence(ctx context.Context, tx *store.Tx) (*wire.Fence, error) {
+	list, err := tx.Servers(ctx)
 	if err != nil {
 		return nil, err
 	}
 	f := &wire.Fence{Server: m.ID, Number: m.number(), Expired: map[string]int64{}}
-	if self := ByID(list, m.ID); self.Draining || m.DB.Shared() && (self.lease != f.Number || self.expired >= f.Number) {
+	if self := ByID(list, m.ID); self.Draining || m.DB.Shared() && (self.Lease != f.Number || self.Expired >= f.Number) {
 		return nil, nil
 	}
+	slices.SortFunc(list, func(a, b Server) int { return cmp.Compare(b.Expired, a.Expired) })
 	for _, s := range list[:min(len(list), wire.MaxExpired)] {
-		if s.expired > 0 {
-			f.Expired[s.ID] = s.expired
+		if s.Expired > 0 {
+			f.Expired[s.ID] = s.Expired
 		}
 	}
 	return f, nil

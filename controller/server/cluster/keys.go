@@ -5,7 +5,6 @@ import (
 	"cmp"
 	"context"
 	"crypto/ed25519"
-	"database/sql"
 	"encoding/json"
 	"errors"
 	"maps"
@@ -16,7 +15,9 @@ import (
 	"time"
 
 	"volant/controller/fleet"
+	"volant/controller/server/model"
 	"volant/controller/server/osuser"
+	"volant/controller/server/store"
 	"volant/controller/source"
 	"volant/internal/atomicfile"
 	"volant/internal/keyfile"
@@ -59,7 +60,7 @@ func (c card) keyName(user string) string { return cmp.Or(user, "server") + "@" 
 func (m *Member) exchange(ctx context.Context) {
 	changed, stop := m.DB.Listen(valuesTopic)
 	defer stop()
-	tick := time.NewTicker(beatEvery)
+	tick := time.NewTicker(model.HeartbeatInterval)
 	defer tick.Stop()
 	pins := newPins(m)
 	var due time.Time
@@ -86,7 +87,7 @@ func (m *Member) exchange(ctx context.Context) {
 
 // exchangeKeys vouches for the other servers, and gives their vouchers to this one's runs.
 func (m *Member) exchangeKeys(ctx context.Context) error {
-	cards, _, err := values[card](ctx, m.Sealer, m.DB.Read(), kindCard, 0)
+	cards, _, err := values[card](ctx, m.Sealer, m.DB.Reader, kindCard, 0)
 	if err != nil {
 		return err
 	}
@@ -101,7 +102,7 @@ func (m *Member) exchangeKeys(ctx context.Context) error {
 	m.mu.Unlock()
 	own, err := m.ownCard(trusted) // one project's broken key does not stop the others
 	if !reflect.DeepEqual(own, cards[m.ID]) {
-		if err := m.DB.Write(ctx, func(tx *sql.Tx) error { return m.Sealer.put(ctx, tx, kindCard, m.ID, own) }); err != nil {
+		if err := m.DB.Update(ctx, func(tx *store.Tx) error { return m.Sealer.put(ctx, tx, kindCard, m.ID, own) }); err != nil {
 			return err
 		}
 		m.DB.Notify(valuesTopic)
@@ -169,7 +170,7 @@ func (m *Member) Controllers() map[string]ed25519.PublicKey {
 	defer m.mu.Unlock()
 	out := map[string]ed25519.PublicKey{}
 	for id, c := range m.cards {
-		if !ByID(m.servers, id).up {
+		if !ByID(m.servers, id).Up() {
 			continue
 		}
 		for user, key := range c.Keys {

@@ -2,7 +2,6 @@ package cluster
 
 import (
 	"context"
-	"database/sql"
 	"encoding/json"
 	"errors"
 	"io/fs"
@@ -15,6 +14,7 @@ import (
 
 	"volant/controller/fleet"
 	"volant/controller/server/osuser"
+	"volant/controller/server/store"
 )
 
 const (
@@ -40,7 +40,7 @@ func newPins(m *Member) *pins {
 
 // pull writes the pins that other servers have learned.
 func (p *pins) pull(ctx context.Context) error {
-	changed, version, err := values[json.RawMessage](ctx, p.Sealer, p.DB.Read(), kindPin, p.version)
+	changed, version, err := values[json.RawMessage](ctx, p.Sealer, p.DB.Reader, kindPin, p.version)
 	if err != nil {
 		return err
 	}
@@ -109,7 +109,7 @@ func (p *pins) pushDir(ctx context.Context, dir string, u *osuser.User, since ti
 		}
 	}
 	for names := range slices.Chunk(slices.Collect(maps.Keys(newer)), pinsPerWrite) {
-		err := p.DB.Write(ctx, func(tx *sql.Tx) error {
+		err := p.DB.Update(ctx, func(tx *store.Tx) error {
 			for _, name := range names {
 				if err := p.Sealer.put(ctx, tx, kindPin, name, newer[name]); err != nil {
 					return err

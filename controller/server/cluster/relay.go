@@ -3,11 +3,11 @@ package cluster
 import (
 	"context"
 	"crypto/ed25519"
-	"database/sql"
 	"errors"
 	"io/fs"
 	"os"
 
+	"volant/controller/server/store"
 	"volant/internal/keyfile"
 )
 
@@ -40,16 +40,17 @@ func (m *Member) RelayKey(ctx context.Context, path string) (ed25519.PrivateKey,
 }
 
 func (m *Member) agreeOnRelayKey(ctx context.Context, own ed25519.PrivateKey, isNew bool) (key ed25519.PrivateKey, err error) {
-	err = m.DB.Write(ctx, func(tx *sql.Tx) error {
-		shared, _, err := values[ed25519.PrivateKey](ctx, m.Sealer, tx, kindRelay, 0)
+	err = m.DB.Update(ctx, func(tx *store.Tx) error {
+		shared, _, err := values[ed25519.PrivateKey](ctx, m.Sealer, tx.Reader, kindRelay, 0)
 		if key = shared["key"]; err != nil || key != nil {
 			return err
 		}
-		var inUse bool
-		if err := tx.QueryRowContext(ctx, "SELECT EXISTS (SELECT 1 FROM callers) OR EXISTS (SELECT 1 FROM shared_values WHERE kind = $1)", kindRelay).Scan(&inUse); err != nil {
+		hosts, hostsErr := tx.HasEnrolledHosts(ctx)
+		otherKey, err := tx.HasSharedValues(ctx, kindRelay)
+		if err := errors.Join(hostsErr, err); err != nil {
 			return err
 		}
-		if inUse && isNew {
+		if isNew && (hosts || otherKey) {
 			return errors.New("agents know the relay by a key that this server cannot read: start the server that has relay.key first, and copy its seal.key to this one")
 		}
 		key = own
@@ -63,7 +64,7 @@ func (m *Member) Relays() (out []string) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	for _, s := range m.servers {
-		if address := m.cards[s.ID].Relay; address != "" && s.expired < s.lease {
+		if address := m.cards[s.ID].Relay; address != "" && s.HasLease() {
 			out = append(out, address)
 		}
 	}

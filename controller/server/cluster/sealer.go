@@ -6,12 +6,12 @@ import (
 	"crypto/cipher"
 	"crypto/hmac"
 	"crypto/sha256"
-	"database/sql"
 	"encoding/base64"
 	"encoding/hex"
 	"encoding/json"
 	"errors"
-	"fmt"
+
+	"volant/controller/server/store"
 )
 
 // Sealer encrypts and authenticates values with a key that all servers have and the database
@@ -78,36 +78,28 @@ const (
 // valuesTopic is notified when a shared value has changed.
 const valuesTopic = "shared values"
 
-// put writes a shared value, in a transaction of store.DB.Write.
-func (s *Sealer) put(ctx context.Context, tx *sql.Tx, kind, name string, value any) error {
+// put writes a shared value, in a transaction of store.DB.Update.
+func (s *Sealer) put(ctx context.Context, tx *store.Tx, kind, name string, value any) error {
 	sealed, err := s.Seal(kind+" "+name, value)
 	if err != nil {
 		return err
 	}
-	_, err = tx.ExecContext(ctx, `INSERT INTO shared_values (key_id, kind, name, sealed, version)
-		VALUES ($1, $2, $3, $4, (SELECT coalesce(max(version), 0) + 1 FROM shared_values WHERE key_id = $1 AND kind = $2))
-		ON CONFLICT (key_id, kind, name) DO UPDATE SET sealed = excluded.sealed, version = excluded.version`, s.ID(), kind, name, sealed)
-	return err
+	return tx.PutSharedValue(ctx, s.ID(), kind, name, sealed)
 }
 
 // values reads the shared values of a kind that have changed after a version, by name, and
 // returns the latest version. It leaves out rows that no server with this key has written.
-func values[T any](ctx context.Context, s *Sealer, from querier, kind string, after int64) (out map[string]T, version int64, err error) {
-	rows, err := from.QueryContext(ctx, "SELECT name, sealed, version FROM shared_values WHERE key_id = $1 AND kind = $2 AND version > $3 ORDER BY version", s.ID(), kind, after)
+func values[T any](ctx context.Context, s *Sealer, from store.Reader, kind string, after int64) (out map[string]T, version int64, err error) {
+	rows, err := from.SharedValues(ctx, s.ID(), kind, after)
 	if err != nil {
-		return nil, after, fmt.Errorf("reading what other servers share: %w", err)
+		return nil, after, err
 	}
-	defer func() { err = errors.Join(err, rows.Close()) }()
 	out, version = map[string]T{}, after
-	for rows.Next() {
-		var name, sealed string
-		if err := rows.Scan(&name, &sealed, &version); err != nil {
-			return nil, after, fmt.Errorf("reading what other servers share: %w", err)
-		}
+	for _, row := range rows {
 		var v T
-		if s.Open(kind+" "+name, sealed, &v) == nil {
-			out[name] = v
+		if version = row.Version; s.Open(kind+" "+row.Name, row.Sealed, &v) == nil {
+			out[row.Name] = v
 		}
 	}
-	return out, version, rows.Err()
+	return out, version, nil
 }

@@ -3,7 +3,6 @@ package cluster
 import (
 	"context"
 	"crypto/ed25519"
-	"database/sql"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -32,8 +31,8 @@ type revocation struct {
 func ShutOut(ctx context.Context, db *store.DB, sealer *Sealer, id string) (keys map[string]ed25519.PublicKey, err error) {
 	defer db.Notify(Topic)
 	defer db.Notify(valuesTopic)
-	err = db.Write(ctx, func(tx *sql.Tx) error {
-		cards, _, err := values[card](ctx, sealer, tx, kindCard, 0)
+	err = db.Update(ctx, func(tx *store.Tx) error {
+		cards, _, err := values[card](ctx, sealer, tx.Reader, kindCard, 0)
 		if err != nil {
 			return err
 		}
@@ -42,7 +41,7 @@ func ShutOut(ctx context.Context, db *store.DB, sealer *Sealer, id string) (keys
 		for _, other := range cards { // a key that was copied to another server is still in use
 			maps.DeleteFunc(keys, func(user string, k ed25519.PublicKey) bool { return k.Equal(other.Keys[user]) })
 		}
-		if _, err := tx.ExecContext(ctx, "UPDATE servers SET shut_out = TRUE, expired = lease WHERE id = $1", id); err != nil {
+		if err := tx.EvictServer(ctx, id); err != nil {
 			return err
 		}
 		return sealer.put(ctx, tx, kindRevoked, id, revocation{time.Now().UnixNano(), keys})
@@ -53,14 +52,14 @@ func ShutOut(ctx context.Context, db *store.DB, sealer *Sealer, id string) (keys
 // revocations are those of the database and of this server's file, by server id. It gives
 // the database those that it lacks.
 func (m *Member) revocations(ctx context.Context) (map[string]revocation, error) {
-	all, _, err := values[revocation](ctx, m.Sealer, m.DB.Read(), kindRevoked, 0)
+	all, _, err := values[revocation](ctx, m.Sealer, m.DB.Reader, kindRevoked, 0)
 	known, kerr := m.remembered()
 	if err := errors.Join(err, kerr); err != nil {
 		return nil, err
 	}
 	for id, r := range known {
 		if _, ok := all[id]; !ok {
-			if err := m.DB.Write(ctx, func(tx *sql.Tx) error { return m.Sealer.put(ctx, tx, kindRevoked, id, r) }); err != nil {
+			if err := m.DB.Update(ctx, func(tx *store.Tx) error { return m.Sealer.put(ctx, tx, kindRevoked, id, r) }); err != nil {
 				return nil, err
 			}
 		}

@@ -143,7 +143,7 @@ func (r *Runner) begins(ctx context.Context, q *Request) (ok bool, err error) {
 		if err != nil || slices.ContainsFunc(running, func(o *Request) bool { return !r.Cluster.Is(o.Server) && !hasRequest(q.beside, o.ID) }) {
 			return err // another server has just started a run that may be on the same hosts
 		}
-		if q.fence, err = r.Cluster.Fence(ctx, tx); err != nil || q.fence == nil {
+		if q.fence, err = r.Cluster.Fence(ctx, r.DB.Wrap(tx)); err != nil || q.fence == nil {
 			return err
 		}
 		ok, err = update(ctx, tx, "UPDATE requests SET state = 'running', begun = $1, server = $2, lease = $3, hosts = $4, may_retry = $5 WHERE id = $6 AND state = 'waiting'",

@@ -3,7 +3,6 @@ package secrets
 import (
 	"bytes"
 	"context"
-	"database/sql"
 	"errors"
 	"io/fs"
 	"os"
@@ -32,12 +31,13 @@ func (s *Sealed) load() ([]byte, error) {
 	if s.db == nil {
 		return os.ReadFile(s.path)
 	}
-	return stored(context.Background(), s.db.Read()) // the store has timeouts
+	return stored(context.Background(), s.db) // the store has timeouts
 }
 
-func stored(ctx context.Context, q store.Queryer) (body []byte, err error) {
-	if err = q.QueryRowContext(ctx, "SELECT body FROM sealed_secrets").Scan(&body); errors.Is(err, sql.ErrNoRows) {
-		return nil, fs.ErrNotExist
+func stored(ctx context.Context, db *store.DB) ([]byte, error) {
+	body, err := db.SealedSecrets(ctx)
+	if err == nil && body == nil {
+		err = fs.ErrNotExist
 	}
 	return body, err
 }
@@ -48,21 +48,7 @@ func (s *Sealed) save(before, body []byte) error {
 	if s.db == nil {
 		return s.put(s.path, body)
 	}
-	return replace(context.Background(), s.db, before, body) // the store has timeouts
-}
-
-func replace(ctx context.Context, db *store.DB, before, body []byte) error {
-	return db.Write(ctx, func(tx *sql.Tx) error {
-		current, err := stored(ctx, tx)
-		if err != nil && !errors.Is(err, fs.ErrNotExist) {
-			return err
-		}
-		if !bytes.Equal(current, before) {
-			return errors.New("they were changed on another server meanwhile; try again")
-		}
-		_, err = tx.ExecContext(ctx, "INSERT INTO sealed_secrets (id, body) VALUES (1, $1) ON CONFLICT (id) DO UPDATE SET body = excluded.body", body)
-		return err
-	})
+	return s.db.ReplaceSealedSecrets(context.Background(), before, body) // the store has timeouts
 }
 
 // Pack adds the sealed secrets of a data directory to an export. They stay encrypted.
@@ -74,12 +60,12 @@ func Pack(ctx context.Context, export *store.DB, dir string) error {
 	if err != nil {
 		return err
 	}
-	return replace(ctx, export, nil, body)
+	return export.ReplaceSealedSecrets(ctx, nil, body)
 }
 
 // Unpack moves the sealed secrets of an export into a data directory. It does not replace others.
 func Unpack(ctx context.Context, export *store.DB, dir string) error {
-	body, err := stored(ctx, export.Read())
+	body, err := stored(ctx, export)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil
 	}
@@ -93,8 +79,5 @@ func Unpack(ctx context.Context, export *store.DB, dir string) error {
 	if err := s.put(s.path, body); err != nil {
 		return err
 	}
-	return export.Write(ctx, func(tx *sql.Tx) error {
-		_, err := tx.ExecContext(ctx, "DELETE FROM sealed_secrets")
-		return err
-	})
+	return export.ReplaceSealedSecrets(ctx, body, nil)
 }

@@ -28,6 +28,33 @@ func selectOne[T any](ctx context.Context, r Reader, scan func(*sql.Rows, *T) er
 	return &found[0], nil
 }
 
+func scanValue[T any](rows *sql.Rows, value *T) error { return rows.Scan(value) }
+
+// selectValue returns the first result of a query with one column, or the zero value.
+func selectValue[T any](ctx context.Context, r Reader, query string, args ...any) (value T, err error) {
+	found, err := selectOne(ctx, r, scanValue[T], query, args...)
+	if found != nil {
+		value = *found
+	}
+	return value, err
+}
+
+// execute runs a statement.
+func (tx *Tx) execute(ctx context.Context, statement string, args ...any) error {
+	_, err := tx.modifies(ctx, statement, args...)
+	return err
+}
+
+// modifies runs a statement and reports whether it affected a row.
+func (tx *Tx) modifies(ctx context.Context, statement string, args ...any) (bool, error) {
+	result, err := tx.SQL.ExecContext(ctx, statement, args...)
+	if err != nil {
+		return false, fmt.Errorf("writing to the database: %w", err)
+	}
+	n, err := result.RowsAffected()
+	return n > 0, err
+}
+
 // unixMillis scans a stored time into a time.Time. 0 is the zero time.
 type unixMillis struct{ t *time.Time }
 

@@ -1,0 +1,58 @@
+package model
+
+import "time"
+
+// Server is one of the servers that share a database.
+type Server struct {
+	ID       string    `json:"id"`
+	Name     string    `json:"name"`
+	State    string    `json:"state" enum:"up,draining,drained,down,shut out"`
+	Release  string    `json:"release"`
+	KeyID    string    `json:"seal_key,omitempty" doc:"The same for servers that have the same seal key"`
+	Runs     int       `json:"runs" doc:"Runs that it owns now"`
+	Slots    int       `json:"runs_at_once"`
+	Hosts    int       `json:"hosts" doc:"Hosts of these runs, as far as earlier runs tell"`
+	Started  time.Time `json:"started" doc:"When it last joined"`
+	Seen     time.Time `json:"last_seen"`
+	Draining bool      `json:"draining" doc:"It starts no runs"`
+
+	Place   string        `json:"-"` // boot ID and directory, which tell a copy from a restart
+	Lease   int64         `json:"-"` // its fencing number
+	Expired int64         `json:"-"` // the highest fencing number that has expired
+	Evicted bool          `json:"-"`
+	Silence time.Duration `json:"-"` // since its last heartbeat, by the database's clock
+}
+
+const (
+	// HeartbeatInterval is how often a server renews its lease.
+	HeartbeatInterval = time.Second
+	// LeaseTimeout is how long a server may send no heartbeat. Jitter does not cost a whole interval.
+	LeaseTimeout = 7*time.Second - HeartbeatInterval/10
+)
+
+// HasLease reports whether the server's lease has not been expired.
+func (s Server) HasLease() bool { return s.Expired < s.Lease }
+
+// Up reports whether the server holds a lease and sends heartbeats.
+func (s Server) Up() bool { return s.HasLease() && s.Silence < LeaseTimeout }
+
+// Responsive reports whether the server has missed no heartbeat.
+func (s Server) Responsive() bool { return s.Silence < 2*HeartbeatInterval }
+
+// TakesRuns reports whether the server would start another run now.
+func (s Server) TakesRuns() bool { return s.Up() && s.Responsive() && !s.Draining && s.Runs < s.Slots }
+
+// CurrentState computes the value of State.
+func (s Server) CurrentState() string {
+	switch {
+	case s.Evicted:
+		return "shut out"
+	case !s.Up():
+		return "down"
+	case s.Draining && s.Runs > 0:
+		return "draining"
+	case s.Draining:
+		return "drained"
+	}
+	return "up"
+}
