@@ -1,0 +1,73 @@
+package model
+
+import "time"
+
+// RequestState is the state of a request. The values are stored and are part of the API.
+type RequestState string
+
+// The states of a request. Package queue has the transitions.
+const (
+	RequestAwaitingApproval RequestState = "asked"
+	RequestQueued           RequestState = "waiting"
+	RequestRunning          RequestState = "running"
+	RequestFinished         RequestState = "over"      // its run has the outcome
+	RequestCanceled         RequestState = "withdrawn" // canceled, rejected by an approver, or superseded
+	RequestFailed           RequestState = "broken"    // not admitted, or there is no record of a run
+)
+
+// Pending reports whether the run has yet to start.
+func (s RequestState) Pending() bool { return s == RequestAwaitingApproval || s == RequestQueued }
+
+// Open reports whether the request is pending or running.
+func (s RequestState) Open() bool { return s.Pending() || s == RequestRunning }
+
+// Cause says why a request did not run to its end. Programs use it; Request.Error is for users.
+type Cause string
+
+// The causes. The values are stored and are part of the API.
+const (
+	CauseCanceled    Cause = "canceled"     // by a user, or by the next run of a schedule
+	CauseRejected    Cause = "rejected"     // by an approver
+	CauseSuperseded  Cause = "superseded"   // another request does its work
+	CauseNotAdmitted Cause = "not_admitted" // the rules do not allow it, or its options are invalid
+	CauseStartFailed Cause = "start_failed" // the process did not start or left no record
+	CauseStopped     Cause = "stopped"      // by the job's timeout or stop_above
+	CauseServerLost  Cause = "server_lost"  // its server lost its lease
+)
+
+// Request is a RunSpec and its progress.
+type Request struct {
+	ID int64
+	RunSpec
+	// Unsupported is set if a newer release wrote a spec that this one cannot fully read.
+	Unsupported bool
+	// Sealed holds secret prompt values and ad hoc arguments, encrypted, while the request is open.
+	Sealed string
+
+	State RequestState
+	Cause Cause
+	Error string
+
+	Requested, Started time.Time
+	Approver           string
+	// ApprovedDigest is the digest of the approved spec, or "" if a5dd2967 recorded the approval.
+	ApprovedDigest string
+
+	Server  string // the ID of its owner; before it runs, of the server that received it
+	Lease   int64  // the owner's fencing number
+	Load    int    // the estimated number of hosts
+	Process int    // 0 until the process is known to have started
+	Run     string // the ID of its record
+
+	Interrupts, InterruptsSent int64
+
+	Attempt  int   // 1, and higher for retries
+	MayRetry bool  // decided at the start
+	Retry    int64 // the request that retries it, or 0
+}
+
+// Pause holds all runs that have not started.
+type Pause struct {
+	Who, Reason string
+	Since       time.Time
+}

@@ -1,0 +1,181 @@
+package model
+
+import (
+	"crypto/sha256"
+	"encoding/hex"
+	"encoding/json"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+)
+
+// RunSpec says exactly what a run does. It is never modified; a different run is a new RunSpec.
+// It holds the names of secrets, but no secret value.
+//
+// Its JSON is stored and digested. A new field must be omitted when it is unset, so that stored
+// approvals stay valid.
+type RunSpec struct {
+	Project string  `json:"project"`
+	Job     string  `json:"job"`
+	Content Content `json:"content,omitzero"`
+	// Definition is nil in a request that a5dd2967 wrote, until it is bound to the project.
+	Definition *Definition `json:"definition,omitempty"`
+	Rules      Rules       `json:"rules,omitzero"`
+	Options    Options     `json:"options,omitzero"`
+	Requester  Requester   `json:"requester"`
+	Reason     string      `json:"reason,omitempty"`
+}
+
+// Content identifies the files of a project.
+type Content struct {
+	Commit    string `json:"commit,omitempty" doc:"The commit of a project in git"`
+	Directory string `json:"directory,omitempty" doc:"The digest of a directory project"`
+}
+
+// Definition is the part of a job that determines the command of a run.
+type Definition struct {
+	Playbooks   []string                   `json:"playbooks,omitempty"`
+	Inventories []string                   `json:"inventories,omitempty"`
+	Limit       string                     `json:"limit,omitempty"`
+	Tags        []string                   `json:"tags,omitempty"`
+	SkipTags    []string                   `json:"skip_tags,omitempty"`
+	Diff        bool                       `json:"diff,omitempty"`
+	Forks       int                        `json:"forks,omitempty"`
+	Vars        map[string]json.RawMessage `json:"vars,omitempty"`
+	Prompts     map[string]PromptValue     `json:"prompts,omitempty"`
+	SSHKey      string                     `json:"ssh_key,omitempty" doc:"The name of a secret"`
+	Vault       []string                   `json:"vault,omitempty" doc:"Names of secrets"`
+	Secrets     map[string]string          `json:"secrets,omitempty" doc:"Names of secrets, by variable"`
+}
+
+// PromptValue is the value that a prompt has in a run.
+type PromptValue struct {
+	Value   json.RawMessage `json:"value,omitempty"`
+	Secret  bool            `json:"secret,omitempty" doc:"The value is not shown"`
+	Literal bool            `json:"literal,omitempty" doc:"The requester typed the value, so it is not evaluated as a template"`
+}
+
+// Rules is the part of a job that determines whether, when and for how long it may run.
+type Rules struct {
+	CheckOnly        bool          `json:"check_only,omitempty"`
+	Approve          string        `json:"approve,omitempty" doc:"The group that approves runs"`
+	Windows          []Window      `json:"windows,omitempty"`
+	AdhocGroups      []string      `json:"adhoc_groups,omitempty"`
+	Parallel         bool          `json:"parallel,omitempty"`
+	Retry            bool          `json:"retry,omitempty"`
+	Timeout          time.Duration `json:"timeout,omitempty" doc:"In nanoseconds"`
+	StopAboveHosts   int           `json:"stop_above_hosts,omitempty"`
+	StopAbovePercent float64       `json:"stop_above_percent,omitempty"`
+}
+
+// InWindow reports whether the job may change hosts at a time.
+func (r Rules) InWindow(at time.Time) bool {
+	return len(r.Windows) == 0 || slices.ContainsFunc(r.Windows, func(w Window) bool { return w.Open(at) })
+}
+
+// Options are the choices of the requester.
+type Options struct {
+	Limit string `json:"limit,omitempty"`
+	// Hosts are exact names within Limit. Nil selects all of them; an empty list is invalid.
+	Hosts   []string          `json:"hosts,omitempty"`
+	Check   bool              `json:"check,omitempty"`
+	Answers map[string]string `json:"answers,omitempty"`
+	// SecretAnswers are the secret prompts that were given a value.
+	SecretAnswers []string `json:"secret_answers,omitempty"`
+	// Force overrides maintenance windows and an earlier pause.
+	Force   bool     `json:"anyway,omitempty"`
+	Command *Command `json:"command,omitempty"`
+}
+
+// Limited reports whether the run covers only some of the job's hosts.
+func (o Options) Limited() bool { return o.Limit != "" || len(o.Hosts) > 0 }
+
+// Where describes the selected hosts, or the ad hoc command, in a few words. It is "" for all
+// hosts of a job.
+func (o Options) Where() string {
+	const shown = 4
+	var parts []string
+	if o.Command != nil {
+		parts = append(parts, o.Command.String())
+	}
+	if n := len(o.Hosts); n > shown {
+		parts = append(parts, fmt.Sprintf("%s and %d other hosts", strings.Join(o.Hosts[:shown-1], ", "), n-shown+1))
+	} else if n > 0 {
+		parts = append(parts, strings.Join(o.Hosts, ", "))
+	}
+	if o.Limit != "" {
+		parts = append(parts, o.Limit)
+	}
+	return strings.Join(parts, ", within ")
+}
+
+// Command is an ad hoc command, as `volant adhoc` runs it.
+type Command struct {
+	Pattern    string `json:"pattern" doc:"Hosts or groups"`
+	Module     string `json:"module,omitempty" doc:"Default: command"`
+	Args       string `json:"args,omitempty" doc:"As k=v or JSON. They are not templates"`
+	Become     bool   `json:"become,omitempty" doc:"Run as another user of the host"`
+	BecomeUser string `json:"become_user,omitempty" doc:"Default: root"`
+	Diff       bool   `json:"diff,omitempty" doc:"Show differences"`
+	Forks      int    `json:"forks,omitempty" minimum:"0" doc:"Hosts at a time"`
+	Timeout    int    `json:"timeout,omitempty" minimum:"0" doc:"Seconds it may take"`
+	OneLine    bool   `json:"one_line,omitempty" doc:"Show a line for each host"`
+	// Hidden reports that secrets in Args are masked. The real arguments are in Request.Sealed.
+	Hidden bool `json:"hidden,omitempty" hidden:"true"`
+}
+
+// String returns the command as a user would type it.
+func (c *Command) String() string {
+	text := c.Pattern + " -m " + c.Module
+	if c.Args != "" {
+		text += " -a '" + strings.ReplaceAll(c.Args, "'", `'\''`) + "'"
+	}
+	if c.Become {
+		text += " -b"
+	}
+	if c.BecomeUser != "" {
+		text += " --become-user " + c.BecomeUser
+	}
+	return text
+}
+
+// RequesterKind distinguishes users from the server's own triggers, whatever their names.
+type RequesterKind string
+
+// The kinds of requesters.
+const (
+	ByUser     RequesterKind = "user"
+	BySchedule RequesterKind = "schedule"
+	ByPush     RequesterKind = "push"
+)
+
+// Requester is who or what requested a run. The name of a trigger is its kind.
+type Requester struct {
+	Kind RequesterKind `json:"kind" enum:"user,schedule,push"`
+	Name string        `json:"name"`
+}
+
+// Trigger returns the requester for a schedule or a push.
+func Trigger(kind RequesterKind) Requester { return Requester{kind, string(kind)} }
+
+// Is reports whether the requester is the user with this name.
+func (r Requester) Is(user string) bool { return r.Kind == ByUser && r.Name == user }
+
+// FullName returns PROJECT/JOB.
+func (s RunSpec) FullName() string { return s.Project + "/" + s.Job }
+
+// Encode returns the canonical JSON of the spec.
+func (s RunSpec) Encode() string {
+	text, err := json.Marshal(s)
+	if err != nil {
+		panic(err) // every raw message is the output of json.Marshal or was parsed
+	}
+	return string(text)
+}
+
+// Digest identifies the spec. An approval is valid for one digest.
+func (s RunSpec) Digest() string {
+	sum := sha256.Sum256([]byte(s.Encode()))
+	return hex.EncodeToString(sum[:])
+}

@@ -1,0 +1,172 @@
+package queue
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"volant/controller/server/model"
+)
+
+// Conditions is everything outside a request that its admission depends on.
+type Conditions struct {
+	Now time.Time
+	// Rules are the job's current rules, or nil if the job does not exist.
+	Rules *model.Rules
+	// Content is the project's current content.
+	Content model.Content
+	Groups  map[string][]string
+	// Requester and Approver have their current roles. They are nil for users without access.
+	Requester, Approver *model.User
+	Pause               *model.Pause
+	Running             []Neighbor
+}
+
+// Neighbor is another request that is running.
+type Neighbor struct {
+	*model.Request
+	// HostsKnown reports that both jobs have run before, and HostsShared that they had a common host.
+	HostsKnown, HostsShared bool
+}
+
+// Decision is the result of Admit. The request may start if all fields are empty.
+type Decision struct {
+	Refusal string // why it must not run
+	// NeedsApproval is set for a request that is new or awaits approval.
+	NeedsApproval bool
+	Wait          string // why it cannot start yet
+}
+
+// Admit decides whether a request may run. It is called when the request is made, with an empty
+// State, and again before it starts. The rules in its spec and the current rules must both allow it.
+func Admit(q *model.Request, c Conditions) Decision {
+	rules := c.rulesOf(q)
+	changes := !q.Options.Check
+	closed := changes && !q.Options.Force && slices.ContainsFunc(rules, func(r model.Rules) bool { return !r.InWindow(c.Now) })
+	groups := ApproverGroups(q, c)
+	d := Decision{Refusal: c.refuseRequester(q, rules), NeedsApproval: changes && len(groups) > 0 && q.Approver == ""}
+
+	switch {
+	case d.Refusal != "":
+	case c.Rules == nil:
+		d.Refusal = fmt.Sprintf("There is no job %s.", q.FullName())
+	case q.Interrupts > 0:
+		d.Refusal = "The run was canceled before it started."
+	case changes && slices.ContainsFunc(rules, func(r model.Rules) bool { return r.CheckOnly }):
+		d.Refusal = "The job has been restricted to check mode since this run was requested."
+	case q.Approver != "":
+		d.Refusal = c.refuseApproval(q)
+	case d.NeedsApproval && q.State == model.RequestQueued:
+		d.Refusal = "The job requires approval now, and this run has none. Request it again."
+	case d.NeedsApproval && len(c.Groups[groups[0]]) == 0:
+		d.Refusal = fmt.Sprintf("This run cannot be approved: the group %s has no members in the server's settings.", groups[0])
+	case closed && q.State == "" && q.Requester.Kind != model.ByPush: // a push cannot be repeated, so it waits
+		d.Refusal = "Hosts may not be changed now: the windows of this job are closed. Check mode is possible at any time."
+	}
+
+	switch p := c.Pause; {
+	case p != nil && (!q.Options.Force || !q.Requested.After(p.Since)):
+		d.Wait = fmt.Sprintf("%s has paused all runs: %s", p.Who, p.Reason)
+	case c.Rules == nil:
+	case closed && c.Rules.InWindow(c.Now):
+		d.Wait = "The windows that the job had when this run was requested are closed. A new request would use the current ones."
+	case closed:
+		d.Wait = "The windows of the job are closed."
+	default:
+		d.Wait = c.overlap(q, !slices.ContainsFunc(rules, func(r model.Rules) bool { return !r.Parallel }))
+	}
+	return d
+}
+
+// rulesOf returns the sets of rules that a request must satisfy.
+func (c Conditions) rulesOf(q *model.Request) (rules []model.Rules) {
+	if q.Definition != nil {
+		old := q.Rules
+		if Follows(q) {
+			old.Windows = nil // or a change of windows could block the schedule forever
+		}
+		rules = append(rules, old)
+	}
+	if c.Rules != nil {
+		rules = append(rules, *c.Rules)
+	}
+	return rules
+}
+
+func (c Conditions) refuseRequester(q *model.Request, rules []model.Rules) string {
+	u, name := c.Requester, q.Requester.Name
+	switch {
+	case q.Requester.Kind != model.ByUser:
+		return ""
+	case u == nil:
+		return name + " no longer has access to this server."
+	case !u.Role.May(model.Operator):
+		return "Running a job requires the role operator, which " + name + " does not have."
+	case u.Role.May(model.Administrator):
+		return ""
+	case q.Options.Force:
+		return "Only an administrator may run this outside its windows."
+	case q.Options.Command == nil:
+		return ""
+	}
+	for _, r := range rules {
+		if !slices.ContainsFunc(r.AdhocGroups, func(g string) bool { return u.InGroup(c.Groups[g]) }) {
+			return fmt.Sprintf("%s may not run commands on the hosts of %s. Its volant.yml names the groups that may, under adhoc.", name, q.Project)
+		}
+	}
+	return ""
+}
+
+// refuseApproval says why the approval of a request no longer holds.
+func (c Conditions) refuseApproval(q *model.Request) string {
+	switch {
+	case q.Content != c.Content, q.ApprovedDigest != "" && q.ApprovedDigest != q.Digest():
+		return fmt.Sprintf("The project has changed since %s approved this run. Request it again.", q.Approver)
+	case RefuseApprover(q, c.Approver, c) != "":
+		return fmt.Sprintf("%s approved this run, but may no longer do so. Request it again.", q.Approver)
+	}
+	return ""
+}
+
+// ApproverGroups returns the groups that an approver of the request must belong to.
+func ApproverGroups(q *model.Request, c Conditions) (groups []string) {
+	for _, r := range c.rulesOf(q) {
+		if r.Approve != "" && !slices.Contains(groups, r.Approve) {
+			groups = append(groups, r.Approve)
+		}
+	}
+	return groups
+}
+
+// RefuseApprover says why a user may not approve or reject a request. It uses c.Rules and c.Groups.
+func RefuseApprover(q *model.Request, u *model.User, c Conditions) string {
+	switch {
+	case u == nil || !u.Role.May(model.Operator):
+		return "This requires the role operator."
+	case q.Requester.Is(u.Name):
+		return "This requires a second person."
+	}
+	for _, g := range ApproverGroups(q, c) {
+		if !u.InGroup(c.Groups[g]) {
+			return fmt.Sprintf("This requires a member of the group %s.", g)
+		}
+	}
+	return ""
+}
+
+// overlap names a run that may be on the same hosts. Ad hoc commands neither wait nor block.
+func (c Conditions) overlap(q *model.Request, parallel bool) string {
+	for _, n := range c.Running {
+		switch {
+		case n.ID == q.ID, q.Options.Command != nil, n.Options.Command != nil:
+		case n.FullName() == q.FullName():
+			return "Another run of this job is in progress."
+		case parallel:
+		case n.HostsShared:
+			return n.FullName() + " runs on the same hosts."
+		case !n.HostsKnown:
+			return n.FullName() + " is running, possibly on the same hosts. That is known once both jobs have run."
+		}
+	}
+	return ""
+}

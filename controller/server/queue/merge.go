@@ -1,0 +1,27 @@
+package queue
+
+import "volant/controller/server/model"
+
+// SameRun reports whether two specs run the same command for the same requester. They may differ
+// in the project's content, and in what does not reach the run: the rules and the reason.
+func SameRun(a, b model.RunSpec) bool {
+	a.Content, a.Rules, a.Reason = b.Content, b.Rules, b.Reason
+	return a.Encode() == b.Encode()
+}
+
+// Follows reports whether a request runs the project as it is at the start. A schedule does, so
+// that a correction made during a pause takes effect. So does a request of a5dd2967, which names
+// no content. An approval always fixes the content.
+func Follows(q *model.Request) bool {
+	return q.Approver == "" && (q.Requester.Kind == model.BySchedule || q.Definition == nil)
+}
+
+// Revise checks the spec that a request's options yield at the start, and says why the request
+// must not run with it. An earlier state of a directory cannot be restored, so a request that needs
+// no approval accepts changed files as long as its command stays the same.
+func Revise(q *model.Request, now model.RunSpec) (refusal string) {
+	if Follows(q) || q.Digest() == now.Digest() || q.Approver == "" && now.Content.Commit == "" && SameRun(q.RunSpec, now) {
+		return ""
+	}
+	return "The job has changed since this run was requested. Request it again."
+}

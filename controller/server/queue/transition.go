@@ -1,0 +1,52 @@
+// Package queue defines the life of a request as pure functions: Next is its state machine, Admit
+// decides whether it may run, and SameRun whether two requests are one.
+package queue
+
+import (
+	"slices"
+
+	"volant/controller/server/model"
+)
+
+// Event is something that happens to a request.
+type Event string
+
+// The events.
+const (
+	Bind      Event = "bind"      // a request of a5dd2967 gets its spec
+	Approve   Event = "approve"   // by an approver
+	Reject    Event = "reject"    // by an approver
+	Cancel    Event = "cancel"    // before the start; also when it is superseded
+	Refuse    Event = "refuse"    // it is not admitted, or its command cannot be built
+	Start     Event = "start"     // a server claims it
+	Spawn     Event = "spawn"     // its process exists
+	Requeue   Event = "requeue"   // its server stopped between Start and Spawn
+	Link      Event = "link"      // its record is found
+	Interrupt Event = "interrupt" // an interrupt is requested or sent
+	Finish    Event = "finish"    // its run has ended
+	Fail      Event = "fail"      // it has ended without a record
+)
+
+// Next returns the state that follows an event. ok is false if the event cannot happen in the state.
+//
+//	AwaitingApproval --Approve--> Queued --Start--> Running --Finish--> Finished
+//	       |                       |  ^--Requeue-----| | ^
+//	       | Reject, Cancel        |              Fail v | Link
+//	       +----> Canceled <-Cancel+-----Refuse----> Failed
+func Next(s model.RequestState, e Event) (next model.RequestState, ok bool) {
+	switch running := s == model.RequestRunning; {
+	case s.Pending() && e == Bind, running && slices.Contains([]Event{Spawn, Link, Interrupt}, e):
+		return s, true
+	case s == model.RequestAwaitingApproval && e == Approve, running && e == Requeue:
+		return model.RequestQueued, true
+	case s == model.RequestAwaitingApproval && e == Reject, s.Pending() && e == Cancel:
+		return model.RequestCanceled, true
+	case s == model.RequestQueued && e == Start, s == model.RequestFailed && e == Link: // a record may arrive late
+		return model.RequestRunning, true
+	case s == model.RequestQueued && e == Refuse, running && e == Fail:
+		return model.RequestFailed, true
+	case running && e == Finish:
+		return model.RequestFinished, true
+	}
+	return s, false
+}

@@ -1,0 +1,66 @@
+package store
+
+import (
+	"cmp"
+	"encoding/json"
+	"strings"
+
+	"volant/controller/server/model"
+)
+
+// This file is all that is known about how a5dd2967 reads and writes requests. It has no spec and
+// no cause, and may share the table during a rolling upgrade.
+
+// legacyOptions is the column options.
+type legacyOptions struct {
+	model.Options
+	Commit string `json:"commit,omitempty"` // of a run that needs approval
+}
+
+// LegacyOptions returns the options that make a5dd2967 run no more than a spec asks for.
+func LegacyOptions(s model.RunSpec) model.Options {
+	o := s.Options
+	if s.Definition != nil && len(o.Hosts) > 0 {
+		o.Limit = cmp.Or(o.Limit, "all") // without a limit, it takes a name in Hosts for a group too
+	}
+	return o
+}
+
+func encodeLegacyOptions(q *model.Request) (string, error) {
+	o := legacyOptions{Options: LegacyOptions(q.RunSpec)}
+	if q.State == model.RequestAwaitingApproval || q.Approver != "" {
+		o.Commit = q.Content.Commit
+	}
+	text, err := json.Marshal(o)
+	return string(text), err
+}
+
+// decodeLegacySpec fills in the part of a spec that the older columns hold. They have only the
+// name of the requester: if a user has the name of a trigger, the rights of that user apply.
+func decodeLegacySpec(s *model.RunSpec, options string, isUser bool) error {
+	var o legacyOptions
+	err := json.Unmarshal([]byte(options), &o)
+	s.Options, s.Content.Commit, s.Requester.Kind = o.Options, o.Commit, model.ByUser
+	if kind := model.RequesterKind(s.Requester.Name); !isUser && (kind == model.BySchedule || kind == model.ByPush) {
+		s.Requester.Kind = kind
+	}
+	return err
+}
+
+// RequestCause returns the cause of a request from its columns state, cause and error. Where
+// a5dd2967 made the last change, only the message has it.
+func RequestCause(state model.RequestState, cause model.Cause, message string) model.Cause {
+	switch {
+	case message == "": // it clears the message when a record arrives late
+		return ""
+	case cause != "":
+		return cause
+	case strings.HasPrefix(message, "Its server stopped answering"):
+		return model.CauseServerLost
+	case strings.HasPrefix(message, "The server ended it: "):
+		return model.CauseStopped
+	case state == model.RequestFailed:
+		return model.CauseStartFailed
+	}
+	return model.CauseCanceled
+}

@@ -1,0 +1,131 @@
+package store
+
+import (
+	"context"
+	"database/sql"
+	"encoding/json"
+	"errors"
+	"strings"
+	"time"
+
+	"volant/controller/server/model"
+)
+
+// ErrRequestChanged reports that another writer has changed a request since it was read.
+var ErrRequestChanged = errors.New("the request has changed")
+
+// requestIsOpen is the condition of the index requests_open. Without it, SQLite reads all requests.
+const requestIsOpen = "state IN ('asked', 'waiting', 'running')"
+
+const selectRequests = `SELECT id, project, job, who, reason, options, spec, sealed, state, cause, error, asked, begun, approved, approved_digest,
+	server, lease, hosts, process, run, stop, stopped, attempt, may_retry, retry,
+	spec = '' AND EXISTS (SELECT 1 FROM people WHERE name = requests.who) FROM requests WHERE `
+
+func scanRequest(rows *sql.Rows, into **model.Request) error {
+	q := &model.Request{}
+	*into = q
+	var options, spec string
+	var isUser bool
+	err := rows.Scan(&q.ID, &q.Project, &q.Job, &q.Requester.Name, &q.Reason, &options, &spec, &q.Sealed, &q.State, &q.Cause, &q.Error,
+		unixMillis{&q.Requested}, unixMillis{&q.Started}, &q.Approver, &q.ApprovedDigest,
+		&q.Server, &q.Lease, &q.Load, &q.Process, &q.Run, &q.Interrupts, &q.InterruptsSent, &q.Attempt, &q.MayRetry, &q.Retry, &isUser)
+	if err != nil {
+		return err
+	}
+	q.Cause = RequestCause(q.State, q.Cause, q.Error)
+	if spec != "" {
+		var s model.RunSpec
+		decoder := json.NewDecoder(strings.NewReader(spec))
+		decoder.DisallowUnknownFields() // dropping one could make the run do more than was requested
+		if q.Unsupported = decoder.Decode(&s) != nil; !q.Unsupported {
+			q.RunSpec = s
+			return nil
+		}
+	}
+	return decodeLegacySpec(&q.RunSpec, options, isUser)
+}
+
+func (r Reader) oneRequest(ctx context.Context, where string, args ...any) (*model.Request, error) {
+	list, err := selectAll(ctx, r, scanRequest, selectRequests+where, args...)
+	if len(list) == 0 {
+		return nil, err
+	}
+	return list[0], nil
+}
+
+// Request returns a request, or nil.
+func (r Reader) Request(ctx context.Context, id int64) (*model.Request, error) {
+	return r.oneRequest(ctx, "id = $1", id)
+}
+
+// RetriedRequest returns the request of which q is the retry, or nil.
+func (r Reader) RetriedRequest(ctx context.Context, q *model.Request) (*model.Request, error) {
+	return r.oneRequest(ctx, "project = $1 AND job = $2 AND id < $3 AND retry = $3 ORDER BY id DESC LIMIT 1", q.Project, q.Job, q.ID)
+}
+
+// OpenRequests returns the pending and running requests, oldest first.
+func (r Reader) OpenRequests(ctx context.Context) ([]*model.Request, error) {
+	return selectAll(ctx, r, scanRequest, selectRequests+requestIsOpen+" ORDER BY id")
+}
+
+// RunningRequests returns the running requests, oldest first.
+func (r Reader) RunningRequests(ctx context.Context) ([]*model.Request, error) {
+	return selectAll(ctx, r, scanRequest, selectRequests+requestIsOpen+" AND state = 'running' ORDER BY id")
+}
+
+// OpenRequestsOfJob returns the pending and running requests of a job, oldest first.
+func (r Reader) OpenRequestsOfJob(ctx context.Context, project, job string) ([]*model.Request, error) {
+	// Concatenation keeps SQLite from choosing requests_job, which has the job's whole history.
+	return selectAll(ctx, r, scanRequest, selectRequests+requestIsOpen+" AND project || '' = $1 AND job = $2 ORDER BY id", project, job)
+}
+
+// RequestsWithoutRun returns the last five requests of a job that have no run, newest first.
+func (r Reader) RequestsWithoutRun(ctx context.Context, project, job string) ([]*model.Request, error) {
+	return selectAll(ctx, r, scanRequest, selectRequests+"project = $1 AND job = $2 AND run = '' ORDER BY id DESC LIMIT 5", project, job)
+}
+
+// RecentRequests returns those of a job's last 100 requests that were made after a time, oldest first.
+func (r Reader) RecentRequests(ctx context.Context, project, job string, after time.Time) ([]*model.Request, error) {
+	return selectAll(ctx, r, scanRequest, selectRequests+`id IN (SELECT id FROM requests WHERE project = $1 AND job = $2 ORDER BY id DESC LIMIT 100)
+		AND asked > $3 ORDER BY id`, project, job, after.UnixMilli())
+}
+
+// AddRequest stores a new request and sets its ID.
+func (tx *Tx) AddRequest(ctx context.Context, q *model.Request) error {
+	options, err := encodeLegacyOptions(q)
+	if err != nil {
+		return err
+	}
+	return tx.q.QueryRowContext(ctx, `INSERT INTO requests (project, job, who, reason, options, spec, sealed, state, cause, error, asked, approved, approved_digest, server, attempt)
+		VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13, $14, $15) RETURNING id`,
+		q.Project, q.Job, q.Requester.Name, q.Reason, options, q.Encode(), q.Sealed, string(q.State), string(q.Cause), q.Error,
+		q.Requested.UnixMilli(), q.Approver, q.ApprovedDigest, q.Server, q.Attempt).Scan(&q.ID)
+}
+
+// UpdateRequest is the only write that changes the state of a request. It stores after if the row
+// still has the state and the run of before, and otherwise returns ErrRequestChanged.
+func (tx *Tx) UpdateRequest(ctx context.Context, before, after *model.Request) error {
+	var started int64
+	if !after.Started.IsZero() {
+		started = after.Started.UnixMilli()
+	}
+	var spec sql.NullString
+	if text := after.Encode(); text != before.Encode() {
+		spec = sql.NullString{String: text, Valid: true}
+	}
+	updated, err := tx.modifies(ctx, `UPDATE requests SET spec = coalesce($1, spec), sealed = $2, state = $3, cause = $4, error = $5, begun = $6,
+		approved = $7, approved_digest = $8, server = $9, lease = $10, hosts = $11, process = $12, run = $13, stop = $14, stopped = $15, may_retry = $16, retry = $17
+		WHERE id = $18 AND state = $19 AND run = $20`,
+		spec, after.Sealed, string(after.State), string(after.Cause), after.Error, started,
+		after.Approver, after.ApprovedDigest, after.Server, after.Lease, after.Load, after.Process, after.Run, after.Interrupts, after.InterruptsSent, after.MayRetry, after.Retry,
+		before.ID, string(before.State), before.Run)
+	if updated || err != nil {
+		return err
+	}
+	return ErrRequestChanged
+}
+
+// DeleteRequests deletes the closed requests that were made before a time.
+func (tx *Tx) DeleteRequests(ctx context.Context, before time.Time) error {
+	return tx.execute(ctx, "DELETE FROM requests WHERE asked < $1 AND NOT "+requestIsOpen, before.UnixMilli())
+}
