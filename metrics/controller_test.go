@@ -99,7 +99,7 @@ func served(t *testing.T) string {
 	err := s.Write(&b, &ServerState{
 		Runs: map[string]int{"ok": 7}, Hosts: map[string]int{"failing": 2}, IndexDelay: 3 * time.Second, DatabaseBytes: 4096,
 		Expires: map[string]time.Time{"certificate": time.Unix(2000, 0)}, ScheduleDelay: 2 * time.Minute, Servers: map[string]int{"up": 1}, Findings: map[string]int{"drifted": 3, "silent": 1, "failing": 2}, Paused: true, Undelivered: 1,
-		Jobs:     []JobState{{"infra/site", time.Unix(1000, 0), map[string]int{"ok": 5, "drifted": 1}, true, time.Unix(900, 0), 4}},
+		Jobs:     []JobState{{"infra/site", time.Unix(1000, 0), map[string]int{"ok": 5, "drifted": 1}, "no hosts", true, time.Unix(900, 0), 4}},
 		LastSeen: map[string]time.Time{"web1": time.Unix(1000, 0), "web2": {}},
 	})
 	if err != nil {

@@ -79,6 +79,8 @@ type JobState struct {
 	Name  string
 	Last  time.Time      // when it last began
 	Hosts map[string]int // by state
+	// LastState is the state of its last run, "" without one.
+	LastState string
 
 	Scheduled bool      // it changes hosts by itself
 	Success   time.Time // when it last went through; the zero time is never
@@ -139,10 +141,14 @@ func (s *Server) Write(w io.Writer, now *ServerState) error {
 	last := jobGauge("volant_server_job_last_run_timestamp_seconds", "When a job last began.")
 	success := jobGauge("volant_server_job_last_success_timestamp_seconds", "When a job with schedules last went through, check mode left out; 0 for never.")
 	missed := jobGauge("volant_server_job_missed_times", "Planned times of a job since it last went through, up to 10.")
+	lastState := jobGauge("volant_server_job_last_run_state", "1 for the state of the last run of a job, such as ok, failed or no hosts.", "state")
 	jobHosts := jobGauge("volant_server_job_hosts", "Hosts of a job by how its last run left them.", "state")
 	for _, j := range now.Jobs {
 		if !j.Last.IsZero() {
 			last(j.Name).Set(seconds(j.Last))
+		}
+		if j.LastState != "" {
+			lastState(j.Name, label(j.LastState)).Set(1)
 		}
 		if j.Scheduled {
 			at := 0.0

@@ -261,6 +261,9 @@ func (c *recording) hosts(j *project, r *run.Request, callback string) {
 	if len(l.Inventory) == 0 {
 		l.Inventory = j.Config.Strings("DEFAULT_HOST_LIST")
 	}
+	for _, source := range j.Inventory.Unread {
+		l.UnreadInventory = append(l.UnreadInventory, c.secrets.Hide(source))
+	}
 	if r.Task != nil {
 		l.Module, l.Pattern = r.Task.Module, r.Task.Pattern
 	}

@@ -61,6 +61,8 @@ type Templar interface {
 type Inventory struct {
 	// Sources are the sources as given, made absolute.
 	Sources []string
+	// Unread are the sources, or files in them, that no plugin could parse.
+	Unread []string
 
 	opt    Options
 	set    settings
@@ -175,7 +177,7 @@ func Load(ctx context.Context, sources []string, opt Options) (*Inventory, error
 // clear removes all hosts and groups, except the groups all and ungrouped.
 func (inv *Inventory) clear() {
 	inv.hosts, inv.groups = map[string]*Host{}, map[string]*Group{}
-	inv.order, inv.gorder, inv.processed = nil, nil, nil
+	inv.order, inv.gorder, inv.processed, inv.Unread = nil, nil, nil, nil
 	inv.localhost, inv.named = nil, false
 	inv.forget()
 	for _, name := range []string{"all", "ungrouped"} {

@@ -169,6 +169,7 @@ func (inv *Inventory) unread(source string, failures []error) error {
 	if inv.set.anyFailed {
 		return usererr.New(usererr.Generic, value.Pos{}, "Completely failed to parse inventory source %s", source)
 	}
+	inv.Unread = append(inv.Unread, source)
 	usererr.Warn(inv.opt.Sink, "Unable to parse %s as an inventory source", source)
 	return nil
 }

@@ -69,6 +69,8 @@ type (
 		Check     bool     `json:"check,omitempty"`
 		Diff      bool     `json:"diff,omitempty"`
 		Core      string   `json:"ansible_core,omitempty"`
+		// UnreadInventory are the inventory sources that could not be parsed.
+		UnreadInventory []string `json:"unread_inventory,omitempty"`
 		// Shown is how the terminal showed the run.
 		Shown Shown `json:"shown"`
 		// Variables is a digest of those given by -e, made with a key of this controller.

@@ -35,6 +35,9 @@ type Report struct {
 	Cut bool
 	// Weight is about how many bytes of memory the report takes.
 	Weight int
+
+	warnings []string // before the first task
+	patterns []string // of plays that matched no host
 }
 
 // Finding is one thing that happened, and where.
@@ -193,6 +196,12 @@ func (b *Builder) Line(l Line) {
 		for name, digest := range l.Files {
 			b.out.Files[name] = digest
 			b.weigh(100, name, digest)
+		}
+	case *Message:
+		b.warning(l)
+	case *NoHosts:
+		if !l.Left && b.play != nil && b.play.Pattern != "" && len(b.out.patterns) < maxEarlyWarnings {
+			b.out.patterns = append(b.out.patterns, clip(b.play.Pattern))
 		}
 	case *Outcomes:
 		b.outcomes(l)

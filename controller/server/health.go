@@ -128,12 +128,24 @@ func (s *Server) named(ctx context.Context, state *metrics.ServerState) error {
 	if err != nil {
 		return err
 	}
-	for _, j := range fleet.Jobs {
-		is, scheduled := successes[j.Name]
-		delete(successes, j.Name)
-		state.Jobs = append(state.Jobs, metrics.JobState{Name: j.Name, Last: j.At, Hosts: j.ByState(), Scheduled: scheduled, Success: is.Last, Missed: is.Missed})
+	latest, err := s.history.Latest(ctx)
+	if err != nil {
+		return err
 	}
-	for name, is := range successes { // which have not run on any host
+	jobs := map[string]metrics.JobState{}
+	for _, j := range fleet.Jobs {
+		jobs[j.Name] = metrics.JobState{Last: j.At, Hosts: j.ByState()}
+	}
+	for name, run := range latest {
+		jobs[name] = metrics.JobState{Last: run.Begun, LastState: string(run.State), Hosts: jobs[name].Hosts}
+	}
+	for name, j := range jobs {
+		is, scheduled := successes[name]
+		delete(successes, name)
+		j.Name, j.Scheduled, j.Success, j.Missed = name, scheduled, is.Last, is.Missed
+		state.Jobs = append(state.Jobs, j)
+	}
+	for name, is := range successes { // which have not run
 		state.Jobs = append(state.Jobs, metrics.JobState{Name: name, Scheduled: true, Success: is.Last, Missed: is.Missed})
 	}
 	state.LastSeen, err = s.history.LastSeen(ctx)

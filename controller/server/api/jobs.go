@@ -8,6 +8,7 @@ import (
 
 	"github.com/danielgtaylor/huma/v2"
 
+	"volant/controller/server/history"
 	"volant/controller/server/runner"
 )
 
@@ -19,6 +20,8 @@ type job struct {
 	Playbooks   []string `json:"playbooks"`
 	Prompts     []string `json:"prompts" doc:"Variables that may be chosen"`
 	Approve     string   `json:"approve,omitempty" doc:"A second person of this group has to agree"`
+
+	LastRun *history.Run `json:"last_run,omitempty"`
 }
 
 // request is a run that was asked for.
@@ -71,11 +74,16 @@ type RequestInput struct {
 
 func (a *API) jobs() {
 	huma.Register(a.huma, operation("list-jobs", "/jobs", "What the server runs"),
-		func(context.Context, *struct{}) (*answer[[]job], error) {
+		func(ctx context.Context, _ *struct{}) (*answer[[]job], error) {
+			latest, err := a.History.Latest(ctx)
+			if err != nil {
+				return nil, a.failed(err)
+			}
 			out := []job{}
 			for _, p := range a.Runner.Projects.List() {
 				for _, j := range p.Jobs {
 					it := job{Project: p.Name, Name: j.Name, Description: j.Description, Playbooks: []string{}, Prompts: []string{}, Approve: j.Approve}
+					it.LastRun = latest[p.Name+"/"+j.Name]
 					for _, path := range j.Playbook {
 						it.Playbooks = append(it.Playbooks, path.Value)
 					}

@@ -209,7 +209,7 @@ func reportOf(r *record.Report) *runReport {
 		out.Check, out.Limit = r.Check, r.Limit
 	}
 	if r.End != nil {
-		out.Code, out.Ended, out.Error = &r.End.Code, r.End.Ended, r.End.Error
+		out.Code, out.Ended, out.Error = &r.End.Code, r.End.Ended, r.Cause()
 	}
 	for _, t := range r.Tasks {
 		hosts := map[string]int{}

@@ -220,7 +220,7 @@ func clipped(s string, most int) string {
 }
 
 func (a *adding) jobOf(ctx context.Context, tx *sql.Tx) error {
-	if a.name == "" || a.r.State == record.StateNoHosts {
+	if a.name == "" {
 		return nil
 	}
 	id, err := one[int64](ctx, tx, `INSERT INTO jobs (name, run, at) VALUES ($1, $2, $3) ON CONFLICT (name) DO UPDATE
@@ -236,10 +236,10 @@ func (a *adding) row(ctx context.Context, tx *sql.Tx, states string) error {
 	s := cmp.Or(r.Source, &record.Source{})
 	var ended int64
 	var code, tasks int
-	var failure, limit, variables string
+	var limit, variables string
 	var checked bool
 	if r.End != nil {
-		ended, code, tasks, failure = r.End.Ended.UnixMilli(), r.End.Code, r.End.Tasks, r.End.Error
+		ended, code, tasks = r.End.Ended.UnixMilli(), r.End.Code, r.End.Tasks
 		if r.End.Source != nil {
 			s = r.End.Source
 		}
@@ -268,7 +268,7 @@ func (a *adding) row(ctx context.Context, tx *sql.Tx, states string) error {
 		inventory = excluded.inventory, files = excluded.files, host_variables = excluded.host_variables`,
 		r.ID, a.job, Title(r.Summary), r.Command, string(r.State), code, a.begun, ended, clipped(r.User, maxTitle), clipped(r.Machine, maxTitle),
 		clipped(r.Dir, maxTitle), a.from, clipped(s.Commit, maxTitle), clipped(s.Branch, maxTitle), s.Dirty, checked, clipped(limit, maxTitle), variables, max(tasks, len(r.Tasks)),
-		c.OK, c.Changed, c.Failed, c.Unreachable, set, states, r.Size, modified, r.Request, clipped(failure, 4*maxTitle), fingerprint(r.Controller), InventoryName(r.Summary), files, hosts)
+		c.OK, c.Changed, c.Failed, c.Unreachable, set, states, r.Size, modified, r.Request, clipped(record.Headline(r.Cause()), 4*maxTitle), fingerprint(r.Controller), InventoryName(r.Summary), files, hosts)
 }
 
 var fingerprintForm = lazyregexp.New(`^SHA256:[A-Za-z0-9+/]{43}$`)
@@ -408,7 +408,7 @@ func (a *adding) states(ctx context.Context, tx *sql.Tx) error {
 		return err
 	}
 	inventory := InventoryName(a.r.Summary)
-	if a.r.Hosts != nil && a.r.Limit == "" && !a.r.State.Bad() {
+	if a.r.Hosts != nil && a.r.Limit == "" && len(a.r.UnreadInventory) == 0 && !a.r.State.Bad() {
 		if err := execute(ctx, tx, `INSERT INTO job_inventories (job, inventory, whole) VALUES ($1, $2, $3)
 			ON CONFLICT (job, inventory) DO UPDATE SET whole = excluded.whole WHERE job_inventories.whole < excluded.whole`, a.job, inventory, a.begun); err != nil {
 			return err

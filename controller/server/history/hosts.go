@@ -78,7 +78,7 @@ func hostID(ctx context.Context, tx *sql.Tx, name string, at int64) (int64, erro
 // this inventory.
 func inventory(ctx context.Context, tx *sql.Tx, s *record.Summary, at int64) error {
 	l := s.Hosts
-	if l == nil || len(l.Hosts) == 0 {
+	if l == nil || len(l.Hosts) == 0 || len(l.UnreadInventory) > 0 {
 		return nil
 	}
 	where := s.Dir

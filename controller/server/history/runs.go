@@ -129,7 +129,7 @@ func (h *History) Runs(ctx context.Context, q Query) ([]*Run, error) {
 	switch q.State {
 	case "":
 	case "bad":
-		w.add("r.state IN ('some failed', 'some unreachable', 'failed', 'interrupted', 'cancelled')")
+		w.add("r.state IN ('some failed', 'some unreachable', 'failed', 'interrupted', 'cancelled', 'no hosts')")
 	case "changed":
 		w.add("r.changed > 0")
 	default:

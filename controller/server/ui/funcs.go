@@ -93,7 +93,7 @@ func count(n int, noun string) string {
 // class is how a state looks: each has a colour and a shape.
 func class(state any) string {
 	switch fmt.Sprint(state) {
-	case string(record.StateFailed), string(record.StateSomeFailed), string(history.Failing):
+	case string(record.StateFailed), string(record.StateSomeFailed), string(record.StateNoHosts), string(history.Failing):
 		return "failed"
 	case string(record.StateChanged), string(history.Drifted):
 		return "changed"

@@ -163,7 +163,7 @@ func (p *Pages) runPage(r *record.Report, before string) *runPage {
 	page.Counts = record.Count(page.Hosts)
 	page.Bar = runBar(page.Counts)
 	if r.End != nil {
-		page.Error = r.End.Error
+		page.Error = r.Cause()
 		page.Source = cmp.Or(r.End.Source, r.Source)
 	}
 	if r.State == record.StateRunning {
