@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"crypto/sha256"
 	"encoding/binary"
+	"math"
 	"os"
 	"path/filepath"
 	"strings"
@@ -58,6 +59,13 @@ type unsettled struct {
 // which files are there, and with a slash behind its name also what happens to them.
 func NewFiles(paths ...string) *Files {
 	return &Files{paths: paths, dirs: map[string]listing{}, blind: map[string]fileid.ID{}, unsettled: map[string]unsettled{}, unwatched: watchAfter}
+}
+
+// NewPolledFiles is NewFiles without inotify, so it also sees a mount over a file at once.
+func NewPolledFiles(paths ...string) *Files {
+	f := NewFiles(paths...)
+	f.unwatched = math.MaxInt
+	return f
 }
 
 // Stamp is another number after any of the files changed.

@@ -11,6 +11,9 @@ func Forget() {
 	plain.Lock()
 	plain.stamp = 0
 	plain.Unlock()
+	compiled.Lock()
+	clear(compiled.ids)
+	compiled.Unlock()
 	pythons.Lock()
 	pythons.known = nil
 	pythons.Unlock()

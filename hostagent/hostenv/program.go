@@ -1,9 +1,12 @@
 package hostenv
 
 import (
-	"os"
 	"path/filepath"
 	"slices"
+	"sync"
+
+	"volant/internal/fileid"
+	"volant/internal/fileio"
 )
 
 // systemDirs are where distributions install programs.
@@ -17,9 +20,34 @@ func SystemProgram(path string) bool { return slices.Contains(systemDirs, filepa
 // one is a wrapper too.
 func SystemBinary(path string) bool { return SystemProgram(path) && Compiled(path) }
 
+// compiled holds the identities of files that are ELF files.
+var compiled = struct {
+	sync.Mutex // guards ids
+	ids        map[fileid.ID]bool
+}{ids: map[fileid.ID]bool{}}
+
+const maxCompiled = 256
+
 // Compiled reports whether a program is an ELF file.
 func Compiled(path string) bool {
-	f, err := os.Open(path)
+	id := fileid.Stat(path).Key()
+	compiled.Lock()
+	defer compiled.Unlock()
+	if compiled.ids[id] {
+		return true
+	}
+	if id == (fileid.ID{}) || !isELF(path) {
+		return false
+	}
+	if len(compiled.ids) >= maxCompiled {
+		clear(compiled.ids)
+	}
+	compiled.ids[id] = true
+	return true
+}
+
+func isELF(path string) bool {
+	f, err := fileio.Open(path)
 	if err != nil {
 		return false
 	}

@@ -190,17 +190,17 @@ var pythons struct {
 type journalPython struct {
 	files *Files
 	stamp uint64
-	has   bool
+	name  string // empty if it lacks the library
 }
 
 // maxPythons bounds how many interpreters are remembered.
 const maxPythons = 16
 
-// JournalInPython reports whether modules that this interpreter runs write to
-// systemd's journal themselves: it has the module systemd.journal.
-func JournalInPython(interpreter string) bool {
+// JournalInPython returns the name that the journal shows for the interpreter, if the modules that
+// it runs write to systemd's journal themselves: it has the module systemd.journal.
+func JournalInPython(interpreter string) string {
 	if !filepath.IsAbs(interpreter) {
-		return false
+		return ""
 	}
 	pythons.Lock()
 	defer pythons.Unlock()
@@ -214,23 +214,27 @@ func JournalInPython(interpreter string) bool {
 	}
 	if now := p.files.Stamp(); now != p.stamp {
 		p.files = NewFiles(append(journalModules(interpreter), interpreter, "/run/systemd/system")...) // its version may be another
-		p.stamp, p.has = p.files.Stamp(), false
-		if fileid.Stat("/run/systemd/system") != (fileid.ID{}) {
-			for _, file := range journalModules(interpreter) {
-				p.has = p.has || fileid.Stat(file) != (fileid.ID{})
-			}
+		p.stamp, p.name = p.files.Stamp(), ""
+		exists := func(file string) bool { return fileid.Stat(file) != (fileid.ID{}) }
+		if exists("/run/systemd/system") && slices.ContainsFunc(journalModules(interpreter), exists) {
+			p.name = programName(interpreter)
 		}
 	}
-	return p.has
+	return p.name
+}
+
+// programName is the name of the file that a path leads to.
+func programName(path string) string {
+	if file, err := filepath.EvalSymlinks(path); err == nil {
+		path = file
+	}
+	return filepath.Base(path)
 }
 
 // journalModules are where the interpreter may have the module.
 func journalModules(interpreter string) (files []string) {
 	prefix := filepath.Dir(filepath.Dir(interpreter))
-	version := filepath.Base(interpreter)
-	if file, err := filepath.EvalSymlinks(interpreter); err == nil {
-		version = filepath.Base(file)
-	}
+	version := programName(interpreter)
 	dirs := []string{filepath.Join(prefix, "lib/python3/dist-packages")}
 	for _, p := range []string{prefix, filepath.Join(prefix, "local")} {
 		for _, lib := range []string{"lib", "lib64"} {

@@ -2,8 +2,10 @@ package modules
 
 import (
 	"path/filepath"
+	"strconv"
 	"strings"
 
+	"volant/hostagent/hostenv"
 	"volant/internal/lazyregexp"
 )
 
@@ -14,6 +16,12 @@ var (
 	// which packages are the host's own.
 	aptMoves = lazyregexp.New(`(?i)\b(rootdir|architecture)\b|\bdir(::etc)?\b([^:]|$)|\bdir::state|\bdir::etc::(main|parts|source|preferences)`)
 )
+
+// aptFiles are the configuration, sources and preferences of apt.
+var aptFiles = hostenv.NewPolledFiles("/etc/apt/apt.conf", "/etc/apt/apt.conf.d/", "/etc/apt/sources.list", "/etc/apt/sources.list.d/",
+	"/etc/apt/preferences", "/etc/apt/preferences.d/")
+
+func aptFilesKey() string { return strconv.FormatUint(aptFiles.Stamp(), 16) }
 
 // aptMoved is the name of a configuration file that aptMoves matches, while these are unchanged.
 var aptMoved memo[string]
@@ -26,10 +34,9 @@ func (c *call) plainApt(programs ...string) error {
 			return handBack("%s is set", name)
 		}
 	}
-	files, _ := filepath.Glob("/etc/apt/apt.conf.d/*")
-	files = append(files, "/etc/apt/apt.conf")
-	moved, _ := aptMoved.get(identities(files), func() (string, error) {
-		for _, f := range files {
+	moved, _ := aptMoved.get(aptFilesKey(), func() (string, error) {
+		files, _ := filepath.Glob("/etc/apt/apt.conf.d/*")
+		for _, f := range append(files, "/etc/apt/apt.conf") {
 			if b, err := c.readEdited(f); isHandBack(err) || movesApt(string(b)) {
 				return f, nil
 			}
@@ -49,15 +56,11 @@ func movesApt(conf string) bool {
 // readable hands back if apt rejects its configuration, sources or preferences. The Python module
 // then fails, also where dpkg's status shows that there is nothing to do.
 func (m *aptTask) readable() error {
-	var accepted unitAnswer
-	state := treeState("/etc/apt")
-	if state != "" {
-		accepted = newUnitAnswer(m.answers(), "apt", state)
-	}
-	if m.NoFastPaths {
-		state = ""
-	}
-	_, err := aptAccepts.get(state, func() (bool, error) {
+	_, err := aptAccepts.get(aptFilesKey(), func() (bool, error) {
+		var accepted unitAnswer
+		if state := treeState("/etc/apt"); state != "" {
+			accepted = newUnitAnswer(m.answers(), "apt", state)
+		}
 		if _, ok := accepted.load(); ok {
 			return true, nil
 		}

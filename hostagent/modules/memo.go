@@ -42,7 +42,7 @@ func identity(st os.FileInfo) string { return fmt.Sprint(fileid.Of(st).Key()) }
 // forgetHost empties the caches of what was read from the host's files. It is called before each
 // module that runs without fast paths.
 func forgetHost() {
-	for _, cache := range []interface{ forget() }{&dpkg, &aptPackages, &aptMoved, &rpmDB, &rpmFacts, &archived, &parsableLocale, users, groups} {
+	for _, cache := range []interface{ forget() }{&dpkg, &aptPackages, &aptMoved, &aptAccepts, &rpmDB, &rpmFacts, &archived, &parsableLocale, users, groups} {
 		cache.forget()
 	}
 	hostenv.Forget()

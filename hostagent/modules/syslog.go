@@ -1,7 +1,6 @@
 package modules
 
 import (
-	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
@@ -34,9 +33,7 @@ func (c *call) logInvocation(params *value.Dict, secrets []string, hiddenOptions
 	if line.facility, known = facilities[c.Facility]; !known {
 		line.facility = facilities["LOG_USER"]
 	}
-	if hostenv.JournalInPython(c.Python) {
-		line.python = filepath.Base(pythonProgram(c.Python))
-	} else {
+	if line.python = hostenv.JournalInPython(c.Python); line.python == "" {
 		line.zone = c.zone()
 	}
 	line.write()
@@ -103,16 +100,6 @@ func (l *logLine) write() {
 		fields = append(fields, n, texts[i])
 	}
 	hostenv.Journal(fields)
-}
-
-// pythonProgram is the file that an interpreter's name leads to: the journal shows
-// it for a process that does not name itself.
-func pythonProgram(interpreter string) string {
-	file, err := filepath.EvalSymlinks(interpreter)
-	if err != nil {
-		return interpreter
-	}
-	return file
 }
 
 // reservedFields are names of the journal's that no argument may have.

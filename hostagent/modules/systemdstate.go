@@ -36,7 +36,10 @@ type unitFiles struct {
 	known      map[string]fileState
 }
 
-type fileState struct{ identity, state string }
+type fileState struct {
+	entries         []string // see entriesOfUnit
+	identity, state string
+}
 
 // fileState is whether the unit is enabled on the disk, false where systemd cannot
 // be asked.
@@ -50,12 +53,24 @@ func (u *unit) fileState() (string, bool) {
 	}
 	fragment, _ := u.status.Str("FragmentPath")
 	dropIns, _ := u.status.Str("DropInPaths")
-	id := identities(append(append(strings.Fields(dropIns), fragment), filesOfUnit(name)...))
 	s := &fileStates
 	s.Lock()
 	defer s.Unlock()
 	s.refresh()
-	if k, ok := s.known[name]; ok && k.identity == id {
+	k, known := s.known[name]
+	if !known {
+		k.entries = entriesOfUnit(name)
+	}
+	files := append(strings.Fields(dropIns), fragment)
+	for _, entry := range k.entries {
+		inside, _ := os.ReadDir(entry)
+		files = append(files, entry)
+		for _, e := range inside {
+			files = append(files, entry+"/"+e.Name())
+		}
+	}
+	id := identities(files)
+	if known && k.identity == id {
 		return k.state, true
 	}
 	saved := newUnitAnswer(u.answers(), "is-enabled "+name, fmt.Sprint(id, s.dirsStamp, s.linksStamp))
@@ -68,26 +83,24 @@ func (u *unit) fileState() (string, bool) {
 		saved.save(state)
 	}
 	if len(s.known) < maxFileStates {
-		s.known[name] = fileState{id, state}
+		s.known[name] = fileState{k.entries, id, state}
 	}
 	return state, true
 }
 
-// filesOfUnit lists the files that may have a unit's [Install] section. They count before systemd
-// has loaded them.
-func filesOfUnit(name string) (files []string) {
+// entriesOfUnit lists the files and drop-in directories that may have a unit's [Install] section.
+// They count before systemd has loaded them.
+func entriesOfUnit(name string) (files []string) {
 	names := []string{name}
 	if template, _, ok := strings.Cut(name, "@"); ok {
 		names = append(names, template+"@"+filepath.Ext(name))
 	}
 	for _, dir := range unitDirs {
 		for _, n := range names {
-			if exists(dir + "/" + n) {
-				files = append(files, dir+"/"+n)
-			}
-			dropIns, _ := os.ReadDir(dir + "/" + n + ".d")
-			for _, e := range dropIns {
-				files = append(files, dir+"/"+n+".d/"+e.Name())
+			for _, path := range []string{dir + "/" + n, dir + "/" + n + ".d"} {
+				if _, err := os.Lstat(path); err == nil {
+					files = append(files, path)
+				}
 			}
 		}
 	}

@@ -8,6 +8,7 @@ import (
 	"log/slog"
 	"os"
 	"path/filepath"
+	"runtime"
 	"runtime/debug"
 	"strings"
 	"sync/atomic"
@@ -114,7 +115,10 @@ func (x *Executor) Execute(ctx context.Context, t *Conversation, task *wire.Task
 	defer cancel(nil)
 	r := &tether{t: t, hooks: h}
 	done := make(chan *wire.Outcome, 1)
-	go func() { done <- x.execute(ctx, cancel, r, task, output) }() // ends with the module, or with the process
+	go func() { // ends with the module, or with the process
+		growStack()
+		done <- x.execute(ctx, cancel, r, task, output)
+	}()
 	select {
 	case out := <-done:
 		return out
@@ -353,4 +357,13 @@ func get(ctx context.Context, env *Env, task *wire.Task) (*wire.Outcome, error) 
 	}
 	d := value.DictOf("changed", false, "size", size, "mode", fmt.Sprintf("%04o", st.Mode().Perm()))
 	return &wire.Outcome{Result: wire.Dict{Dict: d}, Path: "native", ReadOnly: true}, nil
+}
+
+// growStack grows the stack of a new goroutine to the size that modules need, while there is
+// little to copy.
+//
+//go:noinline
+func growStack() {
+	var frame [20 << 10]byte
+	runtime.KeepAlive(&frame)
 }
