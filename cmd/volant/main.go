@@ -27,6 +27,7 @@ import (
 	"volant/controller/union"
 	"volant/controller/usererr"
 	"volant/internal/heap"
+	"volant/internal/keyfile"
 	"volant/internal/suggest"
 	"volant/wire"
 )
@@ -198,6 +199,7 @@ func start(argv []string) int {
 		p.out.inBackground = !isTerminal(os.Stdout)
 		log.SetOutput(io.Discard) // quic-go writes there about socket buffers, of which the run warns once
 		defer heap.Steer()()
+		go keyfile.Warm() // ends after a millisecond
 	}
 	switch sub {
 	case "--version", "version":

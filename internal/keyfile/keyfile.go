@@ -86,3 +86,9 @@ func create(path string) error {
 	}
 	return nil
 }
+
+// Warm computes the tables that the first use of a key would wait for.
+func Warm() {
+	key := ed25519.NewKeyFromSeed(make([]byte, ed25519.SeedSize))
+	ed25519.Verify(ed25519.PublicKey(key[ed25519.SeedSize:]), nil, make([]byte, ed25519.SignatureSize))
+}
