@@ -52,11 +52,12 @@ func showRun(_ context.Context, j *project, opt *runsOptions) error {
 		enc.SetIndent("", "  ")
 		return enc.Encode([]any{struct {
 			*runReport
-			Wrong   []*record.Finding    `json:"wrong"`
-			Changed []*record.Finding    `json:"changed"`
-			Tasks   []*record.TaskReport `json:"tasks"`
-			Spent   record.Spent         `json:"spent_milliseconds"`
-		}{report, orEmpty(r.Wrong), orEmpty(r.Changed), orEmpty(r.Tasks), r.Spent}})
+			Wrong        []*record.Finding    `json:"wrong"`
+			Changed      []*record.Finding    `json:"changed"`
+			NotEvaluated []*record.Finding    `json:"not_evaluated,omitempty"`
+			Tasks        []*record.TaskReport `json:"tasks"`
+			Spent        record.Spent         `json:"spent_milliseconds"`
+		}{report, orEmpty(r.Wrong), orEmpty(r.Changed), r.NotEvaluated, orEmpty(r.Tasks), r.Spent}})
 	}
 	return errors.Join(report.printHead(j.stdout, r.Source), printReport(j.stdout, r, report))
 }
@@ -146,6 +147,7 @@ func printReport(w io.Writer, r *record.Report, report *runReport) error {
 	}
 	findings("FAILED", r.Wrong)
 	findings("CHANGED", r.Changed)
+	findings("NOT EVALUATED", r.NotEvaluated)
 	if len(report.Hosts) > 0 {
 		t := tabwriter.NewWriter(b, 0, 8, 2, ' ', 0)
 		_, _ = fmt.Fprintln(t, "\nHOST\tOK\tCHANGED\tUNREACHABLE\tFAILED\tSKIPPED\tRESCUED\tIGNORED")

@@ -75,7 +75,7 @@ func (d *dataDirs) content(dir string) map[string]any {
 	out["runs"], errs[0] = h.Runs(ctx, history.Query{})
 	out["search"], errs[1] = h.Search(ctx, "Configure")
 	out["stale"], errs[2] = h.Stale(ctx)
-	out["invitations"] = storetest.Column[string](t, db, "SELECT digest FROM invitations WHERE name = 'ana'")
+	out["invitations"] = storetest.Column[string](d.t, db, "SELECT digest FROM invitations WHERE name = 'ana'")
 	d.check(errors.Join(errors.Join(errs[:]...), db.Close()))
 	return out
 }

@@ -20,6 +20,7 @@ var wordsOf = map[string]settingWords{
 	"VOLANT_ENROL_TTL":         {"7", ""},
 	"VOLANT_FACTS":             {"python", ""},
 	"VOLANT_FAST_PATHS":        {"off", ""},
+	"VOLANT_STRICT_CHECK":      {"true", ""},
 	"VOLANT_KEEP_RUNS":         {"50", ""},
 	"VOLANT_MAX_RESULT":        {"16777216", ""},
 	"VOLANT_METRICS_FILE":      {"/var/lib/prometheus/node-exporter/site.prom", ""},

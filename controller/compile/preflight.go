@@ -316,6 +316,13 @@ func (f *preflight) once(t *playbook.Task, file string) bool {
 	if t.Handler {
 		key = "handler " + file
 	}
+	if _, watched := f.support.(Watcher); watched { // its tasks inherit check_mode, which a Watcher reports
+		around, _ := playbook.Around(t, playbook.CheckMode)
+		key += "\x00" + value.Str(around.Value)
+		if apply, ok := t.Args.Lookup("apply").(*value.Dict); ok {
+			key += "\x00" + value.Str(apply.Lookup("check_mode"))
+		}
+	}
 	seen := f.files[key]
 	f.files[key] = true
 	return seen
@@ -336,7 +343,8 @@ func (f *preflight) nodes(list []playbook.Node) {
 			f.blocks([]*playbook.Block{n})
 		case *playbook.Task:
 			st := &Step{Task: n, Keywords: playbook.Effective(n)}
-			if run, err := f.plan.selected(st); err == nil && (run || n.Handler) {
+			_, watched := f.support.(Watcher) // it also gets tasks whose tags only a run can render
+			if run, err := f.plan.selected(st); err == nil && (run || n.Handler) || err != nil && watched {
 				f.step(n, st.Keywords)
 			}
 		}

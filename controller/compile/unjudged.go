@@ -15,7 +15,8 @@ import (
 // CheckMode tells of which tasks check mode cannot say what they would do: it skips some,
 // and others depend on what those would have found. It is told the tasks in their order.
 type CheckMode struct {
-	Names *Catalog
+	Names  *Catalog
+	Strict bool // strict_check is set
 	// unsure are the variables that have another value in check mode, each with the task
 	// that is skipped.
 	unsure map[string]string
@@ -37,6 +38,8 @@ func (c *CheckMode) Unjudged(t *playbook.Task, kw playbook.Keywords) string {
 		why = fmt.Sprintf("It depends on %s, which check mode does not know: it skips the task at %s.", why, cause)
 	} else if !runsAnyway(kw) {
 		why = c.skipped(t, kw)
+	} else if escapes, _ := EscapesCheckMode(t, kw); escapes && c.Strict {
+		why = "strict_check skips it, because it has `check_mode: false`."
 	}
 	var gives []string
 	if register != "" {

@@ -240,6 +240,8 @@ type Outcome struct {
 	// ChangedBy is who made the change that check mode would change back; nil where the
 	// host was not asked.
 	ChangedBy *Cause
+	// NotEvaluated means that strict_check skipped the task or item.
+	NotEvaluated bool
 }
 
 // Cause is what a host knows of who changed something on it.

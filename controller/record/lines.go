@@ -194,8 +194,10 @@ type (
 		Deprecations []*Deprecation  `json:"deprecations,omitempty"`
 		// ChangedBy is who made the change that check mode would change back.
 		ChangedBy *events.Cause `json:"changed_by,omitempty"`
-		At        int64         `json:"at"`
-		Took      int64         `json:"took,omitempty"`
+		// NotEvaluated means that strict_check skipped the task or item.
+		NotEvaluated bool  `json:"not_evaluated,omitempty"`
+		At           int64 `json:"at"`
+		Took         int64 `json:"took,omitempty"`
 	}
 	// Include says that a file or role was included for hosts.
 	Include struct {

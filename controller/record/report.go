@@ -22,6 +22,7 @@ type Report struct {
 	// Wrong is what failed or was unreachable, Changed what changed: each thing once,
 	// with its hosts, those of most hosts first.
 	Wrong, Changed []*Finding
+	NotEvaluated   []*Finding    // the tasks that strict_check skipped, in order
 	Tasks          []*TaskReport // in order
 	Spent          Spent
 	Facts          []*Facts
@@ -39,6 +40,9 @@ type Report struct {
 	warnings []string // before the first task
 	patterns []string // of plays that matched no host
 }
+
+// StateNotEvaluated is the state of a Finding that strict_check skipped. No run has it.
+const StateNotEvaluated State = "not evaluated"
 
 // Finding is one thing that happened, and where.
 type Finding struct {
@@ -255,6 +259,9 @@ func (b *Builder) outcomes(l *Outcomes) {
 }
 
 func (b *Builder) result(l *Result) {
+	if l.NotEvaluated {
+		b.add(l, StateNotEvaluated, "")
+	}
 	if l.Kind == kindItem {
 		b.items[l.Host] = append(b.items[l.Host], l)
 		b.weigh(itemWeight + len(l.Result))
@@ -315,9 +322,12 @@ func (b *Builder) add(l *Result, state State, message string) {
 		f = &Finding{Task: t.Name, Number: t.Number, Path: t.Path, State: state, Message: message, Unjudged: t.Unjudged}
 		b.found[key] = f
 		b.weigh(300, key, message)
-		if state == StateChanged {
+		switch state {
+		case StateChanged:
 			b.out.Changed = append(b.out.Changed, f)
-		} else {
+		case StateNotEvaluated:
+			b.out.NotEvaluated = append(b.out.NotEvaluated, f)
+		default:
 			b.out.Wrong = append(b.out.Wrong, f)
 		}
 	}

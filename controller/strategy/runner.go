@@ -48,7 +48,7 @@ type Runner struct {
 func New(opt Options) *Runner {
 	return &Runner{
 		opt: opt, stats: events.NewStats(), failed: map[string]bool{}, unreachable: map[string]bool{}, named: taskNames{},
-		checkMode: compile.CheckMode{Names: opt.Names}, tasks: task.NewRunner(opt.Shared), resume: resume.New(opt.Resume, opt.Bus),
+		checkMode: compile.CheckMode{Names: opt.Names, Strict: opt.Config.Bool("VOLANT_STRICT_CHECK")}, tasks: task.NewRunner(opt.Shared), resume: resume.New(opt.Resume, opt.Bus),
 	}
 }
 

@@ -142,6 +142,9 @@ func (it *item) run(ctx context.Context) (*value.Dict, error) {
 	if err := it.validate(ctx); err != nil {
 		return nil, err
 	}
+	if it.out.NotEvaluated {
+		return it.notEvaluated(), nil
+	}
 	switch it.Task.Include {
 	case playbook.IncludeTasks:
 		args := it.args.Dict.Clone()
@@ -230,12 +233,16 @@ func (it *item) validate(ctx context.Context) error {
 		return err
 	}
 	it.keywords = f
+	skip := it.enforceCheckMode(f)
 	it.out.IgnoreErrors, it.out.IgnoreUnreachable = f.ignoreErrors, f.ignoreUnreachable
 	it.out.RunOnce, it.out.DelegateFacts = f.runOnce, f.delegateFacts
 	if was := it.out.Shown; was.Check != f.check || was.Diff != f.diff || was.NoLog != f.noLog || was.IgnoreUnreachable != f.ignoreUnreachable {
 		ev := *was
 		ev.Check, ev.Diff, ev.NoLog, ev.IgnoreUnreachable = f.check, f.diff, f.noLog, f.ignoreUnreachable
 		it.out.Shown = &ev
+	}
+	if skip { // its arguments may need the results of other skipped tasks
+		return nil
 	}
 	err = it.renderArgs(s)
 	it.connUntrusted = it.connUntrusted || s.Saw()

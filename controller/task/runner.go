@@ -112,6 +112,7 @@ type Runner struct {
 	hashes        fileHashes // of controller files
 	registered    sync.Map   // names of registered variables -> *playbook.Task that set them last
 	noFastPaths   bool
+	strictCheck   bool
 }
 
 // NewRunner returns the Runner of a run.
@@ -121,6 +122,7 @@ func NewRunner(opt Shared) *Runner {
 		reach: reach.Settings{Login: opt.Login, Config: opt.Config, Becomes: opt.Becomes, BecomePlugins: opt.BecomePlugins, Check: opt.Check, Log: opt.Log, Secret: opt.Secret},
 
 		noFastPaths: opt.Config != nil && !opt.Config.Bool("VOLANT_FAST_PATHS"),
+		strictCheck: opt.Check && opt.Config != nil && opt.Config.Bool("VOLANT_STRICT_CHECK"),
 	}
 }
 

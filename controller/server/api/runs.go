@@ -61,25 +61,26 @@ type finding struct {
 
 // runReport is what came of a run.
 type runReport struct {
-	Run     string              `json:"run"`
-	Title   string              `json:"title"`
-	State   record.State        `json:"state"`
-	Code    *int                `json:"code,omitempty"`
-	Begun   time.Time           `json:"begun"`
-	Ended   time.Time           `json:"ended,omitzero"`
-	Who     string              `json:"who"`
-	Machine string              `json:"machine"`
-	Command []string            `json:"command"`
-	Source  *record.Source      `json:"source,omitempty"`
-	Check   bool                `json:"check"`
-	Limit   string              `json:"limit,omitempty"`
-	Error   string              `json:"error,omitempty"`
-	Counts  record.Counts       `json:"counts"`
-	Wrong   []finding           `json:"wrong"`
-	Changed []finding           `json:"changed"`
-	Tasks   []task              `json:"tasks"`
-	Hosts   []*record.HostRecap `json:"hosts"`
-	Spent   record.Spent        `json:"spent_milliseconds"`
+	Run          string              `json:"run"`
+	Title        string              `json:"title"`
+	State        record.State        `json:"state"`
+	Code         *int                `json:"code,omitempty"`
+	Begun        time.Time           `json:"begun"`
+	Ended        time.Time           `json:"ended,omitzero"`
+	Who          string              `json:"who"`
+	Machine      string              `json:"machine"`
+	Command      []string            `json:"command"`
+	Source       *record.Source      `json:"source,omitempty"`
+	Check        bool                `json:"check"`
+	Limit        string              `json:"limit,omitempty"`
+	Error        string              `json:"error,omitempty"`
+	Counts       record.Counts       `json:"counts"`
+	Wrong        []finding           `json:"wrong"`
+	Changed      []finding           `json:"changed"`
+	NotEvaluated []finding           `json:"not_evaluated,omitempty" doc:"Tasks with check_mode: false that strict_check skipped"`
+	Tasks        []task              `json:"tasks"`
+	Hosts        []*record.HostRecap `json:"hosts"`
+	Spent        record.Spent        `json:"spent_milliseconds"`
 }
 
 func (a *API) runs() {
@@ -202,7 +203,7 @@ func writerOf(ctx huma.Context) http.ResponseWriter {
 func reportOf(r *record.Report) *runReport {
 	out := &runReport{
 		Run: r.ID, Title: history.Title(r.Summary), State: r.State, Begun: r.Begun, Who: r.User, Machine: r.Machine, Command: r.Args, Source: r.Source,
-		Wrong: findings(r.Wrong), Changed: findings(r.Changed), Tasks: []task{}, Hosts: r.Recaps(), Spent: r.Spent,
+		Wrong: findings(r.Wrong), Changed: findings(r.Changed), NotEvaluated: findings(r.NotEvaluated), Tasks: []task{}, Hosts: r.Recaps(), Spent: r.Spent,
 	}
 	out.Counts = record.Count(out.Hosts)
 	if r.Hosts != nil {

@@ -61,7 +61,7 @@ func readAdhoc(f *yamlfile.File, dir string, top *file) *Job {
 	}
 	j = &Job{
 		Name: AdhocName, Line: j.Line, Description: "Single commands on hosts", Adhoc: a, Inventory: a.Inventory, Limit: a.Limit, Forks: a.Forks, Vars: a.Vars,
-		SSHKey: a.SSHKey, Vault: a.Vault, Secrets: a.Secrets, Windows: a.Windows, Approve: a.Approve, Timeout: a.Timeout, Parallel: true,
+		SSHKey: a.SSHKey, Vault: a.Vault, Secrets: a.Secrets, Windows: a.Windows, Approve: a.Approve, Timeout: a.Timeout, Parallel: true, StrictCheck: j.StrictCheck,
 	}
 	if len(f.Mistakes()) == 0 {
 		j.check(f, dir, &top.Adhoc)

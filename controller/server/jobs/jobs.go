@@ -47,6 +47,7 @@ type Job struct {
 	Tags        []string              `yaml:"tags" doc:"Only tasks with one of these tags"`
 	SkipTags    []string              `yaml:"skip_tags" doc:"All but tasks with one of these tags"`
 	Check       bool                  `yaml:"check" doc:"Only say what would change"`
+	StrictCheck bool                  `yaml:"strict_check" doc:"Check runs skip tasks with check_mode: false, except those that only read"`
 	Diff        bool                  `yaml:"diff" doc:"Show differences"`
 	Forks       int                   `yaml:"forks" doc:"Hosts at a time"`
 	Vars        map[string]any        `yaml:"vars" doc:"Variables, as -e gives them"`

@@ -82,6 +82,9 @@ func (r *Runner) launch(ctx context.Context, q *Request, secret map[string]strin
 	cmd.Dir = r.Projects.Path(q.Project)
 	cmd.Env = append(r.Projects.Environ(q.Project), "VOLANT_JOB="+q.Project+"/"+q.Job, "VOLANT_REQUEST="+strconv.FormatInt(q.ID, 10), "VOLANT_REQUESTED_BY="+q.Who)
 	cmd.Env = append(cmd.Env, needed...)
+	if j.StrictCheck {
+		cmd.Env = append(cmd.Env, "VOLANT_STRICT_CHECK=true")
+	}
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true}
 	u.Prepare(cmd)
 	if err := r.grant(q, cmd, &texts); err != nil {

@@ -30,6 +30,10 @@ type runPage struct {
 	Bar       template.HTML
 	Error     string
 	Cut       bool // see record.Report
+
+	NotEvaluated     []*record.Finding
+	MoreNotEvaluated int
+
 	Wrong     []*record.Finding
 	Changed   []*record.Finding
 	MoreWrong int // that are not shown
@@ -172,6 +176,7 @@ func (p *Pages) runPage(r *record.Report, before string) *runPage {
 	page.Sentence = sentence(r.State, page.Counts)
 	page.Wrong, page.MoreWrong = firstFindings(r.Wrong)
 	page.Changed, page.MoreDone = firstFindings(r.Changed)
+	page.NotEvaluated, page.MoreNotEvaluated = firstFindings(r.NotEvaluated)
 	page.Slow = slices.Clone(r.Tasks)
 	slices.SortStableFunc(page.Slow, func(a, b *record.TaskReport) int { return cmp.Compare(b.Wall, a.Wall) })
 	page.Slow = page.Slow[:min(shownSlow, len(page.Slow))]

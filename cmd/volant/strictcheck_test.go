@@ -1,0 +1,91 @@
+package main
+
+import (
+	"encoding/json"
+	"errors"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"testing"
+)
+
+// escapingProject turns check mode off in every way. Each such task creates a file in out/.
+var escapingProject = map[string]string{
+	"site.yml": `- hosts: localhost
+  gather_facts: false
+  vars: {out: "{{ playbook_dir }}/out"}
+  tasks:
+    - {name: own, command: "touch {{ out }}/own", check_mode: no, no_log: true, register: own}
+    - {name: templated, command: "touch {{ out }}/{{ item }}", check_mode: "{{ item }}", loop: [true, false]}
+    - check_mode: false
+      block:
+        - {name: reads, stat: {path: /}, register: root}
+        - {name: asserts, assert: {that: root.stat.exists}}
+        - include_tasks: included.yml
+    - include_tasks: applied.yml
+    - include_tasks: {file: applied.yml, apply: {check_mode: false}}
+    - include_tasks: "{{ 'dynamic' }}.yml"
+    - {name: variable, command: "touch {{ out }}/variable", vars: {ansible_check_mode: false}}
+    - {name: tagged, command: "touch {{ out }}/tagged", check_mode: false, tags: [never, rare]}
+    - {name: notifies, debug: {msg: x}, changed_when: true, notify: handler}
+  handlers:
+    - {name: handler, command: "touch {{ out }}/handler", check_mode: false}
+- hosts: localhost
+  gather_facts: false
+  check_mode: false
+  roles: [web]
+`,
+	"included.yml":             `- {name: included, command: "touch {{ out }}/included"}`,
+	"applied.yml":              `- {name: applied, command: "touch {{ out }}/applied"}`,
+	"dynamic.yml":              `- {name: dynamic, command: "touch {{ out }}/dynamic", check_mode: false}`,
+	"roles/web/tasks/main.yml": `- {name: role, command: "touch {{ playbook_dir }}/out/role"}`,
+	"out/.keep":                "",
+}
+
+func writeEscapingProject(t *testing.T) (dir string) {
+	t.Helper()
+	dir = t.TempDir()
+	for name, text := range escapingProject {
+		path := filepath.Join(dir, name)
+		if err := errors.Join(os.MkdirAll(filepath.Dir(path), 0o755), os.WriteFile(path, []byte(text), 0o644)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	return dir
+}
+
+func TestStrictCheckSkipsTasksThatLeaveCheckMode(t *testing.T) {
+	dir := writeEscapingProject(t)
+	t.Setenv("HOME", t.TempDir())
+	run := func(args ...string) (created []string) {
+		t.Helper()
+		cmd := exec.CommandContext(t.Context(), os.Args[0], append([]string{"playbook", filepath.Join(dir, "site.yml")}, args...)...)
+		if out, err := cmd.CombinedOutput(); err != nil {
+			t.Fatalf("%v:\n%s", err, out)
+		}
+		created, _ = filepath.Glob(filepath.Join(dir, "out", "[^.]*")) // the pattern is valid
+		return created
+	}
+	t.Setenv("VOLANT_STRICT_CHECK", "true")
+	if created := run("--check"); len(created) > 0 {
+		t.Errorf("a strict check run must create nothing, got %v", created)
+	}
+	out, _ := called(t, "runs", "show", "last", "--json")
+	var reports []struct {
+		NotEvaluated []struct{ Task string } `json:"not_evaluated"`
+	}
+	if err := json.Unmarshal([]byte(out), &reports); err != nil {
+		t.Fatalf("%v in %s", err, out)
+	}
+	var got []string
+	for _, f := range reports[0].NotEvaluated {
+		got = append(got, f.Task)
+	}
+	if want := []string{"own", "templated", "included", "applied", "dynamic", "handler", "web : role"}; !slices.Equal(got, want) {
+		t.Errorf("not evaluated: got %q, want %q", got, want)
+	}
+	if created := run(); !slices.Contains(created, filepath.Join(dir, "out", "own")) {
+		t.Errorf("a real run must ignore strict_check, got %v", created)
+	}
+}

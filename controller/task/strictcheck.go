@@ -1,0 +1,34 @@
+package task
+
+import (
+	"fmt"
+	"path/filepath"
+
+	"volant/controller/compile"
+	"volant/controller/events"
+	"volant/controller/playbook"
+	"volant/internal/py/value"
+)
+
+// enforceCheckMode applies strict_check to an item whose keywords turn check mode off. It
+// returns true if the item must not run.
+func (it *item) enforceCheckMode(f *keywords) (skip bool) {
+	if f.check || !it.runner.strictCheck {
+		return false
+	}
+	readOnly, certain := compile.ReadOnly(it.Task)
+	f.check = !readOnly || !certain // a module that only reads does the same in check mode
+	it.out.NotEvaluated = !readOnly
+	return !readOnly
+}
+
+// notEvaluated returns the result of an item that strict_check skips.
+func (it *item) notEvaluated() *value.Dict {
+	const reason = "Not evaluated: strict_check skips tasks with `check_mode: false` in check runs."
+	at := it.Task.Pos
+	if at.IsZero() {
+		at = it.Step.Keywords.PosOf(playbook.CheckMode)
+	}
+	it.warn(events.Warning{Msg: fmt.Sprintf("%s (%s:%d)", reason, filepath.Base(at.File), at.Line)})
+	return value.DictOf("changed", false, "skipped", true, "not_evaluated", true, "skip_reason", reason)
+}
