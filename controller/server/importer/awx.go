@@ -71,7 +71,7 @@ func byKey(list []*object) map[string]*object {
 
 // awxParts are parts of an export without a counterpart.
 var awxParts = []struct{ key, what, why string }{
-	{"notification_templates", "notifications", "Notices have no counterpart yet."},
+	{"notification_templates", "notifications", "Define their targets under notify in server.yml."},
 	{"execution_environments", "execution environments", "Playbooks run with the Python and the collections of the server."},
 	{"credential_types", "types of credentials", "Secrets are files, and variables with their contents."},
 	{"organizations", "organizations", "A server has projects and groups of people."},
@@ -161,6 +161,7 @@ func (a *awx) project(name, id string) *project {
 		if title, id := ref(o, "credential"); id != "" && p.settings.Git != "" {
 			if strings.HasPrefix(p.settings.Git, "http") {
 				p.settings.Token = a.secretFor(p, "credential "+id, title, "the password or token of the credential "+title)
+				a.note(about, gitUsername, title)
 			} else {
 				p.settings.Key = a.secretFor(p, "credential "+id, title, "the private SSH key of the credential "+title)
 			}
@@ -275,7 +276,7 @@ func (a *awx) others(j *job, related *object) {
 		labels = append(labels, l.text("name"))
 	}
 	if len(notices) > 0 {
-		j.note("Its notifications have no counterpart yet: %s.", quoted(notices))
+		j.note("Its notifications are not converted: %s. Define their targets under notify in server.yml, and name them under notify of the job.", quoted(notices))
 	}
 	if len(labels) > 0 {
 		j.note("Its labels have no counterpart: %s.", quoted(labels))

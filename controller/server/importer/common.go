@@ -121,7 +121,7 @@ type timed struct {
 func (c *conversion) setSchedule(p *project, j *job, t timed) {
 	name := line(t.name)
 	for i := range t.times {
-		if why := (&jobs.Schedule{Cron: t.times[i].Cron, Zone: t.times[i].Zone}).Mistake(); t.times[i].Cron != "" && why != "" && t.why == "" {
+		if why := (&jobs.Schedule{Cron: t.times[i].Cron, Days: t.times[i].Days, Zone: t.times[i].Zone}).Mistake(); t.times[i].Cron != "" && why != "" && t.why == "" {
 			t.times, t.why = nil, "it "+why
 			break
 		}
@@ -133,7 +133,11 @@ func (c *conversion) setSchedule(p *project, j *job, t timed) {
 	if t.why != "" {
 		var times []string
 		for _, s := range t.times {
-			times = append(times, strings.TrimSpace(s.Every+s.Cron+" "+s.Zone))
+			text := strings.TrimSpace(s.Every + s.Cron + " " + s.Zone)
+			if s.Days != "" {
+				text += ", days: " + string(s.Days)
+			}
+			times = append(times, text)
 		}
 		text := ""
 		if len(times) > 0 {
@@ -141,6 +145,11 @@ func (c *conversion) setSchedule(p *project, j *job, t timed) {
 		}
 		j.note("The schedule %s is left out: %s.%s", name, t.why, text)
 		return
+	}
+	for _, s := range t.times {
+		if s.differs != "" {
+			t.with.note("The schedule %s runs at other times here: %s.", name, s.differs)
+		}
 	}
 	if t.with.check && !j.check {
 		for i := range t.times {

@@ -171,10 +171,13 @@ type secret struct {
 
 // schedule is one of a job.
 type schedule struct {
-	Every string `yaml:"every,omitempty"`
-	Cron  string `yaml:"cron,omitempty"`
-	Zone  string `yaml:"zone,omitempty"`
-	Check bool   `yaml:"check,omitempty"`
+	Every string    `yaml:"every,omitempty"`
+	Cron  string    `yaml:"cron,omitempty"`
+	Days  jobs.Days `yaml:"days,omitempty"`
+	Zone  string    `yaml:"zone,omitempty"`
+	Check bool      `yaml:"check,omitempty"`
+
+	differs string // how its times differ from the original's
 }
 
 // job is one of volant.yml.

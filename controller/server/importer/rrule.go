@@ -2,10 +2,13 @@ package importer
 
 import (
 	"fmt"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 	"time"
+
+	"volant/controller/server/jobs"
 )
 
 // maxRule bounds the text of a recurrence rule.
@@ -164,7 +167,7 @@ func (r *rule) schedule(start time.Time) (schedule, string) {
 	}
 	if why := r.clock(start, &f); why != "" {
 		if every := r.every(); every != "" {
-			return schedule{Every: every}, ""
+			return schedule{Every: every, differs: misaligned(every, start)}, ""
 		}
 		return schedule{}, why
 	}
@@ -174,7 +177,20 @@ func (r *rule) schedule(start time.Time) (schedule, string) {
 	cron := strings.Join([]string{
 		numberField(f.minutes, 0, 59), numberField(f.hours, 0, 23), textField(f.days), numberField(f.months, 1, 12), textField(f.weekdays),
 	}, " ")
+	if jobs.NeedsDays(cron) { // in RFC 5545, each BY part narrows the others
+		return schedule{Cron: cron, Days: jobs.DaysBoth}, ""
+	}
 	return schedule{Cron: cron}, ""
+}
+
+// misaligned explains why `every` does not have the times of an interval that counts from start,
+// or returns "" if it has.
+func misaligned(every string, start time.Time) string {
+	d, _ := time.ParseDuration(every) // see rule.every
+	if start.Truncate(d).Equal(start) && start.Location() == time.UTC {
+		return ""
+	}
+	return fmt.Sprintf("it counted from %s, but every counts from midnight UTC and ignores daylight saving time", start.Format("2006-01-02 15:04 MST"))
 }
 
 // every is the interval of a rule that says nothing else, for those that do not fit into an
@@ -253,9 +269,6 @@ func (r *rule) days(start time.Time, f *fields) string {
 			f.days = []string{strconv.Itoa(start.Day())}
 		}
 	}
-	if len(monthDays) > 0 && len(byDay) > 0 {
-		return "cron cannot say that a day has to be both of the week and of the month"
-	}
 	if len(position) > 0 {
 		return r.position(f)
 	}
@@ -296,7 +309,7 @@ func (r *rule) days(start time.Time, f *fields) string {
 func (r *rule) position(f *fields) string {
 	byDay, position := r.by["BYDAY"], r.by["BYSETPOS"]
 	const other = "cron has nothing like its BYSETPOS"
-	if r.freq != "MONTHLY" && (r.freq != "YEARLY" || len(f.months) != 1) || len(position) != 1 || len(f.hours) != 1 || len(f.minutes) != 1 {
+	if r.freq != "MONTHLY" && (r.freq != "YEARLY" || len(f.months) != 1) || len(position) != 1 || len(r.by["BYMONTHDAY"]) > 0 || len(f.hours) != 1 || len(f.minutes) != 1 {
 		return other
 	}
 	switch len(byDay) {
@@ -411,5 +424,28 @@ func fromCron(text, zone string) (schedule, string) {
 		}
 		return schedule{Every: strconv.Itoa(int(d/time.Minute)) + "m"}, ""
 	}
-	return schedule{Cron: text, Zone: zone}, ""
+	f := strings.Fields(text)
+	if len(f) != 5 {
+		return schedule{Cron: text, Zone: zone}, ""
+	}
+	// Semaphore's library, robfig/cron, runs on days that match either day field, unless one has a
+	// plain * in its list. Unlike crontab, it does not count a step such as */2 as a star.
+	s := schedule{Zone: zone, Days: jobs.DaysAny}
+	if everyDay.MatchString(f[2]) || everyDay.MatchString(f[4]) {
+		s.Days = jobs.DaysBoth
+	} else {
+		f[2] = starStep.ReplaceAllString(f[2], "1-31/")
+		f[4] = starStep.ReplaceAllString(f[4], "0-6/")
+	}
+	f[4] = openStep.ReplaceAllString(f[4], "$1-6/") // its week ends with 6, not 7
+	if s.Cron = strings.Join(f, " "); !jobs.NeedsDays(s.Cron) {
+		s.Days = ""
+	}
+	return s, ""
 }
+
+var (
+	everyDay = regexp.MustCompile(`(^|,)[*?](/1)?(,|$)`)
+	starStep = regexp.MustCompile(`^[*?]/`)
+	openStep = regexp.MustCompile(`((?:^|,)\w+)/`)
+)

@@ -24,7 +24,7 @@ func TestRules(t *testing.T) {
 		"FREQ=MONTHLY;INTERVAL=1;BYSETPOS=-1;BYDAY=FR":            "30 3 * * fri#L",
 		"FREQ=MONTHLY;INTERVAL=1;BYDAY=2TU":                       "30 3 * * tue#2",
 		"FREQ=MONTHLY;INTERVAL=1;BYSETPOS=1;BYDAY=MO,TU,WE,TH,FR": "!BYSETPOS",
-		"FREQ=MONTHLY;INTERVAL=1;BYMONTHDAY=13;BYDAY=FR":          "!both of the week",
+		"FREQ=MONTHLY;INTERVAL=1;BYMONTHDAY=13;BYDAY=FR":          "30 3 13 * fri, days: both",
 		"FREQ=YEARLY;INTERVAL=1":                                  "30 3 15 1 *",
 		"FREQ=YEARLY;INTERVAL=1;BYMONTH=6;BYMONTHDAY=24":          "30 3 24 6 *",
 		"FREQ=YEARLY;INTERVAL=1;BYSETPOS=1;BYDAY=SU;BYMONTH=4":    "30 3 * 4 sun#1",
@@ -62,6 +62,9 @@ func TestRules(t *testing.T) {
 			continue
 		}
 		got := list[0].Cron
+		if list[0].Days != "" {
+			got += ", days: " + string(list[0].Days)
+		}
 		if list[0].Every != "" {
 			got = "every " + list[0].Every
 		} else if list[0].Zone != "Europe/Berlin" {
@@ -109,10 +112,31 @@ func TestTimes(t *testing.T) {
 	}
 }
 
+func TestIntervalWithOtherTimesIsNoted(t *testing.T) {
+	for rule, noted := range map[string]bool{
+		"DTSTART;TZID=Europe/Berlin:20240115T030000 RRULE:FREQ=HOURLY;INTERVAL=48": true,
+		"DTSTART:20240115T031000Z RRULE:FREQ=MINUTELY;INTERVAL=90":                 true,
+		"DTSTART:20240115T030000Z RRULE:FREQ=MINUTELY;INTERVAL=90":                 false,
+	} {
+		times, why := fromRules(rule, today)
+		j := &job{}
+		new(conversion).setSchedule(nil, j, timed{name: "nightly", with: j.clone(), times: times, why: why})
+		if len(j.schedules) != 1 || strings.Contains(strings.Join(j.notes, ""), "runs at other times") != noted {
+			t.Errorf("%s: got %v with the notes %q; want one schedule, and a note: %t", rule, j.schedules, j.notes, noted)
+		}
+	}
+}
+
 func TestCron(t *testing.T) {
 	for text, want := range map[string]schedule{
 		"30 3 * * *":                   {Cron: "30 3 * * *", Zone: "UTC"},
 		"CRON_TZ=Asia/Tokyo 0 6 * * *": {Cron: "0 6 * * *", Zone: "Asia/Tokyo"},
+		"0 3 1,15 * 5":                 {Cron: "0 3 1,15 * 5", Days: "any", Zone: "UTC"},
+		"0 3 */2 * mon":                {Cron: "0 3 1-31/2 * mon", Days: "any", Zone: "UTC"},
+		"0 3 1 * */2":                  {Cron: "0 3 1 * 0-6/2", Days: "any", Zone: "UTC"},
+		"0 3 */2 * *":                  {Cron: "0 3 */2 * *", Zone: "UTC"},
+		"0 3 1,* * 5":                  {Cron: "0 3 1,* * 5", Days: "both", Zone: "UTC"},
+		"0 3 * * 1/2":                  {Cron: "0 3 * * 1-6/2", Zone: "UTC"},
 		"@daily":                       {Cron: "@daily", Zone: "UTC"},
 		"@every 90m":                   {Every: "90m"},
 		"@every 2h":                    {Every: "2h"},

@@ -56,7 +56,7 @@ func (s *semaphore) convert() {
 	meta := s.top.object("meta")
 	title := meta.text("name")
 	if meta.flag("alert") || meta.text("alert_chat") != "" {
-		s.note("project "+title, "Alerts have no counterpart here.")
+		s.note("project "+title, "Its alerts are not converted. Define their targets under notify in server.yml, and name them under notify in volant.yml.")
 	}
 	if meta.number("max_parallel_tasks") > 0 {
 		s.note("project "+title, "The number of jobs at once is runs_at_once in server.yml, for all projects together.")
@@ -154,9 +154,13 @@ func (s *semaphore) project(name string) *project {
 		p.settings.Key = s.key(p, key)
 	} else if s.keys[key] == "login_password" && p.settings.Git != "" {
 		p.settings.Token = s.key(p, key)
+		s.note("repository "+name, gitUsername, key)
 	}
 	return p
 }
+
+// gitUsername is the note for a repository that is fetched with a password or token.
+const gitUsername = "If the credential %s has a user name, set it as username of the project in server.yml."
 
 // fetched is what is different about new commits.
 const fetched = "New commits were fetched before each run. Here a webhook tells the server of them; see docs/jobs.md."
@@ -381,12 +385,14 @@ func (s *semaphore) inventory(p *project, j *job, name string) {
 	switch key := o.text("ssh_key"); s.keys[key] {
 	case "ssh":
 		j.sshKey = s.key(p, key)
+		j.note("If the key %s has a user name, which backups omit, set it in the inventory as ansible_user.", key)
 	case "login_password":
 		j.secret("ansible_password", s.key(p, key))
 		j.note("The key %s has a login name, too. Write it into the inventory as ansible_user.", key)
 	}
 	if key := o.text("become_key"); s.keys[key] == "login_password" {
 		j.secret("ansible_become_password", s.key(p, key))
+		j.note("If the key %s has a user name, which backups omit, set it in the inventory as ansible_become_user.", key)
 	}
 }
 

@@ -2,7 +2,6 @@ package jobs
 
 import (
 	"hash/fnv"
-	"strings"
 	"time"
 )
 
@@ -13,7 +12,7 @@ import (
 // does, and one that comes twice counts once. Schedules that have no hour, such as
 // "*/30 * * * *", follow time itself.
 func (s *Schedule) Next(name string, after time.Time) time.Time {
-	late := s.offset(name)
+	late := s.Offset(name)
 	after = after.Add(-late)
 	next := s.next(after)
 	if next.IsZero() {
@@ -22,8 +21,8 @@ func (s *Schedule) Next(name string, after time.Time) time.Time {
 	return next.Add(late)
 }
 
-// offset is by how much a schedule begins later, always by the same time.
-func (s *Schedule) offset(name string) time.Duration {
+// Offset is the fixed delay that Spread gives to the schedule with this name.
+func (s *Schedule) Offset(name string) time.Duration {
 	if s.Spread <= 0 {
 		return 0
 	}
@@ -33,7 +32,7 @@ func (s *Schedule) offset(name string) time.Duration {
 }
 
 func (s *Schedule) next(after time.Time) time.Time {
-	if s.Every > 0 { // counted from 1970, so that a restart changes nothing
+	if s.Every > 0 { // counted from a fixed midnight UTC, so that a restart changes nothing
 		every := time.Duration(s.Every)
 		return after.Truncate(every).Add(every)
 	}
@@ -41,11 +40,11 @@ func (s *Schedule) next(after time.Time) time.Time {
 	if err != nil {
 		return time.Time{}
 	}
-	times, err := parser.Parse(s.Cron)
+	times, err := s.parseCron()
 	if err != nil {
 		return time.Time{}
 	}
-	if f := strings.Fields(s.Cron); len(f) < 2 || f[0] == "@every" || strings.HasPrefix(f[1], "*") {
+	if !s.namesHours() {
 		return times.Next(after.In(zone))
 	}
 	// The clock on the wall, as if there were no zones: each of its times comes once.

@@ -4,9 +4,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync"
 	"time"
-
-	"github.com/netresearch/go-cron"
 
 	"volant/controller/server/yamlfile"
 )
@@ -18,6 +17,7 @@ type Schedule struct {
 
 	Every   yamlfile.Duration `yaml:"every" doc:"From time to time: 10m"`
 	Cron    string            `yaml:"cron" doc:"Minute, hour, day, month, day of the week: \"30 3 * * *\""`
+	Days    Days              `yaml:"days" doc:"If cron has both a day of month and a day of week: any (one must match, as in crontab) or both; default: both, with a warning"`
 	Zone    string            `yaml:"zone" doc:"The time zone of cron, such as Europe/Berlin"`
 	Check   bool              `yaml:"check" doc:"Only say what would change: this watches for drift"`
 	Spread  yamlfile.Duration `yaml:"spread" doc:"Begin up to so much later, always by the same time, so that not all jobs begin at once"`
@@ -56,8 +56,6 @@ func choose[T ~string](into *T, text []byte, from ...T) error {
 // shortest is how often something may be repeated.
 const shortest = yamlfile.Duration(time.Minute)
 
-var parser = cron.MustNewParser(cron.Minute | cron.Hour | cron.Dom | cron.Month | cron.Dow | cron.Descriptor | cron.DowNth | cron.DowLast | cron.DomL)
-
 // Mistake says what is wrong with a schedule; "" is nothing.
 func (s *Schedule) Mistake() string {
 	switch {
@@ -67,6 +65,8 @@ func (s *Schedule) Mistake() string {
 		return "repeats more often than once a minute"
 	case s.Every != 0 && s.Zone != "":
 		return "has a zone, which belongs to cron"
+	case s.Every != 0 && s.Days != "":
+		return "has days, which belongs to cron"
 	case s.Within != 0 && s.Missed != "once":
 		return "has within, which belongs to missed: once"
 	case s.Cron != "" && s.Zone == "":
@@ -81,7 +81,7 @@ func (s *Schedule) Mistake() string {
 	if strings.Contains(s.Cron, "TZ=") {
 		return "has its zone in cron: write it under zone"
 	}
-	times, err := parser.Parse(s.Cron)
+	times, err := s.parseCron()
 	if err != nil {
 		return fmt.Sprintf("cannot be read: %s", err)
 	}
@@ -91,11 +91,18 @@ func (s *Schedule) Mistake() string {
 	return ""
 }
 
+// zones caches time zones by name: loading one reads a file.
+var zones sync.Map
+
 // zoneOf is a time zone by its name. "Local" would be another one on each server.
 func zoneOf(name string) (*time.Location, error) {
+	if zone, ok := zones.Load(name); ok {
+		return zone.(*time.Location), nil //nolint:errcheck // it holds nothing else
+	}
 	zone, err := time.LoadLocation(name)
 	if err != nil || name == "Local" || name == "" {
 		return nil, fmt.Errorf("names a time zone that there is not: %q; others are Europe/Berlin and UTC", name)
 	}
+	zones.Store(name, zone)
 	return zone, nil
 }

@@ -34,6 +34,7 @@ var patterns = map[string]map[string]any{
 	"Share":    {"type": []string{"string", "integer"}, "pattern": "^[0-9.]+%?$"},
 	"Window":   {"type": "string", "pattern": "^([a-zA-Z,-]+ +)?[0-9]{1,2}:[0-9]{2}-[0-9]{1,2}:[0-9]{2} +[^ ]+$"},
 	"Kind":     {"enum": kinds},
+	"Days":     {"enum": []Days{DaysAny, DaysBoth}},
 	"Missed":   {"enum": []string{"skip", "once"}},
 	"Overlap":  {"enum": []string{"skip", "queue", "cancel"}},
 }

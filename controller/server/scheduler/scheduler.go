@@ -16,6 +16,7 @@ import (
 	"volant/controller/server/jobs"
 	"volant/controller/server/model"
 	"volant/controller/server/store"
+	"volant/controller/server/yamlfile"
 )
 
 const (
@@ -55,8 +56,10 @@ type Config struct {
 type Scheduler struct {
 	Config
 	due atomic.Pointer[time.Time] // when the next pass must have finished; nil before Run
-	// failingSince is the start of the first pass that failed since the last one that succeeded.
-	failingSince time.Time
+	// runningSince is the start of the current pass, or of the first of the failed passes before it.
+	// Time spent on other schedules or waiting for the database does not make a firing missed.
+	runningSince time.Time
+	warned       map[string]bool // schedules whose warning has been logged
 }
 
 // New returns a scheduler, which does nothing until Run is called.
@@ -70,13 +73,19 @@ type entry struct {
 	// name is the key in the database and the seed of the spread. Servers of all releases must
 	// agree on it, or they would fire the same time separately.
 	name string
+	// duplicate means that another schedule of the job has the same name, and so the same cursor.
+	duplicate bool
 }
 
 func entriesOf(project string, j *jobs.Job) []entry {
-	out := make([]entry, len(j.Schedules))
+	out, seen := make([]entry, len(j.Schedules)), map[string]int{}
 	for i := range j.Schedules {
 		s := &j.Schedules[i]
-		out[i] = entry{s, project, j, fmt.Sprintf("%s/%s %s%s %s %v", project, j.Name, time.Duration(s.Every), s.Cron, s.Zone, s.Check)}
+		out[i] = entry{s, project, j, fmt.Sprintf("%s/%s %s%s %s %v", project, j.Name, time.Duration(s.Every), s.Cron, s.Zone, s.Check), false}
+		if first, ok := seen[out[i].name]; ok {
+			out[first].duplicate, out[i].duplicate = true, true
+		}
+		seen[out[i].name] = i
 	}
 	return out
 }
@@ -90,6 +99,10 @@ func (s *Scheduler) entries() []entry {
 }
 
 func (e entry) next(after time.Time) time.Time { return e.Next(e.name, after) }
+
+func (e entry) cursorAt(at time.Time) store.ScheduleCursor {
+	return store.ScheduleCursor{Time: at, Days: string(e.Days), Spread: time.Duration(e.Spread).Truncate(time.Millisecond)}
+}
 
 // Run fires schedules until ctx is canceled.
 func (s *Scheduler) Run(ctx context.Context) error {
@@ -122,6 +135,18 @@ func (s *Scheduler) logFailure(ctx context.Context, err error) {
 	}
 }
 
+func (s *Scheduler) logWarnings(entries []entry) {
+	warned := map[string]bool{}
+	for _, e := range entries {
+		if text := e.Warning(); text != "" {
+			if warned[e.name] = true; !s.warned[e.name] {
+				s.Log.Warn("A schedule needs attention", "project", e.project, "job", e.job.Name, "warning", text)
+			}
+		}
+	}
+	s.warned = warned
+}
+
 // Delay is how long the scheduler has been behind.
 func (s *Scheduler) Delay() time.Duration {
 	if due := s.due.Load(); due != nil {
@@ -133,14 +158,14 @@ func (s *Scheduler) Delay() time.Duration {
 // pass fires what is due and returns the time of the next pass.
 func (s *Scheduler) pass(ctx context.Context) (time.Time, error) {
 	now := s.Now()
-	if s.failingSince.IsZero() {
-		s.failingSince = now
+	if s.runningSince.IsZero() {
+		s.runningSince = now
 	}
 	next, err := s.fireDue(ctx, now)
 	if err != nil {
 		return s.Now().Add(retryInterval), err
 	}
-	s.failingSince = time.Time{}
+	s.runningSince = time.Time{}
 	s.due.Store(&next)
 	return next, nil
 }
@@ -148,6 +173,7 @@ func (s *Scheduler) pass(ctx context.Context) (time.Time, error) {
 func (s *Scheduler) fireDue(ctx context.Context, now time.Time) (next time.Time, err error) {
 	next = now.Add(reloadInterval)
 	entries := s.entries()
+	s.logWarnings(entries)
 	if len(entries) == 0 {
 		return next, nil
 	}
@@ -159,45 +185,78 @@ func (s *Scheduler) fireDue(ctx context.Context, now time.Time) (next time.Time,
 		return next, err
 	}
 	for _, e := range entries {
-		var last time.Time
-		count, at := 0, e.next(cursors[e.name])
-		for ; !at.IsZero() && !at.After(now); at = e.next(at) {
-			last = at
-			count++
-		}
-		if !at.IsZero() && at.Before(next) {
-			next = at
-		}
-		if count == 0 {
-			continue
-		}
-		// One schedule that fails must not hold up the others.
-		if ferr := s.fire(ctx, e, last, count-1); ferr != nil && !errors.Is(ferr, store.ErrFired) {
+		at, ferr := s.advance(ctx, e, cursors[e.name], now)
+		if ferr != nil { // it must not hold up the other schedules
 			err = fmt.Errorf("firing %q: %w", e.name, ferr)
+		} else if !at.IsZero() && at.Before(next) {
+			next = at
 		}
 	}
 	return next, err
 }
 
-// cursors returns the time up to which each schedule has been handled. A new schedule starts now.
-// So does one that fired while the clock was far ahead, which would otherwise wait for that time.
-func (s *Scheduler) cursors(ctx context.Context, entries []entry, now time.Time) (map[string]time.Time, error) {
+// advance fires a schedule if it is due, and returns its next time. If its days or spread have
+// changed, the old settings apply up to now and the new ones from now on.
+func (s *Scheduler) advance(ctx context.Context, e entry, c store.ScheduleCursor, now time.Time) (time.Time, error) {
+	changed := e.cursorAt(now)
+	if changed.Days == c.Days && changed.Spread == c.Spread || e.duplicate {
+		return s.fireLatest(ctx, e, c.Time, now, s.runningSince)
+	}
+	old, settings := e, *e.Schedule
+	old.Schedule, settings.Days, settings.Spread = &settings, jobs.Days(c.Days), yamlfile.Duration(c.Spread)
+	if _, err := s.fireLatest(ctx, old, c.Time, now, s.runningSince); err != nil {
+		return time.Time{}, err
+	}
+	if c.Time.After(now) {
+		changed.Time = c.Time
+	}
+	changed.Time = changed.Time.Add(e.Offset(e.name) - old.Offset(e.name))
+	if err := s.DB.Update(ctx, func(tx *store.Tx) error { return tx.ChangeSchedule(ctx, e.name, c, changed) }); err != nil {
+		return time.Time{}, err
+	}
+	return s.fireLatest(ctx, e, changed.Time, now, changed.Time) // a time that a smaller spread moves into the past was not missed
+}
+
+// fireLatest fires the last scheduled time in (cursor, now], if there is one, and returns the next.
+func (s *Scheduler) fireLatest(ctx context.Context, e entry, cursor, now, runningSince time.Time) (next time.Time, err error) {
+	var last time.Time
+	count := 0
+	for next = e.next(cursor); !next.IsZero() && !next.After(now); next = e.next(next) {
+		last = next
+		count++
+	}
+	if count > 0 {
+		err = s.fire(ctx, e, last, runningSince.Sub(last), count-1)
+	}
+	if errors.Is(err, store.ErrFired) {
+		err = nil
+	}
+	return next, err
+}
+
+// cursors returns the cursor of each schedule. A new schedule starts now. So does one that fired
+// while the clock was far ahead, which would otherwise wait for that time.
+func (s *Scheduler) cursors(ctx context.Context, entries []entry, now time.Time) (map[string]store.ScheduleCursor, error) {
 	cursors, err := s.DB.ScheduleCursors(ctx)
 	if err != nil {
 		return nil, err
 	}
 	var writes []func(*store.Tx) error
 	for _, e := range entries {
-		switch cursor, known := cursors[e.name]; {
-		case !known:
-			writes = append(writes, func(tx *store.Tx) error { return tx.AddSchedule(ctx, e.name, now) })
-		case cursor.Sub(now) > maxClockStep:
-			s.Log.Warn("The clock was set back; the schedule continues from now", "schedule", e.name)
-			writes = append(writes, func(tx *store.Tx) error { return tx.RewindSchedule(ctx, e.name, now) })
-		default:
-			continue
+		c, known := cursors[e.name]
+		if !known || c.Spread < 0 {
+			first := e.cursorAt(now)
+			if c.Spread = first.Spread; !known {
+				c = first
+			}
+			writes = append(writes, func(tx *store.Tx) error { return tx.AddSchedule(ctx, e.name, first) })
 		}
-		cursors[e.name] = now
+		if c.Time.Sub(now) > maxClockStep+c.Spread {
+			s.Log.Warn("The clock was set back; the schedule continues from now", "schedule", e.name)
+			c.Time = now
+			writes = append(writes, func(tx *store.Tx) error { return tx.RewindSchedule(ctx, e.name, now) })
+		}
+		cursors[e.name] = c
 	}
 	for batch := range slices.Chunk(writes, 200) { // other writers wait for each transaction
 		err := s.DB.Update(ctx, func(tx *store.Tx) error {
@@ -215,9 +274,9 @@ func (s *Scheduler) cursors(ctx context.Context, entries []entry, now time.Time)
 	return cursors, nil
 }
 
-// fire requests the run of a scheduled time, or records why there is none. missed counts the
-// earlier times that have not fired.
-func (s *Scheduler) fire(ctx context.Context, e entry, at time.Time, missed int) error {
+// fire requests the run of a scheduled time, or records why there is none. late is how long
+// after that time no server was running, and missed counts the earlier times that have not fired.
+func (s *Scheduler) fire(ctx context.Context, e entry, at time.Time, late time.Duration, missed int) error {
 	earlier := ""
 	if missed == 1 {
 		earlier = " 1 earlier time was missed."
@@ -225,8 +284,6 @@ func (s *Scheduler) fire(ctx context.Context, e entry, at time.Time, missed int)
 		earlier = fmt.Sprintf(" %d earlier times were missed.", missed)
 	}
 	reason := "No server was running at that time."
-	// Time that this server spent on other schedules or waiting for the database does not count.
-	late := s.failingSince.Sub(at)
 	if late <= missedAfter || e.Missed == "once" && (e.Within == 0 || late <= time.Duration(e.Within)) {
 		run := model.ScheduledRun{
 			Project: e.project, Job: e.job.Name, Check: e.Check, Overlap: string(e.Overlap),

@@ -139,7 +139,7 @@ func TestSecondServerDoesNotFire(t *testing.T) {
 	f.expect(0, 0)
 	f.expect(30*time.Minute, 1)
 	for _, f.reject = range []string{"", "The previous run is still queued."} {
-		if err := f.fire(t.Context(), f.entries()[0], f.now, 0); !errors.Is(err, store.ErrFired) || len(f.runs) != 1 {
+		if err := f.fire(t.Context(), f.entries()[0], f.now, 0, 0); !errors.Is(err, store.ErrFired) || len(f.runs) != 1 {
 			t.Errorf("got %v and %d runs, want ErrFired and 1 run", err, len(f.runs))
 		}
 	}

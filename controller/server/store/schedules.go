@@ -14,25 +14,40 @@ import (
 // ErrFired means that a scheduled time is already recorded, usually by another server.
 var ErrFired = errors.New("the scheduled time is already recorded")
 
-// ScheduleCursors returns, by schedule name, the time up to which each schedule has been handled.
-func (r Reader) ScheduleCursors(ctx context.Context) (map[string]time.Time, error) {
-	out := map[string]time.Time{}
+// ScheduleCursor is the time up to which a schedule has been handled, and with which settings.
+type ScheduleCursor struct {
+	Time   time.Time
+	Days   string
+	Spread time.Duration // negative in a row that a5dd2967 added
+}
+
+// ScheduleCursors returns the cursors by schedule name.
+func (r Reader) ScheduleCursors(ctx context.Context) (map[string]ScheduleCursor, error) {
+	out := map[string]ScheduleCursor{}
 	err := Each(ctx, r.q, func(rows *sql.Rows) error {
-		var name string
-		var seen int64
-		err := rows.Scan(&name, &seen)
-		out[name] = time.UnixMilli(seen)
+		var name, days string
+		var seen, spread int64
+		err := rows.Scan(&name, &seen, &days, &spread)
+		out[name] = ScheduleCursor{time.UnixMilli(seen), days, time.Duration(spread) * time.Millisecond}
 		return err
-	}, "SELECT name, seen FROM schedules")
+	}, "SELECT name, seen, days, spread FROM schedules")
 	if err != nil {
 		return nil, fmt.Errorf("reading schedules: %w", err)
 	}
 	return out, nil
 }
 
-// AddSchedule starts a schedule at the given time, unless it is already known.
-func (t *Tx) AddSchedule(ctx context.Context, name string, start time.Time) error {
-	_, err := t.SQL.ExecContext(ctx, "INSERT INTO schedules (name, seen) VALUES ($1, $2) ON CONFLICT DO NOTHING", name, start.UnixMilli())
+// AddSchedule stores the first cursor of a schedule. If there is one, it only fills in an unknown spread.
+func (t *Tx) AddSchedule(ctx context.Context, name string, c ScheduleCursor) error {
+	_, err := t.SQL.ExecContext(ctx, `INSERT INTO schedules (name, seen, days, spread) VALUES ($1, $2, $3, $4)
+		ON CONFLICT (name) DO UPDATE SET spread = excluded.spread WHERE schedules.spread < 0`, name, c.Time.UnixMilli(), c.Days, c.Spread.Milliseconds())
+	return err
+}
+
+// ChangeSchedule replaces a schedule's cursor, unless another server has already changed its settings.
+func (t *Tx) ChangeSchedule(ctx context.Context, name string, from, to ScheduleCursor) error {
+	_, err := t.SQL.ExecContext(ctx, "UPDATE schedules SET seen = $1, days = $2, spread = $3 WHERE name = $4 AND days = $5 AND spread = $6",
+		to.Time.UnixMilli(), to.Days, to.Spread.Milliseconds(), name, from.Days, from.Spread.Milliseconds())
 	return err
 }
 
