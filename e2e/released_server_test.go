@@ -195,11 +195,7 @@ func (s *releasedServer) check(db *sql.DB) {
 		request, _ = s.api("/requests/3").(map[string]any)
 		return request["state"] != "waiting" && request["state"] != "running"
 	})
-	var run map[string]any
-	testwait.Until(t, "the report of the queued run to end", func() bool { // it may lag behind the request
-		run, _ = s.api(fmt.Sprint("/runs/", request["run"])).(map[string]any)
-		return run["state"] != "running"
-	})
+	run := s.api(fmt.Sprint("/runs/", request["run"]))
 	expectSuperset(t, "the queued run", run, map[string]any{"state": "changed", "who": "ana", "hosts": []any{map[string]any{"host": "web2"}}})
 	if got, want := readReleased(t, s.path("web2.txt")), "sealed-by-a5dd2967 v2"; got != want {
 		t.Errorf("expected the run to write the secret and the answer, %q, got %q", want, got)

@@ -14,13 +14,23 @@ import (
 // sharedRetry is how soon a record is tried again that the database did not take.
 const sharedRetry = time.Second
 
-// Find is Get, and also finds a run that has only just begun on another server.
+// Find is Get for a caller that shows a run's state. It asks the record, which the view lags
+// behind: it finds a run that has just started on another server, and none that has just ended.
 func (w *Watcher) Find(ctx context.Context, id string) *Run {
-	if run := w.Get(id); run != nil || w.history.Archive() == nil {
-		return run
+	dir := w.history.Records()
+	if run := w.Get(id); run == nil || run.remote {
+		if updated, err := w.history.Record(ctx, id); err == nil { // it calls copyChanged
+			dir = updated
+		}
 	}
-	_, _ = w.history.Record(ctx, id) // it calls copyChanged; the caller meets an error when it reads the record
-	return w.Get(id)
+	run := w.Get(id)
+	if run == nil {
+		return nil
+	}
+	if s, err := dir.Summary(id); err == nil && s.State != record.StateRunning {
+		return nil
+	}
+	return run
 }
 
 // share follows the runs of other servers, and retries what failed, until ctx ends.

@@ -139,6 +139,21 @@ func TestDeadServer(t *testing.T) {
 	}
 }
 
+// TestFindAfterEnd: once the index says that a run has ended, no server shows it as running.
+func TestFindAfterEnd(t *testing.T) {
+	t.Parallel()
+	url := storetest.URL(t)
+	a, b := startNode(t, url, ""), startNode(t, url, "")
+	run, err := sample.Begin(a.dir, changing("web1"))
+	must(t, err)
+	a.follows(run.ID(), 1)
+	b.follows(run.ID(), 1)
+	must(t, errors.Join(run.End(), a.Add(t.Context(), run.ID())))
+	if a.Find(t.Context(), run.ID()) != nil || b.Find(t.Context(), run.ID()) != nil {
+		t.Error("expected no live view of a run that has ended")
+	}
+}
+
 // TestOutage has runs end, begin and go on while PostgreSQL is gone for longer than a lease.
 func TestOutage(t *testing.T) {
 	t.Parallel()
