@@ -62,6 +62,8 @@ type Options struct {
 	Environ  []string // of this process
 	Name     string   // of the server's runs in the lists of agents
 	Agents   bootstrap.Binaries
+	// Now is the clock of requests, maintenance windows and schedules. Only tests set it.
+	Now func() time.Time
 }
 
 // Server is an open data directory.
@@ -87,6 +89,9 @@ type Server struct {
 
 // Open opens the data directory, which no other server may use meanwhile.
 func Open(ctx context.Context, o Options) (*Server, error) {
+	if o.Now == nil {
+		o.Now = time.Now
+	}
 	s := &Server{Options: o, metrics: metrics.NewServer(o.Release)}
 	var err error
 	if o.Settings.TLS.Certificate != "" {
@@ -116,7 +121,7 @@ func Open(ctx context.Context, o Options) (*Server, error) {
 		Dir: o.Dir, Program: o.Program, DB: s.db, Records: records, Settings: o.Settings, Log: o.Log, Env: o.Environ, Changed: s.history.Changes.Add,
 	})
 	s.runner = runner.New(runner.Config{
-		Dir: o.Dir, Program: o.Program, DB: s.db, History: s.history, Live: s.live, Access: s.access, Settings: o.Settings, Log: o.Log, Projects: s.projects, Now: time.Now,
+		Dir: o.Dir, Program: o.Program, DB: s.db, History: s.history, Live: s.live, Access: s.access, Settings: o.Settings, Log: o.Log, Projects: s.projects, Now: o.Now,
 	})
 	s.history.Own, s.history.Facts = s.projects.HasJob, s.projects.Facts
 	if s.projects.Separates() {
@@ -133,7 +138,7 @@ func Open(ctx context.Context, o Options) (*Server, error) {
 		return nil, errors.Join(err, s.Close())
 	}
 	s.scheduler = scheduler.New(scheduler.Config{
-		DB: s.db, Log: o.Log, Now: time.Now, CheckClock: s.cluster.CheckClock, Connected: s.connected, Unreachable: s.history.Silent,
+		DB: s.db, Log: o.Log, Now: o.Now, CheckClock: s.cluster.CheckClock, Connected: s.connected, Unreachable: s.history.Silent,
 		Jobs:   s.runner.AllJobs,
 		Submit: s.runner.SubmitScheduled,
 	})
