@@ -9,6 +9,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"volant/e2e/releases"
 )
 
 // built makes the named commands as another version of this tree: of a release,
@@ -71,25 +73,6 @@ func built(t *testing.T, lab, release string, oldest, newest int, names ...strin
 	return bin
 }
 
-// builtAt builds the controller and the agent of a commit, with a release older than any other.
-func builtAt(t *testing.T, commit string) string {
-	t.Helper()
-	source, bin := t.TempDir(), t.TempDir()
-	const release = "0.0.1"
-	for _, args := range [][]string{
-		{"git", "-C", "..", "archive", "-o", filepath.Join(source, "source.tar"), commit},
-		{"tar", "-C", source, "-xf", filepath.Join(source, "source.tar")},
-		{"go", "build", "-C", source, "-trimpath", "-buildvcs=false", "-ldflags", "-s -w -X volant/wire.Build=" + release + " -X main.version=" + release, "-o", bin + "/", "./cmd/volant", "./cmd/volant-agent"},
-	} {
-		cmd := exec.CommandContext(t.Context(), args[0], args[1:]...)
-		cmd.Env = append(os.Environ(), "CGO_ENABLED=0")
-		if out, err := cmd.CombinedOutput(); err != nil {
-			t.Fatalf("building commit %s: %s: %v\n%s", commit, args[0], err, out)
-		}
-	}
-	return bin
-}
-
 // together is a directory of a controller, the agent that it installs, and the lab.
 func together(t *testing.T, controller, agent string) string {
 	t.Helper()
@@ -116,7 +99,7 @@ func TestReleasedBuilds(t *testing.T) {
 	for _, r := range releasedCommits {
 		t.Run(r.commit, func(t *testing.T) {
 			l := newLab(t, "process", "1")
-			old := l.with(builtAt(t, r.commit))
+			old := l.with(releases.Build(t, r.commit))
 			ours := l.with(built(t, l.bin, "1.0.0", 0, 0, "volant", "volant-agent"))
 			sshd := func(action string) {
 				out, code := l.run(time.Minute, "volant-lab", "sshd", action, "--dir", l.dir, "h1")

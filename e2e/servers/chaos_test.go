@@ -76,7 +76,7 @@ func TestChaos(t *testing.T) {
 	c.setJobs(jobs)
 	testwait.Until(c.t, "the schedules to be known", func() bool {
 		var n int
-		return c.db.Read().QueryRow("SELECT count(*) FROM schedules").Scan(&n) == nil && n == chaosJobs
+		return c.db.QueryRow("SELECT count(*) FROM schedules").Scan(&n) == nil && n == chaosJobs
 	})
 	c.begun = time.Now()
 	faults, clicks := rand.New(rand.NewPCG(*seed, 0)), rand.New(rand.NewPCG(*seed, 1))
@@ -132,7 +132,7 @@ func (c *chaos) inject(target, kind int) (name string, undo func()) {
 	n, from, withRuns := c.nodes[target-1], time.Now(), kind%2 == 1
 	var heal func()
 	owned := "?" // while PostgreSQL is down
-	_ = c.db.Read().QueryRow("SELECT count(*) FROM requests WHERE state = 'running' AND server = $1", n.id).Scan(&owned)
+	_ = c.db.QueryRow("SELECT count(*) FROM requests WHERE state = 'running' AND server = $1", n.id).Scan(&owned)
 	switch kind {
 	case 0, 1:
 		n.kill(withRuns)

@@ -86,7 +86,7 @@ func (c *chaos) checkRequest(q request, records []*record.Summary) {
 // checkHost: once another run has begun on a host, the one before does nothing more there.
 func (c *chaos) checkHost(host string) {
 	last, seen := "", map[string]bool{}
-	for line := range strings.Lines(c.read(c.project, host+".log")) {
+	for line := range strings.Lines(c.read(c.work, host+".log")) {
 		id, _, _ := strings.Cut(line, " ")
 		if id != last && seen[id] {
 			c.violation("request %s went on on %s after %s had begun", id, host, last)
@@ -97,7 +97,7 @@ func (c *chaos) checkHost(host string) {
 
 // checkFirings: each minute has one firing. It has a request, or shares one that still waited.
 func (c *chaos) checkFirings(job string, end time.Time) (n int) {
-	rows, err := c.db.Read().Query("SELECT planned, why FROM firings WHERE schedule LIKE $1 ORDER BY planned", "infra/"+job+" %")
+	rows, err := c.db.Query("SELECT planned, why FROM firings WHERE schedule LIKE $1 ORDER BY planned", "infra/"+job+" %")
 	c.must(err)
 	defer rows.Close() //nolint:errcheck // the error is that of Err
 	last := c.begun

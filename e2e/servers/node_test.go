@@ -7,6 +7,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"strconv"
 	"strings"
 	"sync/atomic"
@@ -33,8 +34,12 @@ type node struct {
 func (s *site) add() *node {
 	s.t.Helper()
 	n := &node{site: s, dir: s.t.TempDir(), logs: s.t.TempDir(), address: freeport.Address(s.t).String(), relay: freeport.Address(s.t).String()}
-	s.write(n.dir, "server.yml", fmt.Sprintf("listen: %s\ndatabase: %q\nrelay: {listen: %q, address: %[3]q}\nprojects:\n  infra: {path: %q}\n",
-		n.address, strings.Replace(s.url, s.pg.Addr, n.proxy(), 1), n.relay, s.project))
+	database := ""
+	if s.pg != nil {
+		database = strings.Replace(s.url, s.pg.Addr, n.proxy(), 1)
+	}
+	s.write(n.dir, "server.yml", fmt.Sprintf("listen: %s\ndatabase: %q\nrelay: {listen: %q, address: %[3]q}\nprojects:\n  infra: {path: %[4]q}\n%s",
+		n.address, database, n.relay, s.project, s.settings))
 	if len(s.nodes) > 0 {
 		s.write(n.dir, "seal.key", s.read(s.nodes[0].dir, "seal.key"))
 	}
@@ -48,10 +53,18 @@ func (s *site) add() *node {
 	n.start()
 	n.id = strings.TrimSpace(s.read(n.dir, "cluster.id"))
 	if s.client == nil {
-		testwait.Until(s.t, "the link to be printed", func() bool { return strings.Contains(s.read(n.logs, "log"), "counts once") })
-		s.login(n)
+		link := regexp.MustCompile(`http://\S+/first/\S+`)
+		testwait.Until(s.t, "the link to be printed", func() bool { return link.MatchString(s.read(n.logs, "log")) })
+		s.client = s.login("ana", link.FindString(s.read(n.logs, "log")))
+	}
+	if s.pg == nil {
+		n.connectSQLite()
 	}
 	return n
+}
+
+func (n *node) connectSQLite() {
+	n.connect("sqlite", "file:"+filepath.Join(n.dir, "volant.db")+"?_pragma=busy_timeout(120000)&_pragma=query_only(1)")
 }
 
 func (n *node) start() {

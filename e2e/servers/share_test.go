@@ -43,7 +43,7 @@ func TestShare(t *testing.T) {
 	if s.must(a.call(fmt.Sprint("/api/v1/requests/", next), "", &waiting)); waiting.Waits != "Another run of this job goes on." {
 		t.Errorf("the second run waits for %q", waiting.Waits)
 	}
-	s.must(a.call(fmt.Sprintf("/requests/%d/cancel", held), "{}", nil))
+	s.must(a.call(fmt.Sprintf("/api/v1/requests/%d/cancel", held), "{}", nil))
 	if q := s.ends(held, "interrupted"); q.retry != 0 || q.text != "Cancelled by ana." {
 		t.Errorf("cancelled through another server: %+v", q)
 	}
@@ -58,7 +58,7 @@ func TestShare(t *testing.T) {
 	testwait.Until(s.t, "the server that was shut out to end", a.hasEnded)
 	testwait.Until(s.t, "the host to be notified", func() bool {
 		var n int
-		s.must(s.db.Read().QueryRow("SELECT count(*) FROM audit WHERE action = 'key revoked' AND detail LIKE 'on the hosts%'").Scan(&n))
+		s.must(s.db.QueryRow("SELECT count(*) FROM audit WHERE action = 'key revoked' AND detail LIKE 'on the hosts%'").Scan(&n))
 		return n > 0
 	})
 	if a.reaches() {

@@ -3,6 +3,7 @@
 package servers_test
 
 import (
+	"database/sql"
 	"encoding/json"
 	"fmt"
 	"io"
@@ -12,12 +13,10 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"regexp"
 	"strings"
 	"testing"
 	"time"
 
-	"volant/controller/server/store"
 	"volant/controller/server/store/storetest"
 	"volant/internal/testwait"
 )
@@ -25,11 +24,13 @@ import (
 // site is a database, its servers, a project and hosts.
 type site struct {
 	program      string // that servers are started with; "": this build
+	settings     string // more lines of server.yml, which continue the list of projects
 	t            *testing.T
-	pg           *storetest.Postgres
+	pg           *storetest.Postgres // nil: one server on SQLite
 	url          string
-	db           *store.DB
+	db           *sql.DB // not the store, which would migrate the database of a released server
 	project, lab string
+	work         string // where hosts write; not the project, which would change under queued requests
 	nodes        []*node
 	client       *http.Client // of an administrator
 }
@@ -38,28 +39,48 @@ type site struct {
 // then takes a while, or waits as long as the file hold-REQUEST-STEP is there.
 const steps = 3
 
-func program(name string) string { return filepath.Join(os.Getenv("VOLANT_BIN"), name) }
+// program is the path of a program of this build. An absolute path stays as it is.
+func program(name string) string {
+	if filepath.IsAbs(name) {
+		return name
+	}
+	return filepath.Join(os.Getenv("VOLANT_BIN"), name)
+}
 
-// newSite has no server yet. jobs is the text below "jobs:" in volant.yml.
+// newSite has PostgreSQL, but no server yet. jobs is the text below "jobs:" in volant.yml.
 func newSite(t *testing.T, hosts int, jobs string) *site {
+	t.Helper()
+	s := newSQLiteSite(t, hosts, jobs)
+	s.pg = storetest.Start(t)
+	s.url = s.pg.Database(t)
+	s.connect("pgx", s.url)
+	return s
+}
+
+func newSQLiteSite(t *testing.T, hosts int, jobs string) *site {
 	t.Helper()
 	if os.Getenv("VOLANT_BIN") == "" {
 		t.Skip("VOLANT_BIN names no directory with volant")
 	}
-	s := &site{t: t, pg: storetest.Start(t), project: t.TempDir(), lab: t.TempDir()}
-	s.url = s.pg.Database(t)
-	s.db = storetest.Connect(t, s.url)
+	s := &site{t: t, project: t.TempDir(), lab: t.TempDir(), work: t.TempDir()}
 	s.command("volant-lab", "process", "up", "--hosts", fmt.Sprint(hosts), "--dir", s.lab)
 	t.Cleanup(func() { s.command("volant-lab", "down", "--dir", s.lab) })
 	play := "- hosts: all\n  gather_facts: false\n  vars: {q: \"{{ lookup('env', 'VOLANT_REQUEST') }}\"}\n  tasks:\n"
 	for i := 1; i <= steps; i++ {
-		play += fmt.Sprintf("  - shell: cd {{ playbook_dir }}; echo {{ q }} %d >> {{ inventory_hostname }}.log; sleep {{ pause | default(0) }}; while test -e hold-{{ q }}-%[1]d; do sleep 0.1; done\n", i)
+		play += fmt.Sprintf("  - shell: cd %[2]s; echo {{ q }} %[1]d >> {{ inventory_hostname }}.log; sleep {{ pause | default(0) }}; while test -e hold-{{ q }}-%[1]d; do sleep 0.1; done\n", i, s.work)
 	}
 	s.write(s.project, "steps.yml", play)
 	s.write(s.project, "hosts", s.read(s.lab, "inventory.ini"))
 	s.write(s.project, "ansible.cfg", "[defaults]\ninterpreter_python = /usr/bin/python3\n")
 	s.setJobs(jobs)
 	return s
+}
+
+func (s *site) connect(driver, name string) {
+	db, err := sql.Open(driver, name)
+	s.must(err)
+	s.db = db
+	s.t.Cleanup(func() { s.must(db.Close()) })
 }
 
 func (s *site) setJobs(jobs string) {
@@ -94,16 +115,16 @@ func (s *site) command(name string, args ...string) string {
 	return string(out)
 }
 
-// login makes the first administrator. Cookies ignore ports, so the login counts on all servers.
-func (s *site) login(n *node) {
+// login creates a user by a link. Cookies ignore ports, so the login counts on all servers.
+func (s *site) login(name, link string) *http.Client {
 	const password = "three blue kettles"
 	jar, err := cookiejar.New(nil)
 	s.must(err)
-	s.client = &http.Client{Jar: jar, Timeout: time.Minute}
-	link := regexp.MustCompile(`(?m)^http://\S+`).FindString(s.read(n.logs, "log"))
-	r, err := s.client.PostForm(link, url.Values{"name": {"ana"}, "password": {password}, "again": {password}})
+	client := &http.Client{Jar: jar, Timeout: time.Minute}
+	r, err := client.PostForm(link, url.Values{"name": {name}, "password": {password}, "again": {password}})
 	s.must(err)
 	s.must(r.Body.Close())
+	return client
 }
 
 // call uses the API of a server. A body makes it a POST; answer may be nil.
@@ -132,9 +153,13 @@ func (n *node) call(path, body string, answer any) error {
 	return json.Unmarshal(text, answer)
 }
 
+// tryAsk requests a job of the project infra, or PROJECT/JOB.
 func (n *node) tryAsk(job, body string) (int64, error) {
+	if !strings.Contains(job, "/") {
+		job = "infra/" + job
+	}
 	var answer struct{ Request int64 }
-	err := n.call("/api/v1/jobs/infra/"+job+"/runs", body, &answer)
+	err := n.call("/api/v1/jobs/"+job+"/runs", body, &answer)
 	return answer.Request, err
 }
 
@@ -153,7 +178,7 @@ type request struct {
 
 func (s *site) requests(where string, args ...any) (out []request) {
 	s.t.Helper()
-	rows, err := s.db.Read().Query(`SELECT q.id, q.retry, q.attempt, q.stop, q.begun, q.job, q.state, q.server, q.error, q.run, coalesce(r.state, '')
+	rows, err := s.db.Query(`SELECT q.id, q.retry, q.attempt, q.stop, q.begun, q.job, q.state, q.server, q.error, q.run, coalesce(r.state, '')
 		FROM requests q LEFT JOIN runs r ON r.id = q.run WHERE `+where+` ORDER BY q.id`, args...)
 	s.must(err)
 	defer rows.Close() //nolint:errcheck // the error is that of Err
@@ -184,17 +209,17 @@ func (s *site) ends(id int64, outcome string) (q request) {
 // askHeld starts a run on h1 that stays in its first task until release is called.
 func (n *node) askHeld(job string) (id int64, release func()) {
 	n.t.Helper()
-	n.must(n.db.Read().QueryRow("SELECT coalesce(max(id), 0) + 1 FROM requests").Scan(&id))
+	n.must(n.db.QueryRow("SELECT coalesce(max(id), 0) + 1 FROM requests").Scan(&id))
 	hold := fmt.Sprintf("hold-%d-1", id)
-	n.write(n.project, hold, "")
+	n.write(n.work, hold, "")
 	n.ask(job)
 	testwait.Until(n.t, "the run to be in its first task", func() bool { return n.done("h1", id) == "1" && n.request(id).run != "" })
-	return id, func() { n.must(os.Remove(filepath.Join(n.project, hold))) }
+	return id, func() { n.must(os.Remove(filepath.Join(n.work, hold))) }
 }
 
 // done are the steps that a request has begun on a host, such as "123".
 func (s *site) done(host string, id int64) (out string) {
-	for line := range strings.Lines(s.read(s.project, host+".log")) {
+	for line := range strings.Lines(s.read(s.work, host+".log")) {
 		if step, ok := strings.CutPrefix(line, fmt.Sprint(id, " ")); ok {
 			out += strings.TrimSpace(step)
 		}
@@ -204,5 +229,5 @@ func (s *site) done(host string, id int64) (out string) {
 
 func (s *site) resumeDatabase() {
 	s.pg.Resume(s.t)
-	s.db = storetest.Connect(s.t, s.url)
+	s.connect("pgx", s.url)
 }
