@@ -16,7 +16,7 @@ import (
 // installRequirements installs what a file names into a directory: roles and collections, or
 // Python packages if it is a .txt file. ansible-galaxy and pip do so, with the Python of
 // ansible-core.
-func (p *project) installRequirements(ctx context.Context, file, into string) error {
+func (p *project) installRequirements(ctx context.Context, file, into, installed string) error {
 	if file == "" {
 		return &exit{code: run.CodeUsage, err: errors.New("--into goes with --requirements")}
 	}
@@ -33,8 +33,9 @@ func (p *project) installRequirements(ctx context.Context, file, into string) er
 	if strings.HasSuffix(file, ".txt") {
 		command = []string{command[0], "-m", "pip", "install", "--quiet", "--target", packages, "--requirement", p.Absolute(file)}
 	}
+	collections := strings.TrimSuffix(filepath.Join(into, "collections")+":"+installed, ":")
 	environ = slices.Concat(os.Environ(), environ, []string{
-		"GIT_TERMINAL_PROMPT=0", "ANSIBLE_COLLECTIONS_PATH=" + filepath.Join(into, "collections"), "ANSIBLE_ROLES_PATH=" + filepath.Join(into, "roles"),
+		"GIT_TERMINAL_PROMPT=0", "ANSIBLE_COLLECTIONS_PATH=" + collections, "ANSIBLE_ROLES_PATH=" + filepath.Join(into, "roles"),
 		"ANSIBLE_GALAXY_COLLECTIONS_PATH_WARNING=false", "ANSIBLE_NOCOLOR=true", "PIP_NO_INPUT=1", "PIP_DISABLE_PIP_VERSION_CHECK=1",
 	})
 	cmd := exec.CommandContext(ctx, command[0], command[1:]...)

@@ -20,6 +20,7 @@ func setupMain(ctx context.Context, p *process, args []string) error {
 		Wheels       string `placeholder:"DIR" help:"Install from the files of this directory, without internet: wheels, and collections as Galaxy has them."`
 		Bundle       string `placeholder:"FILE" help:"Write an archive (.tar.gz) for machines without internet: volant, ansible-core, and collections."`
 		Into         string `placeholder:"DIR" help:"Install what --requirements names into this directory: roles, collections, or Python packages."`
+		Installed    string `placeholder:"PATH" help:"With --into: directories, separated by colons, whose collections are not installed again."`
 		Requirements string `short:"r" placeholder:"FILE" help:"With --bundle and --into: the requirements.yml, or with --into the requirements.txt."`
 	}
 	if err := parse(p, &opt, "Install ansible-core for Volant alone, where it finds it by itself.", args); err != nil {
@@ -28,6 +29,8 @@ func setupMain(ctx context.Context, p *process, args []string) error {
 	switch {
 	case opt.Requirements != "" && opt.Bundle == "" && opt.Into == "":
 		return &exit{code: run.CodeUsage, err: errors.New("--requirements goes with --bundle or --into")}
+	case opt.Installed != "" && opt.Into == "":
+		return &exit{code: run.CodeUsage, err: errors.New("--installed goes with --into")}
 	case opt.Wheels != "" && opt.Bundle != "":
 		return &exit{code: run.CodeUsage, err: errors.New("--wheels and --bundle do not go together")}
 	}
@@ -37,7 +40,7 @@ func setupMain(ctx context.Context, p *process, args []string) error {
 	}
 	switch {
 	case opt.Into != "":
-		return j.installRequirements(ctx, opt.Requirements, opt.Into)
+		return j.installRequirements(ctx, opt.Requirements, opt.Into, opt.Installed)
 	case opt.Wheels != "":
 		return j.installOffline(ctx, opt.Python, opt.Wheels)
 	case opt.Bundle != "":

@@ -38,7 +38,9 @@ func (s *Server) join(ctx context.Context) (err error) {
 	}
 	s.cluster = cluster.New(c)
 	s.runner.Cluster = s.cluster
-	return s.cluster.Join(ctx)
+	err = s.cluster.Join(ctx)
+	s.projects.Server = s.cluster.ID
+	return err
 }
 
 // peerAddress is where other servers reach this one's relay. For a relay that listens on all

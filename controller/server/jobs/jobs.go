@@ -87,6 +87,7 @@ type file struct {
 // File is a volant.yml that was read.
 type File struct {
 	Path string
+	Text []byte
 	Jobs []*Job // by name
 	// Requirements are files that name what is to be installed for the jobs.
 	Requirements []string
@@ -107,11 +108,18 @@ func Read(dir string) (_ *File, mistakes []error, err error) {
 	if err != nil {
 		return nil, nil, err
 	}
+	out, mistakes := Parse(dir, text)
+	return out, mistakes, nil
+}
+
+// Parse is Read for the text of the file. The jobs are incomplete if the text itself has errors.
+func Parse(dir string, text []byte) (_ *File, mistakes []error) {
+	path := filepath.Join(dir, Name)
 	f := &yamlfile.File{Path: path, Noun: "key"}
 	var top file
 	f.Read(text, &top)
 	asAnsible(&top.Defaults)
-	out := &File{Path: path, Requirements: requirements(f, dir, top.Requirements)}
+	out := &File{Path: path, Text: text, Requirements: requirements(f, dir, top.Requirements)}
 	if len(f.Mistakes()) == 0 && len(top.Jobs) == 0 && top.Adhoc.Kind == 0 {
 		f.Wrong(1, 1, "The file has no jobs.")
 	}
@@ -142,7 +150,7 @@ func Read(dir string) (_ *File, mistakes []error, err error) {
 	}
 	mistakes = f.Mistakes()
 	slices.SortStableFunc(mistakes, byPlace)
-	return out, mistakes, nil
+	return out, mistakes
 }
 
 // wellKnown are requirements that need not be named.

@@ -1,39 +1,119 @@
 package projects
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
+	"time"
 
+	"volant/controller/config"
 	"volant/controller/server/secrets"
 )
 
-// passed are the variables of the server's environment that a run has, too.
-var passed = []string{"PATH", "HOME", "USER", "LOGNAME", "LANG", "LC_ALL", "TZ", "TMPDIR", "XDG_STATE_HOME", "XDG_DATA_HOME", "XDG_CACHE_HOME", "SSL_CERT_FILE", "SSL_CERT_DIR"}
+// passed are the variables of the server's environment that git, pip, ansible-galaxy and runs get.
+// ansibleEnviron adds those that a project's ansible.cfg may set, too.
+var passed = strings.Fields(`PATH HOME USER LOGNAME LANG LC_ALL TZ TMPDIR XDG_STATE_HOME XDG_DATA_HOME XDG_CACHE_HOME
+	http_proxy https_proxy ftp_proxy all_proxy no_proxy HTTP_PROXY HTTPS_PROXY FTP_PROXY ALL_PROXY NO_PROXY
+	SSL_CERT_FILE SSL_CERT_DIR CURL_CA_BUNDLE REQUESTS_CA_BUNDLE PIP_CERT GIT_SSL_CAINFO GIT_SSL_CAPATH GIT_PROXY_SSL_CAINFO`)
 
-// Environ is the environment of the programs that the server starts for a project.
+const (
+	collectionsPath = "ANSIBLE_COLLECTIONS_PATH"
+	ansibleCore     = "VOLANT_ANSIBLE_CORE"
+)
+
+// Environ returns the environment of the programs that the server starts for a project.
 func (m *Manager) Environ(project string) []string {
-	u := m.accounts[project].User
 	out := []string{"VOLANT_STATE_DIR=" + m.StateDir(project)}
-	for _, kv := range m.store.Environ() {
+	for _, kv := range m.secrets.Environ() {
 		if name, _, _ := strings.Cut(kv, "="); slices.Contains(passed, name) {
 			out = append(out, kv)
 		}
 	}
-	return u.Environ(out)
+	return m.state(project).user.Environ(out)
 }
 
-// Secret reads a secret that the project may use.
+// getenv returns a variable of the server's environment, unless it is a secret.
+func (m *Manager) getenv(name string) string {
+	value, _ := lookup(m.secrets.Environ(), name)
+	return value
+}
+
+func lookup(environ []string, name string) (string, bool) {
+	for _, kv := range slices.Backward(environ) {
+		if value, ok := strings.CutPrefix(kv, name+"="); ok {
+			return value, true
+		}
+	}
+	return "", false
+}
+
+// RunEnviron returns the variables that a run needs in addition to Environ.
+func (m *Manager) RunEnviron(project string) ([]string, error) {
+	s, p := m.state(project), m.Get(project)
+	dir, err := m.requirementsDir(p)
+	if dir != "" && err == nil {
+		now := time.Now() // the time of last use keeps them from being removed
+		if s.user.Do(func() error { return os.Chtimes(dir, now, now) }) != nil {
+			err = cmp.Or(s.lastInstall(dir).err, errors.New("the installation has not finished"))
+		}
+	}
+	if err != nil {
+		return nil, userError("The project's requirements are not installed. %s", err)
+	}
+	return m.ansibleEnviron(s, p, dir), nil
+}
+
+// ansibleEnviron returns the variables that locate ansible-core, collections and roles. Variables
+// override ansible.cfg, so each path has the installed requirements, then what the project
+// configures, then the server's own path, and then the defaults.
+func (m *Manager) ansibleEnviron(s *state, p *Project, requirements string) (out []string) {
+	environ := m.Environ(s.name)
+	home, _ := lookup(environ, "HOME")
+	var c *config.Config
+	_ = s.user.Do(func() error {
+		c = config.Salvage(config.Source{Getenv: func(name string) (string, bool) { return lookup(environ, name) }, Dir: p.Path, Home: home})
+		return nil
+	})
+	if c == nil { // the server cannot run as the user, which the start of the program reports
+		return nil
+	}
+	if core := m.getenv(ansibleCore); core != "" && !c.IsSet(ansibleCore) {
+		out = append(out, ansibleCore+"="+core)
+	}
+	for _, v := range []struct{ name, setting, dir string }{{collectionsPath, "COLLECTIONS_PATHS", "collections"}, {"ANSIBLE_ROLES_PATH", "DEFAULT_ROLES_PATH", "roles"}} {
+		server := filepath.SplitList(m.getenv(v.name))
+		if len(server) == 0 && requirements == "" {
+			continue
+		}
+		path := slices.Concat(server, c.Strings(v.setting))
+		if c.IsSet(v.setting) {
+			path = slices.Concat(c.Strings(v.setting), server)
+		}
+		if requirements != "" {
+			path = slices.Insert(path, 0, filepath.Join(requirements, v.dir))
+		}
+		out = append(out, v.name+"="+strings.Join(path, ":"))
+	}
+	if requirements != "" {
+		out = append(out, "PYTHONPATH="+filepath.Join(requirements, "python"))
+	}
+	return out
+}
+
+// Secret returns a secret that the project may use.
 func (m *Manager) Secret(ctx context.Context, project, name string) (string, error) {
-	text, err := m.store.Read(ctx, project, name)
+	text, err := m.secrets.Read(ctx, project, name)
 	if errors.Is(err, secrets.ErrUnknown) {
-		return "", mistake("The project %s has no secret %s. The server's settings and volant serve secret name secrets with the projects that may use them.", project, name)
+		return "", userError("The project %s has no secret %s. The server's settings and volant serve secret name secrets with the projects that may use them.", project, name)
 	}
 	return text, err
 }
 
 // OwnSecret returns a secret that the settings name for the server itself.
 func (m *Manager) OwnSecret(ctx context.Context, name string) (string, error) {
-	return m.store.Own(ctx, name)
+	return m.secrets.Own(ctx, name)
 }

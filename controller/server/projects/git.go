@@ -1,283 +1,152 @@
 package projects
 
 import (
-	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"io/fs"
-	"os"
+	"net"
+	"net/url"
 	"os/exec"
 	"path/filepath"
-	"slices"
 	"strings"
-	"sync"
+	"syscall"
 	"time"
 
-	"volant/controller/server/jobs"
 	"volant/controller/server/osuser"
-	"volant/controller/server/settings"
 	"volant/internal/lazyregexp"
 )
 
-// Of a project in git the server has a mirror and, for each commit that it used lately, a
-// checkout that is never changed: a run is not disturbed by the next push.
-//
-// That of a project with a user of its own is in the home of this user, and belongs to it.
-//
-//	projects/NAME/mirror.git
-//	projects/NAME/COMMIT/     a checkout
-//	projects/NAME/current     a link to the last one without a mistake in its volant.yml
 const (
-	mirror  = "mirror.git"
-	current = "current"
+	gitTimeout = 10 * time.Minute
+	maxOutput  = 64 << 10
 )
 
-const (
-	fetchWithin   = 10 * time.Minute
-	keptCheckouts = 5
-	maxGitError   = 2000
-)
-
-var commitForm = lazyregexp.New(`^[0-9a-f]{40,64}$`)
-
-// repository is what is known of a project's git repository.
-type repository struct {
-	fetching sync.Mutex
-	mistakes []string // of the newest commit, or why it could not be had
-	commit   string   // that they are of
+// remote is the address of a repository.
+type remote struct {
+	url            string // without a password
+	user, password string // of an HTTP URL
+	origin         string // scheme, host and port that get the token
+	ssh            string // host and port that get the key
 }
 
-// Path is the folder that the next run of a project uses; "" where there is none yet.
-func (m *Manager) Path(name string) string {
-	p := m.Settings.Projects[name]
-	if p.Git == "" {
-		return p.Path
+// scpLike matches git's short form of SSH addresses: [user@]host:path and [user@][host:port]:path.
+var scpLike = lazyregexp.New(`^(?:[^/\[]*@)?(?:\[(?:[^/\]]*@)?([^/\]]+)\]|([^/:]+)):`)
+
+// parseRemote finds out where the credentials of a project may go. The credential of the protocol
+// that the address does not use goes to that protocol's standard port on the same host.
+func parseRemote(address string) remote {
+	r := remote{url: address}
+	host, port := "", "22"
+	if u, err := url.Parse(address); err == nil && u.Host != "" {
+		host = u.Hostname()
+		if strings.Contains(u.Scheme, "ssh") {
+			port = cmp.Or(u.Port(), port)
+		} else if u.Scheme == "http" || u.Scheme == "https" {
+			r.origin, r.user = u.Scheme+"://"+u.Host, u.User.Username()
+			if r.password, _ = u.User.Password(); r.password != "" {
+				u.User = nil
+				r.url = u.String()
+			}
+		}
+	} else if parts := scpLike.FindStringSubmatch(address); parts != nil && !strings.Contains(address, "://") {
+		host = parts[1] + parts[2]
+		if h, p, err := net.SplitHostPort(host); err == nil {
+			host, port = h, p
+		}
 	}
-	var path string
-	err := m.accounts[name].Do(func() (err error) {
-		path, err = filepath.EvalSymlinks(filepath.Join(m.folder(name), current))
-		return err
-	})
-	if err != nil {
-		return ""
+	if host != "" {
+		r.origin, r.ssh = cmp.Or(r.origin, "https://"+net.JoinHostPort(host, "443")), strings.ToLower(host)+":"+port
 	}
-	return path
+	return r
 }
 
-// Commit is that of a project in git, "" for a folder.
-func (m *Manager) Commit(project string) string {
-	if m.Settings.Projects[project].Git == "" {
-		return ""
-	}
-	return filepath.Base(m.Path(project))
-}
+// sshCommand adds the project's key if ssh is called for the project's host and port. The host is
+// the argument before the last. ssh closes inherited files, so it opens the key through its parent.
+const sshCommand = `f() {
+	host= port=22 last=
+	for arg; do
+		[ "$last" = -p ] && port=$arg
+		host=$last last=$arg
+	done
+	if [ -n "$VOLANT_GIT_KEY" ] && [ "$(printf %s "${host##*@}" | tr A-Z a-z):$port" = "$VOLANT_GIT_HOST" ]; then
+		set -- -o IdentitiesOnly=yes -i "/proc/$PPID/fd/$VOLANT_GIT_KEY" "$@"
+	fi
+	exec ssh -o BatchMode=yes -o StrictHostKeyChecking=accept-new -o ConnectTimeout=30 -o ServerAliveInterval=20 "$@"
+}; f`
 
-// Sync looks for new commits of a project in git. A commit whose volant.yml has a mistake
-// is not used: the last good one goes on.
-func (m *Manager) Sync(ctx context.Context, name string) error {
-	p, ok := m.Settings.Projects[name]
-	if !ok || p.Git == "" {
-		return mistake("The project %s is not in git.", name)
-	}
-	u := m.accounts[name]
-	if u.err != nil {
-		return u.err
-	}
-	repo := m.repository(name)
-	repo.fetching.Lock()
-	defer repo.fetching.Unlock()
-	ctx, cancel := context.WithTimeout(ctx, fetchWithin)
+// git runs git in the project's directory, with its key and token, and returns the output.
+func (m *Manager) git(ctx context.Context, s *state, args ...string) (string, error) {
+	ctx, cancel := context.WithTimeoutCause(ctx, gitTimeout, fmt.Errorf("it takes longer than %s", gitTimeout))
 	defer cancel()
-	before := filepath.Base(m.Path(name))
-	shared, sharedErr := m.sharedCommit(ctx, name)
-	commit, branch, err := m.checkout(ctx, name, p)
-	var mistakes []string
-	if err != nil {
-		mistakes = []string{err.Error()}
-	} else if commit != before {
-		if perr := m.prepare(name, commit); perr != nil {
-			mistakes = []string{perr.Error()}
-		} else {
-			err = u.Do(func() (err error) { mistakes, err = m.use(name, commit); return err })
-		}
+	r, files := parseRemote(s.Git), osuser.Files{User: s.user}
+	env := append(m.Environ(s.name), "GIT_TERMINAL_PROMPT=0", "GIT_ASKPASS=/bin/false", "SSH_ASKPASS=/bin/false", "LC_ALL=C",
+		"GIT_SSH_COMMAND="+sshCommand, "GIT_SSH_VARIANT=ssh")
+	config := []string{
+		"protocol.ext.allow=never", "core.hooksPath=/dev/null", "advice.detachedHead=false", "http.lowSpeedLimit=1", "http.lowSpeedTime=120",
 	}
-	m.mu.Lock()
-	repo.mistakes, repo.commit = mistakes, commit
-	delete(m.files, name)
-	m.mu.Unlock()
-	if m.DB.Shared() { // without the database, followCommits shares the commit later
-		before, err = shared, errors.Join(err, sharedErr)
-		defer m.Changed()
+	if _, err := exec.LookPath("git-lfs"); err == nil { // also without `git lfs install`
+		config = append(config, "filter.lfs.process=git-lfs filter-process", "filter.lfs.required=true")
 	}
-	if err != nil || len(mistakes) > 0 || commit == before {
-		return err
-	}
-	if moved, err := m.shareCommit(ctx, name, before, commit); !moved || err != nil {
-		return err
-	}
-	if commitForm.MatchString(before) { // the first commit that the server sees is no push
-		m.Pushed(ctx, name, branch)
-	}
-	return nil
-}
-
-func (m *Manager) repository(name string) *repository {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	if m.repositories[name] == nil {
-		m.repositories[name] = &repository{}
-	}
-	return m.repositories[name]
-}
-
-// checkout brings the newest commit of the project's branch here. Without one in the
-// settings it is the branch that the repository calls its own.
-func (m *Manager) checkout(ctx context.Context, name string, p settings.Project) (commit, branch string, err error) {
-	top, u := m.folder(name), m.accounts[name]
-	if err := u.Do(func() error { return os.MkdirAll(top, 0o700) }); err != nil {
-		return "", "", err
-	}
-	git := func(args ...string) (string, error) { return m.git(ctx, name, p, top, args...) }
-	remove := func(name string) error { return u.Do(func() error { return os.RemoveAll(filepath.Join(top, name)) }) }
-	if !u.Exists(filepath.Join(top, mirror, "HEAD")) {
-		if _, err := git("clone", "--quiet", "--mirror", "--", p.Git, mirror); err != nil {
-			return "", "", errors.Join(err, remove(mirror))
-		}
-	} else if _, err := git("-C", mirror, "fetch", "--quiet", "--prune", "--force", "--", p.Git, "+refs/*:refs/*"); err != nil {
-		return "", "", err
-	}
-	branch, newest := p.Branch, "refs/heads/"+p.Branch
-	if branch == "" {
-		head, err := git("ls-remote", "--symref", "--", p.Git, "HEAD") // ref: refs/heads/main	HEAD
-		if err != nil {
-			return "", "", err
-		}
-		newest, _, _ = strings.Cut(strings.TrimPrefix(head, "ref: "), "\t") // a commit, where somebody left a work tree at one
-		branch, _ = strings.CutPrefix(newest, "refs/heads/")
-	}
-	if commit, err = git("-C", mirror, "rev-parse", "--verify", "--quiet", "--end-of-options", newest+"^{commit}"); err != nil {
-		return "", "", fmt.Errorf("the repository has no branch %q", branch)
-	}
-	if !commitForm.MatchString(commit) {
-		return "", "", fmt.Errorf("git calls the commit %q", commit)
-	}
-	if u.Exists(filepath.Join(top, commit)) {
-		return commit, branch, nil
-	}
-	fresh := commit + ".new"
-	if err := remove(fresh); err != nil {
-		return "", "", err
-	}
-	for _, args := range [][]string{
-		{"clone", "--quiet", "--shared", "--no-checkout", mirror, fresh},
-		{"-C", fresh, "config", "remote.origin.url", p.Git}, // submodules may be named relative to it
-		{"-C", fresh, "checkout", "--quiet", "--detach", commit},
-		{"-C", fresh, "submodule", "--quiet", "update", "--init", "--recursive"},
-	} {
-		if _, err := git(args...); err != nil {
-			return "", "", err
-		}
-	}
-	return commit, branch, u.Do(func() error { return os.Rename(filepath.Join(top, fresh), filepath.Join(top, commit)) })
-}
-
-// use makes a checkout the one that runs use, if its volant.yml has no mistake.
-func (m *Manager) use(name, commit string) (mistakes []string, err error) {
-	top := m.folder(name)
-	_, wrong, err := jobs.Read(filepath.Join(top, commit))
-	if errors.Is(err, fs.ErrNotExist) {
-		return []string{"The commit " + commit[:12] + " has no " + jobs.Name + "."}, nil
-	}
-	if err != nil {
-		return nil, err
-	}
-	for _, e := range wrong {
-		mistakes = append(mistakes, strings.TrimPrefix(jobs.Line(e), filepath.Join(top, commit)+"/"))
-	}
-	if len(mistakes) > 0 {
-		return mistakes, nil
-	}
-	link := filepath.Join(top, current+".new")
-	if err := os.Remove(link); err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return nil, err
-	}
-	if err := errors.Join(os.Symlink(commit, link), os.Rename(link, filepath.Join(top, current))); err != nil {
-		return nil, err
-	}
-	return nil, m.tidy(name, top, commit)
-}
-
-// tidy removes checkouts that are old and that no run uses.
-func (m *Manager) tidy(name, top, commit string) error {
-	entries, err := os.ReadDir(top)
-	if err != nil {
-		return err
-	}
-	used := map[string]bool{commit: true}
-	for _, dir := range m.InUse() {
-		used[filepath.Base(dir)] = true
-	}
-	type old struct {
-		path string
-		at   time.Time
-	}
-	var all []old
-	for _, e := range entries {
-		if st, err := e.Info(); err == nil && e.IsDir() && commitForm.MatchString(e.Name()) && !used[e.Name()] {
-			all = append(all, old{filepath.Join(top, e.Name()), st.ModTime()})
-		}
-	}
-	slices.SortFunc(all, func(a, b old) int { return b.at.Compare(a.at) })
-	for _, o := range all[min(keptCheckouts, len(all)):] {
-		if time.Since(o.at) > 24*time.Hour { // a run that an earlier server started may still use it
-			err = errors.Join(err, os.RemoveAll(o.path))
-		}
-	}
-	return err
-}
-
-// git runs git with the project's key or token. ssh closes all open files when it starts, so
-// that it opens the key as one of the git that started it.
-func (m *Manager) git(ctx context.Context, name string, p settings.Project, dir string, args ...string) (string, error) {
-	own := []string{"-c", "protocol.ext.allow=never", "-c", "core.hooksPath=/dev/null", "-c", "advice.detachedHead=false"}
-	cmd := exec.CommandContext(ctx, "git", append(own, args...)...)
-	cmd.Dir = dir
-	u := m.accounts[name].User
-	u.Prepare(cmd)
-	cmd.Env = append(slices.DeleteFunc(m.Environ(name), func(kv string) bool { return strings.HasPrefix(kv, "LC_ALL=") }),
-		"GIT_TERMINAL_PROMPT=0", "GIT_ASKPASS=/bin/false", "SSH_ASKPASS=/bin/false", "LC_ALL=C")
-	texts := osuser.Files{User: u}
-	ssh := "ssh -o BatchMode=yes -o StrictHostKeyChecking=accept-new"
-	if p.Key != "" {
-		key, err := m.Secret(ctx, name, p.Key)
+	if s.Key != "" && r.ssh != "" {
+		key, err := m.Secret(ctx, s.name, s.Key)
 		if err != nil {
 			return "", err
 		}
-		ssh += " -o IdentitiesOnly=yes -i " + strings.Replace(texts.Add(key+"\n"), "self", "$PPID", 1)
+		env = append(env, "VOLANT_GIT_HOST="+r.ssh, "VOLANT_GIT_KEY="+filepath.Base(files.Add(key+"\n")))
 	}
-	if p.Token != "" {
-		token, err := m.Secret(ctx, name, p.Token)
-		if err != nil {
+	if s.Token != "" && r.password == "" {
+		var err error
+		if r.password, err = m.Secret(ctx, s.name, s.Token); err != nil {
 			return "", err
 		}
-		// The first helper that is named in the environment forgets those of the machine.
-		cmd.Env = append(cmd.Env, "GIT_CONFIG_COUNT=2", "GIT_CONFIG_KEY_0=credential.helper", "GIT_CONFIG_VALUE_0=",
-			"GIT_CONFIG_KEY_1=credential.helper", "GIT_CONFIG_VALUE_1=!f() { echo username=oauth2; echo password=$(cat "+texts.Add(token)+"); }; f")
 	}
-	cmd.Env = append(cmd.Env, "GIT_SSH_COMMAND="+ssh)
-	var out, errs bytes.Buffer
-	cmd.Stdout, cmd.Stderr = &out, &errs
-	err := texts.Start(cmd)
+	if r.password != "" && r.origin != "" {
+		user := cmp.Or(s.Username, r.user, "oauth2")
+		if strings.ContainsAny(user+r.password, "\r\n\x00") {
+			return "", errors.New("the token or its user name has more than one line")
+		}
+		// The empty value keeps the machine's own helpers from storing the token.
+		helper := "credential." + r.origin + ".helper="
+		config = append(config, helper, helper+"!f() { cat "+files.Add("username="+user+"\npassword="+r.password+"\n")+"; }; f")
+	}
+	var options []string
+	for _, c := range config {
+		options = append(options, "-c", c)
+	}
+	cmd := s.command(ctx, "git", append(options, args...)...)
+	var out, stderr output
+	cmd.Dir, cmd.Env, cmd.Stdout, cmd.Stderr = m.directory(s), env, &out, &stderr
+	err := files.Start(cmd)
 	if err == nil {
 		err = cmd.Wait()
 	}
-	if err != nil {
-		text := strings.TrimSpace(errs.String())
-		if len(text) > maxGitError {
-			text = text[:maxGitError]
+	if err != nil && !errors.Is(err, exec.ErrWaitDelay) { // a background process of git or ssh may hold the pipes
+		text := strings.TrimSpace(string(stderr))
+		if r.password != "" { // the host may echo it
+			text = strings.ReplaceAll(text, r.password, "********")
 		}
-		return "", fmt.Errorf("git: %s (%w)", text, err)
+		return "", fmt.Errorf("git: %s (%w)", text, cmp.Or(context.Cause(ctx), err))
 	}
-	return strings.TrimSpace(out.String()), nil
+	return strings.TrimSpace(string(out)), nil
+}
+
+// command returns a command that runs as the project's user. The end of ctx also ends its children.
+func (s *state) command(ctx context.Context, program string, args ...string) *exec.Cmd {
+	cmd := exec.CommandContext(ctx, program, args...)
+	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
+	s.user.Prepare(cmd)
+	cmd.Cancel = func() error { return s.user.Signal(-cmd.Process.Pid, syscall.SIGTERM) } // git removes its lock files
+	cmd.WaitDelay = time.Second
+	return cmd
+}
+
+// output keeps the last maxOutput bytes that a program writes.
+type output []byte
+
+// Write implements io.Writer.
+func (o *output) Write(b []byte) (int, error) {
+	*o = append(*o, b...)
+	*o = (*o)[max(0, len(*o)-maxOutput):]
+	return len(b), nil
 }

@@ -2,11 +2,6 @@ package projects
 
 import (
 	"context"
-	"crypto/hmac"
-	"crypto/sha256"
-	"encoding/hex"
-	"log/slog"
-	"net/http"
 	"os"
 	"path/filepath"
 	"slices"
@@ -14,27 +9,10 @@ import (
 
 	"volant/controller/server/projects/gittest"
 	"volant/controller/server/settings"
-	"volant/controller/server/store/storetest"
+	"volant/controller/server/store"
 )
 
-// newManager returns the projects of a server whose user has an empty home directory.
-func newManager(t *testing.T, set *settings.Settings, environ ...string) *Manager {
-	t.Helper()
-	dir := t.TempDir()
-	db, err := storetest.Open(t, filepath.Join(dir, "volant.db"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() {
-		if err := db.Close(); err != nil {
-			t.Error(err)
-		}
-	})
-	environ = append([]string{"PATH=" + os.Getenv("PATH"), "HOME=" + t.TempDir()}, environ...)
-	return New(Config{Dir: dir, Program: "/bin/false", DB: db, Settings: set, Log: slog.New(slog.DiscardHandler), Env: environ})
-}
-
-// TestMovedBranch: a repository has submodules beside it, and calls another branch its own.
+// TestMovedBranch checks out a relative submodule, and follows a change of the default branch.
 func TestMovedBranch(t *testing.T) {
 	part := gittest.New(t)
 	part.Commit("jobs: {}\n")
@@ -54,7 +32,10 @@ func TestMovedBranch(t *testing.T) {
 	set.Projects = map[string]settings.Project{"infra": {Git: g.Dir}}
 	m := newManager(t, set, "HOME="+home)
 	var pushed []string
-	m.Pushed = func(_ context.Context, _, branch string) { pushed = append(pushed, branch) }
+	m.Pushed = func(ctx context.Context, _, branch string, record func(*store.Tx) error) error {
+		pushed = append(pushed, branch)
+		return m.DB.Update(ctx, record)
+	}
 	if err := m.Sync(t.Context(), "infra"); err != nil {
 		t.Fatal(err)
 	}
@@ -71,45 +52,5 @@ func TestMovedBranch(t *testing.T) {
 	}
 	if !slices.Equal(pushed, []string{"next"}) {
 		t.Errorf("expected one push to next, got %q", pushed)
-	}
-}
-
-// TestHook: only who knows the secret is believed.
-func TestHook(t *testing.T) {
-	g := gittest.New(t)
-	g.Commit("jobs:\n  site: {playbook: site.yml}\n")
-	file := filepath.Join(t.TempDir(), "secret")
-	if err := os.WriteFile(file, []byte("hunter22\n"), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	set := settings.Defaults()
-	set.Projects = map[string]settings.Project{"infra": {Git: g.Dir, Webhook: "hook"}}
-	set.Secrets = map[string]settings.Secret{"hook": {File: file, Projects: []string{"infra"}}}
-	m := newManager(t, set)
-	body := []byte(`{"ref": "refs/heads/main"}`)
-	sign := func(secret string) string {
-		mac := hmac.New(sha256.New, []byte(secret))
-		mac.Write(body)
-		return hex.EncodeToString(mac.Sum(nil))
-	}
-	for _, c := range []struct {
-		name, value string
-		ok          bool
-	}{
-		{"X-Hub-Signature-256", "sha256=" + sign("hunter22"), true},
-		{"X-Gitea-Signature", sign("hunter22"), true},
-		{"X-Gitlab-Token", "hunter22", true},
-		{"X-Hub-Signature-256", "sha256=" + sign("hunter23"), false},
-		{"X-Gitlab-Token", "hunter2", false},
-		{"X-Gitea-Signature", "", false},
-		{"X-Other", "hunter22", false},
-	} {
-		if err := m.Webhook(t.Context(), "infra", http.Header{c.name: {c.value}}, body); (err == nil) != c.ok {
-			t.Errorf("%s: %s: %v", c.name, c.value, err)
-		}
-	}
-	m.work.Wait()
-	if p := m.List()[0]; len(p.Jobs) != 1 {
-		t.Errorf("after the hook: %+v", p)
 	}
 }

@@ -1,10 +1,15 @@
 // Package projects provides the content of projects: it fetches git repositories, reads
 // volant.yml, installs requirements, and knows the operating system user and the environment
 // of each project.
+//
+// The database has the commit that all servers run, the last valid volant.yml and the current
+// failures. Checkouts and requirements are local, and are made again when they are missing.
 package projects
 
 import (
+	"cmp"
 	"context"
+	"crypto/sha256"
 	"fmt"
 	"log/slog"
 	"sync"
@@ -12,9 +17,11 @@ import (
 
 	"volant/controller/record"
 	"volant/controller/server/model"
+	"volant/controller/server/osuser"
 	"volant/controller/server/secrets"
 	"volant/controller/server/settings"
 	"volant/controller/server/store"
+	"volant/internal/fileid"
 )
 
 // Config is what a Manager needs.
@@ -25,30 +32,53 @@ type Config struct {
 	Records  record.Dir
 	Settings *settings.Settings
 	Log      *slog.Logger
-	Env      []string
-	// Changed is called when the jobs, errors or requirements of a project have changed.
+	Env      []string // of the server
+	// Changed is called when the jobs, failures or requirements of a project have changed.
 	Changed func()
 }
 
 // Manager holds the projects of a server. It is safe for concurrent use.
 type Manager struct {
 	Config
+	// Server is the ID of this server in its cluster.
+	Server string
 	// Now returns the current time.
 	Now func() time.Time
-	// Pushed is called when the branch of a project has moved to a usable commit.
-	Pushed func(ctx context.Context, project, branch string)
+	// Pushed is called when the branch of a project has moved to a usable commit, which Get then
+	// returns. It must call record in the transaction that stores the requests for the push.
+	Pushed func(ctx context.Context, project, branch string, record func(*store.Tx) error) error
 	// InUse returns the checkouts that runs use.
 	InUse func() []string
 
-	store    *secrets.Store
-	accounts map[string]account // of projects that run as another user
-	work     sync.WaitGroup
-	ending   chan struct{} // closed when Run ends
+	secrets *secrets.Store
+	states  map[string]*state // by project
+}
 
-	mu           sync.Mutex
-	files        map[string]*readProject // by project
-	repositories map[string]*repository
-	needs        map[string]*need // by directory
+// state is what a server knows about one of its projects.
+type state struct {
+	settings.Project
+	name    string
+	source  string       // its key in the database; a digest, because the URL may have a password
+	user    *osuser.User // nil for the server's own
+	userErr error        // why the server cannot run as that user
+	wake    chan struct{}
+
+	syncing   sync.Mutex // held during a sync
+	lfsCommit string     // that was last searched for Git LFS pointers
+	lfsErr    error
+
+	recording sync.Mutex // held while results are recorded
+	recorded  *Project   // the content that was recorded last
+	logged    map[model.FailureKind]string
+
+	mu       sync.Mutex // guards the rest
+	current  *Project
+	file     fileid.ID          // of the volant.yml of current
+	reread   time.Time          // when a directory is read again although that file is unchanged
+	due      time.Time          // of the next sync
+	retries  int                // consecutive syncs that did not succeed
+	seen     string             // the inputs of the last sync
+	installs map[string]install // those that are running or have failed, by directory
 }
 
 // New returns a Manager. It fetches nothing before Run or Sync.
@@ -56,46 +86,53 @@ func New(c Config) *Manager {
 	if c.Changed == nil {
 		c.Changed = func() {}
 	}
-	return &Manager{
-		Config: c, Now: time.Now, Pushed: func(context.Context, string, string) {}, InUse: func() []string { return nil },
-		store: secrets.New(c.Dir, c.Settings, c.Env).In(c.DB), accounts: accounts(c.Settings.Projects), ending: make(chan struct{}),
-		files: map[string]*readProject{}, repositories: map[string]*repository{}, needs: map[string]*need{},
+	m := &Manager{
+		Config: c, Now: time.Now, InUse: func() []string { return nil },
+		Pushed: func(ctx context.Context, _, _ string, record func(*store.Tx) error) error {
+			return c.DB.Update(ctx, record)
+		},
+		secrets: secrets.New(c.Dir, c.Settings, c.Env).In(c.DB), states: map[string]*state{},
 	}
+	for name, p := range c.Settings.Projects {
+		s := &state{Project: p, name: name, wake: make(chan struct{}, 1), logged: map[model.FailureKind]string{}, installs: map[string]install{}}
+		s.source = fmt.Sprintf("%x", sha256.Sum256(fmt.Appendf(nil, "%q %q %q", name, cmp.Or(p.Git, p.Path), p.Branch)))
+		if p.User != "" {
+			if u, err := osuser.Find(p.User); err != nil {
+				s.userErr = userError("The project %s cannot work as the user %s: %s.", name, p.User, err)
+			} else {
+				s.user = u
+			}
+		}
+		m.states[name] = s
+	}
+	return m
+}
+
+// state returns the state of a project. That of an unknown project is empty.
+func (m *Manager) state(name string) *state {
+	if _, ok := m.Settings.Projects[name]; ok && m.states[name] != nil {
+		return m.states[name]
+	}
+	return &state{name: name}
 }
 
 // Run keeps the projects up to date until ctx ends.
 func (m *Manager) Run(ctx context.Context) error {
-	defer m.work.Wait()
-	defer close(m.ending)
 	if text := m.Trust(); text != "" {
-		m.Log.Warn("Projects are not apart", "reason", text)
+		m.Log.Warn("Projects are not isolated", "reason", text)
 	}
-	if err := m.store.Check(); err != nil {
+	if err := m.secrets.Check(); err != nil {
 		m.Log.Error("Jobs do not get their secrets", "error", err)
 	}
-	for _, a := range m.accounts {
-		if a.err != nil {
-			m.Log.Error("A project cannot run", "error", a.err)
-		}
+	var all sync.WaitGroup
+	for _, s := range m.states {
+		all.Go(func() { m.follow(ctx, s) }) // ends with ctx
 	}
-	for name, p := range m.Settings.Projects {
-		if p.Git != "" {
-			m.work.Go(func() { // ends with ctx
-				if err := m.Sync(ctx, name); err != nil && ctx.Err() == nil {
-					m.Log.Warn("A project cannot be brought up to date", "project", name, "error", err)
-				}
-				m.Changed() // pages that are open show its jobs
-				m.followCommits(ctx, name)
-			})
-		}
-	}
-	m.work.Go(func() { // ends with what is installed, or with ctx
-		for _, p := range m.List() {
-			m.Ready(p, time.Time{})
-		}
-	})
+	all.Wait()
 	<-ctx.Done()
 	return nil
 }
 
-func mistake(format string, args ...any) error { return model.UserError(fmt.Sprintf(format, args...)) }
+func userError(format string, args ...any) error {
+	return model.UserError(fmt.Sprintf(format, args...))
+}

@@ -1,6 +1,8 @@
 package projects
 
 import (
+	"bytes"
+	"context"
 	"errors"
 	"io/fs"
 	"maps"
@@ -11,140 +13,175 @@ import (
 	"time"
 
 	"volant/controller/server/jobs"
+	"volant/controller/server/model"
 	"volant/internal/fileid"
 )
 
-// Project is a folder with its jobs.
+// Project is the content of a project at one moment. It is never modified.
 type Project struct {
-	Name, Path string
-	Commit     string // "" for a folder
-	Jobs       []*jobs.Job
-	// Errors are those of its volant.yml, each with its place. As long as there are
-	// some, the jobs are those of the last file without.
+	Name   string
+	Path   string // the directory of its runs; "" before the first checkout
+	Commit string // "" for a directory project
+	Jobs   []*jobs.Job
+	// Errors say why the newest content is not used. Meanwhile, Jobs are the last valid ones.
 	Errors   []string
-	Warnings []string // what the file asks for and the server's settings lack
+	Warnings []string // names in volant.yml that the server's settings lack
 
-	requirements []string // files that name what runs need
+	text         []byte   // the volant.yml that has Jobs
+	requirements []string // files, relative to Path
 }
 
-// rereadAfter is how long the errors of a directory project are cached.
+// rereadAfter is the least time for which a directory is cached while its volant.yml is
+// unchanged. The files that it names may come and go.
 const rereadAfter = 5 * time.Second
 
-type readProject struct {
-	id    fileid.ID
-	until time.Time // then it is read again, since it had mistakes that another file may mend
-	*Project
-}
-
-// List are those of the server's settings, by name. A file that has changed is read
-// again.
-func (m *Manager) List() []*Project {
-	var out []*Project
+// List returns all projects, sorted by name.
+func (m *Manager) List() (out []*Project) {
 	for _, name := range slices.Sorted(maps.Keys(m.Settings.Projects)) {
-		p := m.Get(name)
-		if err := m.missing(p); err != nil {
-			with := *p
-			with.Errors = append(slices.Clone(p.Errors), err.Error())
-			p = &with
-		}
-		out = append(out, p)
+		out = append(out, m.Get(name))
 	}
 	return out
 }
 
-// Get returns a project with its jobs.
+// Get returns a project. An unknown one has no jobs.
 func (m *Manager) Get(name string) *Project {
-	dir := m.Path(name)
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	if dir == "" {
-		p := &Project{Name: name, Path: m.Settings.Projects[name].Git}
-		if repo := m.repositories[name]; repo != nil {
-			p.Errors = repo.mistakes
+	s := m.state(name)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	switch {
+	case s.Path != "":
+		m.refreshDirectory(s)
+	case s.current != nil:
+	case s.Git == "":
+		s.current = &Project{Name: name}
+	default:
+		s.current = &Project{Name: name, Errors: []string{"The first fetch has not finished."}}
+		if commit := m.linkedCommit(s); commit != "" {
+			s.current = m.readCommit(s, commit)
 		}
-		return p
 	}
-	had, u := m.files[name], m.accounts[name]
+	return s.current
+}
+
+// Path returns the directory for the next run of a project, or "" if there is none yet.
+func (m *Manager) Path(name string) string { return m.Get(name).Path }
+
+// Commit returns the commit for the next run of a project, or "" if there is none.
+func (m *Manager) Commit(name string) string { return m.Get(name).Commit }
+
+// refreshDirectory reads a directory project if it may have changed. s.mu is held.
+func (m *Manager) refreshDirectory(s *state) {
 	var st os.FileInfo
-	err := u.Do(func() (err error) { st, err = os.Stat(filepath.Join(dir, jobs.Name)); return err })
-	id := fileid.Of(st).Key()
-	if err == nil && had != nil && had.id == id && (had.until.IsZero() || m.Now().Before(had.until)) {
-		return had.Project
+	_ = s.user.Do(func() (err error) { st, err = os.Stat(filepath.Join(s.Path, jobs.Name)); return err }) // read reports it
+	file, started := fileid.Of(st).Key(), m.Now()
+	if s.current != nil && s.file == file && started.Before(s.reread) {
+		return
 	}
-	p := &Project{Name: name, Path: dir}
-	if had != nil {
-		p.Jobs, p.requirements = had.Jobs, had.requirements
+	p, last := m.read(s, s.Path), s.current
+	if len(p.Errors) > 0 {
+		if last == nil || last.text == nil {
+			last = m.lastValid(s)
+		}
+		p.Jobs, p.Warnings, p.text, p.requirements = last.Jobs, last.Warnings, last.text, last.requirements
 	}
-	if u.err != nil {
-		p.Errors = []string{u.err.Error()}
+	if old := s.current; old == nil || !bytes.Equal(old.text, p.text) || !slices.Equal(old.Errors, p.Errors) || !slices.Equal(old.requirements, p.requirements) {
+		s.current = p
 	}
+	s.file, s.reread = file, started.Add(max(rereadAfter, 50*m.Now().Sub(started)))
+}
+
+// read reads the volant.yml of a directory. If that has errors, the project has no jobs.
+func (m *Manager) read(s *state, dir string) *Project {
+	p := &Project{Name: s.name, Path: dir}
 	var f *jobs.File
-	var mistakes []error
-	begun := m.Now()
-	rerr := u.Do(func() (err error) { f, mistakes, err = jobs.Read(dir); return err })
-	if errors.Is(rerr, fs.ErrNotExist) {
-		rerr = errors.New("there is no " + filepath.Join(dir, jobs.Name))
+	var errs []error
+	err := s.user.Do(func() (err error) { f, errs, err = jobs.Read(dir); return err })
+	if errors.Is(err, fs.ErrNotExist) {
+		p.Errors = []string{"There is no " + filepath.Join(dir, jobs.Name) + "."}
+	} else if err != nil {
+		p.Errors = []string{err.Error()}
 	}
-	if err = errors.Join(rerr); err != nil {
-		p.Errors = append(p.Errors, err.Error())
-		return p
-	}
-	for _, e := range mistakes {
+	for _, e := range errs {
 		p.Errors = append(p.Errors, jobs.Line(e))
 	}
-	if len(mistakes) == 0 {
-		p.Jobs, p.Warnings, p.requirements = f.Jobs, m.nobody(f.Jobs), f.Requirements
+	if len(p.Errors) == 0 {
+		m.setJobs(p, f)
 	}
-	if repo := m.repositories[name]; repo != nil { // of a newer commit that is not used
-		p.Errors = append(p.Errors, repo.mistakes...)
-		p.Commit = filepath.Base(dir)
-	}
-	read := &readProject{id: id, Project: p}
-	if len(mistakes) > 0 {
-		now := m.Now()
-		read.until = now.Add(max(rereadAfter, 10*now.Sub(begun)))
-	}
-	m.files[name] = read
 	return p
 }
 
-// nobody names jobs whose notices would go nowhere, or to whose runs nobody can agree.
-func (m *Manager) nobody(list []*jobs.Job) (out []string) {
-	for _, j := range list {
-		if j.Approve != "" && len(m.Settings.Groups[j.Approve]) == 0 {
-			out = append(out, "Nobody can agree to runs of the job "+j.Name+": the server's settings have no people in the group "+j.Approve+".")
-		}
-		if names := m.Settings.NoNotify(j.Notify); names != "" {
-			out = append(out, "The job "+j.Name+" sends notices to "+names+", which the server's settings do not have under notify.")
-		}
+func (m *Manager) readCommit(s *state, commit string) *Project {
+	p := m.read(s, filepath.Join(m.directory(s), commit))
+	p.Commit = commit
+	for i, text := range p.Errors {
+		p.Errors[i] = strings.ReplaceAll(text, p.Path+"/", "")
 	}
-	return out
+	return p
 }
 
-// HasJob tells whether there is a job of this name: PROJECT/JOB.
+// lastValid returns a project with the jobs of its last valid volant.yml, if the database has one.
+func (m *Manager) lastValid(s *state) *Project {
+	ctx, cancel := context.WithTimeout(context.Background(), rereadAfter)
+	defer cancel()
+	p := &Project{Name: s.name}
+	if text, err := m.DB.ProjectFile(ctx, s.source); err == nil && len(text) > 0 { // callers ask again
+		_ = s.user.Do(func() error {
+			f, _ := jobs.Parse(s.Path, text) // files that it names may be missing
+			m.setJobs(p, f)
+			return nil
+		})
+	}
+	return p
+}
+
+func (m *Manager) setJobs(p *Project, f *jobs.File) {
+	p.Jobs, p.text, p.requirements = f.Jobs, f.Text, f.Requirements
+	for _, j := range f.Jobs {
+		if j.Approve != "" && len(m.Settings.Groups[j.Approve]) == 0 {
+			p.Warnings = append(p.Warnings, "Runs of the job "+j.Name+" cannot be approved: the group "+j.Approve+" has no members in the server's settings.")
+		}
+		if names := m.Settings.NoNotify(j.Notify); names != "" {
+			p.Warnings = append(p.Warnings, "The job "+j.Name+" sends notifications to "+names+", which the server's settings do not have under notify.")
+		}
+	}
+}
+
+// NotReadyError means that the jobs of a project are not known, because it has never been read.
+type NotReadyError struct{ model.UserError }
+
+// Unwrap returns the message for the user.
+func (e NotReadyError) Unwrap() error { return e.UserError }
+
+// Job returns a job.
+func (m *Manager) Job(project, name string) (*jobs.Job, error) {
+	p := m.Get(project)
+	if i, ok := slices.BinarySearchFunc(p.Jobs, name, func(j *jobs.Job, name string) int { return strings.Compare(j.Name, name) }); ok {
+		return p.Jobs[i], nil
+	}
+	if len(p.Jobs) == 0 && len(p.Errors) > 0 {
+		return nil, NotReadyError{model.UserError("The project " + project + " is not ready. " + p.Errors[0])}
+	}
+	return nil, userError("There is no job %s/%s.", project, name)
+}
+
+// HasJob reports whether there is a job with the name PROJECT/JOB.
 func (m *Manager) HasJob(name string) bool {
 	project, job, _ := strings.Cut(name, "/")
 	_, err := m.Job(project, job)
 	return err == nil
 }
 
-// Job finds a job.
-func (m *Manager) Job(project, name string) (*jobs.Job, error) {
-	if _, ok := m.Settings.Projects[project]; ok {
-		for _, j := range m.Get(project).Jobs {
-			if j.Name == name {
-				return j, nil
-			}
+// Notify returns the notification targets of a job or, for the job "", of all jobs of the project.
+func (m *Manager) Notify(project, job string) (targets []string) {
+	p := m.Get(project)
+	if s := m.state(project); len(p.Jobs) == 0 && s.Git != "" {
+		p = m.lastValid(s)
+	}
+	for _, j := range p.Jobs {
+		if job == "" || job == j.Name {
+			targets = append(targets, j.Notify...)
 		}
 	}
-	return nil, mistake("There is no job %s/%s.", project, name)
-}
-
-// Notify are the names of the places where notices about a job go.
-func (m *Manager) Notify(project, job string) []string {
-	j, err := m.Job(project, job)
-	if err != nil { // it was removed meanwhile
-		return nil
-	}
-	return j.Notify
+	slices.Sort(targets)
+	return slices.Compact(targets)
 }

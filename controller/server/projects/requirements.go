@@ -1,7 +1,6 @@
 package projects
 
 import (
-	"bytes"
 	"context"
 	"crypto/sha256"
 	"encoding/hex"
@@ -9,52 +8,49 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strings"
 	"time"
-
-	"volant/controller/config"
-	"volant/controller/server/jobs"
 )
 
-// What the requirements of a project name is installed once for each content of these files,
-// into a directory that is named by its digest. Commits with the same files share it.
+// Requirements are installed once for each content of their files, into a directory that is named
+// after its digest. Commits with the same files share it.
 //
 //	projects/NAME/requirements/DIGEST/{roles,collections,python}
 
 const (
-	installWithin    = 15 * time.Minute
+	installTimeout   = 15 * time.Minute
 	maxInstalled     = 4 << 30 // bytes
-	maxRequirements  = 1 << 20 // bytes of a file that names them
+	maxRequirements  = 1 << 20 // bytes of one file
 	keepRequirements = 30 * 24 * time.Hour
-	lookAtSize       = 2 * time.Second
+	checkSizeEvery   = 2 * time.Second
 )
 
-// need is what a project needs, while it is installed and afterwards.
-type need struct {
-	done chan struct{} // closed when it is installed, or cannot be
-	err  error
-	at   time.Time // when it ended
+// install is an attempt to install requirements.
+type install struct {
+	running bool
+	err     error
+	ended   time.Time
 }
 
-// needsOf is the directory with what a project needs, "" for nothing.
-func (m *Manager) needsOf(p *Project) (string, error) {
-	if len(p.requirements) == 0 || p.Path == "" {
+// requirementsDir returns the directory for the requirements of a project, or "" if it has none.
+func (m *Manager) requirementsDir(p *Project) (string, error) {
+	if len(p.requirements) == 0 {
 		return "", nil
 	}
-	sum := sha256.New()
-	err := m.accounts[p.Name].Do(func() error {
+	s, sum := m.state(p.Name), sha256.New()
+	sum.Write([]byte(m.getenv(collectionsPath))) // collections that are there are not installed
+	err := s.user.Do(func() error {
 		for _, name := range p.requirements {
 			text, err := readRequirements(filepath.Join(p.Path, name))
 			if err != nil {
 				return fmt.Errorf("%s: %w", name, err)
 			}
-			fmt.Fprintf(sum, "%s %d\n%s", filepath.Ext(name), len(text), text)
+			sum.Write(fmt.Appendf(nil, "%s %d\n%s", filepath.Ext(name), len(text), text))
 		}
 		return nil
 	})
-	return filepath.Join(m.folder(p.Name), "requirements", hex.EncodeToString(sum.Sum(nil)[:16])), err
+	return filepath.Join(m.directory(s), "requirements", hex.EncodeToString(sum.Sum(nil)[:16])), err
 }
 
 func readRequirements(path string) ([]byte, error) {
@@ -63,230 +59,127 @@ func readRequirements(path string) ([]byte, error) {
 		return nil, err
 	}
 	if !st.Mode().IsRegular() || st.Size() > maxRequirements {
-		return nil, errors.New("it is no file of a sensible size")
+		return nil, errors.New("it is not a regular file of at most 1 MB")
 	}
 	return os.ReadFile(path)
 }
 
-// Ready tells whether nothing has to be waited for: all is installed, or cannot be, which the
-// start of a run says. It begins to install. What failed before since is tried again.
+// Ready reports whether a run need not wait for its requirements: they are installed, or an attempt
+// has failed after since, which RunEnviron then reports. Otherwise it has them installed.
 func (m *Manager) Ready(p *Project, since time.Time) bool {
-	dir, err := m.needsOf(p)
-	if dir == "" || err != nil {
+	s := m.state(p.Name)
+	dir, err := m.requirementsDir(p)
+	if dir == "" || err != nil || s.userErr != nil || s.user.Exists(dir) || p.Commit != m.Commit(p.Name) {
 		return true
 	}
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	if n := m.needs[dir]; n != nil {
-		select {
-		case <-n.done:
-			if n.err == nil || n.at.After(since) {
-				return true
-			}
-		default:
-			return false
-		}
-	} else if m.accounts[p.Name].Exists(dir) {
+	last := s.lastInstall(dir)
+	if last.ended.After(since) {
 		return true
 	}
-	m.install(p, dir)
+	if !last.running {
+		s.syncAfter(0)
+	}
 	return false
 }
 
-// install begins to install. m.mu is held.
-func (m *Manager) install(p *Project, dir string) *need {
-	n := &need{done: make(chan struct{})}
-	m.needs[dir] = n
-	m.work.Go(func() { // ends within installWithin, or with the server
-		err := m.installInto(p, dir)
-		m.mu.Lock()
-		n.err, n.at = err, m.Now()
-		m.mu.Unlock()
-		close(n.done)
-		if err != nil {
-			m.Log.Warn("The requirements of a project cannot be installed", "project", p.Name, "error", err)
-		}
-		m.Changed() // pages say so
-	})
-	return n
+func (s *state) lastInstall(dir string) install {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.installs[dir]
 }
 
-// prepare installs what a commit needs, if its volant.yml can be read.
-func (m *Manager) prepare(name, commit string) error {
-	p := &Project{Name: name, Path: filepath.Join(m.folder(name), commit)}
-	_ = m.accounts[name].Do(func() error { // what is wrong with the file is said by use
-		f, mistakes, err := jobs.Read(p.Path)
-		if err == nil && len(mistakes) == 0 {
-			p.requirements = f.Requirements
-		}
+// install installs the requirements of a project unless they are there.
+func (m *Manager) install(ctx context.Context, s *state, p *Project) error {
+	dir, err := m.requirementsDir(p)
+	if dir == "" || err != nil || s.user.Exists(dir) {
 		return err
-	})
-	return m.installNow(p)
+	}
+	attempt := s.lastInstall(dir)
+	attempt.running = true
+	s.mu.Lock()
+	s.installs[dir] = attempt
+	s.mu.Unlock()
+	err = m.installInto(ctx, s, p, dir)
+	s.mu.Lock()
+	if s.installs[dir] = (install{err: err, ended: m.Now()}); err == nil || ctx.Err() != nil {
+		delete(s.installs, dir)
+	}
+	s.mu.Unlock()
+	m.Changed()
+	return err
 }
 
-// installNow installs what a project needs, and waits for that.
-func (m *Manager) installNow(p *Project) error {
-	dir, err := m.needsOf(p)
-	if dir == "" || err != nil || m.accounts[p.Name].Exists(dir) {
+func (m *Manager) installInto(ctx context.Context, s *state, p *Project, dir string) error {
+	fresh := dir + ".new"
+	if err := s.user.Do(func() error { return errors.Join(os.RemoveAll(fresh), os.MkdirAll(fresh, 0o700)) }); err != nil {
 		return err
 	}
-	m.mu.Lock()
-	n := m.needs[dir]
-	over := n == nil
-	if n != nil {
-		select {
-		case <-n.done:
-			over = true
-		default:
-		}
-	}
-	if over {
-		n = m.install(p, dir)
-	}
-	m.mu.Unlock()
-	<-n.done
-	return n.err
-}
-
-// missing is why what a project needs is not there, nil if it is or may still come.
-func (m *Manager) missing(p *Project) error {
-	dir, err := m.needsOf(p)
-	if dir == "" || err != nil {
-		return err
-	}
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	if n := m.needs[dir]; n != nil {
-		return n.err
-	}
-	return nil
-}
-
-func (m *Manager) installInto(p *Project, dir string) error {
-	fresh, u := dir+".new", m.accounts[p.Name]
-	if err := u.Do(func() error { return errors.Join(os.RemoveAll(fresh), os.MkdirAll(fresh, 0o700)) }); err != nil {
-		return err
-	}
-	ctx, cancel := context.WithTimeoutCause(context.Background(), installWithin, fmt.Errorf("it takes longer than %s", installWithin))
+	defer s.remove(fresh) //nolint:errcheck // the next attempt removes it
+	ctx, cancel := context.WithTimeoutCause(ctx, installTimeout, fmt.Errorf("it takes longer than %s", installTimeout))
 	defer cancel()
 	ctx, stop := context.WithCancelCause(ctx)
 	defer stop(nil)
 	go func() { // ends with ctx
 		for {
 			select {
-			case <-time.After(lookAtSize):
-				taken := int64(0)
-				_ = u.Do(func() error { taken = size(fresh); return nil })
-				if taken > maxInstalled {
+			case <-time.After(checkSizeEvery):
+				if s.size(fresh) > maxInstalled {
 					stop(fmt.Errorf("it takes more than %d GB", maxInstalled>>30))
 				}
-			case <-m.ending:
-				stop(errors.New("the server ends"))
 			case <-ctx.Done():
 				return
 			}
 		}
 	}()
 	for _, name := range p.requirements {
-		cmd := exec.CommandContext(ctx, m.Program, "setup", "--into", fresh, "--requirements", name)
-		cmd.Dir, cmd.Env = p.Path, m.Environ(p.Name)
-		cmd.WaitDelay = time.Second
-		u.Prepare(cmd)
-		var said bytes.Buffer
-		cmd.Stdout, cmd.Stderr = &said, &said
+		cmd := s.command(ctx, m.Program, "setup", "--into", fresh, "--requirements="+name, "--installed="+m.getenv(collectionsPath))
+		var out output
+		cmd.Dir, cmd.Env, cmd.Stdout, cmd.Stderr = p.Path, append(m.Environ(s.name), m.ansibleEnviron(s, p, "")...), &out, &out
 		if err := cmd.Run(); err != nil {
 			if ctx.Err() != nil {
 				err = context.Cause(ctx)
-			} else if text := failure(said.String()); text != "" {
-				err = errors.New(text)
+			} else if text := installError(string(out)); text != "" {
+				err = errors.New(printable(text))
 			}
-			_ = u.Do(func() error { return os.RemoveAll(fresh) }) // else the next attempt does so
 			return fmt.Errorf("%s: %w", name, err)
 		}
 	}
-	return u.Do(func() error {
-		m.forgetNeeds(filepath.Dir(dir))
+	return s.user.Do(func() error {
+		entries, _ := os.ReadDir(filepath.Dir(dir)) // what cannot be removed stays until the next time
+		for _, e := range entries {
+			if st, err := e.Info(); err == nil && time.Since(st.ModTime()) > keepRequirements {
+				_ = os.RemoveAll(filepath.Join(filepath.Dir(dir), e.Name()))
+			}
+		}
 		return os.Rename(fresh, dir)
 	})
 }
 
-// maxFailure bounds what a page shows of an error.
-const maxFailure = 1000
-
-// failure is the paragraph that says what went wrong, of all that was said: of a role that
-// is a warning.
-func failure(said string) string {
-	text := ""
+// installError extracts the cause from the output of ansible-galaxy or pip. ansible-galaxy reports
+// a role that it could not install as a warning.
+func installError(out string) string {
 	for _, mark := range []string{"[WARNING]: - ", "[ERROR]: ", "ERROR: "} {
-		_, rest, ok := strings.Cut("\n"+said, "\n"+mark)
+		_, rest, ok := strings.Cut("\n"+out, "\n"+mark)
 		if ok && (mark != "[WARNING]: - " || strings.Contains(rest, "NOT installed successfully")) {
-			text, _, _ = strings.Cut(rest, "\n\n")
-			text, _, _ = strings.Cut(text, "\n[")
-			break
+			rest, _, _ = strings.Cut(rest, "\n\n")
+			rest, _, _ = strings.Cut(rest, "\n[")
+			return strings.Join(strings.Fields(rest), " ")
 		}
 	}
-	text = strings.Join(strings.Fields(text), " ")
-	if len(text) > maxFailure {
-		text = strings.ToValidUTF8(text[:maxFailure], "") + "..."
-	}
-	return text
+	out = strings.TrimSpace(out)
+	return out[strings.LastIndexByte(out, '\n')+1:]
 }
 
-func size(dir string) (total int64) {
-	_ = filepath.WalkDir(dir, func(_ string, e fs.DirEntry, err error) error { // files may go meanwhile
-		if err == nil && e.Type().IsRegular() {
-			if st, err := e.Info(); err == nil {
-				total += st.Size()
+func (s *state) size(dir string) (total int64) {
+	_ = s.user.Do(func() error {
+		return filepath.WalkDir(dir, func(_ string, e fs.DirEntry, err error) error { // files may disappear meanwhile
+			if err == nil && e.Type().IsRegular() {
+				if st, err := e.Info(); err == nil {
+					total += st.Size()
+				}
 			}
-		}
-		return nil
+			return nil
+		})
 	})
 	return total
-}
-
-// forgetNeeds removes what no run has used for long.
-func (m *Manager) forgetNeeds(top string) {
-	entries, err := os.ReadDir(top)
-	if err != nil {
-		return
-	}
-	for _, e := range entries {
-		if st, err := e.Info(); err == nil && m.Now().Sub(st.ModTime()) > keepRequirements {
-			_ = os.RemoveAll(filepath.Join(top, e.Name())) // it is tried again the next time
-		}
-	}
-}
-
-// RunEnviron is the environment of a run in which it finds what the project needs, besides what
-// the project's own settings name.
-func (m *Manager) RunEnviron(project string) ([]string, error) {
-	p := m.Get(project)
-	if err := m.missing(p); err != nil {
-		return nil, mistake("What the project needs cannot be installed. %s", err)
-	}
-	dir, err := m.needsOf(p)
-	if dir == "" || err != nil {
-		return nil, err
-	}
-	environ := map[string]string{}
-	for _, kv := range m.Environ(project) {
-		name, text, _ := strings.Cut(kv, "=")
-		environ[name] = text
-	}
-	var c *config.Config
-	err = m.accounts[project].Do(func() error {
-		c = config.Salvage(config.Source{Getenv: func(name string) (string, bool) { v, ok := environ[name]; return v, ok }, Dir: p.Path, Home: environ["HOME"]})
-		now := m.Now()
-		return os.Chtimes(dir, now, now) // see forgetNeeds
-	})
-	if err != nil {
-		return nil, fmt.Errorf("what the project needs is gone: %w", err)
-	}
-	path := func(name, first, setting string) string {
-		return name + "=" + strings.Join(append([]string{filepath.Join(dir, first)}, c.Strings(setting)...), ":")
-	}
-	return []string{
-		path("ANSIBLE_COLLECTIONS_PATH", "collections", "COLLECTIONS_PATHS"), path("ANSIBLE_ROLES_PATH", "roles", "DEFAULT_ROLES_PATH"),
-		"PYTHONPATH=" + filepath.Join(dir, "python"),
-	}, nil
 }

@@ -10,49 +10,28 @@ import (
 
 	"volant/controller/record"
 	"volant/controller/server/osuser"
-	"volant/controller/server/settings"
 )
-
-// account is the user of the machine that a project works as; nil for the server's own.
-type account struct {
-	*osuser.User
-	err error // why the server cannot work as the one that the settings name
-}
-
-func accounts(projects map[string]settings.Project) map[string]account {
-	out := map[string]account{}
-	for name, p := range projects {
-		if p.User != "" {
-			u, err := osuser.Find(p.User)
-			if err != nil {
-				u, err = nil, mistake("The project %s cannot work as the user %s: %s.", name, p.User, err)
-			}
-			out[name] = account{u, err}
-		}
-	}
-	return out
-}
 
 // User returns the user that a project runs as, or nil for the server's own user. The error
 // says why the server cannot run it.
 func (m *Manager) User(project string) (*osuser.User, error) {
-	return m.accounts[project].User, m.accounts[project].err
+	return m.state(project).user, m.state(project).userErr
 }
 
-// Users are those that projects work as, other than the server's own.
+// Users returns the users that projects run as, other than the server's own.
 func (m *Manager) Users() (out []*osuser.User) {
-	for _, a := range m.accounts {
-		if a.User != nil {
-			out = append(out, a.User)
+	for _, s := range m.states {
+		if s.user != nil {
+			out = append(out, s.user)
 		}
 	}
 	return out
 }
 
-// Separates tells whether some project works as a user of its own.
+// Separates reports whether any project runs as its own user.
 func (m *Manager) Separates() bool { return len(m.Users()) > 0 }
 
-// Trust says which projects are not apart from others; "" where each is.
+// Trust returns a warning about projects that are not isolated from each other, or "".
 func (m *Manager) Trust() string {
 	projects := m.Settings.Projects
 	by := map[string][]string{} // names of projects by their user
@@ -78,44 +57,39 @@ func (m *Manager) Trust() string {
 	return strings.Join(out, " ")
 }
 
-// StateDir is where the runs of a project keep their key and what they know of agents.
+// StateDir returns the directory with the key and the known agents of a project's runs.
 func (m *Manager) StateDir(project string) string {
-	if u := m.accounts[project].User; u != nil {
+	if u := m.state(project).user; u != nil {
 		return u.StateDir()
 	}
 	return m.Dir
 }
 
-// StateDirs are those of all runs, with the users that they belong to. The server's own has
-// none.
+// StateDirs returns all state directories with their users. That of the server has nil.
 func (m *Manager) StateDirs() map[string]*osuser.User {
 	out := map[string]*osuser.User{m.Dir: nil}
 	for project := range m.Settings.Projects {
-		out[m.StateDir(project)] = m.accounts[project].User
+		out[m.StateDir(project)] = m.state(project).user
 	}
 	return out
 }
 
-// folder is where a project in git is kept.
-func (m *Manager) folder(name string) string {
-	if u := m.accounts[name].User; u != nil {
-		return filepath.Join(u.StateDir(), "projects", name)
-	}
-	return filepath.Join(m.Dir, "projects", name)
+// directory returns the directory with the checkouts and requirements of a project.
+func (m *Manager) directory(s *state) string {
+	return filepath.Join(m.StateDir(s.name), "projects", s.name)
 }
 
-// maxFacts bounds the facts of one host, as they are kept.
+// maxFacts bounds the stored facts of one host.
 const maxFacts = 4 << 20
 
-// Facts takes over facts that a record names. Runs that work as another user keep them
-// where the server has to look for them.
+// Facts copies the facts that a record refers to from the state directory of the project's user.
 func (m *Manager) Facts(report *record.Report) {
 	known := m.Records.Started(report.ID)
 	if known == nil {
 		return
 	}
 	project, _, _ := strings.Cut(known.Job, "/")
-	u := m.accounts[project].User
+	u := m.state(project).user
 	if u == nil {
 		return
 	}
@@ -137,8 +111,8 @@ func (m *Manager) Facts(report *record.Report) {
 		if err == nil {
 			err = ours.TakeFacts(f.Facts, strings.NewReader(string(text)))
 		}
-		if err != nil && !os.IsNotExist(err) { // they are not kept for ever
-			m.Log.Warn("Facts of a run cannot be taken over", "run", report.ID, "error", err)
+		if err != nil && !os.IsNotExist(err) { // they expire
+			m.Log.Warn("Facts of a run cannot be copied", "run", report.ID, "error", err)
 			return
 		}
 	}

@@ -1,6 +1,7 @@
 package projects
 
 import (
+	"bytes"
 	"crypto/hmac"
 	"crypto/sha256"
 	"encoding/hex"
@@ -19,6 +20,9 @@ func FuzzHook(f *testing.F) {
 		mac.Write(body)
 		return hex.EncodeToString(mac.Sum(nil))
 	}
+	signed := func(secret string, header http.Header, body []byte) bool {
+		return verify(secret, header, bytes.NewReader(body)) == nil
+	}
 	push := []byte(`{"ref": "refs/heads/main"}`)
 	f.Add("hunter22", push, "sha256="+sign("hunter22", push), "", "")
 	f.Add("hunter22", push, "sha256=", strings.ToUpper(sign("hunter22", push)), "")
@@ -26,11 +30,11 @@ func FuzzHook(f *testing.F) {
 	f.Add("hunter22", []byte{}, "", "", "hunter22")
 	f.Add("hunter22", []byte{}, "", "", "")
 	f.Fuzz(func(t *testing.T, secret string, body []byte, github, gitea, gitlab string) {
-		if secret == "" { // Hook refuses it first
+		if secret == "" { // verify refuses it
 			return
 		}
 		sum := sign(secret, body)
-		proved := gitlab == secret || strings.EqualFold(strings.TrimPrefix(github, "sha256="), sum) || strings.EqualFold(gitea, sum)
+		proved := gitlab == secret || strings.EqualFold(strings.TrimPrefix(github, "sha256="), sum) || strings.EqualFold(strings.TrimPrefix(gitea, "sha256="), sum)
 		if header := (http.Header{"X-Hub-Signature-256": {github}, "X-Gitea-Signature": {gitea}, "X-Gitlab-Token": {gitlab}}); signed(secret, header, body) && !proved {
 			t.Errorf("%q is accepted, want it refused", header)
 		}

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"volant/controller/server/auth"
+	"volant/controller/server/store"
 )
 
 // pushes is who asks for runs that follow a push.
@@ -12,11 +13,14 @@ const pushes = "push"
 
 // pushed asks for the jobs that run when the branch moves. Several pushes while one waits
 // are one run.
-func (r *Runner) pushed(ctx context.Context, name, branch string) {
+func (r *Runner) pushed(ctx context.Context, name, branch string, record func(*store.Tx) error) error {
+	if err := r.DB.Update(ctx, record); err != nil {
+		return err
+	}
 	open, err := r.Open(ctx)
 	if err != nil {
 		r.Log.Error("Jobs that follow a push cannot be asked for", "project", name, "error", err)
-		return
+		return err
 	}
 	ctx = auth.With(ctx, &auth.Person{Name: pushes, Role: auth.Operator})
 	for _, j := range r.Projects.Get(name).Jobs {
@@ -30,6 +34,7 @@ func (r *Runner) pushed(ctx context.Context, name, branch string) {
 			r.Log.Warn("A job does not follow a push", "project", name, "job", j.Name, "error", err)
 		}
 	}
+	return nil
 }
 
 // inUse returns the directories of the runs that this server started.

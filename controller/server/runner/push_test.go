@@ -89,10 +89,6 @@ func TestGit(t *testing.T) {
 	if err != nil || len(open) != 1 || open[0].Job != "site" || open[0].Who != "push" {
 		t.Errorf("after two pushes: %v, %v", open, err)
 	}
-	set.Projects["gone"] = settings.Project{Git: filepath.Join(g.Dir, "nothing")}
-	if err := r.Projects.Sync(t.Context(), "gone"); err == nil {
-		t.Error("a repository that is not there was fetched")
-	}
 }
 
 // TestApprovedCommit: who agreed to one commit has not agreed to the next.

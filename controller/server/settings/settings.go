@@ -61,13 +61,15 @@ type Relay struct {
 
 // Project is a folder whose jobs the server runs, or a git repository.
 type Project struct {
-	Path    string `yaml:"path"`
-	User    string `yaml:"user"`    // of the machine, that it works as; default: the server's own
-	Git     string `yaml:"git"`     // its address
-	Branch  string `yaml:"branch"`  // default: that of the repository
-	Key     string `yaml:"key"`     // secret with the private key for SSH
-	Token   string `yaml:"token"`   // secret with the password or token for HTTPS
-	Webhook string `yaml:"webhook"` // secret that webhooks are signed with
+	Path     string   `yaml:"path"`
+	User     string   `yaml:"user"`     // of the machine, that it works as; default: the server's own
+	Git      string   `yaml:"git"`      // its address
+	Branch   string   `yaml:"branch"`   // default: that of the repository
+	Key      string   `yaml:"key"`      // secret with the private key for SSH
+	Token    string   `yaml:"token"`    // secret with the password or token for HTTPS
+	Username string   `yaml:"username"` // that goes with the token; default: the one in the address, or oauth2
+	Webhook  string   `yaml:"webhook"`  // secret that webhooks are signed with
+	Poll     Duration `yaml:"poll"`     // how often to fetch; default: 5m with a webhook, otherwise never
 }
 
 // TLS names files in PEM form.
@@ -161,6 +163,12 @@ func (s *Settings) Check() error {
 	for name, p := range s.Projects {
 		if (p.Path == "") == (p.Git == "") || strings.ContainsAny(name, "/\\") || name == "" {
 			return fmt.Errorf("projects: %q takes either path or git, and a name without a slash", name)
+		}
+		if p.Poll != 0 && (p.Git == "" || p.Poll < Duration(time.Second)) {
+			return fmt.Errorf("projects: %q: poll requires git, and must be at least 1s", name)
+		}
+		if p.Username != "" && (p.Token == "" || strings.ContainsFunc(p.Username, unicode.IsControl)) {
+			return fmt.Errorf("projects: %q: username requires token, and must be one line", name)
 		}
 		if strings.Trim(name, ".") == "" || strings.ContainsFunc(name, unicode.IsControl) || len(name) > 100 { // it is part of addresses and the name of a folder
 			return fmt.Errorf("projects: %q is no name for a project", name)

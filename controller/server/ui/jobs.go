@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"net/http"
 	"net/url"
 	"path/filepath"
@@ -32,12 +31,12 @@ func (p *Pages) registerJobs(mux *http.ServeMux) {
 	mux.HandleFunc("GET /runs/{run}/again/{which}", p.againOn)
 	mux.HandleFunc("GET /jobs/{project}/{job}", p.job)
 	mux.HandleFunc("POST /jobs/{project}/{job}", p.ask)
-	mux.HandleFunc("POST /jobs/{project}", p.fetch)
+	mux.HandleFunc("POST /jobs/{project}", p.syncProject)
 	mux.HandleFunc("GET /servers", p.servers)
 	mux.HandleFunc("POST /servers/{server}/drain", p.drain(true))
 	mux.HandleFunc("POST /servers/{server}/undrain", p.drain(false))
 	mux.HandleFunc("POST /pause", p.pause)
-	mux.HandleFunc("POST /hooks/{project}", p.hook)
+	mux.HandleFunc("POST /hooks/{project}", p.webhook)
 	mux.HandleFunc("GET /requests/{request}", p.request)
 	mux.HandleFunc("POST /requests/{request}/approve", p.decide(p.approve))
 	mux.HandleFunc("POST /requests/{request}/cancel", p.decide(p.cancel))
@@ -246,16 +245,6 @@ func (p *Pages) ask(w http.ResponseWriter, r *http.Request) {
 	http.Redirect(w, r, fmt.Sprintf("/requests/%d", q.ID), http.StatusSeeOther)
 }
 
-// fetch looks for new commits of a project.
-func (p *Pages) fetch(w http.ResponseWriter, r *http.Request) {
-	err := p.Runner.Projects.Sync(r.Context(), r.PathValue("project"))
-	if m, ok := errors.AsType[runner.Mistake](err); ok {
-		p.Error(w, r, http.StatusNotFound, m)
-		return
-	}
-	http.Redirect(w, r, "/jobs", http.StatusSeeOther) // which says what was wrong
-}
-
 // pause holds all runs, or lets them go on.
 func (p *Pages) pause(w http.ResponseWriter, r *http.Request) {
 	err := p.Runner.SetPause(r.Context(), r.PostFormValue("hold") != "", strings.TrimSpace(r.PostFormValue("reason")))
@@ -268,23 +257,6 @@ func (p *Pages) pause(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	http.Redirect(w, r, "/jobs", http.StatusSeeOther)
-}
-
-// maxHook bounds what a webhook sends.
-const maxHook = 5 << 20
-
-// hook is told of a push. Whoever sends it shows by a signature that he may.
-func (p *Pages) hook(w http.ResponseWriter, r *http.Request) {
-	body, err := io.ReadAll(http.MaxBytesReader(w, r.Body, maxHook))
-	if err == nil {
-		err = p.Runner.Projects.Webhook(r.Context(), r.PathValue("project"), r.Header, body)
-	}
-	if err != nil {
-		p.Log.Warn("A webhook was refused", "project", r.PathValue("project"), "error", err)
-		http.Error(w, "This webhook is refused; the log of the server says why.", http.StatusForbidden)
-		return
-	}
-	w.WriteHeader(http.StatusAccepted)
 }
 
 // requestPage is a run that has not begun.

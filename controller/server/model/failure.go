@@ -1,0 +1,43 @@
+package model
+
+import "time"
+
+// FailureKind says which step failed. The values are stored, and appear in the API and in metrics.
+type FailureKind string
+
+// The kinds of failures of a project, followed by those of a job.
+const (
+	FailureFetch         FailureKind = "fetch"         // git cannot get the branch or its submodules
+	FailureCommit        FailureKind = "commit"        // the newest commit has no valid volant.yml
+	FailureRequirements  FailureKind = "requirements"  // roles, collections or packages cannot be installed
+	FailureConfiguration FailureKind = "configuration" // a directory has no valid volant.yml, or the project's user is unusable
+	FailureLFS           FailureKind = "lfs"           // the checkout has Git LFS pointers in place of files
+	FailureInventory     FailureKind = "inventory"     // the last run found no hosts
+	FailurePush          FailureKind = "push"          // the run for the last push was rejected
+)
+
+// FailureKinds lists all kinds.
+var FailureKinds = []FailureKind{FailureFetch, FailureCommit, FailureRequirements, FailureConfiguration, FailureLFS, FailureInventory, FailurePush}
+
+// Failure is a current problem that keeps a project or a job from running as configured.
+type Failure struct {
+	Project string      `json:"project"`
+	Job     string      `json:"job,omitempty" doc:"Absent if all jobs of the project are affected"`
+	Kind    FailureKind `json:"kind" enum:"fetch,commit,requirements,configuration,lfs,inventory,push"`
+	Message string      `json:"message"`
+	Commit  string      `json:"commit,omitempty" doc:"The commit that has the problem"`
+	Since   time.Time   `json:"since"`
+}
+
+// Affects reports whether the failure is one of the job or of its project.
+func (f Failure) Affects(project, job string) bool {
+	return f.Project == project && (f.Job == "" || f.Job == job)
+}
+
+// Summary describes the kind in a few words.
+func (k FailureKind) Summary() string {
+	return map[FailureKind]string{
+		FailureFetch: "fetch failed", FailureCommit: "broken commit", FailureRequirements: "installing requirements failed",
+		FailureConfiguration: "configuration error", FailureLFS: "Git LFS files are missing", FailureInventory: "broken inventory", FailurePush: "push rejected",
+	}[k]
+}

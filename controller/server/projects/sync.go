@@ -1,0 +1,257 @@
+package projects
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"volant/controller/server/model"
+	"volant/controller/server/store"
+)
+
+const (
+	// topic tells other servers that the commit or the failures of a project have changed.
+	topic = "commits"
+	// How often a project's inputs are compared with those of its last sync.
+	checkDirectoryEvery = 2 * time.Second
+	checkGitEvery       = 30 * time.Second // a server that dies sends no message
+	// A sync that failed is retried after firstRetry, and then after twice as long, up to lastRetry.
+	firstRetry = 2 * time.Second
+	lastRetry  = 5 * time.Minute
+	// webhookPoll is the default of poll for a project with a webhook, whose calls may get lost.
+	webhookPoll = 5 * time.Minute
+	never       = 100 * 365 * 24 * time.Hour
+)
+
+// errMoved means that another server has changed the project's commit during a sync.
+var errMoved = errors.New("another server has changed the commit")
+
+// follow syncs a project whenever that is due, until ctx ends.
+func (m *Manager) follow(ctx context.Context, s *state) {
+	others, stop := m.DB.Listen(topic)
+	defer stop()
+	checkEvery := checkDirectoryEvery
+	if s.Git != "" {
+		checkEvery = checkGitEvery
+	}
+	for ctx.Err() == nil {
+		m.checkDirectory(ctx, s)
+		inputs, err := m.inputs(ctx, s)
+		s.mu.Lock()
+		wait, changed := time.Until(s.due), err == nil && inputs != s.seen
+		s.mu.Unlock()
+		if wait <= 0 || changed {
+			_ = m.sync(ctx, s) // it records and logs its failures
+			continue
+		}
+		select {
+		case <-s.wake:
+		case <-others:
+		case <-time.After(min(wait, checkEvery)):
+		case <-ctx.Done():
+		}
+	}
+}
+
+// inputs describes what calls for a sync when it changes: the requirements of a directory project,
+// and what other servers have recorded about a git project.
+func (m *Manager) inputs(ctx context.Context, s *state) (string, error) {
+	if s.Git == "" {
+		dir, err := m.requirementsDir(m.Get(s.name))
+		return fmt.Sprint(dir, err), nil
+	}
+	commit, err := m.DB.ProjectCommit(ctx, s.source)
+	failures, ferr := projectFailures(ctx, m.DB.Reader, s)
+	return gitInputs(commit, failures), errors.Join(err, ferr)
+}
+
+func gitInputs(commit string, failures []model.Failure) string {
+	for _, f := range failures {
+		commit += " " + string(f.Kind) + f.Commit
+	}
+	return commit
+}
+
+// syncAfter schedules a sync, unless one is due earlier.
+func (s *state) syncAfter(d time.Duration) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if at := time.Now().Add(d); at.Before(s.due) {
+		s.due = at
+	}
+	select {
+	case s.wake <- struct{}{}:
+	default:
+	}
+}
+
+// Sync fetches a git project and switches to its newest commit, unless that is unusable. It
+// returns an error if the fetch fails. Failures reports everything else.
+func (m *Manager) Sync(ctx context.Context, name string) error {
+	s := m.state(name)
+	if s.Git == "" {
+		return userError("The project %s is not in git.", name)
+	}
+	return m.sync(ctx, s)
+}
+
+// Behind reports whether this server has a different commit than the one that all servers run.
+// It starts no run of the project until it has fetched that.
+func (m *Manager) Behind(ctx context.Context, project string) (bool, error) {
+	s := m.state(project)
+	if s.Git == "" {
+		return false, nil
+	}
+	commit, err := m.DB.ProjectCommit(ctx, s.source)
+	return commit != "" && commit != m.Commit(project), err
+}
+
+// sync brings a project up to date, records the results and schedules the next sync.
+func (m *Manager) sync(ctx context.Context, s *state) error {
+	s.syncing.Lock()
+	defer s.syncing.Unlock()
+	poll := time.Duration(s.Poll)
+	if poll == 0 && s.Webhook != "" {
+		poll = webhookPoll
+	}
+	s.mu.Lock()
+	s.due = time.Now().Add(cmp.Or(poll, never))
+	s.mu.Unlock()
+
+	r := results{}
+	seen, err := m.inputs(ctx, s)
+	var commit string
+	switch {
+	case err != nil:
+	case s.Git == "" && s.userErr == nil:
+		r.set(model.FailureRequirements, "", m.install(ctx, s, m.Get(s.name)))
+	case s.Git != "":
+		commit, err = m.syncGit(ctx, s, r)
+	}
+	var failures []model.Failure
+	if err = cmp.Or(ctx.Err(), err); err == nil {
+		failures, err = m.record(ctx, s, commit, r)
+	}
+	if err == nil && s.Git != "" {
+		seen = gitInputs(commit, failures)
+	}
+	if err != nil && ctx.Err() == nil && !errors.Is(err, errMoved) && !errors.Is(err, store.ErrUnavailable) { // an outage is logged once, elsewhere
+		m.Log.Error("A project cannot be synced", "project", s.name, "error", err)
+	}
+
+	// The failure of another server is retried here too, in case that server is gone.
+	retry := err != nil || slices.ContainsFunc(failures, func(f model.Failure) bool {
+		return f.Kind == model.FailureFetch || f.Kind == model.FailureRequirements
+	})
+	s.mu.Lock()
+	delay := min(lastRetry, firstRetry<<min(s.retries, 10))
+	if s.seen, s.retries = seen, s.retries+1; !retry {
+		s.retries, delay = 0, never
+	}
+	s.mu.Unlock()
+	s.syncAfter(delay)
+	if errors.Is(err, errMoved) {
+		return nil
+	}
+	if text := r[model.FailureFetch].Message; err == nil && text != "" {
+		return errors.New(text)
+	}
+	return cmp.Or(err, s.userErr)
+}
+
+// syncGit switches to the head of the branch if that is usable, and otherwise to the last good
+// commit. It returns the commit that the database has afterward.
+func (m *Manager) syncGit(ctx context.Context, s *state, r results) (string, error) {
+	stored, err := m.DB.ProjectCommit(ctx, s.source)
+	if r.set(model.FailureConfiguration, "", s.userErr); err != nil || s.userErr != nil {
+		return stored, err
+	}
+	local := m.linkedCommit(s)
+	good := cmp.Or(stored, local)
+	if !m.DB.Shared() { // an earlier release on SQLite moves only the link
+		good = cmp.Or(local, stored)
+	}
+	head, branch, err := m.fetch(ctx, s)
+	r.set(model.FailureFetch, "", err)
+
+	var restoreErr error
+	if good != local && good != head { // a restored server, or one that is behind the others
+		var p *Project
+		if p, restoreErr = m.checkout(ctx, s, good); restoreErr == nil && len(p.Errors) == 0 {
+			restoreErr = m.activate(s, p)
+		}
+	}
+	next := m.candidate(ctx, s, head, good, r)
+	if next != nil {
+		good = head
+	} else if restoreErr != nil && err == nil {
+		r.set(model.FailureFetch, good, fmt.Errorf("the last good commit cannot be checked out: %w", restoreErr))
+	}
+	// Of several servers that try to move the commit, one succeeds.
+	move := func(tx *store.Tx) error {
+		if now, err := tx.ProjectCommit(ctx, s.source); err != nil || now != stored {
+			return cmp.Or(err, errMoved)
+		}
+		return errors.Join(tx.SetProjectCommit(ctx, s.source, good), tx.ClearFailure(ctx, s.name, model.FailureCommit))
+	}
+	if good != stored {
+		previous := m.Get(s.name)
+		if next != nil && head != local && stored+local != "" { // the first commit that the servers see is no push
+			s.setCurrent(next)
+			err = m.Pushed(ctx, s.name, branch, move)
+		} else {
+			err = m.DB.Update(ctx, move)
+		}
+		if err != nil {
+			s.setCurrent(previous)
+			return "", err
+		}
+		m.DB.NotifyOthers(topic)
+	}
+	if next != nil { // the link follows the database, so a crash in between loses no push
+		r.set(model.FailureFetch, head, m.activate(s, next))
+	}
+
+	if p := m.Get(s.name); p.Path != "" {
+		if err := m.install(ctx, s, p); err != nil || head != "" && r[model.FailureRequirements].Message == "" {
+			r.set(model.FailureRequirements, p.Commit, err)
+		}
+		if s.lfsCommit != p.Commit {
+			s.lfsErr = m.lfsPointers(ctx, s, p)
+		}
+		if r.set(model.FailureLFS, p.Commit, s.lfsErr); ctx.Err() == nil {
+			s.lfsCommit = p.Commit
+		}
+	}
+	s.setErrors(r)
+	return good, nil
+}
+
+// candidate returns the head of the branch, or nil if it is not usable. It installs the
+// requirements first only if there is another commit to run meanwhile.
+func (m *Manager) candidate(ctx context.Context, s *state, head, good string, r results) *Project {
+	if head == "" {
+		return nil
+	}
+	p, err := m.checkout(ctx, s, head)
+	if r.set(model.FailureFetch, head, err); err != nil {
+		return nil
+	}
+	r.set(model.FailureRequirements, head, nil)
+	if len(p.Errors) > 0 {
+		r.set(model.FailureCommit, head, errors.New(strings.Join(p.Errors, "\n")))
+		return nil
+	}
+	r.set(model.FailureCommit, head, nil)
+	if head != good && m.Path(s.name) != "" {
+		err = m.install(ctx, s, p)
+	}
+	if r.set(model.FailureRequirements, head, err); err != nil {
+		return nil
+	}
+	return p
+}

@@ -1,0 +1,35 @@
+package ui
+
+import (
+	"errors"
+	"fmt"
+	"net/http"
+)
+
+// syncProject fetches a project. The page Jobs shows the result.
+func (p *Pages) syncProject(w http.ResponseWriter, r *http.Request) {
+	err := p.Runner.Projects.Sync(r.Context(), r.PathValue("project"))
+	if err != nil && p.Runner.Settings.Projects[r.PathValue("project")].Git == "" {
+		p.Error(w, r, http.StatusNotFound, err)
+		return
+	}
+	http.Redirect(w, r, "/jobs", http.StatusSeeOther)
+}
+
+// maxWebhook is the largest payload that GitHub sends.
+const maxWebhook = 25 << 20
+
+// webhook receives the call of a git host after a push. The signature authenticates it.
+func (p *Pages) webhook(w http.ResponseWriter, r *http.Request) {
+	err := p.Runner.Projects.Webhook(r.Context(), r.PathValue("project"), r.Header, http.MaxBytesReader(w, r.Body, maxWebhook))
+	if err == nil {
+		w.WriteHeader(http.StatusAccepted)
+		return
+	}
+	status := http.StatusForbidden
+	if _, ok := errors.AsType[*http.MaxBytesError](err); ok {
+		status, err = http.StatusRequestEntityTooLarge, fmt.Errorf("the body is larger than %d MB", maxWebhook>>20)
+	}
+	p.Log.Warn("A webhook was refused", "project", fmt.Sprintf("%.100s", r.PathValue("project")), "error", err)
+	http.Error(w, "This webhook is refused; the log of the server says why.", status)
+}
