@@ -5,9 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"os"
-	"path/filepath"
 	"strings"
 	"time"
 
@@ -107,6 +105,9 @@ func textOfRun(_ context.Context, j *project, opt *runsOptions) error {
 func (p *project) showEnd(end *record.End) {
 	if end != nil && end.Shown != nil {
 		p.Display.Error(end.Shown.Err(), true)
+	}
+	if text := end.Incomplete(); text != "" {
+		p.Display.Note("%s", record.Cell(text))
 	}
 }
 
@@ -222,32 +223,15 @@ func (j *project) importInto(dir record.Dir, names []string, own func(path strin
 		return err
 	}
 	for _, name := range names {
-		path := j.Absolute(name)
-		id, err := record.Check(path)
+		id, whole, err := dir.Import(j.Absolute(name), own)
+		if errors.Is(err, record.ErrExists) {
+			err = fmt.Errorf("the run %s is on record already", id)
+		}
 		if err != nil {
 			return &usererr.Error{Msg: fmt.Sprintf("%s cannot be imported: %s.", name, strings.TrimSuffix(err.Error(), "."))}
 		}
-		if _, err := os.Stat(dir.Path(id)); err == nil {
-			return &usererr.Error{Msg: fmt.Sprintf("%s cannot be imported: the run %s is on record already.", name, id)}
-		}
-		in, err := os.Open(path)
-		if err != nil {
-			return fmt.Errorf("importing runs: %w", err)
-		}
-		temporary := filepath.Join(string(dir), ".import-"+id)
-		out, err := os.OpenFile(temporary, os.O_CREATE|os.O_TRUNC|os.O_WRONLY, 0o600)
-		if err == nil {
-			_, err = io.Copy(out, in)
-			err = errors.Join(err, out.Close())
-		}
-		if err = errors.Join(err, in.Close()); err == nil {
-			err = own(temporary)
-		}
-		if err == nil {
-			err = os.Rename(temporary, dir.Path(id))
-		}
-		if err != nil {
-			return errors.Join(fmt.Errorf("importing runs: %w", err), os.Remove(temporary))
+		if !whole {
+			j.Display.Note("%s has no end: the file is cut off, or its run was interrupted or still in progress. Import the complete file to replace it.", name)
 		}
 		j.Display.Print("The run "+id+" is on record.", "")
 	}

@@ -125,6 +125,9 @@ func Summarize(path string) (*Summary, error) {
 	if s.Hosts != nil {
 		s.Shown.Columns = min(s.Shown.Columns, maxColumns)
 	}
+	if s.Run == nil && s.Size > 0 && s.State != StateRunning {
+		return s, r.damaged(0, errNoBeginning)
+	}
 	if s.Run == nil {
 		return s, errNoBeginning
 	}
@@ -162,7 +165,7 @@ func (d Dir) Clean(keep Keep, now time.Time) error {
 		case (age > keep.Results || sum > keep.Size) && st.Mode().Perm() != stripped:
 			err = d.strip(id, st)
 		}
-		if err != nil && !errors.Is(err, ErrRunning) {
+		if err != nil && !errors.Is(err, ErrRunning) && !IsDamaged(err) { // a damaged record stays until keep.Runs
 			errs = append(errs, err)
 		}
 	}
@@ -212,6 +215,7 @@ func (d Dir) strip(id string, st fs.FileInfo) error {
 		return ErrRunning
 	}
 	temporary := d.Path(id) + ".new"
+	_ = os.Remove(temporary) // of a process that was killed; create would continue it
 	w, err := create(temporary)
 	if err != nil {
 		return err
@@ -236,7 +240,7 @@ func (d Dir) strip(id string, st fs.FileInfo) error {
 		}
 		last = slices.Clone(raw)
 	}
-	if err = errors.Join(err, w.close(last)); err == nil && had {
+	if err = errors.Join(err, w.close(func(loss) []byte { return last })); err == nil && had {
 		err = errors.Join(os.Chtimes(temporary, st.ModTime(), st.ModTime()), os.Chmod(temporary, stripped))
 		if err == nil {
 			err = os.Rename(temporary, d.Path(id))

@@ -72,7 +72,7 @@ func fileChecker(tb testing.TB) func(t *testing.T, text string, raw []byte) {
 			t.Fatal(err)
 		}
 		before := allocated()
-		imported, importErr := Check(dir.Path(id))
+		imported, _, importErr := Dir(t.TempDir()).Import(dir.Path(id), func(string) error { return nil })
 		piece, err := CheckPiece(id, 0, file)
 		if err == nil && len(piece.Bytes) == len(file) && (importErr != nil || imported != id) {
 			t.Errorf("importing a record that a server accepts: %q, %v; want %s", imported, importErr, id)

@@ -289,8 +289,9 @@ type (
 		Source *Source      `json:"source,omitempty"`
 		Hosts  []*HostRecap `json:"hosts"`
 		Tasks  int          `json:"tasks"`
-		// Lost are lines that could not be written in time.
-		Lost int `json:"lost,omitempty"`
+		// Lost counts the lines that could not be written, and LostCause says why.
+		Lost      int    `json:"lost,omitempty"`
+		LostCause string `json:"lost_cause,omitempty"`
 	}
 )
 

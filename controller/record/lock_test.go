@@ -28,7 +28,7 @@ func TestProbedWhileCreated(t *testing.T) {
 	if _, err := create(path); err == nil || !Going(path) {
 		t.Error("the record is not locked")
 	}
-	if err := w.close([]byte("{}")); err != nil {
+	if err := w.close(func(loss) []byte { return []byte("{}") }); err != nil {
 		t.Error(err)
 	}
 }

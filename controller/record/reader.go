@@ -22,7 +22,8 @@ type Reader struct {
 	f      *os.File
 	dec    *zstd.Decoder
 	offset int64  // of the next segment
-	lines  []byte // of the current one
+	start  int64  // of the current one
+	lines  []byte // what is left of it
 	known  *Started
 }
 
@@ -58,12 +59,14 @@ func (r *Reader) Raw() ([]byte, error) {
 		}
 		n, skip, err := segmentAt(r.f, r.offset, st.Size())
 		switch {
-		case errors.Is(err, errTorn):
+		case errors.Is(err, errTorn) && lastSegment(r.f, st.Size()) < 0:
 			return nil, nil
-		case err != nil:
-			return nil, err
+		case err != nil: // a file with a trailer is not torn: a length in it is wrong
+			return nil, r.damaged(r.offset, err)
 		case !skip:
+			r.start = r.offset
 			if r.lines, err = r.segment(r.offset, n); err != nil {
+				r.lines = nil
 				return nil, err
 			}
 		}
@@ -80,10 +83,7 @@ func (r *Reader) segment(offset, n int64) ([]byte, error) {
 		return nil, fmt.Errorf("reading the record: %w", err)
 	}
 	lines, err := r.dec.DecodeAll(b, nil)
-	if err != nil {
-		return nil, fmt.Errorf("reading the record: its segment at byte %d is damaged: %w", offset, err)
-	}
-	return lines, nil
+	return lines, r.damaged(offset, err)
 }
 
 // Next returns the next line; nil at the end of what there is. Lines of types that are
@@ -105,10 +105,12 @@ func (r *Reader) Next() (Line, error) {
 			err = r.known.correct(line)
 		}
 		if line != nil || err != nil {
-			return line, err
+			return line, r.damaged(r.start, err)
 		}
 	}
 }
+
+var errLaterRelease = errors.New("this record is of a later release")
 
 // Parse reads one line; nil for one of a type that is not known.
 func Parse(raw []byte) (Line, error) {
@@ -136,7 +138,7 @@ func Parse(raw []byte) (Line, error) {
 		return nil, errors.New("a line of the record has null where a value belongs")
 	}
 	if run, ok := line.(*Run); ok && run.Version > Version {
-		return nil, fmt.Errorf("this record is of a later release: its format has version %d, and version %d is the latest that is known here", run.Version, Version)
+		return nil, fmt.Errorf("%w: its format has version %d, and version %d is the latest that is known here", errLaterRelease, run.Version, Version)
 	}
 	return line, nil
 }
@@ -179,7 +181,7 @@ func (r *Reader) end() (*End, error) {
 	}
 	n, skip, err := segmentAt(r.f, offset, st.Size())
 	if err != nil || skip {
-		return nil, err
+		return nil, r.damaged(offset, err)
 	}
 	lines, err := r.segment(offset, n)
 	if err != nil {
@@ -187,7 +189,7 @@ func (r *Reader) end() (*End, error) {
 	}
 	line, err := Parse(bytes.TrimSuffix(lines, []byte("\n")))
 	end, _ := line.(*End)
-	return end, err
+	return end, r.damaged(offset, err)
 }
 
 // Writing tells whether a run has the file.
@@ -240,28 +242,3 @@ var factsForm = lazyregexp.New(`^[0-9a-f]{32}$`)
 
 // idForm is what names of runs look like.
 var idForm = lazyregexp.New(`^[0-9]{8}-[0-9]{6}-[0-9a-f]{4,32}$`)
-
-// Check reads a whole file that may come from elsewhere, and returns the name of its run.
-func Check(path string) (id string, err error) {
-	r, err := Open(path)
-	if err != nil {
-		return "", err
-	}
-	defer r.Close() //nolint:errcheck // only read
-	for {
-		l, err := r.Next()
-		if err != nil {
-			return "", err
-		}
-		if run, ok := l.(*Run); ok && id == "" {
-			if id = run.ID; !idForm.MatchString(id) {
-				return "", fmt.Errorf("%q is not the name of a run", clip(id))
-			}
-		} else if id == "" {
-			return "", errors.New("this is not a record of a run")
-		}
-		if l == nil {
-			return id, nil
-		}
-	}
-}

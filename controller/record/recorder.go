@@ -2,7 +2,6 @@ package record
 
 import (
 	"encoding/json"
-	"errors"
 	"os"
 	"path/filepath"
 	"strings"
@@ -232,14 +231,12 @@ func (r *Recorder) Close(code int, recap *events.Stats, err error, state State) 
 	if w == nil {
 		return r.failed
 	}
-	w.mu.Lock()
-	end.Lost = w.lost
-	w.mu.Unlock()
-	b, jerr := json.Marshal(end)
-	if jerr != nil {
-		return errors.Join(jerr, w.close([]byte(`{}`)))
-	}
-	return w.close(append([]byte(`{"type":"`+typeEnd+`",`), b[1:]...))
+	return w.close(func(l loss) []byte {
+		if l.lines > 0 {
+			end.Lost, end.LostCause = l.lines, l.cause
+		}
+		return encoded(end)
+	})
 }
 
 // grade is the state of a run that came to its end.

@@ -28,6 +28,8 @@ const (
 // writer was killed.
 var errTorn = errors.New("the last segment is not whole")
 
+var errNoRecord = errors.New("this is not a record of a run")
+
 // trailer is the frame behind the last segment, which begins at offset.
 func trailer(offset int64) []byte {
 	b := binary.LittleEndian.AppendUint32(nil, skipMagic)
@@ -57,7 +59,9 @@ func segmentAt(r io.ReaderAt, offset, size int64) (length int64, skip bool, err 
 		if offset+at+int64(len(b)) > size {
 			return errTorn
 		}
-		if _, err := r.ReadAt(b, offset+at); err != nil {
+		if _, err := r.ReadAt(b, offset+at); errors.Is(err, io.EOF) { // the writer has cut off a failed write
+			return errTorn
+		} else if err != nil {
 			return fmt.Errorf("reading the record: %w", err)
 		}
 		return nil
@@ -76,8 +80,10 @@ func segmentAt(r io.ReaderAt, offset, size int64) (length int64, skip bool, err 
 			return 0, false, errTorn
 		}
 		return length, true, nil
+	case magic != frameMagic && offset > 0:
+		return 0, false, errors.New("no segment starts there")
 	case magic != frameMagic:
-		return 0, false, errors.New("this is not a record of a run")
+		return 0, false, errNoRecord
 	}
 	// A frame's header says how long it is itself; then come blocks, of which the last
 	// is marked.

@@ -1,46 +1,55 @@
 package record
 
 import (
-	"bytes"
 	"errors"
 	"fmt"
+	"io/fs"
 	"os"
 	"sync"
 	"time"
-
-	"github.com/klauspost/compress/zstd"
 
 	"volant/internal/filelock"
 )
 
 const (
 	flushEvery = time.Second
-	flushSize  = 512 << 10 // bytes of lines that are not waited with
-	// maxWaiting bounds the lines that wait for a slow disk. What comes then is lost.
+	flushSize  = 512 << 10 // bytes of lines that are written without waiting for more
+	// maxWaiting and maxBacklog bound the bytes that wait for a slow or full disk, before and
+	// after compression. Beyond that, all further lines but the last are lost: a later line
+	// could refer to a lost one.
 	maxWaiting = 32 << 20
-	// closeWithin is how long the end of a run waits for the disk.
+	maxBacklog = 8 << 20
+	// closeWithin is how long the end of a run waits for the disk. For spaceWithin of that it
+	// waits for free space.
 	closeWithin = 5 * time.Second
+	spaceWithin = 2 * time.Second
+	spaceEvery  = 100 * time.Millisecond
 )
+
+// loss says how many lines could not be written, and why.
+type loss struct {
+	lines int
+	cause string
+}
 
 // writer writes lines to a file. A run never waits for it: lines are put into a
 // buffer, which a goroutine compresses and writes.
 type writer struct {
-	f      *os.File
-	enc    *zstd.Encoder
-	offset int64 // of the next segment
+	output // belongs to the goroutine
 
-	mu     sync.Mutex // guards what follows
-	buf    []byte
-	lost   int
-	err    error
-	closed bool
+	mu      sync.Mutex // guards what follows
+	buf     []byte
+	lost    loss
+	failure error // of the last flush
+	closed  bool
 
-	wake chan struct{} // enough is buffered, or closed
-	done chan struct{} // closed when everything is written
+	wake chan struct{}          // enough is buffered
+	last chan func(loss) []byte // see close
+	done chan error             // the result of finish
 }
 
-// create makes the file of a new record, or opens one to go on with; it is locked for
-// as long as the run goes on.
+// create makes the file of a new record, or opens one to continue it. The file is locked for
+// as long as the run is in progress.
 func create(path string) (*writer, error) {
 	f, err := os.OpenFile(path, os.O_CREATE|os.O_RDWR, 0o600)
 	if err != nil {
@@ -51,11 +60,11 @@ func create(path string) (*writer, error) {
 
 func newWriter(f *os.File) (*writer, error) {
 	enc, err := theEncoder()
-	if err != nil {
-		return nil, errors.Join(fmt.Errorf("making the record of the run: %w", err), f.Close())
+	w := &writer{output: output{f: f, enc: enc}, wake: make(chan struct{}, 1), last: make(chan func(loss) []byte, 1), done: make(chan error, 1)}
+	if err == nil {
+		err = filelock.Hold(f)
 	}
-	w := &writer{f: f, enc: enc, wake: make(chan struct{}, 1), done: make(chan struct{})}
-	if err = filelock.Hold(f); err == nil {
+	if err == nil {
 		err = w.continueAt()
 	}
 	if err != nil {
@@ -65,7 +74,7 @@ func newWriter(f *os.File) (*writer, error) {
 	return w, nil
 }
 
-// continueAt goes to the end of what is whole in the file.
+// continueAt goes to the end of the last whole segment of the file.
 func (w *writer) continueAt() error {
 	st, err := w.f.Stat()
 	if err != nil || st.Size() == 0 {
@@ -74,38 +83,39 @@ func (w *writer) continueAt() error {
 	if w.offset, err = wholeUpTo(w.f, st.Size()); err != nil {
 		return err
 	}
-	if err = w.f.Truncate(w.offset); err == nil {
-		_, err = w.f.Seek(w.offset, 0)
-	}
-	return err
+	return w.f.Truncate(w.offset)
 }
 
 // put appends a line without its newline.
 func (w *writer) put(line []byte) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if w.err != nil || w.closed {
-		return
+	switch {
+	case w.closed:
+	case w.lost.lines > 0 || len(w.buf) > maxWaiting:
+		w.lose(1, w.failure)
+	default:
+		if w.buf = append(append(w.buf, line...), '\n'); len(w.buf) >= flushSize {
+			w.soon()
+		}
 	}
-	if len(w.buf) > maxWaiting {
-		w.lost++
-		return
+}
+
+// lose counts lost lines and keeps the first cause. mu is held, or w is closed.
+func (w *writer) lose(lines int, cause error) {
+	if w.lost.lines == 0 {
+		if w.lost.cause = "the disk was too slow"; cause != nil {
+			if failed, ok := errors.AsType[*fs.PathError](cause); ok {
+				cause = failed.Err
+			}
+			w.lost.cause = cause.Error()
+		}
 	}
-	w.buf = append(append(w.buf, line...), '\n')
-	if len(w.buf) >= flushSize {
-		w.now()
-	}
+	w.lost.lines += lines
 }
 
 // soon has what is buffered written without waiting for more.
 func (w *writer) soon() {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	w.now()
-}
-
-// now wakes the goroutine. mu is held.
-func (w *writer) now() {
 	select {
 	case w.wake <- struct{}{}:
 	default:
@@ -113,75 +123,86 @@ func (w *writer) now() {
 }
 
 func (w *writer) run() {
-	defer close(w.done)
 	tick := time.NewTicker(flushEvery)
 	defer tick.Stop()
 	for {
 		select {
+		case last := <-w.last:
+			w.done <- errors.Join(w.finish(last), w.f.Close())
+			return
 		case <-w.wake:
 		case <-tick.C:
 		}
+		if w.size < maxBacklog {
+			w.compress()
+		}
+		err := w.flush(endReserve)
 		w.mu.Lock()
-		buf, closed := w.buf, w.closed
-		w.buf = nil
+		w.failure = err
 		w.mu.Unlock()
-		if len(buf) > 0 && w.err == nil {
-			if err := w.write(buf, closed); err != nil {
-				w.mu.Lock()
-				w.err = err
-				w.mu.Unlock()
-			}
-		}
-		if closed {
-			return
-		}
 	}
 }
 
-// write writes segments. The last line has one of its own, with a trailer behind it.
-func (w *writer) write(lines []byte, last bool) error {
-	var out []byte
-	end := len(lines)
-	if last {
-		end = bytes.LastIndexByte(lines[:end-1], '\n') + 1
+// compress moves the buffered lines to the backlog.
+func (w *writer) compress() {
+	w.mu.Lock()
+	buf := w.buf
+	w.buf = nil
+	w.mu.Unlock()
+	if dropped := w.add(buf); dropped > 0 {
+		w.mu.Lock()
+		defer w.mu.Unlock()
+		w.lose(dropped, errors.New("a line was too long"))
 	}
-	for part := lines[:end]; len(part) > 0; {
-		n := len(part)
-		if n > maxSegment/2 {
-			n = bytes.LastIndexByte(part[:maxSegment/2], '\n') + 1
+}
+
+// finish writes the backlog and the last line. If the disk stays full, the last line takes
+// precedence and reports what is missing. Nothing else uses w.lost once w is closed.
+func (w *writer) finish(last func(loss) []byte) error {
+	w.compress()
+	line := last(w.lost)
+	const margin = 1 << 10 // for the trailer, and for a line that reports a loss
+	reserve := len(w.enc.EncodeAll(line, nil)) + margin
+	var err error
+	for start := time.Now(); ; time.Sleep(spaceEvery) { // nothing announces free space
+		if err = w.flush(reserve); err == nil {
+			err = w.end(line)
 		}
-		if n == 0 {
-			return errors.New("a line of the record is too long")
+		if err == nil || time.Since(start) > spaceWithin {
+			break
 		}
-		out, part = w.enc.EncodeAll(part[:n], out), part[n:]
 	}
-	if last {
-		begin := w.offset + int64(len(out))
-		out = append(w.enc.EncodeAll(lines[end:], out), trailer(begin)...)
+	if err != nil && len(w.backlog) > 0 && w.offset > 0 {
+		for _, s := range w.backlog {
+			w.lose(s.lines, err)
+		}
+		err = w.end(last(w.lost))
 	}
-	n, err := w.f.Write(out)
-	w.offset += int64(n)
-	if err != nil {
+	switch {
+	case err != nil:
+		_ = w.f.Truncate(w.offset) // readers skip a torn segment anyway
 		return fmt.Errorf("writing the record of the run: %w", err)
+	case w.lost.lines > 0:
+		return fmt.Errorf("%d lines could not be written: %s", w.lost.lines, w.lost.cause)
 	}
 	return nil
 }
 
-// close writes what is left with the last line, and ends.
-func (w *writer) close(last []byte) error {
+// close writes the remaining lines and the one that last returns, and closes the file. It fails
+// if a line was lost.
+func (w *writer) close(last func(loss) []byte) error {
 	w.mu.Lock()
-	if w.closed {
-		w.mu.Unlock()
+	closed := w.closed
+	w.closed = true
+	w.mu.Unlock()
+	if closed {
 		return nil
 	}
-	w.buf = append(append(w.buf, last...), '\n')
-	w.closed = true
-	w.now()
-	w.mu.Unlock()
+	w.last <- last
 	select {
-	case <-w.done:
+	case err := <-w.done:
+		return err
 	case <-time.After(closeWithin):
 		return errors.New("writing the record of the run takes too long")
 	}
-	return errors.Join(w.err, w.f.Close())
 }

@@ -60,7 +60,7 @@ func (a *Archive) Clean(ctx context.Context, keep record.Keep, now time.Time) er
 	for _, id := range ids {
 		if err := a.strip(ctx, id); ctx.Err() != nil {
 			return ctx.Err()
-		} else if err != nil && !errors.Is(err, errRaced) && !errors.Is(err, errReplaced) {
+		} else if err != nil && !errors.Is(err, errRaced) && !errors.Is(err, errReplaced) && !record.IsDamaged(err) {
 			failed = fmt.Errorf("removing the results of %s: %w", id, err)
 		}
 	}
