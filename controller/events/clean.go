@@ -155,6 +155,23 @@ func cleanDebug(d *value.Dict) {
 	}
 }
 
+// DebugText is what a debug task printed: its message, or the name and value of its variable.
+func DebugText(shown *value.Dict) string {
+	d, _ := StripInternal(shown.Clone()).(*value.Dict)
+	cleanDebug(d)
+	if msg, ok := d.Str("msg"); ok {
+		return msg
+	}
+	if name, ok := shown.Str("ansible_loop_var"); ok && d.Len() > 1 {
+		d.Delete(name)
+	}
+	var lines []string
+	for k, v := range d.All() {
+		lines = append(lines, value.Str(k)+": "+Dump(v, 2, true))
+	}
+	return strings.Join(lines, "\n")
+}
+
 // cleanResult is cleanDebug for debug tasks and nothing for others.
 func cleanResult(t *Task, d *value.Dict) {
 	if debugActions[t.Action] {

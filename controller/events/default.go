@@ -256,7 +256,7 @@ func (c *Default) fileDiff(e FileDiff) {
 		}
 		if text := c.opt.diff(c.d, diff); text != "" {
 			c.needBanner(e.Task)
-			c.d.Print(text, "")
+			c.d.printPainted(text)
 		}
 	}
 	shown := Shown(e.Task, e.Outcome)
@@ -376,7 +376,7 @@ func (c *Default) include(e Include) {
 func (c *Default) stats(s *Stats) {
 	c.d.Banner("PLAY RECAP", "")
 	for _, h := range s.Hosts() {
-		c.d.Print(c.recapLine(h, *s.Host(h)), "")
+		c.d.printPainted(c.recapLine(h, *s.Host(h)))
 	}
 	c.d.Print("", "")
 	if custom := s.Custom(); custom.Len() > 0 && c.opt.ShowCustomStats {
@@ -407,6 +407,7 @@ func (c *Default) stats(s *Stats) {
 }
 
 func (c *Default) recapLine(host string, n Counts) string {
+	host = c.d.filter(host)
 	name := fmt.Sprintf("%-26s", host)
 	if c.d.Color {
 		color := "ok"

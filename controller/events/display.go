@@ -32,6 +32,8 @@ type Display struct {
 
 	// LogVerbosity is as Verbosity for the log; 0 is that of the display.
 	LogVerbosity int
+	// Filter, unless nil, rewrites all text before it is colored.
+	Filter func(string) string
 
 	mu       sync.Mutex
 	out, err io.Writer
@@ -134,7 +136,23 @@ func (d *Display) print(msg, event string, stderr bool, level string) {
 	d.show(Line{Text: msg, Event: event, Stderr: stderr, Level: level})
 }
 
+// filter applies Filter.
+func (d *Display) filter(text string) string {
+	if d.Filter == nil {
+		return text
+	}
+	return d.Filter(text)
+}
+
+// printPainted is Print for a text whose parts are filtered and colored already.
+func (d *Display) printPainted(msg string) { d.showFiltered(Line{Text: msg, Level: levelInfo}) }
+
 func (d *Display) show(l Line) {
+	l.Text = d.filter(l.Text)
+	d.showFiltered(l)
+}
+
+func (d *Display) showFiltered(l Line) {
 	msg, event, stderr, level := l.Text, l.Event, l.Stderr, l.Level
 	msg = strings.ReplaceAll(msg, "\r\n", "\n")
 	if !utf8.ValidString(msg) {
@@ -154,6 +172,7 @@ func (d *Display) show(l Line) {
 
 // raw writes what a plugin printed, which may be a part of a line.
 func (d *Display) raw(text string) {
+	text = d.filter(text)
 	d.pass(Line{Text: text, Piece: true}, func() {
 		d.mu.Lock()
 		defer d.mu.Unlock()

@@ -123,10 +123,10 @@ func (f *Format) oneDiff(d *Display, b *strings.Builder, e *value.Dict) {
 		b.WriteString("diff skipped: source file appears to be binary\n")
 	}
 	if v, ok := e.Get("dst_larger"); ok {
-		b.WriteString("diff skipped: destination file size is greater than " + keyText(v) + "\n")
+		b.WriteString("diff skipped: destination file size is greater than " + d.filter(keyText(v)) + "\n")
 	}
 	if v, ok := e.Get("src_larger"); ok {
-		b.WriteString("diff skipped: source file size is greater than " + keyText(v) + "\n")
+		b.WriteString("diff skipped: source file size is greater than " + d.filter(keyText(v)) + "\n")
 	}
 	before, ok1 := e.Get("before")
 	after, ok2 := e.Get("after")
@@ -139,7 +139,7 @@ func (f *Format) oneDiff(d *Display, b *strings.Builder, e *value.Dict) {
 		}
 		lines := unifiedDiff(f.side(before), f.side(after), header("before"), header("after"), f.DiffContext)
 		for _, l := range lines {
-			switch l[0] {
+			switch l = d.filter(l); l[0] {
 			case '+':
 				l = d.Paint(l, "diff_add")
 			case '-':
@@ -154,7 +154,7 @@ func (f *Format) oneDiff(d *Display, b *strings.Builder, e *value.Dict) {
 		}
 	}
 	if p, ok := e.Str("prepared"); ok {
-		b.WriteString(p)
+		b.WriteString(d.filter(p))
 	}
 }
 

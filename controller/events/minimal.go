@@ -47,7 +47,7 @@ func (c *Minimal) Event(e Event) {
 		c.result(e)
 	case FileDiff:
 		if diff, ok := e.Value.Get("diff"); ok && value.Truth(diff) {
-			c.d.Print(c.fmt.diff(c.d, diff), "")
+			c.d.printPainted(c.fmt.diff(c.d, diff))
 		}
 	}
 }

@@ -1,6 +1,7 @@
 package record
 
 import (
+	"encoding/json"
 	"fmt"
 	"slices"
 	"strconv"
@@ -68,6 +69,11 @@ func Arguments(args []string) []string {
 	return out
 }
 
+// commandLine is the command line of any program without its secrets.
+func commandLine(text string) string {
+	return strings.Join(Arguments(strings.Fields((&Masked{whole: true}).text(text, false))), " ")
+}
+
 var (
 	quoted = lazyregexp.New(`"(?:[^"\\]|\\.)*"|'(?:[^'\\]|\\.)*'`)
 	// given is the name of a variable that is given as name=value.
@@ -77,10 +83,12 @@ var (
 func hideValues(option byte, text string) string {
 	bare := strings.TrimSpace(text)
 	switch {
-	case option == 'a' && strings.HasPrefix(bare, "{"):
+	case option == 'a' && strings.HasPrefix(bare, "{") && !json.Valid([]byte(bare)):
 		return Hidden
+	case option == 'a' && strings.HasPrefix(bare, "{"):
+		return (&Masked{whole: true}).json(text, false)
 	case option == 'a':
-		return secretArgument.ReplaceAllString(text, "${1}"+Hidden)
+		return (&Masked{whole: true}).text(text, false)
 	case strings.HasPrefix(text, "@"):
 		return text
 	}

@@ -2,10 +2,12 @@ package record
 
 import (
 	"cmp"
+	"encoding/json"
 	"slices"
 	"strings"
 
 	"volant/controller/events"
+	"volant/controller/playbook"
 	"volant/internal/py/value"
 )
 
@@ -17,7 +19,8 @@ type Detail struct {
 	Message string
 	Command string // that failed, where a module told it
 	Diff    string // as the terminal shows differences
-	// Body is the whole result as JSON, where one host was asked for.
+	// Result is the whole recorded result and Body its text for a page, where one host was asked for.
+	Result   json.RawMessage
 	Body     string
 	Warnings []string
 	By       *events.Cause // who had changed it before, where check mode would change it back
@@ -67,7 +70,7 @@ func (d Dir) HostDetails(id, host string) (*Report, []*Detail, error) {
 		}
 		it := detailOf(t, l)
 		if v, ok := decode(l.Result).(*value.Dict); ok {
-			it.Body = bounded(Printable(events.Dump(v, 2, true)))
+			it.Result, it.Body = l.Result, bounded(Printable(events.Dump(v, 2, true)))
 		}
 		out = append(out, it)
 	})
@@ -81,8 +84,12 @@ func (l *Result) shown() bool {
 }
 
 func detailOf(t *TaskReport, l *Result) *Detail {
-	it := &Detail{Task: t, Outcome: l.Outcome[0], Message: MessageOf(l), Hosts: []string{l.Host}}
-	if v, ok := decode(l.Result).(*value.Dict); ok {
+	v, ok := decode(l.Result).(*value.Dict)
+	it := &Detail{Task: t, Outcome: l.Outcome[0], Message: messageOf(l, v), Hosts: []string{l.Host}}
+	if ok {
+		if playbook.Is(t.Action, "debug") && (it.Outcome == OK || it.Outcome == Changed) {
+			it.Message = Printable(abridge(events.DebugText(v), maxText))
+		}
 		if diff := v.Lookup("diff"); diff != nil {
 			it.Diff = bounded(Printable(events.DiffText(diff)))
 		}
@@ -130,12 +137,7 @@ func Headline(message string) string {
 	return first
 }
 
-func bounded(s string) string {
-	if len(s) > maxDetail {
-		return strings.ToValidUTF8(s[:maxDetail], "") + "\n(the rest is left out here)"
-	}
-	return s
-}
+func bounded(s string) string { return abridge(s, maxDetail) }
 
 // rank orders outcomes by how much they need a look.
 func rank(c byte) int { return strings.IndexByte(" s.ciuf", c) }

@@ -14,8 +14,14 @@ import (
 
 const (
 	maxText  = 64 << 10 // bytes of a text of a result that are kept
-	maxBody  = 1 << 20  // bytes of a result that are kept
+	maxBody  = 1 << 20  // bytes of a result that are kept whole
 	maxDepth = 100
+
+	// Past maxBody, only the start of each further value is kept, so that the result keeps its keys.
+	briefText  = 1 << 10
+	briefItems = 10
+	briefKeys  = 200
+	maxBrief   = maxBody + 256<<10 // past this, nested lists and dictionaries are only counted
 )
 
 // encoder writes values as JSON without secrets.
@@ -33,7 +39,7 @@ func (s *Secrets) body(v any) []byte {
 
 // value writes v, which name leads to.
 func (e *encoder) value(v any, name string, depth int) {
-	if depth > maxDepth || len(e.b) > maxBody {
+	if depth > maxDepth {
 		e.text("...")
 		return
 	}
@@ -72,20 +78,52 @@ func (e *encoder) value(v any, name string, depth int) {
 		if text != "" && !maskedByModules[text] && SecretName(name) {
 			text = Hidden
 		}
-		e.text(e.secrets.kept(text))
+		e.kept(text)
 	}
 }
 
+// kept writes as much of a text as there is room for.
+func (e *encoder) kept(text string) {
+	limit := maxText
+	if len(e.b) > maxBody {
+		limit = briefText
+	}
+	e.text(e.secrets.keptTo(text, limit))
+}
+
+// full reports whether a list or dictionary ends before its element i. Past maxBody it has brief elements.
+func (e *encoder) full(i, brief, depth int) bool {
+	return len(e.b) > maxBody && i >= brief || len(e.b) > maxBrief && depth > 0
+}
+
 // clip bounds a text.
-func clip(text string) string {
-	if len(text) <= maxText {
+func clip(text string) string { return clipTo(text, maxText) }
+
+// clipTo keeps the start of a long text, and says how much is missing.
+func clipTo(text string, limit int) string {
+	if len(text) <= limit {
 		return text
 	}
-	end := maxText
-	for end > 0 && !utf8.RuneStart(text[end]) {
-		end--
-	}
+	end := runeStart(text, limit)
 	return fmt.Sprintf("%s... (%d bytes more)", text[:end], len(text)-end)
+}
+
+// abridge is clipTo that also keeps the end, which says what the record itself lacks.
+func abridge(text string, limit int) string {
+	const tail = 200
+	if len(text) <= limit+tail {
+		return text
+	}
+	at := runeStart(text, len(text)-tail)
+	return clipTo(text[:at], limit) + " ...\n" + text[at:]
+}
+
+// runeStart moves an offset back to the start of a character.
+func runeStart(text string, at int) int {
+	for at > 0 && !utf8.RuneStart(text[at]) {
+		at--
+	}
+	return at
 }
 
 // leastPIN is from how many digits on a number that is called a secret is one, not a
@@ -113,10 +151,11 @@ func (e *encoder) list(items []any, name string, depth int) {
 		if i > 0 {
 			e.b = append(e.b, ',')
 		}
-		e.value(v, name, depth+1)
-		if len(e.b) > maxBody {
+		if e.full(i, briefItems, depth) {
+			e.text(fmt.Sprintf("... (%d items more)", len(items)-i))
 			break
 		}
+		e.value(v, name, depth+1)
 	}
 	e.b = append(e.b, ']')
 }
@@ -126,27 +165,40 @@ func (e *encoder) list(items []any, name string, depth int) {
 func (e *encoder) dict(d *value.Dict, called string, depth int) {
 	secret := called != "" && SecretName(called) && !strings.HasSuffix(called, "passwd")
 	e.b = append(e.b, '{')
-	first := true
-	for k, v := range d.All() {
-		if !first {
-			e.b = append(e.b, ',')
-		}
-		first = false
+	missing := 0
+	for i := range d.Len() {
+		k, v := d.At(i)
 		name, ok := value.Text(k)
 		if !ok {
 			name = value.Str(k)
 		}
-		e.text(e.secrets.kept(name))
+		if e.full(i, briefKeys, depth) && (depth > 0 || !displayKeys[name]) {
+			missing++
+			continue
+		}
+		e.comma()
+		e.kept(name)
 		e.b = append(e.b, ':')
 		if secret {
 			name = called
 		}
 		e.value(v, name, depth+1)
-		if len(e.b) > maxBody {
-			break
-		}
+	}
+	if missing > 0 {
+		e.comma()
+		e.b = fmt.Appendf(e.b, `"...":"(%d keys more)"`, missing)
 	}
 	e.b = append(e.b, '}')
+}
+
+// displayKeys decide whether and how a result is shown. They are never cut.
+var displayKeys = map[string]bool{"changed": true, "msg": true, "_ansible_verbose_always": true, "_ansible_no_log": true, "_ansible_item_label": true}
+
+// comma separates a key from the previous entry of its dictionary.
+func (e *encoder) comma() {
+	if e.b[len(e.b)-1] != '{' {
+		e.b = append(e.b, ',')
+	}
 }
 
 // text writes a string. What is no UTF-8 is replaced.

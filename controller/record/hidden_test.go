@@ -27,7 +27,8 @@ func TestArguments(t *testing.T) {
 		{[]string{"-e", "a: hunter2\nb: \"x=y hunter2\""}, []string{"-e", "********"}},
 		{[]string{"-e", ` {"a": "x=hunter2"`}, []string{"-e", "********"}},
 		{[]string{"-e", "@vars.yml", "-e=a=hunter2"}, []string{"-e", "@vars.yml", "-ea=********"}},
-		{[]string{"-a", `{"password": "hunter2"}`}, []string{"-a", "********"}},
+		{[]string{"-a", `{"password": "hunter2"}`}, []string{"-a", `{"password": "********"}`}},
+		{[]string{"-a", `x --password 'a;hunter2' token=$hunter2`}, []string{"-a", `x --password '********' token=********`}},
 		{[]string{"-a", "name=joe password=x,hunter2"}, []string{"-a", "name=joe password=********"}},
 		{[]string{"--limit", "web", "--check", "-e"}, []string{"--limit", "web", "--check", "-e"}},
 	} {

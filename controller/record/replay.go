@@ -350,6 +350,7 @@ func (d Dir) WriteText(ctx context.Context, w io.Writer, id string) error {
 	defer r.Close() //nolint:errcheck // only read
 	buffered := bufio.NewWriter(w)
 	screen := events.NewDisplay(buffered, buffered, nil)
+	screen.Filter = Printable
 	options := events.DefaultOptions{Format: events.Format{DiffContext: 3}, ShowSkipped: true, ShowOK: true, ShowCustomStats: true}
 	callback := ""
 	if s.Hosts != nil {

@@ -9,7 +9,6 @@ import (
 	"maps"
 	"slices"
 	"strings"
-	"unicode"
 
 	"volant/controller/events"
 	"volant/internal/py/value"
@@ -373,7 +372,7 @@ func (f *Finding) differs(l *Result) {
 	}
 	f.same, f.Diff = same, Printable(events.DiffText(decode(body.Diff)))
 	if len(f.Diff) > maxMessage {
-		f.Diff = strings.ToValidUTF8(f.Diff[:maxMessage], "") + "...\n"
+		f.Diff = clipTo(f.Diff, maxMessage) + "\n"
 	}
 }
 
@@ -383,6 +382,11 @@ const maxMessage = 2000
 // MessageOf is why a result is not well, in few lines.
 func MessageOf(l *Result) string {
 	v, _ := decode(l.Result).(*value.Dict)
+	return messageOf(l, v)
+}
+
+// messageOf is MessageOf for a result that is decoded already.
+func messageOf(l *Result, v *value.Dict) string {
 	if v == nil {
 		v = value.NewDict(0)
 	}
@@ -400,36 +404,12 @@ func MessageOf(l *Result) string {
 	for _, k := range []string{"stderr", "module_stderr", "stdout"} {
 		text, _ := v.Str(k)
 		if text = strings.TrimSpace(text); text != "" && !strings.Contains(msg, text) {
-			lines := strings.Split(text, "\n")
+			lines := strings.Split(Printable(text), "\n")
 			msg += "\n" + strings.Join(lines[max(0, len(lines)-3):], "\n")
 			break
 		}
 	}
-	if len(msg) > maxMessage {
-		msg = strings.ToValidUTF8(msg[:maxMessage], "") + "..."
-	}
-	return Printable(msg)
-}
-
-// Printable is a text without what would move a terminal's cursor or change its colours.
-func Printable(s string) string {
-	return strings.Map(func(r rune) rune {
-		if r != '\n' && r != '\t' && (unicode.IsControl(r) || unicode.Is(unicode.Bidi_Control, r)) {
-			return '?'
-		}
-		return r
-	}, s)
-}
-
-// Cell is a text for one cell of a table: of one line, and without what would move a
-// terminal's cursor.
-func Cell(s string) string {
-	return strings.Map(func(r rune) rune {
-		if r == '\n' || r == '\t' {
-			return ' '
-		}
-		return r
-	}, Printable(s))
+	return Printable(abridge(msg, maxMessage))
 }
 
 // Word is an outcome as a word, "" for none.

@@ -1,9 +1,7 @@
 package record
 
 import (
-	"encoding/base64"
 	"fmt"
-	"net/url"
 	"slices"
 	"strings"
 	"sync"
@@ -20,15 +18,20 @@ const Hidden = "********"
 // "root" or "80" were removed, nothing would be readable.
 const leastSecret = 8
 
-// maxSecrets limits how many texts are looked for, other spellings included.
-const maxSecrets = 200_000
+// maxSpellings limits how many texts are looked for. Beyond it, secrets are looked for only as
+// they are, up to maxSecrets.
+const (
+	maxSpellings = 400_000
+	maxSecrets   = 600_000
+)
 
 // Secrets are texts that must not be in a record. Hide finds them anywhere in a text,
-// also in base64, in URLs and in JSON. Several goroutines may use it. A nil one knows no
+// also in their other spellings. Several goroutines may use it. A nil one knows no
 // secrets, but Hide still removes passwords from URLs.
 type Secrets struct {
 	mu     sync.Mutex
-	known  map[string]bool        // all spellings
+	known  map[string]bool        // all spellings; true for the secrets themselves
+	short  []string               // see AddShort
 	finder atomic.Pointer[finder] // nil: to be made of known
 }
 
@@ -49,10 +52,85 @@ func (s *Secrets) Add(texts ...string) {
 			if s.known == nil {
 				s.known = map[string]bool{}
 			}
-			for _, spelling := range spellings(line) {
-				s.known[spelling] = true
+			if len(s.known) < maxSpellings {
+				for _, spelling := range spellings(line) {
+					if _, ok := s.known[spelling]; !ok {
+						s.known[spelling] = false
+					}
+				}
 			}
+			s.known[line] = true
 			s.finder.Store(nil)
+		}
+	}
+}
+
+// maxShort bounds the short secrets, each of which costs a pass over a text.
+const maxShort = 100
+
+// AddShort is Add for texts that are certainly secrets. Those too short for Add are hidden where
+// they stand as words, from leastPIN characters on.
+func (s *Secrets) AddShort(texts ...string) {
+	s.Add(texts...)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, text := range texts {
+		if len(text) >= leastPIN && len(text) < leastSecret && len(s.short) < maxShort {
+			s.short = append(s.short, text)
+			s.finder.Store(nil)
+		}
+	}
+}
+
+// hideWord hides a text where no letter or digit adjoins it.
+func hideWord(text, word string) string {
+	parts := strings.Split(text, word)
+	var b strings.Builder
+	for i, part := range parts {
+		if i > 0 {
+			if before := parts[i-1]; before != "" && isAlphanumeric(before[len(before)-1]) || part != "" && isAlphanumeric(part[0]) {
+				b.WriteString(word)
+			} else {
+				b.WriteString(Hidden)
+			}
+		}
+		b.WriteString(part)
+	}
+	return b.String()
+}
+
+// In returns the secrets that occur in the texts and numbers of a value, as they are spelled there.
+func (s *Secrets) In(v any) (found []string) {
+	if f := s.found(); f != nil {
+		f.collect(v, 0, &found)
+	}
+	return found
+}
+
+func (f *finder) collect(v any, depth int, found *[]string) {
+	if depth > maxDepth {
+		return
+	}
+	switch v := v.(type) {
+	case nil, bool:
+	case *value.Dict:
+		for i := range v.Len() {
+			_, e := v.At(i)
+			f.collect(e, depth+1, found)
+		}
+	case *value.List:
+		for _, e := range v.Items {
+			f.collect(e, depth+1, found)
+		}
+	default:
+		text := value.Str(v)
+		for at, n := f.next(text, 0); n > 0; at, n = f.next(text, at+n) {
+			*found = append(*found, text[at:at+n])
+		}
+		for _, word := range f.short {
+			if strings.Contains(text, word) && hideWord(text, word) != text {
+				*found = append(*found, word)
+			}
 		}
 	}
 }
@@ -78,39 +156,11 @@ func (s *Secrets) AddValue(v any) {
 	}
 }
 
-// spellings are the forms in which a secret may appear: as it is, in base64, in a URL
-// and in JSON.
-func spellings(secret string) []string {
-	out := []string{secret}
-	add := func(text string) {
-		if len(text) >= leastSecret && !slices.Contains(out, text) {
-			out = append(out, text)
-		}
-	}
-	add(url.QueryEscape(secret))
-	add(url.PathEscape(secret))
-	for _, raw := range []bool{false, true} {
-		if quoted, err := value.EncodeJSON(secret, value.JSONStyle{Indent: -1, Raw: raw}); err == nil {
-			add(quoted[1 : len(quoted)-1])
-		}
-	}
-	// The base64 of a secret inside a longer text has three forms, by how many bytes
-	// are before it. Its first and last character also depend on the bytes beside the
-	// secret, so only those between are looked for.
-	for before := range 3 {
-		bits := (before + len(secret)) * 8
-		first, end := (before*8+5)/6, bits/6
-		text := base64.RawStdEncoding.EncodeToString(append(make([]byte, before), secret...))
-		add(text[first:end])
-		add(strings.NewReplacer("+", "-", "/", "_").Replace(text[first:end]))
-	}
-	return out
-}
-
 // finder finds many texts at once. It compares their first bytes first.
 type finder struct {
 	filter [1 << 10]uint64     // a bit for each hash of first bytes; it rules out most positions of a text
 	texts  map[uint64][]string // by their first bytes, the longest first
+	short  []string
 }
 
 func hashOf(first uint64) uint64 { return first * 0x9e3779b97f4a7c15 >> 48 }
@@ -158,12 +208,14 @@ func hideURLs(text string) string {
 
 // Hide takes the secrets out of a text, and passwords out of URLs.
 func (s *Secrets) Hide(text string) string {
-	text = hideURLs(text)
-	f := s.found()
-	if f == nil || len(text) < leastSecret {
-		return text
+	// Known secrets come first: the rules for URLs may remove only a part of one.
+	if f := s.found(); f != nil {
+		text = f.hide(f.hideWrapped(text))
+		for _, word := range f.short {
+			text = hideWord(text, word)
+		}
 	}
-	return f.hide(f.hideWrapped(text))
+	return hideURLs(text)
 }
 
 // found is what finds the secrets, nil where there are none.
@@ -174,51 +226,60 @@ func (s *Secrets) found() *finder {
 	f := s.finder.Load()
 	if f == nil {
 		s.mu.Lock()
-		f = newFinder(s.known)
-		s.finder.Store(f)
+		if f = s.finder.Load(); f == nil {
+			f = newFinder(s.known)
+			f.short = s.short
+			s.finder.Store(f)
+		}
 		s.mu.Unlock()
 	}
-	if len(f.texts) == 0 {
+	if len(f.texts)+len(f.short) == 0 {
 		return nil
 	}
 	return f
 }
 
 // kept is a text as a record has it: without secrets, and not too long.
-func (s *Secrets) kept(text string) string {
+func (s *Secrets) kept(text string) string { return s.keptTo(text, maxText) }
+
+func (s *Secrets) keptTo(text string, limit int) string {
 	const more = 4 << 10 // a secret at the cut is found whole
-	if len(text) <= maxText+more {
-		return clip(s.Hide(text))
+	if len(text) <= limit+more {
+		return clipTo(s.Hide(text), limit)
 	}
-	head := s.Hide(text[:maxText+more])
-	head = head[:max(0, min(maxText, len(head)-more))]
-	return fmt.Sprintf("%s... (%d bytes more)", strings.ToValidUTF8(head, ""), len(text)-maxText)
+	head := s.Hide(text[:limit+more])
+	head = head[:max(0, min(limit, len(head)-more))]
+	return fmt.Sprintf("%s... (%d bytes more)", strings.ToValidUTF8(head, ""), len(text)-limit)
 }
 
-func (f *finder) hide(text string) string {
-	var out strings.Builder
-	from := 0
+// next returns the offset and length of the first secret in text[from:]. The length is 0 if there is none.
+func (f *finder) next(text string, from int) (at, n int) {
 	var first uint64
-	have := 0 // bytes in first
-	for i := 0; i < len(text); i++ {
+	for i := from; i < len(text); i++ {
 		first = first>>8 | uint64(text[i])<<56
-		if have++; have < leastSecret {
+		if at = i + 1 - leastSecret; at < from {
 			continue
 		}
 		h := hashOf(first)
 		if f.filter[h>>6]&(1<<(h&63)) == 0 {
 			continue
 		}
-		at := i + 1 - leastSecret
 		for _, secret := range f.texts[first] {
 			if strings.HasPrefix(text[at:], secret) {
-				out.WriteString(text[from:at])
-				out.WriteString(Hidden)
-				from = at + len(secret)
-				i, have = from-1, 0
-				break
+				return at, len(secret)
 			}
 		}
+	}
+	return 0, 0
+}
+
+func (f *finder) hide(text string) string {
+	var out strings.Builder
+	from := 0
+	for at, n := f.next(text, 0); n > 0; at, n = f.next(text, from) {
+		out.WriteString(text[from:at])
+		out.WriteString(Hidden)
+		from = at + n
 	}
 	if from == 0 {
 		return text

@@ -42,7 +42,7 @@ func (s *Server) Refusal(resp *http.Response, detail string) string {
 	if resp.StatusCode == http.StatusUnauthorized && s.TokenFile == "" {
 		return fmt.Sprintf("it asks for a token. Make one at %s/account, and name a file with it in VOLANT_REPORT_TOKEN_FILE or report_token_file", s.URL)
 	}
-	return strings.TrimSpace("it answers " + resp.Status + " " + Printable(detail))
+	return strings.TrimSpace(Printable("it answers " + resp.Status + " " + detail))
 }
 
 const (
@@ -178,7 +178,7 @@ func (s *Sender) post(ctx context.Context, body []byte) (has int64, err error) {
 		}
 		return *reply.Size, nil
 	case resp.StatusCode == http.StatusTooManyRequests || resp.StatusCode >= 500:
-		return 0, fmt.Errorf("the server answers %s %s", resp.Status, Printable(clip(cmp.Or(reply.Detail, reply.Error))))
+		return 0, fmt.Errorf("the server answers %s %s", Printable(resp.Status), Printable(clip(cmp.Or(reply.Detail, reply.Error))))
 	}
 	return 0, fmt.Errorf("%w: %s", errRefused, s.server.Refusal(resp, clip(cmp.Or(reply.Detail, reply.Error))))
 }

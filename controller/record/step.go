@@ -308,7 +308,7 @@ func (r *Recorder) happened(kind, host string, t *events.Task, o *events.Outcome
 		l.Ignore = t.IgnoreUnreachable && !s.task.IgnoreUnreachable
 	}
 	if by := o.ChangedBy; by != nil {
-		l.ChangedBy = &events.Cause{Who: r.Secrets.kept(by.Who), At: by.At, Command: r.Secrets.kept(strings.Join(Arguments(strings.Fields(by.Command)), " ")), Guess: by.Guess}
+		l.ChangedBy = &events.Cause{Who: r.Secrets.kept(by.Who), At: by.At, Command: r.Secrets.kept(commandLine(by.Command)), Guess: by.Guess}
 	}
 	for _, w := range o.Warnings {
 		l.Warnings = append(l.Warnings, &Text{

@@ -10,7 +10,7 @@ import (
 const leastLine = 48
 
 func inBase64(c byte) bool {
-	return c >= 'a' && c <= 'z' || c >= 'A' && c <= 'Z' || c >= '0' && c <= '9' || c == '+' || c == '/' || c == '='
+	return isAlphanumeric(c) || c == '+' || c == '/' || c == '='
 }
 
 // base64Tail is how much of the end of a text is base64; base64Head, of its beginning.

@@ -25,10 +25,7 @@ type detail struct {
 func detailsOf(list []*record.Detail) []detail {
 	out := []detail{}
 	for _, d := range list {
-		it := detail{d.Task.Number, d.Task.Name, d.Item, record.Word(d.Outcome), d.Message, d.Diff, d.Warnings, nil, d.Hosts}
-		if json.Valid([]byte(d.Body)) { // a very long one is cut
-			it.Result = json.RawMessage(d.Body)
-		}
+		it := detail{d.Task.Number, d.Task.Name, d.Item, record.Word(d.Outcome), d.Message, d.Diff, d.Warnings, d.Result, d.Hosts}
 		out = append(out, it)
 	}
 	return out

@@ -1,0 +1,100 @@
+package record
+
+import (
+	"encoding/base64"
+	"encoding/binary"
+	"encoding/hex"
+	"html"
+	"net/url"
+	"slices"
+	"strings"
+	"unicode/utf16"
+
+	"volant/internal/py/value"
+)
+
+// spellings are the forms that filters and programs give a secret, itself included.
+func spellings(secret string) []string {
+	out := []string{secret}
+	add := func(texts ...string) {
+		for _, text := range texts {
+			if len(text) >= leastSecret && !slices.Contains(out, text) {
+				out = append(out, text)
+			}
+		}
+	}
+	add(escapes(secret)...)
+	once := slices.Clone(out)
+	for _, text := range once[1:] { // such as to_json | quote
+		add(escapes(text)...)
+	}
+	for _, text := range once {
+		for _, encoded := range inBase64Forms([]byte(text)) {
+			add(encoded)
+			if strings.ContainsAny(encoded, "+/") {
+				add(urlAlphabet.Replace(encoded), url.QueryEscape(encoded), strings.ReplaceAll(encoded, "+", "%2B"))
+			}
+		}
+	}
+	var wide []byte // b64encode(encoding='utf-16-le'), for PowerShell
+	for _, unit := range utf16.Encode([]rune(secret)) {
+		wide = binary.LittleEndian.AppendUint16(wide, unit)
+	}
+	add(inBase64Forms(wide)...)
+	add(strings.ToUpper(secret), strings.ToLower(secret), hex.EncodeToString([]byte(secret)))
+	return out
+}
+
+var (
+	urlAlphabet = strings.NewReplacer("+", "-", "/", "_")
+	pathEscapes = strings.NewReplacer("+", "%20", "%2F", "/")
+	htmlInJSON  = strings.NewReplacer("<", `\u003c`, ">", `\u003e`, "&", `\u0026`, "'", `\u0027`)
+	inPython    = strings.NewReplacer(`\`, `\\`, "'", `\'`)
+)
+
+// escapes are the forms of a text inside a URL, a quoted string or a pattern.
+func escapes(text string) []string {
+	if !strings.ContainsFunc(text, func(r rune) bool { return r > 'z' || !isAlphanumeric(byte(r)) && r != '_' }) { //nolint:gosec // r is ASCII
+		return nil
+	}
+	query := url.QueryEscape(text)
+	out := []string{
+		query, url.PathEscape(text), pathEscapes.Replace(query), strings.ReplaceAll(query, "+", "%20"),
+		strings.ReplaceAll(text, "'", `'"'"'`), strings.ReplaceAll(text, "'", `'\''`), strings.ReplaceAll(text, "'", "''"),
+		inPython.Replace(text), html.EscapeString(text),
+		backslashed(text, "()[]{}?*+-|^$\\.&~# \t"), backslashed(text, `].[^$*\`), // regex_escape for Python and for POSIX
+	}
+	for _, raw := range []bool{false, true} {
+		if quoted, err := value.EncodeJSON(text, value.JSONStyle{Indent: -1, Raw: raw}); err == nil {
+			quoted = quoted[1 : len(quoted)-1]
+			out = append(out, quoted, htmlInJSON.Replace(quoted))
+		}
+	}
+	return out
+}
+
+func isAlphanumeric(c byte) bool {
+	return c >= 'a' && c <= 'z' || c >= 'A' && c <= 'Z' || c >= '0' && c <= '9'
+}
+
+func backslashed(text, special string) string {
+	var b strings.Builder
+	for i := range len(text) {
+		if strings.IndexByte(special, text[i]) >= 0 {
+			b.WriteByte('\\')
+		}
+		b.WriteByte(text[i])
+	}
+	return b.String()
+}
+
+// inBase64Forms are the three forms that data has inside a longer base64 text, by how many
+// bytes precede it. The first and last characters depend on its neighbors, and are dropped.
+func inBase64Forms(data []byte) []string {
+	out := make([]string, 3)
+	for before := range out {
+		text := base64.RawStdEncoding.EncodeToString(append(make([]byte, before), data...))
+		out[before] = text[(before*8+5)/6 : (before+len(data))*8/6]
+	}
+	return out
+}
