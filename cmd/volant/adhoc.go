@@ -13,6 +13,7 @@ import (
 	"volant/controller/events"
 	"volant/controller/playbook"
 	"volant/controller/run"
+	"volant/controller/server/client"
 	"volant/controller/usererr"
 	"volant/internal/py/value"
 )
@@ -37,7 +38,7 @@ type adhocOptions struct {
 	PlaybookDir string `help:"Directory that stands for the playbook's."`
 	TaskTimeout int    `help:"Seconds the task may take."`
 	ArgsFile    string `placeholder:"FILE" help:"Take the action's arguments from this file. Nothing in them is a template."`
-	On          string `placeholder:"URL" help:"Let this server run the command on hosts of a project, such as infra/web in place of the hosts, and show it as if it ran here."`
+	On          string `placeholder:"URL" help:"Let this server run the command on hosts of a project, such as infra/web in place of the hosts, and show it as if it ran here. Options that cannot be sent are refused."`
 	Version     bool   `help:"Show the version."`
 	Pattern     string `arg:"" optional:"" help:"Hosts to run on."`
 }
@@ -47,7 +48,7 @@ func adhocMain(ctx context.Context, p *process, args []string) error {
 	p.meter = &meter{begin: time.Now()}
 	err := parse(p, &opt, "Run a single task on hosts.", args)
 	p.meter.look(p, args)
-	if opt.On == "" { // else the server keeps the record
+	if !p.gave("--on") { // else the server keeps the record
 		p.recording = newRecording(p, args)
 	}
 	if err != nil {
@@ -57,8 +58,8 @@ func adhocMain(ctx context.Context, p *process, args []string) error {
 	if err != nil {
 		return err
 	}
-	if opt.On != "" {
-		return j.adhocOnServer(ctx, &opt)
+	if p.gave("--on") {
+		return j.onServer(ctx, opt.On, func(*client.Client) (*client.Launch, error) { return j.adhocLaunch(&opt) })
 	}
 	if err := opt.alone(); err != nil {
 		return err
@@ -95,6 +96,7 @@ func (p *project) adhoc(ctx context.Context, opt *adhocOptions) error {
 	if err := p.argumentsFrom(opt); err != nil {
 		return err
 	}
+	p.recording.hideArguments(opt.Module, opt.Args)
 	limit := opt.Limit
 	if err := p.Limit(limit, opt.Pattern); err != nil {
 		if limit != "" || usererr.KindOf(err) != usererr.Generic {

@@ -81,6 +81,7 @@ func agentMain(ctx context.Context, p *process, args []string) error {
 	if err != nil {
 		return err
 	}
+	j.printable(opt.JSON)
 	if opt.Action == "enrol" {
 		return j.enrolHosts(ctx, &opt)
 	}

@@ -53,6 +53,7 @@ func askMain(ctx context.Context, p *process, args []string) error {
 	if err != nil {
 		return err
 	}
+	j.printable(opt.JSON)
 	begun := time.Now()
 	answers, err := j.ask(ctx, &opt, q)
 	if err != nil {

@@ -56,6 +56,7 @@ type process struct {
 	grammar      *argparse.Parser
 	action       string   // the command below the command, such as "encrypt"
 	optionsGiven []string // spellings of the options
+	longOptions  []string // the same options by their first long names
 	// optional says that the arguments may be left out, whatever the grammar says.
 	optional bool
 	// display shows messages as the configuration says; nil before that is read.

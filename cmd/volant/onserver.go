@@ -1,15 +1,9 @@
 package main
 
 import (
-	"bytes"
-	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
-	"net/http"
-	"net/url"
 	"os"
 	"path/filepath"
 	"slices"
@@ -19,154 +13,71 @@ import (
 	"golang.org/x/sys/unix"
 
 	"volant/controller/record"
-	"volant/controller/run"
-	"volant/controller/server/jobs"
+	"volant/controller/server/client"
 	"volant/controller/usererr"
 	"volant/internal/py/value"
 )
 
-// onServer lets a server run a job, and shows the run as if it were here: the same
-// output, exit code and Ctrl-C. What is shown is made of the run's record, which the
-// server sends as it grows.
-func (p *project) onServer(ctx context.Context, opt *playbookOptions) error {
-	c, err := p.serverOf(opt.On)
+// onServer has a server run what launch returns, and shows the run as if it were local: the same
+// output, exit code and Ctrl-C. The output is rendered from the record, which the server sends as
+// it grows.
+func (p *project) onServer(ctx context.Context, address string, launch func(*client.Client) (*client.Launch, error)) error {
+	p.Display.Filter = record.Printable
+	c := &client.Client{Server: record.Server{TokenFile: p.Config.String("VOLANT_REPORT_TOKEN_FILE")}}
+	if err := c.Parse(address); err != nil {
+		return usererr.New(usererr.Options, value.Pos{}, "--on: %s", err)
+	}
+	l, err := launch(c)
 	if err != nil {
 		return err
 	}
-	if len(opt.Playbook) != 1 || strings.Count(opt.Playbook[0], "/") != 1 {
-		return &exit{code: run.CodeUsage, err: errors.New("with --on, name one job of the server, such as infra/site")}
-	}
-	if err := p.Variables(opt.ExtraVars); err != nil {
+	if err := ctx.Err(); err != nil {
 		return err
 	}
-	answers := map[string]string{}
-	if p.Extra != nil {
-		for k, v := range p.Extra.All() {
-			answers[value.Str(k)] = value.Str(v)
-		}
-	}
-	project, job, _ := strings.Cut(opt.Playbook[0], "/")
-	return p.remote(ctx, c, project, job, map[string]any{
-		"limit": opt.Limit, "check": opt.Check, "answers": answers, "reason": opt.Reason, "anyway": opt.Anyway,
-	})
-}
-
-// alone refuses options that count with --on only.
-func (o *onOptions) alone() error {
-	if o.Reason != "" || o.Anyway {
-		return &exit{code: run.CodeUsage, err: errors.New("--reason and --anyway go with --on")}
-	}
-	return nil
-}
-
-// adhocOnServer lets a server run a single command.
-func (p *project) adhocOnServer(ctx context.Context, opt *adhocOptions) error {
-	c, err := p.serverOf(opt.On)
-	if err != nil {
-		return err
-	}
-	project, pattern, ok := strings.Cut(opt.Pattern, "/")
-	if !ok || project == "" || pattern == "" {
-		return &exit{code: run.CodeUsage, err: errors.New("with --on, name a project of the server with its hosts, such as infra/web")}
-	}
-	for name, given := range map[string]bool{
-		"--extra-vars": len(opt.ExtraVars) > 0, "--inventory": len(opt.Inventory) > 0, "--user": opt.User != "", "--connection": opt.Connection != "",
-		"--private-key": opt.PrivateKey != "", "--ask-pass": opt.AskPass, "--ask-become-pass": opt.AskBecomePass, "--become-method": opt.BecomeMethod != "",
-		"--background": opt.Background != 0, "--tree": opt.Tree != "", "--module-path": len(opt.ModulePath) > 0, "--list-hosts": opt.ListHosts,
-		"--playbook-dir": opt.PlaybookDir != "", "--args-file": opt.ArgsFile != "", "--vault-id": len(opt.VaultID)+len(opt.VaultPasswordFile) > 0 || opt.AskVaultPassword,
-	} {
-		if given {
-			return &exit{code: run.CodeUsage, err: fmt.Errorf("%s does not go with --on: the project on the server says how hosts are reached", name)}
-		}
-	}
-	command := map[string]any{
-		"pattern": pattern, "module": cmp.Or(opt.Module, p.Config.String("DEFAULT_MODULE_NAME")), "args": cmp.Or(opt.Args, p.Config.String("DEFAULT_MODULE_ARGS")),
-		"become": opt.Become, "become_user": opt.BecomeUser, "diff": opt.Diff, "timeout": opt.TaskTimeout, "one_line": opt.OneLine,
-	}
-	if opt.Forks != nil {
-		command["forks"] = *opt.Forks
-	}
-	return p.remote(ctx, c, project, jobs.AdhocName, map[string]any{
-		"command": command, "limit": opt.Limit, "check": opt.Check, "reason": opt.Reason, "anyway": opt.Anyway,
-	})
-}
-
-// serverOf is the server of --on.
-func (p *project) serverOf(address string) (*serverClient, error) {
-	c := &serverClient{server: record.Server{TokenFile: p.Config.String("VOLANT_REPORT_TOKEN_FILE")}}
-	if err := c.server.Parse(address); err != nil {
-		return nil, usererr.New(usererr.Options, value.Pos{}, "--on: %s", err)
-	}
-	return c, nil
-}
-
-// remote asks a server for a run, waits for it and shows it.
-func (p *project) remote(ctx context.Context, c *serverClient, project, job string, body map[string]any) error {
-	var asked serverRequest
-	if err := c.call(ctx, http.MethodPost, "/api/v1/jobs/"+url.PathEscape(project)+"/"+url.PathEscape(job)+"/runs", body, &asked); err != nil {
-		return err
-	}
-	// From here on Ctrl-C interrupts the run there, and what it says is still shown.
-	done := make(chan struct{})
-	defer close(done)
-	go func() { // ends with this function
-		select {
-		case <-ctx.Done():
-			late, cancel := context.WithTimeout(context.WithoutCancel(ctx), serverWithin)
-			defer cancel()
-			if err := c.call(late, http.MethodPost, fmt.Sprintf("/api/v1/requests/%d/cancel", asked.Request), nil, nil); err != nil {
-				p.Display.Note("The run could not be interrupted: %s", err)
-			}
-		case <-done:
-		}
-	}()
+	// From here on, Ctrl-C cancels the request, and the rest of its output is still shown.
 	own := context.WithoutCancel(ctx)
-	if err := p.awaitRun(own, c, &asked); err != nil {
+	r, err := c.Launch(own, l)
+	if err != nil {
 		return err
 	}
-	return p.showRemote(own, c, asked.Run)
-}
-
-// serverRequest is a run that was asked for, as the server tells.
-type serverRequest struct {
-	Request int64  `json:"request"`
-	State   string `json:"state"`
-	Run     string `json:"run"`
-	Error   string `json:"error"`
-	Waits   string `json:"waits"`
+	defer context.AfterFunc(ctx, func() {
+		if err := c.Cancel(own, r.ID); err != nil {
+			p.Display.Note("The run could not be interrupted: %s", err)
+		}
+	})()
+	id, err := p.awaitRun(own, c, r)
+	if err != nil {
+		return err
+	}
+	return p.showRemote(own, c, id)
 }
 
 const (
-	serverWithin = 30 * time.Second
-	askEvery     = 100 * time.Millisecond
-	maxAnswer    = 8 << 20
+	pollEvery = 100 * time.Millisecond
+	// reportAfter is how long a request waits before the reason is printed.
+	reportAfter = 500 * time.Millisecond
 )
 
-// sayAfter is how long a run has waited for something when that is said.
-const sayAfter = 500 * time.Millisecond
-
-// awaitRun waits until a run has begun, and says what for.
-func (p *project) awaitRun(ctx context.Context, c *serverClient, r *serverRequest) error {
-	said, heard, since := "", "", time.Now()
+// awaitRun waits until a request has started, and returns the ID of its run.
+func (p *project) awaitRun(ctx context.Context, c *client.Client, r *client.Request) (id string, err error) {
+	printed, reason, since := "", "", time.Now()
 	for r.Run == "" {
-		switch r.State {
-		case "withdrawn", "broken":
-			return &usererr.Error{Msg: "The server did not run this. " + record.Printable(r.Error)}
+		if r.Ended() {
+			return "", &usererr.Error{Msg: "The server did not run this. " + r.Error}
 		}
-		if r.Waits != heard {
-			heard, since = r.Waits, time.Now()
+		if r.Waits != reason {
+			reason, since = r.Waits, time.Now()
 		}
-		if heard != "" && heard != said && time.Since(since) >= sayAfter {
-			said = heard
-			p.tellOf("It waits: %s %s/requests/%d", record.Printable(r.Waits), c.server.URL, r.Request)
+		if reason != "" && reason != printed && time.Since(since) >= reportAfter {
+			printed = reason
+			p.tellOf("It waits: %s %s/requests/%d", record.Printable(reason), c.URL, r.ID)
 		}
-		time.Sleep(askEvery)
-		r.Waits = ""
-		if err := c.call(ctx, http.MethodGet, fmt.Sprintf("/api/v1/requests/%d", r.Request), nil, r); err != nil {
-			return err
+		time.Sleep(pollEvery)
+		if r, err = c.Request(ctx, r.ID); err != nil {
+			return "", err
 		}
 	}
-	return nil
+	return r.Run, nil
 }
 
 // tellOf says on standard error how a run of a server stands.
@@ -228,7 +139,7 @@ func someNames(hosts []string) string {
 }
 
 // showRemote shows a run of the server until it ends, and returns its exit code.
-func (p *project) showRemote(ctx context.Context, c *serverClient, id string) error {
+func (p *project) showRemote(ctx context.Context, c *client.Client, id string) error {
 	dir, err := os.MkdirTemp("", "volant-on-")
 	if err != nil {
 		return err
@@ -244,7 +155,7 @@ func (p *project) showRemote(ctx context.Context, c *serverClient, id string) er
 	}
 	copied := make(chan error, 1)
 	go func() { // ends with the run
-		err := c.copy(ctx, "/api/v1/runs/"+url.PathEscape(id)+"/record?follow=true", f)
+		err := c.Follow(ctx, id, f)
 		copied <- errors.Join(err, f.Close())
 	}()
 	// How it is shown is known as soon as its hosts are. A run that ended before has none.
@@ -254,7 +165,7 @@ func (p *project) showRemote(ctx context.Context, c *serverClient, id string) er
 		case cerr := <-copied:
 			copied <- cerr
 			over = true
-		case <-time.After(askEvery):
+		case <-time.After(pollEvery):
 		}
 	}
 	if err != nil {
@@ -265,7 +176,9 @@ func (p *project) showRemote(ctx context.Context, c *serverClient, id string) er
 		return err
 	}
 	defer r.Close() //nolint:errcheck // only read
+	verbosity := p.Display.Verbosity
 	screen := p.screenOf(s)
+	p.Display.Verbosity = max(p.Display.Verbosity, verbosity)
 	var end *record.End
 	stops := &stopping{tell: p.tellOf}
 	err = r.Follow(ctx, func(l record.Line) error {
@@ -289,70 +202,6 @@ func (p *project) showRemote(ctx context.Context, c *serverClient, id string) er
 	}
 	if end.Code != 0 {
 		return &exit{code: end.Code}
-	}
-	return nil
-}
-
-// serverClient asks the API of a server.
-type serverClient struct{ server record.Server }
-
-func (c *serverClient) request(ctx context.Context, method, path string, body any) (*http.Response, error) {
-	var sent io.Reader
-	if body != nil {
-		b, err := json.Marshal(body)
-		if err != nil {
-			return nil, err
-		}
-		sent = bytes.NewReader(b)
-	}
-	req, err := c.server.Request(ctx, method, path, "application/json", sent)
-	if err != nil {
-		return nil, err
-	}
-	resp, err := http.DefaultClient.Do(req)
-	if err != nil {
-		return nil, fmt.Errorf("asking the server: %w", err)
-	}
-	if resp.StatusCode >= http.StatusMultipleChoices {
-		defer resp.Body.Close() //nolint:errcheck // only read
-		var problem struct{ Detail string }
-		_ = json.NewDecoder(io.LimitReader(resp.Body, maxAnswer)).Decode(&problem) // else the status says enough
-		why := record.Printable(problem.Detail)
-		if why == "" || resp.StatusCode == http.StatusUnauthorized {
-			why = c.server.Refusal(resp, problem.Detail)
-		}
-		return nil, &usererr.Error{Msg: "The server refuses this: " + why}
-	}
-	return resp, nil
-}
-
-// call sends a request and reads the answer into out, unless that is nil.
-func (c *serverClient) call(ctx context.Context, method, path string, body, out any) error {
-	ctx, cancel := context.WithTimeout(ctx, serverWithin)
-	defer cancel()
-	resp, err := c.request(ctx, method, path, body)
-	if err != nil {
-		return err
-	}
-	defer resp.Body.Close() //nolint:errcheck // only read
-	if out == nil {
-		return nil
-	}
-	if err := json.NewDecoder(io.LimitReader(resp.Body, maxAnswer)).Decode(out); err != nil {
-		return fmt.Errorf("asking the server: %w", err)
-	}
-	return nil
-}
-
-// copy writes an answer to a file as it comes.
-func (c *serverClient) copy(ctx context.Context, path string, to io.Writer) error {
-	resp, err := c.request(ctx, http.MethodGet, path, nil)
-	if err != nil {
-		return err
-	}
-	defer resp.Body.Close() //nolint:errcheck // only read
-	if _, err := io.Copy(to, resp.Body); err != nil {
-		return fmt.Errorf("following the run: %w", err)
 	}
 	return nil
 }

@@ -170,6 +170,7 @@ func (p *process) grammatical(g argparse.Parser, model *kong.Application, args [
 				break
 			}
 		}
+		p.longOptions = append(p.longOptions, long)
 		if o.Option.Kind == argparse.Value || o.Option.Kind == argparse.Optional && o.Value != "" {
 			long += "=" + o.Value
 		}

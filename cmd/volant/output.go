@@ -5,6 +5,7 @@ import (
 	"io/fs"
 	"os"
 
+	"volant/controller/record"
 	"volant/internal/atomicfile"
 )
 
@@ -18,6 +19,17 @@ func (p *process) standard(path string) io.Writer {
 		return p.stderr
 	}
 	return nil
+}
+
+// printable keeps the text of hosts, records and servers from controlling the terminal in all
+// further output. The display's own colors stay.
+func (p *project) printable(json bool) {
+	p.Display.Filter = record.Printable
+	out := &record.FilterWriter{W: p.stdout, Filter: record.Printable}
+	if json {
+		out.Filter = record.PrintableJSON
+	}
+	p.stdout = out
 }
 
 // write puts data into a file that the user named for output.

@@ -14,6 +14,7 @@ import (
 	"volant/controller/playbook"
 	"volant/controller/reach"
 	"volant/controller/run"
+	"volant/controller/server/client"
 	"volant/controller/usererr"
 )
 
@@ -37,7 +38,7 @@ type playbookOptions struct {
 	Step          bool     `help:"Confirm each task before it runs."`
 	StartAtTask   string   `help:"Start at the task of this name."`
 	Resume        string   `placeholder:"RUN" help:"Go on with a run that was broken off: --resume RUN, or --resume last. Without a name: list the runs."`
-	On            string   `placeholder:"URL" help:"Let this server run a job, such as infra/site in place of the playbook, and show it as if it ran here. --limit, --check and -e count there."`
+	On            string   `placeholder:"URL" help:"Let this server run a job, such as infra/site in place of the playbook, and show it as if it ran here. Only --limit, --check and -e are sent; other options are refused."`
 	Version       bool     `help:"Show the version."`
 	Playbook      []string `arg:"" optional:"" help:"Playbooks to run, one after the other."`
 }
@@ -57,7 +58,7 @@ func playbookMain(ctx context.Context, p *process, args []string) error {
 	}
 	err := parse(p, &opt, "Run playbooks on the hosts of an inventory.", args)
 	p.meter.look(p, args)
-	if opt.On == "" { // else the server keeps the record
+	if !p.gave("--on") { // else the server keeps the record
 		p.recording = newRecording(p, args)
 	}
 	if err != nil {
@@ -67,8 +68,8 @@ func playbookMain(ctx context.Context, p *process, args []string) error {
 	if err != nil {
 		return err
 	}
-	if opt.On != "" {
-		return j.onServer(ctx, &opt)
+	if p.gave("--on") {
+		return j.onServer(ctx, opt.On, func(c *client.Client) (*client.Launch, error) { return j.playbookLaunch(ctx, c, &opt) })
 	}
 	if err := opt.alone(); err != nil {
 		return err

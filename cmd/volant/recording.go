@@ -130,6 +130,13 @@ func (c *recording) hide(text string) {
 	}
 }
 
+// hideArguments keeps the secrets in an ad hoc command's arguments out of its results.
+func (c *recording) hideArguments(module, args string) {
+	if c != nil {
+		c.secrets.AddShort(record.MaskArguments(module, args).Secrets...)
+	}
+}
+
 // open makes the file where the configuration wants one.
 func (c *recording) open(j *project) {
 	if c == nil || c.off || c.dir != "" {

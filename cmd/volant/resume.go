@@ -43,6 +43,9 @@ func resumeMain(ctx context.Context, p *process, name string, args []string) err
 	if err != nil {
 		return err
 	}
+	if now.gave("--on") {
+		return usageError("--resume does not go with --on: it continues a local run")
+	}
 	if len(given.Playbook) > 0 {
 		return &usererr.Error{Kind: usererr.Options, Msg: "--resume goes on with the playbooks of the run; none can be given."}
 	}
@@ -51,6 +54,7 @@ func resumeMain(ctx context.Context, p *process, name string, args []string) err
 		return err
 	}
 	if name == "" {
+		j.printable(false)
 		return j.listRuns()
 	}
 	key, err := j.Identity()

@@ -87,6 +87,7 @@ func runsMain(ctx context.Context, p *process, args []string) error {
 	if err != nil {
 		return err
 	}
+	j.printable(opt.JSON || opt.Action == "events" && opt.Format != "junit")
 	if len(opt.Remove) > 0 {
 		opt.Names = opt.Remove
 		return removeRuns(ctx, j, &opt)

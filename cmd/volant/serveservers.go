@@ -10,6 +10,7 @@ import (
 	"text/tabwriter"
 	"time"
 
+	"volant/controller/record"
 	"volant/controller/run"
 	"volant/controller/server"
 	"volant/controller/server/auth"
@@ -53,7 +54,7 @@ func (c *serversCommand) list(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	w := tabwriter.NewWriter(c.stdout, 0, 0, 2, ' ', 0)
+	w := tabwriter.NewWriter(&record.FilterWriter{W: c.stdout, Filter: record.Printable}, 0, 0, 2, ' ', 0)
 	_, _ = fmt.Fprintln(w, "NAME\tID\tSTATE\tRUNS\tHOSTS\tRELEASE\tSEAL KEY") // Flush reports errors
 	for _, s := range list {
 		if !c.db.Shared() && !datadir.InUse(c.dataDir) { // it sends no heartbeats

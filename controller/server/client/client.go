@@ -1,0 +1,166 @@
+// Package client calls the API of a server for the command line. It sends only fields that
+// every released server knows.
+package client
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"fmt"
+	"io"
+	"net/http"
+	"net/url"
+	"time"
+
+	"volant/controller/record"
+	"volant/controller/usererr"
+)
+
+const (
+	timeout     = 30 * time.Second // of one call
+	maxResponse = 8 << 20
+)
+
+// Client calls one server.
+type Client struct{ record.Server }
+
+// Launch is a request to run a job.
+type Launch struct {
+	Project string            `json:"-"`
+	Job     string            `json:"-"`
+	Limit   string            `json:"limit,omitempty"`
+	Check   bool              `json:"check,omitempty"`
+	Prompts map[string]string `json:"answers,omitempty"`
+	Reason  string            `json:"reason,omitempty"`
+	Anyway  bool              `json:"anyway,omitempty"`
+	Command *Command          `json:"command,omitempty"`
+}
+
+// Command is an ad hoc command.
+type Command struct {
+	Pattern    string `json:"pattern"`
+	Module     string `json:"module,omitempty"`
+	Args       string `json:"args,omitempty"`
+	Become     bool   `json:"become,omitempty"`
+	BecomeUser string `json:"become_user,omitempty"`
+	Diff       bool   `json:"diff,omitempty"`
+	Forks      int    `json:"forks,omitempty"`
+	Timeout    int    `json:"timeout,omitempty"`
+	OneLine    bool   `json:"one_line,omitempty"`
+}
+
+// Request is the state of a launch.
+type Request struct {
+	ID    int64  `json:"request"`
+	State string `json:"state"`
+	Run   string `json:"run"` // empty until it has started
+	Error string `json:"error"`
+	Waits string `json:"waits"` // why it has not started
+}
+
+// Ended reports whether the request is in a final state.
+func (r *Request) Ended() bool {
+	return r.State == "over" || r.State == "withdrawn" || r.State == "broken"
+}
+
+// Launch requests a run.
+func (c *Client) Launch(ctx context.Context, l *Launch) (*Request, error) {
+	r := &Request{}
+	return r, c.call(ctx, http.MethodPost, "/jobs/"+url.PathEscape(l.Project)+"/"+url.PathEscape(l.Job)+"/runs", l, r)
+}
+
+// Request returns the current state of a request.
+func (c *Client) Request(ctx context.Context, id int64) (*Request, error) {
+	r := &Request{}
+	return r, c.call(ctx, http.MethodGet, fmt.Sprintf("/requests/%d", id), nil, r)
+}
+
+// Cancel cancels a request, and interrupts its run.
+func (c *Client) Cancel(ctx context.Context, id int64) error {
+	return c.call(ctx, http.MethodPost, fmt.Sprintf("/requests/%d/cancel", id), nil, nil)
+}
+
+// PromptTypes returns the types of a job's prompts by name. It returns nil for an unknown job,
+// and if the server does not report them.
+func (c *Client) PromptTypes(ctx context.Context, project, job string) (map[string]string, error) {
+	var jobs []struct {
+		Project string            `json:"project"`
+		Job     string            `json:"job"`
+		Types   map[string]string `json:"prompt_types"`
+	}
+	err := c.call(ctx, http.MethodGet, "/jobs", nil, &jobs)
+	for _, j := range jobs {
+		if j.Project == project && j.Job == job {
+			return j.Types, err
+		}
+	}
+	return nil, err
+}
+
+// Follow copies the record of a run to w as it grows, until the run ends.
+func (c *Client) Follow(ctx context.Context, run string, w io.Writer) error {
+	resp, err := c.send(ctx, http.MethodGet, "/runs/"+url.PathEscape(run)+"/record?follow=true", nil)
+	if err != nil {
+		return err
+	}
+	defer resp.Body.Close() //nolint:errcheck // only read
+	if _, err := io.Copy(w, resp.Body); err != nil {
+		return fmt.Errorf("following the run: %w", err)
+	}
+	return nil
+}
+
+// call sends a request and decodes the response into out, unless that is nil.
+func (c *Client) call(ctx context.Context, method, path string, body, out any) error {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	resp, err := c.send(ctx, method, path, body)
+	if err != nil {
+		return err
+	}
+	defer resp.Body.Close() //nolint:errcheck // only read
+	if out == nil {
+		return nil
+	}
+	if err := json.NewDecoder(io.LimitReader(resp.Body, maxResponse)).Decode(out); err != nil {
+		return fmt.Errorf("reading the server's response: %w", err)
+	}
+	return nil
+}
+
+// send returns a successful response, whose body the caller closes.
+func (c *Client) send(ctx context.Context, method, path string, body any) (*http.Response, error) {
+	var content io.Reader
+	if body != nil {
+		b, err := json.Marshal(body)
+		if err != nil {
+			return nil, err
+		}
+		content = bytes.NewReader(b)
+	}
+	req, err := c.Server.Request(ctx, method, "/api/v1"+path, "application/json", content)
+	if err != nil {
+		return nil, err
+	}
+	resp, err := http.DefaultClient.Do(req)
+	if err != nil {
+		return nil, fmt.Errorf("calling the server: %w", err)
+	}
+	if resp.StatusCode < http.StatusMultipleChoices {
+		return resp, nil
+	}
+	defer resp.Body.Close() //nolint:errcheck // only read
+	var problem struct {
+		Detail string
+		Errors []struct{ Location, Message string }
+	}
+	_ = json.NewDecoder(io.LimitReader(resp.Body, maxResponse)).Decode(&problem) // without it, the status is reported
+	why := problem.Detail
+	for _, e := range problem.Errors {
+		why += "; " + e.Location + ": " + e.Message
+	}
+	if why == "" || resp.StatusCode == http.StatusUnauthorized {
+		why = c.Refusal(resp, why)
+	}
+	return nil, &usererr.Error{Msg: "The server refuses this: " + record.Printable(why)}
+}
