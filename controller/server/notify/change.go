@@ -32,6 +32,8 @@ type Notice struct {
 	Hosts   []string  `json:"hosts,omitempty"`  // with something wrong, a few
 	Number  int       `json:"number_of_hosts"`  // with something wrong
 	Target  string    `json:"-"`                // where it goes
+	// Done are the mail recipients that a retry leaves out: they have it, or were rejected permanently.
+	Done []string `json:"recipients_done,omitempty"`
 }
 
 // over is a request whose run has ended, or that had none.

@@ -24,15 +24,37 @@ import (
 	"volant/controller/source"
 )
 
+// maxSubject keeps a subject without spaces below the 998 bytes that RFC 5322 allows in a line.
+const maxSubject = 900
+
+// writeHeader writes a header field, folded at spaces into lines of about 78 bytes.
+func writeHeader(b *bytes.Buffer, name, value string) {
+	b.WriteString(name + ":")
+	width := len(name) + 1
+	for i, word := range strings.Fields(value) {
+		if i > 0 && width+1+len(word) > 78 {
+			b.WriteString("\r\n")
+			width = 0
+		}
+		b.WriteString(" " + word)
+		width += 1 + len(word)
+	}
+	b.WriteString("\r\n")
+}
+
 // letter writes the mail about a notice. Its subject may have texts of users, which stay
 // text: control characters are gone, and others are encoded.
 func letter(w *waiting, from string, to []string, now time.Time) []byte {
 	var b bytes.Buffer
+	subject := record.Cell(w.notice.Title)
+	if len(subject) > maxSubject {
+		subject = strings.ToValidUTF8(subject[:maxSubject], "") + "..."
+	}
 	_, domain, _ := strings.Cut(from, "@")
 	for _, h := range [][2]string{
 		{"From", "Volant <" + from + ">"},
 		{"To", strings.Join(to, ", ")},
-		{"Subject", mime.QEncoding.Encode("utf-8", record.Cell(w.notice.Title))},
+		{"Subject", mime.QEncoding.Encode("utf-8", subject)},
 		{"Date", now.Format(time.RFC1123Z)},
 		{"Message-ID", fmt.Sprintf("<volant.%d.%d@%s>", w.id, w.at.UnixMilli(), domain)},
 		{"Auto-Submitted", "auto-generated"},
@@ -40,7 +62,7 @@ func letter(w *waiting, from string, to []string, now time.Time) []byte {
 		{"Content-Type", "text/plain; charset=utf-8"},
 		{"Content-Transfer-Encoding", "quoted-printable"},
 	} {
-		b.WriteString(h[0] + ": " + h[1] + "\r\n")
+		writeHeader(&b, h[0], h[1])
 	}
 	b.WriteString("\r\n")
 	q := quotedprintable.NewWriter(&b)
@@ -61,8 +83,12 @@ func (n *Notice) plain() string {
 	return strings.Join(append(parts, n.URL), "\n\n") + "\n"
 }
 
-// mail gives a notice to the server for mail. handed is called before that could have all
-// of it.
+// errSomeRejected means that the mail was sent, but not to every recipient, and that a retry will not help.
+var errSomeRejected = errors.New("sent to the other recipients")
+
+// mail submits a notification to the mail server for the recipients that are not in its Done
+// list. It calls handed before the server can have the whole message. If the server defers some
+// recipients, mail adds the others to Done and fails, so that a retry reaches only those.
 func (n *Notifier) mail(ctx context.Context, w *waiting, to []string, handed func() error) error {
 	s := n.Settings.SMTP
 	c, err := connect(ctx, s, n.Roots)
@@ -82,10 +108,31 @@ func (n *Notifier) mail(ctx context.Context, w *waiting, to []string, handed fun
 	if err := c.Mail(s.From); err != nil {
 		return fmt.Errorf("%s does not take mail from %s: %w", s.Server, s.From, err)
 	}
+	var done, refusals []string
+	accepted, deferred := false, false
 	for _, a := range to {
-		if err := c.Rcpt(a); err != nil {
-			return fmt.Errorf("%s does not take mail for %s: %w", s.Server, a, err)
+		if slices.Contains(w.notice.Done, a) {
+			continue
 		}
+		err := c.Rcpt(a)
+		reply, refused := errors.AsType[*textproto.Error](err)
+		if err != nil && !refused {
+			return fmt.Errorf("sending mail: %w", err)
+		}
+		if refused {
+			refusals = append(refusals, fmt.Sprintf("%s (%s)", a, reply))
+		}
+		if accepted = accepted || !refused; refused && reply.Code < 500 {
+			deferred = true
+		} else {
+			done = append(done, a)
+		}
+	}
+	refusal := fmt.Sprintf("%s refused %s", s.Server, strings.Join(refusals, ", "))
+	if len(refusals) > 0 && !accepted {
+		return errors.New(refusal)
+	} else if !accepted { // the deferred recipients were removed from the settings
+		return nil
 	}
 	body, err := c.Data()
 	if err != nil {
@@ -104,6 +151,12 @@ func (n *Notifier) mail(ctx context.Context, w *waiting, to []string, handed fun
 		return fmt.Errorf("%s refuses the mail: %w", s.Server, err)
 	}
 	_ = c.Quit() // it has the mail
+	if deferred {
+		w.notice.Done = append(w.notice.Done, done...)
+		return errors.New(refusal + "; sent to the other recipients")
+	} else if len(refusals) > 0 {
+		return fmt.Errorf("%s; %w", refusal, errSomeRejected)
+	}
 	return nil
 }
 

@@ -2,10 +2,12 @@ package notify
 
 import (
 	"bufio"
+	"cmp"
 	"crypto/tls"
 	"crypto/x509"
 	"database/sql"
 	"encoding/base64"
+	"fmt"
 	"io"
 	"mime"
 	"mime/quotedprintable"
@@ -14,6 +16,7 @@ import (
 	"net/mail"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -30,8 +33,10 @@ type office struct {
 	tls     *tls.Config
 	refuse  string // what it answers to a mail instead of taking it; "close": nothing
 
-	mu   sync.Mutex
-	took []string
+	mu        sync.Mutex
+	took      []string
+	replies   map[string]string // to RCPT, by address; default: 250
+	delivered []string          // recipients
 }
 
 func newOffice(t *testing.T) (*office, *x509.CertPool) {
@@ -116,7 +121,14 @@ func (o *office) serve(c net.Conn) {
 				say("530 log in")
 				return
 			}
-			say("250 yes")
+			address := strings.TrimSuffix(strings.TrimPrefix(rest, "TO:<"), ">")
+			o.mu.Lock()
+			reply := o.replies[address]
+			if verb == "RCPT" && reply == "" {
+				o.delivered = append(o.delivered, address)
+			}
+			o.mu.Unlock()
+			say(cmp.Or(reply, "250 yes"))
 		case "DATA":
 			say("354 go on")
 			var text strings.Builder
@@ -178,6 +190,37 @@ func TestMail(t *testing.T) {
 	}
 	if text, err := io.ReadAll(quotedprintable.NewReader(m.Body)); err != nil || !strings.Contains(string(text), "é\r\n.\r\nRCPT TO:<x@example.com>") {
 		t.Errorf("the text: %q, %v", text, err)
+	}
+	many := []string{"closed@example.com"}
+	for i := range 60 {
+		many = append(many, fmt.Sprintf("operator-on-call-%02d@example.com", i))
+	}
+	f.Settings.Notify["ops"] = settings.Notify{Mail: many}
+	for _, title := range []string{strings.Repeat("é", 2000), strings.Repeat("x", 2000)} {
+		o.replies, o.delivered = map[string]string{many[0]: "550 no such user"}, nil
+		if got := send(title); got.State != Sent || !strings.Contains(got.Tries[0].Error, many[0]) || !slices.Equal(o.delivered, many[1:]) {
+			t.Errorf("want the rejected recipient named and mail for the others, got %+v for %v", got, o.delivered)
+		}
+		text := o.took[len(o.took)-1]
+		if slices.ContainsFunc(strings.Split(text, "\r\n"), func(line string) bool { return len(line) > 998 }) {
+			t.Errorf("want no line above 998 bytes in:\n%s", text)
+		}
+		if m, err = mail.ReadMessage(strings.NewReader(text)); err != nil {
+			t.Fatal(err)
+		}
+		if to, err := m.Header.AddressList("To"); err != nil || len(to) != len(many) {
+			t.Errorf("got %d addresses in To, %v; want %d", len(to), err, len(many))
+		}
+	}
+	o.replies, o.delivered = map[string]string{many[0]: "451 try later"}, nil
+	if got := send("deferred"); got.State != Waiting || !slices.Equal(o.delivered, many[1:]) {
+		t.Errorf("want a retry and mail for the others, got %+v for %v", got, o.delivered)
+	}
+	o.replies, o.delivered = nil, nil
+	f.now = f.now.Add(firstPause)
+	f.look()
+	if !slices.Equal(o.delivered, many[:1]) {
+		t.Errorf("the retry must reach only the deferred recipient, got %v", o.delivered)
 	}
 	o.refuse = "452 full"
 	if got := send("refused"); got.State != Waiting || !strings.Contains(got.Tries[0].Error, "452") {

@@ -166,6 +166,9 @@ func (n *Notifier) try(ctx context.Context, w *waiting) error {
 	switch {
 	case err == nil:
 		return n.note(ctx, w, Sent, now, "", true)
+	case errors.Is(err, errSomeRejected):
+		n.Log.Warn("The mail server rejected some recipients", "target", w.notice.Target, "error", err)
+		return n.note(ctx, w, Sent, now, err.Error(), true)
 	case errors.Is(err, errUnsure):
 		n.Log.Warn("A notice was handed over without an answer", "target", w.notice.Target, "way", w.way, "error", err)
 		return n.note(ctx, w, Unsure, now, err.Error(), true)
@@ -186,6 +189,15 @@ func (n *Notifier) note(ctx context.Context, w *waiting, state State, due time.T
 		}
 		if !tried {
 			return nil
+		}
+		if len(w.notice.Done) > 0 {
+			body, err := json.Marshal(w.notice)
+			if err != nil {
+				return err
+			}
+			if _, err := tx.ExecContext(ctx, "UPDATE notices SET body = $1 WHERE id = $2", string(body), w.id); err != nil {
+				return err
+			}
 		}
 		if _, err := tx.ExecContext(ctx, "INSERT INTO notice_tries (notice, at, error) VALUES ($1, $2, $3)", w.id, n.Now().UnixMilli(), text); err != nil {
 			return fmt.Errorf("noting a notice: %w", err)
