@@ -224,7 +224,7 @@ func (s *Server) Serve(ctx context.Context, l net.Listener) error {
 	start(s.cluster.Run)
 	start(s.live.Watch)
 	start(func(ctx context.Context) error { s.access.Keep(ctx); return nil })
-	start(func(ctx context.Context) error { s.notifier.Run(ctx); return nil })
+	start(s.notifier.Run)
 	startIndexed(s.projects.Run)
 	startIndexed(s.runner.Run)
 	startIndexed(s.scheduler.Run)

@@ -12,7 +12,7 @@ const (
 	FailureRequirements  FailureKind = "requirements"  // roles, collections or packages cannot be installed
 	FailureConfiguration FailureKind = "configuration" // a directory has no valid volant.yml, or the project's user is unusable
 	FailureLFS           FailureKind = "lfs"           // the checkout has Git LFS pointers in place of files
-	FailureInventory     FailureKind = "inventory"     // the last run found no hosts
+	FailureInventory     FailureKind = "inventory"     // the last run had no hosts, or lacked a part of its inventory
 	FailurePush          FailureKind = "push"          // the run for the last push was rejected
 )
 
@@ -38,6 +38,6 @@ func (f Failure) Affects(project, job string) bool {
 func (k FailureKind) Summary() string {
 	return map[FailureKind]string{
 		FailureFetch: "fetch failed", FailureCommit: "broken commit", FailureRequirements: "installing requirements failed",
-		FailureConfiguration: "configuration error", FailureLFS: "Git LFS files are missing", FailureInventory: "broken inventory", FailurePush: "push rejected",
+		FailureConfiguration: "configuration error", FailureLFS: "Git LFS files are missing", FailureInventory: "inventory error", FailurePush: "push rejected",
 	}[k]
 }

@@ -44,9 +44,9 @@ func writeHeader(b *bytes.Buffer, name, value string) {
 
 // letter writes the mail about a notice. Its subject may have texts of users, which stay
 // text: control characters are gone, and others are encoded.
-func letter(w *waiting, from string, to []string, now time.Time) []byte {
+func letter(w *pending, from string, to []string, now time.Time) []byte {
 	var b bytes.Buffer
-	subject := record.Cell(w.notice.Title)
+	subject := record.Cell(w.content.Title)
 	if len(subject) > maxSubject {
 		subject = strings.ToValidUTF8(subject[:maxSubject], "") + "..."
 	}
@@ -56,7 +56,7 @@ func letter(w *waiting, from string, to []string, now time.Time) []byte {
 		{"To", strings.Join(to, ", ")},
 		{"Subject", mime.QEncoding.Encode("utf-8", subject)},
 		{"Date", now.Format(time.RFC1123Z)},
-		{"Message-ID", fmt.Sprintf("<volant.%d.%d@%s>", w.id, w.at.UnixMilli(), domain)},
+		{"Message-ID", fmt.Sprintf("<volant.%d.%d@%s>", w.ID, w.Created.UnixMilli(), domain)},
 		{"Auto-Submitted", "auto-generated"},
 		{"MIME-Version", "1.0"},
 		{"Content-Type", "text/plain; charset=utf-8"},
@@ -66,13 +66,13 @@ func letter(w *waiting, from string, to []string, now time.Time) []byte {
 	}
 	b.WriteString("\r\n")
 	q := quotedprintable.NewWriter(&b)
-	_, _ = io.WriteString(q, strings.ReplaceAll(w.notice.plain(), "\n", "\r\n")) // a buffer takes all
+	_, _ = io.WriteString(q, strings.ReplaceAll(w.content.plain(), "\n", "\r\n")) // a buffer takes all
 	_ = q.Close()
 	return b.Bytes()
 }
 
 // plain is a notice as a text.
-func (n *Notice) plain() string {
+func (n *Notification) plain() string {
 	parts := []string{record.Cell(n.Title)}
 	if n.Text != "" {
 		parts = append(parts, n.Text)
@@ -89,7 +89,7 @@ var errSomeRejected = errors.New("sent to the other recipients")
 // mail submits a notification to the mail server for the recipients that are not in its Done
 // list. It calls handed before the server can have the whole message. If the server defers some
 // recipients, mail adds the others to Done and fails, so that a retry reaches only those.
-func (n *Notifier) mail(ctx context.Context, w *waiting, to []string, handed func() error) error {
+func (n *Notifier) mail(ctx context.Context, w *pending, to []string, handed func() error) error {
 	s := n.Settings.SMTP
 	c, err := connect(ctx, s, n.Roots)
 	if err != nil {
@@ -111,7 +111,7 @@ func (n *Notifier) mail(ctx context.Context, w *waiting, to []string, handed fun
 	var done, refusals []string
 	accepted, deferred := false, false
 	for _, a := range to {
-		if slices.Contains(w.notice.Done, a) {
+		if slices.Contains(w.content.Done, a) {
 			continue
 		}
 		err := c.Rcpt(a)
@@ -152,7 +152,7 @@ func (n *Notifier) mail(ctx context.Context, w *waiting, to []string, handed fun
 	}
 	_ = c.Quit() // it has the mail
 	if deferred {
-		w.notice.Done = append(w.notice.Done, done...)
+		w.content.Done = append(w.content.Done, done...)
 		return errors.New(refusal + "; sent to the other recipients")
 	} else if len(refusals) > 0 {
 		return fmt.Errorf("%s; %w", refusal, errSomeRejected)

@@ -5,7 +5,6 @@ import (
 	"cmp"
 	"crypto/tls"
 	"crypto/x509"
-	"database/sql"
 	"encoding/base64"
 	"fmt"
 	"io"
@@ -21,10 +20,10 @@ import (
 	"sync"
 	"testing"
 
+	"volant/controller/server/model"
 	"volant/controller/server/settings"
+	"volant/controller/server/store"
 )
-
-type sqlTx = sql.Tx
 
 // office is a server for mail with one account, ana with the password hunter22.
 type office struct {
@@ -161,8 +160,8 @@ func TestMail(t *testing.T) {
 	f.Settings.Notify["ops"] = settings.Notify{Mail: []string{"ops@example.com", "ana@example.com"}}
 	send := func(title string) *Delivery {
 		t.Helper()
-		if err := f.DB.Write(t.Context(), func(tx *sqlTx) error {
-			return f.add(t.Context(), tx, "ops", &Notice{Title: title, Text: "é\n.\nRCPT TO:<x@example.com>", URL: "https://volant.example.com/"})
+		if err := f.DB.Update(t.Context(), func(tx *store.Tx) error {
+			return f.add(t.Context(), tx, "ops", &Notification{Title: title, Text: "é\n.\nRCPT TO:<x@example.com>", URL: "https://volant.example.com/"})
 		}); err != nil {
 			t.Fatal(err)
 		}
@@ -176,7 +175,7 @@ func TestMail(t *testing.T) {
 	const title = "infra/sité failed\r\nBcc: x@example.com\r\n\r\nx"
 	for _, ways := range []string{"PLAIN LOGIN", "LOGIN"} {
 		o.ways = ways
-		if got := send(title); got.State != Sent {
+		if got := send(title); got.State != model.DeliverySent {
 			t.Fatalf("with AUTH %s: %+v", ways, got)
 		}
 	}
@@ -198,7 +197,7 @@ func TestMail(t *testing.T) {
 	f.Settings.Notify["ops"] = settings.Notify{Mail: many}
 	for _, title := range []string{strings.Repeat("é", 2000), strings.Repeat("x", 2000)} {
 		o.replies, o.delivered = map[string]string{many[0]: "550 no such user"}, nil
-		if got := send(title); got.State != Sent || !strings.Contains(got.Tries[0].Error, many[0]) || !slices.Equal(o.delivered, many[1:]) {
+		if got := send(title); got.State != model.DeliverySent || !strings.Contains(got.Attempts[0].Error, many[0]) || !slices.Equal(o.delivered, many[1:]) {
 			t.Errorf("want the rejected recipient named and mail for the others, got %+v for %v", got, o.delivered)
 		}
 		text := o.took[len(o.took)-1]
@@ -213,7 +212,7 @@ func TestMail(t *testing.T) {
 		}
 	}
 	o.replies, o.delivered = map[string]string{many[0]: "451 try later"}, nil
-	if got := send("deferred"); got.State != Waiting || !slices.Equal(o.delivered, many[1:]) {
+	if got := send("deferred"); got.State != model.DeliveryQueued || !slices.Equal(o.delivered, many[1:]) {
 		t.Errorf("want a retry and mail for the others, got %+v for %v", got, o.delivered)
 	}
 	o.replies, o.delivered = nil, nil
@@ -223,15 +222,15 @@ func TestMail(t *testing.T) {
 		t.Errorf("the retry must reach only the deferred recipient, got %v", o.delivered)
 	}
 	o.refuse = "452 full"
-	if got := send("refused"); got.State != Waiting || !strings.Contains(got.Tries[0].Error, "452") {
+	if got := send("refused"); got.State != model.DeliveryQueued || !strings.Contains(got.Attempts[0].Error, "452") {
 		t.Errorf("what is refused comes again: %+v", got)
 	}
 	o.refuse = "close"
-	if got := send("no answer"); got.State != Unsure {
+	if got := send("no answer"); got.State != model.DeliveryUnknown {
 		t.Errorf("without an answer: %+v", got)
 	}
 	o.tls = nil
-	if got := send("not encrypted"); got.State != Waiting || !strings.Contains(got.Tries[0].Error, "does not encrypt") {
+	if got := send("not encrypted"); got.State != model.DeliveryQueued || !strings.Contains(got.Attempts[0].Error, "does not encrypt") {
 		t.Errorf("without encryption: %+v", got)
 	}
 }

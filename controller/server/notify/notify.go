@@ -1,18 +1,14 @@
-// Package notify tells people when the outcome of a job changes, by mail and by webhooks.
+// Package notify sends notifications, by mail and by webhook, when the outcome of a job changes
+// and when a failure of a project starts or ends.
 //
-//	Run     looks after what became of runs, and sends what waits
-//	Notice  is what is told
-//	List    has each notice with its tries
-//
-// What is to be told is written down with the change itself, and each try before the other
-// side could have it all: a restart loses nothing, and tells nothing twice.
+// A notification is stored in the same transaction as the change that it reports, and each attempt
+// before the receiver can have it. So a restart loses none, and sends none twice.
 package notify
 
 import (
 	"cmp"
 	"context"
 	"crypto/x509"
-	"database/sql"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -22,37 +18,58 @@ import (
 	"time"
 
 	"volant/controller/server/history"
+	"volant/controller/server/model"
 	"volant/controller/server/settings"
 	"volant/controller/server/store"
 )
 
-// Config is what a notifier needs.
+// Config is what a Notifier needs.
 type Config struct {
 	DB       *store.DB
 	History  *history.History
 	Settings *settings.Settings
-	// Address is where people find the server, for links.
+	// Address is the server's URL, for links.
 	Address string
-	// Wants are the names under which a job has its notices sent.
+	// Wants returns the targets of a job or, for the job "", of a whole project.
 	Wants func(project, job string) []string
 	// Secret returns a secret of the server.
 	Secret func(ctx context.Context, name string) (string, error)
 	Log    *slog.Logger
 	Now    func() time.Time
-	// Roots are the authorities that the server for mail is checked against; nil: those of
-	// this machine.
+	// Roots are the authorities for the mail server's certificate; nil for those of this machine.
 	Roots *x509.CertPool
 }
 
-// Notifier sends notices.
+// Notifier creates and sends notifications.
 type Notifier struct {
 	Config
-	templates map[string]*template.Template // by the names of targets
+	templates map[string]*template.Template // by target
 	wake      chan struct{}
 	unknown   map[int64]time.Time // see leaveToOthers
 }
 
-// New reads the templates of the settings.
+// Notification is what a target receives. Webhook templates have its fields.
+type Notification struct {
+	Title   string            `json:"title"` // one line
+	Text    string            `json:"text"`  // details; may be empty
+	Project string            `json:"project,omitempty"`
+	Job     string            `json:"job,omitempty"`
+	Outcome string            `json:"outcome"`           // see settings.Outcomes
+	Before  string            `json:"before,omitempty"`  // the outcome that the target last learned
+	Failure model.FailureKind `json:"failure,omitempty"` // that starts or ends
+	Check   bool              `json:"check"`             // the run was in check mode
+	Run     string            `json:"run,omitempty"`
+	URL     string            `json:"url"`
+	Who     string            `json:"who,omitempty"`   // requested the run
+	Ended   time.Time         `json:"ended,omitzero"`  // of the run
+	Hosts   []string          `json:"hosts,omitempty"` // some of the affected ones
+	Number  int               `json:"number_of_hosts"` // of affected hosts
+	Target  string            `json:"-"`
+	// Done are the mail recipients that a retry leaves out: they have it, or were rejected permanently.
+	Done []string `json:"recipients_done,omitempty"`
+}
+
+// New parses the templates of the settings.
 func New(c Config) (*Notifier, error) {
 	n := &Notifier{Config: c, templates: map[string]*template.Template{}, wake: make(chan struct{}, 1), unknown: map[int64]time.Time{}}
 	for name, target := range c.Settings.Notify {
@@ -69,29 +86,26 @@ func New(c Config) (*Notifier, error) {
 }
 
 const (
-	// settle is how long after a change of the index requests are looked at: their runs are
-	// over then.
+	// settle is the delay after a change of the index, in which the request of a run is closed.
 	settle = time.Second
-	// lookEvery is for requests that changed without the index.
-	lookEvery = 30 * time.Second
+	// pollEvery catches requests that change without the index.
+	pollEvery = 30 * time.Second
 )
 
-// Run makes notices of changes and sends them, until ctx ends.
-func (n *Notifier) Run(ctx context.Context) {
+// Run creates and sends notifications until ctx ends.
+func (n *Notifier) Run(ctx context.Context) error {
 	for resumed := (time.Time{}); ; {
-		if resumed.IsZero() || n.DB.Shared() && time.Since(resumed) > claimFor {
-			resumed = time.Now()
-			if err := n.resume(ctx); err != nil && ctx.Err() == nil {
-				n.Log.Error("Notices of an earlier server cannot be looked after", "error", err)
-			}
+		var err error
+		if time.Since(resumed) > claimFor { // also after another server has stopped
+			resumed, err = time.Now(), n.resume(ctx)
 		}
-		_, changed := n.History.Changes.Value() // before the look: nothing is missed
-		err := n.judge(ctx)
+		_, changed := n.History.Changes.Value() // first, so that no change is missed
+		err = errors.Join(err, n.evaluate(ctx))
 		next, serr := n.send(ctx)
 		if err = errors.Join(err, serr); err != nil && ctx.Err() == nil {
-			n.Log.Error("Notices cannot be looked after", "error", err)
+			n.Log.Error("Notifications cannot be processed", "error", err)
 		}
-		wait := lookEvery
+		wait := pollEvery
 		if !next.IsZero() {
 			wait = min(wait, max(settle, next.Sub(n.Now())))
 		}
@@ -101,32 +115,26 @@ func (n *Notifier) Run(ctx context.Context) {
 			continue
 		case <-time.After(wait):
 		case <-ctx.Done():
-			return
+			return nil
 		}
 		select {
 		case <-time.After(settle):
 		case <-ctx.Done():
-			return
+			return nil
 		}
 	}
 }
 
-// Targets are the names of the places where notices go.
+// Targets returns the names of all targets.
 func (n *Notifier) Targets() []string { return slices.Sorted(maps.Keys(n.Settings.Notify)) }
 
-// Mistake is an error that whoever asks can put right. Its text is shown as it is.
-type Mistake string
-
-// Error implements error.
-func (m Mistake) Error() string { return string(m) }
-
-// Test sends a notice that tells of nothing, to see whether it arrives.
+// Test sends a test notification.
 func (n *Notifier) Test(ctx context.Context, target, who string) error {
 	if _, ok := n.Settings.Notify[target]; !ok {
-		return Mistake("The server's settings have no such place under notify.")
+		return model.UserError("The server's settings have no such target under notify.")
 	}
-	notice := &Notice{Title: "A test of Volant", Text: cmp.Or(who, "Somebody") + " wanted to know whether notices for " + target + " arrive.", Outcome: "test", URL: n.Address + "/notices"}
-	if err := n.DB.Write(ctx, func(tx *sql.Tx) error { return n.add(ctx, tx, target, notice) }); err != nil {
+	test := &Notification{Title: "A test of Volant", Text: cmp.Or(who, "A user") + " sent this test notification to " + target + ".", Outcome: "test", URL: n.Address + "/notices"}
+	if err := n.DB.Update(ctx, func(tx *store.Tx) error { return n.add(ctx, tx, target, test) }); err != nil {
 		return err
 	}
 	select {

@@ -18,8 +18,10 @@ import (
 
 	"volant/controller/record"
 	"volant/controller/server/history"
+	"volant/controller/server/model"
 	"volant/controller/server/sample"
 	"volant/controller/server/settings"
+	"volant/controller/server/store"
 	"volant/controller/server/store/storetest"
 )
 
@@ -75,7 +77,7 @@ func newFixture(t *testing.T, on ...string) *fixture {
 // look makes and sends notices, and returns what came since the last look.
 func (f *fixture) look() []string {
 	f.t.Helper()
-	if err := f.judge(f.t.Context()); err != nil {
+	if err := f.evaluate(f.t.Context()); err != nil {
 		f.t.Fatal(err)
 	}
 	if _, err := f.send(f.t.Context()); err != nil {
@@ -107,24 +109,13 @@ func (f *fixture) run(ends map[string]sample.Outcome, options string) {
 func (f *fixture) put(state, run, options, text string) {
 	f.t.Helper()
 	f.request++
-	f.exec("INSERT INTO requests (project, job, state, options, who, reason, asked, begun, run, error) VALUES ('infra', 'site', $1, $2, 'schedule', '', 0, $3, $4, $5)", state, options, f.request, run, text)
-}
-
-func (f *fixture) exec(query string, args ...any) {
-	f.t.Helper()
-	err := f.DB.Write(f.t.Context(), func(tx *sqlTx) error {
-		_, err := tx.ExecContext(f.t.Context(), query, args...)
-		return err
-	})
-	if err != nil {
-		f.t.Fatal(err)
-	}
+	storetest.Exec(f.t, f.DB, "INSERT INTO requests (project, job, state, options, who, reason, asked, begun, run, error) VALUES ('infra', 'site', $1, $2, 'schedule', '', 0, $3, $4, $5)", state, options, f.request, run, text)
 }
 
 var (
 	failed = map[string]sample.Outcome{"web1": {Is: record.Failed, Message: "no space\non /var"}}
 	lost   = map[string]sample.Outcome{"web1": {Is: record.Unreachable, Message: "no route"}}
-	change = map[string]sample.Outcome{"web1": {Is: record.Changed, File: "/etc/motd", Before: "a\n", After: "b\n"}}
+	edited = map[string]sample.Outcome{"web1": {Is: record.Changed, File: "/etc/motd", Before: "a\n", After: "b\n"}}
 )
 
 // TestChanges: one notice for each change of the outcome, and none between.
@@ -140,10 +131,10 @@ func TestChanges(t *testing.T) {
 		{failed, "{}", ""},
 		{nil, `{"limit":"web2"}`, ""}, // tells nothing of the others
 		{nil, `{"check":true}`, ""},
-		{change, `{"check":true}`, "infra/site: hosts have drifted|Install <nginx> on web1"},
+		{edited, `{"check":true}`, "infra/site: hosts have drifted|Install <nginx> on web1"},
 		{failed, `{"check":true}`, ""}, // check mode cannot judge
 		{lost, "{}", "infra/site did not reach some hosts|Install <nginx> on web1: no route"},
-		{change, "{}", "infra/site works again|"},
+		{edited, "{}", "infra/site works again|"},
 		{nil, "{}", ""},
 		{nil, `{"check":true}`, "infra/site works again|"},
 	} {
@@ -155,7 +146,7 @@ func TestChanges(t *testing.T) {
 	f.files = map[string]string{"site.yml": "b"}
 	f.run(nil, "{}")
 	f.files = map[string]string{"site.yml": "c"}
-	f.run(change, `{"check":true}`)
+	f.run(edited, `{"check":true}`)
 	if got := f.look(); len(got) != 0 {
 		t.Errorf("what was not rolled out yet has not drifted: %q", got)
 	}
@@ -164,7 +155,7 @@ func TestChanges(t *testing.T) {
 		t.Errorf("a run that did not begin: %q", got)
 	}
 	list, err := f.List(t.Context(), 0, 100)
-	if err != nil || len(list) != 6 || list[0].State != Sent || len(list[0].Tries) != 1 || list[0].Notice.URL != "https://volant.example.com/requests/14" || list[5].Notice.Number != 1 {
+	if err != nil || len(list) != 6 || list[0].State != model.DeliverySent || len(list[0].Attempts) != 1 || list[0].Notification.URL != "https://volant.example.com/requests/14" || list[5].Notification.Number != 1 {
 		t.Errorf("on record: %+v, %v", list, err)
 	}
 }
@@ -209,6 +200,7 @@ func TestNext(t *testing.T) {
 		{[]string{"failed"}, "failed", "ok", false, "ok"},
 		{[]string{"failed"}, "failed", "drifted", false, "failed"},
 		{[]string{"failed"}, "ok", "failed", true, "failed"},
+		{[]string{"failed"}, "ok", "no hosts", true, "failed"},
 		{[]string{"changed"}, "ok", "changed", true, "changed"},
 	} {
 		if tell, knows := next(c.on, c.last, c.outcome); tell != c.tell || knows != c.knows {
@@ -234,10 +226,10 @@ func TestTries(t *testing.T) {
 		f.now = f.now.Add(time.Minute)
 	}
 	list, err := f.List(t.Context(), 0, 10)
-	if err != nil || len(list) != 1 || list[0].State != GivenUp || tries != mostTries || len(list[0].Tries) != mostTries {
+	if err != nil || len(list) != 1 || list[0].State != model.DeliveryFailed || tries != maxAttempts || len(list[0].Attempts) != maxAttempts {
 		t.Fatalf("%d tries: %+v, %v", tries, list, err)
 	}
-	if last := list[0].Tries[mostTries-1]; last.At.Sub(begun) > longestWait || last.At.Sub(begun) < 8*time.Hour || last.Error != "it answers 503 Service Unavailable: come back later " {
+	if last := list[0].Attempts[maxAttempts-1]; last.At.Sub(begun) > giveUpAfter || last.At.Sub(begun) < 8*time.Hour || last.Error != "it answers 503 Service Unavailable: come back later " {
 		t.Errorf("the last try: %+v", last)
 	}
 	if n, err := f.Undelivered(t.Context()); n != 0 || err != nil { // it was a day ago
@@ -261,10 +253,10 @@ func TestRepeated(t *testing.T) {
 	f.run(failed, "{}")
 	f.look()
 	list, err := f.List(t.Context(), 0, 10)
-	if err != nil || len(list) != 1 || len(list[0].Tries) != 1 {
+	if err != nil || len(list) != 1 || len(list[0].Attempts) != 1 {
 		t.Fatalf("%+v, %v", list, err)
 	}
-	said := list[0].Tries[0].Error
+	said := list[0].Attempts[0].Error
 	for _, secret := range []string{"walnut", "lantern", "gravel"} {
 		if strings.Contains(said, secret) {
 			t.Errorf("it tells %s: %s", secret, said)
@@ -297,7 +289,7 @@ func TestOnce(t *testing.T) {
 		t.Errorf("it came %d times", came)
 	}
 	list, err := f.List(t.Context(), 0, 10)
-	if err != nil || len(list) != 1 || list[0].State != Unsure || len(list[0].Tries) != 1 {
+	if err != nil || len(list) != 1 || list[0].State != model.DeliveryUnknown || len(list[0].Attempts) != 1 {
 		t.Errorf("on record: %+v, %v", list, err)
 	}
 }
@@ -306,18 +298,18 @@ func TestOnce(t *testing.T) {
 func TestRestart(t *testing.T) {
 	f := newFixture(t)
 	for _, title := range []string{"waits", "was being sent"} {
-		if err := f.DB.Write(t.Context(), func(tx *sqlTx) error { return f.add(t.Context(), tx, "ops", &Notice{Title: title}) }); err != nil {
+		if err := f.DB.Update(t.Context(), func(tx *store.Tx) error { return f.add(t.Context(), tx, "ops", &Notification{Title: title}) }); err != nil {
 			t.Fatal(err)
 		}
 	}
-	f.exec("UPDATE notices SET state = 'sending' WHERE id = 2")
+	storetest.Exec(f.t, f.DB, "UPDATE notices SET state = 'sending' WHERE id = 2")
 	if err := f.resume(t.Context()); err != nil {
 		t.Fatal(err)
 	}
 	if got := f.look(); !slices.Equal(got, []string{"waits|"}) {
 		t.Errorf("sent: %q", got)
 	}
-	if list, err := f.List(t.Context(), 0, 10); err != nil || list[0].State != Unsure || list[1].State != Sent {
+	if list, err := f.List(t.Context(), 0, 10); err != nil || list[0].State != model.DeliveryUnknown || list[1].State != model.DeliverySent {
 		t.Errorf("on record: %+v, %v", list, err)
 	}
 }
@@ -336,7 +328,7 @@ func TestElsewhere(t *testing.T) {
 	}
 	f.look()
 	list, err := f.List(t.Context(), 0, 10)
-	if err != nil || list[0].State != Waiting || !strings.Contains(list[0].Tries[0].Error, "redirects are not followed") {
+	if err != nil || list[0].State != model.DeliveryQueued || !strings.Contains(list[0].Attempts[0].Error, "redirects are not followed") {
 		t.Errorf("on record: %+v, %v", list[0], err)
 	}
 	closed := httptest.NewServer(nil)
@@ -344,10 +336,10 @@ func TestElsewhere(t *testing.T) {
 	f.Settings.Notify["ops"].Webhook.URL = closed.URL + "/hooks/hunter22"
 	f.now = f.now.Add(time.Hour)
 	f.look()
-	if list, err = f.List(t.Context(), 0, 10); err != nil || len(list[0].Tries) != 2 || strings.Contains(fmt.Sprint(list[0].Tries), "hunter22") {
-		t.Errorf("on record: %+v, %v", list[0].Tries, err)
+	if list, err = f.List(t.Context(), 0, 10); err != nil || len(list[0].Attempts) != 2 || strings.Contains(fmt.Sprint(list[0].Attempts), "hunter22") {
+		t.Errorf("on record: %+v, %v", list[0].Attempts, err)
 	}
-	if _, ok := errors.AsType[Mistake](f.Test(t.Context(), "nobody", "ana")); !ok {
+	if _, ok := errors.AsType[model.UserError](f.Test(t.Context(), "nobody", "ana")); !ok {
 		t.Error("a place that there is not is tested")
 	}
 }
@@ -355,15 +347,15 @@ func TestElsewhere(t *testing.T) {
 // TestFull: the queue has an end.
 func TestFull(t *testing.T) {
 	f := newFixture(t)
-	err := f.DB.Write(t.Context(), func(tx *sqlTx) error {
-		for range mostWaiting + 1 {
-			if err := f.add(t.Context(), tx, "ops", &Notice{Title: "a"}); err != nil {
+	err := f.DB.Update(t.Context(), func(tx *store.Tx) error {
+		for range maxQueued + 1 {
+			if err := f.add(t.Context(), tx, "ops", &Notification{Title: "a"}); err != nil {
 				return err
 			}
 		}
 		return nil
 	})
-	if list, lerr := f.List(t.Context(), 0, 2); err != nil || lerr != nil || list[0].State != Dropped || list[1].State != Waiting {
+	if list, lerr := f.List(t.Context(), 0, 2); err != nil || lerr != nil || list[0].State != model.DeliveryDropped || list[1].State != model.DeliveryQueued {
 		t.Errorf("%+v, %v, %v", list, err, lerr)
 	}
 }
@@ -378,7 +370,7 @@ func TestExamples(t *testing.T) {
 			t.Fatal(err)
 		}
 		var b strings.Builder
-		if err := tmpl.Execute(&b, &Notice{Title: nasty, Text: nasty, URL: "https://volant.example.com/runs/a"}); err != nil {
+		if err := tmpl.Execute(&b, &Notification{Title: nasty, Text: nasty, URL: "https://volant.example.com/runs/a"}); err != nil {
 			t.Fatal(err)
 		}
 		if name == "ntfy" {

@@ -4,6 +4,8 @@ import (
 	"errors"
 	"sync"
 	"testing"
+
+	"volant/controller/server/model"
 )
 
 // TestSentOnce lets several servers judge the same runs and send the same notices.
@@ -23,7 +25,7 @@ func TestSentOnce(t *testing.T) {
 			t.Fatal(err)
 		}
 		all.Go(func() {
-			err := n.judge(t.Context())
+			err := n.evaluate(t.Context())
 			_, serr := n.send(t.Context())
 			if err := errors.Join(err, serr, n.resume(t.Context())); err != nil {
 				t.Error(err)
@@ -53,7 +55,7 @@ func TestFrozenSender(t *testing.T) {
 	if got := f.look(); len(got) != 1 {
 		t.Errorf("after the claim: %q", got)
 	}
-	err = f.post(t.Context(), w, f.Settings.Notify["ops"].Webhook, func() error { return f.note(t.Context(), w, Sending, f.now, "", false) })
+	err = f.post(t.Context(), w, f.Settings.Notify["ops"].Webhook, func() error { return f.update(t.Context(), w, model.DeliverySending, f.now, nil) })
 	if got := f.look(); err == nil || len(got) != 0 {
 		t.Errorf("the frozen server sent %q, %v", got, err)
 	}

@@ -65,7 +65,7 @@ func parse(text string) (*template.Template, error) {
 	if err != nil {
 		return nil, errors.New("cannot be read: " + strings.TrimPrefix(err.Error(), "template: "))
 	}
-	if err := t.Execute(io.Discard, &Notice{}); err != nil {
+	if err := t.Execute(io.Discard, &Notification{}); err != nil {
 		return nil, errors.New("does not work: " + strings.TrimPrefix(err.Error(), "template: "))
 	}
 	return t, nil

@@ -16,7 +16,7 @@ import (
 	"volant/controller/server/settings"
 )
 
-// client follows no redirect: notices go where the settings say, and nowhere else. Its
+// client follows no redirect: notifications go where the settings say, and nowhere else. Its
 // connections are new, so that no request is sent twice.
 var client = &http.Client{
 	CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
@@ -29,8 +29,8 @@ const (
 	maxRead   = 8 << 10 // of that, so that a secret in it is found whole
 )
 
-// post sends a notice to a webhook. handed is called before that could have any of it.
-func (n *Notifier) post(ctx context.Context, w *waiting, to *settings.Webhook, handed func() error) error {
+// post sends a notification to a webhook. handed is called before that could have any of it.
+func (n *Notifier) post(ctx context.Context, w *pending, to *settings.Webhook, handed func() error) error {
 	address := to.URL
 	var hidden record.Secrets // that the other side may repeat
 	if to.Secret != "" {
@@ -44,7 +44,7 @@ func (n *Notifier) post(ctx context.Context, w *waiting, to *settings.Webhook, h
 		hidden.Add(partsOf(address)...)
 	}
 	var body bytes.Buffer
-	if err := n.templates[w.notice.Target].Execute(&body, w.notice); err != nil {
+	if err := n.templates[w.Target].Execute(&body, w.content); err != nil {
 		return fmt.Errorf("making the text for the webhook: %w", err)
 	}
 	if body.Len() > maxBody {

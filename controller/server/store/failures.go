@@ -21,12 +21,12 @@ func (r Reader) Failures(ctx context.Context) ([]model.Failure, error) {
 
 // SetFailure records a server's failure, or clears it if the message is empty. A failure that
 // continues keeps its start time. The rows of servers whose leases have expired are deleted.
-func (t *Tx) SetFailure(ctx context.Context, server string, f model.Failure) error {
-	if t.db.pg == nil {
+func (tx *Tx) SetFailure(ctx context.Context, server string, f model.Failure) error {
+	if !tx.db.Shared() {
 		server = ""
 	}
 	if f.Message != "" {
-		_, err := t.SQL.ExecContext(ctx, `INSERT INTO failures (project, job, kind, server, commit_id, message, since)
+		err := tx.execute(ctx, `INSERT INTO failures (project, job, kind, server, commit_id, message, since)
 			VALUES ($1, $2, $3, $4, $5, $6, coalesce((SELECT min(since) FROM failures WHERE project = $1 AND job = $2 AND kind = $3), $7))
 			ON CONFLICT (project, job, kind, server) DO UPDATE SET commit_id = excluded.commit_id, message = excluded.message`,
 			f.Project, f.Job, string(f.Kind), server, f.Commit, f.Message, f.Since.UnixMilli())
@@ -34,14 +34,12 @@ func (t *Tx) SetFailure(ctx context.Context, server string, f model.Failure) err
 			return err
 		}
 	}
-	_, err := t.SQL.ExecContext(ctx, `DELETE FROM failures WHERE project = $1 AND job = $2 AND kind = $3
+	return tx.execute(ctx, `DELETE FROM failures WHERE project = $1 AND job = $2 AND kind = $3
 		AND CASE WHEN server = $4 THEN $5 ELSE $6 OR server NOT IN (SELECT id FROM servers WHERE expired < lease) END`,
-		f.Project, f.Job, string(f.Kind), server, f.Message == "", t.db.pg == nil)
-	return err
+		f.Project, f.Job, string(f.Kind), server, f.Message == "", !tx.db.Shared())
 }
 
 // ClearFailure deletes a failure of a project for all servers.
-func (t *Tx) ClearFailure(ctx context.Context, project string, kind model.FailureKind) error {
-	_, err := t.SQL.ExecContext(ctx, "DELETE FROM failures WHERE project = $1 AND kind = $2", project, string(kind))
-	return err
+func (tx *Tx) ClearFailure(ctx context.Context, project string, kind model.FailureKind) error {
+	return tx.execute(ctx, "DELETE FROM failures WHERE project = $1 AND kind = $2", project, string(kind))
 }

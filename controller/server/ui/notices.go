@@ -6,6 +6,7 @@ import (
 	"strconv"
 
 	"volant/controller/server/auth"
+	"volant/controller/server/model"
 	"volant/controller/server/notify"
 )
 
@@ -46,7 +47,7 @@ func (p *Pages) testNotice(w http.ResponseWriter, r *http.Request) {
 	}
 	target := r.PostFormValue("target")
 	err := p.Notifier.Test(r.Context(), target, who.Name)
-	if m, ok := errors.AsType[notify.Mistake](err); ok {
+	if m, ok := errors.AsType[model.UserError](err); ok {
 		p.Error(w, r, http.StatusUnprocessableEntity, m)
 		return
 	}

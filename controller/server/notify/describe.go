@@ -1,0 +1,98 @@
+package notify
+
+import (
+	"context"
+	"fmt"
+	"net/url"
+	"slices"
+	"strings"
+
+	"volant/controller/record"
+	"volant/controller/server/store"
+)
+
+// titles are those of notifications, by outcome.
+var titles = map[string]string{
+	"ok": "%s works again", "changed": "%s has changed hosts", "drifted": "%s: hosts have drifted", "unreachable": "%s did not reach some hosts", "failed": "%s failed",
+	"interrupted": "%s was interrupted", "no hosts": "%s has no hosts", "unknown": "%s: check mode could not judge some hosts",
+}
+
+// Limits of a notification; the run's page has the rest.
+const (
+	maxFindings = 5
+	maxHosts    = 10
+	maxLine     = 300
+)
+
+// describe returns the notification for a request.
+func (n *Notifier) describe(ctx context.Context, o store.RequestResult, outcome string) *Notification {
+	job := o.Project + "/" + o.Job
+	out := &Notification{
+		Title: fmt.Sprintf(titles[outcome], job), Text: line(o.Error), Project: o.Project, Job: job, Outcome: outcome, Check: o.Options.Check,
+		Run: o.Run, Who: o.Requester.Name, Ended: o.Finished, URL: n.Address + "/runs/" + url.PathEscape(o.Run),
+	}
+	if o.Run == "" {
+		out.URL = fmt.Sprintf("%s/requests/%d", n.Address, o.ID)
+		return out
+	}
+	if outcome == "ok" {
+		return out
+	}
+	r, err := n.History.Report(ctx, o.Run)
+	if err != nil {
+		n.Log.Warn("A notification has no details because the record cannot be read", "run", o.Run, "error", err)
+		return out
+	}
+	findings := r.Wrong
+	if outcome == "drifted" || outcome == "changed" {
+		findings = r.Changed
+	}
+	var lines []string
+	if o.Error != "" {
+		lines = append(lines, line(o.Error))
+	}
+	if cause := r.Cause(); cause != "" {
+		lines = append(lines, line(cause))
+	}
+	for i, f := range findings {
+		for _, h := range f.Hosts {
+			if h = record.Cell(h); !slices.Contains(out.Hosts, h) {
+				out.Hosts = append(out.Hosts, h)
+			}
+		}
+		if i < maxFindings {
+			text := fmt.Sprintf("%s on %s", line(f.Task), some(f.Hosts))
+			if m := line(record.Headline(f.Message)); m != "" {
+				text += ": " + m
+			}
+			lines = append(lines, text)
+		}
+	}
+	if more := len(findings) - maxFindings; more > 0 {
+		lines = append(lines, fmt.Sprintf("and %d more", more))
+	}
+	out.Number, out.Text = len(out.Hosts), strings.Join(lines, "\n")
+	out.Hosts = out.Hosts[:min(len(out.Hosts), maxHosts)]
+	return out
+}
+
+// line returns the first line of an untrusted text, without control characters.
+func line(s string) string {
+	s, _, _ = strings.Cut(strings.TrimSpace(s), "\n")
+	if len(s) > maxLine {
+		s = strings.ToValidUTF8(s[:maxLine], "") + "..."
+	}
+	return record.Cell(s)
+}
+
+func some(hosts []string) string {
+	const most = 4
+	var names []string
+	for _, h := range hosts[:min(len(hosts), most)] {
+		names = append(names, line(h))
+	}
+	if more := len(hosts) - most; more > 0 {
+		return fmt.Sprintf("%s and %d more", strings.Join(names, ", "), more)
+	}
+	return strings.Join(names, ", ")
+}

@@ -1,0 +1,200 @@
+package notify
+
+import (
+	"cmp"
+	"context"
+	"maps"
+	"slices"
+	"time"
+
+	"volant/controller/record"
+	"volant/controller/server/model"
+	"volant/controller/server/settings"
+	"volant/controller/server/store"
+)
+
+// batch is how many requests are evaluated at a time.
+const batch = 100
+
+// evaluate creates the notifications for closed requests and for failures.
+func (n *Notifier) evaluate(ctx context.Context) error {
+	for {
+		list, err := n.DB.UnevaluatedRequests(ctx, batch)
+		if err != nil {
+			return err
+		}
+		list = slices.DeleteFunc(list, n.leaveToOthers)
+		for _, o := range list {
+			if err := n.evaluateRequest(ctx, o); err != nil {
+				return err
+			}
+		}
+		if len(list) < batch {
+			return n.evaluateFailures(ctx)
+		}
+	}
+}
+
+// leaveToOthers reports whether to wait with a request of a job that this server does not know, for
+// example because it is still fetching the project. It would notify no target.
+func (n *Notifier) leaveToOthers(o store.RequestResult) bool {
+	if n.History.Own == nil || n.History.Own(o.Project+"/"+o.Job) || len(n.Wants(o.Project, o.Job)) > 0 {
+		return false
+	}
+	now := n.Now()
+	maps.DeleteFunc(n.unknown, func(_ int64, since time.Time) bool { return now.Sub(since) > time.Hour })
+	if n.unknown[o.ID].IsZero() {
+		n.unknown[o.ID] = now
+	}
+	return now.Sub(n.unknown[o.ID]) < claimFor
+}
+
+// outcomeOf returns the outcome of a job, or "" for a request that says nothing about it: one for
+// some of its hosts, one that a user canceled, or one of a user that did not start.
+func outcomeOf(o store.RequestResult) string {
+	state := record.State(o.RunState)
+	switch {
+	case o.Options.Limited(), rejectedPush(o): // which is a failure with its own notification
+		return ""
+	case o.Cause == model.CauseServerLost:
+		return string(record.StateInterrupted)
+	case o.State == model.RequestFailed && o.Requester.Kind == model.ByUser:
+		return ""
+	case o.State == model.RequestFailed:
+		return "failed"
+	case (state == record.StateInterrupted || state == record.StateCancelled) && o.Cause != "":
+		if o.Cause == model.CauseStopped {
+			return "failed"
+		}
+		return ""
+	case o.Failed > 0 && o.Options.Check:
+		return "unknown"
+	case o.Failed == 0 && o.Unreachable > 0:
+		return "unreachable"
+	case state == record.StateFailed || state == record.StateSomeFailed:
+		return "failed"
+	case state == record.StateChanged && o.Options.Check:
+		if o.Drifted == 0 { // the hosts have pending changes
+			return ""
+		}
+		return "drifted"
+	case state == record.StateOK, state == record.StateChanged, state == record.StateNoHosts, state == record.StateInterrupted:
+		return string(state)
+	}
+	return ""
+}
+
+// inventoryError returns why a run had no hosts or lacked a part of its inventory, or "".
+func (n *Notifier) inventoryError(ctx context.Context, o store.RequestResult) string {
+	noHosts := record.State(o.RunState) == record.StateNoHosts
+	if o.Options.Command != nil || o.RunError == "" && !noHosts {
+		return ""
+	}
+	r, err := n.History.Report(ctx, o.Run)
+	switch {
+	case err == nil && (noHosts || len(r.UnreadInventory) > 0):
+		return line(r.Cause())
+	case noHosts:
+		return cmp.Or(o.RunError, "The run had no hosts.")
+	}
+	return ""
+}
+
+// wants reports whether a target with the setting on is notified of an outcome.
+func wants(on []string, outcome string) bool {
+	return slices.Contains(on, outcome) || len(on) == 0 && slices.Contains(settings.DefaultOutcomes, outcome)
+}
+
+// next decides whether a target is notified of an outcome, and which outcome it knows afterward.
+// last is the one that it knows so far, or "".
+func next(on []string, last, outcome string) (notify bool, knows string) {
+	if general, ok := map[string]string{"changed": "ok", "no hosts": "failed"}[outcome]; ok && !wants(on, outcome) {
+		outcome = general
+	}
+	switch last = cmp.Or(last, "ok"); {
+	case outcome == "" || outcome == last:
+		return false, last
+	case wants(on, outcome):
+		return true, outcome
+	case outcome == "ok": // so that it is notified of the next failure
+		return false, outcome
+	}
+	return false, last
+}
+
+// change is a new outcome for a target.
+type change struct {
+	store.Notified
+	notification *Notification // nil if the target does not want it
+}
+
+func (n *Notifier) apply(ctx context.Context, tx *store.Tx, changes []change) (err error) {
+	for _, c := range changes {
+		if err = tx.SetNotified(ctx, c.Notified); err == nil && c.notification != nil {
+			err = n.add(ctx, tx, c.Target, c.notification)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// evaluateRequest creates the notifications for a request, and marks it as evaluated.
+func (n *Notifier) evaluateRequest(ctx context.Context, o store.RequestResult) error {
+	outcome, inventory := outcomeOf(o), n.inventoryError(ctx, o)
+	if inventory != "" && outcome != "no hosts" && !o.Options.Limited() {
+		outcome = "failed"
+	}
+	if outcome != "" && outcome != "ok" && o.Run != "" && inventory == "" {
+		if silenced, err := n.History.Quiet(ctx, o.Run, n.Now()); err != nil {
+			return err
+		} else if silenced {
+			outcome = ""
+		}
+	}
+	var changes []change
+	described := map[string]Notification{}
+	for _, target := range n.Wants(o.Project, o.Job) {
+		to, ok := n.Settings.Notify[target]
+		if !ok || outcome == "" {
+			continue
+		}
+		c := change{Notified: store.Notified{Subject: o.Project + "/" + o.Job, Check: o.Options.Check, Target: target}}
+		last, err := n.DB.NotifiedOutcome(ctx, c.Subject, c.Check, target)
+		if err != nil {
+			return err
+		}
+		var notify bool
+		if notify, c.Outcome = next(to.On, last, outcome); notify {
+			notification, ok := described[c.Outcome]
+			if !ok {
+				notification = *n.describe(ctx, o, c.Outcome)
+				described[c.Outcome] = notification
+			}
+			notification.Before, c.notification = cmp.Or(last, "ok"), &notification
+		}
+		changes = append(changes, c)
+	}
+	var failures []model.Failure
+	err := n.DB.Update(ctx, func(tx *store.Tx) error {
+		first, err := tx.SetEvaluated(ctx, o.ID)
+		if !first || err != nil {
+			return err
+		}
+		failures, err = recordFailures(ctx, tx, o, inventory)
+		return cmp.Or(err, n.apply(ctx, tx, changes))
+	})
+	if err != nil {
+		return err
+	}
+	for _, f := range failures {
+		if log := n.Log.With("project", f.Project, "job", f.Job, "kind", f.Kind); f.Message == "" {
+			log.Info("A job has recovered from a failure")
+		} else {
+			log.Error("A job has a failure", "request", o.ID, "error", f.Message)
+		}
+		n.History.Changes.Add()
+	}
+	return nil
+}
