@@ -301,8 +301,8 @@ func (c *checker) role(path string) {
 	c.plays = append(c.plays, play)
 }
 
-// preflight checks every play as a run does before it connects.
-func (c *checker) preflight() {
+// compile returns the plans of the plays that compile, and reports the others.
+func (c *checker) compile(opt compile.Options) []*compile.Plan {
 	c.names.Sink, c.loader.Sink = nil, nil // loading has given the warnings already
 	var plans []*compile.Plan
 	for _, p := range c.plays {
@@ -315,14 +315,19 @@ func (c *checker) preflight() {
 				continue
 			}
 		}
-		plan, err := compile.Compile(c.loader, p, compile.Options{})
+		plan, err := compile.Compile(c.loader, p, opt)
 		if err != nil {
 			c.problem(err, p.Pos)
 			continue
 		}
 		plans = append(plans, plan)
 	}
-	for _, r := range c.support.byCollection(compile.Preflight(plans, c.support)) {
+	return plans
+}
+
+// preflight checks every play as a run does before it connects.
+func (c *checker) preflight() {
+	for _, r := range c.support.byCollection(compile.Preflight(c.compile(compile.Options{}), c.support)) {
 		switch {
 		case r.Unknown:
 			c.warn(r.Text(), r.Pos)

@@ -112,6 +112,7 @@ var commands = map[string]command{
 	"completion":    completionMain,
 	"compatibility": compatibilityMain, // of the project's own making
 	"manual":        manualMain,        // of the project's own making
+	"scan":          scanMain,          // by the server only
 	"pool":          poolMain,          // by runs only
 	"worker":        workerMain,        // by the local session only
 	"job":           jobMain,           // by the local session only
@@ -122,7 +123,7 @@ var commands = map[string]command{
 var drives = map[string]bool{"playbook": true, "adhoc": true, "ask": true, "console": true}
 
 // hidden are the commands that no user calls.
-var hidden = map[string]bool{"pool": true, "worker": true, "job": true, "release": true, "compatibility": true, "manual": true}
+var hidden = map[string]bool{"scan": true, "pool": true, "worker": true, "job": true, "release": true, "compatibility": true, "manual": true}
 
 func find(name string) command { return commands[name] }
 

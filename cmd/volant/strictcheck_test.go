@@ -7,6 +7,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"slices"
+	"strings"
 	"testing"
 )
 
@@ -87,5 +88,34 @@ func TestStrictCheckSkipsTasksThatLeaveCheckMode(t *testing.T) {
 	}
 	if created := run(); !slices.Contains(created, filepath.Join(dir, "out", "own")) {
 		t.Errorf("a real run must ignore strict_check, got %v", created)
+	}
+}
+
+func TestServeCheckListsTasksThatLeaveCheckMode(t *testing.T) {
+	const tasks = `  site.yml:5:7: own (command)
+  site.yml:6:7: templated (command), if its templated check_mode is false
+  included.yml:1:3: included (command)
+  applied.yml:1:3: applied (command)
+  site.yml:19:7: handler (command)
+  roles/web/tasks/main.yml:1:3: role (command)
+`
+	const gaps = "  site.yml:14:7: The target of this dynamic include is known only during a run.\n"
+	dir := writeEscapingProject(t)
+	for keys, want := range map[string]string{
+		"":                                     "",
+		"approve: leads":                       tasks + gaps,
+		"check: true":                          tasks + gaps,
+		"approve: leads, strict_check: true":   tasks,
+		"windows: 01:00-02:00 UTC, tags: rare": "  site.yml:16:7: tagged (command)\n  site.yml:19:7: handler (command)\n",
+	} {
+		text := "jobs:\n  site: {playbook: site.yml, schedules: {cron: 0 3 1 * 5, zone: UTC}, " + keys + "}\n"
+		if err := os.WriteFile(filepath.Join(dir, "volant.yml"), []byte(text), 0o644); err != nil {
+			t.Fatal(err)
+		}
+		out, code := called(t, "serve", "check", dir)
+		got := strings.Join(slices.DeleteFunc(slices.Collect(strings.Lines(out)), func(line string) bool { return line[0] != ' ' }), "")
+		if code != 0 || got != want || !strings.Contains(out, "days: any") {
+			t.Errorf("%s: got code %d and:\n%s\nwant 0, a warning about days and:\n%s", keys, code, out, want)
+		}
 	}
 }

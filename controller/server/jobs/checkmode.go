@@ -1,0 +1,48 @@
+package jobs
+
+import "fmt"
+
+// Guarded reports whether the job restricts runs that change hosts. Check runs are exempt from
+// these restrictions.
+func (j *Job) Guarded() bool {
+	return j.Adhoc == nil && (j.Approve != "" || len(j.Windows) > 0 || j.Check)
+}
+
+// Scan is the part of a job that determines which tasks it has. It is the input of the hidden
+// command `volant scan`, which prints a ScanResult.
+type Scan struct {
+	Playbooks, Tags, SkipTags []string
+	Vars                      map[string]any
+}
+
+// Scan returns the input for a scan of the job's playbooks.
+func (j *Job) Scan() Scan {
+	s := Scan{Tags: j.Tags, SkipTags: j.SkipTags, Vars: j.Vars}
+	for _, p := range j.Playbook {
+		s.Playbooks = append(s.Playbooks, p.Value)
+	}
+	return s
+}
+
+// ScanResult lists what can change hosts in a check run.
+type ScanResult struct {
+	// Tasks set or inherit `check_mode: false`, and their modules do more than read.
+	Tasks []Remark
+	// Gaps are the parts of the playbooks that could not be scanned.
+	Gaps []Remark
+}
+
+// Remark is a text about a line of a project's file.
+type Remark struct {
+	File         string // relative to the project; "" if unknown
+	Line, Column int
+	Text         string
+}
+
+// Position returns FILE:LINE:COLUMN, or "".
+func (r Remark) Position() string {
+	if r.File == "" {
+		return ""
+	}
+	return fmt.Sprintf("%s:%d:%d", r.File, r.Line, r.Column)
+}
