@@ -81,6 +81,12 @@ groups:
         for: 30m
         annotations:
           summary: "{{ $value }} hosts do not answer."
+      # With a token, volant_server_failure_info names the project and the job.
+      - alert: VolantProjectFailure
+        expr: volant_server_failures > 0
+        for: 5m
+        annotations:
+          summary: "{{ $value }} projects or jobs have a failure of the kind {{ $labels.kind }}. The page Jobs has the details."
       - alert: VolantNoticesLost
         expr: volant_server_notices_undelivered > 0
         annotations:

@@ -99,7 +99,8 @@ func served(t *testing.T) string {
 	err := s.Write(&b, &ServerState{
 		Runs: map[string]int{"ok": 7}, Hosts: map[string]int{"failing": 2}, IndexDelay: 3 * time.Second, DatabaseBytes: 4096,
 		Expires: map[string]time.Time{"certificate": time.Unix(2000, 0)}, ScheduleDelay: 2 * time.Minute, Servers: map[string]int{"up": 1}, Findings: map[string]int{"drifted": 3, "silent": 1, "failing": 2}, Paused: true, Undelivered: 1,
-		Jobs:     []JobState{{"infra/site", time.Unix(1000, 0), map[string]int{"ok": 5, "drifted": 1}, "no hosts", true, time.Unix(900, 0), 4}},
+		Jobs:          []JobState{{"infra/site", time.Unix(1000, 0), map[string]int{"ok": 5, "drifted": 1}, "no hosts", true, time.Unix(900, 0), 4}},
+		FailureCounts: map[string]int{"push": 1, "fetch": 0}, Failures: []Failure{{"infra", "infra/site", "push"}},
 		LastSeen: map[string]time.Time{"web1": time.Unix(1000, 0), "web2": {}},
 	})
 	if err != nil {
@@ -115,6 +116,7 @@ func TestServer(t *testing.T) {
 		`volant_server_requests_total{kind="live",status="200"} 1`, `volant_server_records_received_total 1`, `volant_server_runs{state="ok"} 7`,
 		`volant_server_hosts{state="failing"} 2`, `volant_server_index_delay_seconds 3`, `volant_server_expires_timestamp_seconds{what="certificate"} 2000`,
 		`volant_server_job_hosts{job="infra/site",state="ok",volant_job="infra/site"} 5`, `volant_server_host_last_seen_timestamp_seconds{host="web2"} 0`,
+		`volant_server_failures{kind="fetch"} 0`, `volant_server_failure_info{kind="push",project="infra",volant_job="infra/site"} 1`,
 		`volant_server_schedule_delay_seconds 120`, `volant_server_finding_hosts{state="drifted"} 3`, `volant_server_paused 1`, `volant_server_notices_undelivered 1`,
 		`volant_server_job_last_success_timestamp_seconds{job="infra/site",volant_job="infra/site"} 900`, `volant_server_job_missed_times{job="infra/site",volant_job="infra/site"} 4`,
 	} {

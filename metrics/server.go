@@ -64,6 +64,7 @@ type ServerState struct {
 	Findings      map[string]int       // hosts with something that needs a look, by state
 	Paused        bool                 // no run begins
 	Undelivered   int                  // notices of a day
+	FailureCounts map[string]int       // of projects and jobs, by kind
 	Connected     int                  // agents that call the server
 	Servers       map[string]int       // that share the database, by state
 	OwnRuns       int                  // that this server owns now
@@ -71,8 +72,12 @@ type ServerState struct {
 
 	// What has names of jobs and hosts, nil for who may not know them.
 	Jobs     []JobState
+	Failures []Failure
 	LastSeen map[string]time.Time // by host; the zero time for one that never answered
 }
+
+// Failure is a current failure. Job is PROJECT/JOB, or "" for the whole project.
+type Failure struct{ Project, Job, Kind string }
 
 // JobState is how a job is.
 type JobState struct {
@@ -130,6 +135,14 @@ func (s *Server) Write(w io.Writer, now *ServerState) error {
 	expires := gauge("volant_server_expires_timestamp_seconds", "When something stops working unless it is renewed.", "what")
 	for what, at := range now.Expires {
 		expires.WithLabelValues(label(what)).Set(seconds(at))
+	}
+	failures := gauge("volant_server_failures", "Current failures of projects and jobs, by kind.", "kind")
+	for kind, n := range now.FailureCounts {
+		failures.WithLabelValues(kind).Set(float64(n))
+	}
+	failure := gauge("volant_server_failure_info", "1 for each current failure of a project or job.", "project", "volant_job", "kind")
+	for _, f := range now.Failures {
+		failure.WithLabelValues(label(f.Project), label(f.Job), f.Kind).Set(1)
 	}
 	// Prometheus renames a scraped label "job" to "exported_job", so queries use "volant_job".
 	jobGauge := func(name, help string, labels ...string) func(job string, values ...string) prometheus.Gauge {

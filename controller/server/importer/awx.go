@@ -161,7 +161,9 @@ func (a *awx) project(name, id string) *project {
 		if title, id := ref(o, "credential"); id != "" && p.settings.Git != "" {
 			if strings.HasPrefix(p.settings.Git, "http") {
 				p.settings.Token = a.secretFor(p, "credential "+id, title, "the password or token of the credential "+title)
-				a.note(about, gitUsername, title)
+				if p.settings.Username = gitUser(a.credential[id]); p.settings.Username == "" {
+					a.note(about, gitUsername, title)
+				}
 			} else {
 				p.settings.Key = a.secretFor(p, "credential "+id, title, "the private SSH key of the credential "+title)
 			}

@@ -113,3 +113,16 @@ func gitURL(text string) (clean string, hadPassword bool) {
 	u.RawQuery, u.Fragment = "", ""
 	return u.String(), hadPassword
 }
+
+// gitUser returns the user name of an AWX credential for git. It returns "" if the name may be a
+// token: there is no password, or the name is as long as one.
+func gitUser(credential *object) string {
+	if credential == nil {
+		return ""
+	}
+	inputs := credential.object("inputs")
+	if name := line(inputs.word("username")); !empty(inputs.fields["password"]) && len(name) <= 32 && !hides("username", name) {
+		return name
+	}
+	return ""
+}

@@ -194,6 +194,7 @@ func (c *conversion) server(used []*project) ([]byte, error) {
 		m.text("branch", p.settings.Branch)
 		m.text("key", p.settings.Key)
 		m.text("token", p.settings.Token)
+		m.text("username", p.settings.Username)
 		m.Style = yaml.FlowStyle
 		projects.add(p.name, m, p.about)
 	}
