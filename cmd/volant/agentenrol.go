@@ -10,6 +10,7 @@ import (
 
 	"volant/controller/run"
 	"volant/controller/server"
+	"volant/controller/server/model"
 	"volant/controller/server/relay"
 	"volant/controller/server/settings"
 )
@@ -48,7 +49,7 @@ func (p *project) enrolHosts(ctx context.Context, opt *agentOptions) (err error)
 		return err
 	}
 	until := time.Now().Add(opt.Within)
-	token, err := relay.NewHosts(db, p.serverLog()).Enrol(ctx, relay.Enrolment{Hosts: opt.Hosts, Groups: opt.Group, Expires: until, Who: run.UserName()})
+	token, err := relay.NewHosts(db, p.serverLog()).Enroll(ctx, &model.Enrollment{Hosts: opt.Hosts, Groups: opt.Group, Expires: until, Who: run.UserName()})
 	if err != nil {
 		return &exit{code: run.CodeUsage, err: err}
 	}

@@ -16,6 +16,7 @@ import (
 
 	"volant/controller/fleet"
 	"volant/controller/server/datadir"
+	"volant/controller/server/model"
 	"volant/controller/server/osuser"
 	"volant/controller/server/relay"
 	"volant/internal/atomicfile"
@@ -125,7 +126,7 @@ func (s *Server) writeCall(ctx context.Context, hosts *relay.Hosts, key ed25519.
 	}
 	if call.Token == "" {
 		var err error
-		if call.Token, err = hosts.Enrol(ctx, relay.Enrolment{Hosts: relay.MostHosts, Expires: time.Now().Add(relay.LongestTime), Who: relay.Runs}); err != nil {
+		if call.Token, err = hosts.Enroll(ctx, &model.Enrollment{Hosts: relay.MostHosts, Expires: time.Now().Add(relay.LongestTime), Who: model.EnrolledByRuns}); err != nil {
 			return err
 		}
 	}

@@ -88,7 +88,7 @@ func (s *Server) state(ctx context.Context) (metrics.ServerState, error) {
 	}
 	runs, err := s.history.RunStates(ctx)
 	fleet, ferr := s.history.Fleet(ctx, "")
-	tokens, terr := s.access.Expiring(ctx, tokensWithin)
+	tokens, terr := s.db.ExpiringTokens(ctx, tokensWithin)
 	paused, perr := s.runner.Paused(ctx)
 	undelivered, nerr := s.notifier.Undelivered(ctx)
 	servers, ownRuns, serr := s.serversByState(ctx)
@@ -111,14 +111,14 @@ func (s *Server) state(ctx context.Context) (metrics.ServerState, error) {
 
 // named adds what has names.
 func (s *Server) named(ctx context.Context, state *metrics.ServerState) error {
-	tokens, err := s.access.Expiring(ctx, tokensWithin)
+	tokens, err := s.db.ExpiringTokens(ctx, tokensWithin)
 	if err != nil {
 		return err
 	}
 	state.Expires = maps.Clone(state.Expires)
 	delete(state.Expires, "token")
 	for _, t := range tokens {
-		state.Expires["token "+t.Name+" of "+t.Person] = t.Expires
+		state.Expires["token "+t.Name+" of "+t.User] = t.Expires
 	}
 	fleet, err := s.history.Fleet(ctx, "")
 	if err != nil {

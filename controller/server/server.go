@@ -114,6 +114,7 @@ func Open(ctx context.Context, o Options) (*Server, error) {
 	s.receiver = record.NewReceiver(records)
 	if s.access, err = auth.New(s.db, o.Log, auth.Options{
 		OIDC: o.Settings.OIDC, URL: o.Settings.URL, Proxies: o.Settings.Proxies.Contains, Session: time.Duration(o.Settings.Sessions),
+		Groups: o.Settings.Groups,
 	}); err != nil {
 		return nil, errors.Join(err, s.Close())
 	}

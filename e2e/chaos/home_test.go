@@ -14,6 +14,7 @@ import (
 
 	"volant/bootstrap"
 	"volant/controller/fleet"
+	"volant/controller/server/model"
 	callers "volant/controller/server/relay"
 	"volant/controller/server/store"
 	"volant/hostagent/home"
@@ -101,7 +102,7 @@ func (s *server) close() {
 
 // call is what the agent has to know. way is where the weather begins.
 func (s *server) call(way string) (json.RawMessage, error) {
-	token, err := s.hosts().Enrol(context.Background(), callers.Enrolment{Hosts: 1, Expires: time.Now().Add(time.Hour)})
+	token, err := s.hosts().Enroll(context.Background(), &model.Enrollment{Hosts: 1, Expires: time.Now().Add(time.Hour)})
 	if err != nil {
 		return nil, err
 	}

@@ -16,6 +16,7 @@ import (
 	"testing"
 	"time"
 
+	"volant/controller/server/model"
 	"volant/controller/server/relay"
 	"volant/controller/server/store"
 	"volant/hostagent/callhome"
@@ -92,7 +93,7 @@ func newSiteAt(t *testing.T, overUDP bool) *site {
 
 func (s *site) token(hosts int) string {
 	s.t.Helper()
-	token, err := s.Hosts.Enrol(s.t.Context(), relay.Enrolment{Hosts: hosts, Groups: []string{"branch"}, Expires: time.Now().Add(time.Hour)})
+	token, err := s.Hosts.Enroll(s.t.Context(), &model.Enrollment{Hosts: hosts, Groups: []string{"branch"}, Expires: time.Now().Add(time.Hour)})
 	if err != nil {
 		s.t.Fatal(err)
 	}

@@ -6,24 +6,26 @@ import (
 
 	"github.com/danielgtaylor/huma/v2"
 
-	"volant/controller/server/auth"
+	"volant/controller/server/model"
 )
 
 // person is somebody who has access, or had it.
 type person struct {
-	Name      string    `json:"name"`
-	Role      auth.Role `json:"role"`
-	LastLogin time.Time `json:"last_login,omitzero"`
-	Removed   time.Time `json:"removed,omitzero" doc:"When access was taken away"`
+	Name        string     `json:"name"`
+	Role        model.Role `json:"role"`
+	LastLogin   time.Time  `json:"last_login,omitzero"`
+	Removed     time.Time  `json:"removed,omitzero" doc:"When access was taken away"`
+	Unconfirmed bool       `json:"unconfirmed,omitempty" doc:"The name came from OIDC and does not count for the groups of server.yml yet"`
+	OIDCGroups  []string   `json:"oidc_groups,omitempty" doc:"The groups that the provider sent at the last login"`
 }
 
 // token is what is known of a token: not its secret.
 type token struct {
-	Name    string     `json:"name"`
-	Person  string     `json:"person"`
-	Scope   auth.Scope `json:"scope"`
-	Expires time.Time  `json:"expires,omitzero" doc:"Missing for one that lasts"`
-	Used    time.Time  `json:"last_used,omitzero"`
+	Name    string      `json:"name"`
+	Person  string      `json:"person"`
+	Scope   model.Scope `json:"scope"`
+	Expires time.Time   `json:"expires,omitzero" doc:"Missing for one that lasts"`
+	Used    time.Time   `json:"last_used,omitzero"`
 }
 
 // entry is a line of the log.
@@ -41,25 +43,25 @@ type entry struct {
 func (a *API) access() {
 	huma.Register(a.huma, operation("list-people", "/access/people", "Who has access, and who had it"),
 		func(ctx context.Context, _ *struct{}) (*answer[[]person], error) {
-			list, err := a.Access.People(ctx)
+			list, err := a.Access.DB.Accounts(ctx)
 			if err != nil {
 				return nil, a.failed(err)
 			}
 			out := []person{}
 			for _, p := range list {
-				out = append(out, person{p.Name, p.Role, p.Login, p.Removed})
+				out = append(out, person{p.Name, p.Role, p.LastLogin, p.Removed, p.Unconfirmed, p.OIDCGroups})
 			}
 			return &answer[[]person]{out}, nil
 		})
 	huma.Register(a.huma, operation("list-tokens", "/access/tokens", "Tokens of all people, without their secrets"),
 		func(ctx context.Context, _ *struct{}) (*answer[[]token], error) {
-			list, err := a.Access.Tokens(ctx, 0)
+			list, err := a.Access.DB.Tokens(ctx)
 			if err != nil {
 				return nil, a.failed(err)
 			}
 			out := []token{}
 			for _, t := range list {
-				out = append(out, token{t.Name, t.Person, t.Scope, t.Expires, t.Used})
+				out = append(out, token{t.Name, t.User, t.Scope, t.Expires, t.Used})
 			}
 			return &answer[[]token]{out}, nil
 		})
@@ -74,7 +76,7 @@ func (a *API) access() {
 			Most   int       `query:"most" minimum:"1" maximum:"1000" default:"100" doc:"At most so many"`
 		},
 		) (*answer[[]entry], error) {
-			list, err := a.Access.Entries(ctx, auth.LogQuery(*in))
+			list, err := a.Access.Entries(ctx, model.AuditQuery(*in))
 			if err != nil {
 				return nil, a.failed(err)
 			}

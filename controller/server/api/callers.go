@@ -3,14 +3,14 @@ package api
 import (
 	"context"
 	"encoding/base64"
+	"errors"
 	"net/http"
-	"strconv"
-	"strings"
 	"time"
 
 	"github.com/danielgtaylor/huma/v2"
 
 	"volant/controller/server/auth"
+	"volant/controller/server/model"
 	"volant/controller/server/relay"
 )
 
@@ -28,8 +28,9 @@ type caller struct {
 
 // enrolled is a command that lets hosts in.
 type enrolled struct {
+	ID      int64     `json:"id" doc:"Of the enrollment link"`
 	Command string    `json:"command" doc:"Installs the agent where it is run"`
-	Expires time.Time `json:"expires"`
+	Expires time.Time `json:"expires" doc:"No later than the token that made the request"`
 }
 
 func (a *API) callers() {
@@ -58,15 +59,55 @@ func (a *API) callers() {
 		}
 	},
 	) (*answer[enrolled], error) {
-		e := relay.Enrolment{Hosts: in.Body.Hosts, Groups: in.Body.Groups, Expires: time.Now().AddDate(0, 0, in.Body.Days), Who: auth.From(ctx).Name}
-		if err := e.Check(time.Now()); err != nil {
-			return nil, huma.Error422UnprocessableEntity(err.Error())
+		e := &model.Enrollment{Hosts: in.Body.Hosts, Groups: in.Body.Groups, Expires: time.Now().AddDate(0, 0, in.Body.Days)}
+		command, err := a.Relay.Enroll(ctx, e)
+		if invalid, ok := errors.AsType[auth.InputError](err); ok {
+			return nil, huma.Error422UnprocessableEntity(invalid.Error())
 		}
-		command, err := a.Relay.Enrol(ctx, e)
 		if err != nil {
 			return nil, a.failed(err)
 		}
-		a.Access.Log(ctx, "hosts may be enrolled", strings.Join(e.Groups, ", "), strconv.Itoa(e.Hosts)+" until "+e.Expires.Format(time.DateOnly))
-		return &answer[enrolled]{enrolled{command, e.Expires}}, nil
+		return &answer[enrolled]{enrolled{e.ID, command, e.Expires}}, nil
+	})
+	a.enrollments()
+}
+
+// enrollment is an enrollment link, without its secret.
+type enrollment struct {
+	ID      int64     `json:"id"`
+	Hosts   int       `json:"hosts" doc:"How many hosts may still use it"`
+	Groups  []string  `json:"groups"`
+	Who     string    `json:"created_by"`
+	Token   string    `json:"token,omitempty" doc:"The name of the token that created it"`
+	Created time.Time `json:"created"`
+	Expires time.Time `json:"expires"`
+}
+
+func (a *API) enrollments() {
+	huma.Register(a.huma, operation("list-enrollments", "/access/enrollments", "Enrollment links that are still valid"),
+		func(ctx context.Context, _ *struct{}) (*answer[[]enrollment], error) {
+			list, err := a.Access.DB.Enrollments(ctx, time.Now())
+			if err != nil {
+				return nil, a.failed(err)
+			}
+			out := []enrollment{}
+			for _, e := range list {
+				out = append(out, enrollment(e))
+			}
+			return &answer[[]enrollment]{out}, nil
+		})
+	o := operation("revoke-enrollment", "/access/enrollments/{id}", "Revoke an enrollment link; hosts that have used it stay enrolled")
+	o.Method, o.DefaultStatus = http.MethodDelete, http.StatusNoContent
+	huma.Register(a.huma, o, func(ctx context.Context, in *struct {
+		ID int64 `path:"id"`
+	},
+	) (*struct{}, error) {
+		switch err := a.Relay.Hosts.Revoke(ctx, in.ID); {
+		case errors.Is(err, relay.ErrNoEnrollment):
+			return nil, huma.Error404NotFound(err.Error())
+		case err != nil:
+			return nil, a.failed(err)
+		}
+		return nil, nil
 	})
 }

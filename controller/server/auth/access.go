@@ -1,25 +1,22 @@
-// Package auth knows who may do what on the server: people, their logins and tokens,
-// and the log of what they did.
+// Package auth authenticates users and enforces their roles. It manages accounts, sessions,
+// tokens, invitations and the audit log.
 //
-//	Guard       finds out who makes a request, and refuses what the role does not allow
+//	Guard       authenticates a request, and refuses what the role does not allow
 //	FirstLink   lets the first administrator in
 //	Login       checks a name and a password; Begin gives the browser a session
-//	Provider    logs people in by OpenID Connect
-//	Log         notes what somebody did
-//	Keep        writes down what could wait, and forgets what is old
+//	Provider    logs users in with OpenID Connect
+//	Log         adds to the audit log
+//	Keep        runs deferred writes, and deletes what has expired
 //
-// Nothing here keeps a secret: of passwords there are hashes, of tokens, sessions and
-// links digests.
+// No secret is stored: passwords are hashed, and tokens, sessions and links are kept as digests.
 package auth
 
 import (
 	"context"
 	"crypto/rand"
 	"crypto/sha256"
-	"database/sql"
 	"encoding/hex"
 	"errors"
-	"fmt"
 	"log/slog"
 	"net/http"
 	"net/netip"
@@ -30,24 +27,26 @@ import (
 
 // Options are what the settings of the server say about logins.
 type Options struct {
-	// OIDC lets people log in with the account that they have elsewhere; nil for nobody.
+	// OIDC lets users log in with the account that they have elsewhere; nil for nobody.
 	// Accounts of this server go on working beside it.
 	OIDC *OIDC
-	// URL is the address that people know the server by. "" stands for the one they ask for.
+	// URL is the address that users know the server by. "" stands for the one they ask for.
 	URL string
 	// Proxies tells whose X-Forwarded-For and X-Forwarded-Proto are believed; nil for
 	// nobody's.
 	Proxies func(netip.Addr) bool
 	// Session is how long a login in a browser lasts at most. 0 is two weeks.
 	Session time.Duration
+	// Groups are those of server.yml, with the names of their members.
+	Groups map[string][]string
 }
 
 // Access is who may do what. Several goroutines may use it.
 type Access struct {
 	// ErrorPage answers a browser whose request is refused; nil answers with a text.
 	ErrorPage func(w http.ResponseWriter, r *http.Request, status int, err error)
+	DB        *store.DB
 
-	db       *store.DB
 	log      *slog.Logger
 	o        Options
 	hasher   hasher
@@ -62,7 +61,7 @@ func New(db *store.DB, log *slog.Logger, o Options) (*Access, error) {
 	if o.Session <= 0 {
 		o.Session = sessionLasts
 	}
-	a := &Access{db: db, log: log, o: o, hasher: newHasher()}
+	a := &Access{DB: db, log: log, o: o, hasher: newHasher()}
 	a.later.db, a.later.log = db, log
 	a.known.later = &a.later
 	if o.OIDC != nil {
@@ -90,12 +89,12 @@ const (
 // Keep writes down what could wait and forgets what is old, until ctx ends.
 func (a *Access) Keep(ctx context.Context) {
 	every := keepEvery
-	if a.db.Shared() { // other servers wait for the sessions
+	if a.DB.Shared() { // other servers wait for the sessions
 		every = pause
 	}
 	t := time.NewTicker(every)
 	defer t.Stop()
-	revoked, stop := a.db.Listen(topic)
+	revoked, stop := a.DB.Listen(topic)
 	defer stop()
 	for cleaned := (time.Time{}); ; {
 		if time.Since(cleaned) >= time.Hour {
@@ -126,12 +125,10 @@ func (a *Access) Flush(ctx context.Context) {
 // Clean forgets what is old.
 func (a *Access) Clean(ctx context.Context) error {
 	now := time.Now()
-	return a.db.Write(ctx, func(tx *sql.Tx) error {
+	return a.DB.Update(ctx, func(tx *store.Tx) error {
 		return errors.Join(
-			execute(ctx, tx, "DELETE FROM sessions WHERE expires < $1 OR used < $2", now.UnixMilli(), now.Add(-idle).UnixMilli()),
-			execute(ctx, tx, "DELETE FROM invitations WHERE expires < $1", now.UnixMilli()),
-			execute(ctx, tx, "DELETE FROM tokens WHERE expires > 0 AND expires < $1", now.Add(-expiredTokens).UnixMilli()),
-			execute(ctx, tx, "DELETE FROM audit WHERE at < $1", now.Add(-auditDays*day).UnixMilli()),
+			tx.DeleteExpiredSessions(ctx, idle), tx.DeleteInvalidInvitations(ctx), tx.RevokeOrphanedEnrollments(ctx),
+			tx.DeleteTokensExpiredBefore(ctx, now.Add(-expiredTokens)), tx.DeleteAuditEntriesBefore(ctx, now.Add(-auditDays*day)),
 		)
 	})
 }
@@ -143,45 +140,4 @@ func newSecret() string { return rand.Text() + rand.Text()[:14] }
 func digest(secret string) string {
 	sum := sha256.Sum256([]byte(secret))
 	return hex.EncodeToString(sum[:])
-}
-
-func execute(ctx context.Context, tx *sql.Tx, query string, args ...any) error {
-	if _, err := tx.ExecContext(ctx, query, args...); err != nil {
-		return fmt.Errorf("writing to the database: %w", err)
-	}
-	return nil
-}
-
-// changed runs a statement and tells whether there was something for it to change.
-func changed(ctx context.Context, tx *sql.Tx, query string, args ...any) (bool, error) {
-	r, err := tx.ExecContext(ctx, query, args...)
-	if err != nil {
-		return false, fmt.Errorf("writing to the database: %w", err)
-	}
-	n, err := r.RowsAffected()
-	return n > 0, err
-}
-
-type queryer = store.Queryer
-
-// list reads the rows of a query.
-func list[T any](ctx context.Context, q queryer, scan func(*sql.Rows, *T) error, query string, args ...any) (out []T, err error) {
-	err = store.Each(ctx, q, func(r *sql.Rows) error {
-		var v T
-		err := scan(r, &v)
-		out = append(out, v)
-		return err
-	}, query, args...)
-	if err != nil {
-		return nil, fmt.Errorf("reading the database: %w", err)
-	}
-	return out, nil
-}
-
-// timeOf is a time of the database; 0 is none.
-func timeOf(ms int64) time.Time {
-	if ms == 0 {
-		return time.Time{}
-	}
-	return time.UnixMilli(ms)
 }

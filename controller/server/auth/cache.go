@@ -1,8 +1,12 @@
 package auth
 
 import (
+	"context"
 	"sync"
 	"time"
+
+	"volant/controller/server/model"
+	"volant/controller/server/store"
 )
 
 const (
@@ -16,14 +20,10 @@ const (
 	usedEvery = 10 * time.Minute
 )
 
-// login is a session or a token, with the person that it belongs to.
+// login is a session or a token, with the user that it belongs to.
 type login struct {
-	person  Person
-	scope   Scope // of a token
-	session string
-	expires time.Time // zero for never
-	used    time.Time
-	address string // that it was last used from
+	model.Credential
+	session string // its digest, "" for a token
 
 	read    time.Time // when the database said so
 	written time.Time // what the database has as used
@@ -60,8 +60,8 @@ func (c *cache) put(digest string, l *login, change int) {
 	if c.logins == nil {
 		c.logins = map[string]*login{}
 	}
-	if old := c.logins[digest]; old != nil && old.used.After(l.used) {
-		l.used, l.address = old.used, old.address
+	if old := c.logins[digest]; old != nil && old.Used.After(l.Used) {
+		l.Used, l.Address = old.Used, old.Address
 	}
 	c.room()
 	copied := *l
@@ -131,7 +131,7 @@ func (c *cache) touch(digest, address string) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if l := c.logins[digest]; l != nil {
-		l.used, l.address = time.Now(), address
+		l.Used, l.Address = time.Now(), address
 	}
 }
 
@@ -145,15 +145,15 @@ func (c *cache) used() {
 }
 
 func (c *cache) note(digest string, l *login) {
-	if l.unsaved || l.used.Sub(l.written) < usedEvery {
+	if l.unsaved || l.Used.Sub(l.written) < usedEvery {
 		return
 	}
-	l.written = l.used
-	query := "UPDATE sessions SET used = $1, address = $2 WHERE digest = $3"
-	if l.person.Token != "" {
-		query = "UPDATE tokens SET used = $1, address = $2 WHERE digest = $3"
+	l.written = l.Used
+	touch, used, address := (*store.Tx).TouchSession, l.Used, l.Address
+	if l.User.Token != "" {
+		touch = (*store.Tx).TouchToken
 	}
-	c.later.add(statement{query: query, args: []any{l.used.UnixMilli(), l.address, digest}})
+	c.later.add(write{do: func(ctx context.Context, tx *store.Tx) error { return touch(tx, ctx, digest, used, address) }})
 }
 
 // forget has every login looked up again, and drops those that are gone: they may be

@@ -2,55 +2,77 @@ package auth
 
 import (
 	"context"
-	"database/sql"
 	"encoding/json"
 	"errors"
-	"fmt"
 	"net/http"
 	"net/url"
 	"strings"
 	"time"
+
+	"volant/controller/server/model"
 )
 
 // open are the paths that need no login, with what is below them. /metrics decides
 // itself what it tells whom.
 var open = []string{"/static", "/login", "/first", "/invite", "/oidc", "/healthz", "/metrics", "/hooks"}
 
-// rule says what a path needs, with what is below it.
+// rule is what a path and those below it require.
 type rule struct {
-	path   string
-	read   Role // for GET and HEAD
-	write  Role // for all else
-	report bool // is open to tokens that only send records
-	person bool // is for people alone, not for their tokens: who has one cannot make more
+	path   string     // * matches one segment
+	read   model.Role // for GET and HEAD
+	write  model.Role // for all other methods
+	tokens tokenUse
 }
 
-// rules are looked up in this order.
+// tokenUse is what tokens may do on a path, within their role.
+type tokenUse int
+
+const (
+	// tokensRead is the default, so that a new route cannot hand a token another credential.
+	tokensRead tokenUse = iota
+	tokensNever
+	tokensWrite
+	tokensReport // tokensWrite, also for tokens that only send records
+)
+
+const errToken = InputError("This needs a user who is logged in. A token cannot do it.")
+
+// rules are matched in this order.
 var rules = []rule{
-	{path: "/api/v1/records", read: Viewer, write: Operator, report: true},
-	{path: "/api/v1/facts", read: Viewer, write: Operator, report: true},
-	{path: "/api/v1/access", read: Administrator, write: Administrator},
-	{path: "/api/v1/access", read: Administrator, write: Administrator},
-	{path: "/api/v1/servers", read: Viewer, write: Administrator},
-	{path: "/servers", read: Viewer, write: Administrator},
-	{path: "/account", read: Viewer, write: Viewer, person: true},
-	{path: "/logout", read: Viewer, write: Viewer, person: true},
-	{path: "/access", read: Administrator, write: Administrator},
-	{path: "/", read: Viewer, write: Operator},
+	{"/api/v1/records", model.Viewer, model.Operator, tokensReport},
+	{"/api/v1/facts", model.Viewer, model.Operator, tokensReport},
+	{"/api/v1/access/callers", model.Administrator, model.Administrator, tokensWrite}, // the link ends with the token
+	{"/api/v1/access/enrollments", model.Administrator, model.Administrator, tokensWrite},
+	{"/api/v1/access", model.Administrator, model.Administrator, tokensRead},
+	{"/api/v1/servers", model.Viewer, model.Administrator, tokensWrite},
+	{"/api/v1", model.Viewer, model.Operator, tokensWrite},
+	{"/account", model.Viewer, model.Viewer, tokensNever},
+	{"/logout", model.Viewer, model.Viewer, tokensNever},
+	{"/access/callers", model.Administrator, model.Administrator, tokensWrite},
+	{"/access/enrollments/*/revoke", model.Administrator, model.Administrator, tokensWrite},
+	{"/access/invitations/*/withdraw", model.Administrator, model.Administrator, tokensWrite},
+	{"/access/people/*/remove", model.Administrator, model.Administrator, tokensWrite},
+	{"/access/tokens/*/remove", model.Administrator, model.Administrator, tokensWrite},
+	{"/access", model.Administrator, model.Administrator, tokensRead},
+	{"/servers", model.Viewer, model.Administrator, tokensWrite},
+	{"/ask", model.Viewer, model.Operator, tokensWrite},
+	{"/findings", model.Viewer, model.Operator, tokensWrite},
+	{"/jobs", model.Viewer, model.Operator, tokensWrite},
+	{"/notices", model.Viewer, model.Operator, tokensWrite},
+	{"/pause", model.Viewer, model.Operator, tokensWrite},
+	{"/requests", model.Viewer, model.Operator, tokensWrite},
+	{"/runs", model.Viewer, model.Operator, tokensWrite},
 }
 
 // below tells whether a path is another one or below it. Paths are compared as
 // http.ServeMux does: part by part, each decoded.
 func below(path []string, top string) bool {
-	if top == "/" {
-		return true
-	}
 	parts := strings.Split(top, "/")[1:]
 	if len(path) < len(parts) {
 		return false
 	}
 	for i, p := range parts {
-		if path[i] != p {
+		if path[i] != p && p != "*" {
 			return false
 		}
 	}
@@ -73,7 +95,7 @@ func ruleOf(path []string) rule {
 			return r
 		}
 	}
-	return rule{path: "/", read: Administrator, write: Administrator}
+	return rule{"/", model.Viewer, model.Operator, tokensRead}
 }
 
 func isOpen(path []string) bool {
@@ -85,7 +107,7 @@ func isOpen(path []string) bool {
 	return false
 }
 
-// Guard finds out who makes a request, and passes it on with an access.Person if the role
+// Guard finds out who makes a request, and passes it on with the user if the role
 // allows it. On the open paths there may be none.
 func (a *Access) Guard(next http.Handler) http.Handler {
 	sameSite := http.NewCrossOriginProtection()
@@ -97,15 +119,15 @@ func (a *Access) Guard(next http.Handler) http.Handler {
 		}
 		path := partsOf(r.URL)
 		l, err := a.who(r)
-		_, down := a.db.Down()
+		_, down := a.DB.Down()
 		switch {
 		case err != nil && down && isOpen(path): // /metrics must be able to say so
-		case err != nil && !isMistake(err):
+		case err != nil && !isInputError(err):
 			a.log.Error("It cannot be found out who makes a request", "error", err)
 			a.refuse(w, r, http.StatusServiceUnavailable, errors.New("The database does not answer. The log of the server says more.")) //nolint:staticcheck // shown as it is
 			return
-		case l != nil && (l.scope != Report || !isOpen(path)): // which only sends records, and sees what everybody sees
-			r = r.WithContext(context.WithValue(With(r.Context(), &l.person), sessionKey{}, l.session))
+		case l != nil && (l.Scope != model.ScopeReport || !isOpen(path)): // which only sends records, and sees what everybody sees
+			r = r.WithContext(context.WithValue(With(r.Context(), &l.User), sessionKey{}, l.session))
 		}
 		if isOpen(path) {
 			next.ServeHTTP(w, r)
@@ -123,31 +145,26 @@ func (a *Access) Guard(next http.Handler) http.Handler {
 	})
 }
 
-func isMistake(err error) bool {
-	_, ok := errors.AsType[Mistake](err)
-	return ok
-}
-
 func allowed(l *login, r rule, method string) error {
-	p := &l.person
-	needs := r.write
-	if method == http.MethodGet || method == http.MethodHead {
+	p := &l.User
+	needs, reads := r.write, method == http.MethodGet || method == http.MethodHead
+	if reads {
 		needs = r.read
 	}
 	switch {
-	case p.Token != "" && r.person:
-		return mistake("This is for people who are logged in, not for tokens.")
-	case l.scope == Report && !r.report:
-		return mistake("This token only sends records.")
+	case p.Token != "" && (r.tokens == tokensNever || r.tokens == tokensRead && !reads):
+		return errToken
+	case l.Scope == model.ScopeReport && r.tokens != tokensReport:
+		return inputErrorf("This token only sends records.")
 	case !p.Role.May(needs) && p.Token != "":
-		return mistake("This needs the role %s, and the token gives the role %s.", needs, p.Role)
+		return inputErrorf("This needs the role %s, and the token gives the role %s.", needs, p.Role)
 	case !p.Role.May(needs):
-		return mistake("This needs the role %s, and you have the role %s.", needs, p.Role)
+		return inputErrorf("This needs the role %s, and you have the role %s.", needs, p.Role)
 	}
 	return nil
 }
 
-// who finds the person of a request, nil for nobody. A Mistake says why a token does not
+// who finds the user of a request, nil for nobody. An InputError says why a token does not
 // count.
 func (a *Access) who(r *http.Request) (*login, error) {
 	ctx := r.Context()
@@ -155,19 +172,19 @@ func (a *Access) who(r *http.Request) (*login, error) {
 		kind, text, _ := strings.Cut(header, " ")
 		text = strings.TrimSpace(text)
 		if !strings.EqualFold(kind, "Bearer") || !isToken(text) {
-			return nil, mistake("This is no token of this server. Tokens begin with %s and are sent as: Authorization: Bearer TOKEN", tokenPrefix)
+			return nil, inputErrorf("This is no token of this server. Tokens begin with %s and are sent as: Authorization: Bearer TOKEN", tokenPrefix)
 		}
 		sum := digest(text)
-		l, err := a.find(ctx, sum, a.token)
+		l, err := a.find(ctx, sum, a.DB.TokenCredential)
 		switch {
 		case err != nil:
 			return nil, err
 		case l == nil:
-			return nil, mistake("This token was removed, or is of another server.")
-		case !l.expires.IsZero() && !l.expires.After(time.Now()):
-			return nil, mistake("This token expired on %s.", l.expires.Format(time.DateOnly))
-		case l.person.Role == "":
-			return nil, mistake("The person whose token this is has no role any more.")
+			return nil, inputErrorf("This token was removed, or is of another server.")
+		case !l.Expires.IsZero() && !l.Expires.After(time.Now()):
+			return nil, inputErrorf("This token expired on %s.", l.Expires.Format(time.DateOnly))
+		case l.User.Role == "":
+			return nil, inputErrorf("The user of this token has no role any more.")
 		}
 		a.known.touch(sum, addressIn(ctx))
 		return l, nil
@@ -177,8 +194,8 @@ func (a *Access) who(r *http.Request) (*login, error) {
 		return nil, nil //nolint:nilerr // nobody
 	}
 	sum := digest(c.Value)
-	l, err := a.find(ctx, sum, a.session)
-	if err != nil || l == nil || l.person.Role == "" || !l.expires.After(time.Now()) || time.Since(l.used) > idle {
+	l, err := a.find(ctx, sum, a.DB.SessionCredential)
+	if err != nil || l == nil || l.User.Role == "" || !l.Expires.After(time.Now()) || time.Since(l.Used) > idle {
 		return nil, err
 	}
 	a.known.touch(sum, addressIn(ctx))
@@ -186,27 +203,31 @@ func (a *Access) who(r *http.Request) (*login, error) {
 }
 
 // find looks a login up. Where the database does not answer, what it said last counts.
-func (a *Access) find(ctx context.Context, sum string, look func(context.Context, string) (*login, error)) (*login, error) {
+func (a *Access) find(ctx context.Context, sum string, look func(context.Context, string) (*model.Credential, error)) (*login, error) {
 	l, fresh, change := a.known.get(sum)
-	if !fresh || a.db.Shared() && !l.unsaved { // another server may have ended it just now
+	if !fresh || a.DB.Shared() && !l.unsaved { // another server may have ended it just now
 		ctx, cancel := context.WithTimeout(ctx, patience)
 		defer cancel()
-		now, err := look(ctx, sum)
+		c, err := look(ctx, sum)
 		switch {
 		case err != nil && l == nil:
 			return nil, err
 		case err != nil:
-			if _, down := a.db.Down(); !down { // that is logged once
+			if _, down := a.DB.Down(); !down { // that is logged once
 				a.log.Warn("The database does not answer; who was logged in goes on", "error", err)
 			}
-		case now == nil:
+		case c == nil:
 			if l != nil {
 				a.known.forget(func(string, *login) bool { return false })
 			}
 			return nil, nil
 		default:
-			if l != nil && l.used.After(now.used) { // that waits to be written down
-				now.used = l.used
+			now := &login{Credential: *c, read: time.Now(), written: c.Used}
+			if c.User.Token == "" {
+				now.session = sum
+			}
+			if l != nil && l.Used.After(now.Used) { // that waits to be written down
+				now.Used = l.Used
 			}
 			a.known.put(sum, now, change)
 			l = now
@@ -215,40 +236,7 @@ func (a *Access) find(ctx context.Context, sum string, look func(context.Context
 	return l, nil
 }
 
-func (a *Access) session(ctx context.Context, sum string) (*login, error) {
-	l := &login{read: time.Now()}
-	l.session = sum
-	var expires, used int64
-	err := a.db.Read().QueryRowContext(ctx, "SELECT p.id, p.name, p.role, p.unconfirmed, s.expires, s.used, s.address FROM sessions s JOIN people p ON p.id = s.person WHERE s.digest = $1 AND p.removed = 0", sum).
-		Scan(&l.person.ID, &l.person.Name, &l.person.Role, &l.person.Unconfirmed, &expires, &used, &l.address)
-	l.expires, l.used, l.written = timeOf(expires), timeOf(used), timeOf(used)
-	return found(l, err)
-}
-
-func (a *Access) token(ctx context.Context, sum string) (*login, error) {
-	l := &login{read: time.Now()}
-	p := &l.person
-	var expires, used int64
-	err := a.db.Read().QueryRowContext(ctx, "SELECT p.id, p.name, p.role, p.unconfirmed, t.name, t.scope, t.expires, t.used, t.address FROM tokens t JOIN people p ON p.id = t.person WHERE t.digest = $1 AND p.removed = 0", sum).
-		Scan(&p.ID, &p.Name, &p.Role, &p.Unconfirmed, &p.Token, &l.scope, &expires, &used, &l.address)
-	if p.Role.May(l.scope.role()) {
-		p.Role = l.scope.role()
-	}
-	l.expires, l.used, l.written = timeOf(expires), timeOf(used), timeOf(used)
-	return found(l, err)
-}
-
-func found(l *login, err error) (*login, error) {
-	if errors.Is(err, sql.ErrNoRows) {
-		return nil, nil
-	}
-	if err != nil {
-		return nil, fmt.Errorf("reading the database: %w", err)
-	}
-	return l, nil
-}
-
-// inBrowser tells whether a person sees the answer, and not a program.
+// inBrowser tells whether a user sees the answer, and not a program.
 func inBrowser(r *http.Request) bool {
 	return r.Header.Get("Authorization") == "" && strings.Contains(r.Header.Get("Accept"), "text/html") && !below(partsOf(r.URL), "/api")
 }
@@ -258,7 +246,7 @@ func (a *Access) ask(w http.ResponseWriter, r *http.Request, reason error) {
 	if !inBrowser(r) {
 		w.Header().Set("WWW-Authenticate", `Bearer realm="volant"`)
 		if reason == nil {
-			reason = mistake("Log in, or send a token: Authorization: Bearer TOKEN")
+			reason = inputErrorf("Log in, or send a token: Authorization: Bearer TOKEN")
 		}
 		problem(w, http.StatusUnauthorized, reason)
 		return

@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"volant/controller/server/auth"
+	"volant/controller/server/model"
 )
 
 // bearer asks as a program with a token.
@@ -24,7 +25,7 @@ func (b *browser) bearer(token, method, path string) answer {
 func TestRoles(t *testing.T) {
 	s := newSite(t, auth.Options{})
 	admin := s.first()
-	operator, viewer, nobody := s.add(admin, "ops", auth.Operator), s.add(admin, "vera", auth.Viewer), s.browser()
+	operator, viewer, nobody := s.add(admin, "ops", model.Operator), s.add(admin, "vera", model.Viewer), s.browser()
 	const yes, no, login = http.StatusOK, http.StatusForbidden, http.StatusSeeOther
 	token := func(b *browser, scope string) string {
 		return b.post("/account/tokens", "name", scope, "scope", scope, "days", "30").want(t, http.StatusCreated).secret(t)
@@ -115,7 +116,7 @@ func TestOtherSites(t *testing.T) {
 	admin.do("POST", "/access/invitations", form, "Sec-Fetch-Site", "cross-site").want(t, http.StatusForbidden, "another site")
 	admin.do("POST", "/access/invitations", form, "Sec-Fetch-Site", "", "Origin", "https://evil.example").want(t, http.StatusForbidden, "another site")
 	s.browser().do("POST", "/login", url.Values{"name": {"ana"}, "password": {password}}, "Sec-Fetch-Site", "cross-site").want(t, http.StatusForbidden)
-	if list, err := s.access.Invitations(t.Context()); err != nil || len(list) > 0 {
+	if list, err := s.access.DB.Invitations(t.Context()); err != nil || len(list) > 0 {
 		t.Errorf("there are invitations: %+v, %v", list, err)
 	}
 }

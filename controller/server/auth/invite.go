@@ -1,264 +1,182 @@
 package auth
 
 import (
+	"cmp"
 	"context"
-	"database/sql"
 	"errors"
-	"fmt"
 	"time"
+
+	"volant/controller/server/model"
+	"volant/controller/server/store"
 )
 
-// kind says what an invitation is for.
-type kind string
-
+// Lifetimes of links.
 const (
-	forFirst    kind = "first"    // the first administrator
-	forNew      kind = "new"      // somebody new
-	forPassword kind = "password" // somebody who needs a new password
-	forAdmin    kind = "admin"    // whoever has the server's machine
+	invitedLasts = 7 * day
+	linkLasts    = day // all others
 )
 
-// How long the links count.
-const (
-	firstLasts    = day
-	invitedLasts  = 7 * day
-	passwordLasts = day
-)
+// errLink does not tell links that were used from those that never existed.
+const errLink = InputError("This link is of no use any more. It was used, has expired, or was withdrawn or replaced.")
 
-// errLink does not tell links that were used from those that never were.
-const errLink = Mistake("This link is of no use any more. It was used, is too old, or was replaced by a newer one.")
-
-// Invitation is a link with which somebody chooses a password.
-type Invitation struct {
-	ID      int64
-	Name    string // of the person; "" where he chooses it
-	Role    Role
-	By      string
-	Expires time.Time
-	// New tells an invitation from a link for a new password.
-	New bool
-
-	kind kind
-}
-
-const invitationColumns = "SELECT id, kind, name, role, made_by, expires FROM invitations"
-
-func scanInvitation(r *sql.Rows, i *Invitation) error {
-	var expires int64
-	err := r.Scan(&i.ID, &i.kind, &i.Name, &i.Role, &i.By, &expires)
-	i.Expires, i.New = timeOf(expires), i.kind != forPassword
-	return err
-}
-
-// FirstLink makes the link with which the first administrator chooses a name and a
-// password. It replaces the one before, unless several servers have each printed their own.
-// Where there is an administrator, path is "".
+// FirstLink creates the link with which the first administrator chooses a name and a password.
+// If there is an administrator, path is "".
 func (a *Access) FirstLink(ctx context.Context) (path string, expires time.Time, err error) {
-	secret := newSecret()
-	now := time.Now()
-	err = a.db.Write(ctx, func(tx *sql.Tx) error {
-		if err := execute(ctx, tx, "DELETE FROM invitations WHERE kind = $1 AND (expires < $2 OR NOT $3)", string(forFirst), now.UnixMilli(), a.db.Shared()); err != nil {
-			return err
+	err = a.DB.Update(ctx, func(tx *store.Tx) error {
+		if exists, err := tx.HasAdministrator(ctx, 0); err != nil || exists {
+			return cmp.Or(err, tx.DeleteInvitationsFor(ctx, ""))
 		}
-		if err := othersDecide(ctx, tx, 0); !errors.Is(err, errLast) {
-			return err
-		}
-		path, expires = "/first/"+secret, now.Add(firstLasts)
-		return invite(ctx, tx, forFirst, secret, "", Administrator, "", expires)
+		secret := newSecret()
+		path, expires = "/first/"+secret, time.Now().Add(linkLasts)
+		return tx.PutInvitation(ctx, digest(secret), model.Invitation{Kind: model.InviteFirst, Role: model.Administrator, Expires: expires})
 	})
 	return path, expires, err
 }
 
-// AdministratorLink makes a link with which a person, who may be new, chooses a password
-// and is an administrator. It is for who has the server's machine, where no administrator
-// can log in any more.
-func (a *Access) AdministratorLink(ctx context.Context, typed string) (path string, expires time.Time, err error) {
-	name, err := NameOf(typed)
-	if err != nil {
-		return "", time.Time{}, err
+// AdministratorLink creates a link with which a new or existing user chooses a password and
+// becomes an administrator. It is for the command line on the server's machine.
+func (a *Access) AdministratorLink(ctx context.Context, name string) (path string, expires time.Time, err error) {
+	expires = time.Now().Add(linkLasts)
+	path, err = a.createLink(ctx, model.Invitation{Kind: model.InviteAdmin, Name: name, Role: model.Administrator, Expires: expires},
+		"invitation made", "as administrator, on the machine of the server")
+	return path, expires, err
+}
+
+// Invite creates a link with which a new user chooses a password.
+func (a *Access) Invite(ctx context.Context, name string, role model.Role) (path string, err error) {
+	if !role.Valid() {
+		return "", errRole
 	}
-	secret := newSecret()
-	expires = time.Now().Add(firstLasts)
-	return "/invite/" + secret, expires, a.db.Write(ctx, func(tx *sql.Tx) error {
-		return errors.Join(
-			execute(ctx, tx, "DELETE FROM invitations WHERE name = $1", name),
-			invite(ctx, tx, forAdmin, secret, name, Administrator, "", expires),
-			a.note(ctx, tx, "invitation made", name, "as administrator, on the machine of the server"),
-		)
-	})
+	return a.createLink(ctx, model.Invitation{Kind: model.InviteNew, Name: name, Role: role, Expires: time.Now().Add(invitedLasts)}, "invitation made", "as "+string(role))
 }
 
-func invite(ctx context.Context, tx *sql.Tx, k kind, secret, name string, role Role, by string, expires time.Time) error {
-	return execute(ctx, tx, "INSERT INTO invitations (digest, kind, name, role, made_by, made, expires) VALUES ($1, $2, $3, $4, $5, $6, $7)",
-		digest(secret), string(k), name, string(role), by, time.Now().UnixMilli(), expires.UnixMilli())
+// PasswordLink creates a link with which a user chooses a new password. The old one works until then.
+func (a *Access) PasswordLink(ctx context.Context, name string) (path string, err error) {
+	return a.createLink(ctx, model.Invitation{Kind: model.InvitePassword, Name: name, Expires: time.Now().Add(linkLasts)}, "link for a new password made", "")
 }
 
-// Invite makes a link with which somebody new chooses a password. It replaces the one
-// that he had.
-func (a *Access) Invite(ctx context.Context, typed string, role Role) (path string, err error) {
-	name, err := NameOf(typed)
-	if err != nil {
+// createLink stores an invitation in place of the previous one for that name, with an audit entry.
+func (a *Access) createLink(ctx context.Context, i model.Invitation, action, detail string) (path string, err error) {
+	if by := From(ctx); by != nil {
+		if by.Token != "" {
+			return "", errToken
+		}
+		i.By = by.Name
+	}
+	if i.Name, err = NameOf(i.Name); err != nil {
 		return "", err
 	}
-	if !role.Valid() {
-		return "", mistake("Choose a role.")
-	}
 	secret := newSecret()
-	return "/invite/" + secret, a.db.Write(ctx, func(tx *sql.Tx) error {
-		p, err := accountIn(ctx, tx, "removed = 0 AND name = $1", name)
+	return "/invite/" + secret, a.DB.Update(ctx, func(tx *store.Tx) error {
+		u, err := invitee(ctx, tx, i.Kind, i.Name)
 		if err != nil {
 			return err
 		}
-		if p != nil {
-			return mistake("%s has access already.", name)
+		if i.Kind == model.InvitePassword {
+			i.Role = u.Role
 		}
-		return errors.Join(
-			execute(ctx, tx, "DELETE FROM invitations WHERE name = $1", name),
-			invite(ctx, tx, forNew, secret, name, role, nameIn(ctx), time.Now().Add(invitedLasts)),
-			a.note(ctx, tx, "invitation made", name, "as "+string(role)),
-		)
+		return errors.Join(tx.PutInvitation(ctx, digest(secret), i), Audit(ctx, tx, action, i.Name, detail))
 	})
 }
 
-// PasswordLink makes a link with which a person chooses a new password. The old one goes
-// on working until then.
-func (a *Access) PasswordLink(ctx context.Context, name string) (path string, err error) {
-	secret := newSecret()
-	return "/invite/" + secret, a.db.Write(ctx, func(tx *sql.Tx) error {
-		p, err := accountIn(ctx, tx, "removed = 0 AND name = $1", name)
-		if err != nil {
-			return err
-		}
-		if p == nil {
-			return errNobody
-		}
-		if !p.Password {
-			return mistake("%s logs in by OIDC and has no password here.", name)
-		}
-		return errors.Join(
-			execute(ctx, tx, "DELETE FROM invitations WHERE name = $1", name),
-			invite(ctx, tx, forPassword, secret, name, p.Role, nameIn(ctx), time.Now().Add(passwordLasts)),
-			a.note(ctx, tx, "link for a new password made", name, ""),
-		)
-	})
-}
-
-func nameIn(ctx context.Context) string {
-	if p := From(ctx); p != nil {
-		return p.Name
-	}
-	return ""
-}
-
-// Invitations are those that still count.
-func (a *Access) Invitations(ctx context.Context) ([]Invitation, error) {
-	return list(ctx, a.db.Read(), scanInvitation, invitationColumns+" WHERE expires > $1 AND kind <> 'first' ORDER BY name LIMIT 1000", time.Now().UnixMilli())
-}
-
-// Withdraw makes the link of an invitation useless.
-func (a *Access) Withdraw(ctx context.Context, id int64) error {
-	return a.db.Write(ctx, func(tx *sql.Tx) error {
-		var name string
-		err := tx.QueryRowContext(ctx, "DELETE FROM invitations WHERE id = $1 AND kind <> 'first' RETURNING name", id).Scan(&name)
-		if errors.Is(err, sql.ErrNoRows) {
-			return nil
-		}
-		if err != nil {
-			return fmt.Errorf("writing to the database: %w", err)
-		}
-		return a.note(ctx, tx, "invitation withdrawn", name, "")
-	})
-}
-
-// Invited is the invitation of a link.
-func (a *Access) Invited(ctx context.Context, secret string) (*Invitation, error) {
-	found, err := list(ctx, a.db.Read(), scanInvitation, invitationColumns+" WHERE digest = $1 AND expires > $2", digest(secret), time.Now().UnixMilli())
-	if err != nil {
+// invitee checks that a link of this kind may be created or used for a name. It returns the
+// account that has the name, or nil.
+func invitee(ctx context.Context, tx *store.Tx, kind model.InvitationKind, name string) (*model.Account, error) {
+	u, err := tx.Account(ctx, name)
+	switch {
+	case err != nil:
 		return nil, err
+	case kind == model.InvitePassword && !u.Active():
+		return nil, ErrNoUser
+	case kind == model.InvitePassword && !u.Password:
+		return nil, inputErrorf("%s logs in with OIDC and has no password here.", name)
+	case !u.Active():
+		return u, checkNewName(name)
+	case kind == model.InviteNew || kind == model.InviteFirst:
+		return nil, inputErrorf("%s has access already.", name)
 	}
-	if len(found) == 0 {
-		return nil, errLink
-	}
-	return &found[0], nil
+	return u, nil
 }
 
-// Accept uses a link up: the person has this password from now on. name counts for the
-// first administrator alone.
-func (a *Access) Accept(ctx context.Context, secret, name, password string) (*Person, error) {
+// Withdraw ends an invitation.
+func (a *Access) Withdraw(ctx context.Context, id int64) error {
+	return a.DB.Update(ctx, func(tx *store.Tx) error {
+		name, err := tx.DeleteInvitation(ctx, id)
+		if name == "" {
+			return err
+		}
+		return Audit(ctx, tx, "invitation withdrawn", name, "")
+	})
+}
+
+// Invited returns the invitation of a link.
+func (a *Access) Invited(ctx context.Context, secret string) (*model.Invitation, error) {
+	i, err := a.DB.Invitation(ctx, digest(secret))
+	if i == nil {
+		return nil, cmp.Or[error](err, errLink)
+	}
+	return i, nil
+}
+
+// Accept uses up a link and sets the user's password. Only the first administrator chooses a name.
+func (a *Access) Accept(ctx context.Context, secret, name, password string) (*model.User, error) {
 	i, err := a.Invited(ctx, secret)
 	if err != nil {
 		return nil, err
 	}
-	if i.kind == forFirst {
-		if i.Name, err = NameOf(name); err != nil {
-			return nil, err
-		}
+	u := &model.User{Role: i.Role}
+	if u.Name, err = NameOf(cmp.Or(i.Name, name)); err != nil {
+		return nil, err
 	}
-	if err := checkPassword(i.Name, password); err != nil {
+	if err := checkPassword(u.Name, password); err != nil {
 		return nil, err
 	}
 	hash, err := a.hasher.hash(ctx, password)
 	if err != nil {
 		return nil, err
 	}
-	p := &Person{Name: i.Name, Role: i.Role}
-	err = a.db.Write(ctx, func(tx *sql.Tx) error {
-		mine, err := changed(ctx, tx, "DELETE FROM invitations WHERE id = $1", i.ID)
-		if err != nil {
+	err = a.DB.Update(ctx, func(tx *store.Tx) error {
+		if still, err := tx.Invitation(ctx, digest(secret)); still == nil { // used or withdrawn meanwhile
+			return cmp.Or[error](err, errLink)
+		}
+		if err := tx.DeleteInvitationsFor(ctx, i.Name); err != nil {
 			return err
 		}
-		if !mine { // somebody else was faster
-			return errLink
-		}
-		return a.accept(ctx, tx, i, p, hash)
+		return accept(With(ctx, u), tx, i, u, hash)
 	})
 	if err != nil {
 		return nil, err
 	}
-	a.revoked(func(_ string, l *login) bool { return l.person.ID == p.ID })
-	return p, nil
+	a.revoked(func(_ string, l *login) bool { return l.User.ID == u.ID })
+	return u, nil
 }
 
-func (a *Access) accept(ctx context.Context, tx *sql.Tx, i *Invitation, p *Person, hash string) error {
-	by := With(ctx, p)
-	if i.kind == forPassword {
-		err := tx.QueryRowContext(ctx, "UPDATE people SET password = $1 WHERE name = $2 AND removed = 0 RETURNING id, role", hash, i.Name).Scan(&p.ID, &p.Role)
-		if errors.Is(err, sql.ErrNoRows) {
-			return errLink
-		}
-		return errors.Join(err, endSessions(ctx, tx, p.ID, ""), a.note(by, tx, "password changed", i.Name, "with a link made by "+i.By))
-	}
-	if i.kind == forFirst {
-		switch err := othersDecide(ctx, tx, 0); {
-		case err == nil: // somebody came by OIDC meanwhile
-			return errLink
-		case !errors.Is(err, errLast):
-			return err
-		}
-		if err := execute(ctx, tx, "DELETE FROM invitations WHERE kind = $1", string(forFirst)); err != nil { // those of other servers
-			return err
-		}
-	}
-	had, err := accountIn(ctx, tx, "name = $1", i.Name)
+func accept(ctx context.Context, tx *store.Tx, i *model.Invitation, u *model.User, hash string) error {
+	old, err := invitee(ctx, tx, i.Kind, u.Name)
 	if err != nil {
 		return err
 	}
-	if had != nil && had.Removed.IsZero() && i.kind != forAdmin {
-		return mistake("Somebody has the name %s already.", i.Name)
-	}
-	// Who was removed and comes back keeps the row, so that the log is about one person.
-	err = tx.QueryRowContext(ctx, `INSERT INTO people (name, role, password, made) VALUES ($1, $2, $3, $4)
-		ON CONFLICT (name) DO UPDATE SET role = excluded.role, password = excluded.password, removed = 0 RETURNING id`,
-		i.Name, string(i.Role), hash, time.Now().UnixMilli()).Scan(&p.ID)
-	if err != nil {
-		return fmt.Errorf("writing to the database: %w", err)
-	}
 	detail := "invited by " + i.By
-	switch i.kind {
-	case forFirst:
+	switch i.Kind {
+	case model.InvitePassword:
+		*u = old.User
+		return errors.Join(tx.SetUserPassword(ctx, u.ID, hash), tx.DeleteUserSessions(ctx, u.ID, ""),
+			Audit(ctx, tx, "password changed", u.Name, "with a link made by "+i.By))
+	case model.InviteFirst:
+		if exists, err := tx.HasAdministrator(ctx, 0); err != nil || exists { // one has logged in with OIDC meanwhile
+			return cmp.Or[error](err, errLink)
+		}
 		detail = "the first administrator"
-	case forAdmin:
+	case model.InviteAdmin:
 		detail = "invited on the machine of the server"
 	}
-	return errors.Join(endSessions(ctx, tx, p.ID, ""), a.note(by, tx, "account made", i.Name, string(i.Role)+", "+detail))
+	if old != nil && (!old.Active() || old.Unconfirmed) { // whoever had the name may be someone else
+		if err := errors.Join(tx.SetUserSubject(ctx, old.ID, ""), revokeAll(ctx, tx, &old.User)); err != nil {
+			return err
+		}
+	}
+	if err := tx.PutUser(ctx, u, hash); err != nil {
+		return err
+	}
+	return errors.Join(tx.DeleteUserSessions(ctx, u.ID, ""), Audit(ctx, tx, "account made", u.Name, string(u.Role)+", "+detail))
 }

@@ -9,14 +9,15 @@ import (
 	"testing"
 
 	"volant/controller/server/auth"
+	"volant/controller/server/model"
 )
 
 func TestLog(t *testing.T) {
 	s := newSite(t, auth.Options{})
 	admin := s.first()
-	vera := s.add(admin, "vera", auth.Viewer)
+	vera := s.add(admin, "vera", model.Viewer)
 	admin.post("/access/people/vera/role", "role", "operator", "reason", `=HYPERLINK("https://evil.example")`).want(t, http.StatusSeeOther)
-	ctx := auth.With(context.Background(), &auth.Person{Name: "vera"})
+	ctx := auth.With(context.Background(), &model.User{Name: "vera"})
 	for i := range 150 {
 		s.access.Log(ctx, "record removed", fmt.Sprintf("run-%d", i), "")
 	}

@@ -2,28 +2,29 @@ package auth
 
 import (
 	"context"
-	"database/sql"
 	"errors"
-	"fmt"
 	"time"
+
+	"volant/controller/server/model"
+	"volant/controller/server/store"
 )
 
 // errWrong does not say which of the two is wrong.
-const errWrong = Mistake("This name and password do not belong together.")
+const errWrong = InputError("This name and password do not belong together.")
 
-// knownFor is how long an address counts as one that a person logs in from.
+// knownFor is how long an address counts as one that a user logs in from.
 const knownFor = 60 * day
 
-// Login finds the person of a name and a password. It takes as long for names that do
+// Login finds the user of a name and a password. It takes as long for names that do
 // not exist, and says the same.
 //
-// Attempts are counted by address and by account. Those from addresses that the person
-// logs in from are counted apart, so that strangers cannot lock him out.
-func (a *Access) Login(ctx context.Context, typed, password string) (*Person, error) {
+// Attempts are counted by address and by account. Those from addresses that the user
+// logs in from are counted apart, so that strangers cannot lock the user out.
+func (a *Access) Login(ctx context.Context, typed, password string) (*model.User, error) {
 	address := addressIn(ctx)
 	name, nameErr := NameOf(typed) // "" where nobody can have it
 	account := "account " + name
-	familiar, err := a.logsInFrom(ctx, name, address)
+	familiar, err := a.DB.LoggedInFrom(ctx, name, address, time.Now().Add(-knownFor))
 	if err != nil {
 		return nil, err
 	}
@@ -36,59 +37,48 @@ func (a *Access) Login(ctx context.Context, typed, password string) (*Person, er
 		return nil, err
 	}
 	if wait > 0 {
-		return nil, mistake("Too many attempts. Try again in %d seconds.", int(wait.Seconds())+1)
+		return nil, inputErrorf("Too many attempts. Try again in %d seconds.", int(wait.Seconds())+1)
 	}
-	p, hash := &Person{Name: name}, ""
-	err = a.db.Read().QueryRowContext(ctx, "SELECT id, role, password FROM people WHERE name = $1 AND removed = 0", name).Scan(&p.ID, &p.Role, &hash)
-	if err != nil && !errors.Is(err, sql.ErrNoRows) {
-		return nil, fmt.Errorf("reading the database: %w", err)
+	u, accountErr := a.DB.Account(ctx, name)
+	hash, err := a.DB.PasswordHash(ctx, name)
+	if err := errors.Join(accountErr, err); err != nil {
+		return nil, err
 	}
 	ok, err := a.hasher.matches(ctx, hash, password)
 	if err != nil {
 		a.giveAttempt(ctx, counted)
 		return nil, err
 	}
-	if !ok || nameErr != nil {
-		a.failed(ctx, p)
+	if !ok || nameErr != nil || !u.Active() {
+		a.failed(ctx, u)
 		return nil, errWrong
 	}
 	a.giveAttempt(ctx, counted)
-	return p, nil
-}
-
-// logsInFrom tells whether a person has logged in from an address lately.
-func (a *Access) logsInFrom(ctx context.Context, name, address string) (bool, error) {
-	var n int
-	err := a.db.Read().QueryRowContext(ctx, "SELECT count(*) FROM (SELECT id FROM audit WHERE who = $1 AND action = 'login' AND address = $2 AND at > $3 LIMIT 1) x",
-		name, address, time.Now().Add(-knownFor).UnixMilli()).Scan(&n)
-	if err != nil {
-		return false, fmt.Errorf("reading the database: %w", err)
-	}
-	return n > 0, nil
+	return &u.User, nil
 }
 
 // failed notes a failed login. What was typed as a name may be a password, so that only
-// names of people are kept. A flood of failures does not fill the log.
-func (a *Access) failed(ctx context.Context, p *Person) {
+// names of users are kept. A flood of failures does not fill the log.
+func (a *Access) failed(ctx context.Context, u *model.Account) {
 	if a.attempts.take(map[string]allowance{"log": perLog}) > 0 {
 		return
 	}
-	if p.ID == 0 {
+	if !u.Active() {
 		a.Log(ctx, "login failed", "", "nobody has the name that was given")
 		return
 	}
-	a.Log(ctx, "login failed", p.Name, "wrong password")
+	a.Log(ctx, "login failed", u.Name, "wrong password")
 }
 
-// SetPassword changes the password of the person who asks, and ends his other sessions.
+// SetPassword changes the password of the user who asks, and ends the other sessions.
 func (a *Access) SetPassword(ctx context.Context, old, password string) error {
 	p := From(ctx)
 	if p == nil || p.Token != "" {
-		return mistake("A password is changed by the person who is logged in.")
+		return errToken
 	}
 	if _, err := a.Login(With(ctx, nil), p.Name, old); err != nil {
 		if errors.Is(err, errWrong) {
-			return mistake("The present password is another one.")
+			return inputErrorf("The present password is another one.")
 		}
 		return err
 	}
@@ -99,11 +89,10 @@ func (a *Access) SetPassword(ctx context.Context, old, password string) error {
 	if err != nil {
 		return err
 	}
-	return a.change(ctx, p.ID, current(ctx), func(tx *sql.Tx) error {
+	return a.endingSessions(ctx, p.ID, func(tx *store.Tx) error {
 		return errors.Join(
-			execute(ctx, tx, "UPDATE people SET password = $1 WHERE id = $2", hash, p.ID),
-			endSessions(ctx, tx, p.ID, current(ctx)),
-			a.note(ctx, tx, "password changed", p.Name, "other sessions ended"),
+			tx.SetUserPassword(ctx, p.ID, hash), tx.DeleteUserSessions(ctx, p.ID, current(ctx)), tx.DeleteInvitationsFor(ctx, p.Name),
+			Audit(ctx, tx, "password changed", p.Name, "other sessions ended"),
 		)
 	})
 }

@@ -1,6 +1,7 @@
 package auth
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -10,34 +11,49 @@ import (
 	"golang.org/x/text/unicode/norm"
 )
 
-// Mistake is an error that whoever typed something can put right. Its text is shown
-// beside the form.
-type Mistake string
+// InputError is an error that the user can correct. Its text is shown beside the form.
+type InputError string
 
 // Error implements error.
-func (m Mistake) Error() string { return string(m) }
+func (e InputError) Error() string { return string(e) }
 
-func mistake(format string, args ...any) error { return Mistake(fmt.Sprintf(format, args...)) }
+func inputErrorf(format string, args ...any) error { return InputError(fmt.Sprintf(format, args...)) }
+
+func isInputError(err error) bool {
+	_, ok := errors.AsType[InputError](err)
+	return ok
+}
+
+// reservedNames stand for the server, or for no user, in runs and in the audit log.
+var reservedNames = []string{"schedule", "scheduler", "push", "webhook", "retry", "system", "somebody", "anonymous"}
+
+// checkNewName refuses a name that only existing users may have.
+func checkNewName(name string) error {
+	if slices.Contains(reservedNames, name) {
+		return inputErrorf("The name %s is reserved for the server. Choose another one.", name)
+	}
+	return nil
+}
 
 const maxName = 64
 
-// NameOf is the form in which the name of a person is kept: names that differ in capital
+// NameOf is the form in which the name of a user is kept: names that differ in capital
 // letters alone are the same.
 func NameOf(typed string) (string, error) {
 	if len(typed) > 8*maxName { // before it is worked on
-		return "", mistake("A name has at most %d characters.", maxName)
+		return "", inputErrorf("A name has at most %d characters.", maxName)
 	}
 	name := strings.ToLower(norm.NFKC.String(strings.TrimSpace(typed)))
 	n := utf8.RuneCountInString(name)
 	switch {
 	case n == 0:
-		return "", mistake("A name is missing.")
+		return "", inputErrorf("A name is missing.")
 	case n > maxName:
-		return "", mistake("A name has at most %d characters.", maxName)
+		return "", inputErrorf("A name has at most %d characters.", maxName)
 	case strings.ContainsFunc(name, func(r rune) bool { return !inName(r) }):
-		return "", mistake("A name consists of letters, digits and . _ - + @.")
+		return "", inputErrorf("A name consists of letters, digits and . _ - + @.")
 	case strings.IndexFunc(name, letterOrDigit) != 0:
-		return "", mistake("A name begins with a letter or a digit.")
+		return "", inputErrorf("A name begins with a letter or a digit.")
 	}
 	return name, nil
 }
@@ -62,7 +78,7 @@ var common = []string{
 	"changeme1234", "welcome12345", "welcome123456", "ansibleansible", "correcthorsebatterystaple",
 }
 
-// checkPassword tells whether a person of this name may have the password.
+// checkPassword tells whether a user of this name may have the password.
 func checkPassword(name, password string) error {
 	kinds := map[rune]bool{}
 	for _, r := range password {
@@ -73,16 +89,16 @@ func checkPassword(name, password string) error {
 	low := strings.ToLower(password)
 	switch {
 	case utf8.RuneCountInString(password) < minPassword:
-		return mistake("A password has at least %d characters. A few words make a good one.", minPassword)
+		return inputErrorf("A password has at least %d characters. A few words make a good one.", minPassword)
 	case len(password) > maxPassword:
-		return mistake("A password has at most %d characters.", maxPassword)
+		return inputErrorf("A password has at most %d characters.", maxPassword)
 	case len(kinds) < minVariety:
-		return mistake("This password is the same few characters over and over.")
+		return inputErrorf("This password is the same few characters over and over.")
 	case strings.Trim(strings.ReplaceAll(low, name, ""), "0123456789 .-_!") == "":
-		return mistake("This password is the name.")
+		return inputErrorf("This password is the name.")
 	}
 	if slices.Contains(common, low) {
-		return mistake("This password is one of the first that others would try.")
+		return inputErrorf("This password is one of the first that others would try.")
 	}
 	return nil
 }

@@ -23,6 +23,7 @@ import (
 	"github.com/coreos/go-oidc/v3/oidc/oidctest"
 
 	"volant/controller/server/auth"
+	"volant/controller/server/model"
 )
 
 // provider is a small OpenID Connect provider: whoever comes is logged in as the person
@@ -133,7 +134,7 @@ func TestOIDC(t *testing.T) {
 	}
 	s := newSite(t, auth.Options{OIDC: &auth.OIDC{
 		Name: "Keycloak", Issuer: p.server.URL, ClientID: "volant", SecretFile: secret, GroupsClaim: "realm_access.roles",
-		Groups: map[string]auth.Role{"ops": auth.Operator, "all": auth.Viewer, "leads": auth.Administrator},
+		Groups: map[string]model.Role{"ops": model.Operator, "all": model.Viewer, "leads": model.Administrator},
 	}})
 	admin := s.first()
 	as := func(subject, name string, groups ...any) {
@@ -154,7 +155,7 @@ func TestOIDC(t *testing.T) {
 	as("1", "ben", "other")
 	p.login(s.browser(), "/").want(t, http.StatusForbidden, "none of your groups has a role")
 	ben.get("/account").want(t, http.StatusSeeOther, "/login")
-	ben.bearer(token, "GET", "/api/v1/jobs").want(t, http.StatusUnauthorized, "no role any more")
+	ben.bearer(token, "GET", "/api/v1/jobs").want(t, http.StatusUnauthorized, "was removed")
 
 	as("2", "eve")
 	p.login(s.browser(), "/").want(t, http.StatusForbidden, "Keycloak knows you as eve")
@@ -195,7 +196,7 @@ func TestOIDCRefused(t *testing.T) {
 	if err := os.WriteFile(secret, []byte("s3cret"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	o := &auth.OIDC{Issuer: p.server.URL, ClientID: "volant", SecretFile: secret, Groups: map[string]auth.Role{"*": auth.Viewer}}
+	o := &auth.OIDC{Issuer: p.server.URL, ClientID: "volant", SecretFile: secret, Groups: map[string]model.Role{"*": model.Viewer}}
 	s := newSite(t, auth.Options{OIDC: o})
 	p.claims = map[string]any{"sub": "1", "preferred_username": "ben", "groups": "all"}
 	const again, wrong = "began in another browser", "does not answer as it should"
@@ -238,9 +239,9 @@ func TestConnect(t *testing.T) {
 	if err := os.WriteFile(secret, []byte("s3cret"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	s := newSite(t, auth.Options{OIDC: &auth.OIDC{Name: "Keycloak", Issuer: p.server.URL, ClientID: "volant", SecretFile: secret, Groups: map[string]auth.Role{"all": auth.Viewer}}})
+	s := newSite(t, auth.Options{OIDC: &auth.OIDC{Name: "Keycloak", Issuer: p.server.URL, ClientID: "volant", SecretFile: secret, Groups: map[string]model.Role{"all": model.Viewer}}})
 	ana := s.first()
-	ben := s.add(ana, "ben", auth.Operator)
+	ben := s.add(ana, "ben", model.Operator)
 	p.claims = map[string]any{"sub": "1", "preferred_username": "ana", "groups": []string{"all"}}
 	connect := func(b *browser) string {
 		t.Helper()

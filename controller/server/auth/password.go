@@ -29,7 +29,7 @@ const hashesAtOnce = 2
 const hashWithin = 10 * time.Second
 
 // ErrBusy is of a login that waited too long for others.
-const ErrBusy = Mistake("Too many logins at the moment. Try again in a minute.")
+const ErrBusy = InputError("Too many logins at the moment. Try again in a minute.")
 
 var encoding = base64.RawStdEncoding
 

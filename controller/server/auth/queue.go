@@ -2,7 +2,6 @@ package auth
 
 import (
 	"context"
-	"database/sql"
 	"log/slog"
 	"sync"
 	"time"
@@ -16,34 +15,31 @@ const (
 	patience = time.Second
 	// pause is how long nobody waits after it did not.
 	pause      = 5 * time.Second
-	maxWaiting = 10_000 // statements
+	maxWaiting = 10_000 // writes
 )
 
-// queue holds statements that must not hold up a request. They are written in their
+// queue holds writes that must not hold up a request. They are written in their
 // order, at once where the database takes them, and otherwise as soon as it does.
 type queue struct {
 	db  *store.DB
 	log *slog.Logger
 
 	mu      sync.Mutex // guards waiting and lost
-	waiting []statement
+	waiting []write
 	lost    int
 
-	flushing sync.Mutex // held while statements are written, guards failed
+	flushing sync.Mutex // held while writes are written, guards failed
 	failed   time.Time
 }
 
-type statement struct {
-	query string
-	args  []any
-	// wanted says whether it still is to be written, done is called when it was. Both may
-	// be nil.
-	wanted func() bool
-	done   func()
+// write is a deferred change. done, if not nil, is called after the commit.
+type write struct {
+	do   func(context.Context, *store.Tx) error
+	done func()
 }
 
-// add puts a statement last in the queue.
-func (q *queue) add(s statement) {
+// add puts a write last in the queue.
+func (q *queue) add(s write) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	if len(q.waiting) >= maxWaiting {
@@ -66,13 +62,13 @@ func (q *queue) flush(ctx context.Context) {
 	if len(now) == 0 {
 		return
 	}
-	if err := q.write(ctx, now); err != nil {
+	if err := q.commit(ctx, now); err != nil {
 		q.failed = time.Now()
 		q.log.Warn("The database takes no logins and log entries now; they are written later", "waiting", len(now), "lost", lost, "error", err)
 		return
 	}
 	q.mu.Lock()
-	q.waiting = append([]statement(nil), q.waiting[len(now):]...)
+	q.waiting = append([]write(nil), q.waiting[len(now):]...)
 	q.lost = 0
 	q.mu.Unlock()
 	for _, s := range now {
@@ -82,16 +78,13 @@ func (q *queue) flush(ctx context.Context) {
 	}
 }
 
-func (q *queue) write(ctx context.Context, list []statement) error {
-	// A reader who leaves does not undo what he did.
+func (q *queue) commit(ctx context.Context, list []write) error {
+	// A reader who leaves does not undo the request.
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), patience)
 	defer cancel()
-	return q.db.WriteUnlocked(ctx, func(tx *sql.Tx) error {
+	return q.db.UpdateUnlocked(ctx, func(tx *store.Tx) error {
 		for _, s := range list {
-			if s.wanted != nil && !s.wanted() {
-				continue
-			}
-			if err := execute(ctx, tx, s.query, s.args...); err != nil {
+			if err := s.do(ctx, tx); err != nil {
 				return err
 			}
 		}

@@ -2,10 +2,13 @@ package auth
 
 import (
 	"context"
-	"database/sql"
+	"errors"
 	"net/http"
 	"strings"
 	"time"
+
+	"volant/controller/server/model"
+	"volant/controller/server/store"
 )
 
 const (
@@ -41,9 +44,9 @@ func (a *Access) cookieName(r *http.Request) string {
 	return plainCookie
 }
 
-// Begin logs a person in: the browser gets a new session, and the one that it had ends.
+// Begin logs a user in: the browser gets a new session, and the one that it had ends.
 // It works without the database, too.
-func (a *Access) Begin(w http.ResponseWriter, r *http.Request, p *Person, how string) {
+func (a *Access) Begin(w http.ResponseWriter, r *http.Request, p *model.User, how string) {
 	ctx := r.Context()
 	a.End(w, r)
 	now := time.Now()
@@ -56,15 +59,15 @@ func (a *Access) Begin(w http.ResponseWriter, r *http.Request, p *Person, how st
 	address := addressIn(ctx)
 	who := *p
 	who.Token = ""
-	a.known.begin(sum, &login{person: who, session: sum, expires: now.Add(lasts), used: now, written: now, address: address})
-	a.later.add(statement{
-		query: "INSERT INTO sessions (digest, person, begun, expires, used, address, browser) VALUES ($1, $2, $3, $4, $3, $5, $6) ON CONFLICT DO NOTHING",
-		args:  []any{sum, p.ID, now.UnixMilli(), now.Add(lasts).UnixMilli(), address, browserOf(r.UserAgent())},
-		// It may have been ended meanwhile.
-		wanted: func() bool { return a.known.isUnsaved(sum) }, done: func() { a.known.saved(sum) },
-	})
-	a.later.add(statement{query: "UPDATE people SET login = $1 WHERE id = $2", args: []any{now.UnixMilli(), p.ID}})
-	a.Log(With(ctx, &who), "login", "", how)
+	s := model.Session{Digest: sum, Started: now, Expires: now.Add(lasts), Address: address, Browser: browserOf(r.UserAgent())}
+	a.known.begin(sum, &login{Credential: model.Credential{User: who, Expires: s.Expires, Used: now, Address: address}, session: sum, written: now})
+	a.later.add(write{done: func() { a.known.saved(sum) }, do: func(ctx context.Context, tx *store.Tx) error {
+		if err := tx.SetUserLogin(ctx, who.ID, now); err != nil || !a.known.isUnsaved(sum) { // it may have ended meanwhile
+			return err
+		}
+		return tx.AddSession(ctx, who.ID, s)
+	}})
+	a.Log(With(ctx, &who), model.ActionLogin, "", how)
 	http.SetCookie(w, a.cookie(r, a.cookieName(r), secret, lasts))
 }
 
@@ -83,54 +86,34 @@ func (a *Access) End(w http.ResponseWriter, r *http.Request) {
 	}
 	sum := digest(c.Value)
 	a.known.forget(func(d string, _ *login) bool { return d == sum })
-	a.later.add(statement{query: "DELETE FROM sessions WHERE digest = $1", args: []any{sum}, done: func() { a.db.NotifyOthers(topic) }})
+	a.later.add(write{
+		do:   func(ctx context.Context, tx *store.Tx) error { return tx.DeleteSession(ctx, sum) },
+		done: func() { a.DB.NotifyOthers(topic) },
+	})
 	a.later.flush(r.Context())
 	a.known.forget(func(string, *login) bool { return false })
 	http.SetCookie(w, a.cookie(r, c.Name, "", 0))
 }
 
-// Session is a login in a browser.
-type Session struct {
-	ID      int64
-	Begun   time.Time
-	Used    time.Time
-	Expires time.Time
-	Address string
-	Browser string
-	Current bool // the one of the request
+// Sessions returns a user's sessions, the most recently used first.
+func (a *Access) Sessions(ctx context.Context, user int64) ([]model.Session, error) {
+	list, err := a.DB.Sessions(ctx, user, idle)
+	for i := range list {
+		list[i].Current = list[i].Digest == current(ctx)
+	}
+	return list, err
 }
 
-// Sessions are those of a person, the one that was used last first.
-func (a *Access) Sessions(ctx context.Context, person int64) ([]Session, error) {
-	now, here := time.Now(), current(ctx)
-	return list(ctx, a.db.Read(), func(r *sql.Rows, s *Session) error {
-		var begun, used, expires int64
-		var sum string
-		err := r.Scan(&s.ID, &sum, &begun, &used, &expires, &s.Address, &s.Browser)
-		s.Begun, s.Used, s.Expires, s.Current = timeOf(begun), timeOf(used), timeOf(expires), sum == here
-		return err
-	}, "SELECT id, digest, begun, used, expires, address, browser FROM sessions WHERE person = $1 AND expires > $2 AND used > $3 ORDER BY used DESC LIMIT 200",
-		person, now.UnixMilli(), now.Add(-idle).UnixMilli())
-}
-
-// EndSession ends a session of a person; id 0 stands for all but the current one.
-func (a *Access) EndSession(ctx context.Context, person, id int64) error {
-	return a.change(ctx, person, current(ctx), func(tx *sql.Tx) error {
-		name, err := nameOf(ctx, tx, person)
-		if err != nil {
-			return err
-		}
+// EndSession ends one of a user's sessions. The ID 0 stands for all but the current one.
+func (a *Access) EndSession(ctx context.Context, u *model.User, id int64) error {
+	return a.endingSessions(ctx, u.ID, func(tx *store.Tx) error {
 		if id == 0 {
-			if err := endSessions(ctx, tx, person, current(ctx)); err != nil {
-				return err
-			}
-			return a.note(ctx, tx, "session ended", name, "all others")
+			return errors.Join(tx.DeleteUserSessions(ctx, u.ID, current(ctx)), Audit(ctx, tx, "session ended", u.Name, "all others"))
 		}
-		ended, err := changed(ctx, tx, "DELETE FROM sessions WHERE person = $1 AND id = $2", person, id)
-		if err != nil || !ended {
+		if ended, err := tx.DeleteUserSession(ctx, u.ID, id); !ended {
 			return err
 		}
-		return a.note(ctx, tx, "session ended", name, "")
+		return Audit(ctx, tx, "session ended", u.Name, "")
 	})
 }
 
@@ -140,19 +123,13 @@ func current(ctx context.Context) string {
 	return sum
 }
 
-// endSessions ends the sessions of a person, but for one.
-func endSessions(ctx context.Context, tx *sql.Tx, person int64, but string) error {
-	return execute(ctx, tx, "DELETE FROM sessions WHERE person = $1 AND digest <> $2", person, but)
-}
-
-// change writes what takes something away from a person. It counts at once: what is
-// known here alone goes, too, but for one session.
-func (a *Access) change(ctx context.Context, person int64, but string, do func(tx *sql.Tx) error) error {
-	gone := func(digest string, l *login) bool { return l.person.ID == person && digest != but }
-	a.known.forget(gone) // before, so that it is not written down afterwards
-	err := a.db.Write(ctx, do)
-	a.revoked(gone)
-	return err
+// endingSessions runs a transaction that ends other sessions of a user. Those that the database
+// does not have yet end too.
+func (a *Access) endingSessions(ctx context.Context, user int64, do func(*store.Tx) error) error {
+	gone := func(digest string, l *login) bool { return l.User.ID == user && digest != current(ctx) }
+	a.known.forget(gone) // before, so that they are not stored afterward
+	defer a.revoked(gone)
+	return a.DB.Update(ctx, do)
 }
 
 // browserOf names a browser and its system. What it says of itself is not kept: anybody

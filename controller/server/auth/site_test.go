@@ -2,6 +2,7 @@ package auth_test
 
 import (
 	"context"
+	"crypto/ed25519"
 	"crypto/tls"
 	"html"
 	"io"
@@ -19,10 +20,13 @@ import (
 	"volant/controller/server/auth"
 	"volant/controller/server/history"
 	"volant/controller/server/live"
+	"volant/controller/server/model"
+	"volant/controller/server/relay"
 	"volant/controller/server/store"
 	"volant/controller/server/store/storetest"
 	"volant/controller/server/ui"
 	"volant/internal/leaktest"
+	"volant/wire/session"
 )
 
 func TestMain(m *testing.M) { leaktest.Main(m) }
@@ -36,6 +40,7 @@ type site struct {
 	db      *store.DB
 	access  *auth.Access
 	history *history.History
+	hosts   *relay.Hosts
 	handler http.Handler
 	url     string
 }
@@ -58,7 +63,17 @@ func newSite(t *testing.T, o auth.Options) *site {
 	}
 	s.access.Hasten()
 	s.history = history.New(s.db, record.Dir(filepath.Join(s.dir, "records")))
-	p, err := ui.New(ui.Options{History: s.history, Live: live.New(s.history, log), Access: s.access, Log: log})
+	_, key, err := ed25519.GenerateKey(nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	identity, err := session.NewIdentity(key)
+	if err != nil {
+		t.Fatal(err)
+	}
+	s.hosts = relay.NewHosts(s.db, log)
+	agents := relay.New(relay.Options{Identity: identity, Hosts: s.hosts, Address: "127.0.0.1:1", Log: log})
+	p, err := ui.New(ui.Options{Relay: agents, History: s.history, Live: live.New(s.history, log), Access: s.access, Log: log})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -71,6 +86,9 @@ func newSite(t *testing.T, o auth.Options) *site {
 		}
 		who := auth.From(r.Context()) // the API answers with who asks
 		_, _ = io.WriteString(w, who.Name+" "+string(who.Role)+" "+who.Token)
+		if who.Unconfirmed {
+			_, _ = io.WriteString(w, " unconfirmed")
+		}
 	}))
 	server := httptest.NewServer(s.handler)
 	t.Cleanup(server.Close)
@@ -189,7 +207,7 @@ func (s *site) first() *browser {
 }
 
 // add invites somebody, who logs in.
-func (s *site) add(admin *browser, name string, role auth.Role) *browser {
+func (s *site) add(admin *browser, name string, role model.Role) *browser {
 	s.t.Helper()
 	path := admin.post("/access/invitations", "name", name, "role", string(role)).want(s.t, http.StatusCreated).secret(s.t)
 	b := s.browser()
@@ -198,9 +216,9 @@ func (s *site) add(admin *browser, name string, role auth.Role) *browser {
 	return b
 }
 
-func (s *site) logged(action string) []auth.Entry {
+func (s *site) logged(action string) []model.AuditEntry {
 	s.t.Helper()
-	list, err := s.access.Entries(context.WithoutCancel(s.t.Context()), auth.LogQuery{Action: action})
+	list, err := s.access.Entries(context.WithoutCancel(s.t.Context()), model.AuditQuery{Action: action})
 	if err != nil {
 		s.t.Fatal(err)
 	}

@@ -2,7 +2,6 @@ package auth
 
 import (
 	"context"
-	"database/sql"
 	"fmt"
 	"log/slog"
 	"net/http"
@@ -13,6 +12,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"volant/controller/server/model"
 	"volant/controller/server/store"
 )
 
@@ -47,7 +47,7 @@ func from(t *testing.T, address string) context.Context {
 }
 
 // first makes the administrator ana.
-func (a *Access) first(t *testing.T) *Person {
+func (a *Access) first(t *testing.T) *model.User {
 	t.Helper()
 	link, _, err := a.FirstLink(t.Context())
 	if err != nil {
@@ -61,7 +61,7 @@ func (a *Access) first(t *testing.T) *Person {
 }
 
 // begin logs a person in and returns a request of the browser.
-func (a *Access) begin(t *testing.T, p *Person, address string) *http.Request {
+func (a *Access) begin(t *testing.T, p *model.User, address string) *http.Request {
 	t.Helper()
 	w := httptest.NewRecorder()
 	a.Begin(w, httptest.NewRequestWithContext(from(t, address), http.MethodPost, "/login", nil), p, ByPassword)
@@ -145,7 +145,7 @@ func TestExpiry(t *testing.T) {
 		here := func(r *http.Request) bool {
 			t.Helper()
 			p, err := a.who(r)
-			if err != nil && !isMistake(err) {
+			if err != nil && !isInputError(err) {
 				t.Fatal(err)
 			}
 			return p != nil
@@ -155,11 +155,11 @@ func TestExpiry(t *testing.T) {
 		if err != nil || p == nil {
 			t.Fatal(p, err)
 		}
-		token, err := a.NewToken(With(t.Context(), p), "CI", Read, 7)
+		token, err := a.NewToken(With(t.Context(), &p.User), "CI", model.ScopeRead, 7)
 		if err != nil {
 			t.Fatal(err)
 		}
-		forever, err := a.NewToken(With(t.Context(), p), "old CI", Read, 0)
+		forever, err := a.NewToken(With(t.Context(), &p.User), "old CI", model.ScopeRead, 0)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -178,7 +178,7 @@ func TestExpiry(t *testing.T) {
 			if got, want := here(program(token)), days < 7; got != want {
 				t.Errorf("day %d: a token for a week: %v", days, got)
 			}
-			soon, err := a.Expiring(t.Context(), 3*day)
+			soon, err := a.DB.ExpiringTokens(t.Context(), 3*day)
 			if err != nil || (len(soon) == 1) != (days >= 4 && days < 7) {
 				t.Errorf("day %d: expiring: %+v, %v", days, soon, err)
 			}
@@ -191,7 +191,7 @@ func TestExpiry(t *testing.T) {
 		}
 		a.begin(t, ana, "192.0.2.1")
 		a.Flush(t.Context())
-		if list, err := a.Tokens(t.Context(), 0); err != nil || len(list) != 2 || !list[1].Used.Equal(time.Now()) {
+		if list, err := a.DB.Tokens(t.Context()); err != nil || len(list) != 2 || !list[1].Used.Equal(time.Now()) {
 			t.Errorf("tokens: %+v, %v", list, err)
 		}
 		if _, err := a.who(program(token)); err == nil || !strings.Contains(err.Error(), "expired on") {
@@ -208,14 +208,14 @@ func TestExpiry(t *testing.T) {
 		if err := a.Clean(t.Context()); err != nil {
 			t.Fatal(err)
 		}
-		tokens, err := a.Tokens(t.Context(), 0)
+		tokens, err := a.DB.Tokens(t.Context())
 		if err != nil || len(tokens) != 1 || tokens[0].Address != "192.0.2.9" || time.Since(tokens[0].Used) > time.Hour {
 			t.Errorf("tokens after a year: %+v, %v", tokens, err)
 		}
-		if log, err := a.Entries(t.Context(), LogQuery{}); err != nil || len(log) != 0 {
+		if log, err := a.Entries(t.Context(), model.AuditQuery{}); err != nil || len(log) != 0 {
 			t.Errorf("the log after 400 days: %+v, %v", log, err)
 		}
-		link, err := a.Invite(With(t.Context(), p), "ben", Viewer)
+		link, err := a.Invite(With(t.Context(), &p.User), "ben", model.Viewer)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -235,7 +235,7 @@ func TestLockedDatabase(t *testing.T) {
 	release, held := make(chan struct{}), make(chan struct{})
 	done := make(chan error, 1)
 	go func() { // ends with release
-		done <- a.db.Write(context.Background(), func(*sql.Tx) error {
+		done <- a.DB.Update(context.Background(), func(*store.Tx) error {
 			close(held)
 			<-release
 			return nil
@@ -266,7 +266,7 @@ func TestLockedDatabase(t *testing.T) {
 	if p, err := a.who(during); p == nil || err != nil {
 		t.Errorf("the session is not kept: %v, %v", p, err)
 	}
-	log, err := a.Entries(t.Context(), LogQuery{Action: "login"})
+	log, err := a.Entries(t.Context(), model.AuditQuery{Action: "login"})
 	if err != nil || len(log) != 2 {
 		t.Errorf("the log has %+v, %v", log, err)
 	}
@@ -279,7 +279,7 @@ func TestEndedBeforeItIsKept(t *testing.T) {
 	ana := a.first(t)
 	a.later.failed = time.Now() // nobody waits for the database
 	r := a.begin(t, ana, "192.0.2.1")
-	if err := a.EndSession(t.Context(), ana.ID, 0); err != nil {
+	if err := a.EndSession(t.Context(), ana, 0); err != nil {
 		t.Fatal(err)
 	}
 	a.later.failed = time.Time{}

@@ -19,6 +19,7 @@ import (
 	"unicode"
 
 	"volant/controller/server/store"
+	"volant/controller/server/store/storetest"
 	wire "volant/wire/relay"
 	"volant/wire/session"
 )
@@ -54,11 +55,8 @@ func FuzzRelay(f *testing.F) {
 	f.Cleanup(func() { _ = db.Close() })
 	log := slog.New(slog.DiscardHandler)
 	hosts := NewHosts(db, log)
-	err = hosts.write(f.Context(), "INSERT INTO enrolments (digest, hosts, host_groups, who, made, expires) VALUES ($1, $2, '[]', 'ana', 1, $3)",
+	storetest.Exec(f, db, "INSERT INTO enrolments (digest, hosts, host_groups, who, made, expires) VALUES ($1, $2, '[]', 'ana', 1, $3)",
 		digest(token), int64(1)<<40, time.Now().Add(LongestTime).UnixMilli())
-	if err != nil {
-		f.Fatal(err)
-	}
 	f.Fuzz(func(t *testing.T, sender uint8, in []byte) {
 		in = in[:min(len(in), 2*wire.MaxLine)] // fits into a pipe
 		r := New(Options{Hosts: hosts, Log: log, Begun: time.Now().Add(-2 * comeBack)})
@@ -200,7 +198,5 @@ func checkHello(t *testing.T, r *Relay, in []byte, hasToken bool) {
 		strings.ContainsFunc(h.System+h.Release, unicode.IsControl) || max(len(h.System), len(h.Release)) > 2*maxText {
 		t.Errorf("enrolled %+v, want a plain name and short, printable texts", h)
 	}
-	if err := r.Hosts.write(t.Context(), "DELETE FROM callers"); err != nil {
-		t.Fatal(err)
-	}
+	storetest.Exec(t, r.Hosts.DB, "DELETE FROM callers")
 }

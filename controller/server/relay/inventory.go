@@ -18,7 +18,7 @@ var plain = strings.NewReplacer("{", "", "}", "")
 // Inventory is an inventory of the hosts that call, for runs that find the relay's socket at
 // a path. It is YAML, which JSON is.
 func (h *Hosts) Inventory(ctx context.Context, socket string) ([]byte, error) {
-	list, err := h.list(ctx, "WHERE enrolment NOT IN (SELECT id FROM enrolments WHERE who = $1)", Runs)
+	list, err := h.List(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -27,6 +27,9 @@ func (h *Hosts) Inventory(ctx context.Context, socket string) ([]byte, error) {
 		Children map[string]*group `json:"children"`
 	}{group{map[string]map[string]string{}}, map[string]*group{}}
 	for _, o := range list {
+		if o.ByRun {
+			continue
+		}
 		o.Name = plain.Replace(o.Name) // others may write to the database
 		all.Hosts[o.Name] = map[string]string{
 			"ansible_connection": "volant.relay", "ansible_user": plain.Replace(o.User), "volant_relay": socket, "volant_agent_key": encoded(o.Agent),

@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"volant/controller/server/model"
 	"volant/controller/server/store"
 	wire "volant/wire/relay"
 )
@@ -25,7 +26,7 @@ func TestNoTemplates(t *testing.T) {
 		}
 	}()
 	h := NewHosts(db, slog.New(slog.DiscardHandler))
-	token, err := h.Enrol(t.Context(), Enrolment{Hosts: 1, Expires: time.Now().Add(time.Hour)})
+	token, err := h.Enroll(t.Context(), &model.Enrollment{Hosts: 1, Expires: time.Now().Add(time.Hour)})
 	if err != nil {
 		t.Fatal(err)
 	}

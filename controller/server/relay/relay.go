@@ -4,7 +4,7 @@
 //
 //	Relay.Serve    accepts agents over UDP, and over TCP with TLS; runs come by a local socket
 //	Hosts          who may call, kept in the database
-//	Hosts.Enrol    lets new hosts in, by a token
+//	Hosts.Enroll   lets new hosts in, by a token
 package relay
 
 import (
@@ -19,6 +19,7 @@ import (
 	"sync"
 	"time"
 
+	"volant/controller/server/model"
 	wire "volant/wire/relay"
 	"volant/wire/session"
 )
@@ -231,9 +232,9 @@ func (r *Relay) endAll() {
 	}
 }
 
-// Enrol lets new hosts in, and returns the command that installs the agent there.
-func (r *Relay) Enrol(ctx context.Context, e Enrolment) (command string, err error) {
-	token, err := r.Hosts.Enrol(ctx, e)
+// Enroll calls Hosts.Enroll, and returns the command that installs the agent there.
+func (r *Relay) Enroll(ctx context.Context, e *model.Enrollment) (command string, err error) {
+	token, err := r.Hosts.Enroll(ctx, e)
 	if err != nil {
 		return "", err
 	}

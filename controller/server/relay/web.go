@@ -85,7 +85,7 @@ func (w *Web) Handler() http.Handler {
 	return mux
 }
 
-var errToken = errors.New("this token is used up or has expired; volant agent enrol makes another one")
+var errToken = errors.New("this token is used up or has expired, or was revoked; volant agent enrol makes another one")
 
 // Join is what `volant-agent join` reads.
 type Join struct {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"database/sql"
 	"strings"
+	"time"
 
 	"volant/controller/server/model"
 )
@@ -23,3 +24,75 @@ func scanAccount(r *sql.Rows, a *model.Account) error {
 func (r Reader) Account(ctx context.Context, name string) (*model.Account, error) {
 	return selectOne(ctx, r, scanAccount, selectAccounts+" WHERE name = $1", name)
 }
+
+// AccountBySubject returns the account that is linked to an OIDC identity, or nil.
+func (r Reader) AccountBySubject(ctx context.Context, subject string) (*model.Account, error) {
+	return selectOne(ctx, r, scanAccount, selectAccounts+" WHERE subject = $1", subject)
+}
+
+// Accounts returns all accounts by name, the removed ones last.
+func (r Reader) Accounts(ctx context.Context) ([]model.Account, error) {
+	return selectAll(ctx, r, scanAccount, selectAccounts+" ORDER BY removed > 0, name LIMIT 5000")
+}
+
+// PasswordHash returns the hash of a user's password, or "" if there is none.
+func (r Reader) PasswordHash(ctx context.Context, name string) (string, error) {
+	return selectValue[string](ctx, r, "SELECT password FROM people WHERE name = $1 AND removed = 0", name)
+}
+
+// HasAdministrator reports whether there is an administrator other than the user with an ID.
+func (r Reader) HasAdministrator(ctx context.Context, except int64) (bool, error) {
+	return selectValue[bool](ctx, r, "SELECT EXISTS (SELECT 1 FROM people WHERE role = $1 AND removed = 0 AND id <> $2)", model.Administrator, except)
+}
+
+// PutUser creates a user and sets u.ID. An account with that name is reused, so that the audit
+// log stays attached to it.
+func (tx *Tx) PutUser(ctx context.Context, u *model.User, passwordHash string) (err error) {
+	u.ID, err = selectValue[int64](ctx, tx.Reader, `INSERT INTO people (name, role, password, unconfirmed, made) VALUES ($1, $2, $3, $4, $5)
+		ON CONFLICT (name) DO UPDATE SET role = excluded.role, password = excluded.password, unconfirmed = excluded.unconfirmed, removed = 0
+		RETURNING id`, u.Name, u.Role, passwordHash, u.Unconfirmed, time.Now().UnixMilli())
+	return err
+}
+
+// SetUserRole changes a user's role.
+func (tx *Tx) SetUserRole(ctx context.Context, id int64, role model.Role) error {
+	return tx.execute(ctx, "UPDATE people SET role = $1 WHERE id = $2", role, id)
+}
+
+// SetUserPassword replaces the hash of a user's password.
+func (tx *Tx) SetUserPassword(ctx context.Context, id int64, hash string) error {
+	return tx.execute(ctx, "UPDATE people SET password = $1 WHERE id = $2", hash, id)
+}
+
+// SetUserSubject links a user to an OIDC identity, or to none if subject is "".
+func (tx *Tx) SetUserSubject(ctx context.Context, id int64, subject string) error {
+	return tx.execute(ctx, "UPDATE people SET subject = nullif($1, ''), oidc_groups = '' WHERE id = $2", subject, id)
+}
+
+// SetUserOIDCGroups stores the groups that the provider sent. They contain no line breaks.
+func (tx *Tx) SetUserOIDCGroups(ctx context.Context, id int64, groups []string) error {
+	return tx.execute(ctx, "UPDATE people SET oidc_groups = $1 WHERE id = $2", strings.Join(groups, "\n"), id)
+}
+
+// SetUserLogin stores the time of a user's last login.
+func (tx *Tx) SetUserLogin(ctx context.Context, id int64, at time.Time) error {
+	return tx.execute(ctx, "UPDATE people SET login = $1 WHERE id = $2", at.UnixMilli(), id)
+}
+
+// ConfirmUser confirms a user's name.
+func (tx *Tx) ConfirmUser(ctx context.Context, id int64) error {
+	return tx.execute(ctx, "UPDATE people SET unconfirmed = FALSE WHERE id = $1", id)
+}
+
+// RemoveUser marks a user as removed and deletes the password.
+func (tx *Tx) RemoveUser(ctx context.Context, id int64) error {
+	return tx.execute(ctx, "UPDATE people SET removed = $1, password = '' WHERE id = $2", time.Now().UnixMilli(), id)
+}
+
+// RestoreUser makes a removed OIDC user a viewer, and reports whether there was one.
+func (tx *Tx) RestoreUser(ctx context.Context, name string) (bool, error) {
+	return tx.modifies(ctx, "UPDATE people SET removed = 0, role = $1 WHERE name = $2 AND removed > 0 AND subject IS NOT NULL", model.Viewer, name)
+}
+
+// nonAdministrators selects the names of users who may not hand out links.
+const nonAdministrators = "(SELECT name FROM people WHERE removed > 0 OR role <> 'administrator')"

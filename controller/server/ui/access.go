@@ -8,6 +8,7 @@ import (
 	"strconv"
 
 	"volant/controller/server/auth"
+	"volant/controller/server/model"
 )
 
 // registerAccess adds the pages about who may do what.
@@ -18,10 +19,10 @@ func (p *Pages) registerAccess(mux *http.ServeMux) {
 	mux.HandleFunc("POST /logout", p.logout)
 	mux.HandleFunc("GET /oidc/login", p.oidcLogin)
 	mux.HandleFunc("GET /oidc/callback", p.oidcCallback)
-	for _, path := range []string{"/first/{secret}", "/invite/{secret}"} {
-		mux.HandleFunc("GET "+path, p.invited)
-		mux.HandleFunc("POST "+path, p.accept)
-	}
+	mux.HandleFunc("GET /first/{secret}", p.invited)
+	mux.HandleFunc("POST /first/{secret}", p.accept)
+	mux.HandleFunc("GET /invite/{secret}", p.invited)
+	mux.HandleFunc("POST /invite/{secret}", p.accept)
 	mux.HandleFunc("GET /account", p.account)
 	mux.HandleFunc("POST /account/password", p.changePassword)
 	mux.HandleFunc("POST /account/oidc", p.connectOIDC)
@@ -54,7 +55,7 @@ func wrong(name string, err error, values map[string]string) form {
 // mistaken tells whether the reader can put an error right. Others get a page of their
 // own.
 func (p *Pages) mistaken(w http.ResponseWriter, r *http.Request, err error) bool {
-	if _, ok := errors.AsType[auth.Mistake](err); ok {
+	if _, ok := errors.AsType[auth.InputError](err); ok {
 		return true
 	}
 	p.Error(w, r, http.StatusInternalServerError, err)
@@ -76,7 +77,8 @@ var done = map[string]string{
 	"connected": "You can log in both ways now.",
 	"token":     "The token is removed.", "invitation": "The invitation is withdrawn.",
 	"host": "The host is removed, and its connection has ended. The agent stays there until somebody runs: sudo /var/lib/volant-agent/bin/volant-agent uninstall",
-	"role": "The role is changed.", "restored": "This person may log in again.",
+	"role": "The role is changed.", "restored": "This user may log in again.", "confirm": "The name is confirmed.",
+	"enrollment": "The enrollment link is revoked. Hosts that have used it stay enrolled.",
 }
 
 // back sends the reader to a page that says what was done.
@@ -168,7 +170,7 @@ func (p *Pages) oidcCallback(w http.ResponseWriter, r *http.Request) {
 // invitedPage lets somebody choose a password.
 type invitedPage struct {
 	form
-	*auth.Invitation // nil for a link that does not count
+	*model.Invitation // nil for a link that does not count
 }
 
 // withoutSecret is a request whose path does not have the secret of a link, which does
@@ -193,8 +195,8 @@ func (p *Pages) invited(w http.ResponseWriter, r *http.Request) {
 func (p *Pages) accept(w http.ResponseWriter, r *http.Request) {
 	secret := r.PathValue("secret")
 	name, password := r.PostForm.Get("name"), r.PostForm.Get("password")
-	err := error(auth.Mistake("The two passwords are not the same."))
-	var who *auth.Person
+	err := error(auth.InputError("The two passwords are not the same."))
+	var who *model.User
 	if password == r.PostForm.Get("again") {
 		who, err = p.Access.Accept(r.Context(), secret, name, password)
 	}
@@ -217,22 +219,22 @@ func (p *Pages) accept(w http.ResponseWriter, r *http.Request) {
 }
 
 // scopes are what a person may make tokens for, with what they mean.
-func scopes(r auth.Role) []choice {
+func scopes(r model.Role) []choice {
 	all := []choice{
-		{string(auth.Report), "send records"}, {string(auth.Read), "see everything"}, {string(auth.Admin), "do all that I may"},
+		{string(model.ScopeReport), "send records"}, {string(model.ScopeRead), "see everything"}, {string(model.ScopeAdmin), "do all that I may"},
 	}
-	return slices.DeleteFunc(all, func(c choice) bool { return !r.May(auth.Operator) && c.Value != string(auth.Read) })
+	return slices.DeleteFunc(all, func(c choice) bool { return !r.May(model.Operator) && c.Value != string(model.ScopeRead) })
 }
 
 type choice struct{ Value, Text string }
 
 // lasting are the times that a token can last.
-func lasting(r auth.Role) []choice {
+func lasting(r model.Role) []choice {
 	var out []choice
 	for _, days := range []int{7, 30, auth.TokenDays, 365} {
 		out = append(out, choice{strconv.Itoa(days), fmt.Sprintf("%d days", days)})
 	}
-	if r.May(auth.Administrator) {
+	if r.May(model.Administrator) {
 		out = append(out, choice{"0", "for ever"})
 	}
 	return out

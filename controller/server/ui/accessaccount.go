@@ -1,22 +1,25 @@
 package ui
 
 import (
+	"cmp"
 	"net/http"
 	"strconv"
 
 	"volant/controller/server/auth"
+	"volant/controller/server/model"
 )
 
 // accountPage is what a person sees of his own login.
 type accountPage struct {
 	form
-	*auth.Account
-	Sessions []auth.Session
-	Tokens   []auth.Token
+	*model.Account
+	Sessions []model.Session
+	Tokens   []model.Token
 	Scopes   []choice
 	Lasting  []choice
-	Server   string // its address, for the example of a report
-	Provider string // of OpenID Connect, "" for none
+	Server   string   // its address, for the example of a report
+	Pending  []string // groups that wait for the confirmation of the name
+	Provider string   // of OpenID Connect, "" for none
 }
 
 func (p *Pages) account(w http.ResponseWriter, r *http.Request) {
@@ -25,16 +28,16 @@ func (p *Pages) account(w http.ResponseWriter, r *http.Request) {
 
 func (p *Pages) showAccount(w http.ResponseWriter, r *http.Request, status int, f form) {
 	ctx, me := r.Context(), personOf(r)
-	page := &accountPage{form: f, Scopes: scopes(me.Role), Lasting: lasting(me.Role), Server: p.Access.Base(r)}
+	page := &accountPage{form: f, Scopes: scopes(me.Role), Lasting: lasting(me.Role), Server: p.Access.Base(r), Pending: p.Access.PendingGroups(*me)}
 	if o := p.Access.Provider(); o != nil {
 		page.Provider = o.Name()
 	}
 	var err error
-	if page.Account, err = p.Access.Account(ctx, me.Name); err == nil {
+	if page.Account, err = p.Access.DB.Account(ctx, me.Name); err == nil {
 		page.Sessions, err = p.Access.Sessions(ctx, me.ID)
 	}
 	if err == nil {
-		page.Tokens, err = p.Access.Tokens(ctx, me.ID)
+		page.Tokens, err = p.Access.DB.UserTokens(ctx, me.ID)
 	}
 	if err != nil {
 		p.Error(w, r, http.StatusInternalServerError, err)
@@ -49,7 +52,7 @@ func (p *Pages) showAccount(w http.ResponseWriter, r *http.Request, status int, 
 
 func (p *Pages) changePassword(w http.ResponseWriter, r *http.Request) {
 	password := r.PostForm.Get("password")
-	err := error(auth.Mistake("The two new passwords are not the same."))
+	err := error(auth.InputError("The two new passwords are not the same."))
 	if password == r.PostForm.Get("again") {
 		err = p.Access.SetPassword(r.Context(), r.PostForm.Get("old"), password)
 	}
@@ -83,11 +86,11 @@ func (p *Pages) connectOIDC(w http.ResponseWriter, r *http.Request) {
 
 func (p *Pages) makeToken(w http.ResponseWriter, r *http.Request) {
 	name, scope := r.PostForm.Get("name"), r.PostForm.Get("scope")
-	days, err := strconv.Atoi(r.PostForm.Get("days"))
+	days, err := strconv.Atoi(cmp.Or(r.PostForm.Get("days"), strconv.Itoa(auth.TokenDays)))
 	if err != nil {
-		days = auth.TokenDays
+		days = -1 // NewToken names the range
 	}
-	secret, err := p.Access.NewToken(r.Context(), name, auth.Scope(scope), days)
+	secret, err := p.Access.NewToken(r.Context(), name, model.Scope(scope), days)
 	if err != nil {
 		if p.mistaken(w, r, err) {
 			p.showAccount(w, r, http.StatusUnprocessableEntity, wrong("token", err, map[string]string{"token": clipped(name), "scope": scope}))
@@ -114,7 +117,7 @@ func (p *Pages) removeToken(w http.ResponseWriter, r *http.Request) {
 
 func (p *Pages) endSession(w http.ResponseWriter, r *http.Request) {
 	id := idOf(r)
-	if err := p.Access.EndSession(r.Context(), personOf(r).ID, id); err != nil {
+	if err := p.Access.EndSession(r.Context(), personOf(r), id); err != nil {
 		p.Error(w, r, http.StatusInternalServerError, err)
 		return
 	}

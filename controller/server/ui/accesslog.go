@@ -7,15 +7,15 @@ import (
 	"strconv"
 	"time"
 
-	"volant/controller/server/auth"
+	"volant/controller/server/model"
 )
 
 // logPage lists who did what.
 type logPage struct {
-	Entries  []auth.Entry
+	Entries  []model.AuditEntry
 	Query    url.Values
 	Actions  []string
-	People   []auth.Account
+	People   []model.Account
 	Older    string // address of the next page, "" on the last one
 	CSV      string
 	Filtered bool
@@ -23,8 +23,8 @@ type logPage struct {
 
 const entriesOnPage = 100
 
-func logQuery(v url.Values) (auth.LogQuery, error) {
-	q := auth.LogQuery{Who: v.Get("who"), Action: v.Get("action"), Text: v.Get("text")}
+func logQuery(v url.Values) (model.AuditQuery, error) {
+	q := model.AuditQuery{Who: v.Get("who"), Action: v.Get("action"), Text: v.Get("text")}
 	q.Before, _ = strconv.ParseInt(v.Get("before"), 10, 64) // 0 for none
 	days, err := queryOf(v)
 	q.Since, q.Until = days.Since, days.Until
@@ -41,10 +41,10 @@ func (p *Pages) log(w http.ResponseWriter, r *http.Request) {
 	q.Most = entriesOnPage + 1
 	page := &logPage{Query: values, CSV: "/access/log.csv?" + values.Encode()}
 	if page.Entries, err = p.Access.Entries(ctx, q); err == nil {
-		page.Actions, err = p.Access.Actions(ctx)
+		page.Actions, err = p.Access.DB.AuditActions(ctx)
 	}
 	if err == nil {
-		page.People, err = p.Access.People(ctx)
+		page.People, err = p.Access.DB.Accounts(ctx)
 	}
 	if err != nil {
 		p.Error(w, r, http.StatusInternalServerError, err)

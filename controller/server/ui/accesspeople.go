@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"volant/controller/server/auth"
+	"volant/controller/server/model"
 )
 
 // soon is how long before its end a token is pointed out.
@@ -15,14 +16,15 @@ const soon = 14 * 24 * time.Hour
 // accessPage is who may do what.
 type accessPage struct {
 	form
-	People      []auth.Account
-	Invitations []auth.Invitation
-	Tokens      []auth.Token
-	Expiring    []auth.Token
+	People      []model.Account
+	Invitations []model.Invitation
+	Tokens      []model.Token
+	Expiring    []model.Token
 	Keys        []auth.Key
-	Roles       []auth.Role
-	For         string // whom the link is for
-	Callers     bool   // hosts may call
+	Roles       []model.Role
+	Pending     map[string][]string // by user: groups that wait for the confirmation of the name
+	For         string              // whom the link is for
+	Callers     bool                // hosts may call
 }
 
 func (p *Pages) people(w http.ResponseWriter, r *http.Request) {
@@ -31,16 +33,16 @@ func (p *Pages) people(w http.ResponseWriter, r *http.Request) {
 
 func (p *Pages) showAccess(w http.ResponseWriter, r *http.Request, status int, page *accessPage) {
 	ctx := r.Context()
-	page.Roles, page.Callers = auth.Roles, p.Relay != nil
+	page.Roles, page.Callers = model.Roles, p.Relay != nil
 	var err error
-	if page.People, err = p.Access.People(ctx); err == nil {
-		page.Invitations, err = p.Access.Invitations(ctx)
+	if page.People, err = p.Access.DB.Accounts(ctx); err == nil {
+		page.Invitations, err = p.Access.DB.Invitations(ctx)
 	}
 	if err == nil {
-		page.Tokens, err = p.Access.Tokens(ctx, 0)
+		page.Tokens, err = p.Access.DB.Tokens(ctx)
 	}
 	if err == nil {
-		page.Expiring, err = p.Access.Expiring(ctx, soon)
+		page.Expiring, err = p.Access.DB.ExpiringTokens(ctx, soon)
 	}
 	if err == nil {
 		page.Keys, err = p.Access.Keys(ctx, "")
@@ -49,12 +51,18 @@ func (p *Pages) showAccess(w http.ResponseWriter, r *http.Request, status int, p
 		p.Error(w, r, http.StatusInternalServerError, err)
 		return
 	}
+	page.Pending = map[string][]string{}
+	for _, u := range page.People {
+		if u.Active() {
+			page.Pending[u.Name] = p.Access.PendingGroups(u.User)
+		}
+	}
 	p.Render(w, r, status, "access", &Page{Title: "Access", Section: "access", Data: page})
 }
 
 func (p *Pages) invite(w http.ResponseWriter, r *http.Request) {
 	name, role := r.PostForm.Get("name"), r.PostForm.Get("role")
-	link, err := p.Access.Invite(r.Context(), name, auth.Role(role))
+	link, err := p.Access.Invite(r.Context(), name, model.Role(role))
 	if err != nil {
 		if p.mistaken(w, r, err) {
 			p.showAccess(w, r, http.StatusUnprocessableEntity, &accessPage{form: wrong("invite", err, map[string]string{"name": clipped(name), "role": role})})
@@ -75,13 +83,14 @@ func (p *Pages) withdraw(w http.ResponseWriter, r *http.Request) {
 // personPage is one of the people.
 type personPage struct {
 	form
-	*auth.Account
-	Sessions []auth.Session
-	Tokens   []auth.Token
+	*model.Account
+	Sessions []model.Session
+	Tokens   []model.Token
 	Keys     []auth.Key
-	Log      []auth.Entry
-	Roles    []auth.Role
+	Log      []model.AuditEntry
+	Roles    []model.Role
 	Me       bool
+	Pending  []string // groups that wait for the confirmation of the name
 }
 
 func (p *Pages) person(w http.ResponseWriter, r *http.Request) {
@@ -92,24 +101,25 @@ const shownEntries = 20
 
 func (p *Pages) showPerson(w http.ResponseWriter, r *http.Request, status int, f form) {
 	ctx, name := r.Context(), r.PathValue("name")
-	page := &personPage{form: f, Roles: auth.Roles, Me: personOf(r).Name == name}
+	page := &personPage{form: f, Roles: model.Roles, Me: personOf(r).Name == name}
 	var err error
-	if page.Account, err = p.Access.Account(ctx, name); err != nil {
+	if page.Account, err = p.Access.DB.Account(ctx, name); err != nil {
 		p.Error(w, r, http.StatusInternalServerError, err)
 		return
 	}
 	if page.Account == nil {
-		p.Error(w, r, http.StatusNotFound, auth.Mistake("There is no such person."))
+		p.Error(w, r, http.StatusNotFound, auth.ErrNoUser)
 		return
 	}
+	page.Pending = p.Access.PendingGroups(page.User)
 	if page.Sessions, err = p.Access.Sessions(ctx, page.ID); err == nil {
-		page.Tokens, err = p.Access.Tokens(ctx, page.ID)
+		page.Tokens, err = p.Access.DB.UserTokens(ctx, page.ID)
 	}
 	if err == nil {
 		page.Keys, err = p.Access.Keys(ctx, name)
 	}
 	if err == nil {
-		page.Log, err = p.Access.Entries(ctx, auth.LogQuery{Who: name, Most: shownEntries})
+		page.Log, err = p.Access.Entries(ctx, model.AuditQuery{Who: name, Most: shownEntries})
 	}
 	if err != nil {
 		p.Error(w, r, http.StatusInternalServerError, err)
@@ -146,7 +156,7 @@ func (p *Pages) changePerson(w http.ResponseWriter, r *http.Request) {
 	var err error
 	switch action {
 	case "role":
-		err = p.Access.SetRole(ctx, name, auth.Role(r.PostForm.Get("role")), reason)
+		err = p.Access.SetRole(ctx, name, model.Role(r.PostForm.Get("role")), reason)
 	case "remove":
 		if err = p.Access.Remove(ctx, name, reason); err == nil {
 			p.revokeKeys(ctx, name)
@@ -155,6 +165,8 @@ func (p *Pages) changePerson(w http.ResponseWriter, r *http.Request) {
 		}
 	case "restored":
 		err = p.Access.Restore(ctx, name)
+	case "confirm":
+		err = p.Access.Confirm(ctx, name)
 	case "password":
 		var link string
 		if link, err = p.Access.PasswordLink(ctx, name); err == nil {

@@ -1,26 +1,26 @@
 package ui
 
 import (
-	"errors"
 	"net/http"
 	"strconv"
 	"strings"
 	"time"
 
 	"volant/controller/server/auth"
-	"volant/controller/server/relay"
+	"volant/controller/server/model"
 )
 
 // callersPage lists the hosts that call the server.
 type callersPage struct {
 	form
 	Hosts     []callerLine
+	Links     []model.Enrollment
 	Connected int
 	Until     time.Time // how long the command is good
 }
 
 type callerLine struct {
-	*relay.Host
+	model.EnrolledHost
 	Since time.Time // connected since; zero: it is away
 }
 
@@ -28,12 +28,16 @@ func (p *Pages) registerCallers(mux *http.ServeMux) {
 	mux.HandleFunc("GET /access/callers", func(w http.ResponseWriter, r *http.Request) {
 		p.showCallers(w, r, http.StatusOK, &callersPage{form: form{Done: doneIn(r)}})
 	})
-	mux.HandleFunc("POST /access/callers", p.enrol)
+	mux.HandleFunc("POST /access/callers", p.enroll)
+	mux.HandleFunc("POST /access/enrollments/{id}/revoke", p.revokeEnrollment)
 	mux.HandleFunc("POST /access/callers/{host}/remove", p.removeCaller)
 }
 
 func (p *Pages) showCallers(w http.ResponseWriter, r *http.Request, status int, page *callersPage) {
 	list, err := p.Relay.Hosts.List(r.Context())
+	if err == nil {
+		page.Links, err = p.Access.DB.Enrollments(r.Context(), time.Now())
+	}
 	if err != nil {
 		p.Error(w, r, http.StatusInternalServerError, err)
 		return
@@ -48,34 +52,32 @@ func (p *Pages) showCallers(w http.ResponseWriter, r *http.Request, status int, 
 	p.Render(w, r, status, "callers", &Page{Title: "Enrolled hosts", Section: "access", Data: page})
 }
 
-// enrol makes the command that installs the agent on hosts.
-func (p *Pages) enrol(w http.ResponseWriter, r *http.Request) {
-	values := map[string]string{}
-	for _, name := range []string{"hosts", "days", "groups"} {
-		values[name] = clipped(r.PostForm.Get(name))
-	}
-	hosts, herr := strconv.Atoi(values["hosts"])
-	days, derr := strconv.Atoi(values["days"])
-	if herr != nil || derr != nil {
-		err := errors.New("How many hosts, and how many days, are whole numbers.") //nolint:staticcheck // shown as it is
-		p.showCallers(w, r, http.StatusUnprocessableEntity, &callersPage{form: wrong("enrol", err, values)})
-		return
-	}
-	e := relay.Enrolment{
-		Hosts: hosts, Expires: time.Now().AddDate(0, 0, days), Who: auth.From(r.Context()).Name,
+// enroll creates the command that installs the agent on hosts.
+func (p *Pages) enroll(w http.ResponseWriter, r *http.Request) {
+	values := map[string]string{"hosts": r.PostForm.Get("hosts"), "days": r.PostForm.Get("days"), "groups": r.PostForm.Get("groups")}
+	hosts, hostsErr := strconv.Atoi(values["hosts"])
+	days, daysErr := strconv.ParseInt(values["days"], 10, 32)
+	e := &model.Enrollment{
+		Hosts: hosts, Expires: time.Now().AddDate(0, 0, int(days)),
 		Groups: strings.FieldsFunc(values["groups"], func(c rune) bool { return c == ',' || c == ' ' }),
 	}
-	if err := e.Check(time.Now()); err != nil {
+	command, err := "", error(auth.InputError("The numbers of hosts and days must be whole numbers."))
+	if hostsErr == nil && daysErr == nil {
+		command, err = p.Relay.Enroll(r.Context(), e)
+	}
+	if err == nil {
+		p.showCallers(w, r, http.StatusCreated, &callersPage{form: form{Secret: command}, Until: e.Expires})
+	} else if p.mistaken(w, r, err) {
 		p.showCallers(w, r, http.StatusUnprocessableEntity, &callersPage{form: wrong("enrol", err, values)})
-		return
 	}
-	command, err := p.Relay.Enrol(r.Context(), e)
-	if err != nil {
-		p.Error(w, r, http.StatusInternalServerError, err)
-		return
+}
+
+func (p *Pages) revokeEnrollment(w http.ResponseWriter, r *http.Request) {
+	if err := p.Relay.Hosts.Revoke(r.Context(), idOf(r)); err == nil {
+		back(w, r, "/access/callers", "enrollment")
+	} else if p.mistaken(w, r, err) {
+		p.Error(w, r, http.StatusNotFound, err)
 	}
-	p.Access.Log(r.Context(), "hosts may be enrolled", values["groups"], values["hosts"]+" within "+values["days"]+" days")
-	p.showCallers(w, r, http.StatusCreated, &callersPage{form: form{Secret: command}, Until: e.Expires})
 }
 
 func (p *Pages) removeCaller(w http.ResponseWriter, r *http.Request) {

@@ -11,6 +11,7 @@ import (
 
 	"volant/controller/record"
 	"volant/controller/server/auth"
+	"volant/controller/server/model"
 	"volant/controller/server/sample"
 )
 
@@ -50,11 +51,11 @@ func TestFirstStart(t *testing.T) {
 	wg.Wait()
 	close(won)
 	s.browser().get(old).want(t, http.StatusNotFound, "of no use any more")
-	people, err := s.access.People(t.Context())
+	people, err := s.access.DB.Accounts(t.Context())
 	if err != nil {
 		t.Fatal(err)
 	}
-	if len(won) != 1 || len(people) != 1 || people[0].Name != <-won || people[0].Role != auth.Administrator {
+	if len(won) != 1 || len(people) != 1 || people[0].Name != <-won || people[0].Role != model.Administrator {
 		t.Errorf("%d won; there are %+v", len(won), people)
 	}
 	if path, _, err := s.access.FirstLink(t.Context()); path != "" || err != nil {
@@ -152,7 +153,7 @@ func TestPasswords(t *testing.T) {
 func TestRemove(t *testing.T) {
 	s := newSite(t, auth.Options{})
 	admin := s.first()
-	ben := s.add(admin, "ben", auth.Administrator)
+	ben := s.add(admin, "ben", model.Administrator)
 	token := ben.post("/account/tokens", "name", "CI", "scope", "admin", "days", "90").want(t, http.StatusCreated).secret(t)
 	link := ben.post("/access/invitations", "name", "eve", "role", "administrator").secret(t)
 	const key, shared = "SHA256:AAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA", "SHA256:BBBBBBBBBBBBBBBBBBBBBBBBBBBBBBBBBBBBBBBBBBB"
@@ -191,14 +192,14 @@ func TestRemove(t *testing.T) {
 
 	admin.post("/access/people/ana/remove").want(t, http.StatusUnprocessableEntity, "only administrator")
 	admin.post("/access/people/ana/role", "role", "viewer").want(t, http.StatusUnprocessableEntity, "only administrator")
-	s.add(admin, "ben", auth.Viewer).get("/runs").want(t, http.StatusOK) // comes back
+	s.add(admin, "ben", model.Viewer).get("/runs").want(t, http.StatusOK) // comes back
 }
 
 // TestForgottenPassword lets a person choose a new one by a link.
 func TestForgottenPassword(t *testing.T) {
 	s := newSite(t, auth.Options{})
 	admin := s.first()
-	ben := s.add(admin, "ben", auth.Operator)
+	ben := s.add(admin, "ben", model.Operator)
 	link := admin.post("/access/people/ben/password").want(t, http.StatusCreated).secret(t)
 	ben.get("/runs").want(t, http.StatusOK)
 	const changed = "four green kettles"
@@ -213,7 +214,7 @@ func TestForgottenPassword(t *testing.T) {
 // TestWayBackIn: whoever has the server's machine makes an administrator.
 func TestWayBackIn(t *testing.T) {
 	s := newSite(t, auth.Options{})
-	vera := s.add(s.first(), "vera", auth.Viewer)
+	vera := s.add(s.first(), "vera", model.Viewer)
 	for _, name := range []string{"vera", "new"} {
 		link, _, err := s.access.AdministratorLink(t.Context(), name)
 		if err != nil {
@@ -230,23 +231,23 @@ func TestWayBackIn(t *testing.T) {
 func TestOnlyOwnerOrAdministratorRemovesToken(t *testing.T) {
 	s := newSite(t, auth.Options{})
 	admin := s.first()
-	owner := s.add(admin, "ben", auth.Viewer)
+	owner := s.add(admin, "ben", model.Viewer)
 	for name, c := range map[string]struct {
 		user    *browser
 		removes bool
 	}{
-		"viewer":        {s.add(admin, "cora", auth.Viewer), false},
-		"operator":      {s.add(admin, "dan", auth.Operator), false},
+		"viewer":        {s.add(admin, "cora", model.Viewer), false},
+		"operator":      {s.add(admin, "dan", model.Operator), false},
 		"owner":         {owner, true},
 		"administrator": {admin, true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			secret := owner.post("/account/tokens", "name", name, "scope", "read", "days", "90").want(t, http.StatusCreated).secret(t)
-			tokens, err := s.access.Tokens(t.Context(), 0)
+			tokens, err := s.access.DB.Tokens(t.Context())
 			if err != nil {
 				t.Fatal(err)
 			}
-			id := tokens[slices.IndexFunc(tokens, func(k auth.Token) bool { return k.Name == name })].ID
+			id := tokens[slices.IndexFunc(tokens, func(k model.Token) bool { return k.Name == name })].ID
 			response := c.user.post(fmt.Sprintf("/account/tokens/%d/remove", id))
 			if c.removes {
 				response.want(t, http.StatusSeeOther)

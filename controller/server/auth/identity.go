@@ -1,0 +1,198 @@
+package auth
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"volant/controller/record"
+	"volant/controller/server/model"
+	"volant/controller/server/store"
+)
+
+// claims are those of the ID token, followed by those of the userinfo endpoint if it was asked.
+type claims []map[string]any
+
+// get returns the first value of a claim, or nil. Dots in the name lead into objects.
+func (c claims) get(name string) any {
+	for _, set := range c {
+		if v := set[name]; v != nil {
+			return v
+		}
+		first, rest, nested := strings.Cut(name, ".")
+		if inner, ok := set[first].(map[string]any); ok && nested {
+			if v := (claims{inner}).get(rest); v != nil {
+				return v
+			}
+		}
+	}
+	return nil
+}
+
+func (c claims) text(name string) string {
+	s, _ := c.get(name).(string)
+	return s
+}
+
+// identity is what the claims of a login mean on this server.
+type identity struct {
+	subject string
+	// name is for a new account, which keeps it when the provider renames the user.
+	name    string
+	nameErr error
+	trusted bool // the user cannot have chosen the name
+	role    model.Role
+	groups  []string // for display
+	// overage is set if the provider left the groups out because there are too many.
+	overage bool
+}
+
+// Limits of the groups that are stored, and that a message lists.
+const (
+	maxStoredGroups = 500
+	maxListedGroups = 50
+)
+
+func (p *Provider) identity(c claims) identity {
+	id := identity{subject: p.o.Issuer + " " + c.text("sub"), role: p.o.Groups["*"]}
+	sent := c.get(p.o.GroupsClaim)
+	groupsMatter := len(p.o.Groups) > 1 || id.role == ""
+	id.overage = groupsMatter && sent == nil && (c.get("_claim_names."+p.o.GroupsClaim) != nil || c.get("hasgroups") == true)
+	many, _ := sent.([]any)
+	for _, v := range slices.Concat(many, []any{sent}) {
+		group, _ := v.(string)
+		if role := p.o.Groups[group]; group != "" && role.May(id.role) {
+			id.role = role
+		}
+		if group != "" && len(id.groups) < maxStoredGroups {
+			id.groups = append(id.groups, record.Cell(clip(group)))
+		}
+	}
+	text := c.text(p.o.NameClaim)
+	if name, _ := NameOf(text); text == "" || checkNewName(name) != nil {
+		text = cmp.Or(c.text("email"), text)
+	}
+	id.name, id.nameErr = NameOf(strings.Map(func(r rune) rune {
+		if inName(r) {
+			return r
+		}
+		return '_' // as in DOMAIN\ana
+	}, clip(text)))
+	id.nameErr = cmp.Or(id.nameErr, checkNewName(id.name))
+	// Other spellings become the same name, so a value vouches for it only if it is the name itself.
+	is := func(value string) bool { return len(value) == len(id.name) && strings.ToLower(value) == id.name }
+	id.trusted = p.o.TrustNames && text == c.text(p.o.NameClaim) || c.text("sub") == id.name || is(c.text("email")) && c.get("email_verified") == true
+	return id
+}
+
+// connect links the account of the user who is logged in to an identity.
+func (p *Provider) connect(ctx context.Context, user int64, id identity) (*model.User, error) {
+	u := From(ctx)
+	if u == nil || u.Token != "" || u.ID != user {
+		return nil, InputError("Your session has ended meanwhile. Log in with your password, and try again.")
+	}
+	return u, p.a.DB.Update(ctx, func(tx *store.Tx) error {
+		other, err := tx.AccountBySubject(ctx, id.subject)
+		if err != nil {
+			return err
+		}
+		if other != nil && other.ID != u.ID {
+			return inputErrorf("This login at %s belongs to the account %s here.", p.o.Name, other.Name)
+		}
+		return errors.Join(tx.SetUserSubject(ctx, u.ID, id.subject), tx.SetUserOIDCGroups(ctx, u.ID, id.groups),
+			Audit(ctx, tx, "account connected", u.Name, "logs in by OIDC, too"))
+	})
+}
+
+// login finds or creates the account of an identity, and gives it the role of its groups.
+func (p *Provider) login(ctx context.Context, id identity) (*model.User, error) {
+	u := &model.User{Name: id.name, Role: id.role, Unconfirmed: !id.trusted}
+	err := p.a.DB.Update(ctx, func(tx *store.Tx) error {
+		old, err := tx.AccountBySubject(ctx, id.subject)
+		switch {
+		case err != nil:
+			return err
+		case old == nil:
+			return p.create(With(ctx, u), tx, u, id)
+		}
+		*u = old.User
+		return p.update(With(ctx, u), tx, u, old, id)
+	})
+	p.a.revoked(func(_ string, l *login) bool { return l.User.ID == u.ID && l.User.Role != u.Role })
+	if err == nil && u.Role == "" { // the loss of the role is committed
+		err = p.noRole(u.Name, id)
+	}
+	if isInputError(err) {
+		p.a.log.Warn("An OIDC login was refused", "user", u.Name, "reason", err)
+		p.a.Log(ctx, "login failed", u.Name, "by OIDC: "+err.Error())
+	}
+	if err != nil {
+		return nil, err
+	}
+	if id.overage {
+		p.a.log.Warn("The OIDC provider left out the groups of a user who has too many", "user", u.Name, "role", u.Role)
+	}
+	if groups := p.a.PendingGroups(*u); len(groups) > 0 {
+		p.a.log.Warn("A user is not in these groups until an administrator confirms the name on the page Access", "user", u.Name, "groups", groups)
+	}
+	return u, nil
+}
+
+func (p *Provider) create(ctx context.Context, tx *store.Tx, u *model.User, id identity) error {
+	if id.nameErr != nil {
+		return inputErrorf("%s gives no name that can be used here, in the claim %s or email: %s", capital(p.o.Name), p.o.NameClaim, id.nameErr)
+	}
+	if u.Role == "" {
+		return p.noRole(u.Name, id)
+	}
+	if taken, err := tx.Account(ctx, u.Name); err != nil || taken != nil {
+		return cmp.Or(err, inputErrorf("There is an account %s on this server that is not yours at %s. Log in with its password, and connect the two on the page of your account.", u.Name, p.o.Name))
+	}
+	if err := tx.PutUser(ctx, u, ""); err != nil {
+		return err
+	}
+	return errors.Join(tx.SetUserSubject(ctx, u.ID, id.subject), tx.SetUserOIDCGroups(ctx, u.ID, id.groups),
+		Audit(ctx, tx, "account made", u.Name, string(u.Role)+", by OIDC"))
+}
+
+// update applies an identity to its account, and to u.
+func (p *Provider) update(ctx context.Context, tx *store.Tx, u *model.User, old *model.Account, id identity) error {
+	if !old.Active() {
+		return InputError("An administrator has taken away your access to this server.")
+	}
+	if id.overage && !id.role.May(old.Role) { // unknown groups neither take the role away nor prove it
+		return p.noRole(u.Name, id)
+	}
+	if u.Unconfirmed && id.trusted && id.name == u.Name {
+		u.Unconfirmed = false
+		if err := tx.ConfirmUser(ctx, u.ID); err != nil {
+			return err
+		}
+	}
+	switch err := setRole(ctx, tx, old, id.role, ", by groups"); {
+	case err == nil:
+		u.Role = id.role
+	case !errors.Is(err, errLastAdministrator): // who keeps the role, so that wrong groups cannot lock everyone out
+		return err
+	}
+	return tx.SetUserOIDCGroups(ctx, u.ID, id.groups)
+}
+
+// noRole explains why the groups of an identity grant no role.
+func (p *Provider) noRole(name string, id identity) error {
+	known := fmt.Sprintf("%s knows you as %s, but", capital(p.o.Name), name)
+	if id.overage {
+		return inputErrorf("%s it left out your groups because you are in too many (groups overage), so your role is unknown. "+
+			"Ask its administrator to send only the groups that are assigned to this application.", known)
+	}
+	sent := "no groups"
+	if n := len(id.groups); n > 0 {
+		if sent = strings.Join(id.groups[:min(n, maxListedGroups)], ", "); n > maxListedGroups {
+			sent += " and more"
+		}
+	}
+	return inputErrorf("%s none of your groups has a role on this server. Ask its administrator which group you need. Received in the claim %q: %s.", known, p.o.GroupsClaim, sent)
+}

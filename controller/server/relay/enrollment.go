@@ -1,0 +1,94 @@
+package relay
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"crypto/sha256"
+	"encoding/hex"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	"volant/controller/server/auth"
+	"volant/controller/server/model"
+	"volant/controller/server/store"
+	"volant/internal/lazyregexp"
+)
+
+// Limits of an enrollment.
+const (
+	MostHosts   = 100_000
+	LongestTime = 400 * 24 * time.Hour
+	mostGroups  = 50
+)
+
+var groupForm = lazyregexp.New(`^[A-Za-z_][A-Za-z0-9_]{0,99}$`)
+
+func checkEnrollment(e *model.Enrollment) error {
+	invalid := func(format string, args ...any) error { return auth.InputError(fmt.Sprintf(format, args...)) }
+	switch {
+	case e.Hosts < 1 || e.Hosts > MostHosts:
+		return invalid("a token is good for 1 to %d hosts, not %d", MostHosts, e.Hosts)
+	case !e.Expires.After(e.Created) || e.Expires.After(e.Created.Add(LongestTime)):
+		return invalid("a token expires within 400 days")
+	case len(e.Groups) > mostGroups:
+		return invalid("a host comes into %d groups at most", mostGroups)
+	}
+	for _, g := range e.Groups {
+		if !groupForm.MatchString(g) || g == "all" || g == "ungrouped" {
+			return invalid("%.120q is no name of a group: letters, digits and _, and no digit at first", g)
+		}
+	}
+	return nil
+}
+
+// Enroll stores an enrollment link, completes e, and returns the link's secret. If ctx has a
+// user, the link is that user's. A link that an API token creates does not outlast the token.
+func (h *Hosts) Enroll(ctx context.Context, e *model.Enrollment) (secret string, err error) {
+	e.Created, secret = h.Now(), rand.Text()
+	if err := checkEnrollment(e); err != nil {
+		return "", err
+	}
+	return secret, h.DB.Update(ctx, func(tx *store.Tx) error {
+		u := auth.From(ctx)
+		if u == nil {
+			return tx.AddEnrollment(ctx, digest(secret), e)
+		}
+		e.Who, e.Token = u.Name, u.Token
+		tokens, err := tx.UserTokens(ctx, u.ID)
+		for _, t := range tokens {
+			if t.Name == u.Token && !t.Expires.IsZero() && t.Expires.Before(e.Expires) {
+				e.Expires = t.Expires
+			}
+		}
+		return errors.Join(err, tx.AddEnrollment(ctx, digest(secret), e),
+			auth.Audit(ctx, tx, model.ActionEnroll, strings.Join(e.Groups, ", "), fmt.Sprintf("%d until %s", e.Hosts, e.Expires.Format(time.DateOnly))))
+	})
+}
+
+// ErrNoEnrollment is returned for a link that does not exist, is used up or was revoked.
+const ErrNoEnrollment = auth.InputError("There is no such enrollment link.")
+
+// Revoke ends an enrollment link. Hosts that have used it stay enrolled.
+func (h *Hosts) Revoke(ctx context.Context, id int64) error {
+	return h.DB.Update(ctx, func(tx *store.Tx) error {
+		e, err := tx.RevokeEnrollment(ctx, id)
+		if e == nil {
+			return cmp.Or[error](err, ErrNoEnrollment)
+		}
+		return auth.Audit(ctx, tx, "enrollment link revoked", strings.Join(e.Groups, ", "), "created by "+e.Who)
+	})
+}
+
+// Good reports whether the secret of a link still admits hosts.
+func (h *Hosts) Good(ctx context.Context, secret string) (bool, error) {
+	return h.DB.EnrollmentValid(ctx, digest(secret), h.Now())
+}
+
+// digest is what is kept of a token, which is long and random.
+func digest(token string) string {
+	sum := sha256.Sum256([]byte("volant enrolment\x00" + token))
+	return hex.EncodeToString(sum[:])
+}

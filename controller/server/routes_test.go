@@ -1,0 +1,199 @@
+package server_test
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"volant/internal/freeport"
+)
+
+const formType = "application/x-www-form-urlencoded"
+
+// routeSite is a server with all routes, and a session and a 7-day token of its administrator.
+type routeSite struct {
+	t       *testing.T
+	address string
+	session *http.Client
+	token   string
+}
+
+func newRouteSite(t *testing.T) *routeSite {
+	t.Helper()
+	o := options(t)
+	o.Settings.Relay.Listen, o.Settings.Relay.Address = freeport.Address(t).String(), "127.0.0.1:1"
+	address, server := started(t, o)
+	s := &routeSite{t: t, address: address, session: administrator(t, address, server)}
+	s.session.CheckRedirect = func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }
+	_, page := s.send("POST /account/tokens", "name=CI&scope=admin&days=7", "Content-Type", formType)
+	s.token = regexp.MustCompile(`volant_[A-Z2-7]{33}`).FindString(page)
+	return s
+}
+
+// send makes a request with the session, unless the headers have a token.
+func (s *routeSite) send(route, body string, headers ...string) (status int, text string) {
+	s.t.Helper()
+	method, path, _ := strings.Cut(route, " ")
+	r, err := http.NewRequestWithContext(s.t.Context(), method, s.address+path, strings.NewReader(body))
+	if err != nil {
+		s.t.Fatal(err)
+	}
+	for pair := range slices.Chunk(headers, 2) {
+		r.Header.Set(pair[0], pair[1])
+	}
+	client := *s.session
+	if r.Header.Get("Authorization") != "" {
+		client.Jar = nil
+	}
+	response, err := client.Do(r)
+	if err != nil {
+		s.t.Fatal(err)
+	}
+	b, err := io.ReadAll(response.Body)
+	if err := errors.Join(err, response.Body.Close()); err != nil {
+		s.t.Fatal(err)
+	}
+	if cookies := response.Cookies(); len(cookies) > 0 {
+		s.t.Errorf("%s sets the cookies %v, want none", route, cookies)
+	}
+	return response.StatusCode, string(b)
+}
+
+// routes returns the routes in the source of the pages and in the OpenAPI document, with
+// values for their wildcards.
+func (s *routeSite) routes() (all []string) {
+	s.t.Helper()
+	files, _ := filepath.Glob("ui/*.go") // the pattern is valid
+	for _, file := range files {
+		source, err := os.ReadFile(file)
+		if err != nil {
+			s.t.Fatal(err)
+		}
+		for _, m := range regexp.MustCompile(`\.Handle(?:Func)?\("([A-Z]+ /[^"]*)"`).FindAllSubmatch(source, -1) {
+			all = append(all, string(m[1]))
+		}
+	}
+	var api struct{ Paths map[string]map[string]any }
+	if _, text := s.send("GET /openapi.json", ""); json.Unmarshal([]byte(text), &api) != nil || len(api.Paths) == 0 || len(all) == 0 {
+		s.t.Fatalf("found %d pages and the API %.200s", len(all), text)
+	}
+	for path, methods := range api.Paths {
+		for method := range methods {
+			all = append(all, strings.ToUpper(method)+" "+path)
+		}
+	}
+	for _, action := range []string{"role", "remove", "restored", "confirm"} {
+		all = append(all, "POST /access/people/ana/"+action)
+	}
+	named := strings.NewReplacer("{$}", "", "{name}", "ana", "{action}", "password")
+	for i, route := range all {
+		all[i] = regexp.MustCompile(`\{.*?\}`).ReplaceAllString(named.Replace(route), "99")
+	}
+	return slices.DeleteFunc(all, func(route string) bool {
+		return strings.Contains(route, "/live") || strings.HasSuffix(route, "/events")
+	}) // streams
+}
+
+// TestTokenObtainsNoCredential sends an administrator's token to every route.
+func TestTokenObtainsNoCredential(t *testing.T) {
+	s := newRouteSite(t)
+	refused := []string{
+		"GET /account", "POST /logout", "POST /account/password", "POST /account/oidc", "POST /account/tokens", "POST /account/tokens/99/remove",
+		"POST /account/sessions/99/end", "POST /access/invitations", "POST /access/people/ana/password", "POST /access/people/ana/role",
+		"POST /access/people/ana/restored", "POST /access/people/ana/confirm",
+		// Routes that do not exist, and other spellings.
+		"POST /new", "PUT /access/new", "POST /api/v1/access/tokens", "POST /%61ccess/invitations", "POST /access/people/ana/%70assword",
+	}
+	const fields = "name=eve&role=administrator&scope=admin&days=0&old=three+blue+kettles&password=four+green+kettles&again=four+green+kettles"
+	for _, route := range append(s.routes(), refused...) {
+		status, text := s.send(route, fields, "Authorization", "Bearer "+s.token, "Content-Type", formType)
+		if got, want := status == http.StatusForbidden && strings.Contains(text, "A token cannot"), slices.Contains(refused, route); got != want {
+			t.Errorf("%s: refused for tokens = %v (status %d), want %v; see rules in auth/guard.go", route, got, status, want)
+		}
+		if secret := regexp.MustCompile(`(/invite/|/first/|/enrol/|volant_)[A-Z2-7]{26}`).FindString(text); secret != "" {
+			t.Errorf("%s returns the credential %s", route, secret)
+		}
+	}
+}
+
+func TestEnrollmentLinkEndsWithToken(t *testing.T) {
+	s := newRouteSite(t)
+	withToken := []string{"Authorization", "Bearer " + s.token, "Content-Type", "application/json"}
+	var link struct {
+		ID      int64
+		Expires time.Time
+	}
+	for range 2 {
+		status, text := s.send("POST /api/v1/access/callers", `{"hosts": 1, "days": 399}`, withToken...)
+		if err := json.Unmarshal([]byte(text), &link); err != nil || status != http.StatusCreated || time.Until(link.Expires) > 8*24*time.Hour {
+			t.Fatalf("status %d, %s; want a link that expires with the token", status, text)
+		}
+	}
+	wantLinks := func(want int) {
+		t.Helper()
+		if _, text := s.send("GET /api/v1/access/enrollments", ""); strings.Count(text, `"token":"CI"`) != want {
+			t.Errorf("links: %s, want %d", text, want)
+		}
+	}
+	wantLinks(2)
+	s.send(fmt.Sprint("DELETE /api/v1/access/enrollments/", link.ID), "", withToken...)
+	wantLinks(1)
+	s.send("POST /account/tokens/1/remove", "")
+	s.send("POST /account/tokens", "name=CI&scope=admin&days=7", "Content-Type", formType)
+	wantLinks(0)
+}
+
+// TestBadBodyChangesNothing sends bodies that are too long or malformed to every route that writes.
+func TestBadBodyChangesNothing(t *testing.T) {
+	s := newRouteSite(t)
+	if status, _ := s.send("POST /pause", "hold=1&reason=upgrade", "Content-Type", formType); status != http.StatusSeeOther {
+		t.Fatalf("pausing: status %d", status)
+	}
+	_, before := s.send("GET /api/v1/access/log", "")
+	type body struct {
+		kind, text string
+		want       int
+	}
+	forms := []body{
+		{formType, "hold=1&reason=" + strings.Repeat("x", 70<<10), http.StatusRequestEntityTooLarge},
+		{formType, "hold=%zz", http.StatusBadRequest},
+		{formType, "reason=a;hold=1", http.StatusBadRequest},
+		{formType, `{"hold": "a=b"}`, http.StatusBadRequest},
+		{"application/json", `{"hold": true}`, http.StatusBadRequest},
+		{"multipart/form-data; boundary=x", "--x--", http.StatusBadRequest},
+		{"", "hold=1", http.StatusBadRequest},
+	}
+	documents := []body{
+		{"application/json", `{"reason": "` + strings.Repeat("x", 1<<20) + `"}`, http.StatusRequestEntityTooLarge},
+		{"application/json", `{"reason": "x"`, http.StatusBadRequest},
+		{"application/json", `{}{}`, http.StatusBadRequest},
+	}
+	for _, route := range s.routes() {
+		bodies := forms
+		switch {
+		case regexp.MustCompile(`^GET |/hooks/|/api/v1/(records|facts)/`).MatchString(route): // these take other data
+			continue
+		case strings.Contains(route, "/api/"):
+			bodies = documents
+		case route == "POST /runs/99/again": // it has a higher limit
+			bodies = append([]body{{formType, strings.Repeat("on=1&", 4<<20/5+1), http.StatusRequestEntityTooLarge}}, forms[1:]...)
+		}
+		for _, b := range bodies {
+			if status, _ := s.send(route, b.text, "Content-Type", b.kind); status != b.want {
+				t.Errorf("%s with %.30q as %q: status %d, want %d", route, b.text, b.kind, status, b.want)
+			}
+		}
+	}
+	if _, after := s.send("GET /api/v1/access/log", ""); after != before {
+		t.Errorf("the audit log has changed to %s", after)
+	}
+}

@@ -1,0 +1,78 @@
+package store
+
+import (
+	"context"
+	"crypto/ed25519"
+	"database/sql"
+	"encoding/json"
+	"errors"
+	"time"
+
+	"volant/controller/server/model"
+)
+
+const (
+	// orphanedEnrollment matches the links whose token was deleted, or whose creator is not an
+	// administrator. The command line stores the name of an operating system user as the creator,
+	// and writes no audit entry.
+	orphanedEnrollment = `(token <> '' AND NOT EXISTS (SELECT 1 FROM tokens t JOIN people p ON p.id = t.person
+			WHERE p.name = enrolments.who AND t.name = enrolments.token)
+		OR who IN ` + nonAdministrators + ` AND EXISTS (SELECT 1 FROM audit a
+			WHERE a.who = enrolments.who AND a.action = '` + model.ActionEnroll + `' AND abs(a.at - enrolments.made) < 60000))`
+	// validEnrollment takes the time as $1.
+	validEnrollment   = "hosts > 0 AND expires > $1 AND NOT " + orphanedEnrollment
+	enrollmentColumns = "id, hosts, host_groups, who, token, made, expires"
+)
+
+func scanEnrollment(r *sql.Rows, e *model.Enrollment) error {
+	var groups []byte
+	err := r.Scan(&e.ID, &e.Hosts, &groups, &e.Who, &e.Token, unixMillis{&e.Created}, unixMillis{&e.Expires})
+	return errors.Join(err, json.Unmarshal(groups, &e.Groups))
+}
+
+// Enrollments returns the valid enrollment links except the server's own, the latest first.
+func (r Reader) Enrollments(ctx context.Context, now time.Time) ([]model.Enrollment, error) {
+	return selectAll(ctx, r, scanEnrollment, "SELECT "+enrollmentColumns+" FROM enrolments WHERE "+validEnrollment+" AND who <> $2 ORDER BY id DESC LIMIT 5000",
+		now.UnixMilli(), model.EnrolledByRuns)
+}
+
+// EnrollmentValid reports whether the link with a digest still admits hosts.
+func (r Reader) EnrollmentValid(ctx context.Context, digest string, now time.Time) (bool, error) {
+	return selectValue[bool](ctx, r, "SELECT EXISTS (SELECT 1 FROM enrolments WHERE "+validEnrollment+" AND digest = $2)", now.UnixMilli(), digest)
+}
+
+// AddEnrollment stores an enrollment link and sets e.ID.
+func (tx *Tx) AddEnrollment(ctx context.Context, digest string, e *model.Enrollment) error {
+	groups, err := json.Marshal(append([]string{}, e.Groups...))
+	if err != nil {
+		return err
+	}
+	e.ID, err = selectValue[int64](ctx, tx.Reader, "INSERT INTO enrolments (digest, hosts, host_groups, who, token, made, expires) VALUES ($1, $2, $3, $4, $5, $6, $7) RETURNING id",
+		digest, e.Hosts, string(groups), e.Who, e.Token, e.Created.UnixMilli(), e.Expires.UnixMilli())
+	return err
+}
+
+// UseEnrollment counts a host against a link. It returns nil if the link is not valid, or is
+// older than the removal of that agent.
+func (tx *Tx) UseEnrollment(ctx context.Context, digest string, agent ed25519.PublicKey, now time.Time) (*model.Enrollment, error) {
+	return selectOne(ctx, tx.Reader, scanEnrollment, "UPDATE enrolments SET hosts = hosts - 1 WHERE "+validEnrollment+` AND digest = $2
+		AND made > coalesce((SELECT at FROM removed_callers WHERE agent = $3), 0) RETURNING `+enrollmentColumns, now.UnixMilli(), digest, agentKey(agent))
+}
+
+// RevokeEnrollment ends a link and returns it, or nil if there was none to end. The row stays,
+// because hosts refer to it.
+func (tx *Tx) RevokeEnrollment(ctx context.Context, id int64) (*model.Enrollment, error) {
+	return selectOne(ctx, tx.Reader, scanEnrollment, "UPDATE enrolments SET hosts = 0 WHERE id = $1 AND hosts > 0 AND who <> $2 RETURNING "+enrollmentColumns,
+		id, model.EnrolledByRuns)
+}
+
+// RevokeEnrollmentsBy ends the links that were created under a name.
+func (tx *Tx) RevokeEnrollmentsBy(ctx context.Context, name string) error {
+	return tx.execute(ctx, "UPDATE enrolments SET hosts = 0 WHERE who = $1", name)
+}
+
+// RevokeOrphanedEnrollments ends the links that have lost their token or their administrator, so
+// that they stay invalid when either comes back.
+func (tx *Tx) RevokeOrphanedEnrollments(ctx context.Context) error {
+	return tx.execute(ctx, "UPDATE enrolments SET hosts = 0 WHERE hosts > 0 AND "+orphanedEnrollment)
+}
