@@ -95,6 +95,14 @@ func (inv *Inventory) Limit(patterns ...string) error {
 	return nil
 }
 
+// Only narrows the limit to the hosts with these names. Groups do not match.
+func (inv *Inventory) Only(names []string) {
+	inv.only = make(map[string]bool, len(names))
+	for _, name := range names {
+		inv.only[name] = true
+	}
+}
+
 // Limited reports whether Limit is in force.
 func (inv *Inventory) Limited() bool { return len(inv.limit) > 0 || inv.only != nil }
 

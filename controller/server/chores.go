@@ -23,7 +23,7 @@ func (s *Server) chores() []chore {
 		{"deleting old records", day, func(ctx context.Context, now time.Time) error {
 			return s.history.Clean(ctx, s.Settings.Keep.Records(), now)
 		}},
-		{"deleting old requests", day, s.runner.Forget},
+		{"deleting old requests", day, s.executor.Forget},
 		{"deleting old firings", day, s.scheduler.Prune},
 		{"deleting old servers", day, s.cluster.Forget},
 		{"deleting old notifications", day, s.notifier.Forget},

@@ -26,7 +26,7 @@ func (s *Server) join(ctx context.Context) (err error) {
 	_, port, _ := net.SplitHostPort(s.Settings.Listen) // Listen reports a wrong address
 	c := cluster.Config{
 		DB: s.db, Dir: s.Dir, Name: machine + ":" + port, Release: s.Release, Slots: s.Settings.RunsAtOnce, Log: s.Log,
-		StateDirs: s.projects.StateDirs(), Projects: s.runner.Runnable(), Revoked: s.runner.SpreadRevocations,
+		StateDirs: s.projects.StateDirs(), Projects: s.projects.Runnable(), Revoked: func() { s.executor.SpreadRevocations() },
 	}
 	if s.db.Shared() {
 		if c.Sealer, err = Sealer(s.Dir, s.Settings); err != nil {
@@ -37,7 +37,6 @@ func (s *Server) join(ctx context.Context) (err error) {
 		}
 	}
 	s.cluster = cluster.New(c)
-	s.runner.Cluster = s.cluster
 	err = s.cluster.Join(ctx)
 	s.projects.Server = s.cluster.ID
 	return err

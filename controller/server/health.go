@@ -89,7 +89,7 @@ func (s *Server) state(ctx context.Context) (metrics.ServerState, error) {
 	runs, err := s.history.RunStates(ctx)
 	fleet, ferr := s.history.Fleet(ctx, "")
 	tokens, terr := s.db.ExpiringTokens(ctx, tokensWithin)
-	paused, perr := s.runner.Paused(ctx)
+	paused, perr := s.db.Pause(ctx)
 	undelivered, nerr := s.notifier.Undelivered(ctx)
 	servers, ownRuns, serr := s.serversByState(ctx)
 	if err = errors.Join(err, ferr, terr, perr, nerr, serr); err != nil {

@@ -9,7 +9,7 @@
 //	live      runs that go on
 //	auth      who may do what
 //	projects  git repositories, volant.yml and requirements
-//	runner    runs jobs
+//	executor  runs jobs
 //	scheduler requests runs at scheduled times
 //	cluster   leases and keys of servers that share a database
 //	notify    tells people when the outcome of a job changes
@@ -39,12 +39,12 @@ import (
 	"volant/controller/server/backup"
 	"volant/controller/server/cluster"
 	"volant/controller/server/datadir"
+	"volant/controller/server/executor"
 	"volant/controller/server/history"
 	"volant/controller/server/live"
 	"volant/controller/server/notify"
 	"volant/controller/server/projects"
 	"volant/controller/server/relay"
-	"volant/controller/server/runner"
 	"volant/controller/server/scheduler"
 	"volant/controller/server/settings"
 	"volant/controller/server/store"
@@ -73,7 +73,7 @@ type Server struct {
 	db           *store.DB
 	history      *history.History
 	projects     *projects.Manager
-	runner       *runner.Runner
+	executor     *executor.Executor
 	scheduler    *scheduler.Scheduler
 	notifier     *notify.Notifier
 	relay        *relay.Relay // nil: no agent calls
@@ -109,7 +109,14 @@ func Open(ctx context.Context, o Options) (*Server, error) {
 		return nil, errors.Join(err, s.db.Close(), s.lock.Close())
 	}
 	records := record.Dir(filepath.Join(o.Dir, datadir.Records))
-	s.history = history.New(s.db, records)
+	s.projects = projects.New(projects.Config{
+		Dir: o.Dir, Program: o.Program, DB: s.db, Records: records, Settings: o.Settings, Log: o.Log, Env: o.Environ,
+		Changed: func() { s.history.Changes.Add() },
+		Pushed: func(ctx context.Context, project, branch string, record func(*store.Tx) error) error {
+			return s.executor.SubmitPush(ctx, project, branch, record)
+		},
+	})
+	s.history = history.NewWithProjects(s.db, records, history.Projects{Own: s.projects.HasJob, Facts: s.projects.Facts})
 	s.live = live.New(s.history, o.Log)
 	s.receiver = record.NewReceiver(records)
 	if s.access, err = auth.New(s.db, o.Log, auth.Options{
@@ -118,13 +125,6 @@ func Open(ctx context.Context, o Options) (*Server, error) {
 	}); err != nil {
 		return nil, errors.Join(err, s.Close())
 	}
-	s.projects = projects.New(projects.Config{
-		Dir: o.Dir, Program: o.Program, DB: s.db, Records: records, Settings: o.Settings, Log: o.Log, Env: o.Environ, Changed: s.history.Changes.Add,
-	})
-	s.runner = runner.New(runner.Config{
-		Dir: o.Dir, Program: o.Program, DB: s.db, History: s.history, Live: s.live, Access: s.access, Settings: o.Settings, Log: o.Log, Projects: s.projects, Now: o.Now,
-	})
-	s.history.Own, s.history.Facts = s.projects.HasJob, s.projects.Facts
 	if s.projects.Separates() {
 		if err := os.Chmod(o.Dir, 0o700); err != nil { // whatever is in it
 			return nil, errors.Join(fmt.Errorf("closing the data directory to others: %w", err), s.Close())
@@ -138,27 +138,32 @@ func Open(ctx context.Context, o Options) (*Server, error) {
 	if err := s.join(ctx); err != nil {
 		return nil, errors.Join(err, s.Close())
 	}
+	if s.executor, err = executor.New(executor.Config{
+		Dir: o.Dir, Program: o.Program, DB: s.db, Cluster: s.cluster, History: s.history, Live: s.live, Access: s.access, Settings: o.Settings, Log: o.Log, Projects: s.projects, Now: o.Now,
+	}); err != nil {
+		return nil, errors.Join(err, s.Close())
+	}
 	s.scheduler = scheduler.New(scheduler.Config{
 		DB: s.db, Log: o.Log, Now: o.Now, CheckClock: s.cluster.CheckClock, Connected: s.connected, Unreachable: s.history.Silent,
-		Jobs:   s.runner.AllJobs,
-		Submit: s.runner.SubmitScheduled,
+		Jobs:   s.executor.AllJobs,
+		Submit: s.executor.SubmitScheduled,
 	})
 	address := o.Settings.Address(listening(o.Settings.Listen))
 	if s.notifier, err = notify.New(notify.Config{
-		DB: s.db, History: s.history, Settings: o.Settings, Address: address, Wants: s.projects.Notify, Secret: s.projects.OwnSecret, Log: o.Log, Now: time.Now,
+		DB: s.db, History: s.history, Settings: o.Settings, Address: address, Wants: s.projects.Notify, HasJob: s.projects.HasJob, Secret: s.projects.OwnSecret, Log: o.Log, Now: time.Now,
 	}); err != nil {
 		return nil, errors.Join(err, s.Close())
 	}
 	if err := s.newRelay(ctx); err != nil {
 		return nil, errors.Join(err, s.Close())
 	}
-	p, err := ui.New(ui.Options{Runner: s.runner, Scheduler: s.scheduler, Relay: s.relay, Notifier: s.notifier, History: s.history, Live: s.live, Access: s.access, Log: o.Log})
+	p, err := ui.New(ui.Options{Executor: s.executor, Scheduler: s.scheduler, Relay: s.relay, Notifier: s.notifier, History: s.history, Live: s.live, Access: s.access, Log: o.Log})
 	if err != nil {
 		return nil, errors.Join(err, s.Close())
 	}
 	mux := http.NewServeMux()
 	p.Register(mux)
-	api.Register(mux, api.Options{Runner: s.runner, Relay: s.relay, Notifier: s.notifier, Access: s.access, History: s.history, Live: s.live, Receiver: s.receiver, Log: o.Log, Release: o.Release})
+	api.Register(mux, api.Options{Executor: s.executor, Relay: s.relay, Notifier: s.notifier, Access: s.access, History: s.history, Live: s.live, Receiver: s.receiver, Log: o.Log, Release: o.Release})
 	mux.HandleFunc("GET /healthz", s.healthy)
 	mux.HandleFunc("GET /metrics", s.measured)
 	s.handler = s.counted(hardened(s.recovered(compressed(s.forwarded(s.access.Guard(mux))))))
@@ -219,7 +224,7 @@ func (s *Server) Serve(ctx context.Context, l net.Listener) error {
 			}
 		})
 	}
-	s.runner.Awaited()
+	s.executor.Awaited()
 	start(func(ctx context.Context) error { return s.serveHTTP(ctx, l) })
 	start(s.serveRelay)
 	start(s.cluster.Run)
@@ -227,7 +232,7 @@ func (s *Server) Serve(ctx context.Context, l net.Listener) error {
 	start(func(ctx context.Context) error { s.access.Keep(ctx); return nil })
 	start(s.notifier.Run)
 	startIndexed(s.projects.Run)
-	startIndexed(s.runner.Run)
+	startIndexed(s.executor.Run)
 	startIndexed(s.scheduler.Run)
 	for _, c := range s.chores() {
 		startIndexed(func(ctx context.Context) error { return c.run(ctx, s.Log) })
@@ -261,4 +266,4 @@ func (s *Server) serveHTTP(ctx context.Context, l net.Listener) error {
 }
 
 // scheduleDelay is how long the scheduler or the queue has been behind.
-func (s *Server) scheduleDelay() time.Duration { return max(s.scheduler.Delay(), s.runner.Late()) }
+func (s *Server) scheduleDelay() time.Duration { return max(s.scheduler.Delay(), s.executor.Late()) }

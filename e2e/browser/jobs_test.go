@@ -79,7 +79,7 @@ func TestApproved(t *testing.T) {
 	s.click("Jobs")
 	s.says("The hosts that take money")
 	s.click("payment")
-	s.says("has to agree")
+	s.says("has to approve")
 	s.click("Run")
 	s.says("waits for a second person")
 	s.says("site.yml on payment")
@@ -96,10 +96,10 @@ func TestApproved(t *testing.T) {
 	s.click("Save and log in")
 	s.says("No run is on record yet")
 	s.open(request)
-	s.click("Agree and run it")
+	s.click("Approve")
 	s.says("1 host changed")
 	s.says("Pay on pay1")
-	s.says("ben agreed")
+	s.says("approved by ben")
 	if at, err := chromedp.Run(s.ctx, chromedp.Evaluate[string]("location.pathname")); err != nil || !strings.HasPrefix(at, "/runs/") {
 		t.Errorf("the run is shown at %s: %v", at, err)
 	}
@@ -114,7 +114,7 @@ func TestApproved(t *testing.T) {
 	s.says("Run it now") // as soon as the check has ended
 	s.click("Run it now")
 	s.says("the check of")
-	s.says("has to agree")
+	s.says("has to approve")
 
 	s.mu.Lock()
 	defer s.mu.Unlock()

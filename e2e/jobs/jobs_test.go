@@ -373,7 +373,7 @@ func TestRemoved(t *testing.T) {
 	at, _ := f.post("ben", "/jobs/infra/slow", url.Values{"what": {"run"}})
 	f.post("ana", "/access/people/ben/remove", url.Values{"reason": {"left"}})
 	f.post("ana", "/pause", nil)
-	f.says(at, "ben has no access to this server any more")
+	f.says(at, "ben no longer has access to this server")
 }
 
 // TestWindows: outside its windows a job changes nothing, unless an administrator says why.

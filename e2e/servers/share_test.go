@@ -44,7 +44,7 @@ func TestShare(t *testing.T) {
 		t.Errorf("the second run waits for %q", waiting.Waits)
 	}
 	s.must(a.call(fmt.Sprintf("/api/v1/requests/%d/cancel", held), "{}", nil))
-	if q := s.ends(held, "interrupted"); q.retry != 0 || q.text != "Cancelled by ana." {
+	if q := s.ends(held, "interrupted"); q.retry != 0 || q.text != "Canceled by ana." {
 		t.Errorf("cancelled through another server: %+v", q)
 	}
 	s.ends(next, "changed")

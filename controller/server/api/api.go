@@ -15,11 +15,11 @@ import (
 
 	"volant/controller/record"
 	"volant/controller/server/auth"
+	"volant/controller/server/executor"
 	"volant/controller/server/history"
 	"volant/controller/server/live"
 	"volant/controller/server/notify"
 	"volant/controller/server/relay"
-	"volant/controller/server/runner"
 	"volant/controller/server/store"
 )
 
@@ -29,7 +29,7 @@ type Options struct {
 	Live     *live.Watcher
 	Receiver *record.Receiver
 	Access   *auth.Access
-	Runner   *runner.Runner
+	Executor *executor.Executor
 	Notifier *notify.Notifier
 	Relay    *relay.Relay // nil: no host calls
 	Log      *slog.Logger
@@ -68,6 +68,7 @@ func Register(mux humago.Mux, o Options) *API {
 	a.access()
 	a.callers()
 	a.jobs()
+	a.requests()
 	a.servers()
 	mux.HandleFunc("/api/", func(w http.ResponseWriter, r *http.Request) {
 		Problem(w, http.StatusNotFound, "There is no such operation; /openapi.json lists them.")

@@ -81,6 +81,8 @@ type runReport struct {
 	Tasks        []task              `json:"tasks"`
 	Hosts        []*record.HostRecap `json:"hosts"`
 	Spent        record.Spent        `json:"spent_milliseconds"`
+	Request      int64               `json:"request,omitempty" doc:"The request for which this server started the run"`
+	Answers      map[string]string   `json:"answers,omitempty" doc:"The values of its prompts; secrets are masked"`
 }
 
 func (a *API) runs() {
@@ -97,13 +99,13 @@ func (a *API) runs() {
 			if going := a.Live.Find(ctx, in.Run); going != nil {
 				var out *runReport
 				going.View(func(r *record.Report, _ uint64) { out = reportOf(r) })
-				return &answer[*runReport]{out}, nil
+				return a.withRequest(ctx, out)
 			}
 			r, err := a.History.Report(ctx, in.Run)
 			if err != nil {
 				return nil, a.failed(err)
 			}
-			return &answer[*runReport]{reportOf(r)}, nil
+			return a.withRequest(ctx, reportOf(r))
 		})
 	a.details()
 	a.events()
@@ -203,7 +205,7 @@ func writerOf(ctx huma.Context) http.ResponseWriter {
 func reportOf(r *record.Report) *runReport {
 	out := &runReport{
 		Run: r.ID, Title: history.Title(r.Summary), State: r.State, Begun: r.Begun, Who: r.User, Machine: r.Machine, Command: r.Args, Source: r.Source,
-		Wrong: findings(r.Wrong), Changed: findings(r.Changed), NotEvaluated: findings(r.NotEvaluated), Tasks: []task{}, Hosts: r.Recaps(), Spent: r.Spent,
+		Wrong: findings(r.Wrong), Changed: findings(r.Changed), NotEvaluated: findings(r.NotEvaluated), Tasks: []task{}, Hosts: r.Recaps(), Spent: r.Spent, Request: r.Request,
 	}
 	out.Counts = record.Count(out.Hosts)
 	if r.Hosts != nil {

@@ -8,16 +8,16 @@ import (
 	"github.com/danielgtaylor/huma/v2"
 
 	"volant/controller/server/cluster"
-	"volant/controller/server/runner"
+	"volant/controller/server/model"
 )
 
 func (a *API) servers() {
-	if a.Runner == nil {
+	if a.Executor == nil {
 		return
 	}
 	huma.Register(a.huma, operation("list-servers", "/servers", "The servers that share the database"),
 		func(ctx context.Context, _ *struct{}) (*answer[[]cluster.Server], error) {
-			list, err := cluster.List(ctx, a.Runner.DB)
+			list, err := cluster.List(ctx, a.Executor.DB)
 			if err != nil {
 				return nil, a.failed(err)
 			}
@@ -33,8 +33,8 @@ func (a *API) drain(o huma.Operation, drain bool) {
 		Server string `path:"server" maxLength:"300" doc:"Its id or name"`
 	},
 	) (*answer[cluster.Server], error) {
-		s, err := a.Runner.Drain(ctx, in.Server, drain)
-		if m, ok := errors.AsType[runner.Mistake](err); ok {
+		s, err := a.Executor.Drain(ctx, in.Server, drain)
+		if m, ok := errors.AsType[model.UserError](err); ok {
 			return nil, huma.Error404NotFound(string(m))
 		}
 		if err != nil {

@@ -70,8 +70,8 @@ func (h *History) Add(ctx context.Context, id string) error {
 	if err := h.write(ctx, func(tx *sql.Tx) error { return a.run(ctx, tx) }); err != nil {
 		return err
 	}
-	if h.Facts != nil {
-		h.Facts(r)
+	if h.projects.Facts != nil {
+		h.projects.Facts(r)
 	}
 	if len(r.Facts) == 0 {
 		return nil
@@ -81,7 +81,7 @@ func (h *History) Add(ctx context.Context, id string) error {
 
 func (h *History) adding(dir record.Dir, r *record.Report) *adding {
 	a := &adding{h: h, r: r, name: JobName(r.Summary), from: dir.From(r.ID), hosts: map[string]int64{}, begun: r.Begun.UnixMilli()}
-	if a.from != "" && h.Own != nil && h.Own(a.name) {
+	if a.from != "" && h.projects.Own != nil && h.projects.Own(a.name) {
 		a.name += ", sent by " + a.from
 	}
 	return a

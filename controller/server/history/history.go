@@ -26,18 +26,25 @@ type History struct {
 	records record.Dir
 	archive *archive.Archive // nil with SQLite
 	// Changes counts those of the index.
-	Changes Counter
-	// Own tells whether a job is one that this server runs. A run that somebody sends counts
-	// as another job then, whatever it says. nil: the server runs none.
-	Own func(job string) bool
-	// Facts, where set, brings those here that a record names.
-	Facts func(r *record.Report)
-	fleet fleetCache
+	Changes  Counter
+	projects Projects
+	fleet    fleetCache
 }
 
-// New makes the index of a directory of records.
-func New(db *store.DB, records record.Dir) *History {
-	h := &History{db: db, records: records}
+// Projects is what the index needs from the projects of a server.
+type Projects struct {
+	// Own reports whether the server runs a job. A run that is sent under its name counts as another job.
+	Own func(job string) bool
+	// Facts fetches the facts that a record names.
+	Facts func(r *record.Report)
+}
+
+// New makes the index of a directory of records, for a server without projects.
+func New(db *store.DB, records record.Dir) *History { return NewWithProjects(db, records, Projects{}) }
+
+// NewWithProjects makes the index of a directory of records.
+func NewWithProjects(db *store.DB, records record.Dir, projects Projects) *History {
+	h := &History{db: db, records: records, projects: projects}
 	if db.Shared() {
 		h.share()
 	}

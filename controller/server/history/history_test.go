@@ -21,6 +21,7 @@ type fixture struct {
 	*history.History
 	t    *testing.T
 	next time.Time
+	own  string // the job that the server runs
 }
 
 func newFixture(t *testing.T) *fixture {
@@ -35,7 +36,9 @@ func newFixture(t *testing.T) *fixture {
 			t.Error(err)
 		}
 	})
-	return &fixture{History: history.New(db, record.Dir(filepath.Join(dir, "records"))), t: t, next: time.Now().Add(-time.Hour).Truncate(time.Second)}
+	f := &fixture{t: t, next: time.Now().Add(-time.Hour).Truncate(time.Second)}
+	f.History = history.NewWithProjects(db, record.Dir(filepath.Join(dir, "records")), history.Projects{Own: func(name string) bool { return name != "" && name == f.own }})
+	return f
 }
 
 // run makes a record and adds it.
@@ -376,7 +379,7 @@ func TestClaimedJob(t *testing.T) {
 		t.Fatalf("%+v, %v", runs, err)
 	}
 	job := runs[0].Job
-	f.Own = func(name string) bool { return name == job }
+	f.own = job
 	f.next = f.next.Add(time.Minute)
 	run.Begun = f.next
 	sent, err := sample.Write(string(f.Records()), run)

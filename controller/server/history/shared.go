@@ -101,8 +101,8 @@ func (h *History) addShared(ctx context.Context, id string) error {
 	if err != nil {
 		return err
 	}
-	if h.Facts != nil {
-		h.Facts(r)
+	if h.projects.Facts != nil {
+		h.projects.Facts(r)
 	}
 	if err := h.archive.UploadFacts(ctx, r.Facts); err != nil {
 		return err

@@ -26,7 +26,7 @@ type Cause string
 
 // The causes. The values are stored and are part of the API.
 const (
-	CauseCanceled    Cause = "canceled"     // by a user, or by the next run of a schedule
+	CauseCanceled    Cause = "canceled"     // by a user
 	CauseRejected    Cause = "rejected"     // by an approver
 	CauseSuperseded  Cause = "superseded"   // another request does its work
 	CauseNotAdmitted Cause = "not_admitted" // the rules do not allow it, or its options are invalid
@@ -64,6 +64,12 @@ type Request struct {
 	Attempt  int   // 1, and higher for retries
 	MayRetry bool  // decided at the start
 	Retry    int64 // the request that retries it, or 0
+}
+
+// HasRun reports whether a record that names this request belongs to it. An imported record may
+// have the same number.
+func (q *Request) HasRun(id string, started time.Time) bool {
+	return q.Run == id || q.Run == "" && q.State == RequestRunning && started.Sub(q.Started).Abs() < time.Minute
 }
 
 // Pause holds all runs that have not started.

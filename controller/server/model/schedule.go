@@ -2,14 +2,11 @@ package model
 
 import "time"
 
-// ScheduleUser is the requester of scheduled runs.
-const ScheduleUser = "schedule"
-
 // ScheduledRun is a run that the scheduler requests.
 type ScheduledRun struct {
 	Project, Job string
 	Check        bool
-	Limit        string
+	Hosts        []string // nil for all
 	Reason       string
 	// Overlap is the schedule's policy for a run of the job that is still running: "queue",
 	// "cancel", or anything else to skip this one.

@@ -18,11 +18,11 @@ import (
 type RunSpec struct {
 	Project string  `json:"project"`
 	Job     string  `json:"job"`
-	Content Content `json:"content,omitzero"`
+	Content Content `json:"content"`
 	// Definition is nil in a request that a5dd2967 wrote, until it is bound to the project.
 	Definition *Definition `json:"definition,omitempty"`
-	Rules      Rules       `json:"rules,omitzero"`
-	Options    Options     `json:"options,omitzero"`
+	Rules      Rules       `json:"rules"`
+	Options    Options     `json:"options"`
 	Requester  Requester   `json:"requester"`
 	Reason     string      `json:"reason,omitempty"`
 }
@@ -47,18 +47,21 @@ type Definition struct {
 	SSHKey      string                     `json:"ssh_key,omitempty" doc:"The name of a secret"`
 	Vault       []string                   `json:"vault,omitempty" doc:"Names of secrets"`
 	Secrets     map[string]string          `json:"secrets,omitempty" doc:"Names of secrets, by variable"`
+	// ExtraVars are Vars and Prompts as the run gets them. They are not stored: in those two, values
+	// whose names suggest a secret are masked. Content and Options determine them.
+	ExtraVars map[string]any `json:"-"`
 }
 
 // PromptValue is the value that a prompt has in a run.
 type PromptValue struct {
-	Value   json.RawMessage `json:"value,omitempty"`
-	Secret  bool            `json:"secret,omitempty" doc:"The value is not shown"`
-	Literal bool            `json:"literal,omitempty" doc:"The requester typed the value, so it is not evaluated as a template"`
+	Value  json.RawMessage `json:"value,omitempty"`
+	Secret bool            `json:"secret,omitempty" doc:"The value is not shown"`
 }
 
 // Rules is the part of a job that determines whether, when and for how long it may run.
 type Rules struct {
 	CheckOnly        bool          `json:"check_only,omitempty"`
+	StrictCheck      bool          `json:"strict_check,omitempty"`
 	Approve          string        `json:"approve,omitempty" doc:"The group that approves runs"`
 	Windows          []Window      `json:"windows,omitempty"`
 	AdhocGroups      []string      `json:"adhoc_groups,omitempty"`

@@ -32,6 +32,8 @@ type Config struct {
 	Address string
 	// Wants returns the targets of a job or, for the job "", of a whole project.
 	Wants func(project, job string) []string
+	// HasJob reports whether this server knows PROJECT/JOB. nil: it knows all jobs.
+	HasJob func(name string) bool
 	// Secret returns a secret of the server.
 	Secret func(ctx context.Context, name string) (string, error)
 	Log    *slog.Logger

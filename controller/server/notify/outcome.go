@@ -38,7 +38,7 @@ func (n *Notifier) evaluate(ctx context.Context) error {
 // leaveToOthers reports whether to wait with a request of a job that this server does not know, for
 // example because it is still fetching the project. It would notify no target.
 func (n *Notifier) leaveToOthers(o store.RequestResult) bool {
-	if n.History.Own == nil || n.History.Own(o.Project+"/"+o.Job) || len(n.Wants(o.Project, o.Job)) > 0 {
+	if n.HasJob == nil || n.HasJob(o.Project+"/"+o.Job) || len(n.Wants(o.Project, o.Job)) > 0 {
 		return false
 	}
 	now := n.Now()
@@ -62,7 +62,7 @@ func outcomeOf(o store.RequestResult) string {
 		return ""
 	case o.State == model.RequestFailed:
 		return "failed"
-	case (state == record.StateInterrupted || state == record.StateCancelled) && o.Cause != "":
+	case (state == record.StateInterrupted || state == record.StateCancelled) && o.Cause != "" && o.Cause != model.CauseSuperseded:
 		if o.Cause == model.CauseStopped {
 			return "failed"
 		}

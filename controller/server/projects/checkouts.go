@@ -109,7 +109,7 @@ func (m *Manager) checkout(ctx context.Context, s *state, commit string) (*Proje
 		return nil, err
 	}
 	p := m.readCommit(s, commit)
-	m.prune(s, commit)
+	m.prune(ctx, s, commit)
 	return p, nil
 }
 
@@ -136,11 +136,15 @@ func (s *state) setCurrent(p *Project) {
 	s.current = p
 }
 
-// prune removes old checkouts that no run uses. What it cannot remove stays until the next time.
-func (m *Manager) prune(s *state, newest string) {
+// prune removes old checkouts that no open request names. What it cannot remove stays until the next time.
+func (m *Manager) prune(ctx context.Context, s *state, newest string) {
 	top, used := m.directory(s), []string{newest, m.linkedCommit(s)}
-	for _, dir := range m.InUse() {
-		used = append(used, filepath.Base(dir))
+	open, err := m.DB.OpenRequests(ctx)
+	if err != nil {
+		return
+	}
+	for _, q := range open {
+		used = append(used, q.Content.Commit)
 	}
 	_ = s.user.Do(func() error {
 		entries, err := os.ReadDir(top)
@@ -152,7 +156,7 @@ func (m *Manager) prune(s *state, newest string) {
 		}
 		slices.SortFunc(unused, func(a, b fs.FileInfo) int { return b.ModTime().Compare(a.ModTime()) })
 		for _, st := range unused[min(keptCheckouts, len(unused)):] {
-			if time.Since(st.ModTime()) > 24*time.Hour { // a run that an earlier server started may still use it
+			if time.Since(st.ModTime()) > 24*time.Hour { // a run that a5dd2967 started may still use it
 				_ = os.RemoveAll(filepath.Join(top, st.Name()))
 			}
 		}

@@ -169,7 +169,7 @@ func TestEnvironment(t *testing.T) {
 	m := newManager(t, infra(t, settings.Project{Path: dir}, ""),
 		"https_proxy=http://proxy", "GIT_SSL_CAINFO=/ca", "OTHER=1", "VOLANT_ANSIBLE_CORE=/core", "ANSIBLE_COLLECTIONS_PATH=/shared")
 	environ := func() string {
-		more, err := m.RunEnviron("infra")
+		more, err := m.RunEnviron(m.Get("infra"))
 		must(t, err)
 		return strings.Join(append(m.Environ("infra"), more...), "\n") + "\n"
 	}

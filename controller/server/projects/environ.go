@@ -52,8 +52,8 @@ func lookup(environ []string, name string) (string, bool) {
 }
 
 // RunEnviron returns the variables that a run needs in addition to Environ.
-func (m *Manager) RunEnviron(project string) ([]string, error) {
-	s, p := m.state(project), m.Get(project)
+func (m *Manager) RunEnviron(p *Project) ([]string, error) {
+	s := m.state(p.Name)
 	dir, err := m.requirementsDir(p)
 	if dir != "" && err == nil {
 		now := time.Now() // the time of last use keeps them from being removed

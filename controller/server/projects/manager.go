@@ -13,6 +13,7 @@ import (
 	"fmt"
 	"log/slog"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"volant/controller/record"
@@ -35,6 +36,9 @@ type Config struct {
 	Env      []string // of the server
 	// Changed is called when the jobs, failures or requirements of a project have changed.
 	Changed func()
+	// Pushed is called when the branch of a project has moved to a usable commit, which Get then
+	// returns. It must call record in the transaction that stores the requests for the push.
+	Pushed func(ctx context.Context, project, branch string, record func(*store.Tx) error) error
 }
 
 // Manager holds the projects of a server. It is safe for concurrent use.
@@ -44,11 +48,6 @@ type Manager struct {
 	Server string
 	// Now returns the current time.
 	Now func() time.Time
-	// Pushed is called when the branch of a project has moved to a usable commit, which Get then
-	// returns. It must call record in the transaction that stores the requests for the push.
-	Pushed func(ctx context.Context, project, branch string, record func(*store.Tx) error) error
-	// InUse returns the checkouts that runs use.
-	InUse func() []string
 
 	secrets *secrets.Store
 	states  map[string]*state // by project
@@ -62,6 +61,8 @@ type state struct {
 	user    *osuser.User // nil for the server's own
 	userErr error        // why the server cannot run as that user
 	wake    chan struct{}
+
+	digests atomic.Pointer[map[fileid.ID][]byte] // of the files of a directory project
 
 	syncing   sync.Mutex // held during a sync
 	lfsCommit string     // that was last searched for Git LFS pointers
@@ -86,13 +87,12 @@ func New(c Config) *Manager {
 	if c.Changed == nil {
 		c.Changed = func() {}
 	}
-	m := &Manager{
-		Config: c, Now: time.Now, InUse: func() []string { return nil },
-		Pushed: func(ctx context.Context, _, _ string, record func(*store.Tx) error) error {
+	if c.Pushed == nil {
+		c.Pushed = func(ctx context.Context, _, _ string, record func(*store.Tx) error) error {
 			return c.DB.Update(ctx, record)
-		},
-		secrets: secrets.New(c.Dir, c.Settings, c.Env).In(c.DB), states: map[string]*state{},
+		}
 	}
+	m := &Manager{Config: c, Now: time.Now, secrets: secrets.New(c.Dir, c.Settings, c.Env).In(c.DB), states: map[string]*state{}}
 	for name, p := range c.Settings.Projects {
 		s := &state{Project: p, name: name, wake: make(chan struct{}, 1), logged: map[model.FailureKind]string{}, installs: map[string]install{}}
 		s.source = fmt.Sprintf("%x", sha256.Sum256(fmt.Appendf(nil, "%q %q %q", name, cmp.Or(p.Git, p.Path), p.Branch)))

@@ -153,15 +153,17 @@ type NotReadyError struct{ model.UserError }
 func (e NotReadyError) Unwrap() error { return e.UserError }
 
 // Job returns a job.
-func (m *Manager) Job(project, name string) (*jobs.Job, error) {
-	p := m.Get(project)
+func (m *Manager) Job(project, name string) (*jobs.Job, error) { return m.Get(project).Job(name) }
+
+// Job returns a job, a NotReadyError or a model.NotFoundError.
+func (p *Project) Job(name string) (*jobs.Job, error) {
 	if i, ok := slices.BinarySearchFunc(p.Jobs, name, func(j *jobs.Job, name string) int { return strings.Compare(j.Name, name) }); ok {
 		return p.Jobs[i], nil
 	}
 	if len(p.Jobs) == 0 && len(p.Errors) > 0 {
-		return nil, NotReadyError{model.UserError("The project " + project + " is not ready. " + p.Errors[0])}
+		return nil, NotReadyError{model.UserError("The project " + p.Name + " is not ready. " + p.Errors[0])}
 	}
-	return nil, userError("There is no job %s/%s.", project, name)
+	return nil, model.NotFoundError("There is no job " + p.Name + "/" + name + ".")
 }
 
 // HasJob reports whether there is a job with the name PROJECT/JOB.

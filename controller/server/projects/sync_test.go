@@ -159,7 +159,7 @@ func TestRequirementsOfCommits(t *testing.T) {
 	m := newManager(t, infra(t, settings.Project{Git: g.Dir, Branch: "main"}, ""))
 	must(t, m.Sync(t.Context(), "infra"))
 	expect(t, m, first, "requirements") // the jobs of the first commit do not wait for the installation
-	if _, err := m.RunEnviron("infra"); err == nil || !m.Ready(m.Get("infra"), time.Time{}) {
+	if _, err := m.RunEnviron(m.Get("infra")); err == nil || !m.Ready(m.Get("infra"), time.Time{}) {
 		t.Errorf("expected a run to fail at once, got %v", err)
 	}
 	m.Program = "/bin/true"

@@ -117,3 +117,14 @@ func (m *Manager) Facts(report *record.Report) {
 		}
 	}
 }
+
+// Runnable returns the projects that this server can run.
+func (m *Manager) Runnable() map[string]bool {
+	out := map[string]bool{}
+	for name := range m.Settings.Projects {
+		if m.state(name).userErr == nil {
+			out[name] = true
+		}
+	}
+	return out
+}

@@ -54,6 +54,8 @@ func Admit(q *model.Request, c Conditions) Decision {
 		d.Refusal = "The run was canceled before it started."
 	case changes && slices.ContainsFunc(rules, func(r model.Rules) bool { return r.CheckOnly }):
 		d.Refusal = "The job has been restricted to check mode since this run was requested."
+	case !changes && c.Rules.StrictCheck && !q.Rules.StrictCheck && !Follows(q):
+		d.Refusal = "The job has been given strict_check since this run was requested. Request it again."
 	case q.Approver != "":
 		d.Refusal = c.refuseApproval(q)
 	case d.NeedsApproval && q.State == model.RequestQueued:

@@ -39,7 +39,7 @@ func (s *Scheduler) catchUp(ctx context.Context) error {
 			continue
 		}
 		run := model.ScheduledRun{
-			Project: e.project, Job: e.job.Name, Check: e.Check, Limit: strings.Join(hosts, ","), CatchUp: true,
+			Project: e.project, Job: e.job.Name, Check: e.Check, Hosts: hosts, CatchUp: true,
 			Reason: "Catching up on hosts that missed the last run and have reconnected.",
 		}
 		rejected, err := s.Submit(ctx, run, func(*store.Tx, int64) error { return nil })

@@ -73,10 +73,12 @@ func (r Reader) RunningRequests(ctx context.Context) ([]*model.Request, error) {
 	return selectAll(ctx, r, scanRequest, selectRequests+requestIsOpen+" AND state = 'running' ORDER BY id")
 }
 
+// Concatenation keeps SQLite from choosing requests_job, which has the job's whole history.
+const selectOpenRequestsOfJob = selectRequests + requestIsOpen + " AND project || '' = $1 AND job = $2 ORDER BY id"
+
 // OpenRequestsOfJob returns the pending and running requests of a job, oldest first.
 func (r Reader) OpenRequestsOfJob(ctx context.Context, project, job string) ([]*model.Request, error) {
-	// Concatenation keeps SQLite from choosing requests_job, which has the job's whole history.
-	return selectAll(ctx, r, scanRequest, selectRequests+requestIsOpen+" AND project || '' = $1 AND job = $2 ORDER BY id", project, job)
+	return selectAll(ctx, r, scanRequest, selectOpenRequestsOfJob, project, job)
 }
 
 // RequestsWithoutRun returns the last five requests of a job that have no run, newest first.

@@ -130,7 +130,7 @@ func (p *Pages) showPerson(w http.ResponseWriter, r *http.Request, status int, f
 
 // revokeKeys takes the keys that nobody else uses off the hosts that the server reaches.
 func (p *Pages) revokeKeys(ctx context.Context, name string) {
-	if p.Runner == nil {
+	if p.Executor == nil {
 		return
 	}
 	keys, err := p.Access.Keys(ctx, name)
@@ -141,7 +141,7 @@ func (p *Pages) revokeKeys(ctx context.Context, name string) {
 		}
 	}
 	if err == nil {
-		err = p.Runner.Revoke(ctx, alone)
+		err = p.Executor.Revoke(ctx, alone)
 	}
 	if err != nil {
 		p.Log.Error("The keys of somebody who was removed cannot be revoked", "person", name, "error", err)

@@ -10,8 +10,8 @@ import (
 	"strings"
 
 	"volant/controller/record"
+	"volant/controller/server/executor"
 	"volant/controller/server/history"
-	"volant/controller/server/runner"
 )
 
 // againPage offers the hosts of a run for another one.
@@ -23,7 +23,7 @@ type againPage struct {
 
 type markedHost struct {
 	*record.HostRecap
-	Place int // among the hosts by name, see runner.Marked
+	Place int // among the hosts by name, see executor.Marked
 }
 
 // again shows which hosts a run can be repeated on.
@@ -35,7 +35,7 @@ func (p *Pages) again(w http.ResponseWriter, r *http.Request) {
 	}
 	page := &againPage{ID: report.ID, Title: history.Title(report.Summary)}
 	places := map[string]int{}
-	for i, h := range runner.Took(report) {
+	for i, h := range executor.Took(report) {
 		places[h] = i
 	}
 	for _, h := range report.Recaps() {
@@ -68,7 +68,7 @@ func (p *Pages) marked(w http.ResponseWriter, r *http.Request) {
 		}
 		places = append(places, i)
 	}
-	which := runner.Marked(places, len(runner.Took(report)))
+	which := executor.Marked(places, len(executor.Took(report)))
 	if which == "" {
 		p.Error(w, r, http.StatusUnprocessableEntity, errors.New("No host is marked.")) //nolint:staticcheck // shown as it is
 		return
@@ -83,11 +83,11 @@ func (p *Pages) againOn(w http.ResponseWriter, r *http.Request) {
 		p.missing(w, r, err)
 		return
 	}
-	http.Redirect(w, r, againURL(s, runner.Which(r.PathValue("which"))), http.StatusSeeOther)
+	http.Redirect(w, r, againURL(s, executor.Which(r.PathValue("which"))), http.StatusSeeOther)
 }
 
 // againURL is the address of the preview of a run on some hosts of another.
-func againURL(s *record.Summary, which runner.Which) string {
+func againURL(s *record.Summary, which executor.Which) string {
 	project, job, _ := strings.Cut(s.Job, "/")
 	return "/jobs/" + url.PathEscape(project) + "/" + url.PathEscape(job) + "?" + url.Values{"again": {s.ID}, "on": {string(which)}}.Encode()
 }

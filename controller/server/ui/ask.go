@@ -8,7 +8,7 @@ import (
 
 	"volant/controller/ask"
 	"volant/controller/server/auth"
-	"volant/controller/server/runner"
+	"volant/controller/server/model"
 )
 
 // askPage asks the hosts of a job.
@@ -29,7 +29,7 @@ func (p *Pages) askForm(w http.ResponseWriter, r *http.Request) {
 }
 
 func (p *Pages) showAsk(w http.ResponseWriter, r *http.Request, status int, page *askPage) {
-	for _, project := range p.Runner.Projects.List() {
+	for _, project := range p.Executor.Projects.List() {
 		for _, j := range project.Jobs {
 			page.Jobs = append(page.Jobs, project.Name+"/"+j.Name)
 		}
@@ -44,9 +44,9 @@ func (p *Pages) showAsk(w http.ResponseWriter, r *http.Request, status int, page
 func (p *Pages) askHosts(w http.ResponseWriter, r *http.Request) {
 	page := &askPage{Job: r.PostForm.Get("job"), Question: strings.TrimSpace(r.PostForm.Get("question"))}
 	project, name, _ := strings.Cut(page.Job, "/")
-	result, err := p.Runner.AskHosts(r.Context(), project, name, page.Question)
-	if m, ok := errors.AsType[runner.Mistake](err); ok {
-		page.Mistake = string(m)
+	result, err := p.Executor.AskHosts(r.Context(), project, name, page.Question)
+	if errors.As(err, new(model.UserError)) || errors.As(err, new(model.NotFoundError)) {
+		page.Mistake = err.Error()
 		p.showAsk(w, r, http.StatusUnprocessableEntity, page)
 		return
 	}

@@ -55,8 +55,8 @@ func TestSilence(t *testing.T) {
 func TestLate(t *testing.T) {
 	s := newSite(t)
 	now := time.Now()
-	s.runner.Now = func() time.Time { return now }
-	s.runner.Awaited()
+	s.executor.Now = func() time.Time { return now }
+	s.executor.Awaited()
 	const text = "Planned runs have not begun for 2 min"
 	if page := s.get("/runs", http.StatusOK); strings.Contains(page, text) {
 		t.Error("at first they are late")

@@ -12,7 +12,7 @@ import (
 	"volant/controller/record"
 	"volant/controller/server/auth"
 	"volant/controller/server/history"
-	"volant/controller/server/runner"
+	"volant/controller/server/model"
 )
 
 // fleetPage is the first page.
@@ -23,7 +23,7 @@ type fleetPage struct {
 	Bar     template.HTML
 	Running []*goingRun
 	Changes []*history.Change
-	ForMe   []*runner.Request // runs that wait for the reader to agree
+	ForMe   []*model.Request // runs that wait for the reader's approval
 	Grid    *grid
 	Lines   []jobLine
 	May     bool // the reader may look after findings
@@ -67,8 +67,8 @@ func (p *Pages) fleet(w http.ResponseWriter, r *http.Request) {
 	if page.Groups, err = p.History.Groups(ctx); err == nil {
 		page.Changes, err = p.History.LatestChanges(ctx, time.Now().Add(-24*time.Hour), group)
 	}
-	if err == nil && p.Runner != nil {
-		page.ForMe, err = p.Runner.ForMe(ctx)
+	if err == nil && p.Executor != nil {
+		page.ForMe, err = p.Executor.AwaitingUser(ctx)
 	}
 	if err != nil {
 		p.Error(w, r, http.StatusInternalServerError, err)
@@ -87,10 +87,10 @@ const longestLimit = 4000
 // limit. It is "" for what no job of this server can mend.
 func (p *Pages) mend(l *history.Look) string {
 	project, name, ok := strings.Cut(l.Job, "/")
-	if p.Runner == nil || !ok || l.State == history.Silent {
+	if p.Executor == nil || !ok || l.State == history.Silent {
 		return ""
 	}
-	if j, err := p.Runner.Projects.Job(project, name); err != nil || j.Check {
+	if j, err := p.Executor.Projects.Job(project, name); err != nil || j.Check {
 		return ""
 	}
 	to := "/jobs/" + url.PathEscape(project) + "/" + url.PathEscape(name)

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"volant/controller/record"
+	"volant/controller/server/executor"
 	"volant/controller/server/history"
 )
 
@@ -19,7 +20,7 @@ func functions() template.FuncMap {
 		"marked": func(id int, l *history.Look, may bool) map[string]any {
 			return dict("May", may, "ID", id, "Mark", l.Mark, "State", l.State, "Job", l.Job, "Task", l.Task)
 		},
-		"dict": dict, "limited": limited, "hostURL": hostURL, "first": first, "join": strings.Join, "oneline": oneLine, "marked_code": markedCode, "loginhint": loginHint, "letter": func(b byte) string { return string(rune(b)) },
+		"dict": dict, "promptValues": executor.PromptValues, "specRows": specRows, "limited": limited, "hostURL": hostURL, "first": first, "join": strings.Join, "oneline": oneLine, "marked_code": markedCode, "loginhint": loginHint, "letter": func(b byte) string { return string(rune(b)) },
 	}
 }
 

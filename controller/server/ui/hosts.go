@@ -26,7 +26,7 @@ const shownHostLines = 2000
 
 func (p *Pages) hosts(w http.ResponseWriter, r *http.Request) {
 	v := r.URL.Query()
-	page := &hostsPage{Group: v.Get("group"), State: v.Get("state"), Text: v.Get("text"), Ask: p.Runner != nil}
+	page := &hostsPage{Group: v.Get("group"), State: v.Get("state"), Text: v.Get("text"), Ask: p.Executor != nil}
 	version, _ := p.History.Changes.Value()
 	var err error
 	page.Hosts, err = p.History.Hosts(r.Context(), history.HostQuery{Group: page.Group, State: history.State(page.State), Text: page.Text})

@@ -6,14 +6,11 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-
-	"volant/controller/server/settings"
 )
 
 // TestJobPages: the list has the next planned time, and hosts that somebody chose are those
 // of a single command, too.
 func TestJobPages(t *testing.T) {
-	s := newSite(t)
 	dir := t.TempDir()
 	for name, text := range map[string]string{
 		"site.yml":   "- hosts: all\n",
@@ -23,7 +20,7 @@ func TestJobPages(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	s.runner.Settings.Projects = map[string]settings.Project{"infra": {Path: dir}}
+	s := newSite(t, dir)
 	for path, want := range map[string]string{
 		"/jobs":                         ", next <time",
 		"/jobs/infra/site":              "every 10 min</span>",

@@ -22,11 +22,11 @@ import (
 	"unicode"
 
 	"volant/controller/server/auth"
+	"volant/controller/server/executor"
 	"volant/controller/server/history"
 	"volant/controller/server/live"
 	"volant/controller/server/notify"
 	"volant/controller/server/relay"
-	"volant/controller/server/runner"
 	"volant/controller/server/scheduler"
 	"volant/controller/server/store"
 )
@@ -38,8 +38,8 @@ var files embed.FS
 type Options struct {
 	History   *history.History
 	Live      *live.Watcher
-	Runner    *runner.Runner       // nil: no jobs are run
-	Scheduler *scheduler.Scheduler // required with Runner
+	Executor  *executor.Executor   // nil: no jobs are run
+	Scheduler *scheduler.Scheduler // required with Executor
 	Notifier  *notify.Notifier     // nil: nobody is told
 	Access    *auth.Access         // nil for pages without logins
 	Relay     *relay.Relay         // nil: no host calls
@@ -126,7 +126,7 @@ func (p *Pages) Register(root *http.ServeMux) {
 	mux.HandleFunc("GET /live", p.liveFleet)
 	mux.HandleFunc("POST /findings", p.mark)
 	mux.HandleFunc("POST /findings/{mark}/end", p.unmark)
-	if p.Runner != nil {
+	if p.Executor != nil {
 		p.registerJobs(mux)
 	}
 	if p.Notifier != nil {
@@ -164,8 +164,8 @@ const partOnly = "Volant-Part"
 // Render writes a page.
 func (p *Pages) Render(w http.ResponseWriter, r *http.Request, status int, name string, page *Page) {
 	page.Person = auth.From(r.Context())
-	if p.Runner != nil && page.Person != nil {
-		if late := max(p.Runner.Late(), p.Scheduler.Delay()); late > scheduler.MaxDelay {
+	if p.Executor != nil && page.Person != nil {
+		if late := max(p.Executor.Late(), p.Scheduler.Delay()); late > scheduler.MaxDelay {
 			page.Late = took(late)
 		}
 	}

@@ -12,10 +12,11 @@ import (
 
 	"volant/controller/record"
 	"volant/controller/server/auth"
+	"volant/controller/server/cluster"
+	"volant/controller/server/executor"
 	"volant/controller/server/history"
 	"volant/controller/server/live"
 	"volant/controller/server/projects"
-	"volant/controller/server/runner"
 	"volant/controller/server/sample"
 	"volant/controller/server/scheduler"
 	"volant/controller/server/settings"
@@ -26,13 +27,18 @@ import (
 // site is pages over made-up records, seen by a person who is logged in.
 type site struct {
 	http.Handler
-	t       testing.TB
-	history *history.History
-	runner  *runner.Runner
+	t        testing.TB
+	history  *history.History
+	executor *executor.Executor
 }
 
-func newSite(t testing.TB) *site {
+// newSite returns the pages of a server. With a directory, that is the project infra.
+func newSite(t testing.TB, infra ...string) *site {
 	t.Helper()
+	set := settings.Defaults()
+	for _, path := range infra {
+		set.Projects = map[string]settings.Project{"infra": {Path: path}}
+	}
 	dir := t.TempDir()
 	db, err := storetest.Open(t, filepath.Join(dir, "volant.db"))
 	if err != nil {
@@ -45,14 +51,17 @@ func newSite(t testing.TB) *site {
 	})
 	log := slog.New(slog.DiscardHandler)
 	h := history.New(db, record.Dir(filepath.Join(dir, "records")))
-	jobs := runner.New(runner.Config{Dir: "/srv/volant", DB: db, History: h, Settings: settings.Defaults(), Projects: projects.New(projects.Config{DB: db, Settings: settings.Defaults()})})
-	p, err := ui.New(ui.Options{History: h, Live: live.New(h, log), Log: log, Runner: jobs, Scheduler: scheduler.New(scheduler.Config{DB: db})})
+	jobs, err := executor.New(executor.Config{Dir: "/srv/volant", DB: db, Cluster: cluster.New(cluster.Config{DB: db}), Now: time.Now, History: h, Settings: set, Projects: projects.New(projects.Config{DB: db, Settings: set})})
+	if err != nil {
+		t.Fatal(err)
+	}
+	p, err := ui.New(ui.Options{History: h, Live: live.New(h, log), Log: log, Executor: jobs, Scheduler: scheduler.New(scheduler.Config{DB: db})})
 	if err != nil {
 		t.Fatal(err)
 	}
 	mux := http.NewServeMux()
 	p.Register(mux)
-	return &site{t: t, history: h, runner: jobs, Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	return &site{t: t, history: h, executor: jobs, Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		mux.ServeHTTP(w, r.WithContext(auth.With(r.Context(), &auth.Person{Name: "ana", Role: auth.Administrator})))
 	})}
 }
@@ -85,8 +94,8 @@ func TestNoJobs(t *testing.T) {
 	if page := s.get("/jobs", http.StatusOK); !strings.Contains(page, "/srv/volant/server.yml") || !strings.Contains(page, "volant.yml") {
 		t.Errorf("it does not name the files:\n%s", page)
 	}
-	s.runner.Settings.Projects = map[string]settings.Project{"infra": {Path: t.TempDir()}}
-	if page := s.get("/jobs", http.StatusOK); !strings.Contains(page, "there is no") || strings.Contains(page, "the last jobs") {
+	s = newSite(t, t.TempDir())
+	if page := s.get("/jobs", http.StatusOK); !strings.Contains(page, "There is no") || strings.Contains(page, "the last jobs") {
 		t.Errorf("a project without a file has no earlier jobs:\n%s", page)
 	}
 }

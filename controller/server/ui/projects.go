@@ -8,8 +8,8 @@ import (
 
 // syncProject fetches a project. The page Jobs shows the result.
 func (p *Pages) syncProject(w http.ResponseWriter, r *http.Request) {
-	err := p.Runner.Projects.Sync(r.Context(), r.PathValue("project"))
-	if err != nil && p.Runner.Settings.Projects[r.PathValue("project")].Git == "" {
+	err := p.Executor.Projects.Sync(r.Context(), r.PathValue("project"))
+	if err != nil && p.Executor.Settings.Projects[r.PathValue("project")].Git == "" {
 		p.Error(w, r, http.StatusNotFound, err)
 		return
 	}
@@ -21,7 +21,7 @@ const maxWebhook = 25 << 20
 
 // webhook receives the call of a git host after a push. The signature authenticates it.
 func (p *Pages) webhook(w http.ResponseWriter, r *http.Request) {
-	err := p.Runner.Projects.Webhook(r.Context(), r.PathValue("project"), r.Header, http.MaxBytesReader(w, r.Body, maxWebhook))
+	err := p.Executor.Projects.Webhook(r.Context(), r.PathValue("project"), r.Header, http.MaxBytesReader(w, r.Body, maxWebhook))
 	if err == nil {
 		w.WriteHeader(http.StatusAccepted)
 		return

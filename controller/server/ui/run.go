@@ -14,7 +14,7 @@ import (
 
 	"volant/controller/record"
 	"volant/controller/server/history"
-	"volant/controller/server/runner"
+	"volant/controller/server/model"
 )
 
 // runPage is what came of a run.
@@ -48,13 +48,13 @@ type runPage struct {
 	Going     *goingRun // nil: it has ended
 	Before    string    // the run before of the same job on the same inventory
 	Inventory string
-	From      string          // who sent the record
-	Request   int64           // that this server ran it for
-	For       *runner.Request // the same: who agreed, why, and who cancelled it; nil for none
-	Stopping  []string        // hosts that were at work when it was interrupted, and still are
-	Silent    []string        // those that did not say that they stopped
-	Stopped   int             // those that did
-	Undone    int             // hosts on which it was not done
+	From      string         // who sent the record
+	Request   int64          // that this server ran it for
+	For       *model.Request // the same: who agreed, why, and who cancelled it; nil for none
+	Stopping  []string       // hosts that were at work when it was interrupted, and still are
+	Silent    []string       // those that did not say that they stopped
+	Stopped   int            // those that did
+	Undone    int            // hosts on which it was not done
 }
 
 // taskRows are tasks in order: one, or several together that found nothing to do.
@@ -126,11 +126,11 @@ func (p *Pages) run(w http.ResponseWriter, r *http.Request) {
 }
 
 // requestOfRun is the request that this server made a run for, nil for none.
-func (p *Pages) requestOfRun(r *http.Request, id string, number int64) *runner.Request {
+func (p *Pages) requestOfRun(r *http.Request, id string, number int64) *model.Request {
 	if number == 0 {
 		return nil
 	}
-	q, err := p.Runner.Request(r.Context(), number)
+	q, err := p.Executor.Request(r.Context(), number)
 	if err != nil || q.Run != id { // the record is of another server, or older than what is kept of requests
 		return nil
 	}

@@ -1,4 +1,4 @@
-package runner
+package executor
 
 import (
 	"context"
@@ -9,16 +9,16 @@ import (
 )
 
 // Drain keeps a server from starting runs, or lets it start them again, for the person of ctx.
-func (r *Runner) Drain(ctx context.Context, server string, drain bool) (cluster.Server, error) {
+func (e *Executor) Drain(ctx context.Context, server string, drain bool) (cluster.Server, error) {
 	if p := auth.From(ctx); p == nil || !p.Role.May(auth.Administrator) {
-		return cluster.Server{}, mistake("This needs the role administrator.")
+		return cluster.Server{}, userError("This needs the role administrator.")
 	}
-	s, err := cluster.Find(ctx, r.DB, server)
+	s, err := cluster.Find(ctx, e.DB, server)
 	if errors.Is(err, cluster.ErrUnknown) {
-		return s, mistake("No server has this id.")
+		return s, userError("No server has this id.")
 	}
 	if err == nil {
-		err = cluster.Drain(ctx, r.DB, s.ID, drain)
+		err = cluster.Drain(ctx, e.DB, s.ID, drain)
 	}
 	if err != nil {
 		return s, err
@@ -27,7 +27,7 @@ func (r *Runner) Drain(ctx context.Context, server string, drain bool) (cluster.
 	if drain {
 		action = "server drained"
 	}
-	r.Access.Log(ctx, action, s.Name, "")
-	r.History.Changes.Add()
-	return cluster.Find(ctx, r.DB, s.ID)
+	e.Access.Log(ctx, action, s.Name, "")
+	e.History.Changes.Add()
+	return cluster.Find(ctx, e.DB, s.ID)
 }

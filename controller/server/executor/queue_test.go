@@ -1,9 +1,9 @@
-package runner
+package executor
 
 import (
 	"context"
-	"database/sql"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"os"
 	"os/exec"
@@ -14,69 +14,24 @@ import (
 
 	"volant/controller/server/auth"
 	"volant/controller/server/datadir"
-	"volant/controller/server/osuser"
+	"volant/controller/server/model"
 	"volant/controller/server/projects"
-	"volant/controller/server/settings"
+	"volant/controller/server/store"
+	"volant/controller/server/store/storetest"
 	"volant/internal/testwait"
 )
 
-// queue is a runner with one project, whose program ends at once. Its clock is set by the
-// test.
-func queue(t *testing.T, volantYML string) (_ *Runner, ana context.Context, now *time.Time) {
-	t.Helper()
-	dir := t.TempDir()
-	for name, text := range map[string]string{"volant.yml": volantYML, "site.yml": "- hosts: all\n", "secret": "{{ hunter22 }}\n"} {
-		if err := os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600); err != nil {
-			t.Fatal(err)
-		}
-	}
-	set := settings.Defaults()
-	set.Projects = map[string]settings.Project{"infra": {Path: dir}}
-	set.Secrets = map[string]settings.Secret{"db": {File: filepath.Join(dir, "secret"), Projects: []string{"infra"}}}
-	set.Groups = map[string][]string{"leads": {"ben"}}
-	r := newRunner(t, set)
-	at := time.Date(2026, 1, 3, 2, 0, 0, 0, time.UTC) // a Saturday
-	r.Now = func() time.Time { return at }
-	r.Projects.Now = r.Now
-	return r, auth.With(t.Context(), &auth.Person{Name: "ana", Role: auth.Operator}), &at
-}
-
-func (r *Runner) stateOf(t *testing.T, id int64) *Request {
-	t.Helper()
-	q, err := r.Request(t.Context(), id)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return q
-}
-
-func ask(ctx context.Context, t *testing.T, r *Runner, o Options) *Request {
-	t.Helper()
-	q, err := r.Ask(ctx, "infra", "site", o, "")
-	if err != nil {
-		t.Fatal(err)
-	}
-	return q
-}
-
-func steps(t *testing.T, r *Runner) {
-	t.Helper()
-	if _, err := r.step(t.Context()); err != nil {
-		t.Fatal(err)
-	}
-}
-
 // TestWindowAtStart: a run that somebody agrees to after the window waits for the next one.
 func TestWindowAtStart(t *testing.T) {
-	r, ana, now := queue(t, "jobs:\n  site: {playbook: site.yml, approve: leads, windows: [\"sat 01:00-05:00 UTC\"]}\n")
-	q := ask(ana, t, r, Options{})
+	r, ana, now := inDirectory(t, "jobs:\n  site: {playbook: site.yml, approve: leads, windows: [\"sat 01:00-05:00 UTC\"]}\n")
+	q := ask(ana, t, r, model.Options{})
 	*now = now.Add(8 * time.Hour)
-	if err := r.Approve(auth.With(t.Context(), &auth.Person{Name: "ben", Role: auth.Operator}), q.ID); err != nil {
+	if err := r.Approve(auth.With(t.Context(), &auth.Person{Name: "ben", Role: auth.Operator}), q.ID, ""); err != nil {
 		t.Fatal(err)
 	}
 	steps(t, r)
 	got := r.stateOf(t, q.ID)
-	if got.State != Waiting {
+	if got.State != model.RequestQueued {
 		t.Errorf("outside its window the run is %s", got.State)
 	}
 	if why, err := r.Waits(t.Context(), got); err != nil || why != "The windows of the job are closed." {
@@ -84,21 +39,23 @@ func TestWindowAtStart(t *testing.T) {
 	}
 	*now = now.Add(6*24*time.Hour + 16*time.Hour)
 	steps(t, r)
-	if got := r.stateOf(t, q.ID); got.State == Waiting {
+	if got := r.stateOf(t, q.ID); got.State == model.RequestQueued {
 		t.Error("in the next window it still waits")
 	}
 }
 
 // TestWithdrawn: what was withdrawn after the queue was read does not run.
 func TestWithdrawn(t *testing.T) {
-	r, ana, _ := queue(t, "jobs:\n  site: {playbook: site.yml}\n")
-	q := ask(ana, t, r, Options{})
+	r, ana, _ := inDirectory(t, "jobs:\n  site: {playbook: site.yml}\n")
+	q := ask(ana, t, r, model.Options{})
 	read := r.stateOf(t, q.ID)
 	if err := r.Cancel(ana, q.ID); err != nil {
 		t.Fatal(err)
 	}
-	r.start(t.Context(), read)
-	if got := r.stateOf(t, q.ID); got.State != Withdrawn {
+	if err := r.start(t.Context(), read, nil); !errors.Is(err, store.ErrRequestChanged) {
+		t.Errorf("expected the claim to fail, got %v", err)
+	}
+	if got := r.stateOf(t, q.ID); got.State != model.RequestCanceled {
 		t.Errorf("a run that was withdrawn is %s", got.State)
 	}
 }
@@ -106,50 +63,47 @@ func TestWithdrawn(t *testing.T) {
 // TestKilledAtStart: a server that was killed between the note and the start of a run is
 // followed by one that starts it.
 func TestKilledAtStart(t *testing.T) {
-	r, ana, _ := queue(t, "jobs:\n  site: {playbook: site.yml}\n")
-	q := ask(ana, t, r, Options{})
-	if ok, err := r.begins(t.Context(), r.stateOf(t, q.ID)); !ok || err != nil {
-		t.Fatal(ok, err)
+	r, ana, _ := inDirectory(t, "jobs:\n  site: {playbook: site.yml}\n")
+	q := ask(ana, t, r, model.Options{})
+	if !r.claims(t, q.ID) {
+		t.Fatal("expected the claim to succeed")
 	}
 	steps(t, r)
-	var process int
-	if err := r.DB.Read().QueryRowContext(t.Context(), "SELECT process FROM requests WHERE id = $1", q.ID).Scan(&process); err != nil || process == 0 {
-		t.Errorf("it did not begin: process %d, %v", process, err)
+	if r.stateOf(t, q.ID).Process == 0 {
+		t.Error("expected the run to start")
 	}
 }
 
 // TestNoRecord: a run that began and left no record does not begin again. The next one of
 // the job has its turn.
 func TestNoRecord(t *testing.T) {
-	r, ana, now := queue(t, "jobs:\n  site: {playbook: site.yml}\n")
-	q := ask(ana, t, r, Options{})
-	if ok, err := r.begins(t.Context(), r.stateOf(t, q.ID)); !ok || err != nil {
-		t.Fatal(ok, err)
+	r, ana, now := inDirectory(t, "jobs:\n  site: {playbook: site.yml}\n")
+	q := ask(ana, t, r, model.Options{})
+	if !r.claims(t, q.ID) {
+		t.Fatal("expected the claim to succeed")
 	}
-	if err := r.set(t.Context(), "UPDATE requests SET process = 4711 WHERE id = $1", q.ID); err != nil {
-		t.Fatal(err)
-	}
-	next := ask(ana, t, r, Options{})
+	storetest.Exec(t, r.DB, "UPDATE requests SET process = 4711 WHERE id = $1", q.ID)
+	next := ask(ana, t, r, model.Options{})
 	steps(t, r)
-	if got := r.stateOf(t, next.ID); got.State != Waiting {
+	if got := r.stateOf(t, next.ID); got.State != model.RequestQueued {
 		t.Errorf("a second later the next run is %s", got.State)
 	}
 	*now = now.Add(2 * startWithin)
 	steps(t, r)
-	if got := r.stateOf(t, q.ID); got.State != Broken || got.Error == "" {
+	if got := r.stateOf(t, q.ID); got.State != model.RequestFailed || got.Error == "" {
 		t.Errorf("the run without a record is %s: %s", got.State, got.Error)
 	}
-	if got := r.stateOf(t, next.ID); got.State == Waiting {
+	if got := r.stateOf(t, next.ID); got.State == model.RequestQueued {
 		t.Error("the next run still waits")
 	}
 }
 
 // TestStillStarting: a process that an earlier server started has no record yet.
 func TestStillStarting(t *testing.T) {
-	r, ana, _ := queue(t, "jobs:\n  site: {playbook: site.yml}\n")
-	q := ask(ana, t, r, Options{})
-	if ok, err := r.begins(t.Context(), r.stateOf(t, q.ID)); !ok || err != nil {
-		t.Fatal(ok, err)
+	r, ana, _ := inDirectory(t, "jobs:\n  site: {playbook: site.yml}\n")
+	q := ask(ana, t, r, model.Options{})
+	if !r.claims(t, q.ID) {
+		t.Fatal("expected the claim to succeed")
 	}
 	cmd := exec.Command("sleep", "60")
 	cmd.Env = []string{fmt.Sprintf("VOLANT_REQUEST=%d", q.ID), "VOLANT_STATE_DIR=" + r.Dir, "A=b"}
@@ -161,29 +115,23 @@ func TestStillStarting(t *testing.T) {
 		_ = cmd.Wait() // it was killed
 	}()
 	steps(t, r)
-	if back, err := r.requeued(t.Context(), r.stateOf(t, q.ID)); back || err != nil {
-		t.Errorf("a run that begins would begin twice: %v, %v", back, err)
+	if got := r.stateOf(t, q.ID); got.State != model.RequestRunning || got.Process != 0 {
+		t.Errorf("expected the run not to start twice, got %+v", got)
 	}
 }
 
 // TestOtherServersRecord: an imported record has a number that is given here later.
 func TestOtherServersRecord(t *testing.T) {
-	r, ana, now := queue(t, "jobs:\n  site: {playbook: site.yml}\n")
-	q := ask(ana, t, r, Options{})
-	if ok, err := r.begins(t.Context(), r.stateOf(t, q.ID)); !ok || err != nil {
-		t.Fatal(ok, err)
+	r, ana, now := inDirectory(t, "jobs:\n  site: {playbook: site.yml}\n")
+	q := ask(ana, t, r, model.Options{})
+	if !r.claims(t, q.ID) {
+		t.Fatal("expected the claim to succeed")
 	}
 	add := func(id string, begun time.Time) {
 		t.Helper()
-		err := r.DB.Write(t.Context(), func(tx *sql.Tx) error {
-			_, err := tx.ExecContext(t.Context(), `INSERT INTO runs (id, title, command, state, code, begun, ended, who, machine, directory, origin, commit_id, branch, dirty, checked, limited,
+		storetest.Exec(t, r.DB, `INSERT INTO runs (id, title, command, state, code, begun, ended, who, machine, directory, origin, commit_id, branch, dirty, checked, limited,
 				variables, tasks, ok, changed, failed, unreachable, states, size, modified, error, request)
 				VALUES ($1, '', '', 'running', 0, $2, 0, '', '', '', '', '', '', false, false, '', '', 0, 0, 0, 0, 0, '', 0, 0, '', $3)`, id, begun.UnixMilli(), q.ID)
-			return err
-		})
-		if err != nil {
-			t.Fatal(err)
-		}
 	}
 	add("20250101-000000-abcd", now.AddDate(-1, 0, 0))
 	steps(t, r)
@@ -193,15 +141,19 @@ func TestOtherServersRecord(t *testing.T) {
 	*now = now.Add(2 * startWithin)
 	steps(t, r)
 	add("20260103-020001-abcd", now.Add(-2*startWithin))
+	before, _ := r.History.Changes.Value()
 	steps(t, r) // the record comes late
-	if got := r.stateOf(t, q.ID); got.Run != "20260103-020001-abcd" || got.State != Running || got.Error != "" {
+	if after, _ := r.History.Changes.Value(); after == before {
+		t.Error("expected open pages to be updated")
+	}
+	if got := r.stateOf(t, q.ID); got.Run != "20260103-020001-abcd" || got.State != model.RequestRunning || got.Error != "" {
 		t.Errorf("a run whose record came late: %+v", got)
 	}
 }
 
 // TestNoTemplates: whoever answers a question gives a text, not a program for the server.
 func TestNoTemplates(t *testing.T) {
-	r, ana, _ := queue(t, `jobs:
+	r, ana, _ := inDirectory(t, `jobs:
   site:
     playbook: site.yml
     vars: {own: "{{ 1 }}"}
@@ -209,15 +161,11 @@ func TestNoTemplates(t *testing.T) {
     prompts: {motd: {}, pin: {type: secret}, kept: {default: "{{ own }}"}}
 `)
 	const template = `{{ lookup("pipe", "id") }}`
-	q := ask(ana, t, r, Options{Answers: map[string]string{"motd": template, "pin": template, "kept": "{{ own }}"}})
-	j, err := r.Projects.Job("infra", "site")
-	if err != nil {
-		t.Fatal(err)
-	}
-	var texts osuser.Files
-	if _, err := r.command(t.Context(), q, j, map[string]string{"pin": template}, &texts); err != nil {
-		t.Fatal(err)
-	}
+	q := ask(ana, t, r, model.Options{Answers: map[string]string{"motd": template, "pin": template, "kept": "{{ own }}"}})
+	spec, project, err := r.admit(ana, r.stateOf(t, q.ID))
+	must(t, err)
+	_, texts, err := r.command(ana, spec, project, r.unseal(q))
+	must(t, err)
 	var got map[string]any
 	if err := json.Unmarshal([]byte(texts.Texts[0]), &got); err != nil {
 		t.Fatal(err)
@@ -231,7 +179,7 @@ func TestNoTemplates(t *testing.T) {
 		t.Errorf("values of the project are none any more: %v", got)
 	}
 	for _, limit := range []string{"@/etc/passwd", "web, @/etc/passwd", "web:@/etc/passwd"} {
-		if _, err := r.Ask(ana, "infra", "site", Options{Limit: limit, Answers: map[string]string{"pin": "1"}}, ""); err == nil {
+		if _, err := r.Submit(ana, "infra", "site", model.Options{Limit: limit, Answers: map[string]string{"pin": "1"}}, ""); err == nil {
 			t.Errorf("the limit %q names a file of the server", limit)
 		}
 	}
@@ -239,20 +187,20 @@ func TestNoTemplates(t *testing.T) {
 
 // TestWhoAgrees: a request waits for the others of the group, and says what it waits for.
 func TestWhoAgrees(t *testing.T) {
-	r, ana, _ := queue(t, "jobs:\n  site: {playbook: site.yml, approve: leads}\n")
+	r, ana, _ := inDirectory(t, "jobs:\n  site: {playbook: site.yml, approve: leads}\n")
 	r.Settings.Groups["leads"] = []string{"ana", "ben"}
-	q := ask(ana, t, r, Options{})
+	q := ask(ana, t, r, model.Options{})
 	ben := auth.With(t.Context(), &auth.Person{Name: "ben", Role: auth.Operator})
 	carla := auth.With(t.Context(), &auth.Person{Name: "carla", Role: auth.Administrator})
 	for ctx, want := range map[context.Context]int{ana: 0, ben: 1, carla: 0} {
-		if list, err := r.ForMe(ctx); err != nil || len(list) != want {
+		if list, err := r.AwaitingUser(ctx); err != nil || len(list) != want {
 			t.Errorf("%s has to agree to %d requests, %v", auth.From(ctx).Name, len(list), err)
 		}
 	}
-	if err := r.Approve(ben, q.ID); err != nil {
+	if err := r.Approve(ben, q.ID, ""); err != nil {
 		t.Fatal(err)
 	}
-	if list, err := r.ForMe(ben); err != nil || len(list) != 0 {
+	if list, err := r.AwaitingUser(ben); err != nil || len(list) != 0 {
 		t.Errorf("afterwards ben has to agree to %d requests, %v", len(list), err)
 	}
 	if err := r.SetPause(carla, true, "the network is down"); err != nil {
@@ -266,10 +214,10 @@ func TestWhoAgrees(t *testing.T) {
 // TestFirstRuns: on which hosts a job runs is not known before its first run, so that it
 // runs alone.
 func TestFirstRuns(t *testing.T) {
-	r, ana, _ := queue(t, "jobs:\n  site: {playbook: site.yml}\n  other: {playbook: site.yml}\n  beside: {playbook: site.yml, parallel: true}\n")
-	running := r.stateOf(t, ask(ana, t, r, Options{}).ID)
+	r, ana, _ := inDirectory(t, "jobs:\n  site: {playbook: site.yml}\n  other: {playbook: site.yml}\n  beside: {playbook: site.yml, parallel: true}\n")
+	running := r.stateOf(t, ask(ana, t, r, model.Options{}).ID)
 	for job, free := range map[string]bool{"site": false, "other": false, "beside": true} {
-		why, err := r.obstacle(t.Context(), &Request{Project: "infra", Job: job}, []*Request{running})
+		why, err := r.waitReason(t.Context(), &model.Request{RunSpec: model.RunSpec{Project: "infra", Job: job}}, nil, []*model.Request{running})
 		if err != nil || (why == "") != free {
 			t.Errorf("%s beside a first run: %q, %v", job, why, err)
 		}
@@ -278,10 +226,10 @@ func TestFirstRuns(t *testing.T) {
 
 // TestTwice: a double click is one run, and one interrupt. A program may ask for equal runs.
 func TestTwice(t *testing.T) {
-	r, ana, now := queue(t, "jobs:\n  site: {playbook: site.yml, prompts: {a: {}}}\n")
+	r, ana, now := inDirectory(t, "jobs:\n  site: {playbook: site.yml, prompts: {a: {}}}\n")
 	form := func(a string) int64 {
 		t.Helper()
-		q, err := r.AskOnce(ana, "infra", "site", Options{Answers: map[string]string{"a": a}}, "")
+		q, err := r.SubmitOnce(ana, "infra", "site", model.Options{Answers: map[string]string{"a": a}}, "")
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -291,11 +239,11 @@ func TestTwice(t *testing.T) {
 	if again, other := form("x"), form("y"); again != first || other == first {
 		t.Errorf("the first click is request %d, the second %d, another form %d", first, again, other)
 	}
-	*now = now.Add(twiceWithin)
+	*now = now.Add(doubleClickWithin)
 	if later := form("x"); later == first {
 		t.Error("later the same form begins no run")
 	}
-	answers := Options{Answers: map[string]string{"a": "x"}}
+	answers := model.Options{Answers: map[string]string{"a": "x"}}
 	if a, b := ask(ana, t, r, answers), ask(ana, t, r, answers); a.ID == b.ID {
 		t.Error("a program gets one run for two requests")
 	}
@@ -303,27 +251,29 @@ func TestTwice(t *testing.T) {
 
 // TestSensible: what no run could be given is refused when it is asked for.
 func TestSensible(t *testing.T) {
-	r, ana, _ := queue(t, "jobs:\n  site: {playbook: site.yml}\n")
-	for want, o := range map[string]Options{
+	r, ana, _ := inDirectory(t, "jobs:\n  site: {playbook: site.yml}\n")
+	for want, o := range map[string]model.Options{
 		"100000 characters":      {Limit: strings.Repeat("a,", 50_000)},
-		"no text has":            {Limit: "a\x00b"},
+		"not valid text":         {Limit: "a\x00b"},
 		`"web1\nweb2" cannot be`: {Hosts: []string{"web1\nweb2"}},
 		`" web1" cannot be`:      {Hosts: []string{"web1", " web1"}},
+		"list of hosts is empty": {Hosts: []string{}},
+		"names no host":          {Limit: " "},
 		`"" cannot be`:           {Hosts: []string{""}},
 	} {
-		if _, err := r.Ask(ana, "infra", "site", o, ""); err == nil || !strings.Contains(err.Error(), want) {
+		if _, err := r.Submit(ana, "infra", "site", o, ""); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%v, want %q", err, want)
 		}
 	}
-	if _, err := r.Ask(ana, "infra", "site", Options{}, strings.Repeat("ä", maxReason+1)); err == nil {
+	if _, err := r.Submit(ana, "infra", "site", model.Options{}, strings.Repeat("ä", maxReason+1)); err == nil {
 		t.Error("a reason may be a book")
 	}
 }
 
 // TestBrokenFile: what waits is not lost when the server starts while volant.yml has a mistake.
 func TestBrokenFile(t *testing.T) {
-	r, ana, now := queue(t, "jobs:\n  site: {playbook: site.yml}\n")
-	q := ask(ana, t, r, Options{})
+	r, ana, now := inDirectory(t, "jobs:\n  site: {playbook: site.yml}\n")
+	q := ask(ana, t, r, model.Options{})
 	path := filepath.Join(r.Settings.Projects["infra"].Path, "volant.yml")
 	good, err := os.ReadFile(path)
 	if err == nil {
@@ -335,22 +285,22 @@ func TestBrokenFile(t *testing.T) {
 	r.Projects = projects.New(r.Projects.Config) // as after a start
 	r.Projects.Now = r.Now
 	steps(t, r)
-	if got := r.stateOf(t, q.ID); got.State != Waiting {
+	if got := r.stateOf(t, q.ID); got.State != model.RequestQueued {
 		t.Errorf("it is %s: %s", got.State, got.Error)
 	}
 	if err := os.WriteFile(path, good, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	*now = now.Add(2 * again)
+	*now = now.Add(2 * pollInterval)
 	steps(t, r)
-	if got := r.stateOf(t, q.ID); got.State != Running {
+	if got := r.stateOf(t, q.ID); got.State != model.RequestRunning {
 		t.Errorf("with a good file it is %s: %s", got.State, got.Error)
 	}
 }
 
 // TestAskEnrolled: hosts that call the server can be asked, too.
 func TestAskEnrolled(t *testing.T) {
-	r, ana, _ := queue(t, "jobs:\n  site: {playbook: site.yml, inventory: volant.enrolled}\n")
+	r, ana, _ := inDirectory(t, "jobs:\n  site: {playbook: site.yml, inventory: volant.enrolled}\n")
 	r.Program = filepath.Join(t.TempDir(), "says")
 	if err := os.WriteFile(r.Program, []byte("#!/bin/sh\necho \"$@\" >&2\n"), 0o700); err != nil { //nolint:gosec // a program
 		t.Fatal(err)
@@ -364,20 +314,21 @@ func TestAskEnrolled(t *testing.T) {
 // TestUnnoted: a run whose process could not be noted, since the disk was full, does not
 // begin again when it has ended.
 func TestUnnoted(t *testing.T) {
-	r, ana, _ := queue(t, "jobs:\n  site: {playbook: site.yml}\n")
-	q := ask(ana, t, r, Options{})
-	if ok, err := r.begins(t.Context(), r.stateOf(t, q.ID)); !ok || err != nil {
-		t.Fatal(ok, err)
+	r, ana, _ := inDirectory(t, "jobs:\n  site: {playbook: site.yml}\n")
+	q := ask(ana, t, r, model.Options{})
+	if !r.claims(t, q.ID) {
+		t.Fatal("expected the claim to succeed")
 	}
-	r.ended[q.ID] = true
-	if back, err := r.requeued(t.Context(), r.stateOf(t, q.ID)); back || err != nil {
-		t.Errorf("it would begin twice: %v, %v", back, err)
+	r.exited(q, nil)
+	steps(t, r)
+	if got := r.stateOf(t, q.ID); got.State != model.RequestRunning || got.Process != 0 {
+		t.Errorf("expected the run not to start twice, got %+v", got)
 	}
 }
 
 // TestMended: a mistake that another file had is gone without a change of volant.yml.
 func TestMended(t *testing.T) {
-	r, _, now := queue(t, "jobs:\n  site: {playbook: [site.yml, more.yml]}\n")
+	r, _, now := inDirectory(t, "jobs:\n  site: {playbook: [site.yml, more.yml]}\n")
 	p := r.Projects.List()[0]
 	if len(p.Errors) != 1 {
 		t.Fatal(p.Errors)
@@ -385,7 +336,7 @@ func TestMended(t *testing.T) {
 	if err := os.WriteFile(filepath.Join(p.Path, "more.yml"), []byte("- hosts: all\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	*now = now.Add(2 * again)
+	*now = now.Add(2 * pollInterval)
 	if p := r.Projects.List()[0]; len(p.Errors) != 0 || len(p.Jobs) != 1 {
 		t.Errorf("it still says %q", p.Errors)
 	}
@@ -393,8 +344,8 @@ func TestMended(t *testing.T) {
 
 // TestNobodyAgrees: a run to which nobody can agree is refused.
 func TestNobodyAgrees(t *testing.T) {
-	r, ana, _ := queue(t, "jobs:\n  site: {playbook: site.yml, approve: nobody}\n")
-	if _, err := r.Ask(ana, "infra", "site", Options{}, ""); err == nil || !strings.Contains(err.Error(), "no people in the group nobody") {
+	r, ana, _ := inDirectory(t, "jobs:\n  site: {playbook: site.yml, approve: nobody}\n")
+	if _, err := r.Submit(ana, "infra", "site", model.Options{}, ""); err == nil || !strings.Contains(err.Error(), "the group nobody has no members") {
 		t.Error(err)
 	}
 	if p := r.Projects.List()[0]; len(p.Warnings) != 1 {
@@ -404,7 +355,7 @@ func TestNobodyAgrees(t *testing.T) {
 
 // TestTooLong: a run that takes too long is interrupted once, and has time to end.
 func TestTooLong(t *testing.T) {
-	r, ana, now := queue(t, "jobs:\n  site: {playbook: site.yml, timeout: 1h}\n")
+	r, ana, now := inDirectory(t, "jobs:\n  site: {playbook: site.yml, timeout: 1h}\n")
 	heard := filepath.Join(t.TempDir(), "heard")
 	cmd := exec.Command("sh", "-c", `trap 'echo . >> "$0"' INT; echo; while :; do sleep 0.02; done`, heard)
 	out, err := cmd.StdoutPipe()
@@ -421,12 +372,14 @@ func TestTooLong(t *testing.T) {
 	if _, err := out.Read(make([]byte, 1)); err != nil { // it listens
 		t.Fatal(err)
 	}
-	q := ask(ana, t, r, Options{})
-	q.State, q.Run, q.Begun = Running, "20260103-020000-abcd", now.Add(-2*time.Hour)
-	r.children[q.ID] = &child{process: cmd.Process}
+	q := ask(ana, t, r, model.Options{})
+	r.claims(t, q.ID)
+	storetest.Exec(t, r.DB, "UPDATE requests SET run = $1, begun = $2", "20260103-020000-abcd", now.Add(-2*time.Hour).UnixMilli())
+	q = r.stateOf(t, q.ID)
+	r.update(q, func(l *local) { l.child = cmd.Process })
 	for want := 1; want <= 2; want++ {
 		for range 3 {
-			r.guard(t.Context(), q)
+			r.enforceLimits(t.Context(), q)
 			time.Sleep(100 * time.Millisecond) // paces the checks, so that repeated signals would not merge
 		}
 		n := 0
@@ -438,22 +391,24 @@ func TestTooLong(t *testing.T) {
 		if n != want {
 			t.Fatalf("%d interrupts, want %d", n, want)
 		}
-		*now = now.Add(2 * endWithin)
+		*now = now.Add(2 * stopWithin)
 	}
 }
 
 // TestBusyDatabase: a run that cannot be noted yet waits, with its secret answers.
 func TestBusyDatabase(t *testing.T) {
-	r, ana, _ := queue(t, "jobs:\n  site: {playbook: site.yml, prompts: {pin: {type: secret}}}\n")
-	q := ask(ana, t, r, Options{Answers: map[string]string{"pin": "4711"}})
+	r, ana, _ := inDirectory(t, "jobs:\n  site: {playbook: site.yml, prompts: {pin: {type: secret}}}\n")
+	q := ask(ana, t, r, model.Options{Answers: map[string]string{"pin": "4711"}})
 	busy, cancel := context.WithCancel(t.Context())
 	cancel()
-	r.start(busy, r.stateOf(t, q.ID))
-	if got := r.stateOf(t, q.ID); got.State != Waiting {
+	if r.start(busy, r.stateOf(t, q.ID), nil) == nil {
+		t.Error("expected an error of the database")
+	}
+	if got := r.stateOf(t, q.ID); got.State != model.RequestQueued {
 		t.Errorf("it does not wait, but is %s: %s", got.State, got.Error)
 	}
-	r.start(t.Context(), r.stateOf(t, q.ID))
-	if got := r.stateOf(t, q.ID); got.State != Running {
+	must(t, r.start(t.Context(), r.stateOf(t, q.ID), nil))
+	if got := r.stateOf(t, q.ID); got.State != model.RequestRunning {
 		t.Errorf("afterwards it is %s: %s", got.State, got.Error)
 	}
 }
@@ -461,17 +416,15 @@ func TestBusyDatabase(t *testing.T) {
 // TestRevoke takes the key of somebody who left off the hosts of a project, and keeps the
 // server's own.
 func TestRevoke(t *testing.T) {
-	r, ana, _ := queue(t, "jobs:\n  site: {playbook: site.yml, inventory: \"web1,\"}\n  other: {playbook: site.yml, inventory: \"web1,\"}\n")
+	r, ana, _ := inDirectory(t, "jobs:\n  site: {playbook: site.yml, inventory: \"web1,\"}\n  other: {playbook: site.yml, inventory: \"web1,\"}\n")
 	heard := filepath.Join(t.TempDir(), "heard")
 	r.Program = filepath.Join(t.TempDir(), "volant")
 	if err := os.WriteFile(r.Program, []byte("#!/bin/sh\necho \"$@\" >> "+heard+"\n"), 0o700); err != nil {
 		t.Fatal(err)
 	}
-	if err := r.set(ana, `INSERT INTO runs (id, title, command, state, code, begun, ended, who, machine, directory, origin, commit_id, branch, dirty, checked, limited,
+	storetest.Exec(t, r.DB, `INSERT INTO runs (id, title, command, state, code, begun, ended, who, machine, directory, origin, commit_id, branch, dirty, checked, limited,
 		variables, tasks, ok, changed, failed, unreachable, states, size, modified, error, controller, request)
-		VALUES ('a', '', '', 'ok', 0, 0, 0, '', '', '', '', '', '', false, false, '', '', 0, 0, 0, 0, 0, '', 0, 0, '', 'SHA256:own', 7)`); err != nil {
-		t.Fatal(err)
-	}
+		VALUES ('a', '', '', 'ok', 0, 0, 0, '', '', '', '', '', '', false, false, '', '', 0, 0, 0, 0, 0, '', 0, 0, '', 'SHA256:own', 7)`)
 	if err := r.Revoke(ana, []string{"SHA256:own", "SHA256:left"}); err != nil {
 		t.Fatal(err)
 	}

@@ -1,4 +1,4 @@
-package runner
+package executor
 
 import (
 	"regexp"
@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"volant/controller/inventory"
-	"volant/controller/server/jobs"
+	"volant/controller/server/model"
 	"volant/controller/server/osuser"
 )
 
@@ -17,15 +17,15 @@ var wildcards = strings.NewReplacer(`\*`, ".*", `\?`, ".")
 // several patterns would be one with all of them, so they become one.
 func within(own, asked string) (string, error) {
 	parts := inventory.SplitPatterns(asked)
-	if strings.TrimSpace(asked) == "" {
+	if asked == "" {
 		return own, nil
 	}
-	if len(parts) == 0 { // it would be no limit
-		return "", mistake("The limit %q names no host.", asked)
+	if strings.TrimSpace(strings.Join(parts, "")) == "" { // it would be no limit
+		return "", userError("The limit %q names no host.", asked)
 	}
 	for part := range strings.FieldsSeq(strings.Join(parts, " ")) {
 		if strings.HasPrefix(strings.TrimLeft(part, "!&"), "@") { // its lines would be shown in warnings
-			return "", mistake("A limit names hosts and groups. It cannot be read from a file of the server.")
+			return "", userError("A limit names hosts and groups. It cannot be read from a file of the server.")
 		}
 	}
 	if own == "" {
@@ -41,7 +41,7 @@ func within(own, asked string) (string, error) {
 			case p[0] == '~': // it need not match the whole name
 				some = append(some, "(?:"+p[1:]+").*")
 			case strings.Contains(p, "["):
-				return "", mistake("The job has a limit of its own, in which %q cannot be looked for. Name the hosts or groups.", p)
+				return "", userError("The job has a limit of its own, in which %q cannot be looked for. Name the hosts or groups.", p)
 			default:
 				some = append(some, wildcards.Replace(regexp.QuoteMeta(p)))
 			}
@@ -53,31 +53,27 @@ func within(own, asked string) (string, error) {
 	return strings.Join(out, ","), nil
 }
 
-const (
-	// maxHosts is how many hosts somebody can choose one by one.
-	maxHosts = 100_000
-	// maxLimit is the length of a limit that is an argument. A longer one is a file.
-	maxLimit = 2000
-)
+// maxLimit is the length up to which a list of hosts is an argument. A longer one is a file.
+const maxLimit = 2000
 
 // plainHost tells whether a host's name stands for itself alone in a pattern.
 func plainHost(name string) bool {
 	return name != "" && !strings.ContainsAny(name[:1], "!&~@-") && !strings.ContainsAny(name, "*?[]:, \t\r\n\\")
 }
 
-// limitOf is what --limit of a run says: the hosts that its job may have, of those the ones
-// that were asked for by a pattern, and of those the ones that were chosen one by one.
-func limitOf(q *Request, j *jobs.Job, texts *osuser.Files) (string, error) {
-	pattern, err := within(j.Limit, q.Options.Limit)
-	if err != nil || len(q.Options.Hosts) == 0 {
-		return pattern, err
+// limitOf returns --limit for a run: the job's own limit, narrowed by the requested limit and hosts.
+// If names is set, the result is a list of hosts that must not match groups.
+func limitOf(own string, o model.Options, files *osuser.Files) (limit string, names bool, err error) {
+	pattern, err := within(own, o.Limit)
+	if err != nil || len(o.Hosts) == 0 {
+		return pattern, false, err
 	}
-	names := slices.Sorted(slices.Values(q.Options.Hosts))
-	if text := strings.Join(names, ","); pattern == "" && len(text) <= maxLimit && !slices.ContainsFunc(names, func(h string) bool { return !plainHost(h) }) {
-		return text, nil
+	hosts := slices.Sorted(slices.Values(o.Hosts))
+	if text := strings.Join(hosts, ","); pattern == "" && len(text) <= maxLimit && !slices.ContainsFunc(hosts, func(h string) bool { return !plainHost(h) }) {
+		return text, true, nil
 	}
 	if pattern != "" {
 		pattern = strings.Join(inventory.SplitPatterns(pattern), ",") + ","
 	}
-	return pattern + "&@" + texts.Add(strings.Join(names, "\n")+"\n"), nil
+	return pattern + "&@" + files.Add(strings.Join(hosts, "\n")+"\n"), false, nil
 }

@@ -1,4 +1,4 @@
-package runner
+package executor
 
 import (
 	"context"
@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"volant/controller/record"
+	"volant/controller/server/model"
 )
 
 // Which names hosts of a run, for another one.
@@ -21,23 +22,25 @@ const (
 	Unreachable Which = "unreachable"
 )
 
-// Again is what to ask for so that the job of a run runs once more, on some of its hosts:
-// on those that which names and, where only is not empty, that are in it. before is the
-// request of that run. Answers that were secret are not known any more.
-func (r *Runner) Again(ctx context.Context, run string, which Which, only []string) (before *Request, o Options, err error) {
-	dir, s, err := r.History.Summary(ctx, run)
+// Rerun returns the request of a run, and the options that repeat it on those of its hosts that
+// which names and, unless only is nil, that are in only. Secret answers are not among them.
+func (e *Executor) Rerun(ctx context.Context, run string, which Which, only []string) (before *model.Request, o model.Options, err error) {
+	dir, s, err := e.History.Summary(ctx, run)
 	if err != nil {
 		return nil, o, err
 	}
 	if s.Request == 0 || dir.From(run) != "" {
-		return nil, o, mistake("This server did not start that run, so it cannot run it again.")
+		return nil, o, userError("This server did not start that run, so it cannot run it again.")
 	}
-	if before, err = r.Request(ctx, s.Request); err != nil {
+	if before, err = e.Request(ctx, s.Request); err != nil {
 		return nil, o, err
 	}
+	if before.FullName() != s.Job { // the database is not the one that the record was made with
+		return nil, o, userError("This server did not start that run, so it cannot run it again.")
+	}
 	o = before.Options
-	o.Anyway, o.Commit = false, ""
-	if (which == All || which == "") && len(only) == 0 {
+	o.Force = false
+	if (which == All || which == "") && only == nil {
 		return before, o, nil
 	}
 	report, err := dir.Read(run)
@@ -47,7 +50,7 @@ func (r *Runner) Again(ctx context.Context, run string, which Which, only []stri
 	if o.Hosts, err = Chosen(report, which); err != nil {
 		return nil, o, err
 	}
-	if len(only) > 0 {
+	if only != nil {
 		wanted := map[string]bool{}
 		for _, h := range only {
 			wanted[h] = true
@@ -55,7 +58,7 @@ func (r *Runner) Again(ctx context.Context, run string, which Which, only []stri
 		o.Hosts = slices.DeleteFunc(o.Hosts, func(h string) bool { return !wanted[h] })
 	}
 	if len(o.Hosts) == 0 {
-		return nil, o, mistake("That run had no such hosts.")
+		return nil, o, userError("That run had no such hosts.")
 	}
 	return before, o, nil
 }
@@ -92,7 +95,7 @@ func Chosen(report *record.Report, which Which) ([]string, error) {
 				continue
 			}
 		default:
-			return nil, mistake("Hosts of a run are all, undone, failed or unreachable, not %q.", string(which))
+			return nil, userError("Hosts of a run are all, undone, failed or unreachable, not %q.", string(which))
 		}
 		out = append(out, h.Host)
 	}
@@ -122,7 +125,7 @@ func Marked(places []int, all int) Which {
 func (w Which) marked(names []string) ([]string, error) {
 	at := strings.IndexAny(string(w), "rb")
 	if at < 0 || string(w[:at]) != strconv.Itoa(len(names)) {
-		return nil, mistake("The run has other hosts than when these were marked. Mark them again.")
+		return nil, userError("The run has other hosts than when these were marked. Mark them again.")
 	}
 	var out []string
 	if w[at] == 'r' {
@@ -133,7 +136,7 @@ func (w Which) marked(names []string) ([]string, error) {
 	}
 	bits, err := base64.RawURLEncoding.DecodeString(string(w[at+1:]))
 	if err != nil {
-		return nil, mistake("These marks cannot be read. Mark the hosts again.")
+		return nil, userError("These marks cannot be read. Mark the hosts again.")
 	}
 	for i, name := range names {
 		if i/8 < len(bits) && bits[i/8]&(1<<(i%8)) != 0 {

@@ -1,4 +1,4 @@
-package runner
+package executor
 
 import (
 	"fmt"
@@ -11,7 +11,7 @@ import (
 
 	"volant/controller/config"
 	"volant/controller/inventory"
-	"volant/controller/server/jobs"
+	"volant/controller/server/model"
 	"volant/controller/server/osuser"
 )
 
@@ -21,7 +21,6 @@ func TestWithin(t *testing.T) {
 		{"web", "", "web"},
 		{"", "web1,web2", "web1,web2"},
 		{"web", "web1", "web,&~^(web1)$"},
-		{"web", " ", "web"},
 		{"", "web[0:2]", "web[0:2]"},
 		{"web", "web1, db*.x", `web,&~^(web1|db.*\.x)$`},
 		{"web", "!web3", "web,!web3"},
@@ -32,7 +31,7 @@ func TestWithin(t *testing.T) {
 			t.Errorf("%s within %s: %s, %v; want %s", c[1], c[0], got, err, c[2])
 		}
 	}
-	for _, c := range [][2]string{{"", ","}, {"web", " , "}, {"web", "web[0]"}, {"", "@/etc/passwd"}, {"web", "!a:@/etc/passwd"}, {"", "&@/etc/passwd"}, {"web", "a &@/etc/passwd"}} {
+	for _, c := range [][2]string{{"", ","}, {"web", " "}, {"web", " , "}, {"web", "web[0]"}, {"", "@/etc/passwd"}, {"web", "!a:@/etc/passwd"}, {"", "&@/etc/passwd"}, {"web", "a &@/etc/passwd"}} {
 		if got, err := within(c[0], c[1]); err == nil {
 			t.Errorf("%q within %q: %s", c[1], c[0], got)
 		}
@@ -63,8 +62,7 @@ func TestManyHosts(t *testing.T) {
 	}
 	for own, want := range map[string]int{"": many/2 + 1, "web": many / 2, "all,!web0.example.com": many / 2, "db": 1} {
 		var texts osuser.Files
-		q := &Request{Options: Options{Hosts: append([]string{"db1"}, chosen...)}}
-		limit, err := limitOf(q, &jobs.Job{Limit: own}, &texts)
+		limit, _, err := limitOf(own, model.Options{Hosts: append([]string{"db1"}, chosen...)}, &texts)
 		limit, ok := strings.CutSuffix(limit, "&@/proc/self/fd/3")
 		if err != nil || len(texts.Texts) != 1 || !ok {
 			t.Fatalf("%q: %s, %v", own, limit, err)

@@ -1,0 +1,181 @@
+package api
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"net/http"
+	"time"
+
+	"github.com/danielgtaylor/huma/v2"
+
+	"volant/controller/server/executor"
+	"volant/controller/server/model"
+)
+
+// request is a requested run.
+type request struct {
+	ID       int64              `json:"request"`
+	Project  string             `json:"project"`
+	Job      string             `json:"job"`
+	State    model.RequestState `json:"state"`
+	Who      string             `json:"who"`
+	Asked    time.Time          `json:"asked"`
+	Approver string             `json:"approver,omitempty"`
+	Run      string             `json:"run,omitempty" doc:"The name of its run, as soon as there is one"`
+	Cause    model.Cause        `json:"cause,omitempty" enum:"canceled,rejected,superseded,not_admitted,start_failed,stopped,server_lost" doc:"Why it did not run to its end"`
+	Error    string             `json:"error,omitempty"`
+	Waits    string             `json:"waits,omitempty" doc:"What it waits for"`
+	Server   string             `json:"server,omitempty" doc:"The id of the server that runs it; before that, of the one that received it"`
+	Retry    int64              `json:"retry,omitempty" doc:"The request that runs the job again, since this run was interrupted"`
+	Answers  map[string]string  `json:"answers,omitempty" doc:"The values of its prompts, including defaults; secrets are masked"`
+	Spec     model.RunSpec      `json:"spec" doc:"What it runs"`
+	Digest   string             `json:"digest" doc:"Identifies the spec; an approval names it"`
+}
+
+// requestOf is the response for the result of a call to the executor.
+func (a *API) requestOf(ctx context.Context, q *model.Request, err error) (*answer[request], error) {
+	var waits string
+	if err == nil {
+		waits, err = a.Executor.Waits(ctx, q)
+	}
+	if err != nil {
+		return nil, a.requestError(err)
+	}
+	out := request{
+		ID: q.ID, Project: q.Project, Job: q.Job, State: q.State, Who: q.Requester.Name, Asked: q.Requested, Approver: q.Approver, Run: q.Run,
+		Cause: q.Cause, Error: q.Error, Waits: waits, Server: q.Server, Retry: q.Retry, Answers: executor.PromptValues(q.RunSpec), Spec: q.RunSpec, Digest: q.Digest(),
+	}
+	out.Spec.Options.Answers = map[string]string{}
+	for name := range q.Options.Answers {
+		out.Spec.Options.Answers[name] = out.Answers[name]
+	}
+	return &answer[request]{out}, nil
+}
+
+// withRequest adds to a report what the request of its run knows.
+func (a *API) withRequest(ctx context.Context, r *runReport) (*answer[*runReport], error) {
+	id := r.Request
+	if r.Request = 0; id != 0 && a.Executor != nil {
+		// The record may be from another server or outlive its request. It is also shown without a database.
+		if q, err := a.Executor.Request(ctx, id); err == nil && q.HasRun(r.Run, r.Begun) {
+			r.Request, r.Answers = id, executor.PromptValues(q.RunSpec)
+		}
+	}
+	return &answer[*runReport]{r}, nil
+}
+
+// requestError is the response for an error of the executor.
+func (a *API) requestError(err error) error {
+	switch {
+	case err == nil:
+		return nil
+	case errors.As(err, new(model.NotFoundError)):
+		return huma.Error404NotFound(err.Error())
+	case errors.As(err, new(model.ForbiddenError)):
+		return huma.Error403Forbidden(err.Error())
+	case errors.As(err, new(model.UserError)):
+		return huma.Error422UnprocessableEntity(err.Error())
+	}
+	return a.failed(err)
+}
+
+type runInput struct {
+	Limit   string            `json:"limit,omitempty" doc:"Only on these hosts or groups"`
+	Hosts   []string          `json:"hosts,omitempty" maxItems:"100000" doc:"Only on these hosts: names, not groups or patterns. An empty list is an error"`
+	Check   bool              `json:"check,omitempty" doc:"Only say what would change"`
+	Answers map[string]string `json:"answers,omitempty" doc:"The values of the job's prompts"`
+	Reason  string            `json:"reason,omitempty" doc:"For the audit log"`
+	Anyway  bool              `json:"anyway,omitempty" doc:"Also outside its windows, and while runs are paused: for administrators, with a reason"`
+	Command *model.Command    `json:"command,omitempty" doc:"For the job adhoc: what to run"`
+}
+
+type againInput struct {
+	On      executor.Which    `json:"on,omitempty" enum:"all,undone,failed,unreachable" default:"all" doc:"The hosts of that run on which it runs; undone are those that failed or were unreachable"`
+	Hosts   []string          `json:"hosts,omitempty" maxItems:"100000" doc:"Only these of them. An empty list is an error"`
+	Check   *bool             `json:"check,omitempty" doc:"Only say what would change. Default: as in that run"`
+	Answers map[string]string `json:"answers,omitempty" doc:"Prompt values that replace those of that run. Secret ones must be given again"`
+	Reason  string            `json:"reason,omitempty" doc:"For the audit log"`
+	Anyway  bool              `json:"anyway,omitempty" doc:"Also outside its windows, and while runs are paused: for administrators, with a reason"`
+}
+
+// RequestInput names a request.
+type RequestInput struct {
+	Request int64 `path:"request" minimum:"1" doc:"The number of the request"`
+}
+
+type approveInput struct {
+	Digest string `json:"digest" minLength:"64" maxLength:"64" doc:"The digest of the request, as it was reviewed"`
+}
+
+type rejectInput struct {
+	Reason string `json:"reason,omitempty"`
+}
+
+func (a *API) requests() {
+	post := func(id, path, summary string, status int) huma.Operation {
+		op := operation(id, path, summary)
+		op.Method, op.DefaultStatus = http.MethodPost, status
+		return op
+	}
+	huma.Register(a.huma, post("run-job", "/jobs/{project}/{job}/runs", "Run a job", http.StatusAccepted), func(ctx context.Context, in *struct {
+		Project string `path:"project"`
+		Job     string `path:"job"`
+		Body    runInput
+	},
+	) (*answer[request], error) {
+		b := in.Body
+		q, err := a.Executor.Submit(ctx, in.Project, in.Job, model.Options{Limit: b.Limit, Hosts: b.Hosts, Check: b.Check, Answers: b.Answers, Force: b.Anyway, Command: b.Command}, b.Reason)
+		return a.requestOf(ctx, q, err)
+	})
+	huma.Register(a.huma, post("run-again", "/runs/{run}/again", "Run the job of a run once more, on all or some of its hosts", http.StatusAccepted), func(ctx context.Context, in *struct {
+		RunInput
+		Body againInput
+	},
+	) (*answer[request], error) {
+		q, err := a.rerun(ctx, in.Run, in.Body)
+		return a.requestOf(ctx, q, err)
+	})
+	huma.Register(a.huma, operation("get-request", "/requests/{request}", "A requested run: what it runs and how far it is"),
+		func(ctx context.Context, in *RequestInput) (*answer[request], error) {
+			q, err := a.Executor.Request(ctx, in.Request)
+			return a.requestOf(ctx, q, err)
+		})
+	huma.Register(a.huma, post("approve-request", "/requests/{request}/approve", "Approve a run", http.StatusNoContent), func(ctx context.Context, in *struct {
+		RequestInput
+		Body approveInput
+	},
+	) (*struct{}, error) {
+		return nil, a.requestError(a.Executor.Approve(ctx, in.Request, in.Body.Digest))
+	})
+	huma.Register(a.huma, post("reject-request", "/requests/{request}/reject", "Reject a run that awaits approval", http.StatusNoContent), func(ctx context.Context, in *struct {
+		RequestInput
+		Body rejectInput
+	},
+	) (*struct{}, error) {
+		return nil, a.requestError(a.Executor.Reject(ctx, in.Request, in.Body.Reason))
+	})
+	huma.Register(a.huma, post("cancel-request", "/requests/{request}/cancel", "Cancel a request, or interrupt its run", http.StatusNoContent),
+		func(ctx context.Context, in *RequestInput) (*struct{}, error) {
+			return nil, a.requestError(a.Executor.Cancel(ctx, in.Request))
+		})
+}
+
+func (a *API) rerun(ctx context.Context, run string, in againInput) (*model.Request, error) {
+	before, o, err := a.Executor.Rerun(ctx, run, in.On, in.Hosts)
+	if err != nil {
+		return nil, err
+	}
+	for _, name := range o.SecretAnswers {
+		if _, given := in.Answers[name]; !given {
+			return nil, model.UserError("That run had a secret answer to " + name + ", which is not stored. Give it under answers.")
+		}
+	}
+	answers := map[string]string{}
+	maps.Copy(answers, o.Answers)
+	maps.Copy(answers, in.Answers)
+	if o.Answers, o.Force = answers, in.Anyway; in.Check != nil {
+		o.Check = *in.Check
+	}
+	return a.Executor.Submit(ctx, before.Project, before.Job, o, in.Reason)
+}

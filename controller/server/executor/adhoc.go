@@ -1,0 +1,67 @@
+package executor
+
+import (
+	"strconv"
+	"strings"
+
+	"volant/controller/server/jobs"
+	"volant/controller/server/model"
+	"volant/controller/server/osuser"
+	"volant/internal/lazyregexp"
+)
+
+// maxArguments bounds the arguments of a command.
+const maxArguments = 64 << 10
+
+var (
+	moduleForm = lazyregexp.New(`^[A-Za-z0-9_]+(\.[A-Za-z0-9_]+)*$`)
+	userForm   = lazyregexp.New(`^[A-Za-z0-9_][A-Za-z0-9_.@-]*\$?$`)
+)
+
+// validateCommand rejects a command that could run code on the server.
+func validateCommand(c *model.Command, a *jobs.Adhoc) error {
+	switch {
+	case strings.TrimSpace(c.Pattern) == "":
+		return userError("Say on which hosts this is to run.")
+	case strings.Contains(c.Pattern, "{{"), strings.Contains(c.Pattern, "{%"), strings.Contains(c.Pattern, "{#"):
+		return userError("The hosts of a command cannot be a template: templates run programs on the server.")
+	case !moduleForm.MatchString(c.Module):
+		return userError("%.100q is not the name of a module.", c.Module)
+	case !a.May(c.Module):
+		return userError("The server does not run %s by itself, since it may work on the server, too. %s can name it under adhoc.modules.", c.Module, jobs.Name)
+	case c.BecomeUser != "" && !userForm.MatchString(c.BecomeUser):
+		return userError("%.100q is not the name of a user.", c.BecomeUser)
+	}
+	return nil
+}
+
+// adhocArgs returns the last arguments of an ad hoc command, or none for a playbook.
+func adhocArgs(c *model.Command, secrets map[string]string, files *osuser.Files) ([]string, error) {
+	if c == nil {
+		return nil, nil
+	}
+	text := c.Args
+	if c.Hidden {
+		var ok bool
+		if text, ok = secrets[argumentsName]; !ok {
+			return nil, userError("The server was restarted before this command started, and its arguments were not stored, since they have a secret. Request it again.")
+		}
+	}
+	args := []string{"--module-name", c.Module}
+	if text != "" {
+		args = append(args, "--args-file", files.Add(text))
+	}
+	if c.Become {
+		args = append(args, "--become")
+	}
+	if c.BecomeUser != "" {
+		args = append(args, "--become-user", c.BecomeUser)
+	}
+	if c.Timeout > 0 {
+		args = append(args, "--task-timeout", strconv.Itoa(c.Timeout))
+	}
+	if c.OneLine {
+		args = append(args, "--one-line")
+	}
+	return append(args, "--", c.Pattern), nil
+}

@@ -1,0 +1,179 @@
+package executor
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"volant/controller/server/jobs"
+	"volant/controller/server/model"
+	"volant/controller/server/projects"
+	"volant/controller/server/queue"
+)
+
+// currentJob returns the project of a request as it is now, and its job.
+func (e *Executor) currentJob(q *model.Request) (*projects.Project, *jobs.Job, error) {
+	p := e.Projects.Get(q.Project)
+	j, err := p.Job(q.Job)
+	return p, j, err
+}
+
+// conditions returns the conditions of admission that cost no I/O. Callers add the others.
+func (e *Executor) conditions(q *model.Request) queue.Conditions {
+	c := queue.Conditions{Now: e.Now(), Groups: e.Settings.Groups, Content: q.Content}
+	if _, j, err := e.currentJob(q); err == nil {
+		c.Rules = new(RulesOf(j))
+	}
+	return c
+}
+
+// activeUser returns a user with the current role, or nil for one without access.
+func (e *Executor) activeUser(ctx context.Context, name string) (*model.User, error) {
+	a, err := e.DB.Account(ctx, name)
+	if !a.Active() {
+		return nil, err
+	}
+	return &a.User, nil
+}
+
+// waitReason says why a queued request cannot start yet, or "".
+func (e *Executor) waitReason(ctx context.Context, q *model.Request, pause *model.Pause, running []*model.Request) (string, error) {
+	c := e.conditions(q)
+	c.Pause = pause
+	if wait := queue.Admit(q, c).Wait; wait != "" { // before the queries that overlap needs
+		return wait, nil
+	}
+	if q.Unsupported {
+		return "A newer release of Volant made this request. It waits for a server of that release.", nil
+	}
+	if behind, err := e.Projects.Behind(ctx, q.Project); behind || err != nil {
+		return "This server has another commit of the project than the others, and fetches it.", err
+	}
+	p, _, err := e.currentJob(q)
+	if errors.As(err, new(projects.NotReadyError)) {
+		return err.Error(), nil
+	}
+	if err != nil {
+		return "", nil //nolint:nilerr // the start refuses it
+	}
+	for _, other := range running {
+		n := queue.Neighbor{Request: other}
+		if other.FullName() != q.FullName() {
+			if n.HostsShared, n.HostsKnown, err = e.DB.JobsShareHosts(ctx, q.FullName(), other.FullName()); err != nil {
+				return "", err
+			}
+		}
+		c.Running = append(c.Running, n)
+	}
+	if wait := queue.Admit(q, c).Wait; wait != "" {
+		return wait, nil
+	}
+	if p, err = e.requestedProject(q, p); err == nil && !e.Projects.Ready(p, q.Requested) {
+		return "The project's requirements are being installed: roles, collections, Python packages.", nil
+	}
+	return "", nil
+}
+
+// requestedProject returns the project at the commit that a request names. current is its present state.
+func (e *Executor) requestedProject(q *model.Request, current *projects.Project) (*projects.Project, error) {
+	if q.Content.Commit == "" || queue.Follows(q) {
+		return current, nil
+	}
+	return e.Projects.At(current, q.Content.Commit)
+}
+
+// admit repeats the admission of a queued request, and returns the spec to run with its project.
+// The error has a refusal if the request must not run.
+func (e *Executor) admit(ctx context.Context, q *model.Request) (spec model.RunSpec, _ *projects.Project, err error) {
+	p, j, err := e.currentJob(q)
+	if err != nil {
+		return spec, nil, err
+	}
+	c := queue.Conditions{Now: e.Now(), Groups: e.Settings.Groups, Rules: new(RulesOf(j))}
+	if c.Requester, err = e.activeUser(ctx, q.Requester.Name); err == nil && q.Approver != "" {
+		c.Approver, err = e.activeUser(ctx, q.Approver)
+	}
+	if err != nil {
+		return spec, nil, err
+	}
+	content, newest, err := e.Projects.Content(p)
+	if err != nil && q.Approver != "" {
+		return spec, nil, userError("The approval cannot be verified: %s.", err)
+	}
+	c.Content = content
+	if text := queue.Admit(q, c).Refusal; text != "" {
+		if q.Approver != "" && content != q.Content {
+			text += newestFile(newest)
+		}
+		return spec, nil, model.UserError(text)
+	}
+	if err := validate(q.RunSpec, j); err != nil { // the current list of ad hoc modules applies too
+		return spec, nil, err
+	}
+	at, err := e.requestedProject(q, p)
+	if err == nil && at != p {
+		content = q.Content
+		j, err = at.Job(q.Job)
+	}
+	if err == nil {
+		spec, err = buildSpec(withSecretAnswers(q, j), j, content)
+	}
+	if err != nil {
+		return spec, nil, err
+	}
+	if text := queue.Revise(q, spec); text != "" {
+		return spec, nil, model.UserError(text)
+	}
+	if !queue.Follows(q) {
+		spec.Rules = q.Rules
+	} else if q.Rules.StrictCheck {
+		spec.Rules.StrictCheck = true
+	}
+	return spec, at, nil
+}
+
+func newestFile(path string) string {
+	if path == "" {
+		return ""
+	}
+	return fmt.Sprintf(" The most recent change is to %q.", path)
+}
+
+// withSecretAnswers returns the spec of a request. One of a5dd2967 does not list its secret answers,
+// but has one for every secret prompt.
+func withSecretAnswers(q *model.Request, j *jobs.Job) model.RunSpec {
+	s := q.RunSpec
+	if s.Definition == nil {
+		s.Options.SecretAnswers = nil
+		for name, prompt := range j.Prompts {
+			if prompt.Type == jobs.Secret {
+				s.Options.SecretAnswers = append(s.Options.SecretAnswers, name)
+			}
+		}
+		slices.Sort(s.Options.SecretAnswers)
+	}
+	return s
+}
+
+// Waits says what a pending request waits for. It is "" if the request is about to start.
+func (e *Executor) Waits(ctx context.Context, q *model.Request) (string, error) {
+	if q.State == model.RequestAwaitingApproval {
+		return e.approvers(q), nil
+	}
+	if q.State != model.RequestQueued {
+		return "", nil
+	}
+	pause, err := e.DB.Pause(ctx)
+	if err != nil {
+		return "", err
+	}
+	running, err := e.DB.RunningRequests(ctx)
+	if err != nil {
+		return "", err
+	}
+	if wait, err := e.waitReason(ctx, q, pause, running); wait != "" || err != nil {
+		return wait, err
+	}
+	return e.noServer(ctx, q.Project, running)
+}

@@ -1,0 +1,147 @@
+package executor
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"maps"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"volant/controller/run"
+	"volant/controller/server/datadir"
+	"volant/controller/server/jobs"
+	"volant/controller/server/model"
+	"volant/controller/server/osuser"
+	"volant/controller/server/projects"
+)
+
+// command builds the process of a spec. p has its content, and secrets are the values that were
+// sealed with it. Variables, keys and passwords are passed as files in memory.
+func (e *Executor) command(ctx context.Context, s model.RunSpec, p *projects.Project, secrets map[string]string) (*exec.Cmd, *osuser.Files, error) {
+	u, userErr := e.Projects.User(s.Project)
+	env, err := e.Projects.RunEnviron(p)
+	if err := cmp.Or(userErr, err); err != nil {
+		return nil, nil, err
+	}
+	files, d, c := &osuser.Files{User: u}, *s.Definition, s.Options.Command
+	args := append([]string{"playbook"}, d.Playbooks...)
+	if c != nil { // a limit also keeps the command off the server itself
+		args, d.Limit, d.Diff, d.Forks = []string{"adhoc"}, cmp.Or(d.Limit, "all"), c.Diff, cmp.Or(c.Forks, d.Forks)
+	}
+	add := func(name, value string) {
+		if value != "" {
+			args = append(args, name, value)
+		}
+	}
+	args = append(args, e.inventoryArgs(s.Project, &d)...)
+	limit, names, err := limitOf(d.Limit, s.Options, files)
+	if err != nil {
+		return nil, nil, err
+	}
+	if add("--limit", limit); names {
+		env = append(env, run.HostNamesVariable+"="+limit)
+	}
+	if s.Rules.StrictCheck {
+		env = append(env, "VOLANT_STRICT_CHECK=true")
+	}
+	add("--tags", strings.Join(d.Tags, ","))
+	add("--skip-tags", strings.Join(d.SkipTags, ","))
+	if s.Options.Check {
+		args = append(args, "--check")
+	}
+	if s.Options.Check || d.Diff {
+		args = append(args, "--diff")
+	}
+	if d.Forks > 0 {
+		add("--forks", strconv.Itoa(d.Forks))
+	}
+	keys, keysErr := e.keyArgs(ctx, s.Project, &d, files)
+	vars, varsErr := e.varArgs(ctx, s, secrets, files)
+	adhoc, adhocErr := adhocArgs(c, secrets, files)
+	cmd := exec.Command(e.Program, slices.Concat(args, keys, vars, adhoc)...) //nolint:noctx,gosec // this program; it outlives the server
+	cmd.Dir, cmd.Env = p.Path, append(e.Projects.Environ(s.Project), env...)
+	return cmd, files, cmp.Or(keysErr, varsErr, adhocErr)
+}
+
+func (e *Executor) inventoryArgs(project string, d *model.Definition) (args []string) {
+	for _, path := range d.Inventories {
+		if path == jobs.Enrolled {
+			path = filepath.Join(e.Projects.StateDir(project), datadir.Enrolled)
+		}
+		args = append(args, "--inventory", path)
+	}
+	return args
+}
+
+// keyArgs returns the options with the SSH key and the vault passwords.
+func (e *Executor) keyArgs(ctx context.Context, project string, d *model.Definition, files *osuser.Files) (args []string, err error) {
+	if d.SSHKey != "" {
+		key, err := e.Projects.Secret(ctx, project, d.SSHKey)
+		if err != nil {
+			return nil, err
+		}
+		args = append(args, "--private-key", files.Add(key+"\n"))
+	}
+	for _, name := range d.Vault {
+		password, err := e.Projects.Secret(ctx, project, name)
+		if err != nil {
+			return nil, err
+		}
+		args = append(args, "--vault-id", name+"@"+files.Add(password))
+	}
+	return args, nil
+}
+
+// varArgs returns the option with the variables, prompt values and secrets.
+func (e *Executor) varArgs(ctx context.Context, s model.RunSpec, secrets map[string]string, files *osuser.Files) ([]string, error) {
+	vars := maps.Clone(s.Definition.ExtraVars)
+	for name, prompt := range s.Definition.Prompts {
+		if !prompt.Secret {
+			continue
+		}
+		text, ok := secrets[name]
+		if !ok && slices.Contains(s.Options.SecretAnswers, name) {
+			return nil, userError("The server was restarted before this run started, and the answer to %s was not stored. Request the run again.", name)
+		}
+		vars[name] = literal(text)
+	}
+	for name, from := range s.Definition.Secrets {
+		text, err := e.Projects.Secret(ctx, s.Project, from)
+		if err != nil {
+			return nil, err
+		}
+		vars[name] = literal(text)
+	}
+	if len(vars) == 0 {
+		return nil, nil
+	}
+	text, err := json.Marshal(vars)
+	return []string{"--extra-vars", "@" + files.Add(string(text))}, err
+}
+
+// accessOf returns the part of a job's definition that reaches its hosts.
+func accessOf(j *jobs.Job) *model.Definition {
+	return &model.Definition{Inventories: values(j.Inventory), SSHKey: j.SSHKey, Vault: j.Vault}
+}
+
+// hostCommand builds a command of volant other than a run, with the inventories and keys of d.
+// Its arguments are before, those options, and after.
+func (e *Executor) hostCommand(ctx context.Context, p *projects.Project, d *model.Definition, before []string, after ...string) (*exec.Cmd, *osuser.Files, error) {
+	u, err := e.Projects.User(p.Name)
+	files := &osuser.Files{User: u}
+	keys, keysErr := e.keyArgs(ctx, p.Name, d, files)
+	if err := errors.Join(err, keysErr); err != nil {
+		return nil, nil, err
+	}
+	env, _ := e.Projects.RunEnviron(p)                                                                            // the inventory may do without the requirements
+	cmd := exec.CommandContext(ctx, e.Program, slices.Concat(before, e.inventoryArgs(p.Name, d), keys, after)...) //nolint:gosec // this program
+	cmd.Dir, cmd.Env, cmd.WaitDelay = p.Path, append(e.Projects.Environ(p.Name), env...), time.Second
+	u.Prepare(cmd)
+	return cmd, files, nil
+}

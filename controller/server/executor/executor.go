@@ -1,0 +1,192 @@
+// Package executor accepts requests for runs, and starts, adopts and stops their processes. It
+// gathers the facts and stores the results; package queue makes the decisions.
+//
+// A run is an ordinary `volant playbook` in a session of its own, so it outlives a restart of the
+// server. The next server finds it by its record, which the run keeps locked until it ends.
+package executor
+
+import (
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"log/slog"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"volant/controller/server/auth"
+	"volant/controller/server/cluster"
+	"volant/controller/server/history"
+	"volant/controller/server/live"
+	"volant/controller/server/model"
+	"volant/controller/server/projects"
+	"volant/controller/server/settings"
+	"volant/controller/server/store"
+)
+
+// Config holds the dependencies of an Executor.
+type Config struct {
+	Dir      string // the data directory
+	Program  string // volant
+	DB       *store.DB
+	Cluster  *cluster.Member
+	History  *history.History
+	Live     *live.Watcher
+	Access   *auth.Access
+	Settings *settings.Settings
+	Log      *slog.Logger
+	Projects *projects.Manager
+	Now      func() time.Time
+}
+
+// Executor runs requests. It is safe for concurrent use.
+type Executor struct {
+	Config
+	sealer      *cluster.Sealer
+	wakeups     chan struct{}
+	revocations chan struct{} // receives when hosts must learn of revoked keys
+	done        chan struct{} // closed when Run returns
+	work        sync.WaitGroup
+	behindSince atomic.Pointer[time.Time] // the start of the oldest pass that has not succeeded
+	questions   atomic.Int32              // calls of AskHosts in progress
+
+	mu    sync.Mutex
+	local map[int64]*local // by open request
+}
+
+// New returns an Executor, which starts nothing until Run is called.
+func New(c Config) (_ *Executor, err error) {
+	e := &Executor{
+		Config: c, sealer: c.Cluster.Sealer, local: map[int64]*local{},
+		wakeups: make(chan struct{}, 1), revocations: make(chan struct{}, 1), done: make(chan struct{}),
+	}
+	if e.sealer == nil { // a single server: the key exists only in this process
+		e.sealer, err = cluster.NewSealer([]byte(rand.Text()))
+	}
+	return e, err
+}
+
+func userError(format string, args ...any) error {
+	return model.UserError(fmt.Sprintf(format, args...))
+}
+
+// ignoring returns nil for an expected error.
+func ignoring(err, expected error) error {
+	if errors.Is(err, expected) {
+		return nil
+	}
+	return err
+}
+
+// signal sends to a channel with a buffer of one, unless a signal is pending.
+func signal(c chan<- struct{}) {
+	select {
+	case c <- struct{}{}:
+	default:
+	}
+}
+
+// queueTopic is notified when a request has changed.
+const queueTopic = "queue"
+
+// changed wakes the queues of all servers and updates open pages.
+func (e *Executor) changed() {
+	e.DB.NotifyOthers(queueTopic)
+	e.History.Changes.Add()
+}
+
+// pollInterval is the longest time between two passes while a window may open or a run time out.
+const pollInterval = 5 * time.Second
+
+// Run processes the queue until ctx is canceled. Runs continue after that.
+func (e *Executor) Run(ctx context.Context) error {
+	defer e.work.Wait()
+	defer close(e.done)
+	queue, stopQueue := e.DB.Listen(queueTopic)
+	defer stopQueue()
+	servers, stopServers := e.DB.Listen(cluster.Topic)
+	defer stopServers()
+	for {
+		_, changed := e.History.Changes.Value() // before the pass, so that nothing is missed
+		e.Awaited()
+		next, err := e.pass(ctx)
+		if err == nil {
+			e.behindSince.Store(nil)
+		} else if next = pollInterval; ctx.Err() == nil && !errors.Is(err, store.ErrUnavailable) { // the heartbeat logs an outage once
+			e.Log.Error("Processing the queue of runs failed", "error", err)
+		}
+		var later <-chan time.Time
+		if next > 0 {
+			later = time.After(next)
+		}
+		select {
+		case <-e.wakeups:
+		case <-changed:
+		case <-queue:
+		case <-servers:
+		case <-e.revocations:
+			e.work.Go(func() { e.contactHosts(ctx) }) // ends with ctx
+		case <-later:
+		case <-ctx.Done():
+			return nil
+		}
+	}
+}
+
+// Awaited starts the clock of Late, although Run may be called later.
+func (e *Executor) Awaited() { e.behindSince.CompareAndSwap(nil, new(e.Now())) }
+
+// Late is how long the queue has been behind. Runs that wait for other runs, a window or an
+// approval do not count.
+func (e *Executor) Late() time.Duration {
+	if since := e.behindSince.Load(); since != nil {
+		return max(0, e.Now().Sub(*since))
+	}
+	return 0
+}
+
+// pass advances all open requests. It returns the time until the next pass, or 0 if only an event
+// can change anything. It writes only what has changed, because all servers share one writer.
+func (e *Executor) pass(ctx context.Context) (next time.Duration, err error) {
+	if err := e.link(ctx); err != nil {
+		return 0, err
+	}
+	open, err := e.DB.OpenRequests(ctx)
+	if err != nil {
+		return 0, err
+	}
+	e.forgetClosed(open)
+	var queued, running []*model.Request
+	for _, q := range open {
+		exited := false
+		if q.State == model.RequestRunning {
+			exited, err = e.supervise(ctx, q)
+		} else if err = e.bind(ctx, q); err == nil {
+			err = e.cancelNeedlessRetry(ctx, q)
+		}
+		if ignoring(err, store.ErrRequestChanged) != nil {
+			return 0, err
+		}
+		if q.State == model.RequestQueued {
+			queued = append(queued, q)
+		} else if q.State == model.RequestRunning && !exited {
+			running = append(running, q)
+		}
+		if q.State != model.RequestAwaitingApproval {
+			next = pollInterval
+		}
+	}
+	yielded, err := e.startQueued(ctx, queued, running)
+	if yielded {
+		next = yieldFor / 2
+	} else if e.DB.Shared() { // a server that dies sends no notification
+		next = pollInterval
+	}
+	return next, err
+}
+
+// Forget deletes requests that finished long ago.
+func (e *Executor) Forget(ctx context.Context, now time.Time) error {
+	return e.DB.Update(ctx, func(tx *store.Tx) error { return tx.DeleteRequests(ctx, now.AddDate(0, 0, -400)) })
+}

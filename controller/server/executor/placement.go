@@ -1,0 +1,130 @@
+package executor
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"volant/controller/server/cluster"
+	"volant/controller/server/model"
+	"volant/controller/server/store"
+)
+
+// Every server reads the whole queue and comes to the same choice: a run goes to the server with
+// the fewest hosts at work. The claim in the database decides where they disagree.
+
+// yieldFor is how long a request is left to a server with less load. That one may have died, or
+// lack the project.
+const yieldFor = 300 * time.Millisecond
+
+// startQueued starts the requests that are admitted and are this server's to run. yielded reports
+// that it left one to another server, or lost a claim, and should look again soon.
+func (e *Executor) startQueued(ctx context.Context, queued, running []*model.Request) (yielded bool, err error) {
+	if len(queued) == 0 {
+		return false, nil
+	}
+	pause, perr := e.DB.Pause(ctx)
+	servers, err := e.DB.Servers(ctx)
+	if err := errors.Join(perr, err); err != nil || cluster.ByID(servers, e.Cluster.ID).Draining {
+		return false, err
+	}
+	for _, q := range queued {
+		since := cmp.Or(e.localOf(q).yielding, time.Now())
+		e.update(q, func(l *local) { l.yielding = time.Time{} })
+		if e.owned(running) >= e.Settings.RunsAtOnce {
+			continue
+		}
+		if wait, err := e.waitReason(ctx, q, pause, running); err != nil {
+			return false, err
+		} else if wait != "" || e.forOthers(q, servers) {
+			continue
+		}
+		if q.Load = len(q.Options.Hosts); q.Load == 0 {
+			if q.Load, err = e.DB.JobHostCount(ctx, q.FullName()); err != nil {
+				return false, err
+			}
+		}
+		q.Load = max(1, q.Load)
+		e.update(q, func(l *local) { l.yielding = since })
+		if best := leastLoaded(servers, running, q.Server); best != "" && !e.Cluster.Is(best) && time.Since(since) < yieldFor {
+			q.Server, yielded = best, true
+		} else if err := e.start(ctx, q, running); err != nil {
+			return true, ignoring(err, store.ErrRequestChanged)
+		} else if q.State != model.RequestRunning {
+			continue
+		}
+		running = append(running, q)
+	}
+	return yielded, nil
+}
+
+// owned counts the requests of this server.
+func (e *Executor) owned(list []*model.Request) (n int) {
+	for _, q := range list {
+		if e.Cluster.Is(q.Server) {
+			n++
+		}
+	}
+	return n
+}
+
+// leastLoaded is the id of the server that should take the next run; "" if none can. Of equal
+// ones it is the server that was asked, which need not be woken.
+func leastLoaded(servers []model.Server, running []*model.Request, asked string) (best string) {
+	least := 0
+	for _, s := range servers {
+		s.Runs, s.Hosts = 0, 0
+		for _, q := range running {
+			if q.Server == s.ID {
+				s.Runs, s.Hosts = s.Runs+1, s.Hosts+q.Load
+			}
+		}
+		if s.TakesRuns() && (best == "" || s.Hosts < least || s.Hosts == least && s.ID == asked) {
+			best, least = s.ID, s.Hosts
+		}
+	}
+	return best
+}
+
+// forOthers reports whether a request would fail here, while another server may be able to run it.
+func (e *Executor) forOthers(q *model.Request, servers []model.Server) bool {
+	others := slices.DeleteFunc(slices.Clone(servers), func(s model.Server) bool { return !s.Up() || e.Cluster.Is(s.ID) })
+	if len(others) == 0 {
+		return false
+	}
+	if !e.Projects.Runnable()[q.Project] {
+		return slices.ContainsFunc(others, func(s model.Server) bool { return !e.Cluster.LacksProject(s.ID, q.Project) })
+	}
+	if q.Sealed != "" && e.unseal(q) == nil {
+		return slices.ContainsFunc(others, func(s model.Server) bool { return s.KeyID != e.sealer.ID() })
+	}
+	p, _, err := e.currentJob(q)
+	origin := cluster.ByID(others, q.Server)
+	if !origin.Up() || err != nil {
+		return origin.Up()
+	}
+	// The server that received the request has its commit, or may have another copy of its directory.
+	_, err = e.requestedProject(q, p)
+	return !origin.Draining && (err != nil || e.Outdated(q) != "")
+}
+
+// noServer says why no server takes another run of a project; "" if one does.
+func (e *Executor) noServer(ctx context.Context, project string, running []*model.Request) (string, error) {
+	servers, err := e.DB.Servers(ctx)
+	servers = slices.DeleteFunc(servers, func(s model.Server) bool { return !s.Up() })
+	switch {
+	case err != nil:
+		return "", err
+	case len(servers) > 0 && !slices.ContainsFunc(servers, func(s model.Server) bool { return !s.Draining }):
+		return "Every server is drained. volant serve undrain lets one start runs again.", nil
+	case len(servers) > 1 && !slices.ContainsFunc(servers, func(s model.Server) bool { return !s.Draining && !e.Cluster.LacksProject(s.ID, project) }):
+		return "Every server that has this project is drained or down.", nil
+	case len(servers) <= 1 && e.owned(running) >= e.Settings.RunsAtOnce:
+		return "The server has as many runs as it may have at a time.", nil
+	case len(servers) > 1 && !slices.ContainsFunc(servers, model.Server.TakesRuns):
+		return "The servers have as many runs as they may have at a time.", nil
+	}
+	return "", nil
+}

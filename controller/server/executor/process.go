@@ -1,0 +1,210 @@
+package executor
+
+import (
+	"bufio"
+	"bytes"
+	"errors"
+	"fmt"
+	"io/fs"
+	"maps"
+	"os"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"syscall"
+	"time"
+
+	"golang.org/x/sys/unix"
+
+	"volant/controller/server/model"
+)
+
+// local is what only this server knows about an open request.
+type local struct {
+	yielding    time.Time   // since when it is left to a server with less load
+	child       *os.Process // while a process that this server started is alive
+	started     time.Time   // of the child, by the monotonic clock
+	adopted     bool        // an earlier server started the process, and this one waits for it
+	interrupted time.Time
+	exited      time.Time
+	status      string // of a child that failed
+}
+
+func (e *Executor) localOf(q *model.Request) local {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	if l := e.local[q.ID]; l != nil {
+		return *l
+	}
+	return local{}
+}
+
+// update changes the local state of a request under the lock.
+func (e *Executor) update(q *model.Request, change func(*local)) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	if e.local[q.ID] == nil {
+		e.local[q.ID] = &local{}
+	}
+	change(e.local[q.ID])
+}
+
+// forgetClosed drops the local state of all requests but the open ones and those with a live child.
+func (e *Executor) forgetClosed(open []*model.Request) {
+	keep := make(map[int64]bool, len(open))
+	for _, q := range open {
+		keep[q.ID] = true
+	}
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	maps.DeleteFunc(e.local, func(id int64, l *local) bool { return !keep[id] && l.child == nil })
+}
+
+// exited records that the process of a request is gone.
+func (e *Executor) exited(q *model.Request, status error) {
+	e.update(q, func(l *local) {
+		if l.child, l.exited = nil, time.Now(); status != nil {
+			l.status = status.Error()
+		}
+	})
+	signal(e.wakeups)
+	time.AfterFunc(exitWithin, func() { signal(e.wakeups) })
+}
+
+// adoptOnce starts to wait for a process that an earlier server started.
+func (e *Executor) adoptOnce(q *model.Request) {
+	e.update(q, func(l *local) {
+		if !l.adopted && l.exited.IsZero() {
+			l.adopted = true
+			run := &model.Request{ID: q.ID, Run: q.Run}
+			e.work.Go(func() { e.adopt(run) }) // ends with the process, or with Run
+		}
+	})
+}
+
+// adopt waits for the exit of a process that is not a child. If that fails, the record shows the end.
+func (e *Executor) adopt(q *model.Request) {
+	pid, err := e.processOf(q)
+	if err != nil {
+		return
+	}
+	fd, err := unix.PidfdOpen(pid, 0)
+	if err != nil {
+		return
+	}
+	defer unix.Close(fd) //nolint:errcheck // nothing was written
+	for {
+		n, err := unix.Poll([]unix.PollFd{{Fd: int32(fd), Events: unix.POLLIN}}, int(time.Second/time.Millisecond)) //nolint:gosec // file descriptors are small
+		if err != nil && !errors.Is(err, unix.EINTR) {
+			return
+		}
+		if n > 0 {
+			e.exited(q, nil)
+			return
+		}
+		select {
+		case <-e.done:
+			return
+		default:
+		}
+	}
+}
+
+// interrupt does what Ctrl-C does on a terminal. child is nil for an adopted run.
+func (e *Executor) interrupt(q *model.Request, child *os.Process) error {
+	u, _ := e.Projects.User(q.Project) // without the user, the signal fails
+	switch {
+	case child != nil && u == nil:
+		return child.Signal(os.Interrupt)
+	case child != nil:
+		return u.Signal(child.Pid, syscall.SIGINT)
+	case q.Run == "":
+		return userError("The process of this run is not known.")
+	}
+	pid, err := e.processOf(q)
+	if err != nil {
+		return err
+	}
+	return u.Signal(pid, syscall.SIGINT)
+}
+
+// processOf returns the process of a run that an earlier server started.
+func (e *Executor) processOf(q *model.Request) (int, error) {
+	kind := "FLOCK"
+	if e.History.Records().Started(q.Run) != nil { // an earlier server took that lock for the run
+		kind = "POSIX"
+	}
+	return writerOf(e.History.Records().Path(q.Run), kind)
+}
+
+// errNoWriter reports that a run has ended.
+var errNoWriter = errors.New("no process writes this record")
+
+// writerOf is the process that has a lock of a kind on a record: the run that writes it.
+func writerOf(path, kind string) (int, error) {
+	var st unix.Stat_t
+	if err := unix.Stat(path, &st); err != nil {
+		return 0, fmt.Errorf("finding the process of a run: %w", err)
+	}
+	want := fmt.Sprintf("%02x:%02x:%d", unix.Major(st.Dev), unix.Minor(st.Dev), st.Ino)
+	locks, err := os.Open("/proc/locks")
+	if err != nil {
+		return 0, fmt.Errorf("finding the process of a run: %w", err)
+	}
+	defer locks.Close() //nolint:errcheck // only read
+	for lines := bufio.NewScanner(locks); lines.Scan(); {
+		f := strings.Fields(lines.Text()) // 1: FLOCK ADVISORY WRITE 123 08:01:456 0 EOF
+		if len(f) > 5 && f[1] == kind && f[3] == "WRITE" && f[5] == want {
+			if pid, err := strconv.Atoi(f[4]); err == nil && pid > 1 && pid != os.Getpid() {
+				return pid, nil
+			}
+		}
+	}
+	return 0, errNoWriter
+}
+
+// hasProcess tells whether a process works for a request, or might.
+func (e *Executor) hasProcess(request int64) bool {
+	all, err := filepath.Glob("/proc/[0-9]*")
+	if err != nil || len(all) == 0 {
+		return true
+	}
+	for _, dir := range all {
+		if filepath.Base(dir) == strconv.Itoa(os.Getpid()) {
+			continue
+		}
+		text, err := os.ReadFile(filepath.Join(dir, "environ"))
+		if errors.Is(err, fs.ErrPermission) { // of another user: its command line says whether it is a run
+			line, _ := os.ReadFile(filepath.Join(dir, "cmdline")) // else it has ended
+			if bytes.Contains(line, []byte(e.Program)) {
+				return true
+			}
+		}
+		text = append([]byte{0}, text...)
+		if bytes.Contains(text, fmt.Appendf(nil, "\x00VOLANT_REQUEST=%d\x00", request)) && bytes.Contains(text, []byte("\x00VOLANT_STATE_DIR="+e.Dir+"\x00")) {
+			return true
+		}
+	}
+	return false
+}
+
+// hasRecord tells whether a run has left a record that the index may not have yet.
+func (e *Executor) hasRecord(q *model.Request) bool {
+	ids, err := e.History.Records().IDs()
+	if err != nil {
+		return true
+	}
+	for _, id := range ids { // the latest first
+		s, err := e.History.Records().Summary(id)
+		if err != nil {
+			continue // it may be half a line: its process would have been found
+		}
+		if s.Request == q.ID && e.History.Records().From(id) == "" {
+			return true
+		}
+		if s.Begun.Before(q.Started.Add(-startWithin)) {
+			return false
+		}
+	}
+	return false
+}

@@ -1,0 +1,81 @@
+package executor
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"volant/controller/record"
+	"volant/controller/server/jobs"
+	"volant/controller/server/model"
+	"volant/controller/server/store"
+)
+
+// Secret prompt values and ad hoc arguments are stored encrypted in the row of their request, so
+// they are committed with it. Servers that share a database share the key. A single server has it
+// only in memory.
+
+// argumentsName is the key of ad hoc arguments among the secrets of a request.
+const argumentsName = "arguments"
+
+// splitSecrets returns the options of a requester without their secrets, and the secrets.
+func splitSecrets(o model.Options, j *jobs.Job) (_ model.Options, secrets map[string]string, err error) {
+	answers := o.Answers
+	o.Answers, o.SecretAnswers, secrets = map[string]string{}, nil, map[string]string{}
+	for _, name := range slices.Sorted(maps.Keys(answers)) {
+		switch prompt, ok := j.Prompts[name]; {
+		case !ok:
+			return o, nil, userError("The job does not ask for %.100s.", name)
+		case prompt.Type != jobs.Secret:
+			o.Answers[name] = answers[name]
+		case answers[name] != "":
+			o.SecretAnswers = append(o.SecretAnswers, name)
+		}
+	}
+	for name, prompt := range j.Prompts {
+		if prompt.Type == jobs.Secret {
+			secrets[name] = answers[name]
+		}
+	}
+	if o.Command == nil {
+		return o, secrets, nil
+	}
+	c := *o.Command
+	o.Command, c.Module = &c, cmp.Or(c.Module, "command")
+	switch {
+	case strings.Contains(c.Args, record.Hidden):
+		return o, nil, userError("The arguments have %s in place of a secret. Type them again.", record.Hidden)
+	case len(c.Args) > maxArguments:
+		return o, nil, userError("The arguments are too long: %d bytes, and %d are possible.", len(c.Args), maxArguments)
+	}
+	shown := record.Arguments([]string{"-a", c.Args})[1]
+	if c.Hidden = shown != c.Args; c.Hidden {
+		secrets[argumentsName], c.Args = c.Args, shown
+	}
+	return o, secrets, nil
+}
+
+func (e *Executor) seal(s model.RunSpec, secrets map[string]string) (string, error) {
+	if len(secrets) == 0 {
+		return "", nil
+	}
+	return e.sealer.Seal(sealLabel(s, store.LegacyOptions(s)), secrets)
+}
+
+// unseal returns the secrets of a request, or nil if this server does not have the key.
+func (e *Executor) unseal(q *model.Request) (secrets map[string]string) {
+	for _, o := range []model.Options{store.LegacyOptions(q.RunSpec), q.Options} { // the second if a5dd2967 sealed them
+		if q.Sealed != "" && e.sealer.Open(sealLabel(q.RunSpec, o), q.Sealed, &secrets) == nil {
+			return secrets
+		}
+	}
+	return nil
+}
+
+// sealLabel keeps sealed secrets from being moved to another job or to other hosts.
+func sealLabel(s model.RunSpec, o model.Options) string {
+	c := cmp.Or(o.Command, &model.Command{})
+	return fmt.Sprintf("answers %q %q", []string{s.Project, s.Job, o.Limit, c.Pattern, c.Module}, o.Hosts)
+}

@@ -1,0 +1,187 @@
+package executor
+
+import (
+	"encoding/json"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+	"unicode"
+	"unicode/utf8"
+
+	"volant/controller/record"
+	"volant/controller/server/jobs"
+	"volant/controller/server/model"
+	"volant/controller/server/yamlfile"
+)
+
+const (
+	maxPattern = 50_000 // bytes; an argument may have 128 KiB, and quoting makes it longer
+	maxHosts   = 100_000
+	maxReason  = 1000 // characters
+)
+
+// buildSpec completes a spec that has a requester, a reason and options with the job as a project
+// defines it. Every spec comes from here: when a run is requested, and again before it starts, so
+// that nothing in the database can choose the code that runs.
+func buildSpec(s model.RunSpec, j *jobs.Job, content model.Content) (model.RunSpec, error) {
+	s.Content, s.Rules = content, RulesOf(j)
+	s.Options.Check = s.Options.Check || j.Check
+	if err := validate(s, j); err != nil {
+		return s, err
+	}
+	d := &model.Definition{
+		Playbooks: values(j.Playbook), Inventories: values(j.Inventory), Limit: j.Limit, Tags: j.Tags, SkipTags: j.SkipTags, Diff: j.Diff, Forks: j.Forks,
+		SSHKey: j.SSHKey, Vault: j.Vault, Secrets: j.Secrets,
+		Vars: map[string]json.RawMessage{}, Prompts: map[string]model.PromptValue{}, ExtraVars: map[string]any{},
+	}
+	var err error
+	for name, v := range j.Vars {
+		if d.Vars[name], err = json.Marshal(masked(name, v)); err != nil {
+			return s, err
+		}
+		d.ExtraVars[name] = v
+	}
+	for _, name := range slices.Sorted(maps.Keys(j.Prompts)) {
+		prompt := j.Prompts[name]
+		if prompt.Type == jobs.Secret {
+			if prompt.Needed && !slices.Contains(s.Options.SecretAnswers, name) {
+				return s, userError("%s: it may not be empty.", name)
+			}
+			d.Prompts[name] = model.PromptValue{Secret: true}
+			continue
+		}
+		v := prompt.Default
+		d.ExtraVars[name] = v
+		if text, given := s.Options.Answers[name]; v == nil || given && text != fmt.Sprint(v) {
+			if v, err = prompt.Value(text); err != nil {
+				return s, userError("%s: %s.", name, err)
+			}
+			if d.ExtraVars[name] = v; prompt.Type != jobs.Choice { // the project wrote the choices
+				d.ExtraVars[name] = literal(v)
+			}
+		}
+		shown, err := json.Marshal(masked(name, v))
+		if err != nil {
+			return s, userError("%s: %s.", name, err)
+		}
+		d.Prompts[name] = model.PromptValue{Value: shown}
+	}
+	s.Definition = d
+	return s, nil
+}
+
+// RulesOf returns the rules of a job.
+func RulesOf(j *jobs.Job) model.Rules {
+	r := model.Rules{
+		CheckOnly: j.Check, StrictCheck: j.StrictCheck, Approve: j.Approve, Windows: values(j.Windows), Parallel: j.Parallel, Retry: j.Retry,
+		Timeout: time.Duration(j.Timeout), StopAboveHosts: j.StopAbove.Hosts, StopAbovePercent: j.StopAbove.Percent,
+	}
+	if j.Adhoc != nil {
+		r.AdhocGroups = j.Adhoc.Groups
+	}
+	return r
+}
+
+func values[T any](list []yamlfile.At[T]) (out []T) {
+	for _, at := range list {
+		out = append(out, at.Value)
+	}
+	return out
+}
+
+// literal keeps a string from being evaluated as a template. Templates run programs on the server,
+// so only the project may write them.
+func literal(v any) any {
+	if text, ok := v.(string); ok {
+		return map[string]string{"__ansible_unsafe": text}
+	}
+	return v
+}
+
+// masked returns a value without the parts whose names suggest a secret.
+func masked(name string, v any) any {
+	if _, flag := v.(bool); !flag && record.SecretName(name) {
+		return record.Hidden
+	}
+	switch v := v.(type) {
+	case map[string]any:
+		out := make(map[string]any, len(v))
+		for key, item := range v {
+			out[key] = masked(key, item)
+		}
+		return out
+	case []any:
+		out := make([]any, len(v))
+		for i, item := range v {
+			out[i] = masked("", item)
+		}
+		return out
+	}
+	return v
+}
+
+// PromptValues returns the prompt values of a run for display, including defaults. Secrets are masked.
+func PromptValues(s model.RunSpec) map[string]string {
+	out := map[string]string{}
+	for name, text := range s.Options.Answers {
+		out[name] = fmt.Sprint(masked(name, text))
+	}
+	if s.Definition == nil {
+		return out
+	}
+	for name, p := range s.Definition.Prompts {
+		text := string(p.Value)
+		if p.Secret {
+			text = record.Hidden
+		} else if strings.HasPrefix(text, `"`) {
+			_ = json.Unmarshal(p.Value, &text) // it was parsed before
+		}
+		out[name] = text
+	}
+	return out
+}
+
+// validate rejects options that a run cannot be given, or that select more than they seem to.
+func validate(s model.RunSpec, j *jobs.Job) error {
+	o := s.Options
+	pattern, texts := o.Limit, slices.AppendSeq(slices.Clone(o.Hosts), maps.Values(o.Answers))
+	if o.Command != nil {
+		pattern, texts = pattern+o.Command.Pattern, append(texts, o.Command.Args)
+	}
+	switch {
+	case (j.Adhoc == nil) != (o.Command == nil):
+		return userError("The job %s takes a command, and no other job does.", jobs.AdhocName)
+	case len(pattern) > maxPattern:
+		return userError("The host pattern has %d characters; the maximum is %d. List the hosts, or name groups.", len(pattern), maxPattern)
+	case strings.Contains(pattern, "\x00") || !utf8.ValidString(pattern):
+		return userError("The host pattern is not valid text.")
+	case !utf8.ValidString(strings.Join(texts, " ")): // it could not be stored as it is
+		return userError("Hosts, answers and arguments must be valid UTF-8.")
+	case o.Hosts != nil && len(o.Hosts) == 0:
+		return userError("The list of hosts is empty. To run on all hosts of the job, leave it out.")
+	case len(o.Hosts) > maxHosts:
+		return userError("The list has %d hosts; the maximum is %d. Name groups in the limit.", len(o.Hosts), maxHosts)
+	case o.Force && s.Reason == "":
+		return userError("Say why this has to run outside its windows. The audit log keeps the reason.")
+	}
+	for _, h := range o.Hosts {
+		if strings.TrimSpace(h) != h || h == "" || strings.ContainsAny(h, "\r\n\x00") { // it would be another host, or several
+			return userError("The host %.100q cannot be selected by its name.", h)
+		}
+	}
+	_, err := within(j.Limit, o.Limit)
+	if err == nil && o.Command != nil {
+		err = validateCommand(o.Command, j.Adhoc)
+	}
+	return err
+}
+
+// cleanReason trims a reason. One without a visible character becomes "".
+func cleanReason(reason string) (string, error) {
+	if utf8.RuneCountInString(reason) > maxReason {
+		return "", userError("The reason has more than %d characters.", maxReason)
+	}
+	return strings.TrimFunc(strings.ToValidUTF8(reason, "?"), func(r rune) bool { return unicode.IsSpace(r) || !unicode.IsGraphic(r) }), nil
+}

@@ -1,0 +1,152 @@
+package executor
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"io/fs"
+	"os"
+	"os/exec"
+	"slices"
+	"strconv"
+	"syscall"
+	"time"
+
+	"volant/controller/journal"
+	"volant/controller/lease"
+	"volant/controller/record"
+	"volant/controller/server/model"
+	"volant/controller/server/osuser"
+	"volant/controller/server/queue"
+	"volant/controller/server/store"
+	"volant/wire"
+)
+
+// start admits a queued request again, claims it and starts its process. running are the requests
+// that it was found not to overlap with. If the run cannot start, the request fails. start returns
+// an error only if it could store nothing; the request then stays queued.
+func (e *Executor) start(ctx context.Context, q *model.Request, running []*model.Request) error {
+	fail := func(event queue.Event, cause model.Cause, err error) error {
+		e.Log.Warn("A run cannot be started", "project", q.Project, "job", q.Job, "error", err)
+		return e.apply(ctx, q, event, because(cause, err.Error()))
+	}
+	if err := e.bind(ctx, q); err != nil { // its project may have been fetched during this pass
+		return err
+	}
+	spec, p, err := e.admit(ctx, q)
+	if refusal(err) != "" {
+		return fail(queue.Refuse, model.CauseNotAdmitted, err)
+	}
+	if err != nil {
+		return err
+	}
+	cmd, files, err := e.command(ctx, spec, p, e.unseal(q))
+	if errors.Is(err, store.ErrUnavailable) {
+		return err
+	}
+	if err != nil {
+		return fail(queue.Refuse, model.CauseStartFailed, err)
+	}
+	fence, err := e.claim(ctx, q, spec, running)
+	if err != nil {
+		return err
+	}
+	if err := e.spawn(q, cmd, files, fence); err != nil {
+		return fail(queue.Fail, model.CauseStartFailed, err)
+	}
+	if err := e.apply(ctx, q, queue.Spawn, func(next *model.Request) { next.Process = cmd.Process.Pid }); err != nil {
+		e.Log.Warn("Storing the process of a run failed", "project", q.Project, "job", q.Job, "error", err)
+	}
+	return nil
+}
+
+// claim makes this server the owner of a request, with the spec that it runs. It comes before the
+// process starts, so that a crash in between cannot start the run twice.
+func (e *Executor) claim(ctx context.Context, q *model.Request, spec model.RunSpec, known []*model.Request) (fence *wire.Fence, err error) {
+	c := e.conditions(q)
+	err = e.commit(ctx, q, func(tx *store.Tx) (_ *model.Request, err error) {
+		running, err := tx.RunningRequests(ctx)
+		if err == nil {
+			c.Pause, err = tx.Pause(ctx)
+		}
+		if err == nil {
+			fence, err = e.Cluster.Fence(ctx, tx)
+		}
+		// Another server may just have started a run on the same hosts.
+		unknown := slices.ContainsFunc(running, func(r *model.Request) bool {
+			return !e.Cluster.Is(r.Server) && !slices.ContainsFunc(known, func(k *model.Request) bool { return k.ID == r.ID })
+		})
+		if err != nil || fence == nil || unknown || queue.Admit(q, c).Wait != "" {
+			return nil, cmp.Or(err, store.ErrRequestChanged)
+		}
+		if q.Requester.Kind == model.ByPush { // an older commit must not run after this one
+			if err := supersedePushes(ctx, tx, q, func(*model.Request) bool { return true }); err != nil {
+				return nil, err
+			}
+		}
+		return transition(ctx, tx, q, queue.Start, func(next *model.Request) {
+			next.RunSpec, next.Started, next.Server, next.Lease, next.Load = spec, c.Now, e.Cluster.ID, fence.Number, q.Load
+			next.MayRetry = spec.Rules.Retry && c.Rules != nil && c.Rules.Retry
+		})
+	})
+	return fence, err
+}
+
+// spawn starts the process of a claimed request.
+func (e *Executor) spawn(q *model.Request, cmd *exec.Cmd, files *osuser.Files, fence *wire.Fence) error {
+	cmd.Env = append(cmd.Env, "VOLANT_JOB="+q.FullName(), "VOLANT_REQUEST="+strconv.FormatInt(q.ID, 10), "VOLANT_REQUESTED_BY="+q.Requester.Name)
+	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true}
+	files.User.Prepare(cmd)
+	if err := e.passLease(cmd, files, fence); err != nil {
+		return errors.Join(err, files.Close())
+	}
+	run, err := e.passRecord(q, cmd, files)
+	if err != nil {
+		return errors.Join(err, files.Close())
+	}
+	if err := files.Start(cmd); err != nil {
+		if run != "" {
+			err = errors.Join(err, e.History.Records().Discard(run))
+		}
+		return err
+	}
+	e.update(q, func(l *local) { l.child, l.started = cmd.Process, e.Now() })
+	key := &model.Request{ID: q.ID}
+	go func() { e.exited(key, cmd.Wait()) }() // ends with the process, which the server does not wait for
+	return nil
+}
+
+// passLease gives a run the lease under which its request was claimed.
+func (e *Executor) passLease(cmd *exec.Cmd, files *osuser.Files, fence *wire.Fence) error {
+	f, err := e.Cluster.OpenLease()
+	if f == nil || err != nil {
+		return err
+	}
+	text, err := json.Marshal(lease.Grant{File: files.AddFile(f), Fence: *fence})
+	cmd.Env = append(cmd.Env, lease.Variable+"="+string(text))
+	return err
+}
+
+// passRecord creates the record for a run of another operating system user, who cannot reach the
+// server's records. It returns the ID of the run, or "" for a run that creates its own.
+func (e *Executor) passRecord(q *model.Request, cmd *exec.Cmd, files *osuser.Files) (id string, err error) {
+	if files.User == nil {
+		return "", nil
+	}
+	for range 100 { // runs that start at the same time need different IDs
+		begun := time.Now()
+		id = journal.Name(begun, journal.RunID(begun), q.ID)
+		var f *os.File
+		f, err = e.History.Records().Begin(id, record.Started{Job: q.FullName(), Request: q.ID, User: q.Requester.Name, Begun: begun})
+		if errors.Is(err, fs.ErrExist) {
+			continue
+		}
+		if err != nil {
+			return "", err
+		}
+		cmd.Env = append(cmd.Env, record.FileVariable+"="+strconv.Itoa(files.AddFile(f)), record.BegunVariable+"="+begun.Format(time.RFC3339Nano))
+		return id, nil
+	}
+	return "", err
+}

@@ -1,0 +1,208 @@
+package ui
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"net/http"
+	"net/url"
+	"slices"
+	"strconv"
+	"strings"
+
+	"volant/controller/server/auth"
+	"volant/controller/server/executor"
+	"volant/controller/server/model"
+)
+
+// requestError answers with the status that fits an error of the executor.
+func (p *Pages) requestError(w http.ResponseWriter, r *http.Request, err error) {
+	switch {
+	case errors.As(err, new(model.NotFoundError)):
+		p.Error(w, r, http.StatusNotFound, err)
+	case errors.As(err, new(model.ForbiddenError)):
+		p.Error(w, r, http.StatusForbidden, err)
+	case errors.As(err, new(model.UserError)):
+		p.Error(w, r, http.StatusUnprocessableEntity, err)
+	default:
+		p.missing(w, r, err)
+	}
+}
+
+// submit requests a run from the form on a job's page.
+func (p *Pages) submit(w http.ResponseWriter, r *http.Request) {
+	form, project, job := r.PostForm, r.PathValue("project"), r.PathValue("job")
+	if what := form.Get("what"); what != "run" && what != "check" { // a partial form starts nothing
+		p.Error(w, r, http.StatusBadRequest, model.UserError("The form is not complete. Send it again."))
+		return
+	}
+	page := &jobPage{
+		Limit: strings.TrimSpace(form.Get("limit")), Again: form.Get("again"), On: executor.Which(form.Get("on")),
+		Answers: map[string]string{}, Reason: form.Get("reason"), Anyway: form.Get("anyway") != "",
+	}
+	for name := range form {
+		if prompt, ok := strings.CutPrefix(name, "prompt."); ok {
+			page.Answers[prompt] = form.Get(name)
+		}
+	}
+	o := model.Options{Limit: page.Limit}
+	var err error
+	if page.Again != "" {
+		if o, err = p.rerunOptions(r.Context(), project, job, page); err != nil {
+			p.requestError(w, r, err)
+			return
+		}
+	}
+	if form.Has("module") {
+		c := model.Command{}
+		if o.Command != nil { // a rerun keeps the options that the form lacks
+			c = *o.Command
+		}
+		c.Pattern, c.Module, c.Args, c.Become = strings.TrimSpace(form.Get("pattern")), form.Get("module"), form.Get("args"), form.Get("become") != ""
+		page.Command = &c
+	}
+	o.Check, o.Force, o.Answers, o.Command = form.Get("what") == "check", page.Anyway, page.Answers, page.Command
+	q, err := p.Executor.SubmitOnce(r.Context(), project, job, o, page.Reason)
+	switch {
+	case errors.As(err, new(model.UserError)):
+		page.Mistake = err.Error()
+		p.showJob(w, r, http.StatusUnprocessableEntity, page)
+	case err != nil:
+		p.requestError(w, r, err)
+	default:
+		http.Redirect(w, r, fmt.Sprintf("/requests/%d", q.ID), http.StatusSeeOther)
+	}
+}
+
+// pause holds all runs, or resumes them.
+func (p *Pages) pause(w http.ResponseWriter, r *http.Request) {
+	if err := p.Executor.SetPause(r.Context(), r.PostFormValue("hold") != "", r.PostFormValue("reason")); err != nil {
+		p.requestError(w, r, err)
+		return
+	}
+	http.Redirect(w, r, "/jobs", http.StatusSeeOther)
+}
+
+// requestPage is a request without a run.
+type requestPage struct {
+	*model.Request
+	Waits, Outdated      string
+	Closed               bool // its windows
+	MayDecide, MayCancel bool
+}
+
+// requestID returns the number in the path. It is 0, which no request has, if that is malformed.
+func requestID(r *http.Request) int64 {
+	id, _ := strconv.ParseInt(r.PathValue("request"), 10, 64)
+	return id
+}
+
+func (p *Pages) request(w http.ResponseWriter, r *http.Request) {
+	ctx := r.Context()
+	version, _ := p.History.Changes.Value()
+	q, err := p.Executor.Request(ctx, requestID(r))
+	if err != nil {
+		p.requestError(w, r, err)
+		return
+	}
+	if q.Run != "" {
+		http.Redirect(w, r, "/runs/"+url.PathEscape(q.Run), http.StatusSeeOther)
+		return
+	}
+	user := auth.From(ctx)
+	page := &requestPage{
+		Request: q, Outdated: p.Executor.Outdated(q), Closed: !q.Rules.InWindow(p.Executor.Now()),
+		MayDecide: p.Executor.MayDecide(ctx, q), MayCancel: q.State.Pending() && user != nil && user.Role.May(model.Operator),
+	}
+	if page.Waits, err = p.Executor.Waits(ctx, q); err != nil {
+		p.requestError(w, r, err)
+		return
+	}
+	p.Render(w, r, http.StatusOK, "request", &Page{Title: q.Job, Section: "jobs", Live: "/live", Version: version, Data: page})
+}
+
+// decide approves, rejects or cancels a request and shows it again.
+func (p *Pages) decide(w http.ResponseWriter, r *http.Request) {
+	var err error
+	switch id := requestID(r); r.PathValue("action") {
+	case "approve":
+		err = p.Executor.Approve(r.Context(), id, r.PostFormValue("digest"))
+	case "reject":
+		err = p.Executor.Reject(r.Context(), id, r.PostFormValue("reason"))
+	case "cancel":
+		err = p.Executor.Cancel(r.Context(), id)
+	default:
+		err = model.NotFoundError("There is nothing at this address.")
+	}
+	switch {
+	case errors.As(err, new(model.UserError)):
+		p.Error(w, r, http.StatusForbidden, err)
+	case err != nil:
+		p.requestError(w, r, err)
+	default:
+		http.Redirect(w, r, fmt.Sprintf("/requests/%d", requestID(r)), http.StatusSeeOther)
+	}
+}
+
+// specRows lists the parts of a spec that are set, as label and value. Prompts are shown separately.
+func specRows(s model.RunSpec) (rows [][2]string) {
+	add := func(label string, values ...string) {
+		if text := strings.Join(values, ", "); text != "" {
+			rows = append(rows, [2]string{label, text})
+		}
+	}
+	addIf := func(set bool, label string, value any) {
+		if set {
+			add(label, fmt.Sprint(value))
+		}
+	}
+	o, r := s.Options, s.Rules
+	add("Commit", s.Content.Commit)
+	add("Directory digest", s.Content.Directory)
+	add("Mode", map[bool]string{true: "check", false: "changes hosts"}[o.Check])
+	if c := o.Command; c != nil {
+		add("Host pattern", c.Pattern)
+		add("Module", c.Module)
+		add("Arguments", c.Args)
+		addIf(c.Become, "Become", "yes")
+		add("Become user", c.BecomeUser)
+		addIf(c.Diff, "Diff", "yes")
+		addIf(c.Forks > 0, "Requested forks", c.Forks)
+		addIf(c.Timeout > 0, "Task timeout in seconds", c.Timeout)
+		addIf(c.OneLine, "Output", "one line per host")
+	}
+	add("Requested limit", o.Limit)
+	add("Requested hosts", o.Hosts...)
+	addIf(o.Force, "Overrides", "windows and pause")
+	d := s.Definition
+	if d == nil {
+		return rows
+	}
+	add("Playbooks", d.Playbooks...)
+	add("Inventories", d.Inventories...)
+	add("Limit of the job", d.Limit)
+	add("Tags", d.Tags...)
+	add("Skipped tags", d.SkipTags...)
+	addIf(d.Diff, "Diff", "yes")
+	addIf(d.Forks > 0, "Forks", d.Forks)
+	for _, name := range slices.Sorted(maps.Keys(d.Vars)) {
+		add("Variable "+name, string(d.Vars[name]))
+	}
+	for _, name := range slices.Sorted(maps.Keys(d.Secrets)) {
+		add("Variable "+name, "the secret "+d.Secrets[name])
+	}
+	add("SSH key", d.SSHKey)
+	add("Vault passwords", d.Vault...)
+	add("Approving group", r.Approve)
+	for _, w := range r.Windows {
+		add("Window", w.String())
+	}
+	addIf(r.StrictCheck, "Strict check", "yes")
+	addIf(r.Parallel, "Parallel", "yes")
+	addIf(r.Retry, "Retry", "yes")
+	addIf(r.Timeout > 0, "Timeout", r.Timeout)
+	addIf(r.StopAboveHosts > 0, "Stop above failed hosts", r.StopAboveHosts)
+	addIf(r.StopAbovePercent > 0, "Stop above percent of failed hosts", r.StopAbovePercent)
+	add("Digest", s.Digest())
+	return rows
+}
