@@ -52,6 +52,7 @@ test-release: system-needs lint-tools ## everything, for hours; continues where 
 	@scripts/test-release.sh $(STEPS)
 
 test-slow: system-needs build ## the Go tests that are too slow for CI, such as those that build the released commits (root)
+	@scripts/packages.sh release
 	@scripts/isolate.sh scripts/test.sh release
 
 e2e: system-needs native ## the part of test-system that runs on systemd hosts (root)

@@ -3,6 +3,7 @@ package settings
 import (
 	"errors"
 	"net/url"
+	"slices"
 	"strings"
 
 	"volant/controller/usererr"
@@ -17,15 +18,25 @@ func (s *Settings) checkDatabase() error {
 		}
 		return nil
 	}
-	u, err := url.Parse(s.Database)
-	// With an unescaped / ? or #, a part of the password would pass for the name of the host or the database.
-	if err != nil || u.Scheme != "postgres" && u.Scheme != "postgresql" || u.Opaque != "" || strings.Contains(u.EscapedPath()+u.RawQuery+u.Fragment, "@") || strings.Count(s.Database, "@") > 1 {
+	if !isDatabaseURL(s.Database) {
 		return errors.New("database takes a URL such as postgres://volant@db.example.com/volant; special characters in it must be percent-encoded")
 	}
 	if _, ok := s.Secrets[s.DatabaseSecret]; s.DatabaseSecret != "" && !ok {
 		return errors.New("database_secret takes the name of an entry of secrets, not the password itself")
 	}
 	return nil
+}
+
+// urlParts splits a URL around its list of hosts. It allows @ only after the password: with an
+// unescaped / ? or #, a part of the password would pass for the name of the host or the database.
+var urlParts = lazyregexp.New(`^(postgres(?:ql)?://(?:[^@/?#]*@)?)([^@/?#]*)([^@]*)$`)
+
+func isDatabaseURL(text string) bool {
+	parts := urlParts.FindStringSubmatch(text)
+	return parts != nil && !slices.ContainsFunc(strings.Split(parts[2], ","), func(host string) bool {
+		_, err := url.Parse(parts[1] + host + parts[3])
+		return err != nil
+	})
 }
 
 // withoutPassword keeps an error from showing lines of a file that may have the URL of a database.

@@ -16,9 +16,13 @@ import (
 
 // connector makes the connections of a pool, and none during an outage.
 type connector struct {
-	driver.Connector
-	pg *postgres
+	pg       *postgres
+	settings string // statements that follow commonSettings
+	tracer   pgx.QueryTracer
 }
+
+// Driver implements driver.Connector.
+func (connector) Driver() driver.Driver { return stdlib.GetDefaultDriver() }
 
 // Connect implements driver.Connector.
 func (c connector) Connect(ctx context.Context) (driver.Conn, error) {
@@ -26,7 +30,15 @@ func (c connector) Connect(ctx context.Context) (driver.Conn, error) {
 		return nil, o.err
 	}
 	generation := c.pg.sockets.current()
-	inner, err := c.Connector.Connect(ctx)
+	config := *c.pg.primary.Load()
+	config.Tracer = c.tracer
+	config.ValidateConnect = func(ctx context.Context, conn *pgconn.PgConn) error { // within the connect timeout
+		if err := requireWritable(ctx, conn); err != nil {
+			return err
+		}
+		return conn.Exec(ctx, commonSettings+c.settings).Close()
+	}
+	inner, err := stdlib.GetConnector(config).Connect(ctx)
 	if err != nil {
 		return nil, unavailable(err)
 	}
@@ -35,16 +47,19 @@ func (c connector) Connect(ctx context.Context) (driver.Conn, error) {
 
 // unavailable keeps only the text of its cause: a missing socket must not pass for a missing file.
 func unavailable(cause error) error {
+	if errors.Is(cause, errTransactionPooling) {
+		return refusedError(cause.Error())
+	}
 	if answer, ok := errors.AsType[*pgconn.PgError](cause); ok {
-		return refusedError(answer.Message)
+		return refusedError("PostgreSQL says: " + answer.Message)
 	}
 	return fmt.Errorf("%w: %s", ErrUnavailable, strings.TrimSpace(cause.Error()))
 }
 
-// refusedError is an ErrUnavailable for which PostgreSQL gave a reason, such as a wrong password.
+// refusedError is an ErrUnavailable whose reason is known, such as a wrong password.
 type refusedError string
 
-func (e refusedError) Error() string { return "PostgreSQL says: " + string(e) }
+func (e refusedError) Error() string { return string(e) }
 func (refusedError) Unwrap() error   { return ErrUnavailable }
 
 // conn is a connection that takes the same arguments as one of SQLite.

@@ -22,13 +22,16 @@ type outage struct {
 
 // subscribe opens the connection that receives notifications.
 func (p *postgres) subscribe(ctx context.Context) (*pgx.Conn, error) {
-	conn, err := pgx.ConnectConfig(ctx, p.config)
+	conn, err := p.connectPrimary(ctx)
 	if err != nil {
 		return nil, err
 	}
+	if err := requireSessions(ctx, conn); err != nil {
+		return nil, errors.Join(err, conn.Close(ctx))
+	}
 	ctx, cancel := context.WithTimeout(ctx, connectTimeout)
 	defer cancel()
-	if _, err := conn.Exec(ctx, "LISTEN "+channel); err != nil {
+	if _, err := conn.Exec(ctx, commonSettings+"LISTEN "+channel); err != nil {
 		return nil, errors.Join(err, conn.Close(ctx))
 	}
 	return conn, nil

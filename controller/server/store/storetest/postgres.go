@@ -61,7 +61,11 @@ func start() (p *Postgres, err error) {
 	if len(found) == 0 {
 		return nil, errNotInstalled
 	}
-	p = &Postgres{bin: filepath.Dir(found[len(found)-1]), Password: rand.Text()}
+	initdb, err := filepath.EvalSymlinks(found[len(found)-1]) // the other programs are beside it
+	if err != nil {
+		return nil, err
+	}
+	p = &Postgres{bin: filepath.Dir(initdb), Password: rand.Text()}
 	if p.dir, err = os.MkdirTemp("/tmp", "volant-postgres-"); err != nil { // nobody may not be able to enter TMPDIR
 		return nil, err
 	}
