@@ -25,9 +25,18 @@ func (t *Task) maxDiff() int64 {
 	return t.MaxDiff
 }
 
+// ModeHost is a Host that decides by a file's mode whether its diff is recorded.
+type ModeHost interface {
+	// PreservesMode reports the mode that "mode: preserve" would give the file.
+	PreservesMode(mode uint32)
+}
+
 // fileDiff compares dest on the host with src. after names the new side in
 // the diff's header: dest itself for content given inline.
 func fileDiff(ctx context.Context, r *Run, dest string, src Source, after string) (*value.Dict, error) {
+	if host, ok := r.Host.(ModeHost); ok {
+		host.PreservesMode(src.Mode)
+	}
 	diff := value.NewDict(4)
 	maxDiff := r.maxDiff()
 	peek, err := r.Host.Module(ctx, "ansible.legacy.file", value.DictOf("path", dest, "_diff_peek", true))

@@ -149,6 +149,9 @@ func TestRecordHasNoSecrets(t *testing.T) {
     - debug: {msg: "see http://joe:`+secrets["credentials of URL"]+`@example.com/"}
     - debug: {msg: {password: `+secrets["password argument"]+`}}
     - copy: {content: "`+secrets["private file's diff"]+`", dest: ./private, mode: "0600"}
+    - lineinfile: {path: ./private, line: more, mode: "0644"}
+    - copy: {content: "first\n", dest: ./public, mode: 0644}
+    - lineinfile: {path: ./public, line: second}
     - command: "false"
       ignore_errors: true
 `)
@@ -188,6 +191,8 @@ func TestRecordHasNoSecrets(t *testing.T) {
 	if err != nil || found == 0 {
 		t.Fatalf("%d records, %v", found, err)
 	}
+	out, code = l.run(time.Minute, "volant", "runs", "text", "last")
+	l.want(out, code, 0, "\n+first\n", "\n+second\n") // the diffs of a public file
 }
 
 // TestRecordOfBrokenRuns: runs that never began, that were killed and that go on are on

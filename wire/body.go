@@ -137,6 +137,7 @@ func (m *Task) AppendBody(b []byte) ([]byte, error) {
 	f.Int(17, int64(m.Mode))
 	f.Bytes(18, m.Ahead)
 	f.Bool(19, m.NoFastPaths)
+	f.texts(20, m.Secrets)
 	return f.B, nil
 }
 
@@ -201,6 +202,8 @@ func (m *Task) ParseBody(b []byte) error {
 			return p.Bytes(&m.Ahead)
 		case 19:
 			return p.Bool(&m.NoFastPaths)
+		case 20:
+			return p.texts(&m.Secrets)
 		}
 		return p.Skip()
 	})
@@ -398,6 +401,10 @@ func (m *Outcome) AppendBody(b []byte) ([]byte, error) {
 		}
 	}
 	f.Bool(8, m.ReadOnly)
+	if m.Files != nil {
+		f.key(9)
+		f.B = m.Files.append(f.B)
+	}
 	return f.B, nil
 }
 
@@ -430,6 +437,39 @@ func (m *Outcome) parse(b []byte, whole bool) error {
 			return p.dict(&m.Then)
 		case key == 8:
 			return p.Bool(&m.ReadOnly)
+		case key == 9 && !p.null():
+			m.Files = new(FileModes)
+			return m.Files.parse(p)
+		case key == 9:
+			return nil
+		}
+		return p.Skip()
+	})
+}
+
+func (m *FileModes) append(b []byte) []byte {
+	f := NewFields(b)
+	if len(m.Modes) > 0 {
+		f.key(1)
+		f.B = appendHead(f.B, 4, uint64(len(m.Modes)))
+		for _, mode := range m.Modes {
+			f.B = appendHead(f.B, 0, uint64(mode))
+		}
+	}
+	f.Int(2, int64(m.Umask))
+	return f.B
+}
+
+func (m *FileModes) parse(p *Parser) error {
+	return p.Object(func(p *Parser, key uint64) error {
+		switch key {
+		case 1:
+			return p.list(func(p *Parser) error {
+				m.Modes = append(m.Modes, 0)
+				return p.uint32(&m.Modes[len(m.Modes)-1])
+			})
+		case 2:
+			return p.uint32(&m.Umask)
 		}
 		return p.Skip()
 	})

@@ -36,6 +36,14 @@ type Task struct {
 	Ahead []byte `cbor:"18,keyasint,omitempty"`
 	// NoFastPaths asks for new processes: no warm worker or interpreter, and no cached answer.
 	NoFastPaths bool `cbor:"19,keyasint,omitempty"`
+	// Secrets are texts in the arguments that the host's log must not show, the longest first. The
+	// option no_log is set with them, so that an agent that does not know them logs nothing.
+	Secrets []string `cbor:"20,keyasint,omitempty"`
+}
+
+// Quiet reports whether the sub-task leaves no line in the host's log.
+func (m *Task) Quiet() bool {
+	return len(m.Secrets) == 0 && m.Options.Dict != nil && m.Options.Bool("no_log")
 }
 
 // Guesses are the sub-tasks that will probably come next: encoded Tasks without IDs.
@@ -233,6 +241,16 @@ type Outcome struct {
 	// ReadOnly says that the sub-task changed nothing on the host. Agents of earlier
 	// releases never say so.
 	ReadOnly bool `cbor:"8,keyasint,omitempty"`
+	// Files are the modes of the files that the result's diff shows. Agents of earlier releases
+	// never report them.
+	Files *FileModes `cbor:"9,keyasint,omitempty"`
+}
+
+// FileModes are the modes of the files that a module worked on.
+type FileModes struct {
+	// Modes are values of st_mode from before the module, then from after it; 0 for a missing file.
+	Modes []uint32 `cbor:"1,keyasint,omitempty"`
+	Umask uint32   `cbor:"2,keyasint,omitempty"`
 }
 
 // Interpreter is the outcome of interpreter discovery.

@@ -60,7 +60,7 @@ func consoleMain(ctx context.Context, p *process, args []string) error {
 	}}
 	p.command = "adhoc" // as which each task is on record
 	p.recording = &recording{secrets: c.secrets, off: true}
-	j.Secret = c.secrets.AddValue
+	j.Secret, j.SecretsIn = c.secrets.AddValue, c.secrets.In
 	if err := c.prepare(ctx); err != nil {
 		return err
 	}

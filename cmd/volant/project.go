@@ -60,7 +60,7 @@ func newProject(p *process) *project {
 	program, _ := os.Executable()
 	j.Project = &run.Project{Surroundings: run.Surroundings{
 		Dir: p.dir, Home: p.home, Getenv: p.getenv, Stderr: fileOf(p.stderr), Program: program, Release: release(), Agents: agents(), Ask: j.questions(),
-		FewHosts: procs.Limit, Secret: p.recording.secret(), Read: p.recording.reads(), Lease: p.lease, SharedCores: p.sharedCores,
+		FewHosts: procs.Limit, Secret: p.recording.secret(), SecretsIn: p.recording.secretsIn(), Read: p.recording.reads(), Lease: p.lease, SharedCores: p.sharedCores,
 	}}
 	return j
 }

@@ -114,6 +114,14 @@ func (c *recording) secret() func(any) {
 	return c.secrets.AddValue
 }
 
+// secretsIn returns a function that finds those secrets in a value; nil if nothing is recorded.
+func (c *recording) secretsIn() func(any) []string {
+	if c == nil || c.off {
+		return nil
+	}
+	return c.secrets.In
+}
+
 // reads returns a function that is told each file that the run reads; nil if nothing is
 // recorded.
 func (c *recording) reads() func(path string, digest func() [32]byte) {

@@ -240,6 +240,8 @@ type Outcome struct {
 	// ChangedBy is who made the change that check mode would change back; nil where the
 	// host was not asked.
 	ChangedBy *Cause
+	// Files are the modes of the files that the result's diff shows; nil if nothing is known.
+	Files *FileModes
 	// NotEvaluated means that strict_check skipped the task or item.
 	NotEvaluated bool
 }

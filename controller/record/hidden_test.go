@@ -107,39 +107,6 @@ func TestSecretsByPlace(t *testing.T) {
 	}
 }
 
-// TestPrivateFiles: nothing of a file that not everybody may read is kept.
-func TestPrivateFiles(t *testing.T) {
-	dict := value.DictOf
-	for name, c := range map[string]struct {
-		result *value.Dict
-		hidden bool
-	}{
-		"public":          {dict("mode", "0644"), false},
-		"private":         {dict("mode", "0600"), true},
-		"unknown":         {dict(), true},
-		"check":           {dict("invocation", dict("module_args", dict("mode", "0644"))), false},
-		"check, preserve": {dict("invocation", dict("module_args", dict("mode", "preserve"))), true},
-		"check, private":  {dict("invocation", dict("module_args", dict("mode", "u=rw,go="))), true},
-	} {
-		c.result.Set("diff", value.ListOf(dict("before", "", "after", "hunter2\n")))
-		args := argsOf(c.result)
-		if args == nil {
-			args = dict()
-		}
-		args.Set("line", "hunter2")
-		c.result.Set("invocation", dict("module_args", args))
-		hideDiff(c.result)
-		if got := string((&Secrets{}).body(c.result)); strings.Contains(got, "hunter2") == c.hidden {
-			t.Errorf("%s: %s", name, got)
-		}
-	}
-	was := dict("mode", "0644", "diff", value.ListOf(dict("before", "hunter2", "after", ""), dict("before", dict("mode", "0600"), "after", dict("mode", "0644"))))
-	hideDiff(was)
-	if got := string((&Secrets{}).body(was)); strings.Contains(got, "hunter2") {
-		t.Errorf("a file that was private: %s", got)
-	}
-}
-
 // TestNoLog: of a task with no_log not even errors and warnings are kept, which may
 // quote its arguments.
 func TestNoLog(t *testing.T) {

@@ -334,7 +334,7 @@ func (r *Recorder) happened(kind, host string, t *events.Task, o *events.Outcome
 	for _, k := range []string{"exception", "warnings", "deprecations"} {
 		shown.Delete(k)
 	}
-	hideDiff(shown)
+	hideDiff(shown, o)
 	l.Result = r.Secrets.body(shown)
 	r.Line(l)
 }

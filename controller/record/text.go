@@ -1,12 +1,7 @@
 package record
 
 import (
-	"encoding/hex"
 	"errors"
-	"strconv"
-	"strings"
-
-	"lukechampine.com/blake3"
 
 	"volant/controller/events"
 	"volant/controller/usererr"
@@ -105,100 +100,6 @@ func (t *Text) withoutSource() {
 // secretArgument is an option of a task or a command line that holds a secret, as
 // name=value.
 var secretArgument = lazyregexp.New(`(?i)(\b[\w.-]*(?:pass|` + secretWords + `)=)('[^']*'|"(?:[^"\\]|\\.)*"|\S*[^\s,])`)
-
-// contents are the arguments of modules that become part of a file.
-var contents = []string{"content", "line", "block", "replace", "value"}
-
-// digest stands for the content of a private file.
-func digest(text string) string {
-	sum := blake3.Sum256([]byte(text))
-	return "(private file, digest " + hex.EncodeToString(sum[:8]) + ")\n"
-}
-
-// hideDiff replaces the differences of files that not everybody may read by digests
-// of them, and so the arguments that were written into them.
-func hideDiff(shown *value.Dict) {
-	diff, ok := shown.Get("diff")
-	args := argsOf(shown)
-	if !ok && (args == nil || !args.Has("mode")) || !private(shown) {
-		return
-	}
-	if args != nil {
-		args = args.Clone()
-		for _, k := range contents {
-			if text, ok := args.Str(k); ok && text != "" && !maskedByModules[text] {
-				args.Set(k, digest(text))
-			}
-		}
-		in := shown.Lookup("invocation").(*value.Dict).Clone() //nolint:forcetypeassert // argsOf found it
-		in.Set("module_args", args)
-		shown.Set("invocation", in)
-	}
-	if !ok {
-		return
-	}
-	list, ok := diff.(*value.List)
-	if !ok {
-		list = value.ListOf(diff)
-	}
-	out := value.ListOf()
-	for _, d := range list.Items {
-		d, ok := d.(*value.Dict)
-		if !ok {
-			continue
-		}
-		d = d.Clone()
-		for _, k := range []string{"before", "after", "prepared"} {
-			if text, ok := d.Str(k); ok && text != "" {
-				d.Set(k, digest(text))
-			}
-		}
-		out.Items = append(out.Items, d)
-	}
-	shown.Set("diff", out)
-}
-
-// argsOf are the arguments of the module that a result is of, nil where it has none.
-func argsOf(shown *value.Dict) *value.Dict {
-	in, _ := shown.Lookup("invocation").(*value.Dict)
-	if in == nil {
-		return nil
-	}
-	args, _ := in.Lookup("module_args").(*value.Dict)
-	return args
-}
-
-// private tells whether a result is about a file that not everybody may read, or that
-// may be one. A file that everybody may read since this task was private before.
-func private(shown *value.Dict) bool {
-	diffs, ok := shown.Lookup("diff").(*value.List)
-	if !ok {
-		diffs = value.ListOf(shown.Lookup("diff"))
-	}
-	for _, d := range diffs.Items {
-		if d, ok := d.(*value.Dict); ok {
-			if before, ok := d.Lookup("before").(*value.Dict); ok {
-				if mode, ok := before.Str("mode"); ok && !forAll(mode) {
-					return true
-				}
-			}
-		}
-	}
-	mode, ok := shown.Str("mode")
-	if args := argsOf(shown); !ok && args != nil {
-		mode, _ = args.Str("mode")
-	}
-	return !forAll(mode)
-}
-
-// forAll tells whether everybody may read a file of that mode, as far as it tells.
-func forAll(mode string) bool {
-	if strings.ContainsAny(mode, "=+-") {
-		return strings.Contains(mode, "o=r") || strings.Contains(mode, "a=r") || strings.Contains(mode, "a+r") || strings.Contains(mode, "o+r")
-	}
-	bits, err := strconv.ParseUint(mode, 8, 32) // not of "preserve"
-	return err == nil && bits&4 != 0
-}
 
 // message writes what the operator was told. The results in front of it are written
 // first, so that it stays in its place.

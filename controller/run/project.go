@@ -47,6 +47,8 @@ type Surroundings struct {
 	// Secret, where set, is told what must not be shown to others: passwords, decrypted
 	// values, what lookups read from stores of secrets, and variables of -e.
 	Secret func(v any)
+	// SecretsIn, where set, returns those of them that occur in a value.
+	SecretsIn func(v any) []string
 	// Read, where set, is told of each file of the operator's that the run reads. digest
 	// is that of its bytes.
 	Read func(path string, digest func() [32]byte)

@@ -40,6 +40,7 @@ type managedHost struct {
 var (
 	_ actions.TreeHost = (*managedHost)(nil)
 	_ actions.StatHost = (*managedHost)(nil)
+	_ actions.ModeHost = (*managedHost)(nil)
 )
 
 // rawModule runs a command line without Python.

@@ -49,6 +49,8 @@ type Shared struct {
 	PluginTask func(ctx context.Context) (task context.Context, end func())
 	// BecomePlugins has the become methods in Python; may be nil.
 	BecomePlugins reach.BecomePlugins
+	// SecretsIn returns the known secrets that occur in a value; may be nil.
+	SecretsIn func(v any) []string
 	// Explain asks hosts who changed what check mode would change back.
 	Explain bool
 	// Read is told of the controller's files that actions read; may be nil.

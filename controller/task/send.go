@@ -19,6 +19,7 @@ func (h *managedHost) send(ctx context.Context, req *fleet.Request) (*value.Dict
 	h.sent++
 	req.Task.ID = wire.TaskID{Host: h.Host, Step: h.Seq, Item: h.index, Attempt: h.attempt, N: h.sent}
 	req.Task.NoFastPaths = h.runner.noFastPaths
+	h.hideSecrets(&req.Task)
 	begin := time.Now()
 	h.readAhead, h.connecting = false, 0
 	ans, err := h.deliver(ctx, req)
@@ -29,6 +30,7 @@ func (h *managedHost) send(ctx context.Context, req *fleet.Request) (*value.Dict
 	h.resolving = 0
 	if ans != nil && ans.Outcome != nil {
 		ev.Path = ans.Path
+		h.noteModes(&req.Task, ans.Outcome)
 		// A tree runs only native modules, so what sent this one to Python must apply to the rest.
 		h.noTree = h.noTree || strings.HasPrefix(ans.Path, "python")
 		if ans.Then.Dict != nil {

@@ -58,7 +58,8 @@ type Env struct {
 	Check   bool
 	Diff    bool
 	NoLog   bool
-	Version string // ansible-core's, such as "2.19.12"
+	Version string   // ansible-core's, such as "2.19.12"
+	secrets []string // see wire.Task.Secrets
 
 	Environ         []string      // the sub-task's environment, KEY=VALUE: login's plus the task's
 	Cwd             string        // working directory; empty: the process's

@@ -11,6 +11,7 @@ import (
 	"syscall"
 	"unicode/utf8"
 
+	"volant/internal/filemode"
 	"volant/internal/lazyregexp"
 	"volant/internal/py"
 	"volant/internal/py/pyregexp"
@@ -163,7 +164,7 @@ func (f *finding) prepare() error {
 	}
 	if s, ok := a.Mode.(string); ok && s != "" {
 		if _, ok := octal(s); !ok {
-			if _, err := symbolicMode(0, f.umask(), s); err != nil {
+			if _, err := filemode.Apply(0, f.umask(), s); err != nil {
 				return handBack("mode: %v", err)
 			}
 		}
@@ -383,7 +384,7 @@ func (f *finding) moded(st *syscall.Stat_t) bool {
 	if n, ok := octal(s); ok {
 		want = uint32(n) & 0o7777
 	} else {
-		m, _ := symbolicMode(0, f.umask(), s) // it was parsed before, without an error
+		m, _ := filemode.Apply(0, f.umask(), s) // it was parsed before, without an error
 		want = m & 0o7777
 	}
 	if f.a.ExactMode {

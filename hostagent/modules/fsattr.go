@@ -8,6 +8,7 @@ import (
 	"strings"
 	"syscall"
 
+	"volant/internal/filemode"
 	"volant/internal/py"
 	"volant/internal/py/value"
 )
@@ -212,7 +213,7 @@ func (c *call) wantedMode(path string, mode any, st *syscall.Stat_t) (int64, err
 	}
 	n, ok := octal(text)
 	if !ok {
-		m, err := symbolicMode(st.Mode, c.umask(), text)
+		m, err := filemode.Apply(st.Mode, c.umask(), text)
 		if err != nil {
 			return 0, fail("mode must be in octal or symbolic form", "path", path, "details", err.Error())
 		}

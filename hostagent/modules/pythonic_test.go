@@ -9,6 +9,7 @@ import (
 
 	"volant/hostagent/python/coretest"
 	"volant/internal/argspec"
+	"volant/internal/filemode"
 	"volant/internal/py"
 	"volant/internal/py/shlex"
 )
@@ -51,7 +52,7 @@ func ours(kind, a, b string) any {
 	switch kind {
 	case "mode":
 		st, _ := py.Int(b, 10)
-		m, err := symbolicMode(uint32(st), 0o27, a)
+		m, err := filemode.Apply(uint32(st), 0o27, a)
 		if err != nil {
 			return "ValueError"
 		}

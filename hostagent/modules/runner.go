@@ -117,9 +117,13 @@ func (r *runner) Run(ctx context.Context, henv *subtask.Env, t *wire.Task) (*wir
 	}
 	environ := coerceLocale(launch.Environ())
 	found := discover(ctx, t.Python, launch)
+	files := watchModes(&Env{Diff: t.Diff, Environ: environ, Cwd: henv.Cwd, Umask: henv.Umask}, args)
 	out, err := r.choose(ctx, henv, t, args, environ, found)
 	if out != nil {
 		out.Found = found.wire()
+		if out.Result.Dict != nil {
+			out.Files = files.report(out.Result.Dict)
+		}
 	}
 	return out, err
 }
@@ -270,7 +274,7 @@ func (r *runner) env(henv *subtask.Env, t *wire.Task, environ []string) *Env {
 	}
 	e.Facility, _ = value.Text(taskOption(t, "syslog_facility"))
 	e.LogInfo, _ = value.Text(taskOption(t, "target_log_info"))
-	e.NoLog, _ = taskOption(t, "no_log").(bool)
+	e.NoLog, e.secrets = t.Quiet(), t.Secrets
 	e.IgnoreUnknown, _ = taskOption(t, "ignore_unknown_opts").(bool)
 	return e
 }

@@ -57,7 +57,7 @@ func (r *runner) runPython(ctx context.Context, henv *subtask.Env, t *wire.Task,
 		Name: builtin(t.Module), FQN: t.Python.FQN, File: t.Python.File, Style: int(t.Python.Style), Args: internalArgs(henv, t, args),
 		Interpreter: interp, BaseDir: base, BaseHash: t.Python.Base.String(), ExtraDir: extra,
 		Environ: environ, Cwd: henv.Cwd, Umask: henv.Umask, TempDir: henv.Staging(), MaxFiles: t.Python.NoFile,
-		Logged: back.logged, Launch: launchOf(henv.Environ, t), NewProcess: t.NoFastPaths || r.opt.OneTask,
+		Logged: back.logged, Secrets: t.Secrets, Launch: launchOf(henv.Environ, t), NewProcess: t.NoFastPaths || r.opt.OneTask,
 	}
 	out, err := r.python(henv).Run(ctx, req, henv.Forked, nil)
 	if err != nil {
@@ -115,6 +115,9 @@ func internalArgs(henv *subtask.Env, t *wire.Task, args *value.Dict) *value.Dict
 			}
 			full.Set("_ansible_"+name, v)
 		}
+	}
+	if len(t.Secrets) > 0 && t.Python.Style == python.StylePython { // see python.Request.Secrets
+		full.Set("_ansible_no_log", false)
 	}
 	full.Set("_ansible_check_mode", t.Check)
 	full.Set("_ansible_diff", t.Diff)

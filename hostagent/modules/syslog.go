@@ -27,8 +27,25 @@ func (c *call) logInvocation(params *value.Dict, secrets []string, hiddenOptions
 		return
 	}
 	c.logged = true
+	line := c.logLine(params, secrets, hiddenOptions)
+	line.write()
+	if c.onLog != nil {
+		c.onLog(line.repeat)
+	}
+}
+
+func (c *call) logLine(params *value.Dict, secrets []string, hiddenOptions map[string]bool) *logLine {
+	if len(c.secrets) > 0 { // before the values are quoted and shortened
+		params, _ = censor(params, c.secrets, 0).(*value.Dict)
+		secrets = slices.Concat(c.secrets, secrets)
+	}
 	line := &logLine{ident: "ansible-" + c.Name, info: c.LogInfo, secrets: secrets}
 	line.names, line.texts = invocation(params, secrets, hiddenOptions)
+	if len(c.secrets) > 0 {
+		for i, text := range line.texts { // as Python modules have it
+			line.texts[i] = strings.ReplaceAll(text, hidden, "********")
+		}
+	}
 	var known bool
 	if line.facility, known = facilities[c.Facility]; !known {
 		line.facility = facilities["LOG_USER"]
@@ -36,10 +53,7 @@ func (c *call) logInvocation(params *value.Dict, secrets []string, hiddenOptions
 	if line.python = hostenv.JournalInPython(c.Python); line.python == "" {
 		line.zone = c.zone()
 	}
-	line.write()
-	if c.onLog != nil {
-		c.onLog(line.repeat)
-	}
+	return line
 }
 
 // logLine is a module's line in the host's log.

@@ -18,21 +18,38 @@ var (
 	launchSource string
 	//go:embed release.py
 	releaseSource string
+	//go:embed hide.py
+	hideSource string
 )
+
+// hideRequest is hide.py and the secrets that it is called with.
+type hideRequest struct {
+	Source  string   `json:"source"`
+	Secrets []string `json:"secrets"`
+}
+
+// hideOf returns nil for a request without secrets.
+func hideOf(r *Request) *hideRequest {
+	if len(r.Secrets) == 0 {
+		return nil
+	}
+	return &hideRequest{Source: hideSource, Secrets: r.Secrets}
+}
 
 // launchRequest is what launch.py reads.
 type launchRequest struct {
-	Path    rawStr `json:"path"`
-	FQN     string `json:"fqn"`
-	Base    rawStr `json:"base"`
-	Extra   rawStr `json:"extra"`
-	Tmpdir  rawStr `json:"tmpdir"`
-	Args    string `json:"args"`
-	Memory  int64  `json:"memory"`
-	NoFile  int64  `json:"nofile"`
-	Logged  bool   `json:"logged"`
-	Release string `json:"release"`
-	Agent   int    `json:"agent"`
+	Path    rawStr       `json:"path"`
+	FQN     string       `json:"fqn"`
+	Base    rawStr       `json:"base"`
+	Extra   rawStr       `json:"extra"`
+	Tmpdir  rawStr       `json:"tmpdir"`
+	Args    string       `json:"args"`
+	Memory  int64        `json:"memory"`
+	NoFile  int64        `json:"nofile"`
+	Logged  bool         `json:"logged"`
+	Hide    *hideRequest `json:"hide"`
+	Release string       `json:"release"`
+	Agent   int          `json:"agent"`
 }
 
 // launch runs a new-style Python module in a new interpreter, which reads it from standard input as
@@ -59,7 +76,7 @@ func launchProgram(r *Request) ([]byte, error) {
 	}
 	req, err := json.Marshal(launchRequest{
 		Path: rawStr(filepath.Join(r.ExtraDir, r.File)), FQN: r.FQN, Base: rawStr(r.BaseDir), Extra: rawStr(r.ExtraDir), Tmpdir: rawStr(r.TempDir),
-		Args: string(args), Memory: r.MaxMemory, NoFile: max(r.MaxFiles, 0), Logged: r.Logged, Release: releaseSource, Agent: os.Getpid(),
+		Args: string(args), Memory: r.MaxMemory, NoFile: max(r.MaxFiles, 0), Logged: r.Logged, Hide: hideOf(r), Release: releaseSource, Agent: os.Getpid(),
 	})
 	if err != nil {
 		return nil, fmt.Errorf("encoding module arguments: %w", err)

@@ -79,6 +79,10 @@ def run(req: dict[str, Any], library: str) -> None:
         exec(req['release'], release)
         release['make_way'](req['agent'])
     from ansible.module_utils import basic
+    if req.get('hide'):
+        hide: dict[str, Any] = {}
+        exec(req['hide']['source'], hide)
+        hide['hide_in_log'](basic.AnsibleModule, req['hide']['secrets'])
     if req['logged']:
         basic.AnsibleModule._log_invocation = lambda self: None
     if hasattr(basic, '_ANSIBLE_PROFILE'):  # 2.19 and later

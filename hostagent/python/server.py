@@ -736,6 +736,10 @@ def main(req, code):
     basic._ANSIBLE_ARGS = args
     if hasattr(basic, '_ANSIBLE_PROFILE'):
         basic._ANSIBLE_PROFILE = 'legacy'
+    if req.get('hide'):
+        hide = {}
+        exec(req['hide']['source'], hide)
+        hide['hide_in_log'](basic.AnsibleModule, req['hide']['secrets'])
     if req['logged']:  # by the agent, before it left the task to us
         basic.AnsibleModule._log_invocation = lambda self: None
     extra, fqn = req['extra'], req['fqn']

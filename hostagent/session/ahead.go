@@ -207,7 +207,7 @@ func (a *readAhead) used(l *link, m *wire.Used) {
 			}
 			task := *list.tasks[n]
 			list.tasks[n] = nil // its line comes once
-			if o := task.Options.Dict; o == nil || !o.Bool("no_log") {
+			if !task.Quiet() {
 				task.Mode = wire.ModeLog
 				a.lines = append(a.lines, &task)
 			}

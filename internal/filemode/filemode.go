@@ -1,4 +1,5 @@
-package modules
+// Package filemode evaluates the symbolic file modes of ansible-core's modules.
+package filemode
 
 import (
 	"errors"
@@ -6,9 +7,9 @@ import (
 	"syscall"
 )
 
-// symbolicMode applies a chmod-like text to the mode of a file: comma-separated
+// Apply applies a chmod-like text to the mode of a file: comma-separated
 // clauses of who, operator and permissions, several operators to a clause.
-func symbolicMode(st uint32, umask uint32, text string) (uint32, error) {
+func Apply(st uint32, umask uint32, text string) (uint32, error) {
 	mode := st & 0o7777
 	for _, clause := range strings.Split(text, ",") {
 		bad := errors.New("bad symbolic permission for mode: " + clause)

@@ -1,0 +1,74 @@
+package task
+
+import (
+	"cmp"
+	"slices"
+	"strconv"
+	"syscall"
+	"unicode/utf8"
+
+	"volant/controller/events"
+	"volant/internal/py/value"
+	"volant/wire"
+)
+
+// hideSecrets tells the agent which known secrets a sub-task's arguments contain, so that it
+// keeps them out of the host's log. The host learns no secret that it is not sent anyway.
+func (h *managedHost) hideSecrets(t *wire.Task) {
+	find := h.runner.opt.SecretsIn
+	if find == nil || t.Args.Dict == nil || t.Options.Dict == nil {
+		return
+	}
+	found := find(t.Args.Dict)
+	if t.Then != nil {
+		for _, args := range []*value.Dict{t.Then.Same.Dict, t.Then.Differs.Dict} {
+			if args != nil {
+				found = append(found, find(args)...)
+			}
+		}
+	}
+	if len(found) == 0 || t.Options.Bool("no_log") {
+		return
+	}
+	// An agent that does not know Secrets writes no line.
+	t.Options.Dict = t.Options.Clone()
+	t.Options.Set("no_log", true)
+	slices.SortFunc(found, func(a, b string) int { return cmp.Or(len(b)-len(a), cmp.Compare(a, b)) })
+	if found = slices.Compact(found); len(found) <= maxSecrets && !slices.ContainsFunc(found, func(s string) bool { return !utf8.ValidString(s) }) {
+		t.Secrets = found
+	}
+}
+
+// maxSecrets bounds the secrets of one sub-task. With more, it leaves no line in the host's log.
+const maxSecrets = 1000
+
+// noteModes collects what an answer says about the modes of the item's files.
+func (h *managedHost) noteModes(t *wire.Task, out *wire.Outcome) {
+	switch {
+	case out.Files != nil:
+		files := h.files()
+		files.Umask = &out.Files.Umask
+		for _, mode := range out.Files.Modes {
+			files.Add(mode)
+		}
+	case t.Diff && t.Args.Dict != nil && t.Args.Has("_diff_peek") && out.Result.Dict != nil: // an older agent
+		text, _ := out.Result.Str("mode")
+		mode, err := strconv.ParseUint(text, 8, 32)
+		if state, _ := out.Result.Str("state"); err == nil && state == "link" {
+			mode = 0 // that of the file is unknown
+		}
+		if err == nil {
+			h.files().Add(syscall.S_IFREG | uint32(mode))
+		}
+	}
+}
+
+// PreservesMode implements actions.ModeHost.
+func (h *managedHost) PreservesMode(mode uint32) { h.files().Preserved = &mode }
+
+func (h *managedHost) files() *events.FileModes {
+	if h.out.Files == nil {
+		h.out.Files = &events.FileModes{}
+	}
+	return h.out.Files
+}

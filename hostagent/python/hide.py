@@ -1,0 +1,35 @@
+"""Keeps the secrets of a task out of the lines that its module writes to the host's log."""
+
+from __future__ import annotations
+
+from typing import Any
+
+
+def hide_in_log(module: Any, secrets: list[str]) -> None:
+    """Patches the class AnsibleModule. Longer secrets come first."""
+    log, log_invocation = module.log, module._log_invocation
+
+    def hidden(value: Any) -> Any:
+        if isinstance(value, dict):
+            return {key: hidden(item) for key, item in value.items()}
+        if isinstance(value, (list, tuple)):
+            return [hidden(item) for item in value]
+        if not isinstance(value, (str, int, float)):
+            return value
+        text = str(value)
+        for secret in secrets:
+            text = text.replace(secret, '********')
+        return value if text == str(value) else text
+
+    def hidden_log(self: Any, msg: Any, log_args: Any = None) -> None:
+        log(self, hidden(msg), log_args)
+
+    def hidden_invocation(self: Any) -> None:
+        params = self.params
+        self.params = hidden(params)  # before they are quoted and shortened
+        try:
+            log_invocation(self)
+        finally:
+            self.params = params
+
+    module.log, module._log_invocation = hidden_log, hidden_invocation
