@@ -12,6 +12,7 @@ import (
 	"volant/controller/events"
 	"volant/controller/inventory"
 	"volant/controller/record"
+	"volant/controller/task"
 	"volant/internal/py/value"
 )
 
@@ -21,10 +22,52 @@ type content struct {
 	mu    sync.Mutex // guards what follows
 	files map[string][sha256.Size]byte
 	more  bool // than are kept: then nothing is said about any
+
+	// What follows belongs to the goroutine of the events.
+	hosts  map[string]int   // places in the inventory; nil if inputs are not recorded
+	inputs map[string][]int // the hosts that had each part of an events.Outcome.Input
 }
 
-// maxContent bounds the files that are kept.
-const maxContent = 20_000
+// Bounds of the files and inputs that are kept. Further inputs are left out.
+const (
+	maxContent = 20_000
+	maxInputs  = 100_000
+)
+
+// inputs returns what tasks need to report their input, or nil if it cannot be recorded.
+func (c *recording) inputs(j *project) *task.Inputs {
+	if c == nil || c.off {
+		return nil
+	}
+	if key := digestKey(j); key != nil {
+		return &task.Inputs{Key: key, Dir: j.dir}
+	}
+	return nil
+}
+
+// Event implements events.Callback.
+func (c *content) Event(e events.Event) {
+	var host, input string
+	switch e := e.(type) {
+	case events.Item:
+		host, input = e.Host, e.Input
+	case events.Result:
+		host, input = e.Host, e.Input
+	}
+	name, digest, ok := strings.Cut(input, "/")
+	place, known := c.hosts[host]
+	if !ok || !known {
+		return
+	}
+	if c.inputs == nil {
+		c.inputs = map[string][]int{}
+	}
+	for _, part := range []string{name, digest} {
+		if had := c.inputs[part]; had == nil && len(c.inputs) < maxInputs || had != nil && had[len(had)-1] != place {
+			c.inputs[part] = append(had, place)
+		}
+	}
+}
 
 // read notes a file at its first reading.
 func (c *content) read(path string, digest func() [32]byte) {
@@ -56,7 +99,10 @@ func (c *content) line(key []byte, dir string, sources []string) *record.Files {
 	if key == nil || c.more || len(c.files) == 0 {
 		return nil
 	}
-	out := &record.Files{Files: map[string]string{}}
+	out := &record.Files{Files: map[string]string{}, Inputs: map[string]string{}}
+	for digest, hosts := range c.inputs {
+		out.Inputs[digest] = record.Ranges(hosts)
+	}
 	for path, sum := range c.files {
 		if !ofInventory(path, sources) {
 			out.Files[contentName(dir, path)] = keyed(key, sum[:])
@@ -95,18 +141,19 @@ func keyed(key, text []byte) string {
 }
 
 // hostVariables tells apart what an inventory says of its hosts: the hosts with the same
-// groups and variables have one digest. How hosts are reached does not count.
-func hostVariables(key []byte, inv *inventory.Inventory) map[string]string {
+// groups and variables have one digest. How hosts are reached does not count, nor does
+// dir where values contain it, as inventory_file does.
+func hostVariables(key []byte, inv *inventory.Inventory, dir string) map[string]string {
 	if key == nil {
 		return nil
 	}
 	groups := map[*inventory.Group]string{}
 	for _, g := range inv.Groups() {
-		groups[g] = keyed(key, []byte(g.Name+"="+variablesText(g.Vars)))
+		groups[g] = keyed(key, []byte(g.Name+"="+variablesText(g.Vars, dir)))
 	}
 	members := map[string][]int{}
 	for i, h := range inv.Hosts() {
-		texts := []string{variablesText(h.Vars)}
+		texts := []string{variablesText(h.Vars, dir)}
 		for _, g := range h.SortedGroups() {
 			texts = append(texts, groups[g])
 		}
@@ -120,7 +167,7 @@ func hostVariables(key []byte, inv *inventory.Inventory) map[string]string {
 	return out
 }
 
-func variablesText(vars *value.Dict) string {
+func variablesText(vars *value.Dict, dir string) string {
 	kept := value.NewDict(0)
 	for k, v := range vars.All() {
 		if name, _ := value.Text(k); !strings.HasPrefix(name, "ansible_") {
@@ -130,5 +177,8 @@ func variablesText(vars *value.Dict) string {
 	if kept.Len() == 0 {
 		return ""
 	}
-	return events.Dump(kept, -1, true)
+	if dir == "" {
+		return events.Dump(kept, -1, true)
+	}
+	return strings.ReplaceAll(events.Dump(kept, -1, true), dir, "")
 }

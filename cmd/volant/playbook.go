@@ -126,7 +126,9 @@ func (p *project) playbooks(ctx context.Context, opt *playbookOptions, log *run.
 	r := opt.request()
 	// Whoever reads the record of a server wants to know.
 	_, asked := p.getenv("VOLANT_JOB")
-	r.Explain = r.Check && (asked || opt.Report != "" || p.Config.String("VOLANT_REPORT") != "")
+	if asked || opt.Report != "" || p.Config.String("VOLANT_REPORT") != "" {
+		r.Explain, r.Inputs = r.Check, p.recording.inputs(p)
+	}
 	if opt.listing() {
 		log = nil
 	} else if err := p.askPasswords(ctx, &r.Login, opt.connectOptions, opt.becomeOptions); err != nil {

@@ -292,11 +292,14 @@ func (c *recording) hosts(j *project, r *run.Request, callback string) {
 		mac.Write([]byte(events.Dump(j.Extra, -1, true)))
 		l.Variables = hex.EncodeToString(mac.Sum(nil)[:16])
 	}
-	l.HostVariables = hostVariables(c.key, j.Inventory)
+	l.HostVariables = hostVariables(c.key, j.Inventory, "")
 	index := map[string]int{}
 	for i, h := range j.Inventory.Hosts() {
 		l.Hosts = append(l.Hosts, h.Name)
 		index[h.Name] = i
+	}
+	if r.Inputs != nil {
+		l.PortableVariables, c.content.hosts = hostVariables(c.key, j.Inventory, j.dir), index
 	}
 	l.Groups = map[string]string{}
 	for _, g := range j.Inventory.Groups() {
@@ -337,6 +340,9 @@ func digestKey(j *project) []byte {
 func (c *recording) listen(bus *events.Bus) {
 	if c != nil && !c.off {
 		bus.Add(c.r)
+		if c.content.hosts != nil {
+			bus.Add(&c.content)
+		}
 	}
 }
 

@@ -14,6 +14,7 @@ import (
 
 	"volant/controller/record"
 	"volant/controller/server/history"
+	"volant/controller/server/model"
 	"volant/controller/server/sample"
 	"volant/controller/server/secrets"
 	"volant/controller/server/settings"
@@ -72,7 +73,7 @@ func (d *dataDirs) content(dir string) map[string]any {
 	d.check(err)
 	h := history.New(db, record.Dir(records))
 	var errs [3]error
-	out["runs"], errs[0] = h.Runs(ctx, history.Query{})
+	out["runs"], errs[0] = h.Index.Runs(ctx, model.RunQuery{})
 	out["search"], errs[1] = h.Search(ctx, "Configure")
 	out["stale"], errs[2] = h.Stale(ctx)
 	out["invitations"] = storetest.Column[string](d.t, db, "SELECT digest FROM invitations WHERE name = 'ana'")

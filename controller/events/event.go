@@ -242,9 +242,16 @@ type Outcome struct {
 	ChangedBy *Cause
 	// Files are the modes of the files that the result's diff shows; nil if nothing is known.
 	Files *FileModes
+	// Input is "TASK/DIGEST": keyed digests of the task's name, and of the action with its
+	// arguments and the content that it sends. "@" follows if these contain the project's
+	// directory. It is InputTriggered, or "" if the run or the action has none.
+	Input string
 	// NotEvaluated means that strict_check skipped the task or item.
 	NotEvaluated bool
 }
+
+// InputTriggered is the Input of a task that runs only if another one changed something.
+const InputTriggered = "triggered"
 
 // Cause is what a host knows of who changed something on it.
 type Cause struct {

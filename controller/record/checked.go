@@ -132,7 +132,7 @@ func plausible(l Line) error {
 	case *Hosts:
 		hosts = l.Hosts
 		sum := 0
-		for _, groups := range []map[string]string{l.Groups, l.HostVariables} {
+		for _, groups := range []map[string]string{l.Groups, l.HostVariables, l.PortableVariables} {
 			for _, members := range groups {
 				if sum += len(Numbers(members, len(hosts))); sum > maxMembers {
 					return refuse("groups with more than %d hosts", maxMembers)

@@ -78,6 +78,9 @@ type (
 		// HostVariables are digests of what the inventory says of hosts, each with the
 		// hosts that have it, as Ranges of Hosts. They are made with the same key.
 		HostVariables map[string]string `json:"host_variables,omitempty"`
+		// PortableVariables is HostVariables without the project's directory in any value.
+		// Only runs with Files.Inputs have it.
+		PortableVariables map[string]string `json:"portable_variables,omitempty"`
 		// Groups are the hosts of each group of the inventory, as Ranges of Hosts.
 		Groups map[string]string `json:"groups,omitempty"`
 		Hosts  []string          `json:"hosts"`
@@ -98,6 +101,9 @@ type (
 	// project. They are made with a key of this controller.
 	Files struct {
 		Files map[string]string `json:"files"`
+		// Inputs has the hosts that had each part of an events.Outcome.Input, as Ranges of
+		// Hosts.Hosts. Only runs that a server starts or receives have it.
+		Inputs map[string]string `json:"inputs,omitempty"`
 	}
 	// Playbook begins a playbook.
 	Playbook struct {
@@ -194,6 +200,8 @@ type (
 		Deprecations []*Deprecation  `json:"deprecations,omitempty"`
 		// ChangedBy is who made the change that check mode would change back.
 		ChangedBy *events.Cause `json:"changed_by,omitempty"`
+		// Input is the events.Outcome.Input of a change.
+		Input string `json:"input,omitempty"`
 		// NotEvaluated means that strict_check skipped the task or item.
 		NotEvaluated bool  `json:"not_evaluated,omitempty"`
 		At           int64 `json:"at"`

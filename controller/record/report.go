@@ -1,10 +1,8 @@
 package record
 
 import (
-	"bytes"
 	"cmp"
 	"crypto/sha256"
-	"encoding/json"
 	"fmt"
 	"maps"
 	"slices"
@@ -25,8 +23,8 @@ type Report struct {
 	Tasks          []*TaskReport // in order
 	Spent          Spent
 	Facts          []*Facts
-	// Files are those that the run read, see the line of that type.
-	Files map[string]string
+	// Files and Inputs are those of the Files line.
+	Files, Inputs map[string]string
 	// Stopping are the hosts that were at work when the run was interrupted, and have not
 	// stopped; Silent are those that did not answer.
 	Stopping, Silent []string
@@ -58,6 +56,10 @@ type Finding struct {
 	Unjudged string `json:"unjudged,omitempty"`
 	// By is who had changed it before, by host, where check mode would change it back.
 	By map[string]*events.Cause `json:"changed_by,omitempty"`
+	// Inputs has the Input of each result or item that would change a host, by host.
+	Inputs map[string][]string `json:"-"`
+	// Triggered marks a handler, or a task that runs only if another one changed something.
+	Triggered bool `json:"-"`
 
 	same [sha256.Size]byte // of what Diff is made of
 }
@@ -71,6 +73,8 @@ type TaskReport struct {
 	Path   string `json:"path,omitempty"`
 	Wall   int64  `json:"milliseconds"`
 	At     int64  `json:"-"` // when it began
+	// Handler marks a handler.
+	Handler bool `json:"-"`
 	// Play is the one that it belongs to.
 	Play *Play `json:"-"`
 	// Unjudged is why check mode cannot tell what the task would do.
@@ -187,14 +191,18 @@ func (b *Builder) Line(l Line) {
 		if b.tasks[l.ID] != nil || b.play == nil { // meta tasks begin once for each host
 			return
 		}
-		t := &TaskReport{ID: l.ID, Number: len(b.out.Tasks) + 1, Name: l.Name, Action: l.Action, Path: l.Path, At: l.At, Play: b.play, Unjudged: clip(l.Unjudged)}
+		t := &TaskReport{ID: l.ID, Number: len(b.out.Tasks) + 1, Name: l.Name, Action: l.Action, Path: l.Path, At: l.At, Play: b.play, Handler: l.Handler, Unjudged: clip(l.Unjudged)}
 		b.tasks[l.ID] = t
 		b.out.Tasks = append(b.out.Tasks, t)
 		b.weigh(400, t.Name, t.Action, t.Path, t.Unjudged)
 		b.out.Cut = b.out.Cut || len(b.out.Tasks) >= maxTasks
 	case *Files:
 		if b.out.Files == nil {
-			b.out.Files = map[string]string{}
+			b.out.Files, b.out.Inputs = map[string]string{}, map[string]string{}
+		}
+		for digest, hosts := range l.Inputs {
+			b.out.Inputs[digest] = hosts
+			b.weigh(100, digest, hosts)
 		}
 		for name, digest := range l.Files {
 			b.out.Files[name] = digest
@@ -286,7 +294,7 @@ func (b *Builder) result(l *Result) {
 				l.ChangedBy = it.ChangedBy
 			}
 		}
-		b.add(l, StateChanged, "")
+		b.change(b.add(l, StateChanged, ""), append(items, l))
 		return
 	default:
 		return
@@ -306,7 +314,7 @@ func (b *Builder) result(l *Result) {
 // itemWeight is what the result of an item takes beside its body.
 const itemWeight = 300
 
-func (b *Builder) add(l *Result, state State, message string) {
+func (b *Builder) add(l *Result, state State, message string) *Finding {
 	t := b.tasks[l.Task]
 	if t == nil {
 		t = &TaskReport{}
@@ -318,7 +326,7 @@ func (b *Builder) add(l *Result, state State, message string) {
 	key := fmt.Sprint(t.ID, "\x00", t.Path, "\x00", state, "\x00", message)
 	f := b.found[key]
 	if f == nil {
-		f = &Finding{Task: t.Name, Number: t.Number, Path: t.Path, State: state, Message: message, Unjudged: t.Unjudged}
+		f = &Finding{Task: t.Name, Number: t.Number, Path: t.Path, State: state, Message: message, Unjudged: t.Unjudged, Triggered: t.Handler}
 		b.found[key] = f
 		b.weigh(300, key, message)
 		switch state {
@@ -329,11 +337,6 @@ func (b *Builder) add(l *Result, state State, message string) {
 		default:
 			b.out.Wrong = append(b.out.Wrong, f)
 		}
-	}
-	if state == StateChanged {
-		had := len(f.Diff)
-		f.differs(l)
-		b.weigh(len(f.Diff) - had)
 	}
 	if n := len(f.Hosts); n == 0 || f.Hosts[n-1] != l.Host {
 		name, ok := b.names[l.Host]
@@ -351,29 +354,7 @@ func (b *Builder) add(l *Result, state State, message string) {
 			b.weigh(200, by.Who, by.Command)
 		}
 	}
-}
-
-// differs notes the difference of one more host.
-func (f *Finding) differs(l *Result) {
-	var body struct {
-		Diff json.RawMessage `json:"diff"`
-	}
-	if json.Unmarshal(l.Result, &body) != nil || len(body.Diff) == 0 || f.Varied {
-		return
-	}
-	raw := body.Diff
-	if len(l.Host) >= 3 {
-		raw = bytes.ReplaceAll(raw, []byte(l.Host), []byte("HOST"))
-	}
-	same := sha256.Sum256(raw)
-	if len(f.Hosts) > 0 {
-		f.Varied = same != f.same
-		return
-	}
-	f.same, f.Diff = same, Printable(events.DiffText(decode(body.Diff)))
-	if len(f.Diff) > maxMessage {
-		f.Diff = clipTo(f.Diff, maxMessage) + "\n"
-	}
+	return f
 }
 
 // maxMessage bounds a message in a report.

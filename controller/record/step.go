@@ -307,6 +307,9 @@ func (r *Recorder) happened(kind, host string, t *events.Task, o *events.Outcome
 		l.NoLog = t.NoLog && !s.task.NoLog
 		l.Ignore = t.IgnoreUnreachable && !s.task.IgnoreUnreachable
 	}
+	if c == Changed && t.Check {
+		l.Input = o.Input
+	}
 	if by := o.ChangedBy; by != nil {
 		l.ChangedBy = &events.Cause{Who: r.Secrets.kept(by.Who), At: by.At, Command: r.Secrets.kept(commandLine(by.Command)), Guess: by.Guess}
 	}

@@ -36,10 +36,11 @@ type Request struct {
 	Tags          []string
 	SkipTags      []string
 	ForceHandlers bool
-	StartAt       string // name of the task to start at
-	Step          bool   // ask before each task
-	Explain       bool   // ask hosts who changed what check mode would change back
-	Unsupported   string // what to do about statements that cannot run: refuse, warn or "" as configured
+	StartAt       string       // name of the task to start at
+	Step          bool         // ask before each task
+	Explain       bool         // ask hosts who changed what check mode would change back
+	Inputs        *task.Inputs // nil: outcomes carry no digest of their input
+	Unsupported   string       // what to do about statements that cannot run: refuse, warn or "" as configured
 }
 
 // Summary is how a run ended.
@@ -172,6 +173,7 @@ func (r *Prepared) drive(ctx context.Context, bus *events.Bus, dir string, load 
 			Config: p.Config, Store: r.store, Engine: p.Engine, Loader: r.Loader, Names: r.Names, Actions: p.foreignAction, Elsewhere: p.elsewhere(), Files: p.Files,
 			Bus: bus, Transport: tr, Lease: p.Lease, Modules: modulesOf(r.modules), Login: *r.login, Becomes: Becomes, Log: p.debugLog(),
 			Check: q.Check, Diff: q.Diff || p.Config.Bool("DIFF_ALWAYS"), Verbosity: p.Display.Verbosity, Keys: p.Ask.Keys, Home: p.Home, Secret: p.Secret, SecretsIn: p.SecretsIn, Read: p.Read, Explain: q.Explain,
+			Inputs: q.Inputs,
 		},
 		Resume:  resume.Options{Journal: j.w, Past: j.past, Unpack: journal.Unpacker{Decrypt: p.Vault.DecryptString}, BootID: stage.BootID()},
 		Compile: r.Compile, FewHosts: p.FewHosts, WaitForRoom: tr.fleet.WaitForRoom, ExpectHosts: tr.fleet.Expect,

@@ -86,7 +86,7 @@ func (s *Server) state(ctx context.Context) (metrics.ServerState, error) {
 	if now.Before(s.sums.until) {
 		return s.sums.state, nil
 	}
-	runs, err := s.history.RunStates(ctx)
+	runs, err := s.db.RunCounts(ctx)
 	fleet, ferr := s.history.Fleet(ctx, "")
 	tokens, terr := s.db.ExpiringTokens(ctx, tokensWithin)
 	paused, perr := s.db.Pause(ctx)
@@ -128,16 +128,16 @@ func (s *Server) named(ctx context.Context, state *metrics.ServerState) error {
 	if err != nil {
 		return err
 	}
-	latest, err := s.history.Latest(ctx)
+	latest, err := s.history.Index.LatestRuns(ctx)
 	if err != nil {
 		return err
 	}
 	jobs := map[string]metrics.JobState{}
 	for _, j := range fleet.Jobs {
-		jobs[j.Name] = metrics.JobState{Last: j.At, Hosts: j.ByState()}
+		jobs[j.Name] = metrics.JobState{Last: j.At, Hosts: j.Counts.ByState()}
 	}
 	for name, run := range latest {
-		jobs[name] = metrics.JobState{Last: run.Begun, LastState: string(run.State), Hosts: jobs[name].Hosts}
+		jobs[name] = metrics.JobState{Last: run.Started, LastState: string(run.State), Hosts: jobs[name].Hosts}
 	}
 	for name, j := range jobs {
 		is, scheduled := successes[name]
@@ -148,6 +148,6 @@ func (s *Server) named(ctx context.Context, state *metrics.ServerState) error {
 	for name, is := range successes { // which have not run
 		state.Jobs = append(state.Jobs, metrics.JobState{Name: name, Scheduled: true, Success: is.Last, Missed: is.Missed})
 	}
-	state.LastSeen, err = s.history.LastSeen(ctx)
+	state.LastSeen, err = s.db.HostsLastSeen(ctx)
 	return err
 }

@@ -144,7 +144,7 @@ func Open(ctx context.Context, o Options) (*Server, error) {
 		return nil, errors.Join(err, s.Close())
 	}
 	s.scheduler = scheduler.New(scheduler.Config{
-		DB: s.db, Log: o.Log, Now: o.Now, CheckClock: s.cluster.CheckClock, Connected: s.connected, Unreachable: s.history.Silent,
+		DB: s.db, Log: o.Log, Now: o.Now, CheckClock: s.cluster.CheckClock, Connected: s.connected, Unreachable: s.db.UnreachableHosts,
 		Jobs:   s.executor.AllJobs,
 		Submit: s.executor.SubmitScheduled,
 	})

@@ -166,6 +166,7 @@ func (c *controllerSide) Open(path string, decrypt bool) (actions.Source, error)
 	if c.runner.opt.Read != nil {
 		c.runner.opt.Read(path, func() [32]byte { return f.Hash })
 	}
+	c.addSource(f.Hash, nil)
 	return actions.Source{
 		File: f, Path: path, Mode: uint32(st.Mode().Perm()), SHA1: sum,
 		Data: func() ([]byte, error) { return os.ReadFile(path) },
@@ -181,7 +182,9 @@ func (r *Runner) vaulted(path string) bool {
 // Content implements actions.Controller.
 func (c *controllerSide) Content(b []byte) actions.Source {
 	sum := sha1.Sum(b) //nolint:gosec // as above
-	return actions.Source{File: stage.BytesFile("", "", b), SHA1: hex.EncodeToString(sum[:]), Data: func() ([]byte, error) { return b, nil }}
+	file := stage.BytesFile("", "", b)
+	c.addSource(file.Hash, b)
+	return actions.Source{File: file, SHA1: hex.EncodeToString(sum[:]), Data: func() ([]byte, error) { return b, nil }}
 }
 
 // Render implements actions.Controller.

@@ -172,6 +172,7 @@ func (h *managedHost) resolve(name string) (*union.Module, error) {
 	}
 	if err == nil && h.runner.opt.Read != nil && m.Path != "" && !strings.HasPrefix(m.Name, "ansible.builtin.") {
 		h.runner.opt.Read(m.Path, func() [32]byte { return m.Hash })
+		h.used.add(m.Hash)
 	}
 	return m, err
 }

@@ -37,6 +37,7 @@ type item struct {
 	// untrusted: the loop's item holds text that a managed host sent.
 	untrusted bool
 	reach     *reach.Host // how the host is reached; see reached
+	used      inputFiles
 }
 
 // runItem runs one item of the task's loop, or the task itself if it has none. It
@@ -65,6 +66,9 @@ func (x *HostTask) runItem(ctx context.Context, v *vars.Context, index int, untr
 	o.Status = StatusOf(res)
 	o.UntrustedArgs = it.args.Marked
 	o.Untrusted, o.UntrustedAnswer = it.marked(), it.untrustedAnswer
+	if in := x.runner.opt.Inputs; in != nil && o.Status == events.OK {
+		o.Input = it.input(in)
+	}
 	if x.runner.opt.Explain && o.Status == events.OK {
 		o.ChangedBy = it.changedBy(ctx, res)
 	}

@@ -53,6 +53,8 @@ type Shared struct {
 	SecretsIn func(v any) []string
 	// Explain asks hosts who changed what check mode would change back.
 	Explain bool
+	// Inputs, unless nil, has outcomes carry their Input.
+	Inputs *Inputs
 	// Read is told of the controller's files that actions read; may be nil.
 	Read func(path string, digest func() [32]byte)
 

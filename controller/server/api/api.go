@@ -53,6 +53,7 @@ func Register(mux humago.Mux, o Options) *API {
 	config.CreateHooks = nil // no $schema in answers
 	config.DocsPath = ""     // its page loads scripts from elsewhere
 	config.Security = security
+	config.Components.Schemas = huma.NewMapRegistry("#/components/schemas/", schemaName)
 	config.Components.SecuritySchemes = map[string]*huma.SecurityScheme{
 		"token":   {Type: "http", Scheme: "bearer", Description: "A token of an account."},
 		"session": {Type: "apiKey", In: "cookie", Name: "volant", Description: "The login of a browser."},

@@ -9,7 +9,7 @@ import (
 	"github.com/danielgtaylor/huma/v2"
 
 	"volant/controller/server/auth"
-	"volant/controller/server/history"
+	"volant/controller/server/model"
 )
 
 func (a *API) findings() {
@@ -17,26 +17,26 @@ func (a *API) findings() {
 	mark.Method, mark.DefaultStatus = http.MethodPost, http.StatusCreated
 	huma.Register(a.huma, mark, func(ctx context.Context, in *struct {
 		Body struct {
-			history.About
+			model.FindingKey
 			Reason string    `json:"reason,omitempty" maxLength:"1000" doc:"Others read it; silencing takes one"`
 			Until  time.Time `json:"until,omitzero" required:"false" doc:"Silence it until then; without it you look after the finding"`
 		}
 	},
-	) (*answer[*history.Mark], error) {
-		m := &history.Mark{Reason: in.Body.Reason, Until: in.Body.Until, About: in.Body.About}
+	) (*answer[*model.Mark], error) {
+		m := &model.Mark{Reason: in.Body.Reason, Until: in.Body.Until, Key: in.Body.FindingKey}
 		if p := auth.From(ctx); p != nil {
-			m.Who = p.Name
+			m.User = p.Name
 		}
 		err := a.History.Mark(ctx, m)
-		if mistake, ok := errors.AsType[history.Mistake](err); ok {
+		if mistake, ok := errors.AsType[model.UserError](err); ok {
 			return nil, huma.Error422UnprocessableEntity(string(mistake))
 		}
 		if err != nil {
 			return nil, a.failed(err)
 		}
 		action, detail := m.Entry()
-		a.Access.Log(ctx, action, m.About.String(), detail)
-		return &answer[*history.Mark]{m}, nil
+		a.Access.Log(ctx, action, m.Key.String(), detail)
+		return &answer[*model.Mark]{m}, nil
 	})
 	end := operation("unmark-finding", "/findings/marks/{mark}", "Look after a finding no longer, or let it speak again")
 	end.Method, end.DefaultStatus = http.MethodDelete, http.StatusNoContent
@@ -51,7 +51,7 @@ func (a *API) findings() {
 		if m == nil {
 			return nil, huma.Error404NotFound("There is no such mark.")
 		}
-		a.Access.Log(ctx, "finding open again", m.About.String(), "")
+		a.Access.Log(ctx, "finding open again", m.Key.String(), "")
 		return nil, nil
 	})
 }

@@ -10,6 +10,7 @@ import (
 
 	"volant/controller/record"
 	"volant/controller/server/history"
+	"volant/controller/server/model"
 	"volant/controller/server/sample"
 )
 
@@ -27,10 +28,10 @@ func TestMarks(t *testing.T) {
 	}
 	var fleet history.Fleet
 	s.get("/api/v1/fleet", http.StatusOK, &fleet)
-	if len(fleet.Looks) != 1 {
+	if len(fleet.Findings) != 1 {
 		t.Fatalf("%+v", fleet)
 	}
-	send := func(method, path, body string, want int) (m history.Mark) {
+	send := func(method, path, body string, want int) (m model.Mark) {
 		t.Helper()
 		r, err := http.NewRequest(method, s.URL+path, strings.NewReader(body))
 		if err != nil {
@@ -49,16 +50,16 @@ func TestMarks(t *testing.T) {
 		_ = json.NewDecoder(resp.Body).Decode(&m) // not every answer has one
 		return m
 	}
-	about := fmt.Sprintf(`{"state": "failing", "job": %q, "task": "Install"`, fleet.Looks[0].Job)
-	if m := send(http.MethodPost, "/api/v1/findings/marks", about+`}`, http.StatusCreated); m.Who != "ana" || m.ID == 0 {
+	about := fmt.Sprintf(`{"state": "failing", "job": %q, "task": "Install"`, fleet.Findings[0].Job)
+	if m := send(http.MethodPost, "/api/v1/findings/marks", about+`}`, http.StatusCreated); m.User != "ana" || m.ID == 0 {
 		t.Errorf("taken: %+v", m)
 	}
 	until := time.Now().Add(time.Hour).Format(time.RFC3339)
 	send(http.MethodPost, "/api/v1/findings/marks", about+`, "until": "`+until+`"}`, http.StatusUnprocessableEntity) // no reason
 	m := send(http.MethodPost, "/api/v1/findings/marks", about+`, "hosts": ["web1"], "reason": "known", "until": "`+until+`"}`, http.StatusCreated)
 	s.get("/api/v1/fleet", http.StatusOK, &fleet)
-	if len(fleet.Looks) != 1 || len(fleet.Looks[0].Hosts) != 1 || len(fleet.Silenced) != 1 || fleet.Silenced[0].Mark.Reason != "known" {
-		t.Errorf("silenced on one host: %+v, %+v", fleet.Looks, fleet.Silenced)
+	if len(fleet.Findings) != 1 || len(fleet.Findings[0].Hosts) != 1 || len(fleet.Silenced) != 1 || fleet.Silenced[0].Mark.Reason != "known" {
+		t.Errorf("silenced on one host: %+v, %+v", fleet.Findings, fleet.Silenced)
 	}
 	send(http.MethodDelete, fmt.Sprintf("/api/v1/findings/marks/%d", m.ID), "", http.StatusNoContent)
 	send(http.MethodDelete, fmt.Sprintf("/api/v1/findings/marks/%d", m.ID), "", http.StatusNotFound)

@@ -2,14 +2,30 @@ package api
 
 import (
 	"context"
+	"reflect"
 	"time"
 
 	"github.com/danielgtaylor/huma/v2"
 
 	"volant/controller/server/history"
+	"volant/controller/server/model"
 )
 
 type answer[T any] struct{ Body T }
+
+// listPage is a part of a list.
+type listPage[T any] struct {
+	Total int `header:"Total-Count" doc:"The length of the whole list"`
+	Body  []T
+}
+
+// schemaName keeps the released names of the schemas whose Go types have other names.
+func schemaName(t reflect.Type, hint string) string {
+	if t == reflect.TypeFor[history.Finding]() || t == reflect.TypeFor[*history.Finding]() {
+		return "Look"
+	}
+	return huma.DefaultSchemaNamer(t, hint)
+}
 
 func (a *API) fleet() {
 	huma.Register(a.huma, operation("get-fleet", "/fleet", "How all hosts are, and what needs a look"),
@@ -27,16 +43,17 @@ func (a *API) fleet() {
 		func(ctx context.Context, in *struct {
 			Since time.Time `query:"since" doc:"From then on; default: a day ago"`
 			Group string    `query:"group" doc:"Only runs on a host of this group"`
+			Limit int       `query:"most" minimum:"1" maximum:"1000" default:"20" doc:"At most this many changes"`
 		},
-		) (*answer[[]*history.Change], error) {
+		) (*listPage[model.Change], error) {
 			if in.Since.IsZero() {
 				in.Since = time.Now().Add(-24 * time.Hour)
 			}
-			list, err := a.History.LatestChanges(ctx, in.Since, in.Group)
+			list, total, err := a.History.Index.RecentChanges(ctx, in.Since, in.Group, in.Limit)
 			if err != nil {
 				return nil, a.failed(err)
 			}
-			return &answer[[]*history.Change]{list}, nil
+			return &listPage[model.Change]{total, list}, nil
 		})
 	huma.Register(a.huma, operation("search", "/search", "Find hosts, runs, tasks, messages, packages and commits"),
 		func(ctx context.Context, in *struct {

@@ -8,6 +8,7 @@ import (
 
 	"volant/controller/events"
 	"volant/controller/server/history"
+	"volant/controller/server/model"
 )
 
 // host is what is known of one, with its facts.
@@ -19,16 +20,18 @@ type host struct {
 func (a *API) hosts() {
 	huma.Register(a.huma, operation("list-hosts", "/hosts", "Hosts, by name"),
 		func(ctx context.Context, in *struct {
-			Group string `query:"group" doc:"Hosts of this group"`
-			State string `query:"state" enum:"ok,drifted,failing,silent,unknown" doc:"Hosts in this state"`
-			Text  string `query:"text" doc:"Hosts with this in their names"`
+			Group  string `query:"group" doc:"Hosts of this group"`
+			State  string `query:"state" enum:"ok,drifted,intended,new,failing,silent,unknown" doc:"Hosts in this state"`
+			Text   string `query:"text" doc:"Hosts with this in their names"`
+			Offset int    `query:"offset" minimum:"0" doc:"Skip this many hosts"`
+			Limit  int    `query:"most" minimum:"1" doc:"At most this many hosts; default: all"`
 		},
-		) (*answer[[]*history.HostLine], error) {
-			list, err := a.History.Hosts(ctx, history.HostQuery{Group: in.Group, State: history.State(in.State), Text: in.Text})
+		) (*listPage[*history.HostLine], error) {
+			list, total, err := a.History.Hosts(ctx, history.HostQuery{Group: in.Group, State: model.HostStatus(in.State), Text: in.Text, Offset: in.Offset, Limit: in.Limit})
 			if err != nil {
 				return nil, a.failed(err)
 			}
-			return &answer[[]*history.HostLine]{list}, nil
+			return &listPage[*history.HostLine]{total, list}, nil
 		})
 	huma.Register(a.huma, operation("get-host", "/hosts/{host}", "What is known of a host"),
 		func(ctx context.Context, in *struct {

@@ -5,7 +5,7 @@ import (
 
 	"github.com/danielgtaylor/huma/v2"
 
-	"volant/controller/server/history"
+	"volant/controller/server/model"
 )
 
 // job is one of a project.
@@ -17,13 +17,13 @@ type job struct {
 	Prompts     []string `json:"prompts" doc:"Variables that may be chosen"`
 	Approve     string   `json:"approve,omitempty" doc:"A second person of this group has to approve"`
 
-	LastRun *history.Run `json:"last_run,omitempty"`
+	LastRun *model.Run `json:"last_run,omitempty"`
 }
 
 func (a *API) jobs() {
 	huma.Register(a.huma, operation("list-jobs", "/jobs", "What the server runs"),
 		func(ctx context.Context, _ *struct{}) (*answer[[]job], error) {
-			latest, err := a.History.Latest(ctx)
+			latest, err := a.History.Index.LatestRuns(ctx)
 			if err != nil {
 				return nil, a.failed(err)
 			}

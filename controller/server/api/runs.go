@@ -16,6 +16,7 @@ import (
 	"volant/controller/server/auth"
 	"volant/controller/server/history"
 	"volant/controller/server/live"
+	"volant/controller/server/model"
 )
 
 // runsInput says which runs are wanted.
@@ -23,7 +24,7 @@ type runsInput struct {
 	Job    string    `query:"job" doc:"Runs of this job"`
 	Host   string    `query:"host" doc:"Runs that this host took part in"`
 	Group  string    `query:"group" doc:"Runs that a host of this group took part in"`
-	Who    string    `query:"who" doc:"Runs that this user started"`
+	User   string    `query:"who" doc:"Runs that this user started"`
 	State  string    `query:"state" doc:"Runs that ended so; bad: all that need a look; changed: those that changed something"`
 	Commit string    `query:"commit" pattern:"^[0-9a-f]*$" doc:"Runs of this commit, or of those that begin so"`
 	Text   string    `query:"text" doc:"Runs with this in their title"`
@@ -31,7 +32,7 @@ type runsInput struct {
 	Since  time.Time `query:"since" doc:"Runs that began then or later"`
 	Until  time.Time `query:"until" doc:"Runs that began earlier"`
 	Before string    `query:"before" doc:"Runs older than this one: for the next page"`
-	Most   int       `query:"most" minimum:"1" maximum:"1000" default:"100" doc:"At most so many runs"`
+	Limit  int       `query:"most" minimum:"1" maximum:"1000" default:"100" doc:"At most so many runs"`
 }
 
 // RunInput names a run.
@@ -80,6 +81,7 @@ type runReport struct {
 	NotEvaluated []finding           `json:"not_evaluated,omitempty" doc:"Tasks with check_mode: false that strict_check skipped"`
 	Tasks        []task              `json:"tasks"`
 	Hosts        []*record.HostRecap `json:"hosts"`
+	Truncated    bool                `json:"truncated,omitempty" doc:"The run is too long: findings and tasks cover only its beginning"`
 	Spent        record.Spent        `json:"spent_milliseconds"`
 	Request      int64               `json:"request,omitempty" doc:"The request for which this server started the run"`
 	Answers      map[string]string   `json:"answers,omitempty" doc:"The values of its prompts; secrets are masked"`
@@ -87,12 +89,12 @@ type runReport struct {
 
 func (a *API) runs() {
 	huma.Register(a.huma, operation("list-runs", "/runs", "Runs, the latest first"),
-		func(ctx context.Context, in *runsInput) (*answer[[]*history.Run], error) {
-			list, err := a.History.Runs(ctx, history.Query(*in))
+		func(ctx context.Context, in *runsInput) (*answer[[]*model.Run], error) {
+			list, err := a.History.Index.Runs(ctx, model.RunQuery(*in))
 			if err != nil {
 				return nil, a.failed(err)
 			}
-			return &answer[[]*history.Run]{list}, nil
+			return &answer[[]*model.Run]{list}, nil
 		})
 	huma.Register(a.huma, operation("get-run", "/runs/{run}", "What came of a run"),
 		func(ctx context.Context, in *RunInput) (*answer[*runReport], error) {
@@ -205,7 +207,7 @@ func writerOf(ctx huma.Context) http.ResponseWriter {
 func reportOf(r *record.Report) *runReport {
 	out := &runReport{
 		Run: r.ID, Title: history.Title(r.Summary), State: r.State, Begun: r.Begun, Who: r.User, Machine: r.Machine, Command: r.Args, Source: r.Source,
-		Wrong: findings(r.Wrong), Changed: findings(r.Changed), NotEvaluated: findings(r.NotEvaluated), Tasks: []task{}, Hosts: r.Recaps(), Spent: r.Spent, Request: r.Request,
+		Wrong: findings(r.Wrong), Changed: findings(r.Changed), NotEvaluated: findings(r.NotEvaluated), Tasks: []task{}, Hosts: r.Recaps(), Spent: r.Spent, Truncated: r.Cut, Request: r.Request,
 	}
 	out.Counts = record.Count(out.Hosts)
 	if r.Hosts != nil {

@@ -19,6 +19,7 @@ import (
 	"volant/controller/server/backup"
 	"volant/controller/server/datadir"
 	"volant/controller/server/history"
+	"volant/controller/server/model"
 	"volant/controller/server/sample"
 	"volant/controller/server/secrets"
 	"volant/controller/server/settings"
@@ -134,7 +135,7 @@ func TestBackup(t *testing.T) {
 			t.Errorf("the record %s: %v", id, err)
 		}
 	}
-	runs, err := restored.Runs(t.Context(), history.Query{})
+	runs, err := restored.Index.Runs(t.Context(), model.RunQuery{})
 	if err != nil || len(runs) < len(before) {
 		t.Errorf("%d runs, %v", len(runs), err)
 	}

@@ -11,6 +11,7 @@ import (
 	"volant/controller/record"
 	"volant/controller/server/backup"
 	"volant/controller/server/history"
+	"volant/controller/server/model"
 	"volant/controller/server/store/storetest"
 )
 
@@ -28,7 +29,7 @@ func TestFirstExport(t *testing.T) {
 		t.Fatalf("it is not taken as an export: %v", err)
 	}
 	h := history.New(db, record.Dir(filepath.Join(dir, "records")))
-	runs, err := h.Runs(t.Context(), history.Query{})
+	runs, err := h.Index.Runs(t.Context(), model.RunQuery{})
 	if err != nil || len(runs) != 1 {
 		t.Fatalf("runs: %v, %v", runs, err)
 	}

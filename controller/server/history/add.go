@@ -3,46 +3,32 @@ package history
 import (
 	"cmp"
 	"context"
-	"database/sql"
 	"errors"
 	"fmt"
+	"maps"
 	"os"
-	"path"
-	"path/filepath"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
-	"volant/controller/events"
 	"volant/controller/record"
+	"volant/controller/server/model"
+	"volant/controller/server/store"
 	"volant/internal/lazyregexp"
 )
 
-// Bounds of what the index keeps of one run. The record has all of it.
-const (
-	maxFindings = 2000
-	maxTasks    = 5000
-	maxTitle    = 500
-)
+// maxTasks bounds the searchable task names of one run.
+const maxTasks = 5000
 
-// ErrRecord is of a record that cannot be read.
+// ErrRecord means that a record cannot be read.
 var ErrRecord = errors.New("the record cannot be read")
 
-// Stale are the runs whose records are not in the index, or otherwise, the oldest first.
+// Stale returns the runs whose records are missing from the index or have changed, the oldest first.
 func (h *History) Stale(ctx context.Context) ([]string, error) {
 	if h.archive != nil {
 		return h.archive.Pending(ctx)
 	}
-	type known struct{ size, modified int64 }
-	had := map[string]known{}
-	err := rows(ctx, h.db.Read(), func(r *sql.Rows) error {
-		var id string
-		var k known
-		err := r.Scan(&id, &k.size, &k.modified)
-		had[id] = k
-		return err
-	}, "SELECT id, size, modified FROM runs")
+	indexed, err := h.db.RunFileVersions(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -53,11 +39,11 @@ func (h *History) Stale(ctx context.Context) ([]string, error) {
 	slices.Reverse(ids)
 	return slices.DeleteFunc(ids, func(id string) bool {
 		st, err := os.Stat(h.records.Path(id))
-		return err != nil || had[id] == known{st.Size(), st.ModTime().UnixNano()}
+		return err != nil || indexed[id] == store.FileVersion{Size: st.Size(), Modified: st.ModTime().UnixNano()}
 	}), nil
 }
 
-// Add puts the record of a run into the index, or puts it there again.
+// Add indexes the record of a run, or indexes it again.
 func (h *History) Add(ctx context.Context, id string) error {
 	if h.archive != nil {
 		return h.addShared(ctx, id)
@@ -66,8 +52,7 @@ func (h *History) Add(ctx context.Context, id string) error {
 	if err != nil {
 		return fmt.Errorf("%w: %w", ErrRecord, err)
 	}
-	a := h.adding(h.records, r)
-	if err := h.write(ctx, func(tx *sql.Tx) error { return a.run(ctx, tx) }); err != nil {
+	if err := h.write(ctx, func(tx *store.Tx) error { return h.index(ctx, tx, h.records, r) }); err != nil {
 		return err
 	}
 	if h.projects.Facts != nil {
@@ -76,382 +61,192 @@ func (h *History) Add(ctx context.Context, id string) error {
 	if len(r.Facts) == 0 {
 		return nil
 	}
-	return h.write(ctx, func(tx *sql.Tx) error { return h.addFacts(ctx, tx, r.Facts) })
+	return h.write(ctx, func(tx *store.Tx) error { return h.addFacts(ctx, tx, r.Facts) })
 }
 
-func (h *History) adding(dir record.Dir, r *record.Report) *adding {
-	a := &adding{h: h, r: r, name: JobName(r.Summary), from: dir.From(r.ID), hosts: map[string]int64{}, begun: r.Begun.UnixMilli()}
-	if a.from != "" && h.projects.Own != nil && h.projects.Own(a.name) {
-		a.name += ", sent by " + a.from
-	}
-	return a
+// indexer writes one run to the index.
+type indexer struct {
+	tx     *store.Tx
+	report *record.Report
+	run    *store.IndexedRun
+	recaps []*record.HostRecap // sorted by host, like the run's host set
+	hosts  map[string]int64    // ids by name
+
+	before  map[int64]store.HostJob   // the job's results before this run
+	results map[string]*store.HostJob // of this run; nil if it changes no status
+	pending map[hostFinding]bool      // pending changes on hosts that were applied before
 }
 
-// adding is one run on its way into the index.
-type adding struct {
-	h     *History
-	r     *record.Report
-	name  string // of the job
-	from  string // who sent the record
-	begun int64
-	job   sql.NullInt64
-	set   int64
-	hosts map[string]int64
-	recap []*record.HostRecap // in the order of the set
-	ids   []int64             // of the recap's hosts
-	// finding is the one that tells best why a host is as it is.
-	finding map[int64]int64
-	// unjudged counts what would change on a host by tasks that check mode cannot judge.
-	unjudged map[int64]int
-	by       map[int64]*events.Cause // who had changed what the finding is about
+type hostFinding struct {
+	host    string
+	finding *record.Finding
 }
 
-// hostBefore is how a host was at the run before.
-type hostBefore struct {
-	state   State
-	run     string
-	finding int64
-}
-
-func (a *adding) run(ctx context.Context, tx *sql.Tx) error {
-	r := a.r
-	if err := inventory(ctx, tx, r.Summary, a.begun); err != nil {
-		return err
+func (h *History) index(ctx context.Context, tx *store.Tx, dir record.Dir, r *record.Report) error {
+	x := &indexer{tx: tx, report: r, recaps: slices.Clone(r.Recaps()), hosts: map[string]int64{}}
+	slices.SortFunc(x.recaps, func(a, b *record.HostRecap) int { return strings.Compare(a.Host, b.Host) })
+	x.recaps = slices.CompactFunc(x.recaps, func(a, b *record.HostRecap) bool { return a.Host == b.Host })
+	x.run = indexedRun(r, x.recaps)
+	if x.run.Sender = dir.From(r.ID); x.run.Sender != "" && h.projects.Own != nil && h.projects.Own(x.run.Job) {
+		x.run.Job += ", sent by " + x.run.Sender
 	}
-	a.recap = slices.Clone(r.Recaps())
-	slices.SortFunc(a.recap, func(x, y *record.HostRecap) int { return strings.Compare(x.Host, y.Host) })
-	a.recap = slices.CompactFunc(a.recap, func(x, y *record.HostRecap) bool { return x.Host == y.Host })
-	var names []string
-	var letters []byte
-	for _, host := range a.recap {
-		names = append(names, host.Host)
-		letters = append(letters, letter(host))
-	}
-	var err error
-	if len(names) > 0 {
-		if a.set, a.ids, err = hostSet(ctx, tx, names, a.begun); err != nil {
-			return err
-		}
-	}
-	for i, id := range a.ids {
-		a.hosts[names[i]] = id
-	}
-	if err := a.jobOf(ctx, tx); err != nil {
-		return err
-	}
-	if err := a.row(ctx, tx, packStates(letters)); err != nil {
-		return err
-	}
-	if err := a.findings(ctx, tx); err != nil {
-		return err
-	}
-	if r.State == record.StateRunning {
-		return nil
-	}
-	if err := a.seen(ctx, tx); err != nil {
-		return err
-	}
-	return a.states(ctx, tx)
-}
-
-// JobName is what a run counts as a run of: a playbook of a project, with tags where
-// only a part of it is run. It is "" for what is run once, such as ad-hoc commands.
-func JobName(s *record.Summary) string {
-	if s.Command == "adhoc" {
-		return ""
-	}
-	if s.Job != "" {
-		return clipped(s.Job, maxTitle)
-	}
-	if s.Hosts == nil || len(s.Playbooks) == 0 {
-		return ""
-	}
-	// A checkout of CI has another path than that of a colleague.
-	project := filepath.Base(s.Dir)
-	var names []string
-	for _, p := range s.Playbooks {
-		if rel, err := filepath.Rel(s.Dir, p); filepath.IsAbs(p) && err == nil {
-			p = rel
-		}
-		if p = path.Clean(p); strings.HasPrefix(p, "../") { // of another project
-			project, p = "", path.Base(path.Dir(p))+"/"+path.Base(p)
-		}
-		names = append(names, p)
-	}
-	name := path.Join(project, strings.Join(names, ", "))
-	if len(s.Tags) > 0 && !slices.Equal(s.Tags, []string{"all"}) {
-		name += " --tags " + strings.Join(s.Tags, ",")
-	}
-	if len(s.SkipTags) > 0 {
-		name += " --skip-tags " + strings.Join(s.SkipTags, ",")
-	}
-	return clipped(name, maxTitle)
-}
-
-// InventoryName tells the inventories of a project apart, wherever its checkout is.
-func InventoryName(s *record.Summary) string {
-	if s.Hosts == nil {
-		return ""
-	}
-	var names []string
-	for _, i := range s.Inventory {
-		if rel, err := filepath.Rel(s.Dir, i); filepath.IsAbs(i) && err == nil && filepath.IsLocal(rel) {
-			i = rel
-		}
-		names = append(names, filepath.Clean(i))
-	}
-	return clipped(strings.Join(names, " "), maxTitle)
-}
-
-// Title says what a run ran.
-func Title(s *record.Summary) string {
-	name := JobName(s)
-	if name == "" && s.Hosts != nil && s.Module != "" {
-		name = s.Pattern + " -m " + s.Module
-	}
-	return clipped(cmp.Or(name, strings.Join(append([]string{"volant", s.Command}, s.Args...), " ")), maxTitle)
-}
-
-func clipped(s string, most int) string {
-	if s = record.Cell(s); len(s) > most {
-		s = strings.ToValidUTF8(s[:most], "") + "..."
-	}
-	return s
-}
-
-func (a *adding) jobOf(ctx context.Context, tx *sql.Tx) error {
-	if a.name == "" {
-		return nil
-	}
-	id, err := one[int64](ctx, tx, `INSERT INTO jobs (name, run, at) VALUES ($1, $2, $3) ON CONFLICT (name) DO UPDATE
-		SET run = CASE WHEN jobs.run > excluded.run THEN jobs.run ELSE excluded.run END, at = CASE WHEN jobs.at > excluded.at THEN jobs.at ELSE excluded.at END
-		RETURNING id`, a.name, a.r.ID, a.begun)
-	a.job = sql.NullInt64{Int64: id, Valid: true}
-	return err
-}
-
-func (a *adding) row(ctx context.Context, tx *sql.Tx, states string) error {
-	r := a.r
-	c := record.Count(a.recap)
-	s := cmp.Or(r.Source, &record.Source{})
-	var ended int64
-	var code, tasks int
-	var limit, variables string
-	var checked bool
-	if r.End != nil {
-		ended, code, tasks = r.End.Ended.UnixMilli(), r.End.Code, r.End.Tasks
-		if r.End.Source != nil {
-			s = r.End.Source
-		}
-	}
-	if r.Hosts != nil {
-		limit, variables, checked = r.Limit, r.Variables, r.Check
-	}
-	var modified int64
-	if st, err := os.Stat(r.Path); err == nil {
-		modified = st.ModTime().UnixNano()
-	}
-	set := sql.NullInt64{Int64: a.set, Valid: a.set != 0}
-	files, hosts, err := a.contents(ctx, tx)
-	if err != nil {
-		return err
-	}
-	return execute(ctx, tx, `INSERT INTO runs (id, job, title, command, state, code, begun, ended, who, machine, directory, origin, commit_id, branch, dirty,
-		checked, limited, variables, tasks, ok, changed, failed, unreachable, host_set, states, size, modified, request, error, controller, inventory, files, host_variables)
-		VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13, $14, $15, $16, $17, $18, $19, $20, $21, $22, $23, $24, $25, $26, $27, $28, $29, $30, $31, $32, $33)
-		ON CONFLICT (id) DO UPDATE SET job = excluded.job, title = excluded.title, command = excluded.command, state = excluded.state, code = excluded.code,
-		begun = excluded.begun, ended = excluded.ended, who = excluded.who, machine = excluded.machine, directory = excluded.directory, origin = excluded.origin,
-		commit_id = excluded.commit_id, branch = excluded.branch, dirty = excluded.dirty, checked = excluded.checked, limited = excluded.limited,
-		variables = excluded.variables, tasks = excluded.tasks, ok = excluded.ok, changed = excluded.changed, failed = excluded.failed,
-		unreachable = excluded.unreachable, host_set = excluded.host_set, states = excluded.states, size = excluded.size,
-		modified = excluded.modified, error = excluded.error, controller = excluded.controller, request = excluded.request,
-		inventory = excluded.inventory, files = excluded.files, host_variables = excluded.host_variables`,
-		r.ID, a.job, Title(r.Summary), r.Command, string(r.State), code, a.begun, ended, clipped(r.User, maxTitle), clipped(r.Machine, maxTitle),
-		clipped(r.Dir, maxTitle), a.from, clipped(s.Commit, maxTitle), clipped(s.Branch, maxTitle), s.Dirty, checked, clipped(limit, maxTitle), variables, max(tasks, len(r.Tasks)),
-		c.OK, c.Changed, c.Failed, c.Unreachable, set, states, r.Size, modified, r.Request, clipped(record.Headline(r.Cause()), 4*maxTitle), fingerprint(r.Controller), InventoryName(r.Summary), files, hosts)
-}
-
-var fingerprintForm = lazyregexp.New(`^SHA256:[A-Za-z0-9+/]{43}$`)
-
-// fingerprint is that of a key, "" for another text: people copy it into commands.
-func fingerprint(text string) string {
-	if !fingerprintForm.MatchString(text) {
-		return ""
-	}
-	return text
-}
-
-// findings notes what failed, was unreachable or changed.
-func (a *adding) findings(ctx context.Context, tx *sql.Tx) error {
-	r := a.r
-	if err := execute(ctx, tx, "DELETE FROM findings WHERE run = $1", r.ID); err != nil {
-		return err
-	}
-	a.finding, a.unjudged, a.by = map[int64]int64{}, map[int64]int{}, map[int64]*events.Cause{}
-	var judged, others []*record.Finding
-	for _, f := range r.Changed {
-		if f.Unjudged == "" {
-			judged = append(judged, f)
-		} else {
-			others = append(others, f)
-		}
-	}
-	for _, list := range [][]*record.Finding{r.Wrong, judged, others} { // what is wrong explains most
-		for _, f := range list[:min(len(list), maxFindings)] {
-			task, err := a.h.textID(ctx, tx, f.Task)
-			if err != nil {
-				return err
-			}
-			message, err := a.h.textID(ctx, tx, f.Message+f.Diff)
-			if err != nil {
-				return err
-			}
-			var ids []int64
-			for _, name := range f.Hosts {
-				id := a.hosts[name]
-				if id == 0 {
-					if id, err = hostID(ctx, tx, name, a.begun); err != nil {
-						return err
-					}
-					a.hosts[name] = id
-				}
-				ids = append(ids, id)
-			}
-			id, err := one[int64](ctx, tx, `INSERT INTO findings (run, job, number, task, path, message, varied, state, at, hosts, members)
-				VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11) RETURNING id`,
-				r.ID, a.job, f.Number, task, clipped(f.Path, maxTitle), message, f.Varied, string(f.State), a.begun, len(ids), rangesOf(ids))
-			if err != nil {
-				return err
-			}
-			for i, host := range ids {
-				if a.finding[host] == 0 {
-					a.finding[host], a.by[host] = id, f.By[f.Hosts[i]]
-				}
-				if f.Unjudged != "" {
-					a.unjudged[host]++
-				}
-			}
-		}
-	}
-	return a.tasks(ctx, tx)
-}
-
-// tasks notes which tasks a job has, so that they are found by name.
-func (a *adding) tasks(ctx context.Context, tx *sql.Tx) error {
-	if !a.job.Valid {
-		return nil
-	}
-	var names []string
-	for _, t := range a.r.Tasks[:min(len(a.r.Tasks), maxTasks)] {
-		names = append(names, t.Name)
-	}
-	slices.Sort(names)
-	names = slices.Compact(names)
-	digest := digestOf(names...)
-	had, err := one[string](ctx, tx, "SELECT tasks FROM jobs WHERE id = $1", a.job)
-	if err != nil || had == digest || len(names) == 0 {
-		return err
-	}
-	if err := execute(ctx, tx, "UPDATE jobs SET tasks = $1 WHERE id = $2", digest, a.job); err != nil {
-		return err
-	}
-	for _, name := range names {
-		id, err := a.h.textID(ctx, tx, name)
-		if err != nil {
-			return err
-		}
-		if err := execute(ctx, tx, "INSERT INTO job_tasks (job, task) VALUES ($1, $2) ON CONFLICT DO NOTHING", a.job, id); err != nil {
+	for _, step := range []func(context.Context) error{
+		x.saveInventory, x.saveHostSet, x.saveJob, x.saveRun, x.evaluate, x.saveFindings, x.saveLastSeen, x.saveResults,
+	} {
+		if err := step(ctx); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// seen notes when hosts last answered.
-func (a *adding) seen(ctx context.Context, tx *sql.Tx) error {
-	at := a.begun
-	if a.r.End != nil {
-		at = a.r.End.Ended.UnixMilli()
+// fingerprint is checked because users copy it into commands.
+var fingerprint = lazyregexp.New(`^SHA256:[A-Za-z0-9+/]{43}$`)
+
+// indexedRun returns the columns of a run that need no query.
+func indexedRun(r *record.Report, recaps []*record.HostRecap) *store.IndexedRun {
+	end := cmp.Or(r.End, &record.End{})
+	source := cmp.Or(end.Source, r.Source, &record.Source{})
+	run := &store.IndexedRun{
+		Run: model.Run{
+			ID: r.ID, Job: JobName(r.Summary), Title: Title(r.Summary), State: r.State, Code: end.Code, Started: r.Begun, Finished: end.Ended,
+			User: clipped(r.User, maxTitle), Machine: clipped(r.Machine, maxTitle), Directory: clipped(r.Dir, maxTitle),
+			Commit: clipped(source.Commit, maxTitle), Branch: clipped(source.Branch, maxTitle), Dirty: source.Dirty,
+			Tasks: max(end.Tasks, len(r.Tasks)), Error: clipped(record.Headline(r.Cause()), 4*maxTitle), Counts: record.Count(recaps),
+		},
+		Command: r.Command, Inventory: InventoryName(r.Summary), Request: r.Request, File: store.FileVersion{Size: r.Size},
 	}
-	if at > time.Now().Add(time.Hour).UnixMilli() { // of a machine whose clock is wrong
-		at = a.begun
+	if r.Hosts != nil {
+		run.Limit, run.Variables, run.Check = clipped(r.Limit, maxTitle), r.Variables, r.Check
 	}
-	statement := "UPDATE hosts SET last_seen = $1 WHERE last_seen < $1 AND id IN (SELECT host FROM set_hosts WHERE host_set = $2)"
-	var silent []string
-	for i, host := range a.recap {
-		if unanswered(host) {
-			silent = append(silent, strconv.FormatInt(a.ids[i], 10))
-		}
+	if fingerprint.MatchString(r.Controller) {
+		run.Controller = r.Controller
 	}
-	if len(silent) > 0 {
-		statement += " AND id NOT IN (" + strings.Join(silent, ",") + ")"
+	if st, err := os.Stat(r.Path); err == nil {
+		run.File.Modified = st.ModTime().UnixNano()
 	}
-	return execute(ctx, tx, statement, at, a.set)
+	for _, host := range recaps {
+		run.Outcomes = append(run.Outcomes, outcomes[host.State()])
+	}
+	return run
 }
 
-func unanswered(h *record.HostRecap) bool { return h.Unreachable > 0 && h.OK+h.Failed == 0 }
+var outcomes = map[record.State]byte{
+	record.StateOK: record.OK, record.StateChanged: record.Changed, record.StateFailed: record.Failed, record.StateUnreachable: record.Unreachable,
+}
 
-// states notes how each host is after this run of the job.
-func (a *adding) states(ctx context.Context, tx *sql.Tx) error {
-	if !a.job.Valid || a.r.End == nil || a.set == 0 {
+// hostIDs returns the ids of hosts, and adds those that are new.
+func (x *indexer) hostIDs(ctx context.Context, names []string) (ids []int64, err error) {
+	for _, name := range names {
+		if x.hosts[name] == 0 {
+			if x.hosts[name], err = x.tx.EnsureHost(ctx, keyOf(name), x.run.Started); err != nil {
+				return nil, err
+			}
+		}
+		ids = append(ids, x.hosts[name])
+	}
+	return ids, nil
+}
+
+// saveInventory records the groups of hosts if they differ from the last run with this inventory.
+func (x *indexer) saveInventory(ctx context.Context) error {
+	inventory := x.report.Hosts
+	if inventory == nil || len(inventory.Hosts) == 0 || len(inventory.UnreadInventory) > 0 {
 		return nil
 	}
-	before := map[int64]hostBefore{}
-	err := rows(ctx, tx, func(r *sql.Rows) error {
-		var host int64
-		var h hostBefore
-		err := r.Scan(&host, &h.state, &h.run, &h.finding)
-		before[host] = h
+	project := x.report.Dir
+	if x.report.Job != "" { // the server has each commit in another directory
+		project, _, _ = strings.Cut(x.report.Job, "/")
+	}
+	groups := slices.Sorted(maps.Keys(inventory.Groups))
+	texts := slices.Clone(inventory.Hosts)
+	for _, group := range groups {
+		texts = append(texts, group, inventory.Groups[group])
+	}
+	id, digest := store.Digest(project, x.run.Inventory), store.Digest(texts...)
+	if stored, err := x.tx.InventoryDigest(ctx, id); stored == digest || err != nil {
 		return err
-	}, "SELECT host, state, run, coalesce(finding, 0) FROM host_jobs WHERE job = $1", a.job)
+	}
+	hosts, err := x.hostIDs(ctx, inventory.Hosts)
 	if err != nil {
 		return err
 	}
-	inventory := InventoryName(a.r.Summary)
-	if a.r.Hosts != nil && a.r.Limit == "" && len(a.r.UnreadInventory) == 0 && !a.r.State.Bad() {
-		if err := execute(ctx, tx, `INSERT INTO job_inventories (job, inventory, whole) VALUES ($1, $2, $3)
-			ON CONFLICT (job, inventory) DO UPDATE SET whole = excluded.whole WHERE job_inventories.whole < excluded.whole`, a.job, inventory, a.begun); err != nil {
-			return err
+	var members []store.Membership
+	for _, group := range slices.DeleteFunc(groups, func(g string) bool { return g == "ungrouped" }) {
+		for _, host := range inventory.Members(group) {
+			members = append(members, store.Membership{Group: keyOf(group), Host: x.hosts[host]})
 		}
 	}
-	checked := a.r.Hosts != nil && a.r.Check
-	states, differ := make([]State, len(a.recap)), map[int64]string{}
-	for i, host := range a.recap {
-		if states[i] = stateOf(host, checked); states[i] != Drifted {
-			continue
-		}
-		if a.unjudged[a.ids[i]] >= host.Changed {
-			states[i] = Unknown
-			continue
-		}
-		differ[a.ids[i]] = host.Host
+	return x.tx.ReplaceInventory(ctx, id, digest, hosts, members)
+}
+
+// saveHostSet finds or adds the set of the run's hosts, which most runs share with others.
+func (x *indexer) saveHostSet(ctx context.Context) (err error) {
+	var names []string
+	for _, host := range x.recaps {
+		names = append(names, host.Host)
 	}
-	judged, err := a.judge(ctx, tx, differ, before)
-	if err != nil {
+	if len(names) == 0 {
+		return nil
+	}
+	digest := store.Digest(names...)
+	if x.run.HostSet, err = x.tx.HostSet(ctx, digest); err != nil {
 		return err
 	}
-	for i := range a.recap {
-		id := a.ids[i]
-		state := cmp.Or(judged[id], states[i])
-		b, known := before[id]
-		if known && b.run > a.r.ID { // a record that comes late
-			continue
+	var ids []int64
+	if x.run.HostSet == 0 {
+		if ids, err = x.hostIDs(ctx, names); err == nil {
+			x.run.HostSet, err = x.tx.AddHostSet(ctx, digest, ids)
 		}
-		if known && b.state == state && state == Clean {
-			continue // moved below, all at once
-		}
-		var finding any
-		if state != Clean && a.finding[id] != 0 {
-			finding = a.finding[id]
-		}
-		if err := execute(ctx, tx, `INSERT INTO host_jobs (job, host, state, since, at, run, finding, inventory, changed_by) VALUES ($1, $2, $3, $4, $4, $5, $6, $7, $8)
-			ON CONFLICT (job, host) DO UPDATE SET since = CASE WHEN host_jobs.state = excluded.state THEN host_jobs.since ELSE excluded.since END,
-			state = excluded.state, at = excluded.at, run = excluded.run, finding = excluded.finding, inventory = excluded.inventory,
-			changed_by = excluded.changed_by`,
-			a.job, id, string(state), a.begun, a.r.ID, finding, inventory, changeText(a.by[id])); err != nil {
+		return err
+	}
+	ids, err = x.tx.HostSetMembers(ctx, x.run.HostSet)
+	for i := range min(len(ids), len(names)) {
+		x.hosts[names[i]] = ids[i]
+	}
+	return err
+}
+
+func (x *indexer) saveJob(ctx context.Context) (err error) {
+	if x.run.Job == "" {
+		return nil
+	}
+	if x.run.JobID, err = x.tx.SaveJobRun(ctx, x.run.Job, x.run.ID, x.run.Started); err != nil || len(x.report.Tasks) == 0 {
+		return err
+	}
+	var names []string
+	for _, t := range x.report.Tasks[:min(len(x.report.Tasks), maxTasks)] {
+		names = append(names, t.Name)
+	}
+	slices.Sort(names)
+	names = slices.Compact(names)
+	return x.tx.AddJobTasks(ctx, x.run.JobID, store.Digest(names...), names)
+}
+
+func (x *indexer) saveRun(ctx context.Context) (err error) {
+	c := contentOf(x.report)
+	for key, values := range map[*string]map[string]string{&x.run.Files: c.files, &x.run.HostVariables: c.variables, &x.run.Inputs: c.inputs} {
+		if *key, err = x.tx.SaveContent(ctx, values); err != nil {
 			return err
 		}
 	}
-	return execute(ctx, tx, `UPDATE host_jobs SET at = $1, run = $2, inventory = $5 WHERE job = $3 AND run < $2 AND state = 'ok'
-		AND host IN (SELECT host FROM set_hosts WHERE host_set = $4)`, a.begun, a.r.ID, a.job, a.set, inventory)
+	return x.tx.SaveRun(ctx, x.run)
+}
+
+// saveLastSeen records when hosts last answered.
+func (x *indexer) saveLastSeen(ctx context.Context) error {
+	if x.run.State == record.StateRunning {
+		return nil
+	}
+	at := x.run.Finished
+	if at.IsZero() || at.After(time.Now().Add(time.Hour)) { // the sender's clock may be wrong
+		at = x.run.Started
+	}
+	var unreachable []int64
+	for _, host := range x.recaps {
+		if host.Unreachable > 0 && host.OK+host.Failed == 0 {
+			unreachable = append(unreachable, x.hosts[host.Host])
+		}
+	}
+	return x.tx.SetHostsSeen(ctx, x.run.HostSet, unreachable, at)
 }

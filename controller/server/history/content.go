@@ -2,293 +2,177 @@ package history
 
 import (
 	"context"
-	"database/sql"
-	"encoding/json"
-	"fmt"
 	"maps"
+	"path/filepath"
 	"slices"
+	"sort"
+	"strconv"
 	"strings"
 
-	"volant/controller/events"
 	"volant/controller/record"
+	"volant/controller/server/store"
 )
 
-// A check run that would change a host tells one of three things, by the last run that
-// applied the job there:
-//
-//	same files and variables    drifted: the host is not what it was made
-//	others                      intended: a change that was not rolled out yet
-//	no such run                 new
-
-// content is what a run was made of.
+// content has the digests of what a run was made of.
 type content struct {
-	key          string // of the controller that made the digests
-	variables    string // of -e
-	files, hosts string // names of contents
-	commit       string // "" where files had changes that are in no commit
-	stated       bool   // it says what it was made of
+	run       *store.IndexedRun
+	files     map[string]string // by name in the project
+	variables map[string]string // of the inventory, by host; they depend on the run's directory
+	// inputs is record.Files.Inputs. Under hostPrefix and its name, it also has each host's
+	// place in the ranges and the portable digest of its variables. Older runs lack it.
+	inputs map[string]string
 }
 
-// contentOf reads the columns of a run.
-const contentOf = "controller, variables, files, host_variables, CASE WHEN dirty THEN '' ELSE commit_id END"
+const hostPrefix = "host "
 
-func (c *content) scan(r *sql.Rows, more ...any) error {
-	err := r.Scan(append(more, &c.key, &c.variables, &c.files, &c.hosts, &c.commit)...)
-	c.stated = c.key != "" && c.files != ""
-	return err
-}
-
-// keepContent notes texts with digests once for all runs that have the same.
-func keepContent(ctx context.Context, tx *sql.Tx, values map[string]string) (string, error) {
-	if len(values) == 0 {
-		return "", nil
+func contentOf(r *record.Report) *content {
+	c := &content{files: r.Files}
+	if r.Hosts == nil {
+		return c
 	}
-	body, err := json.Marshal(values)
-	if err != nil {
-		return "", fmt.Errorf("writing what a run was made of: %w", err)
-	}
-	digest := digestOf(string(body))
-	return digest, execute(ctx, tx, "INSERT INTO contents (digest, body) VALUES ($1, $2) ON CONFLICT DO NOTHING", digest, string(body))
-}
-
-func readContent(ctx context.Context, q queryer, digest string) (map[string]string, error) {
-	body, err := one[string](ctx, q, "SELECT body FROM contents WHERE digest = $1", digest)
-	if err != nil || body == "" {
-		return nil, err
-	}
-	out := map[string]string{}
-	if err := json.Unmarshal([]byte(body), &out); err != nil {
-		return nil, fmt.Errorf("reading what a run was made of: %w", err)
-	}
-	return out, nil
-}
-
-// contents are the names of what the run was made of.
-func (a *adding) contents(ctx context.Context, tx *sql.Tx) (files, hosts string, err error) {
-	if files, err = keepContent(ctx, tx, a.r.Files); err != nil || a.r.Hosts == nil {
-		return files, "", err
-	}
-	byHost := map[string]string{}
-	for digest, members := range a.r.HostVariables {
-		for _, i := range record.Numbers(members, len(a.r.Hosts.Hosts)) {
-			byHost[a.r.Hosts.Hosts[i]] = digest
+	hosts := r.Hosts.Hosts
+	c.variables, c.inputs = map[string]string{}, maps.Clone(r.Inputs)
+	for digest, members := range r.HostVariables {
+		for _, i := range record.Numbers(members, len(hosts)) {
+			c.variables[hosts[i]] = digest
 		}
 	}
-	hosts, err = keepContent(ctx, tx, byHost)
-	return files, hosts, err
-}
-
-// mostApplied is how many earlier runs are looked at for those that applied the job.
-const mostApplied = 200
-
-// applied finds what the job was made of when it was last applied on each of the hosts.
-// Hosts where that never happened are missing.
-func (a *adding) applied(ctx context.Context, tx *sql.Tx, hosts []int64) (map[int64]*content, error) {
-	type run struct {
-		set    int64
-		states string
-		made   content
-	}
-	var runs []*run
-	err := rows(ctx, tx, func(r *sql.Rows) error {
-		var one run
-		err := one.made.scan(r, &one.set, &one.states)
-		runs = append(runs, &one)
-		return err
-	}, "SELECT host_set, states, "+contentOf+" FROM runs WHERE job = $1 AND id < $2 AND inventory = $3 AND NOT checked AND ended > 0 AND host_set > 0 ORDER BY id DESC LIMIT $4",
-		a.job, a.r.ID, InventoryName(a.r.Summary), mostApplied)
-	if err != nil {
-		return nil, err
-	}
-	out := map[int64]*content{}
-	places := map[int64]map[int64]int{}
-	for _, run := range runs {
-		if len(out) == len(hosts) {
-			break
-		}
-		place := places[run.set]
-		if place == nil {
-			place = map[int64]int{}
-			err := rows(ctx, tx, func(r *sql.Rows) error {
-				var host int64
-				var at int
-				err := r.Scan(&host, &at)
-				place[host] = at
-				return err
-			}, "SELECT host, place FROM set_hosts WHERE host_set = $1", run.set)
-			if err != nil {
-				return nil, err
+	for digest, members := range r.PortableVariables {
+		for _, i := range record.Numbers(members, len(hosts)) {
+			if c.inputs == nil {
+				c.inputs = map[string]string{}
 			}
-			places[run.set] = place
-		}
-		for _, host := range hosts {
-			at, there := place[host]
-			if out[host] != nil || !there {
-				continue
-			}
-			if c := stateAt(run.states, at); c == record.OK || c == record.Changed {
-				out[host] = &run.made
-			}
+			c.inputs[hostPrefix+hosts[i]] = strconv.Itoa(i) + " " + digest
 		}
 	}
-	return out, nil
+	return c
 }
 
-// comparison tells on which hosts two runs were made of the same.
+// comparison compares the content of a check run with that of a baseline.
 type comparison struct {
-	same     bool // on all hosts
-	differ   bool // on all hosts
-	paths    []string
-	was, now map[string]string // of hosts
+	was, now *content
+	// sameKey reports that the digests were made with the same key. If not, only commits can
+	// be compared.
+	sameKey bool
+	files   []string          // that differ
+	ranges  map[string]ranges // of was.inputs, parsed on demand
 }
 
-func (a *adding) compare(ctx context.Context, tx *sql.Tx, was, now *content) (*comparison, error) {
-	switch {
-	case !was.stated || !now.stated || was.key != now.key: // only the commit can be compared
-		if was.commit == "" || now.commit == "" || was.commit == now.commit {
-			return &comparison{same: true}, nil
-		}
-		return &comparison{differ: true}, nil
-	case was.variables != now.variables:
-		return &comparison{differ: true}, nil
-	case was.files == now.files && was.hosts == now.hosts:
-		return &comparison{same: true}, nil
-	}
-	c := &comparison{}
-	var files [2]map[string]string
-	for i, made := range []*content{was, now} {
-		var err error
-		if files[i], err = readContent(ctx, tx, made.files); err != nil {
+func compare(ctx context.Context, tx *store.Tx, baseline *store.IndexedRun, now *content) (c *comparison, err error) {
+	was := &content{run: baseline}
+	for values, key := range map[*map[string]string]string{&was.files: baseline.Files, &was.variables: baseline.HostVariables, &was.inputs: baseline.Inputs} {
+		if *values, err = tx.Content(ctx, key); err != nil {
 			return nil, err
 		}
 	}
-	c.paths = differing(files[0], files[1])
-	var err error
-	if was.hosts != now.hosts {
-		if c.was, err = readContent(ctx, tx, was.hosts); err == nil {
-			c.now, err = readContent(ctx, tx, now.hosts)
-		}
-	}
-	return c, err
-}
-
-// differing are the files that are not the same. One that only one of the runs read says
-// nothing: check mode leaves out tasks, and another state of the host leads to others.
-// What names a new file has changed itself. Only files with variables are found by name.
-func differing(was, now map[string]string) []string {
-	var out []string
-	for _, pair := range [][2]map[string]string{{was, now}, {now, was}} {
+	c = &comparison{was: was, now: now, ranges: map[string]ranges{}}
+	c.sameKey = baseline.Controller != "" && baseline.Controller == now.run.Controller && was.files != nil && now.files != nil
+	// A file that only one run read says nothing, since other tasks run in check mode or on a
+	// host in another state. Whatever names a new file has changed too, except for variable files.
+	for _, pair := range [][2]map[string]string{{was.files, now.files}, {now.files, was.files}} {
 		for path, digest := range pair[0] {
-			other, both := pair[1][path]
-			if both && other != digest || !both && variablesOf(path) != "" {
-				out = append(out, path)
+			other, inBoth := pair[1][path]
+			if other == digest {
+				c.sameKey = true // servers that share a database share the key
+			} else if kind, _ := variableFile(path); inBoth || kind != "" {
+				c.files = append(c.files, path)
 			}
 		}
 	}
-	slices.Sort(out)
-	return slices.Compact(out)
+	return c, nil
 }
 
-// variablesOf is the host or group that a file has the variables of, "" for another file.
-func variablesOf(path string) string {
-	for _, dir := range []string{"host_vars/", "group_vars/"} {
-		if i := strings.LastIndex("/"+path, "/"+dir); i >= 0 {
-			name, _, below := strings.Cut(path[i+len(dir):], "/")
-			if !below {
-				for _, ext := range []string{".yml", ".yaml", ".json"} {
-					name = strings.TrimSuffix(name, ext)
-				}
+// pending reports whether a change of the project explains a finding on a host.
+func (c *comparison) pending(host string, groups []string, f *record.Finding) bool {
+	was, now := c.was.run, c.now.run
+	placeText, wasVariables, _ := strings.Cut(c.was.inputs[hostPrefix+host], " ")
+	_, nowVariables, _ := strings.Cut(c.now.inputs[hostPrefix+host], " ")
+	var ranBefore, namesDirectory bool
+	if place, err := strconv.Atoi(placeText); err == nil {
+		for _, input := range f.Inputs[host] {
+			task, digest, _ := strings.Cut(input, "/")
+			if c.hadInput(digest, place) {
+				return false
 			}
-			return dir + name
+			ranBefore = ranBefore || c.hadInput(task, place)
+			namesDirectory = namesDirectory || strings.HasSuffix(digest, "@")
 		}
 	}
-	return ""
-}
-
-// on tells whether the runs were made of the same for a host.
-func (c *comparison) on(host string, groups map[string]bool) bool {
-	if c.same || c.differ {
-		return c.same
+	// The task's input is different or unknown. Facts and registered results change it too, so
+	// the project must have changed in a way that can affect it.
+	switch {
+	case !c.sameKey:
+		return was.Commit != now.Commit && was.Commit != "" && now.Commit != "" && !was.Dirty && !now.Dirty
+	case was.Variables != now.Variables, namesDirectory && was.Directory != now.Directory,
+		wasVariables != nowVariables && wasVariables != "" && nowVariables != "",
+		was.Directory == now.Directory && c.was.variables[host] != c.now.variables[host]:
+		return true
 	}
-	for _, path := range c.paths {
-		of := variablesOf(path)
-		dir, name, _ := strings.Cut(of, "/")
-		if of == "" || dir == "host_vars" && name == host || dir == "group_vars" && (name == "all" || groups[name]) {
-			return false
+	return slices.ContainsFunc(c.files, func(path string) bool {
+		switch kind, name := variableFile(path); kind {
+		case "host_vars":
+			return name == host
+		case "group_vars":
+			return name == "all" || slices.Contains(groups, name) || name == "ungrouped" && len(groups) == 0
 		}
-	}
-	return c.was[host] == c.now[host]
+		role := roleOf(path)
+		return ranBefore || f.Path == "" || role == "" || role == roleOf(f.Path) || strings.HasPrefix(f.Task, role+" : ")
+	})
 }
 
-// judge tells what it means that the run would change hosts: ids are theirs.
-func (a *adding) judge(ctx context.Context, tx *sql.Tx, names map[int64]string, before map[int64]hostBefore) (map[int64]State, error) {
-	out := map[int64]State{}
-	if len(names) == 0 {
-		return out, nil
+func (c *comparison) hadInput(digest string, host int) bool {
+	if _, ok := c.ranges[digest]; !ok {
+		c.ranges[digest] = parseRanges(c.was.inputs[digest])
 	}
-	applied, err := a.applied(ctx, tx, slices.Collect(maps.Keys(names)))
-	if err != nil {
-		return nil, err
+	return c.ranges[digest].has(host)
+}
+
+// below returns the rest of a path after its last directory named dir.
+func below(dir, path string) (rest string, found bool) {
+	i := strings.LastIndex("/"+path, "/"+dir+"/")
+	if i < 0 {
+		return "", false
 	}
-	now := &content{}
-	if err := rows(ctx, tx, func(r *sql.Rows) error { return now.scan(r) }, "SELECT "+contentOf+" FROM runs WHERE id = $1", a.r.ID); err != nil {
-		return nil, err
-	}
-	groups := map[string]map[string]bool{}
-	for name := range a.r.Groups {
-		for _, host := range a.r.Members(name) {
-			if groups[host] == nil {
-				groups[host] = map[string]bool{}
+	return path[i+len(dir)+1:], true
+}
+
+// roleOf returns the role that a file belongs to, or "".
+func roleOf(path string) string {
+	rest, _ := below("roles", path)
+	role, _, _ := strings.Cut(rest, "/")
+	return role
+}
+
+// variableFile returns "host_vars" or "group_vars" and whose variables a file has. Both are ""
+// for other files.
+func variableFile(path string) (kind, name string) {
+	for _, kind := range []string{"host_vars", "group_vars"} {
+		if rest, ok := below(kind, path); ok {
+			name, _, isDir := strings.Cut(rest, "/")
+			if ext := filepath.Ext(name); !isDir && slices.Contains([]string{".yml", ".yaml", ".json"}, ext) {
+				name = strings.TrimSuffix(name, ext)
 			}
-			groups[host][name] = true
+			return kind, name
 		}
 	}
-	compared := map[*content]*comparison{}
-	for id, name := range names {
-		was := applied[id]
-		if was == nil {
-			out[id] = Fresh
-			continue
-		}
-		if compared[was] == nil {
-			if compared[was], err = a.compare(ctx, tx, was, now); err != nil {
-				return nil, err
-			}
-		}
-		out[id] = Drifted
-		if !compared[was].on(name, groups[name]) {
-			out[id] = Intended
-			if b := before[id]; b.state == Drifted { // what had drifted before the project changed still has
-				same, err := one[bool](ctx, tx, "SELECT count(*) > 0 FROM findings x JOIN findings y ON x.task = y.task AND x.message = y.message WHERE x.id = $1 AND y.id = $2",
-					b.finding, a.finding[id])
-				if err != nil {
-					return nil, err
-				}
-				if same {
-					out[id] = Drifted
-				}
-			}
-		}
-	}
-	return out, nil
+	return "", ""
 }
 
-// changeText is who changed something, as the database keeps it.
-func changeText(c *events.Cause) string {
-	if c == nil {
-		return ""
+// ranges is a parsed record.Ranges. Unlike record.Numbers, it is no larger than its text.
+type ranges [][2]int
+
+func parseRanges(text string) (r ranges) {
+	for part := range strings.SplitSeq(text, ",") {
+		first, last, _ := strings.Cut(part, "-")
+		if from, err := strconv.Atoi(first); err == nil {
+			to, _ := strconv.Atoi(last) // 0 for a single number
+			r = append(r, [2]int{from, max(from, to)})
+		}
 	}
-	b, err := json.Marshal(events.Cause{Who: clipped(c.Who, maxTitle), At: c.At, Command: clipped(c.Command, maxTitle), Guess: c.Guess})
-	if err != nil { // of texts and a time: there is none that JSON has no form of
-		return ""
-	}
-	return string(b)
+	return r
 }
 
-func changeOf(text string) *events.Cause {
-	var c events.Cause
-	if text == "" || json.Unmarshal([]byte(text), &c) != nil {
-		return nil
-	}
-	return &c
+func (r ranges) has(n int) bool {
+	i := sort.Search(len(r), func(i int) bool { return r[i][1] >= n })
+	return i < len(r) && r[i][0] <= n
 }

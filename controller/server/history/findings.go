@@ -1,247 +1,276 @@
 package history
 
 import (
+	"cmp"
 	"context"
-	"database/sql"
 	"encoding/json"
-	"fmt"
+	"path"
 	"slices"
+	"strings"
 	"time"
-	"unicode/utf8"
+
+	"volant/controller/events"
+	"volant/controller/record"
+	"volant/controller/server/model"
+	"volant/controller/server/store"
 )
 
-// Mark is what somebody said about a finding: that he looks after it, or that it is known
-// and needs no look until a time. It counts for the hosts that the finding had.
-type Mark struct {
-	ID     int64     `json:"id"`
-	Who    string    `json:"who"`
-	Reason string    `json:"reason,omitempty"`
-	At     time.Time `json:"at"`
-	// Until is when a finding needs a look again; the zero time says that somebody looks
-	// after it.
-	Until time.Time `json:"until,omitzero"`
-	About About     `json:"-"`
+// Finding is something that needs attention, with the hosts on which it is the same.
+type Finding struct {
+	State   model.HostStatus `json:"state"`
+	Job     string           `json:"job"`
+	Task    string           `json:"task,omitempty"`
+	Message string           `json:"message,omitempty"` // or the diff
+	Varied  bool             `json:"varied,omitempty"`  // some hosts have another diff
+	Run     string           `json:"run"`
+	Number  int              `json:"task_number,omitempty"` // in the run
+	Since   time.Time        `json:"since"`
+	Hosts   []string         `json:"hosts"`
+	// By has up to maxCauses of the users and commands that caused the drift.
+	By   []*events.Cause `json:"changed_by,omitempty"`
+	Mark *model.Mark     `json:"mark,omitempty"`
+	// Incidental marks a handler, or a task that check mode cannot evaluate.
+	Incidental bool `json:"-"`
+
+	listed bool // it is among the first findings of some host
 }
 
-// About names a finding.
-type About struct {
-	State State    `json:"state" enum:"drifted,intended,new,failing,silent,unknown" doc:"How the hosts are"`
-	Job   string   `json:"job,omitempty" doc:"The job that found it; none for hosts that are silent"`
-	Task  string   `json:"task,omitempty" doc:"The task that found it; none for hosts that are silent"`
-	Hosts []string `json:"hosts,omitempty" doc:"Only for these hosts; default: all that the finding has now"`
+const maxCauses = 3
+
+// Omitted counts the findings of a job that a list leaves out.
+type Omitted struct {
+	State model.HostStatus `json:"state"`
+	Job   string           `json:"job"`
+	Run   string           `json:"run" doc:"The run that has them all"`
+	Tasks int              `json:"tasks"`
 }
 
-// String names a finding in one line.
-func (a About) String() string {
-	if a.State == Silent {
-		return "silent hosts"
-	}
-	return a.Job + ": " + a.Task
+// scope says which findings a list has.
+type scope struct {
+	drifted, other int  // the limits for each host and job
+	incidental     bool // include incidental changes
 }
 
-// Entry is what the log of who did what says about a mark.
-func (m *Mark) Entry() (action, detail string) {
-	if m.Until.IsZero() {
-		return "finding taken", m.Reason
-	}
-	return "finding silenced", "until " + m.Until.Format("2 January 2006 15:04") + ": " + m.Reason
+// findingRow is a stored finding with its parsed columns.
+type findingRow struct {
+	store.Finding
+	members, pending ranges
+	causes           map[int64]*events.Cause
+	merged           map[model.HostStatus]*Finding
 }
 
-// Mistake is an error that whoever asks can put right. Its text is shown as it is.
-type Mistake string
-
-// Error implements error.
-func (m Mistake) Error() string { return string(m) }
-
-const (
-	longestSilence = 366 * 24 * time.Hour
-	// takenFor is how long somebody is taken to look after a finding.
-	takenFor  = 90 * 24 * time.Hour
-	maxMarks  = 2000
-	maxReason = 1000
-)
-
-// key is what a finding and its marks have in common.
-func (a About) key() About {
-	if a.State == Silent { // it is for all jobs
-		return About{State: Silent}
+func newFindingRow(f store.Finding) *findingRow {
+	row := &findingRow{Finding: f, members: parseRanges(f.Members), pending: parseRanges(f.Pending), merged: map[model.HostStatus]*Finding{}}
+	if f.ChangedBy != "" {
+		_ = json.Unmarshal([]byte(f.ChangedBy), &row.causes) // the finding is of use without them
 	}
-	return About{State: a.State, Job: a.Job, Task: a.Task}
+	return row
 }
 
-func (l *Look) about() About { return About{State: l.State, Job: l.Job, Task: l.Task}.key() }
+// collector merges the findings of hosts.
+type collector struct {
+	hosts map[int64]string
+	jobs  map[int64]store.IndexedJob
+	byKey map[findingKey]*Finding
+	list  []*Finding
+}
 
-// Mark notes that a person looks after a finding, or that it is silenced.
-func (h *History) Mark(ctx context.Context, m *Mark) error {
-	m.At = time.Now()
-	switch {
-	case len(m.Reason) > maxReason || !utf8.ValidString(m.Reason):
-		return Mistake(fmt.Sprintf("The reason has more than %d characters.", maxReason))
-	case m.Until.IsZero():
-	case m.Reason == "":
-		return Mistake("Say why this needs no look: others will ask.")
-	case !m.Until.After(m.At):
-		return Mistake("The time until which this is silenced is over.")
-	case m.Until.Sub(m.At) > longestSilence:
-		return Mistake("A finding is silenced for a year at most.")
+type findingKey struct {
+	status               model.HostStatus
+	job                  int64
+	task, place, message string
+}
+
+// currentStatus is the status of a result today. A job cannot know the status of a host that it
+// did not reach, but the host is not unreachable if it has answered since.
+func currentStatus(r *store.HostJob) model.HostStatus {
+	if r.Answered {
+		return model.HostUnknown
 	}
-	f, err := h.Fleet(ctx, "")
-	if err != nil {
-		return err
+	return r.Status
+}
+
+// collect returns the findings behind results, the most severe first. It ignores hosts and jobs
+// that are not in the maps.
+func collect(results []store.HostJob, rows []store.Finding, hosts map[int64]string, jobs map[int64]store.IndexedJob, s scope) ([]*Finding, []Omitted) {
+	byID, changes := map[int64]*findingRow{}, map[string][]*findingRow{}
+	for _, f := range rows {
+		if byID[f.ID] = newFindingRow(f); f.State == record.StateChanged && (s.incidental || !f.Incidental) {
+			changes[f.Run] = append(changes[f.Run], byID[f.ID])
+		}
 	}
-	var hosts []string
-	for _, l := range f.Looks {
-		if !sameFinding(l.about(), m.About.key()) {
+	type named struct {
+		host string
+		*store.HostJob
+	}
+	var open []named
+	for i, r := range results {
+		if r.Status != model.HostInSync && hosts[r.Host] != "" && jobs[r.Job].ID != 0 {
+			open = append(open, named{hosts[r.Host], &results[i]})
+		}
+	}
+	slices.SortFunc(open, func(a, b named) int { return compareNames(a.host, b.host) })
+	c := &collector{hosts: hosts, jobs: jobs, byKey: map[findingKey]*Finding{}, list: []*Finding{}}
+	for _, r := range open {
+		var drifted, other int
+		for i := 0; r.Status.Differs() && i < len(changes[r.Run]); i++ {
+			switch row := changes[r.Run][i]; {
+			case !row.members.has(int(r.Host)):
+			case r.Status != model.HostDrifted:
+				other++
+				c.add(r.HostJob, r.Status, row, other <= s.other)
+			case row.pending.has(int(r.Host)):
+				other++
+				c.add(r.HostJob, model.HostPending, row, other <= s.other)
+			default:
+				drifted++
+				c.add(r.HostJob, r.Status, row, drifted <= s.drifted)
+			}
+		}
+		if drifted+other > 0 {
 			continue
 		}
-		for _, host := range l.Hosts {
-			if len(m.About.Hosts) == 0 || slices.Contains(m.About.Hosts, host) {
-				hosts = append(hosts, host)
-			}
+		row := byID[r.Finding]
+		if r.Answered {
+			row = &findingRow{Finding: store.Finding{Message: "Unreachable in the job's last run, but has answered since."}}
+		} else if row == nil || row.Run != r.Run { // it has expired, or was beyond maxFindings
+			row = &findingRow{}
+		}
+		c.add(r.HostJob, currentStatus(r.HostJob), row, true)
+	}
+	return c.finish()
+}
+
+func (c *collector) add(r *store.HostJob, status model.HostStatus, row *findingRow, listed bool) {
+	f := row.merged[status]
+	if f == nil {
+		key := findingKey{status, r.Job, row.Task, path.Base(row.Path), row.Message}
+		if status == model.HostUnreachable { // one finding for all jobs
+			key = findingKey{status: status, message: row.Message}
+		}
+		if f = c.byKey[key]; f == nil {
+			f = &Finding{State: status, Task: row.Task, Message: row.Message, Since: r.Since, Incidental: row.Incidental}
+			c.byKey[key], c.list = f, append(c.list, f)
+		}
+		if row.merged != nil {
+			row.merged[status] = f
+		}
+		if f.Varied = f.Varied || row.Varied; r.Run > f.Run {
+			f.Job, f.Run, f.Number = c.jobs[r.Job].Name, r.Run, row.Number
 		}
 	}
-	if len(hosts) == 0 {
-		return Mistake("There is no such finding any more.")
+	if f.listed = f.listed || listed; r.Since.Before(f.Since) {
+		f.Since = r.Since
 	}
-	text, err := json.Marshal(hosts)
-	if err != nil {
-		return err
+	if host := c.hosts[r.Host]; len(f.Hosts) == 0 || f.Hosts[len(f.Hosts)-1] != host {
+		f.Hosts = append(f.Hosts, host)
 	}
-	return h.write(ctx, func(tx *sql.Tx) error {
-		if err := execute(ctx, tx, "DELETE FROM marks WHERE until BETWEEN 1 AND $1 OR until = 0 AND at < $2", m.At.UnixMilli(), m.At.Add(-takenFor).UnixMilli()); err != nil {
-			return err
-		}
-		n, err := one[int](ctx, tx, "SELECT count(*) FROM marks")
-		if err != nil {
-			return err
-		}
-		if n >= maxMarks {
-			return Mistake("There are too many silenced findings. Let some of them speak again.")
-		}
-		about, until := m.About.key(), int64(0)
-		if !m.Until.IsZero() {
-			until = m.Until.UnixMilli()
-		}
-		m.ID, err = one[int64](ctx, tx, "INSERT INTO marks (state, job, task, hosts, who, reason, at, until) VALUES ($1, $2, $3, $4, $5, $6, $7, $8) RETURNING id",
-			string(about.State), about.Job, about.Task, string(text), m.Who, m.Reason, m.At.UnixMilli(), until)
-		return err
+	if status != model.HostDrifted || len(f.By) == maxCauses {
+		return
+	}
+	by := row.causes[r.Host]
+	if by == nil && r.ChangedBy != "" && row.ID == r.Finding { // earlier releases stored only this one
+		_ = json.Unmarshal([]byte(r.ChangedBy), &by) // the finding is of use without it
+	}
+	if by != nil && !slices.ContainsFunc(f.By, func(c *events.Cause) bool { return c.Who == by.Who && c.Command == by.Command }) {
+		f.By = append(f.By, by)
+	}
+}
+
+// finish sorts the findings and counts those that are not listed.
+func (c *collector) finish() (listed []*Finding, omitted []Omitted) {
+	slices.SortStableFunc(c.list, func(a, b *Finding) int {
+		return cmp.Or(b.State.Severity()-a.State.Severity(), len(b.Hosts)-len(a.Hosts), b.Since.Compare(a.Since))
 	})
+	listed = slices.DeleteFunc(c.list, func(f *Finding) bool {
+		if f.listed {
+			return false
+		}
+		i := slices.IndexFunc(omitted, func(o Omitted) bool { return o.State == f.State && o.Run == f.Run })
+		if i < 0 {
+			i, omitted = len(omitted), append(omitted, Omitted{State: f.State, Job: f.Job, Run: f.Run})
+		}
+		omitted[i].Tasks++
+		return true
+	})
+	return listed, omitted
 }
 
-// Unmark takes a mark back, and says which finding it was about; nil says that there was
-// none.
-func (h *History) Unmark(ctx context.Context, id int64) (*Mark, error) {
-	marks, err := h.marks(ctx, time.Now())
+// snapshot has the results of jobs on hosts with what explains them.
+type snapshot struct {
+	results  []store.HostJob
+	findings []store.Finding
+	jobs     map[int64]store.IndexedJob
+}
+
+// snapshot leaves out results of jobs that no longer include the host, unless q names one host.
+func (h *History) snapshot(ctx context.Context, q store.HostJobQuery) (s snapshot, err error) {
+	if s.results, err = h.db.HostJobs(ctx, q); err != nil {
+		return s, err
+	}
+	s.results = slices.DeleteFunc(s.results, func(r store.HostJob) bool { return r.Removed && q.Host == 0 })
+	if slices.ContainsFunc(s.results, func(r store.HostJob) bool { return r.Status != model.HostInSync }) {
+		if s.findings, err = h.db.CurrentFindings(ctx, q); err != nil {
+			return s, err
+		}
+	}
+	jobs, err := h.db.IndexedJobs(ctx)
+	s.jobs = make(map[int64]store.IndexedJob, len(jobs))
+	for _, j := range jobs {
+		s.jobs[j.ID] = j
+	}
+	return s, err
+}
+
+// maxJobFindings bounds the findings of a host on the pages of a host and a job.
+const maxJobFindings = 200
+
+// JobFindings returns all that a job would change or last failed on, including silenced findings
+// and incidental changes. If all names in limit are hosts, it is restricted to these.
+func (h *History) JobFindings(ctx context.Context, job string, limit []string) ([]*Finding, []Omitted, error) {
+	s, err := h.snapshot(ctx, store.HostJobQuery{Job: job})
+	if err != nil || len(s.findings) == 0 {
+		return nil, nil, err
+	}
+	hosts, err := h.db.HostNames(ctx, "", "")
+	wanted, limited := map[string]bool{}, map[int64]string{}
+	for _, name := range limit {
+		wanted[strings.TrimSpace(name)] = true
+	}
+	for id, name := range hosts {
+		if wanted[name] {
+			limited[id] = name
+		}
+	}
+	if len(wanted) > 0 && len(limited) == len(wanted) {
+		hosts = limited
+	}
+	findings, omitted := collect(s.results, s.findings, hosts, s.jobs, scope{maxJobFindings, maxJobFindings, true})
+	return findings, omitted, err
+}
+
+// RunFindings returns all findings of a run on the hosts on which it is its job's last one.
+// Those that are silenced at a time are returned separately.
+func (h *History) RunFindings(ctx context.Context, run string, now time.Time) (open, silenced []*Finding, err error) {
+	s, err := h.snapshot(ctx, store.HostJobQuery{Run: run})
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
-	i := slices.IndexFunc(marks, func(m *Mark) bool { return m.ID == id })
-	if i < 0 {
-		return nil, nil
+	for i := range s.results {
+		s.results[i].Answered = false
 	}
-	return marks[i], h.write(ctx, func(tx *sql.Tx) error { return execute(ctx, tx, "DELETE FROM marks WHERE id = $1", id) })
-}
-
-// marks are those that count at a time, the latest first.
-func (h *History) marks(ctx context.Context, now time.Time) (out []*Mark, err error) {
-	err = rows(ctx, h.db.Read(), func(r *sql.Rows) error {
-		var m Mark
-		var hosts string
-		var at, until int64
-		if err := r.Scan(&m.ID, &m.About.State, &m.About.Job, &m.About.Task, &hosts, &m.Who, &m.Reason, &at, &until); err != nil {
-			return err
-		}
-		if m.At = time.UnixMilli(at); until > 0 {
-			m.Until = time.UnixMilli(until)
-		}
-		out = append(out, &m)
-		return json.Unmarshal([]byte(hosts), &m.About.Hosts)
-	}, "SELECT id, state, job, task, hosts, who, reason, at, until FROM marks WHERE until > $1 OR until = 0 AND at >= $2 ORDER BY id DESC", now.UnixMilli(), now.Add(-takenFor).UnixMilli())
-	return out, err
-}
-
-func sameFinding(a, b About) bool { return a.State == b.State && a.Job == b.Job && a.Task == b.Task }
-
-// Fleet tells how the hosts of a group are; "" is all of them. Findings that are silenced
-// are apart from those that need a look.
-func (h *History) Fleet(ctx context.Context, group string) (*Fleet, error) {
-	cached, err := h.cachedFleet(ctx, group)
+	hosts, err := h.db.HostNames(ctx, "", "")
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
-	marks, err := h.marks(ctx, time.Now())
-	if err != nil || len(marks) == 0 {
-		return cached, err
-	}
-	f := *cached
-	f.Looks = []*Look{}
-	for _, l := range cached.Looks {
-		left := *l
-		for _, m := range marks {
-			if !sameFinding(l.about(), m.About) {
-				continue
-			}
-			var known, others []string
-			for _, host := range left.Hosts {
-				if slices.Contains(m.About.Hosts, host) {
-					known = append(known, host)
-				} else {
-					others = append(others, host)
-				}
-			}
-			switch {
-			case len(known) == 0:
-			case !m.Until.IsZero():
-				silenced := *l
-				silenced.Hosts, silenced.Mark, left.Hosts = known, m, others
-				f.Silenced = append(f.Silenced, &silenced)
-			case left.Mark == nil && !l.Since.After(m.At): // else it went away meanwhile, and came again
-				left.Mark = m
-			}
-		}
-		if len(left.Hosts) > 0 {
-			f.Looks = append(f.Looks, &left)
-		}
-	}
-	return &f, nil
+	findings, _ := collect(s.results, s.findings, hosts, s.jobs, scope{drifted: maxFindings, other: maxFindings})
+	return h.applyMarks(ctx, findings, now)
 }
 
-// Open counts the hosts with findings that need a look, by state.
-func (f *Fleet) Open() map[string]int {
-	out := map[string]int{string(Drifted): 0, string(Failing): 0, string(Silent): 0, string(Unknown): 0}
-	seen := map[string]bool{}
-	for _, l := range f.Looks {
-		for _, host := range l.Hosts {
-			if key := string(l.State) + " " + host; !seen[key] {
-				seen[key] = true
-				out[string(l.State)]++
-			}
-		}
+func setOf(names []string) map[string]bool {
+	set := make(map[string]bool, len(names))
+	for _, name := range names {
+		set[name] = true
 	}
-	return out
-}
-
-// Quiet tells whether all that is wrong after a run is silenced.
-func (h *History) Quiet(ctx context.Context, run string, now time.Time) (bool, error) {
-	marks, err := h.marks(ctx, now)
-	if err != nil {
-		return false, err
-	}
-	marks = slices.DeleteFunc(marks, func(m *Mark) bool { return m.Until.IsZero() })
-	if len(marks) == 0 {
-		return false, nil
-	}
-	wrong, silenced := 0, 0
-	err = rows(ctx, h.db.Read(), func(r *sql.Rows) error {
-		var a About
-		var host string
-		err := r.Scan(&a.State, &a.Job, &a.Task, &host)
-		wrong++
-		if slices.ContainsFunc(marks, func(m *Mark) bool { return sameFinding(a.key(), m.About) && slices.Contains(m.About.Hosts, host) }) {
-			silenced++
-		}
-		return err
-	}, `SELECT h.state, j.name, coalesce(t.body, ''), o.name FROM host_jobs h JOIN jobs j ON j.id = h.job JOIN hosts o ON o.id = h.host
-		LEFT JOIN findings f ON f.id = h.finding LEFT JOIN texts t ON t.id = f.task WHERE h.job = (SELECT job FROM runs WHERE id = $1) AND h.run = $1 AND h.state NOT IN ('ok', 'intended', 'new')`, run)
-	return wrong > 0 && wrong == silenced, err
+	return set
 }

@@ -16,6 +16,7 @@ import (
 	"volant/controller/record"
 	"volant/controller/server/archive"
 	"volant/controller/server/history"
+	"volant/controller/server/model"
 	"volant/controller/server/store"
 )
 
@@ -74,7 +75,7 @@ func FuzzImport(f *testing.F) {
 		} else if err != nil {
 			t.Fatalf("indexing a readable record: %v, want no error", err)
 		}
-		runs, err := h.Runs(ctx, history.Query{})
+		runs, err := h.Index.Runs(ctx, model.RunQuery{})
 		if err != nil || len(runs) != 1 || runs[0].ID != id {
 			t.Errorf("listing runs: %v, %v; want only %q", runs, err, id)
 		}

@@ -8,9 +8,11 @@ import (
 	"time"
 
 	"github.com/google/go-cmp/cmp"
+	"github.com/google/go-cmp/cmp/cmpopts"
 
 	"volant/controller/record"
 	"volant/controller/server/history"
+	"volant/controller/server/model"
 	"volant/controller/server/sample"
 	"volant/controller/server/store/storetest"
 	"volant/internal/testwait"
@@ -57,7 +59,7 @@ func (f *fixture) run(r sample.Run) string {
 }
 
 // states waits until the fleet is so: an answer is used for a little while.
-func (f *fixture) states(when string, want history.States) {
+func (f *fixture) states(when string, want model.States) {
 	f.t.Helper()
 	var diff string
 	if !testwait.Poll(10*time.Second, func() bool {
@@ -80,6 +82,8 @@ func site(hosts []string, ends map[string]sample.Outcome) sample.Run {
 	}
 }
 
+var unexported = cmpopts.IgnoreUnexported(history.Finding{}, history.Fleet{})
+
 var (
 	four    = []string{"db1", "web1", "web2", "web3"}
 	changed = sample.Outcome{Is: record.Changed, File: "/etc/nginx/nginx.conf", Before: "workers 4\n", After: "workers 8\n"}
@@ -98,18 +102,18 @@ func TestFleet(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if diff := cmp.Diff(history.States{Hosts: 4, OK: 1, Drifted: 2, Silent: 1}, fleet.States); diff != "" {
+	if diff := cmp.Diff(model.States{Hosts: 4, InSync: 1, Drifted: 2, Unreachable: 1}, fleet.States); diff != "" {
 		t.Errorf("states: %s", diff)
 	}
 	since := sinceOf(t, f, first)
-	want := []*history.Look{
+	want := []*history.Finding{
 		{
-			State: history.Drifted, Job: "infra/site.yml", Task: "nginx : Configure", Run: second, Number: 1, Since: since, Hosts: []string{"web1", "web2"},
+			State: model.HostDrifted, Job: "infra/site.yml", Task: "nginx : Configure", Run: second, Number: 1, Since: since, Hosts: []string{"web1", "web2"},
 			Message: "--- before: /etc/nginx/nginx.conf\n+++ after: /etc/nginx/nginx.conf\n@@ -1 +1 @@\n-workers 4\n+workers 8\n\n",
 		},
-		{State: history.Silent, Job: "infra/site.yml", Task: "nginx : Configure", Message: "No route to host", Run: second, Number: 1, Since: since, Hosts: []string{"db1"}},
+		{State: model.HostUnreachable, Job: "infra/site.yml", Task: "nginx : Configure", Message: "No route to host", Run: second, Number: 1, Since: since, Hosts: []string{"db1"}},
 	}
-	if diff := cmp.Diff(want, fleet.Looks); diff != "" {
+	if diff := cmp.Diff(want, fleet.Findings, unexported); diff != "" {
 		t.Errorf("what needs a look: %s", diff)
 	}
 	wantColumns := []*history.Column{{Name: "web", Hosts: []string{"web1", "web2", "web3"}}, {Name: "db", Hosts: []string{"db1"}}}
@@ -124,11 +128,11 @@ func TestFleet(t *testing.T) {
 	mend := site([]string{"web1", "web2"}, map[string]sample.Outcome{"web1": changed, "web2": failed})
 	mend.Limit = "web1,web2"
 	f.run(mend)
-	f.states("after mending", history.States{Hosts: 4, OK: 2, Failing: 1, Silent: 1})
+	f.states("after mending", model.States{Hosts: 4, InSync: 2, Failed: 1, Unreachable: 1})
 
 	// A host that a whole run does not have any more is left out.
 	f.run(site([]string{"web1", "web2", "web3"}, nil))
-	f.states("without db1", history.States{Hosts: 3, OK: 3})
+	f.states("without db1", model.States{Hosts: 3, InSync: 3})
 
 	// A run on another inventory tells nothing about the hosts of this one, wherever it is run.
 	f.run(site([]string{"web1", "web2", "web3"}, map[string]sample.Outcome{"web3": failed}))
@@ -137,29 +141,29 @@ func TestFleet(t *testing.T) {
 	once := f.run(staging)
 	again := f.run(staging)
 	for id, want := range map[string]string{once: "", again: once} {
-		if got, err := f.Before(t.Context(), id); err != nil || got != want {
+		if got, err := f.Index.PreviousRun(t.Context(), id); err != nil || got != want {
 			t.Errorf("before %s on staging was %q, %v, want %q", id, got, err, want)
 		}
 	}
-	f.states("after a run on staging", history.States{Hosts: 4, OK: 3, Failing: 1})
-	if h, err := f.Host(t.Context(), "web3"); err != nil || h.State != history.Failing || h.Jobs[0].Gone {
+	f.states("after a run on staging", model.States{Hosts: 4, InSync: 3, Failed: 1})
+	if h, err := f.Host(t.Context(), "web3"); err != nil || h.State != model.HostFailed || h.Jobs[0].Removed {
 		t.Errorf("web3 after a run on staging: %+v, %v", h, err)
 	}
 	elsewhere := site([]string{"web1", "web2"}, nil)
 	elsewhere.Directory, elsewhere.Inventory = "/builds/7/infra", "/builds/7/infra/inventory"
 	f.run(elsewhere)
-	f.states("without web3", history.States{Hosts: 3, OK: 3})
+	f.states("without web3", model.States{Hosts: 3, InSync: 3})
 }
 
 func sinceOf(t *testing.T, f *fixture, id string) time.Time {
 	t.Helper()
-	list, err := f.Runs(t.Context(), history.Query{})
+	list, err := f.Index.Runs(t.Context(), model.RunQuery{})
 	if err != nil {
 		t.Fatal(err)
 	}
 	for _, r := range list {
 		if r.ID == id {
-			return r.Begun
+			return r.Started
 		}
 	}
 	t.Fatalf("no run %s", id)
@@ -174,21 +178,21 @@ func TestRuns(t *testing.T) {
 	bad := f.run(other)
 	for _, c := range []struct {
 		name string
-		q    history.Query
+		q    model.RunQuery
 		want []string
 	}{
-		{"all", history.Query{}, []string{bad, good}},
-		{"who", history.Query{Who: "ben"}, []string{bad}},
-		{"host", history.Query{Host: "web1"}, []string{good}},
-		{"group", history.Query{Group: "web"}, []string{good}},
-		{"state", history.Query{State: "bad"}, []string{bad}},
-		{"commit", history.Query{Commit: "3f2a"}, []string{bad}},
-		{"before", history.Query{Before: bad}, []string{good}},
-		{"text", history.Query{Text: "100%"}, nil},
-		{"job", history.Query{Job: "infra/site.yml", Most: 1}, []string{bad}},
-		{"until", history.Query{Until: time.Now().Add(-24 * time.Hour)}, nil},
+		{"all", model.RunQuery{}, []string{bad, good}},
+		{"who", model.RunQuery{User: "ben"}, []string{bad}},
+		{"host", model.RunQuery{Host: "web1"}, []string{good}},
+		{"group", model.RunQuery{Group: "web"}, []string{good}},
+		{"state", model.RunQuery{State: "bad"}, []string{bad}},
+		{"commit", model.RunQuery{Commit: "3f2a"}, []string{bad}},
+		{"before", model.RunQuery{Before: bad}, []string{good}},
+		{"text", model.RunQuery{Text: "100%"}, nil},
+		{"job", model.RunQuery{Job: "infra/site.yml", Limit: 1}, []string{bad}},
+		{"until", model.RunQuery{Until: time.Now().Add(-24 * time.Hour)}, nil},
 	} {
-		list, err := f.Runs(t.Context(), c.q)
+		list, err := f.Index.Runs(t.Context(), c.q)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -200,7 +204,7 @@ func TestRuns(t *testing.T) {
 			t.Errorf("%s: %v, want %v", c.name, got, c.want)
 		}
 	}
-	list, err := f.Runs(t.Context(), history.Query{Host: "db1"})
+	list, err := f.Index.Runs(t.Context(), model.RunQuery{Host: "db1"})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -221,10 +225,10 @@ func TestHost(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if h.System != "Debian 13.1" || h.Kernel != "6.12.0" || h.State != history.Failing || h.Seen.IsZero() {
+	if h.System != "Debian 13.1" || h.Kernel != "6.12.0" || h.State != model.HostFailed || h.Seen.IsZero() {
 		t.Errorf("host: %+v", h.HostLine)
 	}
-	if diff := cmp.Diff([]history.Package{{Name: "nginx", Version: "1.26.3"}, {Name: "openssl", Version: "3.0.16-1"}}, h.Packages); diff != "" {
+	if diff := cmp.Diff([]model.Package{{Name: "nginx", Version: "1.26.3"}, {Name: "openssl", Version: "3.0.16-1"}}, h.Packages); diff != "" {
 		t.Errorf("packages: %s", diff)
 	}
 	if j := h.Jobs[0]; j.Message != "No space left on device" || j.Run != id || j.Number != 3 {
@@ -233,7 +237,7 @@ func TestHost(t *testing.T) {
 	if none, err := f.Host(t.Context(), "db2"); none != nil || err != nil {
 		t.Errorf("a host that nobody knows: %v, %v", none, err)
 	}
-	list, err := f.Hosts(t.Context(), history.HostQuery{State: history.Failing})
+	list, _, err := f.Hosts(t.Context(), history.HostQuery{State: model.HostFailed})
 	if err != nil || len(list) != 1 || list[0].Name != "db1" {
 		t.Errorf("failing hosts: %v, %v", list, err)
 	}
@@ -292,7 +296,7 @@ func TestReindex(t *testing.T) {
 	}
 	f.states("after it", before.States)
 	after, err := f.Fleet(t.Context(), "")
-	if diff := cmp.Diff(before, after); err != nil || diff != "" {
+	if diff := cmp.Diff(before, after, unexported); err != nil || diff != "" {
 		t.Errorf("%v, %s", err, diff)
 	}
 	found, err := f.Search(t.Context(), "space left")
@@ -325,8 +329,8 @@ func TestRecordThatComes(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	runs, err := f.Runs(t.Context(), history.Query{Who: "ben"})
-	if err != nil || len(runs) != 1 || runs[0].Machine != "laptop7" || runs[0].Directory == "" || !runs[0].Begun.Equal(f.next) {
+	runs, err := f.Index.Runs(t.Context(), model.RunQuery{User: "ben"})
+	if err != nil || len(runs) != 1 || runs[0].Machine != "laptop7" || runs[0].Directory == "" || !runs[0].Started.Equal(f.next) {
 		t.Errorf("runs: %+v, %v", runs, err)
 	}
 }
@@ -341,12 +345,12 @@ func TestClean(t *testing.T) {
 	middle := f.run(site(four, map[string]sample.Outcome{"db1": failed}))
 	f.next = time.Now().Add(-time.Hour)
 	latest := f.run(site(four, map[string]sample.Outcome{"db1": failed}))
-	list, err := f.Runs(t.Context(), history.Query{})
+	list, err := f.Index.Runs(t.Context(), model.RunQuery{})
 	if err != nil {
 		t.Fatal(err)
 	}
 	for _, r := range list { // as if they had been written then
-		if err := os.Chtimes(f.Records().Path(r.ID), r.Begun, r.Begun); err != nil {
+		if err := os.Chtimes(f.Records().Path(r.ID), r.Started, r.Started); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -354,7 +358,7 @@ func TestClean(t *testing.T) {
 		t.Fatal(err)
 	}
 	var got []string
-	list, err = f.Runs(t.Context(), history.Query{})
+	list, err = f.Index.Runs(t.Context(), model.RunQuery{})
 	for _, r := range list {
 		got = append(got, r.ID)
 	}
@@ -374,7 +378,7 @@ func TestClaimedJob(t *testing.T) {
 	f := newFixture(t)
 	run := site(sample.Names("web", 2), nil)
 	own := f.run(run)
-	runs, err := f.Runs(t.Context(), history.Query{})
+	runs, err := f.Index.Runs(t.Context(), model.RunQuery{})
 	if err != nil || len(runs) != 1 || runs[0].Job == "" {
 		t.Fatalf("%+v, %v", runs, err)
 	}
@@ -392,10 +396,10 @@ func TestClaimedJob(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if runs, err = f.Runs(t.Context(), history.Query{Job: job}); err != nil || len(runs) != 1 || runs[0].ID != own {
+	if runs, err = f.Index.Runs(t.Context(), model.RunQuery{Job: job}); err != nil || len(runs) != 1 || runs[0].ID != own {
 		t.Errorf("runs of the server's job: %+v, %v", runs, err)
 	}
-	if runs, err = f.Runs(t.Context(), history.Query{Job: job + ", sent by ben"}); err != nil || len(runs) != 1 {
+	if runs, err = f.Index.Runs(t.Context(), model.RunQuery{Job: job + ", sent by ben"}); err != nil || len(runs) != 1 {
 		t.Errorf("runs that were sent: %+v, %v", runs, err)
 	}
 }

@@ -1,163 +1,163 @@
 package history
 
 import (
+	"cmp"
 	"context"
-	"crypto/sha256"
-	"database/sql"
-	"encoding/hex"
 	"slices"
-	"strings"
+	"time"
 
-	"volant/controller/record"
+	"volant/controller/events"
+	"volant/controller/server/model"
+	"volant/controller/server/store"
+	"volant/internal/py/value"
 )
 
-// digestOf tells lists of texts apart.
-func digestOf(texts ...string) string {
-	h := sha256.New()
-	for _, t := range texts {
-		h.Write([]byte(t))
-		h.Write([]byte{0})
-	}
-	return hex.EncodeToString(h.Sum(nil)[:16])
+// HostLine is a host as lists show it.
+type HostLine struct {
+	Name   string           `json:"host"`
+	State  model.HostStatus `json:"state"`
+	Seen   time.Time        `json:"last_seen,omitzero"`
+	System string           `json:"system,omitempty"`
+	Kernel string           `json:"kernel,omitempty"`
+	Groups []string         `json:"groups"`
 }
 
-// hostSet finds or makes the set of the hosts with these names, which are sorted, and
-// returns their ids in the same order.
-func hostSet(ctx context.Context, tx *sql.Tx, names []string, at int64) (set int64, ids []int64, err error) {
-	digest := digestOf(names...)
-	set, err = one[int64](ctx, tx, "SELECT id FROM host_sets WHERE digest = $1", digest)
+// Host is all that is known about a host.
+type Host struct {
+	HostLine
+	FirstSeen time.Time       `json:"first_seen"`
+	Jobs      []*HostJob      `json:"jobs"`
+	Facts     *value.Dict     `json:"-"`
+	Packages  []model.Package `json:"packages,omitempty"`
+}
+
+// HostJob is the last result of a job on a host.
+type HostJob struct {
+	Job      string           `json:"job"`
+	State    model.HostStatus `json:"state"`
+	Since    time.Time        `json:"since"`
+	At       time.Time        `json:"at"`
+	Run      string           `json:"run"`
+	Removed  bool             `json:"gone,omitempty"` // the job no longer includes the host
+	Findings []*Finding       `json:"findings,omitempty"`
+	Omitted  []Omitted        `json:"more,omitempty"`
+
+	// These repeat the first finding.
+	Task    string        `json:"task,omitempty"`
+	Message string        `json:"message,omitempty"`
+	Number  int           `json:"task_number,omitempty"`
+	By      *events.Cause `json:"changed_by,omitempty"`
+}
+
+// Host returns a host, or nil if no run has had it.
+func (h *History) Host(ctx context.Context, name string) (*Host, error) {
+	row, err := h.db.Host(ctx, name)
+	if row == nil {
+		return nil, err
+	}
+	lines, err := h.hostLines(ctx, []store.Host{*row})
 	if err != nil {
-		return 0, nil, err
+		return nil, err
 	}
-	if set != 0 {
-		err = rows(ctx, tx, func(r *sql.Rows) error {
-			var id int64
-			err := r.Scan(&id)
-			ids = append(ids, id)
-			return err
-		}, "SELECT host FROM set_hosts WHERE host_set = $1 ORDER BY place", set)
-		return set, ids, err
+	s, err := h.snapshot(ctx, store.HostJobQuery{Host: row.ID})
+	if err != nil {
+		return nil, err
 	}
-	if set, err = one[int64](ctx, tx, "INSERT INTO host_sets (digest) VALUES ($1) RETURNING id", digest); err != nil {
-		return 0, nil, err
+	host := &Host{HostLine: *lines[row.ID], FirstSeen: row.FirstSeen}
+	rows := map[string][]store.Finding{}
+	for _, f := range s.findings {
+		rows[f.Run] = append(rows[f.Run], f)
 	}
-	for i, name := range names {
-		id, err := hostID(ctx, tx, name, at)
-		if err != nil {
-			return 0, nil, err
+	for _, r := range s.results {
+		j := &HostJob{Job: s.jobs[r.Job].Name, State: currentStatus(&r), Since: r.Since, At: r.Started, Run: r.Run, Removed: r.Removed}
+		j.Findings, j.Omitted = collect([]store.HostJob{r}, rows[r.Run], map[int64]string{row.ID: name}, s.jobs, scope{drifted: maxJobFindings, other: maxJobFindings})
+		if len(j.Findings) > 0 {
+			first := j.Findings[0]
+			j.Task, j.Message, j.Number, j.By = first.Task, first.Message, first.Number, cmp.Or(first.By...)
 		}
-		ids = append(ids, id)
-		if err := execute(ctx, tx, "INSERT INTO set_hosts (host_set, place, host) VALUES ($1, $2, $3)", set, i, id); err != nil {
-			return 0, nil, err
+		if !j.Removed && j.State.Severity() > host.State.Severity() {
+			host.State = j.State
+		}
+		host.Jobs = append(host.Jobs, j)
+	}
+	slices.SortFunc(host.Jobs, func(a, b *HostJob) int { return cmp.Or(b.State.Severity()-a.State.Severity(), b.At.Compare(a.At)) })
+	if len(host.Jobs) == 0 {
+		if withoutJobs, err := h.db.HostsWithoutJobs(ctx); err != nil {
+			return nil, err
+		} else if slices.Contains(withoutJobs, row.ID) {
+			host.State = model.HostNew
 		}
 	}
-	return set, ids, nil
+	host.Facts, _ = h.readFacts(ctx, row.Facts) // damaged facts count as missing
+	if packages, _ := h.readFacts(ctx, row.Packages); packages != nil {
+		host.Packages = packagesOf(packages)
+	}
+	return host, nil
 }
 
-// maxKey is the longest name that is indexed as it is. PostgreSQL takes keys of 2,700 bytes at most.
-const maxKey = 2000
-
-// keyOf shortens a name that is too long for an index, and keeps it unique.
-func keyOf(name string) string {
-	if len(name) <= maxKey {
-		return name
+// hostLines adds the groups to hosts, and returns them by id.
+func (h *History) hostLines(ctx context.Context, hosts []store.Host) (map[int64]*HostLine, error) {
+	lines := map[int64]*HostLine{}
+	var ids []int64
+	for _, host := range hosts {
+		lines[host.ID] = &HostLine{Name: host.Name, State: model.HostInSync, Seen: host.LastSeen, System: host.System, Kernel: host.Kernel, Groups: []string{}}
+		ids = append(ids, host.ID)
 	}
-	return clipped(name, maxTitle) + digestOf(name)
+	memberships, err := h.db.MembershipsOf(ctx, ids)
+	for _, m := range memberships {
+		lines[m.Host].Groups = append(lines[m.Host].Groups, m.Group)
+	}
+	return lines, err
 }
 
-func hostID(ctx context.Context, tx *sql.Tx, name string, at int64) (int64, error) {
-	name = keyOf(name)
-	id, err := one[int64](ctx, tx, "SELECT id FROM hosts WHERE name = $1", name)
-	if id != 0 || err != nil {
-		return id, err
-	}
-	return one[int64](ctx, tx, "INSERT INTO hosts (name, first_seen, last_seen) VALUES ($1, $2, 0) RETURNING id", name, at)
+// HostQuery selects hosts. Zero fields do not filter.
+type HostQuery struct {
+	Group         string
+	State         model.HostStatus
+	Text          string // in the name
+	Offset, Limit int
 }
 
-// inventory notes the groups of hosts, where they are others than at the last run with
-// this inventory.
-func inventory(ctx context.Context, tx *sql.Tx, s *record.Summary, at int64) error {
-	l := s.Hosts
-	if l == nil || len(l.Hosts) == 0 || len(l.UnreadInventory) > 0 {
-		return nil
+// Hosts returns a page of hosts, sorted by name, and the number of hosts on all pages.
+func (h *History) Hosts(ctx context.Context, q HostQuery) (page []*HostLine, total int, err error) {
+	fleet, err := h.cachedFleet(ctx, q.Group)
+	if err != nil {
+		return nil, 0, err
 	}
-	where := s.Dir
-	if s.Job != "" { // of this server, which has each commit in another directory
-		where, _, _ = strings.Cut(s.Job, "/")
+	names, err := h.db.HostNames(ctx, q.Group, q.Text)
+	if err != nil {
+		return nil, 0, err
 	}
-	id := digestOf(where, InventoryName(s))
-	texts := slices.Clone(l.Hosts)
-	names := make([]string, 0, len(l.Groups))
-	for name := range l.Groups {
-		names = append(names, name)
+	type named struct {
+		id     int64
+		name   string
+		status model.HostStatus
 	}
-	slices.Sort(names)
-	for _, name := range names {
-		texts = append(texts, name, l.Groups[name])
-	}
-	digest := digestOf(texts...)
-	had, err := one[string](ctx, tx, "SELECT digest FROM inventories WHERE id = $1", id)
-	if had == digest || err != nil {
-		return err
-	}
-	if err := execute(ctx, tx, "INSERT INTO inventories (id, digest) VALUES ($1, $2) ON CONFLICT (id) DO UPDATE SET digest = excluded.digest", id, digest); err != nil {
-		return err
-	}
-	if err := execute(ctx, tx, "UPDATE hosts SET inventory = '' WHERE inventory = $1", id); err != nil {
-		return err
-	}
-	ids := map[string]int64{}
-	for _, name := range l.Hosts {
-		if ids[name], err = hostID(ctx, tx, name, at); err != nil {
-			return err
-		}
-		if err := execute(ctx, tx, "UPDATE hosts SET inventory = $1 WHERE id = $2", id, ids[name]); err != nil {
-			return err
-		}
-		if err := execute(ctx, tx, "DELETE FROM host_groups WHERE host = $1 AND inventory = $2", ids[name], id); err != nil {
-			return err
+	var all []named
+	for id, name := range names {
+		if status := cmp.Or(fleet.byHost[id], model.HostInSync); q.State == "" || status == q.State {
+			all = append(all, named{id, name, status})
 		}
 	}
-	for _, name := range names {
-		if name == "ungrouped" {
-			continue
+	slices.SortFunc(all, func(a, b named) int { return compareNames(a.name, b.name) })
+	total, all = len(all), all[min(q.Offset, len(all)):]
+	if q.Limit > 0 {
+		all = all[:min(q.Limit, len(all))]
+	}
+	var ids []int64
+	for _, host := range all {
+		ids = append(ids, host.id)
+	}
+	rows, err := h.db.HostsByID(ctx, ids)
+	if err != nil {
+		return nil, 0, err
+	}
+	lines, err := h.hostLines(ctx, rows)
+	page = []*HostLine{}
+	for _, host := range all {
+		if line := lines[host.id]; line != nil { // a reindex may have started
+			line.State, page = host.status, append(page, line)
 		}
-		for _, host := range l.Members(name) {
-			if err := execute(ctx, tx, "INSERT INTO host_groups (name, host, inventory) VALUES ($1, $2, $3) ON CONFLICT DO NOTHING", keyOf(name), ids[host], id); err != nil {
-				return err
-			}
-		}
 	}
-	return nil
-}
-
-// textID finds or adds a text.
-func (h *History) textID(ctx context.Context, tx *sql.Tx, text string) (int64, error) {
-	digest := digestOf(text)
-	id, err := one[int64](ctx, tx, "SELECT id FROM texts WHERE digest = $1", digest)
-	if id != 0 || err != nil {
-		return id, err
-	}
-	if id, err = one[int64](ctx, tx, "INSERT INTO texts (digest, body) VALUES ($1, $2) RETURNING id", digest, text); err != nil {
-		return 0, err
-	}
-	if h.db.Shared() { // PostgreSQL keeps its index itself
-		return id, nil
-	}
-	return id, execute(ctx, tx, "INSERT INTO texts_index (rowid, body) VALUES ($1, $2)", id, text)
-}
-
-// rangesOf writes ids as text.
-func rangesOf(ids []int64) string {
-	numbers := make([]int, len(ids))
-	for i, id := range ids {
-		numbers[i] = int(id)
-	}
-	slices.Sort(numbers)
-	return record.Ranges(numbers)
-}
-
-// words joins what is not empty.
-func words(list ...string) string {
-	return strings.Join(slices.DeleteFunc(list, func(s string) bool { return s == "" }), " ")
+	return page, total, err
 }

@@ -7,7 +7,7 @@ import (
 
 	"volant/controller/events"
 	"volant/controller/record"
-	"volant/controller/server/history"
+	"volant/controller/server/model"
 	"volant/controller/server/sample"
 )
 
@@ -45,13 +45,13 @@ func TestRunWithoutHostsBelongsToItsJob(t *testing.T) {
 		if err := errors.Join(r.Open(string(f.Records())), r.Close(0, nil, c.err, ""), f.Add(t.Context(), id)); err != nil {
 			t.Fatal(err)
 		}
-		latest, err := f.Latest(t.Context())
+		latest, err := f.Index.LatestRuns(t.Context())
 		if got := latest[job]; err != nil || got == nil || got.ID != id || got.State != c.state || got.Error != c.cause {
 			t.Errorf("the job's last run is %+v, %v; want %s, %s, %q", got, err, id, c.state, c.cause)
 		}
 	}
-	if runs, err := f.Runs(t.Context(), history.Query{Job: job, State: "bad"}); err != nil || len(runs) != 5 {
+	if runs, err := f.Index.Runs(t.Context(), model.RunQuery{Job: job, State: "bad"}); err != nil || len(runs) != 5 {
 		t.Errorf("the job has %d runs that need attention, %v; want 5", len(runs), err)
 	}
-	f.states("after runs without hosts", history.States{Hosts: 4, OK: 3, Failing: 1})
+	f.states("after runs without hosts", model.States{Hosts: 4, InSync: 3, Failed: 1})
 }

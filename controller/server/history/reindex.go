@@ -2,31 +2,16 @@ package history
 
 import (
 	"context"
-	"database/sql"
 	"errors"
 	"io/fs"
+
+	"volant/controller/server/store"
 )
 
 // Reindex makes the index again from the records. done is told how many of them are in it.
 // Records that cannot be read are left out, and named in the error.
 func (h *History) Reindex(ctx context.Context, done func(n, of int)) error {
-	err := h.write(ctx, func(tx *sql.Tx) error {
-		if !h.db.Shared() {
-			if err := execute(ctx, tx, "INSERT INTO texts_index (texts_index) VALUES ('delete-all')"); err != nil {
-				return err
-			}
-		}
-		// The table days has what no record tells, and stays.
-		for _, table := range []string{
-			"findings", "contents", "host_jobs", "job_inventories", "job_tasks", "jobs", "runs", "texts", "set_hosts", "host_sets", "host_groups", "inventories", "package_sets", "packages", "hosts",
-		} {
-			if err := execute(ctx, tx, "DELETE FROM "+table); err != nil {
-				return err
-			}
-		}
-		return nil
-	})
-	if err != nil {
+	if err := h.write(ctx, func(tx *store.Tx) error { return tx.ClearIndex(ctx) }); err != nil {
 		return err
 	}
 	list := h.Stale

@@ -2,7 +2,6 @@ package history
 
 import (
 	"context"
-	"database/sql"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -12,6 +11,7 @@ import (
 
 	"volant/controller/record"
 	"volant/controller/server/archive"
+	"volant/controller/server/store"
 	"volant/internal/py/value"
 )
 
@@ -107,10 +107,10 @@ func (h *History) addShared(ctx context.Context, id string) error {
 	if err := h.archive.UploadFacts(ctx, r.Facts); err != nil {
 		return err
 	}
-	return h.write(ctx, func(tx *sql.Tx) error {
-		first, err := h.db.Wrap(tx).MarkRecordIndexed(ctx, id, at.Revision)
+	return h.write(ctx, func(tx *store.Tx) error {
+		first, err := tx.MarkRecordIndexed(ctx, id, at.Revision)
 		if err == nil && first {
-			err = h.adding(at.Dir, r).run(ctx, tx)
+			err = h.index(ctx, tx, at.Dir, r)
 		}
 		if err != nil {
 			return err

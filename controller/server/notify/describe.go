@@ -4,10 +4,10 @@ import (
 	"context"
 	"fmt"
 	"net/url"
-	"slices"
 	"strings"
 
 	"volant/controller/record"
+	"volant/controller/server/model"
 	"volant/controller/server/store"
 )
 
@@ -19,7 +19,7 @@ var titles = map[string]string{
 
 // Limits of a notification; the run's page has the rest.
 const (
-	maxFindings = 5
+	maxFindings = 10
 	maxHosts    = 10
 	maxLine     = 300
 )
@@ -44,8 +44,11 @@ func (n *Notifier) describe(ctx context.Context, o store.RequestResult, outcome 
 		return out
 	}
 	findings := r.Wrong
-	if outcome == "drifted" || outcome == "changed" {
+	switch outcome {
+	case "changed":
 		findings = r.Changed
+	case "drifted":
+		findings = n.drift(ctx, r)
 	}
 	var lines []string
 	if o.Error != "" {
@@ -54,10 +57,11 @@ func (n *Notifier) describe(ctx context.Context, o store.RequestResult, outcome 
 	if cause := r.Cause(); cause != "" {
 		lines = append(lines, line(cause))
 	}
+	seen := map[string]bool{}
 	for i, f := range findings {
 		for _, h := range f.Hosts {
-			if h = record.Cell(h); !slices.Contains(out.Hosts, h) {
-				out.Hosts = append(out.Hosts, h)
+			if !seen[h] {
+				seen[h], out.Hosts = true, append(out.Hosts, record.Cell(h))
 			}
 		}
 		if i < maxFindings {
@@ -74,6 +78,35 @@ func (n *Notifier) describe(ctx context.Context, o store.RequestResult, outcome 
 	out.Number, out.Text = len(out.Hosts), strings.Join(lines, "\n")
 	out.Hosts = out.Hosts[:min(len(out.Hosts), maxHosts)]
 	return out
+}
+
+// drift returns the drifted tasks of a check run, with their causes as messages. Pending changes
+// and silenced findings are left out.
+func (n *Notifier) drift(ctx context.Context, r *record.Report) (drifted []*record.Finding) {
+	findings, _, err := n.History.RunFindings(ctx, r.ID, n.Now())
+	for _, f := range findings {
+		if f.State != model.HostDrifted {
+			continue
+		}
+		var causes []string
+		for _, by := range f.By {
+			cause := "changed by " + by.Who
+			if by.Guess {
+				cause = "perhaps " + cause
+			}
+			if by.Command != "" {
+				cause += " (" + by.Command + ")"
+			}
+			if by.Who != "" {
+				causes = append(causes, cause)
+			}
+		}
+		drifted = append(drifted, &record.Finding{Task: f.Task, Hosts: f.Hosts, Message: strings.Join(causes, ", ")})
+	}
+	if err != nil || drifted == nil { // a later run has replaced the results
+		return r.Changed
+	}
+	return drifted
 }
 
 // line returns the first line of an untrusted text, without control characters.

@@ -166,11 +166,11 @@ func TestSilenced(t *testing.T) {
 	f.now = time.Now()
 	f.run(failed, "{}")
 	fleet, err := f.History.Fleet(t.Context(), "")
-	if err != nil || len(fleet.Looks) != 1 {
+	if err != nil || len(fleet.Findings) != 1 {
 		t.Fatal(fleet, err)
 	}
-	l := fleet.Looks[0]
-	if err := f.History.Mark(t.Context(), &history.Mark{Who: "ana", Reason: "known", Until: time.Now().Add(time.Hour), About: history.About{State: l.State, Job: l.Job, Task: l.Task}}); err != nil {
+	l := fleet.Findings[0]
+	if err := f.History.Mark(t.Context(), &model.Mark{User: "ana", Reason: "known", Until: time.Now().Add(time.Hour), Key: model.FindingKey{State: l.State, Job: l.Job, Task: l.Task}}); err != nil {
 		t.Fatal(err)
 	}
 	if got := f.look(); len(got) != 0 {

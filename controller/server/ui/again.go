@@ -12,6 +12,7 @@ import (
 	"volant/controller/record"
 	"volant/controller/server/executor"
 	"volant/controller/server/history"
+	"volant/controller/server/model"
 )
 
 // againPage offers the hosts of a run for another one.
@@ -94,7 +95,7 @@ func againURL(s *record.Summary, which executor.Which) string {
 
 // expected is what a run would probably change, as its last check found.
 type expected struct {
-	Check    *history.Run
+	Check    *model.Run
 	Since    bool // something ran since, so that it may be different now
 	Findings []*record.Finding
 	More     int // that are not shown
@@ -104,12 +105,12 @@ type expected struct {
 // expect finds what the last check of a job found on some hosts; nil hosts are all. It is
 // nil where there was no check.
 func (p *Pages) expect(ctx context.Context, job string, hosts []string) (*expected, error) {
-	checks, err := p.History.Runs(ctx, history.Query{Job: job, Check: "yes", Most: 1})
-	if err != nil || len(checks) == 0 || checks[0].Ended.IsZero() {
+	checks, err := p.History.Index.Runs(ctx, model.RunQuery{Job: job, Check: "yes", Limit: 1})
+	if err != nil || len(checks) == 0 || checks[0].Finished.IsZero() {
 		return nil, err
 	}
 	out := &expected{Check: checks[0]}
-	real, err := p.History.Runs(ctx, history.Query{Job: job, Check: "no", Most: 1})
+	real, err := p.History.Index.Runs(ctx, model.RunQuery{Job: job, Check: "no", Limit: 1})
 	if err != nil {
 		return nil, err
 	}

@@ -81,7 +81,7 @@ func newGrid(columns []*history.Column) *grid {
 const severity = " s.ipncuf"
 
 // classes of outcomes.
-var cellClass = map[byte]string{record.OK: "ok", record.Changed: "changed", record.Failed: "failed", record.Unreachable: "lost", record.Skipped: "none", record.Ignored: "ignored", history.LetterIntended: "waits", history.LetterFresh: "waits"}
+var cellClass = map[byte]string{record.OK: "ok", record.Changed: "changed", record.Failed: "failed", record.Unreachable: "lost", record.Skipped: "none", record.Ignored: "ignored", history.LetterPending: "waits", history.LetterNew: "waits"}
 
 // line draws the outcomes of the hosts of each column.
 func (g *grid) line(states []string) template.HTML {

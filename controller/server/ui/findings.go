@@ -8,17 +8,17 @@ import (
 	"time"
 
 	"volant/controller/server/auth"
-	"volant/controller/server/history"
+	"volant/controller/server/model"
 )
 
 // mark notes that the reader looks after a finding, or silences it.
 func (p *Pages) mark(w http.ResponseWriter, r *http.Request) {
-	m := &history.Mark{
+	m := &model.Mark{
 		Reason: strings.TrimSpace(r.PostForm.Get("reason")),
-		About:  history.About{State: history.State(r.PostForm.Get("state")), Job: r.PostForm.Get("job"), Task: r.PostForm.Get("task")},
+		Key:    model.FindingKey{State: model.HostStatus(r.PostForm.Get("state")), Job: r.PostForm.Get("job"), Task: r.PostForm.Get("task")},
 	}
 	if who := auth.From(r.Context()); who != nil {
-		m.Who = who.Name
+		m.User = who.Name
 	}
 	if r.PostForm.Get("what") == "silence" {
 		day, err := time.ParseInLocation(time.DateOnly, r.PostForm.Get("until"), time.Local)
@@ -29,7 +29,7 @@ func (p *Pages) mark(w http.ResponseWriter, r *http.Request) {
 		m.Until = day.AddDate(0, 0, 1) // the day counts
 	}
 	err := p.History.Mark(r.Context(), m)
-	if mistake, ok := errors.AsType[history.Mistake](err); ok {
+	if mistake, ok := errors.AsType[model.UserError](err); ok {
 		p.Error(w, r, http.StatusUnprocessableEntity, mistake)
 		return
 	}
@@ -39,7 +39,7 @@ func (p *Pages) mark(w http.ResponseWriter, r *http.Request) {
 	}
 	if p.Access != nil {
 		action, detail := m.Entry()
-		p.Access.Log(r.Context(), action, m.About.String(), detail)
+		p.Access.Log(r.Context(), action, m.Key.String(), detail)
 	}
 	http.Redirect(w, r, "/", http.StatusSeeOther)
 }
@@ -57,7 +57,7 @@ func (p *Pages) unmark(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	if m != nil && p.Access != nil {
-		p.Access.Log(r.Context(), "finding open again", m.About.String(), "")
+		p.Access.Log(r.Context(), "finding open again", m.Key.String(), "")
 	}
 	http.Redirect(w, r, "/", http.StatusSeeOther)
 }

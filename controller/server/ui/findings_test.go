@@ -34,10 +34,10 @@ func TestSilence(t *testing.T) {
 		}
 	}
 	fleet, err := s.history.Fleet(t.Context(), "")
-	if err != nil || len(fleet.Looks) != 1 {
+	if err != nil || len(fleet.Findings) != 1 {
 		t.Fatalf("%+v, %v", fleet, err)
 	}
-	form := url.Values{"state": {"failing"}, "job": {fleet.Looks[0].Job}, "task": {"Install <nginx>"}, "reason": {"disk <ordered>"}, "what": {"take"}}
+	form := url.Values{"state": {"failing"}, "job": {fleet.Findings[0].Job}, "task": {"Install <nginx>"}, "reason": {"disk <ordered>"}, "what": {"take"}}
 	post("/findings", form, http.StatusSeeOther)
 	look("ana looks after it")
 	form.Set("what", "silence")

@@ -18,18 +18,21 @@ import (
 // fleetPage is the first page.
 type fleetPage struct {
 	*history.Fleet
-	Group   string
-	Groups  []string
-	Bar     template.HTML
-	Running []*goingRun
-	Changes []*history.Change
-	ForMe   []*model.Request // runs that wait for the reader's approval
-	Grid    *grid
-	Lines   []jobLine
-	May     bool // the reader may look after findings
+	Group       string
+	Groups      []string
+	Bar         template.HTML
+	Running     []*goingRun
+	Changes     []model.Change
+	MoreChanges int
+	ForMe       []*model.Request // runs that wait for the reader's approval
+	Grid        *grid
+	Lines       []jobLine
+	May         bool // the reader may look after findings
 	// Mend has the address of the job that mends each of Looks, "" where there is none.
 	Mend []string
 }
+
+const shownChanges = 20
 
 type jobLine struct {
 	*history.JobLine
@@ -56,16 +59,17 @@ func (p *Pages) fleet(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	page := &fleetPage{Fleet: f, Group: group, Grid: newGrid(f.Columns), Running: p.running()}
-	page.Bar = bar(share{"ok", "as they should be", f.OK}, share{"changed", "drifted", f.Drifted}, share{"failed", "failing", f.Failing},
-		share{"lost", "silent", f.Silent}, share{"waits", "not rolled out", f.Intended + f.New}, share{"none", "unknown", f.Unknown})
-	for _, l := range f.Looks {
+	page.Bar = bar(share{"ok", "as they should be", f.InSync}, share{"changed", "drifted", f.Drifted}, share{"failed", "failing", f.Failed},
+		share{"lost", "silent", f.Unreachable}, share{"waits", "not rolled out", f.Pending + f.New}, share{"none", "unknown", f.Unknown})
+	for _, l := range f.Findings {
 		page.Mend = append(page.Mend, p.mend(l))
 	}
 	for _, j := range f.Jobs {
 		page.Lines = append(page.Lines, jobLine{j, page.Grid.line(j.States)})
 	}
-	if page.Groups, err = p.History.Groups(ctx); err == nil {
-		page.Changes, err = p.History.LatestChanges(ctx, time.Now().Add(-24*time.Hour), group)
+	if page.Groups, err = p.History.Index.GroupNames(ctx); err == nil {
+		page.Changes, page.MoreChanges, err = p.History.Index.RecentChanges(ctx, time.Now().Add(-24*time.Hour), group, shownChanges)
+		page.MoreChanges -= len(page.Changes)
 	}
 	if err == nil && p.Executor != nil {
 		page.ForMe, err = p.Executor.AwaitingUser(ctx)
@@ -85,9 +89,9 @@ const longestLimit = 4000
 
 // mend is the address of the job that mends what needs a look, with these hosts as its
 // limit. It is "" for what no job of this server can mend.
-func (p *Pages) mend(l *history.Look) string {
+func (p *Pages) mend(l *history.Finding) string {
 	project, name, ok := strings.Cut(l.Job, "/")
-	if p.Executor == nil || !ok || l.State == history.Silent {
+	if p.Executor == nil || !ok || l.State == model.HostUnreachable {
 		return ""
 	}
 	if j, err := p.Executor.Projects.Job(project, name); err != nil || j.Check {
@@ -101,7 +105,7 @@ func (p *Pages) mend(l *history.Look) string {
 }
 
 // lookName tells what needs a look from other things.
-func lookName(l *history.Look) string {
+func lookName(l *history.Finding) string {
 	sum := sha256.Sum256([]byte(string(l.State) + "\x00" + l.Job + "\x00" + l.Task + "\x00" + l.Message))
 	return hex.EncodeToString(sum[:8])
 }
@@ -111,7 +115,7 @@ func (p *Pages) limitOf(r *http.Request) string {
 	v := r.URL.Query()
 	if name := v.Get("finding"); name != "" {
 		if f, err := p.History.Fleet(r.Context(), ""); err == nil { // else all hosts would be meant
-			for _, l := range f.Looks {
+			for _, l := range f.Findings {
 				if lookName(l) == name {
 					return strings.Join(l.Hosts, ",")
 				}

@@ -10,6 +10,7 @@ import (
 	"volant/controller/record"
 	"volant/controller/server/executor"
 	"volant/controller/server/history"
+	"volant/controller/server/model"
 )
 
 // functions are those of the templates.
@@ -17,9 +18,10 @@ func functions() template.FuncMap {
 	return template.FuncMap{
 		"at": at, "ago": func(t time.Time) string { return ago(time.Since(t)) }, "took": took, "seconds": func(ms int64) string { return took(time.Duration(ms) * time.Millisecond) },
 		"class": class, "word": record.Word, "short": short, "hosts": someHosts, "count": count, "lines": func(s string) []string { return strings.Split(strings.TrimRight(s, "\n"), "\n") }, "diffclass": diffClass,
-		"marked": func(id int, l *history.Look, may bool) map[string]any {
+		"marked": func(id int, l *history.Finding, may bool) map[string]any {
 			return dict("May", may, "ID", id, "Mark", l.Mark, "State", l.State, "Job", l.Job, "Task", l.Task)
 		},
+		"minus": func(a, b int) int { return a - b }, "options": options,
 		"dict": dict, "promptValues": executor.PromptValues, "specRows": specRows, "limited": limited, "hostURL": hostURL, "first": first, "join": strings.Join, "oneline": oneLine, "marked_code": markedCode, "loginhint": loginHint, "letter": func(b byte) string { return string(rune(b)) },
 	}
 }
@@ -94,13 +96,13 @@ func count(n int, noun string) string {
 // class is how a state looks: each has a colour and a shape.
 func class(state any) string {
 	switch fmt.Sprint(state) {
-	case string(record.StateFailed), string(record.StateSomeFailed), string(record.StateNoHosts), string(history.Failing):
+	case string(record.StateFailed), string(record.StateSomeFailed), string(record.StateNoHosts), string(model.HostFailed):
 		return "failed"
-	case string(record.StateChanged), string(history.Drifted):
+	case string(record.StateChanged), string(model.HostDrifted):
 		return "changed"
-	case string(record.StateUnreachable), string(record.StateSomeUnreachable), string(history.Silent):
+	case string(record.StateUnreachable), string(record.StateSomeUnreachable), string(model.HostUnreachable):
 		return "lost"
-	case string(history.Intended), string(history.Fresh):
+	case string(model.HostPending), string(model.HostNew):
 		return "waits"
 	case string(record.StateRunning):
 		return "going"
@@ -132,7 +134,30 @@ func someHosts(names []string) string {
 	if len(names) <= shownHosts {
 		return strings.Join(names, ", ")
 	}
-	return fmt.Sprintf("%s and %d others", strings.Join(names[:shownHosts-1], ", "), len(names)-shownHosts+1)
+	return fmt.Sprintf("%s and %d more", strings.Join(names[:shownHosts-1], ", "), len(names)-shownHosts+1)
+}
+
+// maxOptions bounds the options of a select element.
+const maxOptions = 1000
+
+// options returns the first options of a select element, always with the selected one.
+func options(names []string, selected string) template.HTML {
+	var b strings.Builder
+	omitted := 0
+	for i, name := range names {
+		switch {
+		case name == selected:
+			b.WriteString("<option selected>" + template.HTMLEscapeString(name) + "</option>")
+		case i < maxOptions:
+			b.WriteString("<option>" + template.HTMLEscapeString(name) + "</option>")
+		default:
+			omitted++
+		}
+	}
+	if omitted > 0 {
+		fmt.Fprintf(&b, "<option disabled>and %d more</option>", omitted)
+	}
+	return template.HTML(b.String()) //nolint:gosec // escaped above
 }
 
 func first(n int, names []string) []string { return names[:min(n, len(names))] }

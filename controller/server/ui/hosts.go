@@ -1,52 +1,75 @@
 package ui
 
 import (
+	"cmp"
 	"fmt"
+	"math"
 	"net/http"
 	"slices"
+	"strconv"
 	"strings"
 
 	"volant/controller/record"
 	"volant/controller/server/history"
+	"volant/controller/server/model"
 	"volant/internal/py/value"
 )
 
 // hostsPage lists hosts.
 type hostsPage struct {
-	Hosts  []*history.HostLine
-	All    int
-	Groups []string
-	Group  string
-	State  string
-	Text   string
-	Ask    bool // they can be asked
+	Hosts          []*history.HostLine
+	All            int
+	First, Last    int    // the numbers of the hosts on this page
+	Previous, Next string // addresses of other pages; "" for none
+	Groups         []string
+	Group          string
+	State          string
+	Text           string
+	Ask            bool // they can be asked
 }
 
-const shownHostLines = 2000
+const hostsPerPage = 200
 
 func (p *Pages) hosts(w http.ResponseWriter, r *http.Request) {
 	v := r.URL.Query()
 	page := &hostsPage{Group: v.Get("group"), State: v.Get("state"), Text: v.Get("text"), Ask: p.Executor != nil}
 	version, _ := p.History.Changes.Value()
-	var err error
-	page.Hosts, err = p.History.Hosts(r.Context(), history.HostQuery{Group: page.Group, State: history.State(page.State), Text: page.Text})
+	number, err := strconv.Atoi(cmp.Or(v.Get("page"), "1"))
+	if err != nil || number < 1 || number > math.MaxInt32/hostsPerPage {
+		p.Error(w, r, http.StatusBadRequest, model.UserError("The page must be a number from 1."))
+		return
+	}
+	offset := (number - 1) * hostsPerPage
+	page.Hosts, page.All, err = p.History.Hosts(r.Context(), history.HostQuery{
+		Group: page.Group, State: model.HostStatus(page.State), Text: page.Text, Offset: offset, Limit: hostsPerPage,
+	})
 	if err == nil {
-		page.Groups, err = p.History.Groups(r.Context())
+		page.Groups, err = p.History.Index.GroupNames(r.Context())
 	}
 	if err != nil {
 		p.Error(w, r, http.StatusInternalServerError, err)
 		return
 	}
-	page.All = len(page.Hosts)
-	page.Hosts = page.Hosts[:min(shownHostLines, len(page.Hosts))]
+	page.First, page.Last = offset+1, offset+len(page.Hosts)
+	address := func(number int) string {
+		v.Set("page", strconv.Itoa(number))
+		return "/hosts?" + v.Encode()
+	}
+	if number > 1 && page.All > 0 {
+		page.Previous = address(min(number-1, (page.All-1)/hostsPerPage+1))
+	}
+	if page.Last < page.All {
+		page.Next = address(number + 1)
+	}
 	p.Render(w, r, http.StatusOK, "hosts", &Page{Title: "Hosts", Section: "hosts", Live: "/live", Version: version, Data: page})
 }
 
 // hostPage is what is known of a host.
 type hostPage struct {
 	*history.Host
-	Runs     []*history.Run
-	FactRows []factRow
+	Runs      []*model.Run
+	FactRows  []factRow
+	FactCount int
 }
 
 type factRow struct{ Name, Value string }
@@ -66,13 +89,14 @@ func (p *Pages) host(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	page := &hostPage{Host: h}
-	if page.Runs, err = p.History.Runs(r.Context(), history.Query{Host: name, Most: shownHostRuns}); err != nil {
+	if page.Runs, err = p.History.Index.Runs(r.Context(), model.RunQuery{Host: name, Limit: shownHostRuns}); err != nil {
 		p.Error(w, r, http.StatusInternalServerError, err)
 		return
 	}
 	if h.Facts != nil {
 		page.FactRows = factRows("", h.Facts, 0)
 		slices.SortFunc(page.FactRows, func(a, b factRow) int { return strings.Compare(a.Name, b.Name) })
+		page.FactCount, page.FactRows = len(page.FactRows), page.FactRows[:min(len(page.FactRows), maxFactRows)]
 	}
 	p.Render(w, r, http.StatusOK, "host", &Page{Title: name, Section: "hosts", Live: "/live", Version: version, Data: page})
 }
@@ -103,9 +127,7 @@ func factRows(prefix string, d *value.Dict, depth int) []factRow {
 		if len(text) > maxFact {
 			text = strings.ToValidUTF8(text[:maxFact], "") + "..."
 		}
-		if out = append(out, factRow{record.Cell(name), record.Cell(text)}); len(out) > maxFactRows {
-			break
-		}
+		out = append(out, factRow{record.Cell(name), record.Cell(text)})
 	}
 	return out
 }

@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"path/filepath"
 	"slices"
+	"strings"
 	"time"
 
 	"volant/controller/server/auth"
@@ -56,14 +57,14 @@ type projectJobs struct {
 // jobLast is a job with its last run.
 type jobLast struct {
 	*jobs.Job
-	Last *history.Run // nil for none
-	Next time.Time    // by its schedules, zero for none
+	Last *model.Run // nil for none
+	Next time.Time  // by its schedules, zero for none
 }
 
 func (p *Pages) jobs(w http.ResponseWriter, r *http.Request) {
 	version, _ := p.History.Changes.Value()
 	page := &jobsPage{Settings: filepath.Join(p.Executor.Dir, settings.Name), Trust: p.Executor.Projects.Trust(), Shared: p.Executor.DB.Shared()}
-	last, err := p.History.Latest(r.Context())
+	last, err := p.History.Index.LatestRuns(r.Context())
 	for _, project := range p.Executor.Projects.List() {
 		of := projectJobs{Project: project}
 		for _, j := range project.Jobs {
@@ -88,11 +89,12 @@ func (p *Pages) jobs(w http.ResponseWriter, r *http.Request) {
 type jobPage struct {
 	Project  string
 	Job      *jobs.Job
-	Runs     []*history.Run
-	Looks    []*history.Look // what the last check found
-	Hosts    int             // of the last run; 0 if that is not known
-	Open     bool            // its windows
-	Paused   *model.Pause    // nil: runs begin
+	Runs     []*model.Run
+	Findings []*history.Finding // of the last run on each host
+	Omitted  []history.Omitted
+	Hosts    int          // of the last run; 0 if that is not known
+	Open     bool         // its windows
+	Paused   *model.Pause // nil: runs begin
 	Limit    string
 	Again    string         // a run that this one repeats
 	On       executor.Which // on these of its hosts
@@ -168,7 +170,7 @@ func (p *Pages) showJob(w http.ResponseWriter, r *http.Request, status int, page
 		page.May, page.Admin = who.Role.May(auth.Operator), who.Role.May(auth.Administrator)
 	}
 	full := project + "/" + name
-	if page.Runs, err = p.History.Runs(r.Context(), history.Query{Job: full, Most: 10}); err == nil {
+	if page.Runs, err = p.History.Index.Runs(r.Context(), model.RunQuery{Job: full, Limit: 10}); err == nil {
 		page.Asked, err = p.Executor.DB.RequestsWithoutRun(r.Context(), project, name)
 	}
 	if err == nil {
@@ -181,18 +183,12 @@ func (p *Pages) showJob(w http.ResponseWriter, r *http.Request, status int, page
 	if err == nil && page.Again != "" && page.Job.Adhoc == nil {
 		page.Expected, err = p.expect(r.Context(), full, page.Chosen.Hosts)
 	}
-	var fleet *history.Fleet
-	if err == nil {
-		fleet, err = p.History.Fleet(r.Context(), "")
+	if err == nil && page.Again == "" {
+		page.Findings, page.Omitted, err = p.History.JobFindings(r.Context(), full, strings.Split(page.Limit, ","))
 	}
 	if err != nil {
 		p.Error(w, r, http.StatusInternalServerError, err)
 		return
-	}
-	for _, l := range fleet.Looks {
-		if l.Job == full && page.Again == "" {
-			page.Looks = append(page.Looks, l)
-		}
 	}
 	for _, run := range page.Runs {
 		page.Hosts = max(page.Hosts, run.Hosts())

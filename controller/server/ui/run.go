@@ -1,6 +1,7 @@
 package ui
 
 import (
+	"bytes"
 	"cmp"
 	"errors"
 	"fmt"
@@ -10,6 +11,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"volant/controller/record"
@@ -148,7 +150,7 @@ func (p *Pages) missing(w http.ResponseWriter, r *http.Request, err error) {
 
 // around is the run before of the same job, and how many tasks to expect.
 func (p *Pages) around(r *http.Request, id string) (before string, tasks int) {
-	before, err := p.History.Before(r.Context(), id)
+	before, err := p.History.Index.PreviousRun(r.Context(), id)
 	if err == nil && before != "" {
 		if report, err := p.report(r.Context(), before); err == nil {
 			tasks = len(report.Tasks)
@@ -160,7 +162,7 @@ func (p *Pages) around(r *http.Request, id string) (before string, tasks int) {
 func (p *Pages) runPage(r *record.Report, before string) *runPage {
 	page := &runPage{
 		ID: r.ID, Title: history.Title(r.Summary), State: r.State, Run: r.Run, Asked: r.Hosts, Source: r.Source, Took: r.Took(),
-		Hosts: r.Recaps(), Spent: r.Spent, Before: before, Inventory: history.InventoryName(r.Summary), From: record.Dir(filepath.Dir(r.Path)).From(r.ID), Tasks: len(r.Tasks), MoreTasks: max(0, len(r.Tasks)-shownTasks), Cut: r.Cut,
+		Hosts: slices.Clone(r.Recaps()), Spent: r.Spent, Before: before, Inventory: history.InventoryName(r.Summary), From: record.Dir(filepath.Dir(r.Path)).From(r.ID), Tasks: len(r.Tasks), MoreTasks: max(0, len(r.Tasks)-shownTasks), Cut: r.Cut,
 	}
 	page.Stopping, page.Silent = slices.Clone(r.Stopping), slices.Clone(r.Silent) // a run that goes on changes its own
 	page.Stopped = r.Interrupted - len(r.Stopping) - len(r.Silent)
@@ -181,16 +183,16 @@ func (p *Pages) runPage(r *record.Report, before string) *runPage {
 	slices.SortStableFunc(page.Slow, func(a, b *record.TaskReport) int { return cmp.Compare(b.Wall, a.Wall) })
 	page.Slow = page.Slow[:min(shownSlow, len(page.Slow))]
 	slices.SortStableFunc(page.Hosts, func(a, b *record.HostRecap) int { return cmp.Compare(worst(b), worst(a)) })
-	page.Hosts = page.Hosts[:min(shownRecap, len(page.Hosts))]
 	if page.From == "" {
 		page.Request = r.Request
 	}
-	for _, h := range r.Recaps() {
+	for _, h := range page.Hosts {
 		if h.Failed+h.Unreachable > 0 {
 			page.Undone++
 		}
 	}
 	page.draw(r)
+	page.Hosts = page.Hosts[:min(shownRecap, len(page.Hosts))]
 	return page
 }
 
@@ -287,13 +289,25 @@ func (page *runPage) draw(r *record.Report) {
 				row.Words += fmt.Sprintf("%d %s ", counts[c], record.Word(c))
 			}
 		}
-		quiet := counts[record.Failed]+counts[record.Unreachable]+counts[record.Changed]+counts[record.Ignored] == 0
+		quiet := counts[record.Failed]+counts[record.Unreachable]+counts[record.Changed]+counts[record.Ignored] == 0 && !unfinished(r, t)
 		if n := len(page.Rows); n > 0 && quiet && page.Rows[n-1].Quiet {
 			page.Rows[n-1].Rows = append(page.Rows[n-1].Rows, row)
 			continue
 		}
 		page.Rows = append(page.Rows, taskRows{quiet, []taskRow{row}})
 	}
+}
+
+// unfinished reports whether some hosts may not have finished a task.
+func unfinished(r *record.Report, t *record.TaskReport) bool {
+	if r.End != nil && r.State != record.StateInterrupted && r.State != record.StateCancelled {
+		return false
+	}
+	lockstep := !strings.HasSuffix(t.Play.Strategy, "free") && !strings.HasSuffix(t.Play.Strategy, "host_pinned")
+	if last := r.Tasks[len(r.Tasks)-1]; lockstep || t.Play != last.Play {
+		return t == last
+	}
+	return len(t.Outcomes)-bytes.Count(t.Outcomes, []byte{record.None}) < len(t.Play.Hosts)
 }
 
 // taskPage is what a task did on which hosts.
@@ -347,6 +361,7 @@ func (p *Pages) task(w http.ResponseWriter, r *http.Request) {
 // hostRunPage is what happened on a host in a run.
 type hostRunPage struct {
 	ID, Title, Host string
+	Running         bool
 	Recap           *record.HostRecap
 	Details         []*record.Detail
 	Tasks           []hostTask
@@ -369,7 +384,7 @@ func (p *Pages) hostInRun(w http.ResponseWriter, r *http.Request) {
 		p.missing(w, r, err)
 		return
 	}
-	page := &hostRunPage{ID: id, Title: history.Title(report.Summary), Host: host, Details: details}
+	page := &hostRunPage{ID: id, Title: history.Title(report.Summary), Host: host, Details: details, Running: report.State == record.StateRunning}
 	for _, h := range report.Recaps() {
 		if h.Host == host {
 			page.Recap = h

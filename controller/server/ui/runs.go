@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"volant/controller/server/history"
+	"volant/controller/server/model"
 )
 
 // runsPage lists runs.
@@ -23,7 +23,7 @@ type runsPage struct {
 }
 
 type runLine struct {
-	*history.Run
+	*model.Run
 	Sentence string
 	Bar      template.HTML
 }
@@ -32,9 +32,9 @@ const runsOnPage = 50
 
 // queryOf reads what a list of runs was asked for. Times are dates or times in the
 // server's zone.
-func queryOf(v url.Values) (history.Query, error) {
-	q := history.Query{
-		Job: v.Get("job"), Host: v.Get("host"), Group: v.Get("group"), Who: v.Get("who"), State: v.Get("state"), Commit: strings.ToLower(v.Get("commit")),
+func queryOf(v url.Values) (model.RunQuery, error) {
+	q := model.RunQuery{
+		Job: v.Get("job"), Host: v.Get("host"), Group: v.Get("group"), User: v.Get("who"), State: v.Get("state"), Commit: strings.ToLower(v.Get("commit")),
 		Text: v.Get("text"), Check: v.Get("check"), Before: v.Get("before"),
 	}
 	for name, to := range map[string]*time.Time{"since": &q.Since, "until": &q.Until} {
@@ -67,17 +67,17 @@ func (p *Pages) runs(w http.ResponseWriter, r *http.Request) {
 		p.Error(w, r, http.StatusBadRequest, err)
 		return
 	}
-	q.Most = runsOnPage + 1
-	list, err := p.History.Runs(ctx, q)
+	q.Limit = runsOnPage + 1
+	list, err := p.History.Index.Runs(ctx, q)
 	page := &runsPage{Query: values}
 	if err == nil {
-		page.Jobs, err = p.History.Jobs(ctx)
+		page.Jobs, err = p.History.Index.JobNames(ctx)
 	}
 	if err == nil {
-		page.People, err = p.History.People(ctx)
+		page.People, err = p.History.Index.RunUsers(ctx)
 	}
 	if err == nil {
-		page.Groups, err = p.History.Groups(ctx)
+		page.Groups, err = p.History.Index.GroupNames(ctx)
 	}
 	if err != nil {
 		p.Error(w, r, http.StatusInternalServerError, err)
@@ -115,7 +115,7 @@ func (p *Pages) spreadsheet(w http.ResponseWriter, r *http.Request) {
 	out := csv.NewWriter(w)
 	_ = out.Write([]string{"run", "begun", "seconds", "state", "title", "who", "machine", "commit", "check", "ok", "changed", "failed", "unreachable", "error"}) // told by Error below
 	for more := true; more; {
-		list, err := p.History.Runs(r.Context(), q)
+		list, err := p.History.Index.Runs(r.Context(), q)
 		if err != nil {
 			p.Log.Warn("A list of runs is not complete", "error", err)
 			_ = out.Write([]string{"The rest cannot be read."})
@@ -123,11 +123,11 @@ func (p *Pages) spreadsheet(w http.ResponseWriter, r *http.Request) {
 		}
 		for _, run := range list {
 			seconds := ""
-			if t := run.Took(); t > 0 {
+			if t := run.Duration(); t > 0 {
 				seconds = fmt.Sprintf("%.3f", t.Seconds())
 			}
 			n := func(n int) string { return fmt.Sprint(n) }
-			_ = out.Write(safeCells(run.ID, run.Begun.Format(time.RFC3339), seconds, string(run.State), run.Title, run.Who, run.Machine, run.Commit,
+			_ = out.Write(safeCells(run.ID, run.Started.Format(time.RFC3339), seconds, string(run.State), run.Title, run.User, run.Machine, run.Commit,
 				fmt.Sprint(run.Check), n(run.OK), n(run.Changed), n(run.Failed), n(run.Unreachable), run.Error))
 			q.Before = run.ID
 		}

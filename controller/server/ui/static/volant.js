@@ -3,15 +3,18 @@
 
 const main = document.getElementById("main")
 
+// Creating a formatter costs far more than using one, and toLocaleString creates one for each call.
+const thisYear = new Intl.DateTimeFormat(undefined, { day: "numeric", month: "short", hour: "2-digit", minute: "2-digit" })
+const otherYear = new Intl.DateTimeFormat(undefined, { day: "numeric", month: "short", year: "numeric" })
+const fullTime = new Intl.DateTimeFormat(undefined, { dateStyle: "full", timeStyle: "long" })
+
 function localTimes(root) {
-  const now = new Date()
+  const year = new Date().getFullYear()
   for (const t of root.querySelectorAll("time[datetime]")) {
     const at = new Date(t.dateTime)
     if (isNaN(at)) continue
-    const near = at.getFullYear() === now.getFullYear()
-    t.textContent = at.toLocaleString(undefined, near
-      ? { day: "numeric", month: "short", hour: "2-digit", minute: "2-digit" } : { day: "numeric", month: "short", year: "numeric" })
-    t.title = at.toLocaleString(undefined, { dateStyle: "full", timeStyle: "long" })
+    t.textContent = (at.getFullYear() === year ? thisYear : otherYear).format(at)
+    t.title = fullTime.format(at)
   }
 }
 

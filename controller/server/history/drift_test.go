@@ -4,7 +4,7 @@ import (
 	"maps"
 	"testing"
 
-	"volant/controller/server/history"
+	"volant/controller/server/model"
 	"volant/controller/server/sample"
 )
 
@@ -25,18 +25,18 @@ func TestDrift(t *testing.T) {
 	for _, c := range []struct {
 		name  string
 		check func(r *sample.Run) // how the check run differs from the one that applied the job
-		want  map[string]history.State
+		want  map[string]model.HostStatus
 	}{
-		{"the same", func(*sample.Run) {}, map[string]history.State{"web1": history.Drifted, "web2": history.Drifted}},
-		{"a template", func(r *sample.Run) { r.Files = with("roles/nginx/templates/nginx.conf.j2", "9") }, map[string]history.State{"web1": history.Intended, "web2": history.Intended}},
-		{"a file that check mode did not get to", func(r *sample.Run) { r.Files = with("roles/nginx/templates/nginx.conf.j2", "") }, map[string]history.State{"web1": history.Drifted}},
-		{"variables of another group", func(r *sample.Run) { r.Files = with("group_vars/db.yml", "9") }, map[string]history.State{"web1": history.Drifted}},
-		{"variables of its group", func(r *sample.Run) { r.Files = with("group_vars/web/new.yml", "9") }, map[string]history.State{"web1": history.Intended}},
-		{"variables of one host", func(r *sample.Run) { r.Files = with("host_vars/web2.yml", "9") }, map[string]history.State{"web1": history.Drifted, "web2": history.Intended}},
-		{"the inventory", func(r *sample.Run) { r.Variables = map[string]string{"web1": "a", "web2": "b"} }, map[string]history.State{"web1": history.Drifted, "web2": history.Intended}},
-		{"another controller at the same commit", func(r *sample.Run) { r.Key, r.Files = "", nil }, map[string]history.State{"web1": history.Drifted}},
-		{"another controller at another commit", func(r *sample.Run) { r.Key, r.Files, r.Commit = "", nil, "3f2a" }, map[string]history.State{"web1": history.Intended}},
-		{"a task that depends on one that check mode skips", func(r *sample.Run) { r.Tasks[0].Unjudged = "It depends." }, map[string]history.State{"web1": history.Unknown}},
+		{"the same", func(*sample.Run) {}, map[string]model.HostStatus{"web1": model.HostDrifted, "web2": model.HostDrifted}},
+		{"a template", func(r *sample.Run) { r.Files = with("roles/nginx/templates/nginx.conf.j2", "9") }, map[string]model.HostStatus{"web1": model.HostPending, "web2": model.HostPending}},
+		{"a file that check mode did not get to", func(r *sample.Run) { r.Files = with("roles/nginx/templates/nginx.conf.j2", "") }, map[string]model.HostStatus{"web1": model.HostDrifted}},
+		{"variables of another group", func(r *sample.Run) { r.Files = with("group_vars/db.yml", "9") }, map[string]model.HostStatus{"web1": model.HostDrifted}},
+		{"variables of its group", func(r *sample.Run) { r.Files = with("group_vars/web/new.yml", "9") }, map[string]model.HostStatus{"web1": model.HostPending}},
+		{"variables of one host", func(r *sample.Run) { r.Files = with("host_vars/web2.yml", "9") }, map[string]model.HostStatus{"web1": model.HostDrifted, "web2": model.HostPending}},
+		{"the inventory", func(r *sample.Run) { r.Variables = map[string]string{"web1": "a", "web2": "b"} }, map[string]model.HostStatus{"web1": model.HostDrifted, "web2": model.HostPending}},
+		{"another controller at the same commit", func(r *sample.Run) { r.Key, r.Files = "", nil }, map[string]model.HostStatus{"web1": model.HostDrifted}},
+		{"another controller at another commit", func(r *sample.Run) { r.Key, r.Files, r.Commit = "", nil, "3f2a" }, map[string]model.HostStatus{"web1": model.HostPending}},
+		{"a task that depends on one that check mode skips", func(r *sample.Run) { r.Tasks[0].Unjudged = "It depends." }, map[string]model.HostStatus{"web1": model.HostUnknown}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			f := newFixture(t)
@@ -71,7 +71,7 @@ func TestStillDrifted(t *testing.T) {
 	check = site(four, map[string]sample.Outcome{"web1": changed, "web2": changed, "web3": other})
 	check.Check, check.Key, check.Files = true, key, map[string]string{"site.yml": "2"}
 	f.run(check)
-	f.states("after the project changed", history.States{Hosts: 4, OK: 1, Drifted: 1, Intended: 2})
+	f.states("after the project changed", model.States{Hosts: 4, InSync: 1, Drifted: 1, Pending: 2})
 }
 
 // TestNew: what was never applied on a host has not drifted, and a host of the inventory
@@ -82,11 +82,11 @@ func TestNew(t *testing.T) {
 	check := site([]string{"web1", "web2"}, map[string]sample.Outcome{"web2": changed})
 	check.Check = true
 	f.run(check)
-	f.states("a host without a run that applied the job", history.States{Hosts: 2, OK: 1, New: 1})
+	f.states("a host without a run that applied the job", model.States{Hosts: 2, InSync: 1, New: 1})
 	check.Others = []string{"web3"}
 	f.run(check)
-	f.states("a host that no job ran on", history.States{Hosts: 3, OK: 1, New: 2})
+	f.states("a host that no job ran on", model.States{Hosts: 3, InSync: 1, New: 2})
 	check.Others = nil
 	f.run(check)
-	f.states("without that host in the inventory", history.States{Hosts: 2, OK: 1, New: 1})
+	f.states("without that host in the inventory", model.States{Hosts: 2, InSync: 1, New: 1})
 }

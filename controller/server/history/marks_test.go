@@ -7,6 +7,7 @@ import (
 
 	"volant/controller/record"
 	"volant/controller/server/history"
+	"volant/controller/server/model"
 	"volant/controller/server/sample"
 	"volant/internal/testwait"
 )
@@ -33,39 +34,39 @@ func TestMarks(t *testing.T) {
 			}
 			return good(got)
 		}) {
-			t.Fatalf("%s: looks %+v, silenced %+v", when, got.Looks, got.Silenced)
+			t.Fatalf("%s: looks %+v, silenced %+v", when, got.Findings, got.Silenced)
 		}
 		return got
 	}
 	failing("web1", "web2")
-	look := fleet("failing", func(f *history.Fleet) bool { return len(f.Looks) == 1 }).Looks[0]
-	about := history.About{State: look.State, Job: look.Job, Task: look.Task}
-	for name, m := range map[string]*history.Mark{
-		"nothing there": {Who: "ana", About: history.About{State: history.Failing, Job: look.Job, Task: "other"}},
-		"no reason":     {Who: "ana", Until: time.Now().Add(time.Hour), About: about},
-		"over":          {Who: "ana", Reason: "known", Until: time.Now().Add(-time.Hour), About: about},
-		"for ever":      {Who: "ana", Reason: "known", Until: time.Now().AddDate(2, 0, 0), About: about},
+	look := fleet("failing", func(f *history.Fleet) bool { return len(f.Findings) == 1 }).Findings[0]
+	about := model.FindingKey{State: look.State, Job: look.Job, Task: look.Task}
+	for name, m := range map[string]*model.Mark{
+		"nothing there": {User: "ana", Key: model.FindingKey{State: model.HostFailed, Job: look.Job, Task: "other"}},
+		"no reason":     {User: "ana", Until: time.Now().Add(time.Hour), Key: about},
+		"over":          {User: "ana", Reason: "known", Until: time.Now().Add(-time.Hour), Key: about},
+		"for ever":      {User: "ana", Reason: "known", Until: time.Now().AddDate(2, 0, 0), Key: about},
 	} {
-		if _, ok := f.Mark(t.Context(), m).(history.Mistake); !ok { //nolint:errorlint // it is not wrapped
+		if _, ok := f.Mark(t.Context(), m).(model.UserError); !ok { //nolint:errorlint // it is not wrapped
 			t.Errorf("%s: it is taken", name)
 		}
 	}
-	mine := &history.Mark{Who: "ana", Reason: "disk ordered", About: about}
+	mine := &model.Mark{User: "ana", Reason: "disk ordered", Key: about}
 	if err := f.Mark(t.Context(), mine); err != nil {
 		t.Fatal(err)
 	}
 	fleet("ana looks after it", func(f *history.Fleet) bool {
-		return len(f.Looks) == 1 && f.Looks[0].Mark != nil && f.Looks[0].Mark.Who == "ana"
+		return len(f.Findings) == 1 && f.Findings[0].Mark != nil && f.Findings[0].Mark.User == "ana"
 	})
-	if m, err := f.Unmark(t.Context(), mine.ID); err != nil || m == nil || m.About.Task != look.Task {
+	if m, err := f.Unmark(t.Context(), mine.ID); err != nil || m == nil || m.Key.Task != look.Task {
 		t.Errorf("taken back: %+v, %v", m, err)
 	}
-	silence := &history.Mark{Who: "ben", Reason: "known", Until: time.Now().Add(time.Hour), About: about}
+	silence := &model.Mark{User: "ben", Reason: "known", Until: time.Now().Add(time.Hour), Key: about}
 	if err := f.Mark(t.Context(), silence); err != nil {
 		t.Fatal(err)
 	}
 	fleet("silenced", func(f *history.Fleet) bool {
-		return len(f.Looks) == 0 && len(f.Silenced) == 1 && f.Failing == 2 && f.Open()["failing"] == 0
+		return len(f.Findings) == 0 && len(f.Silenced) == 1 && f.Failed == 2 && f.Open()["failing"] == 0
 	})
 	quiet := func(run string, at time.Time, want bool) {
 		t.Helper()
@@ -77,7 +78,7 @@ func TestMarks(t *testing.T) {
 	last := failing("web1", "web3") // a further host
 	quiet(last, time.Now(), false)
 	fleet("the further host needs a look", func(f *history.Fleet) bool {
-		return len(f.Looks) == 1 && slices.Equal(f.Looks[0].Hosts, []string{"web3"}) && f.Open()["failing"] == 1
+		return len(f.Findings) == 1 && slices.Equal(f.Findings[0].Hosts, []string{"web3"}) && f.Open()["failing"] == 1
 	})
 	quiet(failing("web1"), time.Now().Add(2*time.Hour), false)
 }

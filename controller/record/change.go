@@ -1,0 +1,59 @@
+package record
+
+import (
+	"bytes"
+	"crypto/sha256"
+	"encoding/json"
+
+	"volant/controller/events"
+	"volant/internal/lazyregexp"
+)
+
+// localTmp matches the directory that a diff shows for a rendered template. Its name is random.
+var localTmp = lazyregexp.New(`[^\s"]*/\.ansible/tmp/ansible-local-\w+/tmp\w+/`)
+
+// change adds to a finding what its task changed on one host. results are those of the items of
+// a loop, if any, and that of the task.
+func (b *Builder) change(f *Finding, results []*Result) {
+	host := results[0].Host
+	first := len(f.Hosts) == 1 && f.Diff == ""
+	sum := sha256.New()
+	for _, l := range results {
+		if l.Outcome != string(Changed) {
+			continue
+		}
+		if l.Input == events.InputTriggered {
+			f.Triggered = true
+		} else if l.Input != "" {
+			if f.Inputs == nil {
+				f.Inputs = map[string][]string{}
+			}
+			f.Inputs[host] = append(f.Inputs[host], l.Input)
+			b.weigh(100, l.Input)
+		}
+		var body struct {
+			Diff json.RawMessage `json:"diff"`
+		}
+		if f.Varied || json.Unmarshal(l.Result, &body) != nil || len(body.Diff) == 0 {
+			continue
+		}
+		if bytes.Contains(body.Diff, []byte("/ansible-local-")) {
+			body.Diff = []byte(localTmp.ReplaceAllString(string(body.Diff), ""))
+		}
+		if first && len(f.Diff) <= maxMessage {
+			f.Diff += Printable(events.DiffText(decode(body.Diff)))
+		}
+		if len(host) >= 3 { // what differs only by the host's name is the same
+			body.Diff = bytes.ReplaceAll(body.Diff, []byte(host), []byte("HOST"))
+		}
+		sum.Write(body.Diff)
+	}
+	if same := [sha256.Size]byte(sum.Sum(nil)); !first {
+		f.Varied = f.Varied || same != f.same && f.Diff != ""
+	} else {
+		if f.same = same; len(f.Diff) > maxMessage {
+			f.Diff = clipTo(f.Diff, maxMessage) + "\n"
+		}
+		b.weigh(len(f.Diff))
+	}
+}

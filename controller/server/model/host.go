@@ -1,0 +1,107 @@
+package model
+
+import (
+	"slices"
+	"time"
+)
+
+// HostStatus is the status of a host according to the last run of a job on it.
+type HostStatus string
+
+// The statuses. Their values are stored, and are part of /api/v1.
+const (
+	HostInSync      HostStatus = "ok"
+	HostUnknown     HostStatus = "unknown"  // check mode could not evaluate it
+	HostPending     HostStatus = "intended" // the project has changes that were not applied
+	HostNew         HostStatus = "new"      // the job was never applied
+	HostUnreachable HostStatus = "silent"
+	HostDrifted     HostStatus = "drifted" // the host changed after the job was applied
+	HostFailed      HostStatus = "failing"
+)
+
+// HostStatuses lists the statuses by ascending severity.
+var HostStatuses = []HostStatus{HostInSync, HostUnknown, HostPending, HostNew, HostUnreachable, HostDrifted, HostFailed}
+
+// Severity orders statuses by how urgently they need attention.
+func (s HostStatus) Severity() int { return slices.Index(HostStatuses, s) }
+
+// Differs reports whether check mode found something to change.
+func (s HostStatus) Differs() bool { return s == HostDrifted || s == HostPending || s == HostNew }
+
+// States counts hosts by their most severe status.
+type States struct {
+	Hosts       int `json:"hosts"`
+	InSync      int `json:"ok"`
+	Drifted     int `json:"drifted"`
+	Pending     int `json:"intended"`
+	New         int `json:"new"`
+	Failed      int `json:"failing"`
+	Unreachable int `json:"silent"`
+	Unknown     int `json:"unknown"`
+}
+
+// Of returns the counter of a status.
+func (s *States) Of(status HostStatus) *int {
+	return [...]*int{&s.InSync, &s.Unknown, &s.Pending, &s.New, &s.Unreachable, &s.Drifted, &s.Failed}[max(0, status.Severity())]
+}
+
+// ByState returns the counts by the values of the statuses.
+func (s *States) ByState() map[string]int {
+	counts := map[string]int{}
+	for _, status := range HostStatuses {
+		counts[string(status)] = *s.Of(status)
+	}
+	return counts
+}
+
+// Package is an installed package.
+type Package struct {
+	Name    string `json:"name"`
+	Version string `json:"version"`
+}
+
+// FoundPackage is a version of a package with the hosts that have it.
+type FoundPackage struct {
+	Package
+	Hosts []string `json:"hosts"`
+}
+
+// FindingKey identifies a finding and some of its hosts.
+type FindingKey struct {
+	State HostStatus `json:"state" enum:"drifted,intended,new,failing,silent,unknown" doc:"The status of the hosts"`
+	Job   string     `json:"job,omitempty" doc:"The job that found it; none for unreachable hosts"`
+	Task  string     `json:"task,omitempty" doc:"The task that found it; none for unreachable hosts"`
+	Hosts []string   `json:"hosts,omitempty" doc:"Only these hosts; default: all that the finding has now"`
+}
+
+// String names the finding in one line.
+func (k FindingKey) String() string {
+	if k.State == HostUnreachable {
+		return "silent hosts"
+	}
+	return k.Job + ": " + k.Task
+}
+
+// Matches reports whether the key identifies a finding. Unreachable hosts are one finding for
+// all jobs.
+func (k FindingKey) Matches(status HostStatus, job, task string) bool {
+	return k.State == status && (status == HostUnreachable || k.Job == job && k.Task == task)
+}
+
+// Mark acknowledges a finding or silences it, for the hosts that it had at that time.
+type Mark struct {
+	ID     int64      `json:"id"`
+	User   string     `json:"who"`
+	Reason string     `json:"reason,omitempty"`
+	At     time.Time  `json:"at"`
+	Until  time.Time  `json:"until,omitzero"` // the end of a silence; zero for an acknowledgment
+	Key    FindingKey `json:"-"`
+}
+
+// Entry returns the audit log's entry for the mark.
+func (m *Mark) Entry() (action, detail string) {
+	if m.Until.IsZero() {
+		return "finding taken", m.Reason
+	}
+	return "finding silenced", "until " + m.Until.Format("2 January 2006 15:04") + ": " + m.Reason
+}

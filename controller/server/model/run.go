@@ -1,0 +1,85 @@
+package model
+
+import (
+	"time"
+
+	"volant/controller/record"
+)
+
+// Run is a recorded run as lists show it.
+type Run struct {
+	ID        string       `json:"run"`
+	Job       string       `json:"job,omitempty"`
+	Title     string       `json:"title"`
+	State     record.State `json:"state"`
+	Code      int          `json:"code"`
+	Started   time.Time    `json:"begun"`
+	Finished  time.Time    `json:"ended,omitzero"`
+	User      string       `json:"who"`
+	Machine   string       `json:"machine"`
+	Directory string       `json:"directory"`
+	Sender    string       `json:"from,omitempty"` // of a record from another machine
+	Commit    string       `json:"commit,omitempty"`
+	Branch    string       `json:"branch,omitempty"`
+	Dirty     bool         `json:"dirty,omitempty"`
+	Check     bool         `json:"check"`
+	Limit     string       `json:"limit,omitempty"`
+	Tasks     int          `json:"tasks"`
+	Error     string       `json:"error,omitempty"`
+	record.Counts
+	// Host is the outcome on the host that the query named.
+	Host record.State `json:"host,omitempty"`
+}
+
+// Duration returns 0 for a run that has not finished.
+func (r *Run) Duration() time.Duration {
+	if r.Finished.IsZero() {
+		return 0
+	}
+	return r.Finished.Sub(r.Started)
+}
+
+// RunQuery selects runs. Zero fields do not filter.
+type RunQuery struct {
+	Job    string
+	Host   string
+	Group  string
+	User   string
+	State  string // a state, "bad" for all that need attention, or "changed"
+	Commit string // or a prefix
+	Text   string // in the title
+	Check  string // "yes" or "no"
+	Since  time.Time
+	Until  time.Time
+	Before string // runs older than this one
+	Limit  int
+}
+
+// Change is a task that changed hosts, summed over runs.
+type Change struct {
+	Task   string    `json:"task"`
+	Job    string    `json:"job,omitempty"`
+	Run    string    `json:"run"` // the latest
+	Number int       `json:"task_number"`
+	At     time.Time `json:"at"`
+	Hosts  int       `json:"hosts"`
+	Runs   int       `json:"runs"`
+}
+
+// FoundFinding is a finding whose task name or message matches a search.
+type FoundFinding struct {
+	State   record.State `json:"state"`
+	Task    string       `json:"task"`
+	Message string       `json:"message,omitempty"`
+	Run     string       `json:"run"`
+	Number  int          `json:"task_number"`
+	At      time.Time    `json:"at"`
+	Hosts   int          `json:"hosts"`
+}
+
+// FoundTask is a task of a job whose name matches a search.
+type FoundTask struct {
+	Task string `json:"task"`
+	Job  string `json:"job"`
+	Run  string `json:"run"` // the job's latest
+}

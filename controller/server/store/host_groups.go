@@ -1,0 +1,53 @@
+package store
+
+import (
+	"context"
+	"database/sql"
+)
+
+// Membership says that a host is in a group.
+type Membership struct {
+	Group string
+	Host  int64
+}
+
+func scanMembership(rows *sql.Rows, m *Membership) error { return rows.Scan(&m.Group, &m.Host) }
+
+// GroupNames returns the names of all host groups, sorted.
+func (r Reader) GroupNames(ctx context.Context) ([]string, error) {
+	return selectAll(ctx, r, scanValue[string], "SELECT DISTINCT name FROM host_groups ORDER BY name")
+}
+
+// Memberships returns the groups of all hosts.
+func (r Reader) Memberships(ctx context.Context) ([]Membership, error) {
+	return selectAll(ctx, r, scanMembership, "SELECT DISTINCT name, host FROM host_groups")
+}
+
+// MembershipsOf returns the groups of some hosts, sorted by group.
+func (r Reader) MembershipsOf(ctx context.Context, hosts []int64) ([]Membership, error) {
+	return selectAll(ctx, r, scanMembership, "SELECT DISTINCT name, host FROM host_groups WHERE host IN "+idList(hosts)+" ORDER BY name")
+}
+
+// InventoryDigest returns the digest that ReplaceInventory was last given, or "".
+func (r Reader) InventoryDigest(ctx context.Context, id string) (string, error) {
+	return selectValue[string](ctx, r, "SELECT digest FROM inventories WHERE id = $1", id)
+}
+
+// ReplaceInventory records the hosts of an inventory and their groups. Hosts that have left it
+// keep their groups.
+func (tx *Tx) ReplaceInventory(ctx context.Context, id, digest string, hosts []int64, groups []Membership) error {
+	err := tx.execute(ctx, upsert("inventories", "id", "digest"), id, digest)
+	for _, statement := range []string{
+		"UPDATE hosts SET inventory = '' WHERE inventory = $1",
+		"UPDATE hosts SET inventory = $1 WHERE id IN " + idList(hosts),
+		"DELETE FROM host_groups WHERE inventory = $1 AND host IN " + idList(hosts),
+	} {
+		if err == nil {
+			err = tx.execute(ctx, statement, id)
+		}
+	}
+	for i := 0; i < len(groups) && err == nil; i++ {
+		err = tx.execute(ctx, "INSERT INTO host_groups (name, host, inventory) VALUES ($1, $2, $3) ON CONFLICT DO NOTHING", groups[i].Group, groups[i].Host, id)
+	}
+	return err
+}

@@ -1,0 +1,92 @@
+package store
+
+import (
+	"context"
+	"database/sql"
+	"time"
+
+	"volant/controller/server/model"
+)
+
+// HostJob is the result of the last run of a job on a host.
+type HostJob struct {
+	Job, Host int64
+	Status    model.HostStatus
+	Since     time.Time // when it got this status
+	Started   time.Time // the run
+	Run       string
+	Finding   int64  // that explains the status best; 0 for none
+	ChangedBy string // of that finding, as JSON of events.Cause
+
+	// Only queries set these.
+	Removed  bool // the job no longer includes the host
+	Answered bool // the host was unreachable, and has answered a later run
+}
+
+// HostJobQuery selects rows of host_jobs. Zero fields do not filter.
+type HostJobQuery struct {
+	Job  string
+	Host int64
+	Run  string // with Job unset
+}
+
+func (q HostJobQuery) filter() *filter {
+	var f filter
+	f.addIf("h.job = (SELECT id FROM jobs WHERE name = ?)", q.Job)
+	if q.Host != 0 {
+		f.add("h.host = ?", q.Host)
+	}
+	if q.Run != "" {
+		f.add("h.job = (SELECT job FROM runs WHERE id = ?) AND h.run = ?", q.Run, q.Run)
+	}
+	return &f
+}
+
+// HostJobs returns the results of jobs on hosts.
+func (r Reader) HostJobs(ctx context.Context, q HostJobQuery) ([]HostJob, error) {
+	f := q.filter()
+	var since, started, complete, answered int64
+	var status sql.RawBytes
+	return selectAll(ctx, r, func(rows *sql.Rows, h *HostJob) error {
+		err := rows.Scan(&h.Job, &h.Host, &status, &since, &started, &h.Run, &h.Finding, &h.ChangedBy, &complete, &answered)
+		h.Status, h.Since, h.Started = model.HostStatus(status), time.UnixMilli(since), time.UnixMilli(started)
+		h.Removed, h.Answered = started < complete, answered > 0
+		return err
+	}, `SELECT h.job, h.host, h.state, h.since, h.at, h.run, coalesce(h.finding, 0), h.changed_by, coalesce(i.whole, 0),
+		CASE WHEN h.state = 'silent' THEN (SELECT last_seen FROM hosts WHERE id = h.host) - coalesce((SELECT ended FROM runs WHERE id = h.run), h.at) ELSE 0 END
+		FROM host_jobs h LEFT JOIN job_inventories i ON i.job = h.job AND i.inventory = h.inventory`+f.where(), f.args...)
+}
+
+// HostJobsToReplace returns a job's results with only Host, Status and Run, by host.
+func (r Reader) HostJobsToReplace(ctx context.Context, job int64) (map[int64]HostJob, error) {
+	byHost := map[int64]HostJob{}
+	var h HostJob
+	_, err := selectAll(ctx, r, func(rows *sql.Rows, _ *struct{}) error {
+		err := rows.Scan(&h.Host, &h.Status, &h.Run)
+		byHost[h.Host] = h
+		return err
+	}, "SELECT host, state, run FROM host_jobs WHERE job = $1", job)
+	return byHost, err
+}
+
+// UnreachableHosts returns the hosts that a job's last run could not reach, with the start of
+// that run. Runs before since do not count.
+func (r Reader) UnreachableHosts(ctx context.Context, job string, since time.Time) (map[string]time.Time, error) {
+	return r.selectTimes(ctx, `SELECT o.name, h.at FROM host_jobs h JOIN jobs j ON j.id = h.job JOIN hosts o ON o.id = h.host
+		WHERE j.name = $1 AND h.state = 'silent' AND h.at >= $2`, job, since.UnixMilli())
+}
+
+// SaveHostJob records a result. Since is kept while the status stays the same.
+func (tx *Tx) SaveHostJob(ctx context.Context, h *HostJob, inventory string) error {
+	return tx.execute(ctx, `INSERT INTO host_jobs (job, host, state, since, at, run, finding, inventory, changed_by)
+		VALUES ($1, $2, $3, $4, $4, $5, $6, $7, $8) ON CONFLICT (job, host) DO UPDATE
+		SET since = CASE WHEN host_jobs.state = excluded.state THEN host_jobs.since ELSE excluded.since END, state = excluded.state,
+		at = excluded.at, run = excluded.run, finding = excluded.finding, inventory = excluded.inventory, changed_by = excluded.changed_by`,
+		h.Job, h.Host, string(h.Status), h.Started.UnixMilli(), h.Run, nullID(h.Finding), inventory, h.ChangedBy)
+}
+
+// AdvanceHostsInSync makes a run the last one of all its hosts that are in sync.
+func (tx *Tx) AdvanceHostsInSync(ctx context.Context, r *IndexedRun) error {
+	return tx.execute(ctx, `UPDATE host_jobs SET at = $1, run = $2, inventory = $3 WHERE job = $4 AND run < $2 AND state = 'ok'
+		AND host IN (SELECT host FROM set_hosts WHERE host_set = $5)`, r.Started.UnixMilli(), r.ID, r.Inventory, r.JobID, r.HostSet)
+}

@@ -1,0 +1,120 @@
+package store
+
+import (
+	"context"
+	"database/sql"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+)
+
+// Host is a row of the table hosts.
+type Host struct {
+	ID                  int64
+	Name                string
+	FirstSeen, LastSeen time.Time // LastSeen is zero if it never answered
+	System, Kernel      string
+	Facts, Packages     string // names of stored facts
+}
+
+const hostInGroup = "id IN (SELECT host FROM host_groups WHERE name = ?)"
+
+// Host returns a host, or nil.
+func (r Reader) Host(ctx context.Context, name string) (*Host, error) {
+	return selectOne(ctx, r, func(rows *sql.Rows, h *Host) error {
+		return rows.Scan(&h.ID, &h.Name, unixMillis{&h.FirstSeen}, unixMillis{&h.LastSeen}, &h.System, &h.Kernel, &h.Facts, &h.Packages)
+	}, "SELECT id, name, first_seen, last_seen, system, kernel, facts, packages FROM hosts WHERE name = $1", name)
+}
+
+// HostNames returns the names of hosts by id. group and a part of the name filter unless empty.
+func (r Reader) HostNames(ctx context.Context, group, text string) (map[int64]string, error) {
+	var f filter
+	f.addIf(hostInGroup, group)
+	f.addIf(r.matches("name", "?"), containing(text))
+	return selectMap[int64, string](ctx, r, "SELECT id, name FROM hosts"+f.where(), f.args...)
+}
+
+// HostsByID returns hosts in any order, without FirstSeen and the names of facts.
+func (r Reader) HostsByID(ctx context.Context, ids []int64) ([]Host, error) {
+	return selectAll(ctx, r, func(rows *sql.Rows, h *Host) error {
+		return rows.Scan(&h.ID, &h.Name, unixMillis{&h.LastSeen}, &h.System, &h.Kernel)
+	}, "SELECT id, name, last_seen, system, kernel FROM hosts WHERE id IN "+idList(ids))
+}
+
+// idList formats ids for IN. No row has the id 0, which keeps the list from being empty.
+func idList(ids []int64) string {
+	list := []byte("(0")
+	for _, id := range ids {
+		list = strconv.AppendInt(append(list, ','), id, 10)
+	}
+	return string(list) + ")"
+}
+
+// HostsLastSeen returns when each host last answered; the zero time means never.
+func (r Reader) HostsLastSeen(ctx context.Context) (map[string]time.Time, error) {
+	return r.selectTimes(ctx, "SELECT name, last_seen FROM hosts")
+}
+
+func (r Reader) selectTimes(ctx context.Context, query string, args ...any) (map[string]time.Time, error) {
+	times := map[string]time.Time{}
+	_, err := selectAll(ctx, r, func(rows *sql.Rows, _ *struct{}) error {
+		var name string
+		var t time.Time
+		err := rows.Scan(&name, unixMillis{&t})
+		times[name] = t
+		return err
+	}, query, args...)
+	return times, err
+}
+
+// HostsWithoutJobs returns the hosts on which no job has run, of the inventories that jobs use.
+func (r Reader) HostsWithoutJobs(ctx context.Context) ([]int64, error) {
+	return selectAll(ctx, r, scanValue[int64], `SELECT id FROM hosts
+		WHERE inventory IN (SELECT inventory FROM hosts WHERE inventory <> '' AND id IN (SELECT host FROM host_jobs))
+		AND id NOT IN (SELECT host FROM host_jobs)`)
+}
+
+// HostFacts returns the named hosts with only Name, Facts and Packages.
+func (r Reader) HostFacts(ctx context.Context, names []string) (hosts []Host, err error) {
+	for batch := range slices.Chunk(names, 100) { // saves round trips, during which other servers cannot write
+		var args []any
+		for _, name := range batch {
+			args = append(args, name)
+		}
+		var f filter
+		f.add("name IN (?"+strings.Repeat(", ?", len(batch)-1)+")", args...)
+		found, err := selectAll(ctx, r, func(rows *sql.Rows, h *Host) error { return rows.Scan(&h.Name, &h.Facts, &h.Packages) },
+			"SELECT name, facts, packages FROM hosts"+f.where(), f.args...)
+		if err != nil {
+			return nil, err
+		}
+		hosts = append(hosts, found...)
+	}
+	return hosts, nil
+}
+
+// EnsureHost returns the id of a host, and adds the host if it is new.
+func (tx *Tx) EnsureHost(ctx context.Context, name string, at time.Time) (int64, error) {
+	id, err := selectValue[int64](ctx, tx.Reader, "SELECT id FROM hosts WHERE name = $1", name)
+	if id != 0 || err != nil {
+		return id, err
+	}
+	return selectValue[int64](ctx, tx.Reader, "INSERT INTO hosts (name, first_seen, last_seen) VALUES ($1, $2, 0) RETURNING id", name, at.UnixMilli())
+}
+
+// SetHostsSeen records that the hosts of a set answered, with some exceptions.
+func (tx *Tx) SetHostsSeen(ctx context.Context, set int64, except []int64, at time.Time) error {
+	return tx.execute(ctx, `UPDATE hosts SET last_seen = $1 WHERE last_seen < $1
+		AND id IN (SELECT host FROM set_hosts WHERE host_set = $2) AND id NOT IN `+idList(except), at.UnixMilli(), set)
+}
+
+// SetHostFacts records a host's latest facts.
+func (tx *Tx) SetHostFacts(ctx context.Context, host, facts, system, kernel string) error {
+	return tx.execute(ctx, "UPDATE hosts SET facts = $1, system = $2, kernel = $3 WHERE name = $4", facts, system, kernel, host)
+}
+
+// SetHostPackages records a host's latest package set.
+func (tx *Tx) SetHostPackages(ctx context.Context, host, set string) error {
+	return tx.execute(ctx, "UPDATE hosts SET packages = $1 WHERE name = $2", set, host)
+}

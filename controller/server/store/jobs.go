@@ -1,0 +1,62 @@
+package store
+
+import (
+	"context"
+	"database/sql"
+	"time"
+
+	"volant/controller/server/model"
+)
+
+// IndexedJob is a job that has runs on record, with the latest of them.
+type IndexedJob struct {
+	ID        int64
+	Name, Run string
+	Started   time.Time
+}
+
+// IndexedJobs returns all jobs that have runs.
+func (r Reader) IndexedJobs(ctx context.Context) ([]IndexedJob, error) {
+	return selectAll(ctx, r, func(rows *sql.Rows, j *IndexedJob) error {
+		return rows.Scan(&j.ID, &j.Name, &j.Run, unixMillis{&j.Started})
+	}, "SELECT id, name, run, at FROM jobs")
+}
+
+// JobNames returns the names of all jobs that have runs, sorted.
+func (r Reader) JobNames(ctx context.Context) ([]string, error) {
+	return selectAll(ctx, r, scanValue[string], "SELECT name FROM jobs ORDER BY name")
+}
+
+// SaveJobRun records a run of a job unless it has a later one. It returns the job's id.
+func (tx *Tx) SaveJobRun(ctx context.Context, job, run string, started time.Time) (int64, error) {
+	return selectValue[int64](ctx, tx.Reader, `INSERT INTO jobs (name, run, at) VALUES ($1, $2, $3) ON CONFLICT (name) DO UPDATE
+		SET run = CASE WHEN jobs.run > excluded.run THEN jobs.run ELSE excluded.run END,
+		at = CASE WHEN jobs.at > excluded.at THEN jobs.at ELSE excluded.at END RETURNING id`, job, run, started.UnixMilli())
+}
+
+// SaveCompleteRun records that a run covered all of a job's hosts in an inventory. Hosts that
+// it did not have are no longer part of the job.
+func (tx *Tx) SaveCompleteRun(ctx context.Context, job int64, inventory string, started time.Time) error {
+	return tx.execute(ctx, `INSERT INTO job_inventories (job, inventory, whole) VALUES ($1, $2, $3) ON CONFLICT (job, inventory)
+		DO UPDATE SET whole = excluded.whole WHERE job_inventories.whole < excluded.whole`, job, inventory, started.UnixMilli())
+}
+
+// AddJobTasks makes task names searchable. It does nothing if the job's last list had this digest.
+func (tx *Tx) AddJobTasks(ctx context.Context, job int64, digest string, names []string) error {
+	changed, err := tx.modifies(ctx, "UPDATE jobs SET tasks = $1 WHERE id = $2 AND tasks <> $1", digest, job)
+	for i := 0; changed && i < len(names) && err == nil; i++ {
+		var text int64
+		if text, err = tx.ensureText(ctx, names[i]); err == nil {
+			err = tx.execute(ctx, "INSERT INTO job_tasks (job, task) VALUES ($1, $2) ON CONFLICT DO NOTHING", job, text)
+		}
+	}
+	return err
+}
+
+// SearchTasks returns the tasks of jobs whose names contain text.
+func (r Reader) SearchTasks(ctx context.Context, text string, limit int) ([]model.FoundTask, error) {
+	texts, arg := r.textsContaining(text)
+	return selectAll(ctx, r, func(rows *sql.Rows, t *model.FoundTask) error { return rows.Scan(&t.Task, &t.Job, &t.Run) },
+		`SELECT t.body, j.name, j.run FROM job_tasks k JOIN texts t ON t.id = k.task JOIN jobs j ON j.id = k.job
+		WHERE k.task IN (`+texts+`) ORDER BY j.at DESC LIMIT $2`, arg, limit)
+}

@@ -1,0 +1,52 @@
+package store
+
+import (
+	"context"
+	"database/sql"
+	"encoding/json"
+	"time"
+
+	"volant/controller/server/model"
+)
+
+// acknowledgedFor is how long an acknowledgment lasts.
+const acknowledgedFor = 90 * 24 * time.Hour
+
+const markIsActive = "(until > $1 OR until = 0 AND at >= $2)"
+
+// Marks returns the marks that are active at a time, the latest first.
+func (r Reader) Marks(ctx context.Context, now time.Time) ([]model.Mark, error) {
+	return selectAll(ctx, r, func(rows *sql.Rows, m *model.Mark) error {
+		var hosts []byte
+		if err := rows.Scan(&m.ID, &m.Key.State, &m.Key.Job, &m.Key.Task, &hosts, &m.User, &m.Reason, unixMillis{&m.At}, unixMillis{&m.Until}); err != nil {
+			return err
+		}
+		return json.Unmarshal(hosts, &m.Key.Hosts)
+	}, "SELECT id, state, job, task, hosts, who, reason, at, until FROM marks WHERE "+markIsActive+" ORDER BY id DESC",
+		now.UnixMilli(), now.Add(-acknowledgedFor).UnixMilli())
+}
+
+// DeleteExpiredMarks returns the number of marks that are left.
+func (tx *Tx) DeleteExpiredMarks(ctx context.Context, now time.Time) (int, error) {
+	if err := tx.execute(ctx, "DELETE FROM marks WHERE NOT "+markIsActive, now.UnixMilli(), now.Add(-acknowledgedFor).UnixMilli()); err != nil {
+		return 0, err
+	}
+	return selectValue[int](ctx, tx.Reader, "SELECT count(*) FROM marks")
+}
+
+// AddMark adds a mark and sets its ID.
+func (tx *Tx) AddMark(ctx context.Context, m *model.Mark) error {
+	hosts, err := json.Marshal(m.Key.Hosts)
+	if err != nil {
+		return err
+	}
+	m.ID, err = selectValue[int64](ctx, tx.Reader, `INSERT INTO marks (state, job, task, hosts, who, reason, at, until)
+		VALUES ($1, $2, $3, $4, $5, $6, $7, $8) RETURNING id`,
+		string(m.Key.State), m.Key.Job, m.Key.Task, string(hosts), m.User, m.Reason, m.At.UnixMilli(), max(0, m.Until.UnixMilli()))
+	return err
+}
+
+// DeleteMark removes a mark.
+func (tx *Tx) DeleteMark(ctx context.Context, id int64) error {
+	return tx.execute(ctx, "DELETE FROM marks WHERE id = $1", id)
+}

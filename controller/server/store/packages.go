@@ -1,0 +1,56 @@
+package store
+
+import (
+	"context"
+	"database/sql"
+	"strings"
+
+	"volant/controller/record"
+	"volant/controller/server/model"
+)
+
+// HasPackageSet reports whether a set of packages is stored.
+func (r Reader) HasPackageSet(ctx context.Context, digest string) (bool, error) {
+	return selectValue[bool](ctx, r, "SELECT EXISTS (SELECT 1 FROM package_sets WHERE digest = $1)", digest)
+}
+
+// AddPackageSet stores a set of packages.
+func (tx *Tx) AddPackageSet(ctx context.Context, digest string, packages []model.Package) error {
+	var ids []int
+	for _, p := range packages {
+		id, err := selectValue[int](ctx, tx.Reader, "SELECT id FROM packages WHERE name = $1 AND version = $2", p.Name, p.Version)
+		if id == 0 && err == nil {
+			id, err = selectValue[int](ctx, tx.Reader, "INSERT INTO packages (name, version) VALUES ($1, $2) RETURNING id", p.Name, p.Version)
+		}
+		if err != nil {
+			return err
+		}
+		ids = append(ids, id)
+	}
+	return tx.execute(ctx, "INSERT INTO package_sets (digest, members) VALUES ($1, $2)", digest, record.Ranges(ids))
+}
+
+// SearchPackages returns the packages whose names contain text, the shortest names first.
+func (r Reader) SearchPackages(ctx context.Context, text string, limit int) ([]model.FoundPackage, error) {
+	places := map[int]int{} // by id
+	found, err := selectAll(ctx, r, func(rows *sql.Rows, p *model.FoundPackage) error {
+		var id int
+		err := rows.Scan(&id, &p.Name, &p.Version)
+		places[id] = len(places)
+		return err
+	}, "SELECT id, name, version FROM packages WHERE "+r.matches("name", "$1")+" ORDER BY length(name), name, version LIMIT $2", containing(text), limit)
+	if len(found) == 0 {
+		return nil, err
+	}
+	_, err = selectAll(ctx, r, func(rows *sql.Rows, _ *struct{}) error {
+		var members, hosts string
+		err := rows.Scan(&members, &hosts)
+		for _, id := range record.Numbers(members, 1<<40) {
+			if i, ok := places[id]; ok {
+				found[i].Hosts = append(found[i].Hosts, strings.Split(hosts, "\n")...)
+			}
+		}
+		return err
+	}, "SELECT s.members, string_agg(h.name, '\n') FROM package_sets s JOIN hosts h ON h.packages = s.digest GROUP BY s.digest")
+	return found, err
+}

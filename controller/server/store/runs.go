@@ -1,0 +1,213 @@
+package store
+
+import (
+	"context"
+	"database/sql"
+	"fmt"
+	"strings"
+	"time"
+
+	"volant/controller/record"
+	"volant/controller/server/model"
+)
+
+// maxRuns bounds a list of runs.
+const maxRuns = 1000
+
+// IndexedRun is a row of the table runs.
+type IndexedRun struct {
+	model.Run
+	RunContent
+	JobID, HostSet int64  // 0 for none
+	Outcomes       []byte // one for each host of the set, as in records
+	Command        string
+	Inventory      string
+	Request        int64
+	File           FileVersion
+}
+
+// RunContent identifies the project content that a run used. All but Controller are digests.
+type RunContent struct {
+	Controller                   string // the fingerprint of its key
+	Variables                    string // of -e
+	Files, HostVariables, Inputs string // keys of the table contents
+}
+
+// FileVersion shows whether a record has changed since it was indexed.
+type FileVersion struct{ Size, Modified int64 }
+
+const runColumns = `r.id, coalesce(j.name, ''), r.title, r.state, r.code, r.begun, r.ended, r.who, r.machine, r.directory, r.origin,
+	r.commit_id, r.branch, r.dirty, r.checked, r.limited, r.tasks, r.error, r.ok, r.changed, r.failed, r.unreachable`
+
+const runsWithJobs = " FROM runs r LEFT JOIN jobs j ON j.id = r.job"
+
+func scanRun(rows *sql.Rows, run **model.Run, more ...any) error {
+	r := &model.Run{}
+	*run = r
+	return rows.Scan(append([]any{
+		&r.ID, &r.Job, &r.Title, &r.State, &r.Code, unixMillis{&r.Started}, unixMillis{&r.Finished}, &r.User, &r.Machine, &r.Directory, &r.Sender,
+		&r.Commit, &r.Branch, &r.Dirty, &r.Check, &r.Limit, &r.Tasks, &r.Error, &r.OK, &r.Changed, &r.Failed, &r.Unreachable,
+	}, more...)...)
+}
+
+func (r Reader) selectRuns(ctx context.Context, clauses string, args ...any) ([]*model.Run, error) {
+	scan := func(rows *sql.Rows, run **model.Run) error { return scanRun(rows, run) }
+	return selectAll(ctx, r, scan, "SELECT "+runColumns+runsWithJobs+clauses, args...)
+}
+
+// Runs lists runs, the latest first. The result is never nil.
+func (r Reader) Runs(ctx context.Context, q model.RunQuery) ([]*model.Run, error) {
+	var f filter
+	from := ", '', 0" + runsWithJobs
+	if q.Host != "" {
+		from = ", r.states, s.place" + runsWithJobs + " JOIN set_hosts s ON s.host_set = r.host_set"
+		f.add("s.host = (SELECT id FROM hosts WHERE name = ?)", q.Host)
+	}
+	f.addIf("r.job = (SELECT id FROM jobs WHERE name = ?)", q.Job)
+	f.addIf(runInGroup, q.Group)
+	f.addIf("r.who = ?", q.User)
+	f.addIf(r.matches("r.title", "?"), containing(q.Text))
+	f.addIf("r.id < ?", q.Before)
+	switch q.State {
+	case "bad":
+		f.add("r.state IN ('some failed', 'some unreachable', 'failed', 'interrupted', 'cancelled', 'no hosts')")
+	case "changed":
+		f.add("r.changed > 0")
+	default:
+		f.addIf("r.state = ?", q.State)
+	}
+	if q.Commit != "" {
+		f.add("r.commit_id >= ? AND r.commit_id < ?", q.Commit, q.Commit+"g") // g follows the hexadecimal digits
+	}
+	if q.Check != "" {
+		f.add("r.checked = ?", q.Check == "yes")
+	}
+	if !q.Since.IsZero() {
+		f.add("r.begun >= ?", q.Since.UnixMilli())
+	}
+	if !q.Until.IsZero() {
+		f.add("r.begun < ?", q.Until.UnixMilli())
+	}
+	if q.Limit <= 0 || q.Limit > maxRuns {
+		q.Limit = maxRuns
+	}
+	runs, err := selectAll(ctx, r, func(rows *sql.Rows, run **model.Run) error {
+		var packed string
+		var place int
+		err := scanRun(rows, run, &packed, &place)
+		if outcomes := unpackOutcomes(packed); place < len(outcomes) {
+			(*run).Host = record.State(record.Word(outcomes[place]))
+		}
+		return err
+	}, fmt.Sprintf("SELECT %s%s%s ORDER BY r.id DESC LIMIT %d", runColumns, from, f.where(), q.Limit), f.args...)
+	return append([]*model.Run{}, runs...), err
+}
+
+const runInGroup = "r.host_set IN (SELECT s.host_set FROM host_groups g JOIN set_hosts s ON s.host = g.host WHERE g.name = ?)"
+
+// LatestRuns returns the last run of each job, by the job's name.
+func (r Reader) LatestRuns(ctx context.Context) (map[string]*model.Run, error) {
+	runs, err := r.selectRuns(ctx, " WHERE r.id IN (SELECT (SELECT max(id) FROM runs WHERE job = jobs.id) FROM jobs)")
+	byJob := make(map[string]*model.Run, len(runs))
+	for _, run := range runs {
+		byJob[run.Job] = run
+	}
+	return byJob, err
+}
+
+// RunsByIDPrefix returns the latest runs whose ids start with prefix.
+func (r Reader) RunsByIDPrefix(ctx context.Context, prefix string, limit int) ([]*model.Run, error) {
+	return r.selectRuns(ctx, " WHERE r.id >= $1 AND r.id < $2 ORDER BY r.id DESC LIMIT $3", prefix, prefix+"~", limit)
+}
+
+// RunsByJobName returns the latest runs of the jobs whose names contain text.
+func (r Reader) RunsByJobName(ctx context.Context, text string, limit int) ([]*model.Run, error) {
+	return r.selectRuns(ctx, " WHERE r.job IN (SELECT id FROM jobs WHERE "+r.matches("name", "$1")+") ORDER BY r.id DESC LIMIT $2", containing(text), limit)
+}
+
+// PreviousRun returns the preceding run with the same job, inventory and mode, or "".
+func (r Reader) PreviousRun(ctx context.Context, id string) (string, error) {
+	return selectValue[string](ctx, r, `SELECT b.id FROM runs r
+		JOIN runs b ON b.job = r.job AND b.id < r.id AND b.checked = r.checked AND b.inventory = r.inventory
+		WHERE r.id = $1 ORDER BY b.id DESC LIMIT 1`, id)
+}
+
+// FinishedRunsBefore returns earlier runs with hosts of a job and inventory, the latest first:
+// either check runs in which a host was in sync, or runs that applied the job. It fills in
+// only what a comparison of content needs.
+func (r Reader) FinishedRunsBefore(ctx context.Context, id string, job int64, inventory string, check bool, limit int) ([]IndexedRun, error) {
+	mode := "NOT checked"
+	if check {
+		mode = "checked AND ok > 0"
+	}
+	return selectAll(ctx, r, func(rows *sql.Rows, run *IndexedRun) error {
+		var packed string
+		err := rows.Scan(&run.ID, &run.HostSet, &packed, &run.Directory, &run.Commit, &run.Dirty,
+			&run.Controller, &run.Variables, &run.Files, &run.HostVariables, &run.Inputs)
+		run.Check, run.Outcomes = check, unpackOutcomes(packed)
+		return err
+	}, `SELECT id, host_set, states, directory, commit_id, dirty, controller, variables, files, host_variables, inputs FROM runs
+		WHERE job = $1 AND id < $2 AND inventory = $3 AND `+mode+` AND ended > 0 AND host_set > 0 ORDER BY id DESC LIMIT $4`, job, id, inventory, limit)
+}
+
+// RunUsers returns the users who started runs.
+func (r Reader) RunUsers(ctx context.Context) ([]string, error) {
+	return selectAll(ctx, r, scanValue[string], "SELECT DISTINCT who FROM runs ORDER BY who")
+}
+
+// RunCounts counts the runs by state.
+func (r Reader) RunCounts(ctx context.Context) (map[string]int, error) {
+	return selectMap[string, int](ctx, r, "SELECT state, count(*) FROM runs GROUP BY state")
+}
+
+// RunFileVersions returns the version of each indexed record.
+func (r Reader) RunFileVersions(ctx context.Context) (map[string]FileVersion, error) {
+	versions := map[string]FileVersion{}
+	_, err := selectAll(ctx, r, func(rows *sql.Rows, _ *struct{}) error {
+		var id string
+		var v FileVersion
+		err := rows.Scan(&id, &v.Size, &v.Modified)
+		versions[id] = v
+		return err
+	}, "SELECT id, size, modified FROM runs")
+	return versions, err
+}
+
+var saveRun = upsert("runs", "id", `job, title, command, state, code, begun, ended, who, machine, directory, origin, commit_id, branch, dirty,
+	checked, limited, variables, tasks, ok, changed, failed, unreachable, host_set, states, size, modified, request, error,
+	controller, inventory, files, host_variables, inputs`)
+
+// upsert is the statement that inserts or replaces a row. Its arguments are key and columns.
+func upsert(table, key, columns string) string {
+	values, updates := "$1", []string{}
+	for i, c := range strings.Fields(strings.ReplaceAll(columns, ",", " ")) {
+		values += fmt.Sprintf(", $%d", i+2)
+		updates = append(updates, c+" = excluded."+c)
+	}
+	return fmt.Sprintf("INSERT INTO %s (%s, %s) VALUES (%s) ON CONFLICT (%[2]s) DO UPDATE SET %[5]s", table, key, columns, values, strings.Join(updates, ", "))
+}
+
+// SaveRun adds or replaces a run.
+func (tx *Tx) SaveRun(ctx context.Context, r *IndexedRun) error {
+	var finished int64
+	if !r.Finished.IsZero() {
+		finished = r.Finished.UnixMilli()
+	}
+	return tx.execute(ctx, saveRun, r.ID, nullID(r.JobID), r.Title, r.Command, string(r.State), r.Code, r.Started.UnixMilli(), finished,
+		r.User, r.Machine, r.Directory, r.Sender, r.Commit, r.Branch, r.Dirty, r.Check, r.Limit, r.Variables, r.Tasks,
+		r.OK, r.Changed, r.Failed, r.Unreachable, nullID(r.HostSet), packOutcomes(r.Outcomes), r.File.Size, r.File.Modified, r.Request, r.Error,
+		r.Controller, r.Inventory, r.Files, r.HostVariables, r.Inputs)
+}
+
+// DeleteRun removes a run and its findings.
+func (tx *Tx) DeleteRun(ctx context.Context, id string) error {
+	if err := tx.DeleteFindings(ctx, id); err != nil {
+		return err
+	}
+	return tx.execute(ctx, "DELETE FROM runs WHERE id = $1", id)
+}
+
+// DeleteRunsBefore removes a batch of older runs, and reports whether there were any.
+func (tx *Tx) DeleteRunsBefore(ctx context.Context, t time.Time) (bool, error) {
+	return tx.modifies(ctx, "DELETE FROM runs WHERE id IN (SELECT id FROM runs WHERE begun < $1 LIMIT 1000)", t.UnixMilli())
+}

@@ -1,0 +1,41 @@
+package store
+
+import (
+	"context"
+	"crypto/sha256"
+	"encoding/hex"
+	"strings"
+)
+
+// Digest identifies a list of texts. Digests are stored, so the result must not change.
+func Digest(texts ...string) string {
+	h := sha256.New()
+	for _, t := range texts {
+		h.Write([]byte(t))
+		h.Write([]byte{0})
+	}
+	return hex.EncodeToString(h.Sum(nil)[:16])
+}
+
+// ensureText returns the id of a task name or message, and adds the text if it is new.
+func (tx *Tx) ensureText(ctx context.Context, text string) (int64, error) {
+	digest := Digest(text)
+	id, err := selectValue[int64](ctx, tx.Reader, "SELECT id FROM texts WHERE digest = $1", digest)
+	if id != 0 || err != nil {
+		return id, err
+	}
+	id, err = selectValue[int64](ctx, tx.Reader, "INSERT INTO texts (digest, body) VALUES ($1, $2) RETURNING id", digest, text)
+	if err != nil || tx.db.pg != nil { // PostgreSQL maintains its own index
+		return id, err
+	}
+	return id, tx.execute(ctx, "INSERT INTO texts_index (rowid, body) VALUES ($1, $2)", id, text)
+}
+
+// textsContaining returns a query for the ids of the latest texts that contain text, and its
+// argument $1. The index needs three characters.
+func (r Reader) textsContaining(text string) (query, arg string) {
+	if r.db.pg != nil {
+		return `SELECT id FROM texts WHERE body COLLATE "default" ILIKE $1 ORDER BY id DESC LIMIT 500`, containing(text)
+	}
+	return "SELECT rowid FROM texts_index WHERE texts_index MATCH $1 ORDER BY rowid DESC LIMIT 500", `"` + strings.ReplaceAll(text, `"`, `""`) + `"`
+}
