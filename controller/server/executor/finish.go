@@ -58,19 +58,28 @@ func (e *Executor) supervise(ctx context.Context, q *model.Request) (exited bool
 		e.adoptOnce(q)
 	case exited:
 		if time.Since(l.exited) >= exitWithin && !e.awaitsIndex(q) {
-			return true, e.apply(ctx, q, queue.Fail, because(model.CauseStartFailed, strings.TrimSuffix("The process ended without a record: "+l.status, ": ")+"."))
+			return true, e.fail(ctx, q, strings.TrimSuffix("The process ended without a record: "+l.status, ": ")+".")
 		}
 	case q.Process == 0 && !e.hasProcess(q.ID) && !e.hasRecord(q): // in this order: a run that ends in between leaves a record
 		e.Log.Info("Requeuing a run that the previous server was about to start", "project", q.Project, "job", q.Job, "request", q.ID)
 		return false, e.apply(ctx, q, queue.Requeue, func(next *model.Request) { next.Started = time.Time{} })
 	case e.Now().Sub(q.Started) > startWithin && !e.awaitsIndex(q):
-		return false, e.apply(ctx, q, queue.Fail, because(model.CauseStartFailed, "The server stopped while it started this run, which left no record."))
+		return false, e.fail(ctx, q, "The server stopped while it started this run, which left no record.")
 	}
 	if exited {
 		return true, nil
 	}
 	e.enforceLimits(ctx, q)
 	return false, e.sendInterrupts(ctx, q)
+}
+
+// fail closes a running request that has no record. One that was interrupted keeps its cause.
+func (e *Executor) fail(ctx context.Context, q *model.Request, message string) error {
+	return e.apply(ctx, q, queue.Fail, func(next *model.Request) {
+		if next.Error == "" {
+			next.Cause, next.Error = model.CauseStartFailed, message
+		}
+	})
 }
 
 // awaitsIndex reports whether a run has a record that the index may still get, as after an outage
