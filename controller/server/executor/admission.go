@@ -70,7 +70,7 @@ func (e *Executor) waitReason(ctx context.Context, q *model.Request, pause *mode
 		return wait, nil
 	}
 	if p, err = e.requestedProject(q, p); err == nil && !e.Projects.Ready(p, q.Requested) {
-		return "The project's requirements are being installed: roles, collections, Python packages.", nil
+		return "What the project requires is being installed: roles, collections, Python packages.", nil
 	}
 	return "", nil
 }

@@ -29,7 +29,11 @@ import (
 func (e *Executor) start(ctx context.Context, q *model.Request, running []*model.Request) error {
 	fail := func(event queue.Event, cause model.Cause, err error) error {
 		e.Log.Warn("A run cannot be started", "project", q.Project, "job", q.Job, "error", err)
-		return e.apply(ctx, q, event, because(cause, err.Error()))
+		if err := e.apply(ctx, q, event, because(cause, err.Error())); err != nil {
+			return err
+		}
+		e.Access.Log(ctx, "run not started", q.FullName(), "requested by "+q.Requester.Name+": "+q.Error)
+		return nil
 	}
 	if err := e.bind(ctx, q); err != nil { // its project may have been fetched during this pass
 		return err
