@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"volant/controller/server/auth"
+	"volant/controller/server/model"
 	"volant/controller/server/store"
 	"volant/metrics"
 )
@@ -92,12 +93,20 @@ func (s *Server) state(ctx context.Context) (metrics.ServerState, error) {
 	paused, perr := s.db.Pause(ctx)
 	undelivered, nerr := s.notifier.Undelivered(ctx)
 	servers, ownRuns, serr := s.serversByState(ctx)
-	if err = errors.Join(err, ferr, terr, perr, nerr, serr); err != nil {
+	failures, flerr := s.projects.Failures(ctx)
+	if err = errors.Join(err, flerr, ferr, terr, perr, nerr, serr); err != nil {
 		return metrics.ServerState{}, err
 	}
 	s.sums.state = metrics.ServerState{
 		Runs: runs, Hosts: fleet.ByState(), IndexDelay: s.live.Delay(now), ScheduleDelay: s.scheduleDelay(), DatabaseBytes: s.db.Size(ctx), Expires: map[string]time.Time{},
 		Findings: fleet.Open(), Paused: paused != nil, Undelivered: undelivered, Servers: servers, OwnRuns: ownRuns,
+	}
+	s.sums.state.FailureCounts = map[string]int{}
+	for _, kind := range model.FailureKinds {
+		s.sums.state.FailureCounts[string(kind)] = 0
+	}
+	for _, f := range failures {
+		s.sums.state.FailureCounts[string(f.Kind)]++
 	}
 	if s.certificates != nil {
 		s.sums.state.Expires["certificate"] = s.certificates.expires()
@@ -147,6 +156,16 @@ func (s *Server) named(ctx context.Context, state *metrics.ServerState) error {
 	}
 	for name, is := range successes { // which have not run
 		state.Jobs = append(state.Jobs, metrics.JobState{Name: name, Scheduled: true, Success: is.Last, Missed: is.Missed})
+	}
+	failures, err := s.projects.Failures(ctx)
+	if err != nil {
+		return err
+	}
+	for _, f := range failures {
+		if f.Job != "" {
+			f.Job = f.Project + "/" + f.Job
+		}
+		state.Failures = append(state.Failures, metrics.Failure{Project: f.Project, Job: f.Job, Kind: string(f.Kind)})
 	}
 	state.LastSeen, err = s.db.HostsLastSeen(ctx)
 	return err

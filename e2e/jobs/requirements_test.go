@@ -13,20 +13,18 @@ import (
 	"volant/controller/server/settings"
 )
 
-// coreOnPath lets the server's processes find ansible-core. They do not get VOLANT_ANSIBLE_CORE.
-func coreOnPath(t *testing.T) {
+// needsCore skips a test without ansible-core.
+func needsCore(t *testing.T) {
 	t.Helper()
-	core := os.Getenv("VOLANT_ANSIBLE_CORE")
-	if core == "" {
+	if os.Getenv("VOLANT_ANSIBLE_CORE") == "" {
 		t.Skip("VOLANT_ANSIBLE_CORE names no ansible-core (make reference)")
 	}
-	t.Setenv("PATH", filepath.Join(core, "bin")+":"+os.Getenv("PATH"))
 }
 
 // TestRequirements: a role from git, a collection and a Python package are there when a job
 // runs, and are installed once. What cannot be had is said.
 func TestRequirements(t *testing.T) {
-	coreOnPath(t)
+	needsCore(t)
 	f := newFixture(t)
 	elsewhere := t.TempDir()
 	for name, text := range map[string]string{
@@ -74,7 +72,7 @@ func TestRequirements(t *testing.T) {
 
 	f.write(map[string]string{"requirements.yml": "roles:\n  - {src: 'git+file://" + elsewhere + "/gone', name: greeter}\n"})
 	at, _ = f.post("ana", "/jobs/infra/greet", url.Values{"what": {"run"}, "reason": {"third"}})
-	f.says(at, "did not run", "What the project needs cannot be installed. requirements.yml: ", "/gone")
+	f.says(at, "did not run", "requirements are not installed. requirements.yml: ", "/gone")
 	if _, body := f.get("ana", "/jobs"); !strings.Contains(body, "requirements.yml: ") {
 		t.Errorf("the list of jobs does not say so:\n%s", body)
 	}
@@ -82,7 +80,7 @@ func TestRequirements(t *testing.T) {
 
 // TestRequirementsOfCommit: a commit that names what cannot be had is not used.
 func TestRequirementsOfCommit(t *testing.T) {
-	coreOnPath(t)
+	needsCore(t)
 	repository := t.TempDir()
 	commit := func(files map[string]string) {
 		t.Helper()

@@ -9,6 +9,7 @@ import (
 
 	"volant/controller/server/history"
 	"volant/controller/server/model"
+	"volant/controller/server/notify"
 )
 
 type answer[T any] struct{ Body T }
@@ -21,10 +22,25 @@ type listPage[T any] struct {
 
 // schemaName keeps the released names of the schemas whose Go types have other names.
 func schemaName(t reflect.Type, hint string) string {
-	if t == reflect.TypeFor[history.Finding]() || t == reflect.TypeFor[*history.Finding]() {
+	for t.Kind() == reflect.Pointer {
+		t = t.Elem()
+	}
+	switch t {
+	case reflect.TypeFor[history.Finding]():
 		return "Look"
+	case reflect.TypeFor[fleetStatus]():
+		return "Fleet"
+	case reflect.TypeFor[notify.Notification]():
+		return "Notice"
+	case reflect.TypeFor[notify.Attempt]():
+		return "Try"
 	}
 	return huma.DefaultSchemaNamer(t, hint)
+}
+
+type fleetStatus struct {
+	*history.Fleet
+	Failures []model.Failure `json:"failures,omitempty" doc:"Current failures of projects and jobs"`
 }
 
 func (a *API) fleet() {
@@ -32,12 +48,16 @@ func (a *API) fleet() {
 		func(ctx context.Context, in *struct {
 			Group string `query:"group" doc:"Only hosts of this group"`
 		},
-		) (*answer[*history.Fleet], error) {
+		) (*answer[fleetStatus], error) {
 			f, err := a.History.Fleet(ctx, in.Group)
+			out := fleetStatus{Fleet: f}
+			if err == nil && a.Executor != nil {
+				out.Failures, err = a.Executor.Projects.Failures(ctx)
+			}
 			if err != nil {
 				return nil, a.failed(err)
 			}
-			return &answer[*history.Fleet]{f}, nil
+			return &answer[fleetStatus]{out}, nil
 		})
 	huma.Register(a.huma, operation("list-changes", "/changes", "What runs have changed lately"),
 		func(ctx context.Context, in *struct {

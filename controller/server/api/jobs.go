@@ -2,6 +2,7 @@ package api
 
 import (
 	"context"
+	"errors"
 
 	"github.com/danielgtaylor/huma/v2"
 
@@ -17,21 +18,24 @@ type job struct {
 	Prompts     []string `json:"prompts" doc:"Variables that may be chosen"`
 	Approve     string   `json:"approve,omitempty" doc:"A second person of this group has to approve"`
 
-	LastRun *model.Run `json:"last_run,omitempty"`
+	LastRun  *model.Run      `json:"last_run,omitempty"`
+	Commit   string          `json:"commit,omitempty" doc:"The commit in use, for a project in git"`
+	Failures []model.Failure `json:"failures,omitempty" doc:"Current failures of the job and its project"`
 }
 
 func (a *API) jobs() {
 	huma.Register(a.huma, operation("list-jobs", "/jobs", "What the server runs"),
 		func(ctx context.Context, _ *struct{}) (*answer[[]job], error) {
 			latest, err := a.History.Index.LatestRuns(ctx)
-			if err != nil {
+			failures, ferr := a.Executor.Projects.Failures(ctx)
+			if err = errors.Join(err, ferr); err != nil {
 				return nil, a.failed(err)
 			}
 			out := []job{}
 			for _, p := range a.Executor.Projects.List() {
 				for _, j := range p.Jobs {
 					it := job{Project: p.Name, Name: j.Name, Description: j.Description, Playbooks: []string{}, Prompts: []string{}, Approve: j.Approve}
-					it.LastRun = latest[p.Name+"/"+j.Name]
+					it.LastRun, it.Commit, it.Failures = latest[p.Name+"/"+j.Name], p.Commit, model.FailuresOf(failures, p.Name, j.Name)
 					for _, path := range j.Playbook {
 						it.Playbooks = append(it.Playbooks, path.Value)
 					}

@@ -11,6 +11,7 @@ import (
 
 	"volant/controller/server/executor"
 	"volant/controller/server/model"
+	"volant/controller/server/projects"
 )
 
 // request is a requested run.
@@ -70,6 +71,8 @@ func (a *API) requestError(err error) error {
 	switch {
 	case err == nil:
 		return nil
+	case errors.As(err, new(projects.NotReadyError)):
+		return huma.ErrorWithHeaders(huma.Error503ServiceUnavailable(err.Error()), http.Header{"Retry-After": {"5"}})
 	case errors.As(err, new(model.NotFoundError)):
 		return huma.Error404NotFound(err.Error())
 	case errors.As(err, new(model.ForbiddenError)):

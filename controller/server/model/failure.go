@@ -29,9 +29,14 @@ type Failure struct {
 	Since   time.Time   `json:"since"`
 }
 
-// Affects reports whether the failure is one of the job or of its project.
-func (f Failure) Affects(project, job string) bool {
-	return f.Project == project && (f.Job == "" || f.Job == job)
+// FailuresOf returns the failures of a job and those of its project.
+func FailuresOf(all []Failure, project, job string) (out []Failure) {
+	for _, f := range all {
+		if f.Project == project && (f.Job == "" || f.Job == job) {
+			out = append(out, f)
+		}
+	}
+	return out
 }
 
 // Summary describes the kind in a few words.

@@ -28,6 +28,7 @@ type fleetPage struct {
 	Grid        *grid
 	Lines       []jobLine
 	May         bool // the reader may look after findings
+	Failures    []model.Failure
 	// Mend has the address of the job that mends each of Looks, "" where there is none.
 	Mend []string
 }
@@ -73,6 +74,9 @@ func (p *Pages) fleet(w http.ResponseWriter, r *http.Request) {
 	}
 	if err == nil && p.Executor != nil {
 		page.ForMe, err = p.Executor.AwaitingUser(ctx)
+	}
+	if err == nil && p.Executor != nil {
+		page.Failures, err = p.Executor.Projects.Failures(ctx)
 	}
 	if err != nil {
 		p.Error(w, r, http.StatusInternalServerError, err)

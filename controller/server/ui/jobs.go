@@ -51,7 +51,9 @@ type jobsPage struct {
 
 type projectJobs struct {
 	*projects.Project
-	Lines []jobLast
+	Lines    []jobLast
+	Failures []model.Failure
+	Git      bool
 }
 
 // jobLast is a job with its last run.
@@ -65,8 +67,10 @@ func (p *Pages) jobs(w http.ResponseWriter, r *http.Request) {
 	version, _ := p.History.Changes.Value()
 	page := &jobsPage{Settings: filepath.Join(p.Executor.Dir, settings.Name), Trust: p.Executor.Projects.Trust(), Shared: p.Executor.DB.Shared()}
 	last, err := p.History.Index.LatestRuns(r.Context())
+	failures, ferr := p.Executor.Projects.Failures(r.Context())
 	for _, project := range p.Executor.Projects.List() {
-		of := projectJobs{Project: project}
+		of := projectJobs{Project: project, Git: p.Executor.Settings.Projects[project.Name].Git != ""}
+		of.Failures = slices.DeleteFunc(slices.Clone(failures), func(f model.Failure) bool { return f.Project != project.Name })
 		for _, j := range project.Jobs {
 			of.Lines = append(of.Lines, jobLast{Job: j, Last: last[project.Name+"/"+j.Name], Next: scheduler.Next(project.Name, j, time.Now())})
 		}
@@ -74,7 +78,7 @@ func (p *Pages) jobs(w http.ResponseWriter, r *http.Request) {
 	}
 	open, oerr := p.Executor.DB.OpenRequests(r.Context())
 	paused, perr := p.Executor.DB.Pause(r.Context())
-	if err = errors.Join(err, oerr, perr); err != nil {
+	if err = errors.Join(err, ferr, oerr, perr); err != nil {
 		p.Error(w, r, http.StatusInternalServerError, err)
 		return
 	}
@@ -89,6 +93,7 @@ func (p *Pages) jobs(w http.ResponseWriter, r *http.Request) {
 type jobPage struct {
 	Project  string
 	Job      *jobs.Job
+	Failures []model.Failure
 	Runs     []*model.Run
 	Findings []*history.Finding // of the last run on each host
 	Omitted  []history.Omitted
@@ -151,7 +156,7 @@ func (p *Pages) showJob(w http.ResponseWriter, r *http.Request, status int, page
 	project, name := r.PathValue("project"), r.PathValue("job")
 	var err error
 	if page.Job, err = p.Executor.Projects.Job(project, name); err != nil {
-		p.Error(w, r, http.StatusNotFound, err)
+		p.requestError(w, r, err)
 		return
 	}
 	page.Project = project
@@ -172,6 +177,10 @@ func (p *Pages) showJob(w http.ResponseWriter, r *http.Request, status int, page
 	full := project + "/" + name
 	if page.Runs, err = p.History.Index.Runs(r.Context(), model.RunQuery{Job: full, Limit: 10}); err == nil {
 		page.Asked, err = p.Executor.DB.RequestsWithoutRun(r.Context(), project, name)
+	}
+	if err == nil {
+		page.Failures, err = p.Executor.Projects.Failures(r.Context())
+		page.Failures = model.FailuresOf(page.Failures, project, name)
 	}
 	if err == nil {
 		page.Coming = scheduler.Upcoming(project, page.Job, time.Now(), 5)

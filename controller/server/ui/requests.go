@@ -13,11 +13,14 @@ import (
 	"volant/controller/server/auth"
 	"volant/controller/server/executor"
 	"volant/controller/server/model"
+	"volant/controller/server/projects"
 )
 
 // requestError answers with the status that fits an error of the executor.
 func (p *Pages) requestError(w http.ResponseWriter, r *http.Request, err error) {
 	switch {
+	case errors.As(err, new(projects.NotReadyError)):
+		p.Render(w, r, http.StatusServiceUnavailable, "error", &Page{Title: "Not ready", Data: err.Error()})
 	case errors.As(err, new(model.NotFoundError)):
 		p.Error(w, r, http.StatusNotFound, err)
 	case errors.As(err, new(model.ForbiddenError)):
