@@ -114,7 +114,7 @@ func TestDriftMended(t *testing.T) {
 		s.says("mallory changed it")
 		s.says("sudo sed -i s/hello/bye/")
 	})
-	s.click("Mend on this host")
+	s.click("Remediate on this host")
 	s.says("Run it")
 	limit, err := chromedp.Run(s.ctx, chromedp.Evaluate[string]("document.querySelector('[name=limit]').value"))
 	if err != nil || limit != "h1" {
