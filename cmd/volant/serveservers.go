@@ -16,6 +16,7 @@ import (
 	"volant/controller/server/auth"
 	"volant/controller/server/cluster"
 	"volant/controller/server/datadir"
+	"volant/controller/server/model"
 	"volant/controller/server/settings"
 	"volant/controller/server/store"
 	"volant/wire/session"
@@ -50,7 +51,7 @@ func onServers(do func(*serversCommand, context.Context) error) func(context.Con
 }
 
 func (c *serversCommand) list(ctx context.Context) error {
-	list, err := cluster.List(ctx, c.db)
+	list, err := c.db.Servers(ctx)
 	if err != nil {
 		return err
 	}
@@ -66,26 +67,26 @@ func (c *serversCommand) list(ctx context.Context) error {
 }
 
 // target is the server that was named, or else that of the data directory.
-func (c *serversCommand) target(ctx context.Context) (cluster.Server, error) {
+func (c *serversCommand) target(ctx context.Context) (model.Server, error) {
 	if len(c.names) > 0 {
 		return cluster.Find(ctx, c.db, c.names[0])
 	}
 	id, err := cluster.ID(c.db, c.dataDir)
 	if err != nil {
-		return cluster.Server{}, fmt.Errorf("no server has run in %s, so name one: %w", c.dataDir, err)
+		return model.Server{}, fmt.Errorf("no server has run in %s, so name one: %w", c.dataDir, err)
 	}
 	return cluster.Find(ctx, c.db, id)
 }
 
-func (c *serversCommand) audit(ctx context.Context, action string, s cluster.Server) error {
+func (c *serversCommand) audit(ctx context.Context, action string, s model.Server) error {
 	a, err := auth.New(c.db, c.serverLog(), auth.Options{})
 	if err == nil {
-		a.Log(auth.With(ctx, &auth.Person{Name: run.ControllerName()}), action, s.Name, "on the command line")
+		a.Log(auth.With(ctx, &model.User{Name: run.ControllerName()}), action, s.Name, "on the command line")
 	}
 	return err
 }
 
-func (c *serversCommand) setDrain(ctx context.Context, drain bool, action string) (cluster.Server, error) {
+func (c *serversCommand) setDrain(ctx context.Context, drain bool, action string) (model.Server, error) {
 	s, err := c.target(ctx)
 	if err == nil && !drain && s.State == "shut out" {
 		err = fmt.Errorf("%s is shut out; it can join again only with a new data directory", s.Name)

@@ -193,6 +193,11 @@ func TestBadBodyChangesNothing(t *testing.T) {
 			}
 		}
 	}
+	for route, text := range map[string]string{"POST /pause": "hodl=1&reason=x", "POST /pause?hold=1": ""} {
+		if status, _ := s.send(route, text, "Content-Type", formType); status != http.StatusBadRequest {
+			t.Errorf("%s with %q: status %d, want 400", route, text, status)
+		}
+	}
 	if _, after := s.send("GET /api/v1/access/log", ""); after != before {
 		t.Errorf("the audit log has changed to %s", after)
 	}

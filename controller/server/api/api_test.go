@@ -20,6 +20,7 @@ import (
 	"volant/controller/server/auth"
 	"volant/controller/server/history"
 	"volant/controller/server/live"
+	"volant/controller/server/model"
 	"volant/controller/server/sample"
 	"volant/controller/server/store/storetest"
 	"volant/internal/testwait"
@@ -72,7 +73,7 @@ func newService(t *testing.T) *service {
 	s.api = api.Register(s.mux, api.Options{Access: people, History: s.history, Live: s.watcher, Receiver: receiver, Log: log, Release: "1.2.3"})
 	s.Server = httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		name := strings.TrimPrefix(r.Header.Get("Authorization"), "Bearer ")
-		s.mux.ServeHTTP(w, r.WithContext(auth.With(r.Context(), &auth.Person{Name: name, Role: auth.Administrator})))
+		s.mux.ServeHTTP(w, r.WithContext(auth.With(r.Context(), &model.User{Name: name, Role: model.Administrator})))
 	}))
 	t.Cleanup(s.Close)
 	return s

@@ -146,7 +146,7 @@ func (a *API) runs() {
 	remove := operation("remove-run", "/runs/{run}", "Remove the record of a run: for administrators")
 	remove.Method, remove.DefaultStatus = http.MethodDelete, http.StatusNoContent
 	huma.Register(a.huma, remove, func(ctx context.Context, in *RunInput) (*struct{}, error) {
-		if p := auth.From(ctx); p == nil || !p.Role.May(auth.Administrator) {
+		if p := auth.From(ctx); p == nil || !p.Role.May(model.Administrator) {
 			return nil, huma.Error403Forbidden("This needs the role administrator.")
 		}
 		if _, _, err := a.History.Summary(ctx, in.Run); err != nil {

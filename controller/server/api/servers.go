@@ -7,7 +7,6 @@ import (
 
 	"github.com/danielgtaylor/huma/v2"
 
-	"volant/controller/server/cluster"
 	"volant/controller/server/model"
 )
 
@@ -16,12 +15,12 @@ func (a *API) servers() {
 		return
 	}
 	huma.Register(a.huma, operation("list-servers", "/servers", "The servers that share the database"),
-		func(ctx context.Context, _ *struct{}) (*answer[[]cluster.Server], error) {
-			list, err := cluster.List(ctx, a.Executor.DB)
+		func(ctx context.Context, _ *struct{}) (*answer[[]model.Server], error) {
+			list, err := a.Executor.DB.Servers(ctx)
 			if err != nil {
 				return nil, a.failed(err)
 			}
-			return &answer[[]cluster.Server]{list}, nil
+			return &answer[[]model.Server]{list}, nil
 		})
 	a.drain(operation("drain-server", "/servers/{server}/drain", "Let a server finish its runs and start no others"), true)
 	a.drain(operation("undrain-server", "/servers/{server}/undrain", "Let a server start runs again"), false)
@@ -32,7 +31,7 @@ func (a *API) drain(o huma.Operation, drain bool) {
 	huma.Register(a.huma, o, func(ctx context.Context, in *struct {
 		Server string `path:"server" maxLength:"300" doc:"Its id or name"`
 	},
-	) (*answer[cluster.Server], error) {
+	) (*answer[model.Server], error) {
 		s, err := a.Executor.Drain(ctx, in.Server, drain)
 		if m, ok := errors.AsType[model.UserError](err); ok {
 			return nil, huma.Error404NotFound(string(m))
@@ -40,6 +39,6 @@ func (a *API) drain(o huma.Operation, drain bool) {
 		if err != nil {
 			return nil, a.failed(err)
 		}
-		return &answer[cluster.Server]{s}, nil
+		return &answer[model.Server]{s}, nil
 	})
 }

@@ -6,22 +6,6 @@ import (
 	"volant/controller/server/model"
 )
 
-// Earlier names of the types in model.
-type (
-	Person = model.User
-	Role   = model.Role
-)
-
-// Earlier names of the roles in model.
-const (
-	Viewer        = model.Viewer
-	Operator      = model.Operator
-	Administrator = model.Administrator
-)
-
-// Roles is model.Roles.
-var Roles = model.Roles
-
 type (
 	contextKey struct{}
 	addressKey struct{}

@@ -20,11 +20,6 @@ const (
 	errRole              = InputError("Choose a role.")
 )
 
-// Account is store.Reader.Account.
-func (a *Access) Account(ctx context.Context, name string) (*model.Account, error) {
-	return a.DB.Account(ctx, name)
-}
-
 // PendingGroups returns the groups of server.yml that a user joins once the name is confirmed.
 func (a *Access) PendingGroups(u model.User) []string {
 	return slices.DeleteFunc(slices.Sorted(maps.Keys(a.o.Groups)), func(group string) bool {

@@ -3,7 +3,7 @@
 //
 //	Member.Join   registers this server and takes a lease
 //	Member.Run    renews it, expires those of silent servers, and exchanges keys and pins
-//	List, Drain, ShutOut   are what administrators do
+//	Find, Drain, ShutOut   are what administrators do
 //	Sealer        protects what servers tell each other through the database
 package cluster
 
@@ -22,6 +22,7 @@ import (
 
 	"volant/controller/lease"
 	"volant/controller/server/datadir"
+	"volant/controller/server/model"
 	"volant/controller/server/osuser"
 	"volant/controller/server/store"
 	"volant/internal/atomicfile"
@@ -61,7 +62,7 @@ type Member struct {
 
 	mu      sync.Mutex
 	state   lease.State
-	servers []Server        // at the last heartbeat
+	servers []model.Server  // at the last heartbeat
 	skew    time.Duration   // of this machine's clock, then
 	cards   map[string]card // of servers that are trusted, by id
 }
@@ -152,7 +153,7 @@ func (m *Member) refuseCopy(ctx context.Context) error {
 }
 
 // self is this server's row, or the zero value.
-func (m *Member) self(ctx context.Context) (Server, error) {
+func (m *Member) self(ctx context.Context) (model.Server, error) {
 	list, err := m.DB.Servers(ctx)
 	return ByID(list, m.ID), err
 }
@@ -161,7 +162,7 @@ func (m *Member) self(ctx context.Context) (Server, error) {
 // valid.
 func (m *Member) register(ctx context.Context, keep int64) error {
 	asked := lease.Now()
-	self := Server{ID: m.ID, Name: m.Name, Place: m.place(), Release: m.Release, KeyID: m.Sealer.ID(), Slots: m.Slots, Lease: keep}
+	self := model.Server{ID: m.ID, Name: m.Name, Place: m.place(), Release: m.Release, KeyID: m.Sealer.ID(), Slots: m.Slots, Lease: keep}
 	var number int64
 	err := m.DB.UpdateUnlocked(ctx, func(tx *store.Tx) (err error) {
 		number, err = tx.RegisterServer(ctx, self)

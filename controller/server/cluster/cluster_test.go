@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"volant/controller/fleet"
+	"volant/controller/server/model"
 	"volant/controller/server/osuser"
 	"volant/controller/server/store"
 	"volant/controller/server/store/storetest"
@@ -25,7 +26,7 @@ func TestDetector(t *testing.T) {
 		var d detector
 		at := time.Duration(0)
 		for ; at < 1000; at++ {
-			if (at < c.from || at >= c.to) && len(d.silent([]Server{{ID: "a", Lease: 1, Silence: at * time.Second}}, at*time.Second)) > 0 {
+			if (at < c.from || at >= c.to) && len(d.silent([]model.Server{{ID: "a", Lease: 1, Silence: at * time.Second}}, at*time.Second)) > 0 {
 				break
 			}
 		}

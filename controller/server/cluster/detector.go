@@ -27,7 +27,7 @@ type watched struct {
 }
 
 // silent takes an observation and returns the servers whose leases are to expire.
-func (d *detector) silent(list []Server, now time.Duration) (out []Server) {
+func (d *detector) silent(list []model.Server, now time.Duration) (out []model.Server) {
 	before, allowed := d.watched, model.LeaseTimeout
 	if before == nil || now-d.last > maxGap {
 		before, allowed = nil, graceAfterGap

@@ -153,7 +153,7 @@ func (m *Member) Fence(ctx context.Context, tx *store.Tx) (*wire.Fence, error) {
 	if self := ByID(list, m.ID); self.Draining || m.DB.Shared() && (self.Lease != f.Number || self.Expired >= f.Number) {
 		return nil, nil
 	}
-	slices.SortFunc(list, func(a, b Server) int { return cmp.Compare(b.Expired, a.Expired) })
+	slices.SortFunc(list, func(a, b model.Server) int { return cmp.Compare(b.Expired, a.Expired) })
 	for _, s := range list[:min(len(list), wire.MaxExpired)] {
 		if s.Expired > 0 {
 			f.Expired[s.ID] = s.Expired

@@ -11,43 +11,37 @@ import (
 	"volant/controller/server/store"
 )
 
-// Server is model.Server.
-type Server = model.Server
-
 // States are all values of Server.State.
 var States = []string{"up", "draining", "drained", "down", "shut out"}
 
-// List returns all servers, by name.
-func List(ctx context.Context, db *store.DB) ([]Server, error) { return db.Servers(ctx) }
-
 // ByID finds a server in a list. It returns the zero value if there is none.
-func ByID(list []Server, id string) Server {
-	if i := slices.IndexFunc(list, func(s Server) bool { return s.ID == id }); i >= 0 {
+func ByID(list []model.Server, id string) model.Server {
+	if i := slices.IndexFunc(list, func(s model.Server) bool { return s.ID == id }); i >= 0 {
 		return list[i]
 	}
-	return Server{}
+	return model.Server{}
 }
 
 // ErrUnknown says that a name does not stand for exactly one server.
 var ErrUnknown = errors.New("volant serve servers lists names and ids")
 
 // Find finds a server by its id or its name.
-func Find(ctx context.Context, db *store.DB, name string) (Server, error) {
+func Find(ctx context.Context, db *store.DB, name string) (model.Server, error) {
 	list, err := db.Servers(ctx)
 	if err != nil {
-		return Server{}, err
+		return model.Server{}, err
 	}
-	list = slices.DeleteFunc(list, func(s Server) bool { return s.ID != name && s.Name != name })
-	if slices.ContainsFunc(list, func(s Server) bool { return !s.Evicted }) { // a replacement has taken the name
-		list = slices.DeleteFunc(list, func(s Server) bool { return s.Evicted })
+	list = slices.DeleteFunc(list, func(s model.Server) bool { return s.ID != name && s.Name != name })
+	if slices.ContainsFunc(list, func(s model.Server) bool { return !s.Evicted }) { // a replacement has taken the name
+		list = slices.DeleteFunc(list, func(s model.Server) bool { return s.Evicted })
 	}
 	switch len(list) {
 	case 0:
-		return Server{}, fmt.Errorf("there is no server %.100q; %w", name, ErrUnknown)
+		return model.Server{}, fmt.Errorf("there is no server %.100q; %w", name, ErrUnknown)
 	case 1:
 		return list[0], nil
 	}
-	return Server{}, fmt.Errorf("%d servers are called %q, so name one by its id; %w", len(list), name, ErrUnknown)
+	return model.Server{}, fmt.Errorf("%d servers are called %q, so name one by its id; %w", len(list), name, ErrUnknown)
 }
 
 // Drain keeps a server from starting runs, also after a restart, or lets it start them again.

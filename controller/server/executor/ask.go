@@ -12,6 +12,7 @@ import (
 
 	questions "volant/controller/ask"
 	"volant/controller/server/auth"
+	"volant/controller/server/model"
 )
 
 const (
@@ -34,7 +35,7 @@ func (e *Executor) AskHosts(ctx context.Context, project, job, question string) 
 	if err != nil {
 		return nil, userError("The question cannot be read: %s.", err)
 	}
-	if who := auth.From(ctx); who == nil || !who.Role.May(auth.Operator) {
+	if who := auth.From(ctx); who == nil || !who.Role.May(model.Operator) {
 		return nil, userError("Asking hosts takes the role operator.")
 	}
 	if e.questions.Add(1) > mostQuestions {

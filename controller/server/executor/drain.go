@@ -6,12 +6,13 @@ import (
 
 	"volant/controller/server/auth"
 	"volant/controller/server/cluster"
+	"volant/controller/server/model"
 )
 
 // Drain keeps a server from starting runs, or lets it start them again, for the person of ctx.
-func (e *Executor) Drain(ctx context.Context, server string, drain bool) (cluster.Server, error) {
-	if p := auth.From(ctx); p == nil || !p.Role.May(auth.Administrator) {
-		return cluster.Server{}, userError("This needs the role administrator.")
+func (e *Executor) Drain(ctx context.Context, server string, drain bool) (model.Server, error) {
+	if p := auth.From(ctx); p == nil || !p.Role.May(model.Administrator) {
+		return model.Server{}, userError("This needs the role administrator.")
 	}
 	s, err := cluster.Find(ctx, e.DB, server)
 	if errors.Is(err, cluster.ErrUnknown) {

@@ -26,7 +26,7 @@ func TestWindowAtStart(t *testing.T) {
 	r, ana, now := inDirectory(t, "jobs:\n  site: {playbook: site.yml, approve: leads, windows: [\"sat 01:00-05:00 UTC\"]}\n")
 	q := ask(ana, t, r, model.Options{})
 	*now = now.Add(8 * time.Hour)
-	if err := r.Approve(auth.With(t.Context(), &auth.Person{Name: "ben", Role: auth.Operator}), q.ID, ""); err != nil {
+	if err := r.Approve(auth.With(t.Context(), &model.User{Name: "ben", Role: model.Operator}), q.ID, ""); err != nil {
 		t.Fatal(err)
 	}
 	steps(t, r)
@@ -190,8 +190,8 @@ func TestWhoAgrees(t *testing.T) {
 	r, ana, _ := inDirectory(t, "jobs:\n  site: {playbook: site.yml, approve: leads}\n")
 	r.Settings.Groups["leads"] = []string{"ana", "ben"}
 	q := ask(ana, t, r, model.Options{})
-	ben := auth.With(t.Context(), &auth.Person{Name: "ben", Role: auth.Operator})
-	carla := auth.With(t.Context(), &auth.Person{Name: "carla", Role: auth.Administrator})
+	ben := auth.With(t.Context(), &model.User{Name: "ben", Role: model.Operator})
+	carla := auth.With(t.Context(), &model.User{Name: "carla", Role: model.Administrator})
 	for ctx, want := range map[context.Context]int{ana: 0, ben: 1, carla: 0} {
 		if list, err := r.AwaitingUser(ctx); err != nil || len(list) != want {
 			t.Errorf("%s has to agree to %d requests, %v", auth.From(ctx).Name, len(list), err)

@@ -12,6 +12,7 @@ import (
 
 	"volant/controller/record"
 	"volant/controller/server/auth"
+	"volant/controller/server/model"
 	"volant/controller/usererr"
 )
 
@@ -43,7 +44,7 @@ oidc: {issuer: "https://sso.example.com", client_id: volant, client_secret_file:
 		Listen: "0.0.0.0:443", URL: "https://volant.example.com", TLS: TLS{filepath.Join(dir, "cert.pem"), "/etc/key.pem"}, Sessions: Duration(12 * time.Hour),
 		OIDC: &auth.OIDC{
 			Issuer: "https://sso.example.com", ClientID: "volant", SecretFile: filepath.Join(dir, "secret"), Scopes: []string{"groups"},
-			Groups: map[string]auth.Role{"ops": auth.Operator, "*": auth.Viewer},
+			Groups: map[string]model.Role{"ops": model.Operator, "*": model.Viewer},
 		},
 		Keep: Keep{Duration(30 * day), 500 << 20, Duration(400 * day)}, RunsAtOnce: 10,
 	}

@@ -36,7 +36,7 @@ func (p *Pages) showAsk(w http.ResponseWriter, r *http.Request, status int, page
 	}
 	page.Forms = ask.Forms
 	if who := auth.From(r.Context()); who != nil {
-		page.May = who.Role.May(auth.Operator)
+		page.May = who.Role.May(model.Operator)
 	}
 	p.Render(w, r, status, "ask", &Page{Title: "Ask the hosts", Section: "hosts", Data: page})
 }

@@ -8,6 +8,7 @@ import (
 
 	"volant/controller/record"
 	"volant/controller/server/auth"
+	"volant/controller/server/model"
 )
 
 // keptReports is how many reports of ended runs wait in memory for the next reader, as long
@@ -95,4 +96,4 @@ func (c *mainCache) put(key mainKey, body []byte) {
 	c.list = c.list[:min(keptMains, len(c.list))]
 }
 
-func personOf(r *http.Request) *auth.Person { return auth.From(r.Context()) }
+func personOf(r *http.Request) *model.User { return auth.From(r.Context()) }

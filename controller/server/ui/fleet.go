@@ -83,7 +83,7 @@ func (p *Pages) fleet(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	if who := auth.From(ctx); who != nil {
-		page.May = who.Role.May(auth.Operator)
+		page.May = who.Role.May(model.Operator)
 	}
 	p.Render(w, r, http.StatusOK, "fleet", &Page{Title: "Fleet", Section: "fleet", Live: "/live", Version: version, Data: page})
 }

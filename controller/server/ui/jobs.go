@@ -84,7 +84,7 @@ func (p *Pages) jobs(w http.ResponseWriter, r *http.Request) {
 	}
 	page.Open, page.Paused = open, paused
 	if who := auth.From(r.Context()); who != nil {
-		page.Admin = who.Role.May(auth.Administrator)
+		page.Admin = who.Role.May(model.Administrator)
 	}
 	p.Render(w, r, http.StatusOK, "jobs", &Page{Title: "Jobs", Section: "jobs", Live: "/live", Version: version, Data: page})
 }
@@ -172,7 +172,7 @@ func (p *Pages) showJob(w http.ResponseWriter, r *http.Request, status int, page
 	}
 	page.Open, page.Approves = executor.RulesOf(page.Job).InWindow(p.Executor.Now()), p.Executor.Settings.Groups[page.Job.Approve]
 	if who := auth.From(r.Context()); who != nil {
-		page.May, page.Admin = who.Role.May(auth.Operator), who.Role.May(auth.Administrator)
+		page.May, page.Admin = who.Role.May(model.Operator), who.Role.May(model.Administrator)
 	}
 	full := project + "/" + name
 	if page.Runs, err = p.History.Index.Runs(r.Context(), model.RunQuery{Job: full, Limit: 10}); err == nil {

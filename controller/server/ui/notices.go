@@ -33,7 +33,7 @@ func (p *Pages) notices(w http.ResponseWriter, r *http.Request) {
 		page.Older = list[len(list)-1].ID
 	}
 	if who := auth.From(r.Context()); who != nil {
-		page.Admin = who.Role.May(auth.Administrator)
+		page.Admin = who.Role.May(model.Administrator)
 	}
 	p.Render(w, r, http.StatusOK, "notices", &Page{Title: "Notices", Section: "jobs", Data: page})
 }
@@ -41,7 +41,7 @@ func (p *Pages) notices(w http.ResponseWriter, r *http.Request) {
 // testNotice lets an administrator see whether notices arrive.
 func (p *Pages) testNotice(w http.ResponseWriter, r *http.Request) {
 	who := auth.From(r.Context())
-	if who == nil || !who.Role.May(auth.Administrator) {
+	if who == nil || !who.Role.May(model.Administrator) {
 		p.Error(w, r, http.StatusForbidden, nil)
 		return
 	}

@@ -25,6 +25,7 @@ import (
 	"volant/controller/server/executor"
 	"volant/controller/server/history"
 	"volant/controller/server/live"
+	"volant/controller/server/model"
 	"volant/controller/server/notify"
 	"volant/controller/server/relay"
 	"volant/controller/server/scheduler"
@@ -150,7 +151,7 @@ type Page struct {
 	// Live is where the page hears of changes; "" for one that has none.
 	Live    string
 	Version uint64 // of what it shows, where there is a Live
-	Person  *auth.Person
+	Person  *model.User
 	Query   string // what was searched for
 	Late    string // for how long schedules have waited, "" while they are followed
 	Outage  bool   // the database does not answer

@@ -16,6 +16,7 @@ import (
 	"volant/controller/server/executor"
 	"volant/controller/server/history"
 	"volant/controller/server/live"
+	"volant/controller/server/model"
 	"volant/controller/server/projects"
 	"volant/controller/server/sample"
 	"volant/controller/server/scheduler"
@@ -62,7 +63,7 @@ func newSite(t testing.TB, infra ...string) *site {
 	mux := http.NewServeMux()
 	p.Register(mux)
 	return &site{t: t, history: h, executor: jobs, Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		mux.ServeHTTP(w, r.WithContext(auth.With(r.Context(), &auth.Person{Name: "ana", Role: auth.Administrator})))
+		mux.ServeHTTP(w, r.WithContext(auth.With(r.Context(), &model.User{Name: "ana", Role: model.Administrator})))
 	})}
 }
 

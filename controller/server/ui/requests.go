@@ -79,6 +79,10 @@ func (p *Pages) submit(w http.ResponseWriter, r *http.Request) {
 
 // pause holds all runs, or resumes them.
 func (p *Pages) pause(w http.ResponseWriter, r *http.Request) {
+	if !r.PostForm.Has("hold") && (len(r.PostForm) > 0 || r.URL.RawQuery != "") { // only an empty form resumes without it
+		p.Error(w, r, http.StatusBadRequest, errors.New("The form lacks the field hold. Nothing was changed.")) //nolint:staticcheck // shown as it is
+		return
+	}
 	if err := p.Executor.SetPause(r.Context(), r.PostFormValue("hold") != "", r.PostFormValue("reason")); err != nil {
 		p.requestError(w, r, err)
 		return

@@ -6,27 +6,26 @@ import (
 	"slices"
 
 	"volant/controller/server/auth"
-	"volant/controller/server/cluster"
 	"volant/controller/server/model"
 )
 
 // serversPage lists the servers that share the database.
 type serversPage struct {
-	Servers    []cluster.Server
+	Servers    []model.Server
 	Self       string // the id of the one that answers
 	KeysDiffer bool
 	Admin      bool
 }
 
 func (p *Pages) servers(w http.ResponseWriter, r *http.Request) {
-	list, err := cluster.List(r.Context(), p.Executor.DB)
+	list, err := p.Executor.DB.Servers(r.Context())
 	if err != nil {
 		p.Error(w, r, http.StatusInternalServerError, err)
 		return
 	}
 	self, who := p.Executor.Cluster, auth.From(r.Context())
-	page := &serversPage{Servers: list, Self: self.ID, Admin: who != nil && who.Role.May(auth.Administrator)}
-	page.KeysDiffer = slices.ContainsFunc(list, func(s cluster.Server) bool { return s.Up() && s.KeyID != self.Sealer.ID() })
+	page := &serversPage{Servers: list, Self: self.ID, Admin: who != nil && who.Role.May(model.Administrator)}
+	page.KeysDiffer = slices.ContainsFunc(list, func(s model.Server) bool { return s.Up() && s.KeyID != self.Sealer.ID() })
 	p.Render(w, r, http.StatusOK, "servers", &Page{Title: "Servers", Section: "jobs", Data: page})
 }
 
