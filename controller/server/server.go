@@ -229,7 +229,7 @@ func (s *Server) Serve(ctx context.Context, l net.Listener) error {
 	start(s.serveRelay)
 	start(s.cluster.Run)
 	start(s.live.Watch)
-	start(func(ctx context.Context) error { s.access.Keep(ctx); return nil })
+	start(s.access.Run)
 	start(s.notifier.Run)
 	startIndexed(s.projects.Run)
 	startIndexed(s.executor.Run)

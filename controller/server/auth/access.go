@@ -86,8 +86,8 @@ const (
 	expiredTokens = 30 * day
 )
 
-// Keep writes down what could wait and forgets what is old, until ctx ends.
-func (a *Access) Keep(ctx context.Context) {
+// Run flushes deferred writes and deletes expired data until ctx is canceled.
+func (a *Access) Run(ctx context.Context) error {
 	every := keepEvery
 	if a.DB.Shared() { // other servers wait for the sessions
 		every = pause
@@ -106,7 +106,7 @@ func (a *Access) Keep(ctx context.Context) {
 		select {
 		case <-ctx.Done():
 			a.Flush(context.WithoutCancel(ctx))
-			return
+			return nil
 		case <-revoked:
 			a.known.forget(func(string, *login) bool { return false })
 		case <-t.C:

@@ -68,6 +68,8 @@ type state struct {
 	lfsCommit string     // that was last searched for Git LFS pointers
 	lfsErr    error
 
+	scans scanCache
+
 	recording sync.Mutex // held while results are recorded
 	recorded  *Project   // the content that was recorded last
 	logged    map[model.FailureKind]string

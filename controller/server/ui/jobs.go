@@ -72,7 +72,7 @@ func (p *Pages) jobs(w http.ResponseWriter, r *http.Request) {
 		of := projectJobs{Project: project, Git: p.Executor.Settings.Projects[project.Name].Git != ""}
 		of.Failures = slices.DeleteFunc(slices.Clone(failures), func(f model.Failure) bool { return f.Project != project.Name })
 		for _, j := range project.Jobs {
-			of.Lines = append(of.Lines, jobLast{Job: j, Last: last[project.Name+"/"+j.Name], Next: scheduler.Next(project.Name, j, time.Now())})
+			of.Lines = append(of.Lines, jobLast{Job: j, Last: last[project.Name+"/"+j.Name], Next: scheduler.Next(project.Name, j, p.Executor.Now())})
 		}
 		page.Projects = append(page.Projects, of)
 	}
@@ -114,6 +114,7 @@ type jobPage struct {
 	Asked    []*model.Request  // the last that had no run, and those that wait for one
 	Coming   []scheduler.Times // by its schedules
 	Skipped  []model.Firing
+	Scan     *jobs.ScanResult // nil unless the job is guarded
 	Approves []string
 	May      bool // the reader may run it
 	Admin    bool
@@ -174,6 +175,9 @@ func (p *Pages) showJob(w http.ResponseWriter, r *http.Request, status int, page
 	if who := auth.From(r.Context()); who != nil {
 		page.May, page.Admin = who.Role.May(model.Operator), who.Role.May(model.Administrator)
 	}
+	if page.Job.Guarded() {
+		page.Scan = p.Executor.Projects.Scan(r.Context(), project, page.Job)
+	}
 	full := project + "/" + name
 	if page.Runs, err = p.History.Index.Runs(r.Context(), model.RunQuery{Job: full, Limit: 10}); err == nil {
 		page.Asked, err = p.Executor.DB.RequestsWithoutRun(r.Context(), project, name)
@@ -183,7 +187,7 @@ func (p *Pages) showJob(w http.ResponseWriter, r *http.Request, status int, page
 		page.Failures = model.FailuresOf(page.Failures, project, name)
 	}
 	if err == nil {
-		page.Coming = scheduler.Upcoming(project, page.Job, time.Now(), 5)
+		page.Coming = scheduler.Upcoming(project, page.Job, p.Executor.Now(), 5)
 		page.Skipped, err = p.Scheduler.Skipped(r.Context(), project, page.Job)
 	}
 	if err == nil {
