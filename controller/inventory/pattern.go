@@ -95,6 +95,9 @@ func (inv *Inventory) Limit(patterns ...string) error {
 	return nil
 }
 
+// HostNamesVariable is set by the server to a limit that lists hosts, which the run passes to Only.
+const HostNamesVariable = "VOLANT_HOST_NAMES"
+
 // Only narrows the limit to the hosts with these names. Groups do not match.
 func (inv *Inventory) Only(names []string) {
 	inv.only = make(map[string]bool, len(names))

@@ -213,9 +213,6 @@ func (p *Project) InventoryOptions(ctx context.Context) inventory.Options {
 	}
 }
 
-// HostNamesVariable is set by the server to a limit that lists hosts: its names match no group.
-const HostNamesVariable = "VOLANT_HOST_NAMES"
-
 // Limit restricts the hosts to patterns and warns or fails when none is left.
 func (p *Project) Limit(subset, pattern string) error {
 	// Hosts of a source that could not be read to its end are in no group.
@@ -231,7 +228,7 @@ func (p *Project) Limit(subset, pattern string) error {
 		if err := p.Inventory.Limit(subset); err != nil {
 			return err
 		}
-		if names, _ := p.Getenv(HostNamesVariable); names == subset {
+		if names, _ := p.Getenv(inventory.HostNamesVariable); names == subset {
 			p.Inventory.Only(strings.Split(names, ","))
 		}
 	}

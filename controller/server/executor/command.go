@@ -13,7 +13,7 @@ import (
 	"strings"
 	"time"
 
-	"volant/controller/run"
+	"volant/controller/inventory"
 	"volant/controller/server/datadir"
 	"volant/controller/server/jobs"
 	"volant/controller/server/model"
@@ -45,7 +45,7 @@ func (e *Executor) command(ctx context.Context, s model.RunSpec, p *projects.Pro
 		return nil, nil, err
 	}
 	if add("--limit", limit); names {
-		env = append(env, run.HostNamesVariable+"="+limit)
+		env = append(env, inventory.HostNamesVariable+"="+limit)
 	}
 	if s.Rules.StrictCheck {
 		env = append(env, "VOLANT_STRICT_CHECK=true")
