@@ -7,6 +7,7 @@ import (
 
 	"volant/controller/playbook"
 	"volant/internal/lazyregexp"
+	"volant/internal/py/pyjson"
 	"volant/internal/py/value"
 )
 
@@ -35,8 +36,12 @@ func MaskArguments(module, args string) Masked {
 // arguments tells the forms apart as run.Task does.
 func (m *Masked) arguments(module, args string) string {
 	shell := !playbook.Is(module, "command") || strings.Contains(args, "_uses_shell")
+	bare := strings.TrimSuffix(args, "\n") // as --args-file reads it
 	switch {
-	case strings.HasPrefix(args, "{") && strings.HasSuffix(args, "}") && json.Valid([]byte(args)):
+	case strings.HasPrefix(bare, "{") && strings.HasSuffix(bare, "}"):
+		if _, err := pyjson.DecodeString(bare); err != nil || !json.Valid([]byte(bare)) {
+			return m.text(args, true)
+		}
 		return m.json(args, shell)
 	case playbook.FreeForm(module):
 		return m.text(args, shell)
@@ -89,27 +94,42 @@ var jsonScalar = lazyregexp.New(`("(?:[^"\\]|\\.)*"|-?\d[\d.eE+-]*)(\s*:)?`)
 // json masks the values of a JSON object, and leaves its layout alone.
 func (m *Masked) json(args string, shell bool) string {
 	var out strings.Builder
-	var key string
+	var key string     // of the current value
 	var words []string // the earlier items of a list, which may be a command line
-	from, last := 0, 0
+	from, last, depth := 0, 0, 0
+	parsed := evaluates.MatchString(args) // its items may be parsed again
 	for _, at := range jsonScalar.FindAllStringSubmatchIndex(args, -1) {
-		text := args[at[2]:at[3]]
+		text, gap := args[at[2]:at[3]], args[last:at[0]]
+		last = at[1]
+		depth += strings.Count(gap, "{") + strings.Count(gap, "[") - strings.Count(gap, "}") - strings.Count(gap, "]")
+		if strings.TrimSpace(gap) != "," {
+			words = nil
+		}
+		if strings.Contains(gap, "}") {
+			key = ""
+		}
 		if text[0] == '"' && json.Unmarshal([]byte(text), &text) != nil {
 			continue
 		}
-		if strings.TrimSpace(args[last:at[0]]) != "," {
-			words = nil
-		}
-		if last = at[1]; at[4] >= 0 {
+		if at[4] >= 0 {
 			key = text
 			continue
 		}
+		n := len(words)
+		option := n > 0 && strings.HasPrefix(words[n-1], "--") && secretWord(words[n-1]) && !strings.HasPrefix(text, "-")
 		var shown string
-		if n := len(words); n > 0 && strings.HasPrefix(words[n-1], "--") && secretWord(words[n-1]) && !strings.HasPrefix(text, "-") {
-			m.Ambiguous = m.Ambiguous || n > 1 && wantsValue(words[n-2])
-			shown = m.parameter(words[n-1], text, shell)
-		} else {
-			shown = m.parameter(key, text, shell || key == "argv") // an item may be the script of sh -c
+		switch {
+		case depth == 1:
+			shown = m.parameter(key, text, shell)
+		case text == "" || !option && !secretWord(key) || m.template(text):
+			shown = m.text(text, true) // an item may be the script of sh -c
+		default: // a module may turn a list or a dictionary into a command line
+			m.Secrets = append(m.Secrets, text)
+			rest := text[inert(text):]
+			m.Ambiguous = m.Ambiguous || parsed || rest != "" || option && n > 1 && wantsValue(words[n-2])
+			if shown = Hidden; !m.whole && (parsed || key != "argv") {
+				shown += rest
+			}
 		}
 		words = append(words, text)
 		if encoded, err := value.EncodeJSON(shown, value.JSONStyle{Indent: -1, Raw: true}); err == nil && shown != text {

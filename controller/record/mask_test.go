@@ -40,7 +40,12 @@ func TestMaskArguments(t *testing.T) {
 		{"cron", `name=a job="TOKEN=hunter2; touch x"`, `name=a job="TOKEN=*; touch x"`, false},
 		{"user", `{"name": "joe", "pass\u0077ord": "hunter2\"; x", "uid": 5}`, `{"name": "joe", "pass\u0077ord": "*", "uid": 5}`, false},
 		{"shell", `{"cmd": "TOKEN=hunter2\ntouch x"}`, `{"cmd": "TOKEN=*\ntouch x"}`, false},
-		{"command", `{"argv": ["x", "--password", "hunter2 ;", "y"]}`, `{"argv": ["x", "--password", "*", "y"]}`, false},
+		{"command", `{"argv": ["x", "--password", "hunter2 ;", "y"]}`, `{"argv": ["x", "--password", "*", "y"]}`, true},
+		{"command", `{"argv": ["x", "--password", "hunter2"], "a": {"token": "hunter2"}}`, `{"argv": ["x", "--password", "*"], "a": {"token": "*"}}`, false},
+		{"command", `{"argv": ["sh", "-c", "$1", "--password", "hunter2; touch x"]}`, `{"argv": ["sh", "-c", "$1", "--password", "*; touch x"]}`, true},
+		{"command", `{"argv": ["env", "-u", {"token": ""}, "reboot"]}`, same, false},
+		{"shell", `{"cmd": {"token": "hunter2'$(touch x)"}}`, `{"cmd": {"token": "*'$(touch x)"}}`, true},
+		{"cron", `{"name": "\\", "job": " token=hunter2;reboot ", "a": "\\"}` + "\n", `{"name": "\\", "job": " token=*;reboot ", "a": "\\"}` + "\n", false},
 
 		{"shell", `PASSWORD=reboot; $PASSWORD`, same, true},
 		{"shell", `PASSWORD='touch x'; eval "$PASSWORD"`, same, true},

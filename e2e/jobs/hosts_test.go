@@ -105,6 +105,9 @@ func TestCommands(t *testing.T) {
 	if out, code := run("infra/web1", "-m", "shell", "-a", "echo password="+secret+" | wc -c", "--reason", "a test"); code != 0 || !strings.Contains(out, "23") {
 		t.Errorf("with a secret: %d\n%s", code, out)
 	}
+	if out, code := run("infra/web1", "-a", "echo --password "+secret+" token=ab12"); code != 0 || !strings.Contains(out, "--password ******** token=********") {
+		t.Errorf("want the secrets masked in the output, got %d\n%s", code, out)
+	}
 	_, log := f.get("ana", "/access/log")
 	if !strings.Contains(log, "web1 -m shell -a") || !strings.Contains(log, "a test") || strings.Contains(log, secret) {
 		t.Errorf("the log says:\n%s", log)

@@ -6,6 +6,7 @@ import (
 
 	"github.com/danielgtaylor/huma/v2"
 
+	"volant/controller/server/jobs"
 	"volant/controller/server/model"
 )
 
@@ -17,6 +18,8 @@ type job struct {
 	Playbooks   []string `json:"playbooks"`
 	Prompts     []string `json:"prompts" doc:"Variables that may be chosen"`
 	Approve     string   `json:"approve,omitempty" doc:"A second person of this group has to approve"`
+
+	PromptTypes map[string]jobs.Kind `json:"prompt_types,omitempty" doc:"The type of each prompt: text, number, bool, choice or secret"`
 
 	LastRun  *model.Run      `json:"last_run,omitempty"`
 	Commit   string          `json:"commit,omitempty" doc:"The commit in use, for a project in git"`
@@ -39,8 +42,9 @@ func (a *API) jobs() {
 					for _, path := range j.Playbook {
 						it.Playbooks = append(it.Playbooks, path.Value)
 					}
-					for name := range j.Prompts {
-						it.Prompts = append(it.Prompts, name)
+					it.PromptTypes = map[string]jobs.Kind{}
+					for name, prompt := range j.Prompts {
+						it.Prompts, it.PromptTypes[name] = append(it.Prompts, name), prompt.Type
 					}
 					out = append(out, it)
 				}

@@ -119,6 +119,7 @@ func (a *API) requests() {
 	post := func(id, path, summary string, status int) huma.Operation {
 		op := operation(id, path, summary)
 		op.Method, op.DefaultStatus = http.MethodPost, status
+		op.RejectUnknownQueryParameters = true // ?check=true must not start a real run
 		return op
 	}
 	huma.Register(a.huma, post("run-job", "/jobs/{project}/{job}/runs", "Run a job", http.StatusAccepted), func(ctx context.Context, in *struct {

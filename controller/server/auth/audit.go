@@ -27,7 +27,18 @@ func auditEntry(ctx context.Context, action, target, detail string) model.AuditE
 // target, and how or why. None of them may hold a secret. It never fails: what the database does
 // not take now is written later.
 func (a *Access) Log(ctx context.Context, action, target, detail string) {
-	e := auditEntry(ctx, action, target, detail)
+	a.logEntry(ctx, auditEntry(ctx, action, target, detail))
+}
+
+// LogWhole is Log for a detail that must not be cut off, such as an ad hoc command. The caller
+// bounds its size.
+func (a *Access) LogWhole(ctx context.Context, action, target, detail string) {
+	e := auditEntry(ctx, action, target, "")
+	e.Detail = record.Cell(detail)
+	a.logEntry(ctx, e)
+}
+
+func (a *Access) logEntry(ctx context.Context, e model.AuditEntry) {
 	a.later.add(write{do: func(ctx context.Context, tx *store.Tx) error { return tx.AddAuditEntry(ctx, e) }})
 	a.later.flush(ctx)
 }

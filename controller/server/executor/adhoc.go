@@ -1,9 +1,11 @@
 package executor
 
 import (
+	"cmp"
 	"strconv"
 	"strings"
 
+	"volant/controller/record"
 	"volant/controller/server/jobs"
 	"volant/controller/server/model"
 	"volant/controller/server/osuser"
@@ -31,6 +33,23 @@ func validateCommand(c *model.Command, a *jobs.Adhoc) error {
 		return userError("The server does not run %s by itself, since it may work on the server, too. %s can name it under adhoc.modules.", c.Module, jobs.Name)
 	case c.BecomeUser != "" && !userForm.MatchString(c.BecomeUser):
 		return userError("%.100q is not the name of a user.", c.BecomeUser)
+	}
+	return nil
+}
+
+// reviewable rejects an ad hoc command that an approver could not read exactly. secrets are those
+// of its request.
+func reviewable(o model.Options, secrets map[string]string) error {
+	c := o.Command
+	if c == nil {
+		return nil
+	}
+	switch {
+	case !model.Legible(c.Pattern + o.Limit + c.Args):
+		return userError("This command cannot be shown to an approver: it has control or invisible characters.")
+	case record.MaskArguments(c.Module, cmp.Or(secrets[argumentsName], c.Args)).Ambiguous:
+		return userError("This command cannot be shown to an approver: a value that looks like a secret could also run as code. " +
+			"Write it as --NAME=VALUE without special characters, as NAME='VALUE' before the program, or as a parameter of a module.")
 	}
 	return nil
 }

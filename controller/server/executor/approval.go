@@ -39,7 +39,7 @@ func (e *Executor) Approve(ctx context.Context, id int64, digest string) error {
 		return errDecided
 	}
 	if err == nil {
-		e.Access.Log(ctx, "run approved", q.FullName(), strings.TrimSuffix("requested by "+q.Requester.Name+": "+auditDetail(q), ": "))
+		e.Access.LogWhole(ctx, "run approved", q.FullName(), strings.TrimSuffix("requested by "+q.Requester.Name+": "+auditDetail(q), ": "))
 	}
 	return err
 }

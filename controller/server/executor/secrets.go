@@ -6,6 +6,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"unicode/utf8"
 
 	"volant/controller/record"
 	"volant/controller/server/jobs"
@@ -47,10 +48,12 @@ func splitSecrets(o model.Options, j *jobs.Job) (_ model.Options, secrets map[st
 	switch {
 	case strings.Contains(c.Args, record.Hidden):
 		return o, nil, userError("The arguments have %s in place of a secret. Type them again.", record.Hidden)
+	case !utf8.ValidString(c.Args): // storing them would change them
+		return o, nil, userError("The arguments are not valid UTF-8.")
 	case len(c.Args) > maxArguments:
 		return o, nil, userError("The arguments are too long: %d bytes, and %d are possible.", len(c.Args), maxArguments)
 	}
-	shown := record.Arguments([]string{"-a", c.Args})[1]
+	shown := record.MaskArguments(c.Module, c.Args).Text
 	if c.Hidden = shown != c.Args; c.Hidden {
 		secrets[argumentsName], c.Args = c.Args, shown
 	}

@@ -91,6 +91,9 @@ func (e *Executor) newRequest(s model.RunSpec, user *model.User) (*model.Request
 	case d.NeedsApproval && contentErr != nil:
 		return q, userError("This run cannot be approved: %s.", contentErr)
 	case d.NeedsApproval:
+		if err := reviewable(q.Options, secrets); err != nil {
+			return q, err
+		}
 		q.State = model.RequestAwaitingApproval
 	default:
 		q.State = model.RequestQueued
@@ -105,10 +108,10 @@ func (e *Executor) announce(ctx context.Context, q *model.Request) {
 	if q.Requester.Kind != model.ByUser {
 		ctx = auth.With(ctx, &model.User{Name: q.Requester.Name})
 	}
-	e.Access.Log(ctx, "run asked for", q.FullName(), auditDetail(q))
+	e.Access.LogWhole(ctx, "run asked for", q.FullName(), auditDetail(q))
 }
 
-// auditDetail describes a request for the audit log, which cuts off the end of a long text.
+// auditDetail describes a request for the audit log.
 func auditDetail(q *model.Request) string {
 	var parts, prompts []string
 	if q.Options.Command != nil {

@@ -108,7 +108,7 @@ func (o Options) Where() string {
 		parts = append(parts, strings.Join(o.Hosts, ", "))
 	}
 	if o.Limit != "" {
-		parts = append(parts, o.Limit)
+		parts = append(parts, quotePattern(o.Limit))
 	}
 	return strings.Join(parts, ", within ")
 }
@@ -130,15 +130,24 @@ type Command struct {
 
 // String returns the command as a user would type it.
 func (c *Command) String() string {
-	text := c.Pattern + " -m " + c.Module
+	text := quotePattern(c.Pattern) + " -m " + c.Module
 	if c.Args != "" {
-		text += " -a '" + strings.ReplaceAll(c.Args, "'", `'\''`) + "'"
+		text += " -a " + Quote(c.Args)
 	}
 	if c.Become {
 		text += " -b"
 	}
 	if c.BecomeUser != "" {
 		text += " --become-user " + c.BecomeUser
+	}
+	if c.Diff {
+		text += " --diff"
+	}
+	if c.Forks > 0 {
+		text += fmt.Sprint(" --forks ", c.Forks)
+	}
+	if c.Timeout > 0 {
+		text += fmt.Sprint(" --task-timeout ", c.Timeout)
 	}
 	return text
 }

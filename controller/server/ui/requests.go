@@ -155,6 +155,9 @@ func (p *Pages) decide(w http.ResponseWriter, r *http.Request) {
 func specRows(s model.RunSpec) (rows [][2]string) {
 	add := func(label string, values ...string) {
 		if text := strings.Join(values, ", "); text != "" {
+			if !model.Legible(text) {
+				text = model.Quote(text)
+			}
 			rows = append(rows, [2]string{label, text})
 		}
 	}
