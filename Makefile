@@ -104,7 +104,12 @@ chaos-servers: build ## three servers on PostgreSQL, killed, frozen and cut off 
 	@$(GO) test -c -o bin/servers.test ./e2e/servers
 	@VOLANT_BIN=$(CURDIR)/bin bin/servers.test -test.run TestChaos -servers.seed $(or $(SEED),1) -servers.runs $(or $(RUNS),100)
 
-e2e-servers: build ## the slow tests of several servers, with PostgreSQL stopped for OUTAGE (2m)
+.PHONY: sequences
+sequences: native ## random requests, approvals, pushes and restarts, compared with a model of the manual (SEED=n RUNS=n LENGTH=n)
+	@VOLANT_BIN=$(CURDIR)/bin scripts/isolate.sh $(GO) test -trimpath ./e2e/sequences -count=1 -timeout 0 -v \
+		-sequences.seed $(or $(SEED),1) -sequences.runs $(or $(RUNS),25) -sequences.length $(or $(LENGTH),200)
+
+e2e-servers: build ## the slow tests of several servers: upgrades from a5dd2967, and PostgreSQL stopped for OUTAGE (2m)
 	@VOLANT_BIN=$(CURDIR)/bin $(GO) test ./e2e/servers -count=1 -timeout 0 -v -args -servers.outage $(or $(OUTAGE),2m)
 
 bench-servers: build ## one, two and three servers on PostgreSQL: idle cost, click to first task, many runs, take-over (SERVERS=n for one number)
