@@ -61,6 +61,7 @@ type ServerState struct {
 	ScheduleDelay time.Duration  // how long schedules and the queue of runs have waited to be looked after
 	DatabaseBytes int64
 	DatabaseDown  bool                 // then the rest is what was known last
+	Damaged       bool                 // the database is damaged; then DatabaseDown is set too
 	Findings      map[string]int       // hosts with something that needs a look, by state
 	Paused        bool                 // no run begins
 	Undelivered   int                  // notices of a day
@@ -125,6 +126,10 @@ func (s *Server) Write(w io.Writer, now *ServerState) error {
 		up = 0
 	}
 	gauge("volant_server_database_up", "Whether the database answers: 1 or 0.").WithLabelValues().Set(up)
+	damaged := gauge("volant_server_database_damaged", "Whether the database is damaged: 1 or 0. A damaged database also counts as down.").WithLabelValues()
+	if now.Damaged {
+		damaged.Set(1)
+	}
 	gauge("volant_server_database_bytes", "Size of the database.").WithLabelValues().Set(float64(now.DatabaseBytes))
 	gauge("volant_server_agents_connected", "Agents of hosts that nobody can reach, which are connected to the server.").WithLabelValues().Set(float64(now.Connected))
 	servers := gauge("volant_server_servers", "Servers that share the database, by state: up, draining, drained, down, shut out.", "state")

@@ -142,6 +142,9 @@ func printReport(w io.Writer, r *record.Report, report *runReport) error {
 			}
 		}
 	}
+	if text := r.End.Incomplete(); text != "" {
+		fmt.Fprintf(b, "\n%s\n", record.Cell(text))
+	}
 	if r.Cut {
 		b.WriteString("\nThis run is too long for a report: what follows is of its beginning. volant runs text has all of it.\n")
 	}

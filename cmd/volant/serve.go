@@ -12,8 +12,10 @@ import (
 
 	"volant/controller/run"
 	"volant/controller/server"
+	"volant/controller/server/damage"
 	"volant/controller/server/osuser"
 	"volant/controller/server/settings"
+	"volant/controller/server/store"
 	"volant/internal/suggest"
 )
 
@@ -77,7 +79,11 @@ func serveMain(ctx context.Context, p *process, args []string) (err error) {
 	if len(opt.Files) < action.least || len(opt.Files) > action.most {
 		return &exit{code: run.CodeUsage, err: fmt.Errorf("volant serve %s: %d names were given; see volant serve --help", opt.Action, len(opt.Files))}
 	}
-	return action.do(ctx, j, dir, &opt)
+	err = action.do(ctx, j, dir, &opt)
+	if _, advice := damage.Explain(err); advice != "" && store.FaultOf(err) != store.DiskFull { // that may be any disk, and the error says so
+		return fmt.Errorf("%w\n%s", err, advice)
+	}
+	return err
 }
 
 // serverDir is the data directory of the server.

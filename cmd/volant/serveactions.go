@@ -1,12 +1,14 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"volant/controller/record"
@@ -29,21 +31,21 @@ func backupServer(ctx context.Context, j *project, dir string, opt *serveOptions
 		if j.color {
 			return &exit{code: run.CodeUsage, err: errors.New("a backup is nothing to read on a terminal; name a file, or another program behind a |")}
 		}
-		passphrase, err := j.passphrase(ctx, opt, true)
+		passphrases, err := j.backupPassphrases(ctx, opt, true)
 		if err != nil {
 			return err
 		}
-		return writeBackup(ctx, dir, j.direct(), passphrase)
+		return writeBackup(ctx, dir, j.direct(), passphrases[0])
 	}
 	path := j.Absolute(name)
 	if below, err := filepath.Rel(dir, path); err == nil && filepath.IsLocal(below) {
 		return &exit{code: run.CodeUsage, err: fmt.Errorf("%s is in the data directory; a backup belongs elsewhere, best on another disk", name)}
 	}
-	passphrase, err := j.passphrase(ctx, opt, true)
+	passphrases, err := j.backupPassphrases(ctx, opt, true)
 	if err != nil {
 		return err
 	}
-	err = atomicfile.Fill(path, 0o600, func(w io.Writer) error { return writeBackup(ctx, dir, w, passphrase) })
+	err = atomicfile.Fill(path, 0o600, func(w io.Writer) error { return writeBackup(ctx, dir, w, passphrases[0]) })
 	if err != nil {
 		return err
 	}
@@ -66,12 +68,16 @@ func restoreServer(ctx context.Context, j *project, dir string, opt *serveOption
 		defer f.Close() //nolint:errcheck // only read
 		in = f
 	}
-	passphrase, err := j.passphrase(ctx, opt, false)
+	passphrases, err := j.backupPassphrases(ctx, opt, false)
 	if err != nil {
 		return err
 	}
-	if _, err := backup.Restore(ctx, in, dir, passphrase); err != nil {
+	restored, err := backup.Restore(ctx, in, dir, passphrases...)
+	if err != nil {
 		return err
+	}
+	if restored.Replaced != "" {
+		_, _ = fmt.Fprintf(j.stdout, "What an unfinished restore had left in the directory is in %s. Remove it when the server works.\n", restored.Replaced)
 	}
 	if export := filepath.Join(dir, datadir.Export); backup.IsExport(export) {
 		_, err = fmt.Fprintf(j.stdout, "The data directory is restored. If the database was lost too, name an empty one in %s, and fill it with:\n  volant serve import %s --dir %s\n"+
@@ -82,42 +88,89 @@ func restoreServer(ctx context.Context, j *project, dir string, opt *serveOption
 	return err
 }
 
-// passphrase is that of a backup. A new one is asked for twice, as nobody sees what he
-// types.
-func (p *project) passphrase(ctx context.Context, opt *serveOptions, isNew bool) (string, error) {
-	if opt.PassphraseFile != "" {
-		text, err := source.Read(ctx.Done(), p.Absolute(opt.PassphraseFile), maxPassword)
-		if err != nil {
-			return "", fmt.Errorf("reading the passphrase: %w", err)
-		}
-		if first, _, _ := strings.Cut(string(text), "\n"); strings.TrimRight(first, "\r") != "" {
-			return strings.TrimRight(first, "\r"), nil
-		}
-		return "", &exit{code: run.CodeOptions, err: fmt.Errorf("the first line of %s has no passphrase", opt.PassphraseFile)}
+// backupPassphrases returns the passphrase of a backup. It is followed by the forms in which earlier
+// releases used it: with the byte order mark or the encoding of its file.
+func (p *project) backupPassphrases(ctx context.Context, opt *serveOptions, isNew bool) ([]string, error) {
+	var raw []byte
+	var err error
+	if opt.PassphraseFile == "" {
+		raw, err = p.askPassphrase(ctx, isNew)
+	} else if raw, err = source.Read(ctx.Done(), p.Absolute(opt.PassphraseFile), maxPassword); err != nil {
+		err = fmt.Errorf("reading the passphrase: %w", err)
 	}
+	if err != nil {
+		return nil, err
+	}
+	firstLine := func(text []byte) string {
+		line, _, _ := strings.Cut(string(text), "\n")
+		return strings.TrimRight(line, "\r")
+	}
+	text, verbatim := firstLine(source.UTF8(raw)), firstLine(raw)
+	if text == "" && (isNew || verbatim == "") {
+		return nil, &exit{code: run.CodeOptions, err: fmt.Errorf("the first line of %s has no passphrase", cmp.Or(opt.PassphraseFile, "the input"))}
+	}
+	return slices.DeleteFunc(slices.Compact([]string{text, verbatim, source.BOM + text}), func(s string) bool { return s == "" }), nil
+}
+
+// askPassphrase prompts for a passphrase, twice if it is new.
+func (p *project) askPassphrase(ctx context.Context, isNew bool) ([]byte, error) {
 	first, err := p.asking().ask(ctx, "Passphrase of the backup: ")
 	if err == nil && isNew {
 		var again string
-		if again, err = p.asking().ask(ctx, "Once more: "); err == nil && again != first {
-			return "", errors.New("these are two passphrases; nothing was written")
+		if again, err = p.asking().ask(ctx, "Once more: "); err == nil && again != strings.TrimPrefix(first, source.BOM) && again != first {
+			return nil, errors.New("these are two passphrases; nothing was written")
 		}
 	}
 	switch {
 	case errors.Is(err, io.EOF) || err == nil && first == "":
-		return "", errors.New("a backup takes a passphrase")
+		return nil, errors.New("a backup takes a passphrase")
 	case err != nil:
-		return "", fmt.Errorf("asking for the passphrase: %w", err)
+		return nil, fmt.Errorf("asking for the passphrase: %w", err)
 	}
-	return first, nil
+	return []byte(first), nil
 }
 
-// reindexServer makes the index of the records again.
+// reindexServer rebuilds the index of the records, and repairs a damaged database.
 func reindexServer(ctx context.Context, j *project, dir string, _ *serveOptions) error {
-	return server.Reindex(ctx, dir, os.Environ(), func(n, of int) {
+	return server.Reindex(ctx, dir, os.Environ(), func(r *backup.Repair) { printRepair(j.stdout, r) }, func(n, of int) {
 		if n == of || n%1000 == 0 {
 			_, _ = fmt.Fprintf(j.stdout, "%d of %d runs are in the index.\n", n, of)
 		}
 	})
+}
+
+// tableNames are the manual's words for tables whose own names differ.
+var tableNames = map[string]string{
+	"people": "users", "audit": "audit log", "notices": "notifications", "callers": "enrolled hosts", "marks": "acknowledged findings", "days": "daily totals",
+}
+
+// printRepair says what a repair has saved and what it has lost.
+func printRepair(w io.Writer, r *backup.Repair) {
+	var saved, lost []string
+	for _, t := range r.Tables {
+		if entry := fmt.Sprintf("%s (%d)", cmp.Or(tableNames[t.Table], t.Table), t.Rows); !t.Complete {
+			lost = append(lost, entry)
+		} else if t.Rows > 0 {
+			saved = append(saved, entry)
+		}
+	}
+	text := fmt.Sprintf("The database was replaced by a new one: %s.\n", record.Cell(r.Cause.Error()))
+	if r.Kept != "" {
+		text += fmt.Sprintf("The damaged file is kept as %s.\n", r.Kept)
+	}
+	if len(saved) > 0 {
+		text += fmt.Sprintf("Saved completely: %s.\n", strings.Join(saved, ", "))
+	}
+	switch {
+	case len(saved) == 0 && len(lost) == len(r.Tables):
+		text += "Nothing could be saved: users, tokens, requests and the audit log are lost. A backup has them.\n"
+	case len(lost) > 0:
+		text += fmt.Sprintf("Not fully readable, with the number of rows saved: %s. A backup has the rest.\n", strings.Join(lost, ", "))
+	}
+	if len(lost) > 0 {
+		text += "If no administrator can log in, run: volant serve admin NAME\n"
+	}
+	_, _ = io.WriteString(w, text) // the repair is done either way
 }
 
 // importToServer loads an export, or puts records into the server's directory, which notices

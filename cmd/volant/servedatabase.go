@@ -19,10 +19,7 @@ import (
 // serverDatabase opens the database of a server that has run before. flag is the option that
 // names its directory.
 func serverDatabase(ctx context.Context, dir string, set *settings.Settings, flag string) (*store.DB, error) {
-	if _, err := os.Stat(filepath.Join(dir, datadir.Database)); err != nil && set.Database == "" {
-		return nil, fmt.Errorf("%s has no data of a server; %s names another directory: %w", dir, flag, err)
-	}
-	return server.OpenDatabase(ctx, dir, set, os.Environ())
+	return server.OpenExistingDatabase(ctx, dir, set, os.Environ(), flag)
 }
 
 // exportServer writes the database and the records into one file. The server may run.
@@ -52,6 +49,9 @@ func exportServer(ctx context.Context, j *project, dir string, opt *serveOptions
 
 // importExport loads an export into the database that the settings name.
 func importExport(ctx context.Context, j *project, dir, path string) (err error) {
+	if err := datadir.CheckRestored(dir); err != nil {
+		return err
+	}
 	set, err := settings.Read(dir)
 	if err != nil {
 		return err
@@ -61,20 +61,14 @@ func importExport(ctx context.Context, j *project, dir, path string) (err error)
 		return err
 	}
 	defer func() { err = errors.Join(err, lock.Close()) }()
-	db, err := server.OpenDatabase(ctx, dir, set, os.Environ())
-	if err != nil {
-		return err
-	}
-	err = errors.Join(backup.Import(ctx, db, dir, path), db.Close())
-	advice := "create a new one, and import before a server starts on it"
-	if file := filepath.Join(dir, datadir.Database); !db.Shared() {
-		advice, err = "move "+file+" away first", errors.Join(err, datadir.Own(dir, file))
-	}
-	if errors.Is(err, store.ErrNotEmpty) {
-		return fmt.Errorf("%w; %s", err, advice)
-	}
-	if err != nil {
-		return err
+	err = backup.Import(ctx, dir, path, func() (*store.DB, error) { return server.OpenDatabase(ctx, dir, set, os.Environ()) })
+	switch {
+	case errors.Is(err, store.ErrNotEmpty) && set.Database == "":
+		return fmt.Errorf("importing %s: %w; move %s away first", path, err, filepath.Join(dir, datadir.Database))
+	case errors.Is(err, store.ErrNotEmpty):
+		return fmt.Errorf("importing %s: %w; create a new one, and import before a server starts on it", path, err)
+	case err != nil:
+		return fmt.Errorf("importing %s: %w", path, err)
 	}
 	_, err = fmt.Fprintf(j.stdout, "The export is imported. Start the server with: volant serve --dir %s\n", dir)
 	return err
@@ -87,7 +81,9 @@ func writeBackup(ctx context.Context, dir string, out io.Writer, passphrase stri
 		return err
 	}
 	if set.Database == "" {
-		_, err := backup.Write(ctx, dir, out, passphrase)
+		if err = datadir.Check(dir, true); err == nil {
+			_, err = backup.Write(ctx, dir, out, passphrase)
+		}
 		return err
 	}
 	db, err := serverDatabase(ctx, dir, set, "--dir")

@@ -2,6 +2,7 @@ package server
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -10,6 +11,7 @@ import (
 	"volant/controller/server/secrets"
 	"volant/controller/server/settings"
 	"volant/controller/server/store"
+	"volant/internal/mounts"
 )
 
 // OpenDatabase opens the database that the settings name, or else the file in the data
@@ -26,6 +28,63 @@ func OpenDatabase(ctx context.Context, dir string, set *settings.Settings, envir
 		}
 	}
 	return store.Connect(ctx, set.Database, password)
+}
+
+// openData locks the data directory and opens the database. It refuses to start as a new server
+// when data is missing.
+func (s *Server) openData(ctx context.Context) (err error) {
+	sqlite := s.Settings.Database == ""
+	if err := datadir.Check(s.Dir, sqlite); err != nil {
+		return err
+	}
+	if s.lock, err = datadir.Lock(s.Dir); err != nil {
+		return err
+	}
+	datadir.CleanWorkDirs(s.Dir)
+	if path, err := filepath.Abs(filepath.Join(s.Dir, datadir.Database)); sqlite && err == nil && mounts.Current().Holds(path) {
+		s.Log.Warn("The database is on a network or FUSE file system, where SQLite can corrupt it; use a local data directory (--dir) or PostgreSQL", "path", path)
+	}
+	if s.db, err = OpenDatabase(ctx, s.Dir, s.Settings, s.Environ); err != nil {
+		return errors.Join(err, s.lock.Close())
+	}
+	if err = checkImportFinished(ctx, s.db, s.Dir); err == nil {
+		err = s.checkImported(ctx)
+	}
+	if err != nil {
+		return errors.Join(err, s.db.Close(), s.lock.Close())
+	}
+	return nil
+}
+
+// OpenExistingDatabase is OpenDatabase for commands that work beside a server. flag is the option
+// that names the directory.
+func OpenExistingDatabase(ctx context.Context, dir string, set *settings.Settings, environ []string, flag string) (*store.DB, error) {
+	if err := datadir.Check(dir, set.Database == ""); err != nil {
+		return nil, err
+	}
+	if _, err := os.Stat(filepath.Join(dir, datadir.Database)); err != nil && set.Database == "" {
+		return nil, fmt.Errorf("%s has no data of a server; %s names another directory: %w", dir, flag, err)
+	}
+	db, err := OpenDatabase(ctx, dir, set, environ)
+	if err != nil {
+		return nil, err
+	}
+	if err := checkImportFinished(ctx, db, dir); err != nil {
+		return nil, errors.Join(err, db.Close())
+	}
+	return db, nil
+}
+
+// checkImportFinished refuses the empty database of an import that was killed or failed.
+func checkImportFinished(ctx context.Context, db *store.DB, dir string) error {
+	if !datadir.Has(dir, datadir.Importing) {
+		return nil
+	}
+	if used, err := db.Used(ctx); err != nil || used { // it was killed after its commit
+		return err
+	}
+	return fmt.Errorf("an import into %s has not finished, so the database is empty: run `volant serve import` again; or remove %s to start without that data",
+		dir, filepath.Join(dir, datadir.Importing))
 }
 
 // checkImported refuses to begin a new PostgreSQL database while the data directory has older

@@ -2,15 +2,18 @@ package server
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"io"
 	"maps"
 	"net/http"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"volant/controller/server/auth"
+	"volant/controller/server/damage"
 	"volant/controller/server/model"
 	"volant/controller/server/store"
 	"volant/metrics"
@@ -25,6 +28,12 @@ func (s *Server) healthy(w http.ResponseWriter, r *http.Request) {
 	defer cancel()
 	w.Header().Set("Cache-Control", "no-store")
 	w.Header().Set("Content-Type", "text/plain; charset=utf-8")
+	if err := s.damage(ctx); err != nil {
+		status, message := damage.Explain(err)
+		w.WriteHeader(status)
+		_, _ = io.WriteString(w, message+"\n") // a client that left
+		return
+	}
 	if _, err := s.db.Used(ctx); err != nil {
 		if _, down := s.db.Down(); !down { // that is logged once
 			s.Log.Error("The database does not answer", "error", err)
@@ -36,11 +45,23 @@ func (s *Server) healthy(w http.ResponseWriter, r *http.Request) {
 	_, _ = io.WriteString(w, "ok\n") // as above
 }
 
+// damage returns the error that showed the database to be damaged, and logs it once.
+func (s *Server) damage(ctx context.Context) error {
+	err := s.db.Damage(ctx)
+	if logged := s.sums.damaged.Swap(err != nil); err != nil && !logged {
+		_, message := damage.Explain(err)
+		s.Log.Error(message, "error", err)
+	}
+	return err
+}
+
 // sums keeps what /metrics told last. It is open, so that asking often must cost little.
 type sums struct {
 	mu    sync.Mutex
 	until time.Time
 	state metrics.ServerState
+
+	damaged atomic.Bool // the damage of the database is logged
 }
 
 // sumsFor is how long an answer is used.
@@ -53,10 +74,13 @@ func (s *Server) measured(w http.ResponseWriter, r *http.Request) {
 	if err == nil && auth.From(r.Context()) != nil {
 		err = s.named(r.Context(), &state)
 	}
-	if _, down := s.db.Down(); down || errors.Is(err, store.ErrUnavailable) { // the alert needs an answer
+	fault := store.FaultOf(cmp.Or(s.damage(r.Context()), err))
+	damaged := fault == store.Damaged || fault == store.PostgresDamaged
+	if _, down := s.db.Down(); down || damaged || errors.Is(err, store.ErrUnavailable) { // the alert needs an answer
 		s.sums.mu.Lock()
 		state, err = s.sums.state, nil
 		s.sums.mu.Unlock()
+		state.Damaged = damaged
 		state.DatabaseDown, state.IndexDelay, state.ScheduleDelay = true, s.live.Delay(time.Now()), s.scheduleDelay()
 	}
 	if s.relay != nil {

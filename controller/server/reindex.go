@@ -3,35 +3,71 @@ package server
 import (
 	"context"
 	"errors"
+	"fmt"
 	"os"
 	"path/filepath"
 
 	"volant/controller/record"
+	"volant/controller/server/backup"
 	"volant/controller/server/datadir"
 	"volant/controller/server/history"
 	"volant/controller/server/settings"
+	"volant/controller/server/store"
 )
 
-// Reindex makes the index of the records again, while no server runs. Accounts, tokens
-// and what else is no index stay. done is told how many runs are in it.
-func Reindex(ctx context.Context, dir string, environ []string, done func(n, of int)) (err error) {
+// Reindex rebuilds the index of the records while no server runs. All other data stays. A damaged
+// or lost SQLite database is replaced first, which is reported to repaired. progress is called
+// with the number of runs in the index.
+func Reindex(ctx context.Context, dir string, environ []string, repaired func(*backup.Repair), progress func(n, of int)) (err error) {
+	if err := datadir.CheckRestored(dir); err != nil {
+		return err
+	}
 	set, err := settings.Read(dir)
 	if err != nil {
 		return err
 	}
+	lost := datadir.LostDatabase(dir)
 	lock, err := datadir.Lock(dir)
 	if err != nil {
 		return err
 	}
+	defer func() { err = errors.Join(err, lock.Close()) }()
+	if set.Database == "" {
+		if err := repair(ctx, dir, lost, repaired); err != nil {
+			return fmt.Errorf("repairing the database: %w", err)
+		}
+	}
 	db, err := OpenDatabase(ctx, dir, set, environ)
 	if err != nil {
-		return errors.Join(err, lock.Close())
+		return err
 	}
-	h := history.New(db, record.Dir(filepath.Join(dir, datadir.Records)))
-	if err = h.Reindex(ctx, done); db.Shared() {
+	if err = checkImportFinished(ctx, db, dir); err == nil {
+		err = history.New(db, record.Dir(filepath.Join(dir, datadir.Records))).Reindex(ctx, progress)
+	}
+	if db.Shared() {
 		err = errors.Join(err, os.RemoveAll(filepath.Join(dir, datadir.RecordCache))) // it may be root's
 	} else {
 		err = errors.Join(err, datadir.Own(dir, filepath.Join(dir, datadir.Database)))
 	}
-	return errors.Join(err, db.Close(), lock.Close())
+	return errors.Join(err, db.Close())
+}
+
+// repair replaces the SQLite database if it is damaged or lost.
+func repair(ctx context.Context, dir, lost string, repaired func(*backup.Repair)) error {
+	var cause error
+	if lost != "" {
+		cause = errors.New("the file is " + lost)
+	} else if datadir.Has(dir, datadir.Database) {
+		if cause = store.Verify(ctx, filepath.Join(dir, datadir.Database)); store.FaultOf(cause) != store.Damaged {
+			return cause
+		}
+	}
+	if cause == nil {
+		return nil
+	}
+	r, err := backup.RepairDatabase(ctx, dir, cause)
+	if err == nil {
+		repaired(r)
+	}
+	return err
 }

@@ -99,14 +99,8 @@ func Open(ctx context.Context, o Options) (*Server, error) {
 			return nil, err
 		}
 	}
-	if s.lock, err = datadir.Lock(o.Dir); err != nil {
+	if err := s.openData(ctx); err != nil {
 		return nil, err
-	}
-	if s.db, err = OpenDatabase(ctx, o.Dir, o.Settings, o.Environ); err != nil {
-		return nil, errors.Join(err, s.lock.Close())
-	}
-	if err := s.checkImported(ctx); err != nil {
-		return nil, errors.Join(err, s.db.Close(), s.lock.Close())
 	}
 	records := record.Dir(filepath.Join(o.Dir, datadir.Records))
 	s.projects = projects.New(projects.Config{

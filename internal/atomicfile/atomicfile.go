@@ -158,12 +158,15 @@ func refused(err error) error {
 // neither inventories nor node_exporter read it.
 func (t *target) temporary(mode fs.FileMode) (*os.File, error) {
 	for {
-		name := filepath.Join(filepath.Dir(t.path), fmt.Sprintf(".volant-%016x", rand.Uint64()))
-		f, err := os.OpenFile(name, os.O_CREATE|os.O_EXCL|os.O_WRONLY, mode)
+		f, err := os.OpenFile(t.temporaryName(), os.O_CREATE|os.O_EXCL|os.O_WRONLY, mode)
 		if !errors.Is(err, fs.ErrExist) {
 			return f, refused(err)
 		}
 	}
+}
+
+func (t *target) temporaryName() string {
+	return filepath.Join(filepath.Dir(t.path), fmt.Sprintf(".volant-%016x", rand.Uint64()))
 }
 
 // replace writes a new file and gives it the target's name.

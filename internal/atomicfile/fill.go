@@ -2,9 +2,13 @@ package atomicfile
 
 import (
 	"errors"
+	"fmt"
 	"io"
 	"io/fs"
 	"os"
+	"path/filepath"
+
+	"golang.org/x/sys/unix"
 )
 
 // Fill has write write the file that path names, for content that does not fit into
@@ -22,18 +26,33 @@ func Fill(path string, mode fs.FileMode, write func(io.Writer) error) (err error
 		}
 		return errors.Join(write(f), f.Close())
 	}
-	f, err := t.temporary(mode)
-	if err != nil {
+	// A file without a name leaves nothing behind if the process is killed.
+	name := ""
+	f, err := os.OpenFile(filepath.Dir(t.path), os.O_WRONLY|unix.O_TMPFILE, mode)
+	if _, noProc := os.Stat("/proc/self/fd"); err != nil || noProc != nil {
+		_ = f.Close() // it is nil or unused
+		if f, err = t.temporary(mode); err != nil {
+			return named(path, err)
+		}
+		name = f.Name()
+	}
+	defer func() {
+		if err = errors.Join(err, named(path, f.Close())); err != nil && name != "" {
+			err = errors.Join(err, os.Remove(name))
+		}
+	}()
+	if err := write(f); err != nil {
+		return err
+	}
+	if err := errors.Join(f.Chmod(mode), f.Sync()); err != nil {
 		return named(path, err)
 	}
-	if err := write(f); err != nil {
-		return errors.Join(err, f.Close(), os.Remove(f.Name()))
+	if name == "" {
+		link := t.temporaryName()
+		if err := unix.Linkat(unix.AT_FDCWD, fmt.Sprint("/proc/self/fd/", f.Fd()), unix.AT_FDCWD, link, unix.AT_SYMLINK_FOLLOW); err != nil {
+			return named(path, err)
+		}
+		name = link
 	}
-	if err := errors.Join(f.Chmod(mode), f.Sync(), f.Close()); err != nil {
-		return errors.Join(named(path, err), os.Remove(f.Name()))
-	}
-	if err := os.Rename(f.Name(), t.path); err != nil {
-		return errors.Join(named(path, refused(err)), os.Remove(f.Name()))
-	}
-	return nil
+	return named(path, refused(os.Rename(name, t.path)))
 }

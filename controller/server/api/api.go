@@ -15,6 +15,7 @@ import (
 
 	"volant/controller/record"
 	"volant/controller/server/auth"
+	"volant/controller/server/damage"
 	"volant/controller/server/executor"
 	"volant/controller/server/history"
 	"volant/controller/server/live"
@@ -104,6 +105,9 @@ func (a *API) failed(err error) error {
 		return huma.Error404NotFound("There is no run of this name on record.")
 	}
 	a.Log.Error("A request of the API failed", "error", err)
+	if status, message := damage.Explain(err); message != "" {
+		return huma.NewError(status, message)
+	}
 	return huma.Error500InternalServerError("The server could not do this. Its log says why.")
 }
 

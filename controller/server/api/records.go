@@ -2,6 +2,7 @@ package api
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"net/http"
@@ -12,6 +13,7 @@ import (
 
 	"volant/controller/record"
 	"volant/controller/server/auth"
+	"volant/controller/server/damage"
 )
 
 // received tells a sender how much of a record is here.
@@ -100,5 +102,6 @@ func (a *API) refused(err error) error {
 		return huma.Error422UnprocessableEntity(refused.Reason)
 	}
 	a.Log.Warn("A record cannot be received", "error", err)
-	return huma.Error503ServiceUnavailable("The server cannot store this now.")
+	_, message := damage.Explain(err)
+	return huma.Error503ServiceUnavailable(cmp.Or(message, "The server cannot store this now."))
 }

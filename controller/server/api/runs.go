@@ -75,6 +75,7 @@ type runReport struct {
 	Check        bool                `json:"check"`
 	Limit        string              `json:"limit,omitempty"`
 	Error        string              `json:"error,omitempty"`
+	Incomplete   string              `json:"incomplete,omitempty" doc:"What the record lacks, and why"`
 	Counts       record.Counts       `json:"counts"`
 	Wrong        []finding           `json:"wrong"`
 	Changed      []finding           `json:"changed"`
@@ -209,7 +210,7 @@ func reportOf(r *record.Report) *runReport {
 		Run: r.ID, Title: history.Title(r.Summary), State: r.State, Begun: r.Begun, Who: r.User, Machine: r.Machine, Command: r.Args, Source: r.Source,
 		Wrong: findings(r.Wrong), Changed: findings(r.Changed), NotEvaluated: findings(r.NotEvaluated), Tasks: []task{}, Hosts: r.Recaps(), Spent: r.Spent, Truncated: r.Cut, Request: r.Request,
 	}
-	out.Counts = record.Count(out.Hosts)
+	out.Counts, out.Incomplete = record.Count(out.Hosts), r.End.Incomplete()
 	if r.Hosts != nil {
 		out.Check, out.Limit = r.Check, r.Limit
 	}

@@ -1,6 +1,7 @@
 package auth
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -9,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"volant/controller/server/damage"
 	"volant/controller/server/model"
 )
 
@@ -120,11 +122,12 @@ func (a *Access) Guard(next http.Handler) http.Handler {
 		path := partsOf(r.URL)
 		l, err := a.who(r)
 		_, down := a.DB.Down()
+		_, cause := damage.Explain(err)
 		switch {
-		case err != nil && down && isOpen(path): // /metrics must be able to say so
+		case err != nil && (down || cause != "") && isOpen(path): // /metrics must be able to say so
 		case err != nil && !isInputError(err):
 			a.log.Error("It cannot be found out who makes a request", "error", err)
-			a.refuse(w, r, http.StatusServiceUnavailable, errors.New("The database does not answer. The log of the server says more.")) //nolint:staticcheck // shown as it is
+			a.refuse(w, r, http.StatusServiceUnavailable, databaseError{err})
 			return
 		case l != nil && (l.Scope != model.ScopeReport || !isOpen(path)): // which only sends records, and sees what everybody sees
 			r = r.WithContext(context.WithValue(With(r.Context(), &l.User), sessionKey{}, l.session))
@@ -272,6 +275,16 @@ func (a *Access) refuse(w http.ResponseWriter, r *http.Request, status int, err 
 		return
 	}
 	problem(w, status, err)
+}
+
+// databaseError hides the details of its cause from clients that are not authenticated.
+type databaseError struct{ cause error }
+
+func (e databaseError) Unwrap() error { return e.cause }
+
+func (e databaseError) Error() string {
+	_, message := damage.Explain(e.cause)
+	return cmp.Or(message, "The database does not answer. The log of the server says more.")
 }
 
 // problem answers a program, as RFC 9457 says.

@@ -15,7 +15,6 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"time"
 
 	"filippo.io/age"
 	"github.com/klauspost/compress/zstd"
@@ -33,7 +32,12 @@ func Write(ctx context.Context, dir string, out io.Writer, passphrase string) (f
 		return 0, fmt.Errorf("making a backup: %s has no data of a server: %w", dir, err)
 	}
 	w := &writer{ctx: ctx, database: datadir.Database}
-	return w.all(dir, out, passphrase, func(path string) error { return store.Copy(ctx, database, path) })
+	return w.all(dir, out, passphrase, func(path string) error {
+		if err := store.Copy(ctx, database, path); err != nil {
+			return err
+		}
+		return store.Verify(ctx, path) // a restore would refuse it
+	})
 }
 
 // WriteShared is Write for a server on PostgreSQL. The backup has an export in place of the
@@ -84,28 +88,18 @@ func (w *writer) all(dir string, out io.Writer, passphrase string, copyTo func(p
 	return w.files, nil
 }
 
-// scratchName begins the names of directories that are there while a backup is made.
-const scratchName = ".backup-"
-
 // copyOf is a sound copy of the database, which has no name any more.
 func copyOf(dir string, copyTo func(path string) error) (*os.File, error) {
-	left, _ := filepath.Glob(filepath.Join(dir, scratchName+"*"))
-	for _, path := range left { // of a backup that was killed
-		if st, err := os.Stat(path); err == nil && time.Since(st.ModTime()) > 24*time.Hour {
-			_ = os.RemoveAll(path) // tried again with the next backup
-		}
-	}
-	scratch, err := os.MkdirTemp(dir, scratchName)
+	work, remove, err := datadir.WorkDir(dir)
 	if err != nil {
 		return nil, err
 	}
-	path := filepath.Join(scratch, datadir.Database)
-	err = copyTo(path)
+	path := filepath.Join(work, datadir.Database)
 	var f *os.File
-	if err == nil {
+	if err = copyTo(path); err == nil {
 		f, err = os.Open(path)
 	}
-	if rerr := os.RemoveAll(scratch); err == nil && rerr != nil {
+	if rerr := remove(); err == nil && rerr != nil {
 		err = errors.Join(rerr, f.Close())
 	}
 	return f, err

@@ -109,8 +109,8 @@ func TestBackup(t *testing.T) {
 
 	elsewhere := filepath.Join(t.TempDir(), "new")
 	got, err := backup.Restore(t.Context(), bytes.NewReader(file.Bytes()), elsewhere, passphrase)
-	if err != nil || got != files {
-		t.Fatalf("%d files of %d: %v", got, files, err)
+	if err != nil || got.Files != files {
+		t.Fatalf("%d files of %d: %v", got.Files, files, err)
 	}
 	restored, rdb := opened(t, elsewhere)
 	defer func() {

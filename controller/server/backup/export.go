@@ -44,24 +44,31 @@ func Export(ctx context.Context, db *store.DB, dir, path string) (skipped []stri
 	if _, err := os.Lstat(path); err == nil {
 		return nil, fmt.Errorf("%s exists already; name a new file", path)
 	}
-	scratch, err := os.MkdirTemp(filepath.Dir(path), scratchName)
+	scratch, remove, err := datadir.WorkDir(filepath.Dir(path))
 	if err != nil {
 		return nil, fmt.Errorf("exporting: %w", err)
 	}
-	defer func() { err = errors.Join(err, os.RemoveAll(scratch)) }()
+	defer func() { err = errors.Join(err, remove()) }()
 	unfinished := filepath.Join(scratch, datadir.Database)
 	export, err := store.Open(ctx, unfinished)
 	if err != nil {
 		return nil, err
 	}
 	skipped, err = fill(ctx, export, db, dir)
-	if err = errors.Join(err, export.Close()); err != nil {
+	if err = errors.Join(err, closeDatabase(export, unfinished)); err != nil {
 		return nil, fmt.Errorf("exporting: %w", err)
 	}
-	if _, err := os.Stat(unfinished + "-wal"); err == nil { // closing moves it into the file, and does not say when that fails
-		return nil, errors.New("exporting: the file could not be completed; is the disk full?")
-	}
 	return skipped, os.Rename(unfinished, path)
+}
+
+// closeDatabase closes an SQLite database that is about to be moved. Closing merges the log into
+// the file, and reports no error when there is no space for that.
+func closeDatabase(db *store.DB, path string) error {
+	err := db.Close()
+	if _, missing := os.Stat(path + "-wal"); err == nil && missing == nil {
+		return fmt.Errorf("completing the file: %w", unix.ENOSPC)
+	}
+	return err
 }
 
 func fill(ctx context.Context, export, db *store.DB, dir string) (skipped []string, err error) {
@@ -80,33 +87,63 @@ func fill(ctx context.Context, export, db *store.DB, dir string) (skipped []stri
 }
 
 // Import loads an export into the empty database of a data directory, which the caller has
-// locked. After an error the database is still empty.
-func Import(ctx context.Context, db *store.DB, dir, path string) (err error) {
-	scratch, err := os.MkdirTemp(dir, scratchName)
+// locked. open is called once the export is known to be sound. After an error the database is
+// still empty.
+func Import(ctx context.Context, dir, path string, open func() (*store.DB, error)) (err error) {
+	marker := filepath.Join(dir, datadir.Importing)
+	resumed := datadir.Has(dir, datadir.Importing)
+	if err := errors.Join(os.WriteFile(marker, nil, 0o600), datadir.Own(dir, marker)); err != nil {
+		return err
+	}
+	started := false
+	defer func() {
+		if err == nil || errors.Is(err, store.ErrNotEmpty) || !started && !resumed {
+			err = errors.Join(err, os.Remove(marker))
+		}
+	}()
+	scratch, remove, err := datadir.WorkDir(dir)
 	if err != nil {
-		return fmt.Errorf("importing: %w", err)
+		return err
 	}
-	defer func() { err = errors.Join(err, os.RemoveAll(scratch)) }()
-	work := filepath.Join(scratch, datadir.Database) // migrating and unpacking change it
-	if err := copyFile(ctx, path, work); err != nil {
-		return fmt.Errorf("importing: %w", err)
-	}
-	export, err := store.Open(ctx, work)
+	defer func() { err = errors.Join(err, remove()) }()
+	export, err := openCopy(ctx, path, filepath.Join(scratch, datadir.Database)) // migrating and unpacking change it
 	if err != nil {
-		return fmt.Errorf("%s cannot be read: %w", path, err)
+		return err
 	}
-	if err = export.Sound(ctx); err == nil {
-		err = store.Transfer(ctx, export, db, func() error {
-			if db.Shared() {
-				return nil
-			}
-			return unpackFiles(ctx, export, dir)
-		})
+	defer func() { err = errors.Join(err, export.Close()) }()
+	db, err := open()
+	if err != nil {
+		return err
 	}
-	if err = errors.Join(err, export.Close()); err != nil {
-		return fmt.Errorf("importing %s: %w", path, err)
+	defer func() { err = errors.Join(err, db.Close()) }()
+	started = true
+	if db.Shared() {
+		return store.Transfer(ctx, export, db, nil)
 	}
-	return nil
+	if err := datadir.Own(dir, filepath.Join(dir, datadir.Database)); err != nil {
+		return err
+	}
+	return store.Transfer(ctx, export, db, func() error { return unpackFiles(ctx, export, dir) })
+}
+
+// openCopy copies an export, checks the copy and opens it.
+func openCopy(ctx context.Context, from, to string) (*store.DB, error) {
+	if err := copyFile(ctx, from, to); err != nil {
+		return nil, err
+	}
+	st, err := os.Stat(to)
+	if err != nil {
+		return nil, err
+	}
+	err = store.Verify(ctx, to)
+	const pageSize = 4096 // SQLite pads a short last page with zeros
+	if store.FaultOf(err) == store.Damaged || st.Size()%pageSize != 0 {
+		return nil, errors.New("the export is cut off or damaged, and nothing was imported; copy it again, or make a new one")
+	}
+	if err != nil {
+		return nil, err
+	}
+	return store.Open(ctx, to)
 }
 
 // unpackFiles moves to the data directory what a single server keeps in files.
@@ -134,5 +171,8 @@ func copyFile(ctx context.Context, from, to string) error {
 		return err
 	}
 	_, err = io.Copy(out, reader{ctx, in})
-	return errors.Join(err, out.Close())
+	if err = errors.Join(err, out.Sync(), out.Close()); err != nil {
+		return errors.Join(err, os.Remove(to))
+	}
+	return nil
 }

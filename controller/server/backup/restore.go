@@ -2,6 +2,7 @@ package backup
 
 import (
 	"archive/tar"
+	"bufio"
 	"context"
 	"errors"
 	"fmt"
@@ -9,6 +10,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"filippo.io/age"
@@ -27,79 +29,122 @@ var (
 	ErrNotEmpty   = errors.New("this directory is not empty; a backup is restored into a new one")
 )
 
-// restoringName is where files are until all of them are there and checked.
-const restoringName = ".restoring"
-
 // keepFree is room that a restored server needs to begin with.
 const keepFree = 16 << 20
 
-// Restore makes a data directory of a backup. The directory is empty or not there; after
-// an error it is as before.
-func Restore(ctx context.Context, in io.Reader, dir, passphrase string) (files int, err error) {
-	identity, err := age.NewScryptIdentity(passphrase)
-	if err != nil {
-		return 0, fmt.Errorf("restoring: %w", err)
+// Restored describes a finished restore.
+type Restored struct {
+	Files int
+	// Replaced has what the directory held beside an unfinished restore; "" if that was nothing.
+	Replaced string
+}
+
+// Restore makes a data directory of a backup that opens with one of the passphrases. The directory
+// is missing, empty, or that of a restore that did not finish. After an error it is as before, or
+// has datadir.Restoring.
+func Restore(ctx context.Context, in io.Reader, dir string, passphrases ...string) (r Restored, err error) {
+	var identities []age.Identity
+	for _, passphrase := range passphrases {
+		identity, err := age.NewScryptIdentity(passphrase)
+		if err != nil {
+			return r, fmt.Errorf("restoring: %w", err)
+		}
+		identities = append(identities, identity)
 	}
-	if err := empty(dir); err != nil {
-		return 0, err
+	resumed := datadir.Has(dir, datadir.Restoring)
+	if names := contents(dir); len(names) > 0 && !resumed {
+		return r, fmt.Errorf("%s: %w", dir, ErrNotEmpty)
 	}
 	lock, err := datadir.Lock(dir)
 	if err != nil {
-		return 0, err
+		return r, err
 	}
-	defer func() {
-		if err != nil {
-			err = errors.Join(err, os.RemoveAll(filepath.Join(dir, restoringName)), os.Remove(lock.Name()))
-		}
-		err = errors.Join(err, lock.Close())
-	}()
+	defer func() { err = errors.Join(err, lock.Close()) }()
+	staging := filepath.Join(dir, datadir.Restoring)
 	source := &noted{r: reader{ctx, in}}
-	if files, err = unpack(source, identity, dir); err != nil {
-		return 0, source.cause(err)
+	if err = errors.Join(os.MkdirAll(staging, 0o700), removeContents(staging)); err == nil {
+		r.Files, err = unpack(source, identities, dir)
 	}
-	restored := filepath.Join(dir, restoringName)
-	if err := checked(ctx, restored); err != nil {
-		return 0, err
-	}
-	names, err := os.ReadDir(restored)
 	if err == nil {
-		err = unix.Syncfs(int(lock.Fd())) // once for all files
+		err = checked(ctx, staging)
+	}
+	if err != nil && resumed {
+		return r, errors.Join(source.cause(err), removeContents(staging))
 	}
 	if err != nil {
-		return 0, fmt.Errorf("restoring: %w", err)
+		return r, errors.Join(source.cause(err), os.RemoveAll(staging), os.Remove(lock.Name()))
 	}
-	for _, d := range names {
-		if err := os.Rename(filepath.Join(restored, d.Name()), filepath.Join(dir, d.Name())); err != nil {
-			return 0, fmt.Errorf("restoring: %w", err)
-		}
+	if r.Replaced, err = install(dir, int(lock.Fd())); err != nil {
+		return r, fmt.Errorf("restoring: %w", err)
 	}
-	return files, os.Remove(restored)
+	return r, nil
 }
 
-// empty refuses a directory that has something. What is left of a restore that was killed
-// is removed.
-func empty(dir string) error {
-	names, err := os.ReadDir(dir)
-	if errors.Is(err, fs.ErrNotExist) {
-		return nil
+// install moves the unpacked files into place. What is there already is usually of an earlier
+// attempt, but a server of an earlier release may have used it since, so it is only moved aside.
+func install(dir string, fd int) (replaced string, err error) {
+	if old := contents(dir); len(old) > 0 {
+		if replaced, err = os.MkdirTemp(dir, datadir.Restoring+"-replaced-"); err != nil {
+			return "", err
+		}
+		if err := move(old, dir, replaced); err != nil {
+			return "", err
+		}
+	}
+	staging := filepath.Join(dir, datadir.Restoring)
+	names, err := fs.Glob(os.DirFS(staging), "*")
+	if err = errors.Join(err, unix.Syncfs(fd)); err == nil { // once for all files
+		err = move(names, staging, dir)
 	}
 	if err != nil {
-		return fmt.Errorf("restoring: %w", err)
+		return "", err
 	}
-	for _, d := range names {
-		if d.Name() != restoringName && d.Name() != "lost+found" && !datadir.Scratch(d.Name()) {
-			return fmt.Errorf("%s: %w", dir, ErrNotEmpty)
-		}
-	}
-	return os.RemoveAll(filepath.Join(dir, restoringName))
+	return replaced, os.Remove(staging)
 }
 
-// unpack writes the files of a backup below restoringName.
-func unpack(in io.Reader, identity age.Identity, dir string) (files int, err error) {
-	opened, err := age.Decrypt(in, identity)
+func move(names []string, from, to string) error {
+	for _, name := range names {
+		if err := os.Rename(filepath.Join(from, name), filepath.Join(to, name)); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// contents returns the names of the data in a directory. A log of SQLite counts, because it would
+// be applied to the restored database.
+func contents(dir string) []string {
+	names, _ := fs.Glob(os.DirFS(dir), "*") // the pattern is valid
+	return slices.DeleteFunc(names, func(name string) bool {
+		return name == "lost+found" || datadir.Scratch(name) && name != datadir.Database+"-wal"
+	})
+}
+
+func removeContents(dir string) error {
+	entries, err := os.ReadDir(dir)
+	for _, e := range entries {
+		err = errors.Join(err, os.RemoveAll(filepath.Join(dir, e.Name())))
+	}
+	return err
+}
+
+// ageIntro is how every backup starts.
+const ageIntro = "age-encryption.org/v1\n"
+
+// unpack writes the files of a backup below datadir.Restoring.
+func unpack(in io.Reader, identities []age.Identity, dir string) (files int, err error) {
+	buffered := bufio.NewReader(in)
+	intro, _ := buffered.Peek(len(ageIntro)) // Decrypt gets the error too
+	if len(intro) == 0 {
+		return 0, fmt.Errorf("%w: it is empty", ErrNoBackup)
+	}
+	isAge := strings.HasPrefix(ageIntro, string(intro))
+	opened, err := age.Decrypt(buffered, identities...)
 	switch {
 	case errors.Is(err, age.ErrIncorrectIdentity):
 		return 0, ErrPassphrase
+	case err != nil && isAge:
+		return 0, damaged(err)
 	case err != nil:
 		return 0, fmt.Errorf("%w (%w)", ErrNoBackup, err)
 	}
@@ -109,10 +154,7 @@ func unpack(in io.Reader, identity age.Identity, dir string) (files int, err err
 		return 0, fmt.Errorf("restoring: %w", err)
 	}
 	defer packed.Close()
-	if err := os.Mkdir(filepath.Join(dir, restoringName), 0o700); err != nil {
-		return 0, fmt.Errorf("restoring: %w", err)
-	}
-	root, err := os.OpenRoot(filepath.Join(dir, restoringName)) // no name leads out of it
+	root, err := os.OpenRoot(filepath.Join(dir, datadir.Restoring)) // no name leads out of it
 	if err != nil {
 		return 0, fmt.Errorf("restoring: %w", err)
 	}
@@ -192,11 +234,18 @@ func checked(ctx context.Context, dir string) error {
 	if _, err := os.Stat(path); err != nil {
 		return fmt.Errorf("%w: it has no database", ErrDamaged)
 	}
+	err := store.Verify(ctx, path)
+	if store.FaultOf(err) == store.Damaged {
+		return fmt.Errorf("%w: its database fails the integrity check", ErrDamaged)
+	}
+	if err != nil {
+		return fmt.Errorf("restoring: %w", err)
+	}
 	db, err := store.Open(ctx, path)
 	if err != nil {
 		return fmt.Errorf("restoring: %w", err)
 	}
-	return errors.Join(db.Sound(ctx), db.Close())
+	return db.Close()
 }
 
 // noted remembers why reading ended, to tell a broken disk from a damaged backup.

@@ -18,6 +18,8 @@ import (
 const (
 	Database = "volant.db"
 	Records  = "records"
+	// DamagedDatabase begins the names of databases that a repair has replaced.
+	DamagedDatabase = Database + ".damaged-"
 	// Export is the content of PostgreSQL in a backup, and after a restore.
 	Export = "export.db"
 	// RecordCache has copies of the records of other servers.
@@ -95,7 +97,7 @@ func Own(dir, path string) error {
 // scratch begins the names of what is there for a while only: unfinished files, and what
 // can be made again. The directory may be the home of the server's user, so that other
 // hidden names count, such as .ssh.
-var scratch = []string{".backup-", ".restoring", ".volant-", ".import-", ".cache"}
+var scratch = []string{workPrefix, Restoring, DamagedDatabase, ".volant-", ".import-", ".cache"}
 
 // Scratch tells whether a name in the directory is no part of the server's data, or
 // belongs to one process.

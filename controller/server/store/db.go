@@ -25,10 +25,12 @@ type DB struct {
 	path        string    // of SQLite
 	pg          *postgres // nil with SQLite
 	topics      topics
+	health      health
 }
 
 // Close closes the database.
 func (d *DB) Close() error {
+	d.health.stop()
 	var err error
 	if d.pg != nil {
 		err = d.pg.close()

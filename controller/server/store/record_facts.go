@@ -9,11 +9,7 @@ import (
 
 // RecordFacts returns a stored file of facts, or nil.
 func (r Reader) RecordFacts(ctx context.Context, name string) ([]byte, error) {
-	body, err := selectOne(ctx, r, func(rows *sql.Rows, b *[]byte) error { return rows.Scan(b) }, "SELECT body FROM record_facts WHERE name = $1", name)
-	if body == nil {
-		return nil, err
-	}
-	return *body, nil
+	return selectValue[[]byte](ctx, r, "SELECT body FROM record_facts WHERE name = $1", name)
 }
 
 // EachRecordFacts calls do for each stored file of facts.
@@ -31,8 +27,7 @@ func (r Reader) EachRecordFacts(ctx context.Context, do func(name string, used t
 
 // AddRecordFacts stores a file of facts unless it is stored already.
 func (tx *Tx) AddRecordFacts(ctx context.Context, name string, used time.Time, body []byte) error {
-	_, err := tx.SQL.ExecContext(ctx, "INSERT INTO record_facts (name, used, body) VALUES ($1, $2, $3) ON CONFLICT DO NOTHING", name, used.UnixMilli(), body)
-	return err
+	return tx.execute(ctx, "INSERT INTO record_facts (name, used, body) VALUES ($1, $2, $3) ON CONFLICT DO NOTHING", name, used.UnixMilli(), body)
 }
 
 // TouchRecordFacts notes, at most once a day, that a record uses these facts. It returns the names

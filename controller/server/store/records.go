@@ -39,8 +39,6 @@ func scanRecord(rows *sql.Rows, r *Record) error {
 	return rows.Scan(&r.ID, &r.State, &r.Digest, &r.From, &r.Started, &r.Size, &r.Modified, &r.Stripped, &r.Generation, &r.Revision)
 }
 
-func scanRecordID(rows *sql.Rows, id *string) error { return rows.Scan(id) }
-
 // Record returns a row. Its state is RecordAbsent if there is none.
 func (r Reader) Record(ctx context.Context, id string) (Record, error) {
 	found, err := selectOne(ctx, r, scanRecord, "SELECT "+recordColumns+" FROM records WHERE id = $1", id)
@@ -62,12 +60,12 @@ func (r Reader) OpenRecords(ctx context.Context) ([]Record, error) {
 
 // RemovedRecordIDs returns the records whose files servers must remove.
 func (r Reader) RemovedRecordIDs(ctx context.Context) ([]string, error) {
-	return selectAll(ctx, r, scanRecordID, "SELECT id FROM records WHERE state = 'removed'")
+	return selectAll(ctx, r, scanValue[string], "SELECT id FROM records WHERE state = 'removed'")
 }
 
 // RecordIDs returns the records that are not removed.
 func (r Reader) RecordIDs(ctx context.Context) ([]string, error) {
-	return selectAll(ctx, r, scanRecordID, "SELECT id FROM records WHERE state <> 'removed'")
+	return selectAll(ctx, r, scanValue[string], "SELECT id FROM records WHERE state <> 'removed'")
 }
 
 // IndexedRecords returns the modification times of the closed and indexed records, by ID.
@@ -85,7 +83,7 @@ func (r Reader) IndexedRecords(ctx context.Context) (map[string]int64, error) {
 // RecordsToStrip returns the finished records with results that are older than before, or that
 // do not fit into size bytes when the newest come first.
 func (r Reader) RecordsToStrip(ctx context.Context, before time.Time, size int64) ([]string, error) {
-	return selectAll(ctx, r, scanRecordID, `SELECT id FROM (SELECT id, state, stripped, modified, index_due, sum(size) OVER (ORDER BY id DESC) AS total FROM records) r
+	return selectAll(ctx, r, scanValue[string], `SELECT id FROM (SELECT id, state, stripped, modified, index_due, sum(size) OVER (ORDER BY id DESC) AS total FROM records) r
 		WHERE state IN ('closed', 'abandoned') AND NOT stripped AND index_due = 0 AND (modified < $1 OR total > $2) ORDER BY id`, before.UnixNano(), size)
 }
 
@@ -106,41 +104,37 @@ func (tx *Tx) LockRecord(ctx context.Context, id string) (Record, error) {
 
 // SaveRecord writes a locked row and renews its lease. A removed record needs no indexing.
 func (tx *Tx) SaveRecord(ctx context.Context, r *Record, lease time.Duration) error {
-	_, err := tx.SQL.ExecContext(ctx, `UPDATE records SET state = $1, digest = $2, origin = $3, started = $4, size = $5, modified = $6, stripped = $7, generation = $8,
+	return tx.execute(ctx, `UPDATE records SET state = $1, digest = $2, origin = $3, started = $4, size = $5, modified = $6, stripped = $7, generation = $8,
 		expires = `+tx.db.NowSQL()+` + $9, index_due = CASE WHEN $10 THEN 0 ELSE index_due END WHERE id = $11`,
 		r.State, r.Digest, r.From, r.Started, r.Size, r.Modified, r.Stripped, r.Generation, lease.Milliseconds(), r.State == RecordRemoved, r.ID)
-	return err
 }
 
 // ReviseRecord notes that the index must follow a change. After delay, any server may do that.
 func (tx *Tx) ReviseRecord(ctx context.Context, r *Record, delay time.Duration) error {
 	r.Revision++
-	_, err := tx.SQL.ExecContext(ctx, "UPDATE records SET revision = $1, index_due = "+tx.db.NowSQL()+" + $2 WHERE id = $3", r.Revision, delay.Milliseconds(), r.ID)
-	return err
+	return tx.execute(ctx, "UPDATE records SET revision = $1, index_due = "+tx.db.NowSQL()+" + $2 WHERE id = $3", r.Revision, delay.Milliseconds(), r.ID)
 }
 
 // MarkRecordIndexed is called in the transaction that indexes a record. It returns false if that
 // must not be done: another server did it, or the record has another revision.
 func (tx *Tx) MarkRecordIndexed(ctx context.Context, id string, revision int64) (bool, error) {
-	marked, err := selectAll(ctx, tx.Reader, scanRecordID, `UPDATE records SET index_due = 0 WHERE id = $1 AND revision = $2 AND state <> 'removed'
+	marked, err := selectAll(ctx, tx.Reader, scanValue[string], `UPDATE records SET index_due = 0 WHERE id = $1 AND revision = $2 AND state <> 'removed'
 		AND (index_due > 0 OR state = 'open' OR NOT EXISTS (SELECT 1 FROM runs WHERE id = $1)) RETURNING id`, id, revision)
 	return len(marked) > 0, err
 }
 
 // MarkExportIndexed marks the records of an export that its index already describes.
 func (tx *Tx) MarkExportIndexed(ctx context.Context) error {
-	_, err := tx.SQL.ExecContext(ctx, `UPDATE records SET index_due = 0 WHERE index_due > 0 AND state = 'closed'
+	return tx.execute(ctx, `UPDATE records SET index_due = 0 WHERE index_due > 0 AND state = 'closed'
 		AND EXISTS (SELECT 1 FROM runs r WHERE r.id = records.id AND r.modified = records.modified AND r.state <> 'running')`)
-	return err
 }
 
 // DeleteUnpackedRecords deletes all records and facts after they were written to files. A single
 // server indexes a record again when its time differs from the index, so those that were not
 // indexed yet get the time 0.
 func (tx *Tx) DeleteUnpackedRecords(ctx context.Context) error {
-	_, err := tx.SQL.ExecContext(ctx, `UPDATE runs SET modified = 0 WHERE id IN (SELECT id FROM records WHERE state = 'open' OR index_due > 0);
+	return tx.execute(ctx, `UPDATE runs SET modified = 0 WHERE id IN (SELECT id FROM records WHERE state = 'open' OR index_due > 0);
 		DELETE FROM records; DELETE FROM record_chunks; DELETE FROM record_facts`)
-	return err
 }
 
 // updateRecords runs a statement that locks its own rows and returns their keys. It does not wait

@@ -14,7 +14,7 @@ func selectAll[T any](ctx context.Context, r Reader, scan func(*sql.Rows, *T) er
 		return scan(rows, &out[len(out)-1])
 	}, query, args...)
 	if err != nil {
-		return nil, fmt.Errorf("reading the database: %w", err)
+		return nil, fmt.Errorf("reading the database: %w", r.db.noteDamage(err))
 	}
 	return out, nil
 }

@@ -8,8 +8,6 @@ import (
 	"net/url"
 	"os"
 	"path/filepath"
-
-	_ "modernc.org/sqlite" // the engine
 )
 
 // options of every connection. auto_vacuum must stand first: it counts for a new file
@@ -32,13 +30,12 @@ func Open(ctx context.Context, path string) (*DB, error) {
 	if err := f.Close(); err != nil {
 		return nil, fmt.Errorf("opening the database: %w", err)
 	}
-	name := "file:" + (&url.URL{Path: path}).EscapedPath() + options
 	d := &DB{path: path}
-	if d.write, err = sql.Open("sqlite", name); err != nil {
+	if d.write, err = openFile(path, options); err != nil {
 		return nil, fmt.Errorf("opening the database: %w", err)
 	}
 	d.write.SetMaxOpenConns(1)
-	if d.read, err = sql.Open("sqlite", name+"&_pragma=query_only(1)"); err != nil {
+	if d.read, err = openFile(path, options+"&_pragma=query_only(1)"); err != nil {
 		return nil, errors.Join(fmt.Errorf("opening the database: %w", err), d.write.Close())
 	}
 	d.read.SetMaxOpenConns(readers)
@@ -47,6 +44,10 @@ func Open(ctx context.Context, path string) (*DB, error) {
 		return nil, errors.Join(fmt.Errorf("opening the database %s: %w", path, err), d.Close())
 	}
 	return d, nil
+}
+
+func openFile(path, options string) (*sql.DB, error) {
+	return sql.Open("sqlite", "file:"+(&url.URL{Path: path}).EscapedPath()+options)
 }
 
 // Shrink gives space of deleted rows back to the file system. PostgreSQL reuses it by itself.
@@ -73,7 +74,7 @@ func (d *DB) fileSize() int64 {
 // Copy writes a sound copy of a database to a new file, while others write to it, also
 // other processes.
 func Copy(ctx context.Context, from, to string) error {
-	db, err := sql.Open("sqlite", "file:"+(&url.URL{Path: from}).EscapedPath()+options)
+	db, err := openFile(from, options)
 	if err != nil {
 		return fmt.Errorf("copying the database: %w", err)
 	}
@@ -81,16 +82,4 @@ func Copy(ctx context.Context, from, to string) error {
 		err = fmt.Errorf("copying the database: %w", err)
 	}
 	return errors.Join(err, db.Close())
-}
-
-// Sound says what is damaged in the file, if anything is.
-func (d *DB) Sound(ctx context.Context) error {
-	var found string
-	if err := d.read.QueryRowContext(ctx, "PRAGMA quick_check(1)").Scan(&found); err != nil {
-		return fmt.Errorf("checking the database: %w", err)
-	}
-	if found != "ok" {
-		return fmt.Errorf("the database is damaged: %s", found)
-	}
-	return nil
 }

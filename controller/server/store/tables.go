@@ -98,15 +98,20 @@ func (t *table) insert(ctx context.Context, tx *sql.Tx, values []any) error {
 	if len(values) == 0 {
 		return nil
 	}
+	_, err := tx.ExecContext(ctx, t.insertSQL(len(values)), values...)
+	return err
+}
+
+// insertSQL returns the statement that adds rows with n values in all.
+func (t *table) insertSQL(n int) string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "INSERT INTO %q (%s) VALUES ($1", t.name, t.columnNames())
-	for i := 1; i < len(values); i++ {
+	for i := 1; i < n; i++ {
 		if i%len(t.columns) == 0 {
 			fmt.Fprintf(&b, "), ($%d", i+1)
 		} else {
 			fmt.Fprintf(&b, ", $%d", i+1)
 		}
 	}
-	_, err := tx.ExecContext(ctx, b.String()+")", values...)
-	return err
+	return b.String() + ")"
 }

@@ -127,12 +127,10 @@ const ExportID = 0x566f6c78 // Volx
 
 // MarkExport marks an SQLite database as an export.
 func (tx *Tx) MarkExport(ctx context.Context) error {
-	_, err := tx.SQL.ExecContext(ctx, fmt.Sprint("PRAGMA application_id = ", ExportID))
-	return err
+	return tx.execute(ctx, fmt.Sprint("PRAGMA application_id = ", ExportID))
 }
 
 // Used reports whether a server has started on the database, or data was imported into it.
-func (r Reader) Used(ctx context.Context) (used bool, err error) {
-	err = r.q.QueryRowContext(ctx, "SELECT EXISTS (SELECT 1 FROM people) OR EXISTS (SELECT 1 FROM invitations) OR EXISTS (SELECT 1 FROM runs)").Scan(&used)
-	return used, err
+func (r Reader) Used(ctx context.Context) (bool, error) {
+	return selectValue[bool](ctx, r, "SELECT EXISTS (SELECT 1 FROM people) OR EXISTS (SELECT 1 FROM invitations) OR EXISTS (SELECT 1 FROM runs)")
 }

@@ -19,7 +19,7 @@ type Tx struct {
 
 // Update calls do in a transaction, with the guarantees of Write.
 func (d *DB) Update(ctx context.Context, do func(*Tx) error) error {
-	return d.Write(ctx, func(tx *sql.Tx) error { return do(d.Wrap(tx)) })
+	return d.noteDamage(d.Write(ctx, func(tx *sql.Tx) error { return do(d.Wrap(tx)) }))
 }
 
 // Wrap returns the Tx of a transaction that Write started.

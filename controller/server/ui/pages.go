@@ -22,6 +22,7 @@ import (
 	"unicode"
 
 	"volant/controller/server/auth"
+	"volant/controller/server/damage"
 	"volant/controller/server/executor"
 	"volant/controller/server/history"
 	"volant/controller/server/live"
@@ -228,6 +229,9 @@ func (p *Pages) Error(w http.ResponseWriter, r *http.Request, status int, err er
 	case status >= http.StatusInternalServerError:
 		p.Log.Error("A page cannot be shown", "path", r.URL.Path, "error", err)
 		text = "The server could not do this. Its log says why."
+		if code, message := damage.Explain(err); message != "" {
+			status, text = code, message
+		}
 	case err != nil:
 		text = err.Error()
 	}

@@ -21,17 +21,18 @@ import (
 
 // runPage is what came of a run.
 type runPage struct {
-	ID, Title string
-	State     record.State
-	Sentence  string
-	Run       *record.Run
-	Asked     *record.Hosts // nil: the run ended before it knew its hosts
-	Source    *record.Source
-	Took      time.Duration
-	Counts    record.Counts
-	Bar       template.HTML
-	Error     string
-	Cut       bool // see record.Report
+	ID, Title  string
+	State      record.State
+	Sentence   string
+	Run        *record.Run
+	Asked      *record.Hosts // nil: the run ended before it knew its hosts
+	Source     *record.Source
+	Took       time.Duration
+	Counts     record.Counts
+	Bar        template.HTML
+	Error      string
+	Cut        bool   // see record.Report
+	Incomplete string // see record.End.Incomplete
 
 	NotEvaluated     []*record.Finding
 	MoreNotEvaluated int
@@ -163,6 +164,7 @@ func (p *Pages) runPage(r *record.Report, before string) *runPage {
 	page := &runPage{
 		ID: r.ID, Title: history.Title(r.Summary), State: r.State, Run: r.Run, Asked: r.Hosts, Source: r.Source, Took: r.Took(),
 		Hosts: slices.Clone(r.Recaps()), Spent: r.Spent, Before: before, Inventory: history.InventoryName(r.Summary), From: record.Dir(filepath.Dir(r.Path)).From(r.ID), Tasks: len(r.Tasks), MoreTasks: max(0, len(r.Tasks)-shownTasks), Cut: r.Cut,
+		Incomplete: r.End.Incomplete(),
 	}
 	page.Stopping, page.Silent = slices.Clone(r.Stopping), slices.Clone(r.Silent) // a run that goes on changes its own
 	page.Stopped = r.Interrupted - len(r.Stopping) - len(r.Silent)
