@@ -154,7 +154,7 @@ func printRepair(w io.Writer, r *backup.Repair) {
 			saved = append(saved, entry)
 		}
 	}
-	text := fmt.Sprintf("The database was replaced by a new one: %s.\n", record.Cell(r.Cause.Error()))
+	text := fmt.Sprintf("The database was replaced by a new one (%s).\n", record.Cell(r.Cause.Error()))
 	if r.Kept != "" {
 		text += fmt.Sprintf("The damaged file is kept as %s.\n", r.Kept)
 	}

@@ -44,11 +44,11 @@ func LostDatabase(dir string) string {
 		return ""
 	}
 	ids, _ := record.Dir(filepath.Join(dir, Records)).IDs() // the server reports an unreadable directory itself
-	wal := Has(dir, Database+"-wal")
+	wal, lock := Has(dir, Database+"-wal"), Has(dir, lockName)
 	switch {
-	case err == nil && (wal || len(ids) > 0 || st.Size() > 0):
+	case err == nil && (wal || lock || len(ids) > 0 || st.Size() > 0):
 		return "empty"
-	case err != nil && (wal || len(ids) > 0 && Has(dir, lockName)):
+	case err != nil && (wal || len(ids) > 0 && lock):
 		return "missing"
 	}
 	return ""

@@ -41,6 +41,9 @@ func Open(ctx context.Context, path string) (*DB, error) {
 	d.read.SetMaxOpenConns(readers)
 	d.Reader = Reader{d.read, d}
 	if err := migrateSQLite(ctx, d.write); err != nil {
+		if damage := verify(ctx, path, "quick_check"); FaultOf(damage) == Damaged { // the migration's error may hide it
+			err = damage
+		}
 		return nil, errors.Join(fmt.Errorf("opening the database %s: %w", path, err), d.Close())
 	}
 	return d, nil
