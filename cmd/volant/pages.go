@@ -105,7 +105,7 @@ var pages = map[string]manual.Page{
 		Summary: "show runs and hosts in a browser",
 		Text: []string{
 			"Shows in a browser what was run, on which hosts, what came of it, and how each host is now. Runs of this user on this machine are there at once. It ends with Ctrl-C or SIGTERM.",
-			"backup FILE writes everything that the server keeps into one encrypted file, while the server runs. restore FILE makes a new data directory of it. reindex makes the index of the records again, should it ever be wrong; the server has to be stopped for that. import FILE adds records that volant runs export wrote.",
+			"backup FILE writes everything that the server keeps into one encrypted file, while the server runs. restore FILE makes a new data directory of it. reindex rebuilds the index of the records and repairs a damaged SQLite database; stop the server first. import FILE adds records that volant runs export wrote, and replaces copies that are cut off or damaged.",
 			"export FILE writes the database and all records into one file, from SQLite or PostgreSQL. import FILE loads that file into an empty database of either kind; see docs/database.md.",
 			"Who has access decides who else has, in the browser. admin NAME is the way back in where no administrator can log in any more: it prints a link with which NAME chooses a password and is one. The server may run meanwhile.",
 			"Several servers can share a PostgreSQL database. servers lists them. drain lets this server, or the one that is named, finish its runs and start no others; it returns when none is left. undrain reverses that. shut-out NAME ends another server for good and revokes its keys on the hosts.",

@@ -101,15 +101,20 @@ func (p *project) backupPassphrases(ctx context.Context, opt *serveOptions, isNe
 	if err != nil {
 		return nil, err
 	}
+	forms := passphraseForms(raw)
+	if forms[0] == "" {
+		return nil, &exit{code: run.CodeOptions, err: fmt.Errorf("the first line of %s has no passphrase", cmp.Or(opt.PassphraseFile, "the input"))}
+	}
+	return forms, nil
+}
+
+func passphraseForms(raw []byte) []string {
 	firstLine := func(text []byte) string {
 		line, _, _ := strings.Cut(string(text), "\n")
 		return strings.TrimRight(line, "\r")
 	}
-	text, verbatim := firstLine(source.UTF8(raw)), firstLine(raw)
-	if text == "" && (isNew || verbatim == "") {
-		return nil, &exit{code: run.CodeOptions, err: fmt.Errorf("the first line of %s has no passphrase", cmp.Or(opt.PassphraseFile, "the input"))}
-	}
-	return slices.DeleteFunc(slices.Compact([]string{text, verbatim, source.BOM + text}), func(s string) bool { return s == "" }), nil
+	text := firstLine(source.UTF8(raw))
+	return slices.Compact([]string{text, firstLine(raw), source.BOM + text})
 }
 
 // askPassphrase prompts for a passphrase, twice if it is new.

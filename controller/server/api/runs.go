@@ -14,6 +14,7 @@ import (
 
 	"volant/controller/record"
 	"volant/controller/server/auth"
+	"volant/controller/server/damage"
 	"volant/controller/server/history"
 	"volant/controller/server/live"
 	"volant/controller/server/model"
@@ -141,6 +142,7 @@ func (a *API) runs() {
 			ctx.SetHeader("Content-Type", "text/plain; charset=utf-8")
 			if err := dir.WriteText(ctx.Context(), ctx.BodyWriter(), in.Run); err != nil && ctx.Context().Err() == nil {
 				a.Log.Warn("The text of a run is not complete", "run", in.Run, "error", err)
+				_, _ = fmt.Fprintln(ctx.BodyWriter(), damage.Unreadable(err))
 			}
 		}}, nil
 	})
@@ -150,7 +152,7 @@ func (a *API) runs() {
 		if p := auth.From(ctx); p == nil || !p.Role.May(model.Administrator) {
 			return nil, huma.Error403Forbidden("This needs the role administrator.")
 		}
-		if _, _, err := a.History.Summary(ctx, in.Run); err != nil {
+		if _, _, err := a.History.Summary(ctx, in.Run); err != nil && !record.IsDamaged(err) {
 			return nil, a.failed(err)
 		}
 		err := a.History.Forget(ctx, in.Run)

@@ -12,6 +12,7 @@ import (
 	"volant/controller/server/backup"
 	"volant/controller/server/history"
 	"volant/controller/server/model"
+	"volant/controller/server/store"
 	"volant/controller/server/store/storetest"
 )
 
@@ -21,12 +22,20 @@ func TestFirstExport(t *testing.T) {
 	path := filepath.Join(dir, "first.db")
 	packed, err := os.ReadFile("testdata/export-127ec27.db.zst")
 	plain, zerr := zstd.DecodeTo(nil, packed)
-	db, derr := storetest.Open(t, filepath.Join(dir, "volant.db"))
-	if err := errors.Join(err, zerr, derr, os.WriteFile(path, plain, 0o600)); err != nil {
+	if err := errors.Join(err, zerr, os.WriteFile(path, plain, 0o600)); err != nil {
 		t.Fatal(err)
 	}
-	if err := backup.Import(t.Context(), db, dir, path); err != nil || !backup.IsExport(path) {
+	open := func() (*store.DB, error) { return store.Open(t.Context(), filepath.Join(dir, "volant.db")) }
+	if storetest.OnPostgres() {
+		url := storetest.URL(t)
+		open = func() (*store.DB, error) { return store.Connect(t.Context(), url, "") }
+	}
+	if err := backup.Import(t.Context(), dir, path, open); err != nil || !backup.IsExport(path) {
 		t.Fatalf("it is not taken as an export: %v", err)
+	}
+	db, err := open()
+	if err != nil {
+		t.Fatal(err)
 	}
 	h := history.New(db, record.Dir(filepath.Join(dir, "records")))
 	runs, err := h.Index.Runs(t.Context(), model.RunQuery{})

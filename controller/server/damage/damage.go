@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"strings"
 
 	"volant/controller/record"
 	"volant/controller/server/store"
@@ -29,4 +30,10 @@ func Explain(err error) (status int, message string) {
 		return http.StatusServiceUnavailable, "The PostgreSQL database is damaged. Repair it with PostgreSQL's tools, or restore a backup."
 	}
 	return 0, ""
+}
+
+// Unreadable returns the line that ends the text of a run after err has cut it short.
+func Unreadable(err error) string {
+	_, message := Explain(err)
+	return "\n(" + strings.TrimSpace("The rest of this run cannot be read. "+message) + ")"
 }

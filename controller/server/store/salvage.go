@@ -9,12 +9,6 @@ import (
 	"slices"
 )
 
-// rebuiltTables are derived from the records, so Salvage leaves them empty.
-var rebuiltTables = []string{
-	"findings", "contents", "host_jobs", "job_inventories", "job_tasks", "jobs", "runs", "texts", "set_hosts", "host_sets", "host_groups", "inventories",
-	"package_sets", "packages", "hosts",
-}
-
 // Salvaged says how much of a table was saved.
 type Salvaged struct {
 	Table    string
@@ -42,7 +36,7 @@ func (d *DB) Salvage(ctx context.Context, path string) (saved []Salvaged, err er
 	older := err == nil && listErr == nil && have < version
 	err = d.Update(ctx, func(tx *Tx) error {
 		for _, t := range tables {
-			if slices.Contains(rebuiltTables, t.name) {
+			if slices.Contains(indexTables, t.name) {
 				continue
 			}
 			// The file may lack the columns and tables of later migrations.

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"volant/controller/record"
+	"volant/controller/server/damage"
 	"volant/controller/server/history"
 	"volant/controller/server/model"
 )
@@ -429,6 +430,6 @@ func (p *Pages) text(w http.ResponseWriter, r *http.Request) {
 	w.Header().Set("Content-Type", "text/plain; charset=utf-8")
 	if err := dir.WriteText(r.Context(), w, id); err != nil && r.Context().Err() == nil {
 		p.Log.Warn("The text of a run is not complete", "run", id, "error", err)
-		_, _ = fmt.Fprintln(w, "\n(The rest of this run cannot be read.)")
+		_, _ = fmt.Fprintln(w, damage.Unreadable(err))
 	}
 }
