@@ -18,7 +18,8 @@ import (
 //	the project changed what this task would do    pending
 //	otherwise                                      drifted
 
-// detectDrift sets the status of the hosts that a check run would change.
+// detectDrift sets the status of the hosts that a check run would change. One on which the
+// run also failed stays unknown unless it has drifted.
 func (x *indexer) detectDrift(ctx context.Context, hosts []string) error {
 	if len(hosts) == 0 {
 		return nil
@@ -49,8 +50,9 @@ func (x *indexer) detectDrift(ctx context.Context, hosts []string) error {
 	for _, host := range hosts {
 		result := x.results[host]
 		baseline, findings := baselines[result.Host], changes[host]
+		failed := result.Status == model.HostUnknown
 		switch {
-		case len(findings) == 0 && isIncidental[host]:
+		case len(findings) == 0 && isIncidental[host], failed && (baseline == nil || len(findings) == 0):
 			result.Status = model.HostUnknown
 			continue
 		case baseline == nil:
@@ -64,7 +66,9 @@ func (x *indexer) detectDrift(ctx context.Context, hosts []string) error {
 				return err
 			}
 		}
-		result.Status = model.HostPending
+		if !failed {
+			result.Status = model.HostPending
+		}
 		for _, f := range findings {
 			if comparisons[baseline].pending(host, groups[host], f) && !driftedBefore(result.Host, f) {
 				x.pending[hostFinding{host, f}] = true

@@ -32,7 +32,9 @@ func (x *indexer) evaluate(ctx context.Context) (err error) {
 		case outcome == record.StateUnreachable:
 			status = model.HostUnreachable
 		case outcome == record.StateFailed && run.Check: // often because check mode skipped what the task needs
-			status = model.HostUnknown
+			if status = model.HostUnknown; host.Changed > 0 {
+				differing = append(differing, host.Host)
+			}
 		case outcome == record.StateFailed:
 			status = model.HostFailed
 		case outcome == record.StateChanged && run.Check:
@@ -83,7 +85,7 @@ func (x *indexer) saveFinding(ctx context.Context, f *record.Finding) error {
 	for i, host := range f.Hosts {
 		members = append(members, int(ids[i]))
 		switch result := x.results[host]; {
-		case result == nil || result.Status == model.HostInSync:
+		case result == nil || result.Status == model.HostInSync || result.Status.Differs() && f.State != record.StateChanged:
 		case result.Status == model.HostDrifted && x.pending[hostFinding{host, f}]:
 			pending = append(pending, int(ids[i]))
 		default:

@@ -7,7 +7,6 @@ import (
 	"strings"
 
 	"volant/controller/record"
-	"volant/controller/server/model"
 	"volant/controller/server/store"
 )
 
@@ -48,7 +47,9 @@ func (n *Notifier) describe(ctx context.Context, o store.RequestResult, outcome 
 	case "changed":
 		findings = r.Changed
 	case "drifted":
-		findings = n.drift(ctx, r)
+		if findings = n.drift(ctx, o.Run); findings == nil { // a later run has replaced the results
+			findings = r.Changed
+		}
 	}
 	var lines []string
 	if o.Error != "" {
@@ -78,35 +79,6 @@ func (n *Notifier) describe(ctx context.Context, o store.RequestResult, outcome 
 	out.Number, out.Text = len(out.Hosts), strings.Join(lines, "\n")
 	out.Hosts = out.Hosts[:min(len(out.Hosts), maxHosts)]
 	return out
-}
-
-// drift returns the drifted tasks of a check run, with their causes as messages. Pending changes
-// and silenced findings are left out.
-func (n *Notifier) drift(ctx context.Context, r *record.Report) (drifted []*record.Finding) {
-	findings, _, err := n.History.RunFindings(ctx, r.ID, n.Now())
-	for _, f := range findings {
-		if f.State != model.HostDrifted {
-			continue
-		}
-		var causes []string
-		for _, by := range f.By {
-			cause := "changed by " + by.Who
-			if by.Guess {
-				cause = "perhaps " + cause
-			}
-			if by.Command != "" {
-				cause += " (" + by.Command + ")"
-			}
-			if by.Who != "" {
-				causes = append(causes, cause)
-			}
-		}
-		drifted = append(drifted, &record.Finding{Task: f.Task, Hosts: f.Hosts, Message: strings.Join(causes, ", ")})
-	}
-	if err != nil || drifted == nil { // a later run has replaced the results
-		return r.Changed
-	}
-	return drifted
 }
 
 // line returns the first line of an untrusted text, without control characters.

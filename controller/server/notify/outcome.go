@@ -176,8 +176,13 @@ func (n *Notifier) evaluateRequest(ctx context.Context, o store.RequestResult) e
 		}
 		changes = append(changes, c)
 	}
+	drift, err := n.maskedDrift(ctx, o, changes)
+	if err != nil {
+		return err
+	}
+	changes = append(changes, drift...)
 	var failures []model.Failure
-	err := n.DB.Update(ctx, func(tx *store.Tx) error {
+	err = n.DB.Update(ctx, func(tx *store.Tx) error {
 		first, err := tx.SetEvaluated(ctx, o.ID)
 		if !first || err != nil {
 			return err

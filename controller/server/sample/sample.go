@@ -39,6 +39,8 @@ type Run struct {
 	// hosts. They count for runs with the same Key.
 	Files     map[string]string
 	Variables map[string]string
+	// Inputs is record.Files.Inputs. With it, Variables are portable too.
+	Inputs map[string]string
 }
 
 // Task is a task of the run's only play.
@@ -60,6 +62,8 @@ type Outcome struct {
 	File    string // that was changed, from Before to After
 	Before  string
 	After   string
+	Input   string // see events.Outcome
+	By      *events.Cause
 }
 
 // Going is a run that goes on.
@@ -120,9 +124,13 @@ func Begin(dir string, run Run) (*Going, error) {
 	for digest, list := range members {
 		variables[digest] = record.Ranges(list)
 	}
+	var portable map[string]string
+	if run.Inputs != nil {
+		portable = variables
+	}
 	g.r.Line(&record.Hosts{
-		HostVariables: variables,
-		Playbooks:     []string{run.Playbook}, Inventory: []string{run.Inventory}, Hosts: slices.Concat(run.Hosts, run.Others), Groups: groups, Check: run.Check, Limit: run.Limit,
+		HostVariables: variables, PortableVariables: portable,
+		Playbooks: []string{run.Playbook}, Inventory: []string{run.Inventory}, Hosts: slices.Concat(run.Hosts, run.Others), Groups: groups, Check: run.Check, Limit: run.Limit,
 		Tags: []string{"all"}, Shown: record.Shown{Callback: "default", Columns: 79},
 	})
 	if run.Commit != "" {
@@ -231,7 +239,7 @@ func (g *Going) outcome(host string, o Outcome, took time.Duration) *events.Outc
 		v.Set("mode", "0644")
 		v.Set("diff", value.DictOf("before", o.Before, "after", o.After, "before_header", o.File, "after_header", o.File))
 	}
-	out := &events.Outcome{Value: v, Timing: events.Timing{Total: took}}
+	out := &events.Outcome{Value: v, Timing: events.Timing{Total: took}, Input: o.Input, ChangedBy: o.By}
 	count := g.stats.Host(host)
 	switch o.Is {
 	case record.Failed:
@@ -261,7 +269,7 @@ func (g *Going) ID() string { return g.r.ID() }
 // End ends the run.
 func (g *Going) End() error {
 	if g.run.Files != nil {
-		g.r.Line(&record.Files{Files: g.run.Files})
+		g.r.Line(&record.Files{Files: g.run.Files, Inputs: g.run.Inputs})
 	}
 	g.bus.Event(events.StatsReady{Stats: g.stats})
 	code := 0

@@ -1,0 +1,78 @@
+package notify
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"strings"
+
+	"volant/controller/record"
+	"volant/controller/server/model"
+	"volant/controller/server/store"
+)
+
+// maskedDrift tracks drift apart from the outcome of check runs, so that it is reported while
+// another host is unreachable, and when it returns while changes are pending. changes are those
+// of the outcome.
+func (n *Notifier) maskedDrift(ctx context.Context, o store.RequestResult, changes []change) (masked []change, err error) {
+	if !o.Options.Check || o.Options.Limited() || o.Hosts == 0 || o.Cause != "" {
+		return nil, nil
+	}
+	job, outcome := o.Project+"/"+o.Job, "ok"
+	if o.Drifted > 0 {
+		if len(n.drift(ctx, o.Run)) == 0 { // it is silenced
+			return nil, nil
+		}
+		outcome = "drifted"
+	}
+	for _, target := range n.Wants(o.Project, o.Job) {
+		to, ok := n.Settings.Notify[target]
+		if !ok || !wants(to.On, "drifted") {
+			continue
+		}
+		c := change{Notified: store.Notified{Subject: job + " drift", Check: true, Target: target, Outcome: outcome}}
+		last, err := n.DB.NotifiedOutcome(ctx, c.Subject, true, target)
+		if last == "" && err == nil { // earlier releases tracked only the outcome
+			last, err = n.DB.NotifiedOutcome(ctx, job, true, target)
+		}
+		if err != nil {
+			return nil, err
+		}
+		reported := slices.ContainsFunc(changes, func(c change) bool { return c.Target == target && c.notification != nil && c.Outcome == "drifted" })
+		if outcome == "drifted" && last != outcome && !reported {
+			c.notification = n.describe(ctx, o, outcome)
+			c.notification.Before = cmp.Or(last, "ok")
+		}
+		masked = append(masked, c)
+	}
+	return masked, nil
+}
+
+// drift returns the drifted tasks of a check run, with their causes as messages. Pending changes
+// and silenced findings are left out.
+func (n *Notifier) drift(ctx context.Context, run string) (drifted []*record.Finding) {
+	findings, _, err := n.History.RunFindings(ctx, run, n.Now())
+	if err != nil {
+		n.Log.Warn("The findings of a run cannot be read", "run", run, "error", err)
+	}
+	for _, f := range findings {
+		if f.State != model.HostDrifted {
+			continue
+		}
+		var causes []string
+		for _, by := range f.By {
+			cause := "changed by " + by.Who
+			if by.Guess {
+				cause = "perhaps " + cause
+			}
+			if by.Command != "" {
+				cause += " (" + by.Command + ")"
+			}
+			if by.Who != "" {
+				causes = append(causes, cause)
+			}
+		}
+		drifted = append(drifted, &record.Finding{Task: f.Task, Hosts: f.Hosts, Message: strings.Join(causes, ", ")})
+	}
+	return drifted
+}
