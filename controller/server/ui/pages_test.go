@@ -52,7 +52,7 @@ func newSite(t testing.TB, infra ...string) *site {
 	})
 	log := slog.New(slog.DiscardHandler)
 	h := history.New(db, record.Dir(filepath.Join(dir, "records")))
-	jobs, err := executor.New(executor.Config{Dir: "/srv/volant", DB: db, Cluster: cluster.New(cluster.Config{DB: db}), Now: time.Now, History: h, Settings: set, Projects: projects.New(projects.Config{DB: db, Settings: set})})
+	jobs, err := executor.New(executor.Config{Dir: "/srv/volant", DB: db, Cluster: cluster.New(cluster.Config{DB: db}), Now: time.Now, History: h, Settings: set, Projects: projects.New(projects.Config{DB: db, Settings: set, Log: log})})
 	if err != nil {
 		t.Fatal(err)
 	}
