@@ -119,6 +119,8 @@ type checker struct {
 	inert   inertVariables
 	seen    map[string]bool
 	tasks   map[string]*checkModule
+
+	vaultHint string // how to supply a vault password, for a command without the vault options
 }
 
 // prepare makes what playbooks are loaded with. The inventory is not used: each play is
@@ -373,7 +375,7 @@ func (c *checker) problem(err error, pos value.Pos) {
 		text += " " + e.Help
 	}
 	if strings.Contains(text, vault.NoSecrets) {
-		text += " Give the password with --vault-password-file, --vault-id or --ask-vault-password."
+		text += cmp.Or(c.vaultHint, " Give the password with --vault-password-file, --vault-id or --ask-vault-password.")
 	}
 	if f := c.fault(text, pos); !c.twice(f) {
 		c.report.Problems = append(c.report.Problems, f)

@@ -36,7 +36,7 @@ func scanMain(ctx context.Context, p *process, args []string) error {
 // scanJob loads the playbooks of a job in p.dir, and finds the tasks that escape check mode.
 func scanJob(ctx context.Context, p process, scan jobs.Scan, vault vaultOptions) *jobs.ScanResult {
 	p.stdout = p.stderr // verbose messages must not mix with the result
-	c := &checker{dir: p.dir, seen: map[string]bool{}}
+	c := &checker{dir: p.dir, seen: map[string]bool{}, vaultHint: " The server uses the job's vault key; for volant serve check, set ANSIBLE_VAULT_PASSWORD_FILE."}
 	s := &scanner{c: c}
 	paths := make([]string, len(scan.Playbooks))
 	for i, path := range scan.Playbooks {

@@ -1,11 +1,14 @@
 package jobs_test
 
 import (
+	"fmt"
 	"net/url"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"volant/controller/server/settings"
 )
 
 // TestStrictCheck: the page of a guarded job lists what its check runs would change, and
@@ -45,4 +48,30 @@ func TestStrictCheck(t *testing.T) {
 	if _, err := os.Stat(filepath.Join(outside, "mark")); err == nil {
 		t.Error("the check run must not run the task")
 	}
+}
+
+// TestScanAsProjectUser: loading a playbook evaluates templates, so it must not happen as the server's user.
+func TestScanAsProjectUser(t *testing.T) {
+	if !inPrivateEtc(t) {
+		return
+	}
+	f := bareFixture(t)
+	shareProgram(t)
+	user := fmt.Sprintf("volant-c%d", os.Getpid())
+	project := filepath.Dir(addUser(t, user))
+	for name, text := range map[string]string{
+		"volant.yml":  "jobs: {site: {playbook: site.yml, check: true}}\n",
+		"site.yml":    `- import_playbook: "{{ lookup('pipe', 'id -un') }}.yml"`,
+		user + ".yml": "- hosts: all\n  tasks: [{name: Found, command: 'true', check_mode: false}]\n",
+	} {
+		path := filepath.Join(project, name)
+		write(t, path, text)
+		if err := os.Chmod(path, 0o644); err != nil {
+			t.Fatal(err)
+		}
+	}
+	f.with = func(set *settings.Settings) { set.Projects["infra"] = settings.Project{Path: project, User: user} }
+	f.start()
+	t.Cleanup(func() { f.stop() })
+	f.says("/jobs/infra/site", "Found (command)", user+".yml:2")
 }

@@ -39,10 +39,10 @@ type Remark struct {
 	Text         string
 }
 
-// Position returns FILE:LINE:COLUMN, or "".
+// Position returns FILE:LINE:COLUMN, or only the file if the line is unknown.
 func (r Remark) Position() string {
-	if r.File == "" {
-		return ""
+	if r.Line == 0 {
+		return r.File
 	}
 	return fmt.Sprintf("%s:%d:%d", r.File, r.Line, r.Column)
 }
