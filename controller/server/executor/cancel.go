@@ -122,7 +122,9 @@ func (e *Executor) exceeded(q *model.Request, r model.Rules) (why string) {
 			}
 			bad := c.Failed + c.Unreachable
 			if r.StopAboveHosts > 0 && bad > r.StopAboveHosts || r.StopAbovePercent > 0 && all > 0 && 100*float64(bad)/float64(all) > r.StopAbovePercent {
-				why = fmt.Sprintf("it has failed on %d hosts", bad)
+				if why = fmt.Sprintf("it has failed on %d hosts", bad); bad == 1 {
+					why = "it has failed on 1 host"
+				}
 			}
 		})
 	}

@@ -125,9 +125,11 @@ func indexedRun(r *record.Report, recaps []*record.HostRecap) *store.IndexedRun 
 	if st, err := os.Stat(r.Path); err == nil {
 		run.File.Modified = st.ModTime().UnixNano()
 	}
-	for _, host := range recaps {
-		run.Outcomes = append(run.Outcomes, outcomes[host.State()])
+	letters := make([]byte, len(recaps))
+	for i, host := range recaps {
+		letters[i] = outcomes[host.State()]
 	}
+	run.Outcomes = store.PackOutcomes(letters)
 	return run
 }
 

@@ -99,8 +99,12 @@ func (x *indexer) driftedBefore(ctx context.Context, hosts []string) (func(host 
 	previous := map[key]*findingRow{}
 	var err error
 	if slices.ContainsFunc(hosts, func(host string) bool { return x.before[x.hosts[host]].Status == model.HostDrifted }) {
+		var results []store.HostJob
+		if results, err = x.tx.HostJobs(ctx, store.HostJobQuery{Job: x.run.JobID, OutOfSync: true}); err != nil {
+			return nil, err
+		}
 		var rows []store.Finding
-		rows, err = x.tx.CurrentFindings(ctx, store.HostJobQuery{Job: x.run.Job})
+		rows, err = x.tx.FindingsBehind(ctx, results)
 		for _, row := range rows {
 			previous[key{row.Run, row.Task, row.Message}] = newFindingRow(row)
 		}
@@ -139,7 +143,10 @@ func (x *indexer) baselines(ctx context.Context, hosts []string) (map[int64]*sto
 				sets[run.HostSet], err = x.tx.HostSetMembers(ctx, run.HostSet)
 			}
 			members := sets[run.HostSet]
-			for place, outcome := range run.Outcomes[:min(len(members), len(run.Outcomes))] {
+			for place, outcome := range run.Outcomes.All {
+				if place >= len(members) {
+					break
+				}
 				if (outcome == record.OK || outcome == record.Changed && !run.Check) && missing[members[place]] {
 					found[members[place]] = run
 					delete(missing, members[place])

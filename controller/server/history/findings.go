@@ -203,22 +203,14 @@ type snapshot struct {
 	jobs     map[int64]store.IndexedJob
 }
 
-// snapshot leaves out results of jobs that no longer include the host, unless q names one host.
 func (h *History) snapshot(ctx context.Context, q store.HostJobQuery) (s snapshot, err error) {
 	if s.results, err = h.db.HostJobs(ctx, q); err != nil {
 		return s, err
 	}
-	s.results = slices.DeleteFunc(s.results, func(r store.HostJob) bool { return r.Removed && q.Host == 0 })
-	if slices.ContainsFunc(s.results, func(r store.HostJob) bool { return r.Status != model.HostInSync }) {
-		if s.findings, err = h.db.CurrentFindings(ctx, q); err != nil {
-			return s, err
-		}
+	if s.findings, err = h.db.FindingsBehind(ctx, s.results); err != nil {
+		return s, err
 	}
-	jobs, err := h.db.IndexedJobs(ctx)
-	s.jobs = make(map[int64]store.IndexedJob, len(jobs))
-	for _, j := range jobs {
-		s.jobs[j.ID] = j
-	}
+	s.jobs, err = h.db.IndexedJobs(ctx, q.Host)
 	return s, err
 }
 
@@ -228,38 +220,45 @@ const maxJobFindings = 200
 // JobFindings returns all that a job would change or last failed on, including silenced findings
 // and incidental changes. If all names in limit are hosts, it is restricted to these.
 func (h *History) JobFindings(ctx context.Context, job string, limit []string) ([]*Finding, []Omitted, error) {
-	s, err := h.snapshot(ctx, store.HostJobQuery{Job: job})
-	if err != nil || len(s.findings) == 0 {
+	fleet, err := h.cachedFleet(ctx, "")
+	if err != nil {
 		return nil, nil, err
 	}
-	hosts, err := h.db.HostNames(ctx, "", "")
-	wanted, limited := map[string]bool{}, map[int64]string{}
+	wanted, hosts := map[string]bool{}, map[int64]string{}
 	for _, name := range limit {
 		wanted[strings.TrimSpace(name)] = true
 	}
-	for id, name := range hosts {
-		if wanted[name] {
-			limited[id] = name
+	if !wanted[""] {
+		for id, name := range fleet.hosts {
+			if wanted[name] {
+				hosts[id] = name
+			}
 		}
 	}
-	if len(wanted) > 0 && len(limited) == len(wanted) {
-		hosts = limited
+	if len(hosts) == 0 || len(hosts) < len(wanted) {
+		hosts = fleet.hosts
 	}
-	findings, omitted := collect(s.results, s.findings, hosts, s.jobs, scope{maxJobFindings, maxJobFindings, true})
-	return findings, omitted, err
+	s, jobs := fleet.outOfSync, map[int64]store.IndexedJob{}
+	for id, j := range s.jobs {
+		if j.Name == job {
+			jobs[id] = j
+		}
+	}
+	findings, omitted := collect(s.results, s.findings, hosts, jobs, scope{maxJobFindings, maxJobFindings, true})
+	return findings, omitted, nil
 }
 
 // RunFindings returns all findings of a run on the hosts on which it is its job's last one.
 // Those that are silenced at a time are returned separately.
 func (h *History) RunFindings(ctx context.Context, run string, now time.Time) (open, silenced []*Finding, err error) {
-	s, err := h.snapshot(ctx, store.HostJobQuery{Run: run})
+	s, err := h.snapshot(ctx, store.HostJobQuery{Run: run, OutOfSync: true})
 	if err != nil {
 		return nil, nil, err
 	}
 	for i := range s.results {
 		s.results[i].Answered = false
 	}
-	hosts, err := h.db.HostNames(ctx, "", "")
+	hosts, err := h.db.HostNames(ctx, "")
 	if err != nil {
 		return nil, nil, err
 	}

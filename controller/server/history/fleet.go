@@ -3,6 +3,7 @@ package history
 import (
 	"cmp"
 	"context"
+	"iter"
 	"slices"
 	"strings"
 	"sync"
@@ -26,7 +27,9 @@ type Fleet struct {
 	Columns []*Column  `json:"columns"`
 	Jobs    []*JobLine `json:"jobs"`
 
-	byHost map[int64]model.HostStatus
+	hosts     map[int64]string
+	byHost    map[int64]model.HostStatus
+	outOfSync snapshot
 }
 
 // fleetScope keeps one new host from filling the page.
@@ -128,11 +131,15 @@ func (h *History) cachedFleet(ctx context.Context, group string) (*Fleet, error)
 }
 
 func (h *History) loadFleet(ctx context.Context, group string) (*Fleet, error) {
-	s, err := h.snapshot(ctx, store.HostJobQuery{})
+	s, err := h.snapshot(ctx, store.HostJobQuery{OutOfSync: true})
 	if err != nil {
 		return nil, err
 	}
-	hosts, err := h.db.HostNames(ctx, group, "")
+	inSync, err := h.db.HostsInSync(ctx)
+	if err != nil {
+		return nil, err
+	}
+	hosts, err := h.db.HostNames(ctx, group)
 	if err != nil {
 		return nil, err
 	}
@@ -144,25 +151,45 @@ func (h *History) loadFleet(ctx context.Context, group string) (*Fleet, error) {
 	if err != nil {
 		return nil, err
 	}
-	f := summarize(s, hosts, withoutJobs, memberships)
+	f := summarize(s, inSync, hosts, withoutJobs, memberships)
 	if group == "" {
 		f.Yesterday, err = h.db.HostCountsOn(ctx, time.Now().AddDate(0, 0, -1))
 	}
 	return f, err
 }
 
+// cell is the status of a job on a host.
+type cell struct {
+	job, host int64
+	status    model.HostStatus
+}
+
 // summarize aggregates the results on some hosts.
-func summarize(s snapshot, hosts map[int64]string, withoutJobs []int64, memberships []store.Membership) *Fleet {
-	f := &Fleet{byHost: map[int64]model.HostStatus{}}
+func summarize(s snapshot, inSync map[int64][]int64, hosts map[int64]string, withoutJobs []int64, memberships []store.Membership) *Fleet {
+	f := &Fleet{hosts: hosts, byHost: make(map[int64]model.HostStatus, len(hosts)), outOfSync: s}
 	f.Findings, f.Omitted = collect(s.results, s.findings, hosts, s.jobs, fleetScope)
 	for _, host := range withoutJobs {
 		if hosts[host] != "" {
 			f.byHost[host] = model.HostNew
 		}
 	}
-	for i, r := range s.results {
-		if status := currentStatus(&s.results[i]); hosts[r.Host] != "" && status.Severity() > f.byHost[r.Host].Severity() {
-			f.byHost[r.Host] = status
+	statuses := func(yield func(cell) bool) {
+		for job, ids := range inSync {
+			for _, host := range ids {
+				if hosts[host] != "" && !yield(cell{job, host, model.HostInSync}) {
+					return
+				}
+			}
+		}
+		for i, r := range s.results {
+			if hosts[r.Host] != "" && !yield(cell{r.Job, r.Host, currentStatus(&s.results[i])}) {
+				return
+			}
+		}
+	}
+	for c := range statuses {
+		if c.status.Severity() > f.byHost[c.host].Severity() {
+			f.byHost[c.host] = c.status
 		}
 	}
 	names, groups := make([]string, 0, len(f.byHost)), map[string][]string{}
@@ -175,7 +202,7 @@ func summarize(s snapshot, hosts map[int64]string, withoutJobs []int64, membersh
 		groups[m.Group] = append(groups[m.Group], hosts[m.Host])
 	}
 	f.Columns = Arrange(names, groups)
-	f.Jobs = jobLines(s, hosts, f.Columns)
+	f.Jobs = jobLines(statuses, s.jobs, hosts, f.Columns)
 	for _, j := range f.Jobs {
 		if j.At.After(f.Checked) {
 			f.Checked = j.At
@@ -185,7 +212,7 @@ func summarize(s snapshot, hosts map[int64]string, withoutJobs []int64, membersh
 }
 
 // jobLines returns a line for each job, those with the most hosts out of sync first.
-func jobLines(s snapshot, hosts map[int64]string, columns []*Column) []*JobLine {
+func jobLines(statuses iter.Seq[cell], jobs map[int64]store.IndexedJob, hosts map[int64]string, columns []*Column) []*JobLine {
 	places := make(map[string]int, len(hosts)) // in all columns together
 	for _, c := range columns {
 		for _, host := range c.Hosts {
@@ -193,18 +220,16 @@ func jobLines(s snapshot, hosts map[int64]string, columns []*Column) []*JobLine 
 		}
 	}
 	byJob, cells := map[int64]*JobLine{}, map[int64][]byte{}
-	for i, r := range s.results {
-		place, shown := places[hosts[r.Host]]
-		if !shown {
+	for c := range statuses {
+		if job := jobs[c.job]; job.ID == 0 { // it was added between two queries
 			continue
+		} else if byJob[c.job] == nil {
+			byJob[c.job], cells[c.job] = &JobLine{Name: job.Name, Run: job.Run, At: job.Started}, slices.Repeat([]byte{record.None}, len(places))
 		}
-		if job := s.jobs[r.Job]; byJob[r.Job] == nil {
-			byJob[r.Job], cells[r.Job] = &JobLine{Name: job.Name, Run: job.Run, At: job.Started}, slices.Repeat([]byte{record.None}, len(places))
-		}
-		status, counts := currentStatus(&s.results[i]), &byJob[r.Job].Counts
-		cells[r.Job][place] = letters[status]
+		cells[c.job][places[hosts[c.host]]] = letters[c.status]
+		counts := &byJob[c.job].Counts
 		counts.Hosts++
-		*counts.Of(status)++
+		*counts.Of(c.status)++
 	}
 	lines := []*JobLine{}
 	for id, line := range byJob {

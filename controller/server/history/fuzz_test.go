@@ -2,7 +2,6 @@ package history_test
 
 import (
 	"bytes"
-	"database/sql"
 	"errors"
 	"os"
 	"path/filepath"
@@ -18,6 +17,7 @@ import (
 	"volant/controller/server/history"
 	"volant/controller/server/model"
 	"volant/controller/server/store"
+	"volant/controller/server/store/storetest"
 )
 
 // FuzzImport gives a server a record, from a sender or in the rows of an export. No name may
@@ -91,23 +91,12 @@ func FuzzImport(f *testing.F) {
 func fillExport(t *testing.T, export *store.DB, id, facts string, size int, file []byte) {
 	t.Helper()
 	half := len(file) / 2
-	err := export.Write(t.Context(), func(tx *sql.Tx) (err error) {
-		exec := func(statement string, args ...any) {
-			if err == nil {
-				_, err = tx.ExecContext(t.Context(), statement, args...)
-			}
-		}
-		exec("DELETE FROM records; DELETE FROM record_chunks; DELETE FROM record_facts")
-		exec("INSERT INTO records (id, state, origin, size, modified) VALUES ($1, 'closed', 'ana', $2, 1)", id, size)
-		if half > 0 {
-			exec("INSERT INTO record_chunks (run, start, body) VALUES ($1, 0, $2), ($1, $3, $4)", id, file[:half], half, file[half:])
-		}
-		if facts != "" {
-			exec("INSERT INTO record_facts (name, used, body) VALUES ($1, 1, $2)", facts, zstd.EncodeTo(nil, []byte(`{"distribution":"Debian"}`)))
-		}
-		return err
-	})
-	if err != nil {
-		t.Fatal(err)
+	storetest.Exec(t, export, "DELETE FROM records; DELETE FROM record_chunks; DELETE FROM record_facts")
+	storetest.Exec(t, export, "INSERT INTO records (id, state, origin, size, modified) VALUES ($1, 'closed', 'ana', $2, 1)", id, size)
+	if half > 0 {
+		storetest.Exec(t, export, "INSERT INTO record_chunks (run, start, body) VALUES ($1, 0, $2), ($1, $3, $4)", id, file[:half], half, file[half:])
+	}
+	if facts != "" {
+		storetest.Exec(t, export, "INSERT INTO record_facts (name, used, body) VALUES ($1, 1, $2)", facts, zstd.EncodeTo(nil, []byte(`{"distribution":"Debian"}`)))
 	}
 }

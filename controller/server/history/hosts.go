@@ -3,6 +3,7 @@ package history
 import (
 	"cmp"
 	"context"
+	"maps"
 	"slices"
 	"time"
 
@@ -63,7 +64,7 @@ func (h *History) Host(ctx context.Context, name string) (*Host, error) {
 	if err != nil {
 		return nil, err
 	}
-	host := &Host{HostLine: *lines[row.ID], FirstSeen: row.FirstSeen}
+	host := &Host{HostLine: *lines[0], FirstSeen: row.FirstSeen}
 	rows := map[string][]store.Finding{}
 	for _, f := range s.findings {
 		rows[f.Run] = append(rows[f.Run], f)
@@ -95,17 +96,18 @@ func (h *History) Host(ctx context.Context, name string) (*Host, error) {
 	return host, nil
 }
 
-// hostLines adds the groups to hosts, and returns them by id.
-func (h *History) hostLines(ctx context.Context, hosts []store.Host) (map[int64]*HostLine, error) {
-	lines := map[int64]*HostLine{}
-	var ids []int64
+// hostLines adds their groups to hosts.
+func (h *History) hostLines(ctx context.Context, hosts []store.Host) ([]*HostLine, error) {
+	lines, byID := []*HostLine{}, make(map[int64]*HostLine, len(hosts))
 	for _, host := range hosts {
-		lines[host.ID] = &HostLine{Name: host.Name, State: model.HostInSync, Seen: host.LastSeen, System: host.System, Kernel: host.Kernel, Groups: []string{}}
-		ids = append(ids, host.ID)
+		byID[host.ID] = &HostLine{Name: host.Name, State: model.HostInSync, Seen: host.LastSeen, System: host.System, Kernel: host.Kernel, Groups: []string{}}
+		lines = append(lines, byID[host.ID])
 	}
-	memberships, err := h.db.MembershipsOf(ctx, ids)
+	memberships, err := h.db.Memberships(ctx, slices.Collect(maps.Keys(byID))...)
 	for _, m := range memberships {
-		lines[m.Host].Groups = append(lines[m.Host].Groups, m.Group)
+		if line := byID[m.Host]; line != nil {
+			line.Groups = append(line.Groups, m.Group)
+		}
 	}
 	return lines, err
 }
@@ -124,40 +126,20 @@ func (h *History) Hosts(ctx context.Context, q HostQuery) (page []*HostLine, tot
 	if err != nil {
 		return nil, 0, err
 	}
-	names, err := h.db.HostNames(ctx, q.Group, q.Text)
+	hosts, err := h.db.Hosts(ctx, q.Group, q.Text)
 	if err != nil {
 		return nil, 0, err
 	}
-	type named struct {
-		id     int64
-		name   string
-		status model.HostStatus
-	}
-	var all []named
-	for id, name := range names {
-		if status := cmp.Or(fleet.byHost[id], model.HostInSync); q.State == "" || status == q.State {
-			all = append(all, named{id, name, status})
-		}
-	}
-	slices.SortFunc(all, func(a, b named) int { return compareNames(a.name, b.name) })
-	total, all = len(all), all[min(q.Offset, len(all)):]
+	status := func(host store.Host) model.HostStatus { return cmp.Or(fleet.byHost[host.ID], model.HostInSync) }
+	hosts = slices.DeleteFunc(hosts, func(host store.Host) bool { return q.State != "" && status(host) != q.State })
+	slices.SortFunc(hosts, func(a, b store.Host) int { return compareNames(a.Name, b.Name) })
+	total, hosts = len(hosts), hosts[min(q.Offset, len(hosts)):]
 	if q.Limit > 0 {
-		all = all[:min(q.Limit, len(all))]
+		hosts = hosts[:min(q.Limit, len(hosts))]
 	}
-	var ids []int64
-	for _, host := range all {
-		ids = append(ids, host.id)
-	}
-	rows, err := h.db.HostsByID(ctx, ids)
-	if err != nil {
-		return nil, 0, err
-	}
-	lines, err := h.hostLines(ctx, rows)
-	page = []*HostLine{}
-	for _, host := range all {
-		if line := lines[host.id]; line != nil { // a reindex may have started
-			line.State, page = host.status, append(page, line)
-		}
+	page, err = h.hostLines(ctx, hosts)
+	for i, line := range page {
+		line.State = status(hosts[i])
 	}
 	return page, total, err
 }

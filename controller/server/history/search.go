@@ -1,10 +1,8 @@
 package history
 
 import (
-	"cmp"
 	"context"
 	"errors"
-	"maps"
 	"slices"
 	"strings"
 	"unicode/utf8"
@@ -36,7 +34,7 @@ func (h *History) Search(ctx context.Context, text string) (*Found, error) {
 	f := &Found{Truncated: map[string]bool{}}
 	var errs [5]error
 	if text != "" {
-		f.Hosts, errs[0] = h.searchHosts(ctx, text)
+		f.Hosts, errs[0] = h.db.SearchHosts(ctx, text, maxFound+1)
 		f.Runs, errs[1] = h.searchRuns(ctx, f, text)
 	}
 	if utf8.RuneCountInString(text) >= minSearch {
@@ -56,14 +54,6 @@ func truncate[T any](f *Found, key string, list []T, limit int) []T {
 		f.Truncated[key], list = true, list[:limit]
 	}
 	return append([]T{}, list...)
-}
-
-// searchHosts returns the hosts with text in their names, those that start with it first.
-func (h *History) searchHosts(ctx context.Context, text string) ([]string, error) {
-	names, err := h.db.HostNames(ctx, "", text)
-	return slices.SortedFunc(maps.Values(names), func(a, b string) int {
-		return cmp.Or(strings.Index(a, text)-strings.Index(b, text), compareNames(a, b))
-	}), err
 }
 
 func (h *History) searchRuns(ctx context.Context, f *Found, text string) ([]*model.Run, error) {

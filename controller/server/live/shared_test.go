@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"context"
 	"crypto/rand"
-	"database/sql"
 	"errors"
 	"io/fs"
 	"log/slog"
@@ -68,8 +67,8 @@ func startNode(t *testing.T, url, dir string) *node {
 func (n *node) lists(id string, state record.State) {
 	n.t.Helper()
 	testwait.Until(n.t, id+" to be listed as "+string(state), func() bool {
-		var is record.State
-		return n.db.Read().QueryRow("SELECT state FROM runs WHERE id = $1", id).Scan(&is) == nil && is == state
+		runs, err := n.db.RunsByIDPrefix(n.t.Context(), id, 1)
+		return err == nil && len(runs) == 1 && runs[0].State == state
 	})
 }
 
@@ -222,10 +221,7 @@ func TestReceived(t *testing.T) {
 	nodes[0].lists(id, record.StateChanged)
 	nodes[0].has(id, laptop)
 
-	must(t, nodes[0].db.Write(t.Context(), func(tx *sql.Tx) error {
-		_, err := tx.Exec("UPDATE runs SET state = 'marked'")
-		return err
-	}))
+	storetest.Exec(t, nodes[0].db, "UPDATE runs SET state = 'marked'")
 	must(t, errors.Join(nodes[0].Add(t.Context(), id), nodes[1].Add(t.Context(), id)))
 	nodes[0].lists(id, "marked") // nobody has indexed it again
 	must(t, nodes[1].Reindex(t.Context(), func(int, int) {}))

@@ -3,6 +3,8 @@ package store
 import (
 	"context"
 	"database/sql"
+	"maps"
+	"slices"
 	"strconv"
 	"time"
 
@@ -26,19 +28,27 @@ type Finding struct {
 	ChangedBy  string // JSON of events.Cause by host id
 }
 
-// CurrentFindings returns the findings behind some results of jobs on hosts, in the order of
-// their tasks. For hosts that check mode would change, these are all changes of the run.
-func (r Reader) CurrentFindings(ctx context.Context, q HostJobQuery) ([]Finding, error) {
-	f := q.filter()
-	f.add("h.state <> 'ok'")
+// FindingsBehind returns the findings that explain results, in the order of their tasks. For
+// hosts that check mode would change, these are all findings of the run.
+func (r Reader) FindingsBehind(ctx context.Context, results []HostJob) ([]Finding, error) {
+	explaining, differing := map[int64]bool{}, map[int64]bool{}
+	for _, h := range results {
+		if h.Status.Differs() {
+			differing[h.Finding] = true
+		} else if h.Finding != 0 {
+			explaining[h.Finding] = true
+		}
+	}
+	if len(explaining)+len(differing) == 0 {
+		return nil, nil
+	}
 	return selectAll(ctx, r, func(rows *sql.Rows, f *Finding) error {
 		return rows.Scan(&f.ID, &f.Run, &f.Number, &f.Task, &f.Path, &f.Message, &f.State, &f.Varied, &f.Members, &f.Pending, &f.Incidental, &f.ChangedBy)
-	}, `WITH results AS (SELECT DISTINCT h.state, h.run, h.finding FROM host_jobs h`+f.where()+`)
-		SELECT f.id, f.run, f.number, t.body, f.path, m.body, f.state, f.varied, f.members, f.pending, f.incidental, f.changed_by
+	}, `SELECT f.id, f.run, f.number, t.body, f.path, m.body, f.state, f.varied, f.members, f.pending, f.incidental, f.changed_by
 		FROM findings f JOIN texts t ON t.id = f.task JOIN texts m ON m.id = f.message
-		WHERE f.id IN (SELECT finding FROM results UNION
-			SELECT id FROM findings WHERE run IN (SELECT run FROM results WHERE state IN ('drifted', 'intended', 'new')))
-		ORDER BY f.number, f.id`, f.args...)
+		WHERE f.id IN (SELECT id FROM findings WHERE id IN `+idList(slices.Collect(maps.Keys(explaining)))+` UNION
+			SELECT id FROM findings WHERE run IN (SELECT run FROM findings WHERE id IN `+idList(slices.Collect(maps.Keys(differing)))+`))
+		ORDER BY f.number, f.id`)
 }
 
 // RecentChanges returns the tasks that changed hosts since a time, the latest first, and how many

@@ -11,21 +11,20 @@ type Membership struct {
 	Host  int64
 }
 
-func scanMembership(rows *sql.Rows, m *Membership) error { return rows.Scan(&m.Group, &m.Host) }
-
 // GroupNames returns the names of all host groups, sorted.
 func (r Reader) GroupNames(ctx context.Context) ([]string, error) {
 	return selectAll(ctx, r, scanValue[string], "SELECT DISTINCT name FROM host_groups ORDER BY name")
 }
 
-// Memberships returns the groups of all hosts.
-func (r Reader) Memberships(ctx context.Context) ([]Membership, error) {
-	return selectAll(ctx, r, scanMembership, "SELECT DISTINCT name, host FROM host_groups")
-}
-
-// MembershipsOf returns the groups of some hosts, sorted by group.
-func (r Reader) MembershipsOf(ctx context.Context, hosts []int64) ([]Membership, error) {
-	return selectAll(ctx, r, scanMembership, "SELECT DISTINCT name, host FROM host_groups WHERE host IN "+idList(hosts)+" ORDER BY name")
+// Memberships returns the groups of at least the given hosts, or of all hosts if there are none,
+// sorted by group.
+func (r Reader) Memberships(ctx context.Context, hosts ...int64) ([]Membership, error) {
+	where := ""
+	if len(hosts) > 0 && len(hosts) <= 1000 { // for more, reading all is faster
+		where = " WHERE host IN " + idList(hosts)
+	}
+	return selectAll(ctx, r, func(rows *sql.Rows, m *Membership) error { return rows.Scan(&m.Group, &m.Host) },
+		"SELECT DISTINCT name, host FROM host_groups"+where+" ORDER BY name")
 }
 
 // InventoryDigest returns the digest that ReplaceInventory was last given, or "".

@@ -25,36 +25,51 @@ type HostJob struct {
 
 // HostJobQuery selects rows of host_jobs. Zero fields do not filter.
 type HostJobQuery struct {
-	Job  string
-	Host int64
-	Run  string // with Job unset
+	Job, Host int64
+	Run       string
+	OutOfSync bool
 }
 
-func (q HostJobQuery) filter() *filter {
+const hostJobsWithInventories = " FROM host_jobs h LEFT JOIN job_inventories i ON i.job = h.job AND i.inventory = h.inventory"
+
+// HostJobs returns the results of jobs on hosts. Unless q names a host, it leaves out those
+// that are Removed.
+func (r Reader) HostJobs(ctx context.Context, q HostJobQuery) ([]HostJob, error) {
 	var f filter
-	f.addIf("h.job = (SELECT id FROM jobs WHERE name = ?)", q.Job)
-	if q.Host != 0 {
-		f.add("h.host = ?", q.Host)
+	if q.OutOfSync {
+		f.add("h.state <> 'ok'")
+	}
+	if q.Job != 0 {
+		f.add("h.job = ?", q.Job)
 	}
 	if q.Run != "" {
 		f.add("h.job = (SELECT job FROM runs WHERE id = ?) AND h.run = ?", q.Run, q.Run)
 	}
-	return &f
+	if q.Host != 0 {
+		f.add("h.host = ?", q.Host)
+	} else {
+		f.add("h.at >= coalesce(i.whole, 0)")
+	}
+	return selectAll(ctx, r, func(rows *sql.Rows, h *HostJob) error {
+		var answered int64
+		err := rows.Scan(&h.Job, &h.Host, &h.Status, unixMillis{&h.Since}, unixMillis{&h.Started}, &h.Run, &h.Finding, &h.ChangedBy, &h.Removed, &answered)
+		h.Answered = answered > 0
+		return err
+	}, `SELECT h.job, h.host, h.state, h.since, h.at, h.run, coalesce(h.finding, 0), h.changed_by, h.at < coalesce(i.whole, 0),
+		CASE WHEN h.state = 'silent' THEN (SELECT last_seen FROM hosts WHERE id = h.host) - coalesce((SELECT ended FROM runs WHERE id = h.run), h.at)
+		ELSE 0 END`+hostJobsWithInventories+f.where(), f.args...)
 }
 
-// HostJobs returns the results of jobs on hosts.
-func (r Reader) HostJobs(ctx context.Context, q HostJobQuery) ([]HostJob, error) {
-	f := q.filter()
-	var since, started, complete, answered int64
-	var status sql.RawBytes
-	return selectAll(ctx, r, func(rows *sql.Rows, h *HostJob) error {
-		err := rows.Scan(&h.Job, &h.Host, &status, &since, &started, &h.Run, &h.Finding, &h.ChangedBy, &complete, &answered)
-		h.Status, h.Since, h.Started = model.HostStatus(status), time.UnixMilli(since), time.UnixMilli(started)
-		h.Removed, h.Answered = started < complete, answered > 0
+// HostsInSync returns the hosts on which each job is in sync, by the job's id.
+func (r Reader) HostsInSync(ctx context.Context) (map[int64][]int64, error) {
+	byJob := map[int64][]int64{}
+	var job, host int64
+	_, err := selectAll(ctx, r, func(rows *sql.Rows, _ *struct{}) error {
+		err := rows.Scan(&job, &host)
+		byJob[job] = append(byJob[job], host)
 		return err
-	}, `SELECT h.job, h.host, h.state, h.since, h.at, h.run, coalesce(h.finding, 0), h.changed_by, coalesce(i.whole, 0),
-		CASE WHEN h.state = 'silent' THEN (SELECT last_seen FROM hosts WHERE id = h.host) - coalesce((SELECT ended FROM runs WHERE id = h.run), h.at) ELSE 0 END
-		FROM host_jobs h LEFT JOIN job_inventories i ON i.job = h.job AND i.inventory = h.inventory`+f.where(), f.args...)
+	}, "SELECT h.job, h.host"+hostJobsWithInventories+" WHERE h.state = 'ok' AND h.at >= coalesce(i.whole, 0)")
+	return byJob, err
 }
 
 // HostJobsToReplace returns a job's results with only Host, Status and Run, by host.

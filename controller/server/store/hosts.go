@@ -18,8 +18,6 @@ type Host struct {
 	Facts, Packages     string // names of stored facts
 }
 
-const hostInGroup = "id IN (SELECT host FROM host_groups WHERE name = ?)"
-
 // Host returns a host, or nil.
 func (r Reader) Host(ctx context.Context, name string) (*Host, error) {
 	return selectOne(ctx, r, func(rows *sql.Rows, h *Host) error {
@@ -27,19 +25,32 @@ func (r Reader) Host(ctx context.Context, name string) (*Host, error) {
 	}, "SELECT id, name, first_seen, last_seen, system, kernel, facts, packages FROM hosts WHERE name = $1", name)
 }
 
-// HostNames returns the names of hosts by id. group and a part of the name filter unless empty.
-func (r Reader) HostNames(ctx context.Context, group, text string) (map[int64]string, error) {
-	var f filter
-	f.addIf(hostInGroup, group)
-	f.addIf(r.matches("name", "?"), containing(text))
+// HostNames returns the names of hosts by id. group filters unless empty.
+func (r Reader) HostNames(ctx context.Context, group string) (map[int64]string, error) {
+	f := r.hostFilter(group, "")
 	return selectMap[int64, string](ctx, r, "SELECT id, name FROM hosts"+f.where(), f.args...)
 }
 
-// HostsByID returns hosts in any order, without FirstSeen and the names of facts.
-func (r Reader) HostsByID(ctx context.Context, ids []int64) ([]Host, error) {
+// Hosts returns hosts in any order, without FirstSeen and the names of facts. group and a part
+// of the name filter unless empty.
+func (r Reader) Hosts(ctx context.Context, group, text string) ([]Host, error) {
+	f := r.hostFilter(group, text)
 	return selectAll(ctx, r, func(rows *sql.Rows, h *Host) error {
 		return rows.Scan(&h.ID, &h.Name, unixMillis{&h.LastSeen}, &h.System, &h.Kernel)
-	}, "SELECT id, name, last_seen, system, kernel FROM hosts WHERE id IN "+idList(ids))
+	}, "SELECT id, name, last_seen, system, kernel FROM hosts"+f.where(), f.args...)
+}
+
+func (r Reader) hostFilter(group, text string) (f filter) {
+	f.addIf("id IN (SELECT host FROM host_groups WHERE name = ?)", group)
+	f.addIf(r.matches("name", "?"), containing(text))
+	return f
+}
+
+// SearchHosts returns the names that contain text: first those that start with it, then the shortest.
+func (r Reader) SearchHosts(ctx context.Context, text string, limit int) ([]string, error) {
+	pattern := containing(text)
+	return selectAll(ctx, r, scanValue[string], "SELECT name FROM hosts WHERE "+r.matches("name", "$1")+
+		" ORDER BY "+r.matches("name", "$2")+" DESC, length(name), name LIMIT $3", pattern, strings.TrimPrefix(pattern, "%"), limit)
 }
 
 // idList formats ids for IN. No row has the id 0, which keeps the list from being empty.

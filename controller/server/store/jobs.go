@@ -15,11 +15,20 @@ type IndexedJob struct {
 	Started   time.Time
 }
 
-// IndexedJobs returns all jobs that have runs.
-func (r Reader) IndexedJobs(ctx context.Context) ([]IndexedJob, error) {
-	return selectAll(ctx, r, func(rows *sql.Rows, j *IndexedJob) error {
-		return rows.Scan(&j.ID, &j.Name, &j.Run, unixMillis{&j.Started})
-	}, "SELECT id, name, run, at FROM jobs")
+// IndexedJobs returns the jobs that have results on a host, or all jobs if host is 0, by id.
+func (r Reader) IndexedJobs(ctx context.Context, host int64) (map[int64]IndexedJob, error) {
+	var f filter
+	if host != 0 {
+		f.add("id IN (SELECT job FROM host_jobs WHERE host = ?)", host)
+	}
+	jobs := map[int64]IndexedJob{}
+	_, err := selectAll(ctx, r, func(rows *sql.Rows, _ *struct{}) error {
+		var j IndexedJob
+		err := rows.Scan(&j.ID, &j.Name, &j.Run, unixMillis{&j.Started})
+		jobs[j.ID] = j
+		return err
+	}, "SELECT id, name, run, at FROM jobs"+f.where(), f.args...)
+	return jobs, err
 }
 
 // JobNames returns the names of all jobs that have runs, sorted.

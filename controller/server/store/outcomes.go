@@ -1,12 +1,9 @@
 package store
 
-import (
-	"bytes"
-	"strconv"
-)
+import "strconv"
 
-// packOutcomes run-length encodes the column runs.states: "12.c3." is twelve, one and three.
-func packOutcomes(outcomes []byte) string {
+// PackOutcomes run-length encodes outcomes: "12.c3." is twelve, one and three.
+func PackOutcomes(outcomes []byte) Outcomes {
 	var packed []byte
 	for i := 0; i < len(outcomes); {
 		n := 1
@@ -19,21 +16,39 @@ func packOutcomes(outcomes []byte) string {
 		packed = append(packed, outcomes[i])
 		i += n
 	}
-	return string(packed)
+	return Outcomes(packed)
 }
 
-// maxOutcomes bounds what a damaged row can make unpackOutcomes allocate.
-const maxOutcomes = 1 << 20
+// Outcomes is the column runs.states: an outcome for each host of the run's set, as in records.
+type Outcomes string
 
-func unpackOutcomes(packed string) (outcomes []byte) {
-	n := 0
-	for _, c := range []byte(packed) {
+// All yields each place with its outcome.
+func (o Outcomes) All(yield func(place int, outcome byte) bool) {
+	place, n := 0, 0
+	for _, c := range []byte(o) {
 		if c >= '0' && c <= '9' {
-			n = min(10*n+int(c-'0'), maxOutcomes-len(outcomes))
+			n = 10*n + int(c-'0')
 			continue
 		}
-		outcomes = append(outcomes, bytes.Repeat([]byte{c}, max(n, 1))...)
+		for range max(n, 1) {
+			if !yield(place, c) {
+				return
+			}
+			place++
+		}
 		n = 0
 	}
-	return outcomes
+}
+
+// at returns the outcome at a place, or a blank.
+func (o Outcomes) at(place int) byte {
+	n := 0
+	for _, c := range []byte(o) {
+		if c >= '0' && c <= '9' {
+			n = 10*n + int(c-'0')
+		} else if place, n = place-max(n, 1), 0; place < 0 {
+			return c
+		}
+	}
+	return ' '
 }

@@ -18,8 +18,8 @@ const maxRuns = 1000
 type IndexedRun struct {
 	model.Run
 	RunContent
-	JobID, HostSet int64  // 0 for none
-	Outcomes       []byte // one for each host of the set, as in records
+	JobID, HostSet int64 // 0 for none
+	Outcomes       Outcomes
 	Command        string
 	Inventory      string
 	Request        int64
@@ -92,12 +92,10 @@ func (r Reader) Runs(ctx context.Context, q model.RunQuery) ([]*model.Run, error
 		q.Limit = maxRuns
 	}
 	runs, err := selectAll(ctx, r, func(rows *sql.Rows, run **model.Run) error {
-		var packed string
+		var outcomes Outcomes
 		var place int
-		err := scanRun(rows, run, &packed, &place)
-		if outcomes := unpackOutcomes(packed); place < len(outcomes) {
-			(*run).Host = record.State(record.Word(outcomes[place]))
-		}
+		err := scanRun(rows, run, &outcomes, &place)
+		(*run).Host = record.State(record.Word(outcomes.at(place)))
 		return err
 	}, fmt.Sprintf("SELECT %s%s%s ORDER BY r.id DESC LIMIT %d", runColumns, from, f.where(), q.Limit), f.args...)
 	return append([]*model.Run{}, runs...), err
@@ -141,11 +139,9 @@ func (r Reader) FinishedRunsBefore(ctx context.Context, id string, job int64, in
 		mode = "checked AND ok > 0"
 	}
 	return selectAll(ctx, r, func(rows *sql.Rows, run *IndexedRun) error {
-		var packed string
-		err := rows.Scan(&run.ID, &run.HostSet, &packed, &run.Directory, &run.Commit, &run.Dirty,
+		run.Check = check
+		return rows.Scan(&run.ID, &run.HostSet, &run.Outcomes, &run.Directory, &run.Commit, &run.Dirty,
 			&run.Controller, &run.Variables, &run.Files, &run.HostVariables, &run.Inputs)
-		run.Check, run.Outcomes = check, unpackOutcomes(packed)
-		return err
 	}, `SELECT id, host_set, states, directory, commit_id, dirty, controller, variables, files, host_variables, inputs FROM runs
 		WHERE job = $1 AND id < $2 AND inventory = $3 AND `+mode+` AND ended > 0 AND host_set > 0 ORDER BY id DESC LIMIT $4`, job, id, inventory, limit)
 }
@@ -195,7 +191,7 @@ func (tx *Tx) SaveRun(ctx context.Context, r *IndexedRun) error {
 	}
 	return tx.execute(ctx, saveRun, r.ID, nullID(r.JobID), r.Title, r.Command, string(r.State), r.Code, r.Started.UnixMilli(), finished,
 		r.User, r.Machine, r.Directory, r.Sender, r.Commit, r.Branch, r.Dirty, r.Check, r.Limit, r.Variables, r.Tasks,
-		r.OK, r.Changed, r.Failed, r.Unreachable, nullID(r.HostSet), packOutcomes(r.Outcomes), r.File.Size, r.File.Modified, r.Request, r.Error,
+		r.OK, r.Changed, r.Failed, r.Unreachable, nullID(r.HostSet), string(r.Outcomes), r.File.Size, r.File.Modified, r.Request, r.Error,
 		r.Controller, r.Inventory, r.Files, r.HostVariables, r.Inputs)
 }
 

@@ -29,8 +29,8 @@ type fleetPage struct {
 	Lines       []jobLine
 	May         bool // the reader may look after findings
 	Failures    []model.Failure
-	// Mend has the address of the job that mends each of Looks, "" where there is none.
-	Mend []string
+	// Remediate has the address of the job for each of Findings, "" where there is none.
+	Remediate []string
 }
 
 const shownChanges = 20
@@ -63,7 +63,7 @@ func (p *Pages) fleet(w http.ResponseWriter, r *http.Request) {
 	page.Bar = bar(share{"ok", "as they should be", f.InSync}, share{"changed", "drifted", f.Drifted}, share{"failed", "failing", f.Failed},
 		share{"lost", "silent", f.Unreachable}, share{"waits", "not rolled out", f.Pending + f.New}, share{"none", "unknown", f.Unknown})
 	for _, l := range f.Findings {
-		page.Mend = append(page.Mend, p.mend(l))
+		page.Remediate = append(page.Remediate, p.remediation(l))
 	}
 	for _, j := range f.Jobs {
 		page.Lines = append(page.Lines, jobLine{j, page.Grid.line(j.States)})
@@ -91,9 +91,9 @@ func (p *Pages) fleet(w http.ResponseWriter, r *http.Request) {
 // longestLimit is how long a list of hosts in an address may be: proxies cut longer ones.
 const longestLimit = 4000
 
-// mend is the address of the job that mends what needs a look, with these hosts as its
-// limit. It is "" for what no job of this server can mend.
-func (p *Pages) mend(l *history.Finding) string {
+// remediation returns the address of a finding's job, limited to its hosts. It is "" if no job of
+// this server can remediate it.
+func (p *Pages) remediation(l *history.Finding) string {
 	project, name, ok := strings.Cut(l.Job, "/")
 	if p.Executor == nil || !ok || l.State == model.HostUnreachable {
 		return ""
@@ -105,11 +105,11 @@ func (p *Pages) mend(l *history.Finding) string {
 	if limit := strings.Join(l.Hosts, ","); len(limit) <= longestLimit {
 		return to + "?limit=" + url.QueryEscape(limit)
 	}
-	return to + "?finding=" + lookName(l)
+	return to + "?finding=" + findingName(l)
 }
 
-// lookName tells what needs a look from other things.
-func lookName(l *history.Finding) string {
+// findingName identifies a finding in an address.
+func findingName(l *history.Finding) string {
 	sum := sha256.Sum256([]byte(string(l.State) + "\x00" + l.Job + "\x00" + l.Task + "\x00" + l.Message))
 	return hex.EncodeToString(sum[:8])
 }
@@ -120,7 +120,7 @@ func (p *Pages) limitOf(r *http.Request) string {
 	if name := v.Get("finding"); name != "" {
 		if f, err := p.History.Fleet(r.Context(), ""); err == nil { // else all hosts would be meant
 			for _, l := range f.Findings {
-				if lookName(l) == name {
+				if findingName(l) == name {
 					return strings.Join(l.Hosts, ",")
 				}
 			}
