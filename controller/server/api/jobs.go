@@ -1,6 +1,7 @@
 package api
 
 import (
+	"cmp"
 	"context"
 	"errors"
 
@@ -44,7 +45,7 @@ func (a *API) jobs() {
 					}
 					it.PromptTypes = map[string]jobs.Kind{}
 					for name, prompt := range j.Prompts {
-						it.Prompts, it.PromptTypes[name] = append(it.Prompts, name), prompt.Type
+						it.Prompts, it.PromptTypes[name] = append(it.Prompts, name), cmp.Or(prompt.Type, jobs.Text)
 					}
 					out = append(out, it)
 				}

@@ -44,10 +44,14 @@ func reviewable(o model.Options, secrets map[string]string) error {
 	if c == nil {
 		return nil
 	}
+	args, sealed := secrets[argumentsName]
+	masked := record.MaskArguments(c.Module, cmp.Or(args, c.Args))
 	switch {
+	case sealed && masked.Text != c.Args:
+		return userError("An earlier release masked more of this command than its secrets. Request it again.")
 	case !model.Legible(c.Pattern + o.Limit + c.Args):
 		return userError("This command cannot be shown to an approver: it has control or invisible characters.")
-	case record.MaskArguments(c.Module, cmp.Or(secrets[argumentsName], c.Args)).Ambiguous:
+	case masked.Ambiguous:
 		return userError("This command cannot be shown to an approver: a value that looks like a secret could also run as code. " +
 			"Write it as --NAME=VALUE without special characters, as NAME='VALUE' before the program, or as a parameter of a module.")
 	}

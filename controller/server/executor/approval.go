@@ -31,6 +31,9 @@ func (e *Executor) Approve(ctx context.Context, id int64, digest string) error {
 	if text := e.Outdated(q); text != "" {
 		return model.UserError(text)
 	}
+	if err := reviewable(q.Options, e.unseal(q)); err != nil { // a5dd2967 may have stored it
+		return err
+	}
 	if digest != "" && digest != q.Digest() {
 		return userError("The digest is not that of this request. Review the request again.")
 	}
