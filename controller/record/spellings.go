@@ -23,12 +23,13 @@ func spellings(secret string) []string {
 			}
 		}
 	}
-	add(escapes(secret)...)
+	add(quotings(secret)...)
 	once := slices.Clone(out)
-	for _, text := range once[1:] { // such as to_json | quote
+	for i, text := range once {
+		if i > 0 { // such as to_json | quote
+			add(quotings(text)...)
+		}
 		add(escapes(text)...)
-	}
-	for _, text := range once {
 		for _, encoded := range inBase64Forms([]byte(text)) {
 			add(encoded)
 			if strings.ContainsAny(encoded, "+/") {
@@ -52,18 +53,12 @@ var (
 	inPython    = strings.NewReplacer(`\`, `\\`, "'", `\'`)
 )
 
-// escapes are the forms of a text inside a URL, a quoted string or a pattern.
-func escapes(text string) []string {
-	if !strings.ContainsFunc(text, func(r rune) bool { return r > 'z' || !isAlphanumeric(byte(r)) && r != '_' }) { //nolint:gosec // r is ASCII
+// quotings are the forms of a text inside a string of a shell, YAML, Python or JSON.
+func quotings(text string) []string {
+	if !strings.ContainsFunc(text, func(r rune) bool { return r < ' ' || r > '~' || strings.ContainsRune(`'"\<>&`, r) }) {
 		return nil
 	}
-	query := url.QueryEscape(text)
-	out := []string{
-		query, url.PathEscape(text), pathEscapes.Replace(query), strings.ReplaceAll(query, "+", "%20"),
-		strings.ReplaceAll(text, "'", `'"'"'`), strings.ReplaceAll(text, "'", `'\''`), strings.ReplaceAll(text, "'", "''"),
-		inPython.Replace(text), html.EscapeString(text),
-		backslashed(text, "()[]{}?*+-|^$\\.&~# \t"), backslashed(text, `].[^$*\`), // regex_escape for Python and for POSIX
-	}
+	out := []string{strings.ReplaceAll(text, "'", `'"'"'`), strings.ReplaceAll(text, "'", `'\''`), strings.ReplaceAll(text, "'", "''"), inPython.Replace(text)}
 	for _, raw := range []bool{false, true} {
 		if quoted, err := value.EncodeJSON(text, value.JSONStyle{Indent: -1, Raw: raw}); err == nil {
 			quoted = quoted[1 : len(quoted)-1]
@@ -71,6 +66,18 @@ func escapes(text string) []string {
 		}
 	}
 	return out
+}
+
+// escapes are the forms of a text inside a URL, HTML or a pattern.
+func escapes(text string) []string {
+	query := url.QueryEscape(text)
+	if query == text && !strings.ContainsAny(text, "-.~") {
+		return nil
+	}
+	return []string{
+		query, url.PathEscape(text), pathEscapes.Replace(query), strings.ReplaceAll(query, "+", "%20"), html.EscapeString(text),
+		backslashed(text, "()[]{}?*+-|^$\\.&~# \t"), backslashed(text, `].[^$*\`), // regex_escape for Python and for POSIX
+	}
 }
 
 func isAlphanumeric(c byte) bool {
