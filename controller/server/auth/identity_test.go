@@ -154,7 +154,7 @@ func TestReservedNames(t *testing.T) {
 	}
 	s.browser().post(first, "name", "push", "password", password, "again", password).want(t, http.StatusUnprocessableEntity, "reserved")
 	ana := s.first()
-	for _, name := range []string{model.ScheduleUser, " Push ", "ｐｕｓｈ"} {
+	for _, name := range []string{"schedule", " Push ", "ｐｕｓｈ"} {
 		ana.post("/access/invitations", "name", name, "role", "viewer").want(t, http.StatusUnprocessableEntity, "reserved")
 		if _, _, err := s.access.AdministratorLink(t.Context(), name); err == nil {
 			t.Errorf("%q may become an administrator", name)
