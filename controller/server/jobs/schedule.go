@@ -97,7 +97,7 @@ var zones sync.Map
 // zoneOf is a time zone by its name. "Local" would be another one on each server.
 func zoneOf(name string) (*time.Location, error) {
 	if zone, ok := zones.Load(name); ok {
-		return zone.(*time.Location), nil //nolint:errcheck // it holds nothing else
+		return zone.(*time.Location), nil
 	}
 	zone, err := time.LoadLocation(name)
 	if err != nil || name == "Local" || name == "" {
