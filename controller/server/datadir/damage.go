@@ -6,6 +6,8 @@ import (
 	"os"
 	"path/filepath"
 
+	"golang.org/x/sys/unix"
+
 	"volant/controller/record"
 )
 
@@ -65,4 +67,20 @@ func Check(dir string, sqlite bool) error {
 			"`volant serve reindex` creates a new database from the records, without users and tokens", filepath.Join(dir, Database), lost)
 	}
 	return nil
+}
+
+// minFree is the space that a run needs to start its record and to store its end.
+const minFree = 256 << 10
+
+// Full reports whether the directory's file system has no space for another record.
+func Full(dir string) bool {
+	var disk unix.Statfs_t
+	if unix.Statfs(dir, &disk) != nil || disk.Blocks == 0 { // its size is unknown
+		return false
+	}
+	free := disk.Bavail
+	if os.Geteuid() == 0 {
+		free = disk.Bfree
+	}
+	return free*uint64(disk.Bsize) < minFree || disk.Files > 0 && disk.Ffree == 0 //nolint:gosec // a block size is positive
 }

@@ -89,11 +89,13 @@ func (e *Executor) keyArgs(ctx context.Context, project string, d *model.Definit
 		args = append(args, "--private-key", files.Add(key+"\n"))
 	}
 	for _, name := range d.Vault {
-		password, err := e.Projects.Secret(ctx, project, name)
+		passwords, err := e.Projects.VaultPasswords(ctx, project, name)
 		if err != nil {
 			return nil, err
 		}
-		args = append(args, "--vault-id", name+"@"+files.Add(password))
+		for _, password := range passwords {
+			args = append(args, "--vault-id", name+"@"+files.Add(password))
+		}
 	}
 	return args, nil
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"volant/controller/record"
+	"volant/controller/server/datadir"
 	"volant/controller/server/model"
 	"volant/controller/server/queue"
 	"volant/controller/server/store"
@@ -48,8 +49,11 @@ func (e *Executor) supervise(ctx context.Context, q *model.Request) (exited bool
 	}
 	own, l := e.Cluster.Is(q.Server), e.localOf(q)
 	exited = !l.exited.IsZero()
+	if l.adopted && datadir.Full(e.Dir) {
+		e.update(q, func(l *local) { l.mayHaveFinished = true })
+	}
 	switch {
-	case p.Orphaned || own && e.hasEnded(p):
+	case p.Orphaned || own && e.hasEnded(p) && (l.child == nil || !incomplete(p)): // the exit code decides about a retry
 		return false, e.finish(ctx, q, p)
 	case !own:
 		return false, nil
@@ -113,13 +117,14 @@ func (e *Executor) finish(ctx context.Context, q *model.Request, p *store.Reques
 	if q.Run == "" {
 		event, lost = queue.Fail, "Its server stopped answering before a record arrived. The run may have started."
 	}
+	endLost := incomplete(p) && e.localOf(q).mayHaveFinished
 	err := e.commit(ctx, q, func(tx *store.Tx) (*model.Request, error) {
 		now, err := tx.Request(ctx, q.ID)
 		if now == nil {
 			return nil, cmp.Or(err, store.ErrRequestChanged)
 		}
 		retry := now.Retry
-		if incomplete(p) && now.Interrupts == 0 && now.MayRetry && retry == 0 && now.Attempt < maxAttempts && !now.Unsupported {
+		if incomplete(p) && !endLost && now.Interrupts == 0 && now.MayRetry && retry == 0 && now.Attempt < maxAttempts && !now.Unsupported {
 			next := e.retryOf(now)
 			if err := tx.AddRequest(ctx, next); err != nil {
 				return nil, err
@@ -132,6 +137,8 @@ func (e *Executor) finish(ctx context.Context, q *model.Request, p *store.Reques
 		return transition(ctx, tx, q, event, func(next *model.Request) {
 			if next.Retry = retry; incomplete(p) && p.Orphaned && next.Error == "" {
 				next.Cause, next.Error = model.CauseServerLost, lost
+			} else if endLost && next.Error == "" {
+				next.Error = "The end of this run could not be written to its record; the disk may have been full. The run may have finished, so it is not retried."
 			}
 		})
 	})

@@ -28,7 +28,13 @@ type local struct {
 	interrupted time.Time
 	exited      time.Time
 	status      string // of a child that failed
+	// mayHaveFinished is set if a record without an end does not show that the run was cut short:
+	// the child exited by itself, or the disk was full while an adopted process ran.
+	mayHaveFinished bool
 }
+
+// interruptedCode is the exit code of a run that was interrupted or lost its lease.
+const interruptedCode = 99
 
 func (e *Executor) localOf(q *model.Request) local {
 	e.mu.Lock()

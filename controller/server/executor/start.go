@@ -16,6 +16,7 @@ import (
 	"volant/controller/journal"
 	"volant/controller/lease"
 	"volant/controller/record"
+	"volant/controller/server/datadir"
 	"volant/controller/server/model"
 	"volant/controller/server/osuser"
 	"volant/controller/server/queue"
@@ -44,6 +45,9 @@ func (e *Executor) start(ctx context.Context, q *model.Request, running []*model
 	}
 	if err != nil {
 		return err
+	}
+	if datadir.Full(e.Dir) {
+		return fail(queue.Refuse, model.CauseStartFailed, userError("The server's disk is full, so the run could not have been recorded."))
 	}
 	cmd, files, err := e.command(ctx, spec, p, e.unseal(q))
 	if errors.Is(err, store.ErrUnavailable) {
@@ -117,7 +121,12 @@ func (e *Executor) spawn(q *model.Request, cmd *exec.Cmd, files *osuser.Files, f
 	}
 	e.update(q, func(l *local) { l.child, l.started = cmd.Process, e.Now() })
 	key := &model.Request{ID: q.ID}
-	go func() { e.exited(key, cmd.Wait()) }() // ends with the process, which the server does not wait for
+	go func() { // ends with the process, which the server does not wait for
+		err := cmd.Wait()
+		code := cmd.ProcessState.ExitCode()
+		e.update(key, func(l *local) { l.mayHaveFinished = code >= 0 && code != interruptedCode })
+		e.exited(key, err)
+	}()
 	return nil
 }
 

@@ -44,7 +44,16 @@ func (h *History) Stale(ctx context.Context) ([]string, error) {
 }
 
 // Add indexes the record of a run, or indexes it again.
+// A run whose record was damaged before its end was indexed counts as failed.
 func (h *History) Add(ctx context.Context, id string) error {
+	err := h.add(ctx, id)
+	if !record.IsDamaged(err) || record.Going(h.records.Path(id)) {
+		return err
+	}
+	return cmp.Or(h.write(ctx, func(tx *store.Tx) error { return tx.FailRunningRun(ctx, id, err.Error()) }), err)
+}
+
+func (h *History) add(ctx context.Context, id string) error {
 	if h.archive != nil {
 		return h.addShared(ctx, id)
 	}

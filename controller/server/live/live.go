@@ -26,9 +26,8 @@ const (
 	settle = 100 * time.Millisecond
 	// lookEvery is how often a run that says nothing is asked whether it still is.
 	lookEvery = 2 * time.Second
-	// retryAfter is when a run is tried again that could not be put into the index,
-	// since the disk is full, for example.
-	retryAfter = time.Minute
+	// maxRetryPause bounds the pause between attempts to index records, as on a full disk.
+	maxRetryPause = time.Minute
 	// Where changes cannot be watched, all records are looked at so often, and it is tried
 	// again so much later.
 	catchUpEvery = 2 * time.Second
@@ -48,19 +47,19 @@ type Watcher struct {
 	runs    map[string]*Run
 	waiting map[string]time.Time // records that are not in the index yet, since when
 	ready   chan struct{}        // closed when all records were looked at once
+	failed  map[string]bool      // records that retry adds
+	behind  atomic.Bool          // all records are to be looked at again
 
 	// With several servers:
-	failed     map[string]bool // records that retry adds
-	unfollowed []*Run          // runs of other servers that share has yet to follow
-	copied     chan struct{}   // holds one when there are some
-	behind     atomic.Bool     // all records are to be looked at again
+	unfollowed []*Run        // runs of other servers that share has yet to follow
+	copied     chan struct{} // holds one when there are some
 }
 
 // New makes a watcher, which begins with Watch.
 func New(h *history.History, log *slog.Logger) *Watcher {
-	w := &Watcher{history: h, log: log, runs: map[string]*Run{}, waiting: map[string]time.Time{}, ready: make(chan struct{})}
+	w := &Watcher{history: h, log: log, runs: map[string]*Run{}, waiting: map[string]time.Time{}, failed: map[string]bool{}, ready: make(chan struct{})}
 	if a := h.Archive(); a != nil {
-		w.failed, w.copied, a.Changed = map[string]bool{}, make(chan struct{}, 1), w.copyChanged
+		w.copied, a.Changed = make(chan struct{}, 1), w.copyChanged
 	}
 	return w
 }
@@ -99,14 +98,17 @@ func (w *Watcher) Delay(now time.Time) time.Duration {
 }
 
 // waits notes that a record is to be put into the index, or that nothing is left to do.
-func (w *Watcher) waits(id string, yes bool) {
+// It reports whether the record was not waiting before.
+func (w *Watcher) waits(id string, yes bool) (first bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if _, had := w.waiting[id]; yes && !had {
+	_, had := w.waiting[id]
+	if yes && !had {
 		w.waiting[id] = time.Now()
 	} else if !yes {
 		delete(w.waiting, id)
 	}
+	return !had
 }
 
 // Watch watches until ctx ends.
@@ -119,6 +121,7 @@ func (w *Watcher) Watch(ctx context.Context) error {
 	if w.history.Archive() != nil {
 		w.work.Go(func() { w.share(ctx) }) // ends with ctx
 	}
+	w.work.Go(func() { w.retry(ctx) }) // ends with ctx
 	ready := sync.OnceFunc(func() { close(w.ready) })
 	for {
 		err := w.listen(ctx, dir, ready)
@@ -233,11 +236,13 @@ func (w *Watcher) follow(ctx context.Context, run *Run) {
 	defer run.reader.Close() //nolint:errcheck // only read
 	listed := run.remote     // by its own server
 	var uploaded uint64
+	var unreadable error
 	for {
 		going := run.reader.Writing() // before the rest is read: it is complete then
-		if err := run.read(); err != nil {
-			w.log.Warn("A record cannot be followed", "run", run.ID, "error", err)
-			going = false
+		if unreadable == nil {
+			if unreadable = run.read(); unreadable != nil { // its end is still awaited
+				w.log.Warn("A record cannot be followed", "run", run.ID, "error", unreadable)
+			}
 		}
 		if !going {
 			break
@@ -266,7 +271,7 @@ func (w *Watcher) follow(ctx context.Context, run *Run) {
 // add puts a run into the index. If the disk is full, it is tried again later; pages of
 // other runs go on.
 func (w *Watcher) add(ctx context.Context, id string) {
-	w.waits(id, true)
+	first := w.waits(id, true)
 	w.adding.Lock()
 	err := w.history.Add(ctx, id)
 	w.adding.Unlock()
@@ -274,22 +279,14 @@ func (w *Watcher) add(ctx context.Context, id string) {
 		w.waits(id, false)
 		return
 	}
-	w.log.Warn("A run cannot be put into the index", "run", id, "error", err)
+	if first {
+		w.log.Warn("A run cannot be put into the index", "run", id, "error", err)
+	}
 	if errors.Is(err, history.ErrRecord) {
 		w.waits(id, false)
 		return
 	}
-	if w.history.Archive() != nil {
-		w.mu.Lock()
-		defer w.mu.Unlock()
-		w.failed[id] = true
-		return
-	}
-	w.work.Go(func() { // ends with ctx
-		select {
-		case <-time.After(retryAfter):
-			w.add(ctx, id)
-		case <-ctx.Done():
-		}
-	})
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.failed[id] = true
 }

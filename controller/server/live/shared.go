@@ -11,8 +11,8 @@ import (
 
 // This file has what differs when several servers share the database.
 
-// sharedRetry is how soon a record is tried again that the database did not take.
-const sharedRetry = time.Second
+// retryEvery is how soon a record is tried again that the database did not take.
+const retryEvery = time.Second
 
 // Find is Get for a caller that shows a run's state. It asks the record, which the view lags
 // behind: it finds a run that has just started on another server, and none that has just ended.
@@ -33,10 +33,9 @@ func (w *Watcher) Find(ctx context.Context, id string) *Run {
 	return run
 }
 
-// share follows the runs of other servers, and retries what failed, until ctx ends.
+// share follows the runs of other servers until ctx ends.
 func (w *Watcher) share(ctx context.Context) {
 	w.work.Go(func() { w.history.Share(ctx, w.log) }) // ends with ctx
-	w.work.Go(func() { w.retry(ctx) })                // ends with ctx
 	for {
 		select {
 		case <-w.copied:
@@ -84,9 +83,9 @@ func (w *Watcher) copyChanged(dir record.Dir, id string) {
 func (w *Watcher) retry(ctx context.Context) {
 	var next time.Time
 	wasDown := false
-	for pause := sharedRetry; ; {
+	for {
 		select {
-		case <-time.After(sharedRetry):
+		case <-time.After(retryEvery):
 		case <-ctx.Done():
 			return
 		}
@@ -98,12 +97,13 @@ func (w *Watcher) retry(ctx context.Context) {
 		}
 		if wasDown = down; down {
 			w.behind.Store(true)
-			next, pause = time.Time{}, sharedRetry
+			next = time.Time{}
 			continue
 		}
 		if time.Now().Before(next) {
 			continue
 		}
+		start := time.Now()
 		w.mu.Lock()
 		failed := slices.Sorted(maps.Keys(w.failed))
 		clear(w.failed)
@@ -114,9 +114,6 @@ func (w *Watcher) retry(ctx context.Context) {
 		if w.behind.Swap(false) {
 			w.catchUp(ctx)
 		}
-		if pause = min(2*pause, retryAfter); len(failed) == 0 {
-			pause = sharedRetry
-		}
-		next = time.Now().Add(pause - sharedRetry)
+		next = time.Now().Add(min(4*time.Since(start), maxRetryPause)) // many records that keep failing must not take a core
 	}
 }

@@ -113,6 +113,16 @@ func (m *Manager) Secret(ctx context.Context, project, name string) (string, err
 	return text, err
 }
 
+// VaultPasswords is Secret for a vault password, which may have two forms; see
+// secrets.Store.VaultPasswords.
+func (m *Manager) VaultPasswords(ctx context.Context, project, name string) ([]string, error) {
+	passwords, err := m.secrets.VaultPasswords(ctx, project, name)
+	if errors.Is(err, secrets.ErrUnknown) {
+		_, err = m.Secret(ctx, project, name) // for its message
+	}
+	return passwords, err
+}
+
 // OwnSecret returns a secret that the settings name for the server itself.
 func (m *Manager) OwnSecret(ctx context.Context, name string) (string, error) {
 	return m.secrets.Own(ctx, name)

@@ -207,3 +207,8 @@ func (tx *Tx) DeleteRun(ctx context.Context, id string) error {
 func (tx *Tx) DeleteRunsBefore(ctx context.Context, t time.Time) (bool, error) {
 	return tx.modifies(ctx, "DELETE FROM runs WHERE id IN (SELECT id FROM runs WHERE begun < $1 LIMIT 1000)", t.UnixMilli())
 }
+
+// FailRunningRun marks a run as failed if the index has it as running.
+func (tx *Tx) FailRunningRun(ctx context.Context, id, cause string) error {
+	return tx.execute(ctx, "UPDATE runs SET state = 'failed', error = $1 WHERE id = $2 AND state = 'running'", cause, id)
+}
