@@ -2,13 +2,13 @@ package importer
 
 import (
 	"fmt"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 	"time"
 
 	"volant/controller/server/jobs"
+	"volant/internal/lazyregexp"
 )
 
 // maxRule bounds the text of a recurrence rule.
@@ -445,7 +445,7 @@ func fromCron(text, zone string) (schedule, string) {
 }
 
 var (
-	everyDay = regexp.MustCompile(`(^|,)[*?](/1)?(,|$)`)
-	starStep = regexp.MustCompile(`^[*?]/`)
-	openStep = regexp.MustCompile(`((?:^|,)\w+)/`)
+	everyDay = lazyregexp.New(`(^|,)[*?](/1)?(,|$)`)
+	starStep = lazyregexp.New(`^[*?]/`)
+	openStep = lazyregexp.New(`((?:^|,)\w+)/`)
 )
