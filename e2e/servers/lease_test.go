@@ -1,7 +1,10 @@
 package servers_test
 
 import (
+	"errors"
 	"flag"
+	"os"
+	"path/filepath"
 	"strings"
 	"syscall"
 	"testing"
@@ -123,4 +126,26 @@ func TestFinishedAfterAll(t *testing.T) {
 	a.cut.Store(false)
 	testwait.Until(s.t, "the retry to be withdrawn", func() bool { return s.request(q.retry).state == "withdrawn" })
 	s.ends(id, "changed")
+}
+
+// TestDiesAtStart: a machine dies after it has started a run and before the run has a record. It is
+// back before its lease expires, so no other server takes over. It must retry the run itself.
+func TestDiesAtStart(t *testing.T) {
+	slow(t)
+	s := newSite(t, 1, retried)
+	s.program = filepath.Join(s.work, "volant")
+	s.command("/bin/cp", program("volant"), s.program)
+	a := s.add()
+	s.write(s.work, "stall", "#!/bin/sh\nexec sleep 600\n")
+	s.must(errors.Join(os.Chmod(filepath.Join(s.work, "stall"), 0o700), os.Rename(filepath.Join(s.work, "stall"), s.program)))
+	id := a.ask("site")
+	testwait.Until(t, "the process to start", func() bool { return len(s.requests("q.process <> 0")) == 1 })
+	a.kill(true)
+	s.program = ""
+	a.start()
+	testwait.Within(t, time.Minute+testwait.Timeout, "the request to fail", func() bool { return s.request(id).state == "broken" })
+	if q := s.request(id); q.retry == 0 {
+		t.Fatalf("expected a retry of %+v", q)
+	}
+	s.ends(s.request(id).retry, "changed")
 }

@@ -68,6 +68,10 @@ func (e *Executor) supervise(ctx context.Context, q *model.Request) (exited bool
 		e.Log.Info("Requeuing a run that the previous server was about to start", "project", q.Project, "job", q.Job, "request", q.ID)
 		return false, e.apply(ctx, q, queue.Requeue, func(next *model.Request) { next.Started = time.Time{} })
 	case e.Now().Sub(q.Started) > startWithin && !e.awaitsIndex(q):
+		if !e.hasProcess(q.ID) { // it died with the previous server, which kept its lease
+			p.Orphaned = true
+			return false, e.finish(ctx, q, p)
+		}
 		return false, e.fail(ctx, q, "The server stopped while it started this run, which left no record.")
 	}
 	if exited {
