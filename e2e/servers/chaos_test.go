@@ -44,8 +44,9 @@ type chaos struct {
 
 // hit is a fault that may cost a server its runs.
 type hit struct {
-	server   string
-	from, to time.Time
+	server string
+	closed []request // before the fault, which therefore cannot explain their end
+	to     time.Time
 }
 
 // TestChaos asks three servers for runs while it injects faults, and then compares the database
@@ -109,8 +110,9 @@ func (c *chaos) round(faults, clicks *rand.Rand) {
 	targets := faults.Perm(len(c.nodes) + 1)[:1+faults.IntN(2)]
 	slices.Sort(targets)
 	var heal []func()
+	closed := c.requests("q.state NOT IN ('waiting', 'running')")
 	for _, target := range targets {
-		name, undo := c.inject(target, faults.IntN(5))
+		name, undo := c.inject(target, faults.IntN(5), closed)
 		fmt.Printf("%5s: %s for %s\n", time.Since(c.begun).Round(time.Second), name, lasts)
 		c.faults++
 		heal = append(heal, undo)
@@ -124,7 +126,7 @@ func (c *chaos) round(faults, clicks *rand.Rand) {
 }
 
 // inject hits PostgreSQL (target 0) or a server.
-func (c *chaos) inject(target, kind int) (name string, undo func()) {
+func (c *chaos) inject(target, kind int, closed []request) (name string, undo func()) {
 	if target == 0 {
 		c.pg.Stop(c.t)
 		return "PostgreSQL stopped", func() { c.pg.Resume(c.t) }
@@ -150,7 +152,7 @@ func (c *chaos) inject(target, kind int) (name string, undo func()) {
 	return fmt.Sprintf("server %d (%s running) %s", target, owned, name), func() {
 		heal()
 		if kind == 1 || time.Since(from) > 4*time.Second { // a shorter one must cost nothing
-			c.hits = append(c.hits, hit{n.id, from, time.Now()})
+			c.hits = append(c.hits, hit{n.id, closed, time.Now()})
 		}
 	}
 }

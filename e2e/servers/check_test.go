@@ -62,7 +62,7 @@ func (c *chaos) checkRequest(q request, records []*record.Summary) {
 	done, finished := c.done(fmt.Sprint("h", job%chaosHosts+1), q.id), q.outcome == "changed"
 	begun := time.UnixMilli(q.begun)
 	wasHit := slices.ContainsFunc(c.hits, func(h hit) bool {
-		return h.server == q.server && begun.Before(h.to.Add(time.Second)) && begun.After(h.from.Add(-20*time.Second))
+		return h.server == q.server && begun.Before(h.to.Add(time.Second)) && !slices.ContainsFunc(h.closed, func(o request) bool { return o.id == q.id })
 	})
 	switch {
 	case len(records) > 1 || !strings.HasPrefix("123", done):
