@@ -106,20 +106,25 @@ func (u *upgrade) sharePushes() {
 				u.t.Errorf("expected server %s to run %+v", runner.id, q)
 			}
 		}
-		// A push that meets the queued request of the other server must still run.
+		// A push that meets the queued request of the other server must still run, and run last.
 		for i := range servers {
 			u.pause(runner, "1")
-			before, value := len(u.requests("TRUE")), ""
+			all, value := u.requests("TRUE"), ""
+			before := all[len(all)-1].id
 			for _, n := range []*node{servers[i], servers[1-i]} {
 				value = u.commit()
 				n.post(u.client, "/jobs/shop", url.Values{})
+				u.awaitCommit(servers[0])
+				u.awaitCommit(servers[1])
 			}
 			u.pause(runner, "")
-			all := u.requests("TRUE")[before:]
-			if len(all) != 1 {
-				u.t.Fatalf("expected two pushes to merge into one request, got %+v", all)
+			testwait.Until(u.t, "the pushes to run", func() bool { return len(u.requests("q.state IN ('waiting', 'running')")) == 0 })
+			ran := u.requests("q.id > $1 AND q.state <> 'withdrawn'", before)
+			if len(ran) == 0 || len(ran) > 2 {
+				u.t.Fatalf("expected one or two runs for two pushes, got %+v", ran)
 			}
-			u.succeeds(all[0].id, value)
+			u.expected[ran[0].id] = "123"
+			u.succeeds(ran[len(ran)-1].id, value)
 		}
 	}
 }

@@ -1,6 +1,7 @@
 package executor
 
 import (
+	"cmp"
 	"context"
 
 	"volant/controller/server/model"
@@ -45,6 +46,55 @@ func (e *Executor) SubmitPush(ctx context.Context, project, branch string, recor
 		e.announce(ctx, q)
 	}
 	return nil
+}
+
+// recoverPush replaces a queued push that a later one has passed without a request of its own.
+// a5dd2967 makes none while another is pending, because it expects that one to run the newest commit.
+// recoverPush returns store.ErrRequestChanged if q must not start now.
+func (e *Executor) recoverPush(ctx context.Context, q *model.Request) error {
+	if q.Requester.Kind != model.ByPush || q.Definition == nil || q.Approver != "" || q.Attempt > 1 || q.Content.Commit == e.Projects.Commit(q.Project) {
+		return nil
+	}
+	if !e.followsSameBranch(q) {
+		return nil
+	}
+	next, err := e.newRequest(model.RunSpec{Project: q.Project, Job: q.Job, Requester: q.Requester, Reason: q.Reason}, nil)
+	if err != nil {
+		return nil //nolint:nilerr // the commit of q is the last one that can run
+	}
+	// A commit that this server has just fetched is stored together with its requests.
+	if behind, err := e.Projects.Behind(ctx, q.Project); behind || err != nil {
+		return cmp.Or(err, store.ErrRequestChanged)
+	}
+	replaced := false
+	err = e.DB.Update(ctx, func(tx *store.Tx) error {
+		last, err := tx.LastPushRequest(ctx, q.Project, q.Job)
+		if replaced = last != nil && last.ID == q.ID; !replaced {
+			return err
+		}
+		if err := tx.AddRequest(ctx, next); err != nil {
+			return err
+		}
+		return supersede(ctx, tx, q, next)
+	})
+	if err != nil || !replaced {
+		return err
+	}
+	e.announce(ctx, next)
+	return store.ErrRequestChanged
+}
+
+// followsSameBranch reports whether a job has the same push key now as at the commit of a request.
+func (e *Executor) followsSameBranch(q *model.Request) bool {
+	p, now, err := e.currentJob(q)
+	if err != nil {
+		return false
+	}
+	if p, err = e.requestedProject(q, p); err != nil { // this server never had that commit
+		return now.Push != ""
+	}
+	then, err := p.Job(q.Job)
+	return err == nil && then.Push == now.Push
 }
 
 // supersedePushes cancels those pending requests of earlier pushes that q replaces.

@@ -63,6 +63,11 @@ func (r Reader) RetriedRequest(ctx context.Context, q *model.Request) (*model.Re
 	return r.oneRequest(ctx, "project = $1 AND job = $2 AND id < $3 AND retry = $3 ORDER BY id DESC LIMIT 1", q.Project, q.Job, q.ID)
 }
 
+// LastPushRequest returns the newest request that a push made for a job, or nil. Retries do not count.
+func (r Reader) LastPushRequest(ctx context.Context, project, job string) (*model.Request, error) {
+	return r.oneRequest(ctx, "project = $1 AND job = $2 AND who = $3 AND attempt = 1 ORDER BY id DESC LIMIT 1", project, job, string(model.ByPush))
+}
+
 // OpenRequests returns the pending and running requests, oldest first.
 func (r Reader) OpenRequests(ctx context.Context) ([]*model.Request, error) {
 	return selectAll(ctx, r, scanRequest, selectRequests+requestIsOpen+" ORDER BY id")
