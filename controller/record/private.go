@@ -154,8 +154,10 @@ func private(shown *value.Dict, o *events.Outcome) bool {
 		}
 	}
 	ofFile, existed := arg("path") != nil || arg("dest") != nil || arg("mode") != nil, false
-	for _, d := range diffsOf(shown) {
-		ofFile = ofFile || d.Has("before_header") || d.Has("after_header")
+	diffs := diffsOf(shown)
+	for _, d := range diffs {
+		_, content := d.Str("after")
+		ofFile = ofFile || d.Has("before_header") || d.Has("after_header") || content && namesPath(argsOf(shown))
 		if before, ok := d.Lookup("before").(*value.Dict); ok {
 			told(before)
 		} else if text, _ := d.Str("before"); text != "" {
@@ -182,12 +184,25 @@ func private(shown *value.Dict, o *events.Outcome) bool {
 		current = 0o666 &^ umask
 	case !ofFile: // such as a list of packages
 		return false
+	case existed && len(diffs) < 2: // only a second diff, of the attributes, would tell of another mode before
+		return true
 	}
 	mode := arg("mode")
 	if mode == "preserve" && files.Preserved != nil {
 		mode = int64(*files.Preserved)
 	}
 	return modeAfter(mode, current, umask)&syscall.S_IROTH == 0
+}
+
+// namesPath reports whether an argument is an absolute path.
+func namesPath(args *value.Dict) bool {
+	for i := range args.Len() {
+		_, v := args.At(i)
+		if text, _ := value.Text(v); strings.HasPrefix(text, "/") {
+			return true
+		}
+	}
+	return false
 }
 
 // modeAfter applies the argument mode of a module to a file's mode. It returns 0 if the result is unknown.

@@ -37,10 +37,11 @@ func TestPrivateFiles(t *testing.T) {
 		"preserve, public":         {&events.FileModes{Seen: []uint32{0}, Preserved: new(uint32(0o644))}, "preserve", "", false},
 		"preserve, private":        {&events.FileModes{Seen: []uint32{public}, Preserved: new(uint32(0o600))}, "preserve", "old", true},
 		"older agent":              {nil, nil, "old", true},
-		"older agent, number":      {nil, int64(0o644), "old", false},
+		"older agent, number":      {nil, int64(0o644), "", false},
+		"older agent, old content": {nil, "0644", "old", true},
 		"older agent, preserve":    {nil, "preserve", "old", true},
 		"older agent, partial":     {nil, "u+x", "old", true},
-		"older agent, for all":     {nil, "o=r", "old", false},
+		"older agent, for all":     {nil, "o=r", "", false},
 		"older agent, was private": {&events.FileModes{Seen: []uint32{secret}}, "0644", "old", true},
 	} {
 		result := value.DictOf("diff", value.DictOf("before", c.before, "after", "hunter2\n", "after_header", "/x"),
@@ -56,6 +57,9 @@ func TestPrivateFiles(t *testing.T) {
 		hidden bool
 	}{
 		"packages":       {dict("diff", dict("prepared", "hunter2")), false},
+		"same mode":      {dict("diff", value.ListOf(dict("before", "a", "after", "hunter2"), dict()), "invocation", dict("module_args", dict("mode", int64(0o644)))), false},
+		"some path":      {dict("diff", dict("before", "", "after", "hunter2"), "invocation", dict("module_args", dict("config", "/x"))), true},
+		"hostname":       {dict("diff", dict("before", "a", "after", "hunter2")), false},
 		"crontab":        {dict("diff", dict("before", "", "after", "hunter2", "after_header", "crontab")), true},
 		"result, public": {dict("mode", "0644", "diff", dict("before", "", "after", "hunter2", "after_header", "/x")), false},
 		"result, link":   {dict("mode", "0777", "state", "link", "diff", dict("before", "", "after", "hunter2", "after_header", "/x")), true},

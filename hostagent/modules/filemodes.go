@@ -45,7 +45,7 @@ func (w *modeWatch) add(path string) {
 		return
 	}
 	var st syscall.Stat_t
-	if err := syscall.Stat(path, &st); err == nil || err == syscall.ENOENT { //nolint:errorlint // Stat returns a bare Errno
+	if err := syscall.Stat(path, &st); err == nil || err == syscall.ENOENT {
 		w.modes = append(w.modes, st.Mode)
 	}
 }
@@ -99,11 +99,11 @@ func (w *modeWatch) after(res *value.Dict, diff any) {
 	if len(paths) > 0 || !content {
 		return
 	}
-	// The module may have another name for its file. A guess can only make the diff private.
+	// The module may have another name for its file.
 	for _, v := range w.args.All() {
 		if path, _ := value.Text(v); strings.HasPrefix(path, "/") {
 			w.add(path)
 		}
 	}
-	w.modes = slices.DeleteFunc(w.modes, func(mode uint32) bool { return mode&syscall.S_IFMT != syscall.S_IFREG || mode&syscall.S_IROTH != 0 })
+	w.modes = slices.DeleteFunc(w.modes, func(mode uint32) bool { return mode&syscall.S_IFMT != syscall.S_IFREG })
 }
