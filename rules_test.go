@@ -2,12 +2,15 @@
 package volant
 
 import (
+	"go/ast"
 	"go/parser"
 	"go/token"
+	"go/types"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 )
@@ -198,4 +201,64 @@ func TestSurroundings(t *testing.T) {
 	if err == nil {
 		t.Errorf("of the process:\n%s", out)
 	}
+}
+
+// sqlText matches the start of a statement, and clauses that could be appended to one.
+var sqlText = regexp.MustCompile(`\b(SELECT\s|INSERT\s+INTO|UPDATE\s+\w+\s+SET|DELETE\s+FROM|WHERE\s|ORDER\s+BY|PRAGMA\s|CREATE\s+(TABLE|INDEX))|=\s*\$\d`)
+
+// eachSource calls check for each Go file below the directories that is not a test.
+func eachSource(t *testing.T, check func(path string, f *ast.File), dirs ...string) {
+	t.Helper()
+	for _, dir := range dirs {
+		err := filepath.WalkDir(dir, func(path string, _ os.DirEntry, err error) error {
+			if err != nil || !strings.HasSuffix(path, ".go") || strings.HasSuffix(path, "_test.go") {
+				return err
+			}
+			f, err := parser.ParseFile(token.NewFileSet(), path, nil, 0)
+			if err == nil {
+				check(path, f)
+			}
+			return err
+		})
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+}
+
+func TestOnlyStoreHasSQL(t *testing.T) {
+	driver := regexp.MustCompile(`^"(database/sql|github.com/jackc/|github.com/pressly/|modernc.org/sqlite)`)
+	eachSource(t, func(path string, f *ast.File) {
+		if strings.HasPrefix(path, "controller/server/store/") {
+			return
+		}
+		ast.Inspect(f, func(n ast.Node) bool {
+			if text, ok := n.(*ast.BasicLit); ok && (sqlText.MatchString(text.Value) || driver.MatchString(text.Value)) {
+				t.Errorf("%s contains %.60s, want SQL and its drivers only in controller/server/store", path, text.Value)
+			}
+			return true
+		})
+	}, "controller/server", "cmd/volant")
+}
+
+func TestModelAndQueueDoNoIO(t *testing.T) {
+	pure := strings.Fields(`bytes cmp crypto/ed25519 crypto/sha256 encoding/hex encoding/json errors fmt iter maps math regexp slices sort strconv strings
+		time time/tzdata unicode unicode/utf8 volant/controller/record volant/controller/server/model`)
+	impure := regexp.MustCompile(`^(fmt\.(Print|Fprint|Scan|Fscan)|time\.(Now|Since|Until|Sleep|After|Tick|NewTi))`)
+	plainTypes := []string{"record.State", "record.Counts"}
+	eachSource(t, func(path string, f *ast.File) {
+		ast.Inspect(f, func(n ast.Node) bool {
+			switch n := n.(type) {
+			case *ast.ImportSpec:
+				if !slices.Contains(pure, strings.Trim(n.Path.Value, `"`)) {
+					t.Errorf("%s imports %s, want only packages without I/O: %v", path, n.Path.Value, pure)
+				}
+			case *ast.SelectorExpr:
+				if name := types.ExprString(n); impure.MatchString(name) || strings.HasPrefix(name, "record.") && !slices.Contains(plainTypes, name) {
+					t.Errorf("%s uses %s, want no I/O and the time as an argument", path, name)
+				}
+			}
+			return true
+		})
+	}, "controller/server/model", "controller/server/queue")
 }

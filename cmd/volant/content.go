@@ -12,7 +12,7 @@ import (
 	"volant/controller/events"
 	"volant/controller/inventory"
 	"volant/controller/record"
-	"volant/controller/task"
+	"volant/controller/run"
 	"volant/internal/py/value"
 )
 
@@ -35,12 +35,12 @@ const (
 )
 
 // inputs returns what tasks need to report their input, or nil if it cannot be recorded.
-func (c *recording) inputs(j *project) *task.Inputs {
+func (c *recording) inputs(j *project) *run.Inputs {
 	if c == nil || c.off {
 		return nil
 	}
 	if key := digestKey(j); key != nil {
-		return &task.Inputs{Key: key, Dir: j.dir}
+		return &run.Inputs{Key: key, Dir: j.dir}
 	}
 	return nil
 }

@@ -36,11 +36,11 @@ type Request struct {
 	Tags          []string
 	SkipTags      []string
 	ForceHandlers bool
-	StartAt       string       // name of the task to start at
-	Step          bool         // ask before each task
-	Explain       bool         // ask hosts who changed what check mode would change back
-	Inputs        *task.Inputs // nil: outcomes carry no digest of their input
-	Unsupported   string       // what to do about statements that cannot run: refuse, warn or "" as configured
+	StartAt       string  // name of the task to start at
+	Step          bool    // ask before each task
+	Explain       bool    // ask hosts who changed what check mode would change back
+	Inputs        *Inputs // nil: outcomes carry no digest of their input
+	Unsupported   string  // what to do about statements that cannot run: refuse, warn or "" as configured
 }
 
 // Summary is how a run ended.
@@ -219,3 +219,6 @@ func (p *Project) forks(r *Request) int {
 	}
 	return 0
 }
+
+// Inputs configures the digests of what tasks are given.
+type Inputs = task.Inputs

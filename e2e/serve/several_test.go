@@ -43,8 +43,7 @@ func (b *bench) startOthers() {
 	}
 	db := storetest.Connect(b.t, b.database)
 	testwait.Until(b.t, "a pin of every host in the database", func() bool {
-		var n int
-		return db.Read().QueryRowContext(b.t.Context(), "SELECT count(*) FROM shared_values WHERE kind = 'pin'").Scan(&n) == nil && n >= hosts
+		return storetest.Value[int](b.t, db, "SELECT count(*) FROM shared_values WHERE kind = 'pin'") >= hosts
 	})
 	for _, o := range b.others {
 		o.start()

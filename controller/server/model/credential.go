@@ -47,9 +47,6 @@ type Token struct {
 	Address string // of the last use
 }
 
-// Expired reports whether the token has expired.
-func (t Token) Expired() bool { return !t.Expires.IsZero() && !t.Expires.After(time.Now()) }
-
 // Session is a login in a browser.
 type Session struct {
 	ID      int64

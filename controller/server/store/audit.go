@@ -25,7 +25,7 @@ func (r Reader) AuditEntries(ctx context.Context, q model.AuditQuery) ([]model.A
 	}
 	filter(q.Who != "", "who = ?", q.Who)
 	filter(q.Action != "", "action = ?", q.Action)
-	filter(q.Text != "", fmt.Sprintf(`(target %[1]s ? ESCAPE '\' OR detail %[1]s ? ESCAPE '\' OR address %[1]s ? ESCAPE '\')`, r.db.Like()),
+	filter(q.Text != "", fmt.Sprintf(`(target %[1]s ? ESCAPE '\' OR detail %[1]s ? ESCAPE '\' OR address %[1]s ? ESCAPE '\')`, r.db.like()),
 		"%"+strings.NewReplacer(`\`, `\\`, "%", `\%`, "_", `\_`).Replace(q.Text)+"%")
 	filter(!q.Since.IsZero(), "at >= ?", q.Since.UnixMilli())
 	filter(!q.Until.IsZero(), "at < ?", q.Until.UnixMilli())

@@ -61,7 +61,7 @@ func (tx *Tx) UpdateEnrolledHost(ctx context.Context, h model.EnrolledHost) erro
 
 // SetEnrolledHostsSeen stores when agents were last seen, by the bytes of their keys.
 func (tx *Tx) SetEnrolledHostsSeen(ctx context.Context, seen map[string]time.Time) error {
-	s, err := tx.SQL.PrepareContext(ctx, "UPDATE callers SET seen = $1 WHERE agent = $2")
+	s, err := tx.sql.PrepareContext(ctx, "UPDATE callers SET seen = $1 WHERE agent = $2")
 	if err != nil {
 		return err
 	}

@@ -39,7 +39,7 @@ func (f *filter) where() string {
 
 // matches is the condition that column matches the LIKE pattern arg, ignoring ASCII case.
 func (r Reader) matches(column, arg string) string {
-	return column + " " + r.db.Like() + " " + arg + ` ESCAPE '\'`
+	return column + " " + r.db.like() + " " + arg + ` ESCAPE '\'`
 }
 
 // containing is the LIKE pattern for texts that contain s, or "" if s is empty.
@@ -55,7 +55,7 @@ func selectMap[K comparable, V any](ctx context.Context, r Reader, query string,
 	out := map[K]V{}
 	var key K
 	var value V
-	err := Each(ctx, r.q, func(rows *sql.Rows) error {
+	err := eachRow(ctx, r.q, func(rows *sql.Rows) error {
 		err := rows.Scan(&key, &value)
 		out[key] = value
 		return err

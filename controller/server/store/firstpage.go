@@ -29,7 +29,7 @@ func openDamaged(ctx context.Context, path string) (*sql.DB, error) {
 	if err != nil {
 		return nil, err
 	}
-	if _, err := Strings(ctx, db, "SELECT coalesce(sql, '') FROM sqlite_schema"); err == nil {
+	if _, err := queryStrings(ctx, db, "SELECT coalesce(sql, '') FROM sqlite_schema"); err == nil {
 		return db, nil
 	}
 	if err := errors.Join(db.Close(), rebuildFirstPage(path)); err != nil {

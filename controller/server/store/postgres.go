@@ -24,7 +24,7 @@ const (
 	postgresReaders = 8
 	unlockedWriters = 4
 
-	// writeLock is the advisory lock of Write.
+	// writeLock is the advisory lock of Update.
 	writeLock = 0x766f6c61
 )
 
@@ -35,7 +35,7 @@ type postgres struct {
 	unlocked *sql.DB
 	sockets  sockets
 	outage   atomic.Pointer[outage] // nil: it answers
-	waiting  atomic.Bool            // Write waits for its lock
+	waiting  atomic.Bool            // Update waits for its lock
 	stop     context.CancelFunc
 	running  sync.WaitGroup
 }

@@ -6,14 +6,14 @@ import (
 	"errors"
 )
 
-// Queryer is a database or a transaction.
-type Queryer interface {
+// queryer is a database or a transaction.
+type queryer interface {
 	QueryContext(ctx context.Context, query string, args ...any) (*sql.Rows, error)
 	QueryRowContext(ctx context.Context, query string, args ...any) *sql.Row
 }
 
-// Each runs a query and calls scan for each row.
-func Each(ctx context.Context, q Queryer, scan func(*sql.Rows) error, query string, args ...any) (err error) {
+// eachRow runs a query and calls scan for each row.
+func eachRow(ctx context.Context, q queryer, scan func(*sql.Rows) error, query string, args ...any) (err error) {
 	rows, err := q.QueryContext(ctx, query, args...)
 	if err != nil {
 		return err
@@ -27,18 +27,18 @@ func Each(ctx context.Context, q Queryer, scan func(*sql.Rows) error, query stri
 	return rows.Err()
 }
 
-// Strings runs a query that has one column.
-func Strings(ctx context.Context, q Queryer, query string, args ...any) ([]string, error) {
+// queryStrings runs a query that has one column.
+func queryStrings(ctx context.Context, q queryer, query string, args ...any) ([]string, error) {
 	var out []string
-	err := Each(ctx, q, func(r *sql.Rows) error {
+	err := eachRow(ctx, q, func(r *sql.Rows) error {
 		out = append(out, "")
 		return r.Scan(&out[len(out)-1])
 	}, query, args...)
 	return out, err
 }
 
-// Like is the SQL operator that matches a pattern and ignores the case of ASCII letters.
-func (d *DB) Like() string {
+// like is the SQL operator that matches a pattern and ignores the case of ASCII letters.
+func (d *DB) like() string {
 	if d.pg != nil {
 		return "ILIKE"
 	}

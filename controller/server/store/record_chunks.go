@@ -12,7 +12,7 @@ const chunkSize = 1 << 20
 // EachRecordChunk calls do, in order, for the chunks of rec's generation that start in [from, to).
 // body is valid only during the call.
 func (r Reader) EachRecordChunk(ctx context.Context, rec *Record, from, to int64, do func(start int64, body []byte) error) error {
-	return Each(ctx, r.q, func(rows *sql.Rows) error {
+	return eachRow(ctx, r.q, func(rows *sql.Rows) error {
 		var start int64
 		var body sql.RawBytes
 		if err := rows.Scan(&start, &body); err != nil {
@@ -26,7 +26,7 @@ func (r Reader) EachRecordChunk(ctx context.Context, rec *Record, from, to int64
 // AppendRecord adds bytes to a locked record and updates r.Size. The caller saves r.
 func (tx *Tx) AppendRecord(ctx context.Context, r *Record, b []byte) error {
 	for chunk := range slices.Chunk(b, chunkSize) {
-		if _, err := tx.SQL.ExecContext(ctx, "INSERT INTO record_chunks (run, start, body) VALUES ($1, $2, $3)", r.ID, r.Size, chunk); err != nil {
+		if _, err := tx.sql.ExecContext(ctx, "INSERT INTO record_chunks (run, start, body) VALUES ($1, $2, $3)", r.ID, r.Size, chunk); err != nil {
 			return err
 		}
 		r.Size += int64(len(chunk))
@@ -39,6 +39,6 @@ func (tx *Tx) AppendRecord(ctx context.Context, r *Record, b []byte) error {
 func (tx *Tx) TruncateRecord(ctx context.Context, r *Record) error {
 	r.Size = 0
 	r.Generation++
-	_, err := tx.SQL.ExecContext(ctx, "DELETE FROM record_chunks WHERE run = $1", r.ID)
+	_, err := tx.sql.ExecContext(ctx, "DELETE FROM record_chunks WHERE run = $1", r.ID)
 	return err
 }

@@ -14,7 +14,7 @@ func (r Reader) RecordFacts(ctx context.Context, name string) ([]byte, error) {
 
 // EachRecordFacts calls do for each stored file of facts.
 func (r Reader) EachRecordFacts(ctx context.Context, do func(name string, used time.Time, body []byte) error) error {
-	return Each(ctx, r.q, func(rows *sql.Rows) error {
+	return eachRow(ctx, r.q, func(rows *sql.Rows) error {
 		var name string
 		var used int64
 		var body []byte

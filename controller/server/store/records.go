@@ -71,7 +71,7 @@ func (r Reader) RecordIDs(ctx context.Context) ([]string, error) {
 // IndexedRecords returns the modification times of the closed and indexed records, by ID.
 func (r Reader) IndexedRecords(ctx context.Context) (map[string]int64, error) {
 	times := map[string]int64{}
-	return times, Each(ctx, r.q, func(rows *sql.Rows) error {
+	return times, eachRow(ctx, r.q, func(rows *sql.Rows) error {
 		var id string
 		var modified int64
 		err := rows.Scan(&id, &modified)
@@ -105,14 +105,14 @@ func (tx *Tx) LockRecord(ctx context.Context, id string) (Record, error) {
 // SaveRecord writes a locked row and renews its lease. A removed record needs no indexing.
 func (tx *Tx) SaveRecord(ctx context.Context, r *Record, lease time.Duration) error {
 	return tx.execute(ctx, `UPDATE records SET state = $1, digest = $2, origin = $3, started = $4, size = $5, modified = $6, stripped = $7, generation = $8,
-		expires = `+tx.db.NowSQL()+` + $9, index_due = CASE WHEN $10 THEN 0 ELSE index_due END WHERE id = $11`,
+		expires = `+tx.db.nowSQL()+` + $9, index_due = CASE WHEN $10 THEN 0 ELSE index_due END WHERE id = $11`,
 		r.State, r.Digest, r.From, r.Started, r.Size, r.Modified, r.Stripped, r.Generation, lease.Milliseconds(), r.State == RecordRemoved, r.ID)
 }
 
 // ReviseRecord notes that the index must follow a change. After delay, any server may do that.
 func (tx *Tx) ReviseRecord(ctx context.Context, r *Record, delay time.Duration) error {
 	r.Revision++
-	return tx.execute(ctx, "UPDATE records SET revision = $1, index_due = "+tx.db.NowSQL()+" + $2 WHERE id = $3", r.Revision, delay.Milliseconds(), r.ID)
+	return tx.execute(ctx, "UPDATE records SET revision = $1, index_due = "+tx.db.nowSQL()+" + $2 WHERE id = $3", r.Revision, delay.Milliseconds(), r.ID)
 }
 
 // MarkRecordIndexed is called in the transaction that indexes a record. It returns false if that
@@ -141,7 +141,7 @@ func (tx *Tx) DeleteUnpackedRecords(ctx context.Context) error {
 // for other writers.
 func (d *DB) updateRecords(ctx context.Context, statement string, args ...any) (keys []string, err error) {
 	err = d.UpdateUnlocked(ctx, func(tx *Tx) error {
-		keys, err = Strings(ctx, tx.q, statement, args...)
+		keys, err = queryStrings(ctx, tx.q, statement, args...)
 		return err
 	})
 	if err != nil {
@@ -152,7 +152,7 @@ func (d *DB) updateRecords(ctx context.Context, statement string, args ...any) (
 
 // RenewRecords renews the leases of those records that are open, and returns them.
 func (d *DB) RenewRecords(ctx context.Context, ids []string, lease time.Duration) ([]string, error) {
-	return d.updateRecords(ctx, "UPDATE records SET expires = "+d.NowSQL()+` + $1 WHERE id IN
+	return d.updateRecords(ctx, "UPDATE records SET expires = "+d.nowSQL()+` + $1 WHERE id IN
 		(SELECT id FROM records WHERE state = 'open' AND id = ANY(string_to_array($2, '/')) FOR UPDATE SKIP LOCKED) RETURNING id`, lease.Milliseconds(), strings.Join(ids, "/"))
 }
 
@@ -164,14 +164,14 @@ func (d *DB) AbandonRecords(ctx context.Context, now time.Time) ([]string, error
 
 // PostponeRecord delays the next attempt to index a record.
 func (d *DB) PostponeRecord(ctx context.Context, id string, delay time.Duration) error {
-	_, err := d.updateRecords(ctx, "UPDATE records SET index_due = "+d.NowSQL()+" + $1 WHERE id = $2 AND index_due > 0 RETURNING id", delay.Milliseconds(), id)
+	_, err := d.updateRecords(ctx, "UPDATE records SET index_due = "+d.nowSQL()+" + $1 WHERE id = $2 AND index_due > 0 RETURNING id", delay.Milliseconds(), id)
 	return err
 }
 
 // ClaimRecordToIndex reserves the oldest record that no server is about to index. It returns ""
 // if there is none.
 func (d *DB) ClaimRecordToIndex(ctx context.Context, lease time.Duration) (string, error) {
-	now := d.NowSQL()
+	now := d.nowSQL()
 	ids, err := d.updateRecords(ctx, "UPDATE records SET index_due = "+now+" + $1 WHERE id = (SELECT id FROM records WHERE index_due > 0 AND index_due <= "+now+
 		" ORDER BY id LIMIT 1 FOR UPDATE SKIP LOCKED) RETURNING id", lease.Milliseconds())
 	if len(ids) == 0 {

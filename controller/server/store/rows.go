@@ -9,7 +9,7 @@ import (
 
 // selectAll returns the rows of a query.
 func selectAll[T any](ctx context.Context, r Reader, scan func(*sql.Rows, *T) error, query string, args ...any) (out []T, err error) {
-	err = Each(ctx, r.q, func(rows *sql.Rows) error {
+	err = eachRow(ctx, r.q, func(rows *sql.Rows) error {
 		out = append(out, *new(T))
 		return scan(rows, &out[len(out)-1])
 	}, query, args...)
@@ -47,7 +47,7 @@ func (tx *Tx) execute(ctx context.Context, statement string, args ...any) error 
 
 // modifies runs a statement and reports whether it affected a row.
 func (tx *Tx) modifies(ctx context.Context, statement string, args ...any) (bool, error) {
-	result, err := tx.SQL.ExecContext(ctx, statement, args...)
+	result, err := tx.sql.ExecContext(ctx, statement, args...)
 	if err != nil {
 		return false, fmt.Errorf("writing to the database: %w", err)
 	}

@@ -32,7 +32,7 @@ func (d *DB) Salvage(ctx context.Context, path string) (saved []Salvaged, err er
 	if err == nil && have > version {
 		return nil, fmt.Errorf("the database is of a later release, which has to repair it: its tables have version %d, not %d", have, version)
 	}
-	_, listErr := Strings(ctx, from, "SELECT name FROM sqlite_schema")
+	_, listErr := queryStrings(ctx, from, "SELECT name FROM sqlite_schema")
 	older := err == nil && listErr == nil && have < version
 	err = d.Update(ctx, func(tx *Tx) error {
 		for _, t := range tables {
@@ -40,7 +40,7 @@ func (d *DB) Salvage(ctx context.Context, path string) (saved []Salvaged, err er
 				continue
 			}
 			// The file may lack the columns and tables of later migrations.
-			names, _ := Strings(ctx, from, "SELECT name FROM pragma_table_info($1)", t.name) // none if it is unreadable
+			names, _ := queryStrings(ctx, from, "SELECT name FROM pragma_table_info($1)", t.name) // none if it is unreadable
 			t.columns = slices.DeleteFunc(t.columns, func(c column) bool { return !slices.Contains(names, c.name) })
 			s := &salvage{from: from, to: tx, table: t, Salvaged: Salvaged{Table: t.name, Complete: len(t.columns) > 0 || older}}
 			if len(t.columns) > 0 {
@@ -99,7 +99,7 @@ func (s *salvage) copyTable(ctx context.Context) {
 func (s *salvage) copyRows(ctx context.Context, key, clause string, args ...any) (n int, last int64, err error) {
 	t := s.table
 	keyed := &table{columns: append(slices.Clone(t.columns), column{kind: "INTEGER"})}
-	err = Each(ctx, s.from, func(r *sql.Rows) error {
+	err = eachRow(ctx, s.from, func(r *sql.Rows) error {
 		values, _, err := keyed.read(r)
 		if err != nil {
 			return err

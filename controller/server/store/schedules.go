@@ -24,7 +24,7 @@ type ScheduleCursor struct {
 // ScheduleCursors returns the cursors by schedule name.
 func (r Reader) ScheduleCursors(ctx context.Context) (map[string]ScheduleCursor, error) {
 	out := map[string]ScheduleCursor{}
-	err := Each(ctx, r.q, func(rows *sql.Rows) error {
+	err := eachRow(ctx, r.q, func(rows *sql.Rows) error {
 		var name, days string
 		var seen, spread int64
 		err := rows.Scan(&name, &seen, &days, &spread)
@@ -39,30 +39,30 @@ func (r Reader) ScheduleCursors(ctx context.Context) (map[string]ScheduleCursor,
 
 // AddSchedule stores the first cursor of a schedule. If there is one, it only fills in an unknown spread.
 func (t *Tx) AddSchedule(ctx context.Context, name string, c ScheduleCursor) error {
-	_, err := t.SQL.ExecContext(ctx, `INSERT INTO schedules (name, seen, days, spread) VALUES ($1, $2, $3, $4)
+	_, err := t.sql.ExecContext(ctx, `INSERT INTO schedules (name, seen, days, spread) VALUES ($1, $2, $3, $4)
 		ON CONFLICT (name) DO UPDATE SET spread = excluded.spread WHERE schedules.spread < 0`, name, c.Time.UnixMilli(), c.Days, c.Spread.Milliseconds())
 	return err
 }
 
 // ChangeSchedule replaces a schedule's cursor, unless another server has already changed its settings.
 func (t *Tx) ChangeSchedule(ctx context.Context, name string, from, to ScheduleCursor) error {
-	_, err := t.SQL.ExecContext(ctx, "UPDATE schedules SET seen = $1, days = $2, spread = $3 WHERE name = $4 AND days = $5 AND spread = $6",
+	_, err := t.sql.ExecContext(ctx, "UPDATE schedules SET seen = $1, days = $2, spread = $3 WHERE name = $4 AND days = $5 AND spread = $6",
 		to.Time.UnixMilli(), to.Days, to.Spread.Milliseconds(), name, from.Days, from.Spread.Milliseconds())
 	return err
 }
 
 // RewindSchedule moves a schedule's cursor back and deletes the firings after it.
 func (t *Tx) RewindSchedule(ctx context.Context, name string, to time.Time) error {
-	if _, err := t.SQL.ExecContext(ctx, "DELETE FROM firings WHERE schedule = $1 AND planned > $2", name, to.UnixMilli()); err != nil {
+	if _, err := t.sql.ExecContext(ctx, "DELETE FROM firings WHERE schedule = $1 AND planned > $2", name, to.UnixMilli()); err != nil {
 		return err
 	}
-	_, err := t.SQL.ExecContext(ctx, "UPDATE schedules SET seen = $1 WHERE name = $2", to.UnixMilli(), name)
+	_, err := t.sql.ExecContext(ctx, "UPDATE schedules SET seen = $1 WHERE name = $2", to.UnixMilli(), name)
 	return err
 }
 
 // AddFiring records a firing and advances the schedule's cursor to it. It returns ErrFired for a duplicate.
 func (t *Tx) AddFiring(ctx context.Context, schedule string, f model.Firing, now time.Time) error {
-	added, err := t.SQL.ExecContext(ctx, "INSERT INTO firings (schedule, planned, at, request, why) VALUES ($1, $2, $3, $4, $5) ON CONFLICT DO NOTHING",
+	added, err := t.sql.ExecContext(ctx, "INSERT INTO firings (schedule, planned, at, request, why) VALUES ($1, $2, $3, $4, $5) ON CONFLICT DO NOTHING",
 		schedule, f.Time.UnixMilli(), now.UnixMilli(), f.Request, f.Reason)
 	if err != nil {
 		return err
@@ -72,14 +72,14 @@ func (t *Tx) AddFiring(ctx context.Context, schedule string, f model.Firing, now
 	} else if n == 0 {
 		return ErrFired
 	}
-	_, err = t.SQL.ExecContext(ctx, "UPDATE schedules SET seen = $1 WHERE name = $2 AND seen < $1", f.Time.UnixMilli(), schedule)
+	_, err = t.sql.ExecContext(ctx, "UPDATE schedules SET seen = $1 WHERE name = $2 AND seen < $1", f.Time.UnixMilli(), schedule)
 	return err
 }
 
 // SkippedFirings returns the latest firings of a schedule that requested no run, newest first.
 func (r Reader) SkippedFirings(ctx context.Context, schedule string, limit int) ([]model.Firing, error) {
 	var out []model.Firing
-	err := Each(ctx, r.q, func(rows *sql.Rows) error {
+	err := eachRow(ctx, r.q, func(rows *sql.Rows) error {
 		var planned int64
 		var reason string
 		err := rows.Scan(&planned, &reason)
@@ -94,7 +94,7 @@ func (r Reader) SkippedFirings(ctx context.Context, schedule string, limit int) 
 
 // DeleteFirings deletes the firings that were scheduled before a time.
 func (t *Tx) DeleteFirings(ctx context.Context, before time.Time) error {
-	_, err := t.SQL.ExecContext(ctx, "DELETE FROM firings WHERE planned < $1", before.UnixMilli())
+	_, err := t.sql.ExecContext(ctx, "DELETE FROM firings WHERE planned < $1", before.UnixMilli())
 	return err
 }
 
@@ -129,7 +129,7 @@ func (r Reader) JobProgress(ctx context.Context, limits map[string]string) (map[
 		if left--; left > 0 && len(values) < batch {
 			continue
 		}
-		err := Each(ctx, r.q, scan, `WITH wanted (name, limited) AS (VALUES `+strings.Join(values, ", ")+`)
+		err := eachRow(ctx, r.q, scan, `WITH wanted (name, limited) AS (VALUES `+strings.Join(values, ", ")+`)
 			SELECT j.name, (SELECT r.begun FROM runs r WHERE r.job = j.id ORDER BY r.id LIMIT 1),
 				(SELECT r.ended FROM runs r WHERE r.job = j.id AND r.state IN ('ok', 'changed') AND NOT r.checked AND r.limited = w.limited ORDER BY r.id DESC LIMIT 1)
 			FROM wanted w JOIN jobs j ON j.name = w.name`, args...)

@@ -25,7 +25,7 @@ func (r Reader) Servers(ctx context.Context) ([]model.Server, error) {
 		s.Silence = now.Sub(s.Seen)
 		s.State = s.CurrentState()
 		return err
-	}, `SELECT id, name, place, release, key_id, slots, started, seen, lease, expired, draining, shut_out, `+r.db.NowSQL()+`,
+	}, `SELECT id, name, place, release, key_id, slots, started, seen, lease, expired, draining, shut_out, `+r.db.nowSQL()+`,
 		(SELECT count(*)`+running+`, (SELECT CAST(coalesce(sum(hosts), 0) AS BIGINT)`+running+` FROM servers ORDER BY name, id`)
 }
 
@@ -37,7 +37,7 @@ func (tx *Tx) RegisterServer(ctx context.Context, s model.Server) (lease int64, 
 	if err := tx.execute(ctx, "DELETE FROM servers WHERE (id = $1) = $2", LocalServer, tx.db.pg != nil); err != nil {
 		return 0, err
 	}
-	now := tx.db.NowSQL()
+	now := tx.db.nowSQL()
 	err = tx.q.QueryRowContext(ctx, `INSERT INTO servers (id, name, place, release, key_id, slots, started, seen, lease)
 		VALUES ($1, $2, $3, $4, $5, $6, `+now+`, `+now+`, `+now+`)
 		ON CONFLICT (id) DO UPDATE SET name = excluded.name, place = excluded.place, release = excluded.release, key_id = excluded.key_id,
@@ -54,7 +54,7 @@ func (tx *Tx) RegisterServer(ctx context.Context, s model.Server) (lease int64, 
 // RenewServerLease records a heartbeat, and reports whether the server still holds the lease. It
 // does not wait for other writers.
 func (d *DB) RenewServerLease(ctx context.Context, id, place string, lease int64) (bool, error) {
-	return d.updateServer(ctx, "UPDATE servers SET seen = "+d.NowSQL()+" WHERE id = $1 AND lease = $2 AND place = $3 AND expired < lease", id, lease, place)
+	return d.updateServer(ctx, "UPDATE servers SET seen = "+d.nowSQL()+" WHERE id = $1 AND lease = $2 AND place = $3 AND expired < lease", id, lease, place)
 }
 
 // ExpireServerLease expires a lease unless a heartbeat came after s was read, and reports
@@ -83,7 +83,7 @@ func (tx *Tx) EvictServer(ctx context.Context, id string) error {
 
 // DeleteServersDownFor deletes servers that have been down for that long, unless they were evicted.
 func (tx *Tx) DeleteServersDownFor(ctx context.Context, d time.Duration) error {
-	return tx.execute(ctx, "DELETE FROM servers WHERE expired >= lease AND NOT shut_out AND seen < "+tx.db.NowSQL()+" - $1", d.Milliseconds())
+	return tx.execute(ctx, "DELETE FROM servers WHERE expired >= lease AND NOT shut_out AND seen < "+tx.db.nowSQL()+" - $1", d.Milliseconds())
 }
 
 // ClientAddress returns the address from which PostgreSQL sees this server connect, or "" for a

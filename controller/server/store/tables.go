@@ -30,7 +30,7 @@ func schema(ctx context.Context) (tables []*table, version int64, err error) {
 	if err := migrateSQLite(ctx, db); err != nil {
 		return nil, 0, err
 	}
-	err = Each(ctx, db, func(r *sql.Rows) error {
+	err = eachRow(ctx, db, func(r *sql.Rows) error {
 		var name string
 		var c column
 		err := r.Scan(&name, &c.name, &c.kind, &c.notNull)
@@ -49,7 +49,7 @@ func schema(ctx context.Context) (tables []*table, version int64, err error) {
 	return tables, version, err
 }
 
-func versionOf(ctx context.Context, q Queryer) (version int64, err error) {
+func versionOf(ctx context.Context, q queryer) (version int64, err error) {
 	err = q.QueryRowContext(ctx, "SELECT max(version_id) FROM goose_db_version").Scan(&version)
 	return version, err
 }

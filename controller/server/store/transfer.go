@@ -37,7 +37,8 @@ func Transfer(ctx context.Context, from, to *DB, prepare func() error) error {
 		target = to.pg.unbounded()
 		defer target.Close() //nolint:errcheck // the commit tells
 	}
-	return transact(ctx, target, func(tx *sql.Tx) error {
+	return to.transact(ctx, target, func(t *Tx) error {
+		tx := t.sql
 		err := to.lockEmpty(ctx, tx, tables)
 		if err == nil && prepare != nil {
 			err = prepare()
@@ -96,7 +97,7 @@ func (d *DB) copyTable(ctx context.Context, from, to *sql.Tx, t *table) error {
 	}
 	var batch []any
 	var bytes int
-	err := Each(ctx, from, func(r *sql.Rows) error {
+	err := eachRow(ctx, from, func(r *sql.Rows) error {
 		values, size, err := t.read(r)
 		if batch, bytes = append(batch, values...), bytes+size; err == nil && (len(batch) >= most || bytes >= insertBytes) {
 			err = t.insert(ctx, to, batch)

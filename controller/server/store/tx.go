@@ -3,29 +3,59 @@ package store
 import (
 	"context"
 	"database/sql"
+	"fmt"
 )
 
-// Reader has the queries that only read. DB runs each on its own, Tx in its transaction.
+// Reader has the queries that only read. DB runs each on its own, Tx in its transaction. Rows are
+// closed before a query returns: a slow client would keep SQLite from merging its log.
 type Reader struct {
-	q  Queryer
+	q  queryer
 	db *DB
 }
 
 // Tx is a write transaction. Statements that write are its methods.
 type Tx struct {
 	Reader
-	SQL *sql.Tx
+	sql *sql.Tx
 }
 
-// Update calls do in a transaction, with the guarantees of Write.
+// Update calls do in a transaction, which is committed if do returns nil. Only one such
+// transaction runs at a time, over all servers, so do may read and then write.
+//
+// PostgreSQL ends a transaction that sends nothing for idleTimeout, so do must not do slow
+// work. If the connection breaks during the commit, Update fails although the transaction may
+// have been committed.
 func (d *DB) Update(ctx context.Context, do func(*Tx) error) error {
-	return d.noteDamage(d.Write(ctx, func(tx *sql.Tx) error { return do(d.Wrap(tx)) }))
+	return d.noteDamage(d.transact(ctx, d.write, func(tx *Tx) error {
+		if d.pg != nil {
+			if err := d.pg.lock(ctx, tx.sql); err != nil {
+				return fmt.Errorf("writing to the database: %w", err)
+			}
+		}
+		return do(tx)
+	}))
 }
 
-// Wrap returns the Tx of a transaction that Write started.
-func (d *DB) Wrap(tx *sql.Tx) *Tx { return &Tx{Reader{tx, d}, tx} }
-
-// UpdateUnlocked is Update with the guarantees of WriteUnlocked.
+// UpdateUnlocked is Update, but on PostgreSQL it does not wait for other writers. It is for
+// statements that are correct on their own, such as the renewal of a lease.
 func (d *DB) UpdateUnlocked(ctx context.Context, do func(*Tx) error) error {
-	return d.WriteUnlocked(ctx, func(tx *sql.Tx) error { return do(d.Wrap(tx)) })
+	if d.pg == nil {
+		return d.Update(ctx, do)
+	}
+	return d.transact(ctx, d.pg.unlocked, do)
+}
+
+func (d *DB) transact(ctx context.Context, pool *sql.DB, do func(*Tx) error) error {
+	tx, err := pool.BeginTx(ctx, nil)
+	if err != nil {
+		return fmt.Errorf("writing to the database: %w", err)
+	}
+	defer tx.Rollback() //nolint:errcheck // do's error says more; after a commit it does nothing
+	if err := do(&Tx{Reader{tx, d}, tx}); err != nil {
+		return err
+	}
+	if err := tx.Commit(); err != nil {
+		return fmt.Errorf("writing to the database: %w", err)
+	}
+	return nil
 }

@@ -21,6 +21,7 @@ func functions() template.FuncMap {
 		"marked": func(id int, l *history.Finding, may bool) map[string]any {
 			return dict("May", may, "ID", id, "Mark", l.Mark, "State", l.State, "Job", l.Job, "Task", l.Task)
 		},
+		"past":  func(t time.Time) bool { return !t.After(time.Now()) },
 		"minus": func(a, b int) int { return a - b }, "options": options,
 		"dict": dict, "promptValues": executor.PromptValues, "specRows": specRows, "limited": limited, "hostURL": hostURL, "first": first, "join": strings.Join, "oneline": oneLine, "marked_code": markedCode, "loginhint": loginHint, "letter": func(b byte) string { return string(rune(b)) },
 	}
