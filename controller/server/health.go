@@ -50,7 +50,7 @@ func (s *Server) damage(ctx context.Context) error {
 	err := s.db.Damage(ctx)
 	if logged := s.sums.damaged.Swap(err != nil); err != nil && !logged {
 		_, message := damage.Explain(err)
-		s.Log.Error(message, "error", err)
+		s.Log.Error("The database is damaged", "error", err, "remedy", message)
 	}
 	return err
 }

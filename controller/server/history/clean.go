@@ -50,8 +50,14 @@ func (h *History) Forget(ctx context.Context, id string) error {
 		defer h.Changes.Add()
 		return h.archive.Remove(ctx, id, unlist)
 	}
-	if err := h.records.Remove(id); err != nil && !errors.Is(err, os.ErrNotExist) {
+	if record.Going(h.records.Path(id)) {
+		return record.ErrRunning
+	}
+	if err := h.write(ctx, unlist); err != nil { // first, so that a full disk leaves no run without its record
 		return err
 	}
-	return h.write(ctx, unlist)
+	if err := h.records.Remove(id); !errors.Is(err, os.ErrNotExist) {
+		return err
+	}
+	return nil
 }
