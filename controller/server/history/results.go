@@ -41,7 +41,7 @@ func (x *indexer) evaluate(ctx context.Context) (err error) {
 			differing = append(differing, host.Host)
 		}
 		id := x.hosts[host.Host]
-		if status == model.HostInSync && x.before[id].Status == status && !(run.Check && host.Changed > 0) {
+		if status == model.HostInSync && x.before[id].Status == status && (!run.Check || host.Changed == 0) {
 			continue // saveResults advances these all at once
 		}
 		x.results[host.Host] = &store.HostJob{Job: run.JobID, Host: id, Status: status, Started: run.Started, Run: run.ID}

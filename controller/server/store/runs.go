@@ -44,10 +44,14 @@ const runsWithJobs = " FROM runs r LEFT JOIN jobs j ON j.id = r.job"
 func scanRun(rows *sql.Rows, run **model.Run, more ...any) error {
 	r := &model.Run{}
 	*run = r
-	return rows.Scan(append([]any{
-		&r.ID, &r.Job, &r.Title, &r.State, &r.Code, unixMillis{&r.Started}, unixMillis{&r.Finished}, &r.User, &r.Machine, &r.Directory, &r.Sender,
+	columns := []any{
+		&r.ID, &r.Job, &r.Title, &r.State, &r.Code,
+		unixMillis{&r.Started},
+		unixMillis{&r.Finished},
+		&r.User, &r.Machine, &r.Directory, &r.Sender,
 		&r.Commit, &r.Branch, &r.Dirty, &r.Check, &r.Limit, &r.Tasks, &r.Error, &r.OK, &r.Changed, &r.Failed, &r.Unreachable,
-	}, more...)...)
+	}
+	return rows.Scan(append(columns, more...)...)
 }
 
 func (r Reader) selectRuns(ctx context.Context, clauses string, args ...any) ([]*model.Run, error) {
