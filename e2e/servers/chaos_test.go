@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"os"
+	"path/filepath"
 	"slices"
 	"sync"
 	"syscall"
@@ -67,13 +68,15 @@ func TestChaos(t *testing.T) {
 	for i := range chaosJobs {
 		jobs += fmt.Sprintf("  j%d: {limit: h%d, retry: %t, vars: {pause: %.1f}, schedules: [{every: 1m, spread: 1m, missed: once, overlap: queue}]}\n", i, i%chaosHosts+1, i%2 == 0, []float64{0.1, 3, 1}[i%3])
 	}
-	c.site = newSite(t, chaosHosts, pausesAndSchedules.ReplaceAllString(jobs, ""))
+	c.site = newSite(t, chaosHosts, schedules.ReplaceAllString(jobs, ""))
+	c.write(c.work, "hurry", "")
 	for range 3 {
 		c.add()
 	}
 	for i := range chaosJobs { // the hosts of each job are known afterwards
 		c.ends(c.nodes[i%3].ask(fmt.Sprint("j", i)), "changed")
 	}
+	c.must(os.Remove(filepath.Join(c.work, "hurry")))
 	c.setJobs(jobs)
 	testwait.Until(c.t, "the schedules to be known", func() bool {
 		var n int
@@ -161,7 +164,8 @@ func (c *chaos) inject(target, kind int, closed []request) (name string, undo fu
 func (c *chaos) settle(jobs string) time.Time {
 	end := time.Now()
 	time.Sleep(10 * time.Second) // how late a schedule may fire
-	c.setJobs(pausesAndSchedules.ReplaceAllString(jobs, ""))
+	c.setJobs(schedules.ReplaceAllString(jobs, ""))
+	c.write(c.work, "hurry", "")
 	time.Sleep(time.Second) // proves that no schedule fires after its removal
 	testwait.Until(c.t, "all runs to end", func() bool { return len(c.requests("q.state IN ('waiting', 'running') OR r.state = 'running'")) == 0 })
 	return end

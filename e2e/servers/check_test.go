@@ -10,7 +10,8 @@ import (
 	"volant/controller/record"
 )
 
-var pausesAndSchedules = regexp.MustCompile(`, vars: .*\]`)
+// schedules can be removed from a job without changing its command, which would end queued requests.
+var schedules = regexp.MustCompile(`, schedules: .*\]`)
 
 func (c *chaos) violation(format string, args ...any) {
 	c.violations++

@@ -36,7 +36,7 @@ type site struct {
 }
 
 // steps is how many tasks steps.yml has. Each writes "REQUEST STEP" to the log of its host, and
-// then takes a while, or waits as long as the file hold-REQUEST-STEP is there.
+// then takes a while unless the file hurry is there. It waits as long as hold-REQUEST-STEP is there.
 const steps = 3
 
 // program is the path of a program of this build. An absolute path stays as it is.
@@ -67,7 +67,7 @@ func newSQLiteSite(t *testing.T, hosts int, jobs string) *site {
 	t.Cleanup(func() { s.command("volant-lab", "down", "--dir", s.lab) })
 	play := "- hosts: all\n  gather_facts: false\n  vars: {q: \"{{ lookup('env', 'VOLANT_REQUEST') }}\"}\n  tasks:\n"
 	for i := 1; i <= steps; i++ {
-		play += fmt.Sprintf("  - shell: cd %[2]s; echo {{ q }} %[1]d >> {{ inventory_hostname }}.log; sleep {{ pause | default(0) }}; while test -e hold-{{ q }}-%[1]d; do sleep 0.1; done\n", i, s.work)
+		play += fmt.Sprintf("  - shell: cd %[2]s; echo {{ q }} %[1]d >> {{ inventory_hostname }}.log; test -e hurry || sleep {{ pause | default(0) }}; while test -e hold-{{ q }}-%[1]d; do sleep 0.1; done\n", i, s.work)
 	}
 	s.write(s.project, "steps.yml", play)
 	s.write(s.project, "hosts", s.read(s.lab, "inventory.ini"))
