@@ -69,7 +69,7 @@ type Job struct {
 // Prompt is a variable that is chosen when a job is started.
 type Prompt struct {
 	Text    string   `yaml:"text" doc:"The question"`
-	Type    Kind     `yaml:"type" doc:"text, number, bool, choice or secret; default: text"`
+	Type    Kind     `yaml:"type" doc:"text, number, bool, choice or secret; default: text, or choice if it has choices"`
 	Default any      `yaml:"default" doc:"What a run has that nobody was asked for"`
 	Choices []string `yaml:"choices" doc:"What may be chosen"`
 	Needed  bool     `yaml:"required" doc:"It may not be empty"`
@@ -208,6 +208,7 @@ func (j *Job) check(f *yamlfile.File, dir string, n *yaml.Node) {
 		if why := p.Mistake(); why != "" {
 			wrong("has a prompt %s that %s.", name, why)
 		}
+		j.Prompts[name] = p // with its default type
 		if _, both := j.Vars[name]; both {
 			wrong("has the variable %s under both vars and prompts.", name)
 		}

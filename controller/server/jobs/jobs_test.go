@@ -124,6 +124,17 @@ func TestMistakes(t *testing.T) {
 	}
 }
 
+func TestChoicesApplyWithoutType(t *testing.T) {
+	f, invalid, err := Read(project(t, "jobs:\n  a:\n    playbook: site.yml\n    prompts: {stage: {choices: [test, live]}}\n"))
+	if err != nil || len(invalid) > 0 {
+		t.Fatal(invalid, err)
+	}
+	prompt := f.Jobs[0].Prompts["stage"]
+	if got, err := prompt.Value("other"); err == nil {
+		t.Errorf("got the value %v, want an error for one that is not a choice", got)
+	}
+}
+
 func TestWindow(t *testing.T) {
 	for text, times := range map[string]map[string]bool{
 		"sat,sun 01:00-05:00 Europe/Berlin": {"2026-01-03T00:30:00Z": true, "2026-01-02T23:30:00Z": false, "2026-01-05T00:30:00Z": false, "2026-07-04T00:30:00Z": true},
