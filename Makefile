@@ -107,7 +107,7 @@ chaos-servers: build ## three servers on PostgreSQL, killed, frozen and cut off 
 .PHONY: sequences
 sequences: native ## random requests, approvals, pushes and restarts, compared with a model of the manual (SEED=n RUNS=n LENGTH=n)
 	@VOLANT_BIN=$(CURDIR)/bin scripts/isolate.sh $(GO) test -trimpath ./e2e/sequences -count=1 -timeout 0 -v \
-		-sequences.seed $(or $(SEED),1) -sequences.runs $(or $(RUNS),25) -sequences.length $(or $(LENGTH),200)
+		-sequences.seed $(or $(SEED),1) -sequences.runs $(or $(RUNS),25) -sequences.length $(or $(LENGTH),100)
 
 e2e-servers: build ## the slow tests of several servers: upgrades from a5dd2967, and PostgreSQL stopped for OUTAGE (2m)
 	@VOLANT_BIN=$(CURDIR)/bin $(GO) test ./e2e/servers -count=1 -timeout 0 -v -args -servers.outage $(or $(OUTAGE),2m)

@@ -34,7 +34,7 @@ import (
 var (
 	firstSeed = flag.Uint64("sequences.seed", 1, "the first seed")
 	seeds     = flag.Uint64("sequences.runs", 1, "the number of seeds")
-	length    = flag.Int("sequences.length", 60, "the number of steps in each sequence")
+	length    = flag.Int("sequences.length", 30, "the number of steps in each sequence")
 	patience  = flag.Duration("sequences.timeout", testwait.Timeout, "how long the server may take to act on a step")
 )
 
@@ -91,6 +91,7 @@ func (s *sequence) must(err error) {
 
 func (s *sequence) note(format string, args ...any) {
 	s.history = append(s.history, fmt.Sprintf(format, args...))
+	s.offset.Add(int64(2 * time.Millisecond)) // the server stores milliseconds, and compares the times of actions
 }
 
 func (s *sequence) run(seed uint64, r *rand.Rand) {
@@ -103,7 +104,6 @@ func (s *sequence) run(seed uint64, r *rand.Rand) {
 	for range *length {
 		// A step has its own generator, so that a difference in one does not shift all others.
 		s.step(rand.New(rand.NewPCG(r.Uint64(), 0)))
-		s.offset.Add(int64(2 * time.Millisecond)) // the server stores milliseconds, and compares times of different steps
 		s.settle()
 	}
 	s.note("the end: release all runs, and resume")

@@ -1,6 +1,7 @@
 package sequences_test
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"math/rand/v2"
@@ -19,14 +20,61 @@ func (s *sequence) step(r *rand.Rand) {
 		weight int
 		do     func(*rand.Rand)
 	}{
-		{24, s.request}, {3, s.rerun}, {20, s.approve}, {3, s.reject}, {4, s.cancel}, {12, s.edit},
-		{9, s.changeRole}, {9, s.togglePause}, {6, s.toggleHold}, {7, s.advanceClock}, {3, s.restart},
+		{18, s.request}, {3, s.rerun}, {12, s.approve}, {3, s.reject}, {4, s.cancel}, {7, s.edit},
+		{5, s.changeRole}, {5, s.togglePause}, {4, s.toggleHold}, {6, s.advanceClock}, {3, s.restart}, {30, s.interfere},
 	}
 	n := r.IntN(100)
 	for _, step := range steps {
 		if n -= step.weight; n < 0 {
 			step.do(r)
 			return
+		}
+	}
+}
+
+// interfere queues a request during a pause, changes one thing that it depends on, and resumes.
+// Single random steps would rarely get there.
+func (s *sequence) interfere(r *rand.Rand) {
+	q := s.newRequest(r.IntN(len(jobNames)), pick(r, users...))
+	if s.refusal(q) != "" {
+		s.advanceClock(r)
+		return
+	}
+	if s.pause == 0 {
+		s.togglePause(r)
+	}
+	s.submit(q, "/api/v1/jobs/infra/"+jobNames[q.job]+"/runs", q.options)
+	s.settle()
+	for _, user := range users {
+		if q.state == awaitingApproval && s.mayApprove(user, q) {
+			s.approveAs(user, q)
+			s.settle()
+		}
+	}
+	c := s.current()
+	j := &c.jobs[q.job]
+	changes := []func(){
+		func() { s.demote(cmp.Or(q.approver, q.requester)) },
+		func() { s.demote(q.requester) },
+		func() { j.approve = !j.approve; s.release(r, c) },
+		func() { c.playbook++; s.release(r, c) },
+		func() { j.command = randomJob(r).command; s.release(r, c) },
+	}
+	if j.window != (window{}) {
+		changes = append(changes, func() {
+			j.window = window{}
+			for s.release(r, c); !s.outsideWindow(q) && s.changesHosts(q); s.advanceClock(r) {
+				s.settle()
+			}
+		})
+	}
+	pick(r, changes...)()
+	s.settle()
+	s.togglePause(r)
+	s.settle()
+	for _, user := range []string{q.requester, q.approver} {
+		if s.roles[user] == viewer {
+			s.setRole(user, pick(r, operator, admin))
 		}
 	}
 }
@@ -99,7 +147,11 @@ func (s *sequence) approve(r *rand.Rand) {
 		s.request(r)
 		return
 	}
-	if user := pick(r, users...); s.decide(q, user, "approve", s.loadApprovalForm(q), s.mayApprove(user, q)) {
+	s.approveAs(pick(r, users...), q)
+}
+
+func (s *sequence) approveAs(user string, q *request) {
+	if s.decide(q, user, "approve", s.loadApprovalForm(q), s.mayApprove(user, q)) {
 		q.approver = user
 	}
 }
@@ -133,12 +185,12 @@ func (s *sequence) decide(q *request, user, action string, form url.Values, allo
 
 func randomJob(r *rand.Rand) job {
 	return job{
-		command: command{r.IntN(1000), pick(r, "", "h1,h2"), pick(r, "web", "db")}, check: oneIn(r, 8), approve: oneIn(r, 2),
+		command: command{r.IntN(1000), pick(r, "", "h1,h2"), pick(r, "web", "db")}, check: oneIn(r, 10), approve: oneIn(r, 2),
 		window: pick(r, window{}, window{}, window{0, 12}, window{6, 18}),
 	}
 }
 
-// edit changes the playbook or a job. In a git project that is a push, sometimes while the server is down.
+// edit changes the playbook or a job.
 func (s *sequence) edit(r *rand.Rand) {
 	c := s.current()
 	if i := r.IntN(len(jobNames) + 1); i == len(jobNames) {
@@ -146,10 +198,15 @@ func (s *sequence) edit(r *rand.Rand) {
 	} else {
 		j, other := &c.jobs[i], randomJob(r)
 		pick(r,
-			func() { j.approve = !j.approve }, func() { j.approve = !j.approve }, func() { j.check = !j.check },
+			func() { j.approve = !j.approve }, func() { j.check = !j.check }, func() { j.check = false },
 			func() { j.window = other.window }, func() { j.command = other.command }, func() { *j = other },
 		)()
 	}
+	s.release(r, c)
+}
+
+// release makes a new version of the project, sometimes while the server is down. In git that is a push.
+func (s *sequence) release(r *rand.Rand, c content) {
 	s.versions = append(s.versions, c)
 	down := oneIn(r, 6)
 	s.note("version %d, with the server down: %t: %+v", s.version(), down, c)
@@ -207,11 +264,13 @@ func (s *sequence) changeRole(r *rand.Rand) {
 	user, role := pick(r, users...), pick(r, viewer, operator, operator, admin)
 	if i := slices.IndexFunc(users, func(u string) bool { return s.roles[u] == viewer }); i >= 0 && oneIn(r, 2) {
 		user = users[i] // viewers can do little, so they do not stay long
-	} else if q := s.pickRequest(r, (*request).pending); q != nil && oneIn(r, 2) {
-		if involved := pick(r, q.requester, q.approver); slices.Contains(users, involved) {
-			user, role = involved, pick(r, viewer, viewer, operator)
-		}
 	}
+	s.setRole(user, role)
+}
+
+func (s *sequence) demote(user string) { s.setRole(user, viewer) }
+
+func (s *sequence) setRole(user, role string) {
 	s.note("%s becomes %s", user, role)
 	s.roles[user] = role
 	s.administer(owner, "/access/people/"+user+"/role", url.Values{"role": {role}})
