@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"volant/controller/record"
 	"volant/controller/server/model"
 	"volant/controller/server/sample"
 	"volant/controller/server/store"
@@ -78,6 +79,16 @@ func TestRunWithoutHostsIsAFailure(t *testing.T) {
 	f.expect("inventory", "infra/site failed|The inventory has no hosts.")
 	f.run(nil, "{}")
 	f.expect("", "infra/site works again|")
+}
+
+func TestRunThatEndsBeforeItHasHostsIsNotified(t *testing.T) {
+	f := newFixture(t)
+	r := record.New(record.Run{ID: "20260101-000000-00000001", Begun: f.now, Command: "playbook", Job: "infra/site"}, &record.Secrets{})
+	if err := errors.Join(r.Open(string(f.History.Records())), r.Close(4, nil, errors.New("The playbook is not valid."), ""), f.History.Add(t.Context(), r.ID())); err != nil {
+		t.Fatal(err)
+	}
+	f.put("over", r.ID(), "{}", "")
+	f.expect("", "infra/site failed|The playbook is not valid.")
 }
 
 func TestNotificationOfAnEarlierReleaseIsDelivered(t *testing.T) {

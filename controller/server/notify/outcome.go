@@ -92,7 +92,7 @@ func (n *Notifier) inventoryError(ctx context.Context, o store.RequestResult) st
 	}
 	r, err := n.History.Report(ctx, o.Run)
 	switch {
-	case err == nil && (noHosts || len(r.UnreadInventory) > 0):
+	case err == nil && (noHosts || r.Hosts != nil && len(r.UnreadInventory) > 0):
 		return line(r.Cause())
 	case noHosts:
 		return cmp.Or(o.RunError, "The run had no hosts.")
