@@ -86,7 +86,8 @@ func (m *Manager) outputs(p *Project) (paths []string) {
 		if filepath.IsAbs(path) {
 			path, _ = filepath.Rel(p.Path, path) // "" after an error
 		}
-		if path = filepath.Clean(path); path != "." && filepath.IsLocal(path) {
+		// ansible.cfg names these paths, so it always counts.
+		if path = filepath.Clean(path); path != "." && path != "ansible.cfg" && filepath.IsLocal(path) {
 			paths = append(paths, path)
 		}
 	}

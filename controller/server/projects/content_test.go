@@ -45,6 +45,8 @@ func TestDirectoryDigest(t *testing.T) {
 		{"mkdir .git __pycache__ logs .facts data; touch .git/index __pycache__/m.pyc site.retry logs/run.log .facts/web1 data/volant.db", false},
 		{"touch logs/tasks.yml", true},
 		{"rm main.yml", true},
+		{"rm -r ansible.cfg logs .facts", true},
+		{`printf '[defaults]\nlog_path=./ansible.cfg\n' >ansible.cfg`, true},
 	} {
 		digest, err := after(c.script)
 		if err != nil || (digest != last) != c.changes {
