@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 
 	"volant/controller/server/yamlfile"
@@ -61,6 +62,9 @@ func (p *Prompt) Mistake() string {
 func (p *Prompt) Value(text string) (any, error) {
 	switch p.Type {
 	case Number:
+		if n, err := strconv.ParseInt(text, 10, 64); err == nil { // a float64 would round large ones
+			return n, nil
+		}
 		n, unit, err := yamlfile.Number(strings.TrimPrefix(text, "-"))
 		if err != nil || unit != "" {
 			return nil, fmt.Errorf("%q is no number", text)
