@@ -35,7 +35,7 @@ func (e *Executor) Rerun(ctx context.Context, run string, which Which, only []st
 	if before, err = e.Request(ctx, s.Request); err != nil {
 		return nil, o, err
 	}
-	if before.FullName() != s.Job { // the database is not the one that the record was made with
+	if before.FullName() != s.Job || !before.HasRun(run, s.Begun) { // a repaired or restored database reuses request numbers
 		return nil, o, userError("This server did not start that run, so it cannot run it again.")
 	}
 	o = before.Options
