@@ -8,6 +8,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strings"
+	"sync/atomic"
 	"syscall"
 	"testing"
 
@@ -15,6 +16,8 @@ import (
 	"volant/controller/server/secrets"
 	"volant/controller/server/settings"
 )
+
+var usersAdded atomic.Int32
 
 // addUser makes a user. The test must be inPrivateEtc.
 func addUser(t *testing.T, name string) (home string) {
@@ -35,7 +38,9 @@ func addUser(t *testing.T, name string) (home string) {
 	if err := os.Chmod(top, 0o755); err != nil {
 		t.Fatal(err)
 	}
-	if out, err := exec.Command("useradd", "--system", "--create-home", "--home-dir", home, "--shell", "/usr/sbin/nologin", name).CombinedOutput(); err != nil {
+	// Tests with another /etc run at the same time, and userdel finds processes by user ID.
+	uid := fmt.Sprint(1_000_000 + os.Getpid()*8 + int(usersAdded.Add(1)))
+	if out, err := exec.Command("useradd", "--system", "--uid", uid, "--create-home", "--home-dir", home, "--shell", "/usr/sbin/nologin", name).CombinedOutput(); err != nil {
 		t.Fatalf("useradd: %v\n%s", err, out)
 	}
 	return home
@@ -147,7 +152,7 @@ func TestApart(t *testing.T) {
 		return at
 	}
 	theirs := run("shop/slow")
-	f.until(theirs, "Take a while")
+	f.during(theirs, "Take a while")
 	if text := f.recap(run("infra/spy")); !strings.Contains(text, "failed=0") {
 		t.Errorf("what a job found:\n%s", text)
 	}
@@ -159,7 +164,7 @@ func TestApart(t *testing.T) {
 	f.says(run("gone/slow"), "this machine has no user volant-nobody")
 	f.stop()
 	f.start()
-	f.until(theirs, "Take a while")
+	f.during(theirs, "Take a while")
 	f.post("ana", theirs+"/cancel", nil)
 	f.until(theirs, "interrupted")
 	for project, home := range homes {

@@ -130,11 +130,7 @@ func TestAgain(t *testing.T) {
 	}
 	at, _ = f.post("ana", "/jobs/infra/fleet", url.Values{"what": {"check"}, "again": {first}, "on": {"failed"}})
 	check := f.until(at, "check mode")
-	f.until(at, "1 host")
-	_, preview := f.get("ana", "/runs/"+check+"/again/all")
-	if !strings.Contains(preview, "the check of") {
-		t.Errorf("the preview after a check:\n%s", preview)
-	}
+	f.says("/runs/"+check+"/again/all", "the check of")
 	at, _ = f.post("ana", "/jobs/infra/fleet", url.Values{"what": {"run"}, "again": {first}, "on": {"failed"}})
 	f.until(at, "1 host")
 

@@ -173,8 +173,18 @@ func (f *fixture) read(r *http.Response) (at, body string) {
 	return r.Request.URL.Path, string(b)
 }
 
-// until waits until a page leads to a run that says something.
+// until waits until a path leads to a run that has ended and whose page has the text.
 func (f *fixture) until(path, text string) (run string) {
+	f.t.Helper()
+	run = f.during(path, "")
+	f.await("/runs/"+run, fmt.Sprintf("an ended run with %q", text), func(_, body string) bool {
+		return strings.Contains(body, text) && !strings.Contains(body, `</h1><span class="state going">`)
+	})
+	return run
+}
+
+// during is until for a run that may still be running.
+func (f *fixture) during(path, text string) (run string) {
 	f.t.Helper()
 	at, _ := f.await(path, fmt.Sprintf("a run with %q", text), func(at, body string) bool {
 		return strings.HasPrefix(at, "/runs/") && strings.Contains(body, text)
@@ -261,10 +271,10 @@ func TestRun(t *testing.T) {
 func TestOutlives(t *testing.T) {
 	f := newFixture(t)
 	at, _ := f.post("ana", "/jobs/infra/slow", url.Values{"what": {"run"}})
-	run := f.until(at, "Take a while")
+	run := f.during(at, "Take a while")
 	f.stop()
 	f.start()
-	if again := f.until(at, "Take a while"); again != run {
+	if again := f.during(at, "Take a while"); again != run {
 		t.Errorf("after the restart it is the run %s, not %s", again, run)
 	}
 	if _, body := f.get("ana", "/jobs"); !strings.Contains(body, "running") {
@@ -328,7 +338,7 @@ func TestPause(t *testing.T) {
 		t.Errorf("while paused:\n%s", body)
 	}
 	f.post("ana", "/pause", nil)
-	f.until(at, "Take a while")
+	f.during(at, "Take a while")
 	f.post("ana", at+"/cancel", nil)
 	f.until(at, "interrupted")
 	_ = cmd.Wait() // its code is looked at
@@ -359,7 +369,7 @@ func TestSecondPerson(t *testing.T) {
 		}
 	}
 	f.post("ben", at+"/approve", nil)
-	f.until(at, "Take a while")
+	f.during(at, "Take a while")
 	f.post("ben", at+"/cancel", nil)
 	f.until(at, "interrupted")
 }
@@ -390,7 +400,7 @@ func TestWindows(t *testing.T) {
 		t.Errorf("from a terminal, without a reason: %v\n%s", err, out)
 	}
 	at, _ := f.post("ana", "/jobs/infra/closed", url.Values{"what": {"run"}, "anyway": {"yes"}, "reason": {"the site is down"}})
-	f.until(at, "Take a while")
+	f.during(at, "Take a while")
 	f.post("ana", at+"/cancel", nil)
 	f.until(at, "interrupted")
 }

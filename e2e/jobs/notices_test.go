@@ -62,7 +62,7 @@ func TestNotices(t *testing.T) {
 	run("site")
 	wait("infra/site works again")
 	at := run("slow")
-	f.until(at, "Take a while")
+	f.during(at, "Take a while")
 	f.post("ana", at+"/cancel", nil)
 	f.until(at, "interrupted")
 	run("endless")

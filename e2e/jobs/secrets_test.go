@@ -58,7 +58,7 @@ const lateSite = `
 func (f *fixture) keeps() {
 	f.t.Helper()
 	at, _ := f.post("ana", "/jobs/infra/late", url.Values{"what": {"run"}})
-	f.until(at, "Wait for the server")
+	f.during(at, "Wait for the server")
 	f.stop()
 	if err := os.Remove(filepath.Join(f.dir, secrets.SealedName)); err != nil {
 		f.t.Fatal(err)
@@ -117,7 +117,7 @@ func write(t *testing.T, path, text string) {
 // recap waits for the end of a run, and returns what it said.
 func (f *fixture) recap(at string) string {
 	f.t.Helper()
-	return f.says("/runs/"+f.until(at, "")+"/text", "PLAY RECAP")
+	return f.says("/runs/"+f.during(at, "")+"/text", "PLAY RECAP")
 }
 
 // holds fails where a file below dir has one of the texts.
