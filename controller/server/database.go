@@ -18,7 +18,11 @@ import (
 // directory. environ is the environment of the process.
 func OpenDatabase(ctx context.Context, dir string, set *settings.Settings, environ []string) (*store.DB, error) {
 	if set.Database == "" {
-		return store.Open(ctx, filepath.Join(dir, datadir.Database))
+		db, err := store.Open(ctx, filepath.Join(dir, datadir.Database))
+		if err != nil && datadir.Full(dir) { // SQLite may report only an I/O error
+			err = fmt.Errorf("the disk of %s is full; free some space and try again: %w", dir, err)
+		}
+		return db, err
 	}
 	var password string
 	if set.DatabaseSecret != "" {

@@ -10,7 +10,9 @@ import (
 	"time"
 
 	"volant/controller/record"
+	"volant/controller/server"
 	"volant/controller/server/sample"
+	"volant/controller/server/settings"
 	"volant/internal/testwait"
 	"volant/stage/disktest"
 )
@@ -76,4 +78,22 @@ func TestFullDisk(t *testing.T) {
 		t.Errorf("with room again a report gets status %d", status)
 	}
 	shows("/runs", late)
+}
+
+func TestOpeningOnAFullDiskNamesTheCause(t *testing.T) {
+	disk := disktest.New(t, 32<<10)
+	open := func() error {
+		db, err := server.OpenDatabase(t.Context(), disk.Dir, settings.Defaults(), nil)
+		if err != nil {
+			return err
+		}
+		return db.Close()
+	}
+	if err := open(); err != nil {
+		t.Fatal(err)
+	}
+	disk.Fill()
+	if err := open(); err == nil || !strings.Contains(err.Error(), "is full; free some space") {
+		t.Errorf("expected an error that names the full disk, got %v", err)
+	}
 }
