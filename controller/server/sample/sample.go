@@ -22,6 +22,7 @@ type Run struct {
 	Playbook  string // site.yml
 	Inventory string // inventory
 	Job       string
+	Request   int64
 	Directory string // /srv/infra
 	Who       string // ana
 	Machine   string // control1
@@ -94,7 +95,7 @@ func Begin(dir string, run Run) (*Going, error) {
 	g := &Going{run: run, stats: events.NewStats(), gone: map[string]bool{}}
 	g.r = record.New(record.Run{
 		ID: run.ID, Begun: run.Begun, Command: "playbook", Args: []string{run.Playbook}, User: run.Who, Machine: run.Machine, Dir: run.Directory,
-		Release: "sample", Job: run.Job, Controller: run.Key,
+		Release: "sample", Job: run.Job, Request: run.Request, Controller: run.Key,
 	}, &record.Secrets{})
 	g.r.Elapsed = func() time.Duration { return g.took }
 	if err := g.r.Open(dir); err != nil {

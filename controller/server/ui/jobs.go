@@ -97,6 +97,7 @@ type jobPage struct {
 	Runs     []*model.Run
 	Findings []*history.Finding // of the last run on each host
 	Omitted  []history.Omitted
+	FoundBy  []string     // see otherPromptValues
 	Hosts    int          // of the last run; 0 if that is not known
 	Open     bool         // its windows
 	Paused   *model.Pause // nil: runs begin
@@ -198,6 +199,7 @@ func (p *Pages) showJob(w http.ResponseWriter, r *http.Request, status int, page
 	}
 	if err == nil && page.Again == "" {
 		page.Findings, page.Omitted, err = p.History.JobFindings(r.Context(), full, strings.Split(page.Limit, ","))
+		page.FoundBy = p.otherPromptValues(r, page.Job, page.Findings)
 	}
 	if err != nil {
 		p.Error(w, r, http.StatusInternalServerError, err)

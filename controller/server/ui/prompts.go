@@ -1,0 +1,50 @@
+package ui
+
+import (
+	"fmt"
+	"net/http"
+	"slices"
+
+	"volant/controller/server/executor"
+	"volant/controller/server/history"
+	"volant/controller/server/jobs"
+	"volant/controller/server/model"
+)
+
+// otherPromptValues returns, as NAME=VALUE, the answers of the runs behind findings that differ from
+// the job's defaults. The form starts with the defaults, so its run would not be the one shown.
+func (p *Pages) otherPromptValues(r *http.Request, j *jobs.Job, findings []*history.Finding) (values []string) {
+	seen := map[string]bool{}
+	for _, f := range findings {
+		if len(j.Prompts) == 0 || seen[f.Run] {
+			continue
+		}
+		seen[f.Run] = true
+		if _, s, err := p.History.Summary(r.Context(), f.Run); err == nil {
+			if q := p.requestOfRun(r, f.Run, s.Request); q != nil {
+				values = append(values, otherAnswers(q.RunSpec, j)...)
+			}
+		}
+	}
+	slices.Sort(values)
+	return slices.Compact(values)
+}
+
+func otherAnswers(s model.RunSpec, j *jobs.Job) (values []string) {
+	shown := executor.PromptValues(s)
+	for name, text := range s.Options.Answers {
+		prompt, ok := j.Prompts[name]
+		if !ok {
+			continue
+		}
+		usual := ""
+		if prompt.Default != nil {
+			usual = fmt.Sprint(prompt.Default)
+		}
+		given, _ := prompt.Value(text) // nil if the prompt does not accept it
+		if v, _ := prompt.Value(usual); v != given {
+			values = append(values, fmt.Sprintf("%s=%.200q", name, shown[name]))
+		}
+	}
+	return values
+}

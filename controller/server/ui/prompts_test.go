@@ -1,0 +1,38 @@
+package ui_test
+
+import (
+	"html"
+	"net/http"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"volant/controller/record"
+	"volant/controller/server/sample"
+	"volant/controller/server/store/storetest"
+)
+
+func TestJobPageNamesThePromptValuesOfItsFindings(t *testing.T) {
+	dir := t.TempDir()
+	for name, text := range map[string]string{
+		"site.yml":   "- hosts: all\n",
+		"volant.yml": "jobs:\n  site: {playbook: site.yml, prompts: {version: {default: '1'}, reboot: {type: bool}, db_password: {}}}\n",
+	} {
+		if err := os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	s := newSite(t, dir)
+	id := s.add(sample.Run{Begun: time.Now().Add(-time.Minute), Job: "infra/site", Request: 1, Check: true, Hosts: []string{"web1"}, Tasks: []sample.Task{{
+		Name: "Configure",
+		On:   func(string) sample.Outcome { return sample.Outcome{Is: record.Changed} },
+	}}})
+	storetest.Exec(t, s.executor.DB, `INSERT INTO requests (project, job, state, options, who, reason, asked, run)
+		VALUES ('infra', 'site', 'over', '{"answers": {"version": "7", "reboot": "false", "db_password": "hunter22"}}', 'ana', '', 0, $1)`, id)
+	const want = `>db_password="********", version="7"<`
+	if page := html.UnescapeString(s.get("/jobs/infra/site?limit=web1", http.StatusOK)); !strings.Contains(page, want) {
+		t.Errorf("expected the page to have %s:\n%s", want, page)
+	}
+}
