@@ -40,7 +40,7 @@ func TestShare(t *testing.T) {
 	s.must(b.call("/api/v1/servers/"+a.id+"/undrain", "{}", nil))
 	next := a.ask("site")
 	var waiting struct{ Waits string }
-	if s.must(a.call(fmt.Sprint("/api/v1/requests/", next), "", &waiting)); waiting.Waits != "Another run of this job goes on." {
+	if s.must(a.call(fmt.Sprint("/api/v1/requests/", next), "", &waiting)); waiting.Waits != "Another run of this job is in progress." {
 		t.Errorf("the second run waits for %q", waiting.Waits)
 	}
 	s.must(a.call(fmt.Sprintf("/api/v1/requests/%d/cancel", held), "{}", nil))
