@@ -28,6 +28,7 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"syscall"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -189,7 +190,9 @@ func (s *Server) Close() error {
 	if a := s.history.Archive(); a != nil {
 		err = a.Close()
 	}
-	return errors.Join(err, s.cluster.Close(), s.db.Close(), s.lock.Close())
+	err = errors.Join(err, s.cluster.Close(), s.db.Close())
+	// Closing alone keeps the lock while a child process that has yet to exec shares the file.
+	return errors.Join(err, syscall.Flock(int(s.lock.Fd()), syscall.LOCK_UN), s.lock.Close())
 }
 
 // Limits of requests.

@@ -54,7 +54,7 @@ func TestSequences(t *testing.T) {
 				t.Parallel()
 				s := &sequence{t: t, model: model{git: strings.HasPrefix(name, "git")}}
 				if strings.HasSuffix(name, "PostgreSQL") {
-					s.postgres = storetest.URL(t)
+					s.postgres = storetest.URL(t) + "&connect_timeout=120" // for a heavily loaded machine
 				}
 				s.run(seed, rand.New(rand.NewPCG(seed, uint64(i))))
 			})
