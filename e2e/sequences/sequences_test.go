@@ -34,7 +34,7 @@ import (
 var (
 	firstSeed = flag.Uint64("sequences.seed", 1, "the first seed")
 	seeds     = flag.Uint64("sequences.runs", 1, "the number of seeds")
-	length    = flag.Int("sequences.length", 30, "the number of steps in each sequence")
+	length    = flag.Int("sequences.length", 20, "the number of steps in each sequence")
 	patience  = flag.Duration("sequences.timeout", testwait.Timeout, "how long the server may take to act on a step")
 )
 

@@ -20,8 +20,18 @@ func (s *sequence) step(r *rand.Rand) {
 		weight int
 		do     func(*rand.Rand)
 	}{
-		{18, s.request}, {3, s.rerun}, {12, s.approve}, {3, s.reject}, {4, s.cancel}, {7, s.edit},
-		{5, s.changeRole}, {5, s.togglePause}, {4, s.toggleHold}, {6, s.advanceClock}, {3, s.restart}, {30, s.interfere},
+		{18, s.request},
+		{3, s.rerun},
+		{12, s.approve},
+		{3, s.reject},
+		{4, s.cancel},
+		{7, s.edit},
+		{5, s.changeRole},
+		{5, s.togglePause},
+		{4, s.toggleHold},
+		{6, s.advanceClock},
+		{3, s.restart},
+		{30, s.interfere},
 	}
 	n := r.IntN(100)
 	for _, step := range steps {
