@@ -70,6 +70,7 @@ func TestApart(t *testing.T) {
 		return
 	}
 	f := bareFixture(t)
+	f.database = "" // the test works with the files of the data directory
 	shareProgram(t)
 	names := map[string]string{"infra": fmt.Sprintf("volant-a%d", os.Getpid()), "shop": fmt.Sprintf("volant-b%d", os.Getpid())}
 	homes, projects := map[string]string{}, map[string]string{}

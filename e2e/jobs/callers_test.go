@@ -22,6 +22,7 @@ import (
 // it is back, without anybody asking.
 func TestCatchUp(t *testing.T) {
 	f := bareFixture(t)
+	f.database = "" // the test works with the files of the data directory
 	port := freeport.Address(t).String()
 	f.with = func(s *settings.Settings) { s.Relay = settings.Relay{Listen: port, Address: port} }
 	f.write(map[string]string{

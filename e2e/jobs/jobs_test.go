@@ -22,6 +22,7 @@ import (
 
 	"volant/controller/server"
 	"volant/controller/server/settings"
+	"volant/controller/server/store/storetest"
 	"volant/internal/testwait"
 )
 
@@ -29,15 +30,16 @@ const password = "three blue kettles"
 
 // fixture is a server with a project.
 type fixture struct {
-	t       *testing.T
-	dir     string // of the server's data
-	project string
-	address string
-	stop    func()
-	people  map[string]*http.Client
-	environ []string                 // of the server, after that of the test
-	with    func(*settings.Settings) // changes the settings; may be nil
-	log     bytes.Buffer             // of the server; read after stop
+	t        *testing.T
+	dir      string // of the server's data
+	project  string
+	address  string
+	database string // URL of PostgreSQL; "" for SQLite
+	stop     func()
+	people   map[string]*http.Client
+	environ  []string                 // of the server, after that of the test
+	with     func(*settings.Settings) // changes the settings; may be nil
+	log      bytes.Buffer             // of the server; read after stop
 }
 
 // playbooks of the project. Each works on this machine alone.
@@ -81,7 +83,11 @@ func bareFixture(t *testing.T) *fixture {
 	if os.Getenv("VOLANT_BIN") == "" {
 		t.Skip("VOLANT_BIN names no directory with volant")
 	}
-	return &fixture{t: t, dir: t.TempDir(), project: t.TempDir(), people: map[string]*http.Client{}, environ: ownHome(t)}
+	f := &fixture{t: t, dir: t.TempDir(), project: t.TempDir(), people: map[string]*http.Client{}, environ: ownHome(t)}
+	if storetest.OnPostgres() {
+		f.database = storetest.URL(t)
+	}
+	return f
 }
 
 // ownHome is an environment that keeps runs out of the real home directory.
@@ -93,7 +99,7 @@ func ownHome(t *testing.T) []string {
 func (f *fixture) start() {
 	f.t.Helper()
 	set := settings.Defaults()
-	set.Listen = "127.0.0.1:0"
+	set.Listen, set.Database = "127.0.0.1:0", f.database
 	set.Projects = map[string]settings.Project{"infra": {Path: f.project}}
 	set.Groups = map[string][]string{"leads": {"ana", "ben"}}
 	if f.with != nil {

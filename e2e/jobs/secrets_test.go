@@ -146,6 +146,7 @@ func holds(t *testing.T, dir string, texts ...string) {
 func TestSecrets(t *testing.T) {
 	testneed.Programs(t, "ssh")
 	f := bareFixture(t)
+	f.database = "" // the test works with the files of the data directory
 	key, inventory := lab(t, f.project)
 	write(t, filepath.Join(f.project, "volant.yml"), `
 defaults: {inventory: lab.ini, ssh_key: login, vault: prod}
