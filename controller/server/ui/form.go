@@ -49,6 +49,9 @@ func readForm(header http.Header, from io.Reader) (url.Values, error) {
 	if err != nil {
 		return nil, err
 	}
+	if strings.TrimSpace(string(body)) == "{}" { // what scripts that always send JSON send to a route without fields
+		body = nil
+	}
 	if kind, _, _ := mime.ParseMediaType(header.Get("Content-Type")); len(body) > 0 && (kind != formType || header.Get("Content-Encoding") != "") {
 		return nil, errors.New("it is not sent as " + formType)
 	}
