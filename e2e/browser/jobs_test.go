@@ -82,7 +82,8 @@ func TestApproved(t *testing.T) {
 	s.says("has to approve")
 	s.click("Run")
 	s.says("waits for a second person")
-	s.says("site.yml on payment")
+	s.says("Playbooks\tsite.yml")
+	s.says("Limit of the job\tpayment")
 	request, err := chromedp.Run(s.ctx, chromedp.Evaluate[string]("location.pathname"))
 	if err != nil {
 		t.Fatal(err)
