@@ -138,11 +138,13 @@ func (p *project) playbooks(ctx context.Context, opt *playbookOptions, log *run.
 		return err
 	}
 	prepared, err := p.Prepare(ctx, u, r, log)
+	if p.Inventory != nil { // also after an error, so that the record has the run's mode and limit
+		p.recording.hosts(p, &r, p.Config.String("DEFAULT_STDOUT_CALLBACK"))
+	}
 	if err != nil {
 		return err
 	}
 	defer prepared.Close()
-	p.recording.hosts(p, &r, p.Config.String("DEFAULT_STDOUT_CALLBACK"))
 	switch {
 	case opt.SyntaxCheck:
 		return p.syntax(prepared.Loader, opt)

@@ -4,11 +4,13 @@ import (
 	"bytes"
 	"encoding/json"
 	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 	"time"
 
 	"volant/controller/journal"
+	"volant/controller/record"
 )
 
 // TestRuns: runs are told apart by what they did and with which options; variables
@@ -73,5 +75,27 @@ func TestRuns(t *testing.T) {
 	var reports []runReport
 	if err := json.Unmarshal([]byte(own("--json")), &reports); err != nil || len(reports) != 1 || reports[0].Hosts[0].OK != 3 {
 		t.Errorf("%+v, %v", reports, err)
+	}
+}
+
+func TestRecordHasModeAndLimitWhenTheLimitMatchesNoHost(t *testing.T) {
+	dir := t.TempDir()
+	if err := os.WriteFile(filepath.Join(dir, "site.yml"), []byte("- hosts: all\n"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	env := map[string]string{"VOLANT_STATE_DIR": dir, "VOLANT_ANSIBLE_CORE": os.Getenv("VOLANT_ANSIBLE_CORE")}
+	if _, errs, code := ownWith(t, env, dir, "playbook", "-i", "web1,", "--check", "--limit", "typo", "site.yml"); code != 1 || !strings.Contains(errs, "no hosts to target") {
+		t.Fatalf("exit code %d, %s; want 1 and an error about the limit", code, errs)
+	}
+	files, err := filepath.Glob(filepath.Join(dir, "records", "*.jsonl.zst"))
+	if err != nil || len(files) != 1 {
+		t.Fatalf("the records are %v, %v; want one", files, err)
+	}
+	s, err := record.Summarize(files[0])
+	if err != nil {
+		t.Fatal(err)
+	}
+	if s.Hosts == nil || !s.Check || s.Limit != "typo" || s.State != record.StateFailed {
+		t.Errorf("the record has %+v and the state %s; want a failed check run limited to typo", s.Hosts, s.State)
 	}
 }
