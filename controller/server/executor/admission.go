@@ -1,6 +1,7 @@
 package executor
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -159,7 +160,7 @@ func withSecretAnswers(q *model.Request, j *jobs.Job) model.RunSpec {
 // Waits says what a pending request waits for. It is "" if the request is about to start.
 func (e *Executor) Waits(ctx context.Context, q *model.Request) (string, error) {
 	if q.State == model.RequestAwaitingApproval {
-		return e.approvers(q), nil
+		return cmp.Or(e.Outdated(q), e.approvers(q)), nil
 	}
 	if q.State != model.RequestQueued {
 		return "", nil

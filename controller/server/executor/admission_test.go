@@ -147,3 +147,15 @@ func TestOtherReleasesRunNoMoreThanRequested(t *testing.T) {
 		t.Errorf("expected a spec with an unknown option to wait, got %q, %v", why, err)
 	}
 }
+
+func TestOutdatedRequestDoesNotClaimToAwaitAnApprover(t *testing.T) {
+	e, ana, _ := inDirectory(t, "jobs:\n  site: {playbook: site.yml, approve: leads}\n")
+	e.Settings.Groups["leads"] = []string{"ana", "ben"}
+	q := ask(ana, t, e, model.Options{})
+	for _, want := range []string{"has to approve: ben", "Request it again"} {
+		if why, err := e.Waits(ana, e.stateOf(t, q.ID)); err != nil || !strings.Contains(why, want) {
+			t.Errorf("Waits returned %q, %v; want %q", why, err, want)
+		}
+		e.edit(t, "site.yml", "- hosts: web\n")
+	}
+}
