@@ -165,7 +165,7 @@ func (c *collector) add(r *store.HostJob, status model.HostStatus, row *findingR
 	if host := c.hosts[r.Host]; len(f.Hosts) == 0 || f.Hosts[len(f.Hosts)-1] != host {
 		f.Hosts = append(f.Hosts, host)
 	}
-	if status != model.HostDrifted || len(f.By) == maxCauses {
+	if status != model.HostDrifted || row.Incidental || len(f.By) == maxCauses {
 		return
 	}
 	by := row.causes[r.Host]

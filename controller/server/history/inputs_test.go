@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"volant/controller/events"
 	"volant/controller/record"
 	"volant/controller/server/history"
 	"volant/controller/server/model"
@@ -121,4 +122,26 @@ func TestHostThatAnsweredIsNotUnreachable(t *testing.T) {
 	f.run(other)
 	f.states("after web1 answered another job", model.States{Hosts: 4, InSync: 2, Unreachable: 1, Unknown: 1})
 	f.expectFindings("the host's page", "unknown", "unknown ")
+}
+
+func TestOnlyDriftedTasksNameWhoChangedTheHost(t *testing.T) {
+	f := newFixture(t)
+	files := map[string]string{"site.yml": "1"}
+	f.run(atCommit("1", files))
+	check := atCommit("1", files, [2]string{"conf", "conf/c1"}, [2]string{"reload", "triggered"})
+	for i, task := range check.Tasks {
+		o := task.On("web1")
+		o.By = &events.Cause{Who: "ana", Command: "vim"}
+		check.Tasks[i].On = func(string) sample.Outcome { return o }
+	}
+	f.run(check)
+	all, _, err := f.JobFindings(t.Context(), "p/site", []string{"web1"})
+	if err != nil || len(all) != 2 {
+		t.Fatalf("JobFindings returned %v, %v; want 2 findings", all, err)
+	}
+	for _, finding := range all {
+		if got, want := len(finding.By) > 0, finding.Task == "conf"; got != want {
+			t.Errorf("the finding of %s names a user: %v, want %v", finding.Task, got, want)
+		}
+	}
 }
