@@ -28,6 +28,14 @@ func (s HostStatus) Severity() int { return slices.Index(HostStatuses, s) }
 // Differs reports whether check mode found something to change.
 func (s HostStatus) Differs() bool { return s == HostDrifted || s == HostPending || s == HostNew }
 
+// Label returns the status as the pages and the manual name it.
+func (s HostStatus) Label() string {
+	if s == HostPending {
+		return "not rolled out"
+	}
+	return string(s)
+}
+
 // States counts hosts by their most severe status.
 type States struct {
 	Hosts       int `json:"hosts"`

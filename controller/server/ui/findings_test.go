@@ -68,3 +68,21 @@ func TestLate(t *testing.T) {
 		}
 	}
 }
+
+func TestPendingChangesAreLabeledNotRolledOut(t *testing.T) {
+	s := newSite(t)
+	applied := sample.Run{
+		Begun: time.Now().Add(-time.Hour), Job: "infra/site", Hosts: []string{"web1"}, Commit: "1", Files: map[string]string{"site.yml": "1"},
+		Tasks: []sample.Task{{Name: "Configure"}},
+	}
+	s.add(applied)
+	check := applied
+	check.Begun, check.Check, check.Commit, check.Files = time.Now().Add(-time.Minute), true, "2", map[string]string{"site.yml": "2"}
+	check.Tasks = []sample.Task{{Name: "Configure", On: func(string) sample.Outcome { return sample.Outcome{Is: record.Changed} }}}
+	s.add(check)
+	for _, path := range []string{"/", "/hosts", "/hosts/web1"} {
+		if page := s.get(path, http.StatusOK); !strings.Contains(page, ">not rolled out</span>") || strings.Contains(page, ">intended<") {
+			t.Errorf("%s: want the label \"not rolled out\" in place of \"intended\":\n%s", path, page)
+		}
+	}
+}

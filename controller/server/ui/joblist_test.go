@@ -13,8 +13,9 @@ import (
 func TestJobPages(t *testing.T) {
 	dir := t.TempDir()
 	for name, text := range map[string]string{
-		"site.yml":   "- hosts: all\n",
-		"volant.yml": "adhoc: {}\njobs:\n  site: {playbook: site.yml, schedules: [{every: 10m, check: true}]}\n",
+		"site.yml": "- hosts: all\n",
+		"volant.yml": "adhoc: {}\njobs:\n  site: {playbook: site.yml, schedules: [{every: 10m, check: true}]}\n" +
+			"  leap: {playbook: site.yml, schedules: [{cron: 0 3 29 2 *, zone: UTC}]}\n",
 	} {
 		if err := os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600); err != nil {
 			t.Fatal(err)
@@ -24,6 +25,7 @@ func TestJobPages(t *testing.T) {
 	for path, want := range map[string]string{
 		"/jobs":                         ", next <time",
 		"/jobs?":                        "<span></span>\n<span><a href=\"/jobs/infra/adhoc\">", // an empty status keeps the columns aligned
+		"/jobs/infra/leap":              " 29 Feb 20",                                          // with its year
 		"/jobs/infra/site":              "every 10 min</span>",
 		"/jobs/infra/adhoc?limit=h2,h3": `name="pattern" value="h2,h3"`,
 		"/ask":                          "as <code>setup</code> gathers them",
