@@ -28,6 +28,7 @@ var notRun = map[string]string{
 	"go build ./cmd/volant":                "takes a minute: TestOneProgram",
 	"make demo":                            "builds, and starts hosts of its own",
 	"make dist":                            "builds for two architectures",
+	"make e2e-servers":                     "builds a released commit: make test-release runs it",
 	"make install":                         "builds: TestInstall has what comes after that",
 	"make test":                            "this test is a part of it",
 	"pip install":                          "TestWheel installs the package",
