@@ -125,7 +125,7 @@ madeup: build reference ## made-up projects run with ansible-core and with volan
 		-madeup.answers $(CURDIR)/.cache/madeup
 
 golden: ## rewrite the golden files from what the code does now; read the diff
-	$(GO) test ./controller/compile -update
+	$(GO) test ./controller/lang/compile -update
 	$(GO) test $$(git grep -l 'flag.Bool("update"' -- cmd bootstrap | xargs -n 1 dirname | sort -u | sed 's,^,./,') -run 'Document$$' -update
 
 docs: build ## man pages of every program in dist/man
@@ -174,7 +174,7 @@ bench-relay: build ## 1,000 and 10,000 simulated agents that call `volant serve`
 	@scripts/measure.sh ./e2e/relay TestComeBack -relay.agents $(or $(AGENTS_CALLING),1000$(comma)10000)
 
 bench-templates: reference ## a template rendered here, by Jinja2 and by ansible-core, as a table
-	@VOLANT_ANSIBLE_CORE=$(REFERENCE) $(GO) test ./controller/template/difftest -run TestSpeed -count=1 -v -args -difftest.speed
+	@VOLANT_ANSIBLE_CORE=$(REFERENCE) $(GO) test ./controller/lang/template/difftest -run TestSpeed -count=1 -v -args -difftest.speed
 
 bench-language: build reference ## start-up, 10,000 hosts, includes and look-ups beside ansible-core (QUICK=1: the slow ones of ours alone)
 	@bin/volant shims .cache/shims >/dev/null && VOLANT_ANSIBLE_CORE=$(REFERENCE) python3 scripts/bench-language.py .cache/shims $(REFERENCE)/bin $(QUICK)

@@ -143,7 +143,7 @@ func TestPackageTable(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		// A row names one package or several: | `controller/yaml`, `vault` | ...
+		// A row names one package or several: | `controller/lang/yaml`, `vault` | ...
 		rows := strings.Join(regexp.MustCompile("(?m)^\\| `"+top+"/[^|]*\\|").FindAllString(string(doc), -1), "")
 		for _, d := range dirs {
 			if d.IsDir() && !strings.Contains(rows, "`"+top+"/"+d.Name()+"`") && !strings.Contains(rows, "`"+d.Name()+"`") {
@@ -197,7 +197,7 @@ func TestTaskPath(t *testing.T) {
 // into one.
 func TestSurroundings(t *testing.T) {
 	out, err := exec.Command("git", "grep", "-nE", `\b(os\.(Getwd|UserHomeDir|Chdir|Exit|Stdin|Stdout)|unix\.Umask|syscall\.Umask)\b`,
-		"--", "controller", "actions", ":!*_test.go", ":!controller/template/difftest").CombinedOutput()
+		"--", "controller", "actions", ":!*_test.go", ":!controller/lang/template/difftest").CombinedOutput()
 	if err == nil {
 		t.Errorf("of the process:\n%s", out)
 	}

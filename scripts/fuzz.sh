@@ -14,7 +14,7 @@ done
 [ -n "${VOLANT_ANSIBLE_CORE-}" ] || export VOLANT_ANSIBLE_CORE=$PWD/.cache/reference
 seed=$(date +%s)
 echo "== templates against ansible-core, seed $seed"
-go test ./controller/template/difftest -run TestGenerated -count=1 -timeout 0 -args -difftest.time "$time" -difftest.seed "$seed"
+go test ./controller/lang/template/difftest -run TestGenerated -count=1 -timeout 0 -args -difftest.time "$time" -difftest.seed "$seed"
 
 echo "== arguments and modules against ansible-core, seed $seed"
 VOLANT_FUZZ_SEED=$seed go test ./internal/argspec -run TestReference -count=1

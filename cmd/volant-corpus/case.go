@@ -13,10 +13,10 @@ import (
 
 	"volant/controller/config"
 	"volant/controller/inventory"
-	"volant/controller/jinja"
-	"volant/controller/template"
+	"volant/controller/lang/jinja"
+	"volant/controller/lang/template"
+	"volant/controller/lang/vault"
 	"volant/controller/usererr"
-	"volant/controller/vault"
 	"volant/internal/py/pyjson"
 	"volant/internal/py/value"
 )

@@ -10,8 +10,8 @@ import (
 	"time"
 	"unicode/utf8"
 
+	"volant/controller/lang/vault"
 	"volant/controller/usererr"
-	"volant/controller/vault"
 	"volant/internal/py/value"
 )
 

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"volant/controller/events"
-	"volant/controller/playbook"
+	"volant/controller/lang/playbook"
 	"volant/controller/run"
 	"volant/controller/server/client"
 	"volant/controller/usererr"

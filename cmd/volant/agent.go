@@ -18,10 +18,10 @@ import (
 	"volant/bootstrap"
 	"volant/bootstrap/enrol"
 	"volant/controller/fleet"
+	"volant/controller/lang/template"
+	"volant/controller/lang/vars"
 	"volant/controller/reach"
 	"volant/controller/run"
-	"volant/controller/template"
-	"volant/controller/vars"
 	"volant/wire"
 	"volant/wire/session"
 )

@@ -12,13 +12,13 @@ import (
 	"slices"
 	"strings"
 
-	"volant/controller/compile"
 	"volant/controller/inventory"
-	"volant/controller/playbook"
+	"volant/controller/lang/compile"
+	"volant/controller/lang/playbook"
+	"volant/controller/lang/vars"
+	"volant/controller/lang/vault"
 	"volant/controller/run"
 	"volant/controller/usererr"
-	"volant/controller/vars"
-	"volant/controller/vault"
 	"volant/internal/py/value"
 )
 

@@ -8,10 +8,10 @@ import (
 	"strings"
 
 	"volant/actions"
-	"volant/controller/compile"
-	"volant/controller/playbook"
+	"volant/controller/lang/compile"
+	"volant/controller/lang/playbook"
+	"volant/controller/lang/template"
 	"volant/controller/run"
-	"volant/controller/template"
 	"volant/controller/usererr"
 	"volant/hostagent/modules"
 	"volant/internal/py/value"

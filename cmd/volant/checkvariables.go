@@ -6,9 +6,9 @@ import (
 
 	"volant/controller/config"
 	"volant/controller/inventory"
-	"volant/controller/playbook"
+	"volant/controller/lang/playbook"
+	"volant/controller/lang/vars"
 	"volant/controller/usererr"
-	"volant/controller/vars"
 	"volant/internal/py/value"
 )
 

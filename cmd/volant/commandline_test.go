@@ -16,7 +16,7 @@ import (
 
 	"golang.org/x/tools/txtar"
 
-	"volant/controller/template/difftest"
+	"volant/controller/lang/template/difftest"
 )
 
 // refused is a command line that ansible-core refuses, and what it says.

@@ -10,9 +10,9 @@ import (
 	"strings"
 
 	"volant/actions"
-	"volant/controller/playbook"
+	"volant/controller/lang/playbook"
+	"volant/controller/lang/template"
 	"volant/controller/run"
-	"volant/controller/template"
 	"volant/controller/union"
 	"volant/hostagent/modules"
 )

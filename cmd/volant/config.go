@@ -16,10 +16,10 @@ import (
 
 	"volant/controller/config"
 	"volant/controller/events"
+	"volant/controller/lang/yaml"
 	"volant/controller/plugindoc"
 	"volant/controller/run"
 	"volant/controller/usererr"
-	"volant/controller/yaml"
 	"volant/internal/py/value"
 )
 

@@ -4,7 +4,7 @@ import (
 	"strings"
 
 	"volant/controller/config"
-	"volant/controller/yaml"
+	"volant/controller/lang/yaml"
 	"volant/internal/py/value"
 )
 

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"volant/controller/yaml"
+	"volant/controller/lang/yaml"
 	"volant/internal/py/shlex"
 	"volant/internal/py/value"
 )

@@ -1,6 +1,6 @@
 package main
 
-import "volant/controller/yaml"
+import "volant/controller/lang/yaml"
 
 // dumpYAML writes a result as ansible-core's callbacks do.
 func dumpYAML(v any, indent int, lossy bool) string {

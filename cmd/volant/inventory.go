@@ -8,8 +8,8 @@ import (
 	"sync"
 
 	"volant/controller/inventory"
-	"volant/controller/vars"
-	"volant/controller/yaml"
+	"volant/controller/lang/vars"
+	"volant/controller/lang/yaml"
 	"volant/internal/atomicfile"
 	"volant/internal/py/value"
 )

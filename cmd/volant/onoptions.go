@@ -11,10 +11,10 @@ import (
 	"unicode/utf8"
 
 	"volant/controller/inventory"
+	"volant/controller/lang/vault"
 	"volant/controller/run"
 	"volant/controller/server/client"
 	"volant/controller/server/jobs"
-	"volant/controller/vault"
 	"volant/internal/py/value"
 )
 

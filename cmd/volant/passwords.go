@@ -18,10 +18,10 @@ import (
 	"golang.org/x/sys/unix"
 	"golang.org/x/term"
 
+	"volant/controller/lang/vault"
 	"volant/controller/reach"
 	"volant/controller/source"
 	"volant/controller/usererr"
-	"volant/controller/vault"
 	"volant/internal/py/value"
 )
 

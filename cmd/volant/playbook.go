@@ -9,9 +9,9 @@ import (
 	"strings"
 	"time"
 
-	"volant/controller/compile"
 	"volant/controller/events"
-	"volant/controller/playbook"
+	"volant/controller/lang/compile"
+	"volant/controller/lang/playbook"
 	"volant/controller/reach"
 	"volant/controller/run"
 	"volant/controller/server/client"

@@ -8,8 +8,8 @@ import (
 	"os"
 	"path/filepath"
 
-	"volant/controller/compile"
-	"volant/controller/playbook"
+	"volant/controller/lang/compile"
+	"volant/controller/lang/playbook"
 	"volant/controller/run"
 	"volant/controller/server/jobs"
 	"volant/controller/usererr"

@@ -10,8 +10,8 @@ import (
 
 	"volant/controller/config"
 	"volant/controller/events"
+	"volant/controller/lang/vault"
 	"volant/controller/usererr"
-	"volant/controller/vault"
 	"volant/internal/py/value"
 )
 

@@ -7,8 +7,8 @@ import (
 	"strings"
 	"unicode"
 
+	"volant/controller/lang/trust"
 	"volant/controller/source"
-	"volant/controller/trust"
 	"volant/controller/usererr"
 	"volant/internal/lazyregexp"
 	"volant/internal/py"

@@ -14,9 +14,9 @@ import (
 	"sync"
 
 	"volant/controller/config"
-	"volant/controller/trust"
+	"volant/controller/lang/trust"
+	"volant/controller/lang/yaml"
 	"volant/controller/usererr"
-	"volant/controller/yaml"
 	"volant/internal/py/value"
 )
 

@@ -11,8 +11,8 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"volant/controller/lang/yaml"
 	"volant/controller/usererr"
-	"volant/controller/yaml"
 	"volant/internal/py/value"
 )
 

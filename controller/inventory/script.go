@@ -12,7 +12,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"volant/controller/trust"
+	"volant/controller/lang/trust"
 	"volant/controller/usererr"
 	"volant/internal/py/pyjson"
 	"volant/internal/py/shlex"

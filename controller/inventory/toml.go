@@ -8,7 +8,7 @@ import (
 	"github.com/pelletier/go-toml/v2"
 	"github.com/pelletier/go-toml/v2/unstable"
 
-	"volant/controller/trust"
+	"volant/controller/lang/trust"
 	"volant/controller/usererr"
 	"volant/internal/py/value"
 )

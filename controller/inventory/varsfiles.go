@@ -8,8 +8,8 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"volant/controller/lang/yaml"
 	"volant/controller/usererr"
-	"volant/controller/yaml"
 	"volant/internal/fileid"
 	"volant/internal/py/value"
 )

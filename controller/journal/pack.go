@@ -6,7 +6,7 @@ import (
 	"math/big"
 	"time"
 
-	"volant/controller/trust"
+	"volant/controller/lang/trust"
 	"volant/internal/py/value"
 )
 

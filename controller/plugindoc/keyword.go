@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"volant/controller/playbook"
+	"volant/controller/lang/playbook"
 	"volant/internal/py/value"
 )
 

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"volant/controller/yaml"
+	"volant/controller/lang/yaml"
 	"volant/internal/py/value"
 )
 

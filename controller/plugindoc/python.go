@@ -9,7 +9,7 @@ import (
 	"strconv"
 	"strings"
 
-	"volant/controller/yaml"
+	"volant/controller/lang/yaml"
 	"volant/internal/lazyregexp"
 	"volant/internal/py/value"
 )

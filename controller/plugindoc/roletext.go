@@ -3,7 +3,7 @@ package plugindoc
 import (
 	"strings"
 
-	"volant/controller/yaml"
+	"volant/controller/lang/yaml"
 	"volant/internal/py/value"
 )
 

@@ -5,7 +5,7 @@ import (
 	"path/filepath"
 	"strings"
 
-	"volant/controller/yaml"
+	"volant/controller/lang/yaml"
 	"volant/internal/py/value"
 )
 

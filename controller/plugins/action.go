@@ -10,8 +10,8 @@ import (
 	"strings"
 
 	"volant/actions"
-	"volant/controller/template"
-	"volant/controller/trust"
+	"volant/controller/lang/template"
+	"volant/controller/lang/trust"
 	"volant/internal/py/shlex"
 	"volant/internal/py/value"
 	"volant/stage"

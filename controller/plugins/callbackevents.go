@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"volant/controller/events"
-	"volant/controller/playbook"
+	"volant/controller/lang/playbook"
 	"volant/controller/usererr"
 	"volant/internal/py/pyjson"
 	"volant/internal/py/value"

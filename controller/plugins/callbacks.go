@@ -15,7 +15,7 @@ import (
 
 	"volant/controller/events"
 	"volant/controller/inventory"
-	"volant/controller/playbook"
+	"volant/controller/lang/playbook"
 	"volant/controller/usererr"
 	"volant/internal/py/pyjson"
 	"volant/internal/py/value"

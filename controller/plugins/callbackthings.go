@@ -2,7 +2,7 @@ package plugins
 
 import (
 	"volant/controller/events"
-	"volant/controller/playbook"
+	"volant/controller/lang/playbook"
 	"volant/internal/py/value"
 )
 

@@ -5,8 +5,8 @@ import (
 	"strings"
 
 	"volant/controller/events"
-	"volant/controller/playbook"
-	"volant/controller/trust"
+	"volant/controller/lang/playbook"
+	"volant/controller/lang/trust"
 	"volant/controller/usererr"
 	"volant/internal/py/value"
 )

@@ -3,9 +3,9 @@ package plugins
 import (
 	"errors"
 
-	"volant/controller/jinja"
-	"volant/controller/template"
-	"volant/controller/trust"
+	"volant/controller/lang/jinja"
+	"volant/controller/lang/template"
+	"volant/controller/lang/trust"
 	"volant/controller/usererr"
 	"volant/internal/py/value"
 )

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"volant/controller/trust"
+	"volant/controller/lang/trust"
 	"volant/internal/py/value"
 )
 

@@ -3,8 +3,8 @@ package plugins
 import (
 	"slices"
 
-	"volant/controller/template"
-	"volant/controller/trust"
+	"volant/controller/lang/template"
+	"volant/controller/lang/trust"
 	"volant/internal/py"
 	"volant/internal/py/value"
 )

@@ -4,9 +4,9 @@ import (
 	"cmp"
 
 	"volant/actions"
-	"volant/controller/jinja"
-	"volant/controller/template"
-	"volant/controller/trust"
+	"volant/controller/lang/jinja"
+	"volant/controller/lang/template"
+	"volant/controller/lang/trust"
 	"volant/internal/py/value"
 )
 

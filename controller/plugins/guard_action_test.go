@@ -10,8 +10,8 @@ import (
 	"testing"
 
 	"volant/actions"
-	"volant/controller/template"
-	"volant/controller/trust"
+	"volant/controller/lang/template"
+	"volant/controller/lang/trust"
 	"volant/internal/py/value"
 	"volant/internal/testneed"
 	"volant/stage"

@@ -8,8 +8,8 @@ import (
 	"strings"
 	"testing"
 
-	"volant/controller/template"
-	"volant/controller/trust"
+	"volant/controller/lang/template"
+	"volant/controller/lang/trust"
 	"volant/controller/union"
 	"volant/internal/py/value"
 )

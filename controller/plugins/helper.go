@@ -13,7 +13,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"volant/controller/jinja"
+	"volant/controller/lang/jinja"
 	"volant/controller/usererr"
 	"volant/internal/py/value"
 )
@@ -53,7 +53,7 @@ type Options struct {
 	NoFastPaths bool
 }
 
-// Decrypter opens vault-encrypted data; controller/vault has it.
+// Decrypter opens vault-encrypted data; controller/lang/vault has it.
 type Decrypter interface {
 	Decrypt(data []byte, file string) ([]byte, error)
 	DecryptString(ciphertext string, pos value.Pos) (string, error)

@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"volant/controller/template"
+	"volant/controller/lang/template"
 	"volant/controller/union"
 	"volant/internal/leaktest"
 	"volant/internal/py/pyjson"

@@ -1,7 +1,7 @@
 package plugins
 
 import (
-	"volant/controller/template"
+	"volant/controller/lang/template"
 	"volant/internal/py/value"
 )
 

@@ -5,9 +5,9 @@ import (
 	"encoding/base64"
 	"errors"
 
-	"volant/controller/jinja"
-	"volant/controller/template"
-	"volant/controller/trust"
+	"volant/controller/lang/jinja"
+	"volant/controller/lang/template"
+	"volant/controller/lang/trust"
 	"volant/controller/usererr"
 	"volant/internal/py/value"
 )

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"volant/controller/template"
+	"volant/controller/lang/template"
 	"volant/internal/py/value"
 )
 

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"volant/controller/playbook"
+	"volant/controller/lang/playbook"
 	"volant/internal/py/value"
 	"volant/wire"
 )

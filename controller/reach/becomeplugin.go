@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"volant/controller/trust"
+	"volant/controller/lang/trust"
 	"volant/internal/py/value"
 	"volant/wire"
 )

@@ -4,7 +4,7 @@ import (
 	"context"
 	"strings"
 
-	"volant/controller/trust"
+	"volant/controller/lang/trust"
 	"volant/controller/usererr"
 	"volant/internal/lazyregexp"
 	"volant/internal/py/value"

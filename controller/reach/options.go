@@ -7,7 +7,7 @@ import (
 	"sync"
 
 	"volant/controller/config"
-	"volant/controller/playbook"
+	"volant/controller/lang/playbook"
 	"volant/internal/py/value"
 )
 

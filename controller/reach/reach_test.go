@@ -17,12 +17,12 @@ import (
 
 	"volant/controller/config"
 	"volant/controller/inventory"
-	"volant/controller/playbook"
+	"volant/controller/lang/playbook"
+	"volant/controller/lang/template"
+	"volant/controller/lang/vars"
+	"volant/controller/lang/yaml"
 	"volant/controller/reach"
-	"volant/controller/template"
 	"volant/controller/usererr"
-	"volant/controller/vars"
-	"volant/controller/yaml"
 	"volant/internal/py/value"
 )
 

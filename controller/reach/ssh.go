@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"volant/bootstrap"
-	"volant/controller/playbook"
+	"volant/controller/lang/playbook"
 	"volant/internal/py/shlex"
 	"volant/internal/py/value"
 )

@@ -3,7 +3,7 @@ package reach
 import (
 	"context"
 
-	"volant/controller/template"
+	"volant/controller/lang/template"
 	"volant/controller/usererr"
 	"volant/internal/py/value"
 )

@@ -6,7 +6,7 @@ import (
 	"iter"
 	"slices"
 
-	"volant/controller/playbook"
+	"volant/controller/lang/playbook"
 	"volant/internal/py/value"
 )
 

@@ -5,7 +5,7 @@ import (
 	"net/url"
 	"strings"
 
-	"volant/controller/playbook"
+	"volant/controller/lang/playbook"
 	"volant/internal/lazyregexp"
 	"volant/internal/py/pyjson"
 	"volant/internal/py/value"

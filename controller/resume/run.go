@@ -25,9 +25,9 @@ import (
 	"strings"
 	"sync"
 
-	"volant/controller/compile"
 	"volant/controller/events"
 	"volant/controller/journal"
+	"volant/controller/lang/compile"
 	"volant/controller/task"
 	"volant/controller/usererr"
 	"volant/internal/py/value"

@@ -2,7 +2,7 @@ package run
 
 import (
 	"volant/controller/inventory"
-	"volant/controller/playbook"
+	"volant/controller/lang/playbook"
 	"volant/controller/plugins"
 	"volant/internal/py/value"
 )

@@ -10,7 +10,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"volant/controller/vars"
+	"volant/controller/lang/vars"
 	"volant/internal/py/value"
 )
 

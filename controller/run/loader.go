@@ -9,11 +9,11 @@ import (
 	"slices"
 	"strings"
 
-	"volant/controller/compile"
 	"volant/controller/inventory"
-	"volant/controller/playbook"
+	"volant/controller/lang/compile"
+	"volant/controller/lang/playbook"
+	"volant/controller/lang/vars"
 	"volant/controller/union"
-	"volant/controller/vars"
 	"volant/internal/py/value"
 )
 

@@ -7,8 +7,8 @@ import (
 	"path/filepath"
 	"slices"
 
-	"volant/controller/compile"
-	"volant/controller/playbook"
+	"volant/controller/lang/compile"
+	"volant/controller/lang/playbook"
 	"volant/controller/reach"
 	"volant/hostagent/become"
 	"volant/hostagent/modules"

@@ -3,9 +3,9 @@ package run
 import (
 	"sync"
 
+	"volant/controller/lang/vars"
 	"volant/controller/plugins"
 	"volant/controller/usererr"
-	"volant/controller/vars"
 	"volant/internal/py/value"
 )
 

@@ -8,7 +8,7 @@ import (
 
 	"volant/controller/config"
 	"volant/controller/events"
-	"volant/controller/vault"
+	"volant/controller/lang/vault"
 )
 
 // TestPreflightIsQuiet: what is warned of in plays comes when they are reached.

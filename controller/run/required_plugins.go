@@ -4,13 +4,13 @@ import (
 	"context"
 	"strings"
 
-	"volant/controller/compile"
 	"volant/controller/inventory"
-	"volant/controller/playbook"
+	"volant/controller/lang/compile"
+	"volant/controller/lang/playbook"
+	"volant/controller/lang/template"
+	"volant/controller/lang/vars"
 	"volant/controller/reach"
-	"volant/controller/template"
 	"volant/controller/usererr"
-	"volant/controller/vars"
 	"volant/internal/py/value"
 )
 

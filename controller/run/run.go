@@ -6,16 +6,16 @@ import (
 	"path/filepath"
 	"sync"
 
-	"volant/controller/compile"
 	"volant/controller/events"
 	"volant/controller/journal"
-	"volant/controller/playbook"
+	"volant/controller/lang/compile"
+	"volant/controller/lang/playbook"
+	"volant/controller/lang/vars"
 	"volant/controller/reach"
 	"volant/controller/resume"
 	"volant/controller/strategy"
 	"volant/controller/task"
 	"volant/controller/union"
-	"volant/controller/vars"
 	"volant/stage"
 )
 

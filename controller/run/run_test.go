@@ -11,8 +11,8 @@ import (
 
 	"volant/controller/config"
 	"volant/controller/events"
+	"volant/controller/lang/vault"
 	"volant/controller/run"
-	"volant/controller/vault"
 )
 
 // results collects what tasks of debug say, and everything else.

@@ -5,7 +5,7 @@ import (
 	"fmt"
 
 	"volant/controller/config"
-	"volant/controller/template"
+	"volant/controller/lang/template"
 	"volant/controller/usererr"
 	"volant/internal/py/value"
 )

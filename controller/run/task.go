@@ -8,10 +8,10 @@ import (
 	"strings"
 
 	"volant/controller/events"
-	"volant/controller/playbook"
-	"volant/controller/trust"
+	"volant/controller/lang/playbook"
+	"volant/controller/lang/trust"
+	"volant/controller/lang/vars"
 	"volant/controller/union"
-	"volant/controller/vars"
 	"volant/internal/py/pyjson"
 	"volant/internal/py/value"
 )

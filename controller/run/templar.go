@@ -5,7 +5,7 @@ import (
 	"iter"
 
 	"volant/controller/inventory"
-	"volant/controller/template"
+	"volant/controller/lang/template"
 	"volant/internal/py/value"
 )
 

@@ -9,12 +9,12 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"volant/controller/compile"
 	"volant/controller/events"
-	"volant/controller/playbook"
+	"volant/controller/lang/compile"
+	"volant/controller/lang/playbook"
+	"volant/controller/lang/template"
+	"volant/controller/lang/vars"
 	"volant/controller/task"
-	"volant/controller/template"
-	"volant/controller/vars"
 	"volant/internal/py/value"
 )
 

@@ -9,9 +9,9 @@ import (
 	"volant/actions"
 	"volant/controller/events"
 	"volant/controller/inventory"
-	"volant/controller/playbook"
+	"volant/controller/lang/playbook"
+	"volant/controller/lang/trust"
 	"volant/controller/task"
-	"volant/controller/trust"
 	"volant/internal/py/value"
 )
 

@@ -6,7 +6,7 @@ import (
 	"io"
 	"strings"
 
-	"volant/controller/compile"
+	"volant/controller/lang/compile"
 )
 
 // Unexpected is what ansible-core does not expect to be wrong: it shows that as a

@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"volant/controller/events"
-	"volant/controller/playbook"
+	"volant/controller/lang/playbook"
 	"volant/controller/task"
 	"volant/controller/usererr"
 	"volant/internal/lazyregexp"

@@ -3,9 +3,9 @@ package strategy
 import (
 	"context"
 
-	"volant/controller/compile"
 	"volant/controller/events"
-	"volant/controller/playbook"
+	"volant/controller/lang/compile"
+	"volant/controller/lang/playbook"
 	"volant/internal/py/value"
 )
 

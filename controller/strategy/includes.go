@@ -4,12 +4,12 @@ import (
 	"context"
 	"hash/fnv"
 
-	"volant/controller/compile"
 	"volant/controller/events"
-	"volant/controller/playbook"
+	"volant/controller/lang/compile"
+	"volant/controller/lang/playbook"
+	"volant/controller/lang/vars"
 	"volant/controller/task"
 	"volant/controller/usererr"
-	"volant/controller/vars"
 	"volant/internal/py/value"
 )
 

@@ -7,9 +7,9 @@ import (
 	"time"
 
 	"volant/actions"
-	"volant/controller/compile"
 	"volant/controller/events"
-	"volant/controller/playbook"
+	"volant/controller/lang/compile"
+	"volant/controller/lang/playbook"
 	"volant/controller/task"
 	"volant/controller/usererr"
 	"volant/internal/py/value"

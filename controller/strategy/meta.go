@@ -7,9 +7,9 @@ import (
 	"fmt"
 	"strings"
 
-	"volant/controller/compile"
 	"volant/controller/events"
-	"volant/controller/playbook"
+	"volant/controller/lang/compile"
+	"volant/controller/lang/playbook"
 	"volant/controller/reach"
 	"volant/controller/task"
 	"volant/controller/usererr"

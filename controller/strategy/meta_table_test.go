@@ -3,8 +3,8 @@ package strategy
 import (
 	"testing"
 
-	"volant/controller/compile"
-	"volant/controller/playbook"
+	"volant/controller/lang/compile"
+	"volant/controller/lang/playbook"
 	"volant/internal/py/value"
 )
 

@@ -21,7 +21,7 @@ package strategy
 import (
 	"context"
 
-	"volant/controller/compile"
+	"volant/controller/lang/compile"
 	"volant/controller/resume"
 	"volant/controller/task"
 )

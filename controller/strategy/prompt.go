@@ -8,7 +8,7 @@ import (
 
 	"volant/controller/events"
 	"volant/controller/journal"
-	"volant/controller/playbook"
+	"volant/controller/lang/playbook"
 	"volant/internal/py/value"
 )
 

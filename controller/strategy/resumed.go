@@ -1,8 +1,8 @@
 package strategy
 
 import (
-	"volant/controller/compile"
 	"volant/controller/events"
+	"volant/controller/lang/compile"
 	"volant/controller/task"
 )
 

@@ -11,10 +11,10 @@ import (
 	"strings"
 	"time"
 
-	"volant/controller/compile"
 	"volant/controller/events"
 	"volant/controller/inventory"
-	"volant/controller/playbook"
+	"volant/controller/lang/compile"
+	"volant/controller/lang/playbook"
 	"volant/controller/resume"
 	"volant/controller/task"
 	"volant/controller/usererr"

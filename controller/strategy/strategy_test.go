@@ -16,18 +16,18 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"volant/controller/compile"
 	"volant/controller/config"
 	"volant/controller/events"
 	"volant/controller/fleet"
 	"volant/controller/inventory"
-	"volant/controller/playbook"
+	"volant/controller/lang/compile"
+	"volant/controller/lang/playbook"
+	"volant/controller/lang/template"
+	"volant/controller/lang/vars"
+	"volant/controller/lang/yaml"
 	"volant/controller/reach"
 	"volant/controller/strategy"
 	"volant/controller/task"
-	"volant/controller/template"
-	"volant/controller/vars"
-	"volant/controller/yaml"
 	"volant/internal/py/value"
 	"volant/wire"
 )

@@ -1,6 +1,6 @@
 package strategy
 
-import "volant/controller/playbook"
+import "volant/controller/lang/playbook"
 
 // taskNames are the names of tasks as they were rendered first: a task keeps
 // that name for all hosts and batches of its play, as with ansible-core.

@@ -1,7 +1,7 @@
 package task
 
 import (
-	"volant/controller/trust"
+	"volant/controller/lang/trust"
 	"volant/internal/py/value"
 )
 

@@ -6,8 +6,8 @@ import (
 
 	"volant/actions"
 	"volant/controller/events"
-	"volant/controller/playbook"
-	"volant/controller/template"
+	"volant/controller/lang/playbook"
+	"volant/controller/lang/template"
 	"volant/controller/usererr"
 	"volant/internal/py/value"
 )

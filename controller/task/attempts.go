@@ -7,9 +7,9 @@ import (
 
 	"volant/actions"
 	"volant/controller/events"
-	"volant/controller/playbook"
+	"volant/controller/lang/playbook"
+	"volant/controller/lang/vars"
 	"volant/controller/usererr"
-	"volant/controller/vars"
 	"volant/internal/py/value"
 )
 

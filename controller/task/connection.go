@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"context"
 
-	"volant/controller/playbook"
+	"volant/controller/lang/playbook"
 	"volant/controller/reach"
 	"volant/internal/py/value"
 	"volant/wire"

@@ -5,9 +5,9 @@ import (
 	"strings"
 
 	"volant/actions"
-	"volant/controller/playbook"
-	"volant/controller/template"
-	"volant/controller/trust"
+	"volant/controller/lang/playbook"
+	"volant/controller/lang/template"
+	"volant/controller/lang/trust"
 	"volant/internal/py/value"
 )
 

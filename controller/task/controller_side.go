@@ -11,10 +11,10 @@ import (
 
 	"volant/actions"
 	"volant/controller/events"
-	"volant/controller/playbook"
-	"volant/controller/template"
+	"volant/controller/lang/playbook"
+	"volant/controller/lang/template"
+	"volant/controller/lang/vault"
 	"volant/controller/usererr"
-	"volant/controller/vault"
 	"volant/internal/fileio"
 	"volant/internal/py/value"
 	"volant/stage"

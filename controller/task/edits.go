@@ -1,8 +1,8 @@
 package task
 
 import (
-	"volant/controller/playbook"
-	"volant/controller/vars"
+	"volant/controller/lang/playbook"
+	"volant/controller/lang/vars"
 	"volant/internal/py/value"
 )
 

@@ -10,7 +10,7 @@ import (
 
 	"volant/actions"
 	"volant/controller/fleet"
-	"volant/controller/playbook"
+	"volant/controller/lang/playbook"
 	"volant/controller/reach"
 	"volant/controller/union"
 	"volant/internal/py/value"

@@ -7,11 +7,11 @@ import (
 
 	"volant/actions"
 	"volant/controller/events"
-	"volant/controller/playbook"
+	"volant/controller/lang/playbook"
+	"volant/controller/lang/template"
+	"volant/controller/lang/vars"
 	"volant/controller/reach"
-	"volant/controller/template"
 	"volant/controller/usererr"
-	"volant/controller/vars"
 	"volant/internal/py/value"
 )
 

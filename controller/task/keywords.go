@@ -3,9 +3,9 @@ package task
 import (
 	"time"
 
-	"volant/controller/playbook"
+	"volant/controller/lang/playbook"
+	"volant/controller/lang/template"
 	"volant/controller/reach"
-	"volant/controller/template"
 	"volant/controller/usererr"
 	"volant/internal/py/value"
 	"volant/wire"

@@ -7,10 +7,10 @@ import (
 
 	"volant/actions"
 	"volant/controller/events"
-	"volant/controller/playbook"
-	"volant/controller/trust"
+	"volant/controller/lang/playbook"
+	"volant/controller/lang/trust"
+	"volant/controller/lang/vars"
 	"volant/controller/usererr"
-	"volant/controller/vars"
 	"volant/internal/py/value"
 )
 

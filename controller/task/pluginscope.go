@@ -1,6 +1,6 @@
 package task
 
-import "volant/controller/template"
+import "volant/controller/lang/template"
 
 // PluginScope returns a scope over the task's variables for an action plugin in Python.
 // The action calls done with whether it read text of a managed host.

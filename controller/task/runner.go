@@ -7,18 +7,18 @@ import (
 
 	"volant/actions"
 	"volant/controller/ahead"
-	"volant/controller/compile"
 	"volant/controller/config"
 	"volant/controller/events"
 	"volant/controller/fleet"
 	"volant/controller/inventory"
+	"volant/controller/lang/compile"
+	"volant/controller/lang/playbook"
+	"volant/controller/lang/template"
+	"volant/controller/lang/vars"
+	"volant/controller/lang/yaml"
 	"volant/controller/lease"
-	"volant/controller/playbook"
 	"volant/controller/reach"
-	"volant/controller/template"
 	"volant/controller/union"
-	"volant/controller/vars"
-	"volant/controller/yaml"
 	"volant/wire"
 )
 

@@ -6,10 +6,10 @@ import (
 	"strings"
 
 	"volant/controller/events"
-	"volant/controller/playbook"
-	"volant/controller/template"
+	"volant/controller/lang/playbook"
+	"volant/controller/lang/template"
+	"volant/controller/lang/vars"
 	"volant/controller/usererr"
-	"volant/controller/vars"
 	"volant/internal/py/value"
 )
 

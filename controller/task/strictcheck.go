@@ -4,9 +4,9 @@ import (
 	"fmt"
 	"path/filepath"
 
-	"volant/controller/compile"
 	"volant/controller/events"
-	"volant/controller/playbook"
+	"volant/controller/lang/compile"
+	"volant/controller/lang/playbook"
 	"volant/internal/py/value"
 )
 

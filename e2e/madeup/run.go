@@ -19,7 +19,7 @@ import (
 	"strings"
 	"time"
 
-	"volant/controller/template/difftest"
+	"volant/controller/lang/template/difftest"
 	"volant/internal/lazyregexp"
 )
 

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"volant/controller/playbook"
+	"volant/controller/lang/playbook"
 	"volant/controller/server/jobs"
 )
 

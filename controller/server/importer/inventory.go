@@ -3,7 +3,7 @@ package importer
 import (
 	"strings"
 
-	"volant/controller/playbook"
+	"volant/controller/lang/playbook"
 )
 
 // folder is where inventories are written. It is no usual name, so that an ansible.cfg with a

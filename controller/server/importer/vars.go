@@ -8,7 +8,7 @@ import (
 	"math/big"
 	"time"
 
-	"volant/controller/yaml"
+	"volant/controller/lang/yaml"
 	"volant/internal/py/value"
 )
 

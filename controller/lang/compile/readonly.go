@@ -1,0 +1,40 @@
+package compile
+
+import (
+	"strings"
+
+	"volant/actions"
+	"volant/controller/lang/playbook"
+)
+
+// readers are the built-in modules that only read from a host.
+var readers = map[string]bool{
+	"find": true, "gather_facts": true, "getent": true, "mount_facts": true, "package_facts": true, "ping": true, "service_facts": true,
+	"setup": true, "slurp": true, "stat": true, "wait_for": true, "wait_for_connection": true,
+}
+
+// ReadOnly reports whether a task changes nothing even outside check mode. certain is false if
+// only its name promises that: by convention, modules of collections that end in _info or _facts
+// only read. A project's own module is never trusted, even if it has the name of a built-in one.
+func ReadOnly(t *playbook.Task) (readOnly, certain bool) {
+	if t.Include != playbook.NotInclude || t.Meta() != "" {
+		return true, true
+	}
+	name := strings.TrimPrefix(t.Resolved, "ansible.builtin.")
+	if !strings.Contains(name, ".") {
+		spec, _ := actions.Lookup(name)
+		return readers[name] || spec.Controller, true
+	}
+	return !strings.HasPrefix(name, "ansible.legacy.") && (strings.HasSuffix(name, "_info") || strings.HasSuffix(name, "_facts")), false
+}
+
+// EscapesCheckMode reports whether a task can change a host in a check run, because it sets or
+// inherits `check_mode: false`. always is false if that depends on a template.
+func EscapesCheckMode(t *playbook.Task, kw playbook.Keywords) (escapes, always bool) {
+	always = runsAnyway(kw)
+	if !always && !playbook.MaybeTemplate(kw.Value(playbook.CheckMode)) {
+		return false, false
+	}
+	readOnly, _ := ReadOnly(t)
+	return !readOnly, always
+}

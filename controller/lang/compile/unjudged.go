@@ -1,0 +1,202 @@
+package compile
+
+import (
+	"bytes"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+
+	"volant/actions"
+	"volant/controller/lang/playbook"
+	"volant/internal/py/value"
+)
+
+// CheckMode tells of which tasks check mode cannot say what they would do: it skips some,
+// and others depend on what those would have found. It is told the tasks in their order.
+type CheckMode struct {
+	Names  *Catalog
+	Strict bool // strict_check is set
+	// unsure are the variables that have another value in check mode, each with the task
+	// that is skipped.
+	unsure map[string]string
+}
+
+// commands run programs. Check mode cannot know what a program would do.
+var commands = map[string]bool{"command": true, "shell": true, "script": true, "raw": true, "expect": true}
+
+// Unjudged says why check mode cannot tell what the task would do, "" where it can.
+func (c *CheckMode) Unjudged(t *playbook.Task, kw playbook.Keywords) string {
+	if t.Implicit || t.Include != playbook.NotInclude || t.Meta() != "" {
+		return ""
+	}
+	register := t.Keywords.Text(playbook.Register)
+	place := fmt.Sprintf("%s:%d", filepath.Base(t.Pos.File), t.Pos.Line)
+	why, cause := c.depends(t, kw, register), place
+	if why != "" {
+		cause = c.unsure[why]
+		why = fmt.Sprintf("It depends on %s, which check mode does not know: it skips the task at %s.", why, cause)
+	} else if !runsAnyway(kw) {
+		why = c.skipped(t, kw)
+	} else if escapes, _ := EscapesCheckMode(t, kw); escapes && c.Strict {
+		why = "strict_check skips it, because it has `check_mode: false`."
+	}
+	var gives []string
+	if register != "" {
+		gives = append(gives, register)
+	}
+	if playbook.Is(t.ActionName(), "set_fact") {
+		for k := range t.Args.All() {
+			gives = append(gives, value.Str(k))
+		}
+	}
+	for _, name := range gives {
+		if why == "" {
+			delete(c.unsure, name)
+			continue
+		}
+		if c.unsure == nil {
+			c.unsure = map[string]string{}
+		}
+		c.unsure[name] = cause
+	}
+	return why
+}
+
+// runsAnyway tells whether check mode does not count for the task.
+func runsAnyway(kw playbook.Keywords) bool {
+	v := kw.Value(playbook.CheckMode)
+	if v == nil || playbook.MaybeTemplate(v) {
+		return false
+	}
+	if text, ok := value.Text(v); ok {
+		switch strings.ToLower(text) {
+		case "no", "false", "off", "n", "f", "0":
+			return true
+		}
+		return false
+	}
+	return !value.Truth(v)
+}
+
+func (c *CheckMode) skipped(t *playbook.Task, kw playbook.Keywords) string {
+	name := actions.Short(t.Resolved)
+	if commands[name] {
+		if name != "raw" && (t.Args.Has("creates") || t.Args.Has("removes") || strings.Contains(value.Str(t.Args.Lookup("_raw_params")), "creates=")) {
+			return ""
+		}
+		return "Check mode skips it: nobody knows what a command would do. `creates` or `removes` tell; `check_mode: false` runs it also then."
+	}
+	if c.Names != nil && !c.Names.ChecksMode(t.Resolved, texts(kw.List(playbook.Collections))) {
+		return fmt.Sprintf("Check mode skips it: the module %s does not support it.", name)
+	}
+	return ""
+}
+
+// depends is a variable that the task uses and that check mode does not know, or "".
+func (c *CheckMode) depends(t *playbook.Task, kw playbook.Keywords, register string) string {
+	if len(c.unsure) == 0 {
+		return ""
+	}
+	found := ""
+	var walk func(v any, expr, own bool)
+	walk = func(v any, expr, own bool) {
+		switch v := v.(type) {
+		case *value.Template:
+			expressionsOf(v.Text, expr, func(body string) {
+				variablesOf(body, func(name string) {
+					if c.unsure[name] != "" && found == "" && (!own || name != register) {
+						found = name
+					}
+				})
+			})
+		case *value.List:
+			if v != nil {
+				for _, item := range v.Items {
+					walk(item, expr, own)
+				}
+			}
+		case *value.Dict:
+			for _, item := range v.All() {
+				walk(item, expr, own)
+			}
+		}
+	}
+	for _, s := range kw {
+		switch s.Key {
+		case playbook.Name, playbook.Tags, playbook.Collections, playbook.Register:
+		default:
+			walk(s.Value, conditions[s.Key], s.Key != playbook.When)
+		}
+	}
+	walk(t.Args, playbook.Is(t.ActionName(), "assert"), false)
+	walk(t.Vars, false, false)
+	return found
+}
+
+// variablesOf gives the names in an expression to do, not those of attributes.
+func variablesOf(s string, do func(name string)) {
+	prev := byte(0)
+	for i := 0; i < len(s); {
+		c := s[i]
+		switch {
+		case c == ' ' || c == '\t' || c == '\n' || c == '\r':
+			i++
+			continue
+		case c == '\'' || c == '"':
+			i += quotedLen(s[i:])
+		case isWord(c):
+			n := i
+			for n < len(s) && isWord(s[n]) {
+				n++
+			}
+			if prev != '.' && prev != '|' {
+				do(s[i:n])
+			}
+			i = n
+		default:
+			i++
+		}
+		prev = c
+	}
+}
+
+// ChecksMode tells whether an action or module works in check mode, as far as its text
+// says so. The others are skipped there.
+func (c *Catalog) ChecksMode(resolved string, collections []string) bool {
+	if c.Union == nil || resolved == "" {
+		return true
+	}
+	path := c.Union.File(resolved, c.Scope(collections))
+	if path == "" {
+		return true
+	}
+	c.mu.Lock()
+	known, ok := c.checks[path]
+	c.mu.Unlock()
+	if ok {
+		return known
+	}
+	text, err := os.ReadFile(path)
+	known = err != nil || checksMode(text)
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.checks == nil {
+		c.checks = map[string]bool{}
+	}
+	c.checks[path] = known
+	return known
+}
+
+// checksMode reads it off the code of a module, or off its documentation where an action
+// does the work.
+func checksMode(text []byte) bool {
+	if i := bytes.Index(text, []byte("\n    check_mode:")); i >= 0 { // of the attributes in its documentation
+		_, support, ok := bytes.Cut(text[i:], []byte("support:"))
+		if ok {
+			return !bytes.HasPrefix(bytes.TrimSpace(support), []byte("none"))
+		}
+	}
+	flat := bytes.ReplaceAll(text, []byte(" "), nil)
+	return bytes.Contains(flat, []byte("supports_check_mode=True")) || !bytes.Contains(flat, []byte("AnsibleModule("))
+}

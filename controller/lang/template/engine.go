@@ -1,0 +1,209 @@
+// Package template has what ansible-core adds to Jinja: its filters, tests and
+// lookups, variables that are templates themselves, conditionals and `omit`.
+//
+// Only a *value.Template is ever rendered; every other string is data. An
+// Engine serves a run; a Scope is one task on one host and renders for it.
+//
+// Errors are *usererr.Error chains with ansible-core's texts; Class names ansible-core's
+// exception.
+package template
+
+import (
+	"context"
+	"iter"
+	"os"
+	"sync"
+	"time"
+
+	"volant/controller/lang/jinja"
+	"volant/controller/lang/vault"
+	"volant/controller/usererr"
+	"volant/internal/py/value"
+)
+
+// Vars are the variables of one host for one task, unrendered: values may hold
+// *value.Template and *value.Vault at any depth. Nothing reached through Vars
+// is changed by rendering.
+type Vars interface {
+	// Lookup returns the variable called name. marked says that it came from
+	// a managed host.
+	Lookup(name string) (v any, marked, ok bool)
+	// Names iterates over the names of all variables, once each, in a stable
+	// order.
+	Names() iter.Seq[string]
+}
+
+// Hosts gives templates `hostvars`. A host's variables are rendered in that
+// host's own scope.
+type Hosts interface {
+	// HostVars returns the variables of a host of the inventory; nil where it has
+	// no such host. The error is why they cannot be read.
+	HostVars(host string) (Vars, error)
+	// Known reports whether HostVars has the host. The implicit localhost is
+	// one that Hosts does not list.
+	Known(host string) bool
+	// Hosts lists the inventory's hosts in its order.
+	Hosts() []string
+	// Match resolves a host pattern, for the inventory_hostnames lookup.
+	Match(pattern string) ([]string, error)
+}
+
+// Settings gives the values of configuration settings to the config lookup.
+type Settings interface {
+	// Setting returns a setting's value and where it came from, for the task
+	// that l belongs to; plugin type and name are empty for the global ones.
+	// ok is false for unknown names.
+	Setting(l *LookupCall, name, pluginType, pluginName string) (v any, origin string, ok bool, err error)
+}
+
+// Options are what an Engine is made with. The zero Options work: no secrets,
+// no settings, messages dropped.
+type Options struct {
+	// Vault decrypts files; nil refuses encrypted ones.
+	Vault *vault.Vault
+	// Sink takes warnings and deprecations; nil drops them.
+	Sink usererr.Sink
+	// Settings answers the config lookup; may be nil.
+	Settings Settings
+	// Plugins resolves a project's and its collections' own filters, tests and
+	// globals; it is asked for names that are not built in. May be nil.
+	Plugins jinja.Table
+	// Lookups resolves a project's own lookups likewise. May be nil.
+	Lookups func(name string) (*Lookup, bool)
+	// Overrides reports whether the project replaces a built-in filter, test or lookup. May be nil.
+	Overrides func(kind, name string) bool
+	// Secret is told what lookups give that read secrets; nil for nobody.
+	Secret func(v any)
+	// Read is told of each file that templates and lookups read; nil for nobody.
+	Read func(path string, digest func() [32]byte)
+	// Acted is told that a lookup ran which may have changed something, such as one that
+	// runs a program. May be nil.
+	Acted func()
+	// Now is the clock; nil is time.Now.
+	Now func() time.Time
+	// Dir is the working directory, which relative paths begin at.
+	Dir string
+	// Stderr takes what commands of lookups write to standard error; nil drops it.
+	Stderr *os.File
+	// Environ is the environment of commands that lookups run; nil is our own.
+	Environ []string
+	// Getenv is the environment lookups see; nil is os.LookupEnv.
+	Getenv func(name string) (string, bool)
+	// AllowBrokenConditionals is the setting of that name.
+	AllowBrokenConditionals bool
+	// NoEmbeddedTemplates turns ALLOW_EMBEDDED_TEMPLATES off.
+	NoEmbeddedTemplates bool
+	// ManagedString is DEFAULT_MANAGED_STR; "" is its default.
+	ManagedString string
+	// NoCache makes every variable volatile, and compiles template files at each use.
+	NoCache bool
+	// Limits bound one render; zero fields mean jinja's defaults.
+	Limits jinja.Limits
+}
+
+// Engine is the templating of one run. It is safe for concurrent use.
+type Engine struct {
+	opt   Options
+	table *table
+	files sync.Map // fileKey -> *fileProgram: template files, by content
+}
+
+// New returns an Engine.
+func New(opt Options) *Engine {
+	if opt.Sink == nil {
+		opt.Sink = usererr.Discard
+	}
+	if opt.Now == nil {
+		opt.Now = time.Now
+	}
+	if opt.Getenv == nil {
+		opt.Getenv = os.LookupEnv
+	}
+	if opt.ManagedString == "" {
+		opt.ManagedString = "Ansible managed"
+	}
+	e := &Engine{opt: opt}
+	e.table = &table{project: opt.Plugins, overrides: opt.Overrides}
+	return e
+}
+
+// ScopeOptions say where a scope is.
+type ScopeOptions struct {
+	// SearchPath lists the directories files are looked for in, most specific
+	// first: role, task file's directory, playbook's directory
+	// (ansible_search_path).
+	SearchPath []string
+	// Basedir is the playbook's directory (or the working directory).
+	Basedir string
+	// BaseName is Basedir as messages have it where that is not its path.
+	BaseName string
+	// RolePath is the directory of the task's role, or "".
+	RolePath string
+	// Subdir is what the task's action reads from ("templates"); "" is "files".
+	Subdir string
+	// Detached says that programs which lookups run have no standard error, as in
+	// ansible-core's workers, which do its tasks.
+	Detached bool
+	// Hosts gives `hostvars`; may be nil.
+	Hosts Hosts
+	// Fetched reports whether a path is where a file of the host's own was
+	// filed, which the host may name; may be nil.
+	Fetched func(path string) bool
+	// Sink takes the warnings and deprecations of this scope; nil is the
+	// Engine's.
+	Sink usererr.Sink
+	// Trust names variables whose text the operator trusts here, whoever sent it.
+	Trust []string
+	// Source says where a variable that a managed host sent came from, in words
+	// that follow its name; "" when nobody knows. May be nil.
+	Source func(variable string) string
+}
+
+// Scope renders for one task on one host. It is used by one goroutine at a
+// time and is cheap to make. Variables that are templates are rendered once,
+// unless they are volatile.
+// Everything it runs ends with the context it was made with.
+type Scope struct {
+	e    *Engine
+	ctx  context.Context //nolint:containedctx // a scope lives as long as one task
+	vars Vars
+	opt  *ScopeOptions // shared with the scopes of other hosts
+
+	done    map[templateKey]*rendered
+	state   *scopeState
+	ofHost  bool // it is read through hostvars, and has no hostvars itself
+	secrets map[*value.Vault]any
+	origins map[textID]origin
+	// mark says that the render in progress read what a managed host sent.
+	mark bool
+	// source is the last variable that was read of what a managed host sent.
+	source string
+	// saw says that a render that is over did.
+	saw     bool
+	depth   int
+	at      value.Pos   // of the template being rendered
+	include *fileLoader // for templates in values, made when first needed
+	replace *replacing  // nil: what is undefined fails
+}
+
+// Scope returns a scope over vars.
+func (e *Engine) Scope(ctx context.Context, vars Vars, opt ScopeOptions) *Scope {
+	all := &struct { // one allocation
+		scope Scope
+		opt   ScopeOptions
+		state scopeState
+	}{opt: opt}
+	all.scope = Scope{e: e, ctx: ctx, vars: vars, opt: &all.opt, state: &all.state}
+	return &all.scope
+}
+
+// scopeState is what a scope shares with those that it makes.
+type scopeState struct {
+	others                         map[string]*Scope // scopes of hosts, for hostvars
+	missedHostvars, nestedHostvars bool              // see orNested
+	// volatile counts the calls that may give another value next time: random numbers,
+	// the time, and lookups that do more than read.
+	volatile int
+	// epoch counts the outermost templates. A volatile value is kept within one.
+	epoch int
+}

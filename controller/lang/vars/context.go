@@ -1,0 +1,430 @@
+package vars
+
+import (
+	"context"
+	"iter"
+	"strings"
+
+	"volant/controller/inventory"
+	"volant/controller/lang/playbook"
+	"volant/controller/lang/template"
+	"volant/internal/py/value"
+)
+
+// Context has the variables of one host for one task. Only one goroutine may use it at a
+// time. It is cheap to make.
+type Context struct {
+	store *Store
+	host  string // empty: no host
+	play  *Play  // nil: the view of hostvars
+	task  *playbook.Task
+	env   any // raw environment keyword
+	layer *hostLayers
+	step  *stepLayers
+	facts *factSet
+	state *hostState
+	files []*value.Dict
+	// shownAs is the host that inventory_hostname names, if that is another: that of
+	// the task, for variables of the host that it is delegated to.
+	shownAs string
+	// localhost is the name that the task first asked for the implicit localhost by. Its
+	// items have it in common.
+	localhost *string
+
+	overlay []overlay // one for each name
+
+	// Fallback is asked for variables that are not found otherwise: those that
+	// ansible-core sets about the connection. It may be nil.
+	Fallback func(name string) (v any, marked, ok bool)
+}
+
+type overlay struct {
+	name   string
+	v      any
+	lazy   func() any
+	marked bool
+	gone   bool
+}
+
+var _ template.Vars = (*Context)(nil)
+
+var (
+	noStep   = &stepLayers{}
+	noLayers = &hostLayers{groupNames: value.ListOf()}
+)
+
+// For returns the variables of a host for the task t. Both may be empty. env is the
+// `environment` of the task, not rendered.
+func (p *Play) For(ctx context.Context, host string, t *playbook.Task, env any) (*Context, error) {
+	c := &Context{store: p.store, host: host, play: p, task: t, env: env, step: p.stepFor(t), facts: noFacts, localhost: new(string)}
+	if err := c.bind(p.play.Dir); err != nil {
+		return nil, err
+	}
+	files, err := p.varsFiles(ctx, c)
+	if err != nil {
+		return nil, err
+	}
+	c.files = files
+	p.store.noteReserved(p.vars)
+	c.warnReserved()
+	return c, nil
+}
+
+// Host returns the variables of a host outside of any play, as hostvars sees
+// it: no play, role or task variables.
+func (s *Store) Host(host, basedir string) (*Context, error) {
+	c := &Context{store: s, host: host, step: noStep, facts: noFacts, localhost: new(string)}
+	err := c.bind(basedir)
+	if err == nil {
+		c.warnReserved()
+	}
+	return c, err
+}
+
+func (c *Context) bind(basedir string) error {
+	c.layer = noLayers
+	if c.host == "" {
+		return nil
+	}
+	c.state = c.store.host(c.host)
+	c.facts = c.state.facts.Load()
+	l, err := c.store.layersOf(c.state, basedir)
+	if err != nil {
+		return err
+	}
+	c.layer = l
+	return nil
+}
+
+// HostName is the host the variables are of.
+func (c *Context) HostName() string { return c.host }
+
+// ShowAs sets the host that inventory_hostname names: for a delegated task, the host
+// that it belongs to.
+func (c *Context) ShowAs(host string) { c.shownAs = host }
+
+// All returns every variable, unrendered.
+func (c *Context) All() *value.Dict {
+	d := value.NewDict(64)
+	for n, v := range c.Except(nil) {
+		d.Set(n, v)
+	}
+	return d
+}
+
+// Set sets a variable that hides all others of that name in this context.
+func (c *Context) Set(name string, v any, marked bool) {
+	c.lay(overlay{name: name, v: v, marked: marked})
+}
+
+// lay adds o to the overlay, and replaces an earlier variable of that name. So a loop
+// that sets a variable for each item needs no more memory.
+func (c *Context) lay(o overlay) {
+	for i := range c.overlay {
+		if c.overlay[i].name == o.name {
+			c.overlay[i] = o
+			return
+		}
+	}
+	c.overlay = append(c.overlay, o)
+}
+
+// SetLazy is Set for a value that f computes when it is read.
+func (c *Context) SetLazy(name string, marked bool, f func() any) {
+	c.lay(overlay{name: name, lazy: f, marked: marked})
+}
+
+// Unset removes a variable that Set added.
+func (c *Context) Unset(name string) {
+	c.lay(overlay{name: name, gone: true})
+}
+
+// Clone returns a copy. What Set changes in one does not appear in the other.
+func (c *Context) Clone() *Context {
+	n := *c
+	n.overlay = append([]overlay(nil), c.overlay...)
+	return &n
+}
+
+// Lookup implements template.Vars.
+func (c *Context) Lookup(name string) (v any, marked, ok bool) {
+	if v, marked, ok = c.Own(name); !ok && c.Fallback != nil {
+		return c.Fallback(name)
+	}
+	return v, marked, ok
+}
+
+// Own is Lookup without Fallback.
+func (c *Context) Own(name string) (v any, marked, ok bool) {
+	for i := range c.overlay {
+		o := &c.overlay[i]
+		if o.name != name {
+			continue
+		}
+		switch {
+		case o.gone: // the value of a lower layer counts again
+			return c.below(name)
+		case o.lazy != nil:
+			o.v, o.lazy = o.lazy(), nil
+		}
+		return o.v, o.marked, true
+	}
+	v, marked, ok = c.below(name)
+	_, distrusted := c.store.distrusted.get(name)
+	return v, marked || distrusted && ok, ok
+}
+
+func (c *Context) below(name string) (v any, marked, ok bool) {
+	if v, ok := c.magicVar(name); ok {
+		return v, namesHosts[name] && c.store.named.Load(), true
+	}
+	if v, ok := c.store.opt.Run.GetText(name); ok {
+		return v, false, true
+	}
+	if !c.store.merge {
+		return c.first(name)
+	}
+	return c.merged(name)
+}
+
+// Place is the position in a file where the value of a variable was written, or zero if
+// that is not known.
+func (c *Context) Place(name string) (pos value.Pos) {
+	for i := range c.overlay {
+		if c.overlay[i].name == name {
+			return pos
+		}
+	}
+	if _, magic := c.magicVar(name); magic || c.store.opt.Run.Lookup(name) != nil {
+		return pos
+	}
+	c.walkFrom(name, func(v any, _ bool, from *value.Dict) bool {
+		if from != nil {
+			pos = from.EntryPos(name)
+		}
+		return false
+	})
+	return pos
+}
+
+// first returns the value of the topmost layer that has the name.
+func (c *Context) first(name string) (out any, marked, ok bool) {
+	c.walk(name, func(v any, m bool) bool {
+		out, marked, ok = v, m, true
+		return false
+	})
+	return
+}
+
+// merged merges the dicts of all layers, down to the first value that is no dict. This
+// is hash_behaviour=merge.
+func (c *Context) merged(name string) (out any, marked, ok bool) {
+	c.walk(name, func(v any, m bool) bool {
+		d, isDict := v.(*value.Dict)
+		if !ok {
+			out, marked, ok = v, m, true
+			return isDict
+		}
+		if !isDict {
+			return false
+		}
+		top, _ := out.(*value.Dict)
+		out, marked = mergeDicts(d, top), marked || m
+		return true
+	})
+	return
+}
+
+// walk calls f with the value of each layer that has name, from the top, until
+// f returns false.
+func (c *Context) walk(name string, f func(v any, marked bool) bool) {
+	c.walkFrom(name, func(v any, marked bool, _ *value.Dict) bool { return f(v, marked) })
+}
+
+// walkFrom is walk that also tells which mapping of a file a value is from, nil
+// for all others.
+func (c *Context) walkFrom(name string, f func(v any, marked bool, from *value.Dict) bool) {
+	dicts := func(ds ...*value.Dict) bool {
+		for _, d := range ds {
+			if v, ok := d.GetText(name); ok && !f(v, false, d) {
+				return false
+			}
+		}
+		return true
+	}
+	if !dicts(c.store.extra) || !dicts(c.step.params...) {
+		return
+	}
+	if c.state != nil {
+		if e, ok := c.state.set.get(name); ok && !f(e.v, e.marked, nil) {
+			return
+		}
+		if e, ok := c.state.included.get(name); ok && !f(e.v, e.marked, nil) {
+			return
+		}
+	}
+	if !hidden(name) && !dicts(c.step.task...) {
+		return
+	}
+	if c.play != nil && (!dicts(c.step.roles...) || !dicts(c.files...) || !dicts(c.play.vars)) {
+		return
+	}
+	if v, ok := c.facts.top.GetText(name); ok && !f(v, !c.facts.own[name] && !trustedFact(strings.TrimPrefix(name, "ansible_"), v), nil) {
+		return
+	}
+	if c.host != "" {
+		if name == "ansible_facts" {
+			f(c.facts.variable(), c.facts.named.Len() > 0, nil)
+			return
+		}
+		if v, ok := hostMagic(c, name); ok && !f(v, c.state.marked(name), nil) {
+			return
+		}
+	}
+	for _, d := range c.layer.dicts {
+		if v, ok := d.GetText(name); ok && !f(v, c.state.marked(name), d) {
+			return
+		}
+	}
+	dicts(c.step.below...)
+}
+
+// Names implements template.Vars.
+func (c *Context) Names() iter.Seq[string] {
+	return func(yield func(string) bool) {
+		for name := range c.Except(nil) {
+			if !yield(name) {
+				return
+			}
+		}
+	}
+}
+
+// Except gives the variables in the order of Names. Those in skip are not even looked up.
+func (c *Context) Except(skip map[string]bool) iter.Seq2[string, any] {
+	return func(yield func(string, any) bool) {
+		seen := make(map[string]bool, 48)
+		emit := func(name string) bool {
+			if skip[name] || seen[name] {
+				return true
+			}
+			seen[name] = true
+			v, _, ok := c.Lookup(name)
+			return !ok || yield(name, v)
+		}
+		dicts := func(ds ...*value.Dict) bool {
+			for i := len(ds) - 1; i >= 0; i-- {
+				for k := range ds[i].All() {
+					if s, ok := value.Text(k); ok && !emit(s) {
+						return false
+					}
+				}
+			}
+			return true
+		}
+		strs := func(names []string) bool {
+			for _, n := range names {
+				if !emit(n) {
+					return false
+				}
+			}
+			return true
+		}
+		if !dicts(c.step.below...) || !dicts(c.layer.dicts...) {
+			return
+		}
+		if c.host != "" && (!strs(hostMagicNames) || !emit("ansible_facts")) {
+			return
+		}
+		if !dicts(c.facts.top) {
+			return
+		}
+		if c.play != nil && (!dicts(c.play.vars) || !dicts(c.files...) || !dicts(c.step.roles...)) {
+			return
+		}
+		if !dicts(c.step.task...) {
+			return
+		}
+		if c.state != nil && (!strs(c.state.included.list()) || !strs(c.state.set.list())) {
+			return
+		}
+		if !dicts(c.step.params...) || !dicts(c.store.extra) || !strs(magicNames) || !dicts(c.store.opt.Run) {
+			return
+		}
+		for _, o := range c.overlay {
+			if !o.gone && !emit(o.name) {
+				return
+			}
+		}
+	}
+}
+
+// hosts implements template.Hosts, for a task.
+type hosts struct {
+	s *Store
+	c *Context
+}
+
+// HostVars implements template.Hosts.
+func (h hosts) HostVars(host string) (template.Vars, error) {
+	name, known := h.c.Named(host)
+	if !known {
+		return nil, nil //nolint:nilnil // as template.Hosts says it
+	}
+	c, err := h.s.Host(name, h.s.Basedir())
+	if err != nil {
+		return nil, err
+	}
+	return c, nil
+}
+
+// Known implements template.Hosts.
+func (h hosts) Known(host string) bool {
+	_, known := h.c.Named(host)
+	return known
+}
+
+// Named returns the inventory's name of a host that the task asks for. Localhost has
+// several: where no source and no play named it, the first that is asked for counts.
+func (c *Context) Named(host string) (name string, known bool) {
+	c.store.Inventory(func(inv *inventory.Inventory) {
+		x := inv.Seen(host)
+		if x == nil {
+			return
+		}
+		name, known = x.Name, true
+		if x.Implicit {
+			if *c.localhost == "" {
+				*c.localhost = name
+			}
+			name = *c.localhost
+		}
+	})
+	return name, known
+}
+
+// Hosts implements template.Hosts.
+func (h hosts) Hosts() []string {
+	var out []string
+	h.s.Inventory(func(inv *inventory.Inventory) {
+		for _, x := range inv.Hosts() {
+			out = append(out, x.Name)
+		}
+	})
+	return out
+}
+
+// Match implements template.Hosts.
+func (h hosts) Match(pattern string) (out []string, err error) {
+	h.s.Inventory(func(inv *inventory.Inventory) {
+		var found []*inventory.Host
+		found, err = inv.Match(pattern)
+		for _, x := range found {
+			out = append(out, x.Name)
+		}
+		if len(found) == 1 && found[0].Implicit {
+			out[0] = pattern // the lookup makes a localhost of its own, named as asked for
+		}
+	})
+	return out, err
+}
