@@ -35,12 +35,12 @@ var may = map[string]string{
 // mayInside lists, for packages whose top-level folder has layers, the packages of that
 // folder they may import.
 var mayInside = map[string]string{
-	"hostagent/journal":  "",
+	"hostagent/dedup":    "",
 	"hostagent/home":     "access become dbus hostenv idle proc",
 	"hostagent/subtask":  "home proc",
 	"hostagent/workers":  "become home hostenv idle subtask",
 	"hostagent/callhome": "home",
-	"hostagent/session":  "become callhome home idle journal proc subtask workers",
+	"hostagent/daemon":   "become callhome dedup home idle proc subtask workers",
 }
 
 // only lists packages that few may import: a task does not know its strategy, nor the

@@ -13,7 +13,7 @@ cd "$(dirname "$0")/.."
 export CGO_ENABLED=0 GOFLAGS="${GOFLAGS:-} -trimpath -buildvcs=false"
 export VOLANT_ANSIBLE_CORE=$PWD/.cache/reference VOLANT_TEST_COLLECTIONS=$PWD/.cache/collections VOLANT_BIN=${VOLANT_BIN:-$PWD/bin}
 results=.cache/results
-concurrent=(./wire/session ./hostagent/{session,workers,journal} ./controller/{ahead,fleet,pool,strategy,lang/trust}
+concurrent=(./wire/session ./hostagent/{daemon,workers,dedup} ./controller/{ahead,fleet,pool,strategy,lang/trust}
   ./controller/server/{cluster,live,relay,executor})
 
 # go_test SUITE ARGUMENT...: many tests wait for timeouts, so more packages run at once than there are processors.

@@ -17,9 +17,9 @@ import (
 	"volant/bootstrap/enrol"
 	"volant/cmd/internal/stdio"
 	"volant/hostagent/become"
+	"volant/hostagent/daemon"
 	"volant/hostagent/home"
 	"volant/hostagent/proc"
-	"volant/hostagent/session"
 	"volant/stage"
 	"volant/wire"
 )
@@ -100,7 +100,7 @@ func (c *enrolCmd) transient(h home.Home, req enrol.Request) error {
 		return err
 	}
 	answered := false
-	err = session.ServeTransient(ctx, h, session.Config{
+	err = daemon.ServeTransient(ctx, h, daemon.Config{
 		Runner: newRunner(log), Version: wire.Release(), Digest: digestOf(exe), Log: log,
 		Start: startWorker, Become: become.Config{Binary: exe, Dir: string(h), Log: log},
 	}, req.Controller, channel{in, out}, func(s home.Serving) error {

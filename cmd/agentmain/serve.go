@@ -16,10 +16,10 @@ import (
 	"volant/bootstrap/enrol"
 	"volant/cmd/internal/stdio"
 	"volant/hostagent/become"
+	"volant/hostagent/daemon"
 	"volant/hostagent/home"
 	"volant/hostagent/idle"
 	"volant/hostagent/proc"
-	"volant/hostagent/session"
 	"volant/hostagent/workers"
 	"volant/wire"
 )
@@ -91,11 +91,11 @@ func (c *serveCmd) serve(ctx context.Context, say func(string)) error {
 		level = slog.LevelDebug
 	}
 	log := slog.New(slog.NewTextHandler(boundedLog{os.Stderr}, &slog.HandlerOptions{Level: level}))
-	cfg := session.Config{
+	cfg := daemon.Config{
 		Runner: newRunner(log), Version: wire.Release(), Log: log,
 		Digest: digestOf(exe), Start: startWorker, Become: become.Config{Binary: exe, Dir: string(h), Log: log},
 	}
-	opt := session.ServeOptions{Port: c.Port, Listen: c.Listen, Unit: c.Unit, Ready: func(home.Serving) {
+	opt := daemon.ServeOptions{Port: c.Port, Listen: c.Listen, Unit: c.Unit, Ready: func(home.Serving) {
 		say("ready")
 		home.Notify("READY=1\nMAINPID=" + strconv.Itoa(os.Getpid()))
 	}}
@@ -105,7 +105,7 @@ func (c *serveCmd) serve(ctx context.Context, say func(string)) error {
 		opt.Handover = handover
 		opt.Succeed = func() error { return succeed(h, c.Unit) }
 	}
-	return session.Serve(ctx, h, cfg, opt)
+	return daemon.Serve(ctx, h, cfg, opt)
 }
 
 // succeed starts the program that is installed now within our unit. It becomes
@@ -210,7 +210,7 @@ func (c *bridgeCmd) Run() error {
 	if err != nil {
 		return err
 	}
-	return session.Bridge(h, os.Stdin, os.Stdout, func() error {
+	return daemon.Bridge(h, os.Stdin, os.Stdout, func() error {
 		_, err := fmt.Printf("\n%s\n", enrol.BridgeMark)
 		return err
 	})

@@ -11,8 +11,8 @@ import (
 	"strings"
 	"time"
 
-	"volant/controller/journal"
 	"volant/controller/record"
+	"volant/controller/resumelog"
 	"volant/controller/run"
 )
 
@@ -193,8 +193,8 @@ func (c *console) run(ctx context.Context, module, args string) {
 // another begins the record of one more task of this process, which has the same secrets.
 func (c *recording) another(p *process, args []string) *recording {
 	n := &recording{begun: time.Now(), secrets: c.secrets}
-	n.run = journal.RunID(n.begun)
-	n.start(p, args, journal.Name(n.begun, n.run, 0), false)
+	n.run = resumelog.RunID(n.begun)
+	n.start(p, args, resumelog.Name(n.begun, n.run, 0), false)
 	return n
 }
 

@@ -10,8 +10,8 @@ import (
 
 	"volant/controller/lease"
 	"volant/controller/record"
-	"volant/controller/source"
 	"volant/internal/atomicfile"
+	"volant/internal/source"
 )
 
 // maxKeyFile bounds a private key.

@@ -20,9 +20,9 @@ import (
 
 	"volant/controller/lang/vault"
 	"volant/controller/reach"
-	"volant/controller/source"
 	"volant/controller/usererr"
 	"volant/internal/py/value"
+	"volant/internal/source"
 )
 
 // passwords asks for what nobody may read along: on the terminal that the

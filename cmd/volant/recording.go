@@ -20,8 +20,8 @@ import (
 	"volant/controller/config"
 	"volant/controller/events"
 	"volant/controller/fleet"
-	"volant/controller/journal"
 	"volant/controller/record"
+	"volant/controller/resumelog"
 	"volant/controller/run"
 	"volant/controller/union"
 	"volant/controller/usererr"
@@ -65,11 +65,11 @@ func newRecording(p *process, args []string) *recording {
 	if f, begun := lentRecord(); f != nil {
 		c.lent, c.begun = f, begun
 	}
-	c.run = journal.RunID(c.begun)
+	c.run = resumelog.RunID(c.begun)
 	if c.off = p.meter.line == nil || !p.meter.runs(); c.off {
 		return c
 	}
-	c.start(p, args, journal.Name(c.begun, c.run, p.serverRequest()), false)
+	c.start(p, args, resumelog.Name(c.begun, c.run, p.serverRequest()), false)
 	return c
 }
 

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"volant/controller/journal"
+	"volant/controller/resumelog"
 	"volant/controller/usererr"
 )
 
@@ -67,7 +67,7 @@ func resumeMain(ctx context.Context, p *process, name string, args []string) err
 	}
 	log, past, err := j.ResumeJournal(id, key)
 	switch {
-	case errors.Is(err, journal.ErrBusy):
+	case errors.Is(err, resumelog.ErrBusy):
 		return &usererr.Error{Msg: fmt.Sprintf("The run %s is going on in another process.", id)}
 	case err != nil:
 		return err
@@ -113,7 +113,7 @@ func (p *project) findRun(name string) (string, error) {
 	if name == "last" {
 		return p.lastBroken()
 	}
-	names, err := journal.Names(p.JournalDir())
+	names, err := resumelog.Names(p.JournalDir())
 	if err != nil {
 		return "", err
 	}
@@ -133,7 +133,7 @@ func (p *project) lastBroken() (string, error) {
 	if err != nil {
 		return "", err
 	}
-	runs, err := journal.List(p.JournalDir(), key)
+	runs, err := resumelog.List(p.JournalDir(), key)
 	if err != nil {
 		return "", err
 	}

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"volant/controller/journal"
+	"volant/controller/resumelog"
 	"volant/controller/run"
 )
 
@@ -44,9 +44,9 @@ func TestFindRun(t *testing.T) {
 		key  ed25519.PrivateKey
 		over bool
 	}{{"20260101-1", key, false}, {"20260102-1", key, false}, {"20260102-12", key, true}, {"20260103-1", ed25519.NewKeyFromSeed(make([]byte, 32)), false}} {
-		w, err := journal.Create(j.JournalFile(run.name), run.key, &journal.Header{})
+		w, err := resumelog.Create(j.JournalFile(run.name), run.key, &resumelog.Header{})
 		if err == nil && run.over {
-			err = w.End(&journal.End{})
+			err = w.End(&resumelog.End{})
 		} else if err == nil {
 			err = w.Close()
 		}

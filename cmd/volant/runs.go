@@ -8,35 +8,35 @@ import (
 	"text/tabwriter"
 	"time"
 
-	"volant/controller/journal"
 	"volant/controller/record"
+	"volant/controller/resumelog"
 	"volant/controller/run"
 )
 
 // runReport is what is known of a run, for people and programs.
 type runReport struct {
-	Run       string             `json:"run"`
-	State     string             `json:"state"`
-	Outcome   record.State       `json:"outcome,omitempty"` // of runs on record
-	Who       string             `json:"who,omitempty"`
-	Machine   string             `json:"machine,omitempty"`
-	Module    string             `json:"module,omitempty"` // of an ad-hoc command
-	Pattern   string             `json:"pattern,omitempty"`
-	Resumable bool               `json:"resumable"`
-	Error     string             `json:"error,omitempty"` // why nothing more is known
-	Begun     *time.Time         `json:"begun,omitempty"`
-	Ended     *time.Time         `json:"ended,omitempty"`
-	Code      *int64             `json:"code,omitempty"`
-	Playbooks []string           `json:"playbooks,omitempty"`
-	Directory string             `json:"directory,omitempty"`
-	Source    *record.Source     `json:"source,omitempty"`
-	Inventory []string           `json:"inventory,omitempty"`
-	Limit     string             `json:"limit,omitempty"`
-	Tags      []string           `json:"tags,omitempty"`
-	Check     bool               `json:"check"`
-	Tasks     int                `json:"tasks_done,omitempty"` // of one that can be resumed
-	Hosts     []*journal.HostEnd `json:"hosts,omitempty"`
-	Failures  []*journal.Failure `json:"failures,omitempty"`
+	Run       string               `json:"run"`
+	State     string               `json:"state"`
+	Outcome   record.State         `json:"outcome,omitempty"` // of runs on record
+	Who       string               `json:"who,omitempty"`
+	Machine   string               `json:"machine,omitempty"`
+	Module    string               `json:"module,omitempty"` // of an ad-hoc command
+	Pattern   string               `json:"pattern,omitempty"`
+	Resumable bool                 `json:"resumable"`
+	Error     string               `json:"error,omitempty"` // why nothing more is known
+	Begun     *time.Time           `json:"begun,omitempty"`
+	Ended     *time.Time           `json:"ended,omitempty"`
+	Code      *int64               `json:"code,omitempty"`
+	Playbooks []string             `json:"playbooks,omitempty"`
+	Directory string               `json:"directory,omitempty"`
+	Source    *record.Source       `json:"source,omitempty"`
+	Inventory []string             `json:"inventory,omitempty"`
+	Limit     string               `json:"limit,omitempty"`
+	Tags      []string             `json:"tags,omitempty"`
+	Check     bool                 `json:"check"`
+	Tasks     int                  `json:"tasks_done,omitempty"` // of one that can be resumed
+	Hosts     []*resumelog.HostEnd `json:"hosts,omitempty"`
+	Failures  []*resumelog.Failure `json:"failures,omitempty"`
 }
 
 // runsOptions are those of volant runs.
@@ -111,7 +111,7 @@ func (p *project) runReports() ([]*runReport, error) {
 	if err != nil {
 		return nil, err
 	}
-	runs, err := journal.List(p.JournalDir(), key)
+	runs, err := resumelog.List(p.JournalDir(), key)
 	reports := []*runReport{} // an empty list in JSON
 	for _, r := range runs {
 		reports = append(reports, p.reportOf(r))
@@ -119,7 +119,7 @@ func (p *project) runReports() ([]*runReport, error) {
 	return reports, err
 }
 
-func (p *project) reportOf(r *journal.Run) *runReport {
+func (p *project) reportOf(r *resumelog.Run) *runReport {
 	out := &runReport{Run: r.Name, State: "broken off"}
 	if r.Err != nil {
 		out.State, out.Error = "unknown", r.Err.Error()

@@ -9,8 +9,8 @@ import (
 	"testing"
 	"time"
 
-	"volant/controller/journal"
 	"volant/controller/record"
+	"volant/controller/resumelog"
 )
 
 // TestRuns: runs are told apart by what they did and with which options; variables
@@ -47,16 +47,16 @@ func TestRuns(t *testing.T) {
 		t.Fatal(err)
 	}
 	begun := time.Now().Add(-time.Minute)
-	w, err := journal.Create(j.JournalFile("20260102-1"), key, &journal.Header{
+	w, err := resumelog.Create(j.JournalFile("20260102-1"), key, &resumelog.Header{
 		Created: begun.UnixNano(), Command: "ansible-playbook", Playbooks: []string{"site.yml"},
 		Args: []string{"-i", "prod", "--check", "-l", "web", "-e", "password=sesame", "site.yml"},
 	})
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := w.End(&journal.End{
-		Time: begun.Add(30 * time.Second).UnixNano(), Code: 2, Hosts: []*journal.HostEnd{{Name: "w1", OK: 3, Failed: 1}},
-		Failures: []*journal.Failure{{Host: "w1", Task: "start it", Path: "site.yml:7"}},
+	if err := w.End(&resumelog.End{
+		Time: begun.Add(30 * time.Second).UnixNano(), Code: 2, Hosts: []*resumelog.HostEnd{{Name: "w1", OK: 3, Failed: 1}},
+		Failures: []*resumelog.Failure{{Host: "w1", Task: "start it", Path: "site.yml:7"}},
 	}); err != nil {
 		t.Fatal(err)
 	}

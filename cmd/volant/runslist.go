@@ -10,8 +10,8 @@ import (
 	"text/tabwriter"
 	"time"
 
-	"volant/controller/journal"
 	"volant/controller/record"
+	"volant/controller/resumelog"
 	"volant/controller/usererr"
 	"volant/internal/py/value"
 )
@@ -157,7 +157,7 @@ func (r *runReport) fits(q *record.Query) bool {
 	return s.Fits(q)
 }
 
-func recapOfJournal(h *journal.HostEnd) *record.HostRecap {
+func recapOfJournal(h *resumelog.HostEnd) *record.HostRecap {
 	return &record.HostRecap{
 		Host: h.Name, OK: h.OK, Changed: h.Changed, Unreachable: h.Unreachable, Failed: h.Failed, Skipped: h.Skipped, Rescued: h.Rescued, Ignored: h.Ignored,
 	}
@@ -183,7 +183,7 @@ func recorded(s *record.Summary, kept *runReport) *runReport {
 			r.State = fmt.Sprintf("ended with code %d", code)
 		}
 		for _, h := range e.Hosts {
-			r.Hosts = append(r.Hosts, &journal.HostEnd{
+			r.Hosts = append(r.Hosts, &resumelog.HostEnd{
 				Name: h.Host, OK: h.OK, Changed: h.Changed, Unreachable: h.Unreachable, Failed: h.Failed, Skipped: h.Skipped, Rescued: h.Rescued, Ignored: h.Ignored,
 			})
 		}

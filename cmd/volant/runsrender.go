@@ -10,15 +10,15 @@ import (
 	"time"
 
 	"volant/controller/events"
-	"volant/controller/journal"
 	"volant/controller/record"
+	"volant/controller/resumelog"
 	"volant/controller/usererr"
 	"volant/internal/atomicfile"
 )
 
 func removeJournal(j *project, run string) error {
-	err := journal.Remove(j.JournalFile(run))
-	if errors.Is(err, journal.ErrBusy) {
+	err := resumelog.Remove(j.JournalFile(run))
+	if errors.Is(err, resumelog.ErrBusy) {
 		return &usererr.Error{Msg: fmt.Sprintf("The run %s cannot be removed: it goes on.", run)}
 	}
 	return err

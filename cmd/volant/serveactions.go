@@ -17,8 +17,8 @@ import (
 	"volant/controller/server/backup"
 	"volant/controller/server/datadir"
 	"volant/controller/server/settings"
-	"volant/controller/source"
 	"volant/internal/atomicfile"
+	"volant/internal/source"
 )
 
 // standardStream stands for standard output or input where a file is named.

@@ -9,7 +9,7 @@ import (
 
 	"volant/controller/server/datadir"
 	"volant/controller/server/sample"
-	"volant/controller/source"
+	"volant/internal/source"
 )
 
 // usedDirectory returns data directories of which "a" has a run and an invitation.

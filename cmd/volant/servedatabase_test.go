@@ -13,8 +13,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"volant/controller/record"
-	"volant/controller/server/history"
 	"volant/controller/server/model"
+	"volant/controller/server/runindex"
 	"volant/controller/server/sample"
 	"volant/controller/server/secrets"
 	"volant/controller/server/settings"
@@ -71,7 +71,7 @@ func (d *dataDirs) content(dir string) map[string]any {
 	}))
 	db, err := store.Open(ctx, filepath.Join(d.home, dir, "volant.db"))
 	d.check(err)
-	h := history.New(db, record.Dir(records))
+	h := runindex.New(db, record.Dir(records))
 	var errs [3]error
 	out["runs"], errs[0] = h.Index.Runs(ctx, model.RunQuery{})
 	out["search"], errs[1] = h.Search(ctx, "Configure")

@@ -13,7 +13,7 @@ import (
 	"volant/controller/run"
 	"volant/controller/server/secrets"
 	"volant/controller/server/settings"
-	"volant/controller/source"
+	"volant/internal/source"
 	"volant/internal/suggest"
 )
 

@@ -5,9 +5,9 @@ import (
 	"strings"
 	"unicode"
 
-	"volant/controller/source"
 	"volant/controller/usererr"
 	"volant/internal/py/value"
+	"volant/internal/source"
 )
 
 var posNone value.Pos

@@ -20,7 +20,7 @@ import (
 	"volant/metrics"
 	"volant/stage"
 	"volant/wire"
-	"volant/wire/relay"
+	"volant/wire/outbound"
 	"volant/wire/session"
 )
 
@@ -102,7 +102,7 @@ type Fleet struct {
 	links     map[linkKey]*hostLink
 	replaced  []*hostLink                  // links that never came up, and whose key another one has now
 	endpoints map[string]*session.Endpoint // by network, udp4 and udp6
-	sockets   map[string]*relay.Client     // by path
+	sockets   map[string]*outbound.Client  // by path
 	closed    bool
 	over      bool // Close waits for what was begun; nothing more begins
 	slow      bool // the warning about SSH was given
@@ -172,7 +172,7 @@ func New(cfg Config) (*Fleet, error) {
 		cfg: cfg, log: cfg.Log, run: wire.NewRunID(), id: id, pins: pinStore{dir: cfg.StateDir},
 		ssh: make(chan struct{}, cfg.MaxSSH), dials: make(chan struct{}, cfg.MaxDials),
 		blobs: newBlobCache(), shared: shared, links: map[linkKey]*hostLink{}, endpoints: map[string]*session.Endpoint{},
-		sockets: map[string]*relay.Client{}, revoked: cluster.Revoked, backlog: backlog{moved: make(chan struct{}, 1)},
+		sockets: map[string]*outbound.Client{}, revoked: cluster.Revoked, backlog: backlog{moved: make(chan struct{}, 1)},
 	}
 	f.unanswered, f.probes = make(chan struct{}, pacedPerProcessor*runtime.NumCPU()), make(chan struct{}, maxSuspects)
 	if cfg.Pooling != nil {

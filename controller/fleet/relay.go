@@ -11,7 +11,7 @@ import (
 	"path/filepath"
 	"time"
 
-	"volant/wire/relay"
+	"volant/wire/outbound"
 	"volant/wire/session"
 )
 
@@ -100,13 +100,13 @@ func (d *dialer) viaRelay(ctx context.Context, r *Relay) (*conn, error) {
 		return nil, &relayError{fmt.Errorf("volant serve does not run here, or not with the same directory: %w", err), true}
 	}
 	stop := context.AfterFunc(asking, s.Reset)
-	w, err := relay.Ask(s, r.Agent)
+	w, err := outbound.Ask(s, r.Agent)
 	if !stop() {
 		err = context.Cause(asking)
 	}
 	var c *conn
 	if err == nil {
-		c, err = d.f.overRelay(ctx, relay.Local{Stream: s}, r.Agent, w.Streams)
+		c, err = d.f.overRelay(ctx, outbound.Local{Stream: s}, r.Agent, w.Streams)
 	}
 	if err != nil {
 		s.Reset()
@@ -142,11 +142,11 @@ func (f *Fleet) overRelay(ctx context.Context, rw io.ReadWriteCloser, agent ed25
 }
 
 // socket is the run's connection to a local socket.
-func (f *Fleet) socket(path string) *relay.Client {
+func (f *Fleet) socket(path string) *outbound.Client {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if f.sockets[path] == nil {
-		f.sockets[path] = &relay.Client{Socket: path}
+		f.sockets[path] = &outbound.Client{Socket: path}
 	}
 	return f.sockets[path]
 }

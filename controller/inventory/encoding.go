@@ -6,9 +6,9 @@ import (
 	"slices"
 	"unicode/utf8"
 
-	"volant/controller/source"
 	"volant/controller/usererr"
 	"volant/internal/py/value"
+	"volant/internal/source"
 )
 
 // encodingError is the reason why a source that nothing could read has to end

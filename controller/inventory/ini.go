@@ -8,11 +8,11 @@ import (
 	"unicode"
 
 	"volant/controller/lang/trust"
-	"volant/controller/source"
 	"volant/controller/usererr"
 	"volant/internal/lazyregexp"
 	"volant/internal/py"
 	"volant/internal/py/value"
+	"volant/internal/source"
 )
 
 var (

@@ -8,11 +8,11 @@ import (
 	"strconv"
 	"strings"
 
-	"volant/controller/source"
 	"volant/controller/usererr"
 	"volant/internal/lazyregexp"
 	"volant/internal/py/pyregexp"
 	"volant/internal/py/value"
+	"volant/internal/source"
 )
 
 var (

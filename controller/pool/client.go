@@ -11,7 +11,7 @@ import (
 	"os"
 	"path/filepath"
 
-	"volant/wire/relay"
+	"volant/wire/outbound"
 	"volant/wire/session"
 )
 
@@ -23,13 +23,13 @@ func socket(cfg Config) string {
 // Client is a run's connection to the pool.
 type Client struct {
 	cfg   Config
-	local relay.Client
+	local outbound.Client
 	found bool
 }
 
 // NewClient makes a client. It connects when it is first used.
 func NewClient(cfg Config) *Client {
-	c := &Client{cfg: cfg, local: relay.Client{Socket: socket(cfg)}}
+	c := &Client{cfg: cfg, local: outbound.Client{Socket: socket(cfg)}}
 	_, err := os.Stat(c.local.Socket)
 	c.found = err == nil
 	return c
@@ -48,7 +48,7 @@ func (c *Client) Open(ctx context.Context, id ID, agent ed25519.PublicKey) (sess
 	if err != nil {
 		return nil, err
 	}
-	return session.ControllerMux(relay.Local{Stream: s}, agent, "pool", 0), nil
+	return session.ControllerMux(outbound.Local{Stream: s}, agent, "pool", 0), nil
 }
 
 // Add has the pool connect to hosts, and does not wait for that. Where there is no pool, start

@@ -20,7 +20,7 @@ import (
 
 	"volant/bootstrap"
 	"volant/internal/heap"
-	"volant/wire/relay"
+	"volant/wire/outbound"
 	"volant/wire/session"
 )
 
@@ -74,7 +74,7 @@ func (p *pool) serveRun(ctx context.Context, c net.Conn) {
 	p.mu.Lock()
 	p.runs++
 	p.mu.Unlock()
-	relay.ServeLocal(ctx, c, func(link context.Context, run io.ReadWriteCloser, id ed25519.PublicKey) {
+	outbound.ServeLocal(ctx, c, func(link context.Context, run io.ReadWriteCloser, id ed25519.PublicKey) {
 		if ID(id) != adding {
 			p.link(link, run, ID(id))
 			return
@@ -103,7 +103,7 @@ func (p *pool) link(ctx context.Context, run io.ReadWriteCloser, id ID) {
 	e.users++
 	p.mu.Unlock()
 	if s, err := session.OpenPooled(ctx, e.conn); err == nil {
-		relay.Splice(ctx, run, relay.Channel{Stream: s})
+		outbound.Splice(ctx, run, outbound.Channel{Stream: s})
 	}
 	p.mu.Lock()
 	e.users, e.used = e.users-1, time.Now()

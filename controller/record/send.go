@@ -14,7 +14,7 @@ import (
 	"strings"
 	"time"
 
-	"volant/controller/source"
+	"volant/internal/source"
 )
 
 // Server is where records are sent to.

@@ -6,9 +6,9 @@ import (
 	"volant/actions"
 	"volant/controller/events"
 	"volant/controller/fleet"
-	"volant/controller/journal"
 	"volant/controller/lang/compile"
 	"volant/controller/lang/trust"
+	"volant/controller/resumelog"
 	"volant/controller/task"
 	"volant/controller/usererr"
 	"volant/internal/py/value"
@@ -70,14 +70,14 @@ func (t *hostTask) keepAnswer() {
 		return
 	}
 	t.last = nil
-	t.r.opt.Journal.PutThen(&journal.Answer{ID: p.id, Body: p.ans.Body}, p.ans.Acknowledge)
+	t.r.opt.Journal.PutThen(&resumelog.Answer{ID: p.id, Body: p.ans.Body}, p.ans.Acknowledge)
 }
 
 // keepLost writes down that nobody will hear of a sub-task that was sent.
 func (t *hostTask) keepLost(id wire.TaskID) {
 	body, err := frame.Marshal(&wire.Outcome{Fault: &wire.Fault{Code: wire.FaultLost, Text: "cancelled", Started: true}})
 	if err == nil {
-		t.r.opt.Journal.Put(&journal.Answer{ID: id, Body: body})
+		t.r.opt.Journal.Put(&resumelog.Answer{ID: id, Body: body})
 	}
 }
 
@@ -103,8 +103,8 @@ func (t *hostTask) Keep(o *task.Outcome, item int) {
 }
 
 // record is an outcome as the journal has it.
-func (t *hostTask) record(o *task.Outcome, item int) (*journal.Outcome, error) {
-	rec := &journal.Outcome{
+func (t *hostTask) record(o *task.Outcome, item int) (*resumelog.Outcome, error) {
+	rec := &resumelog.Outcome{
 		Host: t.host, Seq: t.seq, Item: uint32(item), Where: t.place, Loop: o.Loop, Joined: o.Loop && len(o.Items) > 0,
 		Status: int64(o.Status), Marked: o.Untrusted, IgnoreErrors: o.IgnoreErrors, IgnoreUnreach: o.IgnoreUnreachable,
 		Delegate: o.Delegate, DelegateFacts: o.DelegateFacts, Notify: o.Notify, RunOnce: o.RunOnce,
@@ -114,8 +114,8 @@ func (t *hostTask) record(o *task.Outcome, item int) (*journal.Outcome, error) {
 		return rec, nil // its items are there
 	}
 	var errs [3]error
-	rec.Value.Dict, errs[0] = journal.PackDict(o.Value)
-	rec.Held.Dict, errs[1] = journal.PackDict(o.FactValues)
+	rec.Value.Dict, errs[0] = resumelog.PackDict(o.Value)
+	rec.Held.Dict, errs[1] = resumelog.PackDict(o.FactValues)
 	switch name, looped := o.Value.Str("ansible_loop_var"); {
 	case !o.Untrusted: // all of it is the operator's
 	case !o.UntrustedAnswer:
@@ -128,11 +128,11 @@ func (t *hostTask) record(o *task.Outcome, item int) (*journal.Outcome, error) {
 	}
 	if inc := o.Include; inc != nil {
 		rec.Includes, rec.IncludeFile = true, inc.File
-		rec.IncludeArgs.Dict, errs[2] = journal.PackDict(inc.Args)
+		rec.IncludeArgs.Dict, errs[2] = resumelog.PackDict(inc.Args)
 	}
 	rec.Err = keptText(o.Err, 0)
 	for _, w := range o.Warnings {
-		rec.Warnings = append(rec.Warnings, &journal.Text{
+		rec.Warnings = append(rec.Warnings, &resumelog.Text{
 			Msg: w.Msg, Help: w.Help, File: w.Pos.File, Line: w.Pos.Line, Column: w.Pos.Column, Excerpt: w.Excerpt, Cause: keptText(w.Cause, 0),
 		})
 	}
@@ -146,15 +146,15 @@ func (t *hostTask) record(o *task.Outcome, item int) (*journal.Outcome, error) {
 const maxKeptCauses = 10
 
 // keptText is an error as it is shown.
-func keptText(err error, depth int) *journal.Text {
+func keptText(err error, depth int) *resumelog.Text {
 	if err == nil || depth > maxKeptCauses {
 		return nil
 	}
 	e, ok := err.(*usererr.Error) //nolint:errorlint // this link alone
 	if !ok {
-		return &journal.Text{Msg: err.Error()}
+		return &resumelog.Text{Msg: err.Error()}
 	}
-	t := &journal.Text{
+	t := &resumelog.Text{
 		Msg: e.Msg, Help: e.Help, File: e.Pos.File, Line: e.Pos.Line, Column: e.Pos.Column, Excerpt: e.Excerpt,
 		During: e.During, AsIs: e.AsIs, Kind: int(e.Kind),
 	}
@@ -169,7 +169,7 @@ func keptText(err error, depth int) *journal.Text {
 	return t
 }
 
-func shownText(t *journal.Text) error {
+func shownText(t *resumelog.Text) error {
 	if t == nil {
 		return nil
 	}
@@ -186,7 +186,7 @@ func shownText(t *journal.Text) error {
 
 // restore is the outcome that was written down, of a task that callbacks know as
 // shown; items are those of a loop.
-func (r *Run) restore(shown *events.Task, rec *journal.Outcome, items []*journal.Outcome) (*task.Outcome, error) {
+func (r *Run) restore(shown *events.Task, rec *resumelog.Outcome, items []*resumelog.Outcome) (*task.Outcome, error) {
 	ev := *shown
 	ev.Check, ev.Diff, ev.NoLog, ev.IgnoreUnreachable, ev.DelegateTo = rec.Check, rec.Diff, rec.NoLog, rec.ShownUnreachable, rec.ShownDelegate
 	o := &task.Outcome{

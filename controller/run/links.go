@@ -17,7 +17,7 @@ import (
 	"volant/hostagent/home"
 	"volant/hostagent/modules"
 
-	agent "volant/hostagent/session"
+	"volant/hostagent/daemon"
 	"volant/wire/session"
 )
 
@@ -73,7 +73,7 @@ func (t *links) session(p *Project, dir string) (session.Conn, error) {
 	}
 	login := home.CurrentLogin()
 	login.Cwd = dir
-	a, err := agent.New(agent.Config{
+	a, err := daemon.New(daemon.Config{
 		Runner: modules.NewRunner(modules.RunnerOptions{}), Version: p.Release, CacheDir: cache, StagingDir: filepath.Join(cache, "staging"),
 		Login: func() home.Login { return login },
 		Start: become.Start, Become: become.Config{Binary: p.Program, Args: []string{"worker"}, Cwd: dir, Local: true}, Log: p.debugLog(),

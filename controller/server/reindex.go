@@ -10,7 +10,7 @@ import (
 	"volant/controller/record"
 	"volant/controller/server/backup"
 	"volant/controller/server/datadir"
-	"volant/controller/server/history"
+	"volant/controller/server/runindex"
 	"volant/controller/server/settings"
 	"volant/controller/server/store"
 )
@@ -42,7 +42,7 @@ func Reindex(ctx context.Context, dir string, environ []string, repaired func(*b
 		return err
 	}
 	if err = checkImportFinished(ctx, db, dir); err == nil {
-		err = history.New(db, record.Dir(filepath.Join(dir, datadir.Records))).Reindex(ctx, progress)
+		err = runindex.New(db, record.Dir(filepath.Join(dir, datadir.Records))).Reindex(ctx, progress)
 	}
 	if db.Shared() {
 		err = errors.Join(err, os.RemoveAll(filepath.Join(dir, datadir.RecordCache))) // it may be root's

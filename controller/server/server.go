@@ -41,11 +41,11 @@ import (
 	"volant/controller/server/cluster"
 	"volant/controller/server/datadir"
 	"volant/controller/server/executor"
-	"volant/controller/server/history"
 	"volant/controller/server/live"
 	"volant/controller/server/notify"
 	"volant/controller/server/projects"
 	"volant/controller/server/relay"
+	"volant/controller/server/runindex"
 	"volant/controller/server/scheduler"
 	"volant/controller/server/settings"
 	"volant/controller/server/store"
@@ -72,7 +72,7 @@ type Server struct {
 	Options
 	lock         *os.File
 	db           *store.DB
-	history      *history.History
+	history      *runindex.History
 	projects     *projects.Manager
 	executor     *executor.Executor
 	scheduler    *scheduler.Scheduler
@@ -111,7 +111,7 @@ func Open(ctx context.Context, o Options) (*Server, error) {
 			return s.executor.SubmitPush(ctx, project, branch, record)
 		},
 	})
-	s.history = history.NewWithProjects(s.db, records, history.Projects{Own: s.projects.HasJob, Facts: s.projects.Facts})
+	s.history = runindex.NewWithProjects(s.db, records, runindex.Projects{Own: s.projects.HasJob, Facts: s.projects.Facts})
 	s.live = live.New(s.history, o.Log)
 	s.receiver = record.NewReceiver(records)
 	if s.access, err = auth.New(s.db, o.Log, auth.Options{

@@ -14,9 +14,9 @@ import (
 	"time"
 
 	"volant/controller/server/settings"
-	"volant/controller/source"
 	"volant/internal/fileid"
 	"volant/internal/lazyregexp"
+	"volant/internal/source"
 )
 
 // certificates reads a certificate again when its files have changed, so that a renewal

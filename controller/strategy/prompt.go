@@ -7,13 +7,13 @@ import (
 	"io"
 
 	"volant/controller/events"
-	"volant/controller/journal"
 	"volant/controller/lang/playbook"
+	"volant/controller/resumelog"
 	"volant/internal/py/value"
 )
 
 // answers are those to the play's vars_prompt, given before or asked for now.
-func (r *Runner) answers(ctx context.Context, p *playbook.Play, before *journal.Play) (*value.Dict, error) {
+func (r *Runner) answers(ctx context.Context, p *playbook.Play, before *resumelog.Play) (*value.Dict, error) {
 	if before == nil {
 		return r.prompts(ctx, p)
 	}

@@ -20,7 +20,7 @@ import (
 	"volant/hostagent/home"
 	"volant/internal/freeport"
 	"volant/internal/testwait"
-	wire "volant/wire/relay"
+	"volant/wire/outbound"
 	"volant/wire/session"
 )
 
@@ -115,7 +115,7 @@ func (s *server) bridge(ctx context.Context, agent ed25519.PublicKey) (io.ReadWr
 	c, err := d.DialContext(ctx, "unix", s.socket())
 	if err == nil {
 		defer context.AfterFunc(ctx, func() { _ = c.Close() })()
-		if _, err = wire.Ask(c, agent); err == nil {
+		if _, err = outbound.Ask(c, agent); err == nil {
 			return c, nil
 		}
 		_ = c.Close()

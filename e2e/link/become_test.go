@@ -14,7 +14,7 @@ import (
 
 	"volant/controller/fleet"
 	"volant/hostagent/become"
-	agent "volant/hostagent/session"
+	"volant/hostagent/daemon"
 	"volant/stage"
 	"volant/wire"
 	"volant/wire/session"
@@ -105,7 +105,7 @@ func becomeAgent(t *testing.T, s *noSudo) (ed25519.PublicKey, *net.UDPAddr) {
 		t.Skipf("a private /var/lib needs root with CAP_SYS_ADMIN: %v: %s", err, out)
 	}
 	dir := t.TempDir()
-	a, err := agent.New(agent.Config{
+	a, err := daemon.New(daemon.Config{
 		Runner: new(scripted), CacheDir: filepath.Join(dir, "cache"), StagingDir: filepath.Join(dir, "staging"),
 		JournalDir: filepath.Join(dir, "journal"), Start: s.start,
 	})

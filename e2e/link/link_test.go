@@ -17,7 +17,7 @@ import (
 	"time"
 
 	"volant/controller/fleet"
-	agent "volant/hostagent/session"
+	"volant/hostagent/daemon"
 	"volant/hostagent/sim"
 	"volant/hostagent/subtask"
 	"volant/internal/py/value"
@@ -38,7 +38,7 @@ var links = map[string]func(t *testing.T, r subtask.Runner, change ...func(*flee
 		var wg sync.WaitGroup
 		t.Cleanup(wg.Wait)
 		local := func(context.Context) (session.Conn, error) {
-			a, err := agent.New(agent.Config{Runner: r, CacheDir: filepath.Join(dir, "cache"), StagingDir: filepath.Join(dir, "staging")})
+			a, err := daemon.New(daemon.Config{Runner: r, CacheDir: filepath.Join(dir, "cache"), StagingDir: filepath.Join(dir, "staging")})
 			if err != nil {
 				return nil, err
 			}

@@ -23,7 +23,7 @@ import (
 	"volant/hostagent/home"
 	"volant/internal/freeport"
 	"volant/internal/testwait"
-	wire "volant/wire/relay"
+	"volant/wire/outbound"
 	"volant/wire/session"
 )
 
@@ -110,7 +110,7 @@ func (s *site) caller(id *session.Identity, name, token string) home.Home {
 	}
 	ctx, cancel := context.WithCancel(s.t.Context())
 	done := make(chan struct{})
-	c := callhome.Caller{Home: h, Identity: id, Hello: wire.Hello{Name: name, Release: "1.0.0", User: "root"}, Log: slog.New(slog.DiscardHandler), Serve: func(ctx context.Context, rw io.ReadWriteCloser) {
+	c := callhome.Caller{Home: h, Identity: id, Hello: outbound.Hello{Name: name, Release: "1.0.0", User: "root"}, Log: slog.New(slog.DiscardHandler), Serve: func(ctx context.Context, rw io.ReadWriteCloser) {
 		defer rw.Close() //nolint:errcheck // the run has gone
 		_, _ = io.Copy(rw, rw)
 	}}
@@ -136,7 +136,7 @@ func (s *site) ask(key ed25519.PublicKey) (net.Conn, error) {
 	if err != nil {
 		return nil, err
 	}
-	_, err = wire.Ask(c, key)
+	_, err = outbound.Ask(c, key)
 	return c, err
 }
 
@@ -345,7 +345,7 @@ func TestManyLinks(t *testing.T) {
 	const agents, each = 20, 250
 	s := newSite(t)
 	token := s.token(agents)
-	client := wire.Client{Socket: s.socket}
+	client := outbound.Client{Socket: s.socket}
 	defer client.Close() //nolint:errcheck // it cannot fail
 	var links []session.Stream
 	for range agents {
@@ -354,7 +354,7 @@ func TestManyLinks(t *testing.T) {
 		for range each {
 			link, err := client.Open(t.Context())
 			if err == nil {
-				_, err = wire.Ask(link, id.Public())
+				_, err = outbound.Ask(link, id.Public())
 			}
 			if err == nil {
 				_, err = fmt.Fprintln(link, len(links))

@@ -1,5 +1,5 @@
 // Package callhome keeps a connection from an agent to each server that it calls, for hosts
-// that nobody can reach. Links of controllers come through it; see wire/relay.
+// that nobody can reach. Links of controllers come through it; see wire/outbound.
 package callhome
 
 import (
@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"volant/hostagent/home"
-	"volant/wire/relay"
+	"volant/wire/outbound"
 	"volant/wire/session"
 )
 
@@ -20,7 +20,7 @@ import (
 type Caller struct {
 	Home     home.Home
 	Identity *session.Identity
-	Hello    relay.Hello
+	Hello    outbound.Hello
 	// Serve serves the links that come over one stream, and closes it.
 	Serve func(context.Context, io.ReadWriteCloser)
 	Log   *slog.Logger
@@ -153,7 +153,7 @@ func (c *Caller) hold(ctx context.Context, s home.Call, conn session.Conn) error
 		case links <- struct{}{}:
 			work.Go(func() { // ends with the stream
 				defer func() { <-links }()
-				c.Serve(ctx, relay.Channel{Stream: stream})
+				c.Serve(ctx, outbound.Channel{Stream: stream})
 			})
 		default:
 			stream.Reset()
@@ -182,7 +182,7 @@ func (c *Caller) follow(ctx context.Context, conn session.Conn, server string) {
 }
 
 // note writes down an answer, if it is another one than before.
-func (c *Caller) note(s home.Call, w relay.Welcome) {
+func (c *Caller) note(s home.Call, w outbound.Welcome) {
 	if j := c.Home.Joined(s.Relay); j != nil && j.Name == w.Name && j.Refused == w.Refused {
 		return
 	}
@@ -192,8 +192,8 @@ func (c *Caller) note(s home.Call, w relay.Welcome) {
 }
 
 // greet says who calls, on a stream that then carries the heartbeats.
-func (c *Caller) greet(ctx context.Context, conn session.Conn, token string) (w relay.Welcome, stream session.Stream, err error) {
-	ctx, cancel := context.WithTimeout(ctx, relay.AnswerWithin)
+func (c *Caller) greet(ctx context.Context, conn session.Conn, token string) (w outbound.Welcome, stream session.Stream, err error) {
+	ctx, cancel := context.WithTimeout(ctx, outbound.AnswerWithin)
 	defer cancel()
 	stream, err = conn.OpenStream(ctx)
 	if err != nil {
@@ -202,10 +202,10 @@ func (c *Caller) greet(ctx context.Context, conn session.Conn, token string) (w 
 	defer context.AfterFunc(ctx, stream.Reset)()
 	hello := c.Hello
 	hello.Token = token
-	if err := relay.Write(stream, hello); err != nil {
+	if err := outbound.Write(stream, hello); err != nil {
 		return w, nil, err
 	}
-	err = relay.Read(stream, &w)
+	err = outbound.Read(stream, &w)
 	return w, stream, err
 }
 
@@ -219,7 +219,7 @@ func beat(ctx context.Context, stream session.Stream) {
 		case <-ctx.Done():
 			return
 		}
-		if _, err := stream.Write(make([]byte, relay.HeartbeatSize)); err != nil {
+		if _, err := stream.Write(make([]byte, outbound.HeartbeatSize)); err != nil {
 			return
 		}
 	}

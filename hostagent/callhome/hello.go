@@ -5,19 +5,19 @@ import (
 	"os/user"
 	"strings"
 
-	"volant/wire/relay"
+	"volant/wire/outbound"
 )
 
 // maxName bounds what is said of a host.
 const maxName = 253
 
 // Hello is what this host says of itself.
-func Hello(release string) relay.Hello {
+func Hello(release string) outbound.Hello {
 	name, err := os.Hostname()
 	if err != nil || name == "" {
 		name = "localhost"
 	}
-	h := relay.Hello{Name: name[:min(len(name), maxName)], Release: release, User: "root", Streams: true}
+	h := outbound.Hello{Name: name[:min(len(name), maxName)], Release: release, User: "root", Streams: true}
 	if u, err := user.Current(); err == nil {
 		h.User = u.Username
 	}

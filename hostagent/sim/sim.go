@@ -17,8 +17,8 @@ import (
 	"time"
 
 	"volant/hostagent/callhome"
+	"volant/hostagent/daemon"
 	"volant/hostagent/home"
-	agent "volant/hostagent/session"
 	"volant/hostagent/subtask"
 	"volant/internal/py/value"
 	"volant/wire"
@@ -51,7 +51,7 @@ type Sim struct {
 type Agent struct {
 	Key   ed25519.PublicKey
 	Addr  *net.UDPAddr
-	Agent *agent.Agent
+	Agent *daemon.Agent
 	ep    *session.Endpoint
 }
 
@@ -83,14 +83,14 @@ func (s *Sim) start(ctx context.Context, i int, opt Options) error {
 		return err
 	}
 	dir := filepath.Join(opt.Dir, fmt.Sprintf("agent%d", i))
-	cfg := agent.Config{
+	cfg := daemon.Config{
 		Runner: opt.Runner, Version: wire.Release(), CacheDir: filepath.Join(dir, "cache"), StagingDir: filepath.Join(dir, "staging"),
 		Log: opt.Log,
 	}
 	if !opt.Memory {
 		cfg.JournalDir = filepath.Join(dir, "journal")
 	}
-	a, err := agent.New(cfg)
+	a, err := daemon.New(cfg)
 	if err != nil {
 		return err
 	}

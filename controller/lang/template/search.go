@@ -9,9 +9,9 @@ import (
 	"lukechampine.com/blake3"
 
 	"volant/controller/lang/vault"
-	"volant/controller/source"
 	"volant/controller/usererr"
 	"volant/internal/py/value"
+	"volant/internal/source"
 )
 
 // maxFile bounds a controller file that is read as text for a template or

@@ -13,9 +13,9 @@ import (
 	"syscall"
 	"time"
 
-	"volant/controller/source"
 	"volant/controller/usererr"
 	"volant/internal/py/value"
+	"volant/internal/source"
 )
 
 // Words that stand for a prompt in place of a file in a vault id.

@@ -13,10 +13,10 @@ import (
 	"syscall"
 	"unicode/utf8"
 
-	"volant/controller/source"
 	"volant/controller/usererr"
 	"volant/internal/fileid"
 	"volant/internal/py/value"
+	"volant/internal/source"
 )
 
 // Decrypter opens vault-encrypted data; controller/lang/vault has it.

@@ -5,7 +5,7 @@ import (
 	"os"
 	"sync"
 
-	"volant/controller/source"
+	"volant/internal/source"
 )
 
 // maxPrefetch is the size of the largest file that is parsed before it is known to be needed.

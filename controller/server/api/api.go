@@ -17,16 +17,16 @@ import (
 	"volant/controller/server/auth"
 	"volant/controller/server/damage"
 	"volant/controller/server/executor"
-	"volant/controller/server/history"
 	"volant/controller/server/live"
 	"volant/controller/server/notify"
 	"volant/controller/server/relay"
+	"volant/controller/server/runindex"
 	"volant/controller/server/store"
 )
 
 // Options are what the API needs.
 type Options struct {
-	History  *history.History
+	History  *runindex.History
 	Live     *live.Watcher
 	Receiver *record.Receiver
 	Access   *auth.Access

@@ -18,9 +18,9 @@ import (
 	"volant/controller/record"
 	"volant/controller/server/api"
 	"volant/controller/server/auth"
-	"volant/controller/server/history"
 	"volant/controller/server/live"
 	"volant/controller/server/model"
+	"volant/controller/server/runindex"
 	"volant/controller/server/sample"
 	"volant/controller/server/store/storetest"
 	"volant/internal/testwait"
@@ -43,7 +43,7 @@ type service struct {
 	t       *testing.T
 	mux     *collecting
 	api     *api.API
-	history *history.History
+	history *runindex.History
 	watcher *live.Watcher
 	records string
 }
@@ -62,7 +62,7 @@ func newService(t *testing.T) *service {
 	})
 	s := &service{t: t, mux: &collecting{ServeMux: http.NewServeMux()}, records: filepath.Join(dir, "records")}
 	log := slog.New(slog.DiscardHandler)
-	s.history = history.New(db, record.Dir(s.records))
+	s.history = runindex.New(db, record.Dir(s.records))
 	s.watcher = live.New(s.history, log)
 	receiver := record.NewReceiver(record.Dir(s.records))
 	t.Cleanup(receiver.Close)

@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"volant/controller/record"
-	"volant/controller/server/history"
 	"volant/controller/server/model"
+	"volant/controller/server/runindex"
 	"volant/controller/server/sample"
 )
 
@@ -26,7 +26,7 @@ func TestMarks(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	var fleet history.Fleet
+	var fleet runindex.Fleet
 	s.get("/api/v1/fleet", http.StatusOK, &fleet)
 	if len(fleet.Findings) != 1 {
 		t.Fatalf("%+v", fleet)

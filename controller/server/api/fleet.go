@@ -7,9 +7,9 @@ import (
 
 	"github.com/danielgtaylor/huma/v2"
 
-	"volant/controller/server/history"
 	"volant/controller/server/model"
 	"volant/controller/server/notify"
+	"volant/controller/server/runindex"
 )
 
 type answer[T any] struct{ Body T }
@@ -26,7 +26,7 @@ func schemaName(t reflect.Type, hint string) string {
 		t = t.Elem()
 	}
 	switch t {
-	case reflect.TypeFor[history.Finding]():
+	case reflect.TypeFor[runindex.Finding]():
 		return "Look"
 	case reflect.TypeFor[fleetStatus]():
 		return "Fleet"
@@ -39,7 +39,7 @@ func schemaName(t reflect.Type, hint string) string {
 }
 
 type fleetStatus struct {
-	*history.Fleet
+	*runindex.Fleet
 	Failures []model.Failure `json:"failures,omitempty" doc:"Current failures of projects and jobs"`
 }
 
@@ -79,11 +79,11 @@ func (a *API) fleet() {
 		func(ctx context.Context, in *struct {
 			Text string `query:"q" required:"true" minLength:"1" maxLength:"500" doc:"What to look for"`
 		},
-		) (*answer[*history.Found], error) {
+		) (*answer[*runindex.Found], error) {
 			f, err := a.History.Search(ctx, in.Text)
 			if err != nil {
 				return nil, a.failed(err)
 			}
-			return &answer[*history.Found]{f}, nil
+			return &answer[*runindex.Found]{f}, nil
 		})
 }

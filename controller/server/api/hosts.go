@@ -7,13 +7,13 @@ import (
 	"github.com/danielgtaylor/huma/v2"
 
 	"volant/controller/events"
-	"volant/controller/server/history"
 	"volant/controller/server/model"
+	"volant/controller/server/runindex"
 )
 
 // host is what is known of one, with its facts.
 type host struct {
-	*history.Host
+	*runindex.Host
 	Facts json.RawMessage `json:"facts,omitempty"`
 }
 
@@ -26,12 +26,12 @@ func (a *API) hosts() {
 			Offset int    `query:"offset" minimum:"0" doc:"Skip this many hosts"`
 			Limit  int    `query:"most" minimum:"1" doc:"At most this many hosts; default: all"`
 		},
-		) (*listPage[*history.HostLine], error) {
-			list, total, err := a.History.Hosts(ctx, history.HostQuery{Group: in.Group, State: model.HostStatus(in.State), Text: in.Text, Offset: in.Offset, Limit: in.Limit})
+		) (*listPage[*runindex.HostLine], error) {
+			list, total, err := a.History.Hosts(ctx, runindex.HostQuery{Group: in.Group, State: model.HostStatus(in.State), Text: in.Text, Offset: in.Offset, Limit: in.Limit})
 			if err != nil {
 				return nil, a.failed(err)
 			}
-			return &listPage[*history.HostLine]{total, list}, nil
+			return &listPage[*runindex.HostLine]{total, list}, nil
 		})
 	huma.Register(a.huma, operation("get-host", "/hosts/{host}", "What is known of a host"),
 		func(ctx context.Context, in *struct {

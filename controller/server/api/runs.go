@@ -15,9 +15,9 @@ import (
 	"volant/controller/record"
 	"volant/controller/server/auth"
 	"volant/controller/server/damage"
-	"volant/controller/server/history"
 	"volant/controller/server/live"
 	"volant/controller/server/model"
+	"volant/controller/server/runindex"
 )
 
 // runsInput says which runs are wanted.
@@ -209,7 +209,7 @@ func writerOf(ctx huma.Context) http.ResponseWriter {
 
 func reportOf(r *record.Report) *runReport {
 	out := &runReport{
-		Run: r.ID, Title: history.Title(r.Summary), State: r.State, Begun: r.Begun, Who: r.User, Machine: r.Machine, Command: r.Args, Source: r.Source,
+		Run: r.ID, Title: runindex.Title(r.Summary), State: r.State, Begun: r.Begun, Who: r.User, Machine: r.Machine, Command: r.Args, Source: r.Source,
 		Wrong: findings(r.Wrong), Changed: findings(r.Changed), NotEvaluated: findings(r.NotEvaluated), Tasks: []task{}, Hosts: r.Recaps(), Spent: r.Spent, Truncated: r.Cut, Request: r.Request,
 	}
 	out.Counts, out.Incomplete = record.Count(out.Hosts), r.End.Incomplete()

@@ -20,7 +20,7 @@ import (
 	"golang.org/x/oauth2"
 
 	"volant/controller/server/model"
-	"volant/controller/source"
+	"volant/internal/source"
 )
 
 // OIDC is a provider of OpenID Connect, such as Keycloak, Entra ID or GitLab. The

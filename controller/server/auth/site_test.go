@@ -18,10 +18,10 @@ import (
 
 	"volant/controller/record"
 	"volant/controller/server/auth"
-	"volant/controller/server/history"
 	"volant/controller/server/live"
 	"volant/controller/server/model"
 	"volant/controller/server/relay"
+	"volant/controller/server/runindex"
 	"volant/controller/server/store"
 	"volant/controller/server/store/storetest"
 	"volant/controller/server/ui"
@@ -39,7 +39,7 @@ type site struct {
 	dir     string
 	db      *store.DB
 	access  *auth.Access
-	history *history.History
+	history *runindex.History
 	hosts   *relay.Hosts
 	handler http.Handler
 	url     string
@@ -62,7 +62,7 @@ func newSite(t *testing.T, o auth.Options) *site {
 		t.Fatal(err)
 	}
 	s.access.Hasten()
-	s.history = history.New(s.db, record.Dir(filepath.Join(s.dir, "records")))
+	s.history = runindex.New(s.db, record.Dir(filepath.Join(s.dir, "records")))
 	_, key, err := ed25519.GenerateKey(nil)
 	if err != nil {
 		t.Fatal(err)

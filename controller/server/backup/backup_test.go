@@ -18,8 +18,8 @@ import (
 	"volant/controller/record"
 	"volant/controller/server/backup"
 	"volant/controller/server/datadir"
-	"volant/controller/server/history"
 	"volant/controller/server/model"
+	"volant/controller/server/runindex"
 	"volant/controller/server/sample"
 	"volant/controller/server/secrets"
 	"volant/controller/server/settings"
@@ -29,13 +29,13 @@ import (
 const passphrase = "correct horse"
 
 // opened is the history of a data directory.
-func opened(t *testing.T, dir string) (*history.History, *store.DB) {
+func opened(t *testing.T, dir string) (*runindex.History, *store.DB) {
 	t.Helper()
 	db, err := store.Open(t.Context(), filepath.Join(dir, datadir.Database))
 	if err != nil {
 		t.Fatal(err)
 	}
-	return history.New(db, record.Dir(filepath.Join(dir, datadir.Records))), db
+	return runindex.New(db, record.Dir(filepath.Join(dir, datadir.Records))), db
 }
 
 func write(t *testing.T, path, text string) {
@@ -126,7 +126,7 @@ func TestBackup(t *testing.T) {
 		if id <= before[len(before)-1] {
 			t.Errorf("%s was there before the backup, and is not in its index", id)
 		}
-		if err := restored.Add(t.Context(), id); err != nil && !errors.Is(err, history.ErrRecord) { // half written when it was copied
+		if err := restored.Add(t.Context(), id); err != nil && !errors.Is(err, runindex.ErrRecord) { // half written when it was copied
 			t.Error(err)
 		}
 	}

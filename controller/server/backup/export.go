@@ -13,8 +13,8 @@ import (
 	"golang.org/x/sys/unix"
 
 	"volant/controller/record"
-	"volant/controller/server/archive"
 	"volant/controller/server/datadir"
+	"volant/controller/server/recordsync"
 	"volant/controller/server/secrets"
 	"volant/controller/server/store"
 )
@@ -80,7 +80,7 @@ func fill(ctx context.Context, export, db *store.DB, dir string) (skipped []stri
 			return nil, err
 		}
 	}
-	if skipped, err = archive.Pack(ctx, export, record.Dir(filepath.Join(dir, datadir.Records))); err != nil {
+	if skipped, err = recordsync.Pack(ctx, export, record.Dir(filepath.Join(dir, datadir.Records))); err != nil {
 		return nil, err
 	}
 	return skipped, export.Update(ctx, func(tx *store.Tx) error { return tx.MarkExport(ctx) })
@@ -152,7 +152,7 @@ func unpackFiles(ctx context.Context, export *store.DB, dir string) error {
 		return err
 	}
 	records := filepath.Join(dir, datadir.Records)
-	if err := archive.Unpack(ctx, export, record.Dir(records)); err != nil {
+	if err := recordsync.Unpack(ctx, export, record.Dir(records)); err != nil {
 		return err
 	}
 	return filepath.WalkDir(records, func(path string, _ fs.DirEntry, err error) error {

@@ -10,8 +10,8 @@ import (
 
 	"volant/controller/record"
 	"volant/controller/server/backup"
-	"volant/controller/server/history"
 	"volant/controller/server/model"
+	"volant/controller/server/runindex"
 	"volant/controller/server/store"
 	"volant/controller/server/store/storetest"
 )
@@ -37,7 +37,7 @@ func TestFirstExport(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	h := history.New(db, record.Dir(filepath.Join(dir, "records")))
+	h := runindex.New(db, record.Dir(filepath.Join(dir, "records")))
 	runs, err := h.Index.Runs(t.Context(), model.RunQuery{})
 	if err != nil || len(runs) != 1 {
 		t.Fatalf("runs: %v, %v", runs, err)

@@ -18,9 +18,9 @@ import (
 	"volant/controller/server/model"
 	"volant/controller/server/osuser"
 	"volant/controller/server/store"
-	"volant/controller/source"
 	"volant/internal/atomicfile"
 	"volant/internal/keyfile"
+	"volant/internal/source"
 	"volant/wire"
 	"volant/wire/session"
 )

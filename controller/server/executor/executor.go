@@ -17,10 +17,10 @@ import (
 
 	"volant/controller/server/auth"
 	"volant/controller/server/cluster"
-	"volant/controller/server/history"
 	"volant/controller/server/live"
 	"volant/controller/server/model"
 	"volant/controller/server/projects"
+	"volant/controller/server/runindex"
 	"volant/controller/server/settings"
 	"volant/controller/server/store"
 )
@@ -31,7 +31,7 @@ type Config struct {
 	Program  string // volant
 	DB       *store.DB
 	Cluster  *cluster.Member
-	History  *history.History
+	History  *runindex.History
 	Live     *live.Watcher
 	Access   *auth.Access
 	Settings *settings.Settings

@@ -13,10 +13,10 @@ import (
 	"volant/controller/record"
 	"volant/controller/server/auth"
 	"volant/controller/server/cluster"
-	"volant/controller/server/history"
 	"volant/controller/server/live"
 	"volant/controller/server/model"
 	"volant/controller/server/projects"
+	"volant/controller/server/runindex"
 	"volant/controller/server/settings"
 	"volant/controller/server/store"
 	"volant/controller/server/store/storetest"
@@ -52,7 +52,7 @@ func onDatabase(t *testing.T, db *store.DB, set *settings.Settings) (e *Executor
 	if db.Shared() {
 		member = join(t, db, dir, set)
 	}
-	h := history.New(db, record.Dir(filepath.Join(dir, "records")))
+	h := runindex.New(db, record.Dir(filepath.Join(dir, "records")))
 	manager := projects.New(projects.Config{
 		Dir: dir, Program: "/bin/false", DB: db, Records: h.Records(), Settings: set, Log: log, Env: []string{"PATH=" + os.Getenv("PATH"), "HOME=" + t.TempDir()},
 		Pushed: func(ctx context.Context, project, branch string, record func(*store.Tx) error) error {

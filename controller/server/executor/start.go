@@ -13,9 +13,9 @@ import (
 	"syscall"
 	"time"
 
-	"volant/controller/journal"
 	"volant/controller/lease"
 	"volant/controller/record"
+	"volant/controller/resumelog"
 	"volant/controller/server/datadir"
 	"volant/controller/server/model"
 	"volant/controller/server/osuser"
@@ -152,7 +152,7 @@ func (e *Executor) passRecord(q *model.Request, cmd *exec.Cmd, files *osuser.Fil
 	}
 	for range 100 { // runs that start at the same time need different IDs
 		begun := time.Now()
-		id = journal.Name(begun, journal.RunID(begun), q.ID)
+		id = resumelog.Name(begun, resumelog.RunID(begun), q.ID)
 		var f *os.File
 		f, err = e.History.Records().Begin(id, record.Started{Job: q.FullName(), Request: q.ID, User: q.Requester.Name, Begun: begun})
 		if errors.Is(err, fs.ErrExist) {

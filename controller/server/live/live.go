@@ -18,7 +18,7 @@ import (
 	"github.com/fsnotify/fsnotify"
 
 	"volant/controller/record"
-	"volant/controller/server/history"
+	"volant/controller/server/runindex"
 )
 
 const (
@@ -36,7 +36,7 @@ const (
 
 // Watcher knows the runs that go on. Several goroutines may use it.
 type Watcher struct {
-	history *history.History
+	history *runindex.History
 	log     *slog.Logger
 	work    sync.WaitGroup
 	// adding is held while a record is read and put into the index: else what was read
@@ -56,7 +56,7 @@ type Watcher struct {
 }
 
 // New makes a watcher, which begins with Watch.
-func New(h *history.History, log *slog.Logger) *Watcher {
+func New(h *runindex.History, log *slog.Logger) *Watcher {
 	w := &Watcher{history: h, log: log, runs: map[string]*Run{}, waiting: map[string]time.Time{}, failed: map[string]bool{}, ready: make(chan struct{})}
 	if a := h.Archive(); a != nil {
 		w.copied, a.Changed = make(chan struct{}, 1), w.copyChanged
@@ -282,7 +282,7 @@ func (w *Watcher) add(ctx context.Context, id string) {
 	if first {
 		w.log.Warn("A run cannot be put into the index", "run", id, "error", err)
 	}
-	if errors.Is(err, history.ErrRecord) {
+	if errors.Is(err, runindex.ErrRecord) {
 		w.waits(id, false)
 		return
 	}

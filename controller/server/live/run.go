@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"volant/controller/record"
-	"volant/controller/server/history"
+	"volant/controller/server/runindex"
 )
 
 // Run is a run that goes on.
@@ -21,7 +21,7 @@ type Run struct {
 	builder *record.Builder
 	ended   bool
 	version uint64 // counts lines, so that it is the same on every server
-	changes history.Counter
+	changes runindex.Counter
 }
 
 func newRun(dir record.Dir, id string, r *record.Reader) *Run {

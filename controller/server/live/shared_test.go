@@ -15,8 +15,8 @@ import (
 	"time"
 
 	"volant/controller/record"
-	"volant/controller/server/history"
 	"volant/controller/server/live"
+	"volant/controller/server/runindex"
 	"volant/controller/server/sample"
 	"volant/controller/server/store"
 	"volant/controller/server/store/storetest"
@@ -32,7 +32,7 @@ func must(t *testing.T, err error) {
 
 // node is the part of a server that deals with records.
 type node struct {
-	*history.History
+	*runindex.History
 	*live.Watcher
 	t    *testing.T
 	db   *store.DB
@@ -48,7 +48,7 @@ func startNode(t *testing.T, url, dir string) *node {
 		dir = filepath.Join(t.TempDir(), "records")
 	}
 	n := &node{t: t, db: storetest.Connect(t, url), dir: dir}
-	n.History = history.New(n.db, record.Dir(dir))
+	n.History = runindex.New(n.db, record.Dir(dir))
 	n.Archive().Lease = lease
 	n.Watcher = live.New(n.History, slog.New(slog.NewTextHandler(t.Output(), nil)))
 	ctx, cancel := context.WithCancel(t.Context())

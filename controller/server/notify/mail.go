@@ -21,7 +21,7 @@ import (
 
 	"volant/controller/record"
 	"volant/controller/server/settings"
-	"volant/controller/source"
+	"volant/internal/source"
 )
 
 // maxSubject keeps a subject without spaces below the 998 bytes that RFC 5322 allows in a line.

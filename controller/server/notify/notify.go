@@ -17,8 +17,8 @@ import (
 	"text/template"
 	"time"
 
-	"volant/controller/server/history"
 	"volant/controller/server/model"
+	"volant/controller/server/runindex"
 	"volant/controller/server/settings"
 	"volant/controller/server/store"
 )
@@ -26,7 +26,7 @@ import (
 // Config is what a Notifier needs.
 type Config struct {
 	DB       *store.DB
-	History  *history.History
+	History  *runindex.History
 	Settings *settings.Settings
 	// Address is the server's URL, for links.
 	Address string

@@ -17,8 +17,8 @@ import (
 	"time"
 
 	"volant/controller/record"
-	"volant/controller/server/history"
 	"volant/controller/server/model"
+	"volant/controller/server/runindex"
 	"volant/controller/server/sample"
 	"volant/controller/server/settings"
 	"volant/controller/server/store"
@@ -64,7 +64,7 @@ func newFixture(t *testing.T, on ...string) *fixture {
 	set := settings.Defaults()
 	set.Notify = map[string]settings.Notify{"ops": {On: on, Webhook: &settings.Webhook{URL: hook.URL, Template: "{{.Title}}|{{.Text}}", Headers: map[string]string{"Authorization": "token"}}}}
 	f.Notifier, err = New(Config{
-		DB: db, History: history.New(db, record.Dir(filepath.Join(dir, "records"))), Settings: set, Address: "https://volant.example.com",
+		DB: db, History: runindex.New(db, record.Dir(filepath.Join(dir, "records"))), Settings: set, Address: "https://volant.example.com",
 		Wants: func(string, string) []string { return []string{"ops", "nobody"} }, Log: slog.New(slog.DiscardHandler), Now: func() time.Time { return f.now },
 		Secret: func(_ context.Context, name string) (string, error) { return "secret " + name, nil },
 	})

@@ -20,7 +20,7 @@ import (
 
 	"volant/controller/server/store"
 	"volant/controller/server/store/storetest"
-	wire "volant/wire/relay"
+	"volant/wire/outbound"
 	"volant/wire/session"
 )
 
@@ -45,7 +45,7 @@ func FuzzRelay(f *testing.F) {
 	f.Add(uint8(fromAgent), []byte(`{"name":"web1","token":"other"}`+"\n"))
 	f.Add(uint8(fromPeer), []byte(`{"agent":"`+encoded(fuzzKey)+`"}`+"\nlink"))
 	f.Add(uint8(fromPeer), []byte(`{"version":7}`+"\n"))
-	f.Add(uint8(fromPeer), bytes.Repeat([]byte(" "), wire.MaxLine+1))
+	f.Add(uint8(fromPeer), bytes.Repeat([]byte(" "), outbound.MaxLine+1))
 	f.Add(uint8(fromRun), []byte(string(fuzzKey)+"link"))
 	f.Add(uint8(fromRun), []byte(manyLinks+"\x01\x00\x00\x00\x01\x00\x00\x00\x00\x02\x00\x00\x00\x01\x00\x00\x00\x24"+string(fuzzKey)+"link"))
 	db, err := store.Open(f.Context(), filepath.Join(f.TempDir(), "volant.db"))
@@ -58,13 +58,13 @@ func FuzzRelay(f *testing.F) {
 	storetest.Exec(f, db, "INSERT INTO enrolments (digest, hosts, host_groups, who, made, expires) VALUES ($1, $2, '[]', 'ana', 1, $3)",
 		digest(token), int64(1)<<40, time.Now().Add(LongestTime).UnixMilli())
 	f.Fuzz(func(t *testing.T, sender uint8, in []byte) {
-		in = in[:min(len(in), 2*wire.MaxLine)] // fits into a pipe
+		in = in[:min(len(in), 2*outbound.MaxLine)] // fits into a pipe
 		r := New(Options{Hosts: hosts, Log: log, Begun: time.Now().Add(-2 * comeBack)})
 		line, rest, whole := bytes.Cut(in, []byte("\n"))
-		whole = whole && len(line) <= wire.MaxLine
+		whole = whole && len(line) <= outbound.MaxLine
 		switch sender % senders {
 		case fromAgent:
-			var hello wire.Hello
+			var hello outbound.Hello
 			valid := whole && json.Unmarshal(line, &hello) == nil
 			checkHello(t, r, in, valid && hello.Token == token)
 		case fromPeer:
@@ -81,7 +81,7 @@ func FuzzRelay(f *testing.F) {
 				t.Errorf("the agent got %q from a peer, want %q", got, rest)
 			}
 		case fromRun:
-			got := forwarded(r, func() { wire.ServeLocal(t.Context(), scripted{in: bytes.NewReader(in)}, r.lead) })
+			got := forwarded(r, func() { outbound.ServeLocal(t.Context(), scripted{in: bytes.NewReader(in)}, r.lead) })
 			want, asked := bytes.CutPrefix(in, fuzzKey)
 			if !asked {
 				want = nil
@@ -181,8 +181,8 @@ func checkHello(t *testing.T, r *Relay, in []byte, hasToken bool) {
 	if err != nil {
 		return
 	}
-	var heard wire.Welcome
-	if err := wire.Read(answer, &heard); err != nil || heard != w {
+	var heard outbound.Welcome
+	if err := outbound.Read(answer, &heard); err != nil || heard != w {
 		t.Errorf("the agent read %+v, %v; want %+v", heard, err, w)
 	}
 	if !hasToken {

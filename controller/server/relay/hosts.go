@@ -14,7 +14,7 @@ import (
 
 	"volant/controller/server/model"
 	"volant/controller/server/store"
-	wire "volant/wire/relay"
+	"volant/wire/outbound"
 )
 
 // Hosts are those whose agents may call, in the database.
@@ -56,7 +56,7 @@ func (h *Hosts) lastSeen(host model.EnrolledHost) time.Time {
 }
 
 // admit decides about an agent that connects. A new one needs an enrollment link.
-func (h *Hosts) admit(ctx context.Context, key ed25519.PublicKey, from string, hello wire.Hello) (w wire.Welcome, err error) {
+func (h *Hosts) admit(ctx context.Context, key ed25519.PublicKey, from string, hello outbound.Hello) (w outbound.Welcome, err error) {
 	if host, _, err := net.SplitHostPort(from); err == nil {
 		from = host
 	}
@@ -70,7 +70,7 @@ func (h *Hosts) admit(ctx context.Context, key ed25519.PublicKey, from string, h
 		if known.Address != from || known.Release != host.Release || known.System != host.System {
 			err = h.DB.Update(ctx, func(tx *store.Tx) error { return tx.UpdateEnrolledHost(ctx, host) })
 		}
-		return wire.Welcome{Name: known.Name}, err
+		return outbound.Welcome{Name: known.Name}, err
 	}
 	err = h.DB.Update(ctx, func(tx *store.Tx) error {
 		link, err := tx.UseEnrollment(ctx, digest(hello.Token), key, host.Seen)
@@ -78,7 +78,7 @@ func (h *Hosts) admit(ctx context.Context, key ed25519.PublicKey, from string, h
 			return err
 		}
 		if link == nil {
-			w = wire.Welcome{Gone: true, Refused: "this host is not known here, and its token is used up or has expired, or was revoked"}
+			w = outbound.Welcome{Gone: true, Refused: "this host is not known here, and its token is used up or has expired, or was revoked"}
 			return nil
 		}
 		if host.Name, err = free(ctx, tx, hostName(hello.Name)); err != nil {

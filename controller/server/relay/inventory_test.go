@@ -11,7 +11,7 @@ import (
 
 	"volant/controller/server/model"
 	"volant/controller/server/store"
-	wire "volant/wire/relay"
+	"volant/wire/outbound"
 )
 
 // TestNoTemplates: what a host says of itself is no template in the inventory.
@@ -32,7 +32,7 @@ func TestNoTemplates(t *testing.T) {
 	}
 	key := make(ed25519.PublicKey, ed25519.PublicKeySize)
 	const text = "Odd {{ 7*7 }} {% if x %} {# y #} {{{ OS"
-	if w, err := h.admit(t.Context(), key, "192.0.2.1:1", wire.Hello{Token: token, Name: text, User: text, System: text, Release: text}); err != nil || w.Refused != "" {
+	if w, err := h.admit(t.Context(), key, "192.0.2.1:1", outbound.Hello{Token: token, Name: text, User: text, System: text, Release: text}); err != nil || w.Refused != "" {
 		t.Fatalf("%+v, %v", w, err)
 	}
 	inventory, err := h.Inventory(t.Context(), "socket")

@@ -12,7 +12,7 @@ import (
 	"sync"
 	"time"
 
-	wire "volant/wire/relay"
+	"volant/wire/outbound"
 )
 
 // ListenRuns opens the socket by which runs ask for agents. Every user of the machine may
@@ -49,7 +49,7 @@ func (r *Relay) acceptRuns(ctx context.Context, l *net.UnixListener) {
 		places <- struct{}{}
 		runs.Go(func() { // ends with the run's connection, or with ctx
 			defer func() { <-places }()
-			wire.ServeLocal(ctx, c, r.lead)
+			outbound.ServeLocal(ctx, c, r.lead)
 		})
 	}
 }
@@ -57,31 +57,31 @@ func (r *Relay) acceptRuns(ctx context.Context, l *net.UnixListener) {
 // lead connects a run with an agent until either ends.
 func (r *Relay) lead(ctx context.Context, run io.ReadWriteCloser, key ed25519.PublicKey) {
 	stream, w := r.open(ctx, key)
-	_ = wire.Write(run, w) // Splice notices a run that has gone
+	_ = outbound.Write(run, w) // Splice notices a run that has gone
 	if stream != nil {
-		wire.Splice(ctx, run, stream)
+		outbound.Splice(ctx, run, stream)
 	}
 }
 
 // open opens a stream to an agent. Where there is none, the answer for the run says why.
-func (r *Relay) open(ctx context.Context, key ed25519.PublicKey) (io.ReadWriteCloser, wire.Welcome) {
+func (r *Relay) open(ctx context.Context, key ed25519.PublicKey) (io.ReadWriteCloser, outbound.Welcome) {
 	switch here, at := r.find(ctx, key); {
 	case here != nil:
 		return here.open(ctx)
 	case at != nil:
 		return at.open(ctx, key)
 	}
-	return nil, wire.Welcome{Refused: r.Hosts.absent(ctx, key)}
+	return nil, outbound.Welcome{Refused: r.Hosts.absent(ctx, key)}
 }
 
 // open is Relay.open for an agent that is connected here. A nil agent has left.
-func (a *agent) open(ctx context.Context) (io.ReadWriteCloser, wire.Welcome) {
+func (a *agent) open(ctx context.Context) (io.ReadWriteCloser, outbound.Welcome) {
 	if a != nil {
 		if stream, err := a.conn.OpenStream(ctx); err == nil {
-			return wire.Channel{Stream: stream}, wire.Welcome{Streams: a.streams}
+			return outbound.Channel{Stream: stream}, outbound.Welcome{Streams: a.streams}
 		}
 	}
-	return nil, wire.Welcome{Refused: "the agent has just left"}
+	return nil, outbound.Welcome{Refused: "the agent has just left"}
 }
 
 // find returns an agent that is connected here, or the peer that has it. It waits for one only

@@ -13,7 +13,7 @@ import (
 	"sync"
 	"time"
 
-	wire "volant/wire/relay"
+	"volant/wire/outbound"
 	"volant/wire/session"
 )
 
@@ -175,7 +175,7 @@ func (p *peer) ask(ctx context.Context, req peerRequest, read func(io.Reader) er
 		return nil, err
 	}
 	defer context.AfterFunc(ctx, s.Reset)()
-	if err = wire.Write(s, req); err == nil {
+	if err = outbound.Write(s, req); err == nil {
 		err = read(s)
 	}
 	if err != nil {
@@ -186,16 +186,16 @@ func (p *peer) ask(ctx context.Context, req peerRequest, read func(io.Reader) er
 }
 
 // open is Relay.open for an agent of the peer.
-func (p *peer) open(ctx context.Context, key ed25519.PublicKey) (_ io.ReadWriteCloser, w wire.Welcome) {
-	s, err := p.ask(ctx, peerRequest{Agent: key}, func(s io.Reader) error { return wire.Read(s, &w) })
+func (p *peer) open(ctx context.Context, key ed25519.PublicKey) (_ io.ReadWriteCloser, w outbound.Welcome) {
+	s, err := p.ask(ctx, peerRequest{Agent: key}, func(s io.Reader) error { return outbound.Read(s, &w) })
 	if err != nil {
-		return nil, wire.Welcome{Refused: "the server that this host calls does not answer"}
+		return nil, outbound.Welcome{Refused: "the server that this host calls does not answer"}
 	}
 	if w.Refused != "" {
 		s.Reset()
 		return nil, w
 	}
-	return wire.Local{Stream: s}, w
+	return outbound.Local{Stream: s}, w
 }
 
 // locate finds the latest connection of an agent, here or at a peer. An earlier one may not

@@ -8,7 +8,7 @@ import (
 	"net/http"
 	"sync"
 
-	wire "volant/wire/relay"
+	"volant/wire/outbound"
 	"volant/wire/session"
 )
 
@@ -59,7 +59,7 @@ func (r *Relay) servePeer(ctx context.Context, conn session.Conn) {
 func (r *Relay) answerPeer(s session.Stream) {
 	defer s.Reset()
 	var req peerRequest
-	if wire.Read(s, &req) != nil {
+	if outbound.Read(s, &req) != nil {
 		return
 	}
 	if req.Agent == nil {
@@ -70,9 +70,9 @@ func (r *Relay) answerPeer(s session.Stream) {
 	a := r.agents[string(req.Agent)]
 	r.mu.Unlock()
 	stream, w := a.open(s.Context())
-	_ = wire.Write(s, w) // Splice notices a peer that has gone
+	_ = outbound.Write(s, w) // Splice notices a peer that has gone
 	if stream != nil {
-		wire.Splice(s.Context(), wire.Local{Stream: s}, stream)
+		outbound.Splice(s.Context(), outbound.Local{Stream: s}, stream)
 	}
 }
 

@@ -20,7 +20,7 @@ import (
 	"time"
 
 	"volant/controller/server/model"
-	wire "volant/wire/relay"
+	"volant/wire/outbound"
 	"volant/wire/session"
 )
 
@@ -189,7 +189,7 @@ func (r *Relay) keep(ctx context.Context, conn session.Conn) {
 	if before != nil {
 		_ = before.conn.Close(session.CodeReplaced, "the agent has called again")
 	}
-	for beat := make([]byte, wire.HeartbeatSize); err == nil; {
+	for beat := make([]byte, outbound.HeartbeatSize); err == nil; {
 		_, err = beats.Read(beat)
 	}
 	<-conn.Context().Done()
@@ -203,24 +203,24 @@ func (r *Relay) keep(ctx context.Context, conn session.Conn) {
 }
 
 // greet answers the Hello of an agent. Its heartbeats follow on the same stream.
-func (r *Relay) greet(ctx context.Context, conn session.Conn) (w wire.Welcome, beats io.Reader, err error) {
-	ctx, cancel := context.WithTimeout(ctx, wire.AnswerWithin)
+func (r *Relay) greet(ctx context.Context, conn session.Conn) (w outbound.Welcome, beats io.Reader, err error) {
+	ctx, cancel := context.WithTimeout(ctx, outbound.AnswerWithin)
 	defer cancel()
 	stream, err := conn.AcceptStream(ctx)
 	if err != nil {
 		return w, nil, err
 	}
 	defer context.AfterFunc(ctx, stream.Reset)()
-	var hello wire.Hello
-	if err := wire.Read(stream, &hello); err != nil {
+	var hello outbound.Hello
+	if err := outbound.Read(stream, &hello); err != nil {
 		return w, nil, err
 	}
 	if w, err = r.Hosts.admit(ctx, conn.Peer(), conn.RemoteAddr(), hello); err != nil {
 		r.Log.Error("It cannot be looked up who calls", "error", err)
-		w = wire.Welcome{Refused: "the server cannot look up who calls"}
+		w = outbound.Welcome{Refused: "the server cannot look up who calls"}
 	}
 	w.Streams = hello.Streams
-	return w, stream, errors.Join(wire.Write(stream, w), stream.Close())
+	return w, stream, errors.Join(outbound.Write(stream, w), stream.Close())
 }
 
 // endAll tells all agents that the server ends, so that they come back soon.

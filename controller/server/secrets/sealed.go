@@ -18,8 +18,8 @@ import (
 	"volant/controller/server/datadir"
 	"volant/controller/server/settings"
 	"volant/controller/server/store"
-	"volant/controller/source"
 	"volant/internal/atomicfile"
+	"volant/internal/source"
 )
 
 // SealedName is the file with the sealed secrets.

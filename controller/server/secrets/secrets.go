@@ -21,7 +21,7 @@ import (
 	"time"
 
 	"volant/controller/server/settings"
-	"volant/controller/source"
+	"volant/internal/source"
 )
 
 // Max bounds a secret.

@@ -17,8 +17,8 @@ import (
 	"volant/controller/record"
 	"volant/controller/server/auth"
 	"volant/controller/server/yamlfile"
-	"volant/controller/source"
 	"volant/internal/lazyregexp"
+	"volant/internal/source"
 )
 
 // Name is the file's name in the data directory.

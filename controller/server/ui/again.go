@@ -11,8 +11,8 @@ import (
 
 	"volant/controller/record"
 	"volant/controller/server/executor"
-	"volant/controller/server/history"
 	"volant/controller/server/model"
+	"volant/controller/server/runindex"
 )
 
 // againPage offers the hosts of a run for another one.
@@ -34,7 +34,7 @@ func (p *Pages) again(w http.ResponseWriter, r *http.Request) {
 		p.missing(w, r, err)
 		return
 	}
-	page := &againPage{ID: report.ID, Title: history.Title(report.Summary)}
+	page := &againPage{ID: report.ID, Title: runindex.Title(report.Summary)}
 	places := map[string]int{}
 	for i, h := range executor.Took(report) {
 		places[h] = i

@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"volant/controller/record"
-	"volant/controller/server/history"
+	"volant/controller/server/runindex"
 )
 
 // share is a part of a bar.
@@ -49,7 +49,7 @@ func runBar(c record.Counts) template.HTML {
 // grid draws outcomes of many tasks or jobs on the same hosts, one line each. Where there
 // are many hosts, a cell is several of them, and the worst one shows.
 type grid struct {
-	columns []*history.Column
+	columns []*runindex.Column
 	buckets []int // cells of each column
 	width   int
 }
@@ -59,7 +59,7 @@ const (
 	gap       = 2 // between columns
 )
 
-func newGrid(columns []*history.Column) *grid {
+func newGrid(columns []*runindex.Column) *grid {
 	g := &grid{columns: columns}
 	all := 0
 	for _, c := range columns {
@@ -81,7 +81,7 @@ func newGrid(columns []*history.Column) *grid {
 const severity = " s.ipncuf"
 
 // classes of outcomes.
-var cellClass = map[byte]string{record.OK: "ok", record.Changed: "changed", record.Failed: "failed", record.Unreachable: "lost", record.Skipped: "none", record.Ignored: "ignored", history.LetterPending: "waits", history.LetterNew: "waits"}
+var cellClass = map[byte]string{record.OK: "ok", record.Changed: "changed", record.Failed: "failed", record.Unreachable: "lost", record.Skipped: "none", record.Ignored: "ignored", runindex.LetterPending: "waits", runindex.LetterNew: "waits"}
 
 // line draws the outcomes of the hosts of each column.
 func (g *grid) line(states []string) template.HTML {

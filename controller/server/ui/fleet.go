@@ -11,13 +11,13 @@ import (
 
 	"volant/controller/record"
 	"volant/controller/server/auth"
-	"volant/controller/server/history"
 	"volant/controller/server/model"
+	"volant/controller/server/runindex"
 )
 
 // fleetPage is the first page.
 type fleetPage struct {
-	*history.Fleet
+	*runindex.Fleet
 	Group       string
 	Groups      []string
 	Bar         template.HTML
@@ -36,7 +36,7 @@ type fleetPage struct {
 const shownChanges = 20
 
 type jobLine struct {
-	*history.JobLine
+	*runindex.JobLine
 	Cells template.HTML
 }
 
@@ -93,7 +93,7 @@ const longestLimit = 4000
 
 // remediation returns the address of a finding's job, limited to its hosts. It is "" if no job of
 // this server can remediate it.
-func (p *Pages) remediation(l *history.Finding) string {
+func (p *Pages) remediation(l *runindex.Finding) string {
 	project, name, ok := strings.Cut(l.Job, "/")
 	if p.Executor == nil || !ok || l.State == model.HostUnreachable {
 		return ""
@@ -109,7 +109,7 @@ func (p *Pages) remediation(l *history.Finding) string {
 }
 
 // findingName identifies a finding in an address.
-func findingName(l *history.Finding) string {
+func findingName(l *runindex.Finding) string {
 	sum := sha256.Sum256([]byte(string(l.State) + "\x00" + l.Job + "\x00" + l.Task + "\x00" + l.Message))
 	return hex.EncodeToString(sum[:8])
 }
@@ -141,7 +141,7 @@ func (p *Pages) running() []*goingRun {
 
 // goingOf says where a run is.
 func goingOf(r *record.Report) *goingRun {
-	g := &goingRun{ID: r.ID, Title: history.Title(r.Summary), Who: r.User, Begun: r.Begun, Number: len(r.Tasks), Counts: record.Count(r.Recaps())}
+	g := &goingRun{ID: r.ID, Title: runindex.Title(r.Summary), Who: r.User, Begun: r.Begun, Number: len(r.Tasks), Counts: record.Count(r.Recaps())}
 	if g.Number > 0 {
 		t := r.Tasks[g.Number-1]
 		g.Task, g.Hosts = t.Name, len(t.Play.Hosts)

@@ -9,8 +9,8 @@ import (
 
 	"volant/controller/record"
 	"volant/controller/server/executor"
-	"volant/controller/server/history"
 	"volant/controller/server/model"
+	"volant/controller/server/runindex"
 )
 
 // functions are those of the templates.
@@ -18,7 +18,7 @@ func functions() template.FuncMap {
 	return template.FuncMap{
 		"at": at, "ago": func(t time.Time) string { return ago(time.Since(t)) }, "took": took, "seconds": func(ms int64) string { return took(time.Duration(ms) * time.Millisecond) },
 		"class": class, "word": record.Word, "short": short, "hosts": someHosts, "count": count, "lines": func(s string) []string { return strings.Split(strings.TrimRight(s, "\n"), "\n") }, "diffclass": diffClass,
-		"marked": func(id int, l *history.Finding, may bool) map[string]any {
+		"marked": func(id int, l *runindex.Finding, may bool) map[string]any {
 			return dict("May", may, "ID", id, "Mark", l.Mark, "State", l.State, "Job", l.Job, "Task", l.Task)
 		},
 		"past":  func(t time.Time) bool { return !t.After(time.Now()) },

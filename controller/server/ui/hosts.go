@@ -10,14 +10,14 @@ import (
 	"strings"
 
 	"volant/controller/record"
-	"volant/controller/server/history"
 	"volant/controller/server/model"
+	"volant/controller/server/runindex"
 	"volant/internal/py/value"
 )
 
 // hostsPage lists hosts.
 type hostsPage struct {
-	Hosts          []*history.HostLine
+	Hosts          []*runindex.HostLine
 	All            int
 	First, Last    int    // the numbers of the hosts on this page
 	Previous, Next string // addresses of other pages; "" for none
@@ -40,7 +40,7 @@ func (p *Pages) hosts(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	offset := (number - 1) * hostsPerPage
-	page.Hosts, page.All, err = p.History.Hosts(r.Context(), history.HostQuery{
+	page.Hosts, page.All, err = p.History.Hosts(r.Context(), runindex.HostQuery{
 		Group: page.Group, State: model.HostStatus(page.State), Text: page.Text, Offset: offset, Limit: hostsPerPage,
 	})
 	if err == nil {
@@ -66,7 +66,7 @@ func (p *Pages) hosts(w http.ResponseWriter, r *http.Request) {
 
 // hostPage is what is known of a host.
 type hostPage struct {
-	*history.Host
+	*runindex.Host
 	Runs      []*model.Run
 	FactRows  []factRow
 	FactCount int

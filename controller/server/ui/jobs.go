@@ -11,10 +11,10 @@ import (
 
 	"volant/controller/server/auth"
 	"volant/controller/server/executor"
-	"volant/controller/server/history"
 	"volant/controller/server/jobs"
 	"volant/controller/server/model"
 	"volant/controller/server/projects"
+	"volant/controller/server/runindex"
 	"volant/controller/server/scheduler"
 	"volant/controller/server/settings"
 )
@@ -95,8 +95,8 @@ type jobPage struct {
 	Job      *jobs.Job
 	Failures []model.Failure
 	Runs     []*model.Run
-	Findings []*history.Finding // of the last run on each host
-	Omitted  []history.Omitted
+	Findings []*runindex.Finding // of the last run on each host
+	Omitted  []runindex.Omitted
 	FoundBy  []string     // see otherPromptValues
 	Hosts    int          // of the last run; 0 if that is not known
 	Open     bool         // its windows

@@ -24,11 +24,11 @@ import (
 	"volant/controller/server/auth"
 	"volant/controller/server/damage"
 	"volant/controller/server/executor"
-	"volant/controller/server/history"
 	"volant/controller/server/live"
 	"volant/controller/server/model"
 	"volant/controller/server/notify"
 	"volant/controller/server/relay"
+	"volant/controller/server/runindex"
 	"volant/controller/server/scheduler"
 	"volant/controller/server/store"
 )
@@ -38,7 +38,7 @@ var files embed.FS
 
 // Options are what pages need.
 type Options struct {
-	History   *history.History
+	History   *runindex.History
 	Live      *live.Watcher
 	Executor  *executor.Executor   // nil: no jobs are run
 	Scheduler *scheduler.Scheduler // required with Executor

@@ -14,10 +14,10 @@ import (
 	"volant/controller/server/auth"
 	"volant/controller/server/cluster"
 	"volant/controller/server/executor"
-	"volant/controller/server/history"
 	"volant/controller/server/live"
 	"volant/controller/server/model"
 	"volant/controller/server/projects"
+	"volant/controller/server/runindex"
 	"volant/controller/server/sample"
 	"volant/controller/server/scheduler"
 	"volant/controller/server/settings"
@@ -29,7 +29,7 @@ import (
 type site struct {
 	http.Handler
 	t        testing.TB
-	history  *history.History
+	history  *runindex.History
 	executor *executor.Executor
 }
 
@@ -51,7 +51,7 @@ func newSite(t testing.TB, infra ...string) *site {
 		}
 	})
 	log := slog.New(slog.DiscardHandler)
-	h := history.New(db, record.Dir(filepath.Join(dir, "records")))
+	h := runindex.New(db, record.Dir(filepath.Join(dir, "records")))
 	jobs, err := executor.New(executor.Config{Dir: "/srv/volant", DB: db, Cluster: cluster.New(cluster.Config{DB: db}), Now: time.Now, History: h, Settings: set, Projects: projects.New(projects.Config{DB: db, Settings: set, Log: log})})
 	if err != nil {
 		t.Fatal(err)

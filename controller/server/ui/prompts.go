@@ -6,14 +6,14 @@ import (
 	"slices"
 
 	"volant/controller/server/executor"
-	"volant/controller/server/history"
 	"volant/controller/server/jobs"
 	"volant/controller/server/model"
+	"volant/controller/server/runindex"
 )
 
 // otherPromptValues returns, as NAME=VALUE, the answers of the runs behind findings that differ from
 // the job's defaults. The form starts with the defaults, so its run would not be the one shown.
-func (p *Pages) otherPromptValues(r *http.Request, j *jobs.Job, findings []*history.Finding) (values []string) {
+func (p *Pages) otherPromptValues(r *http.Request, j *jobs.Job, findings []*runindex.Finding) (values []string) {
 	seen := map[string]bool{}
 	for _, f := range findings {
 		if len(j.Prompts) == 0 || seen[f.Run] {

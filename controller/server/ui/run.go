@@ -16,8 +16,8 @@ import (
 
 	"volant/controller/record"
 	"volant/controller/server/damage"
-	"volant/controller/server/history"
 	"volant/controller/server/model"
+	"volant/controller/server/runindex"
 )
 
 // runPage is what came of a run.
@@ -163,8 +163,8 @@ func (p *Pages) around(r *http.Request, id string) (before string, tasks int) {
 
 func (p *Pages) runPage(r *record.Report, before string) *runPage {
 	page := &runPage{
-		ID: r.ID, Title: history.Title(r.Summary), State: r.State, Run: r.Run, Asked: r.Hosts, Source: r.Source, Took: r.Took(),
-		Hosts: slices.Clone(r.Recaps()), Spent: r.Spent, Before: before, Inventory: history.InventoryName(r.Summary), From: record.Dir(filepath.Dir(r.Path)).From(r.ID), Tasks: len(r.Tasks), MoreTasks: max(0, len(r.Tasks)-shownTasks), Cut: r.Cut,
+		ID: r.ID, Title: runindex.Title(r.Summary), State: r.State, Run: r.Run, Asked: r.Hosts, Source: r.Source, Took: r.Took(),
+		Hosts: slices.Clone(r.Recaps()), Spent: r.Spent, Before: before, Inventory: runindex.InventoryName(r.Summary), From: record.Dir(filepath.Dir(r.Path)).From(r.ID), Tasks: len(r.Tasks), MoreTasks: max(0, len(r.Tasks)-shownTasks), Cut: r.Cut,
 		Incomplete: r.End.Incomplete(),
 	}
 	page.Stopping, page.Silent = slices.Clone(r.Stopping), slices.Clone(r.Silent) // a run that goes on changes its own
@@ -250,7 +250,7 @@ func (page *runPage) draw(r *record.Report) {
 			groups[name] = r.Members(name)
 		}
 	}
-	columns := history.Arrange(hosts, groups)
+	columns := runindex.Arrange(hosts, groups)
 	page.Grid = newGrid(columns)
 	type place struct{ column, n int }
 	places := map[string]place{}
@@ -348,7 +348,7 @@ func (p *Pages) task(w http.ResponseWriter, r *http.Request) {
 		p.Error(w, r, http.StatusNotFound, nil)
 		return
 	}
-	page := &taskPage{ID: id, Title: history.Title(report.Summary), Task: report.Tasks[number-1], Details: details}
+	page := &taskPage{ID: id, Title: runindex.Title(report.Summary), Task: report.Tasks[number-1], Details: details}
 	byOutcome := map[byte][]string{}
 	for host, c := range page.Task.ByHost {
 		byOutcome[c] = append(byOutcome[c], host)
@@ -387,7 +387,7 @@ func (p *Pages) hostInRun(w http.ResponseWriter, r *http.Request) {
 		p.missing(w, r, err)
 		return
 	}
-	page := &hostRunPage{ID: id, Title: history.Title(report.Summary), Host: host, Details: details, Running: report.State == record.StateRunning}
+	page := &hostRunPage{ID: id, Title: runindex.Title(report.Summary), Host: host, Details: details, Running: report.State == record.StateRunning}
 	for _, h := range report.Recaps() {
 		if h.Host == host {
 			page.Recap = h
@@ -415,7 +415,7 @@ func (p *Pages) compare(w http.ResponseWriter, r *http.Request) {
 		}
 	}
 	p.Render(w, r, http.StatusOK, "compare", &Page{Title: "What came out differently", Section: "runs", Data: map[string]any{
-		"Then": both[0], "Now": both[1], "Title": history.Title(both[1].Summary), "Differences": record.Compare(both[0], both[1]),
+		"Then": both[0], "Now": both[1], "Title": runindex.Title(both[1].Summary), "Differences": record.Compare(both[0], both[1]),
 	}})
 }
 

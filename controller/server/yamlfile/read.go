@@ -18,9 +18,9 @@ import (
 
 	"go.yaml.in/yaml/v4"
 
-	"volant/controller/source"
 	"volant/controller/usererr"
 	"volant/internal/py/value"
+	"volant/internal/source"
 	"volant/internal/suggest"
 )
 

@@ -1,0 +1,263 @@
+package runindex
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"os"
+	"slices"
+	"strings"
+	"time"
+
+	"volant/controller/record"
+	"volant/controller/server/model"
+	"volant/controller/server/store"
+	"volant/internal/lazyregexp"
+)
+
+// maxTasks bounds the searchable task names of one run.
+const maxTasks = 5000
+
+// ErrRecord means that a record cannot be read.
+var ErrRecord = errors.New("the record cannot be read")
+
+// Stale returns the runs whose records are missing from the index or have changed, the oldest first.
+func (h *History) Stale(ctx context.Context) ([]string, error) {
+	if h.archive != nil {
+		return h.archive.Pending(ctx)
+	}
+	indexed, err := h.db.RunFileVersions(ctx)
+	if err != nil {
+		return nil, err
+	}
+	ids, err := h.records.IDs()
+	if err != nil {
+		return nil, err
+	}
+	slices.Reverse(ids)
+	return slices.DeleteFunc(ids, func(id string) bool {
+		st, err := os.Stat(h.records.Path(id))
+		return err != nil || indexed[id] == store.FileVersion{Size: st.Size(), Modified: st.ModTime().UnixNano()}
+	}), nil
+}
+
+// Add indexes the record of a run, or indexes it again.
+// A run whose record was damaged before its end was indexed counts as failed.
+func (h *History) Add(ctx context.Context, id string) error {
+	err := h.add(ctx, id)
+	if !record.IsDamaged(err) || record.Going(h.records.Path(id)) {
+		return err
+	}
+	return cmp.Or(h.write(ctx, func(tx *store.Tx) error { return tx.FailRunningRun(ctx, id, err.Error()) }), err)
+}
+
+func (h *History) add(ctx context.Context, id string) error {
+	if h.archive != nil {
+		return h.addShared(ctx, id)
+	}
+	r, err := h.records.Read(id)
+	if err != nil {
+		return fmt.Errorf("%w: %w", ErrRecord, err)
+	}
+	if err := h.write(ctx, func(tx *store.Tx) error { return h.index(ctx, tx, h.records, r) }); err != nil {
+		return err
+	}
+	if h.projects.Facts != nil {
+		h.projects.Facts(r)
+	}
+	if len(r.Facts) == 0 {
+		return nil
+	}
+	return h.write(ctx, func(tx *store.Tx) error { return h.addFacts(ctx, tx, r.Facts) })
+}
+
+// indexer writes one run to the index.
+type indexer struct {
+	tx     *store.Tx
+	report *record.Report
+	run    *store.IndexedRun
+	recaps []*record.HostRecap // sorted by host, like the run's host set
+	hosts  map[string]int64    // ids by name
+
+	before  map[int64]store.HostJob   // the job's results before this run
+	results map[string]*store.HostJob // of this run; nil if it changes no status
+	pending map[hostFinding]bool      // pending changes on hosts that were applied before
+}
+
+type hostFinding struct {
+	host    string
+	finding *record.Finding
+}
+
+func (h *History) index(ctx context.Context, tx *store.Tx, dir record.Dir, r *record.Report) error {
+	x := &indexer{tx: tx, report: r, recaps: slices.Clone(r.Recaps()), hosts: map[string]int64{}}
+	slices.SortFunc(x.recaps, func(a, b *record.HostRecap) int { return strings.Compare(a.Host, b.Host) })
+	x.recaps = slices.CompactFunc(x.recaps, func(a, b *record.HostRecap) bool { return a.Host == b.Host })
+	x.run = indexedRun(r, x.recaps)
+	if x.run.Sender = dir.From(r.ID); x.run.Sender != "" && h.projects.Own != nil && h.projects.Own(x.run.Job) {
+		x.run.Job += ", sent by " + x.run.Sender
+	}
+	for _, step := range []func(context.Context) error{
+		x.saveInventory, x.saveHostSet, x.saveJob, x.saveRun, x.evaluate, x.saveFindings, x.saveLastSeen, x.saveResults,
+	} {
+		if err := step(ctx); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// fingerprint is checked because users copy it into commands.
+var fingerprint = lazyregexp.New(`^SHA256:[A-Za-z0-9+/]{43}$`)
+
+// indexedRun returns the columns of a run that need no query.
+func indexedRun(r *record.Report, recaps []*record.HostRecap) *store.IndexedRun {
+	end := cmp.Or(r.End, &record.End{})
+	source := cmp.Or(end.Source, r.Source, &record.Source{})
+	run := &store.IndexedRun{
+		Run: model.Run{
+			ID: r.ID, Job: JobName(r.Summary), Title: Title(r.Summary), State: r.State, Code: end.Code, Started: r.Begun, Finished: end.Ended,
+			User: clipped(r.User, maxTitle), Machine: clipped(r.Machine, maxTitle), Directory: clipped(r.Dir, maxTitle),
+			Commit: clipped(source.Commit, maxTitle), Branch: clipped(source.Branch, maxTitle), Dirty: source.Dirty,
+			Tasks: max(end.Tasks, len(r.Tasks)), Error: clipped(record.Headline(r.Cause()), 4*maxTitle), Counts: record.Count(recaps),
+		},
+		Command: r.Command, Inventory: InventoryName(r.Summary), Request: r.Request, File: store.FileVersion{Size: r.Size},
+	}
+	if r.Hosts != nil {
+		run.Limit, run.Variables, run.Check = clipped(r.Limit, maxTitle), r.Variables, r.Check
+	}
+	if fingerprint.MatchString(r.Controller) {
+		run.Controller = r.Controller
+	}
+	if st, err := os.Stat(r.Path); err == nil {
+		run.File.Modified = st.ModTime().UnixNano()
+	}
+	letters := make([]byte, len(recaps))
+	for i, host := range recaps {
+		letters[i] = outcomes[host.State()]
+	}
+	run.Outcomes = store.PackOutcomes(letters)
+	return run
+}
+
+var outcomes = map[record.State]byte{
+	record.StateOK: record.OK, record.StateChanged: record.Changed, record.StateFailed: record.Failed, record.StateUnreachable: record.Unreachable,
+}
+
+// hostIDs returns the ids of hosts, and adds those that are new.
+func (x *indexer) hostIDs(ctx context.Context, names []string) (ids []int64, err error) {
+	for _, name := range names {
+		if x.hosts[name] == 0 {
+			if x.hosts[name], err = x.tx.EnsureHost(ctx, keyOf(name), x.run.Started); err != nil {
+				return nil, err
+			}
+		}
+		ids = append(ids, x.hosts[name])
+	}
+	return ids, nil
+}
+
+// saveInventory records the groups of hosts if they differ from the last run with this inventory.
+func (x *indexer) saveInventory(ctx context.Context) error {
+	inventory := x.report.Hosts
+	if inventory == nil || len(inventory.Hosts) == 0 || len(inventory.UnreadInventory) > 0 {
+		return nil
+	}
+	project := x.report.Dir
+	if x.report.Job != "" { // the server has each commit in another directory
+		project, _, _ = strings.Cut(x.report.Job, "/")
+	}
+	groups := slices.Sorted(maps.Keys(inventory.Groups))
+	texts := slices.Clone(inventory.Hosts)
+	for _, group := range groups {
+		texts = append(texts, group, inventory.Groups[group])
+	}
+	id, digest := store.Digest(project, x.run.Inventory), store.Digest(texts...)
+	if stored, err := x.tx.InventoryDigest(ctx, id); stored == digest || err != nil {
+		return err
+	}
+	hosts, err := x.hostIDs(ctx, inventory.Hosts)
+	if err != nil {
+		return err
+	}
+	var members []store.Membership
+	for _, group := range slices.DeleteFunc(groups, func(g string) bool { return g == "ungrouped" }) {
+		for _, host := range inventory.Members(group) {
+			members = append(members, store.Membership{Group: keyOf(group), Host: x.hosts[host]})
+		}
+	}
+	return x.tx.ReplaceInventory(ctx, id, digest, hosts, members)
+}
+
+// saveHostSet finds or adds the set of the run's hosts, which most runs share with others.
+func (x *indexer) saveHostSet(ctx context.Context) (err error) {
+	var names []string
+	for _, host := range x.recaps {
+		names = append(names, host.Host)
+	}
+	if len(names) == 0 {
+		return nil
+	}
+	digest := store.Digest(names...)
+	if x.run.HostSet, err = x.tx.HostSet(ctx, digest); err != nil {
+		return err
+	}
+	var ids []int64
+	if x.run.HostSet == 0 {
+		if ids, err = x.hostIDs(ctx, names); err == nil {
+			x.run.HostSet, err = x.tx.AddHostSet(ctx, digest, ids)
+		}
+		return err
+	}
+	ids, err = x.tx.HostSetMembers(ctx, x.run.HostSet)
+	for i := range min(len(ids), len(names)) {
+		x.hosts[names[i]] = ids[i]
+	}
+	return err
+}
+
+func (x *indexer) saveJob(ctx context.Context) (err error) {
+	if x.run.Job == "" {
+		return nil
+	}
+	if x.run.JobID, err = x.tx.SaveJobRun(ctx, x.run.Job, x.run.ID, x.run.Started); err != nil || len(x.report.Tasks) == 0 {
+		return err
+	}
+	var names []string
+	for _, t := range x.report.Tasks[:min(len(x.report.Tasks), maxTasks)] {
+		names = append(names, t.Name)
+	}
+	slices.Sort(names)
+	names = slices.Compact(names)
+	return x.tx.AddJobTasks(ctx, x.run.JobID, store.Digest(names...), names)
+}
+
+func (x *indexer) saveRun(ctx context.Context) (err error) {
+	c := contentOf(x.report)
+	for key, values := range map[*string]map[string]string{&x.run.Files: c.files, &x.run.HostVariables: c.variables, &x.run.Inputs: c.inputs} {
+		if *key, err = x.tx.SaveContent(ctx, values); err != nil {
+			return err
+		}
+	}
+	return x.tx.SaveRun(ctx, x.run)
+}
+
+// saveLastSeen records when hosts last answered.
+func (x *indexer) saveLastSeen(ctx context.Context) error {
+	if x.run.State == record.StateRunning {
+		return nil
+	}
+	at := x.run.Finished
+	if at.IsZero() || at.After(time.Now().Add(time.Hour)) { // the sender's clock may be wrong
+		at = x.run.Started
+	}
+	var unreachable []int64
+	for _, host := range x.recaps {
+		if host.Unreachable > 0 && host.OK+host.Failed == 0 {
+			unreachable = append(unreachable, x.hosts[host.Host])
+		}
+	}
+	return x.tx.SetHostsSeen(ctx, x.run.HostSet, unreachable, at)
+}

@@ -1,0 +1,166 @@
+package runindex
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"strings"
+
+	"volant/controller/record"
+	"volant/controller/server/model"
+	"volant/controller/server/store"
+)
+
+// A change that check mode finds is compared with the host's baseline: the last run that
+// applied the job there or found the host in sync.
+//
+//	no baseline                                    new
+//	the project changed what this task would do    pending
+//	otherwise                                      drifted
+
+// detectDrift sets the status of the hosts that a check run would change. One on which the
+// run also failed stays unknown unless it has drifted.
+func (x *indexer) detectDrift(ctx context.Context, hosts []string) error {
+	if len(hosts) == 0 {
+		return nil
+	}
+	changes, isIncidental := map[string][]*record.Finding{}, map[string]bool{}
+	for _, f := range x.report.Changed {
+		for _, host := range f.Hosts {
+			if incidental(f) {
+				isIncidental[host] = true
+			} else {
+				changes[host] = append(changes[host], f)
+			}
+		}
+	}
+	baselines, err := x.baselines(ctx, hosts)
+	if err != nil {
+		return err
+	}
+	driftedBefore, err := x.driftedBefore(ctx, hosts)
+	if err != nil {
+		return err
+	}
+	now := contentOf(x.report)
+	now.run = x.run
+	groups := groupsByHost(x.report)
+	comparisons := map[*store.IndexedRun]*comparison{}
+	x.pending = map[hostFinding]bool{}
+	for _, host := range hosts {
+		result := x.results[host]
+		baseline, findings := baselines[result.Host], changes[host]
+		failed := result.Status == model.HostUnknown
+		switch {
+		case len(findings) == 0 && isIncidental[host], failed && (baseline == nil || len(findings) == 0):
+			result.Status = model.HostUnknown
+			continue
+		case baseline == nil:
+			result.Status = model.HostNew
+			continue
+		case len(findings) == 0: // the record has no results
+			findings = []*record.Finding{{}}
+		}
+		if comparisons[baseline] == nil {
+			if comparisons[baseline], err = compare(ctx, x.tx, baseline, now); err != nil {
+				return err
+			}
+		}
+		if !failed {
+			result.Status = model.HostPending
+		}
+		for _, f := range findings {
+			if comparisons[baseline].pending(host, groups[host], f) && !driftedBefore(result.Host, f) {
+				x.pending[hostFinding{host, f}] = true
+			} else {
+				result.Status = model.HostDrifted
+			}
+		}
+	}
+	return nil
+}
+
+func groupsByHost(r *record.Report) map[string][]string {
+	groups := map[string][]string{}
+	if r.Hosts != nil {
+		for group := range r.Groups {
+			for _, host := range r.Members(group) {
+				groups[host] = append(groups[host], group)
+			}
+		}
+	}
+	return groups
+}
+
+// driftedBefore returns a function that reports whether the preceding check found the same
+// drift. Drift that was found before the project changed is still drift.
+func (x *indexer) driftedBefore(ctx context.Context, hosts []string) (func(host int64, f *record.Finding) bool, error) {
+	type key struct{ run, task, message string }
+	previous := map[key]*findingRow{}
+	var err error
+	if slices.ContainsFunc(hosts, func(host string) bool { return x.before[x.hosts[host]].Status == model.HostDrifted }) {
+		var results []store.HostJob
+		if results, err = x.tx.HostJobs(ctx, store.HostJobQuery{Job: x.run.JobID, OutOfSync: true}); err != nil {
+			return nil, err
+		}
+		var rows []store.Finding
+		rows, err = x.tx.FindingsBehind(ctx, results)
+		for _, row := range rows {
+			previous[key{row.Run, row.Task, row.Message}] = newFindingRow(row)
+		}
+	}
+	return func(host int64, f *record.Finding) bool {
+		before := x.before[host]
+		if before.Status != model.HostDrifted {
+			return false
+		}
+		row := previous[key{before.Run, f.Task, x.message(f)}]
+		return row != nil && row.members.has(int(host)) && !row.pending.has(int(host))
+	}, err
+}
+
+// baselineBatch is how many earlier runs are read at a time.
+const baselineBatch = 200
+
+// baselines returns the baseline of each host that has one, by the host's id.
+func (x *indexer) baselines(ctx context.Context, hosts []string) (map[int64]*store.IndexedRun, error) {
+	missing := map[int64]bool{}
+	for _, host := range hosts {
+		missing[x.hosts[host]] = true
+	}
+	found, sets := map[int64]*store.IndexedRun{}, map[int64][]int64{}
+	runs, err := x.tx.FinishedRunsBefore(ctx, x.run.ID, x.run.JobID, x.run.Inventory, true, baselineBatch)
+	for before := x.run.ID; err == nil && len(missing) > 0; runs = nil {
+		var applied []store.IndexedRun
+		if applied, err = x.tx.FinishedRunsBefore(ctx, before, x.run.JobID, x.run.Inventory, false, baselineBatch); err != nil {
+			break
+		}
+		runs = append(runs, applied...)
+		slices.SortFunc(runs, func(a, b store.IndexedRun) int { return strings.Compare(b.ID, a.ID) })
+		for i := 0; i < len(runs) && len(missing) > 0 && err == nil; i++ {
+			run := &runs[i]
+			if sets[run.HostSet] == nil {
+				sets[run.HostSet], err = x.tx.HostSetMembers(ctx, run.HostSet)
+			}
+			members := sets[run.HostSet]
+			for place, outcome := range run.Outcomes.All {
+				if place >= len(members) {
+					break
+				}
+				if (outcome == record.OK || outcome == record.Changed && !run.Check) && missing[members[place]] {
+					found[members[place]] = run
+					delete(missing, members[place])
+				}
+			}
+		}
+		if len(applied) < baselineBatch {
+			break
+		}
+		// Only hosts that have had a baseline are worth reading further back.
+		before = applied[len(applied)-1].ID
+		maps.DeleteFunc(missing, func(host int64, _ bool) bool {
+			return !slices.Contains([]model.HostStatus{model.HostInSync, model.HostDrifted, model.HostPending}, x.before[host].Status)
+		})
+	}
+	return found, err
+}

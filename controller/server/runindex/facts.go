@@ -1,0 +1,105 @@
+package runindex
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"volant/controller/record"
+	"volant/controller/server/model"
+	"volant/controller/server/store"
+	"volant/internal/py/value"
+)
+
+// maxPackages bounds the packages of a host.
+const maxPackages = 20_000
+
+// addFacts records the latest facts and packages of hosts.
+func (h *History) addFacts(ctx context.Context, tx *store.Tx, all []*record.Facts) error {
+	type key struct{ kind, host string }
+	latest := map[key]string{}
+	var names []string
+	for _, f := range all {
+		if f.Kind == "" || f.Kind == record.PackageFacts {
+			latest[key{f.Kind, f.Host}], names = f.Facts, append(names, f.Host)
+		}
+	}
+	slices.Sort(names)
+	hosts, err := tx.HostFacts(ctx, slices.Compact(names))
+	if err != nil {
+		return err
+	}
+	read := map[string]*value.Dict{} // many hosts have the same packages
+	changed := func(k key, stored string) (string, *value.Dict) {
+		name := latest[k]
+		if _, ok := read[name]; !ok && name != "" && name != stored {
+			read[name], _ = h.readFacts(ctx, name) // damaged facts count as missing
+		}
+		return name, read[name]
+	}
+	for _, host := range hosts {
+		// Facts without both of these are a subset that some task asked for.
+		if name, facts := changed(key{"", host.Name}, host.Facts); facts != nil && (facts.Has("kernel") || facts.Has("distribution")) {
+			text := func(key string) string { s, _ := facts.Str(key); return clipped(s, maxTitle) }
+			system := strings.TrimSpace(text("distribution") + " " + text("distribution_version"))
+			if err := tx.SetHostFacts(ctx, host.Name, name, system, text("kernel")); err != nil {
+				return err
+			}
+		}
+		if name, facts := changed(key{record.PackageFacts, host.Name}, host.Packages); facts != nil {
+			if err := addPackages(ctx, tx, host.Name, name, facts); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+func addPackages(ctx context.Context, tx *store.Tx, host, set string, facts *value.Dict) error {
+	known, err := tx.HasPackageSet(ctx, set)
+	if err == nil && !known {
+		err = tx.AddPackageSet(ctx, set, packagesOf(facts))
+	}
+	if err != nil {
+		return err
+	}
+	return tx.SetHostPackages(ctx, host, set)
+}
+
+// packagesOf returns what package_facts found, sorted by name.
+func packagesOf(facts *value.Dict) []model.Package {
+	all, _ := facts.Lookup("packages").(*value.Dict)
+	if all == nil {
+		return nil
+	}
+	found := map[model.Package]bool{}
+	for k, v := range all.All() {
+		name, _ := value.Text(k)
+		list, _ := v.(*value.List)
+		if list == nil {
+			continue
+		}
+		for _, it := range list.Items {
+			d, _ := it.(*value.Dict)
+			if d == nil || len(found) >= maxPackages {
+				continue
+			}
+			version, _ := d.Str("version")
+			if release, _ := d.Str("release"); release != "" {
+				version += "-" + release
+			}
+			if epoch := d.Lookup("epoch"); epoch != nil && fmt.Sprint(epoch) != "0" {
+				version = fmt.Sprint(value.Str(epoch), ":", version)
+			}
+			found[model.Package{Name: clipped(name, maxTitle), Version: clipped(version, maxTitle)}] = true
+		}
+	}
+	return slices.SortedFunc(maps.Keys(found), func(a, b model.Package) int {
+		if c := strings.Compare(a.Name, b.Name); c != 0 {
+			return c
+		}
+		return strings.Compare(a.Version, b.Version)
+	})
+}

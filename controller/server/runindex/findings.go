@@ -1,0 +1,275 @@
+package runindex
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"path"
+	"slices"
+	"strings"
+	"time"
+
+	"volant/controller/events"
+	"volant/controller/record"
+	"volant/controller/server/model"
+	"volant/controller/server/store"
+)
+
+// Finding is something that needs attention, with the hosts on which it is the same.
+type Finding struct {
+	State   model.HostStatus `json:"state"`
+	Job     string           `json:"job"`
+	Task    string           `json:"task,omitempty"`
+	Message string           `json:"message,omitempty"` // or the diff
+	Varied  bool             `json:"varied,omitempty"`  // some hosts have another diff
+	Run     string           `json:"run"`
+	Number  int              `json:"task_number,omitempty"` // in the run
+	Since   time.Time        `json:"since"`
+	Hosts   []string         `json:"hosts"`
+	// By has up to maxCauses of the users and commands that caused the drift.
+	By   []*events.Cause `json:"changed_by,omitempty"`
+	Mark *model.Mark     `json:"mark,omitempty"`
+	// Incidental marks a handler, or a task that check mode cannot evaluate.
+	Incidental bool `json:"-"`
+
+	listed bool // it is among the first findings of some host
+}
+
+const maxCauses = 3
+
+// Omitted counts the findings of a job that a list leaves out.
+type Omitted struct {
+	State model.HostStatus `json:"state"`
+	Job   string           `json:"job"`
+	Run   string           `json:"run" doc:"The run that has them all"`
+	Tasks int              `json:"tasks"`
+}
+
+// scope says which findings a list has.
+type scope struct {
+	drifted, other int  // the limits for each host and job
+	incidental     bool // include incidental changes
+}
+
+// findingRow is a stored finding with its parsed columns.
+type findingRow struct {
+	store.Finding
+	members, pending ranges
+	causes           map[int64]*events.Cause
+	merged           map[model.HostStatus]*Finding
+}
+
+func newFindingRow(f store.Finding) *findingRow {
+	row := &findingRow{Finding: f, members: parseRanges(f.Members), pending: parseRanges(f.Pending), merged: map[model.HostStatus]*Finding{}}
+	if f.ChangedBy != "" {
+		_ = json.Unmarshal([]byte(f.ChangedBy), &row.causes) // the finding is of use without them
+	}
+	return row
+}
+
+// collector merges the findings of hosts.
+type collector struct {
+	hosts map[int64]string
+	jobs  map[int64]store.IndexedJob
+	byKey map[findingKey]*Finding
+	list  []*Finding
+}
+
+type findingKey struct {
+	status               model.HostStatus
+	job                  int64
+	task, place, message string
+}
+
+// currentStatus is the status of a result today. A job cannot know the status of a host that it
+// did not reach, but the host is not unreachable if it has answered since.
+func currentStatus(r *store.HostJob) model.HostStatus {
+	if r.Answered {
+		return model.HostUnknown
+	}
+	return r.Status
+}
+
+// collect returns the findings behind results, the most severe first. It ignores hosts and jobs
+// that are not in the maps.
+func collect(results []store.HostJob, rows []store.Finding, hosts map[int64]string, jobs map[int64]store.IndexedJob, s scope) ([]*Finding, []Omitted) {
+	byID, changes := map[int64]*findingRow{}, map[string][]*findingRow{}
+	for _, f := range rows {
+		if byID[f.ID] = newFindingRow(f); f.State == record.StateChanged && (s.incidental || !f.Incidental) {
+			changes[f.Run] = append(changes[f.Run], byID[f.ID])
+		}
+	}
+	type named struct {
+		host string
+		*store.HostJob
+	}
+	var open []named
+	for i, r := range results {
+		if r.Status != model.HostInSync && hosts[r.Host] != "" && jobs[r.Job].ID != 0 {
+			open = append(open, named{hosts[r.Host], &results[i]})
+		}
+	}
+	slices.SortFunc(open, func(a, b named) int { return compareNames(a.host, b.host) })
+	c := &collector{hosts: hosts, jobs: jobs, byKey: map[findingKey]*Finding{}, list: []*Finding{}}
+	for _, r := range open {
+		var drifted, other int
+		for i := 0; r.Status.Differs() && i < len(changes[r.Run]); i++ {
+			switch row := changes[r.Run][i]; {
+			case !row.members.has(int(r.Host)):
+			case r.Status != model.HostDrifted:
+				other++
+				c.add(r.HostJob, r.Status, row, other <= s.other)
+			case row.pending.has(int(r.Host)):
+				other++
+				c.add(r.HostJob, model.HostPending, row, other <= s.other)
+			default:
+				drifted++
+				c.add(r.HostJob, r.Status, row, drifted <= s.drifted)
+			}
+		}
+		if drifted+other > 0 {
+			continue
+		}
+		row := byID[r.Finding]
+		if r.Answered {
+			row = &findingRow{Finding: store.Finding{Message: "Unreachable in the job's last run, but has answered since."}}
+		} else if row == nil || row.Run != r.Run { // it has expired, or was beyond maxFindings
+			row = &findingRow{}
+		}
+		c.add(r.HostJob, currentStatus(r.HostJob), row, true)
+	}
+	return c.finish()
+}
+
+func (c *collector) add(r *store.HostJob, status model.HostStatus, row *findingRow, listed bool) {
+	f := row.merged[status]
+	if f == nil {
+		key := findingKey{status, r.Job, row.Task, path.Base(row.Path), row.Message}
+		if status == model.HostUnreachable { // one finding for all jobs
+			key = findingKey{status: status, message: row.Message}
+		}
+		if f = c.byKey[key]; f == nil {
+			f = &Finding{State: status, Task: row.Task, Message: row.Message, Since: r.Since, Incidental: row.Incidental}
+			c.byKey[key], c.list = f, append(c.list, f)
+		}
+		if row.merged != nil {
+			row.merged[status] = f
+		}
+		if f.Varied = f.Varied || row.Varied; r.Run > f.Run {
+			f.Job, f.Run, f.Number = c.jobs[r.Job].Name, r.Run, row.Number
+		}
+	}
+	if f.listed = f.listed || listed; r.Since.Before(f.Since) {
+		f.Since = r.Since
+	}
+	if host := c.hosts[r.Host]; len(f.Hosts) == 0 || f.Hosts[len(f.Hosts)-1] != host {
+		f.Hosts = append(f.Hosts, host)
+	}
+	if status != model.HostDrifted || row.Incidental || len(f.By) == maxCauses {
+		return
+	}
+	by := row.causes[r.Host]
+	if by == nil && r.ChangedBy != "" && row.ID == r.Finding { // earlier releases stored only this one
+		_ = json.Unmarshal([]byte(r.ChangedBy), &by) // the finding is of use without it
+	}
+	if by != nil && !slices.ContainsFunc(f.By, func(c *events.Cause) bool { return c.Who == by.Who && c.Command == by.Command }) {
+		f.By = append(f.By, by)
+	}
+}
+
+// finish sorts the findings and counts those that are not listed.
+func (c *collector) finish() (listed []*Finding, omitted []Omitted) {
+	slices.SortStableFunc(c.list, func(a, b *Finding) int {
+		return cmp.Or(b.State.Severity()-a.State.Severity(), len(b.Hosts)-len(a.Hosts), b.Since.Compare(a.Since))
+	})
+	listed = slices.DeleteFunc(c.list, func(f *Finding) bool {
+		if f.listed {
+			return false
+		}
+		i := slices.IndexFunc(omitted, func(o Omitted) bool { return o.State == f.State && o.Run == f.Run })
+		if i < 0 {
+			i, omitted = len(omitted), append(omitted, Omitted{State: f.State, Job: f.Job, Run: f.Run})
+		}
+		omitted[i].Tasks++
+		return true
+	})
+	return listed, omitted
+}
+
+// snapshot has the results of jobs on hosts with what explains them.
+type snapshot struct {
+	results  []store.HostJob
+	findings []store.Finding
+	jobs     map[int64]store.IndexedJob
+}
+
+func (h *History) snapshot(ctx context.Context, q store.HostJobQuery) (s snapshot, err error) {
+	if s.results, err = h.db.HostJobs(ctx, q); err != nil {
+		return s, err
+	}
+	if s.findings, err = h.db.FindingsBehind(ctx, s.results); err != nil {
+		return s, err
+	}
+	s.jobs, err = h.db.IndexedJobs(ctx, q.Host)
+	return s, err
+}
+
+// maxJobFindings bounds the findings of a host on the pages of a host and a job.
+const maxJobFindings = 200
+
+// JobFindings returns all that a job would change or last failed on, including silenced findings
+// and incidental changes. If all names in limit are hosts, it is restricted to these.
+func (h *History) JobFindings(ctx context.Context, job string, limit []string) ([]*Finding, []Omitted, error) {
+	fleet, err := h.cachedFleet(ctx, "")
+	if err != nil {
+		return nil, nil, err
+	}
+	wanted, hosts := map[string]bool{}, map[int64]string{}
+	for _, name := range limit {
+		wanted[strings.TrimSpace(name)] = true
+	}
+	if !wanted[""] {
+		for id, name := range fleet.hosts {
+			if wanted[name] {
+				hosts[id] = name
+			}
+		}
+	}
+	if len(hosts) == 0 || len(hosts) < len(wanted) {
+		hosts = fleet.hosts
+	}
+	s, jobs := fleet.outOfSync, map[int64]store.IndexedJob{}
+	for id, j := range s.jobs {
+		if j.Name == job {
+			jobs[id] = j
+		}
+	}
+	findings, omitted := collect(s.results, s.findings, hosts, jobs, scope{maxJobFindings, maxJobFindings, true})
+	return findings, omitted, nil
+}
+
+// RunFindings returns all findings of a run on the hosts on which it is its job's last one.
+// Those that are silenced at a time are returned separately.
+func (h *History) RunFindings(ctx context.Context, run string, now time.Time) (open, silenced []*Finding, err error) {
+	s, err := h.snapshot(ctx, store.HostJobQuery{Run: run, OutOfSync: true})
+	if err != nil {
+		return nil, nil, err
+	}
+	for i := range s.results {
+		s.results[i].Answered = false
+	}
+	hosts, err := h.db.HostNames(ctx, "")
+	if err != nil {
+		return nil, nil, err
+	}
+	findings, _ := collect(s.results, s.findings, hosts, s.jobs, scope{drifted: maxFindings, other: maxFindings})
+	return h.applyMarks(ctx, findings, now)
+}
+
+func setOf(names []string) map[string]bool {
+	set := make(map[string]bool, len(names))
+	for _, name := range names {
+		set[name] = true
+	}
+	return set
+}

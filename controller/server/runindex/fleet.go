@@ -1,0 +1,246 @@
+package runindex
+
+import (
+	"cmp"
+	"context"
+	"iter"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"volant/controller/record"
+	"volant/controller/server/model"
+	"volant/controller/server/store"
+)
+
+// Fleet is the status of all hosts, or of a group.
+type Fleet struct {
+	model.States
+	// Yesterday has the counts at the end of the day before, or is nil.
+	Yesterday *model.States `json:"yesterday,omitempty"`
+	Checked   time.Time     `json:"checked,omitzero"` // when the latest run started
+	Findings  []*Finding    `json:"looks"`
+	Omitted   []Omitted     `json:"more,omitempty"`
+	Silenced  []*Finding    `json:"silenced,omitempty"`
+	// Columns has each host in one of its groups.
+	Columns []*Column  `json:"columns"`
+	Jobs    []*JobLine `json:"jobs"`
+
+	hosts     map[int64]string
+	byHost    map[int64]model.HostStatus
+	outOfSync snapshot
+}
+
+// fleetScope keeps one new host from filling the page.
+var fleetScope = scope{drifted: 20, other: 5}
+
+// JobLine is the status of a job on all hosts.
+type JobLine struct {
+	Name string    `json:"job"`
+	Run  string    `json:"run"`
+	At   time.Time `json:"at"`
+	// States has a string for each column, with a letter for each of its hosts. A blank means
+	// that the job does not run there.
+	States []string     `json:"states"`
+	Counts model.States `json:"-"`
+}
+
+// Letters of JobLine.States that records do not have.
+const (
+	LetterPending = 'p'
+	LetterNew     = 'n'
+)
+
+var letters = map[model.HostStatus]byte{
+	model.HostInSync: record.OK, model.HostDrifted: record.Changed, model.HostFailed: record.Failed, model.HostUnreachable: record.Unreachable,
+	model.HostUnknown: record.Ignored, model.HostPending: LetterPending, model.HostNew: LetterNew,
+}
+
+// Fleet returns the status of the hosts of a group, or of all hosts if group is "".
+func (h *History) Fleet(ctx context.Context, group string) (*Fleet, error) {
+	cached, err := h.cachedFleet(ctx, group)
+	if err != nil {
+		return nil, err
+	}
+	f := *cached
+	f.Findings, f.Silenced, err = h.applyMarks(ctx, f.Findings, time.Now())
+	return &f, err
+}
+
+// Open counts the hosts that have findings that are not silenced, by status.
+func (f *Fleet) Open() map[string]int {
+	counts := map[string]int{string(model.HostDrifted): 0, string(model.HostFailed): 0, string(model.HostUnreachable): 0, string(model.HostUnknown): 0}
+	seen := map[[2]string]bool{}
+	for _, finding := range f.Findings {
+		for _, host := range finding.Hosts {
+			if key := [2]string{string(finding.State), host}; !seen[key] {
+				seen[key] = true
+				counts[key[0]]++
+			}
+		}
+	}
+	return counts
+}
+
+// NoteDay saves today's host counts, which are tomorrow's Fleet.Yesterday.
+func (h *History) NoteDay(ctx context.Context, now time.Time) error {
+	f, err := h.cachedFleet(ctx, "")
+	if err != nil || f.Hosts == 0 {
+		return err
+	}
+	return h.db.Update(ctx, func(tx *store.Tx) error { return tx.SaveHostCounts(ctx, now, f.States) })
+}
+
+// fleetCache has the last results, since many users have the page open.
+type fleetCache struct {
+	mu          sync.Mutex
+	version     uint64
+	made, until time.Time
+	byGroup     map[string]*Fleet
+}
+
+const (
+	// staleFactor times the time it took to compute is how long a result is used although the
+	// index has changed. Thus a large fleet takes at most a tenth of a CPU.
+	staleFactor = 10
+	// sharedFleetAge bounds the age of a result when another server's notification is lost.
+	sharedFleetAge  = 30 * time.Second
+	maxCachedGroups = 1000
+)
+
+// cachedFleet is Fleet without marks.
+func (h *History) cachedFleet(ctx context.Context, group string) (*Fleet, error) {
+	c := &h.fleet
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	started := time.Now()
+	expired := h.archive != nil && started.Sub(c.made) > sharedFleetAge
+	if v, _ := h.Changes.Value(); c.byGroup == nil || expired || v != c.version && started.After(c.until) {
+		c.version, c.made, c.byGroup = v, started, map[string]*Fleet{}
+	}
+	if f := c.byGroup[group]; f != nil {
+		return f, nil
+	}
+	f, err := h.loadFleet(ctx, group)
+	if err == nil && len(c.byGroup) < maxCachedGroups {
+		c.byGroup[group] = f
+	}
+	c.until = time.Now().Add(staleFactor * time.Since(started))
+	return f, err
+}
+
+func (h *History) loadFleet(ctx context.Context, group string) (*Fleet, error) {
+	s, err := h.snapshot(ctx, store.HostJobQuery{OutOfSync: true})
+	if err != nil {
+		return nil, err
+	}
+	inSync, err := h.db.HostsInSync(ctx)
+	if err != nil {
+		return nil, err
+	}
+	hosts, err := h.db.HostNames(ctx, group)
+	if err != nil {
+		return nil, err
+	}
+	withoutJobs, err := h.db.HostsWithoutJobs(ctx)
+	if err != nil {
+		return nil, err
+	}
+	memberships, err := h.db.Memberships(ctx)
+	if err != nil {
+		return nil, err
+	}
+	f := summarize(s, inSync, hosts, withoutJobs, memberships)
+	if group == "" {
+		f.Yesterday, err = h.db.HostCountsOn(ctx, time.Now().AddDate(0, 0, -1))
+	}
+	return f, err
+}
+
+// cell is the status of a job on a host.
+type cell struct {
+	job, host int64
+	status    model.HostStatus
+}
+
+// summarize aggregates the results on some hosts.
+func summarize(s snapshot, inSync map[int64][]int64, hosts map[int64]string, withoutJobs []int64, memberships []store.Membership) *Fleet {
+	f := &Fleet{hosts: hosts, byHost: make(map[int64]model.HostStatus, len(hosts)), outOfSync: s}
+	f.Findings, f.Omitted = collect(s.results, s.findings, hosts, s.jobs, fleetScope)
+	for _, host := range withoutJobs {
+		if hosts[host] != "" {
+			f.byHost[host] = model.HostNew
+		}
+	}
+	statuses := func(yield func(cell) bool) {
+		for job, ids := range inSync {
+			for _, host := range ids {
+				if hosts[host] != "" && !yield(cell{job, host, model.HostInSync}) {
+					return
+				}
+			}
+		}
+		for i, r := range s.results {
+			if hosts[r.Host] != "" && !yield(cell{r.Job, r.Host, currentStatus(&s.results[i])}) {
+				return
+			}
+		}
+	}
+	for c := range statuses {
+		if c.status.Severity() > f.byHost[c.host].Severity() {
+			f.byHost[c.host] = c.status
+		}
+	}
+	names, groups := make([]string, 0, len(f.byHost)), map[string][]string{}
+	for host, status := range f.byHost {
+		f.Hosts++
+		*f.Of(status)++
+		names = append(names, hosts[host])
+	}
+	for _, m := range memberships {
+		groups[m.Group] = append(groups[m.Group], hosts[m.Host])
+	}
+	f.Columns = Arrange(names, groups)
+	f.Jobs = jobLines(statuses, s.jobs, hosts, f.Columns)
+	for _, j := range f.Jobs {
+		if j.At.After(f.Checked) {
+			f.Checked = j.At
+		}
+	}
+	return f
+}
+
+// jobLines returns a line for each job, those with the most hosts out of sync first.
+func jobLines(statuses iter.Seq[cell], jobs map[int64]store.IndexedJob, hosts map[int64]string, columns []*Column) []*JobLine {
+	places := make(map[string]int, len(hosts)) // in all columns together
+	for _, c := range columns {
+		for _, host := range c.Hosts {
+			places[host] = len(places)
+		}
+	}
+	byJob, cells := map[int64]*JobLine{}, map[int64][]byte{}
+	for c := range statuses {
+		if job := jobs[c.job]; job.ID == 0 { // it was added between two queries
+			continue
+		} else if byJob[c.job] == nil {
+			byJob[c.job], cells[c.job] = &JobLine{Name: job.Name, Run: job.Run, At: job.Started}, slices.Repeat([]byte{record.None}, len(places))
+		}
+		cells[c.job][places[hosts[c.host]]] = letters[c.status]
+		counts := &byJob[c.job].Counts
+		counts.Hosts++
+		*counts.Of(c.status)++
+	}
+	lines := []*JobLine{}
+	for id, line := range byJob {
+		rest := string(cells[id])
+		for _, c := range columns {
+			line.States, rest = append(line.States, rest[:len(c.Hosts)]), rest[len(c.Hosts):]
+		}
+		lines = append(lines, line)
+	}
+	slices.SortFunc(lines, func(a, b *JobLine) int {
+		return cmp.Or((b.Counts.Hosts-b.Counts.InSync)-(a.Counts.Hosts-a.Counts.InSync), strings.Compare(a.Name, b.Name))
+	})
+	return lines
+}

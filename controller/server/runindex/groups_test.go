@@ -1,0 +1,28 @@
+package runindex_test
+
+import (
+	"slices"
+	"testing"
+)
+
+// TestGroupsOfTwoInventories: a host that stands in two inventories has the groups of both.
+func TestGroupsOfTwoInventories(t *testing.T) {
+	f := newFixture(t)
+	has := func(when string, want ...string) {
+		t.Helper()
+		h, err := f.Host(t.Context(), "web1")
+		if err != nil || !slices.Equal(h.Groups, want) {
+			t.Errorf("%s: %+v, %v, want %v", when, h, err, want)
+		}
+	}
+	first := site([]string{"web1", "web2"}, nil)
+	first.Groups = map[string][]string{"web": {"web1", "web2"}}
+	f.run(first)
+	second := site([]string{"web1"}, nil)
+	second.Inventory, second.Groups = "enrolled.yml", map[string][]string{"laptops": {"web1"}}
+	f.run(second)
+	has("with both", "laptops", "web")
+	second.Groups = map[string][]string{"old": {"web1"}}
+	f.run(second)
+	has("after the second has changed", "old", "web")
+}

@@ -1,0 +1,54 @@
+// Package runindex maintains the index of run records, and derives from it the status of hosts
+// and their findings. The records are the source of truth; the index can be rebuilt from them.
+package runindex
+
+import (
+	"context"
+
+	"volant/controller/record"
+	"volant/controller/server/recordsync"
+	"volant/controller/server/store"
+)
+
+// History is the index of the records in a directory.
+type History struct {
+	// Index has the queries whose rows need no further processing.
+	Index store.Reader
+	// Changes counts changes of the index.
+	Changes Counter
+
+	db       *store.DB
+	records  record.Dir
+	archive  *recordsync.Archive // nil with SQLite
+	projects Projects
+	fleet    fleetCache
+}
+
+// Projects is what the index needs from the projects of a server.
+type Projects struct {
+	// Own reports whether the server runs a job. A run that is sent under its name counts as another job.
+	Own func(job string) bool
+	// Facts fetches the facts that a record names.
+	Facts func(r *record.Report)
+}
+
+// New returns the index of a directory of records, for a server without projects.
+func New(db *store.DB, records record.Dir) *History { return NewWithProjects(db, records, Projects{}) }
+
+// NewWithProjects returns the index of a directory of records.
+func NewWithProjects(db *store.DB, records record.Dir, projects Projects) *History {
+	h := &History{Index: db.Reader, db: db, records: records, projects: projects}
+	if db.Shared() {
+		h.share()
+	}
+	return h
+}
+
+// Records is the directory that this server's runs write to. Record finds those of all servers.
+func (h *History) Records() record.Dir { return h.records }
+
+// write runs do in a transaction and counts a change.
+func (h *History) write(ctx context.Context, do func(*store.Tx) error) error {
+	defer h.Changes.Add()
+	return h.db.Update(ctx, do)
+}

@@ -1,0 +1,145 @@
+package runindex
+
+import (
+	"cmp"
+	"context"
+	"maps"
+	"slices"
+	"time"
+
+	"volant/controller/events"
+	"volant/controller/server/model"
+	"volant/controller/server/store"
+	"volant/internal/py/value"
+)
+
+// HostLine is a host as lists show it.
+type HostLine struct {
+	Name   string           `json:"host"`
+	State  model.HostStatus `json:"state"`
+	Seen   time.Time        `json:"last_seen,omitzero"`
+	System string           `json:"system,omitempty"`
+	Kernel string           `json:"kernel,omitempty"`
+	Groups []string         `json:"groups"`
+}
+
+// Host is all that is known about a host.
+type Host struct {
+	HostLine
+	FirstSeen time.Time       `json:"first_seen"`
+	Jobs      []*HostJob      `json:"jobs"`
+	Facts     *value.Dict     `json:"-"`
+	Packages  []model.Package `json:"packages,omitempty"`
+}
+
+// HostJob is the last result of a job on a host.
+type HostJob struct {
+	Job      string           `json:"job"`
+	State    model.HostStatus `json:"state"`
+	Since    time.Time        `json:"since"`
+	At       time.Time        `json:"at"`
+	Run      string           `json:"run"`
+	Removed  bool             `json:"gone,omitempty"` // the job no longer includes the host
+	Findings []*Finding       `json:"findings,omitempty"`
+	Omitted  []Omitted        `json:"more,omitempty"`
+
+	// These repeat the first finding.
+	Task    string        `json:"task,omitempty"`
+	Message string        `json:"message,omitempty"`
+	Number  int           `json:"task_number,omitempty"`
+	By      *events.Cause `json:"changed_by,omitempty"`
+}
+
+// Host returns a host, or nil if no run has had it.
+func (h *History) Host(ctx context.Context, name string) (*Host, error) {
+	row, err := h.db.Host(ctx, name)
+	if row == nil {
+		return nil, err
+	}
+	lines, err := h.hostLines(ctx, []store.Host{*row})
+	if err != nil {
+		return nil, err
+	}
+	s, err := h.snapshot(ctx, store.HostJobQuery{Host: row.ID})
+	if err != nil {
+		return nil, err
+	}
+	host := &Host{HostLine: *lines[0], FirstSeen: row.FirstSeen}
+	rows := map[string][]store.Finding{}
+	for _, f := range s.findings {
+		rows[f.Run] = append(rows[f.Run], f)
+	}
+	for _, r := range s.results {
+		j := &HostJob{Job: s.jobs[r.Job].Name, State: currentStatus(&r), Since: r.Since, At: r.Started, Run: r.Run, Removed: r.Removed}
+		j.Findings, j.Omitted = collect([]store.HostJob{r}, rows[r.Run], map[int64]string{row.ID: name}, s.jobs, scope{drifted: maxJobFindings, other: maxJobFindings})
+		if len(j.Findings) > 0 {
+			first := j.Findings[0]
+			j.Task, j.Message, j.Number, j.By = first.Task, first.Message, first.Number, cmp.Or(first.By...)
+		}
+		if !j.Removed && j.State.Severity() > host.State.Severity() {
+			host.State = j.State
+		}
+		host.Jobs = append(host.Jobs, j)
+	}
+	slices.SortFunc(host.Jobs, func(a, b *HostJob) int { return cmp.Or(b.State.Severity()-a.State.Severity(), b.At.Compare(a.At)) })
+	if len(host.Jobs) == 0 {
+		if withoutJobs, err := h.db.HostsWithoutJobs(ctx); err != nil {
+			return nil, err
+		} else if slices.Contains(withoutJobs, row.ID) {
+			host.State = model.HostNew
+		}
+	}
+	host.Facts, _ = h.readFacts(ctx, row.Facts) // damaged facts count as missing
+	if packages, _ := h.readFacts(ctx, row.Packages); packages != nil {
+		host.Packages = packagesOf(packages)
+	}
+	return host, nil
+}
+
+// hostLines adds their groups to hosts.
+func (h *History) hostLines(ctx context.Context, hosts []store.Host) ([]*HostLine, error) {
+	lines, byID := []*HostLine{}, make(map[int64]*HostLine, len(hosts))
+	for _, host := range hosts {
+		byID[host.ID] = &HostLine{Name: host.Name, State: model.HostInSync, Seen: host.LastSeen, System: host.System, Kernel: host.Kernel, Groups: []string{}}
+		lines = append(lines, byID[host.ID])
+	}
+	memberships, err := h.db.Memberships(ctx, slices.Collect(maps.Keys(byID))...)
+	for _, m := range memberships {
+		if line := byID[m.Host]; line != nil {
+			line.Groups = append(line.Groups, m.Group)
+		}
+	}
+	return lines, err
+}
+
+// HostQuery selects hosts. Zero fields do not filter.
+type HostQuery struct {
+	Group         string
+	State         model.HostStatus
+	Text          string // in the name
+	Offset, Limit int
+}
+
+// Hosts returns a page of hosts, sorted by name, and the number of hosts on all pages.
+func (h *History) Hosts(ctx context.Context, q HostQuery) (page []*HostLine, total int, err error) {
+	fleet, err := h.cachedFleet(ctx, q.Group)
+	if err != nil {
+		return nil, 0, err
+	}
+	hosts, err := h.db.Hosts(ctx, q.Group, q.Text)
+	if err != nil {
+		return nil, 0, err
+	}
+	status := func(host store.Host) model.HostStatus { return cmp.Or(fleet.byHost[host.ID], model.HostInSync) }
+	hosts = slices.DeleteFunc(hosts, func(host store.Host) bool { return q.State != "" && status(host) != q.State })
+	slices.SortFunc(hosts, func(a, b store.Host) int { return compareNames(a.Name, b.Name) })
+	total, hosts = len(hosts), hosts[min(q.Offset, len(hosts)):]
+	if q.Limit > 0 {
+		hosts = hosts[:min(q.Limit, len(hosts))]
+	}
+	page, err = h.hostLines(ctx, hosts)
+	for i, line := range page {
+		line.State = status(hosts[i])
+	}
+	return page, total, err
+}

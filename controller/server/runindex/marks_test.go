@@ -1,0 +1,84 @@
+package runindex_test
+
+import (
+	"slices"
+	"testing"
+	"time"
+
+	"volant/controller/record"
+	"volant/controller/server/model"
+	"volant/controller/server/runindex"
+	"volant/controller/server/sample"
+	"volant/internal/testwait"
+)
+
+// TestMarks: who looks after a finding is said as long as it lasts, and a silenced one needs
+// no look until its time, on the hosts that it had.
+func TestMarks(t *testing.T) {
+	f := newFixture(t)
+	failing := func(hosts ...string) string {
+		ends := map[string]sample.Outcome{}
+		for _, h := range hosts {
+			ends[h] = sample.Outcome{Is: record.Failed, Message: "no space"}
+		}
+		return f.run(site(four, ends))
+	}
+	// fleet waits until it is so: an answer is used for a little while.
+	fleet := func(when string, good func(*runindex.Fleet) bool) *runindex.Fleet {
+		t.Helper()
+		var got *runindex.Fleet
+		if !testwait.Poll(10*time.Second, func() bool {
+			var err error
+			if got, err = f.Fleet(t.Context(), ""); err != nil {
+				t.Fatal(err)
+			}
+			return good(got)
+		}) {
+			t.Fatalf("%s: looks %+v, silenced %+v", when, got.Findings, got.Silenced)
+		}
+		return got
+	}
+	failing("web1", "web2")
+	look := fleet("failing", func(f *runindex.Fleet) bool { return len(f.Findings) == 1 }).Findings[0]
+	about := model.FindingKey{State: look.State, Job: look.Job, Task: look.Task}
+	for name, m := range map[string]*model.Mark{
+		"nothing there": {User: "ana", Key: model.FindingKey{State: model.HostFailed, Job: look.Job, Task: "other"}},
+		"no reason":     {User: "ana", Until: time.Now().Add(time.Hour), Key: about},
+		"over":          {User: "ana", Reason: "known", Until: time.Now().Add(-time.Hour), Key: about},
+		"for ever":      {User: "ana", Reason: "known", Until: time.Now().AddDate(2, 0, 0), Key: about},
+	} {
+		if _, ok := f.Mark(t.Context(), m).(model.UserError); !ok { //nolint:errorlint // it is not wrapped
+			t.Errorf("%s: it is taken", name)
+		}
+	}
+	mine := &model.Mark{User: "ana", Reason: "disk ordered", Key: about}
+	if err := f.Mark(t.Context(), mine); err != nil {
+		t.Fatal(err)
+	}
+	fleet("ana looks after it", func(f *runindex.Fleet) bool {
+		return len(f.Findings) == 1 && f.Findings[0].Mark != nil && f.Findings[0].Mark.User == "ana"
+	})
+	if m, err := f.Unmark(t.Context(), mine.ID); err != nil || m == nil || m.Key.Task != look.Task {
+		t.Errorf("taken back: %+v, %v", m, err)
+	}
+	silence := &model.Mark{User: "ben", Reason: "known", Until: time.Now().Add(time.Hour), Key: about}
+	if err := f.Mark(t.Context(), silence); err != nil {
+		t.Fatal(err)
+	}
+	fleet("silenced", func(f *runindex.Fleet) bool {
+		return len(f.Findings) == 0 && len(f.Silenced) == 1 && f.Failed == 2 && f.Open()["failing"] == 0
+	})
+	quiet := func(run string, at time.Time, want bool) {
+		t.Helper()
+		if got, err := f.Quiet(t.Context(), run, at); err != nil || got != want {
+			t.Errorf("a run is quiet: %v, %v, want %v", got, err, want)
+		}
+	}
+	quiet(failing("web1"), time.Now(), true)
+	last := failing("web1", "web3") // a further host
+	quiet(last, time.Now(), false)
+	fleet("the further host needs a look", func(f *runindex.Fleet) bool {
+		return len(f.Findings) == 1 && slices.Equal(f.Findings[0].Hosts, []string{"web3"}) && f.Open()["failing"] == 1
+	})
+	quiet(failing("web1"), time.Now().Add(2*time.Hour), false)
+}

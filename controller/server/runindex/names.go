@@ -1,0 +1,123 @@
+package runindex
+
+import (
+	"cmp"
+	"path"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"volant/controller/record"
+	"volant/controller/server/store"
+)
+
+const (
+	maxTitle = 500
+	// maxKey is the longest name that is indexed as it is. PostgreSQL limits keys to 2,700 bytes.
+	maxKey = 2000
+)
+
+// JobName is what a run counts as a run of: a playbook of a project, with tags where
+// only a part of it is run. It is "" for what is run once, such as ad-hoc commands.
+func JobName(s *record.Summary) string {
+	if s.Command == "adhoc" {
+		return ""
+	}
+	if s.Job != "" {
+		return clipped(s.Job, maxTitle)
+	}
+	if s.Hosts == nil || len(s.Playbooks) == 0 {
+		return ""
+	}
+	// A checkout of CI has another path than that of a colleague.
+	project := filepath.Base(s.Dir)
+	var names []string
+	for _, p := range s.Playbooks {
+		if rel, err := filepath.Rel(s.Dir, p); filepath.IsAbs(p) && err == nil {
+			p = rel
+		}
+		if p = path.Clean(p); strings.HasPrefix(p, "../") { // of another project
+			project, p = "", path.Base(path.Dir(p))+"/"+path.Base(p)
+		}
+		names = append(names, p)
+	}
+	name := path.Join(project, strings.Join(names, ", "))
+	if len(s.Tags) > 0 && !slices.Equal(s.Tags, []string{"all"}) {
+		name += " --tags " + strings.Join(s.Tags, ",")
+	}
+	if len(s.SkipTags) > 0 {
+		name += " --skip-tags " + strings.Join(s.SkipTags, ",")
+	}
+	return clipped(name, maxTitle)
+}
+
+// InventoryName tells the inventories of a project apart, wherever its checkout is.
+func InventoryName(s *record.Summary) string {
+	if s.Hosts == nil {
+		return ""
+	}
+	var names []string
+	for _, i := range s.Inventory {
+		if rel, err := filepath.Rel(s.Dir, i); filepath.IsAbs(i) && err == nil && filepath.IsLocal(rel) {
+			i = rel
+		}
+		names = append(names, filepath.Clean(i))
+	}
+	return clipped(strings.Join(names, " "), maxTitle)
+}
+
+// Title says what a run ran.
+func Title(s *record.Summary) string {
+	name := JobName(s)
+	if name == "" && s.Hosts != nil && s.Module != "" {
+		name = s.Pattern + " -m " + s.Module
+	}
+	return clipped(cmp.Or(name, strings.Join(append([]string{"volant", s.Command}, s.Args...), " ")), maxTitle)
+}
+
+func clipped(s string, most int) string {
+	if s = record.Cell(s); len(s) > most {
+		s = strings.ToValidUTF8(s[:most], "") + "..."
+	}
+	return s
+}
+
+// keyOf shortens a name that is too long for an index, and keeps it unique.
+func keyOf(name string) string {
+	if len(name) <= maxKey {
+		return name
+	}
+	return clipped(name, maxTitle) + store.Digest(name)
+}
+
+// compareNames orders web9 before web10.
+func compareNames(a, b string) int {
+	fullA, fullB := a, b
+	for a != "" && b != "" {
+		x, y := digits(a), digits(b)
+		if x > 0 && y > 0 {
+			m, n := strings.TrimLeft(a[:x], "0"), strings.TrimLeft(b[:y], "0")
+			if c := cmp.Or(cmp.Compare(len(m), len(n)), strings.Compare(m, n)); c != 0 {
+				return c
+			}
+			a, b = a[x:], b[y:]
+			continue
+		}
+		if a[0] != b[0] {
+			return cmp.Compare(a[0], b[0])
+		}
+		a, b = a[1:], b[1:]
+	}
+	if a == b { // they differ in leading zeros at most
+		return strings.Compare(fullA, fullB)
+	}
+	return cmp.Compare(len(a), len(b))
+}
+
+func digits(s string) int {
+	n := 0
+	for n < len(s) && s[n] >= '0' && s[n] <= '9' {
+		n++
+	}
+	return n
+}

@@ -1,0 +1,154 @@
+package runindex
+
+import (
+	"context"
+	"encoding/json"
+	"slices"
+	"strings"
+
+	"volant/controller/events"
+	"volant/controller/record"
+	"volant/controller/server/model"
+	"volant/controller/server/store"
+)
+
+// maxFindings bounds the failures, and the changes, that the index has of one run.
+const maxFindings = 2000
+
+// evaluate determines the status of each host after the run.
+func (x *indexer) evaluate(ctx context.Context) (err error) {
+	run := x.run
+	if run.JobID == 0 || run.HostSet == 0 || run.State == record.StateRunning || x.report.End == nil {
+		return nil
+	}
+	if x.before, err = x.tx.HostJobsToReplace(ctx, run.JobID); err != nil {
+		return err
+	}
+	x.results = make(map[string]*store.HostJob, len(x.recaps))
+	var differing []string
+	for _, host := range x.recaps {
+		status := model.HostInSync
+		switch outcome := host.State(); {
+		case outcome == record.StateUnreachable:
+			status = model.HostUnreachable
+		case outcome == record.StateFailed && run.Check: // often because check mode skipped what the task needs
+			if status = model.HostUnknown; host.Changed > 0 {
+				differing = append(differing, host.Host)
+			}
+		case outcome == record.StateFailed:
+			status = model.HostFailed
+		case outcome == record.StateChanged && run.Check:
+			differing = append(differing, host.Host)
+		}
+		id := x.hosts[host.Host]
+		if status == model.HostInSync && x.before[id].Status == status && (!run.Check || host.Changed == 0) {
+			continue // saveResults advances these all at once
+		}
+		x.results[host.Host] = &store.HostJob{Job: run.JobID, Host: id, Status: status, Started: run.Started, Run: run.ID}
+	}
+	return x.detectDrift(ctx, differing)
+}
+
+// incidental reports whether a change says nothing about the host by itself.
+func incidental(f *record.Finding) bool { return f.Unjudged != "" || f.Triggered }
+
+// saveFindings records what failed, was unreachable or changed.
+func (x *indexer) saveFindings(ctx context.Context) error {
+	if err := x.tx.DeleteFindings(ctx, x.run.ID); err != nil {
+		return err
+	}
+	// A host's first finding explains its status.
+	changes := slices.DeleteFunc(slices.Clone(x.report.Changed), incidental)
+	for _, f := range x.report.Changed {
+		if incidental(f) {
+			changes = append(changes, f)
+		}
+	}
+	for _, list := range [][]*record.Finding{x.report.Wrong, changes} {
+		for _, f := range list[:min(len(list), maxFindings)] {
+			if err := x.saveFinding(ctx, f); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+func (x *indexer) saveFinding(ctx context.Context, f *record.Finding) error {
+	ids, err := x.hostIDs(ctx, f.Hosts)
+	if err != nil {
+		return err
+	}
+	var members, pending []int
+	var explained []string
+	causes := map[int64]*events.Cause{}
+	for i, host := range f.Hosts {
+		members = append(members, int(ids[i]))
+		switch result := x.results[host]; {
+		case result == nil || result.Status == model.HostInSync || result.Status.Differs() && f.State != record.StateChanged:
+		case result.Status == model.HostDrifted && x.pending[hostFinding{host, f}]:
+			pending = append(pending, int(ids[i]))
+		default:
+			if result.Status == model.HostDrifted && f.By[host] != nil {
+				causes[ids[i]] = f.By[host]
+			}
+			if result.Finding == 0 {
+				explained = append(explained, host)
+			}
+		}
+	}
+	row := &store.Finding{
+		Number: f.Number, Task: f.Task, Path: clipped(f.Path, maxTitle), Message: x.message(f), State: f.State, Varied: f.Varied,
+		Members: record.Ranges(members), Pending: record.Ranges(pending), Incidental: incidental(f),
+	}
+	if len(causes) > 0 {
+		row.ChangedBy = encode(causes)
+	}
+	if err := x.tx.AddFinding(ctx, x.run, row, len(ids)); err != nil {
+		return err
+	}
+	for _, host := range explained {
+		result := x.results[host]
+		if result.Finding = row.ID; f.By[host] != nil {
+			result.ChangedBy = encode(f.By[host])
+		}
+	}
+	return nil
+}
+
+// message is a finding's message or diff, in a form that is the same in every checkout.
+func (x *indexer) message(f *record.Finding) string {
+	if len(x.report.Dir) <= 1 {
+		return f.Message + f.Diff
+	}
+	return f.Message + strings.ReplaceAll(f.Diff, x.report.Dir+"/", "")
+}
+
+// encode returns causes as JSON, or "" if a record has an impossible time.
+func encode(causes any) string {
+	text, err := json.Marshal(causes)
+	if err != nil {
+		return ""
+	}
+	return string(text)
+}
+
+// saveResults records the status of each host.
+func (x *indexer) saveResults(ctx context.Context) error {
+	if x.results == nil {
+		return nil
+	}
+	if r := x.report; r.Hosts != nil && r.Limit == "" && len(r.UnreadInventory) == 0 && !r.State.Bad() {
+		if err := x.tx.SaveCompleteRun(ctx, x.run.JobID, x.run.Inventory, x.run.Started); err != nil {
+			return err
+		}
+	}
+	for _, host := range x.recaps {
+		if result := x.results[host.Host]; result != nil && x.before[result.Host].Run <= x.run.ID { // records may arrive late
+			if err := x.tx.SaveHostJob(ctx, result, x.run.Inventory); err != nil {
+				return err
+			}
+		}
+	}
+	return x.tx.AdvanceHostsInSync(ctx, x.run)
+}

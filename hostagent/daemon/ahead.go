@@ -1,0 +1,270 @@
+package daemon
+
+import (
+	"context"
+	"io"
+	"sync"
+	"time"
+
+	"volant/hostagent/subtask"
+	"volant/internal/compress"
+	"volant/wire"
+	"volant/wire/frame"
+)
+
+const (
+	// answersTogether is how long answers that were read ahead wait for others, to travel
+	// in one packet.
+	answersTogether = 200 * time.Microsecond
+	// stopWithin is how long a sub-task waits for what is read ahead to end, which may hold
+	// the worker that it needs.
+	stopWithin = 50 * time.Millisecond
+	// readWithin bounds the work on one list. The controller uses no older answers.
+	readWithin = 5 * time.Second
+	// logWithin bounds how long the lines of one Used take.
+	logWithin = 5 * time.Second
+	// maxReadLists bounds the lists that a link remembers until the controller says what it
+	// used of them.
+	maxReadLists = 64
+)
+
+// readAhead is what a link reads before it is asked for.
+type readAhead struct {
+	mu      sync.Mutex // guards what follows
+	running map[*reading]struct{}
+	read    []*readList   // the latest last
+	lines   []*wire.Task  // to be written into the host's log
+	logged  chan struct{} // closed when they are; nil: there are none
+}
+
+// reading is one list of guesses that is worked on.
+type reading struct {
+	cancel context.CancelFunc
+	done   chan struct{}
+}
+
+// readList are the sub-tasks of one list that were answered.
+type readList struct {
+	id    wire.TaskID
+	tasks []*wire.Task
+}
+
+// readAhead answers the sub-tasks that will probably come next, after the result of m, up
+// to the first that would change something. None of it is journalled: what gets lost is
+// asked for again.
+func (l *link) readAhead(ctx context.Context, t *subtask.Conversation, m *wire.Task) error {
+	if err := t.Flush(); err != nil {
+		return err
+	}
+	var guesses wire.Guesses
+	b, err := compress.Decode(m.Ahead, wire.MaxAheadBytes)
+	if err == nil {
+		err = frame.Unmarshal(b, &guesses)
+	}
+	if err != nil {
+		l.sess.log.Warn("What is to be read ahead cannot be read", "err", err)
+		return nil
+	}
+	ctx, end := l.ahead.begin(ctx)
+	defer end()
+	l.agent.busy.add(1) // else a command that a module runs may ask the agent to make way
+	defer l.agent.busy.add(-1)
+	list := &readList{id: m.ID}
+	apart := apartFromLink()
+	flushed, size := time.Now(), 0
+	for i, raw := range guesses.Tasks[:min(len(guesses.Tasks), wire.MaxAhead)] {
+		task := new(wire.Task)
+		if err := task.ParseBody(raw); err != nil {
+			break
+		}
+		task.ID = m.ID
+		task.ID.N += uint32(i+1) << 8 // only to tell a worker which one to cancel
+		task.Mode, task.Ahead = wire.ModeRead, nil
+		body := l.sess.readOnly(ctx, apart, task)
+		if size += len(body); ctx.Err() != nil || size > wire.MaxAheadBytes {
+			break
+		}
+		answer := &wire.Ahead{N: uint32(i)}
+		if body != nil {
+			answer.Data = compress.Encode(body)
+			l.ahead.remember(list, task)
+		}
+		if err := t.Put(answer); err != nil || body == nil {
+			return err
+		}
+		if time.Since(flushed) > answersTogether {
+			if err := t.Flush(); err != nil {
+				return err
+			}
+			flushed = time.Now()
+		}
+	}
+	return nil
+}
+
+// unjournalled are the hooks of sub-tasks that no journal has.
+var unjournalled = subtask.Hooks{Started: func() error { return nil }, Forked: func(int) {}}
+
+// apartFromLink is a conversation with nobody.
+func apartFromLink() *subtask.Conversation {
+	return subtask.NewConversation(func() (wire.Message, error) { return nil, io.EOF }, frame.NewWriter(io.Discard))
+}
+
+// readOnly runs a sub-task in ModeRead or ModeLog and returns its encoded outcome, nil where
+// it would change something.
+func (s *agentSession) readOnly(ctx context.Context, t *subtask.Conversation, task *wire.Task) []byte {
+	out, body := s.execute(ctx, t, task, unjournalled)
+	if out.Fault != nil || !out.ReadOnly {
+		return nil
+	}
+	if body == nil {
+		var err error
+		if body, err = frame.Marshal(out); err != nil {
+			return nil
+		}
+	}
+	if task.Then != nil { // what is logged later depends on what followed
+		if body != nil && out.Result.Dict == nil {
+			out = new(wire.Outcome)
+			if frame.Unmarshal(body, out) != nil {
+				return nil
+			}
+		}
+		if out.Then.Dict == nil {
+			task.Then = nil
+		}
+	}
+	return body
+}
+
+// begin counts a list that is worked on, until end is called.
+func (a *readAhead) begin(ctx context.Context) (_ context.Context, end func()) {
+	ctx, cancel := context.WithTimeout(ctx, readWithin)
+	r := &reading{cancel: cancel, done: make(chan struct{})}
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if a.running == nil {
+		a.running = map[*reading]struct{}{}
+	}
+	a.running[r] = struct{}{}
+	return ctx, func() {
+		cancel()
+		a.mu.Lock()
+		delete(a.running, r)
+		a.mu.Unlock()
+		close(r.done)
+	}
+}
+
+// stop ends what is read ahead: a sub-task came, so the guesses were wrong.
+func (a *readAhead) stop() {
+	a.mu.Lock()
+	running := make([]*reading, 0, len(a.running))
+	for r := range a.running {
+		running = append(running, r)
+	}
+	a.mu.Unlock()
+	if len(running) == 0 {
+		return
+	}
+	for _, r := range running {
+		r.cancel()
+	}
+	late := time.After(stopWithin)
+	for _, r := range running {
+		select {
+		case <-r.done:
+		case <-late:
+			return
+		}
+	}
+}
+
+// remember keeps an answered sub-task until the controller says what it used of its list.
+func (a *readAhead) remember(list *readList, task *wire.Task) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if list.tasks = append(list.tasks, task); len(list.tasks) > 1 {
+		return
+	}
+	if a.read = append(a.read, list); len(a.read) > maxReadLists {
+		a.read = a.read[1:]
+	}
+}
+
+// used has the lines written into the host's log that the used answers stand for. They come
+// when the answers are used, not when they were read: the log shows what the play did.
+func (a *readAhead) used(l *link, m *wire.Used) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	for _, list := range a.read {
+		if list.id != m.ID {
+			continue
+		}
+		for _, n := range m.N {
+			if int(n) >= len(list.tasks) || list.tasks[n] == nil {
+				continue
+			}
+			task := *list.tasks[n]
+			list.tasks[n] = nil // its line comes once
+			if !task.Quiet() {
+				task.Mode = wire.ModeLog
+				a.lines = append(a.lines, &task)
+			}
+		}
+	}
+	if len(a.lines) > 0 && a.logged == nil {
+		a.logged = make(chan struct{})
+		l.slots.Go(func() { a.log(l.sess) }) // ends with the lines
+	}
+}
+
+// wait returns when the lines of all that was used are written.
+func (a *readAhead) wait() {
+	a.mu.Lock()
+	logged := a.logged
+	a.mu.Unlock()
+	if logged != nil {
+		<-logged
+	}
+}
+
+// waitBriefly lets a few pending lines be written before the next sub-task. Else both need a
+// worker at once, and a second worker costs sudo and a Python server of its own.
+func (a *readAhead) waitBriefly() {
+	a.mu.Lock()
+	logged := a.logged
+	a.mu.Unlock()
+	if logged != nil {
+		select {
+		case <-logged:
+		case <-time.After(stopWithin):
+		}
+	}
+}
+
+// log writes lines until there are no more.
+func (a *readAhead) log(s *agentSession) {
+	s.agent.busy.add(1)
+	defer s.agent.busy.add(-1)
+	apart := apartFromLink()
+	for {
+		a.mu.Lock()
+		lines := a.lines
+		a.lines = nil
+		if len(lines) == 0 {
+			close(a.logged)
+			a.logged = nil
+			a.mu.Unlock()
+			return
+		}
+		a.mu.Unlock()
+		ctx, cancel := context.WithTimeout(s.ctx, logWithin)
+		for _, task := range lines {
+			if ctx.Err() == nil {
+				s.execute(ctx, apart, task, unjournalled)
+			}
+		}
+		cancel()
+	}
+}

@@ -1,0 +1,32 @@
+package daemon
+
+import (
+	"context"
+	"sync"
+	"time"
+
+	"volant/wire/outbound"
+	"volant/wire/session"
+)
+
+// servePooled serves a connection that a controller keeps between its runs. Each stream is a
+// link, and needs the same permission as a new connection.
+func (a *Agent) servePooled(ctx context.Context, conn session.Conn) error {
+	var links sync.WaitGroup
+	defer links.Wait()
+	for {
+		s, err := session.AcceptPooled(ctx, conn)
+		if err != nil {
+			return nil // the pool or the agent ends
+		}
+		if a.allow != nil && a.allow(conn.Peer(), time.Time{}) != nil {
+			s.Reset() // the run logs in over SSH; links that are up check for themselves
+			continue
+		}
+		links.Go(func() { // ends with the stream and its sub-tasks
+			if err := a.ServeConn(ctx, session.AgentMux(outbound.Channel{Stream: s}, conn.Peer(), conn.RemoteAddr())); err != nil {
+				a.log.Info("Link refused", "remote", conn.RemoteAddr(), "err", err)
+			}
+		})
+	}
+}

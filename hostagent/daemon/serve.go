@@ -1,0 +1,224 @@
+package daemon
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"math/rand/v2"
+	"net"
+	"os"
+	"sync"
+	"time"
+
+	"volant/hostagent/callhome"
+	"volant/hostagent/dedup"
+	"volant/hostagent/home"
+	"volant/hostagent/idle"
+	"volant/hostagent/proc"
+	"volant/stage"
+	"volant/wire"
+	"volant/wire/session"
+)
+
+const (
+	firstPort = 20000
+	portTries = 200
+)
+
+// ServeOptions say how an agent listens.
+type ServeOptions struct {
+	Port   int    // 0: the last one used, else a free one above 20000
+	Listen string // address to bind; empty: all; "none": no socket
+	// Unit is the kind of systemd unit it runs in, "system" or "user". Port and Listen are
+	// then those of the last enrolment.
+	Unit string
+	// Handover asks the agent to make way for a successor, which Succeed starts.
+	Handover <-chan os.Signal
+	Succeed  func() error
+	// Ready is called once the agent listens.
+	Ready func(home.Serving)
+}
+
+// Serve runs the agent of a home until ctx ends. Its port and lock are then free at once.
+// Running sub-tasks finish without a link, and their results go to the journal. The
+// directories and the login of cfg are filled in.
+func Serve(ctx context.Context, h home.Home, cfg Config, opt ServeOptions) error {
+	if err := h.Open(); err != nil {
+		return err
+	}
+	if opt.Unit != "" {
+		w := h.ListenSettings()
+		opt.Port, opt.Listen = w.Port, w.Listen
+	}
+	lock, err := h.LockServing(ctx)
+	if err != nil {
+		return err
+	}
+	defer lock.Close() //nolint:errcheck // it is only locked
+	key, err := h.LoadKey(home.MachineHash())
+	if err != nil {
+		return err
+	}
+	id, err := session.NewIdentity(key)
+	if err != nil {
+		return err
+	}
+	cfg.CacheDir, cfg.StagingDir, cfg.JournalDir = h.Path("cache"), h.Path("staging"), h.Path("journal")
+	cfg.Login = h.LoginSource()
+	if _, err := dedup.Sweep(cfg.JournalDir, nil); err != nil {
+		return err
+	}
+	a, err := New(cfg)
+	if err != nil {
+		return err
+	}
+	defer a.Close() //nolint:errcheck // nothing was written
+	if err := a.busy.open(h.Path(idle.BusyFile)); err != nil {
+		return err
+	}
+	defer a.busy.close()
+	s := home.Serving{
+		PID: os.Getpid(), Start: stage.ProcessStart(os.Getpid()), Version: cfg.Version, Protocol: wire.Version,
+		Agent: id.Public(), Listen: opt.Listen, Since: time.Now().UTC().Truncate(time.Second), Unit: opt.Unit,
+	}
+	s.Exe, _ = proc.Executable()
+	s.Scope = home.CurrentScope()
+	g := home.NewGate(h, a.log)
+	g.Scope = s.Scope
+	a.allow, a.shutOut, a.fences.path = g.Serves, h.ShutOut, h.Path("fences.json")
+	id.AcceptVouchers(g.Redeem)
+	in, err := openSockets(h, a, id, g, opt)
+	if err != nil {
+		return err
+	}
+	s.Port = in.port()
+	if err := h.SaveServing(s); err != nil {
+		return errors.Join(err, in.close())
+	}
+	a.log.Info("Agent serves", "port", s.Port, "version", s.Version, "pid", s.PID)
+	if opt.Ready != nil {
+		opt.Ready(s)
+	}
+	go a.exec.Prune() // ends by itself
+	ctx, end := context.WithCancel(ctx)
+	defer end()
+	handover := make(chan struct{})
+	go func() { // ends with ctx
+		select {
+		case <-opt.Handover:
+			close(handover)
+			end()
+		case <-ctx.Done():
+		}
+	}()
+	if s.Scope != nil {
+		go a.guardScope(ctx, s.Scope) // ends with ctx
+	}
+	var conns sync.WaitGroup
+	caller := callhome.Caller{
+		Home: h, Identity: id, Log: a.log, Hello: callhome.Hello(cfg.Version),
+		Serve: func(ctx context.Context, rw io.ReadWriteCloser) { a.ServeRelayed(ctx, rw, id, g.Allow) },
+	}
+	conns.Go(func() { caller.Run(ctx) }) // ends with ctx
+	in.accept(ctx, a, id, g, &conns)
+	_ = lock.Close() // a successor may start now
+	a.log.Info("Agent ends", "running", a.Running())
+	select {
+	case <-handover:
+		if opt.Succeed != nil {
+			if err := opt.Succeed(); err != nil {
+				a.log.Error("Successor cannot be started", "err", err)
+			}
+		}
+	default:
+	}
+	finishRunning(h, a, &conns)
+	return nil
+}
+
+// acceptAll serves connections until ctx ends.
+func (a *Agent) acceptAll(ctx context.Context, l *session.Listener, conns *sync.WaitGroup) {
+	for {
+		conn, err := l.Accept(ctx)
+		if err != nil {
+			if ctx.Err() == nil {
+				a.log.Error("Listening ended", "err", err)
+			}
+			return
+		}
+		conns.Go(func() { // ends with the connection and its sub-tasks
+			if err := a.ServeConn(ctx, conn); err != nil {
+				a.log.Info("Link refused", "remote", conn.RemoteAddr(), "err", err)
+			}
+		})
+	}
+}
+
+// bind opens the UDP socket. Without a port in opt it is the last one used, or else a free
+// one above 20000, which is then used from now on.
+func bind(h home.Home, opt ServeOptions) (*net.UDPConn, error) {
+	ip := net.ParseIP(opt.Listen)
+	if opt.Listen != "" && ip == nil {
+		return nil, fmt.Errorf("agent_listen is not an address: %q", opt.Listen)
+	}
+	open := func(port int) (*net.UDPConn, error) {
+		return net.ListenUDP("udp", &net.UDPAddr{IP: ip, Port: port})
+	}
+	keep := func(c *net.UDPConn) (*net.UDPConn, error) {
+		if err := h.SavePort(c.LocalAddr().(*net.UDPAddr).Port); err != nil {
+			_ = c.Close()
+			return nil, err
+		}
+		return c, nil
+	}
+	if opt.Port != 0 {
+		c, err := open(opt.Port)
+		if err != nil {
+			return nil, fmt.Errorf("binding agent_port: %w", err)
+		}
+		return keep(c)
+	}
+	if port := h.SavedPort(); port != 0 {
+		if c, err := open(port); err == nil {
+			return c, nil
+		}
+	}
+	var last error
+	for range portTries {
+		c, err := open(firstPort + rand.IntN(65536-firstPort))
+		if err == nil {
+			return keep(c)
+		}
+		last = err
+	}
+	return nil, fmt.Errorf("finding a free UDP port: %w", last)
+}
+
+// uninstallPoll is how often an agent that finishes its sub-tasks checks whether it is
+// being uninstalled.
+const uninstallPoll = 100 * time.Millisecond
+
+// finishRunning waits until the running sub-tasks have ended. While the agent is being
+// uninstalled it ends them: nobody will ask for their results.
+func finishRunning(h home.Home, a *Agent, conns *sync.WaitGroup) {
+	done := make(chan struct{})
+	go func() { // ends with the connections and their sub-tasks
+		conns.Wait()
+		close(done)
+	}()
+	tick := time.NewTicker(uninstallPoll)
+	defer tick.Stop()
+	for {
+		if h.Uninstalled() {
+			_ = a.Close()
+			<-done
+			return
+		}
+		select {
+		case <-done:
+			return
+		case <-tick.C:
+		}
+	}
+}
