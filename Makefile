@@ -148,36 +148,36 @@ dist-test: dist ## the packages on new systemd hosts: installed, used, upgraded 
 	@VOLANT_SYSTEMD_LAB=1 VOLANT_TEST_RELEASE=1 VOLANT_DIST=$(CURDIR)/dist VOLANT_BIN=$(CURDIR)/bin VOLANT_ANSIBLE_CORE=$(REFERENCE) $(GO) test -count=1 -timeout 1h -run 'TestPackages|TestUpgradeAndBack' -v ./e2e
 
 bench: build reference ## volant beside ansible-core with pipelining on two systemd hosts (root)
-	@scripts/bench.sh
+	@bench/runs.sh
 
 .PHONY: bench-all
 bench-all: ## bench, bench-links, bench-language, loops and small files, one after the other (root, an hour; BEFORE=path/volant)
 	@ONLY='loop|small' $(MAKE) -j1 --keep-going bench bench-links bench-language bench-data
 
 bench-data: build reference ## large directories and files beside ansible-core on a systemd host (root; FILES=n SCALE=x ONLY=regexp)
-	@scripts/bench-data.sh
+	@bench/data.sh
 
 bench-public: build reference ## roles of k3s-ansible, devsec.hardening and DebOps beside ansible-core on systemd hosts (root; K3S=dir HARDENING=dir DEBOPS=dir)
-	@scripts/bench-public.sh
+	@bench/public.sh
 
 bench-links: build ## connects, memory a link, reconnect storm with 1,000 and 10,000 simulated agents; 100 hosts bootstrapped (SIZES="1000" COLD=0 for less)
-	@scripts/bench-links.sh
+	@bench/links.sh
 
 bench-pages: build ## pages of `volant serve` with a year of runs, in time and memory (RUNS=n of 500 hosts each, POSTGRES=1)
 	@VOLANT_TEST_POSTGRES=$(POSTGRES) VOLANT_BIN=$(CURDIR)/bin $(GO) test ./e2e/browser -run 'TestMeasure|TestDrawn' -count=1 -timeout 60m -v -measure -runs $(or $(RUNS),2000)
 
 bench-serve: T := $(if $(filter command line environment,$(origin T)),$(T),5m)
 bench-serve: build ## schedules of `volant serve` on 500 simulated hosts for T (5m), 2,000 runs an hour, the server killed every minute: none late, lost or doubled (SEED=n; SERVERS=n on PostgreSQL)
-	@scripts/measure.sh ./e2e/serve TestSchedules -serve.time $(T) -serve.seed $(or $(SEED),1) -serve.servers $(or $(SERVERS),0)
+	@bench/measure.sh ./e2e/serve TestSchedules -serve.time $(T) -serve.seed $(or $(SEED),1) -serve.servers $(or $(SERVERS),0)
 
 bench-relay: build ## 1,000 and 10,000 simulated agents that call `volant serve`, which is killed and started again (AGENTS_CALLING=n for one number)
-	@scripts/measure.sh ./e2e/relay TestComeBack -relay.agents $(or $(AGENTS_CALLING),1000$(comma)10000)
+	@bench/measure.sh ./e2e/relay TestComeBack -relay.agents $(or $(AGENTS_CALLING),1000$(comma)10000)
 
 bench-templates: reference ## a template rendered here, by Jinja2 and by ansible-core, as a table
 	@VOLANT_ANSIBLE_CORE=$(REFERENCE) $(GO) test ./controller/lang/template/difftest -run TestSpeed -count=1 -v -args -difftest.speed
 
 bench-language: build reference ## start-up, 10,000 hosts, includes and look-ups beside ansible-core (QUICK=1: the slow ones of ours alone)
-	@bin/volant shims .cache/shims >/dev/null && VOLANT_ANSIBLE_CORE=$(REFERENCE) python3 scripts/bench-language.py .cache/shims $(REFERENCE)/bin $(QUICK)
+	@bin/volant shims .cache/shims >/dev/null && VOLANT_ANSIBLE_CORE=$(REFERENCE) python3 bench/language.py .cache/shims $(REFERENCE)/bin $(QUICK)
 
 conformance: build reference ## ansible-core's own integration targets (TARGETS="a b"); with CORPUS=DIR recorded cases
 	@scripts/conformance.sh "$(CORPUS)" $(TARGETS)

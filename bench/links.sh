@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# bench-links.sh: what links cost. Agents are simulated on the same machine
+# links.sh: what links cost. Agents are simulated on the same machine
 # (volant-lab simulate: in as few processes as the limit of descriptors allows),
 # each with a key, port and QUIC of its own.
 #   warm connect of 1,000 and 10,000    a ping each, no SSH, links from nothing

@@ -1,8 +1,8 @@
 #!/usr/bin/env python3
-"""bench.py [SECTION...]: whole runs beside ansible-core, for docs/reference/performance.md, as text and as JSON in dist/bench.json.
+"""runs.py [SECTION...]: whole runs beside ansible-core, for docs/reference/performance.md, as text and as JSON in dist/bench.json.
 
 Sections: roles ordinary cold modules community budget before memory many fleet first. Needs root (systemd hosts), and what
-scripts/bench.sh prepares. RUNS (3), TASKS (100), MODULES and FLEET (10,100,1000) change how much is measured.
+bench/runs.sh prepares. RUNS (3), TASKS (100), MODULES and FLEET (10,100,1000) change how much is measured.
 """
 import json
 import os

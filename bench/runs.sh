@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# bench.sh [SECTION...]: volant beside ansible-core 2.19 with pipelining, without, and with Mitogen, on the same two
+# runs.sh [SECTION...]: volant beside ansible-core 2.19 with pipelining, without, and with Mitogen, on the same two
 # systemd hosts (root): the whole runs of docs/reference/performance.md, in one run. Text on standard output, JSON in
 # dist/bench.json. Sections: roles ordinary cold modules community budget before memory many fleet first; default: all.
 #
@@ -58,4 +58,4 @@ END
   fi
   if [ -d "$collections" ]; then export ANSIBLE_COLLECTIONS_PATH=$collections; fi
 fi
-python3 scripts/bench.py "$@" | tee dist/bench.txt
+python3 bench/runs.py "$@" | tee dist/bench.txt

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# bench-public.sh: the playbooks of bench/public with Volant and with ansible-core (pipelining), each side on a new
+# public.sh: the playbooks of bench/public with Volant and with ansible-core (pipelining), each side on a new
 # systemd host (root). Prints the times of the first and second pass, and whether the status of each task and item
 # and the recap are equal. Exits with 1 if a pass fails or they differ. The output of each pass is in dist/bench-public.
 #

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""bench-language.py VOLANT REFERENCE: the language and the inventory, Volant beside ansible-core, in one run.
+"""language.py VOLANT REFERENCE: the language and the inventory, Volant beside ansible-core, in one run.
 
 Processor time (user and system, children included), wall time and peak memory of one process, one after the other on the
 same machine. VOLANT is a directory of shims, REFERENCE the directory of ansible-core's commands.
