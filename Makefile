@@ -16,9 +16,7 @@ REFERENCE := $(CACHE)/reference
 T ?= 30s
 PKG ?= ./...
 
-comma := ,
-
-.PHONY: build install uninstall dist dist-test demo test e2e diff cores modules race lint fuzz chaos soak golden docs bench bench-data bench-public bench-links bench-pages bench-serve bench-relay bench-templates bench-language conformance cover clean help needs reference
+.PHONY: build install uninstall dist dist-test demo test e2e diff cores modules race lint fuzz chaos soak golden docs conformance cover clean help help-all needs reference
 
 # programs ARCH...: volant with the agents of these architectures inside, volant-agent and volant-lab.
 define programs
@@ -31,24 +29,24 @@ define programs
 	$(BUILD) -tags release -o $(BIN)/ ./cmd/volant ./cmd/volant-agent ./cmd/volant-lab
 endef
 
-build: needs ## static bin/volant (agents inside), bin/volant-agent, bin/volant-lab, bin/volant-corpus
+build: needs ## all programs in bin/, static, with the agents for amd64 and arm64 inside volant
 	$(call programs,$(AGENTS))
 	$(BUILD) -o $(BIN)/ ./cmd/volant-corpus
 
 .PHONY: native test-system test-release test-slow test-needs system-needs
-native: needs ## as build, with only the agent for this machine's architecture and without volant-corpus
+native: needs ## as build, with only this machine's agent and without volant-corpus
 	$(call programs,$(shell $(GO) env GOARCH))
 
-demo: native ## several hosts, a playbook through SSH bootstrap and QUIC, twice; recap and metrics; removes the hosts
+demo: native ## start some hosts, run a playbook on them twice, show the metrics, remove them
 	@scripts/demo.sh
 
 test: native test-needs ## unit and end-to-end tests, in under 10 minutes; passes without root
 	@scripts/isolate.sh scripts/test.sh default conformance
 
-test-system: system-needs native ## real OpenSSH, sudo, systemd hosts and Prometheus, the server on PostgreSQL, the race detector (root)
+test-system: system-needs native ## OpenSSH, sudo, systemd hosts, Prometheus, PostgreSQL, the race detector (root)
 	@scripts/isolate.sh scripts/test.sh hosts postgres race
 
-test-release: system-needs lint-tools ## everything, for hours; continues where it stopped and ends with a table (root; STEPS="diff cores" for some)
+test-release: system-needs lint-tools ## everything, for hours; continues where it stopped (root; STEPS="diff" for some)
 	@scripts/test-release.sh $(STEPS)
 
 test-slow: system-needs build ## the Go tests that are too slow for CI, such as those that build the released commits (root)
@@ -99,7 +97,7 @@ fuzz: reference ## every fuzz target, and templates against ansible-core, for T 
 chaos: ## random faults against real agents: every sub-task ran once or is reported lost (make chaos SEED=n RUNS=n)
 	@scripts/chaos.sh "$(SEED)" "$(RUNS)"
 
-.PHONY: chaos-servers e2e-servers bench-servers
+.PHONY: chaos-servers e2e-servers
 chaos-servers: build ## three servers on PostgreSQL, killed, frozen and cut off at random: nothing lost, nothing twice (SEED=n RUNS=n)
 	@$(GO) test -c -o bin/servers.test ./e2e/servers
 	@VOLANT_BIN=$(CURDIR)/bin bin/servers.test -test.run TestChaos -servers.seed $(or $(SEED),1) -servers.runs $(or $(RUNS),100)
@@ -111,9 +109,6 @@ sequences: native ## random requests, approvals, pushes and restarts, compared w
 
 e2e-servers: build ## the slow tests of several servers: upgrades from a5dd2967, and PostgreSQL stopped for OUTAGE (2m)
 	@VOLANT_BIN=$(CURDIR)/bin $(GO) test ./e2e/servers -count=1 -timeout 0 -v -args -servers.outage $(or $(OUTAGE),2m)
-
-bench-servers: build ## one, two and three servers on PostgreSQL: idle cost, click to first task, many runs, take-over (SERVERS=n for one number)
-	@for n in $(or $(SERVERS),1 2 3); do VOLANT_BIN=$(CURDIR)/bin $(GO) test ./e2e/servers -run TestFigures -count=1 -v -args -servers.figures $$n || exit 1; done
 
 soak: ## the same runs again and again for T: memory, descriptors and goroutines of both ends stay flat (make soak T=10m)
 	@scripts/soak.sh $(T)
@@ -141,43 +136,11 @@ install: $(if $(shell command -v $(GO)),build) ## volant with its man pages and 
 uninstall: ## remove what install put below PREFIX
 	scripts/install.sh --remove $(DESTDIR)$(PREFIX)
 
-dist: build ## packages for users in dist/: .deb, .rpm, .tar.gz and Python wheels, each for amd64 and arm64
+dist: build ## .deb, .rpm, .tar.gz and Python wheels in dist/, each for amd64 and arm64
 	@scripts/dist.sh $(VERSION) $(AGENTS)
 
 dist-test: dist ## the packages on new systemd hosts: installed, used, upgraded from the releases, removed (root)
 	@VOLANT_SYSTEMD_LAB=1 VOLANT_TEST_RELEASE=1 VOLANT_DIST=$(CURDIR)/dist VOLANT_BIN=$(CURDIR)/bin VOLANT_ANSIBLE_CORE=$(REFERENCE) $(GO) test -count=1 -timeout 1h -run 'TestPackages|TestUpgradeAndBack' -v ./e2e
-
-bench: build reference ## volant beside ansible-core with pipelining on two systemd hosts (root)
-	@bench/runs.sh
-
-.PHONY: bench-all
-bench-all: ## bench, bench-links, bench-language, loops and small files, one after the other (root, an hour; BEFORE=path/volant)
-	@ONLY='loop|small' $(MAKE) -j1 --keep-going bench bench-links bench-language bench-data
-
-bench-data: build reference ## large directories and files beside ansible-core on a systemd host (root; FILES=n SCALE=x ONLY=regexp)
-	@bench/data.sh
-
-bench-public: build reference ## roles of k3s-ansible, devsec.hardening and DebOps beside ansible-core on systemd hosts (root; K3S=dir HARDENING=dir DEBOPS=dir)
-	@bench/public.sh
-
-bench-links: build ## connects, memory a link, reconnect storm with 1,000 and 10,000 simulated agents; 100 hosts bootstrapped (SIZES="1000" COLD=0 for less)
-	@bench/links.sh
-
-bench-pages: build ## pages of `volant serve` with a year of runs, in time and memory (RUNS=n of 500 hosts each, POSTGRES=1)
-	@VOLANT_TEST_POSTGRES=$(POSTGRES) VOLANT_BIN=$(CURDIR)/bin $(GO) test ./e2e/browser -run 'TestMeasure|TestDrawn' -count=1 -timeout 60m -v -measure -runs $(or $(RUNS),2000)
-
-bench-serve: T := $(if $(filter command line environment,$(origin T)),$(T),5m)
-bench-serve: build ## schedules of `volant serve` on 500 simulated hosts for T (5m), 2,000 runs an hour, the server killed every minute: none late, lost or doubled (SEED=n; SERVERS=n on PostgreSQL)
-	@bench/measure.sh ./e2e/serve TestSchedules -serve.time $(T) -serve.seed $(or $(SEED),1) -serve.servers $(or $(SERVERS),0)
-
-bench-relay: build ## 1,000 and 10,000 simulated agents that call `volant serve`, which is killed and started again (AGENTS_CALLING=n for one number)
-	@bench/measure.sh ./e2e/relay TestComeBack -relay.agents $(or $(AGENTS_CALLING),1000$(comma)10000)
-
-bench-templates: reference ## a template rendered here, by Jinja2 and by ansible-core, as a table
-	@VOLANT_ANSIBLE_CORE=$(REFERENCE) $(GO) test ./controller/lang/template/difftest -run TestSpeed -count=1 -v -args -difftest.speed
-
-bench-language: build reference ## start-up, 10,000 hosts, includes and look-ups beside ansible-core (QUICK=1: the slow ones of ours alone)
-	@bin/volant shims .cache/shims >/dev/null && VOLANT_ANSIBLE_CORE=$(REFERENCE) python3 bench/language.py .cache/shims $(REFERENCE)/bin $(QUICK)
 
 conformance: build reference ## ansible-core's own integration targets (TARGETS="a b"); with CORPUS=DIR recorded cases
 	@scripts/conformance.sh "$(CORPUS)" $(TARGETS)
@@ -204,5 +167,17 @@ reference: ## ansible-core in a virtual environment of its own under .cache
 clean: ## remove what was built
 	rm -rf bin dist cmd/volant/agents
 
-help: ## this list
-	@awk -F ':.*## ' '/^[a-z0-9-]+:.*## /{printf "  %-16s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
+include bench/Makefile
+
+# describe TARGETS: prints the descriptions of the targets that match a regular expression.
+define describe
+awk -F ':.*## ' '/^($(1)):.*## /{printf "  %-16s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
+endef
+
+help: ## the common targets
+	@echo Build; $(call describe,build|native|install|uninstall|dist|clean)
+	@echo Test; $(call describe,test|test-system|test-release|race|lint|golden|cover)
+	@echo Other; $(call describe,demo|bench|help-all)
+
+help-all: ## every target, including the slow checks and the other benchmarks
+	@$(call describe,[a-z0-9-]+)

@@ -1,0 +1,38 @@
+# The benchmark targets. The Makefile of the repository includes this file: run make there.
+comma := ,
+
+.PHONY: bench bench-all bench-data bench-public bench-links bench-pages bench-serve bench-relay bench-servers bench-templates bench-language
+
+bench: build reference ## whole runs beside ansible-core with pipelining, on two systemd hosts (root)
+	@bench/runs.sh
+
+bench-all: ## bench, bench-links, bench-language, loops and small files, one after the other (root, an hour; BEFORE=path/volant)
+	@ONLY='loop|small' $(MAKE) -j1 --keep-going bench bench-links bench-language bench-data
+
+bench-data: build reference ## large directories and files beside ansible-core on a systemd host (root; FILES=n SCALE=x ONLY=regexp)
+	@bench/data.sh
+
+bench-public: build reference ## roles of k3s-ansible, devsec.hardening and DebOps beside ansible-core on systemd hosts (root; K3S=dir HARDENING=dir DEBOPS=dir)
+	@bench/public.sh
+
+bench-links: build ## connects, memory a link, reconnect storm with 1,000 and 10,000 simulated agents; 100 hosts bootstrapped (SIZES="1000" COLD=0 for less)
+	@bench/links.sh
+
+bench-pages: build ## pages of `volant serve` with a year of runs, in time and memory (RUNS=n of 500 hosts each, POSTGRES=1)
+	@VOLANT_TEST_POSTGRES=$(POSTGRES) VOLANT_BIN=$(CURDIR)/bin $(GO) test ./e2e/browser -run 'TestMeasure|TestDrawn' -count=1 -timeout 60m -v -measure -runs $(or $(RUNS),2000)
+
+bench-serve: T := $(if $(filter command line environment,$(origin T)),$(T),5m)
+bench-serve: build ## schedules of `volant serve` on 500 simulated hosts for T (5m), 2,000 runs an hour, the server killed every minute: none late, lost or doubled (SEED=n; SERVERS=n on PostgreSQL)
+	@bench/measure.sh ./e2e/serve TestSchedules -serve.time $(T) -serve.seed $(or $(SEED),1) -serve.servers $(or $(SERVERS),0)
+
+bench-relay: build ## 1,000 and 10,000 simulated agents that call `volant serve`, which is killed and started again (AGENTS_CALLING=n for one number)
+	@bench/measure.sh ./e2e/relay TestComeBack -relay.agents $(or $(AGENTS_CALLING),1000$(comma)10000)
+
+bench-servers: build ## one, two and three servers on PostgreSQL: idle cost, click to first task, many runs, take-over (SERVERS=n for one number)
+	@for n in $(or $(SERVERS),1 2 3); do VOLANT_BIN=$(CURDIR)/bin $(GO) test ./e2e/servers -run TestFigures -count=1 -v -args -servers.figures $$n || exit 1; done
+
+bench-templates: reference ## a template rendered here, by Jinja2 and by ansible-core, as a table
+	@VOLANT_ANSIBLE_CORE=$(REFERENCE) $(GO) test ./controller/lang/template/difftest -run TestSpeed -count=1 -v -args -difftest.speed
+
+bench-language: build reference ## start-up, 10,000 hosts, includes and look-ups beside ansible-core (QUICK=1: the slow ones of ours alone)
+	@bin/volant shims .cache/shims >/dev/null && VOLANT_ANSIBLE_CORE=$(REFERENCE) python3 bench/language.py .cache/shims $(REFERENCE)/bin $(QUICK)
