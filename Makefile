@@ -99,7 +99,7 @@ chaos: ## random faults against real agents: every sub-task ran once or is repor
 
 .PHONY: chaos-servers e2e-servers
 chaos-servers: build ## three servers on PostgreSQL, killed, frozen and cut off at random: nothing lost, nothing twice (SEED=n RUNS=n)
-	@$(GO) test -c -o bin/servers.test ./e2e/servers
+	@$(GO) test -c -o bin/servers.test ./e2e/multiserver
 	@VOLANT_BIN=$(CURDIR)/bin bin/servers.test -test.run TestChaos -servers.seed $(or $(SEED),1) -servers.runs $(or $(RUNS),100)
 
 .PHONY: sequences
@@ -108,7 +108,7 @@ sequences: native ## random requests, approvals, pushes and restarts, compared w
 		-sequences.seed $(or $(SEED),1) -sequences.runs $(or $(RUNS),25) -sequences.length $(or $(LENGTH),100)
 
 e2e-servers: build ## the slow tests of several servers: upgrades from a5dd2967, and PostgreSQL stopped for OUTAGE (2m)
-	@VOLANT_BIN=$(CURDIR)/bin $(GO) test ./e2e/servers -count=1 -timeout 0 -v -args -servers.outage $(or $(OUTAGE),2m)
+	@VOLANT_BIN=$(CURDIR)/bin $(GO) test ./e2e/multiserver -count=1 -timeout 0 -v -args -servers.outage $(or $(OUTAGE),2m)
 
 soak: ## the same runs again and again for T: memory, descriptors and goroutines of both ends stay flat (make soak T=10m)
 	@scripts/soak.sh $(T)

@@ -30,6 +30,7 @@ var may = map[string]string{
 	"controller/run": "stage wire metrics actions bootstrap hostagent",
 	"cmd":            "stage wire metrics actions bootstrap controller hostagent",
 	"e2e":            "stage wire metrics actions bootstrap controller hostagent cmd",
+	"bench":          "stage wire metrics actions bootstrap controller hostagent cmd e2e",
 }
 
 // mayInside lists, for packages whose top-level folder has layers, the packages of that

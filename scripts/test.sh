@@ -38,7 +38,7 @@ listed() {
 
 suite() {
   case $1 in
-  default) go_test default ./hostagent/modules ./e2e ./e2e/jobs ./... ;; # the longest first
+  default) go_test default ./hostagent/modules ./e2e ./e2e/jobruns ./... ;; # the longest first
   conformance) scripts/conformance.sh "" --fast ;;
   hosts) VOLANT_SYSTEMD_LAB=1 listed hosts system -parallel 4 ;;
   postgres)

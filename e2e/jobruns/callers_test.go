@@ -1,0 +1,91 @@
+package jobruns_test
+
+import (
+	"crypto/ed25519"
+	"encoding/json"
+	"net/url"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"syscall"
+	"testing"
+
+	"volant/controller/server/relay"
+	"volant/controller/server/settings"
+	"volant/internal/freeport"
+	"volant/internal/keyfile"
+)
+
+// TestCatchUp runs a job on a host that calls the server and was away when the job came: once
+// it is back, without anybody asking.
+func TestCatchUp(t *testing.T) {
+	f := bareFixture(t)
+	f.database = "" // the test works with the files of the data directory
+	port := freeport.Address(t).String()
+	f.with = func(s *settings.Settings) { s.Relay = settings.Relay{Listen: port, Address: port} }
+	f.write(map[string]string{
+		"volant.yml": "jobs: {laptops: {playbook: p.yml, inventory: volant.enrolled, schedules: [{cron: '0 0 29 2 *', zone: UTC, catch_up: 7d}]}}\n",
+		"p.yml":      "- hosts: all\n  gather_facts: false\n  tasks: [{command: 'true'}]\n",
+	})
+	f.start()
+	t.Cleanup(func() { f.stop() })
+
+	// What the printed command gives the agent.
+	var join relay.Join
+	text, err := os.ReadFile(filepath.Join(f.dir, "call.json"))
+	if err == nil {
+		err = json.Unmarshal(text, &join)
+	}
+	key, kerr := keyfile.Load(filepath.Join(f.dir, "controller.key"))
+	if err != nil || kerr != nil {
+		t.Fatal(err, kerr)
+	}
+	write(t, filepath.Join(f.dir, "server.yml"), "relay: {listen: '"+port+"', address: '"+port+"'}\n")
+	out, err := exec.Command(filepath.Join(os.Getenv("VOLANT_BIN"), "volant"), "agent", "enrol", "--server-dir", f.dir).Output()
+	token := regexp.MustCompile(`/enrol/([A-Z2-7]+)`).FindSubmatch(out)
+	if err != nil || token == nil {
+		t.Fatalf("%v: %s", err, out)
+	}
+	join.Token = string(token[1])
+	join.Controllers = []relay.Controller{{Key: key.Public().(ed25519.PublicKey), Name: "runs"}}
+	if text, err = json.Marshal(join); err != nil {
+		t.Fatal(err)
+	}
+	home := t.TempDir()
+	agent := func(action string) *exec.Cmd {
+		cmd := exec.Command(filepath.Join(os.Getenv("VOLANT_BIN"), "volant-agent"), action, "--home", home)
+		cmd.Stdin = strings.NewReader(string(text))
+		return cmd
+	}
+	if out, err := agent("join").CombinedOutput(); err != nil {
+		t.Fatalf("%v: %s", err, out)
+	}
+	t.Cleanup(func() {
+		if out, err := agent("uninstall").CombinedOutput(); err != nil {
+			t.Errorf("%v: %s", err, out)
+		}
+	})
+
+	var serving struct{ PID int }
+	if text, err := os.ReadFile(filepath.Join(home, "agent.json")); err != nil || json.Unmarshal(text, &serving) != nil {
+		t.Fatal(err, serving)
+	}
+	if err := syscall.Kill(serving.PID, syscall.SIGTERM); err != nil {
+		t.Fatal(err)
+	}
+	at, _ := f.post("ana", "/jobs/infra/laptops", url.Values{"what": {"run"}})
+	f.until(at, "unreachable")
+	again := agent("serve")
+	if err := again.Start(); err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() {
+		_ = again.Process.Signal(syscall.SIGTERM)
+		_ = again.Wait()
+	})
+	f.await("/runs?who=schedule", "a run that catches up", func(_, body string) bool {
+		return strings.Contains(body, "1 changed") || strings.Contains(body, `class="state changed"`)
+	})
+}

@@ -1,0 +1,98 @@
+package jobruns_test
+
+import (
+	"encoding/json"
+	"fmt"
+	"net/url"
+	"os"
+	"regexp"
+	"runtime"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+)
+
+// How soon things happen. On a busy machine a single measurement says little, so that the
+// best of several counts.
+const (
+	clickToTask  = 200 * time.Millisecond // from the click to the first task on a host
+	freeToBegun  = 100 * time.Millisecond // from a free place to the next run
+	measurements = 12
+)
+
+// idle tells whether this machine has a processor for what is measured.
+func idle(t *testing.T) bool {
+	t.Helper()
+	text, err := os.ReadFile("/proc/loadavg")
+	if err != nil {
+		t.Fatal(err)
+	}
+	load, err := strconv.ParseFloat(strings.Fields(string(text))[0], 64)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return load < float64(runtime.NumCPU())
+}
+
+var taskBegan = regexp.MustCompile(`"r\.stdout": "(\d+)"`)
+
+// TestQuick measures how long a run waits for the server. On a machine that is busy with
+// other things it only tells the figures. VOLANT_HOSTS names an inventory of other hosts than
+// this machine, with the same clock.
+func TestQuick(t *testing.T) {
+	f := newFixture(t)
+	hosts := "web1 ansible_connection=local\n"
+	if path := os.Getenv("VOLANT_HOSTS"); path != "" {
+		text, err := os.ReadFile(path)
+		if err != nil {
+			t.Fatal(err)
+		}
+		hosts = string(text)
+	}
+	f.write(map[string]string{
+		"mark.yml":   "- hosts: all\n  gather_facts: false\n  tasks:\n    - {name: Mark, shell: 'date +%s%N', register: r}\n    - {debug: {var: r.stdout}}\n",
+		"hosts":      hosts,
+		"volant.yml": "jobs:\n  mark: {playbook: mark.yml, inventory: hosts}\n",
+	})
+	best := time.Hour
+	for n := 0; n < measurements && (n < 3 || best > clickToTask); n++ {
+		clicked := time.Now()
+		at, _ := f.post("ana", "/jobs/infra/mark", url.Values{"what": {"run"}, "reason": {fmt.Sprint("measured ", n)}}) // or it is a double click
+		run := f.until(at, "1 host")
+		_, text := f.get("ana", "/runs/"+run+"/text")
+		began := taskBegan.FindStringSubmatch(text)
+		if began == nil {
+			t.Fatalf("no time in:\n%s", text)
+		}
+		ns, err := strconv.ParseInt(began[1], 10, 64)
+		if err != nil {
+			t.Fatal(err)
+		}
+		best = min(best, time.Unix(0, ns).Sub(clicked))
+	}
+	t.Logf("from the click to the first task: %d ms", best.Milliseconds())
+	if best > clickToTask && idle(t) {
+		t.Errorf("from the click to the first task it takes %s, more than %s", best, clickToTask)
+	}
+
+	// The second run of a job waits for the end of the first.
+	best = time.Hour
+	for n := 0; n < measurements && (n < 3 || best > freeToBegun); n++ {
+		f.post("ana", "/jobs/infra/mark", url.Values{"what": {"run"}, "reason": {fmt.Sprint("first ", n)}})
+		at, _ := f.post("ana", "/jobs/infra/mark", url.Values{"what": {"run"}, "reason": {fmt.Sprint("second ", n)}})
+		f.until(at, "1 host")
+		_, body := f.get("ana", "/api/v1/runs?most=2")
+		var runs []struct{ Begun, Ended time.Time }
+		if err := json.Unmarshal([]byte(body), &runs); err != nil || len(runs) != 2 {
+			t.Fatalf("%v\n%s", err, body)
+		}
+		if wait := runs[0].Begun.Sub(runs[1].Ended); wait > 0 {
+			best = min(best, wait)
+		}
+	}
+	t.Logf("from a free place to the next run: %d ms", best.Milliseconds())
+	if best > freeToBegun && idle(t) {
+		t.Errorf("from a free place to the next run it takes %s, more than %s", best, freeToBegun)
+	}
+}

@@ -1,0 +1,233 @@
+// Package multiserver_test runs several real servers on a real PostgreSQL, with real agents behind
+// SSH, and kills, freezes and cuts them off.
+package multiserver_test
+
+import (
+	"database/sql"
+	"encoding/json"
+	"fmt"
+	"io"
+	"net/http"
+	"net/http/cookiejar"
+	"net/url"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"volant/controller/server/store/storetest"
+	"volant/internal/testwait"
+)
+
+// site is a database, its servers, a project and hosts.
+type site struct {
+	program      string // that servers are started with; "": this build
+	settings     string // more lines of server.yml, which continue the list of projects
+	t            *testing.T
+	pg           *storetest.Postgres // nil: one server on SQLite
+	url          string
+	db           *sql.DB // not the store, which would migrate the database of a released server
+	project, lab string
+	work         string // where hosts write; not the project, which would change under queued requests
+	nodes        []*node
+	client       *http.Client // of an administrator
+}
+
+// steps is how many tasks steps.yml has. Each writes "REQUEST STEP" to the log of its host, and
+// then takes a while unless the file hurry is there. It waits as long as hold-REQUEST-STEP is there.
+const steps = 3
+
+// program is the path of a program of this build. An absolute path stays as it is.
+func program(name string) string {
+	if filepath.IsAbs(name) {
+		return name
+	}
+	return filepath.Join(os.Getenv("VOLANT_BIN"), name)
+}
+
+// newSite has PostgreSQL, but no server yet. jobs is the text below "jobs:" in volant.yml.
+func newSite(t *testing.T, hosts int, jobs string) *site {
+	t.Helper()
+	s := newSQLiteSite(t, hosts, jobs)
+	s.pg = storetest.Start(t)
+	s.url = s.pg.Database(t)
+	s.connect("pgx", s.url)
+	return s
+}
+
+func newSQLiteSite(t *testing.T, hosts int, jobs string) *site {
+	t.Helper()
+	if os.Getenv("VOLANT_BIN") == "" {
+		t.Skip("VOLANT_BIN names no directory with volant")
+	}
+	s := &site{t: t, project: t.TempDir(), lab: t.TempDir(), work: t.TempDir()}
+	s.command("volant-lab", "process", "up", "--hosts", fmt.Sprint(hosts), "--dir", s.lab)
+	t.Cleanup(func() { s.command("volant-lab", "down", "--dir", s.lab) })
+	play := "- hosts: all\n  gather_facts: false\n  vars: {q: \"{{ lookup('env', 'VOLANT_REQUEST') }}\"}\n  tasks:\n"
+	for i := 1; i <= steps; i++ {
+		play += fmt.Sprintf("  - shell: cd %[2]s; echo {{ q }} %[1]d >> {{ inventory_hostname }}.log; test -e hurry || sleep {{ pause | default(0) }}; while test -e hold-{{ q }}-%[1]d; do sleep 0.1; done\n", i, s.work)
+	}
+	s.write(s.project, "steps.yml", play)
+	s.write(s.project, "hosts", s.read(s.lab, "inventory.ini"))
+	s.write(s.project, "ansible.cfg", "[defaults]\ninterpreter_python = /usr/bin/python3\n")
+	s.setJobs(jobs)
+	return s
+}
+
+func (s *site) connect(driver, name string) {
+	db, err := sql.Open(driver, name)
+	s.must(err)
+	s.db = db
+	s.t.Cleanup(func() { s.must(db.Close()) })
+}
+
+func (s *site) setJobs(jobs string) {
+	s.write(s.project, "volant.new", "defaults: {inventory: hosts, playbook: steps.yml}\njobs:\n"+jobs)
+	s.must(os.Rename(filepath.Join(s.project, "volant.new"), filepath.Join(s.project, "volant.yml")))
+}
+
+func (s *site) must(err error) {
+	s.t.Helper()
+	if err != nil {
+		s.t.Fatal(err)
+	}
+}
+
+func (s *site) write(dir, name, text string) {
+	s.t.Helper()
+	s.must(os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600))
+}
+
+// read returns "" for a file that is not there.
+func (s *site) read(dir, name string) string {
+	b, _ := os.ReadFile(filepath.Join(dir, name))
+	return string(b)
+}
+
+func (s *site) command(name string, args ...string) string {
+	s.t.Helper()
+	out, err := exec.Command(program(name), args...).CombinedOutput()
+	if err != nil {
+		s.t.Fatalf("%s %s: %s\n%s", name, args, err, out)
+	}
+	return string(out)
+}
+
+// login creates a user by a link. Cookies ignore ports, so the login counts on all servers.
+func (s *site) login(name, link string) *http.Client {
+	const password = "three blue kettles"
+	jar, err := cookiejar.New(nil)
+	s.must(err)
+	client := &http.Client{Jar: jar, Timeout: time.Minute}
+	r, err := client.PostForm(link, url.Values{"name": {name}, "password": {password}, "again": {password}})
+	s.must(err)
+	s.must(r.Body.Close())
+	return client
+}
+
+// call uses the API of a server. A body makes it a POST; answer may be nil.
+func (n *node) call(path, body string, answer any) error {
+	method := http.MethodGet
+	if body != "" {
+		method = http.MethodPost
+	}
+	req, err := http.NewRequest(method, "http://"+n.address+path, strings.NewReader(body))
+	if err != nil {
+		return err
+	}
+	req.Header.Set("Content-Type", "application/json")
+	r, err := n.client.Do(req)
+	if err != nil {
+		return err
+	}
+	defer r.Body.Close() //nolint:errcheck // only read
+	text, err := io.ReadAll(r.Body)
+	if r.StatusCode >= 300 {
+		return fmt.Errorf("%s: %s: %.500s", path, r.Status, text)
+	}
+	if err != nil || answer == nil {
+		return err
+	}
+	return json.Unmarshal(text, answer)
+}
+
+// tryAsk requests a job of the project infra, or PROJECT/JOB.
+func (n *node) tryAsk(job, body string) (int64, error) {
+	if !strings.Contains(job, "/") {
+		job = "infra/" + job
+	}
+	var answer struct{ Request int64 }
+	err := n.call("/api/v1/jobs/"+job+"/runs", body, &answer)
+	return answer.Request, err
+}
+
+func (n *node) ask(job string) int64 {
+	n.t.Helper()
+	id, err := n.tryAsk(job, "{}")
+	n.must(err)
+	return id
+}
+
+// request is a row of the queue, with the state of its run.
+type request struct {
+	id, retry, attempt, stop, begun        int64
+	job, state, server, text, run, outcome string
+}
+
+func (s *site) requests(where string, args ...any) (out []request) {
+	s.t.Helper()
+	rows, err := s.db.Query(`SELECT q.id, q.retry, q.attempt, q.stop, q.begun, q.job, q.state, q.server, q.error, q.run, coalesce(r.state, '')
+		FROM requests q LEFT JOIN runs r ON r.id = q.run WHERE `+where+` ORDER BY q.id`, args...)
+	s.must(err)
+	defer rows.Close() //nolint:errcheck // the error is that of Err
+	for rows.Next() {
+		var q request
+		s.must(rows.Scan(&q.id, &q.retry, &q.attempt, &q.stop, &q.begun, &q.job, &q.state, &q.server, &q.text, &q.run, &q.outcome))
+		out = append(out, q)
+	}
+	s.must(rows.Err())
+	return out
+}
+
+func (s *site) request(id int64) request { return s.requests("q.id = $1", id)[0] }
+
+// ends waits for the end of a request, and expects an outcome.
+func (s *site) ends(id int64, outcome string) (q request) {
+	s.t.Helper()
+	testwait.Until(s.t, fmt.Sprint("the end of request ", id), func() bool {
+		q = s.request(id)
+		return q.state != "waiting" && q.state != "running" && q.outcome != "running"
+	})
+	if q.outcome != outcome {
+		s.t.Fatalf("want %q, got %+v", outcome, q)
+	}
+	return q
+}
+
+// askHeld starts a run on h1 that stays in its first task until release is called.
+func (n *node) askHeld(job string) (id int64, release func()) {
+	n.t.Helper()
+	n.must(n.db.QueryRow("SELECT coalesce(max(id), 0) + 1 FROM requests").Scan(&id))
+	hold := fmt.Sprintf("hold-%d-1", id)
+	n.write(n.work, hold, "")
+	n.ask(job)
+	testwait.Until(n.t, "the run to be in its first task", func() bool { return n.done("h1", id) == "1" && n.request(id).run != "" })
+	return id, func() { n.must(os.Remove(filepath.Join(n.work, hold))) }
+}
+
+// done are the steps that a request has begun on a host, such as "123".
+func (s *site) done(host string, id int64) (out string) {
+	for line := range strings.Lines(s.read(s.work, host+".log")) {
+		if step, ok := strings.CutPrefix(line, fmt.Sprint(id, " ")); ok {
+			out += strings.TrimSpace(step)
+		}
+	}
+	return out
+}
+
+func (s *site) resumeDatabase() {
+	s.pg.Resume(s.t)
+	s.connect("pgx", s.url)
+}

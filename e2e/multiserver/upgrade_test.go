@@ -1,0 +1,237 @@
+package multiserver_test
+
+import (
+	"encoding/json"
+	"flag"
+	"fmt"
+	"html"
+	"io"
+	"maps"
+	"net/http"
+	"net/url"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"syscall"
+	"testing"
+
+	"volant/e2e/releases"
+	"volant/internal/testwait"
+)
+
+var older = flag.String("servers.older", "", "the released volant that TestUpgrade uses; default: it builds commit a5dd2967")
+
+// TestUpgrade checks this build against the released program on the same data.
+func TestUpgrade(t *testing.T) {
+	slow(t)
+	released := *older
+	if released == "" {
+		released = filepath.Join(releases.Build(t, "a5dd2967"), "volant")
+	}
+	for name, test := range map[string]struct {
+		site func(*testing.T, int, string) *site
+		run  func(*upgrade)
+	}{
+		"and back on SQLite":     {newSQLiteSite, (*upgrade).andBack},
+		"and back on PostgreSQL": {newSite, (*upgrade).andBack},
+		"from a backup":          {newSQLiteSite, (*upgrade).fromBackup},
+		"rolling/requests":       {newSite, (*upgrade).shareRequests},
+		"rolling/takeover":       {newSite, (*upgrade).takeOver},
+		"rolling/pushes":         {newSite, (*upgrade).sharePushes},
+		"rolling/schedules":      {newSite, (*upgrade).shareSchedules},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			u := newUpgrade(test.site(t, 1, upgradeJobs), released)
+			test.run(u)
+			u.checkHostLog()
+		})
+	}
+}
+
+// The directory project infra and the git project shop both have these jobs.
+const upgradeJobs = `  site: {retry: true, parallel: true, prompts: {note: {default: none}}}
+  guarded: {retry: true, parallel: true, prompts: {note: {default: none}}, approve: leads}
+  pushed: {parallel: true, push: main}
+`
+
+var upgradeProjects = []string{"infra", "shop"}
+
+// upgrade is a site whose first server has the released program.
+type upgrade struct {
+	*site
+	released, repository string
+	first                *node
+	ben                  *http.Client // approves
+	commits              int
+	expected             map[int64]string // the steps that each request has done on the host
+}
+
+func newUpgrade(s *site, released string) *upgrade {
+	u := &upgrade{site: s, released: released, repository: s.t.TempDir(), expected: map[int64]string{}}
+	record := "  - copy: {content: '{{ note | default(commit) }}', dest: '" + s.work + "/value-{{ q }}'}\n"
+	s.write(s.project, "steps.yml", s.read(s.project, "steps.yml")+record)
+	s.must(os.CopyFS(u.repository, os.DirFS(s.project)))
+	u.git("init", "--quiet", "--initial-branch", "main")
+	u.commit()
+	s.write(s.work, "hook", "secret")
+	s.settings = fmt.Sprintf("  shop: {git: %q, branch: main, webhook: hook}\ngroups: {leads: [ben]}\nsecrets: {hook: {file: %s/hook, projects: [shop]}}\n", u.repository, s.work)
+	u.first = u.join(released)
+	invitation := u.first.post(s.client, "/access/invitations", url.Values{"name": {"ben"}, "role": {"operator"}})
+	u.ben = s.login("ben", "http://"+u.first.address+regexp.MustCompile(`/invite/[\w-]+`).FindString(invitation))
+	return u
+}
+
+func (u *upgrade) git(args ...string) {
+	cmd := exec.CommandContext(u.t.Context(), "git", slices.Concat([]string{"-C", u.repository, "-c", "user.name=Ana", "-c", "user.email=ana@example.com"}, args)...)
+	if out, err := cmd.CombinedOutput(); err != nil {
+		u.t.Fatalf("git %s: %v\n%s", args, err, out)
+	}
+}
+
+// commit returns the value that the job pushed writes in the new commit.
+func (u *upgrade) commit() string {
+	u.commits++
+	value := fmt.Sprint("commit", u.commits)
+	u.write(u.repository, "volant.yml", strings.Replace(u.read(u.project, "volant.yml"), "push: main", "push: main, description: "+value+", vars: {commit: "+value+"}", 1))
+	u.git("add", ".")
+	u.git("commit", "--quiet", "--message", value)
+	return value
+}
+
+// join adds a server with a program.
+func (u *upgrade) join(program string) *node {
+	u.program = program
+	n := u.add()
+	u.awaitCommit(n)
+	return n
+}
+
+func (u *upgrade) awaitCommit(n *node) {
+	testwait.Until(u.t, "the server to have the last commit", func() bool {
+		var jobs json.RawMessage
+		u.must(n.call("/api/v1/jobs", "", &jobs))
+		return strings.Contains(string(jobs), fmt.Sprintf(`"commit%d"`, u.commits))
+	})
+}
+
+// restart stops a server as a package upgrade does, and starts another program. Its runs go on.
+func (u *upgrade) restart(n *node, program string) {
+	n.findRuns()
+	u.must(n.process.Signal(syscall.SIGTERM))
+	<-n.ended
+	u.program = program
+	n.start()
+	u.awaitCommit(n)
+}
+
+// post sends a form, or loads the page if there is none, and returns the page that follows.
+func (n *node) post(user *http.Client, path string, form url.Values) string {
+	n.t.Helper()
+	method := http.MethodPost
+	if form == nil {
+		method = http.MethodGet
+	}
+	req, err := http.NewRequestWithContext(n.t.Context(), method, "http://"+n.address+path, strings.NewReader(form.Encode()))
+	n.must(err)
+	req.Header.Set("Content-Type", "application/x-www-form-urlencoded")
+	req.Header.Set("X-Gitlab-Token", "secret") // for the webhook
+	r, err := user.Do(req)
+	n.must(err)
+	defer r.Body.Close() //nolint:errcheck // only read
+	page, err := io.ReadAll(r.Body)
+	if n.must(err); r.StatusCode >= http.StatusMultipleChoices {
+		n.t.Fatalf("%s %s: expected success, got %s\n%s", method, path, r.Status, page)
+	}
+	return string(page)
+}
+
+func (u *upgrade) pause(n *node, hold string) {
+	n.post(u.client, "/pause", url.Values{"hold": {hold}, "reason": {"an upgrade"}})
+}
+
+// submit requests a job with a prompt value that succeeds checks.
+func (u *upgrade) submit(n *node, job string) int64 {
+	u.t.Helper()
+	id, err := n.tryAsk(job, `{"limit": "h1", "answers": {"note": "answered"}}`)
+	u.must(err)
+	return id
+}
+
+// approve submits the form on the request's page.
+func (u *upgrade) approve(n *node, id int64) {
+	u.t.Helper()
+	path, form := fmt.Sprint("/requests/", id), url.Values{}
+	page := regexp.MustCompile(`(?s)<form[^>]*/approve".*?</form>`).FindString(n.post(u.ben, path, nil))
+	if page == "" {
+		u.t.Fatalf("expected the page to offer the approval of %+v", u.request(id))
+	}
+	for _, field := range regexp.MustCompile(`type="hidden" name="([^"]*)" value="([^"]*)"`).FindAllStringSubmatch(page, -1) {
+		form.Set(field[1], html.UnescapeString(field[2]))
+	}
+	n.post(u.ben, path+"/approve", form)
+}
+
+func (u *upgrade) cancel(n *node, id int64) {
+	u.t.Helper()
+	u.must(n.call(fmt.Sprintf("/api/v1/requests/%d/cancel", id), "{}", nil))
+}
+
+// startHeld starts a request, approved if its job needs that, and keeps it in its first task.
+func (u *upgrade) startHeld(n *node, job string) (id int64, release func()) {
+	u.pause(n, "1")
+	id = u.submit(n, job)
+	if strings.HasSuffix(job, "guarded") {
+		u.approve(n, id)
+	}
+	hold := fmt.Sprintf("hold-%d-1", id)
+	u.write(u.work, hold, "")
+	u.pause(n, "")
+	testwait.Until(u.t, "the run to be in its first task", func() bool { return u.done("h1", id) == "1" && u.request(id).run != "" })
+	u.expected[id] = "1"
+	return id, func() { u.must(os.Remove(filepath.Join(u.work, hold))) }
+}
+
+// succeeds expects a request to run to its end with a value, and every server to show the run.
+func (u *upgrade) succeeds(id int64, value string) request {
+	u.t.Helper()
+	q := u.ends(id, "changed")
+	if got := u.read(u.work, fmt.Sprint("value-", id)); got != value || q.retry != 0 {
+		u.t.Errorf("expected one run with the value %q, got %q: %+v", value, got, q)
+	}
+	u.expected[id] = "123"
+	for _, n := range u.nodes {
+		if !n.hasEnded() {
+			n.shows(q)
+		}
+	}
+	return q
+}
+
+func (n *node) shows(q request) {
+	n.t.Helper()
+	var run struct{ State string }
+	if n.must(n.call("/api/v1/runs/"+q.run, "", &run)); run.State != q.outcome {
+		n.t.Errorf("expected server %s to show the run as %s, got %s", n.id, q.outcome, run.State)
+	}
+	n.must(n.call("/runs/"+q.run, "", nil))
+}
+
+// checkHostLog expects that nothing ran but what the test has waited for, and nothing twice.
+func (u *upgrade) checkHostLog() {
+	got := map[int64]string{}
+	for _, q := range u.requests("TRUE") {
+		if done := u.done("h1", q.id); done != "" {
+			got[q.id] = done
+		}
+		if q.state == "waiting" || q.state == "running" || q.state == "asked" {
+			u.t.Errorf("expected no open request, got %+v", q)
+		}
+	}
+	if !maps.Equal(got, u.expected) {
+		u.t.Errorf("expected the host to have done the steps %v, got %v", u.expected, got)
+	}
+}

@@ -1,0 +1,200 @@
+// Package relaying_test measures agents that call `volant serve`: whether all come back after
+// the server was killed, without coming at once, what an idle one costs, and how long runs take.
+package relaying_test
+
+import (
+	"bytes"
+	"flag"
+	"fmt"
+	"io"
+	"net/http"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"strconv"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"volant/internal/freeport"
+	"volant/internal/testwait"
+)
+
+var counts = flag.String("relay.agents", "", "how many agents call, such as 1000,10000")
+
+// backWithin is how long all agents may take to come back.
+const backWithin = time.Minute
+
+// TestComeBack has agents call a server, kills it and starts it again.
+func TestComeBack(t *testing.T) {
+	if *counts == "" {
+		t.Skip("make bench-relay measures this")
+	}
+	for text := range strings.SplitSeq(*counts, ",") {
+		n, err := strconv.Atoi(text)
+		if err != nil {
+			t.Fatal(err)
+		}
+		t.Run(text, func(t *testing.T) { comeBack(t, n) })
+	}
+}
+
+func comeBack(t *testing.T, n int) {
+	s := newServer(t, n)
+	s.start()
+	begun := time.Now()
+	s.simulate(n)
+	if !testwait.Poll(10*time.Minute, func() bool { return s.connected() >= n }) {
+		t.Fatalf("expected %d connected agents, got %d", n, s.connected())
+	}
+	fmt.Printf("%d agents, connected for the first time in %.0f s\n", n, time.Since(begun).Seconds())
+	time.Sleep(5 * time.Second) // the measurement excludes the connecting
+	used := s.processor()
+	const idle = 30 * time.Second
+	time.Sleep(idle) // the measured interval
+	percent := 100 * (s.processor() - used).Seconds() / idle.Seconds()
+	fmt.Printf("idle: the server takes %d MB, %.0f KB an agent, and %.1f %% of a processor\n", s.memory()>>20, float64(s.memory()-s.empty)/float64(n)/1e3, percent)
+	s.compare(n) // it also brings the agents into step
+	s.kill()
+	s.start()
+	down := time.Now()
+	most, last := 0, 0
+	for {
+		now := s.connected()
+		most, last = max(most, now-last), now
+		if now >= n {
+			break
+		}
+		if time.Since(down) > 3*backWithin {
+			t.Fatalf("only %d of %d agents are back after %s", now, n, 3*backWithin)
+		}
+		time.Sleep(time.Second) // the interval in which arrivals are counted
+	}
+	took := time.Since(down)
+	if took > backWithin {
+		t.Errorf("they took %s", took)
+	}
+	if n >= 1000 && most > n/5 {
+		t.Errorf("%d of %d agents came within one second", most, n)
+	}
+	fmt.Printf("%d agents at most came within a second\n", most)
+	fmt.Printf("%d agents, all back in %.0f s\n", n, took.Seconds())
+}
+
+// server is a `volant serve` with a relay.
+type server struct {
+	t     *testing.T
+	dir   string
+	page  string
+	call  []byte // what agents have to know to call, as JSON
+	cmd   *exec.Cmd
+	empty int64 // memory without agents
+}
+
+func newServer(t *testing.T, n int) *server {
+	t.Helper()
+	s := &server{t: t, dir: t.TempDir()}
+	page, relay := freeport.Address(t).String(), freeport.Address(t).String()
+	s.page = "http://" + page
+	data := filepath.Join(s.dir, "data")
+	if err := os.MkdirAll(data, 0o700); err != nil {
+		t.Fatal(err)
+	}
+	text := fmt.Sprintf("listen: %s\nrelay: {listen: %s, address: '%s'}\n", page, relay, relay)
+	if err := os.WriteFile(filepath.Join(data, "server.yml"), []byte(text), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	s.start()
+	time.Sleep(time.Second) // memory is measured at this age of the server
+	s.empty = s.memory()
+	out, err := exec.Command(program(), "agent", "enrol", "--server-dir", data, "--hosts", strconv.Itoa(n)).Output()
+	if err != nil {
+		t.Fatal(err)
+	}
+	// What the command would do with the agent.
+	script, err := exec.Command("sh", "-c", strings.TrimSuffix(strings.TrimSpace(string(out)), "| sudo sh")).Output()
+	if err != nil {
+		t.Fatalf("%s: %v", out, err)
+	}
+	found := regexp.MustCompile(`printf '%s\\n' '(\{.*\})'`).FindSubmatch(script)
+	if found == nil {
+		t.Fatalf("the program for hosts has no call: %s", script)
+	}
+	s.call = found[1]
+	s.kill()
+	return s
+}
+
+func program() string { return filepath.Join(os.Getenv("VOLANT_BIN"), "volant") }
+
+func (s *server) start() {
+	s.t.Helper()
+	s.cmd = exec.Command(program(), "serve", "--dir", filepath.Join(s.dir, "data"))
+	var log bytes.Buffer
+	s.cmd.Stderr = &log
+	if err := s.cmd.Start(); err != nil {
+		s.t.Fatal(err)
+	}
+	cmd := s.cmd
+	s.t.Cleanup(func() { _ = cmd.Process.Kill(); _ = cmd.Wait() })
+	if !testwait.Poll(time.Minute, func() bool {
+		r, err := http.Get(s.page + "/healthz")
+		return err == nil && r.Body.Close() == nil
+	}) {
+		s.t.Fatalf("expected the server to start: %s", log.String())
+	}
+}
+
+func (s *server) kill() {
+	_ = s.cmd.Process.Signal(syscall.SIGKILL)
+	_ = s.cmd.Wait()
+}
+
+var connectedLine = regexp.MustCompile(`(?m)^volant_server_agents_connected (\S+)$`)
+
+// connected is how many agents the server has.
+func (s *server) connected() int {
+	s.t.Helper()
+	r, err := http.Get(s.page + "/metrics")
+	if err != nil {
+		return 0
+	}
+	defer r.Body.Close() //nolint:errcheck // only read
+	text, err := io.ReadAll(r.Body)
+	found := connectedLine.FindSubmatch(text)
+	if err != nil || found == nil {
+		s.t.Fatalf("no number of agents: %v\n%s", err, text)
+	}
+	n, err := strconv.ParseFloat(string(found[1]), 64)
+	if err != nil {
+		s.t.Fatal(err)
+	}
+	return int(n)
+}
+
+// memory is what the server's process has in memory, in bytes.
+func (s *server) memory() int64 {
+	text, err := os.ReadFile(fmt.Sprintf("/proc/%d/statm", s.cmd.Process.Pid))
+	if err != nil {
+		s.t.Fatal(err)
+	}
+	var size, resident int64
+	if _, err := fmt.Sscan(string(text), &size, &resident); err != nil {
+		s.t.Fatal(err)
+	}
+	return resident * int64(os.Getpagesize())
+}
+
+// processor is the processor time that the server has used.
+func (s *server) processor() time.Duration {
+	text, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", s.cmd.Process.Pid))
+	if err != nil {
+		s.t.Fatal(err)
+	}
+	f := strings.Fields(string(text[bytes.LastIndexByte(text, ')')+2:]))
+	user, _ := strconv.Atoi(f[11])
+	system, _ := strconv.Atoi(f[12])
+	return time.Duration(user+system) * 10 * time.Millisecond
+}
