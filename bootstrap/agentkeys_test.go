@@ -9,6 +9,8 @@ import (
 	"path/filepath"
 	"testing"
 
+	"volant/internal/testneed"
+
 	"golang.org/x/crypto/ssh"
 	"golang.org/x/crypto/ssh/agent"
 )
@@ -35,7 +37,7 @@ func (b *boundAgent) SignWithFlags(key ssh.PublicKey, data []byte, flags agent.S
 // TestAgentKeys: keys of an ssh-agent get in where ssh gets in with them, and a key
 // that cannot sign leaves the others their turn.
 func TestAgentKeys(t *testing.T) {
-	needSSH(t)
+	testneed.Programs(t, "ssh")
 	dir := t.TempDir()
 	file, locked := filepath.Join(dir, "key"), filepath.Join(dir, "locked")
 	writeKey(t, file, "")

@@ -7,6 +7,8 @@ import (
 	"strings"
 	"testing"
 
+	"volant/internal/testneed"
+
 	"golang.org/x/crypto/ssh"
 )
 
@@ -31,7 +33,7 @@ func negotiatedKex(t *testing.T, o Options) string {
 }
 
 func TestMLKEMIsAddedOnlyToDefaultKeyExchanges(t *testing.T) {
-	needSSH(t)
+	testneed.Programs(t, "ssh")
 	const (
 		mlkem, x25519, p256 = ssh.KeyExchangeMLKEM768X25519, ssh.KeyExchangeCurve25519, ssh.KeyExchangeECDHP256
 		openSSH92           = "sntrup761x25519-sha512," + x25519 + "," + p256

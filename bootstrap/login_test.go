@@ -24,6 +24,7 @@ import (
 	"time"
 
 	"volant/bootstrap/knownhosts"
+	"volant/internal/testneed"
 
 	"golang.org/x/crypto/ssh"
 )
@@ -187,7 +188,7 @@ func recordedOutcomes(t *testing.T) map[string]outcome {
 // In known_hosts NAME is the host's with its port, and RSA, ED, EC its keys;
 // OTHER is another key.
 func TestLogin(t *testing.T) {
-	needSSH(t)
+	testneed.Programs(t, "ssh")
 	outcomes := recordedOutcomes(t)
 	dir := t.TempDir()
 	key := filepath.Join(dir, "key")
@@ -402,7 +403,7 @@ func sshLogin(t *testing.T, port int, key, password, args string, more ...string
 // TestAgentOfChangedHost: a host whose key has changed gets no ssh-agent, whoever
 // logs in.
 func TestAgentOfChangedHost(t *testing.T) {
-	needSSH(t)
+	testneed.Programs(t, "ssh")
 	key := filepath.Join(t.TempDir(), "key")
 	writeKey(t, key, "")
 	s := serveLogins(t, signerOf(t, key).PublicKey(), "ED", nil)

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"volant/bootstrap/knownhosts"
+	"volant/internal/testneed"
 	"volant/internal/testwait"
 
 	"golang.org/x/crypto/ssh"
@@ -115,7 +116,7 @@ func TestManyAgentKeys(t *testing.T) {
 	}
 	for _, way := range []string{SSHNative, SSHOpen} {
 		if way == SSHOpen {
-			needSSH(t)
+			testneed.Programs(t, "ssh")
 		}
 		o = forServer(t, s, "")
 		o.AuthSock, o.PrivateKey, o.SSH = socket, string(text), way
@@ -129,7 +130,7 @@ func TestManyAgentKeys(t *testing.T) {
 // TestSharedConnection: a connection that the user shares is used, also where no
 // other login works, and it is never ended.
 func TestSharedConnection(t *testing.T) {
-	needSSH(t)
+	testneed.Programs(t, "ssh")
 	dir, err := os.MkdirTemp("", "cm") //nolint:usetesting // a socket needs a short name
 	if err != nil {
 		t.Fatal(err)
@@ -181,7 +182,7 @@ func TestSharedConnection(t *testing.T) {
 
 // TestLongTemporaryDirectory: the names of ssh's sockets stay short.
 func TestLongTemporaryDirectory(t *testing.T) {
-	needSSH(t)
+	testneed.Programs(t, "ssh")
 	key := filepath.Join(t.TempDir(), "key")
 	writeKey(t, key, "")
 	s := serveLogins(t, signerOf(t, key).PublicKey(), "ED", nil)

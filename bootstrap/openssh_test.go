@@ -3,22 +3,15 @@ package bootstrap
 import (
 	"context"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
 	"time"
 
+	"volant/internal/testneed"
 	"volant/internal/testwait"
 )
-
-func needSSH(t *testing.T) {
-	t.Helper()
-	if _, err := exec.LookPath("ssh"); err != nil {
-		t.Skip("needs the ssh program (openssh-client)")
-	}
-}
 
 // open is o with the system's ssh.
 func open(o Options) Options {
@@ -28,7 +21,7 @@ func open(o Options) Options {
 
 // TestOpenSSH: the same bootstrap over the system's ssh.
 func TestOpenSSH(t *testing.T) {
-	needSSH(t)
+	testneed.Programs(t, "ssh")
 	l := newLab(t, "process", 3)
 	o := open(l.options("h1"))
 	t.Run("commands", func(t *testing.T) {
@@ -168,7 +161,7 @@ func TestAuto(t *testing.T) {
 
 // TestMatchExec: what only the system's ssh evaluates takes effect by itself.
 func TestMatchExec(t *testing.T) {
-	needSSH(t)
+	testneed.Programs(t, "ssh")
 	l := newLab(t, "process", 2)
 	b, err := os.ReadFile(l.path("ssh_config"))
 	if err != nil {

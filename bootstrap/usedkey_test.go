@@ -9,13 +9,14 @@ import (
 
 	"golang.org/x/crypto/ssh"
 
+	"volant/internal/testneed"
 	"volant/internal/testwait"
 )
 
 // TestLoginKey: the agent is told the key that the host let in, whoever logs in
 // and however many others were offered first.
 func TestLoginKey(t *testing.T) {
-	needSSH(t)
+	testneed.Programs(t, "ssh")
 	l := newLab(t, "process", 2)
 	pub, err := os.ReadFile(l.path("keys", "id.pub"))
 	if err != nil {

@@ -17,6 +17,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"volant/internal/fileid"
+	"volant/internal/testneed"
 	"volant/internal/testwait"
 )
 
@@ -33,13 +34,6 @@ func machine(t *testing.T) Machine {
 	}
 	uid, _ := strconv.Atoi(u.Uid)
 	return Machine{Home: u.HomeDir, User: u.Username, UID: uid, Name: name, Getenv: os.LookupEnv}
-}
-
-func needSSH(t *testing.T) {
-	t.Helper()
-	if _, err := exec.LookPath("ssh"); err != nil {
-		t.Skip("needs the ssh program (openssh-client)")
-	}
 }
 
 func write(t *testing.T, file, text string) string {
@@ -225,7 +219,7 @@ func compareWithSSH(t *testing.T, name string, q Question) {
 
 // TestAnswerFollowsProgram expects ssh's answer for every host where ssh and Read disagree.
 func TestAnswerFollowsProgram(t *testing.T) {
-	needSSH(t)
+	testneed.Programs(t, "ssh")
 	program := write(t, filepath.Join(t.TempDir(), "ssh"), "#!/bin/sh\nssh \"$@\" | grep -v '^proxycommand '\n")
 	if err := os.Chmod(program, 0o700); err != nil { //nolint:gosec // a program
 		t.Fatal(err)
@@ -262,7 +256,7 @@ func counting(t *testing.T) (program string, asked func() int) {
 // TestAnswer: for every text and host the answer is that of ssh, also where it
 // was made of what ssh said of another host.
 func TestAnswer(t *testing.T) {
-	needSSH(t)
+	testneed.Programs(t, "ssh")
 	m := machine(t)
 	for name, text := range configs {
 		t.Run(name, func(t *testing.T) {
@@ -298,7 +292,7 @@ func TestAnswer(t *testing.T) {
 // TestAskedOnce: one question serves all hosts that the same blocks match, until
 // a file changes; a command of a Match exec is run for each.
 func TestAskedOnce(t *testing.T) {
-	needSSH(t)
+	testneed.Programs(t, "ssh")
 	m := machine(t)
 	program, asked := counting(t)
 	file := filepath.Join(t.TempDir(), "config")

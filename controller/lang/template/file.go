@@ -10,6 +10,7 @@ import (
 
 	"volant/controller/lang/jinja"
 	"volant/controller/lang/trust"
+	"volant/internal/py"
 	"volant/internal/py/value"
 )
 
@@ -85,7 +86,7 @@ func (s *Scope) TemplateFile(path, src string, opt FileOptions, extra *value.Dic
 	}
 	paths := []string{}
 	for _, p := range append(append([]string(nil), s.opt.SearchPath...), s.opt.Basedir, dirName(path)) {
-		paths = append(paths, joinPath(p, "templates"), p)
+		paths = append(paths, py.Join(p, "templates"), p)
 	}
 	t := value.NewTemplate(data, value.Pos{File: path})
 	var v any
@@ -128,7 +129,7 @@ func (s *Scope) templateLookup(path, src string, opt FileOptions, extra *value.D
 	}
 	paths := []string{dirName(path)}
 	for _, p := range s.opt.SearchPath {
-		paths = append(paths, joinPath(p, "templates"), p)
+		paths = append(paths, py.Join(p, "templates"), p)
 	}
 	if s.depth++; s.depth > maxNesting {
 		s.depth--
@@ -302,7 +303,7 @@ func (l *fileLoader) Load(c *jinja.Context, name, _ string) (*jinja.Template, er
 	rel := strings.Trim(name, "/")
 	if rel != "" {
 		for _, dir := range l.paths {
-			p := joinPath(dir, rel)
+			p := py.Join(dir, rel)
 			st, err := os.Stat(p)
 			if err != nil || st.IsDir() {
 				continue

@@ -10,6 +10,7 @@ import (
 	"volant/controller/lang/jinja"
 	"volant/controller/lang/trust"
 	"volant/internal/lazyregexp"
+	"volant/internal/py"
 	"volant/internal/py/value"
 )
 
@@ -51,22 +52,6 @@ func splitPath(p string) (head, tail string) {
 	return head, tail
 }
 
-// joinPath is Python's os.path.join.
-func joinPath(parts ...string) string {
-	out := ""
-	for i, p := range parts {
-		switch {
-		case i == 0 || strings.HasPrefix(p, "/"):
-			out = p
-		case out == "" || strings.HasSuffix(out, "/"):
-			out += p
-		default:
-			out += "/" + p
-		}
-	}
-	return out
-}
-
 // normPath is Python's os.path.normpath: two leading slashes stay two.
 func normPath(p string) string {
 	if p == "" {
@@ -105,11 +90,11 @@ func splitExt(p string) (root, ext string) {
 }
 
 // absPath is os.path.abspath.
-func (s *Scope) absPath(p string) string { return normPath(joinPath(s.e.opt.Dir, p)) }
+func (s *Scope) absPath(p string) string { return normPath(py.Join(s.e.opt.Dir, p)) }
 
 // realPath is os.path.realpath: links are followed as far as things exist.
 func (s *Scope) realPath(p string) string {
-	p = joinPath(s.e.opt.Dir, p)
+	p = py.Join(s.e.opt.Dir, p)
 	rest := strings.Split(p, "/")
 	out := "/"
 	for links := 0; len(rest) > 0; {
@@ -125,14 +110,14 @@ func (s *Scope) realPath(p string) string {
 			}
 			continue
 		}
-		next := joinPath(out, part)
+		next := py.Join(out, part)
 		target, err := os.Readlink(next)
 		if err != nil {
 			out = next
 			continue
 		}
 		if links++; links > 40 {
-			return joinPath(append([]string{next}, rest...)...)
+			return py.Join(append([]string{next}, rest...)...)
 		}
 		if strings.HasPrefix(target, "/") {
 			out = "/"
@@ -241,14 +226,14 @@ func pathJoin(_ *jinja.Context, a []any) (any, error) {
 	return joinTrusted(parts...), nil
 }
 
-// joinTrusted is joinPath for parts of which some may be a host's, see
+// joinTrusted is py.Join for parts of which some may be a host's, see
 // trust.KeepPath.
 func joinTrusted(parts ...string) string {
 	own, path := true, true
 	for _, p := range parts {
 		own, path = own && trust.Known(p), path && trust.Path(p)
 	}
-	out := joinPath(parts...)
+	out := py.Join(parts...)
 	if path && !own {
 		return trust.KeepPath(out)
 	}
@@ -314,7 +299,7 @@ func (s *Scope) unfrack(p, base string) string {
 		if base == "" {
 			return s.absPath(p)
 		}
-		p = joinPath(base, p)
+		p = py.Join(base, p)
 	}
 	return normPath(p)
 }

@@ -138,11 +138,11 @@ func fileglobLookup(l *LookupCall) ([]any, error) {
 			}
 		} else {
 			for _, p := range l.Scope.searchPath() {
-				found = append(found, joinPath(p, "files"), p)
+				found = append(found, py.Join(p, "files"), p)
 			}
 		}
 		for _, p := range found {
-			if names := globFiles(joinPath(p, file)); len(names) > 0 {
+			if names := globFiles(py.Join(p, file)); len(names) > 0 {
 				for _, n := range names {
 					out = append(out, n)
 				}

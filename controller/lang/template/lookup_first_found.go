@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"volant/controller/lang/trust"
+	"volant/internal/py"
 	"volant/internal/py/value"
 )
 
@@ -185,7 +186,7 @@ func (l *LookupCall) candidates(terms []any, o *firstFoundOptions) ([]candidate,
 		}
 		for _, p := range paths {
 			for _, n := range names {
-				c := candidate{joinPath(p.text, n.text), append(slices.Clip(p.from), n.from...)}
+				c := candidate{py.Join(p.text, n.text), append(slices.Clip(p.from), n.from...)}
 				if l.Scope.mark && p.path() && n.path() {
 					c.text = trust.KeepPath(c.text)
 				}

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"volant/internal/py"
 	"volant/internal/py/value"
 )
 
@@ -258,7 +259,7 @@ func lockPassword(done <-chan struct{}, path string) (release func(), err error)
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return nil, osError(err, dir)
 	}
-	lock := joinPath(dir, fmt.Sprintf("%x.ansible_lockfile", sha1.Sum([]byte(path))))
+	lock := py.Join(dir, fmt.Sprintf("%x.ansible_lockfile", sha1.Sum([]byte(path))))
 	for wait := 10 * time.Millisecond; ; wait *= 2 {
 		f, err := os.OpenFile(lock, os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o600)
 		if err == nil {

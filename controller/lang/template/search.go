@@ -10,6 +10,7 @@ import (
 
 	"volant/controller/lang/vault"
 	"volant/controller/usererr"
+	"volant/internal/py"
 	"volant/internal/py/value"
 	"volant/internal/source"
 )
@@ -33,16 +34,16 @@ func (s *Scope) FindFile(dir, name string) (path string, tried []string, ok bool
 	first, _, _ := strings.Cut(name, "/")
 	add := func(base string, dirs bool) {
 		if dirs && first != dir && dir != "" {
-			tried = append(tried, joinPath(base, dir, name))
+			tried = append(tried, py.Join(base, dir, name))
 		}
-		tried = append(tried, joinPath(base, name))
+		tried = append(tried, py.Join(base, name))
 	}
 	for _, p := range s.searchPath() {
 		p = s.unfrack(p, "")
 		up, _ := splitPath(p)
 		if strings.HasSuffix(up, "/tasks") && (s.opt.RolePath != "" || isRole(p)) {
 			role, _ := splitPath(up)
-			tried = append(tried, joinPath(role, dir, name), joinPath(up, name))
+			tried = append(tried, py.Join(role, dir, name), py.Join(up, name))
 		}
 		add(p, true)
 	}
@@ -84,7 +85,7 @@ func isRole(p string) bool {
 	for _, base := range []string{p, up} {
 		for _, dir := range []string{"tasks", "meta"} {
 			for _, ext := range []string{".yml", ".yaml", ""} {
-				if exists(joinPath(base, dir, "main"+ext)) {
+				if exists(py.Join(base, dir, "main"+ext)) {
 					return true
 				}
 			}

@@ -78,9 +78,6 @@ func Register(mux humago.Mux, o Options) *API {
 	return a
 }
 
-// OpenAPI is the description of the API.
-func (a *API) OpenAPI() *huma.OpenAPI { return a.huma.OpenAPI() }
-
 // quiet keeps huma's errors, for which it has one place, from repeating what was sent:
 // that may be secret.
 var quiet = sync.OnceFunc(func() {
