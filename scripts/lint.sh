@@ -4,6 +4,8 @@
 set -euo pipefail
 cd "$(dirname "$0")/.."
 export CGO_ENABLED=0 GOFLAGS="${GOFLAGS:-} -trimpath -buildvcs=false" # as make build, whose cache then serves
+# git stops looking for renames in a large diff, and a moved file would count as new.
+export GIT_CONFIG_COUNT=1 GIT_CONFIG_KEY_0=diff.renameLimit GIT_CONFIG_VALUE_0=0
 go_since=4848190 python_since=a5dd2967
 golangci=v2.15.0 ruff=0.17.8 mypy=2.5.0
 tools=$PWD/.cache/tools/$golangci-$ruff-$mypy
