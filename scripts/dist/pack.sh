@@ -30,7 +30,7 @@ END
 tree=$(mktemp -d)
 trap 'rm -rf "$tree"' EXIT
 scripts/install.sh "$program" "$tree/usr"
-install -m 644 README.md CHANGELOG.md LICENSE "$tree/usr/share/doc/volant/"
+install -m 644 README.md CHANGELOG.md CONTRIBUTING.md SECURITY.md LICENSE "$tree/usr/share/doc/volant/"
 find docs -name '*.md' -exec install -D -m 644 {} "$tree/usr/share/doc/volant/{}" ';'
 ln -s examples "$tree/usr/share/doc/volant/contrib" # as pages link to them
 copyright > "$tree/usr/share/doc/volant/copyright"
