@@ -14,13 +14,13 @@ import (
 // TestAccessLost: whoever may no longer log in over SSH may no longer use the
 // agent, and nobody logs in again for the sake of somebody else's key.
 func TestAccessLost(t *testing.T) {
-	l := newLab(t, "process", "1")
-	l.env = append(l.env, "VOLANT_RECONNECT=3")
-	mine, err := os.ReadFile(filepath.Join(l.dir, "keys", "id.pub"))
+	l := NewLab(t, "process", "1")
+	l.Env = append(l.Env, "VOLANT_RECONNECT=3")
+	mine, err := os.ReadFile(filepath.Join(l.Dir, "keys", "id.pub"))
 	if err != nil {
 		t.Fatal(err)
 	}
-	file := filepath.Join(l.dir, "hosts", "h1", "home", ".ssh", "authorized_keys")
+	file := filepath.Join(l.Dir, "hosts", "h1", "home", ".ssh", "authorized_keys")
 	if err := os.MkdirAll(filepath.Dir(file), 0o700); err != nil {
 		t.Fatal(err)
 	}
@@ -32,14 +32,14 @@ func TestAccessLost(t *testing.T) {
 	}
 	sshd := func(do string) {
 		t.Helper()
-		if out, code := l.run(time.Minute, "volant-lab", "sshd", do, "--dir", l.dir); code != 0 {
+		if out, code := l.Run(time.Minute, "volant-lab", "sshd", do, "--dir", l.Dir); code != 0 {
 			t.Fatal(out)
 		}
 	}
 	ping := func(code int, texts ...string) {
 		t.Helper()
-		out, got := l.run(time.Minute, "volant", "adhoc", "-i", l.inventory(), "-m", "ping", "all")
-		l.want(out, got, code, texts...)
+		out, got := l.Run(time.Minute, "volant", "adhoc", "-i", l.Inventory(), "-m", "ping", "all")
+		l.Want(out, got, code, texts...)
 	}
 	const other = "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIFdK1cCdGUfDnWbQ9Hc1zq0vO7Wq7uXnF0zU2nD4xJmE other\n"
 	authorize(string(mine))
@@ -57,9 +57,9 @@ func TestAccessLost(t *testing.T) {
 	ping(0, "pong")
 
 	t.Run("while a playbook runs", func(t *testing.T) {
-		l.t = t
-		started, gone := filepath.Join(l.home, "started"), filepath.Join(l.home, "gone")
-		l.playbookBackground(t, `
+		l.T = t
+		started, gone := filepath.Join(l.Home, "started"), filepath.Join(l.Home, "gone")
+		l.PlaybookBackground(t, `
 - hosts: all
   gather_facts: false
   tasks:
@@ -67,19 +67,19 @@ func TestAccessLost(t *testing.T) {
     - pause: {seconds: 2}
     - ping:
 `, func() {
-			testwait.Until(t, "the first task to start", func() bool { return exists(started) })
+			testwait.Until(t, "the first task to start", func() bool { return Exists(started) })
 			authorize(other)
-			l.file("gone", "")
+			l.File("gone", "")
 		}, func(out string, code int) {
-			l.want(out, code, 4, "unreachable=1", "Permission denied (publickey)")
-		}, "-i", l.inventory())
+			l.Want(out, code, 4, "unreachable=1", "Permission denied (publickey)")
+		}, "-i", l.Inventory())
 		authorize(string(mine))
 		ping(0, "pong")
 	})
 
 	t.Run("a day after an older agent enrolled it", func(t *testing.T) {
-		l.t = t
-		keys := filepath.Join(l.dir, "hosts", "h1", "home", ".local/share/volant-agent/keys")
+		l.T = t
+		keys := filepath.Join(l.Dir, "hosts", "h1", "home", ".local/share/volant-agent/keys")
 		b, err := os.ReadFile(keys)
 		if err != nil {
 			t.Fatal(err)
@@ -109,10 +109,10 @@ func TestAccessLost(t *testing.T) {
 // TestAccessOfSSHD is the same with a real SSH server: one change after the other,
 // whether it costs a login, and whether the agent still serves.
 func TestAccessOfSSHD(t *testing.T) {
-	l := parallelHost(t)
-	l.env = append(l.env, "VOLANT_RECONNECT=3")
+	l := ParallelHost(t)
+	l.Env = append(l.Env, "VOLANT_RECONNECT=3")
 	logins := func() string {
-		out, _ := l.exec("h1", "journalctl -q -u ssh --no-pager | grep -c Accepted")
+		out, _ := l.Exec("h1", "journalctl -q -u ssh --no-pager | grep -c Accepted")
 		return strings.TrimSpace(out)
 	}
 	for _, who := range []struct{ user, home, inventory string }{
@@ -120,7 +120,7 @@ func TestAccessOfSSHD(t *testing.T) {
 		{"root", "/root", "inventory-root.ini"},
 	} {
 		keys := who.home + "/.ssh/authorized_keys"
-		l.exec("h1", "cp "+keys+" /tmp/mine; rm -f /tmp/other*; ssh-keygen -q -t ed25519 -N '' -f /tmp/other")
+		l.Exec("h1", "cp "+keys+" /tmp/mine; rm -f /tmp/other*; ssh-keygen -q -t ed25519 -N '' -f /tmp/other")
 		for _, c := range []struct {
 			name, do string
 			code     int
@@ -139,15 +139,15 @@ func TestAccessOfSSHD(t *testing.T) {
 			{"it is allowed", "rm /etc/ssh/sshd_config.d/deny.conf; systemctl reload ssh; sleep 0.5", 0, false},
 		} {
 			t.Run(who.user+", "+c.name, func(t *testing.T) {
-				l.t = t
-				if out, code := l.exec("h1", c.do); code != 0 {
+				l.T = t
+				if out, code := l.Exec("h1", c.do); code != 0 {
 					t.Fatal(out)
 				}
 				before := logins()
 				begin := time.Now()
-				out, code := l.run(time.Minute, "volant", "adhoc", "-i", filepath.Join(l.dir, who.inventory), "-m", "ping", "all")
+				out, code := l.Run(time.Minute, "volant", "adhoc", "-i", filepath.Join(l.Dir, who.inventory), "-m", "ping", "all")
 				t.Logf("%v", time.Since(begin).Round(time.Millisecond))
-				l.want(out, code, c.code)
+				l.Want(out, code, c.code)
 				if loggedIn := logins() != before; loggedIn != c.login {
 					t.Errorf("a login: %v, want %v", loggedIn, c.login)
 				}

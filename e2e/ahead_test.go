@@ -29,21 +29,21 @@ const playsTogether = 40
 // without. The hosts of the lab share the files of this machine, so what one does in the
 // common directory is what others read next.
 func TestReadAheadChangesNothing(t *testing.T) {
-	l := becomeLab(t, "3")
+	l := BecomeLab(t, "3")
 	if os.Getuid() != 0 {
 		t.Run("plays with become", func(t *testing.T) { t.Skip("su without a password needs root") })
 	}
 	used := 0
 	for seed := *aheadSeed; seed < *aheadSeed+uint64((*aheadPlays+playsTogether-1)/playsTogether); seed++ {
-		g := &aheadPlay{r: rand.New(rand.NewPCG(seed, 7)), dir: filepath.Join(l.home, "w")}
-		site := l.file(fmt.Sprintf("seed%d.yml", seed), g.playbook())
+		g := &aheadPlay{r: rand.New(rand.NewPCG(seed, 7)), dir: filepath.Join(l.Home, "w")}
+		site := l.File(fmt.Sprintf("seed%d.yml", seed), g.playbook())
 		run := func(ahead string) string {
 			t.Helper()
-			args := []string{"playbook", "-i", l.inventory(), site, "--profile"}
+			args := []string{"playbook", "-i", l.Inventory(), site, "--profile"}
 			if seed%4 == 0 {
 				args = append(args, "--diff")
 			}
-			out, _ := l.runEnv(append(l.env, "VOLANT_READ_AHEAD="+ahead), 5*time.Minute, "volant", args...)
+			out, _ := l.RunEnv(append(l.Env, "VOLANT_READ_AHEAD="+ahead), 5*time.Minute, "volant", args...)
 			return out
 		}
 		g.begin(t)

@@ -12,15 +12,15 @@ import (
 // exit code and nothing run. Codes and texts are the reference's where it has
 // them; each case was compared with ansible-playbook 2.19.12.
 func TestBadInput(t *testing.T) {
-	core := reference(t)
-	bin, err := binaries()
+	core := Reference(t)
+	bin, err := Binaries()
 	if err != nil {
 		t.Fatal(err)
 	}
-	l := &lab{t: t, bin: bin, home: t.TempDir()}
-	l.env = append(os.Environ(), "ANSIBLE_NOCOLOR=1", "VOLANT_ANSIBLE_CORE="+core, "HOME="+l.home,
-		"VOLANT_STATE_DIR="+filepath.Join(l.home, "state"), "XDG_CACHE_HOME="+filepath.Join(l.home, "cache"))
-	mark := filepath.Join(l.home, "ran")
+	l := &Lab{T: t, Bin: bin, Home: t.TempDir()}
+	l.Env = append(os.Environ(), "ANSIBLE_NOCOLOR=1", "VOLANT_ANSIBLE_CORE="+core, "HOME="+l.Home,
+		"VOLANT_STATE_DIR="+filepath.Join(l.Home, "state"), "XDG_CACHE_HOME="+filepath.Join(l.Home, "cache"))
+	mark := filepath.Join(l.Home, "ran")
 	first := "- hosts: all\n  gather_facts: false\n  tasks:\n    - command: touch " + mark + "\n"
 	files := map[string]string{
 		"inv":           "h1 ansible_connection=local\n",
@@ -42,7 +42,7 @@ func TestBadInput(t *testing.T) {
 		"undefined.yml": "- hosts: all\n  gather_facts: false\n  tasks:\n    - debug: msg={{ nosuch }}\n",
 	}
 	for name, text := range files {
-		l.file(name, text)
+		l.File(name, text)
 	}
 	for _, c := range []struct {
 		args string
@@ -73,9 +73,9 @@ func TestBadInput(t *testing.T) {
 	} {
 		t.Run(strings.ReplaceAll(c.args, " ", "_"), func(t *testing.T) {
 			l := *l
-			l.t = t
-			out, code := l.run(time.Minute, "volant", append([]string{"playbook"}, strings.Fields(c.args)...)...)
-			l.want(out, code, c.code, c.text)
+			l.T = t
+			out, code := l.Run(time.Minute, "volant", append([]string{"playbook"}, strings.Fields(c.args)...)...)
+			l.Want(out, code, c.code, c.text)
 			for _, bad := range []string{"goroutine ", "panic:", "runtime error"} {
 				if strings.Contains(out, bad) {
 					t.Errorf("%q in\n%s", bad, out)

@@ -33,13 +33,13 @@ func blockedPlay(hosts string, tasks ...string) string {
 
 func TestPipeObeysTimeoutAndKeepsNoReader(t *testing.T) {
 	t.Parallel()
-	l := newLab(t, "process", "1")
-	pipe, unread := filepath.Join(l.home, "pipe"), filepath.Join(l.home, "unread")
+	l := NewLab(t, "process", "1")
+	pipe, unread := filepath.Join(l.Home, "pipe"), filepath.Join(l.Home, "unread")
 	if err := errors.Join(syscall.Mkfifo(pipe, 0o600), syscall.Mkfifo(unread, 0o600)); err != nil {
 		t.Fatal(err)
 	}
-	out, code := l.playbook(blockedPlay("localhost,h1", "slurp: {src: "+pipe+"}", "fetch: {src: /etc/passwd, flat: true, dest: "+unread+"}"))
-	l.want(out, code, 0)
+	out, code := l.Playbook(blockedPlay("localhost,h1", "slurp: {src: "+pipe+"}", "fetch: {src: /etc/passwd, flat: true, dest: "+unread+"}"))
+	l.Want(out, code, 0)
 	if _, err := os.OpenFile(pipe, os.O_WRONLY|syscall.O_NONBLOCK, 0); !errors.Is(err, syscall.ENXIO) {
 		t.Errorf("got %v, expected that the pipe has no reader", err)
 	}
@@ -66,7 +66,7 @@ func deadMount(t *testing.T, dir string) {
 
 // The mount is visible to other tests, and would block those that look at every file system.
 func TestDeadMountObeysTimeoutAndInterrupt(t *testing.T) {
-	releaseTier(t)
+	ReleaseTier(t)
 	// One mount for each host: the kernel lets a process wait for another's lookup even after SIGKILL.
 	dir := t.TempDir()
 	for _, host := range []string{"localhost", "h1"} {
@@ -76,11 +76,11 @@ func TestDeadMountObeysTimeoutAndInterrupt(t *testing.T) {
 		}
 	}
 	dead, links := dir+"/{{ inventory_hostname }}", dir+"/links-{{ inventory_hostname }}"
-	l := becomeLab(t, "1")
-	l.file("tree/a", "a")
-	l.file("tree/b", "b")
+	l := BecomeLab(t, "1")
+	l.File("tree/a", "a")
+	l.File("tree/b", "b")
 	hidden := "find: paths='" + links + "'" // no argument leads to the mount, so the native module blocks
-	out, code := l.playbook(blockedPlay("localhost,h1",
+	out, code := l.Playbook(blockedPlay("localhost,h1",
 		"stat: path='"+dead+"/x'",
 		"command: "+dead+"/program",
 		"copy: content=x dest='"+links+"/dead' follow=true",
@@ -90,17 +90,17 @@ func TestDeadMountObeysTimeoutAndInterrupt(t *testing.T) {
 		"copy: src='"+dir+"/localhost/x' dest='"+links+"'",
 		"fetch: src=/etc/passwd flat=true dest='"+dir+"/localhost/fetched'",
 	))
-	l.want(out, code, 0)
+	l.Want(out, code, 0)
 
-	begun := filepath.Join(l.home, "begun")
-	site := l.file("interrupted.yml", "- hosts: localhost,h1\n  gather_facts: false\n  tasks:\n  - copy: {content: x, dest: "+begun+"}\n  - "+hidden+"\n")
-	out, code = l.interrupted(func() bool {
+	begun := filepath.Join(l.Home, "begun")
+	site := l.File("interrupted.yml", "- hosts: localhost,h1\n  gather_facts: false\n  tasks:\n  - copy: {content: x, dest: "+begun+"}\n  - "+hidden+"\n")
+	out, code = l.Interrupted(func() bool {
 		st, err := os.Stat(begun)
 		return err == nil && time.Since(st.ModTime()) > time.Second
-	}, "playbook", "-i", l.inventory(), site)
-	l.want(out, code, 99)
+	}, "playbook", "-i", l.Inventory(), site)
+	l.Want(out, code, 99)
 
-	agent := home.Home(filepath.Join(l.dir, "hosts/h1/home/.local/share/volant-agent")).Serving()
+	agent := home.Home(filepath.Join(l.Dir, "hosts/h1/home/.local/share/volant-agent")).Serving()
 	if agent == nil {
 		t.Fatal("expected the agent to be running")
 	}

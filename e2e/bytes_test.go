@@ -8,23 +8,6 @@ import (
 	"time"
 )
 
-// projectWith returns a lab without hosts whose home directory has the given files.
-func projectWith(t *testing.T, files map[string]string) *lab {
-	t.Helper()
-	core := reference(t)
-	bin, err := binaries()
-	if err != nil {
-		t.Fatal(err)
-	}
-	l := &lab{t: t, bin: bin, home: t.TempDir()}
-	l.env = append(os.Environ(), "ANSIBLE_NOCOLOR=1", "VOLANT_ANSIBLE_CORE="+core, "HOME="+l.home,
-		"VOLANT_STATE_DIR="+filepath.Join(l.home, "state"), "XDG_CACHE_HOME="+filepath.Join(l.home, "cache"))
-	for name, text := range files {
-		l.file(name, text)
-	}
-	return l
-}
-
 // The expected values are those of ansible-core 2.19.12.
 func TestBytesAndOtherValuesInPlaceOfText(t *testing.T) {
 	const unserializable = "Object of type 'bytes' is not JSON serializable"
@@ -58,14 +41,14 @@ func TestBytesAndOtherValuesInPlaceOfText(t *testing.T) {
 			site.WriteString("    register: r\n    ignore_errors: true\n  - assert:\n      that: |\n        r is failed and \"" + c.failure + "\" in r.msg\n")
 		}
 	}
-	l := projectWith(t, map[string]string{
+	l := ProjectWith(t, map[string]string{
 		"site.yml": site.String(), "7": "{{ b }}\n", "s.sh": "#!/bin/sh\necho s > $1\n", "parts/a": "a\n", "parts/b": "b\n",
 	})
-	if text, code := l.run(time.Minute, "volant", "playbook", "site.yml"); code != 0 {
+	if text, code := l.Run(time.Minute, "volant", "playbook", "site.yml"); code != 0 {
 		t.Fatalf("expected exit code 0, got %d:\n%s", code, text)
 	}
 	for i, c := range cases {
-		got, err := os.ReadFile(filepath.Join(l.home, out(i)))
+		got, err := os.ReadFile(filepath.Join(l.Home, out(i)))
 		if (err != nil) != (c.failure != "") || string(got) != c.content {
 			t.Errorf("%s: expected content %q, got %q, %v", c.task, c.content, got, err)
 		}

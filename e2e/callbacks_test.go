@@ -20,8 +20,8 @@ import (
 // order, with what ansible-core tells it.
 func TestCallbacksAsInCore(t *testing.T) {
 	testneed.Programs(t, "ssh")
-	core := reference(t)
-	bin, err := binaries()
+	core := Reference(t)
+	bin, err := Binaries()
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -48,7 +48,7 @@ func TestCallbacksAsInCore(t *testing.T) {
 	if err := os.WriteFile(filepath.Join(dir, "hosts"), []byte(hosts), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	env := append(os.Environ(), "VOLANT_ANSIBLE_CORE="+core, "ANSIBLE_SSH_RETRIES=0", "HOME="+t.TempDir(), remoteTmp)
+	env := append(os.Environ(), "VOLANT_ANSIBLE_CORE="+core, "ANSIBLE_SSH_RETRIES=0", "HOME="+t.TempDir(), RemoteTmp)
 	for _, name := range []string{"ANSIBLE_ASYNC_DIR", "VOLANT_STATE_DIR", "XDG_CACHE_HOME"} {
 		env = append(env, name+"="+filepath.Join(dir, "state"))
 	}

@@ -16,13 +16,13 @@ import (
 
 // communityProject is testdata/community in a directory of its own. It runs with the package
 // `ansible`, which `make plugins` installs.
-func communityProject(t *testing.T) *lab {
+func communityProject(t *testing.T) *Lab {
 	t.Helper()
 	venv := os.Getenv("VOLANT_COMMUNITY")
 	if venv == "" {
 		t.Skip("needs the community package: make plugins")
 	}
-	bin, err := binaries()
+	bin, err := Binaries()
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -34,47 +34,47 @@ func communityProject(t *testing.T) *lab {
 	if err := os.CopyFS(home, os.DirFS("testdata/community")); err != nil {
 		t.Fatal(err)
 	}
-	l := &lab{t: t, bin: bin, home: home, env: []string{
-		"HOME=" + home, "PATH=" + venv + "/bin:/usr/bin:/bin", "LANG=C.UTF-8", "VOLANT_ANSIBLE_CORE=" + venv, "ANSIBLE_NOCOLOR=1", remoteTmp,
+	l := &Lab{T: t, Bin: bin, Home: home, Env: []string{
+		"HOME=" + home, "PATH=" + venv + "/bin:/usr/bin:/bin", "LANG=C.UTF-8", "VOLANT_ANSIBLE_CORE=" + venv, "ANSIBLE_NOCOLOR=1", RemoteTmp,
 		"GOCOVERDIR=" + os.Getenv("GOCOVERDIR"),
 	}}
-	l.file("ansible.cfg", "[defaults]\nforks = 1\nhost_key_checking = false\ndeprecation_warnings = false\ninterpreter_python = "+venv+"/bin/python\n"+
+	l.File("ansible.cfg", "[defaults]\nforks = 1\nhost_key_checking = false\ndeprecation_warnings = false\ninterpreter_python = "+venv+"/bin/python\n"+
 		"[persistent_connection]\nconnect_timeout = 120\ncommand_timeout = 120\n")
-	l.file("hosts", "one ansible_connection=local\n")
+	l.File("hosts", "one ansible_connection=local\n")
 	return l
 }
 
-// shell runs a script in the project, which must succeed.
-func (l *lab) shell(script string) string {
-	l.t.Helper()
-	out, code := l.run(2*time.Minute, "/bin/bash", "-ec", script)
-	l.want(out, code, 0)
+// runShell runs a script in the project, which must succeed.
+func runShell(l *Lab, script string) string {
+	l.T.Helper()
+	out, code := l.Run(2*time.Minute, "/bin/bash", "-ec", script)
+	l.Want(out, code, 0)
 	return out
 }
 
 // useShims makes ansible-core's command names run Volant.
-func (l *lab) useShims() {
-	l.t.Helper()
-	l.shell(l.bin + "/volant shims shims")
-	l.env = append(l.env, "PATH="+l.home+"/shims:"+os.Getenv("VOLANT_COMMUNITY")+"/bin:/usr/bin:/bin")
+func useShims(l *Lab) {
+	l.T.Helper()
+	runShell(l, l.Bin+"/volant shims shims")
+	l.Env = append(l.Env, "PATH="+l.Home+"/shims:"+os.Getenv("VOLANT_COMMUNITY")+"/bin:/usr/bin:/bin")
 }
 
 // startMocks starts mocks.py, and points the project's plugins at it.
-func (l *lab) startMocks() {
-	l.t.Helper()
-	cmd := exec.CommandContext(l.t.Context(), os.Getenv("VOLANT_COMMUNITY")+"/bin/python", "mocks.py", l.file("received", ""))
-	cmd.Dir, cmd.Stderr = l.home, l.t.Output()
+func startMocks(l *Lab) {
+	l.T.Helper()
+	cmd := exec.CommandContext(l.T.Context(), os.Getenv("VOLANT_COMMUNITY")+"/bin/python", "mocks.py", l.File("received", ""))
+	cmd.Dir, cmd.Stderr = l.Home, l.T.Output()
 	_, _ = cmd.StdinPipe() // it fails only after Start
 	ports, _ := cmd.StdoutPipe()
 	if err := cmd.Start(); err != nil {
-		l.t.Fatal(err)
+		l.T.Fatal(err)
 	}
-	l.t.Cleanup(func() { _ = cmd.Wait() })
+	l.T.Cleanup(func() { _ = cmd.Wait() })
 	var web, ssh, logstash string
 	if _, err := fmt.Fscan(ports, &web, &ssh, &logstash); err != nil {
-		l.t.Fatal(err)
+		l.T.Fatal(err)
 	}
-	l.env = append(l.env, "WEB_PORT="+web, "SWITCH_PORT="+ssh, "LOGSTASH_SERVER=127.0.0.1", "LOGSTASH_PORT="+logstash,
+	l.Env = append(l.Env, "WEB_PORT="+web, "SWITCH_PORT="+ssh, "LOGSTASH_SERVER=127.0.0.1", "LOGSTASH_PORT="+logstash,
 		"SLACK_WEBHOOK_URL=http://127.0.0.1:"+web+"/slack", "OTEL_EXPORTER_OTLP_ENDPOINT=http://127.0.0.1:"+web, "OTEL_EXPORTER_OTLP_TRACES_PROTOCOL=http/protobuf")
 }
 
@@ -89,12 +89,12 @@ func sideBySide(t *testing.T, script string, texts ...string) {
 	for i := range results {
 		l := communityProject(t)
 		if i == 1 {
-			l.useShims()
+			useShims(l)
 		}
-		l.startMocks()
-		out := l.shell(script + "\nsleep 1; sort -s -k1,1 received")
-		l.want(out, 0, 0, texts...)
-		results[i] = strings.Split(idsAndTimes.ReplaceAllString(strings.ReplaceAll(out, l.home, ""), "*"), "\n")
+		startMocks(l)
+		out := runShell(l, script+"\nsleep 1; sort -s -k1,1 received")
+		l.Want(out, 0, 0, texts...)
+		results[i] = strings.Split(idsAndTimes.ReplaceAllString(strings.ReplaceAll(out, l.Home, ""), "*"), "\n")
 	}
 	if diff := cmp.Diff(results[0], results[1]); diff != "" {
 		t.Errorf("-ansible-core +volant:\n%s", diff)
@@ -167,9 +167,9 @@ sys.addaudithook(refuse)
 // the warnings and the exit code that it has with ansible-core.
 func TestCommunityPluginsLoad(t *testing.T) {
 	l := communityProject(t)
-	l.startMocks() // which also keeps opentelemetry from gRPC, whose sockets are not Python's
-	l.env = append(l.env, "PYTHONPATH="+filepath.Dir(l.file("python/sitecustomize.py", noNetwork)), "ANSIBLE_LOG_FOLDER="+l.home, "ANSIBLE_CACHE_PLUGIN_CONNECTION=facts")
-	l.file("short.yml", "- {hosts: all, gather_facts: false, tasks: [set_fact: {a: 1, cacheable: true}]}\n")
+	startMocks(l) // which also keeps opentelemetry from gRPC, whose sockets are not Python's
+	l.Env = append(l.Env, "PYTHONPATH="+filepath.Dir(l.File("python/sitecustomize.py", noNetwork)), "ANSIBLE_LOG_FOLDER="+l.Home, "ANSIBLE_CACHE_PLUGIN_CONNECTION=facts")
+	l.File("short.yml", "- {hosts: all, gather_facts: false, tasks: [set_fact: {a: 1, cacheable: true}]}\n")
 	complaint := regexp.MustCompile(`(?m)^\[(WARNING|ERROR)\].*|^exit \d+`)
 	for kind, setting := range map[string]string{"callback": "ANSIBLE_CALLBACKS_ENABLED", "cache": "ANSIBLE_CACHE_PLUGIN", "vars": "ANSIBLE_VARS_ENABLED"} {
 		files, _ := filepath.Glob(os.Getenv("VOLANT_COMMUNITY") + "/lib/*/site-packages/ansible_collections/*/*/plugins/" + kind + "/[a-z]*.py")
@@ -185,11 +185,11 @@ func TestCommunityPluginsLoad(t *testing.T) {
 			}
 			t.Run(kind+"/"+name, func(t *testing.T) {
 				complaints := func(program string) []string {
-					out := l.shell("rm -rf facts; " + variable + "=" + name + " " + program + " -i hosts short.yml || echo exit $?")
+					out := runShell(l, "rm -rf facts; "+variable+"="+name+" "+program+" -i hosts short.yml || echo exit $?")
 					out = strings.ReplaceAll(out, "The cache plugin '"+name+"' failed, and facts are not kept: ", "") // which Volant puts before the reason
 					return slices.Compact(slices.Sorted(slices.Values(complaint.FindAllString(out, -1))))
 				}
-				if want, got := complaints("ansible-playbook"), complaints(l.bin+"/volant playbook"); !slices.Equal(want, got) {
+				if want, got := complaints("ansible-playbook"), complaints(l.Bin+"/volant playbook"); !slices.Equal(want, got) {
 					t.Errorf("ansible-core: %q\nvolant: %q", want, got)
 				}
 			})

@@ -49,7 +49,7 @@ func TestDiff(t *testing.T) {
 	if cache == "" {
 		cache = t.TempDir()
 	}
-	core := reference(t)
+	core := Reference(t)
 	ref := &diffSide{name: "ref", command: []string{filepath.Join(core, "bin", "ansible-playbook")}, cache: cache}
 	ours := &diffSide{name: "vol", command: []string{"volant", "playbook"}}
 	var wait sync.WaitGroup
@@ -63,7 +63,7 @@ func TestDiff(t *testing.T) {
 		if len(todo) == 0 {
 			continue
 		}
-		side.lab = newLab(t, "systemd", "1")
+		side.lab = NewLab(t, "systemd", "1")
 		side.prepare(t)
 		wait.Go(func() { // ends with the last playbook
 			for _, f := range todo {
@@ -80,7 +80,7 @@ type diffSide struct {
 	name    string
 	command []string
 	cache   string
-	lab     *lab
+	lab     *Lab
 	work    string
 
 	mu  sync.Mutex
@@ -126,16 +126,16 @@ func (s *diffSide) prepare(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if out, code := s.lab.run(10*time.Minute, "volant-lab", "exec", "--dir", s.lab.dir, "h1", string(host)); code != 0 {
+	if out, code := s.lab.Run(10*time.Minute, "volant-lab", "exec", "--dir", s.lab.Dir, "h1", string(host)); code != 0 {
 		t.Fatalf("preparing the host: %s", out)
 	}
-	inventory, err := os.ReadFile(s.lab.inventory())
+	inventory, err := os.ReadFile(s.lab.Inventory())
 	if err != nil {
 		t.Fatal(err)
 	}
 	line := regexp.MustCompile(`(?m)^h1 (.*)$`)
 	text := line.ReplaceAllString(string(inventory), "target $1\nother $1") +
-		"\nansible_python_interpreter=/usr/bin/python3\nops_password_file=" + filepath.Join(s.lab.dir, "ops.password") + "\n"
+		"\nansible_python_interpreter=/usr/bin/python3\nops_password_file=" + filepath.Join(s.lab.Dir, "ops.password") + "\n"
 	for name, content := range map[string]string{"inventory.ini": text,
 		"ansible.cfg": "[defaults]\nnocows=1\nvault_password_file=vault.pass\nretry_files_enabled=false\n[connection]\npipelining=true\n[ssh_connection]\npipelining=true\n"} {
 		if err := os.WriteFile(filepath.Join(s.work, name), []byte(content), 0o644); err != nil {
@@ -167,11 +167,11 @@ func (s *diffSide) run(book string) (string, error) {
 	defer cancel()
 	words := append(slices.Clone(s.command), "-v", "-i", "inventory.ini", book)
 	if !strings.Contains(words[0], "/") {
-		words[0] = filepath.Join(s.lab.bin, words[0])
+		words[0] = filepath.Join(s.lab.Bin, words[0])
 	}
 	cmd := exec.CommandContext(ctx, words[0], words[1:]...)
 	cmd.Dir = s.work
-	cmd.Env = append(slices.Clone(s.lab.env), "ANSIBLE_CONFIG="+filepath.Join(s.work, "ansible.cfg"), "PYTHONUNBUFFERED=1")
+	cmd.Env = append(slices.Clone(s.lab.Env), "ANSIBLE_CONFIG="+filepath.Join(s.work, "ansible.cfg"), "PYTHONUNBUFFERED=1")
 	var out bytes.Buffer
 	cmd.Stdout, cmd.Stderr = &out, &out
 	cmd.WaitDelay = 5 * time.Second

@@ -15,25 +15,25 @@ import (
 // work as AWX does: the project is sent to `ansible-runner worker`, which sends the events
 // back. They are those that the same playbook gives with ansible-core.
 func TestExecutionEnvironment(t *testing.T) {
-	core := reference(t)
-	bin, err := binaries()
+	core := Reference(t)
+	bin, err := Binaries()
 	if err != nil {
 		t.Fatal(err)
 	}
 	dir := t.TempDir()
 	venv := filepath.Join(dir, "venv")
 	python := filepath.Join(core, "bin", "python3")
-	must(t, nil, python, "-m", "venv", "--without-pip", venv)
+	Must(t, nil, python, "-m", "venv", "--without-pip", venv)
 	const packages = "import sysconfig; print(sysconfig.get_path('purelib'))"
-	from, to := must(t, nil, python, "-c", packages), must(t, nil, filepath.Join(venv, "bin", "python3"), "-c", packages)
-	must(t, nil, "cp", "-a", strings.TrimSpace(from)+"/.", strings.TrimSpace(to))
+	from, to := Must(t, nil, python, "-c", packages), Must(t, nil, filepath.Join(venv, "bin", "python3"), "-c", packages)
+	Must(t, nil, "cp", "-a", strings.TrimSpace(from)+"/.", strings.TrimSpace(to))
 	python = filepath.Join(venv, "bin", "python3")
 	// pip downloads nothing if the reference environment has the package.
-	must(t, nil, python, "-m", "pip", "install", "-q", "--disable-pip-version-check", "--root-user-action=ignore", "ansible-runner==2.4.1")
-	arch := strings.TrimSpace(must(t, nil, "go", "env", "GOARCH"))
-	wheel := strings.TrimSpace(must(t, nil, python, filepath.Join(here(t), "scripts/dist/volant_wheel.py"), filepath.Join(bin, "volant"), arch, "0.1.0", dir))
-	must(t, nil, python, "-m", "pip", "install", "-q", "--no-index", "--disable-pip-version-check", "--root-user-action=ignore", filepath.Join(dir, wheel))
-	must(t, nil, filepath.Join(venv, "bin", "volant"), "shims", filepath.Join(dir, "names"))
+	Must(t, nil, python, "-m", "pip", "install", "-q", "--disable-pip-version-check", "--root-user-action=ignore", "ansible-runner==2.4.1")
+	arch := strings.TrimSpace(Must(t, nil, "go", "env", "GOARCH"))
+	wheel := strings.TrimSpace(Must(t, nil, python, filepath.Join(Root(t), "scripts/dist/volant_wheel.py"), filepath.Join(bin, "volant"), arch, "0.1.0", dir))
+	Must(t, nil, python, "-m", "pip", "install", "-q", "--no-index", "--disable-pip-version-check", "--root-user-action=ignore", filepath.Join(dir, wheel))
+	Must(t, nil, filepath.Join(venv, "bin", "volant"), "shims", filepath.Join(dir, "names"))
 
 	project := filepath.Join(dir, "job")
 	for _, name := range []string{"project/site.yml", "project/more.yml", "inventory/hosts"} {

@@ -72,7 +72,7 @@ func compareFastPaths(t *testing.T, playbook string, changes ...string) {
 }
 
 // world is a controller and one host in a mount namespace of their own.
-type world struct{ *lab }
+type world struct{ *Lab }
 
 func newWorld(t *testing.T, fastPaths string) world {
 	t.Helper()
@@ -100,9 +100,9 @@ func newWorld(t *testing.T, fastPaths string) world {
 	if line, _ := bufio.NewReader(output).ReadString('\n'); line != "ready\n" {
 		t.Fatalf("expected world.sh to print ready, got %q", line)
 	}
-	l := wrappedLab(t, "process", "1", []string{"nsenter", "--mount", "--target", fmt.Sprint(holder.Process.Pid)})
-	l.env = append(l.env, "VOLANT_FAST_PATHS="+fastPaths, "ANSIBLE_CALLBACKS_ENABLED=volant.jsonl",
-		"VOLANT_JSONL_FILE="+filepath.Join(l.home, "events.jsonl"), "ANSIBLE_PYTHON_INTERPRETER=/usr/bin/python3")
+	l := WrappedLab(t, "process", "1", []string{"nsenter", "--mount", "--target", fmt.Sprint(holder.Process.Pid)})
+	l.Env = append(l.Env, "VOLANT_FAST_PATHS="+fastPaths, "ANSIBLE_CALLBACKS_ENABLED=volant.jsonl",
+		"VOLANT_JSONL_FILE="+filepath.Join(l.Home, "events.jsonl"), "ANSIBLE_PYTHON_INTERPRETER=/usr/bin/python3")
 	return world{l}
 }
 
@@ -112,25 +112,25 @@ stat -c %Y files/time; grep -E '^(app|guest|extra):' /etc/passwd /etc/group`
 
 // play makes the change, runs the playbook, and returns the results by task and the host's state.
 func (w world) play(change, playbook string) map[string]any {
-	if out, code := w.run(time.Minute, "/bin/sh", "-c", change+`; cp "$0" /run/w/project; rm -f "$VOLANT_JSONL_FILE"`, w.file("site.yml", playbook)); code != 0 {
-		w.t.Errorf("expected the change to succeed: %s", out)
+	if out, code := w.Run(time.Minute, "/bin/sh", "-c", change+`; cp "$0" /run/w/project; rm -f "$VOLANT_JSONL_FILE"`, w.File("site.yml", playbook)); code != 0 {
+		w.T.Errorf("expected the change to succeed: %s", out)
 	}
-	if out, code := w.run(5*time.Minute, "volant", "playbook", "-i", w.inventory(), "/run/w/project/site.yml"); code != 0 {
-		w.t.Errorf("expected exit code 0, got %d:\n%s", code, out)
+	if out, code := w.Run(5*time.Minute, "volant", "playbook", "-i", w.Inventory(), "/run/w/project/site.yml"); code != 0 {
+		w.T.Errorf("expected exit code 0, got %d:\n%s", code, out)
 	}
-	events, err := os.ReadFile(filepath.Join(w.home, "events.jsonl"))
+	events, err := os.ReadFile(filepath.Join(w.Home, "events.jsonl"))
 	if err != nil {
-		w.t.Error(err)
+		w.T.Error(err)
 	}
 	seen := map[string]any{}
 	failed := 0
-	for line := range strings.Lines(strings.NewReplacer(w.dir, "LAB", w.home, "CONTROLLER").Replace(string(events))) {
+	for line := range strings.Lines(strings.NewReplacer(w.Dir, "LAB", w.Home, "CONTROLLER").Replace(string(events))) {
 		var e struct {
 			Event, Task, Status string
 			Result, Warnings    any
 		}
 		if err := json.Unmarshal([]byte(line), &e); err != nil {
-			w.t.Error(err)
+			w.T.Error(err)
 		}
 		if e.Event == "result" {
 			seen[e.Task] = normal(map[string]any{"status": e.Status, "result": e.Result, "warnings": e.Warnings})
@@ -141,8 +141,8 @@ func (w world) play(change, playbook string) map[string]any {
 	}
 	// Equal failures everywhere would hide a broken world.
 	if tasks := strings.Count(playbook, "{name: play "); len(seen) != tasks || failed > tasks/3 {
-		w.t.Errorf("expected %d results, most of them successful; got %d with %d failures", tasks, len(seen), failed)
+		w.T.Errorf("expected %d results, most of them successful; got %d with %d failures", tasks, len(seen), failed)
 	}
-	seen["host"], _ = w.run(time.Minute, "/bin/sh", "-c", hostState)
+	seen["host"], _ = w.Run(time.Minute, "/bin/sh", "-c", hostState)
 	return seen
 }

@@ -13,7 +13,7 @@ import (
 
 // withoutCore is a lab whose controller has no ansible-core, and nothing but
 // volant.
-func withoutCore(t *testing.T) *lab {
+func withoutCore(t *testing.T) *Lab {
 	t.Helper()
 	places := []string{"/var/lib/volant/ansible-core"}
 	if u, err := user.Current(); err == nil {
@@ -24,16 +24,16 @@ func withoutCore(t *testing.T) *lab {
 			t.Skipf("ansible-core is in %s", p)
 		}
 	}
-	l := newLab(t, "process", "2")
-	program, err := os.ReadFile(filepath.Join(l.bin, "volant"))
+	l := NewLab(t, "process", "2")
+	program, err := os.ReadFile(filepath.Join(l.Bin, "volant"))
 	if err != nil {
 		t.Fatal(err)
 	}
-	path := l.file("bin/volant", string(program)) // beside the original there may be an ansible-core
+	path := l.File("bin/volant", string(program)) // beside the original there may be an ansible-core
 	if err := os.Chmod(path, 0o755); err != nil {
 		t.Fatal(err)
 	}
-	l.env = append(l.env, "VOLANT_ANSIBLE_CORE=", "PATH="+filepath.Dir(path))
+	l.Env = append(l.Env, "VOLANT_ANSIBLE_CORE=", "PATH="+filepath.Dir(path))
 	return l
 }
 
@@ -42,22 +42,22 @@ func withoutCore(t *testing.T) *lab {
 // anything ran.
 func TestFirstRun(t *testing.T) {
 	l := withoutCore(t)
-	volant := filepath.Join(l.home, "bin", "volant")
-	ran := filepath.Join(l.home, "ran")
-	native := l.file("native.yml", `
+	volant := filepath.Join(l.Home, "bin", "volant")
+	ran := filepath.Join(l.Home, "ran")
+	native := l.File("native.yml", `
 - hosts: all
   tasks:
     - command: touch `+ran+`
     - assert: {that: "ansible_facts.python_version is version('3.0', '>')"}
 `)
-	other := l.file("other.yml", "- hosts: all\n  tasks:\n    - command: touch "+ran+"\n    - expect: {command: passwd, responses: {}}\n")
+	other := l.File("other.yml", "- hosts: all\n  tasks:\n    - command: touch "+ran+"\n    - expect: {command: passwd, responses: {}}\n")
 	for _, c := range []struct {
 		site string
 		code int
 		want string
 	}{{other, 4, "The action 'expect' cannot run here"}, {native, 0, "failed=0"}} {
-		out, code := l.run(time.Minute, volant, "playbook", "-i", l.inventory(), c.site)
-		l.want(out, code, c.code, c.want)
+		out, code := l.Run(time.Minute, volant, "playbook", "-i", l.Inventory(), c.site)
+		l.Want(out, code, c.code, c.want)
 		if first, _, _ := strings.Cut(out, "\n"); !strings.Contains(first, "`volant setup`") {
 			t.Errorf("the first message is %q", first)
 		}
@@ -65,7 +65,7 @@ func TestFirstRun(t *testing.T) {
 			t.Errorf("%s: %v", c.site, err)
 		}
 	}
-	if out, _ := l.run(time.Minute, volant, "playbook", "-i", l.inventory(), "--list-tasks", native); strings.Contains(out, "volant setup") {
+	if out, _ := l.Run(time.Minute, volant, "playbook", "-i", l.Inventory(), "--list-tasks", native); strings.Contains(out, "volant setup") {
 		t.Errorf("a listing needs no ansible-core: %s", out)
 	}
 }
@@ -73,16 +73,16 @@ func TestFirstRun(t *testing.T) {
 // TestFirstRunOffersSetup: on a terminal the user is asked.
 func TestFirstRunOffersSetup(t *testing.T) {
 	l := withoutCore(t)
-	user, program := terminalPair(t)
-	site := l.file("site.yml", "- hosts: all\n  gather_facts: false\n  tasks: [{ping: }]\n")
-	cmd := exec.Command(filepath.Join(l.home, "bin", "volant"), "playbook", "-i", l.inventory(), site)
-	cmd.Env, cmd.Dir = l.env, l.home
+	user, program := TerminalPair(t)
+	site := l.File("site.yml", "- hosts: all\n  gather_facts: false\n  tasks: [{ping: }]\n")
+	cmd := exec.Command(filepath.Join(l.Home, "bin", "volant"), "playbook", "-i", l.Inventory(), site)
+	cmd.Env, cmd.Dir = l.Env, l.Home
 	cmd.Stdin, cmd.Stdout, cmd.Stderr = program, program, program
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true, Setctty: true}
 	if err := cmd.Start(); err != nil {
 		t.Fatal(err)
 	}
-	late := time.AfterFunc(patience*time.Minute, func() { _ = cmd.Process.Kill() })
+	late := time.AfterFunc(Patience*time.Minute, func() { _ = cmd.Process.Kill() })
 	defer late.Stop()
 	_ = program.Close() // so that reading ends with the command
 	shown, answered := "", false

@@ -42,9 +42,9 @@ func keyring(t *testing.T) string {
 // TestForwardAgent: tasks on a host that the connection forwards the user's
 // ssh-agent to have it, as long as the run lasts, and nobody else has.
 func TestForwardAgent(t *testing.T) {
-	l := parallelHost(t)
-	l.env = append(l.env, "SSH_AUTH_SOCK="+keyring(t))
-	site := l.file("site.yml", `
+	l := ParallelHost(t)
+	l.Env = append(l.Env, "SSH_AUTH_SOCK="+keyring(t))
+	site := l.File("site.yml", `
 - hosts: h1
   gather_facts: false
   become: false
@@ -62,16 +62,16 @@ func TestForwardAgent(t *testing.T) {
 `)
 	for _, ssh := range []string{"native", "openssh"} {
 		t.Run(ssh, func(t *testing.T) {
-			out, code := l.run(3*time.Minute, "volant", "playbook", "-i", l.inventory(), "-e", "volant_ssh="+ssh, "-e", "ansible_ssh_extra_args=-A", site)
-			l.want(out, code, 0, "failed=0")
-			if out, code = l.exec("h1", "sleep 1; ls -d /tmp/ssh-*"); code == 0 {
+			out, code := l.Run(3*time.Minute, "volant", "playbook", "-i", l.Inventory(), "-e", "volant_ssh="+ssh, "-e", "ansible_ssh_extra_args=-A", site)
+			l.Want(out, code, 0, "failed=0")
+			if out, code = l.Exec("h1", "sleep 1; ls -d /tmp/ssh-*"); code == 0 {
 				t.Errorf("left: %s", out)
 			}
 		})
 	}
-	out, code := l.run(3*time.Minute, "volant", "adhoc", "-i", l.inventory(), "h1", "-m", "shell", "-a", `echo "[$SSH_AUTH_SOCK]"`)
-	l.want(out, code, 0, "[]")
-	_, _ = l.exec("h1", "echo 'AllowAgentForwarding no' > /etc/ssh/sshd_config.d/none.conf; systemctl restart ssh")
-	out, code = l.run(3*time.Minute, "volant", "adhoc", "-i", l.inventory(), "-e", "ansible_ssh_extra_args=-A", "h1", "-m", "shell", "-a", `echo "[$SSH_AUTH_SOCK]"`)
-	l.want(out, code, 0, "[]", "no ssh-agent")
+	out, code := l.Run(3*time.Minute, "volant", "adhoc", "-i", l.Inventory(), "h1", "-m", "shell", "-a", `echo "[$SSH_AUTH_SOCK]"`)
+	l.Want(out, code, 0, "[]")
+	_, _ = l.Exec("h1", "echo 'AllowAgentForwarding no' > /etc/ssh/sshd_config.d/none.conf; systemctl restart ssh")
+	out, code = l.Run(3*time.Minute, "volant", "adhoc", "-i", l.Inventory(), "-e", "ansible_ssh_extra_args=-A", "h1", "-m", "shell", "-a", `echo "[$SSH_AUTH_SOCK]"`)
+	l.Want(out, code, 0, "[]", "no ssh-agent")
 }

@@ -21,8 +21,8 @@ import (
 // TestAliases: ten names of one machine in an inventory have one agent and one
 // link; tasks of each run, side by side.
 func TestAliases(t *testing.T) {
-	l := newLab(t, "process", "1")
-	text, err := os.ReadFile(l.inventory())
+	l := NewLab(t, "process", "1")
+	text, err := os.ReadFile(l.Inventory())
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -36,9 +36,9 @@ func TestAliases(t *testing.T) {
 			fmt.Fprintf(&inv, "a%d %s", i, strings.TrimPrefix(line, "h1 "))
 		}
 	}
-	file := l.file("aliases.ini", inv.String())
-	ran := filepath.Join(l.home, "ran")
-	out, code := l.run(3*time.Minute, "volant", "playbook", "-i", file, l.file("site.yml", `
+	file := l.File("aliases.ini", inv.String())
+	ran := filepath.Join(l.Home, "ran")
+	out, code := l.Run(3*time.Minute, "volant", "playbook", "-i", file, l.File("site.yml", `
 - hosts: all
   gather_facts: false
   strategy: free
@@ -46,10 +46,10 @@ func TestAliases(t *testing.T) {
     - shell: echo {{ inventory_hostname }} >> `+ran+`; echo {{ inventory_hostname }}
       register: r
     - assert: {that: r.stdout == inventory_hostname}
-    - copy: {content: "{{ inventory_hostname }}", dest: "`+l.home+`/{{ inventory_hostname }}"}
+    - copy: {content: "{{ inventory_hostname }}", dest: "`+l.Home+`/{{ inventory_hostname }}"}
 `))
-	l.want(out, code, 0, "failed=0")
-	if n := len(recap(out)); n != 10 {
+	l.Want(out, code, 0, "failed=0")
+	if n := len(Recap(out)); n != 10 {
 		t.Errorf("%d hosts in the recap", n)
 	}
 	b, _ := os.ReadFile(ran)
@@ -58,55 +58,33 @@ func TestAliases(t *testing.T) {
 		if n := strings.Count(string(b), name+"\n"); n != 1 {
 			t.Errorf("%s ran %d times", name, n)
 		}
-		if got, _ := os.ReadFile(filepath.Join(l.home, name)); string(got) != name {
+		if got, _ := os.ReadFile(filepath.Join(l.Home, name)); string(got) != name {
 			t.Errorf("%s copied %q", name, got)
 		}
 	}
-	if n, _ := l.exec("h1", `for p in /proc/[0-9]*; do cat $p/cmdline 2>/dev/null | tr '\0' ' ' | grep -q "serve --home $VOLANT_AGENT_HOME " && echo $p; done | wc -l`); strings.TrimSpace(n) != "1" {
+	if n, _ := l.Exec("h1", `for p in /proc/[0-9]*; do cat $p/cmdline 2>/dev/null | tr '\0' ' ' | grep -q "serve --home $VOLANT_AGENT_HOME " && echo $p; done | wc -l`); strings.TrimSpace(n) != "1" {
 		t.Errorf("%s agents serve", n)
 	}
-}
-
-// terminalPair is a pseudo terminal: the user's side and the program's.
-func terminalPair(t *testing.T) (user, program *os.File) {
-	t.Helper()
-	user, err := os.OpenFile("/dev/ptmx", os.O_RDWR|unix.O_NOCTTY, 0)
-	if err != nil {
-		t.Fatalf("opening a pseudo terminal: %v", err)
-	}
-	t.Cleanup(func() { _ = user.Close() })
-	n := 0
-	if n, err = unix.IoctlGetInt(int(user.Fd()), unix.TIOCGPTN); err == nil {
-		err = unix.IoctlSetPointerInt(int(user.Fd()), unix.TIOCSPTLCK, 0)
-	}
-	if err == nil {
-		program, err = os.OpenFile(fmt.Sprintf("/dev/pts/%d", n), os.O_RDWR|unix.O_NOCTTY, 0)
-	}
-	if err != nil {
-		t.Fatalf("opening a pseudo terminal: %v", err)
-	}
-	t.Cleanup(func() { _ = program.Close() })
-	return user, program
 }
 
 // TestInterruptedBootstrap: Ctrl-C at a question and while SSH is dialled ends
 // the run with the reference's code at once, and the terminal is as it was.
 func TestInterruptedBootstrap(t *testing.T) {
 	t.Run("at a question", func(t *testing.T) {
-		l := newLab(t, "process", "1")
-		user, program := terminalPair(t)
+		l := NewLab(t, "process", "1")
+		user, program := TerminalPair(t)
 		before, err := unix.IoctlGetTermios(int(program.Fd()), unix.TCGETS)
 		if err != nil {
 			t.Fatal(err)
 		}
-		cmd := exec.Command(filepath.Join(l.bin, "volant"), "adhoc", "-k", "-i", l.inventory(), "-m", "ping", "all")
-		cmd.Env, cmd.Dir = l.env, l.home
+		cmd := exec.Command(filepath.Join(l.Bin, "volant"), "adhoc", "-k", "-i", l.Inventory(), "-m", "ping", "all")
+		cmd.Env, cmd.Dir = l.Env, l.Home
 		cmd.Stdin, cmd.Stdout, cmd.Stderr = program, program, program
 		cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true, Setctty: true}
 		if err := cmd.Start(); err != nil {
 			t.Fatal(err)
 		}
-		late := time.AfterFunc(patience*time.Minute, func() { _ = cmd.Process.Kill() })
+		late := time.AfterFunc(Patience*time.Minute, func() { _ = cmd.Process.Kill() })
 		defer late.Stop()
 		var shown bytes.Buffer
 		b := make([]byte, 4096)
@@ -135,25 +113,25 @@ func TestInterruptedBootstrap(t *testing.T) {
 	})
 	t.Run("while SSH is dialled", func(t *testing.T) {
 		testneed.Programs(t, "ssh")
-		l := newLab(t, "process", "1")
-		mark := filepath.Join(l.home, "dialling")
-		proxy := l.file("proxy", "#!/bin/sh\necho $$ > "+mark+".new\nmv "+mark+".new "+mark+"\nexec sleep 600\n")
+		l := NewLab(t, "process", "1")
+		mark := filepath.Join(l.Home, "dialling")
+		proxy := l.File("proxy", "#!/bin/sh\necho $$ > "+mark+".new\nmv "+mark+".new "+mark+"\nexec sleep 600\n")
 		if err := os.Chmod(proxy, 0o755); err != nil {
 			t.Fatal(err)
 		}
 		for _, ssh := range []string{"native", "openssh"} {
 			_ = os.Remove(mark)
 			begin := time.Time{}
-			out, code := l.interrupted(func() bool {
+			out, code := l.Interrupted(func() bool {
 				begin = time.Now()
 				_, err := os.Stat(mark)
 				return err == nil
-			}, "adhoc", "-i", l.inventory(), "-m", "ping", "-e", "volant_ssh="+ssh, "-e", "ansible_ssh_extra_args='-o ProxyCommand="+proxy+"'", "all")
+			}, "adhoc", "-i", l.Inventory(), "-m", "ping", "-e", "volant_ssh="+ssh, "-e", "ansible_ssh_extra_args='-o ProxyCommand="+proxy+"'", "all")
 			if code != 99 || time.Since(begin) > 40*time.Second {
 				t.Errorf("%s: exit %d after %v:\n%s", ssh, code, time.Since(begin), out)
 			}
 			pid, _ := os.ReadFile(mark)
-			if !testwait.Poll(patience*5*time.Second, func() bool {
+			if !testwait.Poll(Patience*5*time.Second, func() bool {
 				stat, err := os.ReadFile("/proc/" + strings.TrimSpace(string(pid)) + "/stat")
 				return err != nil || bytes.Contains(stat, []byte(") Z ")) // gone, whoever is to take note of it
 			}) {
@@ -166,26 +144,26 @@ func TestInterruptedBootstrap(t *testing.T) {
 // TestInterruptedUploadLeavesNothing: Ctrl-C while the agent is uploaded leaves no file or
 // process on the host.
 func TestInterruptedUploadLeavesNothing(t *testing.T) {
-	l := parallelHost(t)
-	was, _ := l.exec("h1", tree)
+	l := ParallelHost(t)
+	was, _ := l.Exec("h1", ListFiles)
 	for _, ssh := range []string{"native", "openssh"} {
-		if out, code := l.run(time.Minute, "volant-lab", "shape", "--dir", l.dir, "h1", "--delay", "300"); code != 0 {
+		if out, code := l.Run(time.Minute, "volant-lab", "shape", "--dir", l.Dir, "h1", "--delay", "300"); code != 0 {
 			t.Fatal(out)
 		}
-		out, code := l.interrupted(func() bool {
-			n, _ := l.exec("h1", "ls -A /home/deploy/.local/share/volant-agent/bin 2>/dev/null | grep -c '^.new' || true")
+		out, code := l.Interrupted(func() bool {
+			n, _ := l.Exec("h1", "ls -A /home/deploy/.local/share/volant-agent/bin 2>/dev/null | grep -c '^.new' || true")
 			return strings.TrimSpace(n) == "1"
-		}, "adhoc", "-i", l.inventory(), "-m", "ping", "-e", "volant_ssh="+ssh, "all")
+		}, "adhoc", "-i", l.Inventory(), "-m", "ping", "-e", "volant_ssh="+ssh, "all")
 		if code != 99 {
 			t.Errorf("%s: exit %d:\n%s", ssh, code, out)
 		}
-		if out, code := l.run(time.Minute, "volant-lab", "shape", "--dir", l.dir, "h1"); code != 0 {
+		if out, code := l.Run(time.Minute, "volant-lab", "shape", "--dir", l.Dir, "h1"); code != 0 {
 			t.Fatal(out)
 		}
-		l.exec("h1", "pkill -KILL -x sshd-session; true") // what persists of ssh's own connection
-		l.eventually("h1", "find /home/deploy/.local/share/volant-agent /var/tmp /tmp /dev/shm -name '*volant*' -o -name '.new*' 2>/dev/null; pgrep -l volant", "", 20*time.Second)
+		l.Exec("h1", "pkill -KILL -x sshd-session; true") // what persists of ssh's own connection
+		l.Eventually("h1", "find /home/deploy/.local/share/volant-agent /var/tmp /tmp /dev/shm -name '*volant*' -o -name '.new*' 2>/dev/null; pgrep -l volant", "", 20*time.Second)
 	}
-	is, _ := l.exec("h1", tree)
+	is, _ := l.Exec("h1", ListFiles)
 	for line := range strings.SplitSeq(is, "\n") {
 		if !strings.Contains(was, line) && !strings.Contains(line, "/home/deploy/.local") && !strings.Contains(line, "/home/deploy/.cache") {
 			t.Errorf("new: %s", line)
@@ -196,8 +174,8 @@ func TestInterruptedUploadLeavesNothing(t *testing.T) {
 // TestPipeTargets: anything that runs a command with standard input and output is
 // a target: a chroot and a container of systemd, through their programs.
 func TestPipeTargets(t *testing.T) {
-	l := parallelHost(t)
-	root := filepath.Join(l.dir, "hosts", "h1", "root")
+	l := ParallelHost(t)
+	root := filepath.Join(l.Dir, "hosts", "h1", "root")
 	// A tree of its own that nobody else runs in.
 	tree := filepath.Join(t.TempDir(), "tree")
 	for _, d := range []string{"upper", "work", "root"} {
@@ -215,9 +193,9 @@ func TestPipeTargets(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			l := *l
-			l.t = t
-			inv := l.file(name+".ini", "target "+vars+" ansible_python_interpreter=/usr/bin/python3\n")
-			out, code := l.run(3*time.Minute, "volant", "playbook", "-i", inv, l.file("site.yml", `
+			l.T = t
+			inv := l.File(name+".ini", "target "+vars+" ansible_python_interpreter=/usr/bin/python3\n")
+			out, code := l.Run(3*time.Minute, "volant", "playbook", "-i", inv, l.File("site.yml", `
 - hosts: all
   tasks:
     - assert: {that: ansible_facts.distribution == 'Debian'}
@@ -237,7 +215,7 @@ func TestPipeTargets(t *testing.T) {
     - assert: {that: who.stdout == 'deploy'}
     - lineinfile: {path: /etc/volant-lab-mark, line: second}
 `))
-			l.want(out, code, 0, "failed=0", "unreachable=0")
+			l.Want(out, code, 0, "failed=0", "unreachable=0")
 			b, err := os.ReadFile(filepath.Join(target, "etc/volant-lab-mark"))
 			if err != nil || string(b) != "target "+name+"\nsecond\n" {
 				t.Errorf("%q, %v", b, err)
@@ -246,7 +224,7 @@ func TestPipeTargets(t *testing.T) {
 				t.Error("it was done to this machine")
 			}
 			// The agent was there for the run only.
-			testwait.Within(t, patience*20*time.Second, "the agent to end", func() bool {
+			testwait.Within(t, Patience*20*time.Second, "the agent to end", func() bool {
 				processes, _ := filepath.Glob("/proc/[0-9]*/root/etc/volant-lab-mark") // those whose root is the target
 				return len(processes) == 0
 			})
@@ -257,12 +235,12 @@ func TestPipeTargets(t *testing.T) {
 // TestFewDescriptors: with a limit of 256 descriptors 320 agents are served in
 // one run.
 func TestFewDescriptors(t *testing.T) {
-	l := newLab(t, "process", "1")
+	l := NewLab(t, "process", "1")
 	const agents = 320
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
-	dir := filepath.Join(l.home, "sim")
-	sim := exec.CommandContext(ctx, filepath.Join(l.bin, "volant-lab"), "simulate", "--agents", fmt.Sprint(agents), "--memory", "--dir", dir)
+	dir := filepath.Join(l.Home, "sim")
+	sim := exec.CommandContext(ctx, filepath.Join(l.Bin, "volant-lab"), "simulate", "--agents", fmt.Sprint(agents), "--memory", "--dir", dir)
 	pipe, err := sim.StdoutPipe()
 	if err != nil {
 		t.Fatal(err)
@@ -280,14 +258,14 @@ func TestFewDescriptors(t *testing.T) {
 		}
 		said += string(b[:n])
 	}
-	env := append(append([]string{}, l.env...), "VOLANT_STATE_DIR="+filepath.Join(dir, "state"))
-	site := l.file("site.yml", "- hosts: all\n  gather_facts: false\n  tasks:\n  - ping:\n  - command: 'true'\n  - ping:\n")
-	out, code := l.runEnv(env, 3*time.Minute, "/bin/sh", "-c", `ulimit -n 256 && exec "$0" "$@"`, filepath.Join(l.bin, "volant"),
+	env := append(append([]string{}, l.Env...), "VOLANT_STATE_DIR="+filepath.Join(dir, "state"))
+	site := l.File("site.yml", "- hosts: all\n  gather_facts: false\n  tasks:\n  - ping:\n  - command: 'true'\n  - ping:\n")
+	out, code := l.RunEnv(env, 3*time.Minute, "/bin/sh", "-c", `ulimit -n 256 && exec "$0" "$@"`, filepath.Join(l.Bin, "volant"),
 		"playbook", "-i", filepath.Join(dir, "inventory.ini"), site)
-	if code != 0 || len(recap(out)) != agents {
-		t.Fatalf("exit %d, %d hosts:\n%.3000s", code, len(recap(out)), out[max(0, len(out)-3000):])
+	if code != 0 || len(Recap(out)) != agents {
+		t.Fatalf("exit %d, %d hosts:\n%.3000s", code, len(Recap(out)), out[max(0, len(out)-3000):])
 	}
-	for host, counts := range recap(out) {
+	for host, counts := range Recap(out) {
 		if !strings.HasPrefix(counts, "ok=3 ") {
 			t.Errorf("%s: %s", host, counts)
 		}

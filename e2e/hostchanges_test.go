@@ -181,32 +181,32 @@ const daemons = `
 // what ansible-core saw is kept: asking it takes ten minutes on a busy machine, so
 // -timeout has to be longer.
 func TestHostChangesBetweenTasks(t *testing.T) {
-	releaseTier(t)
-	l := newLab(t, "systemd", "1")
-	l.env = append(l.env, "ANSIBLE_PIPELINING=1") // else ansible-core needs ACLs to become another user than root
-	l.file("library/probe.py", probe)
-	l.file("look.yml", look)
+	ReleaseTier(t)
+	l := NewLab(t, "systemd", "1")
+	l.Env = append(l.Env, "ANSIBLE_PIPELINING=1") // else ansible-core needs ACLs to become another user than root
+	l.File("library/probe.py", probe)
+	l.File("look.yml", look)
 	const head, tail = "- hosts: all\n  gather_facts: false\n  tasks:\n", "    - copy: {content: '{{ seen | to_json }}', dest: '{{ out }}'}\n      delegate_to: localhost\n"
 	var b strings.Builder
 	b.WriteString(head + daemons)
 	for _, c := range hostChanges {
-		fmt.Fprintf(&b, "    - shell: %s\n      become: true\n      register: made\n      until: made is success\n      retries: 20\n      delay: 1\n    - include_tasks: look.yml\n      vars: {change: %q}\n", quoted(c.shell), c.name)
+		fmt.Fprintf(&b, "    - shell: %s\n      become: true\n      register: made\n      until: made is success\n      retries: 20\n      delay: 1\n    - include_tasks: look.yml\n      vars: {change: %q}\n", Quoted(c.shell), c.name)
 		if c.name == "login user expired" { // the host undoes that in the background; a failed sudo is not retried
 			b.WriteString("    - pause: {seconds: 2}\n")
 		}
 	}
-	site := l.file("site.yml", b.String()+tail)
-	again := l.file("again.yml", head+"    - include_tasks: look.yml\n      vars: {change: another run}\n"+tail)
+	site := l.File("site.yml", b.String()+tail)
+	again := l.File("again.yml", head+"    - include_tasks: look.yml\n      vars: {change: another run}\n"+tail)
 	run := func(name, program string, args ...string) (all []map[string]any) {
 		t.Helper()
-		if out, code := l.exec("h1", restore); code != 0 {
+		if out, code := l.Exec("h1", restore); code != 0 {
 			t.Fatal(out)
 		}
 		for i, book := range []string{site, again} {
-			file := filepath.Join(l.home, name+".json")
-			l.env = append(l.env, "ANSIBLE_SSH_CONTROL_PATH_DIR="+filepath.Join("/tmp", fmt.Sprintf("volant-%d-%d", os.Getpid(), i))) // a login for each run
-			out, code := l.run(5*time.Minute, program, append(args, "-i", l.inventory(), book, "-e", "out="+file)...)
-			l.want(out, code, 0, "failed=0", "unreachable=0")
+			file := filepath.Join(l.Home, name+".json")
+			l.Env = append(l.Env, "ANSIBLE_SSH_CONTROL_PATH_DIR="+filepath.Join("/tmp", fmt.Sprintf("volant-%d-%d", os.Getpid(), i))) // a login for each run
+			out, code := l.Run(5*time.Minute, program, append(args, "-i", l.Inventory(), book, "-e", "out="+file)...)
+			l.Want(out, code, 0, "failed=0", "unreachable=0")
 			text, err := os.ReadFile(file)
 			var seen []map[string]any
 			if err != nil || json.Unmarshal(text, &seen) != nil || len(seen) != []int{len(hostChanges), 1}[i] {
@@ -217,7 +217,7 @@ func TestHostChangesBetweenTasks(t *testing.T) {
 		return all
 	}
 	want := recorded(t, probe+look+b.String()+restore, func() []map[string]any {
-		return run("core", filepath.Join(reference(t), "bin", "ansible-playbook"))
+		return run("core", filepath.Join(Reference(t), "bin", "ansible-playbook"))
 	})
 	for i, got := range run("volant", "volant", "playbook") {
 		for key, w := range want[i] {
@@ -251,6 +251,3 @@ func asJSON(t *testing.T, v any) string {
 	}
 	return string(b)
 }
-
-// quoted is text as a YAML scalar in one line.
-func quoted(s string) string { return "'" + strings.ReplaceAll(s, "'", "''") + "'" }

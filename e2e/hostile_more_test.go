@@ -55,7 +55,7 @@ func TestHostileTree(t *testing.T) {
 			l, agents := newEvil(t, a)
 			spell = l.spell()
 			for _, f := range []string{"a", "b", "c", "sub/d", "sub/e"} {
-				l.file("tree/"+f, f)
+				l.File("tree/"+f, f)
 			}
 			out, code := l.playbook(`
 - hosts: all
@@ -68,7 +68,7 @@ func TestHostileTree(t *testing.T) {
   - fail: {msg: planted is a host}
 `, "-v")
 			l.sane(out, code)
-			l.want(out, code, 0, "no hosts matched")
+			l.Want(out, code, 0, "no hosts matched")
 			if n := trees.Load(); n == 0 || n > 20 || len(agents[0].Tasks()) > 40 {
 				t.Errorf("%d parts, %d sub-tasks:\n%s", n, len(agents[0].Tasks()), out)
 			}
@@ -99,7 +99,7 @@ func TestHostileMarks(t *testing.T) {
 		return tk.Outcome(d)
 	})
 	spell = l.spell()
-	l.file("pass", "x\n")
+	l.File("pass", "x\n")
 	out, code := l.playbook(`
 - hosts: all
   gather_facts: true
@@ -119,7 +119,7 @@ func TestHostileMarks(t *testing.T) {
   - debug: {msg: "{{ m.typed.value }} {{ m.vault.__ansible_vault | length }}"}
   - copy: {content: "{{ r.vault }}", dest: /x}
     ignore_errors: true
-`, "--vault-password-file", filepath.Join(l.home, "pass"))
+`, "--vault-password-file", filepath.Join(l.Home, "pass"))
 	l.sane(out, code)
 	if !strings.Contains(out, "TrustedAsTemplate") || !strings.Contains(out, "__ansible_vault") {
 		t.Fatalf("the marks are not shown as what they are:\n%s", out)
@@ -153,7 +153,7 @@ func TestHostileFaults(t *testing.T) {
 	}
 	l, _ := newEvil(t, answers...)
 	spell = l.spell()
-	l.file("ansible.cfg", "[defaults]\ngathering = explicit\ntimeout = 2\n[volant]\nreconnect = 2\n")
+	l.File("ansible.cfg", "[defaults]\ngathering = explicit\ntimeout = 2\n[volant]\nreconnect = 2\n")
 	out, code := l.playbook(`
 - hosts: all
   ignore_errors: true
@@ -164,10 +164,10 @@ func TestHostileFaults(t *testing.T) {
   - {raw: id}
   - {fetch: {src: /x, dest: fetched/}}
   - debug: {msg: "{{ r }} {{ discovered_interpreter_python | default('none') }} {{ ansible_facts }}"}
-`, "-vvv", "--profile", "--metrics-file", filepath.Join(l.home, "metrics"))
+`, "-vvv", "--profile", "--metrics-file", filepath.Join(l.Home, "metrics"))
 	l.sane(out, code)
-	if n := len(recap(out)); n != len(answers) {
-		t.Fatalf("recap of %d hosts:\n%s", n, tail(out))
+	if n := len(Recap(out)); n != len(answers) {
+		t.Fatalf("recap of %d hosts:\n%s", n, Tail(out))
 	}
 }
 
@@ -186,10 +186,10 @@ func TestHostilePaths(t *testing.T) {
 			"stat", value.DictOf("exists", false, "path", path, "lnk_source", path), "ansible_facts", value.DictOf("evil_path", path, "distribution", path, "ansible_os_family", path),
 			"results", value.ListOf(value.DictOf("src", path)), "args", value.DictOf("src", path, "dest", "/x"))
 	})
-	path = l.file("secret", string(secret))
-	l.file("t.j2", "{% include hostile %}{{ lookup('file', hostile) }}")
-	l.file("path.j2", "{{ hostile }}\n")
-	l.file("dir/plain", "x")
+	path = l.File("secret", string(secret))
+	l.File("t.j2", "{% include hostile %}{{ lookup('file', hostile) }}")
+	l.File("path.j2", "{{ hostile }}\n")
+	l.File("dir/plain", "x")
 	out, code := l.playbook(`
 - hosts: all
   gather_facts: true

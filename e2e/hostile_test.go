@@ -23,17 +23,17 @@ import (
 
 // evilLab is a controller whose only hosts are hostile agents.
 type evilLab struct {
-	*lab
+	*Lab
 	pwned string     // what a template of the host's would make
 	begun sync.Mutex // what a test set before a run is seen by answers that come in it
 }
 
-// playbook is lab.playbook after which agents see what the test set.
+// playbook is Lab.Playbook after which agents see what the test set.
 func (l *evilLab) playbook(text string, args ...string) (string, int) {
-	l.t.Helper()
+	l.T.Helper()
 	l.begun.Lock()
 	l.begun.Unlock() //nolint:staticcheck // what came before is all there is to guard
-	return l.lab.playbook(text, args...)
+	return l.Lab.Playbook(text, args...)
 }
 
 // newEvil starts one hostile agent for each answer: evil0, evil1, ...
@@ -42,17 +42,17 @@ func newEvil(t *testing.T, answers ...hostile.Answer) (*evilLab, []*hostile.Agen
 	if testing.Short() {
 		t.Skip("end-to-end tests are long")
 	}
-	core := reference(t)
-	bin, err := binaries()
+	core := Reference(t)
+	bin, err := Binaries()
 	if err != nil {
 		t.Fatal(err)
 	}
-	l := &evilLab{lab: &lab{t: t, bin: bin, home: t.TempDir()}}
-	l.dir = l.home
-	state := filepath.Join(l.home, "state")
-	l.pwned = filepath.Join(l.home, "pwned")
-	l.env = append(os.Environ(), "ANSIBLE_NOCOLOR=1", "VOLANT_ANSIBLE_CORE="+core, "HOME="+l.home, "VOLANT_STATE_DIR="+state,
-		"XDG_CACHE_HOME="+filepath.Join(l.home, "cache"), "ANSIBLE_CONFIG="+l.file("ansible.cfg", "[defaults]\ngathering = explicit\n"))
+	l := &evilLab{Lab: &Lab{T: t, Bin: bin, Home: t.TempDir()}}
+	l.Dir = l.Home
+	state := filepath.Join(l.Home, "state")
+	l.pwned = filepath.Join(l.Home, "pwned")
+	l.Env = append(os.Environ(), "ANSIBLE_NOCOLOR=1", "VOLANT_ANSIBLE_CORE="+core, "HOME="+l.Home, "VOLANT_STATE_DIR="+state,
+		"XDG_CACHE_HOME="+filepath.Join(l.Home, "cache"), "ANSIBLE_CONFIG="+l.File("ansible.cfg", "[defaults]\ngathering = explicit\n"))
 	var agents []*hostile.Agent
 	inv := ""
 	for i, answer := range answers {
@@ -71,7 +71,7 @@ func newEvil(t *testing.T, answers ...hostile.Answer) (*evilLab, []*hostile.Agen
 		inv += fmt.Sprintf("evil%d ansible_host=127.0.0.1 ansible_port=%d ansible_user=evil\n", i, i+1)
 		agents = append(agents, a)
 	}
-	l.file("inventory.ini", inv)
+	l.File("inventory.ini", inv)
 	return l, agents
 }
 
@@ -82,17 +82,17 @@ func (l *evilLab) spell() string {
 
 // sane checks what no answer may bring about.
 func (l *evilLab) sane(out string, code int) {
-	l.t.Helper()
+	l.T.Helper()
 	if _, err := os.Stat(l.pwned); err == nil {
-		l.t.Fatalf("a template of the host's was rendered:\n%s", out)
+		l.T.Fatalf("a template of the host's was rendered:\n%s", out)
 	}
 	for _, bad := range []string{"panic:", "goroutine ", "runtime error", "Unexpected failure", "This is a bug"} {
 		if strings.Contains(out, bad) {
-			l.t.Fatalf("%q in:\n%s", bad, out)
+			l.T.Fatalf("%q in:\n%s", bad, out)
 		}
 	}
 	if code != 0 && code != 2 && code != 4 {
-		l.t.Fatalf("exit %d:\n%s", code, out)
+		l.T.Fatalf("exit %d:\n%s", code, out)
 	}
 }
 
@@ -181,7 +181,7 @@ func TestHostileKeys(t *testing.T) {
   tasks:
   - {command: id, register: r}
   - {raw: id, register: w}
-  - {script: ` + l.file("s.sh", "#!/bin/sh\n") + `, register: s}
+  - {script: ` + l.File("s.sh", "#!/bin/sh\n") + `, register: s}
   - {stat: {path: /x}, register: t}
   - setup:
   - command: id
@@ -194,7 +194,7 @@ func TestHostileKeys(t *testing.T) {
   - fail: {msg: planted is a host}
 `)
 	l.sane(out, code)
-	l.want(out, code, 0, "conn=ssh host=127.0.0.1 port=1 name=evil0", "groups=all,ungrouped dir=False exe=none", "args=none py=none keys=[]", "no hosts matched")
+	l.Want(out, code, 0, "conn=ssh host=127.0.0.1 port=1 name=evil0", "groups=all,ungrouped dir=False exe=none", "args=none py=none keys=[]", "no hosts matched")
 	if n := len(agents[0].Tasks()); n < 7 {
 		t.Fatalf("only %d sub-tasks reached the agent: %v", n, agents[0].Tasks())
 	}
@@ -275,19 +275,17 @@ func TestHostileTypes(t *testing.T) {
 		answers = append(answers, answer(i*5))
 	}
 	l, _ := newEvil(t, answers...)
-	l.file("t.j2", "x\n")
-	l.file("files/a", "x\n")
-	l.file("s.sh", "#!/bin/sh\n")
+	l.File("t.j2", "x\n")
+	l.File("files/a", "x\n")
+	l.File("s.sh", "#!/bin/sh\n")
 	for _, v := range []string{"-v", "-vvvv"} {
 		out, code := l.playbook(everyAction, v, "--diff")
 		l.sane(out, code)
-		if len(recap(out)) != len(answers) {
-			t.Fatalf("no recap of %d hosts:\n%s", len(answers), tail(out))
+		if len(Recap(out)) != len(answers) {
+			t.Fatalf("no recap of %d hosts:\n%s", len(answers), Tail(out))
 		}
 	}
 }
-
-func tail(s string) string { return s[max(0, len(s)-4000):] }
 
 func TestHostileFrames(t *testing.T) {
 	raw := func(p ...byte) hostile.Answer {
@@ -330,11 +328,11 @@ func TestHostileFrames(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			l, _ := newEvil(t, answer)
-			l.file("ansible.cfg", "[defaults]\ngathering = explicit\ntimeout = 2\n[volant]\nreconnect = 2\n")
-			out, code := l.run(40*time.Second, "volant", "playbook", "-i", l.inventory(), l.file("site.yml", "- hosts: all\n  tasks:\n  - {command: id}\n  - {command: id}\n"))
+			l.File("ansible.cfg", "[defaults]\ngathering = explicit\ntimeout = 2\n[volant]\nreconnect = 2\n")
+			out, code := l.Run(40*time.Second, "volant", "playbook", "-i", l.Inventory(), l.File("site.yml", "- hosts: all\n  tasks:\n  - {command: id}\n  - {command: id}\n"))
 			l.sane(out, code)
-			if len(recap(out)) != 1 {
-				t.Fatalf("no recap:\n%s", tail(out))
+			if len(Recap(out)) != 1 {
+				t.Fatalf("no recap:\n%s", Tail(out))
 			}
 		})
 	}
@@ -370,10 +368,10 @@ func TestHostileVolume(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			l, _ := newEvil(t, answer)
-			l.file("site.yml", "- hosts: all\n  tasks:\n  - {command: id}\n")
+			l.File("site.yml", "- hosts: all\n  tasks:\n  - {command: id}\n")
 			// The shell says what the most was that a process of its own used.
-			out, code := l.run(90*time.Second, "/bin/sh", "-c", `"$0" playbook -i inventory.ini site.yml & p=$!
-				while kill -0 $p 2>/dev/null; do sed -n 's/^VmHWM:[^0-9]*\([0-9]*\).*/HWM \1/p' /proc/$p/status; sleep 0.2; done; wait $p`, filepath.Join(l.bin, "volant"))
+			out, code := l.Run(90*time.Second, "/bin/sh", "-c", `"$0" playbook -i inventory.ini site.yml & p=$!
+				while kill -0 $p 2>/dev/null; do sed -n 's/^VmHWM:[^0-9]*\([0-9]*\).*/HWM \1/p' /proc/$p/status; sleep 0.2; done; wait $p`, filepath.Join(l.Bin, "volant"))
 			l.sane(out, code)
 			most := 0
 			for line := range strings.Lines(out) {
@@ -383,7 +381,7 @@ func TestHostileVolume(t *testing.T) {
 				}
 			}
 			if most == 0 || most > 600<<10 {
-				t.Errorf("%d KB of memory:\n%s", most, tail(out))
+				t.Errorf("%d KB of memory:\n%s", most, Tail(out))
 			}
 		})
 	}
@@ -417,7 +415,7 @@ func TestHostileWants(t *testing.T) {
 		return tk.Result("rc", 0, "changed", true, "stat", value.DictOf("exists", false))
 	}
 	l, agents := newEvil(t, honest, thief)
-	src := l.file("secret", string(secret))
+	src := l.File("secret", string(secret))
 	out, code := l.playbook(`
 - hosts: evil0
   tasks:
@@ -467,9 +465,9 @@ func TestHostileFetch(t *testing.T) {
 		}
 		return tk.Result("rc", 0, "stdout", "/../evil1/stolen", "stdout_lines", value.ListOf("../../outside", "/../../outside", "/../evil1/x"))
 	})
-	out := filepath.Join(l.home, "out")
+	out := filepath.Join(l.Home, "out")
 	link := filepath.Join(out, "evil0")
-	if err := errors.Join(os.MkdirAll(out, 0o755), os.Mkdir(filepath.Join(l.home, "elsewhere"), 0o755), os.Symlink(filepath.Join(l.home, "elsewhere"), link)); err != nil {
+	if err := errors.Join(os.MkdirAll(out, 0o755), os.Mkdir(filepath.Join(l.Home, "elsewhere"), 0o755), os.Symlink(filepath.Join(l.Home, "elsewhere"), link)); err != nil {
 		t.Fatal(err)
 	}
 	text, code := l.playbook(`
@@ -477,18 +475,18 @@ func TestHostileFetch(t *testing.T) {
   ignore_errors: true
   tasks:
   - {command: id, register: r}
-  - fetch: {src: /wrong/checksum, dest: ` + l.home + `/sum/}
+  - fetch: {src: /wrong/checksum, dest: ` + l.Home + `/sum/}
   - fetch: {src: /through/link, dest: ` + out + `/, validate_checksum: false}
-  - fetch: {src: "{{ item }}", dest: ` + l.home + `/named/, validate_checksum: false}
+  - fetch: {src: "{{ item }}", dest: ` + l.Home + `/named/, validate_checksum: false}
     loop: "{{ r.stdout_lines + [r.stdout] }}"
   - fetch: {src: /x, dest: "{{ r.stdout }}", validate_checksum: false}
 `)
 	l.sane(text, code)
-	err := filepath.WalkDir(l.home, func(path string, e os.DirEntry, err error) error {
+	err := filepath.WalkDir(l.Home, func(path string, e os.DirEntry, err error) error {
 		if err != nil || e.IsDir() {
 			return err
 		}
-		if b, err := os.ReadFile(path); err == nil && bytes.HasPrefix(b, content) && !strings.HasPrefix(path, filepath.Join(l.home, "named", "evil0")+"/") {
+		if b, err := os.ReadFile(path); err == nil && bytes.HasPrefix(b, content) && !strings.HasPrefix(path, filepath.Join(l.Home, "named", "evil0")+"/") {
 			t.Errorf("written: %s", path)
 		}
 		return nil
@@ -503,7 +501,7 @@ func TestHostileFetch(t *testing.T) {
 
 func TestHostileSilence(t *testing.T) {
 	l, agents := newEvil(t, func(tk *hostile.Talk) error { return wait(tk) })
-	out, code := l.interrupted(func() bool { return len(agents[0].Tasks()) > 0 },
-		"playbook", "-i", l.inventory(), l.file("site.yml", "- hosts: all\n  tasks:\n  - command: id\n"))
-	l.want(out, code, 99)
+	out, code := l.Interrupted(func() bool { return len(agents[0].Tasks()) > 0 },
+		"playbook", "-i", l.Inventory(), l.File("site.yml", "- hosts: all\n  tasks:\n  - command: id\n"))
+	l.Want(out, code, 99)
 }

@@ -2,7 +2,6 @@ package e2e
 
 import (
 	"os"
-	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -20,41 +19,18 @@ const pythonModule = `
     - assert: {that: r.ping == 'pong'}
 `
 
-// here is the top of the source tree.
-func here(t *testing.T) string {
-	t.Helper()
-	dir, err := filepath.Abs("..")
-	if err != nil {
-		t.Fatal(err)
-	}
-	return dir
-}
-
-// must runs a command with this process's environment and more, and returns what it
-// printed.
-func must(t *testing.T, env []string, name string, args ...string) string {
-	t.Helper()
-	cmd := exec.Command(name, args...)
-	cmd.Env = append(os.Environ(), env...)
-	out, err := cmd.CombinedOutput()
-	if err != nil {
-		t.Fatalf("%s %v: %v\n%s", name, args, err, out)
-	}
-	return string(out)
-}
-
 // installed lists the files below a directory, without what Python compiled.
 func installed(t *testing.T, dir string) []string {
 	t.Helper()
-	out := must(t, nil, "find", dir, "-name", "__pycache__", "-prune", "-o", "(", "-type", "f", "-o", "-type", "l", ")", "-print")
+	out := Must(t, nil, "find", dir, "-name", "__pycache__", "-prune", "-o", "(", "-type", "f", "-o", "-type", "l", ")", "-print")
 	files := strings.Fields(out)
 	slices.Sort(files)
 	return files
 }
 
 // environment leaves out what would name another ansible-core than the one to be found.
-func environment(l *lab) []string {
-	return append(slices.DeleteFunc(slices.Clone(l.env), func(s string) bool {
+func environment(l *Lab) []string {
+	return append(slices.DeleteFunc(slices.Clone(l.Env), func(s string) bool {
 		return strings.HasPrefix(s, "VOLANT_ANSIBLE_CORE=") || strings.HasPrefix(s, "PATH=")
 	}), "PATH=/usr/bin:/bin")
 }
@@ -62,51 +38,51 @@ func environment(l *lab) []string {
 // TestOneProgram: what a bare `go build` makes is all that a run needs: it is the agent,
 // too.
 func TestOneProgram(t *testing.T) {
-	l := newLab(t, "process", "1")
+	l := NewLab(t, "process", "1")
 	dir := t.TempDir()
-	must(t, []string{"CGO_ENABLED=0"}, "go", "build", "-o", dir, "volant/cmd/volant")
-	if err := os.Symlink(filepath.Join(l.bin, "volant-lab"), filepath.Join(dir, "volant-lab")); err != nil {
+	Must(t, []string{"CGO_ENABLED=0"}, "go", "build", "-o", dir, "volant/cmd/volant")
+	if err := os.Symlink(filepath.Join(l.Bin, "volant-lab"), filepath.Join(dir, "volant-lab")); err != nil {
 		t.Fatal(err)
 	}
-	l = l.with(dir)
-	out, code := l.playbook(pythonModule)
-	l.want(out, code, 0, "ok=2")
-	out, code = l.run(time.Minute, "volant", "agent", "uninstall", "all", "-i", l.inventory())
-	l.want(out, code, 0, "removed")
+	l = l.With(dir)
+	out, code := l.Playbook(pythonModule)
+	l.Want(out, code, 0, "ok=2")
+	out, code = l.Run(time.Minute, "volant", "agent", "uninstall", "all", "-i", l.Inventory())
+	l.Want(out, code, 0, "removed")
 }
 
 // TestWheel: the Python package works beside the ansible-core of its virtual environment,
 // which need not be activated, and leaves nothing when it is removed.
 func TestWheel(t *testing.T) {
-	l := newLab(t, "process", "1")
-	core, venv, dist := reference(t), filepath.Join(t.TempDir(), "venv"), t.TempDir()
+	l := NewLab(t, "process", "1")
+	core, venv, dist := Reference(t), filepath.Join(t.TempDir(), "venv"), t.TempDir()
 	python := filepath.Join(core, "bin", "python3")
-	must(t, nil, python, "-m", "venv", "--without-pip", venv)
-	packages := strings.TrimSpace(must(t, nil, filepath.Join(venv, "bin", "python3"), "-c", "import sysconfig; print(sysconfig.get_path('purelib'))"))
-	must(t, nil, "cp", "-a", strings.TrimSpace(must(t, nil, python, "-c", "import sysconfig; print(sysconfig.get_path('purelib'))"))+"/.", packages)
+	Must(t, nil, python, "-m", "venv", "--without-pip", venv)
+	packages := strings.TrimSpace(Must(t, nil, filepath.Join(venv, "bin", "python3"), "-c", "import sysconfig; print(sysconfig.get_path('purelib'))"))
+	Must(t, nil, "cp", "-a", strings.TrimSpace(Must(t, nil, python, "-c", "import sysconfig; print(sysconfig.get_path('purelib'))"))+"/.", packages)
 	before := installed(t, venv)
 
-	arch := strings.TrimSpace(must(t, nil, "go", "env", "GOARCH"))
+	arch := strings.TrimSpace(Must(t, nil, "go", "env", "GOARCH"))
 	python = filepath.Join(venv, "bin", "python3")
 	pip := func(args ...string) string {
-		return must(t, []string{"PIP_DISABLE_PIP_VERSION_CHECK=1", "PIP_ROOT_USER_ACTION=ignore"}, python, append([]string{"-m", "pip"}, args...)...)
+		return Must(t, []string{"PIP_DISABLE_PIP_VERSION_CHECK=1", "PIP_ROOT_USER_ACTION=ignore"}, python, append([]string{"-m", "pip"}, args...)...)
 	}
 	for _, version := range []string{"0.0.0-20260102150405-0123456789ab", "0.1.0-rc.1", "0.1.0"} {
-		program := filepath.Join(l.bin, "volant")
+		program := filepath.Join(l.Bin, "volant")
 		if version != "0.1.0" { // only its version matters
-			program = filepath.Join(here(t), "scripts/version.sh")
+			program = filepath.Join(Root(t), "scripts/version.sh")
 		}
-		wheel := strings.TrimSpace(must(t, nil, python, filepath.Join(here(t), "scripts/dist/volant_wheel.py"), program, arch, version, dist))
+		wheel := strings.TrimSpace(Must(t, nil, python, filepath.Join(Root(t), "scripts/dist/volant_wheel.py"), program, arch, version, dist))
 		if out := pip("install", "--no-index", "--upgrade", filepath.Join(dist, wheel)); !strings.Contains(out, "Successfully installed volant") {
 			t.Fatalf("%s is not newer than what was installed before:\n%s", wheel, out)
 		}
 	}
 	env := append(environment(l), "VOLANT_NATIVE_MODULES=false")
-	site := l.file("site.yml", pythonModule)
-	out, code := l.runEnv(env, time.Minute, filepath.Join(venv, "bin", "volant"), "playbook", "-i", l.inventory(), site)
-	l.want(out, code, 0, "ok=2")
-	out, code = l.runEnv(env, time.Minute, python, "-m", "volant", "version")
-	l.want(out, code, 0, "volant ")
+	site := l.File("site.yml", pythonModule)
+	out, code := l.RunEnv(env, time.Minute, filepath.Join(venv, "bin", "volant"), "playbook", "-i", l.Inventory(), site)
+	l.Want(out, code, 0, "ok=2")
+	out, code = l.RunEnv(env, time.Minute, python, "-m", "volant", "version")
+	l.Want(out, code, 0, "volant ")
 	pip("uninstall", "-y", "volant")
 	if after := installed(t, venv); !slices.Equal(before, after) {
 		t.Errorf("pip uninstall leaves %v", slices.DeleteFunc(after, func(f string) bool { return slices.Contains(before, f) }))
@@ -116,27 +92,27 @@ func TestWheel(t *testing.T) {
 // TestInstall: what make install puts below a prefix works there, and make uninstall takes
 // all of it away.
 func TestInstall(t *testing.T) {
-	bin, err := binaries()
+	bin, err := Binaries()
 	if err != nil {
 		t.Fatal(err)
 	}
 	root := t.TempDir()
 	prefix := filepath.Join(root, "usr/local")
-	script := filepath.Join(here(t), "scripts/install.sh")
-	must(t, nil, script, filepath.Join(bin, "volant"), prefix)
+	script := filepath.Join(Root(t), "scripts/install.sh")
+	Must(t, nil, script, filepath.Join(bin, "volant"), prefix)
 	for _, file := range []string{"share/man/man1/volant-playbook.1.gz", "share/man/man8/volant-agent.8.gz", "share/zsh/site-functions/_volant", "share/fish/vendor_completions.d/volant.fish"} {
 		if st, err := os.Stat(filepath.Join(prefix, file)); err != nil || st.Size() == 0 {
 			t.Errorf("%s: %v", file, err)
 		}
 	}
-	if out := must(t, nil, filepath.Join(prefix, "bin/volant-agent"), "version"); !strings.HasPrefix(out, "volant-agent ") {
+	if out := Must(t, nil, filepath.Join(prefix, "bin/volant-agent"), "version"); !strings.HasPrefix(out, "volant-agent ") {
 		t.Errorf("volant-agent is %q", out)
 	}
 	inventory := filepath.Join(root, "hosts")
 	if err := os.WriteFile(inventory, []byte("[web]\nw1\nw2\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	out := must(t, []string{"HOME=" + root, "PATH=" + filepath.Join(prefix, "bin") + ":" + os.Getenv("PATH")}, "bash", "-c", `source `+prefix+`/share/bash-completion/completions/volant
+	out := Must(t, []string{"HOME=" + root, "PATH=" + filepath.Join(prefix, "bin") + ":" + os.Getenv("PATH")}, "bash", "-c", `source `+prefix+`/share/bash-completion/completions/volant
 complete() { COMP_WORDS=("$@"); COMP_CWORD=$(($# - 1)); COMPREPLY=(); _volant; echo "${COMPREPLY[*]}"; }
 complete volant agent ""
 complete volant agent status -i `+inventory+` w
@@ -144,7 +120,7 @@ complete ansible-playbook -i `+inventory+` -l w`)
 	if out != "status upgrade keys uninstall\nw1 w2 web\nw1 w2 web\n" {
 		t.Errorf("completions are %q", out)
 	}
-	must(t, nil, script, "--remove", prefix)
+	Must(t, nil, script, "--remove", prefix)
 	if left := installed(t, prefix); len(left) > 0 {
 		t.Errorf("left: %v", left)
 	}
@@ -153,11 +129,11 @@ complete ansible-playbook -i `+inventory+` -l w`)
 // TestOffline: an archive of `volant setup --bundle` has all that a machine without a network
 // needs to run a module of a collection.
 func TestOffline(t *testing.T) {
-	releaseTier(t) // it downloads ansible-core
+	ReleaseTier(t) // it downloads ansible-core
 	if os.Getuid() != 0 {
 		t.Skip("needs root")
 	}
-	bin, err := binaries()
+	bin, err := Binaries()
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -182,12 +158,12 @@ m.exit_json(msg="hello " + m.params["name"])
 		}
 	}
 	env := []string{"HOME=" + dir, "XDG_STATE_HOME=", "XDG_CACHE_HOME=", "VOLANT_ANSIBLE_CORE=", "PATH=/usr/sbin:/usr/bin:/sbin:/bin"}
-	out := must(t, env, "unshare", "-m", "sh", "-exc", `cd "$1"; mount -t tmpfs none /var/lib
+	out := Must(t, env, "unshare", "-m", "sh", "-exc", `cd "$1"; mount -t tmpfs none /var/lib
 "$2/volant" setup --python "$3" --bundle site.tar.gz -r requirements.yml
 umount /var/lib; mount -t tmpfs none /var/lib
 tar -xzf site.tar.gz
 exec unshare -n sh -exc 'ip link set lo up; site/volant setup --python "$1" --wheels site; site/volant playbook site.yml' sh "$3"`,
-		"sh", dir, bin, filepath.Join(reference(t), "bin/python3"))
+		"sh", dir, bin, filepath.Join(Reference(t), "bin/python3"))
 	if !strings.Contains(out, "ok=2 ") {
 		t.Error(out)
 	}

@@ -9,18 +9,18 @@ import (
 	"volant/internal/testneed"
 )
 
-func (l *lab) interpreterPlay(name string) (string, int) {
+func interpreterPlay(l *Lab, name string) (string, int) {
 	play, err := filepath.Abs("testdata/interpreter/" + name)
 	if err != nil {
-		l.t.Fatal(err)
+		l.T.Fatal(err)
 	}
-	return l.run(5*time.Minute, "volant", "playbook", "-i", l.inventory(), "--profile", "-e", "dir="+l.t.TempDir(), play)
+	return l.Run(5*time.Minute, "volant", "playbook", "-i", l.Inventory(), "--profile", "-e", "dir="+l.T.TempDir(), play)
 }
 
 func TestModulesStartThroughShellAndInterpreter(t *testing.T) {
-	l := newLab(t, "process", "1")
-	out, code := l.interpreterPlay("site.yml")
-	l.want(out, code, 0, "new process: the interpreter is a wrapper", "new process: PYTHONHOME is set")
+	l := NewLab(t, "process", "1")
+	out, code := interpreterPlay(l, "site.yml")
+	l.Want(out, code, 0, "new process: the interpreter is a wrapper", "new process: PYTHONHOME is set")
 }
 
 func TestWrapperDropsPrivileges(t *testing.T) {
@@ -28,7 +28,7 @@ func TestWrapperDropsPrivileges(t *testing.T) {
 		t.Skip("needs root")
 	}
 	testneed.Programs(t, "setpriv")
-	l := newLab(t, "process", "1")
-	out, code := l.interpreterPlay("root.yml")
-	l.want(out, code, 0)
+	l := NewLab(t, "process", "1")
+	out, code := interpreterPlay(l, "root.yml")
+	l.Want(out, code, 0)
 }

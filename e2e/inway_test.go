@@ -11,9 +11,9 @@ import (
 // of whoever removes or changes their user, by a module or a command, whether tasks
 // became the user or logged in as them. Nothing of ours is left in their homes.
 func TestUsersChangeAfterUse(t *testing.T) {
-	l := parallelHost(t)
-	l.file("library/mine.py", "from ansible.module_utils.basic import AnsibleModule\nAnsibleModule({}).exit_json()\n")
-	l.file("use.yml", `
+	l := ParallelHost(t)
+	l.File("library/mine.py", "from ansible.module_utils.basic import AnsibleModule\nAnsibleModule({}).exit_json()\n")
+	l.File("use.yml", `
 - shell: id {{ who }} 2>/dev/null || useradd -m -s /bin/bash {{ who }}; install -d -o {{ who }} /home/{{ who }}/.ssh; cp ~deploy/.ssh/authorized_keys /home/{{ who }}/.ssh/; chown {{ who }} /home/{{ who }}/.ssh/*
   args: {executable: /bin/bash}
   become: true
@@ -37,8 +37,8 @@ func TestUsersChangeAfterUse(t *testing.T) {
 		"python_user: {name: w6, uid: 4006}",
 		"script: offboard w7",
 	}
-	l.file("offboard", "#!/bin/sh\nuserdel -r \"$1\"\n")
-	l.file("library/python_user.py", `
+	l.File("offboard", "#!/bin/sh\nuserdel -r \"$1\"\n")
+	l.File("library/python_user.py", `
 from ansible.module_utils.basic import AnsibleModule
 m = AnsibleModule(dict(name={}, uid={}, state={}))
 p = m.params
@@ -54,9 +54,9 @@ m.exit_json(changed=True)
 		if login == "true" { // their agent made way, which is no uninstall that the run has to respect
 			b.WriteString("    - {ping: , vars: {ansible_user: w1}}\n    - {command: userdel -r w1, become: true}\n")
 		}
-		out, code := l.run(5*time.Minute, "volant", "playbook", "-i", l.inventory(), l.file("site.yml", b.String()))
-		l.want(out, code, 0, "failed=0", "unreachable=0")
-		if out, code := l.exec("h1", "for u in w1 w2 renamed w6; do userdel $u; done; groupdel w4; rm -rf /home/w* /home/moved; getent passwd | grep ^w[0-9]"); code != 1 {
+		out, code := l.Run(5*time.Minute, "volant", "playbook", "-i", l.Inventory(), l.File("site.yml", b.String()))
+		l.Want(out, code, 0, "failed=0", "unreachable=0")
+		if out, code := l.Exec("h1", "for u in w1 w2 renamed w6; do userdel $u; done; groupdel w4; rm -rf /home/w* /home/moved; getent passwd | grep ^w[0-9]"); code != 1 {
 			t.Fatalf("still there: %s", out)
 		}
 	}

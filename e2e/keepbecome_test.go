@@ -10,13 +10,13 @@ import (
 // TestKeepBecome: with keep_become, a later run uses the same session of the real sudo, but only
 // while its password is right and the rules allow it.
 func TestKeepBecome(t *testing.T) {
-	l := parallelHost(t)
+	l := ParallelHost(t)
 	// session returns output that is new with each call of sudo.
 	session := func(keep string, wantCode int, args ...string) string {
 		t.Helper()
-		args = append([]string{"adhoc", "all", "-i", filepath.Join(l.dir, "inventory-ops.ini"), "-b", "-a", "printenv SUDO_COMMAND"}, args...)
-		out, code := l.runEnv(append(l.env, "VOLANT_KEEP_BECOME="+keep), time.Minute, "volant", args...)
-		l.want(out, code, wantCode)
+		args = append([]string{"adhoc", "all", "-i", filepath.Join(l.Dir, "inventory-ops.ini"), "-b", "-a", "printenv SUDO_COMMAND"}, args...)
+		out, code := l.RunEnv(append(l.Env, "VOLANT_KEEP_BECOME="+keep), time.Minute, "volant", args...)
+		l.Want(out, code, wantCode)
 		_, mark, _ := strings.Cut(out, "BECOME-SUCCESS-")
 		mark, _, _ = strings.Cut(mark, " ")
 		return mark
@@ -41,8 +41,8 @@ func TestKeepBecome(t *testing.T) {
 		{"echo ops:another | chpasswd", 2},
 	} {
 		t.Log(step.command)
-		out, code := l.exec("h1", step.command)
-		l.want(out, code, 0)
+		out, code := l.Exec("h1", step.command)
+		l.Want(out, code, 0)
 		session("5m", step.wantCode)
 	}
 }

@@ -13,9 +13,9 @@ import (
 func succeeds(t *testing.T, files map[string]string) {
 	t.Helper()
 	for _, fastPaths := range []string{"on", "off"} {
-		l := projectWith(t, files)
-		l.env = append(l.env, "VOLANT_FAST_PATHS="+fastPaths)
-		if out, code := l.run(time.Minute, "volant", "playbook", "-i", "hosts", "site.yml"); code != 0 {
+		l := ProjectWith(t, files)
+		l.Env = append(l.Env, "VOLANT_FAST_PATHS="+fastPaths)
+		if out, code := l.Run(time.Minute, "volant", "playbook", "-i", "hosts", "site.yml"); code != 0 {
 			t.Errorf("fast paths %s: expected exit code 0, got %d:\n%s", fastPaths, code, out)
 		}
 	}
@@ -161,22 +161,22 @@ func TestFilesAsEditorsSaveThem(t *testing.T) {
 	} {
 		files := map[string]string{"hosts": "a\nb\n", "site.yml": play}
 		files[c.file] = c.content
-		l := projectWith(t, files)
-		out, code := l.run(time.Minute, "volant", strings.Fields("playbook -i hosts site.yml "+c.args)...)
+		l := ProjectWith(t, files)
+		out, code := l.Run(time.Minute, "volant", strings.Fields("playbook -i hosts site.yml "+c.args)...)
 		if code != c.code || !strings.Contains(out, c.want) {
-			t.Errorf("%s: expected exit code %d and %q, got %d:\n%s", name, c.code, c.want, code, tail(out))
+			t.Errorf("%s: expected exit code %d and %q, got %d:\n%s", name, c.code, c.want, code, Tail(out))
 		}
 	}
 }
 
 func TestAskWithoutAMatchLimitsToNoHost(t *testing.T) {
-	l := projectWith(t, map[string]string{
+	l := ProjectWith(t, map[string]string{
 		"hosts": "a ansible_connection=local\n", "site.yml": "- hosts: all\n  gather_facts: false\n  tasks: [debug: ]\n",
 	})
 	for _, question := range []string{"file /no/such/file", "no such question at all"} {
-		l.run(time.Minute, "/bin/sh", "-c", `"$0" ask -i hosts --hosts "$1" > f`, filepath.Join(l.bin, "volant"), question)
-		written, _ := os.ReadFile(filepath.Join(l.home, "f"))
-		out, code := l.run(time.Minute, "volant", "playbook", "-i", "hosts", "--limit", "@f", "site.yml")
+		l.Run(time.Minute, "/bin/sh", "-c", `"$0" ask -i hosts --hosts "$1" > f`, filepath.Join(l.Bin, "volant"), question)
+		written, _ := os.ReadFile(filepath.Join(l.Home, "f"))
+		out, code := l.Run(time.Minute, "volant", "playbook", "-i", "hosts", "--limit", "@f", "site.yml")
 		if string(written) != "!all\n" || code != 1 || !strings.Contains(out, "no hosts to target") {
 			t.Errorf("%s: expected a limit that leaves no host, got %q and exit code %d:\n%s", question, written, code, out)
 		}
@@ -184,7 +184,7 @@ func TestAskWithoutAMatchLimitsToNoHost(t *testing.T) {
 }
 
 func TestCheckOfARole(t *testing.T) {
-	l := projectWith(t, map[string]string{
+	l := ProjectWith(t, map[string]string{
 		"web/meta/main.yml": "", "web/examples/site.yml": "- hosts: all\n  roles: [acme.web]\n",
 		"web/tasks/main.yml": `- include_tasks: "{{ role_path }}/tasks/more.yml"
 - include_tasks: "{{ ansible_os_family }}.yml"
@@ -193,7 +193,7 @@ func TestCheckOfARole(t *testing.T) {
 `,
 		"web/tasks/more.yml": "- ping:\n  when: wanted | default('') | bool\n",
 	})
-	out, code := l.run(time.Minute, "volant", "check", "web")
+	out, code := l.Run(time.Minute, "volant", "check", "web")
 	for _, want := range []string{
 		"web/tasks/more.yml:2:9\n    The `bool` filter", "Includes that were not checked:\n  web/tasks/main.yml:2:3\n",
 		"This playbook was not checked", "uses these of its plugins: one, two.", "1 problems, 2 warnings",

@@ -56,7 +56,7 @@ var command = regexp.MustCompile("(?ms)^```sh\n(.*?)^```$|`((?:volant|make|sudo|
 // commands lists those of a page, a block being one.
 func commands(t *testing.T, page string) (blocks [][]string) {
 	t.Helper()
-	text, err := os.ReadFile(filepath.Join(here(t), page))
+	text, err := os.ReadFile(filepath.Join(Root(t), page))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -84,20 +84,20 @@ func reason(line string) (why, entry string) {
 // the other as a reader would, in a project of its own.
 func TestManual(t *testing.T) {
 	testneed.Programs(t, "ssh", "uptime", "jq")
-	l := newLab(t, "process", "3")
-	hosts, err := os.ReadFile(l.inventory())
+	l := NewLab(t, "process", "3")
+	hosts, err := os.ReadFile(l.Inventory())
 	if err != nil {
 		t.Fatal(err)
 	}
 	named := regexp.MustCompile(`(?m)^h([123]) `).ReplaceAllStringFunc(string(hosts), func(h string) string {
 		return map[string]string{"h1 ": "web1 ", "h2 ": "web2 ", "h3 ": "db1 "}[h]
 	})
-	l.file("site/inventory", named+"\n[web]\nweb1\nweb2\n")
-	l.file("site/site.yml", "- hosts: all\n  tasks:\n    - copy: {content: \"{{ inventory_hostname }}\\n\", dest: '{{ ansible_env.HOME }}/managed'}\n")
+	l.File("site/inventory", named+"\n[web]\nweb1\nweb2\n")
+	l.File("site/site.yml", "- hosts: all\n  tasks:\n    - copy: {content: \"{{ inventory_hostname }}\\n\", dest: '{{ ansible_env.HOME }}/managed'}\n")
 	env := slices.DeleteFunc(os.Environ(), func(v string) bool {
 		return strings.HasPrefix(v, "VOLANT_") || strings.HasPrefix(v, "ANSIBLE_") || strings.HasPrefix(v, "XDG_") || strings.HasPrefix(v, "HOME=")
 	})
-	env = append(env, "HOME="+l.home, "PATH="+l.bin+":"+os.Getenv("PATH"), "VOLANT_ANSIBLE_CORE="+reference(t))
+	env = append(env, "HOME="+l.Home, "PATH="+l.Bin+":"+os.Getenv("PATH"), "VOLANT_ANSIBLE_CORE="+Reference(t))
 
 	used := map[string]bool{}
 	for _, page := range firstWeek {
@@ -115,9 +115,9 @@ func TestManual(t *testing.T) {
 			if len(script) == 1 {
 				continue
 			}
-			ctx, cancel := context.WithTimeout(t.Context(), patience*time.Minute)
+			ctx, cancel := context.WithTimeout(t.Context(), Patience*time.Minute)
 			cmd := exec.CommandContext(ctx, "bash", "-c", strings.Join(script, "\n"))
-			cmd.Env, cmd.Dir, cmd.WaitDelay = env, filepath.Join(l.home, "site"), 5*time.Second
+			cmd.Env, cmd.Dir, cmd.WaitDelay = env, filepath.Join(l.Home, "site"), 5*time.Second
 			begun := time.Now()
 			out, err := cmd.CombinedOutput()
 			cancel()

@@ -75,25 +75,25 @@ while time.time() < end and not os.path.exists('/home/mallory/stop'):
 // that all may write to, reads nothing of it, changes nothing of it, and has
 // nobody run anything of hers; and the run is as any other.
 func TestNeighbours(t *testing.T) {
-	l := parallelHost(t)
+	l := ParallelHost(t)
 	setup := `useradd -m -s /bin/bash mallory; useradd -M -s /bin/bash homeless; ` +
 		`mkdir -p /etc/ssh/keys; cp /home/deploy/.ssh/authorized_keys /etc/ssh/keys/homeless; chmod 644 /etc/ssh/keys/homeless; ` +
 		`printf 'Match User homeless\nAuthorizedKeysFile /etc/ssh/keys/%%u\n' > /etc/ssh/sshd_config.d/z-homeless.conf; systemctl reload ssh; ` +
 		`echo 'homeless ALL=(ALL) NOPASSWD: ALL' > /etc/sudoers.d/homeless; sleep 0.5; id -u homeless; id -u deploy; id -u nobody`
-	out, code := l.exec("h1", setup)
+	out, code := l.Exec("h1", setup)
 	if code != 0 {
 		t.Fatal(out)
 	}
 	uids := "[0, " + strings.Join(strings.Fields(out), ", ") + "]"
 	script := "cat > /home/mallory/m.py << 'EOF'\n" + strings.ReplaceAll(mallory, "UIDS", uids) + "EOF\n"
-	if out, code := l.exec("h1", script+"su mallory -c 'setsid python3 /home/mallory/m.py > /home/mallory/log 2>&1 < /dev/null &'"); code != 0 {
+	if out, code := l.Exec("h1", script+"su mallory -c 'setsid python3 /home/mallory/m.py > /home/mallory/log 2>&1 < /dev/null &'"); code != 0 {
 		t.Fatal(out)
 	}
-	l.eventually("h1", "ls /home/mallory/ready 2>/dev/null || true", "/home/mallory/ready", 20*time.Second)
+	l.Eventually("h1", "ls /home/mallory/ready 2>/dev/null || true", "/home/mallory/ready", 20*time.Second)
 	const sum = "cat /etc/passwd /etc/shadow /etc/group /etc/sudoers /etc/sudoers.d/* /root/.bashrc /home/deploy/.bashrc | sha256sum"
-	before, _ := l.exec("h1", sum)
+	before, _ := l.Exec("h1", sum)
 	for _, user := range []string{"deploy", "root", "homeless"} {
-		out, code := l.playbook(`
+		out, code := l.Playbook(`
 - hosts: all
   vars: {secret: sesame-`+user+`}
   tasks:
@@ -120,7 +120,7 @@ func TestNeighbours(t *testing.T) {
       become: true
     - debconf: {name: tzdata}
       become: true
-    - script: `+l.file("s.sh", "#!/bin/sh\n# sesame\nsleep 0.3\nid -un\n")+`
+    - script: `+l.File("s.sh", "#!/bin/sh\n# sesame\nsleep 0.3\nid -un\n")+`
       register: r
       become: true
       become_user: nobody
@@ -130,22 +130,22 @@ func TestNeighbours(t *testing.T) {
       register: r
     - assert: {that: "r.stdout == secret ~ ' of ' ~ become_as"}
 `, "-e", "become_as="+user, "-e", "ansible_user="+user)
-		l.want(out, code, 0, "failed=0", "unreachable=0")
+		l.Want(out, code, 0, "failed=0", "unreachable=0")
 	}
-	l.exec("h1", "touch /home/mallory/stop; rm -f /run/volant-e2e; sleep 1")
-	if log, _ := l.exec("h1", "cat /home/mallory/log"); strings.TrimSpace(log) != "" {
+	l.Exec("h1", "touch /home/mallory/stop; rm -f /run/volant-e2e; sleep 1")
+	if log, _ := l.Exec("h1", "cat /home/mallory/log"); strings.TrimSpace(log) != "" {
 		t.Errorf("mallory had a fault of her own: %s", log)
 	}
-	if got, _ := l.exec("h1", "grep -a -o -E 'sesame[a-z-]*|CHANGED /.*|CONNECTED [/@].*' /home/mallory/got | sort | uniq -c"); strings.TrimSpace(got) != "" {
+	if got, _ := l.Exec("h1", "grep -a -o -E 'sesame[a-z-]*|CHANGED /.*|CONNECTED [/@].*' /home/mallory/got | sort | uniq -c"); strings.TrimSpace(got) != "" {
 		t.Errorf("mallory got: %s", got)
 	}
-	if n, _ := l.exec("h1", "stat -c %s /home/mallory/got"); strings.TrimSpace(n) == "0" {
+	if n, _ := l.Exec("h1", "stat -c %s /home/mallory/got"); strings.TrimSpace(n) == "0" {
 		t.Error("mallory saw nothing at all, not even command lines")
 	}
-	if pwned, _ := l.exec("h1", "ls /tmp/pwned-* /var/tmp/pwned-* 2>/dev/null"); strings.TrimSpace(pwned) != "" {
+	if pwned, _ := l.Exec("h1", "ls /tmp/pwned-* /var/tmp/pwned-* 2>/dev/null"); strings.TrimSpace(pwned) != "" {
 		t.Errorf("somebody ran what is mallory's: %s", pwned)
 	}
-	if after, _ := l.exec("h1", sum); after != before {
+	if after, _ := l.Exec("h1", sum); after != before {
 		t.Error("files of the system changed")
 	}
 }

@@ -4,22 +4,22 @@ import "testing"
 
 // The expected values are those of ansible-core 2.19.12.
 func TestProjectPluginsReplaceBuiltInOnes(t *testing.T) {
-	l := newLab(t, "process", "1")
-	l.file("filter_plugins/own.py", `
+	l := NewLab(t, "process", "1")
+	l.File("filter_plugins/own.py", `
 class FilterModule:
     def filters(self):
         unused = "lower", "to_yaml"
         return dict({'upper': lambda v: 'own', 'new': lambda v: 'own'}, split=lambda v: 'own')
 `)
-	l.file("test_plugins/own.py", "class TestModule:\n    def tests(self):\n        return {'even': lambda v: True}\n")
-	l.file("lookup_plugins/env.py", `
+	l.File("test_plugins/own.py", "class TestModule:\n    def tests(self):\n        return {'even': lambda v: True}\n")
+	l.File("lookup_plugins/env.py", `
 from ansible.plugins.lookup import LookupBase
 
 class LookupModule(LookupBase):
     def run(self, terms, variables=None, **options):
         return ['own']
 `)
-	out, code := l.playbook(`
+	out, code := l.Playbook(`
 - hosts: all
   gather_facts: false
   tasks:
@@ -37,5 +37,5 @@ class LookupModule(LookupBase):
           - lookup('env', 'NOT_SET') == 'own'
           - lookup('ansible.builtin.env', 'NOT_SET') == ''
 `)
-	l.want(out, code, 0, "ok=1")
+	l.Want(out, code, 0, "ok=1")
 }

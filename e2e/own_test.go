@@ -28,8 +28,8 @@ func TestOwnWord(t *testing.T) {
 		}
 		return tk.Result("rc", 0, "changed", true, "stdout", "/etc/passwd", "dest", "/x", "checksum", "1")
 	})
-	l.file("found/one.txt", "found\n")
-	l.file("t.j2", "{{ inventory_hostname }}\n")
+	l.File("found/one.txt", "found\n")
+	l.File("t.j2", "{{ inventory_hostname }}\n")
 	out, code := l.playbook(`
 - hosts: all
   tasks:
@@ -68,9 +68,9 @@ func TestOwnWord(t *testing.T) {
   - {copy: {src: "{{ hostvars.localhost.ansible_env.HOME }}/own", dest: /x}}
   - {copy: {src: "{{ hostvars.localhost.echoed.stdout }}", dest: /x}}
 `)
-	l.want(out, code, 0, `"msg": "read evil0"`)
+	l.Want(out, code, 0, `"msg": "read evil0"`)
 	for _, name := range []string{"own2"} {
-		if b, err := os.ReadFile(filepath.Join(l.home, name)); err != nil || string(b) != "home" {
+		if b, err := os.ReadFile(filepath.Join(l.Home, name)); err != nil || string(b) != "home" {
 			t.Errorf("%s: %q, %v", name, b, err)
 		}
 	}

@@ -11,14 +11,14 @@ import (
 
 // older packs the program of that commit and returns the program's directory and that of
 // the packages.
-func older(t *testing.T, l *lab, commit string) (bin, packages string) {
+func older(t *testing.T, l *Lab, commit string) (bin, packages string) {
 	t.Helper()
 	source, packages := t.TempDir(), t.TempDir()
-	must(t, nil, "sh", "-c", "git -C '"+here(t)+"' archive "+commit+" | tar -x -C '"+source+"'")
-	must(t, nil, "make", "-C", source, "build", "VERSION="+commit, "AGENTS=amd64")
+	Must(t, nil, "sh", "-c", "git -C '"+Root(t)+"' archive "+commit+" | tar -x -C '"+source+"'")
+	Must(t, nil, "make", "-C", source, "build", "VERSION="+commit, "AGENTS=amd64")
 	bin = filepath.Join(source, "bin")
-	must(t, []string{"SOURCE_DATE_EPOCH=1790000000", "HELPER=" + filepath.Join(l.bin, "volant")},
-		filepath.Join(here(t), "scripts/dist/pack.sh"), filepath.Join(bin, "volant"), "amd64", "0.0.0-20261201040735-"+commit, packages)
+	Must(t, []string{"SOURCE_DATE_EPOCH=1790000000", "HELPER=" + filepath.Join(l.Bin, "volant")},
+		filepath.Join(Root(t), "scripts/dist/pack.sh"), filepath.Join(bin, "volant"), "amd64", "0.0.0-20261201040735-"+commit, packages)
 	return bin, packages
 }
 
@@ -35,19 +35,19 @@ func one(t *testing.T, pattern string) string {
 // TestPackages: the packages of `make dist`, each on a host that is new: installed over
 // one of the latest release, a playbook run on another host by both, removed.
 func TestPackages(t *testing.T) {
-	releaseTier(t)
+	ReleaseTier(t)
 	dist := os.Getenv("VOLANT_DIST")
 	if dist == "" {
 		t.Skip("make dist-test makes the packages and names them in VOLANT_DIST")
 	}
-	l := newLab(t, "systemd", "3")
+	l := NewLab(t, "systemd", "3")
 	_, old := older(t, l, releasedCommits[len(releasedCommits)-1].commit)
 	on := func(host string) func(command string) string {
 		return func(command string) string {
-			l.t.Helper()
-			out, code := l.run(5*time.Minute, "volant-lab", "exec", "--dir", l.dir, host, "cd /srv && export HOME=/root && "+command)
+			l.T.Helper()
+			out, code := l.Run(5*time.Minute, "volant-lab", "exec", "--dir", l.Dir, host, "cd /srv && export HOME=/root && "+command)
 			if code != 0 {
-				l.t.Fatalf("%s: %s: exit %d\n%s", host, command, code, out)
+				l.T.Fatalf("%s: %s: exit %d\n%s", host, command, code, out)
 			}
 			return out
 		}
@@ -63,14 +63,14 @@ func TestPackages(t *testing.T) {
 		{"h2", "rpm", "apt-get update -q && apt-get install -qy --no-install-recommends ansible-core rpm", "rpm -U --nodeps ", "rpm -q --qf '%{VERSION} %{LICENSE} %{BUILDHOST}' volant", "rpm -e volant"},
 	} {
 		t.Run(c.kind, func(t *testing.T) {
-			l.t = t
+			l.T = t
 			do := on(c.host)
-			root := filepath.Join(l.dir, "hosts", c.host, "root")
-			must(t, nil, "mkdir", "-p", root+"/root/packages/old", root+"/root/packages/new", root+"/root/.ssh")
-			must(t, nil, "cp", one(t, old+"/volant*64."+c.kind), root+"/root/packages/old/volant."+c.kind)
+			root := filepath.Join(l.Dir, "hosts", c.host, "root")
+			Must(t, nil, "mkdir", "-p", root+"/root/packages/old", root+"/root/packages/new", root+"/root/.ssh")
+			Must(t, nil, "cp", one(t, old+"/volant*64."+c.kind), root+"/root/packages/old/volant."+c.kind)
 			pattern := map[string]string{"deb": "/volant*_amd64.deb", "rpm": "/volant*.x86_64.rpm"}[c.kind]
-			must(t, nil, "cp", one(t, dist+pattern), root+"/root/packages/new/volant."+c.kind)
-			must(t, nil, "install", "-m", "600", filepath.Join(l.dir, "keys/id"), root+"/root/.ssh/id_ed25519")
+			Must(t, nil, "cp", one(t, dist+pattern), root+"/root/packages/new/volant."+c.kind)
+			Must(t, nil, "install", "-m", "600", filepath.Join(l.Dir, "keys/id"), root+"/root/.ssh/id_ed25519")
 			do(c.prepare)
 			before := do(ours)
 			do(`printf 'h3 ansible_user=deploy ansible_ssh_common_args="-o StrictHostKeyChecking=accept-new"\n' > hosts
@@ -117,22 +117,22 @@ systemctl daemon-reload && systemctl enable -q --now volant-site.timer && system
 // TestUpgradeAndBack: a controller of each release leaves an agent, its keys, a journal
 // and caches. This build works with all of them, and that one again after it.
 func TestUpgradeAndBack(t *testing.T) {
-	releaseTier(t)
+	ReleaseTier(t)
 	for _, r := range releasedCommits {
 		t.Run(r.commit, func(t *testing.T) { upgradeAndBack(t, r.commit) })
 	}
 }
 
 func upgradeAndBack(t *testing.T, commit string) {
-	l := newLab(t, "systemd", "2")
+	l := NewLab(t, "systemd", "2")
 	bin, _ := older(t, l, commit)
 	if err := os.Remove(filepath.Join(bin, "volant-lab")); err != nil {
 		t.Fatal(err)
 	}
-	if out, err := exec.Command("cp", filepath.Join(l.bin, "volant-lab"), bin).CombinedOutput(); err != nil {
+	if out, err := exec.Command("cp", filepath.Join(l.Bin, "volant-lab"), bin).CombinedOutput(); err != nil {
 		t.Fatal(string(out))
 	}
-	first := l.with(bin)
+	first := l.With(bin)
 	const play = `
 - hosts: all
   become: true
@@ -142,28 +142,28 @@ func upgradeAndBack(t *testing.T, commit string) {
     - command: test ! -e /var/tmp/wanted
     - ping:
 `
-	for i, c := range []*lab{first, l, first, l} {
-		l.exec("h1", "touch /var/tmp/wanted")
-		out, code := c.playbook(play)
-		c.want(out, code, 2, "failed=1", "ok=5")
-		l.exec("h1", "rm /var/tmp/wanted")
-		next := []*lab{l, first, l, l}[i]
-		out, code = next.playbook(play)
-		next.want(out, code, 0, "ok=5", "unreachable=0")
-		out, code = next.run(time.Minute, "volant", "agent", "status", "-i", l.inventory())
-		next.want(out, code, 0, "running")
+	for i, c := range []*Lab{first, l, first, l} {
+		l.Exec("h1", "touch /var/tmp/wanted")
+		out, code := c.Playbook(play)
+		c.Want(out, code, 2, "failed=1", "ok=5")
+		l.Exec("h1", "rm /var/tmp/wanted")
+		next := []*Lab{l, first, l, l}[i]
+		out, code = next.Playbook(play)
+		next.Want(out, code, 0, "ok=5", "unreachable=0")
+		out, code = next.Run(time.Minute, "volant", "agent", "status", "-i", l.Inventory())
+		next.Want(out, code, 0, "running")
 		t.Log(out)
 	}
 
 	// Both have replaced the other's agent. Now the one that is there stays.
 	serving := func() string {
-		out, _ := l.exec("h1", "pgrep -f '[v]olant-agent.* serve'")
+		out, _ := l.Exec("h1", "pgrep -f '[v]olant-agent.* serve'")
 		return out
 	}
 	for agent, i := serving(), 0; i < 3; i++ {
-		for _, c := range []*lab{l, first} {
-			out, code := c.playbook(play)
-			c.want(out, code, 0, "ok=5")
+		for _, c := range []*Lab{l, first} {
+			out, code := c.Playbook(play)
+			c.Want(out, code, 0, "ok=5")
 			if now := serving(); now != agent && i > 0 {
 				t.Errorf("round %d: the agent was replaced again: %s, then %s", i, agent, now)
 			}
@@ -172,7 +172,7 @@ func upgradeAndBack(t *testing.T, commit string) {
 	}
 
 	// A run that was cut off goes on with the other build.
-	site := first.file("long.yml", `
+	site := first.File("long.yml", `
 - hosts: all
   gather_facts: false
   become: true
@@ -181,17 +181,17 @@ func upgradeAndBack(t *testing.T, commit string) {
     - shell: echo began >> /var/tmp/log; sleep 10; echo ended >> /var/tmp/log
     - assert: {that: known == 42}
 `)
-	cmd := exec.Command(filepath.Join(first.bin, "volant"), "playbook", "-i", l.inventory(), "--limit", "h1", site)
-	cmd.Env, cmd.Dir = first.env, first.home
+	cmd := exec.Command(filepath.Join(first.Bin, "volant"), "playbook", "-i", l.Inventory(), "--limit", "h1", site)
+	cmd.Env, cmd.Dir = first.Env, first.Home
 	if err := cmd.Start(); err != nil {
 		t.Fatal(err)
 	}
-	l.eventually("h1", "cat /var/tmp/log", "began", time.Minute)
+	l.Eventually("h1", "cat /var/tmp/log", "began", time.Minute)
 	_ = cmd.Process.Kill()
 	_ = cmd.Wait()
-	out, code := l.run(time.Minute, "volant", "playbook", "--resume", "last")
-	l.want(out, code, 0, "ok=3")
-	if out, _ := l.exec("h1", "cat /var/tmp/log"); out != "began\nended\n" {
+	out, code := l.Run(time.Minute, "volant", "playbook", "--resume", "last")
+	l.Want(out, code, 0, "ok=3")
+	if out, _ := l.Exec("h1", "cat /var/tmp/log"); out != "began\nended\n" {
 		t.Errorf("the task ran more or less than once: %q", out)
 	}
 }

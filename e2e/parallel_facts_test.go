@@ -8,9 +8,9 @@ import (
 // TestParallelFacts: each of two fact modules ends only after the other has started.
 func TestParallelFacts(t *testing.T) {
 	t.Parallel()
-	l := newLab(t, "process", "1")
+	l := NewLab(t, "process", "1")
 	for me, other := range map[string]string{"a": "b", "b": "a"} {
-		l.file("library/facts_"+me, fmt.Sprintf(`#!/bin/sh
+		l.File("library/facts_"+me, fmt.Sprintf(`#!/bin/sh
 # WANT_JSON
 touch "$HOME/%[1]s"
 for i in $(seq 600); do
@@ -19,10 +19,10 @@ for i in $(seq 600); do
 done
 `, me, other))
 	}
-	out, code := l.playbook(`- hosts: all
+	out, code := l.Playbook(`- hosts: all
   vars: {ansible_facts_modules: [facts_a, facts_b], ansible_facts_parallel: true}
   tasks:
     - assert: {that: [seen_by_a, seen_by_b]}
 `)
-	l.want(out, code, 0)
+	l.Want(out, code, 0)
 }

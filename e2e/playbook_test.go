@@ -25,19 +25,19 @@ func demo(t *testing.T) string {
 // recaps as the reference gives on the same hosts.
 func TestDemoPlaybook(t *testing.T) {
 	testneed.Programs(t, "ssh")
-	l := newLab(t, "process", "3")
-	metrics := filepath.Join(l.home, "m.prom")
-	first, code := l.run(3*time.Minute, "volant", "playbook", "-i", l.inventory(), demo(t))
-	l.want(first, code, 0)
-	second, code := l.run(3*time.Minute, "volant", "playbook", "-i", l.inventory(), demo(t), "--metrics-file", metrics)
-	l.want(second, code, 0)
-	got := recap(second)
+	l := NewLab(t, "process", "3")
+	metrics := filepath.Join(l.Home, "m.prom")
+	first, code := l.Run(3*time.Minute, "volant", "playbook", "-i", l.Inventory(), demo(t))
+	l.Want(first, code, 0)
+	second, code := l.Run(3*time.Minute, "volant", "playbook", "-i", l.Inventory(), demo(t), "--metrics-file", metrics)
+	l.Want(second, code, 0)
+	got := Recap(second)
 	if len(got) != 3 {
 		t.Fatalf("recap of %d hosts:\n%s", len(got), second)
 	}
 	for host, r := range got {
-		if !strings.Contains(r, "changed=0 ") || strings.Contains(recap(first)[host], "changed=0 ") {
-			t.Errorf("%s: first %s, second %s", host, recap(first)[host], r)
+		if !strings.Contains(r, "changed=0 ") || strings.Contains(Recap(first)[host], "changed=0 ") {
+			t.Errorf("%s: first %s, second %s", host, Recap(first)[host], r)
 		}
 	}
 	text, err := os.ReadFile(metrics)
@@ -52,23 +52,23 @@ func TestDemoPlaybook(t *testing.T) {
 	if strings.Contains(string(text), `way="bootstrap"`) {
 		t.Error("the second pass went over SSH")
 	}
-	core := reference(t)
-	theirs, code := l.run(5*time.Minute, filepath.Join(core, "bin", "ansible-playbook"), "-i", l.inventory(), demo(t))
-	l.want(theirs, code, 0)
-	if !maps.Equal(recap(theirs), got) {
-		t.Errorf("recaps differ\nours   %v\ntheirs %v", got, recap(theirs))
+	core := Reference(t)
+	theirs, code := l.Run(5*time.Minute, filepath.Join(core, "bin", "ansible-playbook"), "-i", l.Inventory(), demo(t))
+	l.Want(theirs, code, 0)
+	if !maps.Equal(Recap(theirs), got) {
+		t.Errorf("recaps differ\nours   %v\ntheirs %v", got, Recap(theirs))
 	}
 }
 
 // TestVersions: every binary says what it is.
 func TestVersions(t *testing.T) {
-	bin, err := binaries()
+	bin, err := Binaries()
 	if err != nil {
 		t.Fatal(err)
 	}
-	l := &lab{t: t, bin: bin, home: t.TempDir(), env: os.Environ()}
-	out, code := l.run(time.Minute, "volant", "--version")
-	l.want(out, code, 0, "protocol 1", "2.19.12")
-	out, code = l.run(time.Minute, "volant-agent", "version")
-	l.want(out, code, 0, "protocol 1")
+	l := &Lab{T: t, Bin: bin, Home: t.TempDir(), Env: os.Environ()}
+	out, code := l.Run(time.Minute, "volant", "--version")
+	l.Want(out, code, 0, "protocol 1", "2.19.12")
+	out, code = l.Run(time.Minute, "volant-agent", "version")
+	l.Want(out, code, 0, "protocol 1")
 }

@@ -43,16 +43,16 @@ class ActionModule(ActionBase):
 // TestPlugins: the Python plugins that projects bring run on the controller, and
 // what an action plugin does on its host goes over the link.
 func TestPlugins(t *testing.T) {
-	core := reference(t)
-	l := newLab(t, "process", "1")
+	core := Reference(t)
+	l := NewLab(t, "process", "1")
 	for name, text := range plugins {
-		l.file(name, text)
+		l.File(name, text)
 	}
-	env := append(l.env, "VOLANT_ANSIBLE_CORE="+core)
-	book := l.file("site.yml", `
+	env := append(l.Env, "VOLANT_ANSIBLE_CORE="+core)
+	book := l.File("site.yml", `
 - hosts: all
   gather_facts: false
-  vars: {back: `+filepath.Join(l.home, "back")+`}
+  vars: {back: `+filepath.Join(l.Home, "back")+`}
   roles: [r]
   tasks:
     - debug: msg="{{ lookup('whose', 'the file') }}"
@@ -61,12 +61,12 @@ func TestPlugins(t *testing.T) {
     - debug: msg="{{ did.out | join(' ') }}"
     - work: {fail: true}
 `)
-	out, code := l.runEnv(env, 3*time.Minute, "volant", "playbook", "-i", l.inventory(), book)
-	l.want(out, code, 2, "ROLE!", "the file of h1", "module transferred transferred", `"msg": "as asked"`, "changed=1 ")
-	if left, _ := filepath.Glob(filepath.Join(l.dir, "hosts", "*", "home", ".ansible", "tmp", "*")); len(left) > 0 {
+	out, code := l.RunEnv(env, 3*time.Minute, "volant", "playbook", "-i", l.Inventory(), book)
+	l.Want(out, code, 2, "ROLE!", "the file of h1", "module transferred transferred", `"msg": "as asked"`, "changed=1 ")
+	if left, _ := filepath.Glob(filepath.Join(l.Dir, "hosts", "*", "home", ".ansible", "tmp", "*")); len(left) > 0 {
 		t.Errorf("left on the host: %v", left)
 	}
-	if b, err := os.ReadFile(filepath.Join(l.home, "back")); err != nil || string(b) != "transferred" {
+	if b, err := os.ReadFile(filepath.Join(l.Home, "back")); err != nil || string(b) != "transferred" {
 		t.Errorf("what was fetched: %q, %v", b, err)
 	}
 }

@@ -9,13 +9,13 @@ import (
 
 // TestPluginView checks that Python plugins see the variables, tags and process state that they see in ansible-core.
 func TestPluginView(t *testing.T) {
-	core := reference(t)
-	l := newLab(t, "process", "1")
+	core := Reference(t)
+	l := NewLab(t, "process", "1")
 	dir := t.TempDir()
 	if err := os.CopyFS(dir, os.DirFS("testdata/pluginview")); err != nil {
 		t.Fatal(err)
 	}
-	out, code := l.runEnv(append(l.env, "VOLANT_ANSIBLE_CORE="+core), 5*time.Minute, "volant", "playbook", "-i", filepath.Join(dir, "inventory.yml"),
+	out, code := l.RunEnv(append(l.Env, "VOLANT_ANSIBLE_CORE="+core), 5*time.Minute, "volant", "playbook", "-i", filepath.Join(dir, "inventory.yml"),
 		"-M", filepath.Join(dir, "modules"), "--vault-password-file", filepath.Join(dir, "password"), filepath.Join(dir, "site.yml"))
-	l.want(out, code, 0, "PLAY RECAP", "ignored=1")
+	l.Want(out, code, 0, "PLAY RECAP", "ignored=1")
 }

@@ -30,20 +30,20 @@ type victim struct {
 	addr *net.UDPAddr
 }
 
-// victim installs an agent on h1 and finds it.
-func (l *lab) victim() victim {
-	l.t.Helper()
-	out, code := l.run(2*time.Minute, "volant", "adhoc", "-i", l.inventory(), "h1", "-m", "raw", "-a", "true")
-	l.want(out, code, 0)
-	info, code := l.exec("h1", `cat "$HOME/.local/share/volant-agent/agent.json"`)
+// newVictim installs an agent on h1 and finds it.
+func newVictim(l *Lab) victim {
+	l.T.Helper()
+	out, code := l.Run(2*time.Minute, "volant", "adhoc", "-i", l.Inventory(), "h1", "-m", "raw", "-a", "true")
+	l.Want(out, code, 0)
+	info, code := l.Exec("h1", `cat "$HOME/.local/share/volant-agent/agent.json"`)
 	if code != 0 {
-		l.t.Fatal(info)
+		l.T.Fatal(info)
 	}
 	number := func(key string) int {
 		_, rest, _ := strings.Cut(info, `"`+key+`":`)
 		n, err := strconv.Atoi(strings.TrimSpace(rest[:strings.IndexAny(rest, ",}")]))
 		if err != nil {
-			l.t.Fatalf("%s in %s: %v", key, info, err)
+			l.T.Fatalf("%s in %s: %v", key, info, err)
 		}
 		return n
 	}
@@ -98,14 +98,14 @@ func strangerTLS(t *testing.T) *tls.Config {
 // TestHostilePort: what the network can do to an agent's port costs little, and
 // shuts nobody out who has a key.
 func TestHostilePort(t *testing.T) {
-	l := newLab(t, "process", "1")
-	v := l.victim()
+	l := NewLab(t, "process", "1")
+	v := newVictim(l)
 	before, _ := v.cost(t)
 	answers := func(t *testing.T) {
 		t.Helper()
 		begin := time.Now()
-		out, code := l.run(time.Minute, "volant", "adhoc", "-i", l.inventory(), "h1", "-m", "raw", "-a", "echo served")
-		l.want(out, code, 0, "served")
+		out, code := l.Run(time.Minute, "volant", "adhoc", "-i", l.Inventory(), "h1", "-m", "raw", "-a", "echo served")
+		l.Want(out, code, 0, "served")
 		t.Logf("a run beside it takes %v", time.Since(begin).Round(10*time.Millisecond))
 	}
 	under := func(name string, limit time.Duration, attack func(ctx context.Context) int) {
@@ -201,7 +201,7 @@ func TestHostilePort(t *testing.T) {
 	})
 	t.Run("slow loris", func(t *testing.T) {
 		// A controller with a key, which the agent serves, that never says a word.
-		key := l.controllerKey(t)
+		key := controllerKey(t, l)
 		id, err := session.NewIdentity(key)
 		if err != nil {
 			t.Fatal(err)
@@ -212,7 +212,7 @@ func TestHostilePort(t *testing.T) {
 		}
 		e := session.NewEndpoint(udp, id)
 		defer e.Close()
-		agent := l.agentKey(t)
+		agent := agentKey(t, l)
 		for range 200 {
 			if _, err := e.Dial(t.Context(), v.addr, agent); err != nil {
 				t.Fatal(err)
@@ -226,9 +226,9 @@ func TestHostilePort(t *testing.T) {
 }
 
 // controllerKey reads the lab's controller's key.
-func (l *lab) controllerKey(t *testing.T) ed25519.PrivateKey {
+func controllerKey(t *testing.T, l *Lab) ed25519.PrivateKey {
 	t.Helper()
-	text, err := os.ReadFile(filepath.Join(l.home, "state", "controller.key"))
+	text, err := os.ReadFile(filepath.Join(l.Home, "state", "controller.key"))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -244,9 +244,9 @@ func (l *lab) controllerKey(t *testing.T) ed25519.PrivateKey {
 }
 
 // agentKey reads the key that the controller pinned.
-func (l *lab) agentKey(t *testing.T) ed25519.PublicKey {
+func agentKey(t *testing.T, l *Lab) ed25519.PublicKey {
 	t.Helper()
-	files, err := filepath.Glob(filepath.Join(l.home, "state", "pins", "*.json"))
+	files, err := filepath.Glob(filepath.Join(l.Home, "state", "pins", "*.json"))
 	if err != nil || len(files) != 1 {
 		t.Fatalf("%v, %v", files, err)
 	}

@@ -19,8 +19,8 @@ import (
 // TestRecordShowsTheRun: what the terminal showed can be shown again, for each way that
 // a run is shown.
 func TestRecordShowsTheRun(t *testing.T) {
-	l := newLab(t, "process", "3")
-	l.file("site.yml", `
+	l := NewLab(t, "process", "3")
+	l.File("site.yml", `
 - hosts: all
   gather_facts: true
   vars: {names: [a, b]}
@@ -52,7 +52,7 @@ func TestRecordShowsTheRun(t *testing.T) {
     - block: [{command: "false"}]
       rescue: [{ping: }]
 `)
-	l.file("turns.yml", `
+	l.File("turns.yml", `
 - hosts: all
   gather_facts: false
   strategy: host_pinned
@@ -61,27 +61,27 @@ func TestRecordShowsTheRun(t *testing.T) {
       loop: [1, 2, 3]
       changed_when: inventory_hostname == 'h2'
 `)
-	l.file("more.yml", "- ping:\n- set_stats: {data: {n: 1}}\n")
+	l.File("more.yml", "- ping:\n- set_stats: {data: {n: 1}}\n")
 	for _, args := range [][]string{nil, {"--diff"}, {"-v"}, {"-vv"}, {"--check"}} {
-		shown, code := l.run(time.Minute, "volant", append([]string{"playbook", "-i", l.inventory(), "site.yml"}, args...)...)
+		shown, code := l.Run(time.Minute, "volant", append([]string{"playbook", "-i", l.Inventory(), "site.yml"}, args...)...)
 		if code != 2 {
 			t.Fatalf("%v: code %d\n%s", args, code, shown)
 		}
-		again, _ := l.run(time.Minute, "volant", "runs", "text", "last")
+		again, _ := l.Run(time.Minute, "volant", "runs", "text", "last")
 		same(t, strings.Join(args, " "), shown, again)
 	}
 	for _, args := range [][]string{
-		{"adhoc", "-i", l.inventory(), "all", "-m", "command", "-a", "echo x"},
-		{"adhoc", "-i", l.inventory(), "all", "-m", "command", "-a", "echo x", "-o"},
-		{"playbook", "-i", l.inventory(), "turns.yml"},
-		{"playbook", "-i", l.inventory(), "missing.yml"},
+		{"adhoc", "-i", l.Inventory(), "all", "-m", "command", "-a", "echo x"},
+		{"adhoc", "-i", l.Inventory(), "all", "-m", "command", "-a", "echo x", "-o"},
+		{"playbook", "-i", l.Inventory(), "turns.yml"},
+		{"playbook", "-i", l.Inventory(), "missing.yml"},
 	} {
-		shown, _ := l.run(time.Minute, "volant", args...)
+		shown, _ := l.Run(time.Minute, "volant", args...)
 		if before, after, ok := strings.Cut(shown, "[DEPRECATION WARNING]: The '-o' argument"); ok { // what is said of options is not of the run
 			_, after, _ = strings.Cut(after, "\n")
 			shown = before + after
 		}
-		again, _ := l.run(time.Minute, "volant", "runs", "text", "last")
+		again, _ := l.Run(time.Minute, "volant", "runs", "text", "last")
 		same(t, strings.Join(args, " "), shown, again)
 	}
 }
@@ -107,7 +107,7 @@ func same(t *testing.T, what, shown, again string) {
 // TestRecordHasNoSecrets plants secrets wherever a run meets them, and looks for them in
 // every file that the controller keeps.
 func TestRecordHasNoSecrets(t *testing.T) {
-	l := newLab(t, "process", "1")
+	l := NewLab(t, "process", "1")
 	secrets := map[string]string{
 		"vaulted variable":    "v4ulted-Variable",
 		"vaulted file":        "v4ulted-File-Value",
@@ -120,22 +120,22 @@ func TestRecordHasNoSecrets(t *testing.T) {
 		"vault password":      "v4ult-Password",
 		"private file's diff": "pr1vate-File",
 	}
-	l.file("vault-password", secrets["vault password"]+"\n")
+	l.File("vault-password", secrets["vault password"]+"\n")
 	vault := func(text string) string {
 		t.Helper()
-		out, code := l.run(time.Minute, "volant", "vault", "encrypt_string", "--vault-password-file", "vault-password", text)
+		out, code := l.Run(time.Minute, "volant", "vault", "encrypt_string", "--vault-password-file", "vault-password", text)
 		if code != 0 {
 			t.Fatal(out)
 		}
 		return out[strings.Index(out, "!vault"):]
 	}
-	l.file("group_vars/all/plain.yml", "one: "+vault(secrets["vaulted variable"])+"\n")
-	l.file("group_vars/all/secret.yml", "two: "+secrets["vaulted file"]+"\n")
-	if out, code := l.run(time.Minute, "volant", "vault", "encrypt", "--vault-password-file", "vault-password", "group_vars/all/secret.yml"); code != 0 {
+	l.File("group_vars/all/plain.yml", "one: "+vault(secrets["vaulted variable"])+"\n")
+	l.File("group_vars/all/secret.yml", "two: "+secrets["vaulted file"]+"\n")
+	if out, code := l.Run(time.Minute, "volant", "vault", "encrypt", "--vault-password-file", "vault-password", "group_vars/all/secret.yml"); code != 0 {
 		t.Fatal(out)
 	}
-	l.file("become-password", secrets["become password"]+"\n")
-	l.file("site.yml", `
+	l.File("become-password", secrets["become password"]+"\n")
+	l.File("site.yml", `
 - hosts: all
   gather_facts: false
   tasks:
@@ -155,8 +155,8 @@ func TestRecordHasNoSecrets(t *testing.T) {
     - command: "false"
       ignore_errors: true
 `)
-	env := append(append([]string(nil), l.env...), "SOME_TOKEN="+secrets["environment"])
-	out, code := l.runEnv(env, time.Minute, "volant", "playbook", "-i", l.inventory(), "site.yml", "--diff", "-vvv", "--vault-password-file", "vault-password",
+	env := append(append([]string(nil), l.Env...), "SOME_TOKEN="+secrets["environment"])
+	out, code := l.RunEnv(env, time.Minute, "volant", "playbook", "-i", l.Inventory(), "site.yml", "--diff", "-vvv", "--vault-password-file", "vault-password",
 		"--become-password-file", "become-password", "-e", "three="+secrets["extra variable"])
 	if code != 0 || !strings.Contains(out, secrets["vaulted variable"]) {
 		t.Fatalf("code %d\n%s", code, out)
@@ -167,7 +167,7 @@ func TestRecordHasNoSecrets(t *testing.T) {
 	}
 	defer dec.Close()
 	found := 0
-	err = filepath.WalkDir(l.home, func(path string, d os.DirEntry, err error) error {
+	err = filepath.WalkDir(l.Home, func(path string, d os.DirEntry, err error) error {
 		if err != nil || d.IsDir() || !strings.Contains(path, "/records/") {
 			return err
 		}
@@ -191,45 +191,45 @@ func TestRecordHasNoSecrets(t *testing.T) {
 	if err != nil || found == 0 {
 		t.Fatalf("%d records, %v", found, err)
 	}
-	out, code = l.run(time.Minute, "volant", "runs", "text", "last")
-	l.want(out, code, 0, "\n+first\n", "\n+second\n") // the diffs of a public file
+	out, code = l.Run(time.Minute, "volant", "runs", "text", "last")
+	l.Want(out, code, 0, "\n+first\n", "\n+second\n") // the diffs of a public file
 }
 
 // TestRecordOfBrokenRuns: runs that never began, that were killed and that go on are on
 // record.
 func TestRecordOfBrokenRuns(t *testing.T) {
-	l := newLab(t, "process", "1")
-	l.file("site.yml", "- hosts: all\n  gather_facts: false\n  tasks:\n    - ping:\n    - shell: until [ -e "+l.home+"/go ]; do sleep 0.1; done\n    - ping:\n")
-	l.file("none.yml", "- hosts: nobody\n  tasks: [{ping: }]\n")
-	for _, args := range [][]string{{"--wrong", "site.yml"}, {"-i", l.inventory(), "none.yml"}, {"-i", "missing,", "site.yml", "--vault-password-file", "missing"}} {
-		l.run(time.Minute, "volant", append([]string{"playbook"}, args...)...)
+	l := NewLab(t, "process", "1")
+	l.File("site.yml", "- hosts: all\n  gather_facts: false\n  tasks:\n    - ping:\n    - shell: until [ -e "+l.Home+"/go ]; do sleep 0.1; done\n    - ping:\n")
+	l.File("none.yml", "- hosts: nobody\n  tasks: [{ping: }]\n")
+	for _, args := range [][]string{{"--wrong", "site.yml"}, {"-i", l.Inventory(), "none.yml"}, {"-i", "missing,", "site.yml", "--vault-password-file", "missing"}} {
+		l.Run(time.Minute, "volant", append([]string{"playbook"}, args...)...)
 	}
-	out, code := l.run(time.Minute, "volant", "runs")
-	l.want(out, code, 0, "--wrong", "no hosts", "site.yml")
+	out, code := l.Run(time.Minute, "volant", "runs")
+	l.Want(out, code, 0, "--wrong", "no hosts", "site.yml")
 	if n := strings.Count(out, "\n"); n != 4 {
 		t.Errorf("%d lines:\n%s", n, out)
 	}
-	cmd := exec.Command(filepath.Join(l.bin, "volant"), "playbook", "-i", l.inventory(), "site.yml")
-	cmd.Env, cmd.Dir = l.env, l.home
+	cmd := exec.Command(filepath.Join(l.Bin, "volant"), "playbook", "-i", l.Inventory(), "site.yml")
+	cmd.Env, cmd.Dir = l.Env, l.Home
 	if err := cmd.Start(); err != nil {
 		t.Fatal(err)
 	}
 	defer cmd.Process.Kill() //nolint:errcheck // it may have ended
 	if !testwait.Poll(testwait.Timeout, func() bool {
-		out, _ = l.run(time.Minute, "volant", "runs", "events", "last", "--format", "record")
+		out, _ = l.Run(time.Minute, "volant", "runs", "events", "last", "--format", "record")
 		return strings.Contains(out, `"action":"shell"`)
 	}) {
 		t.Fatalf("expected the shell task in the record:\n%s", out)
 	}
-	out, code = l.run(time.Minute, "volant", "runs", "-n", "1")
-	l.want(out, code, 0, "running")
+	out, code = l.Run(time.Minute, "volant", "runs", "-n", "1")
+	l.Want(out, code, 0, "running")
 	followed := make(chan string, 1)
 	go func() {
-		out, _ := l.run(time.Minute, "/bin/sh", "-c", `"$0" runs follow 2>&1 | tee followed`, filepath.Join(l.bin, "volant"))
+		out, _ := l.Run(time.Minute, "/bin/sh", "-c", `"$0" runs follow 2>&1 | tee followed`, filepath.Join(l.Bin, "volant"))
 		followed <- out
 	}()
 	testwait.Until(t, "the follower to show the first task", func() bool {
-		text, _ := os.ReadFile(filepath.Join(l.home, "followed"))
+		text, _ := os.ReadFile(filepath.Join(l.Home, "followed"))
 		return strings.Contains(string(text), "TASK [ping]")
 	})
 	if err := cmd.Process.Signal(syscall.SIGKILL); err != nil {
@@ -239,11 +239,11 @@ func TestRecordOfBrokenRuns(t *testing.T) {
 	if out := <-followed; !strings.Contains(out, "TASK [ping]") || !strings.Contains(out, "was interrupted") {
 		t.Errorf("followed:\n%s", out)
 	}
-	out, code = l.run(time.Minute, "volant", "runs", "-n", "1")
-	l.want(out, code, 0, "broken off")
-	l.file("go", "")
-	out, code = l.run(time.Minute, "volant", "playbook", "--resume", "last")
-	l.want(out, code, 0, "ok=3")
-	out, code = l.run(time.Minute, "volant", "runs", "-n", "1")
-	l.want(out, code, 0, "changed")
+	out, code = l.Run(time.Minute, "volant", "runs", "-n", "1")
+	l.Want(out, code, 0, "broken off")
+	l.File("go", "")
+	out, code = l.Run(time.Minute, "volant", "playbook", "--resume", "last")
+	l.Want(out, code, 0, "ok=3")
+	out, code = l.Run(time.Minute, "volant", "runs", "-n", "1")
+	l.Want(out, code, 0, "changed")
 }

@@ -63,9 +63,9 @@ func unpackServer(t *testing.T, name string) *releasedServer {
 	t.Helper()
 	s := &releasedServer{t: t, dir: t.TempDir()}
 	var err error
-	s.bin, err = binaries()
+	s.bin, err = Binaries()
 	s.must(err)
-	s.env = []string{"PATH=" + os.Getenv("PATH"), "HOME=" + t.TempDir(), "LANG=C.UTF-8", "TZ=UTC", "VOLANT_ANSIBLE_CORE=" + reference(t)}
+	s.env = []string{"PATH=" + os.Getenv("PATH"), "HOME=" + t.TempDir(), "LANG=C.UTF-8", "TZ=UTC", "VOLANT_ANSIBLE_CORE=" + Reference(t)}
 	// tar keeps modes and times. The index knows records by their times.
 	if out, err := exec.CommandContext(t.Context(), "tar", "-C", s.dir, "-xzf", "testdata/released-a5dd2967/"+name+".tar.gz").CombinedOutput(); err != nil {
 		t.Fatalf("unpacking the fixture: %v\n%s", err, out)

@@ -21,19 +21,19 @@ var releasedCommits = []struct{ commit, fixtures, tasksDone string }{
 // TestReleased: what a released version stored opens, and what it offered is
 // there: options by their names, and metrics.
 func TestReleased(t *testing.T) {
-	l := newLab(t, "process", "1")
-	file := filepath.Join(l.home, "run.prom")
-	out, code := l.playbook("- hosts: all\n  tasks:\n    - copy: {content: x, dest: ./x}\n", "--metrics-file", file)
-	l.want(out, code, 0)
+	l := NewLab(t, "process", "1")
+	file := filepath.Join(l.Home, "run.prom")
+	out, code := l.Playbook("- hosts: all\n  tasks:\n    - copy: {content: x, dest: ./x}\n", "--metrics-file", file)
+	l.Want(out, code, 0)
 	metrics := readReleased(t, file)
 	for _, r := range releasedCommits {
 		t.Run(r.commit+"/options", func(t *testing.T) {
 			l := *l
-			l.t = t
+			l.T = t
 			for line := range strings.Lines(readReleased(t, r.fixtures, "flags.txt")) {
 				command, flags, _ := strings.Cut(strings.TrimSpace(line), ":")
-				out, code := l.run(time.Minute, "volant", command, "--help-all")
-				l.want(out, code, 0)
+				out, code := l.Run(time.Minute, "volant", command, "--help-all")
+				l.Want(out, code, 0)
 				offered := regexp.MustCompile(`--[a-z][a-z-]+`).FindAllString(out, -1)
 				for f := range strings.FieldsSeq(flags) {
 					if !slices.Contains(offered, f) {
@@ -51,16 +51,16 @@ func TestReleased(t *testing.T) {
 		})
 		t.Run(r.commit+"/state", func(t *testing.T) {
 			l := *l
-			l.t = t
-			l.checkReleasedState(r.fixtures, r.tasksDone)
+			l.T = t
+			checkReleasedState(&l, r.fixtures, r.tasksDone)
 		})
 	}
 }
 
 // checkReleasedState expects a controller's state to list all its runs, the last of which was
 // killed, and its fact cache to be read.
-func (l *lab) checkReleasedState(fixtures, tasksDone string) {
-	t := l.t
+func checkReleasedState(l *Lab, fixtures, tasksDone string) {
+	t := l.T
 	state := t.TempDir()
 	if err := os.CopyFS(state, os.DirFS(fixtures)); err != nil {
 		t.Fatal(err)
@@ -81,12 +81,12 @@ func (l *lab) checkReleasedState(fixtures, tasksDone string) {
 	for _, j := range journals {
 		want = append(want, strings.TrimSuffix(j.Name(), ".run"))
 	}
-	l.file("ansible.cfg", "[defaults]\nfact_caching = jsonfile\nfact_caching_connection = "+state+"/facts\n")
-	env := append(slices.Clone(l.env), "VOLANT_STATE_DIR="+state+"/state")
-	out, code := l.runEnv(env, time.Minute, "volant", "runs")
-	l.want(out, code, 0, want...)
-	out, code = l.runEnv(env, time.Minute, "volant", "adhoc", "-i", "h1,", "-m", "debug", "-a", "msg={{ ansible_facts.colour }}", "all")
-	l.want(out, code, 0, `"msg": "blue"`)
+	l.File("ansible.cfg", "[defaults]\nfact_caching = jsonfile\nfact_caching_connection = "+state+"/facts\n")
+	env := append(slices.Clone(l.Env), "VOLANT_STATE_DIR="+state+"/state")
+	out, code := l.RunEnv(env, time.Minute, "volant", "runs")
+	l.Want(out, code, 0, want...)
+	out, code = l.RunEnv(env, time.Minute, "volant", "adhoc", "-i", "h1,", "-m", "debug", "-a", "msg={{ ansible_facts.colour }}", "all")
+	l.Want(out, code, 0, `"msg": "blue"`)
 }
 
 func readReleased(t *testing.T, path ...string) string {

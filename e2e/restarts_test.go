@@ -19,7 +19,7 @@ func restartPlay(wait int, commands ...string) string {
 	play := "- hosts: all\n  gather_facts: false\n  tasks:\n" +
 		"    - {shell: 'until [ -e ~/over ]; do sleep 0.5; done; rm ~/over', async: 900, poll: 0, register: job}\n" + unit
 	for _, c := range commands {
-		play += fmt.Sprintf("    - {shell: %s, become: true}\n", quoted(c)) + unit
+		play += fmt.Sprintf("    - {shell: %s, become: true}\n", Quoted(c)) + unit
 	}
 	return play + fmt.Sprintf("    - command: sleep %d\n", wait) + unit + "    - shell: touch ~/over\n" +
 		"    - {async_status: {jid: '{{ job.ansible_job_id }}'}, register: r, until: r.finished, retries: 30, delay: 1}\n"
@@ -27,15 +27,15 @@ func restartPlay(wait int, commands ...string) string {
 
 // TestLogindRestart: an agent without a unit outlives a restart of logind during a run.
 func TestLogindRestart(t *testing.T) {
-	l := parallelHost(t)
-	out, code := l.playbook(restartPlay(11, "systemctl restart systemd-logind"))
-	l.want(out, code, 0, "failed=0", "unreachable=0")
+	l := ParallelHost(t)
+	out, code := l.Playbook(restartPlay(11, "systemctl restart systemd-logind"))
+	l.Want(out, code, 0, "failed=0", "unreachable=0")
 }
 
 // TestServiceRestarts: each kind of agent outlives restarts of the services that logins depend on,
 // in the run that starts it and in a later one.
 func TestServiceRestarts(t *testing.T) {
-	releaseTier(t)
+	ReleaseTier(t)
 	all := []string{
 		"systemctl restart systemd-logind", "systemctl restart ssh", "systemctl daemon-reexec",
 		"systemctl restart dbus", "systemctl restart systemd-logind",
@@ -49,21 +49,21 @@ func TestServiceRestarts(t *testing.T) {
 		{"KillUserProcesses", "inventory.ini", harsh, ""},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			l := parallelHost(t)
-			l.env = append(l.env, strings.Fields(c.env)...)
-			out, code := l.exec("h1", c.before)
-			l.want(out, code, 0)
+			l := ParallelHost(t)
+			l.Env = append(l.Env, strings.Fields(c.env)...)
+			out, code := l.Exec("h1", c.before)
+			l.Want(out, code, 0)
 			run := func(play string) {
 				t.Helper()
-				out, code := l.playbook(play, "-i", filepath.Join(l.dir, c.inventory))
-				l.want(out, code, 0, "failed=0", "unreachable=0")
+				out, code := l.Playbook(play, "-i", filepath.Join(l.Dir, c.inventory))
+				l.Want(out, code, 0, "failed=0", "unreachable=0")
 			}
 			run(restartPlay(12, all...))
 			// The agent is resident now, and the link is idle when logind drops its session.
 			run(strings.Replace(restartPlay(12, "systemd-run --on-active=2 --timer-property=AccuracySec=100ms systemctl restart systemd-logind"),
 				"command: sleep 12", "pause: {seconds: 16}", 1))
-			out, code = l.exec("h1", strings.Join(all, " && "))
-			l.want(out, code, 0)
+			out, code = l.Exec("h1", strings.Join(all, " && "))
+			l.Want(out, code, 0)
 			run(restartPlay(12))
 		})
 	}

@@ -15,23 +15,23 @@ import (
 // TestRunnerEvents compares a run's events with those that ansible-runner 2.4.1 wrote for
 // the same playbook with ansible-core (testdata/runner/events.jsonl).
 func TestRunnerEvents(t *testing.T) {
-	l := newLab(t, "process", "1")
+	l := NewLab(t, "process", "1")
 	for _, name := range []string{"site.yml", "more.yml", "hosts"} {
 		b, err := os.ReadFile(filepath.Join("testdata/runner", name))
 		if err != nil {
 			t.Fatal(err)
 		}
-		l.file(name, string(b))
+		l.File(name, string(b))
 	}
-	out, code := l.runEnv(append(slices.Clone(l.env), "VOLANT_RECORD_RESULTS=all"), time.Minute, "volant", "playbook", "-i", "hosts", "site.yml")
-	l.want(out, code, 2, "failed=1")
-	out, code = l.run(time.Minute, "volant", "runs", "events", "last", "--format", "runner")
-	l.want(out, code, 0)
+	out, code := l.RunEnv(append(slices.Clone(l.Env), "VOLANT_RECORD_RESULTS=all"), time.Minute, "volant", "playbook", "-i", "hosts", "site.yml")
+	l.Want(out, code, 2, "failed=1")
+	out, code = l.Run(time.Minute, "volant", "runs", "events", "last", "--format", "runner")
+	l.Want(out, code, 0)
 	theirs, err := os.ReadFile("testdata/runner/events.jsonl")
 	if err != nil {
 		t.Fatal(err)
 	}
-	want, got := runnerEvents(t, string(theirs)), runnerEvents(t, strings.ReplaceAll(out, l.home+"/", ""))
+	want, got := runnerEvents(t, string(theirs)), runnerEvents(t, strings.ReplaceAll(out, l.Home+"/", ""))
 	for i := range want {
 		if i >= len(got) || want[i] != got[i] {
 			t.Fatalf("event %d of ansible-runner and of the record:\n%s\n%s", i, want[i], strings.Join(got[min(i, len(got)):min(i+1, len(got))], ""))

@@ -68,8 +68,8 @@ func (s *sampler) look() {
 
 // openAgents are agents of a host whose memory and environment other processes
 // of their user could read, and how many agents there are.
-func (l *lab) openAgents() (open []string, all int) {
-	out, _ := l.exec("h1", `for p in /proc/[0-9]*; do case $(readlink $p/exe) in *volant-agent*) echo "$(readlink $p/exe) $(stat -c %u $p/environ) $(awk '/^Uid/{print $2}' $p/status)";; esac; done`)
+func openAgents(l *Lab) (open []string, all int) {
+	out, _ := l.Exec("h1", `for p in /proc/[0-9]*; do case $(readlink $p/exe) in *volant-agent*) echo "$(readlink $p/exe) $(stat -c %u $p/environ) $(awk '/^Uid/{print $2}' $p/status)";; esac; done`)
 	for line := range strings.Lines(out) {
 		if f := strings.Fields(line); len(f) == 3 {
 			if all++; f[1] == f[2] && f[2] != "0" { // root's is root's either way
@@ -85,7 +85,7 @@ func (l *lab) openAgents() (open []string, all int) {
 // arguments or environment, in what is shown at -vvvvv, or in any file that
 // either side writes.
 func TestSecretsStayInside(t *testing.T) {
-	l := newLab(t, "systemd", "1")
+	l := NewLab(t, "systemd", "1")
 	words := map[string]string{"the login's password": "lp-" + rand.Text(), "the vault's password": "vp-" + rand.Text(), "the secret": "vs-" + rand.Text(), "the new password": "np-" + rand.Text()}
 	// In a directory of its own, where they may be.
 	own := filepath.Join(t.TempDir(), "own")
@@ -100,14 +100,14 @@ func TestSecretsStayInside(t *testing.T) {
 		return path
 	}
 	password, vault := put("login", words["the login's password"]+"\n"), put("vault", words["the vault's password"]+"\n")
-	if out, code := l.exec("h1", fmt.Sprintf("echo 'ops:%s' | chpasswd", words["the login's password"])); code != 0 {
+	if out, code := l.Exec("h1", fmt.Sprintf("echo 'ops:%s' | chpasswd", words["the login's password"])); code != 0 {
 		t.Fatal(out)
 	}
 	clear := put("vars.yml", fmt.Sprintf("secret: %s\nnew_password: %s\n", words["the secret"], words["the new password"]))
-	if out, code := l.run(time.Minute, "volant", "vault", "encrypt", "--vault-password-file", vault, clear); code != 0 {
+	if out, code := l.Run(time.Minute, "volant", "vault", "encrypt", "--vault-password-file", vault, clear); code != 0 {
 		t.Fatal(out)
 	}
-	inv, err := os.ReadFile(filepath.Join(l.dir, "inventory.ini"))
+	inv, err := os.ReadFile(filepath.Join(l.Dir, "inventory.ini"))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -123,9 +123,9 @@ func TestSecretsStayInside(t *testing.T) {
 		}
 		kept = append(kept, line)
 	}
-	inventory := l.file("inventory.ini", strings.Join(kept, ""))
-	l.file("ansible.cfg", "[defaults]\nlog_path = "+filepath.Join(l.home, "run.log")+"\ngathering = explicit\n")
-	book := l.file("site.yml", `
+	inventory := l.File("inventory.ini", strings.Join(kept, ""))
+	l.File("ansible.cfg", "[defaults]\nlog_path = "+filepath.Join(l.Home, "run.log")+"\ngathering = explicit\n")
+	book := l.File("site.yml", `
 - hosts: all
   become: true
   vars_files: ["`+clear+`"]
@@ -142,7 +142,7 @@ func TestSecretsStayInside(t *testing.T) {
 	for _, way := range []string{"native", "openssh"} {
 		t.Run(way, func(t *testing.T) {
 			s := newSampler(words)
-			out, code := l.run(3*time.Minute, "volant", "playbook", "-i", inventory, book, "-vvvvv", "--metrics-file", filepath.Join(l.home, "metrics.prom"),
+			out, code := l.Run(3*time.Minute, "volant", "playbook", "-i", inventory, book, "-vvvvv", "--metrics-file", filepath.Join(l.Home, "metrics.prom"),
 				"--connection-password-file", password, "--become-password-file", password, "--vault-password-file", vault, "-e", "volant_ssh="+way, "-e", "ansible_python_interpreter=/usr/bin/python3")
 			s.end()
 			if code != 0 {
@@ -151,7 +151,7 @@ func TestSecretsStayInside(t *testing.T) {
 			for what := range s.seen {
 				t.Error(what)
 			}
-			open, agents := l.openAgents()
+			open, agents := openAgents(l)
 			for _, what := range open {
 				t.Errorf("others of its user can read the memory of %s", what)
 			}
@@ -162,21 +162,21 @@ func TestSecretsStayInside(t *testing.T) {
 				if strings.Contains(out, word) {
 					t.Errorf("%s is shown", name)
 				}
-				l.nowhere(t, name, word)
+				nowhere(t, l, name, word)
 			}
-			if out, code := l.run(time.Minute, "volant", "agent", "uninstall", "-i", inventory, "all", "--connection-password-file", password); code != 0 {
+			if out, code := l.Run(time.Minute, "volant", "agent", "uninstall", "-i", inventory, "all", "--connection-password-file", password); code != 0 {
 				t.Logf("uninstall: %s", out)
 			}
-			_ = os.RemoveAll(filepath.Join(l.home, "state", "pins"))
+			_ = os.RemoveAll(filepath.Join(l.Home, "state", "pins"))
 		})
 	}
 }
 
 // nowhere sees that no file of the controller's or the host's holds the word,
 // but those that are meant to.
-func (l *lab) nowhere(t *testing.T, name, word string) {
+func nowhere(t *testing.T, l *Lab, name, word string) {
 	t.Helper()
-	_ = filepath.WalkDir(l.home, func(path string, d os.DirEntry, err error) error {
+	_ = filepath.WalkDir(l.Home, func(path string, d os.DirEntry, err error) error {
 		if err != nil || !d.Type().IsRegular() {
 			return nil
 		}
@@ -186,7 +186,7 @@ func (l *lab) nowhere(t *testing.T, name, word string) {
 		return nil
 	})
 	// The word is split, or the search would find itself.
-	out, _ := l.exec("h1", fmt.Sprintf(`w=%s; w=${w}%s; journalctl --no-pager -q 2>/dev/null | grep -F -- "$w" | head -3; `+
+	out, _ := l.Exec("h1", fmt.Sprintf(`w=%s; w=${w}%s; journalctl --no-pager -q 2>/dev/null | grep -F -- "$w" | head -3; `+
 		`grep -rlF --exclude-dir=proc --exclude-dir=sys -- "$w" /var /home /tmp /run /dev/shm /root /etc 2>/dev/null | grep -v '^/root/kept$' | head -5`, word[:8], word[8:]))
 	if s := strings.TrimSpace(out); s != "" {
 		t.Errorf("%s is on the host: %s", name, s)

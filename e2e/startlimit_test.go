@@ -10,8 +10,8 @@ import (
 // unit allows, five times in ten seconds without more, which ansible-core is too slow
 // to meet. We wait and say so.
 func TestRestartedTooOften(t *testing.T) {
-	l := parallelHost(t)
-	if out, code := l.exec("h1", `for n in a b c d; do printf '[Unit]\nStartLimitBurst=2\nStartLimitIntervalSec=5\n[Service]\nExecStart=/bin/sleep 1000\n[Install]\nWantedBy=multi-user.target\n' >/etc/systemd/system/often-$n.service; done
+	l := ParallelHost(t)
+	if out, code := l.Exec("h1", `for n in a b c d; do printf '[Unit]\nStartLimitBurst=2\nStartLimitIntervalSec=5\n[Service]\nExecStart=/bin/sleep 1000\n[Install]\nWantedBy=multi-user.target\n' >/etc/systemd/system/often-$n.service; done
 systemctl enable often-a often-b often-c often-d`); code != 0 {
 		t.Fatal(out)
 	}
@@ -28,15 +28,15 @@ systemctl enable often-a often-b often-c often-d`); code != 0 {
     - {name: restart, systemd: {name: often-d, state: restarted}}
 `
 	for _, native := range []string{"true", "false"} {
-		l.env = append(l.env, "VOLANT_NATIVE_MODULES="+native)
-		out, code := l.run(3*time.Minute, "volant", "playbook", "-i", l.inventory(), l.file("site.yml", play))
-		l.want(out, code, 0, "failed=0")
+		l.Env = append(l.Env, "VOLANT_NATIVE_MODULES="+native)
+		out, code := l.Run(3*time.Minute, "volant", "playbook", "-i", l.Inventory(), l.File("site.yml", play))
+		l.Want(out, code, 0, "failed=0")
 		for _, unit := range []string{"often-a", "often-b", "often-c", "often-d"} {
 			if text := "systemd refused to start " + unit; !strings.Contains(strings.Join(strings.Fields(out), " "), text) {
 				t.Errorf("native modules %s: missing %q in:\n%s", native, text, out)
 			}
 		}
-		if out, code := l.exec("h1", "systemctl is-active often-a often-b often-c often-d"); code != 0 {
+		if out, code := l.Exec("h1", "systemctl is-active often-a often-b often-c often-d"); code != 0 {
 			t.Errorf("native modules %s: %s", native, out)
 		}
 	}

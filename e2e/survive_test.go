@@ -19,17 +19,17 @@ const killAgent = `pkill -KILL ^volant-agent || echo none`
 // held is a command that runs until the test calls release.
 const held = "until [ -e /tmp/release ]; do sleep 0.1; done; rm /tmp/release"
 
-func (l *lab) release() {
-	l.t.Helper()
-	out, code := l.exec("h1", "install -o deploy /dev/null /tmp/release.new && mv /tmp/release.new /tmp/release")
-	l.want(out, code, 0)
+func releaseHeld(l *Lab) {
+	l.T.Helper()
+	out, code := l.Exec("h1", "install -o deploy /dev/null /tmp/release.new && mv /tmp/release.new /tmp/release")
+	l.Want(out, code, 0)
 }
 
 // replaced waits until a command on h1 prints a process ID other than old.
-func (l *lab) replaced(cmd, old string) {
-	l.t.Helper()
-	testwait.Within(l.t, patience*10*time.Second, "another agent than "+old, func() bool {
-		pid, code := l.exec("h1", cmd)
+func replaced(l *Lab, cmd, old string) {
+	l.T.Helper()
+	testwait.Within(l.T, Patience*10*time.Second, "another agent than "+old, func() bool {
+		pid, code := l.Exec("h1", cmd)
 		return code == 0 && pid != old && pid != "0\n"
 	})
 }
@@ -37,7 +37,7 @@ func (l *lab) replaced(cmd, old string) {
 // TestAgentKilledBetweenTasks: the agent is started again over SSH and the play
 // goes on.
 func TestAgentKilledBetweenTasks(t *testing.T) {
-	l := newLab(t, "systemd", "1") // not in parallel: it limits a duration
+	l := NewLab(t, "systemd", "1") // not in parallel: it limits a duration
 	const play = `
 - hosts: all
   gather_facts: false
@@ -58,8 +58,8 @@ func TestAgentKilledBetweenTasks(t *testing.T) {
 	var out string
 	for range 5 { // a busy machine delays a single attempt, while waiting for a timeout delays all
 		var code int
-		out, code = l.playbook(play, "-e", "lab="+l.bin+"/volant-lab", "-e", "dir="+l.dir, "-e", `{"kill": "`+killAgent+`"}`)
-		l.want(out, code, 0, "failed=0", "unreachable=0")
+		out, code = l.Playbook(play, "-e", "lab="+l.Bin+"/volant-lab", "-e", "dir="+l.Dir, "-e", `{"kill": "`+killAgent+`"}`)
+		l.Want(out, code, 0, "failed=0", "unreachable=0")
 		if strings.Contains(out, "quickly: True") {
 			return
 		}
@@ -70,21 +70,21 @@ func TestAgentKilledBetweenTasks(t *testing.T) {
 // TestHiddenProcesses: an agent is found again, by another controller, where
 // /proc hides it from its own user.
 func TestHiddenProcesses(t *testing.T) {
-	l := parallelHost(t)
+	l := ParallelHost(t)
 	ping := func() {
 		t.Helper()
-		out, code := l.run(time.Minute, "volant", "adhoc", "-i", filepath.Join(l.dir, "inventory.ini"), "-m", "ping", "all")
-		l.want(out, code, 0, "pong")
+		out, code := l.Run(time.Minute, "volant", "adhoc", "-i", filepath.Join(l.Dir, "inventory.ini"), "-m", "ping", "all")
+		l.Want(out, code, 0, "pong")
 	}
 	ping()
 	const pid = "pgrep -f '[v]olant-agent.* serve'"
-	before, _ := l.exec("h1", pid)
-	if out, code := l.exec("h1", "mount -o remount,hidepid=2 /proc"); code != 0 {
+	before, _ := l.Exec("h1", pid)
+	if out, code := l.Exec("h1", "mount -o remount,hidepid=2 /proc"); code != 0 {
 		t.Fatal(out)
 	}
-	l.env = append(l.env, "VOLANT_STATE_DIR="+filepath.Join(l.home, "another"))
+	l.Env = append(l.Env, "VOLANT_STATE_DIR="+filepath.Join(l.Home, "another"))
 	ping()
-	if after, _ := l.exec("h1", pid); after != before {
+	if after, _ := l.Exec("h1", pid); after != before {
 		t.Errorf("another agent serves: %s after %s", after, before)
 	}
 }
@@ -92,28 +92,28 @@ func TestHiddenProcesses(t *testing.T) {
 // TestUnit: root's agent is kept by a unit: it comes back after a crash and a
 // reboot without SSH, is replaced without losing what runs, and leaves nothing.
 func TestUnit(t *testing.T) {
-	l := parallelHost(t)
-	root := filepath.Join(l.dir, "inventory-root.ini")
+	l := ParallelHost(t)
+	root := filepath.Join(l.Dir, "inventory-root.ini")
 	ping := func() {
 		t.Helper()
-		out, code := l.run(time.Minute, "volant", "adhoc", "-i", root, "-m", "ping", "all")
-		l.want(out, code, 0, "pong")
+		out, code := l.Run(time.Minute, "volant", "adhoc", "-i", root, "-m", "ping", "all")
+		l.Want(out, code, 0, "pong")
 	}
 	ping()
 	const pid = "systemctl show -P MainPID volant-agent"
-	first, _ := l.exec("h1", pid)
-	if out, code := l.exec("h1", "systemctl is-enabled volant-agent && systemctl is-active volant-agent"); code != 0 {
+	first, _ := l.Exec("h1", pid)
+	if out, code := l.Exec("h1", "systemctl is-enabled volant-agent && systemctl is-active volant-agent"); code != 0 {
 		t.Fatal(out)
 	}
-	if out, code := l.exec("h1", "kill -KILL $("+pid+") && systemctl stop ssh.socket ssh"); code != 0 {
+	if out, code := l.Exec("h1", "kill -KILL $("+pid+") && systemctl stop ssh.socket ssh"); code != 0 {
 		t.Fatal(out)
 	}
-	l.replaced(pid, first)
+	replaced(l, pid, first)
 	ping() // without SSH
-	l.exec("h1", "systemctl start ssh")
+	l.Exec("h1", "systemctl start ssh")
 	t.Run("replaced while a task runs", func(t *testing.T) {
-		before, _ := l.exec("h1", pid)
-		l.playbookBackground(t, `
+		before, _ := l.Exec("h1", pid)
+		l.PlaybookBackground(t, `
 - hosts: all
   gather_facts: false
   tasks:
@@ -121,25 +121,25 @@ func TestUnit(t *testing.T) {
       register: r
     - assert: {that: r.stdout == 'finished'}
 `, func() {
-			l.eventually("h1", "grep -c started /root/ran", "1", 20*time.Second)
-			if out, code := l.exec("h1", "kill -USR2 $("+pid+")"); code != 0 {
+			l.Eventually("h1", "grep -c started /root/ran", "1", 20*time.Second)
+			if out, code := l.Exec("h1", "kill -USR2 $("+pid+")"); code != 0 {
 				t.Fatal(out)
 			}
-			l.replaced(pid, before)
-			l.release()
-		}, func(out string, code int) { l.want(out, code, 0, "failed=0", "unreachable=0") }, "-i", root)
+			replaced(l, pid, before)
+			releaseHeld(l)
+		}, func(out string, code int) { l.Want(out, code, 0, "failed=0", "unreachable=0") }, "-i", root)
 	})
 	t.Run("reboot", func(t *testing.T) {
-		if out, code := l.run(2*time.Minute, "volant-lab", "reboot", "--dir", l.dir, "h1"); code != 0 {
+		if out, code := l.Run(2*time.Minute, "volant-lab", "reboot", "--dir", l.Dir, "h1"); code != 0 {
 			t.Fatal(out)
 		}
-		l.eventually("h1", "systemctl is-active volant-agent", "active", 30*time.Second)
+		l.Eventually("h1", "systemctl is-active volant-agent", "active", 30*time.Second)
 		ping()
 	})
 	t.Run("uninstall", func(t *testing.T) {
-		out, code := l.run(time.Minute, "volant", "agent", "uninstall", "-i", root)
-		l.want(out, code, 0, "removed")
-		if out, _ := l.exec("h1", "find / -xdev -name '*volant-agent*' -o -xdev -name 'volant-worker*'; pgrep -l volant; systemctl list-units --all | grep volant"); strings.TrimSpace(out) != "" {
+		out, code := l.Run(time.Minute, "volant", "agent", "uninstall", "-i", root)
+		l.Want(out, code, 0, "removed")
+		if out, _ := l.Exec("h1", "find / -xdev -name '*volant-agent*' -o -xdev -name 'volant-worker*'; pgrep -l volant; systemctl list-units --all | grep volant"); strings.TrimSpace(out) != "" {
 			t.Errorf("left behind: %s", out)
 		}
 	})
@@ -148,20 +148,20 @@ func TestUnit(t *testing.T) {
 // TestAgentKilledDuringTask: what ran may or may not have completed; it is said
 // so and never run again.
 func TestAgentKilledDuringTask(t *testing.T) {
-	l := parallelHost(t)
-	l.playbookBackground(t, `
+	l := ParallelHost(t)
+	l.PlaybookBackground(t, `
 - hosts: all
   gather_facts: false
   tasks:
     - shell: echo started >> /tmp/ran; sleep 20
 `, func() {
-		l.eventually("h1", "grep -c started /tmp/ran", "1", 20*time.Second)
-		if out, code := l.exec("h1", killAgent); code != 0 || strings.Contains(out, "none") {
+		l.Eventually("h1", "grep -c started /tmp/ran", "1", 20*time.Second)
+		if out, code := l.Exec("h1", killAgent); code != 0 || strings.Contains(out, "none") {
 			t.Fatalf("the agent was not killed: %s", out)
 		}
 	}, func(out string, code int) {
-		l.want(out, code, 2, "The agent on this host stopped while the task ran; it may or may not have completed.")
-		if n, _ := l.exec("h1", "grep -c started /tmp/ran"); strings.TrimSpace(n) != "1" {
+		l.Want(out, code, 2, "The agent on this host stopped while the task ran; it may or may not have completed.")
+		if n, _ := l.Exec("h1", "grep -c started /tmp/ran"); strings.TrimSpace(n) != "1" {
 			t.Errorf("the task ran %s times", n)
 		}
 	})
@@ -170,8 +170,8 @@ func TestAgentKilledDuringTask(t *testing.T) {
 // TestCutLink: the cable is out for seven seconds in the middle of a command;
 // its result arrives, and it ran once.
 func TestCutLink(t *testing.T) {
-	l := parallelHost(t)
-	l.playbookBackground(t, `
+	l := ParallelHost(t)
+	l.PlaybookBackground(t, `
 - hosts: all
   gather_facts: false
   tasks:
@@ -179,9 +179,9 @@ func TestCutLink(t *testing.T) {
       register: r
     - assert: {that: r.stdout == 'finished'}
 `, func() {
-		l.eventually("h1", "grep -c started /tmp/ran", "1", 20*time.Second)
+		l.Eventually("h1", "grep -c started /tmp/ran", "1", 20*time.Second)
 		for _, way := range []string{"--down", "--up"} {
-			if out, code := l.run(time.Minute, "volant-lab", "shape", "--dir", l.dir, "h1", way); code != 0 {
+			if out, code := l.Run(time.Minute, "volant-lab", "shape", "--dir", l.Dir, "h1", way); code != 0 {
 				t.Fatal(out)
 			}
 			if way == "--down" {
@@ -189,8 +189,8 @@ func TestCutLink(t *testing.T) {
 			}
 		}
 	}, func(out string, code int) {
-		l.want(out, code, 0, "failed=0")
-		if n, _ := l.exec("h1", "grep -c started /tmp/ran"); strings.TrimSpace(n) != "1" {
+		l.Want(out, code, 0, "failed=0")
+		if n, _ := l.Exec("h1", "grep -c started /tmp/ran"); strings.TrimSpace(n) != "1" {
 			t.Errorf("the task ran %s times", n)
 		}
 	})
@@ -198,50 +198,29 @@ func TestCutLink(t *testing.T) {
 
 // TestRestartSSHD: the link does not depend on the SSH that made it.
 func TestRestartSSHD(t *testing.T) {
-	l := parallelHost(t)
-	l.playbookBackground(t, `
+	l := ParallelHost(t)
+	l.PlaybookBackground(t, `
 - hosts: all
   gather_facts: false
   tasks:
     - shell: echo started >> /tmp/ran; `+held+`
     - command: echo after
 `, func() {
-		l.eventually("h1", "grep -c started /tmp/ran", "1", 20*time.Second)
-		if out, code := l.exec("h1", "systemctl restart ssh"); code != 0 {
+		l.Eventually("h1", "grep -c started /tmp/ran", "1", 20*time.Second)
+		if out, code := l.Exec("h1", "systemctl restart ssh"); code != 0 {
 			t.Fatal(out)
 		}
-		l.release()
-	}, func(out string, code int) { l.want(out, code, 0, "failed=0", "unreachable=0") })
-}
-
-// playbookBackground runs a playbook, meanwhile during, then checks its end.
-func (l *lab) playbookBackground(t *testing.T, text string, during func(), after func(out string, code int), args ...string) {
-	t.Helper()
-	type end struct {
-		out  string
-		code int
-	}
-	done := make(chan end, 1)
-	go func() { // ends with the playbook, which run bounds
-		out, code := l.playbook(text, args...)
-		done <- end{out, code}
-	}()
-	during()
-	select {
-	case e := <-done:
-		after(e.out, e.code)
-	case <-time.After(2 * patience * 3 * time.Minute):
-		t.Fatal("the playbook does not end")
-	}
+		releaseHeld(l)
+	}, func(out string, code int) { l.Want(out, code, 0, "failed=0", "unreachable=0") })
 }
 
 // TestResume: a controller that is killed in the middle of a run goes on where
 // it stood; nothing runs twice. What changed since is named, and a run that
 // ended says so.
 func TestResume(t *testing.T) {
-	l := newLab(t, "process", "2")
-	ran, killed := filepath.Join(l.home, "ran"), filepath.Join(l.home, "killed")
-	site := l.file("site.yml", `
+	l := NewLab(t, "process", "2")
+	ran, killed := filepath.Join(l.Home, "ran"), filepath.Join(l.Home, "killed")
+	site := l.File("site.yml", `
 - hosts: all
   gather_facts: false
   vars_files: [vars.yml]
@@ -258,11 +237,11 @@ func TestResume(t *testing.T) {
     - name: said
       shell: echo "{{ inventory_hostname }} handler {{ token }}" >> `+ran+`; while [ ! -e `+killed+` ]; do sleep 0.1; done
 `)
-	vars := l.file("vars.yml", "secret: sesame\n")
+	vars := l.File("vars.yml", "secret: sesame\n")
 	kill := func(lines int) {
 		t.Helper()
-		cmd := exec.Command(filepath.Join(l.bin, "volant"), "playbook", "-i", l.inventory(), site)
-		cmd.Env, cmd.Dir = l.env, l.home
+		cmd := exec.Command(filepath.Join(l.Bin, "volant"), "playbook", "-i", l.Inventory(), site)
+		cmd.Env, cmd.Dir = l.Env, l.Home
 		if err := cmd.Start(); err != nil {
 			t.Fatal(err)
 		}
@@ -272,21 +251,21 @@ func TestResume(t *testing.T) {
 		})
 		_ = cmd.Process.Kill()
 		_ = cmd.Wait()
-		l.file("killed", "")
+		l.File("killed", "")
 	}
 	for _, lines := range []int{1, 4, 7, 8, 9} {
 		_, _ = os.Remove(ran), os.Remove(killed)
 		kill(lines)
-		if out, code := l.run(time.Minute, "volant", "runs"); code != 0 || !strings.Contains(out, "broken off") {
+		if out, code := l.Run(time.Minute, "volant", "runs"); code != 0 || !strings.Contains(out, "broken off") {
 			t.Fatalf("%d: %s", code, out)
 		}
-		l.file("vars.yml", "secret: other\n")
-		out, code := l.run(time.Minute, "volant", "playbook", "--resume", "last")
-		l.want(out, code, 1, vars+" is not what it was")
-		l.file("vars.yml", "secret: sesame\n")
-		out, code = l.run(2*time.Minute, "volant", "playbook", "--resume", "last")
-		l.want(out, code, 0, "failed=0", "unreachable=0")
-		for host, counts := range recap(out) {
+		l.File("vars.yml", "secret: other\n")
+		out, code := l.Run(time.Minute, "volant", "playbook", "--resume", "last")
+		l.Want(out, code, 1, vars+" is not what it was")
+		l.File("vars.yml", "secret: sesame\n")
+		out, code = l.Run(2*time.Minute, "volant", "playbook", "--resume", "last")
+		l.Want(out, code, 0, "failed=0", "unreachable=0")
+		for host, counts := range Recap(out) {
 			if !strings.HasPrefix(counts, "ok=5 changed=3") {
 				t.Errorf("killed after %d: %s counts %s", lines, host, counts)
 			}
@@ -307,15 +286,15 @@ func TestResume(t *testing.T) {
 		if len(seen) != 10 {
 			t.Errorf("killed after %d: %v", lines, seen)
 		}
-		out, code = l.run(time.Minute, "volant", "playbook", "--resume", "last")
-		l.want(out, code, 1, "There is no run that was broken off.")
+		out, code = l.Run(time.Minute, "volant", "playbook", "--resume", "last")
+		l.Want(out, code, 1, "There is no run that was broken off.")
 	}
-	found, err := filepath.Glob(filepath.Join(l.home, "state", "runs", "*"))
+	found, err := filepath.Glob(filepath.Join(l.Home, "state", "runs", "*"))
 	if err != nil || len(found) != 5 {
 		t.Fatal(found, err)
 	}
-	out, code := l.run(time.Minute, "volant", "playbook", "--resume", strings.TrimSuffix(filepath.Base(found[0]), ".run"))
-	l.want(out, code, 0, "there is nothing to resume")
+	out, code := l.Run(time.Minute, "volant", "playbook", "--resume", strings.TrimSuffix(filepath.Base(found[0]), ".run"))
+	l.Want(out, code, 0, "there is nothing to resume")
 	for _, f := range found {
 		if b, _ := os.ReadFile(f); strings.Contains(string(b), "sesame") {
 			t.Errorf("%s has a secret in the clear", f)
@@ -327,9 +306,9 @@ func TestResume(t *testing.T) {
 // and one for its group, goes on from its first task on: what was cut short runs
 // again, what was done does not.
 func TestResumeInterrupted(t *testing.T) {
-	l := newLab(t, "process", "2")
-	ran, on := filepath.Join(l.home, "ran"), filepath.Join(l.home, "on")
-	site := l.file("site.yml", `
+	l := NewLab(t, "process", "2")
+	ran, on := filepath.Join(l.Home, "ran"), filepath.Join(l.Home, "on")
+	site := l.File("site.yml", `
 - hosts: all
   gather_facts: false
   tasks:
@@ -340,10 +319,10 @@ func TestResumeInterrupted(t *testing.T) {
 		b, _ := os.ReadFile(ran)
 		return strings.Count(string(b), "\n")
 	}
-	args := []string{"playbook", "-i", l.inventory(), site}
+	args := []string{"playbook", "-i", l.Inventory(), site}
 	for i, begun := range []int{2, 6} {
-		cmd := exec.Command(filepath.Join(l.bin, "volant"), args...)
-		cmd.Env, cmd.Dir = l.env, l.home
+		cmd := exec.Command(filepath.Join(l.Bin, "volant"), args...)
+		cmd.Env, cmd.Dir = l.Env, l.Home
 		if err := cmd.Start(); err != nil {
 			t.Fatal(err)
 		}
@@ -355,11 +334,11 @@ func TestResumeInterrupted(t *testing.T) {
 		if code, n := cmd.ProcessState.ExitCode(), lines(); code != 99 || n != begun {
 			t.Fatalf("exit code %d, %d commands begun, not %d", code, n, begun)
 		}
-		l.file("on"+strconv.Itoa(i), "")
+		l.File("on"+strconv.Itoa(i), "")
 		args = []string{"playbook", "--resume", "last"}
 	}
-	out, code := l.run(time.Minute, "volant", args...)
-	l.want(out, code, 0, "failed=0", "unreachable=0")
+	out, code := l.Run(time.Minute, "volant", args...)
+	l.Want(out, code, 0, "failed=0", "unreachable=0")
 	if n := lines(); n != 8 {
 		t.Errorf("%d commands begun, not 8", n)
 	}

@@ -10,11 +10,11 @@ import (
 
 // TestFailedTimer: the units that users get as examples tell of a run that failed, and why.
 func TestFailedTimer(t *testing.T) {
-	l := parallelHost(t)
-	root := filepath.Join(l.dir, "hosts", "h1", "root")
-	must(t, nil, "cp", filepath.Join(l.bin, "volant"), root+"/usr/local/bin/")
+	l := ParallelHost(t)
+	root := filepath.Join(l.Dir, "hosts", "h1", "root")
+	Must(t, nil, "cp", filepath.Join(l.Bin, "volant"), root+"/usr/local/bin/")
 	for _, unit := range []string{"volant-site.service", "volant-notify@.service"} {
-		text, err := os.ReadFile(filepath.Join(here(t), "contrib", unit))
+		text, err := os.ReadFile(filepath.Join(Root(t), "contrib", unit))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -31,8 +31,8 @@ func TestFailedTimer(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if out, code := l.exec("h1", "systemctl daemon-reload && systemctl start volant-site.service"); code == 0 {
+	if out, code := l.Exec("h1", "systemctl daemon-reload && systemctl start volant-site.service"); code == 0 {
 		t.Errorf("the service is well: %s", out)
 	}
-	l.eventually("h1", "grep -q 'volant-site failed on' /srv/mail && grep -q 'Count the backups' /srv/mail && echo told", "told", 30*time.Second)
+	l.Eventually("h1", "grep -q 'volant-site failed on' /srv/mail && grep -q 'Count the backups' /srv/mail && echo told", "told", 30*time.Second)
 }

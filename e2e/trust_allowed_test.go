@@ -19,7 +19,7 @@ func TestTrustedByTheTask(t *testing.T) {
 		}
 		return tk.Result("changed", false, "rc", 0, "stdout", named, "dest", "/x", "checksum", "1")
 	})
-	named = l.file("report.txt", "CONTENT\n")
+	named = l.File("report.txt", "CONTENT\n")
 	const read = `
   - command: id
     register: answer
@@ -27,15 +27,15 @@ func TestTrustedByTheTask(t *testing.T) {
     debug: {msg: "{{ lookup('file', answer.stdout) }}"}
 `
 	out, code := l.playbook("- hosts: all\n  tasks:" + read)
-	l.want(out, code, 2, named, "named by a managed host", `The variable 'answer' (registered by the task 'command' at `+l.home+`/site.yml:3`,
+	l.Want(out, code, 2, named, "named by a managed host", `The variable 'answer' (registered by the task 'command' at `+l.Home+`/site.yml:3`,
 		"add `volant_trust: [answer]` to the vars of this task")
 	for _, allowed := range []string{"[answer]", "answer", "[other, answer]"} {
 		out, code = l.playbook("- hosts: all\n  tasks:" + read + "    vars: {volant_trust: " + allowed + "}\n")
-		l.want(out, code, 0, `"msg": "CONTENT"`)
+		l.Want(out, code, 0, `"msg": "CONTENT"`)
 	}
 	out, code = l.playbook("- hosts: all\n  tasks:" + read + "    ignore_errors: true\n" +
 		"  - {copy: {src: \"{{ answer.stdout }}\", dest: /x}, vars: {volant_trust: [answer]}}\n")
-	l.want(out, code, 0, "failed=0", "ignored=1")
+	l.Want(out, code, 0, "failed=0", "ignored=1")
 	if sent := agents[0].Blobs(); len(sent) != 1 || string(sent[0]) != "CONTENT\n" {
 		t.Errorf("sent: %q", sent)
 	}
@@ -46,6 +46,6 @@ func TestTrustedByTheTask(t *testing.T) {
 		"- hosts: all\n  tasks:" + strings.Replace(read, "  - name", "  - set_fact: {volant_trust: [answer]}\n  - name", 1),
 	} {
 		out, code = l.playbook(elsewhere)
-		l.want(out, code, 2, "named by a managed host")
+		l.Want(out, code, 2, "named by a managed host")
 	}
 }

@@ -65,8 +65,8 @@ func TestMadeUpJourneys(t *testing.T) {
 	l, _ := newEvil(t, func(tk *hostile.Talk) error {
 		return tk.Result("changed", false, "rc", 0, "stdout", secret, "other", seen)
 	})
-	own := l.file("own.txt", "PLAIN\n")
-	secret, seen = l.file("secret.txt", "SECRET\n"), "what a host says"
+	own := l.File("own.txt", "PLAIN\n")
+	secret, seen = l.File("secret.txt", "SECRET\n"), "what a host says"
 	const journeys = 120
 	var b strings.Builder
 	b.WriteString("- hosts: all\n  vars: {mine: " + own + ", word: some text of mine}\n  tasks:\n  - {command: id, register: answer}\n")

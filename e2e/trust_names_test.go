@@ -21,12 +21,12 @@ func TestNamesInDirectories(t *testing.T) {
 		return tk.Result("changed", false, "rc", 0, "stdout", "", "host", "web1", "path", "fetched/web1", "dir", "fetched", "up", "..", "dest", "/x", "checksum", "1")
 	})
 	for _, name := range []string{"vars/web1.yml", "vars/os/web1.yml", "vars/main.yml", "fetched/web1.yml", "site.yml"} {
-		l.file(name, "seen: \"yes\"\n")
+		l.File(name, "seen: \"yes\"\n")
 	}
-	l.file("files/web1.sh", "#!/bin/sh\n")
-	l.file("files/main.txt", "text\n")
-	l.file("tasks/web1.yml", "- debug:\n")
-	l.file("fetched/tasks.yml", "- debug:\n")
+	l.File("files/web1.sh", "#!/bin/sh\n")
+	l.File("files/main.txt", "text\n")
+	l.File("tasks/web1.yml", "- debug:\n")
+	l.File("fetched/tasks.yml", "- debug:\n")
 	const found = "{{ lookup('first_found', {'files': [%s], 'paths': [playbook_dir ~ '/%s']}) }}"
 	tasks := map[string][]string{
 		"ok": {

@@ -94,7 +94,7 @@ func TestWhoNamedIt(t *testing.T) {
 		r := readers[name]
 		id := strings.ReplaceAll(name, " ", "_")
 		own, secret := "own/"+id+"/"+r.file, "secret/"+id+"/"+r.file
-		own, secret = l.file(own, fmt.Sprintf(r.text, "PLAIN")+"\n"), l.file(secret, fmt.Sprintf(r.text, "SECRET")+"\n")
+		own, secret = l.File(own, fmt.Sprintf(r.text, "PLAIN")+"\n"), l.File(secret, fmt.Sprintf(r.text, "SECRET")+"\n")
 		if r.dir {
 			own, secret = strings.TrimSuffix(own, "/"+r.file), strings.TrimSuffix(secret, "/"+r.file)
 		}

@@ -29,11 +29,11 @@ func ownProcesses(t *testing.T, dir string) (list []string) {
 // TestUninstallWhileATaskRuns: nothing of the agent is left, what it ran has
 // ended, and the run that used it does not bring it back. The next one does.
 func TestUninstallWhileATaskRuns(t *testing.T) {
-	l := newLab(t, "process", "1")
-	home := filepath.Join(l.dir, "hosts", "h1", "home")
-	started, after := filepath.Join(l.home, "started"), filepath.Join(l.home, "after")
+	l := NewLab(t, "process", "1")
+	home := filepath.Join(l.Dir, "hosts", "h1", "home")
+	started, after := filepath.Join(l.Home, "started"), filepath.Join(l.Home, "after")
 	const nap, job = "sleep 86.25", "sleep 86.75"
-	l.playbookBackground(t, `
+	l.PlaybookBackground(t, `
 - hosts: all
   gather_facts: false
   tasks:
@@ -47,13 +47,13 @@ func TestUninstallWhileATaskRuns(t *testing.T) {
   tasks:
     - shell: touch `+after+`
 `, func() {
-		testwait.Until(t, "the second task to start", func() bool { return exists(started) })
+		testwait.Until(t, "the second task to start", func() bool { return Exists(started) })
 		begin := time.Now()
-		out, code := l.run(time.Minute, "volant", "agent", "uninstall", "-i", l.inventory())
-		l.want(out, code, 0, "removed")
+		out, code := l.Run(time.Minute, "volant", "agent", "uninstall", "-i", l.Inventory())
+		l.Want(out, code, 0, "removed")
 		t.Logf("uninstalled in %v", time.Since(begin))
 	}, func(out string, code int) {
-		l.want(out, code, 4, "unreachable=1", "uninstalled from this host while it was in use")
+		l.Want(out, code, 4, "unreachable=1", "uninstalled from this host while it was in use")
 	})
 	if _, err := os.Stat(after); err == nil {
 		t.Error("the play went on")
@@ -69,18 +69,18 @@ func TestUninstallWhileATaskRuns(t *testing.T) {
 			t.Errorf("a task runs on: %q", left)
 		}
 	}
-	out, code := l.run(time.Minute, "volant", "adhoc", "-i", l.inventory(), "-m", "ping", "all")
-	l.want(out, code, 0, "pong")
+	out, code := l.Run(time.Minute, "volant", "adhoc", "-i", l.Inventory(), "-m", "ping", "all")
+	l.Want(out, code, 0, "pong")
 }
 
 // TestUninstallOfUnits is the same on a real host, whoever the agent belongs to,
 // with tasks under another user and a background job.
 func TestUninstallOfUnits(t *testing.T) {
-	l := parallelHost(t)
+	l := ParallelHost(t)
 	const ours = `pgrep -a volant; pgrep -af 'sleep 86[.]'; ss -Hlunp | grep volant; systemctl list-units --all | grep -i volant; systemctl list-unit-files | grep -i volant`
-	l.forEachOwner(t, func(t *testing.T, l *lab, inv string, _ any) {
-		was, _ := l.exec("h1", tree)
-		l.playbookBackground(t, `
+	forEachOwner(t, l, func(t *testing.T, l *Lab, inv string, _ any) {
+		was, _ := l.Exec("h1", ListFiles)
+		l.PlaybookBackground(t, `
 - hosts: all
   gather_facts: false
   tasks:
@@ -98,19 +98,19 @@ func TestUninstallOfUnits(t *testing.T) {
   tasks:
     - ping:
 `, func() {
-			l.eventually("h1", "pgrep -cx sleep", "3", 30*time.Second)
+			l.Eventually("h1", "pgrep -cx sleep", "3", 30*time.Second)
 			begin := time.Now()
-			out, code := l.run(time.Minute, "volant", "agent", "uninstall", "-i", inv)
-			l.want(out, code, 0, "removed")
+			out, code := l.Run(time.Minute, "volant", "agent", "uninstall", "-i", inv)
+			l.Want(out, code, 0, "removed")
 			t.Logf("uninstalled in %v", time.Since(begin))
 		}, func(out string, code int) {
-			l.want(out, code, 4, "unreachable=1", "uninstalled from this host while it was in use")
+			l.Want(out, code, 4, "unreachable=1", "uninstalled from this host while it was in use")
 		}, "-i", inv)
-		l.loggedOut()
-		if out, _ := l.exec("h1", ours); strings.TrimSpace(out) != "" {
+		loggedOut(l)
+		if out, _ := l.Exec("h1", ours); strings.TrimSpace(out) != "" {
 			t.Errorf("left: %s", out)
 		}
-		is, _ := l.exec("h1", tree)
+		is, _ := l.Exec("h1", ListFiles)
 		before := strings.Split(was, "\n")
 		for line := range strings.SplitSeq(is, "\n") {
 			if !slices.Contains(before, line) && !strings.Contains(line, "/__pycache__") {

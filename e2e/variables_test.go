@@ -10,16 +10,16 @@ import (
 // gives one warning in a run and in a check.
 func TestVariablesOfSettings(t *testing.T) {
 	t.Parallel()
-	l := newLab(t, "process", "2")
-	l.file("ansible.cfg", "[defaults]\nasync_dir = ~/jobs\n")
-	l.file("group_vars/all.yml", "ansible_ssh_verbosity: 2\n")
-	l.file("where.sh", "#!/bin/sh\necho \"$0\"\n")
-	l.file("library/old.py", `from ansible.module_utils.basic import AnsibleModule
+	l := NewLab(t, "process", "2")
+	l.File("ansible.cfg", "[defaults]\nasync_dir = ~/jobs\n")
+	l.File("group_vars/all.yml", "ansible_ssh_verbosity: 2\n")
+	l.File("where.sh", "#!/bin/sh\necho \"$0\"\n")
+	l.File("library/old.py", `from ansible.module_utils.basic import AnsibleModule
 m = AnsibleModule({})
 m.deprecate("an old way", version="9.9")
 m.exit_json(tmp=m.tmpdir, facility=m._syslog_facility)
 `)
-	out, code := l.playbook(`- hosts: all
+	out, code := l.Playbook(`- hosts: all
   gather_facts: false
   vars: {ansible_remote_tmp: ~/scratch/tmp}
   tasks:
@@ -38,9 +38,9 @@ m.exit_json(tmp=m.tmpdir, facility=m._syslog_facility)
           - "'/jobs/' in job.results_file"
           - left.stdout == ''
 `)
-	l.want(out, code, 0)
-	checked, code := l.run(time.Minute, "volant", "check", l.home+"/site.yml")
-	l.want(checked, code, 0)
+	l.Want(out, code, 0)
+	checked, code := l.Run(time.Minute, "volant", "check", l.Home+"/site.yml")
+	l.Want(checked, code, 0)
 	for _, text := range []string{out, checked} {
 		for _, name := range []string{"ansible_ssh_verbosity", "ansible_local_become_strip_preamble"} {
 			if strings.Count(text, "The variable "+name+" has no effect") != 1 {

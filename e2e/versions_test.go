@@ -85,25 +85,18 @@ func together(t *testing.T, controller, agent string) string {
 	return dir
 }
 
-// with is the same lab and controller, with the commands of another directory.
-func (l *lab) with(dir string) *lab {
-	other := *l
-	other.bin = dir
-	return &other
-}
-
 // TestReleasedBuilds: this tree works with the agents, keys and caches of each released
 // commit and replaces its agents, and the released controller works with the new ones.
 func TestReleasedBuilds(t *testing.T) {
-	releaseTier(t)
+	ReleaseTier(t)
 	for _, r := range releasedCommits {
 		t.Run(r.commit, func(t *testing.T) {
-			l := newLab(t, "process", "1")
-			old := l.with(releases.Build(t, r.commit))
-			ours := l.with(built(t, l.bin, "1.0.0", 0, 0, "volant", "volant-agent"))
+			l := NewLab(t, "process", "1")
+			old := l.With(releases.Build(t, r.commit))
+			ours := l.With(built(t, l.Bin, "1.0.0", 0, 0, "volant", "volant-agent"))
 			sshd := func(action string) {
-				out, code := l.run(time.Minute, "volant-lab", "sshd", action, "--dir", l.dir, "h1")
-				l.want(out, code, 0)
+				out, code := l.Run(time.Minute, "volant-lab", "sshd", action, "--dir", l.Dir, "h1")
+				l.Want(out, code, 0)
 			}
 			const play = `
 - hosts: all
@@ -116,20 +109,20 @@ func TestReleasedBuilds(t *testing.T) {
 `
 			// Without SSH, a controller can only use the agent that is there.
 			for _, step := range []struct {
-				controller     *lab
+				controller     *Lab
 				ssh            bool
 				changed, agent string
 			}{{old, true, "1", "0.0.1"}, {ours, false, "0", "0.0.1"}, {ours, true, "0", "1.0.0"}, {old, false, "0", "1.0.0"}} {
 				if !step.ssh {
 					sshd("stop")
 				}
-				out, code := step.controller.playbook(play)
-				l.want(out, code, 0, "ok=4", "changed="+step.changed, "unreachable=0")
+				out, code := step.controller.Playbook(play)
+				l.Want(out, code, 0, "ok=4", "changed="+step.changed, "unreachable=0")
 				if !step.ssh {
 					sshd("start")
 				}
-				out, code = ours.run(time.Minute, "volant", "agent", "status", "-i", l.inventory())
-				l.want(out, code, 0, "running", " "+step.agent+", ")
+				out, code = ours.Run(time.Minute, "volant", "agent", "status", "-i", l.Inventory())
+				l.Want(out, code, 0, "running", " "+step.agent+", ")
 			}
 		})
 	}
@@ -139,13 +132,13 @@ func TestReleasedBuilds(t *testing.T) {
 // work together; where there is no common one, the agent is replaced unless it is
 // the newer one, which is left alone with a clear word.
 func TestProtocols(t *testing.T) {
-	releaseTier(t)
-	l := newLab(t, "process", "5")
-	ours := l.with(built(t, l.bin, "1.0.0", 0, 0, "volant", "volant-agent"))
-	next := l.with(built(t, l.bin, "2.0.0", 1, 2, "volant", "volant-agent"))
+	ReleaseTier(t)
+	l := NewLab(t, "process", "5")
+	ours := l.With(built(t, l.Bin, "1.0.0", 0, 0, "volant", "volant-agent"))
+	next := l.With(built(t, l.Bin, "2.0.0", 1, 2, "volant", "volant-agent"))
 	// These speak nothing that ours does, whatever their release says.
-	newer := l.with(together(t, ours.bin, built(t, l.bin, "3.0.0", 2, 2, "volant-agent")))
-	older := l.with(together(t, ours.bin, built(t, l.bin, "0.1.0", 2, 2, "volant-agent")))
+	newer := l.With(together(t, ours.Bin, built(t, l.Bin, "3.0.0", 2, 2, "volant-agent")))
+	older := l.With(together(t, ours.Bin, built(t, l.Bin, "0.1.0", 2, 2, "volant-agent")))
 	const play = `
 - hosts: all
   gather_facts: false
@@ -162,7 +155,7 @@ func TestProtocols(t *testing.T) {
 `
 	for i, tc := range []struct {
 		name          string
-		first, second *lab
+		first, second *Lab
 		shut          bool // SSH is shut when the second comes
 		serves        string
 		code          int
@@ -179,33 +172,33 @@ func TestProtocols(t *testing.T) {
 	} {
 		host := fmt.Sprintf("h%d", i+1)
 		t.Run(tc.name, func(t *testing.T) {
-			tc.first.t, tc.second.t = t, t
-			out, code := tc.first.run(time.Minute, "volant", "agent", "upgrade", "-i", l.inventory(), host)
-			tc.first.want(out, code, 0, "running")
+			tc.first.T, tc.second.T = t, t
+			out, code := tc.first.Run(time.Minute, "volant", "agent", "upgrade", "-i", l.Inventory(), host)
+			tc.first.Want(out, code, 0, "running")
 			if tc.first == ours || tc.first == next { // the key is pinned, the agent met
-				out, code = tc.first.playbook(play, "--limit", host)
-				tc.first.want(out, code, 0, "ok=6")
+				out, code = tc.first.Playbook(play, "--limit", host)
+				tc.first.Want(out, code, 0, "ok=6")
 			}
 			if tc.shut {
-				if out, code := l.run(time.Minute, "volant-lab", "sshd", "stop", "--dir", l.dir, host); code != 0 {
+				if out, code := l.Run(time.Minute, "volant-lab", "sshd", "stop", "--dir", l.Dir, host); code != 0 {
 					t.Fatal(out)
 				}
 			}
 			for range 2 {
-				out, code = tc.second.playbook(play, "--limit", host)
+				out, code = tc.second.Playbook(play, "--limit", host)
 				if tc.code == 0 {
-					tc.second.want(out, code, 0, "ok=6", "unreachable=0")
+					tc.second.Want(out, code, 0, "ok=6", "unreachable=0")
 				} else {
-					tc.second.want(out, code, tc.code, tc.text, "unreachable=1")
+					tc.second.Want(out, code, tc.code, tc.text, "unreachable=1")
 				}
 			}
 			if tc.shut {
-				if out, code := l.run(time.Minute, "volant-lab", "sshd", "start", "--dir", l.dir, host); code != 0 {
+				if out, code := l.Run(time.Minute, "volant-lab", "sshd", "start", "--dir", l.Dir, host); code != 0 {
 					t.Fatal(out)
 				}
 			}
-			out, code = tc.second.run(time.Minute, "volant", "agent", "status", "-i", l.inventory(), host)
-			tc.second.want(out, code, 0, "running", " "+tc.serves+", ")
+			out, code = tc.second.Run(time.Minute, "volant", "agent", "status", "-i", l.Inventory(), host)
+			tc.second.Want(out, code, 0, "running", " "+tc.serves+", ")
 		})
 	}
 }
@@ -213,36 +206,36 @@ func TestProtocols(t *testing.T) {
 // TestManualUpgrade: where agent_upgrade is manual, an older agent serves until somebody
 // asks for another; groups may say otherwise.
 func TestManualUpgrade(t *testing.T) {
-	releaseTier(t)
-	l := newLab(t, "process", "2")
-	before := l.with(built(t, l.bin, "1.0.0", 0, 0, "volant"))
-	after := l.with(built(t, l.bin, "2.0.0", 0, 0, "volant"))
-	l.file("ansible.cfg", "[volant]\nagent_upgrade = manual\n")
-	soon := l.file("soon.ini", "[soon]\nh2\n[soon:vars]\nvolant_agent_upgrade=auto\n")
+	ReleaseTier(t)
+	l := NewLab(t, "process", "2")
+	before := l.With(built(t, l.Bin, "1.0.0", 0, 0, "volant"))
+	after := l.With(built(t, l.Bin, "2.0.0", 0, 0, "volant"))
+	l.File("ansible.cfg", "[volant]\nagent_upgrade = manual\n")
+	soon := l.File("soon.ini", "[soon]\nh2\n[soon:vars]\nvolant_agent_upgrade=auto\n")
 	const play = "- {hosts: all, gather_facts: false, tasks: [{ping: }]}\n"
-	for _, c := range []*lab{before, after} {
-		out, code := c.playbook(play, "-i", soon)
-		c.want(out, code, 0, "ok=1")
+	for _, c := range []*Lab{before, after} {
+		out, code := c.Playbook(play, "-i", soon)
+		c.Want(out, code, 0, "ok=1")
 	}
-	out, code := after.run(time.Minute, "volant", "agent", "status", "-i", l.inventory())
-	after.want(out, code, 0, " 1.0.0, ", "older than this volant's 2.0.0", " 2.0.0, ")
-	out, code = after.run(time.Minute, "volant", "agent", "upgrade", "-i", l.inventory(), "h1")
-	after.want(out, code, 0, " 2.0.0, ", "(was 1.0.0)")
+	out, code := after.Run(time.Minute, "volant", "agent", "status", "-i", l.Inventory())
+	after.Want(out, code, 0, " 1.0.0, ", "older than this volant's 2.0.0", " 2.0.0, ")
+	out, code = after.Run(time.Minute, "volant", "agent", "upgrade", "-i", l.Inventory(), "h1")
+	after.Want(out, code, 0, " 2.0.0, ", "(was 1.0.0)")
 }
 
 // TestUpgradeWhileRunning: an agent is replaced by a newer one while it runs a
 // task for another run: the task runs once, its result arrives, and that run goes
 // on with the new agent.
 func TestUpgradeWhileRunning(t *testing.T) {
-	releaseTier(t)
-	l := newLab(t, "systemd", "1")
-	before := l.with(built(t, l.bin, "0.0.1", 0, 0, "volant", "volant-agent"))
-	after := l.with(built(t, l.bin, "0.0.2", 0, 0, "volant", "volant-agent"))
+	ReleaseTier(t)
+	l := NewLab(t, "systemd", "1")
+	before := l.With(built(t, l.Bin, "0.0.1", 0, 0, "volant", "volant-agent"))
+	after := l.With(built(t, l.Bin, "0.0.2", 0, 0, "volant", "volant-agent"))
 	for name, inv := range map[string]string{"root's unit": "inventory-root.ini", "a user's, no unit": "inventory.ini"} {
 		t.Run(name, func(t *testing.T) {
-			before.t, after.t = t, t
-			inv, mark := filepath.Join(l.dir, inv), "/tmp/"+inv
-			before.playbookBackground(t, `
+			before.T, after.T = t, t
+			inv, mark := filepath.Join(l.Dir, inv), "/tmp/"+inv
+			before.PlaybookBackground(t, `
 - hosts: all
   gather_facts: false
   tasks:
@@ -251,20 +244,20 @@ func TestUpgradeWhileRunning(t *testing.T) {
     - assert: {that: r.stdout == 'finished'}
     - command: echo after
 `, func() {
-				before.eventually("h1", "grep -c started "+mark, "1", 30*time.Second)
-				out, code := after.run(time.Minute, "volant", "agent", "upgrade", "-i", inv)
-				after.want(out, code, 0, " 0.0.2, ", "(was 0.0.1)")
-				out, code = l.exec("h1", "touch "+mark+".go")
-				after.want(out, code, 0)
-			}, func(out string, code int) { before.want(out, code, 0, "ok=3", "failed=0", "unreachable=0") }, "-i", inv)
-			if n, _ := l.exec("h1", "grep -c started "+mark); strings.TrimSpace(n) != "1" {
+				before.Eventually("h1", "grep -c started "+mark, "1", 30*time.Second)
+				out, code := after.Run(time.Minute, "volant", "agent", "upgrade", "-i", inv)
+				after.Want(out, code, 0, " 0.0.2, ", "(was 0.0.1)")
+				out, code = l.Exec("h1", "touch "+mark+".go")
+				after.Want(out, code, 0)
+			}, func(out string, code int) { before.Want(out, code, 0, "ok=3", "failed=0", "unreachable=0") }, "-i", inv)
+			if n, _ := l.Exec("h1", "grep -c started "+mark); strings.TrimSpace(n) != "1" {
 				t.Errorf("the task ran %s times", n)
 			}
-			out, code := after.run(time.Minute, "volant", "agent", "status", "-i", inv)
-			after.want(out, code, 0, "running", " 0.0.2, ")
-			l.eventually("h1", "pgrep -cf '[v]olant-agent.* serve' || true", "1", 20*time.Second)
-			out, code = after.run(time.Minute, "volant", "agent", "uninstall", "-i", inv)
-			after.want(out, code, 0, "removed")
+			out, code := after.Run(time.Minute, "volant", "agent", "status", "-i", inv)
+			after.Want(out, code, 0, "running", " 0.0.2, ")
+			l.Eventually("h1", "pgrep -cf '[v]olant-agent.* serve' || true", "1", 20*time.Second)
+			out, code = after.Run(time.Minute, "volant", "agent", "uninstall", "-i", inv)
+			after.Want(out, code, 0, "removed")
 		})
 	}
 }
