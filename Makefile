@@ -66,7 +66,7 @@ system-needs: test-needs
 
 diff: build reference ## results, output and hosts beside ansible-core's on two systemd hosts (root, half an hour; VOLANT_DIFF_ONLY=^copy for a part)
 	@mkdir -p $(CACHE)/diff
-	@VOLANT_SYSTEMD_LAB=1 VOLANT_DIFF=1 VOLANT_DIFF_CACHE=$(CACHE)/diff VOLANT_ANSIBLE_CORE=$(REFERENCE) $(GO) test -count=1 -timeout 3h -run 'TestDiff$$' ./e2e
+	@VOLANT_SYSTEMD_LAB=1 VOLANT_DIFF=1 VOLANT_DIFF_CACHE=$(CACHE)/diff VOLANT_ANSIBLE_CORE=$(REFERENCE) $(GO) test -count=1 -timeout 3h -run 'TestDiff$$' ./e2e/diff
 
 cores: build reference ## every way a Python module runs, with ansible-core 2.17 to 2.21 and every Python 3.7+ of this machine
 	@scripts/cores.sh
@@ -115,7 +115,7 @@ soak: ## the same runs again and again for T: memory, descriptors and goroutines
 
 .PHONY: madeup
 madeup: build reference ## made-up projects run with ansible-core and with volant, what differs made small (make madeup SEED=n RUNS=n)
-	@VOLANT_ANSIBLE_CORE=$(REFERENCE) $(GO) test ./e2e/madeup -run TestProjects -count=1 -timeout 0 -v -args \
+	@VOLANT_ANSIBLE_CORE=$(REFERENCE) $(GO) test ./e2e/generated -run TestProjects -count=1 -timeout 0 -v -args \
 		-madeup.seed $(or $(SEED),1) -madeup.runs $(or $(RUNS),50) -madeup.volant $(CURDIR)/bin/volant \
 		-madeup.answers $(CURDIR)/.cache/madeup
 
@@ -140,14 +140,14 @@ dist: build ## .deb, .rpm, .tar.gz and Python wheels in dist/, each for amd64 an
 	@scripts/dist.sh $(VERSION) $(AGENTS)
 
 dist-test: dist ## the packages on new systemd hosts: installed, used, upgraded from the releases, removed (root)
-	@VOLANT_SYSTEMD_LAB=1 VOLANT_TEST_RELEASE=1 VOLANT_DIST=$(CURDIR)/dist VOLANT_BIN=$(CURDIR)/bin VOLANT_ANSIBLE_CORE=$(REFERENCE) $(GO) test -count=1 -timeout 1h -run 'TestPackages|TestUpgradeAndBack' -v ./e2e
+	@VOLANT_SYSTEMD_LAB=1 VOLANT_TEST_RELEASE=1 VOLANT_DIST=$(CURDIR)/dist VOLANT_BIN=$(CURDIR)/bin VOLANT_ANSIBLE_CORE=$(REFERENCE) $(GO) test -count=1 -timeout 1h -run 'TestPackages|TestUpgradeAndBack' -v ./e2e/upgrade
 
 conformance: build reference ## ansible-core's own integration targets (TARGETS="a b"); with CORPUS=DIR recorded cases
 	@scripts/conformance.sh "$(CORPUS)" $(TARGETS)
 
 .PHONY: fast-paths
 fast-paths: native reference ## generated plays with fast paths on and off (root; SEED=n PLAYS=n)
-	@VOLANT_BIN=$(CURDIR)/bin VOLANT_ANSIBLE_CORE=$(REFERENCE) scripts/isolate.sh $(GO) test -trimpath ./e2e -run TestFastPathsChangeNothing -count=1 -timeout 0 -v \
+	@VOLANT_BIN=$(CURDIR)/bin VOLANT_ANSIBLE_CORE=$(REFERENCE) scripts/isolate.sh $(GO) test -trimpath ./e2e/diff -run TestFastPathsChangeNothing -count=1 -timeout 0 -v \
 		-fastpaths.seed $(or $(SEED),1) -fastpaths.plays $(or $(PLAYS),2000)
 
 .PHONY: collections

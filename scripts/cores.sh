@@ -29,7 +29,7 @@ for version in ${VERSIONS:-2.17 2.18 2.19 2.20 2.21}; do
     minor=$("$python" -c 'import sys; print(sys.version_info[1])')
     if [ "$minor" -lt "${oldest[$version]}" ]; then continue; fi
     out=$(VOLANT_ANSIBLE_CORE=$core/ansible timeout 300 bin/volant playbook -i localhost, -c local \
-      -e "ansible_python_interpreter=$python scratch=$scratch" e2e/testdata/cores/site.yml 2>&1) && rc=0 || rc=$?
+      -e "ansible_python_interpreter=$python scratch=$scratch" e2e/extensions/testdata/cores/site.yml 2>&1) && rc=0 || rc=$?
     if [ $rc = 0 ]; then
       echo "ansible-core $version, Python 3.$minor: $(grep '^localhost ' <<<"$out" | tr -s ' ')"
     else

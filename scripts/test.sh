@@ -28,25 +28,28 @@ go_test() {
     "$results/testreport" follow "$results/$suite.json"
 }
 
-# listed SUITE KIND FLAG...: runs the tests that scripts/skips.txt lists under KIND. None of them may skip.
+# listed SUITE KIND FLAG... [PACKAGE...]: runs the tests that scripts/skips.txt lists under KIND, those of the given packages first.
+# None of them may skip.
 listed() {
   local selected
   read -ra selected < <("$results/testreport" select scripts/skips.txt "$2")
-  [ ${#selected[@]} -gt 0 ] && go_test "$1" "${@:3}" "${selected[@]}" || return
+  [ ${#selected[@]} -gt 0 ] && go_test "$1" "${selected[@]:0:2}" "${@:3}" "${selected[@]:2}" || return
   ! grep -q '"Action":"skip"' "$results/$1.json" || { echo "expected no skip in the suite $1" >&2 && return 1; }
 }
 
 suite() {
   case $1 in
-  default) go_test default ./hostagent/modules ./e2e ./e2e/jobruns ./... ;; # the longest first
+  default) go_test default ./hostagent/modules ./e2e/{jobruns,extensions,diff} ./... ;; # the longest first
   conformance) scripts/conformance.sh "" --fast ;;
-  hosts) VOLANT_SYSTEMD_LAB=1 listed hosts system -parallel 4 ;;
+  # The longest first. The other packages of e2e then start their hosts after those of e2e/agent are down.
+  hosts) VOLANT_SYSTEMD_LAB=1 listed hosts system -parallel 4 ./hostagent/modules ./bootstrap ./e2e/agent ;;
   postgres)
     # shellcheck disable=SC2046 # a list of words
     VOLANT_TEST_POSTGRES=1 go_test postgres $(grep -rlE 'storetest\.(Open|OnPostgres)\(' --include='*_test.go' cmd controller | sed 's,^,./,; s,/[^/]*$,,' | sort -u)
     ;;
   race) CGO_ENABLED=1 go_test race -race "${concurrent[@]}" ;;
-  release) VOLANT_SYSTEMD_LAB=1 VOLANT_TEST_RELEASE=1 TIMEOUT=2h listed release release ;;
+  # One package at a time: the dead mount of one test would block the tests of others.
+  release) VOLANT_SYSTEMD_LAB=1 VOLANT_TEST_RELEASE=1 TIMEOUT=2h listed release release -p 1 ;;
   *) echo "test.sh: unknown suite $1" >&2 && return 2 ;;
   esac
 }

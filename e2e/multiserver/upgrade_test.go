@@ -18,7 +18,7 @@ import (
 	"syscall"
 	"testing"
 
-	"volant/e2e/releases"
+	"volant/e2e/harness"
 	"volant/internal/testwait"
 )
 
@@ -29,7 +29,7 @@ func TestUpgrade(t *testing.T) {
 	slow(t)
 	released := *older
 	if released == "" {
-		released = filepath.Join(releases.Build(t, "a5dd2967"), "volant")
+		released = filepath.Join(harness.BuildRelease(t, "a5dd2967"), "volant")
 	}
 	for name, test := range map[string]struct {
 		site func(*testing.T, int, string) *site

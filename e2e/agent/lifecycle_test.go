@@ -1,0 +1,204 @@
+package agent
+
+import (
+	"encoding/json"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"volant/e2e/harness"
+)
+
+// harsh makes a host end whatever a user left running when they log out.
+const harsh = `mkdir -p /etc/systemd/logind.conf.d && printf '[Login]\nKillUserProcesses=yes\nUserStopDelaySec=0\n' > /etc/systemd/logind.conf.d/harsh.conf && systemctl restart systemd-logind`
+
+// lingers lets deploy's services run without a login, as loginctl would.
+const lingers = `mkdir -p /var/lib/systemd/linger && touch /var/lib/systemd/linger/deploy`
+
+// loggedOut waits until h1 has no login session.
+func loggedOut(l *harness.Lab) {
+	l.T.Helper()
+	l.Eventually("h1", "systemctl list-units --no-legend 'session-*.scope'", "", 20*time.Second)
+}
+
+// forEachOwner runs a subtest for each kind of agent, with the inventory that installs it
+// and the unit that its status shows.
+func forEachOwner(t *testing.T, l *harness.Lab, test func(t *testing.T, l *harness.Lab, inventory string, unit any)) {
+	for _, c := range []struct {
+		name, inventory, before string
+		unit                    any
+	}{
+		{"root's", "inventory-root.ini", "true", "system"},
+		{"a user's, no unit", "inventory.ini", "true", nil},
+		{"a user's, a unit", "inventory.ini", lingers, "user"},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			l := *l
+			l.T = t
+			out, code := l.Exec("h1", c.before)
+			l.Want(out, code, 0)
+			test(t, &l, filepath.Join(l.Dir, c.inventory), c.unit)
+		})
+	}
+}
+
+// agentStates are what volant agent says of hosts.
+func agentStates(l *harness.Lab, action string, args ...string) []map[string]any {
+	l.T.Helper()
+	out, code := l.Run(time.Minute, "volant", append([]string{"agent", action, "--json", "-i", l.Inventory()}, args...)...)
+	l.Want(out, code, 0)
+	var states []map[string]any
+	if err := json.Unmarshal([]byte(out[strings.Index(out, "["):]), &states); err != nil {
+		l.T.Fatalf("%v in:\n%s", err, out)
+	}
+	return states
+}
+
+// TestLogout: an agent that systemd ends with its login has that kept open for
+// the run; a command that runs on is not ended, and nothing is run twice.
+func TestLogout(t *testing.T) {
+	l := harness.ParallelHost(t)
+	if out, code := l.Exec("h1", harsh); code != 0 {
+		t.Fatal(out)
+	}
+	for _, ssh := range []string{"native", "openssh"} {
+		t.Run(ssh, func(t *testing.T) {
+			out, code := l.Playbook(`
+- hosts: all
+  gather_facts: false
+  tasks:
+    - shell: echo started >> /tmp/ran-`+ssh+`; sleep 4; echo finished
+      register: r
+    - assert: {that: r.stdout == 'finished'}
+    - shell: tr '\0' '\n' < /proc/self/cgroup; loginctl --no-legend list-sessions
+`, "-e", "volant_ssh="+ssh)
+			l.Want(out, code, 0, "failed=0", "unreachable=0")
+			if n, _ := l.Exec("h1", "grep -c started /tmp/ran-"+ssh); strings.TrimSpace(n) != "1" {
+				t.Errorf("the task ran %s times", n)
+			}
+			if ssh == "openssh" {
+				return // its connection persists a minute, as ssh_args say
+			}
+			// The login is over with the run, and the agent with it.
+			l.Eventually("h1", "pgrep -c ^volant-agent || true", "0", 20*time.Second)
+		})
+	}
+}
+
+// TestLingering: where a user's services may run on, the agent is one of them:
+// it outlives logout, sshd, the network and a boot, and is met without SSH.
+func TestLingering(t *testing.T) {
+	l := harness.ParallelHost(t)
+	if out, code := l.Exec("h1", lingers+" && "+harsh); code != 0 {
+		t.Fatal(out)
+	}
+	ping := func() {
+		t.Helper()
+		out, code := l.Run(time.Minute, "volant", "adhoc", "-i", l.Inventory(), "-m", "ping", "all")
+		l.Want(out, code, 0, "pong")
+	}
+	ping()
+	state := agentStates(l, "status")[0]
+	if state["state"] != "running" || state["unit"] != "user" {
+		t.Fatalf("the agent is %v", state)
+	}
+	loggedOut(l)
+	l.Exec("h1", "systemctl stop ssh.socket ssh")
+	ping()
+	for name, during := range map[string]string{
+		"the network is restarted":     "systemctl restart systemd-networkd",
+		"the interface goes and comes": "i=$(ip -o route get 10.77.0.1 2>/dev/null | sed 's/.* dev \\([^ ]*\\).*/\\1/'); i=${i:-host0}; ip link set $i down; sleep 2; ip link set $i up; systemctl restart systemd-networkd",
+	} {
+		t.Run(name, func(t *testing.T) {
+			mark := strings.ReplaceAll(name, " ", "-")
+			l.PlaybookBackground(t, `
+- hosts: all
+  gather_facts: false
+  tasks:
+    - shell: echo started >> /tmp/`+mark+`; `+held+`; echo finished
+      register: r
+    - assert: {that: r.stdout == 'finished'}
+`, func() {
+				l.Eventually("h1", "grep -c started /tmp/"+mark, "1", 20*time.Second)
+				if out, code := l.Exec("h1", during); code != 0 {
+					t.Fatal(out)
+				}
+				releaseHeld(l)
+			}, func(out string, code int) { l.Want(out, code, 0, "failed=0", "unreachable=0") })
+			if n, _ := l.Exec("h1", "grep -c started /tmp/"+mark); strings.TrimSpace(n) != "1" {
+				t.Errorf("the task ran %s times", n)
+			}
+		})
+	}
+	t.Run("reboot", func(t *testing.T) {
+		if out, code := l.Run(2*time.Minute, "volant-lab", "reboot", "--dir", l.Dir, "h1"); code != 0 {
+			t.Fatal(out)
+		}
+		l.Eventually("h1", "pgrep -c -u deploy ^volant-agent || true", "1", 30*time.Second)
+		l.Exec("h1", "systemctl stop ssh.socket ssh")
+		ping()
+	})
+}
+
+// TestDetachedReboot: an agent that nothing keeps is started again over SSH.
+func TestDetachedReboot(t *testing.T) {
+	l := harness.ParallelHost(t)
+	for range 2 {
+		out, code := l.Run(time.Minute, "volant", "adhoc", "-i", l.Inventory(), "-m", "ping", "all")
+		l.Want(out, code, 0, "pong")
+		if s := agentStates(l, "status")[0]; s["state"] != "running" || s["unit"] != nil {
+			t.Fatalf("the agent is %v", s)
+		}
+		if out, code := l.Run(2*time.Minute, "volant-lab", "reboot", "--dir", l.Dir, "h1"); code != 0 {
+			t.Fatal(out)
+		}
+	}
+}
+
+// TestUninstallLeavesNothing: after uninstall a host has the files it had before
+// the agent ever came, whoever the agent belonged to and became.
+func TestUninstallLeavesNothing(t *testing.T) {
+	l := harness.ParallelHost(t)
+	forEachOwner(t, l, func(t *testing.T, l *harness.Lab, inv string, unit any) {
+		was, _ := l.Exec("h1", harness.ListFiles)
+		out, code := l.Run(3*time.Minute, "volant", "playbook", "-i", inv, l.File("all.yml", `
+- hosts: all
+  tasks:
+    - shell: "true"
+    - copy: {content: x, dest: /tmp/x}
+    - stat: {path: /tmp/x}
+    - command: id -un
+      become: true
+      become_user: nobody
+    - command: id -un
+      become: true
+    - debconf: {name: tzdata}
+      ignore_errors: true
+    - file: {path: /tmp/x, state: absent}
+`))
+		l.Want(out, code, 0, "unreachable=0")
+		if s := agentStates(l, "status", "-i", inv)[0]; s["unit"] != unit {
+			t.Errorf("expected the unit %v: %v", unit, s)
+		}
+		out, code = l.Run(time.Minute, "volant", "agent", "uninstall", "-i", inv)
+		l.Want(out, code, 0, "removed")
+		loggedOut(l)
+		is, _ := l.Exec("h1", harness.ListFiles)
+		before, after := strings.Split(was, "\n"), strings.Split(is, "\n")
+		for _, line := range after {
+			if !slices.Contains(before, line) && !strings.Contains(line, "/__pycache__") {
+				t.Errorf("new: %s", line)
+			}
+		}
+		for _, line := range before {
+			if !slices.Contains(after, line) {
+				t.Errorf("gone: %s", line)
+			}
+		}
+		if out, _ := l.Exec("h1", "pgrep -al volant; systemctl list-units --all | grep -i volant; systemctl list-unit-files | grep -i volant"); strings.TrimSpace(out) != "" {
+			t.Errorf("left: %s", out)
+		}
+	})
+}

@@ -1,0 +1,65 @@
+package agent
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"volant/e2e/harness"
+)
+
+// TestUsersChangeAfterUse: processes of ours that wait for work are not in the way
+// of whoever removes or changes their user, by a module or a command, whether tasks
+// became the user or logged in as them. Nothing of ours is left in their homes.
+func TestUsersChangeAfterUse(t *testing.T) {
+	l := harness.ParallelHost(t)
+	l.File("library/mine.py", "from ansible.module_utils.basic import AnsibleModule\nAnsibleModule({}).exit_json()\n")
+	l.File("use.yml", `
+- shell: id {{ who }} 2>/dev/null || useradd -m -s /bin/bash {{ who }}; install -d -o {{ who }} /home/{{ who }}/.ssh; cp ~deploy/.ssh/authorized_keys /home/{{ who }}/.ssh/; chown {{ who }} /home/{{ who }}/.ssh/*
+  args: {executable: /bin/bash}
+  become: true
+- {ping: , become: true, become_user: "{{ who }}"}
+- {mine: , become: true, become_user: "{{ who }}"}
+- shell: cd /home/{{ who }} && find . -newer .ssh/authorized_keys -name "*volant*"
+  become: true
+  register: left
+- assert: {that: not left.stdout}
+- block: [{ping: }, {mine: }]
+  when: login
+  vars: {ansible_user: "{{ who }}"}
+`)
+	ways := []string{
+		"user: {name: w0, state: absent, remove: true}",
+		"user: {name: w1, uid: 4001}",
+		"user: {name: w2, home: /home/moved, move_home: true}",
+		"command: userdel -r w3",
+		"shell: id && usermod -l renamed w4",
+		"python_user: {name: w5, state: absent}",
+		"python_user: {name: w6, uid: 4006}",
+		"script: offboard w7",
+	}
+	l.File("offboard", "#!/bin/sh\nuserdel -r \"$1\"\n")
+	l.File("library/python_user.py", `
+from ansible.module_utils.basic import AnsibleModule
+m = AnsibleModule(dict(name={}, uid={}, state={}))
+p = m.params
+m.run_command(['usermod', '-u', p['uid'], p['name']] if p['uid'] else ['userdel', p['name']], check_rc=True)
+m.exit_json(changed=True)
+`)
+	for _, login := range []string{"false", "true"} {
+		var b strings.Builder
+		b.WriteString("- hosts: all\n  gather_facts: false\n  tasks:\n")
+		for i, way := range ways {
+			fmt.Fprintf(&b, "    - {include_tasks: use.yml, vars: {who: w%d, login: %s}}\n    - %s\n      become: true\n", i, login, way)
+		}
+		if login == "true" { // their agent made way, which is no uninstall that the run has to respect
+			b.WriteString("    - {ping: , vars: {ansible_user: w1}}\n    - {command: userdel -r w1, become: true}\n")
+		}
+		out, code := l.Run(5*time.Minute, "volant", "playbook", "-i", l.Inventory(), l.File("site.yml", b.String()))
+		l.Want(out, code, 0, "failed=0", "unreachable=0")
+		if out, code := l.Exec("h1", "for u in w1 w2 renamed w6; do userdel $u; done; groupdel w4; rm -rf /home/w* /home/moved; getent passwd | grep ^w[0-9]"); code != 1 {
+			t.Fatalf("still there: %s", out)
+		}
+	}
+}

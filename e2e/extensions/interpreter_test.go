@@ -1,0 +1,35 @@
+package extensions
+
+import (
+	"os"
+	"path/filepath"
+	"testing"
+	"time"
+
+	"volant/e2e/harness"
+	"volant/internal/testneed"
+)
+
+func interpreterPlay(l *harness.Lab, name string) (string, int) {
+	play, err := filepath.Abs("testdata/interpreter/" + name)
+	if err != nil {
+		l.T.Fatal(err)
+	}
+	return l.Run(5*time.Minute, "volant", "playbook", "-i", l.Inventory(), "--profile", "-e", "dir="+l.T.TempDir(), play)
+}
+
+func TestModulesStartThroughShellAndInterpreter(t *testing.T) {
+	l := harness.NewLab(t, "process", "1")
+	out, code := interpreterPlay(l, "site.yml")
+	l.Want(out, code, 0, "new process: the interpreter is a wrapper", "new process: PYTHONHOME is set")
+}
+
+func TestWrapperDropsPrivileges(t *testing.T) {
+	if os.Geteuid() != 0 {
+		t.Skip("needs root")
+	}
+	testneed.Programs(t, "setpriv")
+	l := harness.NewLab(t, "process", "1")
+	out, code := interpreterPlay(l, "root.yml")
+	l.Want(out, code, 0)
+}

@@ -1,0 +1,301 @@
+package generated
+
+import (
+	"bufio"
+	"context"
+	"crypto/sha256"
+	_ "embed"
+	"encoding/hex"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"volant/controller/lang/template/difftest"
+	"volant/internal/lazyregexp"
+)
+
+//go:embed testdata/forks.py
+var forks string
+
+// limit bounds one run of either program.
+const limit = 3 * time.Minute
+
+// tooLong is the exit code of a run that limit ended.
+const tooLong = -999
+
+// Outcome is what a run left behind.
+type Outcome struct {
+	Code           int
+	Stdout, Stderr string
+	Files          map[string]string
+}
+
+// Programs runs projects with both programs, in the same directory.
+type Programs struct {
+	work   string
+	volant string
+	env    []string
+	python string
+	ref    *exec.Cmd
+	in     io.WriteCloser
+	out    *bufio.Reader
+	// Answers is a directory where ansible-core's outcomes are kept, if any: the
+	// same project is not run again.
+	Answers string
+}
+
+// Start readies both programs: volant is ours, work a directory of the test.
+func Start(ctx context.Context, volant, work string) (*Programs, error) {
+	py, err := difftest.Python()
+	if err != nil {
+		return nil, err
+	}
+	p := &Programs{work: work, volant: volant, python: py, env: []string{
+		"PATH=" + filepath.Dir(py) + ":/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin",
+		"HOME=" + filepath.Join(work, "home"), "LC_ALL=C.UTF-8", "PYTHONHASHSEED=0", "COLUMNS=80",
+		"VOLANT_ANSIBLE_CORE=" + filepath.Dir(filepath.Dir(py)), "VOLANT_STATE_DIR=" + filepath.Join(work, "state"),
+	}}
+	if err := os.MkdirAll(filepath.Join(work, "home"), 0o700); err != nil {
+		return nil, err
+	}
+	script := filepath.Join(work, "forks.py")
+	if err := os.WriteFile(script, []byte(forks), 0o600); err != nil {
+		return nil, err
+	}
+	p.ref = exec.CommandContext(ctx, py, script)
+	p.ref.Env, p.ref.Dir = p.env, work
+	if p.in, err = p.ref.StdinPipe(); err != nil {
+		return nil, err
+	}
+	out, err := p.ref.StdoutPipe()
+	if err != nil {
+		return nil, err
+	}
+	p.out = bufio.NewReader(out)
+	if err := p.ref.Start(); err != nil {
+		return nil, fmt.Errorf("starting ansible-core: %w", err)
+	}
+	return p, nil
+}
+
+// Close ends ansible-core.
+func (p *Programs) Close() error {
+	return errors.Join(p.in.Close(), p.ref.Wait())
+}
+
+func (p *Programs) dir() string { return filepath.Join(p.work, "p") }
+
+// Reference is what ansible-core does with a project: run, or read from Answers.
+func (p *Programs) Reference(project *Project) (Outcome, error) {
+	if p.Answers == "" {
+		o, err := p.reference(project)
+		return p.settled(o), err
+	}
+	file := filepath.Join(p.Answers, p.key(project))
+	var o Outcome
+	if b, err := os.ReadFile(file); err == nil && json.Unmarshal(b, &o) == nil {
+		return p.settled(o), nil
+	}
+	o, err := p.reference(project)
+	if err != nil || o.Code == tooLong {
+		return p.settled(o), err
+	}
+	b, err := json.Marshal(o)
+	if err == nil {
+		err = os.WriteFile(file, b, 0o600)
+	}
+	return p.settled(o), err
+}
+
+// Forget drops the kept outcome of a project, so that it is run again.
+func (p *Programs) Forget(project *Project) {
+	if p.Answers != "" {
+		_ = os.Remove(filepath.Join(p.Answers, p.key(project)))
+	}
+}
+
+// key names the outcome of a project: its files and options, and what they run with.
+func (p *Programs) key(project *Project) string {
+	sum := sha256.Sum256([]byte(strings.ReplaceAll(strings.Join(p.env, "\n"), p.work, "WORK") + forks + project.String()))
+	return hex.EncodeToString(sum[:16]) + ".json"
+}
+
+func (p *Programs) reference(project *Project) (Outcome, error) {
+	if err := project.Write(p.dir()); err != nil {
+		return Outcome{}, err
+	}
+	stdout, stderr := filepath.Join(p.work, "stdout"), filepath.Join(p.work, "stderr")
+	req, err := json.Marshal(map[string]any{
+		"dir": p.dir(), "out": stdout, "err": stderr,
+		"argv": append([]string{filepath.Join(filepath.Dir(p.python), "ansible-playbook")}, project.Args...), "timeout": limit.Seconds(),
+	})
+	if err != nil {
+		return Outcome{}, err
+	}
+	if _, err := p.in.Write(append(req, '\n')); err != nil {
+		return Outcome{}, fmt.Errorf("asking ansible-core: %w", err)
+	}
+	line, err := p.out.ReadString('\n')
+	if err != nil {
+		return Outcome{}, fmt.Errorf("reading ansible-core's answer: %w", err)
+	}
+	o := Outcome{}
+	if o.Code, err = strconv.Atoi(strings.TrimSpace(line)); err != nil {
+		return Outcome{}, err
+	}
+	for file, to := range map[string]*string{stdout: &o.Stdout, stderr: &o.Stderr} {
+		b, err := os.ReadFile(file)
+		if err != nil {
+			return Outcome{}, err
+		}
+		*to = string(b)
+	}
+	return p.gather(o)
+}
+
+// Volant runs a project with ours.
+func (p *Programs) Volant(ctx context.Context, project *Project) (Outcome, error) {
+	if err := project.Write(p.dir()); err != nil {
+		return Outcome{}, err
+	}
+	ctx, cancel := context.WithTimeout(ctx, limit)
+	defer cancel()
+	cmd := exec.CommandContext(ctx, p.volant, project.Args...)
+	cmd.Args[0] = "ansible-playbook" // answers to that name
+	cmd.Dir, cmd.Env = p.dir(), append(slices.Clone(p.env), "PWD="+p.dir())
+	var stdout, stderr strings.Builder
+	cmd.Stdout, cmd.Stderr = &stdout, &stderr
+	cmd.WaitDelay = time.Second
+	err := cmd.Run()
+	o := Outcome{Stdout: stdout.String(), Stderr: stderr.String()}
+	var exit *exec.ExitError
+	switch {
+	case ctx.Err() != nil:
+		o.Code = tooLong
+	case errors.As(err, &exit):
+		o.Code = exit.ExitCode()
+	case err != nil:
+		return Outcome{}, fmt.Errorf("running %s: %w", p.volant, err)
+	}
+	o, err = p.gather(o)
+	return p.settled(o), err
+}
+
+// same are texts that may differ without a difference.
+var same = []struct {
+	find *lazyregexp.Pattern
+	put  string
+}{
+	// What changes from run to run of one program.
+	{lazyregexp.New(`(?m)^(ansible-playbook) \[core [^\]]*\]\n(?:  .*\n)+`), "$1 [core]\n"},
+	{lazyregexp.New(`[^\s"'=]*/ansible-tmp-\d+\.\d+-\d+-\d+`), "TMP"},
+	{lazyregexp.New(`ansible-local-\d+[0-9a-z_]+(/(?:tmp|\.)[0-9a-z_]{8})?`), "ansible-local"},
+	{lazyregexp.New(`\d{4}-\d\d-\d\d[ T]\d\d:\d\d:\d\d(?:\.\d+)?`), "TIME"},
+	{lazyregexp.New(`\b\d+:\d\d:\d\d\.\d{3,6}\b`), "DELTA"},
+	{lazyregexp.New(`"elapsed": \d+`), "ELAPSED"},
+	{lazyregexp.New(`(Paused for \d+\.\d)\d`), "$1"},
+	{lazyregexp.New(`/nosuchdir/ansible\.[0-9a-z_]{8}`), "/nosuchdir/TMP"},
+	{lazyregexp.New(`"(mtime|atime|ctime|inode|dev)": [\d.]+`), "$1"},
+	{lazyregexp.New(`"version": "\d+"`), "VERSION"},              // of a file's inode
+	{lazyregexp.New(`(Valid booleans include:)[ ',.\w]+`), "$1"}, // a Python set, in any order
+	{lazyregexp.New(`(Config ')\w+(' for 'sequence' lookup plugin from 'Direct' has an invalid value: Invalid value provided for 'integer': ')[^']*'`), "$1OPTION$2"}, // the options are one, too
+	{lazyregexp.New(`(?m)^(  play #\d+ .*TAGS: )\[[\w,]+\]$`), "$1SET"},                                                                                               // another
+	// Departures that docs/reference/compatibility.md lists: plugins that are not there are named
+	// before the run begins, and the two texts about values below.
+	{lazyregexp.New(`(?m)^\[WARNING\]: No \w+ plugin named .* is installed; the task fails if it is reached\.\n(?:Origin: .*\n\n(?:.+\n)+\n?)?`), ""},
+	{lazyregexp.New(`(?:ansible\.module_utils\._internal\._datatag\.)?_AnsibleTaggedStr\b`), "str"},
+	{lazyregexp.New(`(?:ansible\.module_utils\._internal\._datatag\.)?_AnsibleTaggedInt\b`), "int"},
+	{lazyregexp.New(`(?:ansible\.module_utils\._internal\._datatag\.)?_AnsibleTaggedFloat\b`), "float"},
+	{lazyregexp.New(`(?:ansible\.module_utils\._internal\._datatag\.)?_AnsibleTaggedList\b|_AnsibleLazyTemplateList\b`), "list"},
+	{lazyregexp.New(`(?:ansible\.module_utils\._internal\._datatag\.)?_AnsibleTaggedDict\b|_AnsibleLazyTemplateDict\b`), "dict"},
+	{lazyregexp.New(`(was derived from value of type '\w+' at) (?:'[^']*'|\\?"[^"]*")`), "$1 PLACE"},
+}
+
+// gather adds the written files to an outcome, and takes out where it ran.
+func (p *Programs) gather(o Outcome) (Outcome, error) {
+	files, err := written(p.dir())
+	o.Files = map[string]string{}
+	for name, text := range files {
+		o.Files[name] = strings.ReplaceAll(text, p.work, "/WORK")
+	}
+	o.Stdout, o.Stderr = strings.ReplaceAll(o.Stdout, p.work, "/WORK"), strings.ReplaceAll(o.Stderr, p.work, "/WORK")
+	return o, err
+}
+
+// settled is an outcome without what changes from run to run.
+func (p *Programs) settled(o Outcome) Outcome {
+	for _, c := range same {
+		o.Stdout, o.Stderr = c.find.ReplaceAllString(o.Stdout, c.put), c.find.ReplaceAllString(o.Stderr, c.put)
+	}
+	return o
+}
+
+// Both runs a project with both programs.
+func (p *Programs) Both(ctx context.Context, project *Project) (ref, ours Outcome, err error) {
+	if ref, err = p.Reference(project); err != nil {
+		return ref, ours, err
+	}
+	if ours, err = p.Volant(ctx, project); err != nil {
+		return ref, ours, err
+	}
+	switch {
+	case cutShort(ref, ours):
+		ours.Stdout = ref.Stdout
+	case strings.Contains(ref.Stdout+ref.Stderr, "maximum recursion depth exceeded"):
+		ref, ours = ref.outline(), ours.outline()
+	case ref.Code == crashed && ours.Code != 0:
+		ours.Code, ours.Stderr = ref.Code, ref.Stderr
+	}
+	return ref, ours, err
+}
+
+// crashed is ansible-core's exit code after an error that it did not expect, which
+// it tells with the lines of its own source. Volant ends as after any error.
+const crashed = 250
+
+// cutShort tells whether ansible-core ended in the middle of a task, where it is
+// chance how many results of other hosts it still shows.
+func cutShort(ref, ours Outcome) bool {
+	return ref.Code == ours.Code && strings.Contains(ref.Stdout, "\nTASK [") && !strings.Contains(ref.Stdout, "\nPLAY RECAP ") &&
+		strings.HasPrefix(ours.Stdout, ref.Stdout)
+}
+
+// outline is an outcome without the words about it: which hosts did what. How much
+// of a template that refers to itself ansible-core renders, and what it says of
+// that, is how much room its stack had; docs/reference/compatibility.md says so.
+func (o Outcome) outline() Outcome {
+	var b strings.Builder
+	for line := range strings.Lines(o.Stdout) {
+		if m := result.FindString(line); m != "" {
+			b.WriteString(m + "\n")
+		}
+	}
+	o.Stdout, o.Stderr = b.String(), ""
+	return o
+}
+
+var result = lazyregexp.New(`^(?:PLAY|TASK|RUNNING HANDLER|included:|(?:ok|changed|skipping|failed|fatal|unreachable): \[[^\]]*\]|\.\.\.ignoring|\S+ +: ok=.*)`)
+
+// Equal tells whether two outcomes are the same.
+func (o Outcome) Equal(other Outcome) bool {
+	return o.Code == other.Code && o.Stdout == other.Stdout && o.Stderr == other.Stderr && maps.Equal(o.Files, other.Files)
+}
+
+// String is an outcome as text, to be compared line by line.
+func (o Outcome) String() string {
+	var b strings.Builder
+	fmt.Fprintf(&b, "exit code %d\n--- stdout\n%s--- stderr\n%s", o.Code, o.Stdout, o.Stderr)
+	for _, name := range slices.Sorted(maps.Keys(o.Files)) {
+		fmt.Fprintf(&b, "--- %s\n%s\n", name, o.Files[name])
+	}
+	return b.String()
+}

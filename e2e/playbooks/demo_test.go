@@ -1,0 +1,75 @@
+package playbooks
+
+import (
+	"maps"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"volant/e2e/harness"
+	"volant/internal/testneed"
+)
+
+func demo(t *testing.T) string {
+	t.Helper()
+	p, err := filepath.Abs("../../demo/site.yml")
+	if err != nil {
+		t.Fatal(err)
+	}
+	return p
+}
+
+// TestDemoPlaybook is the whole road: bootstrap over SSH, a role over QUIC, a
+// second pass that changes nothing and makes no SSH connection, and the same
+// recaps as the reference gives on the same hosts.
+func TestDemoPlaybook(t *testing.T) {
+	testneed.Programs(t, "ssh")
+	l := harness.NewLab(t, "process", "3")
+	metrics := filepath.Join(l.Home, "m.prom")
+	first, code := l.Run(3*time.Minute, "volant", "playbook", "-i", l.Inventory(), demo(t))
+	l.Want(first, code, 0)
+	second, code := l.Run(3*time.Minute, "volant", "playbook", "-i", l.Inventory(), demo(t), "--metrics-file", metrics)
+	l.Want(second, code, 0)
+	got := harness.Recap(second)
+	if len(got) != 3 {
+		t.Fatalf("recap of %d hosts:\n%s", len(got), second)
+	}
+	for host, r := range got {
+		if !strings.Contains(r, "changed=0 ") || strings.Contains(harness.Recap(first)[host], "changed=0 ") {
+			t.Errorf("%s: first %s, second %s", host, harness.Recap(first)[host], r)
+		}
+	}
+	text, err := os.ReadFile(metrics)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, want := range []string{`volant_connects_total{outcome="ok",way="call",`, `volant_run_exit_code{playbook=`, `volant_tasks_total{action=`} {
+		if !strings.Contains(string(text), want) {
+			t.Errorf("metrics lack %s", want)
+		}
+	}
+	if strings.Contains(string(text), `way="bootstrap"`) {
+		t.Error("the second pass went over SSH")
+	}
+	core := harness.Reference(t)
+	theirs, code := l.Run(5*time.Minute, filepath.Join(core, "bin", "ansible-playbook"), "-i", l.Inventory(), demo(t))
+	l.Want(theirs, code, 0)
+	if !maps.Equal(harness.Recap(theirs), got) {
+		t.Errorf("recaps differ\nours   %v\ntheirs %v", got, harness.Recap(theirs))
+	}
+}
+
+// TestVersions: every binary says what it is.
+func TestVersions(t *testing.T) {
+	bin, err := harness.Binaries()
+	if err != nil {
+		t.Fatal(err)
+	}
+	l := &harness.Lab{T: t, Bin: bin, Home: t.TempDir(), Env: os.Environ()}
+	out, code := l.Run(time.Minute, "volant", "--version")
+	l.Want(out, code, 0, "protocol 1", "2.19.12")
+	out, code = l.Run(time.Minute, "volant-agent", "version")
+	l.Want(out, code, 0, "protocol 1")
+}

@@ -1,0 +1,101 @@
+package upgrade
+
+import (
+	"io/fs"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"volant/e2e/harness"
+)
+
+// releasedCommits are the commits that users have, each with the directory of what it wrote
+// and offered, and the number of tasks that its killed run had done.
+var releasedCommits = []struct{ commit, fixtures, tasksDone string }{
+	{"4848190", "testdata/released", "2"},
+	{"a5dd2967", "testdata/released-a5dd2967", "4"},
+}
+
+// TestReleased: what a released version stored opens, and what it offered is
+// there: options by their names, and metrics.
+func TestReleased(t *testing.T) {
+	l := harness.NewLab(t, "process", "1")
+	file := filepath.Join(l.Home, "run.prom")
+	out, code := l.Playbook("- hosts: all\n  tasks:\n    - copy: {content: x, dest: ./x}\n", "--metrics-file", file)
+	l.Want(out, code, 0)
+	metrics := readReleased(t, file)
+	for _, r := range releasedCommits {
+		t.Run(r.commit+"/options", func(t *testing.T) {
+			l := *l
+			l.T = t
+			for line := range strings.Lines(readReleased(t, r.fixtures, "flags.txt")) {
+				command, flags, _ := strings.Cut(strings.TrimSpace(line), ":")
+				out, code := l.Run(time.Minute, "volant", command, "--help-all")
+				l.Want(out, code, 0)
+				offered := regexp.MustCompile(`--[a-z][a-z-]+`).FindAllString(out, -1)
+				for f := range strings.FieldsSeq(flags) {
+					if !slices.Contains(offered, f) {
+						t.Errorf("expected volant %s to have %s", command, f)
+					}
+				}
+			}
+		})
+		t.Run(r.commit+"/metrics", func(t *testing.T) {
+			for name := range strings.FieldsSeq(readReleased(t, r.fixtures, "metrics.txt")) {
+				if !regexp.MustCompile(`(?m)^` + name + `[{ ]`).MatchString(metrics) {
+					t.Errorf("expected the metric %s", name)
+				}
+			}
+		})
+		t.Run(r.commit+"/state", func(t *testing.T) {
+			l := *l
+			l.T = t
+			checkReleasedState(&l, r.fixtures, r.tasksDone)
+		})
+	}
+}
+
+// checkReleasedState expects a controller's state to list all its runs, the last of which was
+// killed, and its fact cache to be read.
+func checkReleasedState(l *harness.Lab, fixtures, tasksDone string) {
+	t := l.T
+	state := t.TempDir()
+	if err := os.CopyFS(state, os.DirFS(fixtures)); err != nil {
+		t.Fatal(err)
+	}
+	if err := filepath.WalkDir(state, func(path string, d fs.DirEntry, err error) error {
+		if err == nil && !d.IsDir() {
+			err = os.Chmod(path, 0o600)
+		}
+		return err
+	}); err != nil {
+		t.Fatal(err)
+	}
+	journals, err := os.ReadDir(filepath.Join(state, "state", "runs"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	want := []string{"broken off  " + tasksDone + " ", "site.yml"}
+	for _, j := range journals {
+		want = append(want, strings.TrimSuffix(j.Name(), ".run"))
+	}
+	l.File("ansible.cfg", "[defaults]\nfact_caching = jsonfile\nfact_caching_connection = "+state+"/facts\n")
+	env := append(slices.Clone(l.Env), "VOLANT_STATE_DIR="+state+"/state")
+	out, code := l.RunEnv(env, time.Minute, "volant", "runs")
+	l.Want(out, code, 0, want...)
+	out, code = l.RunEnv(env, time.Minute, "volant", "adhoc", "-i", "h1,", "-m", "debug", "-a", "msg={{ ansible_facts.colour }}", "all")
+	l.Want(out, code, 0, `"msg": "blue"`)
+}
+
+func readReleased(t *testing.T, path ...string) string {
+	t.Helper()
+	b, err := os.ReadFile(filepath.Join(path...))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return string(b)
+}
