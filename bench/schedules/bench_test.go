@@ -3,7 +3,6 @@
 package schedules_test
 
 import (
-	"errors"
 	"flag"
 	"fmt"
 	"maps"
@@ -18,6 +17,7 @@ import (
 	"time"
 
 	"volant/controller/record"
+	"volant/e2e/harness"
 	"volant/internal/freeport"
 )
 
@@ -43,8 +43,7 @@ type bench struct {
 	bin      string
 	dir      string // the data directory
 	project  string
-	log      *os.File
-	server   *exec.Cmd
+	server   *harness.Server
 	others   []*bench // further servers, which are not killed
 	database string   // URL of PostgreSQL; "": SQLite
 	begun    time.Time
@@ -65,18 +64,16 @@ func TestSchedules(t *testing.T) {
 		t.Skip("make bench-serve measures this")
 	}
 	b := &bench{t: t, bin: os.Getenv("VOLANT_BIN"), project: t.TempDir(), seen: map[string]*record.Summary{}}
+	var result string
+	t.Cleanup(func() { fmt.Print(result) }) // after the logs of the servers
 	b.simulate(hosts)
 	b.write()
 	b.first()
-	var err error
-	if b.log, err = os.Create(filepath.Join(t.TempDir(), "log")); err != nil {
-		t.Fatal(err)
-	}
 	b.share()
 	b.start()
 	b.startOthers()
 	time.Sleep(3 * time.Second) // memory is measured at this age of the server
-	firstMemory := b.memory()
+	firstMemory := b.server.Memory() >> 20
 	fmt.Printf("%d simulated hosts, %d jobs, seed %d; the server takes %d MB\n", hosts, minutely+slowly, *seed, firstMemory)
 	r := rand.New(rand.NewPCG(*seed, 0))
 	b.begun = time.Now()
@@ -87,7 +84,7 @@ func TestSchedules(t *testing.T) {
 			break
 		}
 		time.Sleep(time.Until(next)) // the planned time of the fault
-		memory := b.memory()
+		memory := b.server.Memory() >> 20
 		away := time.Duration(0)
 		if n%4 == 0 { // schedules have to make up for a time
 			away = 5 * time.Second
@@ -97,7 +94,7 @@ func TestSchedules(t *testing.T) {
 		fmt.Printf("%6s: %s; latest %s; server %d MB\n", time.Since(b.begun).Round(time.Second), s, s.worst.Round(time.Millisecond), memory)
 	}
 	time.Sleep(time.Until(end.Add(settled))) // what was planned until then is over
-	lastMemory := b.memory()
+	lastMemory := b.server.Memory() >> 20
 	s := b.count(end)
 	b.stop()
 	for _, o := range b.others {
@@ -107,15 +104,12 @@ func TestSchedules(t *testing.T) {
 	for _, w := range s.wrong[:min(len(s.wrong), 50)] {
 		fmt.Println(w)
 	}
-	if s.bad() > 0 {
-		b.complaints()
-	}
 	fmt.Printf("killed %d times; %d planned times came while there was no server; the latest run began after %s, half of them after %s\n",
 		len(b.downs), s.down, s.worst.Round(time.Millisecond), s.median.Round(time.Millisecond))
 	each := time.Duration(max(1, s.runs))
 	fmt.Printf("server: %d MB at the beginning, %d MB at the end; processor time a run: %s, and %s of its own process\n",
 		firstMemory, lastMemory, (b.used / each).Round(time.Millisecond), (b.runs / each).Round(time.Millisecond))
-	fmt.Println(s)
+	result = fmt.Sprintln(s)
 	if s.bad() > 0 {
 		t.Fail()
 	}
@@ -220,12 +214,7 @@ func (b *bench) first() {
 }
 
 func (b *bench) start() {
-	b.server = exec.Command(filepath.Join(b.bin, "volant"), "serve", "--dir", b.dir)
-	b.server.Stdout, b.server.Stderr = b.log, b.log
-	if err := b.server.Start(); err != nil {
-		b.t.Fatal(err)
-	}
-	b.t.Cleanup(func() { _ = b.server.Process.Kill() })
+	b.server = harness.StartServer(b.t, harness.ServerCommand(b.dir))
 }
 
 // kill ends the server without a warning, and starts it again.
@@ -234,64 +223,17 @@ func (b *bench) kill(away time.Duration) {
 	b.end(syscall.SIGKILL)
 	time.Sleep(away) // the duration of the fault
 	b.start()
-	b.downs = append(b.downs, span{from, time.Now()})
+	b.downs = append(b.downs, span{from, b.server.Started})
 }
 
 func (b *bench) stop() { b.end(syscall.SIGTERM) }
 
+// end stops the server, and adds up its processor time and that of its runs which have ended.
 func (b *bench) end(by os.Signal) {
-	b.note()
-	if err := b.server.Process.Signal(by); err != nil {
-		b.complaints()
-		b.t.Fatalf("the server has ended: %s", err)
+	if b.server.Ended() {
+		b.t.Fatalf("the server has ended: %v", b.server.Wait())
 	}
-	err := b.server.Wait()
-	if _, ended := errors.AsType[*exec.ExitError](err); err != nil && !ended {
-		b.t.Fatal(err)
-	}
-}
-
-// note adds up the processor time of the server, and that of its runs which have ended.
-func (b *bench) note() {
-	text, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", b.server.Process.Pid))
-	if err != nil {
-		return // it has ended, and that is told
-	}
-	const tick = time.Second / 100
-	f := strings.Fields(string(text[strings.LastIndexByte(string(text), ')')+1:])) // utime is the 14th field of all
-	var times [4]int
-	for i := range times {
-		_, _ = fmt.Sscan(f[11+i], &times[i]) // the kernel writes numbers
-	}
-	b.used += time.Duration(times[0]+times[1]) * tick
-	b.runs += time.Duration(times[2]+times[3]) * tick
-}
-
-// memory is what the server takes, in MB.
-func (b *bench) memory() int {
-	text, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", b.server.Process.Pid))
-	if err != nil {
-		b.complaints()
-		b.t.Fatal(err)
-	}
-	var kb int
-	for line := range strings.Lines(string(text)) {
-		if n, ok := strings.CutPrefix(line, "VmRSS:"); ok {
-			_, _ = fmt.Sscan(n, &kb) // 0 tells that it is not known
-		}
-	}
-	return kb >> 10
-}
-
-// complaints prints the end of the server's log.
-func (b *bench) complaints() {
-	text, err := os.ReadFile(b.log.Name())
-	if err != nil {
-		return
-	}
-	lines := slices.DeleteFunc(strings.Split(string(text), "\n"), func(l string) bool { return !strings.Contains(l, "level=") })
-	fmt.Println("the server's log ends with:")
-	for _, l := range lines[max(0, len(lines)-20):] {
-		fmt.Println("  " + l)
-	}
+	used, runs := b.server.CPUTime()
+	b.used, b.runs = b.used+used, b.runs+runs
+	b.server.Stop(by)
 }

@@ -9,6 +9,7 @@ import (
 
 	"volant/controller/record"
 	_ "volant/controller/server/store" // has the engine
+	"volant/e2e/harness"
 	"volant/internal/testwait"
 )
 
@@ -155,7 +156,7 @@ func (b *bench) records() map[int64][]*record.Summary {
 
 // firings are the planned times of each job.
 func (b *bench) firings() map[string]map[time.Time]firing {
-	engine, name := "sqlite", "file:"+filepath.Join(b.dir, "volant.db")+"?_pragma=busy_timeout(10000)&_pragma=query_only(1)"
+	engine, name := "sqlite", harness.ServerSQLite(b.dir)
 	if b.database != "" {
 		engine, name = "pgx", b.database
 	}

@@ -29,7 +29,7 @@ func (b *bench) share() {
 		b.t.Fatal(err)
 	}
 	for range *servers - 1 {
-		o := &bench{t: b.t, bin: b.bin, dir: b.t.TempDir(), project: b.project, log: b.log, database: b.database, seen: b.seen}
+		o := &bench{t: b.t, bin: b.bin, dir: b.t.TempDir(), project: b.project, database: b.database, seen: b.seen}
 		o.put(o.dir, settings.SealKeyName, string(key))
 		o.configure()
 		b.others = append(b.others, o)

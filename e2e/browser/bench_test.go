@@ -1,17 +1,13 @@
 package browser_test
 
 import (
-	"bufio"
 	"context"
 	"errors"
 	"flag"
 	"fmt"
 	"io"
 	"net/http"
-	"net/http/cookiejar"
-	"net/url"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"slices"
 	"strconv"
@@ -26,6 +22,7 @@ import (
 	"volant/controller/record"
 	"volant/controller/server/sample"
 	"volant/controller/server/store/storetest"
+	"volant/e2e/harness"
 	"volant/internal/testwait"
 )
 
@@ -136,71 +133,34 @@ func writeLarge(t *testing.T, records string, hosts []string, groups map[string]
 
 // program is `volant serve`, as a process of its own.
 type program struct {
-	address string
-	cmd     *exec.Cmd
-	client  *http.Client
-	ready   time.Duration
+	*harness.Server
+	client *harness.ServerClient
+	ready  time.Duration
 }
 
 func startServer(t *testing.T, dir string) *program {
 	t.Helper()
-	bin := os.Getenv("VOLANT_BIN")
-	if bin == "" {
+	if os.Getenv("VOLANT_BIN") == "" {
 		t.Fatal("VOLANT_BIN names no directory with volant")
 	}
-	s := &program{cmd: exec.CommandContext(context.WithoutCancel(t.Context()), filepath.Join(bin, "volant"), "serve", "--dir", dir, "--listen", "127.0.0.1:0")}
-	out, err := s.cmd.StdoutPipe()
-	if err != nil {
-		t.Fatal(err)
-	}
-	s.cmd.Stderr = os.Stderr
-	begun := time.Now()
-	if err := s.cmd.Start(); err != nil {
-		t.Fatal(err)
-	}
+	s := &program{Server: harness.StartServer(t, harness.ServerCommand(dir, "--listen", "127.0.0.1:0"))}
 	t.Cleanup(func() {
-		if err := errors.Join(s.cmd.Process.Signal(os.Interrupt), s.cmd.Wait()); err != nil {
+		if err := errors.Join(s.Process.Signal(os.Interrupt), s.Wait()); err != nil {
 			t.Error(err)
 		}
 	})
-	link := ""
-	for lines := bufio.NewScanner(out); link == "" && lines.Scan(); {
-		if _, at, ok := strings.Cut(lines.Text(), "http://"); ok && strings.Contains(at, "/first/") {
-			link = "http://" + at
-		}
-	}
-	go io.Copy(io.Discard, out) //nolint:errcheck // ends with the process
-	u, err := url.Parse(link)
-	if err != nil || u.Host == "" {
-		t.Fatalf("the server printed no link: %q, %v", link, err)
-	}
-	s.address = "http://" + u.Host
-	jar, err := cookiejar.New(nil)
-	if err != nil {
-		t.Fatal(err)
-	}
-	s.client = &http.Client{Jar: jar, Transport: &http.Transport{MaxIdleConnsPerHost: 2 * readers}}
-	const password = "three blue kettles"
-	r, err := s.client.PostForm(link, url.Values{"name": {"ana"}, "password": {password}, "again": {password}})
-	if err != nil || r.StatusCode != http.StatusOK {
-		t.Fatalf("the first login: %v, %v", r, err)
-	}
-	_ = r.Body.Close() // not read
-	s.ready = time.Since(begun)
+	s.client = harness.ServerLogin(t, &http.Client{Transport: &http.Transport{MaxIdleConnsPerHost: 2 * readers}}, s.URL+s.FirstLink(), "ana")
+	s.ready = time.Since(s.Started)
 	return s
 }
 
 func (s *program) get(t *testing.T, path string) string {
 	t.Helper()
-	r, err := s.client.Get(s.address + path)
-	if err != nil {
-		t.Fatal(err)
+	r := s.client.Get(s.URL + path)
+	if r.Status != http.StatusOK {
+		t.Fatalf("%s: expected status 200, got %d", path, r.Status)
 	}
-	body, err := io.ReadAll(r.Body)
-	if err = errors.Join(err, r.Body.Close()); err != nil || r.StatusCode != http.StatusOK {
-		t.Fatalf("%s: %s, %v", path, r.Status, err)
-	}
-	return string(body)
+	return r.Body
 }
 
 // gauge sums a metric of the server.
@@ -228,36 +188,14 @@ func (s *program) times(t *testing.T, path string, n int) (median, slowest time.
 	return all[n/2], all[n-1]
 }
 
-// used is the processor time and the memory of the server.
-func (s *program) used(t *testing.T) (cpu time.Duration, memory int) {
-	t.Helper()
-	stat, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", s.cmd.Process.Pid))
-	if err != nil {
-		t.Fatal(err)
-	}
-	fields := strings.Fields(string(stat[strings.LastIndexByte(string(stat), ')')+1:]))
-	ticks := 0
-	for _, f := range fields[11:13] {
-		n, _ := strconv.Atoi(f)
-		ticks += n
-	}
-	status, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", s.cmd.Process.Pid))
-	if err != nil {
-		t.Fatal(err)
-	}
-	_, rest, _ := strings.Cut(string(status), "VmRSS:")
-	kb, _ := strconv.Atoi(strings.Fields(rest)[0])
-	return time.Duration(ticks) * 10 * time.Millisecond, kb >> 10
-}
-
 // idle measures a server that nobody asks.
 func (s *program) idle(t *testing.T) {
 	t.Helper()
 	time.Sleep(2 * *idleFor) // memory goes back to the system
-	before, _ := s.used(t)
+	before, _ := s.CPUTime()
 	time.Sleep(*idleFor) // the measured interval
-	after, memory := s.used(t)
-	t.Logf("idle: %d MB, %d ms of processor time in %s (wanted: 60 MB, none)", memory, (after - before).Milliseconds(), *idleFor)
+	after, _ := s.CPUTime()
+	t.Logf("idle: %d MB, %d ms of processor time in %s (wanted: 60 MB, none)", s.Memory()>>20, (after - before).Milliseconds(), *idleFor)
 }
 
 // crowd measures many readers while many runs go on.
@@ -297,7 +235,7 @@ func (s *program) crowd(t *testing.T, records string, hosts []string, groups map
 	var mu sync.Mutex
 	var all []time.Duration
 	var pages atomic.Int64
-	before, _ := s.used(t)
+	before, _ := s.CPUTime()
 	start := time.Now()
 	for i := range readers { // each reads a page again when it has changed, as the script does
 		work.Go(func() {
@@ -306,14 +244,14 @@ func (s *program) crowd(t *testing.T, records string, hosts []string, groups map
 				if i%5 == 0 {
 					path = "/"
 				}
-				req, err := http.NewRequestWithContext(ctx, http.MethodGet, s.address+path, nil)
+				req, err := http.NewRequestWithContext(ctx, http.MethodGet, s.URL+path, nil)
 				if err != nil {
 					t.Error(err)
 					return
 				}
 				req.Header.Set("Volant-Part", "main")
 				at := time.Now()
-				r, err := s.client.Do(req)
+				r, err := s.client.HTTP.Do(req)
 				if err != nil {
 					break // the time is over
 				}
@@ -331,10 +269,10 @@ func (s *program) crowd(t *testing.T, records string, hosts []string, groups map
 		})
 	}
 	work.Wait()
-	after, memory := s.used(t)
+	after, _ := s.CPUTime()
 	slices.Sort(all)
 	t.Logf("%d readers, %d runs that go on: %.0f pages a second, median %.1f ms, 99 %% within %.1f ms, %.2f processors, %d MB",
-		readers, liveRuns, float64(pages.Load())/time.Since(start).Seconds(), ms(all[len(all)/2]), ms(all[len(all)*99/100]), (after-before).Seconds()/time.Since(start).Seconds(), memory)
+		readers, liveRuns, float64(pages.Load())/time.Since(start).Seconds(), ms(all[len(all)/2]), ms(all[len(all)*99/100]), (after-before).Seconds()/time.Since(start).Seconds(), s.Memory()>>20)
 }
 
 // TestDrawn measures how long a browser takes for the page of a large run, from the

@@ -3,14 +3,12 @@ package browser_test
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"log/slog"
 	"net/http"
 	"net/http/httptest"
 	"net/http/httputil"
 	"net/url"
-	"os"
 	"os/exec"
 	"path/filepath"
 	"strings"
@@ -28,6 +26,8 @@ import (
 	"volant/controller/server"
 	"volant/controller/server/sample"
 	"volant/controller/server/settings"
+	"volant/e2e/harness"
+	"volant/e2e/harness/inprocess"
 	"volant/internal/testwait"
 )
 
@@ -67,28 +67,9 @@ func newSiteWith(t *testing.T, days int, change func(*settings.Settings)) *site 
 			t.Fatal(err)
 		}
 	}
-	served, err := server.Open(t.Context(), server.Options{Dir: dir, Log: slog.New(slog.DiscardHandler), Settings: set, Release: "1.2.3", Program: filepath.Join(os.Getenv("VOLANT_BIN"), "volant"), Environ: append(os.Environ(), "HOME="+t.TempDir(), "XDG_CACHE_HOME=")})
-	if err != nil {
-		t.Fatal(err)
-	}
-	l, err := server.Listen(t.Context(), set)
-	if err != nil {
-		t.Fatal(err)
-	}
-	ctx, cancel := context.WithCancel(context.Background())
-	done := make(chan error, 1)
-	go func() { done <- served.Serve(ctx, l) }() // ends with cancel
-	t.Cleanup(func() {
-		cancel()
-		if err := errors.Join(<-done, served.Close()); err != nil {
-			t.Error(err)
-		}
-	})
-	s.address = set.Address(l.Addr())
-	if s.first, _, err = served.FirstLink(t.Context()); err != nil {
-		t.Fatal(err)
-	}
-
+	served := inprocess.Start(t, server.Options{Dir: dir, Log: slog.New(slog.DiscardHandler), Settings: set, Environ: harness.ServerEnviron(t.TempDir())})
+	t.Cleanup(served.Stop)
+	s.address, s.first = served.URL, served.FirstLink
 	s.browse(program)
 	return s
 }
@@ -193,7 +174,7 @@ func (s *site) click(text string) {
 // login makes the first account.
 func (s *site) login() {
 	s.t.Helper()
-	const password = "three blue kettles"
+	const password = harness.ServerPassword
 	s.open(s.first)
 	s.do(chromedp.SendKeys("input[name=name]", "ana"), chromedp.SendKeys("input[name=password]", password), chromedp.SendKeys("input[name=again]", password))
 	s.click("Save and log in")

@@ -1,15 +1,15 @@
 package browser_test
 
 import (
-	"bufio"
 	"fmt"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
 
 	"github.com/chromedp/chromedp"
+
+	"volant/e2e/harness"
 )
 
 // serve starts `volant serve` on an empty data directory with a server.yml, and takes its
@@ -21,29 +21,10 @@ func serve(t *testing.T, settings string) *site {
 	if err := os.WriteFile(filepath.Join(dir, "server.yml"), []byte(settings), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	cmd := exec.Command(filepath.Join(os.Getenv("VOLANT_BIN"), "volant"), "serve", "--dir", dir, "--listen", "127.0.0.1:0")
-	cmd.Env = append(os.Environ(), "HOME="+t.TempDir(), "XDG_CACHE_HOME=")
-	out, err := cmd.StdoutPipe()
-	if err != nil {
-		t.Fatal(err)
-	}
-	cmd.Stderr = os.Stderr
-	if err := cmd.Start(); err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() {
-		_ = cmd.Process.Signal(os.Interrupt) // it may have ended
-		_ = cmd.Wait()
-	})
-	s := &site{t: t}
-	for lines := bufio.NewScanner(out); s.first == "" && lines.Scan(); {
-		if address, path, ok := strings.Cut(lines.Text(), "/first/"); ok {
-			s.address, s.first = address, "/first/"+path
-		}
-	}
-	if s.first == "" {
-		t.Fatal("the server printed no link")
-	}
+	cmd := harness.ServerCommand(dir, "--listen", "127.0.0.1:0")
+	cmd.Env = harness.ServerEnviron(t.TempDir())
+	server := harness.StartServer(t, cmd)
+	s := &site{t: t, address: server.URL, first: server.FirstLink()}
 	s.browse(program)
 	return s
 }

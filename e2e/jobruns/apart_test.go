@@ -15,6 +15,7 @@ import (
 	"volant/controller/server/backup"
 	"volant/controller/server/secrets"
 	"volant/controller/server/settings"
+	"volant/e2e/harness"
 )
 
 var usersAdded atomic.Int32
@@ -194,11 +195,11 @@ func (f *fixture) moves(name, home string) {
 		f.t.Fatal(err)
 	}
 	var file bytes.Buffer
-	if _, err := backup.Write(f.t.Context(), f.dir, &file, password); err != nil {
+	if _, err := backup.Write(f.t.Context(), f.dir, &file, harness.ServerPassword); err != nil {
 		f.t.Fatal(err)
 	}
 	f.dir = filepath.Join(f.t.TempDir(), "new")
-	if _, err := backup.Restore(f.t.Context(), &file, f.dir, password); err != nil {
+	if _, err := backup.Restore(f.t.Context(), &file, f.dir, harness.ServerPassword); err != nil {
 		f.t.Fatal(err)
 	}
 	if err := os.RemoveAll(filepath.Join(home, ".local")); err != nil {

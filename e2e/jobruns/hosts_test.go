@@ -1,7 +1,6 @@
 package jobruns_test
 
 import (
-	"bytes"
 	"encoding/json"
 	"fmt"
 	"net/http"
@@ -135,12 +134,9 @@ func TestAgain(t *testing.T) {
 	f.until(at, "1 host")
 
 	// Marked hosts: the address of the preview names them.
-	resp, err := f.people["ana"].PostForm(f.address+"/runs/"+first+"/again", url.Values{"on": {"0", "2"}})
-	if err != nil {
-		t.Fatal(err)
-	}
-	where := resp.Request.URL.Query()
-	if _, body := f.read(resp); !strings.Contains(body, "<p>web1, web3</p>") {
+	resp := f.people["ana"].PostForm(f.address+"/runs/"+first+"/again", url.Values{"on": {"0", "2"}})
+	where := resp.URL.Query()
+	if body := resp.Body; !strings.Contains(body, "<p>web1, web3</p>") {
 		t.Errorf("marked hosts:\n%s", body)
 	}
 	at, _ = f.post("ana", "/jobs/infra/fleet", url.Values{"what": {"run"}, "again": {first}, "on": where["on"]})
@@ -169,16 +165,7 @@ func (f *fixture) api(who, path string, body any) (at, text string) {
 	if err != nil {
 		f.t.Fatal(err)
 	}
-	req, err := http.NewRequest(http.MethodPost, f.address+path, bytes.NewReader(b))
-	if err != nil {
-		f.t.Fatal(err)
-	}
-	req.Header.Set("Content-Type", "application/json")
-	resp, err := f.people[who].Do(req)
-	if err != nil {
-		f.t.Fatal(err)
-	}
-	_, text = f.read(resp)
+	text = f.people[who].Send(http.MethodPost, f.address+path, http.Header{"Content-Type": {"application/json"}}, string(b)).Body
 	var asked struct{ Request int64 }
 	if json.Unmarshal([]byte(text), &asked) != nil || asked.Request == 0 {
 		return "", text
@@ -229,12 +216,9 @@ func TestTenThousand(t *testing.T) {
 	for i := 0; i < 10_000; i += 2 {
 		marked.Add("on", fmt.Sprint(i))
 	}
-	resp, err := f.people["ana"].PostForm(f.address+"/runs/"+run+"/again", marked)
-	if err != nil {
-		t.Fatal(err)
-	}
-	where := resp.Request.URL
-	if _, body := f.read(resp); !strings.Contains(body, "Run on 5000 hosts") || len(where.String()) > 2000 {
+	resp := f.people["ana"].PostForm(f.address+"/runs/"+run+"/again", marked)
+	where := resp.URL
+	if body := resp.Body; !strings.Contains(body, "Run on 5000 hosts") || len(where.String()) > 2000 {
 		t.Errorf("the preview is at %s:\n%.3000s", where, body)
 	}
 	at, _ = f.post("ana", "/jobs/infra/site", url.Values{"what": {"run"}, "again": {run}, "on": where.Query()["on"]})

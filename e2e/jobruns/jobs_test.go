@@ -3,13 +3,10 @@ package jobruns_test
 
 import (
 	"bytes"
-	"context"
 	"errors"
 	"fmt"
-	"io"
 	"log/slog"
 	"net/http"
-	"net/http/cookiejar"
 	"net/url"
 	"os"
 	"os/exec"
@@ -23,20 +20,21 @@ import (
 	"volant/controller/server"
 	"volant/controller/server/settings"
 	"volant/controller/server/store/storetest"
+	"volant/e2e/harness"
+	"volant/e2e/harness/inprocess"
 	"volant/internal/testwait"
 )
-
-const password = "three blue kettles"
 
 // fixture is a server with a project.
 type fixture struct {
 	t        *testing.T
 	dir      string // of the server's data
 	project  string
+	home     string // of the server
 	address  string
 	database string // URL of PostgreSQL; "" for SQLite
 	stop     func()
-	people   map[string]*http.Client
+	people   map[string]*harness.ServerClient
 	environ  []string                 // of the server, after that of the test
 	with     func(*settings.Settings) // changes the settings; may be nil
 	log      bytes.Buffer             // of the server; read after stop
@@ -83,16 +81,11 @@ func bareFixture(t *testing.T) *fixture {
 	if os.Getenv("VOLANT_BIN") == "" {
 		t.Skip("VOLANT_BIN names no directory with volant")
 	}
-	f := &fixture{t: t, dir: t.TempDir(), project: t.TempDir(), people: map[string]*http.Client{}, environ: ownHome(t)}
+	f := &fixture{t: t, dir: t.TempDir(), project: t.TempDir(), people: map[string]*harness.ServerClient{}, home: t.TempDir()}
 	if storetest.OnPostgres() {
 		f.database = storetest.URL(t)
 	}
 	return f
-}
-
-// ownHome is an environment that keeps runs out of the real home directory.
-func ownHome(t *testing.T) []string {
-	return []string{"HOME=" + t.TempDir(), "XDG_CACHE_HOME="}
 }
 
 // start starts the server, again after stop.
@@ -105,78 +98,33 @@ func (f *fixture) start() {
 	if f.with != nil {
 		f.with(set)
 	}
-	s, err := server.Open(f.t.Context(), server.Options{
-		Dir: f.dir, Log: slog.New(slog.NewTextHandler(&f.log, &slog.HandlerOptions{Level: slog.LevelDebug})), Settings: set, Release: "1.2.3",
-		Program: filepath.Join(os.Getenv("VOLANT_BIN"), "volant"), Environ: append(os.Environ(), f.environ...),
+	s := inprocess.Start(f.t, server.Options{
+		Dir: f.dir, Log: slog.New(slog.NewTextHandler(&f.log, &slog.HandlerOptions{Level: slog.LevelDebug})), Settings: set,
+		Environ: append(harness.ServerEnviron(f.home), f.environ...),
 	})
-	if err != nil {
-		f.t.Fatal(err)
-	}
-	l, err := server.Listen(f.t.Context(), set)
-	if err != nil {
-		f.t.Fatal(err)
-	}
-	ctx, cancel := context.WithCancel(context.Background())
-	done := make(chan error, 1)
-	go func() { done <- s.Serve(ctx, l) }() // ends with cancel
-	stopped := false
-	f.stop = func() {
-		if stopped {
-			return
-		}
-		stopped = true
-		cancel()
-		if err := errors.Join(<-done, s.Close()); err != nil {
-			f.t.Error(err)
-		}
-	}
-	f.address = set.Address(l.Addr())
+	f.address, f.stop = s.URL, s.Stop
 	if f.people["ana"] == nil {
-		link, _, err := s.FirstLink(f.t.Context())
-		if err != nil {
-			f.t.Fatal(err)
-		}
-		f.join("ana", link)
+		f.join("ana", s.FirstLink)
 	}
 }
 
 // join logs somebody in by a link.
 func (f *fixture) join(name, link string) {
 	f.t.Helper()
-	jar, err := cookiejar.New(nil)
-	if err != nil {
-		f.t.Fatal(err)
-	}
-	f.people[name] = &http.Client{Jar: jar}
-	f.post(name, link, url.Values{"name": {name}, "password": {password}, "again": {password}})
+	f.people[name] = harness.ServerLogin(f.t, &http.Client{}, f.address+link, name)
 }
 
 // post sends a form and returns where it leads to, and what is there.
 func (f *fixture) post(who, path string, v url.Values) (at, body string) {
 	f.t.Helper()
-	r, err := f.people[who].PostForm(f.address+path, v)
-	if err != nil {
-		f.t.Fatal(err)
-	}
-	return f.read(r)
+	r := f.people[who].PostForm(f.address+path, v)
+	return r.URL.Path, r.Body
 }
 
 func (f *fixture) get(who, path string) (at, body string) {
 	f.t.Helper()
-	r, err := f.people[who].Get(f.address + path)
-	if err != nil {
-		f.t.Fatal(err)
-	}
-	return f.read(r)
-}
-
-func (f *fixture) read(r *http.Response) (at, body string) {
-	f.t.Helper()
-	b, err := io.ReadAll(r.Body)
-	if err = errors.Join(err, r.Body.Close()); err != nil {
-		f.t.Fatal(err)
-	}
-	return r.Request.URL.Path, string(b)
+	r := f.people[who].Get(f.address + path)
+	return r.URL.Path, r.Body
 }
 
 // until waits until a path leads to a run that has ended and whose page has the text.
@@ -357,7 +305,7 @@ func TestPause(t *testing.T) {
 func TestSecondPerson(t *testing.T) {
 	f := newFixture(t)
 	_, body := f.post("ana", "/access/invitations", url.Values{"name": {"ben"}, "role": {"operator"}})
-	link := regexp.MustCompile(`/invite/[A-Za-z0-9_-]+`).FindString(body)
+	link := harness.ServerInvitation(body)
 	if link == "" {
 		t.Fatalf("no invitation:\n%s", body)
 	}
@@ -384,7 +332,7 @@ func TestSecondPerson(t *testing.T) {
 func TestRemoved(t *testing.T) {
 	f := newFixture(t)
 	_, body := f.post("ana", "/access/invitations", url.Values{"name": {"ben"}, "role": {"operator"}})
-	f.join("ben", regexp.MustCompile(`/invite/[A-Za-z0-9_-]+`).FindString(body))
+	f.join("ben", harness.ServerInvitation(body))
 	f.post("ana", "/pause", url.Values{"hold": {"yes"}, "reason": {"a test"}})
 	at, _ := f.post("ben", "/jobs/infra/slow", url.Values{"what": {"run"}})
 	f.post("ana", "/access/people/ben/remove", url.Values{"reason": {"left"}})

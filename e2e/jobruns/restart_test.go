@@ -1,59 +1,21 @@
 package jobruns_test
 
 import (
-	"encoding/json"
-	"errors"
 	"fmt"
 	"net/http"
-	"net/http/cookiejar"
 	"net/url"
 	"os"
 	"os/exec"
 	"path/filepath"
-	"regexp"
 	"syscall"
 	"testing"
 
+	"volant/e2e/harness"
 	"volant/internal/testwait"
 )
 
 // manyJobs is how many runs go on while the server is killed.
 const manyJobs = 20
-
-// process is `volant serve` as a process of its own.
-type process struct {
-	cmd     *exec.Cmd
-	address string
-	shown   func() string // its output so far
-}
-
-func startProcess(t *testing.T, program, dir string) *process {
-	t.Helper()
-	p := &process{cmd: exec.Command(program, "serve", "--dir", dir, "--listen", "127.0.0.1:0")}
-	p.cmd.Env = append(os.Environ(), "HOME="+dir, "XDG_CACHE_HOME=")
-	p.shown = startShowing(t, p.cmd, "The pages are at ")
-	t.Cleanup(func() {
-		if p.cmd.ProcessState == nil {
-			_ = p.cmd.Process.Signal(syscall.SIGTERM) // a server that ended already
-			_ = p.cmd.Wait()
-		}
-		if t.Failed() {
-			t.Log(p.shown())
-		}
-	})
-	p.address = regexp.MustCompile(`The pages are at (http://[^/]+)`).FindStringSubmatch(p.shown())[1]
-	return p
-}
-
-// firstLink waits for the link of the first administrator.
-func (p *process) firstLink(t *testing.T) (link string) {
-	t.Helper()
-	testwait.Until(t, "the server to print a link", func() bool {
-		link = regexp.MustCompile(`/first/\S+`).FindString(p.shown())
-		return link != ""
-	})
-	return link
-}
 
 // nextRelease is what the build calls itself that takes the place of the first.
 const nextRelease = "99.1.2"
@@ -99,33 +61,22 @@ func TestKilled(t *testing.T) {
 		}
 	}
 	program, next := builds(t)
-	server := startProcess(t, program, dir)
-	jar, err := cookiejar.New(nil)
-	if err != nil {
-		t.Fatal(err)
+	start := func() *harness.Server {
+		cmd := exec.Command(program, "serve", "--dir", dir, "--listen", "127.0.0.1:0")
+		cmd.Env = harness.ServerEnviron(dir)
+		return harness.StartServer(t, cmd)
 	}
-	client := &http.Client{Jar: jar}
-	post := func(path string, v url.Values) {
-		t.Helper()
-		r, err := client.PostForm(server.address+path, v)
-		if err != nil || r.StatusCode != http.StatusOK {
-			t.Fatalf("%s: %v, %v", path, r, err)
-		}
-		_ = r.Body.Close() // not read
-	}
-	post(server.firstLink(t), url.Values{"name": {"ana"}, "password": {password}, "again": {password}})
+	server := start()
+	client := harness.ServerLogin(t, &http.Client{}, server.URL+server.FirstLink(), "ana")
 	for i := range manyJobs {
-		post(fmt.Sprintf("/jobs/infra/job%d", i), url.Values{"what": {"run"}})
+		if r := client.PostForm(fmt.Sprintf("%s/jobs/infra/job%d", server.URL, i), url.Values{"what": {"run"}}); r.Status != http.StatusOK {
+			t.Fatalf("job%d: expected status 200, got %d", i, r.Status)
+		}
 	}
 	states := func() map[string]int {
 		t.Helper()
-		r, err := client.Get(server.address + "/api/v1/runs")
-		if err != nil {
-			t.Fatal(err)
-		}
 		var runs []struct{ State string }
-		err = json.NewDecoder(r.Body).Decode(&runs)
-		if err = errors.Join(err, r.Body.Close()); err != nil {
+		if err := client.Call(server.URL+"/api/v1/runs", "", &runs); err != nil {
 			t.Fatal(err)
 		}
 		out := map[string]int{}
@@ -151,19 +102,14 @@ func TestKilled(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		if err := server.cmd.Process.Signal(signal); err != nil {
-			t.Fatal(err)
+		if server.Ended() {
+			t.Fatal("expected the server to be running")
 		}
-		_ = server.cmd.Wait() // its code does not matter
-		server = startProcess(t, program, dir)
-	}
-	r, err := client.Get(server.address + "/openapi.json")
-	if err != nil {
-		t.Fatal(err)
+		server.Stop(signal)
+		server = start()
 	}
 	var api struct{ Info struct{ Version string } }
-	err = json.NewDecoder(r.Body).Decode(&api)
-	if err = errors.Join(err, r.Body.Close()); err != nil || api.Info.Version != nextRelease {
+	if err := client.Call(server.URL+"/openapi.json", "", &api); err != nil || api.Info.Version != nextRelease {
 		t.Errorf("after the upgrade the server is of release %q: %v", api.Info.Version, err)
 	}
 	if got := states(); got["running"] != manyJobs {

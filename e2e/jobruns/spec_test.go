@@ -3,9 +3,10 @@ package jobruns_test
 import (
 	"encoding/json"
 	"net/url"
-	"regexp"
 	"strings"
 	"testing"
+
+	"volant/e2e/harness"
 )
 
 func expectTexts(t *testing.T, what, body string, texts ...string) {
@@ -60,7 +61,7 @@ func TestApproverSeesTheSpec(t *testing.T) {
 	f := newFixture(t)
 	f.write(map[string]string{"volant.yml": "jobs:\n  quick: {playbook: quick.yml, approve: leads, limit: web, tags: [motd], vars: {port: 8443, db_password: wardrobe}}\n"})
 	_, body := f.post("ana", "/access/invitations", url.Values{"name": {"ben"}, "role": {"viewer"}})
-	f.join("ben", regexp.MustCompile(`/invite/[A-Za-z0-9_-]+`).FindString(body))
+	f.join("ben", harness.ServerInvitation(body))
 	at, _ := f.post("ana", "/jobs/infra/quick", url.Values{"what": {"run"}, "anyway": {"yes"}, "reason": {"urgent"}})
 	if _, body = f.get("ben", at); strings.Contains(body, "<form class=\"filter\"") {
 		t.Errorf("expected no buttons for a viewer:\n%s", body)

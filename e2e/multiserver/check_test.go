@@ -28,7 +28,7 @@ func (c *chaos) check(end time.Time) int {
 			s := n.recordEnds(id)
 			records[s.Request] = append(records[s.Request], s)
 		}
-		if n.hasEnded() {
+		if n.server.Ended() {
 			c.violation("server %s has ended by itself", n.id)
 		}
 	}

@@ -4,7 +4,6 @@ import (
 	"flag"
 	"fmt"
 	"slices"
-	"strings"
 	"testing"
 	"time"
 
@@ -77,19 +76,9 @@ func (n *node) idle() string {
 	const seconds = 10
 	n.kill(false) // without the memory that hashing the administrator's password took
 	n.start()
-	dir := fmt.Sprint("/proc/", n.process.Pid)
-	ticks := func() int { // of 10 ms
-		var user, system int
-		_, err := fmt.Sscan(strings.Join(strings.Fields(n.read(dir, "stat"))[13:], " "), &user, &system)
-		n.must(err)
-		return user + system
-	}
 	time.Sleep(2 * time.Second) // the measurement excludes the start
-	before := ticks()
+	before, _ := n.server.CPUTime()
 	time.Sleep(seconds * time.Second) // the measured interval
-	var kb int
-	_, rss, _ := strings.Cut(n.read(dir, "status"), "VmRSS:")
-	_, err := fmt.Sscan(rss, &kb)
-	n.must(err)
-	return fmt.Sprintf("%d MB, %.1f %% of a processor", kb>>10, float64(ticks()-before)/seconds)
+	after, _ := n.server.CPUTime()
+	return fmt.Sprintf("%d MB, %.1f %% of a processor", n.server.Memory()>>20, 100*(after-before).Seconds()/seconds)
 }

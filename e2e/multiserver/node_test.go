@@ -7,7 +7,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"regexp"
 	"strconv"
 	"strings"
 	"sync/atomic"
@@ -15,6 +14,7 @@ import (
 	"time"
 
 	"volant/controller/record"
+	"volant/e2e/harness"
 	"volant/internal/freeport"
 	"volant/internal/testwait"
 )
@@ -22,18 +22,17 @@ import (
 // node is one server. It reaches PostgreSQL through a proxy of its own.
 type node struct {
 	*site
-	id, dir, logs  string
+	id, dir, home  string
 	address, relay string
-	cut            atomic.Bool // the proxy passes nothing on, and closes nothing
-	process        *os.Process
-	ended          chan struct{}
-	runs           []*os.Process // that its processes have started
+	cut            atomic.Bool     // the proxy passes nothing on, and closes nothing
+	server         *harness.Server // the current process
+	runs           []*os.Process   // that its processes have started
 }
 
 // add starts another server, with the seal key of the first.
 func (s *site) add() *node {
 	s.t.Helper()
-	n := &node{site: s, dir: s.t.TempDir(), logs: s.t.TempDir(), address: freeport.Address(s.t).String(), relay: freeport.Address(s.t).String()}
+	n := &node{site: s, dir: s.t.TempDir(), home: s.t.TempDir(), address: freeport.Address(s.t).String(), relay: freeport.Address(s.t).String()}
 	database := ""
 	if s.pg != nil {
 		database = strings.Replace(s.url, s.pg.Addr, n.proxy(), 1)
@@ -44,18 +43,10 @@ func (s *site) add() *node {
 		s.write(n.dir, "seal.key", s.read(s.nodes[0].dir, "seal.key"))
 	}
 	s.nodes = append(s.nodes, n)
-	s.t.Cleanup(func() {
-		n.kill(true)
-		if log := s.read(n.logs, "log"); s.t.Failed() {
-			s.t.Logf("the log of %s ends with:\n%s", n.id, log[max(0, len(log)-5000):])
-		}
-	})
 	n.start()
 	n.id = strings.TrimSpace(s.read(n.dir, "cluster.id"))
 	if s.client == nil {
-		link := regexp.MustCompile(`http://\S+/first/\S+`)
-		testwait.Until(s.t, "the link to be printed", func() bool { return link.MatchString(s.read(n.logs, "log")) })
-		s.client = s.login("ana", link.FindString(s.read(n.logs, "log")))
+		s.client = n.login("ana", n.server.FirstLink())
 	}
 	if s.pg == nil {
 		n.connectSQLite()
@@ -64,44 +55,20 @@ func (s *site) add() *node {
 }
 
 func (n *node) connectSQLite() {
-	n.connect("sqlite", "file:"+filepath.Join(n.dir, "volant.db")+"?_pragma=busy_timeout(120000)&_pragma=query_only(1)")
+	n.connect("sqlite", harness.ServerSQLite(n.dir))
 }
 
 func (n *node) start() {
 	n.t.Helper()
-	starts := func() int { return strings.Count(n.read(n.logs, "log"), "The pages are at") }
-	before := starts()
-	log, err := os.OpenFile(filepath.Join(n.logs, "log"), os.O_WRONLY|os.O_CREATE|os.O_APPEND, 0o600)
-	n.must(err)
 	cmd := exec.Command(cmp.Or(n.program, program("volant")), "serve", "--dir", n.dir)
-	cmd.Env = append(os.Environ(), "HOME="+n.logs, "XDG_CACHE_HOME=")
-	cmd.Stdout, cmd.Stderr = log, log
-	n.must(cmd.Start())
-	n.must(log.Close())
-	ended := make(chan struct{})
-	n.process, n.ended = cmd.Process, ended
-	go func() { // ends with the server
-		_ = cmd.Wait()
-		close(ended)
-	}()
-	testwait.Until(n.t, "the server to start", func() bool { return starts() > before || n.hasEnded() })
-	if n.hasEnded() {
-		n.t.Fatal("the server does not start")
-	}
-}
-
-func (n *node) hasEnded() bool {
-	select {
-	case <-n.ended:
-		return true
-	default:
-		return false
-	}
+	cmd.Env = harness.ServerEnviron(n.home)
+	n.server = harness.StartServer(n.t, cmd)
+	n.t.Cleanup(func() { n.kill(true) }) // runs before the harness stops the server, which would leave its runs
 }
 
 // signal signals the server, and its runs if they are to share its fate.
 func (n *node) signal(sig syscall.Signal, runs bool) {
-	if n.process.Signal(syscall.SIGSTOP) == nil { // it starts no more
+	if n.server.Process.Signal(syscall.SIGSTOP) == nil { // it starts no more
 		n.findRuns()
 	}
 	for _, p := range n.runs {
@@ -109,11 +76,11 @@ func (n *node) signal(sig syscall.Signal, runs bool) {
 			_ = p.Signal(sig) // it may have ended; its pidfd never stands for another process
 		}
 	}
-	_ = n.process.Signal(sig)
+	_ = n.server.Process.Signal(sig)
 }
 
 func (n *node) findRuns() {
-	threads, _ := filepath.Glob(fmt.Sprintf("/proc/%d/task/*", n.process.Pid))
+	threads, _ := filepath.Glob(fmt.Sprintf("/proc/%d/task/*", n.server.Process.Pid))
 	for _, dir := range threads {
 		for child := range strings.FieldsSeq(n.read(dir, "children")) {
 			pid, _ := strconv.Atoi(child)
@@ -126,7 +93,7 @@ func (n *node) findRuns() {
 
 func (n *node) kill(runs bool) {
 	n.signal(syscall.SIGKILL, runs)
-	<-n.ended
+	_ = n.server.Wait() // it was killed
 }
 
 // serve runs an action of volant serve on this server's data directory.

@@ -4,7 +4,6 @@ import (
 	"crypto/ed25519"
 	"encoding/json"
 	"fmt"
-	"os"
 	"os/exec"
 	"path/filepath"
 	"regexp"
@@ -13,6 +12,7 @@ import (
 
 	"volant/controller/fleet"
 	"volant/controller/server/relay"
+	"volant/e2e/harness"
 	"volant/internal/keyfile"
 	"volant/internal/testwait"
 )
@@ -55,7 +55,7 @@ func TestShare(t *testing.T) {
 		t.Fatal("the first server does not reach the host")
 	}
 	b.serve("shut-out", a.id)
-	testwait.Until(s.t, "the server that was shut out to end", a.hasEnded)
+	testwait.Until(s.t, "the server that was shut out to end", a.server.Ended)
 	testwait.Until(s.t, "the host to be notified", func() bool {
 		var n int
 		s.must(s.db.QueryRow("SELECT count(*) FROM audit WHERE action = 'key revoked' AND detail LIKE 'on the hosts%'").Scan(&n))
@@ -97,7 +97,7 @@ func (n *node) awaitSharing() {
 // reaches tells whether the files of this server open the hosts.
 func (n *node) reaches() bool {
 	cmd := exec.Command(program("volant"), "ask", "-i", "hosts", "kernel")
-	cmd.Dir, cmd.Env = n.project, append(os.Environ(), "VOLANT_STATE_DIR="+n.dir, "HOME="+n.logs, "XDG_CACHE_HOME=")
+	cmd.Dir, cmd.Env = n.project, append(harness.ServerEnviron(n.home), "VOLANT_STATE_DIR="+n.dir)
 	return cmd.Run() == nil
 }
 

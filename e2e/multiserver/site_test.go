@@ -4,12 +4,8 @@ package multiserver_test
 
 import (
 	"database/sql"
-	"encoding/json"
 	"fmt"
-	"io"
 	"net/http"
-	"net/http/cookiejar"
-	"net/url"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -18,6 +14,7 @@ import (
 	"time"
 
 	"volant/controller/server/store/storetest"
+	"volant/e2e/harness"
 	"volant/internal/testwait"
 )
 
@@ -32,7 +29,7 @@ type site struct {
 	project, lab string
 	work         string // where hosts write; not the project, which would change under queued requests
 	nodes        []*node
-	client       *http.Client // of an administrator
+	client       *harness.ServerClient // of an administrator
 }
 
 // steps is how many tasks steps.yml has. Each writes "REQUEST STEP" to the log of its host, and
@@ -115,42 +112,14 @@ func (s *site) command(name string, args ...string) string {
 	return string(out)
 }
 
-// login creates a user by a link. Cookies ignore ports, so the login counts on all servers.
-func (s *site) login(name, link string) *http.Client {
-	const password = "three blue kettles"
-	jar, err := cookiejar.New(nil)
-	s.must(err)
-	client := &http.Client{Jar: jar, Timeout: time.Minute}
-	r, err := client.PostForm(link, url.Values{"name": {name}, "password": {password}, "again": {password}})
-	s.must(err)
-	s.must(r.Body.Close())
-	return client
+// login creates a user by the path of a link. The login is valid on all servers.
+func (n *node) login(name, link string) *harness.ServerClient {
+	return harness.ServerLogin(n.t, &http.Client{Timeout: time.Minute}, "http://"+n.address+link, name)
 }
 
 // call uses the API of a server. A body makes it a POST; answer may be nil.
 func (n *node) call(path, body string, answer any) error {
-	method := http.MethodGet
-	if body != "" {
-		method = http.MethodPost
-	}
-	req, err := http.NewRequest(method, "http://"+n.address+path, strings.NewReader(body))
-	if err != nil {
-		return err
-	}
-	req.Header.Set("Content-Type", "application/json")
-	r, err := n.client.Do(req)
-	if err != nil {
-		return err
-	}
-	defer r.Body.Close() //nolint:errcheck // only read
-	text, err := io.ReadAll(r.Body)
-	if r.StatusCode >= 300 {
-		return fmt.Errorf("%s: %s: %.500s", path, r.Status, text)
-	}
-	if err != nil || answer == nil {
-		return err
-	}
-	return json.Unmarshal(text, answer)
+	return n.client.Call("http://"+n.address+path, body, answer)
 }
 
 // tryAsk requests a job of the project infra, or PROJECT/JOB.

@@ -2,7 +2,6 @@ package multiserver_test
 
 import (
 	"path/filepath"
-	"syscall"
 )
 
 // backlog is a request of each project in each state that precedes a run. Runs are paused.
@@ -73,8 +72,7 @@ func (u *upgrade) fromBackup() {
 	u.write(u.work, "passphrase", "nine red umbrellas")
 	backup := []string{filepath.Join(u.work, "backup.age"), "--passphrase-file", filepath.Join(u.work, "passphrase")}
 	u.command(u.released, append([]string{"serve", "--dir", n.dir, "backup"}, backup...)...)
-	n.signal(syscall.SIGKILL, true)
-	<-n.ended
+	n.kill(true)
 	n.dir, u.program = filepath.Join(u.t.TempDir(), "restored"), program("volant")
 	n.serve(append([]string{"restore"}, backup...)...)
 	n.start()

@@ -4,15 +4,12 @@ import (
 	"encoding/json"
 	"flag"
 	"fmt"
-	"html"
-	"io"
 	"maps"
 	"net/http"
 	"net/url"
 	"os"
 	"os/exec"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 	"syscall"
@@ -65,7 +62,7 @@ type upgrade struct {
 	*site
 	released, repository string
 	first                *node
-	ben                  *http.Client // approves
+	ben                  *harness.ServerClient // approves
 	commits              int
 	expected             map[int64]string // the steps that each request has done on the host
 }
@@ -81,7 +78,7 @@ func newUpgrade(s *site, released string) *upgrade {
 	s.settings = fmt.Sprintf("  shop: {git: %q, branch: main, webhook: hook}\ngroups: {leads: [ben]}\nsecrets: {hook: {file: %s/hook, projects: [shop]}}\n", u.repository, s.work)
 	u.first = u.join(released)
 	invitation := u.first.post(s.client, "/access/invitations", url.Values{"name": {"ben"}, "role": {"operator"}})
-	u.ben = s.login("ben", "http://"+u.first.address+regexp.MustCompile(`/invite/[\w-]+`).FindString(invitation))
+	u.ben = u.first.login("ben", harness.ServerInvitation(invitation))
 	return u
 }
 
@@ -121,32 +118,24 @@ func (u *upgrade) awaitCommit(n *node) {
 // restart stops a server as a package upgrade does, and starts another program. Its runs go on.
 func (u *upgrade) restart(n *node, program string) {
 	n.findRuns()
-	u.must(n.process.Signal(syscall.SIGTERM))
-	<-n.ended
+	u.must(n.server.Process.Signal(syscall.SIGTERM))
+	_ = n.server.Wait() // its exit status does not matter
 	u.program = program
 	n.start()
 	u.awaitCommit(n)
 }
 
 // post sends a form, or loads the page if there is none, and returns the page that follows.
-func (n *node) post(user *http.Client, path string, form url.Values) string {
+func (n *node) post(user *harness.ServerClient, path string, form url.Values) string {
 	n.t.Helper()
 	method := http.MethodPost
 	if form == nil {
 		method = http.MethodGet
 	}
-	req, err := http.NewRequestWithContext(n.t.Context(), method, "http://"+n.address+path, strings.NewReader(form.Encode()))
-	n.must(err)
-	req.Header.Set("Content-Type", "application/x-www-form-urlencoded")
-	req.Header.Set("X-Gitlab-Token", "secret") // for the webhook
-	r, err := user.Do(req)
-	n.must(err)
-	defer r.Body.Close() //nolint:errcheck // only read
-	page, err := io.ReadAll(r.Body)
-	if n.must(err); r.StatusCode >= http.StatusMultipleChoices {
-		n.t.Fatalf("%s %s: expected success, got %s\n%s", method, path, r.Status, page)
-	}
-	return string(page)
+	header := http.Header{"Content-Type": {"application/x-www-form-urlencoded"}, "X-Gitlab-Token": {"secret"}} // the token is for the webhook
+	r := user.Send(method, "http://"+n.address+path, header, form.Encode())
+	n.must(r.Err())
+	return r.Body
 }
 
 func (u *upgrade) pause(n *node, hold string) {
@@ -164,13 +153,10 @@ func (u *upgrade) submit(n *node, job string) int64 {
 // approve submits the form on the request's page.
 func (u *upgrade) approve(n *node, id int64) {
 	u.t.Helper()
-	path, form := fmt.Sprint("/requests/", id), url.Values{}
-	page := regexp.MustCompile(`(?s)<form[^>]*/approve".*?</form>`).FindString(n.post(u.ben, path, nil))
-	if page == "" {
+	path := fmt.Sprint("/requests/", id)
+	form, offered := harness.ServerApprovalForm(n.post(u.ben, path, nil))
+	if !offered {
 		u.t.Fatalf("expected the page to offer the approval of %+v", u.request(id))
-	}
-	for _, field := range regexp.MustCompile(`type="hidden" name="([^"]*)" value="([^"]*)"`).FindAllStringSubmatch(page, -1) {
-		form.Set(field[1], html.UnescapeString(field[2]))
 	}
 	n.post(u.ben, path+"/approve", form)
 }
@@ -204,7 +190,7 @@ func (u *upgrade) succeeds(id int64, value string) request {
 	}
 	u.expected[id] = "123"
 	for _, n := range u.nodes {
-		if !n.hasEnded() {
+		if !n.server.Ended() {
 			n.shows(q)
 		}
 	}

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"volant/controller/record"
+	"volant/e2e/harness"
 	"volant/internal/testwait"
 )
 
@@ -76,15 +77,12 @@ END`)
 	return n
 }
 
-// environ keeps runs out of the real home directory.
-func (n *network) environ() []string {
-	return append(os.Environ(), "HOME="+n.dir, "XDG_CACHE_HOME=")
-}
+func program() string { return filepath.Join(os.Getenv("VOLANT_BIN"), "volant") }
 
 // on is a command on one of the machines.
 func (n *network) on(ctx context.Context, machine, script string) *exec.Cmd {
 	cmd := exec.CommandContext(ctx, "ip", "netns", "exec", machine, "sh", "-euc", script)
-	cmd.Env = n.environ()
+	cmd.Env = harness.ServerEnviron(n.dir)
 	return cmd
 }
 
@@ -116,22 +114,8 @@ func (n *network) serve() {
 		}
 	}
 	cmd := exec.Command("ip", "netns", "exec", n.server, program(), "serve", "--dir", data)
-	log, err := os.Create(filepath.Join(n.dir, "log"))
-	if err != nil {
-		n.t.Fatal(err)
-	}
-	cmd.Env, cmd.Stdout, cmd.Stderr = n.environ(), log, log
-	if err := cmd.Start(); err != nil {
-		n.t.Fatal(err)
-	}
-	n.t.Cleanup(func() {
-		_ = cmd.Process.Signal(os.Interrupt)
-		_ = cmd.Wait()
-		_ = log.Close()
-		if text, _ := os.ReadFile(log.Name()); n.t.Failed() {
-			n.t.Logf("%s", text)
-		}
-	})
+	cmd.Env = harness.ServerEnviron(n.dir)
+	harness.StartServer(n.t, cmd)
 	n.must(n.server, "for i in $(seq 300); do curl -fs http://127.0.0.1:8440/healthz > /dev/null && exit; sleep 0.1; done; exit 1")
 }
 

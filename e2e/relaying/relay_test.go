@@ -3,7 +3,6 @@
 package relaying_test
 
 import (
-	"bytes"
 	"flag"
 	"fmt"
 	"io"
@@ -18,6 +17,7 @@ import (
 	"testing"
 	"time"
 
+	"volant/e2e/harness"
 	"volant/internal/freeport"
 	"volant/internal/testwait"
 )
@@ -51,13 +51,14 @@ func comeBack(t *testing.T, n int) {
 	}
 	fmt.Printf("%d agents, connected for the first time in %.0f s\n", n, time.Since(begun).Seconds())
 	time.Sleep(5 * time.Second) // the measurement excludes the connecting
-	used := s.processor()
+	before, _ := s.CPUTime()
 	const idle = 30 * time.Second
 	time.Sleep(idle) // the measured interval
-	percent := 100 * (s.processor() - used).Seconds() / idle.Seconds()
-	fmt.Printf("idle: the server takes %d MB, %.0f KB an agent, and %.1f %% of a processor\n", s.memory()>>20, float64(s.memory()-s.empty)/float64(n)/1e3, percent)
+	after, _ := s.CPUTime()
+	percent := 100 * (after - before).Seconds() / idle.Seconds()
+	fmt.Printf("idle: the server takes %d MB, %.0f KB an agent, and %.1f %% of a processor\n", s.Memory()>>20, float64(s.Memory()-s.empty)/float64(n)/1e3, percent)
 	s.compare(n) // it also brings the agents into step
-	s.kill()
+	s.Stop(syscall.SIGKILL)
 	s.start()
 	down := time.Now()
 	most, last := 0, 0
@@ -85,19 +86,17 @@ func comeBack(t *testing.T, n int) {
 
 // server is a `volant serve` with a relay.
 type server struct {
-	t     *testing.T
-	dir   string
-	page  string
-	call  []byte // what agents have to know to call, as JSON
-	cmd   *exec.Cmd
-	empty int64 // memory without agents
+	*harness.Server // the current process
+	t               *testing.T
+	dir             string
+	call            []byte // what agents have to know to call, as JSON
+	empty           int64  // memory without agents
 }
 
 func newServer(t *testing.T, n int) *server {
 	t.Helper()
 	s := &server{t: t, dir: t.TempDir()}
 	page, relay := freeport.Address(t).String(), freeport.Address(t).String()
-	s.page = "http://" + page
 	data := filepath.Join(s.dir, "data")
 	if err := os.MkdirAll(data, 0o700); err != nil {
 		t.Fatal(err)
@@ -108,7 +107,7 @@ func newServer(t *testing.T, n int) *server {
 	}
 	s.start()
 	time.Sleep(time.Second) // memory is measured at this age of the server
-	s.empty = s.memory()
+	s.empty = s.Memory()
 	out, err := exec.Command(program(), "agent", "enrol", "--server-dir", data, "--hosts", strconv.Itoa(n)).Output()
 	if err != nil {
 		t.Fatal(err)
@@ -123,33 +122,13 @@ func newServer(t *testing.T, n int) *server {
 		t.Fatalf("the program for hosts has no call: %s", script)
 	}
 	s.call = found[1]
-	s.kill()
+	s.Stop(syscall.SIGKILL)
 	return s
 }
 
-func program() string { return filepath.Join(os.Getenv("VOLANT_BIN"), "volant") }
-
 func (s *server) start() {
 	s.t.Helper()
-	s.cmd = exec.Command(program(), "serve", "--dir", filepath.Join(s.dir, "data"))
-	var log bytes.Buffer
-	s.cmd.Stderr = &log
-	if err := s.cmd.Start(); err != nil {
-		s.t.Fatal(err)
-	}
-	cmd := s.cmd
-	s.t.Cleanup(func() { _ = cmd.Process.Kill(); _ = cmd.Wait() })
-	if !testwait.Poll(time.Minute, func() bool {
-		r, err := http.Get(s.page + "/healthz")
-		return err == nil && r.Body.Close() == nil
-	}) {
-		s.t.Fatalf("expected the server to start: %s", log.String())
-	}
-}
-
-func (s *server) kill() {
-	_ = s.cmd.Process.Signal(syscall.SIGKILL)
-	_ = s.cmd.Wait()
+	s.Server = harness.StartServer(s.t, harness.ServerCommand(filepath.Join(s.dir, "data")))
 }
 
 var connectedLine = regexp.MustCompile(`(?m)^volant_server_agents_connected (\S+)$`)
@@ -157,7 +136,7 @@ var connectedLine = regexp.MustCompile(`(?m)^volant_server_agents_connected (\S+
 // connected is how many agents the server has.
 func (s *server) connected() int {
 	s.t.Helper()
-	r, err := http.Get(s.page + "/metrics")
+	r, err := http.Get(s.URL + "/metrics")
 	if err != nil {
 		return 0
 	}
@@ -172,29 +151,4 @@ func (s *server) connected() int {
 		s.t.Fatal(err)
 	}
 	return int(n)
-}
-
-// memory is what the server's process has in memory, in bytes.
-func (s *server) memory() int64 {
-	text, err := os.ReadFile(fmt.Sprintf("/proc/%d/statm", s.cmd.Process.Pid))
-	if err != nil {
-		s.t.Fatal(err)
-	}
-	var size, resident int64
-	if _, err := fmt.Sscan(string(text), &size, &resident); err != nil {
-		s.t.Fatal(err)
-	}
-	return resident * int64(os.Getpagesize())
-}
-
-// processor is the processor time that the server has used.
-func (s *server) processor() time.Duration {
-	text, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", s.cmd.Process.Pid))
-	if err != nil {
-		s.t.Fatal(err)
-	}
-	f := strings.Fields(string(text[bytes.LastIndexByte(text, ')')+2:]))
-	user, _ := strconv.Atoi(f[11])
-	system, _ := strconv.Atoi(f[12])
-	return time.Duration(user+system) * 10 * time.Millisecond
 }

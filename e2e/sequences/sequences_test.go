@@ -19,7 +19,6 @@ import (
 	"net/http"
 	"net/url"
 	"os"
-	"regexp"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -27,6 +26,7 @@ import (
 	"time"
 
 	"volant/controller/server/store/storetest"
+	"volant/e2e/harness"
 	"volant/internal/testneed"
 	"volant/internal/testwait"
 )
@@ -76,7 +76,7 @@ type sequence struct {
 	url                    string
 	stop                   func()
 	transport              http.Transport
-	clients                map[string]*http.Client
+	clients                map[string]*harness.ServerClient
 
 	history []string
 	firings int64
@@ -118,7 +118,7 @@ func (s *sequence) run(seed uint64, r *rand.Rand) {
 }
 
 func (s *sequence) setUp(r *rand.Rand) {
-	s.data, s.scratch, s.clients = s.t.TempDir(), s.t.TempDir(), map[string]*http.Client{}
+	s.data, s.scratch, s.clients = s.t.TempDir(), s.t.TempDir(), map[string]*harness.ServerClient{}
 	s.roles = map[string]string{owner: admin, "ben": admin, "cy": operator, "dan": operator}
 	s.leads = []string{owner, "ben", "cy"}
 	s.versions = []content{{jobs: [...]job{randomJob(r), randomJob(r)}}}
@@ -134,7 +134,7 @@ func (s *sequence) setUp(r *rand.Rand) {
 	s.createUser(owner, s.start())
 	for _, name := range users {
 		page := s.administer(owner, "/access/invitations", url.Values{"name": {name}, "role": {s.roles[name]}})
-		s.createUser(name, regexp.MustCompile(`/invite/[\w-]+`).FindString(page))
+		s.createUser(name, harness.ServerInvitation(page))
 	}
 	s.openDatabase()
 	if s.git { // the scheduler finds the project when it starts

@@ -1,24 +1,20 @@
 package sequences_test
 
 import (
-	"context"
 	"database/sql"
-	"errors"
 	"fmt"
-	"html"
-	"io"
 	"log/slog"
 	"net/http"
-	"net/http/cookiejar"
 	"net/url"
 	"os"
 	"path/filepath"
-	"regexp"
 	"strings"
 	"time"
 
 	"volant/controller/server"
 	"volant/controller/server/settings"
+	"volant/e2e/harness"
+	"volant/e2e/harness/inprocess"
 )
 
 const webhookSecret = "a secret of the test"
@@ -38,26 +34,16 @@ func (s *sequence) start() (firstLink string) {
 		s.postgres, project, strings.Join(s.leads, ", ")), 0o600))
 	set, err := settings.Read(s.data)
 	s.must(err)
-	srv, err := server.Open(s.t.Context(), server.Options{
-		Dir: s.data, Settings: set, Release: "1.2.3", Program: filepath.Join(os.Getenv("VOLANT_BIN"), "volant"), Environ: s.environ(),
+	srv := inprocess.Start(s.t, server.Options{
+		Dir: s.data, Settings: set, Environ: s.environ(),
 		Log: slog.New(slog.NewTextHandler(&s.log, nil)), Now: func() time.Time { return time.Now().Add(time.Duration(s.offset.Load())) },
 	})
-	s.must(err)
-	l, err := server.Listen(s.t.Context(), set)
-	s.must(err)
-	ctx, cancel := context.WithCancel(context.Background())
-	served := make(chan error, 1)
-	go func() { served <- srv.Serve(ctx, l) }() // ends with stop
-	s.url = "http://" + l.Addr().String()
+	s.url = srv.URL
 	s.stop = func() {
-		s.stop = func() {}
 		s.transport.CloseIdleConnections()
-		cancel()
-		s.must(errors.Join(<-served, srv.Close()))
+		srv.Stop()
 	}
-	firstLink, _, err = srv.FirstLink(s.t.Context())
-	s.must(err)
-	return firstLink
+	return srv.FirstLink
 }
 
 // setClock sets the server's clock, which then runs on.
@@ -67,27 +53,18 @@ func (s *sequence) setClock(now time.Time) {
 }
 
 func (s *sequence) createUser(name, link string) {
-	const password = "three blue kettles"
-	jar, err := cookiejar.New(nil)
-	s.must(err)
-	s.clients[name] = &http.Client{Jar: jar, Transport: &s.transport, CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}
-	s.administer(name, link, url.Values{"name": {name}, "password": {password}, "again": {password}})
+	client := &http.Client{Transport: &s.transport, CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}
+	s.clients[name] = harness.ServerLogin(s.t, client, s.url+link, name)
 }
 
 // send makes an HTTP request, and reports whether the server accepted it. A server error fails the test.
 func (s *sequence) send(user, method, path string, header http.Header, body string) (accepted bool, response string) {
 	s.t.Helper()
-	req, err := http.NewRequestWithContext(s.t.Context(), method, s.url+path, strings.NewReader(body))
-	s.must(err)
-	req.Header = header
-	resp, err := s.clients[user].Do(req)
-	s.must(err)
-	text, err := io.ReadAll(resp.Body)
-	s.must(errors.Join(err, resp.Body.Close()))
-	if resp.StatusCode >= http.StatusInternalServerError {
-		s.t.Fatalf("%s %s: expected no server error, got %s\n%s", method, path, resp.Status, text)
+	r := s.clients[user].Send(method, s.url+path, header, body)
+	if r.Status >= http.StatusInternalServerError {
+		s.t.Fatalf("%s %s: expected no server error, got status %d\n%s", method, path, r.Status, r.Body)
 	}
-	return resp.StatusCode < http.StatusBadRequest, string(text)
+	return r.Status < http.StatusBadRequest, r.Body
 }
 
 func (s *sequence) get(path string) string {
@@ -109,17 +86,9 @@ func (s *sequence) administer(user, path string, form url.Values) string {
 	return response
 }
 
-var (
-	approvalForm = regexp.MustCompile(`(?s)<form[^>]*/approve".*?</form>`)
-	hiddenField  = regexp.MustCompile(`<input type="hidden" name="([^"]*)" value="([^"]*)"`)
-)
-
 // loadApprovalForm returns the fields that a browser would send to approve a request.
 func (s *sequence) loadApprovalForm(q *request) url.Values {
-	form := url.Values{}
-	for _, field := range hiddenField.FindAllStringSubmatch(approvalForm.FindString(s.get(fmt.Sprint("/requests/", q.id))), -1) {
-		form.Set(field[1], html.UnescapeString(field[2]))
-	}
+	form, _ := harness.ServerApprovalForm(s.get(fmt.Sprint("/requests/", q.id)))
 	return form
 }
 
@@ -128,7 +97,7 @@ func (s *sequence) loadApprovalForm(q *request) url.Values {
 func (s *sequence) openDatabase() {
 	driver, name := "pgx", s.postgres
 	if s.postgres == "" {
-		driver, name = "sqlite", "file:"+filepath.Join(s.data, "volant.db")+"?_pragma=busy_timeout(120000)&_pragma=query_only(1)"
+		driver, name = "sqlite", harness.ServerSQLite(s.data)
 	}
 	var err error
 	s.db, err = sql.Open(driver, name)
