@@ -26,6 +26,7 @@ type node struct {
 	address, relay string
 	cut            atomic.Bool     // the proxy passes nothing on, and closes nothing
 	server         *harness.Server // the current process
+	executable     string          // of the current process
 	runs           []*os.Process   // that its processes have started
 }
 
@@ -62,7 +63,7 @@ func (n *node) start() {
 	n.t.Helper()
 	cmd := exec.Command(cmp.Or(n.program, program("volant")), "serve", "--dir", n.dir)
 	cmd.Env = harness.ServerEnviron(n.home)
-	n.server = harness.StartServer(n.t, cmd)
+	n.server, n.executable = harness.StartServer(n.t, cmd), cmd.Path
 	n.t.Cleanup(func() { n.kill(true) }) // runs before the harness stops the server, which would leave its runs
 }
 

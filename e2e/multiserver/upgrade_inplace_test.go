@@ -59,7 +59,7 @@ func (u *upgrade) andBack() {
 		u.emptyQueue(n, b)
 		u.push(n)
 		for _, q := range u.requests("q.run <> ''") {
-			n.shows(q)
+			u.shows(n, q)
 		}
 	}
 }
@@ -77,6 +77,6 @@ func (u *upgrade) fromBackup() {
 	n.serve(append([]string{"restore"}, backup...)...)
 	n.start()
 	n.connectSQLite()
-	n.shows(before)
+	u.shows(n, before)
 	u.emptyQueue(n, b)
 }

@@ -191,16 +191,21 @@ func (u *upgrade) succeeds(id int64, value string) request {
 	u.expected[id] = "123"
 	for _, n := range u.nodes {
 		if !n.server.Ended() {
-			n.shows(q)
+			u.shows(n, q)
 		}
 	}
 	return q
 }
 
-func (n *node) shows(q request) {
+func (u *upgrade) shows(n *node, q request) {
 	n.t.Helper()
 	var run struct{ State string }
-	if n.must(n.call("/api/v1/runs/"+q.run, "", &run)); run.State != q.outcome {
+	testwait.Poll(testwait.Timeout, func() bool {
+		n.must(n.call("/api/v1/runs/"+q.run, "", &run))
+		// The released server shows a finished run as running for a moment. This build must not.
+		return run.State != "running" || n.executable != u.released
+	})
+	if run.State != q.outcome {
 		n.t.Errorf("expected server %s to show the run as %s, got %s", n.id, q.outcome, run.State)
 	}
 	n.must(n.call("/runs/"+q.run, "", nil))
