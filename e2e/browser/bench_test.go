@@ -281,15 +281,15 @@ func TestDrawn(t *testing.T) {
 	if !*measure {
 		t.Skip("only with -measure")
 	}
-	s := newSite(t)
+	s := NewSite(t)
 	hosts := sample.Names("web", benchHosts)
-	id := writeLarge(t, s.records, hosts, map[string][]string{"even": hosts[:250], "odd": hosts[250:]})
-	s.login()
-	s.open("/runs/" + id)
+	id := writeLarge(t, s.Records, hosts, map[string][]string{"even": hosts[:250], "odd": hosts[250:]})
+	s.Login()
+	s.Open("/runs/" + id)
 	var all []float64
 	for range 15 {
-		s.open("/runs/" + id)
-		took, err := chromedp.Run(s.ctx, chromedp.Evaluate[float64]("performance.getEntriesByType('navigation')[0].loadEventEnd"))
+		s.Open("/runs/" + id)
+		took, err := chromedp.Run(s.Ctx, chromedp.Evaluate[float64]("performance.getEntriesByType('navigation')[0].loadEventEnd"))
 		if err != nil {
 			t.Fatal(err)
 		}

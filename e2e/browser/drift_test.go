@@ -78,17 +78,17 @@ func TestDriftMended(t *testing.T) {
 		set.Projects = map[string]settings.Project{"infra": {Path: project}}
 	})
 	s.look(1280, "light")
-	s.login()
+	s.Login()
 	job := func(button, says string) {
 		t.Helper()
 		time.Sleep(time.Second) // the gap between clicks: two at once are one run
-		s.open("/jobs/infra/site")
+		s.Open("/jobs/infra/site")
 		s.click(button)
 		s.says(says)
 	}
 	job("Run", "2 changed")
 	job("Show what would change", "2 ok")
-	s.open("/")
+	s.Open("/")
 	s.says("2 as they should be")
 	s.says("All hosts are as they should be")
 
@@ -99,7 +99,7 @@ func TestDriftMended(t *testing.T) {
 	}
 	on("h1", change)
 	job("Show what would change", "1 changed")
-	s.open("/")
+	s.Open("/")
 	s.says("1 drifted")
 	s.says("-bye world")
 	t.Run("who changed it", func(t *testing.T) {
@@ -116,13 +116,13 @@ func TestDriftMended(t *testing.T) {
 	})
 	s.click("Remediate on this host")
 	s.says("Run it")
-	limit, err := chromedp.Run(s.ctx, chromedp.Evaluate[string]("document.querySelector('[name=limit]').value"))
+	limit, err := chromedp.Run(s.Ctx, chromedp.Evaluate[string]("document.querySelector('[name=limit]').value"))
 	if err != nil || limit != "h1" {
 		t.Errorf("the run that mends is on %q, %v", limit, err)
 	}
 	s.click("Run on these hosts")
 	s.says("1 changed")
-	s.open("/")
+	s.Open("/")
 	s.says("2 as they should be")
 
 	// What changes in the project is no drift.
@@ -130,11 +130,11 @@ func TestDriftMended(t *testing.T) {
 		t.Fatal(err)
 	}
 	job("Show what would change", "2 changed")
-	s.open("/")
+	s.Open("/")
 	s.says("2 not rolled out")
 	s.says("Roll out on these 2 hosts")
 
-	s.open("/ask")
+	s.Open("/ask")
 	s.do(chromedp.SendKeys("input[name=question]", "file "+greeting+"-h1 contains hello"))
 	s.click("Ask")
 	s.says("of 2 hosts match")

@@ -14,7 +14,7 @@ import (
 
 // serve starts `volant serve` on an empty data directory with a server.yml, and takes its
 // address and the link for the first login from what it prints.
-func serve(t *testing.T, settings string) *site {
+func serve(t *testing.T, settings string) *Site {
 	t.Helper()
 	program := browserProgram(t)
 	dir := t.TempDir()
@@ -24,7 +24,7 @@ func serve(t *testing.T, settings string) *site {
 	cmd := harness.ServerCommand(dir, "--listen", "127.0.0.1:0")
 	cmd.Env = harness.ServerEnviron(t.TempDir())
 	server := harness.StartServer(t, cmd)
-	s := &site{t: t, address: server.URL, first: server.FirstLink()}
+	s := &Site{t: t, address: server.URL, first: server.FirstLink()}
 	s.browse(program)
 	return s
 }
@@ -47,13 +47,13 @@ func TestApproved(t *testing.T) {
 	}
 	s := serve(t, fmt.Sprintf("projects: {infra: {path: %q}}\ngroups: {leads: [ana, ben]}\n", project))
 	s.look(1280, "light")
-	s.login()
+	s.Login()
 	s.says("No run is on record yet")
-	s.open("/access")
+	s.Open("/access")
 	s.do(chromedp.SendKeys("form[action='/access/invitations'] input[name=name]", "ben"), chromedp.SetValue("form[action='/access/invitations'] select[name=role]", "operator"))
 	s.do(chromedp.Submit("form[action='/access/invitations'] input[name=name]"))
 	s.says("/invite/")
-	link, err := chromedp.Run(s.ctx, chromedp.Evaluate[string](`(document.body.innerText + [...document.querySelectorAll("input")].map(i => i.value).join(" ")).match(/\/invite\/[\w-]+/)[0]`))
+	link, err := chromedp.Run(s.Ctx, chromedp.Evaluate[string](`(document.body.innerText + [...document.querySelectorAll("input")].map(i => i.value).join(" ")).match(/\/invite\/[\w-]+/)[0]`))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -65,24 +65,24 @@ func TestApproved(t *testing.T) {
 	s.says("waits for a second person")
 	s.says("Playbooks\tsite.yml")
 	s.says("Limit of the job\tpayment")
-	request, err := chromedp.Run(s.ctx, chromedp.Evaluate[string]("location.pathname"))
+	request, err := chromedp.Run(s.Ctx, chromedp.Evaluate[string]("location.pathname"))
 	if err != nil {
 		t.Fatal(err)
 	}
-	s.open("/account")
+	s.Open("/account")
 	s.click("Log out")
 	s.says("Log in")
 
-	s.open(link) // Ben's first login
+	s.Open(link) // Ben's first login
 	s.do(chromedp.SendKeys("input[name=password]", "four green kettles"), chromedp.SendKeys("input[name=again]", "four green kettles"))
 	s.click("Save and log in")
 	s.says("No run is on record yet")
-	s.open(request)
+	s.Open(request)
 	s.click("Approve")
 	s.says("1 host changed")
 	s.says("Pay on pay1")
 	s.says("approved by ben")
-	if at, err := chromedp.Run(s.ctx, chromedp.Evaluate[string]("location.pathname")); err != nil || !strings.HasPrefix(at, "/runs/") {
+	if at, err := chromedp.Run(s.Ctx, chromedp.Evaluate[string]("location.pathname")); err != nil || !strings.HasPrefix(at, "/runs/") {
 		t.Errorf("the run is shown at %s: %v", at, err)
 	}
 

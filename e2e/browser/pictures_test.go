@@ -18,17 +18,17 @@ func TestPictures(t *testing.T) {
 	if !*pictures {
 		t.Skip("only with -pictures")
 	}
-	s := newSite(t)
+	s := NewSite(t)
 	s.look(1280, "light")
-	s.login()
+	s.Login()
 	s.says("The replica is 4 hours behind")
 	for name, path := range map[string]string{"fleet": "/", "run": "/runs/" + s.runs[len(s.runs)-4]} {
-		s.open(path)
+		s.Open(path)
 		testwait.Until(t, "the script to show times in the zone of the browser", func() bool {
-			loaded, _ := chromedp.Run(s.ctx, chromedp.Evaluate[bool]("document.readyState == 'complete'"))
+			loaded, _ := chromedp.Run(s.Ctx, chromedp.Evaluate[bool]("document.readyState == 'complete'"))
 			return loaded
 		})
-		png, err := chromedp.Run(s.ctx, chromedp.FullScreenshot(100))
+		png, err := chromedp.Run(s.Ctx, chromedp.FullScreenshot(100))
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -35,7 +35,7 @@ const chaosJobs, chaosHosts = 10, 5
 
 // chaos is what was done to a site.
 type chaos struct {
-	*site
+	*Site
 	begun      time.Time
 	faults     int
 	violations int
@@ -46,7 +46,7 @@ type chaos struct {
 // hit is a fault that may cost a server its runs.
 type hit struct {
 	server string
-	closed []request // before the fault, which therefore cannot explain their end
+	closed []Request // before the fault, which therefore cannot explain their end
 	to     time.Time
 }
 
@@ -68,13 +68,13 @@ func TestChaos(t *testing.T) {
 	for i := range chaosJobs {
 		jobs += fmt.Sprintf("  j%d: {limit: h%d, retry: %t, vars: {pause: %.1f}, schedules: [{every: 1m, spread: 1m, missed: once, overlap: queue}]}\n", i, i%chaosHosts+1, i%2 == 0, []float64{0.1, 3, 1}[i%3])
 	}
-	c.site = newSite(t, chaosHosts, schedules.ReplaceAllString(jobs, ""))
+	c.Site = NewSite(t, chaosHosts, schedules.ReplaceAllString(jobs, ""))
 	c.write(c.work, "hurry", "")
 	for range 3 {
-		c.add()
+		c.Add()
 	}
 	for i := range chaosJobs { // the hosts of each job are known afterwards
-		c.ends(c.nodes[i%3].ask(fmt.Sprint("j", i)), "changed")
+		c.Ends(c.Nodes[i%3].Ask(fmt.Sprint("j", i)), "changed")
 	}
 	c.must(os.Remove(filepath.Join(c.work, "hurry")))
 	c.setJobs(jobs)
@@ -96,7 +96,7 @@ func (c *chaos) round(faults, clicks *rand.Rand) {
 	var mu sync.Mutex
 	clickFor := func(d, every time.Duration) {
 		for range d / every {
-			n, job := c.nodes[clicks.IntN(len(c.nodes))], fmt.Sprint("j", clicks.IntN(chaosJobs))
+			n, job := c.Nodes[clicks.IntN(len(c.Nodes))], fmt.Sprint("j", clicks.IntN(chaosJobs))
 			asking.Go(func() { // ends when the fault is healed
 				if id, err := n.tryAsk(job, "{}"); err == nil {
 					mu.Lock()
@@ -110,7 +110,7 @@ func (c *chaos) round(faults, clicks *rand.Rand) {
 	clickFor(time.Second, 200*time.Millisecond)
 	time.Sleep(time.Duration(faults.IntN(500)) * time.Millisecond) // the random time of the fault
 	lasts := []time.Duration{0, 2, 6, 8, 12, 12}[faults.IntN(6)] * time.Second
-	targets := faults.Perm(len(c.nodes) + 1)[:1+faults.IntN(2)]
+	targets := faults.Perm(len(c.Nodes) + 1)[:1+faults.IntN(2)]
 	slices.Sort(targets)
 	var heal []func()
 	closed := c.requests("q.state NOT IN ('waiting', 'running')")
@@ -129,19 +129,19 @@ func (c *chaos) round(faults, clicks *rand.Rand) {
 }
 
 // inject hits PostgreSQL (target 0) or a server.
-func (c *chaos) inject(target, kind int, closed []request) (name string, undo func()) {
+func (c *chaos) inject(target, kind int, closed []Request) (name string, undo func()) {
 	if target == 0 {
 		c.pg.Stop(c.t)
 		return "PostgreSQL stopped", func() { c.pg.Resume(c.t) }
 	}
-	n, from, withRuns := c.nodes[target-1], time.Now(), kind%2 == 1
+	n, from, withRuns := c.Nodes[target-1], time.Now(), kind%2 == 1
 	var heal func()
 	owned := "?" // while PostgreSQL is down
 	_ = c.db.QueryRow("SELECT count(*) FROM requests WHERE state = 'running' AND server = $1", n.id).Scan(&owned)
 	switch kind {
 	case 0, 1:
-		n.kill(withRuns)
-		name, heal = "killed", n.start
+		n.Kill(withRuns)
+		name, heal = "killed", n.Start
 	case 2, 3:
 		n.signal(syscall.SIGSTOP, withRuns)
 		name, heal = "frozen", func() { n.signal(syscall.SIGCONT, withRuns) }

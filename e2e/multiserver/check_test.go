@@ -21,14 +21,14 @@ func (c *chaos) violation(format string, args ...any) {
 // check returns the number of runs.
 func (c *chaos) check(end time.Time) int {
 	records := map[int64][]*record.Summary{}
-	for _, n := range c.nodes {
+	for _, n := range c.Nodes {
 		ids, err := n.records().IDs()
 		c.must(err)
 		for _, id := range ids {
 			s := n.recordEnds(id)
 			records[s.Request] = append(records[s.Request], s)
 		}
-		if n.server.Ended() {
+		if n.Server.Ended() {
 			c.violation("server %s has ended by itself", n.id)
 		}
 	}
@@ -38,7 +38,7 @@ func (c *chaos) check(end time.Time) int {
 		outcomes[q.outcome]++
 	}
 	for _, id := range c.clicked {
-		if !slices.ContainsFunc(all, func(q request) bool { return q.id == id }) {
+		if !slices.ContainsFunc(all, func(q Request) bool { return q.id == id }) {
 			c.violation("request %d was accepted, and is lost", id)
 		}
 	}
@@ -58,12 +58,12 @@ func (c *chaos) check(end time.Time) int {
 }
 
 // checkRequest: no task ran twice, the state is true, and only a fault of its own server cut it short.
-func (c *chaos) checkRequest(q request, records []*record.Summary) {
+func (c *chaos) checkRequest(q Request, records []*record.Summary) {
 	job := int(q.job[1] - '0')
-	done, finished := c.done(fmt.Sprint("h", job%chaosHosts+1), q.id), q.outcome == "changed"
+	done, finished := c.Done(fmt.Sprint("h", job%chaosHosts+1), q.id), q.outcome == "changed"
 	begun := time.UnixMilli(q.begun)
 	wasHit := slices.ContainsFunc(c.hits, func(h hit) bool {
-		return h.server == q.server && begun.Before(h.to.Add(time.Second)) && !slices.ContainsFunc(h.closed, func(o request) bool { return o.id == q.id })
+		return h.server == q.Server && begun.Before(h.to.Add(time.Second)) && !slices.ContainsFunc(h.closed, func(o Request) bool { return o.id == q.id })
 	})
 	switch {
 	case len(records) > 1 || !strings.HasPrefix("123", done):
@@ -75,11 +75,11 @@ func (c *chaos) checkRequest(q request, records []*record.Summary) {
 	case q.state == "withdrawn" && len(c.requests("q.retry = $1 AND r.state = 'changed'", q.id)) == 1: // a retry that was not needed
 	case !finished && q.outcome != "interrupted" && q.state != "broken":
 		c.violation("neither finished nor interrupted: %+v", q)
-	case (!finished || q.retry != 0) && !wasHit:
+	case (!finished || q.Retry != 0) && !wasHit:
 		c.violation("interrupted without a fault of its server: %+v", q)
-	case job%2 == 0 && !finished && q.retry == 0 && q.attempt < 3:
+	case job%2 == 0 && !finished && q.Retry == 0 && q.attempt < 3:
 		c.violation("not retried: %+v", q)
-	case job%2 == 1 && q.retry != 0:
+	case job%2 == 1 && q.Retry != 0:
 		c.violation("retried without retry: %+v", q)
 	}
 }

@@ -27,10 +27,10 @@ func slow(t *testing.T) {
 }
 
 // stoppedItself expects that a run got no further than its first task, and ended by its lease.
-func (n *node) stoppedItself(q request) {
+func (n *Node) stoppedItself(q Request) {
 	n.t.Helper()
 	s := n.recordEnds(q.run)
-	if got := n.done("h1", q.id); got != "1" || s.End == nil || !strings.Contains(s.End.Error, lease.ErrLost.Error()) {
+	if got := n.Done("h1", q.id); got != "1" || s.End == nil || !strings.Contains(s.End.Error, lease.ErrLost.Error()) {
 		n.t.Errorf("the old run has done steps %q, and ended with %+v", got, s.End)
 	}
 }
@@ -39,13 +39,13 @@ func (n *node) stoppedItself(q request) {
 // when the retry arrives.
 func TestCutOff(t *testing.T) {
 	t.Parallel()
-	s := newSite(t, 1, retried)
-	a := s.add()
-	id, _ := a.askHeld("site")
-	b := s.add()
+	s := NewSite(t, 1, retried)
+	a := s.Add()
+	id, _ := a.AskHeld("site")
+	b := s.Add()
 	a.cut.Store(true)
-	first := s.ends(id, "interrupted")
-	if q := s.ends(first.retry, "changed"); q.server != b.id || s.done("h1", q.id) != "123" {
+	first := s.Ends(id, "interrupted")
+	if q := s.Ends(first.Retry, "changed"); q.Server != b.id || s.Done("h1", q.id) != "123" {
 		t.Errorf("the retry: %+v", q)
 	}
 	a.stoppedItself(first)
@@ -54,16 +54,16 @@ func TestCutOff(t *testing.T) {
 // TestFrozen: a machine that wakes does not go on, although no other run has been on the host.
 func TestFrozen(t *testing.T) {
 	slow(t)
-	s := newSite(t, 1, "  site: {}\n")
-	a := s.add()
-	id, release := a.askHeld("site")
-	s.add()
+	s := NewSite(t, 1, "  site: {}\n")
+	a := s.Add()
+	id, release := a.AskHeld("site")
+	s.Add()
 	a.signal(syscall.SIGSTOP, true)
 	release()
-	q := s.ends(id, "interrupted")
+	q := s.Ends(id, "interrupted")
 	a.signal(syscall.SIGCONT, true)
 	a.stoppedItself(q)
-	if next := s.ends(a.ask("site"), "changed"); q.retry != 0 || next.server != a.id {
+	if next := s.Ends(a.Ask("site"), "changed"); q.Retry != 0 || next.Server != a.id {
 		t.Errorf("without retry: %+v; then %+v", q, next)
 	}
 }
@@ -71,15 +71,15 @@ func TestFrozen(t *testing.T) {
 // TestRestart: a quick restart ends no run.
 func TestRestart(t *testing.T) {
 	slow(t)
-	s := newSite(t, 1, retried)
-	a := s.add()
-	id, release := a.askHeld("site")
-	s.add()
-	a.kill(false)
-	a.start()
+	s := NewSite(t, 1, retried)
+	a := s.Add()
+	id, release := a.AskHeld("site")
+	s.Add()
+	a.Kill(false)
+	a.Start()
 	time.Sleep(10 * time.Second) // longer than a lease
 	release()
-	if q := s.ends(id, "changed"); q.retry != 0 || q.text != "" {
+	if q := s.Ends(id, "changed"); q.Retry != 0 || q.text != "" {
 		t.Errorf("%+v", q)
 	}
 }
@@ -88,21 +88,21 @@ func TestRestart(t *testing.T) {
 // a server that connects later than the others.
 func TestOutage(t *testing.T) {
 	slow(t)
-	s := newSite(t, 1, "  short: {retry: true, parallel: true}\n  long: {retry: true, parallel: true}\n")
-	a, _ := s.add(), s.add()
-	long, releaseLong := a.askHeld("long")
-	short, releaseShort := a.askHeld("short")
+	s := NewSite(t, 1, "  short: {retry: true, parallel: true}\n  long: {retry: true, parallel: true}\n")
+	a, _ := s.Add(), s.Add()
+	long, releaseLong := a.AskHeld("long")
+	short, releaseShort := a.AskHeld("short")
 	s.pg.Stop(t)
 	time.Sleep(*outage) // the duration of the fault
 	releaseShort()
-	testwait.Until(s.t, "the run to end without the database", func() bool { return s.done("h1", short) == "123" })
+	testwait.Until(s.t, "the run to end without the database", func() bool { return s.Done("h1", short) == "123" })
 	a.cut.Store(true)
 	s.resumeDatabase()
 	time.Sleep(12 * time.Second) // this server stays cut off for longer than a lease
 	a.cut.Store(false)
-	s.ends(short, "changed")
+	s.Ends(short, "changed")
 	releaseLong()
-	s.ends(long, "changed")
+	s.Ends(long, "changed")
 	if odd := s.requests("q.attempt > 1 OR q.error <> ''"); len(odd) > 0 {
 		t.Errorf("%+v", odd)
 	}
@@ -112,40 +112,40 @@ func TestOutage(t *testing.T) {
 // its retry needless.
 func TestFinishedAfterAll(t *testing.T) {
 	slow(t)
-	s := newSite(t, 1, retried)
-	a := s.add()
-	id, release := a.askHeld("site")
-	s.add()
-	for _, n := range s.nodes { // the retry has to wait
+	s := NewSite(t, 1, retried)
+	a := s.Add()
+	id, release := a.AskHeld("site")
+	s.Add()
+	for _, n := range s.Nodes { // the retry has to wait
 		s.must(a.call("/api/v1/servers/"+n.id+"/drain", "{}", nil))
 	}
 	a.cut.Store(true)
-	q := s.ends(id, "interrupted")
+	q := s.Ends(id, "interrupted")
 	release()
 	a.recordEnds(q.run)
 	a.cut.Store(false)
-	testwait.Until(s.t, "the retry to be withdrawn", func() bool { return s.request(q.retry).state == "withdrawn" })
-	s.ends(id, "changed")
+	testwait.Until(s.t, "the retry to be withdrawn", func() bool { return s.Request(q.Retry).state == "withdrawn" })
+	s.Ends(id, "changed")
 }
 
 // TestDiesAtStart: a machine dies after it has started a run and before the run has a record. It is
 // back before its lease expires, so no other server takes over. It must retry the run itself.
 func TestDiesAtStart(t *testing.T) {
 	slow(t)
-	s := newSite(t, 1, retried)
+	s := NewSite(t, 1, retried)
 	s.program = filepath.Join(s.work, "volant")
 	s.command("/bin/cp", program("volant"), s.program)
-	a := s.add()
+	a := s.Add()
 	s.write(s.work, "stall", "#!/bin/sh\nexec sleep 600\n")
 	s.must(errors.Join(os.Chmod(filepath.Join(s.work, "stall"), 0o700), os.Rename(filepath.Join(s.work, "stall"), s.program)))
-	id := a.ask("site")
+	id := a.Ask("site")
 	testwait.Until(t, "the process to start", func() bool { return len(s.requests("q.process <> 0")) == 1 })
-	a.kill(true)
+	a.Kill(true)
 	s.program = ""
-	a.start()
-	testwait.Within(t, time.Minute+testwait.Timeout, "the request to fail", func() bool { return s.request(id).state == "broken" })
-	if q := s.request(id); q.retry == 0 {
+	a.Start()
+	testwait.Within(t, time.Minute+testwait.Timeout, "the request to fail", func() bool { return s.Request(id).state == "broken" })
+	if q := s.Request(id); q.Retry == 0 {
 		t.Fatalf("expected a retry of %+v", q)
 	}
-	s.ends(s.request(id).retry, "changed")
+	s.Ends(s.Request(id).Retry, "changed")
 }

@@ -19,35 +19,35 @@ import (
 	"volant/internal/testwait"
 )
 
-// node is one server. It reaches PostgreSQL through a proxy of its own.
-type node struct {
-	*site
+// Node is one server. It reaches PostgreSQL through a proxy of its own.
+type Node struct {
+	*Site
 	id, dir, home  string
 	address, relay string
 	cut            atomic.Bool     // the proxy passes nothing on, and closes nothing
-	server         *harness.Server // the current process
+	Server         *harness.Server // the current process
 	executable     string          // of the current process
 	runs           []*os.Process   // that its processes have started
 }
 
-// add starts another server, with the seal key of the first.
-func (s *site) add() *node {
+// Add starts another server, with the seal key of the first.
+func (s *Site) Add() *Node {
 	s.t.Helper()
-	n := &node{site: s, dir: s.t.TempDir(), home: s.t.TempDir(), address: freeport.Address(s.t).String(), relay: freeport.Address(s.t).String()}
+	n := &Node{Site: s, dir: s.t.TempDir(), home: s.t.TempDir(), address: freeport.Address(s.t).String(), relay: freeport.Address(s.t).String()}
 	database := ""
 	if s.pg != nil {
 		database = strings.Replace(s.url, s.pg.Addr, n.proxy(), 1)
 	}
 	s.write(n.dir, "server.yml", fmt.Sprintf("listen: %s\ndatabase: %q\nrelay: {listen: %q, address: %[3]q}\nprojects:\n  infra: {path: %[4]q}\n%s",
 		n.address, database, n.relay, s.project, s.settings))
-	if len(s.nodes) > 0 {
-		s.write(n.dir, "seal.key", s.read(s.nodes[0].dir, "seal.key"))
+	if len(s.Nodes) > 0 {
+		s.write(n.dir, "seal.key", s.read(s.Nodes[0].dir, "seal.key"))
 	}
-	s.nodes = append(s.nodes, n)
-	n.start()
+	s.Nodes = append(s.Nodes, n)
+	n.Start()
 	n.id = strings.TrimSpace(s.read(n.dir, "cluster.id"))
 	if s.client == nil {
-		s.client = n.login("ana", n.server.FirstLink())
+		s.client = n.login("ana", n.Server.FirstLink())
 	}
 	if s.pg == nil {
 		n.connectSQLite()
@@ -55,21 +55,22 @@ func (s *site) add() *node {
 	return n
 }
 
-func (n *node) connectSQLite() {
+func (n *Node) connectSQLite() {
 	n.connect("sqlite", harness.ServerSQLite(n.dir))
 }
 
-func (n *node) start() {
+// Start starts the server, also after Kill.
+func (n *Node) Start() {
 	n.t.Helper()
 	cmd := exec.Command(cmp.Or(n.program, program("volant")), "serve", "--dir", n.dir)
 	cmd.Env = harness.ServerEnviron(n.home)
-	n.server, n.executable = harness.StartServer(n.t, cmd), cmd.Path
-	n.t.Cleanup(func() { n.kill(true) }) // runs before the harness stops the server, which would leave its runs
+	n.Server, n.executable = harness.StartServer(n.t, cmd), cmd.Path
+	n.t.Cleanup(func() { n.Kill(true) }) // runs before the harness stops the server, which would leave its runs
 }
 
 // signal signals the server, and its runs if they are to share its fate.
-func (n *node) signal(sig syscall.Signal, runs bool) {
-	if n.server.Process.Signal(syscall.SIGSTOP) == nil { // it starts no more
+func (n *Node) signal(sig syscall.Signal, runs bool) {
+	if n.Server.Process.Signal(syscall.SIGSTOP) == nil { // it starts no more
 		n.findRuns()
 	}
 	for _, p := range n.runs {
@@ -77,11 +78,11 @@ func (n *node) signal(sig syscall.Signal, runs bool) {
 			_ = p.Signal(sig) // it may have ended; its pidfd never stands for another process
 		}
 	}
-	_ = n.server.Process.Signal(sig)
+	_ = n.Server.Process.Signal(sig)
 }
 
-func (n *node) findRuns() {
-	threads, _ := filepath.Glob(fmt.Sprintf("/proc/%d/task/*", n.server.Process.Pid))
+func (n *Node) findRuns() {
+	threads, _ := filepath.Glob(fmt.Sprintf("/proc/%d/task/*", n.Server.Process.Pid))
 	for _, dir := range threads {
 		for child := range strings.FieldsSeq(n.read(dir, "children")) {
 			pid, _ := strconv.Atoi(child)
@@ -92,21 +93,22 @@ func (n *node) findRuns() {
 	}
 }
 
-func (n *node) kill(runs bool) {
+// Kill kills the server, and its runs if runs is true.
+func (n *Node) Kill(runs bool) {
 	n.signal(syscall.SIGKILL, runs)
-	_ = n.server.Wait() // it was killed
+	_ = n.Server.Wait() // it was killed
 }
 
-// serve runs an action of volant serve on this server's data directory.
-func (n *node) serve(args ...string) string {
+// Serve runs an action of volant serve on this server's data directory.
+func (n *Node) Serve(args ...string) string {
 	n.t.Helper()
 	return n.command("volant", append([]string{"serve", "--dir", n.dir}, args...)...)
 }
 
-func (n *node) records() record.Dir { return record.Dir(filepath.Join(n.dir, "records")) }
+func (n *Node) records() record.Dir { return record.Dir(filepath.Join(n.dir, "records")) }
 
 // recordEnds waits until the process of a run of this server has ended.
-func (n *node) recordEnds(run string) (s *record.Summary) {
+func (n *Node) recordEnds(run string) (s *record.Summary) {
 	n.t.Helper()
 	testwait.Until(n.t, "the process of the run to end", func() bool {
 		var err error
@@ -117,7 +119,7 @@ func (n *node) recordEnds(run string) (s *record.Summary) {
 }
 
 // proxy returns an address that leads to PostgreSQL until the test ends.
-func (n *node) proxy() string {
+func (n *Node) proxy() string {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	n.must(err)
 	n.t.Cleanup(func() {
@@ -142,7 +144,7 @@ func (n *node) proxy() string {
 	return l.Addr().String()
 }
 
-func (n *node) forward(to, from net.Conn) {
+func (n *Node) forward(to, from net.Conn) {
 	defer to.Close() //nolint:errcheck // it may be closed
 	buf := make([]byte, 32<<10)
 	for {

@@ -20,42 +20,42 @@ import (
 // TestShare uses two servers as one, and then shuts the first out. Only the first ever logs in.
 func TestShare(t *testing.T) {
 	t.Parallel()
-	s := newSite(t, 1, "  site: {retry: true}\n  laptops: {inventory: volant.enrolled}\n  secret: {prompts: {pause: {type: secret}}}\n")
-	a := s.add()
-	s.ends(a.ask("site"), "changed")
+	s := NewSite(t, 1, "  site: {retry: true}\n  laptops: {inventory: volant.enrolled}\n  secret: {prompts: {pause: {type: secret}}}\n")
+	a := s.Add()
+	s.Ends(a.Ask("site"), "changed")
 	a.enrolCaller()
 	s.command("volant-lab", "sshd", "--dir", s.lab, "stop")
-	b := s.add()
+	b := s.Add()
 	b.awaitSharing()
 
-	a.serve("drain")
+	a.Serve("drain")
 	secret, err := a.tryAsk("secret", `{"answers": {"pause": "0.0000001"}}`)
 	s.must(err)
-	for _, id := range []int64{secret, a.ask("laptops")} {
-		if q := s.ends(id, "changed"); q.server != b.id {
+	for _, id := range []int64{secret, a.Ask("laptops")} {
+		if q := s.Ends(id, "changed"); q.Server != b.id {
 			t.Errorf("a drained server ran %+v", q)
 		}
 	}
-	held, _ := a.askHeld("site")
+	held, _ := a.AskHeld("site")
 	s.must(b.call("/api/v1/servers/"+a.id+"/undrain", "{}", nil))
-	next := a.ask("site")
+	next := a.Ask("site")
 	var waiting struct{ Waits string }
 	if s.must(a.call(fmt.Sprint("/api/v1/requests/", next), "", &waiting)); waiting.Waits != "Another run of this job is in progress." {
 		t.Errorf("the second run waits for %q", waiting.Waits)
 	}
 	s.must(a.call(fmt.Sprintf("/api/v1/requests/%d/cancel", held), "{}", nil))
-	if q := s.ends(held, "interrupted"); q.retry != 0 || q.text != "Canceled by ana." {
+	if q := s.Ends(held, "interrupted"); q.Retry != 0 || q.text != "Canceled by ana." {
 		t.Errorf("cancelled through another server: %+v", q)
 	}
-	s.ends(next, "changed")
+	s.Ends(next, "changed")
 	s.must(b.call("/servers", "", nil))
 
 	s.setJobs(retried) // the caller knows no other address
 	if !a.reaches() {
 		t.Fatal("the first server does not reach the host")
 	}
-	b.serve("shut-out", a.id)
-	testwait.Until(s.t, "the server that was shut out to end", a.server.Ended)
+	b.Serve("shut-out", a.id)
+	testwait.Until(s.t, "the server that was shut out to end", a.Server.Ended)
 	testwait.Until(s.t, "the host to be notified", func() bool {
 		var n int
 		s.must(s.db.QueryRow("SELECT count(*) FROM audit WHERE action = 'key revoked' AND detail LIKE 'on the hosts%'").Scan(&n))
@@ -64,8 +64,8 @@ func TestShare(t *testing.T) {
 	if a.reaches() {
 		t.Error("its key or its voucher still opens the host")
 	}
-	s.ends(b.ask("site"), "changed")
-	if list := b.serve("servers"); !regexp.MustCompile(a.id + ` +shut out`).MatchString(list) {
+	s.Ends(b.Ask("site"), "changed")
+	if list := b.Serve("servers"); !regexp.MustCompile(a.id + ` +shut out`).MatchString(list) {
 		t.Errorf("the list:\n%s", list)
 	}
 }
@@ -73,12 +73,12 @@ func TestShare(t *testing.T) {
 // TestAccessEndsWithSSH: a voucher is worth no more than the login behind it.
 func TestAccessEndsWithSSH(t *testing.T) {
 	slow(t)
-	s := newSite(t, 1, retried)
+	s := NewSite(t, 1, retried)
 	onHost := func(command string) { s.command("volant-lab", "exec", "--dir", s.lab, "h1", command) }
 	onHost("mkdir -p ~/.ssh; cp " + s.lab + "/keys/id.pub ~/.ssh/authorized_keys")
-	s.ends(s.add().ask("site"), "changed")
+	s.Ends(s.Add().Ask("site"), "changed")
 	s.command("volant-lab", "sshd", "--dir", s.lab, "stop")
-	b := s.add()
+	b := s.Add()
 	if b.awaitSharing(); !b.reaches() {
 		t.Fatal("the voucher does not open the host")
 	}
@@ -87,7 +87,7 @@ func TestAccessEndsWithSSH(t *testing.T) {
 	}
 }
 
-func (n *node) awaitSharing() {
+func (n *Node) awaitSharing() {
 	testwait.Until(n.t, "the server to have a voucher and a pin", func() bool {
 		pins, _ := filepath.Glob(filepath.Join(fleet.PinsDir(n.dir), "*.json"))
 		return len(pins) > 0 && len(fleet.ReadCluster(n.dir).Vouchers) > 0
@@ -95,14 +95,14 @@ func (n *node) awaitSharing() {
 }
 
 // reaches tells whether the files of this server open the hosts.
-func (n *node) reaches() bool {
+func (n *Node) reaches() bool {
 	cmd := exec.Command(program("volant"), "ask", "-i", "hosts", "kernel")
 	cmd.Dir, cmd.Env = n.project, append(harness.ServerEnviron(n.home), "VOLANT_STATE_DIR="+n.dir)
 	return cmd.Run() == nil
 }
 
 // enrolCaller starts an agent that calls this server, and knows only its key.
-func (n *node) enrolCaller() {
+func (n *Node) enrolCaller() {
 	var join relay.Join
 	n.must(json.Unmarshal([]byte(n.read(n.dir, fleet.CallFile)), &join))
 	key, err := keyfile.Load(filepath.Join(n.dir, "controller.key"))

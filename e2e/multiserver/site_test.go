@@ -18,8 +18,8 @@ import (
 	"volant/internal/testwait"
 )
 
-// site is a database, its servers, a project and hosts.
-type site struct {
+// Site is a database, its servers, a project and hosts.
+type Site struct {
 	program      string // that servers are started with; "": this build
 	settings     string // more lines of server.yml, which continue the list of projects
 	t            *testing.T
@@ -28,7 +28,7 @@ type site struct {
 	db           *sql.DB // not the store, which would migrate the database of a released server
 	project, lab string
 	work         string // where hosts write; not the project, which would change under queued requests
-	nodes        []*node
+	Nodes        []*Node
 	client       *harness.ServerClient // of an administrator
 }
 
@@ -44,8 +44,8 @@ func program(name string) string {
 	return filepath.Join(os.Getenv("VOLANT_BIN"), name)
 }
 
-// newSite has PostgreSQL, but no server yet. jobs is the text below "jobs:" in volant.yml.
-func newSite(t *testing.T, hosts int, jobs string) *site {
+// NewSite has PostgreSQL, but no server yet. jobs is the text below "jobs:" in volant.yml.
+func NewSite(t *testing.T, hosts int, jobs string) *Site {
 	t.Helper()
 	s := newSQLiteSite(t, hosts, jobs)
 	s.pg = storetest.Start(t)
@@ -54,12 +54,12 @@ func newSite(t *testing.T, hosts int, jobs string) *site {
 	return s
 }
 
-func newSQLiteSite(t *testing.T, hosts int, jobs string) *site {
+func newSQLiteSite(t *testing.T, hosts int, jobs string) *Site {
 	t.Helper()
 	if os.Getenv("VOLANT_BIN") == "" {
 		t.Skip("VOLANT_BIN names no directory with volant")
 	}
-	s := &site{t: t, project: t.TempDir(), lab: t.TempDir(), work: t.TempDir()}
+	s := &Site{t: t, project: t.TempDir(), lab: t.TempDir(), work: t.TempDir()}
 	s.command("volant-lab", "process", "up", "--hosts", fmt.Sprint(hosts), "--dir", s.lab)
 	t.Cleanup(func() { s.command("volant-lab", "down", "--dir", s.lab) })
 	play := "- hosts: all\n  gather_facts: false\n  vars: {q: \"{{ lookup('env', 'VOLANT_REQUEST') }}\"}\n  tasks:\n"
@@ -73,37 +73,37 @@ func newSQLiteSite(t *testing.T, hosts int, jobs string) *site {
 	return s
 }
 
-func (s *site) connect(driver, name string) {
+func (s *Site) connect(driver, name string) {
 	db, err := sql.Open(driver, name)
 	s.must(err)
 	s.db = db
 	s.t.Cleanup(func() { s.must(db.Close()) })
 }
 
-func (s *site) setJobs(jobs string) {
+func (s *Site) setJobs(jobs string) {
 	s.write(s.project, "volant.new", "defaults: {inventory: hosts, playbook: steps.yml}\njobs:\n"+jobs)
 	s.must(os.Rename(filepath.Join(s.project, "volant.new"), filepath.Join(s.project, "volant.yml")))
 }
 
-func (s *site) must(err error) {
+func (s *Site) must(err error) {
 	s.t.Helper()
 	if err != nil {
 		s.t.Fatal(err)
 	}
 }
 
-func (s *site) write(dir, name, text string) {
+func (s *Site) write(dir, name, text string) {
 	s.t.Helper()
 	s.must(os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600))
 }
 
 // read returns "" for a file that is not there.
-func (s *site) read(dir, name string) string {
+func (s *Site) read(dir, name string) string {
 	b, _ := os.ReadFile(filepath.Join(dir, name))
 	return string(b)
 }
 
-func (s *site) command(name string, args ...string) string {
+func (s *Site) command(name string, args ...string) string {
 	s.t.Helper()
 	out, err := exec.Command(program(name), args...).CombinedOutput()
 	if err != nil {
@@ -113,17 +113,17 @@ func (s *site) command(name string, args ...string) string {
 }
 
 // login creates a user by the path of a link. The login is valid on all servers.
-func (n *node) login(name, link string) *harness.ServerClient {
+func (n *Node) login(name, link string) *harness.ServerClient {
 	return harness.ServerLogin(n.t, &http.Client{Timeout: time.Minute}, "http://"+n.address+link, name)
 }
 
 // call uses the API of a server. A body makes it a POST; answer may be nil.
-func (n *node) call(path, body string, answer any) error {
+func (n *Node) call(path, body string, answer any) error {
 	return n.client.Call("http://"+n.address+path, body, answer)
 }
 
 // tryAsk requests a job of the project infra, or PROJECT/JOB.
-func (n *node) tryAsk(job, body string) (int64, error) {
+func (n *Node) tryAsk(job, body string) (int64, error) {
 	if !strings.Contains(job, "/") {
 		job = "infra/" + job
 	}
@@ -132,41 +132,43 @@ func (n *node) tryAsk(job, body string) (int64, error) {
 	return answer.Request, err
 }
 
-func (n *node) ask(job string) int64 {
+// Ask requests a job and returns the number of the request.
+func (n *Node) Ask(job string) int64 {
 	n.t.Helper()
 	id, err := n.tryAsk(job, "{}")
 	n.must(err)
 	return id
 }
 
-// request is a row of the queue, with the state of its run.
-type request struct {
-	id, retry, attempt, stop, begun        int64
-	job, state, server, text, run, outcome string
+// Request is a row of the queue, with the state of its run.
+type Request struct {
+	id, Retry, attempt, stop, begun        int64
+	job, state, Server, text, run, outcome string
 }
 
-func (s *site) requests(where string, args ...any) (out []request) {
+func (s *Site) requests(where string, args ...any) (out []Request) {
 	s.t.Helper()
 	rows, err := s.db.Query(`SELECT q.id, q.retry, q.attempt, q.stop, q.begun, q.job, q.state, q.server, q.error, q.run, coalesce(r.state, '')
 		FROM requests q LEFT JOIN runs r ON r.id = q.run WHERE `+where+` ORDER BY q.id`, args...)
 	s.must(err)
 	defer rows.Close() //nolint:errcheck // the error is that of Err
 	for rows.Next() {
-		var q request
-		s.must(rows.Scan(&q.id, &q.retry, &q.attempt, &q.stop, &q.begun, &q.job, &q.state, &q.server, &q.text, &q.run, &q.outcome))
+		var q Request
+		s.must(rows.Scan(&q.id, &q.Retry, &q.attempt, &q.stop, &q.begun, &q.job, &q.state, &q.Server, &q.text, &q.run, &q.outcome))
 		out = append(out, q)
 	}
 	s.must(rows.Err())
 	return out
 }
 
-func (s *site) request(id int64) request { return s.requests("q.id = $1", id)[0] }
+// Request reads a request from the database.
+func (s *Site) Request(id int64) Request { return s.requests("q.id = $1", id)[0] }
 
-// ends waits for the end of a request, and expects an outcome.
-func (s *site) ends(id int64, outcome string) (q request) {
+// Ends waits for the end of a request, and expects an outcome.
+func (s *Site) Ends(id int64, outcome string) (q Request) {
 	s.t.Helper()
 	testwait.Until(s.t, fmt.Sprint("the end of request ", id), func() bool {
-		q = s.request(id)
+		q = s.Request(id)
 		return q.state != "waiting" && q.state != "running" && q.outcome != "running"
 	})
 	if q.outcome != outcome {
@@ -175,19 +177,19 @@ func (s *site) ends(id int64, outcome string) (q request) {
 	return q
 }
 
-// askHeld starts a run on h1 that stays in its first task until release is called.
-func (n *node) askHeld(job string) (id int64, release func()) {
+// AskHeld starts a run on h1 that stays in its first task until release is called.
+func (n *Node) AskHeld(job string) (id int64, release func()) {
 	n.t.Helper()
 	n.must(n.db.QueryRow("SELECT coalesce(max(id), 0) + 1 FROM requests").Scan(&id))
 	hold := fmt.Sprintf("hold-%d-1", id)
 	n.write(n.work, hold, "")
-	n.ask(job)
-	testwait.Until(n.t, "the run to be in its first task", func() bool { return n.done("h1", id) == "1" && n.request(id).run != "" })
+	n.Ask(job)
+	testwait.Until(n.t, "the run to be in its first task", func() bool { return n.Done("h1", id) == "1" && n.Request(id).run != "" })
 	return id, func() { n.must(os.Remove(filepath.Join(n.work, hold))) }
 }
 
-// done are the steps that a request has begun on a host, such as "123".
-func (s *site) done(host string, id int64) (out string) {
+// Done are the steps that a request has begun on a host, such as "123".
+func (s *Site) Done(host string, id int64) (out string) {
 	for line := range strings.Lines(s.read(s.work, host+".log")) {
 		if step, ok := strings.CutPrefix(line, fmt.Sprint(id, " ")); ok {
 			out += strings.TrimSpace(step)
@@ -196,7 +198,7 @@ func (s *site) done(host string, id int64) (out string) {
 	return out
 }
 
-func (s *site) resumeDatabase() {
+func (s *Site) resumeDatabase() {
 	s.pg.Resume(s.t)
 	s.connect("pgx", s.url)
 }

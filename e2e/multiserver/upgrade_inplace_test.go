@@ -7,7 +7,7 @@ import (
 // backlog is a request of each project in each state that precedes a run. Runs are paused.
 type backlog struct{ queued, approved, unapproved []int64 }
 
-func (u *upgrade) fillQueue(n *node) (b backlog) {
+func (u *upgrade) fillQueue(n *Node) (b backlog) {
 	u.pause(n, "1")
 	for _, project := range upgradeProjects {
 		b.queued = append(b.queued, u.submit(n, project+"/site"))
@@ -19,11 +19,11 @@ func (u *upgrade) fillQueue(n *node) (b backlog) {
 }
 
 // emptyQueue expects each request to have kept its state, and runs it.
-func (u *upgrade) emptyQueue(n *node, b backlog) {
+func (u *upgrade) emptyQueue(n *Node, b backlog) {
 	u.t.Helper()
 	expect := func(state string, ids ...int64) {
 		for _, id := range ids {
-			if q := u.request(id); q.state != state {
+			if q := u.Request(id); q.state != state {
 				u.t.Fatalf("expected the state %s, got %+v", state, q)
 			}
 		}
@@ -51,7 +51,7 @@ func (u *upgrade) andBack() {
 		b := u.fillQueue(n)
 		u.restart(n, next)
 		u.cancel(n, canceled) // needs the process that the other program started
-		if q := u.ends(canceled, "interrupted"); q.retry != 0 {
+		if q := u.Ends(canceled, "interrupted"); q.Retry != 0 {
 			u.t.Errorf("expected no retry of a canceled run, got %+v", q)
 		}
 		release()
@@ -72,10 +72,10 @@ func (u *upgrade) fromBackup() {
 	u.write(u.work, "passphrase", "nine red umbrellas")
 	backup := []string{filepath.Join(u.work, "backup.age"), "--passphrase-file", filepath.Join(u.work, "passphrase")}
 	u.command(u.released, append([]string{"serve", "--dir", n.dir, "backup"}, backup...)...)
-	n.kill(true)
+	n.Kill(true)
 	n.dir, u.program = filepath.Join(u.t.TempDir(), "restored"), program("volant")
-	n.serve(append([]string{"restore"}, backup...)...)
-	n.start()
+	n.Serve(append([]string{"restore"}, backup...)...)
+	n.Start()
 	n.connectSQLite()
 	u.shows(n, before)
 	u.emptyQueue(n, b)

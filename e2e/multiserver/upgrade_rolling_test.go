@@ -9,11 +9,11 @@ import (
 )
 
 // pair adds a server of this build beside the released one.
-func (u *upgrade) pair() []*node { return []*node{u.first, u.join(program("volant"))} }
+func (u *upgrade) pair() []*Node { return []*Node{u.first, u.join(program("volant"))} }
 
 // runOn drains all servers but one.
-func (u *upgrade) runOn(runner *node) {
-	for _, n := range u.nodes {
+func (u *upgrade) runOn(runner *Node) {
+	for _, n := range u.Nodes {
 		action := "/drain"
 		if n == runner {
 			action = "/undrain"
@@ -22,9 +22,9 @@ func (u *upgrade) runOn(runner *node) {
 	}
 }
 
-func (u *upgrade) succeedsOn(runner *node, id int64, value string) {
+func (u *upgrade) succeedsOn(runner *Node, id int64, value string) {
 	u.t.Helper()
-	if q := u.succeeds(id, value); q.server != runner.id {
+	if q := u.succeeds(id, value); q.Server != runner.id {
 		u.t.Errorf("expected server %s to run %+v", runner.id, q)
 	}
 }
@@ -40,7 +40,7 @@ func (u *upgrade) shareRequests() {
 				for _, other := range servers {
 					approved, withdrawn := u.submit(requester, project+"/guarded"), u.submit(requester, project+"/guarded")
 					u.cancel(other, withdrawn)
-					u.ends(withdrawn, "")
+					u.Ends(withdrawn, "")
 					u.approve(other, approved)
 					u.succeedsOn(runner, approved, "answered")
 				}
@@ -49,7 +49,7 @@ func (u *upgrade) shareRequests() {
 		for i, requester := range servers {
 			id, _ := u.startHeld(requester, "infra/site")
 			u.cancel(servers[1-i], id)
-			if q := u.ends(id, "interrupted"); q.retry != 0 {
+			if q := u.Ends(id, "interrupted"); q.Retry != 0 {
 				u.t.Errorf("expected no retry of a canceled run, got %+v", q)
 			}
 		}
@@ -67,19 +67,19 @@ func (u *upgrade) takeOver() {
 			id, _ := u.startHeld(servers[j%2], job)
 			ids = append(ids, id)
 		}
-		victim.kill(true)
+		victim.Kill(true)
 		u.runOn(survivor)
 		for _, id := range ids {
-			u.succeedsOn(survivor, u.ends(id, "interrupted").retry, "answered")
+			u.succeedsOn(survivor, u.Ends(id, "interrupted").Retry, "answered")
 		}
 		u.program = []string{u.released, program("volant")}[i]
-		victim.start()
+		victim.Start()
 		u.awaitCommit(victim)
 	}
 }
 
 // push commits, tells some servers, and expects one run of the commit.
-func (u *upgrade) push(told ...*node) request {
+func (u *upgrade) push(told ...*Node) Request {
 	u.t.Helper()
 	before, value := len(u.requests("q.who = 'push'")), u.commit()
 	for _, n := range told {
@@ -87,7 +87,7 @@ func (u *upgrade) push(told ...*node) request {
 	}
 	testwait.Until(u.t, "the push to request a run", func() bool { return len(u.requests("q.who = 'push'")) > before })
 	q := u.succeeds(u.requests("q.who = 'push'")[before].id, value)
-	for _, n := range u.nodes {
+	for _, n := range u.Nodes {
 		u.awaitCommit(n)
 		n.post(u.client, "/jobs/shop", url.Values{}) // waits for the sync in progress
 	}
@@ -101,8 +101,8 @@ func (u *upgrade) sharePushes() {
 	servers := u.pair()
 	for _, runner := range servers {
 		u.runOn(runner)
-		for _, told := range [][]*node{servers[:1], servers[1:], servers, {servers[1], servers[0]}} {
-			if q := u.push(told...); q.server != runner.id {
+		for _, told := range [][]*Node{servers[:1], servers[1:], servers, {servers[1], servers[0]}} {
+			if q := u.push(told...); q.Server != runner.id {
 				u.t.Errorf("expected server %s to run %+v", runner.id, q)
 			}
 		}
@@ -111,7 +111,7 @@ func (u *upgrade) sharePushes() {
 			u.pause(runner, "1")
 			all, value := u.requests("TRUE"), ""
 			before := all[len(all)-1].id
-			for _, n := range []*node{servers[i], servers[1-i]} {
+			for _, n := range []*Node{servers[i], servers[1-i]} {
 				value = u.commit()
 				n.post(u.client, "/jobs/shop", url.Values{})
 				u.awaitCommit(servers[0])
@@ -135,7 +135,7 @@ func (u *upgrade) shareSchedules() {
 	u.setJobs(upgradeJobs + tick)
 	u.restart(u.first, u.released)
 	servers := u.pair()
-	scheduled := func() []request { return u.requests("q.who = 'schedule'") }
+	scheduled := func() []Request { return u.requests("q.who = 'schedule'") }
 	next := func() {
 		n := len(scheduled())
 		testwait.Within(u.t, time.Minute+testwait.Timeout, "the schedule to fire", func() bool { return len(scheduled()) > n })
@@ -144,10 +144,10 @@ func (u *upgrade) shareSchedules() {
 	next()
 	for i, n := range servers {
 		u.runOn(servers[1-i])
-		n.kill(false)
+		n.Kill(false)
 		next()
 		u.program = []string{u.released, program("volant")}[i]
-		n.start()
+		n.Start()
 	}
 	u.setJobs(upgradeJobs)
 	var firings, minutes int

@@ -29,16 +29,16 @@ func TestUpgrade(t *testing.T) {
 		released = filepath.Join(harness.BuildRelease(t, "a5dd2967"), "volant")
 	}
 	for name, test := range map[string]struct {
-		site func(*testing.T, int, string) *site
+		site func(*testing.T, int, string) *Site
 		run  func(*upgrade)
 	}{
 		"and back on SQLite":     {newSQLiteSite, (*upgrade).andBack},
-		"and back on PostgreSQL": {newSite, (*upgrade).andBack},
+		"and back on PostgreSQL": {NewSite, (*upgrade).andBack},
 		"from a backup":          {newSQLiteSite, (*upgrade).fromBackup},
-		"rolling/requests":       {newSite, (*upgrade).shareRequests},
-		"rolling/takeover":       {newSite, (*upgrade).takeOver},
-		"rolling/pushes":         {newSite, (*upgrade).sharePushes},
-		"rolling/schedules":      {newSite, (*upgrade).shareSchedules},
+		"rolling/requests":       {NewSite, (*upgrade).shareRequests},
+		"rolling/takeover":       {NewSite, (*upgrade).takeOver},
+		"rolling/pushes":         {NewSite, (*upgrade).sharePushes},
+		"rolling/schedules":      {NewSite, (*upgrade).shareSchedules},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -59,16 +59,16 @@ var upgradeProjects = []string{"infra", "shop"}
 
 // upgrade is a site whose first server has the released program.
 type upgrade struct {
-	*site
+	*Site
 	released, repository string
-	first                *node
+	first                *Node
 	ben                  *harness.ServerClient // approves
 	commits              int
 	expected             map[int64]string // the steps that each request has done on the host
 }
 
-func newUpgrade(s *site, released string) *upgrade {
-	u := &upgrade{site: s, released: released, repository: s.t.TempDir(), expected: map[int64]string{}}
+func newUpgrade(s *Site, released string) *upgrade {
+	u := &upgrade{Site: s, released: released, repository: s.t.TempDir(), expected: map[int64]string{}}
 	record := "  - copy: {content: '{{ note | default(commit) }}', dest: '" + s.work + "/value-{{ q }}'}\n"
 	s.write(s.project, "steps.yml", s.read(s.project, "steps.yml")+record)
 	s.must(os.CopyFS(u.repository, os.DirFS(s.project)))
@@ -100,14 +100,14 @@ func (u *upgrade) commit() string {
 }
 
 // join adds a server with a program.
-func (u *upgrade) join(program string) *node {
+func (u *upgrade) join(program string) *Node {
 	u.program = program
-	n := u.add()
+	n := u.Add()
 	u.awaitCommit(n)
 	return n
 }
 
-func (u *upgrade) awaitCommit(n *node) {
+func (u *upgrade) awaitCommit(n *Node) {
 	testwait.Until(u.t, "the server to have the last commit", func() bool {
 		var jobs json.RawMessage
 		u.must(n.call("/api/v1/jobs", "", &jobs))
@@ -116,17 +116,17 @@ func (u *upgrade) awaitCommit(n *node) {
 }
 
 // restart stops a server as a package upgrade does, and starts another program. Its runs go on.
-func (u *upgrade) restart(n *node, program string) {
+func (u *upgrade) restart(n *Node, program string) {
 	n.findRuns()
-	u.must(n.server.Process.Signal(syscall.SIGTERM))
-	_ = n.server.Wait() // its exit status does not matter
+	u.must(n.Server.Process.Signal(syscall.SIGTERM))
+	_ = n.Server.Wait() // its exit status does not matter
 	u.program = program
-	n.start()
+	n.Start()
 	u.awaitCommit(n)
 }
 
 // post sends a form, or loads the page if there is none, and returns the page that follows.
-func (n *node) post(user *harness.ServerClient, path string, form url.Values) string {
+func (n *Node) post(user *harness.ServerClient, path string, form url.Values) string {
 	n.t.Helper()
 	method := http.MethodPost
 	if form == nil {
@@ -138,12 +138,12 @@ func (n *node) post(user *harness.ServerClient, path string, form url.Values) st
 	return r.Body
 }
 
-func (u *upgrade) pause(n *node, hold string) {
+func (u *upgrade) pause(n *Node, hold string) {
 	n.post(u.client, "/pause", url.Values{"hold": {hold}, "reason": {"an upgrade"}})
 }
 
 // submit requests a job with a prompt value that succeeds checks.
-func (u *upgrade) submit(n *node, job string) int64 {
+func (u *upgrade) submit(n *Node, job string) int64 {
 	u.t.Helper()
 	id, err := n.tryAsk(job, `{"limit": "h1", "answers": {"note": "answered"}}`)
 	u.must(err)
@@ -151,23 +151,23 @@ func (u *upgrade) submit(n *node, job string) int64 {
 }
 
 // approve submits the form on the request's page.
-func (u *upgrade) approve(n *node, id int64) {
+func (u *upgrade) approve(n *Node, id int64) {
 	u.t.Helper()
 	path := fmt.Sprint("/requests/", id)
 	form, offered := harness.ServerApprovalForm(n.post(u.ben, path, nil))
 	if !offered {
-		u.t.Fatalf("expected the page to offer the approval of %+v", u.request(id))
+		u.t.Fatalf("expected the page to offer the approval of %+v", u.Request(id))
 	}
 	n.post(u.ben, path+"/approve", form)
 }
 
-func (u *upgrade) cancel(n *node, id int64) {
+func (u *upgrade) cancel(n *Node, id int64) {
 	u.t.Helper()
 	u.must(n.call(fmt.Sprintf("/api/v1/requests/%d/cancel", id), "{}", nil))
 }
 
 // startHeld starts a request, approved if its job needs that, and keeps it in its first task.
-func (u *upgrade) startHeld(n *node, job string) (id int64, release func()) {
+func (u *upgrade) startHeld(n *Node, job string) (id int64, release func()) {
 	u.pause(n, "1")
 	id = u.submit(n, job)
 	if strings.HasSuffix(job, "guarded") {
@@ -176,28 +176,28 @@ func (u *upgrade) startHeld(n *node, job string) (id int64, release func()) {
 	hold := fmt.Sprintf("hold-%d-1", id)
 	u.write(u.work, hold, "")
 	u.pause(n, "")
-	testwait.Until(u.t, "the run to be in its first task", func() bool { return u.done("h1", id) == "1" && u.request(id).run != "" })
+	testwait.Until(u.t, "the run to be in its first task", func() bool { return u.Done("h1", id) == "1" && u.Request(id).run != "" })
 	u.expected[id] = "1"
 	return id, func() { u.must(os.Remove(filepath.Join(u.work, hold))) }
 }
 
 // succeeds expects a request to run to its end with a value, and every server to show the run.
-func (u *upgrade) succeeds(id int64, value string) request {
+func (u *upgrade) succeeds(id int64, value string) Request {
 	u.t.Helper()
-	q := u.ends(id, "changed")
-	if got := u.read(u.work, fmt.Sprint("value-", id)); got != value || q.retry != 0 {
+	q := u.Ends(id, "changed")
+	if got := u.read(u.work, fmt.Sprint("value-", id)); got != value || q.Retry != 0 {
 		u.t.Errorf("expected one run with the value %q, got %q: %+v", value, got, q)
 	}
 	u.expected[id] = "123"
-	for _, n := range u.nodes {
-		if !n.server.Ended() {
+	for _, n := range u.Nodes {
+		if !n.Server.Ended() {
 			u.shows(n, q)
 		}
 	}
 	return q
 }
 
-func (u *upgrade) shows(n *node, q request) {
+func (u *upgrade) shows(n *Node, q Request) {
 	n.t.Helper()
 	var run struct{ State string }
 	testwait.Poll(testwait.Timeout, func() bool {
@@ -215,7 +215,7 @@ func (u *upgrade) shows(n *node, q request) {
 func (u *upgrade) checkHostLog() {
 	got := map[int64]string{}
 	for _, q := range u.requests("TRUE") {
-		if done := u.done("h1", q.id); done != "" {
+		if done := u.Done("h1", q.id); done != "" {
 			got[q.id] = done
 		}
 		if q.state == "waiting" || q.state == "running" || q.state == "asked" {

@@ -15,6 +15,8 @@ import (
 // slowerBy is how many times as long a run may take through the relay as directly.
 const slowerBy = 1.3
 
+func program(name string) string { return filepath.Join(os.Getenv("VOLANT_BIN"), name) }
+
 func (s *server) put(name string, text []byte) string {
 	path := filepath.Join(s.dir, name)
 	if err := os.WriteFile(path, text, 0o600); err != nil {
@@ -25,7 +27,7 @@ func (s *server) put(name string, text []byte) string {
 
 // simulate starts agents that call the server and can be dialled, too.
 func (s *server) simulate(n int) {
-	cmd := exec.Command(program()+"-lab", "simulate", "--memory", "--agents", strconv.Itoa(n), "--dir", s.dir, "--call", s.put("call.json", s.call))
+	cmd := exec.Command(program("volant-lab"), "simulate", "--memory", "--agents", strconv.Itoa(n), "--dir", s.dir, "--call", s.put("call.json", s.call))
 	cmd.Stderr = os.Stderr
 	out, err := cmd.StdoutPipe()
 	if err == nil {
@@ -51,7 +53,7 @@ func (s *server) compare(n int) {
 	}
 	book := s.put("pings.yml", []byte("- hosts: all\n  gather_facts: false\n  tasks:\n"+strings.Repeat("  - ping:\n", pings)))
 	run := func(inventory, readAhead string) float64 {
-		cmd := exec.Command(program(), "playbook", "-i", filepath.Join(s.dir, inventory), book)
+		cmd := exec.Command(program("volant"), "playbook", "-i", filepath.Join(s.dir, inventory), book)
 		cmd.Env = append(os.Environ(), "VOLANT_STATE_DIR="+filepath.Join(s.dir, "state"), "VOLANT_READ_AHEAD="+readAhead, "ANSIBLE_PYTHON_INTERPRETER=/usr/bin/python3")
 		begun := time.Now()
 		out, err := cmd.CombinedOutput()

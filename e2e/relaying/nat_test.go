@@ -77,7 +77,7 @@ END`)
 	return n
 }
 
-func program() string { return filepath.Join(os.Getenv("VOLANT_BIN"), "volant") }
+func volant() string { return filepath.Join(os.Getenv("VOLANT_BIN"), "volant") }
 
 // on is a command on one of the machines.
 func (n *network) on(ctx context.Context, machine, script string) *exec.Cmd {
@@ -113,7 +113,7 @@ func (n *network) serve() {
 			n.t.Fatal(err)
 		}
 	}
-	cmd := exec.Command("ip", "netns", "exec", n.server, program(), "serve", "--dir", data)
+	cmd := exec.Command("ip", "netns", "exec", n.server, volant(), "serve", "--dir", data)
 	cmd.Env = harness.ServerEnviron(n.dir)
 	harness.StartServer(n.t, cmd)
 	n.must(n.server, "for i in $(seq 300); do curl -fs http://127.0.0.1:8440/healthz > /dev/null && exit; sleep 0.1; done; exit 1")
@@ -152,7 +152,7 @@ func TestBehindNAT(t *testing.T) {
 			n := newNetwork(t, name, udp)
 			n.serve()
 			data := filepath.Join(n.dir, "data")
-			printed := n.must(n.server, program()+" agent enrol --server-dir "+data+" --group branch 2> /dev/null")
+			printed := n.must(n.server, volant()+" agent enrol --server-dir "+data+" --group branch 2> /dev/null")
 			line := strings.Replace(strings.TrimSpace(printed), "| sudo sh", "| sh", 1)
 			out := n.boot("{ " + line + "; } || { cat /var/lib/volant-agent/log; exit 1; }; cat /var/lib/volant-agent/agent.json")
 			if !strings.Contains(out, "This host is laptop at "+serverAddress) || !strings.Contains(out, `"port": 0`) {
@@ -182,7 +182,7 @@ func (n *network) move(data string) {
 	go func() { // ends with the run
 		ctx, cancel := context.WithTimeout(context.Background(), 90*time.Second)
 		defer cancel()
-		out, _ := n.on(ctx, n.server, "VOLANT_STATE_DIR="+data+" "+program()+" playbook -i "+filepath.Join(data, "enrolled.yml")+" "+site).CombinedOutput()
+		out, _ := n.on(ctx, n.server, "VOLANT_STATE_DIR="+data+" "+volant()+" playbook -i "+filepath.Join(data, "enrolled.yml")+" "+site).CombinedOutput()
 		done <- string(out)
 	}()
 	if !testwait.Poll(time.Minute, func() bool {

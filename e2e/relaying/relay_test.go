@@ -108,7 +108,7 @@ func newServer(t *testing.T, n int) *server {
 	s.start()
 	time.Sleep(time.Second) // memory is measured at this age of the server
 	s.empty = s.Memory()
-	out, err := exec.Command(program(), "agent", "enrol", "--server-dir", data, "--hosts", strconv.Itoa(n)).Output()
+	out, err := exec.Command(program("volant"), "agent", "enrol", "--server-dir", data, "--hosts", strconv.Itoa(n)).Output()
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -1,0 +1,162 @@
+package browser_test
+
+import (
+	"net/http"
+	"net/http/httptest"
+	"net/http/httputil"
+	"net/url"
+	"strings"
+	"testing"
+
+	"github.com/chromedp/cdproto/emulation"
+	"github.com/chromedp/chromedp"
+
+	"volant/controller/server/sample"
+)
+
+// TestPages is a morning with the pages: the first login, a live run, a failed run to its
+// cause, a search, and how pages look.
+func TestPages(t *testing.T) {
+	s := NewSite(t)
+	s.look(1280, "light")
+	s.Login()
+	s.says("The replica is 4 hours behind") // the whole history is there
+
+	// From a failed run to its cause in three clicks.
+	s.click("Runs")
+	s.says("3 of 75 hosts not done")
+	s.click("infra/postgres.yml")
+	s.says("What went wrong")
+	s.click("Cause")
+	s.says("The replica is 4 hours behind its primary.")
+	s.says("db7")
+
+	// The search has the focus after a stroke of the key "/".
+	focus, err := chromedp.Run(s.Ctx, chromedp.Evaluate[string](`document.body.dispatchEvent(new KeyboardEvent("keydown", { key: "/", bubbles: true })), document.activeElement.name`))
+	if err != nil || focus != "q" {
+		t.Errorf("after / the focus is on %q: %v", focus, err)
+	}
+	s.do(chromedp.KeyEvent("free space\r"))
+	s.says("base : Upgrade packages")
+
+	s.watch()
+	s.behind()
+	s.shapes()
+	s.plain()
+
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, p := range s.problems {
+		t.Error(p)
+	}
+}
+
+// watch looks at a run while it goes on: its page follows without being loaded again.
+func (s *Site) watch() {
+	s.t.Helper()
+	run, err := sample.Begin(s.Records, sample.Run{Playbook: "slow.yml", Hosts: sample.Names("web", 50), Tasks: []sample.Task{{Name: "First step"}, {Name: "Second step"}, {Name: "Third step"}}})
+	if err != nil {
+		s.t.Fatal(err)
+	}
+	run.Step()
+	s.Open("/")
+	s.says("Running now")
+	s.click("Watch")
+	s.says("First step")
+	if _, err := chromedp.Run(s.Ctx, chromedp.Evaluate[bool]("window.here = true")); err != nil {
+		s.t.Fatal(err)
+	}
+	run.Step()
+	s.says("Second step")
+	for run.Step() {
+	}
+	if err := run.End(); err != nil {
+		s.t.Fatal(err)
+	}
+	s.says("50 hosts ok")
+	if same, err := chromedp.Run(s.Ctx, chromedp.Evaluate[bool]("window.here === true")); err != nil || !same {
+		s.t.Errorf("the page was loaded again: %v", err)
+	}
+}
+
+// behind looks at a run through a proxy that holds events back: the page asks for them.
+func (s *Site) behind() {
+	s.t.Helper()
+	to, err := url.Parse(s.address)
+	if err != nil {
+		s.t.Fatal(err)
+	}
+	through := httputil.NewSingleHostReverseProxy(to)
+	proxy := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if strings.HasPrefix(r.URL.Path, "/live") && !r.URL.Query().Has("poll") {
+			<-r.Context().Done()
+			return
+		}
+		through.ServeHTTP(w, r)
+	}))
+	defer proxy.Close()
+	s.mu.Lock()
+	direct := s.address
+	s.address = proxy.URL
+	s.mu.Unlock()
+	run, err := sample.Begin(s.Records, sample.Run{Playbook: "proxied.yml", Hosts: sample.Names("web", 50), Tasks: []sample.Task{{Name: "First step"}, {Name: "Second step"}}})
+	if err != nil {
+		s.t.Fatal(err)
+	}
+	run.Step()
+	s.Open("/runs/" + run.ID())
+	s.says("First step")
+	run.Step()
+	s.says("Second step")
+	if err := run.End(); err != nil {
+		s.t.Fatal(err)
+	}
+	s.says("50 hosts ok")
+	s.do(chromedp.Navigate("about:blank")) // nothing asks the proxy any more
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.address = direct
+}
+
+// shapes looks at each page on a phone and in the dark.
+func (s *Site) shapes() {
+	s.t.Helper()
+	patch := s.runs[len(s.runs)-4]
+	paths := []string{"/", "/runs", "/runs/" + patch, "/runs/" + patch + "/tasks/5", "/runs/" + patch + "/hosts/db3", "/hosts", "/hosts/db3", "/search?q=nginx", "/account", "/access", "/access/log"}
+	for _, path := range paths {
+		s.look(360, "dark")
+		s.Open(path)
+		wide, err := chromedp.Run(s.Ctx, chromedp.Evaluate[int]("document.scrollingElement.scrollWidth"))
+		if err != nil || wide > 360 {
+			s.t.Errorf("%s is %d wide on a phone of 360: %v", path, wide, err)
+		}
+		back, err := chromedp.Run(s.Ctx, chromedp.Evaluate[string]("getComputedStyle(document.body).backgroundColor"))
+		if err != nil || back != "rgb(21, 23, 26)" {
+			s.t.Errorf("%s in the dark has the background %s: %v", path, back, err)
+		}
+		// What people who do not see the page need.
+		missing, err := chromedp.Run(s.Ctx, chromedp.Evaluate[string](`[...document.querySelectorAll("input:not([type=hidden]), select, textarea, button")]
+			.filter(e => !(e.labels && e.labels.length) && !e.getAttribute("aria-label") && !e.textContent.trim()).map(e => e.outerHTML).join("\n")`))
+		if err != nil || missing != "" {
+			s.t.Errorf("%s has fields without a name: %s, %v", path, missing, err)
+		}
+		if heads, err := chromedp.Run(s.Ctx, chromedp.Evaluate[int](`document.querySelectorAll("h1").length`)); err != nil || heads != 1 {
+			s.t.Errorf("%s has %d main headings: %v", path, heads, err)
+		}
+	}
+	s.look(1280, "light")
+}
+
+// plain looks at pages without scripts.
+func (s *Site) plain() {
+	s.t.Helper()
+	s.do(command(emulation.SetScriptExecutionDisabled, emulation.SetScriptExecutionDisabledParams{Value: true}))
+	for path, text := range map[string]string{"/": "Needs a look", "/runs": "infra/patch.yml", "/hosts/db3": "Last result of each playbook"} {
+		s.Open(path)
+		body, err := chromedp.Run(s.Ctx, chromedp.Text("main"))
+		if err != nil || !strings.Contains(body, text) {
+			s.t.Errorf("%s without scripts: %v, %s", path, err, body)
+		}
+	}
+	s.do(command(emulation.SetScriptExecutionDisabled, emulation.SetScriptExecutionDisabledParams{}))
+}
