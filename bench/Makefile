@@ -19,17 +19,17 @@ bench-links: build ## connects, memory a link, reconnect storm with 1,000 and 10
 	@bench/links.sh
 
 bench-pages: build ## pages of `volant serve` with a year of runs, in time and memory (RUNS=n of 500 hosts each, POSTGRES=1)
-	@VOLANT_TEST_POSTGRES=$(POSTGRES) VOLANT_BIN=$(CURDIR)/bin $(GO) test ./e2e/browser -run 'TestMeasure|TestDrawn' -count=1 -timeout 60m -v -measure -runs $(or $(RUNS),2000)
+	@VOLANT_TEST_POSTGRES=$(POSTGRES) VOLANT_BIN=$(CURDIR)/bin $(GO) test ./bench/pages -run 'TestMeasure|TestDrawn' -count=1 -timeout 60m -v -measure -runs $(or $(RUNS),2000)
 
 bench-serve: T := $(if $(filter command line environment,$(origin T)),$(T),5m)
 bench-serve: build ## schedules of `volant serve` on 500 simulated hosts for T (5m), 2,000 runs an hour, the server killed every minute: none late, lost or doubled (SEED=n; SERVERS=n on PostgreSQL)
 	@bench/measure.sh ./bench/schedules TestSchedules -serve.time $(T) -serve.seed $(or $(SEED),1) -serve.servers $(or $(SERVERS),0)
 
 bench-relay: build ## 1,000 and 10,000 simulated agents that call `volant serve`, which is killed and started again (AGENTS_CALLING=n for one number)
-	@bench/measure.sh ./e2e/relaying TestComeBack -relay.agents $(or $(AGENTS_CALLING),1000$(comma)10000)
+	@bench/measure.sh ./bench/reconnect TestComeBack -relay.agents $(or $(AGENTS_CALLING),1000$(comma)10000)
 
 bench-servers: build ## one, two and three servers on PostgreSQL: idle cost, click to first task, many runs, take-over (SERVERS=n for one number)
-	@for n in $(or $(SERVERS),1 2 3); do VOLANT_BIN=$(CURDIR)/bin $(GO) test ./e2e/multiserver -run TestFigures -count=1 -v -args -servers.figures $$n || exit 1; done
+	@for n in $(or $(SERVERS),1 2 3); do VOLANT_BIN=$(CURDIR)/bin $(GO) test ./bench/scaling -run TestFigures -count=1 -v -args -servers.figures $$n || exit 1; done
 
 bench-templates: reference ## a template rendered here, by Jinja2 and by ansible-core, as a table
 	@VOLANT_ANSIBLE_CORE=$(REFERENCE) $(GO) test ./controller/lang/template/difftest -run TestSpeed -count=1 -v -args -difftest.speed

@@ -1,4 +1,4 @@
-package multiserver_test
+package multiserver
 
 import (
 	"crypto/ed25519"

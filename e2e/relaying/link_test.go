@@ -1,3 +1,4 @@
+// Package relaying_test checks agents that reach their controller through the relay of a server.
 package relaying_test
 
 import (

@@ -1,5 +1,5 @@
-// Package browser_test looks at the pages of `volant serve` with a real browser.
-package browser_test
+// Package browser looks at the pages of `volant serve` with a real browser.
+package browser
 
 import (
 	"context"

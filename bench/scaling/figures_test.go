@@ -1,4 +1,5 @@
-package multiserver_test
+// Package scaling_test measures clusters of one or more servers.
+package scaling_test
 
 import (
 	"flag"
@@ -7,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"volant/e2e/multiserver"
 	"volant/internal/testwait"
 )
 
@@ -22,7 +24,7 @@ func TestFigures(t *testing.T) {
 	for i := range burst {
 		jobs += fmt.Sprintf("  j%d: {parallel: true, vars: {pause: 1}}\n", i)
 	}
-	s := NewSite(t, 1, jobs)
+	s := multiserver.NewSite(t, 1, jobs)
 	for range *figures {
 		s.Ends(s.Add().Ask("site"), "changed")
 	}
@@ -56,7 +58,7 @@ func TestFigures(t *testing.T) {
 }
 
 // clickTime is the median time from a request until its first task has written on the host.
-func clickTime(n *Node) time.Duration {
+func clickTime(n *multiserver.Node) time.Duration {
 	var times []time.Duration
 	for range 11 {
 		begun := time.Now()
@@ -72,7 +74,7 @@ func clickTime(n *Node) time.Duration {
 }
 
 // idle is the memory and processor time of a server without work.
-func idle(n *Node) string {
+func idle(n *multiserver.Node) string {
 	const seconds = 10
 	n.Kill(false) // without the memory that hashing the administrator's password took
 	n.Start()

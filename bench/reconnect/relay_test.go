@@ -1,6 +1,6 @@
-// Package relaying_test measures agents that call `volant serve`: whether all come back after
+// Package reconnect_test measures agents that call `volant serve`: whether all come back after
 // the server was killed, without coming at once, what an idle one costs, and how long runs take.
-package relaying_test
+package reconnect_test
 
 import (
 	"flag"

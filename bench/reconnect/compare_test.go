@@ -1,4 +1,4 @@
-package relaying_test
+package reconnect_test
 
 import (
 	"bytes"

@@ -1,6 +1,6 @@
-// Package multiserver_test runs several real servers on a real PostgreSQL, with real agents behind
+// Package multiserver runs several real servers on a real PostgreSQL, with real agents behind
 // SSH, and kills, freezes and cuts them off.
-package multiserver_test
+package multiserver
 
 import (
 	"database/sql"

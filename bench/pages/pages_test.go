@@ -1,4 +1,5 @@
-package browser_test
+// Package pages_test measures the pages of a server with a year of runs.
+package pages_test
 
 import (
 	"context"
@@ -22,6 +23,7 @@ import (
 	"volant/controller/record"
 	"volant/controller/server/sample"
 	"volant/controller/server/store/storetest"
+	"volant/e2e/browser"
 	"volant/e2e/harness"
 	"volant/internal/testwait"
 )
@@ -281,7 +283,7 @@ func TestDrawn(t *testing.T) {
 	if !*measure {
 		t.Skip("only with -measure")
 	}
-	s := NewSite(t)
+	s := browser.NewSite(t)
 	hosts := sample.Names("web", benchHosts)
 	id := writeLarge(t, s.Records, hosts, map[string][]string{"even": hosts[:250], "odd": hosts[250:]})
 	s.Login()
