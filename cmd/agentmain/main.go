@@ -23,9 +23,9 @@ import (
 
 	"github.com/alecthomas/kong"
 
-	"volant/cmd/internal/manual"
 	"volant/cmd/internal/private"
 	"volant/hostagent/subtask"
+	"volant/internal/manual"
 	"volant/internal/procs"
 	"volant/wire"
 )

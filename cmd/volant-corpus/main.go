@@ -8,7 +8,7 @@ import (
 
 	"github.com/alecthomas/kong"
 
-	"volant/cmd/internal/manual"
+	"volant/internal/manual"
 	"volant/wire"
 )
 

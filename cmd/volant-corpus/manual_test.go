@@ -7,7 +7,7 @@ import (
 
 	"github.com/alecthomas/kong"
 
-	"volant/cmd/internal/manual"
+	"volant/internal/manual"
 )
 
 var update = flag.Bool("update", false, "write the generated parts of docs")

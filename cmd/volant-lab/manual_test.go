@@ -5,7 +5,7 @@ import (
 	"os"
 	"testing"
 
-	"volant/cmd/internal/manual"
+	"volant/internal/manual"
 )
 
 var update = flag.Bool("update", false, "write the generated parts of docs")

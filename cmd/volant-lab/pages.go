@@ -1,6 +1,6 @@
 package main
 
-import "volant/cmd/internal/manual"
+import "volant/internal/manual"
 
 // pages is the manual's prose.
 var pages = map[string]manual.Page{

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"volant/cmd/internal/manual"
+	"volant/internal/manual"
 )
 
 // completionMain writes a completion script.

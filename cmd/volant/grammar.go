@@ -3,7 +3,7 @@ package main
 import (
 	"slices"
 
-	"volant/cmd/internal/argparse"
+	"volant/internal/py/argparse"
 )
 
 // Options of ansible-core's commands in the order their usage has them.

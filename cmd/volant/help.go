@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strings"
 
-	"volant/cmd/internal/argparse"
-	"volant/cmd/internal/manual"
+	"volant/internal/manual"
+	"volant/internal/py/argparse"
 )
 
 // common are the options that --help shows, those that people need most first. Commands

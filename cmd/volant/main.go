@@ -19,7 +19,6 @@ import (
 
 	"volant/bootstrap"
 	"volant/cmd/agentmain"
-	"volant/cmd/internal/argparse"
 	"volant/cmd/internal/private"
 	"volant/controller/events"
 	"volant/controller/lease"
@@ -28,6 +27,7 @@ import (
 	"volant/controller/usererr"
 	"volant/internal/heap"
 	"volant/internal/keyfile"
+	"volant/internal/py/argparse"
 	"volant/internal/suggest"
 	"volant/wire"
 )

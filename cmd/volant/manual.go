@@ -11,8 +11,8 @@ import (
 
 	"github.com/alecthomas/kong"
 
-	"volant/cmd/internal/manual"
 	"volant/controller/run"
+	"volant/internal/manual"
 )
 
 // names are the commands for users, sorted.

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"volant/cmd/internal/manual"
+	"volant/internal/manual"
 )
 
 var update = flag.Bool("update", false, "write the generated parts of docs")

@@ -8,11 +8,11 @@ import (
 	"strings"
 	"time"
 
-	"volant/cmd/internal/argparse"
 	"volant/controller/config"
 	"volant/controller/events"
 	"volant/controller/run"
 	"volant/internal/atomicfile"
+	"volant/internal/py/argparse"
 	"volant/metrics"
 	"volant/wire"
 )

@@ -11,8 +11,8 @@ import (
 	"strings"
 	"testing"
 
-	"volant/cmd/internal/argparse"
 	"volant/controller/run"
+	"volant/internal/py/argparse"
 )
 
 // sentWithOn runs a command line with --on against a server that refuses every launch. It returns

@@ -11,9 +11,9 @@ import (
 
 	"github.com/alecthomas/kong"
 
-	"volant/cmd/internal/argparse"
 	"volant/controller/run"
 	"volant/controller/usererr"
+	"volant/internal/py/argparse"
 )
 
 // Option groups that several commands have, named as ansible-core's.

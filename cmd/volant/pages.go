@@ -1,6 +1,6 @@
 package main
 
-import "volant/cmd/internal/manual"
+import "volant/internal/manual"
 
 // Parts of pages that several commands share.
 var (

@@ -3,7 +3,7 @@ package main
 import (
 	"strings"
 
-	"volant/cmd/internal/argparse"
+	"volant/internal/py/argparse"
 	"volant/internal/suggest"
 )
 
