@@ -13,7 +13,7 @@ import (
 
 // installOffline is setup without internet.
 func (p *project) installOffline(ctx context.Context, python, dir string) error {
-	core, collections, err := offline.Install(ctx, p.Absolute(dir), p.coreDir(), python, p.stderr)
+	core, collections, err := offline.InstallOffline(ctx, p.Absolute(dir), p.coreDir(), python, p.stderr)
 	if err != nil {
 		return err
 	}

@@ -43,7 +43,7 @@ func (b *Bundle) Write(ctx context.Context, file string) ([]string, error) {
 	}
 	defer os.RemoveAll(dir) //nolint:errcheck // below the directory of temporary files
 	for _, version := range pythons {
-		if err := run(ctx, b.Out, b.Core.Python, "-m", "pip", "download", "--quiet", "--disable-pip-version-check", "--only-binary=:all:",
+		if err := runTool(ctx, b.Out, b.Core.Python, "-m", "pip", "download", "--quiet", "--disable-pip-version-check", "--only-binary=:all:",
 			"--python-version", version, "--dest", dir, "ansible-core=="+union.CoreVersion); err != nil {
 			return nil, fmt.Errorf("fetching ansible-core %s for Python %s: %w", union.CoreVersion, version, err)
 		}
@@ -88,9 +88,9 @@ func (b *Bundle) pack(w io.Writer, files []string) error {
 	return errors.Join(archive.Close(), packed.Close())
 }
 
-// Install installs ansible-core from the wheels of a directory into a virtual environment
+// InstallOffline installs ansible-core from the wheels of a directory into a virtual environment
 // of its own, env, and the collections that lie beside them. Nothing is fetched.
-func Install(ctx context.Context, dir, env, python string, out io.Writer) (*union.Core, []string, error) {
+func InstallOffline(ctx context.Context, dir, env, python string, out io.Writer) (*union.Core, []string, error) {
 	files, err := filepath.Glob(filepath.Join(dir, "*"))
 	if err != nil {
 		return nil, nil, err
@@ -134,14 +134,14 @@ func collections(files []string) []string {
 func galaxy(ctx context.Context, out io.Writer, core *union.Core, args ...string) error {
 	var said bytes.Buffer
 	command, _ := core.Command("ansible-galaxy", append([]string{"collection"}, args...)...)
-	err := run(ctx, &said, command[0], command[1:]...)
+	err := runTool(ctx, &said, command[0], command[1:]...)
 	if err != nil {
 		_, _ = out.Write(said.Bytes())
 	}
 	return err
 }
 
-func run(ctx context.Context, out io.Writer, name string, args ...string) error {
+func runTool(ctx context.Context, out io.Writer, name string, args ...string) error {
 	cmd := exec.CommandContext(ctx, name, args...)
 	cmd.Stdout, cmd.Stderr = out, out
 	return cmd.Run()
