@@ -7,13 +7,12 @@ import (
 	"path/filepath"
 	"strings"
 
-	"volant/controller/offline"
 	"volant/controller/union"
 )
 
 // installOffline is setup without internet.
 func (p *project) installOffline(ctx context.Context, python, dir string) error {
-	core, collections, err := offline.InstallOffline(ctx, p.Absolute(dir), p.coreDir(), python, p.stderr)
+	core, collections, err := union.InstallOffline(ctx, p.Absolute(dir), p.coreDir(), python, p.stderr)
 	if err != nil {
 		return err
 	}
@@ -37,7 +36,7 @@ func (p *project) bundle(ctx context.Context, python, file, requirements string)
 	for _, ending := range []string{".tgz", ".gz", ".tar"} {
 		name = strings.TrimSuffix(name, ending)
 	}
-	b := offline.Bundle{Core: core, Program: p.Program, Requirements: requirements, Name: name, Out: p.stderr}
+	b := union.Bundle{Core: core, Program: p.Program, Requirements: requirements, Name: name, Out: p.stderr}
 	collections, err := b.Write(ctx, p.Absolute(file))
 	if err != nil {
 		return err

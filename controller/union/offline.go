@@ -1,6 +1,4 @@
-// Package offline packs what a controller needs into one archive, for machines that reach
-// neither a package index nor Galaxy, and installs it there.
-package offline
+package union
 
 import (
 	"archive/tar"
@@ -17,7 +15,6 @@ import (
 	"strings"
 	"time"
 
-	"volant/controller/union"
 	"volant/internal/atomicfile"
 )
 
@@ -27,7 +24,7 @@ var pythons = []string{"3.11", "3.12", "3.13"}
 
 // Bundle is what an archive is made of.
 type Bundle struct {
-	Core         *union.Core // an ansible-core whose pip and ansible-galaxy fetch
+	Core         *Core // an ansible-core whose pip and ansible-galaxy fetch
 	Program      string      // volant's file
 	Requirements string      // file that names collections, "" for none
 	Name         string      // of the archive's only directory
@@ -44,8 +41,8 @@ func (b *Bundle) Write(ctx context.Context, file string) ([]string, error) {
 	defer os.RemoveAll(dir) //nolint:errcheck // below the directory of temporary files
 	for _, version := range pythons {
 		if err := runTool(ctx, b.Out, b.Core.Python, "-m", "pip", "download", "--quiet", "--disable-pip-version-check", "--only-binary=:all:",
-			"--python-version", version, "--dest", dir, "ansible-core=="+union.CoreVersion); err != nil {
-			return nil, fmt.Errorf("fetching ansible-core %s for Python %s: %w", union.CoreVersion, version, err)
+			"--python-version", version, "--dest", dir, "ansible-core=="+CoreVersion); err != nil {
+			return nil, fmt.Errorf("fetching ansible-core %s for Python %s: %w", CoreVersion, version, err)
 		}
 	}
 	if b.Requirements != "" {
@@ -90,15 +87,15 @@ func (b *Bundle) pack(w io.Writer, files []string) error {
 
 // InstallOffline installs ansible-core from the wheels of a directory into a virtual environment
 // of its own, env, and the collections that lie beside them. Nothing is fetched.
-func InstallOffline(ctx context.Context, dir, env, python string, out io.Writer) (*union.Core, []string, error) {
+func InstallOffline(ctx context.Context, dir, env, python string, out io.Writer) (*Core, []string, error) {
 	files, err := filepath.Glob(filepath.Join(dir, "*"))
 	if err != nil {
 		return nil, nil, err
 	}
 	if !slices.ContainsFunc(files, func(f string) bool { return strings.HasSuffix(f, ".whl") }) {
-		return nil, nil, fmt.Errorf("%s has no wheels: `volant setup --bundle FILE` makes an archive with them, or: pip download ansible-core==%s", dir, union.CoreVersion)
+		return nil, nil, fmt.Errorf("%s has no wheels: `volant setup --bundle FILE` makes an archive with them, or: pip download ansible-core==%s", dir, CoreVersion)
 	}
-	core, err := union.Setup(ctx, env, python, out, "--no-index", "--find-links", dir)
+	core, err := Setup(ctx, env, python, out, "--no-index", "--find-links", dir)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -131,7 +128,7 @@ func collections(files []string) []string {
 
 // galaxy runs `ansible-galaxy collection` of an ansible-core, with the user's settings.
 // What it says is shown only if it fails: it warns of the place that we choose.
-func galaxy(ctx context.Context, out io.Writer, core *union.Core, args ...string) error {
+func galaxy(ctx context.Context, out io.Writer, core *Core, args ...string) error {
 	var said bytes.Buffer
 	command, _ := core.Command("ansible-galaxy", append([]string{"collection"}, args...)...)
 	err := runTool(ctx, &said, command[0], command[1:]...)
