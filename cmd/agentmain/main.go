@@ -86,5 +86,5 @@ type manualCmd struct{ manual.Cmd }
 
 // Run implements the command.
 func (c *manualCmd) Run(ctx *kong.Context) error {
-	return c.Write(os.Stdout, ctx.Kong, pages, wire.Release())
+	return c.Write(ctx.Kong, pages, wire.Release())
 }

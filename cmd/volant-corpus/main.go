@@ -21,7 +21,7 @@ func main() {
 	var c cli
 	k := kong.Parse(&c, kong.Name("volant-corpus"), kong.Help(manual.Printer(pages)), kong.UsageOnError())
 	if k.Command() == "manual" {
-		if err := c.Manual.Write(os.Stdout, k.Kong, pages, wire.Release()); err != nil {
+		if err := c.Manual.Write(k.Kong, pages, wire.Release()); err != nil {
 			fmt.Fprintln(os.Stderr, "volant-corpus:", err)
 			os.Exit(2)
 		}

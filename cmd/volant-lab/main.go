@@ -91,7 +91,7 @@ func (c *manualCmd) Run(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	return c.Write(os.Stdout, k, pages, wire.Release())
+	return c.Write(k, pages, wire.Release())
 }
 
 // exitCode is the status of a command that exec ran.

@@ -93,37 +93,36 @@ type command func(ctx context.Context, p *process, args []string) error
 
 // commands are the subcommands of volant.
 var commands = map[string]command{
-	"playbook":      playbookMain,
-	"pull":          pullMain,
-	"console":       consoleMain,
-	"runs":          runsMain,
-	"serve":         serveMain,
-	"adhoc":         adhocMain,
-	"ask":           askMain,
-	"agent":         agentMain,
-	"shims":         shimsMain,
-	"setup":         setupMain,
-	"inventory":     inventoryMain,
-	"vault":         vaultMain,
-	"config":        configMain,
-	"bench":         benchMain,
-	"doc":           docMain,
-	"check":         checkMain,
-	"completion":    completionMain,
-	"compatibility": compatibilityMain, // of the project's own making
-	"manual":        manualMain,        // of the project's own making
-	"scan":          scanMain,          // by the server only
-	"pool":          poolMain,          // by runs only
-	"worker":        workerMain,        // by the local session only
-	"job":           jobMain,           // by the local session only
-	"release":       releaseMain,       // by the local session only
+	"playbook":   playbookMain,
+	"pull":       pullMain,
+	"console":    consoleMain,
+	"runs":       runsMain,
+	"serve":      serveMain,
+	"adhoc":      adhocMain,
+	"ask":        askMain,
+	"agent":      agentMain,
+	"shims":      shimsMain,
+	"setup":      setupMain,
+	"inventory":  inventoryMain,
+	"vault":      vaultMain,
+	"config":     configMain,
+	"bench":      benchMain,
+	"doc":        docMain,
+	"check":      checkMain,
+	"completion": completionMain,
+	"manual":     manualMain,  // by installers only
+	"scan":       scanMain,    // by the server only
+	"pool":       poolMain,    // by runs only
+	"worker":     workerMain,  // by the local session only
+	"job":        jobMain,     // by the local session only
+	"release":    releaseMain, // by the local session only
 }
 
 // drives are the commands that work on hosts.
 var drives = map[string]bool{"playbook": true, "adhoc": true, "ask": true, "console": true}
 
 // hidden are the commands that no user calls.
-var hidden = map[string]bool{"scan": true, "pool": true, "worker": true, "job": true, "release": true, "compatibility": true, "manual": true}
+var hidden = map[string]bool{"scan": true, "pool": true, "worker": true, "job": true, "release": true, "manual": true}
 
 func find(name string) command { return commands[name] }
 

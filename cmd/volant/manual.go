@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"maps"
 	"slices"
 	"strings"
@@ -101,16 +100,13 @@ func helpMain(_ context.Context, p *process, args []string) error {
 	return nil
 }
 
-// manualMain writes the manual: docs/reference/commands.md's part, or man pages.
+// manualMain writes the man pages.
 func manualMain(_ context.Context, p *process, args []string) error {
 	var opt struct {
-		Man string `help:"Write man pages into this directory."`
+		Man string `required:"" help:"Write man pages into this directory."`
 	}
 	if err := parse(p, &opt, "Write the manual.", args); err != nil {
 		return err
-	}
-	if opt.Man == "" {
-		return p.commandsText(p.stdout)
 	}
 	if err := topPage().WriteMan(opt.Man, release()); err != nil {
 		return err
@@ -138,28 +134,3 @@ func topPage() *manual.Command {
 }
 
 func upper(s string) string { return strings.ToUpper(s[:1]) + s[1:] }
-
-// commandsText is volant's part of docs/reference/commands.md. What several commands share
-// stands there once.
-func (p *process) commandsText(w io.Writer) error {
-	top := topPage()
-	top.See = nil
-	commands := []*manual.Command{top}
-	for _, n := range names() {
-		c, err := p.commandPage(strings.TrimPrefix(n, "volant "), n)
-		if err != nil {
-			return err
-		}
-		commands = append(commands, c)
-	}
-	shared := manual.TakeShared(commands)
-	for i, c := range commands {
-		c.Markdown(w, 2)
-		fmt.Fprintln(w)
-		if i == 0 {
-			shared.Markdown(w)
-			fmt.Fprintln(w)
-		}
-	}
-	return nil
-}

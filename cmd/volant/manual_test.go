@@ -3,6 +3,8 @@ package main
 import (
 	"bytes"
 	"flag"
+	"fmt"
+	"io"
 	"os"
 	"os/exec"
 	"strings"
@@ -137,4 +139,29 @@ COMP_WORDS=(volant play); COMP_CWORD=1; _volant; echo "${COMPREPLY[@]}"`).Combin
 	if err != nil || string(got) != "--list-tags --list-tasks\nencrypt_string\nuninstall\nplaybook\n" && string(got) != "--list-tasks\nencrypt_string\nuninstall\nplaybook\n" {
 		t.Errorf("%v, got %q", err, got)
 	}
+}
+
+// commandsText is volant's part of docs/reference/commands.md. What several commands share
+// stands there once.
+func (p *process) commandsText(w io.Writer) error {
+	top := topPage()
+	top.See = nil
+	commands := []*manual.Command{top}
+	for _, n := range names() {
+		c, err := p.commandPage(strings.TrimPrefix(n, "volant "), n)
+		if err != nil {
+			return err
+		}
+		commands = append(commands, c)
+	}
+	shared := manual.TakeShared(commands)
+	for i, c := range commands {
+		manual.Markdown(w, c, 2)
+		fmt.Fprintln(w)
+		if i == 0 {
+			shared.Markdown(w)
+			fmt.Fprintln(w)
+		}
+	}
+	return nil
 }

@@ -1,62 +1,118 @@
 package main
 
 import (
-	"bytes"
-	"os"
-	"path/filepath"
-	"reflect"
+	"fmt"
+	"io"
+	"maps"
+	"slices"
 	"strings"
-	"testing"
 
 	"volant/controller/config"
 )
 
-func TestSettingsDocument(t *testing.T) {
-	var b bytes.Buffer
-	settingsText(&b)
-	holds(t, "../../docs/settings.md", "settings", b.String())
+// settingsText is the generated part of docs/settings.md: every setting, by the sections of
+// ansible.cfg.
+func settingsText(w io.Writer) {
+	sections, ignored := map[string][]config.Setting{}, []config.Setting{}
+	for _, s := range config.Settings() {
+		acted, _, _ := config.Standing(s.Name)
+		switch {
+		case !acted && !s.Own():
+			ignored = append(ignored, s)
+		case len(s.Ini) == 0:
+			sections[""] = append(sections[""], s)
+		default:
+			sections[s.Ini[0].Section] = append(sections[s.Ini[0].Section], s)
+		}
+	}
+	names := slices.DeleteFunc(slices.Sorted(maps.Keys(sections)), func(s string) bool { return s == "volant" || s == "" })
+	fmt.Fprint(w, "## Settings of Volant alone\n\nIn the section `[volant]`. Those with a variable may differ between groups and hosts.\n\n"+
+		"| key | default | example | meaning |\n| --- | --- | --- | --- |\n")
+	for _, s := range sections["volant"] {
+		settingRow(w, s)
+	}
+	fmt.Fprint(w, "\n## Settings of ansible-core\n")
+	for _, name := range names {
+		fmt.Fprintf(w, "\n### Section `[%s]`\n\n| key | default | example | meaning |\n| --- | --- | --- | --- |\n", name)
+		for _, s := range sections[name] {
+			settingRow(w, s)
+		}
+	}
+	fmt.Fprint(w, "\n### Not in ansible.cfg\n\n| setting | default | example | meaning |\n| --- | --- | --- | --- |\n")
+	for _, s := range sections[""] {
+		settingRow(w, s)
+	}
+	fmt.Fprint(w, "\n## Settings without effect\n\nThey are checked and shown by `volant config`. Setting one of the first kind gives a warning.\n\n| setting | why | a warning |\n| --- | --- | --- |\n")
+	for _, warned := range []bool{true, false} {
+		for _, s := range ignored {
+			if _, why, warns := config.Standing(s.Name); warns == warned {
+				row(w, code(s.Name), why, yes(warns))
+			}
+		}
+	}
+	inertText(w)
 }
 
-// TestSettingExamples: every setting that is acted on has a meaning and an example in
-// docs/settings.md, and the example is a value of its own.
-func TestSettingExamples(t *testing.T) {
-	known := map[string]bool{}
+// inertText lists the variables and plugin options without effect.
+func inertText(w io.Writer) {
+	fmt.Fprint(w, "\n## Variables and plugin options without effect\n\nVolant honors every other variable of ansible-core's settings and of its shell, connection and "+
+		"become plugins.\nThose marked *yes* give a warning once per run and in `volant check`, unless the value is the default.\n\n"+
+		"| of | variables, environment and keys | why | a warning |\n| --- | --- | --- | --- |\n")
+	for _, in := range config.InertOptions {
+		names := "all of its own"
+		if in.Options != nil {
+			var all []string
+			for _, s := range in.Settings() {
+				all = append(append(all, s.Vars...), s.Env...)
+				for _, e := range s.Ini {
+					all = append(all, "["+e.Section+"] "+e.Key)
+				}
+			}
+			names = codes(all)
+		}
+		row(w, in.Kind+" "+code(in.Plugin), names, in.Why, yes(in.Warn))
+	}
 	for _, s := range config.Settings() {
-		words, ok := wordsOf[s.Name]
-		acted, _, _ := config.Standing(s.Name)
-		known[s.Name] = acted || s.Own()
-		switch {
-		case !known[s.Name]:
-			continue
-		case !ok || (words.example == "") != (len(s.Ini) == 0) || words.meaning == "" && s.Text == "":
-			t.Errorf("%s needs an example and a meaning in settingwords.go", s.Name)
-			continue
-		case len(s.Ini) == 0:
-			continue
-		}
-		dir := t.TempDir()
-		file := filepath.Join(dir, "ansible.cfg")
-		text := "[" + s.Ini[0].Section + "]\n" + s.Ini[0].Key + " = " + words.example + "\n"
-		if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
-			t.Fatal(err)
-		}
-		none := func(string) (string, bool) { return "", false }
-		set, err := config.Load(config.Source{Getenv: none, Dir: dir, Home: dir, File: file})
-		if err != nil {
-			t.Errorf("%s: %v", strings.TrimSpace(text), err)
-			continue
-		}
-		unset, err := config.Load(config.Source{Getenv: none, Dir: t.TempDir(), Home: dir})
-		if err != nil {
-			t.Fatal(err)
-		}
-		if !set.IsSet(s.Name) || reflect.DeepEqual(set.Get(s.Name), unset.Get(s.Name)) {
-			t.Errorf("%s leaves %s as it is: %v", strings.TrimSpace(text), s.Name, set.Get(s.Name))
+		if acted, why, warns := config.Standing(s.Name); !acted && len(s.Vars) > 0 {
+			row(w, code(s.Name), codes(s.Vars), why, yes(warns))
 		}
 	}
-	for name := range wordsOf {
-		if !known[name] {
-			t.Errorf("settingwords.go has %s, which is no setting that is acted on", name)
+}
+
+// settingRow has a setting under its key, with the variables that set it, too.
+func settingRow(w io.Writer, s config.Setting) {
+	words := wordsOf[s.Name]
+	key, example, meaning := code(s.Name), "", words.meaning
+	if len(s.Ini) > 0 {
+		key, example = code(s.Ini[0].Key), code(s.Ini[0].Key+" = "+words.example)
+	}
+	if len(s.Env) > 0 {
+		key += ", " + code(s.Env[0])
+	}
+	if s.Own() {
+		meaning = s.Text
+		for _, v := range s.Vars {
+			key += ", variable " + code(v)
 		}
 	}
+	row(w, key, settingDefault(s), example, meaning)
+}
+
+// settingDefault is a default as a user would write it.
+func settingDefault(s config.Setting) string {
+	text := ""
+	switch d := s.Default.(type) {
+	case nil:
+	case []string:
+		text = strings.Join(d, ",")
+	default:
+		text = fmt.Sprint(d)
+	}
+	if path, ok := strings.CutPrefix(text, `{{ ANSIBLE_HOME ~ "`); ok { // below the directory that the setting home names
+		text = "~/.ansible" + strings.TrimSuffix(path, `" }}`)
+	}
+	if text == "" {
+		return ""
+	}
+	return code(text)
 }

@@ -48,7 +48,7 @@ func codeOutside(t *testing.T) map[string]string {
 				return fs.SkipDir
 			case !strings.HasSuffix(path, ".go") || strings.HasSuffix(path, "_test.go"):
 				return nil
-			case d.Name() == "settingwords.go", d.Name() == "onoptions.go": // only describe or refuse them
+			case d.Name() == "onoptions.go": // only refuses them
 				return nil
 			}
 			b, err := os.ReadFile(path)

@@ -7,27 +7,14 @@ import (
 	"github.com/alecthomas/kong"
 )
 
-// Cmd is the hidden command `manual` of a program: it writes the program's
-// part of docs/reference/commands.md, or its man page.
+// Cmd is the hidden command `manual` of a program: it writes the program's man page.
 type Cmd struct {
-	Man string `help:"Write a man page into this directory." placeholder:"DIR"`
+	Man string `required:"" help:"Write a man page into this directory." placeholder:"DIR"`
 }
 
 // Write does it. pages has the program's prose by the full names of commands.
-func (c *Cmd) Write(w io.Writer, k *kong.Kong, pages map[string]Page, release string) error {
-	top := Of(k.Model.Node, k.Model.Name, pages)
-	if c.Man != "" {
-		return top.WriteMan(c.Man, release)
-	}
-	top.Markdown(w, 2)
-	return nil
-}
-
-// Text is the program's part of docs/reference/commands.md.
-func Text(k *kong.Kong, pages map[string]Page) string {
-	var b strings.Builder
-	Of(k.Model.Node, k.Model.Name, pages).Markdown(&b, 2)
-	return b.String()
+func (c *Cmd) Write(k *kong.Kong, pages map[string]Page, release string) error {
+	return Of(k.Model.Node, k.Model.Name, pages).WriteMan(c.Man, release)
 }
 
 // Printer prints --help as the pages have it.

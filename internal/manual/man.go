@@ -24,7 +24,7 @@ func (c *Command) Man(w io.Writer, release string) {
 		}
 		fmt.Fprintf(w, "%s\n", strings.Replace(roff(u), roff(c.Name), `\fB`+roff(c.Name)+`\fR`, 1))
 	}
-	fmt.Fprintf(w, ".SH DESCRIPTION\n%s.\n", line(upperFirst(c.Summary)))
+	fmt.Fprintf(w, ".SH DESCRIPTION\n%s.\n", line(UpperFirst(c.Summary)))
 	for _, t := range c.Text {
 		fmt.Fprintf(w, ".PP\n%s\n", line(t))
 	}
@@ -53,7 +53,7 @@ func (c *Command) Man(w io.Writer, release string) {
 // manCommand writes a subcommand within its parent's page.
 func (c *Command) manCommand(w io.Writer) {
 	if len(c.Children) == 0 {
-		fmt.Fprintf(w, ".SH %s\n%s.\n", quote(strings.ToUpper(c.Name)), line(upperFirst(c.Summary)))
+		fmt.Fprintf(w, ".SH %s\n%s.\n", quote(strings.ToUpper(c.Name)), line(UpperFirst(c.Summary)))
 		for _, u := range c.Usage {
 			fmt.Fprintf(w, ".PP\n%s\n", line(u))
 		}

@@ -4,12 +4,14 @@ import (
 	"fmt"
 	"io"
 	"strings"
+
+	"github.com/alecthomas/kong"
 )
 
 // Markdown writes the command's part of docs/reference/commands.md, with a heading of
 // that level.
-func (c *Command) Markdown(w io.Writer, level int) {
-	fmt.Fprintf(w, "%s %s\n\n%s.\n", strings.Repeat("#", level), c.Name, upperFirst(c.Summary))
+func Markdown(w io.Writer, c *Command, level int) {
+	fmt.Fprintf(w, "%s %s\n\n%s.\n", strings.Repeat("#", level), c.Name, UpperFirst(c.Summary))
 	if len(c.Children) == 0 || level == 2 {
 		fmt.Fprintf(w, "\n    %s\n", strings.Join(c.Usage, "\n    "))
 	}
@@ -44,7 +46,7 @@ func (c *Command) Markdown(w io.Writer, level int) {
 	}
 	for _, ch := range c.Children {
 		fmt.Fprintln(w)
-		ch.Markdown(w, level+1)
+		Markdown(w, ch, level+1)
 	}
 }
 
@@ -66,9 +68,9 @@ func escapeCell(s string) string {
 	return strings.NewReplacer("|", `\|`, "<", "&lt;", "*", `\*`).Replace(s)
 }
 
-func upperFirst(s string) string {
-	if s == "" {
-		return s
-	}
-	return strings.ToUpper(s[:1]) + s[1:]
+// Text is the program's part of docs/reference/commands.md.
+func Text(k *kong.Kong, pages map[string]Page) string {
+	var b strings.Builder
+	Markdown(&b, Of(k.Model.Node, k.Model.Name, pages), 2)
+	return b.String()
 }

@@ -1,6 +1,5 @@
-// Package manual writes what a command's users read: --help, its part of
-// docs/reference/commands.md and its man page, all from the structs the command line is
-// parsed with and a page of prose beside them.
+// Package manual writes what a command's users read: --help and its man page, from the
+// structs the command line is parsed with and a page of prose beside them.
 package manual
 
 import (
@@ -194,4 +193,11 @@ func describe(f *kong.Flag) string {
 		text += " Required."
 	}
 	return strings.TrimSpace(text)
+}
+
+func UpperFirst(s string) string {
+	if s == "" {
+		return s
+	}
+	return strings.ToUpper(s[:1]) + s[1:]
 }

@@ -17,7 +17,7 @@ func (c *Command) Short(w io.Writer, width int, common []string) {
 	}
 	(&Command{Usage: usage}).WriteUsage(w)
 	fmt.Fprintln(w)
-	para(w, upperFirst(c.Summary)+".", 0, width)
+	para(w, UpperFirst(c.Summary)+".", 0, width)
 	if len(c.Examples) > 0 {
 		fmt.Fprint(w, "\nExamples:\n")
 		for _, e := range c.Examples[:min(len(c.Examples), 4)] {

@@ -1,8 +1,6 @@
 package main
 
 import (
-	"bytes"
-	"context"
 	"fmt"
 	"io"
 	"maps"
@@ -16,18 +14,6 @@ import (
 	"volant/controller/union"
 	"volant/hostagent/modules"
 )
-
-// compatibilityMain writes the tables of docs/reference/compatibility.md.
-func compatibilityMain(_ context.Context, p *process, args []string) error {
-	var opt struct{}
-	if err := parse(p, &opt, "Write the tables of docs/reference/compatibility.md.", args); err != nil {
-		return err
-	}
-	var b bytes.Buffer
-	compatibilityText(&b)
-	_, err := p.stdout.Write(b.Bytes())
-	return err
-}
 
 // compatibilityText is written from the tables that the engine itself uses.
 func compatibilityText(w io.Writer) {
