@@ -7,7 +7,7 @@ import (
 
 	"github.com/alecthomas/kong"
 
-	"volant/internal/manual"
+	"volant/internal/manual/manualtest"
 )
 
 var update = flag.Bool("update", false, "write the generated parts of docs")
@@ -19,9 +19,9 @@ func TestCommandsDocument(t *testing.T) {
 		t.Fatal(err)
 	}
 	const file = "../../docs/reference/commands.md"
-	text := manual.Text(k, pages)
+	text := manualtest.Text(k, pages)
 	if *update {
-		if err := manual.Replace(file, "volant-agent", text); err != nil {
+		if err := manualtest.Replace(file, "volant-agent", text); err != nil {
 			t.Fatal(err)
 		}
 		return
@@ -30,7 +30,7 @@ func TestCommandsDocument(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if part, ok := manual.Part(string(b), "volant-agent"); !ok || part != text {
+	if part, ok := manualtest.Part(string(b), "volant-agent"); !ok || part != text {
 		t.Errorf("%s is not what the code says; make golden writes it anew", file)
 	}
 }

@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"volant/internal/manual"
+	"volant/internal/manual/manualtest"
 )
 
 var update = flag.Bool("update", false, "write the generated parts of docs")
@@ -19,7 +20,7 @@ var update = flag.Bool("update", false, "write the generated parts of docs")
 func holds(t *testing.T, file, name, text string) {
 	t.Helper()
 	if *update {
-		if err := manual.Replace(file, name, text); err != nil {
+		if err := manualtest.Replace(file, name, text); err != nil {
 			t.Fatal(err)
 		}
 		return
@@ -28,7 +29,7 @@ func holds(t *testing.T, file, name, text string) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	part, ok := manual.Part(string(b), name)
+	part, ok := manualtest.Part(string(b), name)
 	if !ok || part != text {
 		t.Errorf("%s is not what the code says; make golden writes it anew", file)
 	}
@@ -154,9 +155,9 @@ func (p *process) commandsText(w io.Writer) error {
 		}
 		commands = append(commands, c)
 	}
-	shared := manual.TakeShared(commands)
+	shared := manualtest.TakeShared(commands)
 	for i, c := range commands {
-		manual.Markdown(w, c, 2)
+		manualtest.Markdown(w, c, 2)
 		fmt.Fprintln(w)
 		if i == 0 {
 			shared.Markdown(w)

@@ -1,9 +1,11 @@
-package manual
+package manualtest
 
 import (
 	"fmt"
 	"io"
 	"strings"
+
+	"volant/internal/manual"
 )
 
 // Shared is what the commands of a program say of exit codes, variables and files, each
@@ -15,13 +17,13 @@ const many = 9
 
 // sharedItem is an item with the commands that have it.
 type sharedItem struct {
-	Item
+	manual.Item
 	of []string
 }
 
 // TakeShared collects these items from commands, which have none afterwards. The first
 // command is the program itself.
-func TakeShared(commands []*Command) *Shared {
+func TakeShared(commands []*manual.Command) *Shared {
 	s := &Shared{}
 	for i, c := range commands {
 		name := strings.TrimPrefix(c.Name, commands[0].Name+" ")
@@ -35,7 +37,7 @@ func TakeShared(commands []*Command) *Shared {
 }
 
 // collect puts items behind those of the same term.
-func collect(all []sharedItem, items []Item, name string) []sharedItem {
+func collect(all []sharedItem, items []manual.Item, name string) []sharedItem {
 next:
 	for _, it := range items {
 		at := len(all)

@@ -1,4 +1,6 @@
-package manual
+// Package manualtest writes the generated parts of the documents. Only tests use it, so it is
+// in no program.
+package manualtest
 
 import (
 	"fmt"
@@ -6,12 +8,14 @@ import (
 	"strings"
 
 	"github.com/alecthomas/kong"
+
+	"volant/internal/manual"
 )
 
 // Markdown writes the command's part of docs/reference/commands.md, with a heading of
 // that level.
-func Markdown(w io.Writer, c *Command, level int) {
-	fmt.Fprintf(w, "%s %s\n\n%s.\n", strings.Repeat("#", level), c.Name, UpperFirst(c.Summary))
+func Markdown(w io.Writer, c *manual.Command, level int) {
+	fmt.Fprintf(w, "%s %s\n\n%s.\n", strings.Repeat("#", level), c.Name, manual.UpperFirst(c.Summary))
 	if len(c.Children) == 0 || level == 2 {
 		fmt.Fprintf(w, "\n    %s\n", strings.Join(c.Usage, "\n    "))
 	}
@@ -20,10 +24,10 @@ func Markdown(w io.Writer, c *Command, level int) {
 	}
 	rows(w, "argument", "", c.Args)
 	for _, g := range c.Groups {
-		var list []Item
+		var list []manual.Item
 		for _, o := range g.Options {
 			if o.Spelling = strings.TrimSpace(o.Spelling); len(c.Children) == 0 || o.Spelling != "-h, --help" {
-				list = append(list, Item{o.Spelling, o.Text})
+				list = append(list, manual.Item{Term: o.Spelling, Text: o.Text})
 			}
 		}
 		title := ""
@@ -50,7 +54,7 @@ func Markdown(w io.Writer, c *Command, level int) {
 	}
 }
 
-func rows(w io.Writer, kind, title string, list []Item) {
+func rows(w io.Writer, kind, title string, list []manual.Item) {
 	if len(list) == 0 {
 		return
 	}
@@ -69,8 +73,8 @@ func escapeCell(s string) string {
 }
 
 // Text is the program's part of docs/reference/commands.md.
-func Text(k *kong.Kong, pages map[string]Page) string {
+func Text(k *kong.Kong, pages map[string]manual.Page) string {
 	var b strings.Builder
-	Markdown(&b, Of(k.Model.Node, k.Model.Name, pages), 2)
+	Markdown(&b, manual.Of(k.Model.Node, k.Model.Name, pages), 2)
 	return b.String()
 }
