@@ -40,22 +40,9 @@ if ! "$mitogen/bin/pip" show -q mitogen 2>/dev/null; then # also where the tree 
   fi
 fi
 if [ -x "$mitogen/bin/ansible-playbook" ]; then export BENCH_MITOGEN=$mitogen/bin/ansible-playbook; fi
-# community.general and ansible.posix, from the ansible package of the reference's release.
 collections=$cache/collections
 if [ -z "${ANSIBLE_COLLECTIONS_PATH:-}" ]; then
-  if [ ! -d "$collections/ansible_collections/community/general" ]; then
-    wheel=$(mktemp -d)
-    if python3 -m pip download -q --disable-pip-version-check --no-deps --ignore-requires-python -d "$wheel" 'ansible==12.*' >&2; then
-      python3 - "$wheel"/ansible-*.whl "$collections" <<'END'
-import sys, zipfile
-with zipfile.ZipFile(sys.argv[1]) as z:
-    z.extractall(sys.argv[2], [n for n in z.namelist() if n.startswith(('ansible_collections/community/general/', 'ansible_collections/ansible/posix/')) and '/tests/' not in n])
-END
-    else
-      echo "community.general cannot be fetched: its modules are not measured" >&2
-    fi
-    rm -rf "$wheel"
-  fi
+  scripts/collections.sh "$VOLANT_ANSIBLE_CORE" "$collections" >&2 || echo "community.general cannot be fetched: its modules are not measured" >&2
   if [ -d "$collections" ]; then export ANSIBLE_COLLECTIONS_PATH=$collections; fi
 fi
 python3 bench/runs.py "$@" | tee dist/bench.txt
