@@ -189,7 +189,7 @@ func TestGuardsAreFound(t *testing.T) {
 
 // TestEveryReaderIsNative: a name that is misspelt would never be read ahead.
 func TestEveryReaderIsNative(t *testing.T) {
-	for name := range readsFirst {
+	for name := range ReadsFirst {
 		if Table[name] == nil {
 			t.Errorf("there is no native %s", name)
 		}
@@ -203,8 +203,8 @@ func readAhead(t *testing.T, env *Env, module string, args *value.Dict) (res Res
 	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)
 	defer cancel()
 	res, err := Table[module](ctx, env, args.Clone())
-	var h *HandBack
-	if env.refused || errors.As(err, &h) || errors.Is(err, errWouldAct) {
+	var h *HandBackError
+	if env.Refused || errors.As(err, &h) || errors.Is(err, ErrWouldAct) {
 		return nil, true
 	}
 	must(t, err)
@@ -214,18 +214,18 @@ func readAhead(t *testing.T, env *Env, module string, args *value.Dict) (res Res
 // TestSwallowedRefusal: a module that goes on after Act refused gives no result.
 func TestSwallowedRefusal(t *testing.T) {
 	env := &Env{Name: "x", ReadOnly: true}
-	if err := env.Act(); err == nil || !env.refused || env.acted {
+	if err := env.Act(); err == nil || !env.Refused || env.Acted {
 		t.Errorf("%v, %+v", err, env)
 	}
 	env = &Env{Name: "x"}
-	if err := env.Act(); err != nil || env.refused || !env.acted {
+	if err := env.Act(); err != nil || env.Refused || !env.Acted {
 		t.Errorf("%v, %+v", err, env)
 	}
 	dir := t.TempDir()
 	mkfile("f", "", 0o644)(t, dir)
 	// chattr's refusal becomes a failure of the module, which must not be an answer.
 	res, refused := readAhead(t, &Env{Name: "file", Umask: -1, Cwd: dir, Environ: []string{"PATH=/usr/sbin:/usr/bin:/sbin:/bin"}}, "file", value.DictOf("path", dir+"/f", "attributes", "+i"))
-	if _, ok := (&Env{Environ: []string{"PATH=/usr/sbin:/usr/bin:/sbin:/bin"}}).binPath("chattr"); ok && !refused {
+	if _, ok := (&Env{Environ: []string{"PATH=/usr/sbin:/usr/bin:/sbin:/bin"}}).BinPath("chattr"); ok && !refused {
 		t.Errorf("answered %s", value.Repr(res))
 	}
 }

@@ -22,32 +22,32 @@ import (
 // Result is a module's result dict, as the Python module would print it.
 type Result = *value.Dict
 
-// Module is one native module. Its error is a *HandBack, or a fault of ours
+// Module is one native module. Its error is a *HandBackError, or a fault of ours
 // or of the host that is no result: a module that fails says so in its Result.
 type Module func(ctx context.Context, env *Env, args *value.Dict) (Result, error)
 
-// HandBack is the error of a native module that leaves the case to the Python
+// HandBackError is the error of a native module that leaves the case to the Python
 // module. Nothing was changed.
-type HandBack struct{ Reason string }
+type HandBackError struct{ Reason string }
 
 // Error returns the reason.
-func (h *HandBack) Error() string { return "handed back to Python: " + h.Reason }
+func (h *HandBackError) Error() string { return "handed back to Python: " + h.Reason }
 
-func handBack(format string, args ...any) error {
-	return &HandBack{Reason: fmt.Sprintf(format, args...)}
+func HandBack(format string, args ...any) error {
+	return &HandBackError{Reason: fmt.Sprintf(format, args...)}
 }
 
-// afterChange makes a failure of a hand-back that comes too late.
-func afterChange(err error) error {
-	var h *HandBack
+// AfterChange makes a failure of a hand-back that comes too late.
+func AfterChange(err error) error {
+	var h *HandBackError
 	if errors.As(err, &h) {
-		return fail(h.Reason)
+		return Fail(h.Reason)
 	}
 	return err
 }
 
-func isHandBack(err error) bool {
-	var h *HandBack
+func IsHandBack(err error) bool {
+	var h *HandBackError
 	return errors.As(err, &h)
 }
 
@@ -59,7 +59,7 @@ type Env struct {
 	Diff    bool
 	NoLog   bool
 	Version string   // ansible-core's, such as "2.19.12"
-	secrets []string // see wire.Task.Secrets
+	Secrets []string // see wire.Task.Secrets
 
 	Environ         []string      // the sub-task's environment, KEY=VALUE: login's plus the task's
 	Cwd             string        // working directory; empty: the process's
@@ -83,17 +83,17 @@ type Env struct {
 	Output func(stream int, p []byte)
 	Forked func(pgid int)
 
-	warnings     []string
-	deprecations []any
-	logged       bool // the host's log has the line of this module
-	truncated    bool // a command's output went beyond the limit
-	acted        bool // the module may have changed something
-	refused      bool // the module was to read only, and would have changed something
-	brief        bool // see subtask.Env
+	Warnings     []string
+	Deprecations []any
+	Logged       bool // the host's log has the line of this module
+	Truncated    bool // a command's output went beyond the limit
+	Acted        bool // the module may have changed something
+	Refused      bool // the module was to read only, and would have changed something
+	Brief        bool // see subtask.Env
 
-	onLog func(subtask.Relog) // subtask.Env.Logged
+	OnLog func(subtask.Relog) // subtask.Env.Logged
 
-	abandoned func() bool // subtask.Env.Abandoned
+	Abandoned func() bool // subtask.Env.Abandoned
 }
 
 // Getenv returns the value of a variable of the sub-task's environment.
@@ -102,36 +102,36 @@ func (e *Env) Getenv(key string) string {
 	return v
 }
 
-// now is the time in the zone that a process of the sub-task would use.
-func (e *Env) now() time.Time {
+// LocalNow is the time in the zone that a process of the sub-task would use.
+func (e *Env) LocalNow() time.Time {
 	now := time.Now()
 	if e.Now != nil {
 		now = e.Now()
 	}
-	return now.In(e.zone())
+	return now.In(e.Zone())
 }
 
-func (e *Env) zone() *time.Location { return hostenv.Zone(proc.Getenv(e.Environ, "TZ")) }
+func (e *Env) Zone() *time.Location { return hostenv.Zone(proc.Getenv(e.Environ, "TZ")) }
 
 // Warn adds a warning to the result.
 func (e *Env) Warn(format string, args ...any) {
-	e.warnings = append(e.warnings, fmt.Sprintf(format, args...))
+	e.Warnings = append(e.Warnings, fmt.Sprintf(format, args...))
 }
 
-// args is what argument types expand ~ and $VAR with.
-func (e *Env) args() argspec.Environment { return argspec.Environment{Getenv: e.Getenv} }
+// ArgEnv is what argument types expand ~ and $VAR with.
+func (e *Env) ArgEnv() argspec.Environment { return argspec.Environment{Getenv: e.Getenv} }
 
-// absPath is path as system calls of this process need it: the sub-task's working
+// AbsPath is path as system calls of this process need it: the sub-task's working
 // directory is not the process's.
-func (e *Env) absPath(path string) string {
+func (e *Env) AbsPath(path string) string {
 	if filepath.IsAbs(path) || e.Cwd == "" {
 		return path
 	}
 	return e.Cwd + "/" + path
 }
 
-// tmpdir is where the module may put temporary files.
-func (e *Env) tmpdir() string {
+// StagingDir is where the module may put temporary files.
+func (e *Env) StagingDir() string {
 	if e.Tmpdir == nil {
 		return ""
 	}

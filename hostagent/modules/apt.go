@@ -53,7 +53,7 @@ type aptArgs struct {
 // module is read from dpkg's status and asked of apt-cache; what changes the
 // host is done by the very apt-get command lines that the module runs.
 type aptTask struct {
-	*call
+	*Call
 	ctx      context.Context
 	a        *aptArgs
 	aptGet   string
@@ -73,15 +73,15 @@ var (
 	plainRelease     = lazyregexp.New(`^[A-Za-z0-9][A-Za-z0-9_.,/=+:-]*$`)
 )
 
-func apt(ctx context.Context, c *call, a *aptArgs) (Result, error) {
-	m := &aptTask{call: c, ctx: ctx, a: a}
+func Apt(ctx context.Context, c *Call, a *aptArgs) (Result, error) {
+	m := &aptTask{Call: c, ctx: ctx, a: a}
 	if err := m.covered(); err != nil {
 		return nil, err
 	}
 	stale := m.stale()
 	if (a.Clean || stale && !c.Check) && len(m.names) > 0 && a.Upgrade == "no" {
 		// What cannot be decided is to be handed back before anything changes.
-		if _, err := m.plan(); isHandBack(err) {
+		if _, err := m.plan(); IsHandBack(err) {
 			return nil, err
 		}
 	}
@@ -91,7 +91,7 @@ func apt(ctx context.Context, c *call, a *aptArgs) (Result, error) {
 		}
 	}
 	if a.Upgrade == "no" { // the module goes on with None, and shows that
-		c.params.Set("upgrade", nil)
+		c.Params.Set("upgrade", nil)
 	}
 	stamp := aptCacheTime()
 	updated := false
@@ -124,13 +124,13 @@ func (m *aptTask) act() (Result, error) {
 	}
 	if a.State == "latest" && len(m.names) < len(a.Package) {
 		if len(m.names) > 0 {
-			return nil, fail("unable to install additional packages when upgrading all installed packages")
+			return nil, Fail("unable to install additional packages when upgrading all installed packages")
 		}
 		return m.upgrade("yes")
 	}
 	for _, n := range m.names {
 		if strings.Count(n, "=") > 1 {
-			return nil, fail("invalid package spec: " + n)
+			return nil, Fail("invalid package spec: " + n)
 		}
 	}
 	if len(m.names) == 0 && a.Autoclean {
@@ -148,33 +148,33 @@ func (m *aptTask) act() (Result, error) {
 // covered reports what is left to the Python module.
 func (m *aptTask) covered() error {
 	a := m.a
-	release := deref(a.DefaultRelease)
+	release := Deref(a.DefaultRelease)
 	switch {
 	case a.Deb != nil && a.State != "present":
-		return handBack("a package from a file that is not to be present")
+		return HandBack("a package from a file that is not to be present")
 	case !plainDpkgOptions.MatchString(a.DpkgOptions):
-		return handBack("dpkg_options that need quoting")
+		return HandBack("dpkg_options that need quoting")
 	case release != "" && !plainRelease.MatchString(release):
-		return handBack("a release that needs quoting")
+		return HandBack("a release that needs quoting")
 	case a.CacheValidTime > 1<<32 || a.CacheValidTime < -1<<32:
-		return handBack("a cache_valid_time of centuries")
+		return HandBack("a cache_valid_time of centuries")
 	}
-	err := m.plainApt("apt-get", "apt-cache", "apt-mark", "dpkg")
+	err := plainApt(m.Call, "apt-get", "apt-cache", "apt-mark", "dpkg")
 	if err != nil {
 		return err
 	}
-	if m.packages, err = dpkg.installed(); err != nil {
-		return handBack("%v", err)
+	if m.packages, err = Dpkg.Installed(); err != nil {
+		return HandBack("%v", err)
 	}
 	if !m.packages.native("python3-apt") {
-		return handBack("python3-apt is not installed")
+		return HandBack("python3-apt is not installed")
 	}
 	var ok bool
-	if m.aptGet, ok = m.binPath("apt-get"); !ok || strings.ContainsAny(m.aptGet, " '\"\\$~") {
-		return handBack("there is no apt-get, or its path needs quoting")
+	if m.aptGet, ok = m.BinPath("apt-get"); !ok || strings.ContainsAny(m.aptGet, " '\"\\$~") {
+		return HandBack("there is no apt-get, or its path needs quoting")
 	}
-	if _, aptitude := m.binPath("aptitude"); aptitude && !a.ForceAptGet && m.upgrades() {
-		return handBack("there is aptitude, which upgrades")
+	if _, aptitude := m.BinPath("aptitude"); aptitude && !a.ForceAptGet && m.upgrades() {
+		return HandBack("there is aptitude, which upgrades")
 	}
 	for _, n := range a.Package {
 		if n == "*" {
@@ -182,14 +182,14 @@ func (m *aptTask) covered() error {
 		}
 		n = py.Strip(n)
 		if strings.Count(n, "=") < 2 && !aptSpecText.MatchString(n) {
-			return handBack("%q is no plain package name", n)
+			return HandBack("%q is no plain package name", n)
 		}
 		m.names = append(m.names, n)
 	}
 	if release != "" && (a.State == "absent" || a.State == "build-dep" || len(m.names) == 0) {
-		return handBack("default_release for more than an installation")
+		return HandBack("default_release for more than an installation")
 	}
-	m.locale = m.parsable(m.ctx)
+	m.locale = m.Parsable(m.ctx)
 	m.env = []string{"DEBIAN_FRONTEND=noninteractive", "DEBIAN_PRIORITY=critical"}
 	for _, k := range []string{"LANG", "LC_ALL", "LC_MESSAGES", "LC_CTYPE", "LANGUAGE"} {
 		m.env = append(m.env, k+"="+m.locale)
@@ -212,20 +212,20 @@ var plainDeb = lazyregexp.New(`^/[A-Za-z0-9_./+:@-]+$`)
 
 // debs hands back unless the packages in the files are installed, in their versions.
 func (m *aptTask) debs(files []string) error {
-	bin, ok := m.binPath("dpkg")
+	bin, ok := m.BinPath("dpkg")
 	if !ok || m.foreign() {
-		return handBack("packages of several architectures")
+		return HandBack("packages of several architectures")
 	}
 	for _, f := range files {
 		if !plainDeb.MatchString(f) {
-			return handBack("a package to be fetched, or a path that needs quoting")
+			return HandBack("a package to be fetched, or a path that needs quoting")
 		}
-		r, err := m.run(m.ctx, &command{argv: []string{bin, "--field", f, "Package", "Version"}, env: m.env, reads: true})
-		if err != nil || r.rc != 0 {
-			return handBack("%s cannot be read", f)
+		r, err := m.Run(m.ctx, &Command{Argv: []string{bin, "--field", f, "Package", "Version"}, Env: m.env, Reads: true})
+		if err != nil || r.RC != 0 {
+			return HandBack("%s cannot be read", f)
 		}
 		var name, version string
-		for line := range strings.Lines(string(r.stdout)) {
+		for line := range strings.Lines(string(r.Stdout)) {
 			switch k, v, _ := strings.Cut(strings.TrimSpace(line), ": "); k {
 			case "Package":
 				name = v
@@ -233,8 +233,8 @@ func (m *aptTask) debs(files []string) error {
 				version = v
 			}
 		}
-		if !m.packages.native(name) || compareDeb(m.packages[name][""].version, version) != 0 {
-			return handBack("%s is to be installed", f)
+		if !m.packages.native(name) || CompareDeb(m.packages[name][""].Version, version) != 0 {
+			return HandBack("%s is to be installed", f)
 		}
 	}
 	return nil
@@ -242,8 +242,8 @@ func (m *aptTask) debs(files []string) error {
 
 // foreign reports whether dpkg may install packages of other architectures.
 func (m *aptTask) foreign() bool {
-	b, err := m.readEdited("/var/lib/dpkg/arch")
-	return isHandBack(err) || len(strings.Fields(string(b))) > 1
+	b, err := m.ReadEdited("/var/lib/dpkg/arch")
+	return IsHandBack(err) || len(strings.Fields(string(b))) > 1
 }
 
 // upgrades reports whether the task upgrades by aptitude where there is one.
@@ -261,7 +261,7 @@ func (m *aptTask) stale() bool {
 	if (a.UpdateCache == nil || !*a.UpdateCache) && a.CacheValidTime == 0 {
 		return false
 	}
-	return aptCacheTime().Add(time.Duration(a.CacheValidTime) * time.Second).Before(m.now())
+	return aptCacheTime().Add(time.Duration(a.CacheValidTime) * time.Second).Before(m.LocalNow())
 }
 
 // update updates the package lists, and reports whether and when that showed.
@@ -274,11 +274,11 @@ func (m *aptTask) update(before time.Time) (bool, time.Time, error) {
 	}
 	switch {
 	case m.a.UpdateCacheRetries < 1 || m.a.UpdateCacheRetryMaxDelay < 0 || m.a.UpdateCacheRetryMaxDelay > 1<<32:
-		return false, before, handBack("an unusual number or delay of tries")
+		return false, before, HandBack("an unusual number or delay of tries")
 	case os.Geteuid() != 0:
-		return false, before, handBack("only root updates the lists")
+		return false, before, HandBack("only root updates the lists")
 	case locked("/var/lib/apt/lists/lock"):
-		return false, before, handBack("the lists are locked")
+		return false, before, HandBack("the lists are locked")
 	}
 	random := time.Duration(rand.IntN(1000)) * time.Millisecond
 	why := ""
@@ -286,22 +286,22 @@ func (m *aptTask) update(before time.Time) (bool, time.Time, error) {
 	for i := range m.a.UpdateCacheRetries {
 		// The Python module reports the audit messages of apt 3's library, but not apt-get's own.
 		argv := []string{m.aptGet, "update", "-o", "quiet=0", "-o", "APT::Audit=true", "-o", "APT::Get::Update::SourceListWarnings=false"}
-		r, err := m.run(m.ctx, &command{argv: argv, env: []string{"LC_ALL=" + m.locale}})
+		r, err := m.Run(m.ctx, &Command{Argv: argv, Env: []string{"LC_ALL=" + m.locale}})
 		if err != nil {
 			return false, before, err
 		}
 		// A server that is not reached is a failure without a word to apt's
 		// library, and none to apt-get.
 		why = ""
-		if r.rc == 0 && !unreached(r.stderr) {
+		if r.RC == 0 && !unreached(r.Stderr) {
 			after := aptCacheTime()
 			return after.Unix() != before.Unix(), after, nil
 		}
-		if r.rc != 0 {
-			why, notices = aptErrors(notices, string(r.stderr))
+		if r.RC != 0 {
+			why, notices = aptErrors(notices, string(r.Stderr))
 		}
 		if i == 0 && (unreadableApt(r) || strings.Contains(why, "Could not get lock")) {
-			return false, before, handBack("the lists cannot be used: %s", firstLine(r.stderr))
+			return false, before, HandBack("the lists cannot be used: %s", firstLine(r.Stderr))
 		}
 		m.Warn("Failed to update cache after %d retries due to %s, retrying", i+1, why)
 		limit := time.Duration(m.a.UpdateCacheRetryMaxDelay) * time.Second
@@ -316,7 +316,7 @@ func (m *aptTask) update(before time.Time) (bool, time.Time, error) {
 		}
 		m.Warn("Sleeping for %d seconds, before attempting to refresh the cache again", int64(math.RoundToEven(delay.Seconds())))
 	}
-	return false, before, fail(fmt.Sprintf("Failed to update apt cache after %d retries: %s", m.a.UpdateCacheRetries, why))
+	return false, before, Fail(fmt.Sprintf("Failed to update apt cache after %d retries: %s", m.a.UpdateCacheRetries, why))
 }
 
 // aptErrors is the error that apt's library makes of apt-get's messages: what was left
@@ -366,13 +366,13 @@ func locked(path string) bool {
 	return unix.FcntlFlock(f.Fd(), unix.F_GETLK, &l) != nil || l.Type != unix.F_UNLCK
 }
 
-// aptDefaults gives dpkg_options its default, which holds a comma.
-func aptDefaults() []rule {
-	return []rule{
-		exclusive("deb", "package", "upgrade"),
-		oneOf("autoremove", "deb", "package", "update_cache", "upgrade"),
-		option("dpkg_options", func(o *argspec.Option) { o.Default, o.HasDef = "force-confdef,force-confold", true }),
-		option("upgrade", func(o *argspec.Option) { o.Default, o.HasDef = "no", true }),
+// AptDefaults gives dpkg_options its default, which holds a comma.
+func AptDefaults() []Rule {
+	return []Rule{
+		Exclusive("deb", "package", "upgrade"),
+		OneOf("autoremove", "deb", "package", "update_cache", "upgrade"),
+		Option("dpkg_options", func(o *argspec.Option) { o.Default, o.HasDef = "force-confdef,force-confold", true }),
+		Option("upgrade", func(o *argspec.Option) { o.Default, o.HasDef = "no", true }),
 	}
 }
 

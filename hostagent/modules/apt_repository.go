@@ -45,33 +45,33 @@ func parseAptSource(line string) (s aptSource, rest string) {
 	return s, line
 }
 
-// aptRepository is the apt_repository module where the sources are as asked.
-func aptRepository(_ context.Context, c *call, a *aptRepositoryArgs) (Result, error) {
-	if err := c.plainApt(); err != nil {
+// AptRepository is the apt_repository module where the sources are as asked.
+func AptRepository(_ context.Context, c *Call, a *aptRepositoryArgs) (Result, error) {
+	if err := plainApt(c); err != nil {
 		return nil, err
 	}
-	packages, err := dpkg.installed()
+	packages, err := Dpkg.Installed()
 	switch {
 	case err != nil:
-		return nil, handBack("%v", err)
+		return nil, HandBack("%v", err)
 	case !packages.native("python3-apt"):
-		return nil, handBack("python3-apt is not installed")
+		return nil, HandBack("python3-apt is not installed")
 	case strings.HasPrefix(a.Repo, "ppa:"):
-		return nil, handBack("a PPA")
+		return nil, HandBack("a PPA")
 	case a.Repo == "":
-		return nil, fail("Please set argument 'repo' to a non-empty value")
+		return nil, Fail("Please set argument 'repo' to a non-empty value")
 	}
-	_, key := c.binPath("apt-key")
-	if _, gpg := c.binPath("gpg"); !key && !gpg {
-		return nil, handBack("there is neither apt-key nor gpg")
+	_, key := c.BinPath("apt-key")
+	if _, gpg := c.BinPath("gpg"); !key && !gpg {
+		return nil, HandBack("there is neither apt-key nor gpg")
 	}
-	all, err := c.aptSources()
+	all, err := aptSources(c)
 	if err != nil {
 		return nil, err
 	}
 	want, rest := parseAptSource(a.Repo)
 	if !want.valid || !want.enabled {
-		return nil, fail("Invalid repository string: " + rest)
+		return nil, Fail("Invalid repository string: " + rest)
 	}
 	found := false
 	for _, s := range all {
@@ -80,20 +80,20 @@ func aptRepository(_ context.Context, c *call, a *aptRepositoryArgs) (Result, er
 		}
 		found = found || s.enabled || a.State == "present"
 		if a.State == "present" && !s.enabled {
-			return nil, handBack("a source is to be enabled")
+			return nil, HandBack("a source is to be enabled")
 		}
 	}
 	if found != (a.State == "present") {
-		return nil, handBack("the sources are to change")
+		return nil, HandBack("the sources are to change")
 	}
 	return value.DictOf("changed", false, "repo", a.Repo, "sources_added", value.ListOf(), "sources_removed", value.ListOf(), "state", a.State,
 		"diff", value.ListOf()), nil
 }
 
 // aptSources reads the lists of sources in the old form.
-func (c *call) aptSources() ([]aptSource, error) {
+func aptSources(c *Call) ([]aptSource, error) {
 	files, _ := filepath.Glob("/etc/apt/sources.list.d/*.list")
-	if isFile("/etc/apt/sources.list") {
+	if IsFile("/etc/apt/sources.list") {
 		files = append([]string{"/etc/apt/sources.list"}, files...)
 	}
 	var all []aptSource
@@ -101,9 +101,9 @@ func (c *call) aptSources() ([]aptSource, error) {
 		if strings.HasPrefix(filepath.Base(f), ".") {
 			continue
 		}
-		b, err := c.readEdited(f)
+		b, err := c.ReadEdited(f)
 		if err != nil || !utf8.Valid(b) {
-			return nil, handBack("%s cannot be read", f)
+			return nil, HandBack("%s cannot be read", f)
 		}
 		for line := range strings.Lines(string(b)) {
 			s, _ := parseAptSource(line)

@@ -13,7 +13,6 @@ import (
 	"time"
 
 	"volant/internal/py/value"
-	"volant/internal/testwait"
 )
 
 // debs are the packages of the repository that cases install from: their
@@ -101,27 +100,15 @@ func aptVolatile(s string) string {
 	return s
 }
 
-// aptSystem replaces the configuration of apt and dpkg, and leaves three installed packages in
-// their database. That makes them fast, and independent of the machine.
-const aptSystem = `arch=$(dpkg --print-architecture)
-rm -rf /etc/apt /etc/dpkg/dpkg.cfg.d /var/lib/apt /var/cache/apt /var/lib/dpkg
-mkdir -p /etc/apt/apt.conf.d /etc/apt/preferences.d /var/lib/apt/lists/partial /var/cache/apt/archives/partial /var/log/apt /var/lib/dpkg/info /var/lib/dpkg/updates
-echo 'Dir::Cache::pkgcache ""; Dir::Cache::srcpkgcache ""; APT::Cache-Start 1000000; Acquire::Retries 0;' >/etc/apt/apt.conf.d/test
-for name in dpkg python3-apt tar; do
-	printf 'Package: %s\nEssential: yes\nStatus: install ok installed\nMaintainer: x\nArchitecture: %s\nVersion: 1.21\nDescription: x\n\n' $name $arch
-	echo /. >/var/lib/dpkg/info/$name.list
-done >/var/lib/dpkg/status
-`
-
 // TestAptIsThePythonModule installs, upgrades and removes packages of its own repository.
 func TestAptIsThePythonModule(t *testing.T) {
-	systemTier(t)
+	SystemTier(t)
 	python := systemPython(t, "apt")
 	d := systemWide(t, "/usr/bin", "/usr/sbin")
 	repo := debRepository(t)
 	d.python = python
 	d.volatile = aptVolatile
-	d.box.start(t, aptSystem+`rm -f /usr/bin/aptitude /usr/sbin/policy-rc.d
+	d.box.Start(t, AptSystem+`rm -f /usr/bin/aptitude /usr/sbin/policy-rc.d
 echo "deb [trusted=yes] file:`+repo+` ./" >/etc/apt/sources.list
 apt-get update -qq
 touch -d 2024-02-03T04:05:06Z /var/lib/apt/lists`)
@@ -142,68 +129,68 @@ touch -d 2024-02-03T04:05:06Z /var/lib/apt/lists`)
 
 		{name: "install", args: name("vt-plain")},
 		{name: "install two, with dependencies", args: name(l("vt-dep", "vt-c++"))},
-		{name: "one is there", args: name(l("vt-plain", "vt-rec")), setup: shell(get + "vt-plain")},
-		{name: "an older one is there", args: name("vt-plain"), setup: shell(get + "vt-plain=1.0")},
-		{name: "counted as automatic", args: name("vt-lib"), setup: shell(get + "vt-dep")},
-		{name: "configuration is left", args: name("vt-conf"), setup: shell(get + "vt-conf; apt-get remove -qqy vt-conf")},
+		{name: "one is there", args: name(l("vt-plain", "vt-rec")), setup: Shell(get + "vt-plain")},
+		{name: "an older one is there", args: name("vt-plain"), setup: Shell(get + "vt-plain=1.0")},
+		{name: "counted as automatic", args: name("vt-lib"), setup: Shell(get + "vt-dep")},
+		{name: "configuration is left", args: name("vt-conf"), setup: Shell(get + "vt-conf; apt-get remove -qqy vt-conf")},
 		{name: "latest, new", args: name("vt-plain", "state", "latest")},
-		{name: "latest, is", args: name("vt-plain", "state", "latest"), setup: shell(get + "vt-plain")},
-		{name: "latest, older", args: name(l("vt-plain", "dpkg"), "state", "latest"), setup: shell(get + "vt-plain=1.1")},
-		{name: "latest, changed configuration", args: name("vt-conf", "state", "latest"), setup: shell(get + "vt-conf=1.0; echo own >/etc/vt-conf")},
-		{name: "latest, confnew", args: name("vt-conf", "state", "latest", "dpkg_options", "force-confnew"), setup: shell(get + "vt-conf=1.0; echo own >/etc/vt-conf")},
+		{name: "latest, is", args: name("vt-plain", "state", "latest"), setup: Shell(get + "vt-plain")},
+		{name: "latest, older", args: name(l("vt-plain", "dpkg"), "state", "latest"), setup: Shell(get + "vt-plain=1.1")},
+		{name: "latest, changed configuration", args: name("vt-conf", "state", "latest"), setup: Shell(get + "vt-conf=1.0; echo own >/etc/vt-conf")},
+		{name: "latest, confnew", args: name("vt-conf", "state", "latest", "dpkg_options", "force-confnew"), setup: Shell(get + "vt-conf=1.0; echo own >/etc/vt-conf")},
 		{name: "version", args: name("vt-plain=1.1")},
-		{name: "version, is", args: name("vt-plain=1.1"), setup: shell(get + "vt-plain=1.1")},
-		{name: "version, latest, is", args: name("vt-plain=1.1", "state", "latest"), setup: shell(get + "vt-plain=1.1")},
-		{name: "version, newer there", args: name("vt-plain=1.0"), setup: shell(get + "vt-plain=2.0")},
-		{name: "version, downgrade", args: name("vt-plain=1.0", "allow_downgrade", true), setup: shell(get + "vt-plain=2.0")},
+		{name: "version, is", args: name("vt-plain=1.1"), setup: Shell(get + "vt-plain=1.1")},
+		{name: "version, latest, is", args: name("vt-plain=1.1", "state", "latest"), setup: Shell(get + "vt-plain=1.1")},
+		{name: "version, newer there", args: name("vt-plain=1.0"), setup: Shell(get + "vt-plain=2.0")},
+		{name: "version, downgrade", args: name("vt-plain=1.0", "allow_downgrade", true), setup: Shell(get + "vt-plain=2.0")},
 		{name: "version, epoch", args: name("vt-lib=1:0.5~rc1")},
 		{name: "version, not there", args: name("vt-plain=3.0")},
-		{name: "version, not there, installed", args: name("vt-plain=3.0"), setup: shell(get + "vt-plain")},
+		{name: "version, not there, installed", args: name("vt-plain=3.0"), setup: Shell(get + "vt-plain")},
 		{name: "begin of a version", args: name("vt-plain=1.*")},
-		{name: "begin of a version, older there", args: name("vt-plain=1.*"), setup: shell(get + "vt-plain=1.0")},
-		{name: "begin of a version, newer there", args: name("vt-plain=1.*"), setup: shell(get + "vt-plain=2.0")},
-		{name: "begin of a version, latest", args: name("vt-plain=1.*", "state", "latest"), setup: shell(get + "vt-plain=1.0")},
+		{name: "begin of a version, older there", args: name("vt-plain=1.*"), setup: Shell(get + "vt-plain=1.0")},
+		{name: "begin of a version, newer there", args: name("vt-plain=1.*"), setup: Shell(get + "vt-plain=2.0")},
+		{name: "begin of a version, latest", args: name("vt-plain=1.*", "state", "latest"), setup: Shell(get + "vt-plain=1.0")},
 		{name: "begin of a version, none", args: name("vt-plain=4*")},
 		{name: "at least", args: name("vt-plain>=1.1")},
-		{name: "at least, is", args: name("vt-plain>=1.1"), setup: shell(get + "vt-plain=1.1")},
-		{name: "at least, latest", args: name("vt-plain>=1.1", "state", "latest"), setup: shell(get + "vt-plain=1.1")},
-		{name: "at least, older", args: name("vt-plain>=1.1"), setup: shell(get + "vt-plain=1.0")},
+		{name: "at least, is", args: name("vt-plain>=1.1"), setup: Shell(get + "vt-plain=1.1")},
+		{name: "at least, latest", args: name("vt-plain>=1.1", "state", "latest"), setup: Shell(get + "vt-plain=1.1")},
+		{name: "at least, older", args: name("vt-plain>=1.1"), setup: Shell(get + "vt-plain=1.0")},
 		{name: "at least, never", args: name("vt-plain>=9")},
 		{name: "two versions", args: name("vt-plain=1=2")},
 		{name: "odd version", args: name("vt-plain=[12].0"), handBack: true},
-		{name: "pinned", args: name("vt-plain"), setup: shell("printf 'Package: vt-plain\\nPin: version 1.1\\nPin-Priority: 900\\n' >/etc/apt/preferences.d/x")},
-		{name: "pinned, version", args: name("vt-plain=1.0"), handBack: true, setup: shell("printf 'Package: vt-plain\\nPin: version 1.1\\nPin-Priority: 900\\n' >/etc/apt/preferences.d/x")},
-		{name: "others pinned, version", args: name("vt-plain=1.0"), setup: shell("printf 'Package: *\\nPin: release o=x\\nPin-Priority: 900\\n\\nPackage: vt-rec vt-lib\\nPin: version 1.1\\nPin-Priority: 900\\n' >/etc/apt/preferences.d/x")},
-		{name: "never", args: name("vt-plain"), setup: shell("printf 'Package: vt-plain\\nPin: version *\\nPin-Priority: -1\\n' >/etc/apt/preferences.d/x")},
+		{name: "pinned", args: name("vt-plain"), setup: Shell("printf 'Package: vt-plain\\nPin: version 1.1\\nPin-Priority: 900\\n' >/etc/apt/preferences.d/x")},
+		{name: "pinned, version", args: name("vt-plain=1.0"), handBack: true, setup: Shell("printf 'Package: vt-plain\\nPin: version 1.1\\nPin-Priority: 900\\n' >/etc/apt/preferences.d/x")},
+		{name: "others pinned, version", args: name("vt-plain=1.0"), setup: Shell("printf 'Package: *\\nPin: release o=x\\nPin-Priority: 900\\n\\nPackage: vt-rec vt-lib\\nPin: version 1.1\\nPin-Priority: 900\\n' >/etc/apt/preferences.d/x")},
+		{name: "never", args: name("vt-plain"), setup: Shell("printf 'Package: vt-plain\\nPin: version *\\nPin-Priority: -1\\n' >/etc/apt/preferences.d/x")},
 		{name: "unknown", args: name("vt-nothing")},
 		{name: "unknown among others", args: name(l("vt-plain", "vt-nothing", "vt-rec"))},
 		{name: "unknown with regular expression", args: name("vt-pl.in")},
 		{name: "only mentioned", args: name("vt-nowhere")},
 		{name: "provided by two", args: name("vt-virtual")},
-		{name: "provided by two, one is there", args: name("vt-virtual"), setup: shell(get + "vt-pa")},
+		{name: "provided by two, one is there", args: name("vt-virtual"), setup: Shell(get + "vt-pa")},
 		{name: "provided by one", args: name("vt-single")},
-		{name: "provided by one, is there", args: name("vt-single"), setup: shell(get + "vt-pb")},
-		{name: "provided by one, is there, latest", args: name("vt-single", "state", "latest"), setup: shell(get + "vt-pb")},
+		{name: "provided by one, is there", args: name("vt-single"), setup: Shell(get + "vt-pb")},
+		{name: "provided by one, is there, latest", args: name("vt-single", "state", "latest"), setup: Shell(get + "vt-pb")},
 		{name: "provided by an older version only", args: name("vt-former")},
 		{name: "provided, version", args: name("vt-virtual=3")},
-		{name: "provided, absent", args: name("vt-virtual", "state", "absent"), setup: shell(get + "vt-pa")},
+		{name: "provided, absent", args: name("vt-virtual", "state", "absent"), setup: Shell(get + "vt-pa")},
 		{name: "pattern", args: name("vt-p*")},
-		{name: "pattern, latest", args: name("vt-[pr]*", "state", "latest"), setup: shell(get + "vt-plain=1.0 vt-rec")},
+		{name: "pattern, latest", args: name("vt-[pr]*", "state", "latest"), setup: Shell(get + "vt-plain=1.0 vt-rec")},
 		{name: "pattern of nothing", args: name("vt-q*")},
-		{name: "pattern, absent", args: name("vt-p?*", "state", "absent"), setup: shell(get + "vt-plain vt-pa vt-rec")},
+		{name: "pattern, absent", args: name("vt-p?*", "state", "absent"), setup: Shell(get + "vt-plain vt-pa vt-rec")},
 		{name: "pattern of nothing, absent", args: name("vt-q*", "state", "absent")},
 		{name: "unmet", args: name("vt-unmet")},
 		{name: "unmet among others", args: name(l("vt-plain", "vt-unmet"))},
-		{name: "conflict", args: name("vt-against"), setup: shell(get + "vt-plain")},
-		{name: "conflict, nothing removed", args: name("vt-against", "fail_on_autoremove", true), setup: shell(get + "vt-plain")},
+		{name: "conflict", args: name("vt-against"), setup: Shell(get + "vt-plain")},
+		{name: "conflict, nothing removed", args: name("vt-against", "fail_on_autoremove", true), setup: Shell(get + "vt-plain")},
 		{name: "script fails", args: name("vt-broken"), once: true},
-		{name: "held", args: name("vt-plain", "state", "latest"), setup: shell(get + "vt-plain=1.0; apt-mark hold vt-plain")},
-		{name: "held, change", args: name("vt-plain", "state", "latest", "allow_change_held_packages", true), setup: shell(get + "vt-plain=1.0; apt-mark hold vt-plain")},
+		{name: "held", args: name("vt-plain", "state", "latest"), setup: Shell(get + "vt-plain=1.0; apt-mark hold vt-plain")},
+		{name: "held, change", args: name("vt-plain", "state", "latest", "allow_change_held_packages", true), setup: Shell(get + "vt-plain=1.0; apt-mark hold vt-plain")},
 		{name: "only upgrade, new", args: name("vt-plain", "only_upgrade", true)},
-		{name: "only upgrade, older", args: name(l("vt-plain", "vt-rec"), "only_upgrade", true, "state", "latest"), setup: shell(get + "vt-plain=1.0")},
+		{name: "only upgrade, older", args: name(l("vt-plain", "vt-rec"), "only_upgrade", true, "state", "latest"), setup: Shell(get + "vt-plain=1.0")},
 		{name: "no recommends", args: name("vt-dep", "install_recommends", false)},
 		{name: "recommends", args: name("vt-dep", "install_recommends", true)},
-		{name: "autoremove with it", args: name("vt-plain", "autoremove", true), setup: shell(get + "vt-dep; dpkg --remove vt-dep")},
+		{name: "autoremove with it", args: name("vt-plain", "autoremove", true), setup: Shell(get + "vt-dep; dpkg --remove vt-dep")},
 		{name: "unauthenticated, force", args: name("vt-plain", "allow_unauthenticated", true, "force", true)},
 		{name: "lock timeout, options", args: name("vt-plain", "lock_timeout", int64(5), "dpkg_options", "force-confold")},
 		{name: "no options", args: name("vt-plain", "dpkg_options", "")},
@@ -214,75 +201,75 @@ touch -d 2024-02-03T04:05:06Z /var/lib/apt/lists`)
 		{name: "fixed", args: name("vt-plain", "state", "fixed")},
 		{name: "build-dep", args: name("vt-plain", "state", "build-dep")},
 		{name: "policy", args: name("vt-policy", "policy_rc_d", int64(101))},
-		{name: "policy, one is there", args: name("vt-policy", "policy_rc_d", int64(101)), setup: shell("printf '#!/bin/sh\\nexit 5\\n' >/usr/sbin/policy-rc.d; chmod 750 /usr/sbin/policy-rc.d")},
+		{name: "policy, one is there", args: name("vt-policy", "policy_rc_d", int64(101)), setup: Shell("printf '#!/bin/sh\\nexit 5\\n' >/usr/sbin/policy-rc.d; chmod 750 /usr/sbin/policy-rc.d")},
 		{name: "no policy", args: name("vt-policy")},
 		{name: "release", args: name("vt-plain", "default_release", "nosuch"), handBack: true},
 
-		{name: "absent", args: name("vt-plain", "state", "absent"), setup: shell(get + "vt-plain")},
-		{name: "absent, several", args: name(l("vt-plain", "vt-nothing", "vt-c++"), "state", "absent"), setup: shell(get + "vt-plain vt-c++")},
-		{name: "absent, others need it", args: name("vt-lib", "state", "absent"), setup: shell(get + "vt-dep")},
-		{name: "absent, version", args: name("vt-plain=2.0", "state", "absent"), setup: shell(get + "vt-plain")},
-		{name: "absent, another version", args: name("vt-plain=1.0", "state", "absent"), setup: shell(get + "vt-plain")},
-		{name: "absent, begin of a version", args: name("vt-plain=2*", "state", "absent"), setup: shell(get + "vt-plain")},
-		{name: "absent, at least", args: name("vt-plain>=1", "state", "absent"), setup: shell(get + "vt-plain")},
-		{name: "absent, configuration stays", args: name("vt-conf", "state", "absent"), setup: shell(get + "vt-conf")},
-		{name: "absent, configuration is left", args: name("vt-conf", "state", "absent"), setup: shell(get + "vt-conf; apt-get remove -qqy vt-conf")},
-		{name: "purge", args: name("vt-conf", "state", "absent", "purge", true), setup: shell(get + "vt-conf")},
-		{name: "purge, configuration is left", args: name("vt-conf", "state", "absent", "purge", true), setup: shell(get + "vt-conf; apt-get remove -qqy vt-conf")},
+		{name: "absent", args: name("vt-plain", "state", "absent"), setup: Shell(get + "vt-plain")},
+		{name: "absent, several", args: name(l("vt-plain", "vt-nothing", "vt-c++"), "state", "absent"), setup: Shell(get + "vt-plain vt-c++")},
+		{name: "absent, others need it", args: name("vt-lib", "state", "absent"), setup: Shell(get + "vt-dep")},
+		{name: "absent, version", args: name("vt-plain=2.0", "state", "absent"), setup: Shell(get + "vt-plain")},
+		{name: "absent, another version", args: name("vt-plain=1.0", "state", "absent"), setup: Shell(get + "vt-plain")},
+		{name: "absent, begin of a version", args: name("vt-plain=2*", "state", "absent"), setup: Shell(get + "vt-plain")},
+		{name: "absent, at least", args: name("vt-plain>=1", "state", "absent"), setup: Shell(get + "vt-plain")},
+		{name: "absent, configuration stays", args: name("vt-conf", "state", "absent"), setup: Shell(get + "vt-conf")},
+		{name: "absent, configuration is left", args: name("vt-conf", "state", "absent"), setup: Shell(get + "vt-conf; apt-get remove -qqy vt-conf")},
+		{name: "purge", args: name("vt-conf", "state", "absent", "purge", true), setup: Shell(get + "vt-conf")},
+		{name: "purge, configuration is left", args: name("vt-conf", "state", "absent", "purge", true), setup: Shell(get + "vt-conf; apt-get remove -qqy vt-conf")},
 		{name: "purge, is", args: name(l("vt-conf", "vt-plain"), "state", "absent", "purge", true)},
-		{name: "absent, autoremove", args: name("vt-dep", "state", "absent", "autoremove", true), setup: shell(get + "vt-dep")},
-		{name: "absent, policy and force", args: name("vt-plain", "state", "absent", "policy_rc_d", int64(0), "force", true, "allow_change_held_packages", true), setup: shell(get + "vt-plain")},
-		{name: "absent, held", args: name("vt-plain", "state", "absent"), setup: shell(get + "vt-plain; apt-mark hold vt-plain")},
+		{name: "absent, autoremove", args: name("vt-dep", "state", "absent", "autoremove", true), setup: Shell(get + "vt-dep")},
+		{name: "absent, policy and force", args: name("vt-plain", "state", "absent", "policy_rc_d", int64(0), "force", true, "allow_change_held_packages", true), setup: Shell(get + "vt-plain")},
+		{name: "absent, held", args: name("vt-plain", "state", "absent"), setup: Shell(get + "vt-plain; apt-mark hold vt-plain")},
 		{name: "absent, essential", args: name("dpkg", "state", "absent")},
 		{name: "no names, absent", args: name(l(), "state", "absent")},
 
-		{name: "autoremove", args: a("autoremove", true), setup: shell(get + "vt-dep; dpkg --remove vt-dep")},
-		{name: "autoremove, purge", args: a("autoremove", true, "purge", true), setup: shell(get + "vt-dep; dpkg --remove vt-dep")},
+		{name: "autoremove", args: a("autoremove", true), setup: Shell(get + "vt-dep; dpkg --remove vt-dep")},
+		{name: "autoremove, purge", args: a("autoremove", true, "purge", true), setup: Shell(get + "vt-dep; dpkg --remove vt-dep")},
 		{name: "autoremove, nothing", args: a("autoremove", true)},
 		{name: "autoclean", args: a("autoclean", true, "autoremove", true)},
 		// Both modules run apt-get clean in check mode too. The setup keeps its locks from showing as changes.
-		{name: "clean", args: a("clean", true, "update_cache", true), setup: shell("apt-get clean")},
-		{name: "clean, package", args: name("vt-plain", "clean", true), setup: shell("apt-get clean")},
+		{name: "clean", args: a("clean", true, "update_cache", true), setup: Shell("apt-get clean")},
+		{name: "clean, package", args: name("vt-plain", "clean", true), setup: Shell("apt-get clean")},
 
-		{name: "upgrade", args: a("upgrade", "yes"), setup: shell(get + "vt-plain=1.0")},
-		{name: "upgrade safe", args: a("upgrade", "safe"), setup: shell(get + "vt-plain=1.0 vt-conf=1.0; echo own >/etc/vt-conf")},
-		{name: "upgrade dist", args: a("upgrade", "dist", "autoremove", true), setup: shell(get + "vt-plain=1.0 vt-dep; dpkg --remove vt-dep")},
-		{name: "upgrade full", args: a("upgrade", "full", "force_apt_get", true, "allow_downgrade", true, "fail_on_autoremove", true), setup: shell(get + "vt-plain=1.0")},
+		{name: "upgrade", args: a("upgrade", "yes"), setup: Shell(get + "vt-plain=1.0")},
+		{name: "upgrade safe", args: a("upgrade", "safe"), setup: Shell(get + "vt-plain=1.0 vt-conf=1.0; echo own >/etc/vt-conf")},
+		{name: "upgrade dist", args: a("upgrade", "dist", "autoremove", true), setup: Shell(get + "vt-plain=1.0 vt-dep; dpkg --remove vt-dep")},
+		{name: "upgrade full", args: a("upgrade", "full", "force_apt_get", true, "allow_downgrade", true, "fail_on_autoremove", true), setup: Shell(get + "vt-plain=1.0")},
 		{name: "upgrade, nothing", args: a("upgrade", true)},
 		{name: "upgrade no", args: a("upgrade", "no")},
-		{name: "upgrade fails", args: a("upgrade", "dist"), setup: shell("dpkg -i " + repo + "/14.deb || true")},
-		{name: "everything latest", args: name("*", "state", "latest"), setup: shell(get + "vt-plain=1.0")},
+		{name: "upgrade fails", args: a("upgrade", "dist"), setup: Shell("dpkg -i " + repo + "/14.deb || true")},
+		{name: "everything latest", args: name("*", "state", "latest"), setup: Shell(get + "vt-plain=1.0")},
 		{name: "everything latest, more", args: name(l("*", "vt-plain"), "state", "latest")},
 		{name: "everything present", args: name("*")},
 
-		{name: "file, is", args: a("deb", repo+"/0.deb"), setup: shell(get + "vt-plain=1.0")},
-		{name: "files, are, update", args: a("deb", repo+"/0.deb,"+repo+"/5.deb", "update_cache", true, "cache_valid_time", fresh), setup: shell(get + "vt-plain=1.0 vt-rec")},
+		{name: "file, is", args: a("deb", repo+"/0.deb"), setup: Shell(get + "vt-plain=1.0")},
+		{name: "files, are, update", args: a("deb", repo+"/0.deb,"+repo+"/5.deb", "update_cache", true, "cache_valid_time", fresh), setup: Shell(get + "vt-plain=1.0 vt-rec")},
 		{name: "file", args: a("deb", repo+"/0.deb"), handBack: true, once: true},
-		{name: "file, another version", args: a("deb", repo+"/2.deb"), handBack: true, once: true, setup: shell(get + "vt-plain=1.0")},
+		{name: "file, another version", args: a("deb", repo+"/2.deb"), handBack: true, once: true, setup: Shell(get + "vt-plain=1.0")},
 		{name: "file, none", args: a("deb", repo+"/none.deb"), handBack: true},
 		{name: "file, absent", args: a("deb", repo+"/0.deb", "state", "absent"), handBack: true},
 
 		{name: "update", args: a("update_cache", true), once: true}, // a second update within a second does not show
-		{name: "update, nothing there", args: a("update_cache", true), once: true, setup: shell("rm -rf /var/lib/apt/lists/*; touch -d 2024-02-03T04:05:06Z /var/lib/apt/lists")},
+		{name: "update, nothing there", args: a("update_cache", true), once: true, setup: Shell("rm -rf /var/lib/apt/lists/*; touch -d 2024-02-03T04:05:06Z /var/lib/apt/lists")},
 		{name: "update, stale", args: a("cache_valid_time", int64(3600), "update_cache", true)},
-		{name: "update, install", args: name("vt-plain", "update_cache", true), once: true, setup: shell("rm -rf /var/lib/apt/lists/*; touch -d 2024-02-03T04:05:06Z /var/lib/apt/lists")},
-		{name: "update, absent", args: name("vt-plain", "update_cache", true, "state", "absent"), once: true, setup: shell(get + "vt-plain")},
-		{name: "update, upgrade", args: a("update_cache", true, "upgrade", "dist", "cache_valid_time", int64(60)), setup: shell(get + "vt-plain=1.0")},
+		{name: "update, install", args: name("vt-plain", "update_cache", true), once: true, setup: Shell("rm -rf /var/lib/apt/lists/*; touch -d 2024-02-03T04:05:06Z /var/lib/apt/lists")},
+		{name: "update, absent", args: name("vt-plain", "update_cache", true, "state", "absent"), once: true, setup: Shell(get + "vt-plain")},
+		{name: "update, upgrade", args: a("update_cache", true, "upgrade", "dist", "cache_valid_time", int64(60)), setup: Shell(get + "vt-plain=1.0")},
 		{name: "update, unknown", args: name("vt-nothing", "update_cache", true)},
 		{name: "update, odd name", args: name("vt-plain:all", "update_cache", true), handBack: true},
-		{name: "update, stamp", args: a("update_cache", true), setup: shell("mkdir /var/lib/apt/periodic; touch -d 2024-03-04T05:06:07Z /var/lib/apt/periodic/update-success-stamp")},
+		{name: "update, stamp", args: a("update_cache", true), setup: Shell("mkdir /var/lib/apt/periodic; touch -d 2024-03-04T05:06:07Z /var/lib/apt/periodic/update-success-stamp")},
 		{name: "update fails", args: a("update_cache", true, "update_cache_retries", int64(2), "update_cache_retry_max_delay", int64(0)),
-			setup: shell("echo 'deb file:/nowhere x main' >>/etc/apt/sources.list")},
+			setup: Shell("echo 'deb file:/nowhere x main' >>/etc/apt/sources.list")},
 		{name: "update fails, package", args: name("vt-plain", "update_cache", true, "update_cache_retries", int64(1), "update_cache_retry_max_delay", int64(0)),
-			setup: shell("echo 'deb [trusted=yes] copy:/nowhere ./' >/etc/apt/sources.list")}, // alone: messages of two methods come in any order
+			setup: Shell("echo 'deb [trusted=yes] copy:/nowhere ./' >/etc/apt/sources.list")}, // alone: messages of two methods come in any order
 		{name: "update reaches nobody", args: a("update_cache", true, "update_cache_retries", int64(1), "update_cache_retry_max_delay", int64(0)), once: true,
-			setup: shell("echo 'deb http://127.0.0.1:9/debian x main' >>/etc/apt/sources.list")},
+			setup: Shell("echo 'deb http://127.0.0.1:9/debian x main' >>/etc/apt/sources.list")},
 		{name: "update of two lists alike", args: a("update_cache", true, "update_cache_retries", int64(1)), once: true,
-			setup: shell("cp /etc/apt/sources.list /etc/apt/sources.list.d.list; mkdir -p /etc/apt/sources.list.d; cp /etc/apt/sources.list /etc/apt/sources.list.d/again.list")},
+			setup: Shell("cp /etc/apt/sources.list /etc/apt/sources.list.d.list; mkdir -p /etc/apt/sources.list.d; cp /etc/apt/sources.list /etc/apt/sources.list.d/again.list")},
 		{name: "update of a list that cannot be read", args: a("update_cache", true, "update_cache_retries", int64(1), "update_cache_retry_max_delay", int64(0)), handBack: true, once: true,
-			setup: shell("echo 'debt what' >>/etc/apt/sources.list")},
-		{name: "install, a list that cannot be read", args: name("vt-plain"), handBack: true, setup: shell("echo 'debt what' >>/etc/apt/sources.list")},
-		{name: "upgrade, a list that cannot be read", args: a("upgrade", "dist"), handBack: true, setup: shell("echo 'debt what' >>/etc/apt/sources.list; : >>/var/lib/dpkg/lock; : >>/var/lib/dpkg/lock-frontend")},
+			setup: Shell("echo 'debt what' >>/etc/apt/sources.list")},
+		{name: "install, a list that cannot be read", args: name("vt-plain"), handBack: true, setup: Shell("echo 'debt what' >>/etc/apt/sources.list")},
+		{name: "upgrade, a list that cannot be read", args: a("upgrade", "dist"), handBack: true, setup: Shell("echo 'debt what' >>/etc/apt/sources.list; : >>/var/lib/dpkg/lock; : >>/var/lib/dpkg/lock-frontend")},
 		{name: "valid for ages", args: a("cache_valid_time", int64(1<<40), "update_cache", true), handBack: true},
 	}
 	d.test(t, "apt", cases)
@@ -300,164 +287,8 @@ func TestAptHandsBack(t *testing.T) {
 		"no apt":       value.DictOf("name", "no-such-package-here"),
 	} {
 		_, err := Table["apt"](t.Context(), &Env{Name: "apt", Umask: -1, Environ: []string{"PATH=/nowhere"}}, args)
-		if !isHandBack(err) {
+		if !IsHandBack(err) {
 			t.Errorf("%s: %v", name, err)
 		}
 	}
-}
-
-// TestAptUnreached: apt-get counts lists that it could not fetch as updated; the
-// Python module does not.
-func TestAptUnreached(t *testing.T) {
-	for text, want := range map[string]bool{
-		"": false,
-		"W: http://deb/dists/sid/InRelease: Key is stored in legacy trusted.gpg keyring\n":                              false,
-		"W: Target Packages (Packages) is configured multiple times in /etc/apt/a.list:1 and b.list:1\n":                false,
-		"W: Failed to fetch http://deb/InRelease  Unable to connect\n":                                                  true,
-		"N: so\nW: Some index files failed to download. They have been ignored, or old ones used instead.\n":            true,
-		"W: An error occurred during the signature verification. The repository is not updated\nW: Failed to fetch x\n": true,
-	} {
-		if got := unreached([]byte(text)); got != want {
-			t.Errorf("%q: %v", text, got)
-		}
-	}
-}
-
-func TestSplitAptSpec(t *testing.T) {
-	for text, want := range map[string]aptSpec{
-		"a":         {"a", "a", "", ""},
-		"a=1.0":     {"a=1.0", "a", "=", "1.0"},
-		"a>=1:2-3~": {"a>=1:2-3~", "a", ">=", "1:2-3~"},
-		"a*=1.*":    {"a*=1.*", "a*", "=", "1.*"},
-		"a=":        {"a=", "a", "=", ""},
-	} {
-		if got := splitAptSpec(text); got != want {
-			t.Errorf("%s: %+v", text, got)
-		}
-	}
-}
-
-func TestAptErrors(t *testing.T) {
-	for in, want := range map[string]string{
-		"E: one\n":                       "E:one",
-		"A: audit\nE: one\n":             "W:audit, E:one",
-		"W: a\nN: b\nE: c\n   d\nN: e\n": "W:a, W:b, E:c\nd",
-		"N: only\n":                      "",
-		"text\n":                         "",
-	} {
-		if got, _ := aptErrors(nil, in); got != want {
-			t.Errorf("%q: %q, want %q", in, got, want)
-		}
-	}
-	_, left := aptErrors(nil, "E: one\nN: two\n")
-	if got, left := aptErrors(left, "E: three\n"); got != "W:two, E:three" || len(left) > 0 {
-		t.Errorf("%q, %q are left", got, left)
-	}
-}
-
-func TestParseAptPolicy(t *testing.T) {
-	got, ok := parseAptPolicy(`hello:
-  Installed: (none)
-  Candidate: 2.10-3
-  Version table:
-     2.10-3 500
-        500 http://deb.example.org/debian bookworm/main amd64 Packages
-tzdata:
-  Installed: 2025b-0
-  Candidate: 2025b-1
-  Package pin: 2025b-1
-  Version table:
-     2025b-1 500 (phased 10%)
-        500 http://deb.example.org/ubuntu noble/main amd64 Packages
- *** 2025b-0 100
-        100 /var/lib/dpkg/status
-awk:
-  Installed: (none)
-  Candidate: (none)
-  Version table:
-`)
-	if !ok || len(got) != 3 {
-		t.Fatalf("%v %v", got, ok)
-	}
-	h, z := got["hello"], got["tzdata"]
-	if h.installed != "" || h.candidate != "2.10-3" || len(h.versions) != 1 || h.versions[0] != (aptVersion{"2.10-3", 500, false}) {
-		t.Errorf("hello: %+v", h)
-	}
-	if z.installed != "2025b-0" || z.versions[0] != (aptVersion{"2025b-1", 500, true}) || z.versions[1] != (aptVersion{"2025b-0", 100, false}) {
-		t.Errorf("tzdata: %+v", z)
-	}
-	for _, odd := range []string{"x\n", "  Installed: 1\n", "x:\n  What: 1\n", "x:\n  Version table:\n     1.0\n", "x:\n  Version table:\n     1.0 much\n"} {
-		if _, ok := parseAptPolicy(odd); ok {
-			t.Errorf("%q is taken", odd)
-		}
-	}
-}
-
-// TestAptIsAskedOnce asks apt-cache again only once what it tells from has changed.
-func TestAptIsAskedOnce(t *testing.T) {
-	needs(t, "dpkg")
-	newSandbox(t).start(t, aptSystem)
-	bin := t.TempDir()
-	must(t, os.WriteFile(bin+"/apt-cache", []byte("#!/bin/sh\necho x >>"+bin+"/calls\nshift\nfor n; do [ $n = none ] || printf '%s:\\n  Installed: (none)\\n  Candidate: 1\\n  Version table:\\n     1 500\\n' $n; done\n"), 0o755))
-	m := &aptTask{ctx: t.Context(), call: &call{Env: &Env{Umask: -1, Environ: []string{"PATH=" + bin + ":/usr/bin:/bin"}}}, a: &aptArgs{}}
-	testwait.Until(t, "the state of apt to be known", func() bool { state := m.aptState(); return state != "" && state == m.aptState() })
-	aptKnown.known, aptKnown.state = nil, ""
-	for i := range 3 {
-		known := map[string]*aptPackage{}
-		must(t, m.ask([]string{"vt-a", "none"}, known))
-		if known["vt-a"] == nil || known["vt-a"].candidate != "1" || known["none"] != nil || len(known) != 1 {
-			t.Errorf("time %d: %v", i, known)
-		}
-		if i == 1 {
-			aptKnown.state = "of before"
-		}
-	}
-	if b, err := os.ReadFile(bin + "/calls"); err != nil || string(b) != "x\nx\n" {
-		t.Errorf("asked %q, %v", b, err)
-	}
-}
-
-func TestAptBest(t *testing.T) {
-	k := &aptPackage{versions: []aptVersion{{"2.0", 500, false}, {"1.1", 500, true}, {"1.0", 100, false}, {"0.9", -1, false}}}
-	for spec, want := range map[string]string{"a=1.0": "1.0", "a=2.*": "2.0", "a=3": "", "a=1.1": "back", "a=0.9": "back"} {
-		s := splitAptSpec(spec)
-		got, err := k.best(&s)
-		if isHandBack(err) {
-			got = "back"
-		}
-		if got != want {
-			t.Errorf("%s: %q, want %q", spec, got, want)
-		}
-	}
-}
-
-func TestCompareDeb(t *testing.T) {
-	bin, err := exec.LookPath("dpkg")
-	if err != nil {
-		t.Skip("needs dpkg")
-	}
-	versions := []string{"0", "1", "1.0", "1.00", "1.0-1", "1.0-0", "1.0-1+b1", "1:0", "0:1.0", "1.0~rc1", "1.0~rc1~", "1.0~", "1.0a", "1.0+", "1.0.", "1.10", "1.9",
-		"1.0-1~deb12u1", "1.0-1.1", "2-1-1", "2-1-2", "10a2", "10a10", "1.0A", "1.0Z", "00.1", "1.0-", "1:"}
-	for _, a := range versions {
-		for _, b := range versions {
-			op := map[bool]string{true: "lt", false: "ge"}[compareDeb(a, b) < 0]
-			if strings.HasSuffix(a+" "+b, ":") || strings.HasSuffix(a, ":") || strings.HasSuffix(a, "-") || strings.HasSuffix(b, "-") {
-				continue // dpkg does not take them
-			}
-			if exec.Command(bin, "--compare-versions", a, op, b).Run() != nil {
-				t.Errorf("%s %s %s is wrong", a, op, b)
-			}
-		}
-	}
-}
-
-func FuzzAptPolicy(f *testing.F) {
-	f.Add("hello:\n  Installed: (none)\n  Candidate: 2.10-3\n  Version table:\n *** 2.10-3 500\n        500 http://x\n", "1.0~rc1", "1.0-1")
-	f.Fuzz(func(t *testing.T, text, a, b string) {
-		_, _ = parseAptPolicy(text)
-		_, _ = parseProviders(text)
-		if compareDeb(a, b) != -compareDeb(b, a) || compareDeb(a, a) != 0 {
-			t.Errorf("%q and %q are in no order", a, b)
-		}
-	})
 }

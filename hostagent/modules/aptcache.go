@@ -40,28 +40,28 @@ func (m *aptTask) lookUp(names []string) error {
 	}
 	for _, n := range names {
 		k := m.known[n]
-		if state := m.packages[n][""].state; state == "odd" || k != nil && (k.installed != "") != (state == dpkgInstalled) {
-			return handBack("%s is not installed in full", n)
+		if state := m.packages[n][""].State; state == "odd" || k != nil && (k.installed != "") != (state == DpkgInstalled) {
+			return HandBack("%s is not installed in full", n)
 		}
 	}
 	return nil
 }
 
 func (m *aptTask) aptCache(args ...string) (string, error) {
-	bin, ok := m.binPath("apt-cache")
+	bin, ok := m.BinPath("apt-cache")
 	if !ok {
-		return "", handBack("there is no apt-cache")
+		return "", HandBack("there is no apt-cache")
 	}
-	r, err := m.run(m.ctx, &command{argv: append([]string{bin}, args...), env: m.env, reads: true})
+	r, err := m.Run(m.ctx, &Command{Argv: append([]string{bin}, args...), Env: m.env, Reads: true})
 	switch {
 	case err != nil && m.ctx.Err() != nil:
 		return "", err
 	case err != nil:
-		return "", handBack("apt-cache does not run: %v", err)
-	case r.rc != 0:
-		return "", handBack("apt-cache failed: %s", firstLine(r.stderr))
+		return "", HandBack("apt-cache does not run: %v", err)
+	case r.RC != 0:
+		return "", HandBack("apt-cache failed: %s", firstLine(r.Stderr))
 	}
-	return string(r.stdout), nil
+	return string(r.Stdout), nil
 }
 
 // parseAptPolicy reads what apt-cache says of packages:
@@ -137,7 +137,7 @@ func (m *aptTask) status(s *aptSpec) (*aptStatus, error) {
 		if best, err = k.best(s); err != nil {
 			return nil, err
 		}
-	} else if deref(m.a.DefaultRelease) != "" {
+	} else if Deref(m.a.DefaultRelease) != "" {
 		if err := m.unpinned(s.name); err != nil {
 			return nil, err
 		}
@@ -157,7 +157,7 @@ func (m *aptTask) status(s *aptSpec) (*aptStatus, error) {
 // virtual is status of a name that no package has. Where packages provide it,
 // apt chooses among them, but not where the only one is installed.
 func (m *aptTask) virtual(s *aptSpec, mentioned bool) (*aptStatus, error) {
-	missing := fail("No package matching '" + s.name + "' is available")
+	missing := Fail("No package matching '" + s.name + "' is available")
 	if !mentioned {
 		return nil, missing
 	}
@@ -167,12 +167,12 @@ func (m *aptTask) virtual(s *aptSpec, mentioned bool) (*aptStatus, error) {
 	}
 	offers, ok := parseProviders(out)
 	if !ok {
-		return nil, handBack("an odd answer of apt-cache")
+		return nil, HandBack("an odd answer of apt-cache")
 	}
 	var names []string
 	for _, o := range offers {
 		if strings.Contains(o[0], ":") {
-			return nil, handBack("%s is provided for another architecture", s.name)
+			return nil, HandBack("%s is provided for another architecture", s.name)
 		}
 		names = append(names, o[0])
 	}
@@ -196,8 +196,8 @@ func (m *aptTask) virtual(s *aptSpec, mentioned bool) (*aptStatus, error) {
 		only := *s
 		only.name = provide[0]
 		m.known[only.name] = known[only.name]
-		if state := m.packages[only.name][""].state; state == "odd" {
-			return nil, handBack("%s is not installed in full", only.name)
+		if state := m.packages[only.name][""].State; state == "odd" {
+			return nil, HandBack("%s is not installed in full", only.name)
 		}
 		st, err := m.status(&only)
 		if err != nil || st.installed {
@@ -233,15 +233,15 @@ func (k *aptPackage) best(s *aptSpec) (string, error) {
 	for _, v := range k.versions {
 		p := v.priority
 		if p > 1000 {
-			return "", handBack("%s is pinned", s.name)
+			return "", HandBack("%s is pinned", s.name)
 		}
 		if py.Fnmatch(s.version, v.version) {
 			if v.phased || p < 0 {
-				return "", handBack("%s is offered to some hosts only, or to none", s.name)
+				return "", HandBack("%s is offered to some hosts only, or to none", s.name)
 			}
 			p = 1001
 		}
-		if p == 0 || p <= priority || k.installed != "" && p < 1000 && compareDeb(v.version, k.installed) < 0 {
+		if p == 0 || p <= priority || k.installed != "" && p < 1000 && CompareDeb(v.version, k.installed) < 0 {
 			continue
 		}
 		version, priority = v.version, p
@@ -259,27 +259,27 @@ var plainPinned = lazyregexp.New(`^[a-z0-9][a-z0-9+.-]*$`)
 func (m *aptTask) unpinned(name string) error {
 	files, _ := filepath.Glob("/etc/apt/preferences.d/*")
 	for _, f := range append(files, "/etc/apt/preferences") {
-		b, err := m.readEdited(f)
-		if isHandBack(err) {
+		b, err := m.ReadEdited(f)
+		if IsHandBack(err) {
 			return err
 		}
 		if err != nil {
 			if os.IsNotExist(err) {
 				continue
 			}
-			return handBack("%s cannot be read", f)
+			return HandBack("%s cannot be read", f)
 		}
 		for line := range strings.Lines(string(b)) {
 			field, v, _ := strings.Cut(line, ":")
 			if !strings.EqualFold(strings.TrimSpace(field), "package") {
 				if line[0] == ' ' || line[0] == '\t' { // names may go on here
-					return handBack("preferences of several lines")
+					return HandBack("preferences of several lines")
 				}
 				continue
 			}
 			for _, w := range strings.Fields(v) {
 				if w == name || w != "*" && !plainPinned.MatchString(w) {
-					return handBack("preferences for %s", w)
+					return HandBack("preferences for %s", w)
 				}
 			}
 		}
@@ -290,7 +290,7 @@ func (m *aptTask) unpinned(name string) error {
 // allNames are the names of all packages, in order.
 func (m *aptTask) allNames() ([]string, error) {
 	if m.foreign() {
-		return nil, handBack("packages of several architectures")
+		return nil, HandBack("packages of several architectures")
 	}
 	out, err := m.aptCache("pkgnames")
 	if err != nil {

@@ -24,29 +24,29 @@ var aptFiles = hostenv.NewPolledFiles("/etc/apt/apt.conf", "/etc/apt/apt.conf.d/
 func aptFilesKey() string { return strconv.FormatUint(aptFiles.Stamp(), 16) }
 
 // aptMoved is the name of a configuration file that aptMoves matches, while these are unchanged.
-var aptMoved memo[string]
+var aptMoved Memo[string]
 
 // plainApt hands back unless apt uses the files that native modules read, and its programs are
 // no wrappers.
-func (c *call) plainApt(programs ...string) error {
+func plainApt(c *Call, programs ...string) error {
 	for _, name := range []string{"APT_CONFIG", "DPKG_ADMINDIR", "DPKG_ROOT"} {
 		if c.Getenv(name) != "" {
-			return handBack("%s is set", name)
+			return HandBack("%s is set", name)
 		}
 	}
-	moved, _ := aptMoved.get(aptFilesKey(), func() (string, error) {
+	moved, _ := aptMoved.Get(aptFilesKey(), func() (string, error) {
 		files, _ := filepath.Glob("/etc/apt/apt.conf.d/*")
 		for _, f := range append(files, "/etc/apt/apt.conf") {
-			if b, err := c.readEdited(f); isHandBack(err) || movesApt(string(b)) {
+			if b, err := c.ReadEdited(f); IsHandBack(err) || movesApt(string(b)) {
 				return f, nil
 			}
 		}
 		return "", nil
 	})
 	if moved != "" {
-		return handBack("%s sets apt's directories or architecture", moved)
+		return HandBack("%s sets apt's directories or architecture", moved)
 	}
-	return c.unwrapped(programs...)
+	return c.Unwrapped(programs...)
 }
 
 func movesApt(conf string) bool {
@@ -56,12 +56,12 @@ func movesApt(conf string) bool {
 // readable hands back if apt rejects its configuration, sources or preferences. The Python module
 // then fails, also where dpkg's status shows that there is nothing to do.
 func (m *aptTask) readable() error {
-	_, err := aptAccepts.get(aptFilesKey(), func() (bool, error) {
-		var accepted unitAnswer
+	_, err := aptAccepts.Get(aptFilesKey(), func() (bool, error) {
+		var accepted UnitAnswer
 		if state := treeState("/etc/apt"); state != "" {
-			accepted = newUnitAnswer(m.answers(), "apt", state)
+			accepted = NewUnitAnswer(m.Answers(), "apt", state)
 		}
-		if _, ok := accepted.load(); ok {
+		if _, ok := accepted.Load(); ok {
 			return true, nil
 		}
 		// Reading the lists can take seconds. Without them, no default release is valid.
@@ -70,11 +70,11 @@ func (m *aptTask) readable() error {
 		if err != nil {
 			return false, err
 		}
-		accepted.save("")
+		accepted.Save("")
 		return true, nil
 	})
 	return err
 }
 
 // aptAccepts is set while the files that apt last accepted are unchanged.
-var aptAccepts memo[bool]
+var aptAccepts Memo[bool]

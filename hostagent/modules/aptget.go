@@ -23,7 +23,7 @@ func (m *aptTask) install() (Result, error) {
 		return nil, err
 	}
 	if plan.refused != "" {
-		return nil, fail(plan.refused, m.cache...)
+		return nil, Fail(plan.refused, m.cache...)
 	}
 	res, err := value.DictOf("changed", false), error(nil)
 	if len(plan.words) > 0 {
@@ -34,7 +34,7 @@ func (m *aptTask) install() (Result, error) {
 			line = fmt.Sprintf("%s -y %s %s %s %s %s %s build-dep %s", m.aptGet, m.options, optional("--only-upgrade", a.OnlyUpgrade), "",
 				optional("--force-yes", a.Force), optional("--no-remove", a.FailOnAutoremove), optional("--simulate", m.Check), strings.Join(plan.words, " "))
 		}
-		if r := deref(a.DefaultRelease); r != "" {
+		if r := Deref(a.DefaultRelease); r != "" {
 			line += " -t '" + r + "'"
 		}
 		if a.InstallRecommends != nil {
@@ -50,11 +50,11 @@ func (m *aptTask) install() (Result, error) {
 		if err2 != nil {
 			return nil, err2
 		}
-		out := string(r.stdout)
-		if r.rc != 0 {
-			err = fail("'"+line+"' failed: "+string(r.stderr), append([]any{"stdout", out, "stderr", string(r.stderr), "rc", int64(r.rc)}, m.cache...)...)
+		out := string(r.Stdout)
+		if r.RC != 0 {
+			err = Fail("'"+line+"' failed: "+string(r.Stderr), append([]any{"stdout", out, "stderr", string(r.Stderr), "rc", int64(r.RC)}, m.cache...)...)
 		} else {
-			res = value.DictOf("changed", a.State != "build-dep" || !strings.Contains(out, aptNothing), "stdout", out, "stderr", string(r.stderr), "diff", m.diff(out))
+			res = value.DictOf("changed", a.State != "build-dep" || !strings.Contains(out, aptNothing), "stdout", out, "stderr", string(r.Stderr), "diff", m.diff(out))
 		}
 	}
 	if a.State != "build-dep" && !m.Check {
@@ -81,33 +81,33 @@ func optional(option string, on bool) string {
 
 // get runs an apt-get command line as the Python module does: split into words, and with
 // policy_rc_d deciding whether services start.
-func (m *aptTask) get(line string) (*ran, error) {
+func (m *aptTask) get(line string) (*Ran, error) {
 	argv, err := shlex.Split(line)
 	if err != nil {
-		return nil, handBack("a command line that cannot be split")
+		return nil, HandBack("a command line that cannot be split")
 	}
 	restore, err := m.policy()
 	if err != nil {
 		return nil, err
 	}
-	r, err := m.run(m.ctx, &command{argv: argv, env: m.env})
+	r, err := m.Run(m.ctx, &Command{Argv: argv, Env: m.env})
 	if err2 := restore(); err2 != nil && err == nil {
 		err = err2
 	}
 	if err != nil {
-		return nil, commandFailed(err, argv)
+		return nil, CommandFailed(err, argv)
 	}
 	if unreadableApt(r) {
-		return nil, handBack("apt-get failed: %s", firstLine(r.stderr))
+		return nil, HandBack("apt-get failed: %s", firstLine(r.Stderr))
 	}
 	return r, nil
 }
 
 // unreadableApt reports whether apt-get gave up before it did anything, for
 // its sources or lists cannot be read; the module fails, or mends them, in its own way.
-func unreadableApt(r *ran) bool {
-	text := string(r.stderr)
-	return r.rc != 0 && (strings.Contains(text, "The list of sources could not be read") || strings.Contains(text, "status file could not be parsed or opened"))
+func unreadableApt(r *Ran) bool {
+	text := string(r.Stderr)
+	return r.RC != 0 && (strings.Contains(text, "The list of sources could not be read") || strings.Contains(text, "status file could not be parsed or opened"))
 }
 
 // policyFile tells Debian's scripts whether a service may be started.
@@ -124,16 +124,16 @@ func (m *aptTask) policy() (restore func() error, err error) {
 		return nil, err
 	}
 	kept := ""
-	if exists(policyFile) {
+	if Exists(policyFile) {
 		f, err := os.CreateTemp("/usr/sbin", ".policy-rc.d-")
 		if err != nil {
-			return nil, fail("Fail to move " + policyFile + ": " + err.Error())
+			return nil, Fail("Fail to move " + policyFile + ": " + err.Error())
 		}
 		kept = f.Name()
 		f.Close()
 		if err := os.Rename(policyFile, kept); err != nil {
 			_ = os.Remove(kept)
-			return nil, fail("Fail to move " + policyFile + " to " + kept)
+			return nil, Fail("Fail to move " + policyFile + " to " + kept)
 		}
 	}
 	err = os.WriteFile(policyFile, fmt.Appendf(nil, "#!/bin/sh\nexit %d\n", *m.a.PolicyRcD), 0o666)
@@ -143,10 +143,10 @@ func (m *aptTask) policy() (restore func() error, err error) {
 	restore = func() error {
 		if kept != "" {
 			if err := os.Rename(kept, policyFile); err != nil {
-				return fail("Fail to move back " + kept + " to " + policyFile)
+				return Fail("Fail to move back " + kept + " to " + policyFile)
 			}
 		} else if err := os.Remove(policyFile); err != nil {
-			return fail("Fail to remove " + policyFile + " (after package manipulation)")
+			return Fail("Fail to remove " + policyFile + " (after package manipulation)")
 		}
 		return nil
 	}
@@ -154,7 +154,7 @@ func (m *aptTask) policy() (restore func() error, err error) {
 		if kept != "" {
 			_ = restore()
 		}
-		return nil, fail("Failed to create or chmod " + policyFile)
+		return nil, Fail("Failed to create or chmod " + policyFile)
 	}
 	return restore, nil
 }
@@ -164,24 +164,24 @@ func (m *aptTask) mark(names []string) error {
 	if len(names) == 0 {
 		return nil
 	}
-	packages, err := dpkg.installed()
+	packages, err := Dpkg.Installed()
 	if err == nil && !slices.ContainsFunc(names, func(n string) bool { return !packages.native(n) }) {
 		if auto, err := autoInstalled(names); err == nil && !auto {
 			return nil
 		}
 	}
-	bin, ok := m.binPath("apt-mark")
+	bin, ok := m.BinPath("apt-mark")
 	if !ok {
 		m.Warn("Could not find apt-mark binary, not marking package(s) as manually installed.")
 		return nil
 	}
 	argv := append([]string{bin, "manual"}, names...)
-	r, err := m.run(m.ctx, &command{argv: argv, env: m.env})
+	r, err := m.Run(m.ctx, &Command{Argv: argv, Env: m.env})
 	if err != nil {
-		return commandFailed(err, argv)
+		return CommandFailed(err, argv)
 	}
-	if r.rc != 0 {
-		return fail("'"+strings.Join(argv, " ")+"' failed: "+string(r.stderr), "stdout", string(r.stdout), "stderr", string(r.stderr), "rc", int64(r.rc))
+	if r.RC != 0 {
+		return Fail("'"+strings.Join(argv, " ")+"' failed: "+string(r.Stderr), "stdout", string(r.Stdout), "stderr", string(r.Stderr), "rc", int64(r.RC))
 	}
 	return nil
 }
@@ -201,10 +201,10 @@ func (m *aptTask) remove() (Result, error) {
 	if err != nil {
 		return nil, err
 	}
-	if r.rc != 0 {
-		return nil, fail("'apt-get remove "+words+"' failed: "+string(r.stderr), "stdout", string(r.stdout), "stderr", string(r.stderr), "rc", int64(r.rc))
+	if r.RC != 0 {
+		return nil, Fail("'apt-get remove "+words+"' failed: "+string(r.Stderr), "stdout", string(r.Stdout), "stderr", string(r.Stderr), "rc", int64(r.RC))
 	}
-	return value.DictOf("changed", true, "stdout", string(r.stdout), "stderr", string(r.stderr), "diff", m.diff(string(r.stdout))), nil
+	return value.DictOf("changed", true, "stdout", string(r.Stdout), "stderr", string(r.Stderr), "diff", m.diff(string(r.Stdout))), nil
 }
 
 // cleanup runs autoclean or autoremove; changed is in its output where it did something.
@@ -214,26 +214,26 @@ func (m *aptTask) cleanup(operation, changed string) (Result, error) {
 	if err != nil {
 		return nil, err
 	}
-	out := string(r.stdout)
-	if r.rc != 0 {
-		return nil, fail("'apt-get "+operation+"' failed: "+string(r.stderr), "stdout", out, "stderr", string(r.stderr), "rc", int64(r.rc))
+	out := string(r.Stdout)
+	if r.RC != 0 {
+		return nil, Fail("'apt-get "+operation+"' failed: "+string(r.Stderr), "stdout", out, "stderr", string(r.Stderr), "rc", int64(r.RC))
 	}
-	return value.DictOf("changed", strings.Contains(out, changed), "stdout", out, "stderr", string(r.stderr), "diff", m.diff(out)), nil
+	return value.DictOf("changed", strings.Contains(out, changed), "stdout", out, "stderr", string(r.Stderr), "diff", m.diff(out)), nil
 }
 
 // clean empties the archive of packages, in check mode too, as the module does.
 func (m *aptTask) clean() (Result, error) {
 	argv := []string{"apt-get", "clean"}
-	r, err := m.run(m.ctx, &command{argv: argv, env: m.env})
+	r, err := m.Run(m.ctx, &Command{Argv: argv, Env: m.env})
 	if err != nil {
-		return nil, commandFailed(err, argv)
+		return nil, CommandFailed(err, argv)
 	}
-	out, text := string(r.stdout), string(r.stderr)
+	out, text := string(r.Stdout), string(r.Stderr)
 	switch {
-	case r.rc != 0:
-		return nil, fail("apt-get clean failed", "stdout", out, "rc", int64(r.rc))
+	case r.RC != 0:
+		return nil, Fail("apt-get clean failed", "stdout", out, "rc", int64(r.RC))
 	case text != "":
-		return nil, fail("apt-get clean failed: "+text, "stdout", out, "rc", int64(r.rc))
+		return nil, Fail("apt-get clean failed: "+text, "stdout", out, "rc", int64(r.RC))
 	}
 	return value.DictOf("changed", true, "msg", out, "stdout", out, "stderr", text, "diff", m.diff(out)), nil
 }
@@ -250,14 +250,14 @@ func (m *aptTask) upgrade(mode string) (Result, error) {
 	if err != nil {
 		return nil, err
 	}
-	out := string(r.stdout)
+	out := string(r.Stdout)
 	switch {
-	case r.rc != 0:
-		return nil, fail("'"+m.aptGet+" "+what+"' failed: "+string(r.stderr), "stdout", out, "rc", int64(r.rc))
+	case r.RC != 0:
+		return nil, Fail("'"+m.aptGet+" "+what+"' failed: "+string(r.Stderr), "stdout", out, "rc", int64(r.RC))
 	case strings.Contains(out, aptNothing):
-		return value.DictOf("changed", false, "msg", out, "stdout", out, "stderr", string(r.stderr)), nil
+		return value.DictOf("changed", false, "msg", out, "stdout", out, "stderr", string(r.Stderr)), nil
 	}
-	return value.DictOf("changed", true, "msg", out, "stdout", out, "stderr", string(r.stderr), "diff", m.diff(out)), nil
+	return value.DictOf("changed", true, "msg", out, "stdout", out, "stderr", string(r.Stderr), "diff", m.diff(out)), nil
 }
 
 var aptSummary = lazyregexp.New(`^[0-9]+ (packages )?upgraded`)

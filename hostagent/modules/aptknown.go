@@ -12,7 +12,7 @@ import (
 
 // ask has into hold what apt knows of packages by name; what it does not know is left out.
 func (m *aptTask) ask(names []string, into map[string]*aptPackage) error {
-	release := deref(m.a.DefaultRelease)
+	release := Deref(m.a.DefaultRelease)
 	state := m.aptState()
 	var todo []string
 	for _, n := range names {
@@ -35,7 +35,7 @@ func (m *aptTask) ask(names []string, into map[string]*aptPackage) error {
 	}
 	found, ok := parseAptPolicy(out)
 	if !ok {
-		return handBack("an odd answer of apt-cache")
+		return HandBack("an odd answer of apt-cache")
 	}
 	for _, n := range todo {
 		if found[n] != nil {
@@ -43,7 +43,7 @@ func (m *aptTask) ask(names []string, into map[string]*aptPackage) error {
 		} else {
 			for other := range found {
 				if strings.HasPrefix(other, n+":") {
-					return handBack("%s is there for another architecture", n)
+					return HandBack("%s is there for another architecture", n)
 				}
 			}
 		}
@@ -96,7 +96,7 @@ func (m *aptTask) aptState() string {
 	if m.NoFastPaths {
 		return ""
 	}
-	return treeState("/etc/apt", "/var/lib/apt/lists", dpkgStatus, "/var/lib/dpkg/arch", "/etc/machine-id")
+	return treeState("/etc/apt", "/var/lib/apt/lists", DpkgStatus, "/var/lib/dpkg/arch", "/etc/machine-id")
 }
 
 // treeState changes with the files below the paths. Empty: that is not known.
@@ -127,7 +127,7 @@ func treeState(paths ...string) string {
 			if info.IsDir() && !e.IsDir() {
 				return errors.New("a link to a directory")
 			}
-			b.WriteString(path + " " + identity(info) + "\n")
+			b.WriteString(path + " " + Identity(info) + "\n")
 			return nil
 		})
 		if err != nil || n > maxAptFiles {

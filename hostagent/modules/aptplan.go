@@ -34,7 +34,7 @@ func (s *aptSpec) takes(version string) bool {
 	case "=":
 		return py.Fnmatch(s.version, version)
 	case ">=":
-		return compareDeb(version, s.version) >= 0
+		return CompareDeb(version, s.version) >= 0
 	}
 	return true
 }
@@ -77,7 +77,7 @@ func (m *aptTask) plan() (*aptPlan, error) {
 			ask = append(ask, s.name)
 		}
 	}
-	if deref(m.a.DefaultRelease) != "" && len(ask) == 0 {
+	if Deref(m.a.DefaultRelease) != "" && len(ask) == 0 {
 		ask = append(ask, "apt") // it has to be a release
 	}
 	if err := m.lookUp(ask); err != nil {
@@ -110,7 +110,7 @@ func (m *aptTask) settled(s *aptSpec) bool {
 	if !m.packages.native(s.name) {
 		return false
 	}
-	version := m.packages[s.name][""].version
+	version := m.packages[s.name][""].Version
 	if s.cmp == "=" {
 		return version == s.version
 	}
@@ -163,7 +163,7 @@ func (m *aptTask) expand() ([]aptSpec, error) {
 			}
 		}
 		if len(out) == n {
-			return nil, fail("No package(s) matching '" + s.name + "' available")
+			return nil, Fail("No package(s) matching '" + s.name + "' available")
 		}
 	}
 	return out, nil
@@ -174,12 +174,12 @@ func (m *aptTask) expand() ([]aptSpec, error) {
 func (m *aptTask) planRemoval(specs []aptSpec) (*aptPlan, error) {
 	left := func(name string) bool { // configuration, of a package that is not installed
 		p, known := m.packages[name][""]
-		return m.a.Purge && known && p.state != dpkgInstalled && listed(name)
+		return m.a.Purge && known && p.State != DpkgInstalled && listed(name)
 	}
 	var ask []string
 	for _, s := range specs {
-		if st := m.packages[s.name][""].state; st == "odd" {
-			return nil, handBack("%s is not installed in full", s.name)
+		if st := m.packages[s.name][""].State; st == "odd" {
+			return nil, HandBack("%s is not installed in full", s.name)
 		}
 		if left(s.name) {
 			ask = append(ask, s.name)
@@ -191,7 +191,7 @@ func (m *aptTask) planRemoval(specs []aptSpec) (*aptPlan, error) {
 	plan := &aptPlan{}
 	for _, s := range specs {
 		p := m.packages[s.name][""]
-		remove := p.state == dpkgInstalled && (m.a.Purge || s.takes(p.version))
+		remove := p.State == DpkgInstalled && (m.a.Purge || s.takes(p.Version))
 		if left(s.name) {
 			k := m.known[s.name]
 			remove = k != nil && len(k.versions) > 0

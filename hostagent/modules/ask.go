@@ -43,24 +43,24 @@ func unknown(format string, args ...any) error { return errUnknown{fmt.Errorf(fo
 
 const mostTerms = 10
 
-func ask(ctx context.Context, c *call, a *askArgs) (Result, error) {
+func Ask(ctx context.Context, c *Call, a *askArgs) (Result, error) {
 	v, err := pyjson.DecodeString(a.Terms)
 	list, ok := v.(*value.List)
 	if err != nil || !ok || len(list.Items) == 0 || len(list.Items) > mostTerms {
-		return nil, fail("terms is no list of questions")
+		return nil, Fail("terms is no list of questions")
 	}
 	var texts []string
 	matches := true
 	for _, it := range list.Items {
 		words, ok := it.(*value.List)
 		if !ok || len(words.Items) != 4 {
-			return nil, fail("terms is no list of questions")
+			return nil, Fail("terms is no list of questions")
 		}
 		var t [4]string
 		for i, w := range words.Items {
 			t[i] = value.Str(w)
 		}
-		one, err := c.term(ctx, t[0], t[1], t[2], t[3])
+		one, err := term(ctx, c, t[0], t[1], t[2], t[3])
 		if cannot, ok := errors.AsType[errUnknown](err); ok {
 			return value.DictOf("changed", false, "matches", false, "unknown", cannot.Error()), nil
 		}
@@ -75,10 +75,10 @@ func ask(ctx context.Context, c *call, a *askArgs) (Result, error) {
 	return value.DictOf("changed", false, "matches", matches, "answer", strings.Join(texts, ", ")), nil
 }
 
-func (c *call) term(ctx context.Context, kind, name, op, want string) (said, error) {
+func term(ctx context.Context, c *Call, kind, name, op, want string) (said, error) {
 	switch kind {
 	case "package":
-		return c.askPackage(ctx, name, op, want)
+		return askPackage(ctx, c, name, op, want)
 	case "kernel":
 		var u unix.Utsname
 		if err := unix.Uname(&u); err != nil {
@@ -89,13 +89,13 @@ func (c *call) term(ctx context.Context, kind, name, op, want string) (said, err
 		if strings.Trim(want, "0123456789.") == "" { // a distribution's ending does not count then
 			bare = have[:len(have)-len(strings.TrimLeft(have, "0123456789."))]
 		}
-		return said{have, compared(bare, op, want, compareDeb) || op == "contains" && strings.Contains(have, want)}, nil
+		return said{have, compared(bare, op, want, CompareDeb) || op == "contains" && strings.Contains(have, want)}, nil
 	case "fact":
-		return c.askFact(ctx, name, op, want)
+		return askFact(ctx, c, name, op, want)
 	case "unit":
 		return askUnit(name, op, want)
 	case "file":
-		return c.askFile(ctx, name, op, want)
+		return askFile(ctx, c, name, op, want)
 	}
 	return said{}, unknown("this agent does not know questions about a %s", kind)
 }
@@ -103,7 +103,7 @@ func (c *call) term(ctx context.Context, kind, name, op, want string) (said, err
 // compared tells whether a value that there is compares so.
 func compared(have, op, want string, compare func(a, b string) int) bool {
 	// 6.1 is 6.1.9, too, but not 6.10.
-	same := have == want || strings.HasPrefix(have, want) && want != "" && !alphanumeric(have[len(want)])
+	same := have == want || strings.HasPrefix(have, want) && want != "" && !Alphanumeric(have[len(want)])
 	switch op {
 	case "", "there":
 		return true
@@ -125,14 +125,10 @@ func compared(have, op, want string, compare func(a, b string) int) bool {
 	return false
 }
 
-func alphanumeric(c byte) bool {
-	return c >= '0' && c <= '9' || c >= 'a' && c <= 'z' || c >= 'A' && c <= 'Z'
-}
-
 const mostVersions = 10
 
-func (c *call) askPackage(ctx context.Context, name, op, want string) (said, error) {
-	found, compare, err := c.versions(ctx, name)
+func askPackage(ctx context.Context, c *Call, name, op, want string) (said, error) {
+	found, compare, err := installedVersions(ctx, c, name)
 	if err != nil {
 		return said{}, unknown("%w", err)
 	}
@@ -166,25 +162,25 @@ func (c *call) askPackage(ctx context.Context, name, op, want string) (said, err
 
 type installedPackage struct{ name, version string }
 
-// versions are those of installed packages, by a name or pattern, with what compares them
+// installedVersions are those of installed packages, by a name or pattern, with what compares them
 // as the host's own package manager does.
-func (c *call) versions(ctx context.Context, name string) ([]installedPackage, func(a, b string) int, error) {
+func installedVersions(ctx context.Context, c *Call, name string) ([]installedPackage, func(a, b string) int, error) {
 	var out []installedPackage
-	if exists(dpkgStatus) {
-		packages, err := dpkg.installed()
+	if Exists(DpkgStatus) {
+		packages, err := Dpkg.Installed()
 		if err != nil {
 			return nil, nil, err
 		}
 		add := func(name string) {
 			for _, p := range packages[name] {
-				if it := (installedPackage{name, p.version}); p.state == dpkgInstalled && !slices.Contains(out, it) {
+				if it := (installedPackage{name, p.Version}); p.State == DpkgInstalled && !slices.Contains(out, it) {
 					out = append(out, it)
 				}
 			}
 		}
 		if !strings.Contains(name, "*") {
 			add(name)
-			return out, compareDeb, nil
+			return out, CompareDeb, nil
 		}
 		for n := range packages {
 			if ok, _ := path.Match(name, n); ok {
@@ -192,26 +188,26 @@ func (c *call) versions(ctx context.Context, name string) ([]installedPackage, f
 			}
 		}
 		slices.SortFunc(out, func(a, b installedPackage) int { return strings.Compare(a.name+" "+a.version, b.name+" "+b.version) })
-		return out, compareDeb, nil
+		return out, CompareDeb, nil
 	}
-	if file, _ := rpmStamp(); file != "" {
-		bin, ok := c.binPath("rpm")
+	if file, _ := RPMStamp(); file != "" {
+		bin, ok := c.BinPath("rpm")
 		if !ok {
 			return nil, nil, errors.New("there is no rpm")
 		}
-		r, err := c.run(ctx, &command{argv: []string{bin, "-qa", "--qf", `%{NAME}\t%|EPOCH?{%{EPOCH}:}|%{VERSION}-%{RELEASE}\n`, name}, env: []string{"LC_ALL=C"}, reads: true})
-		if err != nil || r.rc != 0 {
+		r, err := c.Run(ctx, &Command{Argv: []string{bin, "-qa", "--qf", `%{NAME}\t%|EPOCH?{%{EPOCH}:}|%{VERSION}-%{RELEASE}\n`, name}, Env: []string{"LC_ALL=C"}, Reads: true})
+		if err != nil || r.RC != 0 {
 			return nil, nil, errors.New("rpm cannot list the packages")
 		}
-		for line := range strings.Lines(string(r.stdout)) {
+		for line := range strings.Lines(string(r.Stdout)) {
 			if n, v, ok := strings.Cut(strings.TrimSuffix(line, "\n"), "\t"); ok {
 				out = append(out, installedPackage{n, v})
 			}
 		}
-		return out, compareRPM, nil
+		return out, CompareRPM, nil
 	}
 	out, err := apkVersions(name)
-	return out, compareApk, err
+	return out, CompareApk, err
 }
 
 const apkInstalled = "/lib/apk/db/installed"
@@ -222,7 +218,7 @@ func apkVersions(name string) ([]installedPackage, error) {
 		return nil, errors.New("there is neither dpkg, rpm nor apk")
 	}
 	defer f.Close() //nolint:errcheck // only read
-	b, err := io.ReadAll(io.LimitReader(f, maxStatus))
+	b, err := io.ReadAll(io.LimitReader(f, MaxStatus))
 	if err != nil {
 		return nil, err
 	}
@@ -241,17 +237,17 @@ func apkVersions(name string) ([]installedPackage, error) {
 	return out, nil
 }
 
-func (c *call) askFact(ctx context.Context, name, op, want string) (said, error) {
+func askFact(ctx context.Context, c *Call, name, op, want string) (said, error) {
 	name = strings.TrimPrefix(name, "ansible_")
 	subset := []string{"all", "!local", "!facter", "!ohai"}
 	if strings.HasPrefix(name, "local") {
 		subset = []string{"!all", "local"}
 	}
 	python := c.Python
-	if python == "" && exists("/usr/bin/python3") {
+	if python == "" && Exists("/usr/bin/python3") {
 		python = "/usr/bin/python3"
 	}
-	out, err := facts.Collect(ctx, &facts.Host{Environ: c.Environ, Python: python, Now: c.Now, Cache: c.Cache, Run: c.factScript},
+	out, err := facts.Collect(ctx, &facts.Host{Environ: c.Environ, Python: python, Now: c.Now, Cache: c.Cache, Run: c.FactScript},
 		&facts.Request{Subset: subset, Timeout: 10 * time.Second, FactPath: "/etc/ansible/facts.d"})
 	if back := (*facts.HandBack)(nil); errors.As(err, &back) {
 		return said{}, unknown("the facts of this host take Python: %s", back.Reason)
@@ -285,21 +281,21 @@ func (c *call) askFact(ctx context.Context, name, op, want string) (said, error)
 	if strings.EqualFold(text, want) {
 		want = text
 	}
-	return said{text, compared(text, op, want, compareDeb)}, nil
+	return said{text, compared(text, op, want, CompareDeb)}, nil
 }
 
 func askUnit(name, op, want string) (said, error) {
-	if !unitSuffixes[filepath.Ext(name)] {
+	if !UnitSuffixes[filepath.Ext(name)] {
 		name += ".service"
 	}
 	p, err := dbus.Unit(name)
 	if err != nil {
 		return said{}, unknown("systemd does not answer: %w", err)
 	}
-	if plainText(p["LoadState"]) == "not-found" {
+	if PlainText(p["LoadState"]) == "not-found" {
 		return said{"there is no such unit", op == "missing" || op == "!="}, nil
 	}
-	active, sub := plainText(p["ActiveState"]), plainText(p["SubState"])
+	active, sub := PlainText(p["ActiveState"]), PlainText(p["SubState"])
 	file, err := dbus.FileState(name)
 	if err != nil { // of a unit that has no file
 		file = ""
@@ -326,7 +322,7 @@ func askUnit(name, op, want string) (said, error) {
 // maxSearched bounds how much of a file is searched or digested.
 const maxSearched = 64 << 20
 
-func (c *call) askFile(ctx context.Context, name, op, want string) (said, error) {
+func askFile(ctx context.Context, c *Call, name, op, want string) (said, error) {
 	st, err := os.Lstat(name)
 	if errors.Is(err, os.ErrNotExist) || errors.Is(err, syscall.ENOTDIR) {
 		return said{"there is none", op == "missing" || op == "!="}, nil
@@ -344,7 +340,7 @@ func (c *call) askFile(ctx context.Context, name, op, want string) (said, error)
 	case st.Mode()&os.ModeSymlink != 0:
 		kind = "link"
 	}
-	text := fmt.Sprintf("%s, %s %s %s", kind, modeText(sys.Mode), userName(sys.Uid), groupName(sys.Gid))
+	text := fmt.Sprintf("%s, %s %s %s", kind, ModeText(sys.Mode), UserName(sys.Uid), GroupName(sys.Gid))
 	if kind == "link" {
 		to, _ := os.Readlink(name)
 		text = "link to " + to
@@ -352,7 +348,7 @@ func (c *call) askFile(ctx context.Context, name, op, want string) (said, error)
 	if kind == "file" {
 		text += fmt.Sprintf(", %d bytes", st.Size())
 		if op == "" && st.Size() <= maxSearched {
-			if sum, err := digest(ctx, name, "sha256"); err == nil {
+			if sum, err := Digest(ctx, name, "sha256"); err == nil {
 				text += ", sha256 " + sum[:12]
 			}
 		}
@@ -365,8 +361,8 @@ func (c *call) askFile(ctx context.Context, name, op, want string) (said, error)
 		is = (want == kind || want == "empty" && kind == "file" && st.Size() == 0) == (op == "=")
 	case "<", ">", "<=", ">=":
 		seconds, _ := strconv.ParseInt(want, 10, 64)
-		old := c.now().Sub(st.ModTime()) > time.Duration(seconds)*time.Second
-		text = "changed on " + st.ModTime().In(c.zone()).Format("2 January 2006")
+		old := c.LocalNow().Sub(st.ModTime()) > time.Duration(seconds)*time.Second
+		text = "changed on " + st.ModTime().In(c.Zone()).Format("2 January 2006")
 		is = old == (op[0] == '<') // older is less
 	case "contains":
 		if kind != "file" {

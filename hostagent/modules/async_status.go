@@ -16,21 +16,21 @@ type asyncStatusArgs struct {
 }
 
 // asyncStatus reads the status file of a background job, or removes it.
-func asyncStatus(_ context.Context, c *call, a *asyncStatusArgs) (Result, error) {
+func asyncStatus(_ context.Context, c *Call, a *asyncStatusArgs) (Result, error) {
 	path := py.Join(a.Dir, a.JID)
-	if !exists(c.absPath(path)) {
-		return nil, fail("could not find job", "ansible_job_id", a.JID, "started", true, "finished", true)
+	if !Exists(c.AbsPath(path)) {
+		return nil, Fail("could not find job", "ansible_job_id", a.JID, "started", true, "finished", true)
 	}
 	if a.Mode == "cleanup" {
-		if err := syscall.Unlink(c.absPath(path)); err != nil {
-			return nil, raise(asOSError(err, path, false).Error())
+		if err := syscall.Unlink(c.AbsPath(path)); err != nil {
+			return nil, Raise(AsOSError(err, path, false).Error())
 		}
 		return value.DictOf("ansible_job_id", a.JID, "erased", path), nil
 	}
 	running := value.DictOf("results_file", path, "ansible_job_id", a.JID, "started", true, "finished", false)
-	b, err := c.readEdited(path)
+	b, err := c.ReadEdited(path)
 	switch {
-	case isHandBack(err):
+	case IsHandBack(err):
 		return nil, err
 	case err != nil:
 		return running, nil
@@ -41,7 +41,7 @@ func asyncStatus(_ context.Context, c *call, a *asyncStatusArgs) (Result, error)
 	}
 	data, ok := v.(*value.Dict)
 	if !ok {
-		return nil, handBack("the status is no dict")
+		return nil, HandBack("the status is no dict")
 	}
 	if !data.Has("started") {
 		data.Set("finished", true)
@@ -49,5 +49,5 @@ func asyncStatus(_ context.Context, c *call, a *asyncStatusArgs) (Result, error)
 	} else if !data.Has("finished") {
 		data.Set("finished", false)
 	}
-	return nil, &printed{data}
+	return nil, &Printed{data}
 }

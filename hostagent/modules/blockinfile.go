@@ -27,12 +27,12 @@ type blockinfileArgs struct {
 	MarkerEnd    string  `arg:"marker_end,default=END"`
 	Append       bool    `arg:"append_newline,default=no"`
 	Prepend      bool    `arg:"prepend_newline,default=no"`
-	fileCommon
+	FileCommon
 }
 
 // blockEdit is one run of blockinfile.
 type blockEdit struct {
-	*call
+	*Call
 	a            *blockinfileArgs
 	insert       *pyregexp.Regexp
 	begin, end   []byte
@@ -43,13 +43,13 @@ type blockEdit struct {
 // manyLines are inline flags that may make a pattern look at all lines at once.
 var manyLines = lazyregexp.New(`\(\?[a-zA-Z]*m`)
 
-func blockinfile(ctx context.Context, c *call, a *blockinfileArgs) (Result, error) {
-	e := &blockEdit{call: c, a: a}
+func blockinfile(ctx context.Context, c *Call, a *blockinfileArgs) (Result, error) {
+	e := &blockEdit{Call: c, a: a}
 	switch {
-	case selinuxOn():
-		return nil, handBack("SELinux is on")
+	case SELinuxOn():
+		return nil, HandBack("SELinux is on")
 	case a.Path == "" || strings.IndexByte(a.Path, 0) >= 0:
-		return nil, handBack("an unusual path")
+		return nil, HandBack("an unusual path")
 	}
 	if err := usableMode(a.Mode); err != nil {
 		return nil, err
@@ -61,24 +61,24 @@ func blockinfile(ctx context.Context, c *call, a *blockinfileArgs) (Result, erro
 	if err := e.patterns(); err != nil {
 		return nil, err
 	}
-	if isDir(c.absPath(a.Path)) {
-		return nil, fail("Path "+a.Path+" is a directory !", "rc", int64(256))
+	if IsDir(c.AbsPath(a.Path)) {
+		return nil, Fail("Path "+a.Path+" is a directory !", "rc", int64(256))
 	}
-	there := exists(c.absPath(a.Path))
+	there := Exists(c.AbsPath(a.Path))
 	if !there {
 		if !a.Create {
-			return nil, fail("Path "+a.Path+" does not exist !", "rc", int64(257))
+			return nil, Fail("Path "+a.Path+" does not exist !", "rc", int64(257))
 		}
 		if err := e.makeParent(); err != nil {
 			return nil, err
 		}
 	} else {
-		b, err := c.readEdited(a.Path)
-		if h, ok := err.(*HandBack); ok { //nolint:errorlint // made right there
+		b, err := c.ReadEdited(a.Path)
+		if h, ok := err.(*HandBackError); ok { //nolint:errorlint // made right there
 			return nil, h
 		}
 		if err != nil {
-			return nil, raise(asOSError(err, a.Path, false).Error())
+			return nil, Raise(AsOSError(err, a.Path, false).Error())
 		}
 		e.original, e.lines = b, py.KeepByteLines(b)
 	}
@@ -107,11 +107,11 @@ func blockinfile(ctx context.Context, c *call, a *blockinfileArgs) (Result, erro
 	backup := ""
 	if msg != "" && !c.Check {
 		if a.Backup && there {
-			if backup, err = c.backupLocal(ctx, a.Path); err != nil {
+			if backup, err = c.BackupLocal(ctx, a.Path); err != nil {
 				return nil, err
 			}
 		}
-		if err := c.install(ctx, &edited{result, a.Path, a.Validate, format, a.Unsafe}); err != nil {
+		if err := c.Install(ctx, &Edited{result, a.Path, a.Validate, format, a.Unsafe}); err != nil {
 			return nil, err
 		}
 	}
@@ -119,7 +119,7 @@ func blockinfile(ctx context.Context, c *call, a *blockinfileArgs) (Result, erro
 		return value.DictOf("changed", msg != "", "msg", msg, "diff", diff), nil
 	}
 	attr := value.NewDict(4)
-	changed, msg, err := c.attributesAfter(ctx, &a.fileCommon, a.Path, msg != "", msg, attr)
+	changed, msg, err := c.AttributesAfter(ctx, &a.FileCommon, a.Path, msg != "", msg, attr)
 	if err != nil {
 		return nil, err
 	}
@@ -143,11 +143,11 @@ func (e *blockEdit) patterns() error {
 		pattern = *a.InsertBefore
 	}
 	if a.InsertAfter != nil && *a.InsertAfter == "" || a.InsertBefore != nil && *a.InsertBefore == "" {
-		return handBack("an empty pattern")
+		return HandBack("an empty pattern")
 	}
 	if pattern != "" {
 		if manyLines.MatchString(pattern) {
-			return handBack("the pattern may look at several lines")
+			return HandBack("the pattern may look at several lines")
 		}
 		var err error
 		if e.insert, err = compileBytes(pattern); err != nil {
@@ -156,7 +156,7 @@ func (e *blockEdit) patterns() error {
 	}
 	for _, m := range []string{a.MarkerBegin, a.MarkerEnd} {
 		if strings.ContainsRune(m, '\\') || strings.IndexFunc(m, func(r rune) bool { return r >= 0x80 }) >= 0 {
-			return handBack("an unusual marker")
+			return HandBack("an unusual marker")
 		}
 	}
 	e.begin = []byte(strings.ReplaceAll(a.Marker, "{mark}", a.MarkerBegin) + "\n")
@@ -167,12 +167,12 @@ func (e *blockEdit) patterns() error {
 // makeParent makes the directories of a file that is to be created.
 func (e *blockEdit) makeParent() error {
 	dir := py.Dirname(e.a.Path)
-	if dir == "" || exists(e.absPath(dir)) || e.Check {
+	if dir == "" || Exists(e.AbsPath(dir)) || e.Check {
 		return nil
 	}
-	if err := e.makeAll(dir); err != nil {
-		no := errnoOf(err)
-		return fail(fmt.Sprintf("Error creating %s Error code: %d Error description: %s", dir, int(no), value.Strerror(no)))
+	if err := makeAll(e.Call, dir); err != nil {
+		no := ErrnoOf(err)
+		return Fail(fmt.Sprintf("Error creating %s Error code: %d Error description: %s", dir, int(no), value.Strerror(no)))
 	}
 	return nil
 }
@@ -255,14 +255,14 @@ func (e *blockEdit) place() (int, error) {
 }
 
 // makeAll is os.makedirs.
-func (c *call) makeAll(dir string) error {
+func makeAll(c *Call, dir string) error {
 	var missing []string
-	for d := dir; d != "" && !exists(c.absPath(d)); d = py.Dirname(d) {
+	for d := dir; d != "" && !Exists(c.AbsPath(d)); d = py.Dirname(d) {
 		missing = append(missing, d)
 	}
 	for i := len(missing) - 1; i >= 0; i-- {
-		if err := c.makeDir(c.absPath(missing[i])); err != nil {
-			return &os.PathError{Op: "mkdir", Path: missing[i], Err: errnoOf(err)}
+		if err := makeDir(c.Env, c.AbsPath(missing[i])); err != nil {
+			return &os.PathError{Op: "mkdir", Path: missing[i], Err: ErrnoOf(err)}
 		}
 	}
 	return nil

@@ -16,58 +16,58 @@ import (
 // A native module that blocks in a system call cannot be stopped, only abandoned. So tasks that
 // may block are handed back to Python, whose process can be killed, and are never read ahead.
 
-// mustGoOn reports whether handing the task back would fail it.
-func (e *Env) mustGoOn() bool { return e.acted || e.NoPython && !e.ReadOnly }
+// MustGoOn reports whether handing the task back would fail it.
+func (e *Env) MustGoOn() bool { return e.Acted || e.NoPython && !e.ReadOnly }
 
-// onlyLocal hands the task back if a path is on a remote file system.
-func (e *Env) onlyLocal(path string) error {
-	if !e.mustGoOn() && mounts.Current().Holds(e.absPath(path)) {
-		return handBack("a path is on a network or FUSE file system")
+// OnlyLocal hands the task back if a path is on a remote file system.
+func (e *Env) OnlyLocal(path string) error {
+	if !e.MustGoOn() && mounts.Current().Holds(e.AbsPath(path)) {
+		return HandBack("a path is on a network or FUSE file system")
 	}
 	return nil
 }
 
-// onlyPlain hands the task back if reading the file may block. It does not open the file, which
+// OnlyPlain hands the task back if reading the file may block. It does not open the file, which
 // would release a writer that waits at a pipe.
-func (e *Env) onlyPlain(path string) error {
-	if err := e.onlyLocal(path); err != nil || e.mustGoOn() {
+func (e *Env) OnlyPlain(path string) error {
+	if err := e.OnlyLocal(path); err != nil || e.MustGoOn() {
 		return err
 	}
 	var st syscall.Stat_t
-	if syscall.Stat(e.absPath(path), &st) == nil && fileio.Blocks(path, &st) {
-		return handBack("a path is a pipe or a device")
+	if syscall.Stat(e.AbsPath(path), &st) == nil && fileio.Blocks(path, &st) {
+		return HandBack("a path is a pipe or a device")
 	}
 	return nil
 }
 
 // onlyLocalArgs is onlyLocal for every argument that is a path or looks like one.
-func (c *call) onlyLocalArgs(spec *argspec.Spec) error {
+func (c *Call) onlyLocalArgs(spec *argspec.Spec) error {
 	remote := mounts.Current()
-	if len(remote) == 0 || c.mustGoOn() {
+	if len(remote) == 0 || c.MustGoOn() {
 		return nil
 	}
 	reaches := remote.Holds
-	if state, _ := c.params.Str("state"); state == "absent" || c.params.Bool("recurse") || c.params.Has("paths") {
+	if state, _ := c.Params.Str("state"); state == "absent" || c.Params.Bool("recurse") || c.Params.Has("paths") {
 		reaches = remote.Within
 	}
 	for _, o := range spec.Options {
-		items := []any{c.params.Lookup(o.Name)}
+		items := []any{c.Params.Lookup(o.Name)}
 		if list, ok := items[0].(*value.List); ok {
 			items = list.Items
 		}
 		for _, item := range items {
 			text, _ := value.Text(item)
 			isPath := text != "" && (o.Type == "path" || o.Elements == "path" || text[0] == '/' && !strings.Contains(text, "\n"))
-			if isPath && reaches(c.absPath(text)) {
-				return handBack("%s is on a network or FUSE file system", o.Name)
+			if isPath && reaches(c.AbsPath(text)) {
+				return HandBack("%s is on a network or FUSE file system", o.Name)
 			}
 		}
 	}
 	return nil
 }
 
-// removeAll is os.RemoveAll that stops when the sub-task is abandoned.
-func (e *Env) removeAll(dir string) error {
+// RemoveAll is os.RemoveAll that stops when the sub-task is abandoned.
+func (e *Env) RemoveAll(dir string) error {
 	e.empty(unix.AT_FDCWD, strings.TrimRight(dir, "/"))
 	if err := e.Act(); err != nil {
 		return err

@@ -80,7 +80,7 @@ func (r *caseRun) phase(t *testing.T, i int, native bool) {
 	compare(res)
 	out.states[i] = r.state(t)
 	unchanged := cmp.Diff(before, out.states[i])
-	var h *HandBack
+	var h *HandBackError
 	if err, _ := res.Lookup("error").(error); errors.As(err, &h) {
 		if allowed := r.handBack || r.either || r.handBackCheck && check; !allowed {
 			t.Errorf("%s: expected a native result: %v", what, err)
@@ -133,7 +133,7 @@ func (r *caseRun) prepare(t *testing.T) {
 		return
 	}
 	if r.box != nil {
-		r.box.fresh(t)
+		r.box.Fresh(t)
 	}
 	must(t, os.RemoveAll(r.dir))
 	must(t, os.MkdirAll(r.dir, 0o755))
@@ -149,8 +149,8 @@ func (r *caseRun) files(t *testing.T) []string {
 	t.Helper()
 	dirs := []string{r.dir}
 	if r.box != nil {
-		for _, dir := range r.box.dirs {
-			dirs = append(dirs, r.box.upper(dir))
+		for _, dir := range r.box.Dirs {
+			dirs = append(dirs, r.box.Upper(dir))
 		}
 	}
 	out := r.state(t)

@@ -8,7 +8,6 @@ import (
 	"syscall"
 	"time"
 
-	"volant/internal/lazyregexp"
 	"volant/internal/py/shlex"
 	"volant/internal/py/value"
 )
@@ -35,9 +34,9 @@ func shellModule(ctx context.Context, env *Env, args *value.Dict) (Result, error
 	return commandModule(ctx, env, args)
 }
 
-var commandModule = native(runCommand, oneOf("_raw_params", "cmd", "argv"), exclusive("_raw_params", "cmd", "argv"))
+var commandModule = Define(runCommand, OneOf("_raw_params", "cmd", "argv"), Exclusive("_raw_params", "cmd", "argv"))
 
-func runCommand(ctx context.Context, c *call, a *commandArgs) (Result, error) {
+func runCommand(ctx context.Context, c *Call, a *commandArgs) (Result, error) {
 	line := ""
 	if a.Raw != nil && *a.Raw != "" {
 		line = *a.Raw
@@ -56,27 +55,27 @@ func runCommand(ctx context.Context, c *call, a *commandArgs) (Result, error) {
 	case line != "":
 		var err error
 		if argv, err = shlex.Split(line); err != nil {
-			return nil, raise(err.Error())
+			return nil, Raise(err.Error())
 		}
 		if len(argv) == 0 {
 			argv = a.Argv
 		}
-		r.Set("cmd", stringList(argv))
+		r.Set("cmd", StringList(argv))
 	case a.Argv != nil:
 		argv = a.Argv
-		r.Set("cmd", stringList(argv))
+		r.Set("cmd", StringList(argv))
 	default:
-		return nil, handBack("there is nothing to run")
+		return nil, HandBack("there is nothing to run")
 	}
 	if a.Chdir != nil && *a.Chdir != "" {
-		dir := c.absPath(*a.Chdir)
+		dir := c.AbsPath(*a.Chdir)
 		if err := enterable(dir); err != nil {
 			r.Set("msg", "Unable to change directory before execution.")
-			return nil, &failure{msg: "Unable to change directory before execution.", extra: r, cause: asOSError(err, *a.Chdir, true)}
+			return nil, &Failure{Msg: "Unable to change directory before execution.", Extra: r, Cause: AsOSError(err, *a.Chdir, true)}
 		}
 		c.Cwd = dir
 	}
-	if done := c.skip(r, a); done {
+	if done := skipCommand(c, r, a); done {
 		return r, nil
 	}
 	r.Set("changed", true)
@@ -89,21 +88,14 @@ func runCommand(ctx context.Context, c *call, a *commandArgs) (Result, error) {
 		}
 		return r, nil
 	}
-	if err := c.execute(ctx, r, a, line, argv); err != nil {
+	if err := execute(ctx, c, r, a, line, argv); err != nil {
 		return nil, err
 	}
 	if r.Lookup("rc") != int64(0) {
 		r.Set("msg", "non-zero return code")
-		return nil, &failure{msg: "non-zero return code", extra: r}
+		return nil, &Failure{Msg: "non-zero return code", Extra: r}
 	}
 	return r, nil
-}
-
-func stringList(s []string) *value.List {
-	if s == nil {
-		s = []string{}
-	}
-	return value.Strings(s...)
 }
 
 // enterable reports why the directory cannot become the working directory.
@@ -118,8 +110,8 @@ func enterable(dir string) error {
 	return syscall.Access(dir, 1)
 }
 
-// skip ends the module when creates or removes say that nothing is to do.
-func (c *call) skip(r *value.Dict, a *commandArgs) bool {
+// skipCommand ends the module when creates or removes say that nothing is to do.
+func skipCommand(c *Call, r *value.Dict, a *commandArgs) bool {
 	did := "Did"
 	if c.Check {
 		did = "Would"
@@ -139,9 +131,9 @@ func (c *call) skip(r *value.Dict, a *commandArgs) bool {
 	return false
 }
 
-func (c *call) execute(ctx context.Context, r *value.Dict, a *commandArgs, line string, argv []string) error {
+func execute(ctx context.Context, c *Call, r *value.Dict, a *commandArgs, line string, argv []string) error {
 	shown := argv
-	cmd := &command{live: true}
+	cmd := &Command{Live: true}
 	if a.Shell {
 		if argv != nil { // argv given to shell: the words are quoted into one line
 			quoted := make([]string, len(argv))
@@ -157,27 +149,27 @@ func (c *call) execute(ctx context.Context, r *value.Dict, a *commandArgs, line 
 		case c.ShellExecutable != "":
 			sh = c.ShellExecutable
 		}
-		cmd.argv = []string{sh, "-c", line}
+		cmd.Argv = []string{sh, "-c", line}
 		shown = []string{line}
 		if sh != "/bin/sh" {
-			shown = cmd.argv
+			shown = cmd.Argv
 		}
 	} else {
-		env := c.args()
+		env := c.ArgEnv()
 		for _, w := range argv {
 			if a.Expand {
 				w = env.ExpandPath(w)
 			}
-			cmd.argv = append(cmd.argv, w)
+			cmd.Argv = append(cmd.Argv, w)
 		}
-		shown = cmd.argv
+		shown = cmd.Argv
 	}
-	if len(cmd.argv) == 0 {
-		return handBack("there is nothing to run")
+	if len(cmd.Argv) == 0 {
+		return HandBack("there is nothing to run")
 	}
-	for _, w := range cmd.argv {
+	for _, w := range cmd.Argv {
 		if strings.IndexByte(w, 0) >= 0 {
-			return handBack("an argument holds a zero byte")
+			return HandBack("an argument holds a zero byte")
 		}
 	}
 	if a.Stdin != nil && *a.Stdin != "" {
@@ -185,23 +177,23 @@ func (c *call) execute(ctx context.Context, r *value.Dict, a *commandArgs, line 
 		if a.Newline {
 			text += "\n"
 		}
-		cmd.stdin = []byte(text)
+		cmd.Stdin = []byte(text)
 	}
-	start := c.now()
-	got, err := c.run(ctx, cmd)
-	end := c.now()
-	var oe *osError
+	start := c.LocalNow()
+	got, err := c.Run(ctx, cmd)
+	end := c.LocalNow()
+	var oe *OSError
 	if errors.As(err, &oe) {
-		return failBecause(oe, "Error executing command.", "rc", int64(oe.errno), "stdout", "", "stderr", "", "cmd", cleanArgs(shown))
+		return FailBecause(oe, "Error executing command.", "rc", int64(oe.Errno), "stdout", "", "stderr", "", "cmd", CleanArgs(shown))
 	}
 	if err != nil {
 		return err
 	}
-	r.Set("rc", int64(got.rc))
+	r.Set("rc", int64(got.RC))
 	r.Set("start", dateTime(start))
 	r.Set("end", dateTime(end))
 	r.Set("delta", delta(end.Sub(start)))
-	stdout, stderr := string(got.stdout), string(got.stderr)
+	stdout, stderr := string(got.Stdout), string(got.Stderr)
 	if a.Strip {
 		stdout, stderr = strings.TrimRight(stdout, "\r\n"), strings.TrimRight(stderr, "\r\n")
 	}
@@ -234,32 +226,3 @@ func delta(d time.Duration) string {
 	}
 	return s
 }
-
-var passwordArg = lazyregexp.New(`^[-]{0,2}pass[-]?(word|wd)?`)
-
-// cleanArgs is a command line to show, without what follows a password option.
-func cleanArgs(argv []string) string {
-	var out []string
-	next := false
-	for _, a := range argv {
-		if next {
-			next = false
-			out = append(out, "'********'")
-			continue
-		}
-		if passwordArg.MatchString(a) {
-			if k, _, ok := strings.Cut(a, "="); ok {
-				out = append(out, shlex.Quote(k+"=********"))
-				continue
-			}
-			next = true
-		}
-		out = append(out, shlex.Quote(urlPasswords(a)))
-	}
-	return strings.Join(out, " ")
-}
-
-var urlPassword = lazyregexp.New(`(://[^:/@\s]*:)[^@/\s]*@`)
-
-// urlPasswords hides passwords in URLs.
-func urlPasswords(s string) string { return urlPassword.ReplaceAllString(s, "${1}********@") }

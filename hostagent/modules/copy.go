@@ -12,7 +12,6 @@ import (
 
 	"volant/internal/fileio"
 	"volant/internal/py"
-	"volant/internal/py/shlex"
 	"volant/internal/py/value"
 )
 
@@ -29,12 +28,12 @@ type copyArgs struct {
 	LocalFollow *bool   `arg:"local_follow"`
 	Checksum    *string `arg:"checksum"`
 	Follow      bool    `arg:"follow,default=no"`
-	fileCommon
+	FileCommon
 }
 
 // copyRun is one run of the copy module, from looking to acting.
 type copyRun struct {
-	*call
+	*Call
 	a              *copyArgs
 	src, dest      string
 	sha, md5       any // of src; None when it has none
@@ -43,8 +42,8 @@ type copyRun struct {
 	validateFormat func(string) string
 }
 
-func copyModule(ctx context.Context, c *call, a *copyArgs) (Result, error) {
-	r := &copyRun{call: c, a: a, dest: a.Dest}
+func copyModule(ctx context.Context, c *Call, a *copyArgs) (Result, error) {
+	r := &copyRun{Call: c, a: a, dest: a.Dest}
 	if err := r.covered(); err != nil {
 		return nil, err
 	}
@@ -58,7 +57,7 @@ func copyModule(ctx context.Context, c *call, a *copyArgs) (Result, error) {
 	if res != nil || err != nil {
 		return res, err
 	}
-	if r.sha != sumDest || isLink(r.absPath(r.dest)) {
+	if r.sha != sumDest || IsLink(r.AbsPath(r.dest)) {
 		if !c.Check {
 			if err := r.install(ctx); err != nil {
 				return nil, err
@@ -70,7 +69,7 @@ func copyModule(ctx context.Context, c *call, a *copyArgs) (Result, error) {
 	if r.backup != "" {
 		out.Set("backup_file", r.backup)
 	}
-	r.changed, err = c.setAttrs(ctx, c.commonArgs(&a.fileCommon, r.dest, a.Follow), r.changed, nil)
+	r.changed, err = c.SetAttrs(ctx, c.CommonArgs(&a.FileCommon, r.dest, a.Follow), r.changed, nil)
 	if err != nil {
 		return nil, err
 	}
@@ -82,14 +81,14 @@ func copyModule(ctx context.Context, c *call, a *copyArgs) (Result, error) {
 func (r *copyRun) covered() error {
 	a := r.a
 	switch {
-	case selinuxOn():
-		return handBack("SELinux is on")
+	case SELinuxOn():
+		return HandBack("SELinux is on")
 	case a.Src == nil || *a.Src == "":
-		return handBack("no src")
+		return HandBack("no src")
 	case a.Dest == "" || strings.IndexByte(a.Dest+*a.Src, 0) >= 0:
-		return handBack("an unusual path")
-	case isDir(r.absPath(*a.Src)):
-		return handBack("src is a directory")
+		return HandBack("an unusual path")
+	case IsDir(r.AbsPath(*a.Src)):
+		return HandBack("src is a directory")
 	}
 	r.src = *a.Src
 	if err := usableMode(a.DirMode); err != nil {
@@ -113,7 +112,7 @@ func validateFormat(v *string) (func(string) string, error) {
 	}
 	parts := strings.Split(strings.ReplaceAll(*v, "%%", "\x00"), "%s")
 	if strings.Contains(strings.Join(parts, ""), "%") || len(parts) > 2 || strings.Contains(*v, "\x00") {
-		return nil, handBack("validate has a format of its own")
+		return nil, HandBack("validate has a format of its own")
 	}
 	if len(parts) < 2 {
 		return nil, nil
@@ -123,44 +122,44 @@ func validateFormat(v *string) (func(string) string, error) {
 
 // lookAtSource reads what src is like and its checksums.
 func (r *copyRun) lookAtSource(ctx context.Context) error {
-	a, p := r.a, r.absPath(r.src)
-	if !exists(p) {
-		return fail("Source " + r.src + " not found")
+	a, p := r.a, r.AbsPath(r.src)
+	if !Exists(p) {
+		return Fail("Source " + r.src + " not found")
 	}
 	if syscall.Access(p, 4) != nil {
-		return fail("Source " + r.src + " not readable")
+		return Fail("Source " + r.src + " not readable")
 	}
 	if m, ok := a.Mode.(string); ok && m == "preserve" {
 		var st syscall.Stat_t
 		if err := syscall.Stat(p, &st); err != nil {
-			return raise(asOSError(err, r.src, true).Error())
+			return Raise(AsOSError(err, r.src, true).Error())
 		}
-		a.Mode = modeText(st.Mode)
-		r.params.Set("mode", a.Mode)
+		a.Mode = ModeText(st.Mode)
+		r.Params.Set("mode", a.Mode)
 	}
 	if err := usableMode(a.Mode); err != nil {
 		return err
 	}
 	switch {
-	case isFile(p):
-		if err := r.onlyPlain(p); err != nil {
+	case IsFile(p):
+		if err := r.OnlyPlain(p); err != nil {
 			return err
 		}
 		sha, md, err := digests(ctx, p)
 		if err != nil {
-			return handBack("the checksum of src: %v", err)
+			return HandBack("the checksum of src: %v", err)
 		}
 		r.sha = sha
 		if !fipsOn() {
 			r.md5 = md
 		}
 	case a.RemoteSrc:
-		return fail("Cannot copy invalid source '" + r.src + "': not a file")
+		return Fail("Cannot copy invalid source '" + r.src + "': not a file")
 	default:
-		return handBack("src is not a file")
+		return HandBack("src is not a file")
 	}
 	if a.Checksum != nil && *a.Checksum != "" && r.sha != *a.Checksum {
-		return fail("Copied file does not match the expected checksum. Transfer failed.", "checksum", r.sha, "expected_checksum", *a.Checksum)
+		return Fail("Copied file does not match the expected checksum. Transfer failed.", "checksum", r.sha, "expected_checksum", *a.Checksum)
 	}
 	return nil
 }
@@ -173,8 +172,8 @@ func digests(ctx context.Context, path string) (sha, md string, err error) {
 	}
 	defer f.Close()
 	h, m := sha1.New(), md5.New()
-	b := copyBuffers.Get().(*[128 << 10]byte)
-	defer copyBuffers.Put(b)
+	b := CopyBuffers.Get().(*[128 << 10]byte)
+	defer CopyBuffers.Put(b)
 	for {
 		n, err := f.Read(b[:])
 		h.Write(b[:n])
@@ -202,7 +201,7 @@ func (r *copyRun) intermediate(ctx context.Context) (*value.Dict, error) {
 		r.dest = py.Join(r.dest, *a.Basename)
 	}
 	dir := py.Dirname(r.dest)
-	if exists(r.absPath(dir)) {
+	if Exists(r.AbsPath(dir)) {
 		return nil, nil
 	}
 	if r.Check {
@@ -212,19 +211,19 @@ func (r *copyRun) intermediate(ctx context.Context) (*value.Dict, error) {
 	cur := top
 	for _, n := range names {
 		cur = py.Join(cur, n)
-		if err := r.makeDir(r.absPath(cur)); err != nil && !errors.Is(err, syscall.EEXIST) {
-			return nil, raise(asOSError(err, cur, true).Error())
+		if err := makeDir(r.Env, r.AbsPath(cur)); err != nil && !errors.Is(err, syscall.EEXIST) {
+			return nil, Raise(AsOSError(err, cur, true).Error())
 		}
 	}
 	r.changed = true
-	at := r.commonArgs(&a.fileCommon, a.Dest, a.Follow)
-	at.mode = a.DirMode
+	at := r.CommonArgs(&a.FileCommon, a.Dest, a.Follow)
+	at.Mode = a.DirMode
 	cur = top
 	for _, n := range names {
 		cur = py.Join(cur, n)
-		at.path = cur
+		at.Path = cur
 		var err error
-		if r.changed, err = r.setAttrs(ctx, at, r.changed, nil); err != nil {
+		if r.changed, err = r.SetAttrs(ctx, at, r.changed, nil); err != nil {
 			return nil, err
 		}
 	}
@@ -238,7 +237,7 @@ func (r *copyRun) missingDirs(dir string) (string, []string) {
 	if head == "" {
 		return ".", []string{tail}
 	}
-	if exists(r.absPath(head)) {
+	if Exists(r.AbsPath(head)) {
 		return head, []string{tail}
 	}
 	top, names := r.missingDirs(head)
@@ -249,7 +248,7 @@ func (r *copyRun) missingDirs(dir string) (string, []string) {
 // module.
 func (r *copyRun) lookAtDest(ctx context.Context) (any, *value.Dict, error) {
 	a := r.a
-	if isDir(r.absPath(r.dest)) {
+	if IsDir(r.AbsPath(r.dest)) {
 		base := r.src[strings.LastIndexByte(r.src, '/')+1:]
 		if a.Basename != nil && *a.Basename != "" {
 			base = *a.Basename
@@ -257,32 +256,32 @@ func (r *copyRun) lookAtDest(ctx context.Context) (any, *value.Dict, error) {
 		r.dest = py.Join(r.dest, base)
 	}
 	var sum any
-	if exists(r.absPath(r.dest)) {
-		if isLink(r.absPath(r.dest)) && a.Follow {
-			r.dest = realpath(r.absPath(r.dest))
+	if Exists(r.AbsPath(r.dest)) {
+		if IsLink(r.AbsPath(r.dest)) && a.Follow {
+			r.dest = Realpath(r.AbsPath(r.dest))
 		}
 		if !a.Force {
 			return nil, value.DictOf("msg", "file already exists", "src", r.src, "dest", r.dest, "changed", false), nil
 		}
-		if err := r.onlyPlain(r.dest); err != nil {
+		if err := r.OnlyPlain(r.dest); err != nil {
 			return nil, nil, err
 		}
-		if syscall.Access(r.absPath(r.dest), 4) == nil && isFile(r.absPath(r.dest)) {
-			s, err := digest(ctx, r.absPath(r.dest), "sha1")
+		if syscall.Access(r.AbsPath(r.dest), 4) == nil && IsFile(r.AbsPath(r.dest)) {
+			s, err := Digest(ctx, r.AbsPath(r.dest), "sha1")
 			if err != nil {
-				return nil, nil, raise(asOSError(err, r.dest, false).Error())
+				return nil, nil, Raise(AsOSError(err, r.dest, false).Error())
 			}
 			sum = s
 		}
-	} else if dir := py.Dirname(r.dest); !exists(r.absPath(dir)) {
+	} else if dir := py.Dirname(r.dest); !Exists(r.AbsPath(dir)) {
 		var st syscall.Stat_t
-		if syscall.Stat(r.absPath(dir), &st) == syscall.EACCES {
-			return nil, nil, fail("Destination directory " + dir + " is not accessible")
+		if syscall.Stat(r.AbsPath(dir), &st) == syscall.EACCES {
+			return nil, nil, Fail("Destination directory " + dir + " is not accessible")
 		}
-		return nil, nil, fail("Destination directory " + dir + " does not exist")
+		return nil, nil, Fail("Destination directory " + dir + " does not exist")
 	}
-	if dir := py.Dirname(r.dest); syscall.Access(r.absPath(dir), 2) != nil && !a.Unsafe {
-		return nil, nil, fail("Destination " + dir + " not writable")
+	if dir := py.Dirname(r.dest); syscall.Access(r.AbsPath(dir), 2) != nil && !a.Unsafe {
+		return nil, nil, Fail("Destination " + dir + " not writable")
 	}
 	return sum, nil, nil
 }
@@ -292,18 +291,18 @@ func (r *copyRun) install(ctx context.Context) error {
 	if err := r.Act(); err != nil {
 		return err
 	}
-	a, dest := r.a, r.absPath(r.dest)
-	if a.Backup && exists(dest) {
-		name, err := r.backupLocal(ctx, r.dest)
+	a, dest := r.a, r.AbsPath(r.dest)
+	if a.Backup && Exists(dest) {
+		name, err := r.BackupLocal(ctx, r.dest)
 		if err != nil {
 			return err
 		}
 		r.backup = name
 	}
-	if isLink(dest) { // a link becomes a file
+	if IsLink(dest) { // a link becomes a file
 		err := syscall.Unlink(dest)
 		if err == nil {
-			err = r.createFile(dest)
+			err = createFile(r.Env, dest)
 		}
 		if err != nil {
 			return r.failedCopy(err, r.dest)
@@ -314,62 +313,43 @@ func (r *copyRun) install(ctx context.Context) error {
 			return err
 		}
 	}
-	from, shown := r.absPath(r.src), r.src
+	from, shown := r.AbsPath(r.src), r.src
 	if a.RemoteSrc {
-		tmp, err := r.temporaryCopy(from, py.Dirname(dest))
+		tmp, err := r.TemporaryCopy(from, py.Dirname(dest))
 		if err != nil {
 			return r.failedCopy(err, r.src)
 		}
 		from, shown = tmp, tmp
 	}
-	m := &mover{call: r.call, unsafe: a.Unsafe, raised: r.failedCopy}
-	return m.atomicMove(from, shown, r.dest, !a.RemoteSrc)
+	m := &Mover{Call: r.Call, Unsafe: a.Unsafe, Raised: r.failedCopy}
+	return m.AtomicMove(from, shown, r.dest, !a.RemoteSrc)
 }
 
 // failedCopy is what the module makes of an OSError while it copies.
 func (r *copyRun) failedCopy(err error, path string) error {
-	return raise("Failed to copy "+value.Repr(r.src)+" to "+value.Repr(r.dest)+".", asOSError(err, path, true).Error())
+	return Raise("Failed to copy "+value.Repr(r.src)+" to "+value.Repr(r.dest)+".", AsOSError(err, path, true).Error())
 }
 
 func (r *copyRun) validate(ctx context.Context) error {
 	a := r.a
-	if _, err := r.setMode(r.src, a.Mode, false, nil); err != nil {
+	if _, err := r.SetMode(r.src, a.Mode, false, nil); err != nil {
 		return err
 	}
-	if _, err := r.setOwner(r.src, a.Owner, false, nil); err != nil {
+	if _, err := r.SetOwner(r.src, a.Owner, false, nil); err != nil {
 		return err
 	}
-	if _, err := r.setGroup(r.src, a.Group, false, nil); err != nil {
+	if _, err := r.SetGroup(r.src, a.Group, false, nil); err != nil {
 		return err
 	}
 	if r.validateFormat == nil {
-		return fail("validate must contain %s: " + *a.Validate)
+		return Fail("validate must contain %s: " + *a.Validate)
 	}
-	got, err := r.runLine(ctx, r.validateFormat(r.src))
+	got, err := r.RunLine(ctx, r.validateFormat(r.src))
 	if err != nil {
 		return err
 	}
-	if got.rc != 0 {
-		return fail("failed to validate", "exit_status", int64(got.rc), "stdout", string(got.stdout), "stderr", string(got.stderr))
+	if got.RC != 0 {
+		return Fail("failed to validate", "exit_status", int64(got.RC), "stdout", string(got.Stdout), "stderr", string(got.Stderr))
 	}
 	return nil
-}
-
-// runLine is run_command of a line of words.
-func (c *call) runLine(ctx context.Context, line string) (*ran, error) {
-	words, err := shlex.Split(line)
-	if err != nil {
-		return nil, raise(err.Error())
-	}
-	for i, w := range words {
-		words[i] = c.args().ExpandPath(w)
-	}
-	if len(words) == 0 {
-		return nil, raise("list index out of range")
-	}
-	got, err := c.run(ctx, &command{argv: words})
-	if oe, ok := err.(*osError); ok { //nolint:errorlint // as run makes it
-		return nil, failBecause(oe, "Error executing command.", "rc", int64(oe.errno), "stdout", "", "stderr", "", "cmd", cleanArgs(words))
-	}
-	return got, err
 }

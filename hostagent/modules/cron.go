@@ -37,11 +37,11 @@ type cronArgs struct {
 const cronMark = "#Ansible: "
 
 // neighbour is the variable next to which another is inserted.
-func (a *cronArgs) neighbour() string { return cmp.Or(deref(a.InsertAfter), deref(a.InsertBefore)) }
+func (a *cronArgs) neighbour() string { return cmp.Or(Deref(a.InsertAfter), Deref(a.InsertBefore)) }
 
 // crontab is a table of jobs: a user's, or a file of /etc/cron.d.
 type crontab struct {
-	*call
+	*Call
 	ctx    context.Context
 	a      *cronArgs
 	bin    string
@@ -60,19 +60,19 @@ var (
 )
 
 // cron is the cron module.
-func cron(ctx context.Context, c *call, a *cronArgs) (Result, error) {
+func cron(ctx context.Context, c *Call, a *cronArgs) (Result, error) {
 	switch {
-	case selinuxOn():
-		return nil, handBack("SELinux is on")
+	case SELinuxOn():
+		return nil, HandBack("SELinux is on")
 	case a.Env && !cronEnvName.MatchString(a.Name) && !strings.Contains(a.Name, " "):
-		return nil, handBack("the variable's name is a pattern")
+		return nil, HandBack("the variable's name is a pattern")
 	case a.Env && a.State == "present" && a.neighbour() != "" && !cronEnvName.MatchString(a.neighbour()):
-		return nil, handBack("the other variable's name is a pattern")
+		return nil, HandBack("the other variable's name is a pattern")
 	}
-	t := &crontab{call: c, ctx: ctx, a: a}
-	if deref(a.File) != "" {
+	t := &crontab{Call: c, ctx: ctx, a: a}
+	if Deref(a.File) != "" {
 		if *a.File == "/etc/crontab" {
-			return nil, fail("Will not manage /etc/crontab via cron_file, see documentation.")
+			return nil, Fail("Will not manage /etc/crontab via cron_file, see documentation.")
 		}
 		base := (*a.File)[strings.LastIndexByte(*a.File, '/')+1:]
 		if !cronFileName.MatchString(base) {
@@ -81,7 +81,7 @@ func cron(ctx context.Context, c *call, a *cronArgs) (Result, error) {
 		t.file = py.Join("/etc/cron.d", *a.File)
 	}
 	var err error
-	if t.bin, err = c.needBin("crontab"); err != nil {
+	if t.bin, err = c.NeedBin("crontab"); err != nil {
 		return nil, err
 	}
 	if err := t.read(); err != nil {
@@ -97,18 +97,18 @@ func cron(ctx context.Context, c *call, a *cronArgs) (Result, error) {
 func (t *crontab) check() error {
 	a := t.a
 	if a.Special != nil && (a.Minute != "*" || a.Hour != "*" || a.Day != "*" || a.Month != "*" || a.Weekday != "*") {
-		return fail("You cannot combine special_time with any of the time or day/date parameters.")
+		return Fail("You cannot combine special_time with any of the time or day/date parameters.")
 	}
 	if a.State != "present" {
 		return nil
 	}
 	switch {
-	case t.file != "" && deref(a.User) == "":
-		return fail("To use cron_file=... parameter you must specify user=... as well")
+	case t.file != "" && Deref(a.User) == "":
+		return Fail("To use cron_file=... parameter you must specify user=... as well")
 	case a.Job == nil:
-		return fail("You must specify 'job' to install a new cron job or variable")
+		return Fail("You must specify 'job' to install a new cron job or variable")
 	case a.neighbour() != "" && !a.Env:
-		return fail("Insertafter and insertbefore parameters are valid only with env=yes")
+		return Fail("Insertafter and insertbefore parameters are valid only with env=yes")
 	}
 	return nil
 }
@@ -116,29 +116,29 @@ func (t *crontab) check() error {
 // read takes the table in, without what crontab itself puts on top.
 func (t *crontab) read() error {
 	if t.file != "" {
-		b, err := t.readEdited(t.file)
+		b, err := t.ReadEdited(t.file)
 		switch {
-		case isHandBack(err):
+		case IsHandBack(err):
 			return err
 		case err != nil:
 			return nil // an OSError is an empty table
 		case !utf8.Valid(b):
-			return handBack("the file is not UTF-8")
+			return HandBack("the file is not UTF-8")
 		}
 		t.before = string(b)
 		t.lines = py.SplitLines(t.before, false)
 		return nil
 	}
-	r, err := t.call.run(t.ctx, &command{argv: append(t.command(), "-l"), reads: true})
+	r, err := t.Call.Run(t.ctx, &Command{Argv: append(t.command(), "-l"), Reads: true})
 	if err != nil {
-		return commandFailed(err, t.command())
+		return CommandFailed(err, t.command())
 	}
-	if r.rc != 0 && r.rc != 1 {
-		return raise("Unable to read crontab")
+	if r.RC != 0 && r.RC != 1 {
+		return Raise("Unable to read crontab")
 	}
-	t.before = string(r.stdout)
+	t.before = string(r.Stdout)
 	if !utf8.ValidString(t.before) {
-		return handBack("the table is not UTF-8")
+		return HandBack("the table is not UTF-8")
 	}
 	for i, l := range py.SplitLines(t.before, false) {
 		if i > 2 || !slices.ContainsFunc(cronHeaders, func(h *lazyregexp.Pattern) bool { return h.MatchString(l) }) {
@@ -158,8 +158,8 @@ func (t *crontab) read() error {
 
 // command is crontab for the user.
 func (t *crontab) command() []string {
-	u := deref(t.a.User)
-	if u == "" || u == userName(uint32(os.Getuid())) {
+	u := Deref(t.a.User)
+	if u == "" || u == UserName(uint32(os.Getuid())) {
 		return []string{t.bin}
 	}
 	return []string{t.bin, "-u", u}
@@ -170,7 +170,7 @@ func (t *crontab) header() string {
 	switch {
 	case t.file != "":
 		return t.file
-	case deref(t.a.User) != "":
+	case Deref(t.a.User) != "":
 		return `crontab for user "` + *t.a.User + `"`
 	}
 	return "crontab"
@@ -180,15 +180,15 @@ func (t *crontab) run() (Result, error) {
 	a := t.a
 	var backup string
 	if a.Backup && !t.Check {
-		f, err := t.tempFile("crontab")
+		f, err := t.TempFile("crontab")
 		if err != nil {
-			return nil, raise(asOSError(err, t.tempDir(), false).Error())
+			return nil, Raise(AsOSError(err, t.TempDir(), false).Error())
 		}
 		backup = f.Name()
 		_, err = f.WriteString(t.render())
 		f.Close()
 		if err != nil {
-			return nil, raise(asOSError(err, backup, false).Error())
+			return nil, Raise(AsOSError(err, backup, false).Error())
 		}
 	}
 	var changed bool
@@ -225,7 +225,7 @@ func (t *crontab) run() (Result, error) {
 		if changed {
 			res.Set("backup_file", backup)
 		} else if err := os.Remove(backup); err != nil {
-			return nil, raise(asOSError(err, backup, false).Error())
+			return nil, Raise(AsOSError(err, backup, false).Error())
 		}
 	}
 	if t.file != "" {
@@ -242,7 +242,7 @@ func (t *crontab) removeFile() (Result, error) {
 	}
 	var changed bool
 	if t.Check {
-		changed = isFile(t.file)
+		changed = IsFile(t.file)
 	} else {
 		if err := t.Act(); err != nil {
 			return nil, err
@@ -276,35 +276,35 @@ func (t *crontab) write() error {
 			f, err = os.OpenFile(t.file, os.O_WRONLY|os.O_TRUNC, 0)
 		}
 		if err != nil {
-			return raise(asOSError(err, t.file, true).Error())
+			return Raise(AsOSError(err, t.file, true).Error())
 		}
 		defer f.Close()
 		if _, err := f.WriteString(t.render()); err != nil {
-			return raise(asOSError(err, "", false).Error())
+			return Raise(AsOSError(err, "", false).Error())
 		}
 		return nil
 	}
-	f, err := t.tempFile("crontab")
+	f, err := t.TempFile("crontab")
 	if err != nil {
-		return raise(asOSError(err, t.tempDir(), false).Error())
+		return Raise(AsOSError(err, t.TempDir(), false).Error())
 	}
 	defer os.Remove(f.Name())
 	if len(t.command()) > 1 { // some crontabs read it as that user; nobody but us may write it
 		if err := f.Chmod(0o644); err != nil {
-			return raise(asOSError(err, f.Name(), false).Error())
+			return Raise(AsOSError(err, f.Name(), false).Error())
 		}
 	}
 	_, err = f.WriteString(t.render())
 	f.Close()
 	if err != nil {
-		return raise(asOSError(err, "", false).Error())
+		return Raise(AsOSError(err, "", false).Error())
 	}
-	r, err := t.call.run(t.ctx, &command{argv: append(t.command(), f.Name())})
+	r, err := t.Call.Run(t.ctx, &Command{Argv: append(t.command(), f.Name())})
 	if err != nil {
-		return commandFailed(err, t.command())
+		return CommandFailed(err, t.command())
 	}
-	if r.rc != 0 {
-		return fail("Failed to install new cronfile: "+f.Name(), "stderr", string(r.stderr), "stdout", string(r.stdout), "rc", int64(r.rc))
+	if r.RC != 0 {
+		return Fail("Failed to install new cronfile: "+f.Name(), "stderr", string(r.Stderr), "stdout", string(r.Stdout), "rc", int64(r.RC))
 	}
 	return nil
 }

@@ -25,42 +25,42 @@ func debconfRules(s *argspec.Spec) {
 var plainPackage = lazyregexp.New(`^[A-Za-z0-9][A-Za-z0-9.+:_/-]*$`)
 
 // debconf is the debconf module for answers that are texts or truths.
-func debconf(ctx context.Context, c *call, a *debconfArgs) (Result, error) {
+func debconf(ctx context.Context, c *Call, a *debconfArgs) (Result, error) {
 	if !plainPackage.MatchString(a.Name) {
-		return nil, handBack("a package's name that needs quoting")
+		return nil, HandBack("a package's name that needs quoting")
 	}
 	want, text := a.Value.(string)
 	if a.Question != nil {
 		switch {
-		case deref(a.Vtype) == "boolean":
+		case Deref(a.Vtype) == "boolean":
 			if b, ok := a.Value.(bool); ok {
 				want, text = value.Str(b), true
 			}
 			want = strings.ToLower(want)
-		case deref(a.Vtype) == "password":
-			return nil, handBack("a password")
+		case Deref(a.Vtype) == "password":
+			return nil, HandBack("a password")
 		}
 		if !text {
-			return nil, handBack("an answer that is no text")
+			return nil, HandBack("an answer that is no text")
 		}
 	}
-	show, err := c.needBin("debconf-show")
+	show, err := c.NeedBin("debconf-show")
 	if err != nil {
 		return nil, err
 	}
 	argv := []string{show, a.Name}
-	r, err := c.run(ctx, &command{argv: argv, reads: true})
+	r, err := c.Run(ctx, &Command{Argv: argv, Reads: true})
 	if err != nil {
-		return nil, commandFailed(err, argv)
+		return nil, CommandFailed(err, argv)
 	}
-	if r.rc != 0 {
-		return nil, fail(string(r.stderr))
+	if r.RC != 0 {
+		return nil, Fail(string(r.Stderr))
 	}
 	prev := value.NewDict(8)
-	for _, line := range py.SplitLines(string(r.stdout), false) {
+	for _, line := range py.SplitLines(string(r.Stdout), false) {
 		k, v, ok := strings.Cut(line, ":")
 		if !ok {
-			return nil, handBack("an odd answer of debconf-show")
+			return nil, HandBack("an odd answer of debconf-show")
 		}
 		prev.Set(py.Strip(strings.Trim(k, "*")), py.Strip(v))
 	}
@@ -77,7 +77,7 @@ func debconf(ctx context.Context, c *call, a *debconfArgs) (Result, error) {
 	}
 	msg := ""
 	if !c.Check {
-		if msg, err = c.answer(ctx, a, want); err != nil {
+		if msg, err = debconfAnswer(ctx, c, a, want); err != nil {
 			return nil, err
 		}
 	}
@@ -95,9 +95,9 @@ func debconf(ctx context.Context, c *call, a *debconfArgs) (Result, error) {
 	return value.DictOf("changed", true, "msg", msg, "current", value.DictOf(*a.Question, want), "previous", prev, "diff", diff), nil
 }
 
-// answer sets the answer and returns what debconf printed.
-func (c *call) answer(ctx context.Context, a *debconfArgs, want string) (string, error) {
-	set, err := c.needBin("debconf-set-selections")
+// debconfAnswer sets the answer and returns what debconf printed.
+func debconfAnswer(ctx context.Context, c *Call, a *debconfArgs, want string) (string, error) {
+	set, err := c.NeedBin("debconf-set-selections")
 	if err != nil {
 		return "", err
 	}
@@ -105,12 +105,12 @@ func (c *call) answer(ctx context.Context, a *debconfArgs, want string) (string,
 	if a.Unseen {
 		argv = append(argv, "-u")
 	}
-	r, err := c.run(ctx, &command{argv: argv, stdin: []byte(strings.Join([]string{a.Name, *a.Question, *a.Vtype, want}, " ") + "\n")})
+	r, err := c.Run(ctx, &Command{Argv: argv, Stdin: []byte(strings.Join([]string{a.Name, *a.Question, *a.Vtype, want}, " ") + "\n")})
 	if err != nil {
-		return "", commandFailed(err, argv)
+		return "", CommandFailed(err, argv)
 	}
-	if r.rc != 0 {
-		return "", fail(string(r.stderr))
+	if r.RC != 0 {
+		return "", Fail(string(r.Stderr))
 	}
-	return string(r.stdout), nil
+	return string(r.Stdout), nil
 }

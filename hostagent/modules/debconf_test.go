@@ -4,18 +4,19 @@ import (
 	"testing"
 
 	"volant/internal/py/value"
+	"volant/internal/testneed"
 )
 
 func TestDebconfIsThePythonModule(t *testing.T) {
-	needs(t, "debconf-set-selections")
-	set := shell("printf 'mine mine/text string one two\nmine mine/bool boolean true\n' | debconf-set-selections")
+	testneed.Programs(t, "debconf-set-selections")
+	set := Shell("printf 'mine mine/text string one two\nmine mine/bool boolean true\n' | debconf-set-selections")
 	arg := func(kv ...any) *value.Dict {
 		a := value.DictOf("name", "mine")
 		a.Update(value.DictOf(kv...))
 		return a
 	}
 	d := systemWide(t)
-	d.box.start(t, "rm -rf /var/cache/debconf/*") // the machine's own answers are slow to load
+	d.box.Start(t, "rm -rf /var/cache/debconf/*") // the machine's own answers are slow to load
 	d.unordered = true                            // debconf-show is a hash of Perl's
 	d.test(t, "debconf", []diffCase{
 		{name: "ask", args: arg(), setup: set},

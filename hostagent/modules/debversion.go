@@ -5,9 +5,9 @@ import (
 	"strings"
 )
 
-// compareDeb compares two versions of Debian packages as apt and dpkg do: the
+// CompareDeb compares two versions of Debian packages as apt and dpkg do: the
 // epoch, the upstream version, the revision. It is negative where a is older.
-func compareDeb(a, b string) int {
+func CompareDeb(a, b string) int {
 	ea, a := debEpoch(a)
 	eb, b := debEpoch(b)
 	if c := compareDebPart(ea, eb); c != 0 {

@@ -5,7 +5,6 @@ import (
 	"context"
 	"fmt"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -48,7 +47,7 @@ type differ struct {
 	python  string
 	dir     string
 	env     []string
-	box     *sandbox // cases change the machine; nil: only their directory
+	box     *Sandbox // cases change the machine; nil: only their directory
 	// volatile replaces what of a result no two runs have in common.
 	volatile func(string) string
 	// noDiff runs the modules without --diff.
@@ -68,34 +67,16 @@ func newDiffer(t *testing.T) *differ {
 	return d
 }
 
-// systemTier skips a test whose programs are too slow for make test.
-func systemTier(t *testing.T) {
-	t.Helper()
-	if os.Getenv("VOLANT_SYSTEMD_LAB") != "1" {
-		t.Skip("runs in make test-system")
-	}
-}
-
-// needs skips the test unless the programs are installed.
-func needs(t *testing.T, programs ...string) {
-	t.Helper()
-	for _, program := range programs {
-		if _, err := exec.LookPath(program); err != nil {
-			t.Skip("needs " + program)
-		}
-	}
-}
-
 // systemPython returns the system's interpreter. It skips the test unless the Debian package
 // python3-NAME is installed for each name.
 func systemPython(t *testing.T, names ...string) string {
 	t.Helper()
 	const python = "/usr/bin/python3"
-	if !exists(python) {
+	if !Exists(python) {
 		t.Skip("needs " + python)
 	}
 	for _, name := range names {
-		if !exists("/usr/lib/python3/dist-packages/" + name) {
+		if !Exists("/usr/lib/python3/dist-packages/" + name) {
 			t.Skip("needs python3-" + name)
 		}
 	}
@@ -132,7 +113,7 @@ func (d *differ) run(t *testing.T, native bool, module string, args *value.Dict,
 	if native {
 		env := d.environment(module, check, tmp)
 		res, err := Table[module](ctx, env, args)
-		d.acted = env.acted
+		d.acted = env.Acted
 		if err != nil {
 			return value.DictOf("error", err)
 		}
@@ -170,7 +151,7 @@ func (d *differ) environment(module string, check bool, tmp string) *Env {
 // module must not have changed anything.
 func (d *differ) ahead(t *testing.T, what, module string, args *value.Dict, check bool, before []string) (compare func(res *value.Dict)) {
 	t.Helper()
-	if !readsFirst[module] {
+	if !ReadsFirst[module] {
 		return func(*value.Dict) {}
 	}
 	early, refused := readAhead(t, d.environment(module, check, t.TempDir()), module, args)
@@ -341,7 +322,7 @@ func (d *differ) state(t *testing.T) []string {
 		out = slices.DeleteFunc(out, func(l string) bool { return gitOwn.MatchString(l) })
 	}
 	if d.box != nil {
-		out = append(out, d.box.state(t)...)
+		out = append(out, sandboxState(d.box, t)...)
 	}
 	if d.volatile != nil {
 		for i := range out {
@@ -411,12 +392,12 @@ func all(steps ...func(*testing.T, string)) func(*testing.T, string) {
 func cached(t *testing.T, setup func(*testing.T, string)) func(*testing.T, string) {
 	kept := filepath.Join(t.TempDir(), "kept")
 	return func(t *testing.T, dir string) {
-		if exists(kept) {
-			shell("exec cp -a "+kept+"/. .")(t, dir)
+		if Exists(kept) {
+			Shell("exec cp -a "+kept+"/. .")(t, dir)
 			return
 		}
 		setup(t, dir)
-		shell("exec cp -a . "+kept)(t, dir)
+		Shell("exec cp -a . "+kept)(t, dir)
 	}
 }
 

@@ -75,7 +75,7 @@ func TestDistributionFacts(t *testing.T) {
 				must(t, os.WriteFile("/etc/"+name, []byte(strings.ReplaceAll(text, "|", "\n")), 0o644))
 			}
 		}
-		if exists("/usr/bin/lsb_release") && x.lsb {
+		if Exists("/usr/bin/lsb_release") && x.lsb {
 			x.handBack = true
 		}
 		cases = append(cases, diffCase{name: x.name, args: value.DictOf("gather_subset", value.ListOf("!all", "!min", "distribution")),

@@ -57,15 +57,15 @@ type dnf5Args struct {
 	AutoInstallModuleDeps bool `arg:"auto_install_module_deps,default=yes"`
 }
 
-var yumRules = []rule{oneOf("name", "list", "update_cache"), exclusive("name", "list"), exclusive("best", "nobest")}
+var yumRules = []Rule{OneOf("name", "list", "update_cache"), Exclusive("name", "list"), Exclusive("best", "nobest")}
 
 // Both modules answer for packages that are installed, or absent, as asked.
 var (
-	dnfModule = current(native(func(ctx context.Context, c *call, a *dnfArgs) (Result, error) {
-		return c.nothingToDo(ctx, &a.yumArgs, dnf4)
+	DNFModule = current(Define(func(ctx context.Context, c *Call, a *dnfArgs) (Result, error) {
+		return nothingToDo(ctx, c, &a.yumArgs, dnf4)
 	}, yumRules...))
-	dnf5Module = current(native(func(ctx context.Context, c *call, a *dnf5Args) (Result, error) {
-		return c.nothingToDo(ctx, &a.yumArgs, dnf5)
+	DNF5Module = current(Define(func(ctx context.Context, c *Call, a *dnf5Args) (Result, error) {
+		return nothingToDo(ctx, c, &a.yumArgs, dnf5)
 	}, yumRules...))
 )
 
@@ -74,7 +74,7 @@ var (
 func current(m Module) Module {
 	return func(ctx context.Context, env *Env, args *value.Dict) (Result, error) {
 		if args.Has("install_repoquery") {
-			return nil, handBack("install_repoquery is deprecated")
+			return nil, HandBack("install_repoquery is deprecated")
 		}
 		return m(ctx, env, args)
 	}
@@ -101,26 +101,26 @@ var (
 
 // nothingToDo answers without a look at any repository, which is what takes
 // the Python modules their seconds.
-func (c *call) nothingToDo(ctx context.Context, a *yumArgs, kind *dnfKind) (Result, error) {
+func nothingToDo(ctx context.Context, c *Call, a *yumArgs, kind *dnfKind) (Result, error) {
 	if why := a.beyond(); why != "" {
-		return nil, handBack("%s", why)
+		return nil, HandBack("%s", why)
 	}
 	if os.Geteuid() != 0 {
-		return nil, handBack("the user is not root")
+		return nil, HandBack("the user is not root")
 	}
-	if why := c.hiding(kind.config); why != "" {
-		return nil, handBack("%s", why)
+	if why := hiding(c, kind.config); why != "" {
+		return nil, HandBack("%s", why)
 	}
 	installed, err := rpmDB.installed(ctx, c)
 	switch {
 	case err != nil && ctx.Err() != nil:
 		return nil, ctx.Err()
 	case err != nil:
-		return nil, handBack("%v", err)
+		return nil, HandBack("%v", err)
 	case !installed.names[kind.binding] && !debHas(kind.binding):
-		return nil, handBack("%s is not installed", kind.binding)
+		return nil, HandBack("%s is not installed", kind.binding)
 	case kind.release && !slices.ContainsFunc(releasePackages, func(p string) bool { return installed.provides[p] }):
-		return nil, handBack("no package tells the distribution's version")
+		return nil, HandBack("no package tells the distribution's version")
 	}
 	absent := a.State != nil && (*a.State == "absent" || *a.State == "removed")
 	results := value.ListOf()
@@ -128,11 +128,11 @@ func (c *call) nothingToDo(ctx context.Context, a *yumArgs, kind *dnfKind) (Resu
 		name = py.Strip(name)
 		switch {
 		case !onlyPackage(name):
-			return nil, handBack("%q is no plain package name", name)
+			return nil, HandBack("%q is no plain package name", name)
 		case !absent && !installed.names[name]:
-			return nil, handBack("%s is not installed", name)
+			return nil, HandBack("%s is not installed", name)
 		case absent && (installed.names[name] || installed.provides[name]):
-			return nil, handBack("%s is installed", name)
+			return nil, HandBack("%s is installed", name)
 		case absent && kind.missing != "":
 			results.Items = append(results.Items, kind.missing+name)
 		}
@@ -206,11 +206,11 @@ var rpmArchs = map[string]bool{
 var hidingLine = lazyregexp.New(`(?m)^[ \t]*(exclude|excludepkgs|includepkgs|installroot)[ \t]*[=:]`)
 
 // hiding says which of dnf's files may take packages out of sight.
-func (c *call) hiding(patterns []string) string {
+func hiding(c *Call, patterns []string) string {
 	for _, p := range patterns {
 		files, _ := filepath.Glob(p)
 		for _, f := range files {
-			b, err := c.readEdited(f)
+			b, err := c.ReadEdited(f)
 			switch {
 			case err != nil:
 				return "reading " + f
@@ -231,6 +231,6 @@ func (c *call) hiding(patterns []string) string {
 // debHas reports whether dpkg installed the package: a host of Debian's may
 // have dnf as well.
 func debHas(name string) bool {
-	p, err := dpkg.installed()
+	p, err := Dpkg.Installed()
 	return err == nil && p.native(name)
 }

@@ -6,46 +6,8 @@ import (
 	"testing"
 
 	"volant/internal/py/value"
+	"volant/internal/testneed"
 )
-
-func TestOnlyPackage(t *testing.T) {
-	for name, want := range map[string]bool{
-		"bash": true, "gcc-c++": true, "python3.11": true, "python3-dnf": true, "java-11-openjdk": true, "java-1.8.0-openjdk-devel": true,
-		"compat-openssl10": true, "xorg-x11-fonts": true, "mysql8.0-server": true,
-		"": false, "bash-5": false, "bash-5.1-3.el9": false, "bash-5.1-3": false, "bash.x86_64": false, "bash.noarch": false, "ba*": false, "ba?h": false,
-		"[b]ash": false, "@base": false, "/bin/sh": false, "x.rpm": false, "http://x/y": false, "a b": false, "bash >= 5": false, "sh(x)": false,
-		"gpg-pubkey": false, "-x": false, "perl:5": false, "naïve": false,
-	} {
-		if onlyPackage(name) != want {
-			t.Errorf("%q: %v", name, !want)
-		}
-	}
-}
-
-func TestHiding(t *testing.T) {
-	host := &call{Env: &Env{}}
-	dir := t.TempDir()
-	for name, c := range map[string]struct {
-		text string
-		want bool
-	}{
-		"dnf.conf":         {"[main]\ngpgcheck=1\n#exclude=x\nbest=True\n", false},
-		"exclude.conf":     {"[main]\nexclude=kernel*\n", true},
-		"excludepkgs.conf": {"[main]\n excludepkgs = a\n", true},
-		"includepkgs.conf": {"[main]\nincludepkgs=a\n", true},
-		"versionlock.list": {"# none\n\n", false},
-		"versionlock.toml": {"version = \"1.0\"\n", true},
-	} {
-		file := filepath.Join(dir, name)
-		must(t, os.WriteFile(file, []byte(c.text), 0o644))
-		if why := host.hiding([]string{file}); (why != "") != c.want {
-			t.Errorf("%s: %q", name, why)
-		}
-	}
-	if why := host.hiding([]string{dir + "/none", dir + "/none/*.conf"}); why != "" {
-		t.Error(why)
-	}
-}
 
 // What dnf is asked for besides names goes to the Python module.
 func TestDnfHandsBack(t *testing.T) {
@@ -59,47 +21,23 @@ func TestDnfHandsBack(t *testing.T) {
 			args := value.DictOf("name", "bash")
 			args.Update(value.DictOf(kv...))
 			_, err := Table[module](t.Context(), &Env{Name: module, Umask: -1}, args)
-			if !isHandBack(err) {
+			if !IsHandBack(err) {
 				t.Errorf("%s, %s: %v", module, name, err)
 			}
 		}
 	}
 }
 
-// rpmSystem builds a repository in /srv/rpm and installs some of its packages. Debian's rpm
-// looks for its database in the home directory.
-const rpmSystem = `rm -rf /var/lib/rpm /var/lib/dnf /etc/dnf /etc/yum.repos.d /srv/rpm
-mkdir -p /var/lib/rpm /etc/yum.repos.d /srv/rpm
-ln -s /var/lib/rpm ~/.rpmdb
-cd /srv/rpm
-build() { # NAME VERSION [PROVIDES]
-	printf 'Name: %s\nVersion: %s\nRelease: 1\nSummary: a test\nLicense: none\nBuildArch: noarch\n%s\n%%description\nx\n%%files\n' $1 $2 "${3:+Provides: $3}" >x.spec
-	rpmbuild -bb --quiet --define "_topdir $PWD/build" --define "_rpmdir $PWD/repo" x.spec
-}
-build lab-release 9 system-release
-build lab-one 1.0 lab-capability
-build lab.dot 1
-build java-11-lab 11
-build lab-old 1.0
-for binding in dnf libdnf5 rpm; do build python3-$binding 1; done
-rpm -i --nodeps repo/noarch/*.rpm
-build lab-old 2.0
-build lab-available 1.0
-build lab-other 1.0
-createrepo_c -q repo
-printf '[lab]\nname=lab\nbaseurl=file:///srv/rpm/repo\ngpgcheck=0\n' >/etc/yum.repos.d/lab.repo
-`
-
 // rpmHost is a differ whose sandbox has the packages of rpmSystem.
 func rpmHost(t *testing.T, libraries ...string) *differ {
 	t.Helper()
-	systemTier(t)
-	needs(t, "rpmbuild", "createrepo_c")
+	SystemTier(t)
+	testneed.Programs(t, "rpmbuild", "createrepo_c")
 	t.Setenv("HOME", t.TempDir())
 	d := systemWide(t)
 	d.python = systemPython(t, libraries...)
 	d.noDiff = true
-	d.box.start(t, rpmSystem)
+	d.box.Start(t, RPMSystem)
 	return d
 }
 

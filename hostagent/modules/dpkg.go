@@ -14,36 +14,36 @@ type dpkgPackages map[string]map[string]dpkgPackage
 
 // dpkgPackage is one package: its state (installed, config-files,
 // not-installed, else odd) and version.
-type dpkgPackage struct{ state, version string }
+type dpkgPackage struct{ State, Version string }
 
-const dpkgInstalled = "installed"
+const DpkgInstalled = "installed"
 
 // native reports whether the package is installed for the host's architecture.
-func (p dpkgPackages) native(name string) bool { return p[name][""].state == dpkgInstalled }
+func (p dpkgPackages) native(name string) bool { return p[name][""].State == DpkgInstalled }
 
-// dpkg is the database of installed packages, read once per change.
-var dpkg dpkgCache
+// Dpkg is the database of installed packages, read once per change.
+var Dpkg dpkgCache
 
-type dpkgCache struct{ memo[dpkgPackages] }
+type dpkgCache struct{ Memo[dpkgPackages] }
 
-const dpkgStatus = "/var/lib/dpkg/status"
+const DpkgStatus = "/var/lib/dpkg/status"
 
-// maxStatus bounds the database that is read; beyond it Python decides.
-const maxStatus = 256 << 20
+// MaxStatus bounds the database that is read; beyond it Python decides.
+const MaxStatus = 256 << 20
 
-func (c *dpkgCache) installed() (dpkgPackages, error) {
+func (c *dpkgCache) Installed() (dpkgPackages, error) {
 	// Packages that dpkg has begun to change are in files of their own.
 	if pending, err := os.ReadDir("/var/lib/dpkg/updates"); err == nil && len(pending) > 0 {
 		return nil, errors.New("dpkg is at work")
 	}
-	info, err := os.Stat(dpkgStatus)
+	info, err := os.Stat(DpkgStatus)
 	if err != nil {
 		return nil, fmt.Errorf("looking at dpkg's status: %w", err)
 	}
-	if info.Size() > maxStatus {
+	if info.Size() > MaxStatus {
 		return nil, errors.New("dpkg's status is too large")
 	}
-	return c.get(identity(info), func() (dpkgPackages, error) { return readDpkg(dpkgStatus) })
+	return c.Get(Identity(info), func() (dpkgPackages, error) { return readDpkg(DpkgStatus) })
 }
 
 // readDpkg parses the status file: Package, Status, Version and Architecture
@@ -81,9 +81,9 @@ func readDpkg(path string) (dpkgPackages, error) {
 		case hasField(line, "Package:"):
 			e.name = field(line, "Package:")
 		case hasField(line, "Status:"):
-			e.state = dpkgState(field(line, "Status:"))
+			e.State = dpkgState(field(line, "Status:"))
 		case hasField(line, "Version:"):
-			e.version = field(line, "Version:")
+			e.Version = field(line, "Version:")
 		case hasField(line, "Architecture:"):
 			e.arch = field(line, "Architecture:")
 		}
@@ -105,7 +105,7 @@ func readDpkg(path string) (dpkgPackages, error) {
 		if e.arch == own || e.arch == "all" {
 			e.arch = ""
 		}
-		if archs[e.arch].state != dpkgInstalled {
+		if archs[e.arch].State != DpkgInstalled {
 			archs[e.arch] = e.dpkgPackage
 		}
 	}
@@ -114,7 +114,7 @@ func readDpkg(path string) (dpkgPackages, error) {
 
 // dpkgState is the state that a Status field ends with.
 func dpkgState(status string) string {
-	for _, s := range []string{dpkgInstalled, "config-files", "not-installed"} {
+	for _, s := range []string{DpkgInstalled, "config-files", "not-installed"} {
 		if strings.HasSuffix(status, " ok "+s) {
 			return s
 		}

@@ -15,17 +15,17 @@ import (
 // maxEdited bounds the files that are edited in memory here.
 const maxEdited = 64 << 20
 
-// readEdited reads a file that is edited in memory.
-func (c *call) readEdited(path string) ([]byte, error) {
-	if err := c.onlyPlain(path); err != nil {
+// ReadEdited reads a file that is edited in memory.
+func (c *Call) ReadEdited(path string) ([]byte, error) {
+	if err := c.OnlyPlain(path); err != nil {
 		return nil, err
 	}
-	f, err := os.Open(c.absPath(path))
+	f, err := os.Open(c.AbsPath(path))
 	if err != nil {
 		return nil, err
 	}
 	defer f.Close()
-	large := handBack("the file has more than %d bytes", maxEdited)
+	large := HandBack("the file has more than %d bytes", maxEdited)
 	if st, err := f.Stat(); err == nil && st.Size() > maxEdited {
 		return nil, large // without holding any of it
 	}
@@ -36,17 +36,17 @@ func (c *call) readEdited(path string) ([]byte, error) {
 	return b, err
 }
 
-// readPlain is readEdited of a file that has to be text of plain lines.
-func (c *call) readPlain(path string) (string, error) {
-	b, err := c.readEdited(path)
+// ReadPlain is readEdited of a file that has to be text of plain lines.
+func (c *Call) ReadPlain(path string) (string, error) {
+	b, err := c.ReadEdited(path)
 	if err == nil && (!utf8.Valid(b) || bytes.IndexByte(b, '\r') >= 0) {
-		return "", handBack("%s is not plain text", path)
+		return "", HandBack("%s is not plain text", path)
 	}
 	return string(b), err
 }
 
-// edited is a file's new content and how it gets there.
-type edited struct {
+// Edited is a file's new content and how it gets there.
+type Edited struct {
 	content  []byte
 	path     string // as the task has it; what it links to is replaced
 	validate *string
@@ -54,83 +54,83 @@ type edited struct {
 	unsafe   bool
 }
 
-// install puts the content in the place of the file, once `validate` had no
+// Install puts the content in the place of the file, once `validate` had no
 // objection.
-func (c *call) install(ctx context.Context, e *edited) error {
+func (c *Call) Install(ctx context.Context, e *Edited) error {
 	if err := c.Act(); err != nil {
 		return err
 	}
-	return c.put(&placement{
-		content: e.content, dest: realpath(c.absPath(e.path)), unsafe: e.unsafe,
-		temp: func() (*os.File, error) {
-			dir := c.tmpdir()
+	return c.Put(&Placement{
+		Content: e.content, Dest: Realpath(c.AbsPath(e.path)), unsafe: e.unsafe,
+		Temp: func() (*os.File, error) {
+			dir := c.StagingDir()
 			f, err := os.CreateTemp(dir, "tmp")
 			if err != nil {
-				return nil, raise(asOSError(err, dir, false).Error())
+				return nil, Raise(AsOSError(err, dir, false).Error())
 			}
 			return f, nil
 		},
-		failed: func(err error, _ string) error { return raise(asOSError(err, "", false).Error()) },
+		Failed: func(err error, _ string) error { return Raise(AsOSError(err, "", false).Error()) },
 		check: func(tmp string) error {
 			v := e.validate
 			if v == nil || *v == "" {
 				return nil
 			}
 			if e.format == nil {
-				return fail("validate must contain %s: " + *v)
+				return Fail("validate must contain %s: " + *v)
 			}
-			got, err := c.runLine(ctx, e.format(tmp))
+			got, err := c.RunLine(ctx, e.format(tmp))
 			if err != nil {
 				return err
 			}
-			if got.rc != 0 {
-				return fail(fmt.Sprintf("failed to validate: rc:%d error:%s", got.rc, got.stderr))
+			if got.RC != 0 {
+				return Fail(fmt.Sprintf("failed to validate: rc:%d error:%s", got.RC, got.Stderr))
 			}
 			return nil
 		},
 	})
 }
 
-// placement is content that takes the place of a file by way of a temporary
+// Placement is content that takes the place of a file by way of a temporary
 // one, of which nothing is left however it ends.
-type placement struct {
-	content []byte
-	dest    string
+type Placement struct {
+	Content []byte
+	Dest    string
 	unsafe  bool
-	temp    func() (*os.File, error)          // the temporary file, or the module's error
-	failed  func(err error, tmp string) error // the module's error when the temporary file cannot be written
+	Temp    func() (*os.File, error)          // the temporary file, or the module's error
+	Failed  func(err error, tmp string) error // the module's error when the temporary file cannot be written
 	check   func(tmp string) error            // of what is written; may be nil
 }
 
-func (c *call) put(r *placement) error {
+func (c *Call) Put(r *Placement) error {
 	if err := c.Act(); err != nil {
 		return err
 	}
-	f, err := r.temp()
+	f, err := r.Temp()
 	if err != nil {
 		return err
 	}
 	tmp := f.Name()
 	defer os.Remove(tmp) //nolint:errcheck // already renamed unless there was an error
-	_, err = f.Write(r.content)
+	_, err = f.Write(r.Content)
 	if err = errors.Join(err, f.Close()); err != nil {
-		return r.failed(err, tmp)
+		return r.Failed(err, tmp)
 	}
 	if r.check != nil {
 		if err := r.check(tmp); err != nil {
 			return err
 		}
 	}
-	m := &mover{call: c, unsafe: r.unsafe, raised: func(err error, path string) error {
-		return raise(asOSError(err, path, true).Error())
+	m := &Mover{Call: c, Unsafe: r.unsafe, Raised: func(err error, path string) error {
+		return Raise(AsOSError(err, path, true).Error())
 	}}
-	return m.atomicMove(tmp, tmp, r.dest, true)
+	return m.AtomicMove(tmp, tmp, r.Dest, true)
 }
 
-// attributesAfter sets the attributes of an edited file and completes the
+// AttributesAfter sets the attributes of an edited file and completes the
 // module's message; diff may be nil.
-func (c *call) attributesAfter(ctx context.Context, f *fileCommon, path string, changed bool, msg string, diff *value.Dict) (bool, string, error) {
-	also, err := c.setAttrs(ctx, c.commonArgs(f, path, false), false, diff)
+func (c *Call) AttributesAfter(ctx context.Context, f *FileCommon, path string, changed bool, msg string, diff *value.Dict) (bool, string, error) {
+	also, err := c.SetAttrs(ctx, c.CommonArgs(f, path, false), false, diff)
 	if err != nil || !also {
 		return changed, msg, err
 	}

@@ -11,12 +11,9 @@ import (
 	"syscall"
 
 	"volant/hostagent/proc"
-	"volant/internal/argspec"
 	"volant/internal/py"
 	"volant/internal/py/value"
 )
-
-type optionSpec = argspec.Option
 
 type fileArgs struct {
 	State    *string `arg:"state,choices=absent|directory|file|hard|link|touch"`
@@ -31,24 +28,24 @@ type fileArgs struct {
 	MTimeFmt string  `arg:"modification_time_format,default=%Y%m%d%H%M.%S"`
 	ATime    *string `arg:"access_time"`
 	ATimeFmt string  `arg:"access_time_format,default=%Y%m%d%H%M.%S"`
-	fileCommon
+	FileCommon
 }
 
 // fileRun is one run of the file module.
 type fileRun struct {
-	*call
+	*Call
 	a            *fileArgs
 	mtime, atime stamp
 }
 
-func fileModule(ctx context.Context, c *call, a *fileArgs) (Result, error) {
-	if selinuxOn() {
-		return nil, handBack("SELinux is on")
+func fileModule(ctx context.Context, c *Call, a *fileArgs) (Result, error) {
+	if SELinuxOn() {
+		return nil, HandBack("SELinux is on")
 	}
 	if strings.IndexByte(a.Path, 0) >= 0 || a.Path == "" {
-		return nil, handBack("an unusual path")
+		return nil, HandBack("an unusual path")
 	}
-	f := &fileRun{call: c, a: a}
+	f := &fileRun{Call: c, a: a}
 	state, err := f.handleParameters()
 	if err != nil {
 		return nil, err
@@ -57,10 +54,10 @@ func fileModule(ctx context.Context, c *call, a *fileArgs) (Result, error) {
 		f.warnOfUnknownOwners()
 	}
 	if a.Peek != nil {
-		if err := c.onlyPlain(a.Path); err != nil {
+		if err := c.OnlyPlain(a.Path); err != nil {
 			return nil, err
 		}
-		return value.DictOf("path", a.Path, "changed", false, "appears_binary", looksBinary(c.absPath(a.Path))), nil
+		return value.DictOf("path", a.Path, "changed", false, "appears_binary", looksBinary(c.AbsPath(a.Path))), nil
 	}
 	if err := f.readTimes(state); err != nil {
 		return nil, err
@@ -107,12 +104,12 @@ func usableMode(mode any) error {
 	case int64:
 		n = m
 	case string:
-		n, _ = octal(m)
+		n, _ = Octal(m)
 	default:
-		return handBack("mode is a %s", value.TypeName(mode))
+		return HandBack("mode is a %s", value.TypeName(mode))
 	}
 	if n < 0 || n > 1<<31 {
-		return handBack("mode is %s", value.Str(mode))
+		return HandBack("mode is %s", value.Str(mode))
 	}
 	return nil
 }
@@ -144,7 +141,7 @@ func (f *fileRun) handleParameters() (string, error) {
 	if a.State != nil {
 		state = *a.State
 	}
-	if state != "link" && state != "absent" && isDir(f.absPath(a.Path)) {
+	if state != "link" && state != "absent" && IsDir(f.AbsPath(a.Path)) {
 		base := ""
 		if a.Basename != nil && *a.Basename != "" {
 			base = *a.Basename
@@ -156,11 +153,11 @@ func (f *fileRun) handleParameters() (string, error) {
 		}
 		if base != "" {
 			a.Path = py.Join(a.Path, base)
-			f.params.Set("path", a.Path)
+			f.Params.Set("path", a.Path)
 		}
 	}
 	if a.State == nil {
-		switch prev := pathState(f.absPath(a.Path)); {
+		switch prev := pathState(f.AbsPath(a.Path)); {
 		case prev != "absent":
 			state = prev
 		case a.Recurse:
@@ -168,13 +165,13 @@ func (f *fileRun) handleParameters() (string, error) {
 		default:
 			state = "file"
 		}
-		f.params.Set("state", state)
+		f.Params.Set("state", state)
 	}
 	if a.Recurse && state != "directory" {
-		return "", fail("recurse option requires state to be 'directory'", "path", a.Path)
+		return "", Fail("recurse option requires state to be 'directory'", "path", a.Path)
 	}
 	if a.Src != nil && *a.Src != "" && state != "link" && state != "hard" {
-		return "", fail("src option requires state to be 'link' or 'hard'", "path", a.Path)
+		return "", Fail("src option requires state to be 'link' or 'hard'", "path", a.Path)
 	}
 	return state, nil
 }
@@ -182,19 +179,19 @@ func (f *fileRun) handleParameters() (string, error) {
 func (f *fileRun) warnOfUnknownOwners() {
 	if o := f.a.Owner; o != nil && *o != "" {
 		if uid, ok := py.Int(*o, 10); ok {
-			if _, ok := users.name(uint32(uid)); !ok {
+			if _, ok := Users.Name(uint32(uid)); !ok {
 				f.Warn("failed to look up user with uid %d. Create user up to this point in real play", uid)
 			}
-		} else if _, ok := users.id(*o); !ok {
+		} else if _, ok := Users.ID(*o); !ok {
 			f.Warn("failed to look up user %s. Create user up to this point in real play", *o)
 		}
 	}
 	if g := f.a.Group; g != nil && *g != "" {
 		if gid, ok := py.Int(*g, 10); ok {
-			if _, ok := groups.name(uint32(gid)); !ok {
+			if _, ok := Groups.Name(uint32(gid)); !ok {
 				f.Warn("failed to look up group with gid %d. Create group up to this point in real play", gid)
 			}
-		} else if _, ok := groups.id(*g); !ok {
+		} else if _, ok := Groups.ID(*g); !ok {
 			f.Warn("failed to look up group %s. Create group up to this point in real play", *g)
 		}
 	}
@@ -239,7 +236,7 @@ func (f *fileRun) initialDiff(p, state, prev string) *value.Dict {
 // walk is Python's os.walk. Names come in the order of the directory. A link to a
 // directory is listed as a directory but not entered.
 func (f *fileRun) walk(top string, visit func(dir string, dirs, files []string)) {
-	d, err := os.Open(f.absPath(top))
+	d, err := os.Open(f.AbsPath(top))
 	if err != nil {
 		return
 	}
@@ -247,7 +244,7 @@ func (f *fileRun) walk(top string, visit func(dir string, dirs, files []string))
 	d.Close()
 	var dirs, files []string
 	for _, n := range names {
-		if isDir(f.absPath(py.Join(top, n))) {
+		if IsDir(f.AbsPath(py.Join(top, n))) {
 			dirs = append(dirs, n)
 		} else {
 			files = append(files, n)
@@ -255,7 +252,7 @@ func (f *fileRun) walk(top string, visit func(dir string, dirs, files []string))
 	}
 	visit(top, dirs, files)
 	for _, n := range dirs {
-		if sub := py.Join(top, n); !isLink(f.absPath(sub)) {
+		if sub := py.Join(top, n); !IsLink(f.AbsPath(sub)) {
 			f.walk(sub, visit)
 		}
 	}
@@ -263,7 +260,7 @@ func (f *fileRun) walk(top string, visit func(dir string, dirs, files []string))
 
 func (f *fileRun) absent() (*value.Dict, error) {
 	p := f.a.Path
-	prev := pathState(f.absPath(p))
+	prev := pathState(f.AbsPath(p))
 	if prev == "absent" {
 		return value.DictOf("path", p, "changed", false, "state", "absent"), nil
 	}
@@ -273,11 +270,11 @@ func (f *fileRun) absent() (*value.Dict, error) {
 			return nil, err
 		}
 		if prev == "directory" {
-			if err := f.removeAll(f.absPath(p)); err != nil {
-				return nil, fail("rmtree failed: " + pyPathError(err, true))
+			if err := f.RemoveAll(f.AbsPath(p)); err != nil {
+				return nil, Fail("rmtree failed: " + pyPathError(err, true))
 			}
-		} else if err := syscall.Unlink(f.absPath(p)); err != nil && err != syscall.ENOENT {
-			return nil, failBecause(asOSError(err, p, true), "Unlinking failed.", "path", p)
+		} else if err := syscall.Unlink(f.AbsPath(p)); err != nil && err != syscall.ENOENT {
+			return nil, FailBecause(AsOSError(err, p, true), "Unlinking failed.", "path", p)
 		}
 	}
 	return value.DictOf("path", p, "changed", true, "diff", diff, "state", "absent"), nil
@@ -286,29 +283,29 @@ func (f *fileRun) absent() (*value.Dict, error) {
 // pyPathError is an error of package os with the text that Python has for it.
 func pyPathError(err error, bytes bool) string {
 	if pe, ok := err.(*os.PathError); ok { //nolint:errorlint // as package os returns it
-		return asOSError(err, pe.Path, bytes).Error()
+		return AsOSError(err, pe.Path, bytes).Error()
 	}
-	return asOSError(err, "", bytes).Error()
+	return AsOSError(err, "", bytes).Error()
 }
 
 func (f *fileRun) file(ctx context.Context) (*value.Dict, error) {
 	p := f.a.Path
-	prev := pathState(f.absPath(p))
-	at := f.commonArgs(&f.a.fileCommon, p, f.a.Follow)
+	prev := pathState(f.AbsPath(p))
+	at := f.CommonArgs(&f.a.FileCommon, p, f.a.Follow)
 	if prev == "link" && f.a.Follow {
-		p = realpath(f.absPath(p))
+		p = Realpath(f.AbsPath(p))
 		prev = pathState(p)
-		at.path = p
+		at.Path = p
 	}
 	if prev != "file" && prev != "hard" {
-		return nil, fail("file ("+p+") is "+prev+", cannot continue", "path", p, "state", prev)
+		return nil, Fail("file ("+p+") is "+prev+", cannot continue", "path", p, "state", prev)
 	}
 	diff := f.initialDiff(p, "file", prev)
-	changed, err := f.setAttrs(ctx, at, false, diff)
+	changed, err := f.SetAttrs(ctx, at, false, diff)
 	if err != nil {
 		return nil, err
 	}
-	moved, err := f.setTimes(at.path, diff)
+	moved, err := f.setTimes(at.Path, diff)
 	if err != nil {
 		return nil, err
 	}
@@ -317,27 +314,27 @@ func (f *fileRun) file(ctx context.Context) (*value.Dict, error) {
 
 func (f *fileRun) touch(ctx context.Context) (*value.Dict, error) {
 	p := f.a.Path
-	prev := pathState(f.absPath(p))
+	prev := pathState(f.AbsPath(p))
 	if prev == "absent" {
 		if f.Check {
 			return value.DictOf("dest", p, "changed", true), nil
 		}
-		if err := f.createFile(f.absPath(p)); err != nil {
-			return nil, failBecause(asOSError(err, p, true), "Error, could not touch target.", "path", p)
+		if err := createFile(f.Env, f.AbsPath(p)); err != nil {
+			return nil, FailBecause(AsOSError(err, p, true), "Error, could not touch target.", "path", p)
 		}
 	}
 	diff := f.initialDiff(p, "touch", prev)
-	at := f.commonArgs(&f.a.fileCommon, p, f.a.Follow)
-	changed, err := f.setAttrs(ctx, at, prev == "absent", diff)
+	at := f.CommonArgs(&f.a.FileCommon, p, f.a.Follow)
+	changed, err := f.SetAttrs(ctx, at, prev == "absent", diff)
 	if err == nil {
 		var moved bool
-		moved, err = f.setTimes(at.path, diff)
+		moved, err = f.setTimes(at.Path, diff)
 		changed = changed || moved
 	}
 	if err != nil {
-		if failed, ok := err.(*failure); ok && prev == "absent" { //nolint:errorlint // as it was made
-			f.addPathInfo(failed.extra) // while the file is still there
-			_ = os.Remove(f.absPath(p))
+		if failed, ok := err.(*Failure); ok && prev == "absent" { //nolint:errorlint // as it was made
+			f.AddPathInfo(failed.Extra) // while the file is still there
+			_ = os.Remove(f.AbsPath(p))
 		}
 		return nil, err
 	}
@@ -345,7 +342,7 @@ func (f *fileRun) touch(ctx context.Context) (*value.Dict, error) {
 }
 
 // createFile makes an empty file. Its mode follows the umask of the sub-task.
-func (e *Env) createFile(p string) error {
+func createFile(e *Env, p string) error {
 	if err := e.Act(); err != nil {
 		return err
 	}
@@ -354,37 +351,37 @@ func (e *Env) createFile(p string) error {
 		return err
 	}
 	defer syscall.Close(fd)
-	if int(e.umask()) != proc.Umask() {
-		return syscall.Fchmod(fd, 0o666&^e.umask())
+	if int(e.EffectiveUmask()) != proc.Umask() {
+		return syscall.Fchmod(fd, 0o666&^e.EffectiveUmask())
 	}
 	return nil
 }
 
 // makeDir makes a directory. Its mode follows the umask of the sub-task.
-func (e *Env) makeDir(p string) error {
+func makeDir(e *Env, p string) error {
 	if err := e.Act(); err != nil {
 		return err
 	}
 	if err := syscall.Mkdir(p, 0o777); err != nil {
 		return err
 	}
-	if int(e.umask()) != proc.Umask() {
+	if int(e.EffectiveUmask()) != proc.Umask() {
 		var st syscall.Stat_t
 		if err := syscall.Stat(p, &st); err != nil {
 			return err
 		}
-		return syscall.Chmod(p, 0o777&^e.umask()|st.Mode&0o7000)
+		return syscall.Chmod(p, 0o777&^e.EffectiveUmask()|st.Mode&0o7000)
 	}
 	return nil
 }
 
 func (f *fileRun) directory(ctx context.Context) (*value.Dict, error) {
 	p := f.a.Path
-	prev := pathState(f.absPath(p))
-	at := f.commonArgs(&f.a.fileCommon, p, f.a.Follow)
+	prev := pathState(f.AbsPath(p))
+	at := f.CommonArgs(&f.a.FileCommon, p, f.a.Follow)
 	if f.a.Follow && prev == "link" {
-		p = realpath(f.absPath(p))
-		at.path = p
+		p = Realpath(f.AbsPath(p))
+		at.Path = p
 		prev = pathState(p)
 	}
 	diff := f.initialDiff(p, "directory", prev)
@@ -398,13 +395,13 @@ func (f *fileRun) directory(ctx context.Context) (*value.Dict, error) {
 		}
 		return value.DictOf("path", p, "changed", changed, "diff", diff), nil
 	case prev != "directory":
-		return nil, fail(p+" already exists as a "+prev, "path", p)
+		return nil, Fail(p+" already exists as a "+prev, "path", p)
 	}
-	changed, err := f.setAttrs(ctx, at, false, diff)
+	changed, err := f.SetAttrs(ctx, at, false, diff)
 	if err != nil {
 		return nil, err
 	}
-	moved, err := f.setTimes(at.path, diff)
+	moved, err := f.setTimes(at.Path, diff)
 	if err != nil {
 		return nil, err
 	}
@@ -420,7 +417,7 @@ func (f *fileRun) directory(ctx context.Context) (*value.Dict, error) {
 }
 
 // makeDirs makes a directory and its missing parents, and sets the attributes of each.
-func (f *fileRun) makeDirs(ctx context.Context, p string, at attrs, diff *value.Dict) (bool, error) {
+func (f *fileRun) makeDirs(ctx context.Context, p string, at Attrs, diff *value.Dict) (bool, error) {
 	changed := false
 	cur := ""
 	for _, name := range strings.Split(strings.Trim(p, "/"), "/") {
@@ -428,21 +425,21 @@ func (f *fileRun) makeDirs(ctx context.Context, p string, at attrs, diff *value.
 		if !strings.HasPrefix(p, "/") {
 			cur = strings.TrimLeft(cur, "/")
 		}
-		if exists(f.absPath(cur)) {
+		if Exists(f.AbsPath(cur)) {
 			continue
 		}
-		err := f.makeDir(f.absPath(cur))
+		err := makeDir(f.Env, f.AbsPath(cur))
 		if err == nil {
 			changed = true
-		} else if !errors.Is(err, syscall.EEXIST) || !isDir(f.absPath(cur)) {
-			return false, fail("There was an issue creating "+cur+" as requested: "+asOSError(err, cur, true).Error(), "path", p)
+		} else if !errors.Is(err, syscall.EEXIST) || !IsDir(f.AbsPath(cur)) {
+			return false, Fail("There was an issue creating "+cur+" as requested: "+AsOSError(err, cur, true).Error(), "path", p)
 		}
 		one := at
-		one.path = cur
-		if changed, err = f.setAttrs(ctx, one, changed, diff); err != nil {
+		one.Path = cur
+		if changed, err = f.SetAttrs(ctx, one, changed, diff); err != nil {
 			return false, asCreating(err, cur, p)
 		}
-		moved, err := f.setTimes(at.path, diff)
+		moved, err := f.setTimes(at.Path, diff)
 		if err != nil {
 			return false, asCreating(err, cur, p)
 		}
@@ -454,17 +451,17 @@ func (f *fileRun) makeDirs(ctx context.Context, p string, at attrs, diff *value.
 // asCreating adds to an exception which directory was being created. An error of
 // fail_json stays as it is.
 func asCreating(err error, cur, p string) error {
-	if r, ok := err.(*raised); ok { //nolint:errorlint // as it was made
-		return fail("There was an issue creating "+cur+" as requested: "+r.Error(), "path", p)
+	if r, ok := err.(*Raised); ok { //nolint:errorlint // as it was made
+		return Fail("There was an issue creating "+cur+" as requested: "+r.Error(), "path", p)
 	}
 	return err
 }
 
 // recurse sets the attributes of a directory and all below it. It is the Python module's
 // recursive_set_attributes.
-func (f *fileRun) recurse(ctx context.Context, top string, at attrs, depth int) (bool, error) {
+func (f *fileRun) recurse(ctx context.Context, top string, at Attrs, depth int) (bool, error) {
 	if depth > 100 {
-		return false, fail("Could not recursively set attributes on " + top + ". Original error was: 'maximum recursion depth exceeded'")
+		return false, Fail("Could not recursively set attributes on " + top + ". Original error was: 'maximum recursion depth exceeded'")
 	}
 	changed := false
 	var failed error
@@ -473,9 +470,9 @@ func (f *fileRun) recurse(ctx context.Context, top string, at attrs, depth int) 
 			return
 		}
 		one := at
-		one.path = p
+		one.Path = p
 		var moved bool
-		if changed, failed = f.setAttrs(ctx, one, changed, nil); failed == nil {
+		if changed, failed = f.SetAttrs(ctx, one, changed, nil); failed == nil {
 			moved, failed = f.setTimes(p, nil)
 			changed = changed || moved
 		}
@@ -483,21 +480,21 @@ func (f *fileRun) recurse(ctx context.Context, top string, at attrs, depth int) 
 	f.walk(top, func(dir string, dirs, files []string) {
 		for _, name := range append(append([]string(nil), dirs...), files...) {
 			p := py.Join(dir, name)
-			link := isLink(f.absPath(p))
+			link := IsLink(f.AbsPath(p))
 			apply(p)
 			if !link || !f.a.Follow || failed != nil {
 				continue
 			}
-			to, err := os.Readlink(f.absPath(p))
+			to, err := os.Readlink(f.AbsPath(p))
 			if err != nil {
-				failed = raise(asOSError(err, p, true).Error())
+				failed = Raise(AsOSError(err, p, true).Error())
 				return
 			}
 			p = py.Join(dir, to)
-			if !exists(f.absPath(p)) {
+			if !Exists(f.AbsPath(p)) {
 				continue
 			}
-			if isDir(f.absPath(p)) {
+			if IsDir(f.AbsPath(p)) {
 				var more bool
 				if more, failed = f.recurse(ctx, p, at, depth+1); failed != nil {
 					return

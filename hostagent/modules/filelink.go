@@ -10,26 +10,19 @@ import (
 	"volant/internal/py/value"
 )
 
-func opt(s *string) any {
-	if s == nil {
-		return nil
-	}
-	return *s
-}
-
 func (f *fileRun) link(ctx context.Context) (*value.Dict, error) {
 	p := f.a.Path
 	src := f.a.Src
-	prev := pathState(f.absPath(p))
-	if src == nil && f.a.Follow && exists(f.absPath(p)) {
-		to, err := os.Readlink(f.absPath(p))
+	prev := pathState(f.AbsPath(p))
+	if src == nil && f.a.Follow && Exists(f.AbsPath(p)) {
+		to, err := os.Readlink(f.AbsPath(p))
 		if err != nil {
-			return nil, raise(asOSError(err, p, true).Error())
+			return nil, Raise(AsOSError(err, p, true).Error())
 		}
 		src = &to
 	}
 	rel := py.Dirname(p)
-	if !isLink(f.absPath(p)) && isDir(f.absPath(p)) {
+	if !IsLink(f.AbsPath(p)) && IsDir(f.AbsPath(p)) {
 		rel = p
 	}
 	if err := f.mayLink(p, src, rel, prev); err != nil {
@@ -39,16 +32,16 @@ func (f *fileRun) link(ctx context.Context) (*value.Dict, error) {
 	changed := false
 	if prev != "link" {
 		if src == nil {
-			return nil, fail("src is required for creating new symlinks")
+			return nil, Fail("src is required for creating new symlinks")
 		}
 		changed = true
 	} else if src != nil {
-		old, err := os.Readlink(f.absPath(p))
+		old, err := os.Readlink(f.AbsPath(p))
 		if err != nil {
-			return nil, raise(asOSError(err, p, true).Error())
+			return nil, Raise(AsOSError(err, p, true).Error())
 		}
 		if old != *src {
-			note(diff, "src", old, *src)
+			Note(diff, "src", old, *src)
 			changed = true
 		}
 	}
@@ -60,39 +53,39 @@ func (f *fileRun) link(ctx context.Context) (*value.Dict, error) {
 			return nil, err
 		}
 	}
-	if f.Check && !exists(f.absPath(p)) {
-		return value.DictOf("dest", p, "src", opt(src), "changed", changed, "diff", diff), nil
+	if f.Check && !Exists(f.AbsPath(p)) {
+		return value.DictOf("dest", p, "src", Opt(src), "changed", changed, "diff", diff), nil
 	}
-	at := f.commonArgs(&f.a.fileCommon, p, f.a.Follow)
-	if f.a.Follow && isLink(f.absPath(p)) && !exists(f.absPath(at.path)) {
+	at := f.CommonArgs(&f.a.FileCommon, p, f.a.Follow)
+	if f.a.Follow && IsLink(f.AbsPath(p)) && !Exists(f.AbsPath(at.Path)) {
 		f.Warn("Cannot set fs attributes on a non-existent symlink target. follow should be set to False to avoid this.")
 	} else {
 		var err error
-		if changed, err = f.setAttrs(ctx, at, changed, diff); err != nil {
+		if changed, err = f.SetAttrs(ctx, at, changed, diff); err != nil {
 			return nil, err
 		}
-		moved, err := f.setTimes(at.path, diff)
+		moved, err := f.setTimes(at.Path, diff)
 		if err != nil {
 			return nil, err
 		}
 		changed = changed || moved
 	}
-	return value.DictOf("dest", p, "src", opt(src), "changed", changed, "diff", diff), nil
+	return value.DictOf("dest", p, "src", Opt(src), "changed", changed, "diff", diff), nil
 }
 
 // mayLink refuses what a symbolic link must not replace without force.
 func (f *fileRun) mayLink(p string, src *string, rel, prev string) error {
 	if src != nil && !f.a.Force {
-		if abs := py.Join(rel, *src); !exists(f.absPath(abs)) {
-			return fail("src file does not exist, use 'force=yes' if you really want to create the link: "+abs, "path", p, "src", *src)
+		if abs := py.Join(rel, *src); !Exists(f.AbsPath(abs)) {
+			return Fail("src file does not exist, use 'force=yes' if you really want to create the link: "+abs, "path", p, "src", *src)
 		}
 	}
 	switch {
 	case prev == "directory" && !f.a.Force, (prev == "file" || prev == "hard") && !f.a.Force:
-		return fail("refusing to convert from "+prev+" to symlink for "+p, "path", p)
+		return Fail("refusing to convert from "+prev+" to symlink for "+p, "path", p)
 	case prev == "directory":
-		if entries, err := os.ReadDir(f.absPath(p)); err == nil && len(entries) > 0 {
-			return fail("the directory "+p+" is not empty, refusing to convert it", "path", p)
+		if entries, err := os.ReadDir(f.AbsPath(p)); err == nil && len(entries) > 0 {
+			return Fail("the directory "+p+" is not empty, refusing to convert it", "path", p)
 		}
 	}
 	return nil
@@ -105,40 +98,35 @@ func (f *fileRun) place(p, prev, src string, first bool, create func(to string) 
 		return err
 	}
 	if prev == "absent" {
-		if err := create(f.absPath(p)); err != nil {
-			return fail("Error while linking: "+linkError(err, src, p), "path", p)
+		if err := create(f.AbsPath(p)); err != nil {
+			return Fail("Error while linking: "+LinkError(err, src, p), "path", p)
 		}
 		return nil
 	}
-	tmp := py.Dirname(p) + "/" + fmt.Sprintf(".%d.%s.tmp", os.Getpid(), value.Str(float64(f.now().UnixNano())/1e9))
+	tmp := py.Dirname(p) + "/" + fmt.Sprintf(".%d.%s.tmp", os.Getpid(), value.Str(float64(f.LocalNow().UnixNano())/1e9))
 	if py.Dirname(p) == "" {
 		tmp = tmp[1:]
 	}
 	err := error(nil)
 	if first {
-		if err = clear(f.absPath(p)); err != nil {
-			err = asOSError(err, p, true)
+		if err = clear(f.AbsPath(p)); err != nil {
+			err = AsOSError(err, p, true)
 		}
 	}
 	if err == nil {
-		if err = create(f.absPath(tmp)); err == nil {
-			err = syscall.Rename(f.absPath(tmp), f.absPath(p))
+		if err = create(f.AbsPath(tmp)); err == nil {
+			err = syscall.Rename(f.AbsPath(tmp), f.AbsPath(p))
 		}
 	}
 	if err == nil {
 		return nil
 	}
-	_ = os.Remove(f.absPath(tmp))
-	text := linkError(err, tmp, p)
-	if oe, ok := err.(*osError); ok { //nolint:errorlint // made right here
+	_ = os.Remove(f.AbsPath(tmp))
+	text := LinkError(err, tmp, p)
+	if oe, ok := err.(*OSError); ok { //nolint:errorlint // made right here
 		text = oe.Error()
 	}
-	return fail("Error while replacing: "+text, "path", p)
-}
-
-// linkError is an OSError about two paths.
-func linkError(err error, from, to string) string {
-	return asOSError(err, from, true).Error() + " -> " + value.Repr([]byte(to))
+	return Fail("Error while replacing: "+text, "path", p)
 }
 
 func inode(p string) uint64 {
@@ -151,13 +139,13 @@ func inode(p string) uint64 {
 
 func (f *fileRun) hard(ctx context.Context) (*value.Dict, error) {
 	p, src := f.a.Path, f.a.Src
-	prev := pathState(f.absPath(p))
-	at := f.commonArgs(&f.a.fileCommon, p, f.a.Follow)
+	prev := pathState(f.AbsPath(p))
+	at := f.CommonArgs(&f.a.FileCommon, p, f.a.Follow)
 	if prev != "hard" && src == nil {
-		return nil, fail("src is required for creating new hardlinks")
+		return nil, Fail("src is required for creating new hardlinks")
 	}
-	if src != nil && !exists(f.absPath(*src)) {
-		return nil, fail("src does not exist", "dest", p, "src", *src)
+	if src != nil && !Exists(f.AbsPath(*src)) {
+		return nil, Fail("src does not exist", "dest", p, "src", *src)
 	}
 	diff := f.initialDiff(p, "hard", prev)
 	changed, res, err := f.hardChange(p, src, prev, diff)
@@ -169,33 +157,33 @@ func (f *fileRun) hard(ctx context.Context) (*value.Dict, error) {
 			return nil, err
 		}
 		from := *src
-		if prev == "absent" && f.a.Follow && isLink(f.absPath(from)) {
-			if from, err = os.Readlink(f.absPath(from)); err != nil {
-				return nil, raise(asOSError(err, *src, true).Error())
+		if prev == "absent" && f.a.Follow && IsLink(f.AbsPath(from)) {
+			if from, err = os.Readlink(f.AbsPath(from)); err != nil {
+				return nil, Raise(AsOSError(err, *src, true).Error())
 			}
 		}
-		create := func(to string) error { return syscall.Link(f.absPath(from), to) }
+		create := func(to string) error { return syscall.Link(f.AbsPath(from), to) }
 		clear := func(at string) error {
 			if err := syscall.Unlink(at); err != nil && err != syscall.ENOENT {
 				return err
 			}
 			return nil
 		}
-		if err := f.place(p, prev, from, prev == "directory" && exists(f.absPath(p)), create, clear); err != nil {
+		if err := f.place(p, prev, from, prev == "directory" && Exists(f.AbsPath(p)), create, clear); err != nil {
 			return nil, err
 		}
 	}
-	if f.Check && !exists(f.absPath(p)) {
-		return value.DictOf("dest", p, "src", opt(src), "changed", changed, "diff", diff), nil
+	if f.Check && !Exists(f.AbsPath(p)) {
+		return value.DictOf("dest", p, "src", Opt(src), "changed", changed, "diff", diff), nil
 	}
-	if changed, err = f.setAttrs(ctx, at, changed, diff); err != nil {
+	if changed, err = f.SetAttrs(ctx, at, changed, diff); err != nil {
 		return nil, err
 	}
-	moved, err := f.setTimes(at.path, diff)
+	moved, err := f.setTimes(at.Path, diff)
 	if err != nil {
 		return nil, err
 	}
-	return value.DictOf("dest", p, "src", opt(src), "changed", changed || moved, "diff", diff), nil
+	return value.DictOf("dest", p, "src", Opt(src), "changed", changed || moved, "diff", diff), nil
 }
 
 // hardChange decides whether a hard link is to be made.
@@ -204,32 +192,32 @@ func (f *fileRun) hardChange(p string, src *string, prev string, diff *value.Dic
 	case "absent":
 		return true, nil, nil
 	case "link":
-		old, err := os.Readlink(f.absPath(p))
+		old, err := os.Readlink(f.AbsPath(p))
 		if err != nil {
-			return false, nil, raise(asOSError(err, p, true).Error())
+			return false, nil, Raise(AsOSError(err, p, true).Error())
 		}
 		if old == *src {
 			return false, nil, nil
 		}
-		note(diff, "src", old, *src)
+		Note(diff, "src", old, *src)
 		return true, nil, nil
 	case "hard":
-		if src == nil || inode(f.absPath(p)) == inode(f.absPath(*src)) {
+		if src == nil || inode(f.AbsPath(p)) == inode(f.AbsPath(*src)) {
 			return false, nil, nil
 		}
 		if !f.a.Force {
-			return false, nil, fail("Cannot link, different hard link exists at destination", "dest", p, "src", *src)
+			return false, nil, Fail("Cannot link, different hard link exists at destination", "dest", p, "src", *src)
 		}
 	case "file":
 		if !f.a.Force {
-			return false, nil, fail("Cannot link, file exists at destination", "dest", p, "src", *src)
+			return false, nil, Fail("Cannot link, file exists at destination", "dest", p, "src", *src)
 		}
 	case "directory":
-		if inode(f.absPath(p)) == inode(f.absPath(*src)) {
+		if inode(f.AbsPath(p)) == inode(f.AbsPath(*src)) {
 			return false, value.DictOf("path", p, "changed", false), nil
 		}
 		if !f.a.Force {
-			return false, nil, fail("Cannot link: different hard link exists at destination", "dest", p, "src", *src)
+			return false, nil, Fail("Cannot link: different hard link exists at destination", "dest", p, "src", *src)
 		}
 	}
 	return true, nil, nil

@@ -40,7 +40,7 @@ func watchModes(env *Env, args *value.Dict) modeWatch {
 // add notes the mode of a file, or that it is missing. It does not touch remote file systems,
 // which may block.
 func (w *modeWatch) add(path string) {
-	path = w.env.absPath(w.env.args().ExpandPath(path))
+	path = w.env.AbsPath(w.env.ArgEnv().ExpandPath(path))
 	if len(w.modes) >= maxModes || mounts.Current().Holds(path) {
 		return
 	}
@@ -63,7 +63,7 @@ func (w *modeWatch) report(res *value.Dict) *wire.FileModes {
 	if len(w.modes) == 0 {
 		return nil
 	}
-	return &wire.FileModes{Modes: w.modes, Umask: w.env.umask()}
+	return &wire.FileModes{Modes: w.modes, Umask: w.env.EffectiveUmask()}
 }
 
 // after examines the files again, and those that only the result names.

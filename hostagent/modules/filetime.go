@@ -37,9 +37,9 @@ func (f *fileRun) stamp(text *string, format, state string) (stamp, error) {
 	case state == "absent":
 		return stamp{keep: true}, nil // never looked at
 	}
-	t, ok := strptime(*text, format, f.zone())
+	t, ok := strptime(*text, format, f.Zone())
 	if !ok {
-		return stamp{}, handBack("time %q in the format %q", *text, format)
+		return stamp{}, HandBack("time %q in the format %q", *text, format)
 	}
 	return stamp{at: float64(t.Unix())}, nil
 }
@@ -82,14 +82,14 @@ func (f *fileRun) setTimes(p string, diff *value.Dict) (bool, error) {
 		return false, nil
 	}
 	bad := func(err error) error {
-		return fail("Error while updating modification or access time: "+asOSError(err, p, true).Error(), "path", p)
+		return Fail("Error while updating modification or access time: "+AsOSError(err, p, true).Error(), "path", p)
 	}
 	var st syscall.Stat_t
-	if err := syscall.Stat(f.absPath(p), &st); err != nil {
+	if err := syscall.Stat(f.AbsPath(p), &st); err != nil {
 		return false, bad(err)
 	}
 	haveM, haveA := seconds(st.Mtim), seconds(st.Atim)
-	now := float64(f.now().UnixNano()) / 1e9
+	now := float64(f.LocalNow().UnixNano()) / 1e9
 	pick := func(s stamp, have float64) float64 {
 		switch {
 		case s.keep:
@@ -105,18 +105,18 @@ func (f *fileRun) setTimes(p string, diff *value.Dict) (bool, error) {
 		return false, nil
 	}
 	if !f.Check {
-		unchanged := !f.mustGoOn()
+		unchanged := !f.MustGoOn()
 		if err := f.Act(); err != nil {
 			return false, err
 		}
 		var err error
 		if bothNow {
-			err = syscall.UtimesNano(f.absPath(p), []syscall.Timespec{{Nsec: utimeNow}, {Nsec: utimeNow}})
+			err = syscall.UtimesNano(f.AbsPath(p), []syscall.Timespec{{Nsec: UtimeNow}, {Nsec: UtimeNow}})
 		} else {
-			err = syscall.UtimesNano(f.absPath(p), []syscall.Timespec{timespec(wantA), timespec(wantM)})
+			err = syscall.UtimesNano(f.AbsPath(p), []syscall.Timespec{timespec(wantA), timespec(wantM)})
 		}
 		if err != nil && unchanged { // Python's message names the file only since 3.13
-			return false, handBack("the times cannot be set")
+			return false, HandBack("the times cannot be set")
 		}
 		if err != nil {
 			return false, bad(err)
@@ -124,17 +124,14 @@ func (f *fileRun) setTimes(p string, diff *value.Dict) (bool, error) {
 	}
 	if diff != nil {
 		if wantM != haveM {
-			note(diff, "mtime", haveM, wantM)
+			Note(diff, "mtime", haveM, wantM)
 		}
 		if wantA != haveA {
-			note(diff, "atime", haveA, wantA)
+			Note(diff, "atime", haveA, wantA)
 		}
 	}
 	return true, nil
 }
-
-// utimeNow is UTIME_NOW: the kernel's own clock, which needs no ownership.
-const utimeNow = (1 << 30) - 1
 
 func timespec(s float64) syscall.Timespec {
 	sec := int64(s)

@@ -8,13 +8,14 @@ import (
 	"strings"
 	"syscall"
 
+	"volant/internal/argspec"
 	"volant/internal/filemode"
 	"volant/internal/py"
 	"volant/internal/py/value"
 )
 
-// fileCommon are the arguments of every module that sets a file's attributes.
-type fileCommon struct {
+// FileCommon are the arguments of every module that sets a file's attributes.
+type FileCommon struct {
 	Mode       any     `arg:"mode,type=raw"`
 	Owner      *string `arg:"owner"`
 	Group      *string `arg:"group"`
@@ -26,24 +27,24 @@ type fileCommon struct {
 	Unsafe     bool    `arg:"unsafe_writes,default=no"`
 }
 
-// unsafeWritesRule is the fallback of unsafe_writes.
-var unsafeWritesRule = option("unsafe_writes", func(o *optionSpec) { o.Fallback = []string{"ANSIBLE_UNSAFE_WRITES"} })
+// UnsafeWritesRule is the fallback of unsafe_writes.
+var UnsafeWritesRule = Option("unsafe_writes", func(o *argspec.Option) { o.Fallback = []string{"ANSIBLE_UNSAFE_WRITES"} })
 
-// attrs are the attributes to give to path.
-type attrs struct {
-	path         string
-	mode         any
+// Attrs are the attributes to give to path.
+type Attrs struct {
+	Path         string
+	Mode         any
 	owner, group *string
 	attributes   *string
 }
 
-// commonArgs is load_file_common_arguments: with follow, a link's target.
-func (c *call) commonArgs(f *fileCommon, path string, follow bool) attrs {
-	path = c.args().ExpandPath(path)
-	if follow && isLink(c.absPath(path)) {
-		path = realpath(c.absPath(path))
+// CommonArgs is load_file_common_arguments: with follow, a link's target.
+func (c *Call) CommonArgs(f *FileCommon, path string, follow bool) Attrs {
+	path = c.ArgEnv().ExpandPath(path)
+	if follow && IsLink(c.AbsPath(path)) {
+		path = Realpath(c.AbsPath(path))
 	}
-	return attrs{path: path, mode: f.Mode, owner: f.Owner, group: f.Group, attributes: f.Attributes}
+	return Attrs{Path: path, Mode: f.Mode, owner: f.Owner, group: f.Group, attributes: f.Attributes}
 }
 
 // part returns diff's dict of that name, making it.
@@ -56,7 +57,7 @@ func part(diff *value.Dict, name string) *value.Dict {
 	return d
 }
 
-func note(diff *value.Dict, key string, before, after any) {
+func Note(diff *value.Dict, key string, before, after any) {
 	if diff != nil {
 		part(diff, "before").Set(key, before)
 		part(diff, "after").Set(key, after)
@@ -64,29 +65,29 @@ func note(diff *value.Dict, key string, before, after any) {
 }
 
 // absentInCheck is check_file_absent_if_check_mode.
-func (c *call) absentInCheck(path string) bool { return c.Check && !exists(c.absPath(path)) }
+func (c *Call) absentInCheck(path string) bool { return c.Check && !Exists(c.AbsPath(path)) }
 
-// setAttrs is set_fs_attributes_if_different. It returns whether anything
+// SetAttrs is set_fs_attributes_if_different. It returns whether anything
 // changed, changed being what did before; in check mode nothing is done.
-func (c *call) setAttrs(ctx context.Context, a attrs, changed bool, diff *value.Dict) (bool, error) {
-	changed, err := c.setOwner(a.path, a.owner, changed, diff)
+func (c *Call) SetAttrs(ctx context.Context, a Attrs, changed bool, diff *value.Dict) (bool, error) {
+	changed, err := c.SetOwner(a.Path, a.owner, changed, diff)
 	if err == nil {
-		changed, err = c.setGroup(a.path, a.group, changed, diff)
+		changed, err = c.SetGroup(a.Path, a.group, changed, diff)
 	}
 	if err == nil {
-		changed, err = c.setMode(a.path, a.mode, changed, diff)
+		changed, err = c.SetMode(a.Path, a.Mode, changed, diff)
 	}
 	if err == nil {
-		changed, err = c.setAttributes(ctx, a.path, a.attributes, changed, diff)
+		changed, err = c.setAttributes(ctx, a.Path, a.attributes, changed, diff)
 	}
 	return changed, err
 }
 
-func (c *call) setOwner(path string, owner *string, changed bool, diff *value.Dict) (bool, error) {
+func (c *Call) SetOwner(path string, owner *string, changed bool, diff *value.Dict) (bool, error) {
 	return c.setID(path, owner, idOwner, changed, diff)
 }
 
-func (c *call) setGroup(path string, group *string, changed bool, diff *value.Dict) (bool, error) {
+func (c *Call) SetGroup(path string, group *string, changed bool, diff *value.Dict) (bool, error) {
 	return c.setID(path, group, idGroup, changed, diff)
 }
 
@@ -100,17 +101,17 @@ type fileID struct {
 
 var (
 	idOwner = fileID{
-		"owner", "user", "chown", users,
+		"owner", "user", "chown", Users,
 		func(st *syscall.Stat_t) uint32 { return st.Uid }, func(path string, id int) error { return os.Lchown(path, id, -1) },
 	}
 	idGroup = fileID{
-		"group", "group", "chgrp", groups,
+		"group", "group", "chgrp", Groups,
 		func(st *syscall.Stat_t) uint32 { return st.Gid }, func(path string, id int) error { return os.Lchown(path, -1, id) },
 	}
 )
 
 // setID gives a file another owner or group, which want names or numbers.
-func (c *call) setID(path string, want *string, f fileID, changed bool, diff *value.Dict) (bool, error) {
+func (c *Call) setID(path string, want *string, f fileID, changed bool, diff *value.Dict) (bool, error) {
 	if want == nil {
 		return changed, nil
 	}
@@ -118,37 +119,37 @@ func (c *call) setID(path string, want *string, f fileID, changed bool, diff *va
 		return true, nil
 	}
 	var st syscall.Stat_t
-	if err := syscall.Lstat(c.absPath(path), &st); err != nil {
-		return changed, raise(asOSError(err, path, true).Error())
+	if err := syscall.Lstat(c.AbsPath(path), &st); err != nil {
+		return changed, Raise(AsOSError(err, path, true).Error())
 	}
 	id, ok := py.Int(*want, 10)
 	if !ok {
-		n, ok := f.names.id(*want)
+		n, ok := f.names.ID(*want)
 		if !ok {
-			return changed, fail(f.tool+" failed: failed to look up "+f.kind+" "+*want, "path", path)
+			return changed, Fail(f.tool+" failed: failed to look up "+f.kind+" "+*want, "path", path)
 		}
 		id = int64(n)
 	}
 	if int64(f.of(&st)) == id {
 		return changed, nil
 	}
-	note(diff, f.key, int64(f.of(&st)), id)
+	Note(diff, f.key, int64(f.of(&st)), id)
 	if c.Check {
 		return true, nil
 	}
 	if err := c.Act(); err != nil {
 		return changed, err
 	}
-	switch err := f.change(c.absPath(path), int(id)); {
+	switch err := f.change(c.AbsPath(path), int(id)); {
 	case err != nil && f.tool == "chown": // the Python module shows the cause of this one alone
-		return changed, failBecause(asOSError(err, path, true), "chown failed", "path", path)
+		return changed, FailBecause(AsOSError(err, path, true), "chown failed", "path", path)
 	case err != nil:
-		return changed, fail("chgrp failed", "path", path)
+		return changed, Fail("chgrp failed", "path", path)
 	}
 	return true, nil
 }
 
-func (c *call) setMode(path string, mode any, changed bool, diff *value.Dict) (bool, error) {
+func (c *Call) SetMode(path string, mode any, changed bool, diff *value.Dict) (bool, error) {
 	if mode == nil {
 		return changed, nil
 	}
@@ -156,8 +157,8 @@ func (c *call) setMode(path string, mode any, changed bool, diff *value.Dict) (b
 		return true, nil
 	}
 	var st syscall.Stat_t
-	if err := syscall.Lstat(c.absPath(path), &st); err != nil {
-		return changed, raise(asOSError(err, path, true).Error())
+	if err := syscall.Lstat(c.AbsPath(path), &st); err != nil {
+		return changed, Raise(AsOSError(err, path, true).Error())
 	}
 	want, err := c.wantedMode(path, mode, &st)
 	if err != nil {
@@ -167,15 +168,15 @@ func (c *call) setMode(path string, mode any, changed bool, diff *value.Dict) (b
 	if have == want {
 		return changed, nil
 	}
-	note(diff, "mode", modeText(uint32(have)), pyModeText(want))
+	Note(diff, "mode", ModeText(uint32(have)), pyModeText(want))
 	if c.Check {
 		return true, nil
 	}
 	if err := c.chmod(path, want); err != nil {
 		return changed, err
 	}
-	if err := syscall.Lstat(c.absPath(path), &st); err != nil {
-		return changed, raise(asOSError(err, path, true).Error())
+	if err := syscall.Lstat(c.AbsPath(path), &st); err != nil {
+		return changed, Raise(AsOSError(err, path, true).Error())
 	}
 	return changed || int64(st.Mode&0o7777) != have, nil
 }
@@ -197,7 +198,7 @@ func pyModeText(n int64) string {
 }
 
 // wantedMode reads a mode: a number as it is, text as octal, else symbolic.
-func (c *call) wantedMode(path string, mode any, st *syscall.Stat_t) (int64, error) {
+func (c *Call) wantedMode(path string, mode any, st *syscall.Stat_t) (int64, error) {
 	switch m := mode.(type) {
 	case int64:
 		return m, nil
@@ -209,21 +210,21 @@ func (c *call) wantedMode(path string, mode any, st *syscall.Stat_t) (int64, err
 	}
 	text, ok := mode.(string)
 	if !ok {
-		return 0, handBack("mode is a %s", value.TypeName(mode))
+		return 0, HandBack("mode is a %s", value.TypeName(mode))
 	}
-	n, ok := octal(text)
+	n, ok := Octal(text)
 	if !ok {
-		m, err := filemode.Apply(st.Mode, c.umask(), text)
+		m, err := filemode.Apply(st.Mode, c.EffectiveUmask(), text)
 		if err != nil {
-			return 0, fail("mode must be in octal or symbolic form", "path", path, "details", err.Error())
+			return 0, Fail("mode must be in octal or symbolic form", "path", path, "details", err.Error())
 		}
 		n = int64(m)
 	}
 	return n, nil
 }
 
-// octal is int(s, 8).
-func octal(s string) (int64, bool) {
+// Octal is int(s, 8).
+func Octal(s string) (int64, bool) {
 	s = strings.TrimSpace(s)
 	sign := ""
 	if s != "" && (s[0] == '-' || s[0] == '+') {
@@ -239,12 +240,12 @@ func octal(s string) (int64, bool) {
 }
 
 // chmod never changes a link's target.
-func (c *call) chmod(path string, mode int64) error {
+func (c *Call) chmod(path string, mode int64) error {
 	if err := c.Act(); err != nil {
 		return err
 	}
-	p := c.absPath(path)
-	if isLink(p) {
+	p := c.AbsPath(path)
+	if IsLink(p) {
 		var before, after syscall.Stat_t
 		err := syscall.Stat(p, &before)
 		if err == nil {
@@ -258,50 +259,50 @@ func (c *call) chmod(path string, mode int64) error {
 		case nil, syscall.EACCES, syscall.EPERM, syscall.EROFS, syscall.ENOENT, syscall.ELOOP:
 			return nil
 		}
-		return raise(asOSError(err, path, true).Error())
+		return Raise(AsOSError(err, path, true).Error())
 	}
 	if mode < 0 || mode > 1<<31 {
-		return handBack("mode %d", mode)
+		return HandBack("mode %d", mode)
 	}
 	if err := syscall.Chmod(p, uint32(mode)); err != nil && !errors.Is(err, syscall.ENOENT) && !errors.Is(err, syscall.ELOOP) {
-		return raise(asOSError(err, path, true).Error())
+		return Raise(AsOSError(err, path, true).Error())
 	}
 	return nil
 }
 
-func (c *call) setAttributes(ctx context.Context, path string, want *string, changed bool, diff *value.Dict) (bool, error) {
+func (c *Call) setAttributes(ctx context.Context, path string, want *string, changed bool, diff *value.Dict) (bool, error) {
 	if want == nil {
 		return changed, nil
 	}
 	if c.absentInCheck(path) {
 		return true, nil
 	}
-	have, ok := c.fileAttributes(path, false)
+	have, ok := c.FileAttributes(path, false)
 	flags, op := *want, "="
 	if strings.HasPrefix(flags, "-") || strings.HasPrefix(flags, "+") {
 		op, flags = flags[:1], flags[1:]
 	}
-	if flags == "" || have.flags == flags && op != "-" {
+	if flags == "" || have.Flags == flags && op != "-" {
 		return changed, nil
 	}
-	chattr, found := c.binPath("chattr")
+	chattr, found := c.BinPath("chattr")
 	if !found {
 		return changed, nil
 	}
 	var before any
 	if ok {
-		before = have.flags
+		before = have.Flags
 	}
-	note(diff, "attributes", before, op+flags)
+	Note(diff, "attributes", before, op+flags)
 	if c.Check {
 		return true, nil
 	}
-	r, err := c.run(ctx, &command{argv: []string{chattr, op + flags, path}})
+	r, err := c.Run(ctx, &Command{Argv: []string{chattr, op + flags, path}})
 	switch {
 	case err != nil:
-		return true, fail("chattr failed", "path", path, "details", err.Error())
-	case r.rc != 0 || len(r.stderr) > 0:
-		return true, fail("chattr failed", "path", path, "details", "Error while setting attributes: "+string(r.stdout)+string(r.stderr))
+		return true, Fail("chattr failed", "path", path, "details", err.Error())
+	case r.RC != 0 || len(r.Stderr) > 0:
+		return true, Fail("chattr failed", "path", path, "details", "Error while setting attributes: "+string(r.Stdout)+string(r.Stderr))
 	}
 	return true, nil
 }

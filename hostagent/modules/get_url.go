@@ -31,12 +31,12 @@ type getURLArgs struct {
 	Decompress   bool        `arg:"decompress,default=yes"`
 	Ciphers      []string    `arg:"ciphers"`
 	UseNetrc     bool        `arg:"use_netrc,default=yes"`
-	fileCommon
+	FileCommon
 }
 
 // download is one run of get_url.
 type download struct {
-	*call
+	*Call
 	ctx                 context.Context
 	a                   *getURLArgs
 	res                 Result
@@ -49,11 +49,11 @@ type download struct {
 // getURL is the get_url module: what is there already, and plain downloads by
 // HTTP. A request that does not go well is left to the Python module, which
 // makes it again.
-func getURL(ctx context.Context, c *call, a *getURLArgs) (Result, error) {
-	d := &download{call: c, ctx: ctx, a: a, dest: a.Dest, force: a.Force}
+func getURL(ctx context.Context, c *Call, a *getURLArgs) (Result, error) {
+	d := &download{Call: c, ctx: ctx, a: a, dest: a.Dest, force: a.Force}
 	d.res = value.DictOf("changed", false, "checksum_dest", nil, "checksum_src", nil, "dest", a.Dest, "elapsed", int64(0), "url", a.URL)
-	if selinuxOn() {
-		return nil, handBack("SELinux is on")
+	if SELinuxOn() {
+		return nil, HandBack("SELinux is on")
 	}
 	if err := usableMode(a.Mode); err != nil {
 		return nil, err
@@ -61,21 +61,21 @@ func getURL(ctx context.Context, c *call, a *getURLArgs) (Result, error) {
 	if err := d.sum(); err != nil {
 		return nil, err
 	}
-	if err := d.onlyPlain(d.dest); err != nil {
+	if err := d.OnlyPlain(d.dest); err != nil {
 		return nil, err
 	}
-	if !isDir(d.absPath(d.dest)) && exists(d.absPath(d.dest)) {
+	if !IsDir(d.AbsPath(d.dest)) && Exists(d.AbsPath(d.dest)) {
 		if done, err := d.there(); done || err != nil {
 			return d.res, err
 		}
 	}
 	if a.Username != nil || a.Password != nil {
-		return nil, handBack("a request with credentials")
+		return nil, HandBack("a request with credentials")
 	}
 	if len(a.Ciphers) > 0 || len(a.Unredirected) > 0 || a.TmpDest != nil {
-		return nil, handBack("options out of the ordinary")
+		return nil, HandBack("options out of the ordinary")
 	}
-	w := &web{call: c, a: &a.urlCommon, headers: a.Headers, limit: time.Duration(a.Timeout) * time.Second, netrc: a.UseNetrc}
+	w := &web{Call: c, a: &a.urlCommon, headers: a.Headers, limit: time.Duration(a.Timeout) * time.Second, netrc: a.UseNetrc}
 	if err := w.plain(); err != nil {
 		return nil, err
 	}
@@ -84,8 +84,8 @@ func getURL(ctx context.Context, c *call, a *getURLArgs) (Result, error) {
 
 // failed ends the module with what it has so far.
 func (d *download) failed(msg string, kv ...any) error {
-	f := &failure{msg: msg, extra: value.DictOf(kv...)}
-	f.extra.Update(d.res)
+	f := &Failure{Msg: msg, Extra: value.DictOf(kv...)}
+	f.Extra.Update(d.res)
 	return f
 }
 
@@ -104,10 +104,10 @@ func (d *download) sum() error {
 		return d.failed("The checksum parameter has to be in format <algorithm>:<checksum>")
 	}
 	if strings.Contains(sum, ":") || strings.Contains(sum, "_") || strings.IndexFunc(sum, func(r rune) bool { return r > 126 }) >= 0 {
-		return handBack("the checksum is somewhere else, or odd")
+		return HandBack("the checksum is somewhere else, or odd")
 	}
-	if hashes[algorithm] == nil || algorithm == "md5" && fipsOn() {
-		return handBack("the checksum's algorithm")
+	if Hashes[algorithm] == nil || algorithm == "md5" && fipsOn() {
+		return HandBack("the checksum's algorithm")
 	}
 	sum = strings.ToLower(notInSum.ReplaceAllString(sum, ""))
 	if !hexText.MatchString(sum) {
@@ -120,22 +120,22 @@ func (d *download) sum() error {
 // there sees whether the file that is there will do.
 func (d *download) there() (bool, error) {
 	var st syscall.Stat_t
-	if err := syscall.Stat(d.absPath(d.dest), &st); err != nil {
-		return false, handBack("looking at dest: %v", err)
+	if err := syscall.Stat(d.AbsPath(d.dest), &st); err != nil {
+		return false, HandBack("looking at dest: %v", err)
 	}
 	d.since = time.Unix(st.Mtim.Sec, 0).UTC()
 	if d.force || d.checksum == "" {
 		return false, nil
 	}
-	have, err := digest(d.ctx, d.absPath(d.dest), d.algorithm)
+	have, err := Digest(d.ctx, d.AbsPath(d.dest), d.algorithm)
 	if err != nil {
-		return false, handBack("the checksum of dest: %v", err)
+		return false, HandBack("the checksum of dest: %v", err)
 	}
 	if have != d.checksum {
 		d.force = true // what the server has may be older
 		return false, nil
 	}
-	changed, err := d.setAttrs(d.ctx, d.commonArgs(&d.a.fileCommon, d.dest, false), false, nil)
+	changed, err := d.SetAttrs(d.ctx, d.CommonArgs(&d.a.FileCommon, d.dest, false), false, nil)
 	if err != nil {
 		return false, err
 	}
@@ -178,7 +178,7 @@ func (d *download) fetch(w *web) (Result, error) {
 	started := time.Now()
 	r, err := d.request(w)
 	if err != nil {
-		return nil, handBack("the request failed")
+		return nil, HandBack("the request failed")
 	}
 	defer r.Body.Close()
 	elapsed := func() int64 { return int64(time.Since(started) / time.Second) }
@@ -187,24 +187,24 @@ func (d *download) fetch(w *web) (Result, error) {
 			"status_code", int64(304), "elapsed", elapsed()), nil
 	}
 	if r.StatusCode != http.StatusOK || r.Header.Get("Content-Encoding") != "" {
-		return nil, handBack("the server answers %s", r.Status)
+		return nil, HandBack("the server answers %s", r.Status)
 	}
-	toDir := isDir(d.absPath(d.dest))
+	toDir := IsDir(d.AbsPath(d.dest))
 	if toDir {
 		name := filepath.Base(r.Request.URL.Path)
 		if r.Header.Get("Content-Disposition") != "" || name == "" || name == "." || name == "/" || strings.HasSuffix(r.Request.URL.Path, "/") || r.Request.URL.RawPath != "" {
-			return nil, handBack("the server may name the file")
+			return nil, HandBack("the server may name the file")
 		}
 		d.dest = py.Join(d.dest, name)
 	}
-	tmp, err := tempFileIn(d.tmpdir(), "tmp", "")
+	tmp, err := TempFileIn(d.StagingDir(), "tmp", "")
 	if err != nil {
-		return nil, handBack("a temporary file: %v", err)
+		return nil, HandBack("a temporary file: %v", err)
 	}
 	defer os.Remove(tmp.Name()) //nolint:errcheck // already renamed unless there was an error
 	n, err := io.Copy(tmp, r.Body)
 	if err = errors.Join(err, tmp.Close()); err != nil || !d.Check && r.ContentLength >= 0 && n != r.ContentLength {
-		return nil, handBack("the download broke off")
+		return nil, HandBack("the download broke off")
 	}
 	d.res.Set("elapsed", elapsed())
 	d.res.Set("src", tmp.Name())
@@ -233,28 +233,28 @@ func (d *download) fetch(w *web) (Result, error) {
 
 // compare takes the checksums of what came and what is there.
 func (d *download) compare(tmp string) error {
-	sum, err := digest(d.ctx, tmp, "sha1")
+	sum, err := Digest(d.ctx, tmp, "sha1")
 	if err != nil {
-		return handBack("the checksum: %v", err)
+		return HandBack("the checksum: %v", err)
 	}
 	d.res.Set("checksum_src", sum)
-	p, dir := d.absPath(d.dest), py.Dirname(d.dest)
+	p, dir := d.AbsPath(d.dest), py.Dirname(d.dest)
 	switch {
-	case exists(p) && syscall.Access(p, 2) != nil:
+	case Exists(p) && syscall.Access(p, 2) != nil:
 		return d.failed("Destination " + d.dest + " is not writable")
-	case exists(p) && syscall.Access(p, 4) != nil:
+	case Exists(p) && syscall.Access(p, 4) != nil:
 		return d.failed("Destination " + d.dest + " is not readable")
-	case exists(p):
-		if !isFile(p) {
-			return handBack("dest is no file")
+	case Exists(p):
+		if !IsFile(p) {
+			return HandBack("dest is no file")
 		}
-		if sum, err = digest(d.ctx, p, "sha1"); err != nil {
-			return handBack("the checksum of dest: %v", err)
+		if sum, err = Digest(d.ctx, p, "sha1"); err != nil {
+			return HandBack("the checksum of dest: %v", err)
 		}
 		d.res.Set("checksum_dest", sum)
-	case !exists(d.absPath(dir)):
+	case !Exists(d.AbsPath(dir)):
 		return d.failed("Destination " + dir + " does not exist")
-	case syscall.Access(d.absPath(dir), 2) != nil:
+	case syscall.Access(d.AbsPath(dir), 2) != nil:
 		return d.failed("Destination " + dir + " is not writable")
 	}
 	return nil
@@ -262,9 +262,9 @@ func (d *download) compare(tmp string) error {
 
 func (d *download) install(tmp string, changed bool) error {
 	if d.checksum != "" {
-		have, err := digest(d.ctx, tmp, d.algorithm)
+		have, err := Digest(d.ctx, tmp, d.algorithm)
 		if err != nil {
-			return handBack("the checksum: %v", err)
+			return HandBack("the checksum: %v", err)
 		}
 		if have != d.checksum {
 			return d.failed(fmt.Sprintf("The checksum for %s did not match %s; it was %s.", tmp, d.checksum, have))
@@ -275,26 +275,26 @@ func (d *download) install(tmp string, changed bool) error {
 		failed := func(err error) error {
 			return d.failed("failed to copy " + tmp + " to " + d.dest + ": " + err.Error())
 		}
-		if d.a.Backup && exists(d.absPath(d.dest)) {
+		if d.a.Backup && Exists(d.AbsPath(d.dest)) {
 			var err error
-			if backup, err = d.backupLocal(d.ctx, d.dest); err != nil {
+			if backup, err = d.BackupLocal(d.ctx, d.dest); err != nil {
 				return failed(err)
 			}
 		}
-		m := &mover{call: d.call, unsafe: d.a.Unsafe, raised: func(err error, path string) error { return asOSError(err, path, true) }}
-		if err := m.atomicMove(tmp, tmp, d.dest, true); err != nil {
+		m := &Mover{Call: d.Call, Unsafe: d.a.Unsafe, Raised: func(err error, path string) error { return AsOSError(err, path, true) }}
+		if err := m.AtomicMove(tmp, tmp, d.dest, true); err != nil {
 			return failed(err)
 		}
 	}
-	changed, err := d.setAttrs(d.ctx, d.commonArgs(&d.a.fileCommon, d.dest, false), changed, nil)
+	changed, err := d.SetAttrs(d.ctx, d.CommonArgs(&d.a.FileCommon, d.dest, false), changed, nil)
 	if err != nil {
 		return err
 	}
 	d.res.Set("changed", changed)
 	var md5 any
 	if !fipsOn() {
-		if md5, err = digest(d.ctx, d.absPath(d.dest), "md5"); err != nil {
-			return raise(asOSError(err, d.dest, false).Error())
+		if md5, err = Digest(d.ctx, d.AbsPath(d.dest), "md5"); err != nil {
+			return Raise(AsOSError(err, d.dest, false).Error())
 		}
 	}
 	d.res.Set("md5sum", md5)

@@ -17,10 +17,10 @@ type getentArgs struct {
 	FailKey  bool    `arg:"fail_key,default=yes"`
 }
 
-func getent(ctx context.Context, c *call, a *getentArgs) (Result, error) {
-	bin, ok := c.binPath("getent")
+func getent(ctx context.Context, c *Call, a *getentArgs) (Result, error) {
+	bin, ok := c.BinPath("getent")
 	if !ok {
-		return nil, handBack("there is no getent")
+		return nil, HandBack("there is no getent")
 	}
 	argv := []string{bin, a.Database}
 	if a.Key != nil {
@@ -38,20 +38,20 @@ func getent(ctx context.Context, c *call, a *getentArgs) (Result, error) {
 		}
 	}
 	if split != nil && *split == "" {
-		return nil, handBack("an empty separator")
+		return nil, HandBack("an empty separator")
 	}
-	r, err := c.run(ctx, &command{argv: argv, reads: true})
+	r, err := c.Run(ctx, &Command{Argv: argv, Reads: true})
 	if err != nil {
-		return nil, handBack("running getent: %v", err)
+		return nil, HandBack("running getent: %v", err)
 	}
 	tree := value.NewDict(0)
 	facts := value.DictOf("getent_"+a.Database, tree)
 	msg := "Unexpected failure!"
-	switch r.rc {
+	switch r.RC {
 	case 0:
-		out := string(r.stdout)
+		out := string(r.Stdout)
 		if !utf8.ValidString(out) {
-			return nil, handBack("the answer is not UTF-8")
+			return nil, HandBack("the answer is not UTF-8")
 		}
 		if err := records(out, split, tree); err != nil {
 			return nil, err
@@ -62,13 +62,13 @@ func getent(ctx context.Context, c *call, a *getentArgs) (Result, error) {
 	case 2:
 		msg = "One or more supplied key could not be found in the database."
 		if !a.FailKey {
-			tree.Set(opt(a.Key), nil)
+			tree.Set(Opt(a.Key), nil)
 			return value.DictOf("ansible_facts", facts, "msg", msg), nil
 		}
 	case 3:
 		msg = "Enumeration not supported on this database."
 	}
-	return nil, fail(msg)
+	return nil, Fail(msg)
 }
 
 // records reads getent's lines; a name that occurs again has a list of its records.
@@ -82,7 +82,7 @@ func records(out string, split *string, into *value.Dict) error {
 			f = py.Words(line)
 		}
 		if len(f) == 0 {
-			return handBack("an empty record")
+			return HandBack("an empty record")
 		}
 		rest := &value.List{Items: make([]any, 0, len(f)-1)}
 		for _, s := range f[1:] {
@@ -96,7 +96,7 @@ func records(out string, split *string, into *value.Dict) error {
 		default:
 			l, ok := into.Lookup(f[0]).(*value.List)
 			if !ok {
-				return handBack("an odd record")
+				return HandBack("an odd record")
 			}
 			l.Items = append(l.Items, rest)
 		}

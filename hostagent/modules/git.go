@@ -46,7 +46,7 @@ func gitRules(s *argspec.Spec) {
 
 // gitTask updates one working copy. It runs the same git commands as the Python module.
 type gitTask struct {
-	*call
+	*Call
 	ctx        context.Context
 	a          *gitArgs
 	bin        string
@@ -64,8 +64,8 @@ var plainRef = lazyregexp.New(`^[A-Za-z0-9_./+@:-]+$`)
 var plainURL = lazyregexp.New(`^[A-Za-z0-9_./+@:~%=?&,][A-Za-z0-9_./+@:~%=?&,-]*$`)
 
 // git is the git module. Rare options are left to the Python module.
-func git(ctx context.Context, c *call, a *gitArgs) (Result, error) {
-	g := &gitTask{call: c, ctx: ctx, a: a, res: value.DictOf("changed", false, "before", nil)}
+func git(ctx context.Context, c *Call, a *gitArgs) (Result, error) {
+	g := &gitTask{Call: c, ctx: ctx, a: a, res: value.DictOf("changed", false, "before", nil)}
 	if err := g.covered(); err != nil {
 		return nil, err
 	}
@@ -76,7 +76,7 @@ func git(ctx context.Context, c *call, a *gitArgs) (Result, error) {
 	if err != nil {
 		return nil, err
 	}
-	before := strings.TrimRight(string(head.stdout), "\n")
+	before := strings.TrimRight(string(head.Stdout), "\n")
 	if !a.Update {
 		g.res.Set("before", before)
 		g.res.Set("after", before)
@@ -89,49 +89,49 @@ func (g *gitTask) covered() error {
 	a := g.a
 	switch {
 	case a.Dest == nil || *a.Dest == "" || !a.Clone:
-		return handBack("no working copy")
+		return HandBack("no working copy")
 	case a.Bare || a.Separate != nil || a.Archive != nil || a.Reference != nil || a.Refspec != nil || a.Umask != nil:
-		return handBack("more than a plain working copy")
-	case a.AcceptNew || a.Track || len(a.Allowlist) > 0 || g.params.Has("gpg_whitelist"):
-		return handBack("options out of the ordinary")
+		return HandBack("more than a plain working copy")
+	case a.AcceptNew || a.Track || len(a.Allowlist) > 0 || g.Params.Has("gpg_whitelist"):
+		return HandBack("options out of the ordinary")
 	case !plainRef.MatchString(a.Version) || !plainRef.MatchString(a.Remote) || strings.HasPrefix(a.Version, "-") || strings.HasPrefix(a.Remote, "-"):
-		return handBack("a version or remote that needs quoting")
+		return HandBack("a version or remote that needs quoting")
 	case strings.Contains(*a.Dest, "\x00") || a.Repo == "" || a.Repo == a.Remote:
-		return handBack("an unusual path")
+		return HandBack("an unusual path")
 	}
-	g.bin = deref(a.Executable)
+	g.bin = Deref(a.Executable)
 	if g.bin == "" {
 		var err error
-		if g.bin, err = g.needBin("git"); err != nil {
+		if g.bin, err = g.NeedBin("git"); err != nil {
 			return err
 		}
 	}
 	if strings.ContainsAny(g.bin, " '\"\\$~") {
-		return handBack("git's path needs quoting")
+		return HandBack("git's path needs quoting")
 	}
-	g.dest = filepath.Clean(g.absPath(*a.Dest))
+	g.dest = filepath.Clean(g.AbsPath(*a.Dest))
 	g.dir = filepath.Join(g.dest, ".git")
 	g.repo = a.Repo
-	if p := g.expandUser(a.Repo); strings.HasPrefix(p, "/") {
+	if p := expandUser(g.Call, a.Repo); strings.HasPrefix(p, "/") {
 		g.repo = "file://" + p
 	}
-	g.fresh = !exists(g.dir)
+	g.fresh = !Exists(g.dir)
 	switch {
 	case g.fresh && (g.Check || a.Single):
-		return handBack("there is no working copy")
-	case !g.fresh && (!isDir(g.dir) || !exists(filepath.Join(g.dir, "config"))):
-		return handBack("an unusual working copy")
+		return HandBack("there is no working copy")
+	case !g.fresh && (!IsDir(g.dir) || !Exists(filepath.Join(g.dir, "config"))):
+		return HandBack("an unusual working copy")
 	case (g.fresh || g.depth() != "") && !plainURL.MatchString(g.repo):
-		return handBack("a repository that needs quoting")
+		return HandBack("a repository that needs quoting")
 	}
-	r, err := g.run(g.ctx, &command{argv: []string{g.bin, "--version"}})
+	r, err := g.Run(g.ctx, &Command{Argv: []string{g.bin, "--version"}})
 	if err != nil {
-		return handBack("git does not run: %v", err)
+		return HandBack("git does not run: %v", err)
 	}
-	if m := gitNumber.FindSubmatch(r.stdout); r.rc != 0 || m == nil || string(m[1]) < "2" || len(m[1]) > 1 {
-		return handBack("an old or odd git")
+	if m := gitNumber.FindSubmatch(r.Stdout); r.RC != 0 || m == nil || string(m[1]) < "2" || len(m[1]) > 1 {
+		return HandBack("an old or odd git")
 	}
-	l := g.parsable(g.ctx)
+	l := g.Parsable(g.ctx)
 	g.env = []string{"LANG=" + l, "LC_ALL=" + l, "LC_MESSAGES=" + l, "LC_CTYPE=" + l, "LANGUAGE=" + l, "GIT_SSH_COMMAND=" + g.ssh()}
 	return nil
 }
@@ -165,7 +165,7 @@ func (g *gitTask) ssh() string {
 		add("StrictHostKeyChecking=no", " -o StrictHostKeyChecking=no")
 	}
 	add("BatchMode=yes", " -o BatchMode=yes")
-	if k := deref(a.KeyFile); k != "" {
+	if k := Deref(a.KeyFile); k != "" {
 		add("-i "+k, "  -i "+k)
 		add("IdentitiesOnly=yes", " -o IdentitiesOnly=yes")
 	}
@@ -180,23 +180,23 @@ func (g *gitTask) ssh() string {
 }
 
 // ask runs git in the working copy.
-func (g *gitTask) ask(words ...string) (*ran, error) {
+func (g *gitTask) ask(words ...string) (*Ran, error) {
 	argv, dir := append([]string{g.bin}, words...), g.dest
-	if g.fresh && !isDir(dir) {
+	if g.fresh && !IsDir(dir) {
 		dir = "" // as run_command does
 	}
-	r, err := g.run(g.ctx, &command{argv: argv, dir: dir, env: g.env})
+	r, err := g.Run(g.ctx, &Command{Argv: argv, Dir: dir, Env: g.env})
 	if err != nil {
-		return nil, commandFailed(err, argv)
+		return nil, CommandFailed(err, argv)
 	}
 	return r, nil
 }
 
 // need is ask for a command that must succeed.
-func (g *gitTask) need(words ...string) (*ran, error) {
+func (g *gitTask) need(words ...string) (*Ran, error) {
 	r, err := g.ask(words...)
-	if err == nil && r.rc != 0 {
-		return nil, failedCommand(r, append([]string{g.bin}, words...))
+	if err == nil && r.RC != 0 {
+		return nil, FailedCommand(r, append([]string{g.bin}, words...))
 	}
 	return r, err
 }
@@ -208,13 +208,13 @@ func (g *gitTask) update(before string) (Result, error) {
 		return nil, err
 	}
 	mods := false
-	for _, l := range py.SplitLines(string(status.stdout), false) {
+	for _, l := range py.SplitLines(string(status.Stdout), false) {
 		mods = mods || !strings.HasPrefix(l, "??")
 	}
 	res.Set("before", before)
 	if mods {
 		if !a.Force {
-			return nil, fail("Local modifications exist in the destination: "+g.dest+" (force=no).", "changed", false, "before", before)
+			return nil, Fail("Local modifications exist in the destination: "+g.dest+" (force=no).", "changed", false, "before", before)
 		}
 		if !g.Check {
 			if _, err := g.need("reset", "--hard", "HEAD"); err != nil {
@@ -226,7 +226,7 @@ func (g *gitTask) update(before string) (Result, error) {
 	}
 	moved, err := g.remote()
 	if err != nil && mods && !g.Check {
-		err = afterChange(err)
+		err = AfterChange(err)
 	}
 	if err != nil {
 		return nil, err
@@ -243,12 +243,12 @@ func (g *gitTask) update(before string) (Result, error) {
 	if err != nil {
 		return nil, err
 	}
-	if r.rc != 0 {
+	if r.RC != 0 {
 		cmd := value.ListOf(g.bin)
 		for _, w := range fetch {
 			cmd.Items = append(cmd.Items, w)
 		}
-		return nil, fail("Failed to download remote objects and refs: "+string(r.stdout)+" "+string(r.stderr), "cmd", cmd)
+		return nil, Fail("Failed to download remote objects and refs: "+string(r.Stdout)+" "+string(r.Stderr), "cmd", cmd)
 	}
 	if err := g.change(); err != nil {
 		return nil, err
@@ -264,7 +264,7 @@ func (g *gitTask) update(before string) (Result, error) {
 	if err != nil {
 		return nil, err
 	}
-	after := strings.TrimRight(string(head.stdout), "\n")
+	after := strings.TrimRight(string(head.Stdout), "\n")
 	res.Set("after", after)
 	if before == after && !mods && !moved && !within {
 		return res, nil
@@ -286,10 +286,10 @@ func (g *gitTask) remote() (bool, error) {
 	if err != nil {
 		return false, err
 	}
-	if r.rc != 0 {
-		return false, handBack("git does not tell the remote's URL")
+	if r.RC != 0 {
+		return false, HandBack("git does not tell the remote's URL")
 	}
-	url := strings.TrimRight(string(r.stdout), "\n")
+	url := strings.TrimRight(string(r.Stdout), "\n")
 	if url == g.repo || g.unfrack(url) == g.unfrack(g.repo) {
 		return false, nil
 	}
@@ -300,8 +300,8 @@ func (g *gitTask) remote() (bool, error) {
 	if err != nil {
 		return false, err
 	}
-	if r.rc != 0 {
-		return false, fail("Failed to set a new url " + g.repo + " for " + g.a.Remote + ": " + string(r.stdout) + " " + string(r.stderr))
+	if r.RC != 0 {
+		return false, Fail("Failed to set a new url " + g.repo + " for " + g.a.Remote + ": " + string(r.Stdout) + " " + string(r.Stderr))
 	}
 	return true, nil
 }
@@ -309,16 +309,16 @@ func (g *gitTask) remote() (bool, error) {
 // unfrack makes a local path absolute, so that two can be compared. It is the Python
 // module's unfrackgitpath.
 func (g *gitTask) unfrack(s string) string {
-	s = g.args().ExpandPath(s)
+	s = g.ArgEnv().ExpandPath(s)
 	if !strings.HasPrefix(s, "/") {
 		s = g.Cwd + "/" + s
 	}
-	return realpath(s)
+	return Realpath(s)
 }
 
-func (c *call) expandUser(s string) string {
+func expandUser(c *Call, s string) string {
 	if strings.HasPrefix(s, "~") && !strings.Contains(s, "$") {
-		return c.args().ExpandPath(s)
+		return c.ArgEnv().ExpandPath(s)
 	}
 	return s
 }
@@ -332,7 +332,7 @@ func (g *gitTask) refsOf(remote, kind, ref string) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	return string(r.stdout), nil
+	return string(r.Stdout), nil
 }
 
 // checked is the result in check mode: what an update would do.
@@ -364,7 +364,7 @@ func (g *gitTask) checked(before string, moved bool) (Result, error) {
 	}
 	if after == "" {
 		if out == "" {
-			return nil, fail("Could not determine remote revision for "+v, "stdout", "", "stderr", "", "rc", int64(0))
+			return nil, Fail("Could not determine remote revision for "+v, "stdout", "", "stderr", "", "rc", int64(0))
 		}
 		if tag {
 			for _, l := range strings.Split(out, "\n") {
@@ -382,7 +382,7 @@ func (g *gitTask) checked(before string, moved bool) (Result, error) {
 	g.res.Set("changed", before != after || moved)
 	g.res.Set("after", after)
 	if g.Diff && before != after {
-		return nil, handBack("a diff with what is not fetched")
+		return nil, HandBack("a diff with what is not fetched")
 	}
 	return g.res, nil
 }
@@ -399,9 +399,9 @@ func (g *gitTask) headBranch() (string, error) {
 			file = filepath.Join(g.dir, "refs", "remotes", g.a.Remote, "HEAD")
 		}
 	}
-	b, err := g.readEdited(file)
+	b, err := g.ReadEdited(file)
 	if err != nil {
-		return "", handBack("reading HEAD: %v", err)
+		return "", HandBack("reading HEAD: %v", err)
 	}
 	line, _, _ := strings.Cut(string(b), "\n")
 	line = strings.Replace(line, "refs/remotes/"+g.a.Remote, "", 1)
@@ -409,7 +409,7 @@ func (g *gitTask) headBranch() (string, error) {
 	parts := strings.SplitN(line, "/", 3)
 	branch := parts[len(parts)-1]
 	if !plainRef.MatchString(branch) {
-		return "", handBack("a branch that needs quoting")
+		return "", HandBack("a branch that needs quoting")
 	}
 	return branch, nil
 }
@@ -419,11 +419,11 @@ func (g *gitTask) branches() ([]string, error) {
 	if err != nil {
 		return nil, err
 	}
-	if r.rc != 0 {
-		return nil, fail("Could not determine branch data - received "+string(r.stdout), "stdout", string(r.stdout), "stderr", string(r.stderr))
+	if r.RC != 0 {
+		return nil, Fail("Could not determine branch data - received "+string(r.Stdout), "stdout", string(r.Stdout), "stderr", string(r.Stderr))
 	}
 	var out []string
-	for _, l := range strings.Split(string(r.stdout), "\n") {
+	for _, l := range strings.Split(string(r.Stdout), "\n") {
 		if l = py.Strip(l); l != "" {
 			out = append(out, l)
 		}
@@ -438,7 +438,7 @@ func (g *gitTask) change() error {
 	if v == "HEAD" {
 		branch, err := g.headBranch()
 		if err != nil {
-			return afterChange(err)
+			return AfterChange(err)
 		}
 		if err := g.forced(branch, "Failed to checkout branch "+branch); err != nil {
 			return err
@@ -480,8 +480,8 @@ func (g *gitTask) change() error {
 	if err != nil {
 		return err
 	}
-	if r.rc != 0 {
-		return fail("Failed to checkout "+v, "stdout", string(r.stdout), "stderr", string(r.stderr), "rc", int64(r.rc), "cmd", g.bin+" "+strings.Join(last, " "))
+	if r.RC != 0 {
+		return Fail("Failed to checkout "+v, "stdout", string(r.Stdout), "stderr", string(r.Stderr), "rc", int64(r.RC), "cmd", g.bin+" "+strings.Join(last, " "))
 	}
 	return g.verify()
 }
@@ -491,10 +491,10 @@ func (g *gitTask) submodules() (bool, error) {
 	if !g.a.Recursive {
 		return false, nil
 	}
-	b, err := g.readEdited(filepath.Join(g.dest, ".gitmodules"))
+	b, err := g.ReadEdited(filepath.Join(g.dest, ".gitmodules"))
 	switch {
-	case isHandBack(err):
-		return false, afterChange(err)
+	case IsHandBack(err):
+		return false, AfterChange(err)
 	case err != nil:
 		return false, nil
 	}
@@ -502,7 +502,7 @@ func (g *gitTask) submodules() (bool, error) {
 	for line := range strings.Lines(string(b)) {
 		line = strings.TrimSpace(line)
 		if _, path, ok := strings.Cut(line, "="); ok && strings.HasPrefix(line, "path") {
-			missing = missing || !exists(filepath.Join(g.dest, strings.TrimSpace(path), ".git"))
+			missing = missing || !Exists(filepath.Join(g.dest, strings.TrimSpace(path), ".git"))
 		}
 	}
 	if !missing {
@@ -513,7 +513,7 @@ func (g *gitTask) submodules() (bool, error) {
 		if err != nil {
 			return false, err
 		}
-		for _, l := range py.SplitLines(string(r.stdout), false) {
+		for _, l := range py.SplitLines(string(r.Stdout), false) {
 			missing = missing || !strings.HasPrefix(l, " ")
 		}
 		if !missing {
@@ -531,16 +531,16 @@ func (g *gitTask) submodules() (bool, error) {
 	if err != nil {
 		return false, err
 	}
-	if r.rc != 0 {
-		return false, fail("Failed to init/update submodules: " + string(r.stdout) + string(r.stderr))
+	if r.RC != 0 {
+		return false, Fail("Failed to init/update submodules: " + string(r.Stdout) + string(r.Stderr))
 	}
 	return true, nil
 }
 
 func (g *gitTask) forced(ref, msg string) error {
 	r, err := g.ask("checkout", "--force", ref)
-	if err == nil && r.rc != 0 {
-		err = fail(msg, "stdout", string(r.stdout), "stderr", string(r.stderr), "rc", int64(r.rc))
+	if err == nil && r.RC != 0 {
+		err = Fail(msg, "stdout", string(r.Stdout), "stderr", string(r.Stderr), "rc", int64(r.RC))
 	}
 	return err
 }
@@ -554,14 +554,14 @@ func (g *gitTask) diff(before, after string) (*value.Dict, error) {
 	if err != nil {
 		return nil, err
 	}
-	text := string(r.stdout)
+	text := string(r.Stdout)
 	switch {
-	case r.rc == 0 && text == "":
+	case r.RC == 0 && text == "":
 		text = ">> No visual differences between " + before + " and " + after
-	case r.rc != 0:
+	case r.RC != 0:
 		text = ">> Failed to get proper diff between " + before + " and " + after
-		if len(r.stderr) > 0 {
-			text += ":\n>> " + string(r.stderr)
+		if len(r.Stderr) > 0 {
+			text += ":\n>> " + string(r.Stderr)
 		}
 	}
 	return value.DictOf("prepared", text), nil

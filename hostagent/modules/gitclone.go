@@ -45,22 +45,22 @@ func (g *gitTask) clone() (Result, error) {
 		case named:
 			words = append(words, "--depth", d, "--branch", a.Version)
 		default:
-			g.warnings = append(g.warnings, "Ignoring depth argument. Shallow clones are only available for HEAD, branches, tags or in combination with refspec.")
+			g.Warnings = append(g.Warnings, "Ignoring depth argument. Shallow clones are only available for HEAD, branches, tags or in combination with refspec.")
 		}
 	}
 	argv := append(append([]string{g.bin}, words...), g.repo, g.dest)
-	r, err := g.run(g.ctx, &command{argv: argv, dir: parent, env: g.env})
+	r, err := g.Run(g.ctx, &Command{Argv: argv, Dir: parent, Env: g.env})
 	switch {
 	case err != nil:
-		return nil, commandFailed(err, argv)
-	case r.rc != 0:
-		return nil, failedCommand(r, argv)
+		return nil, CommandFailed(err, argv)
+	case r.RC != 0:
+		return nil, FailedCommand(r, argv)
 	}
 	if err := g.verify(); err != nil {
 		return nil, err
 	}
 	if err := g.change(); err != nil {
-		return nil, afterChange(err)
+		return nil, AfterChange(err)
 	}
 	within, err := g.submodules()
 	if err != nil {
@@ -73,7 +73,7 @@ func (g *gitTask) clone() (Result, error) {
 	if err != nil {
 		return nil, err
 	}
-	after := strings.TrimRight(string(head.stdout), "\n")
+	after := strings.TrimRight(string(head.Stdout), "\n")
 	g.res.Set("after", after)
 	g.res.Set("changed", true)
 	if g.Diff {
@@ -108,7 +108,7 @@ func (g *gitTask) shallowRefs() ([]string, error) {
 	v := g.a.Version
 	now, err := g.headBranch()
 	switch {
-	case isHandBack(err) && v != "HEAD" && !exists(filepath.Join(g.dir, "refs", "remotes", g.a.Remote, "HEAD")):
+	case IsHandBack(err) && v != "HEAD" && !Exists(filepath.Join(g.dir, "refs", "remotes", g.a.Remote, "HEAD")):
 		now = "" // a clone of a tag alone is on no branch
 	case err != nil:
 		return nil, err
@@ -136,8 +136,8 @@ func (g *gitTask) shallowRefs() ([]string, error) {
 // deepBranch fetches a branch that a shallow clone has not.
 func (g *gitTask) deepBranch(v string) error {
 	r, err := g.ask("fetch", "--depth="+g.depth(), g.a.Remote, "+refs/heads/"+v+":refs/heads/"+v, "+refs/heads/"+v+":refs/remotes/"+g.a.Remote+"/"+v)
-	if err == nil && r.rc != 0 {
-		err = fail("Failed to fetch branch from remote: "+v, "stdout", string(r.stdout), "stderr", string(r.stderr), "rc", int64(r.rc))
+	if err == nil && r.RC != 0 {
+		err = Fail("Failed to fetch branch from remote: "+v, "stdout", string(r.Stdout), "stderr", string(r.Stderr), "rc", int64(r.RC))
 	}
 	return err
 }
@@ -151,15 +151,15 @@ func (g *gitTask) verify() error {
 	if err != nil {
 		return err
 	}
-	if r.rc != 0 {
-		return fail("Could not determine tag data - received "+string(r.stdout), "stdout", string(r.stdout), "stderr", string(r.stderr))
+	if r.RC != 0 {
+		return Fail("Could not determine tag data - received "+string(r.Stdout), "stdout", string(r.Stdout), "stderr", string(r.Stderr))
 	}
 	how := "verify-commit"
-	if slices.Contains(strings.Split(string(r.stdout), "\n"), "tag:"+g.a.Version) {
+	if slices.Contains(strings.Split(string(r.Stdout), "\n"), "tag:"+g.a.Version) {
 		how = "verify-tag"
 	}
-	if r, err = g.ask(how, g.a.Version); err == nil && r.rc != 0 {
-		err = fail(`Failed to verify GPG signature of commit/tag "`+g.a.Version+`"`, "stdout", string(r.stdout), "stderr", string(r.stderr), "rc", int64(r.rc))
+	if r, err = g.ask(how, g.a.Version); err == nil && r.RC != 0 {
+		err = Fail(`Failed to verify GPG signature of commit/tag "`+g.a.Version+`"`, "stdout", string(r.Stdout), "stderr", string(r.Stderr), "rc", int64(r.RC))
 	}
 	return err
 }

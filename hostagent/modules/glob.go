@@ -12,7 +12,7 @@ import (
 // a pattern that does; ** is as * without recursive=True.
 func globMatches(dir, pattern string) bool {
 	if !strings.ContainsAny(pattern, "*?[") {
-		return lexists(py.Join(dir, pattern))
+		return Lexists(py.Join(dir, pattern))
 	}
 	at := dir
 	if strings.HasPrefix(pattern, "/") {
@@ -32,14 +32,14 @@ func globIn(dir string, parts []string) bool {
 	part, rest := parts[0], parts[1:]
 	last := len(rest) == 0
 	if part == "" && last { // a trailing slash: directories only
-		return isDir(dir)
+		return IsDir(dir)
 	}
 	if !strings.ContainsAny(part, "*?[") {
 		p := dir + "/" + part
 		if last {
-			return lexists(p)
+			return Lexists(p)
 		}
-		return isDir(p) && globIn(p, rest)
+		return IsDir(p) && globIn(p, rest)
 	}
 	entries, err := os.ReadDir(dir)
 	if err != nil {
@@ -50,7 +50,7 @@ func globIn(dir string, parts []string) bool {
 		if strings.HasPrefix(name, ".") && !strings.HasPrefix(part, ".") || !py.Fnmatch(part, name) {
 			continue
 		}
-		if last || isDir(dir+"/"+name) && globIn(dir+"/"+name, rest) {
+		if last || IsDir(dir+"/"+name) && globIn(dir+"/"+name, rest) {
 			return true
 		}
 	}

@@ -26,16 +26,16 @@ func groupRules(s *argspec.Spec) {
 
 // group is the group module: it looks in the group database, and has groupadd,
 // groupmod or groupdel change it.
-func group(ctx context.Context, c *call, a *groupArgs) (Result, error) {
+func group(ctx context.Context, c *Call, a *groupArgs) (Result, error) {
 	switch {
 	case a.Local:
-		return nil, handBack("a group of files only")
+		return nil, HandBack("a group of files only")
 	case a.Name == "":
-		return nil, handBack("an unusual name")
-	case exists("/etc/alpine-release"):
-		return nil, handBack("groups are BusyBox's")
+		return nil, HandBack("an unusual name")
+	case Exists("/etc/alpine-release"):
+		return nil, HandBack("groups are BusyBox's")
 	}
-	gid, there := groups.id(a.Name)
+	gid, there := Groups.ID(a.Name)
 	if there == (a.State == "absent") && c.Check {
 		return value.DictOf("changed", true), nil
 	}
@@ -47,12 +47,12 @@ func group(ctx context.Context, c *call, a *groupArgs) (Result, error) {
 	if len(argv) > 0 {
 		res.Set("changed", true)
 		if !c.Check {
-			if err := c.account(ctx, res, argv, "name", a.Name); err != nil {
+			if err := runAccountTool(ctx, c, res, argv, "name", a.Name); err != nil {
 				return nil, err
 			}
 		}
 	}
-	if gid, there = groups.id(a.Name); there {
+	if gid, there = Groups.ID(a.Name); there {
 		res.Set("system", a.System)
 		res.Set("gid", int64(gid))
 	}
@@ -60,7 +60,7 @@ func group(ctx context.Context, c *call, a *groupArgs) (Result, error) {
 }
 
 // command is what brings the group to where it is wanted; none when it is there.
-func (a *groupArgs) command(c *call, gid uint32, there bool) ([]string, error) {
+func (a *groupArgs) command(c *Call, gid uint32, there bool) ([]string, error) {
 	tool := "groupadd"
 	switch {
 	case a.State == "absent" && !there:
@@ -70,9 +70,9 @@ func (a *groupArgs) command(c *call, gid uint32, there bool) ([]string, error) {
 	case there:
 		tool = "groupmod"
 	}
-	bin, ok := c.binPath(tool)
+	bin, ok := c.BinPath(tool)
 	if !ok {
-		return nil, handBack("there is no %s", tool)
+		return nil, HandBack("there is no %s", tool)
 	}
 	argv := []string{bin}
 	switch tool {
@@ -110,17 +110,17 @@ func keyed(argv []string, key string, n *int64) []string {
 	return append(argv, "-K", key+"="+strconv.FormatInt(*n, 10))
 }
 
-// account runs a tool that changes users or groups; what it says is the
+// runAccountTool runs a tool that changes users or groups; what it says is the
 // result's, and the module fails where it does, with further keys.
-func (c *call) account(ctx context.Context, res Result, argv []string, kv ...any) error {
-	r, err := c.run(ctx, &command{argv: argv})
+func runAccountTool(ctx context.Context, c *Call, res Result, argv []string, kv ...any) error {
+	r, err := c.Run(ctx, &Command{Argv: argv})
 	if err != nil {
-		return commandFailed(err, argv)
+		return CommandFailed(err, argv)
 	}
-	if r.rc != 0 {
-		return fail(string(r.stderr), kv...)
+	if r.RC != 0 {
+		return Fail(string(r.Stderr), kv...)
 	}
-	addOutput(res, string(r.stdout), string(r.stderr))
+	addOutput(res, string(r.Stdout), string(r.Stderr))
 	return nil
 }
 
@@ -132,14 +132,4 @@ func addOutput(res Result, out, errs string) {
 	if errs != "" {
 		res.Set("stderr", errs)
 	}
-}
-
-// commandFailed is what run_command ends a module with when a program cannot
-// be started.
-func commandFailed(err error, argv []string) error {
-	oe, ok := err.(*osError) //nolint:errorlint // as run makes it
-	if !ok {
-		return err
-	}
-	return failBecause(oe, "Error executing command.", "rc", int64(oe.errno), "stdout", "", "stderr", "", "cmd", cleanArgs(argv))
 }

@@ -51,7 +51,7 @@ func TestCronHandsBackBeforeItWrites(t *testing.T) {
 	for _, where := range []string{"insertafter", "insertbefore"} {
 		dir := t.TempDir()
 		_, err := alone(t, "cron", dir, map[string]string{"crontab": "exit 0"}, value.DictOf("name", "X", "job", "y", "env", true, "backup", true, where, "A.B"))
-		var h *HandBack
+		var h *HandBackError
 		if !errors.As(err, &h) {
 			t.Errorf("%s: %v", where, err)
 		}
@@ -68,21 +68,21 @@ func TestGitHandsBackBeforeItResets(t *testing.T) {
 	must(t, os.WriteFile(filepath.Join(dir, "w/.git/config"), nil, 0o644))
 	script := `case "$1" in --version) echo git version 2.40.0;; status) echo " M f";; reset) touch ` + dir + `/reset;; ls-remote) exit 1;; esac`
 	res, err := alone(t, "git", dir, map[string]string{"git": script}, value.DictOf("repo", "file:///x", "dest", dir+"/w", "force", true))
-	var h *HandBack
-	if reset := exists(dir + "/reset"); reset && errors.As(err, &h) || err == nil && !res.Bool("failed") {
+	var h *HandBackError
+	if reset := Exists(dir + "/reset"); reset && errors.As(err, &h) || err == nil && !res.Bool("failed") {
 		t.Errorf("reset %v, %v, %v", reset, value.Repr(res), err)
 	}
 }
 
 // TestUserHandsBackBeforeItMakes: without shadow nothing is made that Python would then find there.
 func TestUserHandsBackBeforeItMakes(t *testing.T) {
-	newSandbox(t)
+	New(t)
 	dir := t.TempDir()
 	must(t, os.Remove("/etc/shadow"))
 	_, err := alone(t, "user", dir, map[string]string{"useradd": "touch " + dir + "/made; echo new:x:7:7::/nonexistent:/bin/sh >>/etc/passwd"},
 		value.DictOf("name", "new", "create_home", false))
-	var h *HandBack
-	if made := exists(dir + "/made"); err == nil || made && errors.As(err, &h) {
+	var h *HandBackError
+	if made := Exists(dir + "/made"); err == nil || made && errors.As(err, &h) {
 		t.Errorf("made %v, %v", made, err)
 	}
 }
@@ -110,7 +110,7 @@ func TestDownloadThatStalls(t *testing.T) {
 	for path, ends := range map[string]bool{"/slow": false, "/stalls": true} {
 		started := time.Now()
 		res, err := alone(t, "get_url", dir, nil, value.DictOf("url", s.URL+path, "dest", dir+"/f", "timeout", int64(3)))
-		var h *HandBack
+		var h *HandBackError
 		if errors.As(err, &h) != ends || !ends && err != nil || time.Since(started) > time.Minute {
 			t.Errorf("%s: after %v %v, %v", path, time.Since(started), value.Repr(res), err)
 		}

@@ -18,22 +18,22 @@ type hostnameArgs struct {
 
 // namer sets the host's name through systemd.
 type namer struct {
-	*call
+	*Call
 	ctx context.Context
 	bin string
 }
 
 // hostname is the hostname module on hosts that systemd manages.
-func hostname(ctx context.Context, c *call, a *hostnameArgs) (Result, error) {
+func hostname(ctx context.Context, c *Call, a *hostnameArgs) (Result, error) {
 	switch {
 	case a.Use != nil && *a.Use != "systemd" && *a.Use != "debian":
-		return nil, handBack("a strategy other than systemd's")
-	case a.Use == nil && !c.systemdManaged():
-		return nil, handBack("systemd does not manage the host")
+		return nil, HandBack("a strategy other than systemd's")
+	case a.Use == nil && !SystemdManaged(c):
+		return nil, HandBack("systemd does not manage the host")
 	case c.Python == "":
-		return nil, handBack("no interpreter to ask for the full name")
+		return nil, HandBack("no interpreter to ask for the full name")
 	}
-	bin, err := c.needBin("hostnamectl")
+	bin, err := c.NeedBin("hostnamectl")
 	if err != nil {
 		return nil, err
 	}
@@ -48,7 +48,7 @@ func hostname(ctx context.Context, c *call, a *hostnameArgs) (Result, error) {
 	}
 	changed := current != a.Name || static != a.Name
 	if changed && !c.Check && len(a.Name) > 64 {
-		return nil, fail("name cannot be longer than 64 characters on systemd servers, try a shorter name")
+		return nil, Fail("name cannot be longer than 64 characters on systemd servers, try a shorter name")
 	}
 	if static != a.Name && !c.Check {
 		if _, err := n.ctl("--pretty", "--static", "set-hostname", a.Name); err != nil {
@@ -81,14 +81,14 @@ func hostname(ctx context.Context, c *call, a *hostnameArgs) (Result, error) {
 
 func (n *namer) ctl(words ...string) (string, error) {
 	argv := append([]string{n.bin}, words...)
-	r, err := n.run(n.ctx, &command{argv: argv, reads: words[len(words)-1] == "status"})
+	r, err := n.Run(n.ctx, &Command{Argv: argv, Reads: words[len(words)-1] == "status"})
 	if err != nil {
-		return "", commandFailed(err, argv)
+		return "", CommandFailed(err, argv)
 	}
-	if r.rc != 0 {
-		return "", fail(fmt.Sprintf("Command failed rc=%d, out=%s, err=%s", r.rc, r.stdout, r.stderr))
+	if r.RC != 0 {
+		return "", Fail(fmt.Sprintf("Command failed rc=%d, out=%s, err=%s", r.RC, r.Stdout, r.Stderr))
 	}
-	return py.Strip(string(r.stdout)), nil
+	return py.Strip(string(r.Stdout)), nil
 }
 
 // full is the host's full name, as Python finds it.
@@ -100,9 +100,9 @@ func (n *namer) full() string {
 	if name, ok := facts.FullName(node); ok {
 		return name
 	}
-	r, err := n.run(n.ctx, &command{argv: []string{n.Python, "-c", "import socket; print(socket.getfqdn())"}, reads: true})
-	if err != nil || r.rc != 0 {
+	r, err := n.Run(n.ctx, &Command{Argv: []string{n.Python, "-c", "import socket; print(socket.getfqdn())"}, Reads: true})
+	if err != nil || r.RC != 0 {
 		return node
 	}
-	return strings.TrimSpace(string(r.stdout))
+	return strings.TrimSpace(string(r.Stdout))
 }

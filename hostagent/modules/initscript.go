@@ -16,7 +16,7 @@ import (
 var initTools = []string{"/sbin", "/usr/sbin", "/bin", "/usr/bin"}
 
 // initTool is get_bin_path with those directories: empty where there is none.
-func (e *Env) initTool(name string) string {
+func initTool(e *Env, name string) string {
 	for _, dir := range initTools {
 		p := dir + "/" + name
 		var st syscall.Stat_t
@@ -24,7 +24,7 @@ func (e *Env) initTool(name string) string {
 			return p
 		}
 	}
-	p, _ := e.binPath(name)
+	p, _ := e.BinPath(name)
 	return p
 }
 
@@ -34,38 +34,38 @@ func plainWord(s string) bool {
 	return s != "" && utf8.ValidString(s) && !strings.ContainsAny(s, " \t\r\n\x00'\"\\$~*?[]") && !strings.HasPrefix(s, "-")
 }
 
-// split is a command line's tail as run_command takes it, or, with nothing
+// splitLine is a command line's tail as run_command takes it, or, with nothing
 // expanded, as what is started as a daemon takes it.
-func (e *Env) split(line string, expand bool) ([]string, error) {
+func splitLine(e *Env, line string, expand bool) ([]string, error) {
 	words, err := shlex.Split(line)
 	if err != nil {
-		return nil, handBack("arguments that cannot be split: %v", err)
+		return nil, HandBack("arguments that cannot be split: %v", err)
 	}
 	for i, w := range words {
 		if !expand {
 			break
 		}
-		words[i] = e.args().ExpandPath(w)
+		words[i] = e.ArgEnv().ExpandPath(w)
 	}
 	return words, nil
 }
 
 // processes are the lines of ps in which a text occurs; ok says whether ps
 // ended well.
-func (c *call) processes(ctx context.Context, text string, env []string) (lines []string, ok bool, err error) {
-	bin, err := c.needBin("ps")
+func processes(ctx context.Context, c *Call, text string, env []string) (lines []string, ok bool, err error) {
+	bin, err := c.NeedBin("ps")
 	if err != nil {
 		return nil, false, err
 	}
 	argv := []string{bin, "auxww"}
-	r, err := c.run(ctx, &command{argv: argv, env: env, reads: true})
+	r, err := c.Run(ctx, &Command{Argv: argv, Env: env, Reads: true})
 	if err != nil {
-		return nil, false, commandFailed(err, argv)
+		return nil, false, CommandFailed(err, argv)
 	}
-	if r.rc != 0 {
+	if r.RC != 0 {
 		return nil, false, nil
 	}
-	for _, line := range py.SplitLines(string(r.stdout), false) {
+	for _, line := range py.SplitLines(string(r.Stdout), false) {
 		if strings.Contains(line, text) {
 			lines = append(lines, line)
 		}

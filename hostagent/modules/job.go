@@ -106,8 +106,8 @@ func (r *runner) shellHome(ctx context.Context, henv *subtask.Env, t *wire.Task)
 	}
 	launch.Vars = nil
 	argv, _, _ := launch.Command("", "echo ~")
-	if got, err := r.env(henv, t, launch.Login).run(ctx, &command{argv: argv}); err == nil {
-		out := strings.TrimSpace(string(got.stdout))
+	if got, err := r.env(henv, t, launch.Login).Run(ctx, &Command{Argv: argv}); err == nil {
+		out := strings.TrimSpace(string(got.Stdout))
 		if home := out[strings.LastIndexByte(out, '\n')+1:]; filepath.IsAbs(home) {
 			return home
 		}
@@ -160,7 +160,7 @@ func (s *jobSpec) start(henv *subtask.Env, t *wire.Task) error {
 // scope is the command that runs a job in a unit of its own, where the
 // process would else belong to ours; nil where there is none.
 func (s *jobSpec) scope() []string {
-	if os.Geteuid() != 0 || inChroot() {
+	if os.Geteuid() != 0 || InChroot() {
 		return nil
 	}
 	if _, err := os.Stat("/run/systemd/system"); err != nil {

@@ -29,7 +29,7 @@ type knownHostsArgs struct {
 
 // knownHost is one key looked for in a file of known hosts.
 type knownHost struct {
-	*call
+	*Call
 	ctx       context.Context
 	a         *knownHostsArgs
 	keygen    string
@@ -40,10 +40,10 @@ type knownHost struct {
 }
 
 // knownHosts is the known_hosts module; like it, it has ssh-keygen look names up.
-func knownHosts(ctx context.Context, c *call, a *knownHostsArgs) (Result, error) {
-	k := &knownHost{call: c, ctx: ctx, a: a, host: strings.ToLower(a.Name)}
+func knownHosts(ctx context.Context, c *Call, a *knownHostsArgs) (Result, error) {
+	k := &knownHost{Call: c, ctx: ctx, a: a, host: strings.ToLower(a.Name)}
 	var err error
-	if k.keygen, err = c.needBin("ssh-keygen"); err != nil {
+	if k.keygen, err = c.NeedBin("ssh-keygen"); err != nil {
 		return nil, err
 	}
 	before, there, err := k.content()
@@ -52,7 +52,7 @@ func knownHosts(ctx context.Context, c *call, a *knownHostsArgs) (Result, error)
 	}
 	if a.Key == nil || *a.Key == "" {
 		if a.State != "absent" {
-			return nil, fail("No key specified when adding a host")
+			return nil, Fail("No key specified when adding a host")
 		}
 	} else {
 		k.key = *a.Key
@@ -82,7 +82,7 @@ func knownHosts(ctx context.Context, c *call, a *knownHostsArgs) (Result, error)
 			return nil, err
 		}
 	}
-	res := c.params.Clone()
+	res := c.Params.Clone()
 	res.Set("changed", changed)
 	res.Set("diff", diff)
 	return res, nil
@@ -90,14 +90,14 @@ func knownHosts(ctx context.Context, c *call, a *knownHostsArgs) (Result, error)
 
 func (k *knownHost) content() (text string, there bool, err error) {
 	if filepath.Dir(k.a.Path) == "." {
-		return "", false, handBack("a path without directory")
+		return "", false, HandBack("a path without directory")
 	}
-	text, err = k.readPlain(k.a.Path)
+	text, err = k.ReadPlain(k.a.Path)
 	switch {
 	case errors.Is(err, os.ErrNotExist):
 		return "", false, nil
 	case err != nil:
-		return "", false, handBack("reading the file: %v", err)
+		return "", false, HandBack("reading the file: %v", err)
 	}
 	return text, true, nil
 }
@@ -110,7 +110,7 @@ func hashHost(host, key string) (string, error) {
 		at = 1
 	}
 	if len(f) <= at {
-		return "", handBack("an odd key")
+		return "", HandBack("an odd key")
 	}
 	var salt [20]byte
 	_, _ = rand.Read(salt[:]) // never fails
@@ -128,23 +128,23 @@ func (k *knownHost) sane() error {
 		return nil
 	}
 	if commaNames.MatchString(k.host) {
-		return fail("Comma separated list of names is not supported. Please pass a single name to lookup in the known_hosts file.")
+		return Fail("Comma separated list of names is not supported. Please pass a single name to lookup in the known_hosts file.")
 	}
-	f, err := tempFileIn(cmp.Or(k.tmpdir(), k.tempDir()), "tmp", "") // the sub-task's own, where it has one
+	f, err := TempFileIn(cmp.Or(k.StagingDir(), k.TempDir()), "tmp", "") // the sub-task's own, where it has one
 	if err != nil {
-		return handBack("a temporary file: %v", err)
+		return HandBack("a temporary file: %v", err)
 	}
 	defer os.Remove(f.Name())
 	_, err = f.WriteString(k.key)
 	if err = errors.Join(err, f.Close()); err != nil {
-		return handBack("a temporary file: %v", err)
+		return HandBack("a temporary file: %v", err)
 	}
-	r, err := k.run(k.ctx, &command{argv: []string{k.keygen, "-F", k.host, "-f", f.Name()}, reads: true})
+	r, err := k.Run(k.ctx, &Command{Argv: []string{k.keygen, "-F", k.host, "-f", f.Name()}, Reads: true})
 	if err != nil {
-		return commandFailed(err, []string{k.keygen})
+		return CommandFailed(err, []string{k.keygen})
 	}
-	if len(r.stdout) == 0 {
-		return fail("Host parameter does not match hashed host field in supplied key")
+	if len(r.Stdout) == 0 {
+		return Fail("Host parameter does not match hashed host field in supplied key")
 	}
 	return nil
 }
@@ -167,42 +167,42 @@ func parseHostKey(line string) (hostKey, bool) {
 }
 
 func (k *knownHost) search() error {
-	if !exists(k.absPath(k.a.Path)) {
+	if !Exists(k.AbsPath(k.a.Path)) {
 		return nil
 	}
-	r, err := k.run(k.ctx, &command{argv: []string{k.keygen, "-F", k.host, "-f", k.a.Path}, reads: true})
+	r, err := k.Run(k.ctx, &Command{Argv: []string{k.keygen, "-F", k.host, "-f", k.a.Path}, Reads: true})
 	if err != nil {
-		return commandFailed(err, []string{k.keygen})
+		return CommandFailed(err, []string{k.keygen})
 	}
 	switch {
-	case len(r.stdout) == 0 && len(r.stderr) == 0 && (r.rc == 0 || r.rc == 1):
+	case len(r.Stdout) == 0 && len(r.Stderr) == 0 && (r.RC == 0 || r.RC == 1):
 		return nil
-	case r.rc != 0:
-		return fail(fmt.Sprintf("ssh-keygen failed (rc=%d, stdout='%s',stderr='%s')", r.rc, r.stdout, r.stderr))
+	case r.RC != 0:
+		return Fail(fmt.Sprintf("ssh-keygen failed (rc=%d, stdout='%s',stderr='%s')", r.RC, r.Stdout, r.Stderr))
 	case k.key == "":
 		k.found = true
 		return nil
 	}
 	want, ok := parseHostKey(k.key)
 	if !ok {
-		return handBack("an odd key")
+		return HandBack("an odd key")
 	}
 	at := 0
-	for _, l := range strings.Split(string(r.stdout), "\n") {
+	for _, l := range strings.Split(string(r.Stdout), "\n") {
 		if l == "" {
 			continue
 		}
 		if l[0] == '#' {
 			m := foundLine.FindStringSubmatch(l)
 			if m == nil {
-				return handBack("an odd answer of ssh-keygen")
+				return HandBack("an odd answer of ssh-keygen")
 			}
 			at, _ = strconv.Atoi(m[1])
 			continue
 		}
 		have, ok := parseHostKey(l)
 		if !ok {
-			return handBack("an odd line in the file")
+			return HandBack("an odd line in the file")
 		}
 		marked := strings.HasPrefix(have.marker, "@cert-authority") || strings.HasPrefix(have.marker, "@revoke")
 		if !marked && strings.HasPrefix(want.host, "|1|") && strings.HasPrefix(have.host, "|1|") {
@@ -241,23 +241,23 @@ func (k *knownHost) write() error {
 	if err := k.Act(); err != nil {
 		return err
 	}
-	path := k.absPath(k.a.Path)
+	path := k.AbsPath(k.a.Path)
 	if k.found && k.key == "" && k.a.State == "absent" {
 		argv := []string{k.keygen, "-R", k.host, "-f", k.a.Path}
-		r, err := k.run(k.ctx, &command{argv: argv})
+		r, err := k.Run(k.ctx, &Command{Argv: argv})
 		if err != nil {
-			return commandFailed(err, argv)
+			return CommandFailed(err, argv)
 		}
-		if r.rc != 0 {
-			return failedCommand(r, argv)
+		if r.RC != 0 {
+			return FailedCommand(r, argv)
 		}
 	}
-	b, err := k.readEdited(k.a.Path)
-	if isHandBack(err) {
-		return afterChange(err)
+	b, err := k.ReadEdited(k.a.Path)
+	if IsHandBack(err) {
+		return AfterChange(err)
 	}
 	if err != nil && !errors.Is(err, os.ErrNotExist) {
-		return raise("Failed to read "+value.Repr(k.a.Path)+".", asOSError(err, k.a.Path, false).Error())
+		return Raise("Failed to read "+value.Repr(k.a.Path)+".", AsOSError(err, k.a.Path, false).Error())
 	}
 	var out strings.Builder
 	n := 0
@@ -272,23 +272,17 @@ func (k *knownHost) write() error {
 		out.WriteString(k.key)
 	}
 	failed := func(err error, at string) error {
-		return raise("Failed to write to file "+value.Repr(k.a.Path)+".", asOSError(err, at, false).Error())
+		return Raise("Failed to write to file "+value.Repr(k.a.Path)+".", AsOSError(err, at, false).Error())
 	}
-	return k.put(&placement{
-		content: []byte(out.String()), dest: k.a.Path,
-		temp: func() (*os.File, error) {
-			f, err := tempFileIn(py.Dirname(path), "tmp", "")
+	return k.Put(&Placement{
+		Content: []byte(out.String()), Dest: k.a.Path,
+		Temp: func() (*os.File, error) {
+			f, err := TempFileIn(py.Dirname(path), "tmp", "")
 			if err != nil {
-				return nil, failed(err, py.Join(py.Dirname(path), "tmp"+randomName()))
+				return nil, failed(err, py.Join(py.Dirname(path), "tmp"+RandomName()))
 			}
 			return f, nil
 		},
-		failed: func(err error, _ string) error { return failed(err, "") },
+		Failed: func(err error, _ string) error { return failed(err, "") },
 	})
-}
-
-// failedCommand is how run_command with check_rc ends a module.
-func failedCommand(r *ran, argv []string) error {
-	msg := strings.TrimRightFunc(string(r.stderr), py.IsSpace)
-	return fail(msg, "cmd", cleanArgs(argv), "rc", int64(r.rc), "stdout", string(r.stdout), "stderr", string(r.stderr))
 }

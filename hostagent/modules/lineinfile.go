@@ -27,16 +27,16 @@ type lineinfileArgs struct {
 	Backup       bool    `arg:"backup,default=no"`
 	FirstMatch   bool    `arg:"firstmatch,default=no"`
 	Validate     *string `arg:"validate"`
-	fileCommon
+	FileCommon
 }
 
-var lineinfileRules = []rule{
-	exclusive("insertbefore", "insertafter"), exclusive("regexp", "search_string"), exclusive("backrefs", "search_string"), unsafeWritesRule,
+var lineinfileRules = []Rule{
+	Exclusive("insertbefore", "insertafter"), Exclusive("regexp", "search_string"), Exclusive("backrefs", "search_string"), UnsafeWritesRule,
 }
 
 // lineEdit is one run of lineinfile.
 type lineEdit struct {
-	*call
+	*Call
 	a      *lineinfileArgs
 	format func(string) string // of validate
 	lines  [][]byte
@@ -47,8 +47,8 @@ type lineEdit struct {
 const emptyMatch = "The %s is an empty string, which will match every line in the file. " +
 	"This may have unintended consequences, such as replacing the last line in the file rather than appending."
 
-func lineinfile(ctx context.Context, c *call, a *lineinfileArgs) (Result, error) {
-	e := &lineEdit{call: c, a: a}
+func lineinfile(ctx context.Context, c *Call, a *lineinfileArgs) (Result, error) {
+	e := &lineEdit{Call: c, a: a}
 	if err := e.covered(); err != nil {
 		return nil, err
 	}
@@ -58,20 +58,20 @@ func lineinfile(ctx context.Context, c *call, a *lineinfileArgs) (Result, error)
 	case a.Search != nil && *a.Search == "":
 		c.Warn(emptyMatch, "search string")
 	}
-	if isDir(c.absPath(a.Path)) {
-		return nil, fail("Path "+a.Path+" is a directory !", "rc", int64(256))
+	if IsDir(c.AbsPath(a.Path)) {
+		return nil, Fail("Path "+a.Path+" is a directory !", "rc", int64(256))
 	}
 	if a.State == "present" {
 		switch {
 		case a.Backrefs && a.Regexp == nil:
-			return nil, fail("regexp is required with backrefs=true")
+			return nil, Fail("regexp is required with backrefs=true")
 		case a.Line == nil:
-			return nil, fail("line is required with state=present")
+			return nil, Fail("line is required with state=present")
 		}
 		return e.present(ctx)
 	}
 	if a.Regexp == nil && a.Search == nil && a.Line == nil {
-		return nil, fail("one of line, search_string, or regexp is required with state=absent")
+		return nil, Fail("one of line, search_string, or regexp is required with state=absent")
 	}
 	return e.absent(ctx)
 }
@@ -79,10 +79,10 @@ func lineinfile(ctx context.Context, c *call, a *lineinfileArgs) (Result, error)
 // covered hands back the options that only the Python module has.
 func (e *lineEdit) covered() error {
 	switch {
-	case selinuxOn():
-		return handBack("SELinux is on")
+	case SELinuxOn():
+		return HandBack("SELinux is on")
 	case e.a.Path == "" || strings.IndexByte(e.a.Path, 0) >= 0:
-		return handBack("an unusual path")
+		return HandBack("an unusual path")
 	}
 	if err := usableMode(e.a.Mode); err != nil {
 		return err
@@ -128,10 +128,10 @@ var textFlags = lazyregexp.New(`\(\?[a-zA-Z]*[uL]`)
 func compileBytes(pattern string) (*pyregexp.Regexp, error) {
 	re, err := pyregexp.Compile(latin1([]byte(pattern)), pyregexp.ASCII)
 	if err != nil {
-		return nil, handBack("regular expression: %v", err)
+		return nil, HandBack("regular expression: %v", err)
 	}
 	if textFlags.MatchString(pattern) {
-		return nil, handBack("the pattern may set flags that bytes do not have")
+		return nil, HandBack("the pattern may set flags that bytes do not have")
 	}
 	return re, nil
 }
@@ -139,18 +139,18 @@ func compileBytes(pattern string) (*pyregexp.Regexp, error) {
 func search(re *pyregexp.Regexp, line []byte) (*pyregexp.Match, error) {
 	m, err := re.Search(latin1(line))
 	if err != nil {
-		return nil, handBack("regular expression: %v", err)
+		return nil, HandBack("regular expression: %v", err)
 	}
 	return m, nil
 }
 
 func (e *lineEdit) read() error {
-	b, err := e.readEdited(e.a.Path)
-	if h, ok := err.(*HandBack); ok { //nolint:errorlint // made right there
+	b, err := e.ReadEdited(e.a.Path)
+	if h, ok := err.(*HandBackError); ok { //nolint:errorlint // made right there
 		return h
 	}
 	if err != nil {
-		return raise(asOSError(err, e.a.Path, true).Error())
+		return Raise(AsOSError(err, e.a.Path, true).Error())
 	}
 	for line := range bytes.Lines(b) {
 		e.lines = append(e.lines, line)
@@ -179,13 +179,13 @@ func bare(line []byte) []byte { return bytes.TrimRight(line, "\r\n") }
 
 func (e *lineEdit) present(ctx context.Context) (Result, error) {
 	a := e.a
-	there := exists(e.absPath(a.Path))
+	there := Exists(e.AbsPath(a.Path))
 	if there {
 		if err := e.read(); err != nil {
 			return nil, err
 		}
 	} else if !a.Create {
-		return nil, fail("Destination "+a.Path+" does not exist !", "rc", int64(257))
+		return nil, Fail("Destination "+a.Path+" does not exist !", "rc", int64(257))
 	}
 	if err := e.begin(); err != nil {
 		return nil, err
@@ -197,17 +197,17 @@ func (e *lineEdit) present(ctx context.Context) (Result, error) {
 	if e.Diff {
 		e.diff.Set("after", e.text())
 	}
-	if dir := py.Dirname(a.Path); !there && dir != "" && !exists(e.absPath(dir)) && !e.Check {
-		if err := e.makeAll(dir); err != nil {
+	if dir := py.Dirname(a.Path); !there && dir != "" && !Exists(e.AbsPath(dir)) && !e.Check {
+		if err := makeAll(e.Call, dir); err != nil {
 			var at *os.PathError
 			errors.As(err, &at)
-			return nil, fail("Error creating " + dir + " (" + asOSError(err, at.Path, true).Error() + ")")
+			return nil, Fail("Error creating " + dir + " (" + AsOSError(err, at.Path, true).Error() + ")")
 		}
 	}
 	backup := ""
 	if msg != "" && !e.Check {
-		if a.Backup && exists(e.absPath(a.Path)) {
-			if backup, err = e.backupLocal(ctx, a.Path); err != nil {
+		if a.Backup && Exists(e.AbsPath(a.Path)) {
+			if backup, err = e.BackupLocal(ctx, a.Path); err != nil {
 				return nil, err
 			}
 		}
@@ -215,7 +215,7 @@ func (e *lineEdit) present(ctx context.Context) (Result, error) {
 			return nil, err
 		}
 	}
-	if e.Check && !exists(e.absPath(a.Path)) {
+	if e.Check && !Exists(e.AbsPath(a.Path)) {
 		return value.DictOf("changed", msg != "", "msg", msg, "backup", backup, "diff", e.diff), nil
 	}
 	return e.finishEdit(ctx, msg != "", msg, value.DictOf("backup", backup))
@@ -253,7 +253,7 @@ func (e *lineEdit) matchAt() (at int, match *pyregexp.Match, err error) {
 func (e *lineEdit) insert() (string, error) {
 	a := e.a
 	line := []byte(*a.Line)
-	after, before := opt(a.InsertAfter), opt(a.InsertBefore)
+	after, before := Opt(a.InsertAfter), Opt(a.InsertBefore)
 	if after == nil && before == nil {
 		after = "EOF"
 	}
@@ -275,7 +275,7 @@ func (e *lineEdit) insert() (string, error) {
 		if a.Backrefs && match != nil {
 			tmpl, err := e.regexp.Template(latin1(line))
 			if err != nil {
-				return "", handBack("line as a replacement: %v", err)
+				return "", HandBack("line as a replacement: %v", err)
 			}
 			var b strings.Builder
 			tmpl.Expand(&b, match)
@@ -375,7 +375,7 @@ func (e *lineEdit) insertAt(line []byte, after, before any) (at, ins int, err er
 
 func (e *lineEdit) absent(ctx context.Context) (Result, error) {
 	a := e.a
-	if !exists(e.absPath(a.Path)) {
+	if !Exists(e.AbsPath(a.Path)) {
 		return value.DictOf("changed", false, "msg", "file not present"), nil
 	}
 	if err := e.read(); err != nil {
@@ -416,7 +416,7 @@ func (e *lineEdit) absent(ctx context.Context) (Result, error) {
 		if !e.Check {
 			var err error
 			if a.Backup {
-				if backup, err = e.backupLocal(ctx, a.Path); err != nil {
+				if backup, err = e.BackupLocal(ctx, a.Path); err != nil {
 					return nil, err
 				}
 			}
@@ -431,7 +431,7 @@ func (e *lineEdit) absent(ctx context.Context) (Result, error) {
 // finishEdit sets the file's attributes and makes the result.
 func (e *lineEdit) finishEdit(ctx context.Context, changed bool, msg string, res *value.Dict) (Result, error) {
 	attr := value.NewDict(4)
-	changed, msg, err := e.attributesAfter(ctx, &e.a.fileCommon, e.a.Path, changed, msg, attr)
+	changed, msg, err := e.AttributesAfter(ctx, &e.a.FileCommon, e.a.Path, changed, msg, attr)
 	if err != nil {
 		return nil, err
 	}
@@ -446,5 +446,5 @@ func (e *lineEdit) finishEdit(ctx context.Context, changed bool, msg string, res
 // write replaces the file's content with the lines.
 func (e *lineEdit) write(ctx context.Context) error {
 	a := e.a
-	return e.install(ctx, &edited{bytes.Join(e.lines, nil), a.Path, a.Validate, e.format, a.Unsafe})
+	return e.Install(ctx, &Edited{bytes.Join(e.lines, nil), a.Path, a.Validate, e.format, a.Unsafe})
 }

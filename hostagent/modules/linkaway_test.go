@@ -14,7 +14,7 @@ import (
 // TestAuthorizedKeyLeavesWhatIsNotTheUsers: a link that a user makes must not have root give files away, or write the
 // user's key where another's are.
 func TestAuthorizedKeyLeavesWhatIsNotTheUsers(t *testing.T) {
-	box := newSandbox(t)
+	box := New(t)
 	const like = "%s %o %d"
 	look := func(path string) string {
 		var st syscall.Stat_t
@@ -44,8 +44,8 @@ func TestAuthorizedKeyLeavesWhatIsNotTheUsers(t *testing.T) {
 		"follow takes it on itself": {setup: "echo >/srv/keys; ln -s /srv/keys .ssh/authorized_keys", args: []any{"follow", true}, gives: "/srv/keys"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			box.fresh(t)
-			shell("useradd -m someone; cd /home/someone; mkdir -m 700 .ssh; "+tc.setup+"; chown -h someone .ssh .ssh/* || true")(t, t.TempDir())
+			box.Fresh(t)
+			Shell("useradd -m someone; cd /home/someone; mkdir -m 700 .ssh; "+tc.setup+"; chown -h someone .ssh .ssh/* || true")(t, t.TempDir())
 			was := map[string]string{}
 			for _, p := range tc.leaves {
 				was[p] = look(p)
@@ -79,7 +79,7 @@ func TestAuthorizedKeyLeavesWhatIsNotTheUsers(t *testing.T) {
 
 func userID(t *testing.T, name string) uint32 {
 	t.Helper()
-	id, ok := users.id(name)
+	id, ok := Users.ID(name)
 	if !ok {
 		t.Fatalf("there is no user %s", name)
 	}

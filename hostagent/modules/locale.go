@@ -17,10 +17,10 @@ import (
 // localeDir is where glibc keeps locales, compiled one by one or in an archive.
 const localeDir = "/usr/lib/locale"
 
-// coerceLocale returns environ as a module, and what it starts, sees it: a
+// CoerceLocale returns environ as a module, and what it starts, sees it: a
 // Python that starts in the C locale, or in one that the host does not have,
 // sets LC_CTYPE to C.UTF-8 (PEP 538), and its children inherit that.
-func coerceLocale(environ []string) []string {
+func CoerceLocale(environ []string) []string {
 	get := func(key string) string {
 		v, _ := proc.Getenv(environ, key)
 		return v
@@ -83,7 +83,7 @@ func hasLocale(name string) bool {
 }
 
 // archived is the start of the archive of compiled locales, which has their names.
-var archived memo[[]byte]
+var archived Memo[[]byte]
 
 const localeArchive = localeDir + "/locale-archive"
 
@@ -92,7 +92,7 @@ func inLocaleArchive(name string) bool {
 	if err != nil {
 		return false
 	}
-	names, _ := archived.get(identity(info), func() ([]byte, error) {
+	names, _ := archived.Get(Identity(info), func() ([]byte, error) {
 		var head bytes.Buffer
 		err := fileio.CopyFile(&head, localeArchive, 256<<10)
 		return head.Bytes(), err
@@ -101,25 +101,25 @@ func inLocaleArchive(name string) bool {
 }
 
 // parsableLocale is what parsable found while the host's locales are unchanged.
-var parsableLocale memo[string]
+var parsableLocale Memo[string]
 
-// parsable is get_best_parsable_locale: the locale in which words are read.
-func (e *Env) parsable(ctx context.Context) string {
-	bin, ok := e.binPath("locale")
+// Parsable is get_best_parsable_locale: the locale in which words are read.
+func (e *Env) Parsable(ctx context.Context) string {
+	bin, ok := e.BinPath("locale")
 	if !ok {
 		return "C"
 	}
 	key := ""
 	if hostenv.SystemProgram(bin) {
-		if exists(localeDir + "/C.utf8/LC_IDENTIFICATION") {
+		if Exists(localeDir + "/C.utf8/LC_IDENTIFICATION") {
 			return "C.utf8" // glibc's `locale -a` lists each directory that has this file
 		}
-		key = identities([]string{bin, localeDir, localeArchive})
+		key = Identities([]string{bin, localeDir, localeArchive})
 	}
-	found, _ := parsableLocale.get(key, func() (string, error) {
-		r, err := e.run(ctx, &command{argv: []string{bin, "-a"}, reads: true})
-		if err == nil && r.rc == 0 {
-			have := strings.Fields(string(r.stdout))
+	found, _ := parsableLocale.Get(key, func() (string, error) {
+		r, err := e.Run(ctx, &Command{Argv: []string{bin, "-a"}, Reads: true})
+		if err == nil && r.RC == 0 {
+			have := strings.Fields(string(r.Stdout))
 			for _, l := range []string{"C.utf8", "C.UTF-8", "en_US.utf8", "en_US.UTF-8"} {
 				if slices.Contains(have, l) {
 					return l, nil

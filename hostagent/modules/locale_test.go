@@ -25,7 +25,7 @@ func TestCoerceLocale(t *testing.T) {
 		{[]string{"LC_ALL=C"}, false},
 		{[]string{"PYTHONCOERCECLOCALE=0"}, false},
 	} {
-		out := coerceLocale(c.environ)
+		out := CoerceLocale(c.environ)
 		if got := slices.Contains(out, added); got != c.want {
 			t.Errorf("%v: %v", c.environ, out)
 		}

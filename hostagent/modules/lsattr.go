@@ -32,28 +32,28 @@ var attrNames = map[byte]string{
 
 // attributes is what lsattr -d, with version also -v, says of a path.
 type attributes struct {
-	version string
-	flags   string
+	Version string
+	Flags   string
 }
 
-// words are the attributes' names.
-func (a attributes) words() *value.List {
+// Words are the attributes' names.
+func (a attributes) Words() *value.List {
 	l := value.ListOf()
-	for i := range len(a.flags) {
-		if w, ok := attrNames[a.flags[i]]; ok {
+	for i := range len(a.Flags) {
+		if w, ok := attrNames[a.Flags[i]]; ok {
 			l.Items = append(l.Items, w)
 		}
 	}
 	return l
 }
 
-// fileAttributes asks the kernel what lsattr would; ok is false where lsattr
+// FileAttributes asks the kernel what lsattr would; ok is false where lsattr
 // is not installed or fails.
-func (e *Env) fileAttributes(path string, version bool) (attributes, bool) {
-	if _, ok := e.binPath("lsattr"); !ok {
+func (e *Env) FileAttributes(path string, version bool) (attributes, bool) {
+	if _, ok := e.BinPath("lsattr"); !ok {
 		return attributes{}, false
 	}
-	path = e.absPath(path)
+	path = e.AbsPath(path)
 	var st unix.Stat_t
 	if unix.Lstat(path, &st) != nil || st.Mode&unix.S_IFMT != unix.S_IFREG && st.Mode&unix.S_IFMT != unix.S_IFDIR {
 		return attributes{}, false
@@ -73,7 +73,7 @@ func (e *Env) fileAttributes(path string, version bool) (attributes, bool) {
 		if err != nil {
 			return attributes{}, false
 		}
-		a.version = strconv.FormatUint(uint64(uint32(v)), 10)
+		a.Version = strconv.FormatUint(uint64(uint32(v)), 10)
 	}
 	var b strings.Builder
 	for _, f := range attrFlags {
@@ -81,7 +81,7 @@ func (e *Env) fileAttributes(path string, version bool) (attributes, bool) {
 			b.WriteByte(f.letter)
 		}
 	}
-	a.flags = b.String()
+	a.Flags = b.String()
 	return a, true
 }
 
@@ -90,15 +90,15 @@ func (e *Env) fileAttributes(path string, version bool) (attributes, bool) {
 func (e *Env) searched() []string {
 	dirs := strings.Split(e.Getenv("PATH"), ":")
 	for _, d := range []string{"/sbin", "/usr/sbin", "/usr/local/sbin"} {
-		if !slices.Contains(dirs, d) && exists(d) {
+		if !slices.Contains(dirs, d) && Exists(d) {
 			dirs = append(dirs, d)
 		}
 	}
 	return dirs
 }
 
-// binPath is get_bin_path: a program on PATH or in an sbin directory.
-func (e *Env) binPath(name string) (string, bool) {
+// BinPath is get_bin_path: a program on PATH or in an sbin directory.
+func (e *Env) BinPath(name string) (string, bool) {
 	for _, dir := range e.searched() {
 		if dir == "" {
 			continue
@@ -112,10 +112,10 @@ func (e *Env) binPath(name string) (string, bool) {
 	return "", false
 }
 
-// needBin is binPath of a program that the module cannot do without.
-func (e *Env) needBin(name string) (string, error) {
-	if p, ok := e.binPath(name); ok {
+// NeedBin is binPath of a program that the module cannot do without.
+func (e *Env) NeedBin(name string) (string, error) {
+	if p, ok := e.BinPath(name); ok {
 		return p, nil
 	}
-	return "", fail("Failed to find required executable \"" + name + "\" in paths: " + strings.Join(e.searched(), ":"))
+	return "", Fail("Failed to find required executable \"" + name + "\" in paths: " + strings.Join(e.searched(), ":"))
 }

@@ -15,8 +15,8 @@ import (
 	"volant/internal/py/value"
 )
 
-// temporaryCopy copies a file and what it is like into dir, for a rename.
-func (c *call) temporaryCopy(from, dir string) (string, error) {
+// TemporaryCopy copies a file and what it is like into dir, for a rename.
+func (c *Call) TemporaryCopy(from, dir string) (string, error) {
 	if err := c.Act(); err != nil {
 		return "", err
 	}
@@ -25,19 +25,19 @@ func (c *call) temporaryCopy(from, dir string) (string, error) {
 		return "", err
 	}
 	tmp.Close()
-	if err := copyContent(from, tmp.Name(), 0o600); err != nil {
+	if err := CopyContent(from, tmp.Name(), 0o600); err != nil {
 		_ = os.Remove(tmp.Name())
 		return "", err
 	}
-	if err := copyStat(from, tmp.Name()); err != nil {
+	if err := CopyStat(from, tmp.Name()); err != nil {
 		_ = os.Remove(tmp.Name())
 		return "", err
 	}
 	return tmp.Name(), nil
 }
 
-// copyContent is shutil.copyfile.
-func copyContent(from, to string, mode os.FileMode) error {
+// CopyContent is shutil.copyfile.
+func CopyContent(from, to string, mode os.FileMode) error {
 	if st, err := os.Stat(from); err == nil && st.Mode()&os.ModeNamedPipe != 0 {
 		return fmt.Errorf("`%s` is a named pipe", from)
 	}
@@ -54,8 +54,8 @@ func copyContent(from, to string, mode os.FileMode) error {
 	return errors.Join(err, out.Close())
 }
 
-// copyStat is shutil.copystat: times, extended attributes, mode.
-func copyStat(from, to string) error {
+// CopyStat is shutil.copystat: times, extended attributes, mode.
+func CopyStat(from, to string) error {
 	var st syscall.Stat_t
 	if err := syscall.Stat(from, &st); err != nil {
 		return err
@@ -108,25 +108,25 @@ func eachXattr(names []byte, from, to string) error {
 }
 
 func touchNow(path string) error {
-	return syscall.UtimesNano(path, []syscall.Timespec{{Nsec: utimeNow}, {Nsec: utimeNow}})
+	return syscall.UtimesNano(path, []syscall.Timespec{{Nsec: UtimeNow}, {Nsec: UtimeNow}})
 }
 
-// backupLocal copies a file within its directory, to a name with process and time.
-func (c *call) backupLocal(ctx context.Context, fn string) (string, error) {
+// BackupLocal copies a file within its directory, to a name with process and time.
+func (c *Call) BackupLocal(ctx context.Context, fn string) (string, error) {
 	if err := c.Act(); err != nil {
 		return "", err
 	}
-	name, stamp := "", c.now().Format("2006-01-02@15:04:05~")
+	name, stamp := "", c.LocalNow().Format("2006-01-02@15:04:05~")
 	for n := os.Getpid(); ; n++ { // every module is a process to ansible-core: no two write one file
 		name = fmt.Sprintf("%s.%d.%s", fn, n, stamp)
-		if _, err := os.Lstat(c.absPath(name)); err != nil {
+		if _, err := os.Lstat(c.AbsPath(name)); err != nil {
 			break
 		}
 	}
-	from, to := c.absPath(fn), c.absPath(name)
-	err := copyContent(from, to, 0o666)
+	from, to := c.AbsPath(fn), c.AbsPath(name)
+	err := CopyContent(from, to, 0o666)
 	if err == nil {
-		err = copyStat(from, to)
+		err = CopyStat(from, to)
 	}
 	var st, got syscall.Stat_t
 	if err == nil {
@@ -140,33 +140,33 @@ func (c *call) backupLocal(ctx context.Context, fn string) (string, error) {
 		}
 	}
 	if err != nil {
-		return "", raise("Could not make backup of "+value.Repr(fn)+" to "+value.Repr(name)+".", asOSError(err, fn, false).Error())
+		return "", Raise("Could not make backup of "+value.Repr(fn)+" to "+value.Repr(name)+".", AsOSError(err, fn, false).Error())
 	}
-	at, _ := c.fileAttributes(fn, false)
-	if _, err := c.setAttributes(ctx, name, &at.flags, true, nil); err != nil {
+	at, _ := c.FileAttributes(fn, false)
+	if _, err := c.setAttributes(ctx, name, &at.Flags, true, nil); err != nil {
 		return "", err
 	}
 	return name, nil
 }
 
-// mover is how a file is put in the place of another.
-type mover struct {
-	*call
-	unsafe bool // write in place where a rename cannot be
-	// raised makes the module's error of an OSError that nothing else explains.
-	raised func(err error, path string) error
+// Mover is how a file is put in the place of another.
+type Mover struct {
+	*Call
+	Unsafe bool // write in place where a rename cannot be
+	// Raised makes the module's error of an OSError that nothing else explains.
+	Raised func(err error, path string) error
 }
 
-// atomicMove renames from to dest. With keep, a dest that is there hands its
+// AtomicMove renames from to dest. With keep, a dest that is there hands its
 // owner, mode and attributes on; a new file gets what the umask leaves. shown
 // is the name of the source in messages.
-func (r *mover) atomicMove(from, shown, dest string, keep bool) error {
+func (r *Mover) AtomicMove(from, shown, dest string, keep bool) error {
 	if err := r.Act(); err != nil {
 		return err
 	}
-	to := r.absPath(dest)
+	to := r.AbsPath(dest)
 	var was *syscall.Stat_t
-	there := exists(to)
+	there := Exists(to)
 	if there && keep {
 		was = new(syscall.Stat_t)
 		err := syscall.Stat(to, was)
@@ -174,13 +174,13 @@ func (r *mover) atomicMove(from, shown, dest string, keep bool) error {
 			err = syscall.Chown(from, int(was.Uid), int(was.Gid))
 		}
 		if err == nil {
-			err = copyStat(to, from)
+			err = CopyStat(to, from)
 		}
 		if err == nil {
 			err = touchNow(from)
 		}
 		if err != nil && err != syscall.EPERM {
-			return r.raised(err, shown)
+			return r.Raised(err, shown)
 		}
 	}
 	if err := r.Act(); err != nil {
@@ -190,7 +190,7 @@ func (r *mover) atomicMove(from, shown, dest string, keep bool) error {
 		switch err {
 		case syscall.EPERM, syscall.EXDEV, syscall.EACCES, syscall.ETXTBSY, syscall.EBUSY:
 		default:
-			return raise("Could not replace "+value.Repr(dest)+" with "+value.Repr([]byte(shown))+".", linkError(err, shown, dest))
+			return Raise("Could not replace "+value.Repr(dest)+" with "+value.Repr([]byte(shown))+".", LinkError(err, shown, dest))
 		}
 		if err := r.moveAcross(from, shown, dest, was, keep); err != nil {
 			return err
@@ -203,9 +203,9 @@ func (r *mover) atomicMove(from, shown, dest string, keep bool) error {
 }
 
 // newFile gives a file that was not there before what creating it would have.
-func (r *mover) newFile(to, dest string) error {
-	if err := syscall.Chmod(to, 0o666&^r.umask()); err != nil {
-		return r.raised(err, dest)
+func (r *Mover) newFile(to, dest string) error {
+	if err := syscall.Chmod(to, 0o666&^r.EffectiveUmask()); err != nil {
+		return r.Raised(err, dest)
 	}
 	gid := os.Getegid()
 	var dir syscall.Stat_t
@@ -217,33 +217,33 @@ func (r *mover) newFile(to, dest string) error {
 }
 
 // moveAcross replaces dest by renaming a temporary file in the same directory.
-func (r *mover) moveAcross(from, shown, dest string, was *syscall.Stat_t, keep bool) error {
-	to := r.absPath(dest)
+func (r *Mover) moveAcross(from, shown, dest string, was *syscall.Stat_t, keep bool) error {
+	to := r.AbsPath(dest)
 	unsafe := func() error {
-		if err := copyContent(from, to, 0o666); err != nil {
-			return raise("Could not write data to file "+value.Repr(dest)+" from "+value.Repr([]byte(shown))+".", asOSError(err, dest, false).Error())
+		if err := CopyContent(from, to, 0o666); err != nil {
+			return Raise("Could not write data to file "+value.Repr(dest)+" from "+value.Repr([]byte(shown))+".", AsOSError(err, dest, false).Error())
 		}
 		return nil
 	}
 	tmp, err := os.CreateTemp(filepath.Dir(to), ".ansible_tmp*"+filepath.Base(to))
 	if err != nil {
-		if r.unsafe {
+		if r.Unsafe {
 			return unsafe()
 		}
-		return raise("The destination directory "+value.Repr(py.Dirname(dest))+" is not writable by the current user.", asOSError(err, py.Dirname(dest), false).Error())
+		return Raise("The destination directory "+value.Repr(py.Dirname(dest))+" is not writable by the current user.", AsOSError(err, py.Dirname(dest), false).Error())
 	}
 	tmp.Close()
 	defer os.Remove(tmp.Name()) //nolint:errcheck // already renamed unless there was an error
 	err = syscall.Rename(from, tmp.Name())
 	if err != nil {
-		if err = copyContent(from, tmp.Name(), 0o600); err == nil {
+		if err = CopyContent(from, tmp.Name(), 0o600); err == nil {
 			var st syscall.Stat_t
 			if keep { // shutil.copy: the mode; else copy2: everything
 				if err = syscall.Stat(from, &st); err == nil {
 					err = syscall.Chmod(tmp.Name(), st.Mode&0o7777)
 				}
 			} else {
-				err = copyStat(from, tmp.Name())
+				err = CopyStat(from, tmp.Name())
 			}
 			if err == nil {
 				_ = os.Remove(from)
@@ -254,26 +254,26 @@ func (r *mover) moveAcross(from, shown, dest string, was *syscall.Stat_t, keep b
 		err = r.keepOwner(tmp.Name(), was)
 	}
 	if err != nil {
-		if r.unsafe {
+		if r.Unsafe {
 			return unsafe()
 		}
-		return raise("Failed to replace "+value.Repr(dest)+" with "+value.Repr([]byte(shown))+".", asOSError(err, shown, true).Error())
+		return Raise("Failed to replace "+value.Repr(dest)+" with "+value.Repr([]byte(shown))+".", AsOSError(err, shown, true).Error())
 	}
 	if err := r.Act(); err != nil {
 		return err
 	}
 	if err := syscall.Rename(tmp.Name(), to); err != nil {
-		if r.unsafe && err == syscall.EBUSY {
+		if r.Unsafe && err == syscall.EBUSY {
 			from = tmp.Name()
 			return unsafe()
 		}
-		return raise("Unable to make "+value.Repr([]byte(shown))+" into to "+value.Repr(dest)+", failed final rename from "+value.Repr(tmp.Name())+".",
-			linkError(err, tmp.Name(), dest))
+		return Raise("Unable to make "+value.Repr([]byte(shown))+" into to "+value.Repr(dest)+", failed final rename from "+value.Repr(tmp.Name())+".",
+			LinkError(err, tmp.Name(), dest))
 	}
 	return nil
 }
 
-func (r *mover) keepOwner(tmp string, was *syscall.Stat_t) error {
+func (r *Mover) keepOwner(tmp string, was *syscall.Stat_t) error {
 	var st syscall.Stat_t
 	err := syscall.Stat(tmp, &st)
 	if err == nil && was != nil && (st.Uid != was.Uid || st.Gid != was.Gid) {
@@ -287,3 +287,6 @@ func (r *mover) keepOwner(tmp string, was *syscall.Stat_t) error {
 	}
 	return err
 }
+
+// UtimeNow is UTIME_NOW: the kernel's own clock, which needs no ownership.
+const UtimeNow = (1 << 30) - 1

@@ -35,8 +35,8 @@ type database struct {
 const maxAsked = 4096
 
 var (
-	users  = &database{path: "/etc/passwd", getent: "passwd"}
-	groups = &database{path: "/etc/group", getent: "group"}
+	Users  = &database{path: "/etc/passwd", getent: "passwd"}
+	Groups = &database{path: "/etc/group", getent: "group"}
 )
 
 func (d *database) load() {
@@ -46,7 +46,7 @@ func (d *database) load() {
 	}
 	b, _ := os.ReadFile(d.path) // one that cannot be read has no entries
 	d.seen, d.asked = now, nil
-	d.only = onlyFiles(d.getent)
+	d.only = OnlyFiles(d.getent)
 	d.first = d.only || hostenv.FilesFirst(hostenv.Sources(d.getent)) && withoutNIS(b)
 	d.byID, d.ids, d.rest = map[uint32]string{}, map[string]uint32{}, map[string][]string{}
 	for line := range bytes.Lines(b) {
@@ -111,7 +111,7 @@ func (d *database) lookUp(key string) []string {
 	return nil
 }
 
-func (d *database) name(id uint32) (string, bool) {
+func (d *database) Name(id uint32) (string, bool) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.load()
@@ -127,7 +127,7 @@ func (d *database) name(id uint32) (string, bool) {
 	return "", false
 }
 
-func (d *database) id(name string) (uint32, bool) {
+func (d *database) ID(name string) (uint32, bool) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.load()
@@ -145,9 +145,9 @@ func (d *database) id(name string) (uint32, bool) {
 	return 0, false
 }
 
-// onlyFiles reports whether the name service of the database reads nothing
+// OnlyFiles reports whether the name service of the database reads nothing
 // but local files, and what is in also.
-func onlyFiles(db string, also ...string) bool {
+func OnlyFiles(db string, also ...string) bool {
 	for _, s := range hostenv.Sources(db) {
 		if s == "compat" {
 			if b, err := os.ReadFile("/etc/" + db); err != nil || !withoutNIS(b) {
@@ -171,24 +171,24 @@ func withoutNIS(b []byte) bool {
 	return true
 }
 
-// userName is the name of a user, or the number as text.
-func userName(uid uint32) string {
-	if n, ok := users.name(uid); ok {
+// UserName is the name of a user, or the number as text.
+func UserName(uid uint32) string {
+	if n, ok := Users.Name(uid); ok {
 		return n
 	}
 	return strconv.FormatUint(uint64(uid), 10)
 }
 
-// groupName is the name of a group, or the number as text.
-func groupName(gid uint32) string {
-	if n, ok := groups.name(gid); ok {
+// GroupName is the name of a group, or the number as text.
+func GroupName(gid uint32) string {
+	if n, ok := Groups.Name(gid); ok {
 		return n
 	}
 	return strconv.FormatUint(uint64(gid), 10)
 }
 
-// entry is the record of a name, nil when there is none.
-func (d *database) entry(name string) []string {
+// Entry is the record of a name, nil when there is none.
+func (d *database) Entry(name string) []string {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.load()
@@ -204,8 +204,8 @@ func (d *database) entry(name string) []string {
 	return nil
 }
 
-// of is the groups that list a user, in the group file.
-func (d *database) of(user string) map[string]bool {
+// Of is the groups that list a user, in the group file.
+func (d *database) Of(user string) map[string]bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.load()

@@ -5,11 +5,13 @@ import (
 	"errors"
 	"io/fs"
 	"os"
+	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
 	"sync"
 	"syscall"
+	"time"
 
 	"volant/hostagent/python"
 	"volant/internal/argspec"
@@ -17,57 +19,57 @@ import (
 	"volant/wire"
 )
 
-// failure is a module that ends with fail_json: msg, what else the result has,
+// Failure is a module that ends with fail_json: msg, what else the result has,
 // and the exception it was given.
-type failure struct {
-	msg   string
-	extra *value.Dict
-	cause error
+type Failure struct {
+	Msg   string
+	Extra *value.Dict
+	Cause error
 }
 
-func (f *failure) Error() string { return f.msg }
+func (f *Failure) Error() string { return f.Msg }
 
-// fail ends a module with a message and further keys of the result.
-func fail(msg string, kv ...any) error { return &failure{msg: msg, extra: value.DictOf(kv...)} }
+// Fail ends a module with a message and further keys of the result.
+func Fail(msg string, kv ...any) error { return &Failure{Msg: msg, Extra: value.DictOf(kv...)} }
 
-// failBecause is fail with the exception that led to it.
-func failBecause(cause error, msg string, kv ...any) error {
-	return &failure{msg: msg, extra: value.DictOf(kv...), cause: cause}
+// FailBecause is fail with the exception that led to it.
+func FailBecause(cause error, msg string, kv ...any) error {
+	return &Failure{Msg: msg, Extra: value.DictOf(kv...), Cause: cause}
 }
 
-// raised is an exception that the Python module does not catch; msgs are it
+// Raised is an exception that the Python module does not catch; msgs are it
 // and its causes, outermost first.
-type raised struct{ msgs []string }
+type Raised struct{ msgs []string }
 
-func (r *raised) Error() string { return strings.Join(r.msgs, ": ") }
+func (r *Raised) Error() string { return strings.Join(r.msgs, ": ") }
 
-func raise(msgs ...string) error { return &raised{msgs} }
+func Raise(msgs ...string) error { return &Raised{msgs} }
 
-// printed is a module that prints its result itself, and no more is added.
-type printed struct{ res Result }
+// Printed is a module that prints its result itself, and no more is added.
+type Printed struct{ res Result }
 
-func (p *printed) Error() string { return "the module printed its result" }
+func (p *Printed) Error() string { return "the module printed its result" }
 
-// skip is a module that does nothing in check mode, and says so.
-type skip struct{ msg string }
+// Skip is a module that does nothing in check mode, and says so.
+type Skip struct{ msg string }
 
-func (s *skip) Error() string { return s.msg }
+func (s *Skip) Error() string { return s.msg }
 
 func isSkip(err error) bool {
-	var s *skip
+	var s *Skip
 	return errors.As(err, &s)
 }
 
-// osError is an OSError as Python shows it.
-type osError struct {
-	errno syscall.Errno
+// OSError is an OSError as Python shows it.
+type OSError struct {
+	Errno syscall.Errno
 	path  string
 	bytes bool // the path was given as bytes
 }
 
 // Error is str() of the exception.
-func (e *osError) Error() string {
-	s := value.Errno(e.errno)
+func (e *OSError) Error() string {
+	s := value.Errno(e.Errno)
 	if e.path != "" {
 		r := value.Repr(e.path)
 		if e.bytes {
@@ -78,12 +80,12 @@ func (e *osError) Error() string {
 	return s
 }
 
-// asOSError gives err, of a call on path, as Python's exception.
-func asOSError(err error, path string, bytes bool) *osError {
-	return &osError{errnoOf(err), path, bytes}
+// AsOSError gives err, of a call on path, as Python's exception.
+func AsOSError(err error, path string, bytes bool) *OSError {
+	return &OSError{ErrnoOf(err), path, bytes}
 }
 
-func errnoOf(err error) syscall.Errno {
+func ErrnoOf(err error) syscall.Errno {
 	var no syscall.Errno
 	switch {
 	case errors.As(err, &no):
@@ -96,21 +98,21 @@ func errnoOf(err error) syscall.Errno {
 	return syscall.EIO
 }
 
-// errTooLarge is the fault of a command whose output is larger than the limit.
-var errTooLarge = &wire.Fault{Code: wire.FaultTooLarge, Text: "The output is larger than max_result allows.", Started: true}
+// ErrTooLarge is the fault of a command whose output is larger than the limit.
+var ErrTooLarge = &wire.Fault{Code: wire.FaultTooLarge, Text: "The output is larger than max_result allows.", Started: true}
 
-// rule adjusts a reflected spec.
-type rule func(*argspec.Spec)
+// Rule adjusts a reflected spec.
+type Rule func(*argspec.Spec)
 
-func oneOf(names ...string) rule {
+func OneOf(names ...string) Rule {
 	return func(s *argspec.Spec) { s.RequiredOneOf = append(s.RequiredOneOf, names) }
 }
 
-func exclusive(names ...string) rule {
+func Exclusive(names ...string) Rule {
 	return func(s *argspec.Spec) { s.MutuallyExclusive = append(s.MutuallyExclusive, names) }
 }
 
-func option(name string, change func(*argspec.Option)) rule {
+func Option(name string, change func(*argspec.Option)) Rule {
 	return func(s *argspec.Spec) {
 		for i := range s.Options {
 			if s.Options[i].Name == name {
@@ -120,15 +122,15 @@ func option(name string, change func(*argspec.Option)) rule {
 	}
 }
 
-// call is one run of a native module: its environment and its parameters as
+// Call is one run of a native module: its environment and its parameters as
 // they stand, which the result shows as `invocation`.
-type call struct {
+type Call struct {
 	*Env
-	params *value.Dict
+	Params *value.Dict
 }
 
 // specOf returns the options of an argument struct, and which of their names take secrets.
-func specOf(args any, rules []rule) (spec *argspec.Spec, secret map[string]bool) {
+func specOf(args any, rules []Rule) (spec *argspec.Spec, secret map[string]bool) {
 	spec, secret = argspec.Reflect(args), map[string]bool{}
 	for _, r := range rules {
 		r(spec)
@@ -142,29 +144,29 @@ func specOf(args any, rules []rule) (spec *argspec.Spec, secret map[string]bool)
 	return spec, secret
 }
 
-// native makes a Module of a function over an argument struct.
-func native[A any](run func(context.Context, *call, *A) (Result, error), rules ...rule) Module {
+// Define makes a Module of a function over an argument struct.
+func Define[A any](run func(context.Context, *Call, *A) (Result, error), rules ...Rule) Module {
 	specOnce := sync.OnceValues(func() (*argspec.Spec, map[string]bool) { return specOf(*new(A), rules) })
 	return func(ctx context.Context, env *Env, args *value.Dict) (Result, error) {
 		spec, secret := specOnce()
-		checked := argspec.ValidateIn(env.args(), spec, args)
+		checked := argspec.ValidateIn(env.ArgEnv(), spec, args)
 		if len(checked.Errors) > 0 && !env.NoPython { // the installed Python module may know more options or values
-			return nil, handBack("an option or value that the native module does not accept")
+			return nil, HandBack("an option or value that the native module does not accept")
 		}
 		if env.NoFastPaths {
 			forgetHost()
 		}
 		forgetNames()
-		c := &call{Env: env, params: checked.Params}
-		env.warnings = append(env.warnings, checked.Warnings...)
+		c := &Call{Env: env, Params: checked.Params}
+		env.Warnings = append(env.Warnings, checked.Warnings...)
 		if err := firstError(env, checked); err != "" {
 			return c.finish(value.DictOf("failed", true, "msg", err), checked.NoLog), nil
 		}
 		var a A
 		if err := argspec.Fill(checked.Params, &a); err != nil {
-			return nil, handBack("%v", err)
+			return nil, HandBack("%v", err)
 		}
-		given := c.params
+		given := c.Params
 		if c.Check { // ansible-core logs no module that does not know check mode
 			given = given.Clone() // the module may fill in parameters
 		} else {
@@ -180,34 +182,34 @@ func native[A any](run func(context.Context, *call, *A) (Result, error), rules .
 		res, err := run(ctx, c, &a)
 		switch {
 		case c.Check && c.ReadOnly && isSkip(err):
-			c.refused = true // it leaves no line in the log, which whoever logs it later cannot know
-		case c.Check && !isSkip(err) && !isHandBack(err):
+			c.Refused = true // it leaves no line in the log, which whoever logs it later cannot know
+		case c.Check && !isSkip(err) && !IsHandBack(err):
 			c.logInvocation(given, checked.NoLog, secret)
 		}
-		if env.truncated {
-			return nil, errTooLarge
+		if env.Truncated {
+			return nil, ErrTooLarge
 		}
-		if err == nil && env.brief && !res.Bool("failed") {
+		if err == nil && env.Brief && !res.Bool("failed") {
 			return value.DictOf("changed", res.Bool("changed")), nil
 		}
 		if err == nil {
 			return c.finish(res, checked.NoLog), nil
 		}
-		var f *failure
-		var r *raised
-		var p *printed
-		var s *skip
+		var f *Failure
+		var r *Raised
+		var p *Printed
+		var s *Skip
 		switch {
 		case errors.As(err, &s):
 			return c.finish(value.DictOf("skipped", true, "msg", s.msg), checked.NoLog), nil
 		case errors.As(err, &p):
 			return p.res, nil
 		case errors.As(err, &f):
-			out := f.extra
+			out := f.Extra
 			out.Set("failed", true)
-			out.Set("msg", f.msg)
-			if f.cause != nil {
-				out.Set("exception", python.Exception("", f.msg, f.cause.Error()))
+			out.Set("msg", f.Msg)
+			if f.Cause != nil {
+				out.Set("exception", python.Exception("", f.Msg, f.Cause.Error()))
 			}
 			return c.finish(out, checked.NoLog), nil
 		case errors.As(err, &r):
@@ -232,22 +234,22 @@ func firstError(env *Env, checked *argspec.Result) string {
 }
 
 // finish is what exit_json and fail_json add to a result.
-func (c *call) finish(res Result, noLog []string) Result {
-	c.addPathInfo(res)
+func (c *Call) finish(res Result, noLog []string) Result {
+	c.AddPathInfo(res)
 	if !res.Has("invocation") {
-		res.Set("invocation", value.DictOf("module_args", c.params))
+		res.Set("invocation", value.DictOf("module_args", c.Params))
 	}
-	if len(c.warnings) > 0 {
+	if len(c.Warnings) > 0 {
 		l := value.ListOf()
-		for _, w := range c.warnings {
+		for _, w := range c.Warnings {
 			if !slices.Contains(l.Items, any(w)) {
 				l.Items = append(l.Items, w)
 			}
 		}
 		res.Set("warnings", l)
 	}
-	if len(c.deprecations) > 0 {
-		res.Set("deprecations", value.ListOf(c.deprecations...))
+	if len(c.Deprecations) > 0 {
+		res.Set("deprecations", value.ListOf(c.Deprecations...))
 	}
 	if len(noLog) > 0 {
 		slices.SortStableFunc(noLog, func(a, b string) int { return len(b) - len(a) })
@@ -304,15 +306,15 @@ func censor(v any, secrets []string, depth int) any {
 	return v
 }
 
-// addPathInfo completes a result that names a file with what the file is like.
-func (c *call) addPathInfo(res Result) {
+// AddPathInfo completes a result that names a file with what the file is like.
+func (c *Call) AddPathInfo(res Result) {
 	path, ok := res.Str("path")
 	if !ok {
 		if path, ok = res.Str("dest"); !ok {
 			return
 		}
 	}
-	p := c.absPath(path)
+	p := c.AbsPath(path)
 	var target syscall.Stat_t
 	if syscall.Stat(p, &target) != nil {
 		return
@@ -323,9 +325,9 @@ func (c *call) addPathInfo(res Result) {
 	}
 	res.Set("uid", int64(st.Uid))
 	res.Set("gid", int64(st.Gid))
-	res.Set("owner", userName(st.Uid))
-	res.Set("group", groupName(st.Gid))
-	res.Set("mode", modeText(st.Mode))
+	res.Set("owner", UserName(st.Uid))
+	res.Set("group", GroupName(st.Gid))
+	res.Set("mode", ModeText(st.Mode))
 	state := "file"
 	switch {
 	case st.Mode&syscall.S_IFMT == syscall.S_IFLNK:
@@ -339,16 +341,16 @@ func (c *call) addPathInfo(res Result) {
 	res.Set("size", st.Size)
 }
 
-// deref is an option's text, empty where it is not given.
-func deref(s *string) string {
+// Deref is an option's text, empty where it is not given.
+func Deref(s *string) string {
 	if s == nil {
 		return ""
 	}
 	return *s
 }
 
-// modeText is '0%03o' of the permission bits.
-func modeText(mode uint32) string {
+// ModeText is '0%03o' of the permission bits.
+func ModeText(mode uint32) string {
 	s := strconv.FormatUint(uint64(mode&0o7777), 8)
 	for len(s) < 3 {
 		s = "0" + s
@@ -356,33 +358,109 @@ func modeText(mode uint32) string {
 	return "0" + s
 }
 
-func exists(path string) bool {
+func Exists(path string) bool {
 	var st syscall.Stat_t
 	return syscall.Stat(path, &st) == nil
 }
 
-func lexists(path string) bool {
+func Lexists(path string) bool {
 	var st syscall.Stat_t
 	return syscall.Lstat(path, &st) == nil
 }
 
-func isDir(path string) bool {
+func IsDir(path string) bool {
 	var st syscall.Stat_t
 	return syscall.Stat(path, &st) == nil && st.Mode&syscall.S_IFMT == syscall.S_IFDIR
 }
 
-func isFile(path string) bool {
+func IsFile(path string) bool {
 	var st syscall.Stat_t
 	return syscall.Stat(path, &st) == nil && st.Mode&syscall.S_IFMT == syscall.S_IFREG
 }
 
-func isLink(path string) bool {
+func IsLink(path string) bool {
 	var st syscall.Stat_t
 	return syscall.Lstat(path, &st) == nil && st.Mode&syscall.S_IFMT == syscall.S_IFLNK
 }
 
-// selinuxOn reports whether SELinux labels files here.
-func selinuxOn() bool {
+// SELinuxOn reports whether SELinux labels files here.
+func SELinuxOn() bool {
 	_, err := os.Stat("/sys/fs/selinux/enforce")
 	return err == nil
+}
+
+func Opt(s *string) any {
+	if s == nil {
+		return nil
+	}
+	return *s
+}
+
+// LinkError is an OSError about two paths.
+func LinkError(err error, from, to string) string {
+	return AsOSError(err, from, true).Error() + " -> " + value.Repr([]byte(to))
+}
+
+func StringList(s []string) *value.List {
+	if s == nil {
+		s = []string{}
+	}
+	return value.Strings(s...)
+}
+
+// Realpath is os.path.realpath: what cannot be resolved stays as it is.
+func Realpath(path string) string {
+	if !filepath.IsAbs(path) {
+		if wd, err := os.Getwd(); err == nil {
+			path = filepath.Join(wd, path)
+		}
+	}
+	links := 0
+	rest := strings.Split(path, "/")
+	real := ""
+	for len(rest) > 0 {
+		part := rest[0]
+		rest = rest[1:]
+		switch part {
+		case "", ".":
+			continue
+		case "..":
+			real = real[:max(strings.LastIndexByte(real, '/'), 0)]
+			continue
+		}
+		next := real + "/" + part
+		target, err := os.Readlink(next)
+		if err != nil || links > 40 {
+			real = next
+			continue
+		}
+		links++
+		if strings.HasPrefix(target, "/") {
+			real = ""
+		}
+		rest = append(strings.Split(target, "/"), rest...)
+	}
+	if real == "" {
+		return "/"
+	}
+	return real
+}
+
+func Pause(ctx context.Context, seconds int64) error {
+	if seconds == 0 {
+		return ctx.Err()
+	}
+	t := time.NewTimer(time.Duration(seconds) * time.Second)
+	defer t.Stop()
+	select {
+	case <-t.C:
+		return nil
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+}
+
+// NoCheck ends a module that has no check mode.
+func (c *Call) NoCheck() error {
+	return &Skip{"remote module (" + c.Name + ") does not support check mode"}
 }

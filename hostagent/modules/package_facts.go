@@ -27,23 +27,23 @@ var managersBefore = []string{"apk", "apt", "apt-get", "aptitude", "pacman", "pk
 // rpmNames are what rpm's packages are asked for by.
 var rpmNames = map[string]bool{"rpm": true, "dnf": true, "dnf5": true, "yum": true, "zypper": true}
 
-// packageFacts lists the packages of dpkg as apt's library tells of them, or
+// PackageFacts lists the packages of dpkg as apt's library tells of them, or
 // those of rpm; other package managers are left to the Python module.
-func packageFacts(ctx context.Context, c *call, a *packageFactsArgs) (Result, error) {
+func PackageFacts(ctx context.Context, c *Call, a *packageFactsArgs) (Result, error) {
 	apt, rpm := len(a.Manager) > 0, len(a.Manager) > 0
 	for _, m := range a.Manager {
 		l := strings.ToLower(m)
 		apt = apt && (l == "auto" || l == "apt")
 		rpm = rpm && rpmNames[l]
 		if !apt && !rpm {
-			return nil, handBack("the package manager %s", m)
+			return nil, HandBack("the package manager %s", m)
 		}
 	}
 	if a.Strategy != "first" || len(a.Manager) == 0 {
-		return nil, handBack("every package manager is asked for")
+		return nil, HandBack("every package manager is asked for")
 	}
 	if !rpm && len(a.Manager) == 1 && strings.EqualFold(a.Manager[0], "auto") && !slices.ContainsFunc(managersBefore, func(m string) bool {
-		_, there := c.binPath(m)
+		_, there := c.BinPath(m)
 		return there
 	}) {
 		rpm = true
@@ -51,22 +51,22 @@ func packageFacts(ctx context.Context, c *call, a *packageFactsArgs) (Result, er
 	if rpm {
 		packages, err := rpmPackageFacts(ctx, c)
 		if err != nil && ctx.Err() == nil {
-			err = handBack("%v", err)
+			err = HandBack("%v", err)
 		}
 		if err != nil {
 			return nil, err
 		}
 		return value.DictOf("ansible_facts", value.DictOf("packages", packages.Clone())), nil
 	}
-	if _, ok := c.binPath("apk"); ok {
-		return nil, handBack("there is apk")
+	if _, ok := c.BinPath("apk"); ok {
+		return nil, HandBack("there is apk")
 	}
 	packages, err := aptPackageFacts(ctx, c)
 	if err != nil {
-		if h := (*HandBack)(nil); errors.As(err, &h) {
+		if h := (*HandBackError)(nil); errors.As(err, &h) {
 			return nil, err
 		}
-		return nil, handBack("%v", err)
+		return nil, HandBack("%v", err)
 	}
 	return value.DictOf("ansible_facts", value.DictOf("packages", packages.Clone())), nil
 }
@@ -146,50 +146,50 @@ func lowerByte(c byte) byte {
 }
 
 // aptPackages is what apt knows of the installed packages, read once per change.
-var aptPackages memo[*value.Dict]
+var aptPackages Memo[*value.Dict]
 
 // aptIndex is a package list that apt uses, and the origin its release names.
 type aptIndex struct{ file, origin string }
 
-func aptPackageFacts(ctx context.Context, c *call) (*value.Dict, error) {
-	if err := c.plainApt("apt-get"); err != nil {
+func aptPackageFacts(ctx context.Context, c *Call) (*value.Dict, error) {
+	if err := plainApt(c, "apt-get"); err != nil {
 		return nil, err
 	}
-	installed, err := dpkg.installed()
+	installed, err := Dpkg.Installed()
 	if err != nil {
 		return nil, err
 	}
-	if !installed.native("python3-apt") || !exists("/usr/bin/python3") {
+	if !installed.native("python3-apt") || !Exists("/usr/bin/python3") {
 		return nil, errors.New("python3-apt is not installed")
 	}
-	indexes, err := c.aptIndexes(ctx)
+	indexes, err := aptIndexes(ctx, c)
 	if err != nil {
 		return nil, err
 	}
 	seen := ""
-	indexes = slices.DeleteFunc(indexes, func(x aptIndex) bool { return !exists(x.file) }) // not fetched yet
-	for _, x := range append([]aptIndex{{dpkgStatus, ""}}, indexes...) {
+	indexes = slices.DeleteFunc(indexes, func(x aptIndex) bool { return !Exists(x.file) }) // not fetched yet
+	for _, x := range append([]aptIndex{{DpkgStatus, ""}}, indexes...) {
 		info, err := os.Stat(x.file)
 		if err != nil {
 			return nil, fmt.Errorf("looking at %s: %w", x.file, err)
 		}
-		seen += x.file + x.origin + identity(info) + "\n"
+		seen += x.file + x.origin + Identity(info) + "\n"
 	}
-	return aptPackages.get(seen, func() (*value.Dict, error) { return aptFacts(ctx, indexes) })
+	return aptPackages.Get(seen, func() (*value.Dict, error) { return aptFacts(ctx, indexes) })
 }
 
 // aptIndexes asks apt for the package lists of its sources, in their order.
-func (c *call) aptIndexes(ctx context.Context) ([]aptIndex, error) {
-	bin, ok := c.binPath("apt-get")
+func aptIndexes(ctx context.Context, c *Call) ([]aptIndex, error) {
+	bin, ok := c.BinPath("apt-get")
 	if !ok {
 		return nil, errors.New("there is no apt-get")
 	}
-	r, err := c.run(ctx, &command{argv: []string{bin, "indextargets", "--format", "$(FILENAME)|$(ORIGIN)", "Created-By: Packages"}, reads: true})
-	if err != nil || r.rc != 0 {
+	r, err := c.Run(ctx, &Command{Argv: []string{bin, "indextargets", "--format", "$(FILENAME)|$(ORIGIN)", "Created-By: Packages"}, Reads: true})
+	if err != nil || r.RC != 0 {
 		return nil, errors.New("apt-get does not tell its package lists")
 	}
 	var out []aptIndex
-	for line := range strings.Lines(string(r.stdout)) {
+	for line := range strings.Lines(string(r.Stdout)) {
 		file, origin, ok := strings.Cut(strings.TrimSuffix(line, "\n"), "|")
 		if !ok {
 			return nil, errors.New("an odd answer of apt-get")
@@ -205,7 +205,7 @@ func aptFacts(ctx context.Context, indexes []aptIndex) (*value.Dict, error) {
 	byKey := map[string]*debPackage{}
 	names := map[string]bool{}
 	own := ""
-	f, err := os.Open(dpkgStatus)
+	f, err := os.Open(DpkgStatus)
 	if err != nil {
 		return nil, err
 	}
@@ -230,7 +230,7 @@ func aptFacts(ctx context.Context, indexes []aptIndex) (*value.Dict, error) {
 	case err != nil:
 		return nil, fmt.Errorf("reading dpkg's status: %w", err)
 	case odd != "":
-		return nil, handBack("%s is not installed in full", odd)
+		return nil, HandBack("%s is not installed in full", odd)
 	case own == "":
 		return nil, errors.New("dpkg's status does not tell the architecture")
 	}
@@ -256,7 +256,7 @@ func aptFacts(ctx context.Context, indexes []aptIndex) (*value.Dict, error) {
 		}
 	}
 	if odd != "" {
-		return nil, handBack("there are several builds of %s", odd)
+		return nil, HandBack("there are several builds of %s", odd)
 	}
 	slices.SortFunc(all, func(a, b *debPackage) int { return strings.Compare(a.name, b.name) })
 	facts := value.NewDict(len(all))

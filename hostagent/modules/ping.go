@@ -11,9 +11,9 @@ type pingArgs struct {
 }
 
 // ping is the module ping.
-func ping(_ context.Context, _ *call, a *pingArgs) (Result, error) {
+func ping(_ context.Context, _ *Call, a *pingArgs) (Result, error) {
 	if a.Data == "crash" {
-		return nil, raise("boom")
+		return nil, Raise("boom")
 	}
 	return value.DictOf("ping", a.Data), nil
 }

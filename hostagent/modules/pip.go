@@ -32,7 +32,7 @@ type pipArgs struct {
 	BreakSystem  bool     `arg:"break_system_packages,default=no"`
 }
 
-func pipRules(s *argspec.Spec) {
+func PipRules(s *argspec.Spec) {
 	s.RequiredOneOf = [][]string{{"name", "requirements"}}
 	s.MutuallyExclusive = [][]string{{"name", "requirements"}, {"executable", "virtualenv"}}
 }
@@ -44,7 +44,7 @@ var pipStates = map[string][]string{
 
 // pipTask is one run of the pip module: pip does it, as for the Python module.
 type pipTask struct {
-	*call
+	*Call
 	ctx      context.Context
 	a        *pipArgs
 	dir      string   // where pip runs
@@ -57,41 +57,41 @@ type pipTask struct {
 
 var plainUmask = lazyregexp.New(`^[0-7]{1,4}$`)
 
-// pip is the pip module where pip, and the virtual environment, are there.
-func pip(ctx context.Context, c *call, a *pipArgs) (Result, error) {
-	p := &pipTask{call: c, ctx: ctx, a: a}
-	own, err := c.pythonInstall(ctx, c.Python)
+// Pip is the pip module where pip, and the virtual environment, are there.
+func Pip(ctx context.Context, c *Call, a *pipArgs) (Result, error) {
+	p := &pipTask{Call: c, ctx: ctx, a: a}
+	own, err := inspectPython(ctx, c, c.Python)
 	if err != nil {
 		return nil, err
 	}
 	if own.packaging == "" {
-		return nil, handBack("the interpreter has no packaging library")
+		return nil, HandBack("the interpreter has no packaging library")
 	}
-	if u := deref(a.Umask); u != "" {
+	if u := Deref(a.Umask); u != "" {
 		if !plainUmask.MatchString(u) {
-			return nil, handBack("an unusual umask")
+			return nil, HandBack("an unusual umask")
 		}
 		n, _ := strconv.ParseInt(u, 8, 32)
 		c.Umask = int(n)
 	}
 	if a.State == "latest" && a.Version != nil {
-		return nil, fail("version is incompatible with state=latest")
+		return nil, Fail("version is incompatible with state=latest")
 	}
-	if a.Chdir != nil && (!strings.HasPrefix(*a.Chdir, "/") || !isDir(*a.Chdir)) {
-		return nil, handBack("an unusual directory to run in")
+	if a.Chdir != nil && (!strings.HasPrefix(*a.Chdir, "/") || !IsDir(*a.Chdir)) {
+		return nil, HandBack("an unusual directory to run in")
 	}
-	if p.dir = deref(a.Chdir); a.Chdir == nil {
-		p.dir = c.tempDir()
+	if p.dir = Deref(a.Chdir); a.Chdir == nil {
+		p.dir = c.TempDir()
 	}
-	if v := deref(a.Virtualenv); v != "" {
-		if p.venv = py.Join(deref(a.Chdir), v); !strings.HasPrefix(p.venv, "/") {
-			return nil, handBack("a relative virtual environment")
+	if v := Deref(a.Virtualenv); v != "" {
+		if p.venv = py.Join(Deref(a.Chdir), v); !strings.HasPrefix(p.venv, "/") {
+			return nil, HandBack("a relative virtual environment")
 		}
-		if !exists(p.venv + "/bin/activate") {
+		if !Exists(p.venv + "/bin/activate") {
 			if c.Check {
 				return value.DictOf("changed", true), nil
 			}
-			return nil, handBack("there is no virtual environment yet")
+			return nil, HandBack("there is no virtual environment yet")
 		}
 	}
 	if err := p.find(own); err != nil {
@@ -107,7 +107,7 @@ func pip(ctx context.Context, c *call, a *pipArgs) (Result, error) {
 
 // find decides which pip is run.
 func (p *pipTask) find(own *pythonInstall) error {
-	executable := deref(p.a.Executable)
+	executable := Deref(p.a.Executable)
 	switch {
 	case p.venv != "":
 		for _, n := range []string{"pip3", "pip"} {
@@ -115,13 +115,13 @@ func (p *pipTask) find(own *pythonInstall) error {
 			var st syscall.Stat_t
 			if syscall.Stat(file, &st) == nil && st.Mode&0o111 != 0 {
 				p.pip = []string{file}
-				if in, err := p.pythonInstall(p.ctx, p.venv+"/bin/python"); err == nil {
+				if in, err := inspectPython(p.ctx, p.Call, p.venv+"/bin/python"); err == nil {
 					p.path, p.python = in.path, in.prefix
 				}
 				return nil
 			}
 		}
-		return handBack("there is no pip in the virtual environment")
+		return HandBack("there is no pip in the virtual environment")
 	case p.a.Executable == nil && own.pip != "":
 		p.pip, p.path, p.python = []string{own.executable, "-m", "pip"}, own.path, own.prefix
 		return nil
@@ -131,9 +131,9 @@ func (p *pipTask) find(own *pythonInstall) error {
 	case p.a.Executable == nil:
 		executable = "pip3"
 	}
-	file, ok := p.binPath(executable)
+	file, ok := p.BinPath(executable)
 	if !ok || executable == "" {
-		return handBack("there is no pip")
+		return HandBack("there is no pip")
 	}
 	p.pip = []string{file}
 	return nil
@@ -154,15 +154,15 @@ func (p *pipTask) want() error {
 	first := p.packages[0]
 	switch version := strings.TrimLeftFunc(*p.a.Version, py.IsSpace); {
 	case len(p.packages) > 1:
-		return fail("'version' argument is ambiguous when installing multiple package distributions. " +
+		return Fail("'version' argument is ambiguous when installing multiple package distributions. " +
 			"Please specify version restrictions next to each package in 'name' argument.")
 	case len(first.specs) > 0:
-		return fail("The 'version' argument conflicts with any version specifier provided along with a package name. " +
+		return Fail("The 'version' argument conflicts with any version specifier provided along with a package name. " +
 			"Please keep the version specifier, but remove the 'version' argument.")
 	case *p.a.Version == "":
 		return nil
 	case version == "" || first.name == "":
-		return handBack("a version of what is no plain package")
+		return HandBack("a version of what is no plain package")
 	default:
 		separator := " "
 		if version[0] >= '0' && version[0] <= '9' {
@@ -179,7 +179,7 @@ func (p *pipTask) want() error {
 
 func (p *pipTask) act() (Result, error) {
 	a := p.a
-	extra := deref(a.ExtraArgs)
+	extra := Deref(a.ExtraArgs)
 	if a.Editable {
 		var words []string
 		if extra != "" {
@@ -193,11 +193,11 @@ func (p *pipTask) act() (Result, error) {
 	if extra != "" {
 		words, err := shlex.Split(extra)
 		if err != nil {
-			return nil, handBack("extra_args that cannot be split")
+			return nil, HandBack("extra_args that cannot be split")
 		}
 		cmd = append(cmd, words...)
 	}
-	requirements := deref(a.Requirements)
+	requirements := Deref(a.Requirements)
 	switch {
 	case len(p.packages) > 0:
 		for _, q := range p.packages {
@@ -224,8 +224,8 @@ func (p *pipTask) act() (Result, error) {
 	if err != nil {
 		return nil, err
 	}
-	out, text := string(r.stdout), string(r.stderr)
-	if r.rc != 0 && !(r.rc == 1 && a.State == "absent" && (strings.Contains(out, "not installed") || strings.Contains(text, "not installed"))) {
+	out, text := string(r.Stdout), string(r.Stderr)
+	if r.RC != 0 && !(r.RC == 1 && a.State == "absent" && (strings.Contains(out, "not installed") || strings.Contains(text, "not installed"))) {
 		return nil, p.failed(cmd, out, text)
 	}
 	did := strings.Contains(out, "Successfully installed")
@@ -237,8 +237,8 @@ func (p *pipTask) act() (Result, error) {
 			return nil, err
 		}
 	}
-	return value.DictOf("changed", did, "cmd", stringList(cmd), "name", p.params.Lookup("name"), "version", p.params.Lookup("version"), "state", a.State,
-		"requirements", p.params.Lookup("requirements"), "virtualenv", venvShown(p.venv, a), "stdout", out, "stderr", text), nil
+	return value.DictOf("changed", did, "cmd", StringList(cmd), "name", p.Params.Lookup("name"), "version", p.Params.Lookup("version"), "state", a.State,
+		"requirements", p.Params.Lookup("requirements"), "virtualenv", venvShown(p.venv, a), "stdout", out, "stderr", text), nil
 }
 
 // venvShown is the virtual environment as results show it.
@@ -250,17 +250,17 @@ func venvShown(venv string, a *pipArgs) any {
 }
 
 // start runs pip as the module does.
-func (p *pipTask) start(cmd, env []string) (*ran, error) {
+func (p *pipTask) start(cmd, env []string) (*Ran, error) {
 	if p.a.BreakSystem {
 		env = append(env, "PIP_BREAK_SYSTEM_PACKAGES=1")
 	}
 	argv := make([]string, len(cmd))
 	for i, w := range cmd {
-		argv[i] = p.args().ExpandPath(w)
+		argv[i] = p.ArgEnv().ExpandPath(w)
 	}
-	r, err := p.run(p.ctx, &command{argv: argv, dir: p.dir, env: env})
+	r, err := p.Run(p.ctx, &Command{Argv: argv, Dir: p.dir, Env: env})
 	if err != nil {
-		return nil, commandFailed(err, cmd)
+		return nil, CommandFailed(err, cmd)
 	}
 	return r, nil
 }
@@ -274,24 +274,24 @@ func (p *pipTask) failed(cmd []string, out, text string) error {
 	if text != "" {
 		msg += "\n:stderr: " + text
 	}
-	return fail(msg, "cmd", stringList(cmd))
+	return Fail(msg, "cmd", StringList(cmd))
 }
 
 // list asks pip what is installed, in the module's two ways.
 func (p *pipTask) list() (cmd []string, out, text string, err error) {
-	l := p.parsable(p.ctx)
+	l := p.Parsable(p.ctx)
 	cmd = append(slices.Clone(p.pip), "list", "--format=freeze")
 	r, err := p.startOnce(cmd, []string{"LANG=" + l, "LC_ALL=" + l, "LC_MESSAGES=" + l}, true)
-	if err == nil && r.rc != 0 {
+	if err == nil && r.RC != 0 {
 		cmd = append(slices.Clone(p.pip), "freeze")
-		if r, err = p.start(cmd, nil); err == nil && r.rc != 0 {
-			err = p.failed(cmd, string(r.stdout), string(r.stderr))
+		if r, err = p.start(cmd, nil); err == nil && r.RC != 0 {
+			err = p.failed(cmd, string(r.Stdout), string(r.Stderr))
 		}
 	}
 	if err != nil {
 		return nil, "", "", err
 	}
-	return cmd, string(r.stdout), string(r.stderr), nil
+	return cmd, string(r.Stdout), string(r.Stderr), nil
 }
 
 // checked tells what would be done.
@@ -304,7 +304,7 @@ func (p *pipTask) checked(sure bool) (Result, error) {
 		return nil, err
 	}
 	if cmd[len(cmd)-1] == "freeze" {
-		return nil, handBack("pip is too old to list packages")
+		return nil, HandBack("pip is too old to list packages")
 	}
 	changed := false
 	for _, q := range p.packages {
@@ -316,7 +316,7 @@ func (p *pipTask) checked(sure bool) (Result, error) {
 			}
 			takes, ok := q.takes(version)
 			if !ok {
-				return nil, handBack("versions that are more than numbers")
+				return nil, HandBack("versions that are more than numbers")
 			}
 			present = present || takes
 		}
@@ -333,10 +333,10 @@ func (p *pipTask) checked(sure bool) (Result, error) {
 // Where the directories of packages can be read, they tell as surely as pip.
 func (p *pipTask) watch() (changed func() (bool, error), err error) {
 	vcs := slices.ContainsFunc(p.a.Name, pipVCS.MatchString)
-	if deref(p.a.Requirements) == "" && !vcs || p.a.State == "absent" {
+	if Deref(p.a.Requirements) == "" && !vcs || p.a.State == "absent" {
 		return nil, nil
 	}
-	if !vcs && deref(p.a.ExtraArgs) == "" && !p.a.Editable && p.configuration() != nil {
+	if !vcs && Deref(p.a.ExtraArgs) == "" && !p.a.Editable && p.configuration() != nil {
 		if before := pipInstalled(p.path); before != nil {
 			return func() (bool, error) {
 				after := pipInstalled(p.path)

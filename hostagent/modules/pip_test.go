@@ -59,7 +59,7 @@ func makeWheels(t *testing.T, dir string) {
 func virtualenv(t *testing.T, python, dir, lib string) {
 	t.Helper()
 	sites, _ := filepath.Glob(filepath.Join(filepath.Dir(python), "../lib/python3*/site-packages"))
-	copied := len(sites) == 1 && exists(sites[0]+"/pip")
+	copied := len(sites) == 1 && Exists(sites[0]+"/pip")
 	args := []string{"-m", "venv", dir}
 	if copied {
 		args = append(args, "--without-pip")
@@ -72,7 +72,7 @@ func virtualenv(t *testing.T, python, dir, lib string) {
 	if copied {
 		script = "cp -a $(ls -d " + sites[0] + "/* | grep -E '/(pip|setuptools|pkg_resources|_?distutils)[^/]*$') " + lib
 	}
-	shell("cd "+dir+"/lib/python3*/site-packages; "+script+"; echo "+lib+" >own.pth")(t, lib)
+	Shell("cd "+dir+"/lib/python3*/site-packages; "+script+"; echo "+lib+" >own.pth")(t, lib)
 }
 
 // warmPip makes the pip of the virtual environment in dir start fast until the test ends. It
@@ -98,7 +98,7 @@ func warmPip(t *testing.T, dir string) {
 
 // TestPipIsThePythonModule installs into virtual environments.
 func TestPipIsThePythonModule(t *testing.T) {
-	systemTier(t)
+	SystemTier(t)
 	links := t.TempDir()
 	makeWheels(t, links)
 	for name, v := range map[string]string{
@@ -112,12 +112,12 @@ func TestPipIsThePythonModule(t *testing.T) {
 	d.volatile = func(s string) string { return pipTemporary.ReplaceAllString(s, "some file$2") }
 	virtualenv(t, d.core.Python, d.dir+"/venv", links+"/lib")
 	warmPip(t, d.dir+"/venv")
-	shell("cp -a venv "+links)(t, d.dir)
+	Shell("cp -a venv "+links)(t, d.dir)
 
 	setups := map[string]func(*testing.T, string){}
 	with := func(script string) func(*testing.T, string) {
 		if setups[script] == nil {
-			setups[script] = cached(t, shell("cp -a "+links+"/venv .\n"+script))
+			setups[script] = cached(t, Shell("cp -a "+links+"/venv .\n"+script))
 		}
 		return setups[script]
 	}
@@ -203,7 +203,7 @@ var pipTemporary = regexp.MustCompile(`pip-req-build-\w+|/tmp/pip-[\w-]+(/[\w.-]
 func TestPipIsRunOnce(t *testing.T) {
 	d := newDiffer(t)
 	dir := t.TempDir()
-	shell(`mkdir -p v/bin; touch v/bin/activate
+	Shell(`mkdir -p v/bin; touch v/bin/activate
 printf '#!%s/v/bin/python\nimport sys\nfrom pip._internal.cli.main import main\nif __name__ == "__main__":\n    sys.exit(main())\n' $PWD >v/bin/pip3
 chmod +x v/bin/pip3
 ln -s `+d.core.Python+` v/bin/python
@@ -286,7 +286,7 @@ X`)(t, dir)
 		{"a wrapper", "rm v/site/sitecustomize.py; cp v/bin/pip3 kept; sed -i '2i import os' v/bin/pip3", "", 2},
 		{"the usual launcher again", "cp kept v/bin/pip3", "", 1},
 	} {
-		shell(c.setup)(t, dir)
+		Shell(c.setup)(t, dir)
 		for range 2 {
 			run(false, append(strings.Fields(c.variable), none...), "name", "x")
 		}
@@ -307,102 +307,4 @@ X`)(t, dir)
 		}
 		expect(want, fmt.Sprintf("looked for %d days ago", days))
 	}
-}
-
-func TestPipRequirementsThatAreUnderstood(t *testing.T) {
-	for line, want := range map[string]bool{
-		"": true, "# a": true, "a": true, "a[b, c] >=1, <2 # why": true, `a==1 ; python_version < "3.9" \`: true, "    --hash=sha256:ab": true,
-		"-r more.txt": false, "-c c.txt": false, "-e .": false, "./src": false, "a @ file:///a.whl": false, "a==${V}": false,
-		"a-1-py3-none-any.whl": false, "a.tar.gz": false, "--find-links /x": false, "a --config-settings x=y": false,
-	} {
-		if got := pipEasy.MatchString(line) && !pipArchive.MatchString(line); got != want {
-			t.Errorf("%q: got %v, expected %v", line, got, want)
-		}
-	}
-}
-
-func TestParsePip(t *testing.T) {
-	for in, want := range map[string]string{
-		"a": "a", " A.b_c ": "A.b_c", "a>=1": "a>=1", "a >= 1 , <2": "a<2,>=1", "a[y, x]==1.*": "a[x,y]==1.*", "a~=1.2rc1": "a~=1.2rc1",
-		"/x/y": "/x/y", "git+https://e.org/x@v1": "git+https://e.org/x@v1",
-		"a==*": "back", "a~=1": "back", "a>1.*": "back", "a;x": "back", "a @ http://x": "back", "": "back", "a b": "back", "a==1,==1": "back", "a===1": "back", "a==1+x": "back",
-		"distribute": "back", "a[x,x]": "back", "a[]": "back",
-	} {
-		p, err := parsePip(in)
-		got := "back"
-		if err == nil {
-			got = p.text
-		}
-		if got != want {
-			t.Errorf("%q: %q, want %q", in, got, want)
-		}
-	}
-}
-
-func TestPipNames(t *testing.T) {
-	for in, want := range map[string]string{
-		"django>1.11.1|<1.11.3|ipaddress|x>1|<2": "django>1.11.1,<1.11.3|ipaddress|x>1,<2",
-		"a>1,<2,b":                               "a>1,<2|b",
-		"a[x,y]>1,c":                             "a[x,y]>1|c",
-		"a[x|y]|c":                               "a[x,y]|c",
-		"":                                       "",
-	} {
-		if got := strings.Join(pipNames(strings.Split(in, "|")), "|"); got != want {
-			t.Errorf("%q: %q, want %q", in, got, want)
-		}
-	}
-}
-
-func TestPipTakes(t *testing.T) {
-	for in, want := range map[string]string{
-		"a 1": "yes", "a==1 1.0": "yes", "a==1.0.0 1": "yes", "a==1.1 1": "no", "a==1.* 1.5.2": "yes", "a==1.* 10": "no", "a!=1.* 1": "no", "a>=1.9 1.10": "yes", "a<2,>1 1.5": "yes",
-		"a<2,>1 1.0": "no", "a~=1.4.2 1.4.9": "yes", "a~=1.4.2 1.5": "no", "a~=1.4 1.9": "yes", "a~=1.4 2.0": "no", "a>=1 1.0rc1": "unsure", "a==1rc1 1": "unsure", "a x": "yes",
-	} {
-		words := strings.Fields(in)
-		p, err := parsePip(words[0])
-		must(t, err)
-		takes, ok := p.takes(words[1])
-		got := map[bool]string{true: "yes", false: "no"}[takes]
-		if !ok {
-			got = "unsure"
-		}
-		if got != want {
-			t.Errorf("%s: %s, want %s", in, got, want)
-		}
-	}
-}
-
-// TestPipTextIsPackagings has the packaging library write what parsePip writes.
-func TestPipTextIsPackagings(t *testing.T) {
-	d := newDiffer(t)
-	const script = "import sys\nfrom packaging.requirements import Requirement\nfor l in sys.argv[1:]:\n    r = Requirement(l)\n    print(str(r), r.specifier.contains('1.10.0', prereleases=True))"
-	in := []string{"a", "A.b_c", "a>=1", "a >= 1 , <2,!=1.5", "a[y, x]==1.*", "a~=1.2", "a [z] <3, >1.9, ~=1.10", "a==1.10", "a!=1.1.*", "a<1.9", "a>1.10"}
-	out, err := exec.Command(d.core.Python, append([]string{"-c", script}, in...)...).CombinedOutput()
-	if err != nil {
-		t.Fatalf("expected ansible-core's interpreter to have packaging: %v: %s", err, out)
-	}
-	for i, line := range strings.Split(strings.TrimSpace(string(out)), "\n") {
-		p, err := parsePip(in[i])
-		must(t, err)
-		takes, ok := p.takes("1.10.0")
-		if got := fmt.Sprint(p.text, " ", map[bool]string{true: "True", false: "False"}[takes && ok]); got != line {
-			t.Errorf("%s: %s, want %s", in[i], got, line)
-		}
-	}
-}
-
-func FuzzParsePip(f *testing.F) {
-	f.Add("a[x,y]>=1.0,<2", "1.5")
-	f.Fuzz(func(t *testing.T, s, version string) {
-		pipNames([]string{s, version})
-		p, err := parsePip(s)
-		if err != nil {
-			return
-		}
-		_, _ = p.takes(version)
-		again, err := parsePip(p.text)
-		if err != nil || again.text != p.text || again.name != p.name {
-			t.Errorf("%q is written %q, which is not read so", s, p.text)
-		}
-	})
 }

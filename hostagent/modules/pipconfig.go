@@ -53,11 +53,11 @@ func (p *pipTask) configuration() []string {
 		files = append(files, own)
 	}
 	for _, f := range files {
-		if home == "" || !filepath.IsAbs(f) || exists(f) && !p.allLines(f, harmlessPipSetting) {
+		if home == "" || !filepath.IsAbs(f) || Exists(f) && !p.allLines(f, harmlessPipSetting) {
 			return nil
 		}
 	}
-	if list := deref(p.a.Requirements); list != "" {
+	if list := Deref(p.a.Requirements); list != "" {
 		easy := func(line string) bool { return pipEasy.MatchString(line) && !pipArchive.MatchString(line) }
 		if strings.ContainsAny(list, "~$:") || !p.allLines(py.Join(p.dir, list), easy) {
 			return nil
@@ -69,10 +69,10 @@ func (p *pipTask) configuration() []string {
 
 // allLines reports whether a regular file can be read and has only lines that ok accepts.
 func (p *pipTask) allLines(path string, ok func(line string) bool) bool {
-	if !isFile(path) {
+	if !IsFile(path) {
 		return false
 	}
-	b, err := p.readEdited(path)
+	b, err := p.ReadEdited(path)
 	return err == nil && !slices.ContainsFunc(py.SplitLines(string(b), false), func(line string) bool { return !ok(line) })
 }
 
@@ -106,9 +106,9 @@ func (p *pipTask) plainVariables() bool {
 // plainProgram reports whether the command is pip itself, run by the interpreter that p.path is of.
 func (p *pipTask) plainProgram() bool {
 	if p.venv == "" { // with -m, Python looks in the working directory first
-		return hostenv.Compiled(p.pip[0]) && !exists(p.dir+"/pip") && !exists(p.dir+"/pip.py")
+		return hostenv.Compiled(p.pip[0]) && !Exists(p.dir+"/pip") && !Exists(p.dir+"/pip.py")
 	}
-	b, err := p.readEdited(p.pip[0])
+	b, err := p.ReadEdited(p.pip[0])
 	first, rest, _ := strings.Cut(string(b), "\n")
 	python, script := strings.CutPrefix(first, "#!")
 	bin := filepath.Join(p.venv, "bin")

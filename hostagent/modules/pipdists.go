@@ -26,7 +26,7 @@ func pipInstalled(dirs []string) pipList {
 			case ".dist-info":
 				name, version = packageMetadata(filepath.Join(path, "METADATA"))
 			case ".egg-info":
-				if isDir(path) {
+				if IsDir(path) {
 					path = filepath.Join(path, "PKG-INFO")
 				}
 				name, version = packageMetadata(path)

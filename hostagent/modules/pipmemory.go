@@ -25,7 +25,7 @@ var pipMemory struct {
 }
 
 type pipSaid struct {
-	ran   *ran
+	ran   *Ran
 	until time.Time // after which pip may say more; zero: never
 }
 
@@ -38,7 +38,7 @@ const (
 // startOnce is start for a command that need not run again where its output would be the
 // same. Where packages are to be installed, quiet tells that only missing ones were asked
 // for.
-func (p *pipTask) startOnce(cmd, env []string, quiet bool) (*ran, error) {
+func (p *pipTask) startOnce(cmd, env []string, quiet bool) (*Ran, error) {
 	key := ""
 	if quiet {
 		key = p.inputs(cmd, env)
@@ -50,13 +50,13 @@ func (p *pipTask) startOnce(cmd, env []string, quiet bool) (*ran, error) {
 		return said.ran, nil
 	}
 	r, err := p.start(cmd, env)
-	if err != nil || key == "" || r.rc != 0 || len(r.stdout)+len(r.stderr) > maxPipAnswerSize {
+	if err != nil || key == "" || r.RC != 0 || len(r.Stdout)+len(r.Stderr) > maxPipAnswerSize {
 		return r, err
 	}
 	var until time.Time
 	if cmd[len(p.pip)] != "list" {
 		ok := false
-		if until, ok = p.noticesUntil(); !ok || !onlySatisfied(string(r.stdout)) {
+		if until, ok = p.noticesUntil(); !ok || !onlySatisfied(string(r.Stdout)) {
 			return r, nil
 		}
 	}
@@ -108,7 +108,7 @@ func (p *pipTask) inputs(cmd, env []string) string {
 		}
 	}
 	environ := slices.DeleteFunc(slices.Clone(p.Environ), sessionsOwn.MatchString)
-	sum := sha256.Sum256(fmt.Appendf(nil, "%d %q %q %q %q %v\n%s", os.Geteuid(), cmd, env, environ, p.dir, p.a.BreakSystem, identities(files)))
+	sum := sha256.Sum256(fmt.Appendf(nil, "%d %q %q %q %q %v\n%s", os.Geteuid(), cmd, env, environ, p.dir, p.a.BreakSystem, Identities(files)))
 	return string(sum[:])
 }
 
@@ -141,7 +141,7 @@ func (p *pipTask) noticesUntil() (until time.Time, ok bool) {
 		if len(own) == 0 {
 			continue
 		}
-		if b, err := p.readEdited(own[0] + "/INSTALLER"); err == nil && strings.TrimSpace(string(b)) != "pip" {
+		if b, err := p.ReadEdited(own[0] + "/INSTALLER"); err == nil && strings.TrimSpace(string(b)) != "pip" {
 			return time.Time{}, true // it does not look after what a distribution brings
 		}
 		break
@@ -150,7 +150,7 @@ func (p *pipTask) noticesUntil() (until time.Time, ok bool) {
 	if syscall.Stat(p.selfCheck(), &st) != nil || int(st.Uid) != os.Geteuid() {
 		return time.Time{}, false // pip uses no cache of another user's
 	}
-	b, err := p.readEdited(p.selfCheck())
+	b, err := p.ReadEdited(p.selfCheck())
 	var state struct {
 		Key  string `json:"key"`
 		Last string `json:"last_check"`

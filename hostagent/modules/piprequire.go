@@ -60,23 +60,23 @@ func parsePip(s string) (*pipPackage, error) {
 	}
 	m := pipPlain.FindStringSubmatch(s)
 	if m == nil {
-		return nil, handBack("%q is no plain requirement", s)
+		return nil, HandBack("%q is no plain requirement", s)
 	}
 	p := &pipPackage{text: m[1], name: canonicalPip(m[1])}
 	if p.name == "distribute" {
-		return nil, handBack("a package with two names")
+		return nil, HandBack("a package with two names")
 	}
 	if m[2] != "" {
 		extras := strings.Split(m[2], ",")
 		for i := range extras {
 			extras[i] = strings.TrimSpace(extras[i])
 			if !pipExtra.MatchString(extras[i]) {
-				return nil, handBack("%q is no plain requirement", s)
+				return nil, HandBack("%q is no plain requirement", s)
 			}
 		}
 		slices.Sort(extras)
 		if len(slices.Compact(extras)) < len(extras) {
-			return nil, handBack("an extra twice")
+			return nil, HandBack("an extra twice")
 		}
 		p.text += "[" + strings.Join(extras, ",") + "]"
 	}
@@ -87,13 +87,13 @@ func parsePip(s string) (*pipPackage, error) {
 	for _, c := range strings.Split(m[3], ",") {
 		c := pipCondition.FindStringSubmatch(c)
 		if c == nil {
-			return nil, handBack("%q is no plain requirement", s)
+			return nil, HandBack("%q is no plain requirement", s)
 		}
 		spec := pipSpec{c[1], c[2]}
 		star := strings.HasSuffix(spec.version, ".*")
 		if star && (spec.op != "==" && spec.op != "!=" || strings.Contains(spec.version, ".dev")) || spec.op == "~=" && !strings.Contains(spec.version, ".") ||
 			slices.Contains(texts, c[1]+c[2]) {
-			return nil, handBack("an odd condition on the version")
+			return nil, HandBack("an odd condition on the version")
 		}
 		p.specs = append(p.specs, spec)
 		texts = append(texts, c[1]+c[2])

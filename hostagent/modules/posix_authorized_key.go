@@ -119,7 +119,7 @@ func parseAuthorizedKey(raw string, rank int) (k *authorizedKey, ok bool, err er
 		return nil, false, nil
 	}
 	if len(f) < at+2 {
-		return nil, false, handBack("a kind of key without a key")
+		return nil, false, HandBack("a kind of key without a key")
 	}
 	return &authorizedKey{
 		id: f[at+1], kind: f[at], comment: strings.Join(f[at+2:], " "), options: parseKeyOptions(strings.Join(f[:at], " ")), rank: rank,
@@ -128,7 +128,7 @@ func parseAuthorizedKey(raw string, rank int) (k *authorizedKey, ok bool, err er
 
 // keyFile is the keys of a user at work.
 type keyFile struct {
-	*call
+	*Call
 	a      *authorizedKeyArgs
 	path   string
 	before string
@@ -149,21 +149,21 @@ func (f *keyFile) drop(id string) {
 }
 
 // posixAuthorizedKey is ansible.posix.authorized_key.
-func posixAuthorizedKey(_ context.Context, c *call, a *authorizedKeyArgs) (Result, error) {
+func posixAuthorizedKey(_ context.Context, c *Call, a *authorizedKeyArgs) (Result, error) {
 	switch {
-	case selinuxOn():
-		return nil, handBack("SELinux is on")
+	case SELinuxOn():
+		return nil, HandBack("SELinux is on")
 	case strings.HasPrefix(a.Key, "http") || strings.HasPrefix(a.Key, "file"):
-		return nil, handBack("the key is somewhere else")
+		return nil, HandBack("the key is somewhere else")
 	}
-	f := &keyFile{call: c, a: a, keys: map[string]*authorizedKey{}}
+	f := &keyFile{Call: c, a: a, keys: map[string]*authorizedKey{}}
 	if err := f.place(false); err != nil {
 		return nil, err
 	}
 	if err := f.read(); err != nil {
 		return nil, err
 	}
-	c.params.Set("keyfile", f.path)
+	c.Params.Set("keyfile", f.path)
 	changed, err := f.merge()
 	if err != nil {
 		return nil, err
@@ -175,16 +175,16 @@ func posixAuthorizedKey(_ context.Context, c *call, a *authorizedKeyArgs) (Resul
 		}
 		after := f.render()
 		if c.Diff {
-			c.params.Set("diff", value.DictOf("before_header", first, "after_header", f.path, "before", f.before, "after", after))
+			c.Params.Set("diff", value.DictOf("before_header", first, "after_header", f.path, "before", f.before, "after", after))
 		}
 		if !c.Check {
 			if err := f.write(after); err != nil {
 				return nil, err
 			}
 		}
-		c.params.Set("changed", true)
+		c.Params.Set("changed", true)
 	}
-	return c.params.Clone(), nil
+	return c.Params.Clone(), nil
 }
 
 // place settles the file; with write, it is made and belongs to the user.
@@ -193,40 +193,40 @@ func (f *keyFile) place(write bool) error {
 	if f.Check && a.Path != nil {
 		f.path = *a.Path
 		if write && a.Follow {
-			f.path = realpath(f.absPath(f.path))
+			f.path = Realpath(f.AbsPath(f.path))
 		}
 		return nil
 	}
-	entry := users.entry(a.User)
+	entry := Users.Entry(a.User)
 	if entry == nil {
 		if f.Check {
-			return fail("Either user must exist or you must provide full path to key file in check mode")
+			return Fail("Either user must exist or you must provide full path to key file in check mode")
 		}
-		return fail("Failed to lookup user " + a.User + ": " + value.Repr("getpwnam(): name not found: "+value.Repr(a.User)))
+		return Fail("Failed to lookup user " + a.User + ": " + value.Repr("getpwnam(): name not found: "+value.Repr(a.User)))
 	}
 	if len(entry) != 7 {
-		return handBack("an odd entry in passwd")
+		return HandBack("an odd entry in passwd")
 	}
 	dir := py.Join(entry[5], ".ssh")
 	f.path = py.Join(dir, "authorized_keys")
 	if a.Path != nil {
 		dir, f.path = py.Dirname(*a.Path), *a.Path
 	}
-	if err := f.onlyLocal(f.path); err != nil {
+	if err := f.OnlyLocal(f.path); err != nil {
 		return err
 	}
 	uid, _ := py.Int(entry[2], 10)
 	gid, _ := py.Int(entry[3], 10)
 	o := &keyOwner{uid: int(uid), gid: int(gid), trust: a.Follow || uid == 0 || os.Geteuid() != 0}
 	for _, path := range []string{dir, f.path} {
-		if h, err := o.open(f.absPath(path)); err == nil {
+		if h, err := o.open(f.AbsPath(path)); err == nil {
 			h.Close()
 		} else if errors.Is(err, errAstray) {
 			return astray(path, a.User)
 		}
 	}
 	if write && a.Follow {
-		f.path = realpath(f.absPath(f.path))
+		f.path = Realpath(f.AbsPath(f.path))
 	}
 	if !write || f.Check {
 		return nil
@@ -240,28 +240,28 @@ func (f *keyFile) prepare(o *keyOwner, dir string) error {
 		return err
 	}
 	if f.a.ManageDir {
-		if !exists(f.absPath(dir)) {
-			if err := os.Mkdir(f.absPath(dir), 0o700); err != nil {
-				return fail("Failed to create directory " + dir + " : " + asOSError(err, dir, false).Error())
+		if !Exists(f.AbsPath(dir)) {
+			if err := os.Mkdir(f.AbsPath(dir), 0o700); err != nil {
+				return Fail("Failed to create directory " + dir + " : " + AsOSError(err, dir, false).Error())
 			}
 		}
-		switch err := o.give(f.absPath(dir), 0o700); {
+		switch err := o.give(f.AbsPath(dir), 0o700); {
 		case errors.Is(err, errAstray):
 			return astray(dir, f.a.User)
 		case err != nil:
-			return raise(asOSError(err, dir, false).Error())
+			return Raise(AsOSError(err, dir, false).Error())
 		}
 	}
-	if !exists(f.absPath(f.path)) {
+	if !Exists(f.AbsPath(f.path)) {
 		base := py.Dirname(f.path)
-		if err := os.MkdirAll(f.absPath(base), 0o777&^os.FileMode(f.umask())); err != nil {
-			return raise(asOSError(err, base, false).Error())
+		if err := os.MkdirAll(f.AbsPath(base), 0o777&^os.FileMode(f.EffectiveUmask())); err != nil {
+			return Raise(AsOSError(err, base, false).Error())
 		}
-		if err := os.WriteFile(f.absPath(f.path), nil, 0o666&^os.FileMode(f.umask())); err != nil {
-			return raise(asOSError(err, f.path, false).Error())
+		if err := os.WriteFile(f.AbsPath(f.path), nil, 0o666&^os.FileMode(f.EffectiveUmask())); err != nil {
+			return Raise(AsOSError(err, f.path, false).Error())
 		}
 	}
-	if err := o.give(f.absPath(f.path), 0o600); errors.Is(err, errAstray) {
+	if err := o.give(f.AbsPath(f.path), 0o600); errors.Is(err, errAstray) {
 		return astray(f.path, f.a.User)
 	}
 	return nil // as good as it gets without being root
@@ -271,7 +271,7 @@ func (f *keyFile) prepare(o *keyOwner, dir string) error {
 var errAstray = errors.New("a link leads to what is not the user's")
 
 func astray(path, user string) error {
-	return fail(path + " is a link to what is neither " + user + "'s nor beside it; with `follow` it is taken as it is")
+	return Fail(path + " is a link to what is neither " + user + "'s nor beside it; with `follow` it is taken as it is")
 }
 
 // keyOwner is who the keys belong to.
@@ -290,7 +290,7 @@ func (o *keyOwner) open(path string) (*os.File, error) {
 	var st unix.Stat_t
 	if err = unix.Fstat(fd, &st); err == nil && !o.trust && int(st.Uid) != o.uid {
 		var real string
-		above := strings.TrimRight(realpath(py.Dirname(path)), "/") + "/"
+		above := strings.TrimRight(Realpath(py.Dirname(path)), "/") + "/"
 		if real, err = os.Readlink(heldPath(h)); err == nil && !strings.HasPrefix(real, above) {
 			err = errAstray
 		}
@@ -318,12 +318,12 @@ func (o *keyOwner) give(path string, mode os.FileMode) error {
 }
 
 func (f *keyFile) read() error {
-	if !isFile(f.absPath(f.path)) {
+	if !IsFile(f.AbsPath(f.path)) {
 		return nil
 	}
-	text, err := f.readPlain(f.path)
+	text, err := f.ReadPlain(f.path)
 	if err != nil {
-		return handBack("reading the file: %v", err)
+		return HandBack("reading the file: %v", err)
 	}
 	f.before = text
 	for i, line := range py.SplitLines(f.before, true) {
@@ -355,7 +355,7 @@ func (f *keyFile) merge() (bool, error) {
 			return false, err
 		}
 		if !ok {
-			return false, fail("invalid key specified: " + line)
+			return false, Fail("invalid key specified: " + line)
 		}
 		if a.Options != nil {
 			k.options = parseKeyOptions(*a.Options)
@@ -364,7 +364,7 @@ func (f *keyFile) merge() (bool, error) {
 			k.comment = *a.Comment
 		}
 		if k.kind == "" {
-			return false, handBack("a comment as a key")
+			return false, HandBack("a comment as a key")
 		}
 		have := f.keys[k.id]
 		if a.State == "absent" {
@@ -410,15 +410,15 @@ func (f *keyFile) render() string {
 }
 
 func (f *keyFile) write(text string) error {
-	return f.put(&placement{
-		content: []byte(text), dest: f.path,
-		temp: func() (*os.File, error) {
-			tmp, err := f.tempFile("tmp")
+	return f.Put(&Placement{
+		Content: []byte(text), Dest: f.path,
+		Temp: func() (*os.File, error) {
+			tmp, err := f.TempFile("tmp")
 			if err != nil {
-				return nil, raise(asOSError(err, f.tempDir(), false).Error())
+				return nil, Raise(AsOSError(err, f.TempDir(), false).Error())
 			}
 			return tmp, nil
 		},
-		failed: failedWrite,
+		Failed: failedWrite,
 	})
 }

@@ -33,7 +33,7 @@ func mountRules(s *argspec.Spec) {
 
 // fstabRun is one line of fstab.
 type fstabRun struct {
-	*call
+	*Call
 	a                               *mountArgs
 	src, fstype, opts, dump, passno string
 	file                            string
@@ -41,8 +41,8 @@ type fstabRun struct {
 }
 
 // posixMount is ansible.posix.mount where nothing is mounted or unmounted.
-func posixMount(ctx context.Context, c *call, a *mountArgs) (Result, error) {
-	m := &fstabRun{call: c, a: a, opts: "defaults", dump: "0", passno: "0", file: "/etc/fstab"}
+func posixMount(ctx context.Context, c *Call, a *mountArgs) (Result, error) {
+	m := &fstabRun{Call: c, a: a, opts: "defaults", dump: "0", passno: "0", file: "/etc/fstab"}
 	for _, o := range []struct {
 		to   *string
 		from *string
@@ -52,16 +52,16 @@ func posixMount(ctx context.Context, c *call, a *mountArgs) (Result, error) {
 		}
 	}
 	if !strings.HasPrefix(c.Version, "2.19.") {
-		return nil, handBack("what this ansible-core says of the module's warnings")
+		return nil, HandBack("what this ansible-core says of the module's warnings")
 	}
 	noauto := strings.Contains(","+m.opts+",", ",noauto,")
 	switch {
 	case a.OptsNoLog:
-		return nil, handBack("options that are not to be shown")
+		return nil, HandBack("options that are not to be shown")
 	case a.Boot && noauto:
-		return nil, handBack("noauto and boot")
+		return nil, HandBack("noauto and boot")
 	case a.State == "ephemeral" || a.State == "remounted":
-		return nil, handBack("something is to be mounted")
+		return nil, HandBack("something is to be mounted")
 	}
 	boot := "yes"
 	if !a.Boot {
@@ -74,7 +74,7 @@ func posixMount(ctx context.Context, c *call, a *mountArgs) (Result, error) {
 	}
 	res := value.DictOf("changed", false, "name", a.Path, "opts", m.opts, "dump", m.dump, "passno", m.passno, "fstab", m.file, "boot", boot, "backup_file", "", "warnings", value.ListOf())
 	// The module passes an empty list of warnings, which is deprecated.
-	c.deprecations = append(c.deprecations, value.DictOf(
+	c.Deprecations = append(c.Deprecations, value.DictOf(
 		"msg", "Passing `warnings` to `exit_json` or `fail_json` is deprecated.", "help_text", "Use `AnsibleModule.warn` instead.",
 		"deprecator", value.DictOf("resolved_name", "ansible.builtin", "type", nil), "collection_name", "ansible.builtin", "version", "2.23"))
 	if a.Src != nil {
@@ -92,21 +92,21 @@ func posixMount(ctx context.Context, c *call, a *mountArgs) (Result, error) {
 	case "absent", "absent_from_fstab":
 		changed = m.unset(text)
 	case "unmounted":
-		changed = c.mounted(a.Path)
+		changed = isMounted(c, a.Path)
 	}
 	switch a.State {
 	case "mounted":
-		if !c.mounted(a.Path) {
+		if !isMounted(c, a.Path) {
 			if !c.Check {
-				return nil, handBack("it is to be mounted")
+				return nil, HandBack("it is to be mounted")
 			}
 			changed = true
 		} else if changed && !c.Check {
-			return nil, handBack("it is to be remounted")
+			return nil, HandBack("it is to be remounted")
 		}
 	case "absent", "unmounted":
 		if changed && !c.Check {
-			return nil, handBack("it is to be unmounted")
+			return nil, HandBack("it is to be unmounted")
 		}
 	}
 	res.Set("changed", changed)
@@ -117,7 +117,7 @@ func posixMount(ctx context.Context, c *call, a *mountArgs) (Result, error) {
 		return nil, err
 	}
 	if a.Backup {
-		name, err := c.backupLocal(ctx, m.file)
+		name, err := c.BackupLocal(ctx, m.file)
 		if err != nil {
 			return nil, err
 		}
@@ -125,31 +125,31 @@ func posixMount(ctx context.Context, c *call, a *mountArgs) (Result, error) {
 			res.Set("backup_file", name)
 		}
 	}
-	f, err := os.OpenFile(c.absPath(m.file), os.O_WRONLY|os.O_TRUNC, 0)
+	f, err := os.OpenFile(c.AbsPath(m.file), os.O_WRONLY|os.O_TRUNC, 0)
 	if err != nil {
-		return nil, raise(asOSError(err, m.file, false).Error())
+		return nil, Raise(AsOSError(err, m.file, false).Error())
 	}
 	defer f.Close()
 	if _, err := f.WriteString(m.out.String()); err != nil {
-		return nil, raise(asOSError(err, "", false).Error())
+		return nil, Raise(AsOSError(err, "", false).Error())
 	}
 	return res, nil
 }
 
 func (m *fstabRun) read() (string, error) {
-	text, err := m.readPlain(m.file)
+	text, err := m.ReadPlain(m.file)
 	if err != nil {
-		return "", handBack("reading fstab: %v", err)
+		return "", HandBack("reading fstab: %v", err)
 	}
 	return text, nil
 }
 
-// mounted reports whether something is mounted on a directory.
-func (c *call) mounted(path string) bool {
+// isMounted reports whether something is mounted on a directory.
+func isMounted(c *Call, path string) bool {
 	var st, up syscall.Stat_t
-	p := c.absPath(path)
+	p := c.AbsPath(path)
 	if syscall.Lstat(p, &st) == nil && st.Mode&syscall.S_IFMT != syscall.S_IFLNK &&
-		syscall.Lstat(realpath(p+"/.."), &up) == nil && (st.Dev != up.Dev || st.Ino == up.Ino) {
+		syscall.Lstat(Realpath(p+"/.."), &up) == nil && (st.Dev != up.Dev || st.Ino == up.Ino) {
 		return true
 	}
 	b, err := os.ReadFile("/proc/self/mountinfo")
@@ -191,7 +191,7 @@ func (m *fstabRun) set(text string) (bool, error) {
 			continue
 		}
 		if strings.Contains(bare, "#") {
-			return false, handBack("a line of fstab has a comment in it") // versions of the collection differ
+			return false, HandBack("a line of fstab has a comment in it") // versions of the collection differ
 		}
 		f := py.Words(line)
 		if len(f) < 4 || len(f) > 6 || m.other(f) {

@@ -29,7 +29,7 @@ func sysctlRules(s *argspec.Spec) {
 
 // sysctlRun is one setting of the kernel.
 type sysctlRun struct {
-	*call
+	*Call
 	ctx   context.Context
 	a     *sysctlArgs
 	bin   string
@@ -43,22 +43,22 @@ type sysctlRun struct {
 var sysctlC = []string{"LANG=C", "LC_ALL=C", "LC_MESSAGES=C"}
 
 // posixSysctl is ansible.posix.sysctl.
-func posixSysctl(ctx context.Context, c *call, a *sysctlArgs) (Result, error) {
+func posixSysctl(ctx context.Context, c *Call, a *sysctlArgs) (Result, error) {
 	switch {
 	case a.Name == "":
-		return nil, fail("name cannot be blank")
+		return nil, Fail("name cannot be blank")
 	case a.State == "present" && a.Value != nil && *a.Value == "":
-		return nil, fail("value cannot be blank")
+		return nil, Fail("value cannot be blank")
 	}
-	s := &sysctlRun{call: c, ctx: ctx, a: a, file: map[string]string{}}
+	s := &sysctlRun{Call: c, ctx: ctx, a: a, file: map[string]string{}}
 	var err error
-	if s.bin, err = c.needBin("sysctl"); err != nil {
+	if s.bin, err = c.NeedBin("sysctl"); err != nil {
 		return nil, err
 	}
 	a.Name = py.Strip(a.Name)
 	s.value = sysctlValue(a.Value)
 	if strings.ContainsAny(a.Name, "'\"\\ \t\n$~") || strings.ContainsAny(s.value, "'\"\\$~") {
-		return nil, handBack("a setting that needs quoting")
+		return nil, HandBack("a setting that needs quoting")
 	}
 	if err := s.current(); err != nil {
 		return nil, err
@@ -66,8 +66,8 @@ func posixSysctl(ctx context.Context, c *call, a *sysctlArgs) (Result, error) {
 	if err := s.read(); err != nil {
 		return nil, err
 	}
-	c.params.Set("name", a.Name)
-	c.params.Set("value", s.value)
+	c.Params.Set("name", a.Name)
+	c.Params.Set("value", s.value)
 	changed, write, set := s.decide()
 	if !c.Check {
 		if err := s.act(changed, write, set); err != nil {
@@ -103,27 +103,27 @@ func (s *sysctlRun) current() error {
 			return nil
 		}
 	}
-	r, err := s.run(s.ctx, &command{argv: []string{s.bin, "-e", "-n", s.a.Name}, env: sysctlC, reads: true})
+	r, err := s.Run(s.ctx, &Command{Argv: []string{s.bin, "-e", "-n", s.a.Name}, Env: sysctlC, Reads: true})
 	if err != nil {
-		return commandFailed(err, []string{s.bin})
+		return CommandFailed(err, []string{s.bin})
 	}
-	if r.rc == 0 {
-		text := string(r.stdout)
+	if r.RC == 0 {
+		text := string(r.Stdout)
 		s.now = &text
 	}
 	return nil
 }
 
 func (s *sysctlRun) read() error {
-	if !isFile(s.absPath(s.a.File)) {
+	if !IsFile(s.AbsPath(s.a.File)) {
 		return nil
 	}
-	text, err := s.readPlain(s.a.File)
+	text, err := s.ReadPlain(s.a.File)
 	switch {
-	case isHandBack(err):
+	case IsHandBack(err):
 		return err
 	case err != nil:
-		return fail("Failed to open " + s.a.File + ": " + asOSError(err, s.a.File, false).Error())
+		return Fail("Failed to open " + s.a.File + ": " + AsOSError(err, s.a.File, false).Error())
 	}
 	for line := range strings.Lines(text) {
 		line = py.Strip(line)
@@ -171,12 +171,12 @@ func (s *sysctlRun) act(changed, write, set bool) error {
 		if s.a.Ignore {
 			words = append(words, "-e")
 		}
-		r, err := s.run(s.ctx, &command{argv: append(words, "-w", s.a.Name+"="+v), env: sysctlC})
+		r, err := s.Run(s.ctx, &Command{Argv: append(words, "-w", s.a.Name+"="+v), Env: sysctlC})
 		if err != nil {
-			return commandFailed(err, words)
+			return CommandFailed(err, words)
 		}
-		if r.rc != 0 || sysctlError.Match(r.stderr) {
-			return fail("setting " + s.a.Name + " failed: " + string(r.stdout) + string(r.stderr))
+		if r.RC != 0 || sysctlError.Match(r.Stderr) {
+			return Fail("setting " + s.a.Name + " failed: " + string(r.Stdout) + string(r.Stderr))
 		}
 	}
 	if write {
@@ -191,12 +191,12 @@ func (s *sysctlRun) act(changed, write, set bool) error {
 	if s.a.Ignore {
 		words = []string{s.bin, "-e", "-p", s.a.File}
 	}
-	r, err := s.run(s.ctx, &command{argv: words, env: sysctlC})
+	r, err := s.Run(s.ctx, &Command{Argv: words, Env: sysctlC})
 	if err != nil {
-		return commandFailed(err, words)
+		return CommandFailed(err, words)
 	}
-	if r.rc != 0 || sysctlError.Match(r.stderr) {
-		return fail("Failed to reload sysctl: " + string(r.stdout) + string(r.stderr))
+	if r.RC != 0 || sysctlError.Match(r.Stderr) {
+		return Fail("Failed to reload sysctl: " + string(r.Stdout) + string(r.Stderr))
 	}
 	return nil
 }
@@ -231,21 +231,21 @@ func (s *sysctlRun) write() error {
 	if !seen[s.a.Name] && s.a.State == "present" {
 		out.WriteString(s.a.Name + "=" + s.value + "\n")
 	}
-	real := realpath(s.absPath(s.a.File))
-	return s.put(&placement{
-		content: []byte(out.String()), dest: real,
-		temp: func() (*os.File, error) {
-			f, err := tempFileIn(filepath.Dir(real), ".ansible_m_sysctl_", ".conf")
+	real := Realpath(s.AbsPath(s.a.File))
+	return s.Put(&Placement{
+		Content: []byte(out.String()), Dest: real,
+		Temp: func() (*os.File, error) {
+			f, err := TempFileIn(filepath.Dir(real), ".ansible_m_sysctl_", ".conf")
 			if err != nil {
-				return nil, raise(asOSError(err, filepath.Dir(real)+"/.ansible_m_sysctl_"+randomName()+".conf", false).Error())
+				return nil, Raise(AsOSError(err, filepath.Dir(real)+"/.ansible_m_sysctl_"+RandomName()+".conf", false).Error())
 			}
 			return f, nil
 		},
-		failed: failedWrite,
+		Failed: failedWrite,
 	})
 }
 
 // failedWrite is how modules of ansible.posix end whose temporary file cannot be written.
 func failedWrite(err error, tmp string) error {
-	return fail("Failed to write to file " + tmp + ": " + asOSError(err, "", false).Error())
+	return Fail("Failed to write to file " + tmp + ": " + AsOSError(err, "", false).Error())
 }

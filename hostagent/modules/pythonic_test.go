@@ -58,7 +58,7 @@ func ours(kind, a, b string) any {
 		}
 		return float64(m)
 	case "octal":
-		if n, ok := octal(a); ok {
+		if n, ok := Octal(a); ok {
 			return float64(n)
 		}
 		return "ValueError"

@@ -37,10 +37,10 @@ var pythonInstalls struct {
 // maxPythons bounds the cached answers.
 const maxPythons = 32
 
-// pythonInstall asks an interpreter where its packages are.
-func (c *call) pythonInstall(ctx context.Context, interpreter string) (*pythonInstall, error) {
+// inspectPython asks an interpreter where its packages are.
+func inspectPython(ctx context.Context, c *Call, interpreter string) (*pythonInstall, error) {
 	if _, err := os.Stat(interpreter); err != nil || !strings.HasPrefix(interpreter, "/") {
-		return nil, handBack("no interpreter found")
+		return nil, HandBack("no interpreter found")
 	}
 	start := python.NewPool(python.Options{Cache: c.Cache}).Inspect(ctx, &python.Request{Interpreter: interpreter, Environ: c.Environ, Cwd: c.Cwd})
 	key := start.Key
@@ -50,16 +50,16 @@ func (c *call) pythonInstall(ctx context.Context, interpreter string) (*pythonIn
 	if in != nil && !c.NoFastPaths && start.Same(in.start) {
 		return in, nil
 	}
-	r, err := c.run(ctx, &command{argv: []string{interpreter, "-B", "-c", pythonQuestion}, reads: true})
+	r, err := c.Run(ctx, &Command{Argv: []string{interpreter, "-B", "-c", pythonQuestion}, Reads: true})
 	if ctx.Err() != nil {
 		return nil, err
 	}
-	if err != nil || r.rc != 0 {
-		return nil, handBack("%s does not tell of its packages", interpreter)
+	if err != nil || r.RC != 0 {
+		return nil, HandBack("%s does not tell of its packages", interpreter)
 	}
-	lines := strings.Split(strings.TrimSuffix(string(r.stdout), "\n"), "\n")
+	lines := strings.Split(strings.TrimSuffix(string(r.Stdout), "\n"), "\n")
 	if len(lines) < 5 {
-		return nil, handBack("%s does not tell of its packages", interpreter)
+		return nil, HandBack("%s does not tell of its packages", interpreter)
 	}
 	in = &pythonInstall{lines[0], lines[1], lines[2], lines[3], lines[4:], start}
 	pythonInstalls.Lock()
@@ -69,17 +69,4 @@ func (c *call) pythonInstall(ctx context.Context, interpreter string) (*pythonIn
 	}
 	pythonInstalls.known[key] = in
 	return in, nil
-}
-
-// identities is what files, and those that are missing, are like.
-func identities(paths []string) string {
-	var b strings.Builder
-	for _, p := range paths {
-		b.WriteString(p)
-		if info, err := os.Stat(p); err == nil {
-			b.WriteString(" " + identity(info))
-		}
-		b.WriteByte('\n')
-	}
-	return b.String()
 }

@@ -17,15 +17,15 @@ import (
 // are checked, and the result has only rc, stdout and stderr. An argument other
 // than these is a staged file: its path replaces its name in the line.
 func rawModule(ctx context.Context, env *Env, args *value.Dict) (Result, error) {
-	return runRaw(ctx, env, args, proc.Launch{Login: env.Environ})
+	return RunRaw(ctx, env, args, proc.Launch{Login: env.Environ})
 }
 
 // chdirPrefix matches how the script action begins a line for its option chdir.
 var chdirPrefix = lazyregexp.New(`^cd (?:[^\s'"]|'[^']*'|"'")+ && `)
 
-// runRaw is rawModule with the task's environment apart from the login's. A shell in launch replaces
+// RunRaw is rawModule with the task's environment apart from the login's. A shell in launch replaces
 // the argument executable.
-func runRaw(ctx context.Context, env *Env, args *value.Dict, launch proc.Launch) (Result, error) {
+func RunRaw(ctx context.Context, env *Env, args *value.Dict, launch proc.Launch) (Result, error) {
 	line, _ := args.Str("_raw_params")
 	shell, _ := args.Str("executable")
 	for k, v := range args.All() {
@@ -33,7 +33,7 @@ func runRaw(ctx context.Context, env *Env, args *value.Dict, launch proc.Launch)
 		path, ok := value.Text(v)
 		if ok && name != "" && name != "_raw_params" && name != "executable" {
 			line = strings.ReplaceAll(line, name, path)
-			if dir := env.tmpdir(); dir != "" && strings.HasPrefix(path, dir+"/") { // staged: a script to run
+			if dir := env.StagingDir(); dir != "" && strings.HasPrefix(path, dir+"/") { // staged: a script to run
 				if err := makeExecutable(path); err != nil {
 					return nil, fmt.Errorf("making a staged file executable: %w", err)
 				}
@@ -43,28 +43,28 @@ func runRaw(ctx context.Context, env *Env, args *value.Dict, launch proc.Launch)
 	launch.Shell = cmp.Or(launch.Shell, shell)
 	chdir := chdirPrefix.FindString(line)
 	argv, environ, input := launch.Command(chdir, line[len(chdir):])
-	r, err := env.run(ctx, &command{argv: argv, env: environ, bare: true, stdin: input, live: true})
-	var oe *osError
+	r, err := env.Run(ctx, &Command{Argv: argv, Env: environ, Bare: true, Stdin: input, Live: true})
+	var oe *OSError
 	if errors.As(err, &oe) {
 		return value.DictOf("rc", int64(127), "stdout", "", "stderr", "/bin/sh: 1: "+argv[0]+": "+shellWords(oe)+"\n"), nil
 	}
 	if err != nil {
 		return nil, err
 	}
-	if env.truncated {
-		return nil, errTooLarge
+	if env.Truncated {
+		return nil, ErrTooLarge
 	}
-	if r.rc < 0 {
-		r.rc = 128 - r.rc // as the shell between would say
+	if r.RC < 0 {
+		r.RC = 128 - r.RC // as the shell between would say
 	}
-	return value.DictOf("rc", int64(r.rc), "stdout", string(r.stdout), "stderr", string(r.stderr)), nil
+	return value.DictOf("rc", int64(r.RC), "stdout", string(r.Stdout), "stderr", string(r.Stderr)), nil
 }
 
-func shellWords(e *osError) string {
-	if e.errno == 2 {
+func shellWords(e *OSError) string {
+	if e.Errno == 2 {
 		return "not found"
 	}
-	return value.Strerror(e.errno)
+	return value.Strerror(e.Errno)
 }
 
 // makeExecutable replaces a staged file with an executable copy. A process that was forked

@@ -18,7 +18,7 @@ type rpmPackages struct{ names, provides map[string]bool }
 // rpmDB is the database of installed packages, read once per change.
 var rpmDB rpmCache
 
-type rpmCache struct{ memo[*rpmPackages] }
+type rpmCache struct{ Memo[*rpmPackages] }
 
 // rpmFiles are the places of rpm's database since version 4; the first that exists counts.
 // Only that of SQLite is read here; for the others rpm is asked.
@@ -30,18 +30,18 @@ var rpmFiles = []string{"/var/lib/rpm/rpmdb.sqlite", "/usr/lib/sysimage/rpm/rpmd
 const maxRPM = 1 << 20
 
 // installed reads the database, or has rpm list it, if it changed.
-func (r *rpmCache) installed(ctx context.Context, c *call) (*rpmPackages, error) {
-	if err := c.rpmElsewhere(); err != nil {
+func (r *rpmCache) installed(ctx context.Context, c *Call) (*rpmPackages, error) {
+	if err := rpmElsewhere(c); err != nil {
 		return nil, err
 	}
-	path, stamp := rpmStamp()
+	path, stamp := RPMStamp()
 	if path == "" {
 		return nil, errors.New("there is no rpm database")
 	}
-	return r.get(stamp.key(), func() (*rpmPackages, error) { return readInstalled(ctx, c, path, stamp) })
+	return r.Get(stamp.key(), func() (*rpmPackages, error) { return readInstalled(ctx, c, path, stamp) })
 }
 
-func readInstalled(ctx context.Context, c *call, path string, stamp rpmState) (*rpmPackages, error) {
+func readInstalled(ctx context.Context, c *Call, path string, stamp rpmState) (*rpmPackages, error) {
 	p, err := readRPM(path)
 	if err != nil {
 		if p, err = listRPM(ctx, c); err != nil {
@@ -51,21 +51,21 @@ func readInstalled(ctx context.Context, c *call, path string, stamp rpmState) (*
 	if len(p.names) == 0 {
 		return nil, errors.New("the rpm database is empty")
 	}
-	if _, now := rpmStamp(); now != stamp {
+	if _, now := RPMStamp(); now != stamp {
 		return nil, errors.New("the rpm database is being changed")
 	}
 	return p, nil
 }
 
 // rpmElsewhere is an error where rpm is configured to use another place.
-func (c *call) rpmElsewhere() error {
-	if bin, ok := c.binPath("rpm"); ok && !hostenv.SystemBinary(bin) || c.Getenv("RPM_CONFIGDIR") != "" {
+func rpmElsewhere(c *Call) error {
+	if bin, ok := c.BinPath("rpm"); ok && !hostenv.SystemBinary(bin) || c.Getenv("RPM_CONFIGDIR") != "" {
 		return errors.New("rpm may be a wrapper, or RPM_CONFIGDIR is set")
 	}
 	home := c.Getenv("HOME")
 	files, _ := filepath.Glob("/etc/rpm/macros*")
 	for _, f := range append(files, home+"/.rpmmacros", home+"/.config/rpm/macros") {
-		if b, err := c.readEdited(f); isHandBack(err) || strings.Contains(string(b), "_dbpath") {
+		if b, err := c.ReadEdited(f); IsHandBack(err) || strings.Contains(string(b), "_dbpath") {
 			return fmt.Errorf("%s sets the database's path", f)
 		}
 	}
@@ -77,8 +77,8 @@ type rpmState [3]fileid.ID
 
 func (s rpmState) key() string { return fmt.Sprint(s[0].Key(), s[1].Key(), s[2].Key()) }
 
-// rpmStamp returns the database's file and its state.
-func rpmStamp() (path string, stamp rpmState) {
+// RPMStamp returns the database's file and its state.
+func RPMStamp() (path string, stamp rpmState) {
 	for _, f := range rpmFiles {
 		if stamp[0] = fileid.Stat(f); stamp[0] == (fileid.ID{}) {
 			continue
@@ -133,20 +133,20 @@ func readRPM(path string) (*rpmPackages, error) {
 }
 
 // listRPM has rpm list the database: a second on a host of many packages.
-func listRPM(ctx context.Context, c *call) (*rpmPackages, error) {
-	bin, ok := c.binPath("rpm")
+func listRPM(ctx context.Context, c *Call) (*rpmPackages, error) {
+	bin, ok := c.BinPath("rpm")
 	if !ok {
 		return nil, errors.New("there is no rpm")
 	}
-	r, err := c.run(ctx, &command{argv: []string{bin, "-qa", "--qf", `=%{NAME}\n[%{PROVIDENAME}\n]`}, env: []string{"LC_ALL=C"}, reads: true})
+	r, err := c.Run(ctx, &Command{Argv: []string{bin, "-qa", "--qf", `=%{NAME}\n[%{PROVIDENAME}\n]`}, Env: []string{"LC_ALL=C"}, Reads: true})
 	if err != nil {
 		return nil, fmt.Errorf("running rpm: %w", err)
 	}
-	if r.rc != 0 || len(r.stderr) > 0 {
+	if r.RC != 0 || len(r.Stderr) > 0 {
 		return nil, errors.New("rpm cannot list the packages")
 	}
 	p := &rpmPackages{names: map[string]bool{}, provides: map[string]bool{}}
-	for line := range strings.Lines(string(r.stdout)) {
+	for line := range strings.Lines(string(r.Stdout)) {
 		line = strings.TrimSuffix(line, "\n")
 		if name, is := strings.CutPrefix(line, "="); is {
 			p.names[name] = true

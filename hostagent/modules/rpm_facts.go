@@ -11,28 +11,28 @@ import (
 
 // rpmFacts are the installed packages as package_facts shows them, read once
 // per change.
-var rpmFacts memo[*value.Dict]
+var rpmFacts Memo[*value.Dict]
 
 // rpmPackageFacts has rpm list the packages, in the order in which its library gives them.
-func rpmPackageFacts(ctx context.Context, c *call) (*value.Dict, error) {
+func rpmPackageFacts(ctx context.Context, c *Call) (*value.Dict, error) {
 	installed, err := rpmDB.installed(ctx, c)
 	if err != nil {
 		return nil, err
 	}
-	bin, ok := c.binPath("rpm")
+	bin, ok := c.BinPath("rpm")
 	if !ok || !installed.names["python3-rpm"] && !debHas("python3-rpm") {
 		return nil, errors.New("rpm or python3-rpm is not installed")
 	}
-	_, stamp := rpmStamp()
-	return rpmFacts.get(stamp.key(), func() (*value.Dict, error) {
-		ran, err := c.run(ctx, &command{argv: []string{bin, "-qa", "--qf", `%{NAME}\t%{VERSION}\t%{RELEASE}\t%{EPOCH}\t%{ARCH}\n`}, env: []string{"LC_ALL=C"}, reads: true})
+	_, stamp := RPMStamp()
+	return rpmFacts.Get(stamp.key(), func() (*value.Dict, error) {
+		ran, err := c.Run(ctx, &Command{Argv: []string{bin, "-qa", "--qf", `%{NAME}\t%{VERSION}\t%{RELEASE}\t%{EPOCH}\t%{ARCH}\n`}, Env: []string{"LC_ALL=C"}, Reads: true})
 		switch {
 		case err != nil:
 			return nil, fmt.Errorf("running rpm: %w", err)
-		case ran.rc != 0 || len(ran.stderr) > 0:
+		case ran.RC != 0 || len(ran.Stderr) > 0:
 			return nil, errors.New("rpm cannot list the packages")
 		}
-		return readRPMFacts(string(ran.stdout))
+		return readRPMFacts(string(ran.Stdout))
 	})
 }
 

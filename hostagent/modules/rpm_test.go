@@ -9,15 +9,19 @@ import (
 	"testing"
 
 	"volant/internal/py/value"
+	"volant/internal/testneed"
 )
 
 // TestReadRPM compares a database as we read it with what rpm lists.
 func TestReadRPM(t *testing.T) {
-	rpmHost(t)
-	path, _ := rpmStamp()
+	SystemTier(t)
+	testneed.Programs(t, "rpmbuild", "createrepo_c")
+	t.Setenv("HOME", t.TempDir())
+	New(t).Start(t, RPMSystem)
+	path, _ := RPMStamp()
 	ours, err := readRPM(path)
 	must(t, err)
-	theirs, err := listRPM(t.Context(), &call{Env: &Env{Environ: os.Environ(), Umask: -1}})
+	theirs, err := listRPM(t.Context(), &Call{Env: &Env{Environ: os.Environ(), Umask: -1}})
 	must(t, err)
 	for what, c := range map[string][2]map[string]bool{"names": {theirs.names, ours.names}, "provides": {theirs.provides, ours.provides}} {
 		if want, got := slices.Sorted(maps.Keys(c[0])), slices.Sorted(maps.Keys(c[1])); len(want) == 0 || !slices.Equal(want, got) {
@@ -58,7 +62,7 @@ func TestListRPM(t *testing.T) {
 	dir := t.TempDir()
 	script := "#!/bin/sh\n[ \"$LC_ALL $1 $2\" = 'C -qa --qf' ] || exit 1\nprintf '=bash\\nbash\\nconfig(bash)\\n=x\\nx\\n/bin/y\\n'\n"
 	must(t, os.WriteFile(filepath.Join(dir, "rpm"), []byte(script), 0o755))
-	c := &call{Env: &Env{Environ: []string{"PATH=" + dir + ":/usr/bin:/bin"}, Umask: -1}}
+	c := &Call{Env: &Env{Environ: []string{"PATH=" + dir + ":/usr/bin:/bin"}, Umask: -1}}
 	p, err := listRPM(t.Context(), c)
 	must(t, err)
 	if !maps.Equal(p.names, map[string]bool{"bash": true, "x": true}) || len(p.provides) != 4 || !p.provides["config(bash)"] {
@@ -71,7 +75,7 @@ func TestListRPM(t *testing.T) {
 }
 
 func BenchmarkReadRPM(b *testing.B) {
-	path, _ := rpmStamp()
+	path, _ := RPMStamp()
 	if path == "" || exec.Command("rpm", "--version").Run() != nil {
 		b.Skip("no rpm database")
 	}

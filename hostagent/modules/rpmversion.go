@@ -5,9 +5,9 @@ import (
 	"strings"
 )
 
-// compareRPM compares versions of RPM packages as rpm does: the epoch, the version, the
+// CompareRPM compares versions of RPM packages as rpm does: the epoch, the version, the
 // release. It is negative where a is older. A part that one of them lacks does not count.
-func compareRPM(a, b string) int {
+func CompareRPM(a, b string) int {
 	ea, a := debEpoch(a)
 	eb, b := debEpoch(b)
 	if c := compareRPMPart(cmp.Or(ea, "0"), cmp.Or(eb, "0")); c != 0 {
@@ -24,7 +24,7 @@ func compareRPM(a, b string) int {
 // compareRPMPart compares runs of digits or letters; what separates them does not count. A
 // tilde comes before everything, the end too, and a caret before all but the end.
 func compareRPMPart(a, b string) int {
-	other := func(r rune) bool { return r != '~' && r != '^' && (r > 127 || !alphanumeric(byte(r))) }
+	other := func(r rune) bool { return r != '~' && r != '^' && (r > 127 || !Alphanumeric(byte(r))) }
 	for {
 		a, b = strings.TrimLeftFunc(a, other), strings.TrimLeftFunc(b, other)
 		for _, sign := range []byte{'~', '^'} {
@@ -44,7 +44,7 @@ func compareRPMPart(a, b string) int {
 		digits := debDigit(a[0])
 		run := func(s string) int {
 			n := 0
-			for n < len(s) && alphanumeric(s[n]) && debDigit(s[n]) == digits {
+			for n < len(s) && Alphanumeric(s[n]) && debDigit(s[n]) == digits {
 				n++
 			}
 			return n
@@ -73,5 +73,9 @@ func compareRPMPart(a, b string) int {
 // apkWords are endings of Alpine's versions that come before the version itself.
 var apkWords = strings.NewReplacer("_alpha", "~alpha", "_beta", "~beta", "_pre", "~pre", "_rc", "~rc", "_", "+")
 
-// compareApk compares versions of Alpine packages.
-func compareApk(a, b string) int { return compareDeb(apkWords.Replace(a), apkWords.Replace(b)) }
+// CompareApk compares versions of Alpine packages.
+func CompareApk(a, b string) int { return CompareDeb(apkWords.Replace(a), apkWords.Replace(b)) }
+
+func Alphanumeric(c byte) bool {
+	return c >= '0' && c <= '9' || c >= 'a' && c <= 'z' || c >= 'A' && c <= 'Z'
+}

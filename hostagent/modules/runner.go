@@ -2,8 +2,6 @@ package modules
 
 import (
 	"context"
-	"errors"
-	"fmt"
 	"log/slog"
 	"path/filepath"
 	"strings"
@@ -115,7 +113,7 @@ func (r *runner) Run(ctx context.Context, henv *subtask.Env, t *wire.Task) (*wir
 	if t.Mode != wire.ModeRun && !launch.Plain() { // even discovery would run the shell
 		return wouldAct(), nil
 	}
-	environ := coerceLocale(launch.Environ())
+	environ := CoerceLocale(launch.Environ())
 	found := discover(ctx, t.Python, launch)
 	files := watchModes(&Env{Diff: t.Diff, Environ: environ, Cwd: henv.Cwd, Umask: henv.Umask}, args)
 	out, err := r.choose(ctx, henv, t, args, environ, found)
@@ -139,99 +137,18 @@ func (r *runner) AllowsNative(ctx context.Context, henv *subtask.Env, t *wire.Ta
 		return true
 	}
 	launch := launchOf(henv.Environ, t)
-	start := r.startup(ctx, henv, t, coerceLocale(launch.Environ()), discover(ctx, t.Python, launch))
+	start := r.startup(ctx, henv, t, CoerceLocale(launch.Environ()), discover(ctx, t.Python, launch))
 	return start.Why == "" || start.Absent
-}
-
-// startup tells whether the shell and the interpreter would add anything to the Python module that a
-// native one replaces.
-func (r *runner) startup(ctx context.Context, henv *subtask.Env, t *wire.Task, environ []string, found discovery) *python.Startup {
-	if t.Python == nil || builtin(t.Module) == "async_status" { // it reads what the agent wrote, as the agent's user
-		return &python.Startup{}
-	}
-	return r.python(henv).Inspect(ctx, &python.Request{Interpreter: found.Path, Environ: environ, Cwd: henv.Cwd, Launch: launchOf(henv.Environ, t)})
-}
-
-// choose runs the module in Go. The Python module runs if there is none, if it hands the task back,
-// or if the shell or the interpreter may add something to a module.
-func (r *runner) choose(ctx context.Context, henv *subtask.Env, t *wire.Task, args *value.Dict, environ []string, found discovery) (*wire.Outcome, error) {
-	var run pythonRun
-	_, native := Table[builtin(t.Module)]
-	sent := t.Python != nil && t.Python.File != ""
-	if native = native && t.Native && (!r.opt.NoNative || !sent); native {
-		start := r.startup(ctx, henv, t, environ, found)
-		if err := ctx.Err(); err != nil {
-			return nil, err
-		}
-		if start.Why == "" || start.Absent || !sent {
-			if out, err := r.runNative(ctx, henv, t, args, environ, found, start, &run); out != nil || err != nil {
-				return out, err
-			}
-			native = false
-		} else if t.Mode != wire.ModeRun {
-			return wouldAct(), nil
-		}
-	}
-	if !sent {
-		const cure = "and the controller has no ansible-core to send. `volant setup` installs one there."
-		if run.why != "" {
-			return fault(wire.FaultInterpreter, fmt.Sprintf("The module %s needs Python for this (%s), %s", t.Module, run.why, cure)), nil
-		}
-		return fault(wire.FaultModule, fmt.Sprintf("The module %s is not built into the agent, %s", t.Module, cure)), nil
-	}
-	out, err := r.pythonWhenAllowed(ctx, henv, t, args, environ, func() (*wire.Outcome, error) {
-		return r.runPython(ctx, henv, t, args, environ, found, &run)
-	})
-	if err == nil && native && run.noInterpreter && discovered(ctx, henv, t, found.Path) {
-		// It is the shim of a version that is not active. The host counts as one without Python.
-		if out, err := r.runNative(ctx, henv, t, args, environ, discovery{}, &python.Startup{}, &run); out != nil || err != nil {
-			return out, err
-		}
-	}
-	return out, err
-}
-
-// discovered reports whether discovery would choose the interpreter, without the help of a profile.
-func discovered(ctx context.Context, henv *subtask.Env, t *wire.Task, interpreter string) bool {
-	launch := launchOf(henv.Environ, t)
-	return launch.Plain() && python.Discover(ctx, "auto", t.Python.Fallback, launch).Path == interpreter
-}
-
-// runNative runs the module in Go. If that hands the task back, it fills in back and returns nil.
-func (r *runner) runNative(ctx context.Context, henv *subtask.Env, t *wire.Task, args *value.Dict, environ []string, found discovery, start *python.Startup, back *pythonRun) (*wire.Outcome, error) {
-	short := builtin(t.Module)
-	env := r.env(henv, t, environ)
-	env.Python, env.NoPython = found.Path, env.NoPython || start.Absent
-	if start.NoLocale { // as AnsibleModule does
-		l := env.parsable(ctx)
-		env.Environ = (&proc.Launch{Login: environ, Vars: []string{"LANG=" + l, "LC_ALL=" + l, "LC_MESSAGES=" + l}}).Environ()
-	}
-	if start.Why != "" && !start.Absent {
-		env.Warn("The module ran without its interpreter, although %s. The controller has no ansible-core; `volant setup` installs one.", start.Why)
-	}
-	res, err := Table[short](ctx, env, args.Clone())
-	var h *HandBack
-	switch isBack := errors.As(err, &h); {
-	case env.refused || isBack && env.ReadOnly: // whatever the module made of that
-		return wouldAct(), nil
-	case isBack:
-		back.why, back.logged = h.Reason, env.logged
-		return nil, nil
-	case err != nil:
-		return nil, err
-	}
-	res.Set("_ansible_parsed", true)
-	return &wire.Outcome{Result: wire.Dict{Dict: res}, Path: "native", ReadOnly: readsFirst[short] && !env.acted}, nil
 }
 
 // readsAhead reports whether a sub-task can run in another mode than ModeRun: by a native
 // module that decides by reading.
 func (r *runner) readsAhead(t *wire.Task) bool {
 	sent := t.Python != nil && t.Python.File != ""
-	return t.Native && t.Async == 0 && readsFirst[builtin(t.Module)] && (!r.opt.NoNative || !sent)
+	return t.Native && t.Async == 0 && ReadsFirst[builtin(t.Module)] && (!r.opt.NoNative || !sent)
 }
 
-func wouldAct() *wire.Outcome { return fault(wire.FaultWouldAct, errWouldAct.Error()) }
+func wouldAct() *wire.Outcome { return fault(wire.FaultWouldAct, ErrWouldAct.Error()) }
 
 func fault(code wire.FaultCode, text string) *wire.Outcome {
 	return &wire.Outcome{Fault: &wire.Fault{Code: code, Text: text}}
@@ -257,8 +174,8 @@ func taskOption(t *wire.Task, name string) any {
 func (r *runner) env(henv *subtask.Env, t *wire.Task, environ []string) *Env {
 	e := &Env{
 		Name: builtin(t.Module), Check: t.Check, Diff: t.Diff, Environ: environ, Cwd: henv.Cwd, Umask: henv.Umask, Tmpdir: henv.Staging,
-		Forked: henv.Forked, Cache: henv.Cache, ReadOnly: t.Mode == wire.ModeRead, LogOnly: t.Mode == wire.ModeLog, brief: henv.Brief,
-		onLog: henv.Logged, abandoned: henv.Abandoned, NoFastPaths: t.NoFastPaths, NoPython: t.Python == nil || t.Python.File == "",
+		Forked: henv.Forked, Cache: henv.Cache, ReadOnly: t.Mode == wire.ModeRead, LogOnly: t.Mode == wire.ModeLog, Brief: henv.Brief,
+		OnLog: henv.Logged, Abandoned: henv.Abandoned, NoFastPaths: t.NoFastPaths, NoPython: t.Python == nil || t.Python.File == "",
 	}
 	if henv.Output != nil {
 		e.Output = func(stream int, p []byte) { henv.Output(uint8(stream), p) }
@@ -274,7 +191,7 @@ func (r *runner) env(henv *subtask.Env, t *wire.Task, environ []string) *Env {
 	}
 	e.Facility, _ = value.Text(taskOption(t, "syslog_facility"))
 	e.LogInfo, _ = value.Text(taskOption(t, "target_log_info"))
-	e.NoLog, e.secrets = t.Quiet(), t.Secrets
+	e.NoLog, e.Secrets = t.Quiet(), t.Secrets
 	e.IgnoreUnknown, _ = taskOption(t, "ignore_unknown_opts").(bool)
 	return e
 }
@@ -284,7 +201,7 @@ func (r *runner) raw(ctx context.Context, henv *subtask.Env, t *wire.Task, args 
 	if taskOption(t, "login_shell") == true {
 		launch.Shell, _ = proc.Getenv(launch.Login, "SHELL")
 	}
-	res, err := runRaw(ctx, r.env(henv, t, launch.Login), args, launch)
+	res, err := RunRaw(ctx, r.env(henv, t, launch.Login), args, launch)
 	if err != nil {
 		return nil, err
 	}

@@ -2,15 +2,21 @@ package modules
 
 import (
 	"context"
+	"io"
 	"os"
+	"path/filepath"
 	"strings"
+	"syscall"
 	"testing"
+	"time"
 
 	"volant/hostagent/python/coretest"
 	"volant/hostagent/subtask"
 	"volant/internal/py/value"
+	"volant/internal/testwait"
 	"volant/stage"
 	"volant/wire"
+	"volant/wire/frame"
 )
 
 // runnerRig runs tasks whose manifests are directories the test made.
@@ -113,3 +119,42 @@ func TestRunnerDiscovers(t *testing.T) {
 
 // given is a staging directory that is a known one.
 func given(dir string) func() string { return func() string { return dir } }
+
+// Without Python, lineinfile opens the pipe itself and blocks.
+func TestAbandonedModuleChangesNothing(t *testing.T) {
+	dir := t.TempDir()
+	pipe := filepath.Join(dir, "pipe")
+	must(t, syscall.Mkfifo(pipe, 0o600))
+	x, err := subtask.NewExecutor(subtask.Config{Runner: NewRunner(RunnerOptions{}), CacheDir: dir + "/cache", StagingDir: dir + "/staging"})
+	must(t, err)
+	defer func() { must(t, x.Close()) }()
+	conversation := subtask.NewConversation(nil, frame.NewWriter(io.Discard))
+	hooks := subtask.Hooks{Started: func() error { return nil }}
+	edit := wire.Dict{Dict: value.DictOf("path", pipe, "line", "late")}
+
+	out := x.Execute(t.Context(), conversation, &wire.Task{Module: "lineinfile", Native: true, Args: edit, Mode: wire.ModeRead}, hooks)
+	if out.Fault == nil || out.Fault.Code != wire.FaultWouldAct {
+		t.Fatalf("got %+v, expected that a pipe is not read ahead", out)
+	}
+	ctx, cancel := context.WithCancelCause(t.Context())
+	writer := make(chan *os.File, 1)
+	go func() {
+		f, _ := os.OpenFile(pipe, os.O_WRONLY, 0) // returns once the module has opened the pipe
+		writer <- f
+		cancel(subtask.ErrCancelled)
+	}()
+	out = x.Execute(ctx, conversation, &wire.Task{Module: "lineinfile", Native: true, Args: edit}, hooks)
+	if out.Fault == nil || out.Fault.Code != wire.FaultCancelled || !out.Fault.Started || !x.Blocked() {
+		t.Fatalf("got %+v, expected a canceled and abandoned sub-task", out)
+	}
+	if out = x.Execute(t.Context(), conversation, &wire.Task{Module: "ping", Native: true}, hooks); out.Fault != nil {
+		t.Errorf("got %v, expected the next sub-task to work", out.Fault)
+	}
+	must(t, (<-writer).Close())
+	if !testwait.Poll(time.Minute, func() bool { return !x.Blocked() }) {
+		t.Fatal("expected the module to end with the pipe")
+	}
+	if st, err := os.Lstat(pipe); err != nil || st.Mode()&os.ModeNamedPipe == 0 {
+		t.Errorf("got %v, %v; expected the abandoned module to leave the pipe in place", st, err)
+	}
+}

@@ -22,11 +22,11 @@ type serviceArgs struct {
 	Arguments string  `arg:"arguments,alias=args"`
 }
 
-// serviceRules are what tags do not say: a default that is empty.
-func serviceRules() []rule {
-	return []rule{
-		oneOf("state", "enabled"),
-		option("arguments", func(o *argspec.Option) { o.Default, o.HasDef = "", true }),
+// ServiceRules are what tags do not say: a default that is empty.
+func ServiceRules() []Rule {
+	return []Rule{
+		OneOf("state", "enabled"),
+		Option("arguments", func(o *argspec.Option) { o.Default, o.HasDef = "", true }),
 	}
 }
 
@@ -42,7 +42,7 @@ const (
 
 // serviceTask is one service task at work.
 type serviceTask struct {
-	*call
+	*Call
 	ctx     context.Context
 	args    *serviceArgs
 	words   []string // further words of the command line
@@ -56,26 +56,26 @@ type serviceTask struct {
 	result  Result
 }
 
-// service is the service module, which the action runs where the host's init
+// Service is the service module, which the action runs where the host's init
 // system is another than systemd, or on demand.
-func service(ctx context.Context, c *call, a *serviceArgs) (Result, error) {
+func Service(ctx context.Context, c *Call, a *serviceArgs) (Result, error) {
 	switch {
 	case !plainWord(a.Name):
-		return nil, handBack("a service's name that needs quoting")
+		return nil, HandBack("a service's name that needs quoting")
 	case !plainWord(a.Runlevel):
-		return nil, handBack("a runlevel that needs quoting")
+		return nil, HandBack("a runlevel that needs quoting")
 	case a.Sleep != nil && (*a.Sleep < 0 || *a.Sleep > 1<<31):
-		return nil, handBack("a sleep that is none")
+		return nil, HandBack("a sleep that is none")
 	}
-	s := &serviceTask{call: c, ctx: ctx, args: a, result: value.DictOf("name", a.Name)}
+	s := &serviceTask{Call: c, ctx: ctx, args: a, result: value.DictOf("name", a.Name)}
 	var err error
-	if s.words, err = c.split(a.Arguments, false); err != nil { // daemons' words are not expanded
+	if s.words, err = splitLine(c.Env, a.Arguments, false); err != nil { // daemons' words are not expanded
 		return nil, err
 	}
 	if err := s.tools(); err != nil {
 		return nil, err
 	}
-	l := c.parsable(ctx)
+	l := c.Parsable(ctx)
 	s.locale = []string{"LANG=" + l, "LC_ALL=" + l, "LC_MESSAGES=" + l}
 	if a.Enabled != nil {
 		done, err := s.enable(*a.Enabled)
@@ -94,70 +94,70 @@ func service(ctx context.Context, c *call, a *serviceArgs) (Result, error) {
 // tools finds what the host's init system is handled with.
 func (s *serviceTask) tools() error {
 	script := "/etc/init.d/" + s.args.Name
-	if !isFile(script) {
+	if !IsFile(script) {
 		script = ""
 	}
-	systemctl, openrc := s.initTool("systemctl"), s.initTool("rc-service")
+	systemctl, openrc := initTool(s.Env, "systemctl"), initTool(s.Env, "rc-service")
 	switch {
-	case systemctl != "" && s.systemdManaged():
+	case systemctl != "" && SystemdManaged(s.Call):
 		s.kind, s.control, s.enabler = underSystemd, []string{systemctl}, systemctl
 		return nil
-	case s.initTool("initctl") != "":
-		return handBack("there is upstart's initctl")
+	case initTool(s.Env, "initctl") != "":
+		return HandBack("there is upstart's initctl")
 	case openrc != "":
-		s.kind, s.control, s.enabler = underOpenRC, []string{openrc, s.args.Name}, s.initTool("rc-update")
+		s.kind, s.control, s.enabler = underOpenRC, []string{openrc, s.args.Name}, initTool(s.Env, "rc-update")
 		return nil
 	}
 	for _, tool := range []string{"update-rc.d", "insserv", "chkconfig"} {
 		if s.enabler == "" && script != "" {
-			s.enabler = s.initTool(tool)
+			s.enabler = initTool(s.Env, tool)
 		}
 	}
 	if s.enabler == "" {
-		return fail("Could not find the requested service " + s.args.Name + ": host")
+		return Fail("Could not find the requested service " + s.args.Name + ": host")
 	}
 	if s.control = []string{script}; syscall.Access(script, 1) != nil {
 		s.control = nil
 	}
-	if tool := s.initTool("service"); tool != "" {
+	if tool := initTool(s.Env, "service"); tool != "" {
 		s.control = []string{tool, s.args.Name}
 	}
 	if s.control == nil {
-		return handBack("the script cannot be run")
+		return HandBack("the script cannot be run")
 	}
 	return nil
 }
 
 // ask runs a tool and waits for it.
-func (s *serviceTask) ask(argv ...string) (*ran, error) {
-	r, err := s.run(s.ctx, &command{argv: argv, env: s.locale, reads: s.kind == underSystemd && systemctlReads[argv[1]]})
+func (s *serviceTask) ask(argv ...string) (*Ran, error) {
+	r, err := s.Run(s.ctx, &Command{Argv: argv, Env: s.locale, Reads: s.kind == underSystemd && systemctlReads[argv[1]]})
 	if err != nil {
-		return nil, commandFailed(err, argv)
+		return nil, CommandFailed(err, argv)
 	}
 	return r, nil
 }
 
 // verb has the init system do something with the service, as a daemon: in a
 // session, directory and environment of its own.
-func (s *serviceTask) verb(verb string) (r *ran, err error) {
+func (s *serviceTask) verb(verb string) (r *Ran, err error) {
 	argv := append(s.control[:len(s.control):len(s.control)], verb)
 	if s.kind != underSystemd {
 		return s.daemon(append(argv, s.words...))
 	}
 	argv = append(append(argv, s.args.Name), s.words...)
-	err = s.whenAllowed(s.ctx, s.args.Name, func(words ...string) (*ran, error) {
+	err = WhenAllowed(s.ctx, s.Env, s.args.Name, func(words ...string) (*Ran, error) {
 		return s.ask(append(s.control[:1:1], words...)...)
 	}, func() (failed bool, err error) {
 		r, err = s.daemon(argv)
-		return err == nil && r.rc != 0, err
+		return err == nil && r.RC != 0, err
 	})
 	return r, err
 }
 
-func (s *serviceTask) daemon(argv []string) (*ran, error) {
-	r, err := s.run(s.ctx, &command{argv: argv, env: s.locale, bare: true, apart: true, dir: "/"})
+func (s *serviceTask) daemon(argv []string) (*Ran, error) {
+	r, err := s.Run(s.ctx, &Command{Argv: argv, Env: s.locale, Bare: true, Apart: true, Dir: "/"})
 	if err != nil {
-		return nil, commandFailed(err, argv)
+		return nil, CommandFailed(err, argv)
 	}
 	return r, nil
 }
@@ -168,7 +168,7 @@ func (s *serviceTask) bring(want string) (Result, error) {
 		return nil, err
 	}
 	if s.running == nil {
-		return nil, fail("failed determining service state, possible typo of service name?")
+		return nil, Fail("failed determining service state, possible typo of service name?")
 	}
 	running := *s.running
 	change := want == "restarted" || want == "reloaded" || running != (want == "started")
@@ -199,47 +199,47 @@ func (s *serviceTask) act(verb string, running bool) error {
 			return err
 		}
 	}
-	var r *ran
+	var r *Ran
 	var err error
 	if verb == "restart" && s.kind != underOpenRC {
 		r, err = s.restart()
 	} else {
 		r, err = s.verb(verb)
 	}
-	if err != nil || r.rc == 0 {
+	if err != nil || r.RC == 0 {
 		return err
 	}
 	switch {
-	case strings.Contains(string(r.stderr), "Job is already running"):
+	case strings.Contains(string(r.Stderr), "Job is already running"):
 		return nil
-	case len(r.stderr) > 0:
-		return fail(string(r.stderr))
+	case len(r.Stderr) > 0:
+		return Fail(string(r.Stderr))
 	}
-	return fail(string(r.stdout))
+	return Fail(string(r.Stdout))
 }
 
 // restart stops and starts, since not every script can restart.
-func (s *serviceTask) restart() (*ran, error) {
+func (s *serviceTask) restart() (*Ran, error) {
 	down, err := s.verb("stop")
 	if err != nil {
 		return nil, err
 	}
 	if s.args.Sleep != nil {
-		if err := pause(s.ctx, *s.args.Sleep); err != nil {
+		if err := Pause(s.ctx, *s.args.Sleep); err != nil {
 			return nil, err
 		}
 	}
 	up, err := s.verb("start")
-	if err != nil || down.rc != 0 && up.rc == 0 {
+	if err != nil || down.RC != 0 && up.RC == 0 {
 		return up, err
 	}
-	return &ran{rc: down.rc + up.rc, stdout: slices.Concat(down.stdout, up.stdout), stderr: slices.Concat(down.stderr, up.stderr)}, nil
+	return &Ran{RC: down.RC + up.RC, Stdout: slices.Concat(down.Stdout, up.Stdout), Stderr: slices.Concat(down.Stderr, up.Stderr)}, nil
 }
 
 // look finds out whether the service runs; running stays nil where nothing tells.
 func (s *serviceTask) look() error {
-	if p := deref(s.args.Pattern); p != "" {
-		lines, ok, err := s.processes(s.ctx, p, s.locale)
+	if p := Deref(s.args.Pattern); p != "" {
+		lines, ok, err := processes(s.ctx, s.Call, p, s.locale)
 		if ok {
 			up := slices.ContainsFunc(lines, func(l string) bool { return !strings.Contains(l, "pattern=") })
 			s.running = &up
@@ -258,8 +258,8 @@ func (s *serviceTask) look() error {
 		if err != nil {
 			return err
 		}
-		up := strings.Contains(string(r.stdout), "started")
-		s.running, s.crashed = &up, strings.Contains(string(r.stderr), "crashed")
+		up := strings.Contains(string(r.Stdout), "started")
+		s.running, s.crashed = &up, strings.Contains(string(r.Stderr), "crashed")
 		return nil
 	}
 	if up, known := serviceStatus(s.args.Name, r); known {
@@ -269,11 +269,11 @@ func (s *serviceTask) look() error {
 }
 
 // serviceStatus reads the code of a script's status, and then what it printed.
-func serviceStatus(name string, r *ran) (running, known bool) {
-	if slices.Contains(lsbDown, r.rc) {
+func serviceStatus(name string, r *Ran) (running, known bool) {
+	if slices.Contains(lsbDown, r.RC) {
 		return false, true
 	}
-	out := string(r.stdout)
+	out := string(r.Stdout)
 	if said, short := wordsOf(out, name); short {
 		not := strings.Contains(said, "not ")
 		switch {
@@ -287,7 +287,7 @@ func serviceStatus(name string, r *ran) (running, known bool) {
 			return false, true
 		}
 	}
-	up := r.rc == 0 || name == "iptables" && strings.Contains(out, "ACCEPT")
+	up := r.RC == 0 || name == "iptables" && strings.Contains(out, "ACCEPT")
 	return up, up
 }
 
@@ -297,16 +297,16 @@ func (s *serviceTask) lookSystemd() error {
 	if err != nil {
 		return err
 	}
-	name, out := value.Repr(s.args.Name), string(r.stdout)
+	name, out := value.Repr(s.args.Name), string(r.Stdout)
 	switch {
-	case r.rc != 0:
-		return fail(fmt.Sprintf("failure %d running systemctl show for %s: %s", r.rc, name, r.stderr))
+	case r.RC != 0:
+		return Fail(fmt.Sprintf("failure %d running systemctl show for %s: %s", r.RC, name, r.Stderr))
 	case strings.Contains(out, "LoadState=not-found"):
-		return fail(fmt.Sprintf("systemd could not find the requested service \"%s\": %s", name, r.stderr))
+		return Fail(fmt.Sprintf("systemd could not find the requested service \"%s\": %s", name, r.Stderr))
 	}
 	active, there := activeState(out)
 	if !there {
-		return fail("No ActiveState value in systemctl show output for " + name)
+		return Fail("No ActiveState value in systemctl show output for " + name)
 	}
 	up := active == "active"
 	s.running = &up

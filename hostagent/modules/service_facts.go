@@ -12,15 +12,15 @@ import (
 
 type serviceFactsArgs struct{}
 
-// serviceFacts lists services as systemd, the init scripts and OpenRC have
+// ServiceFacts lists services as systemd, the init scripts and OpenRC have
 // them; other init systems are left to the Python module.
-func serviceFacts(ctx context.Context, c *call, _ *serviceFactsArgs) (Result, error) {
+func ServiceFacts(ctx context.Context, c *Call, _ *serviceFactsArgs) (Result, error) {
 	for _, tool := range []string{"lssrc", "rcctl"} {
-		if _, ok := c.binPath(tool); ok {
-			return nil, handBack("there is %s", tool)
+		if _, ok := c.BinPath(tool); ok {
+			return nil, HandBack("there is %s", tool)
 		}
 	}
-	s := &services{call: c, ctx: ctx, all: value.NewDict(256)}
+	s := &services{Call: c, ctx: ctx, all: value.NewDict(256)}
 	if err := s.scripts(); err != nil {
 		return nil, err
 	}
@@ -35,15 +35,15 @@ func serviceFacts(ctx context.Context, c *call, _ *serviceFactsArgs) (Result, er
 }
 
 type services struct {
-	*call
+	*Call
 	ctx context.Context
 	all *value.Dict
 }
 
-func (s *services) ask(argv ...string) (*ran, error) {
-	r, err := s.run(s.ctx, &command{argv: argv, env: []string{"LANG=C", "LC_ALL=C"}, reads: true})
+func (s *services) ask(argv ...string) (*Ran, error) {
+	r, err := s.Run(s.ctx, &Command{Argv: argv, Env: []string{"LANG=C", "LC_ALL=C"}, Reads: true})
 	if err != nil && s.ctx.Err() == nil {
-		return nil, handBack("running %s: %v", argv[0], err)
+		return nil, HandBack("running %s: %v", argv[0], err)
 	}
 	return r, err
 }
@@ -60,7 +60,7 @@ func (s *services) set(name, state, status, source string) {
 var sysvLine = lazyregexp.New(`(?m)^\s*\[ (\+|-) \]\s+(.+)$`)
 
 func (s *services) sysv() error {
-	bin, ok := s.binPath("service")
+	bin, ok := s.BinPath("service")
 	if !ok {
 		return nil
 	}
@@ -68,13 +68,13 @@ func (s *services) sysv() error {
 	if err != nil {
 		return err
 	}
-	if r.rc == 4 && !exists("/etc/init.d") {
+	if r.RC == 4 && !Exists("/etc/init.d") {
 		return nil
 	}
-	if r.rc != 0 {
-		s.Warn("Unable to query 'service' tool (%d): %s", r.rc, r.stderr)
+	if r.RC != 0 {
+		s.Warn("Unable to query 'service' tool (%d): %s", r.RC, r.Stderr)
 	}
-	for _, m := range sysvLine.FindAllStringSubmatch(string(r.stdout), -1) {
+	for _, m := range sysvLine.FindAllStringSubmatch(string(r.Stdout), -1) {
 		state := "stopped"
 		if m[1] == "+" {
 			state = "running"
@@ -84,13 +84,13 @@ func (s *services) sysv() error {
 	return nil
 }
 
-// systemdManaged reports whether systemd runs this machine.
-func (c *call) systemdManaged() bool {
-	if _, ok := c.binPath("systemctl"); !ok {
+// SystemdManaged reports whether systemd runs this machine.
+func SystemdManaged(c *Call) bool {
+	if _, ok := c.BinPath("systemctl"); !ok {
 		return false
 	}
 	for _, d := range []string{"/run/systemd/system/", "/dev/.run/systemd/", "/dev/.systemd/"} {
-		if exists(d) {
+		if Exists(d) {
 			return true
 		}
 	}
@@ -99,28 +99,28 @@ func (c *call) systemdManaged() bool {
 }
 
 func (s *services) systemd() error {
-	if !s.systemdManaged() {
+	if !SystemdManaged(s.Call) {
 		return nil
 	}
-	bin, _ := s.binPath("systemctl")
+	bin, _ := s.BinPath("systemctl")
 	r, err := s.ask(bin, "list-units", "--no-pager", "--type", "service", "--all", "--plain")
 	if err != nil {
 		return err
 	}
-	listed := r.rc == 0
+	listed := r.RC == 0
 	if !listed {
-		s.Warn("Could not list units from systemd: %s", r.stderr)
-	} else if err := s.units(string(r.stdout)); err != nil {
+		s.Warn("Could not list units from systemd: %s", r.Stderr)
+	} else if err := s.units(string(r.Stdout)); err != nil {
 		return err
 	}
 	if r, err = s.listUnitFiles(bin); err != nil {
 		return err
 	}
-	if r.rc != 0 {
-		s.Warn("Could not get unit files data from systemd: %s", r.stderr)
+	if r.RC != 0 {
+		s.Warn("Could not get unit files data from systemd: %s", r.Stderr)
 		return nil
 	}
-	return s.unitFiles(bin, string(r.stdout), listed && hostenv.SystemBinary(bin))
+	return s.unitFiles(bin, string(r.Stdout), listed && hostenv.SystemBinary(bin))
 }
 
 // badState reports whether a unit's state stays as its status.
@@ -133,7 +133,7 @@ func (s *services) units(out string) error {
 		}
 		f := strings.Fields(line)
 		if len(f) < 4 {
-			return handBack("an odd line of systemctl")
+			return HandBack("an odd line of systemctl")
 		}
 		status, bad := f[2], 0
 		for _, w := range f[:len(f)-1] {
@@ -143,7 +143,7 @@ func (s *services) units(out string) error {
 			}
 		}
 		if bad > 1 { // which of them the module finds first is not fixed
-			return handBack("a unit in several bad states")
+			return HandBack("a unit in several bad states")
 		}
 		state := "stopped"
 		if f[3] == "running" {
@@ -166,7 +166,7 @@ func (s *services) unitFiles(bin, out string, listed bool) error {
 		}
 		f := strings.Fields(line)
 		if len(f) < 2 {
-			return handBack("an odd line of systemctl")
+			return HandBack("an odd line of systemctl")
 		}
 		d, ok := s.all.Lookup(f[0]).(*value.Dict)
 		switch {
@@ -200,9 +200,9 @@ func (s *services) activeStates(bin string, names []string) ([]string, error) {
 	if err != nil {
 		return nil, err
 	}
-	states := strings.Fields(strings.ReplaceAll(string(r.stdout), "ActiveState=", ""))
+	states := strings.Fields(strings.ReplaceAll(string(r.Stdout), "ActiveState=", ""))
 	switch {
-	case r.rc == 0 && len(states) == len(names):
+	case r.RC == 0 && len(states) == len(names):
 		return states, nil
 	case len(names) == 1:
 		return []string{"unknown"}, nil

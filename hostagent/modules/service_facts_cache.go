@@ -14,25 +14,25 @@ const maxUnitFiles = 20_000
 
 // listUnitFiles runs `systemctl list-unit-files`, for which systemd takes about half a second.
 // The output is cached while the unit files are unchanged. Its column of presets may be outdated.
-func (s *services) listUnitFiles(bin string) (*ran, error) {
-	var saved unitAnswer
-	if s.Cache != "" && s.plainSystemctl(bin) {
+func (s *services) listUnitFiles(bin string) (*Ran, error) {
+	var saved UnitAnswer
+	if s.Cache != "" && plainSystemctl(s.Env, bin) {
 		r, err := s.ask(bin, "show", "--property=UnitPath")
 		if err != nil {
 			return nil, err
 		}
-		if dirs, ok := strings.CutPrefix(string(r.stdout), "UnitPath=/"); ok && !strings.ContainsAny(dirs, `"\`) {
+		if dirs, ok := strings.CutPrefix(string(r.Stdout), "UnitPath=/"); ok && !strings.ContainsAny(dirs, `"\`) {
 			if state, err := unitFilesState(strings.Fields("/" + dirs)); err == nil {
-				saved = newUnitAnswer(s.Cache, "list-unit-files", identities([]string{bin})+state)
+				saved = NewUnitAnswer(s.Cache, "list-unit-files", Identities([]string{bin})+state)
 			}
 		}
 	}
-	if text, ok := saved.load(); ok {
-		return &ran{stdout: []byte(text)}, nil
+	if text, ok := saved.Load(); ok {
+		return &Ran{Stdout: []byte(text)}, nil
 	}
 	r, err := s.ask(bin, "list-unit-files", "--no-pager", "--type", "service", "--all")
-	if err == nil && r.rc == 0 {
-		saved.save(string(r.stdout))
+	if err == nil && r.RC == 0 {
+		saved.Save(string(r.Stdout))
 	}
 	return r, err
 }
@@ -83,5 +83,5 @@ func unitFileState(path string, e fs.DirEntry) (target string, err error) {
 	case !fileid.Of(st).Settled():
 		return "", errors.New("a unit file has just changed")
 	}
-	return target + "\x00" + identity(st), nil
+	return target + "\x00" + Identity(st), nil
 }

@@ -11,15 +11,15 @@ import (
 // scripts lists what is no unit of systemd's: the module asks chkconfig where
 // there is one, else OpenRC, else `service`.
 func (s *services) scripts() error {
-	chkconfig, red := s.binPath("chkconfig")
-	_, upstart := s.binPath("initctl")
-	status, isOpenRC := s.binPath("rc-status")
-	update, complete := s.binPath("rc-update")
+	chkconfig, red := s.BinPath("chkconfig")
+	_, upstart := s.BinPath("initctl")
+	status, isOpenRC := s.BinPath("rc-status")
+	update, complete := s.BinPath("rc-update")
 	switch {
 	case red:
 		return s.chkconfig(chkconfig)
 	case upstart:
-		return handBack("there is upstart's initctl")
+		return HandBack("there is upstart's initctl")
 	case isOpenRC && complete:
 		return s.openRC(status, update)
 	case isOpenRC:
@@ -49,19 +49,19 @@ func (s *services) chkconfig(bin string) error {
 	if err != nil {
 		return err
 	}
-	if out = string(r.stdout); !some(chkconfigLine) {
+	if out = string(r.Stdout); !some(chkconfigLine) {
 		var more []string
 		switch {
 		case some(chkconfigShort): // SLES 11's
 			more = []string{"-l", "--allservices"}
-		case strings.Contains(string(r.stderr), "--list"): // RHEL 5's
+		case strings.Contains(string(r.Stderr), "--list"): // RHEL 5's
 			more = []string{"--list"}
 		}
 		if more != nil {
 			if r, err = s.ask(append([]string{bin}, more...)...); err != nil {
 				return err
 			}
-			out = string(r.stdout)
+			out = string(r.Stdout)
 		}
 	}
 	for _, line := range strings.Split(out, "\n") {
@@ -79,9 +79,9 @@ func (s *services) chkconfig(bin string) error {
 // chkconfigService asks a script whether its service runs; where that takes
 // rights that are not there, the code it ended with is the state.
 func (s *services) chkconfigService(name string, enabled bool) error {
-	bin, ok := s.binPath("service")
+	bin, ok := s.BinPath("service")
 	if !ok || !shellWord.MatchString(name) {
-		return handBack("services that cannot be asked for")
+		return HandBack("services that cannot be asked for")
 	}
 	r, err := s.ask(bin, name, "status")
 	if err != nil {
@@ -92,10 +92,10 @@ func (s *services) chkconfigService(name string, enabled bool) error {
 		status = "enabled"
 	}
 	var state any = "stopped"
-	if r.rc == 0 {
+	if r.RC == 0 {
 		state = "running"
-	} else if containsAny(strings.ToLower(string(r.stderr)), "root", "permission", "not in sudoers") {
-		state = int64(r.rc)
+	} else if containsAny(strings.ToLower(string(r.Stderr)), "root", "permission", "not in sudoers") {
+		state = int64(r.RC)
 		s.Warn("Insufficient permissions to query sysV service \"%s\" and their states", name)
 	}
 	s.all.Set(name, value.DictOf("name", name, "state", state, "status", status, "source", "sysv"))
@@ -108,7 +108,7 @@ var shellWord = lazyregexp.New(`^[A-Za-z0-9_.@:+-]+$`)
 // openRC asks OpenRC for the services and their runlevels.
 func (s *services) openRC(status, update string) error {
 	if !pathWord.MatchString(status) || !pathWord.MatchString(update) {
-		return handBack("tools whose names need quoting")
+		return HandBack("tools whose names need quoting")
 	}
 	states, err := s.ask("/bin/sh", "-c", status+" -a -s -m 2>&1 | grep '^ ' | tr -d '[]'")
 	if err != nil {
@@ -119,7 +119,7 @@ func (s *services) openRC(status, update string) error {
 		return err
 	}
 	levels := map[string]any{}
-	for _, line := range strings.Split(string(shown.stdout), "\n") {
+	for _, line := range strings.Split(string(shown.Stdout), "\n") {
 		name, rest, ok := strings.Cut(line, "|")
 		if !ok {
 			continue
@@ -131,7 +131,7 @@ func (s *services) openRC(status, update string) error {
 		}
 		levels[py.Strip(name)] = of
 	}
-	for _, line := range strings.Split(string(states.stdout), "\n") {
+	for _, line := range strings.Split(string(states.Stdout), "\n") {
 		words := py.Words(line)
 		if len(words) < 2 || words[0] == "*" {
 			continue
@@ -142,7 +142,7 @@ func (s *services) openRC(status, update string) error {
 			continue
 		}
 		if words, ok := of.([]string); ok {
-			of = stringList(words)
+			of = StringList(words)
 		}
 		s.all.Set(words[0], value.DictOf("name", words[0], "runlevels", of, "state", words[1], "source", "openrc"))
 	}

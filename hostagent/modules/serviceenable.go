@@ -14,7 +14,7 @@ import (
 // enable has the service start at boot, or not. A result ends the module.
 func (s *serviceTask) enable(want bool) (Result, error) {
 	if s.enabler == "" {
-		return nil, fail("cannot detect command to enable service " + s.args.Name + ", typo or init system potentially unknown")
+		return nil, Fail("cannot detect command to enable service " + s.args.Name + ", typo or init system potentially unknown")
 	}
 	switch {
 	case s.kind == underSystemd:
@@ -36,13 +36,13 @@ func (s *serviceTask) settle(action string, argv ...string) (Result, error) {
 		return value.DictOf("changed", true), nil
 	}
 	r, err := s.ask(argv...)
-	if err != nil || r.rc == 0 {
+	if err != nil || r.RC == 0 {
 		return nil, err
 	}
-	if len(r.stderr) > 0 {
-		return nil, fail(fmt.Sprintf("Error when trying to %s %s: rc=%d %s", action, s.args.Name, r.rc, r.stderr))
+	if len(r.Stderr) > 0 {
+		return nil, Fail(fmt.Sprintf("Error when trying to %s %s: rc=%d %s", action, s.args.Name, r.RC, r.Stderr))
 	}
-	return nil, fail(fmt.Sprintf("Failure for %s %s: rc=%d %s", action, s.args.Name, r.rc, r.stdout))
+	return nil, Fail(fmt.Sprintf("Failure for %s %s: rc=%d %s", action, s.args.Name, r.RC, r.Stdout))
 }
 
 // sysvStarts reports whether a runlevel's links of that kind name the service.
@@ -56,8 +56,8 @@ func (s *serviceTask) enableSystemd(want bool) (Result, error) {
 	if err != nil {
 		return nil, err
 	}
-	enabled := r.rc == 0
-	if !enabled && !strings.HasPrefix(string(r.stdout), "disabled") && syscall.Access("/etc/init.d/"+s.args.Name, 1) == nil {
+	enabled := r.RC == 0
+	if !enabled && !strings.HasPrefix(string(r.Stdout), "disabled") && syscall.Access("/etc/init.d/"+s.args.Name, 1) == nil {
 		enabled = sysvStarts("S", s.args.Name)
 	}
 	if enabled == want {
@@ -76,10 +76,10 @@ func (s *serviceTask) enableOpenRC(want bool) (Result, error) {
 		return nil, err
 	}
 	has := false
-	for _, line := range py.SplitLines(string(r.stdout), false) {
+	for _, line := range py.SplitLines(string(r.Stdout), false) {
 		name, levels, ok := strings.Cut(line, "|")
 		if !ok || strings.Contains(levels, "|") {
-			return nil, handBack("an odd line of rc-update")
+			return nil, HandBack("an odd line of rc-update")
 		}
 		if py.Strip(name) == s.args.Name {
 			has = slices.Contains(py.Words(levels), s.args.Runlevel)
@@ -117,10 +117,10 @@ func (s *serviceTask) enableLinks(want bool) error {
 		switch {
 		case err != nil:
 			return err
-		case r.rc != 0 && len(r.stderr) > 0:
-			return fail(string(r.stderr))
-		case r.rc != 0:
-			return fail(string(r.stdout))
+		case r.RC != 0 && len(r.Stderr) > 0:
+			return Fail(string(r.Stderr))
+		case r.RC != 0:
+			return Fail(string(r.Stdout))
 		}
 	}
 	return nil
@@ -136,25 +136,25 @@ func (s *serviceTask) enableInsserv(want bool) (Result, error) {
 	if err != nil {
 		return nil, err
 	}
-	s.changed = strings.Contains(string(r.stderr), sign)
+	s.changed = strings.Contains(string(r.Stderr), sign)
 	switch {
 	case s.Check:
 		return value.DictOf("changed", s.changed), nil
 	case !s.changed:
 		return nil, nil
 	}
-	if r, err = s.ask(append(argv, s.args.Name)...); err != nil || r.rc == 0 && len(r.stderr) == 0 {
+	if r, err = s.ask(append(argv, s.args.Name)...); err != nil || r.RC == 0 && len(r.Stderr) == 0 {
 		return nil, err
 	}
-	return nil, fail(fmt.Sprintf("Failed to %s service. rc: %d, out: %s, err: %s", verb, r.rc, r.stdout, r.stderr))
+	return nil, Fail(fmt.Sprintf("Failed to %s service. rc: %d, out: %s, err: %s", verb, r.RC, r.Stdout, r.Stderr))
 }
 
 func (s *serviceTask) enableChkconfig(want bool) (Result, error) {
 	name := s.args.Name
 	r, err := s.ask(s.enabler, "--list", name)
-	if err == nil && strings.Contains(string(r.stderr), "chkconfig --add "+name) {
+	if err == nil && strings.Contains(string(r.Stderr), "chkconfig --add "+name) {
 		if s.Check {
-			return nil, handBack("chkconfig is to learn of the service in check mode")
+			return nil, HandBack("chkconfig is to learn of the service in check mode")
 		}
 		if _, err = s.ask(s.enabler, "--add", name); err == nil {
 			r, err = s.ask(s.enabler, "--list", name)
@@ -163,12 +163,12 @@ func (s *serviceTask) enableChkconfig(want bool) (Result, error) {
 	if err != nil {
 		return nil, err
 	}
-	out, action := string(r.stdout), "off"
+	out, action := string(r.Stdout), "off"
 	if want {
 		action = "on"
 	}
 	if !strings.Contains(out, name) {
-		return nil, fail("service " + name + " does not support chkconfig")
+		return nil, Fail("service " + name + " does not support chkconfig")
 	}
 	if strings.Contains(out, "3:"+action) && strings.Contains(out, "5:"+action) {
 		return nil, nil

@@ -19,32 +19,23 @@ type setupArgs struct {
 }
 
 // setup gathers facts; package facts says what it leaves to Python.
-func setup(ctx context.Context, c *call, a *setupArgs) (Result, error) {
+func setup(ctx context.Context, c *Call, a *setupArgs) (Result, error) {
 	// Facts ask every mounted file system for its size.
 	if len(mounts.Current()) > 0 && (c.ReadOnly || facts.Blocked() && !c.NoPython) {
-		return nil, handBack("a file system may not answer")
+		return nil, HandBack("a file system may not answer")
 	}
 	out, err := facts.Collect(ctx,
-		&facts.Host{Environ: c.Environ, Python: c.Python, Now: c.Now, Cache: c.Cache, NoCache: c.NoFastPaths, Run: c.factScript},
+		&facts.Host{Environ: c.Environ, Python: c.Python, Now: c.Now, Cache: c.Cache, NoCache: c.NoFastPaths, Run: c.FactScript},
 		&facts.Request{Subset: a.GatherSubset, Filter: a.Filter, Timeout: time.Duration(a.GatherTimeout) * time.Second, FactPath: a.FactPath})
 	var back *facts.HandBack
 	switch {
 	case errors.As(err, &back):
-		return nil, handBack("%s", back.Reason)
+		return nil, HandBack("%s", back.Reason)
 	case err != nil:
 		return nil, err
 	}
-	c.warnings = append(c.warnings, out.Warnings...)
+	c.Warnings = append(c.Warnings, out.Warnings...)
 	return value.DictOf("ansible_facts", out.Facts), nil
-}
-
-// factScript runs a script of local facts, which may do anything.
-func (c *call) factScript(ctx context.Context, path string) (rc int, stdout, stderr []byte, err error) {
-	r, err := c.run(ctx, &command{argv: []string{path}})
-	if err != nil {
-		return 0, nil, nil, err
-	}
-	return r.rc, r.stdout, r.stderr, nil
 }
 
 // emptyFilter gives filter its default, an empty list, which no tag can write.

@@ -27,7 +27,7 @@ func TestSetupModule(t *testing.T) {
 	if got := value.Repr(res.Lookup("invocation")); got != want {
 		t.Errorf("invocation\n got %s\nwant %s", got, want)
 	}
-	var back *HandBack
+	var back *HandBackError
 	if _, err := run(&Env{Python: python}, value.DictOf("gather_subset", "nosuch")); !errors.As(err, &back) {
 		t.Errorf("an unknown subset is not handed back: %v", err)
 	}

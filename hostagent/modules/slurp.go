@@ -18,18 +18,18 @@ type slurpArgs struct {
 // Python module and the bounds of its output.
 const maxSlurp = 48 << 20
 
-func slurp(_ context.Context, c *call, a *slurpArgs) (Result, error) {
-	if err := c.onlyPlain(a.Src); err != nil {
+func slurp(_ context.Context, c *Call, a *slurpArgs) (Result, error) {
+	if err := c.OnlyPlain(a.Src); err != nil {
 		return nil, err
 	}
-	b, err := readAll(c.absPath(a.Src))
-	if h, ok := err.(*HandBack); ok { //nolint:errorlint // made right here
+	b, err := readAll(c.AbsPath(a.Src))
+	if h, ok := err.(*HandBackError); ok { //nolint:errorlint // made right here
 		return nil, h
 	}
 	if err != nil {
-		e := asOSError(err, a.Src, false)
+		e := AsOSError(err, a.Src, false)
 		msg := "Unable to slurp file: {source}" // as the module has it
-		switch e.errno {
+		switch e.Errno {
 		case syscall.ENOENT:
 			msg = "File not found: " + a.Src
 		case syscall.EACCES:
@@ -37,7 +37,7 @@ func slurp(_ context.Context, c *call, a *slurpArgs) (Result, error) {
 		case syscall.EISDIR:
 			msg = "Source is a directory and must be a file: " + a.Src
 		}
-		return nil, failBecause(e, msg)
+		return nil, FailBecause(e, msg)
 	}
 	return value.DictOf("content", base64.StdEncoding.EncodeToString(b), "source", a.Src, "encoding", "base64"), nil
 }
@@ -57,7 +57,7 @@ func readAll(path string) ([]byte, error) {
 	}
 	b, err := io.ReadAll(io.LimitReader(f, maxSlurp+1))
 	if err == nil && len(b) > maxSlurp {
-		return nil, handBack("the file is larger than %d bytes", maxSlurp)
+		return nil, HandBack("the file is larger than %d bytes", maxSlurp)
 	}
 	return b, err
 }

@@ -29,23 +29,23 @@ func TestWhenAllowed(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			begin, tries := time.Now(), 0
 			env := new(Env)
-			err := env.whenAllowed(t.Context(), "web", func(words ...string) (*ran, error) {
+			err := WhenAllowed(t.Context(), env, "web", func(words ...string) (*Ran, error) {
 				if words[0] != "show" || words[len(words)-1] != "web" {
 					t.Errorf("%s: systemctl %q", c.name, words)
 				}
-				return &ran{stdout: []byte(c.show)}, nil
+				return &Ran{Stdout: []byte(c.show)}, nil
 			}, func() (bool, error) {
 				tries++
 				return time.Since(begin) < c.refused, nil
 			})
-			warned := strings.Join(env.warnings, "\n")
+			warned := strings.Join(env.Warnings, "\n")
 			if err != nil || tries != c.tries || !strings.Contains(warned, c.warning) || c.warning == "" && warned != "" {
 				t.Errorf("%s: %v, %d starts, warning %q", c.name, err, tries, warned)
 			}
 		})
 	}
 	stop := errors.New("stop")
-	if err := new(Env).whenAllowed(t.Context(), "web", nil, func() (bool, error) { return true, stop }); !errors.Is(err, stop) {
+	if err := WhenAllowed(t.Context(), new(Env), "web", nil, func() (bool, error) { return true, stop }); !errors.Is(err, stop) {
 		t.Error(err)
 	}
 }

@@ -2,16 +2,8 @@ package modules
 
 import (
 	"context"
-	"crypto/md5"
-	"crypto/sha1"
-	"crypto/sha256"
-	"crypto/sha512"
-	"encoding/hex"
 	"fmt"
-	"hash"
-	"io"
 	"os"
-	"path/filepath"
 	"strings"
 	"sync"
 	"syscall"
@@ -30,8 +22,8 @@ type statArgs struct {
 	Algorithm  string `arg:"checksum_algorithm,default=sha1,choices=md5|sha1|sha224|sha256|sha384|sha512,alias=checksum|checksum_algo"`
 }
 
-func statModule(ctx context.Context, c *call, a *statArgs) (Result, error) {
-	path := c.absPath(a.Path)
+func statModule(ctx context.Context, c *Call, a *statArgs) (Result, error) {
+	path := c.AbsPath(a.Path)
 	var st syscall.Stat_t
 	var err error
 	if a.Follow {
@@ -43,8 +35,8 @@ func statModule(ctx context.Context, c *call, a *statArgs) (Result, error) {
 		return value.DictOf("changed", false, "stat", value.DictOf("exists", false)), nil
 	}
 	if err != nil {
-		e := asOSError(err, a.Path, true)
-		return nil, failBecause(e, value.Strerror(e.errno))
+		e := AsOSError(err, a.Path, true)
+		return nil, FailBecause(e, value.Strerror(e.Errno))
 	}
 	out := statDict(a.Path, &st)
 	readable := syscall.Access(path, unix.R_OK) == nil
@@ -52,60 +44,60 @@ func statModule(ctx context.Context, c *call, a *statArgs) (Result, error) {
 	out.Set("writeable", syscall.Access(path, unix.W_OK) == nil)
 	out.Set("executable", syscall.Access(path, unix.X_OK) == nil)
 	if st.Mode&syscall.S_IFMT == syscall.S_IFLNK {
-		out.Set("lnk_source", realpath(path))
+		out.Set("lnk_source", Realpath(path))
 		target, err := os.Readlink(path)
 		if err != nil {
-			return nil, raise(asOSError(err, a.Path, true).Error())
+			return nil, Raise(AsOSError(err, a.Path, true).Error())
 		}
 		out.Set("lnk_target", target)
 	}
-	if n, ok := users.name(st.Uid); ok {
+	if n, ok := Users.Name(st.Uid); ok {
 		out.Set("pw_name", n)
 	}
-	if n, ok := groups.name(st.Gid); ok {
+	if n, ok := Groups.Name(st.Gid); ok {
 		out.Set("gr_name", n)
 	}
 	if a.Checksum && readable && st.Mode&syscall.S_IFMT == syscall.S_IFREG {
 		if a.Algorithm == "md5" && fipsOn() {
-			return nil, handBack("md5 with FIPS mode on")
+			return nil, HandBack("md5 with FIPS mode on")
 		}
-		if err := c.onlyPlain(path); err != nil {
+		if err := c.OnlyPlain(path); err != nil {
 			return nil, err
 		}
-		sum, err := digest(ctx, path, a.Algorithm)
+		sum, err := Digest(ctx, path, a.Algorithm)
 		if err != nil {
-			return nil, raise(asOSError(err, a.Path, true).Error())
+			return nil, Raise(AsOSError(err, a.Path, true).Error())
 		}
 		out.Set("checksum", sum)
 	}
 	if a.Mime {
-		c.mime(ctx, out, a.Path)
+		addMime(ctx, c, out, a.Path)
 	}
 	if a.Attributes {
 		out.Set("version", nil)
 		out.Set("attributes", value.ListOf())
 		out.Set("attr_flags", "")
-		if at, ok := c.fileAttributes(a.Path, true); ok {
-			out.Set("version", at.version)
-			out.Set("attributes", at.words())
-			out.Set("attr_flags", at.flags)
+		if at, ok := c.FileAttributes(a.Path, true); ok {
+			out.Set("version", at.Version)
+			out.Set("attributes", at.Words())
+			out.Set("attr_flags", at.Flags)
 		}
 	}
 	return value.DictOf("changed", false, "stat", out), nil
 }
 
-func (c *call) mime(ctx context.Context, out *value.Dict, path string) {
+func addMime(ctx context.Context, c *Call, out *value.Dict, path string) {
 	out.Set("mimetype", "unknown")
 	out.Set("charset", "unknown")
-	file, ok := c.binPath("file")
+	file, ok := c.BinPath("file")
 	if !ok {
 		return
 	}
-	r, err := c.run(ctx, &command{argv: []string{file, "--mime-type", "--mime-encoding", path}, reads: true})
-	if err != nil || r.rc != 0 {
+	r, err := c.Run(ctx, &Command{Argv: []string{file, "--mime-type", "--mime-encoding", path}, Reads: true})
+	if err != nil || r.RC != 0 {
 		return
 	}
-	text := string(r.stdout)
+	text := string(r.Stdout)
 	i := strings.LastIndexByte(text, ':')
 	if i < 0 {
 		return
@@ -168,76 +160,6 @@ func statDict(path string, st *syscall.Stat_t) *value.Dict {
 	d.Set("block_size", int64(st.Blksize))
 	d.Set("device_type", int64(st.Rdev))
 	return d
-}
-
-// realpath is os.path.realpath: what cannot be resolved stays as it is.
-func realpath(path string) string {
-	if !filepath.IsAbs(path) {
-		if wd, err := os.Getwd(); err == nil {
-			path = filepath.Join(wd, path)
-		}
-	}
-	links := 0
-	rest := strings.Split(path, "/")
-	real := ""
-	for len(rest) > 0 {
-		part := rest[0]
-		rest = rest[1:]
-		switch part {
-		case "", ".":
-			continue
-		case "..":
-			real = real[:max(strings.LastIndexByte(real, '/'), 0)]
-			continue
-		}
-		next := real + "/" + part
-		target, err := os.Readlink(next)
-		if err != nil || links > 40 {
-			real = next
-			continue
-		}
-		links++
-		if strings.HasPrefix(target, "/") {
-			real = ""
-		}
-		rest = append(strings.Split(target, "/"), rest...)
-	}
-	if real == "" {
-		return "/"
-	}
-	return real
-}
-
-var hashes = map[string]func() hash.Hash{
-	"md5": md5.New, "sha1": sha1.New, "sha224": sha256.New224, "sha256": sha256.New, "sha384": sha512.New384, "sha512": sha512.New,
-}
-
-// copyBuffers are used by everything that streams a file.
-var copyBuffers = sync.Pool{New: func() any { return new([128 << 10]byte) }}
-
-// digest is the hash of a file's content in hexadecimal; it ends with ctx.
-func digest(ctx context.Context, path, algorithm string) (string, error) {
-	f, err := os.Open(path)
-	if err != nil {
-		return "", err
-	}
-	defer f.Close()
-	h := hashes[algorithm]()
-	b := copyBuffers.Get().(*[128 << 10]byte)
-	defer copyBuffers.Put(b)
-	for {
-		n, err := f.Read(b[:])
-		h.Write(b[:n])
-		if err == io.EOF {
-			return hex.EncodeToString(h.Sum(nil)), nil
-		}
-		if err == nil {
-			err = ctx.Err()
-		}
-		if err != nil {
-			return "", err
-		}
-	}
 }
 
 // fipsOn reports whether the kernel is in FIPS mode, in which md5 is refused.

@@ -22,26 +22,26 @@ const informational = 6
 
 // logInvocation leaves the line in the host's log that every module of ansible-core
 // leaves, once: a module that hands back after it has Python leave none.
-func (c *call) logInvocation(params *value.Dict, secrets []string, hiddenOptions map[string]bool) {
-	if c.NoLog || c.logged || c.ReadOnly {
+func (c *Call) logInvocation(params *value.Dict, secrets []string, hiddenOptions map[string]bool) {
+	if c.NoLog || c.Logged || c.ReadOnly {
 		return
 	}
-	c.logged = true
+	c.Logged = true
 	line := c.logLine(params, secrets, hiddenOptions)
 	line.write()
-	if c.onLog != nil {
-		c.onLog(line.repeat)
+	if c.OnLog != nil {
+		c.OnLog(line.repeat)
 	}
 }
 
-func (c *call) logLine(params *value.Dict, secrets []string, hiddenOptions map[string]bool) *logLine {
-	if len(c.secrets) > 0 { // before the values are quoted and shortened
-		params, _ = censor(params, c.secrets, 0).(*value.Dict)
-		secrets = slices.Concat(c.secrets, secrets)
+func (c *Call) logLine(params *value.Dict, secrets []string, hiddenOptions map[string]bool) *logLine {
+	if len(c.Secrets) > 0 { // before the values are quoted and shortened
+		params, _ = censor(params, c.Secrets, 0).(*value.Dict)
+		secrets = slices.Concat(c.Secrets, secrets)
 	}
 	line := &logLine{ident: "ansible-" + c.Name, info: c.LogInfo, secrets: secrets}
 	line.names, line.texts = invocation(params, secrets, hiddenOptions)
-	if len(c.secrets) > 0 {
+	if len(c.Secrets) > 0 {
 		for i, text := range line.texts { // as Python modules have it
 			line.texts[i] = strings.ReplaceAll(text, hidden, "********")
 		}
@@ -51,7 +51,7 @@ func (c *call) logLine(params *value.Dict, secrets []string, hiddenOptions map[s
 		line.facility = facilities["LOG_USER"]
 	}
 	if line.python = hostenv.JournalInPython(c.Python); line.python == "" {
-		line.zone = c.zone()
+		line.zone = c.Zone()
 	}
 	return line
 }

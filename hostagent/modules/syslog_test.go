@@ -10,7 +10,7 @@ import (
 // TestLogHidesSecrets expects a task's secrets to be masked, also where the line would quote them.
 func TestLogHidesSecrets(t *testing.T) {
 	const secret = `hunter\2'"`
-	c := &call{Env: &Env{secrets: []string{secret}}}
+	c := &Call{Env: &Env{Secrets: []string{secret}}}
 	line := c.logLine(value.DictOf("stdin", secret, "argv", value.ListOf("echo", "x"+secret), "chdir", "/tmp"), nil, nil)
 	if want := []string{"********", "['echo', 'x********']", "/tmp"}; !slices.Equal(line.texts, want) {
 		t.Errorf("got %q, want %q", line.texts, want)

@@ -25,8 +25,8 @@ type systemdArgs struct {
 	NoBlock      bool    `arg:"no_block,default=no"`
 }
 
-// systemdRules are the dependencies between the module's options.
-func systemdRules(s *argspec.Spec) {
+// SystemdRules are the dependencies between the module's options.
+func SystemdRules(s *argspec.Spec) {
 	s.RequiredOneOf = [][]string{{"state", "enabled", "masked", "daemon_reload", "daemon_reexec"}}
 	s.RequiredBy = []argspec.RequiredBy{
 		{Key: "state", Need: []string{"name"}}, {Key: "enabled", Need: []string{"name"}}, {Key: "masked", Need: []string{"name"}},
@@ -35,7 +35,7 @@ func systemdRules(s *argspec.Spec) {
 
 // unit is one systemd task at work.
 type unit struct {
-	*call
+	*Call
 	ctx       context.Context
 	args      *systemdArgs
 	systemctl []string
@@ -46,24 +46,24 @@ type unit struct {
 	result    Result
 }
 
-// systemd is the systemd_service module: what is already as asked costs one
+// Systemd is the systemd_service module: what is already as asked costs one
 // `systemctl show` the first time, and a question over the bus afterwards.
-func systemd(ctx context.Context, c *call, a *systemdArgs) (Result, error) {
-	bin, ok := c.binPath("systemctl")
+func Systemd(ctx context.Context, c *Call, a *systemdArgs) (Result, error) {
+	bin, ok := c.BinPath("systemctl")
 	if !ok {
-		return nil, handBack("there is no systemctl")
+		return nil, HandBack("there is no systemctl")
 	}
-	u := &unit{call: c, ctx: ctx, args: a, systemctl: []string{bin}, status: value.NewDict(0)}
+	u := &unit{Call: c, ctx: ctx, args: a, systemctl: []string{bin}, status: value.NewDict(0)}
 	var name any
 	if a.Name != nil {
 		u.name, name = *a.Name, *a.Name
 		for _, glob := range []string{"*", "?", "["} {
 			if strings.Contains(u.name, glob) {
-				return nil, fail(fmt.Sprintf("This module does not currently support using glob patterns, found '%s' in service name: %s", glob, u.name))
+				return nil, Fail(fmt.Sprintf("This module does not currently support using glob patterns, found '%s' in service name: %s", glob, u.name))
 			}
 		}
 		if strings.ContainsAny(u.name, `'"\`) {
-			return nil, handBack("the unit's name needs quoting")
+			return nil, HandBack("the unit's name needs quoting")
 		}
 	}
 	if a.Scope != "system" {
@@ -98,46 +98,46 @@ func systemd(ctx context.Context, c *call, a *systemdArgs) (Result, error) {
 }
 
 // ctl runs systemctl with further words.
-func (u *unit) ctl(words ...string) (*ran, error) {
-	c := &command{argv: append(slices.Clip(u.systemctl), words...), reads: len(words) == 0 || systemctlReads[words[0]]}
+func (u *unit) ctl(words ...string) (*Ran, error) {
+	c := &Command{Argv: append(slices.Clip(u.systemctl), words...), Reads: len(words) == 0 || systemctlReads[words[0]]}
 	if u.Getenv("XDG_RUNTIME_DIR") == "" {
-		c.env = []string{fmt.Sprintf("XDG_RUNTIME_DIR=/run/user/%d", os.Geteuid())}
+		c.Env = []string{fmt.Sprintf("XDG_RUNTIME_DIR=/run/user/%d", os.Geteuid())}
 	}
-	return u.run(u.ctx, c)
+	return u.Run(u.ctx, c)
 }
 
 func (u *unit) daemon(verb string) error {
 	r, err := u.ctl(verb)
-	if err != nil || r.rc == 0 {
+	if err != nil || r.RC == 0 {
 		return err
 	}
-	if inChroot() || u.Getenv("SYSTEMD_OFFLINE") == "1" {
-		u.Warn("%s failed, but target is a chroot or systemd is offline. Continuing. Error was: %d / %s", verb, r.rc, r.stderr)
+	if InChroot() || u.Getenv("SYSTEMD_OFFLINE") == "1" {
+		u.Warn("%s failed, but target is a chroot or systemd is offline. Continuing. Error was: %d / %s", verb, r.RC, r.Stderr)
 		return nil
 	}
-	return fail(fmt.Sprintf("failure %d during %s: %s", r.rc, verb, r.stderr))
+	return Fail(fmt.Sprintf("failure %d during %s: %s", r.RC, verb, r.Stderr))
 }
 
 // look reads the unit's properties and decides whether there is such a unit.
 func (u *unit) look() error {
-	u.initd = exists(sysvScript(u.name))
+	u.initd = Exists(sysvScript(u.name))
 	isUnit := false
 	r, err := u.show()
 	if err != nil {
 		return err
 	}
-	out, errText := string(r.stdout), string(r.stderr)
+	out, errText := string(r.Stdout), string(r.Stderr)
 	switch {
-	case r.rc == 0 && !ignoredRequest(out) && !ignoredRequest(errText):
+	case r.RC == 0 && !ignoredRequest(out) && !ignoredRequest(errText):
 		if out != "" {
 			u.setStatus(parseShow(out))
 			load, has := u.status.Str("LoadState")
 			isUnit = has && load != "not-found"
 			if loadError, bad := u.status.Str("LoadError"); isUnit && load != "masked" && bad {
-				return fail(fmt.Sprintf("Error loading unit file '%s': %s", u.name, loadError))
+				return Fail(fmt.Sprintf("Error loading unit file '%s': %s", u.name, loadError))
 			}
 		}
-	case errText != "" && r.rc == 1 && strings.Contains(errText, "Failed to parse bus message"):
+	case errText != "" && r.RC == 1 && strings.Contains(errText, "Failed to parse bus message"):
 		u.setStatus(parseShow(out))
 		base, _, at := strings.Cut(u.name, "@")
 		if at {
@@ -147,12 +147,12 @@ func (u *unit) look() error {
 		if err != nil {
 			return err
 		}
-		isUnit = strings.Contains(string(files.stdout), base)
+		isUnit = strings.Contains(string(files.Stdout), base)
 		active, err := u.ctl("is-active", u.name)
 		if err != nil {
 			return err
 		}
-		u.status.Set("ActiveState", strings.TrimRight(string(active.stdout), "\n"))
+		u.status.Set("ActiveState", strings.TrimRight(string(active.Stdout), "\n"))
 	default:
 		if isUnit, err = u.offline(); err != nil {
 			return err
@@ -182,18 +182,18 @@ func (u *unit) offline() (bool, error) {
 	if err != nil {
 		return false, err
 	}
-	if enabledStates[strings.TrimSpace(string(r.stdout))] {
+	if enabledStates[strings.TrimSpace(string(r.Stdout))] {
 		return true, nil
 	}
-	if r, err = u.ctl("list-unit-files", u.name); err != nil || r.rc == 0 {
+	if r, err = u.ctl("list-unit-files", u.name); err != nil || r.RC == 0 {
 		return err == nil, err
 	}
 	if r, err = u.ctl(); err != nil {
 		return false, err
 	}
-	if r.rc != 0 {
-		return false, fail(strings.TrimRight(string(r.stderr), "\n"), "cmd", strings.Join(u.systemctl, " "), "rc", int64(r.rc),
-			"stdout", string(r.stdout), "stderr", string(r.stderr))
+	if r.RC != 0 {
+		return false, Fail(strings.TrimRight(string(r.Stderr), "\n"), "cmd", strings.Join(u.systemctl, " "), "rc", int64(r.RC),
+			"stdout", string(r.Stdout), "stderr", string(r.Stderr))
 	}
 	return false, nil
 }
@@ -202,7 +202,7 @@ func (u *unit) missing() error {
 	if u.found {
 		return nil
 	}
-	return fail(fmt.Sprintf("Could not find the requested service %s: host", u.name))
+	return Fail(fmt.Sprintf("Could not find the requested service %s: host", u.name))
 }
 
 func (u *unit) mask() error {
@@ -213,7 +213,7 @@ func (u *unit) mask() error {
 	if err != nil {
 		return err
 	}
-	if (strings.TrimSpace(string(r.stdout)) == "masked") == *u.args.Masked {
+	if (strings.TrimSpace(string(r.Stdout)) == "masked") == *u.args.Masked {
 		return nil
 	}
 	u.result.Set("changed", true)
@@ -224,13 +224,13 @@ func (u *unit) mask() error {
 	if u.Check {
 		return nil
 	}
-	if r, err = u.ctl(verb, u.name); err != nil || r.rc == 0 {
+	if r, err = u.ctl(verb, u.name); err != nil || r.RC == 0 {
 		return err
 	}
 	if err := u.missing(); err != nil {
 		return err
 	}
-	return fail(fmt.Sprintf("Failed to %s the service (%s): %s", verb, u.name, strings.TrimSpace(string(r.stderr))))
+	return Fail(fmt.Sprintf("Failed to %s the service (%s): %s", verb, u.name, strings.TrimSpace(string(r.Stderr))))
 }
 
 func (u *unit) enable() error {
@@ -259,8 +259,8 @@ func (u *unit) enable() error {
 		if err != nil {
 			return err
 		}
-		if r.rc != 0 {
-			return fail(fmt.Sprintf("Unable to %s service %s: %s", verb, u.name, string(r.stdout)+string(r.stderr)))
+		if r.RC != 0 {
+			return Fail(fmt.Sprintf("Unable to %s service %s: %s", verb, u.name, string(r.Stdout)+string(r.Stderr)))
 		}
 	}
 	u.result.Set("enabled", !enabled)
@@ -284,8 +284,8 @@ func (u *unit) isEnabled() (bool, error) {
 	if err != nil {
 		return false, err
 	}
-	out := string(r.stdout)
-	switch r.rc {
+	out := string(r.Stdout)
+	switch r.RC {
 	case 0:
 		switch strings.TrimRight(out, " \t\r\n") {
 		case "enabled-runtime", "indirect", "alias":
@@ -312,10 +312,10 @@ func (u *unit) bring() error {
 	running := active == "active" || active == "activating"
 	verb := ""
 	switch {
-	case !known && (inChroot() || u.Getenv("SYSTEMD_OFFLINE") == "1"):
+	case !known && (InChroot() || u.Getenv("SYSTEMD_OFFLINE") == "1"):
 		u.Warn("Target is a chroot or systemd is offline. This can lead to false positives or prevent the init system tools from working.")
 	case !known:
-		return fail("Service is in unknown state", "status", u.status)
+		return Fail("Service is in unknown state", "status", u.status)
 	case want == "started":
 		if !running {
 			verb = "start"
@@ -338,15 +338,15 @@ func (u *unit) bring() error {
 	if u.Check {
 		return nil
 	}
-	var r *ran
-	if err := u.whenAllowed(u.ctx, u.name, u.ctl, func() (failed bool, err error) {
+	var r *Ran
+	if err := WhenAllowed(u.ctx, u.Env, u.name, u.ctl, func() (failed bool, err error) {
 		r, err = u.ctl(verb, u.name)
-		return err == nil && r.rc != 0, err
+		return err == nil && r.RC != 0, err
 	}); err != nil {
 		return err
 	}
-	if r.rc != 0 {
-		return fail(fmt.Sprintf("Unable to %s service %s: %s", verb, u.name, r.stderr))
+	if r.RC != 0 {
+		return Fail(fmt.Sprintf("Unable to %s service %s: %s", verb, u.name, r.Stderr))
 	}
 	return nil
 }
@@ -403,8 +403,8 @@ func sysvEnabledIn(runlevel, name string) bool {
 	return len(found) > 0
 }
 
-// inChroot reports whether the process's root is not that of process 1.
-func inChroot() bool {
+// InChroot reports whether the process's root is not that of process 1.
+func InChroot() bool {
 	var root, init syscall.Stat_t
 	if syscall.Stat("/", &root) != nil {
 		return false
@@ -413,4 +413,9 @@ func inChroot() bool {
 		return root.Ino != 2
 	}
 	return root.Ino != init.Ino || root.Dev != init.Dev
+}
+
+// systemctlReads are the verbs of systemctl that change nothing.
+var systemctlReads = map[string]bool{
+	"is-active": true, "is-enabled": true, "list-unit-files": true, "list-units": true, "show": true,
 }

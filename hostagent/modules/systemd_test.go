@@ -8,14 +8,6 @@ import (
 	"volant/internal/py/value"
 )
 
-func TestParseShow(t *testing.T) {
-	got := parseShow("Id=ssh.service\nExecStart={ path=/bin/x ;\n argv }\nExecStop={ path=/bin/y }\nnoise\nEnvironment=A=1 B=2\n")
-	const want = "{'Id': 'ssh.service', 'ExecStart': '{ path=/bin/x ;\\n argv }', 'ExecStop': '{ path=/bin/y }', 'Environment': 'A=1 B=2'}"
-	if r := value.Repr(got); r != want {
-		t.Errorf("got  %s\nwant %s", r, want)
-	}
-}
-
 // fakeSystemctl puts a systemctl on the PATH that answers `show` with status
 // and logs every call; it stands for hosts no lab has, not for systemd itself,
 // which the end-to-end tests run.
@@ -96,51 +88,6 @@ func TestSystemdDecides(t *testing.T) {
 	}
 }
 
-func TestReadDpkg(t *testing.T) {
-	path := filepath.Join(t.TempDir(), "status")
-	const text = `Package: dpkg
-Status: install ok installed
-Architecture: amd64
-Description: x
- Package: not-this
-
-Package: gone
-Status: deinstall ok config-files
-Architecture: all
-
-Package: libc6
-Status: install ok installed
-Architecture: i386
-
-Package: libc6
-Status: hold ok installed
-Architecture: amd64
-
-Package: only32
-Status: install ok installed
-Architecture: i386
-
-Package: half
-Status: install ok unpacked
-Architecture: all
-`
-	if err := os.WriteFile(path, []byte(text), 0o644); err != nil {
-		t.Fatal(err)
-	}
-	p, err := readDpkg(path)
-	if err != nil {
-		t.Fatal(err)
-	}
-	for name, want := range map[string]bool{"dpkg": true, "gone": false, "libc6": true, "only32": false, "half": false, "not-this": false} {
-		if p.native(name) != want {
-			t.Errorf("%s: %v", name, !want)
-		}
-	}
-	if p["gone"] == nil || p["not-this"] != nil {
-		t.Error("a package that left its configuration is known, text of a description is not")
-	}
-}
-
 // systemctlState is a systemctl over files: it stands for systemd to both
 // modules, so that every argument set may change units.
 const systemctlState = `mkdir -p bin units; cat >bin/systemctl <<'X'
@@ -173,7 +120,7 @@ unit failing bad inactive disabled; unit ending loaded deactivating enabled; uni
 func TestSystemdIsThePythonModule(t *testing.T) {
 	d := newDiffer(t)
 	d.env = append(d.env, "PATH="+d.dir+"/bin:/usr/bin:/bin")
-	setup := shell(systemctlState)
+	setup := Shell(systemctlState)
 	var cases []diffCase
 	add := func(name string, kv ...any) {
 		cases = append(cases, diffCase{name: name, args: value.DictOf(kv...), setup: setup})
@@ -198,6 +145,6 @@ func TestSystemdIsThePythonModule(t *testing.T) {
 	add("nothing", "name", "up")
 	add("no name", "state", "started")
 	add("bad state", "name", "up", "state", "running")
-	cases = append(cases, diffCase{name: "reload fails", args: value.DictOf("daemon_reload", true), setup: all(setup, shell(": >units/noreload"))})
+	cases = append(cases, diffCase{name: "reload fails", args: value.DictOf("daemon_reload", true), setup: all(setup, Shell(": >units/noreload"))})
 	d.test(t, "systemd_service", cases)
 }

@@ -14,8 +14,8 @@ func TestShownByEarlierProcess(t *testing.T) {
 		return dbus.Properties{"ActiveState": state, "TasksCurrent": "u:" + tasks}
 	}
 	file := key.answer(cache, unit("active", "\x01\x00\x00\x00"))
-	file.save("Environment=hunter2\nTasksCurrent=1")
-	if b, err := os.ReadFile(file.path); err != nil || strings.Contains(string(b), "hunter2") {
+	file.Save("Environment=hunter2\nTasksCurrent=1")
+	if b, err := os.ReadFile(file.Path); err != nil || strings.Contains(string(b), "hunter2") {
 		t.Fatalf("%q, %v", b, err)
 	}
 	now := unit("active", "\x07\x00\x00\x00")
@@ -31,7 +31,7 @@ func TestShownByEarlierProcess(t *testing.T) {
 			t.Errorf("used with %s", name)
 		}
 	}
-	if err := os.Truncate(file.path, 5); err != nil || loadShown(cache, key, now) != nil {
+	if err := os.Truncate(file.Path, 5); err != nil || loadShown(cache, key, now) != nil {
 		t.Errorf("a damaged file is used (%v)", err)
 	}
 }

@@ -45,7 +45,7 @@ var shownUnits struct {
 }
 
 // show is `systemctl show` of the unit.
-func (u *unit) show() (*ran, error) {
+func (u *unit) show() (*Ran, error) {
 	key, ok := u.shownKey()
 	if !ok {
 		return u.ctl("show", u.name)
@@ -58,25 +58,25 @@ func (u *unit) show() (*ran, error) {
 	kept := shownUnits.kept[key]
 	shownUnits.mu.Unlock()
 	if kept == nil {
-		if kept = loadShown(u.answers(), key, before); kept != nil {
+		if kept = loadShown(u.Answers(), key, before); kept != nil {
 			keepShown(key, kept)
 		}
 	}
 	if kept != nil {
 		if out, ok := kept.again(before); ok {
-			return &ran{stdout: []byte(out)}, nil
+			return &Ran{Stdout: []byte(out)}, nil
 		}
 	}
 	r, err := u.ctl("show", u.name)
-	if err != nil || r.rc != 0 || len(r.stderr) > 0 {
+	if err != nil || r.RC != 0 || len(r.Stderr) > 0 {
 		return r, err
 	}
 	after, err := dbus.Unit(key.unit)
-	fresh := &shownUnit{properties: after, lines: strings.Split(string(r.stdout), "\n")}
-	if err != nil || !sameUnit(before, after) || !slices.Contains(fresh.lines, "Id="+plainText(after["Id"])) {
+	fresh := &shownUnit{properties: after, lines: strings.Split(string(r.Stdout), "\n")}
+	if err != nil || !sameUnit(before, after) || !slices.Contains(fresh.lines, "Id="+PlainText(after["Id"])) {
 		return r, nil
 	}
-	key.answer(u.answers(), after).save(string(r.stdout))
+	key.answer(u.Answers(), after).Save(string(r.Stdout))
 	keepShown(key, fresh)
 	return r, nil
 }
@@ -92,7 +92,7 @@ func keepShown(key shownKey, s *shownUnit) {
 
 // shownKey is the key of the unit's output in the cache; false where it must not be cached.
 func (u *unit) shownKey() (shownKey, bool) {
-	if len(u.systemctl) != 1 || !u.plainSystemctl(u.systemctl[0]) {
+	if len(u.systemctl) != 1 || !plainSystemctl(u.Env, u.systemctl[0]) {
 		return shownKey{}, false
 	}
 	k := shownKey{unit: u.name}
@@ -101,10 +101,10 @@ func (u *unit) shownKey() (shownKey, bool) {
 			return k, false
 		}
 	}
-	if !unitSuffixes[filepath.Ext(u.name)] {
+	if !UnitSuffixes[filepath.Ext(u.name)] {
 		k.unit += ".service"
 	}
-	k.systemctl, k.zone = identities(u.systemctl), identities([]string{"/etc/localtime"})
+	k.systemctl, k.zone = Identities(u.systemctl), Identities([]string{"/etc/localtime"})
 	// SUDO_COMMAND has a random mark in each worker.
 	k.environ = strings.Join(slices.DeleteFunc(slices.Clone(u.Environ), func(kv string) bool { return strings.HasPrefix(kv, "SUDO_COMMAND=") }), "\x00")
 	return k, true
@@ -112,7 +112,7 @@ func (u *unit) shownKey() (shownKey, bool) {
 
 // plainSystemctl reports whether systemctl is known to ask the systemd that the agent asks, and to
 // print its answer unchanged.
-func (e *Env) plainSystemctl(bin string) bool {
+func plainSystemctl(e *Env, bin string) bool {
 	for _, kv := range e.Environ {
 		switch name, _, _ := strings.Cut(kv, "="); name {
 		case "SYSTEMD_EXEC_PID", "SYSTEMD_PAGER", "SYSTEMD_LESS", "SYSTEMD_EDITOR":
@@ -122,11 +122,11 @@ func (e *Env) plainSystemctl(bin string) bool {
 			}
 		}
 	}
-	return !e.NoFastPaths && hostenv.SystemBinary(bin) && !inChroot()
+	return !e.NoFastPaths && hostenv.SystemBinary(bin) && !InChroot()
 }
 
-// unitSuffixes are the endings that make a word a unit's full name.
-var unitSuffixes = map[string]bool{
+// UnitSuffixes are the endings that make a word a unit's full name.
+var UnitSuffixes = map[string]bool{
 	".service": true, ".socket": true, ".target": true, ".device": true, ".mount": true, ".automount": true,
 	".swap": true, ".timer": true, ".path": true, ".slice": true, ".scope": true,
 }
@@ -161,7 +161,7 @@ func (s *shownUnit) again(now dbus.Properties) (string, bool) {
 			b.WriteString(line)
 			continue
 		}
-		n, ok := counted(now[name])
+		n, ok := Counted(now[name])
 		if !ok || strings.Trim(text, "0123456789") != "" {
 			return "", false // one of both is no number but a word such as [not set]
 		}
@@ -170,9 +170,9 @@ func (s *shownUnit) again(now dbus.Properties) (string, bool) {
 	return b.String(), true
 }
 
-// counted is the value of an unsigned property, false for the one that stands
+// Counted is the value of an unsigned property, false for the one that stands
 // for none.
-func counted(v string) (uint64, bool) {
+func Counted(v string) (uint64, bool) {
 	switch kind, raw, _ := strings.Cut(v, ":"); {
 	case kind == "t" && len(raw) == 8:
 		n := binary.LittleEndian.Uint64([]byte(raw))
@@ -184,8 +184,8 @@ func counted(v string) (uint64, bool) {
 	return 0, false
 }
 
-// plainText is the value of a property that is a string.
-func plainText(v string) string {
+// PlainText is the value of a property that is a string.
+func PlainText(v string) string {
 	if len(v) < 6 || v[:2] != "s:" {
 		return ""
 	}

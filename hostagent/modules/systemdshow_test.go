@@ -2,10 +2,12 @@ package modules
 
 import (
 	"encoding/binary"
+	"os"
 	"strings"
 	"testing"
 
 	"volant/hostagent/dbus"
+	"volant/internal/py/value"
 )
 
 func count(n uint64) string { return "t:" + string(binary.LittleEndian.AppendUint64(nil, n)) }
@@ -40,6 +42,34 @@ func TestShownAgain(t *testing.T) {
 		got, ok := kept.again(now)
 		if got != c.want || ok != (c.want != "") {
 			t.Errorf("%s: %q, %v", c.name, got, ok)
+		}
+	}
+}
+
+func TestParseShow(t *testing.T) {
+	got := parseShow("Id=ssh.service\nExecStart={ path=/bin/x ;\n argv }\nExecStop={ path=/bin/y }\nnoise\nEnvironment=A=1 B=2\n")
+	const want = "{'Id': 'ssh.service', 'ExecStart': '{ path=/bin/x ;\\n argv }', 'ExecStop': '{ path=/bin/y }', 'Environment': 'A=1 B=2'}"
+	if r := value.Repr(got); r != want {
+		t.Errorf("got  %s\nwant %s", r, want)
+	}
+}
+
+func TestSystemctlShortcutsNeedKnownInputs(t *testing.T) {
+	dir := t.TempDir()
+	must(t, os.WriteFile(dir+"/systemctl", []byte("#!/bin/sh\n"), 0o755))
+	for _, c := range []struct {
+		env  Env
+		bin  string
+		want bool
+	}{
+		{Env{Environ: []string{"SYSTEMD_EXEC_PID=1"}}, "/bin/sh", !InChroot()},
+		{Env{}, dir + "/systemctl", false},
+		{Env{NoFastPaths: true}, "/bin/sh", false},
+		{Env{Environ: []string{"DBUS_SYSTEM_BUS_ADDRESS=x"}}, "/bin/sh", false},
+		{Env{Environ: []string{"SYSTEMCTL_SKIP_SYSV=1"}}, "/bin/sh", false},
+	} {
+		if got := plainSystemctl(&c.env, c.bin); got != c.want {
+			t.Errorf("%s with %v: got %v, expected %v", c.bin, c.env.Environ, got, c.want)
 		}
 	}
 }

@@ -44,11 +44,11 @@ type fileState struct {
 // fileState is whether the unit is enabled on the disk, false where systemd cannot
 // be asked.
 func (u *unit) fileState() (string, bool) {
-	if !u.plainSystemctl(u.systemctl[0]) {
+	if !plainSystemctl(u.Env, u.systemctl[0]) {
 		return "", false
 	}
 	name := u.name
-	if !unitSuffixes[filepath.Ext(name)] {
+	if !UnitSuffixes[filepath.Ext(name)] {
 		name += ".service"
 	}
 	fragment, _ := u.status.Str("FragmentPath")
@@ -69,18 +69,18 @@ func (u *unit) fileState() (string, bool) {
 			files = append(files, entry+"/"+e.Name())
 		}
 	}
-	id := identities(files)
+	id := Identities(files)
 	if known && k.identity == id {
 		return k.state, true
 	}
-	saved := newUnitAnswer(u.answers(), "is-enabled "+name, fmt.Sprint(id, s.dirsStamp, s.linksStamp))
-	state, ok := saved.load()
+	saved := NewUnitAnswer(u.Answers(), "is-enabled "+name, fmt.Sprint(id, s.dirsStamp, s.linksStamp))
+	state, ok := saved.Load()
 	if !ok {
 		var err error
 		if state, err = dbus.FileState(name); err != nil {
 			return "", false
 		}
-		saved.save(state)
+		saved.Save(state)
 	}
 	if len(s.known) < maxFileStates {
 		s.known[name] = fileState{k.entries, id, state}

@@ -23,42 +23,42 @@ type sysvinitArgs struct {
 
 // initScript is one sysvinit task at work.
 type initScript struct {
-	*call
+	*Call
 	ctx    context.Context
 	args   *sysvinitArgs
 	script string
 	words  []string // further words of its command line
-	last   *ran     // the command that the result tells of
+	last   *Ran     // the command that the result tells of
 	status *value.Dict
 	result Result
 }
 
-// sysvinit is the sysvinit module: it asks the script, or ps, whether the
+// Sysvinit is the sysvinit module: it asks the script, or ps, whether the
 // service runs, looks at the runlevels' links, and has update-rc.d or chkconfig
 // and the script change what is not as asked.
-func sysvinit(ctx context.Context, c *call, a *sysvinitArgs) (Result, error) {
+func Sysvinit(ctx context.Context, c *Call, a *sysvinitArgs) (Result, error) {
 	if !plainWord(a.Name) {
-		return nil, handBack("a service's name that needs quoting")
+		return nil, HandBack("a service's name that needs quoting")
 	}
 	for _, r := range a.Runlevels {
 		if !plainWord(r) || strings.Contains(r, "/") {
-			return nil, handBack("a runlevel that needs quoting")
+			return nil, HandBack("a runlevel that needs quoting")
 		}
 	}
-	s := &initScript{call: c, ctx: ctx, args: a, script: sysvScript(a.Name), last: &ran{}, status: value.NewDict(2)}
+	s := &initScript{Call: c, ctx: ctx, args: a, script: sysvScript(a.Name), last: &Ran{}, status: value.NewDict(2)}
 	s.result = value.DictOf("name", a.Name, "changed", false, "status", s.status)
-	if !exists(s.script) {
-		return nil, fail("Could not find the requested service " + a.Name + ": ")
+	if !Exists(s.script) {
+		return nil, Fail("Could not find the requested service " + a.Name + ": ")
 	}
 	if a.State != nil {
 		switch {
 		case a.Sleep < 0 || a.Sleep > 1<<31:
-			return nil, handBack("a sleep that is none")
+			return nil, HandBack("a sleep that is none")
 		case a.Daemonize && syscall.Access(s.script, 1) != nil:
-			return nil, handBack("the script cannot be run")
+			return nil, HandBack("the script cannot be run")
 		case a.Arguments != nil:
 			var err error
-			if s.words, err = c.split(*a.Arguments, !a.Daemonize); err != nil {
+			if s.words, err = splitLine(c.Env, *a.Arguments, !a.Daemonize); err != nil {
 				return nil, err
 			}
 		}
@@ -78,9 +78,9 @@ func sysvinit(ctx context.Context, c *call, a *sysvinitArgs) (Result, error) {
 
 // do runs a program; a Python module ends where it cannot be started.
 func (s *initScript) do(argv ...string) error {
-	r, err := s.run(s.ctx, &command{argv: argv})
+	r, err := s.Run(s.ctx, &Command{Argv: argv})
 	if err != nil {
-		return commandFailed(err, argv)
+		return CommandFailed(err, argv)
 	}
 	s.last = r
 	return nil
@@ -88,15 +88,15 @@ func (s *initScript) do(argv ...string) error {
 
 // runs reports whether the service runs, by the many signs there are.
 func (s *initScript) runs() (bool, error) {
-	if p := deref(s.args.Pattern); p != "" {
-		lines, _, err := s.processes(s.ctx, p, nil)
+	if p := Deref(s.args.Pattern); p != "" {
+		lines, _, err := processes(s.ctx, s.Call, p, nil)
 		if len(lines) == 0 && err == nil {
 			s.Warn("Unable to determine if service is up, assuming it is down")
 		}
 		return len(lines) > 0, err
 	}
 	argv := []string{s.script, "status"}
-	if tool := s.initTool("service"); tool != "" {
+	if tool := initTool(s.Env, "service"); tool != "" {
 		argv = []string{tool, s.args.Name, "status"}
 	}
 	if err := s.do(argv...); err != nil {
@@ -105,10 +105,10 @@ func (s *initScript) runs() (bool, error) {
 	if running, known := sysvStatus(s.args.Name, s.last); known {
 		return running, nil
 	}
-	if s.last.rc == 0 {
+	if s.last.RC == 0 {
 		return true, nil
 	}
-	lines, _, err := s.processes(s.ctx, s.args.Name, nil)
+	lines, _, err := processes(s.ctx, s.Call, s.args.Name, nil)
 	if len(lines) > 0 {
 		s.Warn("Used ps output to match service name and determine it is up, this is very unreliable")
 		return true, nil
@@ -120,11 +120,11 @@ func (s *initScript) runs() (bool, error) {
 }
 
 // sysvStatus reads what a script's status printed, and then its code.
-func sysvStatus(name string, r *ran) (running, known bool) {
-	if r.rc == -1 { // ended by SIGHUP: its output does not count
+func sysvStatus(name string, r *Ran) (running, known bool) {
+	if r.RC == -1 { // ended by SIGHUP: its output does not count
 		return false, false
 	}
-	out := string(r.stdout)
+	out := string(r.Stdout)
 	if name == "iptables" && strings.Contains(out, "ACCEPT") {
 		return true, true
 	}
@@ -136,7 +136,7 @@ func sysvStatus(name string, r *ran) (running, known bool) {
 			return true, true
 		}
 	}
-	return false, slices.Contains(lsbDown, r.rc)
+	return false, slices.Contains(lsbDown, r.RC)
 }
 
 // step adds a step's part of the status.
@@ -148,9 +148,9 @@ func (s *initScript) step(name string) *value.Dict {
 
 // done says in a step's part what its last command did.
 func (s *initScript) done(step *value.Dict) {
-	step.Set("rc", int64(s.last.rc))
-	step.Set("stdout", string(s.last.stdout))
-	step.Set("stderr", string(s.last.stderr))
+	step.Set("rc", int64(s.last.RC))
+	step.Set("stdout", string(s.last.Stdout))
+	step.Set("stderr", string(s.last.Stderr))
 }
 
 // enable makes the runlevels start the service, or not. Where runlevels are
@@ -183,12 +183,12 @@ func (s *initScript) enable() error {
 		}
 	}
 	s.done(step)
-	if strings.Contains(string(s.last.stderr), "illegal runlevel specified") {
+	if strings.Contains(string(s.last.Stderr), "illegal runlevel specified") {
 		var kv []any
 		for k, v := range s.result.All() {
 			kv = append(kv, k, v)
 		}
-		return fail("Illegal runlevel specified for enable operation on service "+s.args.Name, kv...)
+		return Fail("Illegal runlevel specified for enable operation on service "+s.args.Name, kv...)
 	}
 	return nil
 }
@@ -197,7 +197,7 @@ func (s *initScript) enable() error {
 // host has no tool for it.
 func (s *initScript) enabler(on bool) []string {
 	levels, name := s.args.Runlevels, s.args.Name
-	if tool := s.initTool("update-rc.d"); tool != "" {
+	if tool := initTool(s.Env, "update-rc.d"); tool != "" {
 		switch {
 		case on && len(levels) > 0:
 			return append([]string{tool, name, "enable"}, levels...)
@@ -206,7 +206,7 @@ func (s *initScript) enabler(on bool) []string {
 		}
 		return append([]string{tool, name, "disable"}, levels...)
 	}
-	tool := s.initTool("chkconfig")
+	tool := initTool(s.Env, "chkconfig")
 	if tool == "" {
 		return nil
 	}
@@ -247,7 +247,7 @@ func (s *initScript) bring(running bool) error {
 			return err
 		}
 		if verb == "restart" {
-			if err := pause(s.ctx, s.args.Sleep); err != nil {
+			if err := Pause(s.ctx, s.args.Sleep); err != nil {
 				return err
 			}
 		}
@@ -258,17 +258,17 @@ func (s *initScript) bring(running bool) error {
 
 // act has the script do something, as part of what is asked.
 func (s *initScript) act(verb, asked string) error {
-	c := &command{argv: append([]string{s.script, verb}, s.words...)}
+	c := &Command{Argv: append([]string{s.script, verb}, s.words...)}
 	if s.args.Daemonize {
-		c.apart, c.dir = true, "/"
+		c.Apart, c.Dir = true, "/"
 	}
-	r, err := s.run(s.ctx, c)
+	r, err := s.Run(s.ctx, c)
 	if err != nil {
-		return commandFailed(err, c.argv)
+		return CommandFailed(err, c.Argv)
 	}
 	s.last = r
-	if r.rc != 0 {
-		return fail(fmt.Sprintf("Failed to %s service: %s", asked, s.args.Name), "rc", int64(r.rc), "stdout", string(r.stdout), "stderr", string(r.stderr))
+	if r.RC != 0 {
+		return Fail(fmt.Sprintf("Failed to %s service: %s", asked, s.args.Name), "rc", int64(r.RC), "stdout", string(r.Stdout), "stderr", string(r.Stderr))
 	}
 	return nil
 }

@@ -30,7 +30,7 @@ type unarchiveArgs struct {
 	Buffer    int64    `arg:"io_buffer_size,default=65536"`
 	Copy      bool     `arg:"copy,default=yes"`
 	Decrypt   bool     `arg:"decrypt,default=yes"`
-	fileCommon
+	FileCommon
 }
 
 // tarKind is a kind of archive that tar unpacks: the Python module's name for
@@ -52,7 +52,7 @@ var tarKinds = []tarKind{
 
 // tarball is an archive at work.
 type tarball struct {
-	*call
+	*Call
 	ctx  context.Context
 	a    *unarchiveArgs
 	kind tarKind
@@ -64,13 +64,13 @@ type tarball struct {
 
 // unarchive is the unarchive module for archives of tar, which tar compares
 // and unpacks; zip is left to the Python module.
-func unarchive(ctx context.Context, c *call, a *unarchiveArgs) (Result, error) {
-	t := &tarball{call: c, ctx: ctx, a: a}
+func unarchive(ctx context.Context, c *Call, a *unarchiveArgs) (Result, error) {
+	t := &tarball{Call: c, ctx: ctx, a: a}
 	if err := t.look(); err != nil {
 		return nil, err
 	}
 	if c.Check {
-		return nil, &skip{"remote module (" + c.Name + ") does not support check mode when using gtar"}
+		return nil, &Skip{"remote module (" + c.Name + ") does not support check mode when using gtar"}
 	}
 	files, err := t.list()
 	if err != nil {
@@ -105,45 +105,45 @@ func unarchive(ctx context.Context, c *call, a *unarchiveArgs) (Result, error) {
 func (t *tarball) look() error {
 	a := t.a
 	switch {
-	case selinuxOn():
-		return handBack("SELinux is on")
+	case SELinuxOn():
+		return HandBack("SELinux is on")
 	case !filepath.IsAbs(a.Dest) || filepath.Clean(a.Dest) != strings.TrimRight(a.Dest, "/") && a.Dest != "/":
-		return handBack("an unusual dest")
+		return HandBack("an unusual dest")
 	}
 	if err := usableMode(a.Mode); err != nil {
 		return err
 	}
 	var st syscall.Stat_t
-	err := syscall.Stat(t.absPath(a.Src), &st)
+	err := syscall.Stat(t.AbsPath(a.Src), &st)
 	switch {
 	case err != nil && !a.RemoteSrc:
-		return fail("Source '" + a.Src + "' failed to transfer")
+		return Fail("Source '" + a.Src + "' failed to transfer")
 	case err != nil && strings.Contains(a.Src, "://"):
-		return handBack("the archive is to be downloaded")
+		return HandBack("the archive is to be downloaded")
 	case err != nil:
-		return fail("Source '" + a.Src + "' does not exist")
-	case syscall.Access(t.absPath(a.Src), 4) != nil:
-		return fail("Source '" + a.Src + "' not readable")
+		return Fail("Source '" + a.Src + "' does not exist")
+	case syscall.Access(t.AbsPath(a.Src), 4) != nil:
+		return Fail("Source '" + a.Src + "' not readable")
 	}
-	t.src = filepath.Clean(t.absPath(a.Src))
+	t.src = filepath.Clean(t.AbsPath(a.Src))
 	switch {
 	case st.Size == 0:
-		return fail("Invalid archive '" + t.src + "', the file is 0 bytes")
-	case !isDir(a.Dest):
-		return fail("Destination '" + a.Dest + "' is not a directory")
+		return Fail("Invalid archive '" + t.src + "', the file is 0 bytes")
+	case !IsDir(a.Dest):
+		return Fail("Destination '" + a.Dest + "' is not a directory")
 	case syscall.Access(a.Dest, 1) != nil:
-		return handBack("dest cannot be entered")
+		return HandBack("dest cannot be entered")
 	}
 	f, err := os.Open(t.src)
 	if err != nil {
-		return handBack("reading the archive: %v", err)
+		return HandBack("reading the archive: %v", err)
 	}
 	defer f.Close()
 	head := make([]byte, 512)
 	n, _ := io.ReadFull(f, head)
 	at := slices.IndexFunc(tarKinds, func(k tarKind) bool { return n >= k.at && bytes.HasPrefix(head[k.at:n], k.magic) })
 	if at < 0 {
-		return handBack("no archive of tar's")
+		return HandBack("no archive of tar's")
 	}
 	t.kind = tarKinds[at]
 	return t.tool()
@@ -152,16 +152,16 @@ func (t *tarball) look() error {
 // tool finds GNU tar.
 func (t *tarball) tool() error {
 	ok := false
-	if t.bin, ok = t.binPath("gtar"); !ok {
-		if t.bin, ok = t.binPath("tar"); !ok {
-			return handBack("there is no tar")
+	if t.bin, ok = t.BinPath("gtar"); !ok {
+		if t.bin, ok = t.BinPath("tar"); !ok {
+			return HandBack("there is no tar")
 		}
 	}
-	r, err := t.run(t.ctx, &command{argv: []string{t.bin, "--version"}, reads: true})
-	if err != nil || !bytes.HasPrefix(r.stdout, []byte("tar")) || !bytes.Contains(r.stdout, []byte("GNU")) {
-		return handBack("tar is not GNU's")
+	r, err := t.Run(t.ctx, &Command{Argv: []string{t.bin, "--version"}, Reads: true})
+	if err != nil || !bytes.HasPrefix(r.Stdout, []byte("tar")) || !bytes.Contains(r.Stdout, []byte("GNU")) {
+		return HandBack("tar is not GNU's")
 	}
-	l := t.parsable(t.ctx)
+	l := t.Parsable(t.ctx)
 	t.env = []string{"LANG=" + l, "LC_ALL=" + l, "LC_MESSAGES=" + l, "LANGUAGE=" + l}
 	for _, e := range t.a.Exclude {
 		t.ours = append(t.ours, strings.TrimRight(e, "/"))
@@ -180,10 +180,10 @@ func (t *tarball) words(op string) []string {
 		w = append(append(w, "--show-transformed-names"), a.ExtraOpts...)
 	}
 	if op != "--list" {
-		if deref(a.Owner) != "" {
+		if Deref(a.Owner) != "" {
 			w = append(w, "--owner="+shlex.Quote(*a.Owner))
 		}
-		if deref(a.Group) != "" {
+		if Deref(a.Group) != "" {
 			w = append(w, "--group="+shlex.Quote(*a.Group))
 		}
 		if a.KeepNewer {
@@ -198,11 +198,11 @@ func (t *tarball) words(op string) []string {
 
 func (t *tarball) dest() string { return filepath.Clean(t.a.Dest) }
 
-func (t *tarball) tar(op string) (*ran, []string, error) {
+func (t *tarball) tar(op string) (*Ran, []string, error) {
 	argv := t.words(op)
-	r, err := t.run(t.ctx, &command{argv: argv, dir: t.dest(), env: t.env, reads: op != "--extract" && len(t.a.ExtraOpts) == 0})
+	r, err := t.Run(t.ctx, &Command{Argv: argv, Dir: t.dest(), Env: t.env, Reads: op != "--extract" && len(t.a.ExtraOpts) == 0})
 	if err != nil {
-		return nil, nil, commandFailed(err, argv)
+		return nil, nil, CommandFailed(err, argv)
 	}
 	return r, argv, nil
 }
@@ -213,18 +213,18 @@ func (t *tarball) list() ([]string, error) {
 	if err != nil {
 		return nil, err
 	}
-	if r.rc != 0 || bytes.IndexByte(r.stdout, '\\') >= 0 {
-		return nil, handBack("tar does not list the archive plainly")
+	if r.RC != 0 || bytes.IndexByte(r.Stdout, '\\') >= 0 {
+		return nil, HandBack("tar does not list the archive plainly")
 	}
 	var out []string
-	for _, name := range py.SplitLines(string(r.stdout), false) {
+	for _, name := range py.SplitLines(string(r.Stdout), false) {
 		name = strings.TrimPrefix(name, "/")
 		if !slices.ContainsFunc(t.ours, func(e string) bool { return py.Fnmatch(e, name) }) {
 			out = append(out, name)
 		}
 	}
 	if len(out) == 0 {
-		return nil, handBack("there are no files in the archive")
+		return nil, HandBack("there are no files in the archive")
 	}
 	return out, nil
 }
@@ -242,11 +242,11 @@ func (t *tarball) same() (bool, error) {
 		return false, err
 	}
 	root := os.Getuid() == 0
-	for _, l := range append(py.SplitLines(string(r.stdout), false), py.SplitLines(string(r.stderr), false)...) {
+	for _, l := range append(py.SplitLines(string(r.Stdout), false), py.SplitLines(string(r.Stderr), false)...) {
 		switch {
 		case tarEmpty.MatchString(l):
-		case root && deref(t.a.Owner) == "" && strings.HasSuffix(l, ": Uid differs"),
-			root && deref(t.a.Group) == "" && strings.HasSuffix(l, ": Gid differs"),
+		case root && Deref(t.a.Owner) == "" && strings.HasSuffix(l, ": Uid differs"),
+			root && Deref(t.a.Group) == "" && strings.HasSuffix(l, ": Gid differs"),
 			!value.Truth(t.a.Mode) && strings.HasSuffix(l, ": Mode differs"), tarDiffers.MatchString(l):
 			return false, nil
 		}
@@ -263,9 +263,9 @@ func (t *tarball) unpack(res Result) error {
 	for _, w := range argv {
 		cmd.Items = append(cmd.Items, w)
 	}
-	got := value.DictOf("cmd", cmd, "rc", int64(r.rc), "out", string(r.stdout), "err", string(r.stderr))
-	if r.rc != 0 {
-		return fail("failed to unpack "+t.src+" to "+t.a.Dest, "handler", t.kind.handler, "dest", t.a.Dest, "src", t.src, "extract_results", got)
+	got := value.DictOf("cmd", cmd, "rc", int64(r.RC), "out", string(r.Stdout), "err", string(r.Stderr))
+	if r.RC != 0 {
+		return Fail("failed to unpack "+t.src+" to "+t.a.Dest, "handler", t.kind.handler, "dest", t.a.Dest, "src", t.src, "extract_results", got)
 	}
 	res.Set("extract_results", got)
 	return nil
@@ -274,12 +274,12 @@ func (t *tarball) unpack(res Result) error {
 // attributes gives what came out of the archive, and the top folders, the
 // attributes asked for.
 func (t *tarball) attributes(files []string, changed bool) (bool, error) {
-	at := t.commonArgs(&t.a.fileCommon, t.a.Dest, false)
+	at := t.CommonArgs(&t.a.FileCommon, t.a.Dest, false)
 	var tops []string
 	var err error
 	for _, f := range files {
-		at.path = py.Join(t.dest(), f)
-		if changed, err = t.setAttrs(t.ctx, at, changed, nil); err != nil {
+		at.Path = py.Join(t.dest(), f)
+		if changed, err = t.SetAttrs(t.ctx, at, changed, nil); err != nil {
 			return changed, err
 		}
 		if top, _, ok := strings.Cut(f, "/"); ok && !slices.Contains(tops, top) {
@@ -287,8 +287,8 @@ func (t *tarball) attributes(files []string, changed bool) (bool, error) {
 		}
 	}
 	for _, f := range tops {
-		at.path = t.a.Dest + "/" + f
-		if changed, err = t.setAttrs(t.ctx, at, changed, nil); err != nil {
+		at.Path = t.a.Dest + "/" + f
+		if changed, err = t.SetAttrs(t.ctx, at, changed, nil); err != nil {
 			return changed, err
 		}
 	}

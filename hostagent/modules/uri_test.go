@@ -113,7 +113,7 @@ func TestURIBoundsAnswers(t *testing.T) {
 	}))
 	defer s.Close()
 	started := time.Now()
-	if _, err := alone(t, "uri", t.TempDir(), nil, value.DictOf("url", s.URL, "return_content", true)); !isHandBack(err) || time.Since(started) > time.Minute {
+	if _, err := alone(t, "uri", t.TempDir(), nil, value.DictOf("url", s.URL, "return_content", true)); !IsHandBack(err) || time.Since(started) > time.Minute {
 		t.Errorf("%v after %v", err, time.Since(started))
 	}
 }

@@ -9,6 +9,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"volant/hostagent/hostenv"
+	"volant/internal/argspec"
 	"volant/internal/lazyregexp"
 	"volant/internal/py"
 	"volant/internal/py/value"
@@ -59,7 +60,7 @@ type userArgs struct {
 
 // account is one run of user.
 type account struct {
-	*call
+	*Call
 	ctx           context.Context
 	a             *userArgs
 	entry, shadow []string // of passwd and shadow, nil where there is none
@@ -70,16 +71,16 @@ type account struct {
 func userModule(ctx context.Context, env *Env, args *value.Dict) (Result, error) {
 	host, err := os.Hostname()
 	if err != nil {
-		return nil, handBack("the host's name: %v", err)
+		return nil, HandBack("the host's name: %v", err)
 	}
-	comment := option("ssh_key_comment", func(o *optionSpec) { o.Default, o.HasDef = "ansible-generated on "+host, true })
-	return native(user, comment)(ctx, env, args)
+	comment := Option("ssh_key_comment", func(o *argspec.Option) { o.Default, o.HasDef = "ansible-generated on "+host, true })
+	return Define(user, comment)(ctx, env, args)
 }
 
 // user is the user module: it looks in passwd, group and shadow, and has
 // useradd, usermod, userdel and chage change them.
-func user(ctx context.Context, c *call, a *userArgs) (Result, error) {
-	u := &account{call: c, ctx: ctx, a: a}
+func user(ctx context.Context, c *Call, a *userArgs) (Result, error) {
+	u := &account{Call: c, ctx: ctx, a: a}
 	if err := u.covered(); err != nil {
 		return nil, err
 	}
@@ -121,19 +122,19 @@ func user(ctx context.Context, c *call, a *userArgs) (Result, error) {
 func readShadow() (string, error) {
 	b, err := os.ReadFile("/etc/shadow")
 	if err != nil {
-		return "", handBack("reading shadow: %v", err)
+		return "", HandBack("reading shadow: %v", err)
 	}
 	return string(b), nil
 }
 
 // look reads the user's entries.
 func (u *account) look() error {
-	u.entry, u.shadow = users.entry(u.a.Name), nil
+	u.entry, u.shadow = Users.Entry(u.a.Name), nil
 	if u.entry == nil {
 		return nil
 	}
 	if len(u.entry) != 7 {
-		return handBack("an odd entry in passwd")
+		return HandBack("an odd entry in passwd")
 	}
 	text, err := readShadow()
 	if err != nil {
@@ -145,8 +146,8 @@ func (u *account) look() error {
 			break
 		}
 	}
-	if u.shadow == nil && !onlyFiles("shadow") || !hostenv.FilesFirst(hostenv.Sources("shadow")) {
-		return handBack("shadow is not in files only")
+	if u.shadow == nil && !OnlyFiles("shadow") || !hostenv.FilesFirst(hostenv.Sources("shadow")) {
+		return HandBack("shadow is not in files only")
 	}
 	return nil
 }
@@ -155,7 +156,7 @@ func (u *account) look() error {
 func (u *account) finishUp() error {
 	a, res := u.a, u.res
 	if u.entry == nil {
-		return raise("'bool' object is not subscriptable") // it was removed meanwhile
+		return Raise("'bool' object is not subscriptable") // it was removed meanwhile
 	}
 	uid, _ := py.Int(u.entry[2], 10)
 	gid, _ := py.Int(u.entry[3], 10)
@@ -169,10 +170,10 @@ func (u *account) finishUp() error {
 	if a.Home != nil {
 		home = *a.Home
 	}
-	if err := u.onlyLocal(home); err != nil {
+	if err := u.OnlyLocal(home); err != nil {
 		return err
 	}
-	if a.CreateHome && !exists(u.absPath(home)) {
+	if a.CreateHome && !Exists(u.AbsPath(home)) {
 		if !u.Check {
 			if err := u.makeHome(home); err != nil {
 				return err
@@ -196,27 +197,27 @@ func (u *account) covered() error {
 	a := u.a
 	switch {
 	case a.Local != nil && *a.Local:
-		return handBack("a user of files only")
+		return HandBack("a user of files only")
 	case a.Expires != nil && (math.IsNaN(*a.Expires) || math.Abs(*a.Expires) > 1e11):
-		return handBack("an unusual date")
+		return HandBack("an unusual date")
 	case a.GenerateKey != nil && *a.GenerateKey && a.KeyPassphrase != nil:
-		return handBack("a key with a passphrase")
+		return HandBack("a key with a passphrase")
 	case a.SEUser != nil:
-		return handBack("a user of SELinux")
+		return HandBack("a user of SELinux")
 	case a.Name == "" || strings.ContainsAny(a.Name, ":\n"):
-		return handBack("an unusual name")
-	case exists("/etc/alpine-release") || exists("/etc/SuSE-release"):
-		return handBack("users are another tool's")
+		return HandBack("an unusual name")
+	case Exists("/etc/alpine-release") || Exists("/etc/SuSE-release"):
+		return HandBack("users are another tool's")
 	case a.Groups != nil && !groupsInFiles():
-		return handBack("groups are not in files only")
+		return HandBack("groups are not in files only")
 	}
 	for _, tool := range []string{"useradd", "usermod", "userdel", "chage"} {
-		bin, ok := u.binPath(tool)
+		bin, ok := u.BinPath(tool)
 		if !ok {
-			return handBack("there is no %s", tool)
+			return HandBack("there is no %s", tool)
 		}
 		if unix.Access(bin, unix.X_OK) != nil {
-			return handBack("%s may not be run", tool)
+			return HandBack("%s may not be run", tool)
 		}
 	}
 	return nil
@@ -242,9 +243,9 @@ func looksHashed(p string) bool {
 // groupOf looks a group up by its number, else by its name.
 func groupOf(s string) []string {
 	if gid, ok := py.Int(s, 10); ok && gid >= 0 {
-		if n, ok := groups.name(uint32(gid)); ok {
-			return groups.entry(n)
+		if n, ok := Groups.Name(uint32(gid)); ok {
+			return Groups.Entry(n)
 		}
 	}
-	return groups.entry(s)
+	return Groups.Entry(s)
 }

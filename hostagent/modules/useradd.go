@@ -19,7 +19,7 @@ import (
 // groupsInFiles reports whether all groups are in /etc/group, and none in a directory
 // service.
 func groupsInFiles() bool {
-	return onlyFiles("group", "systemd") && !exists("/run/systemd/userdb/io.systemd.Home") && !exists("/etc/userdb") && !exists("/run/userdb")
+	return OnlyFiles("group", "systemd") && !Exists("/run/systemd/userdb/io.systemd.Home") && !Exists("/etc/userdb") && !Exists("/run/userdb")
 }
 
 // tool runs useradd, usermod or the like, with the user's name as the last argument. In
@@ -29,17 +29,17 @@ func (u *account) tool(name string, words []string) error {
 	if u.Check {
 		return nil
 	}
-	bin, _ := u.binPath(name)
+	bin, _ := u.BinPath(name)
 	argv := append(append([]string{bin}, words...), u.a.Name)
-	r, err := u.run(u.ctx, &command{argv: argv})
+	r, err := u.Run(u.ctx, &Command{Argv: argv})
 	if err != nil {
-		return commandFailed(err, argv)
+		return CommandFailed(err, argv)
 	}
-	if r.rc != 0 {
-		return fail(string(r.stderr), "name", u.a.Name, "rc", int64(r.rc))
+	if r.RC != 0 {
+		return Fail(string(r.Stderr), "name", u.a.Name, "rc", int64(r.RC))
 	}
 	if name != "chage" {
-		addOutput(u.res, string(r.stdout), string(r.stderr))
+		addOutput(u.res, string(r.Stdout), string(r.Stderr))
 	}
 	return nil
 }
@@ -71,7 +71,7 @@ func (u *account) secondary(names bool) ([]string, error) {
 		g = py.Strip(g)
 		f := groupOf(g)
 		if f == nil {
-			return nil, fail("Group " + g + " does not exist")
+			return nil, Fail("Group " + g + " does not exist")
 		}
 		if names {
 			g = f[0]
@@ -105,7 +105,7 @@ func (u *account) create() error {
 	}
 	switch {
 	case a.Group != nil && groupOf(*a.Group) == nil:
-		return fail("Group " + *a.Group + " does not exist")
+		return Fail("Group " + *a.Group + " does not exist")
 	case a.Group != nil:
 		words = append(words, "-g", *a.Group)
 	case groupOf(a.Name) != nil:
@@ -119,7 +119,7 @@ func (u *account) create() error {
 		words = append(words, "-G", strings.Join(names, ","))
 	}
 	words = flag(words, "-c", a.Comment)
-	orphan := a.Home != nil && a.CreateHome && !isDir(u.absPath(py.Dirname(*a.Home)))
+	orphan := a.Home != nil && a.CreateHome && !IsDir(u.AbsPath(py.Dirname(*a.Home)))
 	if orphan { // useradd does not make parent directories
 		if err := u.makeHome(*a.Home); err != nil {
 			return err
@@ -154,7 +154,7 @@ func (u *account) create() error {
 		return err
 	}
 	if err := u.look(); err != nil {
-		return afterChange(err)
+		return AfterChange(err)
 	}
 	if orphan && u.entry != nil {
 		if err := u.ownHome(*a.Home); err != nil {
@@ -197,7 +197,7 @@ func (u *account) modify() error {
 	if a.Group != nil {
 		g := groupOf(*a.Group)
 		if g == nil {
-			return fail("Group " + *a.Group + " does not exist")
+			return Fail("Group " + *a.Group + " does not exist")
 		}
 		if g[2] != u.entry[3] {
 			words = append(words, "-g", g[2])
@@ -231,7 +231,7 @@ func (u *account) modify() error {
 		}
 		if !u.Check {
 			if err := u.look(); err != nil {
-				return afterChange(err)
+				return AfterChange(err)
 			}
 		}
 	}
@@ -249,7 +249,7 @@ func (u *account) membership() ([]string, error) {
 	if err != nil {
 		return nil, err
 	}
-	have := groups.of(u.a.Name)
+	have := Groups.Of(u.a.Name)
 	lacks := slices.ContainsFunc(want, func(g string) bool { return !have[g] })
 	switch {
 	case u.a.Append && lacks:
@@ -338,12 +338,12 @@ var (
 
 // failedHome is the module's error when a home directory cannot be made.
 func failedHome(err error, path string) error {
-	return fail(asOSError(err, path, false).Error())
+	return Fail(AsOSError(err, path, false).Error())
 }
 
 // makeHome makes a home directory with the files of the skeleton directory.
 func (u *account) makeHome(path string) error {
-	if exists(u.absPath(path)) {
+	if Exists(u.AbsPath(path)) {
 		return nil
 	}
 	if err := u.Act(); err != nil {
@@ -354,10 +354,10 @@ func (u *account) makeHome(path string) error {
 		skeleton = *u.a.Skeleton
 	}
 	var err error
-	if exists(skeleton) && skeleton != os.DevNull {
-		err = copyTree(skeleton, u.absPath(path))
+	if Exists(skeleton) && skeleton != os.DevNull {
+		err = copyTree(skeleton, u.AbsPath(path))
 	} else {
-		err = os.MkdirAll(u.absPath(path), 0o777&^os.FileMode(u.umask()))
+		err = os.MkdirAll(u.AbsPath(path), 0o777&^os.FileMode(u.EffectiveUmask()))
 	}
 	if err != nil {
 		return failedHome(err, path)
@@ -370,15 +370,15 @@ func (u *account) makeHome(path string) error {
 	for line := range strings.Lines(string(b)) {
 		line = strings.TrimSuffix(line, "\n")
 		if m := homeMode.FindStringSubmatch(line); m != nil {
-			mode, _ = octal(m[1])
+			mode, _ = Octal(m[1])
 			break
 		}
 		if m := umaskLine.FindStringSubmatch(line); m != nil {
-			n, _ := octal(m[1])
+			n, _ := Octal(m[1])
 			mode = 0o777 &^ n
 		}
 	}
-	if err := syscall.Chmod(u.absPath(path), uint32(mode)); err != nil {
+	if err := syscall.Chmod(u.AbsPath(path), uint32(mode)); err != nil {
 		return failedHome(err, path)
 	}
 	return nil
@@ -404,13 +404,13 @@ func copyTree(from, to string) error {
 		case e.IsDir():
 			err = copyTree(src, dst)
 		default:
-			err = cmp.Or(copyContent(src, dst, 0o666), copyStat(src, dst))
+			err = cmp.Or(CopyContent(src, dst, 0o666), CopyStat(src, dst))
 		}
 		if err != nil {
 			return err
 		}
 	}
-	return copyStat(from, to)
+	return CopyStat(from, to)
 }
 
 // ownHome makes the user the owner of a home directory and of all in it but symbolic
@@ -421,7 +421,7 @@ func (u *account) ownHome(path string) error {
 	}
 	uid, _ := py.Int(u.entry[2], 10)
 	gid, _ := py.Int(u.entry[3], 10)
-	err := filepath.WalkDir(u.absPath(path), func(p string, e os.DirEntry, err error) error {
+	err := filepath.WalkDir(u.AbsPath(path), func(p string, e os.DirEntry, err error) error {
 		if err != nil || e.Type()&os.ModeSymlink != 0 {
 			return err
 		}
@@ -444,34 +444,34 @@ func (u *account) key() error {
 	if a.KeyFile != nil {
 		file = *a.KeyFile
 	}
-	if !strings.HasPrefix(file, "/") && !exists(home) && !u.Check {
-		return fail("User "+a.Name+" home directory does not exist", "name", a.Name, "rc", int64(1))
+	if !strings.HasPrefix(file, "/") && !Exists(home) && !u.Check {
+		return Fail("User "+a.Name+" home directory does not exist", "name", a.Name, "rc", int64(1))
 	}
 	file = py.Join(home, file)
 	if err := u.makeKey(file); err != nil {
 		return err
 	}
 	print := ""
-	if exists(file) {
-		bin, err := u.needBin("ssh-keygen")
+	if Exists(file) {
+		bin, err := u.NeedBin("ssh-keygen")
 		if err != nil {
 			return err
 		}
-		r, err := u.run(u.ctx, &command{argv: []string{bin, "-l", "-f", file}, reads: true})
+		r, err := u.Run(u.ctx, &Command{Argv: []string{bin, "-l", "-f", file}, Reads: true})
 		if err != nil {
-			return commandFailed(err, []string{bin})
+			return CommandFailed(err, []string{bin})
 		}
-		print = string(r.stdout)
-		if r.rc != 0 {
-			print = string(r.stderr)
+		print = string(r.Stdout)
+		if r.RC != 0 {
+			print = string(r.Stderr)
 		}
 	}
 	u.res.Set("ssh_fingerprint", py.Strip(print))
 	u.res.Set("ssh_key_file", file)
 	var public any
-	switch b, err := u.readEdited(file + ".pub"); {
-	case isHandBack(err):
-		return afterChange(err)
+	switch b, err := u.ReadEdited(file + ".pub"); {
+	case IsHandBack(err):
+		return AfterChange(err)
 	case err == nil:
 		public = py.Strip(string(b))
 	}
@@ -481,10 +481,10 @@ func (u *account) key() error {
 
 func (u *account) makeKey(file string) error {
 	a, dir := u.a, py.Dirname(file)
-	failed := func(msg string) error { return fail(msg, "name", a.Name, "rc", int64(1)) }
+	failed := func(msg string) error { return Fail(msg, "name", a.Name, "rc", int64(1)) }
 	uid, _ := py.Int(u.entry[2], 10)
 	gid, _ := py.Int(u.entry[3], 10)
-	if !exists(dir) {
+	if !Exists(dir) {
 		if u.Check {
 			u.res.Set("changed", true)
 			return nil
@@ -497,12 +497,12 @@ func (u *account) makeKey(file string) error {
 			err = os.Lchown(dir, int(uid), int(gid))
 		}
 		if err != nil {
-			return failed("Failed to create " + dir + ": " + asOSError(err, dir, false).Error())
+			return failed("Failed to create " + dir + ": " + AsOSError(err, dir, false).Error())
 		}
 	}
 	var answer []byte
 	for _, f := range []struct{ path, what string }{{file, "private"}, {file + ".pub", "public"}} {
-		if !exists(f.path) {
+		if !Exists(f.path) {
 			continue
 		}
 		if !a.Force {
@@ -518,7 +518,7 @@ func (u *account) makeKey(file string) error {
 		} else if u.Check {
 			continue // the Python module removes it even then
 		} else if err := syscall.Unlink(f.path); err != nil {
-			return raise(asOSError(err, f.path, false).Error())
+			return Raise(AsOSError(err, f.path, false).Error())
 		}
 	}
 	u.res.Set("changed", true)
@@ -528,7 +528,7 @@ func (u *account) makeKey(file string) error {
 	if err := u.Act(); err != nil {
 		return err
 	}
-	bin, err := u.needBin("ssh-keygen")
+	bin, err := u.NeedBin("ssh-keygen")
 	if err != nil {
 		return err
 	}
@@ -536,17 +536,17 @@ func (u *account) makeKey(file string) error {
 	if a.KeyBits > 0 {
 		argv = append(argv, "-b", strconv.FormatInt(a.KeyBits, 10))
 	}
-	argv = append(argv, "-C", value.Str(opt(a.KeyComment)), "-f", file, "-N", "")
-	r, err := u.run(u.ctx, &command{argv: argv, stdin: answer})
+	argv = append(argv, "-C", value.Str(Opt(a.KeyComment)), "-f", file, "-N", "")
+	r, err := u.Run(u.ctx, &Command{Argv: argv, Stdin: answer})
 	if err != nil {
-		return commandFailed(err, argv)
+		return CommandFailed(err, argv)
 	}
-	if r.rc != 0 {
-		return fail(string(r.stderr), "name", a.Name, "rc", int64(r.rc))
+	if r.RC != 0 {
+		return Fail(string(r.Stderr), "name", a.Name, "rc", int64(r.RC))
 	}
 	for _, f := range []string{file, file + ".pub"} {
 		if err := os.Lchown(f, int(uid), int(gid)); err != nil {
-			return raise(asOSError(err, f, false).Error())
+			return Raise(AsOSError(err, f, false).Error())
 		}
 	}
 	return nil

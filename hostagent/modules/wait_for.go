@@ -12,6 +12,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"volant/hostagent/hostenv"
+	"volant/internal/argspec"
 	"volant/internal/py/value"
 )
 
@@ -34,51 +35,51 @@ type waitForArgs struct {
 var tcpStates = map[string]bool{"ESTABLISHED": true, "SYN_SENT": true, "SYN_RECV": true, "FIN_WAIT1": true, "FIN_WAIT2": true, "TIME_WAIT": true}
 
 // waitForRule completes a default that a tag cannot hold.
-var waitForRule = option("active_connection_states", func(o *optionSpec) {
+var waitForRule = Option("active_connection_states", func(o *argspec.Option) {
 	o.Default = value.ListOf("ESTABLISHED", "FIN_WAIT1", "FIN_WAIT2", "SYN_RECV", "SYN_SENT", "TIME_WAIT")
 })
 
 // waitRun is one run of wait_for.
 type waitRun struct {
-	*call
+	*Call
 	a     *waitForArgs
 	start time.Time
 }
 
 // waitFor waits for a port or path; for text in either, and for connections to
 // end, the Python module does.
-func waitFor(ctx context.Context, c *call, a *waitForArgs) (Result, error) {
+func waitFor(ctx context.Context, c *Call, a *waitForArgs) (Result, error) {
 	if c.Check {
-		return nil, c.noCheck()
+		return nil, c.NoCheck()
 	}
 	port, path := a.Port != nil && *a.Port != 0, a.Path != nil && *a.Path != ""
 	if a.Search != nil || a.State == "drained" {
-		return nil, handBack("more than a port or path is waited for")
+		return nil, HandBack("more than a port or path is waited for")
 	}
 	for _, s := range a.States {
 		if !tcpStates[s] {
-			return nil, handBack("another connection state")
+			return nil, HandBack("another connection state")
 		}
 	}
 	if a.Timeout < 0 || a.Delay < 0 || a.Sleep < 0 || a.Connect <= 0 || a.Timeout > 1e9 || a.Delay > 1e9 || a.Sleep > 1e9 || a.Connect > 1e9 {
-		return nil, handBack("an unusual time")
+		return nil, HandBack("an unusual time")
 	}
 	switch {
 	case port && path:
-		return nil, fail("port and path parameter can not both be passed to wait_for", "elapsed", int64(0))
+		return nil, Fail("port and path parameter can not both be passed to wait_for", "elapsed", int64(0))
 	case path && a.State == "stopped":
-		return nil, fail("state=stopped should only be used for checking a port in the wait_for module", "elapsed", int64(0))
+		return nil, Fail("state=stopped should only be used for checking a port in the wait_for module", "elapsed", int64(0))
 	case a.Exclude != nil:
-		return nil, fail("exclude_hosts should only be with state=drained", "elapsed", int64(0))
+		return nil, Fail("exclude_hosts should only be with state=drained", "elapsed", int64(0))
 	}
 	w := &waitRun{c, a, time.Now()}
-	if err := pause(ctx, a.Delay); err != nil {
+	if err := Pause(ctx, a.Delay); err != nil {
 		return nil, err
 	}
 	var err error
 	switch {
 	case !port && !path:
-		err = pause(ctx, a.Timeout)
+		err = Pause(ctx, a.Timeout)
 	case path:
 		err = w.loop(ctx, w.pathReady)
 	default:
@@ -87,22 +88,8 @@ func waitFor(ctx context.Context, c *call, a *waitForArgs) (Result, error) {
 	if err != nil {
 		return nil, err
 	}
-	return value.DictOf("state", a.State, "port", c.params.Lookup("port"), "search_regex", nil, "match_groups", value.ListOf(),
-		"match_groupdict", value.NewDict(0), "path", opt(a.Path), "elapsed", w.elapsed()), nil
-}
-
-func pause(ctx context.Context, seconds int64) error {
-	if seconds == 0 {
-		return ctx.Err()
-	}
-	t := time.NewTimer(time.Duration(seconds) * time.Second)
-	defer t.Stop()
-	select {
-	case <-t.C:
-		return nil
-	case <-ctx.Done():
-		return ctx.Err()
-	}
+	return value.DictOf("state", a.State, "port", c.Params.Lookup("port"), "search_regex", nil, "match_groups", value.ListOf(),
+		"match_groupdict", value.NewDict(0), "path", Opt(a.Path), "elapsed", w.elapsed()), nil
 }
 
 func (w *waitRun) elapsed() int64 { return int64(time.Since(w.start)/time.Second) % 86400 }
@@ -111,7 +98,7 @@ func (w *waitRun) fail(text string) error {
 	if w.a.Msg != nil && *w.a.Msg != "" {
 		text = *w.a.Msg
 	}
-	return fail(text, "elapsed", w.elapsed())
+	return Fail(text, "elapsed", w.elapsed())
 }
 
 // absent reports whether it is waited for something to go.
@@ -127,7 +114,7 @@ func (w *waitRun) loop(ctx context.Context, ready func(ctx context.Context, left
 		if ok {
 			return nil
 		}
-		if err := pause(ctx, w.a.Sleep); err != nil {
+		if err := Pause(ctx, w.a.Sleep); err != nil {
 			return err
 		}
 	}
@@ -145,13 +132,13 @@ func (w *waitRun) loop(ctx context.Context, ready func(ctx context.Context, left
 }
 
 func (w *waitRun) pathReady(context.Context, time.Duration) (bool, error) {
-	p := w.absPath(*w.a.Path)
+	p := w.AbsPath(*w.a.Path)
 	if w.absent() {
 		return unix.Access(p, unix.F_OK) != nil, nil
 	}
 	var st syscall.Stat_t
 	err := syscall.Stat(p, &st)
-	if no := errnoOf(err); err != nil && no != syscall.ENOENT {
+	if no := ErrnoOf(err); err != nil && no != syscall.ENOENT {
 		return false, w.fail("Failed to stat " + *w.a.Path + ", " + value.Strerror(no))
 	}
 	return err == nil, nil
@@ -167,7 +154,7 @@ func (w *waitRun) portReady(ctx context.Context, left time.Duration) (bool, erro
 	case ctx.Err() != nil:
 		return false, ctx.Err()
 	case errors.Is(err, hostenv.ErrNoGetent):
-		return false, handBack("%v", err)
+		return false, HandBack("%v", err)
 	}
 	if err == nil {
 		conn.Close()

@@ -29,7 +29,7 @@ type urlCommon struct {
 
 // web is a request that takes no more than HTTP.
 type web struct {
-	*call
+	*Call
 	a       *urlCommon
 	headers *value.Dict
 	limit   time.Duration // of each read and write
@@ -42,23 +42,23 @@ func (w *web) plain() error {
 	u, err := url.Parse(a.URL)
 	switch {
 	case err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Host == "" || u.User != nil || strings.ContainsAny(a.URL, " \t\r\n"):
-		return handBack("no plain URL")
+		return HandBack("no plain URL")
 	case a.ClientCert != nil || a.ClientKey != nil || a.GSSAPI || a.ForceBasic:
-		return handBack("a request with credentials")
+		return HandBack("a request with credentials")
 	}
 	for _, v := range []string{"http_proxy", "https_proxy", "all_proxy", "HTTP_PROXY", "HTTPS_PROXY", "ALL_PROXY"} {
 		if w.Getenv(v) != "" {
-			return handBack("there is %s", v)
+			return HandBack("there is %s", v)
 		}
 	}
 	if u.Scheme == "https" && (w.Getenv("SSL_CERT_FILE") != "" || w.Getenv("SSL_CERT_DIR") != "") {
-		return handBack("certificates of its own")
+		return HandBack("certificates of its own")
 	}
 	if u.Scheme == "https" && (w.Getenv("OPENSSL_CONF") != "" || !hostenv.PlainOpenSSL()) {
-		return handBack("OpenSSL has settings of its own")
+		return HandBack("OpenSSL has settings of its own")
 	}
-	if w.netrc && (w.Getenv("NETRC") != "" || exists(w.args().ExpandPath("~/.netrc"))) {
-		return handBack("there is a .netrc")
+	if w.netrc && (w.Getenv("NETRC") != "" || Exists(w.ArgEnv().ExpandPath("~/.netrc"))) {
+		return HandBack("there is a .netrc")
 	}
 	return nil
 }

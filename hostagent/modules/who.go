@@ -47,7 +47,7 @@ const (
 	maxLog = 4 << 20
 )
 
-func who(ctx context.Context, c *call, a *whoArgs) (Result, error) {
+func Who(ctx context.Context, c *Call, a *whoArgs) (Result, error) {
 	ctx, cancel := context.WithTimeout(ctx, 3*time.Second)
 	defer cancel()
 	at := changedAt(a.Kind, a.Name)
@@ -56,10 +56,10 @@ func who(ctx context.Context, c *call, a *whoArgs) (Result, error) {
 		found = audited(logEnd("/var/log/audit/audit.log"), a.Name)
 	}
 	if found == nil && (a.Kind == "package" || a.Kind == "file" && !at.IsZero()) {
-		found = aptHistory(logEnd("/var/log/apt/history.log"), a.Kind, a.Name, at, c.zone())
+		found = aptHistory(logEnd("/var/log/apt/history.log"), a.Kind, a.Name, at, c.Zone())
 	}
 	if found == nil {
-		found = commanded(c.commands(ctx, at), a.Name, at)
+		found = commanded(loggedCommands(ctx, c, at), a.Name, at)
 	}
 	if found == nil {
 		found = &change{at: at}
@@ -81,11 +81,11 @@ func changedAt(kind, name string) time.Time {
 		}
 		return time.Unix(st.Ctim.Unix())
 	case "unit":
-		if !unitSuffixes[filepath.Ext(name)] {
+		if !UnitSuffixes[filepath.Ext(name)] {
 			name += ".service"
 		}
 		if p, err := dbus.Unit(name); err == nil {
-			if n, ok := counted(p["StateChangeTimestamp"]); ok && n > 0 {
+			if n, ok := Counted(p["StateChangeTimestamp"]); ok && n > 0 {
 				return time.UnixMicro(int64(n)) //nolint:gosec // a time
 			}
 		}
@@ -152,9 +152,9 @@ func audited(log []byte, path string) *change {
 		case bytes.HasPrefix(line, []byte("type=SYSCALL ")):
 			id := field(line, "auid") // who logged in, whoever he became since
 			if n, err := strconv.ParseUint(id, 10, 32); err == nil && n != 1<<32-1 {
-				out.who = userName(uint32(n))
+				out.who = UserName(uint32(n))
 			} else if n, err := strconv.ParseUint(field(line, "uid"), 10, 32); err == nil {
-				out.who = userName(uint32(n))
+				out.who = UserName(uint32(n))
 			}
 			if out.command == "" {
 				out.command = field(line, "exe")
@@ -224,22 +224,22 @@ type ranBy struct {
 	session, root bool // no command: a login
 }
 
-// commands are what sudo and logins left in the journal before a time, or in the log of
+// loggedCommands are what sudo and logins left in the journal before a time, or in the log of
 // hosts without one.
-func (c *call) commands(ctx context.Context, at time.Time) []ranBy {
+func loggedCommands(ctx context.Context, c *Call, at time.Time) []ranBy {
 	until := at
 	if at.IsZero() {
-		until = c.now()
+		until = c.LocalNow()
 	}
 	var out []ranBy
-	if bin, ok := c.binPath("journalctl"); ok {
+	if bin, ok := c.BinPath("journalctl"); ok {
 		argv := []string{
 			bin, "-q", "--no-pager", "-o", "json", "--output-fields=MESSAGE,SYSLOG_IDENTIFIER", "-n", "2000",
 			fmt.Sprintf("--since=@%d", until.Add(-sessionBefore).Unix()), fmt.Sprintf("--until=@%d", until.Add(after).Unix()),
 			"SYSLOG_IDENTIFIER=sudo", "SYSLOG_IDENTIFIER=sshd", "SYSLOG_IDENTIFIER=sshd-session",
 		}
-		if r, err := c.run(ctx, &command{argv: argv, reads: true}); err == nil && r.rc == 0 {
-			for line := range bytes.Lines(r.stdout) {
+		if r, err := c.Run(ctx, &Command{Argv: argv, Reads: true}); err == nil && r.RC == 0 {
+			for line := range bytes.Lines(r.Stdout) {
 				var e struct {
 					Time    string `json:"__REALTIME_TIMESTAMP"`
 					Message any    `json:"MESSAGE"`
@@ -260,7 +260,7 @@ func (c *call) commands(ctx context.Context, at time.Time) []ranBy {
 	}
 	for _, file := range []string{"/var/log/auth.log", "/var/log/secure"} {
 		for line := range bytes.Lines(logEnd(file)) {
-			stamp, text, ok := loggedAt(string(line), until, c.zone())
+			stamp, text, ok := loggedAt(string(line), until, c.Zone())
 			if !ok || stamp.Before(until.Add(-sessionBefore)) || stamp.After(until.Add(after)) {
 				continue
 			}
