@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"volant/hostagent/modules/native"
 	"volant/internal/py/value"
 )
 
@@ -197,14 +198,14 @@ func TestEveryReaderIsNative(t *testing.T) {
 }
 
 // readAhead runs a module in read mode. Where it refuses, the result is nil.
-func readAhead(t *testing.T, env *Env, module string, args *value.Dict) (res Result, refused bool) {
+func readAhead(t *testing.T, env *native.Env, module string, args *value.Dict) (res native.Result, refused bool) {
 	t.Helper()
 	env.ReadOnly = true
 	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)
 	defer cancel()
 	res, err := Table[module](ctx, env, args.Clone())
-	var h *HandBackError
-	if env.Refused || errors.As(err, &h) || errors.Is(err, ErrWouldAct) {
+	var h *native.HandBackError
+	if env.Refused || errors.As(err, &h) || errors.Is(err, native.ErrWouldAct) {
 		return nil, true
 	}
 	must(t, err)
@@ -213,19 +214,19 @@ func readAhead(t *testing.T, env *Env, module string, args *value.Dict) (res Res
 
 // TestSwallowedRefusal: a module that goes on after Act refused gives no result.
 func TestSwallowedRefusal(t *testing.T) {
-	env := &Env{Name: "x", ReadOnly: true}
+	env := &native.Env{Name: "x", ReadOnly: true}
 	if err := env.Act(); err == nil || !env.Refused || env.Acted {
 		t.Errorf("%v, %+v", err, env)
 	}
-	env = &Env{Name: "x"}
+	env = &native.Env{Name: "x"}
 	if err := env.Act(); err != nil || env.Refused || !env.Acted {
 		t.Errorf("%v, %+v", err, env)
 	}
 	dir := t.TempDir()
 	mkfile("f", "", 0o644)(t, dir)
 	// chattr's refusal becomes a failure of the module, which must not be an answer.
-	res, refused := readAhead(t, &Env{Name: "file", Umask: -1, Cwd: dir, Environ: []string{"PATH=/usr/sbin:/usr/bin:/sbin:/bin"}}, "file", value.DictOf("path", dir+"/f", "attributes", "+i"))
-	if _, ok := (&Env{Environ: []string{"PATH=/usr/sbin:/usr/bin:/sbin:/bin"}}).BinPath("chattr"); ok && !refused {
+	res, refused := readAhead(t, &native.Env{Name: "file", Umask: -1, Cwd: dir, Environ: []string{"PATH=/usr/sbin:/usr/bin:/sbin:/bin"}}, "file", value.DictOf("path", dir+"/f", "attributes", "+i"))
+	if _, ok := (&native.Env{Environ: []string{"PATH=/usr/sbin:/usr/bin:/sbin:/bin"}}).BinPath("chattr"); ok && !refused {
 		t.Errorf("answered %s", value.Repr(res))
 	}
 }

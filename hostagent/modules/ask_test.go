@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"volant/hostagent/modules/native"
 	"volant/internal/py/value"
 )
 
@@ -29,7 +30,7 @@ func TestAsk(t *testing.T) {
 		{`[["kernel","",">","2.6"]]`, true, "."},
 		{`[["moon","","",""]]`, false, "does not know questions about a moon"},
 	} {
-		res, err := Table["volant.fleet.ask"](t.Context(), &Env{Name: "volant.fleet.ask", Umask: -1}, value.DictOf("terms", c.terms))
+		res, err := Table["volant.fleet.ask"](t.Context(), &native.Env{Name: "volant.fleet.ask", Umask: -1}, value.DictOf("terms", c.terms))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -39,7 +40,7 @@ func TestAsk(t *testing.T) {
 			t.Errorf("%s: %s", c.terms, value.Repr(res))
 		}
 	}
-	res, err := Table["volant.fleet.ask"](t.Context(), &Env{Name: "volant.fleet.ask", Umask: -1}, value.DictOf("terms", "{}"))
+	res, err := Table["volant.fleet.ask"](t.Context(), &native.Env{Name: "volant.fleet.ask", Umask: -1}, value.DictOf("terms", "{}"))
 	if err != nil || res.Lookup("failed") != true {
 		t.Errorf("no list: %s, %v", value.Repr(res), err)
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"syscall"
 
+	"volant/hostagent/modules/native"
 	"volant/internal/py"
 	"volant/internal/py/pyjson"
 	"volant/internal/py/value"
@@ -16,21 +17,21 @@ type asyncStatusArgs struct {
 }
 
 // asyncStatus reads the status file of a background job, or removes it.
-func asyncStatus(_ context.Context, c *Call, a *asyncStatusArgs) (Result, error) {
+func asyncStatus(_ context.Context, c *native.Call, a *asyncStatusArgs) (native.Result, error) {
 	path := py.Join(a.Dir, a.JID)
-	if !Exists(c.AbsPath(path)) {
-		return nil, Fail("could not find job", "ansible_job_id", a.JID, "started", true, "finished", true)
+	if !native.Exists(c.AbsPath(path)) {
+		return nil, native.Fail("could not find job", "ansible_job_id", a.JID, "started", true, "finished", true)
 	}
 	if a.Mode == "cleanup" {
 		if err := syscall.Unlink(c.AbsPath(path)); err != nil {
-			return nil, Raise(AsOSError(err, path, false).Error())
+			return nil, native.Raise(native.AsOSError(err, path, false).Error())
 		}
 		return value.DictOf("ansible_job_id", a.JID, "erased", path), nil
 	}
 	running := value.DictOf("results_file", path, "ansible_job_id", a.JID, "started", true, "finished", false)
 	b, err := c.ReadEdited(path)
 	switch {
-	case IsHandBack(err):
+	case native.IsHandBack(err):
 		return nil, err
 	case err != nil:
 		return running, nil
@@ -41,7 +42,7 @@ func asyncStatus(_ context.Context, c *Call, a *asyncStatusArgs) (Result, error)
 	}
 	data, ok := v.(*value.Dict)
 	if !ok {
-		return nil, HandBack("the status is no dict")
+		return nil, native.HandBack("the status is no dict")
 	}
 	if !data.Has("started") {
 		data.Set("finished", true)
@@ -49,5 +50,5 @@ func asyncStatus(_ context.Context, c *Call, a *asyncStatusArgs) (Result, error)
 	} else if !data.Has("finished") {
 		data.Set("finished", false)
 	}
-	return nil, &Printed{data}
+	return nil, &native.Printed{Result: data}
 }

@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"volant/hostagent/modules/native"
 	"volant/internal/py/value"
 )
 
@@ -40,7 +41,7 @@ func BenchmarkNatives(b *testing.B) {
 		b.Run(c.name, func(b *testing.B) {
 			before := cpuTime()
 			for b.Loop() {
-				env := &Env{Name: c.module, Umask: 0o22, Environ: os.Environ(), Cwd: dir, Tmpdir: given(dir), Python: "/usr/bin/python3"}
+				env := &native.Env{Name: c.module, Umask: 0o22, Environ: os.Environ(), Cwd: dir, Tmpdir: given(dir), Python: "/usr/bin/python3"}
 				if _, err := Table[c.module](context.Background(), env, c.args.Clone()); err != nil {
 					b.Skipf("the native module does not handle this on this machine: %v", err)
 				}

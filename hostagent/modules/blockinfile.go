@@ -7,6 +7,7 @@ import (
 	"os"
 	"strings"
 
+	"volant/hostagent/modules/native"
 	"volant/internal/lazyregexp"
 	"volant/internal/py"
 	"volant/internal/py/pyregexp"
@@ -27,12 +28,12 @@ type blockinfileArgs struct {
 	MarkerEnd    string  `arg:"marker_end,default=END"`
 	Append       bool    `arg:"append_newline,default=no"`
 	Prepend      bool    `arg:"prepend_newline,default=no"`
-	FileCommon
+	native.FileCommon
 }
 
 // blockEdit is one run of blockinfile.
 type blockEdit struct {
-	*Call
+	*native.Call
 	a            *blockinfileArgs
 	insert       *pyregexp.Regexp
 	begin, end   []byte
@@ -43,13 +44,13 @@ type blockEdit struct {
 // manyLines are inline flags that may make a pattern look at all lines at once.
 var manyLines = lazyregexp.New(`\(\?[a-zA-Z]*m`)
 
-func blockinfile(ctx context.Context, c *Call, a *blockinfileArgs) (Result, error) {
+func blockinfile(ctx context.Context, c *native.Call, a *blockinfileArgs) (native.Result, error) {
 	e := &blockEdit{Call: c, a: a}
 	switch {
-	case SELinuxOn():
-		return nil, HandBack("SELinux is on")
+	case native.SELinuxOn():
+		return nil, native.HandBack("SELinux is on")
 	case a.Path == "" || strings.IndexByte(a.Path, 0) >= 0:
-		return nil, HandBack("an unusual path")
+		return nil, native.HandBack("an unusual path")
 	}
 	if err := usableMode(a.Mode); err != nil {
 		return nil, err
@@ -61,24 +62,24 @@ func blockinfile(ctx context.Context, c *Call, a *blockinfileArgs) (Result, erro
 	if err := e.patterns(); err != nil {
 		return nil, err
 	}
-	if IsDir(c.AbsPath(a.Path)) {
-		return nil, Fail("Path "+a.Path+" is a directory !", "rc", int64(256))
+	if native.IsDir(c.AbsPath(a.Path)) {
+		return nil, native.Fail("Path "+a.Path+" is a directory !", "rc", int64(256))
 	}
-	there := Exists(c.AbsPath(a.Path))
+	there := native.Exists(c.AbsPath(a.Path))
 	if !there {
 		if !a.Create {
-			return nil, Fail("Path "+a.Path+" does not exist !", "rc", int64(257))
+			return nil, native.Fail("Path "+a.Path+" does not exist !", "rc", int64(257))
 		}
 		if err := e.makeParent(); err != nil {
 			return nil, err
 		}
 	} else {
 		b, err := c.ReadEdited(a.Path)
-		if h, ok := err.(*HandBackError); ok { //nolint:errorlint // made right there
+		if h, ok := err.(*native.HandBackError); ok { //nolint:errorlint // made right there
 			return nil, h
 		}
 		if err != nil {
-			return nil, Raise(AsOSError(err, a.Path, false).Error())
+			return nil, native.Raise(native.AsOSError(err, a.Path, false).Error())
 		}
 		e.original, e.lines = b, py.KeepByteLines(b)
 	}
@@ -111,7 +112,7 @@ func blockinfile(ctx context.Context, c *Call, a *blockinfileArgs) (Result, erro
 				return nil, err
 			}
 		}
-		if err := c.Install(ctx, &Edited{result, a.Path, a.Validate, format, a.Unsafe}); err != nil {
+		if err := c.Install(ctx, &native.Edited{Content: result, Path: a.Path, Validate: a.Validate, Format: format, Unsafe: a.Unsafe}); err != nil {
 			return nil, err
 		}
 	}
@@ -143,11 +144,11 @@ func (e *blockEdit) patterns() error {
 		pattern = *a.InsertBefore
 	}
 	if a.InsertAfter != nil && *a.InsertAfter == "" || a.InsertBefore != nil && *a.InsertBefore == "" {
-		return HandBack("an empty pattern")
+		return native.HandBack("an empty pattern")
 	}
 	if pattern != "" {
 		if manyLines.MatchString(pattern) {
-			return HandBack("the pattern may look at several lines")
+			return native.HandBack("the pattern may look at several lines")
 		}
 		var err error
 		if e.insert, err = compileBytes(pattern); err != nil {
@@ -156,7 +157,7 @@ func (e *blockEdit) patterns() error {
 	}
 	for _, m := range []string{a.MarkerBegin, a.MarkerEnd} {
 		if strings.ContainsRune(m, '\\') || strings.IndexFunc(m, func(r rune) bool { return r >= 0x80 }) >= 0 {
-			return HandBack("an unusual marker")
+			return native.HandBack("an unusual marker")
 		}
 	}
 	e.begin = []byte(strings.ReplaceAll(a.Marker, "{mark}", a.MarkerBegin) + "\n")
@@ -167,12 +168,12 @@ func (e *blockEdit) patterns() error {
 // makeParent makes the directories of a file that is to be created.
 func (e *blockEdit) makeParent() error {
 	dir := py.Dirname(e.a.Path)
-	if dir == "" || Exists(e.AbsPath(dir)) || e.Check {
+	if dir == "" || native.Exists(e.AbsPath(dir)) || e.Check {
 		return nil
 	}
 	if err := makeAll(e.Call, dir); err != nil {
-		no := ErrnoOf(err)
-		return Fail(fmt.Sprintf("Error creating %s Error code: %d Error description: %s", dir, int(no), value.Strerror(no)))
+		no := native.ErrnoOf(err)
+		return native.Fail(fmt.Sprintf("Error creating %s Error code: %d Error description: %s", dir, int(no), value.Strerror(no)))
 	}
 	return nil
 }
@@ -255,14 +256,14 @@ func (e *blockEdit) place() (int, error) {
 }
 
 // makeAll is os.makedirs.
-func makeAll(c *Call, dir string) error {
+func makeAll(c *native.Call, dir string) error {
 	var missing []string
-	for d := dir; d != "" && !Exists(c.AbsPath(d)); d = py.Dirname(d) {
+	for d := dir; d != "" && !native.Exists(c.AbsPath(d)); d = py.Dirname(d) {
 		missing = append(missing, d)
 	}
 	for i := len(missing) - 1; i >= 0; i-- {
 		if err := makeDir(c.Env, c.AbsPath(missing[i])); err != nil {
-			return &os.PathError{Op: "mkdir", Path: missing[i], Err: ErrnoOf(err)}
+			return &os.PathError{Op: "mkdir", Path: missing[i], Err: native.ErrnoOf(err)}
 		}
 	}
 	return nil

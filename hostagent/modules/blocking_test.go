@@ -6,6 +6,7 @@ import (
 	"syscall"
 	"testing"
 
+	"volant/hostagent/modules/native"
 	"volant/internal/py/value"
 )
 
@@ -24,12 +25,12 @@ func TestPipesAreHandedBack(t *testing.T) {
 		"get_url":             value.DictOf("url", "http://127.0.0.1:1/", "dest", pipe, "checksum", "sha1:00"),
 		"ansible.posix.mount": value.DictOf("path", dir, "src", "x", "fstype", "x", "state", "present", "fstab", pipe),
 	} {
-		if _, err := Table[module](t.Context(), &Env{Name: module, Cwd: dir, Umask: -1}, args); !IsHandBack(err) {
+		if _, err := Table[module](t.Context(), &native.Env{Name: module, Cwd: dir, Umask: -1}, args); !native.IsHandBack(err) {
 			t.Errorf("%s: got %v, expected a hand-back", module, err)
 		}
 	}
 	for module, args := range map[string]*value.Dict{"slurp": value.DictOf("src", "/dev/null"), "stat": value.DictOf("path", pipe)} {
-		if res, err := Table[module](t.Context(), &Env{Name: module, Umask: -1}, args); err != nil || res.Bool("failed") {
+		if res, err := Table[module](t.Context(), &native.Env{Name: module, Umask: -1}, args); err != nil || res.Bool("failed") {
 			t.Errorf("%s: got %v, %v; expected a native result", module, res, err)
 		}
 	}

@@ -12,6 +12,7 @@ import (
 	"strings"
 	"testing"
 
+	"volant/hostagent/modules/native"
 	"volant/internal/py/value"
 )
 
@@ -38,9 +39,9 @@ func TestLargeFilesAreLeftToPython(t *testing.T) {
 				t.Helper()
 				var was, is runtime.MemStats
 				runtime.ReadMemStats(&was)
-				res, err := Table[module](t.Context(), &Env{Name: module, Check: module != "async_status", Version: "2.19.12", Environ: os.Environ(), Cwd: dir, Umask: -1, Tmpdir: given(dir)}, args)
+				res, err := Table[module](t.Context(), &native.Env{Name: module, Check: module != "async_status", Version: "2.19.12", Environ: os.Environ(), Cwd: dir, Umask: -1, Tmpdir: given(dir)}, args)
 				runtime.ReadMemStats(&is)
-				var h *HandBackError
+				var h *native.HandBackError
 				if msg, _ := res.Str("msg"); strings.HasPrefix(msg, "Failed to find required executable") {
 					t.Skipf("needs a program: %s", msg)
 				} else if !errors.As(err, &h) {
@@ -116,11 +117,11 @@ func TestSumsEnd(t *testing.T) {
 		t.Fatal(err)
 	}
 	ctx, cancel := context.WithCancel(t.Context())
-	if s, err := Digest(ctx, path, "sha1"); err != nil || s != "3b71f43ff30f4b15b5cd85dd9e95ebc7e84eb5a3" {
+	if s, err := native.Digest(ctx, path, "sha1"); err != nil || s != "3b71f43ff30f4b15b5cd85dd9e95ebc7e84eb5a3" {
 		t.Fatalf("%q, %v", s, err)
 	}
 	cancel()
-	if _, err := Digest(ctx, path, "sha1"); !errors.Is(err, context.Canceled) {
+	if _, err := native.Digest(ctx, path, "sha1"); !errors.Is(err, context.Canceled) {
 		t.Errorf("digest: %v", err)
 	}
 	if _, _, err := digests(ctx, path); !errors.Is(err, context.Canceled) {

@@ -12,6 +12,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"volant/hostagent/modules/native"
 	"volant/internal/py/value"
 )
 
@@ -62,13 +63,13 @@ func (r *caseRun) both(t *testing.T) {
 
 // phase runs a phase through one path. Where the native hands back, the Python
 // module goes on, as it does on a host.
-func (r *caseRun) phase(t *testing.T, i int, native bool) {
+func (r *caseRun) phase(t *testing.T, i int, inGo bool) {
 	t.Helper()
 	what, check, out := phases[i], i == 0, &r.python
 	if i < 2 {
 		r.prepare(t)
 	}
-	if !native {
+	if !inGo {
 		out.results[i] = r.ask(t, check)
 		out.states[i] = r.state(t)
 		return
@@ -80,7 +81,7 @@ func (r *caseRun) phase(t *testing.T, i int, native bool) {
 	compare(res)
 	out.states[i] = r.state(t)
 	unchanged := cmp.Diff(before, out.states[i])
-	var h *HandBackError
+	var h *native.HandBackError
 	if err, _ := res.Lookup("error").(error); errors.As(err, &h) {
 		if allowed := r.handBack || r.either || r.handBackCheck && check; !allowed {
 			t.Errorf("%s: expected a native result: %v", what, err)

@@ -8,6 +8,7 @@ import (
 	"syscall"
 	"time"
 
+	"volant/hostagent/modules/native"
 	"volant/internal/py/shlex"
 	"volant/internal/py/value"
 )
@@ -28,15 +29,15 @@ type commandArgs struct {
 }
 
 // shellModule is command with the shell, which is all the shell module is.
-func shellModule(ctx context.Context, env *Env, args *value.Dict) (Result, error) {
+func shellModule(ctx context.Context, env *native.Env, args *value.Dict) (native.Result, error) {
 	args = args.Clone()
 	args.Set("_uses_shell", true)
 	return commandModule(ctx, env, args)
 }
 
-var commandModule = Define(runCommand, OneOf("_raw_params", "cmd", "argv"), Exclusive("_raw_params", "cmd", "argv"))
+var commandModule = native.Define(runCommand, native.OneOf("_raw_params", "cmd", "argv"), native.Exclusive("_raw_params", "cmd", "argv"))
 
-func runCommand(ctx context.Context, c *Call, a *commandArgs) (Result, error) {
+func runCommand(ctx context.Context, c *native.Call, a *commandArgs) (native.Result, error) {
 	line := ""
 	if a.Raw != nil && *a.Raw != "" {
 		line = *a.Raw
@@ -55,23 +56,23 @@ func runCommand(ctx context.Context, c *Call, a *commandArgs) (Result, error) {
 	case line != "":
 		var err error
 		if argv, err = shlex.Split(line); err != nil {
-			return nil, Raise(err.Error())
+			return nil, native.Raise(err.Error())
 		}
 		if len(argv) == 0 {
 			argv = a.Argv
 		}
-		r.Set("cmd", StringList(argv))
+		r.Set("cmd", native.StringList(argv))
 	case a.Argv != nil:
 		argv = a.Argv
-		r.Set("cmd", StringList(argv))
+		r.Set("cmd", native.StringList(argv))
 	default:
-		return nil, HandBack("there is nothing to run")
+		return nil, native.HandBack("there is nothing to run")
 	}
 	if a.Chdir != nil && *a.Chdir != "" {
 		dir := c.AbsPath(*a.Chdir)
 		if err := enterable(dir); err != nil {
 			r.Set("msg", "Unable to change directory before execution.")
-			return nil, &Failure{Msg: "Unable to change directory before execution.", Extra: r, Cause: AsOSError(err, *a.Chdir, true)}
+			return nil, &native.Failure{Msg: "Unable to change directory before execution.", Extra: r, Cause: native.AsOSError(err, *a.Chdir, true)}
 		}
 		c.Cwd = dir
 	}
@@ -93,7 +94,7 @@ func runCommand(ctx context.Context, c *Call, a *commandArgs) (Result, error) {
 	}
 	if r.Lookup("rc") != int64(0) {
 		r.Set("msg", "non-zero return code")
-		return nil, &Failure{Msg: "non-zero return code", Extra: r}
+		return nil, &native.Failure{Msg: "non-zero return code", Extra: r}
 	}
 	return r, nil
 }
@@ -111,7 +112,7 @@ func enterable(dir string) error {
 }
 
 // skipCommand ends the module when creates or removes say that nothing is to do.
-func skipCommand(c *Call, r *value.Dict, a *commandArgs) bool {
+func skipCommand(c *native.Call, r *value.Dict, a *commandArgs) bool {
 	did := "Did"
 	if c.Check {
 		did = "Would"
@@ -131,9 +132,9 @@ func skipCommand(c *Call, r *value.Dict, a *commandArgs) bool {
 	return false
 }
 
-func execute(ctx context.Context, c *Call, r *value.Dict, a *commandArgs, line string, argv []string) error {
+func execute(ctx context.Context, c *native.Call, r *value.Dict, a *commandArgs, line string, argv []string) error {
 	shown := argv
-	cmd := &Command{Live: true}
+	cmd := &native.Command{Live: true}
 	if a.Shell {
 		if argv != nil { // argv given to shell: the words are quoted into one line
 			quoted := make([]string, len(argv))
@@ -165,11 +166,11 @@ func execute(ctx context.Context, c *Call, r *value.Dict, a *commandArgs, line s
 		shown = cmd.Argv
 	}
 	if len(cmd.Argv) == 0 {
-		return HandBack("there is nothing to run")
+		return native.HandBack("there is nothing to run")
 	}
 	for _, w := range cmd.Argv {
 		if strings.IndexByte(w, 0) >= 0 {
-			return HandBack("an argument holds a zero byte")
+			return native.HandBack("an argument holds a zero byte")
 		}
 	}
 	if a.Stdin != nil && *a.Stdin != "" {
@@ -182,9 +183,9 @@ func execute(ctx context.Context, c *Call, r *value.Dict, a *commandArgs, line s
 	start := c.LocalNow()
 	got, err := c.Run(ctx, cmd)
 	end := c.LocalNow()
-	var oe *OSError
+	var oe *native.OSError
 	if errors.As(err, &oe) {
-		return FailBecause(oe, "Error executing command.", "rc", int64(oe.Errno), "stdout", "", "stderr", "", "cmd", CleanArgs(shown))
+		return native.FailBecause(oe, "Error executing command.", "rc", int64(oe.Errno), "stdout", "", "stderr", "", "cmd", native.CleanArgs(shown))
 	}
 	if err != nil {
 		return err

@@ -4,6 +4,7 @@ import (
 	"testing"
 	"time"
 
+	"volant/hostagent/modules/native"
 	"volant/internal/py/value"
 )
 
@@ -82,7 +83,7 @@ func TestTimesAreInTheTasksZone(t *testing.T) {
 		t.Skipf("needs tzdata: %v", err)
 	}
 	noon := time.Date(2026, 1, 2, 12, 0, 0, 5000, time.UTC)
-	env := &Env{Name: "command", Umask: -1, Environ: []string{"PATH=/usr/bin:/bin", "TZ=Asia/Tokyo"}, Now: func() time.Time { return noon }}
+	env := &native.Env{Name: "command", Umask: -1, Environ: []string{"PATH=/usr/bin:/bin", "TZ=Asia/Tokyo"}, Now: func() time.Time { return noon }}
 	res, err := Table["command"](t.Context(), env, value.DictOf("_raw_params", "date +%Z"))
 	if err != nil {
 		t.Fatal(err)

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"syscall"
 
+	"volant/hostagent/modules/native"
 	"volant/internal/fileio"
 	"volant/internal/py"
 	"volant/internal/py/value"
@@ -28,12 +29,12 @@ type copyArgs struct {
 	LocalFollow *bool   `arg:"local_follow"`
 	Checksum    *string `arg:"checksum"`
 	Follow      bool    `arg:"follow,default=no"`
-	FileCommon
+	native.FileCommon
 }
 
 // copyRun is one run of the copy module, from looking to acting.
 type copyRun struct {
-	*Call
+	*native.Call
 	a              *copyArgs
 	src, dest      string
 	sha, md5       any // of src; None when it has none
@@ -42,7 +43,7 @@ type copyRun struct {
 	validateFormat func(string) string
 }
 
-func copyModule(ctx context.Context, c *Call, a *copyArgs) (Result, error) {
+func copyModule(ctx context.Context, c *native.Call, a *copyArgs) (native.Result, error) {
 	r := &copyRun{Call: c, a: a, dest: a.Dest}
 	if err := r.covered(); err != nil {
 		return nil, err
@@ -57,7 +58,7 @@ func copyModule(ctx context.Context, c *Call, a *copyArgs) (Result, error) {
 	if res != nil || err != nil {
 		return res, err
 	}
-	if r.sha != sumDest || IsLink(r.AbsPath(r.dest)) {
+	if r.sha != sumDest || native.IsLink(r.AbsPath(r.dest)) {
 		if !c.Check {
 			if err := r.install(ctx); err != nil {
 				return nil, err
@@ -81,14 +82,14 @@ func copyModule(ctx context.Context, c *Call, a *copyArgs) (Result, error) {
 func (r *copyRun) covered() error {
 	a := r.a
 	switch {
-	case SELinuxOn():
-		return HandBack("SELinux is on")
+	case native.SELinuxOn():
+		return native.HandBack("SELinux is on")
 	case a.Src == nil || *a.Src == "":
-		return HandBack("no src")
+		return native.HandBack("no src")
 	case a.Dest == "" || strings.IndexByte(a.Dest+*a.Src, 0) >= 0:
-		return HandBack("an unusual path")
-	case IsDir(r.AbsPath(*a.Src)):
-		return HandBack("src is a directory")
+		return native.HandBack("an unusual path")
+	case native.IsDir(r.AbsPath(*a.Src)):
+		return native.HandBack("src is a directory")
 	}
 	r.src = *a.Src
 	if err := usableMode(a.DirMode); err != nil {
@@ -112,7 +113,7 @@ func validateFormat(v *string) (func(string) string, error) {
 	}
 	parts := strings.Split(strings.ReplaceAll(*v, "%%", "\x00"), "%s")
 	if strings.Contains(strings.Join(parts, ""), "%") || len(parts) > 2 || strings.Contains(*v, "\x00") {
-		return nil, HandBack("validate has a format of its own")
+		return nil, native.HandBack("validate has a format of its own")
 	}
 	if len(parts) < 2 {
 		return nil, nil
@@ -123,43 +124,43 @@ func validateFormat(v *string) (func(string) string, error) {
 // lookAtSource reads what src is like and its checksums.
 func (r *copyRun) lookAtSource(ctx context.Context) error {
 	a, p := r.a, r.AbsPath(r.src)
-	if !Exists(p) {
-		return Fail("Source " + r.src + " not found")
+	if !native.Exists(p) {
+		return native.Fail("Source " + r.src + " not found")
 	}
 	if syscall.Access(p, 4) != nil {
-		return Fail("Source " + r.src + " not readable")
+		return native.Fail("Source " + r.src + " not readable")
 	}
 	if m, ok := a.Mode.(string); ok && m == "preserve" {
 		var st syscall.Stat_t
 		if err := syscall.Stat(p, &st); err != nil {
-			return Raise(AsOSError(err, r.src, true).Error())
+			return native.Raise(native.AsOSError(err, r.src, true).Error())
 		}
-		a.Mode = ModeText(st.Mode)
+		a.Mode = native.ModeText(st.Mode)
 		r.Params.Set("mode", a.Mode)
 	}
 	if err := usableMode(a.Mode); err != nil {
 		return err
 	}
 	switch {
-	case IsFile(p):
+	case native.IsFile(p):
 		if err := r.OnlyPlain(p); err != nil {
 			return err
 		}
 		sha, md, err := digests(ctx, p)
 		if err != nil {
-			return HandBack("the checksum of src: %v", err)
+			return native.HandBack("the checksum of src: %v", err)
 		}
 		r.sha = sha
 		if !fipsOn() {
 			r.md5 = md
 		}
 	case a.RemoteSrc:
-		return Fail("Cannot copy invalid source '" + r.src + "': not a file")
+		return native.Fail("Cannot copy invalid source '" + r.src + "': not a file")
 	default:
-		return HandBack("src is not a file")
+		return native.HandBack("src is not a file")
 	}
 	if a.Checksum != nil && *a.Checksum != "" && r.sha != *a.Checksum {
-		return Fail("Copied file does not match the expected checksum. Transfer failed.", "checksum", r.sha, "expected_checksum", *a.Checksum)
+		return native.Fail("Copied file does not match the expected checksum. Transfer failed.", "checksum", r.sha, "expected_checksum", *a.Checksum)
 	}
 	return nil
 }
@@ -172,8 +173,8 @@ func digests(ctx context.Context, path string) (sha, md string, err error) {
 	}
 	defer f.Close()
 	h, m := sha1.New(), md5.New()
-	b := CopyBuffers.Get().(*[128 << 10]byte)
-	defer CopyBuffers.Put(b)
+	b := native.CopyBuffers.Get().(*[128 << 10]byte)
+	defer native.CopyBuffers.Put(b)
 	for {
 		n, err := f.Read(b[:])
 		h.Write(b[:n])
@@ -201,7 +202,7 @@ func (r *copyRun) intermediate(ctx context.Context) (*value.Dict, error) {
 		r.dest = py.Join(r.dest, *a.Basename)
 	}
 	dir := py.Dirname(r.dest)
-	if Exists(r.AbsPath(dir)) {
+	if native.Exists(r.AbsPath(dir)) {
 		return nil, nil
 	}
 	if r.Check {
@@ -212,7 +213,7 @@ func (r *copyRun) intermediate(ctx context.Context) (*value.Dict, error) {
 	for _, n := range names {
 		cur = py.Join(cur, n)
 		if err := makeDir(r.Env, r.AbsPath(cur)); err != nil && !errors.Is(err, syscall.EEXIST) {
-			return nil, Raise(AsOSError(err, cur, true).Error())
+			return nil, native.Raise(native.AsOSError(err, cur, true).Error())
 		}
 	}
 	r.changed = true
@@ -237,7 +238,7 @@ func (r *copyRun) missingDirs(dir string) (string, []string) {
 	if head == "" {
 		return ".", []string{tail}
 	}
-	if Exists(r.AbsPath(head)) {
+	if native.Exists(r.AbsPath(head)) {
 		return head, []string{tail}
 	}
 	top, names := r.missingDirs(head)
@@ -248,7 +249,7 @@ func (r *copyRun) missingDirs(dir string) (string, []string) {
 // module.
 func (r *copyRun) lookAtDest(ctx context.Context) (any, *value.Dict, error) {
 	a := r.a
-	if IsDir(r.AbsPath(r.dest)) {
+	if native.IsDir(r.AbsPath(r.dest)) {
 		base := r.src[strings.LastIndexByte(r.src, '/')+1:]
 		if a.Basename != nil && *a.Basename != "" {
 			base = *a.Basename
@@ -256,9 +257,9 @@ func (r *copyRun) lookAtDest(ctx context.Context) (any, *value.Dict, error) {
 		r.dest = py.Join(r.dest, base)
 	}
 	var sum any
-	if Exists(r.AbsPath(r.dest)) {
-		if IsLink(r.AbsPath(r.dest)) && a.Follow {
-			r.dest = Realpath(r.AbsPath(r.dest))
+	if native.Exists(r.AbsPath(r.dest)) {
+		if native.IsLink(r.AbsPath(r.dest)) && a.Follow {
+			r.dest = native.Realpath(r.AbsPath(r.dest))
 		}
 		if !a.Force {
 			return nil, value.DictOf("msg", "file already exists", "src", r.src, "dest", r.dest, "changed", false), nil
@@ -266,22 +267,22 @@ func (r *copyRun) lookAtDest(ctx context.Context) (any, *value.Dict, error) {
 		if err := r.OnlyPlain(r.dest); err != nil {
 			return nil, nil, err
 		}
-		if syscall.Access(r.AbsPath(r.dest), 4) == nil && IsFile(r.AbsPath(r.dest)) {
-			s, err := Digest(ctx, r.AbsPath(r.dest), "sha1")
+		if syscall.Access(r.AbsPath(r.dest), 4) == nil && native.IsFile(r.AbsPath(r.dest)) {
+			s, err := native.Digest(ctx, r.AbsPath(r.dest), "sha1")
 			if err != nil {
-				return nil, nil, Raise(AsOSError(err, r.dest, false).Error())
+				return nil, nil, native.Raise(native.AsOSError(err, r.dest, false).Error())
 			}
 			sum = s
 		}
-	} else if dir := py.Dirname(r.dest); !Exists(r.AbsPath(dir)) {
+	} else if dir := py.Dirname(r.dest); !native.Exists(r.AbsPath(dir)) {
 		var st syscall.Stat_t
 		if syscall.Stat(r.AbsPath(dir), &st) == syscall.EACCES {
-			return nil, nil, Fail("Destination directory " + dir + " is not accessible")
+			return nil, nil, native.Fail("Destination directory " + dir + " is not accessible")
 		}
-		return nil, nil, Fail("Destination directory " + dir + " does not exist")
+		return nil, nil, native.Fail("Destination directory " + dir + " does not exist")
 	}
 	if dir := py.Dirname(r.dest); syscall.Access(r.AbsPath(dir), 2) != nil && !a.Unsafe {
-		return nil, nil, Fail("Destination " + dir + " not writable")
+		return nil, nil, native.Fail("Destination " + dir + " not writable")
 	}
 	return sum, nil, nil
 }
@@ -292,14 +293,14 @@ func (r *copyRun) install(ctx context.Context) error {
 		return err
 	}
 	a, dest := r.a, r.AbsPath(r.dest)
-	if a.Backup && Exists(dest) {
+	if a.Backup && native.Exists(dest) {
 		name, err := r.BackupLocal(ctx, r.dest)
 		if err != nil {
 			return err
 		}
 		r.backup = name
 	}
-	if IsLink(dest) { // a link becomes a file
+	if native.IsLink(dest) { // a link becomes a file
 		err := syscall.Unlink(dest)
 		if err == nil {
 			err = createFile(r.Env, dest)
@@ -321,13 +322,13 @@ func (r *copyRun) install(ctx context.Context) error {
 		}
 		from, shown = tmp, tmp
 	}
-	m := &Mover{Call: r.Call, Unsafe: a.Unsafe, Raised: r.failedCopy}
+	m := &native.Mover{Call: r.Call, Unsafe: a.Unsafe, Raised: r.failedCopy}
 	return m.AtomicMove(from, shown, r.dest, !a.RemoteSrc)
 }
 
 // failedCopy is what the module makes of an OSError while it copies.
 func (r *copyRun) failedCopy(err error, path string) error {
-	return Raise("Failed to copy "+value.Repr(r.src)+" to "+value.Repr(r.dest)+".", AsOSError(err, path, true).Error())
+	return native.Raise("Failed to copy "+value.Repr(r.src)+" to "+value.Repr(r.dest)+".", native.AsOSError(err, path, true).Error())
 }
 
 func (r *copyRun) validate(ctx context.Context) error {
@@ -342,14 +343,14 @@ func (r *copyRun) validate(ctx context.Context) error {
 		return err
 	}
 	if r.validateFormat == nil {
-		return Fail("validate must contain %s: " + *a.Validate)
+		return native.Fail("validate must contain %s: " + *a.Validate)
 	}
 	got, err := r.RunLine(ctx, r.validateFormat(r.src))
 	if err != nil {
 		return err
 	}
 	if got.RC != 0 {
-		return Fail("failed to validate", "exit_status", int64(got.RC), "stdout", string(got.Stdout), "stderr", string(got.Stderr))
+		return native.Fail("failed to validate", "exit_status", int64(got.RC), "stdout", string(got.Stdout), "stderr", string(got.Stderr))
 	}
 	return nil
 }

@@ -10,6 +10,7 @@ import (
 	"syscall"
 	"unicode/utf8"
 
+	"volant/hostagent/modules/native"
 	"volant/internal/lazyregexp"
 	"volant/internal/py"
 	"volant/internal/py/value"
@@ -37,11 +38,13 @@ type cronArgs struct {
 const cronMark = "#Ansible: "
 
 // neighbour is the variable next to which another is inserted.
-func (a *cronArgs) neighbour() string { return cmp.Or(Deref(a.InsertAfter), Deref(a.InsertBefore)) }
+func (a *cronArgs) neighbour() string {
+	return cmp.Or(native.Deref(a.InsertAfter), native.Deref(a.InsertBefore))
+}
 
 // crontab is a table of jobs: a user's, or a file of /etc/cron.d.
 type crontab struct {
-	*Call
+	*native.Call
 	ctx    context.Context
 	a      *cronArgs
 	bin    string
@@ -60,19 +63,19 @@ var (
 )
 
 // cron is the cron module.
-func cron(ctx context.Context, c *Call, a *cronArgs) (Result, error) {
+func cron(ctx context.Context, c *native.Call, a *cronArgs) (native.Result, error) {
 	switch {
-	case SELinuxOn():
-		return nil, HandBack("SELinux is on")
+	case native.SELinuxOn():
+		return nil, native.HandBack("SELinux is on")
 	case a.Env && !cronEnvName.MatchString(a.Name) && !strings.Contains(a.Name, " "):
-		return nil, HandBack("the variable's name is a pattern")
+		return nil, native.HandBack("the variable's name is a pattern")
 	case a.Env && a.State == "present" && a.neighbour() != "" && !cronEnvName.MatchString(a.neighbour()):
-		return nil, HandBack("the other variable's name is a pattern")
+		return nil, native.HandBack("the other variable's name is a pattern")
 	}
 	t := &crontab{Call: c, ctx: ctx, a: a}
-	if Deref(a.File) != "" {
+	if native.Deref(a.File) != "" {
 		if *a.File == "/etc/crontab" {
-			return nil, Fail("Will not manage /etc/crontab via cron_file, see documentation.")
+			return nil, native.Fail("Will not manage /etc/crontab via cron_file, see documentation.")
 		}
 		base := (*a.File)[strings.LastIndexByte(*a.File, '/')+1:]
 		if !cronFileName.MatchString(base) {
@@ -97,18 +100,18 @@ func cron(ctx context.Context, c *Call, a *cronArgs) (Result, error) {
 func (t *crontab) check() error {
 	a := t.a
 	if a.Special != nil && (a.Minute != "*" || a.Hour != "*" || a.Day != "*" || a.Month != "*" || a.Weekday != "*") {
-		return Fail("You cannot combine special_time with any of the time or day/date parameters.")
+		return native.Fail("You cannot combine special_time with any of the time or day/date parameters.")
 	}
 	if a.State != "present" {
 		return nil
 	}
 	switch {
-	case t.file != "" && Deref(a.User) == "":
-		return Fail("To use cron_file=... parameter you must specify user=... as well")
+	case t.file != "" && native.Deref(a.User) == "":
+		return native.Fail("To use cron_file=... parameter you must specify user=... as well")
 	case a.Job == nil:
-		return Fail("You must specify 'job' to install a new cron job or variable")
+		return native.Fail("You must specify 'job' to install a new cron job or variable")
 	case a.neighbour() != "" && !a.Env:
-		return Fail("Insertafter and insertbefore parameters are valid only with env=yes")
+		return native.Fail("Insertafter and insertbefore parameters are valid only with env=yes")
 	}
 	return nil
 }
@@ -118,27 +121,27 @@ func (t *crontab) read() error {
 	if t.file != "" {
 		b, err := t.ReadEdited(t.file)
 		switch {
-		case IsHandBack(err):
+		case native.IsHandBack(err):
 			return err
 		case err != nil:
 			return nil // an OSError is an empty table
 		case !utf8.Valid(b):
-			return HandBack("the file is not UTF-8")
+			return native.HandBack("the file is not UTF-8")
 		}
 		t.before = string(b)
 		t.lines = py.SplitLines(t.before, false)
 		return nil
 	}
-	r, err := t.Call.Run(t.ctx, &Command{Argv: append(t.command(), "-l"), Reads: true})
+	r, err := t.Call.Run(t.ctx, &native.Command{Argv: append(t.command(), "-l"), Reads: true})
 	if err != nil {
-		return CommandFailed(err, t.command())
+		return native.CommandFailed(err, t.command())
 	}
 	if r.RC != 0 && r.RC != 1 {
-		return Raise("Unable to read crontab")
+		return native.Raise("Unable to read crontab")
 	}
 	t.before = string(r.Stdout)
 	if !utf8.ValidString(t.before) {
-		return HandBack("the table is not UTF-8")
+		return native.HandBack("the table is not UTF-8")
 	}
 	for i, l := range py.SplitLines(t.before, false) {
 		if i > 2 || !slices.ContainsFunc(cronHeaders, func(h *lazyregexp.Pattern) bool { return h.MatchString(l) }) {
@@ -158,8 +161,8 @@ func (t *crontab) read() error {
 
 // command is crontab for the user.
 func (t *crontab) command() []string {
-	u := Deref(t.a.User)
-	if u == "" || u == UserName(uint32(os.Getuid())) {
+	u := native.Deref(t.a.User)
+	if u == "" || u == native.UserName(uint32(os.Getuid())) {
 		return []string{t.bin}
 	}
 	return []string{t.bin, "-u", u}
@@ -170,25 +173,25 @@ func (t *crontab) header() string {
 	switch {
 	case t.file != "":
 		return t.file
-	case Deref(t.a.User) != "":
+	case native.Deref(t.a.User) != "":
 		return `crontab for user "` + *t.a.User + `"`
 	}
 	return "crontab"
 }
 
-func (t *crontab) run() (Result, error) {
+func (t *crontab) run() (native.Result, error) {
 	a := t.a
 	var backup string
 	if a.Backup && !t.Check {
 		f, err := t.TempFile("crontab")
 		if err != nil {
-			return nil, Raise(AsOSError(err, t.TempDir(), false).Error())
+			return nil, native.Raise(native.AsOSError(err, t.TempDir(), false).Error())
 		}
 		backup = f.Name()
 		_, err = f.WriteString(t.render())
 		f.Close()
 		if err != nil {
-			return nil, Raise(AsOSError(err, backup, false).Error())
+			return nil, native.Raise(native.AsOSError(err, backup, false).Error())
 		}
 	}
 	var changed bool
@@ -225,7 +228,7 @@ func (t *crontab) run() (Result, error) {
 		if changed {
 			res.Set("backup_file", backup)
 		} else if err := os.Remove(backup); err != nil {
-			return nil, Raise(AsOSError(err, backup, false).Error())
+			return nil, native.Raise(native.AsOSError(err, backup, false).Error())
 		}
 	}
 	if t.file != "" {
@@ -235,14 +238,14 @@ func (t *crontab) run() (Result, error) {
 }
 
 // removeFile ends a table that has become empty.
-func (t *crontab) removeFile() (Result, error) {
+func (t *crontab) removeFile() (native.Result, error) {
 	diff := value.NewDict(4)
 	if t.Diff {
 		diff = value.DictOf("before", t.before, "before_header", t.header(), "after", "", "after_header", "/dev/null")
 	}
 	var changed bool
 	if t.Check {
-		changed = IsFile(t.file)
+		changed = native.IsFile(t.file)
 	} else {
 		if err := t.Act(); err != nil {
 			return nil, err
@@ -276,35 +279,35 @@ func (t *crontab) write() error {
 			f, err = os.OpenFile(t.file, os.O_WRONLY|os.O_TRUNC, 0)
 		}
 		if err != nil {
-			return Raise(AsOSError(err, t.file, true).Error())
+			return native.Raise(native.AsOSError(err, t.file, true).Error())
 		}
 		defer f.Close()
 		if _, err := f.WriteString(t.render()); err != nil {
-			return Raise(AsOSError(err, "", false).Error())
+			return native.Raise(native.AsOSError(err, "", false).Error())
 		}
 		return nil
 	}
 	f, err := t.TempFile("crontab")
 	if err != nil {
-		return Raise(AsOSError(err, t.TempDir(), false).Error())
+		return native.Raise(native.AsOSError(err, t.TempDir(), false).Error())
 	}
 	defer os.Remove(f.Name())
 	if len(t.command()) > 1 { // some crontabs read it as that user; nobody but us may write it
 		if err := f.Chmod(0o644); err != nil {
-			return Raise(AsOSError(err, f.Name(), false).Error())
+			return native.Raise(native.AsOSError(err, f.Name(), false).Error())
 		}
 	}
 	_, err = f.WriteString(t.render())
 	f.Close()
 	if err != nil {
-		return Raise(AsOSError(err, "", false).Error())
+		return native.Raise(native.AsOSError(err, "", false).Error())
 	}
-	r, err := t.Call.Run(t.ctx, &Command{Argv: append(t.command(), f.Name())})
+	r, err := t.Call.Run(t.ctx, &native.Command{Argv: append(t.command(), f.Name())})
 	if err != nil {
-		return CommandFailed(err, t.command())
+		return native.CommandFailed(err, t.command())
 	}
 	if r.RC != 0 {
-		return Fail("Failed to install new cronfile: "+f.Name(), "stderr", string(r.Stderr), "stdout", string(r.Stdout), "rc", int64(r.RC))
+		return native.Fail("Failed to install new cronfile: "+f.Name(), "stderr", string(r.Stderr), "stdout", string(r.Stdout), "rc", int64(r.RC))
 	}
 	return nil
 }

@@ -4,14 +4,15 @@ import (
 	"regexp"
 	"testing"
 
+	"volant/hostagent/modules/sandbox"
 	"volant/internal/py/value"
 	"volant/internal/testneed"
 )
 
 func TestCronIsThePythonModule(t *testing.T) {
 	testneed.Programs(t, "crontab")
-	tab := Shell(`printf '%s\n' 'PATH=/bin' 'A="1"' '#Ansible: one' '0 1 * * * true' '# a comment' '5 5 * * * plain' '#Ansible: two' '@daily false' | crontab -`)
-	file := Shell(`printf '%s\n' 'MAILTO=root' '#Ansible: one' '0 1 * * * root true' >/etc/cron.d/mine; chmod 600 /etc/cron.d/mine`)
+	tab := sandbox.Shell(`printf '%s\n' 'PATH=/bin' 'A="1"' '#Ansible: one' '0 1 * * * true' '# a comment' '5 5 * * * plain' '#Ansible: two' '@daily false' | crontab -`)
+	file := sandbox.Shell(`printf '%s\n' 'MAILTO=root' '#Ansible: one' '0 1 * * * root true' >/etc/cron.d/mine; chmod 600 /etc/cron.d/mine`)
 	arg := func(kv ...any) *value.Dict { return value.DictOf(kv...) }
 	d := systemWide(t)
 	cases := []diffCase{
@@ -28,7 +29,7 @@ func TestCronIsThePythonModule(t *testing.T) {
 		{name: "removed", args: arg("name", "one", "state", "absent"), setup: tab},
 		{name: "removed, none", args: arg("name", "none", "state", "absent"), setup: tab},
 		{name: "no table, removed", args: arg("name", "none", "state", "absent")},
-		{name: "last one removed", args: arg("name", "one", "state", "absent"), setup: Shell(`printf '%s\n' '#Ansible: one' '0 1 * * * true' | crontab -`)},
+		{name: "last one removed", args: arg("name", "one", "state", "absent"), setup: sandbox.Shell(`printf '%s\n' '#Ansible: one' '0 1 * * * true' | crontab -`)},
 		{name: "no job", args: arg("name", "n")},
 		{name: "insertafter a job", args: arg("name", "n", "job", "true", "insertafter", "A"), setup: tab},
 		{name: "both inserts", args: arg("name", "n", "job", "true", "insertafter", "A", "insertbefore", "B"), setup: tab},
@@ -50,10 +51,10 @@ func TestCronIsThePythonModule(t *testing.T) {
 		{name: "file by path", args: arg("name", "n", "job", "true", "cron_file", "@D/x.cron", "user", "root", "special_time", "daily")},
 		{name: "file variable", args: arg("name", "MAILTO", "job", "me", "env", true, "cron_file", "mine", "user", "root"), setup: file},
 		{name: "file removed job", args: arg("name", "one", "cron_file", "mine", "state", "absent"), setup: file},
-		{name: "file goes", args: arg("name", "one", "cron_file", "mine", "state", "absent"), setup: Shell(`printf '#Ansible: one\n0 1 * * * root true\n' >/etc/cron.d/mine`)},
+		{name: "file goes", args: arg("name", "one", "cron_file", "mine", "state", "absent"), setup: sandbox.Shell(`printf '#Ansible: one\n0 1 * * * root true\n' >/etc/cron.d/mine`)},
 		{name: "file without user", args: arg("name", "n", "job", "true", "cron_file", "mine")},
 		{name: "file open end", args: arg("name", "one", "job", "true", "minute", "0", "hour", "1", "cron_file", "mine", "user", "root"),
-			setup: Shell(`printf '#Ansible: one\n0 1 * * * root true' >/etc/cron.d/mine`)},
+			setup: sandbox.Shell(`printf '#Ansible: one\n0 1 * * * root true' >/etc/cron.d/mine`)},
 		{name: "etc crontab", args: arg("name", "n", "job", "true", "cron_file", "/etc/crontab", "user", "root")},
 		{name: "file in no directory", args: arg("name", "n", "job", "true", "cron_file", "@D/no/x", "user", "root")},
 		{name: "bad special", args: arg("name", "n", "job", "true", "special_time", "never")},
@@ -97,7 +98,7 @@ func TestKnownHostsIsThePythonModule(t *testing.T) {
 		{name: "new kind of key", args: arg("name", "two", "key", "two "+ed), setup: f},
 		{name: "port", args: arg("name", "[three]:2222", "key", "[three]:2222 "+ed), setup: f},
 		{name: "through a link", args: arg("path", "@D/l", "name", "new", "key", "new "+ed), setup: all(f, symlink("l", "kh"))},
-		{name: "keeps mode and owner", args: arg("name", "new", "key", "new "+ed), setup: all(f, Shell("chmod 600 kh"), chown("kh", 7, 8))},
+		{name: "keeps mode and owner", args: arg("name", "new", "key", "new "+ed), setup: all(f, sandbox.Shell("chmod 600 kh"), chown("kh", 7, 8))},
 		{name: "removed", args: arg("name", "one.example.com", "state", "absent"), setup: f},
 		{name: "one key removed", args: arg("name", "one.example.com", "key", "one.example.com "+ed, "state", "absent"), setup: f},
 		{name: "another key removed", args: arg("name", "one.example.com", "key", "one.example.com "+other, "state", "absent"), setup: f, once: true},
@@ -119,10 +120,10 @@ func TestKnownHostsIsThePythonModule(t *testing.T) {
 	}
 	d.test(t, "known_hosts", []diffCase{
 		{name: "no directory", args: arg("path", "@D/no/kh", "name", "new", "key", "new "+ed)},
-		{name: "hashed there", args: arg("name", "one", "key", "one "+ed, "hash_host", true), setup: all(mkfile("kh", "one "+ed+"\n", 0o600), Shell("ssh-keygen -H -f kh 2>/dev/null; rm -f kh.old; true"))},
+		{name: "hashed there", args: arg("name", "one", "key", "one "+ed, "hash_host", true), setup: all(mkfile("kh", "one "+ed+"\n", 0o600), sandbox.Shell("ssh-keygen -H -f kh 2>/dev/null; rm -f kh.old; true"))},
 		{name: "hashed", args: arg("name", "new", "key", "new "+ed, "hash_host", true), setup: f},
 		{name: "hashed for plain", args: arg("name", "one.example.com", "key", "one.example.com "+ed, "hash_host", true), setup: f},
-		{name: "hashed by the task", args: arg("name", "one", "key", "one "+other, "hash_host", true), setup: all(mkfile("kh", "one "+ed+"\n", 0o600), Shell("ssh-keygen -H -f kh 2>/dev/null; rm -f kh.old; true"))},
+		{name: "hashed by the task", args: arg("name", "one", "key", "one "+other, "hash_host", true), setup: all(mkfile("kh", "one "+ed+"\n", 0o600), sandbox.Shell("ssh-keygen -H -f kh 2>/dev/null; rm -f kh.old; true"))},
 	})
 }
 

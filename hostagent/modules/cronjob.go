@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 
+	"volant/hostagent/modules/native"
 	"volant/internal/lazyregexp"
 	"volant/internal/py/value"
 )
@@ -12,11 +13,11 @@ import (
 func (t *crontab) entry() string {
 	a := t.a
 	words := []string{a.Minute, a.Hour, a.Day, a.Month, a.Weekday}
-	if special := Deref(a.Special); special != "" {
+	if special := native.Deref(a.Special); special != "" {
 		words = []string{"@" + special}
 	}
 	if t.file != "" {
-		words = append(words, value.Str(Opt(a.User)))
+		words = append(words, value.Str(native.Opt(a.User)))
 	}
 	line := strings.Join(append(words, strings.Trim(*a.Job, "\r\n")), " ")
 	if a.Disabled {
@@ -113,7 +114,7 @@ func (t *crontab) update(name string, job *string) {
 func (t *crontab) variable() (bool, error) {
 	a := t.a
 	if strings.Contains(a.Name, " ") {
-		return false, Fail("Invalid name for environment variable")
+		return false, native.Fail("Invalid name for environment variable")
 	}
 	is := func(name string) func(string) bool {
 		return func(l string) bool { return strings.HasPrefix(l, name+"=") }
@@ -141,9 +142,9 @@ func (t *crontab) variable() (bool, error) {
 		return true, nil
 	}
 	if at = slices.IndexFunc(t.lines, is(other)); at < 0 {
-		return false, Fail("Variable named '" + other + "' not found.")
+		return false, native.Fail("Variable named '" + other + "' not found.")
 	}
-	if Deref(a.InsertAfter) != "" {
+	if native.Deref(a.InsertAfter) != "" {
 		at++
 	}
 	t.lines = slices.Insert(t.lines, at, decl)

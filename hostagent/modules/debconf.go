@@ -4,6 +4,7 @@ import (
 	"context"
 	"strings"
 
+	"volant/hostagent/modules/native"
 	"volant/internal/argspec"
 	"volant/internal/lazyregexp"
 	"volant/internal/py"
@@ -25,23 +26,23 @@ func debconfRules(s *argspec.Spec) {
 var plainPackage = lazyregexp.New(`^[A-Za-z0-9][A-Za-z0-9.+:_/-]*$`)
 
 // debconf is the debconf module for answers that are texts or truths.
-func debconf(ctx context.Context, c *Call, a *debconfArgs) (Result, error) {
+func debconf(ctx context.Context, c *native.Call, a *debconfArgs) (native.Result, error) {
 	if !plainPackage.MatchString(a.Name) {
-		return nil, HandBack("a package's name that needs quoting")
+		return nil, native.HandBack("a package's name that needs quoting")
 	}
 	want, text := a.Value.(string)
 	if a.Question != nil {
 		switch {
-		case Deref(a.Vtype) == "boolean":
+		case native.Deref(a.Vtype) == "boolean":
 			if b, ok := a.Value.(bool); ok {
 				want, text = value.Str(b), true
 			}
 			want = strings.ToLower(want)
-		case Deref(a.Vtype) == "password":
-			return nil, HandBack("a password")
+		case native.Deref(a.Vtype) == "password":
+			return nil, native.HandBack("a password")
 		}
 		if !text {
-			return nil, HandBack("an answer that is no text")
+			return nil, native.HandBack("an answer that is no text")
 		}
 	}
 	show, err := c.NeedBin("debconf-show")
@@ -49,18 +50,18 @@ func debconf(ctx context.Context, c *Call, a *debconfArgs) (Result, error) {
 		return nil, err
 	}
 	argv := []string{show, a.Name}
-	r, err := c.Run(ctx, &Command{Argv: argv, Reads: true})
+	r, err := c.Run(ctx, &native.Command{Argv: argv, Reads: true})
 	if err != nil {
-		return nil, CommandFailed(err, argv)
+		return nil, native.CommandFailed(err, argv)
 	}
 	if r.RC != 0 {
-		return nil, Fail(string(r.Stderr))
+		return nil, native.Fail(string(r.Stderr))
 	}
 	prev := value.NewDict(8)
 	for _, line := range py.SplitLines(string(r.Stdout), false) {
 		k, v, ok := strings.Cut(line, ":")
 		if !ok {
-			return nil, HandBack("an odd answer of debconf-show")
+			return nil, native.HandBack("an odd answer of debconf-show")
 		}
 		prev.Set(py.Strip(strings.Trim(k, "*")), py.Strip(v))
 	}
@@ -96,7 +97,7 @@ func debconf(ctx context.Context, c *Call, a *debconfArgs) (Result, error) {
 }
 
 // debconfAnswer sets the answer and returns what debconf printed.
-func debconfAnswer(ctx context.Context, c *Call, a *debconfArgs, want string) (string, error) {
+func debconfAnswer(ctx context.Context, c *native.Call, a *debconfArgs, want string) (string, error) {
 	set, err := c.NeedBin("debconf-set-selections")
 	if err != nil {
 		return "", err
@@ -105,12 +106,12 @@ func debconfAnswer(ctx context.Context, c *Call, a *debconfArgs, want string) (s
 	if a.Unseen {
 		argv = append(argv, "-u")
 	}
-	r, err := c.Run(ctx, &Command{Argv: argv, Stdin: []byte(strings.Join([]string{a.Name, *a.Question, *a.Vtype, want}, " ") + "\n")})
+	r, err := c.Run(ctx, &native.Command{Argv: argv, Stdin: []byte(strings.Join([]string{a.Name, *a.Question, *a.Vtype, want}, " ") + "\n")})
 	if err != nil {
-		return "", CommandFailed(err, argv)
+		return "", native.CommandFailed(err, argv)
 	}
 	if r.RC != 0 {
-		return "", Fail(string(r.Stderr))
+		return "", native.Fail(string(r.Stderr))
 	}
 	return string(r.Stdout), nil
 }

@@ -3,13 +3,14 @@ package modules
 import (
 	"testing"
 
+	"volant/hostagent/modules/sandbox"
 	"volant/internal/py/value"
 	"volant/internal/testneed"
 )
 
 func TestDebconfIsThePythonModule(t *testing.T) {
 	testneed.Programs(t, "debconf-set-selections")
-	set := Shell("printf 'mine mine/text string one two\nmine mine/bool boolean true\n' | debconf-set-selections")
+	set := sandbox.Shell("printf 'mine mine/text string one two\nmine mine/bool boolean true\n' | debconf-set-selections")
 	arg := func(kv ...any) *value.Dict {
 		a := value.DictOf("name", "mine")
 		a.Update(value.DictOf(kv...))

@@ -16,6 +16,8 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"volant/hostagent/modules/native"
+	"volant/hostagent/modules/sandbox"
 	"volant/hostagent/python"
 	"volant/hostagent/python/coretest"
 	"volant/internal/py/value"
@@ -47,7 +49,7 @@ type differ struct {
 	python  string
 	dir     string
 	env     []string
-	box     *Sandbox // cases change the machine; nil: only their directory
+	box     *sandbox.Sandbox // cases change the machine; nil: only their directory
 	// volatile replaces what of a result no two runs have in common.
 	volatile func(string) string
 	// noDiff runs the modules without --diff.
@@ -72,11 +74,11 @@ func newDiffer(t *testing.T) *differ {
 func systemPython(t *testing.T, names ...string) string {
 	t.Helper()
 	const python = "/usr/bin/python3"
-	if !Exists(python) {
+	if !native.Exists(python) {
 		t.Skip("needs " + python)
 	}
 	for _, name := range names {
-		if !Exists("/usr/lib/python3/dist-packages/" + name) {
+		if !native.Exists("/usr/lib/python3/dist-packages/" + name) {
 			t.Skip("needs python3-" + name)
 		}
 	}
@@ -141,9 +143,9 @@ func (d *differ) run(t *testing.T, native bool, module string, args *value.Dict,
 	return res
 }
 
-func (d *differ) environment(module string, check bool, tmp string) *Env {
+func (d *differ) environment(module string, check bool, tmp string) *native.Env {
 	// NoPython has the native module report invalid arguments, so that its messages are compared.
-	return &Env{NoPython: true, Name: module, Check: check, Diff: !d.noDiff, Version: "2.19.12", Environ: d.env, Cwd: d.dir, Umask: 0o22, Tmpdir: given(tmp), Python: cmp2.Or(d.python, d.core.Python)}
+	return &native.Env{NoPython: true, Name: module, Check: check, Diff: !d.noDiff, Version: "2.19.12", Environ: d.env, Cwd: d.dir, Umask: 0o22, Tmpdir: given(tmp), Python: cmp2.Or(d.python, d.core.Python)}
 }
 
 // ahead runs the module in read mode, which must leave everything as it is. compare then
@@ -392,12 +394,12 @@ func all(steps ...func(*testing.T, string)) func(*testing.T, string) {
 func cached(t *testing.T, setup func(*testing.T, string)) func(*testing.T, string) {
 	kept := filepath.Join(t.TempDir(), "kept")
 	return func(t *testing.T, dir string) {
-		if Exists(kept) {
-			Shell("exec cp -a "+kept+"/. .")(t, dir)
+		if native.Exists(kept) {
+			sandbox.Shell("exec cp -a "+kept+"/. .")(t, dir)
 			return
 		}
 		setup(t, dir)
-		Shell("exec cp -a . "+kept)(t, dir)
+		sandbox.Shell("exec cp -a . "+kept)(t, dir)
 	}
 }
 
@@ -446,3 +448,6 @@ func chtimes(name string, sec int64) func(*testing.T, string) {
 		must(t, os.Chtimes(filepath.Join(dir, name), time.Unix(sec, 0), time.Unix(sec, 0)))
 	}
 }
+
+// given is a staging directory that is a known one.
+func given(dir string) func() string { return func() string { return dir } }

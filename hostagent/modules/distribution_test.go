@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"volant/hostagent/modules/native"
 	"volant/internal/py/value"
 )
 
@@ -75,7 +76,7 @@ func TestDistributionFacts(t *testing.T) {
 				must(t, os.WriteFile("/etc/"+name, []byte(strings.ReplaceAll(text, "|", "\n")), 0o644))
 			}
 		}
-		if Exists("/usr/bin/lsb_release") && x.lsb {
+		if native.Exists("/usr/bin/lsb_release") && x.lsb {
 			x.handBack = true
 		}
 		cases = append(cases, diffCase{name: x.name, args: value.DictOf("gather_subset", value.ListOf("!all", "!min", "distribution")),

@@ -5,6 +5,8 @@ import (
 	"path/filepath"
 	"testing"
 
+	"volant/hostagent/modules/native"
+	"volant/hostagent/modules/sandbox"
 	"volant/internal/py/value"
 	"volant/internal/testneed"
 )
@@ -20,8 +22,8 @@ func TestDnfHandsBack(t *testing.T) {
 		for _, module := range []string{"dnf", "dnf5"} {
 			args := value.DictOf("name", "bash")
 			args.Update(value.DictOf(kv...))
-			_, err := Table[module](t.Context(), &Env{Name: module, Umask: -1}, args)
-			if !IsHandBack(err) {
+			_, err := Table[module](t.Context(), &native.Env{Name: module, Umask: -1}, args)
+			if !native.IsHandBack(err) {
 				t.Errorf("%s, %s: %v", module, name, err)
 			}
 		}
@@ -31,13 +33,13 @@ func TestDnfHandsBack(t *testing.T) {
 // rpmHost is a differ whose sandbox has the packages of rpmSystem.
 func rpmHost(t *testing.T, libraries ...string) *differ {
 	t.Helper()
-	SystemTier(t)
+	sandbox.SystemTier(t)
 	testneed.Programs(t, "rpmbuild", "createrepo_c")
 	t.Setenv("HOME", t.TempDir())
 	d := systemWide(t)
 	d.python = systemPython(t, libraries...)
 	d.noDiff = true
-	d.box.Start(t, RPMSystem)
+	d.box.Start(t, sandbox.RPMSystem)
 	return d
 }
 

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"syscall"
 
+	"volant/hostagent/modules/native"
 	"volant/hostagent/proc"
 	"volant/internal/py"
 	"volant/internal/py/value"
@@ -28,22 +29,22 @@ type fileArgs struct {
 	MTimeFmt string  `arg:"modification_time_format,default=%Y%m%d%H%M.%S"`
 	ATime    *string `arg:"access_time"`
 	ATimeFmt string  `arg:"access_time_format,default=%Y%m%d%H%M.%S"`
-	FileCommon
+	native.FileCommon
 }
 
 // fileRun is one run of the file module.
 type fileRun struct {
-	*Call
+	*native.Call
 	a            *fileArgs
 	mtime, atime stamp
 }
 
-func fileModule(ctx context.Context, c *Call, a *fileArgs) (Result, error) {
-	if SELinuxOn() {
-		return nil, HandBack("SELinux is on")
+func fileModule(ctx context.Context, c *native.Call, a *fileArgs) (native.Result, error) {
+	if native.SELinuxOn() {
+		return nil, native.HandBack("SELinux is on")
 	}
 	if strings.IndexByte(a.Path, 0) >= 0 || a.Path == "" {
-		return nil, HandBack("an unusual path")
+		return nil, native.HandBack("an unusual path")
 	}
 	f := &fileRun{Call: c, a: a}
 	state, err := f.handleParameters()
@@ -104,12 +105,12 @@ func usableMode(mode any) error {
 	case int64:
 		n = m
 	case string:
-		n, _ = Octal(m)
+		n, _ = native.Octal(m)
 	default:
-		return HandBack("mode is a %s", value.TypeName(mode))
+		return native.HandBack("mode is a %s", value.TypeName(mode))
 	}
 	if n < 0 || n > 1<<31 {
-		return HandBack("mode is %s", value.Str(mode))
+		return native.HandBack("mode is %s", value.Str(mode))
 	}
 	return nil
 }
@@ -141,7 +142,7 @@ func (f *fileRun) handleParameters() (string, error) {
 	if a.State != nil {
 		state = *a.State
 	}
-	if state != "link" && state != "absent" && IsDir(f.AbsPath(a.Path)) {
+	if state != "link" && state != "absent" && native.IsDir(f.AbsPath(a.Path)) {
 		base := ""
 		if a.Basename != nil && *a.Basename != "" {
 			base = *a.Basename
@@ -168,10 +169,10 @@ func (f *fileRun) handleParameters() (string, error) {
 		f.Params.Set("state", state)
 	}
 	if a.Recurse && state != "directory" {
-		return "", Fail("recurse option requires state to be 'directory'", "path", a.Path)
+		return "", native.Fail("recurse option requires state to be 'directory'", "path", a.Path)
 	}
 	if a.Src != nil && *a.Src != "" && state != "link" && state != "hard" {
-		return "", Fail("src option requires state to be 'link' or 'hard'", "path", a.Path)
+		return "", native.Fail("src option requires state to be 'link' or 'hard'", "path", a.Path)
 	}
 	return state, nil
 }
@@ -179,19 +180,19 @@ func (f *fileRun) handleParameters() (string, error) {
 func (f *fileRun) warnOfUnknownOwners() {
 	if o := f.a.Owner; o != nil && *o != "" {
 		if uid, ok := py.Int(*o, 10); ok {
-			if _, ok := Users.Name(uint32(uid)); !ok {
+			if _, ok := native.Users.Name(uint32(uid)); !ok {
 				f.Warn("failed to look up user with uid %d. Create user up to this point in real play", uid)
 			}
-		} else if _, ok := Users.ID(*o); !ok {
+		} else if _, ok := native.Users.ID(*o); !ok {
 			f.Warn("failed to look up user %s. Create user up to this point in real play", *o)
 		}
 	}
 	if g := f.a.Group; g != nil && *g != "" {
 		if gid, ok := py.Int(*g, 10); ok {
-			if _, ok := Groups.Name(uint32(gid)); !ok {
+			if _, ok := native.Groups.Name(uint32(gid)); !ok {
 				f.Warn("failed to look up group with gid %d. Create group up to this point in real play", gid)
 			}
-		} else if _, ok := Groups.ID(*g); !ok {
+		} else if _, ok := native.Groups.ID(*g); !ok {
 			f.Warn("failed to look up group %s. Create group up to this point in real play", *g)
 		}
 	}
@@ -244,7 +245,7 @@ func (f *fileRun) walk(top string, visit func(dir string, dirs, files []string))
 	d.Close()
 	var dirs, files []string
 	for _, n := range names {
-		if IsDir(f.AbsPath(py.Join(top, n))) {
+		if native.IsDir(f.AbsPath(py.Join(top, n))) {
 			dirs = append(dirs, n)
 		} else {
 			files = append(files, n)
@@ -252,7 +253,7 @@ func (f *fileRun) walk(top string, visit func(dir string, dirs, files []string))
 	}
 	visit(top, dirs, files)
 	for _, n := range dirs {
-		if sub := py.Join(top, n); !IsLink(f.AbsPath(sub)) {
+		if sub := py.Join(top, n); !native.IsLink(f.AbsPath(sub)) {
 			f.walk(sub, visit)
 		}
 	}
@@ -271,10 +272,10 @@ func (f *fileRun) absent() (*value.Dict, error) {
 		}
 		if prev == "directory" {
 			if err := f.RemoveAll(f.AbsPath(p)); err != nil {
-				return nil, Fail("rmtree failed: " + pyPathError(err, true))
+				return nil, native.Fail("rmtree failed: " + pyPathError(err, true))
 			}
 		} else if err := syscall.Unlink(f.AbsPath(p)); err != nil && err != syscall.ENOENT {
-			return nil, FailBecause(AsOSError(err, p, true), "Unlinking failed.", "path", p)
+			return nil, native.FailBecause(native.AsOSError(err, p, true), "Unlinking failed.", "path", p)
 		}
 	}
 	return value.DictOf("path", p, "changed", true, "diff", diff, "state", "absent"), nil
@@ -283,9 +284,9 @@ func (f *fileRun) absent() (*value.Dict, error) {
 // pyPathError is an error of package os with the text that Python has for it.
 func pyPathError(err error, bytes bool) string {
 	if pe, ok := err.(*os.PathError); ok { //nolint:errorlint // as package os returns it
-		return AsOSError(err, pe.Path, bytes).Error()
+		return native.AsOSError(err, pe.Path, bytes).Error()
 	}
-	return AsOSError(err, "", bytes).Error()
+	return native.AsOSError(err, "", bytes).Error()
 }
 
 func (f *fileRun) file(ctx context.Context) (*value.Dict, error) {
@@ -293,12 +294,12 @@ func (f *fileRun) file(ctx context.Context) (*value.Dict, error) {
 	prev := pathState(f.AbsPath(p))
 	at := f.CommonArgs(&f.a.FileCommon, p, f.a.Follow)
 	if prev == "link" && f.a.Follow {
-		p = Realpath(f.AbsPath(p))
+		p = native.Realpath(f.AbsPath(p))
 		prev = pathState(p)
 		at.Path = p
 	}
 	if prev != "file" && prev != "hard" {
-		return nil, Fail("file ("+p+") is "+prev+", cannot continue", "path", p, "state", prev)
+		return nil, native.Fail("file ("+p+") is "+prev+", cannot continue", "path", p, "state", prev)
 	}
 	diff := f.initialDiff(p, "file", prev)
 	changed, err := f.SetAttrs(ctx, at, false, diff)
@@ -320,7 +321,7 @@ func (f *fileRun) touch(ctx context.Context) (*value.Dict, error) {
 			return value.DictOf("dest", p, "changed", true), nil
 		}
 		if err := createFile(f.Env, f.AbsPath(p)); err != nil {
-			return nil, FailBecause(AsOSError(err, p, true), "Error, could not touch target.", "path", p)
+			return nil, native.FailBecause(native.AsOSError(err, p, true), "Error, could not touch target.", "path", p)
 		}
 	}
 	diff := f.initialDiff(p, "touch", prev)
@@ -332,7 +333,7 @@ func (f *fileRun) touch(ctx context.Context) (*value.Dict, error) {
 		changed = changed || moved
 	}
 	if err != nil {
-		if failed, ok := err.(*Failure); ok && prev == "absent" { //nolint:errorlint // as it was made
+		if failed, ok := err.(*native.Failure); ok && prev == "absent" { //nolint:errorlint // as it was made
 			f.AddPathInfo(failed.Extra) // while the file is still there
 			_ = os.Remove(f.AbsPath(p))
 		}
@@ -342,7 +343,7 @@ func (f *fileRun) touch(ctx context.Context) (*value.Dict, error) {
 }
 
 // createFile makes an empty file. Its mode follows the umask of the sub-task.
-func createFile(e *Env, p string) error {
+func createFile(e *native.Env, p string) error {
 	if err := e.Act(); err != nil {
 		return err
 	}
@@ -358,7 +359,7 @@ func createFile(e *Env, p string) error {
 }
 
 // makeDir makes a directory. Its mode follows the umask of the sub-task.
-func makeDir(e *Env, p string) error {
+func makeDir(e *native.Env, p string) error {
 	if err := e.Act(); err != nil {
 		return err
 	}
@@ -380,7 +381,7 @@ func (f *fileRun) directory(ctx context.Context) (*value.Dict, error) {
 	prev := pathState(f.AbsPath(p))
 	at := f.CommonArgs(&f.a.FileCommon, p, f.a.Follow)
 	if f.a.Follow && prev == "link" {
-		p = Realpath(f.AbsPath(p))
+		p = native.Realpath(f.AbsPath(p))
 		at.Path = p
 		prev = pathState(p)
 	}
@@ -395,7 +396,7 @@ func (f *fileRun) directory(ctx context.Context) (*value.Dict, error) {
 		}
 		return value.DictOf("path", p, "changed", changed, "diff", diff), nil
 	case prev != "directory":
-		return nil, Fail(p+" already exists as a "+prev, "path", p)
+		return nil, native.Fail(p+" already exists as a "+prev, "path", p)
 	}
 	changed, err := f.SetAttrs(ctx, at, false, diff)
 	if err != nil {
@@ -417,7 +418,7 @@ func (f *fileRun) directory(ctx context.Context) (*value.Dict, error) {
 }
 
 // makeDirs makes a directory and its missing parents, and sets the attributes of each.
-func (f *fileRun) makeDirs(ctx context.Context, p string, at Attrs, diff *value.Dict) (bool, error) {
+func (f *fileRun) makeDirs(ctx context.Context, p string, at native.Attrs, diff *value.Dict) (bool, error) {
 	changed := false
 	cur := ""
 	for _, name := range strings.Split(strings.Trim(p, "/"), "/") {
@@ -425,14 +426,14 @@ func (f *fileRun) makeDirs(ctx context.Context, p string, at Attrs, diff *value.
 		if !strings.HasPrefix(p, "/") {
 			cur = strings.TrimLeft(cur, "/")
 		}
-		if Exists(f.AbsPath(cur)) {
+		if native.Exists(f.AbsPath(cur)) {
 			continue
 		}
 		err := makeDir(f.Env, f.AbsPath(cur))
 		if err == nil {
 			changed = true
-		} else if !errors.Is(err, syscall.EEXIST) || !IsDir(f.AbsPath(cur)) {
-			return false, Fail("There was an issue creating "+cur+" as requested: "+AsOSError(err, cur, true).Error(), "path", p)
+		} else if !errors.Is(err, syscall.EEXIST) || !native.IsDir(f.AbsPath(cur)) {
+			return false, native.Fail("There was an issue creating "+cur+" as requested: "+native.AsOSError(err, cur, true).Error(), "path", p)
 		}
 		one := at
 		one.Path = cur
@@ -451,17 +452,17 @@ func (f *fileRun) makeDirs(ctx context.Context, p string, at Attrs, diff *value.
 // asCreating adds to an exception which directory was being created. An error of
 // fail_json stays as it is.
 func asCreating(err error, cur, p string) error {
-	if r, ok := err.(*Raised); ok { //nolint:errorlint // as it was made
-		return Fail("There was an issue creating "+cur+" as requested: "+r.Error(), "path", p)
+	if r, ok := err.(*native.Raised); ok { //nolint:errorlint // as it was made
+		return native.Fail("There was an issue creating "+cur+" as requested: "+r.Error(), "path", p)
 	}
 	return err
 }
 
 // recurse sets the attributes of a directory and all below it. It is the Python module's
 // recursive_set_attributes.
-func (f *fileRun) recurse(ctx context.Context, top string, at Attrs, depth int) (bool, error) {
+func (f *fileRun) recurse(ctx context.Context, top string, at native.Attrs, depth int) (bool, error) {
 	if depth > 100 {
-		return false, Fail("Could not recursively set attributes on " + top + ". Original error was: 'maximum recursion depth exceeded'")
+		return false, native.Fail("Could not recursively set attributes on " + top + ". Original error was: 'maximum recursion depth exceeded'")
 	}
 	changed := false
 	var failed error
@@ -480,21 +481,21 @@ func (f *fileRun) recurse(ctx context.Context, top string, at Attrs, depth int) 
 	f.walk(top, func(dir string, dirs, files []string) {
 		for _, name := range append(append([]string(nil), dirs...), files...) {
 			p := py.Join(dir, name)
-			link := IsLink(f.AbsPath(p))
+			link := native.IsLink(f.AbsPath(p))
 			apply(p)
 			if !link || !f.a.Follow || failed != nil {
 				continue
 			}
 			to, err := os.Readlink(f.AbsPath(p))
 			if err != nil {
-				failed = Raise(AsOSError(err, p, true).Error())
+				failed = native.Raise(native.AsOSError(err, p, true).Error())
 				return
 			}
 			p = py.Join(dir, to)
-			if !Exists(f.AbsPath(p)) {
+			if !native.Exists(f.AbsPath(p)) {
 				continue
 			}
-			if IsDir(f.AbsPath(p)) {
+			if native.IsDir(f.AbsPath(p)) {
 				var more bool
 				if more, failed = f.recurse(ctx, p, at, depth+1); failed != nil {
 					return

@@ -6,6 +6,7 @@ import (
 	"os"
 	"syscall"
 
+	"volant/hostagent/modules/native"
 	"volant/internal/py"
 	"volant/internal/py/value"
 )
@@ -14,15 +15,15 @@ func (f *fileRun) link(ctx context.Context) (*value.Dict, error) {
 	p := f.a.Path
 	src := f.a.Src
 	prev := pathState(f.AbsPath(p))
-	if src == nil && f.a.Follow && Exists(f.AbsPath(p)) {
+	if src == nil && f.a.Follow && native.Exists(f.AbsPath(p)) {
 		to, err := os.Readlink(f.AbsPath(p))
 		if err != nil {
-			return nil, Raise(AsOSError(err, p, true).Error())
+			return nil, native.Raise(native.AsOSError(err, p, true).Error())
 		}
 		src = &to
 	}
 	rel := py.Dirname(p)
-	if !IsLink(f.AbsPath(p)) && IsDir(f.AbsPath(p)) {
+	if !native.IsLink(f.AbsPath(p)) && native.IsDir(f.AbsPath(p)) {
 		rel = p
 	}
 	if err := f.mayLink(p, src, rel, prev); err != nil {
@@ -32,16 +33,16 @@ func (f *fileRun) link(ctx context.Context) (*value.Dict, error) {
 	changed := false
 	if prev != "link" {
 		if src == nil {
-			return nil, Fail("src is required for creating new symlinks")
+			return nil, native.Fail("src is required for creating new symlinks")
 		}
 		changed = true
 	} else if src != nil {
 		old, err := os.Readlink(f.AbsPath(p))
 		if err != nil {
-			return nil, Raise(AsOSError(err, p, true).Error())
+			return nil, native.Raise(native.AsOSError(err, p, true).Error())
 		}
 		if old != *src {
-			Note(diff, "src", old, *src)
+			native.Note(diff, "src", old, *src)
 			changed = true
 		}
 	}
@@ -53,11 +54,11 @@ func (f *fileRun) link(ctx context.Context) (*value.Dict, error) {
 			return nil, err
 		}
 	}
-	if f.Check && !Exists(f.AbsPath(p)) {
-		return value.DictOf("dest", p, "src", Opt(src), "changed", changed, "diff", diff), nil
+	if f.Check && !native.Exists(f.AbsPath(p)) {
+		return value.DictOf("dest", p, "src", native.Opt(src), "changed", changed, "diff", diff), nil
 	}
 	at := f.CommonArgs(&f.a.FileCommon, p, f.a.Follow)
-	if f.a.Follow && IsLink(f.AbsPath(p)) && !Exists(f.AbsPath(at.Path)) {
+	if f.a.Follow && native.IsLink(f.AbsPath(p)) && !native.Exists(f.AbsPath(at.Path)) {
 		f.Warn("Cannot set fs attributes on a non-existent symlink target. follow should be set to False to avoid this.")
 	} else {
 		var err error
@@ -70,22 +71,22 @@ func (f *fileRun) link(ctx context.Context) (*value.Dict, error) {
 		}
 		changed = changed || moved
 	}
-	return value.DictOf("dest", p, "src", Opt(src), "changed", changed, "diff", diff), nil
+	return value.DictOf("dest", p, "src", native.Opt(src), "changed", changed, "diff", diff), nil
 }
 
 // mayLink refuses what a symbolic link must not replace without force.
 func (f *fileRun) mayLink(p string, src *string, rel, prev string) error {
 	if src != nil && !f.a.Force {
-		if abs := py.Join(rel, *src); !Exists(f.AbsPath(abs)) {
-			return Fail("src file does not exist, use 'force=yes' if you really want to create the link: "+abs, "path", p, "src", *src)
+		if abs := py.Join(rel, *src); !native.Exists(f.AbsPath(abs)) {
+			return native.Fail("src file does not exist, use 'force=yes' if you really want to create the link: "+abs, "path", p, "src", *src)
 		}
 	}
 	switch {
 	case prev == "directory" && !f.a.Force, (prev == "file" || prev == "hard") && !f.a.Force:
-		return Fail("refusing to convert from "+prev+" to symlink for "+p, "path", p)
+		return native.Fail("refusing to convert from "+prev+" to symlink for "+p, "path", p)
 	case prev == "directory":
 		if entries, err := os.ReadDir(f.AbsPath(p)); err == nil && len(entries) > 0 {
-			return Fail("the directory "+p+" is not empty, refusing to convert it", "path", p)
+			return native.Fail("the directory "+p+" is not empty, refusing to convert it", "path", p)
 		}
 	}
 	return nil
@@ -99,7 +100,7 @@ func (f *fileRun) place(p, prev, src string, first bool, create func(to string) 
 	}
 	if prev == "absent" {
 		if err := create(f.AbsPath(p)); err != nil {
-			return Fail("Error while linking: "+LinkError(err, src, p), "path", p)
+			return native.Fail("Error while linking: "+native.LinkError(err, src, p), "path", p)
 		}
 		return nil
 	}
@@ -110,7 +111,7 @@ func (f *fileRun) place(p, prev, src string, first bool, create func(to string) 
 	err := error(nil)
 	if first {
 		if err = clear(f.AbsPath(p)); err != nil {
-			err = AsOSError(err, p, true)
+			err = native.AsOSError(err, p, true)
 		}
 	}
 	if err == nil {
@@ -122,11 +123,11 @@ func (f *fileRun) place(p, prev, src string, first bool, create func(to string) 
 		return nil
 	}
 	_ = os.Remove(f.AbsPath(tmp))
-	text := LinkError(err, tmp, p)
-	if oe, ok := err.(*OSError); ok { //nolint:errorlint // made right here
+	text := native.LinkError(err, tmp, p)
+	if oe, ok := err.(*native.OSError); ok { //nolint:errorlint // made right here
 		text = oe.Error()
 	}
-	return Fail("Error while replacing: "+text, "path", p)
+	return native.Fail("Error while replacing: "+text, "path", p)
 }
 
 func inode(p string) uint64 {
@@ -142,10 +143,10 @@ func (f *fileRun) hard(ctx context.Context) (*value.Dict, error) {
 	prev := pathState(f.AbsPath(p))
 	at := f.CommonArgs(&f.a.FileCommon, p, f.a.Follow)
 	if prev != "hard" && src == nil {
-		return nil, Fail("src is required for creating new hardlinks")
+		return nil, native.Fail("src is required for creating new hardlinks")
 	}
-	if src != nil && !Exists(f.AbsPath(*src)) {
-		return nil, Fail("src does not exist", "dest", p, "src", *src)
+	if src != nil && !native.Exists(f.AbsPath(*src)) {
+		return nil, native.Fail("src does not exist", "dest", p, "src", *src)
 	}
 	diff := f.initialDiff(p, "hard", prev)
 	changed, res, err := f.hardChange(p, src, prev, diff)
@@ -157,9 +158,9 @@ func (f *fileRun) hard(ctx context.Context) (*value.Dict, error) {
 			return nil, err
 		}
 		from := *src
-		if prev == "absent" && f.a.Follow && IsLink(f.AbsPath(from)) {
+		if prev == "absent" && f.a.Follow && native.IsLink(f.AbsPath(from)) {
 			if from, err = os.Readlink(f.AbsPath(from)); err != nil {
-				return nil, Raise(AsOSError(err, *src, true).Error())
+				return nil, native.Raise(native.AsOSError(err, *src, true).Error())
 			}
 		}
 		create := func(to string) error { return syscall.Link(f.AbsPath(from), to) }
@@ -169,12 +170,12 @@ func (f *fileRun) hard(ctx context.Context) (*value.Dict, error) {
 			}
 			return nil
 		}
-		if err := f.place(p, prev, from, prev == "directory" && Exists(f.AbsPath(p)), create, clear); err != nil {
+		if err := f.place(p, prev, from, prev == "directory" && native.Exists(f.AbsPath(p)), create, clear); err != nil {
 			return nil, err
 		}
 	}
-	if f.Check && !Exists(f.AbsPath(p)) {
-		return value.DictOf("dest", p, "src", Opt(src), "changed", changed, "diff", diff), nil
+	if f.Check && !native.Exists(f.AbsPath(p)) {
+		return value.DictOf("dest", p, "src", native.Opt(src), "changed", changed, "diff", diff), nil
 	}
 	if changed, err = f.SetAttrs(ctx, at, changed, diff); err != nil {
 		return nil, err
@@ -183,7 +184,7 @@ func (f *fileRun) hard(ctx context.Context) (*value.Dict, error) {
 	if err != nil {
 		return nil, err
 	}
-	return value.DictOf("dest", p, "src", Opt(src), "changed", changed || moved, "diff", diff), nil
+	return value.DictOf("dest", p, "src", native.Opt(src), "changed", changed || moved, "diff", diff), nil
 }
 
 // hardChange decides whether a hard link is to be made.
@@ -194,30 +195,30 @@ func (f *fileRun) hardChange(p string, src *string, prev string, diff *value.Dic
 	case "link":
 		old, err := os.Readlink(f.AbsPath(p))
 		if err != nil {
-			return false, nil, Raise(AsOSError(err, p, true).Error())
+			return false, nil, native.Raise(native.AsOSError(err, p, true).Error())
 		}
 		if old == *src {
 			return false, nil, nil
 		}
-		Note(diff, "src", old, *src)
+		native.Note(diff, "src", old, *src)
 		return true, nil, nil
 	case "hard":
 		if src == nil || inode(f.AbsPath(p)) == inode(f.AbsPath(*src)) {
 			return false, nil, nil
 		}
 		if !f.a.Force {
-			return false, nil, Fail("Cannot link, different hard link exists at destination", "dest", p, "src", *src)
+			return false, nil, native.Fail("Cannot link, different hard link exists at destination", "dest", p, "src", *src)
 		}
 	case "file":
 		if !f.a.Force {
-			return false, nil, Fail("Cannot link, file exists at destination", "dest", p, "src", *src)
+			return false, nil, native.Fail("Cannot link, file exists at destination", "dest", p, "src", *src)
 		}
 	case "directory":
 		if inode(f.AbsPath(p)) == inode(f.AbsPath(*src)) {
 			return false, value.DictOf("path", p, "changed", false), nil
 		}
 		if !f.a.Force {
-			return false, nil, Fail("Cannot link: different hard link exists at destination", "dest", p, "src", *src)
+			return false, nil, native.Fail("Cannot link: different hard link exists at destination", "dest", p, "src", *src)
 		}
 	}
 	return true, nil, nil

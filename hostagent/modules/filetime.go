@@ -6,6 +6,7 @@ import (
 	"syscall"
 	"time"
 
+	"volant/hostagent/modules/native"
 	"volant/internal/py/value"
 )
 
@@ -39,7 +40,7 @@ func (f *fileRun) stamp(text *string, format, state string) (stamp, error) {
 	}
 	t, ok := strptime(*text, format, f.Zone())
 	if !ok {
-		return stamp{}, HandBack("time %q in the format %q", *text, format)
+		return stamp{}, native.HandBack("time %q in the format %q", *text, format)
 	}
 	return stamp{at: float64(t.Unix())}, nil
 }
@@ -82,7 +83,7 @@ func (f *fileRun) setTimes(p string, diff *value.Dict) (bool, error) {
 		return false, nil
 	}
 	bad := func(err error) error {
-		return Fail("Error while updating modification or access time: "+AsOSError(err, p, true).Error(), "path", p)
+		return native.Fail("Error while updating modification or access time: "+native.AsOSError(err, p, true).Error(), "path", p)
 	}
 	var st syscall.Stat_t
 	if err := syscall.Stat(f.AbsPath(p), &st); err != nil {
@@ -111,12 +112,12 @@ func (f *fileRun) setTimes(p string, diff *value.Dict) (bool, error) {
 		}
 		var err error
 		if bothNow {
-			err = syscall.UtimesNano(f.AbsPath(p), []syscall.Timespec{{Nsec: UtimeNow}, {Nsec: UtimeNow}})
+			err = syscall.UtimesNano(f.AbsPath(p), []syscall.Timespec{{Nsec: native.UtimeNow}, {Nsec: native.UtimeNow}})
 		} else {
 			err = syscall.UtimesNano(f.AbsPath(p), []syscall.Timespec{timespec(wantA), timespec(wantM)})
 		}
 		if err != nil && unchanged { // Python's message names the file only since 3.13
-			return false, HandBack("the times cannot be set")
+			return false, native.HandBack("the times cannot be set")
 		}
 		if err != nil {
 			return false, bad(err)
@@ -124,10 +125,10 @@ func (f *fileRun) setTimes(p string, diff *value.Dict) (bool, error) {
 	}
 	if diff != nil {
 		if wantM != haveM {
-			Note(diff, "mtime", haveM, wantM)
+			native.Note(diff, "mtime", haveM, wantM)
 		}
 		if wantA != haveA {
-			Note(diff, "atime", haveA, wantA)
+			native.Note(diff, "atime", haveA, wantA)
 		}
 	}
 	return true, nil

@@ -11,6 +11,7 @@ import (
 	"syscall"
 	"unicode/utf8"
 
+	"volant/hostagent/modules/native"
 	"volant/internal/filemode"
 	"volant/internal/lazyregexp"
 	"volant/internal/py"
@@ -43,7 +44,7 @@ type findArgs struct {
 
 // finding is one run of find.
 type finding struct {
-	*Call
+	*native.Call
 	ctx                context.Context
 	a                  *findArgs
 	patterns, excludes []func(string) (bool, error)
@@ -59,7 +60,7 @@ type finding struct {
 // instead, with its own limits.
 const maxFound = 200_000
 
-func find(ctx context.Context, c *Call, a *findArgs) (Result, error) {
+func find(ctx context.Context, c *native.Call, a *findArgs) (native.Result, error) {
 	f := &finding{Call: c, ctx: ctx, a: a, files: value.ListOf(), skipped: value.NewDict(0)}
 	if err := f.prepare(); err != nil {
 		return nil, err
@@ -68,7 +69,7 @@ func find(ctx context.Context, c *Call, a *findArgs) (Result, error) {
 	f.now = float64(now.UnixNano()) / 1e9
 	msg, warned := "All paths examined", false
 	for _, p := range a.Paths {
-		if !IsDir(p) {
+		if !native.IsDir(p) {
 			why := "'" + p + "' is not a directory"
 			f.skipped.Set(p, why)
 			c.Warn("Skipped '%s' path due to this access issue: %s\n", p, why)
@@ -103,12 +104,12 @@ func amount(s *string, pattern *lazyregexp.Pattern, units map[string]int64, name
 	}
 	m := pattern.FindStringSubmatch(strings.ToLower(*s))
 	if m == nil {
-		return nil, Fail("failed to process "+name, name, *s)
+		return nil, native.Fail("failed to process "+name, name, *s)
 	}
 	n, err := strconv.ParseInt(m[1], 10, 64)
 	unit := units[m[2]]
 	if err != nil || n > math.MaxInt64/unit || n < -math.MaxInt64/unit {
-		return nil, HandBack("a large number")
+		return nil, native.HandBack("a large number")
 	}
 	n *= unit
 	return &n, nil
@@ -117,18 +118,18 @@ func amount(s *string, pattern *lazyregexp.Pattern, units map[string]int64, name
 func (f *finding) prepare() error {
 	a := f.a
 	if a.Follow {
-		return HandBack("links are followed")
+		return native.HandBack("links are followed")
 	}
 	for _, p := range a.Paths {
 		if !strings.HasPrefix(p, "/") || strings.HasPrefix(p, "//") || strings.IndexByte(p, 0) >= 0 || !utf8.ValidString(p) {
-			return HandBack("an unusual path")
+			return native.HandBack("an unusual path")
 		}
 	}
 	switch m := a.Mode.(type) {
 	case string, nil:
 	default:
 		if value.Truth(m) {
-			return Fail(fmt.Sprintf("argument 'mode' is not a string and conversion is not allowed, value is of type %s", value.TypeName(m)))
+			return native.Fail(fmt.Sprintf("argument 'mode' is not a string and conversion is not allowed, value is of type %s", value.TypeName(m)))
 		}
 	}
 	if len(a.Patterns) == 0 {
@@ -136,7 +137,7 @@ func (f *finding) prepare() error {
 		if a.UseRegex {
 			a.Patterns = []string{".*"}
 		}
-		f.Params.Set("patterns", StringList(a.Patterns))
+		f.Params.Set("patterns", native.StringList(a.Patterns))
 	}
 	var err error
 	if f.age, err = amount(a.Age, agePattern, ageUnits, "age"); err != nil {
@@ -146,7 +147,7 @@ func (f *finding) prepare() error {
 		return err
 	}
 	if a.Limit != nil && *a.Limit <= 0 {
-		return Fail(fmt.Sprintf("limit cannot be %d (use None for unlimited)", *a.Limit))
+		return native.Fail(fmt.Sprintf("limit cannot be %d (use None for unlimited)", *a.Limit))
 	}
 	if f.patterns, err = f.matchers(a.Patterns); err != nil {
 		return err
@@ -156,21 +157,21 @@ func (f *finding) prepare() error {
 	}
 	if a.Contains != nil {
 		if a.Encoding != nil && *a.Encoding != "utf-8" && *a.Encoding != "utf8" {
-			return HandBack("an encoding of its own")
+			return native.HandBack("an encoding of its own")
 		}
 		if f.contains, err = pyregexp.Compile(*a.Contains, 0); err != nil {
-			return HandBack("regular expression: %v", err)
+			return native.HandBack("regular expression: %v", err)
 		}
 	}
 	if s, ok := a.Mode.(string); ok && s != "" {
-		if _, ok := Octal(s); !ok {
+		if _, ok := native.Octal(s); !ok {
 			if _, err := filemode.Apply(0, f.EffectiveUmask(), s); err != nil {
-				return HandBack("mode: %v", err)
+				return native.HandBack("mode: %v", err)
 			}
 		}
 	}
 	if a.Checksum && a.Algorithm == "md5" && fipsOn() {
-		return HandBack("md5 with FIPS mode on")
+		return native.HandBack("md5 with FIPS mode on")
 	}
 	return nil
 }
@@ -184,12 +185,12 @@ func (f *finding) matchers(patterns []string) ([]func(string) (bool, error), err
 		}
 		re, err := pyregexp.Compile(p, 0)
 		if err != nil {
-			return nil, HandBack("regular expression: %v", err)
+			return nil, native.HandBack("regular expression: %v", err)
 		}
 		out = append(out, func(s string) (bool, error) {
 			m, err := re.Match(s)
 			if err != nil {
-				return false, HandBack("regular expression: %v", err)
+				return false, native.HandBack("regular expression: %v", err)
 			}
 			return m != nil, nil
 		})
@@ -206,7 +207,7 @@ func (f *finding) walk(top, dir string, depth int) error {
 		return err
 	}
 	if depth > maxWalk {
-		return HandBack("directories are nested more than %d deep", maxWalk)
+		return native.HandBack("directories are nested more than %d deep", maxWalk)
 	}
 	names, dirs, err := f.list(dir)
 	if err != nil {
@@ -237,7 +238,7 @@ func (f *finding) walk(top, dir string, depth int) error {
 	}
 	for _, d := range into {
 		path := py.Join(dir, d)
-		if IsLink(path) {
+		if native.IsLink(path) {
 			continue
 		}
 		if err := f.walk(top, path, depth+1); err != nil {
@@ -264,9 +265,9 @@ func (f *finding) list(dir string) (names, dirs []string, err error) {
 	}
 	for _, e := range entries {
 		if !utf8.ValidString(e.Name()) {
-			return nil, nil, HandBack("a name that is not UTF-8")
+			return nil, nil, native.HandBack("a name that is not UTF-8")
 		}
-		if e.IsDir() || e.Type()&os.ModeSymlink != 0 && IsDir(dir+"/"+e.Name()) {
+		if e.IsDir() || e.Type()&os.ModeSymlink != 0 && native.IsDir(dir+"/"+e.Name()) {
 			dirs = append(dirs, e.Name())
 		} else {
 			names = append(names, e.Name())
@@ -276,13 +277,13 @@ func (f *finding) list(dir string) (names, dirs []string, err error) {
 }
 
 func (f *finding) unreadable(err error, dir string) error {
-	e := AsOSError(err, dir, false)
+	e := native.AsOSError(err, dir, false)
 	switch e.Errno {
 	case syscall.EPERM, syscall.EACCES, syscall.ENOENT:
 		f.skipped.Set(dir, e.Error())
 		return nil
 	}
-	return HandBack("reading %s: %v", dir, err)
+	return native.HandBack("reading %s: %v", dir, err)
 }
 
 // cleanJoin is Python's normpath(join(dir, name)).
@@ -292,7 +293,7 @@ func cleanJoin(dir, name string) string { return filepath.Clean(dir + "/" + name
 func (f *finding) look(path, name string) error {
 	var st syscall.Stat_t
 	if err := syscall.Lstat(path, &st); err != nil {
-		return HandBack("reading %s: %v", path, err)
+		return native.HandBack("reading %s: %v", path, err)
 	}
 	kind := st.Mode & syscall.S_IFMT
 	switch f.a.FileType {
@@ -324,13 +325,13 @@ func (f *finding) look(path, name string) error {
 		}
 	}
 	if len(f.files.Items) >= maxFound {
-		return HandBack("more than %d files", maxFound)
+		return native.HandBack("more than %d files", maxFound)
 	}
 	d := f.info(path, &st)
 	if f.a.Checksum && kind == syscall.S_IFREG && (f.a.FileType == "any" || f.a.FileType == "file") {
-		sum, err := Digest(f.ctx, path, f.a.Algorithm)
+		sum, err := native.Digest(f.ctx, path, f.a.Algorithm)
 		if err != nil {
-			return HandBack("reading %s: %v", path, err)
+			return native.HandBack("reading %s: %v", path, err)
 		}
 		d.Set("checksum", sum)
 	}
@@ -381,7 +382,7 @@ func (f *finding) moded(st *syscall.Stat_t) bool {
 		return true
 	}
 	var want uint32
-	if n, ok := Octal(s); ok {
+	if n, ok := native.Octal(s); ok {
 		want = uint32(n) & 0o7777
 	} else {
 		m, _ := filemode.Apply(0, f.EffectiveUmask(), s) // it was parsed before, without an error
@@ -400,27 +401,27 @@ func (f *finding) contentOK(path string) (bool, error) {
 		return true, nil
 	}
 	b, err := f.ReadEdited(path)
-	if h, ok := err.(*HandBackError); ok { //nolint:errorlint // made right there
+	if h, ok := err.(*native.HandBackError); ok { //nolint:errorlint // made right there
 		return false, h
 	}
 	if err != nil {
 		return false, nil
 	}
 	if !utf8.Valid(b) {
-		return false, HandBack("a file that is not UTF-8")
+		return false, native.HandBack("a file that is not UTF-8")
 	}
 	text := strings.ReplaceAll(strings.ReplaceAll(string(b), "\r\n", "\n"), "\r", "\n")
 	if f.a.WholeFile {
 		m, err := f.contains.Search(text)
 		if err != nil {
-			return false, HandBack("regular expression: %v", err)
+			return false, native.HandBack("regular expression: %v", err)
 		}
 		return m != nil, nil
 	}
 	for line := range strings.Lines(text) {
 		m, err := f.contains.Match(line)
 		if err != nil {
-			return false, HandBack("regular expression: %v", err)
+			return false, native.HandBack("regular expression: %v", err)
 		}
 		if m != nil {
 			return true, nil
@@ -431,8 +432,8 @@ func (f *finding) contentOK(path string) (bool, error) {
 
 // info is what the result says of an entry.
 func (f *finding) info(path string, st *syscall.Stat_t) *value.Dict {
-	group, _ := Groups.Name(st.Gid)
-	owner, _ := Users.Name(st.Uid)
+	group, _ := native.Groups.Name(st.Gid)
+	owner, _ := native.Users.Name(st.Uid)
 	all := statDict(path, st)
 	d := value.NewDict(all.Len())
 	for k, v := range all.All() { // in the Python module's order, which the labels of a loop show

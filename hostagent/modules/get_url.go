@@ -12,6 +12,7 @@ import (
 	"syscall"
 	"time"
 
+	"volant/hostagent/modules/native"
 	"volant/internal/lazyregexp"
 	"volant/internal/py"
 	"volant/internal/py/value"
@@ -31,15 +32,15 @@ type getURLArgs struct {
 	Decompress   bool        `arg:"decompress,default=yes"`
 	Ciphers      []string    `arg:"ciphers"`
 	UseNetrc     bool        `arg:"use_netrc,default=yes"`
-	FileCommon
+	native.FileCommon
 }
 
 // download is one run of get_url.
 type download struct {
-	*Call
+	*native.Call
 	ctx                 context.Context
 	a                   *getURLArgs
-	res                 Result
+	res                 native.Result
 	dest                string
 	algorithm, checksum string
 	force               bool
@@ -49,11 +50,11 @@ type download struct {
 // getURL is the get_url module: what is there already, and plain downloads by
 // HTTP. A request that does not go well is left to the Python module, which
 // makes it again.
-func getURL(ctx context.Context, c *Call, a *getURLArgs) (Result, error) {
+func getURL(ctx context.Context, c *native.Call, a *getURLArgs) (native.Result, error) {
 	d := &download{Call: c, ctx: ctx, a: a, dest: a.Dest, force: a.Force}
 	d.res = value.DictOf("changed", false, "checksum_dest", nil, "checksum_src", nil, "dest", a.Dest, "elapsed", int64(0), "url", a.URL)
-	if SELinuxOn() {
-		return nil, HandBack("SELinux is on")
+	if native.SELinuxOn() {
+		return nil, native.HandBack("SELinux is on")
 	}
 	if err := usableMode(a.Mode); err != nil {
 		return nil, err
@@ -64,16 +65,16 @@ func getURL(ctx context.Context, c *Call, a *getURLArgs) (Result, error) {
 	if err := d.OnlyPlain(d.dest); err != nil {
 		return nil, err
 	}
-	if !IsDir(d.AbsPath(d.dest)) && Exists(d.AbsPath(d.dest)) {
+	if !native.IsDir(d.AbsPath(d.dest)) && native.Exists(d.AbsPath(d.dest)) {
 		if done, err := d.there(); done || err != nil {
 			return d.res, err
 		}
 	}
 	if a.Username != nil || a.Password != nil {
-		return nil, HandBack("a request with credentials")
+		return nil, native.HandBack("a request with credentials")
 	}
 	if len(a.Ciphers) > 0 || len(a.Unredirected) > 0 || a.TmpDest != nil {
-		return nil, HandBack("options out of the ordinary")
+		return nil, native.HandBack("options out of the ordinary")
 	}
 	w := &web{Call: c, a: &a.urlCommon, headers: a.Headers, limit: time.Duration(a.Timeout) * time.Second, netrc: a.UseNetrc}
 	if err := w.plain(); err != nil {
@@ -84,7 +85,7 @@ func getURL(ctx context.Context, c *Call, a *getURLArgs) (Result, error) {
 
 // failed ends the module with what it has so far.
 func (d *download) failed(msg string, kv ...any) error {
-	f := &Failure{Msg: msg, Extra: value.DictOf(kv...)}
+	f := &native.Failure{Msg: msg, Extra: value.DictOf(kv...)}
 	f.Extra.Update(d.res)
 	return f
 }
@@ -104,10 +105,10 @@ func (d *download) sum() error {
 		return d.failed("The checksum parameter has to be in format <algorithm>:<checksum>")
 	}
 	if strings.Contains(sum, ":") || strings.Contains(sum, "_") || strings.IndexFunc(sum, func(r rune) bool { return r > 126 }) >= 0 {
-		return HandBack("the checksum is somewhere else, or odd")
+		return native.HandBack("the checksum is somewhere else, or odd")
 	}
-	if Hashes[algorithm] == nil || algorithm == "md5" && fipsOn() {
-		return HandBack("the checksum's algorithm")
+	if native.Hashes[algorithm] == nil || algorithm == "md5" && fipsOn() {
+		return native.HandBack("the checksum's algorithm")
 	}
 	sum = strings.ToLower(notInSum.ReplaceAllString(sum, ""))
 	if !hexText.MatchString(sum) {
@@ -121,15 +122,15 @@ func (d *download) sum() error {
 func (d *download) there() (bool, error) {
 	var st syscall.Stat_t
 	if err := syscall.Stat(d.AbsPath(d.dest), &st); err != nil {
-		return false, HandBack("looking at dest: %v", err)
+		return false, native.HandBack("looking at dest: %v", err)
 	}
 	d.since = time.Unix(st.Mtim.Sec, 0).UTC()
 	if d.force || d.checksum == "" {
 		return false, nil
 	}
-	have, err := Digest(d.ctx, d.AbsPath(d.dest), d.algorithm)
+	have, err := native.Digest(d.ctx, d.AbsPath(d.dest), d.algorithm)
 	if err != nil {
-		return false, HandBack("the checksum of dest: %v", err)
+		return false, native.HandBack("the checksum of dest: %v", err)
 	}
 	if have != d.checksum {
 		d.force = true // what the server has may be older
@@ -171,14 +172,14 @@ func (d *download) request(w *web) (*http.Response, error) {
 	})
 }
 
-func (d *download) fetch(w *web) (Result, error) {
+func (d *download) fetch(w *web) (native.Result, error) {
 	if err := d.Act(); err != nil {
 		return nil, err
 	}
 	started := time.Now()
 	r, err := d.request(w)
 	if err != nil {
-		return nil, HandBack("the request failed")
+		return nil, native.HandBack("the request failed")
 	}
 	defer r.Body.Close()
 	elapsed := func() int64 { return int64(time.Since(started) / time.Second) }
@@ -187,24 +188,24 @@ func (d *download) fetch(w *web) (Result, error) {
 			"status_code", int64(304), "elapsed", elapsed()), nil
 	}
 	if r.StatusCode != http.StatusOK || r.Header.Get("Content-Encoding") != "" {
-		return nil, HandBack("the server answers %s", r.Status)
+		return nil, native.HandBack("the server answers %s", r.Status)
 	}
-	toDir := IsDir(d.AbsPath(d.dest))
+	toDir := native.IsDir(d.AbsPath(d.dest))
 	if toDir {
 		name := filepath.Base(r.Request.URL.Path)
 		if r.Header.Get("Content-Disposition") != "" || name == "" || name == "." || name == "/" || strings.HasSuffix(r.Request.URL.Path, "/") || r.Request.URL.RawPath != "" {
-			return nil, HandBack("the server may name the file")
+			return nil, native.HandBack("the server may name the file")
 		}
 		d.dest = py.Join(d.dest, name)
 	}
-	tmp, err := TempFileIn(d.StagingDir(), "tmp", "")
+	tmp, err := native.TempFileIn(d.StagingDir(), "tmp", "")
 	if err != nil {
-		return nil, HandBack("a temporary file: %v", err)
+		return nil, native.HandBack("a temporary file: %v", err)
 	}
 	defer os.Remove(tmp.Name()) //nolint:errcheck // already renamed unless there was an error
 	n, err := io.Copy(tmp, r.Body)
 	if err = errors.Join(err, tmp.Close()); err != nil || !d.Check && r.ContentLength >= 0 && n != r.ContentLength {
-		return nil, HandBack("the download broke off")
+		return nil, native.HandBack("the download broke off")
 	}
 	d.res.Set("elapsed", elapsed())
 	d.res.Set("src", tmp.Name())
@@ -233,26 +234,26 @@ func (d *download) fetch(w *web) (Result, error) {
 
 // compare takes the checksums of what came and what is there.
 func (d *download) compare(tmp string) error {
-	sum, err := Digest(d.ctx, tmp, "sha1")
+	sum, err := native.Digest(d.ctx, tmp, "sha1")
 	if err != nil {
-		return HandBack("the checksum: %v", err)
+		return native.HandBack("the checksum: %v", err)
 	}
 	d.res.Set("checksum_src", sum)
 	p, dir := d.AbsPath(d.dest), py.Dirname(d.dest)
 	switch {
-	case Exists(p) && syscall.Access(p, 2) != nil:
+	case native.Exists(p) && syscall.Access(p, 2) != nil:
 		return d.failed("Destination " + d.dest + " is not writable")
-	case Exists(p) && syscall.Access(p, 4) != nil:
+	case native.Exists(p) && syscall.Access(p, 4) != nil:
 		return d.failed("Destination " + d.dest + " is not readable")
-	case Exists(p):
-		if !IsFile(p) {
-			return HandBack("dest is no file")
+	case native.Exists(p):
+		if !native.IsFile(p) {
+			return native.HandBack("dest is no file")
 		}
-		if sum, err = Digest(d.ctx, p, "sha1"); err != nil {
-			return HandBack("the checksum of dest: %v", err)
+		if sum, err = native.Digest(d.ctx, p, "sha1"); err != nil {
+			return native.HandBack("the checksum of dest: %v", err)
 		}
 		d.res.Set("checksum_dest", sum)
-	case !Exists(d.AbsPath(dir)):
+	case !native.Exists(d.AbsPath(dir)):
 		return d.failed("Destination " + dir + " does not exist")
 	case syscall.Access(d.AbsPath(dir), 2) != nil:
 		return d.failed("Destination " + dir + " is not writable")
@@ -262,9 +263,9 @@ func (d *download) compare(tmp string) error {
 
 func (d *download) install(tmp string, changed bool) error {
 	if d.checksum != "" {
-		have, err := Digest(d.ctx, tmp, d.algorithm)
+		have, err := native.Digest(d.ctx, tmp, d.algorithm)
 		if err != nil {
-			return HandBack("the checksum: %v", err)
+			return native.HandBack("the checksum: %v", err)
 		}
 		if have != d.checksum {
 			return d.failed(fmt.Sprintf("The checksum for %s did not match %s; it was %s.", tmp, d.checksum, have))
@@ -275,13 +276,13 @@ func (d *download) install(tmp string, changed bool) error {
 		failed := func(err error) error {
 			return d.failed("failed to copy " + tmp + " to " + d.dest + ": " + err.Error())
 		}
-		if d.a.Backup && Exists(d.AbsPath(d.dest)) {
+		if d.a.Backup && native.Exists(d.AbsPath(d.dest)) {
 			var err error
 			if backup, err = d.BackupLocal(d.ctx, d.dest); err != nil {
 				return failed(err)
 			}
 		}
-		m := &Mover{Call: d.Call, Unsafe: d.a.Unsafe, Raised: func(err error, path string) error { return AsOSError(err, path, true) }}
+		m := &native.Mover{Call: d.Call, Unsafe: d.a.Unsafe, Raised: func(err error, path string) error { return native.AsOSError(err, path, true) }}
 		if err := m.AtomicMove(tmp, tmp, d.dest, true); err != nil {
 			return failed(err)
 		}
@@ -293,8 +294,8 @@ func (d *download) install(tmp string, changed bool) error {
 	d.res.Set("changed", changed)
 	var md5 any
 	if !fipsOn() {
-		if md5, err = Digest(d.ctx, d.AbsPath(d.dest), "md5"); err != nil {
-			return Raise(AsOSError(err, d.dest, false).Error())
+		if md5, err = native.Digest(d.ctx, d.AbsPath(d.dest), "md5"); err != nil {
+			return native.Raise(native.AsOSError(err, d.dest, false).Error())
 		}
 	}
 	d.res.Set("md5sum", md5)

@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"volant/hostagent/modules/sandbox"
 	"volant/internal/py/value"
 )
 
@@ -99,8 +100,8 @@ printf 'hosts: files\n' >/etc/nsswitch.conf; printf '127.0.0.1 localhost\n127.0.
 	d.test(t, "hostname", []diffCase{
 		{name: "as it is", args: value.DictOf("name", "one.example", "use", "systemd")},
 		{name: "changes", args: value.DictOf("name", "two", "use", "debian")},
-		{name: "static changes", args: value.DictOf("name", "one.example", "use", "systemd"), setup: Shell("echo x >/etc/hostname")},
-		{name: "transient changes", args: value.DictOf("name", "one.example", "use", "systemd"), setup: Shell("echo x >/etc/transient")},
+		{name: "static changes", args: value.DictOf("name", "one.example", "use", "systemd"), setup: sandbox.Shell("echo x >/etc/hostname")},
+		{name: "transient changes", args: value.DictOf("name", "one.example", "use", "systemd"), setup: sandbox.Shell("echo x >/etc/transient")},
 		{name: "cannot be", args: value.DictOf("name", "bad", "use", "systemd")},
 		{name: "too long", args: value.DictOf("name", strings.Repeat("a", 65), "use", "systemd")},
 		{name: "file", args: value.DictOf("name", "two", "use", "redhat"), handBack: true, once: true},
@@ -112,12 +113,12 @@ printf 'hosts: files\n' >/etc/nsswitch.conf; printf '127.0.0.1 localhost\n127.0.
 var downloadName = regexp.MustCompile(`/[^\s']*/Test[^/]+/\d+/tmp\w+`)
 
 func TestAptRepositoryIsThePythonModule(t *testing.T) {
-	lists := Shell(`printf '%s\n' '# deb http://old.example/ x main' 'deb   [arch=amd64]  http://a.example/debian stable main # note' >/etc/apt/sources.list
+	lists := sandbox.Shell(`printf '%s\n' '# deb http://old.example/ x main' 'deb   [arch=amd64]  http://a.example/debian stable main # note' >/etc/apt/sources.list
 printf 'deb http://b.example/ stable  main\n#deb http://c.example/ stable main\n' >/etc/apt/sources.list.d/b.list`)
 	d := systemWide(t)
 	d.python = systemPython(t, "apt")
 	// Both modules require gpg, but these cases never run it.
-	d.box.Start(t, AptSystem+"mkdir -p /etc/apt/sources.list.d /usr/local/bin; ln -sf /bin/false /usr/local/bin/gpg")
+	d.box.Start(t, sandbox.AptSystem+"mkdir -p /etc/apt/sources.list.d /usr/local/bin; ln -sf /bin/false /usr/local/bin/gpg")
 	d.env = append(d.env, "PATH=/usr/local/bin:/usr/bin:/bin")
 	d.test(t, "apt_repository", []diffCase{
 		{name: "there", args: value.DictOf("repo", "deb [arch=amd64] http://a.example/debian stable main"), setup: lists, once: true},

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
+	"volant/hostagent/modules/native"
 	"volant/internal/py"
 	"volant/internal/py/value"
 )
@@ -17,10 +18,10 @@ type getentArgs struct {
 	FailKey  bool    `arg:"fail_key,default=yes"`
 }
 
-func getent(ctx context.Context, c *Call, a *getentArgs) (Result, error) {
+func getent(ctx context.Context, c *native.Call, a *getentArgs) (native.Result, error) {
 	bin, ok := c.BinPath("getent")
 	if !ok {
-		return nil, HandBack("there is no getent")
+		return nil, native.HandBack("there is no getent")
 	}
 	argv := []string{bin, a.Database}
 	if a.Key != nil {
@@ -38,11 +39,11 @@ func getent(ctx context.Context, c *Call, a *getentArgs) (Result, error) {
 		}
 	}
 	if split != nil && *split == "" {
-		return nil, HandBack("an empty separator")
+		return nil, native.HandBack("an empty separator")
 	}
-	r, err := c.Run(ctx, &Command{Argv: argv, Reads: true})
+	r, err := c.Run(ctx, &native.Command{Argv: argv, Reads: true})
 	if err != nil {
-		return nil, HandBack("running getent: %v", err)
+		return nil, native.HandBack("running getent: %v", err)
 	}
 	tree := value.NewDict(0)
 	facts := value.DictOf("getent_"+a.Database, tree)
@@ -51,7 +52,7 @@ func getent(ctx context.Context, c *Call, a *getentArgs) (Result, error) {
 	case 0:
 		out := string(r.Stdout)
 		if !utf8.ValidString(out) {
-			return nil, HandBack("the answer is not UTF-8")
+			return nil, native.HandBack("the answer is not UTF-8")
 		}
 		if err := records(out, split, tree); err != nil {
 			return nil, err
@@ -62,13 +63,13 @@ func getent(ctx context.Context, c *Call, a *getentArgs) (Result, error) {
 	case 2:
 		msg = "One or more supplied key could not be found in the database."
 		if !a.FailKey {
-			tree.Set(Opt(a.Key), nil)
+			tree.Set(native.Opt(a.Key), nil)
 			return value.DictOf("ansible_facts", facts, "msg", msg), nil
 		}
 	case 3:
 		msg = "Enumeration not supported on this database."
 	}
-	return nil, Fail(msg)
+	return nil, native.Fail(msg)
 }
 
 // records reads getent's lines; a name that occurs again has a list of its records.
@@ -82,7 +83,7 @@ func records(out string, split *string, into *value.Dict) error {
 			f = py.Words(line)
 		}
 		if len(f) == 0 {
-			return HandBack("an empty record")
+			return native.HandBack("an empty record")
 		}
 		rest := &value.List{Items: make([]any, 0, len(f)-1)}
 		for _, s := range f[1:] {
@@ -96,7 +97,7 @@ func records(out string, split *string, into *value.Dict) error {
 		default:
 			l, ok := into.Lookup(f[0]).(*value.List)
 			if !ok {
-				return HandBack("an odd record")
+				return native.HandBack("an odd record")
 			}
 			l.Items = append(l.Items, rest)
 		}

@@ -5,6 +5,7 @@ import (
 	"path/filepath"
 	"strings"
 
+	"volant/hostagent/modules/native"
 	"volant/internal/argspec"
 	"volant/internal/lazyregexp"
 	"volant/internal/py"
@@ -46,14 +47,14 @@ func gitRules(s *argspec.Spec) {
 
 // gitTask updates one working copy. It runs the same git commands as the Python module.
 type gitTask struct {
-	*Call
+	*native.Call
 	ctx        context.Context
 	a          *gitArgs
 	bin        string
 	repo, dest string
 	dir        string // .git
 	env        []string
-	res        Result
+	res        native.Result
 	fresh      bool // there is no working copy yet
 }
 
@@ -64,7 +65,7 @@ var plainRef = lazyregexp.New(`^[A-Za-z0-9_./+@:-]+$`)
 var plainURL = lazyregexp.New(`^[A-Za-z0-9_./+@:~%=?&,][A-Za-z0-9_./+@:~%=?&,-]*$`)
 
 // git is the git module. Rare options are left to the Python module.
-func git(ctx context.Context, c *Call, a *gitArgs) (Result, error) {
+func git(ctx context.Context, c *native.Call, a *gitArgs) (native.Result, error) {
 	g := &gitTask{Call: c, ctx: ctx, a: a, res: value.DictOf("changed", false, "before", nil)}
 	if err := g.covered(); err != nil {
 		return nil, err
@@ -89,17 +90,17 @@ func (g *gitTask) covered() error {
 	a := g.a
 	switch {
 	case a.Dest == nil || *a.Dest == "" || !a.Clone:
-		return HandBack("no working copy")
+		return native.HandBack("no working copy")
 	case a.Bare || a.Separate != nil || a.Archive != nil || a.Reference != nil || a.Refspec != nil || a.Umask != nil:
-		return HandBack("more than a plain working copy")
+		return native.HandBack("more than a plain working copy")
 	case a.AcceptNew || a.Track || len(a.Allowlist) > 0 || g.Params.Has("gpg_whitelist"):
-		return HandBack("options out of the ordinary")
+		return native.HandBack("options out of the ordinary")
 	case !plainRef.MatchString(a.Version) || !plainRef.MatchString(a.Remote) || strings.HasPrefix(a.Version, "-") || strings.HasPrefix(a.Remote, "-"):
-		return HandBack("a version or remote that needs quoting")
+		return native.HandBack("a version or remote that needs quoting")
 	case strings.Contains(*a.Dest, "\x00") || a.Repo == "" || a.Repo == a.Remote:
-		return HandBack("an unusual path")
+		return native.HandBack("an unusual path")
 	}
-	g.bin = Deref(a.Executable)
+	g.bin = native.Deref(a.Executable)
 	if g.bin == "" {
 		var err error
 		if g.bin, err = g.NeedBin("git"); err != nil {
@@ -107,7 +108,7 @@ func (g *gitTask) covered() error {
 		}
 	}
 	if strings.ContainsAny(g.bin, " '\"\\$~") {
-		return HandBack("git's path needs quoting")
+		return native.HandBack("git's path needs quoting")
 	}
 	g.dest = filepath.Clean(g.AbsPath(*a.Dest))
 	g.dir = filepath.Join(g.dest, ".git")
@@ -115,21 +116,21 @@ func (g *gitTask) covered() error {
 	if p := expandUser(g.Call, a.Repo); strings.HasPrefix(p, "/") {
 		g.repo = "file://" + p
 	}
-	g.fresh = !Exists(g.dir)
+	g.fresh = !native.Exists(g.dir)
 	switch {
 	case g.fresh && (g.Check || a.Single):
-		return HandBack("there is no working copy")
-	case !g.fresh && (!IsDir(g.dir) || !Exists(filepath.Join(g.dir, "config"))):
-		return HandBack("an unusual working copy")
+		return native.HandBack("there is no working copy")
+	case !g.fresh && (!native.IsDir(g.dir) || !native.Exists(filepath.Join(g.dir, "config"))):
+		return native.HandBack("an unusual working copy")
 	case (g.fresh || g.depth() != "") && !plainURL.MatchString(g.repo):
-		return HandBack("a repository that needs quoting")
+		return native.HandBack("a repository that needs quoting")
 	}
-	r, err := g.Run(g.ctx, &Command{Argv: []string{g.bin, "--version"}})
+	r, err := g.Run(g.ctx, &native.Command{Argv: []string{g.bin, "--version"}})
 	if err != nil {
-		return HandBack("git does not run: %v", err)
+		return native.HandBack("git does not run: %v", err)
 	}
 	if m := gitNumber.FindSubmatch(r.Stdout); r.RC != 0 || m == nil || string(m[1]) < "2" || len(m[1]) > 1 {
-		return HandBack("an old or odd git")
+		return native.HandBack("an old or odd git")
 	}
 	l := g.Parsable(g.ctx)
 	g.env = []string{"LANG=" + l, "LC_ALL=" + l, "LC_MESSAGES=" + l, "LC_CTYPE=" + l, "LANGUAGE=" + l, "GIT_SSH_COMMAND=" + g.ssh()}
@@ -165,7 +166,7 @@ func (g *gitTask) ssh() string {
 		add("StrictHostKeyChecking=no", " -o StrictHostKeyChecking=no")
 	}
 	add("BatchMode=yes", " -o BatchMode=yes")
-	if k := Deref(a.KeyFile); k != "" {
+	if k := native.Deref(a.KeyFile); k != "" {
 		add("-i "+k, "  -i "+k)
 		add("IdentitiesOnly=yes", " -o IdentitiesOnly=yes")
 	}
@@ -180,28 +181,28 @@ func (g *gitTask) ssh() string {
 }
 
 // ask runs git in the working copy.
-func (g *gitTask) ask(words ...string) (*Ran, error) {
+func (g *gitTask) ask(words ...string) (*native.Ran, error) {
 	argv, dir := append([]string{g.bin}, words...), g.dest
-	if g.fresh && !IsDir(dir) {
+	if g.fresh && !native.IsDir(dir) {
 		dir = "" // as run_command does
 	}
-	r, err := g.Run(g.ctx, &Command{Argv: argv, Dir: dir, Env: g.env})
+	r, err := g.Run(g.ctx, &native.Command{Argv: argv, Dir: dir, Env: g.env})
 	if err != nil {
-		return nil, CommandFailed(err, argv)
+		return nil, native.CommandFailed(err, argv)
 	}
 	return r, nil
 }
 
 // need is ask for a command that must succeed.
-func (g *gitTask) need(words ...string) (*Ran, error) {
+func (g *gitTask) need(words ...string) (*native.Ran, error) {
 	r, err := g.ask(words...)
 	if err == nil && r.RC != 0 {
-		return nil, FailedCommand(r, append([]string{g.bin}, words...))
+		return nil, native.FailedCommand(r, append([]string{g.bin}, words...))
 	}
 	return r, err
 }
 
-func (g *gitTask) update(before string) (Result, error) {
+func (g *gitTask) update(before string) (native.Result, error) {
 	a, res := g.a, g.res
 	status, err := g.ask("status", "--porcelain")
 	if err != nil {
@@ -214,7 +215,7 @@ func (g *gitTask) update(before string) (Result, error) {
 	res.Set("before", before)
 	if mods {
 		if !a.Force {
-			return nil, Fail("Local modifications exist in the destination: "+g.dest+" (force=no).", "changed", false, "before", before)
+			return nil, native.Fail("Local modifications exist in the destination: "+g.dest+" (force=no).", "changed", false, "before", before)
 		}
 		if !g.Check {
 			if _, err := g.need("reset", "--hard", "HEAD"); err != nil {
@@ -226,7 +227,7 @@ func (g *gitTask) update(before string) (Result, error) {
 	}
 	moved, err := g.remote()
 	if err != nil && mods && !g.Check {
-		err = AfterChange(err)
+		err = native.AfterChange(err)
 	}
 	if err != nil {
 		return nil, err
@@ -248,7 +249,7 @@ func (g *gitTask) update(before string) (Result, error) {
 		for _, w := range fetch {
 			cmd.Items = append(cmd.Items, w)
 		}
-		return nil, Fail("Failed to download remote objects and refs: "+string(r.Stdout)+" "+string(r.Stderr), "cmd", cmd)
+		return nil, native.Fail("Failed to download remote objects and refs: "+string(r.Stdout)+" "+string(r.Stderr), "cmd", cmd)
 	}
 	if err := g.change(); err != nil {
 		return nil, err
@@ -287,7 +288,7 @@ func (g *gitTask) remote() (bool, error) {
 		return false, err
 	}
 	if r.RC != 0 {
-		return false, HandBack("git does not tell the remote's URL")
+		return false, native.HandBack("git does not tell the remote's URL")
 	}
 	url := strings.TrimRight(string(r.Stdout), "\n")
 	if url == g.repo || g.unfrack(url) == g.unfrack(g.repo) {
@@ -301,7 +302,7 @@ func (g *gitTask) remote() (bool, error) {
 		return false, err
 	}
 	if r.RC != 0 {
-		return false, Fail("Failed to set a new url " + g.repo + " for " + g.a.Remote + ": " + string(r.Stdout) + " " + string(r.Stderr))
+		return false, native.Fail("Failed to set a new url " + g.repo + " for " + g.a.Remote + ": " + string(r.Stdout) + " " + string(r.Stderr))
 	}
 	return true, nil
 }
@@ -313,10 +314,10 @@ func (g *gitTask) unfrack(s string) string {
 	if !strings.HasPrefix(s, "/") {
 		s = g.Cwd + "/" + s
 	}
-	return Realpath(s)
+	return native.Realpath(s)
 }
 
-func expandUser(c *Call, s string) string {
+func expandUser(c *native.Call, s string) string {
 	if strings.HasPrefix(s, "~") && !strings.Contains(s, "$") {
 		return c.ArgEnv().ExpandPath(s)
 	}
@@ -336,7 +337,7 @@ func (g *gitTask) refsOf(remote, kind, ref string) (string, error) {
 }
 
 // checked is the result in check mode: what an update would do.
-func (g *gitTask) checked(before string, moved bool) (Result, error) {
+func (g *gitTask) checked(before string, moved bool) (native.Result, error) {
 	v, after := g.a.Version, ""
 	out, tag := "", false
 	var err error
@@ -364,7 +365,7 @@ func (g *gitTask) checked(before string, moved bool) (Result, error) {
 	}
 	if after == "" {
 		if out == "" {
-			return nil, Fail("Could not determine remote revision for "+v, "stdout", "", "stderr", "", "rc", int64(0))
+			return nil, native.Fail("Could not determine remote revision for "+v, "stdout", "", "stderr", "", "rc", int64(0))
 		}
 		if tag {
 			for _, l := range strings.Split(out, "\n") {
@@ -382,7 +383,7 @@ func (g *gitTask) checked(before string, moved bool) (Result, error) {
 	g.res.Set("changed", before != after || moved)
 	g.res.Set("after", after)
 	if g.Diff && before != after {
-		return nil, HandBack("a diff with what is not fetched")
+		return nil, native.HandBack("a diff with what is not fetched")
 	}
 	return g.res, nil
 }
@@ -401,7 +402,7 @@ func (g *gitTask) headBranch() (string, error) {
 	}
 	b, err := g.ReadEdited(file)
 	if err != nil {
-		return "", HandBack("reading HEAD: %v", err)
+		return "", native.HandBack("reading HEAD: %v", err)
 	}
 	line, _, _ := strings.Cut(string(b), "\n")
 	line = strings.Replace(line, "refs/remotes/"+g.a.Remote, "", 1)
@@ -409,7 +410,7 @@ func (g *gitTask) headBranch() (string, error) {
 	parts := strings.SplitN(line, "/", 3)
 	branch := parts[len(parts)-1]
 	if !plainRef.MatchString(branch) {
-		return "", HandBack("a branch that needs quoting")
+		return "", native.HandBack("a branch that needs quoting")
 	}
 	return branch, nil
 }
@@ -420,7 +421,7 @@ func (g *gitTask) branches() ([]string, error) {
 		return nil, err
 	}
 	if r.RC != 0 {
-		return nil, Fail("Could not determine branch data - received "+string(r.Stdout), "stdout", string(r.Stdout), "stderr", string(r.Stderr))
+		return nil, native.Fail("Could not determine branch data - received "+string(r.Stdout), "stdout", string(r.Stdout), "stderr", string(r.Stderr))
 	}
 	var out []string
 	for _, l := range strings.Split(string(r.Stdout), "\n") {
@@ -438,7 +439,7 @@ func (g *gitTask) change() error {
 	if v == "HEAD" {
 		branch, err := g.headBranch()
 		if err != nil {
-			return AfterChange(err)
+			return native.AfterChange(err)
 		}
 		if err := g.forced(branch, "Failed to checkout branch "+branch); err != nil {
 			return err
@@ -481,7 +482,7 @@ func (g *gitTask) change() error {
 		return err
 	}
 	if r.RC != 0 {
-		return Fail("Failed to checkout "+v, "stdout", string(r.Stdout), "stderr", string(r.Stderr), "rc", int64(r.RC), "cmd", g.bin+" "+strings.Join(last, " "))
+		return native.Fail("Failed to checkout "+v, "stdout", string(r.Stdout), "stderr", string(r.Stderr), "rc", int64(r.RC), "cmd", g.bin+" "+strings.Join(last, " "))
 	}
 	return g.verify()
 }
@@ -493,8 +494,8 @@ func (g *gitTask) submodules() (bool, error) {
 	}
 	b, err := g.ReadEdited(filepath.Join(g.dest, ".gitmodules"))
 	switch {
-	case IsHandBack(err):
-		return false, AfterChange(err)
+	case native.IsHandBack(err):
+		return false, native.AfterChange(err)
 	case err != nil:
 		return false, nil
 	}
@@ -502,7 +503,7 @@ func (g *gitTask) submodules() (bool, error) {
 	for line := range strings.Lines(string(b)) {
 		line = strings.TrimSpace(line)
 		if _, path, ok := strings.Cut(line, "="); ok && strings.HasPrefix(line, "path") {
-			missing = missing || !Exists(filepath.Join(g.dest, strings.TrimSpace(path), ".git"))
+			missing = missing || !native.Exists(filepath.Join(g.dest, strings.TrimSpace(path), ".git"))
 		}
 	}
 	if !missing {
@@ -532,7 +533,7 @@ func (g *gitTask) submodules() (bool, error) {
 		return false, err
 	}
 	if r.RC != 0 {
-		return false, Fail("Failed to init/update submodules: " + string(r.Stdout) + string(r.Stderr))
+		return false, native.Fail("Failed to init/update submodules: " + string(r.Stdout) + string(r.Stderr))
 	}
 	return true, nil
 }
@@ -540,7 +541,7 @@ func (g *gitTask) submodules() (bool, error) {
 func (g *gitTask) forced(ref, msg string) error {
 	r, err := g.ask("checkout", "--force", ref)
 	if err == nil && r.RC != 0 {
-		err = Fail(msg, "stdout", string(r.Stdout), "stderr", string(r.Stderr), "rc", int64(r.RC))
+		err = native.Fail(msg, "stdout", string(r.Stdout), "stderr", string(r.Stderr), "rc", int64(r.RC))
 	}
 	return err
 }

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"testing"
 
+	"volant/hostagent/modules/sandbox"
 	"volant/internal/py/value"
 	"volant/internal/testneed"
 )
@@ -12,10 +13,10 @@ func TestGitIsThePythonModule(t *testing.T) {
 	testneed.Programs(t, "git")
 	const id = "export GIT_AUTHOR_NAME=a GIT_AUTHOR_EMAIL=a@b GIT_COMMITTER_NAME=a GIT_COMMITTER_EMAIL=a@b GIT_AUTHOR_DATE=2020-01-01T00:00:00Z GIT_COMMITTER_DATE=2020-01-01T00:00:00Z GIT_CONFIG_NOSYSTEM=1 GIT_TEMPLATE_DIR=; "
 	made := t.TempDir()
-	Shell(id+`git init -q -b main up; cd up; echo 1 >f; git add f; git commit -qm one; git tag v1; git tag -a -m two v2; git branch dev; git checkout -q dev; echo 2 >f; git commit -qam dev; git checkout -q main`)(t, made)
-	origin := Shell("cp -a " + made + "/up .")
-	clone := cached(t, all(origin, Shell(id+`git clone -q "file://$PWD/up" w`)))
-	ahead := cached(t, all(clone, Shell(id+`cd up; echo 3 >f; git commit -qam three`)))
+	sandbox.Shell(id+`git init -q -b main up; cd up; echo 1 >f; git add f; git commit -qm one; git tag v1; git tag -a -m two v2; git branch dev; git checkout -q dev; echo 2 >f; git commit -qam dev; git checkout -q main`)(t, made)
+	origin := sandbox.Shell("cp -a " + made + "/up .")
+	clone := cached(t, all(origin, sandbox.Shell(id+`git clone -q "file://$PWD/up" w`)))
+	ahead := cached(t, all(clone, sandbox.Shell(id+`cd up; echo 3 >f; git commit -qam three`)))
 	arg := func(kv ...any) *value.Dict {
 		a := value.DictOf("repo", "file://@D/up", "dest", "@D/w")
 		a.Update(value.DictOf(kv...))
@@ -32,22 +33,22 @@ func TestGitIsThePythonModule(t *testing.T) {
 		{name: "other branch", args: arg("version", "dev"), setup: clone, handBackCheck: true},
 		{name: "tag", args: arg("version", "v1"), setup: clone},
 		{name: "annotated tag", args: arg("version", "v2"), setup: clone},
-		{name: "tag there", args: arg("version", "v1"), setup: all(clone, Shell("git -C w checkout -q v1"))},
+		{name: "tag there", args: arg("version", "v1"), setup: all(clone, sandbox.Shell("git -C w checkout -q v1"))},
 		{name: "no such version", args: arg("version", "none"), setup: clone, handBackCheck: true},
-		{name: "local changes", args: arg(), setup: all(clone, Shell("echo x >w/f"))},
-		{name: "local changes, force", args: arg("force", true), setup: all(clone, Shell("echo x >w/f"))},
-		{name: "new file", args: arg(), setup: all(clone, Shell("echo x >w/g"))},
-		{name: "other URL", args: arg(), setup: all(clone, Shell("cp -r up up2; git -C w remote set-url origin \"file://$PWD/up2\""))},
+		{name: "local changes", args: arg(), setup: all(clone, sandbox.Shell("echo x >w/f"))},
+		{name: "local changes, force", args: arg("force", true), setup: all(clone, sandbox.Shell("echo x >w/f"))},
+		{name: "new file", args: arg(), setup: all(clone, sandbox.Shell("echo x >w/g"))},
+		{name: "other URL", args: arg(), setup: all(clone, sandbox.Shell("cp -r up up2; git -C w remote set-url origin \"file://$PWD/up2\""))},
 		{name: "SSH options", args: arg("accept_hostkey", true, "key_file", "/x", "ssh_opts", "-o A=b"), setup: clone},
-		{name: "origin is gone", args: arg("version", "main"), setup: all(clone, Shell("mv up up2"))},
-		{name: "remote's name", args: arg("remote", "mine"), setup: all(clone, Shell("git -C w remote rename origin mine 2>/dev/null"))},
+		{name: "origin is gone", args: arg("version", "main"), setup: all(clone, sandbox.Shell("mv up up2"))},
+		{name: "remote's name", args: arg("remote", "mine"), setup: all(clone, sandbox.Shell("git -C w remote rename origin mine 2>/dev/null"))},
 		{name: "no such remote", args: arg("remote", "mine"), setup: clone},
 		{name: "clone", args: arg(), setup: origin, handBackCheck: true},
 		{name: "clone a branch", args: arg("version", "dev"), setup: origin, handBackCheck: true},
 		{name: "clone a tag", args: arg("version", "v2"), setup: origin, handBackCheck: true},
 		{name: "clone what is not there", args: arg("repo", "file://@D/none"), setup: origin, handBackCheck: true},
 		{name: "clone a version that is not there", args: arg("version", "none"), setup: origin, handBackCheck: true},
-		{name: "clone into a directory that is not empty", args: arg(), setup: all(origin, Shell("mkdir w; echo x >w/f")), handBackCheck: true},
+		{name: "clone into a directory that is not empty", args: arg(), setup: all(origin, sandbox.Shell("mkdir w; echo x >w/f")), handBackCheck: true},
 		{name: "clone, depth", args: arg("depth", int64(1)), setup: origin, handBackCheck: true},
 		{name: "clone a branch, depth", args: arg("depth", int64(1), "version", "dev"), setup: origin, handBackCheck: true},
 		{name: "clone a tag, depth", args: arg("depth", int64(1), "version", "v1"), setup: origin, handBackCheck: true},
@@ -66,8 +67,8 @@ func TestGitIsThePythonModule(t *testing.T) {
 	d.test(t, "git", []diffCase{
 		{name: "new commits", args: arg(), setup: ahead},
 		{name: "new commits, branch", args: arg("version", "main"), setup: ahead},
-		{name: "new submodule", args: arg(), setup: all(clone, Shell(id+`git init -q -b main sub; cd sub; echo s >s; git add s; git commit -qm s; cd ../up; export GIT_ALLOW_PROTOCOL=file; git submodule -q add "file://$PWD/../sub" sub; git commit -qm sub`)), once: true},
-		{name: "submodule there", args: arg(), setup: all(clone, Shell(id+`git init -q -b main sub; cd sub; echo s >s; git add s; git commit -qm s; cd ../up; export GIT_ALLOW_PROTOCOL=file; git submodule -q add "file://$PWD/../sub" sub; git commit -qm sub; cd ..; git -C w pull -q; git -C w submodule -q update --init; cd up; echo 4 >f; git commit -qam four`))},
+		{name: "new submodule", args: arg(), setup: all(clone, sandbox.Shell(id+`git init -q -b main sub; cd sub; echo s >s; git add s; git commit -qm s; cd ../up; export GIT_ALLOW_PROTOCOL=file; git submodule -q add "file://$PWD/../sub" sub; git commit -qm sub`)), once: true},
+		{name: "submodule there", args: arg(), setup: all(clone, sandbox.Shell(id+`git init -q -b main sub; cd sub; echo s >s; git add s; git commit -qm s; cd ../up; export GIT_ALLOW_PROTOCOL=file; git submodule -q add "file://$PWD/../sub" sub; git commit -qm sub; cd ..; git -C w pull -q; git -C w submodule -q update --init; cd up; echo 4 >f; git commit -qam four`))},
 		{name: "new commits, depth", args: arg("depth", int64(1)), setup: ahead},
 		{name: "other branch, no diff", args: arg("version", "dev"), setup: clone},
 	})
@@ -79,8 +80,8 @@ func TestPackageFactsIsThePythonModule(t *testing.T) {
 	d := newDiffer(t)
 	d.python = systemPython(t, "apt")
 	// Images of containers keep no cache of the package lists, which takes seconds to make.
-	if ErrUnavailable == nil {
-		New(t)
+	if sandbox.ErrUnavailable == nil {
+		sandbox.New(t)
 		dir := t.TempDir()
 		mkfile("zz-test", fmt.Sprintf("Dir::Cache::pkgcache %q;\nDir::Cache::srcpkgcache %q;\n", dir+"/packages.bin", dir+"/sources.bin"), 0o644)(t, "/etc/apt/apt.conf.d")
 	}

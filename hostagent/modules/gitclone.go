@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"strings"
 
+	"volant/hostagent/modules/native"
 	"volant/internal/py/value"
 )
 
@@ -19,7 +20,7 @@ func (g *gitTask) depth() string {
 }
 
 // clone makes the working copy.
-func (g *gitTask) clone() (Result, error) {
+func (g *gitTask) clone() (native.Result, error) {
 	a, parent := g.a, filepath.Dir(g.dest)
 	if err := g.Act(); err != nil {
 		return nil, err
@@ -49,18 +50,18 @@ func (g *gitTask) clone() (Result, error) {
 		}
 	}
 	argv := append(append([]string{g.bin}, words...), g.repo, g.dest)
-	r, err := g.Run(g.ctx, &Command{Argv: argv, Dir: parent, Env: g.env})
+	r, err := g.Run(g.ctx, &native.Command{Argv: argv, Dir: parent, Env: g.env})
 	switch {
 	case err != nil:
-		return nil, CommandFailed(err, argv)
+		return nil, native.CommandFailed(err, argv)
 	case r.RC != 0:
-		return nil, FailedCommand(r, argv)
+		return nil, native.FailedCommand(r, argv)
 	}
 	if err := g.verify(); err != nil {
 		return nil, err
 	}
 	if err := g.change(); err != nil {
-		return nil, AfterChange(err)
+		return nil, native.AfterChange(err)
 	}
 	within, err := g.submodules()
 	if err != nil {
@@ -108,7 +109,7 @@ func (g *gitTask) shallowRefs() ([]string, error) {
 	v := g.a.Version
 	now, err := g.headBranch()
 	switch {
-	case IsHandBack(err) && v != "HEAD" && !Exists(filepath.Join(g.dir, "refs", "remotes", g.a.Remote, "HEAD")):
+	case native.IsHandBack(err) && v != "HEAD" && !native.Exists(filepath.Join(g.dir, "refs", "remotes", g.a.Remote, "HEAD")):
 		now = "" // a clone of a tag alone is on no branch
 	case err != nil:
 		return nil, err
@@ -137,7 +138,7 @@ func (g *gitTask) shallowRefs() ([]string, error) {
 func (g *gitTask) deepBranch(v string) error {
 	r, err := g.ask("fetch", "--depth="+g.depth(), g.a.Remote, "+refs/heads/"+v+":refs/heads/"+v, "+refs/heads/"+v+":refs/remotes/"+g.a.Remote+"/"+v)
 	if err == nil && r.RC != 0 {
-		err = Fail("Failed to fetch branch from remote: "+v, "stdout", string(r.Stdout), "stderr", string(r.Stderr), "rc", int64(r.RC))
+		err = native.Fail("Failed to fetch branch from remote: "+v, "stdout", string(r.Stdout), "stderr", string(r.Stderr), "rc", int64(r.RC))
 	}
 	return err
 }
@@ -152,14 +153,14 @@ func (g *gitTask) verify() error {
 		return err
 	}
 	if r.RC != 0 {
-		return Fail("Could not determine tag data - received "+string(r.Stdout), "stdout", string(r.Stdout), "stderr", string(r.Stderr))
+		return native.Fail("Could not determine tag data - received "+string(r.Stdout), "stdout", string(r.Stdout), "stderr", string(r.Stderr))
 	}
 	how := "verify-commit"
 	if slices.Contains(strings.Split(string(r.Stdout), "\n"), "tag:"+g.a.Version) {
 		how = "verify-tag"
 	}
 	if r, err = g.ask(how, g.a.Version); err == nil && r.RC != 0 {
-		err = Fail(`Failed to verify GPG signature of commit/tag "`+g.a.Version+`"`, "stdout", string(r.Stdout), "stderr", string(r.Stderr), "rc", int64(r.RC))
+		err = native.Fail(`Failed to verify GPG signature of commit/tag "`+g.a.Version+`"`, "stdout", string(r.Stdout), "stderr", string(r.Stderr), "rc", int64(r.RC))
 	}
 	return err
 }

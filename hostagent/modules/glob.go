@@ -4,6 +4,7 @@ import (
 	"os"
 	"strings"
 
+	"volant/hostagent/modules/native"
 	"volant/internal/py"
 )
 
@@ -12,7 +13,7 @@ import (
 // a pattern that does; ** is as * without recursive=True.
 func globMatches(dir, pattern string) bool {
 	if !strings.ContainsAny(pattern, "*?[") {
-		return Lexists(py.Join(dir, pattern))
+		return native.Lexists(py.Join(dir, pattern))
 	}
 	at := dir
 	if strings.HasPrefix(pattern, "/") {
@@ -32,14 +33,14 @@ func globIn(dir string, parts []string) bool {
 	part, rest := parts[0], parts[1:]
 	last := len(rest) == 0
 	if part == "" && last { // a trailing slash: directories only
-		return IsDir(dir)
+		return native.IsDir(dir)
 	}
 	if !strings.ContainsAny(part, "*?[") {
 		p := dir + "/" + part
 		if last {
-			return Lexists(p)
+			return native.Lexists(p)
 		}
-		return IsDir(p) && globIn(p, rest)
+		return native.IsDir(p) && globIn(p, rest)
 	}
 	entries, err := os.ReadDir(dir)
 	if err != nil {
@@ -50,7 +51,7 @@ func globIn(dir string, parts []string) bool {
 		if strings.HasPrefix(name, ".") && !strings.HasPrefix(part, ".") || !py.Fnmatch(part, name) {
 			continue
 		}
-		if last || IsDir(dir+"/"+name) && globIn(dir+"/"+name, rest) {
+		if last || native.IsDir(dir+"/"+name) && globIn(dir+"/"+name, rest) {
 			return true
 		}
 	}

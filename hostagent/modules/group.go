@@ -4,6 +4,7 @@ import (
 	"context"
 	"strconv"
 
+	"volant/hostagent/modules/native"
 	"volant/internal/argspec"
 	"volant/internal/py/value"
 )
@@ -26,16 +27,16 @@ func groupRules(s *argspec.Spec) {
 
 // group is the group module: it looks in the group database, and has groupadd,
 // groupmod or groupdel change it.
-func group(ctx context.Context, c *Call, a *groupArgs) (Result, error) {
+func group(ctx context.Context, c *native.Call, a *groupArgs) (native.Result, error) {
 	switch {
 	case a.Local:
-		return nil, HandBack("a group of files only")
+		return nil, native.HandBack("a group of files only")
 	case a.Name == "":
-		return nil, HandBack("an unusual name")
-	case Exists("/etc/alpine-release"):
-		return nil, HandBack("groups are BusyBox's")
+		return nil, native.HandBack("an unusual name")
+	case native.Exists("/etc/alpine-release"):
+		return nil, native.HandBack("groups are BusyBox's")
 	}
-	gid, there := Groups.ID(a.Name)
+	gid, there := native.Groups.ID(a.Name)
 	if there == (a.State == "absent") && c.Check {
 		return value.DictOf("changed", true), nil
 	}
@@ -52,7 +53,7 @@ func group(ctx context.Context, c *Call, a *groupArgs) (Result, error) {
 			}
 		}
 	}
-	if gid, there = Groups.ID(a.Name); there {
+	if gid, there = native.Groups.ID(a.Name); there {
 		res.Set("system", a.System)
 		res.Set("gid", int64(gid))
 	}
@@ -60,7 +61,7 @@ func group(ctx context.Context, c *Call, a *groupArgs) (Result, error) {
 }
 
 // command is what brings the group to where it is wanted; none when it is there.
-func (a *groupArgs) command(c *Call, gid uint32, there bool) ([]string, error) {
+func (a *groupArgs) command(c *native.Call, gid uint32, there bool) ([]string, error) {
 	tool := "groupadd"
 	switch {
 	case a.State == "absent" && !there:
@@ -72,7 +73,7 @@ func (a *groupArgs) command(c *Call, gid uint32, there bool) ([]string, error) {
 	}
 	bin, ok := c.BinPath(tool)
 	if !ok {
-		return nil, HandBack("there is no %s", tool)
+		return nil, native.HandBack("there is no %s", tool)
 	}
 	argv := []string{bin}
 	switch tool {
@@ -112,20 +113,20 @@ func keyed(argv []string, key string, n *int64) []string {
 
 // runAccountTool runs a tool that changes users or groups; what it says is the
 // result's, and the module fails where it does, with further keys.
-func runAccountTool(ctx context.Context, c *Call, res Result, argv []string, kv ...any) error {
-	r, err := c.Run(ctx, &Command{Argv: argv})
+func runAccountTool(ctx context.Context, c *native.Call, res native.Result, argv []string, kv ...any) error {
+	r, err := c.Run(ctx, &native.Command{Argv: argv})
 	if err != nil {
-		return CommandFailed(err, argv)
+		return native.CommandFailed(err, argv)
 	}
 	if r.RC != 0 {
-		return Fail(string(r.Stderr), kv...)
+		return native.Fail(string(r.Stderr), kv...)
 	}
 	addOutput(res, string(r.Stdout), string(r.Stderr))
 	return nil
 }
 
 // addOutput adds what a command printed.
-func addOutput(res Result, out, errs string) {
+func addOutput(res native.Result, out, errs string) {
 	if out != "" {
 		res.Set("stdout", out)
 	}

@@ -12,18 +12,20 @@ import (
 	"testing"
 	"time"
 
+	"volant/hostagent/modules/native"
+	"volant/hostagent/modules/sandbox"
 	"volant/internal/py/value"
 )
 
 // alone runs a native in a directory, with stand-ins for programs, each a shell script, first on its path.
-func alone(t *testing.T, module, dir string, programs map[string]string, args *value.Dict) (Result, error) {
+func alone(t *testing.T, module, dir string, programs map[string]string, args *value.Dict) (native.Result, error) {
 	t.Helper()
 	bin := t.TempDir()
 	for name, script := range programs {
 		must(t, os.WriteFile(filepath.Join(bin, name), []byte("#!/bin/sh\n"+script), 0o755))
 	}
 	environ := append(os.Environ(), "PATH="+bin+":"+os.Getenv("PATH"), "TMPDIR="+dir, "HOME=/nonexistent")
-	env := &Env{Name: module, Version: "2.19.12", Environ: environ, Cwd: dir, Umask: -1, Tmpdir: given(dir)}
+	env := &native.Env{Name: module, Version: "2.19.12", Environ: environ, Cwd: dir, Umask: -1, Tmpdir: given(dir)}
 	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
 	defer cancel()
 	return Table[module](ctx, env, args)
@@ -51,7 +53,7 @@ func TestCronHandsBackBeforeItWrites(t *testing.T) {
 	for _, where := range []string{"insertafter", "insertbefore"} {
 		dir := t.TempDir()
 		_, err := alone(t, "cron", dir, map[string]string{"crontab": "exit 0"}, value.DictOf("name", "X", "job", "y", "env", true, "backup", true, where, "A.B"))
-		var h *HandBackError
+		var h *native.HandBackError
 		if !errors.As(err, &h) {
 			t.Errorf("%s: %v", where, err)
 		}
@@ -68,21 +70,21 @@ func TestGitHandsBackBeforeItResets(t *testing.T) {
 	must(t, os.WriteFile(filepath.Join(dir, "w/.git/config"), nil, 0o644))
 	script := `case "$1" in --version) echo git version 2.40.0;; status) echo " M f";; reset) touch ` + dir + `/reset;; ls-remote) exit 1;; esac`
 	res, err := alone(t, "git", dir, map[string]string{"git": script}, value.DictOf("repo", "file:///x", "dest", dir+"/w", "force", true))
-	var h *HandBackError
-	if reset := Exists(dir + "/reset"); reset && errors.As(err, &h) || err == nil && !res.Bool("failed") {
+	var h *native.HandBackError
+	if reset := native.Exists(dir + "/reset"); reset && errors.As(err, &h) || err == nil && !res.Bool("failed") {
 		t.Errorf("reset %v, %v, %v", reset, value.Repr(res), err)
 	}
 }
 
 // TestUserHandsBackBeforeItMakes: without shadow nothing is made that Python would then find there.
 func TestUserHandsBackBeforeItMakes(t *testing.T) {
-	New(t)
+	sandbox.New(t)
 	dir := t.TempDir()
 	must(t, os.Remove("/etc/shadow"))
 	_, err := alone(t, "user", dir, map[string]string{"useradd": "touch " + dir + "/made; echo new:x:7:7::/nonexistent:/bin/sh >>/etc/passwd"},
 		value.DictOf("name", "new", "create_home", false))
-	var h *HandBackError
-	if made := Exists(dir + "/made"); err == nil || made && errors.As(err, &h) {
+	var h *native.HandBackError
+	if made := native.Exists(dir + "/made"); err == nil || made && errors.As(err, &h) {
 		t.Errorf("made %v, %v", made, err)
 	}
 }
@@ -110,7 +112,7 @@ func TestDownloadThatStalls(t *testing.T) {
 	for path, ends := range map[string]bool{"/slow": false, "/stalls": true} {
 		started := time.Now()
 		res, err := alone(t, "get_url", dir, nil, value.DictOf("url", s.URL+path, "dest", dir+"/f", "timeout", int64(3)))
-		var h *HandBackError
+		var h *native.HandBackError
 		if errors.As(err, &h) != ends || !ends && err != nil || time.Since(started) > time.Minute {
 			t.Errorf("%s: after %v %v, %v", path, time.Since(started), value.Repr(res), err)
 		}

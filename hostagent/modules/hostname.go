@@ -7,6 +7,8 @@ import (
 	"strings"
 
 	"volant/hostagent/facts"
+	"volant/hostagent/modules/native"
+	"volant/hostagent/modules/services"
 	"volant/internal/py"
 	"volant/internal/py/value"
 )
@@ -18,20 +20,20 @@ type hostnameArgs struct {
 
 // namer sets the host's name through systemd.
 type namer struct {
-	*Call
+	*native.Call
 	ctx context.Context
 	bin string
 }
 
 // hostname is the hostname module on hosts that systemd manages.
-func hostname(ctx context.Context, c *Call, a *hostnameArgs) (Result, error) {
+func hostname(ctx context.Context, c *native.Call, a *hostnameArgs) (native.Result, error) {
 	switch {
 	case a.Use != nil && *a.Use != "systemd" && *a.Use != "debian":
-		return nil, HandBack("a strategy other than systemd's")
-	case a.Use == nil && !SystemdManaged(c):
-		return nil, HandBack("systemd does not manage the host")
+		return nil, native.HandBack("a strategy other than systemd's")
+	case a.Use == nil && !services.SystemdManaged(c):
+		return nil, native.HandBack("systemd does not manage the host")
 	case c.Python == "":
-		return nil, HandBack("no interpreter to ask for the full name")
+		return nil, native.HandBack("no interpreter to ask for the full name")
 	}
 	bin, err := c.NeedBin("hostnamectl")
 	if err != nil {
@@ -48,7 +50,7 @@ func hostname(ctx context.Context, c *Call, a *hostnameArgs) (Result, error) {
 	}
 	changed := current != a.Name || static != a.Name
 	if changed && !c.Check && len(a.Name) > 64 {
-		return nil, Fail("name cannot be longer than 64 characters on systemd servers, try a shorter name")
+		return nil, native.Fail("name cannot be longer than 64 characters on systemd servers, try a shorter name")
 	}
 	if static != a.Name && !c.Check {
 		if _, err := n.ctl("--pretty", "--static", "set-hostname", a.Name); err != nil {
@@ -81,12 +83,12 @@ func hostname(ctx context.Context, c *Call, a *hostnameArgs) (Result, error) {
 
 func (n *namer) ctl(words ...string) (string, error) {
 	argv := append([]string{n.bin}, words...)
-	r, err := n.Run(n.ctx, &Command{Argv: argv, Reads: words[len(words)-1] == "status"})
+	r, err := n.Run(n.ctx, &native.Command{Argv: argv, Reads: words[len(words)-1] == "status"})
 	if err != nil {
-		return "", CommandFailed(err, argv)
+		return "", native.CommandFailed(err, argv)
 	}
 	if r.RC != 0 {
-		return "", Fail(fmt.Sprintf("Command failed rc=%d, out=%s, err=%s", r.RC, r.Stdout, r.Stderr))
+		return "", native.Fail(fmt.Sprintf("Command failed rc=%d, out=%s, err=%s", r.RC, r.Stdout, r.Stderr))
 	}
 	return py.Strip(string(r.Stdout)), nil
 }
@@ -100,7 +102,7 @@ func (n *namer) full() string {
 	if name, ok := facts.FullName(node); ok {
 		return name
 	}
-	r, err := n.Run(n.ctx, &Command{Argv: []string{n.Python, "-c", "import socket; print(socket.getfqdn())"}, Reads: true})
+	r, err := n.Run(n.ctx, &native.Command{Argv: []string{n.Python, "-c", "import socket; print(socket.getfqdn())"}, Reads: true})
 	if err != nil || r.RC != 0 {
 		return node
 	}

@@ -14,6 +14,7 @@ import (
 	"strconv"
 	"strings"
 
+	"volant/hostagent/modules/native"
 	"volant/internal/lazyregexp"
 	"volant/internal/py"
 	"volant/internal/py/value"
@@ -29,7 +30,7 @@ type knownHostsArgs struct {
 
 // knownHost is one key looked for in a file of known hosts.
 type knownHost struct {
-	*Call
+	*native.Call
 	ctx       context.Context
 	a         *knownHostsArgs
 	keygen    string
@@ -40,7 +41,7 @@ type knownHost struct {
 }
 
 // knownHosts is the known_hosts module; like it, it has ssh-keygen look names up.
-func knownHosts(ctx context.Context, c *Call, a *knownHostsArgs) (Result, error) {
+func knownHosts(ctx context.Context, c *native.Call, a *knownHostsArgs) (native.Result, error) {
 	k := &knownHost{Call: c, ctx: ctx, a: a, host: strings.ToLower(a.Name)}
 	var err error
 	if k.keygen, err = c.NeedBin("ssh-keygen"); err != nil {
@@ -52,7 +53,7 @@ func knownHosts(ctx context.Context, c *Call, a *knownHostsArgs) (Result, error)
 	}
 	if a.Key == nil || *a.Key == "" {
 		if a.State != "absent" {
-			return nil, Fail("No key specified when adding a host")
+			return nil, native.Fail("No key specified when adding a host")
 		}
 	} else {
 		k.key = *a.Key
@@ -90,14 +91,14 @@ func knownHosts(ctx context.Context, c *Call, a *knownHostsArgs) (Result, error)
 
 func (k *knownHost) content() (text string, there bool, err error) {
 	if filepath.Dir(k.a.Path) == "." {
-		return "", false, HandBack("a path without directory")
+		return "", false, native.HandBack("a path without directory")
 	}
 	text, err = k.ReadPlain(k.a.Path)
 	switch {
 	case errors.Is(err, os.ErrNotExist):
 		return "", false, nil
 	case err != nil:
-		return "", false, HandBack("reading the file: %v", err)
+		return "", false, native.HandBack("reading the file: %v", err)
 	}
 	return text, true, nil
 }
@@ -110,7 +111,7 @@ func hashHost(host, key string) (string, error) {
 		at = 1
 	}
 	if len(f) <= at {
-		return "", HandBack("an odd key")
+		return "", native.HandBack("an odd key")
 	}
 	var salt [20]byte
 	_, _ = rand.Read(salt[:]) // never fails
@@ -128,23 +129,23 @@ func (k *knownHost) sane() error {
 		return nil
 	}
 	if commaNames.MatchString(k.host) {
-		return Fail("Comma separated list of names is not supported. Please pass a single name to lookup in the known_hosts file.")
+		return native.Fail("Comma separated list of names is not supported. Please pass a single name to lookup in the known_hosts file.")
 	}
-	f, err := TempFileIn(cmp.Or(k.StagingDir(), k.TempDir()), "tmp", "") // the sub-task's own, where it has one
+	f, err := native.TempFileIn(cmp.Or(k.StagingDir(), k.TempDir()), "tmp", "") // the sub-task's own, where it has one
 	if err != nil {
-		return HandBack("a temporary file: %v", err)
+		return native.HandBack("a temporary file: %v", err)
 	}
 	defer os.Remove(f.Name())
 	_, err = f.WriteString(k.key)
 	if err = errors.Join(err, f.Close()); err != nil {
-		return HandBack("a temporary file: %v", err)
+		return native.HandBack("a temporary file: %v", err)
 	}
-	r, err := k.Run(k.ctx, &Command{Argv: []string{k.keygen, "-F", k.host, "-f", f.Name()}, Reads: true})
+	r, err := k.Run(k.ctx, &native.Command{Argv: []string{k.keygen, "-F", k.host, "-f", f.Name()}, Reads: true})
 	if err != nil {
-		return CommandFailed(err, []string{k.keygen})
+		return native.CommandFailed(err, []string{k.keygen})
 	}
 	if len(r.Stdout) == 0 {
-		return Fail("Host parameter does not match hashed host field in supplied key")
+		return native.Fail("Host parameter does not match hashed host field in supplied key")
 	}
 	return nil
 }
@@ -167,25 +168,25 @@ func parseHostKey(line string) (hostKey, bool) {
 }
 
 func (k *knownHost) search() error {
-	if !Exists(k.AbsPath(k.a.Path)) {
+	if !native.Exists(k.AbsPath(k.a.Path)) {
 		return nil
 	}
-	r, err := k.Run(k.ctx, &Command{Argv: []string{k.keygen, "-F", k.host, "-f", k.a.Path}, Reads: true})
+	r, err := k.Run(k.ctx, &native.Command{Argv: []string{k.keygen, "-F", k.host, "-f", k.a.Path}, Reads: true})
 	if err != nil {
-		return CommandFailed(err, []string{k.keygen})
+		return native.CommandFailed(err, []string{k.keygen})
 	}
 	switch {
 	case len(r.Stdout) == 0 && len(r.Stderr) == 0 && (r.RC == 0 || r.RC == 1):
 		return nil
 	case r.RC != 0:
-		return Fail(fmt.Sprintf("ssh-keygen failed (rc=%d, stdout='%s',stderr='%s')", r.RC, r.Stdout, r.Stderr))
+		return native.Fail(fmt.Sprintf("ssh-keygen failed (rc=%d, stdout='%s',stderr='%s')", r.RC, r.Stdout, r.Stderr))
 	case k.key == "":
 		k.found = true
 		return nil
 	}
 	want, ok := parseHostKey(k.key)
 	if !ok {
-		return HandBack("an odd key")
+		return native.HandBack("an odd key")
 	}
 	at := 0
 	for _, l := range strings.Split(string(r.Stdout), "\n") {
@@ -195,14 +196,14 @@ func (k *knownHost) search() error {
 		if l[0] == '#' {
 			m := foundLine.FindStringSubmatch(l)
 			if m == nil {
-				return HandBack("an odd answer of ssh-keygen")
+				return native.HandBack("an odd answer of ssh-keygen")
 			}
 			at, _ = strconv.Atoi(m[1])
 			continue
 		}
 		have, ok := parseHostKey(l)
 		if !ok {
-			return HandBack("an odd line in the file")
+			return native.HandBack("an odd line in the file")
 		}
 		marked := strings.HasPrefix(have.marker, "@cert-authority") || strings.HasPrefix(have.marker, "@revoke")
 		if !marked && strings.HasPrefix(want.host, "|1|") && strings.HasPrefix(have.host, "|1|") {
@@ -244,20 +245,20 @@ func (k *knownHost) write() error {
 	path := k.AbsPath(k.a.Path)
 	if k.found && k.key == "" && k.a.State == "absent" {
 		argv := []string{k.keygen, "-R", k.host, "-f", k.a.Path}
-		r, err := k.Run(k.ctx, &Command{Argv: argv})
+		r, err := k.Run(k.ctx, &native.Command{Argv: argv})
 		if err != nil {
-			return CommandFailed(err, argv)
+			return native.CommandFailed(err, argv)
 		}
 		if r.RC != 0 {
-			return FailedCommand(r, argv)
+			return native.FailedCommand(r, argv)
 		}
 	}
 	b, err := k.ReadEdited(k.a.Path)
-	if IsHandBack(err) {
-		return AfterChange(err)
+	if native.IsHandBack(err) {
+		return native.AfterChange(err)
 	}
 	if err != nil && !errors.Is(err, os.ErrNotExist) {
-		return Raise("Failed to read "+value.Repr(k.a.Path)+".", AsOSError(err, k.a.Path, false).Error())
+		return native.Raise("Failed to read "+value.Repr(k.a.Path)+".", native.AsOSError(err, k.a.Path, false).Error())
 	}
 	var out strings.Builder
 	n := 0
@@ -272,14 +273,14 @@ func (k *knownHost) write() error {
 		out.WriteString(k.key)
 	}
 	failed := func(err error, at string) error {
-		return Raise("Failed to write to file "+value.Repr(k.a.Path)+".", AsOSError(err, at, false).Error())
+		return native.Raise("Failed to write to file "+value.Repr(k.a.Path)+".", native.AsOSError(err, at, false).Error())
 	}
-	return k.Put(&Placement{
+	return k.Put(&native.Placement{
 		Content: []byte(out.String()), Dest: k.a.Path,
 		Temp: func() (*os.File, error) {
-			f, err := TempFileIn(py.Dirname(path), "tmp", "")
+			f, err := native.TempFileIn(py.Dirname(path), "tmp", "")
 			if err != nil {
-				return nil, failed(err, py.Join(py.Dirname(path), "tmp"+RandomName()))
+				return nil, failed(err, py.Join(py.Dirname(path), "tmp"+native.RandomName()))
 			}
 			return f, nil
 		},

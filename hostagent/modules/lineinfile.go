@@ -8,6 +8,7 @@ import (
 	"os"
 	"strings"
 
+	"volant/hostagent/modules/native"
 	"volant/internal/lazyregexp"
 	"volant/internal/py"
 	"volant/internal/py/pyregexp"
@@ -27,16 +28,16 @@ type lineinfileArgs struct {
 	Backup       bool    `arg:"backup,default=no"`
 	FirstMatch   bool    `arg:"firstmatch,default=no"`
 	Validate     *string `arg:"validate"`
-	FileCommon
+	native.FileCommon
 }
 
-var lineinfileRules = []Rule{
-	Exclusive("insertbefore", "insertafter"), Exclusive("regexp", "search_string"), Exclusive("backrefs", "search_string"), UnsafeWritesRule,
+var lineinfileRules = []native.Rule{
+	native.Exclusive("insertbefore", "insertafter"), native.Exclusive("regexp", "search_string"), native.Exclusive("backrefs", "search_string"), native.UnsafeWritesRule,
 }
 
 // lineEdit is one run of lineinfile.
 type lineEdit struct {
-	*Call
+	*native.Call
 	a      *lineinfileArgs
 	format func(string) string // of validate
 	lines  [][]byte
@@ -47,7 +48,7 @@ type lineEdit struct {
 const emptyMatch = "The %s is an empty string, which will match every line in the file. " +
 	"This may have unintended consequences, such as replacing the last line in the file rather than appending."
 
-func lineinfile(ctx context.Context, c *Call, a *lineinfileArgs) (Result, error) {
+func lineinfile(ctx context.Context, c *native.Call, a *lineinfileArgs) (native.Result, error) {
 	e := &lineEdit{Call: c, a: a}
 	if err := e.covered(); err != nil {
 		return nil, err
@@ -58,20 +59,20 @@ func lineinfile(ctx context.Context, c *Call, a *lineinfileArgs) (Result, error)
 	case a.Search != nil && *a.Search == "":
 		c.Warn(emptyMatch, "search string")
 	}
-	if IsDir(c.AbsPath(a.Path)) {
-		return nil, Fail("Path "+a.Path+" is a directory !", "rc", int64(256))
+	if native.IsDir(c.AbsPath(a.Path)) {
+		return nil, native.Fail("Path "+a.Path+" is a directory !", "rc", int64(256))
 	}
 	if a.State == "present" {
 		switch {
 		case a.Backrefs && a.Regexp == nil:
-			return nil, Fail("regexp is required with backrefs=true")
+			return nil, native.Fail("regexp is required with backrefs=true")
 		case a.Line == nil:
-			return nil, Fail("line is required with state=present")
+			return nil, native.Fail("line is required with state=present")
 		}
 		return e.present(ctx)
 	}
 	if a.Regexp == nil && a.Search == nil && a.Line == nil {
-		return nil, Fail("one of line, search_string, or regexp is required with state=absent")
+		return nil, native.Fail("one of line, search_string, or regexp is required with state=absent")
 	}
 	return e.absent(ctx)
 }
@@ -79,10 +80,10 @@ func lineinfile(ctx context.Context, c *Call, a *lineinfileArgs) (Result, error)
 // covered hands back the options that only the Python module has.
 func (e *lineEdit) covered() error {
 	switch {
-	case SELinuxOn():
-		return HandBack("SELinux is on")
+	case native.SELinuxOn():
+		return native.HandBack("SELinux is on")
 	case e.a.Path == "" || strings.IndexByte(e.a.Path, 0) >= 0:
-		return HandBack("an unusual path")
+		return native.HandBack("an unusual path")
 	}
 	if err := usableMode(e.a.Mode); err != nil {
 		return err
@@ -128,10 +129,10 @@ var textFlags = lazyregexp.New(`\(\?[a-zA-Z]*[uL]`)
 func compileBytes(pattern string) (*pyregexp.Regexp, error) {
 	re, err := pyregexp.Compile(latin1([]byte(pattern)), pyregexp.ASCII)
 	if err != nil {
-		return nil, HandBack("regular expression: %v", err)
+		return nil, native.HandBack("regular expression: %v", err)
 	}
 	if textFlags.MatchString(pattern) {
-		return nil, HandBack("the pattern may set flags that bytes do not have")
+		return nil, native.HandBack("the pattern may set flags that bytes do not have")
 	}
 	return re, nil
 }
@@ -139,18 +140,18 @@ func compileBytes(pattern string) (*pyregexp.Regexp, error) {
 func search(re *pyregexp.Regexp, line []byte) (*pyregexp.Match, error) {
 	m, err := re.Search(latin1(line))
 	if err != nil {
-		return nil, HandBack("regular expression: %v", err)
+		return nil, native.HandBack("regular expression: %v", err)
 	}
 	return m, nil
 }
 
 func (e *lineEdit) read() error {
 	b, err := e.ReadEdited(e.a.Path)
-	if h, ok := err.(*HandBackError); ok { //nolint:errorlint // made right there
+	if h, ok := err.(*native.HandBackError); ok { //nolint:errorlint // made right there
 		return h
 	}
 	if err != nil {
-		return Raise(AsOSError(err, e.a.Path, true).Error())
+		return native.Raise(native.AsOSError(err, e.a.Path, true).Error())
 	}
 	for line := range bytes.Lines(b) {
 		e.lines = append(e.lines, line)
@@ -177,15 +178,15 @@ func (e *lineEdit) begin() error {
 
 func bare(line []byte) []byte { return bytes.TrimRight(line, "\r\n") }
 
-func (e *lineEdit) present(ctx context.Context) (Result, error) {
+func (e *lineEdit) present(ctx context.Context) (native.Result, error) {
 	a := e.a
-	there := Exists(e.AbsPath(a.Path))
+	there := native.Exists(e.AbsPath(a.Path))
 	if there {
 		if err := e.read(); err != nil {
 			return nil, err
 		}
 	} else if !a.Create {
-		return nil, Fail("Destination "+a.Path+" does not exist !", "rc", int64(257))
+		return nil, native.Fail("Destination "+a.Path+" does not exist !", "rc", int64(257))
 	}
 	if err := e.begin(); err != nil {
 		return nil, err
@@ -197,16 +198,16 @@ func (e *lineEdit) present(ctx context.Context) (Result, error) {
 	if e.Diff {
 		e.diff.Set("after", e.text())
 	}
-	if dir := py.Dirname(a.Path); !there && dir != "" && !Exists(e.AbsPath(dir)) && !e.Check {
+	if dir := py.Dirname(a.Path); !there && dir != "" && !native.Exists(e.AbsPath(dir)) && !e.Check {
 		if err := makeAll(e.Call, dir); err != nil {
 			var at *os.PathError
 			errors.As(err, &at)
-			return nil, Fail("Error creating " + dir + " (" + AsOSError(err, at.Path, true).Error() + ")")
+			return nil, native.Fail("Error creating " + dir + " (" + native.AsOSError(err, at.Path, true).Error() + ")")
 		}
 	}
 	backup := ""
 	if msg != "" && !e.Check {
-		if a.Backup && Exists(e.AbsPath(a.Path)) {
+		if a.Backup && native.Exists(e.AbsPath(a.Path)) {
 			if backup, err = e.BackupLocal(ctx, a.Path); err != nil {
 				return nil, err
 			}
@@ -215,7 +216,7 @@ func (e *lineEdit) present(ctx context.Context) (Result, error) {
 			return nil, err
 		}
 	}
-	if e.Check && !Exists(e.AbsPath(a.Path)) {
+	if e.Check && !native.Exists(e.AbsPath(a.Path)) {
 		return value.DictOf("changed", msg != "", "msg", msg, "backup", backup, "diff", e.diff), nil
 	}
 	return e.finishEdit(ctx, msg != "", msg, value.DictOf("backup", backup))
@@ -253,7 +254,7 @@ func (e *lineEdit) matchAt() (at int, match *pyregexp.Match, err error) {
 func (e *lineEdit) insert() (string, error) {
 	a := e.a
 	line := []byte(*a.Line)
-	after, before := Opt(a.InsertAfter), Opt(a.InsertBefore)
+	after, before := native.Opt(a.InsertAfter), native.Opt(a.InsertBefore)
 	if after == nil && before == nil {
 		after = "EOF"
 	}
@@ -275,7 +276,7 @@ func (e *lineEdit) insert() (string, error) {
 		if a.Backrefs && match != nil {
 			tmpl, err := e.regexp.Template(latin1(line))
 			if err != nil {
-				return "", HandBack("line as a replacement: %v", err)
+				return "", native.HandBack("line as a replacement: %v", err)
 			}
 			var b strings.Builder
 			tmpl.Expand(&b, match)
@@ -373,9 +374,9 @@ func (e *lineEdit) insertAt(line []byte, after, before any) (at, ins int, err er
 	return at, ins, nil
 }
 
-func (e *lineEdit) absent(ctx context.Context) (Result, error) {
+func (e *lineEdit) absent(ctx context.Context) (native.Result, error) {
 	a := e.a
-	if !Exists(e.AbsPath(a.Path)) {
+	if !native.Exists(e.AbsPath(a.Path)) {
 		return value.DictOf("changed", false, "msg", "file not present"), nil
 	}
 	if err := e.read(); err != nil {
@@ -429,7 +430,7 @@ func (e *lineEdit) absent(ctx context.Context) (Result, error) {
 }
 
 // finishEdit sets the file's attributes and makes the result.
-func (e *lineEdit) finishEdit(ctx context.Context, changed bool, msg string, res *value.Dict) (Result, error) {
+func (e *lineEdit) finishEdit(ctx context.Context, changed bool, msg string, res *value.Dict) (native.Result, error) {
 	attr := value.NewDict(4)
 	changed, msg, err := e.AttributesAfter(ctx, &e.a.FileCommon, e.a.Path, changed, msg, attr)
 	if err != nil {
@@ -446,5 +447,5 @@ func (e *lineEdit) finishEdit(ctx context.Context, changed bool, msg string, res
 // write replaces the file's content with the lines.
 func (e *lineEdit) write(ctx context.Context) error {
 	a := e.a
-	return e.Install(ctx, &Edited{bytes.Join(e.lines, nil), a.Path, a.Validate, e.format, a.Unsafe})
+	return e.Install(ctx, &native.Edited{Content: bytes.Join(e.lines, nil), Path: a.Path, Validate: a.Validate, Format: e.format, Unsafe: a.Unsafe})
 }

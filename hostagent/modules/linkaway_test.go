@@ -7,6 +7,8 @@ import (
 	"syscall"
 	"testing"
 
+	"volant/hostagent/modules/native"
+	"volant/hostagent/modules/sandbox"
 	"volant/internal/py"
 	"volant/internal/py/value"
 )
@@ -14,7 +16,7 @@ import (
 // TestAuthorizedKeyLeavesWhatIsNotTheUsers: a link that a user makes must not have root give files away, or write the
 // user's key where another's are.
 func TestAuthorizedKeyLeavesWhatIsNotTheUsers(t *testing.T) {
-	box := New(t)
+	box := sandbox.New(t)
 	const like = "%s %o %d"
 	look := func(path string) string {
 		var st syscall.Stat_t
@@ -45,7 +47,7 @@ func TestAuthorizedKeyLeavesWhatIsNotTheUsers(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			box.Fresh(t)
-			Shell("useradd -m someone; cd /home/someone; mkdir -m 700 .ssh; "+tc.setup+"; chown -h someone .ssh .ssh/* || true")(t, t.TempDir())
+			sandbox.Shell("useradd -m someone; cd /home/someone; mkdir -m 700 .ssh; "+tc.setup+"; chown -h someone .ssh .ssh/* || true")(t, t.TempDir())
 			was := map[string]string{}
 			for _, p := range tc.leaves {
 				was[p] = look(p)
@@ -79,7 +81,7 @@ func TestAuthorizedKeyLeavesWhatIsNotTheUsers(t *testing.T) {
 
 func userID(t *testing.T, name string) uint32 {
 	t.Helper()
-	id, ok := Users.ID(name)
+	id, ok := native.Users.ID(name)
 	if !ok {
 		t.Fatalf("there is no user %s", name)
 	}

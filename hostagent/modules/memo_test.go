@@ -4,6 +4,8 @@ import (
 	"strings"
 	"testing"
 
+	"volant/hostagent/modules/native"
+	"volant/hostagent/modules/sandbox"
 	"volant/internal/fileid"
 	"volant/internal/py/value"
 	"volant/internal/testneed"
@@ -21,24 +23,24 @@ func TestUnknownOptionIsHandedBack(t *testing.T) {
 		if name == "raw" { // it is no module and has no options
 			continue
 		}
-		env := &Env{Name: name, Umask: -1, Cwd: t.TempDir(), Check: true}
-		if res, err := module(t.Context(), env, value.DictOf("option_of_a_later_release", true)); !IsHandBack(err) || env.Logged {
+		env := &native.Env{Name: name, Umask: -1, Cwd: t.TempDir(), Check: true}
+		if res, err := module(t.Context(), env, value.DictOf("option_of_a_later_release", true)); !native.IsHandBack(err) || env.Logged {
 			t.Errorf("%s: got %s, %v, logged %v; expected it to be handed back", name, value.Repr(res), err, env.Logged)
 		}
 	}
-	if _, err := Table["file"](t.Context(), &Env{Umask: -1}, value.DictOf("path", t.TempDir(), "state", "later")); !IsHandBack(err) {
+	if _, err := Table["file"](t.Context(), &native.Env{Umask: -1}, value.DictOf("path", t.TempDir(), "state", "later")); !native.IsHandBack(err) {
 		t.Errorf("an unknown choice: got %v, expected it to be handed back", err)
 	}
 }
 
 func TestMemoIsEmptiedWithoutFastPaths(t *testing.T) {
-	var cache Memo[[]byte]
+	var cache native.Memo[[]byte]
 	reads := 0
 	for i, want := range []struct {
 		noFastPaths bool
 		reads       int
 	}{{true, 1}, {false, 1}, {true, 2}} {
-		_, err := Table["ping"](t.Context(), &Env{Umask: -1, NoLog: true, NoFastPaths: want.noFastPaths}, value.DictOf())
+		_, err := Table["ping"](t.Context(), &native.Env{Umask: -1, NoLog: true, NoFastPaths: want.noFastPaths}, value.DictOf())
 		must(t, err)
 		_, _ = cache.Get("key", func() ([]byte, error) { reads++; return nil, nil })
 		if reads != want.reads {
@@ -50,16 +52,16 @@ func TestMemoIsEmptiedWithoutFastPaths(t *testing.T) {
 func TestWrapperIsNotRunAhead(t *testing.T) {
 	dir := t.TempDir()
 	mkfile("getent", "#!/bin/sh\n: >"+dir+"/ran\n", 0o755)(t, dir)
-	env := &Env{Name: "getent", Umask: -1, Environ: []string{"PATH=" + dir}}
-	if _, refused := readAhead(t, env, "getent", value.DictOf("database", "passwd")); !refused || Exists(dir+"/ran") {
+	env := &native.Env{Name: "getent", Umask: -1, Environ: []string{"PATH=" + dir}}
+	if _, refused := readAhead(t, env, "getent", value.DictOf("database", "passwd")); !refused || native.Exists(dir+"/ran") {
 		t.Errorf("refused: %v; expected the wrapper not to run", refused)
 	}
 }
 
 func TestAptHandsBackUnknownInputs(t *testing.T) {
 	testneed.Programs(t, "dpkg", "apt-get")
-	box := New(t)
-	box.Start(t, AptSystem)
+	box := sandbox.New(t)
+	box.Start(t, sandbox.AptSystem)
 	cache := t.TempDir()
 	for _, c := range []struct{ setup, variable, why string }{
 		{},
@@ -72,10 +74,10 @@ func TestAptHandsBackUnknownInputs(t *testing.T) {
 		{variable: "APT_CONFIG=/x", why: "APT_CONFIG"},
 	} {
 		box.Fresh(t)
-		Shell(c.setup)(t, t.TempDir())
-		env := &Env{Name: "apt", Umask: -1, NoLog: true, Cache: cache, Environ: append(strings.Fields(c.variable), "PATH=/usr/local/bin:/usr/bin:/bin")}
+		sandbox.Shell(c.setup)(t, t.TempDir())
+		env := &native.Env{Name: "apt", Umask: -1, NoLog: true, Cache: cache, Environ: append(strings.Fields(c.variable), "PATH=/usr/local/bin:/usr/bin:/bin")}
 		_, err := Table["apt"](t.Context(), env, value.DictOf("name", "tar"))
-		if c.why == "" && err != nil || c.why != "" && (!IsHandBack(err) || !strings.Contains(err.Error(), c.why)) {
+		if c.why == "" && err != nil || c.why != "" && (!native.IsHandBack(err) || !strings.Contains(err.Error(), c.why)) {
 			t.Errorf("%s%s: got %v, expected the reason %q", c.setup, c.variable, err, c.why)
 		}
 	}

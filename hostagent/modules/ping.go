@@ -3,6 +3,7 @@ package modules
 import (
 	"context"
 
+	"volant/hostagent/modules/native"
 	"volant/internal/py/value"
 )
 
@@ -11,9 +12,9 @@ type pingArgs struct {
 }
 
 // ping is the module ping.
-func ping(_ context.Context, _ *Call, a *pingArgs) (Result, error) {
+func ping(_ context.Context, _ *native.Call, a *pingArgs) (native.Result, error) {
 	if a.Data == "crash" {
-		return nil, Raise("boom")
+		return nil, native.Raise("boom")
 	}
 	return value.DictOf("ping", a.Data), nil
 }

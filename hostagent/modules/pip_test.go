@@ -14,6 +14,8 @@ import (
 	"testing"
 	"time"
 
+	"volant/hostagent/modules/native"
+	"volant/hostagent/modules/sandbox"
 	"volant/internal/py/value"
 )
 
@@ -59,7 +61,7 @@ func makeWheels(t *testing.T, dir string) {
 func virtualenv(t *testing.T, python, dir, lib string) {
 	t.Helper()
 	sites, _ := filepath.Glob(filepath.Join(filepath.Dir(python), "../lib/python3*/site-packages"))
-	copied := len(sites) == 1 && Exists(sites[0]+"/pip")
+	copied := len(sites) == 1 && native.Exists(sites[0]+"/pip")
 	args := []string{"-m", "venv", dir}
 	if copied {
 		args = append(args, "--without-pip")
@@ -72,7 +74,7 @@ func virtualenv(t *testing.T, python, dir, lib string) {
 	if copied {
 		script = "cp -a $(ls -d " + sites[0] + "/* | grep -E '/(pip|setuptools|pkg_resources|_?distutils)[^/]*$') " + lib
 	}
-	Shell("cd "+dir+"/lib/python3*/site-packages; "+script+"; echo "+lib+" >own.pth")(t, lib)
+	sandbox.Shell("cd "+dir+"/lib/python3*/site-packages; "+script+"; echo "+lib+" >own.pth")(t, lib)
 }
 
 // warmPip makes the pip of the virtual environment in dir start fast until the test ends. It
@@ -98,7 +100,7 @@ func warmPip(t *testing.T, dir string) {
 
 // TestPipIsThePythonModule installs into virtual environments.
 func TestPipIsThePythonModule(t *testing.T) {
-	SystemTier(t)
+	sandbox.SystemTier(t)
 	links := t.TempDir()
 	makeWheels(t, links)
 	for name, v := range map[string]string{
@@ -112,12 +114,12 @@ func TestPipIsThePythonModule(t *testing.T) {
 	d.volatile = func(s string) string { return pipTemporary.ReplaceAllString(s, "some file$2") }
 	virtualenv(t, d.core.Python, d.dir+"/venv", links+"/lib")
 	warmPip(t, d.dir+"/venv")
-	Shell("cp -a venv "+links)(t, d.dir)
+	sandbox.Shell("cp -a venv "+links)(t, d.dir)
 
 	setups := map[string]func(*testing.T, string){}
 	with := func(script string) func(*testing.T, string) {
 		if setups[script] == nil {
-			setups[script] = cached(t, Shell("cp -a "+links+"/venv .\n"+script))
+			setups[script] = cached(t, sandbox.Shell("cp -a "+links+"/venv .\n"+script))
 		}
 		return setups[script]
 	}
@@ -203,7 +205,7 @@ var pipTemporary = regexp.MustCompile(`pip-req-build-\w+|/tmp/pip-[\w-]+(/[\w.-]
 func TestPipIsRunOnce(t *testing.T) {
 	d := newDiffer(t)
 	dir := t.TempDir()
-	Shell(`mkdir -p v/bin; touch v/bin/activate
+	sandbox.Shell(`mkdir -p v/bin; touch v/bin/activate
 printf '#!%s/v/bin/python\nimport sys\nfrom pip._internal.cli.main import main\nif __name__ == "__main__":\n    sys.exit(main())\n' $PWD >v/bin/pip3
 chmod +x v/bin/pip3
 ln -s `+d.core.Python+` v/bin/python
@@ -222,7 +224,7 @@ X`)(t, dir)
 	run := func(check bool, environ []string, kv ...any) {
 		t.Helper()
 		settleFiles(t)
-		env := &Env{Name: "pip", NoFastPaths: noFastPaths, Environ: append([]string{"PATH=/usr/bin:/bin", "HOME=" + dir, "TMPDIR=" + dir, "PYTHONDONTWRITEBYTECODE=1"}, environ...), Umask: -1, Python: d.core.Python, Check: check}
+		env := &native.Env{Name: "pip", NoFastPaths: noFastPaths, Environ: append([]string{"PATH=/usr/bin:/bin", "HOME=" + dir, "TMPDIR=" + dir, "PYTHONDONTWRITEBYTECODE=1"}, environ...), Umask: -1, Python: d.core.Python, Check: check}
 		res, err := Table["pip"](t.Context(), env, value.DictOf(append([]any{"virtualenv", dir + "/v"}, kv...)...))
 		if err != nil || res.Bool("failed") || res.Lookup("stdout") == "" {
 			t.Fatalf("%v %v", res, err)
@@ -286,7 +288,7 @@ X`)(t, dir)
 		{"a wrapper", "rm v/site/sitecustomize.py; cp v/bin/pip3 kept; sed -i '2i import os' v/bin/pip3", "", 2},
 		{"the usual launcher again", "cp kept v/bin/pip3", "", 1},
 	} {
-		Shell(c.setup)(t, dir)
+		sandbox.Shell(c.setup)(t, dir)
 		for range 2 {
 			run(false, append(strings.Fields(c.variable), none...), "name", "x")
 		}

@@ -12,6 +12,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"volant/hostagent/modules/native"
 	"volant/internal/lazyregexp"
 	"volant/internal/py"
 	"volant/internal/py/value"
@@ -119,7 +120,7 @@ func parseAuthorizedKey(raw string, rank int) (k *authorizedKey, ok bool, err er
 		return nil, false, nil
 	}
 	if len(f) < at+2 {
-		return nil, false, HandBack("a kind of key without a key")
+		return nil, false, native.HandBack("a kind of key without a key")
 	}
 	return &authorizedKey{
 		id: f[at+1], kind: f[at], comment: strings.Join(f[at+2:], " "), options: parseKeyOptions(strings.Join(f[:at], " ")), rank: rank,
@@ -128,7 +129,7 @@ func parseAuthorizedKey(raw string, rank int) (k *authorizedKey, ok bool, err er
 
 // keyFile is the keys of a user at work.
 type keyFile struct {
-	*Call
+	*native.Call
 	a      *authorizedKeyArgs
 	path   string
 	before string
@@ -149,12 +150,12 @@ func (f *keyFile) drop(id string) {
 }
 
 // posixAuthorizedKey is ansible.posix.authorized_key.
-func posixAuthorizedKey(_ context.Context, c *Call, a *authorizedKeyArgs) (Result, error) {
+func posixAuthorizedKey(_ context.Context, c *native.Call, a *authorizedKeyArgs) (native.Result, error) {
 	switch {
-	case SELinuxOn():
-		return nil, HandBack("SELinux is on")
+	case native.SELinuxOn():
+		return nil, native.HandBack("SELinux is on")
 	case strings.HasPrefix(a.Key, "http") || strings.HasPrefix(a.Key, "file"):
-		return nil, HandBack("the key is somewhere else")
+		return nil, native.HandBack("the key is somewhere else")
 	}
 	f := &keyFile{Call: c, a: a, keys: map[string]*authorizedKey{}}
 	if err := f.place(false); err != nil {
@@ -193,19 +194,19 @@ func (f *keyFile) place(write bool) error {
 	if f.Check && a.Path != nil {
 		f.path = *a.Path
 		if write && a.Follow {
-			f.path = Realpath(f.AbsPath(f.path))
+			f.path = native.Realpath(f.AbsPath(f.path))
 		}
 		return nil
 	}
-	entry := Users.Entry(a.User)
+	entry := native.Users.Entry(a.User)
 	if entry == nil {
 		if f.Check {
-			return Fail("Either user must exist or you must provide full path to key file in check mode")
+			return native.Fail("Either user must exist or you must provide full path to key file in check mode")
 		}
-		return Fail("Failed to lookup user " + a.User + ": " + value.Repr("getpwnam(): name not found: "+value.Repr(a.User)))
+		return native.Fail("Failed to lookup user " + a.User + ": " + value.Repr("getpwnam(): name not found: "+value.Repr(a.User)))
 	}
 	if len(entry) != 7 {
-		return HandBack("an odd entry in passwd")
+		return native.HandBack("an odd entry in passwd")
 	}
 	dir := py.Join(entry[5], ".ssh")
 	f.path = py.Join(dir, "authorized_keys")
@@ -226,7 +227,7 @@ func (f *keyFile) place(write bool) error {
 		}
 	}
 	if write && a.Follow {
-		f.path = Realpath(f.AbsPath(f.path))
+		f.path = native.Realpath(f.AbsPath(f.path))
 	}
 	if !write || f.Check {
 		return nil
@@ -240,25 +241,25 @@ func (f *keyFile) prepare(o *keyOwner, dir string) error {
 		return err
 	}
 	if f.a.ManageDir {
-		if !Exists(f.AbsPath(dir)) {
+		if !native.Exists(f.AbsPath(dir)) {
 			if err := os.Mkdir(f.AbsPath(dir), 0o700); err != nil {
-				return Fail("Failed to create directory " + dir + " : " + AsOSError(err, dir, false).Error())
+				return native.Fail("Failed to create directory " + dir + " : " + native.AsOSError(err, dir, false).Error())
 			}
 		}
 		switch err := o.give(f.AbsPath(dir), 0o700); {
 		case errors.Is(err, errAstray):
 			return astray(dir, f.a.User)
 		case err != nil:
-			return Raise(AsOSError(err, dir, false).Error())
+			return native.Raise(native.AsOSError(err, dir, false).Error())
 		}
 	}
-	if !Exists(f.AbsPath(f.path)) {
+	if !native.Exists(f.AbsPath(f.path)) {
 		base := py.Dirname(f.path)
 		if err := os.MkdirAll(f.AbsPath(base), 0o777&^os.FileMode(f.EffectiveUmask())); err != nil {
-			return Raise(AsOSError(err, base, false).Error())
+			return native.Raise(native.AsOSError(err, base, false).Error())
 		}
 		if err := os.WriteFile(f.AbsPath(f.path), nil, 0o666&^os.FileMode(f.EffectiveUmask())); err != nil {
-			return Raise(AsOSError(err, f.path, false).Error())
+			return native.Raise(native.AsOSError(err, f.path, false).Error())
 		}
 	}
 	if err := o.give(f.AbsPath(f.path), 0o600); errors.Is(err, errAstray) {
@@ -271,7 +272,7 @@ func (f *keyFile) prepare(o *keyOwner, dir string) error {
 var errAstray = errors.New("a link leads to what is not the user's")
 
 func astray(path, user string) error {
-	return Fail(path + " is a link to what is neither " + user + "'s nor beside it; with `follow` it is taken as it is")
+	return native.Fail(path + " is a link to what is neither " + user + "'s nor beside it; with `follow` it is taken as it is")
 }
 
 // keyOwner is who the keys belong to.
@@ -290,7 +291,7 @@ func (o *keyOwner) open(path string) (*os.File, error) {
 	var st unix.Stat_t
 	if err = unix.Fstat(fd, &st); err == nil && !o.trust && int(st.Uid) != o.uid {
 		var real string
-		above := strings.TrimRight(Realpath(py.Dirname(path)), "/") + "/"
+		above := strings.TrimRight(native.Realpath(py.Dirname(path)), "/") + "/"
 		if real, err = os.Readlink(heldPath(h)); err == nil && !strings.HasPrefix(real, above) {
 			err = errAstray
 		}
@@ -318,12 +319,12 @@ func (o *keyOwner) give(path string, mode os.FileMode) error {
 }
 
 func (f *keyFile) read() error {
-	if !IsFile(f.AbsPath(f.path)) {
+	if !native.IsFile(f.AbsPath(f.path)) {
 		return nil
 	}
 	text, err := f.ReadPlain(f.path)
 	if err != nil {
-		return HandBack("reading the file: %v", err)
+		return native.HandBack("reading the file: %v", err)
 	}
 	f.before = text
 	for i, line := range py.SplitLines(f.before, true) {
@@ -355,7 +356,7 @@ func (f *keyFile) merge() (bool, error) {
 			return false, err
 		}
 		if !ok {
-			return false, Fail("invalid key specified: " + line)
+			return false, native.Fail("invalid key specified: " + line)
 		}
 		if a.Options != nil {
 			k.options = parseKeyOptions(*a.Options)
@@ -364,7 +365,7 @@ func (f *keyFile) merge() (bool, error) {
 			k.comment = *a.Comment
 		}
 		if k.kind == "" {
-			return false, HandBack("a comment as a key")
+			return false, native.HandBack("a comment as a key")
 		}
 		have := f.keys[k.id]
 		if a.State == "absent" {
@@ -410,12 +411,12 @@ func (f *keyFile) render() string {
 }
 
 func (f *keyFile) write(text string) error {
-	return f.Put(&Placement{
+	return f.Put(&native.Placement{
 		Content: []byte(text), Dest: f.path,
 		Temp: func() (*os.File, error) {
 			tmp, err := f.TempFile("tmp")
 			if err != nil {
-				return nil, Raise(AsOSError(err, f.TempDir(), false).Error())
+				return nil, native.Raise(native.AsOSError(err, f.TempDir(), false).Error())
 			}
 			return tmp, nil
 		},

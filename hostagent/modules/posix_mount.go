@@ -6,6 +6,7 @@ import (
 	"strings"
 	"syscall"
 
+	"volant/hostagent/modules/native"
 	"volant/internal/argspec"
 	"volant/internal/py"
 	"volant/internal/py/value"
@@ -33,7 +34,7 @@ func mountRules(s *argspec.Spec) {
 
 // fstabRun is one line of fstab.
 type fstabRun struct {
-	*Call
+	*native.Call
 	a                               *mountArgs
 	src, fstype, opts, dump, passno string
 	file                            string
@@ -41,7 +42,7 @@ type fstabRun struct {
 }
 
 // posixMount is ansible.posix.mount where nothing is mounted or unmounted.
-func posixMount(ctx context.Context, c *Call, a *mountArgs) (Result, error) {
+func posixMount(ctx context.Context, c *native.Call, a *mountArgs) (native.Result, error) {
 	m := &fstabRun{Call: c, a: a, opts: "defaults", dump: "0", passno: "0", file: "/etc/fstab"}
 	for _, o := range []struct {
 		to   *string
@@ -52,16 +53,16 @@ func posixMount(ctx context.Context, c *Call, a *mountArgs) (Result, error) {
 		}
 	}
 	if !strings.HasPrefix(c.Version, "2.19.") {
-		return nil, HandBack("what this ansible-core says of the module's warnings")
+		return nil, native.HandBack("what this ansible-core says of the module's warnings")
 	}
 	noauto := strings.Contains(","+m.opts+",", ",noauto,")
 	switch {
 	case a.OptsNoLog:
-		return nil, HandBack("options that are not to be shown")
+		return nil, native.HandBack("options that are not to be shown")
 	case a.Boot && noauto:
-		return nil, HandBack("noauto and boot")
+		return nil, native.HandBack("noauto and boot")
 	case a.State == "ephemeral" || a.State == "remounted":
-		return nil, HandBack("something is to be mounted")
+		return nil, native.HandBack("something is to be mounted")
 	}
 	boot := "yes"
 	if !a.Boot {
@@ -98,15 +99,15 @@ func posixMount(ctx context.Context, c *Call, a *mountArgs) (Result, error) {
 	case "mounted":
 		if !isMounted(c, a.Path) {
 			if !c.Check {
-				return nil, HandBack("it is to be mounted")
+				return nil, native.HandBack("it is to be mounted")
 			}
 			changed = true
 		} else if changed && !c.Check {
-			return nil, HandBack("it is to be remounted")
+			return nil, native.HandBack("it is to be remounted")
 		}
 	case "absent", "unmounted":
 		if changed && !c.Check {
-			return nil, HandBack("it is to be unmounted")
+			return nil, native.HandBack("it is to be unmounted")
 		}
 	}
 	res.Set("changed", changed)
@@ -127,11 +128,11 @@ func posixMount(ctx context.Context, c *Call, a *mountArgs) (Result, error) {
 	}
 	f, err := os.OpenFile(c.AbsPath(m.file), os.O_WRONLY|os.O_TRUNC, 0)
 	if err != nil {
-		return nil, Raise(AsOSError(err, m.file, false).Error())
+		return nil, native.Raise(native.AsOSError(err, m.file, false).Error())
 	}
 	defer f.Close()
 	if _, err := f.WriteString(m.out.String()); err != nil {
-		return nil, Raise(AsOSError(err, "", false).Error())
+		return nil, native.Raise(native.AsOSError(err, "", false).Error())
 	}
 	return res, nil
 }
@@ -139,17 +140,17 @@ func posixMount(ctx context.Context, c *Call, a *mountArgs) (Result, error) {
 func (m *fstabRun) read() (string, error) {
 	text, err := m.ReadPlain(m.file)
 	if err != nil {
-		return "", HandBack("reading fstab: %v", err)
+		return "", native.HandBack("reading fstab: %v", err)
 	}
 	return text, nil
 }
 
 // isMounted reports whether something is mounted on a directory.
-func isMounted(c *Call, path string) bool {
+func isMounted(c *native.Call, path string) bool {
 	var st, up syscall.Stat_t
 	p := c.AbsPath(path)
 	if syscall.Lstat(p, &st) == nil && st.Mode&syscall.S_IFMT != syscall.S_IFLNK &&
-		syscall.Lstat(Realpath(p+"/.."), &up) == nil && (st.Dev != up.Dev || st.Ino == up.Ino) {
+		syscall.Lstat(native.Realpath(p+"/.."), &up) == nil && (st.Dev != up.Dev || st.Ino == up.Ino) {
 		return true
 	}
 	b, err := os.ReadFile("/proc/self/mountinfo")
@@ -191,7 +192,7 @@ func (m *fstabRun) set(text string) (bool, error) {
 			continue
 		}
 		if strings.Contains(bare, "#") {
-			return false, HandBack("a line of fstab has a comment in it") // versions of the collection differ
+			return false, native.HandBack("a line of fstab has a comment in it") // versions of the collection differ
 		}
 		f := py.Words(line)
 		if len(f) < 4 || len(f) > 6 || m.other(f) {

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"volant/hostagent/hostenv"
+	"volant/hostagent/modules/native"
 	"volant/internal/argspec"
 	"volant/internal/lazyregexp"
 	"volant/internal/py"
@@ -29,7 +30,7 @@ func sysctlRules(s *argspec.Spec) {
 
 // sysctlRun is one setting of the kernel.
 type sysctlRun struct {
-	*Call
+	*native.Call
 	ctx   context.Context
 	a     *sysctlArgs
 	bin   string
@@ -43,12 +44,12 @@ type sysctlRun struct {
 var sysctlC = []string{"LANG=C", "LC_ALL=C", "LC_MESSAGES=C"}
 
 // posixSysctl is ansible.posix.sysctl.
-func posixSysctl(ctx context.Context, c *Call, a *sysctlArgs) (Result, error) {
+func posixSysctl(ctx context.Context, c *native.Call, a *sysctlArgs) (native.Result, error) {
 	switch {
 	case a.Name == "":
-		return nil, Fail("name cannot be blank")
+		return nil, native.Fail("name cannot be blank")
 	case a.State == "present" && a.Value != nil && *a.Value == "":
-		return nil, Fail("value cannot be blank")
+		return nil, native.Fail("value cannot be blank")
 	}
 	s := &sysctlRun{Call: c, ctx: ctx, a: a, file: map[string]string{}}
 	var err error
@@ -58,7 +59,7 @@ func posixSysctl(ctx context.Context, c *Call, a *sysctlArgs) (Result, error) {
 	a.Name = py.Strip(a.Name)
 	s.value = sysctlValue(a.Value)
 	if strings.ContainsAny(a.Name, "'\"\\ \t\n$~") || strings.ContainsAny(s.value, "'\"\\$~") {
-		return nil, HandBack("a setting that needs quoting")
+		return nil, native.HandBack("a setting that needs quoting")
 	}
 	if err := s.current(); err != nil {
 		return nil, err
@@ -103,9 +104,9 @@ func (s *sysctlRun) current() error {
 			return nil
 		}
 	}
-	r, err := s.Run(s.ctx, &Command{Argv: []string{s.bin, "-e", "-n", s.a.Name}, Env: sysctlC, Reads: true})
+	r, err := s.Run(s.ctx, &native.Command{Argv: []string{s.bin, "-e", "-n", s.a.Name}, Env: sysctlC, Reads: true})
 	if err != nil {
-		return CommandFailed(err, []string{s.bin})
+		return native.CommandFailed(err, []string{s.bin})
 	}
 	if r.RC == 0 {
 		text := string(r.Stdout)
@@ -115,15 +116,15 @@ func (s *sysctlRun) current() error {
 }
 
 func (s *sysctlRun) read() error {
-	if !IsFile(s.AbsPath(s.a.File)) {
+	if !native.IsFile(s.AbsPath(s.a.File)) {
 		return nil
 	}
 	text, err := s.ReadPlain(s.a.File)
 	switch {
-	case IsHandBack(err):
+	case native.IsHandBack(err):
 		return err
 	case err != nil:
-		return Fail("Failed to open " + s.a.File + ": " + AsOSError(err, s.a.File, false).Error())
+		return native.Fail("Failed to open " + s.a.File + ": " + native.AsOSError(err, s.a.File, false).Error())
 	}
 	for line := range strings.Lines(text) {
 		line = py.Strip(line)
@@ -171,12 +172,12 @@ func (s *sysctlRun) act(changed, write, set bool) error {
 		if s.a.Ignore {
 			words = append(words, "-e")
 		}
-		r, err := s.Run(s.ctx, &Command{Argv: append(words, "-w", s.a.Name+"="+v), Env: sysctlC})
+		r, err := s.Run(s.ctx, &native.Command{Argv: append(words, "-w", s.a.Name+"="+v), Env: sysctlC})
 		if err != nil {
-			return CommandFailed(err, words)
+			return native.CommandFailed(err, words)
 		}
 		if r.RC != 0 || sysctlError.Match(r.Stderr) {
-			return Fail("setting " + s.a.Name + " failed: " + string(r.Stdout) + string(r.Stderr))
+			return native.Fail("setting " + s.a.Name + " failed: " + string(r.Stdout) + string(r.Stderr))
 		}
 	}
 	if write {
@@ -191,12 +192,12 @@ func (s *sysctlRun) act(changed, write, set bool) error {
 	if s.a.Ignore {
 		words = []string{s.bin, "-e", "-p", s.a.File}
 	}
-	r, err := s.Run(s.ctx, &Command{Argv: words, Env: sysctlC})
+	r, err := s.Run(s.ctx, &native.Command{Argv: words, Env: sysctlC})
 	if err != nil {
-		return CommandFailed(err, words)
+		return native.CommandFailed(err, words)
 	}
 	if r.RC != 0 || sysctlError.Match(r.Stderr) {
-		return Fail("Failed to reload sysctl: " + string(r.Stdout) + string(r.Stderr))
+		return native.Fail("Failed to reload sysctl: " + string(r.Stdout) + string(r.Stderr))
 	}
 	return nil
 }
@@ -231,13 +232,13 @@ func (s *sysctlRun) write() error {
 	if !seen[s.a.Name] && s.a.State == "present" {
 		out.WriteString(s.a.Name + "=" + s.value + "\n")
 	}
-	real := Realpath(s.AbsPath(s.a.File))
-	return s.Put(&Placement{
+	real := native.Realpath(s.AbsPath(s.a.File))
+	return s.Put(&native.Placement{
 		Content: []byte(out.String()), Dest: real,
 		Temp: func() (*os.File, error) {
-			f, err := TempFileIn(filepath.Dir(real), ".ansible_m_sysctl_", ".conf")
+			f, err := native.TempFileIn(filepath.Dir(real), ".ansible_m_sysctl_", ".conf")
 			if err != nil {
-				return nil, Raise(AsOSError(err, filepath.Dir(real)+"/.ansible_m_sysctl_"+RandomName()+".conf", false).Error())
+				return nil, native.Raise(native.AsOSError(err, filepath.Dir(real)+"/.ansible_m_sysctl_"+native.RandomName()+".conf", false).Error())
 			}
 			return f, nil
 		},
@@ -247,5 +248,5 @@ func (s *sysctlRun) write() error {
 
 // failedWrite is how modules of ansible.posix end whose temporary file cannot be written.
 func failedWrite(err error, tmp string) error {
-	return Fail("Failed to write to file " + tmp + ": " + AsOSError(err, "", false).Error())
+	return native.Fail("Failed to write to file " + tmp + ": " + native.AsOSError(err, "", false).Error())
 }

@@ -6,6 +6,8 @@ import (
 	"strings"
 	"testing"
 
+	"volant/hostagent/modules/native"
+	"volant/hostagent/modules/sandbox"
 	"volant/hostagent/python/coretest"
 	"volant/internal/py/value"
 	"volant/internal/testneed"
@@ -17,7 +19,7 @@ func posix(t *testing.T, d *differ) *differ {
 	t.Helper()
 	root := ""
 	for _, dir := range []string{os.Getenv("VOLANT_TEST_COLLECTIONS"), filepath.Dir(d.core.Path)} {
-		if p := filepath.Join(dir, "ansible_collections/ansible/posix/plugins"); dir != "" && Exists(p) {
+		if p := filepath.Join(dir, "ansible_collections/ansible/posix/plugins"); dir != "" && native.Exists(p) {
 			root = p
 			break
 		}
@@ -80,7 +82,7 @@ func TestPosixSysctlIsThePythonModule(t *testing.T) {
 		{name: "set what cannot be", args: arg("name", "kernel.ostype", "value", "Unix", "sysctl_set", true), setup: f},
 		{name: "set nothing there", args: arg("name", "no.such.thing", "value", "1", "sysctl_set", true)},
 		{name: "through a link", args: arg("name", "vm.x", "value", "1", "sysctl_file", "@D/l"), setup: all(f, symlink("l", "s.conf"))},
-		{name: "own file of the system", args: value.DictOf("name", "vm.x", "value", "1", "reload", false), setup: Shell("rm -f /etc/sysctl.conf")},
+		{name: "own file of the system", args: value.DictOf("name", "vm.x", "value", "1", "reload", false), setup: sandbox.Shell("rm -f /etc/sysctl.conf")},
 		{name: "keeps owner", args: arg("name", "vm.x", "value", "1"), setup: all(f, chown("s.conf", 7, 8))},
 		{name: "slash", args: arg("name", "vm/swappiness", "value", "60"), setup: f},
 		{name: "quotes", args: arg("name", "vm.x", "value", "a'b"), setup: f, handBack: true},
@@ -138,11 +140,11 @@ func TestPosixAuthorizedKeyIsThePythonModule(t *testing.T) {
 		one = "ssh-ed25519 AAAAone one@here"
 		two = "ssh-rsa AAAAtwo two words"
 	)
-	u := Shell("useradd -m someone")
+	u := sandbox.Shell("useradd -m someone")
 	file := func(text string) func(*testing.T, string) {
-		return all(u, Shell("mkdir -m 700 /home/someone/.ssh"), func(t *testing.T, _ string) {
+		return all(u, sandbox.Shell("mkdir -m 700 /home/someone/.ssh"), func(t *testing.T, _ string) {
 			must(t, os.WriteFile("/home/someone/.ssh/authorized_keys", []byte(text), 0o600))
-		}, Shell("chown -R someone:someone /home/someone/.ssh"))
+		}, sandbox.Shell("chown -R someone:someone /home/someone/.ssh"))
 	}
 	mixed := file("# mine\n" + one + "\n\n" + `from="10.0.0.1,10.0.0.2",no-pty ` + two + "\nnot a key\n")
 	arg := func(kv ...any) *value.Dict {

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"volant/hostagent/modules/native"
 	"volant/hostagent/python/coretest"
 	"volant/internal/argspec"
 	"volant/internal/filemode"
@@ -58,7 +59,7 @@ func ours(kind, a, b string) any {
 		}
 		return float64(m)
 	case "octal":
-		if n, ok := Octal(a); ok {
+		if n, ok := native.Octal(a); ok {
 			return float64(n)
 		}
 		return "ValueError"

@@ -8,6 +8,7 @@ import (
 	"os"
 	"strings"
 
+	"volant/hostagent/modules/native"
 	"volant/hostagent/proc"
 	"volant/internal/lazyregexp"
 	"volant/internal/py/value"
@@ -16,7 +17,7 @@ import (
 // rawModule runs a command line with a shell and nothing else: no arguments
 // are checked, and the result has only rc, stdout and stderr. An argument other
 // than these is a staged file: its path replaces its name in the line.
-func rawModule(ctx context.Context, env *Env, args *value.Dict) (Result, error) {
+func rawModule(ctx context.Context, env *native.Env, args *value.Dict) (native.Result, error) {
 	return RunRaw(ctx, env, args, proc.Launch{Login: env.Environ})
 }
 
@@ -25,7 +26,7 @@ var chdirPrefix = lazyregexp.New(`^cd (?:[^\s'"]|'[^']*'|"'")+ && `)
 
 // RunRaw is rawModule with the task's environment apart from the login's. A shell in launch replaces
 // the argument executable.
-func RunRaw(ctx context.Context, env *Env, args *value.Dict, launch proc.Launch) (Result, error) {
+func RunRaw(ctx context.Context, env *native.Env, args *value.Dict, launch proc.Launch) (native.Result, error) {
 	line, _ := args.Str("_raw_params")
 	shell, _ := args.Str("executable")
 	for k, v := range args.All() {
@@ -43,8 +44,8 @@ func RunRaw(ctx context.Context, env *Env, args *value.Dict, launch proc.Launch)
 	launch.Shell = cmp.Or(launch.Shell, shell)
 	chdir := chdirPrefix.FindString(line)
 	argv, environ, input := launch.Command(chdir, line[len(chdir):])
-	r, err := env.Run(ctx, &Command{Argv: argv, Env: environ, Bare: true, Stdin: input, Live: true})
-	var oe *OSError
+	r, err := env.Run(ctx, &native.Command{Argv: argv, Env: environ, Bare: true, Stdin: input, Live: true})
+	var oe *native.OSError
 	if errors.As(err, &oe) {
 		return value.DictOf("rc", int64(127), "stdout", "", "stderr", "/bin/sh: 1: "+argv[0]+": "+shellWords(oe)+"\n"), nil
 	}
@@ -52,7 +53,7 @@ func RunRaw(ctx context.Context, env *Env, args *value.Dict, launch proc.Launch)
 		return nil, err
 	}
 	if env.Truncated {
-		return nil, ErrTooLarge
+		return nil, native.ErrTooLarge
 	}
 	if r.RC < 0 {
 		r.RC = 128 - r.RC // as the shell between would say
@@ -60,7 +61,7 @@ func RunRaw(ctx context.Context, env *Env, args *value.Dict, launch proc.Launch)
 	return value.DictOf("rc", int64(r.RC), "stdout", string(r.Stdout), "stderr", string(r.Stderr)), nil
 }
 
-func shellWords(e *OSError) string {
+func shellWords(e *native.OSError) string {
 	if e.Errno == 2 {
 		return "not found"
 	}

@@ -5,6 +5,7 @@ import (
 	"path/filepath"
 	"testing"
 
+	"volant/hostagent/modules/native"
 	"volant/internal/py/value"
 )
 
@@ -19,7 +20,7 @@ func TestScriptRunsWhileStagedFileIsOpenForWriting(t *testing.T) {
 	if _, err := staged.WriteString("#!/bin/sh\necho ran\n"); err != nil {
 		t.Fatal(err)
 	}
-	env := &Env{Umask: -1, Tmpdir: func() string { return dir }}
+	env := &native.Env{Umask: -1, Tmpdir: func() string { return dir }}
 	got, err := rawModule(t.Context(), env, value.DictOf("_raw_params", "SCRIPT", "SCRIPT", staged.Name()))
 	if err != nil {
 		t.Fatal(err)

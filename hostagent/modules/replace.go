@@ -6,6 +6,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
+	"volant/hostagent/modules/native"
 	"volant/internal/py/pyregexp"
 	"volant/internal/py/value"
 )
@@ -19,12 +20,12 @@ type replaceArgs struct {
 	Backup   bool    `arg:"backup,default=no"`
 	Validate *string `arg:"validate"`
 	Encoding string  `arg:"encoding,default=utf-8"`
-	FileCommon
+	native.FileCommon
 }
 
 // replacement is one run of replace.
 type replacement struct {
-	*Call
+	*native.Call
 	a       *replaceArgs
 	pattern string // of the section that before and after frame; empty: the whole
 	section *pyregexp.Regexp
@@ -32,27 +33,27 @@ type replacement struct {
 	with    *pyregexp.Replacement
 }
 
-func replaceModule(ctx context.Context, c *Call, a *replaceArgs) (Result, error) {
+func replaceModule(ctx context.Context, c *native.Call, a *replaceArgs) (native.Result, error) {
 	r := &replacement{Call: c, a: a}
 	format, err := r.prepare()
 	if err != nil {
 		return nil, err
 	}
-	if IsDir(c.AbsPath(a.Path)) {
-		return nil, Fail("Path "+a.Path+" is a directory !", "rc", int64(256))
+	if native.IsDir(c.AbsPath(a.Path)) {
+		return nil, native.Fail("Path "+a.Path+" is a directory !", "rc", int64(256))
 	}
-	if !Exists(c.AbsPath(a.Path)) {
-		return nil, Fail("Path "+a.Path+" does not exist !", "rc", int64(257))
+	if !native.Exists(c.AbsPath(a.Path)) {
+		return nil, native.Fail("Path "+a.Path+" does not exist !", "rc", int64(257))
 	}
 	b, err := c.ReadEdited(a.Path)
-	if h, ok := err.(*HandBackError); ok { //nolint:errorlint // made right there
+	if h, ok := err.(*native.HandBackError); ok { //nolint:errorlint // made right there
 		return nil, h
 	}
 	if err != nil {
-		return nil, Raise("Unable to read the contents of "+value.Repr(a.Path)+".", AsOSError(err, a.Path, false).Error())
+		return nil, native.Raise("Unable to read the contents of "+value.Repr(a.Path)+".", native.AsOSError(err, a.Path, false).Error())
 	}
 	if !utf8.Valid(b) {
-		return nil, HandBack("the file is not UTF-8")
+		return nil, native.HandBack("the file is not UTF-8")
 	}
 	text := string(b)
 	res := value.DictOf("rc", int64(0))
@@ -60,7 +61,7 @@ func replaceModule(ctx context.Context, c *Call, a *replaceArgs) (Result, error)
 	if r.section != nil {
 		m, err := r.section.Search(text)
 		if err != nil {
-			return nil, HandBack("regular expression: %v", err)
+			return nil, native.HandBack("regular expression: %v", err)
 		}
 		if m == nil {
 			res.Set("msg", "Pattern for before/after params did not match the given file: "+r.pattern)
@@ -69,7 +70,7 @@ func replaceModule(ctx context.Context, c *Call, a *replaceArgs) (Result, error)
 		}
 		n, _ := r.section.GroupIndex("subsection")
 		if from, to = m.Span(n); from < 0 {
-			return nil, HandBack("the section took no part in the match")
+			return nil, native.HandBack("the section took no part in the match")
 		}
 	}
 	fresh, count, err := r.substitute(text[from:to])
@@ -91,7 +92,7 @@ func replaceModule(ctx context.Context, c *Call, a *replaceArgs) (Result, error)
 				}
 				res.Set("backup_file", backup)
 			}
-			if err := c.Install(ctx, &Edited{[]byte(fresh), a.Path, a.Validate, format, a.Unsafe}); err != nil {
+			if err := c.Install(ctx, &native.Edited{Content: []byte(fresh), Path: a.Path, Validate: a.Validate, Format: format, Unsafe: a.Unsafe}); err != nil {
 				return nil, err
 			}
 		}
@@ -109,12 +110,12 @@ func replaceModule(ctx context.Context, c *Call, a *replaceArgs) (Result, error)
 func (r *replacement) prepare() (func(string) string, error) {
 	a := r.a
 	switch {
-	case SELinuxOn():
-		return nil, HandBack("SELinux is on")
+	case native.SELinuxOn():
+		return nil, native.HandBack("SELinux is on")
 	case a.Path == "" || strings.IndexByte(a.Path, 0) >= 0:
-		return nil, HandBack("an unusual path")
+		return nil, native.HandBack("an unusual path")
 	case a.Encoding != "utf-8":
-		return nil, HandBack("an encoding of its own")
+		return nil, native.HandBack("an encoding of its own")
 	}
 	if err := usableMode(a.Mode); err != nil {
 		return nil, err
@@ -131,14 +132,14 @@ func (r *replacement) prepare() (func(string) string, error) {
 	var err error
 	if r.pattern != "" {
 		if r.section, err = pyregexp.Compile(r.pattern, pyregexp.DotAll); err != nil {
-			return nil, HandBack("regular expression: %v", err)
+			return nil, native.HandBack("regular expression: %v", err)
 		}
 	}
 	if r.regexp, err = pyregexp.Compile(a.Regexp, pyregexp.MultiLine); err != nil {
-		return nil, HandBack("regular expression: %v", err)
+		return nil, native.HandBack("regular expression: %v", err)
 	}
 	if r.with, err = r.regexp.Template(a.Replace); err != nil {
-		return nil, HandBack("replace: %v", err)
+		return nil, native.HandBack("replace: %v", err)
 	}
 	return validateFormat(a.Validate)
 }
@@ -147,7 +148,7 @@ func (r *replacement) prepare() (func(string) string, error) {
 func (r *replacement) substitute(s string) (string, int, error) {
 	matches, err := r.regexp.All(s, 0)
 	if err != nil {
-		return "", 0, HandBack("regular expression: %v", err)
+		return "", 0, native.HandBack("regular expression: %v", err)
 	}
 	var b strings.Builder
 	at := 0

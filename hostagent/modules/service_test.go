@@ -4,6 +4,7 @@ import (
 	"os"
 	"testing"
 
+	"volant/hostagent/modules/sandbox"
 	"volant/internal/py/value"
 )
 
@@ -57,8 +58,8 @@ esac
 func TestServiceIsThePythonModule(t *testing.T) {
 	d := systemWide(t)
 	d.noDiff = true
-	setup := Shell(initScripts)
-	on := Shell(initScripts + enabledScripts)
+	setup := sandbox.Shell(initScripts)
+	on := sandbox.Shell(initScripts + enabledScripts)
 	type kv = []any
 	cases := func(setup, on func(*testing.T, string), more ...diffCase) []diffCase {
 		var out []diffCase
@@ -112,20 +113,20 @@ func TestServiceIsThePythonModule(t *testing.T) {
 			diffCase{name: "fails to reload", args: value.DictOf("name", "fails", "state", "reloaded"), setup: on},
 			diffCase{name: "quoting", args: value.DictOf("name", "a b", "state", "started"), setup: setup, handBack: true},
 			diffCase{name: "arguments without end", args: value.DictOf("name", "web", "state", "started", "args", `"`), setup: setup, handBack: true},
-			diffCase{name: "not executable", args: value.DictOf("name", "web", "state", "started"), setup: all(setup, Shell("chmod 644 /etc/init.d/web"))},
+			diffCase{name: "not executable", args: value.DictOf("name", "web", "state", "started"), setup: all(setup, sandbox.Shell("chmod 644 /etc/init.d/web"))},
 			diffCase{name: "nothing", args: value.DictOf("name", "web"), setup: setup},
 			diffCase{name: "no name", args: value.DictOf("state", "started")},
-			diffCase{name: "stopping links", args: value.DictOf("name", "web", "enabled", true), setup: all(setup, Shell("for l in 2 3 4 5; do ln -s ../init.d/web /etc/rc$l.d/K01web; done"))},
-			diffCase{name: "upstart", args: value.DictOf("name", "web", "state", "started"), setup: all(setup, Shell("printf '#!/bin/sh\n' >/usr/local/bin/initctl; chmod 755 /usr/local/bin/initctl")), handBack: true},
+			diffCase{name: "stopping links", args: value.DictOf("name", "web", "enabled", true), setup: all(setup, sandbox.Shell("for l in 2 3 4 5; do ln -s ../init.d/web /etc/rc$l.d/K01web; done"))},
+			diffCase{name: "upstart", args: value.DictOf("name", "web", "state", "started"), setup: all(setup, sandbox.Shell("printf '#!/bin/sh\n' >/usr/local/bin/initctl; chmod 755 /usr/local/bin/initctl")), handBack: true},
 		))
 	})
 	t.Run("chkconfig", func(t *testing.T) {
 		hostTools(t, map[string]string{"/usr/sbin/update-rc.d": "", "/usr/sbin/service": "", "/usr/sbin/chkconfig": chkconfigTool})
-		known := Shell(": >/var/lib/known-web; : >/var/lib/known-fails; : >/var/lib/known-sorry; : >/var/lib/known-odd")
+		known := sandbox.Shell(": >/var/lib/known-web; : >/var/lib/known-fails; : >/var/lib/known-sorry; : >/var/lib/known-odd")
 		d.test(t, "service", cases(all(setup, known), all(on, known),
 			diffCase{name: "unknown to it", args: value.DictOf("name", "dead", "enabled", true), setup: setup, handBackCheck: true},
 			diffCase{name: "fails aloud", args: value.DictOf("name", "sorry", "enabled", true), setup: all(setup, known)},
-			diffCase{name: "not supported", args: value.DictOf("name", "odd", "enabled", true), setup: all(setup, known, Shell("cp /etc/init.d/web /etc/init.d/odd"))},
+			diffCase{name: "not supported", args: value.DictOf("name", "odd", "enabled", true), setup: all(setup, known, sandbox.Shell("cp /etc/init.d/web /etc/init.d/odd"))},
 		))
 	})
 	t.Run("insserv", func(t *testing.T) {
@@ -134,13 +135,13 @@ func TestServiceIsThePythonModule(t *testing.T) {
 	})
 	t.Run("openrc", func(t *testing.T) {
 		hostTools(t, map[string]string{"/usr/sbin/rc-service": rcServiceTool, "/usr/sbin/rc-update": rcUpdateTool})
-		off := Shell("echo down >/var/lib/rc-web; echo down >/var/lib/rc-fails; : >/var/lib/level-boot-web")
-		on := Shell("echo up >/var/lib/rc-web; : >/var/lib/level-default-web")
+		off := sandbox.Shell("echo down >/var/lib/rc-web; echo down >/var/lib/rc-fails; : >/var/lib/level-boot-web")
+		on := sandbox.Shell("echo up >/var/lib/rc-web; : >/var/lib/level-default-web")
 		d.test(t, "service", cases(off, on,
-			diffCase{name: "crashed", args: value.DictOf("name", "web", "state", "started"), setup: all(off, Shell("echo crashed >/var/lib/rc-web"))},
+			diffCase{name: "crashed", args: value.DictOf("name", "web", "state", "started"), setup: all(off, sandbox.Shell("echo crashed >/var/lib/rc-web"))},
 			diffCase{name: "another runlevel", args: value.DictOf("name", "web", "enabled", true, "runlevel", "boot"), setup: on},
 			diffCase{name: "another runlevel, off", args: value.DictOf("name", "web", "enabled", false, "runlevel", "boot"), setup: off},
-			diffCase{name: "odd lines", args: value.DictOf("name", "fails", "enabled", false), setup: all(off, Shell(": >/var/lib/odd-show")), handBack: true},
+			diffCase{name: "odd lines", args: value.DictOf("name", "fails", "enabled", false), setup: all(off, sandbox.Shell(": >/var/lib/odd-show")), handBack: true},
 		))
 	})
 	t.Run("openrc without rc-update", func(t *testing.T) {
@@ -149,18 +150,18 @@ func TestServiceIsThePythonModule(t *testing.T) {
 	})
 	t.Run("systemd", func(t *testing.T) {
 		hostTools(t, map[string]string{"/usr/bin/systemctl": unitTool})
-		Tmpfs(t, "/run")
+		sandbox.Tmpfs(t, "/run")
 		must(t, os.MkdirAll("/run/systemd/system", 0o755))
-		units := Shell("for u in web fails broken busy quiet; do echo ActiveState=inactive >/var/lib/unit-$u; echo disabled >/var/lib/enabled-$u; done; echo >/var/lib/unit-mute; rm /var/lib/enabled-fails")
-		d.test(t, "service", cases(units, all(units, Shell("echo ActiveState=active >/var/lib/unit-web; echo enabled >/var/lib/enabled-web")),
-			diffCase{name: "failed", args: value.DictOf("name", "web", "state", "started"), setup: all(units, Shell("echo ActiveState=failed >/var/lib/unit-web"))},
+		units := sandbox.Shell("for u in web fails broken busy quiet; do echo ActiveState=inactive >/var/lib/unit-$u; echo disabled >/var/lib/enabled-$u; done; echo >/var/lib/unit-mute; rm /var/lib/enabled-fails")
+		d.test(t, "service", cases(units, all(units, sandbox.Shell("echo ActiveState=active >/var/lib/unit-web; echo enabled >/var/lib/enabled-web")),
+			diffCase{name: "failed", args: value.DictOf("name", "web", "state", "started"), setup: all(units, sandbox.Shell("echo ActiveState=failed >/var/lib/unit-web"))},
 			diffCase{name: "refused", args: value.DictOf("name", "refused", "state", "started"), setup: units},
 			diffCase{name: "mute", args: value.DictOf("name", "mute", "state", "started"), setup: units},
 			diffCase{name: "broken", args: value.DictOf("name", "broken", "state", "started"), setup: units},
 			diffCase{name: "broken both ways", args: value.DictOf("name", "broken", "state", "restarted"), setup: units},
 			diffCase{name: "busy", args: value.DictOf("name", "busy", "state", "started"), setup: units},
 			diffCase{name: "quiet", args: value.DictOf("name", "quiet", "enabled", true), setup: units},
-			diffCase{name: "a script's links", args: value.DictOf("name", "web", "enabled", true), setup: all(units, on, Shell("rm /var/lib/enabled-web"))},
+			diffCase{name: "a script's links", args: value.DictOf("name", "web", "enabled", true), setup: all(units, on, sandbox.Shell("rm /var/lib/enabled-web"))},
 		))
 	})
 }

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"volant/hostagent/facts"
+	"volant/hostagent/modules/native"
 	"volant/internal/argspec"
 	"volant/internal/mounts"
 	"volant/internal/py/value"
@@ -19,10 +20,10 @@ type setupArgs struct {
 }
 
 // setup gathers facts; package facts says what it leaves to Python.
-func setup(ctx context.Context, c *Call, a *setupArgs) (Result, error) {
+func setup(ctx context.Context, c *native.Call, a *setupArgs) (native.Result, error) {
 	// Facts ask every mounted file system for its size.
 	if len(mounts.Current()) > 0 && (c.ReadOnly || facts.Blocked() && !c.NoPython) {
-		return nil, HandBack("a file system may not answer")
+		return nil, native.HandBack("a file system may not answer")
 	}
 	out, err := facts.Collect(ctx,
 		&facts.Host{Environ: c.Environ, Python: c.Python, Now: c.Now, Cache: c.Cache, NoCache: c.NoFastPaths, Run: c.FactScript},
@@ -30,7 +31,7 @@ func setup(ctx context.Context, c *Call, a *setupArgs) (Result, error) {
 	var back *facts.HandBack
 	switch {
 	case errors.As(err, &back):
-		return nil, HandBack("%s", back.Reason)
+		return nil, native.HandBack("%s", back.Reason)
 	case err != nil:
 		return nil, err
 	}

@@ -7,6 +7,7 @@ import (
 	"os"
 	"syscall"
 
+	"volant/hostagent/modules/native"
 	"volant/internal/py/value"
 )
 
@@ -18,16 +19,16 @@ type slurpArgs struct {
 // Python module and the bounds of its output.
 const maxSlurp = 48 << 20
 
-func slurp(_ context.Context, c *Call, a *slurpArgs) (Result, error) {
+func slurp(_ context.Context, c *native.Call, a *slurpArgs) (native.Result, error) {
 	if err := c.OnlyPlain(a.Src); err != nil {
 		return nil, err
 	}
 	b, err := readAll(c.AbsPath(a.Src))
-	if h, ok := err.(*HandBackError); ok { //nolint:errorlint // made right here
+	if h, ok := err.(*native.HandBackError); ok { //nolint:errorlint // made right here
 		return nil, h
 	}
 	if err != nil {
-		e := AsOSError(err, a.Src, false)
+		e := native.AsOSError(err, a.Src, false)
 		msg := "Unable to slurp file: {source}" // as the module has it
 		switch e.Errno {
 		case syscall.ENOENT:
@@ -37,7 +38,7 @@ func slurp(_ context.Context, c *Call, a *slurpArgs) (Result, error) {
 		case syscall.EISDIR:
 			msg = "Source is a directory and must be a file: " + a.Src
 		}
-		return nil, FailBecause(e, msg)
+		return nil, native.FailBecause(e, msg)
 	}
 	return value.DictOf("content", base64.StdEncoding.EncodeToString(b), "source", a.Src, "encoding", "base64"), nil
 }
@@ -57,7 +58,7 @@ func readAll(path string) ([]byte, error) {
 	}
 	b, err := io.ReadAll(io.LimitReader(f, maxSlurp+1))
 	if err == nil && len(b) > maxSlurp {
-		return nil, HandBack("the file is larger than %d bytes", maxSlurp)
+		return nil, native.HandBack("the file is larger than %d bytes", maxSlurp)
 	}
 	return b, err
 }

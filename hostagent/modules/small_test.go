@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"volant/hostagent/modules/sandbox"
 	"volant/internal/py/value"
 )
 
@@ -31,7 +32,7 @@ func TestGetentIsThePythonModule(t *testing.T) {
 }
 
 func TestGroupIsThePythonModule(t *testing.T) {
-	g := Shell("groupadd -g 7001 made")
+	g := sandbox.Shell("groupadd -g 7001 made")
 	systemWide(t).test(t, "group", []diffCase{
 		{name: "new", args: value.DictOf("name", "fresh")},
 		{name: "new with number", args: value.DictOf("name", "fresh", "gid", int64(7002))},
@@ -43,8 +44,8 @@ func TestGroupIsThePythonModule(t *testing.T) {
 		{name: "number changes to shared", args: value.DictOf("name", "made", "gid", int64(1), "non_unique", true), setup: g},
 		{name: "number changes to taken", args: value.DictOf("name", "made", "gid", int64(1)), setup: g},
 		{name: "removed", args: value.DictOf("name", "made", "state", "absent"), setup: g},
-		{name: "removed by force", args: value.DictOf("name", "made", "state", "absent", "force", true), setup: all(g, Shell("useradd -g made maker"))},
-		{name: "still needed", args: value.DictOf("name", "made", "state", "absent"), setup: all(g, Shell("useradd -g made maker"))},
+		{name: "removed by force", args: value.DictOf("name", "made", "state", "absent", "force", true), setup: all(g, sandbox.Shell("useradd -g made maker"))},
+		{name: "still needed", args: value.DictOf("name", "made", "state", "absent"), setup: all(g, sandbox.Shell("useradd -g made maker"))},
 		{name: "bad name", args: value.DictOf("name", "a:b")},
 		{name: "local", args: value.DictOf("name", "made", "local", true), handBack: true},
 		{name: "there", args: value.DictOf("name", "daemon")},

@@ -10,6 +10,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"volant/hostagent/modules/native"
 	"volant/internal/py/value"
 )
 
@@ -22,7 +23,7 @@ type statArgs struct {
 	Algorithm  string `arg:"checksum_algorithm,default=sha1,choices=md5|sha1|sha224|sha256|sha384|sha512,alias=checksum|checksum_algo"`
 }
 
-func statModule(ctx context.Context, c *Call, a *statArgs) (Result, error) {
+func statModule(ctx context.Context, c *native.Call, a *statArgs) (native.Result, error) {
 	path := c.AbsPath(a.Path)
 	var st syscall.Stat_t
 	var err error
@@ -35,8 +36,8 @@ func statModule(ctx context.Context, c *Call, a *statArgs) (Result, error) {
 		return value.DictOf("changed", false, "stat", value.DictOf("exists", false)), nil
 	}
 	if err != nil {
-		e := AsOSError(err, a.Path, true)
-		return nil, FailBecause(e, value.Strerror(e.Errno))
+		e := native.AsOSError(err, a.Path, true)
+		return nil, native.FailBecause(e, value.Strerror(e.Errno))
 	}
 	out := statDict(a.Path, &st)
 	readable := syscall.Access(path, unix.R_OK) == nil
@@ -44,29 +45,29 @@ func statModule(ctx context.Context, c *Call, a *statArgs) (Result, error) {
 	out.Set("writeable", syscall.Access(path, unix.W_OK) == nil)
 	out.Set("executable", syscall.Access(path, unix.X_OK) == nil)
 	if st.Mode&syscall.S_IFMT == syscall.S_IFLNK {
-		out.Set("lnk_source", Realpath(path))
+		out.Set("lnk_source", native.Realpath(path))
 		target, err := os.Readlink(path)
 		if err != nil {
-			return nil, Raise(AsOSError(err, a.Path, true).Error())
+			return nil, native.Raise(native.AsOSError(err, a.Path, true).Error())
 		}
 		out.Set("lnk_target", target)
 	}
-	if n, ok := Users.Name(st.Uid); ok {
+	if n, ok := native.Users.Name(st.Uid); ok {
 		out.Set("pw_name", n)
 	}
-	if n, ok := Groups.Name(st.Gid); ok {
+	if n, ok := native.Groups.Name(st.Gid); ok {
 		out.Set("gr_name", n)
 	}
 	if a.Checksum && readable && st.Mode&syscall.S_IFMT == syscall.S_IFREG {
 		if a.Algorithm == "md5" && fipsOn() {
-			return nil, HandBack("md5 with FIPS mode on")
+			return nil, native.HandBack("md5 with FIPS mode on")
 		}
 		if err := c.OnlyPlain(path); err != nil {
 			return nil, err
 		}
-		sum, err := Digest(ctx, path, a.Algorithm)
+		sum, err := native.Digest(ctx, path, a.Algorithm)
 		if err != nil {
-			return nil, Raise(AsOSError(err, a.Path, true).Error())
+			return nil, native.Raise(native.AsOSError(err, a.Path, true).Error())
 		}
 		out.Set("checksum", sum)
 	}
@@ -86,14 +87,14 @@ func statModule(ctx context.Context, c *Call, a *statArgs) (Result, error) {
 	return value.DictOf("changed", false, "stat", out), nil
 }
 
-func addMime(ctx context.Context, c *Call, out *value.Dict, path string) {
+func addMime(ctx context.Context, c *native.Call, out *value.Dict, path string) {
 	out.Set("mimetype", "unknown")
 	out.Set("charset", "unknown")
 	file, ok := c.BinPath("file")
 	if !ok {
 		return
 	}
-	r, err := c.Run(ctx, &Command{Argv: []string{file, "--mime-type", "--mime-encoding", path}, Reads: true})
+	r, err := c.Run(ctx, &native.Command{Argv: []string{file, "--mime-type", "--mime-encoding", path}, Reads: true})
 	if err != nil || r.RC != 0 {
 		return
 	}

@@ -5,6 +5,8 @@ import (
 	"path/filepath"
 	"testing"
 
+	"volant/hostagent/modules/native"
+	"volant/hostagent/modules/sandbox"
 	"volant/internal/py/value"
 )
 
@@ -68,7 +70,7 @@ func TestSystemdDecides(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			env, calls := fakeSystemctl(t, c.show)
-			res, err := Table["systemd"](t.Context(), &Env{Name: "systemd", Environ: env, Umask: -1, Check: c.check}, c.args)
+			res, err := Table["systemd"](t.Context(), &native.Env{Name: "systemd", Environ: env, Umask: -1, Check: c.check}, c.args)
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -120,7 +122,7 @@ unit failing bad inactive disabled; unit ending loaded deactivating enabled; uni
 func TestSystemdIsThePythonModule(t *testing.T) {
 	d := newDiffer(t)
 	d.env = append(d.env, "PATH="+d.dir+"/bin:/usr/bin:/bin")
-	setup := Shell(systemctlState)
+	setup := sandbox.Shell(systemctlState)
 	var cases []diffCase
 	add := func(name string, kv ...any) {
 		cases = append(cases, diffCase{name: name, args: value.DictOf(kv...), setup: setup})
@@ -145,6 +147,6 @@ func TestSystemdIsThePythonModule(t *testing.T) {
 	add("nothing", "name", "up")
 	add("no name", "state", "started")
 	add("bad state", "name", "up", "state", "running")
-	cases = append(cases, diffCase{name: "reload fails", args: value.DictOf("daemon_reload", true), setup: all(setup, Shell(": >units/noreload"))})
+	cases = append(cases, diffCase{name: "reload fails", args: value.DictOf("daemon_reload", true), setup: all(setup, sandbox.Shell(": >units/noreload"))})
 	d.test(t, "systemd_service", cases)
 }

@@ -12,20 +12,21 @@ import (
 	"testing"
 	"time"
 
+	"volant/hostagent/modules/sandbox"
 	"volant/internal/py/value"
 )
 
 // systemWide is a differ whose cases change the machine, in a sandbox.
 func systemWide(t *testing.T, more ...string) *differ {
 	t.Helper()
-	box := New(t, more...)
+	box := sandbox.New(t, more...)
 	d := newDiffer(t)
 	d.box = box
 	return d
 }
 
 // sandboxState lists what has changed since the last call of fresh.
-func sandboxState(s *Sandbox, t *testing.T) []string {
+func sandboxState(s *sandbox.Sandbox, t *testing.T) []string {
 	t.Helper()
 	var out []string
 	for _, dir := range s.Dirs {

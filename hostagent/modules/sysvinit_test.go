@@ -5,6 +5,7 @@ import (
 	"path/filepath"
 	"testing"
 
+	"volant/hostagent/modules/sandbox"
 	"volant/internal/py/value"
 )
 
@@ -13,9 +14,9 @@ import (
 func hostTools(t *testing.T, tools map[string]string) {
 	t.Helper()
 	layers := t.TempDir()
-	Tmpfs(t, layers)
+	sandbox.Tmpfs(t, layers)
 	for _, dir := range []string{"/usr/sbin", "/usr/bin"} {
-		Mounted(t, dir, Overlay(dir, dir, filepath.Join(layers, filepath.Base(dir))))
+		sandbox.Mounted(t, dir, sandbox.Overlay(dir, dir, filepath.Join(layers, filepath.Base(dir))))
 	}
 	for path, script := range tools {
 		must(t, ignoreMissing(os.Remove(path)))
@@ -87,8 +88,8 @@ done
 func TestSysvinitIsThePythonModule(t *testing.T) {
 	d := systemWide(t)
 	d.noDiff = true
-	setup := Shell(initScripts)
-	on := Shell(initScripts + enabledScripts)
+	setup := sandbox.Shell(initScripts)
+	on := sandbox.Shell(initScripts + enabledScripts)
 	debian := []diffCase{
 		{name: "started", args: value.DictOf("name", "web", "state", "started"), setup: setup},
 		{name: "is started", args: value.DictOf("service", "web", "state", "started"), setup: on},
@@ -126,14 +127,14 @@ func TestSysvinitIsThePythonModule(t *testing.T) {
 		{name: "by pattern", args: value.DictOf("name", "web", "state", "started", "pattern", "modules.test"), setup: setup},
 		{name: "by pattern, none", args: value.DictOf("name", "web", "state", "started", "pattern", "no-such-process-anywhere"), setup: setup},
 		{name: "by path", args: value.DictOf("name", "/etc/init.d/web", "state", "started"), setup: setup},
-		{name: "not executable", args: value.DictOf("name", "web", "state", "started"), setup: all(setup, Shell("chmod 644 /etc/init.d/web"))},
-		{name: "not executable, daemonize", args: value.DictOf("name", "web", "state", "started", "daemonize", true), setup: all(setup, Shell("chmod 644 /etc/init.d/web")), handBack: true},
+		{name: "not executable", args: value.DictOf("name", "web", "state", "started"), setup: all(setup, sandbox.Shell("chmod 644 /etc/init.d/web"))},
+		{name: "not executable, daemonize", args: value.DictOf("name", "web", "state", "started", "daemonize", true), setup: all(setup, sandbox.Shell("chmod 644 /etc/init.d/web")), handBack: true},
 		{name: "missing", args: value.DictOf("name", "nosuch", "state", "started"), setup: setup},
 		{name: "quoting", args: value.DictOf("name", "we*", "state", "started"), setup: setup, handBack: true},
 		{name: "nothing", args: value.DictOf("name", "web"), setup: setup},
 		{name: "no name", args: value.DictOf("state", "started")},
 		{name: "bad state", args: value.DictOf("name", "web", "state", "running")},
-		{name: "no runlevels' directories", args: value.DictOf("name", "web", "enabled", false), setup: all(setup, Shell("rm -rf /etc/rc0.d; mkdir -p /etc/init.d/rc3.d; ln -s ../web /etc/init.d/rc3.d/S01web"))},
+		{name: "no runlevels' directories", args: value.DictOf("name", "web", "enabled", false), setup: all(setup, sandbox.Shell("rm -rf /etc/rc0.d; mkdir -p /etc/init.d/rc3.d; ln -s ../web /etc/init.d/rc3.d/S01web"))},
 	}
 	t.Run("debian", func(t *testing.T) { d.test(t, "sysvinit", debian) })
 	t.Run("red hat", func(t *testing.T) {
@@ -145,7 +146,7 @@ func TestSysvinitIsThePythonModule(t *testing.T) {
 			{name: "runlevels off", args: value.DictOf("name", "web", "enabled", false, "runlevels", value.ListOf("3", "5")), setup: on},
 			{name: "illegal", args: value.DictOf("name", "fails", "enabled", true), setup: setup},
 			{name: "started", args: value.DictOf("name", "web", "state", "started"), setup: setup},
-			{name: "not executable", args: value.DictOf("name", "web", "state", "started"), setup: all(setup, Shell("chmod 644 /etc/init.d/web"))},
+			{name: "not executable", args: value.DictOf("name", "web", "state", "started"), setup: all(setup, sandbox.Shell("chmod 644 /etc/init.d/web"))},
 		})
 	})
 	t.Run("no tools", func(t *testing.T) {

@@ -9,6 +9,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"volant/hostagent/modules/native"
 	"volant/internal/py"
 	"volant/internal/py/value"
 )
@@ -20,7 +21,7 @@ type tempfileArgs struct {
 	Suffix string  `arg:"suffix,default="`
 }
 
-func tempfile(_ context.Context, c *Call, a *tempfileArgs) (Result, error) {
+func tempfile(_ context.Context, c *native.Call, a *tempfileArgs) (native.Result, error) {
 	if c.Check {
 		return nil, c.NoCheck()
 	}
@@ -32,17 +33,17 @@ func tempfile(_ context.Context, c *Call, a *tempfileArgs) (Result, error) {
 	}
 	switch {
 	case !strings.HasPrefix(dir, "/") || strings.Contains(dir, "//") || strings.Contains(dir, "/."):
-		return nil, HandBack("an unusual directory")
+		return nil, native.HandBack("an unusual directory")
 	case strings.ContainsAny(a.Prefix+a.Suffix, "/\x00"):
-		return nil, HandBack("an unusual name")
-	case !IsDir(dir) || unix.Access(dir, unix.W_OK|unix.X_OK) != nil:
-		return nil, HandBack("the directory is not writable")
+		return nil, native.HandBack("an unusual name")
+	case !native.IsDir(dir) || unix.Access(dir, unix.W_OK|unix.X_OK) != nil:
+		return nil, native.HandBack("the directory is not writable")
 	}
 	if err := c.Act(); err != nil {
 		return nil, err
 	}
 	for range 100 {
-		path := py.Join(dir, a.Prefix+RandomName()+a.Suffix)
+		path := py.Join(dir, a.Prefix+native.RandomName()+a.Suffix)
 		var err error
 		if a.State == "file" {
 			var f *os.File
@@ -56,9 +57,9 @@ func tempfile(_ context.Context, c *Call, a *tempfileArgs) (Result, error) {
 			continue
 		}
 		if err != nil {
-			return nil, Fail(AsOSError(err, path, false).Error())
+			return nil, native.Fail(native.AsOSError(err, path, false).Error())
 		}
 		return value.DictOf("changed", true, "path", path), nil
 	}
-	return nil, HandBack("every name was taken")
+	return nil, native.HandBack("every name was taken")
 }

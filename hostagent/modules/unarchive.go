@@ -10,6 +10,7 @@ import (
 	"strings"
 	"syscall"
 
+	"volant/hostagent/modules/native"
 	"volant/internal/lazyregexp"
 	"volant/internal/py"
 	"volant/internal/py/shlex"
@@ -30,7 +31,7 @@ type unarchiveArgs struct {
 	Buffer    int64    `arg:"io_buffer_size,default=65536"`
 	Copy      bool     `arg:"copy,default=yes"`
 	Decrypt   bool     `arg:"decrypt,default=yes"`
-	FileCommon
+	native.FileCommon
 }
 
 // tarKind is a kind of archive that tar unpacks: the Python module's name for
@@ -52,7 +53,7 @@ var tarKinds = []tarKind{
 
 // tarball is an archive at work.
 type tarball struct {
-	*Call
+	*native.Call
 	ctx  context.Context
 	a    *unarchiveArgs
 	kind tarKind
@@ -64,13 +65,13 @@ type tarball struct {
 
 // unarchive is the unarchive module for archives of tar, which tar compares
 // and unpacks; zip is left to the Python module.
-func unarchive(ctx context.Context, c *Call, a *unarchiveArgs) (Result, error) {
+func unarchive(ctx context.Context, c *native.Call, a *unarchiveArgs) (native.Result, error) {
 	t := &tarball{Call: c, ctx: ctx, a: a}
 	if err := t.look(); err != nil {
 		return nil, err
 	}
 	if c.Check {
-		return nil, &Skip{"remote module (" + c.Name + ") does not support check mode when using gtar"}
+		return nil, &native.Skip{Msg: "remote module (" + c.Name + ") does not support check mode when using gtar"}
 	}
 	files, err := t.list()
 	if err != nil {
@@ -105,10 +106,10 @@ func unarchive(ctx context.Context, c *Call, a *unarchiveArgs) (Result, error) {
 func (t *tarball) look() error {
 	a := t.a
 	switch {
-	case SELinuxOn():
-		return HandBack("SELinux is on")
+	case native.SELinuxOn():
+		return native.HandBack("SELinux is on")
 	case !filepath.IsAbs(a.Dest) || filepath.Clean(a.Dest) != strings.TrimRight(a.Dest, "/") && a.Dest != "/":
-		return HandBack("an unusual dest")
+		return native.HandBack("an unusual dest")
 	}
 	if err := usableMode(a.Mode); err != nil {
 		return err
@@ -117,33 +118,33 @@ func (t *tarball) look() error {
 	err := syscall.Stat(t.AbsPath(a.Src), &st)
 	switch {
 	case err != nil && !a.RemoteSrc:
-		return Fail("Source '" + a.Src + "' failed to transfer")
+		return native.Fail("Source '" + a.Src + "' failed to transfer")
 	case err != nil && strings.Contains(a.Src, "://"):
-		return HandBack("the archive is to be downloaded")
+		return native.HandBack("the archive is to be downloaded")
 	case err != nil:
-		return Fail("Source '" + a.Src + "' does not exist")
+		return native.Fail("Source '" + a.Src + "' does not exist")
 	case syscall.Access(t.AbsPath(a.Src), 4) != nil:
-		return Fail("Source '" + a.Src + "' not readable")
+		return native.Fail("Source '" + a.Src + "' not readable")
 	}
 	t.src = filepath.Clean(t.AbsPath(a.Src))
 	switch {
 	case st.Size == 0:
-		return Fail("Invalid archive '" + t.src + "', the file is 0 bytes")
-	case !IsDir(a.Dest):
-		return Fail("Destination '" + a.Dest + "' is not a directory")
+		return native.Fail("Invalid archive '" + t.src + "', the file is 0 bytes")
+	case !native.IsDir(a.Dest):
+		return native.Fail("Destination '" + a.Dest + "' is not a directory")
 	case syscall.Access(a.Dest, 1) != nil:
-		return HandBack("dest cannot be entered")
+		return native.HandBack("dest cannot be entered")
 	}
 	f, err := os.Open(t.src)
 	if err != nil {
-		return HandBack("reading the archive: %v", err)
+		return native.HandBack("reading the archive: %v", err)
 	}
 	defer f.Close()
 	head := make([]byte, 512)
 	n, _ := io.ReadFull(f, head)
 	at := slices.IndexFunc(tarKinds, func(k tarKind) bool { return n >= k.at && bytes.HasPrefix(head[k.at:n], k.magic) })
 	if at < 0 {
-		return HandBack("no archive of tar's")
+		return native.HandBack("no archive of tar's")
 	}
 	t.kind = tarKinds[at]
 	return t.tool()
@@ -154,12 +155,12 @@ func (t *tarball) tool() error {
 	ok := false
 	if t.bin, ok = t.BinPath("gtar"); !ok {
 		if t.bin, ok = t.BinPath("tar"); !ok {
-			return HandBack("there is no tar")
+			return native.HandBack("there is no tar")
 		}
 	}
-	r, err := t.Run(t.ctx, &Command{Argv: []string{t.bin, "--version"}, Reads: true})
+	r, err := t.Run(t.ctx, &native.Command{Argv: []string{t.bin, "--version"}, Reads: true})
 	if err != nil || !bytes.HasPrefix(r.Stdout, []byte("tar")) || !bytes.Contains(r.Stdout, []byte("GNU")) {
-		return HandBack("tar is not GNU's")
+		return native.HandBack("tar is not GNU's")
 	}
 	l := t.Parsable(t.ctx)
 	t.env = []string{"LANG=" + l, "LC_ALL=" + l, "LC_MESSAGES=" + l, "LANGUAGE=" + l}
@@ -180,10 +181,10 @@ func (t *tarball) words(op string) []string {
 		w = append(append(w, "--show-transformed-names"), a.ExtraOpts...)
 	}
 	if op != "--list" {
-		if Deref(a.Owner) != "" {
+		if native.Deref(a.Owner) != "" {
 			w = append(w, "--owner="+shlex.Quote(*a.Owner))
 		}
-		if Deref(a.Group) != "" {
+		if native.Deref(a.Group) != "" {
 			w = append(w, "--group="+shlex.Quote(*a.Group))
 		}
 		if a.KeepNewer {
@@ -198,11 +199,11 @@ func (t *tarball) words(op string) []string {
 
 func (t *tarball) dest() string { return filepath.Clean(t.a.Dest) }
 
-func (t *tarball) tar(op string) (*Ran, []string, error) {
+func (t *tarball) tar(op string) (*native.Ran, []string, error) {
 	argv := t.words(op)
-	r, err := t.Run(t.ctx, &Command{Argv: argv, Dir: t.dest(), Env: t.env, Reads: op != "--extract" && len(t.a.ExtraOpts) == 0})
+	r, err := t.Run(t.ctx, &native.Command{Argv: argv, Dir: t.dest(), Env: t.env, Reads: op != "--extract" && len(t.a.ExtraOpts) == 0})
 	if err != nil {
-		return nil, nil, CommandFailed(err, argv)
+		return nil, nil, native.CommandFailed(err, argv)
 	}
 	return r, argv, nil
 }
@@ -214,7 +215,7 @@ func (t *tarball) list() ([]string, error) {
 		return nil, err
 	}
 	if r.RC != 0 || bytes.IndexByte(r.Stdout, '\\') >= 0 {
-		return nil, HandBack("tar does not list the archive plainly")
+		return nil, native.HandBack("tar does not list the archive plainly")
 	}
 	var out []string
 	for _, name := range py.SplitLines(string(r.Stdout), false) {
@@ -224,7 +225,7 @@ func (t *tarball) list() ([]string, error) {
 		}
 	}
 	if len(out) == 0 {
-		return nil, HandBack("there are no files in the archive")
+		return nil, native.HandBack("there are no files in the archive")
 	}
 	return out, nil
 }
@@ -245,8 +246,8 @@ func (t *tarball) same() (bool, error) {
 	for _, l := range append(py.SplitLines(string(r.Stdout), false), py.SplitLines(string(r.Stderr), false)...) {
 		switch {
 		case tarEmpty.MatchString(l):
-		case root && Deref(t.a.Owner) == "" && strings.HasSuffix(l, ": Uid differs"),
-			root && Deref(t.a.Group) == "" && strings.HasSuffix(l, ": Gid differs"),
+		case root && native.Deref(t.a.Owner) == "" && strings.HasSuffix(l, ": Uid differs"),
+			root && native.Deref(t.a.Group) == "" && strings.HasSuffix(l, ": Gid differs"),
 			!value.Truth(t.a.Mode) && strings.HasSuffix(l, ": Mode differs"), tarDiffers.MatchString(l):
 			return false, nil
 		}
@@ -254,7 +255,7 @@ func (t *tarball) same() (bool, error) {
 	return true, nil
 }
 
-func (t *tarball) unpack(res Result) error {
+func (t *tarball) unpack(res native.Result) error {
 	r, argv, err := t.tar("--extract")
 	if err != nil {
 		return err
@@ -265,7 +266,7 @@ func (t *tarball) unpack(res Result) error {
 	}
 	got := value.DictOf("cmd", cmd, "rc", int64(r.RC), "out", string(r.Stdout), "err", string(r.Stderr))
 	if r.RC != 0 {
-		return Fail("failed to unpack "+t.src+" to "+t.a.Dest, "handler", t.kind.handler, "dest", t.a.Dest, "src", t.src, "extract_results", got)
+		return native.Fail("failed to unpack "+t.src+" to "+t.a.Dest, "handler", t.kind.handler, "dest", t.a.Dest, "src", t.src, "extract_results", got)
 	}
 	res.Set("extract_results", got)
 	return nil

@@ -15,6 +15,7 @@ import (
 	"time"
 	"unicode/utf8"
 
+	"volant/hostagent/modules/native"
 	"volant/internal/lazyregexp"
 	"volant/internal/py/pyjson"
 	"volant/internal/py/value"
@@ -43,7 +44,7 @@ type uriArgs struct {
 	Decompress    bool        `arg:"decompress,default=yes"`
 	Ciphers       []string    `arg:"ciphers"`
 	UseNetrc      bool        `arg:"use_netrc,default=yes"`
-	FileCommon
+	native.FileCommon
 }
 
 var methodWord = lazyregexp.New(`^[A-Z]+$`)
@@ -51,26 +52,26 @@ var methodWord = lazyregexp.New(`^[A-Z]+$`)
 // uri is the uri module for what watches a service: questions that change
 // nothing, and their answers but redirects. Whatever else goes on is left to
 // the Python module, which asks again.
-func uri(ctx context.Context, c *Call, a *uriArgs) (Result, error) {
+func uri(ctx context.Context, c *native.Call, a *uriArgs) (native.Result, error) {
 	if c.Check {
 		return nil, c.NoCheck()
 	}
 	method := strings.ToUpper(a.Method)
 	if !methodWord.MatchString(method) {
-		return nil, Fail("Parameter 'method' needs to be a single word in uppercase, like GET or POST.")
+		return nil, native.Fail("Parameter 'method' needs to be a single word in uppercase, like GET or POST.")
 	}
 	switch {
 	case method != http.MethodGet && method != http.MethodHead || a.Body != nil || a.Src != nil || a.BodyFormat != "raw":
-		return nil, HandBack("a request that may change something")
+		return nil, native.HandBack("a request that may change something")
 	case a.Dest != nil || a.UnixSocket != nil || a.CAPath != nil || len(a.Ciphers) > 0 || len(a.Unredirected) > 0 || a.Follow == "yes" || a.Follow == "no":
-		return nil, HandBack("options out of the ordinary")
+		return nil, native.HandBack("options out of the ordinary")
 	case a.Username != nil || a.Password != nil:
-		return nil, HandBack("a request with credentials")
+		return nil, native.HandBack("a request with credentials")
 	}
-	if a.Creates != nil && Exists(c.AbsPath(*a.Creates)) {
+	if a.Creates != nil && native.Exists(c.AbsPath(*a.Creates)) {
 		return value.DictOf("stdout", "skipped, since '"+*a.Creates+"' exists", "changed", false), nil
 	}
-	if a.Removes != nil && !Exists(c.AbsPath(*a.Removes)) {
+	if a.Removes != nil && !native.Exists(c.AbsPath(*a.Removes)) {
 		return value.DictOf("stdout", "skipped, since '"+*a.Removes+"' does not exist", "changed", false), nil
 	}
 	w := &web{Call: c, a: &a.urlCommon, headers: a.Headers, limit: time.Duration(a.Timeout) * time.Second, netrc: a.UseNetrc}
@@ -84,12 +85,12 @@ func uri(ctx context.Context, c *Call, a *uriArgs) (Result, error) {
 // question is one run of uri.
 type question struct {
 	a   *uriArgs
-	res Result
+	res native.Result
 }
 
 var errRedirect = errors.New("redirected")
 
-func (q *question) ask(ctx context.Context, w *web, method string) (Result, error) {
+func (q *question) ask(ctx context.Context, w *web, method string) (native.Result, error) {
 	extra := http.Header{}
 	if q.a.Force {
 		extra.Set("Cache-Control", "no-cache")
@@ -111,7 +112,7 @@ func (q *question) ask(ctx context.Context, w *web, method string) (Result, erro
 		q.res.Set("msg", "Connection failure: timed out")
 		q.res.Set("status", int64(-1))
 	default:
-		return nil, HandBack("the request failed")
+		return nil, native.HandBack("the request failed")
 	}
 	q.res.Set("elapsed", int64(time.Since(started)/time.Second))
 	q.res.Set("changed", false)
@@ -124,7 +125,7 @@ func (q *question) ask(ctx context.Context, w *web, method string) (Result, erro
 	}
 	msg, _ := q.res.Str("msg")
 	q.res.Delete("msg")
-	return nil, &Failure{Msg: fmt.Sprintf("Status code was %d and not %s: %s", status, value.Repr(q.a.StatusCode), msg), Extra: q.res}
+	return nil, &native.Failure{Msg: fmt.Sprintf("Status code was %d and not %s: %s", status, value.Repr(q.a.StatusCode), msg), Extra: q.res}
 }
 
 // wanted reports whether status_code names the status.
@@ -150,7 +151,7 @@ var ownNames = map[string]bool{
 func (q *question) answered(r *http.Response) (string, error) {
 	bad := r.StatusCode >= 400
 	if !bad && (r.StatusCode < 200 || r.StatusCode >= 300) || r.StatusCode == http.StatusUnauthorized || r.Header.Get("Content-Encoding") != "" || len(r.Header["Set-Cookie"]) > 0 {
-		return "", HandBack("the server answers %s in a way of its own", r.Status)
+		return "", native.HandBack("the server answers %s in a way of its own", r.Status)
 	}
 	if len(r.TransferEncoding) > 0 {
 		r.Header.Set("Transfer-Encoding", strings.Join(r.TransferEncoding, ", "))
@@ -165,7 +166,7 @@ func (q *question) answered(r *http.Response) (string, error) {
 		}
 		key := strings.ReplaceAll(strings.ToLower(name), "-", "_")
 		if ownNames[key] || strings.IndexFunc(text, func(c rune) bool { return c > '~' }) >= 0 {
-			return "", HandBack("a header like no other: %s", name)
+			return "", native.HandBack("a header like no other: %s", name)
 		}
 		q.res.Set(key, text)
 	}
@@ -191,7 +192,7 @@ func (q *question) answered(r *http.Response) (string, error) {
 	}
 	b, err := io.ReadAll(io.LimitReader(r.Body, maxContent+1))
 	if err != nil || len(b) > maxContent || !utf8.Valid(b) {
-		return "", HandBack("the answer is cut off, too long or no UTF-8")
+		return "", native.HandBack("the answer is cut off, too long or no UTF-8")
 	}
 	if unread { // of an error the module's library has read it already
 		q.res.Set("body", string(b))
@@ -215,7 +216,7 @@ func isJSON(contentType string) (bool, error) {
 	}
 	kind, params, err := mime.ParseMediaType(contentType)
 	if cs := strings.ToLower(params["charset"]); err != nil || strings.Contains(kind, ",") || cs != "" && cs != "utf-8" && cs != "us-ascii" {
-		return false, HandBack("the answer's type %s", contentType)
+		return false, native.HandBack("the answer's type %s", contentType)
 	}
 	_, sub, _ := strings.Cut(kind, "/")
 	if _, suffix, ok := strings.Cut(sub, "+"); ok {

@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"volant/hostagent/modules/native"
 	"volant/internal/py/value"
 )
 
@@ -113,7 +114,7 @@ func TestURIBoundsAnswers(t *testing.T) {
 	}))
 	defer s.Close()
 	started := time.Now()
-	if _, err := alone(t, "uri", t.TempDir(), nil, value.DictOf("url", s.URL, "return_content", true)); !IsHandBack(err) || time.Since(started) > time.Minute {
+	if _, err := alone(t, "uri", t.TempDir(), nil, value.DictOf("url", s.URL, "return_content", true)); !native.IsHandBack(err) || time.Since(started) > time.Minute {
 		t.Errorf("%v after %v", err, time.Since(started))
 	}
 }

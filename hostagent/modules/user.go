@@ -9,6 +9,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"volant/hostagent/hostenv"
+	"volant/hostagent/modules/native"
 	"volant/internal/argspec"
 	"volant/internal/lazyregexp"
 	"volant/internal/py"
@@ -60,26 +61,26 @@ type userArgs struct {
 
 // account is one run of user.
 type account struct {
-	*Call
+	*native.Call
 	ctx           context.Context
 	a             *userArgs
 	entry, shadow []string // of passwd and shadow, nil where there is none
-	res           Result
+	res           native.Result
 }
 
 // userModule is user with the default that the host's name is part of.
-func userModule(ctx context.Context, env *Env, args *value.Dict) (Result, error) {
+func userModule(ctx context.Context, env *native.Env, args *value.Dict) (native.Result, error) {
 	host, err := os.Hostname()
 	if err != nil {
-		return nil, HandBack("the host's name: %v", err)
+		return nil, native.HandBack("the host's name: %v", err)
 	}
-	comment := Option("ssh_key_comment", func(o *argspec.Option) { o.Default, o.HasDef = "ansible-generated on "+host, true })
-	return Define(user, comment)(ctx, env, args)
+	comment := native.Option("ssh_key_comment", func(o *argspec.Option) { o.Default, o.HasDef = "ansible-generated on "+host, true })
+	return native.Define(user, comment)(ctx, env, args)
 }
 
 // user is the user module: it looks in passwd, group and shadow, and has
 // useradd, usermod, userdel and chage change them.
-func user(ctx context.Context, c *Call, a *userArgs) (Result, error) {
+func user(ctx context.Context, c *native.Call, a *userArgs) (native.Result, error) {
 	u := &account{Call: c, ctx: ctx, a: a}
 	if err := u.covered(); err != nil {
 		return nil, err
@@ -122,19 +123,19 @@ func user(ctx context.Context, c *Call, a *userArgs) (Result, error) {
 func readShadow() (string, error) {
 	b, err := os.ReadFile("/etc/shadow")
 	if err != nil {
-		return "", HandBack("reading shadow: %v", err)
+		return "", native.HandBack("reading shadow: %v", err)
 	}
 	return string(b), nil
 }
 
 // look reads the user's entries.
 func (u *account) look() error {
-	u.entry, u.shadow = Users.Entry(u.a.Name), nil
+	u.entry, u.shadow = native.Users.Entry(u.a.Name), nil
 	if u.entry == nil {
 		return nil
 	}
 	if len(u.entry) != 7 {
-		return HandBack("an odd entry in passwd")
+		return native.HandBack("an odd entry in passwd")
 	}
 	text, err := readShadow()
 	if err != nil {
@@ -146,8 +147,8 @@ func (u *account) look() error {
 			break
 		}
 	}
-	if u.shadow == nil && !OnlyFiles("shadow") || !hostenv.FilesFirst(hostenv.Sources("shadow")) {
-		return HandBack("shadow is not in files only")
+	if u.shadow == nil && !native.OnlyFiles("shadow") || !hostenv.FilesFirst(hostenv.Sources("shadow")) {
+		return native.HandBack("shadow is not in files only")
 	}
 	return nil
 }
@@ -156,7 +157,7 @@ func (u *account) look() error {
 func (u *account) finishUp() error {
 	a, res := u.a, u.res
 	if u.entry == nil {
-		return Raise("'bool' object is not subscriptable") // it was removed meanwhile
+		return native.Raise("'bool' object is not subscriptable") // it was removed meanwhile
 	}
 	uid, _ := py.Int(u.entry[2], 10)
 	gid, _ := py.Int(u.entry[3], 10)
@@ -173,7 +174,7 @@ func (u *account) finishUp() error {
 	if err := u.OnlyLocal(home); err != nil {
 		return err
 	}
-	if a.CreateHome && !Exists(u.AbsPath(home)) {
+	if a.CreateHome && !native.Exists(u.AbsPath(home)) {
 		if !u.Check {
 			if err := u.makeHome(home); err != nil {
 				return err
@@ -197,27 +198,27 @@ func (u *account) covered() error {
 	a := u.a
 	switch {
 	case a.Local != nil && *a.Local:
-		return HandBack("a user of files only")
+		return native.HandBack("a user of files only")
 	case a.Expires != nil && (math.IsNaN(*a.Expires) || math.Abs(*a.Expires) > 1e11):
-		return HandBack("an unusual date")
+		return native.HandBack("an unusual date")
 	case a.GenerateKey != nil && *a.GenerateKey && a.KeyPassphrase != nil:
-		return HandBack("a key with a passphrase")
+		return native.HandBack("a key with a passphrase")
 	case a.SEUser != nil:
-		return HandBack("a user of SELinux")
+		return native.HandBack("a user of SELinux")
 	case a.Name == "" || strings.ContainsAny(a.Name, ":\n"):
-		return HandBack("an unusual name")
-	case Exists("/etc/alpine-release") || Exists("/etc/SuSE-release"):
-		return HandBack("users are another tool's")
+		return native.HandBack("an unusual name")
+	case native.Exists("/etc/alpine-release") || native.Exists("/etc/SuSE-release"):
+		return native.HandBack("users are another tool's")
 	case a.Groups != nil && !groupsInFiles():
-		return HandBack("groups are not in files only")
+		return native.HandBack("groups are not in files only")
 	}
 	for _, tool := range []string{"useradd", "usermod", "userdel", "chage"} {
 		bin, ok := u.BinPath(tool)
 		if !ok {
-			return HandBack("there is no %s", tool)
+			return native.HandBack("there is no %s", tool)
 		}
 		if unix.Access(bin, unix.X_OK) != nil {
-			return HandBack("%s may not be run", tool)
+			return native.HandBack("%s may not be run", tool)
 		}
 	}
 	return nil
@@ -243,9 +244,9 @@ func looksHashed(p string) bool {
 // groupOf looks a group up by its number, else by its name.
 func groupOf(s string) []string {
 	if gid, ok := py.Int(s, 10); ok && gid >= 0 {
-		if n, ok := Groups.Name(uint32(gid)); ok {
-			return Groups.Entry(n)
+		if n, ok := native.Groups.Name(uint32(gid)); ok {
+			return native.Groups.Entry(n)
 		}
 	}
-	return Groups.Entry(s)
+	return native.Groups.Entry(s)
 }

@@ -4,6 +4,7 @@ import (
 	"regexp"
 	"testing"
 
+	"volant/hostagent/modules/sandbox"
 	"volant/internal/py/value"
 	"volant/internal/testneed"
 )
@@ -12,7 +13,7 @@ const someHash = "$6$abcdefgh$iIwJqWGWPRTlGOGpjwEkLJgz8b5pNxpFaLqAoaKbgwZb0dWz2d
 
 func TestUserIsThePythonModule(t *testing.T) {
 	l := func(items ...any) *value.List { return value.ListOf(items...) }
-	u := Shell("useradd -m -u 7001 -c 'Some One' -s /bin/sh someone; groupadd extra; groupadd more")
+	u := sandbox.Shell("useradd -m -u 7001 -c 'Some One' -s /bin/sh someone; groupadd extra; groupadd more")
 	arg := func(kv ...any) *value.Dict {
 		a := value.DictOf("name", "someone")
 		a.Update(value.DictOf(kv...))
@@ -21,7 +22,7 @@ func TestUserIsThePythonModule(t *testing.T) {
 	d := systemWide(t)
 	testneed.Programs(t, "ssh-keygen")
 	keys := t.TempDir()
-	Shell("ssh-keygen -q -t rsa -b 2048 -N '' -C fixed -f id_rsa")(t, keys)
+	sandbox.Shell("ssh-keygen -q -t rsa -b 2048 -N '' -C fixed -f id_rsa")(t, keys)
 	d.test(t, "user", []diffCase{
 		{name: "there", args: value.DictOf("name", "root")},
 		{name: "as it is", args: value.DictOf("name", "root", "uid", int64(0), "group", "root", "home", "/root")},
@@ -42,13 +43,13 @@ func TestUserIsThePythonModule(t *testing.T) {
 
 		{name: "new", args: arg()},
 		{name: "new with all", args: arg("uid", int64(7002), "comment", "a b", "shell", "/bin/bash", "groups", "adm,extra", "group", "more",
-			"password", someHash, "expires", int64(1893456000), "system", true), setup: Shell("groupadd extra; groupadd more")},
-		{name: "new, group of that name", args: arg(), setup: Shell("groupadd someone")},
+			"password", someHash, "expires", int64(1893456000), "system", true), setup: sandbox.Shell("groupadd extra; groupadd more")},
+		{name: "new, group of that name", args: arg(), setup: sandbox.Shell("groupadd someone")},
 		{name: "new, no home", args: arg("create_home", false)},
 		{name: "new, home elsewhere", args: arg("home", "/srv/x")},
 		{name: "new, home without parent", args: arg("home", "/srv/x/y/z")},
-		{name: "new, skeleton", args: arg("skeleton", "/etc/skel2"), setup: Shell("mkdir -p /etc/skel2/d; echo x >/etc/skel2/d/f; ln -s f /etc/skel2/d/l")},
-		{name: "new, skeleton and no parent", args: arg("skeleton", "/etc/skel2", "home", "/srv/a/b"), setup: Shell("mkdir -p /etc/skel2/d; echo x >/etc/skel2/d/f; ln -s f /etc/skel2/d/l")},
+		{name: "new, skeleton", args: arg("skeleton", "/etc/skel2"), setup: sandbox.Shell("mkdir -p /etc/skel2/d; echo x >/etc/skel2/d/f; ln -s f /etc/skel2/d/l")},
+		{name: "new, skeleton and no parent", args: arg("skeleton", "/etc/skel2", "home", "/srv/a/b"), setup: sandbox.Shell("mkdir -p /etc/skel2/d; echo x >/etc/skel2/d/f; ln -s f /etc/skel2/d/l")},
 		{name: "new, umask", args: arg("umask", "0077")},
 		{name: "new, range", args: arg("uid_min", int64(8000), "uid_max", int64(8010))},
 		{name: "new, locked", args: arg("password", someHash, "password_lock", true)},
@@ -64,40 +65,40 @@ func TestUserIsThePythonModule(t *testing.T) {
 		{name: "number changes", args: arg("uid", int64(7010)), setup: u},
 		{name: "main group changes", args: arg("group", "extra"), setup: u},
 		{name: "groups set", args: arg("groups", l("extra", "more")), setup: u},
-		{name: "groups appended", args: arg("groups", l("more"), "append", true), setup: all(u, Shell("usermod -G extra someone"))},
-		{name: "groups replaced", args: arg("groups", l("more")), setup: all(u, Shell("usermod -G extra someone"))},
-		{name: "groups emptied", args: arg("groups", ""), setup: all(u, Shell("usermod -G extra,more someone"))},
-		{name: "groups there", args: arg("groups", "extra, more"), setup: all(u, Shell("usermod -G extra,more someone"))},
-		{name: "groups there, appended", args: arg("groups", "extra", "append", true), setup: all(u, Shell("usermod -G extra,more someone"))},
+		{name: "groups appended", args: arg("groups", l("more"), "append", true), setup: all(u, sandbox.Shell("usermod -G extra someone"))},
+		{name: "groups replaced", args: arg("groups", l("more")), setup: all(u, sandbox.Shell("usermod -G extra someone"))},
+		{name: "groups emptied", args: arg("groups", ""), setup: all(u, sandbox.Shell("usermod -G extra,more someone"))},
+		{name: "groups there", args: arg("groups", "extra, more"), setup: all(u, sandbox.Shell("usermod -G extra,more someone"))},
+		{name: "groups there, appended", args: arg("groups", "extra", "append", true), setup: all(u, sandbox.Shell("usermod -G extra,more someone"))},
 		{name: "comment, shell", args: arg("comment", "Else", "shell", "/bin/bash"), setup: u},
 		{name: "home moves", args: arg("home", "/srv/someone", "move_home", true), setup: u},
 		{name: "home changes", args: arg("home", "/srv/someone"), setup: u},
 		{name: "home changes, none made", args: arg("home", "/srv/someone", "create_home", false), setup: u},
-		{name: "home is gone", args: arg(), setup: all(u, Shell("rm -r /home/someone"))},
+		{name: "home is gone", args: arg(), setup: all(u, sandbox.Shell("rm -r /home/someone"))},
 		{name: "password changes", args: arg("password", someHash), setup: u},
-		{name: "password there", args: arg("password", someHash), setup: all(u, Shell("usermod -p '"+someHash+"' someone"))},
-		{name: "password there but locked", args: arg("password", someHash, "password_lock", false), setup: all(u, Shell("usermod -p '!"+someHash+"' someone"))},
+		{name: "password there", args: arg("password", someHash), setup: all(u, sandbox.Shell("usermod -p '"+someHash+"' someone"))},
+		{name: "password there but locked", args: arg("password", someHash, "password_lock", false), setup: all(u, sandbox.Shell("usermod -p '!"+someHash+"' someone"))},
 		{name: "password changes and locks", args: arg("password", someHash, "password_lock", true), setup: u},
-		{name: "lock", args: arg("password_lock", true), setup: all(u, Shell("usermod -p x someone"))},
-		{name: "unlock", args: arg("password_lock", false), setup: all(u, Shell("usermod -p '!"+someHash+"' someone"))},
+		{name: "lock", args: arg("password_lock", true), setup: all(u, sandbox.Shell("usermod -p x someone"))},
+		{name: "unlock", args: arg("password_lock", false), setup: all(u, sandbox.Shell("usermod -p '!"+someHash+"' someone"))},
 		{name: "unlock nothing", args: arg("password_lock", false), setup: u},
 		{name: "expires", args: arg("expires", 1893456000.5), setup: u},
-		{name: "expires, there", args: arg("expires", int64(1893456000)), setup: all(u, Shell("usermod -e 2030-01-01 someone"))},
-		{name: "expires no more", args: arg("expires", int64(-1)), setup: all(u, Shell("usermod -e 2030-01-01 someone"))},
+		{name: "expires, there", args: arg("expires", int64(1893456000)), setup: all(u, sandbox.Shell("usermod -e 2030-01-01 someone"))},
+		{name: "expires no more", args: arg("expires", int64(-1)), setup: all(u, sandbox.Shell("usermod -e 2030-01-01 someone"))},
 		{name: "never expired", args: arg("expires", int64(-1)), setup: u},
 		{name: "age", args: arg("password_expire_max", int64(90), "password_expire_min", int64(0)), setup: u},
-		{name: "age there", args: arg("password_expire_max", int64(90)), setup: all(u, Shell("chage -M 90 someone"))},
+		{name: "age there", args: arg("password_expire_max", int64(90)), setup: all(u, sandbox.Shell("chage -M 90 someone"))},
 		{name: "disabled after", args: arg("password_expire_account_disable", int64(15)), setup: u},
 		{name: "no such group for usermod", args: arg("group", "nobody-there"), setup: u},
 		{name: "number taken", args: arg("uid", int64(0)), setup: u},
 		{name: "several at once", args: arg("uid", int64(7011), "groups", "extra", "comment", "", "shell", "/bin/false", "password", "!"), setup: u},
-		{name: "key there", args: arg("generate_ssh_key", true), setup: all(u, Shell("cp -a "+keys+" /home/someone/.ssh"))},
-		{name: "key in a home that is gone", args: arg("generate_ssh_key", true, "create_home", false), setup: all(u, Shell("rm -r /home/someone"))},
+		{name: "key there", args: arg("generate_ssh_key", true), setup: all(u, sandbox.Shell("cp -a "+keys+" /home/someone/.ssh"))},
+		{name: "key in a home that is gone", args: arg("generate_ssh_key", true, "create_home", false), setup: all(u, sandbox.Shell("rm -r /home/someone"))},
 		{name: "key with a passphrase", args: arg("generate_ssh_key", true, "ssh_key_passphrase", "abcdefg"), setup: u, handBack: true, once: true},
 		{name: "removed", args: arg("state", "absent"), setup: u},
 		{name: "removed with home", args: arg("state", "absent", "remove", true), setup: u},
 		{name: "removed by force", args: arg("state", "absent", "remove", true, "force", true), setup: u},
-		{name: "main group of another", args: arg("state", "absent"), setup: all(u, Shell("useradd -g someone other"))},
+		{name: "main group of another", args: arg("state", "absent"), setup: all(u, sandbox.Shell("useradd -g someone other"))},
 		{name: "options of other systems", args: arg("login_class", "x", "profile", "x", "hidden", true), setup: u},
 		{name: "local", args: arg("local", true), setup: u, handBack: true},
 	})
@@ -107,7 +108,7 @@ func TestUserIsThePythonModule(t *testing.T) {
 		{name: "key made elsewhere", args: arg("generate_ssh_key", true, "ssh_key_type", "ed25519", "ssh_key_file", ".ssh/x"), setup: u},
 		{name: "key made by force", args: arg("generate_ssh_key", true, "force", true, "ssh_key_type", "ed25519"), once: true,
 			checkChanges: true, // ssh_key_gen removes the public key first, whatever the mode
-			setup:        all(u, Shell("mkdir /home/someone/.ssh; ssh-keygen -q -t ed25519 -N '' -f /home/someone/.ssh/id_ed25519"))},
+			setup:        all(u, sandbox.Shell("mkdir /home/someone/.ssh; ssh-keygen -q -t ed25519 -N '' -f /home/someone/.ssh/id_ed25519"))},
 	})
 }
 

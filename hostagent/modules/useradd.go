@@ -11,6 +11,7 @@ import (
 	"syscall"
 	"time"
 
+	"volant/hostagent/modules/native"
 	"volant/internal/lazyregexp"
 	"volant/internal/py"
 	"volant/internal/py/value"
@@ -19,7 +20,7 @@ import (
 // groupsInFiles reports whether all groups are in /etc/group, and none in a directory
 // service.
 func groupsInFiles() bool {
-	return OnlyFiles("group", "systemd") && !Exists("/run/systemd/userdb/io.systemd.Home") && !Exists("/etc/userdb") && !Exists("/run/userdb")
+	return native.OnlyFiles("group", "systemd") && !native.Exists("/run/systemd/userdb/io.systemd.Home") && !native.Exists("/etc/userdb") && !native.Exists("/run/userdb")
 }
 
 // tool runs useradd, usermod or the like, with the user's name as the last argument. In
@@ -31,12 +32,12 @@ func (u *account) tool(name string, words []string) error {
 	}
 	bin, _ := u.BinPath(name)
 	argv := append(append([]string{bin}, words...), u.a.Name)
-	r, err := u.Run(u.ctx, &Command{Argv: argv})
+	r, err := u.Run(u.ctx, &native.Command{Argv: argv})
 	if err != nil {
-		return CommandFailed(err, argv)
+		return native.CommandFailed(err, argv)
 	}
 	if r.RC != 0 {
-		return Fail(string(r.Stderr), "name", u.a.Name, "rc", int64(r.RC))
+		return native.Fail(string(r.Stderr), "name", u.a.Name, "rc", int64(r.RC))
 	}
 	if name != "chage" {
 		addOutput(u.res, string(r.Stdout), string(r.Stderr))
@@ -71,7 +72,7 @@ func (u *account) secondary(names bool) ([]string, error) {
 		g = py.Strip(g)
 		f := groupOf(g)
 		if f == nil {
-			return nil, Fail("Group " + g + " does not exist")
+			return nil, native.Fail("Group " + g + " does not exist")
 		}
 		if names {
 			g = f[0]
@@ -105,7 +106,7 @@ func (u *account) create() error {
 	}
 	switch {
 	case a.Group != nil && groupOf(*a.Group) == nil:
-		return Fail("Group " + *a.Group + " does not exist")
+		return native.Fail("Group " + *a.Group + " does not exist")
 	case a.Group != nil:
 		words = append(words, "-g", *a.Group)
 	case groupOf(a.Name) != nil:
@@ -119,7 +120,7 @@ func (u *account) create() error {
 		words = append(words, "-G", strings.Join(names, ","))
 	}
 	words = flag(words, "-c", a.Comment)
-	orphan := a.Home != nil && a.CreateHome && !IsDir(u.AbsPath(py.Dirname(*a.Home)))
+	orphan := a.Home != nil && a.CreateHome && !native.IsDir(u.AbsPath(py.Dirname(*a.Home)))
 	if orphan { // useradd does not make parent directories
 		if err := u.makeHome(*a.Home); err != nil {
 			return err
@@ -154,7 +155,7 @@ func (u *account) create() error {
 		return err
 	}
 	if err := u.look(); err != nil {
-		return AfterChange(err)
+		return native.AfterChange(err)
 	}
 	if orphan && u.entry != nil {
 		if err := u.ownHome(*a.Home); err != nil {
@@ -197,7 +198,7 @@ func (u *account) modify() error {
 	if a.Group != nil {
 		g := groupOf(*a.Group)
 		if g == nil {
-			return Fail("Group " + *a.Group + " does not exist")
+			return native.Fail("Group " + *a.Group + " does not exist")
 		}
 		if g[2] != u.entry[3] {
 			words = append(words, "-g", g[2])
@@ -231,7 +232,7 @@ func (u *account) modify() error {
 		}
 		if !u.Check {
 			if err := u.look(); err != nil {
-				return AfterChange(err)
+				return native.AfterChange(err)
 			}
 		}
 	}
@@ -249,7 +250,7 @@ func (u *account) membership() ([]string, error) {
 	if err != nil {
 		return nil, err
 	}
-	have := Groups.Of(u.a.Name)
+	have := native.Groups.Of(u.a.Name)
 	lacks := slices.ContainsFunc(want, func(g string) bool { return !have[g] })
 	switch {
 	case u.a.Append && lacks:
@@ -338,12 +339,12 @@ var (
 
 // failedHome is the module's error when a home directory cannot be made.
 func failedHome(err error, path string) error {
-	return Fail(AsOSError(err, path, false).Error())
+	return native.Fail(native.AsOSError(err, path, false).Error())
 }
 
 // makeHome makes a home directory with the files of the skeleton directory.
 func (u *account) makeHome(path string) error {
-	if Exists(u.AbsPath(path)) {
+	if native.Exists(u.AbsPath(path)) {
 		return nil
 	}
 	if err := u.Act(); err != nil {
@@ -354,7 +355,7 @@ func (u *account) makeHome(path string) error {
 		skeleton = *u.a.Skeleton
 	}
 	var err error
-	if Exists(skeleton) && skeleton != os.DevNull {
+	if native.Exists(skeleton) && skeleton != os.DevNull {
 		err = copyTree(skeleton, u.AbsPath(path))
 	} else {
 		err = os.MkdirAll(u.AbsPath(path), 0o777&^os.FileMode(u.EffectiveUmask()))
@@ -370,11 +371,11 @@ func (u *account) makeHome(path string) error {
 	for line := range strings.Lines(string(b)) {
 		line = strings.TrimSuffix(line, "\n")
 		if m := homeMode.FindStringSubmatch(line); m != nil {
-			mode, _ = Octal(m[1])
+			mode, _ = native.Octal(m[1])
 			break
 		}
 		if m := umaskLine.FindStringSubmatch(line); m != nil {
-			n, _ := Octal(m[1])
+			n, _ := native.Octal(m[1])
 			mode = 0o777 &^ n
 		}
 	}
@@ -404,13 +405,13 @@ func copyTree(from, to string) error {
 		case e.IsDir():
 			err = copyTree(src, dst)
 		default:
-			err = cmp.Or(CopyContent(src, dst, 0o666), CopyStat(src, dst))
+			err = cmp.Or(native.CopyContent(src, dst, 0o666), native.CopyStat(src, dst))
 		}
 		if err != nil {
 			return err
 		}
 	}
-	return CopyStat(from, to)
+	return native.CopyStat(from, to)
 }
 
 // ownHome makes the user the owner of a home directory and of all in it but symbolic
@@ -444,22 +445,22 @@ func (u *account) key() error {
 	if a.KeyFile != nil {
 		file = *a.KeyFile
 	}
-	if !strings.HasPrefix(file, "/") && !Exists(home) && !u.Check {
-		return Fail("User "+a.Name+" home directory does not exist", "name", a.Name, "rc", int64(1))
+	if !strings.HasPrefix(file, "/") && !native.Exists(home) && !u.Check {
+		return native.Fail("User "+a.Name+" home directory does not exist", "name", a.Name, "rc", int64(1))
 	}
 	file = py.Join(home, file)
 	if err := u.makeKey(file); err != nil {
 		return err
 	}
 	print := ""
-	if Exists(file) {
+	if native.Exists(file) {
 		bin, err := u.NeedBin("ssh-keygen")
 		if err != nil {
 			return err
 		}
-		r, err := u.Run(u.ctx, &Command{Argv: []string{bin, "-l", "-f", file}, Reads: true})
+		r, err := u.Run(u.ctx, &native.Command{Argv: []string{bin, "-l", "-f", file}, Reads: true})
 		if err != nil {
-			return CommandFailed(err, []string{bin})
+			return native.CommandFailed(err, []string{bin})
 		}
 		print = string(r.Stdout)
 		if r.RC != 0 {
@@ -470,8 +471,8 @@ func (u *account) key() error {
 	u.res.Set("ssh_key_file", file)
 	var public any
 	switch b, err := u.ReadEdited(file + ".pub"); {
-	case IsHandBack(err):
-		return AfterChange(err)
+	case native.IsHandBack(err):
+		return native.AfterChange(err)
 	case err == nil:
 		public = py.Strip(string(b))
 	}
@@ -481,10 +482,10 @@ func (u *account) key() error {
 
 func (u *account) makeKey(file string) error {
 	a, dir := u.a, py.Dirname(file)
-	failed := func(msg string) error { return Fail(msg, "name", a.Name, "rc", int64(1)) }
+	failed := func(msg string) error { return native.Fail(msg, "name", a.Name, "rc", int64(1)) }
 	uid, _ := py.Int(u.entry[2], 10)
 	gid, _ := py.Int(u.entry[3], 10)
-	if !Exists(dir) {
+	if !native.Exists(dir) {
 		if u.Check {
 			u.res.Set("changed", true)
 			return nil
@@ -497,12 +498,12 @@ func (u *account) makeKey(file string) error {
 			err = os.Lchown(dir, int(uid), int(gid))
 		}
 		if err != nil {
-			return failed("Failed to create " + dir + ": " + AsOSError(err, dir, false).Error())
+			return failed("Failed to create " + dir + ": " + native.AsOSError(err, dir, false).Error())
 		}
 	}
 	var answer []byte
 	for _, f := range []struct{ path, what string }{{file, "private"}, {file + ".pub", "public"}} {
-		if !Exists(f.path) {
+		if !native.Exists(f.path) {
 			continue
 		}
 		if !a.Force {
@@ -518,7 +519,7 @@ func (u *account) makeKey(file string) error {
 		} else if u.Check {
 			continue // the Python module removes it even then
 		} else if err := syscall.Unlink(f.path); err != nil {
-			return Raise(AsOSError(err, f.path, false).Error())
+			return native.Raise(native.AsOSError(err, f.path, false).Error())
 		}
 	}
 	u.res.Set("changed", true)
@@ -536,17 +537,17 @@ func (u *account) makeKey(file string) error {
 	if a.KeyBits > 0 {
 		argv = append(argv, "-b", strconv.FormatInt(a.KeyBits, 10))
 	}
-	argv = append(argv, "-C", value.Str(Opt(a.KeyComment)), "-f", file, "-N", "")
-	r, err := u.Run(u.ctx, &Command{Argv: argv, Stdin: answer})
+	argv = append(argv, "-C", value.Str(native.Opt(a.KeyComment)), "-f", file, "-N", "")
+	r, err := u.Run(u.ctx, &native.Command{Argv: argv, Stdin: answer})
 	if err != nil {
-		return CommandFailed(err, argv)
+		return native.CommandFailed(err, argv)
 	}
 	if r.RC != 0 {
-		return Fail(string(r.Stderr), "name", a.Name, "rc", int64(r.RC))
+		return native.Fail(string(r.Stderr), "name", a.Name, "rc", int64(r.RC))
 	}
 	for _, f := range []string{file, file + ".pub"} {
 		if err := os.Lchown(f, int(uid), int(gid)); err != nil {
-			return Raise(AsOSError(err, f, false).Error())
+			return native.Raise(native.AsOSError(err, f, false).Error())
 		}
 	}
 	return nil

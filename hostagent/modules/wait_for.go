@@ -12,6 +12,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"volant/hostagent/hostenv"
+	"volant/hostagent/modules/native"
 	"volant/internal/argspec"
 	"volant/internal/py/value"
 )
@@ -35,51 +36,51 @@ type waitForArgs struct {
 var tcpStates = map[string]bool{"ESTABLISHED": true, "SYN_SENT": true, "SYN_RECV": true, "FIN_WAIT1": true, "FIN_WAIT2": true, "TIME_WAIT": true}
 
 // waitForRule completes a default that a tag cannot hold.
-var waitForRule = Option("active_connection_states", func(o *argspec.Option) {
+var waitForRule = native.Option("active_connection_states", func(o *argspec.Option) {
 	o.Default = value.ListOf("ESTABLISHED", "FIN_WAIT1", "FIN_WAIT2", "SYN_RECV", "SYN_SENT", "TIME_WAIT")
 })
 
 // waitRun is one run of wait_for.
 type waitRun struct {
-	*Call
+	*native.Call
 	a     *waitForArgs
 	start time.Time
 }
 
 // waitFor waits for a port or path; for text in either, and for connections to
 // end, the Python module does.
-func waitFor(ctx context.Context, c *Call, a *waitForArgs) (Result, error) {
+func waitFor(ctx context.Context, c *native.Call, a *waitForArgs) (native.Result, error) {
 	if c.Check {
 		return nil, c.NoCheck()
 	}
 	port, path := a.Port != nil && *a.Port != 0, a.Path != nil && *a.Path != ""
 	if a.Search != nil || a.State == "drained" {
-		return nil, HandBack("more than a port or path is waited for")
+		return nil, native.HandBack("more than a port or path is waited for")
 	}
 	for _, s := range a.States {
 		if !tcpStates[s] {
-			return nil, HandBack("another connection state")
+			return nil, native.HandBack("another connection state")
 		}
 	}
 	if a.Timeout < 0 || a.Delay < 0 || a.Sleep < 0 || a.Connect <= 0 || a.Timeout > 1e9 || a.Delay > 1e9 || a.Sleep > 1e9 || a.Connect > 1e9 {
-		return nil, HandBack("an unusual time")
+		return nil, native.HandBack("an unusual time")
 	}
 	switch {
 	case port && path:
-		return nil, Fail("port and path parameter can not both be passed to wait_for", "elapsed", int64(0))
+		return nil, native.Fail("port and path parameter can not both be passed to wait_for", "elapsed", int64(0))
 	case path && a.State == "stopped":
-		return nil, Fail("state=stopped should only be used for checking a port in the wait_for module", "elapsed", int64(0))
+		return nil, native.Fail("state=stopped should only be used for checking a port in the wait_for module", "elapsed", int64(0))
 	case a.Exclude != nil:
-		return nil, Fail("exclude_hosts should only be with state=drained", "elapsed", int64(0))
+		return nil, native.Fail("exclude_hosts should only be with state=drained", "elapsed", int64(0))
 	}
 	w := &waitRun{c, a, time.Now()}
-	if err := Pause(ctx, a.Delay); err != nil {
+	if err := native.Pause(ctx, a.Delay); err != nil {
 		return nil, err
 	}
 	var err error
 	switch {
 	case !port && !path:
-		err = Pause(ctx, a.Timeout)
+		err = native.Pause(ctx, a.Timeout)
 	case path:
 		err = w.loop(ctx, w.pathReady)
 	default:
@@ -89,7 +90,7 @@ func waitFor(ctx context.Context, c *Call, a *waitForArgs) (Result, error) {
 		return nil, err
 	}
 	return value.DictOf("state", a.State, "port", c.Params.Lookup("port"), "search_regex", nil, "match_groups", value.ListOf(),
-		"match_groupdict", value.NewDict(0), "path", Opt(a.Path), "elapsed", w.elapsed()), nil
+		"match_groupdict", value.NewDict(0), "path", native.Opt(a.Path), "elapsed", w.elapsed()), nil
 }
 
 func (w *waitRun) elapsed() int64 { return int64(time.Since(w.start)/time.Second) % 86400 }
@@ -98,7 +99,7 @@ func (w *waitRun) fail(text string) error {
 	if w.a.Msg != nil && *w.a.Msg != "" {
 		text = *w.a.Msg
 	}
-	return Fail(text, "elapsed", w.elapsed())
+	return native.Fail(text, "elapsed", w.elapsed())
 }
 
 // absent reports whether it is waited for something to go.
@@ -114,7 +115,7 @@ func (w *waitRun) loop(ctx context.Context, ready func(ctx context.Context, left
 		if ok {
 			return nil
 		}
-		if err := Pause(ctx, w.a.Sleep); err != nil {
+		if err := native.Pause(ctx, w.a.Sleep); err != nil {
 			return err
 		}
 	}
@@ -138,7 +139,7 @@ func (w *waitRun) pathReady(context.Context, time.Duration) (bool, error) {
 	}
 	var st syscall.Stat_t
 	err := syscall.Stat(p, &st)
-	if no := ErrnoOf(err); err != nil && no != syscall.ENOENT {
+	if no := native.ErrnoOf(err); err != nil && no != syscall.ENOENT {
 		return false, w.fail("Failed to stat " + *w.a.Path + ", " + value.Strerror(no))
 	}
 	return err == nil, nil
@@ -154,7 +155,7 @@ func (w *waitRun) portReady(ctx context.Context, left time.Duration) (bool, erro
 	case ctx.Err() != nil:
 		return false, ctx.Err()
 	case errors.Is(err, hostenv.ErrNoGetent):
-		return false, HandBack("%v", err)
+		return false, native.HandBack("%v", err)
 	}
 	if err == nil {
 		conn.Close()

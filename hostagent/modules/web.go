@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"volant/hostagent/hostenv"
+	"volant/hostagent/modules/native"
 	"volant/internal/py/value"
 )
 
@@ -29,7 +30,7 @@ type urlCommon struct {
 
 // web is a request that takes no more than HTTP.
 type web struct {
-	*Call
+	*native.Call
 	a       *urlCommon
 	headers *value.Dict
 	limit   time.Duration // of each read and write
@@ -42,23 +43,23 @@ func (w *web) plain() error {
 	u, err := url.Parse(a.URL)
 	switch {
 	case err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Host == "" || u.User != nil || strings.ContainsAny(a.URL, " \t\r\n"):
-		return HandBack("no plain URL")
+		return native.HandBack("no plain URL")
 	case a.ClientCert != nil || a.ClientKey != nil || a.GSSAPI || a.ForceBasic:
-		return HandBack("a request with credentials")
+		return native.HandBack("a request with credentials")
 	}
 	for _, v := range []string{"http_proxy", "https_proxy", "all_proxy", "HTTP_PROXY", "HTTPS_PROXY", "ALL_PROXY"} {
 		if w.Getenv(v) != "" {
-			return HandBack("there is %s", v)
+			return native.HandBack("there is %s", v)
 		}
 	}
 	if u.Scheme == "https" && (w.Getenv("SSL_CERT_FILE") != "" || w.Getenv("SSL_CERT_DIR") != "") {
-		return HandBack("certificates of its own")
+		return native.HandBack("certificates of its own")
 	}
 	if u.Scheme == "https" && (w.Getenv("OPENSSL_CONF") != "" || !hostenv.PlainOpenSSL()) {
-		return HandBack("OpenSSL has settings of its own")
+		return native.HandBack("OpenSSL has settings of its own")
 	}
-	if w.netrc && (w.Getenv("NETRC") != "" || Exists(w.ArgEnv().ExpandPath("~/.netrc"))) {
-		return HandBack("there is a .netrc")
+	if w.netrc && (w.Getenv("NETRC") != "" || native.Exists(w.ArgEnv().ExpandPath("~/.netrc"))) {
+		return native.HandBack("there is a .netrc")
 	}
 	return nil
 }

@@ -1,0 +1,390 @@
+package fleetquery
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+	"syscall"
+	"time"
+
+	"golang.org/x/sys/unix"
+
+	"volant/hostagent/dbus"
+	"volant/hostagent/facts"
+	"volant/hostagent/modules/native"
+	"volant/hostagent/modules/packages"
+	"volant/hostagent/modules/services"
+	"volant/internal/py/pyjson"
+	"volant/internal/py/value"
+)
+
+// volant.fleet.ask answers what `volant ask` wants to know of a host: packages, facts, the
+// kernel, units and files. It changes nothing. ansible-core has no such module.
+
+type askArgs struct {
+	// Terms are a JSON list of terms, each a list of kind, name, comparison and value.
+	Terms string `arg:"terms,required"`
+}
+
+// said is what there is to say about one term.
+type said struct {
+	text    string
+	matches bool
+}
+
+// errUnknown is of what the host cannot tell.
+type errUnknown struct{ error }
+
+func unknown(format string, args ...any) error { return errUnknown{fmt.Errorf(format, args...)} }
+
+const mostTerms = 10
+
+func Ask(ctx context.Context, c *native.Call, a *askArgs) (native.Result, error) {
+	v, err := pyjson.DecodeString(a.Terms)
+	list, ok := v.(*value.List)
+	if err != nil || !ok || len(list.Items) == 0 || len(list.Items) > mostTerms {
+		return nil, native.Fail("terms is no list of questions")
+	}
+	var texts []string
+	matches := true
+	for _, it := range list.Items {
+		words, ok := it.(*value.List)
+		if !ok || len(words.Items) != 4 {
+			return nil, native.Fail("terms is no list of questions")
+		}
+		var t [4]string
+		for i, w := range words.Items {
+			t[i] = value.Str(w)
+		}
+		one, err := term(ctx, c, t[0], t[1], t[2], t[3])
+		if cannot, ok := errors.AsType[errUnknown](err); ok {
+			return value.DictOf("changed", false, "matches", false, "unknown", cannot.Error()), nil
+		}
+		if err != nil {
+			return nil, err
+		}
+		if len(list.Items) > 1 {
+			one.text = strings.TrimSpace(t[1]+" ") + " " + one.text
+		}
+		texts, matches = append(texts, strings.TrimSpace(one.text)), matches && one.matches
+	}
+	return value.DictOf("changed", false, "matches", matches, "answer", strings.Join(texts, ", ")), nil
+}
+
+func term(ctx context.Context, c *native.Call, kind, name, op, want string) (said, error) {
+	switch kind {
+	case "package":
+		return askPackage(ctx, c, name, op, want)
+	case "kernel":
+		var u unix.Utsname
+		if err := unix.Uname(&u); err != nil {
+			return said{}, unknown("the kernel does not tell: %w", err)
+		}
+		have := unix.ByteSliceToString(u.Release[:])
+		bare := have
+		if strings.Trim(want, "0123456789.") == "" { // a distribution's ending does not count then
+			bare = have[:len(have)-len(strings.TrimLeft(have, "0123456789."))]
+		}
+		return said{have, compared(bare, op, want, packages.CompareDeb) || op == "contains" && strings.Contains(have, want)}, nil
+	case "fact":
+		return askFact(ctx, c, name, op, want)
+	case "unit":
+		return askUnit(name, op, want)
+	case "file":
+		return askFile(ctx, c, name, op, want)
+	}
+	return said{}, unknown("this agent does not know questions about a %s", kind)
+}
+
+// compared tells whether a value that there is compares so.
+func compared(have, op, want string, compare func(a, b string) int) bool {
+	// 6.1 is 6.1.9, too, but not 6.10.
+	same := have == want || strings.HasPrefix(have, want) && want != "" && !packages.Alphanumeric(have[len(want)])
+	switch op {
+	case "", "there":
+		return true
+	case "=":
+		return same || compare(have, want) == 0
+	case "!=":
+		return !same && compare(have, want) != 0
+	case "<":
+		return compare(have, want) < 0
+	case ">":
+		return compare(have, want) > 0
+	case "<=":
+		return compare(have, want) <= 0
+	case ">=":
+		return compare(have, want) >= 0
+	case "contains":
+		return strings.Contains(strings.ToLower(have), strings.ToLower(want))
+	}
+	return false
+}
+
+const mostVersions = 10
+
+func askPackage(ctx context.Context, c *native.Call, name, op, want string) (said, error) {
+	found, compare, err := installedVersions(ctx, c, name)
+	if err != nil {
+		return said{}, unknown("%w", err)
+	}
+	if len(found) == 0 {
+		return said{"not installed", op == "missing" || op == "!="}, nil
+	}
+	var texts []string
+	matches := false
+	for _, p := range found {
+		text := p.version
+		if p.name != name {
+			text = p.name + " " + text
+		}
+		texts = append(texts, text)
+		have := p.version
+		if !strings.Contains(want, ":") {
+			if _, rest, ok := strings.Cut(have, ":"); ok {
+				have = rest
+			}
+		}
+		if i := strings.LastIndexByte(have, '-'); i > 0 && !strings.Contains(want, "-") {
+			have = have[:i] // without a revision, that of the package does not count
+		}
+		matches = matches || compared(have, op, want, compare) || op == "contains" && strings.Contains(p.version, want)
+	}
+	if len(texts) > mostVersions {
+		texts = append(texts[:mostVersions], fmt.Sprintf("and %d others", len(texts)-mostVersions))
+	}
+	return said{strings.Join(texts, ", "), matches}, nil
+}
+
+type installedPackage struct{ name, version string }
+
+// installedVersions are those of installed packages, by a name or pattern, with what compares them
+// as the host's own package manager does.
+func installedVersions(ctx context.Context, c *native.Call, name string) ([]installedPackage, func(a, b string) int, error) {
+	var out []installedPackage
+	if native.Exists(packages.DpkgStatus) {
+		installed, err := packages.Dpkg.Installed()
+		if err != nil {
+			return nil, nil, err
+		}
+		add := func(name string) {
+			for _, p := range installed[name] {
+				if it := (installedPackage{name, p.Version}); p.State == packages.DpkgInstalled && !slices.Contains(out, it) {
+					out = append(out, it)
+				}
+			}
+		}
+		if !strings.Contains(name, "*") {
+			add(name)
+			return out, packages.CompareDeb, nil
+		}
+		for n := range installed {
+			if ok, _ := path.Match(name, n); ok {
+				add(n)
+			}
+		}
+		slices.SortFunc(out, func(a, b installedPackage) int { return strings.Compare(a.name+" "+a.version, b.name+" "+b.version) })
+		return out, packages.CompareDeb, nil
+	}
+	if file, _ := packages.RPMStamp(); file != "" {
+		bin, ok := c.BinPath("rpm")
+		if !ok {
+			return nil, nil, errors.New("there is no rpm")
+		}
+		r, err := c.Run(ctx, &native.Command{Argv: []string{bin, "-qa", "--qf", `%{NAME}\t%|EPOCH?{%{EPOCH}:}|%{VERSION}-%{RELEASE}\n`, name}, Env: []string{"LC_ALL=C"}, Reads: true})
+		if err != nil || r.RC != 0 {
+			return nil, nil, errors.New("rpm cannot list the packages")
+		}
+		for line := range strings.Lines(string(r.Stdout)) {
+			if n, v, ok := strings.Cut(strings.TrimSuffix(line, "\n"), "\t"); ok {
+				out = append(out, installedPackage{n, v})
+			}
+		}
+		return out, packages.CompareRPM, nil
+	}
+	out, err := apkVersions(name)
+	return out, packages.CompareApk, err
+}
+
+const apkInstalled = "/lib/apk/db/installed"
+
+func apkVersions(name string) ([]installedPackage, error) {
+	f, err := os.Open(apkInstalled)
+	if err != nil {
+		return nil, errors.New("there is neither dpkg, rpm nor apk")
+	}
+	defer f.Close() //nolint:errcheck // only read
+	b, err := io.ReadAll(io.LimitReader(f, packages.MaxStatus))
+	if err != nil {
+		return nil, err
+	}
+	var out []installedPackage
+	at := ""
+	for line := range strings.Lines(string(b)) {
+		line = strings.TrimSuffix(line, "\n")
+		if n, ok := strings.CutPrefix(line, "P:"); ok {
+			at = n
+		} else if v, ok := strings.CutPrefix(line, "V:"); ok {
+			if match, _ := path.Match(name, at); match {
+				out = append(out, installedPackage{at, v})
+			}
+		}
+	}
+	return out, nil
+}
+
+func askFact(ctx context.Context, c *native.Call, name, op, want string) (said, error) {
+	name = strings.TrimPrefix(name, "ansible_")
+	subset := []string{"all", "!local", "!facter", "!ohai"}
+	if strings.HasPrefix(name, "local") {
+		subset = []string{"!all", "local"}
+	}
+	python := c.Python
+	if python == "" && native.Exists("/usr/bin/python3") {
+		python = "/usr/bin/python3"
+	}
+	out, err := facts.Collect(ctx, &facts.Host{Environ: c.Environ, Python: python, Now: c.Now, Cache: c.Cache, Run: c.FactScript},
+		&facts.Request{Subset: subset, Timeout: 10 * time.Second, FactPath: "/etc/ansible/facts.d"})
+	if back := (*facts.HandBack)(nil); errors.As(err, &back) {
+		return said{}, unknown("the facts of this host take Python: %s", back.Reason)
+	}
+	if err != nil {
+		return said{}, err
+	}
+	var v any = out.Facts
+	for i, part := range strings.Split(name, ".") {
+		d, ok := v.(*value.Dict)
+		if !ok {
+			v = nil
+			break
+		}
+		if i == 0 && d.Has("ansible_"+part) {
+			part = "ansible_" + part
+		}
+		v = d.Lookup(part)
+	}
+	if v == nil {
+		return said{"there is no such fact", op == "missing" || op == "!="}, nil
+	}
+	text := value.Str(v)
+	if l, ok := v.(*value.List); ok {
+		words := make([]string, len(l.Items))
+		for i, it := range l.Items {
+			words[i] = value.Str(it)
+		}
+		text = strings.Join(words, " ")
+	}
+	if strings.EqualFold(text, want) {
+		want = text
+	}
+	return said{text, compared(text, op, want, packages.CompareDeb)}, nil
+}
+
+func askUnit(name, op, want string) (said, error) {
+	if !services.UnitSuffixes[filepath.Ext(name)] {
+		name += ".service"
+	}
+	p, err := dbus.Unit(name)
+	if err != nil {
+		return said{}, unknown("systemd does not answer: %w", err)
+	}
+	if services.PlainText(p["LoadState"]) == "not-found" {
+		return said{"there is no such unit", op == "missing" || op == "!="}, nil
+	}
+	active, sub := services.PlainText(p["ActiveState"]), services.PlainText(p["SubState"])
+	file, err := dbus.FileState(name)
+	if err != nil { // of a unit that has no file
+		file = ""
+	}
+	text := fmt.Sprintf("%s (%s)", active, sub)
+	if file != "" {
+		text += ", " + file
+	}
+	is := want == active || want == sub || want == file
+	switch op {
+	case "", "there":
+		is = true
+	case "=":
+	case "!=":
+		is = !is
+	case "contains":
+		is = strings.Contains(text, want)
+	default:
+		is = false
+	}
+	return said{text, is}, nil
+}
+
+// maxSearched bounds how much of a file is searched or digested.
+const maxSearched = 64 << 20
+
+func askFile(ctx context.Context, c *native.Call, name, op, want string) (said, error) {
+	st, err := os.Lstat(name)
+	if errors.Is(err, os.ErrNotExist) || errors.Is(err, syscall.ENOTDIR) {
+		return said{"there is none", op == "missing" || op == "!="}, nil
+	}
+	if err != nil {
+		return said{}, unknown("%w", err)
+	}
+	sys, _ := st.Sys().(*syscall.Stat_t)
+	kind := "special file"
+	switch {
+	case st.Mode().IsRegular():
+		kind = "file"
+	case st.IsDir():
+		kind = "directory"
+	case st.Mode()&os.ModeSymlink != 0:
+		kind = "link"
+	}
+	text := fmt.Sprintf("%s, %s %s %s", kind, native.ModeText(sys.Mode), native.UserName(sys.Uid), native.GroupName(sys.Gid))
+	if kind == "link" {
+		to, _ := os.Readlink(name)
+		text = "link to " + to
+	}
+	if kind == "file" {
+		text += fmt.Sprintf(", %d bytes", st.Size())
+		if op == "" && st.Size() <= maxSearched {
+			if sum, err := native.Digest(ctx, name, "sha256"); err == nil {
+				text += ", sha256 " + sum[:12]
+			}
+		}
+	}
+	is := false
+	switch op {
+	case "", "there":
+		is = true
+	case "=", "!=":
+		is = (want == kind || want == "empty" && kind == "file" && st.Size() == 0) == (op == "=")
+	case "<", ">", "<=", ">=":
+		seconds, _ := strconv.ParseInt(want, 10, 64)
+		old := c.LocalNow().Sub(st.ModTime()) > time.Duration(seconds)*time.Second
+		text = "changed on " + st.ModTime().In(c.Zone()).Format("2 January 2006")
+		is = old == (op[0] == '<') // older is less
+	case "contains":
+		if kind != "file" {
+			return said{text, false}, nil
+		}
+		f, err := os.OpenFile(name, os.O_RDONLY|syscall.O_NONBLOCK, 0)
+		if err != nil {
+			return said{}, unknown("%w", err)
+		}
+		defer f.Close() //nolint:errcheck // only read
+		b, err := io.ReadAll(io.LimitReader(f, maxSearched))
+		if err != nil {
+			return said{}, unknown("%w", err)
+		}
+		if is = strings.Contains(string(b), want); is {
+			text = "contains it"
+		} else {
+			text = "does not contain it"
+		}
+	}
+	return said{text, is}, nil
+}

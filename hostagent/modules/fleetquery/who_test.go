@@ -1,0 +1,87 @@
+package fleetquery
+
+import (
+	"testing"
+	"time"
+)
+
+func TestCommanded(t *testing.T) {
+	at := time.Date(2026, 3, 1, 14, 2, 10, 0, time.UTC)
+	sudo := func(before time.Duration, who, line string) ranBy {
+		r, ok := ranOf(who+" : TTY=pts/0 ; PWD=/home/x ; USER=root ; COMMAND="+line, at.Add(-before))
+		if !ok {
+			t.Fatalf("%s is no command", line)
+		}
+		return r
+	}
+	login, ok := ranOf("Accepted publickey for root from 10.0.0.5 port 5000 ssh2: ED25519 SHA256:x", at.Add(-time.Hour))
+	if !ok {
+		t.Fatal("a login is not read")
+	}
+	if _, ok := ranOf("deploy : PWD=/ ; USER=root ; COMMAND=/bin/sh -c echo BECOME-SUCCESS-x ; /usr/bin/python3", at); ok {
+		t.Error("what Ansible runs counts for somebody's command")
+	}
+	for _, c := range []struct {
+		name  string
+		list  []ranBy
+		what  string
+		want  string
+		guess bool
+	}{
+		{"it names the file", []ranBy{sudo(time.Hour, "ana", "/usr/bin/vim /etc/ssh/sshd_config"), sudo(time.Minute, "ben", "/usr/bin/apt update")}, "/etc/ssh/sshd_config", "ana sudo vim /etc/ssh/sshd_config", false},
+		{"in its directory", []ranBy{sudo(time.Minute, "ana", "/usr/bin/vim sshd_config")}, "/etc/ssh/sshd_config", "ana sudo vim sshd_config", false},
+		{"a unit", []ranBy{sudo(time.Minute, "ana", "/usr/bin/systemctl stop nginx")}, "nginx.service", "ana sudo systemctl stop nginx", false},
+		{"at that time", []ranBy{login, sudo(time.Minute, "ben", "/usr/bin/tee x")}, "/etc/motd", "ben sudo tee x", true},
+		{"a shell of root", []ranBy{sudo(2*time.Hour, "ben", "/usr/bin/bash"), sudo(3*time.Hour, "ana", "/usr/bin/ls")}, "/etc/motd", "ben sudo bash", true},
+		{"logged in", []ranBy{login}, "/etc/motd", "root ssh from 10.0.0.5", true},
+		{"nobody", nil, "/etc/motd", "", false},
+	} {
+		got := commanded(c.list, c.what, at)
+		if got == nil {
+			got = &change{}
+		}
+		text := got.who
+		if got.command != "" {
+			text += " " + got.command
+		}
+		if text != c.want || got.guess != c.guess {
+			t.Errorf("%s: %q, a guess: %v", c.name, text, got.guess)
+		}
+	}
+}
+
+func TestAudited(t *testing.T) {
+	log := []byte(`type=SYSCALL msg=audit(1772373730.250:77): arch=c000003e syscall=257 success=yes exit=3 ppid=1 pid=2 auid=0 uid=0 comm="vim" exe="/usr/bin/vim.basic" key="etc"
+type=PATH msg=audit(1772373730.250:77): item=1 name="/etc/motd" inode=5 nametype=NORMAL
+type=PROCTITLE msg=audit(1772373730.250:77): proctitle=76696D002F6574632F6D6F7464
+type=SYSCALL msg=audit(1772373731.250:78): auid=0 uid=0 exe="/usr/bin/ls"
+`)
+	got := audited(log, "/etc/motd")
+	if got == nil || got.who != "root" || got.command != "vim /etc/motd" || got.at.Unix() != 1772373730 || got.guess {
+		t.Errorf("%+v", got)
+	}
+	if got := audited(log, "/etc/issue"); got != nil {
+		t.Errorf("of another file: %+v", got)
+	}
+}
+
+func TestAptHistory(t *testing.T) {
+	log := []byte(`
+Start-Date: 2026-03-01  14:00:00
+Commandline: apt remove nginx
+Requested-By: ana (1000)
+Remove: nginx:amd64 (1.26.3-3), nginx-common:amd64 (1.26.3-3)
+End-Date: 2026-03-01  14:00:05
+`)
+	got := aptHistory(log, "package", "nginx", time.Time{}, time.UTC)
+	if got == nil || got.who != "ana" || got.command != "apt remove nginx" || got.guess {
+		t.Errorf("a package: %+v", got)
+	}
+	if got := aptHistory(log, "package", "common", time.Time{}, time.UTC); got != nil {
+		t.Errorf("another package: %+v", got)
+	}
+	got = aptHistory(log, "file", "/etc/nginx/nginx.conf", time.Date(2026, 3, 1, 14, 0, 3, 0, time.UTC), time.UTC)
+	if got == nil || !got.guess {
+		t.Errorf("a file: %+v", got)
+	}
+}

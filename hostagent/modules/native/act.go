@@ -1,0 +1,27 @@
+package native
+
+import (
+	"errors"
+
+	"volant/hostagent/subtask"
+)
+
+// ErrWouldAct ends a module that is to read only, before it changes anything.
+var ErrWouldAct = errors.New("the module would change the host")
+
+// Act is called before a module changes anything on the host, and before it runs a
+// command that is not known to only read. A module of readsFirst that does not call it
+// breaks reading ahead: its answer would count for one that changed nothing. The error
+// ends the module; a module that goes on all the same gives no result. Call it again
+// after reading that may have blocked: it also stops a module that was abandoned meanwhile.
+func (e *Env) Act() error {
+	if e.Abandoned != nil && e.Abandoned() {
+		return subtask.ErrAbandoned
+	}
+	if e.ReadOnly {
+		e.Refused = true
+		return ErrWouldAct
+	}
+	e.Acted = true
+	return nil
+}

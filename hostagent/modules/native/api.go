@@ -1,0 +1,139 @@
+// Package modules holds the native modules: Go code that does the work of
+// ansible-core's Python modules, with the same results key for key. Each has a file,
+// and a line in table.go. A native module first reads what there is to do, and only
+// then changes something. Before that it may hand the task back, if it does not cover
+// the case: then the Python module runs instead.
+package native
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"path/filepath"
+	"time"
+
+	"volant/hostagent/hostenv"
+	"volant/hostagent/proc"
+	"volant/hostagent/subtask"
+	"volant/internal/argspec"
+	"volant/internal/py/value"
+)
+
+// Result is a module's result dict, as the Python module would print it.
+type Result = *value.Dict
+
+// Module is one native module. Its error is a *HandBackError, or a fault of ours
+// or of the host that is no result: a module that fails says so in its Result.
+type Module func(ctx context.Context, env *Env, args *value.Dict) (Result, error)
+
+// HandBackError is the error of a native module that leaves the case to the Python
+// module. Nothing was changed.
+type HandBackError struct{ Reason string }
+
+// Error returns the reason.
+func (h *HandBackError) Error() string { return "handed back to Python: " + h.Reason }
+
+func HandBack(format string, args ...any) error {
+	return &HandBackError{Reason: fmt.Sprintf(format, args...)}
+}
+
+// AfterChange makes a failure of a hand-back that comes too late.
+func AfterChange(err error) error {
+	var h *HandBackError
+	if errors.As(err, &h) {
+		return Fail(h.Reason)
+	}
+	return err
+}
+
+func IsHandBack(err error) bool {
+	var h *HandBackError
+	return errors.As(err, &h)
+}
+
+// Env is what a module may know and touch besides its arguments. It is made
+// per sub-task.
+type Env struct {
+	Name    string // module name as the task has it, for messages: "copy", "ansible.legacy.copy"
+	Check   bool
+	Diff    bool
+	NoLog   bool
+	Version string   // ansible-core's, such as "2.19.12"
+	Secrets []string // see wire.Task.Secrets
+
+	Environ         []string      // the sub-task's environment, KEY=VALUE: login's plus the task's
+	Cwd             string        // working directory; empty: the process's
+	Umask           int           // -1: the process's
+	Tmpdir          func() string // the sub-task's staging directory; nil: the system's for temporary files
+	ShellExecutable string        // "/bin/sh" when empty
+	IgnoreUnknown   bool          // unknown arguments are ignored
+	ReadOnly        bool          // the module ends where it would change anything, see Act
+	LogOnly         bool          // the module does no more than leave its line in the host's log
+	Cache           string        // private directory of this user's that outlives tasks; empty: there is none
+	Python          string        // interpreter that a hand-back would use, when known
+	NoPython        bool          // there is no Python module to hand back to
+	NoFastPaths     bool          // no cached answer is used
+
+	Facility string // of the host's log: "LOG_USER" when empty
+	LogInfo  string // what target_log_info puts before each line there
+
+	Now func() time.Time // nil: time.Now
+	// Output receives pieces of a command's output (stream 1 or 2) while it
+	// runs, Forked the process group of what was started. Both may be nil.
+	Output func(stream int, p []byte)
+	Forked func(pgid int)
+
+	Warnings     []string
+	Deprecations []any
+	Logged       bool // the host's log has the line of this module
+	Truncated    bool // a command's output went beyond the limit
+	Acted        bool // the module may have changed something
+	Refused      bool // the module was to read only, and would have changed something
+	Brief        bool // see subtask.Env
+
+	OnLog func(subtask.Relog) // subtask.Env.Logged
+
+	Abandoned func() bool // subtask.Env.Abandoned
+}
+
+// Getenv returns the value of a variable of the sub-task's environment.
+func (e *Env) Getenv(key string) string {
+	v, _ := proc.Getenv(e.Environ, key)
+	return v
+}
+
+// LocalNow is the time in the zone that a process of the sub-task would use.
+func (e *Env) LocalNow() time.Time {
+	now := time.Now()
+	if e.Now != nil {
+		now = e.Now()
+	}
+	return now.In(e.Zone())
+}
+
+func (e *Env) Zone() *time.Location { return hostenv.Zone(proc.Getenv(e.Environ, "TZ")) }
+
+// Warn adds a warning to the result.
+func (e *Env) Warn(format string, args ...any) {
+	e.Warnings = append(e.Warnings, fmt.Sprintf(format, args...))
+}
+
+// ArgEnv is what argument types expand ~ and $VAR with.
+func (e *Env) ArgEnv() argspec.Environment { return argspec.Environment{Getenv: e.Getenv} }
+
+// AbsPath is path as system calls of this process need it: the sub-task's working
+// directory is not the process's.
+func (e *Env) AbsPath(path string) string {
+	if filepath.IsAbs(path) || e.Cwd == "" {
+		return path
+	}
+	return e.Cwd + "/" + path
+}
+
+// StagingDir is where the module may put temporary files.
+func (e *Env) StagingDir() string {
+	if e.Tmpdir == nil {
+		return ""
+	}
+	return e.Tmpdir()
+}

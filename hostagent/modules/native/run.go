@@ -1,0 +1,246 @@
+package native
+
+import (
+	"context"
+	"os"
+	"os/exec"
+	"strings"
+	"syscall"
+	"time"
+
+	"volant/hostagent/hostenv"
+	"volant/hostagent/idle"
+	"volant/hostagent/proc"
+	"volant/internal/lazyregexp"
+	"volant/internal/py"
+	"volant/internal/py/shlex"
+)
+
+// Command is a program to run as run_command does.
+type Command struct {
+	Argv  []string
+	Stdin []byte // nil: /dev/null
+	Dir   string
+	Env   []string // changes to the environment, KEY=VALUE
+	Live  bool     // output goes to Env.Output as it comes
+	Apart bool     // in a session of its own, as a daemon is started
+	Bare  bool     // env is the whole environment
+	Reads bool     // it changes nothing on the host
+}
+
+// Ran is the outcome of a command.
+type Ran struct {
+	RC             int
+	Stdout, Stderr []byte
+}
+
+// quiet is how long the streams of an ended command may be quiet before what
+// still holds them open is left alone, as run_command does.
+const quiet = time.Second
+
+// EffectiveUmask is the sub-task's.
+func (e *Env) EffectiveUmask() uint32 {
+	if e.Umask >= 0 {
+		return uint32(e.Umask)
+	}
+	return uint32(proc.Umask())
+}
+
+// Run starts a command and waits for it. An error is the *osError of starting
+// it, or ctx's.
+func (e *Env) Run(ctx context.Context, c *Command) (*Ran, error) {
+	if err := ctx.Err(); err != nil {
+		return nil, err
+	}
+	if !c.Reads {
+		if err := e.Act(); err != nil {
+			return nil, err
+		}
+	}
+	environ := append(e.Environ[:len(e.Environ):len(e.Environ)], c.Env...)
+	if c.Bare {
+		environ = c.Env
+	}
+	path, ok := proc.Getenv(environ, "PATH")
+	if !ok {
+		path = proc.DefaultPath
+	}
+	file, err := proc.Find(c.Argv[0], path)
+	if err != nil {
+		return nil, AsOSError(err, c.Argv[0], true)
+	}
+	if c.Reads && !hostenv.SystemProgram(file) && file != e.Python { // a wrapper may do anything
+		if err := e.Act(); err != nil {
+			return nil, err
+		}
+	}
+	defer forgetNames()
+	dir := c.Dir
+	if dir == "" {
+		dir = e.Cwd
+	}
+	idle.Before(ctx, c.Argv, dir)
+	argv := c.Argv
+	if e.Umask >= 0 && e.Umask != proc.Umask() {
+		if _, err := os.Stat(at(dir, file)); err != nil || syscall.Access(at(dir, file), 1) != nil {
+			return nil, AsOSError(accessError(at(dir, file)), c.Argv[0], true)
+		}
+		argv = proc.WithUmask(e.Umask, append([]string{file}, argv[1:]...))
+		file = "/bin/sh"
+	}
+	return e.start(ctx, c, &exec.Cmd{Path: file, Args: argv, Env: environ, Dir: dir})
+}
+
+func at(dir, file string) string {
+	if strings.HasPrefix(file, "/") || dir == "" {
+		return file
+	}
+	return dir + "/" + file
+}
+
+func accessError(path string) error {
+	var st syscall.Stat_t
+	if err := syscall.Stat(path, &st); err != nil {
+		return err
+	}
+	return syscall.EACCES
+}
+
+func (e *Env) start(ctx context.Context, c *Command, cmd *exec.Cmd) (*Ran, error) {
+	var caps [2]*proc.Capture
+	var ends [2]*os.File
+	for i := range caps {
+		var piece func([]byte)
+		if c.Live && e.Output != nil {
+			piece = func(b []byte) { e.Output(i+1, b) }
+		}
+		var err error
+		if caps[i], ends[i], err = proc.NewCapture(0, piece); err != nil {
+			return nil, AsOSError(err, c.Argv[0], true)
+		}
+		defer caps[i].Close()
+		defer ends[i].Close()
+	}
+	cmd.Stdout, cmd.Stderr = ends[0], ends[1]
+	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: !c.Apart, Setsid: c.Apart}
+	var in *os.File
+	if c.Stdin != nil {
+		r, w, err := os.Pipe()
+		if err != nil {
+			return nil, AsOSError(err, c.Argv[0], true)
+		}
+		defer r.Close()
+		cmd.Stdin, in = r, w
+	}
+	err := cmd.Start()
+	ends[0].Close()
+	ends[1].Close()
+	if err != nil {
+		if in != nil {
+			in.Close()
+		}
+		return nil, AsOSError(err, c.Argv[0], true)
+	}
+	if e.Forked != nil {
+		e.Forked(cmd.Process.Pid)
+	}
+	if in != nil {
+		go func() { // ends when the command has read it or closed its end
+			_, _ = in.Write(c.Stdin)
+			in.Close()
+		}()
+	}
+	go caps[0].Read() // both end with their stream or with Finish
+	go caps[1].Read()
+	gone := make(chan struct{})
+	stop := context.AfterFunc(ctx, func() { proc.KillGroup(cmd.Process.Pid, gone) })
+	_ = cmd.Wait() // the state says it all
+	close(gone)
+	stop()
+	r := &Ran{RC: cmd.ProcessState.ExitCode()}
+	if ws, ok := cmd.ProcessState.Sys().(syscall.WaitStatus); ok && ws.Signaled() {
+		r.RC = -int(ws.Signal())
+	}
+	linger := quiet
+	if ctx.Err() != nil {
+		linger = 0
+	}
+	var cut [2]bool
+	r.Stdout, cut[0] = caps[0].Finish(linger)
+	r.Stderr, cut[1] = caps[1].Finish(linger)
+	e.Truncated = e.Truncated || cut[0] || cut[1]
+	return r, ctx.Err()
+}
+
+// RunLine is run_command of a line of words.
+func (c *Call) RunLine(ctx context.Context, line string) (*Ran, error) {
+	words, err := shlex.Split(line)
+	if err != nil {
+		return nil, Raise(err.Error())
+	}
+	for i, w := range words {
+		words[i] = c.ArgEnv().ExpandPath(w)
+	}
+	if len(words) == 0 {
+		return nil, Raise("list index out of range")
+	}
+	got, err := c.Run(ctx, &Command{Argv: words})
+	if oe, ok := err.(*OSError); ok { //nolint:errorlint // as run makes it
+		return nil, FailBecause(oe, "Error executing command.", "rc", int64(oe.Errno), "stdout", "", "stderr", "", "cmd", CleanArgs(words))
+	}
+	return got, err
+}
+
+// FactScript runs a script of local facts, which may do anything.
+func (c *Call) FactScript(ctx context.Context, path string) (rc int, stdout, stderr []byte, err error) {
+	r, err := c.Run(ctx, &Command{Argv: []string{path}})
+	if err != nil {
+		return 0, nil, nil, err
+	}
+	return r.RC, r.Stdout, r.Stderr, nil
+}
+
+// CommandFailed is what run_command ends a module with when a program cannot
+// be started.
+func CommandFailed(err error, argv []string) error {
+	oe, ok := err.(*OSError) //nolint:errorlint // as run makes it
+	if !ok {
+		return err
+	}
+	return FailBecause(oe, "Error executing command.", "rc", int64(oe.Errno), "stdout", "", "stderr", "", "cmd", CleanArgs(argv))
+}
+
+// FailedCommand is how run_command with check_rc ends a module.
+func FailedCommand(r *Ran, argv []string) error {
+	msg := strings.TrimRightFunc(string(r.Stderr), py.IsSpace)
+	return Fail(msg, "cmd", CleanArgs(argv), "rc", int64(r.RC), "stdout", string(r.Stdout), "stderr", string(r.Stderr))
+}
+
+var passwordArg = lazyregexp.New(`^[-]{0,2}pass[-]?(word|wd)?`)
+
+// CleanArgs is a command line to show, without what follows a password option.
+func CleanArgs(argv []string) string {
+	var out []string
+	next := false
+	for _, a := range argv {
+		if next {
+			next = false
+			out = append(out, "'********'")
+			continue
+		}
+		if passwordArg.MatchString(a) {
+			if k, _, ok := strings.Cut(a, "="); ok {
+				out = append(out, shlex.Quote(k+"=********"))
+				continue
+			}
+			next = true
+		}
+		out = append(out, shlex.Quote(urlPasswords(a)))
+	}
+	return strings.Join(out, " ")
+}
+
+var urlPassword = lazyregexp.New(`(://[^:/@\s]*:)[^@/\s]*@`)
+
+// urlPasswords hides passwords in URLs.
+func urlPasswords(s string) string { return urlPassword.ReplaceAllString(s, "${1}********@") }

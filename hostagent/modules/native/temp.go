@@ -1,0 +1,54 @@
+package native
+
+import (
+	"crypto/rand"
+	"errors"
+	"os"
+	"strings"
+	"syscall"
+
+	"golang.org/x/sys/unix"
+
+	"volant/internal/py"
+)
+
+// tempLetters are the characters of a random name.
+const tempLetters = "abcdefghijklmnopqrstuvwxyz0123456789_"
+
+// RandomName is eight characters as Python's tempfile takes them.
+func RandomName() string {
+	var b [8]byte
+	_, _ = rand.Read(b[:]) // never fails
+	for i := range b {
+		b[i] = tempLetters[int(b[i])%len(tempLetters)]
+	}
+	return string(b[:])
+}
+
+// TempDir is tempfile.gettempdir().
+func (e *Env) TempDir() string {
+	for _, d := range []string{e.Getenv("TMPDIR"), e.Getenv("TEMP"), e.Getenv("TMP"), "/tmp", "/var/tmp", "/usr/tmp"} {
+		if strings.HasPrefix(d, "/") && IsDir(d) && unix.Access(d, unix.W_OK|unix.X_OK) == nil {
+			return d
+		}
+	}
+	return "/"
+}
+
+// TempFile makes a file as tempfile.mkstemp does.
+func (e *Env) TempFile(prefix string) (*os.File, error) {
+	if err := e.Act(); err != nil {
+		return nil, err
+	}
+	return TempFileIn(e.TempDir(), prefix, "")
+}
+
+func TempFileIn(dir, prefix, suffix string) (*os.File, error) {
+	for range 100 {
+		f, err := os.OpenFile(py.Join(dir, prefix+RandomName()+suffix), os.O_RDWR|os.O_CREATE|os.O_EXCL|syscall.O_NOFOLLOW, 0o600)
+		if !errors.Is(err, os.ErrExist) {
+			return f, err
+		}
+	}
+	return nil, syscall.EEXIST
+}

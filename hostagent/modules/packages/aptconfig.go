@@ -1,0 +1,81 @@
+package packages
+
+import (
+	"path/filepath"
+	"strconv"
+	"strings"
+
+	"volant/hostagent/hostenv"
+	"volant/hostagent/modules/native"
+	"volant/internal/lazyregexp"
+)
+
+var (
+	// aptProse is what names no setting in apt's configuration: values and comments.
+	aptProse = lazyregexp.New(`"[^"\n]*"|//.*|/\*(?s:.*?)\*/|#.*`)
+	// aptMoves matches settings that change where the sources, the lists or dpkg's status are, or
+	// which packages are the host's own.
+	aptMoves = lazyregexp.New(`(?i)\b(rootdir|architecture)\b|\bdir(::etc)?\b([^:]|$)|\bdir::state|\bdir::etc::(main|parts|source|preferences)`)
+)
+
+// aptFiles are the configuration, sources and preferences of apt.
+var aptFiles = hostenv.NewPolledFiles("/etc/apt/apt.conf", "/etc/apt/apt.conf.d/", "/etc/apt/sources.list", "/etc/apt/sources.list.d/",
+	"/etc/apt/preferences", "/etc/apt/preferences.d/")
+
+func aptFilesKey() string { return strconv.FormatUint(aptFiles.Stamp(), 16) }
+
+// aptMoved is the name of a configuration file that aptMoves matches, while these are unchanged.
+var aptMoved native.Memo[string]
+
+// plainApt hands back unless apt uses the files that native modules read, and its programs are
+// no wrappers.
+func plainApt(c *native.Call, programs ...string) error {
+	for _, name := range []string{"APT_CONFIG", "DPKG_ADMINDIR", "DPKG_ROOT"} {
+		if c.Getenv(name) != "" {
+			return native.HandBack("%s is set", name)
+		}
+	}
+	moved, _ := aptMoved.Get(aptFilesKey(), func() (string, error) {
+		files, _ := filepath.Glob("/etc/apt/apt.conf.d/*")
+		for _, f := range append(files, "/etc/apt/apt.conf") {
+			if b, err := c.ReadEdited(f); native.IsHandBack(err) || movesApt(string(b)) {
+				return f, nil
+			}
+		}
+		return "", nil
+	})
+	if moved != "" {
+		return native.HandBack("%s sets apt's directories or architecture", moved)
+	}
+	return c.Unwrapped(programs...)
+}
+
+func movesApt(conf string) bool {
+	return strings.Contains(conf, "#include") || aptMoves.MatchString(aptProse.ReplaceAllString(conf, " "))
+}
+
+// readable hands back if apt rejects its configuration, sources or preferences. The Python module
+// then fails, also where dpkg's status shows that there is nothing to do.
+func (m *aptTask) readable() error {
+	_, err := aptAccepts.Get(aptFilesKey(), func() (bool, error) {
+		var accepted native.UnitAnswer
+		if state := treeState("/etc/apt"); state != "" {
+			accepted = native.NewUnitAnswer(m.Answers(), "apt", state)
+		}
+		if _, ok := accepted.Load(); ok {
+			return true, nil
+		}
+		// Reading the lists can take seconds. Without them, no default release is valid.
+		_, err := m.aptCache("-o", "Dir::State::lists=/nonexistent", "-o", "Dir::Cache::pkgcache=", "-o", "Dir::Cache::srcpkgcache=",
+			"-o", "APT::Default-Release=", "policy", "apt")
+		if err != nil {
+			return false, err
+		}
+		accepted.Save("")
+		return true, nil
+	})
+	return err
+}
+
+// aptAccepts is set while the files that apt last accepted are unchanged.
+var aptAccepts native.Memo[bool]
