@@ -8,7 +8,7 @@ import (
 	"syscall"
 
 	"volant/hostagent/home"
-	"volant/hostagent/modules"
+	"volant/hostagent/modules/runner"
 	"volant/hostagent/proc"
 )
 
@@ -26,5 +26,5 @@ func (jobCmd) Run() error {
 		<-uninstalled
 		cancel(home.ErrUninstalled)
 	}()
-	return modules.RunJob(ctx, os.Stdin, os.Stdout, slog.New(slog.DiscardHandler))
+	return runner.RunJob(ctx, os.Stdin, os.Stdout, slog.New(slog.DiscardHandler))
 }

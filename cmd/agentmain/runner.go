@@ -6,7 +6,7 @@ import (
 	"strconv"
 
 	"volant/hostagent/become"
-	"volant/hostagent/modules"
+	"volant/hostagent/modules/runner"
 	"volant/hostagent/subtask"
 )
 
@@ -25,5 +25,5 @@ func newRunner(log *slog.Logger) subtask.Runner {
 	}
 	children, _ := strconv.Atoi(os.Getenv("VOLANT_AGENT_PYTHON_CHILDREN"))
 	memory, _ := strconv.ParseInt(os.Getenv("VOLANT_AGENT_PYTHON_MEMORY"), 10, 64)
-	return modules.NewRunner(modules.RunnerOptions{Log: log, Children: max(children, 0), Memory: max(memory, 0)})
+	return runner.New(runner.Options{Log: log, Children: max(children, 0), Memory: max(memory, 0)})
 }

@@ -16,7 +16,7 @@ import (
 
 	"volant/controller/fleet"
 	"volant/hostagent/home"
-	"volant/hostagent/modules"
+	"volant/hostagent/modules/runner"
 	"volant/hostagent/sim"
 	"volant/internal/heap"
 )
@@ -86,7 +86,7 @@ func (c *simulateCmd) Run(ctx context.Context) error {
 	}
 	opt := sim.Options{Agents: here, Dir: filepath.Join(agents, strconv.Itoa(first)), Memory: c.Memory, Call: call}
 	if c.Modules {
-		opt.Runner = modules.NewRunner(modules.RunnerOptions{})
+		opt.Runner = runner.New(runner.Options{})
 	}
 	if here >= heap.ManyLinks {
 		heap.PreferHugePages()

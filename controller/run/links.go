@@ -15,7 +15,7 @@ import (
 	"volant/controller/task"
 	"volant/hostagent/become"
 	"volant/hostagent/home"
-	"volant/hostagent/modules"
+	"volant/hostagent/modules/runner"
 
 	"volant/hostagent/daemon"
 	"volant/wire/session"
@@ -74,7 +74,7 @@ func (t *links) session(p *Project, dir string) (session.Conn, error) {
 	login := home.CurrentLogin()
 	login.Cwd = dir
 	a, err := daemon.New(daemon.Config{
-		Runner: modules.NewRunner(modules.RunnerOptions{}), Version: p.Release, CacheDir: cache, StagingDir: filepath.Join(cache, "staging"),
+		Runner: runner.New(runner.Options{}), Version: p.Release, CacheDir: cache, StagingDir: filepath.Join(cache, "staging"),
 		Login: func() home.Login { return login },
 		Start: become.Start, Become: become.Config{Binary: p.Program, Args: []string{"worker"}, Cwd: dir, Local: true}, Log: p.debugLog(),
 	})

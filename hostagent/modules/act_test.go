@@ -7,6 +7,7 @@ import (
 	"go/parser"
 	"go/token"
 	"go/types"
+	"io/fs"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -16,16 +17,17 @@ import (
 	"volant/internal/py/value"
 )
 
-// changes are the calls that change a host, by package; "" for functions of this one, whose
-// callers call Env.Act.
+// changes are the calls that change a host, by package; "" for functions of the caller's own
+// package. The callers of our own functions call Env.Act.
 var changes = map[string]map[string]bool{
 	"os": set("Chmod Chown Chtimes Create CreateTemp Lchown Link Mkdir MkdirAll MkdirTemp OpenFile Remove RemoveAll Rename Symlink Truncate WriteFile"),
 	"syscall": set("Chmod Chown Fchmod Fchmodat Fchown Fchownat Ftruncate Kill Lchown Link Mkdir Mkdirat Mknod Mount Open Rename Renameat Rmdir " +
 		"Sethostname Setxattr Symlink Truncate Unlink Unlinkat Unmount Utimes UtimesNano Write"),
 	"unix": set("Chmod Chown Fchmod Fchmodat Fchown Fchownat Ftruncate Kill Lchown Link Linkat Lsetxattr Mkdir Mkdirat Mknod Mount Rename Renameat " +
 		"Renameat2 Rmdir Sethostname Setxattr Symlink Symlinkat Truncate Unlink Unlinkat Unmount UtimesNanoAt Write"),
-	"exec": set("Command CommandContext"),
-	"":     set("copyContent copyStat copyTree copyXattrs eachXattr tempFileIn touchNow"),
+	"exec":   set("Command CommandContext"),
+	"":       set("CopyContent CopyStat copyTree copyXattrs eachXattr TempFileIn touchNow"),
+	"native": set("CopyContent CopyStat TempFileIn"),
 }
 
 func set(words string) map[string]bool {
@@ -38,15 +40,15 @@ func set(words string) map[string]bool {
 
 // unguarded are functions that change something without a call of Env.Act in front of it.
 var unguarded = map[string]string{
-	"(e *Env) start":        "run calls Act",
+	"(e *Env) start":        "Run calls Act",
 	"(d *database) lookUp":  "getent reads",
-	"(a unitAnswer) save":   "a file in the agent's own cache",
+	"(a UnitAnswer) Save":   "a file in the agent's own cache",
 	"readIndex":             "apt-helper cat-file reads",
 	"(k *knownHost) sane":   "a file in the sub-task's own directory, for ssh-keygen to read",
 	"(f *fileRun) touch":    "removes what createFile made, which calls Act",
-	"(r *mover) newFile":    "atomicMove calls Act",
-	"(r *mover) moveAcross": "atomicMove calls Act",
-	"(r *mover) keepOwner":  "atomicMove calls Act",
+	"(r *Mover) newFile":    "AtomicMove calls Act",
+	"(r *Mover) moveAcross": "AtomicMove calls Act",
+	"(r *Mover) keepOwner":  "AtomicMove calls Act",
 	"(o *keyOwner) give":    "prepare calls Act",
 	"(s *jobSpec) start":    "jobs are never read ahead",
 	"(s *jobSpec) launch":   "jobs are never read ahead",
@@ -54,17 +56,31 @@ var unguarded = map[string]string{
 	"(r *runner) startJob":  "jobs are never read ahead",
 }
 
-// notReadAhead are files of modules that are not in readsFirst.
-var notReadAhead = set("ask.go async_status.go git.go gitclone.go job.go jobrun.go raw.go tempfile.go uri.go wait_for.go who.go")
+// notReadAhead are files of modules that are not in ReadsFirst.
+var notReadAhead = set("async_status.go git.go gitclone.go raw.go tempfile.go uri.go wait_for.go " +
+	"fleetquery/ask.go fleetquery/who.go runner/job.go runner/jobrun.go")
+
+// sources lists the Go files of this package and of all below it, without tests and their sandbox.
+func sources(t *testing.T) (files []string) {
+	t.Helper()
+	must(t, filepath.WalkDir(".", func(name string, _ fs.DirEntry, err error) error {
+		if name == "sandbox" {
+			return fs.SkipDir
+		}
+		if strings.HasSuffix(name, ".go") && !strings.HasSuffix(name, "_test.go") {
+			files = append(files, name)
+		}
+		return err
+	}))
+	return files
+}
 
 // TestChangesAreGuarded: where a module that may be read ahead changes something, Env.Act was
 // called before, in the same block or one around it.
 func TestChangesAreGuarded(t *testing.T) {
-	files, err := filepath.Glob("*.go")
-	must(t, err)
 	found := 0
-	for _, name := range files {
-		if strings.HasSuffix(name, "_test.go") || notReadAhead[name] {
+	for _, name := range sources(t) {
+		if notReadAhead[name] {
 			continue
 		}
 		fset := token.NewFileSet()
@@ -175,7 +191,8 @@ func TestGuardsAreFound(t *testing.T) {
 		`if err := c.Act(); err != nil { return }; if x { f(func() { os.Remove("x") }) }`:             0,
 		`switch { case x: os.Remove("x"); default: if err := c.Act(); err != nil { return } }`:        1,
 		`defer os.Remove("x"); if err := c.Act(); err != nil { return }`:                              1,
-		`if err := c.Act(); err != nil { return }; switch { case os.Remove("x") == nil: copyStat() }`: 0,
+		`if err := c.Act(); err != nil { return }; switch { case os.Remove("x") == nil: CopyStat() }`: 0,
+		`native.CopyStat()`: 1,
 	} {
 		f, err := parser.ParseFile(token.NewFileSet(), "x.go", "package x\nfunc f() { "+body+" }", 0)
 		must(t, err)

@@ -76,15 +76,10 @@ func renamed(args *value.Dict, from, to string) *value.Dict {
 }
 
 // TestReadsAreBounded: only what the kernel or the system itself keeps is read whole; what a task names, or lies where a
-// user may put it, is read by readEdited.
+// user may put it, is read by ReadEdited.
 func TestReadsAreBounded(t *testing.T) {
-	files, err := filepath.Glob("*.go")
-	must(t, err)
 	own := map[string]bool{`d.path`: true} // the databases of users and groups
-	for _, name := range files {
-		if strings.HasSuffix(name, "_test.go") {
-			continue
-		}
+	for _, name := range sources(t) {
 		set := token.NewFileSet()
 		src, err := os.ReadFile(name)
 		must(t, err)

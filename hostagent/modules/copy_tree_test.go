@@ -14,7 +14,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"volant/hostagent/modules"
+	"volant/hostagent/modules/runner"
 	"volant/hostagent/subtask"
 	"volant/internal/py/value"
 	"volant/stage"
@@ -100,7 +100,7 @@ func copyBatch(t *testing.T, x *subtask.Executor, dest string, args *value.Dict,
 func copyTwice(t *testing.T, args *value.Dict, batch int) (seen []string, runs int) {
 	t.Helper()
 	dest := t.TempDir() + "/"
-	r := &countingRunner{Runner: modules.NewRunner(modules.RunnerOptions{})}
+	r := &countingRunner{Runner: runner.New(runner.Options{})}
 	x, err := subtask.NewExecutor(subtask.Config{Runner: r, CacheDir: t.TempDir(), StagingDir: t.TempDir()})
 	must(t, err, os.Mkdir(dest+"a", 0o700), os.Symlink("a", dest+"link"), os.Mkdir(dest+"setgid", 0o700))
 	_ = os.Chown(dest+"setgid", -1, 7) // needs root

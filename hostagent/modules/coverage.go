@@ -1,7 +1,7 @@
 package modules
 
 // Coverage says, for docs/reference/compatibility.md, what each native module does and
-// what it hands back to the Python module; each reason stands at its handBack.
+// what it hands back to the Python module; each reason stands at its HandBack.
 var Coverage = map[string]struct{ Native, Back string }{
 	"apt": {
 		"what is as asked, told by dpkg's status and apt-cache; installing, removing, upgrading and cleaning up by the command lines that the Python module runs; names with a version or the beginning of one, patterns of names, names that others provide; every state; debs that are installed; updating the lists; default_release",

@@ -1,3 +1,5 @@
+// Package fleetquery holds the modules that answer the controller's questions about a host:
+// volant.fleet.ask and volant.fleet.who. ansible-core has no such modules.
 package fleetquery
 
 import (

@@ -10,7 +10,7 @@ import (
 var ErrWouldAct = errors.New("the module would change the host")
 
 // Act is called before a module changes anything on the host, and before it runs a
-// command that is not known to only read. A module of readsFirst that does not call it
+// command that is not known to only read. A module of modules.ReadsFirst that does not call it
 // breaks reading ahead: its answer would count for one that changed nothing. The error
 // ends the module; a module that goes on all the same gives no result. Call it again
 // after reading that may have blocked: it also stops a module that was abandoned meanwhile.

@@ -13,7 +13,7 @@ import (
 	"volant/internal/fileio"
 )
 
-// maxUnitAnswer bounds what is read of a unitAnswer.
+// maxUnitAnswer bounds what is read of a UnitAnswer.
 const maxUnitAnswer = 1 << 20
 
 // UnitAnswer is a file that keeps an answer of systemd for later processes. A worker that

@@ -1,8 +1,7 @@
-// Package modules holds the native modules: Go code that does the work of
-// ansible-core's Python modules, with the same results key for key. Each has a file,
-// and a line in table.go. A native module first reads what there is to do, and only
-// then changes something. Before that it may hand the task back, if it does not cover
-// the case: then the Python module runs instead.
+// Package native is what native modules are written with, the counterpart of ansible-core's
+// AnsibleModule. [Define] makes a [Module] of a function over an argument struct. Its [Call] runs
+// programs, edits files and sets their attributes in the [Env] of one sub-task. [Env.Act] must
+// precede every change, and [HandBack] leaves the task to the Python module.
 package native
 
 import (

@@ -40,7 +40,7 @@ func (e *Env) OnlyPlain(path string) error {
 	return nil
 }
 
-// onlyLocalArgs is onlyLocal for every argument that is a path or looks like one.
+// onlyLocalArgs is OnlyLocal for every argument that is a path or looks like one.
 func (c *Call) onlyLocalArgs(spec *argspec.Spec) error {
 	remote := mounts.Current()
 	if len(remote) == 0 || c.MustGoOn() {

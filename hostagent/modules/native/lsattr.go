@@ -112,7 +112,7 @@ func (e *Env) BinPath(name string) (string, bool) {
 	return "", false
 }
 
-// NeedBin is binPath of a program that the module cannot do without.
+// NeedBin is BinPath of a program that the module cannot do without.
 func (e *Env) NeedBin(name string) (string, error) {
 	if p, ok := e.BinPath(name); ok {
 		return p, nil

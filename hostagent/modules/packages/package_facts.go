@@ -1,3 +1,5 @@
+// Package packages holds the native modules for package managers (apt, apt_repository, dnf, dnf5,
+// pip and package_facts), and reads the databases and versions of dpkg and rpm.
 package packages
 
 import (

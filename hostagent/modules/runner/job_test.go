@@ -50,7 +50,7 @@ func jobEnd(t *testing.T, file string) *value.Dict {
 }
 
 func TestJob(t *testing.T) {
-	rig := newRunnerRig(t, RunnerOptions{})
+	rig := newRunnerRig(t, Options{})
 	src := "#!/usr/bin/python\nfrom ansible.module_utils.basic import AnsibleModule\n" +
 		"m = AnsibleModule({'src': {}})\nm.exit_json(changed=True, content=open(m.params['src']).read())\n"
 	t.Run("native, with staged file", func(t *testing.T) {

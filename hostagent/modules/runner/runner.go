@@ -1,3 +1,5 @@
+// Package runner runs the module of a sub-task: natively, in Python, or as a background job.
+// fallback.go decides between the native module and the Python one.
 package runner
 
 import (
@@ -17,8 +19,8 @@ import (
 	"volant/wire"
 )
 
-// RunnerOptions configure a Runner.
-type RunnerOptions struct {
+// Options configure a Runner.
+type Options struct {
 	// PythonDir is a private directory for the Python server's own file; empty:
 	// "python" in the cache of the first sub-task's Env.
 	PythonDir string
@@ -38,7 +40,7 @@ type RunnerOptions struct {
 
 // runner runs natives in this process and the rest in Python.
 type runner struct {
-	opt RunnerOptions
+	opt Options
 	log *slog.Logger
 
 	mu   sync.Mutex // guards pool
@@ -50,8 +52,8 @@ var (
 	_ subtask.Gate   = (*runner)(nil)
 )
 
-// NewRunner returns the Runner that agents, workers and the local session use.
-func NewRunner(opt RunnerOptions) subtask.Runner {
+// New returns the Runner that agents, workers and the local session use.
+func New(opt Options) subtask.Runner {
 	log := opt.Log
 	if log == nil {
 		log = slog.New(slog.DiscardHandler)

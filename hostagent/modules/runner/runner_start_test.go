@@ -10,7 +10,7 @@ import (
 )
 
 func TestRunnerWithInactiveShim(t *testing.T) {
-	rig := newRunnerRig(t, RunnerOptions{})
+	rig := newRunnerRig(t, Options{})
 	shim := filepath.Join(t.TempDir(), "python3")
 	if err := os.WriteFile(shim, []byte("#!/bin/sh\nexit 127\n"), 0o700); err != nil {
 		t.Fatal(err)
@@ -37,7 +37,7 @@ func TestRunnerWithInactiveShim(t *testing.T) {
 }
 
 func TestDiscoveryIgnoresTaskEnvironment(t *testing.T) {
-	rig := newRunnerRig(t, RunnerOptions{})
+	rig := newRunnerRig(t, Options{})
 	task := rig.task(t, "ping", "", value.DictOf())
 	rig.env.Environ = []string{"PATH=/nonexistent"}
 	task.Python.Interpreter, task.Python.Fallback = "auto", []string{filepath.Base(rig.core.Python)}
@@ -52,7 +52,7 @@ func TestDiscoveryIgnoresTaskEnvironment(t *testing.T) {
 }
 
 func TestRawUsesLoginShell(t *testing.T) {
-	rig := newRunnerRig(t, RunnerOptions{})
+	rig := newRunnerRig(t, Options{})
 	rig.env.Environ = []string{"SHELL=/bin/bash"}
 	task := &wire.Task{Module: "ansible.builtin.raw", Native: true}
 	task.Args.Dict, task.Options.Dict = value.DictOf("_raw_params", "echo {a,b}"), value.DictOf("login_shell", true)
@@ -62,7 +62,7 @@ func TestRawUsesLoginShell(t *testing.T) {
 }
 
 func TestJobDirectoryFollowsShell(t *testing.T) {
-	rig, home := newRunnerRig(t, RunnerOptions{}), t.TempDir()
+	rig, home := newRunnerRig(t, Options{}), t.TempDir()
 	rig.env.Home = t.TempDir()
 	task := &wire.Task{Options: wire.Dict{Dict: value.DictOf("shell_executable", "echo hello; HOME="+home+" /bin/sh")}}
 	if dir, err := rig.r.(*runner).asyncDir(t.Context(), rig.env, task); err != nil || dir != home+"/.ansible_async" {

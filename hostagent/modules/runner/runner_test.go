@@ -27,8 +27,8 @@ type runnerRig struct {
 	dirs map[stage.Hash]string
 }
 
-func newRunnerRig(t *testing.T, opt RunnerOptions) *runnerRig {
-	rig := &runnerRig{core: coretest.Find(t), r: NewRunner(opt), dirs: map[stage.Hash]string{}}
+func newRunnerRig(t *testing.T, opt Options) *runnerRig {
+	rig := &runnerRig{core: coretest.Find(t), r: New(opt), dirs: map[stage.Hash]string{}}
 	t.Cleanup(func() {
 		if err := rig.r.Close(); err != nil {
 			t.Error(err)
@@ -70,7 +70,7 @@ func (rig *runnerRig) run(t *testing.T, task *wire.Task) *wire.Outcome {
 }
 
 func TestRunnerPaths(t *testing.T) {
-	rig := newRunnerRig(t, RunnerOptions{})
+	rig := newRunnerRig(t, Options{})
 	out := rig.run(t, rig.task(t, "ping", "", value.DictOf()))
 	if out.Path != "native" || out.Result.Lookup("ping") != "pong" {
 		t.Errorf("%s: %s", out.Path, value.Repr(out.Result.Dict))
@@ -98,7 +98,7 @@ func TestRunnerPaths(t *testing.T) {
 }
 
 func TestRunnerDiscovers(t *testing.T) {
-	rig := newRunnerRig(t, RunnerOptions{})
+	rig := newRunnerRig(t, Options{})
 	task := rig.task(t, "ping", "", value.DictOf())
 	task.Python.Interpreter, task.Python.Fallback = "auto", []string{"nosuchpython", "/bin/sh"}
 	out := rig.run(t, task)
@@ -125,7 +125,7 @@ func TestAbandonedModuleChangesNothing(t *testing.T) {
 	dir := t.TempDir()
 	pipe := filepath.Join(dir, "pipe")
 	must(t, syscall.Mkfifo(pipe, 0o600))
-	x, err := subtask.NewExecutor(subtask.Config{Runner: NewRunner(RunnerOptions{}), CacheDir: dir + "/cache", StagingDir: dir + "/staging"})
+	x, err := subtask.NewExecutor(subtask.Config{Runner: New(Options{}), CacheDir: dir + "/cache", StagingDir: dir + "/staging"})
 	must(t, err)
 	defer func() { must(t, x.Close()) }()
 	conversation := subtask.NewConversation(nil, frame.NewWriter(io.Discard))

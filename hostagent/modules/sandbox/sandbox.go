@@ -1,3 +1,5 @@
+// Package sandbox isolates the tests of native modules from the machine, with private namespaces
+// and overlays that each case discards. Only tests import it.
 package sandbox
 
 import (

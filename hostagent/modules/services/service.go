@@ -1,3 +1,5 @@
+// Package services holds the native modules for init systems: service, service_facts, systemd
+// and sysvinit.
 package services
 
 import (
