@@ -1,12 +1,10 @@
 package chaos
 
 import (
-	"errors"
 	"flag"
 	"fmt"
 	"math/rand/v2"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"runtime"
 	"slices"
@@ -14,6 +12,8 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"volant/e2e/harness"
 )
 
 var (
@@ -29,48 +29,17 @@ var (
 // lifetime is more than a run ever needs: so many sub-tasks, each with patience.
 const lifetime = 15 * time.Minute
 
-// agentBinary builds the agent once.
-var agentBinary = sync.OnceValues(func() (string, error) {
-	if bin := os.Getenv("VOLANT_BIN"); bin != "" {
-		if path := filepath.Join(bin, "volant-agent"); exists(path) {
-			return path, nil
-		}
-	}
-	dir, err := os.MkdirTemp("", "volant-chaos-bin-")
-	if err != nil {
-		return "", err
-	}
-	path := filepath.Join(dir, "volant-agent")
-	cmd := exec.Command("go", "build", "-o", path, "volant/cmd/volant-agent")
-	cmd.Env = append(os.Environ(), "CGO_ENABLED=0")
-	if out, err := cmd.CombinedOutput(); err != nil {
-		return "", errors.New(string(out))
-	}
-	return path, nil
-})
-
-func exists(path string) bool {
-	_, err := os.Stat(path)
-	return err == nil
-}
-
-func TestMain(m *testing.M) {
-	flag.Parse()
-	code := m.Run()
-	if bin, err := agentBinary(); err == nil && os.Getenv("VOLANT_BIN") == "" {
-		os.RemoveAll(filepath.Dir(bin))
-	}
-	os.Exit(code)
-}
+func TestMain(m *testing.M) { harness.Main(m) }
 
 func TestChaos(t *testing.T) {
 	if testing.Short() {
 		t.Skip("starts many agents")
 	}
-	bin, err := agentBinary()
+	programs, err := harness.Binaries()
 	if err != nil {
 		t.Fatal(err)
 	}
+	bin := filepath.Join(programs, "volant-agent")
 	if *only != "" && !slices.ContainsFunc(kinds, func(f fault) bool { return f.name == *only }) {
 		t.Fatalf("there is no fault %q", *only)
 	}

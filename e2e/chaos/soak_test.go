@@ -18,6 +18,7 @@ import (
 
 	"volant/bootstrap"
 	"volant/controller/fleet"
+	"volant/e2e/harness"
 	"volant/hostagent/sim"
 	"volant/internal/py/value"
 	"volant/stage"
@@ -88,10 +89,11 @@ func TestSoak(t *testing.T) {
 	if *soak == 0 {
 		t.Skip("only with -soak; make soak T=10m")
 	}
-	bin, err := agentBinary()
+	programs, err := harness.Binaries()
 	if err != nil {
 		t.Fatal(err)
 	}
+	bin := filepath.Join(programs, "volant-agent")
 	_, key, err := ed25519.GenerateKey(nil)
 	if err != nil {
 		t.Fatal(err)

@@ -7,12 +7,12 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 	"testing"
 	"time"
 
+	"volant/internal/lazyregexp"
 	"volant/internal/testwait"
 )
 
@@ -191,7 +191,7 @@ func (l *Lab) Eventually(host, cmd, want string, limit time.Duration) {
 	}
 }
 
-var recapLine = regexp.MustCompile(`(?m)^(\S+)\s+: (ok=.*)$`)
+var recapLine = lazyregexp.New(`(?m)^(\S+)\s+: (ok=.*)$`)
 
 // Recap maps hosts to their counts.
 func Recap(out string) map[string]string {

@@ -5,10 +5,12 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"strings"
 	"sync"
 	"testing"
 )
+
+// builtDir is the temporary directory of Binaries, if it made one.
+var builtDir string
 
 // Binaries builds the commands once and returns their directory.
 var Binaries = sync.OnceValues(func() (string, error) {
@@ -21,6 +23,7 @@ var Binaries = sync.OnceValues(func() (string, error) {
 	if err != nil {
 		return "", err
 	}
+	builtDir = dir
 	for _, name := range []string{"volant", "volant-agent", "volant-lab"} {
 		cmd := exec.Command("go", "build", "-o", filepath.Join(dir, name), "volant/cmd/"+name)
 		cmd.Env = append(os.Environ(), "CGO_ENABLED=0")
@@ -34,8 +37,8 @@ var Binaries = sync.OnceValues(func() (string, error) {
 // Main is a TestMain that removes the programs if the tests built them.
 func Main(m *testing.M) {
 	code := m.Run()
-	if dir, err := Binaries(); err == nil && strings.Contains(filepath.Base(dir), "volant-e2e-bin-") {
-		os.RemoveAll(dir)
+	if builtDir != "" {
+		_ = os.RemoveAll(builtDir)
 	}
 	os.Exit(code)
 }

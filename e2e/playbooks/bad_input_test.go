@@ -14,14 +14,7 @@ import (
 // exit code and nothing run. Codes and texts are the reference's where it has
 // them; each case was compared with ansible-playbook 2.19.12.
 func TestBadInput(t *testing.T) {
-	core := harness.Reference(t)
-	bin, err := harness.Binaries()
-	if err != nil {
-		t.Fatal(err)
-	}
-	l := &harness.Lab{T: t, Bin: bin, Home: t.TempDir()}
-	l.Env = append(os.Environ(), "ANSIBLE_NOCOLOR=1", "VOLANT_ANSIBLE_CORE="+core, "HOME="+l.Home,
-		"VOLANT_STATE_DIR="+filepath.Join(l.Home, "state"), "XDG_CACHE_HOME="+filepath.Join(l.Home, "cache"))
+	l := harness.ProjectWith(t, nil)
 	mark := filepath.Join(l.Home, "ran")
 	first := "- hosts: all\n  gather_facts: false\n  tasks:\n    - command: touch " + mark + "\n"
 	files := map[string]string{

@@ -34,7 +34,7 @@ func (l *evilLab) playbook(text string, args ...string) (string, int) {
 	l.T.Helper()
 	l.begun.Lock()
 	l.begun.Unlock() //nolint:staticcheck // what came before is all there is to guard
-	return l.Lab.Playbook(text, args...)
+	return l.Playbook(text, args...)
 }
 
 // newEvil starts one hostile agent for each answer: evil0, evil1, ...

@@ -97,35 +97,6 @@ func (s *releasedServer) open(driver, name string) *sql.DB {
 	return db
 }
 
-// serve starts the server, and returns a function that stops it.
-func (s *releasedServer) serve() (stop func()) {
-	log, err := os.Create(s.path("serve.log"))
-	s.must(err)
-	cmd := s.command("serve", "--dir", "data", "--listen", "127.0.0.1:0")
-	cmd.Stdout, cmd.Stderr = log, log
-	s.must(errors.Join(cmd.Start(), log.Close()))
-	ended := make(chan struct{})
-	go func() { _ = cmd.Wait(); close(ended) }() // ends with the test's context at the latest
-	s.t.Cleanup(func() {
-		if <-ended; s.t.Failed() {
-			s.t.Log(readReleased(s.t, log.Name()))
-		}
-	})
-	testwait.Until(s.t, "the server to print its address", func() bool {
-		select {
-		case <-ended:
-			s.t.Fatal("expected the server to start")
-		default:
-		}
-		s.url = regexp.MustCompile(`http://127\.0\.0\.1:[0-9]+`).FindString(readReleased(s.t, log.Name()))
-		return s.url != ""
-	})
-	return func() {
-		s.must(cmd.Process.Signal(syscall.SIGTERM))
-		<-ended
-	}
-}
-
 // send makes a request and expects a status. It posts the form, if there is one.
 func (s *releasedServer) send(c *http.Client, path string, form url.Values, status int) string {
 	s.t.Helper()
@@ -178,7 +149,8 @@ func (s *releasedServer) check(db *sql.DB) {
 		_, err := db.ExecContext(t.Context(), statement, time.Now().UnixMilli())
 		s.must(err)
 	}
-	stop := s.serve()
+	server := harness.StartServer(s.t, s.command("serve", "--dir", "data", "--listen", "127.0.0.1:0"))
+	s.url = server.URL
 
 	var answers map[string]any
 	s.must(json.Unmarshal([]byte(readReleased(t, s.path("api.json"))), &answers))
@@ -204,7 +176,7 @@ func (s *releasedServer) check(db *sql.DB) {
 	if page := s.send(ana, "/jobs/infra/verify", nil, http.StatusOK); !strings.Contains(page, "0 3 1 1 *") {
 		t.Errorf("expected the job's page to show its schedule:\n%s", page)
 	}
-	stop()
+	server.Stop(syscall.SIGTERM)
 
 	var schedules int
 	if s.must(db.QueryRowContext(t.Context(), "SELECT count(*) FROM schedules").Scan(&schedules)); schedules != 1 {
