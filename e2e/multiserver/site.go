@@ -62,11 +62,12 @@ func newSQLiteSite(t *testing.T, hosts int, jobs string) *Site {
 	s := &Site{t: t, project: t.TempDir(), lab: t.TempDir(), work: t.TempDir()}
 	s.command("volant-lab", "process", "up", "--hosts", fmt.Sprint(hosts), "--dir", s.lab)
 	t.Cleanup(func() { s.command("volant-lab", "down", "--dir", s.lab) })
-	play := "- hosts: all\n  gather_facts: false\n  vars: {q: \"{{ lookup('env', 'VOLANT_REQUEST') }}\"}\n  tasks:\n"
+	var play strings.Builder
+	play.WriteString("- hosts: all\n  gather_facts: false\n  vars: {q: \"{{ lookup('env', 'VOLANT_REQUEST') }}\"}\n  tasks:\n")
 	for i := 1; i <= steps; i++ {
-		play += fmt.Sprintf("  - shell: cd %[2]s; echo {{ q }} %[1]d >> {{ inventory_hostname }}.log; test -e hurry || sleep {{ pause | default(0) }}; while test -e hold-{{ q }}-%[1]d; do sleep 0.1; done\n", i, s.work)
+		fmt.Fprintf(&play, "  - shell: cd %[2]s; echo {{ q }} %[1]d >> {{ inventory_hostname }}.log; test -e hurry || sleep {{ pause | default(0) }}; while test -e hold-{{ q }}-%[1]d; do sleep 0.1; done\n", i, s.work)
 	}
-	s.write(s.project, "steps.yml", play)
+	s.write(s.project, "steps.yml", play.String())
 	s.write(s.project, "hosts", s.read(s.lab, "inventory.ini"))
 	s.write(s.project, "ansible.cfg", "[defaults]\ninterpreter_python = /usr/bin/python3\n")
 	s.setJobs(jobs)
