@@ -8,7 +8,6 @@ import (
 	"io"
 	"os"
 	"strings"
-	"time"
 
 	"volant/controller/events"
 	"volant/controller/lang/playbook"
@@ -45,16 +44,13 @@ type adhocOptions struct {
 
 func adhocMain(ctx context.Context, p *process, args []string) error {
 	var opt adhocOptions
-	p.meter = &meter{begin: time.Now()}
+	t := track(p)
 	err := parse(p, &opt, "Run a single task on hosts.", args)
-	p.meter.look(p, args)
-	if !p.gave("--on") { // else the server keeps the record
-		p.recording = newRecording(p, args)
-	}
+	t.parsed(p, args)
 	if err != nil {
 		return err
 	}
-	j, err := configure(p, opt.Verbose)
+	j, err := t.runner(p, opt.Verbose)
 	if err != nil {
 		return err
 	}
@@ -67,14 +63,14 @@ func adhocMain(ctx context.Context, p *process, args []string) error {
 	if err := j.forksGiven(opt.runOptions); err != nil {
 		return err
 	}
-	if err := j.recording.report(j, opt.Report); err != nil {
+	if err := j.recording.report(j.Project, opt.Report); err != nil {
 		return err
 	}
 	j.greet()
 	return j.adhoc(ctx, &opt)
 }
 
-func (p *project) adhoc(ctx context.Context, opt *adhocOptions) error {
+func (p *runner) adhoc(ctx context.Context, opt *adhocOptions) error {
 	if opt.Module == "" {
 		opt.Module = p.Config.String("DEFAULT_MODULE_NAME")
 	}
@@ -129,7 +125,7 @@ func (p *project) adhoc(ctx context.Context, opt *adhocOptions) error {
 const maxArgsFile = 16 << 20
 
 // argumentsFrom reads the arguments from their file.
-func (p *project) argumentsFrom(opt *adhocOptions) error {
+func (p *runner) argumentsFrom(opt *adhocOptions) error {
 	if opt.ArgsFile == "" {
 		return nil
 	}
@@ -149,17 +145,7 @@ func (p *project) argumentsFrom(opt *adhocOptions) error {
 	return nil
 }
 
-// playbookDir is the directory that stands for a playbook's; given is the
-// option's.
-func (p *project) playbookDir(given string) string {
-	dir := cmp.Or(given, p.Config.String("PLAYBOOK_DIR"))
-	if dir == "" {
-		return ""
-	}
-	return p.Absolute(dir)
-}
-
-func (p *project) listHosts(pattern string) error {
+func (p *runner) listHosts(pattern string) error {
 	hosts, err := p.Inventory.Select(pattern)
 	if err != nil {
 		return err
@@ -171,13 +157,13 @@ func (p *project) listHosts(pattern string) error {
 	return nil
 }
 
-func (p *project) adhocRun(ctx context.Context, opt *adhocOptions, r run.Request) error {
+func (p *runner) adhocRun(ctx context.Context, opt *adhocOptions, r run.Request) error {
 	dir := p.playbookDir(opt.PlaybookDir)
 	r.Task = &run.Task{
 		Module: opt.Module, Args: opt.Args, Pattern: opt.Pattern, Async: opt.Background, Poll: opt.Poll, Timeout: opt.TaskTimeout, Dir: dir,
 		Literal: opt.ArgsFile != "",
 	}
-	u, err := p.modules(ctx, true, opt.ModulePath, cmp.Or(dir, p.dir))
+	u, err := findModules(ctx, p.project, true, opt.ModulePath, cmp.Or(dir, p.dir))
 	if err != nil {
 		return err
 	}
@@ -186,12 +172,12 @@ func (p *project) adhocRun(ctx context.Context, opt *adhocOptions, r run.Request
 		return err
 	}
 	defer prepared.Close()
-	p.recording.hosts(p, &r, p.adhocCallback(opt))
+	p.recording.hosts(p.Project, &r, shortCallback(p.adhocCallback(opt)))
 	p.python = &pythonCallbacks{args: opt.coreArgs(), adhoc: true}
 	return p.finish(nil, opt.Profile, func(more func(*events.Bus)) (*run.Summary, error) {
 		defer p.python.close(ctx)
 		return prepared.RunTask(ctx, func(bus *events.Bus) error {
-			if err := p.callbacks(ctx, bus, p.adhocCallback(opt), nil); err != nil {
+			if err := p.addCallbacks(ctx, bus, p.adhocCallback(opt), nil); err != nil {
 				return err
 			}
 			more(bus)
@@ -204,7 +190,7 @@ func (p *project) adhocRun(ctx context.Context, opt *adhocOptions, r run.Request
 }
 
 // adhocCallback is the name of the callback for standard output.
-func (p *project) adhocCallback(opt *adhocOptions) string {
+func (p *runner) adhocCallback(opt *adhocOptions) string {
 	set := p.Config.String("DEFAULT_STDOUT_CALLBACK")
 	switch {
 	case opt.OneLine:

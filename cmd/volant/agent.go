@@ -83,16 +83,16 @@ func agentMain(ctx context.Context, p *process, args []string) error {
 	}
 	j.printable(opt.JSON)
 	if opt.Action == "enrol" {
-		return j.enrolHosts(ctx, &opt)
+		return enrolHosts(ctx, j, &opt)
 	}
 	everywhere := opt.Pattern == ""
 	opt.Pattern = cmp.Or(opt.Pattern, "all")
-	targets, err := j.agentTargets(ctx, &opt)
+	targets, err := agentTargets(ctx, j, &opt)
 	if err != nil {
 		return err
 	}
 	if opt.Action == "uninstall" && everywhere {
-		if yes, err := j.sure(ctx, fmt.Sprintf("Remove the agents of all %d hosts?", len(targets))); !yes {
+		if yes, err := sure(ctx, j, fmt.Sprintf("Remove the agents of all %d hosts?", len(targets))); !yes {
 			return err
 		}
 	}
@@ -116,7 +116,7 @@ func agentMain(ctx context.Context, p *process, args []string) error {
 }
 
 // sure asks a question where there is a terminal; elsewhere the answer is yes.
-func (p *project) sure(ctx context.Context, question string) (bool, error) {
+func sure(ctx context.Context, p *project, question string) (bool, error) {
 	if p.prompt == nil || !p.color { // nobody would see the question
 		return true, nil
 	}
@@ -126,7 +126,7 @@ func (p *project) sure(ctx context.Context, question string) (bool, error) {
 }
 
 // agentTargets finds how to log in to the hosts, as a play on them would.
-func (p *project) agentTargets(ctx context.Context, opt *agentOptions) ([]fleet.Target, error) {
+func agentTargets(ctx context.Context, p *project, opt *agentOptions) ([]fleet.Target, error) {
 	how := login(opt.connectOptions, becomeOptions{})
 	if err := p.askPasswords(ctx, &how, opt.connectOptions, becomeOptions{}); err != nil {
 		return nil, err
@@ -284,7 +284,7 @@ func (w *agentWork) upgrade(ctx context.Context, c *bootstrap.Client, t fleet.Ta
 	was := s.Version
 	e := w.enrolment(t, w.key)
 	e.Replaces, e.Keep = enrol.AnyBuild, false
-	if _, err := c.EnsureAgent(ctx, agents(), e); err != nil {
+	if _, err := c.EnsureAgent(ctx, w.j.Agents, e); err != nil {
 		return err
 	}
 	if err := w.look(ctx, c, s); err != nil {
@@ -319,7 +319,7 @@ func (w *agentWork) keys(ctx context.Context, c *bootstrap.Client, t fleet.Targe
 		}
 	}
 	if w.next != nil {
-		if _, err := c.EnsureAgent(ctx, agents(), w.enrolment(t, w.next)); err != nil {
+		if _, err := c.EnsureAgent(ctx, w.j.Agents, w.enrolment(t, w.next)); err != nil {
 			return err
 		}
 		old := session.Fingerprint(w.key.Public().(ed25519.PublicKey))

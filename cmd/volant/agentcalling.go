@@ -51,13 +51,13 @@ func (w *agentWork) calling(ctx context.Context, t fleet.Target, s *agentState) 
 		}
 		hello := l.Info()
 		s.State, s.Version, s.PID, s.Listen = "running", hello.Agent, int(hello.PID), throughServer
-		s.Older = wire.OlderRelease(hello.Agent, agents().Version())
+		s.Older = wire.OlderRelease(hello.Agent, w.j.Agents.Version())
 		return nil
 	}
 	if err := look(); err != nil || w.opt.Action != "upgrade" {
 		return err
 	}
-	bin, err := agents().Open(l.Info().Arch)
+	bin, err := w.j.Agents.Open(l.Info().Arch)
 	if err != nil {
 		return fmt.Errorf("reading the agent for %s: %w", l.Info().Arch, err)
 	}

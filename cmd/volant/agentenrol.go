@@ -24,11 +24,11 @@ type enrolOptions struct {
 }
 
 // enrolHosts prints the command that installs the agent on a host that nobody can reach.
-func (p *project) enrolHosts(ctx context.Context, opt *agentOptions) (err error) {
+func enrolHosts(ctx context.Context, p *project, opt *agentOptions) (err error) {
 	if opt.Pattern != "" {
 		return &exit{code: run.CodeUsage, err: errors.New("volant agent enrol takes no hosts: it prints a command to run on them")}
 	}
-	dir, err := p.serverDir(opt.ServerDir)
+	dir, err := serverDir(p, opt.ServerDir)
 	if err != nil {
 		return err
 	}
@@ -49,7 +49,7 @@ func (p *project) enrolHosts(ctx context.Context, opt *agentOptions) (err error)
 		return err
 	}
 	until := time.Now().Add(opt.Within)
-	token, err := relay.NewHosts(db, p.serverLog()).Enroll(ctx, &model.Enrollment{Hosts: opt.Hosts, Groups: opt.Group, Expires: until, Who: run.UserName()})
+	token, err := relay.NewHosts(db, serverLog(p)).Enroll(ctx, &model.Enrollment{Hosts: opt.Hosts, Groups: opt.Group, Expires: until, Who: run.UserName()})
 	if err != nil {
 		return &exit{code: run.CodeUsage, err: err}
 	}

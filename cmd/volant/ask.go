@@ -55,16 +55,16 @@ func askMain(ctx context.Context, p *process, args []string) error {
 	}
 	j.printable(opt.JSON)
 	begun := time.Now()
-	answers, err := j.ask(ctx, &opt, q)
+	answers, err := askHosts(ctx, j, &opt, q)
 	if err != nil {
 		return err
 	}
 	listed = len(answers.Matching()) > 0
-	return j.answered(&opt, q, answers, time.Since(begun))
+	return answered(j, &opt, q, answers, time.Since(begun))
 }
 
-// ask puts the question to the hosts.
-func (p *project) ask(ctx context.Context, opt *askOptions, q *ask.Question) (*ask.Answers, error) {
+// askHosts puts the question to the hosts.
+func askHosts(ctx context.Context, p *project, opt *askOptions, q *ask.Question) (*ask.Answers, error) {
 	r := run.Request{Login: login(opt.connectOptions, opt.becomeOptions), Inventory: opt.Inventory, Limit: opt.Limit, ExtraVars: opt.ExtraVars}
 	if opt.Forks != nil {
 		r.Forks = *opt.Forks
@@ -103,7 +103,7 @@ func (p *project) ask(ctx context.Context, opt *askOptions, q *ask.Question) (*a
 }
 
 // answered shows the answers. The exit code says whether all hosts gave one.
-func (p *project) answered(opt *askOptions, q *ask.Question, answers *ask.Answers, took time.Duration) error {
+func answered(p *project, opt *askOptions, q *ask.Question, answers *ask.Answers, took time.Duration) error {
 	groups := answers.Groups()
 	matching := answers.Matching()
 	without := 0
@@ -127,7 +127,7 @@ func (p *project) answered(opt *askOptions, q *ask.Question, answers *ask.Answer
 			fmt.Fprintf(p.stderr, "%d of %d hosts gave no answer\n", without, len(answers.List))
 		}
 	default:
-		p.table(opt, groups)
+		printAnswers(p, opt, groups)
 		fmt.Fprintf(p.stdout, "\n%d of %d hosts match, after %.1f s\n", len(matching), len(answers.List), took.Seconds())
 	}
 	if without > 0 {
@@ -139,7 +139,7 @@ func (p *project) answered(opt *askOptions, q *ask.Question, answers *ask.Answer
 // namedHosts is how many hosts a line names without -v.
 const namedHosts = 4
 
-func (p *project) table(opt *askOptions, groups []*ask.Group) {
+func printAnswers(p *project, opt *askOptions, groups []*ask.Group) {
 	w := tabwriter.NewWriter(p.stdout, 0, 0, 2, ' ', 0)
 	for _, g := range groups {
 		mark, text := "no", g.Text

@@ -1,13 +1,19 @@
+// Package callbacks selects and loads the callbacks that the configuration names: those built into
+// package events, and those written in Python.
 package main
 
 import (
 	"context"
 	"fmt"
+	"io"
+	"io/fs"
+	"os"
 	"slices"
 	"strconv"
 	"strings"
 
 	"volant/controller/events"
+	"volant/controller/run"
 	"volant/controller/usererr"
 	"volant/internal/atomicfile"
 	"volant/internal/py/value"
@@ -18,6 +24,29 @@ var (
 	callbacks = []string{"default", "yaml", "debug", "minimal", "oneline", "json", "volant.jsonl"}   // for standard output
 	notifiers = []string{"tree", "junit", "timer", "profile_tasks", "profile_roles", "volant.jsonl"} // beside one of these
 )
+
+// callbackLoader makes the callbacks of a project.
+type callbackLoader struct {
+	*run.Project
+	Stdout  io.Writer
+	Streams Streams
+}
+
+// Streams are the outputs of the process that callbacks write to.
+type Streams interface {
+	// stream opens a file that the user named, which may stand for standard output or error.
+	stream(path string, open func(string, fs.FileMode) (*os.File, error)) (io.Writer, error)
+	// direct is standard output for another program.
+	direct() io.Writer
+	// directError is standard error for another program.
+	directError() io.Writer
+}
+
+// callbackRun is what callbacks know of a playbook run. It is nil for an ad hoc command.
+type callbackRun struct {
+	Playbook []string
+	Check    bool
+}
 
 // shortCallback is the name of a callback without the collection that the ones
 // built in here come from.
@@ -30,9 +59,9 @@ func shortCallback(name string) string {
 	return name
 }
 
-// callbacks adds the callbacks to a bus: stdout is the one for standard output, opt
-// the options of a playbook run or nil.
-func (p *project) callbacks(ctx context.Context, bus *events.Bus, stdout string, opt *playbookOptions) error {
+// add adds the callbacks to a bus: stdout is the one for standard output, opt
+// the options of a playbook run or nil. Callbacks in Python are started in helper.
+func (p *callbackLoader) add(ctx context.Context, bus *events.Bus, stdout string, opt *callbackRun, helper *pythonCallbacks) error {
 	name := shortCallback(stdout)
 	p.skipping(name)
 	python, others := p.inPython(stdout, opt)
@@ -44,7 +73,7 @@ func (p *project) callbacks(ctx context.Context, bus *events.Bus, stdout string,
 		bus.Add(c)
 	}
 	if python.Stdout != "" || len(python.Enabled) > 0 || python.Others {
-		c, err := p.python.start(ctx, p, python)
+		c, err := helper.start(ctx, p, python)
 		if err != nil {
 			return err
 		}
@@ -61,7 +90,7 @@ func (p *project) callbacks(ctx context.Context, bus *events.Bus, stdout string,
 }
 
 // screen makes the callback for standard output.
-func (p *project) screen(stdout string, opt *playbookOptions) (events.Callback, error) {
+func (p *callbackLoader) screen(stdout string, opt *callbackRun) (events.Callback, error) {
 	name := shortCallback(stdout)
 	switch name {
 	case "default":
@@ -81,7 +110,7 @@ func (p *project) screen(stdout string, opt *playbookOptions) (events.Callback, 
 	case "json":
 		return events.NewReport(p.Display), nil
 	case "volant.jsonl":
-		return events.NewJSONL(p.stdout), nil
+		return events.NewJSONL(p.Stdout), nil
 	}
 	c, err := p.notifier(name) // one that writes elsewhere alone
 	if c != nil || err != nil {
@@ -96,7 +125,7 @@ func (p *project) screen(stdout string, opt *playbookOptions) (events.Callback, 
 
 // notifier makes a callback that writes beside the one for standard output, nil
 // when there is none of that name.
-func (p *project) notifier(name string) (events.Callback, error) {
+func (p *callbackLoader) notifier(name string) (events.Callback, error) {
 	switch name {
 	case "tree":
 		return events.NewTree(p.Display, events.Format{DiffContext: 3}, p.treeDir()), nil
@@ -107,15 +136,15 @@ func (p *project) notifier(name string) (events.Callback, error) {
 	case "profile_tasks":
 		return p.profileTasks(), nil
 	case "profile_roles":
-		s, _ := p.getenv("PROFILE_ROLES_SUMMARY_ONLY")
+		s, _ := p.Getenv("PROFILE_ROLES_SUMMARY_ONLY")
 		summary := slices.Contains([]string{"1", "t", "true", "y", "yes", "on"}, strings.ToLower(s))
 		return events.NewProfileRoles(p.Display, summary), nil
 	case "volant.jsonl":
-		path, _ := p.getenv("VOLANT_JSONL_FILE")
+		path, _ := p.Getenv("VOLANT_JSONL_FILE")
 		if path == "" {
 			return nil, usererr.New(usererr.Options, value.Pos{}, "The callback volant.jsonl writes to the file that VOLANT_JSONL_FILE names, which is not set")
 		}
-		f, err := p.stream(p.Absolute(path), atomicfile.Create)
+		f, err := p.Streams.stream(p.Absolute(path), atomicfile.Create)
 		if err != nil {
 			return nil, fmt.Errorf("opening the file of the callback volant.jsonl: %w", err)
 		}
@@ -124,10 +153,10 @@ func (p *project) notifier(name string) (events.Callback, error) {
 	return nil, nil
 }
 
-func (p *project) profileTasks() events.Callback {
+func (p *callbackLoader) profileTasks() events.Callback {
 	o := events.ProfileTasksOptions{Limit: 20}
-	o.Sort, _ = p.getenv("PROFILE_TASKS_SORT_ORDER")
-	if s, ok := p.getenv("PROFILE_TASKS_TASK_OUTPUT_LIMIT"); ok {
+	o.Sort, _ = p.Getenv("PROFILE_TASKS_SORT_ORDER")
+	if s, ok := p.Getenv("PROFILE_TASKS_TASK_OUTPUT_LIMIT"); ok {
 		o.Limit = 0 // "all"
 		if n, err := strconv.Atoi(s); err == nil {
 			o.Limit = n
@@ -137,7 +166,7 @@ func (p *project) profileTasks() events.Callback {
 }
 
 // skipping says which callbacks for standard output are not used.
-func (p *project) skipping(used string) {
+func (p *callbackLoader) skipping(used string) {
 	for _, n := range []string{"default", "minimal", "oneline"} {
 		if n != used {
 			p.Display.Verbose(2, fmt.Sprintf("Skipping callback '%s', as we already have a stdout callback.", n))
@@ -145,8 +174,8 @@ func (p *project) skipping(used string) {
 	}
 }
 
-func (p *project) treeDir() string {
-	d, ok := p.getenv("ANSIBLE_CALLBACK_TREE_DIR")
+func (p *callbackLoader) treeDir() string {
+	d, ok := p.Getenv("ANSIBLE_CALLBACK_TREE_DIR")
 	if !ok {
 		if v, err := p.Config.Option("callback", "tree", "directory", nil, nil); err == nil {
 			d, _ = v.Value.(string)
@@ -158,7 +187,7 @@ func (p *project) treeDir() string {
 	return p.Absolute(d)
 }
 
-func (p *project) callbackBool(plugin, name string) bool {
+func (p *callbackLoader) callbackBool(plugin, name string) bool {
 	v, err := p.Config.Option("callback", plugin, name, nil, nil)
 	if err != nil {
 		return false
@@ -168,7 +197,7 @@ func (p *project) callbackBool(plugin, name string) bool {
 }
 
 // format are the options that callbacks share.
-func (p *project) format(plugin string) events.Format {
+func (p *callbackLoader) format(plugin string) events.Format {
 	f := events.Format{DiffContext: p.Config.Int("DIFF_CONTEXT"), DumpYAML: dumpYAML}
 	if v, err := p.Config.Option("callback", plugin, "result_format", nil, nil); err == nil {
 		f.YAML = v.Value == "yaml"
@@ -181,7 +210,7 @@ func (p *project) format(plugin string) events.Format {
 	return f
 }
 
-func (p *project) defaultOptions(opt *playbookOptions) events.DefaultOptions {
+func (p *callbackLoader) defaultOptions(opt *callbackRun) events.DefaultOptions {
 	o := events.DefaultOptions{
 		Format:                p.format("default"),
 		ShowSkipped:           p.callbackBool("default", "display_skipped_hosts"),

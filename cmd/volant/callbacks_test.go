@@ -53,7 +53,7 @@ func TestCallbacksWithoutCore(t *testing.T) {
 		}
 		var errs bytes.Buffer
 		p := &process{
-			name: "ansible-playbook", command: "playbook", lookupCommand: find, stdout: &bytes.Buffer{}, stderr: &errs, dir: dir, home: dir,
+			app: newApp(), name: "ansible-playbook", command: "playbook", stdout: &bytes.Buffer{}, stderr: &errs, dir: dir, home: dir,
 			getenv: func(n string) (string, bool) { v, ok := env[n]; return v, ok },
 		}
 		j, err := configure(p, 0)
@@ -61,7 +61,7 @@ func TestCallbacksWithoutCore(t *testing.T) {
 			t.Fatal(err)
 		}
 		book := filepath.Join(dir, "site.yml")
-		failed := j.callbacks(t.Context(), events.NewBus(), j.Config.String("DEFAULT_STDOUT_CALLBACK"), &playbookOptions{Playbook: []string{book}})
+		failed := j.callbacks().add(t.Context(), events.NewBus(), j.Config.String("DEFAULT_STDOUT_CALLBACK"), &callbackRun{Playbook: []string{book}}, nil)
 		if failed != nil {
 			errs.WriteString(usererr.Verbose(failed))
 		}

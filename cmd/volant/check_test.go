@@ -7,19 +7,10 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/google/go-cmp/cmp"
+
 	"volant/controller/run"
 )
-
-func TestConstant(t *testing.T) {
-	for text, want := range map[string]bool{
-		"1": true, "'a' == 'b'": true, "[]": true, "{}": true, "not none": true, "'it''s'": true, "1 in [1, 2]": true,
-		"x": false, "'a' | bool": false, "x.y": false, "range(3)": false, "{{ x }}": false, "a1": false,
-	} {
-		if got := constant(text); got != want {
-			t.Errorf("constant(%q) is %v", text, got)
-		}
-	}
-}
 
 func TestCheck(t *testing.T) {
 	dir := t.TempDir()
@@ -73,5 +64,38 @@ func TestCheck(t *testing.T) {
 	}
 	if out, code := called(t, "check", filepath.Join(dir, "more")); code != 0 || !strings.Contains(out, "this will run") {
 		t.Errorf("code %d: %s", code, out)
+	}
+}
+
+// TestUnjudged: check mode knows nothing of commands, nor of what depends on them.
+func TestUnjudged(t *testing.T) {
+	dir := t.TempDir()
+	const text = `- hosts: all
+  gather_facts: false
+  tasks:
+    - {command: uname -r, register: kernel}
+    - {copy: {dest: /etc/a, content: "{{ kernel.stdout | default('') }}"}}
+    - {command: uname -r, register: kernel, check_mode: false}
+    - {copy: {dest: /etc/b, content: "{{ kernel.stdout }}"}}
+    - {command: make, args: {creates: /usr/bin/a}}
+    - {shell: "a b", register: said}
+    - {set_fact: {word: "{{ said.stdout }}"}}
+    - {debug: {msg: kernel}, when: word == 'x'}
+`
+	if err := os.WriteFile(filepath.Join(dir, "site.yml"), []byte(text), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	t.Setenv("HOME", dir)
+	out, _ := called(t, "check", "--json", dir)
+	var r checkReport
+	if err := json.Unmarshal([]byte(out), &r); err != nil {
+		t.Fatalf("%v in %s", err, out)
+	}
+	var lines []int
+	for _, f := range r.Unjudged {
+		lines = append(lines, f.Line)
+	}
+	if diff := cmp.Diff([]int{4, 5, 9, 10, 11}, lines); diff != "" {
+		t.Errorf("%s: %+v", diff, r.Unjudged)
 	}
 }

@@ -36,7 +36,7 @@ func TestCheckCallbacks(t *testing.T) {
 	} {
 		var out bytes.Buffer
 		p := &process{
-			name: "volant check", command: "check", lookupCommand: find, stdout: &out, stderr: &out, dir: dir, home: dir,
+			app: newApp(), name: "volant check", command: "check", stdout: &out, stderr: &out, dir: dir, home: dir,
 			getenv: func(name string) (string, bool) {
 				switch name {
 				case "ANSIBLE_CALLBACKS_ENABLED":
@@ -47,7 +47,7 @@ func TestCheckCallbacks(t *testing.T) {
 				return os.LookupEnv(name)
 			},
 		}
-		code := p.code(t.Context(), checkMain(t.Context(), p, []string{dir}))
+		code := p.code(t.Context(), checkCommand.Run(t.Context(), p, []string{dir}))
 		if got := out.String(); code != 0 || !strings.Contains(got, tt.want) || tt.not != "" && strings.Contains(got, tt.not) {
 			t.Errorf("%+v: %d\n%s", tt, code, got)
 		}

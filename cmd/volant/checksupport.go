@@ -13,7 +13,6 @@ import (
 	"volant/controller/lang/template"
 	"volant/controller/run"
 	"volant/controller/usererr"
-	"volant/hostagent/modules"
 	"volant/internal/py/value"
 )
 
@@ -185,7 +184,7 @@ func (w *watching) path(t *playbook.Task, name string) string {
 		return "host"
 	case strings.HasPrefix(name, "ansible.legacy."): // a file of the project
 		return "python"
-	case modules.Table[short] != nil, own && helpers[short]:
+	case slices.Contains(w.Natives, short), own && helpers[short]:
 		return "native"
 	}
 	return "python"

@@ -38,7 +38,7 @@ func says(t *testing.T, command string, columns int, args ...string) (string, in
 	var errs bytes.Buffer
 	dir := t.TempDir()
 	p := &process{
-		name: name, command: command, lookupCommand: find, stdout: &bytes.Buffer{}, stderr: &errs, dir: dir, home: dir,
+		app: newApp(), name: name, command: command, stdout: &bytes.Buffer{}, stderr: &errs, dir: dir, home: dir,
 		getenv: func(n string) (string, bool) {
 			switch n {
 			case "COLUMNS":
@@ -49,7 +49,7 @@ func says(t *testing.T, command string, columns int, args ...string) (string, in
 			return "", false
 		},
 	}
-	code := p.code(context.Background(), find(command)(context.Background(), p, args))
+	code := p.code(context.Background(), commands[command].Run(context.Background(), p, args))
 	return errs.String(), code
 }
 

@@ -20,8 +20,8 @@ func completionMain(_ context.Context, p *process, args []string) error {
 		return err
 	}
 	var list []*manual.Command
-	for _, n := range names() {
-		c, err := p.commandPage(strings.TrimPrefix(n, "volant "), n)
+	for _, n := range names(p.app.Commands) {
+		c, err := commandPage(p, strings.TrimPrefix(n, "volant "), n)
 		if err != nil {
 			return err
 		}

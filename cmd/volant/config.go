@@ -5,14 +5,12 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"slices"
 	"sort"
 	"strings"
 
 	"golang.org/x/sys/unix"
-	"golang.org/x/term"
 
 	"volant/controller/config"
 	"volant/controller/events"
@@ -64,7 +62,7 @@ func configMain(ctx context.Context, p *process, args []string) error {
 		"view": &opt.View.configCommon, "init": &opt.Init.configCommon, "validate": &opt.Validate.configCommon,
 	}[action]
 	if common.Config != "" {
-		if err := p.useConfig(common.Config); err != nil {
+		if err := useConfig(p, common.Config); err != nil {
 			return err
 		}
 	}
@@ -74,7 +72,7 @@ func configMain(ctx context.Context, p *process, args []string) error {
 	}
 	j.greet()
 	c, d := j.Config, j.Display
-	lib, err := j.docLibrary()
+	lib, err := docLibrary(j)
 	if err != nil {
 		d.Note("Without the descriptions of ansible-core: %s", err) // the settings can be shown without them
 	}
@@ -109,7 +107,7 @@ func configMain(ctx context.Context, p *process, args []string) error {
 }
 
 // useConfig makes file the configuration file, as ANSIBLE_CONFIG does.
-func (p *process) useConfig(file string) error {
+func useConfig(p *process, file string) error {
 	if !filepath.IsAbs(file) {
 		file = filepath.Join(p.dir, file)
 	}
@@ -122,24 +120,6 @@ func (p *process) useConfig(file string) error {
 			return file, true
 		}
 		return getenv(name)
-	}
-	return nil
-}
-
-// page shows text through the pager if standard output is a terminal. The text may
-// contain secrets (vault view), so it is never written to the log.
-func (p *process) page(ctx context.Context, c *config.Config, d *events.Display, text string) error {
-	pager := c.String("PAGER")
-	f, ok := p.direct().(*os.File)
-	if !ok || !term.IsTerminal(int(f.Fd())) || pager == "" {
-		d.Show(text)
-		return nil
-	}
-	cmd := exec.CommandContext(ctx, "/bin/sh", "-c", pager)
-	cmd.Stdin, cmd.Stdout, cmd.Stderr = strings.NewReader(text), f, os.Stderr
-	cmd.Env = append(os.Environ(), "LESS=FRSX")
-	if err := cmd.Run(); err != nil {
-		d.Show(text)
 	}
 	return nil
 }

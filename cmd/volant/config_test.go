@@ -37,10 +37,10 @@ func TestConfigBesideTheReference(t *testing.T) {
 			want, refErr, refCode := reference(t, python, "ansible-config", dir, env, args)
 			var out, errs bytes.Buffer
 			p := &process{
-				name: "ansible-config", command: "config", lookupCommand: find, stdout: &out, stderr: &errs, dir: dir, home: dir,
+				app: newApp(), name: "ansible-config", command: "config", stdout: &out, stderr: &errs, dir: dir, home: dir,
 				getenv: func(n string) (string, bool) { v, ok := env[n]; return v, ok },
 			}
-			code := p.code(context.Background(), configMain(context.Background(), p, args))
+			code := p.code(context.Background(), configCommand.Run(context.Background(), p, args))
 			if code != refCode || errs.String() != refErr {
 				t.Errorf("%d %q\nwant %d %q", code, errs.String(), refCode, refErr)
 			}

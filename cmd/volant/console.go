@@ -9,10 +9,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"time"
 
-	"volant/controller/record"
-	"volant/controller/resumelog"
 	"volant/controller/run"
 )
 
@@ -34,10 +31,10 @@ type consoleOptions struct {
 
 // console runs one ad-hoc task after another.
 type console struct {
-	*project
+	*runner
+	tracker *tracker
 	task    adhocOptions // the next one, as the commands so far have set it
 	request run.Request  // with the passwords
-	secrets *record.Secrets
 }
 
 // consoleMain reads commands and runs them until there are no more.
@@ -46,7 +43,9 @@ func consoleMain(ctx context.Context, p *process, args []string) error {
 	if err := parse(p, &opt, "Run one task after another.", args); err != nil {
 		return err
 	}
-	j, err := configure(p, opt.Verbose)
+	t := &tracker{}
+	p.observer = t
+	j, err := t.runner(p, opt.Verbose)
 	if err != nil {
 		return err
 	}
@@ -54,13 +53,12 @@ func consoleMain(ctx context.Context, p *process, args []string) error {
 		return err
 	}
 	j.greet()
-	c := &console{project: j, secrets: &record.Secrets{}, task: adhocOptions{
+	c := &console{runner: j, tracker: t, task: adhocOptions{
 		verbosityOptions: opt.verbosityOptions, inventoryOptions: opt.inventoryOptions, runOptions: opt.runOptions, vaultOptions: opt.vaultOptions,
 		connectOptions: opt.connectOptions, becomeOptions: opt.becomeOptions, PlaybookDir: opt.PlaybookDir, TaskTimeout: opt.TaskTimeout, Pattern: cmp.Or(opt.Pattern, "all"),
 	}}
 	p.command = "adhoc" // as which each task is on record
-	p.recording = &recording{secrets: c.secrets, off: true}
-	j.Secret, j.SecretsIn = c.secrets.AddValue, c.secrets.In
+	t.recording = secretsOnly(j.Project)
 	if err := c.prepare(ctx); err != nil {
 		return err
 	}
@@ -78,7 +76,7 @@ func (c *console) prepare(ctx context.Context) error {
 	if err := c.askPasswords(ctx, &c.request.Login, c.task.connectOptions, c.task.becomeOptions); err != nil {
 		return err
 	}
-	if err := c.project.secrets(ctx, c.task.vaultOptions); err != nil {
+	if err := c.secrets(ctx, c.task.vaultOptions); err != nil {
 		return err
 	}
 	if err := c.Gather(ctx, c.task.ExtraVars, c.task.Inventory, c.playbookDir(c.task.PlaybookDir), c.task.FlushCache); err != nil {
@@ -177,25 +175,13 @@ func (c *console) run(ctx context.Context, module, args string) {
 	opt.inventoryOptions.into(&r)
 	r.FlushCache = false // it was, at the start
 	opt.runOptions.into(&r)
-	session := c.recording
-	rec := session.another(c.process, []string{opt.Pattern, "-m", module, "-a", args})
-	c.recording = rec
-	rec.open(c.project)
-	err := rec.report(c.project, "")
+	c.recording = c.tracker.recording.another(c.environment(), c.process.command, []string{opt.Pattern, "-m", module, "-a", args})
+	c.recording.open(c.Project)
+	err := c.recording.report(c.Project, "")
 	if err == nil {
 		err = c.adhocRun(ctx, &opt, r)
 	}
-	code := c.report(ctx, err)
-	rec.end(c.process, code, err)
-	c.recording = session
-}
-
-// another begins the record of one more task of this process, which has the same secrets.
-func (c *recording) another(p *process, args []string) *recording {
-	n := &recording{begun: time.Now(), secrets: c.secrets}
-	n.run = resumelog.RunID(n.begun)
-	n.start(p, args, resumelog.Name(n.begun, n.run, 0), false)
-	return n
+	(&tracker{recording: c.recording}).End(c.process, c.report(ctx, err), err)
 }
 
 // consoleSettings are the commands that run nothing. Each returns what to say.

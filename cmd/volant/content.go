@@ -35,12 +35,12 @@ const (
 )
 
 // inputs returns what tasks need to report their input, or nil if it cannot be recorded.
-func (c *recording) inputs(j *project) *run.Inputs {
+func (c *recording) inputs(j *run.Project) *run.Inputs {
 	if c == nil || c.off {
 		return nil
 	}
 	if key := digestKey(j); key != nil {
-		return &run.Inputs{Key: key, Dir: j.dir}
+		return &run.Inputs{Key: key, Dir: j.Dir}
 	}
 	return nil
 }

@@ -45,7 +45,7 @@ func docMain(ctx context.Context, p *process, args []string) error {
 		return err
 	}
 	j.greet()
-	lib, err := j.docLibrary(opt.ModulePath...)
+	lib, err := docLibrary(j, opt.ModulePath...)
 	switch {
 	case err != nil:
 		return err
@@ -64,7 +64,7 @@ func docMain(ctx context.Context, p *process, args []string) error {
 			lib.ModulePath = append(lib.ModulePath, j.Absolute(d))
 		}
 	}
-	d := &docReport{project: j, lib: lib, opt: &opt, look: j.docLook(lib.Union.Core().Version)}
+	d := &docReport{project: j, lib: lib, opt: &opt, look: docLook(j, lib.Union.Core().Version)}
 	listing := opt.List || opt.ListFiles
 	switch {
 	case opt.MetadataDump:
@@ -85,7 +85,7 @@ func docMain(ctx context.Context, p *process, args []string) error {
 
 // docLibrary is where documentation is found; nil where there is no
 // ansible-core at all.
-func (p *project) docLibrary(modulePath ...string) (*plugindoc.Library, error) {
+func docLibrary(p *project, modulePath ...string) (*plugindoc.Library, error) {
 	u, err := p.Modules(modulePath)
 	if err != nil || u == nil {
 		return nil, err
@@ -116,7 +116,7 @@ type docReport struct {
 }
 
 // docLook is how documentation looks here.
-func (p *project) docLook(version string) *plugindoc.Look {
+func docLook(p *project, version string) *plugindoc.Look {
 	return &plugindoc.Look{
 		NoColor: p.Config.Bool("ANSIBLE_NOCOLOR"), Columns: p.Display.Columns, Verbose: p.Display.Verbosity > 0,
 		Site: p.Config.String("DOCSITE_ROOT_URL"), Version: version,

@@ -21,10 +21,10 @@ func runDoc(t *testing.T, env map[string]string, args ...string) (string, int) {
 	var errs bytes.Buffer
 	dir := t.TempDir()
 	p := &process{
-		name: "volant doc", command: "doc", lookupCommand: find, stdout: &bytes.Buffer{}, stderr: &errs, dir: dir, home: dir,
+		app: newApp(), name: "volant doc", command: "doc", stdout: &bytes.Buffer{}, stderr: &errs, dir: dir, home: dir,
 		getenv: func(n string) (string, bool) { v, ok := env[n]; return v, ok },
 	}
-	code := p.code(context.Background(), docMain(context.Background(), p, args))
+	code := p.code(context.Background(), docCommand.Run(context.Background(), p, args))
 	return errs.String(), code
 }
 
@@ -138,10 +138,10 @@ func TestDocBesideTheReference(t *testing.T) {
 			want, wantErr, wantCode := reference(t, python, "ansible-doc", dir, env, args)
 			var out, errs bytes.Buffer
 			p := &process{
-				name: "ansible-doc", command: "doc", lookupCommand: find, stdout: &out, stderr: &errs, dir: dir, home: dir,
+				app: newApp(), name: "ansible-doc", command: "doc", stdout: &out, stderr: &errs, dir: dir, home: dir,
 				getenv: func(n string) (string, bool) { v, ok := env[n]; return v, ok },
 			}
-			code := p.code(context.Background(), docMain(context.Background(), p, args))
+			code := p.code(context.Background(), docCommand.Run(context.Background(), p, args))
 			if code != wantCode || errs.String() != wantErr {
 				t.Errorf("%d %q\nwant %d %q", code, errs.String(), wantCode, wantErr)
 			}

@@ -62,14 +62,14 @@ func TestFullDisk(t *testing.T) {
 			}
 			var out bytes.Buffer
 			p := &process{
-				name: "volant playbook", command: "playbook", lookupCommand: find, stdout: &out, stderr: &out, dir: dir, home: dir,
+				app: testApp(), name: "volant playbook", command: "playbook", stdout: &out, stderr: &out, dir: dir, home: dir,
 				getenv: func(n string) (string, bool) { v, ok := settings[n]; return v, ok },
 			}
 			var opt playbookOptions
 			if err := parse(p, &opt, "", []string{"p.yml"}); err != nil {
 				t.Fatal(err)
 			}
-			j, err := configure(p, 0)
+			j, err := new(tracker).runner(p, 0)
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -89,7 +89,7 @@ func TestFullDisk(t *testing.T) {
 			if b, err := os.ReadFile(disk.Dir + "/facts/s1_localhost"); err != nil || !bytes.Contains(b, []byte("kept")) {
 				t.Errorf("the facts that were kept before: %s, %v", b, err)
 			}
-			if run, err := j.lastBroken(); err == nil {
+			if run, err := findRun(j.project, "last"); err == nil {
 				t.Errorf("%s could be resumed", run)
 			}
 			retry, err := os.ReadFile(filepath.Join(disk.Dir, "p.retry"))

@@ -6,41 +6,11 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/alecthomas/kong"
+
 	"volant/internal/manual"
 	"volant/internal/py/argparse"
 )
-
-// common are the options that --help shows, those that people need most first. Commands
-// that are not here have few, and show all.
-var common = map[string][]string{
-	"volant playbook": {
-		"--inventory", "--limit", "--tags", "--extra-vars", "--check", "--diff", "--become", "--ask-become-pass", "--ask-vault-password",
-		"--user", "--forks", "--resume", "--verbose",
-	},
-	"volant adhoc": {
-		"--inventory", "--module-name", "--args", "--become", "--limit", "--one-line", "--check", "--ask-become-pass", "--user", "--forks", "--verbose",
-	},
-	"volant console": {"--inventory", "--limit", "--become", "--ask-become-pass", "--check", "--diff", "--user", "--forks", "--verbose"},
-	"volant pull": {
-		"--url", "--directory", "--checkout", "--only-if-changed", "--inventory", "--extra-vars", "--tags", "--check", "--diff", "--purge", "--sleep", "--report", "--verbose",
-	},
-	"volant ask":                  {"--inventory", "--hosts", "--json", "--limit", "--become", "--user", "--verbose"},
-	"volant agent":                {"--inventory", "--limit", "--json", "--revoke", "--rotate", "--user", "--ask-pass", "--forks"},
-	"volant inventory":            {"--inventory", "--graph", "--list", "--host", "--vars", "--yaml", "--limit", "--output"},
-	"volant vault":                {"--help"},
-	"volant vault encrypt":        {"--vault-id", "--vault-password-file", "--ask-vault-password", "--output"},
-	"volant vault decrypt":        {"--vault-id", "--vault-password-file", "--ask-vault-password", "--output"},
-	"volant config":               {"--help"},
-	"volant doc":                  {"--list", "--snippet", "--type", "--json", "--playbook-dir"},
-	"volant check":                {"--json"},
-	"volant bench":                {"--inventory", "--runs", "--only", "--json", "--arg"},
-	"volant runs":                 {"--json", "--remove"},
-	"volant vault rekey":          {"--vault-id", "--vault-password-file", "--ask-vault-password", "--new-vault-password-file", "--new-vault-id"},
-	"volant vault create":         {"--vault-id", "--vault-password-file", "--ask-vault-password"},
-	"volant vault edit":           {"--vault-id", "--vault-password-file", "--ask-vault-password"},
-	"volant vault view":           {"--vault-id", "--vault-password-file", "--ask-vault-password"},
-	"volant vault encrypt_string": {"--vault-id", "--vault-password-file", "--ask-vault-password", "--name", "--stdin-name", "--prompt"},
-}
 
 // allHelp turns --help-all, which ansible-core's commands do not have, into --help.
 func (p *process) allHelp(args []string) []string {
@@ -65,8 +35,9 @@ func (p *process) showHelp(w io.Writer, c *manual.Command) {
 	case p.grammar != nil && !strings.HasPrefix(c.Name, "volant"):
 		p.referenceHelp(w, c)
 	default:
-		c.Short(w, p.width, common[c.Name])
-		page := strings.Join(strings.Fields(c.Name)[:2], "-") // a command's page has its subcommands
+		words := strings.Fields(c.Name)
+		c.Short(w, p.width, p.app.Commands[words[1]].Common[strings.Join(words[2:], " ")])
+		page := strings.Join(words[:2], "-") // a command's page has its subcommands
 		fmt.Fprintf(w, "\nMore: %s --help-all, man %s\n", c.Name, page)
 	}
 }
@@ -114,34 +85,22 @@ func (p *process) referenceHelp(w io.Writer, c *manual.Command) {
 	fmt.Fprintf(w, "\nThis is Volant, which has a few options more: volant %s --help-all\n", p.command)
 }
 
-// usage is `volant --help`.
-func usage(w io.Writer) {
-	fmt.Fprint(w, `usage: volant COMMAND [OPTION...] [ARGUMENT...]
-
-Runs Ansible playbooks through resident agents.
-
-  volant playbook -i inventory site.yml       run a playbook
-  volant adhoc all -i inventory -m ping       run one module on every host
-  volant check .                              what of a project cannot run here?
-
-Commands:
-`)
-	for _, group := range [][]string{
-		{"playbook", "adhoc", "console", "pull", "ask", "check", "runs", "agent", "serve"},
-		{"inventory", "vault", "config", "doc"},
-		{"setup", "shims", "completion", "bench", "version"},
-	} {
-		for _, name := range group {
-			summary := "show the version"
-			if page, ok := pages["volant "+name]; ok {
-				summary = page.Summary
-			}
-			fmt.Fprintf(w, "  %-12s %s\n", name, summary)
+// help prints what --help shows, or the usage line alone for an error.
+func (p *process) help(opt kong.HelpOptions, ctx *kong.Context) error {
+	node, name := ctx.Model.Node, p.name
+	if sel := ctx.Selected(); sel != nil {
+		for n := sel; n != nil && n.Type == kong.CommandNode; n = n.Parent {
+			node = sel
 		}
-		fmt.Fprintln(w)
+		name = strings.Join(strings.Fields(sel.FullPath()), " ")
 	}
-	fmt.Fprint(w, `"volant COMMAND --help" shows what a command is used for most, --help-all and its
-man page everything. Links named as ansible-core's commands, such as
-ansible-playbook, do as those (volant shims DIR).
-`)
+	c := manual.Of(node, name, map[string]manual.Page{p.name: p.app.Commands[p.command].Page})
+	if opt.Summary {
+		c.WriteUsage(ctx.Stdout)
+		return nil
+	}
+	p.showHelp(ctx.Stdout, c)
+	return nil
 }
+
+func upper(s string) string { return strings.ToUpper(s[:1]) + s[1:] }

@@ -12,7 +12,7 @@ func TestHelpFitsAScreen(t *testing.T) {
 	if n := strings.Count(short, "\n"); n > 40 {
 		t.Errorf("volant --help has %d lines", n)
 	}
-	for _, name := range names() {
+	for _, name := range names(commands) {
 		args := strings.Fields(strings.TrimPrefix(name, "volant "))
 		if !strings.Contains(short, "\n  "+args[0]+" ") {
 			t.Errorf("volant --help does not name %s", args[0])
@@ -30,10 +30,16 @@ func TestHelpFitsAScreen(t *testing.T) {
 
 // TestCommonOptions: what the short help is to show exists.
 func TestCommonOptions(t *testing.T) {
-	p := &process{lookupCommand: find}
+	p := &process{app: newApp()}
+	common := map[string][]string{}
+	for name, c := range commands {
+		for action, options := range c.Common {
+			common[strings.TrimSpace("volant "+name+" "+action)] = options
+		}
+	}
 	for name, options := range common {
 		words := strings.Fields(name)
-		c, err := p.commandPage(words[1], strings.Join(words[:2], " "))
+		c, err := commandPage(p, words[1], strings.Join(words[:2], " "))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -62,7 +68,7 @@ func TestReferenceHelp(t *testing.T) {
 			t.Errorf("%s --help:\n%s", alias, out)
 		}
 		_, options, _ := strings.Cut(out, "\noptions:\n")
-		for _, o := range grammars[name].Options {
+		for _, o := range commands[name].Grammar.Options {
 			if !o.Unlisted && !slices.ContainsFunc(strings.Split(options, "\n"), func(l string) bool { return strings.HasPrefix(l, "  "+o.Names[0]) }) {
 				t.Errorf("%s --help does not list %s", alias, o.Names[0])
 			}

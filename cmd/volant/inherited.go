@@ -1,15 +1,6 @@
 package main
 
 import (
-	"context"
-	"encoding/json"
-	"errors"
-	"os"
-	"strconv"
-	"time"
-
-	"volant/controller/lease"
-	"volant/controller/record"
 	"volant/internal/atomicfile"
 	"volant/internal/source"
 )
@@ -29,37 +20,4 @@ func inheritedText(path string) string {
 		return ""
 	}
 	return string(text)
-}
-
-// lentRecord is the open file of a record that a server has made for this run, and when the
-// run began there; nil for none. What is started from here has neither.
-func lentRecord() (f *os.File, begun time.Time) {
-	fd, err := strconv.ParseUint(os.Getenv(record.FileVariable), 10, 31)
-	if err != nil || fd < 3 {
-		return nil, begun
-	}
-	begun, err = time.Parse(time.RFC3339Nano, os.Getenv(record.BegunVariable))
-	_ = os.Unsetenv(record.FileVariable) // cannot fail with this name
-	_ = os.Unsetenv(record.BegunVariable)
-	if err != nil {
-		return nil, begun
-	}
-	return os.NewFile(uintptr(fd), "record"), begun
-}
-
-// inheritedLease is the lease that a server has granted this run; nil for none. It calls stop
-// when the lease is lost. Programs that the run starts do not inherit it.
-func inheritedLease(ctx context.Context, stop func()) (*lease.Lease, error) {
-	text := os.Getenv(lease.Variable)
-	if text == "" {
-		return nil, nil
-	}
-	_ = os.Unsetenv(lease.Variable) // cannot fail with this name
-	var g lease.Grant
-	if err := json.Unmarshal([]byte(text), &g); err != nil || g.File < 3 {
-		return nil, errors.New(lease.Variable + " holds no lease; only volant serve sets this variable")
-	}
-	l := lease.New(g.Fence, os.NewFile(uintptr(g.File), "lease"), stop)
-	go l.Watch(ctx) // ends with ctx
-	return l, nil
 }

@@ -141,7 +141,11 @@ func (r *inventoryReport) text(host string, graph bool, group, limit string, asY
 		return yaml.Dump(result, yaml.Block(0))
 	case asToml:
 		d, _ := result.(*value.Dict)
-		return tomlText(d)
+		text, err := tomlText(d)
+		if err != nil {
+			return "", plainError("%s", err)
+		}
+		return text, nil
 	}
 	return indentedJSON(result, jsonStyle{}), nil
 }
@@ -513,4 +517,26 @@ func (r *inventoryReport) tables() (*value.Dict, error) {
 		return nil
 	}
 	return out, walk(top, 0)
+}
+
+// markUnsafe marks the strings below v that the operator did not write, for
+// output that is read back as an inventory.
+func markUnsafe(v any) any {
+	switch v := v.(type) {
+	case string:
+		return value.DictOf("__ansible_unsafe", v)
+	case *value.List:
+		out := &value.List{Items: make([]any, len(v.Items))}
+		for i, e := range v.Items {
+			out.Items[i] = markUnsafe(e)
+		}
+		return out
+	case *value.Dict:
+		out := value.NewDict(v.Len())
+		for k, e := range v.All() {
+			out.Set(k, markUnsafe(e))
+		}
+		return out
+	}
+	return v
 }

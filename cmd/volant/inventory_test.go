@@ -35,7 +35,7 @@ func runAt(t *testing.T, dir string, sub string, args ...string) (stdout, stderr
 	defer in.Close()
 	var out, errs bytes.Buffer
 	p := &process{
-		name: "volant " + sub, command: sub, lookupCommand: find, stdin: in, stdout: &out, stderr: &errs, dir: dir, home: dir,
+		app: newApp(), name: "volant " + sub, command: sub, stdin: in, stdout: &out, stderr: &errs, dir: dir, home: dir,
 		getenv: func(name string) (string, bool) {
 			if name == "VOLANT_ANSIBLE_CORE" { // else it depends on what this machine has
 				return os.LookupEnv(name)
@@ -43,7 +43,7 @@ func runAt(t *testing.T, dir string, sub string, args ...string) (stdout, stderr
 			return "", false
 		},
 	}
-	code = p.code(context.Background(), find(sub)(context.Background(), p, args))
+	code = p.code(context.Background(), commands[sub].Run(context.Background(), p, args))
 	return strings.ReplaceAll(out.String(), dir, "DIR"), strings.ReplaceAll(errs.String(), dir, "DIR"), code
 }
 

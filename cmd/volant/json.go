@@ -135,25 +135,3 @@ func (j jsonStyle) object(b *strings.Builder, d *value.Dict, indent string) {
 	}
 	b.WriteString(indent + "}")
 }
-
-// markUnsafe marks the strings below v that the operator did not write, for
-// output that is read back as an inventory.
-func markUnsafe(v any) any {
-	switch v := v.(type) {
-	case string:
-		return value.DictOf("__ansible_unsafe", v)
-	case *value.List:
-		out := &value.List{Items: make([]any, len(v.Items))}
-		for i, e := range v.Items {
-			out.Items[i] = markUnsafe(e)
-		}
-		return out
-	case *value.Dict:
-		out := value.NewDict(v.Len())
-		for k, e := range v.All() {
-			out.Set(k, markUnsafe(e))
-		}
-		return out
-	}
-	return v
-}

@@ -7,9 +7,9 @@ import (
 )
 
 // junit makes the junit callback of its environment variables.
-func (p *project) junit() *events.JUnit {
+func (p *callbackLoader) junit() *events.JUnit {
 	env := func(name, def string) string {
-		if v, ok := p.getenv(name); ok {
+		if v, ok := p.Getenv(name); ok {
 			return v
 		}
 		return def
@@ -22,7 +22,7 @@ func (p *project) junit() *events.JUnit {
 		FailIgnore: yes("JUNIT_FAIL_ON_IGNORE", "false"), HideSetup: no("JUNIT_INCLUDE_SETUP_TASKS_IN_REPORT", "true"),
 		HideArgs: !no("JUNIT_HIDE_TASK_ARGUMENTS", "false"), Prefix: env("JUNIT_TEST_CASE_PREFIX", ""),
 	}
-	if v, ok := p.getenv("JUNIT_REPLACE_OUT_OF_TREE_PATH"); ok {
+	if v, ok := p.Getenv("JUNIT_REPLACE_OUT_OF_TREE_PATH"); ok {
 		opt.OutOfTree = &v
 	}
 	return events.NewJUnit(p.Display, opt)

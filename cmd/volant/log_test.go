@@ -1,6 +1,7 @@
 package main
 
 import (
+	"bytes"
 	"os"
 	"path/filepath"
 	"strings"
@@ -58,5 +59,28 @@ func TestLogOfCommands(t *testing.T) {
 				t.Errorf("%s: in the log: %v, want %v\n%s", tt.command, logged, tt.logged, log)
 			}
 		})
+	}
+}
+
+// TestErrorsAsConfigured: the error that ends a command has the colours and the
+// log of everything else.
+func TestErrorsAsConfigured(t *testing.T) {
+	for setting, want := range map[string]string{"0": "\x1b[0;31m[ERROR]: the playbook: nosuch.yml could not be found\x1b[0m\n", "1": "[ERROR]: the playbook: nosuch.yml could not be found\n"} {
+		dir := t.TempDir()
+		var errs bytes.Buffer
+		p := &process{
+			app: newApp(), name: "ansible-playbook", command: "playbook", stdout: &bytes.Buffer{}, stderr: &errs, dir: dir, home: dir, color: true,
+			getenv: func(n string) (string, bool) {
+				v, ok := map[string]string{"ANSIBLE_NOCOLOR": setting, "ANSIBLE_LOG_PATH": filepath.Join(dir, "log")}[n]
+				return v, ok
+			},
+		}
+		p.code(t.Context(), playbookCommand.Run(t.Context(), p, []string{"nosuch.yml"}))
+		if errs.String() != want {
+			t.Errorf("shown %q, want %q", errs.String(), want)
+		}
+		if log, err := os.ReadFile(filepath.Join(dir, "log")); err != nil || !bytes.Contains(log, []byte("could not be found")) {
+			t.Errorf("logged %q, %v", log, err)
+		}
 	}
 }

@@ -5,7 +5,6 @@ package main
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"log"
@@ -20,14 +19,11 @@ import (
 	"volant/bootstrap"
 	"volant/cmd/agentmain"
 	"volant/cmd/internal/private"
-	"volant/controller/events"
-	"volant/controller/lease"
 	"volant/controller/run"
 	"volant/controller/union"
-	"volant/controller/usererr"
+	"volant/hostagent/facts"
 	"volant/internal/heap"
 	"volant/internal/keyfile"
-	"volant/internal/py/argparse"
 	"volant/internal/suggest"
 	"volant/wire"
 )
@@ -35,102 +31,39 @@ import (
 // version is linked in by a release build.
 var version = ""
 
-// process is the surroundings of a command: nothing below cmd reads them.
-type process struct {
-	name           string // the name it was called by, for messages
-	command        string // the name of the command below volant
-	args           []string
-	stdin          *os.File
-	stdout, stderr io.Writer
-	out            *bufferedStdout // what stdout is, where it is the process's own
-	getenv         func(string) (string, bool)
-	dir, home      string
-	sharedCores    bool // see run.Surroundings
-	color          bool // standard output is a terminal
-	width          int  // of the terminal, 0 when there is none
-	// describe, where set, is given the options of a command instead of their
-	// being read: for its manual.
-	describe func(options any) error
-	helpAll  bool // --help-all: the long help is wanted
-	// What the command line said, where one of ansible-core's grammars was used.
-	grammar      *argparse.Parser
-	action       string   // the command below the command, such as "encrypt"
-	optionsGiven []string // spellings of the options
-	longOptions  []string // the same options by their first long names
-	// optional says that the arguments may be left out, whatever the grammar says.
-	optional bool
-	// display shows messages as the configuration says; nil before that is read.
-	display *events.Display
-	meter   *meter // of commands that run tasks
-	// recording is what stays on record of the run, nil for commands that run nothing.
-	recording *recording
-	lease     *lease.Lease // of a run that one of several servers started
-	// tty opens the terminal that the process belongs to; nil for none.
-	tty           func() (*os.File, error)
-	passwords     *passwords                // made by asking
-	lookupCommand func(name string) command // returns nil when there is none of that name
-}
-
-// exit ends a command with a code, and a message on standard error if any.
-type exit struct {
-	code int
-	err  error
-}
-
-// Error is the message.
-func (e *exit) Error() string {
-	if e.err == nil {
-		return ""
-	}
-	return e.err.Error()
-}
-
-// Unwrap returns the error behind it.
-func (e *exit) Unwrap() error { return e.err }
-
-// command runs one command with its arguments.
-type command func(ctx context.Context, p *process, args []string) error
-
 // commands are the subcommands of volant.
-var commands = map[string]command{
-	"playbook":   playbookMain,
-	"pull":       pullMain,
-	"console":    consoleMain,
-	"runs":       runsMain,
-	"serve":      serveMain,
-	"adhoc":      adhocMain,
-	"ask":        askMain,
-	"agent":      agentMain,
-	"shims":      shimsMain,
-	"setup":      setupMain,
-	"inventory":  inventoryMain,
-	"vault":      vaultMain,
-	"config":     configMain,
-	"bench":      benchMain,
-	"doc":        docMain,
-	"check":      checkMain,
-	"completion": completionMain,
-	"manual":     manualMain,  // by installers only
-	"scan":       scanMain,    // by the server only
-	"pool":       poolMain,    // by runs only
-	"worker":     workerMain,  // by the local session only
-	"job":        jobMain,     // by the local session only
-	"release":    releaseMain, // by the local session only
+var commands = map[string]*command{
+	"playbook":   playbookCommand,
+	"adhoc":      adhocCommand,
+	"console":    consoleCommand,
+	"pull":       pullCommand(facts.FullName),
+	"ask":        askCommand,
+	"check":      checkCommand,
+	"runs":       runsCommand,
+	"agent":      agentCommand,
+	"serve":      serveCommand,
+	"inventory":  inventoryCommand,
+	"vault":      vaultCommand,
+	"config":     configCommand,
+	"doc":        docCommand,
+	"setup":      setupCommand,
+	"shims":      shimsCommand,
+	"completion": completionCommand,
+	"bench":      benchCommand,
+	"manual":     manualCommand,
+	"scan":       scanCommand,
+	"pool":       {Run: poolMain, Hidden: true},    // by runs only
+	"worker":     {Run: workerMain, Hidden: true},  // by the local session only
+	"job":        {Run: jobMain, Hidden: true},     // by the local session only
+	"release":    {Run: releaseMain, Hidden: true}, // by the local session only
+}
+
+func newApp() *app {
+	return &app{Commands: commands, Release: release(), Agents: agents, Chdir: os.Chdir}
 }
 
 // drives are the commands that work on hosts.
 var drives = map[string]bool{"playbook": true, "adhoc": true, "ask": true, "console": true}
-
-// hidden are the commands that no user calls.
-var hidden = map[string]bool{"scan": true, "pool": true, "worker": true, "job": true, "release": true, "manual": true}
-
-func find(name string) command { return commands[name] }
-
-// aliases are the names of ansible-core's commands.
-var aliases = map[string]string{
-	"ansible-playbook": "playbook", "ansible": "adhoc", "ansible-inventory": "inventory",
-	"ansible-vault": "vault", "ansible-config": "config", "ansible-doc": "doc", "ansible-pull": "pull", "ansible-console": "console",
-}
 
 func main() {
 	if agentmain.Called(os.Args[0]) { // this program is the agent of a host that it was sent to
@@ -169,26 +102,25 @@ func start(argv []string) int {
 	// A pipe that nobody reads is found out by writing to it; whatever is run
 	// from here has the signal's default again.
 	signal.Notify(make(chan os.Signal, 1), syscall.SIGPIPE)
-	p := &process{stdin: os.Stdin, getenv: os.LookupEnv, sharedCores: true, tty: controlling, out: newBufferedStdout(os.Stdout, cancel)}
-	p.stdout, p.stderr = p.out, orderedStderr{os.Stderr, p.out}
+	p := &process{app: newApp(), stdin: os.Stdin, getenv: os.LookupEnv, sharedCores: true, tty: controlling}
+	p.useFiles(os.Stdout, os.Stderr, cancel)
 	p.dir, _ = os.Getwd()
 	p.home, _ = os.UserHomeDir()
-	p.color, p.width = terminal(os.Stdout)
 	name, args := filepath.Base(argv[0]), argv[1:]
 	if passedOn[name] {
 		p.name = name
-		return p.code(ctx, p.passOn(args))
+		return p.code(ctx, passOn(p, args))
 	}
 	sub, ok := aliases[name]
 	if !ok {
 		if len(args) == 0 {
-			usage(p.stderr)
+			usage(p.stderr, p.app.Commands)
 			return run.CodeUsage
 		}
 		sub, args = args[0], args[1:]
 		name = "volant " + sub
 	}
-	p.name, p.command, p.args, p.lookupCommand = name, sub, args, find
+	p.name, p.command, p.args = name, sub, args
 	if drives[sub] || sub == "agent" {
 		private.Files()
 	}
@@ -197,7 +129,7 @@ func start(argv []string) int {
 		if p.lease, err = inheritedLease(ctx, cancel); err != nil {
 			return p.code(ctx, err)
 		}
-		p.out.inBackground = !isTerminal(os.Stdout)
+		p.writeInBackground()
 		log.SetOutput(io.Discard) // quic-go writes there about socket buffers, of which the run warns once
 		defer heap.Steer()()
 		go keyfile.Warm() // ends after a millisecond
@@ -207,80 +139,18 @@ func start(argv []string) int {
 		fmt.Fprintln(p.stdout, versionText())
 		return p.code(ctx, nil)
 	case "-h", "--help":
-		usage(p.stdout)
+		usage(p.stdout, p.app.Commands)
 		return p.code(ctx, nil)
 	case "help":
 		return p.code(ctx, helpMain(ctx, p, args))
 	}
-	do := p.lookupCommand(sub)
+	do := commands[sub]
 	if do == nil {
-		usage(p.stderr)
+		usage(p.stderr, p.app.Commands)
 		fmt.Fprintf(p.stderr, "\nvolant: there is no command %q%s\n", sub, suggest.Meant(sub, commandNames()))
 		return run.CodeUsage
 	}
-	return p.code(ctx, guarded(func() error { return do(ctx, p, args) }))
-}
-
-// code shows the error that ended a command, writes its metrics and returns its
-// exit code.
-func (p *process) code(ctx context.Context, err error) int {
-	if err != nil && p.lease.Lost() {
-		err = &exit{code: run.CodeInterrupted, err: lease.ErrLost}
-	}
-	code := p.report(ctx, err)
-	p.meter.end(p, code)
-	p.recording.end(p, code, err)
-	return code
-}
-
-// report shows the error that ended a command and returns its exit code.
-func (p *process) report(ctx context.Context, err error) int {
-	var (
-		e *exit
-		f *usererr.Error
-		b *usererr.Bug
-		u *run.Unexpected
-	)
-	if p.out != nil {
-		if failed := p.out.failed(); failed != nil {
-			p.show(failed)
-			return run.CodeError
-		}
-	}
-	switch {
-	case err == nil:
-		return 0
-	case errors.As(err, &b):
-		return p.bug(b, p.args)
-	case errors.Is(err, run.ErrNoLine):
-		p.show(&run.Unexpected{Err: run.ErrNoLine})
-		return run.CodeUnexpected
-	case errors.As(err, &u):
-		p.show(u)
-		return run.CodeUnexpected
-	case errors.As(err, &e):
-		if e.err != nil {
-			p.show(e.err)
-		}
-		return e.code
-	case ctx.Err() != nil:
-		p.show(errors.New("User interrupted execution")) //nolint:staticcheck // ansible-core's text
-		return run.CodeInterrupted
-	case errors.As(err, &f):
-		p.show(err)
-		return run.ErrorCode(err)
-	}
-	p.show(err)
-	return run.CodeError
-}
-
-func (p *process) show(err error) {
-	d := p.display
-	if d == nil {
-		d = events.NewDisplay(p.stdout, p.stderr, nil)
-		d.Color = p.color
-	}
-	d.Error(err, true)
+	return p.code(ctx, guarded(func() error { return do.Run(ctx, p, args) }))
 }
 
 // release is the version of this binary.
@@ -296,4 +166,15 @@ func release() string {
 
 func versionText() string {
 	return fmt.Sprintf("volant %s (protocol %d, follows ansible-core %s)", release(), wire.Version, union.CoreVersion)
+}
+
+// commandNames are the commands that users call.
+func commandNames() []string {
+	out := []string{"help", "version"}
+	for name, c := range commands {
+		if !c.Hidden {
+			out = append(out, name)
+		}
+	}
+	return out
 }

@@ -37,8 +37,8 @@ func holds(t *testing.T, file, name, text string) {
 
 func TestCommandsDocument(t *testing.T) {
 	var b bytes.Buffer
-	p := &process{lookupCommand: find}
-	if err := p.commandsText(&b); err != nil {
+	p := &process{app: newApp()}
+	if err := commandsText(p, &b); err != nil {
 		t.Fatal(err)
 	}
 	holds(t, "../../docs/reference/commands.md", "volant", b.String())
@@ -51,25 +51,17 @@ func TestCompatibilityDocument(t *testing.T) {
 }
 
 func TestEveryCommandHasAPage(t *testing.T) {
-	for sub := range commands {
-		page, ok := pages["volant "+sub]
-		switch {
-		case hidden[sub]:
-		case !ok, page.Summary == "", len(page.Text) == 0, len(page.Exit) == 0:
-			t.Errorf("%s has no page, or one without summary, text or exit codes", sub)
-		}
-	}
-	for name := range pages {
-		if sub := strings.TrimPrefix(name, "volant "); name != "volant" && commands[sub] == nil {
-			t.Errorf("%s is no command", name)
+	for name, c := range commands {
+		if !c.Hidden && (c.Page.Summary == "" || len(c.Page.Text) == 0 || len(c.Page.Exit) == 0) {
+			t.Errorf("%s has no page, or one without summary, text or exit codes", name)
 		}
 	}
 }
 
 func TestManPages(t *testing.T) {
 	dir := t.TempDir()
-	p := &process{name: "volant manual", command: "manual", lookupCommand: find}
-	if err := manualMain(t.Context(), p, []string{"--man", dir}); err != nil {
+	p := &process{app: newApp(), name: "volant manual", command: "manual"}
+	if err := manualCommand.Run(t.Context(), p, []string{"--man", dir}); err != nil {
 		t.Fatal(err)
 	}
 	b, err := os.ReadFile(dir + "/volant-playbook.1")
@@ -144,12 +136,12 @@ COMP_WORDS=(volant play); COMP_CWORD=1; _volant; echo "${COMPREPLY[@]}"`).Combin
 
 // commandsText is volant's part of docs/reference/commands.md. What several commands share
 // stands there once.
-func (p *process) commandsText(w io.Writer) error {
-	top := topPage()
+func commandsText(p *process, w io.Writer) error {
+	top := topPage(p.app.Commands)
 	top.See = nil
 	commands := []*manual.Command{top}
-	for _, n := range names() {
-		c, err := p.commandPage(strings.TrimPrefix(n, "volant "), n)
+	for _, n := range names(p.app.Commands) {
+		c, err := commandPage(p, strings.TrimPrefix(n, "volant "), n)
 		if err != nil {
 			return err
 		}

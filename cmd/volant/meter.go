@@ -1,8 +1,10 @@
+// Package meter measures a command that runs tasks, and writes its metrics file.
 package main
 
 import (
 	"errors"
 	"fmt"
+	"io"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -21,35 +23,38 @@ import (
 // command that fails before its first playbook has metrics, too. Without a metrics file
 // it measures nothing. It is nil for other commands.
 type meter struct {
-	begin  time.Time
-	line   *argparse.Result // nil before the command line was looked at
-	loaded bool             // configure was called
-	file   string
-	byHost bool // there are metrics for each host by name
-	run    metrics.Run
-	c      *metrics.Controller
-	stats  *events.Stats // nil where no playbook began
+	command string // playbook or adhoc
+	begin   time.Time
+	line    *argparse.Result // nil before the command line was looked at
+	loaded  bool             // configure was called
+	file    string
+	byHost  bool // there are metrics for each host by name
+	run     metrics.Run
+	c       *metrics.Controller
+	stats   *events.Stats // nil where no playbook began
 }
 
-// look reads the labels of the run from a command line, even from a wrong one. Call it
-// after parse, which sets the grammar.
-func (m *meter) look(p *process, args []string) {
-	if m != nil && p.grammar != nil {
-		m.line = p.grammar.Glance(args)
+// newMeter starts the clock for a command.
+func newMeter(command string) *meter { return &meter{command: command, begin: time.Now()} }
+
+// look reads the labels of the run from a command line, even from a wrong one.
+func (m *meter) look(grammar *argparse.Parser, args []string) {
+	if m != nil && grammar != nil {
+		m.line = grammar.Glance(args)
 	}
 }
 
 // configure begins to measure if the command line or the configuration names a metrics
 // file.
-func (m *meter) configure(p *process, cfg *config.Config) {
+func (m *meter) configure(env run.Surroundings, cfg *config.Config) {
 	if m == nil || m.line == nil {
 		return
 	}
 	m.loaded = true
 	m.c = nil
 	m.file = cfg.String("VOLANT_METRICS_FILE")
-	if given := last(m.line.Values("--metrics-file")); given != "" {
-		m.file = run.Surroundings{Dir: p.dir, Home: p.home}.Absolute(given)
+	if given := m.line.Last("--metrics-file"); given != "" {
+		m.file = env.Absolute(given)
 	} else if len(m.line.Arguments) == 0 {
 		m.file = "" // a command that was called to see its usage
 	}
@@ -57,15 +62,15 @@ func (m *meter) configure(p *process, cfg *config.Config) {
 		return
 	}
 	m.byHost = cfg.Bool("VOLANT_METRICS_HOSTS")
-	m.run = runNames(p, cfg, m.line)
-	m.c = metrics.NewController(release(), wire.Version)
+	m.run = runNames(m.command, env.Dir, cfg, m.line)
+	m.c = metrics.NewController(env.Release, wire.Version)
 	m.c.RunStarted(m.begin)
 }
 
 // runs tells whether the command line asks for a run and not only for a list or
 // for help.
 func (m *meter) runs() bool {
-	if m.line.Help != nil || m.line.Version {
+	if m.line == nil || m.line.Help != nil || m.line.Version {
 		return false
 	}
 	return !slices.ContainsFunc([]string{"--syntax-check", "--list-hosts", "--list-tasks", "--list-tags"}, func(o string) bool {
@@ -75,21 +80,21 @@ func (m *meter) runs() bool {
 
 // runNames are the labels of a run. They come from the command line as it was
 // typed, so that a run that fails early has those of one that does not.
-func runNames(p *process, cfg *config.Config, line *argparse.Result) metrics.Run {
+func runNames(command, dir string, cfg *config.Config, line *argparse.Result) metrics.Run {
 	r := metrics.Run{
-		Playbook: strings.Join(line.Arguments, ","), Limit: last(line.Values("--limit")),
+		Playbook: strings.Join(line.Arguments, ","), Limit: line.Last("--limit"),
 		Inventory: strings.Join(line.Values("--inventory"), ","), Check: len(line.Values("--check")) > 0,
 	}
 	if r.Inventory == "" {
 		sources := cfg.Strings("DEFAULT_HOST_LIST")
 		for i, s := range sources { // checkouts of one project have different places
-			if rel, err := filepath.Rel(p.dir, s); err == nil && filepath.IsLocal(rel) {
+			if rel, err := filepath.Rel(dir, s); err == nil && filepath.IsLocal(rel) {
 				sources[i] = rel
 			}
 		}
 		r.Inventory = strings.Join(sources, ",")
 	}
-	if p.command == "adhoc" {
+	if command == "adhoc" {
 		pattern := r.Playbook
 		r.Playbook = "ad hoc"
 		if r.Limit != "" {
@@ -104,13 +109,6 @@ func runNames(p *process, cfg *config.Config, line *argparse.Result) metrics.Run
 	}
 	r.Tags = strings.Join(tags, ",")
 	return r
-}
-
-func last(list []string) string {
-	if len(list) == 0 {
-		return ""
-	}
-	return list[len(list)-1]
 }
 
 func (m *meter) controller() *metrics.Controller {
@@ -181,28 +179,29 @@ func (m *meter) recap(s *events.Stats) {
 	}
 }
 
+// Output is the standard output and error of the process, which a metrics file may stand for.
+type Output interface {
+	// standard returns the stream that a path stands for, or nil.
+	standard(path string) io.Writer
+	// outputError returns why standard output could not be written, if so.
+	outputError() error
+}
+
 // end writes the metrics of a command that ended with code.
-func (m *meter) end(p *process, code int) {
+func (m *meter) end(env run.Surroundings, code int, out Output) error {
 	if m == nil || m.line == nil {
-		return
+		return nil
 	}
 	if !m.loaded {
-		m.configure(p, config.Salvage(config.Source{Getenv: p.getenv, Dir: p.dir, Home: p.home}))
+		m.configure(env, config.Salvage(config.Source{Getenv: env.Getenv, Dir: env.Dir, Home: env.Home}))
 	}
 	if m.c == nil {
-		return
+		return nil
 	}
 	hosts, changed := m.hosts()
 	now := time.Now()
 	m.c.RunEnded(now, now.Sub(m.begin), code, hosts, changed)
-	if err := m.write(p); err != nil {
-		text := fmt.Sprintf("The metrics of this run could not be written: %s", err)
-		if p.display != nil {
-			p.display.Note("%s", text)
-		} else {
-			_, _ = fmt.Fprintf(p.stderr, "[WARNING]: %s\n", text)
-		}
-	}
+	return m.write(out)
 }
 
 // hosts counts the hosts of the run by how they ended, and the tasks that changed
@@ -239,13 +238,9 @@ func (m *meter) hosts() (states map[string]int, changed int) {
 // reading.
 const pipeWait = 10 * time.Second
 
-func (m *meter) write(p *process) error {
-	if w := p.standard(m.file); w != nil {
-		err := m.c.Write(w, m.run)
-		if p.out != nil {
-			err = errors.Join(err, p.out.failed())
-		}
-		return err
+func (m *meter) write(out Output) error {
+	if w := out.standard(m.file); w != nil {
+		return errors.Join(m.c.Write(w, m.run), out.outputError())
 	}
 	if !atomicfile.Special(m.file) {
 		return m.c.WriteFile(m.file, m.run)

@@ -11,8 +11,8 @@ import (
 )
 
 // installOffline is setup without internet.
-func (p *project) installOffline(ctx context.Context, python, dir string) error {
-	core, collections, err := union.InstallOffline(ctx, p.Absolute(dir), p.coreDir(), python, p.stderr)
+func installOffline(ctx context.Context, p *project, python, dir string) error {
+	core, collections, err := union.InstallOffline(ctx, p.Absolute(dir), coreDir(p), python, p.stderr)
 	if err != nil {
 		return err
 	}
@@ -21,14 +21,14 @@ func (p *project) installOffline(ctx context.Context, python, dir string) error 
 }
 
 // bundle writes the archive that such a setup is done from.
-func (p *project) bundle(ctx context.Context, python, file, requirements string) error {
+func bundle(ctx context.Context, p *project, python, file, requirements string) error {
 	if requirements != "" {
 		requirements = p.Absolute(requirements)
 		if _, err := os.Stat(requirements); err != nil {
 			return err
 		}
 	}
-	core, err := union.Setup(ctx, p.coreDir(), python, p.stderr)
+	core, err := union.Setup(ctx, coreDir(p), python, p.stderr)
 	if err != nil {
 		return err
 	}

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -37,13 +36,6 @@ var runSettings = []string{
 	"DEFAULT_NO_LOG", "DEFAULT_NO_TARGET_SYSLOG",
 }
 
-func usageError(format string, args ...any) error {
-	return &exit{code: run.CodeUsage, err: fmt.Errorf(format, args...)}
-}
-
-// gave reports whether the command line has an option, even with an empty value.
-func (p *process) gave(option string) bool { return slices.Contains(p.longOptions, option) }
-
 // alone refuses options that need --on.
 func (o *onOptions) alone() error {
 	if o.Reason != "" || o.Anyway {
@@ -53,7 +45,7 @@ func (o *onOptions) alone() error {
 }
 
 // playbookLaunch returns the request that a playbook command line stands for.
-func (p *project) playbookLaunch(ctx context.Context, c *client.Client, opt *playbookOptions) (*client.Launch, error) {
+func (p *runner) playbookLaunch(ctx context.Context, c *client.Client, opt *playbookOptions) (*client.Launch, error) {
 	l, err := p.launch(opt.inventoryOptions, opt.runOptions, opt.onOptions)
 	if err != nil {
 		return nil, err
@@ -71,7 +63,7 @@ func (p *project) playbookLaunch(ctx context.Context, c *client.Client, opt *pla
 }
 
 // adhocLaunch returns the request that an adhoc command line stands for.
-func (p *project) adhocLaunch(opt *adhocOptions) (*client.Launch, error) {
+func (p *runner) adhocLaunch(opt *adhocOptions) (*client.Launch, error) {
 	l, err := p.launch(opt.inventoryOptions, opt.runOptions, opt.onOptions)
 	if err != nil {
 		return nil, err
@@ -102,7 +94,7 @@ func pathElement(name string) bool {
 
 // launch refuses what the server could not run exactly, and returns the part of the request that
 // both commands have.
-func (p *project) launch(hosts inventoryOptions, how runOptions, on onOptions) (*client.Launch, error) {
+func (p *runner) launch(hosts inventoryOptions, how runOptions, on onOptions) (*client.Launch, error) {
 	for _, option := range p.longOptions {
 		if !slices.Contains(withOn[p.command], option) {
 			return nil, usageError("%s does not go with --on: the project on the server decides how it runs. The server accepts %s",
@@ -125,7 +117,7 @@ func (p *project) launch(hosts inventoryOptions, how runOptions, on onOptions) (
 }
 
 // localSettings refuses settings that would narrow a local run, since the server does not get them.
-func (p *project) localSettings() error {
+func (p *runner) localSettings() error {
 	refuse := func(name string) error {
 		return usageError("the setting %s (%s) does not go with --on: the server would run without it", name, p.Config.Lookup(name).Origin)
 	}
@@ -152,7 +144,7 @@ func (p *project) localSettings() error {
 }
 
 // promptValues turns the variables of -e into prompt values, which the API takes as strings.
-func (p *project) promptValues(ctx context.Context, c *client.Client, l *client.Launch, extraVars []string) error {
+func (p *runner) promptValues(ctx context.Context, c *client.Client, l *client.Launch, extraVars []string) error {
 	if err := p.Secrets(ctx, vault.Wanted{}, nil); err != nil {
 		return err
 	}

@@ -38,10 +38,10 @@ func sentWithOn(t *testing.T, env, files map[string]string, command string, args
 	}
 	args = append([]string{"--on", server.URL}, args...)
 	p = &process{
-		name: "volant " + command, command: command, args: args, dir: dir, home: dir, stdout: io.Discard, stderr: &strings.Builder{},
+		app: newApp(), name: "volant " + command, command: command, args: args, dir: dir, home: dir, stdout: io.Discard, stderr: &strings.Builder{},
 		getenv: func(name string) (string, bool) { v, ok := env[name]; return v, ok },
 	}
-	err = commands[command](t.Context(), p, args)
+	err = commands[command].Run(t.Context(), p, args)
 	select {
 	case body = <-sent:
 	default:

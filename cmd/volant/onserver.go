@@ -21,7 +21,7 @@ import (
 // onServer has a server run what launch returns, and shows the run as if it were local: the same
 // output, exit code and Ctrl-C. The output is rendered from the record, which the server sends as
 // it grows.
-func (p *project) onServer(ctx context.Context, address string, launch func(*client.Client) (*client.Launch, error)) error {
+func (p *runner) onServer(ctx context.Context, address string, launch func(*client.Client) (*client.Launch, error)) error {
 	p.Display.Filter = record.Printable
 	c := &client.Client{Server: record.Server{TokenFile: p.Config.String("VOLANT_REPORT_TOKEN_FILE")}}
 	if err := c.Parse(address); err != nil {
@@ -59,7 +59,7 @@ const (
 )
 
 // awaitRun waits until a request has started, and returns the ID of its run.
-func (p *project) awaitRun(ctx context.Context, c *client.Client, r *client.Request) (id string, err error) {
+func (p *runner) awaitRun(ctx context.Context, c *client.Client, r *client.Request) (id string, err error) {
 	printed, reason, since := "", "", time.Now()
 	for r.Run == "" {
 		if r.Ended() {
@@ -81,10 +81,8 @@ func (p *project) awaitRun(ctx context.Context, c *client.Client, r *client.Requ
 }
 
 // tellOf says on standard error how a run of a server stands.
-func (p *project) tellOf(format string, args ...any) {
-	if p.out != nil {
-		p.out.flush()
-	}
+func (p *runner) tellOf(format string, args ...any) {
+	p.flush()
 	_, _ = fmt.Fprintf(p.stderr, format+"\n", args...) // nobody reads it
 }
 
@@ -139,7 +137,7 @@ func someNames(hosts []string) string {
 }
 
 // showRemote shows a run of the server until it ends, and returns its exit code.
-func (p *project) showRemote(ctx context.Context, c *client.Client, id string) error {
+func (p *runner) showRemote(ctx context.Context, c *client.Client, id string) error {
 	dir, err := os.MkdirTemp("", "volant-on-")
 	if err != nil {
 		return err
@@ -177,7 +175,7 @@ func (p *project) showRemote(ctx context.Context, c *client.Client, id string) e
 	}
 	defer r.Close() //nolint:errcheck // only read
 	verbosity := p.Display.Verbosity
-	screen := p.screenOf(s)
+	screen := screenOf(p.project, s)
 	p.Display.Verbosity = max(p.Display.Verbosity, verbosity)
 	var end *record.End
 	stops := &stopping{tell: p.tellOf}
@@ -187,13 +185,11 @@ func (p *project) showRemote(ctx context.Context, c *client.Client, id string) e
 			end = e
 		}
 		screen.Line(l)
-		if p.out != nil {
-			p.out.flush()
-		}
+		p.flush()
 		return nil
 	})
 	screen.Flush()
-	p.showEnd(end)
+	showEnd(p.project, end)
 	if err = errors.Join(err, <-copied); err != nil {
 		return err
 	}

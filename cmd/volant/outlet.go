@@ -153,3 +153,30 @@ func (p *process) directError() io.Writer {
 	}
 	return p.stderr
 }
+
+// flush returns once everything that was written to standard output was passed on.
+func (p *process) flush() {
+	if p.out != nil {
+		p.out.flush()
+	}
+}
+
+// outputError flushes standard output and returns why it could not be written, if so.
+func (p *process) outputError() error {
+	if p.out == nil {
+		return nil
+	}
+	return p.out.failed()
+}
+
+// useFiles makes two files the standard output and error. If the output cannot be written,
+// cancel is called.
+func (p *process) useFiles(stdout, stderr *os.File, cancel func()) {
+	p.out = newBufferedStdout(stdout, cancel)
+	p.stdout, p.stderr = p.out, orderedStderr{stderr, p.out}
+	p.color, p.width = terminal(stdout)
+}
+
+// writeInBackground keeps writes to standard output from waiting for the reader, unless it is a
+// terminal.
+func (p *process) writeInBackground() { p.out.inBackground = !isTerminal(p.out.f) }

@@ -1,10 +1,17 @@
 package main
 
 import (
+	"context"
 	"io"
 	"io/fs"
 	"os"
+	"os/exec"
+	"strings"
 
+	"golang.org/x/term"
+
+	"volant/controller/config"
+	"volant/controller/events"
 	"volant/controller/record"
 	"volant/internal/atomicfile"
 )
@@ -49,4 +56,22 @@ func (p *process) stream(path string, open func(string, fs.FileMode) (*os.File, 
 		return w, nil
 	}
 	return open(path, 0o600)
+}
+
+// page shows text through the pager if standard output is a terminal. The text may
+// contain secrets (vault view), so it is never written to the log.
+func (p *process) page(ctx context.Context, c *config.Config, d *events.Display, text string) error {
+	pager := c.String("PAGER")
+	f, ok := p.direct().(*os.File)
+	if !ok || !term.IsTerminal(int(f.Fd())) || pager == "" {
+		d.Show(text)
+		return nil
+	}
+	cmd := exec.CommandContext(ctx, "/bin/sh", "-c", pager)
+	cmd.Stdin, cmd.Stdout, cmd.Stderr = strings.NewReader(text), f, os.Stderr
+	cmd.Env = append(os.Environ(), "LESS=FRSX")
+	if err := cmd.Run(); err != nil {
+		d.Show(text)
+	}
+	return nil
 }

@@ -14,7 +14,7 @@ import (
 var passedOn = map[string]bool{"ansible-galaxy": true, "ansible-test": true}
 
 // passOn becomes ansible-core's own command of the name that this program was called by.
-func (p *process) passOn(args []string) error {
+func passOn(p *process, args []string) error {
 	j, err := configure(p, 0)
 	if err != nil {
 		return err

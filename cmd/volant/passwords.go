@@ -18,6 +18,7 @@ import (
 	"golang.org/x/sys/unix"
 	"golang.org/x/term"
 
+	"volant/controller/config"
 	"volant/controller/lang/vault"
 	"volant/controller/reach"
 	"volant/controller/usererr"
@@ -49,12 +50,10 @@ func controlling() (*os.File, error) { return os.OpenFile("/dev/tty", os.O_RDWR,
 // ask shows text and reads an answer that is not shown; io.EOF when there is
 // none.
 func (a *passwords) ask(ctx context.Context, text string) (answer string, err error) {
-	defer func() { a.p.recording.hide(answer) }()
+	defer func() { a.p.hide(answer) }()
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	if a.p.out != nil {
-		a.p.out.flush()
-	}
+	a.p.flush()
 	if a.p.tty != nil {
 		if tty, err := a.p.tty(); err == nil {
 			defer tty.Close()
@@ -148,6 +147,9 @@ type asker struct {
 }
 
 var _ vault.Terminal = asker{}
+
+// terminal returns the terminal that the vault asks on.
+func (a *passwords) terminal(ctx context.Context) vault.Terminal { return asker{a, ctx} }
 
 // Prompt implements vault.Terminal.
 func (a asker) Prompt(msg string, secret bool) (string, error) {
@@ -278,4 +280,19 @@ func (p *project) unfrack(path string) string {
 		return real
 	}
 	return path
+}
+
+// vaultWanted is where the secrets of a command come from.
+func vaultWanted(p *process, c *config.Config, o vaultOptions) vault.Wanted {
+	w := vault.Wanted{
+		IDs:           append(c.Strings("DEFAULT_VAULT_IDENTITY_LIST"), o.VaultID...),
+		PasswordFiles: append([]string(nil), o.VaultPasswordFile...),
+		Ask:           o.AskVaultPassword || c.Bool("DEFAULT_ASK_VAULT_PASS"),
+		DefaultID:     c.String("DEFAULT_VAULT_IDENTITY"),
+		Dir:           p.dir, Home: p.home, Getenv: p.getenv, Stdin: p.stdin, Stderr: fileOf(p.stderr),
+	}
+	if f := c.String("DEFAULT_VAULT_PASSWORD_FILE"); f != "" {
+		w.PasswordFiles = append(w.PasswordFiles, f)
+	}
+	return w
 }

@@ -7,12 +7,10 @@ import (
 	"io/fs"
 	"os"
 	"strings"
-	"time"
 
 	"volant/controller/events"
 	"volant/controller/lang/compile"
 	"volant/controller/lang/playbook"
-	"volant/controller/reach"
 	"volant/controller/run"
 	"volant/controller/server/client"
 	"volant/controller/usererr"
@@ -52,19 +50,16 @@ func (o *playbookOptions) listing() bool {
 // configuration, and looks whether the playbooks exist.
 func playbookMain(ctx context.Context, p *process, args []string) error {
 	var opt playbookOptions
-	p.meter = &meter{begin: time.Now()}
+	t := track(p)
 	if name, rest, ok := takeResume(args); ok && p.describe == nil {
-		return resumeMain(ctx, p, name, rest)
+		return resumeMain(ctx, p, t, name, rest)
 	}
 	err := parse(p, &opt, "Run playbooks on the hosts of an inventory.", args)
-	p.meter.look(p, args)
-	if !p.gave("--on") { // else the server keeps the record
-		p.recording = newRecording(p, args)
-	}
+	t.parsed(p, args)
 	if err != nil {
 		return err
 	}
-	j, err := configure(p, opt.Verbose)
+	j, err := t.runner(p, opt.Verbose)
 	if err != nil {
 		return err
 	}
@@ -77,7 +72,7 @@ func playbookMain(ctx context.Context, p *process, args []string) error {
 	if err := j.forksGiven(opt.runOptions); err != nil {
 		return err
 	}
-	if err := j.recording.report(j, opt.Report); err != nil {
+	if err := j.recording.report(j.Project, opt.Report); err != nil {
 		return err
 	}
 	j.greet()
@@ -86,11 +81,11 @@ func playbookMain(ctx context.Context, p *process, args []string) error {
 			return err
 		}
 	}
-	return j.playbooks(ctx, &opt, &run.Journal{Args: args, Command: p.name, Begun: p.recording.begun, Run: p.recording.run, Request: p.serverRequest()})
+	return j.playbooks(ctx, &opt, &run.Journal{Args: args, Command: p.name, Begun: t.recording.begun, Run: t.recording.run, Request: serverRequest(j.Surroundings)})
 }
 
 // findPlaybook refuses what is no file and no playbook of a collection.
-func findPlaybook(j *project, name string) error {
+func findPlaybook(j *runner, name string) error {
 	st, err := os.Stat(j.Absolute(name))
 	switch {
 	case errors.Is(err, fs.ErrNotExist) && !collectionName(name):
@@ -118,8 +113,8 @@ func (o *playbookOptions) request() run.Request {
 
 // playbooks lists or runs the playbooks, as the options say. log describes the run for
 // its journal.
-func (p *project) playbooks(ctx context.Context, opt *playbookOptions, log *run.Journal) error {
-	u, err := p.modules(ctx, !opt.listing(), opt.ModulePath, p.PlaybookDirs(opt.Playbook)...)
+func (p *runner) playbooks(ctx context.Context, opt *playbookOptions, log *run.Journal) error {
+	u, err := findModules(ctx, p.project, !opt.listing(), opt.ModulePath, p.PlaybookDirs(opt.Playbook)...)
 	if err != nil {
 		return err
 	}
@@ -127,7 +122,7 @@ func (p *project) playbooks(ctx context.Context, opt *playbookOptions, log *run.
 	// Whoever reads the record of a server wants to know.
 	_, asked := p.getenv("VOLANT_JOB")
 	if asked || opt.Report != "" || p.Config.String("VOLANT_REPORT") != "" {
-		r.Explain, r.Inputs = r.Check, p.recording.inputs(p)
+		r.Explain, r.Inputs = r.Check, p.recording.inputs(p.Project)
 	}
 	if opt.listing() {
 		log = nil
@@ -139,7 +134,7 @@ func (p *project) playbooks(ctx context.Context, opt *playbookOptions, log *run.
 	}
 	prepared, err := p.Prepare(ctx, u, r, log)
 	if p.Inventory != nil { // also after an error, so that the record has the run's mode and limit
-		p.recording.hosts(p, &r, p.Config.String("DEFAULT_STDOUT_CALLBACK"))
+		p.recording.hosts(p.Project, &r, shortCallback(p.Config.String("DEFAULT_STDOUT_CALLBACK")))
 	}
 	if err != nil {
 		return err
@@ -158,61 +153,15 @@ func (p *project) playbooks(ctx context.Context, opt *playbookOptions, log *run.
 	return p.finish(log, opt.Profile, func(more func(*events.Bus)) (*run.Summary, error) {
 		defer p.python.close(ctx)
 		return prepared.Run(ctx, func(bus *events.Bus) error {
-			err := p.callbacks(ctx, bus, p.Config.String("DEFAULT_STDOUT_CALLBACK"), opt)
+			err := p.addCallbacks(ctx, bus, p.Config.String("DEFAULT_STDOUT_CALLBACK"), &callbackRun{Playbook: opt.Playbook, Check: opt.Check})
 			more(bus)
 			return err
 		})
 	})
 }
 
-// finish runs what was prepared, with the listeners that every run has, and makes an
-// exit code of how it ended.
-func (p *project) finish(log *run.Journal, profile profileForm, do func(more func(*events.Bus)) (*run.Summary, error)) error {
-	pr := newProfile(profile)
-	if pr != nil {
-		defer func() { pr.report(p.stderr) }()
-	}
-	p.meter.try(p.Display.Note)
-	s, err := do(func(bus *events.Bus) {
-		bus.Add(p.meter)
-		p.recording.listen(bus)
-		if pr != nil {
-			bus.Add(pr)
-		}
-		bus.Add(p.progress())
-	})
-	if s != nil {
-		if f := fileOf(p.stderr); f != nil && s.Resumable && isTerminal(f) {
-			fmt.Fprintf(f, "\nGo on with: volant playbook --resume %s\n", log.Name())
-		}
-		p.meter.recap(s.Stats)
-		p.recording.ended(s.Stats)
-	}
-	switch {
-	case errors.Is(err, run.ErrQuit):
-		return &exit{code: run.CodeInterrupted}
-	case err != nil:
-		return err
-	case s.Code != 0:
-		return &exit{code: s.Code}
-	}
-	return nil
-}
-
-// forksGiven refuses less than one host at once.
-func (p *project) forksGiven(opt runOptions) error {
-	forks := p.Config.Int("DEFAULT_FORKS")
-	if opt.Forks != nil {
-		forks = *opt.Forks
-	}
-	if forks < 1 {
-		return p.refuse(p.grammar, "The number of processes (--forks) must be >= 1")
-	}
-	return nil
-}
-
 // syntax is --syntax-check.
-func (p *project) syntax(l *playbook.Loader, opt *playbookOptions) error {
+func (p *runner) syntax(l *playbook.Loader, opt *playbookOptions) error {
 	if _, err := p.listed(l, opt.Playbook); err != nil {
 		return err
 	}
@@ -223,7 +172,7 @@ func (p *project) syntax(l *playbook.Loader, opt *playbookOptions) error {
 }
 
 // listed loads playbooks that are not to be run.
-func (p *project) listed(l *playbook.Loader, names []string) ([]*playbook.Playbook, error) {
+func (p *runner) listed(l *playbook.Loader, names []string) ([]*playbook.Playbook, error) {
 	books := make([]*playbook.Playbook, len(names))
 	for i, name := range names {
 		book, err := l.Load(name)
@@ -242,7 +191,7 @@ func (p *project) listed(l *playbook.Loader, names []string) ([]*playbook.Playbo
 }
 
 // list is --list-hosts, --list-tasks and --list-tags.
-func (p *project) list(prepared *run.Prepared, opt *playbookOptions) error {
+func (p *runner) list(prepared *run.Prepared, opt *playbookOptions) error {
 	l, copt := prepared.Loader, prepared.Compile
 	show := compile.ListOptions{Hosts: opt.ListHosts, Tasks: opt.ListTasks, Tags: opt.ListTags}
 	copt.Tags = show.ListTags(copt.Tags, copt.SkipTags)
@@ -267,13 +216,4 @@ func (p *project) list(prepared *run.Prepared, opt *playbookOptions) error {
 		}
 	}
 	return nil
-}
-
-// login are the connection options.
-func login(c connectOptions, b becomeOptions) reach.Login {
-	return reach.Login{
-		User: c.User, Connection: c.Connection, PrivateKey: c.PrivateKey, SSHCommonArgs: c.SSHCommonArgs, SSHExtraArgs: c.SSHExtraArgs,
-		Timeout: time.Duration(max(0, c.Timeout)) * time.Second, Become: b.Become, BecomeMethod: b.BecomeMethod, BecomeUser: b.BecomeUser,
-		PrivateKeyText: inheritedText(c.PrivateKey),
-	}
 }

@@ -1,3 +1,4 @@
+// Package profile implements --profile: a callback that reports where the time of a run went.
 package main
 
 import (
@@ -8,37 +9,12 @@ import (
 	"strings"
 	"time"
 
-	"github.com/alecthomas/kong"
-
 	"volant/controller/events"
 	"volant/internal/py/value"
 )
 
 // began is when the process did.
 var began = time.Now()
-
-// profileForm is the option --profile: "" (not given), "text" or "json".
-type profileForm string
-
-var _ kong.BoolMapperValue = (*profileForm)(nil)
-
-// IsBool implements kong.BoolMapperValue: the option may stand alone.
-func (*profileForm) IsBool() bool { return true }
-
-// Decode implements kong.MapperValue.
-func (f *profileForm) Decode(ctx *kong.DecodeContext) error {
-	*f = "text"
-	if ctx.Scan.Peek().Type != kong.FlagValueToken {
-		return nil
-	}
-	switch v := fmt.Sprint(ctx.Scan.Pop().Value); v {
-	case "text", "json":
-		*f = profileForm(v)
-	default:
-		return fmt.Errorf("must be text or json but got %q", v)
-	}
-	return nil
-}
 
 // phases are where the time of a host went, in the order shown.
 var phases = []string{"queue", "render", "union", "connect", "wire", "host", "barrier"}
@@ -113,7 +89,7 @@ func size(n int64) string {
 
 // profile collects where the time of a run went.
 type profile struct {
-	form    profileForm
+	form    string
 	load    time.Duration // until the first playbook began
 	compile time.Duration
 	names   []string // of hosts, in the order met
@@ -134,8 +110,8 @@ type ended struct {
 
 var _ events.Callback = (*profile)(nil)
 
-// profile makes the callback of --profile, nil without it.
-func newProfile(form profileForm) *profile {
+// newProfile makes the callback of --profile, nil without it.
+func newProfile(form string) *profile {
 	if form == "" {
 		return nil
 	}

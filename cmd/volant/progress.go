@@ -36,7 +36,7 @@ type progress struct {
 }
 
 // progress returns the callback; where there is no terminal it does nothing.
-func (p *project) progress() events.Callback {
+func (p *runner) progress() events.Callback {
 	out := &progress{show: func(string) {}, now: time.Now, busy: map[string]bool{}}
 	f := fileOf(p.stderr)
 	if f == nil || !term.IsTerminal(int(f.Fd())) || p.python.hasScreen() {

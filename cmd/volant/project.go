@@ -2,6 +2,7 @@ package main
 
 import (
 	"bufio"
+	"cmp"
 	"context"
 	"fmt"
 	"os"
@@ -17,13 +18,11 @@ import (
 	"volant/internal/py/value"
 )
 
-// project is a project that a command works with, and the process that it does it
-// in.
+// project is a process that has loaded its configuration, with the project that it works on.
 type project struct {
 	*process
 	*run.Project
 	prompt *prompter // nil: there is no terminal
-	python *pythonCallbacks
 }
 
 // configure reads the configuration and makes the display.
@@ -33,9 +32,8 @@ func configure(p *process, verbose int) (*project, error) {
 		fmt.Fprintf(p.stderr, "ERROR: %s\n", strings.TrimSpace(usererr.Verbose(err)))
 		return nil, &exit{code: run.CodeOptions}
 	}
-	p.meter.configure(p, cfg)
 	j := newProject(p)
-	j.Config, j.Metrics = cfg, p.meter.controller()
+	j.Config = cfg
 	log := openLog(p, cfg.String("DEFAULT_LOG_PATH"), cfg.Strings("DEFAULT_LOG_FILTER"))
 	d := events.NewDisplay(p.stdout, p.stderr, log)
 	d.Verbosity = verbose + cfg.Int("DEFAULT_VERBOSITY")
@@ -49,7 +47,9 @@ func configure(p *process, verbose int) (*project, error) {
 	d.Debugging = cfg.Bool("DEFAULT_DEBUG")
 	d.Colors = colors(cfg)
 	j.Display, p.display = d, d
-	p.recording.open(j)
+	if p.observer != nil {
+		p.observer.Configured(j.Project)
+	}
 	j.warnDeprecatedOptions()
 	return j, nil
 }
@@ -59,8 +59,8 @@ func newProject(p *process) *project {
 	j := &project{process: p, prompt: newPrompter(p)}
 	program, _ := os.Executable()
 	j.Project = &run.Project{Surroundings: run.Surroundings{
-		Dir: p.dir, Home: p.home, Getenv: p.getenv, Stderr: fileOf(p.stderr), Program: program, Release: release(), Agents: agents(), Ask: j.questions(),
-		FewHosts: procs.Limit, Secret: p.recording.secret(), SecretsIn: p.recording.secretsIn(), Read: p.recording.reads(), Lease: p.lease, SharedCores: p.sharedCores,
+		Dir: p.dir, Home: p.home, Getenv: p.getenv, Stderr: fileOf(p.stderr), Program: program, Release: p.app.Release, Agents: p.app.Agents(), Ask: j.questions(),
+		FewHosts: procs.Limit, Lease: p.lease, SharedCores: p.sharedCores,
 	}}
 	return j
 }
@@ -74,7 +74,7 @@ func (p *project) questions() run.Questions {
 		q.Line = func(ctx context.Context, text string, echo bool, seconds int) (string, error) {
 			answer, err := t.ask(ctx, text, echo, seconds)
 			if !echo {
-				p.recording.hide(answer)
+				p.hide(answer)
 			}
 			return answer, err
 		}
@@ -152,10 +152,36 @@ func (p *project) banner() string {
 	name := strings.TrimPrefix(p.name, "volant ")
 	return fmt.Sprintf("%s [core %s]\n  config file = %s\n  configured module search path = %s\n  ansible collection location = %s\n  executable location = %s\n  volant version = %s",
 		name, union.CoreVersion, file, value.Repr(value.Strings(p.Config.Strings("DEFAULT_MODULE_PATH")...)),
-		strings.Join(p.Config.Strings("COLLECTIONS_PATHS"), ":"), self, release())
+		strings.Join(p.Config.Strings("COLLECTIONS_PATHS"), ":"), self, p.Release)
 }
 
 // secrets loads the vault's passwords.
 func (p *project) secrets(ctx context.Context, opt vaultOptions) error {
-	return p.Secrets(ctx, vaultWanted(p.process, p.Config, opt), asker{p.asking(), ctx})
+	return p.Secrets(ctx, vaultWanted(p.process, p.Config, opt), p.asking().terminal(ctx))
+}
+
+// playbookDir is the directory that stands for a playbook's; given is the
+// option's.
+func (p *project) playbookDir(given string) string {
+	dir := cmp.Or(given, p.Config.String("PLAYBOOK_DIR"))
+	if dir == "" {
+		return ""
+	}
+	return p.Absolute(dir)
+}
+
+// warnDeprecatedOptions tells of options given that go away.
+func (p *project) warnDeprecatedOptions() {
+	for _, name := range p.optionsGiven {
+		if use := p.app.Commands[p.command].Deprecated[name]; use != "" {
+			p.Display.Deprecated(usererr.Deprecation{Version: "2.23", Error: usererr.Error{
+				Msg: fmt.Sprintf("The '%s' argument is deprecated.", name), Help: "Use " + use + " instead.",
+			}})
+		}
+	}
+}
+
+// callbacks returns the loader of the callbacks that write to this process's streams.
+func (p *project) callbacks() *callbackLoader {
+	return &callbackLoader{Project: p.Project, Stdout: p.stdout, Streams: p.process}
 }

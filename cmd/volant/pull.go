@@ -62,7 +62,7 @@ type pullOptions struct {
 var fetchers = []string{"git", "subversion", "hg", "bzr"}
 
 // pullMain fetches a repository and runs a playbook of it on this machine.
-func pullMain(ctx context.Context, p *process, args []string) error {
+func pullMain(ctx context.Context, p *process, args []string, fullName func(string) (string, bool)) error {
 	var opt pullOptions
 	if err := parse(p, &opt, "Fetch a repository and run its playbook here.", args); err != nil {
 		return err
@@ -71,8 +71,8 @@ func pullMain(ctx context.Context, p *process, args []string) error {
 	if err != nil {
 		return err
 	}
-	host := thisHost(ctx)
-	sleep, err := j.pullable(&opt, host)
+	host := thisHost(ctx, fullName)
+	sleep, err := pullable(j, &opt, host)
 	if err != nil {
 		return err
 	}
@@ -87,12 +87,12 @@ func pullMain(ctx context.Context, p *process, args []string) error {
 			return ctx.Err()
 		}
 	}
-	return j.pull(ctx, &opt, host)
+	return pull(ctx, j, &opt, host)
 }
 
 // pullable checks the options, makes their paths absolute, and returns how many seconds to
 // wait.
-func (p *project) pullable(opt *pullOptions, host *pullHost) (sleep int64, err error) {
+func pullable(p *project, opt *pullOptions, host *pullHost) (sleep int64, err error) {
 	wrong := func(format string, args ...any) (int64, error) {
 		return 0, usererr.New(usererr.Options, value.Pos{}, format, args...)
 	}
@@ -145,8 +145,8 @@ func (p *project) pullable(opt *pullOptions, host *pullHost) (sleep int64, err e
 }
 
 // pull fetches and runs.
-func (p *project) pull(ctx context.Context, opt *pullOptions, host *pullHost) error {
-	args, err := p.fetchArgs(opt, host)
+func pull(ctx context.Context, p *project, opt *pullOptions, host *pullHost) error {
+	args, err := fetchArgs(p, opt, host)
 	if err != nil {
 		return err
 	}
@@ -164,12 +164,12 @@ func (p *project) pull(ctx context.Context, opt *pullOptions, host *pullHost) er
 		p.Display.Print("Repository has not changed, quitting: b"+value.Repr(said.String()), "")
 		return nil
 	}
-	playbooks := p.pulledPlaybooks(opt, host)
+	playbooks := pulledPlaybooks(p, opt, host)
 	if playbooks == nil {
 		return usererr.New(usererr.Options, value.Pos{}, "Could not find a playbook to run.")
 	}
 	out := p.direct()
-	code, err = p.child(ctx, opt.Directory, out, out, "ansible-playbook", p.pulledArgs(opt, host, playbooks))
+	code, err = p.child(ctx, opt.Directory, out, out, "ansible-playbook", pulledArgs(p, opt, host, playbooks))
 	if opt.Purge {
 		if err := os.RemoveAll(opt.Directory); err != nil {
 			p.Display.Error(fmt.Errorf("Failed to remove %s: %w", opt.Directory, err), true) //nolint:staticcheck // ansible-core's text
@@ -182,7 +182,7 @@ func (p *project) pull(ctx context.Context, opt *pullOptions, host *pullHost) er
 }
 
 // fetchArgs are the arguments of the ad-hoc command that fetches.
-func (p *project) fetchArgs(opt *pullOptions, host *pullHost) ([]string, error) {
+func fetchArgs(p *project, opt *pullOptions, host *pullHost) ([]string, error) {
 	module := value.DictOf("name", opt.URL, "dest", opt.Directory)
 	set := func(when bool, key string, v any) {
 		if when {
@@ -212,16 +212,16 @@ func (p *project) fetchArgs(opt *pullOptions, host *pullHost) ([]string, error) 
 	if err != nil {
 		return nil, err
 	}
-	args := p.pullInventory(opt, p.dir)
+	args := pullInventory(p, opt, p.dir)
 	if len(args) == 0 { // that of the repository is not there yet
-		args = []string{"--inventory=localhost,", "--extra-vars=ansible_python_interpreter=" + p.ownPython()}
+		args = []string{"--inventory=localhost,", "--extra-vars=ansible_python_interpreter=" + ownPython(p)}
 	}
 	args = append(args, "--connection=local", "--module-name="+opt.ModuleName, "--args="+string(text), "--limit="+host.limit())
 	return append(append(args, pullCommon(opt)...), "all"), nil
 }
 
 // ownPython is the Python of this machine that fetching may need. Nobody has to search for it.
-func (p *project) ownPython() string {
+func ownPython(p *project) string {
 	if u, err := p.Modules(nil); err == nil && u != nil && u.Core().Python != "" {
 		return u.Core().Python
 	}
@@ -229,8 +229,8 @@ func (p *project) ownPython() string {
 }
 
 // pulledArgs are the arguments of the playbook command.
-func (p *project) pulledArgs(opt *pullOptions, host *pullHost, playbooks []string) []string {
-	args := append(p.pullInventory(opt, opt.Directory), "--connection=local", "--limit="+cmp.Or(opt.Limit, host.limit()))
+func pulledArgs(p *project, opt *pullOptions, host *pullHost, playbooks []string) []string {
+	args := append(pullInventory(p, opt, opt.Directory), "--connection=local", "--limit="+cmp.Or(opt.Limit, host.limit()))
 	for _, o := range []struct {
 		name   string
 		values []string
@@ -283,7 +283,7 @@ func pullCommon(opt *pullOptions) []string {
 
 // pullInventory are the inventories that there are, seen from a directory: some come with
 // the repository.
-func (p *project) pullInventory(opt *pullOptions, dir string) []string {
+func pullInventory(p *project, opt *pullOptions, dir string) []string {
 	var args []string
 	for _, source := range opt.Inventory {
 		path := source
@@ -298,7 +298,7 @@ func (p *project) pullInventory(opt *pullOptions, dir string) []string {
 }
 
 // pulledPlaybooks are the playbooks to run, nil if one is missing.
-func (p *project) pulledPlaybooks(opt *pullOptions, host *pullHost) []string {
+func pulledPlaybooks(p *project, opt *pullOptions, host *pullHost) []string {
 	names := opt.Playbook
 	if len(names) == 0 {
 		short, _, _ := strings.Cut(host.full, ".")

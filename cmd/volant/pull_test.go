@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"volant/controller/run"
+	"volant/hostagent/facts"
 )
 
 // program runs this program by a name, in a directory that is its home, too. input is its
@@ -54,7 +55,7 @@ func TestPull(t *testing.T) {
 	if err := os.Mkdir(filepath.Join(dir, "up"), 0o700); err != nil {
 		t.Fatal(err)
 	}
-	full := thisHost(t.Context()).full
+	full := thisHost(t.Context(), facts.FullName).full
 	commit("hosts", "localhost\n")
 	commit("ansible.cfg", "[defaults]\ninventory = hosts\n") // is that of the run
 	commit("local.yml", play("debug: msg='local {{ x }}'"))

@@ -7,8 +7,6 @@ import (
 	"slices"
 	"strings"
 	"time"
-
-	"volant/hostagent/facts"
 )
 
 // pullHost is what this machine is called.
@@ -18,10 +16,10 @@ type pullHost struct{ node, full string }
 const resolving = 5 * time.Second
 
 // thisHost finds the names of this machine.
-func thisHost(ctx context.Context) *pullHost {
+func thisHost(ctx context.Context, fullName func(string) (string, bool)) *pullHost {
 	node, _ := os.Hostname()
 	h := &pullHost{node: node, full: node}
-	if name, ok := facts.FullName(node); ok {
+	if name, ok := fullName(node); ok {
 		h.full = name
 		return h
 	}

@@ -6,7 +6,6 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"strconv"
 	"strings"
 
 	"volant/controller/events"
@@ -25,7 +24,7 @@ type pythonCallbacks struct {
 
 // inPython sorts the callbacks that the configuration names into those in Python and the
 // names of those that are built in.
-func (p *project) inPython(stdout string, opt *playbookOptions) (python plugins.CallbackOptions, builtIn []string) {
+func (p *callbackLoader) inPython(stdout string, opt *callbackRun) (python plugins.CallbackOptions, builtIn []string) {
 	name := shortCallback(stdout)
 	known := slices.Contains(callbacks, name) || slices.Contains(notifiers, name)
 	known = known && name != "yaml" // the built-in one only resembles the collection's
@@ -79,18 +78,15 @@ func (p *project) inPython(stdout string, opt *playbookOptions) (python plugins.
 }
 
 // start starts the callbacks in Python.
-func (c *pythonCallbacks) start(ctx context.Context, p *project, opt plugins.CallbackOptions) (events.Callback, error) {
+func (c *pythonCallbacks) start(ctx context.Context, p *callbackLoader, opt plugins.CallbackOptions) (events.Callback, error) {
 	opt.Args, opt.AdHoc, opt.Verbosity = c.args, c.adhoc, p.Display.Verbosity
-	opt.Display, opt.Out, opt.Err, opt.Inventory = p.Display, p.direct(), p.directError(), p.ReadInventory
+	opt.Display, opt.Out, opt.Err, opt.Inventory = p.Display, p.Streams.direct(), p.Streams.directError(), p.ReadInventory
 	opt.SetVariables, opt.Interrupted = p.SetVariables, ctx.Done()
 	running, err := p.Python().Callbacks(opt)
 	if err != nil {
 		return nil, err
 	}
 	c.running, c.screen = running, opt.Stdout != ""
-	if p.prompt != nil {
-		p.prompt.before = running.Settle
-	}
 	if c.screen {
 		return running, running.Ready(ctx)
 	}
@@ -126,7 +122,7 @@ var printsLines = lazyregexp.New(`\.(?:display|banner)\(|\bp?print\(|\bsys\.std(
 const maxCallback = 1 << 20
 
 // silentCallbacks are a project's own callbacks that run without being enabled.
-func (p *project) silentCallbacks(opt *playbookOptions, seen map[string]bool) []string {
+func (p *callbackLoader) silentCallbacks(opt *callbackRun, seen map[string]bool) []string {
 	var out []string
 	for _, d := range p.callbackDirs(opt) {
 		files, _ := filepath.Glob(filepath.Join(d, "*.py"))
@@ -147,7 +143,7 @@ func (p *project) silentCallbacks(opt *playbookOptions, seen map[string]bool) []
 
 // callbackDirs are the directories of callbacks that are no collection's: the
 // configured ones and those beside playbooks and in roles.
-func (p *project) callbackDirs(opt *playbookOptions) []string {
+func (p *callbackLoader) callbackDirs(opt *callbackRun) []string {
 	if h := p.Python(); h != nil {
 		return h.CallbackDirs()
 	}
@@ -162,13 +158,13 @@ func (p *project) callbackDirs(opt *playbookOptions) []string {
 
 // ownCallback reports whether the project has a callback of that name, which hides one
 // that is built in.
-func (p *project) ownCallback(name string, opt *playbookOptions) bool {
+func (p *callbackLoader) ownCallback(name string, opt *callbackRun) bool {
 	return !strings.Contains(name, ".") && p.callbackFile(name, opt) != ""
 }
 
 // callbackFile is the Python file of a callback that is installed: of a collection, of a
 // configured directory, beside a playbook or in a role.
-func (p *project) callbackFile(name string, opt *playbookOptions) string {
+func (p *callbackLoader) callbackFile(name string, opt *callbackRun) string {
 	parts := strings.SplitN(name, ".", 3)
 	if len(parts) == 3 {
 		for _, dir := range p.collectionDirs(parts[0], parts[1]) {
@@ -194,7 +190,7 @@ func (p *project) callbackFile(name string, opt *playbookOptions) string {
 }
 
 // collectionDirs are where a collection may be.
-func (p *project) collectionDirs(namespace, name string) []string {
+func (p *callbackLoader) collectionDirs(namespace, name string) []string {
 	if h := p.Python(); h != nil {
 		if dir := h.CollectionDir(namespace + "." + name); dir != "" {
 			return []string{dir}
@@ -211,12 +207,12 @@ func (p *project) collectionDirs(namespace, name string) []string {
 	return out
 }
 
-func (p *project) notLoaded(name string) {
+func (p *callbackLoader) notLoaded(name string) {
 	p.Display.Note("Skipping callback plugin '%s': it is written in Python, and there is no ansible-core to run it", name)
 }
 
 // unknownCallback warns, in ansible-core's words, of a callback that is nowhere.
-func (p *project) unknownCallback(name string) {
+func (p *callbackLoader) unknownCallback(name string) {
 	if parts := strings.Split(name, "."); len(parts) > 2 {
 		missing := "ansible_collections." + parts[0]
 		if parts[0] == "ansible" {
@@ -225,68 +221,4 @@ func (p *project) unknownCallback(name string) {
 		p.Display.Note("Error loading plugin '%s': No module named '%s'", name, missing)
 	}
 	p.Display.Note("Skipping callback plugin '%s', unable to load", name)
-}
-
-// commandLine collects options in the form of ansible-core's commands.
-type commandLine []string
-
-func (c *commandLine) texts(name string, values ...string) {
-	for _, v := range values {
-		if v != "" {
-			*c = append(*c, "--"+name+"="+v)
-		}
-	}
-}
-
-func (c *commandLine) flag(name string, set bool) {
-	if set {
-		*c = append(*c, "--"+name)
-	}
-}
-
-func (c *commandLine) shared(v verbosityOptions, i inventoryOptions, r runOptions, n connectOptions, b becomeOptions) {
-	if v.Verbose > 0 {
-		*c = append(*c, "-"+strings.Repeat("v", v.Verbose))
-	}
-	c.texts("inventory", i.Inventory...)
-	c.texts("limit", i.Limit)
-	c.flag("flush-cache", i.FlushCache)
-	c.texts("extra-vars", r.ExtraVars...)
-	c.flag("check", r.Check)
-	c.flag("diff", r.Diff)
-	if r.Forks != nil {
-		c.texts("forks", strconv.Itoa(*r.Forks))
-	}
-	c.texts("module-path", r.ModulePath...)
-	c.texts("private-key", n.PrivateKey)
-	c.texts("user", n.User)
-	c.texts("connection", n.Connection)
-	if n.Timeout > 0 {
-		c.texts("timeout", strconv.Itoa(n.Timeout))
-	}
-	c.flag("become", b.Become)
-	c.texts("become-method", b.BecomeMethod)
-	c.texts("become-user", b.BecomeUser)
-}
-
-// coreArgs is the command line for ansible-core, which gives callbacks its options.
-func (o *playbookOptions) coreArgs() []string {
-	c := commandLine{"ansible-playbook"}
-	c.shared(o.verbosityOptions, o.inventoryOptions, o.runOptions, o.connectOptions, o.becomeOptions)
-	c.texts("tags", o.Tags...)
-	c.texts("skip-tags", o.SkipTags...)
-	c.flag("force-handlers", o.ForceHandlers)
-	c.flag("step", o.Step)
-	c.texts("start-at-task", o.StartAtTask)
-	return append(append(c, "--"), o.Playbook...)
-}
-
-func (o *adhocOptions) coreArgs() []string {
-	c := commandLine{"ansible"}
-	c.shared(o.verbosityOptions, o.inventoryOptions, o.runOptions, o.connectOptions, o.becomeOptions)
-	c.texts("module-name", o.Module)
-	c.texts("args", o.Args)
-	c.texts("playbook-dir", o.PlaybookDir)
-	c.flag("one-line", o.OneLine)
-	return append(c, "--", o.Pattern)
 }

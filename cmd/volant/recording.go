@@ -1,3 +1,5 @@
+// Package recording records a command that runs tasks: it opens the record, keeps secrets out of
+// it, notes the hosts, files and commit of the run, and sends it to a server.
 package main
 
 import (
@@ -58,77 +60,51 @@ type sending struct {
 	done   chan error
 }
 
-// newRecording begins the record of a command line, which may be a wrong one. It comes
-// after meter.look.
-func newRecording(p *process, args []string) *recording {
+// newRecording begins the record of a command line, which may be a wrong one. Nothing is
+// recorded unless it runs tasks.
+func newRecording(env run.Surroundings, command string, args []string, runs bool) *recording {
 	c := &recording{begun: time.Now(), secrets: &record.Secrets{}}
 	if f, begun := lentRecord(); f != nil {
 		c.lent, c.begun = f, begun
 	}
 	c.run = resumelog.RunID(c.begun)
-	if c.off = p.meter.line == nil || !p.meter.runs(); c.off {
+	if c.off = !runs; c.off {
 		return c
 	}
-	c.start(p, args, resumelog.Name(c.begun, c.run, p.serverRequest()), false)
+	c.start(env, command, args, resumelog.Name(c.begun, c.run, serverRequest(env)), false)
 	return c
 }
 
 // goOn begins to add to the record of a run that is resumed.
-func goOn(p *process, id string, begun time.Time) *recording {
+func goOn(env run.Surroundings, command string, args []string, id string, begun time.Time) *recording {
 	c := &recording{begun: begun, secrets: &record.Secrets{}}
-	c.start(p, p.args, id, true)
+	c.start(env, command, args, id, true)
 	return c
 }
 
-func (c *recording) start(p *process, args []string, id string, resumed bool) {
+func (c *recording) start(env run.Surroundings, command string, args []string, id string, resumed bool) {
 	for _, kv := range os.Environ() { // passwords that the command was given
 		if name, text, _ := strings.Cut(kv, "="); record.SecretName(name) {
 			c.secrets.Add(text)
 		}
 	}
-	user, _ := p.getenv("SUDO_USER")
+	user, _ := env.Getenv("SUDO_USER")
 	// A server tells by these whom it works for.
-	if asked, _ := p.getenv("VOLANT_REQUESTED_BY"); asked != "" {
+	if asked, _ := env.Getenv("VOLANT_REQUESTED_BY"); asked != "" {
 		user = asked
 	}
-	job, _ := p.getenv("VOLANT_JOB")
+	job, _ := env.Getenv("VOLANT_JOB")
 	host, _ := os.Hostname()
 	c.r = record.New(record.Run{
-		ID: id, Begun: c.begun, Command: p.command, Args: record.Arguments(args), User: cmp.Or(user, run.UserName()), Machine: host, Dir: p.dir, Release: release(), Resumed: resumed, Job: job, Request: p.serverRequest(),
+		ID: id, Begun: c.begun, Command: command, Args: record.Arguments(args), User: cmp.Or(user, run.UserName()), Machine: host, Dir: env.Dir, Release: env.Release, Resumed: resumed, Job: job, Request: serverRequest(env),
 	}, c.secrets)
 }
 
 // serverRequest is the number under which a server has started this process; 0 for none.
-func (p *process) serverRequest() int64 {
-	text, _ := p.getenv("VOLANT_REQUEST")
+func serverRequest(env run.Surroundings) int64 {
+	text, _ := env.Getenv("VOLANT_REQUEST")
 	n, _ := strconv.ParseInt(text, 10, 64)
 	return n
-}
-
-// secret returns a function that is told each password and decrypted text when it is
-// read, so that the record does not contain it. It is nil if nothing is recorded.
-func (c *recording) secret() func(any) {
-	if c == nil || c.off {
-		return nil
-	}
-	return c.secrets.AddValue
-}
-
-// secretsIn returns a function that finds those secrets in a value; nil if nothing is recorded.
-func (c *recording) secretsIn() func(any) []string {
-	if c == nil || c.off {
-		return nil
-	}
-	return c.secrets.In
-}
-
-// reads returns a function that is told each file that the run reads; nil if nothing is
-// recorded.
-func (c *recording) reads() func(path string, digest func() [32]byte) {
-	if c == nil || c.off {
-		return nil
-	}
-	return c.content.read
 }
 
 // hide keeps a text that was typed without echo out of the record.
@@ -145,12 +121,20 @@ func (c *recording) hideArguments(module, args string) {
 	}
 }
 
+// watch has a project tell the recording of each password, decrypted text and file that it reads.
+// The record then contains none of those secrets.
+func (c *recording) watch(j *run.Project) {
+	if c != nil && !c.off {
+		j.Secret, j.SecretsIn, j.Read = c.secrets.AddValue, c.secrets.In, c.content.read
+	}
+}
+
 // open makes the file where the configuration wants one.
-func (c *recording) open(j *project) {
+func (c *recording) open(j *run.Project) {
 	if c == nil || c.off || c.dir != "" {
 		return
 	}
-	if c.configure(j.Project); c.off {
+	if c.configure(j); c.off {
 		return
 	}
 	if key, err := j.Identity(); err == nil { // else the run says so
@@ -161,7 +145,7 @@ func (c *recording) open(j *project) {
 		j.Display.Note("This run is not recorded: %s", err)
 		return
 	}
-	c.source(j.dir)
+	c.source(j.Dir)
 }
 
 // make makes the record's file, unless a server has.
@@ -174,7 +158,7 @@ func (c *recording) make() error {
 
 // report sends the record to a server where the command line or the configuration
 // names one.
-func (c *recording) report(j *project, given string) error {
+func (c *recording) report(j *run.Project, given string) error {
 	to := cmp.Or(given, j.Config.String("VOLANT_REPORT"))
 	if c == nil || to == "" {
 		return nil
@@ -264,14 +248,14 @@ func (c *recording) source(dir string) {
 }
 
 // hosts notes what is to be run where, once both are known, and which callback shows it.
-func (c *recording) hosts(j *project, r *run.Request, callback string) {
+func (c *recording) hosts(j *run.Project, r *run.Request, callback string) {
 	if c == nil || c.off {
 		return
 	}
 	l := &record.Hosts{
 		Playbooks: r.Playbooks, Inventory: r.Inventory, Limit: r.Limit, Tags: run.TagList(j.Config.Strings("TAGS_RUN"), r.Tags),
 		SkipTags: run.TagList(j.Config.Strings("TAGS_SKIP"), r.SkipTags), Check: r.Check, Diff: r.Diff || j.Config.Bool("DIFF_ALWAYS"), Core: union.CoreVersion,
-		Shown: record.Shown{Callback: shortCallback(callback), Verbosity: j.Display.Verbosity, Columns: j.Display.Columns},
+		Shown: record.Shown{Callback: callback, Verbosity: j.Display.Verbosity, Columns: j.Display.Columns},
 	}
 	if len(l.Inventory) == 0 {
 		l.Inventory = j.Config.Strings("DEFAULT_HOST_LIST")
@@ -299,7 +283,7 @@ func (c *recording) hosts(j *project, r *run.Request, callback string) {
 		index[h.Name] = i
 	}
 	if r.Inputs != nil {
-		l.PortableVariables, c.content.hosts = hostVariables(c.key, j.Inventory, j.dir), index
+		l.PortableVariables, c.content.hosts = hostVariables(c.key, j.Inventory, j.Dir), index
 	}
 	l.Groups = map[string]string{}
 	for _, g := range j.Inventory.Groups() {
@@ -321,7 +305,7 @@ func (c *recording) hosts(j *project, r *run.Request, callback string) {
 
 // digestKey is for digests that tell values apart without giving them away: only this
 // controller has it, or the servers that share a fleet. It is nil where there is none.
-func digestKey(j *project) []byte {
+func digestKey(j *run.Project) []byte {
 	if shared := fleet.ReadCluster(j.StateDir()).DigestKey; shared != nil {
 		return shared
 	}
@@ -356,16 +340,17 @@ func (c *recording) ended(recap *events.Stats) {
 // gitWithin is how long the end of a run waits for git.
 const gitWithin = 200 * time.Millisecond
 
-// end closes the record of a command that ended with a code, and err.
-func (c *recording) end(p *process, code int, err error) {
+// end closes the record of a command that ended with a code, and err. It returns a warning for
+// the user, or "".
+func (c *recording) end(env run.Surroundings, code int, err error) string {
 	if c == nil || c.off {
-		return
+		return ""
 	}
 	if c.dir == "" { // it ended before its configuration was read
-		cfg := config.Salvage(config.Source{Getenv: p.getenv, Dir: p.dir, Home: p.home})
-		c.configure(&run.Project{Surroundings: run.Surroundings{Dir: p.dir, Home: p.home, Getenv: p.getenv}, Config: cfg})
+		cfg := config.Salvage(config.Source{Getenv: env.Getenv, Dir: env.Dir, Home: env.Home})
+		c.configure(&run.Project{Surroundings: env, Config: cfg})
 		if c.off || c.make() != nil {
-			return
+			return ""
 		}
 	}
 	if c.git != nil {
@@ -376,11 +361,8 @@ func (c *recording) end(p *process, code int, err error) {
 		c.git()
 		<-c.gitDone
 	}
-	if l := c.content.line(c.key, p.dir, c.sources); l != nil {
+	if l := c.content.line(c.key, env.Dir, c.sources); l != nil {
 		c.r.Line(l)
-	}
-	if e, ok := errors.AsType[*exit](err); ok {
-		err = e.err
 	}
 	state := record.State("")
 	if code == run.CodeInterrupted {
@@ -396,12 +378,40 @@ func (c *recording) end(p *process, code int, err error) {
 	if err := c.sending.end(); err != nil && text == "" {
 		text = fmt.Sprintf("The record of this run was not sent: %s", err)
 	}
-	switch {
-	case text == "":
+	if text == "" {
 		c.dir.CleanDaily(c.keep, time.Now())
-	case p.display != nil:
-		p.display.Note("%s", text)
-	default:
-		_, _ = fmt.Fprintf(p.stderr, "[WARNING]: %s\n", text)
 	}
+	return text
+}
+
+// lentRecord is the open file of a record that a server has made for this run, and when the
+// run began there; nil for none. What is started from here has neither.
+func lentRecord() (f *os.File, begun time.Time) {
+	fd, err := strconv.ParseUint(os.Getenv(record.FileVariable), 10, 31)
+	if err != nil || fd < 3 {
+		return nil, begun
+	}
+	begun, err = time.Parse(time.RFC3339Nano, os.Getenv(record.BegunVariable))
+	_ = os.Unsetenv(record.FileVariable) // cannot fail with this name
+	_ = os.Unsetenv(record.BegunVariable)
+	if err != nil {
+		return nil, begun
+	}
+	return os.NewFile(uintptr(fd), "record"), begun
+}
+
+// secretsOnly returns a recording that writes nothing. It collects the secrets that a project
+// reads, for the recordings that another begins.
+func secretsOnly(j *run.Project) *recording {
+	c := &recording{secrets: &record.Secrets{}, off: true}
+	j.Secret, j.SecretsIn = c.secrets.AddValue, c.secrets.In
+	return c
+}
+
+// another begins the record of one more task of this process, which has the same secrets.
+func (c *recording) another(env run.Surroundings, command string, args []string) *recording {
+	n := &recording{begun: time.Now(), secrets: c.secrets}
+	n.run = resumelog.RunID(n.begun)
+	n.start(env, command, args, resumelog.Name(n.begun, n.run, 0), false)
+	return n
 }

@@ -16,7 +16,7 @@ import (
 // installRequirements installs what a file names into a directory: roles and collections, or
 // Python packages if it is a .txt file. ansible-galaxy and pip do so, with the Python of
 // ansible-core.
-func (p *project) installRequirements(ctx context.Context, file, into, installed string) error {
+func installRequirements(ctx context.Context, p *project, file, into, installed string) error {
 	if file == "" {
 		return &exit{code: run.CodeUsage, err: errors.New("--into goes with --requirements")}
 	}

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
 	"slices"
 	"strings"
 	"time"
@@ -34,12 +33,12 @@ func takeResume(args []string) (name string, rest []string, ok bool) {
 
 // resumeMain goes on with a run that was broken off, with the options it was
 // started with and those given now.
-func resumeMain(ctx context.Context, p *process, name string, args []string) error {
+func resumeMain(ctx context.Context, p *process, t *tracker, name string, args []string) error {
 	var given playbookOptions
 	now := *p
 	now.optional = true
 	err := parse(&now, &given, "Run playbooks on the hosts of an inventory.", args)
-	p.meter.look(&now, args)
+	t.meter.look(now.grammar, args)
 	if err != nil {
 		return err
 	}
@@ -55,13 +54,13 @@ func resumeMain(ctx context.Context, p *process, name string, args []string) err
 	}
 	if name == "" {
 		j.printable(false)
-		return j.listRuns()
+		return listRuns(j)
 	}
 	key, err := j.Identity()
 	if err != nil {
 		return err
 	}
-	id, err := j.findRun(name)
+	id, err := findRun(j, name)
 	if err != nil {
 		return err
 	}
@@ -82,19 +81,18 @@ func resumeMain(ctx context.Context, p *process, name string, args []string) err
 	h := past.Header
 	again := *j.process
 	again.dir = h.Dir
-	if err := os.Chdir(h.Dir); err != nil {
+	if err := p.app.Chdir(h.Dir); err != nil {
 		return errors.Join(fmt.Errorf("resuming a run: %w", err), log.Close())
 	}
 	var all playbookOptions
 	line := slices.Concat(args, h.Args)
 	err = parse(&again, &all, "Run playbooks on the hosts of an inventory.", line)
-	p.meter.look(&again, line)
+	t.meter.look(again.grammar, line)
 	if err != nil {
 		return errors.Join(err, log.Close())
 	}
-	again.recording = goOn(&again, id, time.Unix(0, h.Created))
-	p.recording = again.recording
-	k, err := configure(&again, all.Verbose)
+	t.recording = goOn(again.environment(), again.command, again.args, id, time.Unix(0, h.Created))
+	k, err := t.runner(&again, all.Verbose)
 	if err != nil {
 		return errors.Join(err, log.Close())
 	}
@@ -102,45 +100,4 @@ func resumeMain(ctx context.Context, p *process, name string, args []string) err
 	k.Display.Print(fmt.Sprintf("Resuming the run %s of %s, begun on %s: %d tasks are done.",
 		id, strings.Join(h.Playbooks, ", "), local(h.Created), past.Results()), "")
 	return k.playbooks(ctx, &all, log)
-}
-
-func local(ns int64) string { return time.Unix(0, ns).Format("2006-01-02 15:04:05") }
-
-// findRun is the name of the run that is called so, of the only one whose name
-// begins so, or of the last that was broken off: only this one is looked for in
-// the files.
-func (p *project) findRun(name string) (string, error) {
-	if name == "last" {
-		return p.lastBroken()
-	}
-	names, err := resumelog.Names(p.JournalDir())
-	if err != nil {
-		return "", err
-	}
-	if slices.Contains(names, name) {
-		return name, nil
-	}
-	names = slices.DeleteFunc(names, func(n string) bool { return !strings.HasPrefix(n, name) })
-	if len(names) == 1 {
-		return names[0], nil
-	}
-	return "", &usererr.Error{Msg: fmt.Sprintf("There is no run %q that could be resumed.", name), Help: "Without a name, --resume lists the runs."}
-}
-
-// lastBroken is the name of the last run that was broken off.
-func (p *project) lastBroken() (string, error) {
-	key, err := p.Identity()
-	if err != nil {
-		return "", err
-	}
-	runs, err := resumelog.List(p.JournalDir(), key)
-	if err != nil {
-		return "", err
-	}
-	for _, r := range runs {
-		if r.Err == nil && !r.Running && (r.End == nil || r.End.Interrupted) {
-			return r.Name, nil
-		}
-	}
-	return "", &usererr.Error{Msg: "There is no run that was broken off."}
 }

@@ -93,7 +93,7 @@ func runsMain(ctx context.Context, p *process, args []string) error {
 		return removeRuns(ctx, j, &opt)
 	}
 	if opt.Action == "" {
-		return j.listRecorded(&opt)
+		return listRecorded(j, &opt)
 	}
 	action, ok := runsActions[opt.Action]
 	if !ok {
@@ -106,7 +106,7 @@ func runsMain(ctx context.Context, p *process, args []string) error {
 	return action.do(ctx, j, &opt)
 }
 
-func (p *project) runReports() ([]*runReport, error) {
+func runReports(p *project) ([]*runReport, error) {
 	key, err := p.Identity()
 	if err != nil {
 		return nil, err
@@ -114,12 +114,12 @@ func (p *project) runReports() ([]*runReport, error) {
 	runs, err := resumelog.List(p.JournalDir(), key)
 	reports := []*runReport{} // an empty list in JSON
 	for _, r := range runs {
-		reports = append(reports, p.reportOf(r))
+		reports = append(reports, reportOf(p, r))
 	}
 	return reports, err
 }
 
-func (p *project) reportOf(r *resumelog.Run) *runReport {
+func reportOf(p *project, r *resumelog.Run) *runReport {
 	out := &runReport{Run: r.Name, State: "broken off"}
 	if r.Err != nil {
 		out.State, out.Error = "unknown", r.Err.Error()
@@ -127,12 +127,10 @@ func (p *project) reportOf(r *resumelog.Run) *runReport {
 	}
 	at := func(ns int64) *time.Time { t := time.Unix(0, ns); return &t }
 	out.Begun, out.Playbooks, out.Directory = at(r.Header.Created), r.Header.Playbooks, r.Header.Dir
-	var opt playbookOptions // only what tells runs apart: variables may be secret
-	quiet := *p.process
-	quiet.name, quiet.command, quiet.stdout, quiet.stderr = r.Header.Command, "playbook", io.Discard, io.Discard
-	if parse(&quiet, &opt, "", r.Header.Args) == nil {
-		out.Inventory, out.Limit, out.Tags, out.Check = opt.Inventory, opt.Limit, opt.Tags, opt.Check
-	}
+	// Only what tells runs apart is shown: variables may be secret.
+	line := p.app.Commands["playbook"].Grammar.Glance(r.Header.Args)
+	out.Inventory, out.Tags, out.Check = line.Values("--inventory"), line.Values("--tags"), len(line.Values("--check")) > 0
+	out.Limit = line.Last("--limit")
 	switch {
 	case r.Running:
 		out.State = "running"
@@ -168,16 +166,16 @@ func (r *runReport) what() string {
 	return text
 }
 
-func (p *project) listRuns() error {
-	reports, err := p.runReports()
+func listRuns(p *project) error {
+	reports, err := runReports(p)
 	if err != nil {
 		return err
 	}
-	return p.tableOfRuns(reports)
+	return tableOfRuns(p, reports)
 }
 
 // tableOfRuns lists runs that can be resumed.
-func (p *project) tableOfRuns(reports []*runReport) error {
+func tableOfRuns(p *project, reports []*runReport) error {
 	if len(reports) == 0 {
 		_, err := fmt.Fprintln(p.stdout, "There are no runs.")
 		return err

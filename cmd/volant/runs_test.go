@@ -2,6 +2,7 @@ package main
 
 import (
 	"bytes"
+	"crypto/ed25519"
 	"encoding/json"
 	"os"
 	"path/filepath"
@@ -21,10 +22,10 @@ func TestRuns(t *testing.T) {
 		t.Helper()
 		var out bytes.Buffer
 		p := &process{
-			name: "volant runs", command: "runs", lookupCommand: find, stdout: &out, stderr: &out, dir: t.TempDir(), home: state,
+			app: newApp(), name: "volant runs", command: "runs", stdout: &out, stderr: &out, dir: t.TempDir(), home: state,
 			getenv: func(name string) (string, bool) { return state, name == "VOLANT_STATE_DIR" },
 		}
-		if err := runsMain(t.Context(), p, args); err != nil {
+		if err := runsCommand.Run(t.Context(), p, args); err != nil {
 			t.Fatal(err, out.String())
 		}
 		return out.String()
@@ -33,7 +34,7 @@ func TestRuns(t *testing.T) {
 		t.Errorf("no runs: %q", out)
 	}
 	j, err := configure(&process{
-		stdout: new(bytes.Buffer), stderr: new(bytes.Buffer), dir: state, home: state,
+		app: newApp(), stdout: new(bytes.Buffer), stderr: new(bytes.Buffer), dir: state, home: state,
 		getenv: func(name string) (string, bool) { return state, name == "VOLANT_STATE_DIR" },
 	}, 0)
 	if err != nil {
@@ -72,7 +73,7 @@ func TestRuns(t *testing.T) {
 			}
 		}
 	}
-	var reports []runReport
+	var reports []struct{ Hosts []resumelog.HostEnd }
 	if err := json.Unmarshal([]byte(own("--json")), &reports); err != nil || len(reports) != 1 || reports[0].Hosts[0].OK != 3 {
 		t.Errorf("%+v, %v", reports, err)
 	}
@@ -98,4 +99,53 @@ func TestRecordHasModeAndLimitWhenTheLimitMatchesNoHost(t *testing.T) {
 	if s.Hosts == nil || !s.Check || s.Limit != "typo" || s.State != record.StateFailed {
 		t.Errorf("the record has %+v and the state %s; want a failed check run limited to typo", s.Hosts, s.State)
 	}
+}
+
+// TestFindRun: a run is found by its name or what its name begins with, without
+// a look into any file; the last that was broken off is known by what they hold.
+func TestFindRun(t *testing.T) {
+	state := t.TempDir()
+	p := &process{app: newApp(), stdout: new(bytes.Buffer), stderr: new(bytes.Buffer), dir: t.TempDir(), home: t.TempDir(), getenv: func(name string) (string, bool) {
+		return state, name == "VOLANT_STATE_DIR"
+	}}
+	j, err := configure(p, 0)
+	if err != nil {
+		t.Fatal(err)
+	}
+	find := func(want map[string]string) {
+		t.Helper()
+		for name, run := range want {
+			if got, err := findRun(j, name); got != run || (err == nil) != (run != "") {
+				t.Errorf("%q: found %q, %v", name, got, err)
+			}
+		}
+	}
+	find(map[string]string{"last": "", "2026": ""})
+	key, err := j.Identity()
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := os.MkdirAll(j.JournalDir(), 0o700); err != nil {
+		t.Fatal(err)
+	}
+	for _, run := range []struct {
+		name string
+		key  ed25519.PrivateKey
+		over bool
+	}{{"20260101-1", key, false}, {"20260102-1", key, false}, {"20260102-12", key, true}, {"20260103-1", ed25519.NewKeyFromSeed(make([]byte, 32)), false}} {
+		w, err := resumelog.Create(j.JournalFile(run.name), run.key, &resumelog.Header{})
+		if err == nil && run.over {
+			err = w.End(&resumelog.End{})
+		} else if err == nil {
+			err = w.Close()
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	find(map[string]string{"last": "20260102-1", "20260102-1": "20260102-1", "20260102-12": "20260102-12", "20260101": "20260101-1", "2026": "", "3": ""})
+	if err := os.WriteFile(filepath.Join(state, "controller.key"), []byte("no key"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	find(map[string]string{"last": "", "20260102-1": "20260102-1", "20260103": "20260103-1"})
 }

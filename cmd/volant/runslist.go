@@ -20,7 +20,7 @@ import (
 const shownRuns = 20
 
 // records are those of this user.
-func (p *project) records() record.Dir { return record.Dir(filepath.Join(p.StateDir(), "records")) }
+func records(p *project) record.Dir { return record.Dir(filepath.Join(p.StateDir(), "records")) }
 
 // query is what the options ask for.
 func (o *runsOptions) query(now time.Time) (q record.Query, err error) {
@@ -55,7 +55,7 @@ func timeGiven(option, text string, now time.Time) (time.Time, error) {
 }
 
 // listRecorded lists runs.
-func (p *project) listRecorded(opt *runsOptions) error {
+func listRecorded(p *project, opt *runsOptions) error {
 	q, err := opt.query(time.Now())
 	if err != nil {
 		return err
@@ -64,13 +64,13 @@ func (p *project) listRecorded(opt *runsOptions) error {
 	if table && q.Most == 0 {
 		q.Most = shownRuns + 1
 	}
-	list, err := p.records().List(q, func(id string, err error) {
+	list, err := records(p).List(q, func(id string, err error) {
 		p.Display.Note("The record of the run %s cannot be read: %s", record.Cell(id), err)
 	})
 	if err != nil {
 		return err
 	}
-	reports, err := p.withJournals(list, q)
+	reports, err := withJournals(p, list, q)
 	if err != nil {
 		return err
 	}
@@ -86,7 +86,7 @@ func (p *project) listRecorded(opt *runsOptions) error {
 		enc.SetIndent("", "  ")
 		return enc.Encode(reports)
 	case opt.CSV:
-		return p.spreadsheet(reports)
+		return spreadsheet(p, reports)
 	case len(reports) == 0:
 		_, err := fmt.Fprintln(p.stdout, "There are no runs.")
 		return err
@@ -114,8 +114,8 @@ func (p *project) listRecorded(opt *runsOptions) error {
 
 // withJournals adds what the journals know: which runs can be resumed, and runs of
 // releases that recorded none.
-func (p *project) withJournals(list []*record.Summary, q record.Query) ([]*runReport, error) {
-	kept, err := p.runReports()
+func withJournals(p *project, list []*record.Summary, q record.Query) ([]*runReport, error) {
+	kept, err := runReports(p)
 	if err != nil {
 		return nil, err
 	}
@@ -130,7 +130,7 @@ func (p *project) withJournals(list []*record.Summary, q record.Query) ([]*runRe
 	}
 	for _, r := range kept {
 		if byName[r.Run] != nil && r.fits(&q) {
-			if _, err := p.records().Summary(r.Run); err != nil { // else its record was not asked for
+			if _, err := records(p).Summary(r.Run); err != nil { // else its record was not asked for
 				reports = append(reports, r)
 			}
 		}
@@ -237,7 +237,7 @@ func (r *runReport) shownState() string {
 
 // spreadsheet writes the runs as CSV. Cells that a spreadsheet would take for a formula
 // begin with an apostrophe.
-func (p *project) spreadsheet(reports []*runReport) error {
+func spreadsheet(p *project, reports []*runReport) error {
 	w := csv.NewWriter(p.stdout)
 	_ = w.Write([]string{"run", "begun", "seconds", "state", "who", "machine", "directory", "commit", "runs", "hosts", "changed", "unreachable", "failed"})
 	for _, r := range reports {

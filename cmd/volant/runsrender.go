@@ -11,40 +11,31 @@ import (
 
 	"volant/controller/events"
 	"volant/controller/record"
-	"volant/controller/resumelog"
 	"volant/controller/usererr"
 	"volant/internal/atomicfile"
 )
 
-func removeJournal(j *project, run string) error {
-	err := resumelog.Remove(j.JournalFile(run))
-	if errors.Is(err, resumelog.ErrBusy) {
-		return &usererr.Error{Msg: fmt.Sprintf("The run %s cannot be removed: it goes on.", run)}
-	}
-	return err
-}
-
 // screenOf is what shows a run again as the terminal did.
-func (p *project) screenOf(s *record.Summary) *record.Replay {
+func screenOf(p *project, s *record.Summary) *record.Replay {
 	d := p.Display
 	callback := "default"
 	if s.Hosts != nil {
 		d.Verbosity = s.Shown.Verbosity
-		if s.Shown.Columns > 0 && !isTerminal(os.Stdout) {
+		if s.Shown.Columns > 0 && !p.color {
 			d.Columns = s.Shown.Columns
 		}
 		callback = s.Shown.Callback
 	}
-	o := p.defaultOptions(nil)
+	o := p.callbacks().defaultOptions(nil)
 	if s.Hosts != nil {
 		o.Check, o.Positional = s.Check, s.Playbooks
 	}
 	bus := events.NewBus(events.NewScreen(d))
 	switch callback {
 	case "minimal":
-		bus.Add(events.NewMinimal(d, p.format("minimal")))
+		bus.Add(events.NewMinimal(d, p.callbacks().format("minimal")))
 	case "oneline":
-		bus.Add(events.NewOneline(d, p.format("minimal")))
+		bus.Add(events.NewOneline(d, p.callbacks().format("minimal")))
 	default:
 		o.YAML = o.YAML || callback == "yaml"
 		o.Sections = callback == "debug"
@@ -53,13 +44,13 @@ func (p *project) screenOf(s *record.Summary) *record.Replay {
 	return &record.Replay{Bus: bus}
 }
 
-// each gives the lines of a run to do.
-func (p *project) each(name string, do func(s *record.Summary) func(record.Line) error) error {
-	id, err := p.recorded(name)
+// eachLine gives the lines of a run to do.
+func eachLine(p *project, name string, do func(s *record.Summary) func(record.Line) error) error {
+	id, err := findRecord(p, name)
 	if err != nil {
 		return err
 	}
-	s, err := p.records().Summary(id)
+	s, err := records(p).Summary(id)
 	if err != nil {
 		return err
 	}
@@ -84,8 +75,8 @@ func (p *project) each(name string, do func(s *record.Summary) func(record.Line)
 func textOfRun(_ context.Context, j *project, opt *runsOptions) error {
 	var p *record.Replay
 	var end *record.End
-	err := j.each(opt.Names[0], func(s *record.Summary) func(record.Line) error {
-		p = j.screenOf(s)
+	err := eachLine(j, opt.Names[0], func(s *record.Summary) func(record.Line) error {
+		p = screenOf(j, s)
 		return func(l record.Line) error {
 			if e, ok := l.(*record.End); ok {
 				end = e
@@ -97,12 +88,12 @@ func textOfRun(_ context.Context, j *project, opt *runsOptions) error {
 	if p != nil {
 		p.Flush()
 	}
-	j.showEnd(end)
+	showEnd(j, end)
 	return err
 }
 
 // showEnd shows the error that ended a run, where one did.
-func (p *project) showEnd(end *record.End) {
+func showEnd(p *project, end *record.End) {
 	if end != nil && end.Shown != nil {
 		p.Display.Error(end.Shown.Err(), true)
 	}
@@ -117,11 +108,11 @@ func followRun(ctx context.Context, j *project, opt *runsOptions) error {
 	if len(opt.Names) > 0 {
 		name = opt.Names[0]
 	}
-	id, err := j.recorded(name)
+	id, err := findRecord(j, name)
 	if err != nil {
 		return err
 	}
-	s, err := j.records().Summary(id)
+	s, err := records(j).Summary(id)
 	if err != nil {
 		return err
 	}
@@ -130,20 +121,18 @@ func followRun(ctx context.Context, j *project, opt *runsOptions) error {
 		return err
 	}
 	defer r.Close() //nolint:errcheck // only read
-	p := j.screenOf(s)
+	p := screenOf(j, s)
 	var end *record.End
 	err = r.Follow(ctx, func(l record.Line) error {
 		if e, ok := l.(*record.End); ok {
 			end = e
 		}
 		p.Line(l)
-		if j.out != nil {
-			j.out.flush()
-		}
+		j.flush()
 		return nil
 	})
 	p.Flush()
-	j.showEnd(end)
+	showEnd(j, end)
 	if err == nil && end == nil {
 		j.Display.Note("The run %s was interrupted.", id)
 	}
@@ -152,12 +141,12 @@ func followRun(ctx context.Context, j *project, opt *runsOptions) error {
 
 // eventsOfRun prints a run for other programs.
 func eventsOfRun(_ context.Context, j *project, opt *runsOptions) error {
-	id, err := j.recorded(opt.Names[0])
+	id, err := findRecord(j, opt.Names[0])
 	if err != nil {
 		return err
 	}
 	if opt.Format == "record" {
-		r, err := record.Open(j.records().Path(id))
+		r, err := record.Open(records(j).Path(id))
 		if err != nil {
 			return err
 		}
@@ -178,7 +167,7 @@ func eventsOfRun(_ context.Context, j *project, opt *runsOptions) error {
 	case "junit":
 		callback = events.NewJUnit(j.Display, events.JUnitOptions{Out: j.stdout, Now: clock, HideSetup: true})
 	case "runner":
-		runner := events.NewRunner(j.stdout, id, clock, j.defaultOptions(nil))
+		runner := events.NewRunner(j.stdout, id, clock, j.callbacks().defaultOptions(nil))
 		defer runner.Flush()
 		callback = runner
 	default:
@@ -187,7 +176,7 @@ func eventsOfRun(_ context.Context, j *project, opt *runsOptions) error {
 		callback = lines
 	}
 	p := &record.Replay{Bus: events.NewBus(callback), Time: func(t time.Time) { at = t }}
-	return j.each(id, func(*record.Summary) func(record.Line) error {
+	return eachLine(j, id, func(*record.Summary) func(record.Line) error {
 		return func(l record.Line) error {
 			p.Line(l)
 			return nil
@@ -197,11 +186,11 @@ func eventsOfRun(_ context.Context, j *project, opt *runsOptions) error {
 
 // exportRun copies a record to a file.
 func exportRun(_ context.Context, j *project, opt *runsOptions) error {
-	id, err := j.recorded(opt.Names[0])
+	id, err := findRecord(j, opt.Names[0])
 	if err != nil {
 		return err
 	}
-	b, err := os.ReadFile(j.records().Path(id))
+	b, err := os.ReadFile(records(j).Path(id))
 	if err != nil {
 		return fmt.Errorf("exporting a run: %w", err)
 	}
@@ -210,12 +199,12 @@ func exportRun(_ context.Context, j *project, opt *runsOptions) error {
 
 // importRuns takes over records of elsewhere.
 func importRuns(_ context.Context, j *project, opt *runsOptions) error {
-	return j.importInto(j.records(), opt.Names, func(string) error { return nil })
+	return importInto(j, records(j), opt.Names, func(string) error { return nil })
 }
 
 // importInto puts records into a directory. Each new file is given to own before it gets
 // its name.
-func (j *project) importInto(dir record.Dir, names []string, own func(path string) error) error {
+func importInto(j *project, dir record.Dir, names []string, own func(path string) error) error {
 	if err := os.MkdirAll(string(dir), 0o700); err != nil {
 		return fmt.Errorf("importing runs: %w", err)
 	}

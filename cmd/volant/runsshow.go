@@ -17,9 +17,9 @@ import (
 	"volant/controller/usererr"
 )
 
-// recorded finds the run on record that is called so.
-func (p *project) recorded(name string) (string, error) {
-	id, err := p.records().Find(name)
+// findRecord finds the run on record that is called so.
+func findRecord(p *project, name string) (string, error) {
+	id, err := records(p).Find(name)
 	if err != nil {
 		return "", &usererr.Error{Msg: strings.ToUpper(err.Error()[:1]) + err.Error()[1:] + ".", Help: "`volant runs` lists them."}
 	}
@@ -28,15 +28,15 @@ func (p *project) recorded(name string) (string, error) {
 
 // showRun tells what a run did.
 func showRun(_ context.Context, j *project, opt *runsOptions) error {
-	id, err := j.recorded(opt.Names[0])
+	id, err := findRecord(j, opt.Names[0])
 	if err != nil {
-		return j.showKept(opt.Names[0], opt.JSON, err)
+		return showKept(j, opt.Names[0], opt.JSON, err)
 	}
-	r, err := j.records().Read(id)
+	r, err := records(j).Read(id)
 	if err != nil {
 		return err
 	}
-	kept, err := j.runReports()
+	kept, err := runReports(j)
 	if err != nil {
 		return err
 	}
@@ -70,8 +70,8 @@ func orEmpty[T any](list []T) []T {
 }
 
 // showKept shows a run that only has a journal; missing is the error when it has none.
-func (p *project) showKept(name string, asJSON bool, missing error) error {
-	kept, err := p.runReports()
+func showKept(p *project, name string, asJSON bool, missing error) error {
+	kept, err := runReports(p)
 	if err != nil {
 		return err
 	}
@@ -188,11 +188,11 @@ func someHosts(hosts []string) string {
 func diffRuns(_ context.Context, j *project, opt *runsOptions) error {
 	var both [2]*record.Report
 	for i, name := range opt.Names {
-		id, err := j.recorded(name)
+		id, err := findRecord(j, name)
 		if err != nil {
 			return err
 		}
-		if both[i], err = j.records().Read(id); err != nil {
+		if both[i], err = records(j).Read(id); err != nil {
 			return err
 		}
 	}
@@ -221,7 +221,7 @@ func hostRuns(_ context.Context, j *project, opt *runsOptions) error {
 		return err
 	}
 	q.Host = opt.Names[0]
-	list, err := j.records().List(q, func(id string, err error) {
+	list, err := records(j).List(q, func(id string, err error) {
 		j.Display.Note("The record of the run %s cannot be read: %s", record.Cell(id), err)
 	})
 	if err != nil {
@@ -275,14 +275,14 @@ func hostRuns(_ context.Context, j *project, opt *runsOptions) error {
 // removeRuns removes what is kept of runs.
 func removeRuns(_ context.Context, j *project, opt *runsOptions) error {
 	for _, name := range opt.Names {
-		id, missing := j.recorded(name)
+		id, missing := findRecord(j, name)
 		if missing == nil {
-			if err := j.records().Remove(id); err != nil && !errors.Is(err, fs.ErrNotExist) {
+			if err := records(j).Remove(id); err != nil && !errors.Is(err, fs.ErrNotExist) {
 				return &usererr.Error{Msg: fmt.Sprintf("The run %s cannot be removed: %s.", id, err)}
 			}
 			name = id
 		}
-		if run, err := j.findRun(name); err == nil {
+		if run, err := findRun(j, name); err == nil {
 			if err := removeJournal(j, run); err != nil {
 				return err
 			}

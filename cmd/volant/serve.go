@@ -68,7 +68,7 @@ func serveMain(ctx context.Context, p *process, args []string) (err error) {
 	if err != nil {
 		return err
 	}
-	dir, err := j.serverDir(opt.Dir)
+	dir, err := serverDir(j, opt.Dir)
 	if err != nil {
 		return err
 	}
@@ -87,7 +87,7 @@ func serveMain(ctx context.Context, p *process, args []string) (err error) {
 }
 
 // serverDir is the data directory of the server.
-func (p *project) serverDir(given string) (string, error) {
+func serverDir(p *project, given string) (string, error) {
 	dir := cmp.Or(given, p.StateDir())
 	if dir == "" {
 		return "", &exit{code: run.CodeUsage, err: errors.New("this user has no home directory; name the data directory with --dir")}
@@ -113,7 +113,7 @@ func serve(ctx context.Context, p *project, dir string, opt *serveOptions) (err 
 	if err != nil {
 		return fmt.Errorf("finding this program: %w", err)
 	}
-	s, err := server.Open(ctx, server.Options{Dir: dir, Log: p.serverLog(), Settings: set, Release: release(), Program: program, Environ: os.Environ(), Name: run.ControllerName(), Agents: agents()})
+	s, err := server.Open(ctx, server.Options{Dir: dir, Log: serverLog(p), Settings: set, Release: p.Release, Program: program, Environ: os.Environ(), Name: run.ControllerName(), Agents: p.Agents})
 	if err != nil {
 		return err
 	}
@@ -138,7 +138,7 @@ func serve(ctx context.Context, p *project, dir string, opt *serveOptions) (err 
 }
 
 // serverLog writes to standard error, which systemd keeps in its journal.
-func (p *project) serverLog() *slog.Logger {
+func serverLog(p *project) *slog.Logger {
 	level := slog.LevelInfo
 	if p.Display.Verbosity > 0 {
 		level = slog.LevelDebug

@@ -8,7 +8,6 @@ import (
 	"io"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 
 	"volant/controller/record"
@@ -31,7 +30,7 @@ func backupServer(ctx context.Context, j *project, dir string, opt *serveOptions
 		if j.color {
 			return &exit{code: run.CodeUsage, err: errors.New("a backup is nothing to read on a terminal; name a file, or another program behind a |")}
 		}
-		passphrases, err := j.backupPassphrases(ctx, opt, true)
+		passphrases, err := backupPassphrases(ctx, j, opt, true)
 		if err != nil {
 			return err
 		}
@@ -41,7 +40,7 @@ func backupServer(ctx context.Context, j *project, dir string, opt *serveOptions
 	if below, err := filepath.Rel(dir, path); err == nil && filepath.IsLocal(below) {
 		return &exit{code: run.CodeUsage, err: fmt.Errorf("%s is in the data directory; a backup belongs elsewhere, best on another disk", name)}
 	}
-	passphrases, err := j.backupPassphrases(ctx, opt, true)
+	passphrases, err := backupPassphrases(ctx, j, opt, true)
 	if err != nil {
 		return err
 	}
@@ -68,7 +67,7 @@ func restoreServer(ctx context.Context, j *project, dir string, opt *serveOption
 		defer f.Close() //nolint:errcheck // only read
 		in = f
 	}
-	passphrases, err := j.backupPassphrases(ctx, opt, false)
+	passphrases, err := backupPassphrases(ctx, j, opt, false)
 	if err != nil {
 		return err
 	}
@@ -90,11 +89,11 @@ func restoreServer(ctx context.Context, j *project, dir string, opt *serveOption
 
 // backupPassphrases returns the passphrase of a backup. It is followed by the forms in which earlier
 // releases used it: with the byte order mark or the encoding of its file.
-func (p *project) backupPassphrases(ctx context.Context, opt *serveOptions, isNew bool) ([]string, error) {
+func backupPassphrases(ctx context.Context, p *project, opt *serveOptions, isNew bool) ([]string, error) {
 	var raw []byte
 	var err error
 	if opt.PassphraseFile == "" {
-		raw, err = p.askPassphrase(ctx, isNew)
+		raw, err = askPassphrase(ctx, p, isNew)
 	} else if raw, err = source.Read(ctx.Done(), p.Absolute(opt.PassphraseFile), maxPassword); err != nil {
 		err = fmt.Errorf("reading the passphrase: %w", err)
 	}
@@ -108,17 +107,8 @@ func (p *project) backupPassphrases(ctx context.Context, opt *serveOptions, isNe
 	return forms, nil
 }
 
-func passphraseForms(raw []byte) []string {
-	firstLine := func(text []byte) string {
-		line, _, _ := strings.Cut(string(text), "\n")
-		return strings.TrimRight(line, "\r")
-	}
-	text := firstLine(source.UTF8(raw))
-	return slices.Compact([]string{text, firstLine(raw), source.BOM + text})
-}
-
 // askPassphrase prompts for a passphrase, twice if it is new.
-func (p *project) askPassphrase(ctx context.Context, isNew bool) ([]byte, error) {
+func askPassphrase(ctx context.Context, p *project, isNew bool) ([]byte, error) {
 	first, err := p.asking().ask(ctx, "Passphrase of the backup: ")
 	if err == nil && isNew {
 		var again string
@@ -185,5 +175,5 @@ func importToServer(ctx context.Context, j *project, dir string, opt *serveOptio
 		return importExport(ctx, j, dir, path)
 	}
 	records := filepath.Join(dir, datadir.Records)
-	return j.importInto(record.Dir(records), opt.Files, func(path string) error { return datadir.Own(dir, path) })
+	return importInto(j, record.Dir(records), opt.Files, func(path string) error { return datadir.Own(dir, path) })
 }

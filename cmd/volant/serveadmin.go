@@ -22,7 +22,7 @@ func admitAdministrator(ctx context.Context, j *project, dir string, opt *serveO
 		return err
 	}
 	defer func() { err = errors.Join(err, db.Close()) }()
-	a, err := auth.New(db, j.serverLog(), auth.Options{})
+	a, err := auth.New(db, serverLog(j), auth.Options{})
 	if err != nil {
 		return err
 	}

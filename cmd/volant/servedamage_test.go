@@ -4,12 +4,10 @@ import (
 	"bytes"
 	"os"
 	"path/filepath"
-	"slices"
 	"testing"
 
 	"volant/controller/server/datadir"
 	"volant/controller/server/sample"
-	"volant/internal/source"
 )
 
 // usedDirectory returns data directories of which "a" has a run and an invitation.
@@ -65,17 +63,4 @@ func TestServeRefusesUnfinishedImport(t *testing.T) {
 	d.do(1, "run `volant serve import` again", "--dir b --listen 127.0.0.1:0")
 	d.do(0, "is imported", "import a.db --dir b")
 	d.do(0, "/invite/", "admin ben --dir b")
-}
-
-func TestBackupPassphraseOfAnyEncoding(t *testing.T) {
-	const wide = "\xff\xfep\x00w\x00\r\x00"
-	for text, want := range map[string][]string{
-		"pw\r\nmore":          {"pw", source.BOM + "pw"},
-		source.BOM + "pw\r\n": {"pw", source.BOM + "pw"},
-		wide + "\n\x00":       {"pw", wide, source.BOM + "pw"},
-	} {
-		if got := passphraseForms([]byte(text)); !slices.Equal(got, want) {
-			t.Errorf("%q: got %q, want %q", text, got, want)
-		}
-	}
 }

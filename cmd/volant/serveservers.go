@@ -79,7 +79,7 @@ func (c *serversCommand) target(ctx context.Context) (model.Server, error) {
 }
 
 func (c *serversCommand) audit(ctx context.Context, action string, s model.Server) error {
-	a, err := auth.New(c.db, c.serverLog(), auth.Options{})
+	a, err := auth.New(c.db, serverLog(c.project), auth.Options{})
 	if err == nil {
 		a.Log(auth.With(ctx, &model.User{Name: run.ControllerName()}), action, s.Name, "on the command line")
 	}

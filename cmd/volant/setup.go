@@ -40,25 +40,25 @@ func setupMain(ctx context.Context, p *process, args []string) error {
 	}
 	switch {
 	case opt.Into != "":
-		return j.installRequirements(ctx, opt.Requirements, opt.Into, opt.Installed)
+		return installRequirements(ctx, j, opt.Requirements, opt.Into, opt.Installed)
 	case opt.Wheels != "":
-		return j.installOffline(ctx, opt.Python, opt.Wheels)
+		return installOffline(ctx, j, opt.Python, opt.Wheels)
 	case opt.Bundle != "":
-		return j.bundle(ctx, opt.Python, opt.Bundle, opt.Requirements)
+		return bundle(ctx, j, opt.Python, opt.Bundle, opt.Requirements)
 	}
-	return j.installCore(ctx, opt.Python)
+	return installCore(ctx, j, opt.Python)
 }
 
 // coreDir is where setup puts ansible-core.
-func (p *project) coreDir() string {
+func coreDir(p *project) string {
 	if os.Geteuid() == 0 {
 		return run.SystemCore // for every user of this machine, whatever HOME a job has
 	}
 	return filepath.Join(p.DataDir(), "ansible-core")
 }
 
-func (p *project) installCore(ctx context.Context, python string) error {
-	core, err := union.Setup(ctx, p.coreDir(), python, p.stderr)
+func installCore(ctx context.Context, p *project, python string) error {
+	core, err := union.Setup(ctx, coreDir(p), python, p.stderr)
 	if err != nil {
 		return err
 	}
@@ -69,9 +69,9 @@ func (p *project) installCore(ctx context.Context, python string) error {
 // offered is how long a run waits for the answer whether to install ansible-core.
 const offered = time.Minute
 
-// modules is Modules for a command that may run tasks. Where there is no ansible-core
+// findModules is Modules for a command that may run tasks. Where there is no ansible-core
 // and tasks will run it says how to get one; on a terminal it offers to install it.
-func (p *project) modules(ctx context.Context, runs bool, modulePath []string, playbookDirs ...string) (*union.Union, error) {
+func findModules(ctx context.Context, p *project, runs bool, modulePath []string, playbookDirs ...string) (*union.Union, error) {
 	u, err := p.Modules(modulePath, playbookDirs...)
 	if err != nil || u != nil || !runs {
 		return u, err
@@ -94,7 +94,7 @@ func (p *project) modules(ctx context.Context, runs bool, modulePath []string, p
 	}
 	switch strings.ToLower(strings.TrimSpace(answer)) {
 	case "", "y", "yes":
-		if err := p.installCore(ctx, ""); err != nil {
+		if err := installCore(ctx, p, ""); err != nil {
 			return nil, err
 		}
 		return p.Modules(modulePath, playbookDirs...)

@@ -11,17 +11,6 @@ import (
 // the names of ansible-core's commands is what those say.
 func (p *process) ownName() bool { return strings.HasPrefix(p.name, "volant ") }
 
-// commandNames are the commands that users call.
-func commandNames() []string {
-	out := []string{"help", "version"}
-	for name := range commands {
-		if !hidden[name] {
-			out = append(out, name)
-		}
-	}
-	return out
-}
-
 // meantOption is the end of a message about arguments that nobody knows: what
 // the first of them may have been meant to be.
 func (p *process) meantOption(refused *argparse.Error) string {

@@ -38,10 +38,10 @@ func ownWith(t *testing.T, env map[string]string, dir, command string, args ...s
 	t.Helper()
 	var out, errs bytes.Buffer
 	p := &process{
-		name: "volant " + command, command: command, lookupCommand: find, stdout: &out, stderr: &errs, dir: dir, home: dir,
+		app: newApp(), name: "volant " + command, command: command, stdout: &out, stderr: &errs, dir: dir, home: dir,
 		getenv: func(name string) (string, bool) { v, ok := env[name]; return v, ok },
 	}
-	code = p.code(context.Background(), find(command)(context.Background(), p, args))
+	code = p.code(context.Background(), commands[command].Run(context.Background(), p, args))
 	return out.String(), errs.String(), code
 }
 

@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"path/filepath"
 	"sync"
 	"testing"
 	"time"
@@ -132,28 +131,5 @@ func TestEndOfWhatIsTyped(t *testing.T) {
 			t.Errorf("%q ends with %v", text, err)
 		}
 		cancel()
-	}
-}
-
-// TestErrorsAsConfigured: the error that ends a command has the colours and the
-// log of everything else.
-func TestErrorsAsConfigured(t *testing.T) {
-	for setting, want := range map[string]string{"0": "\x1b[0;31m[ERROR]: the playbook: nosuch.yml could not be found\x1b[0m\n", "1": "[ERROR]: the playbook: nosuch.yml could not be found\n"} {
-		dir := t.TempDir()
-		var errs bytes.Buffer
-		p := &process{
-			name: "ansible-playbook", command: "playbook", lookupCommand: find, stdout: &bytes.Buffer{}, stderr: &errs, dir: dir, home: dir, color: true,
-			getenv: func(n string) (string, bool) {
-				v, ok := map[string]string{"ANSIBLE_NOCOLOR": setting, "ANSIBLE_LOG_PATH": filepath.Join(dir, "log")}[n]
-				return v, ok
-			},
-		}
-		p.code(t.Context(), playbookMain(t.Context(), p, []string{"nosuch.yml"}))
-		if errs.String() != want {
-			t.Errorf("shown %q, want %q", errs.String(), want)
-		}
-		if log, err := os.ReadFile(filepath.Join(dir, "log")); err != nil || !bytes.Contains(log, []byte("could not be found")) {
-			t.Errorf("logged %q, %v", log, err)
-		}
 	}
 }

@@ -1,3 +1,4 @@
+// Package pytoml writes TOML as Python's tomli_w does, with keys in their order.
 package main
 
 import (
@@ -124,7 +125,7 @@ func tomlValue(v any) (string, error) {
 		}
 		return "{ " + strings.Join(parts, ", ") + " }", nil
 	}
-	return "", plainError("Object of type '%s' is not TOML serializable", value.TypeName(v))
+	return "", fmt.Errorf("Object of type '%s' is not TOML serializable", value.TypeName(v)) //nolint:staticcheck // Python's text
 }
 
 func tomlString(s string) string {

@@ -5,8 +5,6 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-
-	"volant/controller/run"
 )
 
 // varsPlugin makes a vars plugin that says what the body puts into out.
@@ -71,21 +69,13 @@ func TestVarsPlugins(t *testing.T) {
 			t.Fatal(err)
 		}
 		p := &process{
-			name: "volant playbook", command: "playbook", lookupCommand: find, stdout: out, stderr: out, dir: dir, home: dir,
+			app: newApp(), name: "volant playbook", command: "playbook", stdout: out, stderr: out, dir: dir, home: dir,
 			getenv: func(name string) (string, bool) { return os.LookupEnv(name) },
 		}
-		var opt playbookOptions
-		if err := parse(p, &opt, "", []string{"-i", "inv/hosts", "p.yml"}); err != nil {
-			t.Fatal(err)
-		}
-		j, err := configure(p, 0)
-		if err != nil {
-			t.Fatal(err)
-		}
-		err = j.playbooks(t.Context(), &opt, &run.Journal{})
+		code := p.code(t.Context(), playbookCommand.Run(t.Context(), p, []string{"-i", "inv/hosts", "p.yml"}))
 		text, _ := os.ReadFile("out")
 		if !strings.Contains(strings.ReplaceAll(string(text), `\"`, `"`), tt.want) {
-			t.Errorf("%q: %v\n%s\nwant %s", tt.config, err, text, tt.want)
+			t.Errorf("%q: exit code %d\n%s\nwant %s", tt.config, code, text, tt.want)
 		}
 	}
 }

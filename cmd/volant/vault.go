@@ -11,24 +11,8 @@ import (
 	"volant/controller/config"
 	"volant/controller/events"
 	"volant/controller/lang/vault"
-	"volant/controller/usererr"
 	"volant/internal/py/value"
 )
-
-// vaultWanted is where the secrets of a command come from.
-func vaultWanted(p *process, c *config.Config, o vaultOptions) vault.Wanted {
-	w := vault.Wanted{
-		IDs:           append(c.Strings("DEFAULT_VAULT_IDENTITY_LIST"), o.VaultID...),
-		PasswordFiles: append([]string(nil), o.VaultPasswordFile...),
-		Ask:           o.AskVaultPassword || c.Bool("DEFAULT_ASK_VAULT_PASS"),
-		DefaultID:     c.String("DEFAULT_VAULT_IDENTITY"),
-		Dir:           p.dir, Home: p.home, Getenv: p.getenv, Stdin: p.stdin, Stderr: fileOf(p.stderr),
-	}
-	if f := c.String("DEFAULT_VAULT_PASSWORD_FILE"); f != "" {
-		w.PasswordFiles = append(w.PasswordFiles, f)
-	}
-	return w
-}
 
 type (
 	vaultCommon struct {
@@ -125,7 +109,7 @@ func vaultMain(ctx context.Context, p *process, args []string) error {
 	if output != "" && output != "-" && !filepath.IsAbs(output) {
 		output = filepath.Join(p.dir, output)
 	}
-	r := &vaultRun{p: p, c: c, d: d, v: vault.New(), asks: asker{p.asking(), ctx}}
+	r := &vaultRun{p: p, c: c, d: d, v: vault.New(), asks: p.asking().terminal(ctx)}
 	r.v.MatchID, r.v.DefaultID = c.Bool("DEFAULT_VAULT_ID_MATCH"), c.String("DEFAULT_VAULT_IDENTITY")
 	fresh := action == "encrypt" || action == "encrypt_string" || action == "create"
 	w := vaultWanted(p, c, common.vaultOptions)
@@ -169,14 +153,6 @@ func vaultMain(ctx context.Context, p *process, args []string) error {
 	}
 	e := &opt.EncryptString
 	return r.encryptStrings(e.Args, e.Name, e.StdinName, e.Prompt, e.ShowInput, output)
-}
-
-func optionsError(format string, args ...any) error {
-	return usererr.New(usererr.Options, value.Pos{}, format, args...)
-}
-
-func plainError(format string, args ...any) error {
-	return usererr.New(usererr.Generic, value.Pos{}, format, args...)
 }
 
 // each works on the files named, or on standard input, and says so on a

@@ -9,7 +9,7 @@ import (
 
 	"volant/cmd/internal/stdio"
 	"volant/hostagent/idle"
-	"volant/hostagent/modules/runner"
+	modulerunner "volant/hostagent/modules/runner"
 	"volant/hostagent/proc"
 	"volant/hostagent/workers"
 	"volant/internal/procs"
@@ -28,7 +28,7 @@ func workerMain(_ context.Context, _ *process, _ []string) error {
 	if err != nil {
 		return err
 	}
-	return workers.Run(ctx, "", runner.New(runner.Options{Log: log}), log, in, out)
+	return workers.Run(ctx, "", modulerunner.New(modulerunner.Options{Log: log}), log, in, out)
 }
 
 // releaseMain ends idle workers that would be in the way of a command that a
@@ -41,5 +41,5 @@ func releaseMain(ctx context.Context, _ *process, args []string) error {
 // jobMain is a background job of the local session.
 func jobMain(_ context.Context, p *process, _ []string) error {
 	proc.IgnoreSignals(syscall.SIGHUP, syscall.SIGINT)
-	return runner.RunJob(context.Background(), p.stdin, os.Stdout, slog.New(slog.DiscardHandler))
+	return modulerunner.RunJob(context.Background(), p.stdin, os.Stdout, slog.New(slog.DiscardHandler))
 }

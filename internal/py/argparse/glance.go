@@ -54,3 +54,12 @@ func (r *Result) Values(name string) []string {
 	}
 	return out
 }
+
+// Last is the last value that an option was given, or "".
+func (r *Result) Last(name string) string {
+	values := r.Values(name)
+	if len(values) == 0 {
+		return ""
+	}
+	return values[len(values)-1]
+}
