@@ -19,12 +19,12 @@ import (
 
 // adhocOptions are those of ansible.
 type adhocOptions struct {
-	verbosityOptions
-	inventoryOptions
-	runOptions
-	vaultOptions   `group:"Vault options"`
-	connectOptions `group:"Connection options"`
-	becomeOptions  `group:"Privilege escalation options"`
+	VerbosityOptions
+	InventoryOptions
+	RunOptions
+	VaultOptions   `group:"Vault options"`
+	ConnectOptions `group:"Connection options"`
+	BecomeOptions  `group:"Privilege escalation options"`
 	ownOptions     `group:"Options of Volant alone"`
 	onOptions      `group:"Options of Volant alone"`
 
@@ -42,10 +42,10 @@ type adhocOptions struct {
 	Pattern     string `arg:"" optional:"" help:"Hosts to run on."`
 }
 
-func adhocMain(ctx context.Context, p *process, args []string) error {
+func adhocMain(ctx context.Context, p *Process, args []string) error {
 	var opt adhocOptions
 	t := track(p)
-	err := parse(p, &opt, "Run a single task on hosts.", args)
+	err := Parse(p, &opt, "Run a single task on hosts.", args)
 	t.parsed(p, args)
 	if err != nil {
 		return err
@@ -54,19 +54,19 @@ func adhocMain(ctx context.Context, p *process, args []string) error {
 	if err != nil {
 		return err
 	}
-	if p.gave("--on") {
+	if p.Gave("--on") {
 		return j.onServer(ctx, opt.On, func(*client.Client) (*client.Launch, error) { return j.adhocLaunch(&opt) })
 	}
 	if err := opt.alone(); err != nil {
 		return err
 	}
-	if err := j.forksGiven(opt.runOptions); err != nil {
+	if err := j.forksGiven(opt.RunOptions); err != nil {
 		return err
 	}
-	if err := j.recording.report(j.Project, opt.Report); err != nil {
+	if err := j.recording.Report(j.Project, opt.Report); err != nil {
 		return err
 	}
-	j.greet()
+	j.Greet()
 	return j.adhoc(ctx, &opt)
 }
 
@@ -77,22 +77,22 @@ func (p *runner) adhoc(ctx context.Context, opt *adhocOptions) error {
 	if opt.Args == "" {
 		opt.Args = p.Config.String("DEFAULT_MODULE_ARGS")
 	}
-	r := run.Request{Login: login(opt.connectOptions, opt.becomeOptions), Unsupported: opt.Unsupported}
-	opt.inventoryOptions.into(&r)
-	opt.runOptions.into(&r)
-	if err := p.askPasswords(ctx, &r.Login, opt.connectOptions, opt.becomeOptions); err != nil {
+	r := run.Request{Login: Login(opt.ConnectOptions, opt.BecomeOptions), Unsupported: opt.Unsupported}
+	opt.InventoryOptions.Into(&r)
+	opt.RunOptions.Into(&r)
+	if err := p.AskPasswords(ctx, &r.Login, opt.ConnectOptions, opt.BecomeOptions); err != nil {
 		return err
 	}
-	if err := p.secrets(ctx, opt.vaultOptions); err != nil {
+	if err := p.LoadSecrets(ctx, opt.VaultOptions); err != nil {
 		return err
 	}
-	if err := p.Gather(ctx, opt.ExtraVars, opt.Inventory, p.playbookDir(opt.PlaybookDir), opt.FlushCache); err != nil {
+	if err := p.Gather(ctx, opt.ExtraVars, opt.Inventory, p.PlaybookDir(opt.PlaybookDir), opt.FlushCache); err != nil {
 		return err
 	}
 	if err := p.argumentsFrom(opt); err != nil {
 		return err
 	}
-	p.recording.hideArguments(opt.Module, opt.Args)
+	p.recording.HideArguments(opt.Module, opt.Args)
 	limit := opt.Limit
 	if err := p.Limit(limit, opt.Pattern); err != nil {
 		if limit != "" || usererr.KindOf(err) != usererr.Generic {
@@ -158,12 +158,12 @@ func (p *runner) listHosts(pattern string) error {
 }
 
 func (p *runner) adhocRun(ctx context.Context, opt *adhocOptions, r run.Request) error {
-	dir := p.playbookDir(opt.PlaybookDir)
+	dir := p.PlaybookDir(opt.PlaybookDir)
 	r.Task = &run.Task{
 		Module: opt.Module, Args: opt.Args, Pattern: opt.Pattern, Async: opt.Background, Poll: opt.Poll, Timeout: opt.TaskTimeout, Dir: dir,
 		Literal: opt.ArgsFile != "",
 	}
-	u, err := findModules(ctx, p.project, true, opt.ModulePath, cmp.Or(dir, p.dir))
+	u, err := FindModules(ctx, p.Session, true, opt.ModulePath, cmp.Or(dir, p.Dir))
 	if err != nil {
 		return err
 	}
@@ -172,10 +172,10 @@ func (p *runner) adhocRun(ctx context.Context, opt *adhocOptions, r run.Request)
 		return err
 	}
 	defer prepared.Close()
-	p.recording.hosts(p.Project, &r, shortCallback(p.adhocCallback(opt)))
-	p.python = &pythonCallbacks{args: opt.coreArgs(), adhoc: true}
+	p.recording.Hosts(p.Project, &r, ShortName(p.adhocCallback(opt)))
+	p.python = &Python{Args: opt.coreArgs(), AdHoc: true}
 	return p.finish(nil, opt.Profile, func(more func(*events.Bus)) (*run.Summary, error) {
-		defer p.python.close(ctx)
+		defer p.python.Close(ctx)
 		return prepared.RunTask(ctx, func(bus *events.Bus) error {
 			if err := p.addCallbacks(ctx, bus, p.adhocCallback(opt), nil); err != nil {
 				return err
@@ -195,7 +195,7 @@ func (p *runner) adhocCallback(opt *adhocOptions) string {
 	switch {
 	case opt.OneLine:
 		return "oneline"
-	case p.Config.Bool("DEFAULT_LOAD_CALLBACK_PLUGINS") && shortCallback(set) != "default":
+	case p.Config.Bool("DEFAULT_LOAD_CALLBACK_PLUGINS") && ShortName(set) != "default":
 		return set
 	}
 	return "minimal"

@@ -28,10 +28,10 @@ import (
 
 // agentOptions are those of volant agent.
 type agentOptions struct {
-	verbosityOptions
-	inventoryOptions
-	vaultOptions   `group:"Vault options"`
-	connectOptions `group:"Connection options"`
+	VerbosityOptions
+	InventoryOptions
+	VaultOptions   `group:"Vault options"`
+	ConnectOptions `group:"Connection options"`
 
 	ExtraVars []string `short:"e" sep:"none" help:"Variables as key=value, YAML, JSON or @FILE. May be given more than once."`
 	Forks     int      `short:"f" default:"16" help:"How many hosts are worked on at once."`
@@ -69,19 +69,19 @@ type controller struct {
 	Expires time.Time `json:"expires"`
 }
 
-func agentMain(ctx context.Context, p *process, args []string) error {
+func agentMain(ctx context.Context, p *Process, args []string) error {
 	var opt agentOptions
-	if err := parse(p, &opt, "Look after the agents of an inventory.", args); err != nil {
+	if err := Parse(p, &opt, "Look after the agents of an inventory.", args); err != nil {
 		return err
 	}
 	if (opt.Revoke != "" || opt.Rotate) && opt.Action != "keys" {
-		return &exit{code: run.CodeUsage, err: errors.New("--revoke and --rotate go with: volant agent keys")}
+		return &Exit{Code: run.CodeUsage, Err: errors.New("--revoke and --rotate go with: volant agent keys")}
 	}
-	j, err := configure(p, opt.Verbose)
+	j, err := Configure(p, opt.Verbose)
 	if err != nil {
 		return err
 	}
-	j.printable(opt.JSON)
+	j.Printable(opt.JSON)
 	if opt.Action == "enrol" {
 		return enrolHosts(ctx, j, &opt)
 	}
@@ -116,22 +116,22 @@ func agentMain(ctx context.Context, p *process, args []string) error {
 }
 
 // sure asks a question where there is a terminal; elsewhere the answer is yes.
-func sure(ctx context.Context, p *project, question string) (bool, error) {
-	if p.prompt == nil || !p.color { // nobody would see the question
+func sure(ctx context.Context, p *Session, question string) (bool, error) {
+	if p.Prompt == nil || !p.Color { // nobody would see the question
 		return true, nil
 	}
-	answer, err := p.prompt.ask(ctx, question+" [y/N]: ", true, 0)
+	answer, err := p.Prompt.Ask(ctx, question+" [y/N]: ", true, 0)
 	answer = strings.ToLower(strings.TrimSpace(answer))
 	return err == nil && (answer == "y" || answer == "yes"), err
 }
 
 // agentTargets finds how to log in to the hosts, as a play on them would.
-func agentTargets(ctx context.Context, p *project, opt *agentOptions) ([]fleet.Target, error) {
-	how := login(opt.connectOptions, becomeOptions{})
-	if err := p.askPasswords(ctx, &how, opt.connectOptions, becomeOptions{}); err != nil {
+func agentTargets(ctx context.Context, p *Session, opt *agentOptions) ([]fleet.Target, error) {
+	how := Login(opt.ConnectOptions, BecomeOptions{})
+	if err := p.AskPasswords(ctx, &how, opt.ConnectOptions, BecomeOptions{}); err != nil {
 		return nil, err
 	}
-	if err := p.secrets(ctx, opt.vaultOptions); err != nil {
+	if err := p.LoadSecrets(ctx, opt.VaultOptions); err != nil {
 		return nil, err
 	}
 	if err := p.Variables(opt.ExtraVars); err != nil {
@@ -143,7 +143,7 @@ func agentTargets(ctx context.Context, p *project, opt *agentOptions) ([]fleet.T
 	if err := p.Limit(opt.Limit, opt.Pattern); err != nil {
 		return nil, err
 	}
-	store := p.Store(ctx, filepath.Clean(p.dir), p.RunVars(&run.Request{Limit: opt.Limit}))
+	store := p.Store(ctx, filepath.Clean(p.Dir), p.RunVars(&run.Request{Limit: opt.Limit}))
 	hosts, err := p.Inventory.Select(opt.Pattern)
 	if err != nil {
 		return nil, err
@@ -151,12 +151,12 @@ func agentTargets(ctx context.Context, p *project, opt *agentOptions) ([]fleet.T
 	settings := &reach.Settings{Login: *p.Login(how), Config: p.Config}
 	var targets []fleet.Target
 	for _, h := range hosts {
-		v, err := store.Host(h.Name, p.dir)
+		v, err := store.Host(h.Name, p.Dir)
 		if err != nil {
 			return nil, err
 		}
 		k := settings.Login.Keywords()
-		t, err := settings.Host(h.Name, &k, &agentVars{v, p.Engine.Scope(ctx, v, store.ScopeOptions(v, []string{p.dir}))}).Target(ctx)
+		t, err := settings.Host(h.Name, &k, &agentVars{v, p.Engine.Scope(ctx, v, store.ScopeOptions(v, []string{p.Dir}))}).Target(ctx)
 		if err != nil {
 			return nil, fmt.Errorf("%s: %w", h.Name, err)
 		}
@@ -181,7 +181,7 @@ func (v *agentVars) Render(_ context.Context, written any) (any, bool, error) {
 
 // agentWork looks after the agents of many hosts.
 type agentWork struct {
-	j      *project
+	j      *Session
 	opt    *agentOptions
 	key    ed25519.PrivateKey
 	next   ed25519.PrivateKey // to replace key; nil: it stays
@@ -360,18 +360,18 @@ func (w *agentWork) show(states []agentState) error {
 		}
 	}
 	if w.opt.JSON {
-		enc := json.NewEncoder(w.j.stdout)
+		enc := json.NewEncoder(w.j.Stdout)
 		enc.SetIndent("", "  ")
 		if err := enc.Encode(states); err != nil {
 			return err
 		}
 	} else {
 		for _, s := range states {
-			s.print(w.j.stdout, w.opt.Action == "keys")
+			s.print(w.j.Stdout, w.opt.Action == "keys")
 		}
 	}
 	if code != 0 {
-		return &exit{code: code}
+		return &Exit{Code: code}
 	}
 	return nil
 }

@@ -5,8 +5,8 @@ import (
 	"volant/internal/manual"
 )
 
-// agentCommand is volant agent.
-var agentCommand = &command{
+// AgentCommand is volant agent.
+var AgentCommand = &Command{
 	Run: agentMain,
 	Page: manual.Page{
 		Summary: "look after the agents of an inventory",
@@ -14,7 +14,7 @@ var agentCommand = &command{
 			"Logs in to the hosts over SSH, as a play would, and asks or changes the agent of the login account.",
 			"status says whether an agent runs, of which release, where it listens and what keeps it alive. upgrade installs the agent of this volant where there is none or another, unless that is newer; what runs is finished by the old one. Runs do so by themselves where the agent is older, or was installed by this controller; the agent of another controller's build, of which nothing tells whether it is older, they work with and leave alone (-v says so). keys lists the controllers that an agent serves, with their leases; --revoke ends one at once, --rotate makes this controller a new key. uninstall ends the agent with whatever it runs, and removes everything it keeps; without hosts it takes the whole inventory's, and asks first on a terminal.",
 		},
-		Environment: configEnvironment, Files: runFiles,
+		Environment: ConfigEnvironment, Files: RunFiles,
 		Exit: []manual.Item{
 			{Term: "0", Text: "All is well."},
 			{Term: "1", Text: "It could not be begun."},

@@ -24,11 +24,11 @@ type enrolOptions struct {
 }
 
 // enrolHosts prints the command that installs the agent on a host that nobody can reach.
-func enrolHosts(ctx context.Context, p *project, opt *agentOptions) (err error) {
+func enrolHosts(ctx context.Context, p *Session, opt *agentOptions) (err error) {
 	if opt.Pattern != "" {
-		return &exit{code: run.CodeUsage, err: errors.New("volant agent enrol takes no hosts: it prints a command to run on them")}
+		return &Exit{Code: run.CodeUsage, Err: errors.New("volant agent enrol takes no hosts: it prints a command to run on them")}
 	}
-	dir, err := serverDir(p, opt.ServerDir)
+	dir, err := ServerDir(p, opt.ServerDir)
 	if err != nil {
 		return err
 	}
@@ -39,7 +39,7 @@ func enrolHosts(ctx context.Context, p *project, opt *agentOptions) (err error) 
 	if set.Relay.Address == "" {
 		return fmt.Errorf("the server has no relay that hosts could call: set relay in %s", filepath.Join(dir, settings.Name))
 	}
-	db, err := serverDatabase(ctx, dir, set, "--server-dir")
+	db, err := ServerDatabase(ctx, dir, set, "--server-dir")
 	if err != nil {
 		return err
 	}
@@ -49,19 +49,19 @@ func enrolHosts(ctx context.Context, p *project, opt *agentOptions) (err error) 
 		return err
 	}
 	until := time.Now().Add(opt.Within)
-	token, err := relay.NewHosts(db, serverLog(p)).Enroll(ctx, &model.Enrollment{Hosts: opt.Hosts, Groups: opt.Group, Expires: until, Who: run.UserName()})
+	token, err := relay.NewHosts(db, ServerLog(p)).Enroll(ctx, &model.Enrollment{Hosts: opt.Hosts, Groups: opt.Group, Expires: until, Who: run.UserName()})
 	if err != nil {
-		return &exit{code: run.CodeUsage, err: err}
+		return &Exit{Code: run.CodeUsage, Err: err}
 	}
 	command, err := relay.Command(set.Relay.Address, key.Public().(ed25519.PublicKey), token)
 	if err != nil {
 		return err
 	}
-	_, _ = fmt.Fprintln(p.stdout, command)
+	_, _ = fmt.Fprintln(p.Stdout, command)
 	hosts := "1 host"
 	if opt.Hosts != 1 {
 		hosts = fmt.Sprintf("%d hosts", opt.Hosts)
 	}
-	_, err = fmt.Fprintf(p.stderr, "Run this on the host. It is good for %s until %s.\n", hosts, until.Format("2 January 2006 15:04"))
+	_, err = fmt.Fprintf(p.Stderr, "Run this on the host. It is good for %s until %s.\n", hosts, until.Format("2 January 2006 15:04"))
 	return err
 }

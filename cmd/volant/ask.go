@@ -18,42 +18,42 @@ import (
 
 // askOptions are the options of `volant ask`.
 type askOptions struct {
-	verbosityOptions
+	VerbosityOptions
 	Inventory      []string `short:"i" sep:"none" help:"Inventory file, directory or comma separated hosts. May be given more than once."`
 	Limit          string   `short:"l" help:"Ask only these hosts: a pattern, or @FILE."`
 	Hosts          bool     `help:"Only the hosts that match, one a line: a list that --limit @FILE takes."`
 	JSON           bool     `help:"As JSON: hosts by answer."`
 	ExtraVars      []string `short:"e" sep:"none" help:"Variables as key=value, YAML, JSON or @FILE. May be given more than once."`
 	Forks          *int     `short:"f" help:"How many hosts are asked at once."`
-	vaultOptions   `group:"Vault options"`
-	connectOptions `group:"Connection options"`
-	becomeOptions  `group:"Privilege escalation options"`
+	VaultOptions   `group:"Vault options"`
+	ConnectOptions `group:"Connection options"`
+	BecomeOptions  `group:"Privilege escalation options"`
 	Question       []string `arg:"" sep:"none" help:"What to ask, such as openssl older than 3.0.16."`
 }
 
-func askMain(ctx context.Context, p *process, args []string) error {
+func askMain(ctx context.Context, p *Process, args []string) error {
 	var opt askOptions
-	if err := parse(p, &opt, "Ask all hosts at once.", args); err != nil {
+	if err := Parse(p, &opt, "Ask all hosts at once.", args); err != nil {
 		return err
 	}
 	listed := false
 	defer func() {
 		if opt.Hosts && !opt.JSON && !listed { // also after an error: --limit takes an empty file for all hosts
-			_, _ = fmt.Fprintln(p.stdout, "!all")
+			_, _ = fmt.Fprintln(p.Stdout, "!all")
 		}
 	}()
 	q, err := ask.Parse(strings.Join(opt.Question, " "))
 	if err != nil {
-		return &exit{code: run.CodeUsage, err: fmt.Errorf("the question cannot be read: %w", err)}
+		return &Exit{Code: run.CodeUsage, Err: fmt.Errorf("the question cannot be read: %w", err)}
 	}
 	if opt.Forks != nil && *opt.Forks < 1 {
-		return &exit{code: run.CodeUsage, err: fmt.Errorf("--forks takes a number from 1 on")}
+		return &Exit{Code: run.CodeUsage, Err: fmt.Errorf("--forks takes a number from 1 on")}
 	}
-	j, err := configure(p, opt.Verbose)
+	j, err := Configure(p, opt.Verbose)
 	if err != nil {
 		return err
 	}
-	j.printable(opt.JSON)
+	j.Printable(opt.JSON)
 	begun := time.Now()
 	answers, err := askHosts(ctx, j, &opt, q)
 	if err != nil {
@@ -64,8 +64,8 @@ func askMain(ctx context.Context, p *process, args []string) error {
 }
 
 // askHosts puts the question to the hosts.
-func askHosts(ctx context.Context, p *project, opt *askOptions, q *ask.Question) (*ask.Answers, error) {
-	r := run.Request{Login: login(opt.connectOptions, opt.becomeOptions), Inventory: opt.Inventory, Limit: opt.Limit, ExtraVars: opt.ExtraVars}
+func askHosts(ctx context.Context, p *Session, opt *askOptions, q *ask.Question) (*ask.Answers, error) {
+	r := run.Request{Login: Login(opt.ConnectOptions, opt.BecomeOptions), Inventory: opt.Inventory, Limit: opt.Limit, ExtraVars: opt.ExtraVars}
 	if opt.Forks != nil {
 		r.Forks = *opt.Forks
 	}
@@ -74,10 +74,10 @@ func askHosts(ctx context.Context, p *project, opt *askOptions, q *ask.Question)
 	if r.Task.Args, err = q.Args(); err != nil {
 		return nil, err
 	}
-	if err := p.askPasswords(ctx, &r.Login, opt.connectOptions, opt.becomeOptions); err != nil {
+	if err := p.AskPasswords(ctx, &r.Login, opt.ConnectOptions, opt.BecomeOptions); err != nil {
 		return nil, err
 	}
-	if err := p.secrets(ctx, opt.vaultOptions); err != nil {
+	if err := p.LoadSecrets(ctx, opt.VaultOptions); err != nil {
 		return nil, err
 	}
 	if err := p.Gather(ctx, opt.ExtraVars, opt.Inventory, "", false); err != nil {
@@ -103,7 +103,7 @@ func askHosts(ctx context.Context, p *project, opt *askOptions, q *ask.Question)
 }
 
 // answered shows the answers. The exit code says whether all hosts gave one.
-func answered(p *project, opt *askOptions, q *ask.Question, answers *ask.Answers, took time.Duration) error {
+func answered(p *Session, opt *askOptions, q *ask.Question, answers *ask.Answers, took time.Duration) error {
 	groups := answers.Groups()
 	matching := answers.Matching()
 	without := 0
@@ -118,20 +118,20 @@ func answered(p *project, opt *askOptions, q *ask.Question, answers *ask.Answers
 		if err != nil {
 			return err
 		}
-		fmt.Fprintf(p.stdout, "%s\n", out)
+		fmt.Fprintf(p.Stdout, "%s\n", out)
 	case opt.Hosts:
 		for _, h := range matching {
-			fmt.Fprintln(p.stdout, h)
+			fmt.Fprintln(p.Stdout, h)
 		}
 		if without > 0 {
-			fmt.Fprintf(p.stderr, "%d of %d hosts gave no answer\n", without, len(answers.List))
+			fmt.Fprintf(p.Stderr, "%d of %d hosts gave no answer\n", without, len(answers.List))
 		}
 	default:
 		printAnswers(p, opt, groups)
-		fmt.Fprintf(p.stdout, "\n%d of %d hosts match, after %.1f s\n", len(matching), len(answers.List), took.Seconds())
+		fmt.Fprintf(p.Stdout, "\n%d of %d hosts match, after %.1f s\n", len(matching), len(answers.List), took.Seconds())
 	}
 	if without > 0 {
-		return &exit{code: run.CodeParser} // as for unreachable hosts
+		return &Exit{Code: run.CodeParser} // as for unreachable hosts
 	}
 	return nil
 }
@@ -139,8 +139,8 @@ func answered(p *project, opt *askOptions, q *ask.Question, answers *ask.Answers
 // namedHosts is how many hosts a line names without -v.
 const namedHosts = 4
 
-func printAnswers(p *project, opt *askOptions, groups []*ask.Group) {
-	w := tabwriter.NewWriter(p.stdout, 0, 0, 2, ' ', 0)
+func printAnswers(p *Session, opt *askOptions, groups []*ask.Group) {
+	w := tabwriter.NewWriter(p.Stdout, 0, 0, 2, ' ', 0)
 	for _, g := range groups {
 		mark, text := "no", g.Text
 		if g.Matches {

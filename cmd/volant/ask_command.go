@@ -5,8 +5,8 @@ import (
 	"volant/internal/manual"
 )
 
-// askCommand is volant ask.
-var askCommand = &command{
+// AskCommand is volant ask.
+var AskCommand = &Command{
 	Run: askMain,
 	Page: manual.Page{
 		Summary: "ask all hosts at once: versions, facts, units, files",
@@ -15,7 +15,7 @@ var askCommand = &command{
 			"A question names a package, or begins with package, kernel, fact, unit or file, and may go on with older than, newer than, at least, at most, is, is not, contains, is there or is missing. Several are joined by and. Versions are compared as the host's own package manager does it; a part that the question leaves out, such as the revision, does not count.",
 			"Files and units are read as the user of the login; --become reads what only root may.",
 		},
-		Environment: configEnvironment, Files: configFiles,
+		Environment: ConfigEnvironment, Files: ConfigFiles,
 		Exit: []manual.Item{
 			{Term: "0", Text: "All hosts answered."},
 			{Term: "2", Text: "The command line or the question is wrong."},

@@ -61,9 +61,9 @@ type benchResult struct {
 
 // benchMain runs one playbook on one inventory with Volant and with
 // ansible-core, and compares recaps and times, all in this one run.
-func benchMain(ctx context.Context, p *process, args []string) error {
+func benchMain(ctx context.Context, p *Process, args []string) error {
 	var opt benchOptions
-	if err := parse(p, &opt, "Run a playbook with volant and with ansible-core (pipelining on and off, Mitogen where it is installed), compare the recaps and print medians and ratios.", args); err != nil {
+	if err := Parse(p, &opt, "Run a playbook with volant and with ansible-core (pipelining on and off, Mitogen where it is installed), compare the recaps and print medians and ratios.", args); err != nil {
 		return err
 	}
 	contenders, skipped, err := findContenders(ctx, &opt)
@@ -71,13 +71,13 @@ func benchMain(ctx context.Context, p *process, args []string) error {
 		return err
 	}
 	for _, s := range skipped {
-		fmt.Fprintln(p.stderr, "volant bench: "+s)
+		fmt.Fprintln(p.Stderr, "volant bench: "+s)
 	}
 	var results []benchResult
 	for _, c := range contenders {
 		r, err := benchOne(ctx, p, &opt, c)
 		if err != nil && c.optional {
-			fmt.Fprintf(p.stderr, "volant bench: %s is not compared: %v\n", c.Name, err)
+			fmt.Fprintf(p.Stderr, "volant bench: %s is not compared: %v\n", c.Name, err)
 			continue
 		}
 		if err != nil {
@@ -86,7 +86,7 @@ func benchMain(ctx context.Context, p *process, args []string) error {
 		results = append(results, r)
 	}
 	same := compareBench(results)
-	if err := printBench(p.stdout, results); err != nil {
+	if err := printBench(p.Stdout, results); err != nil {
 		return err
 	}
 	if opt.JSON != "" {
@@ -97,7 +97,7 @@ func benchMain(ctx context.Context, p *process, args []string) error {
 		if err != nil {
 			return err
 		}
-		if err := p.write(opt.JSON, append(out, '\n'), atomicfile.Options{Mode: 0o666}); err != nil {
+		if err := p.WriteFile(opt.JSON, append(out, '\n'), atomicfile.Options{Mode: 0o666}); err != nil {
 			return err
 		}
 	}
@@ -107,7 +107,7 @@ func benchMain(ctx context.Context, p *process, args []string) error {
 		}
 	}
 	if !same {
-		return &exit{code: run.CodeError, err: errors.New("the recaps differ: the times compare different work")}
+		return &Exit{Code: run.CodeError, Err: errors.New("the recaps differ: the times compare different work")}
 	}
 	return nil
 }
@@ -181,10 +181,10 @@ func mitogen(ctx context.Context, ansible string) (string, error) {
 // recapLine is one host's line of a recap.
 var recapLine = lazyregexp.New(`^(\S+)\s+: ((?:\w+=\d+\s*)+)$`)
 
-func benchOne(ctx context.Context, p *process, opt *benchOptions, c contender) (benchResult, error) {
+func benchOne(ctx context.Context, p *Process, opt *benchOptions, c contender) (benchResult, error) {
 	r := benchResult{Name: c.Name, Version: benchVersion(ctx, c)}
 	for i := range opt.Runs + 1 {
-		fmt.Fprintf(p.stderr, "%s: run %d of %d\n", c.Name, i, opt.Runs)
+		fmt.Fprintf(p.Stderr, "%s: run %d of %d\n", c.Name, i, opt.Runs)
 		run, cancel := context.WithTimeout(ctx, opt.Timeout)
 		cmd := exec.CommandContext(run, c.argv[0], c.argv[1:]...)
 		cmd.Env = append(append(os.Environ(), "ANSIBLE_NOCOLOR=1"), c.env...)
@@ -287,7 +287,7 @@ func printBench(w io.Writer, results []benchResult) error {
 	return nil
 }
 
-func benchMetrics(p *process, opt *benchOptions, results []benchResult) error {
+func benchMetrics(p *Process, opt *benchOptions, results []benchResult) error {
 	reg := prometheus.NewRegistry()
 	seconds := prometheus.NewGaugeVec(prometheus.GaugeOpts{Name: "volant_bench_median_seconds", Help: "Median wall time of a contender of volant bench."}, []string{"contender"})
 	ratio := prometheus.NewGaugeVec(prometheus.GaugeOpts{Name: "volant_bench_ratio", Help: "Median of a contender over volant's."}, []string{"contender"})
@@ -297,7 +297,7 @@ func benchMetrics(p *process, opt *benchOptions, results []benchResult) error {
 		ratio.WithLabelValues(r.Name).Set(r.Ratio)
 	}
 	run := metrics.Run{Playbook: opt.Playbook, Inventory: strings.Join(opt.Inventory, ",")}
-	if w := p.standard(opt.MetricsFile); w != nil {
+	if w := p.Standard(opt.MetricsFile); w != nil {
 		return metrics.Write(reg, w, run)
 	}
 	return metrics.WriteFile(reg, opt.MetricsFile, run)

@@ -5,8 +5,8 @@ import (
 	"volant/internal/manual"
 )
 
-// benchCommand is volant bench.
-var benchCommand = &command{
+// BenchCommand is volant bench.
+var BenchCommand = &Command{
 	Run: benchMain,
 	Page: manual.Page{
 		Summary: "compare with ansible-core",
@@ -14,7 +14,7 @@ var benchCommand = &command{
 			"Runs one playbook on one inventory with Volant and with ansible-core (pipelining on and off; Mitogen where it is installed), each once untimed and then --runs times, compares the recaps, and prints medians and ratios.",
 			"The hosts should be converged before, so that every run does the same.",
 		},
-		Environment: configEnvironment,
+		Environment: ConfigEnvironment,
 		Exit: []manual.Item{
 			{Term: "0", Text: "All runs ended with the same recap."},
 			{Term: "1", Text: "A run could not be made, or the recaps differ."},

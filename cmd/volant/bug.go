@@ -10,8 +10,8 @@ import (
 	"volant/controller/usererr"
 )
 
-// guarded runs a command and turns a panic of its goroutine into an error.
-func guarded(do func() error) (err error) {
+// Guarded runs a command and turns a panic of its goroutine into an error.
+func Guarded(do func() error) (err error) {
 	defer func() {
 		if p := recover(); p != nil {
 			err = &usererr.Bug{Doing: "running the command", Panic: p, Stack: debug.Stack()}
@@ -22,10 +22,10 @@ func guarded(do func() error) (err error) {
 
 // bug shows a fault of our own: a line, and the stack where every detail was
 // asked for.
-func (p *process) bug(b *usererr.Bug, args []string) int {
-	p.show(errors.New(b.Error()))
+func (p *Process) bug(b *usererr.Bug, args []string) int {
+	p.ShowError(errors.New(b.Error()))
 	if detailed(args) {
-		fmt.Fprintf(p.stderr, "%s\n", b.Stack)
+		fmt.Fprintf(p.Stderr, "%s\n", b.Stack)
 	}
 	return run.CodeUnexpected
 }

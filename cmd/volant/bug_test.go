@@ -27,12 +27,12 @@ func TestPanicIsOneLine(t *testing.T) {
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			var out bytes.Buffer
-			p := &process{stdin: os.Stdin, stdout: &out, stderr: &out, args: tt.args}
-			err := guarded(func() error {
+			p := &Process{Stdin: os.Stdin, Stdout: &out, Stderr: &out, Args: tt.args}
+			err := Guarded(func() error {
 				var none []string
 				return errors.New(none[len(tt.args)])
 			})
-			if code := p.code(context.Background(), fmt.Errorf("wrapped: %w", err)); code != run.CodeUnexpected {
+			if code := p.Finish(context.Background(), fmt.Errorf("wrapped: %w", err)); code != run.CodeUnexpected {
 				t.Errorf("exit %d", code)
 			}
 			if got := strings.Contains(out.String(), "goroutine"); got != tt.stack {
@@ -43,7 +43,7 @@ func TestPanicIsOneLine(t *testing.T) {
 			}
 		})
 	}
-	if b := new(usererr.Bug); errors.As(guarded(func() error { return nil }), &b) {
+	if b := new(usererr.Bug); errors.As(Guarded(func() error { return nil }), &b) {
 		t.Error("a bug without a panic")
 	}
 }

@@ -59,8 +59,8 @@ class CacheModule(BaseFileCacheModule):
 		if err != nil {
 			t.Fatal(err)
 		}
-		p := &process{app: newApp(), name: "volant playbook", command: "playbook", stdout: out, stderr: out, dir: dir, home: dir, getenv: os.LookupEnv}
-		code := p.code(t.Context(), playbookCommand.Run(t.Context(), p, []string{"-i", "h1,", "-c", "local", tt.book}))
+		p := &Process{App: newApp(), Name: "volant playbook", Command: "playbook", Stdout: out, Stderr: out, Dir: dir, Home: dir, Getenv: os.LookupEnv}
+		code := p.Finish(t.Context(), PlaybookCommand.Run(t.Context(), p, []string{"-i", "h1,", "-c", "local", tt.book}))
 		text, err := os.ReadFile("out")
 		if err != nil || code != 0 || !strings.Contains(string(text), tt.want) {
 			t.Errorf("%+v: %d %v\n%s", tt, code, err, text)

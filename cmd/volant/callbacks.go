@@ -21,12 +21,12 @@ import (
 
 // The callbacks that there are.
 var (
-	callbacks = []string{"default", "yaml", "debug", "minimal", "oneline", "json", "volant.jsonl"}   // for standard output
-	notifiers = []string{"tree", "junit", "timer", "profile_tasks", "profile_roles", "volant.jsonl"} // beside one of these
+	ForStdout = []string{"default", "yaml", "debug", "minimal", "oneline", "json", "volant.jsonl"}   // for standard output
+	Notifiers = []string{"tree", "junit", "timer", "profile_tasks", "profile_roles", "volant.jsonl"} // beside one of these
 )
 
-// callbackLoader makes the callbacks of a project.
-type callbackLoader struct {
+// Loader makes the callbacks of a project.
+type Loader struct {
 	*run.Project
 	Stdout  io.Writer
 	Streams Streams
@@ -34,23 +34,23 @@ type callbackLoader struct {
 
 // Streams are the outputs of the process that callbacks write to.
 type Streams interface {
-	// stream opens a file that the user named, which may stand for standard output or error.
-	stream(path string, open func(string, fs.FileMode) (*os.File, error)) (io.Writer, error)
-	// direct is standard output for another program.
-	direct() io.Writer
-	// directError is standard error for another program.
-	directError() io.Writer
+	// Stream opens a file that the user named, which may stand for standard output or error.
+	Stream(path string, open func(string, fs.FileMode) (*os.File, error)) (io.Writer, error)
+	// Direct is standard output for another program.
+	Direct() io.Writer
+	// DirectError is standard error for another program.
+	DirectError() io.Writer
 }
 
-// callbackRun is what callbacks know of a playbook run. It is nil for an ad hoc command.
-type callbackRun struct {
+// CallbackRun is what callbacks know of a playbook run. It is nil for an ad hoc command.
+type CallbackRun struct {
 	Playbook []string
 	Check    bool
 }
 
-// shortCallback is the name of a callback without the collection that the ones
+// ShortName is the name of a callback without the collection that the ones
 // built in here come from.
-func shortCallback(name string) string {
+func ShortName(name string) string {
 	for _, c := range []string{"ansible.builtin.", "ansible.posix.", "community.general."} {
 		if rest, ok := strings.CutPrefix(name, c); ok {
 			return rest
@@ -59,14 +59,14 @@ func shortCallback(name string) string {
 	return name
 }
 
-// add adds the callbacks to a bus: stdout is the one for standard output, opt
+// Add adds the callbacks to a bus: stdout is the one for standard output, opt
 // the options of a playbook run or nil. Callbacks in Python are started in helper.
-func (p *callbackLoader) add(ctx context.Context, bus *events.Bus, stdout string, opt *callbackRun, helper *pythonCallbacks) error {
-	name := shortCallback(stdout)
+func (p *Loader) Add(ctx context.Context, bus *events.Bus, stdout string, opt *CallbackRun, helper *Python) error {
+	name := ShortName(stdout)
 	p.skipping(name)
-	python, others := p.inPython(stdout, opt)
+	python, others := p.InPython(stdout, opt)
 	if python.Stdout == "" {
-		c, err := p.screen(stdout, opt)
+		c, err := p.Screen(stdout, opt)
 		if err != nil {
 			return err
 		}
@@ -89,24 +89,24 @@ func (p *callbackLoader) add(ctx context.Context, bus *events.Bus, stdout string
 	return nil
 }
 
-// screen makes the callback for standard output.
-func (p *callbackLoader) screen(stdout string, opt *callbackRun) (events.Callback, error) {
-	name := shortCallback(stdout)
+// Screen makes the callback for standard output.
+func (p *Loader) Screen(stdout string, opt *CallbackRun) (events.Callback, error) {
+	name := ShortName(stdout)
 	switch name {
 	case "default":
-		return events.NewDefault(p.Display, p.defaultOptions(opt)), nil
+		return events.NewDefault(p.Display, p.DefaultOptions(opt)), nil
 	case "yaml": // the default callback with result_format=yaml
-		o := p.defaultOptions(opt)
+		o := p.DefaultOptions(opt)
 		o.YAML = true
 		return events.NewDefault(p.Display, o), nil
 	case "debug":
-		o := p.defaultOptions(opt)
+		o := p.DefaultOptions(opt)
 		o.Sections = true
 		return events.NewDefault(p.Display, o), nil
 	case "minimal":
-		return events.NewMinimal(p.Display, p.format("minimal")), nil
+		return events.NewMinimal(p.Display, p.Format("minimal")), nil
 	case "oneline":
-		return events.NewOneline(p.Display, p.format("minimal")), nil
+		return events.NewOneline(p.Display, p.Format("minimal")), nil
 	case "json":
 		return events.NewReport(p.Display), nil
 	case "volant.jsonl":
@@ -125,7 +125,7 @@ func (p *callbackLoader) screen(stdout string, opt *callbackRun) (events.Callbac
 
 // notifier makes a callback that writes beside the one for standard output, nil
 // when there is none of that name.
-func (p *callbackLoader) notifier(name string) (events.Callback, error) {
+func (p *Loader) notifier(name string) (events.Callback, error) {
 	switch name {
 	case "tree":
 		return events.NewTree(p.Display, events.Format{DiffContext: 3}, p.treeDir()), nil
@@ -144,7 +144,7 @@ func (p *callbackLoader) notifier(name string) (events.Callback, error) {
 		if path == "" {
 			return nil, usererr.New(usererr.Options, value.Pos{}, "The callback volant.jsonl writes to the file that VOLANT_JSONL_FILE names, which is not set")
 		}
-		f, err := p.Streams.stream(p.Absolute(path), atomicfile.Create)
+		f, err := p.Streams.Stream(p.Absolute(path), atomicfile.Create)
 		if err != nil {
 			return nil, fmt.Errorf("opening the file of the callback volant.jsonl: %w", err)
 		}
@@ -153,7 +153,7 @@ func (p *callbackLoader) notifier(name string) (events.Callback, error) {
 	return nil, nil
 }
 
-func (p *callbackLoader) profileTasks() events.Callback {
+func (p *Loader) profileTasks() events.Callback {
 	o := events.ProfileTasksOptions{Limit: 20}
 	o.Sort, _ = p.Getenv("PROFILE_TASKS_SORT_ORDER")
 	if s, ok := p.Getenv("PROFILE_TASKS_TASK_OUTPUT_LIMIT"); ok {
@@ -166,7 +166,7 @@ func (p *callbackLoader) profileTasks() events.Callback {
 }
 
 // skipping says which callbacks for standard output are not used.
-func (p *callbackLoader) skipping(used string) {
+func (p *Loader) skipping(used string) {
 	for _, n := range []string{"default", "minimal", "oneline"} {
 		if n != used {
 			p.Display.Verbose(2, fmt.Sprintf("Skipping callback '%s', as we already have a stdout callback.", n))
@@ -174,7 +174,7 @@ func (p *callbackLoader) skipping(used string) {
 	}
 }
 
-func (p *callbackLoader) treeDir() string {
+func (p *Loader) treeDir() string {
 	d, ok := p.Getenv("ANSIBLE_CALLBACK_TREE_DIR")
 	if !ok {
 		if v, err := p.Config.Option("callback", "tree", "directory", nil, nil); err == nil {
@@ -187,7 +187,7 @@ func (p *callbackLoader) treeDir() string {
 	return p.Absolute(d)
 }
 
-func (p *callbackLoader) callbackBool(plugin, name string) bool {
+func (p *Loader) callbackBool(plugin, name string) bool {
 	v, err := p.Config.Option("callback", plugin, name, nil, nil)
 	if err != nil {
 		return false
@@ -196,8 +196,8 @@ func (p *callbackLoader) callbackBool(plugin, name string) bool {
 	return b
 }
 
-// format are the options that callbacks share.
-func (p *callbackLoader) format(plugin string) events.Format {
+// Format are the options that callbacks share.
+func (p *Loader) Format(plugin string) events.Format {
 	f := events.Format{DiffContext: p.Config.Int("DIFF_CONTEXT"), DumpYAML: dumpYAML}
 	if v, err := p.Config.Option("callback", plugin, "result_format", nil, nil); err == nil {
 		f.YAML = v.Value == "yaml"
@@ -210,9 +210,9 @@ func (p *callbackLoader) format(plugin string) events.Format {
 	return f
 }
 
-func (p *callbackLoader) defaultOptions(opt *callbackRun) events.DefaultOptions {
+func (p *Loader) DefaultOptions(opt *CallbackRun) events.DefaultOptions {
 	o := events.DefaultOptions{
-		Format:                p.format("default"),
+		Format:                p.Format("default"),
 		ShowSkipped:           p.callbackBool("default", "display_skipped_hosts"),
 		ShowOK:                p.callbackBool("default", "display_ok_hosts"),
 		FailedStderr:          p.callbackBool("default", "display_failed_stderr"),

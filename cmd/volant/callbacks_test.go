@@ -52,16 +52,16 @@ func TestCallbacksWithoutCore(t *testing.T) {
 			env[k] = v
 		}
 		var errs bytes.Buffer
-		p := &process{
-			app: newApp(), name: "ansible-playbook", command: "playbook", stdout: &bytes.Buffer{}, stderr: &errs, dir: dir, home: dir,
-			getenv: func(n string) (string, bool) { v, ok := env[n]; return v, ok },
+		p := &Process{
+			App: newApp(), Name: "ansible-playbook", Command: "playbook", Stdout: &bytes.Buffer{}, Stderr: &errs, Dir: dir, Home: dir,
+			Getenv: func(n string) (string, bool) { v, ok := env[n]; return v, ok },
 		}
-		j, err := configure(p, 0)
+		j, err := Configure(p, 0)
 		if err != nil {
 			t.Fatal(err)
 		}
 		book := filepath.Join(dir, "site.yml")
-		failed := j.callbacks().add(t.Context(), events.NewBus(), j.Config.String("DEFAULT_STDOUT_CALLBACK"), &callbackRun{Playbook: []string{book}}, nil)
+		failed := j.Callbacks().Add(t.Context(), events.NewBus(), j.Config.String("DEFAULT_STDOUT_CALLBACK"), &CallbackRun{Playbook: []string{book}}, nil)
 		if failed != nil {
 			errs.WriteString(usererr.Verbose(failed))
 		}

@@ -5,8 +5,8 @@ import (
 	"volant/internal/manual"
 )
 
-// checkCommand is volant check.
-var checkCommand = &command{
+// CheckCommand is volant check.
+var CheckCommand = &Command{
 	Run: checkMain,
 	Page: manual.Page{
 		Summary: "say whether a project will run here",
@@ -14,7 +14,7 @@ var checkCommand = &command{
 			"Loads every playbook of a directory (or the playbooks named) with its roles and includes, without connecting to anything, and reports what would keep it from running: files that do not load, names that stand for nothing, missing roles and collections, Python plugins of kinds that Volant does not load, conditions that are no booleans, and, per module, how it will run: by native code, by Python, or on the controller.",
 			"The inventory is not needed. What depends on values known at run time only is not judged.",
 		},
-		Environment: configEnvironment, Files: configFiles,
+		Environment: ConfigEnvironment, Files: ConfigFiles,
 		Exit: []manual.Item{
 			{Term: "0", Text: "Everything will run, warnings aside."},
 			{Term: "2", Text: "The command line is wrong."},

@@ -32,7 +32,7 @@ func TestCheck(t *testing.T) {
 	t.Setenv("HOME", dir)
 
 	out, code := called(t, "check", "--json", dir)
-	var r checkReport
+	var r Report
 	if err := json.Unmarshal([]byte(out), &r); err != nil {
 		t.Fatalf("%v in %s", err, out)
 	}
@@ -87,7 +87,7 @@ func TestUnjudged(t *testing.T) {
 	}
 	t.Setenv("HOME", dir)
 	out, _ := called(t, "check", "--json", dir)
-	var r checkReport
+	var r Report
 	if err := json.Unmarshal([]byte(out), &r); err != nil {
 		t.Fatalf("%v in %s", err, out)
 	}

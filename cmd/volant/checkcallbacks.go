@@ -26,15 +26,15 @@ func (s *sharedText) Write(p []byte) (int, error) {
 
 // callbacksLoad warns of callbacks that the configuration names and that cannot be loaded.
 // None is called.
-func (c *checker) callbacksLoad(ctx context.Context, loader *callbackLoader) error {
+func (c *checker) callbacksLoad(ctx context.Context, loader *Loader) error {
 	var text sharedText
 	shown := c.Display
 	c.Display = events.NewDisplay(&text, &text, nil)
 	defer func() { c.Display = shown }()
 	stdout := c.Config.String("DEFAULT_STDOUT_CALLBACK")
-	python, _ := loader.inPython(stdout, &callbackRun{Playbook: c.report.Playbooks})
+	python, _ := loader.InPython(stdout, &CallbackRun{Playbook: c.report.Playbooks})
 	if python.Stdout == "" {
-		if _, err := loader.screen(stdout, nil); err != nil {
+		if _, err := loader.Screen(stdout, nil); err != nil {
 			c.Display.Warning(err)
 		}
 	}

@@ -35,9 +35,9 @@ func TestCheckCallbacks(t *testing.T) {
 		{enabled: "good", stdout: "lost", want: "Could not load 'lost' callback plugin."},
 	} {
 		var out bytes.Buffer
-		p := &process{
-			app: newApp(), name: "volant check", command: "check", stdout: &out, stderr: &out, dir: dir, home: dir,
-			getenv: func(name string) (string, bool) {
+		p := &Process{
+			App: newApp(), Name: "volant check", Command: "check", Stdout: &out, Stderr: &out, Dir: dir, Home: dir,
+			Getenv: func(name string) (string, bool) {
 				switch name {
 				case "ANSIBLE_CALLBACKS_ENABLED":
 					return tt.enabled, true
@@ -47,7 +47,7 @@ func TestCheckCallbacks(t *testing.T) {
 				return os.LookupEnv(name)
 			},
 		}
-		code := p.code(t.Context(), checkCommand.Run(t.Context(), p, []string{dir}))
+		code := p.Finish(t.Context(), CheckCommand.Run(t.Context(), p, []string{dir}))
 		if got := out.String(); code != 0 || !strings.Contains(got, tt.want) || tt.not != "" && strings.Contains(got, tt.not) {
 			t.Errorf("%+v: %d\n%s", tt, code, got)
 		}

@@ -24,42 +24,42 @@ import (
 	"volant/internal/py/value"
 )
 
-// checkReport is what check found; --json prints it so.
-type checkReport struct {
-	Playbooks  []string      `json:"playbooks"`
-	Problems   []checkFault  `json:"problems"` // the project cannot run with them
-	Warnings   []checkFault  `json:"warnings"`
-	Unjudged   []checkFault  `json:"unjudged"`   // tasks of which check mode cannot say what they would do
-	Unfollowed []checkFault  `json:"unfollowed"` // includes whose tasks are neither checked nor counted
-	Modules    []checkModule `json:"modules"`
-	OK         bool          `json:"ok"`
+// Report is what check found; --json prints it so.
+type Report struct {
+	Playbooks  []string `json:"playbooks"`
+	Problems   []Fault  `json:"problems"` // the project cannot run with them
+	Warnings   []Fault  `json:"warnings"`
+	Unjudged   []Fault  `json:"unjudged"`   // tasks of which check mode cannot say what they would do
+	Unfollowed []Fault  `json:"unfollowed"` // includes whose tasks are neither checked nor counted
+	Modules    []Module `json:"modules"`
+	OK         bool     `json:"ok"`
 }
 
-// checkFault is one finding with its place.
-type checkFault struct {
+// Fault is one finding with its place.
+type Fault struct {
 	Text   string `json:"text"`
 	File   string `json:"file,omitempty"`
 	Line   int    `json:"line,omitempty"`
 	Column int    `json:"column,omitempty"`
 }
 
-// checkModule is a module or action that tasks use, and how it runs.
-type checkModule struct {
+// Module is a module or action that tasks use, and how it runs.
+type Module struct {
 	Name  string `json:"name"`
 	Path  string `json:"path"` // native, python, host (which module depends on it), controller or nothing
 	Tasks int    `json:"tasks"`
 }
 
-// checkInput says what to check.
-type checkInput struct {
+// Input says what to check.
+type Input struct {
 	Dir                   string   // file names are shown relative to it
 	Paths                 []string // absolute, of playbooks and of directories of projects or roles
 	ExtraVars, ModulePath []string
 }
 
-// checkProject checks the project of a loader, which must have loaded its vault secrets.
-func checkProject(ctx context.Context, loader *callbackLoader, in checkInput) (*checkReport, error) {
-	c := &checker{report: checkReport{Playbooks: []string{}, Problems: []checkFault{}, Warnings: []checkFault{}, Unjudged: []checkFault{}, Unfollowed: []checkFault{}, Modules: []checkModule{}}, Project: loader.Project, dir: in.Dir, seen: map[string]bool{}, tasks: map[string]*checkModule{}}
+// CheckProject checks the project of a loader, which must have loaded its vault secrets.
+func CheckProject(ctx context.Context, loader *Loader, in Input) (*Report, error) {
+	c := &checker{report: Report{Playbooks: []string{}, Problems: []Fault{}, Warnings: []Fault{}, Unjudged: []Fault{}, Unfollowed: []Fault{}, Modules: []Module{}}, Project: loader.Project, dir: in.Dir, seen: map[string]bool{}, tasks: map[string]*Module{}}
 	if err := c.prepare(ctx, in); err != nil {
 		return nil, err
 	}
@@ -94,17 +94,17 @@ type checker struct {
 	support *watching
 	mode    compile.CheckMode
 	plays   []*playbook.Play
-	report  checkReport
+	report  Report
 	inert   inertVariables
 	seen    map[string]bool
-	tasks   map[string]*checkModule
+	tasks   map[string]*Module
 
 	vaultHint string // how to supply a vault password, for a command without the vault options
 }
 
 // prepare makes what playbooks are loaded with. The inventory is not used: each play is
 // checked as if it had hosts.
-func (c *checker) prepare(ctx context.Context, in checkInput) error {
+func (c *checker) prepare(ctx context.Context, in Input) error {
 	if err := c.Variables(in.ExtraVars); err != nil {
 		return err
 	}
@@ -358,15 +358,15 @@ func (c *checker) problem(err error, pos value.Pos) {
 	}
 }
 
-func (c *checker) fault(text string, pos value.Pos) checkFault {
-	f := checkFault{Text: strings.Join(strings.Fields(text), " ")}
+func (c *checker) fault(text string, pos value.Pos) Fault {
+	f := Fault{Text: strings.Join(strings.Fields(text), " ")}
 	if !pos.IsZero() {
 		f.File, f.Line, f.Column = c.short(pos.File), pos.Line, pos.Column
 	}
 	return f
 }
 
-func (c *checker) twice(f checkFault) bool {
+func (c *checker) twice(f Fault) bool {
 	key := fmt.Sprint(f)
 	seen := c.seen[key]
 	c.seen[key] = true
@@ -394,15 +394,15 @@ func (c *checker) short(path string) string {
 }
 
 // finish sorts the report and sets its verdict.
-func (c *checker) finish() *checkReport {
+func (c *checker) finish() *Report {
 	r := &c.report
 	for _, m := range c.tasks {
 		r.Modules = append(r.Modules, *m)
 	}
-	slices.SortFunc(r.Modules, func(a, b checkModule) int {
+	slices.SortFunc(r.Modules, func(a, b Module) int {
 		return cmp.Or(cmp.Compare(a.Path, b.Path), cmp.Compare(a.Name, b.Name))
 	})
-	place := func(a, b checkFault) int {
+	place := func(a, b Fault) int {
 		return cmp.Or(cmp.Compare(a.File, b.File), cmp.Compare(a.Line, b.Line), cmp.Compare(a.Column, b.Column))
 	}
 	slices.SortStableFunc(r.Problems, place)

@@ -141,7 +141,7 @@ func (w *watching) Step(t *playbook.Task, kw playbook.Keywords) {
 	}
 	if name != "" {
 		if w.c.tasks[name] == nil {
-			w.c.tasks[name] = &checkModule{Name: name, Path: w.path(t, name)}
+			w.c.tasks[name] = &Module{Name: name, Path: w.path(t, name)}
 		}
 		w.c.tasks[name].Tasks++
 	}

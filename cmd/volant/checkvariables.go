@@ -26,7 +26,7 @@ func (w *inertVariables) in(d *value.Dict) {
 	w.looked[d] = true
 	for k, v := range d.All() {
 		name, _ := value.Text(k)
-		if text := config.VariableWarning(name, v); text != "" && !w.c.twice(checkFault{Text: name}) {
+		if text := config.VariableWarning(name, v); text != "" && !w.c.twice(Fault{Text: name}) {
 			w.c.warn(text, d.KeyPos(name))
 		}
 	}

@@ -14,17 +14,17 @@ import (
 // patience is how long a command that was interrupted may take to end.
 const patience = time.Minute
 
-// child runs this program again, as the command of ansible-core called name, and returns its
+// RunChild runs this program again, as the command of ansible-core called name, and returns its
 // exit code.
-func (p *project) child(ctx context.Context, dir string, out, errs io.Writer, name string, args []string, env ...string) (int, error) {
+func (p *Session) RunChild(ctx context.Context, dir string, out, errs io.Writer, name string, args []string, env ...string) (int, error) {
 	if p.ownName() {
-		name, args = "volant", append([]string{aliases[name]}, args...)
+		name, args = "volant", append([]string{Aliases[name]}, args...)
 	}
 	cmd := exec.CommandContext(ctx, p.Program)
 	cmd.Args = append([]string{name}, args...)
 	cmd.Dir, cmd.Env = dir, append(os.Environ(), env...)
-	if p.stdin != nil {
-		cmd.Stdin = p.stdin
+	if p.Stdin != nil {
+		cmd.Stdin = p.Stdin
 	}
 	cmd.Stdout, cmd.Stderr = out, errs
 	cmd.Cancel = func() error { return cmd.Process.Signal(os.Interrupt) }

@@ -8,17 +8,17 @@ import (
 	"volant/internal/py/argparse"
 )
 
-// app is the program that commands are a part of.
-type app struct {
-	Commands map[string]*command // by name
+// App is the program that commands are a part of.
+type App struct {
+	Commands map[string]*Command // by name
 	Release  string
 	Agents   func() bootstrap.Binaries // the programs for hosts
 	Chdir    func(dir string) error    // changes the directory of the process
 }
 
-// command is a subcommand of volant.
-type command struct {
-	Run    func(ctx context.Context, p *process, args []string) error
+// Command is a subcommand of volant.
+type Command struct {
+	Run    func(ctx context.Context, p *Process, args []string) error
 	Hidden bool // only programs call it, so it has no page
 	Page   manual.Page
 	// Common lists the options that --help shows, the most used first. The key is an action of
@@ -31,8 +31,8 @@ type command struct {
 	Deprecated map[string]string
 }
 
-// aliases are the names of ansible-core's commands.
-var aliases = map[string]string{
+// Aliases are the names of ansible-core's commands.
+var Aliases = map[string]string{
 	"ansible-playbook": "playbook", "ansible": "adhoc", "ansible-inventory": "inventory",
 	"ansible-vault": "vault", "ansible-config": "config", "ansible-doc": "doc", "ansible-pull": "pull", "ansible-console": "console",
 }

@@ -30,16 +30,16 @@ type refused struct {
 func says(t *testing.T, command string, columns int, args ...string) (string, int) {
 	t.Helper()
 	name := ""
-	for alias, sub := range aliases {
+	for alias, sub := range Aliases {
 		if sub == command {
 			name = alias
 		}
 	}
 	var errs bytes.Buffer
 	dir := t.TempDir()
-	p := &process{
-		app: newApp(), name: name, command: command, stdout: &bytes.Buffer{}, stderr: &errs, dir: dir, home: dir,
-		getenv: func(n string) (string, bool) {
+	p := &Process{
+		App: newApp(), Name: name, Command: command, Stdout: &bytes.Buffer{}, Stderr: &errs, Dir: dir, Home: dir,
+		Getenv: func(n string) (string, bool) {
 			switch n {
 			case "COLUMNS":
 				return strconv.Itoa(columns), true
@@ -49,7 +49,7 @@ func says(t *testing.T, command string, columns int, args ...string) (string, in
 			return "", false
 		},
 	}
-	code := p.code(context.Background(), commands[command].Run(context.Background(), p, args))
+	code := p.Finish(context.Background(), commands[command].Run(context.Background(), p, args))
 	return errs.String(), code
 }
 
@@ -89,7 +89,7 @@ func TestUsages(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		got, _ := says(t, aliases[words[0]], columns, append(words[1:len(words)-1], "--verbose=1")...)
+		got, _ := says(t, Aliases[words[0]], columns, append(words[1:len(words)-1], "--verbose=1")...)
 		i := strings.LastIndex(strings.TrimSuffix(got, "\n"), "\n") + 1
 		if got[:i] != string(f.Data) {
 			t.Errorf("%s:\n%s\nwant\n%s", f.Name, got, f.Data)

@@ -12,16 +12,16 @@ import (
 )
 
 // completionMain writes a completion script.
-func completionMain(_ context.Context, p *process, args []string) error {
+func completionMain(_ context.Context, p *Process, args []string) error {
 	var opt struct {
 		Shell string `arg:"" enum:"bash,zsh,fish" help:"bash, zsh or fish."`
 	}
-	if err := parse(p, &opt, "Write completions for a shell.", args); err != nil {
+	if err := Parse(p, &opt, "Write completions for a shell.", args); err != nil {
 		return err
 	}
 	var list []*manual.Command
-	for _, n := range names(p.app.Commands) {
-		c, err := commandPage(p, strings.TrimPrefix(n, "volant "), n)
+	for _, n := range CommandNames(p.App.Commands) {
+		c, err := CommandPage(p, strings.TrimPrefix(n, "volant "), n)
 		if err != nil {
 			return err
 		}
@@ -29,15 +29,15 @@ func completionMain(_ context.Context, p *process, args []string) error {
 	}
 	switch opt.Shell {
 	case "fish":
-		fishCompletion(p.stdout, list)
+		fishCompletion(p.Stdout, list)
 	case "zsh":
-		fmt.Fprint(p.stdout, "#compdef volant "+strings.Join(slices.Sorted(maps.Keys(aliases)), " ")+"\n"+
+		fmt.Fprint(p.Stdout, "#compdef volant "+strings.Join(slices.Sorted(maps.Keys(Aliases)), " ")+"\n"+
 			"autoload -U +X bashcompinit && bashcompinit\n")
-		bashCompletion(p.stdout, list)
+		bashCompletion(p.Stdout, list)
 		// Where zsh loads this by itself, it does so because somebody waits for an answer.
-		fmt.Fprint(p.stdout, "if [ -n \"$CURRENT\" ]; then _bash_complete -o filenames -F _volant; fi\n")
+		fmt.Fprint(p.Stdout, "if [ -n \"$CURRENT\" ]; then _bash_complete -o filenames -F _volant; fi\n")
 	default:
-		bashCompletion(p.stdout, list)
+		bashCompletion(p.Stdout, list)
 	}
 	return nil
 }
@@ -111,8 +111,8 @@ func bashCompletion(w io.Writer, list []*manual.Command) {
 	[ "$cur" = "=" ] && cur=""
 	case $command in
 `)
-	for _, alias := range slices.Sorted(maps.Keys(aliases)) {
-		fmt.Fprintf(w, "	%s) command=%s ;;\n", alias, aliases[alias])
+	for _, alias := range slices.Sorted(maps.Keys(Aliases)) {
+		fmt.Fprintf(w, "	%s) command=%s ;;\n", alias, Aliases[alias])
 	}
 	var all []string
 	for _, c := range list {
@@ -161,7 +161,7 @@ func bashCompletion(w io.Writer, list []*manual.Command) {
 	esac
 }
 complete -o filenames -F _volant volant %s
-`, strings.Join(slices.Sorted(maps.Keys(aliases)), " "))
+`, strings.Join(slices.Sorted(maps.Keys(Aliases)), " "))
 }
 
 // fishHosts is as bashHosts.
@@ -201,8 +201,8 @@ func fishCompletion(w io.Writer, list []*manual.Command) {
 			fmt.Fprintf(w, "complete %s -f -a %s -d %s\n", where, short, quote(ch.Summary))
 			fishOptions(w, "-c volant -n "+quote("__fish_seen_subcommand_from "+name+"; and __fish_seen_subcommand_from "+short), ch, quote)
 		}
-		for _, alias := range slices.Sorted(maps.Keys(aliases)) {
-			if aliases[alias] == name {
+		for _, alias := range slices.Sorted(maps.Keys(Aliases)) {
+			if Aliases[alias] == name {
 				fishOptions(w, "-c "+alias, c, quote)
 				if takesHosts(c) {
 					fmt.Fprintf(w, "complete -c %s -f -a '(__volant_hosts)'\n", alias)

@@ -22,14 +22,14 @@ import (
 )
 
 type configCommon struct {
-	verbosityOptions
+	VerbosityOptions
 	Config string   `short:"c" help:"Configuration file; the first one found otherwise."`
 	Type   string   `short:"t" default:"base" help:"Which settings: base, all, or a kind of plugin."`
 	Args   []string `arg:"" optional:"" help:"Plugins, with --type."`
 }
 
 // configMain shows and checks the configuration.
-func configMain(ctx context.Context, p *process, args []string) error {
+func configMain(ctx context.Context, p *Process, args []string) error {
 	var opt struct {
 		List struct {
 			configCommon
@@ -53,10 +53,10 @@ func configMain(ctx context.Context, p *process, args []string) error {
 			Format string `short:"f" enum:"ini,env" default:"ini" help:"What to check: ini or env."`
 		} `cmd:"" help:"Check the configuration file or the environment."`
 	}
-	if err := parse(p, &opt, "View the configuration.", args); err != nil {
+	if err := Parse(p, &opt, "View the configuration.", args); err != nil {
 		return err
 	}
-	action := p.action
+	action := p.Action
 	common := map[string]*configCommon{
 		"list": &opt.List.configCommon, "dump": &opt.Dump.configCommon,
 		"view": &opt.View.configCommon, "init": &opt.Init.configCommon, "validate": &opt.Validate.configCommon,
@@ -66,13 +66,13 @@ func configMain(ctx context.Context, p *process, args []string) error {
 			return err
 		}
 	}
-	j, err := configure(p, common.Verbose)
+	j, err := Configure(p, common.Verbose)
 	if err != nil {
 		return err
 	}
-	j.greet()
+	j.Greet()
 	c, d := j.Config, j.Display
-	lib, err := docLibrary(j)
+	lib, err := Library(j)
 	if err != nil {
 		d.Note("Without the descriptions of ansible-core: %s", err) // the settings can be shown without them
 	}
@@ -89,13 +89,13 @@ func configMain(ctx context.Context, p *process, args []string) error {
 		if err != nil {
 			return err
 		}
-		return p.page(ctx, c, d, text)
+		return p.Page(ctx, c, d, text)
 	case "init":
 		defs, err := r.definitions()
 		if err != nil {
 			return err
 		}
-		return p.page(ctx, c, d, defs.init(opt.Init.Format, opt.Init.Disabled, c.String("ANSIBLE_HOME")))
+		return p.Page(ctx, c, d, defs.init(opt.Init.Format, opt.Init.Disabled, c.String("ANSIBLE_HOME")))
 	case "validate":
 		return r.validate(p, d, opt.Validate.Format)
 	}
@@ -103,19 +103,19 @@ func configMain(ctx context.Context, p *process, args []string) error {
 	if err != nil {
 		return err
 	}
-	return p.page(ctx, c, d, text)
+	return p.Page(ctx, c, d, text)
 }
 
 // useConfig makes file the configuration file, as ANSIBLE_CONFIG does.
-func useConfig(p *process, file string) error {
+func useConfig(p *Process, file string) error {
 	if !filepath.IsAbs(file) {
-		file = filepath.Join(p.dir, file)
+		file = filepath.Join(p.Dir, file)
 	}
 	if unix.Access(file, unix.R_OK) != nil {
-		return optionsError("The provided configuration file is missing or not accessible: %s", file)
+		return OptionsError("The provided configuration file is missing or not accessible: %s", file)
 	}
-	getenv := p.getenv
-	p.getenv = func(name string) (string, bool) {
+	getenv := p.Getenv
+	p.Getenv = func(name string) (string, bool) {
 		if name == "ANSIBLE_CONFIG" {
 			return file, true
 		}
@@ -261,7 +261,7 @@ func niceName(name string) string {
 	return name
 }
 
-func (r configReport) dump(format string, changed bool, p *process) (string, error) {
+func (r configReport) dump(format string, changed bool, p *Process) (string, error) {
 	var lines []string
 	list := &value.List{}
 	if r.base() {
@@ -325,7 +325,7 @@ func (r configReport) dump(format string, changed bool, p *process) (string, err
 	}
 	switch format {
 	case "json":
-		return indentedJSON(list, jsonStyle{ascii: true}), nil
+		return Indented(list, Style{ASCII: true}), nil
 	case "yaml":
 		return yaml.Dump(list, dumpStyle())
 	}
@@ -340,15 +340,15 @@ func dumpStyle() yaml.Style {
 	return s
 }
 
-func (r configReport) view(ctx context.Context, p *process, d *events.Display) error {
+func (r configReport) view(ctx context.Context, p *Process, d *events.Display) error {
 	if r.c.File == "" {
-		return &exit{code: run.CodeError, err: usererr.New(usererr.Generic, value.Pos{}, "Invalid or no config file was supplied")}
+		return &Exit{Code: run.CodeError, Err: usererr.New(usererr.Generic, value.Pos{}, "Invalid or no config file was supplied")}
 	}
 	data, err := os.ReadFile(r.c.File)
 	if err != nil {
 		return usererr.New(usererr.Generic, value.Pos{}, "Failed to open config file: %s", err)
 	}
-	return p.page(ctx, r.c, d, string(data))
+	return p.Page(ctx, r.c, d, string(data))
 }
 
 // describe is a setting as `volant config list` shows it.
@@ -397,7 +397,7 @@ func describe(s config.Setting) *value.Dict {
 }
 
 // validate reports unknown settings in the configuration file and the environment.
-func (r configReport) validate(p *process, d *events.Display, format string) error {
+func (r configReport) validate(p *Process, d *events.Display, format string) error {
 	keys, env := map[string]map[string]bool{}, map[string]bool{}
 	know := func(s config.Setting) {
 		for _, e := range s.Ini {
@@ -464,7 +464,7 @@ func (r configReport) validate(p *process, d *events.Display, format string) err
 		}
 	}
 	if found {
-		return &exit{code: run.CodeError}
+		return &Exit{Code: run.CodeError}
 	}
 	d.Print("All configurations seem valid!", "")
 	return nil

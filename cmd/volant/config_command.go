@@ -8,16 +8,16 @@ import (
 	"volant/internal/py/argparse"
 )
 
-// configCommand is volant config.
-var configCommand = &command{
+// ConfigCommand is volant config.
+var ConfigCommand = &Command{
 	Run: configMain,
 	Page: manual.Page{
 		Summary: "show the configuration, as ansible-config does",
 		Text: []string{
 			"dump shows every setting with its value and where it came from; validate finds entries of the file or variables of the environment that no setting has.",
 		},
-		Environment: append([]manual.Item{{Term: "PAGER", Text: "What long output is shown with on a terminal."}}, configEnvironment...),
-		Files:       configFiles, Exit: plainExit,
+		Environment: append([]manual.Item{{Term: "PAGER", Text: "What long output is shown with on a terminal."}}, ConfigEnvironment...),
+		Files:       ConfigFiles, Exit: PlainExit,
 		Examples: []manual.Item{
 			{Term: "volant config dump --only-changed", Text: "what this project sets"},
 			{Term: "volant config dump --type become sudo", Text: "the options of one plugin"},
@@ -28,7 +28,7 @@ var configCommand = &command{
 		"": {"--help"},
 	},
 	Grammar: &argparse.Parser{
-		Options: baseOptions, CommandName: "action",
+		Options: BaseOptions, CommandName: "action",
 		Commands: []*argparse.Parser{
 			configGrammar("list", format("json", "yaml")),
 			configGrammar("dump", argparse.Option{Names: []string{"--only-changed", "--changed-only"}, Kind: argparse.Flag}, format("json", "yaml", "display")),
@@ -52,7 +52,7 @@ func configGrammar(name string, more ...argparse.Option) *argparse.Parser {
 	return &argparse.Parser{
 		Prog: name, Arguments: []argparse.Argument{{Name: "args", Nargs: '*'}},
 		Options: slices.Concat([]argparse.Option{
-			helpOption, verbosityOption,
+			HelpOption, VerbosityOption,
 			{Names: []string{"-c", "--config"}, Metavar: "CONFIG_FILE"},
 			{Names: []string{"-t", "--type"}, Choices: configTypes},
 		}, more),

@@ -36,11 +36,11 @@ func TestConfigBesideTheReference(t *testing.T) {
 			args := strings.Fields(line)
 			want, refErr, refCode := reference(t, python, "ansible-config", dir, env, args)
 			var out, errs bytes.Buffer
-			p := &process{
-				app: newApp(), name: "ansible-config", command: "config", stdout: &out, stderr: &errs, dir: dir, home: dir,
-				getenv: func(n string) (string, bool) { v, ok := env[n]; return v, ok },
+			p := &Process{
+				App: newApp(), Name: "ansible-config", Command: "config", Stdout: &out, Stderr: &errs, Dir: dir, Home: dir,
+				Getenv: func(n string) (string, bool) { v, ok := env[n]; return v, ok },
 			}
-			code := p.code(context.Background(), configCommand.Run(context.Background(), p, args))
+			code := p.Finish(context.Background(), ConfigCommand.Run(context.Background(), p, args))
 			if code != refCode || errs.String() != refErr {
 				t.Errorf("%d %q\nwant %d %q", code, errs.String(), refCode, refErr)
 			}

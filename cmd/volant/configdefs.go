@@ -198,7 +198,7 @@ func (d *definitions) data(kind string) *value.Dict {
 // list is the output of config list.
 func (d *definitions) list(kind, format string) (string, error) {
 	if format == "json" {
-		return indentedJSON(d.data(kind), jsonStyle{ascii: true}), nil
+		return Indented(d.data(kind), Style{ASCII: true}), nil
 	}
 	return yaml.Dump(d.data(kind), dumpStyle())
 }

@@ -15,12 +15,12 @@ import (
 
 // consoleOptions are those of ansible-console.
 type consoleOptions struct {
-	verbosityOptions
-	inventoryOptions
-	runOptions
-	vaultOptions   `group:"Vault options"`
-	connectOptions `group:"Connection options"`
-	becomeOptions  `group:"Privilege escalation options"`
+	VerbosityOptions
+	InventoryOptions
+	RunOptions
+	VaultOptions   `group:"Vault options"`
+	ConnectOptions `group:"Connection options"`
+	BecomeOptions  `group:"Privilege escalation options"`
 
 	PlaybookDir string `help:"Directory that stands for the playbook's."`
 	TaskTimeout int    `help:"Seconds a task may take."`
@@ -38,27 +38,27 @@ type console struct {
 }
 
 // consoleMain reads commands and runs them until there are no more.
-func consoleMain(ctx context.Context, p *process, args []string) error {
+func consoleMain(ctx context.Context, p *Process, args []string) error {
 	var opt consoleOptions
-	if err := parse(p, &opt, "Run one task after another.", args); err != nil {
+	if err := Parse(p, &opt, "Run one task after another.", args); err != nil {
 		return err
 	}
 	t := &tracker{}
-	p.observer = t
+	p.Observer = t
 	j, err := t.runner(p, opt.Verbose)
 	if err != nil {
 		return err
 	}
-	if err := j.forksGiven(opt.runOptions); err != nil {
+	if err := j.forksGiven(opt.RunOptions); err != nil {
 		return err
 	}
-	j.greet()
+	j.Greet()
 	c := &console{runner: j, tracker: t, task: adhocOptions{
-		verbosityOptions: opt.verbosityOptions, inventoryOptions: opt.inventoryOptions, runOptions: opt.runOptions, vaultOptions: opt.vaultOptions,
-		connectOptions: opt.connectOptions, becomeOptions: opt.becomeOptions, PlaybookDir: opt.PlaybookDir, TaskTimeout: opt.TaskTimeout, Pattern: cmp.Or(opt.Pattern, "all"),
+		VerbosityOptions: opt.VerbosityOptions, InventoryOptions: opt.InventoryOptions, RunOptions: opt.RunOptions, VaultOptions: opt.VaultOptions,
+		ConnectOptions: opt.ConnectOptions, BecomeOptions: opt.BecomeOptions, PlaybookDir: opt.PlaybookDir, TaskTimeout: opt.TaskTimeout, Pattern: cmp.Or(opt.Pattern, "all"),
 	}}
-	p.command = "adhoc" // as which each task is on record
-	t.recording = secretsOnly(j.Project)
+	p.Command = "adhoc" // as which each task is on record
+	t.recording = SecretsOnly(j.Project)
 	if err := c.prepare(ctx); err != nil {
 		return err
 	}
@@ -72,14 +72,14 @@ func consoleMain(ctx context.Context, p *process, args []string) error {
 
 // prepare asks for passwords and reads the inventory, once for all tasks.
 func (c *console) prepare(ctx context.Context) error {
-	c.request.Login = login(c.task.connectOptions, c.task.becomeOptions)
-	if err := c.askPasswords(ctx, &c.request.Login, c.task.connectOptions, c.task.becomeOptions); err != nil {
+	c.request.Login = Login(c.task.ConnectOptions, c.task.BecomeOptions)
+	if err := c.AskPasswords(ctx, &c.request.Login, c.task.ConnectOptions, c.task.BecomeOptions); err != nil {
 		return err
 	}
-	if err := c.secrets(ctx, c.task.vaultOptions); err != nil {
+	if err := c.LoadSecrets(ctx, c.task.VaultOptions); err != nil {
 		return err
 	}
-	if err := c.Gather(ctx, c.task.ExtraVars, c.task.Inventory, c.playbookDir(c.task.PlaybookDir), c.task.FlushCache); err != nil {
+	if err := c.Gather(ctx, c.task.ExtraVars, c.task.Inventory, c.PlaybookDir(c.task.PlaybookDir), c.task.FlushCache); err != nil {
 		return err
 	}
 	return c.Limit(c.task.Limit, c.task.Pattern)
@@ -88,14 +88,14 @@ func (c *console) prepare(ctx context.Context) error {
 // loop runs what is typed, or what standard input holds.
 func (c *console) loop(ctx context.Context) error {
 	in := newConsoleInput(c)
-	fmt.Fprint(c.direct(), "Welcome to the ansible console. Type help or ? to list commands.\n\n")
+	fmt.Fprint(c.Direct(), "Welcome to the ansible console. Type help or ? to list commands.\n\n")
 	for ctx.Err() == nil {
 		line, err := in.line(ctx, c.prompt())
 		if err != nil || !c.command(ctx, strings.TrimSpace(line)) {
 			break
 		}
 	}
-	fmt.Fprint(c.direct(), "\nAnsible-console was exited.\n")
+	fmt.Fprint(c.Direct(), "\nAnsible-console was exited.\n")
 	return ctx.Err()
 }
 
@@ -148,7 +148,7 @@ func (c *console) command(ctx context.Context, line string) bool {
 
 // isModule reports whether a module or an action has the name.
 func (c *console) isModule(name string) bool {
-	dir := cmp.Or(c.playbookDir(c.task.PlaybookDir), c.dir)
+	dir := cmp.Or(c.PlaybookDir(c.task.PlaybookDir), c.Dir)
 	u, err := c.Modules(c.task.ModulePath, dir)
 	if err != nil {
 		return false
@@ -172,16 +172,16 @@ func (c *console) run(ctx context.Context, module, args string) {
 	opt.Module, opt.Args = module, args
 	c.request.Login.User, c.request.Login.Become, c.request.Login.BecomeUser, c.request.Login.BecomeMethod = opt.User, opt.Become, opt.BecomeUser, opt.BecomeMethod
 	r := c.request
-	opt.inventoryOptions.into(&r)
+	opt.InventoryOptions.Into(&r)
 	r.FlushCache = false // it was, at the start
-	opt.runOptions.into(&r)
-	c.recording = c.tracker.recording.another(c.environment(), c.process.command, []string{opt.Pattern, "-m", module, "-a", args})
-	c.recording.open(c.Project)
-	err := c.recording.report(c.Project, "")
+	opt.RunOptions.Into(&r)
+	c.recording = c.tracker.recording.Another(c.Environment(), c.Process.Command, []string{opt.Pattern, "-m", module, "-a", args})
+	c.recording.Open(c.Project)
+	err := c.recording.Report(c.Project, "")
 	if err == nil {
 		err = c.adhocRun(ctx, &opt, r)
 	}
-	(&tracker{recording: c.recording}).End(c.process, c.report(ctx, err), err)
+	(&tracker{recording: c.recording}).End(c.Process, c.ShowResult(ctx, err), err)
 }
 
 // consoleSettings are the commands that run nothing. Each returns what to say.

@@ -20,12 +20,12 @@ type consoleInput struct {
 }
 
 func newConsoleInput(c *console) *consoleInput {
-	in := &consoleInput{c: c, file: c.stdin}
-	if c.stdin != nil && isTerminal(c.stdin) && c.color {
+	in := &consoleInput{c: c, file: c.Stdin}
+	if c.Stdin != nil && IsTerminal(c.Stdin) && c.Color {
 		in.tty = term.NewTerminal(struct {
 			io.Reader
 			io.Writer
-		}{c.stdin, c.direct()}, "")
+		}{c.Stdin, c.Direct()}, "")
 		in.tty.AutoCompleteCallback = in.complete
 	}
 	return in
@@ -33,7 +33,7 @@ func newConsoleInput(c *console) *consoleInput {
 
 // line shows the prompt and reads a line.
 func (in *consoleInput) line(ctx context.Context, prompt string) (string, error) {
-	out := in.c.direct() // after all that was said before
+	out := in.c.Direct() // after all that was said before
 	if in.tty == nil {
 		if _, err := io.WriteString(out, prompt); err != nil {
 			return "", err
@@ -41,7 +41,7 @@ func (in *consoleInput) line(ctx context.Context, prompt string) (string, error)
 		if in.file == nil {
 			return "", io.EOF
 		}
-		return in.c.asking().line(ctx)
+		return in.c.Passwords().Line(ctx)
 	}
 	before, err := term.MakeRaw(int(in.file.Fd()))
 	if err != nil {
@@ -118,9 +118,9 @@ func (c *console) help(ctx context.Context, name string) {
 	case consoleHelp[name] != "":
 		c.Display.Print(consoleHelp[name], "")
 	default:
-		out := c.direct()
-		if _, err := c.child(ctx, c.dir, out, out, "ansible-doc", []string{"--snippet", "--", name}); err != nil {
-			c.show(err)
+		out := c.Direct()
+		if _, err := c.RunChild(ctx, c.Dir, out, out, "ansible-doc", []string{"--snippet", "--", name}); err != nil {
+			c.ShowError(err)
 		}
 	}
 }

@@ -34,8 +34,8 @@ const (
 	maxInputs  = 100_000
 )
 
-// inputs returns what tasks need to report their input, or nil if it cannot be recorded.
-func (c *recording) inputs(j *run.Project) *run.Inputs {
+// Inputs returns what tasks need to report their input, or nil if it cannot be recorded.
+func (c *Recording) Inputs(j *run.Project) *run.Inputs {
 	if c == nil || c.off {
 		return nil
 	}

@@ -22,7 +22,7 @@ func (c *commandLine) flag(name string, set bool) {
 	}
 }
 
-func (c *commandLine) shared(v verbosityOptions, i inventoryOptions, r runOptions, n connectOptions, b becomeOptions) {
+func (c *commandLine) shared(v VerbosityOptions, i InventoryOptions, r RunOptions, n ConnectOptions, b BecomeOptions) {
 	if v.Verbose > 0 {
 		*c = append(*c, "-"+strings.Repeat("v", v.Verbose))
 	}
@@ -50,7 +50,7 @@ func (c *commandLine) shared(v verbosityOptions, i inventoryOptions, r runOption
 // coreArgs is the command line for ansible-core, which gives callbacks its options.
 func (o *playbookOptions) coreArgs() []string {
 	c := commandLine{"ansible-playbook"}
-	c.shared(o.verbosityOptions, o.inventoryOptions, o.runOptions, o.connectOptions, o.becomeOptions)
+	c.shared(o.VerbosityOptions, o.InventoryOptions, o.RunOptions, o.ConnectOptions, o.BecomeOptions)
 	c.texts("tags", o.Tags...)
 	c.texts("skip-tags", o.SkipTags...)
 	c.flag("force-handlers", o.ForceHandlers)
@@ -61,7 +61,7 @@ func (o *playbookOptions) coreArgs() []string {
 
 func (o *adhocOptions) coreArgs() []string {
 	c := commandLine{"ansible"}
-	c.shared(o.verbosityOptions, o.inventoryOptions, o.runOptions, o.connectOptions, o.becomeOptions)
+	c.shared(o.VerbosityOptions, o.InventoryOptions, o.RunOptions, o.ConnectOptions, o.BecomeOptions)
 	c.texts("module-name", o.Module)
 	c.texts("args", o.Args)
 	c.texts("playbook-dir", o.PlaybookDir)

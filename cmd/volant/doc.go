@@ -19,7 +19,7 @@ import (
 
 // docOptions are those of ansible-doc.
 type docOptions struct {
-	verbosityOptions
+	VerbosityOptions
 	ModulePath     []string `short:"M" sep:"none" help:"Directories of modules, before the others."`
 	PlaybookDir    string   `help:"Directory that stands for the playbook's: its library, filter_plugins and so on are looked at, too."`
 	Type           string   `short:"t" default:"module" help:"Type of the plugin; also role and keyword."`
@@ -35,22 +35,22 @@ type docOptions struct {
 	Plugin         []string `arg:"" optional:"" help:"Modules or plugins."`
 }
 
-func docMain(ctx context.Context, p *process, args []string) error {
+func docMain(ctx context.Context, p *Process, args []string) error {
 	var opt docOptions
-	if err := parse(p, &opt, "Show documentation.", args); err != nil {
+	if err := Parse(p, &opt, "Show documentation.", args); err != nil {
 		return err
 	}
-	j, err := configure(p, opt.Verbose)
+	j, err := Configure(p, opt.Verbose)
 	if err != nil {
 		return err
 	}
-	j.greet()
-	lib, err := docLibrary(j, opt.ModulePath...)
+	j.Greet()
+	lib, err := Library(j, opt.ModulePath...)
 	switch {
 	case err != nil:
 		return err
 	case lib == nil:
-		return plainError("There is no ansible-core here, and so no documentation. `volant setup` installs one.")
+		return PlainError("There is no ansible-core here, and so no documentation. `volant setup` installs one.")
 	}
 	lib.Warn = func(text string) { j.Display.Note("%s", text) }
 	lib.Deprecated = func(collection, text, version, date string) {
@@ -64,13 +64,13 @@ func docMain(ctx context.Context, p *process, args []string) error {
 			lib.ModulePath = append(lib.ModulePath, j.Absolute(d))
 		}
 	}
-	d := &docReport{project: j, lib: lib, opt: &opt, look: docLook(j, lib.Union.Core().Version)}
+	d := &docReport{Session: j, lib: lib, opt: &opt, look: docLook(j, lib.Union.Core().Version)}
 	listing := opt.List || opt.ListFiles
 	switch {
 	case opt.MetadataDump:
 		return d.dump()
 	case !listing && len(opt.Plugin) == 0:
-		return optionsError("Missing name(s), incorrect options passed for detailed documentation.")
+		return OptionsError("Missing name(s), incorrect options passed for detailed documentation.")
 	case opt.Type == "keyword":
 		return d.keywords(ctx, listing)
 	case opt.Type == "role" && listing:
@@ -83,9 +83,9 @@ func docMain(ctx context.Context, p *process, args []string) error {
 	return d.show(ctx)
 }
 
-// docLibrary is where documentation is found; nil where there is no
+// Library is where documentation is found; nil where there is no
 // ansible-core at all.
-func docLibrary(p *project, modulePath ...string) (*plugindoc.Library, error) {
+func Library(p *Session, modulePath ...string) (*plugindoc.Library, error) {
 	u, err := p.Modules(modulePath)
 	if err != nil || u == nil {
 		return nil, err
@@ -109,14 +109,14 @@ func docLibrary(p *project, modulePath ...string) (*plugindoc.Library, error) {
 
 // docReport makes the outputs of the doc command.
 type docReport struct {
-	*project
+	*Session
 	lib  *plugindoc.Library
 	opt  *docOptions
 	look *plugindoc.Look
 }
 
 // docLook is how documentation looks here.
-func docLook(p *project, version string) *plugindoc.Look {
+func docLook(p *Session, version string) *plugindoc.Look {
 	return &plugindoc.Look{
 		NoColor: p.Config.Bool("ANSIBLE_NOCOLOR"), Columns: p.Display.Columns, Verbose: p.Display.Verbosity > 0,
 		Site: p.Config.String("DOCSITE_ROOT_URL"), Version: version,
@@ -135,12 +135,12 @@ func docLook(p *project, version string) *plugindoc.Look {
 var collectionPattern = lazyregexp.New(`^[A-Za-z_]\w*\.[A-Za-z_]\w*$`)
 
 // json shows a document for a program.
-func (d *docReport) json(v *value.Dict) { d.Display.Print(indentedJSON(v, jsonStyle{ascii: true}), "") }
+func (d *docReport) json(v *value.Dict) { d.Display.Print(Indented(v, Style{ASCII: true}), "") }
 
 func (d *docReport) list(ctx context.Context) error {
 	for _, name := range d.opt.Plugin {
 		if !collectionPattern.MatchString(name) {
-			return plainError("Invalid collection name (must be of the form namespace.collection): %s", name)
+			return PlainError("Invalid collection name (must be of the form namespace.collection): %s", name)
 		}
 		if !slices.Contains([]string{"ansible.builtin", "ansible.legacy"}, name) && d.lib.Union.CollectionDir(name) == "" {
 			return usererr.New(usererr.Generic, value.Pos{}, "Cannot use supplied collection '%s'.", name).
@@ -187,7 +187,7 @@ func (d *docReport) list(ctx context.Context) error {
 	if len(gone) > 0 {
 		lines = append(append(lines, "\nDEPRECATED:"), gone...)
 	}
-	return d.page(ctx, d.Config, d.Display, strings.Join(lines, "\n"))
+	return d.Page(ctx, d.Config, d.Display, strings.Join(lines, "\n"))
 }
 
 func (d *docReport) show(ctx context.Context) error {
@@ -200,14 +200,14 @@ func (d *docReport) show(ctx context.Context) error {
 			d.Display.Note("%s", err)
 			continue
 		case err != nil:
-			return plainError("%s %s Missing documentation (or could not parse documentation): %s", d.opt.Type, name, err)
+			return PlainError("%s %s Missing documentation (or could not parse documentation): %s", d.opt.Type, name, err)
 		}
 		switch {
 		case d.opt.JSON:
 			all.Set(name, doc.Data())
 			continue
 		case d.opt.Snippet && !slices.Contains(plugindoc.SnippetTypes, d.opt.Type):
-			return plainError("Snippets are only available for the following plugin types: %s", strings.Join(plugindoc.SnippetTypes, ", "))
+			return PlainError("Snippets are only available for the following plugin types: %s", strings.Join(plugindoc.SnippetTypes, ", "))
 		case d.opt.Snippet:
 			s, err := doc.Snippet(d.look, name)
 			if err != nil {
@@ -218,7 +218,7 @@ func (d *docReport) show(ctx context.Context) error {
 		default:
 			s, err := doc.Text(d.look)
 			if err != nil {
-				return plainError("Unable to retrieve documentation from '%s': %s", name, err)
+				return PlainError("Unable to retrieve documentation from '%s': %s", name, err)
 			}
 			text = append(text, s)
 		}
@@ -230,5 +230,5 @@ func (d *docReport) show(ctx context.Context) error {
 	if len(text) == 0 {
 		return nil
 	}
-	return d.page(ctx, d.Config, d.Display, strings.Join(text, ""))
+	return d.Page(ctx, d.Config, d.Display, strings.Join(text, ""))
 }

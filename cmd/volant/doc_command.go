@@ -6,15 +6,15 @@ import (
 	"volant/internal/py/argparse"
 )
 
-// docCommand is volant doc.
-var docCommand = &command{
+// DocCommand is volant doc.
+var DocCommand = &Command{
 	Run: docMain,
 	Page: manual.Page{
 		Summary: "show the documentation of modules and plugins, as ansible-doc does",
 		Text: []string{
 			"Reads the documentation of the installed ansible-core and collections and of library directories, with its fragments. A module beside the playbook (library/) is found with --playbook-dir.",
 		},
-		Environment: configEnvironment, Files: configFiles, Exit: plainExit,
+		Environment: ConfigEnvironment, Files: ConfigFiles, Exit: PlainExit,
 		Examples: []manual.Item{
 			{Term: "volant doc copy", Text: "a module"},
 			{Term: "volant doc -s lineinfile", Text: "a task to fill in"},
@@ -28,7 +28,7 @@ var docCommand = &command{
 		"": {"--list", "--snippet", "--type", "--json", "--playbook-dir"},
 	},
 	Grammar: &argparse.Parser{
-		Options: join(baseOptions, modulePathOption, basedirOption,
+		Options: JoinOptions(BaseOptions, ModulePathOption, BasedirOption,
 			[]argparse.Option{
 				{Names: []string{"-t", "--type"}, Choices: docTypes},
 				{Names: []string{"-j", "--json"}, Kind: argparse.Flag},

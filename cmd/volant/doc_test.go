@@ -20,11 +20,11 @@ func runDoc(t *testing.T, env map[string]string, args ...string) (string, int) {
 	t.Helper()
 	var errs bytes.Buffer
 	dir := t.TempDir()
-	p := &process{
-		app: newApp(), name: "volant doc", command: "doc", stdout: &bytes.Buffer{}, stderr: &errs, dir: dir, home: dir,
-		getenv: func(n string) (string, bool) { v, ok := env[n]; return v, ok },
+	p := &Process{
+		App: newApp(), Name: "volant doc", Command: "doc", Stdout: &bytes.Buffer{}, Stderr: &errs, Dir: dir, Home: dir,
+		Getenv: func(n string) (string, bool) { v, ok := env[n]; return v, ok },
 	}
-	code := p.code(context.Background(), docCommand.Run(context.Background(), p, args))
+	code := p.Finish(context.Background(), DocCommand.Run(context.Background(), p, args))
 	return errs.String(), code
 }
 
@@ -137,11 +137,11 @@ func TestDocBesideTheReference(t *testing.T) {
 			args := strings.Fields(line)
 			want, wantErr, wantCode := reference(t, python, "ansible-doc", dir, env, args)
 			var out, errs bytes.Buffer
-			p := &process{
-				app: newApp(), name: "ansible-doc", command: "doc", stdout: &out, stderr: &errs, dir: dir, home: dir,
-				getenv: func(n string) (string, bool) { v, ok := env[n]; return v, ok },
+			p := &Process{
+				App: newApp(), Name: "ansible-doc", Command: "doc", Stdout: &out, Stderr: &errs, Dir: dir, Home: dir,
+				Getenv: func(n string) (string, bool) { v, ok := env[n]; return v, ok },
 			}
-			code := p.code(context.Background(), docCommand.Run(context.Background(), p, args))
+			code := p.Finish(context.Background(), DocCommand.Run(context.Background(), p, args))
 			if code != wantCode || errs.String() != wantErr {
 				t.Errorf("%d %q\nwant %d %q", code, errs.String(), wantCode, wantErr)
 			}

@@ -88,7 +88,7 @@ func (d *docReport) roleDocs(names []string, fail bool) (*value.Dict, error) {
 func (d *docReport) listRoles(ctx context.Context) error {
 	for _, name := range d.opt.Plugin {
 		if !collectionPattern.MatchString(name) {
-			return plainError("Invalid collection name (must be of the form namespace.collection): %s", name)
+			return PlainError("Invalid collection name (must be of the form namespace.collection): %s", name)
 		}
 	}
 	roles, err := d.roleList(d.opt.Plugin, false)
@@ -125,7 +125,7 @@ func (d *docReport) listRoles(ctx context.Context) error {
 	if roles.Len() == 0 {
 		return nil
 	}
-	return d.page(ctx, d.Config, d.Display, strings.Join(lines, "\n"))
+	return d.Page(ctx, d.Config, d.Display, strings.Join(lines, "\n"))
 }
 
 // showRoles shows the roles that are named.
@@ -153,14 +153,14 @@ func (d *docReport) showRoles(ctx context.Context) error {
 	if len(text) == 0 {
 		return nil
 	}
-	return d.page(ctx, d.Config, d.Display, strings.Join(text, "\n"))
+	return d.Page(ctx, d.Config, d.Display, strings.Join(text, "\n"))
 }
 
 // keywords shows the keywords of playbooks: all of them, or those named.
 func (d *docReport) keywords(ctx context.Context, listing bool) error {
 	docs, err := d.keywordDocs(listing)
 	if err != nil {
-		return plainError("%s", err)
+		return PlainError("%s", err)
 	}
 	if d.opt.JSON {
 		d.json(docs)
@@ -169,7 +169,7 @@ func (d *docReport) keywords(ctx context.Context, listing bool) error {
 	if docs.Len() == 0 {
 		return nil
 	}
-	return d.page(ctx, d.Config, d.Display, plugindoc.KeywordText(d.look, docs))
+	return d.Page(ctx, d.Config, d.Display, plugindoc.KeywordText(d.look, docs))
 }
 
 func (d *docReport) keywordDocs(listing bool) (*value.Dict, error) {
@@ -202,7 +202,7 @@ func (d *docReport) dump() error {
 			case kind == "test" || kind == "filter":
 				d.Display.Note("%s %s %s: %s", kind, e.Name, missing, err)
 			default:
-				return plainError("%s %s %s: %s", kind, e.Name, missing, err)
+				return PlainError("%s %s %s: %s", kind, e.Name, missing, err)
 			}
 		}
 		all.Set(kind, docs)
@@ -222,7 +222,7 @@ func (d *docReport) dump() error {
 	all.Set("role", docs)
 	described, err := d.lib.Keywords()
 	if err != nil {
-		return plainError("%s", err)
+		return PlainError("%s", err)
 	}
 	names = nil
 	for name := range described.All() {
@@ -230,7 +230,7 @@ func (d *docReport) dump() error {
 	}
 	docs, _, err = d.lib.KeywordDocs(names)
 	if err != nil {
-		return plainError("%s", err)
+		return PlainError("%s", err)
 	}
 	all.Set("keyword", docs)
 	d.json(value.DictOf("all", all))

@@ -8,31 +8,31 @@ import (
 	"volant/internal/py/value"
 )
 
-// exit ends a command with a code, and a message on standard error if any.
-type exit struct {
-	code int
-	err  error
+// Exit ends a command with a code, and a message on standard error if any.
+type Exit struct {
+	Code int
+	Err  error
 }
 
 // Error is the message.
-func (e *exit) Error() string {
-	if e.err == nil {
+func (e *Exit) Error() string {
+	if e.Err == nil {
 		return ""
 	}
-	return e.err.Error()
+	return e.Err.Error()
 }
 
 // Unwrap returns the error behind it.
-func (e *exit) Unwrap() error { return e.err }
+func (e *Exit) Unwrap() error { return e.Err }
 
-func usageError(format string, args ...any) error {
-	return &exit{code: run.CodeUsage, err: fmt.Errorf(format, args...)}
+func UsageError(format string, args ...any) error {
+	return &Exit{Code: run.CodeUsage, Err: fmt.Errorf(format, args...)}
 }
 
-func optionsError(format string, args ...any) error {
+func OptionsError(format string, args ...any) error {
 	return usererr.New(usererr.Options, value.Pos{}, format, args...)
 }
 
-func plainError(format string, args ...any) error {
+func PlainError(format string, args ...any) error {
 	return usererr.New(usererr.Generic, value.Pos{}, format, args...)
 }

@@ -61,12 +61,12 @@ func TestFullDisk(t *testing.T) {
 				"ANSIBLE_CACHE_PLUGIN": "jsonfile", "ANSIBLE_CACHE_PLUGIN_CONNECTION": disk.Dir + "/facts",
 			}
 			var out bytes.Buffer
-			p := &process{
-				app: testApp(), name: "volant playbook", command: "playbook", stdout: &out, stderr: &out, dir: dir, home: dir,
-				getenv: func(n string) (string, bool) { v, ok := settings[n]; return v, ok },
+			p := &Process{
+				App: testApp(), Name: "volant playbook", Command: "playbook", Stdout: &out, Stderr: &out, Dir: dir, Home: dir,
+				Getenv: func(n string) (string, bool) { v, ok := settings[n]; return v, ok },
 			}
 			var opt playbookOptions
-			if err := parse(p, &opt, "", []string{"p.yml"}); err != nil {
+			if err := Parse(p, &opt, "", []string{"p.yml"}); err != nil {
 				t.Fatal(err)
 			}
 			j, err := new(tracker).runner(p, 0)
@@ -89,7 +89,7 @@ func TestFullDisk(t *testing.T) {
 			if b, err := os.ReadFile(disk.Dir + "/facts/s1_localhost"); err != nil || !bytes.Contains(b, []byte("kept")) {
 				t.Errorf("the facts that were kept before: %s, %v", b, err)
 			}
-			if run, err := findRun(j.project, "last"); err == nil {
+			if run, err := FindRun(j.Session, "last"); err == nil {
 				t.Errorf("%s could be resumed", run)
 			}
 			retry, err := os.ReadFile(filepath.Join(disk.Dir, "p.retry"))

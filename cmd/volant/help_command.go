@@ -11,16 +11,16 @@ var programPage = manual.Page{
 		"Volant runs the Ansible playbooks, roles and inventories people already have, unchanged. SSH installs an agent and renews its lease now and then; otherwise the controller talks to it over one QUIC connection, and the agent runs modules natively or in a warm Python.",
 		"A link named as one of ansible-core's commands, such as ansible-playbook, does as that command; volant shims writes these links.",
 	},
-	Environment: configEnvironment, Files: runFiles, Exit: runExit,
+	Environment: ConfigEnvironment, Files: RunFiles, Exit: RunExit,
 }
 
-// completionCommand is volant completion.
-var completionCommand = &command{
+// CompletionCommand is volant completion.
+var CompletionCommand = &Command{
 	Run: completionMain,
 	Page: manual.Page{
 		Summary: "write completions for a shell",
 		Text:    []string{"Writes a script that teaches bash, zsh or fish the commands and options of volant and of the links that volant shims writes."},
-		Exit:    plainExit[:3],
+		Exit:    PlainExit[:3],
 		Examples: []manual.Item{
 			{Term: `source <(volant completion bash)`, Text: "bash, for this session; in ~/.bashrc for all"},
 			{Term: `volant completion zsh > "${fpath[1]}/_volant"`, Text: "zsh"},
@@ -29,5 +29,5 @@ var completionCommand = &command{
 	},
 }
 
-// manualCommand is volant manual, which installers call.
-var manualCommand = &command{Run: manualMain, Hidden: true}
+// ManualCommand is volant manual, which installers call.
+var ManualCommand = &Command{Run: manualMain, Hidden: true}

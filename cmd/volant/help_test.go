@@ -12,7 +12,7 @@ func TestHelpFitsAScreen(t *testing.T) {
 	if n := strings.Count(short, "\n"); n > 40 {
 		t.Errorf("volant --help has %d lines", n)
 	}
-	for _, name := range names(commands) {
+	for _, name := range CommandNames(commands) {
 		args := strings.Fields(strings.TrimPrefix(name, "volant "))
 		if !strings.Contains(short, "\n  "+args[0]+" ") {
 			t.Errorf("volant --help does not name %s", args[0])
@@ -30,7 +30,7 @@ func TestHelpFitsAScreen(t *testing.T) {
 
 // TestCommonOptions: what the short help is to show exists.
 func TestCommonOptions(t *testing.T) {
-	p := &process{app: newApp()}
+	p := &Process{App: newApp()}
 	common := map[string][]string{}
 	for name, c := range commands {
 		for action, options := range c.Common {
@@ -39,7 +39,7 @@ func TestCommonOptions(t *testing.T) {
 	}
 	for name, options := range common {
 		words := strings.Fields(name)
-		c, err := commandPage(p, words[1], strings.Join(words[:2], " "))
+		c, err := CommandPage(p, words[1], strings.Join(words[:2], " "))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -62,7 +62,7 @@ func TestCommonOptions(t *testing.T) {
 // TestReferenceHelp: under the names of ansible-core's commands the help has their form and
 // every option they have.
 func TestReferenceHelp(t *testing.T) {
-	for alias, name := range aliases {
+	for alias, name := range Aliases {
 		out, _ := calledAs(t, alias, "--help")
 		if !strings.HasPrefix(out, "usage: "+alias+" [-h]") || !strings.Contains(out, "\npositional arguments:\n") || !strings.Contains(out, "\noptions:\n") {
 			t.Errorf("%s --help:\n%s", alias, out)

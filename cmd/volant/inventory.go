@@ -15,10 +15,10 @@ import (
 )
 
 // inventoryMain shows hosts, groups and their variables.
-func inventoryMain(ctx context.Context, p *process, args []string) error {
+func inventoryMain(ctx context.Context, p *Process, args []string) error {
 	var opt struct {
-		verbosityOptions
-		vaultOptions
+		VerbosityOptions
+		VaultOptions
 		Inventory   []string `short:"i" sep:"none" aliases:"inventory-file" help:"Inventory file, directory or comma separated hosts. May be given more than once."`
 		Limit       string   `short:"l" help:"Further limit the hosts to a pattern."`
 		FlushCache  bool     `help:"Forget the cached facts of every host."`
@@ -35,10 +35,10 @@ func inventoryMain(ctx context.Context, p *process, args []string) error {
 		Version     bool     `help:"Show the version."`
 		Group       string   `arg:"" optional:"" help:"The group to show with --graph."`
 	}
-	if err := parse(p, &opt, "Show the inventory.", args); err != nil {
+	if err := Parse(p, &opt, "Show the inventory.", args); err != nil {
 		return err
 	}
-	j, err := configure(p, opt.Verbose)
+	j, err := Configure(p, opt.Verbose)
 	if err != nil {
 		return err
 	}
@@ -50,20 +50,20 @@ func inventoryMain(ctx context.Context, p *process, args []string) error {
 	}
 	switch {
 	case used == 0:
-		return optionsError("No action selected, at least one of --host, --graph or --list needs to be specified.")
+		return OptionsError("No action selected, at least one of --host, --graph or --list needs to be specified.")
 	case used > 1:
-		return optionsError("Conflicting options used, only one of --host, --graph or --list can be used at the same time.")
+		return OptionsError("Conflicting options used, only one of --host, --graph or --list can be used at the same time.")
 	}
-	j.greet()
-	if err := j.secrets(ctx, opt.vaultOptions); err != nil {
+	j.Greet()
+	if err := j.LoadSecrets(ctx, opt.VaultOptions); err != nil {
 		return err
 	}
-	dir := j.playbookDir(opt.PlaybookDir)
+	dir := j.PlaybookDir(opt.PlaybookDir)
 	defer j.EarlyPlugins(dir)()
 	if err := j.Gather(ctx, opt.ExtraVars, opt.Inventory, dir, opt.FlushCache); err != nil {
 		return err
 	}
-	basedir := cmp.Or(dir, j.dir)
+	basedir := cmp.Or(dir, j.Dir)
 	r := &inventoryReport{
 		inv: j.Inventory, store: j.Store(ctx, basedir, nil), dirs: inventory.NewVarsDirs(j.InventoryOptions(ctx), inventory.AtAll),
 		dir: dir, basedir: basedir, export: opt.Export || j.Config.Bool("INVENTORY_EXPORT"),
@@ -77,8 +77,8 @@ func inventoryMain(ctx context.Context, p *process, args []string) error {
 		j.Display.Print(text, "")
 		return nil
 	}
-	if err := j.write(j.Absolute(opt.Output), []byte(text), atomicfile.Options{Mode: 0o666}); err != nil {
-		return plainError("Unable to write to destination file %s: %s", value.Repr(opt.Output),
+	if err := j.WriteFile(j.Absolute(opt.Output), []byte(text), atomicfile.Options{Mode: 0o666}); err != nil {
+		return PlainError("Unable to write to destination file %s: %s", value.Repr(opt.Output),
 			strings.Replace(value.OSError(err, opt.Output), ": '", ": b'", 1))
 	}
 	return nil
@@ -111,7 +111,7 @@ func (r *inventoryReport) text(host string, graph bool, group, limit string, asY
 			return "", err
 		}
 		if len(hosts) != 1 {
-			return "", optionsError("You must pass a single valid host to --host parameter")
+			return "", OptionsError("You must pass a single valid host to --host parameter")
 		}
 		if result, err = r.hostVars(hosts[0]); err != nil {
 			return "", err
@@ -122,7 +122,7 @@ func (r *inventoryReport) text(host string, graph bool, group, limit string, asY
 		}
 		g := r.inv.Group(group)
 		if g == nil {
-			return "", optionsError("Pattern must be valid group name when using --graph")
+			return "", OptionsError("Pattern must be valid group name when using --graph")
 		}
 		lines, err := r.graph(g, 0, nil)
 		return strings.Join(lines, "\n"), err
@@ -141,13 +141,13 @@ func (r *inventoryReport) text(host string, graph bool, group, limit string, asY
 		return yaml.Dump(result, yaml.Block(0))
 	case asToml:
 		d, _ := result.(*value.Dict)
-		text, err := tomlText(d)
+		text, err := Encode(d)
 		if err != nil {
-			return "", plainError("%s", err)
+			return "", PlainError("%s", err)
 		}
 		return text, nil
 	}
-	return indentedJSON(result, jsonStyle{}), nil
+	return Indented(result, Style{}), nil
 }
 
 // internalVars are variables that come from Volant or ansible-core and not from the
@@ -245,7 +245,7 @@ func graphName(name string, depth int) string {
 
 func (r *inventoryReport) graph(g *inventory.Group, depth int, lines []string) ([]string, error) {
 	if depth > maxGraphDepth {
-		return nil, plainError("Groups are nested too deeply")
+		return nil, PlainError("Groups are nested too deeply")
 	}
 	lines = append(lines, graphName("@"+g.Name+":", depth))
 	var err error
@@ -396,7 +396,7 @@ func (r *inventoryReport) tree(s *seen, g *inventory.Group) (*value.Dict, error)
 
 func (r *inventoryReport) subtree(s *seen, within map[*inventory.Host]bool, g *inventory.Group, depth int) (*value.Dict, error) {
 	if depth > maxGraphDepth {
-		return nil, plainError("Groups are nested too deeply")
+		return nil, PlainError("Groups are nested too deeply")
 	}
 	d := value.NewDict(3)
 	children := value.NewDict(len(g.Children))
@@ -464,7 +464,7 @@ func (r *inventoryReport) tables() (*value.Dict, error) {
 	var walk func(g *inventory.Group, depth int) error
 	walk = func(g *inventory.Group, depth int) error {
 		if depth > maxGraphDepth {
-			return plainError("Groups are nested too deeply")
+			return PlainError("Groups are nested too deeply")
 		}
 		d := value.NewDict(3)
 		children := &value.List{}

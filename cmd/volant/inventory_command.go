@@ -6,16 +6,16 @@ import (
 	"volant/internal/py/argparse"
 )
 
-// inventoryCommand is volant inventory.
-var inventoryCommand = &command{
+// InventoryCommand is volant inventory.
+var InventoryCommand = &Command{
 	Run: inventoryMain,
 	Page: manual.Page{
 		Summary: "show the inventory, as ansible-inventory does",
 		Text: []string{
 			"Shows hosts, groups and variables as the other commands see them, from inventory files, directories, scripts and plugins with group_vars and host_vars.",
 		},
-		Environment: configEnvironment, Files: configFiles,
-		Exit: append(append([]manual.Item{}, plainExit[:3]...), manual.Item{Term: "4", Text: "The inventory could not be parsed."}, plainExit[3]),
+		Environment: ConfigEnvironment, Files: ConfigFiles,
+		Exit: append(append([]manual.Item{}, PlainExit[:3]...), manual.Item{Term: "4", Text: "The inventory could not be parsed."}, PlainExit[3]),
 		Examples: []manual.Item{
 			{Term: "volant inventory -i inventory --graph --vars", Text: "the tree of groups, with variables"},
 			{Term: "volant inventory -i inventory --host web1 -y", Text: "the variables of one host, as YAML"},
@@ -27,7 +27,7 @@ var inventoryCommand = &command{
 		"": {"--inventory", "--graph", "--list", "--host", "--vars", "--yaml", "--limit", "--output"},
 	},
 	Grammar: &argparse.Parser{
-		Options: join(baseOptions, inventoryOption, limitOption, flushOption, vaultGrammar, basedirOption, extraVarsOption,
+		Options: JoinOptions(BaseOptions, InventoryOption, LimitOption, FlushOption, VaultGrammar, BasedirOption, ExtraVarsOption,
 			[]argparse.Option{
 				{Names: []string{"--list-hosts"}, Kind: argparse.Refused, Unlisted: true},
 				{Names: []string{"--list"}, Kind: argparse.Flag},

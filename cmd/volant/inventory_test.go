@@ -34,16 +34,16 @@ func runAt(t *testing.T, dir string, sub string, args ...string) (stdout, stderr
 	}
 	defer in.Close()
 	var out, errs bytes.Buffer
-	p := &process{
-		app: newApp(), name: "volant " + sub, command: sub, stdin: in, stdout: &out, stderr: &errs, dir: dir, home: dir,
-		getenv: func(name string) (string, bool) {
+	p := &Process{
+		App: newApp(), Name: "volant " + sub, Command: sub, Stdin: in, Stdout: &out, Stderr: &errs, Dir: dir, Home: dir,
+		Getenv: func(name string) (string, bool) {
 			if name == "VOLANT_ANSIBLE_CORE" { // else it depends on what this machine has
 				return os.LookupEnv(name)
 			}
 			return "", false
 		},
 	}
-	code = p.code(context.Background(), commands[sub].Run(context.Background(), p, args))
+	code = p.Finish(context.Background(), commands[sub].Run(context.Background(), p, args))
 	return strings.ReplaceAll(out.String(), dir, "DIR"), strings.ReplaceAll(errs.String(), dir, "DIR"), code
 }
 

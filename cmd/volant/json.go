@@ -10,23 +10,23 @@ import (
 	"volant/internal/py/value"
 )
 
-// jsonStyle is a way to write JSON.
-type jsonStyle struct {
-	ascii bool // escape what is not ASCII
+// Style is a way to write JSON.
+type Style struct {
+	ASCII bool // escape what is not ASCII
 }
 
-// indentedJSON is Python's json.dumps(v, indent=4, sort_keys=True) with ansible-core's
+// Indented is Python's json.dumps(v, indent=4, sort_keys=True) with ansible-core's
 // forms of encrypted text and dates.
-func indentedJSON(v any, style jsonStyle) string {
+func Indented(v any, style Style) string {
 	var b strings.Builder
 	style.write(&b, v, "\n")
 	return b.String()
 }
 
 // text writes a string.
-func (j jsonStyle) text(b *strings.Builder, s string) {
+func (j Style) text(b *strings.Builder, s string) {
 	var room [128]byte
-	if j.ascii {
+	if j.ASCII {
 		b.Write(pyjson.AppendString(room[:0], s))
 		return
 	}
@@ -49,7 +49,7 @@ func (j jsonStyle) text(b *strings.Builder, s string) {
 	b.WriteByte('"')
 }
 
-func (j jsonStyle) write(b *strings.Builder, v any, indent string) {
+func (j Style) write(b *strings.Builder, v any, indent string) {
 	deeper := indent + "    "
 	switch v := v.(type) {
 	case *value.Dict:
@@ -83,7 +83,7 @@ func (j jsonStyle) write(b *strings.Builder, v any, indent string) {
 	}
 }
 
-func (j jsonStyle) array(b *strings.Builder, items []any, indent string) {
+func (j Style) array(b *strings.Builder, items []any, indent string) {
 	if len(items) == 0 {
 		b.WriteString("[]")
 		return
@@ -100,7 +100,7 @@ func (j jsonStyle) array(b *strings.Builder, items []any, indent string) {
 	b.WriteString(indent + "]")
 }
 
-func (j jsonStyle) object(b *strings.Builder, d *value.Dict, indent string) {
+func (j Style) object(b *strings.Builder, d *value.Dict, indent string) {
 	if d.Len() == 0 {
 		b.WriteString("{}")
 		return

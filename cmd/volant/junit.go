@@ -7,7 +7,7 @@ import (
 )
 
 // junit makes the junit callback of its environment variables.
-func (p *callbackLoader) junit() *events.JUnit {
+func (p *Loader) junit() *events.JUnit {
 	env := func(name, def string) string {
 		if v, ok := p.Getenv(name); ok {
 			return v

@@ -22,7 +22,7 @@ const (
 
 // keys shows text and reads key by key, with the terminal in raw mode
 // meanwhile. A run in the background has no terminal.
-func (t *prompter) keys(ctx context.Context, text string, k actions.Keys) (typed string, interactive bool, err error) {
+func (t *Prompter) keys(ctx context.Context, text string, k actions.Keys) (typed string, interactive bool, err error) {
 	typed, err = t.exclusive(func() (_ string, err error) {
 		fd := int(t.in.Fd())
 		if group, err := unix.IoctlGetInt(fd, unix.TIOCGPGRP); err == nil && group != unix.Getpgrp() && !t.foreign {
@@ -43,7 +43,7 @@ func (t *prompter) keys(ctx context.Context, text string, k actions.Keys) (typed
 }
 
 // typing reads keys until one of them ends the prompt, or its time is over.
-func (t *prompter) typing(ctx context.Context, fd int, k actions.Keys) (string, error) {
+func (t *Prompter) typing(ctx context.Context, fd int, k actions.Keys) (string, error) {
 	interrupt := k.Interrupt
 	if interrupt == "" {
 		interrupt = "\x03"
@@ -88,7 +88,7 @@ func (t *prompter) typing(ctx context.Context, fd int, k actions.Keys) (string, 
 }
 
 // key reads one key, for at most keyPoll. Nothing more can be read: io.EOF.
-func (t *prompter) key(fd int) (key byte, ok bool, err error) {
+func (t *Prompter) key(fd int) (key byte, ok bool, err error) {
 	if t.lines.Buffered() > 0 { // typed ahead
 		key, err = t.lines.ReadByte()
 		return key, err == nil, err

@@ -55,7 +55,7 @@ func TestKeys(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			outer, inner := pty(t)
 			var out screen
-			p := &prompter{in: inner, out: &out, lines: bufio.NewReader(inner), foreign: true}
+			p := &Prompter{in: inner, out: &out, lines: bufio.NewReader(inner), foreign: true}
 			before, err := term.GetState(int(inner.Fd()))
 			if err != nil {
 				t.Fatal(err)
@@ -90,7 +90,7 @@ func TestKeys(t *testing.T) {
 func TestKeysEnd(t *testing.T) {
 	_, inner := pty(t)
 	var out screen
-	p := &prompter{in: inner, out: &out, lines: bufio.NewReader(inner), foreign: true}
+	p := &Prompter{in: inner, out: &out, lines: bufio.NewReader(inner), foreign: true}
 	ctx, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
 	defer cancel()
 	if _, _, err := p.keys(ctx, "ask:", actions.Keys{End: "\r"}); !errors.Is(err, context.DeadlineExceeded) {
@@ -101,7 +101,7 @@ func TestKeysEnd(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer file.Close()
-	p = &prompter{in: file, out: &out, lines: bufio.NewReader(file)}
+	p = &Prompter{in: file, out: &out, lines: bufio.NewReader(file)}
 	if _, interactive, err := p.keys(t.Context(), "ask:", actions.Keys{}); interactive || err != nil {
 		t.Error(interactive, err)
 	}

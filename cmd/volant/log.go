@@ -39,20 +39,20 @@ const loggerName = "ansible"
 
 // openLog opens the log, nil for none. filtered are names whose lines are not
 // wanted.
-func openLog(p *process, path string, filtered []string) events.Log {
+func openLog(p *Process, path string, filtered []string) events.Log {
 	if path == "" || slices.ContainsFunc(filtered, func(n string) bool { return n == "" || n == loggerName }) {
 		return nil
 	}
 	if st, err := os.Stat(path); err == nil && st.IsDir() {
-		fmt.Fprintf(p.stderr, "[WARNING]: DEFAULT_LOG_PATH can not be a directory '%s', aborting\n", path)
+		fmt.Fprintf(p.Stderr, "[WARNING]: DEFAULT_LOG_PATH can not be a directory '%s', aborting\n", path)
 		return nil
 	}
-	f, err := p.stream(path, atomicfile.Append)
+	f, err := p.Stream(path, atomicfile.Append)
 	if err != nil {
-		fmt.Fprintf(p.stderr, "[WARNING]: log file at '%s' is not writeable and we cannot create it, aborting\n\n", path)
+		fmt.Fprintf(p.Stderr, "[WARNING]: log file at '%s' is not writeable and we cannot create it, aborting\n\n", path)
 		return nil
 	}
 	return &logLines{w: f, user: run.UserName(), now: time.Now, failed: func(err error) {
-		fmt.Fprintf(p.stderr, "[WARNING]: Lines of the log are missing: %s\n", err)
+		fmt.Fprintf(p.Stderr, "[WARNING]: Lines of the log are missing: %s\n", err)
 	}}
 }

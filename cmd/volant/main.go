@@ -32,34 +32,34 @@ import (
 var version = ""
 
 // commands are the subcommands of volant.
-var commands = map[string]*command{
-	"playbook":   playbookCommand,
-	"adhoc":      adhocCommand,
-	"console":    consoleCommand,
-	"pull":       pullCommand(facts.FullName),
-	"ask":        askCommand,
-	"check":      checkCommand,
-	"runs":       runsCommand,
-	"agent":      agentCommand,
-	"serve":      serveCommand,
-	"inventory":  inventoryCommand,
-	"vault":      vaultCommand,
-	"config":     configCommand,
-	"doc":        docCommand,
-	"setup":      setupCommand,
-	"shims":      shimsCommand,
-	"completion": completionCommand,
-	"bench":      benchCommand,
-	"manual":     manualCommand,
-	"scan":       scanCommand,
+var commands = map[string]*Command{
+	"playbook":   PlaybookCommand,
+	"adhoc":      AdhocCommand,
+	"console":    ConsoleCommand,
+	"pull":       PullCommand(facts.FullName),
+	"ask":        AskCommand,
+	"check":      CheckCommand,
+	"runs":       RunsCommand,
+	"agent":      AgentCommand,
+	"serve":      ServeCommand,
+	"inventory":  InventoryCommand,
+	"vault":      VaultCommand,
+	"config":     ConfigCommand,
+	"doc":        DocCommand,
+	"setup":      SetupCommand,
+	"shims":      ShimsCommand,
+	"completion": CompletionCommand,
+	"bench":      BenchCommand,
+	"manual":     ManualCommand,
+	"scan":       ScanCommand,
 	"pool":       {Run: poolMain, Hidden: true},    // by runs only
 	"worker":     {Run: workerMain, Hidden: true},  // by the local session only
 	"job":        {Run: jobMain, Hidden: true},     // by the local session only
 	"release":    {Run: releaseMain, Hidden: true}, // by the local session only
 }
 
-func newApp() *app {
-	return &app{Commands: commands, Release: release(), Agents: agents, Chdir: os.Chdir}
+func newApp() *App {
+	return &App{Commands: commands, Release: release(), Agents: agents, Chdir: os.Chdir}
 }
 
 // drives are the commands that work on hosts.
@@ -102,55 +102,55 @@ func start(argv []string) int {
 	// A pipe that nobody reads is found out by writing to it; whatever is run
 	// from here has the signal's default again.
 	signal.Notify(make(chan os.Signal, 1), syscall.SIGPIPE)
-	p := &process{app: newApp(), stdin: os.Stdin, getenv: os.LookupEnv, sharedCores: true, tty: controlling}
-	p.useFiles(os.Stdout, os.Stderr, cancel)
-	p.dir, _ = os.Getwd()
-	p.home, _ = os.UserHomeDir()
+	p := &Process{App: newApp(), Stdin: os.Stdin, Getenv: os.LookupEnv, SharedCores: true, TTY: OpenTTY}
+	p.UseFiles(os.Stdout, os.Stderr, cancel)
+	p.Dir, _ = os.Getwd()
+	p.Home, _ = os.UserHomeDir()
 	name, args := filepath.Base(argv[0]), argv[1:]
-	if passedOn[name] {
-		p.name = name
-		return p.code(ctx, passOn(p, args))
+	if PassedOn[name] {
+		p.Name = name
+		return p.Finish(ctx, PassOn(p, args))
 	}
-	sub, ok := aliases[name]
+	sub, ok := Aliases[name]
 	if !ok {
 		if len(args) == 0 {
-			usage(p.stderr, p.app.Commands)
+			Usage(p.Stderr, p.App.Commands)
 			return run.CodeUsage
 		}
 		sub, args = args[0], args[1:]
 		name = "volant " + sub
 	}
-	p.name, p.command, p.args = name, sub, args
+	p.Name, p.Command, p.Args = name, sub, args
 	if drives[sub] || sub == "agent" {
 		private.Files()
 	}
 	if drives[sub] {
 		var err error
-		if p.lease, err = inheritedLease(ctx, cancel); err != nil {
-			return p.code(ctx, err)
+		if p.Lease, err = inheritedLease(ctx, cancel); err != nil {
+			return p.Finish(ctx, err)
 		}
-		p.writeInBackground()
+		p.WriteInBackground()
 		log.SetOutput(io.Discard) // quic-go writes there about socket buffers, of which the run warns once
 		defer heap.Steer()()
 		go keyfile.Warm() // ends after a millisecond
 	}
 	switch sub {
 	case "--version", "version":
-		fmt.Fprintln(p.stdout, versionText())
-		return p.code(ctx, nil)
+		fmt.Fprintln(p.Stdout, versionText())
+		return p.Finish(ctx, nil)
 	case "-h", "--help":
-		usage(p.stdout, p.app.Commands)
-		return p.code(ctx, nil)
+		Usage(p.Stdout, p.App.Commands)
+		return p.Finish(ctx, nil)
 	case "help":
-		return p.code(ctx, helpMain(ctx, p, args))
+		return p.Finish(ctx, HelpMain(ctx, p, args))
 	}
 	do := commands[sub]
 	if do == nil {
-		usage(p.stderr, p.app.Commands)
-		fmt.Fprintf(p.stderr, "\nvolant: there is no command %q%s\n", sub, suggest.Meant(sub, commandNames()))
+		Usage(p.Stderr, p.App.Commands)
+		fmt.Fprintf(p.Stderr, "\nvolant: there is no command %q%s\n", sub, suggest.Meant(sub, commandNames()))
 		return run.CodeUsage
 	}
-	return p.code(ctx, guarded(func() error { return do.Run(ctx, p, args) }))
+	return p.Finish(ctx, Guarded(func() error { return do.Run(ctx, p, args) }))
 }
 
 // release is the version of this binary.

@@ -19,10 +19,10 @@ import (
 	"volant/wire"
 )
 
-// meter measures a command that runs tasks, from its command line to its exit code. A
+// Meter measures a command that runs tasks, from its command line to its exit code. A
 // command that fails before its first playbook has metrics, too. Without a metrics file
 // it measures nothing. It is nil for other commands.
-type meter struct {
+type Meter struct {
 	command string // playbook or adhoc
 	begin   time.Time
 	line    *argparse.Result // nil before the command line was looked at
@@ -34,19 +34,19 @@ type meter struct {
 	stats   *events.Stats // nil where no playbook began
 }
 
-// newMeter starts the clock for a command.
-func newMeter(command string) *meter { return &meter{command: command, begin: time.Now()} }
+// NewMeter starts the clock for a command.
+func NewMeter(command string) *Meter { return &Meter{command: command, begin: time.Now()} }
 
-// look reads the labels of the run from a command line, even from a wrong one.
-func (m *meter) look(grammar *argparse.Parser, args []string) {
+// Look reads the labels of the run from a command line, even from a wrong one.
+func (m *Meter) Look(grammar *argparse.Parser, args []string) {
 	if m != nil && grammar != nil {
 		m.line = grammar.Glance(args)
 	}
 }
 
-// configure begins to measure if the command line or the configuration names a metrics
+// Configure begins to measure if the command line or the configuration names a metrics
 // file.
-func (m *meter) configure(env run.Surroundings, cfg *config.Config) {
+func (m *Meter) Configure(env run.Surroundings, cfg *config.Config) {
 	if m == nil || m.line == nil {
 		return
 	}
@@ -58,7 +58,7 @@ func (m *meter) configure(env run.Surroundings, cfg *config.Config) {
 	} else if len(m.line.Arguments) == 0 {
 		m.file = "" // a command that was called to see its usage
 	}
-	if m.file == "" || !m.runs() {
+	if m.file == "" || !m.Runs() {
 		return
 	}
 	m.byHost = cfg.Bool("VOLANT_METRICS_HOSTS")
@@ -67,9 +67,9 @@ func (m *meter) configure(env run.Surroundings, cfg *config.Config) {
 	m.c.RunStarted(m.begin)
 }
 
-// runs tells whether the command line asks for a run and not only for a list or
+// Runs tells whether the command line asks for a run and not only for a list or
 // for help.
-func (m *meter) runs() bool {
+func (m *Meter) Runs() bool {
 	if m.line == nil || m.line.Help != nil || m.line.Version {
 		return false
 	}
@@ -111,16 +111,16 @@ func runNames(command, dir string, cfg *config.Config, line *argparse.Result) me
 	return r
 }
 
-func (m *meter) controller() *metrics.Controller {
+func (m *Meter) Controller() *metrics.Controller {
 	if m == nil {
 		return nil
 	}
 	return m.c
 }
 
-// try warns before the run if the metrics file cannot be written.
-func (m *meter) try(warn func(format string, args ...any)) {
-	if m.controller() == nil {
+// Try warns before the run if the metrics file cannot be written.
+func (m *Meter) Try(warn func(format string, args ...any)) {
+	if m.Controller() == nil {
 		return
 	}
 	if err := atomicfile.Check(m.file); err != nil {
@@ -129,8 +129,8 @@ func (m *meter) try(warn func(format string, args ...any)) {
 }
 
 // Event implements events.Callback.
-func (m *meter) Event(e events.Event) {
-	if m.controller() == nil {
+func (m *Meter) Event(e events.Event) {
+	if m.Controller() == nil {
 		return
 	}
 	switch e := e.(type) {
@@ -172,8 +172,8 @@ func path(p string) string {
 	return p
 }
 
-// recap notes how the hosts of a run ended.
-func (m *meter) recap(s *events.Stats) {
+// Recap notes how the hosts of a run ended.
+func (m *Meter) Recap(s *events.Stats) {
 	if m != nil {
 		m.stats = s
 	}
@@ -181,19 +181,19 @@ func (m *meter) recap(s *events.Stats) {
 
 // Output is the standard output and error of the process, which a metrics file may stand for.
 type Output interface {
-	// standard returns the stream that a path stands for, or nil.
-	standard(path string) io.Writer
-	// outputError returns why standard output could not be written, if so.
-	outputError() error
+	// Standard returns the stream that a path stands for, or nil.
+	Standard(path string) io.Writer
+	// OutputError returns why standard output could not be written, if so.
+	OutputError() error
 }
 
-// end writes the metrics of a command that ended with code.
-func (m *meter) end(env run.Surroundings, code int, out Output) error {
+// End writes the metrics of a command that ended with code.
+func (m *Meter) End(env run.Surroundings, code int, out Output) error {
 	if m == nil || m.line == nil {
 		return nil
 	}
 	if !m.loaded {
-		m.configure(env, config.Salvage(config.Source{Getenv: env.Getenv, Dir: env.Dir, Home: env.Home}))
+		m.Configure(env, config.Salvage(config.Source{Getenv: env.Getenv, Dir: env.Dir, Home: env.Home}))
 	}
 	if m.c == nil {
 		return nil
@@ -206,7 +206,7 @@ func (m *meter) end(env run.Surroundings, code int, out Output) error {
 
 // hosts counts the hosts of the run by how they ended, and the tasks that changed
 // something.
-func (m *meter) hosts() (states map[string]int, changed int) {
+func (m *Meter) hosts() (states map[string]int, changed int) {
 	states = map[string]int{}
 	if m.stats == nil {
 		return states, 0
@@ -238,9 +238,9 @@ func (m *meter) hosts() (states map[string]int, changed int) {
 // reading.
 const pipeWait = 10 * time.Second
 
-func (m *meter) write(out Output) error {
-	if w := out.standard(m.file); w != nil {
-		return errors.Join(m.c.Write(w, m.run), out.outputError())
+func (m *Meter) write(out Output) error {
+	if w := out.Standard(m.file); w != nil {
+		return errors.Join(m.c.Write(w, m.run), out.OutputError())
 	}
 	if !atomicfile.Special(m.file) {
 		return m.c.WriteFile(m.file, m.run)

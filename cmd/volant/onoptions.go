@@ -39,32 +39,32 @@ var runSettings = []string{
 // alone refuses options that need --on.
 func (o *onOptions) alone() error {
 	if o.Reason != "" || o.Anyway {
-		return &exit{code: run.CodeUsage, err: errors.New("--reason and --anyway go with --on")}
+		return &Exit{Code: run.CodeUsage, Err: errors.New("--reason and --anyway go with --on")}
 	}
 	return nil
 }
 
 // playbookLaunch returns the request that a playbook command line stands for.
 func (p *runner) playbookLaunch(ctx context.Context, c *client.Client, opt *playbookOptions) (*client.Launch, error) {
-	l, err := p.launch(opt.inventoryOptions, opt.runOptions, opt.onOptions)
+	l, err := p.launch(opt.InventoryOptions, opt.RunOptions, opt.onOptions)
 	if err != nil {
 		return nil, err
 	}
 	if opt.Diff && !opt.Check { // the server runs every check with --diff
-		return nil, usageError("--diff does not go with --on, except with --check: set diff in the job")
+		return nil, UsageError("--diff does not go with --on, except with --check: set diff in the job")
 	}
 	if len(opt.Playbook) == 1 {
 		l.Project, l.Job, _ = strings.Cut(opt.Playbook[0], "/")
 	}
 	if !pathElement(l.Project) || !pathElement(l.Job) {
-		return nil, usageError("with --on, name one job of the server, such as infra/site")
+		return nil, UsageError("with --on, name one job of the server, such as infra/site")
 	}
 	return l, p.promptValues(ctx, c, l, opt.ExtraVars)
 }
 
 // adhocLaunch returns the request that an adhoc command line stands for.
 func (p *runner) adhocLaunch(opt *adhocOptions) (*client.Launch, error) {
-	l, err := p.launch(opt.inventoryOptions, opt.runOptions, opt.onOptions)
+	l, err := p.launch(opt.InventoryOptions, opt.RunOptions, opt.onOptions)
 	if err != nil {
 		return nil, err
 	}
@@ -76,14 +76,14 @@ func (p *runner) adhocLaunch(opt *adhocOptions) (*client.Launch, error) {
 	l.Project, command.Pattern, _ = strings.Cut(opt.Pattern, "/")
 	switch {
 	case !pathElement(l.Project) || len(inventory.SplitPatterns(command.Pattern)) == 0:
-		return nil, usageError("with --on, name a project of the server with its hosts, such as infra/web")
+		return nil, UsageError("with --on, name a project of the server with its hosts, such as infra/web")
 	case opt.TaskTimeout < 0:
-		return nil, usageError("--task-timeout must not be negative")
+		return nil, UsageError("--task-timeout must not be negative")
 	case !utf8.ValidString(command.Args): // JSON would change it
-		return nil, usageError("with --on, the module's arguments must be valid UTF-8")
+		return nil, UsageError("with --on, the module's arguments must be valid UTF-8")
 	case opt.Forks != nil:
 		command.Forks = *opt.Forks
-		return l, p.forksGiven(opt.runOptions)
+		return l, p.forksGiven(opt.RunOptions)
 	}
 	return l, nil
 }
@@ -94,23 +94,23 @@ func pathElement(name string) bool {
 
 // launch refuses what the server could not run exactly, and returns the part of the request that
 // both commands have.
-func (p *runner) launch(hosts inventoryOptions, how runOptions, on onOptions) (*client.Launch, error) {
-	for _, option := range p.longOptions {
-		if !slices.Contains(withOn[p.command], option) {
-			return nil, usageError("%s does not go with --on: the project on the server decides how it runs. The server accepts %s",
-				option, strings.Join(withOn[p.command][1:], ", "))
+func (p *runner) launch(hosts InventoryOptions, how RunOptions, on onOptions) (*client.Launch, error) {
+	for _, option := range p.LongOptions {
+		if !slices.Contains(withOn[p.Command], option) {
+			return nil, UsageError("%s does not go with --on: the project on the server decides how it runs. The server accepts %s",
+				option, strings.Join(withOn[p.Command][1:], ", "))
 		}
 	}
-	if slices.ContainsFunc(p.args, func(arg string) bool { return !utf8.ValidString(arg) }) {
-		return nil, usageError("with --on, arguments must be valid UTF-8")
+	if slices.ContainsFunc(p.Args, func(arg string) bool { return !utf8.ValidString(arg) }) {
+		return nil, UsageError("with --on, arguments must be valid UTF-8")
 	}
 	patterns := inventory.SplitPatterns(hosts.Limit)
-	if p.gave("--limit") && (len(patterns) == 0 || strings.TrimSpace(hosts.Limit) == "") {
-		return nil, usageError("--limit names no host; omit it to run on all hosts")
+	if p.Gave("--limit") && (len(patterns) == 0 || strings.TrimSpace(hosts.Limit) == "") {
+		return nil, UsageError("--limit names no host; omit it to run on all hosts")
 	}
 	for pattern := range strings.FieldsSeq(strings.Join(patterns, " ")) {
 		if strings.HasPrefix(strings.TrimLeft(pattern, "!&"), "@") {
-			return nil, usageError("--limit @FILE does not go with --on: name the hosts")
+			return nil, UsageError("--limit @FILE does not go with --on: name the hosts")
 		}
 	}
 	return &client.Launch{Limit: hosts.Limit, Check: how.Check, Reason: on.Reason, Anyway: on.Anyway}, p.localSettings()
@@ -119,7 +119,7 @@ func (p *runner) launch(hosts inventoryOptions, how runOptions, on onOptions) (*
 // localSettings refuses settings that would narrow a local run, since the server does not get them.
 func (p *runner) localSettings() error {
 	refuse := func(name string) error {
-		return usageError("the setting %s (%s) does not go with --on: the server would run without it", name, p.Config.Lookup(name).Origin)
+		return UsageError("the setting %s (%s) does not go with --on: the server would run without it", name, p.Config.Lookup(name).Origin)
 	}
 	if slices.ContainsFunc(p.Config.Strings("TAGS_RUN"), func(tag string) bool { return tag != "all" && tag != "" }) {
 		return refuse("TAGS_RUN")
@@ -159,17 +159,17 @@ func (p *runner) promptValues(ctx context.Context, c *client.Client, l *client.L
 		case string:
 		case *value.Template:
 			if strings.Contains(v.Text, "{{") || strings.Contains(v.Text, "{%") || strings.Contains(v.Text, "{#") {
-				return usageError("-e %s: the server does not render templates; to send the text as it is, use -e '{%s: !unsafe \"...\"}'", name, name)
+				return UsageError("-e %s: the server does not render templates; to send the text as it is, use -e '{%s: !unsafe \"...\"}'", name, name)
 			}
 		case bool:
 			typed[name] = jobs.Bool
 		case int64, float64:
 			typed[name] = jobs.Number
 		default:
-			return usageError("-e %s: with --on, a value must be an unencrypted string, a number or a boolean", name)
+			return UsageError("-e %s: with --on, a value must be an unencrypted string, a number or a boolean", name)
 		}
 		if l.Prompts[name] = value.Str(v); name == "_raw_params" || !utf8.ValidString(l.Prompts[name]) {
-			return usageError("with --on, -e takes NAME=VALUE in valid UTF-8")
+			return UsageError("with --on, -e takes NAME=VALUE in valid UTF-8")
 		}
 	}
 	if len(typed) == 0 {
@@ -178,7 +178,7 @@ func (p *runner) promptValues(ctx context.Context, c *client.Client, l *client.L
 	types, err := c.PromptTypes(ctx, l.Project, l.Job)
 	for _, name := range slices.Sorted(maps.Keys(typed)) {
 		if kind, ok := types[name]; ok && jobs.Kind(kind) != typed[name] {
-			return usageError("-e %s is a %s, but the job's prompt has the type %s; write it as %s=VALUE", name, typed[name], kind, name)
+			return UsageError("-e %s is a %s, but the job's prompt has the type %s; write it as %s=VALUE", name, typed[name], kind, name)
 		}
 	}
 	return err

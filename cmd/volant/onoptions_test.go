@@ -17,7 +17,7 @@ import (
 
 // sentWithOn runs a command line with --on against a server that refuses every launch. It returns
 // the body of the launch, empty if there was none.
-func sentWithOn(t *testing.T, env, files map[string]string, command string, args ...string) (body string, p *process, err error) {
+func sentWithOn(t *testing.T, env, files map[string]string, command string, args ...string) (body string, p *Process, err error) {
 	t.Helper()
 	sent := make(chan string, 1)
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -37,9 +37,9 @@ func sentWithOn(t *testing.T, env, files map[string]string, command string, args
 		}
 	}
 	args = append([]string{"--on", server.URL}, args...)
-	p = &process{
-		app: newApp(), name: "volant " + command, command: command, args: args, dir: dir, home: dir, stdout: io.Discard, stderr: &strings.Builder{},
-		getenv: func(name string) (string, bool) { v, ok := env[name]; return v, ok },
+	p = &Process{
+		App: newApp(), Name: "volant " + command, Command: command, Args: args, Dir: dir, Home: dir, Stdout: io.Discard, Stderr: &strings.Builder{},
+		Getenv: func(name string) (string, bool) { v, ok := env[name]; return v, ok },
 	}
 	err = commands[command].Run(t.Context(), p, args)
 	select {
@@ -50,8 +50,8 @@ func sentWithOn(t *testing.T, env, files map[string]string, command string, args
 }
 
 func isUsageError(err error) bool {
-	e, ok := errors.AsType[*exit](err)
-	return ok && e.code == run.CodeUsage
+	e, ok := errors.AsType[*Exit](err)
+	return ok && e.Code == run.CodeUsage
 }
 
 // TestEveryOptionWithOn expects each option of the real parsers to be forwarded or refused. A new
@@ -85,7 +85,7 @@ func TestEveryOptionWithOn(t *testing.T) {
 	}
 	for command, table := range tables {
 		_, p, _ := sentWithOn(t, nil, nil, command, table.target)
-		for _, o := range p.grammar.Options {
+		for _, o := range p.Grammar.Options {
 			long := o.Names[slices.IndexFunc(o.Names, func(n string) bool { return strings.HasPrefix(n, "--") })]
 			if o.Kind == argparse.Help || o.Kind == argparse.Version || long == "--on" {
 				continue

@@ -82,8 +82,8 @@ func (p *runner) awaitRun(ctx context.Context, c *client.Client, r *client.Reque
 
 // tellOf says on standard error how a run of a server stands.
 func (p *runner) tellOf(format string, args ...any) {
-	p.flush()
-	_, _ = fmt.Fprintf(p.stderr, format+"\n", args...) // nobody reads it
+	p.Flush()
+	_, _ = fmt.Fprintf(p.Stderr, format+"\n", args...) // nobody reads it
 }
 
 // stopping tells which hosts have not stopped after a run was interrupted.
@@ -175,7 +175,7 @@ func (p *runner) showRemote(ctx context.Context, c *client.Client, id string) er
 	}
 	defer r.Close() //nolint:errcheck // only read
 	verbosity := p.Display.Verbosity
-	screen := screenOf(p.project, s)
+	screen := ScreenOf(p.Session, s)
 	p.Display.Verbosity = max(p.Display.Verbosity, verbosity)
 	var end *record.End
 	stops := &stopping{tell: p.tellOf}
@@ -185,11 +185,11 @@ func (p *runner) showRemote(ctx context.Context, c *client.Client, id string) er
 			end = e
 		}
 		screen.Line(l)
-		p.flush()
+		p.Flush()
 		return nil
 	})
 	screen.Flush()
-	showEnd(p.project, end)
+	ShowEnd(p.Session, end)
 	if err = errors.Join(err, <-copied); err != nil {
 		return err
 	}
@@ -197,7 +197,7 @@ func (p *runner) showRemote(ctx context.Context, c *client.Client, id string) er
 		return &usererr.Error{Msg: "The run " + id + " was interrupted on the server."}
 	}
 	if end.Code != 0 {
-		return &exit{code: end.Code}
+		return &Exit{Code: end.Code}
 	}
 	return nil
 }

@@ -9,21 +9,21 @@ import (
 
 // Option groups that several commands have, named as ansible-core's.
 type (
-	verbosityOptions struct {
+	VerbosityOptions struct {
 		Verbose int `short:"v" type:"counter" help:"Show more: up to -vvvvvv."`
 	}
-	inventoryOptions struct {
+	InventoryOptions struct {
 		Inventory  []string `short:"i" sep:"none" aliases:"inventory-file" help:"Inventory file, directory or comma separated hosts. May be given more than once."`
 		Limit      string   `short:"l" name:"limit" help:"Further limit the hosts to a pattern."`
 		ListHosts  bool     `help:"Show the matching hosts and do nothing else."`
 		FlushCache bool     `help:"Clear the fact cache of every host in the inventory."`
 	}
-	vaultOptions struct {
+	VaultOptions struct {
 		VaultID           []string `name:"vault-id" sep:"none" help:"Vault identity to use. May be given more than once."`
 		AskVaultPassword  bool     `short:"J" aliases:"ask-vault-pass" help:"Ask for the vault password."`
 		VaultPasswordFile []string `sep:"none" aliases:"vault-pass-file" help:"Vault password file."`
 	}
-	connectOptions struct {
+	ConnectOptions struct {
 		PrivateKey             string `aliases:"key-file" help:"Private key file to log in with."`
 		User                   string `short:"u" help:"Log in as this user."`
 		Connection             string `short:"c" help:"Connection type to use."`
@@ -35,14 +35,14 @@ type (
 		AskPass                bool   `short:"k" help:"Ask for the connection password."`
 		ConnectionPasswordFile string `aliases:"conn-pass-file" help:"File with the connection password."`
 	}
-	becomeOptions struct {
+	BecomeOptions struct {
 		Become             bool   `short:"b" help:"Run operations with become."`
 		BecomeMethod       string `help:"Privilege escalation method."`
 		BecomeUser         string `help:"Run operations as this user."`
 		AskBecomePass      bool   `short:"K" help:"Ask for the become password."`
 		BecomePasswordFile string `aliases:"become-pass-file" help:"File with the become password."`
 	}
-	runOptions struct {
+	RunOptions struct {
 		ExtraVars  []string `short:"e" sep:"none" help:"Variables as key=value, YAML, JSON or @FILE. May be given more than once."`
 		Check      bool     `short:"C" help:"Change nothing; say what would change."`
 		Diff       bool     `short:"D" help:"Show differences of changed files."`
@@ -51,19 +51,19 @@ type (
 	}
 )
 
-func (o *inventoryOptions) into(r *run.Request) {
+func (o *InventoryOptions) Into(r *run.Request) {
 	r.Inventory, r.Limit, r.FlushCache = o.Inventory, o.Limit, o.FlushCache
 }
 
-func (o *runOptions) into(r *run.Request) {
+func (o *RunOptions) Into(r *run.Request) {
 	r.ExtraVars, r.Check, r.Diff, r.ModulePath = o.ExtraVars, o.Check, o.Diff, o.ModulePath
 	if o.Forks != nil {
 		r.Forks = *o.Forks
 	}
 }
 
-// login are the connection options.
-func login(c connectOptions, b becomeOptions) reach.Login {
+// Login are the connection options.
+func Login(c ConnectOptions, b BecomeOptions) reach.Login {
 	return reach.Login{
 		User: c.User, Connection: c.Connection, PrivateKey: c.PrivateKey, SSHCommonArgs: c.SSHCommonArgs, SSHExtraArgs: c.SSHExtraArgs,
 		Timeout: time.Duration(max(0, c.Timeout)) * time.Second, Become: b.Become, BecomeMethod: b.BecomeMethod, BecomeUser: b.BecomeUser,

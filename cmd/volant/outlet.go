@@ -109,8 +109,8 @@ func (b orderedStderr) Write(p []byte) (int, error) {
 	return b.f.Write(p)
 }
 
-// fileOf is the file that is written to, nil where there is none.
-func fileOf(w io.Writer) *os.File {
+// FileOf is the file that is written to, nil where there is none.
+func FileOf(w io.Writer) *os.File {
 	switch w := w.(type) {
 	case *os.File:
 		return w
@@ -137,46 +137,46 @@ func (o *bufferedStdout) failed() error {
 	return fmt.Errorf("standard output cannot be written: %w", err)
 }
 
-// direct is standard output for a program that is run and may want a terminal.
-func (p *process) direct() io.Writer {
+// Direct is standard output for a program that is run and may want a terminal.
+func (p *Process) Direct() io.Writer {
 	if p.out != nil {
 		p.out.flush()
 		return p.out.f
 	}
-	return p.stdout
+	return p.Stdout
 }
 
-// directError is the same of standard error.
-func (p *process) directError() io.Writer {
-	if f := fileOf(p.stderr); f != nil {
+// DirectError is the same of standard error.
+func (p *Process) DirectError() io.Writer {
+	if f := FileOf(p.Stderr); f != nil {
 		return f
 	}
-	return p.stderr
+	return p.Stderr
 }
 
-// flush returns once everything that was written to standard output was passed on.
-func (p *process) flush() {
+// Flush returns once everything that was written to standard output was passed on.
+func (p *Process) Flush() {
 	if p.out != nil {
 		p.out.flush()
 	}
 }
 
-// outputError flushes standard output and returns why it could not be written, if so.
-func (p *process) outputError() error {
+// OutputError flushes standard output and returns why it could not be written, if so.
+func (p *Process) OutputError() error {
 	if p.out == nil {
 		return nil
 	}
 	return p.out.failed()
 }
 
-// useFiles makes two files the standard output and error. If the output cannot be written,
+// UseFiles makes two files the standard output and error. If the output cannot be written,
 // cancel is called.
-func (p *process) useFiles(stdout, stderr *os.File, cancel func()) {
+func (p *Process) UseFiles(stdout, stderr *os.File, cancel func()) {
 	p.out = newBufferedStdout(stdout, cancel)
-	p.stdout, p.stderr = p.out, orderedStderr{stderr, p.out}
-	p.color, p.width = terminal(stdout)
+	p.Stdout, p.Stderr = p.out, orderedStderr{stderr, p.out}
+	p.Color, p.width = terminal(stdout)
 }
 
-// writeInBackground keeps writes to standard output from waiting for the reader, unless it is a
+// WriteInBackground keeps writes to standard output from waiting for the reader, unless it is a
 // terminal.
-func (p *process) writeInBackground() { p.out.inBackground = !isTerminal(p.out.f) }
+func (p *Process) WriteInBackground() { p.out.inBackground = !IsTerminal(p.out.f) }

@@ -15,42 +15,42 @@ import (
 	"volant/internal/py/argparse"
 )
 
-// parse reads args into the struct that options points to. The command's page is its
+// Parse reads args into the struct that options points to. The command's page is its
 // --help.
-func parse(p *process, options any, description string, args []string) error {
-	if p.describe != nil {
-		return p.describe(options)
+func Parse(p *Process, options any, description string, args []string) error {
+	if p.Describe != nil {
+		return p.Describe(options)
 	}
 	out, errs := &strings.Builder{}, &strings.Builder{}
 	done := -1
-	k, err := kong.New(options, kong.Name(p.name), kong.Description(description), kong.Writers(out, errs),
+	k, err := kong.New(options, kong.Name(p.Name), kong.Description(description), kong.Writers(out, errs),
 		kong.Exit(func(code int) {
 			if done < 0 {
 				done = code
 			}
 		}), kong.Help(p.help))
 	if err != nil {
-		return fmt.Errorf("building the options of %s: %w", p.name, err)
+		return fmt.Errorf("building the options of %s: %w", p.Name, err)
 	}
 	args = p.allHelp(args)
-	if g := p.app.Commands[p.command].Grammar; g != nil {
+	if g := p.App.Commands[p.Command].Grammar; g != nil {
 		if args, err = p.grammatical(*g, k.Model, args); err != nil {
 			return err
 		}
 	}
 	_, err = k.Parse(args)
 	if done >= 0 {
-		_, _ = io.WriteString(p.stdout, out.String())
-		return &exit{code: done}
+		_, _ = io.WriteString(p.Stdout, out.String())
+		return &Exit{Code: done}
 	}
 	if err != nil {
 		var pe *kong.ParseError
 		if errors.As(err, &pe) && pe.Context != nil {
 			_ = pe.Context.PrintUsage(true)
 		}
-		_, _ = io.WriteString(p.stderr, out.String()+errs.String())
-		fmt.Fprintf(p.stderr, "%s: error: %s\n", p.name, err)
-		return &exit{code: run.CodeUsage}
+		_, _ = io.WriteString(p.Stderr, out.String()+errs.String())
+		fmt.Fprintf(p.Stderr, "%s: error: %s\n", p.Name, err)
+		return &Exit{Code: run.CodeUsage}
 	}
 	return nil
 }
@@ -58,21 +58,21 @@ func parse(p *process, options any, description string, args []string) error {
 // grammatical reads args by the grammar of one of ansible-core's commands,
 // which decides what is refused and how, and returns them written out in full.
 // Options of the model that the grammar lacks are Volant's own.
-func (p *process) grammatical(g argparse.Parser, model *kong.Application, args []string) ([]string, error) {
-	g.Prog = p.name
+func (p *Process) grammatical(g argparse.Parser, model *kong.Application, args []string) ([]string, error) {
+	g.Prog = p.Name
 	g.Options = append(slices.Clone(g.Options), p.ownGrammar(g, model)...)
-	if p.optional {
+	if p.Optional {
 		g.Arguments = slices.Clone(g.Arguments)
 		for i := range g.Arguments {
 			g.Arguments[i].Nargs = '*'
 		}
 	}
-	p.grammar = &g
+	p.Grammar = &g
 	r, err := g.Parse(args)
 	var refused *argparse.Error
 	switch {
 	case errors.As(err, &refused):
-		return nil, p.refuse(refused.Parser, refused.Msg+p.meantOption(refused))
+		return nil, p.Refuse(refused.Parser, refused.Msg+p.meantOption(refused))
 	case err != nil:
 		return nil, err
 	case r.Help != nil:
@@ -81,14 +81,14 @@ func (p *process) grammatical(g argparse.Parser, model *kong.Application, args [
 		}
 		return []string{"--help"}, nil
 	case r.Version:
-		j, err := configure(p, 0)
+		j, err := Configure(p, 0)
 		if err != nil {
 			return nil, err
 		}
-		_, err = fmt.Fprintln(p.stdout, j.banner())
-		return nil, errors.Join(err, &exit{})
+		_, err = fmt.Fprintln(p.Stdout, j.banner())
+		return nil, errors.Join(err, &Exit{})
 	}
-	p.action = r.Command
+	p.Action = r.Command
 	var full []string
 	if r.Command != "" {
 		full = append(full, r.Command)
@@ -102,7 +102,7 @@ func (p *process) grammatical(g argparse.Parser, model *kong.Application, args [
 				break
 			}
 		}
-		p.longOptions = append(p.longOptions, long)
+		p.LongOptions = append(p.LongOptions, long)
 		if o.Option.Kind == argparse.Value || o.Option.Kind == argparse.Optional && o.Value != "" {
 			long += "=" + o.Value
 		}
@@ -113,7 +113,7 @@ func (p *process) grammatical(g argparse.Parser, model *kong.Application, args [
 
 // ownGrammar are the options of the model that g lacks. Under the names of
 // ansible-core's commands they are taken and not spoken of.
-func (p *process) ownGrammar(g argparse.Parser, model *kong.Application) []argparse.Option {
+func (p *Process) ownGrammar(g argparse.Parser, model *kong.Application) []argparse.Option {
 	known := map[string]bool{}
 	for _, o := range g.Options {
 		for _, n := range o.Names {
@@ -144,16 +144,16 @@ func (p *process) ownGrammar(g argparse.Parser, model *kong.Application) []argpa
 	return own
 }
 
-// refuse ends a command whose command line is wrong, in argparse's form.
-func (p *process) refuse(g *argparse.Parser, msg string) error {
-	g.WriteUsage(p.stderr, p.columns())
-	fmt.Fprintf(p.stderr, "%s: error: %s\n", g.Prog, msg)
-	return &exit{code: run.CodeUsage}
+// Refuse ends a command whose command line is wrong, in argparse's form.
+func (p *Process) Refuse(g *argparse.Parser, msg string) error {
+	g.WriteUsage(p.Stderr, p.columns())
+	fmt.Fprintf(p.Stderr, "%s: error: %s\n", g.Prog, msg)
+	return &Exit{Code: run.CodeUsage}
 }
 
 // columns is the width of the terminal as Python sees it.
-func (p *process) columns() int {
-	if s, ok := p.getenv("COLUMNS"); ok {
+func (p *Process) columns() int {
+	if s, ok := p.Getenv("COLUMNS"); ok {
 		if n, err := strconv.Atoi(strings.TrimSpace(s)); err == nil && n > 0 {
 			return n
 		}
@@ -164,5 +164,5 @@ func (p *process) columns() int {
 	return 80
 }
 
-// gave reports whether the command line has an option, even with an empty value.
-func (p *process) gave(option string) bool { return slices.Contains(p.longOptions, option) }
+// Gave reports whether the command line has an option, even with an empty value.
+func (p *Process) Gave(option string) bool { return slices.Contains(p.LongOptions, option) }

@@ -9,13 +9,13 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// passedOn are the commands of ansible-core that run no tasks of users and that Volant
+// PassedOn are the commands of ansible-core that run no tasks of users and that Volant
 // leaves to it.
-var passedOn = map[string]bool{"ansible-galaxy": true, "ansible-test": true}
+var PassedOn = map[string]bool{"ansible-galaxy": true, "ansible-test": true}
 
-// passOn becomes ansible-core's own command of the name that this program was called by.
-func passOn(p *process, args []string) error {
-	j, err := configure(p, 0)
+// PassOn becomes ansible-core's own command of the name that this program was called by.
+func PassOn(p *Process, args []string) error {
+	j, err := Configure(p, 0)
 	if err != nil {
 		return err
 	}
@@ -24,12 +24,12 @@ func passOn(p *process, args []string) error {
 		return err
 	}
 	if u == nil {
-		return fmt.Errorf("%s is ansible-core's, of which there is none here: `volant setup` installs it", p.name)
+		return fmt.Errorf("%s is ansible-core's, of which there is none here: `volant setup` installs it", p.Name)
 	}
-	command, environ := u.Core().Command(p.name, args...)
+	command, environ := u.Core().Command(p.Name, args...)
 	program, err := exec.LookPath(command[0])
 	if err == nil {
 		err = unix.Exec(program, command, append(os.Environ(), environ...)) // returns only if it fails
 	}
-	return errors.Join(fmt.Errorf("%s of the ansible-core in %s does not start", p.name, u.Core().Path), err)
+	return errors.Join(fmt.Errorf("%s of the ansible-core in %s does not start", p.Name, u.Core().Path), err)
 }

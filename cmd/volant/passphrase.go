@@ -7,9 +7,9 @@ import (
 	"volant/internal/source"
 )
 
-// passphraseForms returns the passphrase in the first line of a file, followed by the forms in
+// PassphraseForms returns the passphrase in the first line of a file, followed by the forms in
 // which earlier releases used it.
-func passphraseForms(raw []byte) []string {
+func PassphraseForms(raw []byte) []string {
 	firstLine := func(text []byte) string {
 		line, _, _ := strings.Cut(string(text), "\n")
 		return strings.TrimRight(line, "\r")

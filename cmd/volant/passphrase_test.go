@@ -14,7 +14,7 @@ func TestBackupPassphraseOfAnyEncoding(t *testing.T) {
 		source.BOM + "pw\r\n": {"pw", source.BOM + "pw"},
 		wide + "\n\x00":       {"pw", wide, source.BOM + "pw"},
 	} {
-		if got := passphraseForms([]byte(text)); !slices.Equal(got, want) {
+		if got := PassphraseForms([]byte(text)); !slices.Equal(got, want) {
 			t.Errorf("%q: got %q, want %q", text, got, want)
 		}
 	}

@@ -26,55 +26,55 @@ import (
 	"volant/internal/source"
 )
 
-// passwords asks for what nobody may read along: on the terminal that the
+// Passwords asks for what nobody may read along: on the terminal that the
 // command belongs to, wherever standard input comes from; without one it reads
 // lines of standard input, as Python's getpass does.
-type passwords struct {
-	p *process
+type Passwords struct {
+	p *Process
 
 	mu    sync.Mutex // a question and its answer
-	lines *bufio.Reader
+	Lines *bufio.Reader
 }
 
-// asking returns the one asker of the process.
-func (p *process) asking() *passwords {
+// Passwords returns the one asker of the process.
+func (p *Process) Passwords() *Passwords {
 	if p.passwords == nil {
-		p.passwords = &passwords{p: p, lines: bufio.NewReader(p.stdin)}
+		p.passwords = &Passwords{p: p, Lines: bufio.NewReader(p.Stdin)}
 	}
 	return p.passwords
 }
 
-// controlling opens the terminal of the process.
-func controlling() (*os.File, error) { return os.OpenFile("/dev/tty", os.O_RDWR, 0) }
+// OpenTTY opens the terminal of the process.
+func OpenTTY() (*os.File, error) { return os.OpenFile("/dev/tty", os.O_RDWR, 0) }
 
-// ask shows text and reads an answer that is not shown; io.EOF when there is
+// Ask shows text and reads an answer that is not shown; io.EOF when there is
 // none.
-func (a *passwords) ask(ctx context.Context, text string) (answer string, err error) {
+func (a *Passwords) Ask(ctx context.Context, text string) (answer string, err error) {
 	defer func() { a.p.hide(answer) }()
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	a.p.flush()
-	if a.p.tty != nil {
-		if tty, err := a.p.tty(); err == nil {
+	a.p.Flush()
+	if a.p.TTY != nil {
+		if tty, err := a.p.TTY(); err == nil {
 			defer tty.Close()
 			return unseen(ctx, tty, tty, text)
 		}
 	}
-	if a.p.stdin != nil && term.IsTerminal(int(a.p.stdin.Fd())) {
-		return unseen(ctx, a.p.stdin, a.p.stderr, text)
+	if a.p.Stdin != nil && term.IsTerminal(int(a.p.Stdin.Fd())) {
+		return unseen(ctx, a.p.Stdin, a.p.Stderr, text)
 	}
-	fmt.Fprintf(a.p.stderr, "Warning: Password input may be echoed.\n%s", text)
-	answer, err = a.line(ctx)
+	fmt.Fprintf(a.p.Stderr, "Warning: Password input may be echoed.\n%s", text)
+	answer, err = a.Line(ctx)
 	if err == nil {
-		fmt.Fprintln(a.p.stderr)
+		fmt.Fprintln(a.p.Stderr)
 	}
 	return answer, err
 }
 
-// line reads a line of standard input.
-func (a *passwords) line(ctx context.Context) (string, error) {
+// Line reads a line of standard input.
+func (a *Passwords) Line(ctx context.Context) (string, error) {
 	return oneLine(ctx, func() (string, error) {
-		line, err := a.lines.ReadString('\n')
+		line, err := a.Lines.ReadString('\n')
 		if line != "" {
 			err = nil
 		}
@@ -115,7 +115,7 @@ func ttyLine(tty *os.File) (string, error) {
 			return string(line), nil
 		case n == 0:
 			return "", cmp.Or(err, io.EOF)
-		case len(line) < maxPassword:
+		case len(line) < MaxPassword:
 			line = append(line, b[0])
 		}
 	}
@@ -142,36 +142,36 @@ func oneLine(ctx context.Context, read func() (string, error)) (string, error) {
 
 // asker is passwords for one context, as the vault asks.
 type asker struct {
-	*passwords
+	*Passwords
 	ctx context.Context //nolint:containedctx // of the one call that it is made for
 }
 
 var _ vault.Terminal = asker{}
 
-// terminal returns the terminal that the vault asks on.
-func (a *passwords) terminal(ctx context.Context) vault.Terminal { return asker{a, ctx} }
+// Terminal returns the terminal that the vault asks on.
+func (a *Passwords) Terminal(ctx context.Context) vault.Terminal { return asker{a, ctx} }
 
 // Prompt implements vault.Terminal.
 func (a asker) Prompt(msg string, secret bool) (string, error) {
 	if secret {
-		return a.ask(a.ctx, msg)
+		return a.Ask(a.ctx, msg)
 	}
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	fmt.Fprint(a.p.stdout, msg)
-	return a.line(a.ctx)
+	fmt.Fprint(a.p.Stdout, msg)
+	return a.Line(a.ctx)
 }
 
 // rest is what is left on standard input.
-func (a *passwords) rest() ([]byte, error) {
+func (a *Passwords) rest() ([]byte, error) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	return io.ReadAll(io.LimitReader(a.lines, maxPassword))
+	return io.ReadAll(io.LimitReader(a.Lines, MaxPassword))
 }
 
-// askPasswords are the passwords of a run, from questions and files. Whoever
+// AskPasswords are the passwords of a run, from questions and files. Whoever
 // ends the input has said all.
-func (p *project) askPasswords(ctx context.Context, l *reach.Login, c connectOptions, b becomeOptions) error {
+func (p *Session) AskPasswords(ctx context.Context, l *reach.Login, c ConnectOptions, b BecomeOptions) error {
 	cfg := p.Config
 	var err error
 	ask := c.AskPass || cfg.Bool("DEFAULT_ASK_PASS")
@@ -184,7 +184,7 @@ func (p *project) askPasswords(ctx context.Context, l *reach.Login, c connectOpt
 	switch {
 	case ask:
 		text = method + " password[defaults to SSH password]: "
-		l.Password, err = p.asking().ask(ctx, "SSH password: ")
+		l.Password, err = p.Passwords().Ask(ctx, "SSH password: ")
 	case file != "":
 		l.Password, err = p.passwordFile(ctx, file)
 	}
@@ -197,7 +197,7 @@ func (p *project) askPasswords(ctx context.Context, l *reach.Login, c connectOpt
 	file = cmp.Or(b.BecomePasswordFile, cfg.String("BECOME_PASSWORD_FILE"))
 	switch {
 	case b.AskBecomePass || cfg.Bool("DEFAULT_BECOME_ASK_PASS"):
-		l.BecomePassword, err = p.asking().ask(ctx, text)
+		l.BecomePassword, err = p.Passwords().Ask(ctx, text)
 		if err == nil && ask && l.BecomePassword == "" {
 			l.BecomePassword = l.Password
 		}
@@ -210,16 +210,16 @@ func (p *project) askPasswords(ctx context.Context, l *reach.Login, c connectOpt
 	return err
 }
 
-// maxPassword bounds a password file.
-const maxPassword = 64 << 10
+// MaxPassword bounds a password file.
+const MaxPassword = 64 << 10
 
 // passwordFile reads a password from a file, from what a program prints, or
 // from standard input.
-func (p *project) passwordFile(ctx context.Context, path string) (string, error) {
+func (p *Session) passwordFile(ctx context.Context, path string) (string, error) {
 	var secret []byte
 	var err error
 	if path == "-" {
-		if secret, err = p.asking().rest(); err != nil {
+		if secret, err = p.Passwords().rest(); err != nil {
 			return "", fmt.Errorf("reading the password: %w", err)
 		}
 	} else {
@@ -227,19 +227,19 @@ func (p *project) passwordFile(ctx context.Context, path string) (string, error)
 		st, err := os.Stat(path)
 		switch {
 		case err != nil:
-			return "", plainError("The password file %s was not found", path)
+			return "", PlainError("The password file %s was not found", path)
 		case st.Mode()&0o111 != 0:
 			if secret, err = p.passwordScript(ctx, path); err != nil {
 				return "", err
 			}
 		default:
-			if secret, err = source.Read(ctx.Done(), path, maxPassword); err != nil {
+			if secret, err = source.Read(ctx.Done(), path, MaxPassword); err != nil {
 				f := usererr.New(usererr.Generic, value.Pos{}, "Could not read password file %s.", value.Repr(path))
 				f.Cause = errors.New(strings.Replace(value.OSError(err, path), ": '", ": b'", 1))
 				return "", f
 			}
-			if len(secret) > maxPassword {
-				return "", plainError("The password file %s is too large", path)
+			if len(secret) > MaxPassword {
+				return "", PlainError("The password file %s is too large", path)
 			}
 			if warning := source.PasswordWarning(path, secret); warning != "" {
 				usererr.Warn(p.Display, "%s", warning)
@@ -249,24 +249,24 @@ func (p *project) passwordFile(ctx context.Context, path string) (string, error)
 	}
 	secret = bytes.Trim(secret, "\r\n")
 	if len(secret) == 0 {
-		return "", plainError("Empty password was provided from file (%s)", path)
+		return "", PlainError("Empty password was provided from file (%s)", path)
 	}
 	return string(secret), nil
 }
 
-func (p *project) passwordScript(ctx context.Context, path string) ([]byte, error) {
+func (p *Session) passwordScript(ctx context.Context, path string) ([]byte, error) {
 	p.Display.Verbose(4, "The password file "+path+" is a script.")
 	var out, errs bytes.Buffer
 	cmd := exec.CommandContext(ctx, path)
 	cmd.WaitDelay = time.Second // for what the program started
-	cmd.Stdin, cmd.Stdout, cmd.Stderr, cmd.Dir = p.stdin, &out, &errs, p.dir
+	cmd.Stdin, cmd.Stdout, cmd.Stderr, cmd.Dir = p.Stdin, &out, &errs, p.Dir
 	err := cmd.Run()
 	var failed *exec.ExitError
 	switch {
 	case errors.As(err, &failed):
-		return nil, plainError("The password script %s returned an error (rc=%d): %s", path, failed.ExitCode(), errs.String())
+		return nil, PlainError("The password script %s returned an error (rc=%d): %s", path, failed.ExitCode(), errs.String())
 	case err != nil:
-		return nil, plainError("Problem occurred when trying to run the password script %s (%s). If this is not a script, remove the executable bit from the file.",
+		return nil, PlainError("Problem occurred when trying to run the password script %s (%s). If this is not a script, remove the executable bit from the file.",
 			path, strings.Replace(value.OSError(err, path), ": '", ": b'", 1))
 	}
 	return out.Bytes(), nil
@@ -274,7 +274,7 @@ func (p *project) passwordScript(ctx context.Context, path string) ([]byte, erro
 
 // unfrack is an absolute path without links, as options that name files have
 // it.
-func (p *project) unfrack(path string) string {
+func (p *Session) unfrack(path string) string {
 	path = p.Absolute(path)
 	if real, err := filepath.EvalSymlinks(path); err == nil {
 		return real
@@ -282,14 +282,14 @@ func (p *project) unfrack(path string) string {
 	return path
 }
 
-// vaultWanted is where the secrets of a command come from.
-func vaultWanted(p *process, c *config.Config, o vaultOptions) vault.Wanted {
+// VaultWanted is where the secrets of a command come from.
+func VaultWanted(p *Process, c *config.Config, o VaultOptions) vault.Wanted {
 	w := vault.Wanted{
 		IDs:           append(c.Strings("DEFAULT_VAULT_IDENTITY_LIST"), o.VaultID...),
 		PasswordFiles: append([]string(nil), o.VaultPasswordFile...),
 		Ask:           o.AskVaultPassword || c.Bool("DEFAULT_ASK_VAULT_PASS"),
 		DefaultID:     c.String("DEFAULT_VAULT_IDENTITY"),
-		Dir:           p.dir, Home: p.home, Getenv: p.getenv, Stdin: p.stdin, Stderr: fileOf(p.stderr),
+		Dir:           p.Dir, Home: p.Home, Getenv: p.Getenv, Stdin: p.Stdin, Stderr: FileOf(p.Stderr),
 	}
 	if f := c.String("DEFAULT_VAULT_PASSWORD_FILE"); f != "" {
 		w.PasswordFiles = append(w.PasswordFiles, f)

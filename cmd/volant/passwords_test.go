@@ -31,7 +31,7 @@ func onTerminal(t *testing.T, near *os.File, text string) string {
 
 func TestPasswordsOnTheTerminal(t *testing.T) {
 	near, far := pty(t)
-	p := &process{stdin: nil, stderr: &bytes.Buffer{}, tty: func() (*os.File, error) { return os.OpenFile(far.Name(), os.O_RDWR|unix.O_NOCTTY, 0) }}
+	p := &Process{Stdin: nil, Stderr: &bytes.Buffer{}, TTY: func() (*os.File, error) { return os.OpenFile(far.Name(), os.O_RDWR|unix.O_NOCTTY, 0) }}
 	type answer struct {
 		text string
 		err  error
@@ -39,7 +39,7 @@ func TestPasswordsOnTheTerminal(t *testing.T) {
 	got := make(chan answer, 1)
 	ask := func(ctx context.Context) {
 		go func() { // ends with the answer
-			text, err := p.asking().ask(ctx, "Word: ")
+			text, err := p.Passwords().Ask(ctx, "Word: ")
 			got <- answer{text, err}
 		}()
 		onTerminal(t, near, "Word: ")

@@ -18,12 +18,12 @@ import (
 
 // playbookOptions are those of ansible-playbook and a few of our own.
 type playbookOptions struct {
-	verbosityOptions
-	inventoryOptions
-	runOptions
-	vaultOptions   `group:"Vault options"`
-	connectOptions `group:"Connection options"`
-	becomeOptions  `group:"Privilege escalation options"`
+	VerbosityOptions
+	InventoryOptions
+	RunOptions
+	VaultOptions   `group:"Vault options"`
+	ConnectOptions `group:"Connection options"`
+	BecomeOptions  `group:"Privilege escalation options"`
 	ownOptions     `group:"Options of Volant alone"`
 	onOptions      `group:"Options of Volant alone"`
 
@@ -48,13 +48,13 @@ func (o *playbookOptions) listing() bool {
 
 // playbookMain is the command `volant playbook`. It reads the options and the
 // configuration, and looks whether the playbooks exist.
-func playbookMain(ctx context.Context, p *process, args []string) error {
+func playbookMain(ctx context.Context, p *Process, args []string) error {
 	var opt playbookOptions
 	t := track(p)
-	if name, rest, ok := takeResume(args); ok && p.describe == nil {
+	if name, rest, ok := takeResume(args); ok && p.Describe == nil {
 		return resumeMain(ctx, p, t, name, rest)
 	}
-	err := parse(p, &opt, "Run playbooks on the hosts of an inventory.", args)
+	err := Parse(p, &opt, "Run playbooks on the hosts of an inventory.", args)
 	t.parsed(p, args)
 	if err != nil {
 		return err
@@ -63,25 +63,25 @@ func playbookMain(ctx context.Context, p *process, args []string) error {
 	if err != nil {
 		return err
 	}
-	if p.gave("--on") {
+	if p.Gave("--on") {
 		return j.onServer(ctx, opt.On, func(c *client.Client) (*client.Launch, error) { return j.playbookLaunch(ctx, c, &opt) })
 	}
 	if err := opt.alone(); err != nil {
 		return err
 	}
-	if err := j.forksGiven(opt.runOptions); err != nil {
+	if err := j.forksGiven(opt.RunOptions); err != nil {
 		return err
 	}
-	if err := j.recording.report(j.Project, opt.Report); err != nil {
+	if err := j.recording.Report(j.Project, opt.Report); err != nil {
 		return err
 	}
-	j.greet()
+	j.Greet()
 	for _, f := range opt.Playbook {
 		if err := findPlaybook(j, f); err != nil {
 			return err
 		}
 	}
-	return j.playbooks(ctx, &opt, &run.Journal{Args: args, Command: p.name, Begun: t.recording.begun, Run: t.recording.run, Request: serverRequest(j.Surroundings)})
+	return j.playbooks(ctx, &opt, &run.Journal{Args: args, Command: p.Name, Begun: t.recording.Begun, Run: t.recording.RunID, Request: ServerRequest(j.Surroundings)})
 }
 
 // findPlaybook refuses what is no file and no playbook of a collection.
@@ -104,37 +104,37 @@ func collectionName(s string) bool {
 func (o *playbookOptions) request() run.Request {
 	r := run.Request{
 		Playbooks: o.Playbook, Tags: o.Tags, SkipTags: o.SkipTags, ForceHandlers: o.ForceHandlers, StartAt: o.StartAtTask, Step: o.Step,
-		Unsupported: o.Unsupported, Login: login(o.connectOptions, o.becomeOptions),
+		Unsupported: o.Unsupported, Login: Login(o.ConnectOptions, o.BecomeOptions),
 	}
-	o.inventoryOptions.into(&r)
-	o.runOptions.into(&r)
+	o.InventoryOptions.Into(&r)
+	o.RunOptions.Into(&r)
 	return r
 }
 
 // playbooks lists or runs the playbooks, as the options say. log describes the run for
 // its journal.
 func (p *runner) playbooks(ctx context.Context, opt *playbookOptions, log *run.Journal) error {
-	u, err := findModules(ctx, p.project, !opt.listing(), opt.ModulePath, p.PlaybookDirs(opt.Playbook)...)
+	u, err := FindModules(ctx, p.Session, !opt.listing(), opt.ModulePath, p.PlaybookDirs(opt.Playbook)...)
 	if err != nil {
 		return err
 	}
 	r := opt.request()
 	// Whoever reads the record of a server wants to know.
-	_, asked := p.getenv("VOLANT_JOB")
+	_, asked := p.Getenv("VOLANT_JOB")
 	if asked || opt.Report != "" || p.Config.String("VOLANT_REPORT") != "" {
-		r.Explain, r.Inputs = r.Check, p.recording.inputs(p.Project)
+		r.Explain, r.Inputs = r.Check, p.recording.Inputs(p.Project)
 	}
 	if opt.listing() {
 		log = nil
-	} else if err := p.askPasswords(ctx, &r.Login, opt.connectOptions, opt.becomeOptions); err != nil {
+	} else if err := p.AskPasswords(ctx, &r.Login, opt.ConnectOptions, opt.BecomeOptions); err != nil {
 		return err
 	}
-	if err := p.secrets(ctx, opt.vaultOptions); err != nil {
+	if err := p.LoadSecrets(ctx, opt.VaultOptions); err != nil {
 		return err
 	}
 	prepared, err := p.Prepare(ctx, u, r, log)
 	if p.Inventory != nil { // also after an error, so that the record has the run's mode and limit
-		p.recording.hosts(p.Project, &r, shortCallback(p.Config.String("DEFAULT_STDOUT_CALLBACK")))
+		p.recording.Hosts(p.Project, &r, ShortName(p.Config.String("DEFAULT_STDOUT_CALLBACK")))
 	}
 	if err != nil {
 		return err
@@ -149,11 +149,11 @@ func (p *runner) playbooks(ctx context.Context, opt *playbookOptions, log *run.J
 	if err := prepared.Check(ctx); err != nil {
 		return err
 	}
-	p.python = &pythonCallbacks{args: opt.coreArgs()}
+	p.python = &Python{Args: opt.coreArgs()}
 	return p.finish(log, opt.Profile, func(more func(*events.Bus)) (*run.Summary, error) {
-		defer p.python.close(ctx)
+		defer p.python.Close(ctx)
 		return prepared.Run(ctx, func(bus *events.Bus) error {
-			err := p.addCallbacks(ctx, bus, p.Config.String("DEFAULT_STDOUT_CALLBACK"), &callbackRun{Playbook: opt.Playbook, Check: opt.Check})
+			err := p.addCallbacks(ctx, bus, p.Config.String("DEFAULT_STDOUT_CALLBACK"), &CallbackRun{Playbook: opt.Playbook, Check: opt.Check})
 			more(bus)
 			return err
 		})

@@ -7,8 +7,8 @@ import (
 	"volant/internal/py/argparse"
 )
 
-// playbookCommand is volant playbook.
-var playbookCommand = &command{
+// PlaybookCommand is volant playbook.
+var PlaybookCommand = &Command{
 	Run: playbookMain,
 	Page: manual.Page{
 		Summary: "run playbooks, as ansible-playbook does",
@@ -18,7 +18,7 @@ var playbookCommand = &command{
 			"A host that has no agent gets one over SSH; a host whose agent lives is not logged in to. The first interrupt cancels what runs and ends with code 99, the second ends at once.",
 			"A run is written down as it goes, sealed with the controller's key. One whose controller was killed, interrupted or switched off goes on with --resume RUN where it stood, with its variables, loops, handlers and counts: what was done is not done again, what was running on the hosts is collected, and what may or may not have completed is reported as such. Ctrl-C, and a signal such as timeout sends, end the tasks that run; --resume runs these again. It is refused when a file it read or the hosts of a play are not what they were; passwords are asked for again.",
 		},
-		Environment: configEnvironment, Files: runFiles, Exit: runExit,
+		Environment: ConfigEnvironment, Files: RunFiles, Exit: RunExit,
 		Examples: []manual.Item{
 			{Term: "volant playbook -i inventory site.yml", Text: "run a playbook"},
 			{Term: "volant playbook --resume last", Text: "go on with the run that was broken off last"},
@@ -36,12 +36,12 @@ var playbookCommand = &command{
 		},
 	},
 	Grammar: &argparse.Parser{
-		Options: join(baseOptions, connectGrammar,
+		Options: JoinOptions(BaseOptions, ConnectGrammar,
 			argparse.Option{Names: []string{"--force-handlers"}, Kind: argparse.Flag},
-			becomeGrammar,
+			BecomeGrammar,
 			argparse.Option{Names: []string{"-t", "--tags"}, Metavar: "TAGS"},
 			argparse.Option{Names: []string{"--skip-tags"}, Metavar: "SKIP_TAGS"},
-			checkGrammar, inventoryGrammar, extraVarsOption, vaultGrammar, forksOption, modulePathOption,
+			CheckGrammar, InventoryGrammar, ExtraVarsOption, VaultGrammar, ForksOption, ModulePathOption,
 			[]argparse.Option{
 				{Names: []string{"--syntax-check"}, Kind: argparse.Flag},
 				{Names: []string{"--list-tasks"}, Kind: argparse.Flag},
@@ -54,15 +54,15 @@ var playbookCommand = &command{
 	Deprecated: map[string]string{"--inventory-file": "-i or --inventory"},
 }
 
-// adhocCommand is volant adhoc.
-var adhocCommand = &command{
+// AdhocCommand is volant adhoc.
+var AdhocCommand = &Command{
 	Run: adhocMain,
 	Page: manual.Page{
 		Summary: "run one task, as ansible does",
 		Text: []string{
 			"Runs one module or action on the hosts that a pattern matches, and shows each host's result.",
 		},
-		Environment: configEnvironment, Files: runFiles, Exit: runExit,
+		Environment: ConfigEnvironment, Files: RunFiles, Exit: RunExit,
 		Examples: []manual.Item{
 			{Term: "volant adhoc all -i inventory -m ping", Text: "is every host there?"},
 			{Term: "volant adhoc web -i inventory -b -m service -a 'name=nginx state=restarted'", Text: "restart a service as root"},
@@ -77,14 +77,14 @@ var adhocCommand = &command{
 		},
 	},
 	Grammar: &argparse.Parser{
-		Options: join(baseOptions, becomeGrammar, inventoryGrammar,
+		Options: JoinOptions(BaseOptions, BecomeGrammar, InventoryGrammar,
 			[]argparse.Option{
 				{Names: []string{"-P", "--poll"}, Metavar: "POLL_INTERVAL", Int: true},
 				{Names: []string{"-B", "--background"}, Metavar: "SECONDS", Int: true},
 				{Names: []string{"-o", "--one-line"}, Kind: argparse.Flag},
 				{Names: []string{"-t", "--tree"}, Metavar: "TREE"},
 			},
-			connectGrammar, checkGrammar, extraVarsOption, vaultGrammar, forksOption, modulePathOption, basedirOption,
+			ConnectGrammar, CheckGrammar, ExtraVarsOption, VaultGrammar, ForksOption, ModulePathOption, BasedirOption,
 			[]argparse.Option{
 				{Names: []string{"--task-timeout"}, Metavar: "TASK_TIMEOUT", Int: true},
 				{Names: []string{"-a", "--args"}, Metavar: "MODULE_ARGS"},
@@ -99,8 +99,8 @@ var adhocCommand = &command{
 	},
 }
 
-// consoleCommand is volant console.
-var consoleCommand = &command{
+// ConsoleCommand is volant console.
+var ConsoleCommand = &Command{
 	Run: consoleMain,
 	Page: manual.Page{
 		Summary: "run one task after another, as ansible-console does",
@@ -108,7 +108,7 @@ var consoleCommand = &command{
 			"Reads commands from the terminal or from standard input, and runs each on the hosts that the last cd chose: a module with its arguments, or a command line for the hosts' shell. The inventory is read and passwords are asked for once. help lists the commands of the console, such as cd, list, become, check and forks.",
 			"The first interrupt ends the task that runs and not the console. Each task is on record as one of volant adhoc.",
 		},
-		Environment: configEnvironment, Files: runFiles, Exit: []manual.Item{{Term: "0", Text: "The console was left, however its tasks ended."}, runExit[1], plainExit[2], runExit[3], runExit[4]},
+		Environment: ConfigEnvironment, Files: RunFiles, Exit: []manual.Item{{Term: "0", Text: "The console was left, however its tasks ended."}, RunExit[1], PlainExit[2], RunExit[3], RunExit[4]},
 		Examples: []manual.Item{
 			{Term: "volant console -i inventory web", Text: "begin with a group"},
 			{Term: "echo 'service name=nginx state=restarted' | volant console -i inventory -b web", Text: "from a pipe"},
@@ -119,7 +119,7 @@ var consoleCommand = &command{
 		"": {"--inventory", "--limit", "--become", "--ask-become-pass", "--check", "--diff", "--user", "--forks", "--verbose"},
 	},
 	Grammar: &argparse.Parser{
-		Options: join(baseOptions, becomeGrammar, inventoryGrammar, connectGrammar, checkGrammar, vaultGrammar, forksOption, modulePathOption, basedirOption, extraVarsOption,
+		Options: JoinOptions(BaseOptions, BecomeGrammar, InventoryGrammar, ConnectGrammar, CheckGrammar, VaultGrammar, ForksOption, ModulePathOption, BasedirOption, ExtraVarsOption,
 			[]argparse.Option{
 				{Names: []string{"--task-timeout"}, Metavar: "TASK_TIMEOUT", Int: true},
 				{Names: []string{"--step"}, Kind: argparse.Flag},

@@ -32,9 +32,9 @@ func TestFilesAreNotedForRunsThatAreKept(t *testing.T) {
 		}
 		line, setting, _ := strings.Cut(line, " VOLANT_KEEP_RUNS=")
 		var out bytes.Buffer
-		p := &process{
-			app: testApp(), name: "volant playbook", command: "playbook", stdout: &out, stderr: &out, dir: dir, home: dir,
-			getenv: func(n string) (string, bool) {
+		p := &Process{
+			App: testApp(), Name: "volant playbook", Command: "playbook", Stdout: &out, Stderr: &out, Dir: dir, Home: dir,
+			Getenv: func(n string) (string, bool) {
 				switch n {
 				case "VOLANT_KEEP_RUNS":
 					return setting, setting != ""
@@ -45,7 +45,7 @@ func TestFilesAreNotedForRunsThatAreKept(t *testing.T) {
 			},
 		}
 		var opt playbookOptions
-		if err := parse(p, &opt, "", strings.Fields(line)); err != nil {
+		if err := Parse(p, &opt, "", strings.Fields(line)); err != nil {
 			t.Fatal(err)
 		}
 		j, err := new(tracker).runner(p, 0)
@@ -108,21 +108,21 @@ func TestPasswordsFromStandardInput(t *testing.T) {
 			}
 			defer in.Close()
 			var errs bytes.Buffer
-			p := &process{
-				app: testApp(), name: "ansible", command: "adhoc", stdin: in, stdout: io.Discard, stderr: &errs, dir: dir, home: dir,
-				getenv: func(n string) (string, bool) { v, ok := c.env[n]; return v, ok },
+			p := &Process{
+				App: testApp(), Name: "ansible", Command: "adhoc", Stdin: in, Stdout: io.Discard, Stderr: &errs, Dir: dir, Home: dir,
+				Getenv: func(n string) (string, bool) { v, ok := c.env[n]; return v, ok },
 			}
 			var opt adhocOptions
-			if err := parse(p, &opt, "", append(c.args, "all")); err != nil {
+			if err := Parse(p, &opt, "", append(c.args, "all")); err != nil {
 				t.Fatal(err)
 			}
 			j, err := new(tracker).runner(p, 0)
 			if err != nil {
 				t.Fatal(err)
 			}
-			l := login(opt.connectOptions, opt.becomeOptions)
-			if err := j.askPasswords(t.Context(), &l, opt.connectOptions, opt.becomeOptions); err != nil {
-				p.code(t.Context(), err)
+			l := Login(opt.ConnectOptions, opt.BecomeOptions)
+			if err := j.AskPasswords(t.Context(), &l, opt.ConnectOptions, opt.BecomeOptions); err != nil {
+				p.Finish(t.Context(), err)
 			}
 			if l.Password != c.conn || l.BecomePassword != c.conf {
 				t.Errorf("%q, %q", l.Password, l.BecomePassword)

@@ -18,14 +18,14 @@ const maxPoolConfig = 64 << 10
 
 // poolMain is the process that keeps connections between runs. A run starts it, with the
 // controller's key on standard input.
-func poolMain(ctx context.Context, p *process, args []string) error {
+func poolMain(ctx context.Context, p *Process, args []string) error {
 	if len(args) > 0 {
-		return &exit{code: run.CodeUsage, err: errors.New("volant pool keeps connections between runs, and only a run starts it; see the setting keep_connections")}
+		return &Exit{Code: run.CodeUsage, Err: errors.New("volant pool keeps connections between runs, and only a run starts it; see the setting keep_connections")}
 	}
 	var cfg pool.Config
-	if err := json.NewDecoder(io.LimitReader(p.stdin, maxPoolConfig)).Decode(&cfg); err != nil {
+	if err := json.NewDecoder(io.LimitReader(p.Stdin, maxPoolConfig)).Decode(&cfg); err != nil {
 		return fmt.Errorf("reading the settings of the connection pool: %w", err)
 	}
 	defer heap.Steer()()
-	return pool.Serve(ctx, cfg, p.getenv, func() { _, _ = fmt.Fprintln(os.Stdout) })
+	return pool.Serve(ctx, cfg, p.Getenv, func() { _, _ = fmt.Fprintln(os.Stdout) })
 }

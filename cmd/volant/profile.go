@@ -87,8 +87,8 @@ func size(n int64) string {
 	return fmt.Sprintf("%.0f MB", float64(n)/1e6)
 }
 
-// profile collects where the time of a run went.
-type profile struct {
+// Profile collects where the time of a run went.
+type Profile struct {
 	form    string
 	load    time.Duration // until the first playbook began
 	compile time.Duration
@@ -108,18 +108,18 @@ type ended struct {
 	took time.Duration
 }
 
-var _ events.Callback = (*profile)(nil)
+var _ events.Callback = (*Profile)(nil)
 
-// newProfile makes the callback of --profile, nil without it.
-func newProfile(form string) *profile {
+// NewProfile makes the callback of --profile, nil without it.
+func NewProfile(form string) *Profile {
 	if form == "" {
 		return nil
 	}
-	return &profile{form: form, hosts: map[string]spent{}, counts: map[string]int{}, byID: map[uint64]*taskProfile{}, doing: map[string]*did{}}
+	return &Profile{form: form, hosts: map[string]spent{}, counts: map[string]int{}, byID: map[uint64]*taskProfile{}, doing: map[string]*did{}}
 }
 
 // Event implements events.Callback.
-func (p *profile) Event(e events.Event) {
+func (p *Profile) Event(e events.Event) {
 	switch e := e.(type) {
 	case events.PlaybookStart:
 		if p.load == 0 {
@@ -160,7 +160,7 @@ func (p *profile) Event(e events.Event) {
 	}
 }
 
-func (p *profile) task(t *events.Task) *taskProfile {
+func (p *Profile) task(t *events.Task) *taskProfile {
 	out := p.byID[t.ID]
 	if out == nil {
 		out = &taskProfile{name: t.Name, action: t.Action, path: t.Path, spent: spent{}, did: did{ways: map[string]int{}}}
@@ -170,7 +170,7 @@ func (p *profile) task(t *events.Task) *taskProfile {
 	return out
 }
 
-func (p *profile) result(e events.Result) {
+func (p *Profile) result(e events.Result) {
 	h := p.hosts[e.Host]
 	if h == nil {
 		h = spent{}
@@ -202,8 +202,8 @@ func (p *profile) result(e events.Result) {
 	p.step = append(p.step, ended{e.Host, tm.Queue + tm.Total})
 }
 
-// report writes what was collected.
-func (p *profile) report(w io.Writer) {
+// Report writes what was collected.
+func (p *Profile) Report(w io.Writer) {
 	if p.form == "json" {
 		p.json(w)
 		return
@@ -275,7 +275,7 @@ func (t *taskProfile) sorted() []string {
 	return names
 }
 
-func (p *profile) json(w io.Writer) {
+func (p *Profile) json(w io.Writer) {
 	hosts, tasks := value.NewDict(len(p.names)), &value.List{}
 	for _, n := range p.names {
 		d := p.hosts[n].dict()

@@ -15,7 +15,7 @@ import (
 func TestProfile(t *testing.T) {
 	copies := &events.Task{ID: 1, Name: "copy it", Action: "copy", Path: "/site.yml:3"}
 	skips := &events.Task{ID: 2, Name: "no", Action: "debug"}
-	feed := func(p *profile) string {
+	feed := func(p *Profile) string {
 		p.Event(events.PlaybookStart{})
 		for _, host := range []string{"h1", "h2"} {
 			p.Event(events.SubTask{Host: host, Path: "native", RoundTrips: 1})
@@ -28,10 +28,10 @@ func TestProfile(t *testing.T) {
 		p.Event(events.StepDone{Task: copies, Hosts: 2, Wall: 4 * time.Second})
 		p.Event(events.Result{Host: "h1", Task: skips, Outcome: &events.Outcome{Value: value.NewDict(0), Status: events.Skipped}})
 		var out bytes.Buffer
-		p.report(&out)
+		p.Report(&out)
 		return out.String()
 	}
-	text := feed(newProfile("text"))
+	text := feed(NewProfile("text"))
 	for _, want := range []string{
 		"copy it", "native, 2 times", "python (handed back: validate), 2 times", "no answer, 2 times",
 		"6 sub-tasks, 8 round trips, 24 MB sent, 10 bytes received", "skipped",
@@ -52,7 +52,7 @@ func TestProfile(t *testing.T) {
 			Wall               float64
 		}
 	}
-	if err := json.Unmarshal([]byte(feed(newProfile("json"))), &doc); err != nil {
+	if err := json.Unmarshal([]byte(feed(NewProfile("json"))), &doc); err != nil {
 		t.Fatal(err)
 	}
 	one := doc.Tasks[0]
@@ -60,7 +60,7 @@ func TestProfile(t *testing.T) {
 		one.Action != "copy" || one.Wall != 4 || doc.Hosts["h1"]["barrier"] != 1 || doc.Hosts["h2"]["wire"] != 1 {
 		t.Errorf("%+v", doc)
 	}
-	if newProfile("") != nil {
+	if NewProfile("") != nil {
 		t.Error("a profile nobody asked for")
 	}
 }

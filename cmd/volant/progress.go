@@ -38,8 +38,8 @@ type progress struct {
 // progress returns the callback; where there is no terminal it does nothing.
 func (p *runner) progress() events.Callback {
 	out := &progress{show: func(string) {}, now: time.Now, busy: map[string]bool{}}
-	f := fileOf(p.stderr)
-	if f == nil || !term.IsTerminal(int(f.Fd())) || p.python.hasScreen() {
+	f := FileOf(p.Stderr)
+	if f == nil || !term.IsTerminal(int(f.Fd())) || p.python.HasScreen() {
 		return out
 	}
 	out.show, out.width = p.Display.Progress, max(20, p.Display.Columns)
@@ -47,15 +47,15 @@ func (p *runner) progress() events.Callback {
 		out.width = w - 1
 	}
 	out.asked = func() bool { return false }
-	if p.prompt != nil {
-		settle := p.prompt.before
-		p.prompt.before = func() {
+	if p.Prompt != nil {
+		settle := p.Prompt.Before
+		p.Prompt.Before = func() {
 			if settle != nil {
 				settle()
 			}
 			out.clear()
 		}
-		out.asked = p.prompt.busy
+		out.asked = p.Prompt.Busy
 	}
 	out.stop = make(chan struct{})
 	go func() { // ends with the recap, or with the process when there is none

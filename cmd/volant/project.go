@@ -18,27 +18,27 @@ import (
 	"volant/internal/py/value"
 )
 
-// project is a process that has loaded its configuration, with the project that it works on.
-type project struct {
-	*process
+// Session is a process that has loaded its configuration, with the project that it works on.
+type Session struct {
+	*Process
 	*run.Project
-	prompt *prompter // nil: there is no terminal
+	Prompt *Prompter // nil: there is no terminal
 }
 
-// configure reads the configuration and makes the display.
-func configure(p *process, verbose int) (*project, error) {
-	cfg, err := config.Load(config.Source{Getenv: p.getenv, Dir: p.dir, Home: p.home})
+// Configure reads the configuration and makes the display.
+func Configure(p *Process, verbose int) (*Session, error) {
+	cfg, err := config.Load(config.Source{Getenv: p.Getenv, Dir: p.Dir, Home: p.Home})
 	if err != nil { // so early ansible-core has another form, too
-		fmt.Fprintf(p.stderr, "ERROR: %s\n", strings.TrimSpace(usererr.Verbose(err)))
-		return nil, &exit{code: run.CodeOptions}
+		fmt.Fprintf(p.Stderr, "ERROR: %s\n", strings.TrimSpace(usererr.Verbose(err)))
+		return nil, &Exit{Code: run.CodeOptions}
 	}
 	j := newProject(p)
 	j.Config = cfg
 	log := openLog(p, cfg.String("DEFAULT_LOG_PATH"), cfg.Strings("DEFAULT_LOG_FILTER"))
-	d := events.NewDisplay(p.stdout, p.stderr, log)
+	d := events.NewDisplay(p.Stdout, p.Stderr, log)
 	d.Verbosity = verbose + cfg.Int("DEFAULT_VERBOSITY")
 	d.LogVerbosity = cfg.Int("LOG_VERBOSITY")
-	d.Color = (p.color || cfg.Bool("ANSIBLE_FORCE_COLOR")) && !cfg.Bool("ANSIBLE_NOCOLOR")
+	d.Color = (p.Color || cfg.Bool("ANSIBLE_FORCE_COLOR")) && !cfg.Bool("ANSIBLE_NOCOLOR")
 	if p.width > 0 {
 		d.Columns = max(79, p.width-1)
 	}
@@ -47,66 +47,66 @@ func configure(p *process, verbose int) (*project, error) {
 	d.Debugging = cfg.Bool("DEFAULT_DEBUG")
 	d.Colors = colors(cfg)
 	j.Display, p.display = d, d
-	if p.observer != nil {
-		p.observer.Configured(j.Project)
+	if p.Observer != nil {
+		p.Observer.Configured(j.Project)
 	}
 	j.warnDeprecatedOptions()
 	return j, nil
 }
 
 // newProject is a project without its configuration.
-func newProject(p *process) *project {
-	j := &project{process: p, prompt: newPrompter(p)}
+func newProject(p *Process) *Session {
+	j := &Session{Process: p, Prompt: newPrompter(p)}
 	program, _ := os.Executable()
 	j.Project = &run.Project{Surroundings: run.Surroundings{
-		Dir: p.dir, Home: p.home, Getenv: p.getenv, Stderr: fileOf(p.stderr), Program: program, Release: p.app.Release, Agents: p.app.Agents(), Ask: j.questions(),
-		FewHosts: procs.Limit, Lease: p.lease, SharedCores: p.sharedCores,
+		Dir: p.Dir, Home: p.Home, Getenv: p.Getenv, Stderr: FileOf(p.Stderr), Program: program, Release: p.App.Release, Agents: p.App.Agents(), Ask: j.questions(),
+		FewHosts: procs.Limit, Lease: p.Lease, SharedCores: p.SharedCores,
 	}}
 	return j
 }
 
 // questions are how a run asks on this process's terminal.
-func (p *project) questions() run.Questions {
+func (p *Session) questions() run.Questions {
 	q := run.Questions{Passphrase: p.passphrases()}
-	t := p.prompt
+	t := p.Prompt
 	if t != nil {
 		q.Keys = t.keys
 		q.Line = func(ctx context.Context, text string, echo bool, seconds int) (string, error) {
-			answer, err := t.ask(ctx, text, echo, seconds)
+			answer, err := t.Ask(ctx, text, echo, seconds)
 			if !echo {
 				p.hide(answer)
 			}
 			return answer, err
 		}
-	} else if p.stdin != nil { // what a step or the debugger is told may come from a file
-		t = &prompter{in: p.stdin, out: p.stdout, lines: bufio.NewReader(p.stdin)}
+	} else if p.Stdin != nil { // what a step or the debugger is told may come from a file
+		t = &Prompter{in: p.Stdin, out: p.Stdout, lines: bufio.NewReader(p.Stdin)}
 	}
 	if t != nil {
-		q.Input = func(ctx context.Context, text string) (string, error) { return t.ask(ctx, text, true, 0) }
+		q.Input = func(ctx context.Context, text string) (string, error) { return t.Ask(ctx, text, true, 0) }
 	}
 	return q
 }
 
 // passphrases asks for passphrases as ssh does: on the terminal, else with the
 // user's SSH_ASKPASS; nil when there is neither.
-func (p *project) passphrases() func(ctx context.Context, prompt string) (string, error) {
-	program, _ := p.getenv("SSH_ASKPASS")
-	require, _ := p.getenv("SSH_ASKPASS_REQUIRE")
-	_, display := p.getenv("DISPLAY")
-	_, wayland := p.getenv("WAYLAND_DISPLAY")
+func (p *Session) passphrases() func(ctx context.Context, prompt string) (string, error) {
+	program, _ := p.Getenv("SSH_ASKPASS")
+	require, _ := p.Getenv("SSH_ASKPASS_REQUIRE")
+	_, display := p.Getenv("DISPLAY")
+	_, wayland := p.Getenv("WAYLAND_DISPLAY")
 	graphic := program != "" && require != "never" && (display || wayland || require == "force")
-	if graphic && (p.prompt == nil || require == "force" || require == "prefer") {
+	if graphic && (p.Prompt == nil || require == "force" || require == "prefer") {
 		return func(ctx context.Context, prompt string) (string, error) {
 			out, err := exec.CommandContext(ctx, program, prompt).Output()
 			return strings.TrimRight(string(out), "\r\n"), err
 		}
 	}
-	if p.prompt == nil {
+	if p.Prompt == nil {
 		return nil
 	}
-	secret := p.asking()
+	secret := p.Passwords()
 	return func(ctx context.Context, prompt string) (string, error) {
-		return p.prompt.exclusive(func() (string, error) { return secret.ask(ctx, prompt) })
+		return p.Prompt.exclusive(func() (string, error) { return secret.Ask(ctx, prompt) })
 	}
 }
 
@@ -124,8 +124,8 @@ func colors(cfg *config.Config) map[string]string {
 	return out
 }
 
-// greet shows which configuration is in use.
-func (p *project) greet() {
+// Greet shows which configuration is in use.
+func (p *Session) Greet() {
 	if p.Display.Verbosity >= 2 {
 		p.Display.Print(p.banner(), "verbose")
 	}
@@ -143,26 +143,26 @@ func (p *project) greet() {
 }
 
 // banner is what --version prints under the names of ansible-core's commands.
-func (p *project) banner() string {
+func (p *Session) banner() string {
 	file := p.Config.File
 	if file == "" {
 		file = "None"
 	}
 	self, _ := os.Executable()
-	name := strings.TrimPrefix(p.name, "volant ")
+	name := strings.TrimPrefix(p.Name, "volant ")
 	return fmt.Sprintf("%s [core %s]\n  config file = %s\n  configured module search path = %s\n  ansible collection location = %s\n  executable location = %s\n  volant version = %s",
 		name, union.CoreVersion, file, value.Repr(value.Strings(p.Config.Strings("DEFAULT_MODULE_PATH")...)),
 		strings.Join(p.Config.Strings("COLLECTIONS_PATHS"), ":"), self, p.Release)
 }
 
-// secrets loads the vault's passwords.
-func (p *project) secrets(ctx context.Context, opt vaultOptions) error {
-	return p.Secrets(ctx, vaultWanted(p.process, p.Config, opt), p.asking().terminal(ctx))
+// LoadSecrets loads the vault's passwords.
+func (p *Session) LoadSecrets(ctx context.Context, opt VaultOptions) error {
+	return p.Secrets(ctx, VaultWanted(p.Process, p.Config, opt), p.Passwords().Terminal(ctx))
 }
 
-// playbookDir is the directory that stands for a playbook's; given is the
+// PlaybookDir is the directory that stands for a playbook's; given is the
 // option's.
-func (p *project) playbookDir(given string) string {
+func (p *Session) PlaybookDir(given string) string {
 	dir := cmp.Or(given, p.Config.String("PLAYBOOK_DIR"))
 	if dir == "" {
 		return ""
@@ -171,9 +171,9 @@ func (p *project) playbookDir(given string) string {
 }
 
 // warnDeprecatedOptions tells of options given that go away.
-func (p *project) warnDeprecatedOptions() {
+func (p *Session) warnDeprecatedOptions() {
 	for _, name := range p.optionsGiven {
-		if use := p.app.Commands[p.command].Deprecated[name]; use != "" {
+		if use := p.App.Commands[p.Command].Deprecated[name]; use != "" {
 			p.Display.Deprecated(usererr.Deprecation{Version: "2.23", Error: usererr.Error{
 				Msg: fmt.Sprintf("The '%s' argument is deprecated.", name), Help: "Use " + use + " instead.",
 			}})
@@ -181,7 +181,7 @@ func (p *project) warnDeprecatedOptions() {
 	}
 }
 
-// callbacks returns the loader of the callbacks that write to this process's streams.
-func (p *project) callbacks() *callbackLoader {
-	return &callbackLoader{Project: p.Project, Stdout: p.stdout, Streams: p.process}
+// Callbacks returns the loader of the callbacks that write to this process's streams.
+func (p *Session) Callbacks() *Loader {
+	return &Loader{Project: p.Project, Stdout: p.Stdout, Streams: p.Process}
 }

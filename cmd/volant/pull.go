@@ -26,10 +26,10 @@ import (
 
 // pullOptions are those of ansible-pull.
 type pullOptions struct {
-	verbosityOptions
-	inventoryOptions
-	vaultOptions   `group:"Vault options"`
-	connectOptions `group:"Connection options"`
+	VerbosityOptions
+	InventoryOptions
+	VaultOptions   `group:"Vault options"`
+	ConnectOptions `group:"Connection options"`
 
 	URL                string   `short:"U" help:"Repository with the playbooks."`
 	Directory          string   `short:"d" help:"Directory to check the repository out into. Default: one named after the host in ~/.ansible/pull."`
@@ -62,23 +62,23 @@ type pullOptions struct {
 var fetchers = []string{"git", "subversion", "hg", "bzr"}
 
 // pullMain fetches a repository and runs a playbook of it on this machine.
-func pullMain(ctx context.Context, p *process, args []string, fullName func(string) (string, bool)) error {
+func pullMain(ctx context.Context, p *Process, args []string, fullName func(string) (string, bool)) error {
 	var opt pullOptions
-	if err := parse(p, &opt, "Fetch a repository and run its playbook here.", args); err != nil {
+	if err := Parse(p, &opt, "Fetch a repository and run its playbook here.", args); err != nil {
 		return err
 	}
-	j, err := configure(p, opt.Verbose)
+	j, err := Configure(p, opt.Verbose)
 	if err != nil {
 		return err
 	}
-	host := thisHost(ctx, fullName)
+	host := ThisHost(ctx, fullName)
 	sleep, err := pullable(j, &opt, host)
 	if err != nil {
 		return err
 	}
-	j.greet()
+	j.Greet()
 	j.Display.Print(time.Now().Format("Starting Ansible Pull at 2006-01-02 15:04:05"), "")
-	j.Display.Print(p.name+" "+strings.Join(record.Arguments(args), " "), "")
+	j.Display.Print(p.Name+" "+strings.Join(record.Arguments(args), " "), "")
 	if sleep > 0 {
 		j.Display.Print(fmt.Sprintf("Sleeping for %d seconds...", sleep), "")
 		select {
@@ -92,12 +92,12 @@ func pullMain(ctx context.Context, p *process, args []string, fullName func(stri
 
 // pullable checks the options, makes their paths absolute, and returns how many seconds to
 // wait.
-func pullable(p *project, opt *pullOptions, host *pullHost) (sleep int64, err error) {
+func pullable(p *Session, opt *pullOptions, host *Host) (sleep int64, err error) {
 	wrong := func(format string, args ...any) (int64, error) {
 		return 0, usererr.New(usererr.Options, value.Pos{}, format, args...)
 	}
 	if opt.Directory == "" { // the home directory may be on several hosts
-		opt.Directory = filepath.Join(p.Config.String("ANSIBLE_HOME"), "pull", host.full)
+		opt.Directory = filepath.Join(p.Config.String("ANSIBLE_HOME"), "pull", host.Full)
 	}
 	opt.Directory = p.Absolute(opt.Directory)
 	if st, err := os.Stat(opt.Directory); err == nil && !st.IsDir() {
@@ -145,19 +145,19 @@ func pullable(p *project, opt *pullOptions, host *pullHost) (sleep int64, err er
 }
 
 // pull fetches and runs.
-func pull(ctx context.Context, p *project, opt *pullOptions, host *pullHost) error {
+func pull(ctx context.Context, p *Session, opt *pullOptions, host *Host) error {
 	args, err := fetchArgs(p, opt, host)
 	if err != nil {
 		return err
 	}
 	// Some look for "changed" in what is said, as we do.
 	var said bytes.Buffer
-	code, err := p.child(ctx, p.dir, io.MultiWriter(p.stdout, &said), p.stdout, "ansible", args, "ANSIBLE_CALLBACK_RESULT_FORMAT=json", "ANSIBLE_LOAD_CALLBACK_PLUGINS=0")
+	code, err := p.RunChild(ctx, p.Dir, io.MultiWriter(p.Stdout, &said), p.Stdout, "ansible", args, "ANSIBLE_CALLBACK_RESULT_FORMAT=json", "ANSIBLE_LOAD_CALLBACK_PLUGINS=0")
 	switch {
 	case err != nil:
 		return err
 	case code != 0 && (!opt.Force || ctx.Err() != nil):
-		return &exit{code: code}
+		return &Exit{Code: code}
 	case code != 0:
 		p.Display.Note("Unable to update repository. Continuing with (forced) run of playbook.")
 	case opt.OnlyIfChanged && !bytes.Contains(said.Bytes(), []byte(`"changed": true`)):
@@ -168,21 +168,21 @@ func pull(ctx context.Context, p *project, opt *pullOptions, host *pullHost) err
 	if playbooks == nil {
 		return usererr.New(usererr.Options, value.Pos{}, "Could not find a playbook to run.")
 	}
-	out := p.direct()
-	code, err = p.child(ctx, opt.Directory, out, out, "ansible-playbook", pulledArgs(p, opt, host, playbooks))
+	out := p.Direct()
+	code, err = p.RunChild(ctx, opt.Directory, out, out, "ansible-playbook", pulledArgs(p, opt, host, playbooks))
 	if opt.Purge {
 		if err := os.RemoveAll(opt.Directory); err != nil {
 			p.Display.Error(fmt.Errorf("Failed to remove %s: %w", opt.Directory, err), true) //nolint:staticcheck // ansible-core's text
 		}
 	}
 	if err == nil && code != 0 {
-		return &exit{code: code}
+		return &Exit{Code: code}
 	}
 	return err
 }
 
 // fetchArgs are the arguments of the ad-hoc command that fetches.
-func fetchArgs(p *project, opt *pullOptions, host *pullHost) ([]string, error) {
+func fetchArgs(p *Session, opt *pullOptions, host *Host) ([]string, error) {
 	module := value.DictOf("name", opt.URL, "dest", opt.Directory)
 	set := func(when bool, key string, v any) {
 		if when {
@@ -212,7 +212,7 @@ func fetchArgs(p *project, opt *pullOptions, host *pullHost) ([]string, error) {
 	if err != nil {
 		return nil, err
 	}
-	args := pullInventory(p, opt, p.dir)
+	args := pullInventory(p, opt, p.Dir)
 	if len(args) == 0 { // that of the repository is not there yet
 		args = []string{"--inventory=localhost,", "--extra-vars=ansible_python_interpreter=" + ownPython(p)}
 	}
@@ -221,7 +221,7 @@ func fetchArgs(p *project, opt *pullOptions, host *pullHost) ([]string, error) {
 }
 
 // ownPython is the Python of this machine that fetching may need. Nobody has to search for it.
-func ownPython(p *project) string {
+func ownPython(p *Session) string {
 	if u, err := p.Modules(nil); err == nil && u != nil && u.Core().Python != "" {
 		return u.Core().Python
 	}
@@ -229,7 +229,7 @@ func ownPython(p *project) string {
 }
 
 // pulledArgs are the arguments of the playbook command.
-func pulledArgs(p *project, opt *pullOptions, host *pullHost, playbooks []string) []string {
+func pulledArgs(p *Session, opt *pullOptions, host *Host, playbooks []string) []string {
 	args := append(pullInventory(p, opt, opt.Directory), "--connection=local", "--limit="+cmp.Or(opt.Limit, host.limit()))
 	for _, o := range []struct {
 		name   string
@@ -283,7 +283,7 @@ func pullCommon(opt *pullOptions) []string {
 
 // pullInventory are the inventories that there are, seen from a directory: some come with
 // the repository.
-func pullInventory(p *project, opt *pullOptions, dir string) []string {
+func pullInventory(p *Session, opt *pullOptions, dir string) []string {
 	var args []string
 	for _, source := range opt.Inventory {
 		path := source
@@ -298,11 +298,11 @@ func pullInventory(p *project, opt *pullOptions, dir string) []string {
 }
 
 // pulledPlaybooks are the playbooks to run, nil if one is missing.
-func pulledPlaybooks(p *project, opt *pullOptions, host *pullHost) []string {
+func pulledPlaybooks(p *Session, opt *pullOptions, host *Host) []string {
 	names := opt.Playbook
 	if len(names) == 0 {
-		short, _, _ := strings.Cut(host.full, ".")
-		names = []string{host.full + ".yml", short + ".yml", "local.yml"}
+		short, _, _ := strings.Cut(host.Full, ".")
+		names = []string{host.Full + ".yml", short + ".yml", "local.yml"}
 	}
 	var found, errs []string
 	for _, name := range names {

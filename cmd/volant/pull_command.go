@@ -8,17 +8,17 @@ import (
 	"volant/internal/py/argparse"
 )
 
-// pullCommand returns volant pull. fullName looks up this machine's full name without the network.
-func pullCommand(fullName func(node string) (string, bool)) *command {
-	return &command{
-		Run: func(ctx context.Context, p *process, args []string) error { return pullMain(ctx, p, args, fullName) },
+// PullCommand returns volant pull. fullName looks up this machine's full name without the network.
+func PullCommand(fullName func(node string) (string, bool)) *Command {
+	return &Command{
+		Run: func(ctx context.Context, p *Process, args []string) error { return pullMain(ctx, p, args, fullName) },
 		Page: manual.Page{
 			Summary: "fetch a repository and run its playbook on this machine, as ansible-pull does",
 			Text: []string{
 				"Fetches the repository with git, then runs a playbook of it on this machine, in the directory of the repository: its ansible.cfg counts. Options, texts and exit codes are those of ansible-pull. Fetching takes the program git, and no Python.",
 				"The playbook is the one that is named, else HOST.yml with the full name of this host, HOST.yml with its short name, or local.yml.",
 			},
-			Environment: configEnvironment, Files: append([]manual.Item{{Term: "~/.ansible/pull/HOST/", Text: "Where the repository is checked out, unless --directory names another place."}}, runFiles...), Exit: runExit,
+			Environment: ConfigEnvironment, Files: append([]manual.Item{{Term: "~/.ansible/pull/HOST/", Text: "Where the repository is checked out, unless --directory names another place."}}, RunFiles...), Exit: RunExit,
 			Examples: []manual.Item{
 				{Term: "volant pull -U https://git.example.com/infra.git", Text: "from cron or a timer"},
 				{Term: "volant pull -U https://git.example.com/infra.git -C stable -o -s 300", Text: "only when the branch has moved, spread over five minutes"},
@@ -32,12 +32,12 @@ func pullCommand(fullName func(node string) (string, bool)) *command {
 			},
 		},
 		Grammar: &argparse.Parser{
-			Options: join(baseOptions, connectGrammar, vaultGrammar, extraVarsOption,
+			Options: JoinOptions(BaseOptions, ConnectGrammar, VaultGrammar, ExtraVarsOption,
 				[]argparse.Option{
 					{Names: []string{"-t", "--tags"}, Metavar: "TAGS"},
 					{Names: []string{"--skip-tags"}, Metavar: "SKIP_TAGS"},
 				},
-				inventoryOption, argparse.Option{Names: []string{"--list-hosts"}, Kind: argparse.Flag}, limitOption, flushOption, modulePathOption, becomeGrammar[3:],
+				InventoryOption, argparse.Option{Names: []string{"--list-hosts"}, Kind: argparse.Flag}, LimitOption, FlushOption, ModulePathOption, BecomeGrammar[3:],
 				[]argparse.Option{
 					{Names: []string{"--purge"}, Kind: argparse.Flag},
 					{Names: []string{"-o", "--only-if-changed"}, Kind: argparse.Flag},

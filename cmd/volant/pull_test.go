@@ -55,7 +55,7 @@ func TestPull(t *testing.T) {
 	if err := os.Mkdir(filepath.Join(dir, "up"), 0o700); err != nil {
 		t.Fatal(err)
 	}
-	full := thisHost(t.Context(), facts.FullName).full
+	full := ThisHost(t.Context(), facts.FullName).Full
 	commit("hosts", "localhost\n")
 	commit("ansible.cfg", "[defaults]\ninventory = hosts\n") // is that of the run
 	commit("local.yml", play("debug: msg='local {{ x }}'"))

@@ -9,18 +9,18 @@ import (
 	"time"
 )
 
-// pullHost is what this machine is called.
-type pullHost struct{ node, full string }
+// Host is what this machine is called.
+type Host struct{ node, Full string }
 
 // resolving is how long the name service may take to tell the domain.
 const resolving = 5 * time.Second
 
-// thisHost finds the names of this machine.
-func thisHost(ctx context.Context, fullName func(string) (string, bool)) *pullHost {
+// ThisHost finds the names of this machine.
+func ThisHost(ctx context.Context, fullName func(string) (string, bool)) *Host {
 	node, _ := os.Hostname()
-	h := &pullHost{node: node, full: node}
+	h := &Host{node: node, Full: node}
 	if name, ok := fullName(node); ok {
-		h.full = name
+		h.Full = name
 		return h
 	}
 	ctx, cancel := context.WithTimeout(ctx, resolving)
@@ -31,15 +31,15 @@ func thisHost(ctx context.Context, fullName func(string) (string, bool)) *pullHo
 	}
 	names, _ := net.DefaultResolver.LookupAddr(ctx, addresses[0]) // without one, the name stays
 	if i := slices.IndexFunc(names, func(n string) bool { return strings.Contains(strings.TrimSuffix(n, "."), ".") }); i >= 0 {
-		h.full = strings.TrimSuffix(names[i], ".")
+		h.Full = strings.TrimSuffix(names[i], ".")
 	}
 	return h
 }
 
 // limit matches this machine in any inventory.
-func (h *pullHost) limit() string {
+func (h *Host) limit() string {
 	names := []string{"localhost"}
-	for _, n := range []string{h.full, h.node} {
+	for _, n := range []string{h.Full, h.node} {
 		short, _, _ := strings.Cut(n, ".")
 		for _, n := range []string{n, short} {
 			if n != "" && !slices.Contains(names, n) {

@@ -14,19 +14,19 @@ import (
 	"volant/internal/lazyregexp"
 )
 
-// pythonCallbacks are the callbacks in Python of a command that runs tasks.
-type pythonCallbacks struct {
-	args    []string // what ansible-core's command would have been given
-	adhoc   bool
-	running *plugins.Callbacks // nil: there are none
+// Python are the callbacks in Python of a command that runs tasks.
+type Python struct {
+	Args    []string // what ansible-core's command would have been given
+	AdHoc   bool
+	Running *plugins.Callbacks // nil: there are none
 	screen  bool               // one of them writes standard output
 }
 
-// inPython sorts the callbacks that the configuration names into those in Python and the
+// InPython sorts the callbacks that the configuration names into those in Python and the
 // names of those that are built in.
-func (p *callbackLoader) inPython(stdout string, opt *callbackRun) (python plugins.CallbackOptions, builtIn []string) {
-	name := shortCallback(stdout)
-	known := slices.Contains(callbacks, name) || slices.Contains(notifiers, name)
+func (p *Loader) InPython(stdout string, opt *CallbackRun) (python plugins.CallbackOptions, builtIn []string) {
+	name := ShortName(stdout)
+	known := slices.Contains(ForStdout, name) || slices.Contains(Notifiers, name)
 	known = known && name != "yaml" // the built-in one only resembles the collection's
 	if p.Python() != nil && (p.ownCallback(stdout, opt) || !known && p.callbackFile(stdout, opt) != "") {
 		python.Stdout = stdout
@@ -37,15 +37,15 @@ func (p *callbackLoader) inPython(stdout string, opt *callbackRun) (python plugi
 	seen := map[string]bool{name: true}
 	for _, n := range p.Config.Strings("CALLBACKS_ENABLED") {
 		n = strings.TrimSpace(n)
-		short := shortCallback(n)
+		short := ShortName(n)
 		if seen[short] {
 			continue
 		}
 		seen[short] = true
 		switch own := p.ownCallback(n, opt); {
-		case !own && slices.Contains(notifiers, short):
+		case !own && slices.Contains(Notifiers, short):
 			builtIn = append(builtIn, short)
-		case !own && slices.Contains(callbacks, short): // those are for standard output alone
+		case !own && slices.Contains(ForStdout, short): // those are for standard output alone
 		case p.callbackFile(n, opt) == "":
 			p.unknownCallback(n)
 		case p.Python() == nil:
@@ -78,29 +78,29 @@ func (p *callbackLoader) inPython(stdout string, opt *callbackRun) (python plugi
 }
 
 // start starts the callbacks in Python.
-func (c *pythonCallbacks) start(ctx context.Context, p *callbackLoader, opt plugins.CallbackOptions) (events.Callback, error) {
-	opt.Args, opt.AdHoc, opt.Verbosity = c.args, c.adhoc, p.Display.Verbosity
-	opt.Display, opt.Out, opt.Err, opt.Inventory = p.Display, p.Streams.direct(), p.Streams.directError(), p.ReadInventory
+func (c *Python) start(ctx context.Context, p *Loader, opt plugins.CallbackOptions) (events.Callback, error) {
+	opt.Args, opt.AdHoc, opt.Verbosity = c.Args, c.AdHoc, p.Display.Verbosity
+	opt.Display, opt.Out, opt.Err, opt.Inventory = p.Display, p.Streams.Direct(), p.Streams.DirectError(), p.ReadInventory
 	opt.SetVariables, opt.Interrupted = p.SetVariables, ctx.Done()
 	running, err := p.Python().Callbacks(opt)
 	if err != nil {
 		return nil, err
 	}
-	c.running, c.screen = running, opt.Stdout != ""
+	c.Running, c.screen = running, opt.Stdout != ""
 	if c.screen {
 		return running, running.Ready(ctx)
 	}
 	return running, nil
 }
 
-// hasScreen reports whether a callback in Python writes standard output.
-func (c *pythonCallbacks) hasScreen() bool { return c != nil && c.screen }
+// HasScreen reports whether a callback in Python writes standard output.
+func (c *Python) HasScreen() bool { return c != nil && c.screen }
 
-// close waits until the callbacks are done.
-func (c *pythonCallbacks) close(ctx context.Context) {
-	if c.running != nil {
-		c.running.Close(ctx)
-		c.running = nil
+// Close waits until the callbacks are done.
+func (c *Python) Close(ctx context.Context) {
+	if c.Running != nil {
+		c.Running.Close(ctx)
+		c.Running = nil
 	}
 }
 
@@ -122,7 +122,7 @@ var printsLines = lazyregexp.New(`\.(?:display|banner)\(|\bp?print\(|\bsys\.std(
 const maxCallback = 1 << 20
 
 // silentCallbacks are a project's own callbacks that run without being enabled.
-func (p *callbackLoader) silentCallbacks(opt *callbackRun, seen map[string]bool) []string {
+func (p *Loader) silentCallbacks(opt *CallbackRun, seen map[string]bool) []string {
 	var out []string
 	for _, d := range p.callbackDirs(opt) {
 		files, _ := filepath.Glob(filepath.Join(d, "*.py"))
@@ -143,7 +143,7 @@ func (p *callbackLoader) silentCallbacks(opt *callbackRun, seen map[string]bool)
 
 // callbackDirs are the directories of callbacks that are no collection's: the
 // configured ones and those beside playbooks and in roles.
-func (p *callbackLoader) callbackDirs(opt *callbackRun) []string {
+func (p *Loader) callbackDirs(opt *CallbackRun) []string {
 	if h := p.Python(); h != nil {
 		return h.CallbackDirs()
 	}
@@ -158,13 +158,13 @@ func (p *callbackLoader) callbackDirs(opt *callbackRun) []string {
 
 // ownCallback reports whether the project has a callback of that name, which hides one
 // that is built in.
-func (p *callbackLoader) ownCallback(name string, opt *callbackRun) bool {
+func (p *Loader) ownCallback(name string, opt *CallbackRun) bool {
 	return !strings.Contains(name, ".") && p.callbackFile(name, opt) != ""
 }
 
 // callbackFile is the Python file of a callback that is installed: of a collection, of a
 // configured directory, beside a playbook or in a role.
-func (p *callbackLoader) callbackFile(name string, opt *callbackRun) string {
+func (p *Loader) callbackFile(name string, opt *CallbackRun) string {
 	parts := strings.SplitN(name, ".", 3)
 	if len(parts) == 3 {
 		for _, dir := range p.collectionDirs(parts[0], parts[1]) {
@@ -182,7 +182,7 @@ func (p *callbackLoader) callbackFile(name string, opt *callbackRun) string {
 		}
 	}
 	if h := p.Python(); h != nil {
-		if to := h.Routed("callback", name); to != "" && (name == "yaml" || !slices.Contains(notifiers, shortCallback(to)) && !slices.Contains(callbacks, shortCallback(to))) {
+		if to := h.Routed("callback", name); to != "" && (name == "yaml" || !slices.Contains(Notifiers, ShortName(to)) && !slices.Contains(ForStdout, ShortName(to))) {
 			return p.callbackFile(to, opt)
 		}
 	}
@@ -190,7 +190,7 @@ func (p *callbackLoader) callbackFile(name string, opt *callbackRun) string {
 }
 
 // collectionDirs are where a collection may be.
-func (p *callbackLoader) collectionDirs(namespace, name string) []string {
+func (p *Loader) collectionDirs(namespace, name string) []string {
 	if h := p.Python(); h != nil {
 		if dir := h.CollectionDir(namespace + "." + name); dir != "" {
 			return []string{dir}
@@ -207,12 +207,12 @@ func (p *callbackLoader) collectionDirs(namespace, name string) []string {
 	return out
 }
 
-func (p *callbackLoader) notLoaded(name string) {
+func (p *Loader) notLoaded(name string) {
 	p.Display.Note("Skipping callback plugin '%s': it is written in Python, and there is no ansible-core to run it", name)
 }
 
 // unknownCallback warns, in ansible-core's words, of a callback that is nowhere.
-func (p *callbackLoader) unknownCallback(name string) {
+func (p *Loader) unknownCallback(name string) {
 	if parts := strings.Split(name, "."); len(parts) > 2 {
 		missing := "ansible_collections." + parts[0]
 		if parts[0] == "ansible" {

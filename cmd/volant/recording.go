@@ -32,12 +32,12 @@ import (
 	"volant/wire/session"
 )
 
-// recording is the record of a command that runs tasks, from its command line to its
+// Recording is the record of a command that runs tasks, from its command line to its
 // exit code. A command that fails before its first playbook has one, too. It is nil for
 // other commands.
-type recording struct {
-	begun   time.Time
-	run     wire.RunID
+type Recording struct {
+	Begun   time.Time
+	RunID   wire.RunID
 	r       *record.Recorder
 	secrets *record.Secrets
 	keep    record.Keep
@@ -60,29 +60,29 @@ type sending struct {
 	done   chan error
 }
 
-// newRecording begins the record of a command line, which may be a wrong one. Nothing is
+// NewRecording begins the record of a command line, which may be a wrong one. Nothing is
 // recorded unless it runs tasks.
-func newRecording(env run.Surroundings, command string, args []string, runs bool) *recording {
-	c := &recording{begun: time.Now(), secrets: &record.Secrets{}}
+func NewRecording(env run.Surroundings, command string, args []string, runs bool) *Recording {
+	c := &Recording{Begun: time.Now(), secrets: &record.Secrets{}}
 	if f, begun := lentRecord(); f != nil {
-		c.lent, c.begun = f, begun
+		c.lent, c.Begun = f, begun
 	}
-	c.run = resumelog.RunID(c.begun)
+	c.RunID = resumelog.RunID(c.Begun)
 	if c.off = !runs; c.off {
 		return c
 	}
-	c.start(env, command, args, resumelog.Name(c.begun, c.run, serverRequest(env)), false)
+	c.start(env, command, args, resumelog.Name(c.Begun, c.RunID, ServerRequest(env)), false)
 	return c
 }
 
-// goOn begins to add to the record of a run that is resumed.
-func goOn(env run.Surroundings, command string, args []string, id string, begun time.Time) *recording {
-	c := &recording{begun: begun, secrets: &record.Secrets{}}
+// Resume begins to add to the record of a run that is resumed.
+func Resume(env run.Surroundings, command string, args []string, id string, begun time.Time) *Recording {
+	c := &Recording{Begun: begun, secrets: &record.Secrets{}}
 	c.start(env, command, args, id, true)
 	return c
 }
 
-func (c *recording) start(env run.Surroundings, command string, args []string, id string, resumed bool) {
+func (c *Recording) start(env run.Surroundings, command string, args []string, id string, resumed bool) {
 	for _, kv := range os.Environ() { // passwords that the command was given
 		if name, text, _ := strings.Cut(kv, "="); record.SecretName(name) {
 			c.secrets.Add(text)
@@ -96,41 +96,41 @@ func (c *recording) start(env run.Surroundings, command string, args []string, i
 	job, _ := env.Getenv("VOLANT_JOB")
 	host, _ := os.Hostname()
 	c.r = record.New(record.Run{
-		ID: id, Begun: c.begun, Command: command, Args: record.Arguments(args), User: cmp.Or(user, run.UserName()), Machine: host, Dir: env.Dir, Release: env.Release, Resumed: resumed, Job: job, Request: serverRequest(env),
+		ID: id, Begun: c.Begun, Command: command, Args: record.Arguments(args), User: cmp.Or(user, run.UserName()), Machine: host, Dir: env.Dir, Release: env.Release, Resumed: resumed, Job: job, Request: ServerRequest(env),
 	}, c.secrets)
 }
 
-// serverRequest is the number under which a server has started this process; 0 for none.
-func serverRequest(env run.Surroundings) int64 {
+// ServerRequest is the number under which a server has started this process; 0 for none.
+func ServerRequest(env run.Surroundings) int64 {
 	text, _ := env.Getenv("VOLANT_REQUEST")
 	n, _ := strconv.ParseInt(text, 10, 64)
 	return n
 }
 
-// hide keeps a text that was typed without echo out of the record.
-func (c *recording) hide(text string) {
+// Hide keeps a text that was typed without echo out of the record.
+func (c *Recording) Hide(text string) {
 	if c != nil {
 		c.secrets.Add(text)
 	}
 }
 
-// hideArguments keeps the secrets in an ad hoc command's arguments out of its results.
-func (c *recording) hideArguments(module, args string) {
+// HideArguments keeps the secrets in an ad hoc command's arguments out of its results.
+func (c *Recording) HideArguments(module, args string) {
 	if c != nil {
 		c.secrets.AddShort(record.MaskArguments(module, args).Secrets...)
 	}
 }
 
-// watch has a project tell the recording of each password, decrypted text and file that it reads.
+// Watch has a project tell the recording of each password, decrypted text and file that it reads.
 // The record then contains none of those secrets.
-func (c *recording) watch(j *run.Project) {
+func (c *Recording) Watch(j *run.Project) {
 	if c != nil && !c.off {
 		j.Secret, j.SecretsIn, j.Read = c.secrets.AddValue, c.secrets.In, c.content.read
 	}
 }
 
-// open makes the file where the configuration wants one.
-func (c *recording) open(j *run.Project) {
+// Open makes the file where the configuration wants one.
+func (c *Recording) Open(j *run.Project) {
 	if c == nil || c.off || c.dir != "" {
 		return
 	}
@@ -149,16 +149,16 @@ func (c *recording) open(j *run.Project) {
 }
 
 // make makes the record's file, unless a server has.
-func (c *recording) make() error {
+func (c *Recording) make() error {
 	if c.lent != nil {
 		return c.r.OpenFile(c.lent, string(c.dir))
 	}
 	return c.r.Open(string(c.dir))
 }
 
-// report sends the record to a server where the command line or the configuration
+// Report sends the record to a server where the command line or the configuration
 // names one.
-func (c *recording) report(j *run.Project, given string) error {
+func (c *Recording) Report(j *run.Project, given string) error {
 	to := cmp.Or(given, j.Config.String("VOLANT_REPORT"))
 	if c == nil || to == "" {
 		return nil
@@ -199,7 +199,7 @@ func (s *sending) end() error {
 	}
 }
 
-func (c *recording) configure(p *run.Project) {
+func (c *Recording) configure(p *run.Project) {
 	const day = 24 * time.Hour
 	cfg := p.Config
 	state := p.StateDir()
@@ -212,7 +212,7 @@ func (c *recording) configure(p *run.Project) {
 }
 
 // source notes the commit of the project, where it is in a git repository.
-func (c *recording) source(dir string) {
+func (c *Recording) source(dir string) {
 	root := dir
 	for ; ; root = filepath.Dir(root) {
 		if _, err := os.Stat(filepath.Join(root, ".git")); err == nil {
@@ -247,8 +247,8 @@ func (c *recording) source(dir string) {
 	}()
 }
 
-// hosts notes what is to be run where, once both are known, and which callback shows it.
-func (c *recording) hosts(j *run.Project, r *run.Request, callback string) {
+// Hosts notes what is to be run where, once both are known, and which callback shows it.
+func (c *Recording) Hosts(j *run.Project, r *run.Request, callback string) {
 	if c == nil || c.off {
 		return
 	}
@@ -320,8 +320,8 @@ func digestKey(j *run.Project) []byte {
 	return k
 }
 
-// listen records the events of a bus.
-func (c *recording) listen(bus *events.Bus) {
+// Listen records the events of a bus.
+func (c *Recording) Listen(bus *events.Bus) {
 	if c != nil && !c.off {
 		bus.Add(c.r)
 		if c.content.hosts != nil {
@@ -330,8 +330,8 @@ func (c *recording) listen(bus *events.Bus) {
 	}
 }
 
-// ended notes how the hosts did.
-func (c *recording) ended(recap *events.Stats) {
+// Ended notes how the hosts did.
+func (c *Recording) Ended(recap *events.Stats) {
 	if c != nil {
 		c.recap = recap
 	}
@@ -340,9 +340,9 @@ func (c *recording) ended(recap *events.Stats) {
 // gitWithin is how long the end of a run waits for git.
 const gitWithin = 200 * time.Millisecond
 
-// end closes the record of a command that ended with a code, and err. It returns a warning for
+// End closes the record of a command that ended with a code, and err. It returns a warning for
 // the user, or "".
-func (c *recording) end(env run.Surroundings, code int, err error) string {
+func (c *Recording) End(env run.Surroundings, code int, err error) string {
 	if c == nil || c.off {
 		return ""
 	}
@@ -400,18 +400,18 @@ func lentRecord() (f *os.File, begun time.Time) {
 	return os.NewFile(uintptr(fd), "record"), begun
 }
 
-// secretsOnly returns a recording that writes nothing. It collects the secrets that a project
+// SecretsOnly returns a recording that writes nothing. It collects the secrets that a project
 // reads, for the recordings that another begins.
-func secretsOnly(j *run.Project) *recording {
-	c := &recording{secrets: &record.Secrets{}, off: true}
+func SecretsOnly(j *run.Project) *Recording {
+	c := &Recording{secrets: &record.Secrets{}, off: true}
 	j.Secret, j.SecretsIn = c.secrets.AddValue, c.secrets.In
 	return c
 }
 
-// another begins the record of one more task of this process, which has the same secrets.
-func (c *recording) another(env run.Surroundings, command string, args []string) *recording {
-	n := &recording{begun: time.Now(), secrets: c.secrets}
-	n.run = resumelog.RunID(n.begun)
-	n.start(env, command, args, resumelog.Name(n.begun, n.run, 0), false)
+// Another begins the record of one more task of this process, which has the same secrets.
+func (c *Recording) Another(env run.Surroundings, command string, args []string) *Recording {
+	n := &Recording{Begun: time.Now(), secrets: c.secrets}
+	n.RunID = resumelog.RunID(n.Begun)
+	n.start(env, command, args, resumelog.Name(n.Begun, n.RunID, 0), false)
 	return n
 }

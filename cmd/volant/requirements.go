@@ -16,9 +16,9 @@ import (
 // installRequirements installs what a file names into a directory: roles and collections, or
 // Python packages if it is a .txt file. ansible-galaxy and pip do so, with the Python of
 // ansible-core.
-func installRequirements(ctx context.Context, p *project, file, into, installed string) error {
+func installRequirements(ctx context.Context, p *Session, file, into, installed string) error {
 	if file == "" {
-		return &exit{code: run.CodeUsage, err: errors.New("--into goes with --requirements")}
+		return &Exit{Code: run.CodeUsage, Err: errors.New("--into goes with --requirements")}
 	}
 	u, err := p.Modules(nil)
 	if err != nil {
@@ -39,7 +39,7 @@ func installRequirements(ctx context.Context, p *project, file, into, installed 
 		"ANSIBLE_GALAXY_COLLECTIONS_PATH_WARNING=false", "ANSIBLE_NOCOLOR=true", "PIP_NO_INPUT=1", "PIP_DISABLE_PIP_VERSION_CHECK=1",
 	})
 	cmd := exec.CommandContext(ctx, command[0], command[1:]...)
-	cmd.Dir, cmd.Env, cmd.Stdout, cmd.Stderr = p.dir, environ, p.stdout, p.stderr
+	cmd.Dir, cmd.Env, cmd.Stdout, cmd.Stderr = p.Dir, environ, p.Stdout, p.Stderr
 	if err := cmd.Run(); err != nil {
 		return fmt.Errorf("what %s names cannot be installed: %w", file, err)
 	}

@@ -33,34 +33,34 @@ func takeResume(args []string) (name string, rest []string, ok bool) {
 
 // resumeMain goes on with a run that was broken off, with the options it was
 // started with and those given now.
-func resumeMain(ctx context.Context, p *process, t *tracker, name string, args []string) error {
+func resumeMain(ctx context.Context, p *Process, t *tracker, name string, args []string) error {
 	var given playbookOptions
 	now := *p
-	now.optional = true
-	err := parse(&now, &given, "Run playbooks on the hosts of an inventory.", args)
-	t.meter.look(now.grammar, args)
+	now.Optional = true
+	err := Parse(&now, &given, "Run playbooks on the hosts of an inventory.", args)
+	t.meter.Look(now.Grammar, args)
 	if err != nil {
 		return err
 	}
-	if now.gave("--on") {
-		return usageError("--resume does not go with --on: it continues a local run")
+	if now.Gave("--on") {
+		return UsageError("--resume does not go with --on: it continues a local run")
 	}
 	if len(given.Playbook) > 0 {
 		return &usererr.Error{Kind: usererr.Options, Msg: "--resume goes on with the playbooks of the run; none can be given."}
 	}
-	j, err := configure(p, 0)
+	j, err := Configure(p, 0)
 	if err != nil {
 		return err
 	}
 	if name == "" {
-		j.printable(false)
-		return listRuns(j)
+		j.Printable(false)
+		return ListRuns(j)
 	}
 	key, err := j.Identity()
 	if err != nil {
 		return err
 	}
-	id, err := findRun(j, name)
+	id, err := FindRun(j, name)
 	if err != nil {
 		return err
 	}
@@ -72,32 +72,32 @@ func resumeMain(ctx context.Context, p *process, t *tracker, name string, args [
 		return err
 	case log == nil:
 		j.Display.Print(fmt.Sprintf("The run %s came to its end on %s with code %d; there is nothing to resume.",
-			id, local(past.End.Time), past.End.Code), "")
+			id, LocalTime(past.End.Time), past.End.Code), "")
 		if past.End.Code != 0 {
-			return &exit{code: int(past.End.Code)}
+			return &Exit{Code: int(past.End.Code)}
 		}
 		return nil
 	}
 	h := past.Header
-	again := *j.process
-	again.dir = h.Dir
-	if err := p.app.Chdir(h.Dir); err != nil {
+	again := *j.Process
+	again.Dir = h.Dir
+	if err := p.App.Chdir(h.Dir); err != nil {
 		return errors.Join(fmt.Errorf("resuming a run: %w", err), log.Close())
 	}
 	var all playbookOptions
 	line := slices.Concat(args, h.Args)
-	err = parse(&again, &all, "Run playbooks on the hosts of an inventory.", line)
-	t.meter.look(again.grammar, line)
+	err = Parse(&again, &all, "Run playbooks on the hosts of an inventory.", line)
+	t.meter.Look(again.Grammar, line)
 	if err != nil {
 		return errors.Join(err, log.Close())
 	}
-	t.recording = goOn(again.environment(), again.command, again.args, id, time.Unix(0, h.Created))
+	t.recording = Resume(again.Environment(), again.Command, again.Args, id, time.Unix(0, h.Created))
 	k, err := t.runner(&again, all.Verbose)
 	if err != nil {
 		return errors.Join(err, log.Close())
 	}
-	k.greet()
+	k.Greet()
 	k.Display.Print(fmt.Sprintf("Resuming the run %s of %s, begun on %s: %d tasks are done.",
-		id, strings.Join(h.Playbooks, ", "), local(h.Created), past.Results()), "")
+		id, strings.Join(h.Playbooks, ", "), LocalTime(h.Created), past.Results()), "")
 	return k.playbooks(ctx, &all, log)
 }

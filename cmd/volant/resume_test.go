@@ -28,12 +28,12 @@ func TestRunsThatNeverBeganAreOver(t *testing.T) {
 				t.Fatal(err)
 			}
 			var out bytes.Buffer
-			p := &process{
-				app: testApp(), name: "volant playbook", command: "playbook", stdout: &out, stderr: &out, dir: dir, home: dir,
-				getenv: func(string) (string, bool) { return "", false },
+			p := &Process{
+				App: testApp(), Name: "volant playbook", Command: "playbook", Stdout: &out, Stderr: &out, Dir: dir, Home: dir,
+				Getenv: func(string) (string, bool) { return "", false },
 			}
 			var opt playbookOptions
-			if err := parse(p, &opt, "", []string{"p.yml"}); err != nil {
+			if err := Parse(p, &opt, "", []string{"p.yml"}); err != nil {
 				t.Fatal(err)
 			}
 			j, err := new(tracker).runner(p, 0)
@@ -43,11 +43,11 @@ func TestRunsThatNeverBeganAreOver(t *testing.T) {
 			if err := j.playbooks(t.Context(), &opt, &run.Journal{}); err == nil {
 				t.Fatalf("no error\n%s", &out)
 			}
-			if run, err := findRun(j.project, "last"); err == nil {
+			if run, err := FindRun(j.Session, "last"); err == nil {
 				t.Errorf("%s could be resumed", run)
 			}
 			out.Reset()
-			if err := listRuns(j.project); err != nil {
+			if err := ListRuns(j.Session); err != nil {
 				t.Fatal(err)
 			}
 			if got := out.String(); strings.Contains(got, "p.yml") && !strings.Contains(got, c.state) {

@@ -11,68 +11,68 @@ import (
 
 // tracker measures and records a command that runs tasks. Either part may be nil.
 type tracker struct {
-	meter     *meter
-	recording *recording
+	meter     *Meter
+	recording *Recording
 }
 
 // track starts to measure the command of a process.
-func track(p *process) *tracker {
-	t := &tracker{meter: newMeter(p.command)}
-	p.observer = t
+func track(p *Process) *tracker {
+	t := &tracker{meter: NewMeter(p.Command)}
+	p.Observer = t
 	return t
 }
 
 // parsed takes note of a command line after parse has accepted or refused it.
-func (t *tracker) parsed(p *process, args []string) {
-	t.meter.look(p.grammar, args)
-	if !p.gave("--on") { // else the server keeps the record
-		t.recording = newRecording(p.environment(), p.command, args, t.meter.runs())
+func (t *tracker) parsed(p *Process, args []string) {
+	t.meter.Look(p.Grammar, args)
+	if !p.Gave("--on") { // else the server keeps the record
+		t.recording = NewRecording(p.Environment(), p.Command, args, t.meter.Runs())
 	}
 }
 
 // Configured implements cli.Observer.
 func (t *tracker) Configured(p *run.Project) {
-	t.meter.configure(p.Surroundings, p.Config)
-	p.Metrics = t.meter.controller()
-	t.recording.watch(p)
-	t.recording.open(p)
+	t.meter.Configure(p.Surroundings, p.Config)
+	p.Metrics = t.meter.Controller()
+	t.recording.Watch(p)
+	t.recording.Open(p)
 }
 
 // Secret implements cli.Observer.
-func (t *tracker) Secret(text string) { t.recording.hide(text) }
+func (t *tracker) Secret(text string) { t.recording.Hide(text) }
 
 // End implements cli.Observer.
-func (t *tracker) End(p *process, code int, err error) {
-	if err := t.meter.end(p.environment(), code, p); err != nil {
-		p.warn("The metrics of this run could not be written: " + err.Error())
+func (t *tracker) End(p *Process, code int, err error) {
+	if err := t.meter.End(p.Environment(), code, p); err != nil {
+		p.Warn("The metrics of this run could not be written: " + err.Error())
 	}
-	if e, ok := errors.AsType[*exit](err); ok {
-		err = e.err
+	if e, ok := errors.AsType[*Exit](err); ok {
+		err = e.Err
 	}
-	if warning := t.recording.end(p.environment(), code, err); warning != "" {
-		p.warn(warning)
+	if warning := t.recording.End(p.Environment(), code, err); warning != "" {
+		p.Warn(warning)
 	}
 }
 
 // runner runs the tasks of a command.
 type runner struct {
-	*project
-	meter     *meter
-	recording *recording
-	python    *pythonCallbacks
+	*Session
+	meter     *Meter
+	recording *Recording
+	python    *Python
 }
 
 // runner loads the configuration.
-func (t *tracker) runner(p *process, verbose int) (*runner, error) {
-	j, err := configure(p, verbose)
-	return &runner{project: j, meter: t.meter, recording: t.recording}, err
+func (t *tracker) runner(p *Process, verbose int) (*runner, error) {
+	j, err := Configure(p, verbose)
+	return &runner{Session: j, meter: t.meter, recording: t.recording}, err
 }
 
 // addCallbacks adds the configured callbacks to a bus. Prompts then wait for those in Python.
-func (p *runner) addCallbacks(ctx context.Context, bus *events.Bus, stdout string, opt *callbackRun) error {
-	err := p.callbacks().add(ctx, bus, stdout, opt, p.python)
-	if running := p.python.running; running != nil && p.prompt != nil {
-		p.prompt.before = running.Settle
+func (p *runner) addCallbacks(ctx context.Context, bus *events.Bus, stdout string, opt *CallbackRun) error {
+	err := p.Callbacks().Add(ctx, bus, stdout, opt, p.python)
+	if running := p.python.Running; running != nil && p.Prompt != nil {
+		p.Prompt.Before = running.Settle
 	}
 	return err
 }
@@ -80,45 +80,45 @@ func (p *runner) addCallbacks(ctx context.Context, bus *events.Bus, stdout strin
 // finish runs what was prepared, with the listeners that every run has, and makes an
 // exit code of how it ended.
 func (p *runner) finish(log *run.Journal, form profileForm, do func(more func(*events.Bus)) (*run.Summary, error)) error {
-	pr := newProfile(string(form))
+	pr := NewProfile(string(form))
 	if pr != nil {
-		defer func() { pr.report(p.stderr) }()
+		defer func() { pr.Report(p.Stderr) }()
 	}
-	p.meter.try(p.Display.Note)
+	p.meter.Try(p.Display.Note)
 	s, err := do(func(bus *events.Bus) {
 		bus.Add(p.meter)
-		p.recording.listen(bus)
+		p.recording.Listen(bus)
 		if pr != nil {
 			bus.Add(pr)
 		}
 		bus.Add(p.progress())
 	})
 	if s != nil {
-		if f := fileOf(p.stderr); f != nil && s.Resumable && isTerminal(f) {
+		if f := FileOf(p.Stderr); f != nil && s.Resumable && IsTerminal(f) {
 			fmt.Fprintf(f, "\nGo on with: volant playbook --resume %s\n", log.Name())
 		}
-		p.meter.recap(s.Stats)
-		p.recording.ended(s.Stats)
+		p.meter.Recap(s.Stats)
+		p.recording.Ended(s.Stats)
 	}
 	switch {
 	case errors.Is(err, run.ErrQuit):
-		return &exit{code: run.CodeInterrupted}
+		return &Exit{Code: run.CodeInterrupted}
 	case err != nil:
 		return err
 	case s.Code != 0:
-		return &exit{code: s.Code}
+		return &Exit{Code: s.Code}
 	}
 	return nil
 }
 
 // forksGiven refuses less than one host at once.
-func (p *runner) forksGiven(opt runOptions) error {
+func (p *runner) forksGiven(opt RunOptions) error {
 	forks := p.Config.Int("DEFAULT_FORKS")
 	if opt.Forks != nil {
 		forks = *opt.Forks
 	}
 	if forks < 1 {
-		return p.refuse(p.grammar, "The number of processes (--forks) must be >= 1")
+		return p.Refuse(p.Grammar, "The number of processes (--forks) must be >= 1")
 	}
 	return nil
 }

@@ -4,9 +4,9 @@ import (
 	"volant/bootstrap"
 )
 
-func testApp() *app {
-	return &app{
-		Commands: map[string]*command{"playbook": playbookCommand, "adhoc": adhocCommand},
+func testApp() *App {
+	return &App{
+		Commands: map[string]*Command{"playbook": PlaybookCommand, "adhoc": AdhocCommand},
 		Release:  "devel",
 		Agents:   func() bootstrap.Binaries { return bootstrap.FromDir(".", "", "devel") },
 	}

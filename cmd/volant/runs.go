@@ -41,7 +41,7 @@ type runReport struct {
 
 // runsOptions are those of volant runs.
 type runsOptions struct {
-	verbosityOptions
+	VerbosityOptions
 	Host     string `placeholder:"HOST" help:"Runs that this host took part in."`
 	Group    string `placeholder:"GROUP" help:"Runs that a host of this group took part in."`
 	Who      string `placeholder:"USER" help:"Runs that this user started."`
@@ -64,7 +64,7 @@ type runsOptions struct {
 // wants.
 var runsActions = map[string]struct {
 	least, most int
-	do          func(ctx context.Context, j *project, opt *runsOptions) error
+	do          func(ctx context.Context, j *Session, opt *runsOptions) error
 }{
 	"show":   {1, 1, showRun},
 	"text":   {1, 1, textOfRun},
@@ -78,16 +78,16 @@ var runsActions = map[string]struct {
 }
 
 // runsMain answers questions about runs on record.
-func runsMain(ctx context.Context, p *process, args []string) error {
+func runsMain(ctx context.Context, p *Process, args []string) error {
 	var opt runsOptions
-	if err := parse(p, &opt, "What was run, on which hosts, and what came of it.", args); err != nil {
+	if err := Parse(p, &opt, "What was run, on which hosts, and what came of it.", args); err != nil {
 		return err
 	}
-	j, err := configure(p, opt.Verbose)
+	j, err := Configure(p, opt.Verbose)
 	if err != nil {
 		return err
 	}
-	j.printable(opt.JSON || opt.Action == "events" && opt.Format != "junit")
+	j.Printable(opt.JSON || opt.Action == "events" && opt.Format != "junit")
 	if len(opt.Remove) > 0 {
 		opt.Names = opt.Remove
 		return removeRuns(ctx, j, &opt)
@@ -101,12 +101,12 @@ func runsMain(ctx context.Context, p *process, args []string) error {
 		action = runsActions["show"]
 	}
 	if len(opt.Names) < action.least || len(opt.Names) > action.most {
-		return &exit{code: run.CodeUsage, err: fmt.Errorf("volant runs %s: %d names were given; see volant runs --help", opt.Action, len(opt.Names))}
+		return &Exit{Code: run.CodeUsage, Err: fmt.Errorf("volant runs %s: %d names were given; see volant runs --help", opt.Action, len(opt.Names))}
 	}
 	return action.do(ctx, j, &opt)
 }
 
-func runReports(p *project) ([]*runReport, error) {
+func runReports(p *Session) ([]*runReport, error) {
 	key, err := p.Identity()
 	if err != nil {
 		return nil, err
@@ -119,7 +119,7 @@ func runReports(p *project) ([]*runReport, error) {
 	return reports, err
 }
 
-func reportOf(p *project, r *resumelog.Run) *runReport {
+func reportOf(p *Session, r *resumelog.Run) *runReport {
 	out := &runReport{Run: r.Name, State: "broken off"}
 	if r.Err != nil {
 		out.State, out.Error = "unknown", r.Err.Error()
@@ -128,7 +128,7 @@ func reportOf(p *project, r *resumelog.Run) *runReport {
 	at := func(ns int64) *time.Time { t := time.Unix(0, ns); return &t }
 	out.Begun, out.Playbooks, out.Directory = at(r.Header.Created), r.Header.Playbooks, r.Header.Dir
 	// Only what tells runs apart is shown: variables may be secret.
-	line := p.app.Commands["playbook"].Grammar.Glance(r.Header.Args)
+	line := p.App.Commands["playbook"].Grammar.Glance(r.Header.Args)
 	out.Inventory, out.Tags, out.Check = line.Values("--inventory"), line.Values("--tags"), len(line.Values("--check")) > 0
 	out.Limit = line.Last("--limit")
 	switch {
@@ -166,7 +166,7 @@ func (r *runReport) what() string {
 	return text
 }
 
-func listRuns(p *project) error {
+func ListRuns(p *Session) error {
 	reports, err := runReports(p)
 	if err != nil {
 		return err
@@ -175,12 +175,12 @@ func listRuns(p *project) error {
 }
 
 // tableOfRuns lists runs that can be resumed.
-func tableOfRuns(p *project, reports []*runReport) error {
+func tableOfRuns(p *Session, reports []*runReport) error {
 	if len(reports) == 0 {
-		_, err := fmt.Fprintln(p.stdout, "There are no runs.")
+		_, err := fmt.Fprintln(p.Stdout, "There are no runs.")
 		return err
 	}
-	t := tabwriter.NewWriter(p.stdout, 0, 8, 2, ' ', 0)
+	t := tabwriter.NewWriter(p.Stdout, 0, 8, 2, ' ', 0)
 	_, _ = fmt.Fprintln(t, "RUN\tBEGUN\tSTATE\tTASKS DONE\tPLAYBOOKS")
 	for _, r := range reports {
 		if r.Error != "" {
@@ -191,7 +191,7 @@ func tableOfRuns(p *project, reports []*runReport) error {
 		if r.Resumable || r.State == "running" {
 			tasks = fmt.Sprint(r.Tasks)
 		}
-		_, _ = fmt.Fprintf(t, "%s\t%s\t%s\t%s\t%s\n", r.Run, local(r.Begun.UnixNano()), r.State, tasks, r.what())
+		_, _ = fmt.Fprintf(t, "%s\t%s\t%s\t%s\t%s\n", r.Run, LocalTime(r.Begun.UnixNano()), r.State, tasks, r.what())
 	}
 	return t.Flush()
 }
@@ -204,9 +204,9 @@ func (r *runReport) print(w io.Writer) error {
 		_, _ = fmt.Fprintf(t, "error\t%s\n", r.Error)
 		return t.Flush()
 	}
-	_, _ = fmt.Fprintf(t, "playbooks\t%s\ninventory\t%s\ndirectory\t%s\nbegun\t%s\n", r.what(), strings.Join(r.Inventory, ", "), r.Directory, local(r.Begun.UnixNano()))
+	_, _ = fmt.Fprintf(t, "playbooks\t%s\ninventory\t%s\ndirectory\t%s\nbegun\t%s\n", r.what(), strings.Join(r.Inventory, ", "), r.Directory, LocalTime(r.Begun.UnixNano()))
 	if r.Ended != nil {
-		_, _ = fmt.Fprintf(t, "ended\t%s, after %s\n", local(r.Ended.UnixNano()), r.Ended.Sub(*r.Begun).Round(100*time.Millisecond))
+		_, _ = fmt.Fprintf(t, "ended\t%s, after %s\n", LocalTime(r.Ended.UnixNano()), r.Ended.Sub(*r.Begun).Round(100*time.Millisecond))
 	}
 	if r.Resumable {
 		_, _ = fmt.Fprintf(t, "go on with\tvolant playbook --resume %s\n", r.Run)

@@ -5,8 +5,8 @@ import (
 	"volant/internal/manual"
 )
 
-// runsCommand is volant runs.
-var runsCommand = &command{
+// RunsCommand is volant runs.
+var RunsCommand = &Command{
 	Run: runsMain,
 	Page: manual.Page{
 		Summary: "what was run, where, and what came of it",
@@ -15,7 +15,7 @@ var runsCommand = &command{
 			"show RUN tells what went wrong and what changed, equal messages once for all their hosts, and where the time went. text RUN prints what the terminal showed. follow shows a run that goes on in another terminal. diff RUN RUN names the tasks that ended otherwise in the second run. host HOST has the last result of each playbook on a host, and since when it is that. events RUN prints the run for programs, rm RUN forgets it, export RUN FILE and import FILE carry it to another machine.",
 			"RUN is a run's name, what it begins with, or last. A record has no passwords, vaulted values, variables of -e or results under no_log; texts of less than eight characters are not looked for. What happened on hosts is kept for record_days (90) and up to record_mb (1024), who ran what with which outcome for record_runs_days (400). These settings are in the section [volant] of ansible.cfg; record = no records nothing.",
 		},
-		Environment: configEnvironment, Files: runFiles, Exit: plainExit[:3],
+		Environment: ConfigEnvironment, Files: RunFiles, Exit: PlainExit[:3],
 		Examples: []manual.Item{
 			{Term: "volant runs --since 1d --failed", Text: "what went wrong last night?"},
 			{Term: "volant runs show last", Text: "why?"},

@@ -21,11 +21,11 @@ func TestRuns(t *testing.T) {
 	own := func(args ...string) string {
 		t.Helper()
 		var out bytes.Buffer
-		p := &process{
-			app: newApp(), name: "volant runs", command: "runs", stdout: &out, stderr: &out, dir: t.TempDir(), home: state,
-			getenv: func(name string) (string, bool) { return state, name == "VOLANT_STATE_DIR" },
+		p := &Process{
+			App: newApp(), Name: "volant runs", Command: "runs", Stdout: &out, Stderr: &out, Dir: t.TempDir(), Home: state,
+			Getenv: func(name string) (string, bool) { return state, name == "VOLANT_STATE_DIR" },
 		}
-		if err := runsCommand.Run(t.Context(), p, args); err != nil {
+		if err := RunsCommand.Run(t.Context(), p, args); err != nil {
 			t.Fatal(err, out.String())
 		}
 		return out.String()
@@ -33,9 +33,9 @@ func TestRuns(t *testing.T) {
 	if out := own("--json"); out != "[]\n" {
 		t.Errorf("no runs: %q", out)
 	}
-	j, err := configure(&process{
-		app: newApp(), stdout: new(bytes.Buffer), stderr: new(bytes.Buffer), dir: state, home: state,
-		getenv: func(name string) (string, bool) { return state, name == "VOLANT_STATE_DIR" },
+	j, err := Configure(&Process{
+		App: newApp(), Stdout: new(bytes.Buffer), Stderr: new(bytes.Buffer), Dir: state, Home: state,
+		Getenv: func(name string) (string, bool) { return state, name == "VOLANT_STATE_DIR" },
 	}, 0)
 	if err != nil {
 		t.Fatal(err)
@@ -105,17 +105,17 @@ func TestRecordHasModeAndLimitWhenTheLimitMatchesNoHost(t *testing.T) {
 // a look into any file; the last that was broken off is known by what they hold.
 func TestFindRun(t *testing.T) {
 	state := t.TempDir()
-	p := &process{app: newApp(), stdout: new(bytes.Buffer), stderr: new(bytes.Buffer), dir: t.TempDir(), home: t.TempDir(), getenv: func(name string) (string, bool) {
+	p := &Process{App: newApp(), Stdout: new(bytes.Buffer), Stderr: new(bytes.Buffer), Dir: t.TempDir(), Home: t.TempDir(), Getenv: func(name string) (string, bool) {
 		return state, name == "VOLANT_STATE_DIR"
 	}}
-	j, err := configure(p, 0)
+	j, err := Configure(p, 0)
 	if err != nil {
 		t.Fatal(err)
 	}
 	find := func(want map[string]string) {
 		t.Helper()
 		for name, run := range want {
-			if got, err := findRun(j, name); got != run || (err == nil) != (run != "") {
+			if got, err := FindRun(j, name); got != run || (err == nil) != (run != "") {
 				t.Errorf("%q: found %q, %v", name, got, err)
 			}
 		}

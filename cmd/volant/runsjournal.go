@@ -11,12 +11,12 @@ import (
 	"volant/controller/usererr"
 )
 
-func local(ns int64) string { return time.Unix(0, ns).Format("2006-01-02 15:04:05") }
+func LocalTime(ns int64) string { return time.Unix(0, ns).Format("2006-01-02 15:04:05") }
 
-// findRun is the name of the run that is called so, of the only one whose name
+// FindRun is the name of the run that is called so, of the only one whose name
 // begins so, or of the last that was broken off: only this one is looked for in
 // the files.
-func findRun(p *project, name string) (string, error) {
+func FindRun(p *Session, name string) (string, error) {
 	if name == "last" {
 		return lastBroken(p)
 	}
@@ -35,7 +35,7 @@ func findRun(p *project, name string) (string, error) {
 }
 
 // lastBroken is the name of the last run that was broken off.
-func lastBroken(p *project) (string, error) {
+func lastBroken(p *Session) (string, error) {
 	key, err := p.Identity()
 	if err != nil {
 		return "", err
@@ -52,7 +52,7 @@ func lastBroken(p *project) (string, error) {
 	return "", &usererr.Error{Msg: "There is no run that was broken off."}
 }
 
-func removeJournal(j *project, run string) error {
+func removeJournal(j *Session, run string) error {
 	err := resumelog.Remove(j.JournalFile(run))
 	if errors.Is(err, resumelog.ErrBusy) {
 		return &usererr.Error{Msg: fmt.Sprintf("The run %s cannot be removed: it goes on.", run)}

@@ -20,7 +20,7 @@ import (
 const shownRuns = 20
 
 // records are those of this user.
-func records(p *project) record.Dir { return record.Dir(filepath.Join(p.StateDir(), "records")) }
+func records(p *Session) record.Dir { return record.Dir(filepath.Join(p.StateDir(), "records")) }
 
 // query is what the options ask for.
 func (o *runsOptions) query(now time.Time) (q record.Query, err error) {
@@ -55,7 +55,7 @@ func timeGiven(option, text string, now time.Time) (time.Time, error) {
 }
 
 // listRecorded lists runs.
-func listRecorded(p *project, opt *runsOptions) error {
+func listRecorded(p *Session, opt *runsOptions) error {
 	q, err := opt.query(time.Now())
 	if err != nil {
 		return err
@@ -82,16 +82,16 @@ func listRecorded(p *project, opt *runsOptions) error {
 	}
 	switch {
 	case opt.JSON:
-		enc := json.NewEncoder(p.stdout)
+		enc := json.NewEncoder(p.Stdout)
 		enc.SetIndent("", "  ")
 		return enc.Encode(reports)
 	case opt.CSV:
 		return spreadsheet(p, reports)
 	case len(reports) == 0:
-		_, err := fmt.Fprintln(p.stdout, "There are no runs.")
+		_, err := fmt.Fprintln(p.Stdout, "There are no runs.")
 		return err
 	}
-	t := tabwriter.NewWriter(p.stdout, 0, 8, 2, ' ', 0)
+	t := tabwriter.NewWriter(p.Stdout, 0, 8, 2, ' ', 0)
 	_, _ = fmt.Fprintln(t, "RUN\tBEGUN\tSTATE\tTASKS DONE\tPLAYBOOKS\tTOOK\tBY\tWHERE")
 	for _, r := range reports {
 		if r.Error != "" && r.Begun == nil {
@@ -103,18 +103,18 @@ func listRecorded(p *project, opt *runsOptions) error {
 			tasks = fmt.Sprint(r.Tasks)
 		}
 		_, _ = fmt.Fprintf(t, "%s\t%s\t%s\t%s\t%s\t%s\t%s\t%s\n",
-			record.Cell(r.Run), local(r.Begun.UnixNano()), record.Cell(r.shownState()), tasks, record.Cell(r.what()), r.took(), record.Cell(r.Who), record.Cell(r.where()))
+			record.Cell(r.Run), LocalTime(r.Begun.UnixNano()), record.Cell(r.shownState()), tasks, record.Cell(r.what()), r.took(), record.Cell(r.Who), record.Cell(r.where()))
 	}
 	if err := t.Flush(); err != nil || !more {
 		return err
 	}
-	_, err = fmt.Fprintf(p.stdout, "Older runs: volant runs -n 100, or --since, --host and others (volant runs --help).\n")
+	_, err = fmt.Fprintf(p.Stdout, "Older runs: volant runs -n 100, or --since, --host and others (volant runs --help).\n")
 	return err
 }
 
 // withJournals adds what the journals know: which runs can be resumed, and runs of
 // releases that recorded none.
-func withJournals(p *project, list []*record.Summary, q record.Query) ([]*runReport, error) {
+func withJournals(p *Session, list []*record.Summary, q record.Query) ([]*runReport, error) {
 	kept, err := runReports(p)
 	if err != nil {
 		return nil, err
@@ -237,8 +237,8 @@ func (r *runReport) shownState() string {
 
 // spreadsheet writes the runs as CSV. Cells that a spreadsheet would take for a formula
 // begin with an apostrophe.
-func spreadsheet(p *project, reports []*runReport) error {
-	w := csv.NewWriter(p.stdout)
+func spreadsheet(p *Session, reports []*runReport) error {
+	w := csv.NewWriter(p.Stdout)
 	_ = w.Write([]string{"run", "begun", "seconds", "state", "who", "machine", "directory", "commit", "runs", "hosts", "changed", "unreachable", "failed"})
 	for _, r := range reports {
 		var begun, seconds string

@@ -15,27 +15,27 @@ import (
 	"volant/internal/atomicfile"
 )
 
-// screenOf is what shows a run again as the terminal did.
-func screenOf(p *project, s *record.Summary) *record.Replay {
+// ScreenOf is what shows a run again as the terminal did.
+func ScreenOf(p *Session, s *record.Summary) *record.Replay {
 	d := p.Display
 	callback := "default"
 	if s.Hosts != nil {
 		d.Verbosity = s.Shown.Verbosity
-		if s.Shown.Columns > 0 && !p.color {
+		if s.Shown.Columns > 0 && !p.Color {
 			d.Columns = s.Shown.Columns
 		}
 		callback = s.Shown.Callback
 	}
-	o := p.callbacks().defaultOptions(nil)
+	o := p.Callbacks().DefaultOptions(nil)
 	if s.Hosts != nil {
 		o.Check, o.Positional = s.Check, s.Playbooks
 	}
 	bus := events.NewBus(events.NewScreen(d))
 	switch callback {
 	case "minimal":
-		bus.Add(events.NewMinimal(d, p.callbacks().format("minimal")))
+		bus.Add(events.NewMinimal(d, p.Callbacks().Format("minimal")))
 	case "oneline":
-		bus.Add(events.NewOneline(d, p.callbacks().format("minimal")))
+		bus.Add(events.NewOneline(d, p.Callbacks().Format("minimal")))
 	default:
 		o.YAML = o.YAML || callback == "yaml"
 		o.Sections = callback == "debug"
@@ -45,7 +45,7 @@ func screenOf(p *project, s *record.Summary) *record.Replay {
 }
 
 // eachLine gives the lines of a run to do.
-func eachLine(p *project, name string, do func(s *record.Summary) func(record.Line) error) error {
+func eachLine(p *Session, name string, do func(s *record.Summary) func(record.Line) error) error {
 	id, err := findRecord(p, name)
 	if err != nil {
 		return err
@@ -72,11 +72,11 @@ func eachLine(p *project, name string, do func(s *record.Summary) func(record.Li
 }
 
 // textOfRun prints what the terminal showed.
-func textOfRun(_ context.Context, j *project, opt *runsOptions) error {
+func textOfRun(_ context.Context, j *Session, opt *runsOptions) error {
 	var p *record.Replay
 	var end *record.End
 	err := eachLine(j, opt.Names[0], func(s *record.Summary) func(record.Line) error {
-		p = screenOf(j, s)
+		p = ScreenOf(j, s)
 		return func(l record.Line) error {
 			if e, ok := l.(*record.End); ok {
 				end = e
@@ -88,12 +88,12 @@ func textOfRun(_ context.Context, j *project, opt *runsOptions) error {
 	if p != nil {
 		p.Flush()
 	}
-	showEnd(j, end)
+	ShowEnd(j, end)
 	return err
 }
 
-// showEnd shows the error that ended a run, where one did.
-func showEnd(p *project, end *record.End) {
+// ShowEnd shows the error that ended a run, where one did.
+func ShowEnd(p *Session, end *record.End) {
 	if end != nil && end.Shown != nil {
 		p.Display.Error(end.Shown.Err(), true)
 	}
@@ -103,7 +103,7 @@ func showEnd(p *project, end *record.End) {
 }
 
 // followRun shows a run that goes on, from its beginning to its end.
-func followRun(ctx context.Context, j *project, opt *runsOptions) error {
+func followRun(ctx context.Context, j *Session, opt *runsOptions) error {
 	name := "last"
 	if len(opt.Names) > 0 {
 		name = opt.Names[0]
@@ -121,18 +121,18 @@ func followRun(ctx context.Context, j *project, opt *runsOptions) error {
 		return err
 	}
 	defer r.Close() //nolint:errcheck // only read
-	p := screenOf(j, s)
+	p := ScreenOf(j, s)
 	var end *record.End
 	err = r.Follow(ctx, func(l record.Line) error {
 		if e, ok := l.(*record.End); ok {
 			end = e
 		}
 		p.Line(l)
-		j.flush()
+		j.Flush()
 		return nil
 	})
 	p.Flush()
-	showEnd(j, end)
+	ShowEnd(j, end)
 	if err == nil && end == nil {
 		j.Display.Note("The run %s was interrupted.", id)
 	}
@@ -140,7 +140,7 @@ func followRun(ctx context.Context, j *project, opt *runsOptions) error {
 }
 
 // eventsOfRun prints a run for other programs.
-func eventsOfRun(_ context.Context, j *project, opt *runsOptions) error {
+func eventsOfRun(_ context.Context, j *Session, opt *runsOptions) error {
 	id, err := findRecord(j, opt.Names[0])
 	if err != nil {
 		return err
@@ -151,7 +151,7 @@ func eventsOfRun(_ context.Context, j *project, opt *runsOptions) error {
 			return err
 		}
 		defer r.Close() //nolint:errcheck // only read
-		out := bufio.NewWriter(j.stdout)
+		out := bufio.NewWriter(j.Stdout)
 		for {
 			raw, err := r.Raw()
 			if raw == nil || err != nil {
@@ -165,13 +165,13 @@ func eventsOfRun(_ context.Context, j *project, opt *runsOptions) error {
 	var callback events.Callback
 	switch opt.Format {
 	case "junit":
-		callback = events.NewJUnit(j.Display, events.JUnitOptions{Out: j.stdout, Now: clock, HideSetup: true})
+		callback = events.NewJUnit(j.Display, events.JUnitOptions{Out: j.Stdout, Now: clock, HideSetup: true})
 	case "runner":
-		runner := events.NewRunner(j.stdout, id, clock, j.callbacks().defaultOptions(nil))
+		runner := events.NewRunner(j.Stdout, id, clock, j.Callbacks().DefaultOptions(nil))
 		defer runner.Flush()
 		callback = runner
 	default:
-		lines := events.NewJSONL(j.stdout)
+		lines := events.NewJSONL(j.Stdout)
 		lines.At(clock)
 		callback = lines
 	}
@@ -185,7 +185,7 @@ func eventsOfRun(_ context.Context, j *project, opt *runsOptions) error {
 }
 
 // exportRun copies a record to a file.
-func exportRun(_ context.Context, j *project, opt *runsOptions) error {
+func exportRun(_ context.Context, j *Session, opt *runsOptions) error {
 	id, err := findRecord(j, opt.Names[0])
 	if err != nil {
 		return err
@@ -198,13 +198,13 @@ func exportRun(_ context.Context, j *project, opt *runsOptions) error {
 }
 
 // importRuns takes over records of elsewhere.
-func importRuns(_ context.Context, j *project, opt *runsOptions) error {
-	return importInto(j, records(j), opt.Names, func(string) error { return nil })
+func importRuns(_ context.Context, j *Session, opt *runsOptions) error {
+	return ImportInto(j, records(j), opt.Names, func(string) error { return nil })
 }
 
-// importInto puts records into a directory. Each new file is given to own before it gets
+// ImportInto puts records into a directory. Each new file is given to own before it gets
 // its name.
-func importInto(j *project, dir record.Dir, names []string, own func(path string) error) error {
+func ImportInto(j *Session, dir record.Dir, names []string, own func(path string) error) error {
 	if err := os.MkdirAll(string(dir), 0o700); err != nil {
 		return fmt.Errorf("importing runs: %w", err)
 	}

@@ -18,7 +18,7 @@ import (
 )
 
 // findRecord finds the run on record that is called so.
-func findRecord(p *project, name string) (string, error) {
+func findRecord(p *Session, name string) (string, error) {
 	id, err := records(p).Find(name)
 	if err != nil {
 		return "", &usererr.Error{Msg: strings.ToUpper(err.Error()[:1]) + err.Error()[1:] + ".", Help: "`volant runs` lists them."}
@@ -27,7 +27,7 @@ func findRecord(p *project, name string) (string, error) {
 }
 
 // showRun tells what a run did.
-func showRun(_ context.Context, j *project, opt *runsOptions) error {
+func showRun(_ context.Context, j *Session, opt *runsOptions) error {
 	id, err := findRecord(j, opt.Names[0])
 	if err != nil {
 		return showKept(j, opt.Names[0], opt.JSON, err)
@@ -48,7 +48,7 @@ func showRun(_ context.Context, j *project, opt *runsOptions) error {
 	}
 	report := recorded(r.Summary, own)
 	if opt.JSON {
-		enc := json.NewEncoder(j.stdout)
+		enc := json.NewEncoder(j.Stdout)
 		enc.SetIndent("", "  ")
 		return enc.Encode([]any{struct {
 			*runReport
@@ -59,7 +59,7 @@ func showRun(_ context.Context, j *project, opt *runsOptions) error {
 			Spent        record.Spent         `json:"spent_milliseconds"`
 		}{report, orEmpty(r.Wrong), orEmpty(r.Changed), r.NotEvaluated, orEmpty(r.Tasks), r.Spent}})
 	}
-	return errors.Join(report.printHead(j.stdout, r.Source), printReport(j.stdout, r, report))
+	return errors.Join(report.printHead(j.Stdout, r.Source), printReport(j.Stdout, r, report))
 }
 
 func orEmpty[T any](list []T) []T {
@@ -70,7 +70,7 @@ func orEmpty[T any](list []T) []T {
 }
 
 // showKept shows a run that only has a journal; missing is the error when it has none.
-func showKept(p *project, name string, asJSON bool, missing error) error {
+func showKept(p *Session, name string, asJSON bool, missing error) error {
 	kept, err := runReports(p)
 	if err != nil {
 		return err
@@ -80,11 +80,11 @@ func showKept(p *project, name string, asJSON bool, missing error) error {
 		return missing
 	}
 	if asJSON {
-		enc := json.NewEncoder(p.stdout)
+		enc := json.NewEncoder(p.Stdout)
 		enc.SetIndent("", "  ")
 		return enc.Encode(kept)
 	}
-	return kept[0].print(p.stdout)
+	return kept[0].print(p.Stdout)
 }
 
 // printHead writes who ran what, when and how it ended.
@@ -101,9 +101,9 @@ func (r *runReport) printHead(w io.Writer, source *record.Source) error {
 			where += " with changes"
 		}
 	}
-	_, _ = fmt.Fprintf(t, "directory\t%s\nstarted by\t%s on %s\nbegun\t%s\n", record.Cell(where), record.Cell(r.Who), record.Cell(r.Machine), local(r.Begun.UnixNano()))
+	_, _ = fmt.Fprintf(t, "directory\t%s\nstarted by\t%s on %s\nbegun\t%s\n", record.Cell(where), record.Cell(r.Who), record.Cell(r.Machine), LocalTime(r.Begun.UnixNano()))
 	if r.Ended != nil {
-		_, _ = fmt.Fprintf(t, "ended\t%s, after %s\n", local(r.Ended.UnixNano()), r.took())
+		_, _ = fmt.Fprintf(t, "ended\t%s, after %s\n", LocalTime(r.Ended.UnixNano()), r.took())
 	}
 	if r.Error != "" {
 		_, _ = fmt.Fprintf(t, "error\t%s\n", record.Printable(r.Error))
@@ -185,7 +185,7 @@ func someHosts(hosts []string) string {
 }
 
 // diffRuns tells what came out differently in the second run.
-func diffRuns(_ context.Context, j *project, opt *runsOptions) error {
+func diffRuns(_ context.Context, j *Session, opt *runsOptions) error {
 	var both [2]*record.Report
 	for i, name := range opt.Names {
 		id, err := findRecord(j, name)
@@ -198,15 +198,15 @@ func diffRuns(_ context.Context, j *project, opt *runsOptions) error {
 	}
 	list := record.Compare(both[0], both[1])
 	if opt.JSON {
-		enc := json.NewEncoder(j.stdout)
+		enc := json.NewEncoder(j.Stdout)
 		enc.SetIndent("", "  ")
 		return enc.Encode(orEmpty(list))
 	}
 	if len(list) == 0 {
-		_, err := fmt.Fprintln(j.stdout, "Every task ended alike on every host.")
+		_, err := fmt.Fprintln(j.Stdout, "Every task ended alike on every host.")
 		return err
 	}
-	t := tabwriter.NewWriter(j.stdout, 0, 8, 2, ' ', 0)
+	t := tabwriter.NewWriter(j.Stdout, 0, 8, 2, ' ', 0)
 	_, _ = fmt.Fprintln(t, "TASK\tFIRST\tSECOND\tHOSTS")
 	for _, d := range list {
 		_, _ = fmt.Fprintf(t, "%s\t%s\t%s\t%s\n", record.Cell(d.Task), cmp.Or(d.Then, "did not run"), cmp.Or(d.Now, "did not run"), someHosts(d.Hosts))
@@ -215,7 +215,7 @@ func diffRuns(_ context.Context, j *project, opt *runsOptions) error {
 }
 
 // hostRuns shows the last result of each playbook on a host, and since when it is so.
-func hostRuns(_ context.Context, j *project, opt *runsOptions) error {
+func hostRuns(_ context.Context, j *Session, opt *runsOptions) error {
 	q, err := opt.query(time.Now())
 	if err != nil {
 		return err
@@ -256,24 +256,24 @@ func hostRuns(_ context.Context, j *project, opt *runsOptions) error {
 		}
 	}
 	if opt.JSON {
-		enc := json.NewEncoder(j.stdout)
+		enc := json.NewEncoder(j.Stdout)
 		enc.SetIndent("", "  ")
 		return enc.Encode(out)
 	}
 	if len(out) == 0 {
-		_, err := fmt.Fprintf(j.stdout, "No run on record reached %s.\n", q.Host)
+		_, err := fmt.Fprintf(j.Stdout, "No run on record reached %s.\n", q.Host)
 		return err
 	}
-	t := tabwriter.NewWriter(j.stdout, 0, 8, 2, ' ', 0)
+	t := tabwriter.NewWriter(j.Stdout, 0, 8, 2, ' ', 0)
 	_, _ = fmt.Fprintln(t, "RUNS\tSTATE\tSINCE\tLAST RUN")
 	for _, l := range out {
-		_, _ = fmt.Fprintf(t, "%s\t%s\t%s\t%s\n", record.Cell(l.What), l.State, local(l.Since.UnixNano()), l.Run)
+		_, _ = fmt.Fprintf(t, "%s\t%s\t%s\t%s\n", record.Cell(l.What), l.State, LocalTime(l.Since.UnixNano()), l.Run)
 	}
 	return t.Flush()
 }
 
 // removeRuns removes what is kept of runs.
-func removeRuns(_ context.Context, j *project, opt *runsOptions) error {
+func removeRuns(_ context.Context, j *Session, opt *runsOptions) error {
 	for _, name := range opt.Names {
 		id, missing := findRecord(j, name)
 		if missing == nil {
@@ -282,7 +282,7 @@ func removeRuns(_ context.Context, j *project, opt *runsOptions) error {
 			}
 			name = id
 		}
-		if run, err := findRun(j, name); err == nil {
+		if run, err := FindRun(j, name); err == nil {
 			if err := removeJournal(j, run); err != nil {
 				return err
 			}

@@ -14,16 +14,16 @@ import (
 	"volant/internal/py/value"
 )
 
-// scanPlaybooks loads the playbooks of a job in dir, and finds the tasks that escape check mode.
+// Scan loads the playbooks of a job in dir, and finds the tasks that escape check mode.
 // open returns the project with its vault secrets. Errors are reported as gaps.
-func scanPlaybooks(ctx context.Context, dir string, scan jobs.Scan, open func() (*run.Project, error)) *jobs.ScanResult {
+func Scan(ctx context.Context, dir string, scan jobs.Scan, open func() (*run.Project, error)) *jobs.ScanResult {
 	c := &checker{dir: dir, seen: map[string]bool{}, vaultHint: " The server uses the job's vault key; for volant serve check, set ANSIBLE_VAULT_PASSWORD_FILE."}
 	s := &scanner{c: c}
 	paths := make([]string, len(scan.Playbooks))
 	for i, path := range scan.Playbooks {
 		paths[i] = filepath.Join(dir, path)
 	}
-	in := checkInput{Paths: paths}
+	in := Input{Paths: paths}
 	vars, err := json.Marshal(scan.Vars)
 	if len(scan.Vars) > 0 {
 		in.ExtraVars = []string{string(vars)}

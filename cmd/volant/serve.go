@@ -21,7 +21,7 @@ import (
 
 // serveOptions are those of volant serve.
 type serveOptions struct {
-	verbosityOptions
+	VerbosityOptions
 	Dir         string `placeholder:"DIR" help:"The data directory. Default: ~/.local/state/volant, where the runs of this user are."`
 	Listen      string `placeholder:"ADDRESS:PORT" help:"Where browsers find it. Default: 127.0.0.1:8440, for this machine alone."`
 	Certificate string `placeholder:"FILE" help:"Certificate for TLS (PEM), with those between it and the authority."`
@@ -38,7 +38,7 @@ type serveOptions struct {
 // wants.
 var serveActions = map[string]struct {
 	least, most int
-	do          func(ctx context.Context, j *project, dir string, opt *serveOptions) error
+	do          func(ctx context.Context, j *Session, dir string, opt *serveOptions) error
 }{
 	"":        {0, 0, serve},
 	"admin":   {1, 1, admitAdministrator},
@@ -59,25 +59,25 @@ var serveActions = map[string]struct {
 }
 
 // serveMain is the server.
-func serveMain(ctx context.Context, p *process, args []string) (err error) {
+func serveMain(ctx context.Context, p *Process, args []string) (err error) {
 	var opt serveOptions
-	if err := parse(p, &opt, "Show runs and hosts in a browser.", args); err != nil {
+	if err := Parse(p, &opt, "Show runs and hosts in a browser.", args); err != nil {
 		return err
 	}
-	j, err := configure(p, opt.Verbose)
+	j, err := Configure(p, opt.Verbose)
 	if err != nil {
 		return err
 	}
-	dir, err := serverDir(j, opt.Dir)
+	dir, err := ServerDir(j, opt.Dir)
 	if err != nil {
 		return err
 	}
 	action, ok := serveActions[opt.Action]
 	if !ok {
-		return &exit{code: run.CodeUsage, err: fmt.Errorf("volant serve has no action %q%s", opt.Action, suggest.Meant(opt.Action, slices.Sorted(maps.Keys(serveActions))))}
+		return &Exit{Code: run.CodeUsage, Err: fmt.Errorf("volant serve has no action %q%s", opt.Action, suggest.Meant(opt.Action, slices.Sorted(maps.Keys(serveActions))))}
 	}
 	if len(opt.Files) < action.least || len(opt.Files) > action.most {
-		return &exit{code: run.CodeUsage, err: fmt.Errorf("volant serve %s: %d names were given; see volant serve --help", opt.Action, len(opt.Files))}
+		return &Exit{Code: run.CodeUsage, Err: fmt.Errorf("volant serve %s: %d names were given; see volant serve --help", opt.Action, len(opt.Files))}
 	}
 	err = action.do(ctx, j, dir, &opt)
 	if _, advice := damage.Explain(err); advice != "" && store.FaultOf(err) != store.DiskFull { // that may be any disk, and the error says so
@@ -86,17 +86,17 @@ func serveMain(ctx context.Context, p *process, args []string) (err error) {
 	return err
 }
 
-// serverDir is the data directory of the server.
-func serverDir(p *project, given string) (string, error) {
+// ServerDir is the data directory of the server.
+func ServerDir(p *Session, given string) (string, error) {
 	dir := cmp.Or(given, p.StateDir())
 	if dir == "" {
-		return "", &exit{code: run.CodeUsage, err: errors.New("this user has no home directory; name the data directory with --dir")}
+		return "", &Exit{Code: run.CodeUsage, Err: errors.New("this user has no home directory; name the data directory with --dir")}
 	}
 	return p.Absolute(dir), nil
 }
 
 // serve answers browsers until it is interrupted.
-func serve(ctx context.Context, p *project, dir string, opt *serveOptions) (err error) {
+func serve(ctx context.Context, p *Session, dir string, opt *serveOptions) (err error) {
 	set, err := settings.Read(dir)
 	if err != nil {
 		return err
@@ -107,13 +107,13 @@ func serve(ctx context.Context, p *project, dir string, opt *serveOptions) (err 
 	}
 	set.PlainHTTP = set.PlainHTTP || opt.PlainHTTP
 	if err := set.Check(); err != nil {
-		return &exit{code: run.CodeOptions, err: err}
+		return &Exit{Code: run.CodeOptions, Err: err}
 	}
 	program, err := os.Executable()
 	if err != nil {
 		return fmt.Errorf("finding this program: %w", err)
 	}
-	s, err := server.Open(ctx, server.Options{Dir: dir, Log: serverLog(p), Settings: set, Release: p.Release, Program: program, Environ: os.Environ(), Name: run.ControllerName(), Agents: p.Agents})
+	s, err := server.Open(ctx, server.Options{Dir: dir, Log: ServerLog(p), Settings: set, Release: p.Release, Program: program, Environ: os.Environ(), Name: run.ControllerName(), Agents: p.Agents})
 	if err != nil {
 		return err
 	}
@@ -126,25 +126,25 @@ func serve(ctx context.Context, p *project, dir string, opt *serveOptions) (err 
 		return errors.Join(err, l.Close())
 	}
 	address := set.Address(l.Addr())
-	_, _ = fmt.Fprintf(p.stdout, "The pages are at %s/\n", address)
+	_, _ = fmt.Fprintf(p.Stdout, "The pages are at %s/\n", address)
 	link, until, err := s.FirstLink(ctx)
 	if err != nil {
 		return errors.Join(err, l.Close())
 	}
 	if link != "" {
-		_, _ = fmt.Fprintf(p.stdout, "Nobody can log in yet. The first administrator chooses a password at\n%s%s\nThis link counts once, until %s.\n", address, link, until.Format("2 January 15:04"))
+		_, _ = fmt.Fprintf(p.Stdout, "Nobody can log in yet. The first administrator chooses a password at\n%s%s\nThis link counts once, until %s.\n", address, link, until.Format("2 January 15:04"))
 	}
 	return s.Serve(ctx, l)
 }
 
-// serverLog writes to standard error, which systemd keeps in its journal.
-func serverLog(p *project) *slog.Logger {
+// ServerLog writes to standard error, which systemd keeps in its journal.
+func ServerLog(p *Session) *slog.Logger {
 	level := slog.LevelInfo
 	if p.Display.Verbosity > 0 {
 		level = slog.LevelDebug
 	}
-	_, journal := p.getenv("JOURNAL_STREAM") // it notes the time itself
-	return slog.New(slog.NewTextHandler(p.stderr, &slog.HandlerOptions{Level: level, ReplaceAttr: func(groups []string, a slog.Attr) slog.Attr {
+	_, journal := p.Getenv("JOURNAL_STREAM") // it notes the time itself
+	return slog.New(slog.NewTextHandler(p.Stderr, &slog.HandlerOptions{Level: level, ReplaceAttr: func(groups []string, a slog.Attr) slog.Attr {
 		if journal && len(groups) == 0 && a.Key == slog.TimeKey {
 			return slog.Attr{}
 		}

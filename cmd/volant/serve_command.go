@@ -5,8 +5,8 @@ import (
 	"volant/internal/manual"
 )
 
-// serveCommand is volant serve.
-var serveCommand = &command{
+// ServeCommand is volant serve.
+var ServeCommand = &Command{
 	Run: serveMain,
 	Page: manual.Page{
 		Summary: "show runs and hosts in a browser",
@@ -18,11 +18,11 @@ var serveCommand = &command{
 			"Several servers can share a PostgreSQL database. servers lists them. drain lets this server, or the one that is named, finish its runs and start no others; it returns when none is left. undrain reverses that. shut-out NAME ends another server for good and revokes its keys on the hosts.",
 			"Settings are in the file server.yml in the data directory; docs/server.md lists them. Options count more.",
 		},
-		Environment: configEnvironment,
+		Environment: ConfigEnvironment,
 		Files: append([]manual.Item{
 			{Term: "~/.local/state/volant/", Text: "The data directory, unless --dir names another: server.yml, volant.db, records/."},
-		}, configFiles...),
-		Exit: plainExit,
+		}, ConfigFiles...),
+		Exit: PlainExit,
 		Examples: []manual.Item{
 			{Term: "volant serve", Text: "on http://127.0.0.1:8440/, for this machine alone"},
 			{Term: "volant serve --listen 0.0.0.0:443 --certificate /etc/ssl/volant.pem --key /etc/ssl/volant.key", Text: "for others, too"},
@@ -37,5 +37,5 @@ var serveCommand = &command{
 	},
 }
 
-// scanCommand is volant scan, which the server calls.
-var scanCommand = &command{Run: scanMain, Hidden: true}
+// ScanCommand is volant scan, which the server calls.
+var ScanCommand = &Command{Run: scanMain, Hidden: true}

@@ -24,21 +24,21 @@ import (
 const standardStream = "-"
 
 // backupServer writes the data directory into one encrypted file. The server may run.
-func backupServer(ctx context.Context, j *project, dir string, opt *serveOptions) error {
+func backupServer(ctx context.Context, j *Session, dir string, opt *serveOptions) error {
 	name := opt.Files[0]
 	if name == standardStream {
-		if j.color {
-			return &exit{code: run.CodeUsage, err: errors.New("a backup is nothing to read on a terminal; name a file, or another program behind a |")}
+		if j.Color {
+			return &Exit{Code: run.CodeUsage, Err: errors.New("a backup is nothing to read on a terminal; name a file, or another program behind a |")}
 		}
 		passphrases, err := backupPassphrases(ctx, j, opt, true)
 		if err != nil {
 			return err
 		}
-		return writeBackup(ctx, dir, j.direct(), passphrases[0])
+		return writeBackup(ctx, dir, j.Direct(), passphrases[0])
 	}
 	path := j.Absolute(name)
 	if below, err := filepath.Rel(dir, path); err == nil && filepath.IsLocal(below) {
-		return &exit{code: run.CodeUsage, err: fmt.Errorf("%s is in the data directory; a backup belongs elsewhere, best on another disk", name)}
+		return &Exit{Code: run.CodeUsage, Err: fmt.Errorf("%s is in the data directory; a backup belongs elsewhere, best on another disk", name)}
 	}
 	passphrases, err := backupPassphrases(ctx, j, opt, true)
 	if err != nil {
@@ -48,16 +48,16 @@ func backupServer(ctx context.Context, j *project, dir string, opt *serveOptions
 	if err != nil {
 		return err
 	}
-	_, err = fmt.Fprintf(j.stdout, "The backup is in %s. Nobody can open it without the passphrase.\n", name)
+	_, err = fmt.Fprintf(j.Stdout, "The backup is in %s. Nobody can open it without the passphrase.\n", name)
 	return err
 }
 
 // restoreServer makes a data directory of a backup.
-func restoreServer(ctx context.Context, j *project, dir string, opt *serveOptions) error {
-	in := io.Reader(j.stdin)
+func restoreServer(ctx context.Context, j *Session, dir string, opt *serveOptions) error {
+	in := io.Reader(j.Stdin)
 	if opt.Files[0] == standardStream {
-		if opt.PassphraseFile == "" && j.tty == nil {
-			return &exit{code: run.CodeUsage, err: errors.New("standard input is the backup; name a file with the passphrase with --passphrase-file")}
+		if opt.PassphraseFile == "" && j.TTY == nil {
+			return &Exit{Code: run.CodeUsage, Err: errors.New("standard input is the backup; name a file with the passphrase with --passphrase-file")}
 		}
 	} else {
 		f, err := os.Open(j.Absolute(opt.Files[0]))
@@ -76,43 +76,43 @@ func restoreServer(ctx context.Context, j *project, dir string, opt *serveOption
 		return err
 	}
 	if restored.Replaced != "" {
-		_, _ = fmt.Fprintf(j.stdout, "What an unfinished restore had left in the directory is in %s. Remove it when the server works.\n", restored.Replaced)
+		_, _ = fmt.Fprintf(j.Stdout, "What an unfinished restore had left in the directory is in %s. Remove it when the server works.\n", restored.Replaced)
 	}
 	if export := filepath.Join(dir, datadir.Export); backup.IsExport(export) {
-		_, err = fmt.Fprintf(j.stdout, "The data directory is restored. If the database was lost too, name an empty one in %s, and fill it with:\n  volant serve import %s --dir %s\n"+
+		_, err = fmt.Fprintf(j.Stdout, "The data directory is restored. If the database was lost too, name an empty one in %s, and fill it with:\n  volant serve import %s --dir %s\n"+
 			"Then remove that file, and start the server with: volant serve --dir %[3]s\n", settings.Name, export, dir)
 		return err
 	}
-	_, err = fmt.Fprintf(j.stdout, "The backup is restored. Start the server with: volant serve --dir %s\n", dir)
+	_, err = fmt.Fprintf(j.Stdout, "The backup is restored. Start the server with: volant serve --dir %s\n", dir)
 	return err
 }
 
 // backupPassphrases returns the passphrase of a backup. It is followed by the forms in which earlier
 // releases used it: with the byte order mark or the encoding of its file.
-func backupPassphrases(ctx context.Context, p *project, opt *serveOptions, isNew bool) ([]string, error) {
+func backupPassphrases(ctx context.Context, p *Session, opt *serveOptions, isNew bool) ([]string, error) {
 	var raw []byte
 	var err error
 	if opt.PassphraseFile == "" {
 		raw, err = askPassphrase(ctx, p, isNew)
-	} else if raw, err = source.Read(ctx.Done(), p.Absolute(opt.PassphraseFile), maxPassword); err != nil {
+	} else if raw, err = source.Read(ctx.Done(), p.Absolute(opt.PassphraseFile), MaxPassword); err != nil {
 		err = fmt.Errorf("reading the passphrase: %w", err)
 	}
 	if err != nil {
 		return nil, err
 	}
-	forms := passphraseForms(raw)
+	forms := PassphraseForms(raw)
 	if forms[0] == "" {
-		return nil, &exit{code: run.CodeOptions, err: fmt.Errorf("the first line of %s has no passphrase", cmp.Or(opt.PassphraseFile, "the input"))}
+		return nil, &Exit{Code: run.CodeOptions, Err: fmt.Errorf("the first line of %s has no passphrase", cmp.Or(opt.PassphraseFile, "the input"))}
 	}
 	return forms, nil
 }
 
 // askPassphrase prompts for a passphrase, twice if it is new.
-func askPassphrase(ctx context.Context, p *project, isNew bool) ([]byte, error) {
-	first, err := p.asking().ask(ctx, "Passphrase of the backup: ")
+func askPassphrase(ctx context.Context, p *Session, isNew bool) ([]byte, error) {
+	first, err := p.Passwords().Ask(ctx, "Passphrase of the backup: ")
 	if err == nil && isNew {
 		var again string
-		if again, err = p.asking().ask(ctx, "Once more: "); err == nil && again != strings.TrimPrefix(first, source.BOM) && again != first {
+		if again, err = p.Passwords().Ask(ctx, "Once more: "); err == nil && again != strings.TrimPrefix(first, source.BOM) && again != first {
 			return nil, errors.New("these are two passphrases; nothing was written")
 		}
 	}
@@ -126,10 +126,10 @@ func askPassphrase(ctx context.Context, p *project, isNew bool) ([]byte, error) 
 }
 
 // reindexServer rebuilds the index of the records, and repairs a damaged database.
-func reindexServer(ctx context.Context, j *project, dir string, _ *serveOptions) error {
-	return server.Reindex(ctx, dir, os.Environ(), func(r *backup.Repair) { printRepair(j.stdout, r) }, func(n, of int) {
+func reindexServer(ctx context.Context, j *Session, dir string, _ *serveOptions) error {
+	return server.Reindex(ctx, dir, os.Environ(), func(r *backup.Repair) { printRepair(j.Stdout, r) }, func(n, of int) {
 		if n == of || n%1000 == 0 {
-			_, _ = fmt.Fprintf(j.stdout, "%d of %d runs are in the index.\n", n, of)
+			_, _ = fmt.Fprintf(j.Stdout, "%d of %d runs are in the index.\n", n, of)
 		}
 	})
 }
@@ -170,10 +170,10 @@ func printRepair(w io.Writer, r *backup.Repair) {
 
 // importToServer loads an export, or puts records into the server's directory, which notices
 // them by itself.
-func importToServer(ctx context.Context, j *project, dir string, opt *serveOptions) error {
+func importToServer(ctx context.Context, j *Session, dir string, opt *serveOptions) error {
 	if path := j.Absolute(opt.Files[0]); len(opt.Files) == 1 && backup.IsExport(path) {
 		return importExport(ctx, j, dir, path)
 	}
 	records := filepath.Join(dir, datadir.Records)
-	return importInto(j, record.Dir(records), opt.Files, func(path string) error { return datadir.Own(dir, path) })
+	return ImportInto(j, record.Dir(records), opt.Files, func(path string) error { return datadir.Own(dir, path) })
 }

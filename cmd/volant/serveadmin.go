@@ -12,17 +12,17 @@ import (
 
 // admitAdministrator prints a link with which somebody is an administrator. The server may
 // run.
-func admitAdministrator(ctx context.Context, j *project, dir string, opt *serveOptions) (err error) {
+func admitAdministrator(ctx context.Context, j *Session, dir string, opt *serveOptions) (err error) {
 	set, err := settings.Read(dir)
 	if err != nil {
 		return err
 	}
-	db, err := serverDatabase(ctx, dir, set, "--dir")
+	db, err := ServerDatabase(ctx, dir, set, "--dir")
 	if err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, db.Close()) }()
-	a, err := auth.New(db, serverLog(j), auth.Options{})
+	a, err := auth.New(db, ServerLog(j), auth.Options{})
 	if err != nil {
 		return err
 	}
@@ -35,6 +35,6 @@ func admitAdministrator(ctx context.Context, j *project, dir string, opt *serveO
 	if err != nil {
 		return fmt.Errorf("finding the address of the server: %w", err)
 	}
-	_, err = fmt.Fprintf(j.stdout, "%s chooses a password at\n%s%s\nThis link counts once, until %s.\n", name, set.Address(at), link, until.Format("2 January 15:04"))
+	_, err = fmt.Fprintf(j.Stdout, "%s chooses a password at\n%s%s\nThis link counts once, until %s.\n", name, set.Address(at), link, until.Format("2 January 15:04"))
 	return err
 }

@@ -18,7 +18,7 @@ import (
 
 // convertJobs makes a volant.yml of a backup of Semaphore or an export of AWX. Without a
 // folder it is printed. What has no counterpart is said on standard error.
-func convertJobs(_ context.Context, j *project, _ string, opt *serveOptions) error {
+func convertJobs(_ context.Context, j *Session, _ string, opt *serveOptions) error {
 	name := opt.Files[0]
 	text, err := readConverted(j, name)
 	if err != nil {
@@ -29,13 +29,13 @@ func convertJobs(_ context.Context, j *project, _ string, opt *serveOptions) err
 	}
 	r, err := importer.Convert(text, time.Now())
 	if err != nil {
-		return &exit{code: run.CodeOptions, err: fmt.Errorf("%s cannot be converted: %w", name, err)}
+		return &Exit{Code: run.CodeOptions, Err: fmt.Errorf("%s cannot be converted: %w", name, err)}
 	}
 	for _, n := range r.Notes {
-		_, _ = fmt.Fprintln(j.stderr, n)
+		_, _ = fmt.Fprintln(j.Stderr, n)
 	}
 	if len(r.Projects) == 0 {
-		return &exit{code: run.CodeOptions, err: fmt.Errorf("%s has no job that runs a playbook", name)}
+		return &Exit{Code: run.CodeOptions, Err: fmt.Errorf("%s has no job that runs a playbook", name)}
 	}
 	if len(opt.Files) == 1 {
 		return printConverted(j, r)
@@ -43,8 +43,8 @@ func convertJobs(_ context.Context, j *project, _ string, opt *serveOptions) err
 	return writeConverted(j, r, j.Absolute(opt.Files[1]))
 }
 
-func readConverted(j *project, name string) ([]byte, error) {
-	in := io.Reader(j.stdin)
+func readConverted(j *Session, name string) ([]byte, error) {
+	in := io.Reader(j.Stdin)
 	if name != standardStream {
 		f, err := os.Open(j.Absolute(name))
 		if err != nil {
@@ -57,7 +57,7 @@ func readConverted(j *project, name string) ([]byte, error) {
 }
 
 // printConverted prints each volant.yml, with the settings of the server as a comment.
-func printConverted(j *project, r *importer.Result) error {
+func printConverted(j *Session, r *importer.Result) error {
 	var b bytes.Buffer
 	for text := range bytes.Lines(r.Server) {
 		if text[0] != '#' {
@@ -77,14 +77,14 @@ func printConverted(j *project, r *importer.Result) error {
 		files += len(p.Files) - 1
 	}
 	if len(r.Projects) > 1 || files > 0 {
-		_, _ = fmt.Fprintf(j.stderr, "There are %d projects and %d inventories. Name a folder to have each in a file of its own.\n", len(r.Projects), files)
+		_, _ = fmt.Fprintf(j.Stderr, "There are %d projects and %d inventories. Name a folder to have each in a file of its own.\n", len(r.Projects), files)
 	}
-	_, err := j.stdout.Write(b.Bytes())
+	_, err := j.Stdout.Write(b.Bytes())
 	return err
 }
 
 // writeConverted writes all files into a folder, or none if one of them is there.
-func writeConverted(j *project, r *importer.Result, dir string) error {
+func writeConverted(j *Session, r *importer.Result, dir string) error {
 	type file struct {
 		path string
 		text []byte
@@ -107,14 +107,14 @@ func writeConverted(j *project, r *importer.Result, dir string) error {
 			if err == nil {
 				err = errors.New("there is a file already; nothing was written")
 			}
-			return &exit{code: run.CodeUsage, err: fmt.Errorf("%s: %w", f.path, err)}
+			return &Exit{Code: run.CodeUsage, Err: fmt.Errorf("%s: %w", f.path, err)}
 		}
 	}
 	for _, f := range files {
 		if err := writeNew(f.path, f.text); err != nil {
 			return err
 		}
-		if _, err := fmt.Fprintln(j.stdout, f.path); err != nil {
+		if _, err := fmt.Fprintln(j.Stdout, f.path); err != nil {
 			return err
 		}
 	}

@@ -16,22 +16,22 @@ import (
 	"volant/controller/server/store"
 )
 
-// serverDatabase opens the database of a server that has run before. flag is the option that
+// ServerDatabase opens the database of a server that has run before. flag is the option that
 // names its directory.
-func serverDatabase(ctx context.Context, dir string, set *settings.Settings, flag string) (*store.DB, error) {
+func ServerDatabase(ctx context.Context, dir string, set *settings.Settings, flag string) (*store.DB, error) {
 	return server.OpenExistingDatabase(ctx, dir, set, os.Environ(), flag)
 }
 
 // exportServer writes the database and the records into one file. The server may run.
-func exportServer(ctx context.Context, j *project, dir string, opt *serveOptions) (err error) {
+func exportServer(ctx context.Context, j *Session, dir string, opt *serveOptions) (err error) {
 	if opt.Files[0] == standardStream {
-		return &exit{code: run.CodeUsage, err: errors.New("an export cannot go to standard output; name a file")}
+		return &Exit{Code: run.CodeUsage, Err: errors.New("an export cannot go to standard output; name a file")}
 	}
 	set, err := settings.Read(dir)
 	if err != nil {
 		return err
 	}
-	db, err := serverDatabase(ctx, dir, set, "--dir")
+	db, err := ServerDatabase(ctx, dir, set, "--dir")
 	if err != nil {
 		return err
 	}
@@ -41,14 +41,14 @@ func exportServer(ctx context.Context, j *project, dir string, opt *serveOptions
 		return err
 	}
 	for _, path := range skipped {
-		_, _ = fmt.Fprintf(j.stderr, "%s is left out: it is damaged, or the database has another record of its name.\n", path)
+		_, _ = fmt.Fprintf(j.Stderr, "%s is left out: it is damaged, or the database has another record of its name.\n", path)
 	}
-	_, err = fmt.Fprintf(j.stdout, "The export is in %s. It is not encrypted, and has neither %s nor the keys of the data directory.\n", opt.Files[0], settings.Name)
+	_, err = fmt.Fprintf(j.Stdout, "The export is in %s. It is not encrypted, and has neither %s nor the keys of the data directory.\n", opt.Files[0], settings.Name)
 	return err
 }
 
 // importExport loads an export into the database that the settings name.
-func importExport(ctx context.Context, j *project, dir, path string) (err error) {
+func importExport(ctx context.Context, j *Session, dir, path string) (err error) {
 	if err := datadir.CheckRestored(dir); err != nil {
 		return err
 	}
@@ -70,7 +70,7 @@ func importExport(ctx context.Context, j *project, dir, path string) (err error)
 	case err != nil:
 		return fmt.Errorf("importing %s: %w", path, err)
 	}
-	_, err = fmt.Fprintf(j.stdout, "The export is imported. Start the server with: volant serve --dir %s\n", dir)
+	_, err = fmt.Fprintf(j.Stdout, "The export is imported. Start the server with: volant serve --dir %s\n", dir)
 	return err
 }
 
@@ -86,7 +86,7 @@ func writeBackup(ctx context.Context, dir string, out io.Writer, passphrase stri
 		}
 		return err
 	}
-	db, err := serverDatabase(ctx, dir, set, "--dir")
+	db, err := ServerDatabase(ctx, dir, set, "--dir")
 	if err != nil {
 		return err
 	}

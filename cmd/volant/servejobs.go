@@ -17,39 +17,39 @@ import (
 
 // checkJobs prints every error in a project's volant.yml, one per line. If there is none, it
 // prints warnings, which do not affect the exit code.
-func checkJobs(ctx context.Context, j *project, _ string, opt *serveOptions) error {
-	dir := j.dir
+func checkJobs(ctx context.Context, j *Session, _ string, opt *serveOptions) error {
+	dir := j.Dir
 	if len(opt.Files) > 0 {
 		dir = j.Absolute(opt.Files[0])
 	}
 	f, mistakes, err := jobs.Read(dir)
 	if errors.Is(err, fs.ErrNotExist) {
-		return &exit{code: run.CodeUsage, err: fmt.Errorf("there is no %s", filepath.Join(dir, jobs.Name))}
+		return &Exit{Code: run.CodeUsage, Err: fmt.Errorf("there is no %s", filepath.Join(dir, jobs.Name))}
 	}
 	if err != nil {
 		return err
 	}
 	for _, m := range mistakes {
-		_, _ = fmt.Fprintln(j.stdout, jobs.Line(m)) // the exit code says that there are some
+		_, _ = fmt.Fprintln(j.Stdout, jobs.Line(m)) // the exit code says that there are some
 	}
 	if len(mistakes) > 0 {
-		return &exit{code: run.CodeOptions}
+		return &Exit{Code: run.CodeOptions}
 	}
-	if _, err := io.WriteString(j.stdout, jobWarnings(ctx, *j.process, f)); err != nil {
+	if _, err := io.WriteString(j.Stdout, jobWarnings(ctx, *j.Process, f)); err != nil {
 		return err
 	}
 	noun := "jobs"
 	if len(f.Jobs) == 1 {
 		noun = "job"
 	}
-	_, err = fmt.Fprintf(j.stdout, "%s: %d %s, no mistake\n", f.Path, len(f.Jobs), noun)
+	_, err = fmt.Fprintf(j.Stdout, "%s: %d %s, no mistake\n", f.Path, len(f.Jobs), noun)
 	return err
 }
 
 // jobWarnings describes doubtful schedules, and what check runs of guarded jobs can change.
-func jobWarnings(ctx context.Context, p process, f *jobs.File) string {
+func jobWarnings(ctx context.Context, p Process, f *jobs.File) string {
 	var b strings.Builder
-	p.dir = filepath.Dir(f.Path)
+	p.Dir = filepath.Dir(f.Path)
 	scans := map[string]*jobs.ScanResult{} // jobs often share their playbooks
 	for _, j := range f.Jobs {
 		for _, s := range j.Schedules {
@@ -62,7 +62,7 @@ func jobWarnings(ctx context.Context, p process, f *jobs.File) string {
 		}
 		key, _ := json.Marshal(j.Scan()) // jobs.Read has checked the variables
 		if scans[string(key)] == nil {
-			scans[string(key)] = scanJob(ctx, p, j.Scan(), vaultOptions{})
+			scans[string(key)] = scanJob(ctx, p, j.Scan(), VaultOptions{})
 		}
 		list := func(remarks []jobs.Remark, heading string) {
 			if len(remarks) > 0 {
@@ -83,11 +83,11 @@ func jobWarnings(ctx context.Context, p process, f *jobs.File) string {
 }
 
 // jobsSchema prints the JSON schema of volant.yml.
-func jobsSchema(_ context.Context, j *project, _ string, _ *serveOptions) error {
+func jobsSchema(_ context.Context, j *Session, _ string, _ *serveOptions) error {
 	b, err := jobs.Schema()
 	if err != nil {
 		return err
 	}
-	_, err = fmt.Fprintf(j.stdout, "%s\n", b)
+	_, err = fmt.Fprintf(j.Stdout, "%s\n", b)
 	return err
 }

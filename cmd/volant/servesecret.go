@@ -20,7 +20,7 @@ import (
 // secretActions are what volant serve secret can do, and whether it wants a name.
 var secretActions = map[string]struct {
 	named bool
-	do    func(ctx context.Context, j *project, w *secretWork) error
+	do    func(ctx context.Context, j *Session, w *secretWork) error
 }{
 	"set":   {true, setSecret},
 	"list":  {false, listSecrets},
@@ -37,13 +37,13 @@ type secretWork struct {
 }
 
 // changeSecrets seals secrets, lists or removes them. The server may run.
-func changeSecrets(ctx context.Context, j *project, dir string, opt *serveOptions) error {
+func changeSecrets(ctx context.Context, j *Session, dir string, opt *serveOptions) error {
 	action, ok := secretActions[opt.Files[0]]
 	if !ok {
-		return &exit{code: run.CodeUsage, err: fmt.Errorf("volant serve secret has no action %q%s", opt.Files[0], suggest.Meant(opt.Files[0], slices.Sorted(maps.Keys(secretActions))))}
+		return &Exit{Code: run.CodeUsage, Err: fmt.Errorf("volant serve secret has no action %q%s", opt.Files[0], suggest.Meant(opt.Files[0], slices.Sorted(maps.Keys(secretActions))))}
 	}
 	if action.named != (len(opt.Files) == 2) {
-		return &exit{code: run.CodeUsage, err: errors.New("usage: volant serve secret set NAME, list, rm NAME or rekey")}
+		return &Exit{Code: run.CodeUsage, Err: errors.New("usage: volant serve secret set NAME, list, rm NAME or rekey")}
 	}
 	set, err := settings.Read(dir)
 	if err != nil {
@@ -56,7 +56,7 @@ func changeSecrets(ctx context.Context, j *project, dir string, opt *serveOption
 	if set.Database == "" {
 		return action.do(ctx, j, w)
 	}
-	db, err := serverDatabase(ctx, dir, set, "--dir")
+	db, err := ServerDatabase(ctx, dir, set, "--dir")
 	if err != nil {
 		return err
 	}
@@ -64,15 +64,15 @@ func changeSecrets(ctx context.Context, j *project, dir string, opt *serveOption
 	return errors.Join(action.do(ctx, j, w), db.Close())
 }
 
-func setSecret(ctx context.Context, j *project, w *secretWork) error {
+func setSecret(ctx context.Context, j *Session, w *secretWork) error {
 	if err := settings.CheckSecretName(w.name); err != nil {
-		return &exit{code: run.CodeUsage, err: err}
+		return &Exit{Code: run.CodeUsage, Err: err}
 	}
 	if _, ok := w.set.Secrets[w.name]; ok {
-		return &exit{code: run.CodeUsage, err: fmt.Errorf("%s has a secret %s, which would count; remove it there first", settings.Name, w.name)}
+		return &Exit{Code: run.CodeUsage, Err: fmt.Errorf("%s has a secret %s, which would count; remove it there first", settings.Name, w.name)}
 	}
 	if err := w.set.CheckProjects(w.name, w.projects); err != nil {
-		return &exit{code: run.CodeUsage, err: err}
+		return &Exit{Code: run.CodeUsage, Err: err}
 	}
 	if len(w.projects) == 0 { // before anything is typed
 		all, err := w.sealed.All()
@@ -84,7 +84,7 @@ func setSecret(ctx context.Context, j *project, w *secretWork) error {
 			w.projects = slices.Collect(maps.Keys(w.set.Projects))
 		}
 		if len(w.projects) == 0 {
-			return &exit{code: run.CodeUsage, err: errors.New("name the projects that may use it: --projects a,b")}
+			return &Exit{Code: run.CodeUsage, Err: errors.New("name the projects that may use it: --projects a,b")}
 		}
 	}
 	text, err := secretText(ctx, j, w.name)
@@ -98,20 +98,20 @@ func setSecret(ctx context.Context, j *project, w *secretWork) error {
 	if err != nil {
 		return err
 	}
-	_, err = fmt.Fprintf(j.stdout, "The secret %s is sealed, for %s.\n", w.name, strings.Join(w.projects, ", "))
+	_, err = fmt.Fprintf(j.Stdout, "The secret %s is sealed, for %s.\n", w.name, strings.Join(w.projects, ", "))
 	return err
 }
 
 // secretText is standard input, or a line that is typed without being shown.
-func secretText(ctx context.Context, j *project, name string) ([]byte, error) {
-	if j.stdin != nil && isTerminal(j.stdin) {
-		text, err := j.asking().ask(ctx, "Secret "+name+": ")
+func secretText(ctx context.Context, j *Session, name string) ([]byte, error) {
+	if j.Stdin != nil && IsTerminal(j.Stdin) {
+		text, err := j.Passwords().Ask(ctx, "Secret "+name+": ")
 		if err == nil && text == "" {
 			err = errors.New("a secret is not empty")
 		}
 		return []byte(text), err
 	}
-	text, err := io.ReadAll(io.LimitReader(j.stdin, secrets.Max+1))
+	text, err := io.ReadAll(io.LimitReader(j.Stdin, secrets.Max+1))
 	switch {
 	case err != nil:
 		return nil, fmt.Errorf("reading the secret: %w", err)
@@ -123,20 +123,20 @@ func secretText(ctx context.Context, j *project, name string) ([]byte, error) {
 	return text, nil
 }
 
-func listSecrets(_ context.Context, j *project, w *secretWork) error {
+func listSecrets(_ context.Context, j *Session, w *secretWork) error {
 	all, err := w.sealed.All()
 	if err != nil {
 		return err
 	}
 	for _, name := range slices.Sorted(maps.Keys(all)) {
-		if _, err := fmt.Fprintf(j.stdout, "%s: %s\n", name, strings.Join(all[name].Projects, ", ")); err != nil {
+		if _, err := fmt.Fprintf(j.Stdout, "%s: %s\n", name, strings.Join(all[name].Projects, ", ")); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func removeSecret(_ context.Context, j *project, w *secretWork) error {
+func removeSecret(_ context.Context, j *Session, w *secretWork) error {
 	err := w.sealed.Change(func(all map[string]secrets.Entry) error {
 		if _, ok := all[w.name]; !ok {
 			return fmt.Errorf("there is no sealed secret %s%s", w.name, suggest.Meant(w.name, slices.Sorted(maps.Keys(all))))
@@ -147,17 +147,17 @@ func removeSecret(_ context.Context, j *project, w *secretWork) error {
 	if err != nil {
 		return err
 	}
-	_, err = fmt.Fprintf(j.stdout, "The secret %s is removed.\n", w.name)
+	_, err = fmt.Fprintf(j.Stdout, "The secret %s is removed.\n", w.name)
 	return err
 }
 
-func rekeySecrets(_ context.Context, j *project, w *secretWork) error {
+func rekeySecrets(_ context.Context, j *Session, w *secretWork) error {
 	if err := w.sealed.Rekey(); err != nil {
 		return err
 	}
-	_, err := fmt.Fprintf(j.stdout, "The secrets are sealed with a new key, %s.\n", w.sealed.Key())
+	_, err := fmt.Fprintf(j.Stdout, "The secrets are sealed with a new key, %s.\n", w.sealed.Key())
 	if err == nil && w.set.Database != "" {
-		_, err = fmt.Fprintln(j.stdout, "Copy it to the other servers, and restart all of them.")
+		_, err = fmt.Fprintln(j.Stdout, "Copy it to the other servers, and restart all of them.")
 	}
 	return err
 }

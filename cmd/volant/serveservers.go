@@ -24,7 +24,7 @@ import (
 
 // serversCommand is an action of volant serve on the servers of a database.
 type serversCommand struct {
-	*project
+	*Session
 	dataDir string
 	set     *settings.Settings
 	db      *store.DB
@@ -32,19 +32,19 @@ type serversCommand struct {
 }
 
 // onServers opens the database for such an action.
-func onServers(do func(*serversCommand, context.Context) error) func(context.Context, *project, string, *serveOptions) error {
-	return func(ctx context.Context, j *project, dir string, opt *serveOptions) error {
+func onServers(do func(*serversCommand, context.Context) error) func(context.Context, *Session, string, *serveOptions) error {
+	return func(ctx context.Context, j *Session, dir string, opt *serveOptions) error {
 		set, err := settings.Read(dir)
 		if err != nil {
 			return err
 		}
-		db, err := serverDatabase(ctx, dir, set, "--dir")
+		db, err := ServerDatabase(ctx, dir, set, "--dir")
 		if err != nil {
 			return err
 		}
 		err = do(&serversCommand{j, dir, set, db, opt.Files}, ctx)
 		if errors.Is(err, cluster.ErrUnknown) {
-			err = &exit{code: run.CodeUsage, err: err}
+			err = &Exit{Code: run.CodeUsage, Err: err}
 		}
 		return cmp.Or(err, db.Close())
 	}
@@ -55,7 +55,7 @@ func (c *serversCommand) list(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	w := tabwriter.NewWriter(&record.FilterWriter{W: c.stdout, Filter: record.Printable}, 0, 0, 2, ' ', 0)
+	w := tabwriter.NewWriter(&record.FilterWriter{W: c.Stdout, Filter: record.Printable}, 0, 0, 2, ' ', 0)
 	_, _ = fmt.Fprintln(w, "NAME\tID\tSTATE\tRUNS\tHOSTS\tRELEASE\tSEAL KEY") // Flush reports errors
 	for _, s := range list {
 		if !c.db.Shared() && !datadir.InUse(c.dataDir) { // it sends no heartbeats
@@ -79,7 +79,7 @@ func (c *serversCommand) target(ctx context.Context) (model.Server, error) {
 }
 
 func (c *serversCommand) audit(ctx context.Context, action string, s model.Server) error {
-	a, err := auth.New(c.db, serverLog(c.project), auth.Options{})
+	a, err := auth.New(c.db, ServerLog(c.Session), auth.Options{})
 	if err == nil {
 		a.Log(auth.With(ctx, &model.User{Name: run.ControllerName()}), action, s.Name, "on the command line")
 	}
@@ -113,11 +113,11 @@ func (c *serversCommand) drain(ctx context.Context) error {
 		case !s.Draining:
 			return errors.New("somebody has undrained " + s.Name)
 		case s.Runs == 0:
-			_, err = fmt.Fprintf(c.stdout, "%s is drained. It starts no run until volant serve undrain, also after a restart.\n", s.Name)
+			_, err = fmt.Fprintf(c.Stdout, "%s is drained. It starts no run until volant serve undrain, also after a restart.\n", s.Name)
 			return err
 		case s.Runs != told:
 			told = s.Runs
-			_, _ = fmt.Fprintf(c.stderr, "Waiting for the runs of %s: %d left.\n", s.Name, told)
+			_, _ = fmt.Fprintf(c.Stderr, "Waiting for the runs of %s: %d left.\n", s.Name, told)
 		}
 	}
 }
@@ -125,7 +125,7 @@ func (c *serversCommand) drain(ctx context.Context) error {
 func (c *serversCommand) undrain(ctx context.Context) error {
 	s, err := c.setDrain(ctx, false, "server undrained")
 	if err == nil {
-		_, err = fmt.Fprintf(c.stdout, "%s is no longer drained.\n", s.Name)
+		_, err = fmt.Fprintf(c.Stdout, "%s is no longer drained.\n", s.Name)
 	}
 	return err
 }
@@ -136,7 +136,7 @@ func (c *serversCommand) shutOut(ctx context.Context) error {
 		return err
 	}
 	if own, err := cluster.ID(c.db, c.dataDir); err != nil || own == s.ID {
-		return &exit{code: run.CodeUsage, err: errors.New("run this on a server that stays: it takes the other one's keys off the hosts")}
+		return &Exit{Code: run.CodeUsage, Err: errors.New("run this on a server that stays: it takes the other one's keys off the hosts")}
 	}
 	sealer, err := server.Sealer(c.dataDir, c.set)
 	if err != nil {
@@ -153,6 +153,6 @@ func (c *serversCommand) shutOut(ctx context.Context) error {
 	for _, user := range slices.Sorted(maps.Keys(keys)) {
 		text += fmt.Sprintf("  %s  %s\n", session.Fingerprint(keys[user]), cmp.Or(user, "server"))
 	}
-	_, err = fmt.Fprintf(c.stdout, "%s is shut out. %sIf it is in other hands, also change the database password, the seal key and all secrets.\n", s.Name, text)
+	_, err = fmt.Fprintf(c.Stdout, "%s is shut out. %sIf it is in other hands, also change the database password, the seal key and all secrets.\n", s.Name, text)
 	return errors.Join(err, c.audit(ctx, "server shut out", s))
 }

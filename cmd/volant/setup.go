@@ -14,7 +14,7 @@ import (
 )
 
 // setupMain installs ansible-core into an environment of Volant's own.
-func setupMain(ctx context.Context, p *process, args []string) error {
+func setupMain(ctx context.Context, p *Process, args []string) error {
 	var opt struct {
 		Python       string `default:"python3" help:"Python to make the environment with."`
 		Wheels       string `placeholder:"DIR" help:"Install from the files of this directory, without internet: wheels, and collections as Galaxy has them."`
@@ -23,18 +23,18 @@ func setupMain(ctx context.Context, p *process, args []string) error {
 		Installed    string `placeholder:"PATH" help:"With --into: directories, separated by colons, whose collections are not installed again."`
 		Requirements string `short:"r" placeholder:"FILE" help:"With --bundle and --into: the requirements.yml, or with --into the requirements.txt."`
 	}
-	if err := parse(p, &opt, "Install ansible-core for Volant alone, where it finds it by itself.", args); err != nil {
+	if err := Parse(p, &opt, "Install ansible-core for Volant alone, where it finds it by itself.", args); err != nil {
 		return err
 	}
 	switch {
 	case opt.Requirements != "" && opt.Bundle == "" && opt.Into == "":
-		return &exit{code: run.CodeUsage, err: errors.New("--requirements goes with --bundle or --into")}
+		return &Exit{Code: run.CodeUsage, Err: errors.New("--requirements goes with --bundle or --into")}
 	case opt.Installed != "" && opt.Into == "":
-		return &exit{code: run.CodeUsage, err: errors.New("--installed goes with --into")}
+		return &Exit{Code: run.CodeUsage, Err: errors.New("--installed goes with --into")}
 	case opt.Wheels != "" && opt.Bundle != "":
-		return &exit{code: run.CodeUsage, err: errors.New("--wheels and --bundle do not go together")}
+		return &Exit{Code: run.CodeUsage, Err: errors.New("--wheels and --bundle do not go together")}
 	}
-	j, err := configure(p, 0)
+	j, err := Configure(p, 0)
 	if err != nil {
 		return err
 	}
@@ -50,46 +50,46 @@ func setupMain(ctx context.Context, p *process, args []string) error {
 }
 
 // coreDir is where setup puts ansible-core.
-func coreDir(p *project) string {
+func coreDir(p *Session) string {
 	if os.Geteuid() == 0 {
 		return run.SystemCore // for every user of this machine, whatever HOME a job has
 	}
 	return filepath.Join(p.DataDir(), "ansible-core")
 }
 
-func installCore(ctx context.Context, p *project, python string) error {
-	core, err := union.Setup(ctx, coreDir(p), python, p.stderr)
+func installCore(ctx context.Context, p *Session, python string) error {
+	core, err := union.Setup(ctx, coreDir(p), python, p.Stderr)
 	if err != nil {
 		return err
 	}
-	_, _ = fmt.Fprintf(p.stdout, "ansible-core %s is in %s\n", core.Version, core.Path)
+	_, _ = fmt.Fprintf(p.Stdout, "ansible-core %s is in %s\n", core.Version, core.Path)
 	return nil
 }
 
 // offered is how long a run waits for the answer whether to install ansible-core.
 const offered = time.Minute
 
-// findModules is Modules for a command that may run tasks. Where there is no ansible-core
+// FindModules is Modules for a command that may run tasks. Where there is no ansible-core
 // and tasks will run it says how to get one; on a terminal it offers to install it.
-func findModules(ctx context.Context, p *project, runs bool, modulePath []string, playbookDirs ...string) (*union.Union, error) {
+func FindModules(ctx context.Context, p *Session, runs bool, modulePath []string, playbookDirs ...string) (*union.Union, error) {
 	u, err := p.Modules(modulePath, playbookDirs...)
 	if err != nil || u != nil || !runs {
 		return u, err
 	}
 	const missing = "There is no ansible-core on this machine: only modules that are native to Volant can run."
-	if p.prompt == nil || !p.color { // nobody would see the question
+	if p.Prompt == nil || !p.Color { // nobody would see the question
 		p.Display.Note("%s `volant setup` installs ansible-core %s for Volant alone.", missing, union.CoreVersion)
 		return nil, nil
 	}
 	question := fmt.Sprintf("%s\nInstall ansible-core %s for Volant alone, as `volant setup` does? [Y/n]: ", missing, union.CoreVersion)
 	within, stop := context.WithTimeout(ctx, offered)
 	defer stop()
-	answer, err := p.prompt.ask(within, question, true, 0)
+	answer, err := p.Prompt.Ask(within, question, true, 0)
 	switch {
 	case ctx.Err() != nil:
 		return nil, ctx.Err()
 	case err != nil: // a terminal that nobody sits at
-		_, _ = fmt.Fprintln(p.stdout)
+		_, _ = fmt.Fprintln(p.Stdout)
 		return nil, nil
 	}
 	switch strings.ToLower(strings.TrimSpace(answer)) {

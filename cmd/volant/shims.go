@@ -11,11 +11,11 @@ import (
 
 // shimsMain writes links named as ansible-core's commands into a directory, so
 // that whoever calls those runs Volant. Those that Volant leaves to ansible-core start its own.
-func shimsMain(_ context.Context, p *process, args []string) error {
+func shimsMain(_ context.Context, p *Process, args []string) error {
 	var opt struct {
 		Dir string `arg:"" help:"Directory to write the links into; it is made when missing."`
 	}
-	if err := parse(p, &opt, "Write links named as ansible-core's commands that run Volant.", args); err != nil {
+	if err := Parse(p, &opt, "Write links named as ansible-core's commands that run Volant.", args); err != nil {
 		return err
 	}
 	self, err := os.Executable()
@@ -25,7 +25,7 @@ func shimsMain(_ context.Context, p *process, args []string) error {
 	if err := os.MkdirAll(opt.Dir, 0o755); err != nil {
 		return err
 	}
-	names := slices.Concat(slices.Collect(maps.Keys(aliases)), slices.Collect(maps.Keys(passedOn)))
+	names := slices.Concat(slices.Collect(maps.Keys(Aliases)), slices.Collect(maps.Keys(PassedOn)))
 	slices.Sort(names)
 	for _, name := range names {
 		path := filepath.Join(opt.Dir, name)
@@ -40,7 +40,7 @@ func shimsMain(_ context.Context, p *process, args []string) error {
 		if err := os.Symlink(self, path); err != nil {
 			return err
 		}
-		fmt.Fprintln(p.stdout, path)
+		fmt.Fprintln(p.Stdout, path)
 	}
 	return nil
 }

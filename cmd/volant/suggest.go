@@ -9,11 +9,11 @@ import (
 
 // ownName reports whether the command was called as Volant's: what is said under
 // the names of ansible-core's commands is what those say.
-func (p *process) ownName() bool { return strings.HasPrefix(p.name, "volant ") }
+func (p *Process) ownName() bool { return strings.HasPrefix(p.Name, "volant ") }
 
 // meantOption is the end of a message about arguments that nobody knows: what
 // the first of them may have been meant to be.
-func (p *process) meantOption(refused *argparse.Error) string {
+func (p *Process) meantOption(refused *argparse.Error) string {
 	list, ok := strings.CutPrefix(refused.Msg, "unrecognized arguments: ")
 	if !ok || !p.ownName() {
 		return ""

@@ -37,11 +37,11 @@ func own(t *testing.T, dir, command string, args ...string) (stdout, stderr stri
 func ownWith(t *testing.T, env map[string]string, dir, command string, args ...string) (stdout, stderr string, code int) {
 	t.Helper()
 	var out, errs bytes.Buffer
-	p := &process{
-		app: newApp(), name: "volant " + command, command: command, stdout: &out, stderr: &errs, dir: dir, home: dir,
-		getenv: func(name string) (string, bool) { v, ok := env[name]; return v, ok },
+	p := &Process{
+		App: newApp(), Name: "volant " + command, Command: command, Stdout: &out, Stderr: &errs, Dir: dir, Home: dir,
+		Getenv: func(name string) (string, bool) { v, ok := env[name]; return v, ok },
 	}
-	code = p.code(context.Background(), commands[command].Run(context.Background(), p, args))
+	code = p.Finish(context.Background(), commands[command].Run(context.Background(), p, args))
 	return out.String(), errs.String(), code
 }
 

@@ -14,11 +14,11 @@ import (
 	"golang.org/x/term"
 )
 
-func isTerminal(f *os.File) bool { return term.IsTerminal(int(f.Fd())) }
+func IsTerminal(f *os.File) bool { return term.IsTerminal(int(f.Fd())) }
 
 // terminal reports whether f is a terminal, and its width.
 func terminal(f *os.File) (bool, int) {
-	if !isTerminal(f) {
+	if !IsTerminal(f) {
 		return false, 0
 	}
 	w, _, err := term.GetSize(int(f.Fd()))
@@ -28,12 +28,12 @@ func terminal(f *os.File) (bool, int) {
 	return true, w
 }
 
-// prompter asks on the terminal, one question at a time.
-type prompter struct {
+// Prompter asks on the terminal, one question at a time.
+type Prompter struct {
 	in  *os.File
 	out io.Writer
 
-	before func() // called before a question is shown; may be nil
+	Before func() // called before a question is shown; may be nil
 	asking atomic.Bool
 	// foreign says that the terminal need not be the one this process runs in
 	// the foreground of.
@@ -44,35 +44,35 @@ type prompter struct {
 }
 
 // newPrompter returns nil when standard input is no terminal.
-func newPrompter(p *process) *prompter {
-	if p.stdin == nil || !term.IsTerminal(int(p.stdin.Fd())) {
+func newPrompter(p *Process) *Prompter {
+	if p.Stdin == nil || !term.IsTerminal(int(p.Stdin.Fd())) {
 		return nil
 	}
-	return &prompter{in: p.stdin, out: p.stdout, lines: bufio.NewReader(p.stdin)}
+	return &Prompter{in: p.Stdin, out: p.Stdout, lines: bufio.NewReader(p.Stdin)}
 }
 
-// busy reports whether a question is on the terminal.
-func (t *prompter) busy() bool { return t.asking.Load() }
+// Busy reports whether a question is on the terminal.
+func (t *Prompter) Busy() bool { return t.asking.Load() }
 
 // exclusive runs ask, which shows a question on the terminal and reads the
 // answer, while nothing else is asked or shown there.
-func (t *prompter) exclusive(ask func() (string, error)) (string, error) {
+func (t *Prompter) exclusive(ask func() (string, error)) (string, error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.asking.Store(true)
 	defer t.asking.Store(false)
-	if t.before != nil {
-		t.before()
+	if t.Before != nil {
+		t.Before()
 	}
 	return ask()
 }
 
-// ask shows text and reads a line, for at most seconds when above 0.
-func (t *prompter) ask(ctx context.Context, text string, echo bool, seconds int) (string, error) {
+// Ask shows text and reads a line, for at most seconds when above 0.
+func (t *Prompter) Ask(ctx context.Context, text string, echo bool, seconds int) (string, error) {
 	return t.exclusive(func() (string, error) { return t.line(ctx, text, echo, seconds) })
 }
 
-func (t *prompter) line(ctx context.Context, text string, echo bool, seconds int) (string, error) {
+func (t *Prompter) line(ctx context.Context, text string, echo bool, seconds int) (string, error) {
 	if !echo && seconds <= 0 { // which knows the end of what is typed
 		return unseen(ctx, t.in, t.out, text)
 	}

@@ -45,21 +45,21 @@ func pty(t *testing.T) (near, far *os.File) {
 // answer, and the line of progress is cleared first.
 func TestOneQuestionAtATime(t *testing.T) {
 	near, far := pty(t)
-	p := &process{
-		stderr: &bytes.Buffer{}, getenv: func(string) (string, bool) { return "", false },
-		tty: func() (*os.File, error) { return os.OpenFile(far.Name(), os.O_RDWR|unix.O_NOCTTY, 0) },
+	p := &Process{
+		Stderr: &bytes.Buffer{}, Getenv: func(string) (string, bool) { return "", false },
+		TTY: func() (*os.File, error) { return os.OpenFile(far.Name(), os.O_RDWR|unix.O_NOCTTY, 0) },
 	}
 	var mu sync.Mutex
 	cleared := 0
-	prompt := &prompter{in: far, out: far, lines: bufio.NewReader(far), foreign: true, before: func() {
+	prompt := &Prompter{in: far, out: far, lines: bufio.NewReader(far), foreign: true, Before: func() {
 		mu.Lock()
 		defer mu.Unlock()
 		cleared++
 	}}
-	j := &project{process: p, prompt: prompt}
+	j := &Session{Process: p, Prompt: prompt}
 	passphrase := j.passphrases()
 	asks := map[string]func(ctx context.Context) (string, error){
-		"line: ":       func(ctx context.Context) (string, error) { return prompt.ask(ctx, "line: ", true, 0) },
+		"line: ":       func(ctx context.Context) (string, error) { return prompt.Ask(ctx, "line: ", true, 0) },
 		"passphrase: ": func(ctx context.Context) (string, error) { return passphrase(ctx, "passphrase: ") },
 		"keys: ": func(ctx context.Context) (string, error) {
 			typed, _, err := prompt.keys(ctx, "keys: ", actions.Keys{End: "\r\n", Echo: true})
@@ -80,7 +80,7 @@ func TestOneQuestionAtATime(t *testing.T) {
 			}
 			go answer(first) // both end with their answers, or with ctx
 			onTerminal(t, near, one)
-			if !prompt.busy() {
+			if !prompt.Busy() {
 				t.Errorf("%q is not seen to be on the terminal", one)
 			}
 			go answer(second)
@@ -107,7 +107,7 @@ func TestOneQuestionAtATime(t *testing.T) {
 			mu.Unlock()
 		}
 	}
-	if prompt.busy() {
+	if prompt.Busy() {
 		t.Error("a question is still on the terminal")
 	}
 }
@@ -115,12 +115,12 @@ func TestOneQuestionAtATime(t *testing.T) {
 // TestEndOfWhatIsTyped: whoever ends the input answers nothing, seen or not.
 func TestEndOfWhatIsTyped(t *testing.T) {
 	near, far := pty(t)
-	prompt := &prompter{in: far, out: far, lines: bufio.NewReader(far)}
+	prompt := &Prompter{in: far, out: far, lines: bufio.NewReader(far)}
 	for text, echo := range map[string]bool{"seen: ": true, "unseen: ": false} {
 		got := make(chan error, 1)
 		ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
 		go func() { // ends with the input, or with ctx
-			_, err := prompt.ask(ctx, text, echo, 0)
+			_, err := prompt.Ask(ctx, text, echo, 0)
 			got <- err
 		}()
 		onTerminal(t, near, text)

@@ -11,9 +11,9 @@ import (
 	"volant/internal/py/value"
 )
 
-// tomlText writes a document of tables as TOML: plain values first, then the
+// Encode writes a document of tables as TOML: plain values first, then the
 // tables below, each under its own heading.
-func tomlText(d *value.Dict) (string, error) {
+func Encode(d *value.Dict) (string, error) {
 	var b strings.Builder
 	if err := tomlTable(&b, d, ""); err != nil {
 		return "", err

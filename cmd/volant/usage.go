@@ -13,8 +13,8 @@ import (
 	"volant/internal/manual"
 )
 
-// usage is `volant --help`.
-func usage(w io.Writer, commands map[string]*command) {
+// Usage is `volant --help`.
+func Usage(w io.Writer, commands map[string]*Command) {
 	fmt.Fprint(w, `usage: volant COMMAND [OPTION...] [ARGUMENT...]
 
 Runs Ansible playbooks through resident agents.
@@ -45,30 +45,30 @@ ansible-playbook, do as those (volant shims DIR).
 `)
 }
 
-// helpMain is `volant help [COMMAND]`.
-func helpMain(_ context.Context, p *process, args []string) error {
+// HelpMain is `volant help [COMMAND]`.
+func HelpMain(_ context.Context, p *Process, args []string) error {
 	if len(args) == 0 {
-		usage(p.stdout, p.app.Commands)
+		Usage(p.Stdout, p.App.Commands)
 		return nil
 	}
 	sub := args[0]
-	if s, ok := aliases[sub]; ok {
+	if s, ok := Aliases[sub]; ok {
 		sub = s
 	}
-	c, err := commandPage(p, sub, "volant "+sub)
+	c, err := CommandPage(p, sub, "volant "+sub)
 	if err != nil {
-		fmt.Fprintf(p.stderr, "volant: there is no command %q\n", args[0])
-		usage(p.stderr, p.app.Commands)
-		return &exit{code: run.CodeUsage}
+		fmt.Fprintf(p.Stderr, "volant: there is no command %q\n", args[0])
+		Usage(p.Stderr, p.App.Commands)
+		return &Exit{Code: run.CodeUsage}
 	}
 	for _, word := range args[1:] {
 		i := slices.IndexFunc(c.Children, func(ch *manual.Command) bool { return ch.Name == c.Name+" "+word })
 		if i < 0 {
-			fmt.Fprintf(p.stderr, "volant: there is no command %q\n", strings.Join(args, " "))
-			return &exit{code: run.CodeUsage}
+			fmt.Fprintf(p.Stderr, "volant: there is no command %q\n", strings.Join(args, " "))
+			return &Exit{Code: run.CodeUsage}
 		}
 		c = c.Children[i]
 	}
-	p.showHelp(p.stdout, c)
+	p.ShowHelp(p.Stdout, c)
 	return nil
 }

@@ -68,11 +68,11 @@ func TestVarsPlugins(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		p := &process{
-			app: newApp(), name: "volant playbook", command: "playbook", stdout: out, stderr: out, dir: dir, home: dir,
-			getenv: func(name string) (string, bool) { return os.LookupEnv(name) },
+		p := &Process{
+			App: newApp(), Name: "volant playbook", Command: "playbook", Stdout: out, Stderr: out, Dir: dir, Home: dir,
+			Getenv: func(name string) (string, bool) { return os.LookupEnv(name) },
 		}
-		code := p.code(t.Context(), playbookCommand.Run(t.Context(), p, []string{"-i", "inv/hosts", "p.yml"}))
+		code := p.Finish(t.Context(), PlaybookCommand.Run(t.Context(), p, []string{"-i", "inv/hosts", "p.yml"}))
 		text, _ := os.ReadFile("out")
 		if !strings.Contains(strings.ReplaceAll(string(text), `\"`, `"`), tt.want) {
 			t.Errorf("%q: exit code %d\n%s\nwant %s", tt.config, code, text, tt.want)

@@ -16,8 +16,8 @@ import (
 
 type (
 	vaultCommon struct {
-		verbosityOptions
-		vaultOptions
+		VerbosityOptions
+		VaultOptions
 		Args []string `arg:"" optional:"" help:"Files, or - for standard input."`
 	}
 	vaultOutput struct {
@@ -70,7 +70,7 @@ type vaultArgs struct {
 
 // vaultRun is one run of the vault command.
 type vaultRun struct {
-	p      *process
+	p      *Process
 	c      *config.Config
 	d      *events.Display
 	v      *vault.Vault
@@ -79,47 +79,47 @@ type vaultRun struct {
 }
 
 // vaultMain encrypts, decrypts and edits.
-func vaultMain(ctx context.Context, p *process, args []string) error {
+func vaultMain(ctx context.Context, p *Process, args []string) error {
 	var opt vaultArgs
-	if err := parse(p, &opt, "Encrypt and decrypt data files.", args); err != nil {
+	if err := Parse(p, &opt, "Encrypt and decrypt data files.", args); err != nil {
 		return err
 	}
-	action := p.action
+	action := p.Action
 	actions := map[string]*vaultCommon{
 		"create": &opt.Create.vaultCommon, "decrypt": &opt.Decrypt.vaultCommon,
 		"edit": &opt.Edit.vaultCommon, "view": &opt.View.vaultCommon, "encrypt": &opt.Encrypt.vaultCommon,
 		"encrypt_string": &opt.EncryptString.vaultCommon, "rekey": &opt.Rekey.vaultCommon,
 	}
 	common := actions[action]
-	j, err := configure(p, common.Verbose)
+	j, err := Configure(p, common.Verbose)
 	if err != nil {
 		return err
 	}
-	j.greet()
+	j.Greet()
 	c, d := j.Config, j.Display
 	for _, id := range common.VaultID {
 		if strings.Contains(id, ";") {
-			return optionsError("'%s' is not a valid vault id. The character ';' is not allowed in vault ids", id)
+			return OptionsError("'%s' is not a valid vault id. The character ';' is not allowed in vault ids", id)
 		}
 	}
 	output := map[string]string{"decrypt": opt.Decrypt.Output, "encrypt": opt.Encrypt.Output, "encrypt_string": opt.EncryptString.Output}[action]
 	if output != "" && len(common.Args) > 1 {
-		return optionsError("At most one input file may be used with the --output option")
+		return OptionsError("At most one input file may be used with the --output option")
 	}
 	if output != "" && output != "-" && !filepath.IsAbs(output) {
-		output = filepath.Join(p.dir, output)
+		output = filepath.Join(p.Dir, output)
 	}
-	r := &vaultRun{p: p, c: c, d: d, v: vault.New(), asks: p.asking().terminal(ctx)}
+	r := &vaultRun{p: p, c: c, d: d, v: vault.New(), asks: p.Passwords().Terminal(ctx)}
 	r.v.MatchID, r.v.DefaultID = c.Bool("DEFAULT_VAULT_ID_MATCH"), c.String("DEFAULT_VAULT_IDENTITY")
 	fresh := action == "encrypt" || action == "encrypt_string" || action == "create"
-	w := vaultWanted(p, c, common.vaultOptions)
+	w := VaultWanted(p, c, common.VaultOptions)
 	w.AutoPrompt, w.New = true, fresh
 	secrets, err := r.v.Load(ctx, w, r.asks, d)
 	if err != nil {
 		return err
 	}
 	if len(secrets) == 0 {
-		return optionsError("A vault password is required to use Ansible's Vault")
+		return OptionsError("A vault password is required to use Ansible's Vault")
 	}
 	switch action {
 	case "decrypt":
@@ -140,7 +140,7 @@ func vaultMain(ctx context.Context, p *process, args []string) error {
 		for _, s := range secrets {
 			ids = append(ids, s.ID)
 		}
-		return optionsError("The vault-ids %s are available to encrypt. Specify the vault-id to encrypt with --encrypt-vault-id", strings.Join(ids, ","))
+		return OptionsError("The vault-ids %s are available to encrypt. Specify the vault-id to encrypt with --encrypt-vault-id", strings.Join(ids, ","))
 	}
 	if r.secret, err = vault.EncryptionSecret(secrets, id); err != nil {
 		return err
@@ -166,7 +166,7 @@ func (r *vaultRun) each(names []string, done string, do func(name string) error)
 			return err
 		}
 	}
-	if done != "" && r.p.color {
+	if done != "" && r.p.Color {
 		r.d.PrintErr(done, "")
 	}
 	return nil
@@ -176,7 +176,7 @@ func (r *vaultRun) each(names []string, done string, do func(name string) error)
 func (r *vaultRun) opened(data []byte, shown string) ([]byte, vault.Secret, error) {
 	plain, secret, err := r.v.Open(data, value.Pos{})
 	if err != nil {
-		return nil, secret, plainError("%s for %s", err, shown)
+		return nil, secret, PlainError("%s for %s", err, shown)
 	}
 	return plain, secret, nil
 }
@@ -230,19 +230,19 @@ func (r *vaultRun) view(ctx context.Context, name string) error {
 	if err != nil {
 		return err
 	}
-	return r.p.page(ctx, r.c, r.d, string(plain))
+	return r.p.Page(ctx, r.c, r.d, string(plain))
 }
 
 func (r *vaultRun) create(ctx context.Context, names []string, anyway bool) error {
 	if len(names) != 1 {
-		return optionsError("ansible-vault create can take only one filename argument")
+		return OptionsError("ansible-vault create can take only one filename argument")
 	}
-	if !r.p.color && !anyway {
-		return optionsError("not a tty, editor cannot be opened")
+	if !r.p.Color && !anyway {
+		return OptionsError("not a tty, editor cannot be opened")
 	}
 	path := names[0]
 	if !filepath.IsAbs(path) {
-		path = filepath.Join(r.p.dir, path)
+		path = filepath.Join(r.p.Dir, path)
 	}
 	if dir := filepath.Dir(path); dir != "" {
 		if _, err := os.Stat(dir); err != nil {
@@ -253,7 +253,7 @@ func (r *vaultRun) create(ctx context.Context, names []string, anyway bool) erro
 		}
 	}
 	if st, err := os.Stat(path); err == nil && st.Mode().IsRegular() {
-		return plainError("%s exists, please use 'edit' instead", names[0])
+		return PlainError("%s exists, please use 'edit' instead", names[0])
 	}
 	text, err := r.withEditor(ctx, path, nil)
 	if err != nil || len(text) == 0 { // nothing was written: nothing is made
@@ -294,7 +294,7 @@ func (r *vaultRun) rekey(ctx context.Context, names []string, id, newID, newFile
 	if id == "" {
 		id = r.c.String("DEFAULT_VAULT_ENCRYPT_IDENTITY")
 	}
-	w := vault.Wanted{Ask: ask, AutoPrompt: true, New: true, DefaultID: r.v.DefaultID, Dir: r.p.dir, Home: r.p.home, Getenv: r.p.getenv, Stdin: r.p.stdin, Stderr: fileOf(r.p.stderr)}
+	w := vault.Wanted{Ask: ask, AutoPrompt: true, New: true, DefaultID: r.v.DefaultID, Dir: r.p.Dir, Home: r.p.Home, Getenv: r.p.Getenv, Stdin: r.p.Stdin, Stderr: FileOf(r.p.Stderr)}
 	if id != "" {
 		w.IDs = r.c.Strings("DEFAULT_VAULT_IDENTITY_LIST")
 	}
@@ -312,7 +312,7 @@ func (r *vaultRun) rekey(ctx context.Context, names []string, id, newID, newFile
 		return err
 	}
 	if len(secrets) == 0 {
-		return optionsError("A new vault password is required to use Ansible's Vault rekey")
+		return OptionsError("A new vault password is required to use Ansible's Vault rekey")
 	}
 	secret, err := vault.EncryptionSecret(secrets, id)
 	if err != nil {

@@ -6,8 +6,8 @@ import (
 	"volant/internal/py/argparse"
 )
 
-// vaultCommand is volant vault.
-var vaultCommand = &command{
+// VaultCommand is volant vault.
+var VaultCommand = &Command{
 	Run: vaultMain,
 	Page: manual.Page{
 		Summary: "encrypt and decrypt, as ansible-vault does",
@@ -19,8 +19,8 @@ var vaultCommand = &command{
 			{Term: "EDITOR", Text: "The editor of create and edit, unless the setting EDITOR of the configuration says otherwise. Default: vi."},
 			{Term: "ANSIBLE_VAULT_PASSWORD_FILE", Text: "A password file."},
 			{Term: "ANSIBLE_VAULT_IDENTITY_LIST", Text: "Vault identities, as several --vault-id."},
-		}, configEnvironment...),
-		Files: configFiles, Exit: plainExit,
+		}, ConfigEnvironment...),
+		Files: ConfigFiles, Exit: PlainExit,
 		Examples: []manual.Item{
 			{Term: "volant vault encrypt --vault-id prod@~/.vault-prod group_vars/prod/secrets.yml", Text: "encrypt a file where it is"},
 			{Term: "volant vault encrypt_string --vault-password-file ~/.vault --stdin-name db_password", Text: "a value to paste into a variables file"},
@@ -40,16 +40,16 @@ var vaultCommand = &command{
 		"encrypt_string": {"--vault-id", "--vault-password-file", "--ask-vault-password", "--name", "--stdin-name", "--prompt"},
 	},
 	Grammar: &argparse.Parser{
-		Options: baseOptions, CommandName: "action",
+		Options: BaseOptions, CommandName: "action",
 		Commands: []*argparse.Parser{
-			vaultFiles("create", encryptID, vaultGrammar, verbosityOption, argparse.Option{Names: []string{"--skip-tty-check"}, Kind: argparse.Flag}),
-			vaultFiles("decrypt", outputOption, vaultGrammar, verbosityOption),
-			vaultFiles("edit", encryptID, vaultGrammar, verbosityOption),
-			vaultFiles("view", vaultGrammar, verbosityOption),
-			vaultFiles("encrypt", vaultGrammar, verbosityOption, outputOption, encryptID),
+			vaultFiles("create", encryptID, VaultGrammar, VerbosityOption, argparse.Option{Names: []string{"--skip-tty-check"}, Kind: argparse.Flag}),
+			vaultFiles("decrypt", outputOption, VaultGrammar, VerbosityOption),
+			vaultFiles("edit", encryptID, VaultGrammar, VerbosityOption),
+			vaultFiles("view", VaultGrammar, VerbosityOption),
+			vaultFiles("encrypt", VaultGrammar, VerbosityOption, outputOption, encryptID),
 			{
 				Prog: "encrypt_string", Arguments: []argparse.Argument{{Name: "string_to_encrypt", Nargs: '*'}},
-				Options: join(helpOption, vaultGrammar, verbosityOption, outputOption, encryptID,
+				Options: JoinOptions(HelpOption, VaultGrammar, VerbosityOption, outputOption, encryptID,
 					[]argparse.Option{
 						{Names: []string{"-p", "--prompt"}, Kind: argparse.Flag},
 						{Names: []string{"--show-input"}, Kind: argparse.Flag},
@@ -57,7 +57,7 @@ var vaultCommand = &command{
 						{Names: []string{"--stdin-name"}, Metavar: "ENCRYPT_STRING_STDIN_NAME"},
 					}),
 			},
-			vaultFiles("rekey", vaultGrammar, verbosityOption, encryptID,
+			vaultFiles("rekey", VaultGrammar, VerbosityOption, encryptID,
 				argparse.Option{Names: []string{"--new-vault-password-file"}, Metavar: "NEW_VAULT_PASSWORD_FILE", Group: 4},
 				argparse.Option{Names: []string{"--new-vault-id"}, Metavar: "NEW_VAULT_ID", Group: 4}),
 		},
@@ -72,6 +72,6 @@ var (
 func vaultFiles(name string, parts ...any) *argparse.Parser {
 	return &argparse.Parser{
 		Prog: name, Arguments: []argparse.Argument{{Name: "file_name", Nargs: '*'}},
-		Options: append([]argparse.Option{helpOption}, join(parts...)...),
+		Options: append([]argparse.Option{HelpOption}, JoinOptions(parts...)...),
 	}
 }

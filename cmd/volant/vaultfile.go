@@ -27,7 +27,7 @@ func (r *vaultRun) path(name string) string {
 		return name
 	}
 	if !filepath.IsAbs(name) {
-		name = filepath.Join(r.p.dir, name)
+		name = filepath.Join(r.p.Dir, name)
 	}
 	if real, err := filepath.EvalSymlinks(name); err == nil {
 		return real
@@ -41,15 +41,15 @@ const maxVaultFile = 1 << 30
 // read returns a file's bytes; shown is its name in messages.
 func (r *vaultRun) read(name, shown string) ([]byte, error) {
 	if name == "-" {
-		return io.ReadAll(io.LimitReader(r.p.asking().lines, maxVaultFile))
+		return io.ReadAll(io.LimitReader(r.p.Passwords().Lines, maxVaultFile))
 	}
 	path := r.path(name)
 	if st, err := os.Stat(path); err == nil && st.Size() > maxVaultFile {
-		return nil, plainError("Unable to read source file (%s): it is larger than %d bytes", shown, maxVaultFile)
+		return nil, PlainError("Unable to read source file (%s): it is larger than %d bytes", shown, maxVaultFile)
 	}
 	data, err := os.ReadFile(path)
 	if err != nil {
-		return nil, plainError("Unable to read source file (%s): %s", shown, value.OSError(err, path))
+		return nil, PlainError("Unable to read source file (%s): %s", shown, value.OSError(err, path))
 	}
 	return data, nil
 }
@@ -62,25 +62,25 @@ func (r *vaultRun) write(data []byte, path string, shred bool) error {
 
 func (r *vaultRun) put(data []byte, path string, opt atomicfile.Options) error {
 	if path == "-" {
-		_, err := r.p.stdout.Write(data)
+		_, err := r.p.Stdout.Write(data)
 		return err
 	}
 	if !atomicfile.Special(path) {
 		if dir := filepath.Dir(r.path(path)); unix.Access(dir, unix.W_OK) != nil {
-			return plainError("Destination '%s' not writable", dir)
+			return PlainError("Destination '%s' not writable", dir)
 		}
 	}
-	err := r.p.write(path, data, opt)
+	err := r.p.WriteFile(path, data, opt)
 	var failed *fs.PathError
 	switch {
 	case err == nil:
 		return nil
 	case errors.Is(err, syscall.EISDIR):
-		return plainError("Vault file got recreated while we were operating on it.")
+		return PlainError("Vault file got recreated while we were operating on it.")
 	case errors.As(err, &failed) && failed.Op == "open":
 		return usererr.New(usererr.Generic, value.Pos{}, "Problem creating temporary vault file.").Because(errors.New(value.OSError(err, path)))
 	}
-	return plainError("Unable to write to temporary vault file: %s", value.OSError(err, path))
+	return PlainError("Unable to write to temporary vault file: %s", value.OSError(err, path))
 }
 
 // withEditor lets the operator edit text and returns what it became.
@@ -110,10 +110,10 @@ func (r *vaultRun) withEditor(ctx context.Context, name string, text []byte) (ed
 	}()
 	words := append(strings.Fields(r.c.String("EDITOR")), path)
 	cmd := exec.CommandContext(ctx, words[0], words[1:]...) //nolint:gosec // the operator's own editor
-	cmd.Stdin, cmd.Stdout, cmd.Stderr = r.p.stdin, r.p.direct(), r.p.directError()
+	cmd.Stdin, cmd.Stdout, cmd.Stderr = r.p.Stdin, r.p.Direct(), r.p.DirectError()
 	var status *exec.ExitError
 	if err := cmd.Run(); err != nil && !errors.As(err, &status) {
-		return nil, plainError("Unable to execute the command \"%s\": %s", strings.Join(words, " "), value.OSError(err, words[0]))
+		return nil, PlainError("Unable to execute the command \"%s\": %s", strings.Join(words, " "), value.OSError(err, words[0]))
 	}
 	return os.ReadFile(path)
 }

@@ -26,7 +26,7 @@ func (r *vaultRun) encryptStrings(args, names []string, stdinName string, prompt
 		}
 	}
 	if prompt && stdin {
-		return optionsError("The --prompt option is not supported if also reading input from stdin")
+		return OptionsError("The --prompt option is not supported if also reading input from stdin")
 	}
 	if prompt {
 		name, err := r.asks.Prompt("Variable name (enter for no name): ", false)
@@ -42,12 +42,12 @@ func (r *vaultRun) encryptStrings(args, names []string, stdinName string, prompt
 			return unasked(err)
 		}
 		if text == "" {
-			return optionsError("The plaintext provided from the prompt was empty, not encrypting")
+			return OptionsError("The plaintext provided from the prompt was empty, not encrypting")
 		}
 		texts = append(texts, plaintext{text, "the interactive prompt", name})
 	}
 	if stdin {
-		if r.p.color && r.p.stdin != nil && term.IsTerminal(int(r.p.stdin.Fd())) {
+		if r.p.Color && r.p.Stdin != nil && term.IsTerminal(int(r.p.Stdin.Fd())) {
 			r.d.PrintErr("Reading plaintext input from stdin. (ctrl-d to end input, twice if your content does not already have a newline)", "")
 		}
 		data, err := r.read("-", "-")
@@ -55,7 +55,7 @@ func (r *vaultRun) encryptStrings(args, names []string, stdinName string, prompt
 			return err
 		}
 		if len(data) == 0 {
-			return optionsError("stdin was empty, not encrypting")
+			return OptionsError("stdin was empty, not encrypting")
 		}
 		texts = append(texts, plaintext{string(data), "stdin", stdinName})
 	}
@@ -65,7 +65,7 @@ func (r *vaultRun) encryptStrings(args, names []string, stdinName string, prompt
 	}
 	for i, w := range words {
 		if w == "" {
-			return optionsError("The plaintext provided from the command line args was empty, not encrypting")
+			return OptionsError("The plaintext provided from the command line args was empty, not encrypting")
 		}
 		name := ""
 		if i < len(names) {
@@ -81,9 +81,9 @@ func (r *vaultRun) encryptStrings(args, names []string, stdinName string, prompt
 		}
 		if len(texts) > 1 {
 			if t.name != "" {
-				fmt.Fprintf(r.p.stderr, "# The encrypted version of variable (\"%s\", the string #%d from %s).\n", t.name, i+1, t.source)
+				fmt.Fprintf(r.p.Stderr, "# The encrypted version of variable (\"%s\", the string #%d from %s).\n", t.name, i+1, t.source)
 			} else {
-				fmt.Fprintf(r.p.stderr, "# The encrypted version of the string #%d from %s.)\n", i+1, t.source)
+				fmt.Fprintf(r.p.Stderr, "# The encrypted version of the string #%d from %s.)\n", i+1, t.source)
 			}
 		}
 		if t.name != "" {
@@ -100,7 +100,7 @@ func (r *vaultRun) encryptStrings(args, names []string, stdinName string, prompt
 	if err := r.write([]byte(out.String()), output, true); err != nil {
 		return err
 	}
-	if r.p.color {
+	if r.p.Color {
 		r.d.PrintErr("Encryption successful", "")
 	}
 	return nil

@@ -17,7 +17,7 @@ import (
 
 // workerMain is the helper of the local session under another user: it speaks
 // frames on standard input and output.
-func workerMain(_ context.Context, _ *process, _ []string) error {
+func workerMain(_ context.Context, _ *Process, _ []string) error {
 	// The session ends us by closing our input; a terminal's signals are not ours.
 	proc.IgnoreSignals(syscall.SIGHUP, syscall.SIGINT)
 	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGTERM)
@@ -33,13 +33,13 @@ func workerMain(_ context.Context, _ *process, _ []string) error {
 
 // releaseMain ends idle workers that would be in the way of a command that a
 // Python module is about to run.
-func releaseMain(ctx context.Context, _ *process, args []string) error {
+func releaseMain(ctx context.Context, _ *Process, args []string) error {
 	idle.Before(ctx, args, "/")
 	return nil
 }
 
 // jobMain is a background job of the local session.
-func jobMain(_ context.Context, p *process, _ []string) error {
+func jobMain(_ context.Context, p *Process, _ []string) error {
 	proc.IgnoreSignals(syscall.SIGHUP, syscall.SIGINT)
-	return modulerunner.RunJob(context.Background(), p.stdin, os.Stdout, slog.New(slog.DiscardHandler))
+	return modulerunner.RunJob(context.Background(), p.Stdin, os.Stdout, slog.New(slog.DiscardHandler))
 }
