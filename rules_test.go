@@ -47,7 +47,8 @@ var mayInside = map[string]string{
 // only lists packages that few may import: a task does not know its strategy, nor the
 // journal that may wrap it.
 var only = map[string]string{
-	"controller/run":      "cmd/volant",
+	"controller/cli":      "cmd/volant controller/cli",
+	"controller/run":      "cmd/volant controller/cli controller/callbacks controller/check controller/meter controller/record/recording",
 	"controller/strategy": "controller/run",
 	"controller/resume":   "controller/run controller/strategy",
 	"controller/task":     "controller/run controller/strategy controller/resume",
@@ -82,10 +83,14 @@ func TestImports(t *testing.T) {
 			continue
 		}
 		inside, layered := mayInside[strings.TrimPrefix(fields[0], "volant/")]
+		importer := strings.TrimPrefix(fields[0], "volant/")
+		if strings.HasPrefix(importer, "controller/cli/") {
+			importer = "controller/cli"
+		}
 		for _, imp := range fields[1:] {
 			to := top(imp)
 			name := strings.TrimPrefix(imp, "volant/")
-			if few, ok := only[name]; ok && imp != fields[0] && !strings.Contains(" "+few+" ", " "+strings.TrimPrefix(fields[0], "volant/")+" ") {
+			if few, ok := only[name]; ok && imp != fields[0] && !slices.Contains(strings.Fields(few), importer) {
 				t.Errorf("%s imports %s, which only [%s] may", fields[0], imp, few)
 			}
 			if rest, same := strings.CutPrefix(imp, "volant/"+from+"/"); same && layered && !strings.Contains(" "+inside+" ", " "+rest+" ") {
@@ -239,7 +244,7 @@ func TestOnlyStoreHasSQL(t *testing.T) {
 			}
 			return true
 		})
-	}, "controller/server", "cmd/volant")
+	}, "controller/server", "controller/cli", "cmd/volant")
 }
 
 func TestModelAndQueueDoNoIO(t *testing.T) {

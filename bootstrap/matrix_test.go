@@ -378,7 +378,7 @@ var situations = []situation{
 	{group: "circumstances", name: "`ForwardAgent`, `-A`", outcome: "tasks have the user's ssh-agent, except those that become another user", elsewhere: "e2e/ssh TestForwardAgent"},
 	{group: "circumstances", name: "`Defaults requiretty` in sudoers, with and without a password", outcome: "sudo gets a terminal", elsewhere: "hostagent/become TestSystemdLab"},
 	{group: "circumstances", name: "the host's disk full during the run", outcome: "what cannot be staged or written down is refused before it starts, and says so; the agent goes on", elsewhere: "e2e/link TestFullDisk"},
-	{group: "circumstances", name: "the controller's disk full during the run", outcome: "the run goes on; each thing that is not kept is said once", elsewhere: "cmd/volant TestFullDisk"},
+	{group: "circumstances", name: "the controller's disk full during the run", outcome: "the run goes on; each thing that is not kept is said once", elsewhere: "controller/cli/playbookcmd TestFullDisk"},
 	{group: "circumstances", name: "`ulimit -n 256`, 320 hosts", outcome: "all are reached", elsewhere: "e2e/ssh TestFewDescriptors"},
 }
 

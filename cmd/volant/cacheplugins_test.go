@@ -5,6 +5,9 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"volant/controller/cli"
+	"volant/controller/cli/playbookcmd"
 )
 
 // TestCachePlugins: a cache plugin in Python keeps facts from one run to the next, and one
@@ -59,8 +62,8 @@ class CacheModule(BaseFileCacheModule):
 		if err != nil {
 			t.Fatal(err)
 		}
-		p := &Process{App: newApp(), Name: "volant playbook", Command: "playbook", Stdout: out, Stderr: out, Dir: dir, Home: dir, Getenv: os.LookupEnv}
-		code := p.Finish(t.Context(), PlaybookCommand.Run(t.Context(), p, []string{"-i", "h1,", "-c", "local", tt.book}))
+		p := &cli.Process{App: newApp(), Name: "volant playbook", Command: "playbook", Stdout: out, Stderr: out, Dir: dir, Home: dir, Getenv: os.LookupEnv}
+		code := p.Finish(t.Context(), playbookcmd.PlaybookCommand.Run(t.Context(), p, []string{"-i", "h1,", "-c", "local", tt.book}))
 		text, err := os.ReadFile("out")
 		if err != nil || code != 0 || !strings.Contains(string(text), tt.want) {
 			t.Errorf("%+v: %d %v\n%s", tt, code, err, text)

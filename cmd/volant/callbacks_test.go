@@ -7,6 +7,8 @@ import (
 	"strings"
 	"testing"
 
+	"volant/controller/callbacks"
+	"volant/controller/cli"
 	"volant/controller/events"
 	"volant/controller/usererr"
 )
@@ -52,16 +54,16 @@ func TestCallbacksWithoutCore(t *testing.T) {
 			env[k] = v
 		}
 		var errs bytes.Buffer
-		p := &Process{
+		p := &cli.Process{
 			App: newApp(), Name: "ansible-playbook", Command: "playbook", Stdout: &bytes.Buffer{}, Stderr: &errs, Dir: dir, Home: dir,
 			Getenv: func(n string) (string, bool) { v, ok := env[n]; return v, ok },
 		}
-		j, err := Configure(p, 0)
+		j, err := cli.Configure(p, 0)
 		if err != nil {
 			t.Fatal(err)
 		}
 		book := filepath.Join(dir, "site.yml")
-		failed := j.Callbacks().Add(t.Context(), events.NewBus(), j.Config.String("DEFAULT_STDOUT_CALLBACK"), &CallbackRun{Playbook: []string{book}}, nil)
+		failed := j.Callbacks().Add(t.Context(), events.NewBus(), j.Config.String("DEFAULT_STDOUT_CALLBACK"), &callbacks.CallbackRun{Playbook: []string{book}}, nil)
 		if failed != nil {
 			errs.WriteString(usererr.Verbose(failed))
 		}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"volant/controller/check"
 	"volant/controller/run"
 )
 
@@ -32,7 +33,7 @@ func TestCheck(t *testing.T) {
 	t.Setenv("HOME", dir)
 
 	out, code := called(t, "check", "--json", dir)
-	var r Report
+	var r check.Report
 	if err := json.Unmarshal([]byte(out), &r); err != nil {
 		t.Fatalf("%v in %s", err, out)
 	}
@@ -87,7 +88,7 @@ func TestUnjudged(t *testing.T) {
 	}
 	t.Setenv("HOME", dir)
 	out, _ := called(t, "check", "--json", dir)
-	var r Report
+	var r check.Report
 	if err := json.Unmarshal([]byte(out), &r); err != nil {
 		t.Fatalf("%v in %s", err, out)
 	}

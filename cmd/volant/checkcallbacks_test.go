@@ -6,6 +6,9 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"volant/controller/cli"
+	"volant/controller/cli/checkcmd"
 )
 
 // TestCheckCallbacks: `volant check` names callbacks that do not load, with the reason, and
@@ -35,7 +38,7 @@ func TestCheckCallbacks(t *testing.T) {
 		{enabled: "good", stdout: "lost", want: "Could not load 'lost' callback plugin."},
 	} {
 		var out bytes.Buffer
-		p := &Process{
+		p := &cli.Process{
 			App: newApp(), Name: "volant check", Command: "check", Stdout: &out, Stderr: &out, Dir: dir, Home: dir,
 			Getenv: func(name string) (string, bool) {
 				switch name {
@@ -47,7 +50,7 @@ func TestCheckCallbacks(t *testing.T) {
 				return os.LookupEnv(name)
 			},
 		}
-		code := p.Finish(t.Context(), CheckCommand.Run(t.Context(), p, []string{dir}))
+		code := p.Finish(t.Context(), checkcmd.CheckCommand.Run(t.Context(), p, []string{dir}))
 		if got := out.String(); code != 0 || !strings.Contains(got, tt.want) || tt.not != "" && strings.Contains(got, tt.not) {
 			t.Errorf("%+v: %d\n%s", tt, code, got)
 		}

@@ -16,6 +16,7 @@ import (
 
 	"golang.org/x/tools/txtar"
 
+	"volant/controller/cli"
 	"volant/controller/lang/template/difftest"
 )
 
@@ -30,14 +31,14 @@ type refused struct {
 func says(t *testing.T, command string, columns int, args ...string) (string, int) {
 	t.Helper()
 	name := ""
-	for alias, sub := range Aliases {
+	for alias, sub := range cli.Aliases {
 		if sub == command {
 			name = alias
 		}
 	}
 	var errs bytes.Buffer
 	dir := t.TempDir()
-	p := &Process{
+	p := &cli.Process{
 		App: newApp(), Name: name, Command: command, Stdout: &bytes.Buffer{}, Stderr: &errs, Dir: dir, Home: dir,
 		Getenv: func(n string) (string, bool) {
 			switch n {
@@ -89,7 +90,7 @@ func TestUsages(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		got, _ := says(t, Aliases[words[0]], columns, append(words[1:len(words)-1], "--verbose=1")...)
+		got, _ := says(t, cli.Aliases[words[0]], columns, append(words[1:len(words)-1], "--verbose=1")...)
 		i := strings.LastIndex(strings.TrimSuffix(got, "\n"), "\n") + 1
 		if got[:i] != string(f.Data) {
 			t.Errorf("%s:\n%s\nwant\n%s", f.Name, got, f.Data)

@@ -11,6 +11,9 @@ import (
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
+
+	"volant/controller/cli"
+	"volant/controller/cli/configcmd"
 )
 
 // localTmp is the one value that differs between any two runs.
@@ -36,11 +39,11 @@ func TestConfigBesideTheReference(t *testing.T) {
 			args := strings.Fields(line)
 			want, refErr, refCode := reference(t, python, "ansible-config", dir, env, args)
 			var out, errs bytes.Buffer
-			p := &Process{
+			p := &cli.Process{
 				App: newApp(), Name: "ansible-config", Command: "config", Stdout: &out, Stderr: &errs, Dir: dir, Home: dir,
 				Getenv: func(n string) (string, bool) { v, ok := env[n]; return v, ok },
 			}
-			code := p.Finish(context.Background(), ConfigCommand.Run(context.Background(), p, args))
+			code := p.Finish(context.Background(), configcmd.ConfigCommand.Run(context.Background(), p, args))
 			if code != refCode || errs.String() != refErr {
 				t.Errorf("%d %q\nwant %d %q", code, errs.String(), refCode, refErr)
 			}

@@ -12,6 +12,9 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 	"golang.org/x/tools/txtar"
+
+	"volant/controller/cli"
+	"volant/controller/cli/doccmd"
 )
 
 // runDoc is `volant doc` with an environment; it gives what is said on standard
@@ -20,11 +23,11 @@ func runDoc(t *testing.T, env map[string]string, args ...string) (string, int) {
 	t.Helper()
 	var errs bytes.Buffer
 	dir := t.TempDir()
-	p := &Process{
+	p := &cli.Process{
 		App: newApp(), Name: "volant doc", Command: "doc", Stdout: &bytes.Buffer{}, Stderr: &errs, Dir: dir, Home: dir,
 		Getenv: func(n string) (string, bool) { v, ok := env[n]; return v, ok },
 	}
-	code := p.Finish(context.Background(), DocCommand.Run(context.Background(), p, args))
+	code := p.Finish(context.Background(), doccmd.DocCommand.Run(context.Background(), p, args))
 	return errs.String(), code
 }
 
@@ -137,11 +140,11 @@ func TestDocBesideTheReference(t *testing.T) {
 			args := strings.Fields(line)
 			want, wantErr, wantCode := reference(t, python, "ansible-doc", dir, env, args)
 			var out, errs bytes.Buffer
-			p := &Process{
+			p := &cli.Process{
 				App: newApp(), Name: "ansible-doc", Command: "doc", Stdout: &out, Stderr: &errs, Dir: dir, Home: dir,
 				Getenv: func(n string) (string, bool) { v, ok := env[n]; return v, ok },
 			}
-			code := p.Finish(context.Background(), DocCommand.Run(context.Background(), p, args))
+			code := p.Finish(context.Background(), doccmd.DocCommand.Run(context.Background(), p, args))
 			if code != wantCode || errs.String() != wantErr {
 				t.Errorf("%d %q\nwant %d %q", code, errs.String(), wantCode, wantErr)
 			}

@@ -4,6 +4,9 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"volant/controller/cli"
+	"volant/controller/cli/helpcmd"
 )
 
 // TestHelpFitsAScreen: the short help of every command does, and says where the rest is.
@@ -12,7 +15,7 @@ func TestHelpFitsAScreen(t *testing.T) {
 	if n := strings.Count(short, "\n"); n > 40 {
 		t.Errorf("volant --help has %d lines", n)
 	}
-	for _, name := range CommandNames(commands) {
+	for _, name := range helpcmd.CommandNames(commands) {
 		args := strings.Fields(strings.TrimPrefix(name, "volant "))
 		if !strings.Contains(short, "\n  "+args[0]+" ") {
 			t.Errorf("volant --help does not name %s", args[0])
@@ -30,7 +33,7 @@ func TestHelpFitsAScreen(t *testing.T) {
 
 // TestCommonOptions: what the short help is to show exists.
 func TestCommonOptions(t *testing.T) {
-	p := &Process{App: newApp()}
+	p := &cli.Process{App: newApp()}
 	common := map[string][]string{}
 	for name, c := range commands {
 		for action, options := range c.Common {
@@ -39,7 +42,7 @@ func TestCommonOptions(t *testing.T) {
 	}
 	for name, options := range common {
 		words := strings.Fields(name)
-		c, err := CommandPage(p, words[1], strings.Join(words[:2], " "))
+		c, err := helpcmd.CommandPage(p, words[1], strings.Join(words[:2], " "))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -62,7 +65,7 @@ func TestCommonOptions(t *testing.T) {
 // TestReferenceHelp: under the names of ansible-core's commands the help has their form and
 // every option they have.
 func TestReferenceHelp(t *testing.T) {
-	for alias, name := range Aliases {
+	for alias, name := range cli.Aliases {
 		out, _ := calledAs(t, alias, "--help")
 		if !strings.HasPrefix(out, "usage: "+alias+" [-h]") || !strings.Contains(out, "\npositional arguments:\n") || !strings.Contains(out, "\noptions:\n") {
 			t.Errorf("%s --help:\n%s", alias, out)

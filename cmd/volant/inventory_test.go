@@ -7,6 +7,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"volant/controller/cli"
 )
 
 // runIn runs a command in a directory holding files, and returns what it wrote
@@ -34,7 +36,7 @@ func runAt(t *testing.T, dir string, sub string, args ...string) (stdout, stderr
 	}
 	defer in.Close()
 	var out, errs bytes.Buffer
-	p := &Process{
+	p := &cli.Process{
 		App: newApp(), Name: "volant " + sub, Command: sub, Stdin: in, Stdout: &out, Stderr: &errs, Dir: dir, Home: dir,
 		Getenv: func(name string) (string, bool) {
 			if name == "VOLANT_ANSIBLE_CORE" { // else it depends on what this machine has

@@ -6,6 +6,9 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"volant/controller/cli"
+	"volant/controller/cli/playbookcmd"
 )
 
 // TestLogOfCommands: what a pager would show (a vault's text, documentation,
@@ -68,14 +71,14 @@ func TestErrorsAsConfigured(t *testing.T) {
 	for setting, want := range map[string]string{"0": "\x1b[0;31m[ERROR]: the playbook: nosuch.yml could not be found\x1b[0m\n", "1": "[ERROR]: the playbook: nosuch.yml could not be found\n"} {
 		dir := t.TempDir()
 		var errs bytes.Buffer
-		p := &Process{
+		p := &cli.Process{
 			App: newApp(), Name: "ansible-playbook", Command: "playbook", Stdout: &bytes.Buffer{}, Stderr: &errs, Dir: dir, Home: dir, Color: true,
 			Getenv: func(n string) (string, bool) {
 				v, ok := map[string]string{"ANSIBLE_NOCOLOR": setting, "ANSIBLE_LOG_PATH": filepath.Join(dir, "log")}[n]
 				return v, ok
 			},
 		}
-		p.Finish(t.Context(), PlaybookCommand.Run(t.Context(), p, []string{"nosuch.yml"}))
+		p.Finish(t.Context(), playbookcmd.PlaybookCommand.Run(t.Context(), p, []string{"nosuch.yml"}))
 		if errs.String() != want {
 			t.Errorf("shown %q, want %q", errs.String(), want)
 		}

@@ -19,6 +19,21 @@ import (
 	"volant/bootstrap"
 	"volant/cmd/agentmain"
 	"volant/cmd/internal/private"
+	"volant/controller/cli"
+	"volant/controller/cli/agentcmd"
+	"volant/controller/cli/askcmd"
+	"volant/controller/cli/benchcmd"
+	"volant/controller/cli/checkcmd"
+	"volant/controller/cli/configcmd"
+	"volant/controller/cli/doccmd"
+	"volant/controller/cli/helpcmd"
+	"volant/controller/cli/inventorycmd"
+	"volant/controller/cli/playbookcmd"
+	"volant/controller/cli/pullcmd"
+	"volant/controller/cli/runscmd"
+	"volant/controller/cli/servecmd"
+	"volant/controller/cli/setupcmd"
+	"volant/controller/cli/vaultcmd"
 	"volant/controller/run"
 	"volant/controller/union"
 	"volant/hostagent/facts"
@@ -32,34 +47,34 @@ import (
 var version = ""
 
 // commands are the subcommands of volant.
-var commands = map[string]*Command{
-	"playbook":   PlaybookCommand,
-	"adhoc":      AdhocCommand,
-	"console":    ConsoleCommand,
-	"pull":       PullCommand(facts.FullName),
-	"ask":        AskCommand,
-	"check":      CheckCommand,
-	"runs":       RunsCommand,
-	"agent":      AgentCommand,
-	"serve":      ServeCommand,
-	"inventory":  InventoryCommand,
-	"vault":      VaultCommand,
-	"config":     ConfigCommand,
-	"doc":        DocCommand,
-	"setup":      SetupCommand,
-	"shims":      ShimsCommand,
-	"completion": CompletionCommand,
-	"bench":      BenchCommand,
-	"manual":     ManualCommand,
-	"scan":       ScanCommand,
+var commands = map[string]*cli.Command{
+	"playbook":   playbookcmd.PlaybookCommand,
+	"adhoc":      playbookcmd.AdhocCommand,
+	"console":    playbookcmd.ConsoleCommand,
+	"pull":       pullcmd.PullCommand(facts.FullName),
+	"ask":        askcmd.AskCommand,
+	"check":      checkcmd.CheckCommand,
+	"runs":       runscmd.RunsCommand,
+	"agent":      agentcmd.AgentCommand,
+	"serve":      servecmd.ServeCommand,
+	"inventory":  inventorycmd.InventoryCommand,
+	"vault":      vaultcmd.VaultCommand,
+	"config":     configcmd.ConfigCommand,
+	"doc":        doccmd.DocCommand,
+	"setup":      setupcmd.SetupCommand,
+	"shims":      setupcmd.ShimsCommand,
+	"completion": helpcmd.CompletionCommand,
+	"bench":      benchcmd.BenchCommand,
+	"manual":     helpcmd.ManualCommand,
+	"scan":       servecmd.ScanCommand,
 	"pool":       {Run: poolMain, Hidden: true},    // by runs only
 	"worker":     {Run: workerMain, Hidden: true},  // by the local session only
 	"job":        {Run: jobMain, Hidden: true},     // by the local session only
 	"release":    {Run: releaseMain, Hidden: true}, // by the local session only
 }
 
-func newApp() *App {
-	return &App{Commands: commands, Release: release(), Agents: agents, Chdir: os.Chdir}
+func newApp() *cli.App {
+	return &cli.App{Commands: commands, Release: release(), Agents: agents, Chdir: os.Chdir}
 }
 
 // drives are the commands that work on hosts.
@@ -102,19 +117,19 @@ func start(argv []string) int {
 	// A pipe that nobody reads is found out by writing to it; whatever is run
 	// from here has the signal's default again.
 	signal.Notify(make(chan os.Signal, 1), syscall.SIGPIPE)
-	p := &Process{App: newApp(), Stdin: os.Stdin, Getenv: os.LookupEnv, SharedCores: true, TTY: OpenTTY}
+	p := &cli.Process{App: newApp(), Stdin: os.Stdin, Getenv: os.LookupEnv, SharedCores: true, TTY: cli.OpenTTY}
 	p.UseFiles(os.Stdout, os.Stderr, cancel)
 	p.Dir, _ = os.Getwd()
 	p.Home, _ = os.UserHomeDir()
 	name, args := filepath.Base(argv[0]), argv[1:]
-	if PassedOn[name] {
+	if setupcmd.PassedOn[name] {
 		p.Name = name
-		return p.Finish(ctx, PassOn(p, args))
+		return p.Finish(ctx, setupcmd.PassOn(p, args))
 	}
-	sub, ok := Aliases[name]
+	sub, ok := cli.Aliases[name]
 	if !ok {
 		if len(args) == 0 {
-			Usage(p.Stderr, p.App.Commands)
+			helpcmd.Usage(p.Stderr, p.App.Commands)
 			return run.CodeUsage
 		}
 		sub, args = args[0], args[1:]
@@ -139,18 +154,18 @@ func start(argv []string) int {
 		fmt.Fprintln(p.Stdout, versionText())
 		return p.Finish(ctx, nil)
 	case "-h", "--help":
-		Usage(p.Stdout, p.App.Commands)
+		helpcmd.Usage(p.Stdout, p.App.Commands)
 		return p.Finish(ctx, nil)
 	case "help":
-		return p.Finish(ctx, HelpMain(ctx, p, args))
+		return p.Finish(ctx, helpcmd.HelpMain(ctx, p, args))
 	}
 	do := commands[sub]
 	if do == nil {
-		Usage(p.Stderr, p.App.Commands)
+		helpcmd.Usage(p.Stderr, p.App.Commands)
 		fmt.Fprintf(p.Stderr, "\nvolant: there is no command %q%s\n", sub, suggest.Meant(sub, commandNames()))
 		return run.CodeUsage
 	}
-	return p.Finish(ctx, Guarded(func() error { return do.Run(ctx, p, args) }))
+	return p.Finish(ctx, cli.Guarded(func() error { return do.Run(ctx, p, args) }))
 }
 
 // release is the version of this binary.

@@ -10,6 +10,8 @@ import (
 	"strings"
 	"testing"
 
+	"volant/controller/cli"
+	"volant/controller/cli/helpcmd"
 	"volant/internal/manual"
 	"volant/internal/manual/manualtest"
 )
@@ -37,7 +39,7 @@ func holds(t *testing.T, file, name, text string) {
 
 func TestCommandsDocument(t *testing.T) {
 	var b bytes.Buffer
-	p := &Process{App: newApp()}
+	p := &cli.Process{App: newApp()}
 	if err := commandsText(p, &b); err != nil {
 		t.Fatal(err)
 	}
@@ -60,8 +62,8 @@ func TestEveryCommandHasAPage(t *testing.T) {
 
 func TestManPages(t *testing.T) {
 	dir := t.TempDir()
-	p := &Process{App: newApp(), Name: "volant manual", Command: "manual"}
-	if err := ManualCommand.Run(t.Context(), p, []string{"--man", dir}); err != nil {
+	p := &cli.Process{App: newApp(), Name: "volant manual", Command: "manual"}
+	if err := helpcmd.ManualCommand.Run(t.Context(), p, []string{"--man", dir}); err != nil {
 		t.Fatal(err)
 	}
 	b, err := os.ReadFile(dir + "/volant-playbook.1")
@@ -136,12 +138,12 @@ COMP_WORDS=(volant play); COMP_CWORD=1; _volant; echo "${COMPREPLY[@]}"`).Combin
 
 // commandsText is volant's part of docs/reference/commands.md. What several commands share
 // stands there once.
-func commandsText(p *Process, w io.Writer) error {
-	top := TopPage(p.App.Commands)
+func commandsText(p *cli.Process, w io.Writer) error {
+	top := helpcmd.TopPage(p.App.Commands)
 	top.See = nil
 	commands := []*manual.Command{top}
-	for _, n := range CommandNames(p.App.Commands) {
-		c, err := CommandPage(p, strings.TrimPrefix(n, "volant "), n)
+	for _, n := range helpcmd.CommandNames(p.App.Commands) {
+		c, err := helpcmd.CommandPage(p, strings.TrimPrefix(n, "volant "), n)
 		if err != nil {
 			return err
 		}

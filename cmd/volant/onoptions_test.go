@@ -11,13 +11,14 @@ import (
 	"strings"
 	"testing"
 
+	"volant/controller/cli"
 	"volant/controller/run"
 	"volant/internal/py/argparse"
 )
 
 // sentWithOn runs a command line with --on against a server that refuses every launch. It returns
 // the body of the launch, empty if there was none.
-func sentWithOn(t *testing.T, env, files map[string]string, command string, args ...string) (body string, p *Process, err error) {
+func sentWithOn(t *testing.T, env, files map[string]string, command string, args ...string) (body string, p *cli.Process, err error) {
 	t.Helper()
 	sent := make(chan string, 1)
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -37,7 +38,7 @@ func sentWithOn(t *testing.T, env, files map[string]string, command string, args
 		}
 	}
 	args = append([]string{"--on", server.URL}, args...)
-	p = &Process{
+	p = &cli.Process{
 		App: newApp(), Name: "volant " + command, Command: command, Args: args, Dir: dir, Home: dir, Stdout: io.Discard, Stderr: &strings.Builder{},
 		Getenv: func(name string) (string, bool) { v, ok := env[name]; return v, ok },
 	}
@@ -50,7 +51,7 @@ func sentWithOn(t *testing.T, env, files map[string]string, command string, args
 }
 
 func isUsageError(err error) bool {
-	e, ok := errors.AsType[*Exit](err)
+	e, ok := errors.AsType[*cli.Exit](err)
 	return ok && e.Code == run.CodeUsage
 }
 

@@ -8,6 +8,7 @@ import (
 	"io"
 	"os"
 
+	"volant/controller/cli"
 	"volant/controller/pool"
 	"volant/controller/run"
 	"volant/internal/heap"
@@ -18,9 +19,9 @@ const maxPoolConfig = 64 << 10
 
 // poolMain is the process that keeps connections between runs. A run starts it, with the
 // controller's key on standard input.
-func poolMain(ctx context.Context, p *Process, args []string) error {
+func poolMain(ctx context.Context, p *cli.Process, args []string) error {
 	if len(args) > 0 {
-		return &Exit{Code: run.CodeUsage, Err: errors.New("volant pool keeps connections between runs, and only a run starts it; see the setting keep_connections")}
+		return &cli.Exit{Code: run.CodeUsage, Err: errors.New("volant pool keeps connections between runs, and only a run starts it; see the setting keep_connections")}
 	}
 	var cfg pool.Config
 	if err := json.NewDecoder(io.LimitReader(p.Stdin, maxPoolConfig)).Decode(&cfg); err != nil {

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"volant/controller/cli/pullcmd"
 	"volant/controller/run"
 	"volant/hostagent/facts"
 )
@@ -55,7 +56,7 @@ func TestPull(t *testing.T) {
 	if err := os.Mkdir(filepath.Join(dir, "up"), 0o700); err != nil {
 		t.Fatal(err)
 	}
-	full := ThisHost(t.Context(), facts.FullName).Full
+	full := pullcmd.ThisHost(t.Context(), facts.FullName).Full
 	commit("hosts", "localhost\n")
 	commit("ansible.cfg", "[defaults]\ninventory = hosts\n") // is that of the run
 	commit("local.yml", play("debug: msg='local {{ x }}'"))

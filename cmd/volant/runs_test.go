@@ -10,6 +10,8 @@ import (
 	"testing"
 	"time"
 
+	"volant/controller/cli"
+	"volant/controller/cli/runscmd"
 	"volant/controller/record"
 	"volant/controller/resumelog"
 )
@@ -21,11 +23,11 @@ func TestRuns(t *testing.T) {
 	own := func(args ...string) string {
 		t.Helper()
 		var out bytes.Buffer
-		p := &Process{
+		p := &cli.Process{
 			App: newApp(), Name: "volant runs", Command: "runs", Stdout: &out, Stderr: &out, Dir: t.TempDir(), Home: state,
 			Getenv: func(name string) (string, bool) { return state, name == "VOLANT_STATE_DIR" },
 		}
-		if err := RunsCommand.Run(t.Context(), p, args); err != nil {
+		if err := runscmd.RunsCommand.Run(t.Context(), p, args); err != nil {
 			t.Fatal(err, out.String())
 		}
 		return out.String()
@@ -33,7 +35,7 @@ func TestRuns(t *testing.T) {
 	if out := own("--json"); out != "[]\n" {
 		t.Errorf("no runs: %q", out)
 	}
-	j, err := Configure(&Process{
+	j, err := cli.Configure(&cli.Process{
 		App: newApp(), Stdout: new(bytes.Buffer), Stderr: new(bytes.Buffer), Dir: state, Home: state,
 		Getenv: func(name string) (string, bool) { return state, name == "VOLANT_STATE_DIR" },
 	}, 0)
@@ -105,17 +107,17 @@ func TestRecordHasModeAndLimitWhenTheLimitMatchesNoHost(t *testing.T) {
 // a look into any file; the last that was broken off is known by what they hold.
 func TestFindRun(t *testing.T) {
 	state := t.TempDir()
-	p := &Process{App: newApp(), Stdout: new(bytes.Buffer), Stderr: new(bytes.Buffer), Dir: t.TempDir(), Home: t.TempDir(), Getenv: func(name string) (string, bool) {
+	p := &cli.Process{App: newApp(), Stdout: new(bytes.Buffer), Stderr: new(bytes.Buffer), Dir: t.TempDir(), Home: t.TempDir(), Getenv: func(name string) (string, bool) {
 		return state, name == "VOLANT_STATE_DIR"
 	}}
-	j, err := Configure(p, 0)
+	j, err := cli.Configure(p, 0)
 	if err != nil {
 		t.Fatal(err)
 	}
 	find := func(want map[string]string) {
 		t.Helper()
 		for name, run := range want {
-			if got, err := FindRun(j, name); got != run || (err == nil) != (run != "") {
+			if got, err := runscmd.FindRun(j, name); got != run || (err == nil) != (run != "") {
 				t.Errorf("%q: found %q, %v", name, got, err)
 			}
 		}

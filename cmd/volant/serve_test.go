@@ -8,6 +8,8 @@ import (
 	"testing"
 	"time"
 
+	"volant/controller/cli"
+	"volant/controller/cli/servecmd"
 	"volant/controller/server/sample"
 )
 
@@ -68,8 +70,8 @@ func TestServeSecret(t *testing.T) {
 		}
 		defer in.Close() //nolint:errcheck // only read
 		var out bytes.Buffer
-		p := &Process{App: newApp(), Name: "volant serve", Command: "serve", Stdin: in, Stdout: &out, Stderr: &out, Dir: dir, Home: dir, Getenv: func(string) (string, bool) { return "", false }}
-		code := p.Finish(t.Context(), ServeCommand.Run(t.Context(), p, append([]string{"secret", "--dir", dir}, args...)))
+		p := &cli.Process{App: newApp(), Name: "volant serve", Command: "serve", Stdin: in, Stdout: &out, Stderr: &out, Dir: dir, Home: dir, Getenv: func(string) (string, bool) { return "", false }}
+		code := p.Finish(t.Context(), servecmd.ServeCommand.Run(t.Context(), p, append([]string{"secret", "--dir", dir}, args...)))
 		if code != want || !strings.Contains(out.String(), text) || strings.Contains(out.String(), "walnut") {
 			t.Errorf("%v: exit %d, want %d and %q:\n%s", args, code, want, text, &out)
 		}

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"volant/controller/cli"
 	"volant/controller/run"
 	"volant/internal/suggest"
 )
@@ -37,7 +38,7 @@ func own(t *testing.T, dir, command string, args ...string) (stdout, stderr stri
 func ownWith(t *testing.T, env map[string]string, dir, command string, args ...string) (stdout, stderr string, code int) {
 	t.Helper()
 	var out, errs bytes.Buffer
-	p := &Process{
+	p := &cli.Process{
 		App: newApp(), Name: "volant " + command, Command: command, Stdout: &out, Stderr: &errs, Dir: dir, Home: dir,
 		Getenv: func(name string) (string, bool) { v, ok := env[name]; return v, ok },
 	}

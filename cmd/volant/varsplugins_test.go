@@ -5,6 +5,9 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"volant/controller/cli"
+	"volant/controller/cli/playbookcmd"
 )
 
 // varsPlugin makes a vars plugin that says what the body puts into out.
@@ -68,11 +71,11 @@ func TestVarsPlugins(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		p := &Process{
+		p := &cli.Process{
 			App: newApp(), Name: "volant playbook", Command: "playbook", Stdout: out, Stderr: out, Dir: dir, Home: dir,
 			Getenv: func(name string) (string, bool) { return os.LookupEnv(name) },
 		}
-		code := p.Finish(t.Context(), PlaybookCommand.Run(t.Context(), p, []string{"-i", "inv/hosts", "p.yml"}))
+		code := p.Finish(t.Context(), playbookcmd.PlaybookCommand.Run(t.Context(), p, []string{"-i", "inv/hosts", "p.yml"}))
 		text, _ := os.ReadFile("out")
 		if !strings.Contains(strings.ReplaceAll(string(text), `\"`, `"`), tt.want) {
 			t.Errorf("%q: exit code %d\n%s\nwant %s", tt.config, code, text, tt.want)

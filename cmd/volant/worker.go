@@ -8,8 +8,9 @@ import (
 	"syscall"
 
 	"volant/cmd/internal/stdio"
+	"volant/controller/cli"
 	"volant/hostagent/idle"
-	modulerunner "volant/hostagent/modules/runner"
+	"volant/hostagent/modules/runner"
 	"volant/hostagent/proc"
 	"volant/hostagent/workers"
 	"volant/internal/procs"
@@ -17,7 +18,7 @@ import (
 
 // workerMain is the helper of the local session under another user: it speaks
 // frames on standard input and output.
-func workerMain(_ context.Context, _ *Process, _ []string) error {
+func workerMain(_ context.Context, _ *cli.Process, _ []string) error {
 	// The session ends us by closing our input; a terminal's signals are not ours.
 	proc.IgnoreSignals(syscall.SIGHUP, syscall.SIGINT)
 	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGTERM)
@@ -28,18 +29,18 @@ func workerMain(_ context.Context, _ *Process, _ []string) error {
 	if err != nil {
 		return err
 	}
-	return workers.Run(ctx, "", modulerunner.New(modulerunner.Options{Log: log}), log, in, out)
+	return workers.Run(ctx, "", runner.New(runner.Options{Log: log}), log, in, out)
 }
 
 // releaseMain ends idle workers that would be in the way of a command that a
 // Python module is about to run.
-func releaseMain(ctx context.Context, _ *Process, args []string) error {
+func releaseMain(ctx context.Context, _ *cli.Process, args []string) error {
 	idle.Before(ctx, args, "/")
 	return nil
 }
 
 // jobMain is a background job of the local session.
-func jobMain(_ context.Context, p *Process, _ []string) error {
+func jobMain(_ context.Context, p *cli.Process, _ []string) error {
 	proc.IgnoreSignals(syscall.SIGHUP, syscall.SIGINT)
-	return modulerunner.RunJob(context.Background(), p.Stdin, os.Stdout, slog.New(slog.DiscardHandler))
+	return runner.RunJob(context.Background(), p.Stdin, os.Stdout, slog.New(slog.DiscardHandler))
 }

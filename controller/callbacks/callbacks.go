@@ -1,0 +1,229 @@
+// Package callbacks selects and loads the callbacks that the configuration names: those built into
+// package events, and those written in Python.
+package callbacks
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"slices"
+	"strconv"
+	"strings"
+
+	"volant/controller/events"
+	"volant/controller/run"
+	"volant/controller/usererr"
+	"volant/internal/atomicfile"
+	"volant/internal/py/value"
+)
+
+// The callbacks that there are.
+var (
+	ForStdout = []string{"default", "yaml", "debug", "minimal", "oneline", "json", "volant.jsonl"}   // for standard output
+	Notifiers = []string{"tree", "junit", "timer", "profile_tasks", "profile_roles", "volant.jsonl"} // beside one of these
+)
+
+// Loader makes the callbacks of a project.
+type Loader struct {
+	*run.Project
+	Stdout  io.Writer
+	Streams Streams
+}
+
+// Streams are the outputs of the process that callbacks write to.
+type Streams interface {
+	// Stream opens a file that the user named, which may stand for standard output or error.
+	Stream(path string, open func(string, fs.FileMode) (*os.File, error)) (io.Writer, error)
+	// Direct is standard output for another program.
+	Direct() io.Writer
+	// DirectError is standard error for another program.
+	DirectError() io.Writer
+}
+
+// CallbackRun is what callbacks know of a playbook run. It is nil for an ad hoc command.
+type CallbackRun struct {
+	Playbook []string
+	Check    bool
+}
+
+// ShortName is the name of a callback without the collection that the ones
+// built in here come from.
+func ShortName(name string) string {
+	for _, c := range []string{"ansible.builtin.", "ansible.posix.", "community.general."} {
+		if rest, ok := strings.CutPrefix(name, c); ok {
+			return rest
+		}
+	}
+	return name
+}
+
+// Add adds the callbacks to a bus: stdout is the one for standard output, opt
+// the options of a playbook run or nil. Callbacks in Python are started in helper.
+func (p *Loader) Add(ctx context.Context, bus *events.Bus, stdout string, opt *CallbackRun, helper *Python) error {
+	name := ShortName(stdout)
+	p.skipping(name)
+	python, others := p.InPython(stdout, opt)
+	if python.Stdout == "" {
+		c, err := p.Screen(stdout, opt)
+		if err != nil {
+			return err
+		}
+		bus.Add(c)
+	}
+	if python.Stdout != "" || len(python.Enabled) > 0 || python.Others {
+		c, err := helper.start(ctx, p, python)
+		if err != nil {
+			return err
+		}
+		bus.Add(c)
+	}
+	for _, n := range others {
+		c, err := p.notifier(n)
+		if err != nil {
+			return err
+		}
+		bus.Add(c)
+	}
+	return nil
+}
+
+// Screen makes the callback for standard output.
+func (p *Loader) Screen(stdout string, opt *CallbackRun) (events.Callback, error) {
+	name := ShortName(stdout)
+	switch name {
+	case "default":
+		return events.NewDefault(p.Display, p.DefaultOptions(opt)), nil
+	case "yaml": // the default callback with result_format=yaml
+		o := p.DefaultOptions(opt)
+		o.YAML = true
+		return events.NewDefault(p.Display, o), nil
+	case "debug":
+		o := p.DefaultOptions(opt)
+		o.Sections = true
+		return events.NewDefault(p.Display, o), nil
+	case "minimal":
+		return events.NewMinimal(p.Display, p.Format("minimal")), nil
+	case "oneline":
+		return events.NewOneline(p.Display, p.Format("minimal")), nil
+	case "json":
+		return events.NewReport(p.Display), nil
+	case "volant.jsonl":
+		return events.NewJSONL(p.Stdout), nil
+	}
+	c, err := p.notifier(name) // one that writes elsewhere alone
+	if c != nil || err != nil {
+		return c, err
+	}
+	e := &usererr.Error{Msg: fmt.Sprintf("Could not load %s callback plugin.", value.Repr(stdout))}
+	if p.callbackFile(stdout, opt) != "" {
+		e.Help = "It is written in Python, and there is no ansible-core to run it: `volant setup` installs one."
+	}
+	return nil, e
+}
+
+// notifier makes a callback that writes beside the one for standard output, nil
+// when there is none of that name.
+func (p *Loader) notifier(name string) (events.Callback, error) {
+	switch name {
+	case "tree":
+		return events.NewTree(p.Display, events.Format{DiffContext: 3}, p.treeDir()), nil
+	case "junit":
+		return p.junit(), nil
+	case "timer":
+		return events.NewTimer(p.Display), nil
+	case "profile_tasks":
+		return p.profileTasks(), nil
+	case "profile_roles":
+		s, _ := p.Getenv("PROFILE_ROLES_SUMMARY_ONLY")
+		summary := slices.Contains([]string{"1", "t", "true", "y", "yes", "on"}, strings.ToLower(s))
+		return events.NewProfileRoles(p.Display, summary), nil
+	case "volant.jsonl":
+		path, _ := p.Getenv("VOLANT_JSONL_FILE")
+		if path == "" {
+			return nil, usererr.New(usererr.Options, value.Pos{}, "The callback volant.jsonl writes to the file that VOLANT_JSONL_FILE names, which is not set")
+		}
+		f, err := p.Streams.Stream(p.Absolute(path), atomicfile.Create)
+		if err != nil {
+			return nil, fmt.Errorf("opening the file of the callback volant.jsonl: %w", err)
+		}
+		return events.NewJSONL(f), nil
+	}
+	return nil, nil
+}
+
+func (p *Loader) profileTasks() events.Callback {
+	o := events.ProfileTasksOptions{Limit: 20}
+	o.Sort, _ = p.Getenv("PROFILE_TASKS_SORT_ORDER")
+	if s, ok := p.Getenv("PROFILE_TASKS_TASK_OUTPUT_LIMIT"); ok {
+		o.Limit = 0 // "all"
+		if n, err := strconv.Atoi(s); err == nil {
+			o.Limit = n
+		}
+	}
+	return events.NewProfileTasks(p.Display, o)
+}
+
+// skipping says which callbacks for standard output are not used.
+func (p *Loader) skipping(used string) {
+	for _, n := range []string{"default", "minimal", "oneline"} {
+		if n != used {
+			p.Display.Verbose(2, fmt.Sprintf("Skipping callback '%s', as we already have a stdout callback.", n))
+		}
+	}
+}
+
+func (p *Loader) treeDir() string {
+	d, ok := p.Getenv("ANSIBLE_CALLBACK_TREE_DIR")
+	if !ok {
+		if v, err := p.Config.Option("callback", "tree", "directory", nil, nil); err == nil {
+			d, _ = v.Value.(string)
+		}
+	}
+	if d == "" {
+		d = "~/.ansible/tree"
+	}
+	return p.Absolute(d)
+}
+
+func (p *Loader) callbackBool(plugin, name string) bool {
+	v, err := p.Config.Option("callback", plugin, name, nil, nil)
+	if err != nil {
+		return false
+	}
+	b, _ := v.Value.(bool)
+	return b
+}
+
+// Format are the options that callbacks share.
+func (p *Loader) Format(plugin string) events.Format {
+	f := events.Format{DiffContext: p.Config.Int("DIFF_CONTEXT"), DumpYAML: dumpYAML}
+	if v, err := p.Config.Option("callback", plugin, "result_format", nil, nil); err == nil {
+		f.YAML = v.Value == "yaml"
+	}
+	if v, err := p.Config.Option("callback", plugin, "pretty_results", nil, nil); err == nil {
+		if b, ok := v.Value.(bool); ok {
+			f.Pretty = &b
+		}
+	}
+	return f
+}
+
+func (p *Loader) DefaultOptions(opt *CallbackRun) events.DefaultOptions {
+	o := events.DefaultOptions{
+		Format:                p.Format("default"),
+		ShowSkipped:           p.callbackBool("default", "display_skipped_hosts"),
+		ShowOK:                p.callbackBool("default", "display_ok_hosts"),
+		FailedStderr:          p.callbackBool("default", "display_failed_stderr"),
+		ShowCustomStats:       p.callbackBool("default", "show_custom_stats"),
+		ShowPerHostStart:      p.callbackBool("default", "show_per_host_start"),
+		CheckMarkers:          p.callbackBool("default", "check_mode_markers"),
+		ShowTaskPathOnFailure: p.callbackBool("default", "show_task_path_on_failure"),
+		ArgsToStdout:          p.Config.Bool("DISPLAY_ARGS_TO_STDOUT"),
+	}
+	if opt != nil {
+		o.Check, o.Positional = opt.Check, opt.Playbook
+	}
+	return o
+}

@@ -1,0 +1,98 @@
+package check
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"path/filepath"
+
+	"volant/controller/lang/compile"
+	"volant/controller/lang/playbook"
+	"volant/controller/run"
+	"volant/controller/server/jobs"
+	"volant/controller/usererr"
+	"volant/internal/py/value"
+)
+
+// Scan loads the playbooks of a job in dir, and finds the tasks that escape check mode.
+// open returns the project with its vault secrets. Errors are reported as gaps.
+func Scan(ctx context.Context, dir string, scan jobs.Scan, open func() (*run.Project, error)) *jobs.ScanResult {
+	c := &checker{dir: dir, seen: map[string]bool{}, vaultHint: " The server uses the job's vault key; for volant serve check, set ANSIBLE_VAULT_PASSWORD_FILE."}
+	s := &scanner{c: c}
+	paths := make([]string, len(scan.Playbooks))
+	for i, path := range scan.Playbooks {
+		paths[i] = filepath.Join(dir, path)
+	}
+	in := Input{Paths: paths}
+	vars, err := json.Marshal(scan.Vars)
+	if len(scan.Vars) > 0 {
+		in.ExtraVars = []string{string(vars)}
+	}
+	if err == nil {
+		c.Project, err = open()
+	}
+	if err == nil {
+		err = c.prepare(ctx, in)
+	}
+	if err != nil {
+		s.add(&s.result.Gaps, usererr.Brief(err), posOf(err))
+		return &s.result
+	}
+	defer c.end()
+	for _, path := range paths {
+		c.load(path, false)
+	}
+	compile.Preflight(c.compile(compile.Options{
+		Tags: run.TagList(c.Config.Strings("TAGS_RUN"), scan.Tags), SkipTags: run.TagList(c.Config.Strings("TAGS_SKIP"), scan.SkipTags),
+	}), s)
+	for _, f := range c.report.Problems {
+		s.result.Gaps = append(s.result.Gaps, jobs.Remark{File: f.File, Line: f.Line, Column: f.Column, Text: f.Text})
+	}
+	return &s.result
+}
+
+// scanner is told each task of the playbooks. It accepts all plugins, so that none is loaded.
+type scanner struct {
+	c      *checker
+	result jobs.ScanResult
+}
+
+var _ compile.Watcher = (*scanner)(nil)
+
+func (s *scanner) add(list *[]jobs.Remark, text string, pos value.Pos) {
+	if f := s.c.fault(text, pos); !s.c.twice(f) {
+		*list = append(*list, jobs.Remark{File: f.File, Line: f.Line, Column: f.Column, Text: f.Text})
+	}
+}
+
+// Action implements compile.Support.
+func (*scanner) Action(string, []string) string { return "" }
+
+// Plugin implements compile.Support.
+func (*scanner) Plugin(string, string, []string) (string, bool) { return "", true }
+
+// Step implements compile.Watcher.
+func (s *scanner) Step(t *playbook.Task, kw playbook.Keywords) {
+	escapes, always := compile.EscapesCheckMode(t, kw)
+	if !escapes {
+		return
+	}
+	text := t.ActionName()
+	if name := t.RawName(); name != "" {
+		text = fmt.Sprintf("%s (%s)", name, text)
+	}
+	if !always {
+		text += ", if its templated check_mode is false"
+	}
+	s.add(&s.result.Tasks, text, t.Pos)
+}
+
+// Unloadable implements compile.Watcher.
+func (s *scanner) Unloadable(t *playbook.Task, err error) {
+	s.add(&s.result.Gaps, usererr.Brief(err), t.Pos)
+}
+
+// Unfollowed implements compile.Watcher.
+func (s *scanner) Unfollowed(t *playbook.Task) {
+	s.add(&s.result.Gaps, "The target of this dynamic include is known only during a run.", t.Pos)
+}

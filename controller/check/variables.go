@@ -1,0 +1,97 @@
+package check
+
+import (
+	"context"
+	"path/filepath"
+
+	"volant/controller/config"
+	"volant/controller/inventory"
+	"volant/controller/lang/playbook"
+	"volant/controller/lang/vars"
+	"volant/controller/usererr"
+	"volant/internal/py/value"
+)
+
+// inertVariables passes on the warnings about variables without effect, once each.
+type inertVariables struct {
+	c      *checker
+	looked map[*value.Dict]bool
+}
+
+// in warns about the variables that a mapping sets.
+func (w *inertVariables) in(d *value.Dict) {
+	if d.Len() == 0 || w.looked[d] {
+		return
+	}
+	w.looked[d] = true
+	for k, v := range d.All() {
+		name, _ := value.Text(k)
+		if text := config.VariableWarning(name, v); text != "" && !w.c.twice(Fault{Text: name}) {
+			w.c.warn(text, d.KeyPos(name))
+		}
+	}
+}
+
+// task looks at the variables of a task, of its blocks and of its role.
+func (w *inertVariables) task(t *playbook.Task) {
+	for _, d := range t.Chain() {
+		w.in(d)
+	}
+	if r := t.Role; r != nil {
+		for _, d := range []*value.Dict{r.Defaults, r.RoleVars, r.Vars, r.Params} {
+			w.in(d)
+		}
+	}
+	if playbook.Is(t.ActionName(), "set_fact") {
+		w.in(t.Args)
+	}
+}
+
+// project looks at the settings, the extra variables, the plays and the configured inventory.
+func (w *inertVariables) project(ctx context.Context) {
+	c := w.c
+	for _, text := range c.Config.Warnings() {
+		c.warn(text, value.Pos{})
+	}
+	so := c.StoreOptions(ctx, c.Dir, nil)
+	so.Sink = usererr.Discard
+	w.in(so.Extra)
+	if c.Config.IsSet("DEFAULT_HOST_LIST") {
+		o := c.InventoryOptions(ctx)
+		o.Sink, o.Static = nil, true
+		if inv, err := inventory.Load(ctx, c.Config.Strings("DEFAULT_HOST_LIST"), o); err == nil {
+			so.Inventory = inv
+		}
+	}
+	store, dirs := vars.New(so).Quiet(), map[string]bool{c.Dir: true}
+	for _, p := range c.plays {
+		w.in(p.Vars)
+		dirs[p.Dir] = true
+		for _, f := range p.VarsFiles {
+			name, ok := value.Text(f)
+			if !ok || playbook.MaybeTemplate(f) {
+				continue
+			}
+			if !filepath.IsAbs(name) {
+				name = filepath.Join(p.Dir, name)
+			}
+			data, _, _ := c.Files.LoadFile(name) // a run reports the error
+			if d, ok := data.(*value.Dict); ok {
+				w.in(d)
+			}
+		}
+	}
+	names := []string{"localhost"}
+	for _, h := range so.Inventory.Hosts() {
+		names = append(names, h.Name)
+	}
+	for dir := range dirs {
+		for _, name := range names {
+			if host, err := store.Host(name, dir); err == nil {
+				for _, d := range host.InventoryLayers() {
+					w.in(d)
+				}
+			}
+		}
+	}
+}

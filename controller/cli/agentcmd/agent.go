@@ -1,0 +1,413 @@
+package agentcmd
+
+import (
+	"cmp"
+	"context"
+	"crypto/ed25519"
+	"crypto/rand"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"path/filepath"
+	"sort"
+	"strings"
+	"sync"
+	"time"
+
+	"volant/bootstrap"
+	"volant/bootstrap/enrol"
+	"volant/controller/cli"
+	"volant/controller/fleet"
+	"volant/controller/lang/template"
+	"volant/controller/lang/vars"
+	"volant/controller/reach"
+	"volant/controller/run"
+	"volant/wire"
+	"volant/wire/session"
+)
+
+// agentOptions are those of volant agent.
+type agentOptions struct {
+	cli.VerbosityOptions
+	cli.InventoryOptions
+	cli.VaultOptions   `group:"Vault options"`
+	cli.ConnectOptions `group:"Connection options"`
+
+	ExtraVars []string `short:"e" sep:"none" help:"Variables as key=value, YAML, JSON or @FILE. May be given more than once."`
+	Forks     int      `short:"f" default:"16" help:"How many hosts are worked on at once."`
+	JSON      bool     `help:"Print JSON."`
+	Revoke    string   `placeholder:"KEY" help:"With keys: no longer serve the controller of this fingerprint or name; all for every one."`
+	Rotate    bool     `help:"With keys: make this controller a new key, and have every host serve that instead of the old one."`
+	Action    string   `arg:"" enum:"status,upgrade,keys,uninstall,enrol" help:"status, upgrade, keys, uninstall, or enrol, which prints the command for a host that nobody can reach."`
+	Pattern   string   `arg:"" optional:"" help:"Hosts to look after, all unless given."`
+
+	enrolOptions `group:"Options of enrol"`
+}
+
+// agentState is what is known of a host's agent.
+type agentState struct {
+	Host        string       `json:"host"`
+	State       string       `json:"state"` // running, stopped, absent, removed, unreachable, failed
+	Error       string       `json:"error,omitempty"`
+	Version     string       `json:"version,omitempty"`
+	Was         string       `json:"was,omitempty"`   // release before an upgrade
+	Older       bool         `json:"older,omitempty"` // than the agent of this volant
+	PID         int          `json:"pid,omitempty"`
+	Listen      string       `json:"listen,omitempty"`
+	Port        int          `json:"port,omitempty"`
+	Unit        string       `json:"unit,omitempty"`
+	Home        string       `json:"home,omitempty"`
+	Key         string       `json:"key,omitempty"`
+	Since       *time.Time   `json:"since,omitempty"`
+	Controllers []controller `json:"controllers,omitempty"`
+}
+
+// controller is a key that an agent serves.
+type controller struct {
+	Key     string    `json:"key"` // fingerprint
+	Name    string    `json:"name"`
+	Expires time.Time `json:"expires"`
+}
+
+func agentMain(ctx context.Context, p *cli.Process, args []string) error {
+	var opt agentOptions
+	if err := cli.Parse(p, &opt, "Look after the agents of an inventory.", args); err != nil {
+		return err
+	}
+	if (opt.Revoke != "" || opt.Rotate) && opt.Action != "keys" {
+		return &cli.Exit{Code: run.CodeUsage, Err: errors.New("--revoke and --rotate go with: volant agent keys")}
+	}
+	j, err := cli.Configure(p, opt.Verbose)
+	if err != nil {
+		return err
+	}
+	j.Printable(opt.JSON)
+	if opt.Action == "enrol" {
+		return enrolHosts(ctx, j, &opt)
+	}
+	everywhere := opt.Pattern == ""
+	opt.Pattern = cmp.Or(opt.Pattern, "all")
+	targets, err := agentTargets(ctx, j, &opt)
+	if err != nil {
+		return err
+	}
+	if opt.Action == "uninstall" && everywhere {
+		if yes, err := sure(ctx, j, fmt.Sprintf("Remove the agents of all %d hosts?", len(targets))); !yes {
+			return err
+		}
+	}
+	key, err := j.Identity()
+	if err != nil {
+		return err
+	}
+	w := agentWork{j: j, opt: &opt, key: key}
+	if opt.Rotate {
+		if _, w.next, err = ed25519.GenerateKey(rand.Reader); err != nil {
+			return err
+		}
+	}
+	states := w.all(ctx, targets)
+	if w.next != nil {
+		if err := j.ReplaceIdentity(w.next); err != nil {
+			return err
+		}
+	}
+	return w.show(states)
+}
+
+// sure asks a question where there is a terminal; elsewhere the answer is yes.
+func sure(ctx context.Context, p *cli.Session, question string) (bool, error) {
+	if p.Prompt == nil || !p.Color { // nobody would see the question
+		return true, nil
+	}
+	answer, err := p.Prompt.Ask(ctx, question+" [y/N]: ", true, 0)
+	answer = strings.ToLower(strings.TrimSpace(answer))
+	return err == nil && (answer == "y" || answer == "yes"), err
+}
+
+// agentTargets finds how to log in to the hosts, as a play on them would.
+func agentTargets(ctx context.Context, p *cli.Session, opt *agentOptions) ([]fleet.Target, error) {
+	how := cli.Login(opt.ConnectOptions, cli.BecomeOptions{})
+	if err := p.AskPasswords(ctx, &how, opt.ConnectOptions, cli.BecomeOptions{}); err != nil {
+		return nil, err
+	}
+	if err := p.LoadSecrets(ctx, opt.VaultOptions); err != nil {
+		return nil, err
+	}
+	if err := p.Variables(opt.ExtraVars); err != nil {
+		return nil, err
+	}
+	if err := p.Load(ctx, opt.Inventory, "", false); err != nil {
+		return nil, err
+	}
+	if err := p.Limit(opt.Limit, opt.Pattern); err != nil {
+		return nil, err
+	}
+	store := p.Store(ctx, filepath.Clean(p.Dir), p.RunVars(&run.Request{Limit: opt.Limit}))
+	hosts, err := p.Inventory.Select(opt.Pattern)
+	if err != nil {
+		return nil, err
+	}
+	settings := &reach.Settings{Login: *p.Login(how), Config: p.Config}
+	var targets []fleet.Target
+	for _, h := range hosts {
+		v, err := store.Host(h.Name, p.Dir)
+		if err != nil {
+			return nil, err
+		}
+		k := settings.Login.Keywords()
+		t, err := settings.Host(h.Name, &k, &agentVars{v, p.Engine.Scope(ctx, v, store.ScopeOptions(v, []string{p.Dir}))}).Target(ctx)
+		if err != nil {
+			return nil, fmt.Errorf("%s: %w", h.Name, err)
+		}
+		if !t.Local {
+			targets = append(targets, t.Fleet)
+		}
+	}
+	sort.Slice(targets, func(a, b int) bool { return targets[a].Name < targets[b].Name })
+	return targets, nil
+}
+
+// agentVars are a host's variables outside any play.
+type agentVars struct {
+	*vars.Context
+	scope *template.Scope
+}
+
+// Render implements reach.Variables.
+func (v *agentVars) Render(_ context.Context, written any) (any, bool, error) {
+	return v.scope.Render(written)
+}
+
+// agentWork looks after the agents of many hosts.
+type agentWork struct {
+	j      *cli.Session
+	opt    *agentOptions
+	key    ed25519.PrivateKey
+	next   ed25519.PrivateKey // to replace key; nil: it stays
+	shared bootstrap.Shared
+}
+
+func (w *agentWork) all(ctx context.Context, targets []fleet.Target) []agentState {
+	states := make([]agentState, len(targets))
+	tokens := make(chan struct{}, max(1, w.opt.Forks))
+	var wg sync.WaitGroup
+	for i, t := range targets {
+		tokens <- struct{}{}
+		wg.Go(func() { // ends with the host, which its timeouts bound
+			defer func() { <-tokens }()
+			states[i] = agentState{Host: t.Name}
+			if err := w.one(ctx, t, &states[i]); err != nil {
+				states[i].Error = err.Error()
+				if states[i].State == "" {
+					states[i].State = "failed"
+				}
+			}
+		})
+	}
+	wg.Wait()
+	return states
+}
+
+func (w *agentWork) one(ctx context.Context, t fleet.Target, s *agentState) error {
+	if t.Relay != nil {
+		return w.calling(ctx, t, s)
+	}
+	t.SSH.Shared = &w.shared
+	c, err := bootstrap.Dial(ctx, t.SSH)
+	if err != nil {
+		s.State = "unreachable"
+		return err
+	}
+	defer c.Close()
+	if err := w.look(ctx, c, s); err != nil {
+		return err
+	}
+	switch w.opt.Action {
+	case "upgrade":
+		return w.upgrade(ctx, c, t, s)
+	case "uninstall":
+		return w.uninstall(ctx, c, t, s)
+	case "keys":
+		return w.keys(ctx, c, t, s)
+	}
+	return nil
+}
+
+// look fills in what the agent says of itself.
+func (w *agentWork) look(ctx context.Context, c *bootstrap.Client, s *agentState) error {
+	out, err := c.Agent(ctx, "status", "--json")
+	if errors.Is(err, bootstrap.ErrNoAgent) {
+		s.State = "absent"
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	var said struct {
+		Home    string
+		Serving *struct {
+			PID           int
+			Version, Unit string
+			Listen        string
+			Port          int
+			Agent         []byte
+			Since         time.Time
+		}
+		Controllers []struct {
+			Key     []byte
+			Name    string
+			Expires time.Time
+		}
+	}
+	if err := json.Unmarshal(out.Stdout, &said); err != nil {
+		return fmt.Errorf("reading the agent's answer: %w", err)
+	}
+	*s = agentState{Host: s.Host, State: "stopped", Home: said.Home}
+	if a := said.Serving; a != nil {
+		s.State, s.PID, s.Version, s.Unit, s.Listen, s.Port, s.Since = "running", a.PID, a.Version, a.Unit, a.Listen, a.Port, &a.Since
+		s.Key, s.Older = session.Fingerprint(a.Agent), wire.OlderRelease(a.Version, wire.Release())
+	}
+	for _, k := range said.Controllers {
+		s.Controllers = append(s.Controllers, controller{Key: session.Fingerprint(k.Key), Name: k.Name, Expires: k.Expires})
+	}
+	return nil
+}
+
+func (w *agentWork) enrolment(t fleet.Target, key ed25519.PrivateKey) enrol.Request {
+	e := t.Enrol
+	e.Controller, e.Name, e.Protocol = key.Public().(ed25519.PublicKey), run.ControllerName(), wire.Version
+	return e
+}
+
+func (w *agentWork) upgrade(ctx context.Context, c *bootstrap.Client, t fleet.Target, s *agentState) error {
+	was := s.Version
+	e := w.enrolment(t, w.key)
+	e.Replaces, e.Keep = enrol.AnyBuild, false
+	if _, err := c.EnsureAgent(ctx, w.j.Agents, e); err != nil {
+		return err
+	}
+	if err := w.look(ctx, c, s); err != nil {
+		return err
+	}
+	s.Was = was
+	return nil
+}
+
+func (w *agentWork) uninstall(ctx context.Context, c *bootstrap.Client, t fleet.Target, s *agentState) error {
+	if s.State != "absent" {
+		was := s.Version
+		err := w.tell(ctx, c, "uninstall")
+		if err != nil { // it may be gone all the same, but for what another user keeps
+			if lerr := w.look(ctx, c, s); lerr != nil || s.State != "absent" {
+				return err
+			}
+			s.Error = err.Error()
+		}
+		*s = agentState{Host: s.Host, State: "removed", Was: was, Error: s.Error}
+	}
+	return fleet.RemovePin(ctx, w.j.StateDir(), t)
+}
+
+func (w *agentWork) keys(ctx context.Context, c *bootstrap.Client, t fleet.Target, s *agentState) error {
+	if s.State == "absent" {
+		return nil
+	}
+	if w.opt.Revoke != "" {
+		if err := w.tell(ctx, c, "keys", "--revoke", w.opt.Revoke); err != nil {
+			return err
+		}
+	}
+	if w.next != nil {
+		if _, err := c.EnsureAgent(ctx, w.j.Agents, w.enrolment(t, w.next)); err != nil {
+			return err
+		}
+		old := session.Fingerprint(w.key.Public().(ed25519.PublicKey))
+		for _, k := range s.Controllers {
+			if k.Key != old {
+				continue
+			}
+			if err := w.tell(ctx, c, "keys", "--revoke", old); err != nil {
+				return err
+			}
+		}
+	}
+	if w.opt.Revoke == "" && w.next == nil {
+		return nil
+	}
+	return w.look(ctx, c, s)
+}
+
+// tell runs a command of the agent program that has nothing to say.
+func (w *agentWork) tell(ctx context.Context, c *bootstrap.Client, args ...string) error {
+	out, err := c.Agent(ctx, args...)
+	if err == nil && out.Code != 0 {
+		err = errors.New(strings.TrimSpace(string(out.Stderr)))
+	}
+	return err
+}
+
+// show prints the states; the error is the exit code: 4 when a host was
+// unreachable, 2 when something else went wrong.
+func (w *agentWork) show(states []agentState) error {
+	code := 0
+	for _, s := range states {
+		switch {
+		case s.State == "unreachable":
+			code = run.CodeParser
+		case s.Error != "" && code == 0:
+			code = run.CodeUsage
+		}
+	}
+	if w.opt.JSON {
+		enc := json.NewEncoder(w.j.Stdout)
+		enc.SetIndent("", "  ")
+		if err := enc.Encode(states); err != nil {
+			return err
+		}
+	} else {
+		for _, s := range states {
+			s.print(w.j.Stdout, w.opt.Action == "keys")
+		}
+	}
+	if code != 0 {
+		return &cli.Exit{Code: code}
+	}
+	return nil
+}
+
+func (s *agentState) print(out io.Writer, keys bool) {
+	line := fmt.Sprintf("%-20s %-11s", s.Host, s.State)
+	if s.State == "running" {
+		way := fmt.Sprintf("UDP %s:%d", s.Listen, s.Port)
+		switch {
+		case s.Listen == throughServer:
+			way = "through the server"
+		case s.Port == 0:
+			way = "through SSH only"
+		}
+		line += fmt.Sprintf(" %s, %s, pid %d", s.Version, way, s.PID)
+		if s.Since != nil {
+			line += " since " + s.Since.Format(time.RFC3339)
+		}
+		if s.Unit != "" {
+			line += ", " + s.Unit + " unit"
+		}
+	}
+	if s.Older {
+		line += ", older than this volant's " + wire.Release()
+	}
+	if s.Was != "" && s.Was != s.Version {
+		line += " (was " + s.Was + ")"
+	}
+	if s.Error != "" {
+		line += " " + strings.ReplaceAll(s.Error, "\n", " ")
+	}
+	fmt.Fprintln(out, strings.TrimRight(line, " "))
+	if keys {
+		for _, k := range s.Controllers {
+			fmt.Fprintf(out, "    %s %s, until %s\n", k.Key, k.Name, k.Expires.Format(time.RFC3339))
+		}
+	}
+}

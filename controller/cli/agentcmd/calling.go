@@ -1,0 +1,96 @@
+package agentcmd
+
+import (
+	"bytes"
+	"compress/gzip"
+	"context"
+	"crypto/ed25519"
+	"encoding/base64"
+	"fmt"
+	"io"
+	"log/slog"
+	"math/rand/v2"
+	"strings"
+	"time"
+
+	"volant/controller/fleet"
+	"volant/controller/run"
+	"volant/internal/py/shlex"
+	"volant/internal/py/value"
+	"volant/stage"
+	"volant/wire"
+)
+
+// askWithin bounds what one agent that calls the server is asked for.
+const askWithin = 2 * time.Minute
+
+// throughServer is in place of the address that such an agent listens at.
+const throughServer = "server"
+
+// calling looks after the agent of a host that nobody can reach: it calls the server, so
+// there is no SSH, and all goes through the agent itself.
+func (w *agentWork) calling(ctx context.Context, t fleet.Target, s *agentState) error {
+	if w.opt.Action == "keys" || w.opt.Action == "uninstall" {
+		return fmt.Errorf("this host calls the server: run volant-agent %s there", w.opt.Action)
+	}
+	ctx, cancel := context.WithTimeout(ctx, askWithin)
+	defer cancel()
+	f, err := fleet.New(fleet.Config{Key: w.key, Name: run.ControllerName(), StateDir: w.j.StateDir(), Log: slog.New(slog.DiscardHandler)})
+	if err != nil {
+		return err
+	}
+	defer f.Close() //nolint:errcheck // all was answered
+	l, err := f.Link(ctx, t)
+	if err != nil {
+		return err
+	}
+	look := func() error {
+		if err := shell(ctx, l, t.Name, "true"); err != nil {
+			s.State = "unreachable"
+			return err
+		}
+		hello := l.Info()
+		s.State, s.Version, s.PID, s.Listen = "running", hello.Agent, int(hello.PID), throughServer
+		s.Older = wire.OlderRelease(hello.Agent, w.j.Agents.Version())
+		return nil
+	}
+	if err := look(); err != nil || w.opt.Action != "upgrade" {
+		return err
+	}
+	bin, err := w.j.Agents.Open(l.Info().Arch)
+	if err != nil {
+		return fmt.Errorf("reading the agent for %s: %w", l.Info().Arch, err)
+	}
+	z, err := gzip.NewReader(bytes.NewReader(bin.Gzip))
+	if err != nil {
+		return err
+	}
+	raw, err := io.ReadAll(io.LimitReader(z, bin.Size+1))
+	if err != nil {
+		return err
+	}
+	was := s.Version
+	line := "./agent install --restart --listen none --name " + shlex.Quote(run.ControllerName()) + " --controller " + base64.StdEncoding.EncodeToString(w.key.Public().(ed25519.PublicKey))
+	if err := shell(ctx, l, t.Name, line, stage.BytesFile("./agent", "/volant-agent", raw)); err != nil {
+		return err
+	}
+	s.Was = was
+	return look()
+}
+
+// shell runs a line of the shell through an agent.
+func shell(ctx context.Context, l fleet.Link, host, line string, files ...stage.File) error {
+	a, err := l.Run(ctx, &fleet.Request{Files: files, Task: wire.Task{
+		ID: wire.TaskID{Host: host, Step: 1, N: rand.Uint32()}, Module: "ansible.builtin.raw", Native: true,
+		Args: wire.Dict{Dict: value.DictOf("_raw_params", line)}, Options: wire.Dict{Dict: value.NewDict(0)},
+	}})
+	if err != nil {
+		return err
+	}
+	if rc := a.Result.Lookup("rc"); fmt.Sprint(rc) != "0" {
+		out, _ := a.Result.Str("stdout")
+		text, _ := a.Result.Str("stderr")
+		return fmt.Errorf("the host answers with code %v: %s", rc, strings.TrimSpace(text+out))
+	}
+	return nil
+}

@@ -1,0 +1,162 @@
+package askcmd
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"os"
+	"strings"
+	"text/tabwriter"
+	"time"
+
+	"volant/controller/ask"
+	"volant/controller/cli"
+	"volant/controller/events"
+	"volant/controller/run"
+	"volant/controller/usererr"
+	"volant/internal/py/value"
+)
+
+// askOptions are the options of `volant ask`.
+type askOptions struct {
+	cli.VerbosityOptions
+	Inventory          []string `short:"i" sep:"none" help:"Inventory file, directory or comma separated hosts. May be given more than once."`
+	Limit              string   `short:"l" help:"Ask only these hosts: a pattern, or @FILE."`
+	Hosts              bool     `help:"Only the hosts that match, one a line: a list that --limit @FILE takes."`
+	JSON               bool     `help:"As JSON: hosts by answer."`
+	ExtraVars          []string `short:"e" sep:"none" help:"Variables as key=value, YAML, JSON or @FILE. May be given more than once."`
+	Forks              *int     `short:"f" help:"How many hosts are asked at once."`
+	cli.VaultOptions   `group:"Vault options"`
+	cli.ConnectOptions `group:"Connection options"`
+	cli.BecomeOptions  `group:"Privilege escalation options"`
+	Question           []string `arg:"" sep:"none" help:"What to ask, such as openssl older than 3.0.16."`
+}
+
+func askMain(ctx context.Context, p *cli.Process, args []string) error {
+	var opt askOptions
+	if err := cli.Parse(p, &opt, "Ask all hosts at once.", args); err != nil {
+		return err
+	}
+	listed := false
+	defer func() {
+		if opt.Hosts && !opt.JSON && !listed { // also after an error: --limit takes an empty file for all hosts
+			_, _ = fmt.Fprintln(p.Stdout, "!all")
+		}
+	}()
+	q, err := ask.Parse(strings.Join(opt.Question, " "))
+	if err != nil {
+		return &cli.Exit{Code: run.CodeUsage, Err: fmt.Errorf("the question cannot be read: %w", err)}
+	}
+	if opt.Forks != nil && *opt.Forks < 1 {
+		return &cli.Exit{Code: run.CodeUsage, Err: fmt.Errorf("--forks takes a number from 1 on")}
+	}
+	j, err := cli.Configure(p, opt.Verbose)
+	if err != nil {
+		return err
+	}
+	j.Printable(opt.JSON)
+	begun := time.Now()
+	answers, err := askHosts(ctx, j, &opt, q)
+	if err != nil {
+		return err
+	}
+	listed = len(answers.Matching()) > 0
+	return answered(j, &opt, q, answers, time.Since(begun))
+}
+
+// askHosts puts the question to the hosts.
+func askHosts(ctx context.Context, p *cli.Session, opt *askOptions, q *ask.Question) (*ask.Answers, error) {
+	r := run.Request{Login: cli.Login(opt.ConnectOptions, opt.BecomeOptions), Inventory: opt.Inventory, Limit: opt.Limit, ExtraVars: opt.ExtraVars}
+	if opt.Forks != nil {
+		r.Forks = *opt.Forks
+	}
+	var err error
+	r.Task = &run.Task{Module: ask.Module, Pattern: "all"}
+	if r.Task.Args, err = q.Args(); err != nil {
+		return nil, err
+	}
+	if err := p.AskPasswords(ctx, &r.Login, opt.ConnectOptions, opt.BecomeOptions); err != nil {
+		return nil, err
+	}
+	if err := p.LoadSecrets(ctx, opt.VaultOptions); err != nil {
+		return nil, err
+	}
+	if err := p.Gather(ctx, opt.ExtraVars, opt.Inventory, "", false); err != nil {
+		return nil, err
+	}
+	if err := p.Limit(opt.Limit, "all"); err != nil {
+		return nil, err
+	}
+	if hosts, err := p.Inventory.Select("all"); err != nil || len(hosts) == 0 {
+		return nil, usererr.New(usererr.Options, value.Pos{}, "There is no host to ask. Name an inventory with -i.")
+	}
+	prepared, err := p.PrepareTask(ctx, nil, r) // the agents need no ansible-core for this
+	if err != nil {
+		return nil, err
+	}
+	defer prepared.Close()
+	answers := &ask.Answers{}
+	_, err = prepared.RunTask(ctx, func(bus *events.Bus) error {
+		bus.Add(answers)
+		return nil
+	})
+	return answers, err
+}
+
+// answered shows the answers. The exit code says whether all hosts gave one.
+func answered(p *cli.Session, opt *askOptions, q *ask.Question, answers *ask.Answers, took time.Duration) error {
+	groups := answers.Groups()
+	matching := answers.Matching()
+	without := 0
+	for _, g := range groups {
+		if g.Error != "" {
+			without += len(g.Hosts)
+		}
+	}
+	switch {
+	case opt.JSON:
+		out, err := json.MarshalIndent(answers.Result(q), "", "  ")
+		if err != nil {
+			return err
+		}
+		fmt.Fprintf(p.Stdout, "%s\n", out)
+	case opt.Hosts:
+		for _, h := range matching {
+			fmt.Fprintln(p.Stdout, h)
+		}
+		if without > 0 {
+			fmt.Fprintf(p.Stderr, "%d of %d hosts gave no answer\n", without, len(answers.List))
+		}
+	default:
+		printAnswers(p, opt, groups)
+		fmt.Fprintf(p.Stdout, "\n%d of %d hosts match, after %.1f s\n", len(matching), len(answers.List), took.Seconds())
+	}
+	if without > 0 {
+		return &cli.Exit{Code: run.CodeParser} // as for unreachable hosts
+	}
+	return nil
+}
+
+// namedHosts is how many hosts a line names without -v.
+const namedHosts = 4
+
+func printAnswers(p *cli.Session, opt *askOptions, groups []*ask.Group) {
+	w := tabwriter.NewWriter(p.Stdout, 0, 0, 2, ' ', 0)
+	for _, g := range groups {
+		mark, text := "no", g.Text
+		if g.Matches {
+			mark = "yes"
+		}
+		if g.Error != "" {
+			mark, text = "?", g.Error
+		}
+		hosts := strings.Join(g.Hosts, ", ")
+		if n := len(g.Hosts); n > namedHosts && opt.Verbose == 0 {
+			hosts = fmt.Sprintf("%s and %d others", strings.Join(g.Hosts[:namedHosts-1], ", "), n-namedHosts+1)
+		}
+		fmt.Fprintf(w, "%s\t%d\t%s\t%s\n", mark, len(g.Hosts), text, hosts)
+	}
+	if err := w.Flush(); err != nil {
+		fmt.Fprintln(os.Stderr, err)
+	}
+}

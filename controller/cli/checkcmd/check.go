@@ -1,0 +1,110 @@
+package checkcmd
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"os"
+	"path/filepath"
+
+	"volant/controller/check"
+	"volant/controller/cli"
+	"volant/controller/run"
+)
+
+// checkOptions are the options of `volant check`.
+type checkOptions struct {
+	cli.VerbosityOptions
+	cli.VaultOptions
+	ExtraVars  []string `short:"e" sep:"none" help:"Variables as key=value, YAML, JSON or @FILE, where names of files or roles need them. May be given more than once."`
+	ModulePath []string `short:"M" sep:"none" help:"Directories of modules, before the others."`
+	JSON       bool     `help:"As JSON: playbooks, problems, warnings and modules."`
+	Path       []string `arg:"" optional:"" help:"Directory of a project or a role, or playbooks. Default: the current directory."`
+}
+
+func checkMain(ctx context.Context, p *cli.Process, args []string) error {
+	var opt checkOptions
+	if err := cli.Parse(p, &opt, "Say whether a project will run here.", args); err != nil {
+		return err
+	}
+	if len(opt.Path) == 0 {
+		opt.Path = []string{"."}
+	}
+	paths := make([]string, len(opt.Path))
+	for i, path := range opt.Path {
+		if paths[i] = path; !filepath.IsAbs(path) {
+			paths[i] = filepath.Join(p.Dir, path)
+		}
+	}
+	shown := p.Dir
+	if st, err := os.Stat(paths[0]); err == nil && st.IsDir() {
+		p.Dir = paths[0] // as if the command were run in the project
+	}
+	j, err := cli.Configure(p, opt.Verbose)
+	if err != nil {
+		return err
+	}
+	if err := j.LoadSecrets(ctx, opt.VaultOptions); err != nil {
+		return err
+	}
+	r, err := check.CheckProject(ctx, j.Callbacks(), check.Input{Dir: shown, Paths: paths, ExtraVars: opt.ExtraVars, ModulePath: opt.ModulePath})
+	if err != nil {
+		return err
+	}
+	return printCheck(p, r, opt.JSON)
+}
+
+func printCheck(p *cli.Process, r *check.Report, asJSON bool) error {
+	if asJSON {
+		out, err := json.MarshalIndent(r, "", "  ")
+		if err != nil {
+			return err
+		}
+		fmt.Fprintf(p.Stdout, "%s\n", out)
+	} else {
+		checkText(p, r)
+	}
+	if !r.OK {
+		return &cli.Exit{Code: run.CodeParser}
+	}
+	return nil
+}
+
+func checkText(p *cli.Process, r *check.Report) {
+	list := func(title string, faults []check.Fault) {
+		if len(faults) == 0 {
+			return
+		}
+		fmt.Fprintf(p.Stdout, "%s:\n", title)
+		for _, f := range faults {
+			if f.File != "" {
+				fmt.Fprintf(p.Stdout, "  %s:%d:%d\n  ", f.File, f.Line, f.Column)
+			}
+			fmt.Fprintf(p.Stdout, "  %s\n", f.Text)
+		}
+		fmt.Fprintln(p.Stdout)
+	}
+	list("Cannot run", r.Problems)
+	list("Warnings", r.Warnings)
+	list("Check mode cannot tell what these tasks would do", r.Unjudged)
+	list("Includes that were not checked", r.Unfollowed)
+	path := ""
+	total := 0
+	for _, m := range r.Modules {
+		if m.Path != path {
+			fmt.Fprintf(p.Stdout, "%s:\n", map[string]string{
+				"controller": "Run on the controller", "native": "Run natively (a case that is not covered goes to Python)",
+				"host":   "Run by the module that fits the host, natively or in Python",
+				"python": "Run in Python on the host", "nothing": "Cannot run",
+			}[m.Path])
+			path = m.Path
+		}
+		total += m.Tasks
+		fmt.Fprintf(p.Stdout, "  %-40s %d\n", m.Name, m.Tasks)
+	}
+	verdict := "this will run"
+	if !r.OK {
+		verdict = "this will not run"
+	}
+	fmt.Fprintf(p.Stdout, "\n%d playbooks, %d tasks, %d problems, %d warnings: %s\n", len(r.Playbooks), total, len(r.Problems), len(r.Warnings), verdict)
+}

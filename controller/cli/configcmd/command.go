@@ -1,0 +1,61 @@
+// Package configcmd implements volant config.
+package configcmd
+
+import (
+	"slices"
+
+	"volant/controller/cli"
+	"volant/internal/manual"
+	"volant/internal/py/argparse"
+)
+
+// ConfigCommand is volant config.
+var ConfigCommand = &cli.Command{
+	Run: configMain,
+	Page: manual.Page{
+		Summary: "show the configuration, as ansible-config does",
+		Text: []string{
+			"dump shows every setting with its value and where it came from; validate finds entries of the file or variables of the environment that no setting has.",
+		},
+		Environment: append([]manual.Item{{Term: "PAGER", Text: "What long output is shown with on a terminal."}}, cli.ConfigEnvironment...),
+		Files:       cli.ConfigFiles, Exit: cli.PlainExit,
+		Examples: []manual.Item{
+			{Term: "volant config dump --only-changed", Text: "what this project sets"},
+			{Term: "volant config dump --type become sudo", Text: "the options of one plugin"},
+			{Term: "volant config init --disabled > ansible.cfg", Text: "start a file, everything commented out"},
+		},
+	},
+	Common: map[string][]string{
+		"": {"--help"},
+	},
+	Grammar: &argparse.Parser{
+		Options: cli.BaseOptions, CommandName: "action",
+		Commands: []*argparse.Parser{
+			configGrammar("list", format("json", "yaml")),
+			configGrammar("dump", argparse.Option{Names: []string{"--only-changed", "--changed-only"}, Kind: argparse.Flag}, format("json", "yaml", "display")),
+			configGrammar("view"),
+			configGrammar("init", format("ini", "env", "vars"), argparse.Option{Names: []string{"--disabled"}, Kind: argparse.Flag}),
+			configGrammar("validate", format("ini", "env")),
+		},
+	},
+}
+
+// configTypes are the kinds of plugins that have settings, after all and base.
+var configTypes = []string{
+	"all", "base", "become", "cache", "callback", "cliconf", "connection", "httpapi", "inventory", "lookup", "netconf", "shell", "vars",
+}
+
+func format(choices ...string) argparse.Option {
+	return argparse.Option{Names: []string{"--format", "-f"}, Choices: choices}
+}
+
+func configGrammar(name string, more ...argparse.Option) *argparse.Parser {
+	return &argparse.Parser{
+		Prog: name, Arguments: []argparse.Argument{{Name: "args", Nargs: '*'}},
+		Options: slices.Concat([]argparse.Option{
+			cli.HelpOption, cli.VerbosityOption,
+			{Names: []string{"-c", "--config"}, Metavar: "CONFIG_FILE"},
+			{Names: []string{"-t", "--type"}, Choices: configTypes},
+		}, more),
+	}
+}

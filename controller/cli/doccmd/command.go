@@ -1,0 +1,52 @@
+// Package doccmd implements volant doc.
+package doccmd
+
+import (
+	"volant/controller/cli"
+	"volant/internal/manual"
+	"volant/internal/py/argparse"
+)
+
+// DocCommand is volant doc.
+var DocCommand = &cli.Command{
+	Run: docMain,
+	Page: manual.Page{
+		Summary: "show the documentation of modules and plugins, as ansible-doc does",
+		Text: []string{
+			"Reads the documentation of the installed ansible-core and collections and of library directories, with its fragments. A module beside the playbook (library/) is found with --playbook-dir.",
+		},
+		Environment: cli.ConfigEnvironment, Files: cli.ConfigFiles, Exit: cli.PlainExit,
+		Examples: []manual.Item{
+			{Term: "volant doc copy", Text: "a module"},
+			{Term: "volant doc -s lineinfile", Text: "a task to fill in"},
+			{Term: "volant doc -t lookup file", Text: "a plugin of another type"},
+			{Term: "volant doc -l ansible.builtin", Text: "the modules of a collection"},
+			{Term: "volant doc -t filter combine --json", Text: "for a program"},
+		},
+		See: []string{"volant adhoc", "volant check"},
+	},
+	Common: map[string][]string{
+		"": {"--list", "--snippet", "--type", "--json", "--playbook-dir"},
+	},
+	Grammar: &argparse.Parser{
+		Options: cli.JoinOptions(cli.BaseOptions, cli.ModulePathOption, cli.BasedirOption,
+			[]argparse.Option{
+				{Names: []string{"-t", "--type"}, Choices: docTypes},
+				{Names: []string{"-j", "--json"}, Kind: argparse.Flag},
+				{Names: []string{"-r", "--roles-path"}, Metavar: "ROLES_PATH"},
+				{Names: []string{"-e", "--entry-point"}, Metavar: "ENTRY_POINT", Group: 1},
+				{Names: []string{"-s", "--snippet"}, Kind: argparse.Flag, Group: 1},
+				{Names: []string{"-F", "--list_files"}, Kind: argparse.Flag, Group: 1},
+				{Names: []string{"-l", "--list"}, Kind: argparse.Flag, Group: 1},
+				{Names: []string{"--metadata-dump"}, Kind: argparse.Flag, Group: 1},
+				{Names: []string{"--no-fail-on-errors"}, Kind: argparse.Flag},
+			}),
+		Arguments: []argparse.Argument{{Name: "plugin", Nargs: '*'}},
+	},
+}
+
+// docTypes are the kinds of things that have documentation.
+var docTypes = []string{
+	"become", "cache", "callback", "cliconf", "connection", "httpapi", "inventory", "lookup", "netconf", "shell", "vars",
+	"module", "strategy", "test", "filter", "role", "keyword",
+}

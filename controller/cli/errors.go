@@ -1,0 +1,38 @@
+package cli
+
+import (
+	"fmt"
+
+	"volant/controller/run"
+	"volant/controller/usererr"
+	"volant/internal/py/value"
+)
+
+// Exit ends a command with a code, and a message on standard error if any.
+type Exit struct {
+	Code int
+	Err  error
+}
+
+// Error is the message.
+func (e *Exit) Error() string {
+	if e.Err == nil {
+		return ""
+	}
+	return e.Err.Error()
+}
+
+// Unwrap returns the error behind it.
+func (e *Exit) Unwrap() error { return e.Err }
+
+func UsageError(format string, args ...any) error {
+	return &Exit{Code: run.CodeUsage, Err: fmt.Errorf(format, args...)}
+}
+
+func OptionsError(format string, args ...any) error {
+	return usererr.New(usererr.Options, value.Pos{}, format, args...)
+}
+
+func PlainError(format string, args ...any) error {
+	return usererr.New(usererr.Generic, value.Pos{}, format, args...)
+}

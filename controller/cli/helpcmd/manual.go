@@ -1,0 +1,84 @@
+package helpcmd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/alecthomas/kong"
+
+	"volant/controller/cli"
+	"volant/internal/manual"
+)
+
+// CommandNames are the commands for users, sorted.
+func CommandNames(commands map[string]*cli.Command) []string {
+	var out []string
+	for _, name := range slices.Sorted(maps.Keys(commands)) {
+		if !commands[name].Hidden {
+			out = append(out, "volant "+name)
+		}
+	}
+	return out
+}
+
+// errDescribed ends a command whose options were asked for.
+var errDescribed = errors.New("described")
+
+// CommandPage is everything there is to say of a command, called by that name.
+func CommandPage(p *cli.Process, sub, name string) (*manual.Command, error) {
+	do := p.App.Commands[sub]
+	if do == nil || do.Hidden {
+		return nil, fmt.Errorf("there is no command %q", sub)
+	}
+	var c *manual.Command
+	q := &cli.Process{App: p.App, Name: name, Describe: func(options any) error {
+		k, err := kong.New(options, kong.Name(name))
+		if err != nil {
+			return err
+		}
+		c = manual.Of(k.Model.Node, name, map[string]manual.Page{name: do.Page})
+		return errDescribed
+	}}
+	if err := do.Run(context.Background(), q, nil); !errors.Is(err, errDescribed) {
+		return nil, fmt.Errorf("describing %s: %w", sub, err)
+	}
+	return c, nil
+}
+
+// manualMain writes the man pages.
+func manualMain(_ context.Context, p *cli.Process, args []string) error {
+	var opt struct {
+		Man string `required:"" help:"Write man pages into this directory."`
+	}
+	if err := cli.Parse(p, &opt, "Write the manual.", args); err != nil {
+		return err
+	}
+	if err := TopPage(p.App.Commands).WriteMan(opt.Man, p.App.Release); err != nil {
+		return err
+	}
+	for _, n := range CommandNames(p.App.Commands) {
+		c, err := CommandPage(p, strings.TrimPrefix(n, "volant "), n)
+		if err != nil {
+			return err
+		}
+		if err := c.WriteMan(opt.Man, p.App.Release); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// TopPage is the page of volant itself.
+func TopPage(commands map[string]*cli.Command) *manual.Command {
+	c := &manual.Command{Name: "volant", Usage: []string{"volant COMMAND [OPTION...] [ARGUMENT...]", "volant help [COMMAND]", "volant version"}, Page: programPage}
+	for _, n := range CommandNames(commands) {
+		sub := strings.TrimPrefix(n, "volant ")
+		c.Args = append(c.Args, manual.Item{Term: sub, Text: cli.Capitalize(commands[sub].Page.Summary) + "."})
+		c.See = append(c.See, n)
+	}
+	return c
+}

@@ -1,0 +1,168 @@
+package cli
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"reflect"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/alecthomas/kong"
+
+	"volant/controller/run"
+	"volant/internal/py/argparse"
+)
+
+// Parse reads args into the struct that options points to. The command's page is its
+// --help.
+func Parse(p *Process, options any, description string, args []string) error {
+	if p.Describe != nil {
+		return p.Describe(options)
+	}
+	out, errs := &strings.Builder{}, &strings.Builder{}
+	done := -1
+	k, err := kong.New(options, kong.Name(p.Name), kong.Description(description), kong.Writers(out, errs),
+		kong.Exit(func(code int) {
+			if done < 0 {
+				done = code
+			}
+		}), kong.Help(p.help))
+	if err != nil {
+		return fmt.Errorf("building the options of %s: %w", p.Name, err)
+	}
+	args = p.allHelp(args)
+	if g := p.App.Commands[p.Command].Grammar; g != nil {
+		if args, err = p.grammatical(*g, k.Model, args); err != nil {
+			return err
+		}
+	}
+	_, err = k.Parse(args)
+	if done >= 0 {
+		_, _ = io.WriteString(p.Stdout, out.String())
+		return &Exit{Code: done}
+	}
+	if err != nil {
+		var pe *kong.ParseError
+		if errors.As(err, &pe) && pe.Context != nil {
+			_ = pe.Context.PrintUsage(true)
+		}
+		_, _ = io.WriteString(p.Stderr, out.String()+errs.String())
+		fmt.Fprintf(p.Stderr, "%s: error: %s\n", p.Name, err)
+		return &Exit{Code: run.CodeUsage}
+	}
+	return nil
+}
+
+// grammatical reads args by the grammar of one of ansible-core's commands,
+// which decides what is refused and how, and returns them written out in full.
+// Options of the model that the grammar lacks are Volant's own.
+func (p *Process) grammatical(g argparse.Parser, model *kong.Application, args []string) ([]string, error) {
+	g.Prog = p.Name
+	g.Options = append(slices.Clone(g.Options), p.ownGrammar(g, model)...)
+	if p.Optional {
+		g.Arguments = slices.Clone(g.Arguments)
+		for i := range g.Arguments {
+			g.Arguments[i].Nargs = '*'
+		}
+	}
+	p.Grammar = &g
+	r, err := g.Parse(args)
+	var refused *argparse.Error
+	switch {
+	case errors.As(err, &refused):
+		return nil, p.Refuse(refused.Parser, refused.Msg+p.meantOption(refused))
+	case err != nil:
+		return nil, err
+	case r.Help != nil:
+		if r.Command != "" {
+			return []string{r.Command, "--help"}, nil
+		}
+		return []string{"--help"}, nil
+	case r.Version:
+		j, err := Configure(p, 0)
+		if err != nil {
+			return nil, err
+		}
+		_, err = fmt.Fprintln(p.Stdout, j.banner())
+		return nil, errors.Join(err, &Exit{})
+	}
+	p.Action = r.Command
+	var full []string
+	if r.Command != "" {
+		full = append(full, r.Command)
+	}
+	for _, o := range r.Options {
+		p.optionsGiven = append(p.optionsGiven, o.Name)
+		long := o.Option.Names[0]
+		for _, n := range o.Option.Names {
+			if strings.HasPrefix(n, "--") {
+				long = n
+				break
+			}
+		}
+		p.LongOptions = append(p.LongOptions, long)
+		if o.Option.Kind == argparse.Value || o.Option.Kind == argparse.Optional && o.Value != "" {
+			long += "=" + o.Value
+		}
+		full = append(full, long)
+	}
+	return append(append(full, "--"), r.Arguments...), nil
+}
+
+// ownGrammar are the options of the model that g lacks. Under the names of
+// ansible-core's commands they are taken and not spoken of.
+func (p *Process) ownGrammar(g argparse.Parser, model *kong.Application) []argparse.Option {
+	known := map[string]bool{}
+	for _, o := range g.Options {
+		for _, n := range o.Names {
+			known[n] = true
+		}
+	}
+	var own []argparse.Option
+	for _, f := range model.Flags {
+		if known["--"+f.Name] || len(g.Commands) > 0 {
+			continue
+		}
+		o := argparse.Option{Names: []string{"--" + f.Name}, Exact: true, Unlisted: !p.ownName()}
+		for choice := range strings.SplitSeq(f.Tag.Enum, ",") {
+			if choice != "" { // where it is not given
+				o.Choices = append(o.Choices, choice)
+			}
+		}
+		switch {
+		case f.IsBool() && f.Target.Kind() != reflect.Bool: // it may stand alone
+			o.Kind = argparse.Optional
+		case f.IsBool():
+			o.Kind = argparse.Flag
+		default:
+			o.Metavar = strings.ToUpper(strings.ReplaceAll(f.Name, "-", "_"))
+		}
+		own = append(own, o)
+	}
+	return own
+}
+
+// Refuse ends a command whose command line is wrong, in argparse's form.
+func (p *Process) Refuse(g *argparse.Parser, msg string) error {
+	g.WriteUsage(p.Stderr, p.columns())
+	fmt.Fprintf(p.Stderr, "%s: error: %s\n", g.Prog, msg)
+	return &Exit{Code: run.CodeUsage}
+}
+
+// columns is the width of the terminal as Python sees it.
+func (p *Process) columns() int {
+	if s, ok := p.Getenv("COLUMNS"); ok {
+		if n, err := strconv.Atoi(strings.TrimSpace(s)); err == nil && n > 0 {
+			return n
+		}
+	}
+	if p.width > 0 {
+		return p.width
+	}
+	return 80
+}
+
+// Gave reports whether the command line has an option, even with an empty value.
+func (p *Process) Gave(option string) bool { return slices.Contains(p.LongOptions, option) }

@@ -1,0 +1,298 @@
+package cli
+
+import (
+	"bufio"
+	"bytes"
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"sync"
+	"time"
+
+	"golang.org/x/sys/unix"
+	"golang.org/x/term"
+
+	"volant/controller/config"
+	"volant/controller/lang/vault"
+	"volant/controller/reach"
+	"volant/controller/usererr"
+	"volant/internal/py/value"
+	"volant/internal/source"
+)
+
+// Passwords asks for what nobody may read along: on the terminal that the
+// command belongs to, wherever standard input comes from; without one it reads
+// lines of standard input, as Python's getpass does.
+type Passwords struct {
+	p *Process
+
+	mu    sync.Mutex // a question and its answer
+	Lines *bufio.Reader
+}
+
+// Passwords returns the one asker of the process.
+func (p *Process) Passwords() *Passwords {
+	if p.passwords == nil {
+		p.passwords = &Passwords{p: p, Lines: bufio.NewReader(p.Stdin)}
+	}
+	return p.passwords
+}
+
+// OpenTTY opens the terminal of the process.
+func OpenTTY() (*os.File, error) { return os.OpenFile("/dev/tty", os.O_RDWR, 0) }
+
+// Ask shows text and reads an answer that is not shown; io.EOF when there is
+// none.
+func (a *Passwords) Ask(ctx context.Context, text string) (answer string, err error) {
+	defer func() { a.p.hide(answer) }()
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.p.Flush()
+	if a.p.TTY != nil {
+		if tty, err := a.p.TTY(); err == nil {
+			defer tty.Close()
+			return unseen(ctx, tty, tty, text)
+		}
+	}
+	if a.p.Stdin != nil && term.IsTerminal(int(a.p.Stdin.Fd())) {
+		return unseen(ctx, a.p.Stdin, a.p.Stderr, text)
+	}
+	fmt.Fprintf(a.p.Stderr, "Warning: Password input may be echoed.\n%s", text)
+	answer, err = a.Line(ctx)
+	if err == nil {
+		fmt.Fprintln(a.p.Stderr)
+	}
+	return answer, err
+}
+
+// Line reads a line of standard input.
+func (a *Passwords) Line(ctx context.Context) (string, error) {
+	return oneLine(ctx, func() (string, error) {
+		line, err := a.Lines.ReadString('\n')
+		if line != "" {
+			err = nil
+		}
+		return strings.TrimSuffix(line, "\n"), err
+	})
+}
+
+// unseen reads a line of a terminal without echo, which comes back when the
+// context ends, too.
+func unseen(ctx context.Context, tty *os.File, out io.Writer, text string) (string, error) {
+	fd := int(tty.Fd())
+	before, err := unix.IoctlGetTermios(fd, unix.TCGETS)
+	if err != nil {
+		return "", fmt.Errorf("asking on the terminal: %w", err)
+	}
+	quiet := *before
+	quiet.Lflag &^= unix.ECHO
+	if err := unix.IoctlSetTermios(fd, unix.TCSETSF, &quiet); err != nil {
+		return "", fmt.Errorf("asking on the terminal: %w", err)
+	}
+	defer func() { _ = unix.IoctlSetTermios(fd, unix.TCSETS, before) }()
+	fmt.Fprint(out, text)
+	answer, err := oneLine(ctx, func() (string, error) { return ttyLine(tty) })
+	if err == nil {
+		fmt.Fprintln(out)
+	}
+	return answer, err
+}
+
+// ttyLine reads the line that the terminal hands out, byte by byte, so that
+// nothing of the next one is taken.
+func ttyLine(tty *os.File) (string, error) {
+	var line []byte
+	for b := make([]byte, 1); ; {
+		n, err := tty.Read(b)
+		switch {
+		case n == 1 && b[0] == '\n', n == 0 && len(line) > 0:
+			return string(line), nil
+		case n == 0:
+			return "", cmp.Or(err, io.EOF)
+		case len(line) < MaxPassword:
+			line = append(line, b[0])
+		}
+	}
+}
+
+// oneLine waits for a line, or for the context to end.
+func oneLine(ctx context.Context, read func() (string, error)) (string, error) {
+	type answer struct {
+		line string
+		err  error
+	}
+	got := make(chan answer, 1)
+	go func() { // ends with the line, or with the process
+		line, err := read()
+		got <- answer{line, err}
+	}()
+	select {
+	case g := <-got:
+		return g.line, g.err
+	case <-ctx.Done():
+		return "", ctx.Err()
+	}
+}
+
+// asker is passwords for one context, as the vault asks.
+type asker struct {
+	*Passwords
+	ctx context.Context //nolint:containedctx // of the one call that it is made for
+}
+
+var _ vault.Terminal = asker{}
+
+// Terminal returns the terminal that the vault asks on.
+func (a *Passwords) Terminal(ctx context.Context) vault.Terminal { return asker{a, ctx} }
+
+// Prompt implements vault.Terminal.
+func (a asker) Prompt(msg string, secret bool) (string, error) {
+	if secret {
+		return a.Ask(a.ctx, msg)
+	}
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	fmt.Fprint(a.p.Stdout, msg)
+	return a.Line(a.ctx)
+}
+
+// rest is what is left on standard input.
+func (a *Passwords) rest() ([]byte, error) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	return io.ReadAll(io.LimitReader(a.Lines, MaxPassword))
+}
+
+// AskPasswords are the passwords of a run, from questions and files. Whoever
+// ends the input has said all.
+func (p *Session) AskPasswords(ctx context.Context, l *reach.Login, c ConnectOptions, b BecomeOptions) error {
+	cfg := p.Config
+	var err error
+	ask := c.AskPass || cfg.Bool("DEFAULT_ASK_PASS")
+	method := "BECOME"
+	if !cfg.Bool("AGNOSTIC_BECOME_PROMPT") {
+		method = strings.ToUpper(cmp.Or(l.BecomeMethod, cfg.String("DEFAULT_BECOME_METHOD")))
+	}
+	text := method + " password: "
+	file := cmp.Or(c.ConnectionPasswordFile, cfg.String("CONNECTION_PASSWORD_FILE"))
+	switch {
+	case ask:
+		text = method + " password[defaults to SSH password]: "
+		l.Password, err = p.Passwords().Ask(ctx, "SSH password: ")
+	case file != "":
+		l.Password, err = p.passwordFile(ctx, file)
+	}
+	if errors.Is(err, io.EOF) {
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	file = cmp.Or(b.BecomePasswordFile, cfg.String("BECOME_PASSWORD_FILE"))
+	switch {
+	case b.AskBecomePass || cfg.Bool("DEFAULT_BECOME_ASK_PASS"):
+		l.BecomePassword, err = p.Passwords().Ask(ctx, text)
+		if err == nil && ask && l.BecomePassword == "" {
+			l.BecomePassword = l.Password
+		}
+	case file != "":
+		l.BecomePassword, err = p.passwordFile(ctx, file)
+	}
+	if errors.Is(err, io.EOF) {
+		return nil
+	}
+	return err
+}
+
+// MaxPassword bounds a password file.
+const MaxPassword = 64 << 10
+
+// passwordFile reads a password from a file, from what a program prints, or
+// from standard input.
+func (p *Session) passwordFile(ctx context.Context, path string) (string, error) {
+	var secret []byte
+	var err error
+	if path == "-" {
+		if secret, err = p.Passwords().rest(); err != nil {
+			return "", fmt.Errorf("reading the password: %w", err)
+		}
+	} else {
+		path = p.unfrack(path)
+		st, err := os.Stat(path)
+		switch {
+		case err != nil:
+			return "", PlainError("The password file %s was not found", path)
+		case st.Mode()&0o111 != 0:
+			if secret, err = p.passwordScript(ctx, path); err != nil {
+				return "", err
+			}
+		default:
+			if secret, err = source.Read(ctx.Done(), path, MaxPassword); err != nil {
+				f := usererr.New(usererr.Generic, value.Pos{}, "Could not read password file %s.", value.Repr(path))
+				f.Cause = errors.New(strings.Replace(value.OSError(err, path), ": '", ": b'", 1))
+				return "", f
+			}
+			if len(secret) > MaxPassword {
+				return "", PlainError("The password file %s is too large", path)
+			}
+			if warning := source.PasswordWarning(path, secret); warning != "" {
+				usererr.Warn(p.Display, "%s", warning)
+			}
+			secret = bytes.TrimSpace(secret)
+		}
+	}
+	secret = bytes.Trim(secret, "\r\n")
+	if len(secret) == 0 {
+		return "", PlainError("Empty password was provided from file (%s)", path)
+	}
+	return string(secret), nil
+}
+
+func (p *Session) passwordScript(ctx context.Context, path string) ([]byte, error) {
+	p.Display.Verbose(4, "The password file "+path+" is a script.")
+	var out, errs bytes.Buffer
+	cmd := exec.CommandContext(ctx, path)
+	cmd.WaitDelay = time.Second // for what the program started
+	cmd.Stdin, cmd.Stdout, cmd.Stderr, cmd.Dir = p.Stdin, &out, &errs, p.Dir
+	err := cmd.Run()
+	var failed *exec.ExitError
+	switch {
+	case errors.As(err, &failed):
+		return nil, PlainError("The password script %s returned an error (rc=%d): %s", path, failed.ExitCode(), errs.String())
+	case err != nil:
+		return nil, PlainError("Problem occurred when trying to run the password script %s (%s). If this is not a script, remove the executable bit from the file.",
+			path, strings.Replace(value.OSError(err, path), ": '", ": b'", 1))
+	}
+	return out.Bytes(), nil
+}
+
+// unfrack is an absolute path without links, as options that name files have
+// it.
+func (p *Session) unfrack(path string) string {
+	path = p.Absolute(path)
+	if real, err := filepath.EvalSymlinks(path); err == nil {
+		return real
+	}
+	return path
+}
+
+// VaultWanted is where the secrets of a command come from.
+func VaultWanted(p *Process, c *config.Config, o VaultOptions) vault.Wanted {
+	w := vault.Wanted{
+		IDs:           append(c.Strings("DEFAULT_VAULT_IDENTITY_LIST"), o.VaultID...),
+		PasswordFiles: append([]string(nil), o.VaultPasswordFile...),
+		Ask:           o.AskVaultPassword || c.Bool("DEFAULT_ASK_VAULT_PASS"),
+		DefaultID:     c.String("DEFAULT_VAULT_IDENTITY"),
+		Dir:           p.Dir, Home: p.Home, Getenv: p.Getenv, Stdin: p.Stdin, Stderr: FileOf(p.Stderr),
+	}
+	if f := c.String("DEFAULT_VAULT_PASSWORD_FILE"); f != "" {
+		w.PasswordFiles = append(w.PasswordFiles, f)
+	}
+	return w
+}

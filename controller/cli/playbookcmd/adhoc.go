@@ -1,0 +1,205 @@
+package playbookcmd
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"strings"
+
+	"volant/controller/callbacks"
+	"volant/controller/cli"
+	"volant/controller/cli/setupcmd"
+	"volant/controller/events"
+	"volant/controller/lang/playbook"
+	"volant/controller/run"
+	"volant/controller/server/client"
+	"volant/controller/usererr"
+	"volant/internal/py/value"
+)
+
+// adhocOptions are those of ansible.
+type adhocOptions struct {
+	cli.VerbosityOptions
+	cli.InventoryOptions
+	cli.RunOptions
+	cli.VaultOptions   `group:"Vault options"`
+	cli.ConnectOptions `group:"Connection options"`
+	cli.BecomeOptions  `group:"Privilege escalation options"`
+	ownOptions         `group:"Options of Volant alone"`
+	onOptions          `group:"Options of Volant alone"`
+
+	Module      string `short:"m" name:"module-name" default:"" help:"Action to run."`
+	Args        string `short:"a" help:"The action's arguments, as k=v or JSON."`
+	Background  int    `short:"B" help:"Run in the background, failing after this many seconds."`
+	Poll        *int   `short:"P" help:"Poll a background job every so many seconds."`
+	OneLine     bool   `short:"o" help:"One line of output a host."`
+	Tree        string `short:"t" help:"Write results to files in this directory."`
+	PlaybookDir string `help:"Directory that stands for the playbook's."`
+	TaskTimeout int    `help:"Seconds the task may take."`
+	ArgsFile    string `placeholder:"FILE" help:"Take the action's arguments from this file. Nothing in them is a template."`
+	On          string `placeholder:"URL" help:"Let this server run the command on hosts of a project, such as infra/web in place of the hosts, and show it as if it ran here. Options that cannot be sent are refused."`
+	Version     bool   `help:"Show the version."`
+	Pattern     string `arg:"" optional:"" help:"Hosts to run on."`
+}
+
+func adhocMain(ctx context.Context, p *cli.Process, args []string) error {
+	var opt adhocOptions
+	t := track(p)
+	err := cli.Parse(p, &opt, "Run a single task on hosts.", args)
+	t.parsed(p, args)
+	if err != nil {
+		return err
+	}
+	j, err := t.runner(p, opt.Verbose)
+	if err != nil {
+		return err
+	}
+	if p.Gave("--on") {
+		return j.onServer(ctx, opt.On, func(*client.Client) (*client.Launch, error) { return j.adhocLaunch(&opt) })
+	}
+	if err := opt.alone(); err != nil {
+		return err
+	}
+	if err := j.forksGiven(opt.RunOptions); err != nil {
+		return err
+	}
+	if err := j.recording.Report(j.Project, opt.Report); err != nil {
+		return err
+	}
+	j.Greet()
+	return j.adhoc(ctx, &opt)
+}
+
+func (p *runner) adhoc(ctx context.Context, opt *adhocOptions) error {
+	if opt.Module == "" {
+		opt.Module = p.Config.String("DEFAULT_MODULE_NAME")
+	}
+	if opt.Args == "" {
+		opt.Args = p.Config.String("DEFAULT_MODULE_ARGS")
+	}
+	r := run.Request{Login: cli.Login(opt.ConnectOptions, opt.BecomeOptions), Unsupported: opt.Unsupported}
+	opt.InventoryOptions.Into(&r)
+	opt.RunOptions.Into(&r)
+	if err := p.AskPasswords(ctx, &r.Login, opt.ConnectOptions, opt.BecomeOptions); err != nil {
+		return err
+	}
+	if err := p.LoadSecrets(ctx, opt.VaultOptions); err != nil {
+		return err
+	}
+	if err := p.Gather(ctx, opt.ExtraVars, opt.Inventory, p.PlaybookDir(opt.PlaybookDir), opt.FlushCache); err != nil {
+		return err
+	}
+	if err := p.argumentsFrom(opt); err != nil {
+		return err
+	}
+	p.recording.HideArguments(opt.Module, opt.Args)
+	limit := opt.Limit
+	if err := p.Limit(limit, opt.Pattern); err != nil {
+		if limit != "" || usererr.KindOf(err) != usererr.Generic {
+			return err
+		}
+		p.Display.Note("No hosts matched, nothing to do")
+		if opt.ListHosts {
+			p.Display.Print("  hosts (0):", "")
+			return nil
+		}
+	}
+	if opt.ListHosts {
+		return p.listHosts(opt.Pattern)
+	}
+	short := strings.TrimPrefix(strings.TrimPrefix(opt.Module, "ansible.builtin."), "ansible.legacy.")
+	switch {
+	case playbook.FreeForm(opt.Module) && opt.Args == "":
+		hint := ""
+		if strings.HasSuffix(opt.Pattern, ".yml") {
+			hint = " (did you mean to run ansible-playbook?)"
+		}
+		return usererr.New(usererr.Options, value.Pos{}, "No argument passed to %s module%s", opt.Module, hint)
+	case short == "import_playbook":
+		return usererr.New(usererr.Options, value.Pos{}, "'%s' is not a valid action for ad-hoc commands", opt.Module)
+	}
+	return p.adhocRun(ctx, opt, r)
+}
+
+// maxArgsFile bounds the file with an action's arguments.
+const maxArgsFile = 16 << 20
+
+// argumentsFrom reads the arguments from their file.
+func (p *runner) argumentsFrom(opt *adhocOptions) error {
+	if opt.ArgsFile == "" {
+		return nil
+	}
+	f, err := os.Open(p.Absolute(opt.ArgsFile))
+	if err != nil {
+		return usererr.New(usererr.Options, value.Pos{}, "--args-file: %s", err)
+	}
+	defer f.Close() //nolint:errcheck // only read
+	text, err := io.ReadAll(io.LimitReader(f, maxArgsFile+1))
+	if err == nil && len(text) > maxArgsFile {
+		err = errors.New("the file is too long")
+	}
+	if err != nil {
+		return usererr.New(usererr.Options, value.Pos{}, "--args-file: %s", err)
+	}
+	opt.Args = strings.TrimSuffix(string(text), "\n")
+	return nil
+}
+
+func (p *runner) listHosts(pattern string) error {
+	hosts, err := p.Inventory.Select(pattern)
+	if err != nil {
+		return err
+	}
+	p.Display.Print(fmt.Sprintf("  hosts (%d):", len(hosts)), "")
+	for _, h := range hosts {
+		p.Display.Print("    "+h.Name, "")
+	}
+	return nil
+}
+
+func (p *runner) adhocRun(ctx context.Context, opt *adhocOptions, r run.Request) error {
+	dir := p.PlaybookDir(opt.PlaybookDir)
+	r.Task = &run.Task{
+		Module: opt.Module, Args: opt.Args, Pattern: opt.Pattern, Async: opt.Background, Poll: opt.Poll, Timeout: opt.TaskTimeout, Dir: dir,
+		Literal: opt.ArgsFile != "",
+	}
+	u, err := setupcmd.FindModules(ctx, p.Session, true, opt.ModulePath, cmp.Or(dir, p.Dir))
+	if err != nil {
+		return err
+	}
+	prepared, err := p.PrepareTask(ctx, u, r)
+	if err != nil {
+		return err
+	}
+	defer prepared.Close()
+	p.recording.Hosts(p.Project, &r, callbacks.ShortName(p.adhocCallback(opt)))
+	p.python = &callbacks.Python{Args: opt.coreArgs(), AdHoc: true}
+	return p.finish(nil, opt.Profile, func(more func(*events.Bus)) (*run.Summary, error) {
+		defer p.python.Close(ctx)
+		return prepared.RunTask(ctx, func(bus *events.Bus) error {
+			if err := p.addCallbacks(ctx, bus, p.adhocCallback(opt), nil); err != nil {
+				return err
+			}
+			more(bus)
+			if opt.Tree != "" {
+				bus.Add(events.NewTree(p.Display, events.Format{DiffContext: 3}, p.Absolute(opt.Tree)))
+			}
+			return nil
+		})
+	})
+}
+
+// adhocCallback is the name of the callback for standard output.
+func (p *runner) adhocCallback(opt *adhocOptions) string {
+	set := p.Config.String("DEFAULT_STDOUT_CALLBACK")
+	switch {
+	case opt.OneLine:
+		return "oneline"
+	case p.Config.Bool("DEFAULT_LOAD_CALLBACK_PLUGINS") && callbacks.ShortName(set) != "default":
+		return set
+	}
+	return "minimal"
+}

@@ -1,0 +1,186 @@
+package playbookcmd
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"maps"
+	"slices"
+	"strings"
+	"unicode/utf8"
+
+	"volant/controller/cli"
+	"volant/controller/inventory"
+	"volant/controller/lang/vault"
+	"volant/controller/run"
+	"volant/controller/server/client"
+	"volant/controller/server/jobs"
+	"volant/internal/py/value"
+)
+
+// withOn are the options that each command accepts with --on. All others are refused. --verbose
+// applies to the local display; the rest are sent to the server.
+var withOn = map[string][]string{
+	"playbook": {"--on", "--reason", "--anyway", "--verbose", "--limit", "--check", "--diff", "--extra-vars"},
+	"adhoc": {
+		"--on", "--reason", "--anyway", "--verbose", "--limit", "--check", "--diff",
+		"--module-name", "--args", "--become", "--become-user", "--forks", "--task-timeout", "--one-line",
+	},
+}
+
+// runSettings change where, as whom or how far a local run goes. The server takes them from the
+// project's own ansible.cfg.
+var runSettings = []string{
+	"DEFAULT_HOST_LIST", "INVENTORY_ENABLED", "INVENTORY_IGNORE_EXTS", "INVENTORY_IGNORE_PATTERNS",
+	"DEFAULT_TRANSPORT", "DEFAULT_REMOTE_USER", "DEFAULT_REMOTE_PORT", "DEFAULT_BECOME", "DEFAULT_BECOME_USER", "DEFAULT_BECOME_METHOD",
+	"DEFAULT_FORKS", "DEFAULT_STRATEGY", "DEFAULT_GATHERING", "DEFAULT_FORCE_HANDLERS", "ANY_ERRORS_FATAL", "TASK_TIMEOUT", "ENABLE_TASK_DEBUGGER",
+	"DEFAULT_NO_LOG", "DEFAULT_NO_TARGET_SYSLOG",
+}
+
+// alone refuses options that need --on.
+func (o *onOptions) alone() error {
+	if o.Reason != "" || o.Anyway {
+		return &cli.Exit{Code: run.CodeUsage, Err: errors.New("--reason and --anyway go with --on")}
+	}
+	return nil
+}
+
+// playbookLaunch returns the request that a playbook command line stands for.
+func (p *runner) playbookLaunch(ctx context.Context, c *client.Client, opt *playbookOptions) (*client.Launch, error) {
+	l, err := p.launch(opt.InventoryOptions, opt.RunOptions, opt.onOptions)
+	if err != nil {
+		return nil, err
+	}
+	if opt.Diff && !opt.Check { // the server runs every check with --diff
+		return nil, cli.UsageError("--diff does not go with --on, except with --check: set diff in the job")
+	}
+	if len(opt.Playbook) == 1 {
+		l.Project, l.Job, _ = strings.Cut(opt.Playbook[0], "/")
+	}
+	if !pathElement(l.Project) || !pathElement(l.Job) {
+		return nil, cli.UsageError("with --on, name one job of the server, such as infra/site")
+	}
+	return l, p.promptValues(ctx, c, l, opt.ExtraVars)
+}
+
+// adhocLaunch returns the request that an adhoc command line stands for.
+func (p *runner) adhocLaunch(opt *adhocOptions) (*client.Launch, error) {
+	l, err := p.launch(opt.InventoryOptions, opt.RunOptions, opt.onOptions)
+	if err != nil {
+		return nil, err
+	}
+	command := &client.Command{
+		Module: cmp.Or(opt.Module, p.Config.String("DEFAULT_MODULE_NAME")), Args: cmp.Or(opt.Args, p.Config.String("DEFAULT_MODULE_ARGS")),
+		Become: opt.Become, BecomeUser: opt.BecomeUser, Diff: opt.Diff, Timeout: opt.TaskTimeout, OneLine: opt.OneLine,
+	}
+	l.Job, l.Command = jobs.AdhocName, command
+	l.Project, command.Pattern, _ = strings.Cut(opt.Pattern, "/")
+	switch {
+	case !pathElement(l.Project) || len(inventory.SplitPatterns(command.Pattern)) == 0:
+		return nil, cli.UsageError("with --on, name a project of the server with its hosts, such as infra/web")
+	case opt.TaskTimeout < 0:
+		return nil, cli.UsageError("--task-timeout must not be negative")
+	case !utf8.ValidString(command.Args): // JSON would change it
+		return nil, cli.UsageError("with --on, the module's arguments must be valid UTF-8")
+	case opt.Forks != nil:
+		command.Forks = *opt.Forks
+		return l, p.forksGiven(opt.RunOptions)
+	}
+	return l, nil
+}
+
+func pathElement(name string) bool {
+	return strings.Trim(name, ".") != "" && !strings.Contains(name, "/")
+}
+
+// launch refuses what the server could not run exactly, and returns the part of the request that
+// both commands have.
+func (p *runner) launch(hosts cli.InventoryOptions, how cli.RunOptions, on onOptions) (*client.Launch, error) {
+	for _, option := range p.LongOptions {
+		if !slices.Contains(withOn[p.Command], option) {
+			return nil, cli.UsageError("%s does not go with --on: the project on the server decides how it runs. The server accepts %s",
+				option, strings.Join(withOn[p.Command][1:], ", "))
+		}
+	}
+	if slices.ContainsFunc(p.Args, func(arg string) bool { return !utf8.ValidString(arg) }) {
+		return nil, cli.UsageError("with --on, arguments must be valid UTF-8")
+	}
+	patterns := inventory.SplitPatterns(hosts.Limit)
+	if p.Gave("--limit") && (len(patterns) == 0 || strings.TrimSpace(hosts.Limit) == "") {
+		return nil, cli.UsageError("--limit names no host; omit it to run on all hosts")
+	}
+	for pattern := range strings.FieldsSeq(strings.Join(patterns, " ")) {
+		if strings.HasPrefix(strings.TrimLeft(pattern, "!&"), "@") {
+			return nil, cli.UsageError("--limit @FILE does not go with --on: name the hosts")
+		}
+	}
+	return &client.Launch{Limit: hosts.Limit, Check: how.Check, Reason: on.Reason, Anyway: on.Anyway}, p.localSettings()
+}
+
+// localSettings refuses settings that would narrow a local run, since the server does not get them.
+func (p *runner) localSettings() error {
+	refuse := func(name string) error {
+		return cli.UsageError("the setting %s (%s) does not go with --on: the server would run without it", name, p.Config.Lookup(name).Origin)
+	}
+	if slices.ContainsFunc(p.Config.Strings("TAGS_RUN"), func(tag string) bool { return tag != "all" && tag != "" }) {
+		return refuse("TAGS_RUN")
+	}
+	if strings.Join(p.Config.Strings("TAGS_SKIP"), "") != "" {
+		return refuse("TAGS_SKIP")
+	}
+	var inFile []string
+	for _, name := range runSettings {
+		switch {
+		case !p.Config.IsSet(name):
+		case p.Config.Lookup(name).Origin == p.Config.File: // usually a checkout of the same project
+			inFile = append(inFile, name)
+		default:
+			return refuse(name)
+		}
+	}
+	if len(inFile) > 0 {
+		p.Display.Note("The server uses the project's own ansible.cfg. These settings of %s are not sent: %s.", p.Config.File, strings.Join(inFile, ", "))
+	}
+	return nil
+}
+
+// promptValues turns the variables of -e into prompt values, which the API takes as strings.
+func (p *runner) promptValues(ctx context.Context, c *client.Client, l *client.Launch, extraVars []string) error {
+	if err := p.Secrets(ctx, vault.Wanted{}, nil); err != nil {
+		return err
+	}
+	if err := p.Variables(extraVars); err != nil {
+		return err
+	}
+	l.Prompts = map[string]string{}
+	typed := map[string]jobs.Kind{} // the type that a prompt needs to restore the value
+	for k, v := range p.Extra.All() {
+		name := value.Str(k)
+		switch v := v.(type) {
+		case string:
+		case *value.Template:
+			if strings.Contains(v.Text, "{{") || strings.Contains(v.Text, "{%") || strings.Contains(v.Text, "{#") {
+				return cli.UsageError("-e %s: the server does not render templates; to send the text as it is, use -e '{%s: !unsafe \"...\"}'", name, name)
+			}
+		case bool:
+			typed[name] = jobs.Bool
+		case int64, float64:
+			typed[name] = jobs.Number
+		default:
+			return cli.UsageError("-e %s: with --on, a value must be an unencrypted string, a number or a boolean", name)
+		}
+		if l.Prompts[name] = value.Str(v); name == "_raw_params" || !utf8.ValidString(l.Prompts[name]) {
+			return cli.UsageError("with --on, -e takes NAME=VALUE in valid UTF-8")
+		}
+	}
+	if len(typed) == 0 {
+		return nil
+	}
+	types, err := c.PromptTypes(ctx, l.Project, l.Job)
+	for _, name := range slices.Sorted(maps.Keys(typed)) {
+		if kind, ok := types[name]; ok && jobs.Kind(kind) != typed[name] {
+			return cli.UsageError("-e %s is a %s, but the job's prompt has the type %s; write it as %s=VALUE", name, typed[name], kind, name)
+		}
+	}
+	return err
+}

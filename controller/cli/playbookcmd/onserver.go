@@ -1,0 +1,205 @@
+package playbookcmd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"golang.org/x/sys/unix"
+
+	"volant/controller/cli"
+	"volant/controller/cli/runscmd"
+	"volant/controller/record"
+	"volant/controller/server/client"
+	"volant/controller/usererr"
+	"volant/internal/py/value"
+)
+
+// onServer has a server run what launch returns, and shows the run as if it were local: the same
+// output, exit code and Ctrl-C. The output is rendered from the record, which the server sends as
+// it grows.
+func (p *runner) onServer(ctx context.Context, address string, launch func(*client.Client) (*client.Launch, error)) error {
+	p.Display.Filter = record.Printable
+	c := &client.Client{Server: record.Server{TokenFile: p.Config.String("VOLANT_REPORT_TOKEN_FILE")}}
+	if err := c.Parse(address); err != nil {
+		return usererr.New(usererr.Options, value.Pos{}, "--on: %s", err)
+	}
+	l, err := launch(c)
+	if err != nil {
+		return err
+	}
+	if err := ctx.Err(); err != nil {
+		return err
+	}
+	// From here on, Ctrl-C cancels the request, and the rest of its output is still shown.
+	own := context.WithoutCancel(ctx)
+	r, err := c.Launch(own, l)
+	if err != nil {
+		return err
+	}
+	defer context.AfterFunc(ctx, func() {
+		if err := c.Cancel(own, r.ID); err != nil {
+			p.Display.Note("The run could not be interrupted: %s", err)
+		}
+	})()
+	id, err := p.awaitRun(own, c, r)
+	if err != nil {
+		return err
+	}
+	return p.showRemote(own, c, id)
+}
+
+const (
+	pollEvery = 100 * time.Millisecond
+	// reportAfter is how long a request waits before the reason is printed.
+	reportAfter = 500 * time.Millisecond
+)
+
+// awaitRun waits until a request has started, and returns the ID of its run.
+func (p *runner) awaitRun(ctx context.Context, c *client.Client, r *client.Request) (id string, err error) {
+	printed, reason, since := "", "", time.Now()
+	for r.Run == "" {
+		if r.Ended() {
+			return "", &usererr.Error{Msg: "The server did not run this. " + r.Error}
+		}
+		if r.Waits != reason {
+			reason, since = r.Waits, time.Now()
+		}
+		if reason != "" && reason != printed && time.Since(since) >= reportAfter {
+			printed = reason
+			p.tellOf("It waits: %s %s/requests/%d", record.Printable(reason), c.URL, r.ID)
+		}
+		time.Sleep(pollEvery)
+		if r, err = c.Request(ctx, r.ID); err != nil {
+			return "", err
+		}
+	}
+	return r.Run, nil
+}
+
+// tellOf says on standard error how a run of a server stands.
+func (p *runner) tellOf(format string, args ...any) {
+	p.Flush()
+	_, _ = fmt.Fprintf(p.Stderr, format+"\n", args...) // nobody reads it
+}
+
+// stopping tells which hosts have not stopped after a run was interrupted.
+type stopping struct {
+	tell  func(format string, args ...any)
+	hosts []string
+	told  time.Time
+}
+
+// stoppingEvery is how often the hosts are named that have not stopped.
+const stoppingEvery = time.Second
+
+func (s *stopping) line(l record.Line) {
+	switch l := l.(type) {
+	case *record.Stopping:
+		s.hosts, s.told = slices.Clone(l.Hosts), time.Now()
+		s.tell("Interrupted. %s at work: %s", hostsAre(len(s.hosts), "still"), someNames(s.hosts))
+	case *record.Stopped:
+		i := slices.Index(s.hosts, l.Host)
+		if i < 0 {
+			return
+		}
+		s.hosts = slices.Delete(s.hosts, i, i+1)
+		if l.Silent {
+			s.tell("%s did not say whether it has stopped.", record.Printable(l.Host))
+		}
+		switch {
+		case len(s.hosts) == 0 && !l.Silent:
+			s.tell("All hosts have stopped.")
+		case len(s.hosts) > 0 && time.Since(s.told) > stoppingEvery:
+			s.told = time.Now()
+			s.tell("%s at work: %s", hostsAre(len(s.hosts), "still"), someNames(s.hosts))
+		}
+	}
+}
+
+func hostsAre(n int, how string) string {
+	if n == 1 {
+		return "1 host is " + how
+	}
+	return fmt.Sprintf("%d hosts are %s", n, how)
+}
+
+// someNames names a few hosts.
+func someNames(hosts []string) string {
+	text := record.Printable(strings.Join(hosts[:min(progressNames, len(hosts))], ", "))
+	if n := len(hosts) - progressNames; n > 0 {
+		text += fmt.Sprintf(" and %d more", n)
+	}
+	return text
+}
+
+// showRemote shows a run of the server until it ends, and returns its exit code.
+func (p *runner) showRemote(ctx context.Context, c *client.Client, id string) error {
+	dir, err := os.MkdirTemp("", "volant-on-")
+	if err != nil {
+		return err
+	}
+	defer os.RemoveAll(dir) //nolint:errcheck // it is in the directory for such files
+	path := filepath.Join(dir, "run"+record.Suffix)
+	f, err := os.OpenFile(path, os.O_CREATE|os.O_WRONLY, 0o600)
+	if err != nil {
+		return err
+	}
+	if err := unix.Flock(int(f.Fd()), unix.LOCK_EX); err != nil { // the run goes on: see record.Reader.Follow
+		return errors.Join(err, f.Close())
+	}
+	copied := make(chan error, 1)
+	go func() { // ends with the run
+		err := c.Follow(ctx, id, f)
+		copied <- errors.Join(err, f.Close())
+	}()
+	// How it is shown is known as soon as its hosts are. A run that ended before has none.
+	s, err := record.Summarize(path)
+	for over := false; !over && (err != nil || s.Hosts == nil); s, err = record.Summarize(path) {
+		select {
+		case cerr := <-copied:
+			copied <- cerr
+			over = true
+		case <-time.After(pollEvery):
+		}
+	}
+	if err != nil {
+		return errors.Join(err, <-copied)
+	}
+	r, err := record.Open(path)
+	if err != nil {
+		return err
+	}
+	defer r.Close() //nolint:errcheck // only read
+	verbosity := p.Display.Verbosity
+	screen := runscmd.ScreenOf(p.Session, s)
+	p.Display.Verbosity = max(p.Display.Verbosity, verbosity)
+	var end *record.End
+	stops := &stopping{tell: p.tellOf}
+	err = r.Follow(ctx, func(l record.Line) error {
+		stops.line(l)
+		if e, ok := l.(*record.End); ok {
+			end = e
+		}
+		screen.Line(l)
+		p.Flush()
+		return nil
+	})
+	screen.Flush()
+	runscmd.ShowEnd(p.Session, end)
+	if err = errors.Join(err, <-copied); err != nil {
+		return err
+	}
+	if end == nil {
+		return &usererr.Error{Msg: "The run " + id + " was interrupted on the server."}
+	}
+	if end.Code != 0 {
+		return &cli.Exit{Code: end.Code}
+	}
+	return nil
+}

@@ -1,0 +1,223 @@
+package playbookcmd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"strings"
+
+	"volant/controller/callbacks"
+	"volant/controller/cli"
+	"volant/controller/cli/setupcmd"
+	"volant/controller/events"
+	"volant/controller/lang/compile"
+	"volant/controller/lang/playbook"
+	"volant/controller/record/recording"
+	"volant/controller/run"
+	"volant/controller/server/client"
+	"volant/controller/usererr"
+)
+
+// playbookOptions are those of ansible-playbook and a few of our own.
+type playbookOptions struct {
+	cli.VerbosityOptions
+	cli.InventoryOptions
+	cli.RunOptions
+	cli.VaultOptions   `group:"Vault options"`
+	cli.ConnectOptions `group:"Connection options"`
+	cli.BecomeOptions  `group:"Privilege escalation options"`
+	ownOptions         `group:"Options of Volant alone"`
+	onOptions          `group:"Options of Volant alone"`
+
+	Tags          []string `short:"t" sep:"none" help:"Only run plays and tasks with these tags."`
+	SkipTags      []string `sep:"none" help:"Only run plays and tasks without these tags."`
+	ForceHandlers bool     `help:"Run handlers even if a task fails."`
+	SyntaxCheck   bool     `help:"Check the syntax of the playbooks and do nothing else."`
+	ListTasks     bool     `help:"List the tasks that would run and do nothing else."`
+	ListTags      bool     `help:"List the tags there are and do nothing else."`
+	Step          bool     `help:"Confirm each task before it runs."`
+	StartAtTask   string   `help:"Start at the task of this name."`
+	Resume        string   `placeholder:"RUN" help:"Go on with a run that was broken off: --resume RUN, or --resume last. Without a name: list the runs."`
+	On            string   `placeholder:"URL" help:"Let this server run a job, such as infra/site in place of the playbook, and show it as if it ran here. Only --limit, --check and -e are sent; other options are refused."`
+	Version       bool     `help:"Show the version."`
+	Playbook      []string `arg:"" optional:"" help:"Playbooks to run, one after the other."`
+}
+
+// listing says that nothing is run.
+func (o *playbookOptions) listing() bool {
+	return o.SyntaxCheck || o.ListHosts || o.ListTasks || o.ListTags
+}
+
+// playbookMain is the command `volant playbook`. It reads the options and the
+// configuration, and looks whether the playbooks exist.
+func playbookMain(ctx context.Context, p *cli.Process, args []string) error {
+	var opt playbookOptions
+	t := track(p)
+	if name, rest, ok := takeResume(args); ok && p.Describe == nil {
+		return resumeMain(ctx, p, t, name, rest)
+	}
+	err := cli.Parse(p, &opt, "Run playbooks on the hosts of an inventory.", args)
+	t.parsed(p, args)
+	if err != nil {
+		return err
+	}
+	j, err := t.runner(p, opt.Verbose)
+	if err != nil {
+		return err
+	}
+	if p.Gave("--on") {
+		return j.onServer(ctx, opt.On, func(c *client.Client) (*client.Launch, error) { return j.playbookLaunch(ctx, c, &opt) })
+	}
+	if err := opt.alone(); err != nil {
+		return err
+	}
+	if err := j.forksGiven(opt.RunOptions); err != nil {
+		return err
+	}
+	if err := j.recording.Report(j.Project, opt.Report); err != nil {
+		return err
+	}
+	j.Greet()
+	for _, f := range opt.Playbook {
+		if err := findPlaybook(j, f); err != nil {
+			return err
+		}
+	}
+	return j.playbooks(ctx, &opt, &run.Journal{Args: args, Command: p.Name, Begun: t.recording.Begun, Run: t.recording.RunID, Request: recording.ServerRequest(j.Surroundings)})
+}
+
+// findPlaybook refuses what is no file and no playbook of a collection.
+func findPlaybook(j *runner, name string) error {
+	st, err := os.Stat(j.Absolute(name))
+	switch {
+	case errors.Is(err, fs.ErrNotExist) && !collectionName(name):
+		return &usererr.Error{Msg: fmt.Sprintf("the playbook: %s could not be found", name)}
+	case err == nil && !st.Mode().IsRegular() && st.Mode()&(fs.ModeNamedPipe|fs.ModeCharDevice) == 0:
+		return &usererr.Error{Msg: fmt.Sprintf("the playbook: %s does not appear to be a file", name)}
+	}
+	return nil
+}
+
+func collectionName(s string) bool {
+	return strings.Count(s, ".") >= 2 && !strings.ContainsAny(s, "/ ")
+}
+
+// request is what the options ask for.
+func (o *playbookOptions) request() run.Request {
+	r := run.Request{
+		Playbooks: o.Playbook, Tags: o.Tags, SkipTags: o.SkipTags, ForceHandlers: o.ForceHandlers, StartAt: o.StartAtTask, Step: o.Step,
+		Unsupported: o.Unsupported, Login: cli.Login(o.ConnectOptions, o.BecomeOptions),
+	}
+	o.InventoryOptions.Into(&r)
+	o.RunOptions.Into(&r)
+	return r
+}
+
+// playbooks lists or runs the playbooks, as the options say. log describes the run for
+// its journal.
+func (p *runner) playbooks(ctx context.Context, opt *playbookOptions, log *run.Journal) error {
+	u, err := setupcmd.FindModules(ctx, p.Session, !opt.listing(), opt.ModulePath, p.PlaybookDirs(opt.Playbook)...)
+	if err != nil {
+		return err
+	}
+	r := opt.request()
+	// Whoever reads the record of a server wants to know.
+	_, asked := p.Getenv("VOLANT_JOB")
+	if asked || opt.Report != "" || p.Config.String("VOLANT_REPORT") != "" {
+		r.Explain, r.Inputs = r.Check, p.recording.Inputs(p.Project)
+	}
+	if opt.listing() {
+		log = nil
+	} else if err := p.AskPasswords(ctx, &r.Login, opt.ConnectOptions, opt.BecomeOptions); err != nil {
+		return err
+	}
+	if err := p.LoadSecrets(ctx, opt.VaultOptions); err != nil {
+		return err
+	}
+	prepared, err := p.Prepare(ctx, u, r, log)
+	if p.Inventory != nil { // also after an error, so that the record has the run's mode and limit
+		p.recording.Hosts(p.Project, &r, callbacks.ShortName(p.Config.String("DEFAULT_STDOUT_CALLBACK")))
+	}
+	if err != nil {
+		return err
+	}
+	defer prepared.Close()
+	switch {
+	case opt.SyntaxCheck:
+		return p.syntax(prepared.Loader, opt)
+	case opt.listing():
+		return p.list(prepared, opt)
+	}
+	if err := prepared.Check(ctx); err != nil {
+		return err
+	}
+	p.python = &callbacks.Python{Args: opt.coreArgs()}
+	return p.finish(log, opt.Profile, func(more func(*events.Bus)) (*run.Summary, error) {
+		defer p.python.Close(ctx)
+		return prepared.Run(ctx, func(bus *events.Bus) error {
+			err := p.addCallbacks(ctx, bus, p.Config.String("DEFAULT_STDOUT_CALLBACK"), &callbacks.CallbackRun{Playbook: opt.Playbook, Check: opt.Check})
+			more(bus)
+			return err
+		})
+	})
+}
+
+// syntax is --syntax-check.
+func (p *runner) syntax(l *playbook.Loader, opt *playbookOptions) error {
+	if _, err := p.listed(l, opt.Playbook); err != nil {
+		return err
+	}
+	for _, f := range opt.Playbook {
+		p.Display.Print("\nplaybook: "+f, "")
+	}
+	return nil
+}
+
+// listed loads playbooks that are not to be run.
+func (p *runner) listed(l *playbook.Loader, names []string) ([]*playbook.Playbook, error) {
+	books := make([]*playbook.Playbook, len(names))
+	for i, name := range names {
+		book, err := l.Load(name)
+		if err != nil {
+			return nil, err
+		}
+		p.Display.Verbose(2, fmt.Sprintf("%d plays in %s", len(book.Plays), name))
+		for _, play := range book.Plays {
+			if _, err := l.Finish(play); err != nil {
+				return nil, err
+			}
+		}
+		books[i] = book
+	}
+	return books, nil
+}
+
+// list is --list-hosts, --list-tasks and --list-tags.
+func (p *runner) list(prepared *run.Prepared, opt *playbookOptions) error {
+	l, copt := prepared.Loader, prepared.Compile
+	show := compile.ListOptions{Hosts: opt.ListHosts, Tasks: opt.ListTasks, Tags: opt.ListTags}
+	copt.Tags = show.ListTags(copt.Tags, copt.SkipTags)
+	books, err := p.listed(l, opt.Playbook)
+	if err != nil {
+		return err
+	}
+	for i, book := range books {
+		pieces, err := compile.List(l, opt.Playbook[i], book.Plays, copt, show, func(play *playbook.Play) ([]string, error) {
+			hosts, err := p.Inventory.Select(play.Values.Hosts...)
+			var out []string
+			for _, h := range hosts {
+				out = append(out, h.Name)
+			}
+			return out, err
+		})
+		if err != nil {
+			return err
+		}
+		for _, text := range pieces {
+			p.Display.Print(text, "")
+		}
+	}
+	return nil
+}

@@ -1,0 +1,106 @@
+package playbookcmd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"volant/controller/cli"
+	"volant/controller/cli/runscmd"
+	"volant/controller/record/recording"
+	"volant/controller/resumelog"
+	"volant/controller/usererr"
+)
+
+// takeResume takes --resume and the run it names, if any, out of args: what
+// else they say is that run's.
+func takeResume(args []string) (name string, rest []string, ok bool) {
+	for i, a := range args {
+		value, given := strings.CutPrefix(a, "--resume=")
+		switch {
+		case a == "--":
+			return "", args, false
+		case given:
+			return value, slices.Concat(args[:i], args[i+1:]), true
+		case a == "--resume" && i+1 < len(args) && !strings.HasPrefix(args[i+1], "-"):
+			return args[i+1], slices.Concat(args[:i], args[i+2:]), true
+		case a == "--resume":
+			return "", slices.Concat(args[:i], args[i+1:]), true
+		}
+	}
+	return "", args, false
+}
+
+// resumeMain goes on with a run that was broken off, with the options it was
+// started with and those given now.
+func resumeMain(ctx context.Context, p *cli.Process, t *tracker, name string, args []string) error {
+	var given playbookOptions
+	now := *p
+	now.Optional = true
+	err := cli.Parse(&now, &given, "Run playbooks on the hosts of an inventory.", args)
+	t.meter.Look(now.Grammar, args)
+	if err != nil {
+		return err
+	}
+	if now.Gave("--on") {
+		return cli.UsageError("--resume does not go with --on: it continues a local run")
+	}
+	if len(given.Playbook) > 0 {
+		return &usererr.Error{Kind: usererr.Options, Msg: "--resume goes on with the playbooks of the run; none can be given."}
+	}
+	j, err := cli.Configure(p, 0)
+	if err != nil {
+		return err
+	}
+	if name == "" {
+		j.Printable(false)
+		return runscmd.ListRuns(j)
+	}
+	key, err := j.Identity()
+	if err != nil {
+		return err
+	}
+	id, err := runscmd.FindRun(j, name)
+	if err != nil {
+		return err
+	}
+	log, past, err := j.ResumeJournal(id, key)
+	switch {
+	case errors.Is(err, resumelog.ErrBusy):
+		return &usererr.Error{Msg: fmt.Sprintf("The run %s is going on in another process.", id)}
+	case err != nil:
+		return err
+	case log == nil:
+		j.Display.Print(fmt.Sprintf("The run %s came to its end on %s with code %d; there is nothing to resume.",
+			id, runscmd.LocalTime(past.End.Time), past.End.Code), "")
+		if past.End.Code != 0 {
+			return &cli.Exit{Code: int(past.End.Code)}
+		}
+		return nil
+	}
+	h := past.Header
+	again := *j.Process
+	again.Dir = h.Dir
+	if err := p.App.Chdir(h.Dir); err != nil {
+		return errors.Join(fmt.Errorf("resuming a run: %w", err), log.Close())
+	}
+	var all playbookOptions
+	line := slices.Concat(args, h.Args)
+	err = cli.Parse(&again, &all, "Run playbooks on the hosts of an inventory.", line)
+	t.meter.Look(again.Grammar, line)
+	if err != nil {
+		return errors.Join(err, log.Close())
+	}
+	t.recording = recording.Resume(again.Environment(), again.Command, again.Args, id, time.Unix(0, h.Created))
+	k, err := t.runner(&again, all.Verbose)
+	if err != nil {
+		return errors.Join(err, log.Close())
+	}
+	k.Greet()
+	k.Display.Print(fmt.Sprintf("Resuming the run %s of %s, begun on %s: %d tasks are done.",
+		id, strings.Join(h.Playbooks, ", "), runscmd.LocalTime(h.Created), past.Results()), "")
+	return k.playbooks(ctx, &all, log)
+}

@@ -1,0 +1,129 @@
+package playbookcmd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"volant/controller/callbacks"
+	"volant/controller/cli"
+	"volant/controller/events"
+	"volant/controller/meter"
+	"volant/controller/meter/profile"
+	"volant/controller/record/recording"
+	"volant/controller/run"
+)
+
+// tracker measures and records a command that runs tasks. Either part may be nil.
+type tracker struct {
+	meter     *meter.Meter
+	recording *recording.Recording
+}
+
+// track starts to measure the command of a process.
+func track(p *cli.Process) *tracker {
+	t := &tracker{meter: meter.NewMeter(p.Command)}
+	p.Observer = t
+	return t
+}
+
+// parsed takes note of a command line after parse has accepted or refused it.
+func (t *tracker) parsed(p *cli.Process, args []string) {
+	t.meter.Look(p.Grammar, args)
+	if !p.Gave("--on") { // else the server keeps the record
+		t.recording = recording.NewRecording(p.Environment(), p.Command, args, t.meter.Runs())
+	}
+}
+
+// Configured implements cli.Observer.
+func (t *tracker) Configured(p *run.Project) {
+	t.meter.Configure(p.Surroundings, p.Config)
+	p.Metrics = t.meter.Controller()
+	t.recording.Watch(p)
+	t.recording.Open(p)
+}
+
+// Secret implements cli.Observer.
+func (t *tracker) Secret(text string) { t.recording.Hide(text) }
+
+// End implements cli.Observer.
+func (t *tracker) End(p *cli.Process, code int, err error) {
+	if err := t.meter.End(p.Environment(), code, p); err != nil {
+		p.Warn("The metrics of this run could not be written: " + err.Error())
+	}
+	if e, ok := errors.AsType[*cli.Exit](err); ok {
+		err = e.Err
+	}
+	if warning := t.recording.End(p.Environment(), code, err); warning != "" {
+		p.Warn(warning)
+	}
+}
+
+// runner runs the tasks of a command.
+type runner struct {
+	*cli.Session
+	meter     *meter.Meter
+	recording *recording.Recording
+	python    *callbacks.Python
+}
+
+// runner loads the configuration.
+func (t *tracker) runner(p *cli.Process, verbose int) (*runner, error) {
+	j, err := cli.Configure(p, verbose)
+	return &runner{Session: j, meter: t.meter, recording: t.recording}, err
+}
+
+// addCallbacks adds the configured callbacks to a bus. Prompts then wait for those in Python.
+func (p *runner) addCallbacks(ctx context.Context, bus *events.Bus, stdout string, opt *callbacks.CallbackRun) error {
+	err := p.Callbacks().Add(ctx, bus, stdout, opt, p.python)
+	if running := p.python.Running; running != nil && p.Prompt != nil {
+		p.Prompt.Before = running.Settle
+	}
+	return err
+}
+
+// finish runs what was prepared, with the listeners that every run has, and makes an
+// exit code of how it ended.
+func (p *runner) finish(log *run.Journal, form profileForm, do func(more func(*events.Bus)) (*run.Summary, error)) error {
+	pr := profile.NewProfile(string(form))
+	if pr != nil {
+		defer func() { pr.Report(p.Stderr) }()
+	}
+	p.meter.Try(p.Display.Note)
+	s, err := do(func(bus *events.Bus) {
+		bus.Add(p.meter)
+		p.recording.Listen(bus)
+		if pr != nil {
+			bus.Add(pr)
+		}
+		bus.Add(p.progress())
+	})
+	if s != nil {
+		if f := cli.FileOf(p.Stderr); f != nil && s.Resumable && cli.IsTerminal(f) {
+			fmt.Fprintf(f, "\nGo on with: volant playbook --resume %s\n", log.Name())
+		}
+		p.meter.Recap(s.Stats)
+		p.recording.Ended(s.Stats)
+	}
+	switch {
+	case errors.Is(err, run.ErrQuit):
+		return &cli.Exit{Code: run.CodeInterrupted}
+	case err != nil:
+		return err
+	case s.Code != 0:
+		return &cli.Exit{Code: s.Code}
+	}
+	return nil
+}
+
+// forksGiven refuses less than one host at once.
+func (p *runner) forksGiven(opt cli.RunOptions) error {
+	forks := p.Config.Int("DEFAULT_FORKS")
+	if opt.Forks != nil {
+		forks = *opt.Forks
+	}
+	if forks < 1 {
+		return p.Refuse(p.Grammar, "The number of processes (--forks) must be >= 1")
+	}
+	return nil
+}

@@ -1,0 +1,142 @@
+// Package cli is what the commands of volant share: the process they run in, option parsing and
+// help, prompts, and the loading of the configuration. The commands are in the packages below it.
+package cli
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+
+	"volant/controller/events"
+	"volant/controller/lease"
+	"volant/controller/run"
+	"volant/controller/usererr"
+	"volant/internal/py/argparse"
+)
+
+// Process is the surroundings of a command. Package main fills it in.
+type Process struct {
+	App            *App
+	Name           string // the name it was called by, for messages
+	Command        string // the name of the command below volant
+	Args           []string
+	Stdin          *os.File
+	Stdout, Stderr io.Writer
+	out            *bufferedStdout // what stdout is, where it is the process's own
+	Getenv         func(string) (string, bool)
+	Dir, Home      string
+	SharedCores    bool // see run.Surroundings
+	Color          bool // standard output is a terminal
+	width          int  // of the terminal, 0 when there is none
+	// describe, where set, is given the options of a command instead of their
+	// being read: for its manual.
+	Describe func(options any) error
+	helpAll  bool // --help-all: the long help is wanted
+	// What the command line said, where one of ansible-core's grammars was used.
+	Grammar      *argparse.Parser
+	Action       string   // the command below the command, such as "encrypt"
+	optionsGiven []string // spellings of the options
+	LongOptions  []string // the same options by their first long names
+	// Optional says that the arguments may be left out, whatever the grammar says.
+	Optional bool
+	// display shows messages as the configuration says; nil before that is read.
+	display  *events.Display
+	Observer Observer     // nil for commands that run no tasks
+	Lease    *lease.Lease // of a run that one of several servers started
+	// TTY opens the terminal that the process belongs to; nil for none.
+	TTY       func() (*os.File, error)
+	passwords *Passwords // made by asking
+}
+
+// Finish shows the error that ended a command, tells the observer, and returns the exit code.
+func (p *Process) Finish(ctx context.Context, err error) int {
+	if err != nil && p.Lease.Lost() {
+		err = &Exit{Code: run.CodeInterrupted, Err: lease.ErrLost}
+	}
+	code := p.ShowResult(ctx, err)
+	if p.Observer != nil {
+		p.Observer.End(p, code, err)
+	}
+	return code
+}
+
+// ShowResult shows the error that ended a command and returns its exit code.
+func (p *Process) ShowResult(ctx context.Context, err error) int {
+	var (
+		e *Exit
+		f *usererr.Error
+		b *usererr.Bug
+		u *run.Unexpected
+	)
+	if failed := p.OutputError(); failed != nil {
+		p.ShowError(failed)
+		return run.CodeError
+	}
+	switch {
+	case err == nil:
+		return 0
+	case errors.As(err, &b):
+		return p.bug(b, p.Args)
+	case errors.Is(err, run.ErrNoLine):
+		p.ShowError(&run.Unexpected{Err: run.ErrNoLine})
+		return run.CodeUnexpected
+	case errors.As(err, &u):
+		p.ShowError(u)
+		return run.CodeUnexpected
+	case errors.As(err, &e):
+		if e.Err != nil {
+			p.ShowError(e.Err)
+		}
+		return e.Code
+	case ctx.Err() != nil:
+		p.ShowError(errors.New("User interrupted execution")) //nolint:staticcheck // ansible-core's text
+		return run.CodeInterrupted
+	case errors.As(err, &f):
+		p.ShowError(err)
+		return run.ErrorCode(err)
+	}
+	p.ShowError(err)
+	return run.CodeError
+}
+
+func (p *Process) ShowError(err error) {
+	d := p.display
+	if d == nil {
+		d = events.NewDisplay(p.Stdout, p.Stderr, nil)
+		d.Color = p.Color
+	}
+	d.Error(err, true)
+}
+
+// Observer follows a command from its configuration to its exit code.
+type Observer interface {
+	// Configured is called whenever the configuration was loaded.
+	Configured(p *run.Project)
+	// Secret is called with each text that was typed without echo.
+	Secret(text string)
+	// End is called last, with the exit code and the error that was shown.
+	End(p *Process, code int, err error)
+}
+
+// hide tells the observer of a text that was typed without echo.
+func (p *Process) hide(text string) {
+	if p.Observer != nil {
+		p.Observer.Secret(text)
+	}
+}
+
+// Warn shows a warning, also before the configuration is loaded.
+func (p *Process) Warn(text string) {
+	if p.display != nil {
+		p.display.Note("%s", text)
+		return
+	}
+	_, _ = fmt.Fprintf(p.Stderr, "[WARNING]: %s\n", text)
+}
+
+// Environment is the part of a run's surroundings that is known without the configuration.
+func (p *Process) Environment() run.Surroundings {
+	return run.Surroundings{Dir: p.Dir, Home: p.Home, Getenv: p.Getenv, Release: p.App.Release}
+}

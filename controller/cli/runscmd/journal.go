@@ -1,0 +1,62 @@
+package runscmd
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"volant/controller/cli"
+	"volant/controller/resumelog"
+	"volant/controller/usererr"
+)
+
+func LocalTime(ns int64) string { return time.Unix(0, ns).Format("2006-01-02 15:04:05") }
+
+// FindRun is the name of the run that is called so, of the only one whose name
+// begins so, or of the last that was broken off: only this one is looked for in
+// the files.
+func FindRun(p *cli.Session, name string) (string, error) {
+	if name == "last" {
+		return lastBroken(p)
+	}
+	names, err := resumelog.Names(p.JournalDir())
+	if err != nil {
+		return "", err
+	}
+	if slices.Contains(names, name) {
+		return name, nil
+	}
+	names = slices.DeleteFunc(names, func(n string) bool { return !strings.HasPrefix(n, name) })
+	if len(names) == 1 {
+		return names[0], nil
+	}
+	return "", &usererr.Error{Msg: fmt.Sprintf("There is no run %q that could be resumed.", name), Help: "Without a name, --resume lists the runs."}
+}
+
+// lastBroken is the name of the last run that was broken off.
+func lastBroken(p *cli.Session) (string, error) {
+	key, err := p.Identity()
+	if err != nil {
+		return "", err
+	}
+	runs, err := resumelog.List(p.JournalDir(), key)
+	if err != nil {
+		return "", err
+	}
+	for _, r := range runs {
+		if r.Err == nil && !r.Running && (r.End == nil || r.End.Interrupted) {
+			return r.Name, nil
+		}
+	}
+	return "", &usererr.Error{Msg: "There is no run that was broken off."}
+}
+
+func removeJournal(j *cli.Session, run string) error {
+	err := resumelog.Remove(j.JournalFile(run))
+	if errors.Is(err, resumelog.ErrBusy) {
+		return &usererr.Error{Msg: fmt.Sprintf("The run %s cannot be removed: it goes on.", run)}
+	}
+	return err
+}

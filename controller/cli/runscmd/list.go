@@ -1,0 +1,278 @@
+package runscmd
+
+import (
+	"encoding/csv"
+	"encoding/json"
+	"fmt"
+	"path/filepath"
+	"slices"
+	"strings"
+	"text/tabwriter"
+	"time"
+
+	"volant/controller/cli"
+	"volant/controller/record"
+	"volant/controller/resumelog"
+	"volant/controller/usererr"
+	"volant/internal/py/value"
+)
+
+// shownRuns is how many runs a table has unless asked otherwise.
+const shownRuns = 20
+
+// records are those of this user.
+func records(p *cli.Session) record.Dir { return record.Dir(filepath.Join(p.StateDir(), "records")) }
+
+// query is what the options ask for.
+func (o *runsOptions) query(now time.Time) (q record.Query, err error) {
+	q = record.Query{Host: o.Host, Group: o.Group, Who: o.Who, Playbook: o.Playbook, Failed: o.Failed, Changed: o.Changed, Most: o.Most}
+	if q.Since, err = timeGiven("--since", o.Since, now); err == nil {
+		q.Until, err = timeGiven("--until", o.Until, now)
+	}
+	if q.Most < 0 {
+		err = usererr.New(usererr.Options, value.Pos{}, "-n takes a number of runs, not %d", q.Most)
+	}
+	return q, err
+}
+
+// timeGiven reads a date, a time, or how long ago it was.
+func timeGiven(option, text string, now time.Time) (time.Time, error) {
+	if text == "" {
+		return time.Time{}, nil
+	}
+	for _, layout := range []string{time.RFC3339, "2006-01-02 15:04:05", "2006-01-02 15:04", "2006-01-02T15:04", time.DateOnly} {
+		if t, err := time.ParseInLocation(layout, text, now.Location()); err == nil {
+			return t, nil
+		}
+	}
+	var days int
+	if n, _ := fmt.Sscanf(text+"\n", "%dd\n", &days); n == 1 && days >= 0 {
+		return now.AddDate(0, 0, -days), nil
+	}
+	if d, err := time.ParseDuration(text); err == nil && d >= 0 {
+		return now.Add(-d), nil
+	}
+	return time.Time{}, usererr.New(usererr.Options, value.Pos{}, "%s takes a date (2026-01-31), a time (\"2026-01-31 14:00\") or a time ago (36h, 7d), not %q", option, text)
+}
+
+// listRecorded lists runs.
+func listRecorded(p *cli.Session, opt *runsOptions) error {
+	q, err := opt.query(time.Now())
+	if err != nil {
+		return err
+	}
+	table := !opt.JSON && !opt.CSV
+	if table && q.Most == 0 {
+		q.Most = shownRuns + 1
+	}
+	list, err := records(p).List(q, func(id string, err error) {
+		p.Display.Note("The record of the run %s cannot be read: %s", record.Cell(id), err)
+	})
+	if err != nil {
+		return err
+	}
+	reports, err := withJournals(p, list, q)
+	if err != nil {
+		return err
+	}
+	more := table && opt.Most == 0 && len(reports) > shownRuns
+	if more {
+		reports = reports[:shownRuns]
+	} else if q.Most > 0 && len(reports) > q.Most {
+		reports = reports[:q.Most]
+	}
+	switch {
+	case opt.JSON:
+		enc := json.NewEncoder(p.Stdout)
+		enc.SetIndent("", "  ")
+		return enc.Encode(reports)
+	case opt.CSV:
+		return spreadsheet(p, reports)
+	case len(reports) == 0:
+		_, err := fmt.Fprintln(p.Stdout, "There are no runs.")
+		return err
+	}
+	t := tabwriter.NewWriter(p.Stdout, 0, 8, 2, ' ', 0)
+	_, _ = fmt.Fprintln(t, "RUN\tBEGUN\tSTATE\tTASKS DONE\tPLAYBOOKS\tTOOK\tBY\tWHERE")
+	for _, r := range reports {
+		if r.Error != "" && r.Begun == nil {
+			_, _ = fmt.Fprintf(t, "%s\t\tcannot be read: %s\t\t\t\t\t\n", record.Cell(r.Run), record.Cell(r.Error))
+			continue
+		}
+		tasks := "" // done, of a run that can be resumed
+		if r.Resumable || r.State == "running" {
+			tasks = fmt.Sprint(r.Tasks)
+		}
+		_, _ = fmt.Fprintf(t, "%s\t%s\t%s\t%s\t%s\t%s\t%s\t%s\n",
+			record.Cell(r.Run), LocalTime(r.Begun.UnixNano()), record.Cell(r.shownState()), tasks, record.Cell(r.what()), r.took(), record.Cell(r.Who), record.Cell(r.where()))
+	}
+	if err := t.Flush(); err != nil || !more {
+		return err
+	}
+	_, err = fmt.Fprintf(p.Stdout, "Older runs: volant runs -n 100, or --since, --host and others (volant runs --help).\n")
+	return err
+}
+
+// withJournals adds what the journals know: which runs can be resumed, and runs of
+// releases that recorded none.
+func withJournals(p *cli.Session, list []*record.Summary, q record.Query) ([]*runReport, error) {
+	kept, err := runReports(p)
+	if err != nil {
+		return nil, err
+	}
+	byName := map[string]*runReport{}
+	for _, r := range kept {
+		byName[r.Run] = r
+	}
+	reports := []*runReport{} // an empty list in JSON
+	for _, s := range list {
+		reports = append(reports, recorded(s, byName[s.ID]))
+		delete(byName, s.ID)
+	}
+	for _, r := range kept {
+		if byName[r.Run] != nil && r.fits(&q) {
+			if _, err := records(p).Summary(r.Run); err != nil { // else its record was not asked for
+				reports = append(reports, r)
+			}
+		}
+	}
+	slices.SortStableFunc(reports, func(a, b *runReport) int { return strings.Compare(b.Run, a.Run) })
+	return reports, nil
+}
+
+// fits tells whether a run that only a journal knows is wanted.
+func (r *runReport) fits(q *record.Query) bool {
+	s := &record.Summary{Run: &record.Run{ID: r.Run, Dir: r.Directory}, Hosts: &record.Hosts{Playbooks: r.Playbooks}, State: record.StateInterrupted}
+	if r.Begun != nil && (!q.Since.IsZero() && r.Begun.Before(q.Since) || !q.Until.IsZero() && r.Begun.After(q.Until)) {
+		return false
+	}
+	if r.Ended != nil && r.Code != nil {
+		s.End = &record.End{Ended: *r.Ended, Code: int(*r.Code)}
+		for _, h := range r.Hosts {
+			s.End.Hosts = append(s.End.Hosts, recapOfJournal(h))
+		}
+		if s.State = record.StateOK; *r.Code != 0 {
+			s.State = record.StateFailed
+		}
+	}
+	return s.Fits(q)
+}
+
+func recapOfJournal(h *resumelog.HostEnd) *record.HostRecap {
+	return &record.HostRecap{
+		Host: h.Name, OK: h.OK, Changed: h.Changed, Unreachable: h.Unreachable, Failed: h.Failed, Skipped: h.Skipped, Rescued: h.Rescued, Ignored: h.Ignored,
+	}
+}
+
+// recorded is what a record and, where there is one, the run's journal tell.
+func recorded(s *record.Summary, kept *runReport) *runReport {
+	r := &runReport{
+		Run: s.ID, Outcome: s.State, State: string(s.State), Begun: &s.Begun, Directory: s.Dir, Who: s.User, Machine: s.Machine,
+	}
+	if h := s.Hosts; h != nil {
+		r.Playbooks, r.Inventory, r.Limit, r.Check, r.Module, r.Pattern = h.Playbooks, h.Inventory, h.Limit, h.Check, h.Module, h.Pattern
+		if !slices.Equal(h.Tags, []string{"all"}) {
+			r.Tags = h.Tags
+		}
+	} else {
+		r.Playbooks = []string{strings.Join(append([]string{"volant", s.Command}, s.Args...), " ")}
+	}
+	if e := s.End; e != nil {
+		code := int64(e.Code)
+		r.Ended, r.Code, r.Error, r.Source = &e.Ended, &code, e.Error, e.Source
+		if s.State != record.StateInterrupted {
+			r.State = fmt.Sprintf("ended with code %d", code)
+		}
+		for _, h := range e.Hosts {
+			r.Hosts = append(r.Hosts, &resumelog.HostEnd{
+				Name: h.Host, OK: h.OK, Changed: h.Changed, Unreachable: h.Unreachable, Failed: h.Failed, Skipped: h.Skipped, Rescued: h.Rescued, Ignored: h.Ignored,
+			})
+		}
+	}
+	if kept != nil {
+		r.Resumable, r.Tasks, r.Failures = kept.Resumable, kept.Tasks, kept.Failures
+		if r.Resumable { // it tells a run that was killed from one that was stopped
+			r.State = kept.State
+		}
+	}
+	return r
+}
+
+// where is the directory of the run, and the commit that it was at.
+func (r *runReport) where() string {
+	if r.Source == nil || r.Source.Commit == "" {
+		return r.Directory
+	}
+	commit := r.Source.Commit[:min(8, len(r.Source.Commit))]
+	if r.Source.Dirty {
+		commit += "+"
+	}
+	return r.Directory + "@" + commit
+}
+
+func (r *runReport) took() string {
+	if r.Ended == nil || r.Begun == nil {
+		return ""
+	}
+	return duration(r.Ended.Sub(*r.Begun))
+}
+
+// duration is a time for people.
+func duration(d time.Duration) string {
+	switch {
+	case d < time.Second:
+		return fmt.Sprintf("%.2f s", d.Seconds())
+	case d < time.Minute:
+		return fmt.Sprintf("%.1f s", d.Seconds())
+	}
+	return strings.TrimSuffix(d.Round(time.Second).String(), "0s")
+}
+
+// shownState is how the run ended, for a table.
+func (r *runReport) shownState() string {
+	if r.Outcome == "" || r.Resumable {
+		return r.State
+	}
+	return string(r.Outcome)
+}
+
+// spreadsheet writes the runs as CSV. Cells that a spreadsheet would take for a formula
+// begin with an apostrophe.
+func spreadsheet(p *cli.Session, reports []*runReport) error {
+	w := csv.NewWriter(p.Stdout)
+	_ = w.Write([]string{"run", "begun", "seconds", "state", "who", "machine", "directory", "commit", "runs", "hosts", "changed", "unreachable", "failed"})
+	for _, r := range reports {
+		var begun, seconds string
+		if r.Begun != nil {
+			begun = r.Begun.Format(time.RFC3339)
+		}
+		if r.Ended != nil && r.Begun != nil {
+			seconds = fmt.Sprintf("%.3f", r.Ended.Sub(*r.Begun).Seconds())
+		}
+		commit := ""
+		if r.Source != nil {
+			commit = r.Source.Commit
+		}
+		var changed, unreachable, failed int
+		for _, h := range r.Hosts {
+			if h.Changed > 0 {
+				changed++
+			}
+			if h.Unreachable > 0 {
+				unreachable++
+			}
+			if h.Failed > 0 {
+				failed++
+			}
+		}
+		cells := []string{r.Run, begun, seconds, r.shownState(), r.Who, r.Machine, r.Directory, commit, r.what(), fmt.Sprint(len(r.Hosts)), fmt.Sprint(changed), fmt.Sprint(unreachable), fmt.Sprint(failed)}
+		for i, c := range cells {
+			if c != "" && strings.ContainsRune("=+-@\t\r", rune(c[0])) {
+				cells[i] = "'" + c
+			}
+		}
+		_ = w.Write(cells)
+	}
+	w.Flush()
+	return w.Error()
+}

@@ -1,0 +1,229 @@
+package runscmd
+
+import (
+	"bufio"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"strings"
+	"time"
+
+	"volant/controller/cli"
+	"volant/controller/events"
+	"volant/controller/record"
+	"volant/controller/usererr"
+	"volant/internal/atomicfile"
+)
+
+// ScreenOf is what shows a run again as the terminal did.
+func ScreenOf(p *cli.Session, s *record.Summary) *record.Replay {
+	d := p.Display
+	callback := "default"
+	if s.Hosts != nil {
+		d.Verbosity = s.Shown.Verbosity
+		if s.Shown.Columns > 0 && !p.Color {
+			d.Columns = s.Shown.Columns
+		}
+		callback = s.Shown.Callback
+	}
+	o := p.Callbacks().DefaultOptions(nil)
+	if s.Hosts != nil {
+		o.Check, o.Positional = s.Check, s.Playbooks
+	}
+	bus := events.NewBus(events.NewScreen(d))
+	switch callback {
+	case "minimal":
+		bus.Add(events.NewMinimal(d, p.Callbacks().Format("minimal")))
+	case "oneline":
+		bus.Add(events.NewOneline(d, p.Callbacks().Format("minimal")))
+	default:
+		o.YAML = o.YAML || callback == "yaml"
+		o.Sections = callback == "debug"
+		bus.Add(events.NewDefault(d, o))
+	}
+	return &record.Replay{Bus: bus}
+}
+
+// eachLine gives the lines of a run to do.
+func eachLine(p *cli.Session, name string, do func(s *record.Summary) func(record.Line) error) error {
+	id, err := findRecord(p, name)
+	if err != nil {
+		return err
+	}
+	s, err := records(p).Summary(id)
+	if err != nil {
+		return err
+	}
+	r, err := record.Open(s.Path)
+	if err != nil {
+		return err
+	}
+	defer r.Close() //nolint:errcheck // only read
+	take := do(s)
+	for {
+		l, err := r.Next()
+		if l == nil || err != nil {
+			return err
+		}
+		if err := take(l); err != nil {
+			return err
+		}
+	}
+}
+
+// textOfRun prints what the terminal showed.
+func textOfRun(_ context.Context, j *cli.Session, opt *runsOptions) error {
+	var p *record.Replay
+	var end *record.End
+	err := eachLine(j, opt.Names[0], func(s *record.Summary) func(record.Line) error {
+		p = ScreenOf(j, s)
+		return func(l record.Line) error {
+			if e, ok := l.(*record.End); ok {
+				end = e
+			}
+			p.Line(l)
+			return nil
+		}
+	})
+	if p != nil {
+		p.Flush()
+	}
+	ShowEnd(j, end)
+	return err
+}
+
+// ShowEnd shows the error that ended a run, where one did.
+func ShowEnd(p *cli.Session, end *record.End) {
+	if end != nil && end.Shown != nil {
+		p.Display.Error(end.Shown.Err(), true)
+	}
+	if text := end.Incomplete(); text != "" {
+		p.Display.Note("%s", record.Cell(text))
+	}
+}
+
+// followRun shows a run that goes on, from its beginning to its end.
+func followRun(ctx context.Context, j *cli.Session, opt *runsOptions) error {
+	name := "last"
+	if len(opt.Names) > 0 {
+		name = opt.Names[0]
+	}
+	id, err := findRecord(j, name)
+	if err != nil {
+		return err
+	}
+	s, err := records(j).Summary(id)
+	if err != nil {
+		return err
+	}
+	r, err := record.Open(s.Path)
+	if err != nil {
+		return err
+	}
+	defer r.Close() //nolint:errcheck // only read
+	p := ScreenOf(j, s)
+	var end *record.End
+	err = r.Follow(ctx, func(l record.Line) error {
+		if e, ok := l.(*record.End); ok {
+			end = e
+		}
+		p.Line(l)
+		j.Flush()
+		return nil
+	})
+	p.Flush()
+	ShowEnd(j, end)
+	if err == nil && end == nil {
+		j.Display.Note("The run %s was interrupted.", id)
+	}
+	return err
+}
+
+// eventsOfRun prints a run for other programs.
+func eventsOfRun(_ context.Context, j *cli.Session, opt *runsOptions) error {
+	id, err := findRecord(j, opt.Names[0])
+	if err != nil {
+		return err
+	}
+	if opt.Format == "record" {
+		r, err := record.Open(records(j).Path(id))
+		if err != nil {
+			return err
+		}
+		defer r.Close() //nolint:errcheck // only read
+		out := bufio.NewWriter(j.Stdout)
+		for {
+			raw, err := r.Raw()
+			if raw == nil || err != nil {
+				return errors.Join(err, out.Flush())
+			}
+			_, _ = out.Write(append(raw, '\n')) // Flush has the error
+		}
+	}
+	at := time.Now()
+	clock := func() time.Time { return at }
+	var callback events.Callback
+	switch opt.Format {
+	case "junit":
+		callback = events.NewJUnit(j.Display, events.JUnitOptions{Out: j.Stdout, Now: clock, HideSetup: true})
+	case "runner":
+		runner := events.NewRunner(j.Stdout, id, clock, j.Callbacks().DefaultOptions(nil))
+		defer runner.Flush()
+		callback = runner
+	default:
+		lines := events.NewJSONL(j.Stdout)
+		lines.At(clock)
+		callback = lines
+	}
+	p := &record.Replay{Bus: events.NewBus(callback), Time: func(t time.Time) { at = t }}
+	return eachLine(j, id, func(*record.Summary) func(record.Line) error {
+		return func(l record.Line) error {
+			p.Line(l)
+			return nil
+		}
+	})
+}
+
+// exportRun copies a record to a file.
+func exportRun(_ context.Context, j *cli.Session, opt *runsOptions) error {
+	id, err := findRecord(j, opt.Names[0])
+	if err != nil {
+		return err
+	}
+	b, err := os.ReadFile(records(j).Path(id))
+	if err != nil {
+		return fmt.Errorf("exporting a run: %w", err)
+	}
+	return atomicfile.Write(j.Absolute(opt.Names[1]), b, atomicfile.Options{Mode: 0o600})
+}
+
+// importRuns takes over records of elsewhere.
+func importRuns(_ context.Context, j *cli.Session, opt *runsOptions) error {
+	return ImportInto(j, records(j), opt.Names, func(string) error { return nil })
+}
+
+// ImportInto puts records into a directory. Each new file is given to own before it gets
+// its name.
+func ImportInto(j *cli.Session, dir record.Dir, names []string, own func(path string) error) error {
+	if err := os.MkdirAll(string(dir), 0o700); err != nil {
+		return fmt.Errorf("importing runs: %w", err)
+	}
+	if err := own(string(dir)); err != nil {
+		return err
+	}
+	for _, name := range names {
+		id, whole, err := dir.Import(j.Absolute(name), own)
+		if errors.Is(err, record.ErrExists) {
+			err = fmt.Errorf("the run %s is on record already", id)
+		}
+		if err != nil {
+			return &usererr.Error{Msg: fmt.Sprintf("%s cannot be imported: %s.", name, strings.TrimSuffix(err.Error(), "."))}
+		}
+		if !whole {
+			j.Display.Note("%s has no end: the file is cut off, or its run was interrupted or still in progress. Import the complete file to replace it.", name)
+		}
+		j.Display.Print("The run "+id+" is on record.", "")
+	}
+	return nil
+}

@@ -1,0 +1,231 @@
+package runscmd
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"strings"
+	"text/tabwriter"
+	"time"
+
+	"volant/controller/cli"
+	"volant/controller/record"
+	"volant/controller/resumelog"
+	"volant/controller/run"
+)
+
+// runReport is what is known of a run, for people and programs.
+type runReport struct {
+	Run       string               `json:"run"`
+	State     string               `json:"state"`
+	Outcome   record.State         `json:"outcome,omitempty"` // of runs on record
+	Who       string               `json:"who,omitempty"`
+	Machine   string               `json:"machine,omitempty"`
+	Module    string               `json:"module,omitempty"` // of an ad-hoc command
+	Pattern   string               `json:"pattern,omitempty"`
+	Resumable bool                 `json:"resumable"`
+	Error     string               `json:"error,omitempty"` // why nothing more is known
+	Begun     *time.Time           `json:"begun,omitempty"`
+	Ended     *time.Time           `json:"ended,omitempty"`
+	Code      *int64               `json:"code,omitempty"`
+	Playbooks []string             `json:"playbooks,omitempty"`
+	Directory string               `json:"directory,omitempty"`
+	Source    *record.Source       `json:"source,omitempty"`
+	Inventory []string             `json:"inventory,omitempty"`
+	Limit     string               `json:"limit,omitempty"`
+	Tags      []string             `json:"tags,omitempty"`
+	Check     bool                 `json:"check"`
+	Tasks     int                  `json:"tasks_done,omitempty"` // of one that can be resumed
+	Hosts     []*resumelog.HostEnd `json:"hosts,omitempty"`
+	Failures  []*resumelog.Failure `json:"failures,omitempty"`
+}
+
+// runsOptions are those of volant runs.
+type runsOptions struct {
+	cli.VerbosityOptions
+	Host     string `placeholder:"HOST" help:"Runs that this host took part in."`
+	Group    string `placeholder:"GROUP" help:"Runs that a host of this group took part in."`
+	Who      string `placeholder:"USER" help:"Runs that this user started."`
+	Playbook string `placeholder:"FILE" help:"Runs of this playbook."`
+	Failed   bool   `help:"Runs in which something failed or was unreachable, or that were interrupted."`
+	Changed  bool   `help:"Runs that changed something."`
+	Since    string `placeholder:"TIME" help:"Runs from then on: 2026-01-31, \"2026-01-31 14:00\" or a time ago, such as 36h or 7d."`
+	Until    string `placeholder:"TIME" help:"Runs up to then."`
+	Most     int    `short:"n" placeholder:"N" help:"At most so many runs, the latest. Default: 20 in a table, else all."`
+	JSON     bool   `help:"Print JSON."`
+	CSV      bool   `help:"Print a table for spreadsheets."`
+	Format   string `default:"jsonl" enum:"jsonl,junit,runner,record" help:"With events: jsonl (as the callback volant.jsonl), junit, runner (as ansible-runner), or record (the lines as they are kept)."`
+
+	Remove []string `sep:"none" placeholder:"RUN" help:"Remove what is kept of a run, as rm does. May be given more than once."`
+	Action string   `arg:"" optional:"" help:"show, text, follow, diff, host, events, rm, export or import; or a RUN to show."`
+	Names  []string `arg:"" optional:"" sep:"none" help:"Runs by their names or what these begin with, last for the latest; a host; or files."`
+}
+
+// runsActions are what volant runs can do besides listing, with the names that each
+// wants.
+var runsActions = map[string]struct {
+	least, most int
+	do          func(ctx context.Context, j *cli.Session, opt *runsOptions) error
+}{
+	"show":   {1, 1, showRun},
+	"text":   {1, 1, textOfRun},
+	"follow": {0, 1, followRun},
+	"diff":   {2, 2, diffRuns},
+	"host":   {1, 1, hostRuns},
+	"events": {1, 1, eventsOfRun},
+	"rm":     {1, 1 << 20, removeRuns},
+	"export": {2, 2, exportRun},
+	"import": {1, 1 << 20, importRuns},
+}
+
+// runsMain answers questions about runs on record.
+func runsMain(ctx context.Context, p *cli.Process, args []string) error {
+	var opt runsOptions
+	if err := cli.Parse(p, &opt, "What was run, on which hosts, and what came of it.", args); err != nil {
+		return err
+	}
+	j, err := cli.Configure(p, opt.Verbose)
+	if err != nil {
+		return err
+	}
+	j.Printable(opt.JSON || opt.Action == "events" && opt.Format != "junit")
+	if len(opt.Remove) > 0 {
+		opt.Names = opt.Remove
+		return removeRuns(ctx, j, &opt)
+	}
+	if opt.Action == "" {
+		return listRecorded(j, &opt)
+	}
+	action, ok := runsActions[opt.Action]
+	if !ok {
+		opt.Action, opt.Names = "show", append([]string{opt.Action}, opt.Names...)
+		action = runsActions["show"]
+	}
+	if len(opt.Names) < action.least || len(opt.Names) > action.most {
+		return &cli.Exit{Code: run.CodeUsage, Err: fmt.Errorf("volant runs %s: %d names were given; see volant runs --help", opt.Action, len(opt.Names))}
+	}
+	return action.do(ctx, j, &opt)
+}
+
+func runReports(p *cli.Session) ([]*runReport, error) {
+	key, err := p.Identity()
+	if err != nil {
+		return nil, err
+	}
+	runs, err := resumelog.List(p.JournalDir(), key)
+	reports := []*runReport{} // an empty list in JSON
+	for _, r := range runs {
+		reports = append(reports, reportOf(p, r))
+	}
+	return reports, err
+}
+
+func reportOf(p *cli.Session, r *resumelog.Run) *runReport {
+	out := &runReport{Run: r.Name, State: "broken off"}
+	if r.Err != nil {
+		out.State, out.Error = "unknown", r.Err.Error()
+		return out
+	}
+	at := func(ns int64) *time.Time { t := time.Unix(0, ns); return &t }
+	out.Begun, out.Playbooks, out.Directory = at(r.Header.Created), r.Header.Playbooks, r.Header.Dir
+	// Only what tells runs apart is shown: variables may be secret.
+	line := p.App.Commands["playbook"].Grammar.Glance(r.Header.Args)
+	out.Inventory, out.Tags, out.Check = line.Values("--inventory"), line.Values("--tags"), len(line.Values("--check")) > 0
+	out.Limit = line.Last("--limit")
+	switch {
+	case r.Running:
+		out.State = "running"
+	case r.End != nil && r.End.Interrupted:
+		out.State = "interrupted"
+	case r.End != nil:
+		out.State = fmt.Sprintf("ended with code %d", r.End.Code)
+	}
+	if r.End != nil {
+		out.Ended, out.Code, out.Hosts, out.Failures = at(r.End.Time), &r.End.Code, r.End.Hosts, r.End.Failures
+	}
+	if r.End == nil || r.End.Interrupted {
+		out.Tasks, out.Resumable = r.Results, !r.Running
+	}
+	return out
+}
+
+// what is the run's playbooks and the options that matter most.
+func (r *runReport) what() string {
+	text := strings.Join(r.Playbooks, ", ")
+	if r.Module != "" {
+		text = r.Pattern + " -m " + r.Module
+	}
+	if r.Check {
+		text += " --check"
+	}
+	if r.Limit != "" {
+		text += " --limit " + r.Limit
+	}
+	if len(r.Tags) > 0 {
+		text += " --tags " + strings.Join(r.Tags, ",")
+	}
+	return text
+}
+
+func ListRuns(p *cli.Session) error {
+	reports, err := runReports(p)
+	if err != nil {
+		return err
+	}
+	return tableOfRuns(p, reports)
+}
+
+// tableOfRuns lists runs that can be resumed.
+func tableOfRuns(p *cli.Session, reports []*runReport) error {
+	if len(reports) == 0 {
+		_, err := fmt.Fprintln(p.Stdout, "There are no runs.")
+		return err
+	}
+	t := tabwriter.NewWriter(p.Stdout, 0, 8, 2, ' ', 0)
+	_, _ = fmt.Fprintln(t, "RUN\tBEGUN\tSTATE\tTASKS DONE\tPLAYBOOKS")
+	for _, r := range reports {
+		if r.Error != "" {
+			_, _ = fmt.Fprintf(t, "%s\t\tcannot be read: %s\t\t\n", r.Run, r.Error)
+			continue
+		}
+		tasks := ""
+		if r.Resumable || r.State == "running" {
+			tasks = fmt.Sprint(r.Tasks)
+		}
+		_, _ = fmt.Fprintf(t, "%s\t%s\t%s\t%s\t%s\n", r.Run, LocalTime(r.Begun.UnixNano()), r.State, tasks, r.what())
+	}
+	return t.Flush()
+}
+
+// print shows one run.
+func (r *runReport) print(w io.Writer) error {
+	t := tabwriter.NewWriter(w, 0, 8, 2, ' ', 0)
+	_, _ = fmt.Fprintf(t, "run\t%s\nstate\t%s\n", r.Run, r.State)
+	if r.Error != "" {
+		_, _ = fmt.Fprintf(t, "error\t%s\n", r.Error)
+		return t.Flush()
+	}
+	_, _ = fmt.Fprintf(t, "playbooks\t%s\ninventory\t%s\ndirectory\t%s\nbegun\t%s\n", r.what(), strings.Join(r.Inventory, ", "), r.Directory, LocalTime(r.Begun.UnixNano()))
+	if r.Ended != nil {
+		_, _ = fmt.Fprintf(t, "ended\t%s, after %s\n", LocalTime(r.Ended.UnixNano()), r.Ended.Sub(*r.Begun).Round(100*time.Millisecond))
+	}
+	if r.Resumable {
+		_, _ = fmt.Fprintf(t, "go on with\tvolant playbook --resume %s\n", r.Run)
+	}
+	if err := t.Flush(); err != nil {
+		return err
+	}
+	if len(r.Hosts) > 0 {
+		_, _ = fmt.Fprintln(t, "\nHOST\tOK\tCHANGED\tUNREACHABLE\tFAILED\tSKIPPED\tRESCUED\tIGNORED")
+		for _, h := range r.Hosts {
+			_, _ = fmt.Fprintf(t, "%s\t%d\t%d\t%d\t%d\t%d\t%d\t%d\n", h.Name, h.OK, h.Changed, h.Unreachable, h.Failed, h.Skipped, h.Rescued, h.Ignored)
+		}
+	}
+	if len(r.Failures) > 0 {
+		_, _ = fmt.Fprintln(t, "\nFAILED ON\tTASK\tAT")
+		for _, f := range r.Failures {
+			_, _ = fmt.Fprintf(t, "%s\t%s\t%s\n", f.Host, f.Task, f.Path)
+		}
+	}
+	return t.Flush()
+}

@@ -1,0 +1,295 @@
+package runscmd
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"slices"
+	"strings"
+	"text/tabwriter"
+	"time"
+
+	"volant/controller/cli"
+	"volant/controller/record"
+	"volant/controller/usererr"
+)
+
+// findRecord finds the run on record that is called so.
+func findRecord(p *cli.Session, name string) (string, error) {
+	id, err := records(p).Find(name)
+	if err != nil {
+		return "", &usererr.Error{Msg: strings.ToUpper(err.Error()[:1]) + err.Error()[1:] + ".", Help: "`volant runs` lists them."}
+	}
+	return id, nil
+}
+
+// showRun tells what a run did.
+func showRun(_ context.Context, j *cli.Session, opt *runsOptions) error {
+	id, err := findRecord(j, opt.Names[0])
+	if err != nil {
+		return showKept(j, opt.Names[0], opt.JSON, err)
+	}
+	r, err := records(j).Read(id)
+	if err != nil {
+		return err
+	}
+	kept, err := runReports(j)
+	if err != nil {
+		return err
+	}
+	var own *runReport
+	for _, k := range kept {
+		if k.Run == id {
+			own = k
+		}
+	}
+	report := recorded(r.Summary, own)
+	if opt.JSON {
+		enc := json.NewEncoder(j.Stdout)
+		enc.SetIndent("", "  ")
+		return enc.Encode([]any{struct {
+			*runReport
+			Wrong        []*record.Finding    `json:"wrong"`
+			Changed      []*record.Finding    `json:"changed"`
+			NotEvaluated []*record.Finding    `json:"not_evaluated,omitempty"`
+			Tasks        []*record.TaskReport `json:"tasks"`
+			Spent        record.Spent         `json:"spent_milliseconds"`
+		}{report, orEmpty(r.Wrong), orEmpty(r.Changed), r.NotEvaluated, orEmpty(r.Tasks), r.Spent}})
+	}
+	return errors.Join(report.printHead(j.Stdout, r.Source), printReport(j.Stdout, r, report))
+}
+
+func orEmpty[T any](list []T) []T {
+	if list == nil {
+		return []T{}
+	}
+	return list
+}
+
+// showKept shows a run that only has a journal; missing is the error when it has none.
+func showKept(p *cli.Session, name string, asJSON bool, missing error) error {
+	kept, err := runReports(p)
+	if err != nil {
+		return err
+	}
+	kept = slices.DeleteFunc(kept, func(r *runReport) bool { return !strings.HasPrefix(r.Run, name) })
+	if len(kept) != 1 {
+		return missing
+	}
+	if asJSON {
+		enc := json.NewEncoder(p.Stdout)
+		enc.SetIndent("", "  ")
+		return enc.Encode(kept)
+	}
+	return kept[0].print(p.Stdout)
+}
+
+// printHead writes who ran what, when and how it ended.
+func (r *runReport) printHead(w io.Writer, source *record.Source) error {
+	t := tabwriter.NewWriter(w, 0, 8, 2, ' ', 0)
+	_, _ = fmt.Fprintf(t, "run\t%s\nstate\t%s\nplaybooks\t%s\n", record.Cell(r.Run), record.Cell(r.shownState()), record.Cell(r.what()))
+	if len(r.Inventory) > 0 {
+		_, _ = fmt.Fprintf(t, "inventory\t%s\n", record.Cell(strings.Join(r.Inventory, ", ")))
+	}
+	where := r.Directory
+	if source != nil && source.Commit != "" {
+		where += ", commit " + source.Commit[:min(12, len(source.Commit))]
+		if source.Dirty {
+			where += " with changes"
+		}
+	}
+	_, _ = fmt.Fprintf(t, "directory\t%s\nstarted by\t%s on %s\nbegun\t%s\n", record.Cell(where), record.Cell(r.Who), record.Cell(r.Machine), LocalTime(r.Begun.UnixNano()))
+	if r.Ended != nil {
+		_, _ = fmt.Fprintf(t, "ended\t%s, after %s\n", LocalTime(r.Ended.UnixNano()), r.took())
+	}
+	if r.Error != "" {
+		_, _ = fmt.Fprintf(t, "error\t%s\n", record.Printable(r.Error))
+	}
+	if r.Resumable {
+		_, _ = fmt.Fprintf(t, "go on with\tvolant playbook --resume %s\n", r.Run)
+	}
+	return t.Flush()
+}
+
+const (
+	shownHosts = 10 // named of one finding
+	shownTasks = 5  // slowest ones
+)
+
+// printReport writes what happened: first what needs a look.
+func printReport(w io.Writer, r *record.Report, report *runReport) error {
+	b := &strings.Builder{}
+	findings := func(title string, list []*record.Finding) {
+		if len(list) == 0 {
+			return
+		}
+		fmt.Fprintf(b, "\n%s\n", title)
+		for _, f := range list {
+			fmt.Fprintf(b, "  %s", record.Cell(f.Task))
+			if f.State == "unreachable" {
+				b.WriteString(", unreachable")
+			}
+			fmt.Fprintf(b, " on %s", someHosts(f.Hosts))
+			if f.Path != "" {
+				fmt.Fprintf(b, " (%s)", record.Cell(f.Path))
+			}
+			b.WriteString("\n")
+			for line := range strings.Lines(f.Message) {
+				fmt.Fprintf(b, "      %s\n", strings.TrimRight(line, "\n"))
+			}
+		}
+	}
+	if text := r.End.Incomplete(); text != "" {
+		fmt.Fprintf(b, "\n%s\n", record.Cell(text))
+	}
+	if r.Cut {
+		b.WriteString("\nThis run is too long for a report: what follows is of its beginning. volant runs text has all of it.\n")
+	}
+	findings("FAILED", r.Wrong)
+	findings("CHANGED", r.Changed)
+	findings("NOT EVALUATED", r.NotEvaluated)
+	if len(report.Hosts) > 0 {
+		t := tabwriter.NewWriter(b, 0, 8, 2, ' ', 0)
+		_, _ = fmt.Fprintln(t, "\nHOST\tOK\tCHANGED\tUNREACHABLE\tFAILED\tSKIPPED\tRESCUED\tIGNORED")
+		for _, h := range report.Hosts {
+			_, _ = fmt.Fprintf(t, "%s\t%d\t%d\t%d\t%d\t%d\t%d\t%d\n", record.Cell(h.Name), h.OK, h.Changed, h.Unreachable, h.Failed, h.Skipped, h.Rescued, h.Ignored)
+		}
+		_ = t.Flush() // to a string
+	}
+	slow := slices.Clone(r.Tasks)
+	slices.SortStableFunc(slow, func(a, b *record.TaskReport) int { return cmp.Compare(b.Wall, a.Wall) })
+	if len(slow) > 0 && slow[0].Wall > 0 {
+		b.WriteString("\nSLOWEST TASKS\n")
+		for _, t := range slow[:min(shownTasks, len(slow))] {
+			fmt.Fprintf(b, "  %8s  %s\n", duration(time.Duration(t.Wall)*time.Millisecond), record.Cell(t.Name))
+		}
+	}
+	if s := r.Spent; s != (record.Spent{}) {
+		ms := func(n int64) string { return duration(time.Duration(n) * time.Millisecond) }
+		fmt.Fprintf(b, "\nTIME OF ALL HOSTS TOGETHER\n  modules %s, templates %s, logins %s, network %s, waiting for other hosts %s\n",
+			ms(s.Host), ms(s.Render), ms(s.Connect), ms(s.Wire), ms(s.Wait))
+	}
+	_, err := io.WriteString(w, b.String())
+	return err
+}
+
+// someHosts names a few hosts, and says how many there are.
+func someHosts(hosts []string) string {
+	if len(hosts) <= shownHosts {
+		return record.Cell(strings.Join(hosts, ", "))
+	}
+	return fmt.Sprintf("%d hosts: %s and others", len(hosts), record.Cell(strings.Join(hosts[:shownHosts], ", ")))
+}
+
+// diffRuns tells what came out differently in the second run.
+func diffRuns(_ context.Context, j *cli.Session, opt *runsOptions) error {
+	var both [2]*record.Report
+	for i, name := range opt.Names {
+		id, err := findRecord(j, name)
+		if err != nil {
+			return err
+		}
+		if both[i], err = records(j).Read(id); err != nil {
+			return err
+		}
+	}
+	list := record.Compare(both[0], both[1])
+	if opt.JSON {
+		enc := json.NewEncoder(j.Stdout)
+		enc.SetIndent("", "  ")
+		return enc.Encode(orEmpty(list))
+	}
+	if len(list) == 0 {
+		_, err := fmt.Fprintln(j.Stdout, "Every task ended alike on every host.")
+		return err
+	}
+	t := tabwriter.NewWriter(j.Stdout, 0, 8, 2, ' ', 0)
+	_, _ = fmt.Fprintln(t, "TASK\tFIRST\tSECOND\tHOSTS")
+	for _, d := range list {
+		_, _ = fmt.Fprintf(t, "%s\t%s\t%s\t%s\n", record.Cell(d.Task), cmp.Or(d.Then, "did not run"), cmp.Or(d.Now, "did not run"), someHosts(d.Hosts))
+	}
+	return t.Flush()
+}
+
+// hostRuns shows the last result of each playbook on a host, and since when it is so.
+func hostRuns(_ context.Context, j *cli.Session, opt *runsOptions) error {
+	q, err := opt.query(time.Now())
+	if err != nil {
+		return err
+	}
+	q.Host = opt.Names[0]
+	list, err := records(j).List(q, func(id string, err error) {
+		j.Display.Note("The record of the run %s cannot be read: %s", record.Cell(id), err)
+	})
+	if err != nil {
+		return err
+	}
+	type last struct {
+		What  string       `json:"runs"`
+		State record.State `json:"state"`
+		Since time.Time    `json:"since"`
+		Run   string       `json:"last_run"`
+		Begun time.Time    `json:"last_begun"`
+		over  bool
+	}
+	known := map[string]*last{}
+	out := []*last{}
+	for _, s := range list { // the latest first
+		recap := s.Recap(q.Host)
+		if recap == nil {
+			continue
+		}
+		what := recorded(s, nil).what()
+		l := known[what]
+		switch {
+		case l == nil:
+			l = &last{What: what, State: recap.State(), Since: s.Begun, Run: s.ID, Begun: s.Begun}
+			known[what] = l
+			out = append(out, l)
+		case !l.over && l.State == recap.State():
+			l.Since = s.Begun
+		default:
+			l.over = true
+		}
+	}
+	if opt.JSON {
+		enc := json.NewEncoder(j.Stdout)
+		enc.SetIndent("", "  ")
+		return enc.Encode(out)
+	}
+	if len(out) == 0 {
+		_, err := fmt.Fprintf(j.Stdout, "No run on record reached %s.\n", q.Host)
+		return err
+	}
+	t := tabwriter.NewWriter(j.Stdout, 0, 8, 2, ' ', 0)
+	_, _ = fmt.Fprintln(t, "RUNS\tSTATE\tSINCE\tLAST RUN")
+	for _, l := range out {
+		_, _ = fmt.Fprintf(t, "%s\t%s\t%s\t%s\n", record.Cell(l.What), l.State, LocalTime(l.Since.UnixNano()), l.Run)
+	}
+	return t.Flush()
+}
+
+// removeRuns removes what is kept of runs.
+func removeRuns(_ context.Context, j *cli.Session, opt *runsOptions) error {
+	for _, name := range opt.Names {
+		id, missing := findRecord(j, name)
+		if missing == nil {
+			if err := records(j).Remove(id); err != nil && !errors.Is(err, fs.ErrNotExist) {
+				return &usererr.Error{Msg: fmt.Sprintf("The run %s cannot be removed: %s.", id, err)}
+			}
+			name = id
+		}
+		if run, err := FindRun(j, name); err == nil {
+			if err := removeJournal(j, run); err != nil {
+				return err
+			}
+		} else if missing != nil {
+			return missing
+		}
+	}
+	return nil
+}

@@ -1,0 +1,181 @@
+package servecmd
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"strings"
+
+	"volant/controller/cli"
+	"volant/controller/cli/runscmd"
+	"volant/controller/record"
+	"volant/controller/run"
+	"volant/controller/server"
+	"volant/controller/server/backup"
+	"volant/controller/server/datadir"
+	"volant/controller/server/settings"
+	"volant/internal/atomicfile"
+	"volant/internal/source"
+)
+
+// standardStream stands for standard output or input where a file is named.
+const standardStream = "-"
+
+// backupServer writes the data directory into one encrypted file. The server may run.
+func backupServer(ctx context.Context, j *cli.Session, dir string, opt *serveOptions) error {
+	name := opt.Files[0]
+	if name == standardStream {
+		if j.Color {
+			return &cli.Exit{Code: run.CodeUsage, Err: errors.New("a backup is nothing to read on a terminal; name a file, or another program behind a |")}
+		}
+		passphrases, err := backupPassphrases(ctx, j, opt, true)
+		if err != nil {
+			return err
+		}
+		return writeBackup(ctx, dir, j.Direct(), passphrases[0])
+	}
+	path := j.Absolute(name)
+	if below, err := filepath.Rel(dir, path); err == nil && filepath.IsLocal(below) {
+		return &cli.Exit{Code: run.CodeUsage, Err: fmt.Errorf("%s is in the data directory; a backup belongs elsewhere, best on another disk", name)}
+	}
+	passphrases, err := backupPassphrases(ctx, j, opt, true)
+	if err != nil {
+		return err
+	}
+	err = atomicfile.Fill(path, 0o600, func(w io.Writer) error { return writeBackup(ctx, dir, w, passphrases[0]) })
+	if err != nil {
+		return err
+	}
+	_, err = fmt.Fprintf(j.Stdout, "The backup is in %s. Nobody can open it without the passphrase.\n", name)
+	return err
+}
+
+// restoreServer makes a data directory of a backup.
+func restoreServer(ctx context.Context, j *cli.Session, dir string, opt *serveOptions) error {
+	in := io.Reader(j.Stdin)
+	if opt.Files[0] == standardStream {
+		if opt.PassphraseFile == "" && j.TTY == nil {
+			return &cli.Exit{Code: run.CodeUsage, Err: errors.New("standard input is the backup; name a file with the passphrase with --passphrase-file")}
+		}
+	} else {
+		f, err := os.Open(j.Absolute(opt.Files[0]))
+		if err != nil {
+			return fmt.Errorf("opening the backup: %w", err)
+		}
+		defer f.Close() //nolint:errcheck // only read
+		in = f
+	}
+	passphrases, err := backupPassphrases(ctx, j, opt, false)
+	if err != nil {
+		return err
+	}
+	restored, err := backup.Restore(ctx, in, dir, passphrases...)
+	if err != nil {
+		return err
+	}
+	if restored.Replaced != "" {
+		_, _ = fmt.Fprintf(j.Stdout, "What an unfinished restore had left in the directory is in %s. Remove it when the server works.\n", restored.Replaced)
+	}
+	if export := filepath.Join(dir, datadir.Export); backup.IsExport(export) {
+		_, err = fmt.Fprintf(j.Stdout, "The data directory is restored. If the database was lost too, name an empty one in %s, and fill it with:\n  volant serve import %s --dir %s\n"+
+			"Then remove that file, and start the server with: volant serve --dir %[3]s\n", settings.Name, export, dir)
+		return err
+	}
+	_, err = fmt.Fprintf(j.Stdout, "The backup is restored. Start the server with: volant serve --dir %s\n", dir)
+	return err
+}
+
+// backupPassphrases returns the passphrase of a backup. It is followed by the forms in which earlier
+// releases used it: with the byte order mark or the encoding of its file.
+func backupPassphrases(ctx context.Context, p *cli.Session, opt *serveOptions, isNew bool) ([]string, error) {
+	var raw []byte
+	var err error
+	if opt.PassphraseFile == "" {
+		raw, err = askPassphrase(ctx, p, isNew)
+	} else if raw, err = source.Read(ctx.Done(), p.Absolute(opt.PassphraseFile), cli.MaxPassword); err != nil {
+		err = fmt.Errorf("reading the passphrase: %w", err)
+	}
+	if err != nil {
+		return nil, err
+	}
+	forms := backup.PassphraseForms(raw)
+	if forms[0] == "" {
+		return nil, &cli.Exit{Code: run.CodeOptions, Err: fmt.Errorf("the first line of %s has no passphrase", cmp.Or(opt.PassphraseFile, "the input"))}
+	}
+	return forms, nil
+}
+
+// askPassphrase prompts for a passphrase, twice if it is new.
+func askPassphrase(ctx context.Context, p *cli.Session, isNew bool) ([]byte, error) {
+	first, err := p.Passwords().Ask(ctx, "Passphrase of the backup: ")
+	if err == nil && isNew {
+		var again string
+		if again, err = p.Passwords().Ask(ctx, "Once more: "); err == nil && again != strings.TrimPrefix(first, source.BOM) && again != first {
+			return nil, errors.New("these are two passphrases; nothing was written")
+		}
+	}
+	switch {
+	case errors.Is(err, io.EOF) || err == nil && first == "":
+		return nil, errors.New("a backup takes a passphrase")
+	case err != nil:
+		return nil, fmt.Errorf("asking for the passphrase: %w", err)
+	}
+	return []byte(first), nil
+}
+
+// reindexServer rebuilds the index of the records, and repairs a damaged database.
+func reindexServer(ctx context.Context, j *cli.Session, dir string, _ *serveOptions) error {
+	return server.Reindex(ctx, dir, os.Environ(), func(r *backup.Repair) { printRepair(j.Stdout, r) }, func(n, of int) {
+		if n == of || n%1000 == 0 {
+			_, _ = fmt.Fprintf(j.Stdout, "%d of %d runs are in the index.\n", n, of)
+		}
+	})
+}
+
+// tableNames are the manual's words for tables whose own names differ.
+var tableNames = map[string]string{
+	"people": "users", "audit": "audit log", "notices": "notifications", "callers": "enrolled hosts", "marks": "acknowledged findings", "days": "daily totals",
+}
+
+// printRepair says what a repair has saved and what it has lost.
+func printRepair(w io.Writer, r *backup.Repair) {
+	var saved, lost []string
+	for _, t := range r.Tables {
+		if entry := fmt.Sprintf("%s (%d)", cmp.Or(tableNames[t.Table], t.Table), t.Rows); !t.Complete {
+			lost = append(lost, entry)
+		} else if t.Rows > 0 {
+			saved = append(saved, entry)
+		}
+	}
+	text := fmt.Sprintf("The database was replaced by a new one (%s).\n", record.Cell(r.Cause.Error()))
+	if r.Kept != "" {
+		text += fmt.Sprintf("The damaged file is kept as %s.\n", r.Kept)
+	}
+	if len(saved) > 0 {
+		text += fmt.Sprintf("Saved completely: %s.\n", strings.Join(saved, ", "))
+	}
+	switch {
+	case len(saved) == 0 && len(lost) == len(r.Tables):
+		text += "Nothing could be saved: users, tokens, requests and the audit log are lost. A backup has them.\n"
+	case len(lost) > 0:
+		text += fmt.Sprintf("Not fully readable, with the number of rows saved: %s. A backup has the rest.\n", strings.Join(lost, ", "))
+	}
+	if len(lost) > 0 {
+		text += "If no administrator can log in, run: volant serve admin NAME\n"
+	}
+	_, _ = io.WriteString(w, text) // the repair is done either way
+}
+
+// importToServer loads an export, or puts records into the server's directory, which notices
+// them by itself.
+func importToServer(ctx context.Context, j *cli.Session, dir string, opt *serveOptions) error {
+	if path := j.Absolute(opt.Files[0]); len(opt.Files) == 1 && backup.IsExport(path) {
+		return importExport(ctx, j, dir, path)
+	}
+	records := filepath.Join(dir, datadir.Records)
+	return runscmd.ImportInto(j, record.Dir(records), opt.Files, func(path string) error { return datadir.Own(dir, path) })
+}

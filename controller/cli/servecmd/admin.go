@@ -1,0 +1,41 @@
+package servecmd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+
+	"volant/controller/cli"
+	"volant/controller/server/auth"
+	"volant/controller/server/settings"
+)
+
+// admitAdministrator prints a link with which somebody is an administrator. The server may
+// run.
+func admitAdministrator(ctx context.Context, j *cli.Session, dir string, opt *serveOptions) (err error) {
+	set, err := settings.Read(dir)
+	if err != nil {
+		return err
+	}
+	db, err := ServerDatabase(ctx, dir, set, "--dir")
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, db.Close()) }()
+	a, err := auth.New(db, ServerLog(j), auth.Options{})
+	if err != nil {
+		return err
+	}
+	name := opt.Files[0]
+	link, until, err := a.AdministratorLink(ctx, name)
+	if err != nil {
+		return err
+	}
+	at, err := net.ResolveTCPAddr("tcp", set.Listen)
+	if err != nil {
+		return fmt.Errorf("finding the address of the server: %w", err)
+	}
+	_, err = fmt.Fprintf(j.Stdout, "%s chooses a password at\n%s%s\nThis link counts once, until %s.\n", name, set.Address(at), link, until.Format("2 January 15:04"))
+	return err
+}

@@ -1,0 +1,96 @@
+package servecmd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+
+	"volant/controller/cli"
+	"volant/controller/run"
+	"volant/controller/server"
+	"volant/controller/server/backup"
+	"volant/controller/server/datadir"
+	"volant/controller/server/settings"
+	"volant/controller/server/store"
+)
+
+// ServerDatabase opens the database of a server that has run before. flag is the option that
+// names its directory.
+func ServerDatabase(ctx context.Context, dir string, set *settings.Settings, flag string) (*store.DB, error) {
+	return server.OpenExistingDatabase(ctx, dir, set, os.Environ(), flag)
+}
+
+// exportServer writes the database and the records into one file. The server may run.
+func exportServer(ctx context.Context, j *cli.Session, dir string, opt *serveOptions) (err error) {
+	if opt.Files[0] == standardStream {
+		return &cli.Exit{Code: run.CodeUsage, Err: errors.New("an export cannot go to standard output; name a file")}
+	}
+	set, err := settings.Read(dir)
+	if err != nil {
+		return err
+	}
+	db, err := ServerDatabase(ctx, dir, set, "--dir")
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, db.Close()) }()
+	skipped, err := backup.Export(ctx, db, dir, j.Absolute(opt.Files[0]))
+	if err != nil {
+		return err
+	}
+	for _, path := range skipped {
+		_, _ = fmt.Fprintf(j.Stderr, "%s is left out: it is damaged, or the database has another record of its name.\n", path)
+	}
+	_, err = fmt.Fprintf(j.Stdout, "The export is in %s. It is not encrypted, and has neither %s nor the keys of the data directory.\n", opt.Files[0], settings.Name)
+	return err
+}
+
+// importExport loads an export into the database that the settings name.
+func importExport(ctx context.Context, j *cli.Session, dir, path string) (err error) {
+	if err := datadir.CheckRestored(dir); err != nil {
+		return err
+	}
+	set, err := settings.Read(dir)
+	if err != nil {
+		return err
+	}
+	lock, err := datadir.Lock(dir)
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, lock.Close()) }()
+	err = backup.Import(ctx, dir, path, func() (*store.DB, error) { return server.OpenDatabase(ctx, dir, set, os.Environ()) })
+	switch {
+	case errors.Is(err, store.ErrNotEmpty) && set.Database == "":
+		return fmt.Errorf("importing %s: %w; move %s away first", path, err, filepath.Join(dir, datadir.Database))
+	case errors.Is(err, store.ErrNotEmpty):
+		return fmt.Errorf("importing %s: %w; create a new one, and import before a server starts on it", path, err)
+	case err != nil:
+		return fmt.Errorf("importing %s: %w", path, err)
+	}
+	_, err = fmt.Fprintf(j.Stdout, "The export is imported. Start the server with: volant serve --dir %s\n", dir)
+	return err
+}
+
+// writeBackup writes a backup, with an export of PostgreSQL if the server uses that.
+func writeBackup(ctx context.Context, dir string, out io.Writer, passphrase string) error {
+	set, err := settings.Read(dir)
+	if err != nil {
+		return err
+	}
+	if set.Database == "" {
+		if err = datadir.Check(dir, true); err == nil {
+			_, err = backup.Write(ctx, dir, out, passphrase)
+		}
+		return err
+	}
+	db, err := ServerDatabase(ctx, dir, set, "--dir")
+	if err != nil {
+		return err
+	}
+	_, err = backup.WriteShared(ctx, db, dir, out, passphrase)
+	return errors.Join(err, db.Close())
+}

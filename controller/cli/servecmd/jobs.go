@@ -1,0 +1,94 @@
+package servecmd
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"path/filepath"
+	"strings"
+
+	"volant/controller/cli"
+	"volant/controller/record"
+	"volant/controller/run"
+	"volant/controller/server/jobs"
+)
+
+// checkJobs prints every error in a project's volant.yml, one per line. If there is none, it
+// prints warnings, which do not affect the exit code.
+func checkJobs(ctx context.Context, j *cli.Session, _ string, opt *serveOptions) error {
+	dir := j.Dir
+	if len(opt.Files) > 0 {
+		dir = j.Absolute(opt.Files[0])
+	}
+	f, mistakes, err := jobs.Read(dir)
+	if errors.Is(err, fs.ErrNotExist) {
+		return &cli.Exit{Code: run.CodeUsage, Err: fmt.Errorf("there is no %s", filepath.Join(dir, jobs.Name))}
+	}
+	if err != nil {
+		return err
+	}
+	for _, m := range mistakes {
+		_, _ = fmt.Fprintln(j.Stdout, jobs.Line(m)) // the exit code says that there are some
+	}
+	if len(mistakes) > 0 {
+		return &cli.Exit{Code: run.CodeOptions}
+	}
+	if _, err := io.WriteString(j.Stdout, jobWarnings(ctx, *j.Process, f)); err != nil {
+		return err
+	}
+	noun := "jobs"
+	if len(f.Jobs) == 1 {
+		noun = "job"
+	}
+	_, err = fmt.Fprintf(j.Stdout, "%s: %d %s, no mistake\n", f.Path, len(f.Jobs), noun)
+	return err
+}
+
+// jobWarnings describes doubtful schedules, and what check runs of guarded jobs can change.
+func jobWarnings(ctx context.Context, p cli.Process, f *jobs.File) string {
+	var b strings.Builder
+	p.Dir = filepath.Dir(f.Path)
+	scans := map[string]*jobs.ScanResult{} // jobs often share their playbooks
+	for _, j := range f.Jobs {
+		for _, s := range j.Schedules {
+			if text := s.Warning(); text != "" {
+				fmt.Fprintf(&b, "%s:%d:%d: warning: job %s: %s\n", f.Path, s.Line, s.Column, j.Name, text)
+			}
+		}
+		if !j.Guarded() {
+			continue
+		}
+		key, _ := json.Marshal(j.Scan()) // jobs.Read has checked the variables
+		if scans[string(key)] == nil {
+			scans[string(key)] = scanJob(ctx, p, j.Scan(), cli.VaultOptions{})
+		}
+		list := func(remarks []jobs.Remark, heading string) {
+			if len(remarks) > 0 {
+				fmt.Fprintf(&b, "%s:%d:1: %s\n", f.Path, j.Line, fmt.Sprintf(heading, j.Name))
+			}
+			for _, r := range remarks {
+				fmt.Fprintf(&b, "  %s\n", record.Cell(strings.TrimPrefix(r.Position()+": "+r.Text, ": ")))
+			}
+		}
+		if found := scans[string(key)]; j.StrictCheck {
+			list(found.Tasks, "note: job %s: check runs skip these tasks and report them as not evaluated:")
+		} else {
+			list(found.Tasks, "warning: job %s: check runs need no approval or open window, but these tasks have check_mode: false and run for real. Set strict_check: true to skip them:")
+			list(found.Gaps, "warning: job %s: these parts could not be searched for check_mode: false. strict_check: true covers them:")
+		}
+	}
+	return b.String()
+}
+
+// jobsSchema prints the JSON schema of volant.yml.
+func jobsSchema(_ context.Context, j *cli.Session, _ string, _ *serveOptions) error {
+	b, err := jobs.Schema()
+	if err != nil {
+		return err
+	}
+	_, err = fmt.Fprintf(j.Stdout, "%s\n", b)
+	return err
+}

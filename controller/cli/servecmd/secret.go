@@ -1,0 +1,164 @@
+package servecmd
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"slices"
+	"strings"
+
+	"volant/controller/cli"
+	"volant/controller/run"
+	"volant/controller/server/secrets"
+	"volant/controller/server/settings"
+	"volant/internal/source"
+	"volant/internal/suggest"
+)
+
+// secretActions are what volant serve secret can do, and whether it wants a name.
+var secretActions = map[string]struct {
+	named bool
+	do    func(ctx context.Context, j *cli.Session, w *secretWork) error
+}{
+	"set":   {true, setSecret},
+	"list":  {false, listSecrets},
+	"rm":    {true, removeSecret},
+	"rekey": {false, rekeySecrets},
+}
+
+// secretWork is one change of the sealed secrets.
+type secretWork struct {
+	set      *settings.Settings
+	sealed   *secrets.Sealed
+	name     string
+	projects []string
+}
+
+// changeSecrets seals secrets, lists or removes them. The server may run.
+func changeSecrets(ctx context.Context, j *cli.Session, dir string, opt *serveOptions) error {
+	action, ok := secretActions[opt.Files[0]]
+	if !ok {
+		return &cli.Exit{Code: run.CodeUsage, Err: fmt.Errorf("volant serve secret has no action %q%s", opt.Files[0], suggest.Meant(opt.Files[0], slices.Sorted(maps.Keys(secretActions))))}
+	}
+	if action.named != (len(opt.Files) == 2) {
+		return &cli.Exit{Code: run.CodeUsage, Err: errors.New("usage: volant serve secret set NAME, list, rm NAME or rekey")}
+	}
+	set, err := settings.Read(dir)
+	if err != nil {
+		return err
+	}
+	w := &secretWork{set: set, sealed: secrets.NewSealed(dir, set), projects: opt.Projects}
+	if action.named {
+		w.name = opt.Files[1]
+	}
+	if set.Database == "" {
+		return action.do(ctx, j, w)
+	}
+	db, err := ServerDatabase(ctx, dir, set, "--dir")
+	if err != nil {
+		return err
+	}
+	w.sealed.In(db)
+	return errors.Join(action.do(ctx, j, w), db.Close())
+}
+
+func setSecret(ctx context.Context, j *cli.Session, w *secretWork) error {
+	if err := settings.CheckSecretName(w.name); err != nil {
+		return &cli.Exit{Code: run.CodeUsage, Err: err}
+	}
+	if _, ok := w.set.Secrets[w.name]; ok {
+		return &cli.Exit{Code: run.CodeUsage, Err: fmt.Errorf("%s has a secret %s, which would count; remove it there first", settings.Name, w.name)}
+	}
+	if err := w.set.CheckProjects(w.name, w.projects); err != nil {
+		return &cli.Exit{Code: run.CodeUsage, Err: err}
+	}
+	if len(w.projects) == 0 { // before anything is typed
+		all, err := w.sealed.All()
+		if err != nil {
+			return err
+		}
+		w.projects = all[w.name].Projects
+		if len(w.projects) == 0 && len(w.set.Projects) == 1 {
+			w.projects = slices.Collect(maps.Keys(w.set.Projects))
+		}
+		if len(w.projects) == 0 {
+			return &cli.Exit{Code: run.CodeUsage, Err: errors.New("name the projects that may use it: --projects a,b")}
+		}
+	}
+	text, err := secretText(ctx, j, w.name)
+	if err != nil {
+		return err
+	}
+	err = w.sealed.Change(func(all map[string]secrets.Entry) error {
+		all[w.name] = secrets.Entry{Projects: w.projects, Text: text}
+		return nil
+	})
+	if err != nil {
+		return err
+	}
+	_, err = fmt.Fprintf(j.Stdout, "The secret %s is sealed, for %s.\n", w.name, strings.Join(w.projects, ", "))
+	return err
+}
+
+// secretText is standard input, or a line that is typed without being shown.
+func secretText(ctx context.Context, j *cli.Session, name string) ([]byte, error) {
+	if j.Stdin != nil && cli.IsTerminal(j.Stdin) {
+		text, err := j.Passwords().Ask(ctx, "Secret "+name+": ")
+		if err == nil && text == "" {
+			err = errors.New("a secret is not empty")
+		}
+		return []byte(text), err
+	}
+	text, err := io.ReadAll(io.LimitReader(j.Stdin, secrets.Max+1))
+	switch {
+	case err != nil:
+		return nil, fmt.Errorf("reading the secret: %w", err)
+	case len(text) > secrets.Max:
+		return nil, fmt.Errorf("a secret has %d bytes at most", secrets.Max)
+	case len(bytes.TrimSpace(source.UTF8(text))) == 0:
+		return nil, errors.New("standard input has no secret")
+	}
+	return text, nil
+}
+
+func listSecrets(_ context.Context, j *cli.Session, w *secretWork) error {
+	all, err := w.sealed.All()
+	if err != nil {
+		return err
+	}
+	for _, name := range slices.Sorted(maps.Keys(all)) {
+		if _, err := fmt.Fprintf(j.Stdout, "%s: %s\n", name, strings.Join(all[name].Projects, ", ")); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func removeSecret(_ context.Context, j *cli.Session, w *secretWork) error {
+	err := w.sealed.Change(func(all map[string]secrets.Entry) error {
+		if _, ok := all[w.name]; !ok {
+			return fmt.Errorf("there is no sealed secret %s%s", w.name, suggest.Meant(w.name, slices.Sorted(maps.Keys(all))))
+		}
+		delete(all, w.name)
+		return nil
+	})
+	if err != nil {
+		return err
+	}
+	_, err = fmt.Fprintf(j.Stdout, "The secret %s is removed.\n", w.name)
+	return err
+}
+
+func rekeySecrets(_ context.Context, j *cli.Session, w *secretWork) error {
+	if err := w.sealed.Rekey(); err != nil {
+		return err
+	}
+	_, err := fmt.Fprintf(j.Stdout, "The secrets are sealed with a new key, %s.\n", w.sealed.Key())
+	if err == nil && w.set.Database != "" {
+		_, err = fmt.Fprintln(j.Stdout, "Copy it to the other servers, and restart all of them.")
+	}
+	return err
+}

@@ -1,0 +1,154 @@
+package servecmd
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"maps"
+	"os"
+	"slices"
+
+	"volant/controller/cli"
+	"volant/controller/run"
+	"volant/controller/server"
+	"volant/controller/server/damage"
+	"volant/controller/server/osuser"
+	"volant/controller/server/settings"
+	"volant/controller/server/store"
+	"volant/internal/suggest"
+)
+
+// serveOptions are those of volant serve.
+type serveOptions struct {
+	cli.VerbosityOptions
+	Dir         string `placeholder:"DIR" help:"The data directory. Default: ~/.local/state/volant, where the runs of this user are."`
+	Listen      string `placeholder:"ADDRESS:PORT" help:"Where browsers find it. Default: 127.0.0.1:8440, for this machine alone."`
+	Certificate string `placeholder:"FILE" help:"Certificate for TLS (PEM), with those between it and the authority."`
+	Key         string `placeholder:"FILE" help:"The private key that goes with it."`
+	PlainHTTP   bool   `name:"plain-http" help:"Serve other machines without TLS, in a network that is trusted."`
+
+	Projects       []string `placeholder:"NAME,..." help:"With secret set: the projects that may use it."`
+	PassphraseFile string   `placeholder:"FILE" help:"With backup and restore: a file with the passphrase. Default: it is asked for."`
+	Action         string   `arg:"" optional:"" help:"admin, backup, restore, secret, reindex, export, import, check, schema, convert, servers, drain, undrain or shut-out."`
+	Files          []string `arg:"" optional:"" sep:"none" help:"The file of a backup, - for standard output or input; the file of an export; records to import; the name of an administrator; the server to drain, undrain or shut out; the project whose volant.yml is checked; set NAME, list, rm NAME or rekey for secrets; or what Semaphore or AWX wrote out, and the folder for the new volant.yml."`
+}
+
+// serveActions are what volant serve can do besides serving, with how many files each
+// wants.
+var serveActions = map[string]struct {
+	least, most int
+	do          func(ctx context.Context, j *cli.Session, dir string, opt *serveOptions) error
+}{
+	"":        {0, 0, serve},
+	"admin":   {1, 1, admitAdministrator},
+	"backup":  {1, 1, backupServer},
+	"restore": {1, 1, restoreServer},
+	"secret":  {1, 2, changeSecrets},
+	"reindex": {0, 0, reindexServer},
+	"export":  {1, 1, exportServer},
+	"import":  {1, 1 << 20, importToServer},
+	"check":   {0, 1, checkJobs},
+	"schema":  {0, 0, jobsSchema},
+	"convert": {1, 2, convertJobs},
+
+	"servers":  {0, 0, onServers((*serversCommand).list)},
+	"drain":    {0, 1, onServers((*serversCommand).drain)},
+	"undrain":  {0, 1, onServers((*serversCommand).undrain)},
+	"shut-out": {1, 1, onServers((*serversCommand).shutOut)},
+}
+
+// serveMain is the server.
+func serveMain(ctx context.Context, p *cli.Process, args []string) (err error) {
+	var opt serveOptions
+	if err := cli.Parse(p, &opt, "Show runs and hosts in a browser.", args); err != nil {
+		return err
+	}
+	j, err := cli.Configure(p, opt.Verbose)
+	if err != nil {
+		return err
+	}
+	dir, err := ServerDir(j, opt.Dir)
+	if err != nil {
+		return err
+	}
+	action, ok := serveActions[opt.Action]
+	if !ok {
+		return &cli.Exit{Code: run.CodeUsage, Err: fmt.Errorf("volant serve has no action %q%s", opt.Action, suggest.Meant(opt.Action, slices.Sorted(maps.Keys(serveActions))))}
+	}
+	if len(opt.Files) < action.least || len(opt.Files) > action.most {
+		return &cli.Exit{Code: run.CodeUsage, Err: fmt.Errorf("volant serve %s: %d names were given; see volant serve --help", opt.Action, len(opt.Files))}
+	}
+	err = action.do(ctx, j, dir, &opt)
+	if _, advice := damage.Explain(err); advice != "" && store.FaultOf(err) != store.DiskFull { // that may be any disk, and the error says so
+		return fmt.Errorf("%w\n%s", err, advice)
+	}
+	return err
+}
+
+// ServerDir is the data directory of the server.
+func ServerDir(p *cli.Session, given string) (string, error) {
+	dir := cmp.Or(given, p.StateDir())
+	if dir == "" {
+		return "", &cli.Exit{Code: run.CodeUsage, Err: errors.New("this user has no home directory; name the data directory with --dir")}
+	}
+	return p.Absolute(dir), nil
+}
+
+// serve answers browsers until it is interrupted.
+func serve(ctx context.Context, p *cli.Session, dir string, opt *serveOptions) (err error) {
+	set, err := settings.Read(dir)
+	if err != nil {
+		return err
+	}
+	set.Listen = cmp.Or(opt.Listen, set.Listen)
+	if opt.Certificate != "" || opt.Key != "" {
+		set.TLS = settings.TLS{Certificate: opt.Certificate, Key: opt.Key}
+	}
+	set.PlainHTTP = set.PlainHTTP || opt.PlainHTTP
+	if err := set.Check(); err != nil {
+		return &cli.Exit{Code: run.CodeOptions, Err: err}
+	}
+	program, err := os.Executable()
+	if err != nil {
+		return fmt.Errorf("finding this program: %w", err)
+	}
+	s, err := server.Open(ctx, server.Options{Dir: dir, Log: ServerLog(p), Settings: set, Release: p.Release, Program: program, Environ: os.Environ(), Name: run.ControllerName(), Agents: p.Agents})
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, s.Close()) }()
+	l, err := server.Listen(ctx, set)
+	if err != nil {
+		return err
+	}
+	if err := osuser.Confine(s.Separates()); err != nil {
+		return errors.Join(err, l.Close())
+	}
+	address := set.Address(l.Addr())
+	_, _ = fmt.Fprintf(p.Stdout, "The pages are at %s/\n", address)
+	link, until, err := s.FirstLink(ctx)
+	if err != nil {
+		return errors.Join(err, l.Close())
+	}
+	if link != "" {
+		_, _ = fmt.Fprintf(p.Stdout, "Nobody can log in yet. The first administrator chooses a password at\n%s%s\nThis link counts once, until %s.\n", address, link, until.Format("2 January 15:04"))
+	}
+	return s.Serve(ctx, l)
+}
+
+// ServerLog writes to standard error, which systemd keeps in its journal.
+func ServerLog(p *cli.Session) *slog.Logger {
+	level := slog.LevelInfo
+	if p.Display.Verbosity > 0 {
+		level = slog.LevelDebug
+	}
+	_, journal := p.Getenv("JOURNAL_STREAM") // it notes the time itself
+	return slog.New(slog.NewTextHandler(p.Stderr, &slog.HandlerOptions{Level: level, ReplaceAttr: func(groups []string, a slog.Attr) slog.Attr {
+		if journal && len(groups) == 0 && a.Key == slog.TimeKey {
+			return slog.Attr{}
+		}
+		return a
+	}}))
+}

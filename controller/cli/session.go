@@ -1,0 +1,188 @@
+package cli
+
+import (
+	"bufio"
+	"cmp"
+	"context"
+	"fmt"
+	"os"
+	"os/exec"
+	"strings"
+
+	"volant/controller/callbacks"
+	"volant/controller/config"
+	"volant/controller/events"
+	"volant/controller/run"
+	"volant/controller/union"
+	"volant/controller/usererr"
+	"volant/internal/procs"
+	"volant/internal/py/value"
+)
+
+// Session is a process that has loaded its configuration, with the project that it works on.
+type Session struct {
+	*Process
+	*run.Project
+	Prompt *Prompter // nil: there is no terminal
+}
+
+// Configure reads the configuration and makes the display.
+func Configure(p *Process, verbose int) (*Session, error) {
+	cfg, err := config.Load(config.Source{Getenv: p.Getenv, Dir: p.Dir, Home: p.Home})
+	if err != nil { // so early ansible-core has another form, too
+		fmt.Fprintf(p.Stderr, "ERROR: %s\n", strings.TrimSpace(usererr.Verbose(err)))
+		return nil, &Exit{Code: run.CodeOptions}
+	}
+	j := newProject(p)
+	j.Config = cfg
+	log := openLog(p, cfg.String("DEFAULT_LOG_PATH"), cfg.Strings("DEFAULT_LOG_FILTER"))
+	d := events.NewDisplay(p.Stdout, p.Stderr, log)
+	d.Verbosity = verbose + cfg.Int("DEFAULT_VERBOSITY")
+	d.LogVerbosity = cfg.Int("LOG_VERBOSITY")
+	d.Color = (p.Color || cfg.Bool("ANSIBLE_FORCE_COLOR")) && !cfg.Bool("ANSIBLE_NOCOLOR")
+	if p.width > 0 {
+		d.Columns = max(79, p.width-1)
+	}
+	d.Deprecations = cfg.Bool("DEPRECATION_WARNINGS")
+	d.VerboseErr = cfg.Bool("VERBOSE_TO_STDERR")
+	d.Debugging = cfg.Bool("DEFAULT_DEBUG")
+	d.Colors = colors(cfg)
+	j.Display, p.display = d, d
+	if p.Observer != nil {
+		p.Observer.Configured(j.Project)
+	}
+	j.warnDeprecatedOptions()
+	return j, nil
+}
+
+// newProject is a project without its configuration.
+func newProject(p *Process) *Session {
+	j := &Session{Process: p, Prompt: newPrompter(p)}
+	program, _ := os.Executable()
+	j.Project = &run.Project{Surroundings: run.Surroundings{
+		Dir: p.Dir, Home: p.Home, Getenv: p.Getenv, Stderr: FileOf(p.Stderr), Program: program, Release: p.App.Release, Agents: p.App.Agents(), Ask: j.questions(),
+		FewHosts: procs.Limit, Lease: p.Lease, SharedCores: p.SharedCores,
+	}}
+	return j
+}
+
+// questions are how a run asks on this process's terminal.
+func (p *Session) questions() run.Questions {
+	q := run.Questions{Passphrase: p.passphrases()}
+	t := p.Prompt
+	if t != nil {
+		q.Keys = t.keys
+		q.Line = func(ctx context.Context, text string, echo bool, seconds int) (string, error) {
+			answer, err := t.Ask(ctx, text, echo, seconds)
+			if !echo {
+				p.hide(answer)
+			}
+			return answer, err
+		}
+	} else if p.Stdin != nil { // what a step or the debugger is told may come from a file
+		t = &Prompter{in: p.Stdin, out: p.Stdout, lines: bufio.NewReader(p.Stdin)}
+	}
+	if t != nil {
+		q.Input = func(ctx context.Context, text string) (string, error) { return t.Ask(ctx, text, true, 0) }
+	}
+	return q
+}
+
+// passphrases asks for passphrases as ssh does: on the terminal, else with the
+// user's SSH_ASKPASS; nil when there is neither.
+func (p *Session) passphrases() func(ctx context.Context, prompt string) (string, error) {
+	program, _ := p.Getenv("SSH_ASKPASS")
+	require, _ := p.Getenv("SSH_ASKPASS_REQUIRE")
+	_, display := p.Getenv("DISPLAY")
+	_, wayland := p.Getenv("WAYLAND_DISPLAY")
+	graphic := program != "" && require != "never" && (display || wayland || require == "force")
+	if graphic && (p.Prompt == nil || require == "force" || require == "prefer") {
+		return func(ctx context.Context, prompt string) (string, error) {
+			out, err := exec.CommandContext(ctx, program, prompt).Output()
+			return strings.TrimRight(string(out), "\r\n"), err
+		}
+	}
+	if p.Prompt == nil {
+		return nil
+	}
+	secret := p.Passwords()
+	return func(ctx context.Context, prompt string) (string, error) {
+		return p.Prompt.exclusive(func() (string, error) { return secret.Ask(ctx, prompt) })
+	}
+}
+
+// colorNames are the events whose colours can be set.
+var colorNames = []string{
+	"changed", "debug", "deprecate", "diff_add", "diff_lines", "diff_remove", "error", "highlight", "included", "ok",
+	"skip", "unreachable", "verbose", "warn",
+}
+
+func colors(cfg *config.Config) map[string]string {
+	out := map[string]string{}
+	for _, n := range colorNames {
+		out[n] = cfg.String("COLOR_" + strings.ToUpper(n))
+	}
+	return out
+}
+
+// Greet shows which configuration is in use.
+func (p *Session) Greet() {
+	if p.Display.Verbosity >= 2 {
+		p.Display.Print(p.banner(), "verbose")
+	}
+	if p.Config.File != "" {
+		p.Display.Verbose(1, fmt.Sprintf("Using %s as config file", p.Config.File))
+	} else {
+		p.Display.Verbose(1, "No config file found; using defaults")
+	}
+	for _, w := range p.Config.Warnings() {
+		p.Display.Note("%s", w)
+	}
+	for _, d := range p.Config.Deprecations() {
+		p.Display.Deprecated(d)
+	}
+}
+
+// banner is what --version prints under the names of ansible-core's commands.
+func (p *Session) banner() string {
+	file := p.Config.File
+	if file == "" {
+		file = "None"
+	}
+	self, _ := os.Executable()
+	name := strings.TrimPrefix(p.Name, "volant ")
+	return fmt.Sprintf("%s [core %s]\n  config file = %s\n  configured module search path = %s\n  ansible collection location = %s\n  executable location = %s\n  volant version = %s",
+		name, union.CoreVersion, file, value.Repr(value.Strings(p.Config.Strings("DEFAULT_MODULE_PATH")...)),
+		strings.Join(p.Config.Strings("COLLECTIONS_PATHS"), ":"), self, p.Release)
+}
+
+// LoadSecrets loads the vault's passwords.
+func (p *Session) LoadSecrets(ctx context.Context, opt VaultOptions) error {
+	return p.Secrets(ctx, VaultWanted(p.Process, p.Config, opt), p.Passwords().Terminal(ctx))
+}
+
+// PlaybookDir is the directory that stands for a playbook's; given is the
+// option's.
+func (p *Session) PlaybookDir(given string) string {
+	dir := cmp.Or(given, p.Config.String("PLAYBOOK_DIR"))
+	if dir == "" {
+		return ""
+	}
+	return p.Absolute(dir)
+}
+
+// warnDeprecatedOptions tells of options given that go away.
+func (p *Session) warnDeprecatedOptions() {
+	for _, name := range p.optionsGiven {
+		if use := p.App.Commands[p.Command].Deprecated[name]; use != "" {
+			p.Display.Deprecated(usererr.Deprecation{Version: "2.23", Error: usererr.Error{
+				Msg: fmt.Sprintf("The '%s' argument is deprecated.", name), Help: "Use " + use + " instead.",
+			}})
+		}
+	}
+}
+
+// Callbacks returns the loader of the callbacks that write to this process's streams.
+func (p *Session) Callbacks() *callbacks.Loader {
+	return &callbacks.Loader{Project: p.Project, Stdout: p.Stdout, Streams: p.Process}
+}

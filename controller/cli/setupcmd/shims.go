@@ -1,0 +1,48 @@
+package setupcmd
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+
+	"volant/controller/cli"
+)
+
+// shimsMain writes links named as ansible-core's commands into a directory, so
+// that whoever calls those runs Volant. Those that Volant leaves to ansible-core start its own.
+func shimsMain(_ context.Context, p *cli.Process, args []string) error {
+	var opt struct {
+		Dir string `arg:"" help:"Directory to write the links into; it is made when missing."`
+	}
+	if err := cli.Parse(p, &opt, "Write links named as ansible-core's commands that run Volant.", args); err != nil {
+		return err
+	}
+	self, err := os.Executable()
+	if err != nil {
+		return fmt.Errorf("finding this program: %w", err)
+	}
+	if err := os.MkdirAll(opt.Dir, 0o755); err != nil {
+		return err
+	}
+	names := slices.Concat(slices.Collect(maps.Keys(cli.Aliases)), slices.Collect(maps.Keys(PassedOn)))
+	slices.Sort(names)
+	for _, name := range names {
+		path := filepath.Join(opt.Dir, name)
+		if st, err := os.Lstat(path); err == nil {
+			if st.Mode()&os.ModeSymlink == 0 {
+				return fmt.Errorf("%s is in the way: it is no link", path)
+			}
+			if err := os.Remove(path); err != nil {
+				return err
+			}
+		}
+		if err := os.Symlink(self, path); err != nil {
+			return err
+		}
+		fmt.Fprintln(p.Stdout, path)
+	}
+	return nil
+}

@@ -1,0 +1,36 @@
+package cli
+
+import (
+	"strings"
+
+	"volant/internal/py/argparse"
+	"volant/internal/suggest"
+)
+
+// ownName reports whether the command was called as Volant's: what is said under
+// the names of ansible-core's commands is what those say.
+func (p *Process) ownName() bool { return strings.HasPrefix(p.Name, "volant ") }
+
+// meantOption is the end of a message about arguments that nobody knows: what
+// the first of them may have been meant to be.
+func (p *Process) meantOption(refused *argparse.Error) string {
+	list, ok := strings.CutPrefix(refused.Msg, "unrecognized arguments: ")
+	if !ok || !p.ownName() {
+		return ""
+	}
+	var names []string
+	for _, o := range refused.Parser.Options {
+		for _, name := range o.Names {
+			if strings.HasPrefix(name, "--") {
+				names = append(names, name)
+			}
+		}
+	}
+	for word := range strings.FieldsSeq(list) {
+		if strings.HasPrefix(word, "--") {
+			word, _, _ = strings.Cut(word, "=")
+			return suggest.Meant(word, names)
+		}
+	}
+	return ""
+}

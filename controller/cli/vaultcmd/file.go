@@ -1,0 +1,135 @@
+package vaultcmd
+
+import (
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"math/big"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"syscall"
+
+	"golang.org/x/sys/unix"
+
+	"volant/controller/cli"
+	"volant/controller/usererr"
+	"volant/internal/atomicfile"
+	"volant/internal/py/value"
+)
+
+// path is a file's real path; - stays.
+func (r *vaultRun) path(name string) string {
+	if name == "-" {
+		return name
+	}
+	if !filepath.IsAbs(name) {
+		name = filepath.Join(r.p.Dir, name)
+	}
+	if real, err := filepath.EvalSymlinks(name); err == nil {
+		return real
+	}
+	return filepath.Clean(name)
+}
+
+// maxVaultFile bounds what is read whole into memory.
+const maxVaultFile = 1 << 30
+
+// read returns a file's bytes; shown is its name in messages.
+func (r *vaultRun) read(name, shown string) ([]byte, error) {
+	if name == "-" {
+		return io.ReadAll(io.LimitReader(r.p.Passwords().Lines, maxVaultFile))
+	}
+	path := r.path(name)
+	if st, err := os.Stat(path); err == nil && st.Size() > maxVaultFile {
+		return nil, cli.PlainError("Unable to read source file (%s): it is larger than %d bytes", shown, maxVaultFile)
+	}
+	data, err := os.ReadFile(path)
+	if err != nil {
+		return nil, cli.PlainError("Unable to read source file (%s): %s", shown, value.OSError(err, path))
+	}
+	return data, nil
+}
+
+// write puts data into a file, which nobody else may read then. shred destroys
+// what the file held before.
+func (r *vaultRun) write(data []byte, path string, shred bool) error {
+	return r.put(data, path, atomicfile.Options{Mode: 0o600, Anew: true, Shred: shred, Sync: true})
+}
+
+func (r *vaultRun) put(data []byte, path string, opt atomicfile.Options) error {
+	if path == "-" {
+		_, err := r.p.Stdout.Write(data)
+		return err
+	}
+	if !atomicfile.Special(path) {
+		if dir := filepath.Dir(r.path(path)); unix.Access(dir, unix.W_OK) != nil {
+			return cli.PlainError("Destination '%s' not writable", dir)
+		}
+	}
+	err := r.p.WriteFile(path, data, opt)
+	var failed *fs.PathError
+	switch {
+	case err == nil:
+		return nil
+	case errors.Is(err, syscall.EISDIR):
+		return cli.PlainError("Vault file got recreated while we were operating on it.")
+	case errors.As(err, &failed) && failed.Op == "open":
+		return usererr.New(usererr.Generic, value.Pos{}, "Problem creating temporary vault file.").Because(errors.New(value.OSError(err, path)))
+	}
+	return cli.PlainError("Unable to write to temporary vault file: %s", value.OSError(err, path))
+}
+
+// withEditor lets the operator edit text and returns what it became.
+func (r *vaultRun) withEditor(ctx context.Context, name string, text []byte) (edited []byte, err error) {
+	base := r.c.String("DEFAULT_LOCAL_TMP")
+	if err := os.MkdirAll(base, 0o700); err != nil {
+		return nil, fmt.Errorf("making a place to edit in: %w", err)
+	}
+	dir, err := os.MkdirTemp(base, fmt.Sprintf("ansible-local-%d", os.Getpid()))
+	if err != nil {
+		return nil, fmt.Errorf("making a place to edit in: %w", err)
+	}
+	defer os.RemoveAll(dir)
+	n, err := rand.Int(rand.Reader, big.NewInt(1<<40))
+	if err != nil {
+		return nil, fmt.Errorf("naming the file to edit: %w", err)
+	}
+	path := filepath.Join(dir, fmt.Sprintf("tmp%x%s", n, filepath.Ext(name)))
+	if err := os.WriteFile(path, text, 0o600); err != nil {
+		return nil, fmt.Errorf("writing the file to edit: %w", err)
+	}
+	defer func() {
+		if f, err := os.OpenFile(path, os.O_WRONLY, 0); err == nil {
+			atomicfile.Shred(f)
+			_ = f.Close()
+		}
+	}()
+	words := append(strings.Fields(r.c.String("EDITOR")), path)
+	cmd := exec.CommandContext(ctx, words[0], words[1:]...) //nolint:gosec // the operator's own editor
+	cmd.Stdin, cmd.Stdout, cmd.Stderr = r.p.Stdin, r.p.Direct(), r.p.DirectError()
+	var status *exec.ExitError
+	if err := cmd.Run(); err != nil && !errors.As(err, &status) {
+		return nil, cli.PlainError("Unable to execute the command \"%s\": %s", strings.Join(words, " "), value.OSError(err, words[0]))
+	}
+	return os.ReadFile(path)
+}
+
+// replace puts data into a file that keeps its mode and owner.
+func (r *vaultRun) replace(data []byte, path string) error {
+	st, err := os.Stat(path)
+	if err != nil || !st.Mode().IsRegular() {
+		return r.write(data, path, false)
+	}
+	if err := r.put(data, path, atomicfile.Options{Mode: st.Mode().Perm(), Anew: true, Sync: true}); err != nil {
+		return err
+	}
+	if s, ok := st.Sys().(*syscall.Stat_t); ok {
+		_ = os.Chown(path, int(s.Uid), int(s.Gid)) // only root may give files away
+	}
+	return nil
+}

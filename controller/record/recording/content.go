@@ -1,0 +1,184 @@
+package recording
+
+import (
+	"crypto/hmac"
+	"crypto/sha256"
+	"encoding/hex"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+
+	"volant/controller/events"
+	"volant/controller/inventory"
+	"volant/controller/record"
+	"volant/controller/run"
+	"volant/internal/py/value"
+)
+
+// content is what a run is made of: the files that it read. With it later runs can tell
+// whether a host changed or the project did.
+type content struct {
+	mu    sync.Mutex // guards what follows
+	files map[string][sha256.Size]byte
+	more  bool // than are kept: then nothing is said about any
+
+	// What follows belongs to the goroutine of the events.
+	hosts  map[string]int   // places in the inventory; nil if inputs are not recorded
+	inputs map[string][]int // the hosts that had each part of an events.Outcome.Input
+}
+
+// Bounds of the files and inputs that are kept. Further inputs are left out.
+const (
+	maxContent = 20_000
+	maxInputs  = 100_000
+)
+
+// Inputs returns what tasks need to report their input, or nil if it cannot be recorded.
+func (c *Recording) Inputs(j *run.Project) *run.Inputs {
+	if c == nil || c.off {
+		return nil
+	}
+	if key := digestKey(j); key != nil {
+		return &run.Inputs{Key: key, Dir: j.Dir}
+	}
+	return nil
+}
+
+// Event implements events.Callback.
+func (c *content) Event(e events.Event) {
+	var host, input string
+	switch e := e.(type) {
+	case events.Item:
+		host, input = e.Host, e.Input
+	case events.Result:
+		host, input = e.Host, e.Input
+	}
+	name, digest, ok := strings.Cut(input, "/")
+	place, known := c.hosts[host]
+	if !ok || !known {
+		return
+	}
+	if c.inputs == nil {
+		c.inputs = map[string][]int{}
+	}
+	for _, part := range []string{name, digest} {
+		if had := c.inputs[part]; had == nil && len(c.inputs) < maxInputs || had != nil && had[len(had)-1] != place {
+			c.inputs[part] = append(had, place)
+		}
+	}
+}
+
+// read notes a file at its first reading.
+func (c *content) read(path string, digest func() [32]byte) {
+	c.mu.Lock()
+	_, known := c.files[path]
+	if !known && len(c.files) >= maxContent {
+		c.more, known = true, true
+	}
+	c.mu.Unlock()
+	if known {
+		return
+	}
+	sum := digest()
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.files == nil {
+		c.files = map[string][sha256.Size]byte{}
+	}
+	if _, known := c.files[path]; !known {
+		c.files[path] = sum
+	}
+}
+
+// line tells of the files of a project. Those of the inventory's sources are left out:
+// what they say of each host is on record.
+func (c *content) line(key []byte, dir string, sources []string) *record.Files {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if key == nil || c.more || len(c.files) == 0 {
+		return nil
+	}
+	out := &record.Files{Files: map[string]string{}, Inputs: map[string]string{}}
+	for digest, hosts := range c.inputs {
+		out.Inputs[digest] = record.Ranges(hosts)
+	}
+	for path, sum := range c.files {
+		if !ofInventory(path, sources) {
+			out.Files[contentName(dir, path)] = keyed(key, sum[:])
+		}
+	}
+	return out
+}
+
+func ofInventory(path string, sources []string) bool {
+	return slices.ContainsFunc(sources, func(source string) bool {
+		rest, below := strings.CutPrefix(path, strings.TrimSuffix(source, "/")+"/")
+		return path == source || below && !strings.Contains("/"+rest, "/group_vars/") && !strings.Contains("/"+rest, "/host_vars/")
+	})
+}
+
+// contentName is a file's name wherever the project is, and wherever roles and collections
+// are installed.
+func contentName(dir, path string) string {
+	if rel, err := filepath.Rel(dir, path); err == nil && filepath.IsLocal(rel) {
+		return rel
+	}
+	for _, parent := range []string{"/ansible_collections/", "/roles/"} {
+		if i := strings.LastIndex(path, parent); i >= 0 {
+			return path[i+1:]
+		}
+	}
+	return path
+}
+
+// keyed is a digest that nobody can make without the key. Else short secrets could be
+// guessed.
+func keyed(key, text []byte) string {
+	mac := hmac.New(sha256.New, key)
+	mac.Write(text)
+	return hex.EncodeToString(mac.Sum(nil)[:8])
+}
+
+// hostVariables tells apart what an inventory says of its hosts: the hosts with the same
+// groups and variables have one digest. How hosts are reached does not count, nor does
+// dir where values contain it, as inventory_file does.
+func hostVariables(key []byte, inv *inventory.Inventory, dir string) map[string]string {
+	if key == nil {
+		return nil
+	}
+	groups := map[*inventory.Group]string{}
+	for _, g := range inv.Groups() {
+		groups[g] = keyed(key, []byte(g.Name+"="+variablesText(g.Vars, dir)))
+	}
+	members := map[string][]int{}
+	for i, h := range inv.Hosts() {
+		texts := []string{variablesText(h.Vars, dir)}
+		for _, g := range h.SortedGroups() {
+			texts = append(texts, groups[g])
+		}
+		d := keyed(key, []byte(strings.Join(texts, "\x00")))
+		members[d] = append(members[d], i)
+	}
+	out := map[string]string{}
+	for d, list := range members {
+		out[d] = record.Ranges(list)
+	}
+	return out
+}
+
+func variablesText(vars *value.Dict, dir string) string {
+	kept := value.NewDict(0)
+	for k, v := range vars.All() {
+		if name, _ := value.Text(k); !strings.HasPrefix(name, "ansible_") {
+			kept.Set(k, v)
+		}
+	}
+	if kept.Len() == 0 {
+		return ""
+	}
+	if dir == "" {
+		return events.Dump(kept, -1, true)
+	}
+	return strings.ReplaceAll(events.Dump(kept, -1, true), dir, "")
+}

@@ -1,0 +1,417 @@
+// Package recording records a command that runs tasks: it opens the record, keeps secrets out of
+// it, notes the hosts, files and commit of the run, and sends it to a server.
+package recording
+
+import (
+	"cmp"
+	"context"
+	"crypto/ed25519"
+	"crypto/hkdf"
+	"crypto/hmac"
+	"crypto/sha256"
+	"encoding/hex"
+	"errors"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"time"
+
+	"volant/controller/config"
+	"volant/controller/events"
+	"volant/controller/fleet"
+	"volant/controller/record"
+	"volant/controller/resumelog"
+	"volant/controller/run"
+	"volant/controller/union"
+	"volant/controller/usererr"
+	"volant/internal/py/value"
+	"volant/wire"
+	"volant/wire/session"
+)
+
+// Recording is the record of a command that runs tasks, from its command line to its
+// exit code. A command that fails before its first playbook has one, too. It is nil for
+// other commands.
+type Recording struct {
+	Begun   time.Time
+	RunID   wire.RunID
+	r       *record.Recorder
+	secrets *record.Secrets
+	keep    record.Keep
+	dir     record.Dir // "" before the configuration is known
+	off     bool
+	lent    *os.File // of a server, which has made it for this run; nil: the run makes its own
+	recap   *events.Stats
+	git     context.CancelFunc // ends the look at the project's repository
+	gitDone chan struct{}
+	sending *sending // nil: to nobody
+	content content
+	key     []byte   // of digests; nil before the inventory is known
+	sources []string // of the inventory
+}
+
+// sending is a record on its way to a server.
+type sending struct {
+	cancel context.CancelFunc
+	ended  chan struct{} // closed when the record is whole
+	done   chan error
+}
+
+// NewRecording begins the record of a command line, which may be a wrong one. Nothing is
+// recorded unless it runs tasks.
+func NewRecording(env run.Surroundings, command string, args []string, runs bool) *Recording {
+	c := &Recording{Begun: time.Now(), secrets: &record.Secrets{}}
+	if f, begun := lentRecord(); f != nil {
+		c.lent, c.Begun = f, begun
+	}
+	c.RunID = resumelog.RunID(c.Begun)
+	if c.off = !runs; c.off {
+		return c
+	}
+	c.start(env, command, args, resumelog.Name(c.Begun, c.RunID, ServerRequest(env)), false)
+	return c
+}
+
+// Resume begins to add to the record of a run that is resumed.
+func Resume(env run.Surroundings, command string, args []string, id string, begun time.Time) *Recording {
+	c := &Recording{Begun: begun, secrets: &record.Secrets{}}
+	c.start(env, command, args, id, true)
+	return c
+}
+
+func (c *Recording) start(env run.Surroundings, command string, args []string, id string, resumed bool) {
+	for _, kv := range os.Environ() { // passwords that the command was given
+		if name, text, _ := strings.Cut(kv, "="); record.SecretName(name) {
+			c.secrets.Add(text)
+		}
+	}
+	user, _ := env.Getenv("SUDO_USER")
+	// A server tells by these whom it works for.
+	if asked, _ := env.Getenv("VOLANT_REQUESTED_BY"); asked != "" {
+		user = asked
+	}
+	job, _ := env.Getenv("VOLANT_JOB")
+	host, _ := os.Hostname()
+	c.r = record.New(record.Run{
+		ID: id, Begun: c.Begun, Command: command, Args: record.Arguments(args), User: cmp.Or(user, run.UserName()), Machine: host, Dir: env.Dir, Release: env.Release, Resumed: resumed, Job: job, Request: ServerRequest(env),
+	}, c.secrets)
+}
+
+// ServerRequest is the number under which a server has started this process; 0 for none.
+func ServerRequest(env run.Surroundings) int64 {
+	text, _ := env.Getenv("VOLANT_REQUEST")
+	n, _ := strconv.ParseInt(text, 10, 64)
+	return n
+}
+
+// Hide keeps a text that was typed without echo out of the record.
+func (c *Recording) Hide(text string) {
+	if c != nil {
+		c.secrets.Add(text)
+	}
+}
+
+// HideArguments keeps the secrets in an ad hoc command's arguments out of its results.
+func (c *Recording) HideArguments(module, args string) {
+	if c != nil {
+		c.secrets.AddShort(record.MaskArguments(module, args).Secrets...)
+	}
+}
+
+// Watch has a project tell the recording of each password, decrypted text and file that it reads.
+// The record then contains none of those secrets.
+func (c *Recording) Watch(j *run.Project) {
+	if c != nil && !c.off {
+		j.Secret, j.SecretsIn, j.Read = c.secrets.AddValue, c.secrets.In, c.content.read
+	}
+}
+
+// Open makes the file where the configuration wants one.
+func (c *Recording) Open(j *run.Project) {
+	if c == nil || c.off || c.dir != "" {
+		return
+	}
+	if c.configure(j); c.off {
+		return
+	}
+	if key, err := j.Identity(); err == nil { // else the run says so
+		c.r.Controller = session.Fingerprint(key.Public().(ed25519.PublicKey))
+	}
+	if err := c.make(); err != nil {
+		c.off = true
+		j.Display.Note("This run is not recorded: %s", err)
+		return
+	}
+	c.source(j.Dir)
+}
+
+// make makes the record's file, unless a server has.
+func (c *Recording) make() error {
+	if c.lent != nil {
+		return c.r.OpenFile(c.lent, string(c.dir))
+	}
+	return c.r.Open(string(c.dir))
+}
+
+// Report sends the record to a server where the command line or the configuration
+// names one.
+func (c *Recording) Report(j *run.Project, given string) error {
+	to := cmp.Or(given, j.Config.String("VOLANT_REPORT"))
+	if c == nil || to == "" {
+		return nil
+	}
+	server := record.Server{TokenFile: j.Config.String("VOLANT_REPORT_TOKEN_FILE")}
+	if err := server.Parse(to); err != nil {
+		return usererr.New(usererr.Options, value.Pos{}, "--report: %s", err)
+	}
+	if c.off || c.sending != nil || c.lent != nil { // a server has it already
+		return nil
+	}
+	s, err := c.dir.SenderOf(c.r.ID(), server)
+	if err != nil {
+		j.Display.Note("The record of this run is not sent: %s", err)
+		return nil
+	}
+	ctx, cancel := context.WithCancel(context.Background())
+	c.sending = &sending{cancel: cancel, ended: make(chan struct{}), done: make(chan error, 1)}
+	go func() { c.sending.done <- s.Run(ctx, c.sending.ended) }() // ends with end, which bounds it
+	return nil
+}
+
+// sentWithin is how long the end of a run waits for the server.
+const sentWithin = time.Second
+
+// end tells that the record is whole, and what became of the sending.
+func (s *sending) end() error {
+	if s == nil {
+		return nil
+	}
+	close(s.ended)
+	defer s.cancel()
+	select {
+	case err := <-s.done:
+		return err
+	case <-time.After(sentWithin):
+		return errors.New("the server takes too long; a later run sends it")
+	}
+}
+
+func (c *Recording) configure(p *run.Project) {
+	const day = 24 * time.Hour
+	cfg := p.Config
+	state := p.StateDir()
+	c.off = !cfg.Bool("VOLANT_RECORD") && c.lent == nil || state == ""
+	c.dir = record.Dir(filepath.Join(state, "records"))
+	c.keep = record.Keep{
+		Results: day * time.Duration(cfg.Int("VOLANT_RECORD_DAYS")), Runs: day * time.Duration(cfg.Int("VOLANT_RECORD_RUNS_DAYS")),
+		Size: int64(cfg.Int("VOLANT_RECORD_MB")) << 20,
+	}
+}
+
+// source notes the commit of the project, where it is in a git repository.
+func (c *Recording) source(dir string) {
+	root := dir
+	for ; ; root = filepath.Dir(root) {
+		if _, err := os.Stat(filepath.Join(root, ".git")); err == nil {
+			break
+		}
+		if root == filepath.Dir(root) {
+			return
+		}
+	}
+	ctx, cancel := context.WithCancel(context.Background())
+	c.git, c.gitDone = cancel, make(chan struct{})
+	go func() { // ends with git, which end ends
+		defer close(c.gitDone)
+		cmd := exec.CommandContext(ctx, "git", "-c", "core.fsmonitor=false", "-C", dir, "status", "--porcelain=v2", "--branch", "--untracked-files=no", "--ignore-submodules")
+		cmd.Env = append(os.Environ(), "GIT_OPTIONAL_LOCKS=0")
+		out, err := cmd.Output()
+		if err != nil {
+			return
+		}
+		var s record.Source
+		for line := range strings.Lines(string(out)) {
+			line = strings.TrimSpace(line)
+			if oid, ok := strings.CutPrefix(line, "# branch.oid "); ok {
+				s.Commit = oid
+			} else if name, ok := strings.CutPrefix(line, "# branch.head "); ok {
+				s.Branch = name
+			} else if !strings.HasPrefix(line, "#") {
+				s.Dirty = true
+			}
+		}
+		c.r.Line(&s)
+	}()
+}
+
+// Hosts notes what is to be run where, once both are known, and which callback shows it.
+func (c *Recording) Hosts(j *run.Project, r *run.Request, callback string) {
+	if c == nil || c.off {
+		return
+	}
+	l := &record.Hosts{
+		Playbooks: r.Playbooks, Inventory: r.Inventory, Limit: r.Limit, Tags: run.TagList(j.Config.Strings("TAGS_RUN"), r.Tags),
+		SkipTags: run.TagList(j.Config.Strings("TAGS_SKIP"), r.SkipTags), Check: r.Check, Diff: r.Diff || j.Config.Bool("DIFF_ALWAYS"), Core: union.CoreVersion,
+		Shown: record.Shown{Callback: callback, Verbosity: j.Display.Verbosity, Columns: j.Display.Columns},
+	}
+	if len(l.Inventory) == 0 {
+		l.Inventory = j.Config.Strings("DEFAULT_HOST_LIST")
+	}
+	for _, source := range j.Inventory.Unread {
+		l.UnreadInventory = append(l.UnreadInventory, c.secrets.Hide(source))
+	}
+	if r.Task != nil {
+		l.Module, l.Pattern = r.Task.Module, r.Task.Pattern
+	}
+	c.r.KeepAll = l.Shown.Verbosity > 0 || j.Config.String("VOLANT_RECORD_RESULTS") == "all" ||
+		l.Shown.Callback != "default" && l.Shown.Callback != "yaml" && l.Shown.Callback != "debug"
+	c.r.Args = j.Config.Bool("DISPLAY_ARGS_TO_STDOUT")
+	c.r.Verbosity, c.r.Debugging = j.Display.Verbosity, j.Display.Debugging
+	c.key, c.sources = digestKey(j), j.Inventory.Sources
+	if c.key != nil && j.Extra != nil && j.Extra.Len() > 0 {
+		mac := hmac.New(sha256.New, c.key)
+		mac.Write([]byte(events.Dump(j.Extra, -1, true)))
+		l.Variables = hex.EncodeToString(mac.Sum(nil)[:16])
+	}
+	l.HostVariables = hostVariables(c.key, j.Inventory, "")
+	index := map[string]int{}
+	for i, h := range j.Inventory.Hosts() {
+		l.Hosts = append(l.Hosts, h.Name)
+		index[h.Name] = i
+	}
+	if r.Inputs != nil {
+		l.PortableVariables, c.content.hosts = hostVariables(c.key, j.Inventory, j.Dir), index
+	}
+	l.Groups = map[string]string{}
+	for _, g := range j.Inventory.Groups() {
+		var members []int
+		if g.Name == "all" {
+			continue
+		}
+		for _, h := range g.AllHosts() {
+			if i, ok := index[h.Name]; ok {
+				members = append(members, i)
+			}
+		}
+		if len(members) > 0 {
+			l.Groups[g.Name] = record.Ranges(members)
+		}
+	}
+	c.r.Line(l)
+}
+
+// digestKey is for digests that tell values apart without giving them away: only this
+// controller has it, or the servers that share a fleet. It is nil where there is none.
+func digestKey(j *run.Project) []byte {
+	if shared := fleet.ReadCluster(j.StateDir()).DigestKey; shared != nil {
+		return shared
+	}
+	key, err := j.Identity()
+	if err != nil {
+		return nil
+	}
+	k, err := hkdf.Key(sha256.New, key.Seed(), nil, "volant record variables", sha256.Size)
+	if err != nil {
+		return nil
+	}
+	return k
+}
+
+// Listen records the events of a bus.
+func (c *Recording) Listen(bus *events.Bus) {
+	if c != nil && !c.off {
+		bus.Add(c.r)
+		if c.content.hosts != nil {
+			bus.Add(&c.content)
+		}
+	}
+}
+
+// Ended notes how the hosts did.
+func (c *Recording) Ended(recap *events.Stats) {
+	if c != nil {
+		c.recap = recap
+	}
+}
+
+// gitWithin is how long the end of a run waits for git.
+const gitWithin = 200 * time.Millisecond
+
+// End closes the record of a command that ended with a code, and err. It returns a warning for
+// the user, or "".
+func (c *Recording) End(env run.Surroundings, code int, err error) string {
+	if c == nil || c.off {
+		return ""
+	}
+	if c.dir == "" { // it ended before its configuration was read
+		cfg := config.Salvage(config.Source{Getenv: env.Getenv, Dir: env.Dir, Home: env.Home})
+		c.configure(&run.Project{Surroundings: env, Config: cfg})
+		if c.off || c.make() != nil {
+			return ""
+		}
+	}
+	if c.git != nil {
+		select {
+		case <-c.gitDone:
+		case <-time.After(gitWithin):
+		}
+		c.git()
+		<-c.gitDone
+	}
+	if l := c.content.line(c.key, env.Dir, c.sources); l != nil {
+		c.r.Line(l)
+	}
+	state := record.State("")
+	if code == run.CodeInterrupted {
+		state = record.StateInterrupted
+		if errors.Is(err, context.Canceled) {
+			err = errors.New("User interrupted execution") //nolint:staticcheck // ansible-core's text
+		}
+	}
+	text := ""
+	if err := c.r.Close(code, c.recap, err, state); err != nil {
+		text = fmt.Sprintf("The record of this run is not complete: %s", err)
+	}
+	if err := c.sending.end(); err != nil && text == "" {
+		text = fmt.Sprintf("The record of this run was not sent: %s", err)
+	}
+	if text == "" {
+		c.dir.CleanDaily(c.keep, time.Now())
+	}
+	return text
+}
+
+// lentRecord is the open file of a record that a server has made for this run, and when the
+// run began there; nil for none. What is started from here has neither.
+func lentRecord() (f *os.File, begun time.Time) {
+	fd, err := strconv.ParseUint(os.Getenv(record.FileVariable), 10, 31)
+	if err != nil || fd < 3 {
+		return nil, begun
+	}
+	begun, err = time.Parse(time.RFC3339Nano, os.Getenv(record.BegunVariable))
+	_ = os.Unsetenv(record.FileVariable) // cannot fail with this name
+	_ = os.Unsetenv(record.BegunVariable)
+	if err != nil {
+		return nil, begun
+	}
+	return os.NewFile(uintptr(fd), "record"), begun
+}
+
+// SecretsOnly returns a recording that writes nothing. It collects the secrets that a project
+// reads, for the recordings that another begins.
+func SecretsOnly(j *run.Project) *Recording {
+	c := &Recording{secrets: &record.Secrets{}, off: true}
+	j.Secret, j.SecretsIn = c.secrets.AddValue, c.secrets.In
+	return c
+}
+
+// Another begins the record of one more task of this process, which has the same secrets.
+func (c *Recording) Another(env run.Surroundings, command string, args []string) *Recording {
+	n := &Recording{Begun: time.Now(), secrets: c.secrets}
+	n.RunID = resumelog.RunID(n.Begun)
+	n.start(env, command, args, resumelog.Name(n.Begun, n.RunID, 0), false)
+	return n
+}
