@@ -268,3 +268,50 @@ func TestModelAndQueueDoNoIO(t *testing.T) {
 		})
 	}, "controller/server/model", "controller/server/queue")
 }
+
+// mayFamily lists the families of commands that a family may import. Others import none.
+var mayFamily = map[string]string{
+	"agentcmd":    "servecmd",         // enrol writes to the server's database
+	"configcmd":   "doccmd",           // settings are described in the plugins' documentation
+	"playbookcmd": "runscmd setupcmd", // --resume and --on show runs; a run offers to install ansible-core
+	"servecmd":    "runscmd",          // both import records
+}
+
+func TestCommandFamiliesAreIndependent(t *testing.T) {
+	eachSource(t, func(path string, f *ast.File) {
+		family := filepath.Base(filepath.Dir(path))
+		for _, imp := range f.Imports {
+			other, ok := strings.CutPrefix(strings.Trim(imp.Path.Value, `"`), "volant/controller/cli/")
+			if ok && !slices.Contains(strings.Fields(mayFamily[family]), other) {
+				t.Errorf("%s imports %s, want only the families [%s]", path, other, mayFamily[family])
+			}
+		}
+	}, "controller")
+}
+
+func TestMainPackageIsSmall(t *testing.T) {
+	const limit = 500
+	lines := 0
+	eachSource(t, func(path string, _ *ast.File) {
+		text, err := os.ReadFile(path)
+		if err != nil {
+			t.Fatal(err)
+		}
+		lines += strings.Count(string(text), "\n")
+	}, "cmd/volant")
+	if lines >= limit {
+		t.Errorf("cmd/volant has %d lines without tests, want fewer than %d: commands belong in controller/cli", lines, limit)
+	}
+}
+
+func TestPackageNamesAreUnique(t *testing.T) {
+	_, files := parsed(t)
+	dirs := map[string]string{} // by package name
+	for path, f := range files {
+		name, dir := f.Name.Name, filepath.Dir(path)
+		if other, ok := dirs[name]; ok && other != dir && name != "main" {
+			t.Errorf("%s and %s are both package %s", other, dir, name)
+		}
+		dirs[name] = dir
+	}
+}

@@ -63,7 +63,7 @@ class CacheModule(BaseFileCacheModule):
 			t.Fatal(err)
 		}
 		p := &cli.Process{App: newApp(), Name: "volant playbook", Command: "playbook", Stdout: out, Stderr: out, Dir: dir, Home: dir, Getenv: os.LookupEnv}
-		code := p.Finish(t.Context(), playbookcmd.PlaybookCommand.Run(t.Context(), p, []string{"-i", "h1,", "-c", "local", tt.book}))
+		code := p.Finish(t.Context(), playbookcmd.Command.Run(t.Context(), p, []string{"-i", "h1,", "-c", "local", tt.book}))
 		text, err := os.ReadFile("out")
 		if err != nil || code != 0 || !strings.Contains(string(text), tt.want) {
 			t.Errorf("%+v: %d %v\n%s", tt, code, err, text)

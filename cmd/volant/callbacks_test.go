@@ -63,7 +63,7 @@ func TestCallbacksWithoutCore(t *testing.T) {
 			t.Fatal(err)
 		}
 		book := filepath.Join(dir, "site.yml")
-		failed := j.Callbacks().Add(t.Context(), events.NewBus(), j.Config.String("DEFAULT_STDOUT_CALLBACK"), &callbacks.CallbackRun{Playbook: []string{book}}, nil)
+		failed := j.Callbacks().Add(t.Context(), events.NewBus(), j.Config.String("DEFAULT_STDOUT_CALLBACK"), &callbacks.PlaybookRun{Playbook: []string{book}}, nil)
 		if failed != nil {
 			errs.WriteString(usererr.Verbose(failed))
 		}

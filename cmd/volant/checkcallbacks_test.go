@@ -50,7 +50,7 @@ func TestCheckCallbacks(t *testing.T) {
 				return os.LookupEnv(name)
 			},
 		}
-		code := p.Finish(t.Context(), checkcmd.CheckCommand.Run(t.Context(), p, []string{dir}))
+		code := p.Finish(t.Context(), checkcmd.Command.Run(t.Context(), p, []string{dir}))
 		if got := out.String(); code != 0 || !strings.Contains(got, tt.want) || tt.not != "" && strings.Contains(got, tt.not) {
 			t.Errorf("%+v: %d\n%s", tt, code, got)
 		}

@@ -43,7 +43,7 @@ func TestConfigBesideTheReference(t *testing.T) {
 				App: newApp(), Name: "ansible-config", Command: "config", Stdout: &out, Stderr: &errs, Dir: dir, Home: dir,
 				Getenv: func(n string) (string, bool) { v, ok := env[n]; return v, ok },
 			}
-			code := p.Finish(context.Background(), configcmd.ConfigCommand.Run(context.Background(), p, args))
+			code := p.Finish(context.Background(), configcmd.Command.Run(context.Background(), p, args))
 			if code != refCode || errs.String() != refErr {
 				t.Errorf("%d %q\nwant %d %q", code, errs.String(), refCode, refErr)
 			}

@@ -27,7 +27,7 @@ func runDoc(t *testing.T, env map[string]string, args ...string) (string, int) {
 		App: newApp(), Name: "volant doc", Command: "doc", Stdout: &bytes.Buffer{}, Stderr: &errs, Dir: dir, Home: dir,
 		Getenv: func(n string) (string, bool) { v, ok := env[n]; return v, ok },
 	}
-	code := p.Finish(context.Background(), doccmd.DocCommand.Run(context.Background(), p, args))
+	code := p.Finish(context.Background(), doccmd.Command.Run(context.Background(), p, args))
 	return errs.String(), code
 }
 
@@ -144,7 +144,7 @@ func TestDocBesideTheReference(t *testing.T) {
 				App: newApp(), Name: "ansible-doc", Command: "doc", Stdout: &out, Stderr: &errs, Dir: dir, Home: dir,
 				Getenv: func(n string) (string, bool) { v, ok := env[n]; return v, ok },
 			}
-			code := p.Finish(context.Background(), doccmd.DocCommand.Run(context.Background(), p, args))
+			code := p.Finish(context.Background(), doccmd.Command.Run(context.Background(), p, args))
 			if code != wantCode || errs.String() != wantErr {
 				t.Errorf("%d %q\nwant %d %q", code, errs.String(), wantCode, wantErr)
 			}

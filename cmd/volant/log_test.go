@@ -78,7 +78,7 @@ func TestErrorsAsConfigured(t *testing.T) {
 				return v, ok
 			},
 		}
-		p.Finish(t.Context(), playbookcmd.PlaybookCommand.Run(t.Context(), p, []string{"nosuch.yml"}))
+		p.Finish(t.Context(), playbookcmd.Command.Run(t.Context(), p, []string{"nosuch.yml"}))
 		if errs.String() != want {
 			t.Errorf("shown %q, want %q", errs.String(), want)
 		}

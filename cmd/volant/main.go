@@ -48,23 +48,23 @@ var version = ""
 
 // commands are the subcommands of volant.
 var commands = map[string]*cli.Command{
-	"playbook":   playbookcmd.PlaybookCommand,
+	"playbook":   playbookcmd.Command,
 	"adhoc":      playbookcmd.AdhocCommand,
 	"console":    playbookcmd.ConsoleCommand,
-	"pull":       pullcmd.PullCommand(facts.FullName),
-	"ask":        askcmd.AskCommand,
-	"check":      checkcmd.CheckCommand,
-	"runs":       runscmd.RunsCommand,
-	"agent":      agentcmd.AgentCommand,
-	"serve":      servecmd.ServeCommand,
-	"inventory":  inventorycmd.InventoryCommand,
-	"vault":      vaultcmd.VaultCommand,
-	"config":     configcmd.ConfigCommand,
-	"doc":        doccmd.DocCommand,
-	"setup":      setupcmd.SetupCommand,
+	"pull":       pullcmd.Command(facts.FullName),
+	"ask":        askcmd.Command,
+	"check":      checkcmd.Command,
+	"runs":       runscmd.Command,
+	"agent":      agentcmd.Command,
+	"serve":      servecmd.Command,
+	"inventory":  inventorycmd.Command,
+	"vault":      vaultcmd.Command,
+	"config":     configcmd.Command,
+	"doc":        doccmd.Command,
+	"setup":      setupcmd.Command,
 	"shims":      setupcmd.ShimsCommand,
 	"completion": helpcmd.CompletionCommand,
-	"bench":      benchcmd.BenchCommand,
+	"bench":      benchcmd.Command,
 	"manual":     helpcmd.ManualCommand,
 	"scan":       servecmd.ScanCommand,
 	"pool":       {Run: poolMain, Hidden: true},    // by runs only
@@ -157,7 +157,7 @@ func start(argv []string) int {
 		helpcmd.Usage(p.Stdout, p.App.Commands)
 		return p.Finish(ctx, nil)
 	case "help":
-		return p.Finish(ctx, helpcmd.HelpMain(ctx, p, args))
+		return p.Finish(ctx, helpcmd.Help(ctx, p, args))
 	}
 	do := commands[sub]
 	if do == nil {

@@ -27,7 +27,7 @@ func TestRuns(t *testing.T) {
 			App: newApp(), Name: "volant runs", Command: "runs", Stdout: &out, Stderr: &out, Dir: t.TempDir(), Home: state,
 			Getenv: func(name string) (string, bool) { return state, name == "VOLANT_STATE_DIR" },
 		}
-		if err := runscmd.RunsCommand.Run(t.Context(), p, args); err != nil {
+		if err := runscmd.Command.Run(t.Context(), p, args); err != nil {
 			t.Fatal(err, out.String())
 		}
 		return out.String()

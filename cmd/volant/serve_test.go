@@ -71,7 +71,7 @@ func TestServeSecret(t *testing.T) {
 		defer in.Close() //nolint:errcheck // only read
 		var out bytes.Buffer
 		p := &cli.Process{App: newApp(), Name: "volant serve", Command: "serve", Stdin: in, Stdout: &out, Stderr: &out, Dir: dir, Home: dir, Getenv: func(string) (string, bool) { return "", false }}
-		code := p.Finish(t.Context(), servecmd.ServeCommand.Run(t.Context(), p, append([]string{"secret", "--dir", dir}, args...)))
+		code := p.Finish(t.Context(), servecmd.Command.Run(t.Context(), p, append([]string{"secret", "--dir", dir}, args...)))
 		if code != want || !strings.Contains(out.String(), text) || strings.Contains(out.String(), "walnut") {
 			t.Errorf("%v: exit %d, want %d and %q:\n%s", args, code, want, text, &out)
 		}

@@ -75,7 +75,7 @@ func TestVarsPlugins(t *testing.T) {
 			App: newApp(), Name: "volant playbook", Command: "playbook", Stdout: out, Stderr: out, Dir: dir, Home: dir,
 			Getenv: func(name string) (string, bool) { return os.LookupEnv(name) },
 		}
-		code := p.Finish(t.Context(), playbookcmd.PlaybookCommand.Run(t.Context(), p, []string{"-i", "inv/hosts", "p.yml"}))
+		code := p.Finish(t.Context(), playbookcmd.Command.Run(t.Context(), p, []string{"-i", "inv/hosts", "p.yml"}))
 		text, _ := os.ReadFile("out")
 		if !strings.Contains(strings.ReplaceAll(string(text), `\"`, `"`), tt.want) {
 			t.Errorf("%q: exit code %d\n%s\nwant %s", tt.config, code, text, tt.want)

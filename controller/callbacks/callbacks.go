@@ -42,8 +42,8 @@ type Streams interface {
 	DirectError() io.Writer
 }
 
-// CallbackRun is what callbacks know of a playbook run. It is nil for an ad hoc command.
-type CallbackRun struct {
+// PlaybookRun is what callbacks know of a playbook run. It is nil for an ad hoc command.
+type PlaybookRun struct {
 	Playbook []string
 	Check    bool
 }
@@ -61,7 +61,7 @@ func ShortName(name string) string {
 
 // Add adds the callbacks to a bus: stdout is the one for standard output, opt
 // the options of a playbook run or nil. Callbacks in Python are started in helper.
-func (p *Loader) Add(ctx context.Context, bus *events.Bus, stdout string, opt *CallbackRun, helper *Python) error {
+func (p *Loader) Add(ctx context.Context, bus *events.Bus, stdout string, opt *PlaybookRun, helper *Python) error {
 	name := ShortName(stdout)
 	p.skipping(name)
 	python, others := p.InPython(stdout, opt)
@@ -90,7 +90,7 @@ func (p *Loader) Add(ctx context.Context, bus *events.Bus, stdout string, opt *C
 }
 
 // Screen makes the callback for standard output.
-func (p *Loader) Screen(stdout string, opt *CallbackRun) (events.Callback, error) {
+func (p *Loader) Screen(stdout string, opt *PlaybookRun) (events.Callback, error) {
 	name := ShortName(stdout)
 	switch name {
 	case "default":
@@ -210,7 +210,7 @@ func (p *Loader) Format(plugin string) events.Format {
 	return f
 }
 
-func (p *Loader) DefaultOptions(opt *CallbackRun) events.DefaultOptions {
+func (p *Loader) DefaultOptions(opt *PlaybookRun) events.DefaultOptions {
 	o := events.DefaultOptions{
 		Format:                p.Format("default"),
 		ShowSkipped:           p.callbackBool("default", "display_skipped_hosts"),

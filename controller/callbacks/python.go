@@ -24,7 +24,7 @@ type Python struct {
 
 // InPython sorts the callbacks that the configuration names into those in Python and the
 // names of those that are built in.
-func (p *Loader) InPython(stdout string, opt *CallbackRun) (python plugins.CallbackOptions, builtIn []string) {
+func (p *Loader) InPython(stdout string, opt *PlaybookRun) (python plugins.CallbackOptions, builtIn []string) {
 	name := ShortName(stdout)
 	known := slices.Contains(ForStdout, name) || slices.Contains(Notifiers, name)
 	known = known && name != "yaml" // the built-in one only resembles the collection's
@@ -122,7 +122,7 @@ var printsLines = lazyregexp.New(`\.(?:display|banner)\(|\bp?print\(|\bsys\.std(
 const maxCallback = 1 << 20
 
 // silentCallbacks are a project's own callbacks that run without being enabled.
-func (p *Loader) silentCallbacks(opt *CallbackRun, seen map[string]bool) []string {
+func (p *Loader) silentCallbacks(opt *PlaybookRun, seen map[string]bool) []string {
 	var out []string
 	for _, d := range p.callbackDirs(opt) {
 		files, _ := filepath.Glob(filepath.Join(d, "*.py"))
@@ -143,7 +143,7 @@ func (p *Loader) silentCallbacks(opt *CallbackRun, seen map[string]bool) []strin
 
 // callbackDirs are the directories of callbacks that are no collection's: the
 // configured ones and those beside playbooks and in roles.
-func (p *Loader) callbackDirs(opt *CallbackRun) []string {
+func (p *Loader) callbackDirs(opt *PlaybookRun) []string {
 	if h := p.Python(); h != nil {
 		return h.CallbackDirs()
 	}
@@ -158,13 +158,13 @@ func (p *Loader) callbackDirs(opt *CallbackRun) []string {
 
 // ownCallback reports whether the project has a callback of that name, which hides one
 // that is built in.
-func (p *Loader) ownCallback(name string, opt *CallbackRun) bool {
+func (p *Loader) ownCallback(name string, opt *PlaybookRun) bool {
 	return !strings.Contains(name, ".") && p.callbackFile(name, opt) != ""
 }
 
 // callbackFile is the Python file of a callback that is installed: of a collection, of a
 // configured directory, beside a playbook or in a role.
-func (p *Loader) callbackFile(name string, opt *CallbackRun) string {
+func (p *Loader) callbackFile(name string, opt *PlaybookRun) string {
 	parts := strings.SplitN(name, ".", 3)
 	if len(parts) == 3 {
 		for _, dir := range p.collectionDirs(parts[0], parts[1]) {

@@ -33,7 +33,7 @@ func (c *checker) callbacksLoad(ctx context.Context, loader *callbacks.Loader) e
 	c.Display = events.NewDisplay(&text, &text, nil)
 	defer func() { c.Display = shown }()
 	stdout := c.Config.String("DEFAULT_STDOUT_CALLBACK")
-	python, _ := loader.InPython(stdout, &callbacks.CallbackRun{Playbook: c.report.Playbooks})
+	python, _ := loader.InPython(stdout, &callbacks.PlaybookRun{Playbook: c.report.Playbooks})
 	if python.Stdout == "" {
 		if _, err := loader.Screen(stdout, nil); err != nil {
 			c.Display.Warning(err)

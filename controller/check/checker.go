@@ -58,8 +58,8 @@ type Input struct {
 	ExtraVars, ModulePath []string
 }
 
-// CheckProject checks the project of a loader, which must have loaded its vault secrets.
-func CheckProject(ctx context.Context, loader *callbacks.Loader, in Input) (*Report, error) {
+// Project checks the project of a loader, which must have loaded its vault secrets.
+func Project(ctx context.Context, loader *callbacks.Loader, in Input) (*Report, error) {
 	c := &checker{report: Report{Playbooks: []string{}, Problems: []Fault{}, Warnings: []Fault{}, Unjudged: []Fault{}, Unfollowed: []Fault{}, Modules: []Module{}}, Project: loader.Project, dir: in.Dir, seen: map[string]bool{}, tasks: map[string]*Module{}}
 	if err := c.prepare(ctx, in); err != nil {
 		return nil, err

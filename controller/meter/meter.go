@@ -34,8 +34,8 @@ type Meter struct {
 	stats   *events.Stats // nil where no playbook began
 }
 
-// NewMeter starts the clock for a command.
-func NewMeter(command string) *Meter { return &Meter{command: command, begin: time.Now()} }
+// New starts the clock for a command.
+func New(command string) *Meter { return &Meter{command: command, begin: time.Now()} }
 
 // Look reads the labels of the run from a command line, even from a wrong one.
 func (m *Meter) Look(grammar *argparse.Parser, args []string) {

@@ -6,8 +6,8 @@ import (
 	"volant/internal/manual"
 )
 
-// AgentCommand is volant agent.
-var AgentCommand = &cli.Command{
+// Command is volant agent.
+var Command = &cli.Command{
 	Run: agentMain,
 	Page: manual.Page{
 		Summary: "look after the agents of an inventory",

@@ -6,8 +6,8 @@ import (
 	"volant/internal/manual"
 )
 
-// AskCommand is volant ask.
-var AskCommand = &cli.Command{
+// Command is volant ask.
+var Command = &cli.Command{
 	Run: askMain,
 	Page: manual.Page{
 		Summary: "ask all hosts at once: versions, facts, units, files",

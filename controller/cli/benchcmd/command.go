@@ -6,8 +6,8 @@ import (
 	"volant/internal/manual"
 )
 
-// BenchCommand is volant bench.
-var BenchCommand = &cli.Command{
+// Command is volant bench.
+var Command = &cli.Command{
 	Run: benchMain,
 	Page: manual.Page{
 		Summary: "compare with ansible-core",

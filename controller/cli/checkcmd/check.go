@@ -47,7 +47,7 @@ func checkMain(ctx context.Context, p *cli.Process, args []string) error {
 	if err := j.LoadSecrets(ctx, opt.VaultOptions); err != nil {
 		return err
 	}
-	r, err := check.CheckProject(ctx, j.Callbacks(), check.Input{Dir: shown, Paths: paths, ExtraVars: opt.ExtraVars, ModulePath: opt.ModulePath})
+	r, err := check.Project(ctx, j.Callbacks(), check.Input{Dir: shown, Paths: paths, ExtraVars: opt.ExtraVars, ModulePath: opt.ModulePath})
 	if err != nil {
 		return err
 	}

@@ -6,8 +6,8 @@ import (
 	"volant/internal/manual"
 )
 
-// CheckCommand is volant check.
-var CheckCommand = &cli.Command{
+// Command is volant check.
+var Command = &cli.Command{
 	Run: checkMain,
 	Page: manual.Page{
 		Summary: "say whether a project will run here",

@@ -9,8 +9,8 @@ import (
 	"volant/internal/py/argparse"
 )
 
-// ConfigCommand is volant config.
-var ConfigCommand = &cli.Command{
+// Command is volant config.
+var Command = &cli.Command{
 	Run: configMain,
 	Page: manual.Page{
 		Summary: "show the configuration, as ansible-config does",

@@ -7,8 +7,8 @@ import (
 	"volant/internal/py/argparse"
 )
 
-// DocCommand is volant doc.
-var DocCommand = &cli.Command{
+// Command is volant doc.
+var Command = &cli.Command{
 	Run: docMain,
 	Page: manual.Page{
 		Summary: "show the documentation of modules and plugins, as ansible-doc does",

@@ -46,8 +46,8 @@ ansible-playbook, do as those (volant shims DIR).
 `)
 }
 
-// HelpMain is `volant help [COMMAND]`.
-func HelpMain(_ context.Context, p *cli.Process, args []string) error {
+// Help is `volant help [COMMAND]`.
+func Help(_ context.Context, p *cli.Process, args []string) error {
 	if len(args) == 0 {
 		Usage(p.Stdout, p.App.Commands)
 		return nil

@@ -7,8 +7,8 @@ import (
 	"volant/internal/py/argparse"
 )
 
-// InventoryCommand is volant inventory.
-var InventoryCommand = &cli.Command{
+// Command is volant inventory.
+var Command = &cli.Command{
 	Run: inventoryMain,
 	Page: manual.Page{
 		Summary: "show the inventory, as ansible-inventory does",

@@ -8,8 +8,8 @@ import (
 	"volant/internal/py/argparse"
 )
 
-// PlaybookCommand is volant playbook.
-var PlaybookCommand = &cli.Command{
+// Command is volant playbook.
+var Command = &cli.Command{
 	Run: playbookMain,
 	Page: manual.Page{
 		Summary: "run playbooks, as ansible-playbook does",

@@ -157,7 +157,7 @@ func (p *runner) playbooks(ctx context.Context, opt *playbookOptions, log *run.J
 	return p.finish(log, opt.Profile, func(more func(*events.Bus)) (*run.Summary, error) {
 		defer p.python.Close(ctx)
 		return prepared.Run(ctx, func(bus *events.Bus) error {
-			err := p.addCallbacks(ctx, bus, p.Config.String("DEFAULT_STDOUT_CALLBACK"), &callbacks.CallbackRun{Playbook: opt.Playbook, Check: opt.Check})
+			err := p.addCallbacks(ctx, bus, p.Config.String("DEFAULT_STDOUT_CALLBACK"), &callbacks.PlaybookRun{Playbook: opt.Playbook, Check: opt.Check})
 			more(bus)
 			return err
 		})

@@ -22,7 +22,7 @@ type tracker struct {
 
 // track starts to measure the command of a process.
 func track(p *cli.Process) *tracker {
-	t := &tracker{meter: meter.NewMeter(p.Command)}
+	t := &tracker{meter: meter.New(p.Command)}
 	p.Observer = t
 	return t
 }
@@ -31,7 +31,7 @@ func track(p *cli.Process) *tracker {
 func (t *tracker) parsed(p *cli.Process, args []string) {
 	t.meter.Look(p.Grammar, args)
 	if !p.Gave("--on") { // else the server keeps the record
-		t.recording = recording.NewRecording(p.Environment(), p.Command, args, t.meter.Runs())
+		t.recording = recording.New(p.Environment(), p.Command, args, t.meter.Runs())
 	}
 }
 
@@ -74,7 +74,7 @@ func (t *tracker) runner(p *cli.Process, verbose int) (*runner, error) {
 }
 
 // addCallbacks adds the configured callbacks to a bus. Prompts then wait for those in Python.
-func (p *runner) addCallbacks(ctx context.Context, bus *events.Bus, stdout string, opt *callbacks.CallbackRun) error {
+func (p *runner) addCallbacks(ctx context.Context, bus *events.Bus, stdout string, opt *callbacks.PlaybookRun) error {
 	err := p.Callbacks().Add(ctx, bus, stdout, opt, p.python)
 	if running := p.python.Running; running != nil && p.Prompt != nil {
 		p.Prompt.Before = running.Settle
@@ -85,7 +85,7 @@ func (p *runner) addCallbacks(ctx context.Context, bus *events.Bus, stdout strin
 // finish runs what was prepared, with the listeners that every run has, and makes an
 // exit code of how it ended.
 func (p *runner) finish(log *run.Journal, form profileForm, do func(more func(*events.Bus)) (*run.Summary, error)) error {
-	pr := profile.NewProfile(string(form))
+	pr := profile.New(string(form))
 	if pr != nil {
 		defer func() { pr.Report(p.Stderr) }()
 	}

@@ -9,8 +9,8 @@ import (
 	"volant/internal/py/argparse"
 )
 
-// PullCommand returns volant pull. fullName looks up this machine's full name without the network.
-func PullCommand(fullName func(node string) (string, bool)) *cli.Command {
+// Command returns volant pull. fullName looks up this machine's full name without the network.
+func Command(fullName func(node string) (string, bool)) *cli.Command {
 	return &cli.Command{
 		Run: func(ctx context.Context, p *cli.Process, args []string) error {
 			return pullMain(ctx, p, args, fullName)

@@ -6,8 +6,8 @@ import (
 	"volant/internal/manual"
 )
 
-// RunsCommand is volant runs.
-var RunsCommand = &cli.Command{
+// Command is volant runs.
+var Command = &cli.Command{
 	Run: runsMain,
 	Page: manual.Page{
 		Summary: "what was run, where, and what came of it",

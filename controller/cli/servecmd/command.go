@@ -6,8 +6,8 @@ import (
 	"volant/internal/manual"
 )
 
-// ServeCommand is volant serve.
-var ServeCommand = &cli.Command{
+// Command is volant serve.
+var Command = &cli.Command{
 	Run: serveMain,
 	Page: manual.Page{
 		Summary: "show runs and hosts in a browser",

@@ -6,8 +6,8 @@ import (
 	"volant/internal/manual"
 )
 
-// SetupCommand is volant setup.
-var SetupCommand = &cli.Command{
+// Command is volant setup.
+var Command = &cli.Command{
 	Run: setupMain,
 	Page: manual.Page{
 		Summary: "install ansible-core for Volant alone",

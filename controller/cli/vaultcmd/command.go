@@ -7,8 +7,8 @@ import (
 	"volant/internal/py/argparse"
 )
 
-// VaultCommand is volant vault.
-var VaultCommand = &cli.Command{
+// Command is volant vault.
+var Command = &cli.Command{
 	Run: vaultMain,
 	Page: manual.Page{
 		Summary: "encrypt and decrypt, as ansible-vault does",

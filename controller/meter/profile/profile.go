@@ -110,8 +110,8 @@ type ended struct {
 
 var _ events.Callback = (*Profile)(nil)
 
-// NewProfile makes the callback of --profile, nil without it.
-func NewProfile(form string) *Profile {
+// New makes the callback of --profile, nil without it.
+func New(form string) *Profile {
 	if form == "" {
 		return nil
 	}

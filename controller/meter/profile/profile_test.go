@@ -31,7 +31,7 @@ func TestProfile(t *testing.T) {
 		p.Report(&out)
 		return out.String()
 	}
-	text := feed(NewProfile("text"))
+	text := feed(New("text"))
 	for _, want := range []string{
 		"copy it", "native, 2 times", "python (handed back: validate), 2 times", "no answer, 2 times",
 		"6 sub-tasks, 8 round trips, 24 MB sent, 10 bytes received", "skipped",
@@ -52,7 +52,7 @@ func TestProfile(t *testing.T) {
 			Wall               float64
 		}
 	}
-	if err := json.Unmarshal([]byte(feed(NewProfile("json"))), &doc); err != nil {
+	if err := json.Unmarshal([]byte(feed(New("json"))), &doc); err != nil {
 		t.Fatal(err)
 	}
 	one := doc.Tasks[0]
@@ -60,7 +60,7 @@ func TestProfile(t *testing.T) {
 		one.Action != "copy" || one.Wall != 4 || doc.Hosts["h1"]["barrier"] != 1 || doc.Hosts["h2"]["wire"] != 1 {
 		t.Errorf("%+v", doc)
 	}
-	if NewProfile("") != nil {
+	if New("") != nil {
 		t.Error("a profile nobody asked for")
 	}
 }

@@ -60,9 +60,9 @@ type sending struct {
 	done   chan error
 }
 
-// NewRecording begins the record of a command line, which may be a wrong one. Nothing is
+// New begins the record of a command line, which may be a wrong one. Nothing is
 // recorded unless it runs tasks.
-func NewRecording(env run.Surroundings, command string, args []string, runs bool) *Recording {
+func New(env run.Surroundings, command string, args []string, runs bool) *Recording {
 	c := &Recording{Begun: time.Now(), secrets: &record.Secrets{}}
 	if f, begun := lentRecord(); f != nil {
 		c.lent, c.Begun = f, begun
