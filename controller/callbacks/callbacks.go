@@ -210,6 +210,7 @@ func (p *Loader) Format(plugin string) events.Format {
 	return f
 }
 
+// DefaultOptions returns the configured options of the default callback.
 func (p *Loader) DefaultOptions(opt *PlaybookRun) events.DefaultOptions {
 	o := events.DefaultOptions{
 		Format:                p.Format("default"),

@@ -53,7 +53,7 @@ func (p *Process) referenceHelp(w io.Writer, c *manual.Command) {
 	}
 	g.WriteUsage(w, p.columns())
 	summary, _, _ := strings.Cut(c.Summary, ", as ansible")
-	fmt.Fprintf(w, "\n%s.\n", Capitalize(summary))
+	fmt.Fprintf(w, "\n%s.\n", manual.UpperFirst(summary))
 	var arguments, options []manual.Item
 	for _, a := range g.Arguments {
 		text := ""
@@ -65,7 +65,7 @@ func (p *Process) referenceHelp(w io.Writer, c *manual.Command) {
 	for _, sub := range g.Commands {
 		i := slices.IndexFunc(c.Children, func(ch *manual.Command) bool { return ch.Name == c.Name+" "+sub.Prog })
 		if i >= 0 {
-			arguments = append(arguments, manual.Item{Term: sub.Prog, Text: Capitalize(c.Children[i].Summary) + "."})
+			arguments = append(arguments, manual.Item{Term: sub.Prog, Text: manual.UpperFirst(c.Children[i].Summary) + "."})
 		}
 	}
 	for _, o := range g.Options {
@@ -102,5 +102,3 @@ func (p *Process) help(opt kong.HelpOptions, ctx *kong.Context) error {
 	p.ShowHelp(ctx.Stdout, c)
 	return nil
 }
-
-func Capitalize(s string) string { return strings.ToUpper(s[:1]) + s[1:] }

@@ -130,8 +130,7 @@ func (o *bufferedStdout) failed() error {
 		return nil
 	}
 	err := o.err
-	var path *os.PathError
-	if errors.As(err, &path) {
+	if path, ok := errors.AsType[*os.PathError](err); ok {
 		err = path.Err
 	}
 	return fmt.Errorf("standard output cannot be written: %w", err)

@@ -30,7 +30,7 @@ type Process struct {
 	SharedCores    bool // see run.Surroundings
 	Color          bool // standard output is a terminal
 	width          int  // of the terminal, 0 when there is none
-	// describe, where set, is given the options of a command instead of their
+	// Describe, where set, is given the options of a command instead of their
 	// being read: for its manual.
 	Describe func(options any) error
 	helpAll  bool // --help-all: the long help is wanted
@@ -47,7 +47,7 @@ type Process struct {
 	Lease    *lease.Lease // of a run that one of several servers started
 	// TTY opens the terminal that the process belongs to; nil for none.
 	TTY       func() (*os.File, error)
-	passwords *Passwords // made by asking
+	passwords *Passwords // made by Passwords
 }
 
 // Finish shows the error that ended a command, tells the observer, and returns the exit code.
@@ -101,6 +101,7 @@ func (p *Process) ShowResult(ctx context.Context, err error) int {
 	return run.CodeError
 }
 
+// ShowError shows an error, also before the configuration is loaded.
 func (p *Process) ShowError(err error) {
 	d := p.display
 	if d == nil {

@@ -14,6 +14,7 @@ import (
 	"golang.org/x/term"
 )
 
+// IsTerminal reports whether f is a terminal.
 func IsTerminal(f *os.File) bool { return term.IsTerminal(int(f.Fd())) }
 
 // terminal reports whether f is a terminal, and its width.

@@ -111,6 +111,7 @@ func runNames(command, dir string, cfg *config.Config, line *argparse.Result) me
 	return r
 }
 
+// Controller returns the metrics of the run, or nil if nothing is measured.
 func (m *Meter) Controller() *metrics.Controller {
 	if m == nil {
 		return nil

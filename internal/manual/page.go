@@ -195,6 +195,7 @@ func describe(f *kong.Flag) string {
 	return strings.TrimSpace(text)
 }
 
+// UpperFirst returns s with its first letter in upper case.
 func UpperFirst(s string) string {
 	if s == "" {
 		return s

@@ -216,23 +216,23 @@ func fishCompletion(w io.Writer, list []*manual.Command) {
 func fishOptions(w io.Writer, where string, c *manual.Command, quote func(string) string) {
 	for _, g := range c.Groups {
 		for _, o := range g.Options {
-			line := "complete " + where
+			line := []string{"complete", where}
 			takes := false
-			for _, s := range strings.Split(strings.TrimSpace(o.Spelling), ", ") {
+			for s := range strings.SplitSeq(strings.TrimSpace(o.Spelling), ", ") {
 				s, _, value := strings.Cut(strings.Replace(s, "[no-]", "", 1), "=")
 				takes = takes || value
 				if long, ok := strings.CutPrefix(s, "--"); ok {
-					line += " -l " + long
+					line = append(line, "-l", long)
 				} else {
-					line += " -s " + s[1:]
+					line = append(line, "-s", s[1:])
 				}
 			}
 			if strings.Contains(o.Spelling, "--limit=") {
-				line += " -x -a '(__volant_hosts)'"
+				line = append(line, "-x -a '(__volant_hosts)'")
 			} else if takes {
-				line += " -r"
+				line = append(line, "-r")
 			}
-			fmt.Fprintf(w, "%s -d %s\n", line, quote(o.Text))
+			fmt.Fprintf(w, "%s -d %s\n", strings.Join(line, " "), quote(o.Text))
 		}
 	}
 }

@@ -77,7 +77,7 @@ func TopPage(commands map[string]*cli.Command) *manual.Command {
 	c := &manual.Command{Name: "volant", Usage: []string{"volant COMMAND [OPTION...] [ARGUMENT...]", "volant help [COMMAND]", "volant version"}, Page: programPage}
 	for _, n := range CommandNames(commands) {
 		sub := strings.TrimPrefix(n, "volant ")
-		c.Args = append(c.Args, manual.Item{Term: sub, Text: cli.Capitalize(commands[sub].Page.Summary) + "."})
+		c.Args = append(c.Args, manual.Item{Term: sub, Text: manual.UpperFirst(commands[sub].Page.Summary) + "."})
 		c.See = append(c.See, n)
 	}
 	return c

@@ -177,7 +177,7 @@ func (c *console) run(ctx context.Context, module, args string) {
 	opt.InventoryOptions.Into(&r)
 	r.FlushCache = false // it was, at the start
 	opt.RunOptions.Into(&r)
-	c.recording = c.tracker.recording.Another(c.Environment(), c.Process.Command, []string{opt.Pattern, "-m", module, "-a", args})
+	c.recording = c.tracker.recording.Another(c.Environment(), c.Command, []string{opt.Pattern, "-m", module, "-a", args})
 	c.recording.Open(c.Project)
 	err := c.recording.Report(c.Project, "")
 	if err == nil {

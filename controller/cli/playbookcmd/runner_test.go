@@ -9,7 +9,6 @@ import (
 	"volant/controller/cli"
 )
 
-
 func testApp() *cli.App {
 	return &cli.App{
 		Commands: map[string]*cli.Command{"playbook": Command, "adhoc": AdhocCommand},

@@ -12,6 +12,7 @@ import (
 	"volant/controller/usererr"
 )
 
+// LocalTime formats a time of a journal, in nanoseconds since the epoch.
 func LocalTime(ns int64) string { return time.Unix(0, ns).Format("2006-01-02 15:04:05") }
 
 // FindRun is the name of the run that is called so, of the only one whose name

@@ -167,6 +167,7 @@ func (r *runReport) what() string {
 	return text
 }
 
+// ListRuns lists the runs that have a journal.
 func ListRuns(p *cli.Session) error {
 	reports, err := runReports(p)
 	if err != nil {

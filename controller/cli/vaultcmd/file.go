@@ -94,7 +94,7 @@ func (r *vaultRun) withEditor(ctx context.Context, name string, text []byte) (ed
 	if err != nil {
 		return nil, fmt.Errorf("making a place to edit in: %w", err)
 	}
-	defer os.RemoveAll(dir)
+	defer os.RemoveAll(dir) //nolint:errcheck // the file in it is shredded first
 	n, err := rand.Int(rand.Reader, big.NewInt(1<<40))
 	if err != nil {
 		return nil, fmt.Errorf("naming the file to edit: %w", err)

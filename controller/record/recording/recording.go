@@ -401,7 +401,7 @@ func lentRecord() (f *os.File, begun time.Time) {
 }
 
 // SecretsOnly returns a recording that writes nothing. It collects the secrets that a project
-// reads, for the recordings that another begins.
+// reads, for the recordings that Another begins.
 func SecretsOnly(j *run.Project) *Recording {
 	c := &Recording{secrets: &record.Secrets{}, off: true}
 	j.Secret, j.SecretsIn = c.secrets.AddValue, c.secrets.In
