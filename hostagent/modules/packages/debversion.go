@@ -39,7 +39,7 @@ func debRevision(v string) (upstream, revision string) {
 // characters, and a tilde before everything, the end too.
 func compareDebPart(a, b string) int {
 	for a != "" || b != "" {
-		for a != "" && !debDigit(a[0]) || b != "" && !debDigit(b[0]) {
+		for a != "" && !isDigit(a[0]) || b != "" && !isDigit(b[0]) {
 			if c := cmp.Compare(debOrder(a), debOrder(b)); c != 0 {
 				return c
 			}
@@ -56,12 +56,10 @@ func compareDebPart(a, b string) int {
 	return 0
 }
 
-func debDigit(c byte) bool { return c >= '0' && c <= '9' }
-
 // debOrder is the rank of what a text goes on with; its end and a digit are 0.
 func debOrder(s string) int {
 	switch {
-	case s == "" || debDigit(s[0]):
+	case s == "" || isDigit(s[0]):
 		return 0
 	case s[0] == '~':
 		return -1
@@ -74,10 +72,12 @@ func debOrder(s string) int {
 // debNumber takes the digits that s begins with, without leading zeros.
 func debNumber(s *string) string {
 	end := 0
-	for end < len(*s) && debDigit((*s)[end]) {
+	for end < len(*s) && isDigit((*s)[end]) {
 		end++
 	}
 	n := strings.TrimLeft((*s)[:end], "0")
 	*s = (*s)[end:]
 	return n
 }
+
+func isDigit(b byte) bool { return b >= '0' && b <= '9' }

@@ -193,8 +193,6 @@ func onlyPackage(s string) bool {
 	return true
 }
 
-func isDigit(b byte) bool { return b >= '0' && b <= '9' }
-
 // rpmArchs are rpm's architectures, which may follow a name.
 var rpmArchs = map[string]bool{
 	"noarch": true, "src": true, "nosrc": true, "x86_64": true, "x86_64_v2": true, "i386": true, "i486": true,

@@ -41,10 +41,10 @@ func compareRPMPart(a, b string) int {
 		if a == "" || b == "" {
 			return cmp.Compare(len(a), len(b))
 		}
-		digits := debDigit(a[0])
+		digits := isDigit(a[0])
 		run := func(s string) int {
 			n := 0
-			for n < len(s) && Alphanumeric(s[n]) && debDigit(s[n]) == digits {
+			for n < len(s) && Alphanumeric(s[n]) && isDigit(s[n]) == digits {
 				n++
 			}
 			return n

@@ -20,7 +20,7 @@ func (r *runner) choose(ctx context.Context, henv *subtask.Env, t *wire.Task, ar
 	var run pythonRun
 	_, inGo := modules.Table[builtin(t.Module)]
 	sent := t.Python != nil && t.Python.File != ""
-	if inGo = inGo && t.Native && (!r.opt.NoNative || !sent); inGo {
+	if inGo = inGo && t.Native; inGo {
 		start := r.startup(ctx, henv, t, environ, found)
 		if err := ctx.Err(); err != nil {
 			return nil, err

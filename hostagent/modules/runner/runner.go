@@ -21,17 +21,12 @@ import (
 
 // Options configure a Runner.
 type Options struct {
-	// PythonDir is a private directory for the Python server's own file; empty:
-	// "python" in the cache of the first sub-task's Env.
-	PythonDir string
 	// Children bounds the Python modules run at once, Memory the address space
 	// of each in bytes; 0: the defaults of package python.
 	Children int
 	Memory   int64
 	// OneTask says that the process ends after one sub-task, so a Python server would not pay off.
 	OneTask bool
-	// NoNative sends everything that has a Python module there.
-	NoNative bool
 	// KeepStderr adds what a Python module wrote to standard error to its
 	// result, as ansible-core's async_wrapper does.
 	KeepStderr bool
@@ -78,10 +73,7 @@ func (r *runner) python(env *subtask.Env) *python.Pool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.pool == nil {
-		dir := r.opt.PythonDir
-		if dir == "" {
-			dir = filepath.Join(env.Cache, "python")
-		}
+		dir := filepath.Join(env.Cache, "python")
 		r.pool = python.NewPool(python.Options{Dir: dir, Cache: env.Cache, Children: r.opt.Children, Log: r.log})
 	}
 	return r.pool
@@ -100,7 +92,7 @@ func builtin(name string) string {
 // Run runs the module of a sub-task: the one in Go if there is one that covers the case,
 // else the one in Python.
 func (r *runner) Run(ctx context.Context, henv *subtask.Env, t *wire.Task) (*wire.Outcome, error) {
-	if t.Mode != wire.ModeRun && !r.readsAhead(t) {
+	if t.Mode != wire.ModeRun && !readsAhead(t) {
 		return wouldAct(), nil
 	}
 	if t.Async > 0 {
@@ -147,9 +139,8 @@ func (r *runner) AllowsNative(ctx context.Context, henv *subtask.Env, t *wire.Ta
 
 // readsAhead reports whether a sub-task can run in another mode than ModeRun: by a native
 // module that decides by reading.
-func (r *runner) readsAhead(t *wire.Task) bool {
-	sent := t.Python != nil && t.Python.File != ""
-	return t.Native && t.Async == 0 && modules.ReadsFirst[builtin(t.Module)] && (!r.opt.NoNative || !sent)
+func readsAhead(t *wire.Task) bool {
+	return t.Native && t.Async == 0 && modules.ReadsFirst[builtin(t.Module)]
 }
 
 func wouldAct() *wire.Outcome { return fault(wire.FaultWouldAct, native.ErrWouldAct.Error()) }
