@@ -132,7 +132,7 @@ func (t *crontab) read() error {
 		t.lines = py.SplitLines(t.before, false)
 		return nil
 	}
-	r, err := t.Call.Run(t.ctx, &native.Command{Argv: append(t.command(), "-l"), Reads: true})
+	r, err := t.Run(t.ctx, &native.Command{Argv: append(t.command(), "-l"), Reads: true})
 	if err != nil {
 		return native.CommandFailed(err, t.command())
 	}
@@ -302,7 +302,7 @@ func (t *crontab) write() error {
 	if err != nil {
 		return native.Raise(native.AsOSError(err, "", false).Error())
 	}
-	r, err := t.Call.Run(t.ctx, &native.Command{Argv: append(t.command(), f.Name())})
+	r, err := t.Run(t.ctx, &native.Command{Argv: append(t.command(), f.Name())})
 	if err != nil {
 		return native.CommandFailed(err, t.command())
 	}

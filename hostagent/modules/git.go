@@ -424,7 +424,7 @@ func (g *gitTask) branches() ([]string, error) {
 		return nil, native.Fail("Could not determine branch data - received "+string(r.Stdout), "stdout", string(r.Stdout), "stderr", string(r.Stderr))
 	}
 	var out []string
-	for _, l := range strings.Split(string(r.Stdout), "\n") {
+	for l := range strings.SplitSeq(string(r.Stdout), "\n") {
 		if l = py.Strip(l); l != "" {
 			out = append(out, l)
 		}

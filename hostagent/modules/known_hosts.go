@@ -189,7 +189,7 @@ func (k *knownHost) search() error {
 		return native.HandBack("an odd key")
 	}
 	at := 0
-	for _, l := range strings.Split(string(r.Stdout), "\n") {
+	for l := range strings.SplitSeq(string(r.Stdout), "\n") {
 		if l == "" {
 			continue
 		}

@@ -48,6 +48,7 @@ func unknown(format string, args ...any) error { return errUnknown{fmt.Errorf(fo
 
 const mostTerms = 10
 
+// Ask is the module volant.fleet.ask.
 func Ask(ctx context.Context, c *native.Call, a *askArgs) (native.Result, error) {
 	v, err := pyjson.DecodeString(a.Terms)
 	list, ok := v.(*value.List)

@@ -49,6 +49,7 @@ const (
 	maxLog = 4 << 20
 )
 
+// Who is the module volant.fleet.who.
 func Who(ctx context.Context, c *native.Call, a *whoArgs) (native.Result, error) {
 	ctx, cancel := context.WithTimeout(ctx, 3*time.Second)
 	defer cancel()

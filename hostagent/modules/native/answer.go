@@ -26,6 +26,7 @@ type UnitAnswer struct {
 	key  [sha256.Size]byte
 }
 
+// NewUnitAnswer returns the file in cache for a question. state is all that the answer depends on.
 func NewUnitAnswer(cache, question, state string) UnitAnswer {
 	if cache == "" {
 		return UnitAnswer{}
@@ -41,6 +42,7 @@ func (a UnitAnswer) aead() cipher.AEAD {
 	return aead
 }
 
+// Load returns the saved answer, if there is one and it is still valid.
 func (a UnitAnswer) Load() (string, bool) {
 	var sealed strings.Builder
 	if a.Path == "" || fileio.CopyFile(&sealed, a.Path, maxUnitAnswer) != nil {
@@ -50,6 +52,7 @@ func (a UnitAnswer) Load() (string, bool) {
 	return string(text), err == nil
 }
 
+// Save stores the answer. Errors are ignored.
 func (a UnitAnswer) Save(text string) {
 	if a.Path != "" && os.MkdirAll(filepath.Dir(a.Path), 0o700) == nil {
 		_ = atomicfile.Replace(a.Path, a.aead().Seal(nil, nil, []byte(text), nil), 0o600) // else systemd is asked again

@@ -32,19 +32,20 @@ type HandBackError struct{ Reason string }
 // Error returns the reason.
 func (h *HandBackError) Error() string { return "handed back to Python: " + h.Reason }
 
+// HandBack returns a *HandBackError with a formatted reason.
 func HandBack(format string, args ...any) error {
 	return &HandBackError{Reason: fmt.Sprintf(format, args...)}
 }
 
 // AfterChange makes a failure of a hand-back that comes too late.
 func AfterChange(err error) error {
-	var h *HandBackError
-	if errors.As(err, &h) {
+	if h, ok := errors.AsType[*HandBackError](err); ok {
 		return Fail(h.Reason)
 	}
 	return err
 }
 
+// IsHandBack reports whether err hands the task back to Python.
 func IsHandBack(err error) bool {
 	var h *HandBackError
 	return errors.As(err, &h)
@@ -110,6 +111,7 @@ func (e *Env) LocalNow() time.Time {
 	return now.In(e.Zone())
 }
 
+// Zone returns the time zone of the sub-task.
 func (e *Env) Zone() *time.Location { return hostenv.Zone(proc.Getenv(e.Environ, "TZ")) }
 
 // Warn adds a warning to the result.

@@ -24,7 +24,7 @@ func (c *Call) ReadEdited(path string) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	defer f.Close()
+	defer f.Close() //nolint:errcheck // only read
 	large := HandBack("the file has more than %d bytes", maxEdited)
 	if st, err := f.Stat(); err == nil && st.Size() > maxEdited {
 		return nil, large // without holding any of it
@@ -102,6 +102,7 @@ type Placement struct {
 	check   func(tmp string) error            // of what is written; may be nil
 }
 
+// Put writes the content to a temporary file, checks it, and moves it to its destination.
 func (c *Call) Put(r *Placement) error {
 	if err := c.Act(); err != nil {
 		return err

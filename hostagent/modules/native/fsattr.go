@@ -57,6 +57,7 @@ func part(diff *value.Dict, name string) *value.Dict {
 	return d
 }
 
+// Note records the old and new value of a key in diff, which may be nil.
 func Note(diff *value.Dict, key string, before, after any) {
 	if diff != nil {
 		part(diff, "before").Set(key, before)
@@ -83,10 +84,12 @@ func (c *Call) SetAttrs(ctx context.Context, a Attrs, changed bool, diff *value.
 	return changed, err
 }
 
+// SetOwner sets the owner of path. It returns true if it made a change or changed was true.
 func (c *Call) SetOwner(path string, owner *string, changed bool, diff *value.Dict) (bool, error) {
 	return c.setID(path, owner, idOwner, changed, diff)
 }
 
+// SetGroup is SetOwner for the group.
 func (c *Call) SetGroup(path string, group *string, changed bool, diff *value.Dict) (bool, error) {
 	return c.setID(path, group, idGroup, changed, diff)
 }
@@ -149,6 +152,7 @@ func (c *Call) setID(path string, want *string, f fileID, changed bool, diff *va
 	return true, nil
 }
 
+// SetMode is SetOwner for the mode.
 func (c *Call) SetMode(path string, mode any, changed bool, diff *value.Dict) (bool, error) {
 	if mode == nil {
 		return changed, nil

@@ -19,6 +19,7 @@ type Memo[T any] struct {
 	value T
 }
 
+// Get returns the answer for key, and calls find if it is not cached. An empty key is never cached.
 func (m *Memo[T]) Get(key string, find func() (T, error)) (T, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()

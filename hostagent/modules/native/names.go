@@ -34,6 +34,7 @@ type database struct {
 // maxAsked bounds the answers of getent that are kept.
 const maxAsked = 4096
 
+// The host's databases of users and groups.
 var (
 	Users  = &database{path: "/etc/passwd", getent: "passwd"}
 	Groups = &database{path: "/etc/group", getent: "group"}
@@ -214,7 +215,7 @@ func (d *database) Of(user string) map[string]bool {
 		if len(f) < 4 {
 			continue
 		}
-		for _, m := range strings.Split(f[3], ",") {
+		for m := range strings.SplitSeq(f[3], ",") {
 			if m == user {
 				in[name] = true
 			}

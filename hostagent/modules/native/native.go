@@ -43,6 +43,7 @@ type Raised struct{ msgs []string }
 
 func (r *Raised) Error() string { return strings.Join(r.msgs, ": ") }
 
+// Raise ends a module with an exception that the Python module does not catch.
 func Raise(msgs ...string) error { return &Raised{msgs} }
 
 // Printed is a module that prints its result itself, and no more is added.
@@ -85,6 +86,7 @@ func AsOSError(err error, path string, bytes bool) *OSError {
 	return &OSError{ErrnoOf(err), path, bytes}
 }
 
+// ErrnoOf returns the error number of err, or EIO if it has none.
 func ErrnoOf(err error) syscall.Errno {
 	var no syscall.Errno
 	switch {
@@ -104,14 +106,17 @@ var ErrTooLarge = &wire.Fault{Code: wire.FaultTooLarge, Text: "The output is lar
 // Rule adjusts a reflected spec.
 type Rule func(*argspec.Spec)
 
+// OneOf requires at least one of the options.
 func OneOf(names ...string) Rule {
 	return func(s *argspec.Spec) { s.RequiredOneOf = append(s.RequiredOneOf, names) }
 }
 
+// Exclusive allows at most one of the options.
 func Exclusive(names ...string) Rule {
 	return func(s *argspec.Spec) { s.MutuallyExclusive = append(s.MutuallyExclusive, names) }
 }
 
+// Option applies change to the named option.
 func Option(name string, change func(*argspec.Option)) Rule {
 	return func(s *argspec.Spec) {
 		for i := range s.Options {
@@ -358,26 +363,31 @@ func ModeText(mode uint32) string {
 	return "0" + s
 }
 
+// Exists is os.path.exists.
 func Exists(path string) bool {
 	var st syscall.Stat_t
 	return syscall.Stat(path, &st) == nil
 }
 
+// Lexists is os.path.lexists.
 func Lexists(path string) bool {
 	var st syscall.Stat_t
 	return syscall.Lstat(path, &st) == nil
 }
 
+// IsDir is os.path.isdir.
 func IsDir(path string) bool {
 	var st syscall.Stat_t
 	return syscall.Stat(path, &st) == nil && st.Mode&syscall.S_IFMT == syscall.S_IFDIR
 }
 
+// IsFile is os.path.isfile.
 func IsFile(path string) bool {
 	var st syscall.Stat_t
 	return syscall.Stat(path, &st) == nil && st.Mode&syscall.S_IFMT == syscall.S_IFREG
 }
 
+// IsLink is os.path.islink.
 func IsLink(path string) bool {
 	var st syscall.Stat_t
 	return syscall.Lstat(path, &st) == nil && st.Mode&syscall.S_IFMT == syscall.S_IFLNK
@@ -389,6 +399,7 @@ func SELinuxOn() bool {
 	return err == nil
 }
 
+// Opt returns the text of an option, or nil if it is not given.
 func Opt(s *string) any {
 	if s == nil {
 		return nil
@@ -401,6 +412,7 @@ func LinkError(err error, from, to string) string {
 	return AsOSError(err, from, true).Error() + " -> " + value.Repr([]byte(to))
 }
 
+// StringList converts s to a list, which is empty if s is nil.
 func StringList(s []string) *value.List {
 	if s == nil {
 		s = []string{}
@@ -446,6 +458,7 @@ func Realpath(path string) string {
 	return real
 }
 
+// Pause waits for a number of seconds, or until ctx ends.
 func Pause(ctx context.Context, seconds int64) error {
 	if seconds == 0 {
 		return ctx.Err()

@@ -4,6 +4,7 @@ import (
 	"context"
 	"os"
 	"os/exec"
+	"slices"
 	"strings"
 	"syscall"
 	"time"
@@ -57,7 +58,7 @@ func (e *Env) Run(ctx context.Context, c *Command) (*Ran, error) {
 			return nil, err
 		}
 	}
-	environ := append(e.Environ[:len(e.Environ):len(e.Environ)], c.Env...)
+	environ := append(slices.Clip(e.Environ), c.Env...)
 	if c.Bare {
 		environ = c.Env
 	}
@@ -119,7 +120,7 @@ func (e *Env) start(ctx context.Context, c *Command, cmd *exec.Cmd) (*Ran, error
 			return nil, AsOSError(err, c.Argv[0], true)
 		}
 		defer caps[i].Close()
-		defer ends[i].Close()
+		defer ends[i].Close() //nolint:errcheck // this process does not write to it
 	}
 	cmd.Stdout, cmd.Stderr = ends[0], ends[1]
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: !c.Apart, Setsid: c.Apart}
@@ -129,15 +130,15 @@ func (e *Env) start(ctx context.Context, c *Command, cmd *exec.Cmd) (*Ran, error
 		if err != nil {
 			return nil, AsOSError(err, c.Argv[0], true)
 		}
-		defer r.Close()
+		defer r.Close() //nolint:errcheck // this process does not write to it
 		cmd.Stdin, in = r, w
 	}
 	err := cmd.Start()
-	ends[0].Close()
-	ends[1].Close()
+	_ = ends[0].Close()
+	_ = ends[1].Close()
 	if err != nil {
 		if in != nil {
-			in.Close()
+			_ = in.Close()
 		}
 		return nil, AsOSError(err, c.Argv[0], true)
 	}
@@ -147,7 +148,7 @@ func (e *Env) start(ctx context.Context, c *Command, cmd *exec.Cmd) (*Ran, error
 	if in != nil {
 		go func() { // ends when the command has read it or closed its end
 			_, _ = in.Write(c.Stdin)
-			in.Close()
+			_ = in.Close()
 		}()
 	}
 	go caps[0].Read() // both end with their stream or with Finish

@@ -43,6 +43,7 @@ func (e *Env) TempFile(prefix string) (*os.File, error) {
 	return TempFileIn(e.TempDir(), prefix, "")
 }
 
+// TempFileIn creates a file with a random name in dir. The caller must call Env.Act first.
 func TempFileIn(dir, prefix, suffix string) (*os.File, error) {
 	for range 100 {
 		f, err := os.OpenFile(py.Join(dir, prefix+RandomName()+suffix), os.O_RDWR|os.O_CREATE|os.O_EXCL|syscall.O_NOFOLLOW, 0o600)

@@ -74,6 +74,7 @@ var (
 	plainRelease     = lazyregexp.New(`^[A-Za-z0-9][A-Za-z0-9_.,/=+:-]*$`)
 )
 
+// Apt is the module apt.
 func Apt(ctx context.Context, c *native.Call, a *aptArgs) (native.Result, error) {
 	m := &aptTask{Call: c, ctx: ctx, a: a}
 	if err := m.covered(); err != nil {

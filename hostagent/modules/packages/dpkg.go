@@ -18,6 +18,7 @@ type dpkgPackages map[string]map[string]dpkgPackage
 // not-installed, else odd) and version.
 type dpkgPackage struct{ State, Version string }
 
+// DpkgInstalled is the state of a fully installed package.
 const DpkgInstalled = "installed"
 
 // native reports whether the package is installed for the host's architecture.
@@ -28,6 +29,7 @@ var Dpkg dpkgCache
 
 type dpkgCache struct{ native.Memo[dpkgPackages] }
 
+// DpkgStatus is the path of dpkg's database.
 const DpkgStatus = "/var/lib/dpkg/status"
 
 // MaxStatus bounds the database that is read; beyond it Python decides.

@@ -169,16 +169,16 @@ func aptPackageFacts(ctx context.Context, c *native.Call) (*value.Dict, error) {
 	if err != nil {
 		return nil, err
 	}
-	seen := ""
+	var seen strings.Builder
 	indexes = slices.DeleteFunc(indexes, func(x aptIndex) bool { return !native.Exists(x.file) }) // not fetched yet
 	for _, x := range append([]aptIndex{{DpkgStatus, ""}}, indexes...) {
 		info, err := os.Stat(x.file)
 		if err != nil {
 			return nil, fmt.Errorf("looking at %s: %w", x.file, err)
 		}
-		seen += x.file + x.origin + native.Identity(info) + "\n"
+		seen.WriteString(x.file + x.origin + native.Identity(info) + "\n")
 	}
-	return aptPackages.Get(seen, func() (*value.Dict, error) { return aptFacts(ctx, indexes) })
+	return aptPackages.Get(seen.String(), func() (*value.Dict, error) { return aptFacts(ctx, indexes) })
 }
 
 // aptIndexes asks apt for the package lists of its sources, in their order.

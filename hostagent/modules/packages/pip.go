@@ -33,6 +33,7 @@ type pipArgs struct {
 	BreakSystem  bool     `arg:"break_system_packages,default=no"`
 }
 
+// PipRules adds the rules between the options of pip.
 func PipRules(s *argspec.Spec) {
 	s.RequiredOneOf = [][]string{{"name", "requirements"}}
 	s.MutuallyExclusive = [][]string{{"name", "requirements"}, {"executable", "virtualenv"}}
@@ -226,7 +227,8 @@ func (p *pipTask) act() (native.Result, error) {
 		return nil, err
 	}
 	out, text := string(r.Stdout), string(r.Stderr)
-	if r.RC != 0 && !(r.RC == 1 && a.State == "absent" && (strings.Contains(out, "not installed") || strings.Contains(text, "not installed"))) {
+	wasAbsent := r.RC == 1 && a.State == "absent" && (strings.Contains(out, "not installed") || strings.Contains(text, "not installed"))
+	if r.RC != 0 && !wasAbsent {
 		return nil, p.failed(cmd, out, text)
 	}
 	did := strings.Contains(out, "Successfully installed")

@@ -57,7 +57,7 @@ func packageMetadata(path string) (name, version string) {
 	if err != nil {
 		return "", ""
 	}
-	defer f.Close()
+	defer f.Close() //nolint:errcheck // only read
 	s := bufio.NewScanner(io.LimitReader(f, maxMetadata))
 	s.Buffer(make([]byte, 4<<10), maxMetadata)
 	for s.Scan() && len(s.Bytes()) > 0 && (name == "" || version == "") {

@@ -76,6 +76,7 @@ var apkWords = strings.NewReplacer("_alpha", "~alpha", "_beta", "~beta", "_pre",
 // CompareApk compares versions of Alpine packages.
 func CompareApk(a, b string) int { return CompareDeb(apkWords.Replace(a), apkWords.Replace(b)) }
 
+// Alphanumeric reports whether c is an ASCII letter or digit.
 func Alphanumeric(c byte) bool {
 	return c >= '0' && c <= '9' || c >= 'a' && c <= 'z' || c >= 'A' && c <= 'Z'
 }

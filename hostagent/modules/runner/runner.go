@@ -163,7 +163,7 @@ func taskOption(t *wire.Task, name string) any {
 	if t.Options.Dict == nil {
 		return nil
 	}
-	return t.Options.Dict.Lookup(name)
+	return t.Options.Lookup(name)
 }
 
 func (r *runner) env(henv *subtask.Env, t *wire.Task, environ []string) *native.Env {

@@ -3,6 +3,7 @@ package services
 import (
 	"context"
 	"os"
+	"slices"
 	"strings"
 
 	"volant/hostagent/hostenv"
@@ -90,10 +91,8 @@ func SystemdManaged(c *native.Call) bool {
 	if _, ok := c.BinPath("systemctl"); !ok {
 		return false
 	}
-	for _, d := range []string{"/run/systemd/system/", "/dev/.run/systemd/", "/dev/.systemd/"} {
-		if native.Exists(d) {
-			return true
-		}
+	if slices.ContainsFunc([]string{"/run/systemd/system/", "/dev/.run/systemd/", "/dev/.systemd/"}, native.Exists) {
+		return true
 	}
 	b, err := os.ReadFile("/proc/1/comm")
 	return err == nil && strings.TrimSpace(string(b)) == "systemd"

@@ -120,7 +120,7 @@ func (s *services) openRC(status, update string) error {
 		return err
 	}
 	levels := map[string]any{}
-	for _, line := range strings.Split(string(shown.Stdout), "\n") {
+	for line := range strings.SplitSeq(string(shown.Stdout), "\n") {
 		name, rest, ok := strings.Cut(line, "|")
 		if !ok {
 			continue
@@ -132,7 +132,7 @@ func (s *services) openRC(status, update string) error {
 		}
 		levels[py.Strip(name)] = of
 	}
-	for _, line := range strings.Split(string(states.Stdout), "\n") {
+	for line := range strings.SplitSeq(string(states.Stdout), "\n") {
 		words := py.Words(line)
 		if len(words) < 2 || words[0] == "*" {
 			continue

@@ -2,6 +2,7 @@ package services
 
 import (
 	"encoding/binary"
+	"maps"
 	"os"
 	"strings"
 	"testing"
@@ -34,12 +35,8 @@ func TestShownAgain(t *testing.T) {
 		{"a counter of another type", dbus.Properties{"MemoryCurrent": "s:\x00\x00\x00\x00"}, ""},
 	} {
 		now := dbus.Properties{}
-		for k, v := range kept.properties {
-			now[k] = v
-		}
-		for k, v := range c.set {
-			now[k] = v
-		}
+		maps.Copy(now, kept.properties)
+		maps.Copy(now, c.set)
 		got, ok := kept.again(now)
 		if got != c.want || ok != (c.want != "") {
 			t.Errorf("%s: %q, %v", c.name, got, ok)
