@@ -17,7 +17,7 @@ if [ -n "$corpus" ]; then
   python3 "$corpus/run_playbooks.py" --bin "$shims" || code=1
   for cases in "$corpus"/templating/*.jsonl; do
     [ -e "$cases" ] || continue
-    bin/volant-corpus templating --base "$corpus/templating/base.json" "$cases" || code=1
+    bin/volant-corpus templating --base "$corpus/templating/base_vars.json" "$cases" || code=1
   done
   exit $code
 fi
