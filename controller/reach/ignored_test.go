@@ -101,6 +101,9 @@ func engineCode(t *testing.T, dirs ...string) string {
 	var code strings.Builder
 	for _, dir := range dirs {
 		files, _ := filepath.Glob("../" + dir + "/*.go") // the pattern is valid
+		if len(files) == 0 {
+			t.Fatalf("expected Go files in controller/%s", dir)
+		}
 		for _, f := range files {
 			text, err := os.ReadFile(f)
 			if err != nil {
@@ -171,7 +174,7 @@ func TestNothingIsSilentlyIgnored(t *testing.T) {
 			t.Errorf("expected the variable %s to be read", name)
 		}
 	}
-	code = strings.ToLower(engineCode(t, "task", "strategy", "compile", "playbook", "vars"))
+	code = strings.ToLower(engineCode(t, "task", "strategy", "lang/compile", "lang/playbook", "lang/vars"))
 	for _, k := range list.Keywords {
 		name := strings.ReplaceAll(k, "_", "")
 		if !regexp.MustCompile(`(playbook\.|case |\(|, )(kw|key)?` + name + `(key|keyword)?[,:) \n]`).MatchString(code) {

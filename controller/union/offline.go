@@ -24,11 +24,11 @@ var pythons = []string{"3.11", "3.12", "3.13"}
 
 // Bundle is what an archive is made of.
 type Bundle struct {
-	Core         *Core // an ansible-core whose pip and ansible-galaxy fetch
-	Program      string      // volant's file
-	Requirements string      // file that names collections, "" for none
-	Name         string      // of the archive's only directory
-	Out          io.Writer   // what pip and ansible-galaxy say
+	Core         *Core     // an ansible-core whose pip and ansible-galaxy fetch
+	Program      string    // volant's file
+	Requirements string    // file that names collections, "" for none
+	Name         string    // of the archive's only directory
+	Out          io.Writer // what pip and ansible-galaxy say
 }
 
 // Write fetches everything and writes the archive. It returns the names of the collections'
