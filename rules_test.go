@@ -96,7 +96,10 @@ func TestImports(t *testing.T) {
 			if rest, same := strings.CutPrefix(imp, "volant/"+from+"/"); same && layered && !strings.Contains(" "+inside+" ", " "+rest+" ") {
 				t.Errorf("%s imports %s: of %s it may import only [%s]", fields[0], imp, from, inside)
 			}
-			if !strings.HasPrefix(imp, "volant/") || to == from || to == "internal" {
+			if fields[0] == "volant/controller/compat" && strings.HasPrefix(imp, "volant/") {
+				t.Errorf("%s imports %s, want none of our packages, since all of them may import it", fields[0], imp)
+			}
+			if !strings.HasPrefix(imp, "volant/") || to == from || to == "internal" || name == "controller/compat" {
 				continue
 			}
 			if !strings.Contains(" "+allowed+" ", " "+to+" ") {

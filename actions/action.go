@@ -9,6 +9,7 @@ import (
 	"errors"
 	"fmt"
 
+	"volant/controller/compat"
 	"volant/internal/py/value"
 	"volant/stage"
 )
@@ -147,6 +148,8 @@ type TemplateOptions struct {
 
 // Task is what an action is asked to do.
 type Task struct {
+	Behavior compat.Behavior // the ansible-core version that the action reproduces
+
 	Action string      // as written in the playbook
 	Args   *value.Dict // rendered; omitted arguments are gone; free-form text under _raw_params
 	// Fetched reports whether a controller path is where fetch filed a file of

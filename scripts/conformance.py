@@ -184,7 +184,7 @@ def run_target(job, target, root, integration, inventory, config, output, python
         JUNIT_REPLACE_OUT_OF_TREE_PATH='out-of-tree:', ANSIBLE_CALLBACKS_ENABLED='junit',
         ANSIBLE_TEST_CI='', ANSIBLE_TEST_COVERAGE='', ANSIBLE_TEST_ANSIBLE_VERSION=job['core'],
         ANSIBLE_TEST_PYTHON_VERSION=version, ANSIBLE_TEST_PYTHON_INTERPRETER=python,
-        OUTPUT_DIR=output, INVENTORY_PATH=inventory, VOLANT_ANSIBLE_CORE=job['reference'],
+        OUTPUT_DIR=output, INVENTORY_PATH=inventory, VOLANT_ANSIBLE_CORE=job['reference'], VOLANT_CORE_BEHAVIOR='auto',
     )
     if job['sandbox']:  # it has no network
         env.update(PIP_NO_INDEX='1', PIP_FIND_LINKS=job['wheels'])

@@ -15,6 +15,7 @@ var wordsOf = map[string]settingWords{
 	"VOLANT_KEEP_BECOME":       {"15m", ""},
 	"VOLANT_KEEP_CONNECTIONS":  {"15m", ""},
 	"VOLANT_REACH":             {"any", ""},
+	"VOLANT_CORE_BEHAVIOR":     {"auto", ""},
 	"VOLANT_ANSIBLE_CORE":      {"/opt/ansible", ""},
 	"VOLANT_CACHE_DIR":         {"/var/cache/volant", ""},
 	"VOLANT_ENROL_TTL":         {"7", ""},

@@ -13,7 +13,6 @@ import (
 	"volant/controller/config"
 	"volant/controller/events"
 	"volant/controller/run"
-	"volant/controller/union"
 	"volant/controller/usererr"
 	"volant/internal/procs"
 	"volant/internal/py/value"
@@ -35,8 +34,10 @@ func Configure(p *Process, verbose int) (*Session, error) {
 	}
 	j := newProject(p)
 	j.Config = cfg
+	j.SelectBehavior()
 	log := openLog(p, cfg.String("DEFAULT_LOG_PATH"), cfg.Strings("DEFAULT_LOG_FILTER"))
 	d := events.NewDisplay(p.Stdout, p.Stderr, log)
+	d.Behavior = cfg.Behavior
 	d.Verbosity = verbose + cfg.Int("DEFAULT_VERBOSITY")
 	d.LogVerbosity = cfg.Int("LOG_VERBOSITY")
 	d.Color = (p.Color || cfg.Bool("ANSIBLE_FORCE_COLOR")) && !cfg.Bool("ANSIBLE_NOCOLOR")
@@ -152,7 +153,7 @@ func (p *Session) banner() string {
 	self, _ := os.Executable()
 	name := strings.TrimPrefix(p.Name, "volant ")
 	return fmt.Sprintf("%s [core %s]\n  config file = %s\n  configured module search path = %s\n  ansible collection location = %s\n  executable location = %s\n  volant version = %s",
-		name, union.CoreVersion, file, value.Repr(value.Strings(p.Config.Strings("DEFAULT_MODULE_PATH")...)),
+		name, p.Config.Behavior.Release(), file, value.Repr(value.Strings(p.Config.Strings("DEFAULT_MODULE_PATH")...)),
 		strings.Join(p.Config.Strings("COLLECTIONS_PATHS"), ":"), self, p.Release)
 }
 

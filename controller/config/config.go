@@ -8,6 +8,7 @@ import (
 	"strings"
 	"sync"
 
+	"volant/controller/compat"
 	"volant/controller/usererr"
 	"volant/internal/py/value"
 )
@@ -79,6 +80,9 @@ type Source struct {
 type Config struct {
 	// File is the configuration file in use, "" when there is none.
 	File string
+	// Behavior is the version that core_behavior selects. For `auto`, Load leaves the default, and
+	// the caller sets it once it has found ansible-core.
+	Behavior compat.Behavior
 
 	src      Source
 	ini      *iniFile
@@ -129,6 +133,7 @@ func read(src Source, stop func(error) error) (*Config, error) {
 		}
 		c.values[s.Name] = v
 	}
+	c.Behavior = compat.Of(c.String("VOLANT_CORE_BEHAVIOR"))
 	c.values["CONFIG_FILE"] = Value{nil, ""}
 	if c.File != "" {
 		c.values["CONFIG_FILE"] = Value{c.File, ""}

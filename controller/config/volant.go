@@ -1,5 +1,7 @@
 package config
 
+import "volant/controller/compat"
+
 // settingsVolant are our own, in the section [volant] of ansible.cfg.
 var settingsVolant = []Setting{
 	{Name: "VOLANT_AGENT", Text: "How an agent lives on a host: installed to stay (`resident`), or for the run only (`transient`).", Type: Choices, Default: "resident", Choices: []string{"resident", "transient"}, Env: []string{"VOLANT_AGENT"}, Ini: []Entry{{"volant", "agent"}}, Vars: []string{"volant_agent"}},
@@ -14,6 +16,7 @@ var settingsVolant = []Setting{
 	{Name: "VOLANT_CACHE_DIR", Text: "Where what can be made again is kept; the default lies under the XDG cache home.", Type: Path, Env: []string{"VOLANT_CACHE_DIR"}, Ini: []Entry{{"volant", "cache_dir"}}},
 	{Name: "VOLANT_PRIVATE_KEY_FILE", Text: "The controller's private key; the default lies in the state directory.", Type: Path, Env: []string{"VOLANT_PRIVATE_KEY_FILE"}, Ini: []Entry{{"volant", "private_key_file"}}},
 	{Name: "VOLANT_ANSIBLE_CORE", Text: "The directory of the ansible-core whose Python modules are used; found if not set.", Type: Path, Env: []string{"VOLANT_ANSIBLE_CORE"}, Ini: []Entry{{"volant", "ansible_core"}}},
+	{Name: "VOLANT_CORE_BEHAVIOR", Text: "The ansible-core version that Volant behaves like. `auto`, which is recommended, follows the installed one.", Type: Choices, Default: "2.19", Choices: compat.Choices(), Env: []string{"VOLANT_CORE_BEHAVIOR"}, Ini: []Entry{{"volant", "core_behavior"}}},
 	{Name: "VOLANT_KEEP_RUNS", Text: "How many runs that ended are kept beside their records; 0 keeps nothing of any run that it could be resumed with. An interrupted run can be resumed for seven days.", Type: Int, Default: int64(10), Env: []string{"VOLANT_KEEP_RUNS"}, Ini: []Entry{{"volant", "keep_runs"}}},
 	{Name: "VOLANT_STRICT_CHECK", Text: "Whether check runs skip tasks with `check_mode: false` and report them as not evaluated. Modules that only read still run.", Type: Bool, Strict: true, Default: false, Env: []string{"VOLANT_STRICT_CHECK"}, Ini: []Entry{{"volant", "strict_check"}}},
 	{Name: "VOLANT_FAST_PATHS", Text: "Whether native modules, warm processes, caches and read-ahead are used. Turn it off to rule them out as the cause of a result.", Type: Bool, Strict: true, Default: true, Env: []string{"VOLANT_FAST_PATHS"}, Ini: []Entry{{"volant", "fast_paths"}}},

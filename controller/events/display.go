@@ -12,6 +12,7 @@ import (
 
 	"golang.org/x/text/width"
 
+	"volant/controller/compat"
 	"volant/controller/usererr"
 	"volant/internal/lazyregexp"
 )
@@ -20,6 +21,8 @@ import (
 // lines, banners, and warnings, deprecations and errors once each. It is safe
 // for use by several goroutines.
 type Display struct {
+	Behavior compat.Behavior // the ansible-core version whose output is reproduced
+
 	Verbosity int
 	Columns   int  // width of banners, at least 79
 	Color     bool // whether to colour at all

@@ -6,25 +6,41 @@ import (
 	"os/user"
 	"path/filepath"
 
+	"volant/controller/compat"
 	"volant/controller/union"
 )
 
 // SystemCore is where `volant setup` puts ansible-core when root runs it.
 const SystemCore = "/var/lib/volant/ansible-core"
 
-// Modules finds ansible-core and the modules of the project; nil without error
-// when there is no ansible-core. dirs are the playbooks', which may hold
-// collections.
-func (p *Project) Modules(modulePath []string, playbookDirs ...string) (*union.Union, error) {
+// Core finds ansible-core. The error is a *union.MissingError if there is none.
+func (p *Project) Core() (*union.Core, error) {
 	path, _ := p.Getenv("PATH")
 	env, set := p.Getenv("VOLANT_ANSIBLE_CORE")
 	configured := p.Config.String("VOLANT_ANSIBLE_CORE")
 	if set && env == "" { // which the configuration takes for the working directory
 		configured = ""
 	}
-	core, err := union.FindCore(union.Places{
+	return union.FindCore(union.Places{
 		Env: env, Config: configured, Own: p.environment(), PATH: p.withoutSelf(filepath.SplitList(path)), Venvs: p.coreDirs(),
 	})
+}
+
+// SelectBehavior applies `core_behavior = auto`. Without ansible-core, the default stays.
+func (p *Project) SelectBehavior() {
+	if p.Config.String("VOLANT_CORE_BEHAVIOR") != compat.Auto {
+		return
+	}
+	if core, err := p.Core(); err == nil { // Modules reports the error
+		p.Config.Behavior = compat.Of(core.Version)
+	}
+}
+
+// Modules finds ansible-core and the modules of the project; nil without error
+// when there is no ansible-core. dirs are the playbooks', which may hold
+// collections.
+func (p *Project) Modules(modulePath []string, playbookDirs ...string) (*union.Union, error) {
+	core, err := p.Core()
 	var missing *union.MissingError
 	switch {
 	case errors.As(err, &missing):

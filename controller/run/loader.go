@@ -13,7 +13,6 @@ import (
 	"volant/controller/lang/compile"
 	"volant/controller/lang/playbook"
 	"volant/controller/lang/vars"
-	"volant/controller/union"
 	"volant/internal/py/value"
 )
 
@@ -45,7 +44,8 @@ func (p *Project) Loader(ctx context.Context, store *vars.Store, names *compile.
 		cfg.PrivateRoleVars = &b
 	}
 	return &playbook.Loader{
-		Dir: p.Dir, Home: p.Home, Getenv: p.Getenv, Files: p.Files, Render: vars.NewRenderer(ctx, store, p.Engine), Plugins: names, Sink: p.tell(), Config: cfg,
+		Behavior: p.Config.Behavior,
+		Dir:      p.Dir, Home: p.Home, Getenv: p.Getenv, Files: p.Files, Render: vars.NewRenderer(ctx, store, p.Engine), Plugins: names, Sink: p.tell(), Config: cfg,
 		Hosts: func(patterns []string) error {
 			_, err := p.Inventory.Select(patterns...)
 			return err
@@ -82,7 +82,8 @@ func (p *Project) runVars(r *Request, tags, skip []string) *value.Dict {
 	if len(tags) == 0 {
 		tags = []string{"all"}
 	}
-	v := strings.Split(union.CoreVersion, ".")
+	release := p.Config.Behavior.Release()
+	v := strings.Split(release, ".")
 	number := func(i int) any {
 		n := int64(0)
 		_, _ = fmt.Sscan(v[i], &n)
@@ -91,7 +92,7 @@ func (p *Project) runVars(r *Request, tags, skip []string) *value.Dict {
 	d := value.DictOf(
 		"ansible_playbook_python", p.python(),
 		"ansible_config_file", p.Config.Get("CONFIG_FILE"),
-		"ansible_version", value.DictOf("string", union.CoreVersion, "full", union.CoreVersion, "major", number(0), "minor", number(1), "revision", number(2)),
+		"ansible_version", value.DictOf("string", release, "full", release, "major", number(0), "minor", number(1), "revision", number(2)),
 		"ansible_check_mode", r.Check,
 		"ansible_diff_mode", r.Diff || p.Config.Bool("DIFF_ALWAYS"),
 		"ansible_forks", int64(cmp.Or(r.Forks, p.Config.Int("DEFAULT_FORKS"))),

@@ -111,7 +111,8 @@ func (p *Project) Secrets(ctx context.Context, wanted vault.Wanted, ask vault.Te
 		p.Files.Duplicates = yaml.DuplicatesIgnore
 	}
 	p.Engine = template.New(template.Options{
-		Vault: p.Vault, Dir: p.Dir, Stderr: p.Stderr, Sink: p.tell(), Getenv: p.Getenv,
+		Behavior: p.Config.Behavior,
+		Vault:    p.Vault, Dir: p.Dir, Stderr: p.Stderr, Sink: p.tell(), Getenv: p.Getenv,
 		AllowBrokenConditionals: p.Config.Bool("ALLOW_BROKEN_CONDITIONALS"),
 		NoEmbeddedTemplates:     !p.Config.Bool("ALLOW_EMBEDDED_TEMPLATES"),
 		ManagedString:           p.Config.String("DEFAULT_MANAGED_STR"),

@@ -173,11 +173,14 @@ func (r *Prepared) drive(ctx context.Context, bus *events.Bus, dir string, load 
 			Config: p.Config, Store: r.store, Engine: p.Engine, Loader: r.Loader, Names: r.Names, Actions: p.foreignAction, Elsewhere: p.elsewhere(), Files: p.Files,
 			Bus: bus, Transport: tr, Lease: p.Lease, Modules: modulesOf(r.modules), Login: *r.login, Becomes: Becomes, Log: p.debugLog(),
 			Check: q.Check, Diff: q.Diff || p.Config.Bool("DIFF_ALWAYS"), Verbosity: p.Display.Verbosity, Keys: p.Ask.Keys, Home: p.Home, Secret: p.Secret, SecretsIn: p.SecretsIn, Read: p.Read, Explain: q.Explain,
-			Inputs: q.Inputs,
+			Inputs: q.Inputs, Behavior: p.Config.Behavior,
 		},
 		Resume:  resume.Options{Journal: j.w, Past: j.past, Unpack: resumelog.Unpacker{Decrypt: p.Vault.DecryptString}, BootID: stage.BootID()},
 		Compile: r.Compile, FewHosts: p.FewHosts, WaitForRoom: tr.fleet.WaitForRoom, ExpectHosts: tr.fleet.Expect,
 		Forks: p.forks(q), StartAt: q.StartAt, Step: q.Step, Prompt: p.Ask.Line, Line: p.Ask.Input,
+	}
+	if r.modules != nil {
+		opt.CoreVersion = r.modules.Core().Version
 	}
 	if p.plugins != nil {
 		opt.BecomePlugins, opt.Disconnect, opt.PluginTask = p.plugins, p.plugins.Disconnect, p.plugins.Task

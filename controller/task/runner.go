@@ -7,6 +7,7 @@ import (
 
 	"volant/actions"
 	"volant/controller/ahead"
+	"volant/controller/compat"
 	"volant/controller/config"
 	"volant/controller/events"
 	"volant/controller/fleet"
@@ -24,6 +25,11 @@ import (
 
 // Shared are what tasks need of a run.
 type Shared struct {
+	// Behavior is the ansible-core version that the engine reproduces.
+	Behavior compat.Behavior
+	// CoreVersion is the installed ansible-core, which modules come from; empty if there is none.
+	CoreVersion string
+
 	Config    *config.Config
 	Store     *vars.Store
 	Engine    *template.Engine

@@ -1,6 +1,7 @@
 package playbook
 
 import (
+	"volant/controller/compat"
 	"volant/controller/usererr"
 	"volant/internal/py/value"
 )
@@ -67,6 +68,8 @@ type Loader struct {
 	Plugins Plugins
 	Sink    usererr.Sink // warnings; nil drops them
 	Config  Config
+	// Behavior is the ansible-core version whose rules apply.
+	Behavior compat.Behavior
 	// Hosts is told of the host patterns of each play that Finish is called
 	// for, unless they are templates: there ansible-core matches them first,
 	// and warns. May be nil.

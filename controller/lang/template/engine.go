@@ -15,6 +15,7 @@ import (
 	"sync"
 	"time"
 
+	"volant/controller/compat"
 	"volant/controller/lang/jinja"
 	"volant/controller/lang/vault"
 	"volant/controller/usererr"
@@ -59,6 +60,8 @@ type Settings interface {
 // Options are what an Engine is made with. The zero Options work: no secrets,
 // no settings, messages dropped.
 type Options struct {
+	// Behavior is the ansible-core version whose filters, tests and lookups are reproduced.
+	Behavior compat.Behavior
 	// Vault decrypts files; nil refuses encrypted ones.
 	Vault *vault.Vault
 	// Sink takes warnings and deprecations; nil drops them.

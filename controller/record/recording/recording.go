@@ -25,7 +25,6 @@ import (
 	"volant/controller/record"
 	"volant/controller/resumelog"
 	"volant/controller/run"
-	"volant/controller/union"
 	"volant/controller/usererr"
 	"volant/internal/py/value"
 	"volant/wire"
@@ -254,7 +253,7 @@ func (c *Recording) Hosts(j *run.Project, r *run.Request, callback string) {
 	}
 	l := &record.Hosts{
 		Playbooks: r.Playbooks, Inventory: r.Inventory, Limit: r.Limit, Tags: run.TagList(j.Config.Strings("TAGS_RUN"), r.Tags),
-		SkipTags: run.TagList(j.Config.Strings("TAGS_SKIP"), r.SkipTags), Check: r.Check, Diff: r.Diff || j.Config.Bool("DIFF_ALWAYS"), Core: union.CoreVersion,
+		SkipTags: run.TagList(j.Config.Strings("TAGS_SKIP"), r.SkipTags), Check: r.Check, Diff: r.Diff || j.Config.Bool("DIFF_ALWAYS"), Core: j.Config.Behavior.Release(),
 		Shown: record.Shown{Callback: callback, Verbosity: j.Display.Verbosity, Columns: j.Display.Columns},
 	}
 	if len(l.Inventory) == 0 {

@@ -11,6 +11,7 @@ import (
 	"path/filepath"
 	"time"
 
+	"volant/controller/compat"
 	"volant/hostagent/hostenv"
 	"volant/hostagent/proc"
 	"volant/hostagent/subtask"
@@ -95,6 +96,9 @@ type Env struct {
 
 	Abandoned func() bool // subtask.Env.Abandoned
 }
+
+// Has reports whether the Python modules that this sub-task would use have the switch.
+func (e *Env) Has(s compat.Switch) bool { return compat.Of(e.Version).Has(s) }
 
 // Getenv returns the value of a variable of the sub-task's environment.
 func (e *Env) Getenv(key string) string {

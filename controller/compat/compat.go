@@ -1,0 +1,81 @@
+// Package compat selects the behavior of an ansible-core version. Each difference between versions
+// is a named [Switch], and no other package compares versions.
+//
+// It imports nothing of Volant, so that actions and the agent's native modules can use it too.
+package compat
+
+import (
+	"fmt"
+	"strconv"
+	"strings"
+)
+
+// releases has the newest known patch release of each supported series, oldest first.
+var releases = [...]string{"2.19.15", "2.20.10", "2.21.6", "2.22.0"}
+
+// oldest is the minor version of releases[0].
+const oldest = 19
+
+// Auto is the value of core_behavior that follows the installed ansible-core.
+const Auto = "auto"
+
+// Behavior is the ansible-core version that Volant behaves like. The zero value is the default, 2.19.
+type Behavior struct {
+	index   int    // into releases
+	release string // the installed release, if it belongs to that series
+}
+
+// All returns the supported behaviors, oldest first.
+func All() []Behavior {
+	all := make([]Behavior, len(releases))
+	for i := range all {
+		all[i].index = i
+	}
+	return all
+}
+
+// Choices returns the values of core_behavior.
+func Choices() []string {
+	choices := []string{Auto}
+	for _, b := range All() {
+		choices = append(choices, b.String())
+	}
+	return choices
+}
+
+// Of returns the behavior that is closest to a version such as "2.21" or "2.22.0rc1".
+// Text that is not a version gives the default.
+func Of(version string) Behavior {
+	n := minor(version)
+	b := Behavior{index: min(max(n-oldest, 0), len(releases)-1)}
+	if n == b.index+oldest && strings.Count(version, ".") > 1 {
+		b.release = version
+	}
+	return b
+}
+
+// Newer reports whether version belongs to a later series than b.
+func (b Behavior) Newer(version string) bool { return minor(version) > b.index+oldest }
+
+// Has reports whether the switch is on.
+func (b Behavior) Has(s Switch) bool { return b.index+oldest >= int(s) }
+
+// String returns the series, such as "2.19".
+func (b Behavior) String() string { return fmt.Sprintf("2.%d", b.index+oldest) }
+
+// Release returns the full version that playbooks see in ansible_version.
+func (b Behavior) Release() string {
+	if b.release != "" {
+		return b.release
+	}
+	return releases[b.index]
+}
+
+// minor returns N for a version 2.N, 0 for text that is not a version, and more than any 2.N for later ones.
+func minor(version string) int {
+	first, rest, _ := strings.Cut(version, ".")
+	second, _, _ := strings.Cut(rest, ".")
+	major, _ := strconv.Atoi(first)
+	n, _ := strconv.Atoi(second)
+	return max((major-2)*1000+n, 0)
+}
