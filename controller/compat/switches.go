@@ -14,7 +14,22 @@ const ()
 const ()
 
 // Output, settings and command lines.
-const ()
+const (
+	// NoParamikoSettings: the settings PARAMIKO_HOST_KEY_AUTO_ADD and PARAMIKO_LOOK_FOR_KEYS do not exist.
+	NoParamikoSettings Switch = 20
+	// DiscoversPython314: the default of INTERPRETER_PYTHON_FALLBACK starts with python3.14 and has no python3.8.
+	DiscoversPython314 Switch = 20
+	// ListsInvocationSettings: `volant config dump` lists INJECT_INVOCATION and WORKER_SESSION_ISOLATION even if they are not set.
+	ListsInvocationSettings Switch = 21
+	// ListsSecretsInputFiles: `volant config dump` lists _SECRETS_INPUT_FILES and _ANSIBALLZ_PWSH_COMPRESSION even if they are not set.
+	ListsSecretsInputFiles Switch = 22
+	// NoConnectionPathSetting: the settings ANSIBLE_CONNECTION_PATH and DEFAULT_LIBVIRT_LXC_NOSECLABEL do not exist.
+	NoConnectionPathSetting Switch = 22
+	// DiscoversPython315: the default of INTERPRETER_PYTHON_FALLBACK starts with python3.15.
+	DiscoversPython315 Switch = 22
+	// AgnosticPromptDeprecated: setting AGNOSTIC_BECOME_PROMPT gives a deprecation warning.
+	AgnosticPromptDeprecated Switch = 22
+)
 
 // Secrets.
 const ()

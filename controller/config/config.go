@@ -81,7 +81,7 @@ type Config struct {
 	// File is the configuration file in use, "" when there is none.
 	File string
 	// Behavior is the version that core_behavior selects. For `auto`, Load leaves the default, and
-	// the caller sets it once it has found ansible-core.
+	// the caller calls SetBehavior once it has found ansible-core.
 	Behavior compat.Behavior
 
 	src      Source
@@ -133,7 +133,7 @@ func read(src Source, stop func(error) error) (*Config, error) {
 		}
 		c.values[s.Name] = v
 	}
-	c.Behavior = compat.Of(c.String("VOLANT_CORE_BEHAVIOR"))
+	c.SetBehavior(compat.Of(c.String("VOLANT_CORE_BEHAVIOR")))
 	c.values["CONFIG_FILE"] = Value{nil, ""}
 	if c.File != "" {
 		c.values["CONFIG_FILE"] = Value{c.File, ""}
@@ -227,11 +227,12 @@ func isDefault(s *Setting, v any) bool {
 func (c *Config) Deprecations() []usererr.Deprecation {
 	var out []usererr.Deprecation
 	for _, s := range Settings() {
-		if s.Deprecated == nil || c.values[s.Name].IsDefault() {
+		gone := c.removal(&s)
+		if gone == nil || c.values[s.Name].IsDefault() {
 			continue
 		}
-		out = append(out, usererr.Deprecation{Version: s.Deprecated.Version, Error: usererr.Error{Msg: fmt.Sprintf(
-			"%s option. Reason: %s\nAlternatives: %s", s.Name, s.Deprecated.Why, s.Deprecated.Alternatives)}})
+		out = append(out, usererr.Deprecation{Version: gone.Version, Error: usererr.Error{Msg: fmt.Sprintf(
+			"%s option. Reason: %s\nAlternatives: %s", s.Name, gone.Why, gone.Alternatives)}})
 	}
 	return out
 }
@@ -286,7 +287,7 @@ func (c *Config) nearer(s Setting, label string, vars, keywords func(string) (an
 // names that no setting has.
 func (c *Config) InTask(name string, vars func(string) (any, bool)) (v Value, ok bool, err error) {
 	s, ok := index()[name]
-	if !ok {
+	if !ok || c.Removed(name) {
 		return Value{}, false, nil
 	}
 	if v, set, err := c.nearer(s, "", vars, nil); set {

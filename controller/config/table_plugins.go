@@ -29,18 +29,22 @@ var plugins = map[string]map[string][]Setting{
 			{Name: "_uri", Type: Path, Env: []string{"ANSIBLE_CACHE_PLUGIN_CONNECTION"}, Ini: []Entry{{"defaults", "fact_caching_connection"}}},
 			{Name: "_prefix", Env: []string{"ANSIBLE_CACHE_PLUGIN_PREFIX"}, Ini: []Entry{{"defaults", "fact_caching_prefix"}}},
 			{Name: "_timeout", Type: Int, Default: int64(86400), Env: []string{"ANSIBLE_CACHE_PLUGIN_TIMEOUT"}, Ini: []Entry{{"defaults", "fact_caching_timeout"}}},
+			{Name: "persist_metadata", Type: Bool, Default: true, Env: []string{"ANSIBLE_CACHE_JSONFILE_PERSIST_METADATA"}, Ini: []Entry{{"jsonfile_cache", "persist_metadata"}}},
 		},
 	},
 	"callback": {
 		"default": {
-			{Name: "display_skipped_hosts", Type: Bool, Default: true, Env: []string{"ANSIBLE_DISPLAY_SKIPPED_HOSTS"}, Ini: []Entry{{"defaults", "display_skipped_hosts"}}},
+			{Name: "display_skipped_hosts", Type: Bool, Default: true, Env: []string{"ANSIBLE_DISPLAY_SKIPPED_HOSTS"}, Ini: []Entry{{"defaults", "display_skipped_hosts"}}, Vars: []string{"ansible_display_skipped_hosts"}},
 			{Name: "display_ok_hosts", Type: Bool, Default: true, Env: []string{"ANSIBLE_DISPLAY_OK_HOSTS"}, Ini: []Entry{{"defaults", "display_ok_hosts"}}},
+			{Name: "display_included_hosts", Type: Bool, Default: true, Env: []string{"ANSIBLE_DISPLAY_INCLUDED_HOSTS"}, Ini: []Entry{{"defaults", "display_included_hosts"}}},
 			{Name: "display_failed_stderr", Type: Bool, Default: false, Env: []string{"ANSIBLE_DISPLAY_FAILED_STDERR"}, Ini: []Entry{{"defaults", "display_failed_stderr"}}},
 			{Name: "show_custom_stats", Type: Bool, Default: false, Env: []string{"ANSIBLE_SHOW_CUSTOM_STATS"}, Ini: []Entry{{"defaults", "show_custom_stats"}}},
 			{Name: "show_per_host_start", Type: Bool, Default: false, Env: []string{"ANSIBLE_SHOW_PER_HOST_START"}, Ini: []Entry{{"defaults", "show_per_host_start"}}},
 			{Name: "check_mode_markers", Type: Bool, Default: false, Env: []string{"ANSIBLE_CHECK_MODE_MARKERS"}, Ini: []Entry{{"defaults", "check_mode_markers"}}},
 			{Name: "show_task_path_on_failure", Type: Bool, Default: false, Env: []string{"ANSIBLE_SHOW_TASK_PATH_ON_FAILURE"}, Ini: []Entry{{"defaults", "show_task_path_on_failure"}}},
 			{Name: "result_format", Type: Str, Default: "json", Env: []string{"ANSIBLE_CALLBACK_RESULT_FORMAT"}, Ini: []Entry{{"defaults", "callback_result_format"}}, Choices: []string{"json", "yaml"}},
+			{Name: "result_indentation", Type: Int, Default: int64(4), Env: []string{"ANSIBLE_CALLBACK_RESULT_INDENTATION"}, Ini: []Entry{{"defaults", "callback_result_indentation"}}},
+			{Name: "result_yaml_line_width", Type: Str, Default: "default", Env: []string{"ANSIBLE_CALLBACK_YAML_LINE_WIDTH"}, Ini: []Entry{{"defaults", "callback_result_yaml_line_width"}}, Choices: []string{"default", "no-break", "terminal-width"}},
 			{Name: "pretty_results", Type: Bool, Env: []string{"ANSIBLE_CALLBACK_FORMAT_PRETTY"}, Ini: []Entry{{"defaults", "callback_format_pretty"}}},
 		},
 		"junit": {
@@ -56,6 +60,8 @@ var plugins = map[string]map[string][]Setting{
 		},
 		"minimal": {
 			{Name: "result_format", Type: Str, Default: "json", Env: []string{"ANSIBLE_CALLBACK_RESULT_FORMAT"}, Ini: []Entry{{"defaults", "callback_result_format"}}, Choices: []string{"json", "yaml"}},
+			{Name: "result_indentation", Type: Int, Default: int64(4), Env: []string{"ANSIBLE_CALLBACK_RESULT_INDENTATION"}, Ini: []Entry{{"defaults", "callback_result_indentation"}}},
+			{Name: "result_yaml_line_width", Type: Str, Default: "default", Env: []string{"ANSIBLE_CALLBACK_YAML_LINE_WIDTH"}, Ini: []Entry{{"defaults", "callback_result_yaml_line_width"}}, Choices: []string{"default", "no-break", "terminal-width"}},
 			{Name: "pretty_results", Type: Bool, Env: []string{"ANSIBLE_CALLBACK_FORMAT_PRETTY"}, Ini: []Entry{{"defaults", "callback_format_pretty"}}},
 		},
 		"tree": {
@@ -103,6 +109,7 @@ var plugins = map[string]map[string][]Setting{
 			{Name: "proxy", Type: Str, Vars: []string{"ansible_psrp_proxy"}},
 			{Name: "ignore_proxy", Type: Bool, Default: false, Vars: []string{"ansible_psrp_ignore_proxy"}},
 			{Name: "certificate_key_pem", Type: Path, Vars: []string{"ansible_psrp_certificate_key_pem"}},
+			{Name: "certificate_key_password", Type: Str, Vars: []string{"ansible_psrp_certificate_key_password"}},
 			{Name: "certificate_pem", Type: Path, Vars: []string{"ansible_psrp_certificate_pem"}},
 			{Name: "credssp_auth_mechanism", Type: Str, Default: "auto", Vars: []string{"ansible_psrp_credssp_auth_mechanism"}, Choices: []string{"auto", "kerberos", "ntlm"}},
 			{Name: "credssp_disable_tlsv1_2", Type: Bool, Default: false, Vars: []string{"ansible_psrp_credssp_disable_tlsv1_2"}},
@@ -113,6 +120,7 @@ var plugins = map[string]map[string][]Setting{
 			{Name: "negotiate_service", Type: Str, Default: "WSMAN", Vars: []string{"ansible_psrp_negotiate_service"}},
 			{Name: "operation_timeout", Type: Int, Default: int64(20), Vars: []string{"ansible_psrp_operation_timeout"}},
 			{Name: "max_envelope_size", Type: Int, Default: int64(153600), Vars: []string{"ansible_psrp_max_envelope_size"}},
+			{Name: "no_profile", Type: Bool, Default: false, Vars: []string{"ansible_psrp_no_profile"}},
 			{Name: "configuration_name", Type: Str, Default: "Microsoft.PowerShell", Vars: []string{"ansible_psrp_configuration_name"}},
 			{Name: "pipelining", Type: Bool, Default: false, Env: []string{"ANSIBLE_PIPELINING"}, Ini: []Entry{{"defaults", "pipelining"}, {"connection", "pipelining"}}, Vars: []string{"ansible_pipelining"}},
 		},
@@ -165,6 +173,9 @@ var plugins = map[string]map[string][]Setting{
 	"inventory": {
 		"constructed": {
 			{Name: "use_extra_vars", Type: Bool, Default: false, Env: []string{"ANSIBLE_INVENTORY_USE_EXTRA_VARS"}, Ini: []Entry{{"inventory_plugins", "use_extra_vars"}}},
+		},
+		"generator": {
+			{Name: "use_extra_vars", Type: Bool, Default: false, Env: []string{"ANSIBLE_INVENTORY_USE_EXTRA_VARS", "ANSIBLE_GENERATOR_USE_EXTRA_VARS"}, Ini: []Entry{{"inventory_plugins", "use_extra_vars"}, {"inventory_plugin_generator", "use_extra_vars"}}},
 		},
 		"script": {
 			{Name: "always_show_stderr", Type: Bool, Default: true, Env: []string{"ANSIBLE_INVENTORY_PLUGIN_SCRIPT_STDERR"}, Ini: []Entry{{"inventory_plugin_script", "always_show_stderr"}}},

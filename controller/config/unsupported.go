@@ -61,6 +61,7 @@ var withoutEffect = map[string]string{
 	"STRING_TYPE_FILTERS":                          "the reference does not read it either",
 	"SYSTEM_WARNINGS":                              "there are no such warnings",
 	"USE_PERSISTENT_CONNECTIONS":                   "every link is persistent",
+	"WORKER_SESSION_ISOLATION":                     noWorkers,
 	"WORKER_SHUTDOWN_POLL_COUNT":                   noWorkers,
 	"WORKER_SHUTDOWN_POLL_DELAY":                   noWorkers,
 	"_ANSIBALLZ_COVERAGE_CONFIG":                   forTests,
@@ -82,6 +83,7 @@ var withoutEffect = map[string]string{
 	"PERSISTENT_CONNECT_TIMEOUT":       agentless,
 	"PERSISTENT_CONTROL_PATH_DIR":      agentless,
 	"WIN_ASYNC_STARTUP_TIMEOUT":        agentless,
+	"_ANSIBALLZ_PWSH_COMPRESSION":      agentless,
 	"_ANSIBLE_CONNECTION_PATH":         agentless,
 }
 

@@ -32,7 +32,7 @@ func (p *Project) SelectBehavior() {
 		return
 	}
 	if core, err := p.Core(); err == nil { // Modules reports the error
-		p.Config.Behavior = compat.Of(core.Version)
+		p.Config.SetBehavior(compat.Of(core.Version))
 	}
 }
 

@@ -142,7 +142,7 @@ func (r configReport) base() bool { return r.kind == "base" || r.kind == "all" }
 func (r configReport) settings() []config.Setting {
 	var out []config.Setting
 	for _, s := range config.Settings() {
-		if !s.Own() && !strings.HasPrefix(s.Name, "_Z_") {
+		if !s.Own() && !strings.HasPrefix(s.Name, "_Z_") && r.c.Listed(s.Name) {
 			out = append(out, s)
 		}
 	}
@@ -414,7 +414,7 @@ func (r configReport) validate(p *cli.Process, d *events.Display, format string)
 		}
 	}
 	for _, s := range config.Settings() {
-		if r.base() || s.Own() {
+		if r.base() && !r.c.Removed(s.Name) || s.Own() {
 			know(s)
 		}
 	}

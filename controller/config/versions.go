@@ -1,0 +1,61 @@
+package config
+
+import (
+	"volant/controller/compat"
+	"volant/internal/py/value"
+)
+
+// The table has the settings of all supported ansible-core versions, and each is read under every
+// version. added and removed say which versions list a setting.
+var (
+	added = map[string]compat.Switch{
+		"INJECT_INVOCATION":           compat.ListsInvocationSettings,
+		"WORKER_SESSION_ISOLATION":    compat.ListsInvocationSettings,
+		"_ANSIBALLZ_PWSH_COMPRESSION": compat.ListsSecretsInputFiles,
+		"_SECRETS_INPUT_FILES":        compat.ListsSecretsInputFiles,
+	}
+	removed = map[string]compat.Switch{
+		"PARAMIKO_HOST_KEY_AUTO_ADD":     compat.NoParamikoSettings,
+		"PARAMIKO_LOOK_FOR_KEYS":         compat.NoParamikoSettings,
+		"ANSIBLE_CONNECTION_PATH":        compat.NoConnectionPathSetting,
+		"DEFAULT_LIBVIRT_LXC_NOSECLABEL": compat.NoConnectionPathSetting,
+	}
+)
+
+// Removed reports whether the selected version has dropped a setting that older ones have.
+func (c *Config) Removed(name string) bool {
+	s, ok := removed[name]
+	return ok && c.Behavior.Has(s)
+}
+
+// Listed reports whether `volant config` shows a setting: the selected version has it, or it belongs
+// to a later version and is set.
+func (c *Config) Listed(name string) bool {
+	if s, ok := added[name]; ok {
+		return c.Behavior.Has(s) || c.IsSet(name)
+	}
+	return !c.Removed(name)
+}
+
+// SetBehavior selects a version, with the defaults that depend on it. It must not run beside readers.
+func (c *Config) SetBehavior(b compat.Behavior) {
+	c.Behavior = b
+	if b.Has(compat.DiscoversPython314) {
+		names := []string{"python3.15", "python3.14", "python3.13", "python3.12", "python3.11", "python3.10", "python3.9", "/usr/bin/python3", "python3"}
+		if !b.Has(compat.DiscoversPython315) {
+			names = names[1:]
+		}
+		c.values["INTERPRETER_PYTHON_FALLBACK"] = Value{value.Strings(names...), "default"} // only a variable can set it
+	}
+}
+
+// removal returns the deprecation of a setting in the selected version, or nil.
+func (c *Config) removal(s *Setting) *Removal {
+	switch {
+	case c.Removed(s.Name):
+		return nil
+	case s.Name == "AGNOSTIC_BECOME_PROMPT" && c.Behavior.Has(compat.AgnosticPromptDeprecated):
+		return &Removal{"2.26", "All external tools should have been migrated to the method agnostic version of the prompt by now.", "None, there should be no need for one."}
+	}
+	return s.Deprecated
+}
