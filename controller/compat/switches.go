@@ -11,7 +11,26 @@ const ()
 const ()
 
 // Filters, tests and lookups.
-const ()
+const (
+	// RegexChecksMatchType: the `regex` test accepts only search, match and fullmatch as `match_type`.
+	RegexChecksMatchType Switch = 20
+	// NoVaultidParameter: the `vault` and `unvault` filters reject `vaultid`, the old spelling of `vault_id`.
+	NoVaultidParameter Switch = 20
+	// YAMLFiltersDecrypt: `to_yaml` and `to_nice_yaml` write vaulted values decrypted unless `vault_behavior` says otherwise.
+	YAMLFiltersDecrypt Switch = 21
+	// StrftimeUsesDatetime: the `strftime` filter knows `%f`, and `%z` and `%Z` are empty without `utc=true`.
+	StrftimeUsesDatetime Switch = 21
+	// PasswordsUseLibxcrypt: `password_hash`, the `password` lookup and `vars_prompt` encode the salt as libxcrypt does, so the same salt gives a different hash.
+	PasswordsUseLibxcrypt Switch = 21
+	// FirstFoundSearchesSubdirectory: `lookup('first_found')` also searches files, templates or vars, as `with_first_found` does.
+	FirstFoundSearchesSubdirectory Switch = 21
+	// TemplateErrorsHaveLine: a syntax error in a template file is reported with its line.
+	TemplateErrorsHaveLine Switch = 21
+	// SubelementsQuotesKeys: errors of the `subelements` filter quote the key and name the wrong type.
+	SubelementsQuotesKeys Switch = 22
+	// URLLookupRejectsYesNo: the `url` lookup rejects yes and no as `follow_redirects`.
+	URLLookupRejectsYesNo Switch = 22
+)
 
 // Output, settings and command lines.
 const (
@@ -29,6 +48,8 @@ const (
 	DiscoversPython315 Switch = 22
 	// AgnosticPromptDeprecated: setting AGNOSTIC_BECOME_PROMPT gives a deprecation warning.
 	AgnosticPromptDeprecated Switch = 22
+	// ConfigErrorsNameOrigin: the error for a setting or option with an invalid choice says where it was set.
+	ConfigErrorsNameOrigin Switch = 22
 )
 
 // Secrets.

@@ -123,6 +123,9 @@ func read(src Source, stop func(error) error) (*Config, error) {
 		return nil, err
 	}
 	c.values["ANSIBLE_HOME"] = home
+	if v, err := c.lookup(index()["VOLANT_CORE_BEHAVIOR"], ""); err == nil { // first, since the text of errors depends on it
+		c.Behavior = compat.Of(value.Str(v.Value))
+	}
 	for _, s := range Settings() {
 		if _, done := c.values[s.Name]; done {
 			continue

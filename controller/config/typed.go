@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"strings"
 
+	"volant/controller/compat"
 	"volant/controller/usererr"
 	"volant/internal/py/value"
 )
@@ -71,6 +72,11 @@ func (c *Config) typed(s Setting, raw any, origin, label string) (Value, error) 
 	if text, isText := raw.(string); isText && s.Strict && !Truth(text) {
 		ok = slices.Contains([]string{"n", "no", "off", "0", "false", "f"}, strings.ToLower(strings.TrimSpace(text)))
 	}
+	if !ok && c.Behavior.Has(compat.ConfigErrorsNameOrigin) {
+		return Value{}, usererr.New(usererr.Options, posNone, "Config %s from %s has an invalid value.", name, pyRepr(origin)).
+			WithHelp("Value must be of type '" + string(s.Type) + "'.").
+			Because(fmt.Errorf("Invalid value provided for '%s': %s.", s.Type, show(raw))) //nolint:staticcheck // ansible-core's text
+	}
 	if !ok {
 		return Value{}, usererr.New(usererr.Options, posNone, "Config %s from %s has an invalid value.", name, pyRepr(origin)).
 			Because(fmt.Errorf("Invalid value provided for '%s': %s", s.Type, show(raw))) //nolint:staticcheck // ansible-core's text
@@ -79,6 +85,10 @@ func (c *Config) typed(s Setting, raw any, origin, label string) (Value, error) 
 		v = unquote(text)
 	}
 	if len(s.Choices) > 0 && !allowed(s.Choices, v) {
+		if c.Behavior.Has(compat.ConfigErrorsNameOrigin) {
+			return Value{}, usererr.New(usererr.Options, posNone, "Config %s from %s has an invalid value %s.", name, pyRepr(origin), show(v)).
+				WithHelp("Valid values are: " + strings.Join(s.Choices, ", ") + ".")
+		}
 		return Value{}, usererr.New(usererr.Options, posNone, "Invalid value %s for config %s.", show(v), name).
 			WithHelp("Valid values are: " + strings.Join(s.Choices, ", "))
 	}
@@ -115,6 +125,8 @@ func show(v any) string {
 			return "True"
 		}
 		return "False"
+	case *value.List:
+		return value.Repr(v)
 	}
 	return fmt.Sprint(v)
 }

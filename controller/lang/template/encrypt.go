@@ -4,6 +4,7 @@ import (
 	"context"
 	"strings"
 
+	"volant/controller/compat"
 	"volant/controller/lang/jinja"
 	"volant/internal/py/value"
 )
@@ -28,7 +29,7 @@ func (e *Engine) Encrypt(ctx context.Context, secret any, kind string, salt, siz
 		size = n
 	}
 	c := jinja.NewContext(&jinja.Render{Ctx: ctx, Table: e.table, Limits: e.opt.Limits}, e.table)
-	out, err := hashPassword(c, kind, secret, salt, size, nil, nil)
+	out, err := hashPassword(c, e.opt.Behavior.Has(compat.PasswordsUseLibxcrypt), kind, secret, salt, size, nil, nil)
 	if err != nil {
 		return "", err
 	}

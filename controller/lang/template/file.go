@@ -1,6 +1,7 @@
 package template
 
 import (
+	"errors"
 	"iter"
 	"os"
 	"os/user"
@@ -8,6 +9,7 @@ import (
 	"strings"
 	"syscall"
 
+	"volant/controller/compat"
 	"volant/controller/lang/jinja"
 	"volant/controller/lang/trust"
 	"volant/internal/py"
@@ -215,6 +217,9 @@ func (s *Scope) renderText(t *value.Template, opts jinja.Options, paths []string
 	}
 	prog, err := s.e.fileProgram(body, "", o)
 	if err != nil {
+		if syntax, ok := errors.AsType[*jinja.SyntaxError](err); ok && t.Pos.File != "" && t.Pos.Line == 0 && s.e.opt.Behavior.Has(compat.TemplateErrorsHaveLine) {
+			t = value.NewTemplate(t.Text, value.Pos{File: t.Pos.File, Line: syntax.Line})
+		}
 		return nil, asFault(err, t, false)
 	}
 	r := s.render(t.Pos)

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"strings"
 
+	"volant/controller/compat"
 	"volant/controller/lang/jinja"
 	"volant/internal/py/value"
 )
@@ -335,6 +336,9 @@ func subelementsFilter(c *jinja.Context, a []any) (any, error) {
 			path = append(path, part)
 		}
 	default:
+		if has(c, compat.SubelementsQuotesKeys) {
+			return nil, failf("subelements must be a list or a string, got %s", typeRepr(p))
+		}
 		return nil, failf("subelements must be a list or a string")
 	}
 	skip := truth(c, a[2])
@@ -343,6 +347,9 @@ func subelementsFilter(c *jinja.Context, a []any) (any, error) {
 		v := elem
 		for _, key := range path {
 			d, ok := v.(*value.Dict)
+			if !ok && has(c, compat.SubelementsQuotesKeys) {
+				return nil, failBy(subscriptError(v), "the key %s should point to a dictionary, got %s", value.Repr(key), value.Repr(v))
+			}
 			if !ok {
 				return nil, failBy(subscriptError(v), "the key %s should point to a dictionary, got '%s'", value.Str(key), value.Str(v))
 			}
@@ -357,6 +364,9 @@ func subelementsFilter(c *jinja.Context, a []any) (any, error) {
 			v = next
 		}
 		list, ok := v.(*value.List)
+		if !ok && len(path) == 0 {
+			return nil, failf("Subelements in the object must be a list, got %s. A list cannot be extracted, because subelements is empty.", typeRepr(v))
+		}
 		if !ok {
 			return nil, failf("the key %s should point to a list, got %s", value.Repr(path[len(path)-1]), value.Repr(v))
 		}

@@ -4,8 +4,11 @@ import (
 	"errors"
 	"math"
 	"math/big"
+	"slices"
+	"strings"
 	"time"
 
+	"volant/controller/compat"
 	"volant/controller/lang/jinja"
 	"volant/controller/lang/vault"
 	"volant/controller/lang/yaml"
@@ -163,8 +166,15 @@ func toNiceYAML(c *jinja.Context, a []any) (any, error) {
 	return dumpYAML(c, a[0], a[3], kw)
 }
 
+// vaultBehaviors are the ways to write a vaulted value as YAML.
+var vaultBehaviors = []string{"decrypt", "keep_encrypted", "redact", "fail"}
+
 func dumpYAML(c *jinja.Context, v, flow any, kw *value.Dict) (any, error) {
 	style := yaml.Style{AllowUnicode: true}
+	behavior := "keep_encrypted"
+	if has(c, compat.YAMLFiltersDecrypt) {
+		behavior = "decrypt"
+	}
 	if flow != nil {
 		b := truth(c, flow)
 		style.FlowStyle = &b
@@ -203,29 +213,33 @@ func dumpYAML(c *jinja.Context, v, flow any, kw *value.Dict) (any, error) {
 		case "allow_unicode":
 			return nil, value.TypeErrorf("yaml.dump() got multiple values for keyword argument 'allow_unicode'")
 		case "vault_behavior":
-			word, _ := value.Text(opt)
-			if opt != nil && word != "decrypt" && word != "keep_encrypted" {
-				return nil, failf("vault_behavior must be decrypt or keep_encrypted, not %s.", value.Repr(opt))
+			if truth(c, opt) {
+				behavior = value.Str(opt)
 			}
-			style.Reveal = word == "decrypt"
+			if !slices.Contains(vaultBehaviors, behavior) {
+				return nil, failf("The vault parameter must be one of %s", strings.Join(vaultBehaviors, ", "))
+			}
 		case "encoding", "tags":
 		default:
 			name, _ := value.Text(k)
 			return nil, value.TypeErrorf("dump_all() got an unexpected keyword argument '%s'", name)
 		}
 	}
-	v, err := plain(c, v, map[any]any{})
+	v, err := plain(c, v, behavior, map[any]any{})
 	if err != nil {
 		return nil, err
 	}
 	return yaml.Dump(v, style)
 }
 
-// plain renders everything in v, but leaves encrypted values encrypted. A container that
+// plain renders everything in v, and applies one of vaultBehaviors to vaulted values. A container that
 // appears twice stays one, since YAML writes an anchor for it.
-func plain(c *jinja.Context, v any, seen map[any]any) (any, error) {
+func plain(c *jinja.Context, v any, behavior string, seen map[any]any) (any, error) {
 	switch t := v.(type) {
-	case *value.Template:
+	case *value.Template, *value.Vault:
+		if _, secret := t.(*value.Vault); secret && behavior == "keep_encrypted" {
+			return t, nil // without the cost of decrypting it
+		}
 		r, err := c.Read(t)
 		if err != nil {
 			return nil, err
@@ -233,7 +247,7 @@ func plain(c *jinja.Context, v any, seen map[any]any) (any, error) {
 		if tt, ok := r.(*value.Template); ok {
 			return tt.Text, nil
 		}
-		return plain(c, r, seen)
+		return plain(c, r, behavior, seen)
 	case value.Omitted, value.Markup:
 		return nil, value.Raise("RepresenterError", "('cannot represent an object', %s)", value.Repr(t))
 	case *value.Undefined:
@@ -242,10 +256,16 @@ func plain(c *jinja.Context, v any, seen map[any]any) (any, error) {
 		}
 		return nil, t
 	case string:
-		if v := vaulted(c, t); v != nil {
-			return v, nil
+		secret := vaulted(c, t)
+		switch {
+		case secret == nil || behavior == "decrypt":
+			return t, nil
+		case behavior == "redact":
+			return "<redacted>", nil
+		case behavior == "fail":
+			return nil, failf("Attempted to dump a vaulted value")
 		}
-		return t, nil
+		return secret, nil
 	case *value.List:
 		if out, ok := seen[t]; ok {
 			return out, nil
@@ -253,7 +273,7 @@ func plain(c *jinja.Context, v any, seen map[any]any) (any, error) {
 		out := &value.List{Items: make([]any, len(t.Items))}
 		seen[t] = out
 		for i, item := range t.Items {
-			r, err := plain(c, item, seen)
+			r, err := plain(c, item, behavior, seen)
 			if err != nil {
 				return nil, err
 			}
@@ -263,7 +283,7 @@ func plain(c *jinja.Context, v any, seen map[any]any) (any, error) {
 	case value.Tuple:
 		out := make(value.Tuple, len(t))
 		for i, item := range t {
-			r, err := plain(c, item, seen)
+			r, err := plain(c, item, behavior, seen)
 			if err != nil {
 				return nil, err
 			}
@@ -277,7 +297,7 @@ func plain(c *jinja.Context, v any, seen map[any]any) (any, error) {
 		out := value.NewDict(t.Len())
 		seen[t] = out
 		for k, item := range t.All() {
-			r, err := plain(c, item, seen)
+			r, err := plain(c, item, behavior, seen)
 			if err != nil {
 				return nil, err
 			}
@@ -289,7 +309,7 @@ func plain(c *jinja.Context, v any, seen map[any]any) (any, error) {
 		if err != nil {
 			return nil, err
 		}
-		return plain(c, d, seen)
+		return plain(c, d, behavior, seen)
 	case jinja.Object:
 		return nil, value.Raise("RepresenterError", "('cannot represent an object', %s)", repr(c, t))
 	}
@@ -371,6 +391,24 @@ func secretText(v any) ([]byte, bool) {
 	return b, ok
 }
 
+// oldVaultID handles vaultid, the deprecated spelling of vault_id, and returns the ID to use.
+func oldVaultID(c *jinja.Context, function string, id, old any) (string, error) {
+	name, _ := value.Text(id)
+	s := of(c)
+	switch {
+	case old == nil || s == nil:
+		return name, nil
+	case has(c, compat.NoVaultidParameter):
+		return "", value.TypeErrorf("%s() got an unexpected keyword argument 'vaultid'", function)
+	}
+	s.deprecate("Use of undocumented `vaultid`.", nil, "Use `vault_id` instead.", "2.20")
+	if name != "filter_default" {
+		s.warn("Ignoring vaultid as vault_id is already set.", nil, "")
+		return name, nil
+	}
+	return value.Str(old), nil
+}
+
 func vaultFilter(c *jinja.Context, a []any) (any, error) {
 	secret, ok := secretText(a[1])
 	if !ok {
@@ -388,9 +426,9 @@ func vaultFilter(c *jinja.Context, a []any) (any, error) {
 		}
 		salt = []byte(s)
 	}
-	id, _ := value.Text(a[3])
-	if other, ok := value.Text(a[5]); ok && id == "filter_default" {
-		id = other
+	id, err := oldVaultID(c, "do_vault", a[3], a[5])
+	if err != nil {
+		return nil, err
 	}
 	out, err := vault.New().Encrypt(data, vault.Secret{ID: id, Key: secret}, id, salt)
 	if err != nil {
@@ -422,10 +460,13 @@ func unvaultFilter(c *jinja.Context, a []any) (any, error) {
 	if !ok {
 		return nil, value.TypeErrorf("Vault should be in the form of a string, instead we got %s.", typeRepr(a[0]))
 	}
+	id, err := oldVaultID(c, "do_unvault", a[2], a[3])
+	if err != nil {
+		return nil, err
+	}
 	if !vault.IsEncrypted(data) {
 		return string(data), nil
 	}
-	id, _ := value.Text(a[2])
 	out, err := vault.New(vault.Secret{ID: id, Key: secret}).Decrypt(data, "")
 	if err != nil {
 		return nil, failBy(err, "Unable to decrypt.")

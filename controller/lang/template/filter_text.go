@@ -224,15 +224,17 @@ func regexEscape(c *jinja.Context, a []any) (any, error) {
 	switch kind, _ := value.Text(a[1]); kind {
 	case "python":
 		return pyregexp.Escape(in), nil
-	case "posix_basic":
-		re, err := pyregexp.Compile(`([].[^$*\\])`, 0)
+	case "posix_basic", "posix_extended":
+		special := `([].[^$*\\])`
+		if kind == "posix_extended" {
+			special = `([].[^$*\\+?|(){}])`
+		}
+		re, err := pyregexp.Compile(special, 0)
 		if err != nil {
 			return nil, err
 		}
 		out, _, err := re.Subn(`\\\1`, in, 0)
 		return out, err
-	case "posix_extended":
-		return nil, failf("Regex type (%s) not yet implemented", kind)
 	default:
 		return nil, failf("Invalid regex type (%s)", value.Str(a[1]))
 	}

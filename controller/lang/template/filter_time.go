@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"volant/controller/compat"
 	"volant/controller/lang/jinja"
 	"volant/internal/py/pyregexp"
 	"volant/internal/py/value"
@@ -38,10 +39,16 @@ func strftimeFilter(c *jinja.Context, a []any) (any, error) {
 			return nil, value.Raise("OverflowError", "timestamp out of range for platform time_t")
 		}
 		t = time.Unix(int64(math.Floor(f)), 0)
+		if has(c, compat.StrftimeUsesDatetime) {
+			t = t.Add(time.Duration(math.RoundToEven((f-math.Floor(f))*1e6)) * time.Microsecond)
+		}
 	}
 	layout, ok := value.Text(a[0])
 	if !ok {
 		return nil, value.TypeErrorf("strftime() argument 1 must be str, not %s", argName(a[0]))
+	}
+	if has(c, compat.StrftimeUsesDatetime) {
+		return datetimeStrftime(layout, t, truth(c, a[2]))
 	}
 	if truth(c, a[2]) {
 		return Strftime(layout, t.UTC(), "GMT"), nil
@@ -49,6 +56,24 @@ func strftimeFilter(c *jinja.Context, a []any) (any, error) {
 	t = t.Local()
 	zone, _ := t.Zone()
 	return Strftime(layout, t, zone), nil
+}
+
+// datetimeStrftime formats t as Python's datetime does: in UTC, or in local time without a zone.
+func datetimeStrftime(layout string, t time.Time, utc bool) (any, error) {
+	t = t.Local()
+	zone, offset := "", ""
+	if utc {
+		t, zone, offset = t.UTC(), "UTC", "+00:00"
+	}
+	if t.Year() < 1 || t.Year() > 9999 {
+		return nil, value.ValueErrorf("year %d is out of range", t.Year())
+	}
+	local := time.Date(t.Year(), t.Month(), t.Day(), t.Hour(), t.Minute(), t.Second(), 0, time.Local)
+	own := []string{"%%", "%%", "%f", fmt.Sprintf("%06d", t.Nanosecond()/1000), "%:z", offset}
+	if utc { // the C library reads the fields as local time
+		own = append(own, "%s", strconv.FormatInt(local.Unix(), 10))
+	}
+	return Strftime(strings.NewReplacer(own...).Replace(layout), t, zone), nil
 }
 
 // argName is what Python's C code calls the type of an argument.

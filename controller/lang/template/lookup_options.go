@@ -4,6 +4,7 @@ import (
 	"math/big"
 	"strings"
 
+	"volant/controller/compat"
 	"volant/internal/py/value"
 )
 
@@ -18,11 +19,18 @@ func (l *LookupCall) fullName() string {
 
 // badOption is an option of the wrong type.
 func (l *LookupCall) badOption(name, kind string, v any) error {
-	return failf("Config '%s' for '%s' lookup plugin from 'Direct' has an invalid value: Invalid value provided for '%s': %s", name, l.fullName(), kind, value.Repr(v))
+	end := ""
+	if has(l.C, compat.ConfigErrorsNameOrigin) {
+		end = "."
+	}
+	return failf("Config '%s' for '%s' lookup plugin from 'Direct' has an invalid value: Invalid value provided for '%s': %s%s", name, l.fullName(), kind, value.Repr(v), end)
 }
 
 // badChoice is an option with a value that is none of its choices.
 func (l *LookupCall) badChoice(name, v string) error {
+	if has(l.C, compat.ConfigErrorsNameOrigin) {
+		return failf("Config '%s' for '%s' lookup plugin from 'Direct' has an invalid value %s.", name, l.fullName(), value.Repr(v))
+	}
 	return failf("Invalid value %s for config '%s' for '%s' lookup plugin.", value.Repr(v), name, l.fullName())
 }
 

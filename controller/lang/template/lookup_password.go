@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"volant/controller/compat"
 	"volant/internal/py"
 	"volant/internal/py/value"
 )
@@ -167,7 +168,7 @@ func (l *LookupCall) password(path string) (any, error) {
 	if _, ok := schemes[encrypt]; !ok {
 		return nil, failf("Installed passlib version does not support the %s algorithm.", value.Repr(encrypt))
 	}
-	return hashPassword(l.C, encrypt, plain, salt, nil, nil, ident)
+	return hashPassword(l.C, has(l.C, compat.PasswordsUseLibxcrypt), encrypt, plain, salt, nil, nil, ident)
 }
 
 // storedPassword reads the password kept at path, making and keeping it first

@@ -9,11 +9,12 @@ import (
 	"github.com/go-crypt/x/bcrypt"
 	"github.com/go-crypt/x/crypt"
 
+	"volant/controller/compat"
 	"volant/controller/lang/jinja"
 	"volant/internal/py/value"
 )
 
-// scheme is one way to hash a password, with passlib's limits.
+// scheme is one way to hash a password, with its limits.
 type scheme struct {
 	name, ident        string
 	saltMin, saltMax   int
@@ -31,6 +32,7 @@ var schemes = map[string]scheme{
 	"md5_crypt":    {name: "md5_crypt", ident: "1", saltMax: 8, saltSize: 8},
 	"sha256_crypt": {name: "sha256_crypt", ident: "5", saltMax: 16, saltSize: 16, rounds: 535000, minRounds: 1000, maxRnds: 999999999},
 	"sha512_crypt": {name: "sha512_crypt", ident: "6", saltMax: 16, saltSize: 16, rounds: 656000, minRounds: 1000, maxRnds: 999999999},
+	"yescrypt":     {name: "yescrypt", ident: "y", saltMin: 16, saltMax: 16, saltSize: 16, rounds: 5},
 	"bcrypt":       {name: "bcrypt", ident: "2b", saltMin: 22, saltMax: 22, saltSize: 22, rounds: 12, minRounds: 4, maxRnds: 31},
 }
 
@@ -45,12 +47,15 @@ func passwordHash(c *jinja.Context, a []any) (any, error) {
 	if _, ok := schemes[kind]; !ok {
 		return nil, failf("%s is not in the list of supported passlib algorithms: md5, blowfish, sha256, sha512", value.Str(a[1]))
 	}
-	return hashPassword(c, kind, a[0], a[2], a[3], a[4], a[5])
+	return hashPassword(c, has(c, compat.PasswordsUseLibxcrypt), kind, a[0], a[2], a[3], a[4], a[5])
 }
 
-// hashPassword hashes secret; salt, size, rounds and ident may be nil.
-func hashPassword(c *jinja.Context, kind string, secret, salt, size, rounds, ident any) (any, error) {
+// hashPassword hashes secret as libxcrypt or passlib does; salt, size, rounds and ident may be nil.
+func hashPassword(c *jinja.Context, libxcrypt bool, kind string, secret, salt, size, rounds, ident any) (any, error) {
 	s := schemes[kind]
+	if libxcrypt || kind == "yescrypt" { // which passlib does not have
+		return cryptPassword(c, s, secret, salt, size, rounds, ident)
+	}
 	saltText, err := givenSalt(c, kind, salt)
 	if err != nil {
 		return nil, err

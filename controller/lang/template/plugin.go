@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strings"
 
+	"volant/controller/compat"
 	"volant/controller/lang/jinja"
 	"volant/controller/usererr"
 	"volant/internal/py/value"
@@ -24,6 +25,12 @@ func def(sig string, fn call) *jinja.Plugin {
 		}
 		return fn(c, v)
 	}}
+}
+
+// has reports whether a switch is on for the render.
+func has(c *jinja.Context, s compat.Switch) bool {
+	scope := of(c)
+	return scope != nil && scope.e.opt.Behavior.Has(s)
 }
 
 // markers lets undefined arguments through to the plugin.

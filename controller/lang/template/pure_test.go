@@ -110,7 +110,7 @@ func TestPasswords(t *testing.T) {
 		if c.rounds > 0 {
 			rounds = c.rounds
 		}
-		got, err := hashPassword(nil, c.kind, "secret", c.salt, nil, rounds, nil)
+		got, err := hashPassword(nil, false, c.kind, "secret", c.salt, nil, rounds, nil)
 		if err != nil || got != c.want {
 			t.Errorf("%s: got %v %v", c.kind, got, err)
 		}

@@ -102,6 +102,7 @@ var differences = map[string]string{
 	"filter difference":           "keeps the first list's order",
 	"filter symmetric_difference": "keeps the order of first appearance",
 	"filter unique":               "",
+	"filter password_hash":        "needs neither passlib nor libxcrypt, and always offers `yescrypt`",
 	"filter fileglob":             "sorted; the reference gives the directory's order",
 	"filter hash":                 "the shake and sm3 algorithms are not offered",
 	"filter regex_replace":        "a match may take 5 seconds at most",
@@ -109,8 +110,6 @@ var differences = map[string]string{
 	"filter regex_findall":        "a match may take 5 seconds at most",
 	"lookup fileglob":             "sorted; the reference gives the directory's order",
 	"lookup url":                  "GSSAPI is not supported",
-	"filter to_yaml":              "also takes `vault_behavior` of ansible-core 2.21: `'decrypt'` writes encrypted values in the clear",
-	"filter to_nice_yaml":         "as `to_yaml`",
 	"lookup pipe":                 "ends with the task; a command that a managed host's value is part of is refused",
 	"lookup lines":                "ends with the task; a command that a managed host's value is part of is refused",
 }

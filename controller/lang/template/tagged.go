@@ -13,6 +13,9 @@ var (
 	}
 	internalFilters = map[string]*jinja.Plugin{
 		"ansible._protomatter.apply_trust": texts(lazy(def("apply_trust(value)", applyTrust))),
+		"ansible._protomatter.dump_object": markers(lazy(def("dump_object(value)", dumpObject))),
+		"ansible._protomatter.finalize":    lazy(def("finalize(value)", func(c *jinja.Context, a []any) (any, error) { return c.Finalize(a[0]) })),
+		"ansible._protomatter.origin":      texts(lazy(def("origin(value)", originFilter))),
 	}
 )
 
@@ -43,4 +46,23 @@ func applyTrust(c *jinja.Context, a []any) (any, error) {
 		return a[0], nil
 	}
 	return value.NewTemplate(text, value.Pos{}), nil
+}
+
+// originFilter returns where a value was written or read from, or None.
+func originFilter(c *jinja.Context, a []any) (any, error) {
+	if pos := value.PosOf(a[0]); !pos.IsZero() {
+		return pos.String(), nil
+	}
+	if s := of(c); s != nil && s.originOf(a[0]).from != "" {
+		return s.originOf(a[0]).from, nil
+	}
+	return nil, nil
+}
+
+// dumpObject returns the error that a failed expression carries as data, and any other value unchanged.
+func dumpObject(_ *jinja.Context, a []any) (any, error) {
+	if u, ok := a[0].(*value.Undefined); ok && u.Err != nil {
+		return value.DictOf("exception", value.DictOf("message", asFault(u, nil, false).Error())), nil
+	}
+	return a[0], nil
 }

@@ -3,8 +3,10 @@ package template
 import (
 	"math"
 
+	"volant/controller/compat"
 	"volant/controller/lang/jinja"
 	"volant/controller/lang/vault"
+	"volant/controller/usererr"
 	"volant/internal/py/pyregexp"
 	"volant/internal/py/value"
 )
@@ -126,6 +128,13 @@ func falsyTest(c *jinja.Context, a []any) (any, error) {
 // regexTest is match, search and regex; kind "" reads the fifth argument.
 func regexTest(kind string) call {
 	return func(c *jinja.Context, a []any) (any, error) {
+		how := kind
+		if how == "" {
+			how, _ = value.Text(a[4])
+		}
+		if how != "search" && how != "match" && how != "fullmatch" && has(c, compat.RegexChecksMatchType) {
+			return nil, newFault(usererr.Generic, classPlugin, "Invalid match_type specified. Expected one of: search, match, fullmatch.", value.Str(a[4]), nil)
+		}
 		in, err := text(c, a[0])
 		if err != nil {
 			return nil, err
@@ -133,10 +142,6 @@ func regexTest(kind string) call {
 		re, err := pattern(a[1], flags(c, a[2], a[3]))
 		if err != nil {
 			return nil, err
-		}
-		how := kind
-		if how == "" {
-			how, _ = value.Text(a[4])
 		}
 		var m *pyregexp.Match
 		switch how {
