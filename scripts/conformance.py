@@ -6,10 +6,13 @@ targets it needs, with a local `testhost` in the inventory and ansible-test's en
 --fast, each target gets a throw-away system, which requires root: an overlay of this system without a
 network, or a host of the lab.
 
-A target that does not pass has failed, unless conformance_results.py lists that very failure.
-Exit status: 0 on success; 1 if a target failed, or passed although it is listed; 2 for a usage error.
+A target that does not pass has failed, unless conformance_entries.py lists that very failure.
+Exit status: 0 on success; 1 if a failure is not listed, a listed target passes, or less than 97% of the whole
+suite's applicable targets pass; 2 for a usage error.
 """
 import argparse
+import concurrent.futures
+import dataclasses
 import fnmatch
 import hashlib
 import json
@@ -18,35 +21,12 @@ import shutil
 import signal
 import subprocess
 import sys
+import threading
 import time
 
 sys.dont_write_bytecode = True  # no __pycache__ in the checkout
+import conformance_entries
 import conformance_results as results
-
-# The targets of the language on Linux hosts; a name may be a pattern.
-LANGUAGE = '''
-adhoc ansible-inventory ansible-vault any_errors_fatal args assert async async_extra_data async_fail become
-become_su blocks builtin_vars_prompt callback_default changed_when check_mode cli
-command_shell conditionals config connection_local connection_ssh debug debugger delegate_to environment
-error_from_connection failed_when gathering gathering_facts group_by handler_race handlers hash
-hosts_field ignore_errors ignore_unreachable import_tasks include_import include_import_tasks_nested
-include_vars include_vars-ad-hoc include_when_parent_is_dynamic include_when_parent_is_static includes
-includes_race inventory inventory-invalid-group inventory_advanced_host_list inventory_constructed
-inventory_ini inventory_script inventory_yaml keyword_inheritance limit_inventory loop-connection loop-until
-loop_control loops lookup_* meta_tasks module_defaults module_no_log no_log noexec omit order parsing
-path_lookups playbook register roles roles_arg_spec roles_var_inheritance set_fact special_vars
-special_vars_hosts split strategy_free strategy_host_pinned strategy_linear tags task_ordering tasks
-templating* test_core test_files test_mathstuff throttle undefined unicode until unvault var_blending
-var_inheritance var_precedence var_reserved var_templating vars_files yaml_parsing
-'''.split()
-
-# Those of actions and modules.
-MODULES = '''
-add_host apt argspec assemble blockinfile copy cron deb822_repository dpkg_selections fetch file find get_url
-getent git group hostname known_hosts lineinfile package package_facts pause pip raw reboot replace script
-service service_facts set_stats slurp stat systemd tempfile template unarchive uri user wait_for
-wait_for_connection
-'''.split()
 
 # Quick ones that every change is tried with; Python plugins, networks and root are not needed.
 FAST = '''
@@ -66,6 +46,15 @@ BOOTED = {'cron', 'hostname', 'module_no_log', 'package', 'package_facts', 'rebo
 
 # They need a host that is not the controller: it is reached by SSH.
 REMOTE = {'fetch'}
+
+# They measure time or race with something. After a failure beside other targets, each is run once more, alone.
+TIMED = set('''
+any_errors_fatal async async_extra_data async_fail become_su builtin_vars_prompt callback_default cli connection_ssh
+debugger expect fork_safe_stdio gathering_facts handler_race pause signal_propagation strategy_free strategy_host_pinned
+task-timeout throttle until wait_for wait_for_connection
+'''.split())
+
+INTERRUPTED = threading.Event()
 
 
 class Target:
@@ -210,18 +199,20 @@ def run_target(job, target, root, integration, inventory, config, output, python
 
 # ---------------------------------------------------------------- the throw-away system around it
 def overlay(base, upper, work, content):
-    """A writable view of this system at base/root, which is also returned; content is copied into it.
-
-    (A layer that lies below / itself cannot be a second lower layer.)
-    """
+    """A writable view of this system at base/root, which is also returned; the directory content lies above it."""
     root = os.path.join(base, 'root')
     sh('mount', '--make-rprivate', '/')
     sh('mount', '-t', 'tmpfs', '-o', 'size=4g', 'tmpfs', base)
     for path in (root, upper or os.path.join(base, 'upper'), work or os.path.join(base, 'work')):
         os.makedirs(path, exist_ok=True)
-    if content:
-        sh('cp', '-a', content + '/.', os.path.join(base, 'upper'))
-    sh('mount', '-t', 'overlay', 'overlay', '-o', 'lowerdir=/,upperdir=%s,workdir=%s' % (
+    lower = '/'
+    if content:  # a directory below / cannot be a second lower layer, but a file system that shows it can
+        view, empty = os.path.join(base, 'content'), os.path.join(base, 'empty')
+        os.mkdir(view)
+        os.mkdir(empty)
+        sh('mount', '-t', 'overlay', 'overlay', '-o', 'lowerdir=%s:%s' % (content, empty), view)
+        lower = view + ':/'
+    sh('mount', '-t', 'overlay', 'overlay', '-o', 'lowerdir=%s,upperdir=%s,workdir=%s' % (lower,
         upper or os.path.join(base, 'upper'), work or os.path.join(base, 'work')), root)
     for name in ('dev', 'sys'):
         sh('mount', '--rbind', '/' + name, os.path.join(root, name))
@@ -239,19 +230,20 @@ def enter(job):
     os.makedirs(job['work'])
     os.chmod(job['work'], 0o755)
     sh('ip', 'link', 'set', 'lo', 'up')
-    make_keys()
+    install_key(job['key'])
     if job['ssh']:
         serve_ssh()
     return run_inside(job)
 
 
-def make_keys():
+def install_key(source):
     """A key that logs in to this very system."""
     home = os.path.join(os.environ['HOME'], '.ssh')
     shutil.rmtree(home, ignore_errors=True)
     os.makedirs(home, 0o700)
     key = os.path.join(home, 'id_rsa')
-    sh('ssh-keygen', '-q', '-t', 'rsa', '-N', '', '-f', key)
+    shutil.copy(source, key)
+    shutil.copy(source + '.pub', key + '.pub')
     shutil.copy(key + '.pub', os.path.join(home, 'authorized_keys'))
 
 
@@ -336,9 +328,10 @@ def run_one(job, log, timeout, host=None):
     with open(log, 'wb') as out:
         child = subprocess.Popen(self, stdin=subprocess.DEVNULL, stdout=out, stderr=subprocess.STDOUT, start_new_session=True)
         try:
-            code = child.wait(timeout)
-        except subprocess.TimeoutExpired:
-            code = None
+            while child.poll() is None and time.monotonic() - began < timeout:
+                if INTERRUPTED.wait(0.02):
+                    raise KeyboardInterrupt
+            code = child.returncode
         finally:
             try:
                 os.killpg(child.pid, signal.SIGKILL)
@@ -387,7 +380,7 @@ class Host:
         root = os.path.dirname(os.path.dirname(os.path.dirname(suite)))
         self.send(root, ['test/integration/targets', 'test/support/integration'], HOST)
         self.send(site, ['.'], packages)
-        self.send(os.path.dirname(os.path.abspath(__file__)), ['conformance.py', 'conformance_results.py'], HOST)
+        self.send(os.path.dirname(os.path.abspath(__file__)), ['conformance.py', 'conformance_entries.py', 'conformance_results.py'], HOST)
         self.run('sh', '-c', 'cd %s/venv/bin && for f in %s/bin/ansible*; do { echo "#!%s/venv/bin/python"; tail -n +2 $f; } > ${f##*/}; '
                  'chmod 755 ${f##*/}; done; mkdir -p ~/.ssh' % (HOST, packages, HOST))
         if shims:
@@ -421,23 +414,98 @@ def obstacle(target: Target, options: argparse.Namespace) -> str:
     return '' if target.name in FAST else 'requires a throw-away system (root, without --fast)'
 
 
-def attempt(job: dict, options: argparse.Namespace, log: str) -> results.Result:
-    """Run one target and evaluate its exit status and log."""
-    name = job['target']
-    listed = results.LISTED.get(name)
-    if listed and not listed.ending:
-        return results.Result(listed.outcome, listed.reason)
-    if why := obstacle(Target(job['suite'], name), options):
-        return results.Result('failed', 'Not run: ' + why)
-    os.mkdir(job['sandbox'] or job['work'])
-    try:
-        code, _ = run_booted(job, options, log) if name in BOOTED else run_one(job, log, options.timeout)
-    except subprocess.CalledProcessError as e:
-        return results.Result('failed', 'Not run: %s %s' % (e, (e.stderr or b'')[-500:]))
-    finally:
-        shutil.rmtree(job['sandbox'] or job['work'], ignore_errors=True)
-    with open(log, encoding='utf-8', errors='replace') as f:
-        return results.evaluate(code, f.read(), listed if options.bin else None)
+class Run:
+    """The targets of one invocation and their recorded exit statuses."""
+
+    def __init__(self, options, job, entries):
+        self.options, self.job, self.entries = options, job, entries
+        kind = ('fast-' if options.fast else '') + ('' if options.bin else 'reference-')
+        self.logs = os.path.abspath(os.path.join(options.cache, kind + 'logs'))
+        os.makedirs(self.logs, exist_ok=True)
+        self.path = os.path.join(options.cache, kind + 'runs.json')
+        self.records = load(self.path)  # by target: seconds, and unless it is outdated, code, build and retried
+        self.build = volant_version(options.bin) if options.bin else ''
+
+    def log(self, name):
+        return os.path.join(self.logs, name + '.log')
+
+    def excluded(self, name):
+        """The reason why the target does not apply; empty if it does."""
+        entry = self.entries.get(name)
+        if entry and not entry.ending:
+            return entry.reason
+        return results.out_of_scope(name, Target(self.job['suite'], name).aliases)
+
+    def result(self, name):
+        """The latest result of a target, by today's entries; None if it has none."""
+        if self.options.bin and self.excluded(name):
+            return results.Result('n/a', self.excluded(name))
+        record = self.records.get(name, {})
+        if 'code' not in record or not os.path.exists(self.log(name)):
+            return None
+        if record['obstacle']:
+            return results.Result('failed', 'Not run: ' + record['obstacle'], True)
+        evaluate = results.evaluate if self.options.bin else results.evaluate_core
+        with open(self.log(name), encoding='utf-8', errors='replace') as f:
+            result = evaluate(record['code'], f.read(), self.entries.get(name))
+        if record['retried'] and result == results.Result('passed'):
+            return dataclasses.replace(result, reason='Depends on timing: failed beside other targets, then passed alone.')
+        return result
+
+    def attempt(self, name):
+        """Run one target; the record of that."""
+        target = Target(self.job['suite'], name)
+        work = '/tmp/conformance-%d-%s' % (os.getpid(), name)
+        job = dict(self.job, target=name, work=work, sandbox=work + '.system' if self.options.sandboxed else '',
+                   ssh='needs/ssh' in target.aliases or name in REMOTE)
+        record = dict(code=None, seconds=0, build=self.build, obstacle=obstacle(target, self.options))
+        open(self.log(name), 'wb').close()
+        if record['obstacle']:
+            return record
+        began = time.monotonic()
+        os.mkdir(job['sandbox'] or work)
+        try:
+            if name in BOOTED:
+                record['code'], _ = run_booted(job, self.options, self.log(name))
+            else:
+                record['code'], _ = run_one(job, self.log(name), self.options.timeout)
+        except subprocess.CalledProcessError as e:
+            record['obstacle'] = '%s %s' % (e, (e.stderr or b'')[-500:])
+        finally:
+            shutil.rmtree(job['sandbox'] or work, ignore_errors=True)
+        return dict(record, seconds=round(time.monotonic() - began, 1))
+
+    def finish(self, name, record, retried=False):
+        """Record and print the result of a target."""
+        self.records[name] = dict(record, retried=retried)
+        save(self.path, {**load(self.path), name: self.records[name]})
+        result = self.result(name)
+        print(('%-34s %-8s %5.0f s  %s' % (name, result.outcome, record['seconds'], result.reason)).rstrip(), flush=True)
+        if result.excerpt:
+            print('%s\n    The whole log is %s' % (result.excerpt, self.log(name)), flush=True)
+
+    def run(self, names):
+        """Run the targets, the longest first."""
+        for name in set(names) & set(self.records):
+            self.records[name] = dict(seconds=self.records[name]['seconds'])
+        save(self.path, self.records)
+        if self.options.jobs > 1:
+            guess = dict.fromkeys(TIMED | BOOTED, 60)
+            names = sorted(names, key=lambda n: -self.records.get(n, {}).get('seconds', guess.get(n, 10)))
+        with concurrent.futures.ThreadPoolExecutor(self.options.jobs) as pool:
+            try:
+                started = {pool.submit(self.attempt, name): name for name in names}
+                for future in concurrent.futures.as_completed(started):
+                    self.finish(started[future], future.result())
+            except BaseException:
+                INTERRUPTED.set()
+                pool.shutdown(cancel_futures=True)
+                raise
+        if self.options.jobs > 1 and len(names) > 1:
+            for name in names:
+                if name in TIMED and self.result(name).is_error and self.records[name]['code'] != 0:
+                    print('conformance: running %s again, alone' % name, flush=True)
+                    self.finish(name, self.attempt(name), retried=True)
 
 
 def volant_version(shims: str) -> str:
@@ -460,7 +528,7 @@ def save(path, value):
 
 
 def chosen(suite, patterns):
-    names = sorted(os.listdir(suite))
+    names = [n for n in sorted(os.listdir(suite)) if not results.is_helper(n, Target(suite, n).aliases)]
     out = []
     for pattern in patterns:
         found = fnmatch.filter(names, pattern)
@@ -486,11 +554,14 @@ def main():
     parser.add_argument('--suite', required=True, help='an unpacked source distribution of ansible-core')
     parser.add_argument('--reference', required=True, help='a virtual environment with that ansible-core')
     parser.add_argument('--bin', help="the directory of Volant's shims; if empty, ansible-core itself runs")
-    parser.add_argument('--cache', default='.cache/conformance', help='the directory for logs and results.json; targets install from its wheels/')
-    parser.add_argument('--doc', help='write the page there, from the latest result of every target')
+    parser.add_argument('--cache', default='.cache/conformance', help='the directory for logs and results; targets install from its wheels/')
+    parser.add_argument('--doc', help="rewrite this version's section of that page, from the latest result of every target")
     parser.add_argument('--timeout', type=float, default=600, help='seconds for each target')
     parser.add_argument('--lab', help='the volant-lab program, for targets that need systemd')
-    parser.add_argument('--fast', action='store_true', help='only the quick targets that need no root; their results are not recorded')
+    parser.add_argument('--fast', action='store_true', help='only the quick targets that need no root')
+    parser.add_argument('--jobs', type=int, default=1, help='how many targets run at once')
+    parser.add_argument('--continue', dest='resume', action='store_true', help='keep the results so far, except failures that are not listed')
+    parser.add_argument('--core-fails', action='store_true', help='run ansible-core on the targets that it is listed to fail')
     parser.add_argument('target', nargs='*', help='names or patterns; all by default')
     options = parser.parse_args()
     suite = os.path.abspath(os.path.join(options.suite, 'test', 'integration', 'targets'))
@@ -498,47 +569,67 @@ def main():
         parser.error('%s holds no integration targets' % options.suite)
     reference = os.path.abspath(options.reference)
     package, core, version = facts(reference)
+    entries = results.for_version(conformance_entries.ENTRIES, '.'.join(core.split('.')[:2]))
+    every = chosen(suite, ['*'])
     try:
-        names = chosen(suite, options.target or (FAST if options.fast else LANGUAGE + MODULES))
+        names = chosen(suite, options.target or (FAST if options.fast else ['*']))
     except LookupError as e:
         parser.error(str(e))
+    if options.core_fails:
+        options.bin, names = '', [n for n in names if n in entries and entries[n].core_fails]
     if options.doc and (options.fast or not options.bin):
-        parser.error('--doc requires --bin and cannot be combined with --fast')
+        parser.error('--doc requires --bin and cannot be combined with --fast or --core-fails')
+    if options.jobs < 1:
+        parser.error('--jobs must be at least 1')
     options.sandboxed = not options.fast and can_sandbox()
     os.makedirs(options.cache, exist_ok=True)
     packages = layer(options.cache) if options.sandboxed else ''
     if options.sandboxed and not packages:
         return 1
-    recorded = os.path.join(options.cache, 'results.json')
-    build_version = volant_version(options.bin) if options.bin else ''
-    logs = os.path.abspath(os.path.join(options.cache, ('fast-' if options.fast else '') + ('logs' if options.bin else 'reference-logs')))
-    os.makedirs(logs, exist_ok=True)
-    ran = []
-    for name in names:
-        log = os.path.join(logs, name + '.log')
-        work = '/tmp/conformance-%d-%s' % (os.getpid(), name)
-        job = dict(target=name, suite=suite, reference=reference, bin=os.path.abspath(options.bin) if options.bin else '',
-                   package=package, core=core, version=version, work=work, private_home=not options.sandboxed,
-                   sandbox=work + '.system' if options.sandboxed else '',
-                   wheels=os.path.abspath(os.path.join(options.cache, 'wheels')),
-                   layer=packages, ssh='needs/ssh' in Target(suite, name).aliases or name in REMOTE,
-                   modules=os.path.join(os.path.dirname(os.path.dirname(suite)), 'support', 'integration', 'plugins', 'modules'))
-        result = attempt(job, options, log)
-        ran.append(result)
-        print(('%-34s %-8s %s' % (name, result.outcome, result.reason)).rstrip(), flush=True)
-        if result.excerpt:
-            print('%s\n    The whole log is %s' % (result.excerpt, log), flush=True)
-        if options.bin and not options.fast:
-            save(recorded, {**load(recorded), name: [result.outcome, result.reason, build_version]})
+    key = os.path.abspath(os.path.join(options.cache, 'id_rsa'))
+    if options.sandboxed and not os.path.exists(key):
+        sh('ssh-keygen', '-q', '-t', 'rsa', '-b', '2048', '-N', '', '-f', key)
+    run = Run(options, dict(
+        suite=suite, reference=reference, bin=os.path.abspath(options.bin) if options.bin else '', package=package, core=core,
+        version=version, private_home=not options.sandboxed, layer=packages and os.path.realpath(packages), key=key,
+        wheels=os.path.abspath(os.path.join(options.cache, 'wheels')),
+        modules=os.path.join(os.path.dirname(os.path.dirname(suite)), 'support', 'integration', 'plugins', 'modules')), entries)
+    if options.bin:
+        todo = [n for n in names if not run.excluded(n)]
+    else:
+        todo = names = [n for n in names if not results.out_of_scope(n, Target(suite, n).aliases)]
+    if options.resume:
+        todo = [n for n in todo if not run.result(n) or run.result(n).is_error]
+    signal.signal(signal.SIGTERM, signal.default_int_handler)
+    try:
+        run.run(todo)
+    except KeyboardInterrupt:
+        print('conformance: interrupted; --continue runs the remaining targets', file=sys.stderr)
+        return 130
     if options.doc:
-        every, latest = chosen(suite, LANGUAGE + MODULES), load(recorded)
-        if missing := [n for n in every if n not in latest]:
+        latest = {n: run.result(n) for n in every}
+        if missing := [n for n in every if not latest[n]]:
             parser.error('--doc requires a result for every target; run ' + ' '.join(missing))
+        with open(options.doc, encoding='utf-8') as f:
+            page = results.update_page(f.read(), core, latest, [run.records[n]['build'] for n in every if not run.excluded(n)])
         with open(options.doc, 'w', encoding='utf-8') as f:
-            versions = [latest[n][2] for n in every if latest[n][0] != 'skipped']
-            f.write(results.page(core, {n: results.Result(*latest[n][:2]) for n in every}, versions))
-    print('conformance: ' + results.summary(ran))
-    return 1 if any(r.is_error for r in ran) else 0
+            f.write(page)
+    return report({n: run.result(n) for n in names}, core, whole=names == every, named=bool(options.target))
+
+
+def report(latest, core, whole, named):
+    """Print the targets that did not pass and the summary; the exit status."""
+    for name, result in latest.items():
+        if result.reason and (named if result.outcome == 'n/a' else not named):
+            print('%-34s %-8s %s' % (name, result.outcome, result.reason))
+    print('conformance: ansible-core %s: %s' % (core, results.summary(latest.values())))
+    errors = [name for name, result in latest.items() if result.is_error]
+    if errors:
+        print('conformance: these results are not as listed in conformance_entries.py: ' + ' '.join(errors))
+    too_few = whole and not results.meets_goal(latest.values())
+    if too_few:
+        print('conformance: at least %d%% of the applicable targets must pass' % results.REQUIRED_PERCENT)
+    return 1 if errors or too_few else 0
 
 
 if __name__ == '__main__':

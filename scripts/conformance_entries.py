@@ -1,0 +1,88 @@
+"""The integration targets of ansible-core that do not pass, sorted by name.
+
+    failed(NAME, REASON, ENDING)    Volant has a defect or lacks a feature.
+    differs(NAME, REASON, ENDING)   Volant behaves differently on purpose.
+    internals(NAME, REASON)         Does not apply: it tests the Python internals of ansible-core's own process.
+    core_fails(NAME, REASON)        Does not apply: ansible-core fails it in the same throw-away system.
+
+ENDING is a regular expression that the log must end with; see task_failed and command_failed. An entry covers every
+version unless it has an argument such as only="2.22". A target can have one entry for each version.
+"""
+
+import re
+
+from conformance_results import Entry, command_failed, core_fails, differs, failed, internals, task_failed
+
+__all__ = ["ENTRIES", "internals"]
+
+CI_FILES = "Downloads files from ci-files.testing.ansible.com."
+GITHUB = "Clones repositories from github.com."
+WEB_SERVER = "Requires the web server container of `ansible-test`."
+
+ENTRIES: list[Entry] = [
+    differs(
+        "adhoc",
+        "Expects a warning that only a private setting of ansible-core enables"
+        " (`_ANSIBLE_TEMPLAR_UNTRUSTED_TEMPLATE_BEHAVIOR`).",
+        command_failed("grep 'Encountered untrusted template' ") + r"\S+/output\.txt",
+    ),
+    core_fails("apt", CI_FILES),
+    failed(
+        "connection_local",
+        "`ansible_local_become_strip_preamble: false` only gives a warning: what the become program prints before"
+        " the command starts never appears in a result.",
+        task_failed(r'"assertion": "preamble_visible.stdout is contains \"stdout noise\""'),
+    ),
+    failed(
+        "connection_ssh",
+        "The target expects sshpass, which Volant does not use, to hang for 5 seconds on a wrong prompt. Volant reports"
+        " the failed login at once.",
+        r"\nExpected to time out and we did not\. Exiting with failure\.\n\+ exit 1",
+    ),
+    core_fails("deb822_repository", CI_FILES),
+    differs(
+        "delegate_to",
+        "Expects `SSH_CONNECTION` to show each of several addresses of one machine. They share one agent, and tasks"
+        " do not run in an SSH session of their own.",
+        re.escape(r'"assertion": "\"127.0.0.3\" in ansible_facts[\"env\"][\"SSH_CONNECTION\"]",')
+        + r"(?:\n [^\n]*)*\n\}\n\nPLAY RECAP \*+\ntesthost3 [^\n]* failed=0 [^\n]*\ntesthost6 [^\n]*\n\n\+ teardown(?:\n\+ \[\[ [^\n]*)*",
+    ),
+    core_fails("dpkg_selections", CI_FILES),
+    differs(
+        "fetch",
+        "Fetches `../injection/here.txt`, which would be stored outside the host's own directory below `dest`."
+        " Volant refuses that ([security](../security.md)).",
+        # The cleanup playbook runs on exit and fails too, because the setup that it undoes has not run yet.
+        task_failed("/injection/here.txt is outside ") + r"\n\n\+ cleanup\n\+ ansible-playbook [^\n]*(?:\n(?!\+ )[^\n]*)*",
+    ),
+    core_fails("get_url", WEB_SERVER),
+    core_fails("git", GITHUB),
+    differs(
+        "inventory_script",
+        "Evaluates a module's output as an expression, with `ansible._protomatter.apply_trust`. Volant never trusts"
+        " text from a managed host ([ADR 0002](../adr/0002-provenance.md)).",
+        r"\ninventory_data \| length == 5\n\n[^\n]+\n" + task_failed("Encountered untrusted template or expression."),
+    ),
+    differs(
+        "lookup_env",
+        "Uses `ansible._protomatter.origin`, an unsupported filter for ansible-core's own tests that reads a tag of"
+        " its Python objects.",
+        task_failed("No filter named 'ansible._protomatter.origin'."),
+    ),
+    core_fails("lookup_url", WEB_SERVER),
+    failed(
+        "loop-connection",
+        "A connection plugin written in Python is opened for each item of a loop. ansible-core reuses the connection.",
+        task_failed(r'"assertion": "connected_test.results[1].stderr == \"ran - 2\""'),
+    ),
+    core_fails("module_utils_urls", WEB_SERVER),
+    core_fails("pip", GITHUB),
+    differs(
+        "templating",
+        "Uses `ansible._protomatter.dump_object`, an unsupported filter for ansible-core's own tests that exposes"
+        " its Python objects.",
+        task_failed("No filter named 'ansible._protomatter.dump_object'."),
+    ),
+    core_fails("unarchive", CI_FILES),
+    core_fails("uri", WEB_SERVER),
+]
