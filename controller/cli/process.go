@@ -14,6 +14,7 @@ import (
 	"volant/controller/run"
 	"volant/controller/usererr"
 	"volant/internal/py/argparse"
+	"volant/internal/secrets"
 )
 
 // Process is the surroundings of a command. Package main fills it in.
@@ -47,7 +48,8 @@ type Process struct {
 	Lease    *lease.Lease // of a run that one of several servers started
 	// TTY opens the terminal that the process belongs to; nil for none.
 	TTY       func() (*os.File, error)
-	passwords *Passwords // made by Passwords
+	passwords *Passwords      // made by Passwords
+	masker    *secrets.Masker // made by secrets
 }
 
 // Finish shows the error that ended a command, tells the observer, and returns the exit code.
@@ -115,18 +117,20 @@ func (p *Process) ShowError(err error) {
 type Observer interface {
 	// Configured is called whenever the configuration was loaded.
 	Configured(p *run.Project)
-	// Secret is called with each text that was typed without echo.
-	Secret(text string)
 	// End is called last, with the exit code and the error that was shown.
 	End(p *Process, code int, err error)
 }
 
-// hide tells the observer of a text that was typed without echo.
-func (p *Process) hide(text string) {
-	if p.Observer != nil {
-		p.Observer.Secret(text)
+// secrets returns the secrets of the process.
+func (p *Process) secrets() *secrets.Masker {
+	if p.masker == nil {
+		p.masker = secrets.New()
 	}
+	return p.masker
 }
+
+// hide masks a text that was typed without echo.
+func (p *Process) hide(text string) { p.secrets().Discover(text) }
 
 // Warn shows a warning, also before the configuration is loaded.
 func (p *Process) Warn(text string) {
@@ -139,5 +143,5 @@ func (p *Process) Warn(text string) {
 
 // Environment is the part of a run's surroundings that is known without the configuration.
 func (p *Process) Environment() run.Surroundings {
-	return run.Surroundings{Dir: p.Dir, Home: p.Home, Getenv: p.Getenv, Release: p.App.Release}
+	return run.Surroundings{Dir: p.Dir, Home: p.Home, Getenv: p.Getenv, Release: p.App.Release, Masker: p.secrets()}
 }

@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"volant/controller/callbacks"
+	"volant/controller/compat"
 	"volant/controller/config"
 	"volant/controller/events"
 	"volant/controller/run"
@@ -37,7 +38,8 @@ func Configure(p *Process, verbose int) (*Session, error) {
 	j.SelectBehavior()
 	log := openLog(p, cfg.String("DEFAULT_LOG_PATH"), cfg.Strings("DEFAULT_LOG_FILTER"))
 	d := events.NewDisplay(p.Stdout, p.Stderr, log)
-	d.Behavior = cfg.Behavior
+	d.Behavior, d.Masker = cfg.Behavior, j.Masker
+	j.Masker.SetAutomatic(cfg.Behavior.Has(compat.MaskKnownSecrets))
 	d.Verbosity = verbose + cfg.Int("DEFAULT_VERBOSITY")
 	d.LogVerbosity = cfg.Int("LOG_VERBOSITY")
 	d.Color = (p.Color || cfg.Bool("ANSIBLE_FORCE_COLOR")) && !cfg.Bool("ANSIBLE_NOCOLOR")
@@ -62,7 +64,7 @@ func newProject(p *Process) *Session {
 	program, _ := os.Executable()
 	j.Project = &run.Project{Surroundings: run.Surroundings{
 		Dir: p.Dir, Home: p.Home, Getenv: p.Getenv, Stderr: FileOf(p.Stderr), Program: program, Release: p.App.Release, Agents: p.App.Agents(), Ask: j.questions(),
-		FewHosts: procs.Limit, Lease: p.Lease, SharedCores: p.SharedCores,
+		FewHosts: procs.Limit, Lease: p.Lease, SharedCores: p.SharedCores, Masker: p.secrets(),
 	}}
 	return j
 }

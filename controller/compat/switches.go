@@ -53,7 +53,10 @@ const (
 )
 
 // Secrets.
-const ()
+const (
+	// MaskKnownSecrets: vault contents, passwords, private prompts and no_log role arguments are masked in all output.
+	MaskKnownSecrets Switch = 22
+)
 
 // Actions.
 const ()

@@ -15,6 +15,7 @@ import (
 	"volant/controller/compat"
 	"volant/controller/usererr"
 	"volant/internal/lazyregexp"
+	"volant/internal/secrets"
 )
 
 // Display writes to the terminal as ansible-core's display object: coloured
@@ -22,6 +23,8 @@ import (
 // for use by several goroutines.
 type Display struct {
 	Behavior compat.Behavior // the ansible-core version whose output is reproduced
+
+	Masker *secrets.Masker // masks everything that is shown or logged; may be nil
 
 	Verbosity int
 	Columns   int  // width of banners, at least 79
@@ -139,8 +142,9 @@ func (d *Display) print(msg, event string, stderr bool, level string) {
 	d.show(Line{Text: msg, Event: event, Stderr: stderr, Level: level})
 }
 
-// filter applies Filter.
+// filter masks secrets and applies Filter.
 func (d *Display) filter(text string) string {
+	text = d.Masker.Mask(text)
 	if d.Filter == nil {
 		return text
 	}
@@ -276,7 +280,7 @@ func (d *Display) Verbose(level int, msg string) {
 	case d.Verbosity >= level:
 		d.show(Line{Text: msg, Event: "verbose", Stderr: d.VerboseErr, Level: levelInfo, Verbosity: level})
 	case d.log != nil && d.LogVerbosity >= level:
-		d.log.Line(levelInfo, msg)
+		d.log.Line(levelInfo, d.Masker.Mask(msg))
 	}
 }
 

@@ -98,9 +98,7 @@ func (h *Helper) serveExecutor(host string, b *bridge) serve {
 		if socket, ok := frame.Str("socket"); ok {
 			h.sockets.Store(socket, host)
 		}
-		if h.opt.Secret != nil {
-			h.opt.Secret(frame.Lookup("passwords"))
-		}
+		h.opt.Masker.DiscoverValue(frame.Lookup("passwords"))
 		return nil
 	}
 }

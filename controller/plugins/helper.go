@@ -16,6 +16,7 @@ import (
 	"volant/controller/lang/jinja"
 	"volant/controller/usererr"
 	"volant/internal/py/value"
+	"volant/internal/secrets"
 )
 
 // Options say what helpers are started with.
@@ -40,8 +41,8 @@ type Options struct {
 	Configured map[string][]string
 	// Vault opens what inventory plugins read encrypted. May be nil.
 	Vault Decrypter
-	// Secret is told the passwords that connection plugins use. May be nil.
-	Secret func(v any)
+	// Masker has the secrets of the run, and gets those of plugins. May be nil.
+	Masker *secrets.Masker
 	// VersionIn reports whether a collection is installed in a version from first on and
 	// below end. Nil leaves all its plugins to Python.
 	VersionIn func(collection, first, end string) bool

@@ -132,7 +132,7 @@ const leastPIN = 4
 
 // number writes a number, or hides it where it is a secret.
 func (e *encoder) number(text, name string) {
-	if len(text) >= leastPIN && SecretName(name) || len(text) >= leastSecret && e.secrets.Hide(text) != text {
+	if len(text) >= leastPIN && SecretName(name) || e.secrets.Hide(text) != text {
 		e.text(Hidden)
 		return
 	}
@@ -143,9 +143,7 @@ func (e *encoder) number(text, name string) {
 var maskedByModules = map[string]bool{"VALUE_SPECIFIED_IN_NO_LOG_PARAMETER": true, "NOT_LOGGING_PASSWORD": true, Hidden: true}
 
 func (e *encoder) list(items []any, name string, depth int) {
-	if f := e.secrets.found(); f != nil {
-		items = f.hideLines(items)
-	}
+	items = e.secrets.HideWrapped(items)
 	e.b = append(e.b, '[')
 	for i, v := range items {
 		if i > 0 {

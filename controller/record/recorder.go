@@ -1,6 +1,7 @@
 package record
 
 import (
+	"cmp"
 	"encoding/json"
 	"os"
 	"path/filepath"
@@ -56,6 +57,7 @@ type Recorder struct {
 // New makes the recorder of a run. run is the record's first line, but for the version.
 func New(run Run, secrets *Secrets) *Recorder {
 	run.Version = Version
+	secrets = cmp.Or(secrets, &Secrets{})
 	for i, a := range run.Args {
 		run.Args[i] = secrets.Hide(a)
 	}

@@ -68,7 +68,7 @@ func (p *Project) Names(u *union.Union, dirs ...string) (names *compile.Catalog,
 	core := u.Core()
 	opt := plugins.Options{
 		Python: core.Python, Dir: p.Dir, Stdout: p.tell().Output(), Sink: p.tell(), Routed: names.Routed,
-		CollectionDir: u.CollectionDir, Handler: u.Handler, Secret: p.Secret, NoFastPaths: !p.fastPaths(),
+		CollectionDir: u.CollectionDir, Handler: u.Handler, Masker: p.Masker, NoFastPaths: !p.fastPaths(),
 		Configured: map[string][]string{
 			"module":    u.ModulePath(),
 			"filter":    p.Config.Strings("DEFAULT_FILTER_PLUGIN_PATH"),

@@ -24,6 +24,7 @@ import (
 	"volant/controller/plugins"
 	"volant/controller/usererr"
 	"volant/internal/py/value"
+	"volant/internal/secrets"
 	"volant/metrics"
 )
 
@@ -44,11 +45,8 @@ type Surroundings struct {
 	SharedCores bool
 	// FewHosts, where set, is told of plays on few hosts, see strategy.Options.
 	FewHosts func() (over func())
-	// Secret, where set, is told what must not be shown to others: passwords, decrypted
-	// values, what lookups read from stores of secrets, and variables of -e.
-	Secret func(v any)
-	// SecretsIn, where set, returns those of them that occur in a value.
-	SecretsIn func(v any) []string
+	// Masker, where set, collects the secrets of the run.
+	Masker *secrets.Masker
 	// Read, where set, is told of each file of the operator's that the run reads. digest
 	// is that of its bytes.
 	Read func(path string, digest func() [32]byte)
@@ -94,15 +92,13 @@ func (p *Project) Secrets(ctx context.Context, wanted vault.Wanted, ask vault.Te
 	if _, err := p.Vault.Load(ctx, wanted, ask, p.tell()); err != nil {
 		return err
 	}
-	p.Files = &yaml.Files{Vault: p.Vault, Sink: p.tell(), Done: ctx.Done(), Secret: p.Secret, NoFastPaths: !p.fastPaths()}
+	p.Files = &yaml.Files{Vault: p.Vault, Sink: p.tell(), Done: ctx.Done(), Secret: p.Masker.DiscoverValue, NoFastPaths: !p.fastPaths()}
 	if p.Read != nil {
 		p.Files.Seen = func(path string, data []byte) { p.Read(path, func() [32]byte { return blake3.Sum256(data) }) }
 	}
-	if p.Secret != nil {
-		p.Vault.Opened = func(plain []byte) { p.Secret(string(plain)) }
-		for _, s := range p.Vault.Secrets() {
-			p.Secret(string(s.Key))
-		}
+	p.Vault.Opened = func(plain []byte) { p.Masker.Add(string(plain)) }
+	for _, s := range p.Vault.Secrets() {
+		p.Masker.Discover(string(s.Key))
 	}
 	switch p.Config.String("DUPLICATE_YAML_DICT_KEY") {
 	case "error":
@@ -118,7 +114,7 @@ func (p *Project) Secrets(ctx context.Context, wanted vault.Wanted, ask vault.Te
 		ManagedString:           p.Config.String("DEFAULT_MANAGED_STR"),
 		NoCache:                 !p.fastPaths(),
 		Settings:                settings{p},
-		Secret:                  p.Secret,
+		Masker:                  p.Masker,
 		Read:                    p.Read,
 		Acted:                   func() { p.ahead.Acted() },
 		Plugins:                 latePlugins{p},
@@ -157,9 +153,7 @@ func (p *Project) Variables(opts []string) error {
 			return usererr.New(usererr.Options, value.Pos{}, "Invalid extra vars data supplied. '%s' could not be made into a dictionary", shown)
 		}
 		p.Extra = inventory.CombineVars(p.Extra, d, p.mergeHashes())
-		if p.Secret != nil {
-			p.Secret(d)
-		}
+		p.Masker.AddValue(d)
 	}
 	return nil
 }

@@ -172,7 +172,7 @@ func (r *Prepared) drive(ctx context.Context, bus *events.Bus, dir string, load 
 		Shared: task.Shared{
 			Config: p.Config, Store: r.store, Engine: p.Engine, Loader: r.Loader, Names: r.Names, Actions: p.foreignAction, Elsewhere: p.elsewhere(), Files: p.Files,
 			Bus: bus, Transport: tr, Lease: p.Lease, Modules: modulesOf(r.modules), Login: *r.login, Becomes: Becomes, Log: p.debugLog(),
-			Check: q.Check, Diff: q.Diff || p.Config.Bool("DIFF_ALWAYS"), Verbosity: p.Display.Verbosity, Keys: p.Ask.Keys, Home: p.Home, Secret: p.Secret, SecretsIn: p.SecretsIn, Read: p.Read, Explain: q.Explain,
+			Check: q.Check, Diff: q.Diff || p.Config.Bool("DIFF_ALWAYS"), Verbosity: p.Display.Verbosity, Keys: p.Ask.Keys, Home: p.Home, Masker: p.Masker, Read: p.Read, Explain: q.Explain,
 			Inputs: q.Inputs, Behavior: p.Config.Behavior,
 		},
 		Resume:  resume.Options{Journal: j.w, Past: j.past, Unpack: resumelog.Unpacker{Decrypt: p.Vault.DecryptString}, BootID: stage.BootID()},

@@ -15,8 +15,8 @@ import (
 // hideSecrets tells the agent which known secrets a sub-task's arguments contain, so that it
 // keeps them out of the host's log. The host learns no secret that it is not sent anyway.
 func (h *managedHost) hideSecrets(t *wire.Task) {
-	find := h.runner.opt.SecretsIn
-	if find == nil || t.Args.Dict == nil || t.Options.Dict == nil {
+	find := h.runner.opt.Masker.In
+	if t.Args.Dict == nil || t.Options.Dict == nil {
 		return
 	}
 	found := find(t.Args.Dict)

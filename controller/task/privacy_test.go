@@ -4,18 +4,18 @@ import (
 	"slices"
 	"testing"
 
-	"volant/controller/record"
 	"volant/internal/py/value"
+	"volant/internal/secrets"
 	"volant/wire"
 )
 
 // TestHideSecrets expects a sub-task to name only the secrets in its own arguments, and to keep an
 // older agent from logging them.
 func TestHideSecrets(t *testing.T) {
-	secrets := &record.Secrets{}
-	secrets.Add("hunter2 hunter2", "of another host")
+	masker := secrets.New()
+	masker.Add("hunter2 hunter2", "of another host")
 	r := &Runner{}
-	r.opt.SecretsIn = secrets.In
+	r.opt.Masker = masker
 	h := &managedHost{item: &item{HostTask: &HostTask{runner: r}}}
 	for _, c := range []struct {
 		arg   string

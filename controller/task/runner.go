@@ -20,6 +20,7 @@ import (
 	"volant/controller/lease"
 	"volant/controller/reach"
 	"volant/controller/union"
+	"volant/internal/secrets"
 	"volant/wire"
 )
 
@@ -48,15 +49,14 @@ type Shared struct {
 	Login     reach.Login
 	Becomes   []string // the become methods there are; nil for any
 	Log       *slog.Logger
-	Secret    func(v any) // told the passwords that hosts are reached with; may be nil
 	// Disconnect closes the connections that Elsewhere keeps open to a host. May be nil.
 	Disconnect func(ctx context.Context, host string)
 	// PluginTask gives the Python plugins of one task on one host a state of their own. May be nil.
 	PluginTask func(ctx context.Context) (task context.Context, end func())
 	// BecomePlugins has the become methods in Python; may be nil.
 	BecomePlugins reach.BecomePlugins
-	// SecretsIn returns the known secrets that occur in a value; may be nil.
-	SecretsIn func(v any) []string
+	// Masker has the secrets of the run, and gets those of hosts and actions; may be nil.
+	Masker *secrets.Masker
 	// Explain asks hosts who changed what check mode would change back.
 	Explain bool
 	// Inputs, unless nil, has outcomes carry their Input.
@@ -129,7 +129,7 @@ type Runner struct {
 func NewRunner(opt Shared) *Runner {
 	return &Runner{
 		opt:   opt,
-		reach: reach.Settings{Login: opt.Login, Config: opt.Config, Becomes: opt.Becomes, BecomePlugins: opt.BecomePlugins, Check: opt.Check, Log: opt.Log, Secret: opt.Secret},
+		reach: reach.Settings{Login: opt.Login, Config: opt.Config, Becomes: opt.Becomes, BecomePlugins: opt.BecomePlugins, Check: opt.Check, Log: opt.Log, Secret: opt.Masker.DiscoverValue},
 
 		noFastPaths: opt.Config != nil && !opt.Config.Bool("VOLANT_FAST_PATHS"),
 		strictCheck: opt.Check && opt.Config != nil && opt.Config.Bool("VOLANT_STRICT_CHECK"),

@@ -43,9 +43,6 @@ func (t *tracker) Configured(p *run.Project) {
 	t.recording.Open(p)
 }
 
-// Secret implements cli.Observer.
-func (t *tracker) Secret(text string) { t.recording.Hide(text) }
-
 // End implements cli.Observer.
 func (t *tracker) End(p *cli.Process, code int, err error) {
 	if err := t.meter.End(p.Environment(), code, p); err != nil {

@@ -20,6 +20,7 @@ import (
 	"volant/controller/lang/vault"
 	"volant/controller/usererr"
 	"volant/internal/py/value"
+	"volant/internal/secrets"
 )
 
 // Vars are the variables of one host for one task, unrendered: values may hold
@@ -75,8 +76,8 @@ type Options struct {
 	Lookups func(name string) (*Lookup, bool)
 	// Overrides reports whether the project replaces a built-in filter, test or lookup. May be nil.
 	Overrides func(kind, name string) bool
-	// Secret is told what lookups give that read secrets; nil for nobody.
-	Secret func(v any)
+	// Masker gets the secrets that filters and lookups register or read; may be nil.
+	Masker *secrets.Masker
 	// Read is told of each file that templates and lookups read; nil for nobody.
 	Read func(path string, digest func() [32]byte)
 	// Acted is told that a lookup ran which may have changed something, such as one that

@@ -236,8 +236,8 @@ func (s *Scope) lookup(l *LookupCall) (any, error) {
 		}
 		return nil, nil
 	}
-	if s.e.opt.Secret != nil && readsSecrets(l) {
-		s.e.opt.Secret(value.ListOf(results...))
+	if readsSecrets(l) {
+		s.e.opt.Masker.AddValue(value.ListOf(results...))
 	}
 	if wantlist || len(results) == 0 {
 		return value.ListOf(results...), nil

@@ -62,7 +62,7 @@ type sending struct {
 // New begins the record of a command line, which may be a wrong one. Nothing is
 // recorded unless it runs tasks.
 func New(env run.Surroundings, command string, args []string, runs bool) *Recording {
-	c := &Recording{Begun: time.Now(), secrets: &record.Secrets{}}
+	c := &Recording{Begun: time.Now(), secrets: &record.Secrets{Masker: env.Masker}}
 	if f, begun := lentRecord(); f != nil {
 		c.lent, c.Begun = f, begun
 	}
@@ -76,7 +76,7 @@ func New(env run.Surroundings, command string, args []string, runs bool) *Record
 
 // Resume begins to add to the record of a run that is resumed.
 func Resume(env run.Surroundings, command string, args []string, id string, begun time.Time) *Recording {
-	c := &Recording{Begun: begun, secrets: &record.Secrets{}}
+	c := &Recording{Begun: begun, secrets: &record.Secrets{Masker: env.Masker}}
 	c.start(env, command, args, id, true)
 	return c
 }
@@ -106,13 +106,6 @@ func ServerRequest(env run.Surroundings) int64 {
 	return n
 }
 
-// Hide keeps a text that was typed without echo out of the record.
-func (c *Recording) Hide(text string) {
-	if c != nil {
-		c.secrets.Add(text)
-	}
-}
-
 // HideArguments keeps the secrets in an ad hoc command's arguments out of its results.
 func (c *Recording) HideArguments(module, args string) {
 	if c != nil {
@@ -120,11 +113,10 @@ func (c *Recording) HideArguments(module, args string) {
 	}
 }
 
-// Watch has a project tell the recording of each password, decrypted text and file that it reads.
-// The record then contains none of those secrets.
+// Watch has a project tell the recording of each file that it reads.
 func (c *Recording) Watch(j *run.Project) {
 	if c != nil && !c.off {
-		j.Secret, j.SecretsIn, j.Read = c.secrets.AddValue, c.secrets.In, c.content.read
+		j.Read = c.content.read
 	}
 }
 
@@ -399,12 +391,10 @@ func lentRecord() (f *os.File, begun time.Time) {
 	return os.NewFile(uintptr(fd), "record"), begun
 }
 
-// SecretsOnly returns a recording that writes nothing. It collects the secrets that a project
-// reads, for the recordings that Another begins.
+// SecretsOnly returns a recording that writes nothing. It holds the secrets of a project
+// for the recordings that Another begins.
 func SecretsOnly(j *run.Project) *Recording {
-	c := &Recording{secrets: &record.Secrets{}, off: true}
-	j.Secret, j.SecretsIn = c.secrets.AddValue, c.secrets.In
-	return c
+	return &Recording{secrets: &record.Secrets{Masker: j.Masker}, off: true}
 }
 
 // Another begins the record of one more task of this process, which has the same secrets.

@@ -1,4 +1,4 @@
-package record
+package secrets
 
 import (
 	"encoding/base64"
@@ -18,7 +18,7 @@ func spellings(secret string) []string {
 	out := []string{secret}
 	add := func(texts ...string) {
 		for _, text := range texts {
-			if len(text) >= leastSecret && !slices.Contains(out, text) {
+			if len(text) >= MinLength && !slices.Contains(out, text) {
 				out = append(out, text)
 			}
 		}
@@ -59,13 +59,20 @@ func quotings(text string) []string {
 		return nil
 	}
 	out := []string{strings.ReplaceAll(text, "'", `'"'"'`), strings.ReplaceAll(text, "'", `'\''`), strings.ReplaceAll(text, "'", "''"), inPython.Replace(text)}
-	for _, raw := range []bool{false, true} {
-		if quoted, err := value.EncodeJSON(text, value.JSONStyle{Indent: -1, Raw: raw}); err == nil {
-			quoted = quoted[1 : len(quoted)-1]
-			out = append(out, quoted, htmlInJSON.Replace(quoted))
-		}
+	for _, quoted := range jsonForms(text) {
+		out = append(out, quoted, htmlInJSON.Replace(quoted))
 	}
 	return out
+}
+
+// jsonForms are the forms of a text inside a JSON string, with and without escapes for non-ASCII characters.
+func jsonForms(text string) (forms []string) {
+	for _, raw := range []bool{false, true} {
+		if quoted, err := value.EncodeJSON(text, value.JSONStyle{Indent: -1, Raw: raw}); err == nil {
+			forms = append(forms, quoted[1:len(quoted)-1])
+		}
+	}
+	return forms
 }
 
 // escapes are the forms of a text inside a URL, HTML or a pattern.

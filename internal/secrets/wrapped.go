@@ -1,4 +1,4 @@
-package record
+package secrets
 
 import (
 	"strings"
@@ -32,7 +32,7 @@ func base64Head(s string) int {
 
 // hideWrapped takes out secrets in base64 that goes over several lines, which may
 // divide them anywhere. Lines with a secret become one.
-func (f *finder) hideWrapped(text string) string {
+func (m *Masker) hideWrapped(text string) string {
 	var out strings.Builder
 	from := 0
 	for at := 0; ; {
@@ -60,7 +60,7 @@ func (f *finder) hideWrapped(text string) string {
 			}
 			at = len(text) - len(rest) + 1
 		}
-		if hidden := f.hide(string(joined)); hidden != string(joined) {
+		if hidden := m.replace(string(joined), Hidden, inRecords); hidden != string(joined) {
 			if before, ok := strings.CutSuffix(hidden, last); ok { // it may be a word behind the base64
 				hidden = before + between + last
 			}
@@ -77,9 +77,12 @@ func (f *finder) hideWrapped(text string) string {
 	return out.String()
 }
 
-// hideLines does so for a list of lines, such as stdout_lines. It returns the list
-// itself where there is nothing to hide.
-func (f *finder) hideLines(items []any) []any {
+// HideWrapped hides secrets in base64 that spans the items of a list of lines, such as stdout_lines.
+// It returns the list itself where there is nothing to hide.
+func (m *Masker) HideWrapped(items []any) []any {
+	if !m.has(inRecords) {
+		return items
+	}
 	wrapped := false
 	for _, v := range items {
 		line, ok := value.Text(v)
@@ -96,7 +99,7 @@ func (f *finder) hideLines(items []any) []any {
 		lines[i], _ = value.Text(v)
 	}
 	text := strings.Join(lines, "\n")
-	hidden := f.hideWrapped(text)
+	hidden := m.hideWrapped(text)
 	if hidden == text {
 		return items
 	}

@@ -1,0 +1,59 @@
+package secrets
+
+import "strings"
+
+// Mask replaces the registered secrets in text with Redacted.
+func (m *Masker) Mask(text string) string { return m.replace(text, Redacted, inOutput) }
+
+// MaskWith is Mask with another placeholder.
+func (m *Masker) MaskWith(text, placeholder string) string {
+	return m.replace(text, placeholder, inOutput)
+}
+
+// MaskSummary is Mask without the secrets of managed hosts, for text that hosts must not be able to
+// change, such as the recap.
+func (m *Masker) MaskSummary(text string) string { return m.replace(text, Redacted, byController) }
+
+// Hide replaces all secrets in text, registered or added, with Hidden.
+func (m *Masker) Hide(text string) string {
+	if !m.has(inRecords) {
+		return text
+	}
+	return m.replace(m.hideWrapped(text), Hidden, inRecords)
+}
+
+// replace writes one placeholder for each run of secrets that overlap or touch, so that no part of any remains.
+func (m *Masker) replace(text, placeholder string, s scope) string {
+	if !m.has(s) {
+		return text
+	}
+	var out strings.Builder
+	done := 0 // text[:done] is written or replaced
+	m.scan(text, s, func(start, end int) {
+		if start > done || done == 0 {
+			out.WriteString(text[done:start])
+			out.WriteString(placeholder)
+		}
+		done = max(done, end)
+	})
+	if done == 0 {
+		return text
+	}
+	out.WriteString(text[done:])
+	return out.String()
+}
+
+// scan calls found for every occurrence of a secret of scope s, in the order of their starts.
+func (m *Masker) scan(text string, s scope, found func(start, end int)) {
+	m.mu.RLock()
+	defer m.mu.RUnlock()
+	own := m.hosts[m.host]
+	for i := range len(text) {
+		if m.texts.mayStart(text[i:]) {
+			m.texts.match(text, i, s, found)
+		}
+		if own != nil && own.short.mayStart(text[i:]) {
+			own.short.match(text, i, s, found)
+		}
+	}
+}

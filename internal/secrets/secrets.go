@@ -1,0 +1,186 @@
+// Package secrets keeps the secrets of a process and removes them from text and values.
+//
+// There are two kinds of secrets:
+//
+//   - A registered secret is masked everywhere, at any length, as ansible-core does: on the terminal,
+//     in the log, for callbacks, in records and in the host's log.
+//   - An added secret is text that is probably confidential, such as an extra variable. It is hidden
+//     only in records and in the host's log, from MinLength on, and also in encodings such as base64.
+//
+// Every registered secret is added, too.
+package secrets
+
+import (
+	"strings"
+	"sync"
+	"sync/atomic"
+
+	"volant/internal/py/value"
+)
+
+const (
+	// Redacted replaces a registered secret in output.
+	Redacted = "$REDACTED$"
+	// Hidden replaces a secret in records.
+	Hidden = "********"
+
+	// MinLength is the length of the shortest added secret. If words such as "root" or "80" were
+	// removed, nothing would be readable.
+	MinLength = 8
+	// MinWord is the length of the shortest secret that is matched only as a whole word.
+	MinWord = 4
+
+	// Beyond maxSpellings texts, secrets are added without their encodings. Beyond maxTexts, none are added.
+	maxSpellings = 400_000
+	maxTexts     = 600_000
+)
+
+// Masker is a set of secrets. It is safe for concurrent use. A nil Masker has no secrets and ignores new ones.
+type Masker struct {
+	*store
+	host string // see For
+}
+
+type store struct {
+	automatic atomic.Bool
+	scopes    atomic.Uint32 // of all texts; read without the lock, so that no secrets cost nothing
+
+	mu         sync.RWMutex // guards what follows
+	texts      matcher
+	hosts      map[string]*hostSecrets
+	hostBytes  int
+	registered []Entry
+}
+
+// Entry is one registered secret.
+type Entry struct {
+	Text string
+	Host string // the managed host that registered it; "" for the controller
+}
+
+// New returns an empty Masker.
+func New() *Masker { return &Masker{store: &store{}} }
+
+// SetAutomatic selects whether Discover registers secrets or only adds them.
+func (m *Masker) SetAutomatic(on bool) { m.automatic.Store(on) }
+
+// Trim removes the surrounding white space, which is not part of a registered secret.
+func Trim(text string) string { return strings.Trim(text, " \t\r\n") }
+
+// Register masks texts everywhere. Texts that a managed host sent go to RegisterFrom instead.
+func (m *Masker) Register(texts ...string) {
+	if m == nil {
+		return
+	}
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	for _, text := range texts {
+		if text = Trim(text); text != "" && m.texts.scopeOf(text)&registeredHere == 0 {
+			m.register(&m.texts, Entry{Text: text}, byController, registeredHere)
+		}
+	}
+}
+
+// register stores a secret and its forms inside JSON strings. mark is set on the secret alone.
+func (m *Masker) register(in *matcher, e Entry, s, mark scope) {
+	m.insert(in, e.Text, s|mark)
+	for _, form := range jsonForms(e.Text) {
+		m.insert(in, form, s)
+	}
+	m.add(e.Text)
+	m.registered = append(m.registered, e)
+}
+
+func (m *Masker) insert(in *matcher, text string, s scope) {
+	in.insert(text, s)
+	m.scopes.Or(uint32(s))
+}
+
+// Discover takes secrets that nobody registered explicitly, such as passwords and vault contents.
+// It registers them if masking is automatic, and adds them otherwise.
+func (m *Masker) Discover(texts ...string) {
+	if m != nil && m.automatic.Load() {
+		m.Register(texts...)
+		return
+	}
+	m.Add(texts...)
+}
+
+// DiscoverValue calls Discover for every text and number in v, except for keys.
+func (m *Masker) DiscoverValue(v any) { m.take(v, m.Discover) }
+
+// AddValue calls Add for every text and number in v, except for keys.
+func (m *Masker) AddValue(v any) { m.take(v, m.Add) }
+
+func (m *Masker) take(v any, text func(...string)) {
+	if m == nil {
+		return
+	}
+	leaves(v, 0, func(v any) {
+		if vault, ok := v.(*value.Vault); ok {
+			if plain, err := vault.Decrypt(); err == nil {
+				m.Add(plain)
+			}
+			return
+		}
+		text(value.Str(v))
+	})
+}
+
+// Add hides texts in records and in the host's log. Each line is a secret of its own, since keys may be
+// quoted line by line.
+func (m *Masker) Add(texts ...string) {
+	if m == nil {
+		return
+	}
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	for _, text := range texts {
+		m.add(text)
+	}
+}
+
+func (m *Masker) add(text string) {
+	for line := range strings.Lines(text) {
+		line = strings.TrimSpace(line)
+		if len(line) < MinLength || m.texts.size >= maxTexts || m.texts.scopeOf(line)&spelled != 0 {
+			continue
+		}
+		if m.texts.size < maxSpellings {
+			for _, spelling := range spellings(line) {
+				m.insert(&m.texts, spelling, added)
+			}
+		}
+		m.insert(&m.texts, line, added|spelled)
+	}
+}
+
+// AddShort is Add for texts that are certainly secrets. Those too short for Add are hidden where they
+// stand as words, from MinWord on.
+func (m *Masker) AddShort(texts ...string) {
+	if m == nil {
+		return
+	}
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	for _, text := range texts {
+		if m.add(text); len(text) >= MinWord && len(text) < MinLength {
+			m.insert(&m.texts, text, addedWord)
+		}
+	}
+}
+
+// Since returns the registered secrets after the first n, oldest first. The caller must not change them.
+func (m *Masker) Since(n int) []Entry {
+	if !m.Active() {
+		return nil
+	}
+	m.mu.RLock()
+	defer m.mu.RUnlock()
+	return m.registered[min(n, len(m.registered)):len(m.registered):len(m.registered)]
+}
+
+// Active reports whether any secret is registered.
+func (m *Masker) Active() bool { return m.has(inOutput) }
+
+func (m *Masker) has(s scope) bool { return m != nil && scope(m.scopes.Load())&s != 0 }
