@@ -8,7 +8,36 @@ type Switch int
 const ()
 
 // Plays, roles, includes, variables and inventories.
-const ()
+const (
+	// InjectedFactsDeprecated: reading a fact as a top-level variable gives a deprecation warning, unless inject_facts_as_vars is set.
+	InjectedFactsDeprecated Switch = 20
+	// VarsDictDeprecated: reading the variable "vars" gives a deprecation warning.
+	VarsDictDeprecated Switch = 20
+	// ReservedTagsWarn: the tags "all", "tagged" and "untagged" in a playbook give a warning.
+	ReservedTagsWarn Switch = 20
+	// StartAtTaskKeepsSetup: --start-at-task gathers facts only if the play does, except when it starts at the play's first task.
+	StartAtTaskKeepsSetup Switch = 20
+	// AnyErrorsFatalRendered: any_errors_fatal, and ignore_errors beside it, are rendered; before, every template counts as true.
+	AnyErrorsFatalRendered Switch = 21
+	// IncludeErrorsAsResults: an include that cannot be loaded fails with "msg" instead of "reason".
+	IncludeErrorsAsResults Switch = 21
+	// RoleFileErrorsFailTask: a role file that is missing or outside its role is an ordinary error (exit code 1 for import_role) instead of a syntax error.
+	RoleFileErrorsFailTask Switch = 21
+	// LoadErrorsReworded: the errors about a missing role and a malformed block have new wording.
+	LoadErrorsReworded Switch = 21
+	// RoutingDeprecationOrigin: the warning about a deprecated module shows where the playbook names it.
+	RoutingDeprecationOrigin Switch = 21
+	// SkippedMetaUnchanged: the result of a skipped meta task has "changed: false".
+	SkippedMetaUnchanged Switch = 21
+	// GroupByKeepsSpaces: group_by keeps spaces in the name of the group, although its result shows dashes.
+	GroupByKeepsSpaces Switch = 21
+	// ModuleStatsGlobal: custom statistics that a module returns without "per_host" count for the run instead of the host.
+	ModuleStatsGlobal Switch = 21
+	// InvalidGroupPriorityWarns: an invalid ansible_group_priority gives a warning instead of failing the inventory source.
+	InvalidGroupPriorityWarns Switch = 21
+	// CacheKeysHashed: the jsonfile cache stores a host whose name contains "/", "..", "<", ">" or "|" under a hash of the name.
+	CacheKeysHashed Switch = 21
+)
 
 // Filters, tests and lookups.
 const (

@@ -15,7 +15,6 @@ var ignored = map[string]string{
 	"PARAMIKO_HOST_KEY_AUTO_ADD":              "SSH is Volant's own",
 	"PARAMIKO_LOOK_FOR_KEYS":                  "SSH is Volant's own",
 	"PLAYBOOK_VARS_ROOT":                      "group_vars and host_vars are those beside the playbook",
-	"PLUGIN_FILTERS_CFG":                      "no module is filtered out",
 	"SSH_AGENT":                               noAgent,
 	"SSH_AGENT_EXECUTABLE":                    noAgent,
 	"SSH_AGENT_KEY_LIFETIME":                  noAgent,

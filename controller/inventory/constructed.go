@@ -74,6 +74,23 @@ func (inv *Inventory) pluginConfig(source, name string) (*value.Dict, error) {
 	return d, nil
 }
 
+// extraVars returns the variables of -e if the source or the configuration sets the plugin's
+// option use_extra_vars.
+func (inv *Inventory) extraVars(plugin string, source *value.Dict) (*value.Dict, error) {
+	use, ok := source.Get("use_extra_vars")
+	if !ok && inv.opt.Config != nil {
+		configured, err := inv.opt.Config.Option("inventory", plugin, "use_extra_vars", nil, nil)
+		if err != nil {
+			return nil, err
+		}
+		use = configured.Value
+	}
+	if use == nil || !truth(use) {
+		return nil, nil
+	}
+	return inv.opt.Extra, nil
+}
+
 // constructed makes groups and variables from expressions over each host's
 // variables.
 type constructed struct {
@@ -97,8 +114,8 @@ func parseConstructed(ctx context.Context, inv *Inventory, source string) error 
 		return def
 	}
 	c := &constructed{ctx: ctx, inv: inv, strict: option("strict", false), leading: option("leading_separator", true)}
-	if option("use_extra_vars", false) {
-		c.extra = inv.opt.Extra
+	if c.extra, err = inv.extraVars("constructed", d); err != nil {
+		return err
 	}
 	var dirs *VarsDirs
 	if option("use_vars_plugins", false) {

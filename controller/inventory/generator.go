@@ -36,9 +36,14 @@ func parseGenerator(ctx context.Context, inv *Inventory, source string) error {
 			return parserError("the layers stand for more than %d hosts", maxGenerated)
 		}
 	}
+	extra, err := inv.extraVars("generator", d)
+	if err != nil {
+		return err
+	}
 	at := make([]int, len(lists))
 	for range total {
 		vars := value.NewDict(len(lists))
+		vars.Update(extra)
 		for i, l := range lists {
 			k, _ := layers.At(i)
 			vars.Set(k, l[at[i]])
@@ -88,8 +93,10 @@ func (inv *Inventory) parents(ctx context.Context, child string, list any, vars 
 		}
 		if own, ok := p.Lookup("vars").(*value.Dict); ok {
 			for k, v := range own.All() {
-				if v, err = inv.opt.Templar.Render(ctx, v, vars); err != nil {
-					return err
+				if _, isText := value.Text(v); isText { // templates in lists and mappings are rendered by tasks
+					if v, err = inv.opt.Templar.Render(ctx, v, vars); err != nil {
+						return err
+					}
 				}
 				if err := inv.setVariable(group, k, v, value.Pos{}); err != nil {
 					return err

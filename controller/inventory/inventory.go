@@ -13,6 +13,7 @@ import (
 	"strings"
 	"sync"
 
+	"volant/controller/compat"
 	"volant/controller/config"
 	"volant/controller/lang/trust"
 	"volant/controller/lang/yaml"
@@ -30,7 +31,7 @@ type Options struct {
 	// Templar renders templates of the plugins constructed and generator. If it is
 	// nil, sources of these plugins are refused.
 	Templar Templar
-	// Extra are the variables of -e, for constructed's use_extra_vars.
+	// Extra are the variables of -e, for the option use_extra_vars.
 	Extra *value.Dict
 	// Plugins runs inventory plugins in Python; nil: there are none.
 	Plugins Foreign
@@ -426,10 +427,14 @@ func (inv *Inventory) setVariable(entity string, key, v any, pos value.Pos) erro
 	}
 	if name == "ansible_group_priority" {
 		n, err := priority(v)
-		if err != nil {
+		switch {
+		case err == nil:
+			g.Priority = n
+		case inv.opt.Config != nil && inv.opt.Config.Behavior.Has(compat.InvalidGroupPriorityWarns):
+			usererr.Warn(inv.opt.Sink, "Invalid priority value '%s' for group '%s'.Setting priority to default value: %s", value.Str(v), g.Name, err)
+		default:
 			return err
 		}
-		g.Priority = n
 		return nil
 	}
 	setVar(g.Vars, key, v, pos, inv.merge)
@@ -455,7 +460,7 @@ func priority(v any) (int, error) {
 		return 0, usererr.New(usererr.Generic, value.Pos{}, "invalid literal for int() with base 10: %s", value.Repr(v))
 	}
 	return 0, usererr.New(usererr.Generic, value.Pos{},
-		"int() argument must be a string, a bytes-like object or a real number, not '%s'", value.TypeName(v))
+		"int() argument must be a string, a bytes-like object or a real number, not '%s'", value.TaggedName(v))
 }
 
 // keywords are words of the template language, which no variable can have as its name.

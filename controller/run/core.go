@@ -40,6 +40,10 @@ func (p *Project) SelectBehavior() {
 // when there is no ansible-core. dirs are the playbooks', which may hold
 // collections.
 func (p *Project) Modules(modulePath []string, playbookDirs ...string) (*union.Union, error) {
+	var err error
+	if p.rejected, err = p.rejectedModules(); err != nil {
+		return nil, err
+	}
 	core, err := p.Core()
 	var missing *union.MissingError
 	switch {

@@ -10,6 +10,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"volant/controller/compat"
 	"volant/controller/lang/vars"
 	"volant/internal/py/value"
 )
@@ -40,7 +41,13 @@ func (p *Project) cache() vars.Cache {
 		if p.Config.IsSet("CACHE_PLUGIN_PREFIX") {
 			prefix = p.Config.String("CACHE_PLUGIN_PREFIX")
 		}
+		persist, err := p.Config.Option("cache", "jsonfile", "persist_metadata", nil, nil)
+		if err != nil {
+			p.tell().Warning(err)
+			return nil
+		}
 		return &vars.JSONFiles{
+			Plain: persist.Value == false, HashNames: p.Config.Behavior.Has(compat.CacheKeysHashed),
 			Dir: dir, Prefix: prefix, Sink: p.tell(),
 			Timeout: time.Duration(p.Config.Int("CACHE_PLUGIN_TIMEOUT")) * time.Second,
 		}

@@ -37,7 +37,8 @@ func (p *Project) PlaybookDirs(names []string) []string {
 func (p *Project) Loader(ctx context.Context, store *vars.Store, names *compile.Catalog) *playbook.Loader {
 	cfg := playbook.Config{
 		RolesPath: p.Config.Strings("DEFAULT_ROLES_PATH"), InvalidTaskAttrFailed: p.Config.Bool("INVALID_TASK_ATTRIBUTE_FAILED"),
-		Combine: func(a, b *value.Dict) *value.Dict { return inventory.CombineVars(a, b, p.mergeHashes()) },
+		Extensions: p.Config.Strings("YAML_FILENAME_EXTENSIONS"),
+		Combine:    func(a, b *value.Dict) *value.Dict { return inventory.CombineVars(a, b, p.mergeHashes()) },
 	}
 	if p.Config.IsSet("DEFAULT_PRIVATE_ROLE_VARS") {
 		b := p.Config.Bool("DEFAULT_PRIVATE_ROLE_VARS")

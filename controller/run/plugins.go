@@ -59,7 +59,7 @@ func (l latePlugins) lookup(name string) (*template.Lookup, bool) {
 // is over.
 func (p *Project) Names(u *union.Union, dirs ...string) (names *compile.Catalog, end func()) {
 	names = &compile.Catalog{
-		Union: u, Files: p.Files, Lookups: p.Engine.HasLookup, Sink: p.tell(),
+		Union: u, Files: p.Files, Lookups: p.Engine.HasLookup, Sink: p.tell(), Rejected: p.rejected,
 		UncheckedGroups: !p.Config.Bool("VALIDATE_ACTION_GROUP_METADATA"),
 	}
 	if u == nil {

@@ -80,6 +80,7 @@ type Project struct {
 	late    *lateSources    // stands in for them until then; may be nil
 
 	store    *vars.Store // of the run; nil before there is one
+	rejected []string    // the module reject list, which Modules reads
 	messages messages
 	kept     *keptLinks // nil: each run has its own connections
 	ahead    *ahead.Run // of the run; nil: nothing is read ahead

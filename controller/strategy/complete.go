@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"volant/actions"
+	"volant/controller/compat"
 	"volant/controller/events"
 	"volant/controller/inventory"
 	"volant/controller/lang/playbook"
@@ -133,7 +134,7 @@ func (b *batch) failedTask(j *running, o *task.Outcome) *value.Dict {
 		switch s.Key {
 		case playbook.Action, playbook.ArgsKeyword, playbook.LoopControlKeyword:
 		default:
-			d.Set(s.Key.String(), plainDeep(s.Value))
+			d.Set(s.Key.String(), playbook.Plain(s.Value))
 		}
 	}
 	d.Set("name", o.Shown.Bare)
@@ -143,37 +144,16 @@ func (b *batch) failedTask(j *running, o *task.Outcome) *value.Dict {
 	d.Set("action", o.Shown.Action)
 	args := value.NewDict(t.Args.Len())
 	for k, v := range t.Args.All() {
-		args.Set(k, plainDeep(v))
+		args.Set(k, playbook.Plain(v))
 	}
 	d.Set("args", args)
-	d.Set("vars", plainDeep(t.Vars))
+	d.Set("vars", playbook.Plain(t.Vars))
 	d.Set("ignore_errors", o.IgnoreErrors)
 	d.Set("delegate_to", nil)
 	if o.Delegate != "" {
 		d.Set("delegate_to", o.Delegate)
 	}
 	return d
-}
-
-// plainDeep returns a value with its templates as plain text, which is not rendered.
-func plainDeep(v any) any {
-	switch v := v.(type) {
-	case *value.Template:
-		return v.Text
-	case *value.List:
-		out := &value.List{Items: make([]any, 0, v.Len())}
-		for _, e := range v.Items {
-			out.Items = append(out.Items, plainDeep(e))
-		}
-		return out
-	case *value.Dict:
-		out := value.NewDict(v.Len())
-		for k, e := range v.All() {
-			out.Set(k, plainDeep(e))
-		}
-		return out
-	}
-	return v
 }
 
 func strip(d *value.Dict) *value.Dict {
@@ -506,7 +486,7 @@ func (b *batch) customStats(j *running, it *task.Outcome, st *value.Dict) {
 		return
 	}
 	hosts := []string{""}
-	if per, ok := st.Get("per_host"); !ok || value.Truth(per) {
+	if per, ok := st.Get("per_host"); value.Truth(per) || !ok && !b.runner.opt.Behavior.Has(compat.ModuleStatsGlobal) {
 		hosts = b.targets(j, it)
 	}
 	for _, h := range hosts {

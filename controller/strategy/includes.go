@@ -4,6 +4,7 @@ import (
 	"context"
 	"hash/fnv"
 
+	"volant/controller/compat"
 	"volant/controller/events"
 	"volant/controller/lang/compile"
 	"volant/controller/lang/playbook"
@@ -37,11 +38,20 @@ func (b *batch) includes(ctx context.Context, step *compile.Step, done []finishe
 		case err != nil && usererr.KindOf(err) == usererr.Parser:
 			return err
 		case err != nil:
-			b.runner.tasks.Report().Error(err)
+			asResult := b.runner.opt.Behavior.Has(compat.IncludeErrorsAsResults)
+			if !asResult {
+				b.runner.tasks.Report().Error(err)
+			}
 			for _, f := range inc.results {
+				f.o.Value = f.o.Value.Clone() // what the task registered stays as it is
 				f.o.Value.Delete("include_args")
 				f.o.Value.Set("failed", true)
-				f.o.Value.Set("reason", usererr.Brief(err))
+				if asResult {
+					f.o.Value.Set("msg", usererr.Brief(err))
+					f.o.Err = err
+				} else {
+					f.o.Value.Set("reason", usererr.Brief(err))
+				}
 				f.o.Status = events.Failed
 				b.runner.stats.Host(f.h.name).Failed++
 				b.runner.opt.Bus.Event(events.Result{Host: f.h.name, Task: f.o.Shown, Outcome: &f.o.Outcome})
@@ -259,7 +269,7 @@ func (b *batch) readRoleArgs(inc *inclusion, o *task.Outcome) {
 		}
 	}
 	opts := value.NewDict(3)
-	for _, k := range []string{"public", "allow_duplicates", "rolespec_validate"} {
+	for _, k := range []string{"public", "allow_duplicates", "rolespec_validate", "rescuable"} {
 		if v, ok := take(k); ok && v != nil {
 			opts.Set(k, v)
 		}

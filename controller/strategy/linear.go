@@ -154,12 +154,6 @@ func (b *batch) step(ctx context.Context, step *compile.Step, group []*host) (do
 	if err != nil {
 		return nil, false, err
 	}
-	ignore := value.Truth(step.Keywords.Value(playbook.IgnoreErrors))
-	anyFatal := step.Keywords.Value(playbook.AnyErrorsFatal)
-	if !step.Keywords.Has(playbook.AnyErrorsFatal) {
-		anyFatal = b.runner.opt.Config.Bool("ANY_ERRORS_FATAL")
-	}
-	fatal = (value.Truth(anyFatal) || once) && !ignore
 	if once {
 		b.forgetNotified(step.Task, group)
 		group = group[:1]
@@ -172,6 +166,9 @@ func (b *batch) step(ctx context.Context, step *compile.Step, group []*host) (do
 		return nil, false, err
 	}
 	b.runner.opt.Bus.Event(events.TaskStart{Task: ev})
+	if fatal, err = b.anyErrorsFatal(ctx, x, group); err != nil {
+		return nil, false, err
+	}
 	limit, err := b.limit(ctx, x, once)
 	if err != nil {
 		return nil, false, err
@@ -181,7 +178,7 @@ func (b *batch) step(ctx context.Context, step *compile.Step, group []*host) (do
 	if err == nil {
 		b.runner.opt.Bus.Event(events.StepDone{Task: ev, Hosts: len(group), Wall: time.Since(begin)})
 	}
-	return done, fatal, err
+	return done, (fatal || once) && !b.errorsIgnored(step, done), err
 }
 
 // runOnce reports whether the task runs on the first host only.

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"strings"
 
+	"volant/controller/compat"
 	"volant/controller/events"
 	"volant/controller/lang/compile"
 	"volant/controller/lang/playbook"
@@ -147,8 +148,16 @@ func (a metaAction) result(m *metaTask, ok, did bool) (res *value.Dict, header s
 	if ok {
 		return value.DictOf("msg", msg, "changed", false), msg
 	}
-	why := name + " conditional evaluated to False" + words.Replace(a.whenFalse)
-	return value.DictOf("msg", msg, "skipped", true, "skip_reason", why), why
+	reason := a.whenFalse
+	res = value.DictOf("msg", msg)
+	if m.b.runner.opt.Behavior.Has(compat.SkippedMetaUnchanged) {
+		res.Set("changed", false)
+		reason = ", " + strings.TrimPrefix(reason, ", ") // that of end_role lacks the comma before
+	}
+	why := name + " conditional evaluated to False" + words.Replace(reason)
+	res.Set("skipped", true)
+	res.Set("skip_reason", why)
+	return res, why
 }
 
 func roleName(t *playbook.Task) string {

@@ -369,8 +369,8 @@ func (r *Runner) newBatch(p *playbook.Play, v *playbook.Values, hosts []string) 
 	}
 	if r.opt.StartAt != "" && !r.startDone {
 		for _, h := range b.hosts {
-			if h.cursor.StartAt(r.opt.StartAt) {
-				r.startDone = true
+			if r.startDone, err = h.cursor.StartAt(r.opt.StartAt); err != nil {
+				return nil, err
 			}
 		}
 	}

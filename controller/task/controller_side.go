@@ -294,7 +294,7 @@ func (c *controllerSide) RolePath() string {
 
 // HasModule implements actions.Controller.
 func (c *controllerSide) HasModule(name string) bool {
-	return c.runner.opt.Modules != nil && c.runner.opt.Modules.Has(name, c.unionScope())
+	return c.runner.opt.Modules != nil && c.runner.opt.Modules.Has(name, c.unionScope()) && !c.runner.opt.Names.Rejects(name, c.collections())
 }
 
 // Warn implements actions.Controller.

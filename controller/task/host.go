@@ -144,7 +144,7 @@ func (h *managedHost) request(ctx context.Context, name string, args *value.Dict
 		}
 		req.Union = h.runner.opt.Modules
 		for _, d := range mod.Deprecations {
-			h.Deprecated(d)
+			h.Deprecated(h.Task.WithOrigin(d, h.runner.opt.Behavior))
 		}
 	}
 	h.resolving += time.Since(begin)

@@ -73,6 +73,15 @@ func (u *Union) File(name string, scope Scope) string {
 	return f.path
 }
 
+// Deprecations returns those of the names that routing passes on the way to a module.
+func (u *Union) Deprecations(name string, scope Scope) []usererr.Deprecation {
+	f, err := u.find(name, scope)
+	if err != nil {
+		return nil
+	}
+	return f.deprecated
+}
+
 // Names returns what a name leads to, the name itself first: what
 // module_defaults and action groups may call it by.
 func (u *Union) Names(name string, scope Scope) ([]string, error) {
@@ -154,6 +163,12 @@ func (u *Union) legacy(name string, scope Scope, deprecated *[]usererr.Deprecati
 		}
 	}
 	if path := u.inDir(u.coreModules(), name); path != "" {
+		_, runtime := u.collection("ansible.builtin")
+		if r, err := u.cache.routing(runtime); err == nil { // the module is usable without its routing
+			if to := r.Modules.get(name); to != nil && to.Deprecated != nil {
+				*deprecated = append(*deprecated, to.Deprecated.deprecation(name, "ansible.builtin"))
+			}
+		}
 		return &found{name: "ansible.builtin." + name, path: path, builtin: true}, "", nil
 	}
 	if !strings.HasPrefix(name, "_") {

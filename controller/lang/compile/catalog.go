@@ -33,6 +33,8 @@ type Catalog struct {
 	Actions func(resolved string) bool
 	// UncheckedGroups leaves out warnings about the metadata of action groups.
 	UncheckedGroups bool
+	// Rejected are the names in the module reject list.
+	Rejected []string
 	// Dir is told of each directory whose plugins or modules become known. May be nil.
 	Dir func(dir string)
 
@@ -44,10 +46,11 @@ type Catalog struct {
 }
 
 type resolved struct {
-	name    string
-	ok      bool
-	err     error
-	missing string // a name in a collection that is not installed
+	name         string
+	ok           bool
+	err          error
+	deprecations []usererr.Deprecation
+	missing      string // a name in a collection that is not installed
 }
 
 var _ playbook.Plugins = (*Catalog)(nil)
@@ -98,6 +101,28 @@ func (c *Catalog) Action(name string, collections []string) (string, bool, error
 	return r.name, r.ok, r.err
 }
 
+// Deprecations implements playbook.Plugins.
+func (c *Catalog) Deprecations(name string, collections []string) []usererr.Deprecation {
+	return c.lookUp(name, collections).deprecations
+}
+
+// Rejects reports whether the module reject list has a name as it is written, or a name
+// that routing redirects it to. As in ansible-core, `copy` does not match `ansible.builtin.copy`.
+func (c *Catalog) Rejects(name string, collections []string) bool {
+	if len(c.Rejected) == 0 || builtinStatement(actions.Short(name)) {
+		return false
+	}
+	if has(c.Rejected, name) {
+		return true
+	}
+	if c.Union == nil {
+		return false
+	}
+	names, _ := c.Union.Names(name, c.Scope(collections)) // the error is that of a name that does not resolve
+	searched := qualified(name, append(slices.Clip(collections), "ansible.builtin", "ansible.legacy"))
+	return slices.ContainsFunc(names, func(to string) bool { return has(c.Rejected, to) && !has(searched, to) })
+}
+
 // warnSearched warns of the collections that a short name was looked for in, and
 // that are not installed.
 func (c *Catalog) warnSearched(name string, collections []string, found string) {
@@ -141,7 +166,7 @@ func (c *Catalog) lookUp(name string, collections []string) resolved {
 }
 
 func (c *Catalog) resolve(name string, collections []string) resolved {
-	if !validName(name) {
+	if !validName(name) || c.Rejects(name, collections) {
 		return resolved{}
 	}
 	if actions.Own(name) {
@@ -180,7 +205,7 @@ func (c *Catalog) resolve(name string, collections []string) resolved {
 			// Our action of that name wins over a module beside the playbook.
 			full = "ansible.builtin." + short
 		}
-		return resolved{name: full, ok: true}
+		return resolved{name: full, ok: true, deprecations: c.Union.Deprecations(name, c.Scope(collections))}
 	case errors.As(err, &removed):
 		return resolved{err: usererr.New(usererr.Generic, value.Pos{}, "%s", removed.Msg)}
 	case own:

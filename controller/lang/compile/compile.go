@@ -46,35 +46,49 @@ func Compile(l *playbook.Loader, play *playbook.Play, opt Options) (*Plan, error
 	return p, nil
 }
 
-// setup puts the `Gathering Facts` task in front.
-func (p *Plan) setup(at **Step) error {
-	play := p.Play
-	b := &playbook.Block{Vars: value.NewDict(0), Implicit: true, Play: play}
-	b.Keywords.Set(playbook.RunOnce, false, value.Pos{})
+// setup puts the tasks in front that the play's keywords imply: `Gathering Facts`, and the
+// validation of its arguments.
+func (p *Plan) setup(at **Step) (err error) {
+	if p.Setup, err = p.implied(at, p.gatherTask()); err != nil {
+		return err
+	}
+	if v := p.Play.Values; v != nil && v.ArgumentSpec != nil {
+		p.Validate, err = p.implied(at, p.loader.ValidationTask(v.ArgumentSpec))
+	}
+	return err
+}
+
+func (p *Plan) gatherTask() *playbook.Task {
 	t := &playbook.Task{
 		ID: p.loader.NewID(), Action: "gather_facts", Resolved: "ansible.builtin.gather_facts", Args: value.NewDict(3),
-		Vars: value.NewDict(0), Parent: b, LoopControl: &playbook.LoopControl{},
+		Vars: value.NewDict(0), LoopControl: &playbook.LoopControl{},
 	}
 	t.Keywords.Set(playbook.Name, "Gathering Facts", value.Pos{})
-	if len(play.Keywords.List(playbook.Tags)) == 0 {
-		t.Keywords.Set(playbook.Tags, value.Strings("always"), value.Pos{})
-	}
 	for _, k := range []playbook.Keyword{playbook.GatherSubset, playbook.GatherTimeout, playbook.FactPath} {
-		if v := play.Keywords.Value(k); v != nil {
+		if v := p.Play.Keywords.Value(k); v != nil {
 			t.Args.Set(k.String(), v)
 		}
 	}
-	if len(play.Conditional) > 0 {
-		t.Keywords.Set(playbook.When, value.ListOf(play.Conditional...), value.Pos{})
+	return t
+}
+
+// implied appends a task of the play itself, which runs on every host. The step is nil if
+// tags exclude it.
+func (p *Plan) implied(at **Step, t *playbook.Task) (*Step, error) {
+	b := &playbook.Block{Vars: value.NewDict(0), Implicit: true, Play: p.Play, Block: []playbook.Node{t}}
+	b.Keywords.Set(playbook.RunOnce, false, value.Pos{})
+	t.Parent = b
+	if len(p.Play.Keywords.List(playbook.Tags)) == 0 {
+		t.Keywords.Set(playbook.Tags, value.Strings("always"), value.Pos{})
 	}
-	b.Block = []playbook.Node{t}
-	if err := p.emit(at, b, nil, InBlock, nil); err != nil {
-		return err
+	if len(p.Play.Conditional) > 0 {
+		t.Keywords.Set(playbook.When, value.ListOf(p.Play.Conditional...), value.Pos{})
 	}
-	for s := range p.Steps() {
-		p.Setup = s
+	before := *at
+	if err := p.emit(at, b, nil, InBlock, nil); err != nil || *at == before {
+		return nil, err
 	}
-	return nil
+	return (*at).Span.start.Next, nil
 }
 
 // flushBlock is a block with the implicit `meta: flush_handlers`.

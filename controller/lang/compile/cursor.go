@@ -18,9 +18,9 @@ type Cursor struct {
 	taken  *Step // last step taken, nil at the start
 	frames []frame
 	done   bool
-	failed bool // what ended the play for the host was a failure
-	setup  bool // the next step is Setup, wherever pos is
-	forced bool // with setup: run it in any case
+	failed bool    // what ended the play for the host was a failure
+	first  []*Step // come next, wherever pos is: Setup and Validate before the task to start at
+	forced bool    // with first: run Setup in any case
 }
 
 // frame is one open block.
@@ -63,9 +63,9 @@ func (c *Cursor) advance() *Step {
 	if c.done {
 		return nil
 	}
-	if c.setup {
-		c.setup, c.taken = false, c.plan.Setup
-		return c.plan.Setup
+	if len(c.first) > 0 {
+		c.taken, c.first = c.first[0], c.first[1:]
+		return c.taken
 	}
 	for {
 		if n := len(c.frames); n > 0 && c.frames[n-1].complete {
@@ -145,7 +145,7 @@ func (c *Cursor) Fail() {
 	switch {
 	case c.done:
 		c.failed = true
-	case c.setup || len(c.frames) == 0:
+	case len(c.first) > 0 || len(c.frames) == 0 || c.taken == c.plan.Validate:
 		c.done, c.failed = true, true
 	case !c.top().complete:
 		c.failTop()

@@ -38,6 +38,8 @@ func (names) RolePath(string, []string) (role, path, collection string, ok bool)
 func (names) PlaybookPath(string) (path, collection string, ok bool) { return "", "", false }
 func (names) CollectionOf(string) string                             { return "" }
 
+func (names) Deprecations(string, []string) []usererr.Deprecation { return nil }
+
 func (names) ActionGroup(group string) (actions, extends []string, ok bool) {
 	if group == "ansible.builtin.files" {
 		return []string{"copy", "file", "template"}, nil, true

@@ -50,7 +50,7 @@ func (p *Plan) Include(inc Inclusion) (*Splice, error) {
 // roleOptions converts the options of include_role.
 func roleOptions(t *playbook.Task, rendered *value.Dict) (*value.Dict, error) {
 	out := value.NewDict(rendered.Len())
-	for _, k := range []playbook.Keyword{playbook.Public, playbook.AllowDuplicates, playbook.RolespecValidate} {
+	for _, k := range []playbook.Keyword{playbook.Public, playbook.AllowDuplicates, playbook.RolespecValidate, playbook.Rescuable} {
 		v, ok := rendered.Get(k.String())
 		if !ok || v == nil {
 			continue

@@ -66,7 +66,7 @@ func listTasks(b *strings.Builder, l *playbook.Loader, play *playbook.Play, own 
 	}
 	all := append([]string(nil), own...)
 	for s := range plan.Steps() {
-		if s == plan.Setup || !s.inBlocks() || s.Task.Implicit && s.Task.Meta() != "" {
+		if s == plan.Setup || s == plan.Validate || !s.inBlocks() || s.Task.Implicit && s.Task.Meta() != "" {
 			continue
 		}
 		tags := tagNames(s.Keywords.List(playbook.Tags))

@@ -13,15 +13,19 @@ type Plan struct {
 	// gathering setting: the executor decides, and takes the step without
 	// running it for a host that does not gather.
 	Setup *Step
+	// Validate follows Setup and checks the play's argument spec. It is nil if the
+	// play has none or tags exclude it.
+	Validate *Step
 	// Handlers are the play's handlers in order, those of roles and of what has
 	// been included since. A notification is for the *playbook.Task.
 	Handlers []*playbook.Task
 
-	head   *Step // marker in front of everything
-	tail   *Step // marker behind everything
-	number int
-	opts   Options
-	loader *playbook.Loader
+	head     *Step // marker in front of everything
+	tail     *Step // marker behind everything
+	number   int
+	repeated bool // see repeatSetup
+	opts     Options
+	loader   *playbook.Loader
 
 	handlerKw map[*playbook.Task]playbook.Keywords
 }
@@ -139,7 +143,7 @@ type Inclusion struct {
 	// Vars are the loop's variables of the item and such; they come on top of
 	// the statement's vars. May be nil.
 	Vars *value.Dict
-	// Options are the rendered public, allow_duplicates and rolespec_validate
+	// Options are the rendered public, allow_duplicates, rolespec_validate and rescuable
 	// of include_role, those that were given. May be nil.
 	Options *value.Dict
 }

@@ -33,14 +33,14 @@ func newClass(name string, lists ...[]Keyword) *class {
 var (
 	playClass = newClass("Play", baseKeywords, []Keyword{
 		Tags, Collections, Hosts, GatherFacts, GatherSubset, GatherTimeout, FactPath, VarsFiles, VarsPrompt, Roles,
-		Handlers, PreTasks, PostTasks, Tasks, ForceHandlers, MaxFailPercentage, Serial, Strategy, Order,
+		Handlers, PreTasks, PostTasks, Tasks, ForceHandlers, MaxFailPercentage, Serial, Strategy, Order, ValidateArgspec,
 	})
 	blockClass        = newClass("Block", baseKeywords, []Keyword{When, Collections, Tags, Notify, DelegateTo, DelegateFacts, BlockKeyword, Rescue, Always})
 	taskClass         = asyncAlias(newClass("Task", baseKeywords, taskOwn))
 	handlerClass      = asyncAlias(newClass("Handler", baseKeywords, taskOwn, []Keyword{Listen}))
 	taskIncludeClass  = asyncAlias(newClass("TaskInclude", baseKeywords, taskOwn))
 	handlerIncClass   = asyncAlias(newClass("HandlerTaskInclude", baseKeywords, taskOwn, []Keyword{Listen}))
-	includeRoleClass  = asyncAlias(newClass("IncludeRole", baseKeywords, taskOwn, []Keyword{Public, AllowDuplicates, RolespecValidate}))
+	includeRoleClass  = asyncAlias(newClass("IncludeRole", baseKeywords, taskOwn, []Keyword{Public, AllowDuplicates, RolespecValidate, Rescuable}))
 	roleClass         = newClass("RoleInclude", baseKeywords, []Keyword{When, Tags, Collections, RoleKeyword, DelegateTo, DelegateFacts})
 	metadataClass     = newClass("RoleMetadata", baseKeywords, []Keyword{Collections, AllowDuplicates, Dependencies, GalaxyInfo, ArgumentSpecs})
 	playbookIncClass  = newClass("PlaybookInclude", baseKeywords, []Keyword{When, Tags, ImportPlaybook})

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"strings"
 
+	"volant/controller/compat"
 	"volant/controller/usererr"
 	"volant/internal/py/value"
 )
@@ -74,6 +75,7 @@ func (l *Loader) fields(c *class, in []entry, pos value.Pos) (Keywords, *value.D
 				v, err = l.loadCollections(v, e.valPos)
 			case Tags:
 				v, err = loadTags(v, e.valPos)
+				l.warnReservedTags(v, e.valPos)
 			case ModuleDefaults:
 				v, err = l.loadModuleDefaults(v, e.valPos)
 			case When, ChangedWhen, FailedWhen:
@@ -93,6 +95,9 @@ func (l *Loader) fields(c *class, in []entry, pos value.Pos) (Keywords, *value.D
 		}
 		switch s.Value.(type) {
 		case *value.List, *value.Dict:
+			if l.Behavior.Has(compat.LoadErrorsReworded) {
+				pos = orPos(s.Value, pos)
+			}
 			return nil, nil, usererr.New(usererr.Parser, pos, "The field '%s' is supposed to be a string type,"+
 				" however the incoming data structure is a %s", s.Key, className(s.Value))
 		}
@@ -178,6 +183,22 @@ func loadTags(v any, pos value.Pos) (any, error) {
 		return out, nil
 	}
 	return nil, usererr.New(usererr.Generic, pos, "tags must be specified as a list")
+}
+
+// warnReservedTags warns of tags that only select tasks on the command line.
+func (l *Loader) warnReservedTags(tags any, pos value.Pos) {
+	if !l.Behavior.Has(compat.ReservedTagsWarn) {
+		return
+	}
+	var found []string
+	for _, tag := range TextList(tags) {
+		if (tag == "all" || tag == "tagged" || tag == "untagged") && !contains(found, tag) {
+			found = append(found, tag)
+		}
+	}
+	if len(found) > 0 {
+		l.warn(pos, "Found reserved tagnames in tags: %s, we do not recommend doing this as it might give unexpected results", value.Repr(value.Strings(found...)))
+	}
 }
 
 // loadCollections checks a `collections` keyword and adds what is always

@@ -1,6 +1,7 @@
 package playbook
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 	"strings"
@@ -24,6 +25,7 @@ type Values struct {
 	Serial            []any
 	Strategy          string // empty: the default
 	Order             string
+	ArgumentSpec      *ArgumentSpec // nil without validate_argspec
 }
 
 // Finish renders and converts the keywords of a play that it needs as a whole.
@@ -42,6 +44,7 @@ func (l *Loader) Finish(p *Play) (*Values, error) {
 	if !set || raw == nil {
 		return nil, usererr.New(usererr.Parser, p.Pos, "The field 'hosts' is required but was not set.")
 	}
+	var afterHosts string
 	if name := p.Keywords.Value(Name); name == nil || !value.Truth(name) {
 		// An unnamed play is named after its hosts, before they are rendered.
 		if _, ok := raw.(*value.List); !ok {
@@ -49,7 +52,7 @@ func (l *Loader) Finish(p *Play) (*Values, error) {
 			if err != nil {
 				return nil, KeywordError(Name, p.Keywords.PosOf(Hosts), err)
 			}
-			out.Name = value.Str(v)
+			afterHosts = value.Str(v)
 		}
 	}
 	for _, k := range []Keyword{
@@ -72,7 +75,11 @@ func (l *Loader) Finish(p *Play) (*Values, error) {
 		}
 		out.set(k, v)
 	}
-	if out.Name == "" {
+	var err error
+	if out.ArgumentSpec, err = l.argumentSpec(p, out.Name); err != nil {
+		return nil, KeywordError(ValidateArgspec, p.Keywords.PosOf(ValidateArgspec), err)
+	}
+	if out.Name = cmp.Or(out.Name, afterHosts); out.Name == "" {
 		var names []string
 		for _, h := range p.Keywords.List(Hosts) {
 			names = append(names, value.Str(h))

@@ -92,6 +92,7 @@ const (
 	Serial
 	Strategy
 	Order
+	ValidateArgspec
 
 	// Blocks, roles, import_playbook, role metadata, loop_control.
 	BlockKeyword
@@ -112,6 +113,7 @@ const (
 	BreakWhen
 	Public
 	RolespecValidate
+	Rescuable
 
 	nKeywords
 )

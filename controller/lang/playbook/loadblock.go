@@ -5,6 +5,7 @@ import (
 	"os"
 	"path/filepath"
 
+	"volant/controller/compat"
 	"volant/controller/usererr"
 	"volant/internal/py/value"
 )
@@ -33,6 +34,17 @@ func wrapMalformed(err error, v any, pos value.Pos, format string, args ...any) 
 		e.Excerpt = value.Str(v)
 	}
 	return e
+}
+
+// malformedText is the message for a malformed block, rescue or always list.
+func (l *Loader) malformedText(part string) string {
+	switch {
+	case part == "rescue" || l.Behavior.Has(compat.LoadErrorsReworded):
+		part += "."
+	case part == "block":
+		part = "a block"
+	}
+	return "A malformed block was encountered while loading " + part
 }
 
 // blocks loads a list of tasks and blocks; runs of bare tasks get an implicit
@@ -70,7 +82,7 @@ func (l *Loader) blocks(v any, w where) ([]*Block, error) {
 		b := l.newBlock(w, true)
 		nodes, err := l.tasks(value.ListOf(list.Items[start:i]...), w.inside(b))
 		if err != nil {
-			return nil, wrapMalformed(err, value.ListOf(list.Items[start:i]...), value.Pos{}, "A malformed block was encountered while loading a block")
+			return nil, wrapMalformed(err, value.ListOf(list.Items[start:i]...), value.Pos{}, "%s", l.malformedText("block"))
 		}
 		b.Block = nodes
 		out = append(out, b)
@@ -117,18 +129,15 @@ func (l *Loader) block(d *value.Dict, w where) (*Block, error) {
 	for _, part := range []struct {
 		key   string
 		nodes *[]Node
-		say   string
 	}{
-		{"block", &b.Block, "A malformed block was encountered while loading a block"},
-		{"rescue", &b.Rescue, "A malformed block was encountered while loading rescue."},
-		{"always", &b.Always, "A malformed block was encountered while loading always"},
+		{"block", &b.Block}, {"rescue", &b.Rescue}, {"always", &b.Always},
 	} {
 		v, ok := d.Get(part.key)
 		if !ok {
 			continue
 		}
 		if *part.nodes, err = l.tasks(v, w.inside(b)); err != nil {
-			return nil, wrapMalformed(err, d, b.Pos, "%s", part.say)
+			return nil, wrapMalformed(err, d, b.Pos, "%s", l.malformedText(part.key))
 		}
 	}
 	if b.Keywords, b.Vars, err = l.fields(blockClass, entries(d, "block", "rescue", "always"), b.Pos); err != nil {

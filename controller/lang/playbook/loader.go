@@ -31,6 +31,8 @@ type Plugins interface {
 	// ok is false when nothing of that name is installed. A redirect or
 	// removal that ansible-core refuses is an error.
 	Action(name string, collections []string) (resolved string, ok bool, err error)
+	// Deprecations returns those of the names that routing passes on the way to an action.
+	Deprecations(name string, collections []string) []usererr.Deprecation
 	// AddDir makes the plugin directories (library, ...) below dir known: that
 	// of a playbook or of a role.
 	AddDir(dir string)
@@ -53,6 +55,7 @@ type Config struct {
 	RolesPath             []string // DEFAULT_ROLES_PATH, absolute
 	PrivateRoleVars       *bool    // DEFAULT_PRIVATE_ROLE_VARS, nil when default
 	InvalidTaskAttrFailed bool     // INVALID_TASK_ATTRIBUTE_FAILED
+	Extensions            []string // YAML_FILENAME_EXTENSIONS, nil when default
 	// Combine joins variables by the hash_behaviour setting; nil replaces.
 	Combine func(a, b *value.Dict) *value.Dict
 }

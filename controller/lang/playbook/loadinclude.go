@@ -1,6 +1,7 @@
 package playbook
 
 import (
+	"volant/controller/compat"
 	"volant/controller/usererr"
 	"volant/internal/py/value"
 )
@@ -25,11 +26,11 @@ func (l *Loader) importRole(t *Task, w where) ([]*Block, error) {
 			return nil, err
 		}
 	}
-	opt := value.NewDict(3)
+	opt := value.NewDict(4)
 	for _, o := range []struct {
 		k Keyword
 		v any
-	}{{Public, t.RoleArgs.Public}, {AllowDuplicates, t.RoleArgs.AllowDuplicates}, {RolespecValidate, t.RoleArgs.Validate}} {
+	}{{Public, t.RoleArgs.Public}, {AllowDuplicates, t.RoleArgs.AllowDuplicates}, {RolespecValidate, t.RoleArgs.Validate}, {Rescuable, t.RoleArgs.Rescuable}} {
 		if o.v == nil {
 			continue
 		}
@@ -53,7 +54,7 @@ func (l *Loader) importRole(t *Task, w where) ([]*Block, error) {
 }
 
 // includedRole loads a role for an include_role or import_role statement.
-// options are the coerced public, allow_duplicates and rolespec_validate.
+// options are the coerced public, allow_duplicates, rolespec_validate and rescuable.
 func (l *Loader) includedRole(t *Task, p *Play, name string, pos value.Pos, from map[string]string, options *value.Dict) (blocks, handlers []*Block, err error) {
 	var collections []string
 	if v, ok := t.Keywords.Get(Collections); ok {
@@ -77,7 +78,11 @@ func (l *Loader) includedRole(t *Task, p *Play, name string, pos value.Pos, from
 	if _, ok := options.Get("rolespec_validate"); ok {
 		opt.skipSpec = !options.Bool("rolespec_validate")
 	}
+	opt.fatal = options.Lookup("rescuable") == false
 	u, err := l.roleUse(value.NewTemplate(name, pos), p, opt)
+	if err != nil && opt.fatal {
+		return nil, nil, usererr.New(usererr.Parser, value.Pos{}, "Could not include role.").Because(err)
+	}
 	if err != nil {
 		return nil, nil, err
 	}
@@ -139,7 +144,7 @@ func (l *Loader) LoadTasks(t *Task, p *Play, path string, vars *value.Dict) (*In
 	l.defaultCollection = p.Collection
 	data, _, err := l.file(path)
 	if err != nil {
-		return nil, includeError(err, path)
+		return nil, l.includeError(err, path)
 	}
 	inc := &Included{Statement: withVars(t, vars)}
 	if data == nil {
@@ -147,21 +152,25 @@ func (l *Loader) LoadTasks(t *Task, p *Play, path string, vars *value.Dict) (*In
 	}
 	list, ok := data.(*value.List)
 	if !ok {
-		return nil, usererr.New(usererr.Generic, value.Pos{}, "included task files must contain a list of tasks")
+		e := usererr.New(usererr.Generic, value.Pos{}, "included task files must contain a list of tasks")
+		if l.Behavior.Has(compat.IncludeErrorsAsResults) {
+			e.Pos = value.PosOf(data)
+		}
+		return nil, e
 	}
 	parent, err := l.applyBlock(inc.Statement, p)
 	if err != nil {
 		return nil, err
 	}
 	inc.Blocks, err = l.blocks(list, where{play: p, role: t.Role, parent: parent, handlers: t.Handler})
-	return inc, includeError(err, path)
+	return inc, l.includeError(err, path)
 }
 
 // includeError is what an include reports of an error that does not end the
 // run.
-func includeError(err error, path string) error {
+func (l *Loader) includeError(err error, path string) error {
 	switch {
-	case err == nil || isKind(err, usererr.Parser):
+	case err == nil || isKind(err, usererr.Parser) || l.Behavior.Has(compat.IncludeErrorsAsResults):
 		return err
 	case isKind(err, usererr.NotFound):
 		return usererr.New(usererr.Generic, value.Pos{}, "Could not find or access '%s' on the Ansible Controller.", path).Because(err)
@@ -170,7 +179,7 @@ func includeError(err error, path string) error {
 }
 
 // LoadRole loads the role of an include_role statement; name and from are
-// rendered, options the coerced public, allow_duplicates and rolespec_validate
+// rendered, options the coerced public, allow_duplicates, rolespec_validate and rescuable
 // that were given. The role joins the play's roles.
 func (l *Loader) LoadRole(t *Task, p *Play, name string, from map[string]string, options, vars *value.Dict) (*Included, error) {
 	l.play, l.basedir, l.depth = p, p.Dir, 0

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"volant/controller/compat"
 	"volant/controller/usererr"
 	"volant/internal/py/value"
 )
@@ -25,6 +26,7 @@ type roleOptions struct {
 	from          map[string]string
 	fromInclude   bool
 	skipSpec      bool // rolespec_validate: false
+	fatal         bool // rescuable: false
 	public        *bool
 	dynamic       bool
 	baseDir       string // directory next to which a dependency may be
@@ -147,8 +149,11 @@ func (l *Loader) findRole(u *roleUse, name string, opt roleOptions) error {
 		u.name, u.path = filepath.Base(strings.TrimRight(name, "/")), real(path)
 		return nil
 	}
-	err := usererr.New(usererr.Generic, u.pos, "the role '%s' was not found in %s", name,
-		strings.Join(append(append([]string(nil), opt.collections...), search...), ":"))
+	places := strings.Join(slices.Concat(opt.collections, search), ":")
+	err := usererr.New(usererr.Generic, u.pos, "the role '%s' was not found in %s", name, places)
+	if l.Behavior.Has(compat.LoadErrorsReworded) {
+		err.Msg = "The role " + value.Repr(name) + " was not found in: " + places
+	}
 	err.Excerpt = u.text
 	return err
 }
@@ -169,7 +174,7 @@ func (l *Loader) loadRole(u *roleUse, p *Play, opt roleOptions) (*Role, error) {
 	r := &Role{
 		ID: l.id(), Name: u.name, Path: u.path, Collection: u.collection, Keywords: u.keywords, Vars: u.vars,
 		Params: u.params, Play: p, Pos: u.pos, FromInclude: opt.fromInclude, Static: !opt.dynamic, FromFiles: opt.from,
-		AllowDuplicates: false,
+		AllowDuplicates: false, fatal: opt.fatal,
 	}
 	r.realPath = real(u.path)
 	switch {

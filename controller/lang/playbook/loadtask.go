@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strings"
 
+	"volant/controller/compat"
 	"volant/controller/usererr"
 	"volant/internal/py/value"
 )
@@ -44,6 +45,7 @@ func (l *Loader) task(d *value.Dict, w where, kind Include) (*Task, error) {
 	if builtinTask(s.name()) {
 		t.Resolved = "ansible.builtin." + plain(s.name())
 	}
+	l.warnDeprecated(t, collections)
 	in, err := l.taskEntries(d, s, collections)
 	if err != nil {
 		return nil, err
@@ -66,6 +68,24 @@ func (l *Loader) task(d *value.Dict, w where, kind Include) (*Task, error) {
 		err = checkIncludeRole(t)
 	}
 	return t, err
+}
+
+// warnDeprecated reports a deprecated module when its task is loaded, whether or not it runs.
+func (l *Loader) warnDeprecated(t *Task, collections []string) {
+	if l.Sink == nil || t.Resolved == "" || builtinTask(t.ActionName()) {
+		return
+	}
+	for _, d := range l.Plugins.Deprecations(t.ActionName(), collections) {
+		l.Sink.Deprecated(t.WithOrigin(d, l.Behavior))
+	}
+}
+
+// WithOrigin adds to the deprecation of the task's module where the task names the module.
+func (t *Task) WithOrigin(d usererr.Deprecation, b compat.Behavior) usererr.Deprecation {
+	if b.Has(compat.RoutingDeprecationOrigin) && strings.HasPrefix(d.Msg, t.ActionName()+" ") {
+		d.Pos = value.PosOf(t.Action)
+	}
+	return d
 }
 
 // firstAction is the first key of a task that is no keyword.
@@ -271,7 +291,7 @@ func checkIncludeRole(t *Task) error {
 	if name == nil {
 		return usererr.New(usererr.Parser, t.Pos, "'name' is a required field for %s.", action)
 	}
-	known := append([]string{"name", "role", "apply", "public", "allow_duplicates", "rolespec_validate"}, roleFrom...)
+	known := append([]string{"name", "role", "apply", "public", "allow_duplicates", "rolespec_validate", "rescuable"}, roleFrom...)
 	if bad := badOptions(t.Args, known...); bad != "" {
 		return usererr.New(usererr.Parser, t.Pos, "Invalid options for %s: %s", action, bad)
 	}
@@ -287,7 +307,13 @@ func checkIncludeRole(t *Task) error {
 		r.From[strings.TrimSuffix(key, "_from")] = v
 	}
 	r.Public, r.AllowDuplicates, r.Validate = t.Keywords.Value(Public), t.Keywords.Value(AllowDuplicates), t.Keywords.Value(RolespecValidate)
-	for key, to := range map[string]*any{"public": &r.Public, "allow_duplicates": &r.AllowDuplicates, "rolespec_validate": &r.Validate} {
+	r.Rescuable = t.Keywords.Value(Rescuable)
+	if t.Include == ImportRole && value.Truth(t.Args.Lookup("rescuable")) {
+		return usererr.New(usererr.Parser, t.Pos, "Invalid options for %s: rescuable", action)
+	}
+	for key, to := range map[string]*any{
+		"public": &r.Public, "allow_duplicates": &r.AllowDuplicates, "rolespec_validate": &r.Validate, "rescuable": &r.Rescuable,
+	} {
 		if v, ok := t.Args.Get(key); ok {
 			*to = v
 		}

@@ -29,6 +29,7 @@ type Role struct {
 	Pos         value.Pos
 
 	realPath string
+	fatal    bool     // included with rescuable: false
 	compiled []*Block // its own blocks for where it is used, see RoleBlocks
 }
 

@@ -6,6 +6,7 @@ import (
 	"sort"
 	"strings"
 
+	"volant/controller/compat"
 	"volant/controller/usererr"
 	"volant/internal/py/value"
 )
@@ -16,7 +17,8 @@ import (
 func (l *Loader) roleFile(r *Role, sub, main string, dirs bool) (any, error) {
 	dir := join(r.Path, sub)
 	kind := usererr.Parser
-	if !r.Static { // fails the task, which may be rescued
+	failsTask := l.Behavior.Has(compat.RoleFileErrorsFailTask)
+	if !r.fatal && (failsTask || !r.Static) { // fails the task, which may be rescued
 		kind = usererr.Generic
 	}
 	if st, err := os.Stat(dir); err != nil || !st.IsDir() {
@@ -36,6 +38,9 @@ func (l *Loader) roleFile(r *Role, sub, main string, dirs bool) (any, error) {
 	var data any
 	for _, file := range found {
 		if !below(file, dir) {
+			if failsTask {
+				return nil, usererr.New(kind, value.Pos{}, "Failed loading '%s' for role (%s) as it is not inside the expected role path: %s", value.Repr(file), r.Name, value.Repr(dir))
+			}
 			return nil, usererr.New(usererr.Parser, value.Pos{}, "Failed loading '%s' for role (%s) as it is not inside the expected role path: '%s'", file, r.Name, dir)
 		}
 		v, _, err := l.file(file)

@@ -65,6 +65,7 @@ var specs = [nKeywords]Spec{
 	Serial:            {Name: "serial", Kind: List},
 	Strategy:          {Name: "strategy", Kind: String},
 	Order:             {Name: "order", Kind: String},
+	ValidateArgspec:   {Name: "validate_argspec", Kind: String},
 
 	BlockKeyword:     {Name: "block", Kind: List},
 	Rescue:           {Name: "rescue", Kind: List},
@@ -84,4 +85,5 @@ var specs = [nKeywords]Spec{
 	BreakWhen:        {Name: "break_when", Kind: List},
 	Public:           {Name: "public", Kind: Bool},
 	RolespecValidate: {Name: "rolespec_validate", Kind: Bool},
+	Rescuable:        {Name: "rescuable", Kind: Bool},
 }

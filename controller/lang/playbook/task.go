@@ -49,8 +49,8 @@ type Task struct {
 type RoleArgs struct {
 	Name any
 	From map[string]any // "tasks", "vars", "defaults", "handlers"
-	// Public, AllowDuplicates and Validate are nil when not given.
-	Public, AllowDuplicates, Validate any
+	// Public, AllowDuplicates, Validate and Rescuable are nil when not given.
+	Public, AllowDuplicates, Validate, Rescuable any
 	// ParentRole is the role the statement stands in.
 	ParentRole *Role
 	// Path is the directory of the role, once it has been loaded.

@@ -93,13 +93,14 @@ func (v *allVars) Item(c *jinja.Context, key any) (any, bool, error) {
 		return nil, false, nil
 	}
 	if v.reader == nil {
-		r, ok, err := v.s.Resolve(name)
+		r, ok, err := v.s.resolve(name)
 		return private(c, r), ok, err
 	}
 	r, err := v.reader.from(v.s, func() (r any, err error) {
-		r, ok, err = v.s.Resolve(name)
+		r, ok, err = v.s.resolve(name)
 		return r, err
 	})
+	v.reader.warnInjected(v.s.vars, name, r)
 	return private(c, r), ok, err
 }
 

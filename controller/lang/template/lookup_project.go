@@ -10,7 +10,7 @@ import (
 // read by the render in progress.
 func (l *LookupCall) Variable(name string) (v any, ok bool, err error) {
 	s := l.Scope
-	v, ok, err = s.Resolve(name)
+	v, ok, err = s.resolve(name)
 	if err != nil || !ok {
 		return nil, ok, err
 	}

@@ -36,6 +36,17 @@ var _ jinja.Resolver = (*Scope)(nil)
 
 // Resolve implements jinja.Resolver over the scope's variables.
 func (s *Scope) Resolve(name string) (any, bool, error) {
+	v, ok, err := s.resolve(name)
+	if all, isAll := v.(*allVars); isAll && name == "vars" && all.reader == nil {
+		s.warnVarsDict()
+	} else {
+		s.warnInjected(s.vars, name, v)
+	}
+	return v, ok, err
+}
+
+// resolve is Resolve without the warnings about `vars` and injected facts.
+func (s *Scope) resolve(name string) (any, bool, error) {
 	v, marked, ok := s.vars.Lookup(name)
 	if !ok {
 		switch {

@@ -1,10 +1,13 @@
 package vars
 
 import (
+	"crypto/sha256"
+	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
 	"time"
+	"unicode/utf8"
 
 	"volant/controller/usererr"
 	"volant/internal/py/value"
@@ -26,6 +29,10 @@ type JSONFiles struct {
 	Prefix  string
 	Timeout time.Duration // 0 keeps them for ever
 	Sink    usererr.Sink
+	// Plain is persist_metadata=false: a file has the host's name and holds the facts as they are.
+	Plain bool
+	// HashNames replaces a name that is unsafe as a file name with its hash.
+	HashNames bool
 }
 
 var _ Cache = (*JSONFiles)(nil)
@@ -39,7 +46,15 @@ const (
 )
 
 func (c *JSONFiles) path(host string) (string, bool) {
-	name := c.Prefix + schema + host
+	key := host
+	if !c.Plain {
+		key = schema + host
+	}
+	if c.HashNames && (strings.ContainsAny(key, "/<>|") || strings.Contains(key, "..")) {
+		sum := fmt.Sprintf("%x", sha256.Sum256([]byte(key)))
+		key = sum[:min(max(utf8.RuneCountInString(key), 12), len(sum))]
+	}
+	name := c.Prefix + key
 	if host == "" || strings.ContainsRune(name, filepath.Separator) || name == "." || name == ".." {
 		return "", false
 	}
@@ -63,7 +78,7 @@ func (c *JSONFiles) Get(host string) *value.Dict {
 	if err != nil {
 		return nil
 	}
-	v, err := decodeFacts(b)
+	v, err := decodeFacts(b, c.Plain)
 	if err != nil {
 		usererr.Warn(c.Sink, "error in 'jsonfile' cache plugin while trying to read %s : b%s. Most likely a corrupt file, so erasing and failing.", path, value.Repr(err.Error()))
 		_ = os.Remove(path)
@@ -87,7 +102,7 @@ func (c *JSONFiles) write(path string, facts *value.Dict) error {
 	if err := os.MkdirAll(c.Dir, 0o777); err != nil {
 		return err
 	}
-	b, err := encodeFacts(facts)
+	b, err := encodeFacts(facts, c.Plain)
 	if err != nil {
 		return err
 	}

@@ -13,10 +13,10 @@ const typeKey = "__ansible_type"
 
 // encodeFacts are facts as a cached file has them. What would be read as more
 // than data is left out: no host may write it.
-func encodeFacts(facts *value.Dict) ([]byte, error) {
+func encodeFacts(facts *value.Dict, plain bool) ([]byte, error) {
 	inner, err := pyjson.Append(nil, untyped(facts))
-	if err != nil {
-		return nil, err
+	if err != nil || plain {
+		return inner, err
 	}
 	return pyjson.Append(nil, value.DictOf(payload, string(inner)))
 }
@@ -43,12 +43,15 @@ func untyped(v any) any {
 }
 
 // decodeFacts reads a cached file; nil where it is of another form.
-func decodeFacts(b []byte) (*value.Dict, error) {
+func decodeFacts(b []byte, plain bool) (*value.Dict, error) {
 	v, err := pyjson.Decode(b)
 	if err != nil {
 		return nil, err
 	}
 	outer, _ := v.(*value.Dict)
+	if plain {
+		return outer, nil
+	}
 	inner, ok := outer.Lookup(payload).(string)
 	if !ok {
 		return nil, nil

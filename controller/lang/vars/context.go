@@ -3,6 +3,7 @@ package vars
 import (
 	"context"
 	"iter"
+	"slices"
 	"strings"
 
 	"volant/controller/inventory"
@@ -207,6 +208,21 @@ func (c *Context) Place(name string) (pos value.Pos) {
 	return pos
 }
 
+// InjectedByDefault implements template.InjectedFacts.
+func (c *Context) InjectedByDefault(name string) (injected bool) {
+	if _, ok := c.facts.top.GetText(name); !ok || !c.store.injectByDefault || name == "ansible_local" {
+		return false
+	}
+	if slices.ContainsFunc(c.overlay, func(o overlay) bool { return o.name == name && !o.gone }) {
+		return false
+	}
+	c.walkFrom(name, func(_ any, _ bool, from *value.Dict) bool {
+		injected = from == c.facts.top
+		return false
+	})
+	return injected
+}
+
 // first returns the value of the topmost layer that has the name.
 func (c *Context) first(name string) (out any, marked, ok bool) {
 	c.walk(name, func(v any, m bool) bool {
@@ -241,8 +257,8 @@ func (c *Context) walk(name string, f func(v any, marked bool) bool) {
 	c.walkFrom(name, func(v any, marked bool, _ *value.Dict) bool { return f(v, marked) })
 }
 
-// walkFrom is walk that also tells which mapping of a file a value is from, nil
-// for all others.
+// walkFrom is walk that also tells which mapping a value is from, nil
+// for values that are in none.
 func (c *Context) walkFrom(name string, f func(v any, marked bool, from *value.Dict) bool) {
 	dicts := func(ds ...*value.Dict) bool {
 		for _, d := range ds {
@@ -269,7 +285,7 @@ func (c *Context) walkFrom(name string, f func(v any, marked bool, from *value.D
 	if c.play != nil && (!dicts(c.step.roles...) || !dicts(c.files...) || !dicts(c.play.vars)) {
 		return
 	}
-	if v, ok := c.facts.top.GetText(name); ok && !f(v, !c.facts.own[name] && !trustedFact(strings.TrimPrefix(name, "ansible_"), v), nil) {
+	if v, ok := c.facts.top.GetText(name); ok && !f(v, !c.facts.own[name] && !trustedFact(strings.TrimPrefix(name, "ansible_"), v), c.facts.top) {
 		return
 	}
 	if c.host != "" {

@@ -60,18 +60,19 @@ type Options struct {
 // Store holds the variables of a run. Lookups may come from many goroutines;
 // changes from the coordinator alone.
 type Store struct {
-	opt        Options
-	extra      *value.Dict
-	quiet      bool // what there is to be said of a file is left to the next reader
-	merge      bool // DEFAULT_HASH_BEHAVIOUR is merge
-	inject     bool // INJECT_FACTS_AS_VARS
-	invMu      sync.RWMutex
-	gen        atomic.Uint64 // of the inventory: host layers of an older one are stale
-	hosts      sync.Map      // of *hostState by name: with a lock, hosts that read each other's variables wait in turns
-	looked     sync.Map      // dicts looked through for reserved names, and places warned of
-	taken      sync.Map      // reserved names that some dict sets
-	anyTaken   atomic.Bool
-	distrusted table // names that callbacks set after they had seen text of a managed host
+	opt             Options
+	extra           *value.Dict
+	quiet           bool // what there is to be said of a file is left to the next reader
+	merge           bool // DEFAULT_HASH_BEHAVIOUR is merge
+	inject          bool // INJECT_FACTS_AS_VARS
+	injectByDefault bool // nobody set it
+	invMu           sync.RWMutex
+	gen             atomic.Uint64 // of the inventory: host layers of an older one are stale
+	hosts           sync.Map      // of *hostState by name: with a lock, hosts that read each other's variables wait in turns
+	looked          sync.Map      // dicts looked through for reserved names, and places warned of
+	taken           sync.Map      // reserved names that some dict sets
+	anyTaken        atomic.Bool
+	distrusted      table // names that callbacks set after they had seen text of a managed host
 	// named: a managed host influenced the name of a host or group.
 	named atomic.Bool
 }
@@ -85,6 +86,7 @@ func New(opt Options) *Store {
 	if opt.Config != nil {
 		s.merge = opt.Config.String("DEFAULT_HASH_BEHAVIOUR") == "merge"
 		s.inject = opt.Config.Bool("INJECT_FACTS_AS_VARS")
+		s.injectByDefault = !opt.Config.IsSet("INJECT_FACTS_AS_VARS")
 	}
 	s.gen.Store(1)
 	s.noteReserved(s.extra)
