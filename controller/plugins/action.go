@@ -146,7 +146,7 @@ func taskOf(r *actions.Run) *value.Dict {
 		"check", r.Check, "diff", r.Diff, "no_log", r.NoLog, "verbosity", int64(r.Verbosity), "delegate_to", r.Delegate,
 		"become", r.Become, "become_user", r.BecomeUser, "become_method", r.BecomeMethod,
 		"remote_user", r.RemoteUser, "remote_addr", cmp.Or(addr, r.Hostname), "port", get("ansible_port"), "connection", connection,
-		"private_key_file", key)
+		"private_key_file", key, "host", r.Hostname)
 }
 
 // outcome is the result of an action plugin, or the failure it raised.

@@ -6,9 +6,6 @@
 def bridge(channel):
     """Makes the classes that action plugins work with."""
     from ansible.errors import AnsibleActionFail, AnsibleActionSkip
-    from ansible.playbook.play_context import PlayContext
-    from ansible.playbook.task import Task
-    from ansible.plugins.action import ActionBase
     from ansible.plugins.connection import ConnectionBase
 
     class Connection(ConnectionBase):
@@ -66,8 +63,6 @@ def bridge(channel):
         def close(self):
             pass
 
-    own = {'module': ActionBase._execute_module, 'find': ActionBase._find_needle}
-
     def execute_module(self, module_name=None, module_args=None, tmp=None, task_vars=None, persist_files=False,
                        delete_remote_tmp=None, wrap_async=False, **kwargs):
         args = self._task.args if module_args is None else module_args
@@ -75,13 +70,13 @@ def bridge(channel):
             guard.module(module_name or self._task.action, encode(args))
         if not isinstance(self._connection, Connection):  # a plugin that made a connection of its own, such as local
             with guard.trusting():
-                return own['module'](self, module_name=module_name, module_args=module_args, tmp=tmp, task_vars=task_vars,
-                                     persist_files=persist_files, delete_remote_tmp=delete_remote_tmp, wrap_async=wrap_async, **kwargs)
+                return own_module(self, module_name=module_name, module_args=module_args, tmp=tmp, task_vars=task_vars,
+                                  persist_files=persist_files, delete_remote_tmp=delete_remote_tmp, wrap_async=wrap_async, **kwargs)
         if kwargs.get('ignore_unknown_opts'):  # ActionBase's own stat asks for what only win_stat knows
             args = {k: v for k, v in args.items() if k != 'get_size'}
         return channel.ask('module', name=module_name or self._task.action, args=encode(args), background=bool(wrap_async))
 
-    def low_level(self, cmd, sudoable=True, in_data=None, executable=None, encoding_errors=None, chdir=None):
+    def low_level(self, cmd, sudoable=True, in_data=None, executable=None, encoding_errors=None, chdir=None, process_result=None):
         if not isinstance(self._connection, Connection):
             if sys._getframe(1).f_globals.get('__name__') != 'ansible.plugins.action':
                 guard.module('shell', {'cmd': cmd})
@@ -92,6 +87,8 @@ def bridge(channel):
                 cmd = self._connection._shell.append_command('cd %s' % chdir, cmd)
             got = channel.ask('raw', cmd=cmd, executable=executable or '')
             rc, out, err = got['rc'], got['stdout'], got['stderr']
+        if process_result:
+            rc, out, err = process_result(rc, *(v.encode() if isinstance(v, str) else v for v in (out, err)))
         out, err = text(out), text(err)
         return dict(rc=rc, stdout=out, stdout_lines=out.splitlines(), stderr=err, stderr_lines=err.splitlines())
 
@@ -102,15 +99,10 @@ def bridge(channel):
         guard.sent(needle, self._loader.get_basedir())
         return channel.ask('find', dir=dirname, name=needle)
 
-    ActionBase._execute_module = execute_module
-    ActionBase._low_level_execute_command = low_level
-    ActionBase._find_needle = find_needle
-    ActionBase._fixup_perms2 = lambda self, remote_paths, remote_user=None, execute=True: remote_paths
-    ActionBase._is_become_unprivileged = lambda self: False
-    ActionBase._get_remote_user = lambda self: self._play_context.remote_user
+    own_module = core.override_actions(execute_module, low_level, find_needle)
 
     def play_context(said):
-        pc = PlayContext()
+        pc = core.play_context()
         pc.remote_addr, pc.remote_user, pc.port = said['remote_addr'], said['remote_user'] or None, said['port']
         pc.private_key_file, pc.connection = said['private_key_file'] or None, said['connection']
         pc.become, pc.become_user, pc.become_method = said['become'], said['become_user'] or None, said['become_method'] or None
@@ -118,14 +110,12 @@ def bridge(channel):
         pc.no_log, pc.timeout = said['no_log'], 10
         return pc
 
-    class ThisTask(Task):
-        def get_variable_manager(self):
-            raise AnsibleError('_task.get_variable_manager is private to ansible-core, and Volant does not support it.')
+    def unsupported(name):
+        def fail(self):
+            raise AnsibleError('_task.%s is private to ansible-core, and Volant does not support it.' % name)
+        return fail
 
-        def get_play(self):
-            raise AnsibleError('_task.get_play is private to ansible-core, and Volant does not support it.')
-
-    ThisTask.__name__ = 'Task'
+    ThisTask = core.task_class(get_variable_manager=unsupported('get_variable_manager'), get_play=unsupported('get_play'))
 
     def task(said, args):
         t = ThisTask()
@@ -145,13 +135,16 @@ def bridge(channel):
         pc = play_context(said)
         connection = Connection(pc, said['connection'])
         templar = Templar(loader=loader, variables=variables)
-        action = loading.action_loader.get(frame['name'], task=task(said, args), connection=connection, play_context=pc,
+        this = task(said, args)
+        action = loading.action_loader.get(frame['name'], task=this, connection=connection, play_context=pc,
                                            loader=loader, templar=templar, shared_loader_obj=loading)
         if action is None:
             raise AnsibleError('The action plugin %r was not found.' % frame['name'])
         Display().verbosity = said['verbosity']
         try:
-            return {'result': action.run(task_vars=variables)}
+            with core.action_context(this, variables, said['host'], None) as registered:
+                result = action.run(task_vars=variables)
+            return {'result': result, 'registered': registered}
         except AnsibleActionSkip as ex:
             return {'skip': report(ex)[0]['msg'], 'result': getattr(ex, 'result', None) or {}}
         except AnsibleActionFail as ex:

@@ -15,8 +15,7 @@ def become_variables(helper: Helper, frame: dict) -> list | None:
 
 def become_command(helper: Helper, frame: dict) -> dict:
     """The command line of a plugin, and how its output is understood."""
-    from ansible.plugins import become
-    become._gen_id = lambda length=32: 'volant'  # equal options give an equal line, so workers stay warm
+    core.fix_become_id('volant')  # equal options give an equal line, so workers stay warm
 
     variables, keywords = decode(frame['args'])
     plugin = loading.become_loader.get(frame['name'])
@@ -44,7 +43,7 @@ def as_text(v: object) -> str:
 def accepted_texts(check: abc.Callable) -> list:
     """Those texts in a plugin's attributes, options and code that one of its check methods accepts."""
     plugin, code = check.__self__, check.__code__
-    sources = [plugin.prompt, plugin.fail, plugin.missing, *plugin._options.values(), *code.co_consts]
+    sources = [plugin.prompt, plugin.fail, plugin.missing, *core.options(plugin).values(), *code.co_consts]
     sources += [getattr(plugin, name, None) or check.__globals__.get(name) for name in code.co_names]
     items = [i for s in sources for i in (s if isinstance(s, (list, tuple, set, frozenset)) else [s])]
     texts = {as_text(i) for i in items if isinstance(i, (str, bytes))}

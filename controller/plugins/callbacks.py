@@ -87,43 +87,17 @@ def begin(feed, start):
     sys.argv = start['args']
     if not start['stdout']:
         sys.stdout, sys.stderr = Printed(feed, sys.stdout, 'stdout'), Printed(feed, sys.stderr, 'stderr')
-    import types
-    from ansible.release import __version__ as version
-    if tuple(int(n) for n in version.split('.')[:2]) < (2, 19):
-        raise RuntimeError('callback plugins need ansible-core 2.19 or later, and this is %s' % version)
     from ansible import constants as C
-    # An ssh-agent of ansible-core's own is not started here, and its code takes long to load.
-    agent = types.ModuleType('ansible._internal._ssh._agent_launch')
-    agent.launch_ssh_agent = lambda: None
-    sys.modules.setdefault(agent.__name__, agent)
-    from ansible.cli import CLI
-    from ansible.cli.adhoc import AdHocCLI
-    from ansible.cli.playbook import PlaybookCLI
+    start['version'] = core.parse_command_line(start['args'], start['adhoc'])
     from ansible.errors import AnsibleError
-    from ansible.executor import task_result
-    from ansible.executor.stats import AggregateStats
     from ansible.inventory.data import InventoryData
-    from ansible.parsing.dataloader import DataLoader
-    from ansible.parsing.vault import EncryptedString, is_encrypted
-    from ansible.playbook import Playbook
-    from ansible.playbook.block import Block
-    from ansible.playbook.handler import Handler
-    from ansible.playbook.handler_task_include import HandlerTaskInclude
-    from ansible.playbook.included_file import IncludedFile
-    from ansible.playbook.loop_control import LoopControl
-    from ansible.playbook.play_context import PlayContext
-    from ansible.playbook.role import Role
-    from ansible.playbook.role_include import IncludeRole
-    from ansible.playbook.task import Task
-    from ansible.playbook.task_include import TaskInclude
     from ansible.plugins import loader as loading
     from ansible.utils.display import Display
-    from ansible._internal._datatag._tags import Origin, TrustedAsTemplate
-    from ansible.module_utils._internal import _messages as messages
     from jinja2 import Undefined
-    names.update({k: v for k, v in locals().items() if k not in ('feed', 'start', 'names')}, RawResult=task_result._RawTaskResult)
+    names.update({k: v for k, v in locals().items() if k not in ('feed', 'start', 'names')}, kinds=core.playbook_classes())
 
-    (AdHocCLI if start['adhoc'] else PlaybookCLI)(start['args']).parse()
+    core.load()
+    core.decrypt_values_with(feed.decrypt)
     Display().verbosity = start['verbosity']
     loading.init_plugin_loader(start['collections'])
     for d in start['dirs']:
@@ -139,7 +113,7 @@ def begin(feed, start):
         start['stdout'] = 'default'
     C.CALLBACKS_ENABLED = start['enabled']
     world = World(feed, start)
-    return world, world.load_plugins(native)
+    return world, world.load_plugins(start, native)
 
 
 def loads(name):
@@ -180,7 +154,7 @@ def serve_callbacks():
         feed.send({'failed': report(ex) if 'AnsibleError' in globals() else [{'msg': '%s: %s' % (type(ex).__name__, ex), 'help': ''}]})
         return
     feed.follow()
-    feed.send({'methods': methods, 'plugins': [c._load_name for c in world.manager._callback_plugins] if world else []})
+    feed.send({'methods': methods, 'plugins': [c._load_name for c in world.plugins] if world else []})
     if world is None:
         feed.events.get()  # the end
         return
@@ -192,7 +166,7 @@ def serve_callbacks():
         feed.send({'interrupted': True})
     except Exception as ex:  # which ansible-core lets end the run
         feed.send({'failed': report(ex)})
-    world.manager._callback_plugins.clear()  # some write their last line when they are gone
+    world.plugins.clear()  # some write their last line when they are gone
     sys.stdout.flush()
 
 

@@ -5,21 +5,6 @@ import copy
 import threading
 
 
-def later(name, fill):
-    """An attribute that fill sets when somebody reads it."""
-    key = ' ' + name
-
-    def read(self):
-        if key not in self.__dict__:
-            fill(self)
-        return self.__dict__.get(key)
-
-    def write(self, v):
-        self.__dict__[key] = v
-
-    return property(read, write)
-
-
 def duplicate(v):
     if isinstance(v, dict):
         return {k: duplicate(e) for k, e in v.items()}
@@ -32,9 +17,9 @@ def same(a, b):
         return isinstance(a, dict) and a.keys() == b.keys() and all(same(a[k], e) for k, e in b.items())
     if isinstance(b, list):
         return isinstance(a, list) and len(a) == len(b) and all(map(same, a, b))
-    if a is b or type(a) is not type(b) or isinstance(a, EncryptedString):
+    if a is b or type(a) is not type(b) or isinstance(a, core.Encrypted):
         return a is b
-    return a == b and TrustedAsTemplate.is_tagged_on(a) == TrustedAsTemplate.is_tagged_on(b)
+    return a == b and core.is_trusted(a) == core.is_trusted(b)
 
 
 SENT = set()  # the trusted texts that the controller sent
@@ -47,69 +32,17 @@ def trusted(text, tag=trusted):
 
 def classes(world):
     """ansible-core's classes, whose costly parts are made when they are read."""
-    from ansible.executor.task_queue_manager import TaskQueueManager
     from ansible.inventory.host import Host
-    from ansible.inventory.manager import InventoryManager
-    from ansible.playbook import Playbook
-    from ansible.playbook.play import Play
-    from ansible.vars.manager import VariableManager
 
     class ThisHost(Host):
         def __init__(self, name):
             super().__init__(name)
             del self.vars, self.groups
 
-    def members(name):
-        attribute = later(name, lambda host: world.inventory_data())
+    ThisHost.vars, ThisHost.groups = (lazy_attribute(name, lambda host: world.inventory_data()) for name in ('vars', 'groups'))
+    ThisHost.__name__ = ThisHost.__qualname__ = 'Host'
 
-        def forget(self):
-            self.__dict__.pop(' ' + name, None)
-        return attribute.deleter(forget)
-
-    ThisHost.vars, ThisHost.groups = members('vars'), members('groups')
-
-    class ThisInventory(InventoryManager):
-        @property
-        def _inventory(self):
-            return world.inventory_data()
-
-        @_inventory.setter
-        def _inventory(self, v):
-            pass
-
-    class ThisPlaybook(Playbook):
-        _entries = later('_entries', lambda book: setattr(book, '_entries', world.load(book)))
-
-        def __init__(self, loader, path):
-            super().__init__(loader)
-            del self.__dict__[' _entries']
-            self._file_name = path
-            self._basedir = os.path.dirname(os.path.abspath(path))
-
-    class ThisPlay(Play):
-        def __init__(self, number=None):
-            super().__init__()
-            self.number = number
-
-        def _whole(self):
-            """The same play with its tasks and roles, as ansible-core loads it."""
-            plays = world.book._entries if self.number is not None else []
-            whole = plays[self.number] if self.number is not None and self.number < len(plays) else Play()
-            for name in PARTS:
-                setattr(self, '_' + name, getattr(whole, name))
-            self.role_cache = whole.role_cache
-
-    for name in PARTS:
-        setattr(ThisPlay, '_' + name, later('_' + name, ThisPlay._whole))
-
-    class Manager(TaskQueueManager):
-        """What loads and calls callbacks, without what runs tasks."""
-
-        def __init__(self, stdout, others, tree):
-            self._callback_plugins, self._callback_lock = [], threading.Lock()
-            self._stdout_callback_name, self._run_additional_callbacks, self._run_tree = stdout, others, tree
-
-    class Variables(VariableManager):
+    class Variables(kinds.VariableManager):
         def get_vars(self, *args, **kwargs):
             world.remember()
             return super().get_vars(*args, **kwargs)
@@ -126,13 +59,7 @@ def classes(world):
             world.note('set_fact', host, facts)
             super().set_nonpersistent_facts(host, facts)
 
-    for kind in ThisHost, ThisPlay, ThisPlaybook:
-        kind.__name__ = kind.__qualname__ = kind.__name__.removeprefix('This')
-    return types.SimpleNamespace(Host=ThisHost, Inventory=ThisInventory, Playbook=ThisPlaybook, Play=ThisPlay, Manager=Manager, Variables=Variables)
-
-
-# The parts of a play that its own object has when somebody reads them.
-PARTS = ('roles', 'handlers', 'pre_tasks', 'post_tasks', 'tasks')
+    return types.SimpleNamespace(Host=ThisHost, Variables=Variables)
 
 
 class World:
@@ -140,7 +67,7 @@ class World:
 
     def __init__(self, feed, start):
         self.feed = feed
-        self.loader = files(feed)
+        self.loader = core.loader_class(feed.decrypt)()
         self.made = classes(self)
         self.hosts, self.things, self.ids = {}, {}, {}
         self.data = None
@@ -148,25 +75,24 @@ class World:
         self.book = None
         self.results = []  # that may have set variables
         C.CACHE_PLUGIN = 'memory'  # the controller keeps the facts
-        self.inventory = self.made.Inventory(self.loader, sources=start['sources'], parse=False)
-        self.variables = self.made.Variables(loader=self.loader, inventory=self.inventory, version_info=CLI.version_info(gitinfo=False))
+        self.inventory = core.lazy_inventory(self.loader, start['sources'], self.inventory_data)
+        self.variables = self.made.Variables(loader=self.loader, inventory=self.inventory, version_info=start['version'])
         self.changes = []  # of variables, since the last sync
         self.watched = {}  # by kind and owner: how to get the variables, and a copy of them
         self.untrusted = False  # callbacks may have seen text of a managed host
         self.watch('extra', '', lambda: self.variables.extra_vars)
-        from ansible.vars.hostvars import HostVars
-        HostVars(self.inventory, self.variables, self.loader)  # which makes itself known to the variables
-        self.manager = self.made.Manager(start['stdout'], start['others'], start['tree'])
+        core.HostVars(self.inventory, self.variables, self.loader)  # which makes itself known to the variables
+        self.plugins, self.call = [], None
 
-    def load_plugins(self, native):
+    def load_plugins(self, start, native):
         """Loads the callbacks; with native, the one for standard output is not in Python."""
         show = Display()
         verbosity, show.verbosity = show.verbosity, 0 if native else show.verbosity  # the controller names those that are left out
-        self.manager.load_callbacks()
+        self.plugins, self.call = core.load_callbacks(self.loader, self.variables, start['stdout'], start['others'], start['tree'])
         show.verbosity = verbosity
         if native:
-            del self.manager._callback_plugins[0]
-        return sorted({m for c in self.manager._callback_plugins for m in c._implemented_callback_methods})
+            del self.plugins[0]
+        return sorted({m for c in self.plugins for m in core.callback_methods(c)})
 
     # Hosts and variables.
 
@@ -222,9 +148,9 @@ class World:
 
     def written(self, v):
         """Keeps the trust of a text, unless the callback may have given it to a host's."""
-        if isinstance(v, EncryptedString):
-            return tagged('vault', str.__str__(v._ciphertext))
-        if isinstance(v, str) and TrustedAsTemplate.is_tagged_on(v) and (not self.untrusted or v in SENT or getattr(Origin.get_tag(v), 'path', None)):
+        if isinstance(v, core.Encrypted):
+            return tagged('vault', core.ciphertext(v))
+        if isinstance(v, str) and core.is_trusted(v) and (not self.untrusted or v in SENT or getattr(core.origin(v), 'path', None)):
             return tagged('template', [str.__str__(v), '', 0, 0])
         return None
 
@@ -247,19 +173,19 @@ class World:
                 facts = r.get('ansible_facts')
                 if not isinstance(facts, dict):
                     continue
-                if task.action in C._ACTION_SET_FACT:
+                if core.facts_action(task.action):
                     self.made.Variables.__base__.set_nonpersistent_facts(self.variables, host, dict(facts))
                 else:
                     self.made.Variables.__base__.set_host_facts(self.variables, host, dict(facts))
-            if task.register:
+            for name in result_names(task):
                 registered = {k: v for k, v in result.items() if not k.startswith('_ansible_')}
-                self.made.Variables.__base__.set_nonpersistent_facts(self.variables, host, {task.register: registered})
+                self.made.Variables.__base__.set_nonpersistent_facts(self.variables, host, {name: registered})
 
-    def load(self, book):
-        """All plays of a playbook. What is to be said of them was said by the controller."""
+    def load(self, path):
+        """A playbook with all its plays. What is to be said of them was said by the controller."""
         show, Display.display = Display.display, lambda *args, **kwargs: None
         try:
-            return Playbook.load(book._file_name, variable_manager=self.variables, loader=self.loader)._entries
+            return kinds.Playbook.load(path, variable_manager=self.variables, loader=self.loader)
         finally:
             Display.display = show
 
@@ -268,26 +194,24 @@ class World:
     def do_define(self, frame):
         frame = {k: decode(v) for k, v in frame.items()}
         thing = getattr(self, 'new_' + frame['kind'])(frame)
-        thing._loader, thing._variable_manager = self.loader, self.variables
-        if frame['file']:
-            place = {'path' if frame['file'].startswith('/') else 'description': frame['file']}
-            thing._origin = Origin(line_num=frame['line'] or None, col_num=frame['column'] or None, **place)
         source = dict(frame.get('source') or frame['keywords'])
-        thing._ds = thing._origin.tag(source) if frame['file'] else source
+        core.attach(thing, self.loader, self.variables, source, frame['file'], frame['line'], frame['column'])
         for name, v in frame['keywords'].items():
             self.keyword(thing, name, v)
         thing.vars = frame['vars'] or {}
         if frame.get('same'):  # of one statement
-            thing._uuid = self.ids.setdefault((frame['kind'], frame['same']), thing._uuid)
+            core.share_id(thing, self.ids, (frame['kind'], frame['same']))
         self.things[frame['id']] = thing
 
     @staticmethod
     def keyword(thing, name, v):
         attribute = thing.fattributes.get(name)
-        if attribute is None or name in PARTS or name == 'vars':
+        if attribute is None or name in core.PLAY_PARTS or name == 'vars':
             return
         if name == 'loop_control':
-            v = LoopControl.load(v) if isinstance(v, dict) else LoopControl()
+            v = kinds.LoopControl.load(v) if isinstance(v, dict) else kinds.LoopControl()
+        elif name == 'register':
+            v = core.register_keyword(v)
         elif name == 'tags' and isinstance(v, str):
             v = [t.strip() for t in v.split(',')]
         elif name in ('when', 'changed_when', 'failed_when', 'listen') and not isinstance(v, list):
@@ -295,28 +219,27 @@ class World:
         setattr(thing, name, v)
 
     def new_play(self, frame):
-        return self.made.Play(frame['number'])
+        def whole():
+            plays = self.book.get_plays()
+            return plays[frame['number']] if frame['number'] < len(plays) else kinds.Play()
+        return core.lazy_play(whole)
 
     def new_role(self, frame):
-        role = Role(play=self.things.get(frame['play']))
-        role._role_name, role._role_collection, role._role_path = frame['name'], frame['collection'] or None, frame['path']
-        role._parents = [self.things[p] for p in frame['parents']]
-        return role
+        parents = [self.things[p] for p in frame['parents']]
+        return core.role(self.things.get(frame['play']), frame['name'], frame['collection'] or None, frame['path'], parents)
 
     def new_block(self, frame):
         parent = self.things.get(frame['parent'])
-        block = Block(play=self.things.get(frame['play']), parent_block=parent, role=self.things.get(frame['role']), implicit=frame['implicit'])
+        block = kinds.Block(play=self.things.get(frame['play']), parent_block=parent, role=self.things.get(frame['role']), implicit=frame['implicit'])
         return block
 
     def new_task(self, frame):
-        kind = {'': Task, 'tasks': TaskInclude, 'role': IncludeRole}[frame['include']]
+        kind = {'': kinds.Task, 'tasks': kinds.TaskInclude, 'role': kinds.IncludeRole}[frame['include']]
         if frame['handler']:
-            kind = HandlerTaskInclude if frame['include'] else Handler
+            kind = kinds.HandlerTaskInclude if frame['include'] else kinds.Handler
         task = kind(block=self.things.get(frame['parent']), role=self.things.get(frame['role']))
         task.action, task.args, task.implicit = frame['action'], frame['args'], frame['implicit']
-        task._resolved_action = frame['resolved'] or None
-        if frame['include'] == 'role':
-            task._role_name = frame['includes']
+        core.resolve(task, frame['resolved'] or None, frame['includes'] if frame['include'] == 'role' else None)
         return task
 
     def task(self, frame):
@@ -328,7 +251,8 @@ class World:
                 v = getattr(written, name)
                 if attribute.isa == 'list' and name != 'loop' and v is not None and not isinstance(v, list):
                     setattr(checked, name, [v])
-            checked._finalized, checked.dumped = True, checked.dump_attrs()
+            core.finalize(checked)
+            checked.dumped = checked.dump_attrs()
         task = copy.copy(written.checked)
         for name, v in frame['fields'].items():
             setattr(task, name, v)
@@ -346,27 +270,25 @@ class World:
         if isinstance(to, dict):
             res['_ansible_delegated_vars'] = {'ansible_host': task.delegate_to, 'ansible_port': None, 'ansible_user': None, **to}
         if frame.get('error'):
-            res['exception'] = messages.ErrorSummary(event=event(frame['error']))
+            res['exception'] = core.summary('error', frame['error'])
         if 'warnings' in frame:
-            res['warnings'] = [messages.WarningSummary(event=event(w)) for w in frame['warnings']]
+            res['warnings'] = [core.summary('warning', w) for w in frame['warnings']]
         if 'deprecations' in frame:
-            res['deprecations'] = [deprecation(d) for d in frame['deprecations']]
-        return RawResult(self.host(frame['host']), task, res, fields)
+            res['deprecations'] = [core.summary('deprecation', d) for d in frame['deprecations']]
+        return task, res, fields
 
     # The events.
 
-    def call(self, method, *args, **kwargs):
-        self.manager.send_callback(method, *args, **kwargs)
-
     def do_start(self, frame):
-        self.book = self.made.Playbook(self.loader, frame['path'])
+        self.book = core.lazy_playbook(self.loader, frame['path'], lambda: self.load(frame['path']))
         self.call('v2_playbook_on_start', self.book)
 
     def do_play(self, frame):
         play = self.things[frame['play']]
-        play.name, play.hosts, play._finalized = frame['name'], frame['hosts'], True
-        for callback in self.manager._callback_plugins:
-            callback.set_play_context(PlayContext(play, {}, None))
+        play.name, play.hosts = frame['name'], frame['hosts']
+        core.finalize(play)
+        for callback in self.plugins:
+            callback.set_play_context(kinds.PlayContext(play, {}, None))
         self.watch('play', '', lambda: play.vars)
         self.call('v2_playbook_on_play_start', play)
 
@@ -378,7 +300,7 @@ class World:
         task = self.things[frame['task']]
         task.name = frame['name']
         before = duplicate([task.args, task.vars])
-        if isinstance(task, Handler):
+        if isinstance(task, kinds.Handler):
             self.call('v2_playbook_on_handler_task_start', task)
         else:
             self.call('v2_playbook_on_task_start', task, is_conditional=False)
@@ -389,24 +311,23 @@ class World:
         self.call('v2_runner_on_start', self.host(frame['host']), self.things[frame['task']])
 
     def do_result(self, frame):
-        result = self.result(frame)
-        if frame['final'] and (result.task.register or 'ansible_facts' in result._return_data or 'results' in result._return_data):
-            self.results.append((result.host.name, result.task, result._return_data))
+        task, result, fields = self.result(frame)
+        if frame['final'] and (task.register or 'ansible_facts' in result or 'results' in result):
+            self.results.append((frame['host'], task, result))
         kwargs = {}
         if 'ignored' in frame:  # None where no keyword says anything
             kwargs['ignore_errors'] = frame['ignored'] or (None if self.things[frame['task']].ignore_errors is None else False)
-        self.call(frame['method'], result, **kwargs)
+        self.call(frame['method'], core.task_result(self.host(frame['host']), task, result, fields), **kwargs)
 
     def do_poll(self, frame):
-        result = self.result(frame)
-        task = Task()
+        _, result, _ = self.result(frame)
+        task = kinds.Task()
         task.action, task.args = 'async_status', {'jid': frame['result'].get('ansible_job_id')}
-        self.call('v2_runner_on_async_poll', RawResult(result.host, task, result._return_data, task.dump_attrs()))
+        self.call('v2_runner_on_async_poll', core.task_result(self.host(frame['host']), task, result, task.dump_attrs()))
 
     def do_include(self, frame):
-        included = IncludedFile(frame['file'], {}, frame['vars'], self.things[frame['task']], is_role=isinstance(self.things[frame['task']], IncludeRole))
-        included._hosts = [self.host(h) for h in frame['hosts']]
-        self.call('v2_playbook_on_include', included)
+        task, hosts = self.things[frame['task']], [self.host(h) for h in frame['hosts']]
+        self.call('v2_playbook_on_include', core.included_file(frame['file'], frame['vars'], task, isinstance(task, kinds.IncludeRole), hosts))
 
     def do_notify(self, frame):
         handler, host = self.things[frame['task']], self.host(frame['host'])
@@ -419,7 +340,7 @@ class World:
                   e.get('salt_size'), e.get('salt'), e.get('default'), frame['unsafe'])
 
     def do_stats(self, frame):
-        stats = AggregateStats()
+        stats = kinds.AggregateStats()
         for name, v in frame['stats'].items():
             setattr(stats, name, v)
         self.call('v2_playbook_on_stats', stats)
@@ -443,31 +364,9 @@ COLORS = {name: 'COLOR_' + name.upper() for name in (
     'changed', 'debug', 'deprecate', 'diff_add', 'diff_lines', 'diff_remove', 'error', 'highlight', 'included', 'ok', 'skip', 'unreachable', 'verbose', 'warn')}
 
 
-def event(e):
-    """An error or warning in ansible-core's form."""
-    cause = e.get('cause')
-    return messages.Event(
-        msg=e['msg'], formatted_source_context=e.get('context') or None, help_text=e.get('help') or None,
-        chain=messages.EventChain(msg_reason='<<< caused by >>>', traceback_reason='', event=event(cause)) if cause else None,
-        events=tuple(event(p) for p in e['parts']) if e.get('parts') else None)
-
-
-def deprecation(d):
-    kind = messages.PluginType(d['type']) if d['type'] in {t.value for t in messages.PluginType} else None
-    by = messages.PluginInfo(resolved_name=d['by'], type=kind) if d['by'] else None
-    return messages.DeprecationSummary(event=event(d), deprecator=by, date=d['date'] or None, version=d['version'] or None)
-
-
-def files(feed):
-    class Loader(DataLoader):
-        def _decrypt_if_vault_data(self, b_data, *args, **kwargs):
-            if not is_encrypted(b_data):
-                return b_data, False
-            return feed.ask('decrypt', data=base64.b64encode(b_data).decode('ascii')), True
-
-    EncryptedString._decrypt = lambda v: feed.ask('decrypt', data=base64.b64encode(v._ciphertext.encode()).decode('ascii')).decode()
-    return Loader()
-
-
-def encrypted(text):
-    return EncryptedString(ciphertext=text)
+def result_names(task):
+    """The variables in which a task registers its whole result."""
+    if not isinstance(task.register, dict):
+        return [task.register] if task.register else []
+    whole = {'_task.polymorphic_result', '_task.loop_result' if task.loop else '_task.result'}
+    return [name for name, expression in task.register.items() if expression in whole]

@@ -74,7 +74,8 @@ func (h *Helper) Elsewhere(e *actions.Elsewhere) actions.Spec {
 		if err != nil {
 			return nil, explainTask(err, r, "connection "+value.Repr(e.Connection))
 		}
-		res, _ := v.(*value.Dict)
+		outcome, _ := v.(*value.Dict)
+		res, _ := outcome.Lookup("result").(*value.Dict)
 		if res == nil {
 			return nil, errors.New("ansible-core's executor returned no result")
 		}

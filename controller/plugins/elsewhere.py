@@ -6,6 +6,16 @@
 class Elsewhere:
     """Stands for the parts of a run that a task executor expects around it."""
 
+    def __init__(self, channel: Channel, variables: Whole) -> None:
+        self.channel, self.variables = channel, variables
+        self.connection = None
+
+    def opened(self, connection: object) -> object:
+        self.connection = connection
+        if not core.runs_locally(connection):
+            guard_connection(connection, self.variables)
+        return connection
+
     def get_delegated_vars_and_hostname(self, templar, task, variables):
         return {}, task.delegate_to
 
@@ -19,21 +29,27 @@ class Elsewhere:
         raise AnsibleError('Nobody can be asked on this connection.')
 
 
-class ControllerVault:
-    """Decrypts files by asking the controller, which has the passwords."""
+def guard_connection(connection: object, variables: Whole) -> None:
+    """Has the guard judge a connection plugin by its own variables. What it runs on the host may hold that host's text."""
+    names = settings.config.get_plugin_vars('connection', connection._load_name)
+    untrusted = [encode(variables[name]) for name in names if name in variables._tainted]
 
-    secrets = True
+    def guarded(method: abc.Callable, local_path: str | None) -> abc.Callable:
+        def call(*args: object, **kwargs: object) -> object:
+            given = {**dict(zip(('in_path', 'out_path') if local_path else ('cmd',), args)), **kwargs}
+            if local_path in given:
+                guard.sent(given[local_path])
+            with guard.connecting(untrusted, [as_text(v) for v in given.values() if isinstance(v, (str, bytes))]):
+                return method(*args, **kwargs)
+        return call
 
-    def __init__(self, channel: Channel) -> None:
-        self.channel = channel
-
-    def decrypt(self, data: bytes, *args: object, **kwargs: object) -> bytes:
-        return self.channel.ask('decrypt', data=base64.b64encode(data).decode('ascii'))
+    for name, local_path in ('exec_command', None), ('put_file', 'in_path'), ('fetch_file', 'out_path'), ('reset', None), ('close', None):
+        setattr(connection, name, guarded(getattr(connection, name), local_path))
 
 
-def executor_variables(channel: Channel, frame: dict) -> dict:
+def executor_variables(lazy: Whole, frame: dict) -> dict:
     """The task's variables, rendered."""
-    lazy, variables = Whole(channel), {}
+    variables = {}
     for name in lazy:
         if name in ('vars', 'play_hosts'):  # the second is deprecated: reading it warns
             continue
@@ -47,13 +63,8 @@ def executor_variables(channel: Channel, frame: dict) -> dict:
 
 
 def executor_task(frame: dict, loader: object) -> object:
-    from ansible.playbook.block import Block
-    from ansible.playbook.play import Play
-    from ansible.playbook.role import Role
-    from ansible.playbook.task import Task
-
     said = frame['task']
-    t = Task(block=Block(play=Play()))
+    t = core.executor_task(loader, frame['role'], frame['search'], controller.decrypt)
     t.action, t.args, t.name = said['action'], decode(frame['args']), said['name'] or None
     t.async_val, t.poll, t.delegate_to = said['async'], said['poll'], said['delegate_to'] or None
     t.check_mode, t.diff, t.no_log = said['check'], said['diff'], said['no_log']
@@ -61,19 +72,12 @@ def executor_task(frame: dict, loader: object) -> object:
         setattr(t, name, frame['keywords'][name])
     t.connection, t.environment = frame['connection'], [decode(frame['environment'])]
     t.retries, t.collections = None, frame['collections'] or None
-    t._loader = loader
-    if frame['role']:  # actions for network devices look for their files there
-        t._role = Role()
-        t._role._role_path, t._role._role_name = frame['role'], os.path.basename(frame['role'])
-    Task.get_search_path = lambda self: list(frame['search'])  # on the class: actions copy their task
     return t
 
 
 def executor_context(frame: dict) -> object:
-    from ansible.playbook.play_context import PlayContext
-
     said, keywords = frame['task'], frame['keywords']
-    pc = PlayContext(passwords={'conn_pass': keywords['password'] or '', 'become_pass': keywords['become_pass'] or ''})
+    pc = core.play_context(conn_pass=keywords['password'] or '', become_pass=keywords['become_pass'] or '')
     pc.check_mode, pc.diff, pc.verbosity = said['check'], said['diff'], said['verbosity']
     pc.private_key_file, pc.timeout = keywords['private_key_file'], keywords['timeout'] or pc.timeout
     return pc
@@ -81,42 +85,35 @@ def executor_context(frame: dict) -> object:
 
 def elsewhere(helper: Helper, frame: dict) -> dict:
     """Runs a task, and returns its result as ansible-core has it."""
-    from ansible import context
-    from ansible.executor.task_executor import TaskExecutor
-    from ansible.inventory.host import Host
-    from ansible.utils.context_objects import CLIArgs
-
-    helper.sources()  # which makes known what is encrypted
     helper.do_dirs(frame)
     for d in frame['library']:
         loading.module_loader.add_directory(d)
     for d in frame['module_utils']:
         loading.module_utils_loader.add_directory(d)
-    context.CLIARGS = CLIArgs({name: frame['keywords'][name] for name in ('private_key_file', 'timeout', 'ssh_common_args', 'ssh_extra_args')})
+    core.set_command_line({name: frame['keywords'][name] for name in ('private_key_file', 'timeout', 'ssh_common_args', 'ssh_extra_args')})
     Display().verbosity = frame['task']['verbosity']
-    variables = executor_variables(helper.channel, frame)
+    # A host's facts may name these too, if it resembles the controller.
+    guard.learn_own([*frame['library'], *frame['module_utils'], *settings.DEFAULT_MODULE_PATH, *settings.DEFAULT_MODULE_UTILS_PATH])
+    run = Elsewhere(helper.channel, Whole(helper.channel))
+    variables = executor_variables(run.variables, frame)
     loader = helper.files()
     loader.set_basedir(frame['basedir'])
-    loader._vault = ControllerVault(helper.channel)
-    around = Elsewhere()
-    executor = TaskExecutor(Host(frame['host']), executor_task(frame, loader), variables, executor_context(frame), loader, loading, around, around)
     try:
-        if hasattr(executor, '_task_templar'):
-            return plain(executor._execute(executor._task_templar, variables))
-        return plain(executor._execute(variables))  # before 2.19
+        result, registered = core.execute(frame['host'], executor_task(frame, loader), variables, executor_context(frame), run)
+        return {'result': result, 'registered': registered}
     finally:
         loader.cleanup_all_tmp_files()
-        if executor._connection is not None:
-            report_connection(helper.channel, executor._connection)
+        if run.connection is not None:
+            report_connection(helper.channel, run.connection)
             with contextlib.suppress(Exception):  # the task has its result
-                executor._connection.close()
+                run.connection.close()
 
 
 def report_connection(channel: Channel, connection: object) -> None:
     """Tells the controller of a socket to close later, and of passwords to keep out of the record."""
-    options = {**connection._options, **getattr(connection.become, '_options', {})}
+    options = {**core.options(connection), **core.options(connection.become)}
     passwords = [str(v) for k, v in options.items() if k.endswith(('password', '_pass')) and v and isinstance(v, str)]
-    channel.send({'note': 'connection', 'socket': getattr(connection, '_socket_path', None), 'passwords': passwords})
+    channel.send({'note': 'connection', 'socket': core.socket_path(connection), 'passwords': passwords})
 
 
 def disconnect(helper: Helper, frame: dict) -> None:
@@ -125,30 +122,6 @@ def disconnect(helper: Helper, frame: dict) -> None:
     for path in frame['sockets']:
         with contextlib.suppress(connection.ConnectionError):  # it has ended by itself
             connection.Connection(path).reset()
-
-
-def plain(result):
-    """A result as modules return it: without the objects that newer releases put into it."""
-    out = dict(result)
-    for kind in ('warnings', 'deprecations'):
-        said = [w if isinstance(w, (str, dict)) else summary(w, kind) for w in out.pop(kind, None) or ()]
-        if said:
-            out[kind] = said
-    if 'failed_modules' in out:  # of gather_facts
-        out['failed_modules'] = {name: {k: v for k, v in plain(r).items() if k != '_module_failed'} for name, r in out['failed_modules'].items()}
-    why = out.get('exception', '')
-    if not isinstance(why, str):
-        del out['exception']
-        chain = why and why.event.chain
-        out['_module_failed'] = bool(chain and chain.event.msg.startswith('Module failed'))
-    return out
-
-
-def summary(said, kind):
-    msg = said.event.msg
-    if kind == 'warnings':
-        return msg
-    return {'msg': msg, 'version': getattr(said, 'version', None), 'date': getattr(said, 'date', None)}
 
 
 Helper.do_disconnect = disconnect

@@ -91,6 +91,7 @@ class Guard(FileRules, CommandRules):
             sys.addaudithook(self._event)
         self.host, self.facts, self.mine = Texts(), Texts(), Texts()
         self.pending = []
+        self.remote = set()  # arguments of a connection plugin
         self.made, self.listed, self.libraries = set(), set(), list(sys.path)
         frame = self.frame
         self.dirs = {f(d) for d in [os.getcwd(), frame.get('basedir'), *frame.get('search', ())] if d for f in (normal, os.path.realpath)}
@@ -121,7 +122,7 @@ class Guard(FileRules, CommandRules):
                 if variable is None:
                     self.mine.add(own)
                 # Variables that a plugin reads without being told to, such as all facts, name files by chance.
-                told = variable is None or is_text(value) and not variable.startswith('ansible_')
+                told = variable is None or is_text(value) and not variable.startswith(('ansible_', 'discovered_interpreter_'))
                 (self.host if told else self.facts).add(others)
                 del self.pending[0]  # last: a process that is forked meanwhile sorts it again
 
@@ -134,6 +135,25 @@ class Guard(FileRules, CommandRules):
             yield
         finally:
             self.core.on = before
+
+    @contextlib.contextmanager
+    def connecting(self, variables, given):
+        """A connection plugin works. Of the hosts' texts, only those in its variables can reach the controller.
+
+        given are the command and the paths that it was called with, which are for the host or were judged before.
+        """
+        if not self.armed:
+            yield
+            return
+        with self.trusting():
+            self._take()
+            outer = self.host, self.facts, self.remote
+            self.host, self.facts, self.remote = Texts(), Texts(), {*self.remote, *given}
+            self.host.add(set(strings(variables)) - {''})
+        try:
+            yield
+        finally:
+            self.host, self.facts, self.remote = outer
 
     def _event(self, event, args):
         if not self.armed or event not in EVENTS or getattr(self.core, 'on', False):

@@ -1,7 +1,7 @@
 # The helper process that runs Python plugins. Frames
 # (4 bytes of length, big endian, then JSON) come on descriptor 3 and go out on
-# descriptor 4; see doc.go for what they hold. Written for ansible-core 2.17 to
-# 2.21: what a version lacks is looked for, not assumed.
+# descriptor 4; see doc.go for what they hold. ansible-core's private
+# API is reached through core (adapter.py).
 import base64
 import collections.abc as abc
 import contextlib
@@ -73,6 +73,9 @@ class Channel:
         finally:
             sys.setprofile(watching)
 
+    def decrypt(self, data):
+        return self.ask('decrypt', data=base64.b64encode(data).decode('ascii'))
+
 
 MISSING = object()
 
@@ -123,7 +126,7 @@ def decode(v):
     if isinstance(v, list):
         return [decode(i) for i in v]
     if not isinstance(v, dict):
-        return v
+        return v if core.tagged or not isinstance(v, str) else core.literal(v)
     if '~' not in v:
         return {k: decode(i) for k, i in v.items()}
     kind, inner = v['~'], v.get('v')
@@ -144,25 +147,17 @@ def decode(v):
     if kind == 'float':
         return float(inner)
     if kind == 'undefined':
-        return undefined(inner, v.get('failed'))
+        return core.undefined(inner, v.get('failed'))
     if kind in ('ref', 'decrypted', 'hostvars', 'omit'):
         return of_task(kind, inner, v)
     if kind == 'vault':
-        return encrypted(inner)
+        return core.encrypted(inner)
     raise ValueError('no value is called %r' % kind)
 
 
 def trusted(text):
     """What the operator wrote: it may hold templates, and be an expression."""
-    if not TrustedAsTemplate:
-        return text
-    if not TRUSTED:  # tag() takes several times as long as making its result
-        sample = TrustedAsTemplate().tag('x')
-        TRUSTED.extend((type(sample)._instance_factory, sample._ansible_tags_mapping))
-    return TRUSTED[0](text, TRUSTED[1])
-
-
-TRUSTED = []
+    return core.trusted(text)
 
 
 class Encoded:
@@ -177,28 +172,18 @@ def is_marker(v):
 
 
 def marker(v):
-    hint = getattr(v, '_undefined_message', None) or str(getattr(v, '_undefined_hint', '') or '')
-    return tagged('undefined', hint)
-
-
-def undefined(hint, failed=False):
-    if UndefinedMarker is not None:
-        with contextlib.nullcontext() if TemplateContext.current(optional=True) else rendering(Templar()):
-            made = CapturedExceptionMarker(AnsibleError(hint)) if failed else UndefinedMarker(hint=hint)
-        made._undefined_hint = hint
-        return made
-    return Undefined(hint=hint)
+    return tagged('undefined', core.hint(v))
 
 
 def report(ex):
     """An exception and what caused it, outermost first."""
     out = []
     while ex is not None and len(out) < 10:
-        msg = getattr(ex, '_original_message', None)
+        msg, help_text = core.error_text(ex)
         cause = ex.__cause__ or getattr(ex, 'orig_exc', None)
         if not isinstance(msg, str) or not isinstance(ex, AnsibleError):
             msg = str(ex) or type(ex).__name__
-        out.append({'class': type(ex).__name__, 'msg': str.__str__(msg), 'help': getattr(ex, '_help_text', None) or ''})
+        out.append({'class': type(ex).__name__, 'msg': str.__str__(msg), 'help': help_text})
         ex = cause
     return out
 
@@ -346,7 +331,7 @@ class Helper:
         return self.functions[kind, name]
 
     def files(self):
-        return Loader(self.channel)
+        return Loader()
 
     def templar(self, frame):
         loader = self.files()
@@ -356,15 +341,15 @@ class Helper:
     def invoke(self, frame, templar, plugin, root, call):
         """Calls a filter, test or lookup as a template does, and returns the encoded result."""
         def run():
-            with markers(getattr(plugin, 'accept_lazy_markers', False)):
+            with core.markers(getattr(plugin, 'accept_lazy_markers', False)):
                 out = call(*args, **kwargs)
                 return list(out) if isinstance(out, (abc.Iterator, abc.ItemsView, abc.KeysView, abc.ValuesView, range)) else out
 
-        with rendering(templar):  # markers of what is undefined can only be made in one
+        with core.rendering(templar):  # markers of what is undefined can only be made in one
             Ref.variable = None
             args, kwargs = [argument(a) for a in frame['args']], {k: argument(v) for k, v in frame['kwargs'].items()}
             out = self.state.run(run, root, frame['watch'])
-            with markers(True):
+            with core.markers(True):
                 return Encoded(encode(out, keep=tags))
 
     def apply(self, kind, frame, finish=lambda out: out):
@@ -375,8 +360,8 @@ class Helper:
         _, templar = self.templar(frame)
         first = ()
         if wants := passes(fn):
-            env = getattr(getattr(templar, '_engine', None), 'environment', None) or templar.environment
-            with rendering(templar):
+            env = core.environment(templar)
+            with core.rendering(templar):
                 first = ({'environment': lambda: env, 'eval_context': lambda: EvalContext(env),
                           'context': lambda: context_of(env, templar.available_variables)}[wants](),)
         return self.invoke(frame, templar, plugin, fn, lambda *args, **kwargs: finish(fn(*first, *args, **kwargs)))
@@ -419,7 +404,6 @@ class Helper:
         return self.sources().read(self, frame)
 
     def do_vars(self, frame):
-        self.sources()  # which makes known what is encrypted
         if self.variables is None:
             self.variables = Variables(self.channel, self.files())
         return self.variables.read(frame)
@@ -431,7 +415,6 @@ class Helper:
 
     def do_cache(self, frame):
         if self.facts is None:
-            self.sources()  # which makes known what is encrypted
             self.facts = Facts(frame['name'])
         return self.facts.serve(frame)
 
@@ -484,10 +467,7 @@ def quiet(channel):
         _skip_stackwalk = True  # whoever calls this is the one that deprecates
         if removed:
             raise AnsibleError(str(msg))
-        name, kind = collection_name or 'ansible.builtin', ''
-        if best_deprecator is not None:
-            by = best_deprecator(deprecator=deprecator, collection_name=collection_name)
-            name, kind = by.resolved_name or '', str(by.type or '')
+        name, kind = core.deprecator(deprecator, collection_name)
         parts = name.split('.')
         channel.send({'note': 'deprecated', 'msg': str(msg), 'help': str(help_text or ''), 'version': str(version or ''),
                       'date': str(date or ''), 'collection': '.'.join(parts[:2]), 'plugin': parts[-1] if len(parts) > 2 else '', 'type': kind})
@@ -511,48 +491,15 @@ def main():
     names = globals()
     from ansible import constants as settings
     from ansible.errors import AnsibleError
-    from ansible.parsing.dataloader import DataLoader
-    from ansible.parsing.vault import is_encrypted
     from ansible.plugins import loader as loading
     from ansible.template import Templar
     from ansible.utils.display import Display
     from jinja2 import Undefined, UndefinedError
     from jinja2.nodes import EvalContext
-    try:
-        from ansible._internal._templating._jinja_common import CapturedExceptionMarker, UndefinedMarker
-    except ImportError:
-        CapturedExceptionMarker = UndefinedMarker = None
 
-    try:
-        from ansible._internal._templating._utils import TemplateContext
-        from ansible._internal._templating._engine import TemplateOptions
-    except ImportError:
-        TemplateContext = TemplateOptions = None
-
-    try:
-        from ansible.module_utils._internal._deprecator import get_best_deprecator as best_deprecator
-    except ImportError:
-        best_deprecator = None
-
-    try:
-        from ansible._internal._datatag._tags import TrustedAsTemplate
-    except ImportError:
-        TrustedAsTemplate = None
-
-    class Loader(DataLoader):
-        def __init__(self, channel):
-            super().__init__()
-            self._channel = channel
-
-        def _decrypt_if_vault_data(self, b_data, *args, **kwargs):
-            if not is_encrypted(b_data):
-                return b_data, False
-            return self._channel.ask('decrypt', data=base64.b64encode(b_data).decode('ascii')), True
-
+    core.load()
     names.update(AnsibleError=AnsibleError, settings=settings, loading=loading, Templar=Templar, Display=Display, Undefined=Undefined,
-                 UndefinedError=UndefinedError, EvalContext=EvalContext, UndefinedMarker=UndefinedMarker, Loader=Loader,
-                 CapturedExceptionMarker=CapturedExceptionMarker,
-                 TemplateContext=TemplateContext, TemplateOptions=TemplateOptions, TrustedAsTemplate=TrustedAsTemplate, best_deprecator=best_deprecator)
+                 UndefinedError=UndefinedError, EvalContext=EvalContext, Loader=core.loader_class(channel.decrypt), controller=channel)
     quiet(channel)
     loading.init_plugin_loader(start.get('collections') or [])
     for d in start.get('library') or []:
@@ -584,7 +531,7 @@ class Ref:
         self.number, self.variable = number, Ref.variable
 
     def resolve(self):
-        return core.channel.ask('ref', id=self.number, name=self.variable)
+        return controller.ask('ref', id=self.number, name=self.variable)
 
 
 class Variable:
@@ -597,21 +544,12 @@ class Variable:
         return self.source.rendered(self.name)
 
 
-class Core:
-    """The parts of ansible-core 2.19 and newer that adapt() found; None for older ones."""
-
-    channel = lazy = omit = vaulted = call_context = encrypted = None
-
-
-core = Core()
-
-
 def of_task(kind, inner, whole):
     """Decodes the kinds of values that belong to a task."""
     if kind == 'ref':
-        return Ref(inner) if core.lazy else Ref(inner).resolve()
+        return Ref(inner) if core.tagged else Ref(inner).resolve()
     if kind == 'decrypted':
-        return core.vaulted(ciphertext=whole['from']).tag(inner) if core.vaulted else inner
+        return core.decrypted(inner, whole['from'])
     if kind == 'omit':
         return core.omit
     hosts = core.HostVars.__new__(core.HostVars)
@@ -621,8 +559,8 @@ def of_task(kind, inner, whole):
 def argument(encoded):
     """An argument of a plugin. A container that holds templates or markers is a lazy one."""
     v = decode(encoded)
-    if core.lazy and (type(v) is Ref or isinstance(v, (dict, list, tuple)) and pending(v)):
-        return TemplateContext.current().templar.template(v)
+    if core.tagged and (type(v) is Ref or isinstance(v, (dict, list, tuple)) and pending(v)):
+        return core.current_templar().template(v)
     return v
 
 
@@ -636,41 +574,30 @@ def pending(v):
 def tags(v):
     """Encodes what plain JSON would lose of a plugin's result."""
     kind = type(v)
-    if kind is str or core.lazy is None:
+    if kind is str or not core.tagged:
         return None
     if isinstance(v, str):
-        if (vaulted := core.vaulted.get_tag(v)) is not None:
-            return {'~': 'decrypted', 'v': str.__str__(v), 'from': str.__str__(vaulted.ciphertext)}
-        return tagged('template', str.__str__(v)) if TrustedAsTemplate.is_tagged_on(v) else None
+        if (ciphertext := core.decrypted_from(v)) is not None:
+            return {'~': 'decrypted', 'v': str.__str__(v), 'from': ciphertext}
+        return tagged('template', str.__str__(v)) if core.is_trusted(v) else None
     if kind is Ref:
         return tagged('ref', v.number)
-    if kind is core.encrypted:
-        return tags(v._decrypt())
+    if kind is core.Encrypted:
+        return tags(core.decrypt(v))
     if v is core.omit:
         return tagged('omit', None)
-    if TemplateContext.current(optional=True) is None:
+    if core.current_templar() is None:
         return None
-    if kind is core.HostVars or kind is core.HostVarsVars and isinstance(v._vars, Rendered):
-        return tagged('hostvars', getattr(v, '_host', None))
-    if isinstance(v, core.lazy) and not isinstance(v, tuple):  # what the plugin did not read stays unrendered
-        raw = v._non_lazy_copy()
+    if kind is core.HostVars:
+        return tagged('hostvars', None)
+    if kind is core.HostVarsVars and isinstance((owner := core.host_of(v))[1], Rendered):
+        return tagged('hostvars', owner[0])
+    if isinstance(v, core.Lazy) and not isinstance(v, tuple):  # what the plugin did not read stays unrendered
+        raw = core.unrendered(v)
         if isinstance(v, dict):
             return encode({k: e if type(e) is Ref else v[k] for k, e in raw.items()}, keep=tags)
         return encode([e if type(e) is Ref else v[i] for i, e in enumerate(raw)], keep=tags)
     return None
-
-
-def rendering(templar):
-    """What plugins of 2.19 and newer find around them: the render that calls them."""
-    engine = getattr(templar, '_engine', None)
-    if TemplateContext is None or engine is None:
-        return contextlib.nullcontext()
-    return TemplateContext(template_value='', templar=engine, options=TemplateOptions.DEFAULT)
-
-
-def markers(accepted):
-    """Unless markers are accepted, reading one out of a container ends the plugin."""
-    return core.call_context(accept_lazy_markers=accepted) if core.call_context else contextlib.nullcontext()
 
 
 def context_of(env, variables):
@@ -702,7 +629,7 @@ class Vars(dict):
         return v
 
     def _fetch(self, name):
-        if not self.raw or not core.lazy:
+        if not self.raw or not core.tagged:
             return self._ask(name, whole=True)
         v = self._ask(name, raw=True)
         if isinstance(v, str) and '{' in v and not name.startswith('ansible_'):
@@ -840,7 +767,7 @@ class Rendered(abc.Mapping):
     def __getitem__(self, name):
         if not isinstance(name, str) or self.source.rendered(name) is MISSING:
             raise KeyError(name)
-        return Variable(self.source, name) if core.lazy else self.source[name]
+        return Variable(self.source, name) if core.tagged else self.source[name]
 
     def __contains__(self, name):
         return name in self.source
@@ -857,7 +784,7 @@ class Layer(abc.Mapping):
 
     def __init__(self, source):
         self.source, self.values_read = source, {}
-        self.templar = TemplateContext.current().templar if core.lazy else None
+        self.templar = core.current_templar()
 
     def _read(self, name):
         source = self.source
@@ -893,20 +820,20 @@ class Layer(abc.Mapping):
 
 
 def host_variables(host):
-    if core.lazy is None:
-        return Whole(core.channel, host)
-    return core.HostVarsVars(Rendered(Vars(core.channel, host)), loader=None, host=host)
+    if not core.tagged:
+        return Whole(controller, host)
+    return core.HostVarsVars(Rendered(Vars(controller, host)), loader=None, host=host)
 
 
 def adapt_hostvars(channel):
     """Has ansible-core's own class for hostvars ask the controller."""
-    from ansible.vars.hostvars import HostVars, HostVarsVars
+    HostVars = core.HostVars
 
     def known(self, host):
         return isinstance(host, str) and host != '' and channel.ask('known', name=str.__str__(host))
 
     def entry(make):
-        return lambda self, host_name: make(str.__str__(host_name)) if host_name in self else undefined('hostvars[%r]' % (host_name,))
+        return lambda self, host_name: make(str.__str__(host_name)) if host_name in self else core.undefined('hostvars[%r]' % (host_name,))
 
     def unsupported(name):
         def fail(self):
@@ -918,37 +845,23 @@ def adapt_hostvars(channel):
     HostVars.__len__ = lambda self: len(channel.ask('hosts'))
     HostVars.__getitem__ = entry(host_variables)
     HostVars.raw_get = entry(lambda host: Vars(channel, host))
-    HostVars._inventory, HostVars._variable_manager = unsupported('_inventory'), unsupported('_variable_manager')
-    core.HostVars, core.HostVarsVars = HostVars, HostVarsVars
+    core.deny_hostvars_internals(unsupported)
 
 
 def adapt(channel):
     """Makes ansible-core's templating work with the classes above."""
-    core.channel = channel
     adapt_hostvars(channel)
-    if TemplateContext is None:
+    core.decrypt_values_with(channel.decrypt)
+    if not core.tagged:
         return
-    from ansible._internal._datatag._tags import VaultedValue
-    from ansible._internal._templating import _engine, _jinja_bits, _jinja_common, _lazy_containers, _transform, _utils
-    from ansible.parsing.vault import EncryptedString
 
-    core.lazy, core.omit, core.vaulted = _lazy_containers._AnsibleLazyTemplateMixin, _utils.Omit, VaultedValue
-    core.call_context, core.encrypted = _jinja_common.JinjaCallContext, EncryptedString
-    _transform._type_transform_mapping.update({Ref: Ref.resolve, Variable: Variable.resolve, Vars: lambda v: dict(v.items())})
-    flatten, compile_template = _jinja_bits._flatten_and_lazify_vars, _engine.TemplateEngine._compile_template
-
-    def layers(mapping):
+    def layer(mapping):
         if isinstance(mapping, Layer):
-            return iter([mapping])
-        return iter([Layer(mapping)]) if isinstance(mapping, (Vars, Rendered)) else flatten(mapping)
+            return mapping
+        return Layer(mapping) if isinstance(mapping, (Vars, Rendered)) else None
 
-    def decrypt(v):
-        text = channel.ask('decrypt', data=base64.b64encode(v._ciphertext.encode()).decode('ascii')).decode()
-        return VaultedValue(ciphertext=v._ciphertext).tag(text)
-
-    def compile_guarded(self, template, *args, **kwargs):
+    def guarded(template, compiled):
         """A variable whose template reads a host's text is that host's for the guard, as if the controller had rendered it."""
-        compiled = compile_template(self, template, *args, **kwargs)
         if template not in guard.templates:
             return compiled
 
@@ -960,6 +873,4 @@ def adapt(channel):
             return out
         return render
 
-    _jinja_bits._flatten_and_lazify_vars, _engine.TemplateEngine._compile_template = layers, compile_guarded
-    EncryptedString._decrypt = decrypt
-    globals()['EncryptedString'] = EncryptedString
+    core.hook_templating({Ref: Ref.resolve, Variable: Variable.resolve, Vars: lambda v: dict(v.items())}, layer, guarded)

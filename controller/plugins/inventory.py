@@ -1,9 +1,5 @@
-def encrypted(text):
-    return EncryptedString(ciphertext=text) if TrustedAsTemplate else EncryptedString(text)
-
-
 def position(v):
-    origin = Origin.get_tag(v) if Origin else None
+    origin = core.origin(v)
     if origin is None:
         return ['', 0, 0]
     return [origin.path or origin.description or '', origin.line_num or 0, origin.col_num or 0]
@@ -11,9 +7,9 @@ def position(v):
 
 def written(v):
     """Encodes text that may be rendered, and what stays encrypted, as such."""
-    if isinstance(v, EncryptedString):
-        return tagged('vault', str.__str__(v._ciphertext) if isinstance(v._ciphertext, str) else v._ciphertext.decode())
-    if isinstance(v, str) and (TrustedAsTemplate.is_tagged_on(v) if TrustedAsTemplate else not isinstance(v, AnsibleUnsafe)):
+    if isinstance(v, core.Encrypted):
+        return tagged('vault', core.ciphertext(v))
+    if isinstance(v, str) and core.is_trusted(v):
         return tagged('template', [str.__str__(v)] + position(v))
     return None
 
@@ -27,25 +23,9 @@ class Sources:
     """Inventory plugins: each reads a source and adds to what is there."""
 
     def __init__(self, channel):
-        global Origin, EncryptedString, AnsibleUnsafe
-        from ansible.inventory import manager
         from ansible.inventory.data import InventoryData
         from ansible.inventory.host import Host
-        from ansible.parsing import vault
-        from ansible.utils import vars as variables
-        try:
-            from ansible._internal._datatag._tags import Origin
-        except ImportError:
-            Origin = None
-        try:
-            from ansible.utils.unsafe_proxy import AnsibleUnsafe
-        except ImportError:
-            AnsibleUnsafe = ()
-        EncryptedString = getattr(vault, 'EncryptedString', None)
-        if EncryptedString is None:
-            from ansible.parsing.yaml.objects import AnsibleVaultEncryptedUnicode as EncryptedString
-        self.wrapper = getattr(manager, '_InventoryDataWrapper', None)
-        self.data, self.host, self.variables = InventoryData, Host, variables
+        self.data, self.host = InventoryData, Host
         self.plugins = {}  # found by wants, wanted by read
 
     def wants(self, helper, frame):
@@ -67,14 +47,11 @@ class Sources:
             raise AnsibleError('The inventory plugin %r was not found.' % name)
         loader = helper.files()
         loader.set_basedir(frame['basedir'])
-        self.variables.load_extra_vars.extra_vars = decode(frame['extra'])
+        core.set_extra_vars(decode(frame['extra']))
         data, before = self.fill(have)
         data.current_source = source
         data.processed_sources = list(frame['processed'])
-        target = data
-        if self.wrapper is not None:
-            target = self.wrapper(data, target_plugin=plugin, origin=Origin(
-                description='<inventory plugin %r with source %r>' % (getattr(plugin, '_load_name', name), source)))
+        target = core.inventory_for(plugin, data, '<inventory plugin %r with source %r>' % (getattr(plugin, '_load_name', name), source))
         failed = []
         try:
             plugin.parse(target, loader, source, cache=frame['cache'])

@@ -21,6 +21,9 @@ import (
 //go:embed bytecode.py
 var bytecodeSource string
 
+//go:embed adapter.py
+var adapterSource string
+
 //go:embed helper.py
 var helperSource string
 
@@ -109,7 +112,7 @@ func (h *Helper) launch(source string, stdout, stderr io.Writer, more ...*os.Fil
 		stderr = p.errs
 	}
 	p.cmd = exec.Command(h.opt.Python, "-") //nolint:noctx // it outlives the call that starts it; its owner ends it
-	p.cmd.Stdin = strings.NewReader(bytecodeSource + source)
+	p.cmd.Stdin = strings.NewReader(bytecodeSource + adapterSource + source)
 	p.cmd.Stdout, p.cmd.Stderr = stdout, stderr
 	p.cmd.Dir, p.cmd.Env = h.opt.Dir, h.opt.Environ
 	p.cmd.ExtraFiles = append([]*os.File{in, theirs}, more...)

@@ -153,7 +153,7 @@ class CommandRules:
     def script(self, text):
         """Refuses a command line for a shell that has text of a host in it."""
         text = os.fsdecode(text)
-        if text in self.mine.whole or text in self.literals():
+        if text in self.mine.whole or text in self.remote or text in self.literals():
             return
         parts = {*SPLIT.split(text), *re.findall(r'\w+', text)}
         for word in (self.host.words | self.host.whole) - self.mine.words - {''}:
@@ -162,7 +162,7 @@ class CommandRules:
 
     def argument(self, text, line):
         """Refuses an argument that is a path, an option or more than a word where a host chose it."""
-        if text in self.mine.words or text in self.mine.whole or PLAIN.fullmatch(text) or text in self.literals():
+        if text in self.mine.words or text in self.mine.whole or text in self.remote or PLAIN.fullmatch(text) or text in self.literals():
             return
         if re.search(r'\s', text):  # a program may hand it to a shell, as su and ssh do
             self.script(text)

@@ -1,11 +1,12 @@
 class Entity:
     """A host or group of the inventory: what is more than its name is fetched when a plugin reads it."""
 
-    def __init__(self, family, name, **more):  # not those of Host and Group, which make everything
-        self.__dict__.update(more, name=name, _uuid=name, _family=family)
+    def __init__(self, family, state):  # not those of Host and Group, which make everything
+        self.__dict__.update(state)
+        self._family = family
 
     def __getattr__(self, name):
-        if name.startswith('_') and name not in ('_hosts', '_hosts_cache'):
+        if name.startswith('_'):
             raise AttributeError(name)
         self._family.fill(self)
         try:
@@ -22,8 +23,7 @@ class Family:
 
     def one(self, kind, name):
         if (kind, name) not in self.known:
-            more = {'address': name, 'implicit': False} if kind == 'host' else {'_hosts': None, '_hosts_cache': None}
-            self.known[kind, name] = self.kinds[kind](self, name, **more)
+            self.known[kind, name] = self.kinds[kind](self, core.entity_state(kind, name))
         return self.known[kind, name]
 
     def fill(self, entity):
@@ -48,26 +48,19 @@ class Variables:
     def __init__(self, channel, loader):
         from ansible.inventory.group import Group
         from ansible.inventory.host import Host
-        from ansible.vars import plugins
-        self.channel, self.loader, self.run = channel, loader, plugins
+        self.channel, self.loader = channel, loader
         self.kinds = {'host': type('Host', (Entity, Host), {}), 'group': type('Group', (Entity, Group), {})}
-        self.ask = plugins.get_plugin_vars
-        plugins.get_plugin_vars = self.one
-        self.results = []
 
-    def one(self, loader, plugin, path, entities):
-        """Keeps what a plugin says. Where host_group_vars has its turn, the controller reads the files."""
-        if type(plugin).__module__ == 'ansible.plugins.vars.host_group_vars':
-            self.results.append(None)
-        else:
-            self.results.append(self.ask(loader, plugin, path, entities))
-        return {}
+    @staticmethod
+    def built_in(plugin):
+        """Where host_group_vars has its turn, the controller reads the files."""
+        return type(plugin).__module__ == 'ansible.plugins.vars.host_group_vars'
 
     def read(self, frame):
         self.loader.set_basedir(frame['basedir'])
         family = Family(self.channel, self.kinds)
-        self.results = []
-        self.run.get_vars_from_path(self.loader, frame['path'], [family.one(frame['kind'], n) for n in frame['names']], frame['stage'])
-        return Encoded([None if r is None else {'vars': encode(r, keep=written), 'places': places(r)} for r in self.results])
+        entities = [family.one(frame['kind'], n) for n in frame['names']]
+        results = core.run_vars_plugins(self.loader, frame['path'], entities, frame['stage'], self.built_in)
+        return Encoded([None if r is None else {'vars': encode(r, keep=written), 'places': places(r)} for r in results])
 
 

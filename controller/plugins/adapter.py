@@ -1,0 +1,565 @@
+"""The adapter to ansible-core: every use of its private API on the controller is in this file.
+
+It supports ansible-core 2.16 and newer; callbacks need 2.19. Two changes of that API matter, and both are detected
+by feature: data tags (2.19) and unified task results (2.21). TestPrivateAPI keeps private names out of other files,
+and TestPluginKinds runs every kind of plugin against a given core.
+"""
+
+import contextlib
+import copy
+import inspect
+import os
+import sys
+import threading
+import types
+from collections.abc import Callable, Iterator, Mapping
+from typing import Any
+
+Decrypt = Callable[[bytes], bytes]
+
+
+class Values:
+    """Tags on values: trust, origin and encryption."""
+
+    tagged = False  # this core has data tags
+
+    def load_values(self) -> None:
+        from ansible import template
+
+        self.tagged = hasattr(template, "trust_as_template")
+        if not self.tagged:
+            from ansible.parsing.yaml.objects import AnsibleVaultEncryptedUnicode
+            from ansible.utils.unsafe_proxy import AnsibleUnsafeText
+
+            self.Encrypted, self._unsafe = AnsibleVaultEncryptedUnicode, AnsibleUnsafeText
+            return
+        from ansible._internal._datatag import _tags
+        from ansible.parsing.vault import EncryptedString
+
+        self.Encrypted, self._tags = EncryptedString, _tags
+        sample = _tags.TrustedAsTemplate().tag("x")  # tag() takes several times as long as making its result
+        self._make_text, self._trust = type(sample)._instance_factory, sample._ansible_tags_mapping
+
+    def trusted(self, text: str) -> Any:
+        """Returns text that ansible-core may render."""
+        return self._make_text(text, self._trust) if self.tagged else text
+
+    def literal(self, text: str) -> Any:
+        """Returns text that ansible-core never renders. Without tags, it renders any text that is not marked."""
+        return text if self.tagged or "{" not in text else self._unsafe(text)
+
+    def is_trusted(self, text: str) -> bool:
+        return bool(self._tags.TrustedAsTemplate.is_tagged_on(text)) if self.tagged else not isinstance(text, self._unsafe)
+
+    def origin(self, v: object) -> Any:
+        """Returns where v was written, or None."""
+        return self._tags.Origin.get_tag(v) if self.tagged else None
+
+    def encrypted(self, ciphertext: str) -> Any:
+        return self.Encrypted(ciphertext=ciphertext)
+
+    def ciphertext(self, encrypted: Any) -> str:
+        text = encrypted._ciphertext
+        return str.__str__(text) if isinstance(text, str) else str(text.decode())
+
+    def decrypt(self, encrypted: Any) -> Any:
+        return encrypted._decrypt()
+
+    def decrypted(self, text: str, ciphertext: str) -> Any:
+        """Returns text that remembers its ciphertext."""
+        return self._tags.VaultedValue(ciphertext=ciphertext).tag(text) if self.tagged else self.literal(text)
+
+    def decrypted_from(self, text: str) -> str | None:
+        tag = self._tags.VaultedValue.get_tag(text)
+        return None if tag is None else str.__str__(tag.ciphertext)
+
+    def decrypt_values_with(self, decrypt: Decrypt) -> None:
+        if self.tagged:
+            self.Encrypted._decrypt = lambda v: self.decrypted(decrypt(v._ciphertext.encode()).decode(), v._ciphertext)
+
+    def loader_class(self, decrypt: Decrypt) -> Any:
+        """Returns a DataLoader class that has no vault passwords and calls decrypt instead."""
+        from ansible.parsing.dataloader import DataLoader
+        from ansible.parsing.vault import is_encrypted
+
+        def decrypt_file(loader: object, data: bytes, *args: object, **kwargs: object) -> tuple[bytes, bool]:
+            return (decrypt(data), False) if is_encrypted(data) else (data, True)
+
+        return type("Loader", (DataLoader,), {"_decrypt_if_vault_data": decrypt_file})
+
+
+class Templating(Values):
+    """The template engine, its lazy containers and its markers for undefined values."""
+
+    omit: object = None
+
+    def load_templating(self) -> None:
+        from ansible.vars.hostvars import HostVars, HostVarsVars
+
+        self.HostVars, self.HostVarsVars = HostVars, HostVarsVars
+        if not self.tagged:
+            return
+        from ansible._internal._templating import _engine, _jinja_common, _lazy_containers, _utils
+
+        self._engine, self._common, self._context = _engine, _jinja_common, _utils.TemplateContext
+        self.Lazy, self.omit = _lazy_containers._AnsibleLazyTemplateMixin, _utils.Omit
+
+    def current_templar(self) -> Any:
+        """Returns the engine that is rendering, or None."""
+        context = self._context.current(optional=True) if self.tagged else None
+        return context and context.templar
+
+    def rendering(self, templar: Any) -> Any:
+        """Returns the context manager in which a template calls its plugins."""
+        if not self.tagged:
+            return contextlib.nullcontext()
+        return self._context(template_value="", templar=templar._engine, options=self._engine.TemplateOptions.DEFAULT)
+
+    def markers(self, accepted: bool) -> Any:
+        """Returns a context manager. Unless markers are accepted, reading one from a container ends the plugin."""
+        return self._common.JinjaCallContext(accept_lazy_markers=accepted) if self.tagged else contextlib.nullcontext()
+
+    def environment(self, templar: Any) -> Any:
+        return templar._engine.environment if self.tagged else templar.environment
+
+    def undefined(self, hint: str, failed: bool = False) -> Any:
+        """Returns the marker for an undefined value, or for one whose template failed."""
+        if not self.tagged:
+            return sys.modules["ansible.template"].AnsibleUndefined(hint=hint)
+        with contextlib.nullcontext() if self.current_templar() else self.rendering(sys.modules["ansible.template"].Templar()):
+            error = sys.modules["ansible.errors"].AnsibleError
+            marker = self._common.CapturedExceptionMarker(error(hint)) if failed else self._common.UndefinedMarker(hint=hint)
+        marker._undefined_hint = hint
+        return marker
+
+    def hint(self, marker: object) -> str:
+        return str(getattr(marker, "_undefined_message", None) or getattr(marker, "_undefined_hint", "") or "")
+
+    def unrendered(self, lazy: Any) -> Any:
+        """Returns a plain copy of a lazy container, without rendering its items."""
+        return lazy._non_lazy_copy()
+
+    def host_of(self, host_vars: Any) -> tuple[str, Any]:
+        """Returns the host and the source of a HostVarsVars."""
+        return host_vars._host, host_vars._vars
+
+    def deny_hostvars_internals(self, deny: Callable[[str], Any]) -> None:
+        for name in "_inventory", "_variable_manager":
+            setattr(self.HostVars, name, deny(name))
+
+    def hook_templating(
+        self, resolvers: Mapping[type, Callable[[Any], Any]], layer: Callable[[Any], Any], compiled: Callable[[str, Any], Any]
+    ) -> None:
+        """Extends the engine.
+
+        resolvers turn values of their type into ordinary ones. layer returns a mapping through which templates read
+        the given variables, or None to leave them to the engine. compiled may wrap a compiled template.
+        """
+        from ansible._internal._templating import _jinja_bits, _transform
+
+        flatten, compile_template = _jinja_bits._flatten_and_lazify_vars, self._engine.TemplateEngine._compile_template
+
+        def layers(variables: object) -> Any:
+            own = layer(variables)
+            return flatten(variables) if own is None else iter([own])
+
+        def compile_and_wrap(engine: object, template: str, *args: object, **kwargs: object) -> Any:
+            return compiled(template, compile_template(engine, template, *args, **kwargs))
+
+        _transform._type_transform_mapping.update(resolvers)
+        _jinja_bits._flatten_and_lazify_vars, self._engine.TemplateEngine._compile_template = layers, compile_and_wrap
+
+
+class Messages(Values):
+    """Errors, warnings and deprecations."""
+
+    def error_text(self, error: BaseException) -> tuple[str | None, str]:
+        """Returns the message of an AnsibleError without its causes, and its help text."""
+        return getattr(error, "_original_message", None), getattr(error, "_help_text", None) or ""
+
+    def deprecator(self, deprecator: object, collection: str | None) -> tuple[str, str]:
+        """Returns the name and the type of the plugin that deprecates something."""
+        _skip_stackwalk = True  # ansible-core looks for this local variable in the stack
+        if not self.tagged:
+            return collection or "ansible.builtin", ""
+        found = sys.modules["ansible.module_utils._internal._deprecator"].get_best_deprecator(deprecator=deprecator, collection_name=collection)
+        return found.resolved_name or "", str(found.type or "")
+
+    def summary(self, kind: str, message: dict[str, Any]) -> Any:
+        """Converts an error, warning or deprecation of the controller."""
+        from ansible.module_utils._internal import _messages
+
+        def event(e: dict[str, Any]) -> Any:
+            cause = e.get("cause")
+            return _messages.Event(
+                msg=e["msg"],
+                formatted_source_context=e.get("context") or None,
+                help_text=e.get("help") or None,
+                chain=_messages.EventChain(msg_reason="<<< caused by >>>", traceback_reason="", event=event(cause)) if cause else None,
+                events=tuple(event(p) for p in e["parts"]) if e.get("parts") else None,
+            )
+
+        if kind != "deprecation":
+            return (_messages.ErrorSummary if kind == "error" else _messages.WarningSummary)(event=event(message))
+        plugin_type = next((t for t in _messages.PluginType if t.value == message["type"]), None)
+        by = _messages.PluginInfo(resolved_name=message["by"], type=plugin_type) if message["by"] else None
+        return _messages.DeprecationSummary(
+            event=event(message), deprecator=by, date=message["date"] or None, version=message["version"] or None
+        )
+
+    def plain_result(self, result: Mapping[str, Any]) -> dict[str, Any]:
+        """Returns a result without summary objects. _module_failed tells whether its error came from a module."""
+        out = dict(result)
+        if warnings := out.pop("warnings", None):
+            out["warnings"] = [w if isinstance(w, (str, dict)) else w.event.msg for w in warnings]
+        if deprecations := out.pop("deprecations", None):
+            out["deprecations"] = [
+                d if isinstance(d, (str, dict)) else {"msg": d.event.msg, "version": d.version, "date": d.date} for d in deprecations
+            ]
+        if "failed_modules" in out:  # of gather_facts
+            failed = {name: self.plain_result(r) for name, r in out["failed_modules"].items()}
+            out["failed_modules"] = {name: {k: v for k, v in r.items() if k != "_module_failed"} for name, r in failed.items()}
+        error = out.get("exception", "")
+        if not isinstance(error, str):
+            del out["exception"]
+            chain = error and error.event.chain
+            out["_module_failed"] = bool(chain and chain.event.msg.startswith("Module failed"))
+        return out
+
+
+class Inventories(Values):
+    """Inventory and vars plugins."""
+
+    def set_extra_vars(self, variables: dict[str, Any]) -> None:
+        from ansible.utils.vars import load_extra_vars
+
+        load_extra_vars.extra_vars = variables
+
+    def inventory_for(self, plugin: object, data: object, description: str) -> Any:
+        """Returns what an inventory plugin is given to fill data."""
+        if not self.tagged:
+            return data
+        from ansible.inventory.manager import _InventoryDataWrapper
+
+        return _InventoryDataWrapper(data, target_plugin=plugin, origin=self._tags.Origin(description=description))
+
+    def entity_state(self, kind: str, name: str) -> dict[str, Any]:
+        """Returns the attributes that a host or group needs before its variables and members are known."""
+        return {"name": name, "_uuid": name} | ({"address": name, "implicit": False} if kind == "host" else {"_hosts": None, "_hosts_cache": None})
+
+    def run_vars_plugins(self, loader: object, path: str, entities: list[Any], stage: str, skip: Callable[[Any], bool]) -> list[Any]:
+        """Returns the variables of each vars plugin whose turn it is, in order; None for those to skip."""
+        from ansible.vars import plugins
+
+        results: list[Any] = []
+        should_run = plugins._plugin_should_run
+        get_vars = getattr(plugins, "get_plugin_vars", lambda loader, plugin, *args: plugin.get_vars(loader, *args))
+
+        def run(plugin: object, stage: str) -> bool:
+            if should_run(plugin, stage):
+                results.append(None if skip(plugin) else get_vars(loader, plugin, path, entities))
+            return False
+
+        plugins._plugin_should_run = run
+        try:
+            plugins.get_vars_from_path(loader, path, entities, stage)
+        finally:
+            plugins._plugin_should_run = should_run
+        return results
+
+
+class Tasks(Messages):
+    """Actions, connections, become plugins and the task executor."""
+
+    @property
+    def unified(self) -> Any:
+        """The module of unified task results, or None if this core has none."""
+        if not self.tagged:
+            return None
+        from ansible._internal import _task
+
+        return _task if hasattr(_task, "UnifiedTaskResult") else None
+
+    def options(self, plugin: object) -> dict[str, Any]:
+        """Returns the options of a plugin that have been set."""
+        return getattr(plugin, "_options", {})
+
+    def fix_become_id(self, text: str) -> None:
+        """Replaces the random part of the marker that become plugins print."""
+        from ansible.plugins import become
+
+        become._gen_id = lambda length=32: text
+
+    def override_actions(self, module: Callable[..., Any], command: Callable[..., Any], find: Callable[..., Any]) -> Any:
+        """Replaces the methods by which actions reach a host, and returns the original one for modules."""
+        from ansible.plugins.action import ActionBase
+
+        original = ActionBase._execute_module
+        ActionBase._execute_module, ActionBase._low_level_execute_command, ActionBase._find_needle = module, command, find
+        ActionBase._fixup_perms2 = lambda action, remote_paths, remote_user=None, execute=True: remote_paths
+        ActionBase._is_become_unprivileged = lambda action: False
+        ActionBase._get_remote_user = lambda action: action._play_context.remote_user
+        return original
+
+    def task_class(self, **methods: object) -> Any:
+        from ansible.playbook.task import Task
+
+        return type("Task", (Task,), methods)
+
+    def play_context(self, **passwords: str) -> Any:
+        from ansible.playbook.play_context import PlayContext
+
+        return PlayContext(passwords=passwords)
+
+    @contextlib.contextmanager
+    def action_context(self, task: object, variables: object, host: str, inventory: object) -> Iterator[dict[str, Any]]:
+        """Surrounds an action. Afterward, the dict holds the variables that it registered, by layer.
+
+        inventory receives the action's calls of add_host and add_group.
+        """
+        registered: dict[str, Any] = {}
+        if not (api := self.unified):
+            yield registered
+            return
+        changes = api.PendingChanges()
+        with api.TaskContext(_task=task, _base_task_vars=variables, _active_task_vars=variables, _host_name=host) as context:
+            context.pending_changes, context.inventory_rpc_client = changes, inventory
+            yield registered
+        registered.update(self._layers(changes))
+
+    def _layers(self, changes: Any) -> dict[str, Any]:
+        return {layer.name: variables for layer, variables in changes.register_host_variables.items()}
+
+    def executor_task(self, loader: Any, role_path: str, search_path: list[str], decrypt: Decrypt) -> Any:
+        """Returns an empty task for execute."""
+        from ansible.playbook.block import Block
+        from ansible.playbook.play import Play
+        from ansible.playbook.role import Role
+        from ansible.playbook.task import Task
+
+        loader._vault = types.SimpleNamespace(secrets=True, decrypt=lambda data, *args, **kwargs: decrypt(data))
+        task = Task(block=Block(play=Play()))
+        task._loader = loader
+        if role_path:  # actions for network devices look for their files there
+            task._role = Role()
+            task._role._role_path, task._role._role_name = role_path, os.path.basename(role_path)
+        Task.get_search_path = lambda task: list(search_path)  # on the class: actions copy their task
+        return task
+
+    def set_command_line(self, options: dict[str, Any]) -> None:
+        from ansible import context
+        from ansible.utils.context_objects import CLIArgs
+
+        context.CLIARGS = CLIArgs(options)
+
+    def execute(self, host: str, task: Any, variables: dict[str, Any], play_context: object, run: Any) -> tuple[Any, dict[str, Any]]:
+        """Runs one item of a task in ansible-core's executor. Returns the result, and registered variables by layer.
+
+        run stands for the variable manager and the queue of results. The executor starts with run.connection, which
+        may be None, and run.opened receives every connection that it makes.
+        """
+        from ansible.executor.task_executor import TaskExecutor
+        from ansible.inventory.host import Host
+        from ansible.plugins import loader
+
+        given = {
+            "host": Host(host), "task": task, "job_vars": variables, "play_context": play_context, "new_stdin": None,
+            "loader": task._loader, "shared_loader_obj": loader, "final_q": run, "variable_manager": run,
+        }  # fmt: skip
+        executor = TaskExecutor(*(given[name] for name in inspect.signature(TaskExecutor).parameters))
+        connect = executor._get_connection
+        executor._connection, executor._get_connection = run.connection, lambda *args: run.opened(connect(*args))
+        if api := self.unified:
+            with api.TaskContext.create(task=task, task_vars=variables, host_name=host):
+                result = executor._execute()
+                plain = self.plain_result(result.as_result_dict(for_round_trip=True))
+            layers = self._layers(result.pending_changes)
+            if layers.get("CACHEABLE_FACT") is result.ansible_facts:  # the executor put the result's facts there
+                layers.pop("CACHEABLE_FACT", None)
+            return plain, layers
+        arguments = (executor._task_templar, variables) if self.tagged else (variables,)
+        return self.plain_result(executor._execute(*arguments)), {}
+
+    def runs_locally(self, connection: object) -> bool:
+        """Reports whether a connection plugin runs modules on the controller."""
+        kinds = {kind.__module__ for kind in type(connection).__mro__}
+        return "ansible.plugins.connection.local" in kinds or bool(getattr(connection, "_remote_is_local", False))
+
+    def socket_path(self, connection: object) -> str | None:
+        """Returns the socket of a persistent connection."""
+        return getattr(connection, "_socket_path", None)
+
+
+def lazy_attribute(name: str, fill: Callable[[Any], None]) -> property:
+    """Returns an attribute that fill sets when it is first read."""
+    key = " " + name
+
+    def read(self: object) -> Any:
+        if key not in self.__dict__:
+            fill(self)
+        return self.__dict__.get(key)
+
+    def write(self: object, v: object) -> None:
+        self.__dict__[key] = v
+
+    def forget(self: object) -> None:
+        self.__dict__.pop(key, None)
+
+    return property(read, write, forget)
+
+
+class Callbacks(Tasks):
+    """The objects that callback plugins are given, and their dispatch."""
+
+    PLAY_PARTS = ("roles", "handlers", "pre_tasks", "post_tasks", "tasks")
+
+    def parse_command_line(self, args: list[str], adhoc: bool) -> Any:
+        """Sets ansible-core's options from a command line, and returns ansible_version."""
+        agent: Any = types.ModuleType("ansible._internal._ssh._agent_launch")  # slow to import, and never used here
+        agent.launch_ssh_agent = lambda: None
+        sys.modules.setdefault(agent.__name__, agent)
+        from ansible.cli.adhoc import AdHocCLI
+        from ansible.cli.playbook import PlaybookCLI
+
+        cli = (AdHocCLI if adhoc else PlaybookCLI)(args)
+        cli.parse()
+        return cli.version_info(gitinfo=False)
+
+    def playbook_classes(self) -> Any:
+        from ansible.executor.stats import AggregateStats
+        from ansible.playbook import Playbook
+        from ansible.playbook.block import Block
+        from ansible.playbook.handler import Handler
+        from ansible.playbook.handler_task_include import HandlerTaskInclude
+        from ansible.playbook.loop_control import LoopControl
+        from ansible.playbook.play import Play
+        from ansible.playbook.play_context import PlayContext
+        from ansible.playbook.role_include import IncludeRole
+        from ansible.playbook.task import Task
+        from ansible.playbook.task_include import TaskInclude
+        from ansible.vars.manager import VariableManager
+
+        kinds = AggregateStats, Playbook, Block, Handler, HandlerTaskInclude, LoopControl, Play, PlayContext, IncludeRole, Task, TaskInclude
+        return types.SimpleNamespace(VariableManager=VariableManager, **{kind.__name__: kind for kind in kinds})
+
+    def lazy_inventory(self, loader: object, sources: list[str], data: Callable[[], object]) -> Any:
+        """Returns an inventory manager that calls data for its hosts and groups."""
+        from ansible.inventory.manager import InventoryManager
+
+        kind = type("InventoryManager", (InventoryManager,), {"_inventory": property(lambda manager: data(), lambda manager, v: None)})
+        return kind(loader, sources=sources, parse=False)
+
+    def lazy_playbook(self, loader: object, path: str, load: Callable[[], Any]) -> Any:
+        """Returns a playbook that takes its plays from the one that load returns, when they are read."""
+        from ansible.playbook import Playbook
+
+        entries = lazy_attribute("_entries", lambda book: setattr(book, "_entries", load()._entries))
+        book = type("Playbook", (Playbook,), {"_entries": entries})(loader)
+        del book._entries
+        book._file_name, book._basedir = path, os.path.dirname(os.path.abspath(path))
+        return book
+
+    def lazy_play(self, load: Callable[[], Any]) -> Any:
+        """Returns a play that takes its tasks and roles from the one that load returns, when they are read."""
+        from ansible.playbook.play import Play
+
+        def fill(play: Any) -> None:
+            whole = load()
+            for name in self.PLAY_PARTS:
+                setattr(play, "_" + name, getattr(whole, name))
+            play.role_cache = whole.role_cache
+
+        return type("Play", (Play,), {"_" + name: lazy_attribute("_" + name, fill) for name in self.PLAY_PARTS})()
+
+    def role(self, play: object, name: str, collection: str | None, path: str, parents: list[Any]) -> Any:
+        from ansible.playbook.role import Role
+
+        role = Role(play=play)
+        role._role_name, role._role_collection, role._role_path, role._parents = name, collection, path, parents
+        return role
+
+    def resolve(self, task: Any, action: str | None, role: str | None) -> None:
+        """Sets the full name of a task's action, and the role that it includes."""
+        task._resolved_action = action
+        if role is not None:
+            task._role_name = role
+
+    def attach(self, thing: Any, loader: object, variables: object, source: dict[str, Any], file: str, line: int, column: int) -> None:
+        """Tells a play, role, block or task how and where it was written."""
+        thing._loader, thing._variable_manager, thing._ds = loader, variables, source
+        if file:
+            place = {"path" if file.startswith("/") else "description": file}
+            thing._origin = self._tags.Origin(line_num=line or None, col_num=column or None, **place)
+            thing._ds = thing._origin.tag(source)
+
+    def share_id(self, thing: Any, ids: dict[Any, str], key: object) -> None:
+        """Gives thing the ID of the first one with this key."""
+        thing._uuid = ids.setdefault(key, thing._uuid)
+
+    def finalize(self, thing: Any) -> None:
+        thing._finalized = True
+
+    def register_keyword(self, written: object) -> Any:
+        """Returns the value of Task.register for the keyword as it was written."""
+        api = self.unified
+        return {written: api.POLYMORPHIC_RESULT_EXPRESSION} if api and isinstance(written, str) else written
+
+    def facts_action(self, action: str) -> bool:
+        """Reports whether the action is set_fact."""
+        return action in sys.modules["ansible.constants"]._ACTION_SET_FACT
+
+    def included_file(self, path: str, variables: object, task: object, is_role: bool, hosts: list[Any]) -> Any:
+        from ansible.playbook.included_file import IncludedFile
+
+        included = IncludedFile(path, {}, variables, task, is_role=is_role)
+        included._hosts = hosts
+        return included
+
+    def load_callbacks(self, loader: object, variables: object, stdout: str, others: bool, tree: bool) -> tuple[list[Any], Any]:
+        """Returns the list of callback plugins, the one for standard output first, and the function that calls those in it."""
+        from ansible.executor.task_queue_manager import TaskQueueManager
+
+        manager = TaskQueueManager.__new__(TaskQueueManager)  # its constructor starts what runs tasks
+        manager._loader, manager._variable_manager = loader, variables
+        manager._callback_plugins, manager._callback_lock = [], threading.Lock()
+        manager._stdout_callback_name, manager._run_additional_callbacks, manager._run_tree = stdout, others, tree
+        manager.load_callbacks()
+        return manager._callback_plugins, manager.send_callback
+
+    def callback_methods(self, plugin: Any) -> set[str]:
+        return set(plugin._implemented_callback_methods)
+
+    def task_result(self, host: object, task: Any, result: dict[str, Any], fields: Mapping[str, Any]) -> Any:
+        """Returns what the function of load_callbacks takes for a result."""
+        if api := self.unified:
+            return api.HostTaskResult(host=host, task=task, utr=self._unify(api, result, bool(task.loop or task.loop_with)))
+        return sys.modules["ansible.executor.task_result"]._RawTaskResult(host, task, result, fields)
+
+    def _unify(self, api: Any, result: dict[str, Any], loop: bool) -> Any:
+        # Not from_action_result_dict: it validates the result again, and adds warnings and errors of its own.
+        data, unified = copy.copy(result), api.UnifiedTaskResult(is_module=False)
+        items = data.get("results")
+        if loop and isinstance(items, list) and all(isinstance(item, dict) and "ansible_loop_var" in item for item in items):
+            unified.loop_results = [self._unify(api, item, False) for item in data.pop("results")]
+        for name in "changed", "failed", "skipped", "unreachable":
+            setattr(unified, name, bool(data.pop(name, False)))
+        unified.no_log = data.pop("_ansible_no_log", None)
+        for key, name in ("exception", "exception"), ("warnings", "_warnings"), ("deprecations", "_deprecations"):
+            summaries = data.get(key)
+            if hasattr(summaries[0] if isinstance(summaries, list) and summaries else summaries, "event"):
+                setattr(unified, name, data.pop(key))
+        public = "_ansible_verbose_always", "_ansible_verbose_override", "_ansible_item_label", "_ansible_delegated_vars"
+        unified.result_data = {k: v for k, v in data.items() if k in public or not str(k).startswith("_ansible_")}
+        return unified
+
+
+class Core(Templating, Inventories, Callbacks):
+    """The installed ansible-core."""
+
+    def load(self) -> None:
+        """Imports what every process needs. It must be called before any other method but parse_command_line."""
+        self.load_values()
+        self.load_templating()
+
+
+core = Core()
