@@ -85,8 +85,7 @@ def read_aliases(path):
 def needed(suite, name):
     """The names of the targets that must lie beside name, itself included."""
     every = sorted(os.listdir(suite))
-    hidden = [n for n in every if not os.path.exists(os.path.join(suite, n, 'aliases')) or
-              'hidden' in read_aliases(os.path.join(suite, n, 'aliases'))]
+    hidden = [n for n in every if results.is_helper(n, Target(suite, n).aliases)]
     done, todo = set(), [name]
     while todo:
         current = todo.pop()
@@ -119,8 +118,16 @@ def run_inside(job):
     integration = os.path.join(root, 'test', 'integration')
     targets = os.path.join(integration, 'targets')
     os.makedirs(targets)
+    job['collections'] = []
     for name in needed(job['suite'], job['target']):
         shutil.copytree(os.path.join(job['suite'], name), os.path.join(targets, name), symlinks=True)
+        if os.path.isdir(os.path.join(targets, name, 'ansible_collections', 'ansible_test', name.replace('-', '_'))):
+            job['collections'].append(os.path.join(targets, name))
+        for path in [a[len('needs/file/'):] for a in Target(job['suite'], name).aliases if a.startswith('needs/file/')]:
+            source = os.path.join(job['suite'], '..', '..', '..', path)
+            if os.path.exists(source):  # the source distribution lacks some
+                os.makedirs(os.path.dirname(os.path.join(root, path)), exist_ok=True)
+                shutil.copy(source, os.path.join(root, path))
     config = os.path.join(integration, 'integration.cfg')
     open(config, 'w', encoding='utf-8').close()
     inventory = os.path.join(integration, 'inventory')
@@ -143,6 +150,22 @@ def run_inside(job):
     return 0
 
 
+def make_injector(job, injector):
+    """The commands that ansible-test puts first on PATH."""
+    site = os.path.dirname(job['package'])
+    source = os.path.join(site, 'ansible_test', '_util', 'target', 'injector')
+    os.makedirs(injector)
+    # With ansible-test, a target's virtual environment sees the packages that ansible-core requires.
+    share = 'echo "%s" > "${OUTPUT_DIR}/venv/lib/python${ANSIBLE_TEST_PYTHON_VERSION}/site-packages/controller.pth"\n' % site
+    for name, before, after in (('virtualenv.sh', '', share), ('python.py', '#!/usr/bin/env python\n', '')):
+        with open(os.path.join(source, name), encoding='utf-8') as original, open(os.path.join(injector, name), 'w', encoding='utf-8') as f:
+            f.write(before + original.read() + after)
+    os.chmod(os.path.join(injector, 'python.py'), 0o755)
+    if not job['bin']:  # ansible-core runs in the Python that is first on PATH
+        for name in fnmatch.filter(os.listdir(os.path.join(job['reference'], 'bin')), 'ansible*'):
+            os.symlink('python.py', os.path.join(injector, name))
+
+
 def run_target(job, target, root, integration, inventory, config, output, python):
     targets = os.path.join(integration, 'targets')
     paths = [os.path.join(job['reference'], 'bin'), '/usr/local/sbin', '/usr/local/bin', '/usr/sbin', '/usr/bin', '/sbin', '/bin']
@@ -151,9 +174,8 @@ def run_target(job, target, root, integration, inventory, config, output, python
     packages, injector = os.path.join(job['work'], 'packages'), os.path.join(job['work'], 'injector')
     if not os.path.exists(packages):
         os.makedirs(packages)
-        os.makedirs(injector)
         os.symlink(job['package'], os.path.join(packages, 'ansible'))
-        shutil.copy(os.path.join(job['package'], '..', 'ansible_test', '_util', 'target', 'injector', 'virtualenv.sh'), injector)
+        make_injector(job, injector)
     paths.insert(0, injector)
     version = '%d.%d' % tuple(job['version'])
     home = os.environ['HOME']
@@ -175,6 +197,8 @@ def run_target(job, target, root, integration, inventory, config, output, python
         ANSIBLE_TEST_PYTHON_VERSION=version, ANSIBLE_TEST_PYTHON_INTERPRETER=python,
         OUTPUT_DIR=output, INVENTORY_PATH=inventory, VOLANT_ANSIBLE_CORE=job['reference'], VOLANT_CORE_BEHAVIOR='auto',
     )
+    if job['collections']:
+        env['ANSIBLE_COLLECTIONS_PATH'] = ':'.join(job['collections'])
     if job['sandbox']:  # it has no network
         env.update(PIP_NO_INDEX='1', PIP_FIND_LINKS=job['wheels'])
     for alias in target.aliases:
@@ -218,6 +242,8 @@ def overlay(base, upper, work, content):
         sh('mount', '--rbind', '/' + name, os.path.join(root, name))
     sh('mount', '-t', 'proc', 'proc', os.path.join(root, 'proc'))
     sh('mount', '-t', 'tmpfs', 'tmpfs', os.path.join(root, 'run'))
+    if content:  # the view does not show that the layer removes them
+        sh('mount', '-t', 'tmpfs', '-o', 'mode=755', 'tmpfs', os.path.join(root, 'var/lib/apt/lists'))
     return root
 
 
@@ -231,6 +257,10 @@ def enter(job):
     os.chmod(job['work'], 0o755)
     sh('ip', 'link', 'set', 'lo', 'up')
     install_key(job['key'])
+    for path in (job['reference'], job['bin'], os.path.realpath(os.path.join(job['reference'], 'bin', 'python'))):
+        while (path := os.path.dirname(path)) not in ('', '/'):  # other users run these, even from root's home
+            if not os.stat(path).st_mode & 0o001:
+                os.chmod(path, os.stat(path).st_mode | 0o001)
     if job['ssh']:
         serve_ssh()
     return run_inside(job)
@@ -262,7 +292,8 @@ def serve_ssh():
 
 
 # What targets expect of a system, as images of ansible-test have it.
-PACKAGES = 'acl bzip2 cron git gnupg iproute2 libuser locales openssh-client openssh-server sshpass sudo unzip xz-utils zip zstd'
+PACKAGES = ('acl apache2 bzip2 cron debconf-utils git gnupg iproute2 iptables libapache2-mod-svn libuser locales openssh-client '
+            'openssh-server sshpass subversion sudo unzip xz-utils zip zstd')
 
 
 def build(job):
@@ -555,6 +586,7 @@ def main():
     parser.add_argument('--reference', required=True, help='a virtual environment with that ansible-core')
     parser.add_argument('--bin', help="the directory of Volant's shims; if empty, ansible-core itself runs")
     parser.add_argument('--cache', default='.cache/conformance', help='the directory for logs and results; targets install from its wheels/')
+    parser.add_argument('--layer', help='the directory for the layer of packages, which versions can share; --cache by default')
     parser.add_argument('--doc', help="rewrite this version's section of that page, from the latest result of every target")
     parser.add_argument('--timeout', type=float, default=600, help='seconds for each target')
     parser.add_argument('--lab', help='the volant-lab program, for targets that need systemd')
@@ -583,7 +615,7 @@ def main():
         parser.error('--jobs must be at least 1')
     options.sandboxed = not options.fast and can_sandbox()
     os.makedirs(options.cache, exist_ok=True)
-    packages = layer(options.cache) if options.sandboxed else ''
+    packages = layer(options.layer or options.cache) if options.sandboxed else ''
     if options.sandboxed and not packages:
         return 1
     key = os.path.abspath(os.path.join(options.cache, 'id_rsa'))
