@@ -118,7 +118,7 @@ func (e *Executor) admit(ctx context.Context, q *model.Request) (spec model.RunS
 		j, err = at.Job(q.Job)
 	}
 	if err == nil {
-		spec, err = buildSpec(withSecretAnswers(q, j), j, content)
+		spec, err = e.buildSpec(withSecretAnswers(q, j), at, j, content)
 	}
 	if err != nil {
 		return spec, nil, err

@@ -157,7 +157,7 @@ func (e *Executor) bind(ctx context.Context, q *model.Request) error {
 			content = first.Content
 		}
 	}
-	spec, err := buildSpec(withSecretAnswers(q, j), j, content)
+	spec, err := e.buildSpec(withSecretAnswers(q, j), p, j, content)
 	if err != nil {
 		return nil //nolint:nilerr // the same
 	}

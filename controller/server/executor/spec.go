@@ -13,6 +13,7 @@ import (
 	"volant/controller/record"
 	"volant/controller/server/jobs"
 	"volant/controller/server/model"
+	"volant/controller/server/projects"
 	"volant/controller/server/yamlfile"
 )
 
@@ -25,7 +26,7 @@ const (
 // buildSpec completes a spec that has a requester, a reason and options with the job as a project
 // defines it. Every spec comes from here: when a run is requested, and again before it starts, so
 // that nothing in the database can choose the code that runs.
-func buildSpec(s model.RunSpec, j *jobs.Job, content model.Content) (model.RunSpec, error) {
+func (e *Executor) buildSpec(s model.RunSpec, p *projects.Project, j *jobs.Job, content model.Content) (model.RunSpec, error) {
 	s.Content, s.Rules = content, RulesOf(j)
 	s.Options.Check = s.Options.Check || j.Check
 	if err := validate(s, j); err != nil {
@@ -37,6 +38,9 @@ func buildSpec(s model.RunSpec, j *jobs.Job, content model.Content) (model.RunSp
 		Vars: map[string]json.RawMessage{}, Prompts: map[string]model.PromptValue{}, ExtraVars: map[string]any{},
 	}
 	var err error
+	if d.CoreBehavior, err = e.Projects.CoreBehavior(p); err != nil {
+		return s, userError("The project cannot run: %s.", err)
+	}
 	for name, v := range j.Vars {
 		if d.Vars[name], err = json.Marshal(masked(name, v)); err != nil {
 			return s, err

@@ -81,7 +81,7 @@ func (e *Executor) newRequest(s model.RunSpec, user *model.User) (*model.Request
 		return q, err
 	}
 	content, _, contentErr := e.Projects.Content(p)
-	if q.RunSpec, err = buildSpec(s, j, content); err != nil {
+	if q.RunSpec, err = e.buildSpec(s, p, j, content); err != nil {
 		return q, err
 	}
 	d := queue.Admit(q, queue.Conditions{Now: q.Requested, Rules: &q.Rules, Content: content, Groups: e.Settings.Groups, Requester: user})

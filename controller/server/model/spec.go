@@ -47,6 +47,8 @@ type Definition struct {
 	SSHKey      string                     `json:"ssh_key,omitempty" doc:"The name of a secret"`
 	Vault       []string                   `json:"vault,omitempty" doc:"Names of secrets"`
 	Secrets     map[string]string          `json:"secrets,omitempty" doc:"Names of secrets, by variable"`
+	// CoreBehavior is empty for the default, so that earlier approvals keep their digest.
+	CoreBehavior string `json:"core_behavior,omitempty" doc:"The ansible-core version that the run behaves like. Default: 2.19"`
 	// ExtraVars are Vars and Prompts as the run gets them. They are not stored: in those two, values
 	// whose names suggest a secret are masked. Content and Options determine them.
 	ExtraVars map[string]any `json:"-"`

@@ -23,6 +23,7 @@ var passed = strings.Fields(`PATH HOME USER LOGNAME LANG LC_ALL TZ TMPDIR XDG_ST
 const (
 	collectionsPath = "ANSIBLE_COLLECTIONS_PATH"
 	ansibleCore     = "VOLANT_ANSIBLE_CORE"
+	coreBehavior    = "VOLANT_CORE_BEHAVIOR"
 )
 
 // Environ returns the environment of the programs that the server starts for a project.
@@ -67,10 +68,8 @@ func (m *Manager) RunEnviron(p *Project) ([]string, error) {
 	return m.ansibleEnviron(s, p, dir), nil
 }
 
-// ansibleEnviron returns the variables that locate ansible-core, collections and roles. Variables
-// override ansible.cfg, so each path has the installed requirements, then what the project
-// configures, then the server's own path, and then the defaults.
-func (m *Manager) ansibleEnviron(s *state, p *Project, requirements string) (out []string) {
+// config returns the settings of a project, or nil if the server cannot run as its user.
+func (m *Manager) config(s *state, p *Project) *config.Config {
 	environ := m.Environ(s.name)
 	home, _ := lookup(environ, "HOME")
 	var c *config.Config
@@ -78,11 +77,21 @@ func (m *Manager) ansibleEnviron(s *state, p *Project, requirements string) (out
 		c = config.Salvage(config.Source{Getenv: func(name string) (string, bool) { return lookup(environ, name) }, Dir: p.Path, Home: home})
 		return nil
 	})
+	return c
+}
+
+// ansibleEnviron returns the variables that select ansible-core, collections and roles. Variables
+// override ansible.cfg, so each path has the installed requirements, then what the project
+// configures, then the server's own path, and then the defaults.
+func (m *Manager) ansibleEnviron(s *state, p *Project, requirements string) (out []string) {
+	c := m.config(s, p)
 	if c == nil { // the server cannot run as the user, which the start of the program reports
 		return nil
 	}
-	if core := m.getenv(ansibleCore); core != "" && !c.IsSet(ansibleCore) {
-		out = append(out, ansibleCore+"="+core)
+	for _, name := range []string{ansibleCore, coreBehavior} {
+		if value := m.getenv(name); value != "" && !c.IsSet(name) {
+			out = append(out, name+"="+value)
+		}
 	}
 	for _, v := range []struct{ name, setting, dir string }{{collectionsPath, "COLLECTIONS_PATHS", "collections"}, {"ANSIBLE_ROLES_PATH", "DEFAULT_ROLES_PATH", "roles"}} {
 		server := filepath.SplitList(m.getenv(v.name))

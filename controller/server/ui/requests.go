@@ -189,6 +189,7 @@ func specRows(s model.RunSpec) (rows [][2]string) {
 		return rows
 	}
 	add("Playbooks", d.Playbooks...)
+	add("Behaves like ansible-core", d.CoreBehavior)
 	add("Inventories", d.Inventories...)
 	add("Limit of the job", d.Limit)
 	add("Tags", d.Tags...)
