@@ -12,13 +12,12 @@ import (
 	"volant/controller/lang/playbook"
 	"volant/controller/lang/template"
 	"volant/controller/run"
-	"volant/controller/union"
 	"volant/hostagent/modules"
 )
 
 // compatibilityText is written from the tables that the engine itself uses.
 func compatibilityText(w io.Writer) {
-	fmt.Fprintf(w, "## Tables\n\nWritten from the tables the engine itself uses. The reference is ansible-core %s.\n", union.CoreVersion)
+	fmt.Fprint(w, "## Tables\n\nWritten from the tables the engine itself uses.\n")
 	playbookTable(w)
 	actionTable(w)
 	nativeTable(w)

@@ -35,12 +35,10 @@ import (
 	"volant/controller/cli/setupcmd"
 	"volant/controller/cli/vaultcmd"
 	"volant/controller/run"
-	"volant/controller/union"
 	"volant/hostagent/facts"
 	"volant/internal/heap"
 	"volant/internal/keyfile"
 	"volant/internal/suggest"
-	"volant/wire"
 )
 
 // version is linked in by a release build.
@@ -151,8 +149,7 @@ func start(argv []string) int {
 	}
 	switch sub {
 	case "--version", "version":
-		fmt.Fprintln(p.Stdout, versionText())
-		return p.Finish(ctx, nil)
+		return p.Finish(ctx, cli.PrintVersion(p))
 	case "-h", "--help":
 		helpcmd.Usage(p.Stdout, p.App.Commands)
 		return p.Finish(ctx, nil)
@@ -177,10 +174,6 @@ func release() string {
 		return strings.TrimPrefix(info.Main.Version, "v")
 	}
 	return "devel"
-}
-
-func versionText() string {
-	return fmt.Sprintf("volant %s (protocol %d, follows ansible-core %s)", release(), wire.Version, union.CoreVersion)
 }
 
 // commandNames are the commands that users call.

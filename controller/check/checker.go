@@ -128,6 +128,10 @@ func (c *checker) prepare(ctx context.Context, in Input) error {
 	}
 	if u == nil {
 		c.warn("There is no ansible-core here: names of modules are taken as they are, and only native modules can run. `volant setup` installs one.", value.Pos{})
+	} else {
+		for _, text := range c.CoreAdvice(u.Core().Version) {
+			c.warn(text, value.Pos{})
+		}
 	}
 	c.names, c.end = c.Names(u, dirs...)
 	c.names.Sink = c

@@ -13,6 +13,9 @@ import (
 // releases has the newest known patch release of each supported series, oldest first.
 var releases = [...]string{"2.19.15", "2.20.10", "2.21.6", "2.22.0"}
 
+// pythons has the versions of Python that each series supports on the controller, oldest first.
+var pythons = [len(releases)]string{"3.11 3.12 3.13", "3.12 3.13 3.14", "3.12 3.13 3.14", "3.13 3.14 3.15"}
+
 // oldest is the minor version of releases[0].
 const oldest = 19
 
@@ -33,6 +36,9 @@ func All() []Behavior {
 	}
 	return all
 }
+
+// Newest returns the behavior of the newest supported series.
+func Newest() Behavior { return Behavior{index: len(releases) - 1} }
 
 // Choices returns the values of core_behavior.
 func Choices() []string {
@@ -70,6 +76,9 @@ func (b Behavior) Release() string {
 	}
 	return releases[b.index]
 }
+
+// Pythons returns the versions of Python that the series supports on the controller, oldest first.
+func (b Behavior) Pythons() []string { return strings.Fields(pythons[b.index]) }
 
 // minor returns N for a version 2.N, 0 for text that is not a version, and more than any 2.N for later ones.
 func minor(version string) int {

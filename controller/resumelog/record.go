@@ -38,6 +38,8 @@ type Header struct {
 	BootID     string     `cbor:"7,keyasint"` // of the controller's machine
 	Release    string     `cbor:"8,keyasint"`
 	Command    string     `cbor:"9,keyasint"` // name it was called by
+	// Behavior is the ansible-core version that the run behaves like, "" for the default.
+	Behavior string `cbor:"10,keyasint,omitempty"`
 }
 
 // File is a file the run read: playbooks, roles, variables, inventory.

@@ -14,6 +14,7 @@ import (
 
 	"lukechampine.com/blake3"
 
+	"volant/controller/compat"
 	"volant/controller/events"
 	"volant/controller/resumelog"
 	"volant/controller/usererr"
@@ -117,6 +118,12 @@ func (j *Journal) seen(path string, data []byte) {
 // begin makes the journal of a new run. Where none can be kept the run goes on
 // without.
 func (j *Journal) begin(p *Project, playbooks []string) error {
+	behavior := p.Config.Behavior.String()
+	if j.past != nil {
+		if began := compat.Of(j.header.Behavior).String(); began != behavior {
+			return fmt.Errorf("the run behaved like ansible-core %s and cannot continue like %s: set VOLANT_CORE_BEHAVIOR=%[1]s", began, behavior)
+		}
+	}
 	keep := p.Config.Int("VOLANT_KEEP_RUNS")
 	if j.w != nil || keep <= 0 {
 		return nil
@@ -132,6 +139,9 @@ func (j *Journal) begin(p *Project, playbooks []string) error {
 	h := &resumelog.Header{
 		Run: j.Run, SessionKey: make([]byte, wire.SessionKeyLen), Created: j.Begun.UnixNano(),
 		Args: j.Args, Dir: p.Dir, Playbooks: playbooks, BootID: stage.BootID(), Release: p.Release, Command: j.Command,
+	}
+	if behavior != (compat.Behavior{}).String() {
+		h.Behavior = behavior
 	}
 	_, _ = rand.Read(h.SessionKey) // never fails, see crypto/rand
 	if err = os.MkdirAll(dir, 0o700); err == nil {

@@ -3,9 +3,7 @@ package union
 import (
 	"bufio"
 	"context"
-	"errors"
 	"fmt"
-	"io"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -14,9 +12,6 @@ import (
 
 	"volant/internal/lazyregexp"
 )
-
-// CoreVersion is the ansible-core that Volant follows and installs.
-const CoreVersion = "2.19.12"
 
 // Places say where to look for ansible-core, in this order.
 type Places struct {
@@ -33,7 +28,7 @@ type MissingError struct{ Looked []string }
 // Error is fit to be shown to the user.
 func (e *MissingError) Error() string {
 	return "ansible-core was not found (looked at " + strings.Join(e.Looked, ", ") + "). " +
-		"Run `volant setup` to install ansible-core " + CoreVersion + " for Volant alone, " +
+		"Run `volant setup` to install ansible-core for Volant alone, " +
 		"or name an installed one with VOLANT_ANSIBLE_CORE or `ansible_core` in the [volant] section of ansible.cfg."
 }
 
@@ -195,36 +190,4 @@ func askPython(python, from string) *Core {
 		return c
 	}
 	return nil
-}
-
-// Setup makes a private virtual environment in dir and installs ansible-core
-// there with pip, unless it is there already; what the tools say goes to out. source are
-// options of pip that say where packages come from.
-func Setup(ctx context.Context, dir, python string, out io.Writer, source ...string) (*Core, error) {
-	if python == "" {
-		python = "python3"
-	}
-	if c := coreAt(dir, "volant setup"); c != nil && c.Version == CoreVersion {
-		return c, nil
-	}
-	run := func(name string, args ...string) error {
-		cmd := exec.CommandContext(ctx, name, args...)
-		cmd.Stdout, cmd.Stderr = out, out
-		return cmd.Run()
-	}
-	if err := os.MkdirAll(filepath.Dir(dir), 0o755); err != nil {
-		return nil, fmt.Errorf("making %s: %w", filepath.Dir(dir), err)
-	}
-	if err := run(python, "-m", "venv", "--clear", dir); err != nil {
-		return nil, fmt.Errorf("making a virtual environment with %s (Debian and Ubuntu have it in python3-venv): %w", python, err)
-	}
-	err := run(filepath.Join(dir, "bin", "python3"), append([]string{"-m", "pip", "install", "--disable-pip-version-check", "ansible-core==" + CoreVersion}, source...)...)
-	if err != nil {
-		return nil, fmt.Errorf("installing ansible-core %s (it needs Python 3.11 to 3.13 and a package index): %w", CoreVersion, err)
-	}
-	c := coreAt(dir, "volant setup")
-	if c == nil {
-		return nil, errors.New("pip ended well but ansible-core is not there")
-	}
-	return c, nil
 }

@@ -15,16 +15,14 @@ import (
 	"strings"
 	"time"
 
+	"volant/controller/compat"
 	"volant/internal/atomicfile"
 )
-
-// pythons are the versions of Python that ansible-core runs with. Some of what it needs is
-// compiled for one of them.
-var pythons = []string{"3.11", "3.12", "3.13"}
 
 // Bundle is what an archive is made of.
 type Bundle struct {
 	Core         *Core     // an ansible-core whose pip and ansible-galaxy fetch
+	Version      string    // of the ansible-core to pack, as in Setup; Write replaces it with the release
 	Program      string    // volant's file
 	Requirements string    // file that names collections, "" for none
 	Name         string    // of the archive's only directory
@@ -38,11 +36,14 @@ func (b *Bundle) Write(ctx context.Context, file string) ([]string, error) {
 	if err != nil {
 		return nil, err
 	}
-	defer os.RemoveAll(dir) //nolint:errcheck // below the directory of temporary files
-	for _, version := range pythons {
+	defer os.RemoveAll(dir)                                 //nolint:errcheck // below the directory of temporary files
+	for _, python := range compat.Of(b.Version).Pythons() { // some dependencies are compiled for one version
 		if err := runTool(ctx, b.Out, b.Core.Python, "-m", "pip", "download", "--quiet", "--disable-pip-version-check", "--only-binary=:all:",
-			"--python-version", version, "--dest", dir, "ansible-core=="+CoreVersion); err != nil {
-			return nil, fmt.Errorf("fetching ansible-core %s for Python %s: %w", CoreVersion, version, err)
+			"--python-version", python, "--dest", dir, requirement(b.Version)); err != nil {
+			return nil, fmt.Errorf("fetching %s for Python %s: %w", requirement(b.Version), python, err)
+		}
+		if found := wheelVersions(dir); len(found) > 0 {
+			b.Version = found[0]
 		}
 	}
 	if b.Requirements != "" {
@@ -85,17 +86,38 @@ func (b *Bundle) pack(w io.Writer, files []string) error {
 	return errors.Join(archive.Close(), packed.Close())
 }
 
-// InstallOffline installs ansible-core from the wheels of a directory into a virtual environment
-// of its own, env, and the collections that lie beside them. Nothing is fetched.
-func InstallOffline(ctx context.Context, dir, env, python string, out io.Writer) (*Core, []string, error) {
+// wheelVersions returns the releases of ansible-core that a directory has wheels of, sorted as text.
+func wheelVersions(dir string) (versions []string) {
+	entries, _ := os.ReadDir(dir) // a directory that cannot be read has none
+	for _, e := range entries {
+		if rest, ok := strings.CutPrefix(e.Name(), "ansible_core-"); ok && strings.HasSuffix(rest, ".whl") {
+			version, _, _ := strings.Cut(rest, "-")
+			versions = append(versions, version)
+		}
+	}
+	return versions
+}
+
+// InstallOffline installs ansible-core from the wheels of a directory, and the collections that
+// lie beside them. Nothing is fetched. Without a Version, it installs the default series if the
+// directory has it, or else the series that the directory has.
+func (s *Setup) InstallOffline(ctx context.Context, dir string) (*Core, []string, error) {
 	files, err := filepath.Glob(filepath.Join(dir, "*"))
 	if err != nil {
 		return nil, nil, err
 	}
-	if !slices.ContainsFunc(files, func(f string) bool { return strings.HasSuffix(f, ".whl") }) {
-		return nil, nil, fmt.Errorf("%s has no wheels: `volant setup --bundle FILE` makes an archive with them, or: pip download ansible-core==%s", dir, CoreVersion)
+	versions, series := wheelVersions(dir), compat.Of(s.Version).String()
+	switch {
+	case slices.ContainsFunc(versions, func(v string) bool { return strings.HasPrefix(v, series+".") }):
+	case len(versions) == 0:
+		return nil, nil, fmt.Errorf("%s has no wheels of ansible-core: `volant setup --bundle FILE` makes an archive with them, or: pip download '%s'", dir, requirement(s.Version))
+	case s.Version != "":
+		return nil, nil, fmt.Errorf("%s has ansible-core %s, not %s", dir, strings.Join(versions, " and "), s.Version)
+	default:
+		s.Version = versions[len(versions)-1]
 	}
-	core, err := Setup(ctx, env, python, out, "--no-index", "--find-links", dir)
+	s.source = []string{"--no-index", "--find-links", dir}
+	core, err := s.Install(ctx)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -109,7 +131,7 @@ func InstallOffline(ctx context.Context, dir, env, python string, out io.Writer)
 			args = append(args, f)
 		}
 	}
-	if err := galaxy(ctx, out, core, args...); err != nil {
+	if err := galaxy(ctx, s.Out, core, args...); err != nil {
 		return nil, nil, fmt.Errorf("installing collections: %w", err)
 	}
 	return core, found, nil

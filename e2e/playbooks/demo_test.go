@@ -69,7 +69,7 @@ func TestVersions(t *testing.T) {
 	}
 	l := &harness.Lab{T: t, Bin: bin, Home: t.TempDir(), Env: os.Environ()}
 	out, code := l.Run(time.Minute, "volant", "--version")
-	l.Want(out, code, 0, "protocol 1", "2.19.12")
+	l.Want(out, code, 0, "protocol 1", "follows ansible-core 2.19.", "core_behavior: 2.19 (default)")
 	out, code = l.Run(time.Minute, "volant-agent", "version")
 	l.Want(out, code, 0, "protocol 1")
 }

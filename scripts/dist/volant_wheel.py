@@ -23,7 +23,7 @@ import zipfile
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 ROOT = os.path.dirname(os.path.dirname(HERE))
-CORE = "ansible-core==2.19.*"
+CORE = "ansible-core>=2.19"
 
 # The program is static, so it runs with every C library.
 PLATFORMS = {

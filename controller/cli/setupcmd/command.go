@@ -13,7 +13,8 @@ var Command = &cli.Command{
 		Summary: "install ansible-core for Volant alone",
 		Text: []string{
 			"Makes a Python virtual environment and installs there, with pip, the ansible-core whose modules Volant uses for what it does not do natively. Without one, runs begin with a warning, or on a terminal with the offer to install it; what only a Python module does is refused or fails. Not needed where ansible-core is installed: VOLANT_ANSIBLE_CORE, ansible_core in the section [volant] of ansible.cfg, the ansible on PATH and python3's packages are looked at before.",
-			"For machines without internet, --bundle writes one archive with volant, the wheels of ansible-core for Python 3.11 to 3.13 and the collections that a requirements file names. Unpacked there, --wheels installs all of it and fetches nothing. The machines need the same architecture.",
+			"It installs the newest patch release of 2.19, or of the series that --core names. 2.19 needs Python 3.11 or newer, 2.20 and 2.21 need 3.12, and 2.22 needs 3.13. A suitable Python is searched for on PATH and in pyenv. An existing environment is replaced only after the new one is complete. Its collections are copied, and Python packages that were added to it are installed again.",
+			"For machines without internet, --bundle writes one archive with volant, the wheels of ansible-core for each Python that it supports and the collections that a requirements file names. Unpacked there, --wheels installs all of it, in the archive's version, and fetches nothing. The machines need the same architecture.",
 		},
 		Environment: cli.ConfigEnvironment,
 		Files: []manual.Item{
@@ -23,6 +24,7 @@ var Command = &cli.Command{
 		Exit: cli.PlainExit[:3],
 		Examples: []manual.Item{
 			{Term: "volant setup", Text: "from the package index that pip uses"},
+			{Term: "volant setup --core latest", Text: "switch to the newest version that Volant supports"},
 			{Term: "volant setup --bundle site.tar.gz -r requirements.yml", Text: "pack all that a machine without internet needs"},
 			{Term: "volant setup --wheels site", Text: "install there, from the unpacked archive"},
 		},

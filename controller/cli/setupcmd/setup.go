@@ -1,6 +1,7 @@
 package setupcmd
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -10,14 +11,17 @@ import (
 	"time"
 
 	"volant/controller/cli"
+	"volant/controller/compat"
 	"volant/controller/run"
 	"volant/controller/union"
+	"volant/internal/lazyregexp"
 )
 
 // setupMain installs ansible-core into an environment of Volant's own.
 func setupMain(ctx context.Context, p *cli.Process, args []string) error {
 	var opt struct {
-		Python       string `default:"python3" help:"Python to make the environment with."`
+		Core         string `placeholder:"VERSION" help:"The version of ansible-core: a series such as 2.22, a release, or latest for the newest that Volant supports. Default: 2.19."`
+		Python       string `help:"Python to make the environment with. Default: python3, or another that this ansible-core supports."`
 		Wheels       string `placeholder:"DIR" help:"Install from the files of this directory, without internet: wheels, and collections as Galaxy has them."`
 		Bundle       string `placeholder:"FILE" help:"Write an archive (.tar.gz) for machines without internet: volant, ansible-core, and collections."`
 		Into         string `placeholder:"DIR" help:"Install what --requirements names into this directory: roles, collections, or Python packages."`
@@ -32,22 +36,61 @@ func setupMain(ctx context.Context, p *cli.Process, args []string) error {
 		return &cli.Exit{Code: run.CodeUsage, Err: errors.New("--requirements goes with --bundle or --into")}
 	case opt.Installed != "" && opt.Into == "":
 		return &cli.Exit{Code: run.CodeUsage, Err: errors.New("--installed goes with --into")}
+	case opt.Core != "" && opt.Into != "":
+		return &cli.Exit{Code: run.CodeUsage, Err: errors.New("--core and --into do not go together")}
 	case opt.Wheels != "" && opt.Bundle != "":
 		return &cli.Exit{Code: run.CodeUsage, Err: errors.New("--wheels and --bundle do not go together")}
+	}
+	version, err := coreVersion(opt.Core)
+	if err != nil {
+		return &cli.Exit{Code: run.CodeUsage, Err: err}
 	}
 	j, err := cli.Configure(p, 0)
 	if err != nil {
 		return err
 	}
+	s := newSetup(j)
+	s.Version, s.Python = version, opt.Python
 	switch {
 	case opt.Into != "":
 		return installRequirements(ctx, j, opt.Requirements, opt.Into, opt.Installed)
 	case opt.Wheels != "":
-		return installOffline(ctx, j, opt.Python, opt.Wheels)
+		return installOffline(ctx, j, s, opt.Wheels)
 	case opt.Bundle != "":
-		return bundle(ctx, j, opt.Python, opt.Bundle, opt.Requirements)
+		return bundle(ctx, j, s, opt.Bundle, opt.Requirements)
 	}
-	return installCore(ctx, j, opt.Python)
+	return installCore(ctx, j, s)
+}
+
+// coreFormat matches a series or a release, and captures the series.
+var coreFormat = lazyregexp.New(`^(\d+\.\d+)(\.\d+((a|b|rc)\d+)?)?$`)
+
+// coreVersion returns the series or release that the value of --core stands for.
+func coreVersion(given string) (string, error) {
+	if given == "latest" {
+		return compat.Newest().String(), nil
+	}
+	if m := coreFormat.FindStringSubmatch(given); given == "" || m != nil && m[1] == compat.Of(given).String() {
+		return given, nil
+	}
+	var choices []string
+	for _, b := range compat.All() {
+		choices = append(choices, fmt.Sprintf("%s (Python %s)", b, pythonRange(b)))
+	}
+	return "", fmt.Errorf("--core %s is not supported: choose %s, or latest", given, strings.Join(choices, ", "))
+}
+
+// pythonRange returns text such as "3.11 to 3.13".
+func pythonRange(b compat.Behavior) string {
+	pythons := b.Pythons()
+	return pythons[0] + " to " + pythons[len(pythons)-1]
+}
+
+// newSetup returns the installation of the default version.
+func newSetup(p *cli.Session) *union.Setup {
+	pyenv, _ := p.Getenv("PYENV_ROOT")
+	pyenv = cmp.Or(pyenv, filepath.Join(p.Home, ".pyenv"))
+	return &union.Setup{Dir: coreDir(p), Search: []string{filepath.Join(pyenv, "versions", "*", "bin")}, Out: p.Stderr}
 }
 
 // coreDir is where setup puts ansible-core.
@@ -58,13 +101,25 @@ func coreDir(p *cli.Session) string {
 	return filepath.Join(p.DataDir(), "ansible-core")
 }
 
-func installCore(ctx context.Context, p *cli.Session, python string) error {
-	core, err := union.Setup(ctx, coreDir(p), python, p.Stderr)
+func installCore(ctx context.Context, p *cli.Session, s *union.Setup) error {
+	core, err := s.Install(ctx)
 	if err != nil {
 		return err
 	}
 	_, _ = fmt.Fprintf(p.Stdout, "ansible-core %s is in %s\n", core.Version, core.Path)
+	advise(p, core)
 	return nil
+}
+
+// advise warns if runs will not use the ansible-core that was installed, or not behave like it.
+func advise(p *cli.Session, core *union.Core) {
+	if used, err := p.Core(); err == nil && used.Path != core.Path {
+		p.Display.Note("Volant finds ansible-core %s first (%s). To use this one, set VOLANT_ANSIBLE_CORE=%s.", used.Version, used.From, coreDir(p))
+		return
+	}
+	for _, text := range p.CoreAdvice(core.Version) {
+		p.Display.Note("%s", text)
+	}
 }
 
 // offered is how long a run waits for the answer whether to install ansible-core.
@@ -74,15 +129,18 @@ const offered = time.Minute
 // and tasks will run it says how to get one; on a terminal it offers to install it.
 func FindModules(ctx context.Context, p *cli.Session, runs bool, modulePath []string, playbookDirs ...string) (*union.Union, error) {
 	u, err := p.Modules(modulePath, playbookDirs...)
+	if u != nil && runs {
+		p.AdviseOnce(u.Core().Version)
+	}
 	if err != nil || u != nil || !runs {
 		return u, err
 	}
 	const missing = "There is no ansible-core on this machine: only modules that are native to Volant can run."
 	if p.Prompt == nil || !p.Color { // nobody would see the question
-		p.Display.Note("%s `volant setup` installs ansible-core %s for Volant alone.", missing, union.CoreVersion)
+		p.Display.Note("%s `volant setup` installs ansible-core %s for Volant alone.", missing, compat.Behavior{})
 		return nil, nil
 	}
-	question := fmt.Sprintf("%s\nInstall ansible-core %s for Volant alone, as `volant setup` does? [Y/n]: ", missing, union.CoreVersion)
+	question := fmt.Sprintf("%s\nInstall ansible-core %s for Volant alone, as `volant setup` does? [Y/n]: ", missing, compat.Behavior{})
 	within, stop := context.WithTimeout(ctx, offered)
 	defer stop()
 	answer, err := p.Prompt.Ask(within, question, true, 0)
@@ -95,7 +153,7 @@ func FindModules(ctx context.Context, p *cli.Session, runs bool, modulePath []st
 	}
 	switch strings.ToLower(strings.TrimSpace(answer)) {
 	case "", "y", "yes":
-		if err := installCore(ctx, p, ""); err != nil {
+		if err := installCore(ctx, p, newSetup(p)); err != nil {
 			return nil, err
 		}
 		return p.Modules(modulePath, playbookDirs...)
