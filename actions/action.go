@@ -11,6 +11,7 @@ import (
 
 	"volant/controller/compat"
 	"volant/internal/py/value"
+	"volant/internal/secrets"
 	"volant/stage"
 )
 
@@ -162,6 +163,8 @@ type Task struct {
 	// Marked reports whether that argument holds text that a managed host sent.
 	// Never nil.
 	Marked func(arg string) bool
+	// Masker gets the secrets that an action learns. May be nil.
+	Masker *secrets.Masker
 	// Chosen returns an error when a host's text in that argument chose the
 	// controller path name, and not the operator's; see refuse. May be nil.
 	Chosen func(arg, name string) error

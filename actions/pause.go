@@ -89,6 +89,9 @@ func pause(ctx context.Context, r *Run) (Result, error) {
 	if wait > 0 && !interrupted {
 		input = ""
 	}
+	if !echo {
+		r.Masker.Discover(input)
+	}
 	took := time.Since(start)
 	length := took.Seconds()
 	if unit == "minutes" {

@@ -5,6 +5,7 @@ import (
 
 	"volant/internal/argspec"
 	"volant/internal/py/value"
+	"volant/internal/secrets"
 )
 
 // tagged is where actions check arguments: values there have a place.
@@ -26,13 +27,15 @@ func validate(r *Run, name string, args *value.Dict, spec *argspec.Spec) (*value
 
 // validateRole checks arguments against a role's argument spec and returns the
 // text of every fault.
-func validateRole(spec, args *value.Dict) ([]string, error) {
+func validateRole(m *secrets.Masker, spec, args *value.Dict) ([]string, error) {
 	parsed, err := argspec.FromDict(spec)
 	if err != nil {
 		return nil, err
 	}
 	var problems []string
-	for _, e := range argspec.ValidateIn(tagged, parsed, args).Errors {
+	checked := argspec.ValidateIn(tagged, parsed, args)
+	m.Discover(checked.NoLog...)
+	for _, e := range checked.Errors {
 		problems = append(problems, strings.TrimSpace(e.Error()))
 	}
 	return problems, nil

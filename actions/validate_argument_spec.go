@@ -39,7 +39,7 @@ func validateArgumentSpec(_ context.Context, r *Run) (Result, error) {
 		}
 	}
 	args.Update(provided)
-	problems, err := validateRole(spec, args)
+	problems, err := validateRole(r.Masker, spec, args)
 	if err != nil {
 		return nil, err
 	}

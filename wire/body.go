@@ -138,6 +138,7 @@ func (m *Task) AppendBody(b []byte) ([]byte, error) {
 	f.Bytes(18, m.Ahead)
 	f.Bool(19, m.NoFastPaths)
 	f.texts(20, m.Secrets)
+	f.texts(23, m.Registered)
 	return f.B, nil
 }
 
@@ -204,6 +205,8 @@ func (m *Task) ParseBody(b []byte) error {
 			return p.Bool(&m.NoFastPaths)
 		case 20:
 			return p.texts(&m.Secrets)
+		case 23:
+			return p.texts(&m.Registered)
 		}
 		return p.Skip()
 	})

@@ -39,6 +39,8 @@ type Task struct {
 	// Secrets are texts in the arguments that the host's log must not show, the longest first. The
 	// option no_log is set with them, so that an agent that does not know them logs nothing.
 	Secrets []string `cbor:"20,keyasint,omitempty"`
+	// Registered are the registered secrets in the arguments, for ansible.module_utils.secrets.
+	Registered []string `cbor:"23,keyasint,omitempty"`
 }
 
 // Quiet reports whether the sub-task leaves no line in the host's log.

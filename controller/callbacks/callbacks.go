@@ -30,6 +30,8 @@ type Loader struct {
 	*run.Project
 	Stdout  io.Writer
 	Streams Streams
+
+	variables map[string]any // see readVariables
 }
 
 // Streams are the outputs of the process that callbacks write to.
@@ -64,6 +66,9 @@ func ShortName(name string) string {
 func (p *Loader) Add(ctx context.Context, bus *events.Bus, stdout string, opt *PlaybookRun, helper *Python) error {
 	name := ShortName(stdout)
 	p.skipping(name)
+	if err := p.readVariables(ctx); err != nil {
+		return err
+	}
 	python, others := p.InPython(stdout, opt)
 	if python.Stdout == "" {
 		c, err := p.Screen(stdout, opt)
@@ -77,7 +82,7 @@ func (p *Loader) Add(ctx context.Context, bus *events.Bus, stdout string, opt *P
 		if err != nil {
 			return err
 		}
-		bus.Add(c)
+		bus.Add(events.MaskedData(p.Masker, c))
 	}
 	for _, n := range others {
 		c, err := p.notifier(n)
@@ -94,23 +99,26 @@ func (p *Loader) Screen(stdout string, opt *PlaybookRun) (events.Callback, error
 	name := ShortName(stdout)
 	switch name {
 	case "default":
-		return events.NewDefault(p.Display, p.DefaultOptions(opt)), nil
+		return events.Masked(p.Masker, events.NewDefault(p.Display, p.DefaultOptions(opt))), nil
 	case "yaml": // the default callback with result_format=yaml
 		o := p.DefaultOptions(opt)
 		o.YAML = true
-		return events.NewDefault(p.Display, o), nil
+		return events.Masked(p.Masker, events.NewDefault(p.Display, o)), nil
 	case "debug":
 		o := p.DefaultOptions(opt)
 		o.Sections = true
-		return events.NewDefault(p.Display, o), nil
+		return events.Masked(p.Masker, events.NewDefault(p.Display, o)), nil
 	case "minimal":
-		return events.NewMinimal(p.Display, p.Format("minimal")), nil
+		return events.Masked(p.Masker, events.NewMinimal(p.Display, p.Format("minimal"))), nil
 	case "oneline":
-		return events.NewOneline(p.Display, p.Format("minimal")), nil
+		p.deprecated(name)
+		f := p.Format("minimal")
+		f.Indent = 0 // it has no such option
+		return events.Masked(p.Masker, events.NewOneline(p.Display, f)), nil
 	case "json":
 		return events.NewReport(p.Display), nil
 	case "volant.jsonl":
-		return events.NewJSONL(p.Stdout), nil
+		return events.MaskedData(p.Masker, events.NewJSONL(p.Stdout)), nil
 	}
 	c, err := p.notifier(name) // one that writes elsewhere alone
 	if c != nil || err != nil {
@@ -128,17 +136,18 @@ func (p *Loader) Screen(stdout string, opt *PlaybookRun) (events.Callback, error
 func (p *Loader) notifier(name string) (events.Callback, error) {
 	switch name {
 	case "tree":
-		return events.NewTree(p.Display, events.Format{DiffContext: 3}, p.treeDir()), nil
+		p.deprecated(name)
+		return events.Masked(p.Masker, events.NewTree(p.Display, events.Format{DiffContext: 3}, p.treeDir())), nil
 	case "junit":
 		return p.junit(), nil
 	case "timer":
 		return events.NewTimer(p.Display), nil
 	case "profile_tasks":
-		return p.profileTasks(), nil
+		return events.MaskedData(p.Masker, p.profileTasks()), nil
 	case "profile_roles":
 		s, _ := p.Getenv("PROFILE_ROLES_SUMMARY_ONLY")
 		summary := slices.Contains([]string{"1", "t", "true", "y", "yes", "on"}, strings.ToLower(s))
-		return events.NewProfileRoles(p.Display, summary), nil
+		return events.MaskedData(p.Masker, events.NewProfileRoles(p.Display, summary)), nil
 	case "volant.jsonl":
 		path, _ := p.Getenv("VOLANT_JSONL_FILE")
 		if path == "" {
@@ -148,7 +157,7 @@ func (p *Loader) notifier(name string) (events.Callback, error) {
 		if err != nil {
 			return nil, fmt.Errorf("opening the file of the callback volant.jsonl: %w", err)
 		}
-		return events.NewJSONL(f), nil
+		return events.MaskedData(p.Masker, events.NewJSONL(f)), nil
 	}
 	return nil, nil
 }
@@ -188,7 +197,7 @@ func (p *Loader) treeDir() string {
 }
 
 func (p *Loader) callbackBool(plugin, name string) bool {
-	v, err := p.Config.Option("callback", plugin, name, nil, nil)
+	v, err := p.Config.Option("callback", plugin, name, p.variable, nil)
 	if err != nil {
 		return false
 	}
@@ -198,7 +207,18 @@ func (p *Loader) callbackBool(plugin, name string) bool {
 
 // Format are the options that callbacks share.
 func (p *Loader) Format(plugin string) events.Format {
-	f := events.Format{DiffContext: p.Config.Int("DIFF_CONTEXT"), DumpYAML: dumpYAML}
+	width := 0
+	if v, err := p.Config.Option("callback", plugin, "result_yaml_line_width", nil, nil); err == nil {
+		width = map[any]int{"no-break": -1, "terminal-width": p.Display.Columns}[v.Value]
+	}
+	f := events.Format{
+		DiffContext: p.Config.Int("DIFF_CONTEXT"),
+		DumpYAML:    func(v any, indent int, lossy bool) string { return dumpYAML(v, indent, width, lossy) },
+	}
+	if v, err := p.Config.Option("callback", plugin, "result_indentation", nil, nil); err == nil {
+		n, _ := v.Value.(int64)
+		f.Indent = int(n)
+	}
 	if v, err := p.Config.Option("callback", plugin, "result_format", nil, nil); err == nil {
 		f.YAML = v.Value == "yaml"
 	}
@@ -216,6 +236,7 @@ func (p *Loader) DefaultOptions(opt *PlaybookRun) events.DefaultOptions {
 		Format:                p.Format("default"),
 		ShowSkipped:           p.callbackBool("default", "display_skipped_hosts"),
 		ShowOK:                p.callbackBool("default", "display_ok_hosts"),
+		HideIncluded:          !p.callbackBool("default", "display_included_hosts"),
 		FailedStderr:          p.callbackBool("default", "display_failed_stderr"),
 		ShowCustomStats:       p.callbackBool("default", "show_custom_stats"),
 		ShowPerHostStart:      p.callbackBool("default", "show_per_host_start"),

@@ -173,6 +173,7 @@ func (a *Passwords) rest() ([]byte, error) {
 // ends the input has said all.
 func (p *Session) AskPasswords(ctx context.Context, l *reach.Login, c ConnectOptions, b BecomeOptions) error {
 	cfg := p.Config
+	defer func() { p.Masker.DiscoverPassword(l.Password, l.BecomePassword) }()
 	var err error
 	ask := c.AskPass || cfg.Bool("DEFAULT_ASK_PASS")
 	method := "BECOME"

@@ -130,7 +130,7 @@ func (p *Process) secrets() *secrets.Masker {
 }
 
 // hide masks a text that was typed without echo.
-func (p *Process) hide(text string) { p.secrets().Discover(text) }
+func (p *Process) hide(text string) { p.secrets().DiscoverPassword(text) }
 
 // Warn shows a warning, also before the configuration is loaded.
 func (p *Process) Warn(text string) {

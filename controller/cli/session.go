@@ -78,7 +78,7 @@ func (p *Session) questions() run.Questions {
 		q.Line = func(ctx context.Context, text string, echo bool, seconds int) (string, error) {
 			answer, err := t.Ask(ctx, text, echo, seconds)
 			if !echo {
-				p.hide(answer)
+				p.Masker.Add(answer) // the play registers the answer that it accepts
 			}
 			return answer, err
 		}

@@ -3,6 +3,7 @@ package events
 import (
 	"strings"
 
+	"volant/controller/compat"
 	"volant/internal/py/value"
 )
 
@@ -135,8 +136,9 @@ var hideInDebug = []string{
 	"ansible_loop_var", "ansible_index_var", "ansible_loop",
 }
 
-// cleanDebug removes from a debug result what is not its message or variable.
-func cleanDebug(d *value.Dict) {
+// cleanDebug removes from a debug result what is not its message or variable. Keys that begin with
+// keep remain.
+func cleanDebug(d *value.Dict, keep string) {
 	if !d.Has("msg") {
 		for _, k := range hideInDebug {
 			d.Delete(k)
@@ -148,7 +150,7 @@ func cleanDebug(d *value.Dict) {
 		switch s {
 		case "msg", "exception", "warnings", "deprecations":
 		default:
-			if !strings.HasPrefix(s, "_") {
+			if !strings.HasPrefix(s, keep) {
 				d.Delete(k)
 			}
 		}
@@ -158,7 +160,7 @@ func cleanDebug(d *value.Dict) {
 // DebugText is what a debug task printed: its message, or the name and value of its variable.
 func DebugText(shown *value.Dict) string {
 	d, _ := StripInternal(shown.Clone()).(*value.Dict)
-	cleanDebug(d)
+	cleanDebug(d, "_")
 	if msg, ok := d.Str("msg"); ok {
 		return msg
 	}
@@ -173,9 +175,13 @@ func DebugText(shown *value.Dict) string {
 }
 
 // cleanResult is cleanDebug for debug tasks and nothing for others.
-func cleanResult(t *Task, d *value.Dict) {
-	if debugActions[t.Action] {
-		cleanDebug(d)
+func cleanResult(display *Display, t *Task, d *value.Dict) {
+	switch {
+	case !debugActions[t.Action]:
+	case display.Behavior.Has(compat.DebugHidesUnderscoreKeys):
+		cleanDebug(d, "_ansible_")
+	default:
+		cleanDebug(d, "_")
 	}
 }
 

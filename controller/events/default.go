@@ -12,6 +12,7 @@ import (
 type DefaultOptions struct {
 	Format
 	ShowSkipped, ShowOK   bool // display_skipped_hosts, display_ok_hosts
+	HideIncluded          bool // display_included_hosts is off
 	FailedStderr          bool
 	ShowCustomStats       bool
 	ShowPerHostStart      bool
@@ -211,7 +212,7 @@ func (c *Default) item(e Item) {
 	case Failed, Unreachable:
 		c.needBanner(e.Task)
 		problems(c.d, e.Outcome, shown, c.opt.FailedStderr)
-		cleanResult(e.Task, shown)
+		cleanResult(c.d, e.Task, shown)
 		label = pyText(itemLabel(shown))
 		c.d.print(fmt.Sprintf("failed: [%s] (item=%s) => %s", host, label, c.dump(shown)), "error", c.opt.FailedStderr, levelInfo)
 	case Skipped:
@@ -220,7 +221,7 @@ func (c *Default) item(e Item) {
 		}
 		c.needBanner(e.Task)
 		problems(c.d, e.Outcome, shown, c.opt.FailedStderr)
-		cleanResult(e.Task, shown)
+		cleanResult(c.d, e.Task, shown)
 		label = pyText(itemLabel(shown))
 		msg := fmt.Sprintf("skipping: [%s] => (item=%s) ", e.Host, label)
 		if c.verbose(shown, 0) {
@@ -239,7 +240,7 @@ func (c *Default) item(e Item) {
 		}
 		c.needBanner(e.Task)
 		problems(c.d, e.Outcome, shown, c.opt.FailedStderr)
-		cleanResult(e.Task, shown)
+		cleanResult(c.d, e.Task, shown)
 		msg := fmt.Sprintf("%s: [%s] => (item=%s)", word, host, label)
 		if c.verbose(shown, 0) {
 			msg += " => " + c.dump(shown)
@@ -296,7 +297,7 @@ func (c *Default) result(e Result) {
 func (c *Default) failed(e Result, shown *value.Dict) {
 	c.needBanner(e.Task)
 	problems(c.d, e.Outcome, shown, c.opt.FailedStderr)
-	cleanResult(e.Task, shown)
+	cleanResult(c.d, e.Task, shown)
 	if !e.Task.Loop || !shown.Has("results") {
 		if c.d.Verbosity < 2 && c.opt.ShowTaskPathOnFailure {
 			c.taskPath(e.Task)
@@ -313,7 +314,7 @@ func (c *Default) skipped(e Result, shown *value.Dict) {
 	if !c.opt.ShowSkipped {
 		return
 	}
-	cleanResult(e.Task, shown)
+	cleanResult(c.d, e.Task, shown)
 	c.needBanner(e.Task)
 	problems(c.d, e.Outcome, shown, c.opt.FailedStderr)
 	if e.Task.Loop || e.Task.NoItems {
@@ -342,7 +343,7 @@ func (c *Default) ok(e Result, shown *value.Dict) {
 	if e.Task.Loop && shown.Has("results") {
 		return
 	}
-	cleanResult(e.Task, shown)
+	cleanResult(c.d, e.Task, shown)
 	msg := fmt.Sprintf("%s: [%s]", word, hostLabel(e.Host, e.Task, shown))
 	if c.verbose(shown, 0) {
 		msg += " => " + c.dump(shown)
@@ -366,6 +367,9 @@ func (c *Default) retry(e Retry) {
 }
 
 func (c *Default) include(e Include) {
+	if c.opt.HideIncluded {
+		return
+	}
 	msg := fmt.Sprintf("included: %s for %s", e.File, strings.Join(e.Hosts, ", "))
 	if value.Truth(e.Label) {
 		msg += fmt.Sprintf(" => (item=%s)", pyText(e.Label))
@@ -407,8 +411,9 @@ func (c *Default) stats(s *Stats) {
 }
 
 func (c *Default) recapLine(host string, n Counts) string {
-	host = c.d.filter(host)
-	name := fmt.Sprintf("%-26s", host)
+	mask := c.d.Masker.MaskSummary
+	host = c.d.printable(host)
+	name := mask(fmt.Sprintf("%-26s", host))
 	if c.d.Color {
 		color := "ok"
 		switch {
@@ -417,10 +422,10 @@ func (c *Default) recapLine(host string, n Counts) string {
 		case n.Changed != 0:
 			color = "changed"
 		}
-		name = fmt.Sprintf("%-37s", c.d.Paint(host, color))
+		name = fmt.Sprintf("%-37s", c.d.Paint(mask(host), color))
 	}
 	field := func(lead string, n int, color string) string {
-		s := fmt.Sprintf("%s=%-4d", lead, n)
+		s := mask(fmt.Sprintf("%s=%-4d", lead, n))
 		if n != 0 {
 			s = c.d.Paint(s, color)
 		}

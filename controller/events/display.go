@@ -143,8 +143,10 @@ func (d *Display) print(msg, event string, stderr bool, level string) {
 }
 
 // filter masks secrets and applies Filter.
-func (d *Display) filter(text string) string {
-	text = d.Masker.Mask(text)
+func (d *Display) filter(text string) string { return d.printable(d.Masker.Mask(text)) }
+
+// printable applies Filter.
+func (d *Display) printable(text string) string {
 	if d.Filter == nil {
 		return text
 	}
@@ -223,6 +225,7 @@ func (d *Display) pass(l Line, write func()) {
 // Written writes text as it is, now, and puts the progress below it if a line ends there.
 // A warning that was shown before is left out.
 func (d *Display) Written(text string, stderr bool) {
+	text = d.Masker.Mask(text)
 	if plain := painted.ReplaceAllString(text, ""); strings.HasPrefix(plain, "[WARNING]: ") && !d.first(plain) {
 		return
 	}
@@ -258,7 +261,7 @@ func (d *Display) Progress(text string) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.clear()
-	d.progress = text
+	d.progress = d.Masker.Mask(text)
 	d.draw()
 }
 

@@ -15,10 +15,21 @@ type Format struct {
 	// lossy prefers block text over exactness. Needed for YAML only.
 	DumpYAML    func(v any, indent int, lossy bool) string
 	DiffContext int // lines, normally 3
+	Indent      int // result_indentation; 0 is the default
 	// Sections shows what a task wrote below the result, unquoted, each under a
 	// heading of its own, as ansible.posix.debug.
 	Sections bool
 }
+
+func (f *Format) indent() int {
+	if f.Indent <= 0 {
+		return 4
+	}
+	return min(f.Indent, maxIndent)
+}
+
+// maxIndent bounds result_indentation.
+const maxIndent = 100
 
 // sections are what is set apart then; those without a heading are left out.
 var sections = []struct {
@@ -55,7 +66,7 @@ func (f *Format) result(d *Display, shown *value.Dict, indent int) string {
 	}
 	always := value.Truth(shown.Lookup("_ansible_verbose_always"))
 	if indent <= 0 && (always || (f.Pretty == nil && f.YAML) || (f.Pretty != nil && *f.Pretty) || d.Verbosity > 2) {
-		indent = 4
+		indent = f.indent()
 	}
 	if f.Pretty != nil && !*f.Pretty {
 		indent = unset
@@ -165,9 +176,9 @@ func (f *Format) side(v any) []string {
 	case nil:
 	case *value.Dict:
 		if f.YAML && f.DumpYAML != nil {
-			text = indentText(f.DumpYAML(v, 4, f.Pretty == nil || *f.Pretty), "    ") + "\n"
+			text = indentText(f.DumpYAML(v, f.indent(), f.Pretty == nil || *f.Pretty), "    ") + "\n"
 		} else {
-			text = Dump(v, 4, true) + "\n"
+			text = Dump(v, f.indent(), true) + "\n"
 		}
 	default:
 		text, _ = value.Text(v)

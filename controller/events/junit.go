@@ -229,17 +229,19 @@ func (c *JUnit) report() error {
 }
 
 func (c *JUnit) testCase(all *junitCase, f *Format, t *junitTask, h *junitHost) {
+	m := c.d.Masker // this late, it also has the secrets that later tasks registered
 	took := h.end.Sub(t.begin)
 	all.total += took
 	all.tests++
 	fmt.Fprintf(&all.b, "\t\t<testcase classname=\"%s\" name=\"%s\" time=\"%.9f\"", escape(c.class(t.path)),
-		escape(fmt.Sprintf("[%s] %s: %s", h.name, t.play, t.name)), took.Seconds())
+		escape(fmt.Sprintf("[%s] %s: %s", m.MaskSummary(h.name), m.MaskField(t.play), m.MaskField(t.name))), took.Seconds())
 	body := func(text string) { fmt.Fprintf(&all.b, ">\n\t\t\t%s\n\t\t</testcase>\n", text) }
 	if h.result == nil {
-		body("<system-out>" + escape(h.text) + "</system-out>")
+		body("<system-out>" + escape(m.MaskField(h.text)) + "</system-out>")
 		return
 	}
-	shown := Shown(h.result.Task, h.result.Outcome)
+	o := maskedOutcome(m.For(h.name), h.result.Outcome)
+	shown := Shown(h.result.Task, o)
 	dump := f.result(c.d, shown, 0)
 	switch h.status {
 	case "ok":
@@ -252,9 +254,9 @@ func (c *JUnit) testCase(all *junitCase, f *Format, t *junitTask, h *junitHost) 
 		}
 		body("<skipped>" + escape(msg) + "</skipped>")
 	default:
-		if h.result.Err != nil {
+		if o.Err != nil {
 			all.errs++
-			body(fmt.Sprintf(`<error message="%s" type="error">%s</error>`, escape(usererr.Brief(h.result.Err)), escape(tracebacks(h.result.Err))))
+			body(fmt.Sprintf(`<error message="%s" type="error">%s</error>`, escape(usererr.Brief(o.Err)), escape(tracebacks(o.Err))))
 			return
 		}
 		all.failures++

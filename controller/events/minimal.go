@@ -67,7 +67,7 @@ func (c *Minimal) result(e Result) {
 	case Unreachable:
 		c.d.Print(fmt.Sprintf("%s | UNREACHABLE! => %s", e.Host, c.fmt.result(c.d, shown, 4)), "unreachable")
 	default:
-		cleanResult(e.Task, shown)
+		cleanResult(c.d, e.Task, shown)
 		state, color := "SUCCESS", "ok"
 		if value.Truth(shown.Lookup("changed")) {
 			state, color = "CHANGED", "changed"
@@ -88,7 +88,6 @@ type Oneline struct {
 
 // NewOneline returns the callback; it writes to d.
 func NewOneline(d *Display, f Format) *Oneline {
-	d.Deprecate(Deprecation{Msg: "The oneline callback plugin is deprecated.", Version: "2.23", Collection: "ansible.builtin"})
 	return &Oneline{d: d, fmt: f}
 }
 
@@ -159,7 +158,6 @@ type Tree struct {
 
 // NewTree returns the callback; it writes below dir.
 func NewTree(d *Display, f Format, dir string) *Tree {
-	d.Deprecate(Deprecation{Msg: "The tree callback plugin is deprecated.", Version: "2.23", Collection: "ansible.builtin"})
 	return &Tree{d: d, fmt: f, dir: dir}
 }
 

@@ -91,8 +91,9 @@ func (c *Report) result(e Result) {
 }
 
 func (c *Report) print(s *Stats) {
+	c.mask()
 	hosts, run := value.NewDict(0), value.NewDict(0)
-	for k, v := range s.Custom().All() {
+	for k, v := range maskedStats(c.d.Masker, s).Custom().All() {
 		if name, _ := value.Text(k); name == "_run" {
 			run, _ = v.(*value.Dict)
 			continue
@@ -105,5 +106,32 @@ func (c *Report) print(s *Stats) {
 		d.Set("failures", d.Lookup("failed"))
 		d.Delete("failed")
 	}
-	c.d.Print(Dump(value.DictOf("plays", c.plays, "stats", stats, "custom_stats", hosts, "global_custom_stats", run), 4, true), "")
+	// Masking the text could break the JSON.
+	c.d.printPainted(c.d.printable(Dump(value.DictOf("plays", c.plays, "stats", stats, "custom_stats", hosts, "global_custom_stats", run), 4, true)))
+}
+
+// mask masks the names and results of all plays. This late, it includes the secrets that later tasks registered.
+func (c *Report) mask() {
+	m := c.d.Masker
+	if !m.Active() {
+		return
+	}
+	name := func(entry *value.Dict, key string) {
+		head, _ := entry.Lookup(key).(*value.Dict)
+		head.Set("name", m.MaskValue(head.Lookup("name")))
+	}
+	for _, item := range c.plays.Items {
+		play, _ := item.(*value.Dict)
+		name(play, "play")
+		tasks, _ := play.Lookup("tasks").(*value.List)
+		for _, item := range tasks.Items {
+			task, _ := item.(*value.Dict)
+			name(task, "task")
+			hosts, _ := task.Lookup("hosts").(*value.Dict)
+			for i := range hosts.Len() {
+				host, result := hosts.At(i)
+				hosts.SetAt(i, m.For(value.Str(host)).MaskValue(result))
+			}
+		}
+	}
 }

@@ -553,13 +553,55 @@ class Callbacks(Tasks):
         return unified
 
 
-class Core(Templating, Inventories, Callbacks):
+class Secrets:
+    """The secrets of ansible.module_utils.secrets, which are kept equal to the controller's. Any frame may carry new ones."""
+
+    _received: tuple[str, ...] = ()  # not registered yet
+    _tracker: Any = None
+
+    def _masker(self) -> Any:
+        """Returns None before ansible-core is loaded, and for versions without masking."""
+        masker = getattr(sys.modules.get("ansible.module_utils.secrets"), "_secret_masker", None)
+        if masker is not None and self._tracker is None:
+            self._tracker = masker.track_new_secrets()
+        return masker
+
+    def take_secrets(self, frame: dict[str, Any]) -> dict[str, Any]:
+        """Registers and removes the secrets that a frame from the controller carries."""
+        self._received += tuple(frame.pop("~secrets", ()))
+        if (masker := self._masker()) is not None and self._received:
+            received, self._received = self._received, ()
+            own = self._tracker.flush()
+            masker.register_secret_texts(received)
+            # The controller must not get them back: it would trust those of managed hosts.
+            self._tracker._new_secrets = set(own | self._tracker.flush().difference(received))
+        return frame
+
+    def give_secrets(self, frame: dict[str, Any]) -> dict[str, Any]:
+        """Returns a frame for the controller with the secrets that plugins registered."""
+        if self._masker() is not None and (new := self._tracker.flush()):
+            return {**frame, "~secrets": sorted(new)}
+        return frame
+
+    def confidential(self, error: BaseException | None) -> bool:
+        """Reports whether an error, or one that was being handled, hides the source lines of all errors around it."""
+        for _ in range(10):
+            if error is None or self._masker() is None:
+                break
+            if getattr(error, "_show_content", True) is False:
+                return True
+            error = None if error.__suppress_context__ else error.__context__
+        return False
+
+
+class Core(Templating, Inventories, Callbacks, Secrets):
     """The installed ansible-core."""
 
     def load(self) -> None:
         """Imports what every process needs. It must be called before any other method but parse_command_line."""
         self.load_values()
         self.load_templating()
+        self.take_secrets({})
 
 
 core = Core()

@@ -41,10 +41,10 @@ func exceptions(chain []any) error {
 		if i < len(chain)-1 {
 			cause = err
 		}
-		if cause == nil && help == "" {
+		if cause == nil && help == "" && !d.Bool("confidential") {
 			err = value.Raise(class, "%s", msg)
 		} else {
-			err = &usererr.Error{Class: class, Msg: msg, Help: help, Cause: cause}
+			err = &usererr.Error{Class: class, Msg: msg, Help: help, Cause: cause, Confidential: d.Bool("confidential")}
 		}
 	}
 	return err

@@ -112,6 +112,7 @@ func (c *Callbacks) tell(op, method string, more ...any) {
 }
 
 func (c *Callbacks) send(frame *value.Dict) {
+	c.sendSecrets()
 	data, err := pyjson.Encode(frame)
 	if err != nil {
 		if frame, ok := plainest(frame, 0).(*value.Dict); ok {

@@ -90,6 +90,7 @@ func (h *Helper) Callbacks(opt CallbackOptions) (*Callbacks, error) {
 	if err != nil {
 		return nil, err
 	}
+	p.callbacks = true
 	c := &Callbacks{h: h, opt: opt, p: p, feed: newFeed(opt.Prints || h.opt.NoFastPaths), ready: make(chan struct{}), over: make(chan struct{}), things: map[any]int64{}, news: make(chan struct{}, 1)}
 	if h.opt.NoFastPaths {
 		c.opt.SetsVariables, c.opt.SetsVariablesLater = true, true

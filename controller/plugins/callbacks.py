@@ -137,11 +137,12 @@ def work(feed, world):
         data = feed.events.get()
         if data is None:
             return
-        frame = json.loads(data)
+        frame = core.take_secrets(json.loads(data))
         if frame['op'] == 'end':
             feed.send({'done': feed.done})
             return
-        getattr(world, 'do_' + frame['op'])(frame)
+        if frame['op'] != 'secrets':
+            getattr(world, 'do_' + frame['op'])(frame)
         feed.done += 1
 
 

@@ -99,7 +99,7 @@ func (h *Helper) serveExecutor(host string, b *bridge) serve {
 		if socket, ok := frame.Str("socket"); ok {
 			h.sockets.Store(socket, host)
 		}
-		h.opt.Masker.DiscoverValue(frame.Lookup("passwords"))
+		h.opt.Masker.DiscoverPassword(texts(frame.Lookup("passwords"))...)
 		return nil
 	}
 }

@@ -43,10 +43,10 @@ class Channel:
         (n,) = struct.unpack('>I', self._take(4))
         if n > MAX_FRAME:
             raise Gone()
-        return json.loads(self._take(n))
+        return core.take_secrets(json.loads(self._take(n)))
 
     def send(self, frame):
-        data = json.dumps(frame).encode('ascii')
+        data = json.dumps(core.give_secrets(frame)).encode('ascii')
         if len(data) > MAX_FRAME:
             data = json.dumps({'error': [{'class': 'ValueError', 'msg': 'the result of the plugin is over 64 MiB'}]}).encode('ascii')
         self.out.write(struct.pack('>I', len(data)) + data)
@@ -183,7 +183,7 @@ def report(ex):
         cause = ex.__cause__ or getattr(ex, 'orig_exc', None)
         if not isinstance(msg, str) or not isinstance(ex, AnsibleError):
             msg = str(ex) or type(ex).__name__
-        out.append({'class': type(ex).__name__, 'msg': str.__str__(msg), 'help': help_text})
+        out.append({'class': type(ex).__name__, 'msg': str.__str__(msg), 'help': help_text, 'confidential': core.confidential(ex)})
         ex = cause
     return out
 

@@ -16,6 +16,7 @@ import (
 
 	"volant/internal/py/pyjson"
 	"volant/internal/py/value"
+	"volant/internal/secrets"
 )
 
 //go:embed bytecode.py
@@ -86,6 +87,10 @@ type process struct {
 	// limit bounds what is sent: maxFrame, less in tests.
 	limit int
 	vault Decrypter
+
+	masker      *secrets.Masker
+	secretsSent int  // how many of the registered secrets were considered for it
+	callbacks   bool // it runs callbacks
 }
 
 // codec says how the answer to a frame is read: what inventory and vars plugins
@@ -107,7 +112,7 @@ func (h *Helper) launch(source string, stdout, stderr io.Writer, more ...*os.Fil
 		_ = theirs.Close()
 		return nil, err
 	}
-	p := &process{to: to, raw: ours, from: bufio.NewReaderSize(ours, 64<<10), errs: &tail{}, limit: maxFrame, vault: h.opt.Vault}
+	p := &process{to: to, raw: ours, from: bufio.NewReaderSize(ours, 64<<10), errs: &tail{}, limit: maxFrame, vault: h.opt.Vault, masker: h.opt.Masker}
 	if stderr == nil {
 		stderr = p.errs
 	}
@@ -252,6 +257,11 @@ func (p *process) reply(frame *value.Dict) error {
 }
 
 func (p *process) send(frame *value.Dict) error {
+	list, sent := p.unsentSecrets()
+	if len(list) > 0 {
+		frame = frame.Clone()
+		frame.Set(secretsKey, value.ListOf(list...))
+	}
 	b, err := pyjson.Append(make([]byte, 4, 512), frame)
 	if err != nil {
 		return err
@@ -263,6 +273,7 @@ func (p *process) send(frame *value.Dict) error {
 	if _, err := p.to.Write(b); err != nil {
 		return p.died(err)
 	}
+	p.secretsSent = sent
 	return nil
 }
 
@@ -296,6 +307,7 @@ func (p *process) next() (*value.Dict, error) {
 	if !ok {
 		return nil, &errDied{"the helper for Python plugins sent what is no object"}
 	}
+	p.takeSecrets(d)
 	return d, nil
 }
 

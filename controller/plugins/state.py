@@ -30,7 +30,7 @@ CONSTANT = (
     types.ClassMethodDescriptorType, types.GetSetDescriptorType, types.MemberDescriptorType, types.GenericAlias,
     types.UnionType, type(Ellipsis), type(NotImplemented), operator.itemgetter, operator.attrgetter,
 )
-CONSTANT_NAMES = frozenset(("_abc_data", "_tuplegetter", "Struct", "lock", "RLock"))
+CONSTANT_NAMES = frozenset(("_abc_data", "_tuplegetter", "Struct", "lock", "RLock", "SecretMasker"))  # secrets last for the run
 # Objects whose whole state the garbage collector can list.
 TRANSPARENT = frozenset((
     object, dict, list, set, tuple, frozenset, collections.defaultdict, collections.OrderedDict, collections.deque, property,
@@ -56,7 +56,7 @@ IMPURE = frozenset(("open", "exec", "eval", "input", "globals", "__import__", "b
 EXEMPT = re.compile(
     r"(__main__|re|abc|enum|typing|importlib\._bootstrap"
     r"|ansible\._internal\._templating\._(access|utils|jinja_common|lazy_containers)"
-    r"|ansible\.module_utils\._internal\._(datatag|ambient_context))(\.|$)"
+    r"|ansible\.module_utils\._internal\._(datatag|ambient_context|secrets))(\.|$)"
 )
 IMMUTABLE_TYPE = 1 << 8
 HEAP_TYPE = 1 << 9

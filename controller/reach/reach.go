@@ -35,7 +35,7 @@ type Settings struct {
 	Check   bool           // a check run, which installs nothing
 	Log     *slog.Logger
 	// Secret is told the passwords that hosts are reached with; nil for nobody.
-	Secret func(v any)
+	Secret func(texts ...string)
 	// BecomePlugins has the methods that are not among Becomes; may be nil.
 	BecomePlugins BecomePlugins
 
@@ -264,12 +264,7 @@ func invalid(v any, variable string) error {
 
 // secret tells of passwords, where somebody wants to know them.
 func (h *Host) secret(texts ...string) {
-	if h.set.Secret == nil {
-		return
-	}
-	for _, text := range texts {
-		if text != "" {
-			h.set.Secret(text)
-		}
+	if h.set.Secret != nil && slices.ContainsFunc(texts, func(text string) bool { return text != "" }) {
+		h.set.Secret(texts...)
 	}
 }

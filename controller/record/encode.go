@@ -10,6 +10,7 @@ import (
 	"unicode/utf8"
 
 	"volant/internal/py/value"
+	"volant/internal/secrets"
 )
 
 const (
@@ -175,8 +176,16 @@ func (e *encoder) dict(d *value.Dict, called string, depth int) {
 			continue
 		}
 		e.comma()
-		e.kept(name)
+		if secrets.Structural(name) && len(name) < briefText {
+			e.text(name)
+		} else {
+			e.kept(name)
+		}
 		e.b = append(e.b, ':')
+		if n, ok := v.(int64); ok && depth == 0 && secrets.Counter(k) {
+			e.b = strconv.AppendInt(e.b, n, 10)
+			continue
+		}
 		if secret {
 			name = called
 		}

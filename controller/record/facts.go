@@ -89,14 +89,14 @@ func (f *facts) run() {
 		return
 	}
 	for h := range f.work {
-		if name := f.write(h.facts); name != "" {
+		if name := f.write(h.host, h.facts); name != "" {
 			f.line(&Facts{Host: h.host, Facts: name, Kind: h.kind})
 		}
 	}
 }
 
 // write keeps facts, and returns what they are called.
-func (f *facts) write(d *value.Dict) string {
+func (f *facts) write(host string, d *value.Dict) string {
 	lasting := value.NewDict(d.Len())
 	for k, v := range d.All() {
 		name, _ := value.Text(k)
@@ -109,7 +109,7 @@ func (f *facts) write(d *value.Dict) string {
 		}
 		lasting.Set(name, v)
 	}
-	body := f.secrets.body(lasting)
+	body := f.secrets.of(host).body(lasting)
 	sum := blake3.Sum256(body)
 	name := hex.EncodeToString(sum[:16])
 	path := filepath.Join(f.dir, name+".json.zst")

@@ -40,6 +40,14 @@ func hideURLs(text string) string {
 	return text
 }
 
+// of returns the Secrets for the results of a host.
+func (s *Secrets) of(host string) *Secrets {
+	if m := s.For(host); m != s.Masker {
+		return &Secrets{m}
+	}
+	return s
+}
+
 // Hide takes the secrets out of a text, and passwords out of URLs.
 func (s *Secrets) Hide(text string) string {
 	// Known secrets come first: the rules for URLs may remove only a part of one.

@@ -9,6 +9,7 @@ import (
 	"volant/controller/events"
 	"volant/internal/lazyregexp"
 	"volant/internal/py/value"
+	"volant/internal/secrets"
 )
 
 // step is the task that runs at the moment. It collects what its next Outcomes line will
@@ -281,7 +282,11 @@ func (r *Recorder) happened(kind, host string, t *events.Task, o *events.Outcome
 	if now {
 		r.split()
 	}
+	hider := r.Secrets.of(host)
 	shown := events.Shown(t, o)
+	if hider.Active() {
+		secrets.ResplitLines(shown, shown, hider.Hide)
+	}
 	if kind == "" && t.Loop && shown.Has("results") {
 		shown.Set("results", value.ListOf()) // its items have lines of their own
 	}
@@ -291,7 +296,7 @@ func (r *Recorder) happened(kind, host string, t *events.Task, o *events.Outcome
 	s := r.step
 	l := &Result{
 		Task: t.ID, Host: host, Kind: kind, Now: now, Outcome: string(rune(c)), At: r.at(), Took: o.Timing.Total.Milliseconds(),
-		ShowDiff: s != nil && s.diff != nil, Error: r.Secrets.text(o.Err, 0), NotEvaluated: o.NotEvaluated,
+		ShowDiff: s != nil && s.diff != nil, Error: hider.text(o.Err, 0), NotEvaluated: o.NotEvaluated,
 	}
 	switch {
 	case s == nil || kind == "" || now:
@@ -311,17 +316,17 @@ func (r *Recorder) happened(kind, host string, t *events.Task, o *events.Outcome
 		l.Input = o.Input
 	}
 	if by := o.ChangedBy; by != nil {
-		l.ChangedBy = &events.Cause{Who: r.Secrets.kept(by.Who), At: by.At, Command: r.Secrets.kept(commandLine(by.Command)), Guess: by.Guess}
+		l.ChangedBy = &events.Cause{Who: hider.kept(by.Who), At: by.At, Command: hider.kept(commandLine(by.Command)), Guess: by.Guess}
 	}
 	for _, w := range o.Warnings {
 		l.Warnings = append(l.Warnings, &Text{
-			Msg: r.Secrets.kept(w.Msg), Help: r.Secrets.Hide(w.Help), File: w.Pos.File, Line: w.Pos.Line, Column: w.Pos.Column, Excerpt: r.Secrets.kept(w.Excerpt),
-			Cause: r.Secrets.text(w.Cause, 0),
+			Msg: hider.kept(w.Msg), Help: hider.Hide(w.Help), File: w.Pos.File, Line: w.Pos.Line, Column: w.Pos.Column, Excerpt: hider.kept(w.Excerpt),
+			Cause: hider.text(w.Cause, 0),
 		})
 	}
 	for _, d := range o.Deprecations {
 		l.Deprecations = append(l.Deprecations, &Deprecation{
-			Text:    Text{Msg: r.Secrets.kept(d.Msg), Help: r.Secrets.Hide(d.Help), File: d.Pos.File, Line: d.Pos.Line, Column: d.Pos.Column, Excerpt: r.Secrets.kept(d.Excerpt)},
+			Text:    Text{Msg: hider.kept(d.Msg), Help: hider.Hide(d.Help), File: d.Pos.File, Line: d.Pos.Line, Column: d.Pos.Column, Excerpt: hider.kept(d.Excerpt)},
 			Version: d.Version, Date: d.Date, Collection: d.Collection, Plugin: d.Plugin, PluginType: d.PluginType,
 		})
 	}
@@ -338,7 +343,7 @@ func (r *Recorder) happened(kind, host string, t *events.Task, o *events.Outcome
 		shown.Delete(k)
 	}
 	hideDiff(shown, o)
-	l.Result = r.Secrets.body(shown)
+	l.Result = hider.body(shown)
 	r.Line(l)
 }
 

@@ -25,6 +25,10 @@ func (s *Secrets) text(err error, depth int) *Text {
 		Msg: s.kept(e.Msg), Help: s.Hide(e.Help), File: e.Pos.File, Line: e.Pos.Line, Column: e.Pos.Column, Excerpt: s.kept(e.Excerpt),
 		During: e.During, AsIs: e.AsIs, Kind: int(e.Kind),
 	}
+	if e.HidesSource() {
+		t.Excerpt = ""
+		t.withoutSource()
+	}
 	if !e.NoFollow {
 		t.Cause = s.text(e.Cause, depth+1)
 	}

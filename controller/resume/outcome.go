@@ -99,7 +99,7 @@ func (t *hostTask) Keep(o *task.Outcome, item int) {
 	if err != nil {
 		j.Fail(err)
 	}
-	j.PutThen(rec, then)
+	t.r.putWithSecrets(rec, &rec.Secrets, then)
 }
 
 // record is an outcome as the journal has it.

@@ -31,6 +31,7 @@ import (
 	"volant/controller/task"
 	"volant/controller/usererr"
 	"volant/internal/py/value"
+	"volant/internal/secrets"
 	"volant/wire"
 )
 
@@ -40,7 +41,8 @@ type Options struct {
 	Journal *resumelog.Writer // nil: nothing is kept
 	Past    *resumelog.Past   // nil: the run is a new one
 	Unpack  resumelog.Unpacker
-	BootID  string // of the controller's machine
+	BootID  string          // of the controller's machine
+	Masker  *secrets.Masker // may be nil
 }
 
 // Run is a run as its journal has it. But for the tasks that it gives, it
@@ -53,11 +55,16 @@ type Run struct {
 	Muted           bool     // what happens was shown before
 	everSentTo      sync.Map // hosts that a sub-task was sent to
 	journalUpToDate sync.Map // hosts whose agent confirmed that it has no newer result than the journal
+
+	secretsMu   sync.Mutex
+	keptSecrets int // how many registered secrets were considered for the journal
 }
 
 // New returns what writes down a run, or goes on with one, as opt says.
 func New(opt Options, bus *events.Bus) *Run {
-	return &Run{opt: opt, bus: bus, taskCounts: map[string]uint32{}}
+	r := &Run{opt: opt, bus: bus, taskCounts: map[string]uint32{}}
+	r.restoreSecrets()
+	return r
 }
 
 // NextSeq numbers the tasks of the run on a host.
@@ -224,7 +231,8 @@ func (r *Run) BeginPlay(before *resumelog.Play, hosts []string, prompted *value.
 	if err != nil {
 		return nil, err
 	}
-	r.opt.Journal.Put(&resumelog.Play{Index: r.plays, Hosts: hosts, Prompted: wire.Dict{Dict: packed}})
+	rec := &resumelog.Play{Index: r.plays, Hosts: hosts, Prompted: wire.Dict{Dict: packed}}
+	r.putWithSecrets(rec, &rec.Secrets, nil)
 	return hosts, nil
 }
 

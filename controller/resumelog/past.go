@@ -18,6 +18,7 @@ import (
 // Past is what the file of a run says was done. It belongs to one goroutine but
 // for Answer, Sent and Item, which do not change it.
 type Past struct {
+	Secrets []Secret
 	Header  *Header
 	End     *End // nil: the run was broken off
 	Files   []*File
@@ -179,11 +180,13 @@ func (p *Past) add(r Record) error {
 		p.Files = append(p.Files, r)
 	case *Play:
 		p.Plays[r.Index] = r
+		p.Secrets = append(p.Secrets, r.Secrets...)
 	case *Sent:
 		p.sent[r.ID], p.last[r.ID.Host] = r, r
 	case *Answer:
 		p.answers[r.ID] = r.Body
 	case *Outcome:
+		p.Secrets = append(p.Secrets, r.Secrets...)
 		s := step{r.Host, r.Seq}
 		if r.Item > 0 {
 			if n := len(p.items[s]); r.Item == uint32(n+1) {

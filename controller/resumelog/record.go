@@ -52,7 +52,14 @@ type File struct {
 type Play struct {
 	Index    uint32    `cbor:"1,keyasint"` // counted over all playbooks of the run
 	Hosts    []string  `cbor:"2,keyasint"`
-	Prompted wire.Dict `cbor:"3,keyasint"` // packed answers of vars_prompt
+	Prompted wire.Dict `cbor:"3,keyasint"`           // packed answers of vars_prompt
+	Secrets  []Secret  `cbor:"4,keyasint,omitempty"` // as in Outcome
+}
+
+// Secret is a registered secret, which a resumed run must mask, too.
+type Secret struct {
+	Text []byte `cbor:"1,keyasint"`
+	Host string `cbor:"2,keyasint,omitempty"` // that registered it; "" for the controller
 }
 
 // Sent precedes a sub-task on its way to an agent.
@@ -108,6 +115,8 @@ type Outcome struct {
 	// tells it of the loop's item in Value alone.
 	Own     []byte `cbor:"29,keyasint,omitempty"`
 	OwnItem []byte `cbor:"30,keyasint,omitempty"`
+
+	Secrets []Secret `cbor:"40,keyasint,omitempty"` // registered since the previous record that has some
 }
 
 // Text is an error or warning as it is shown: a chain of messages.

@@ -54,3 +54,8 @@ func (t templar) Render(ctx context.Context, v any, vars *value.Dict) (any, erro
 	out, _, err := t.scope(ctx, vars).Render(v)
 	return out, err
 }
+
+// RenderExtra renders an extra variable, which may refer to the others.
+func (p *Project) RenderExtra(ctx context.Context, name string) (any, error) {
+	return templar{p.Engine}.Render(ctx, p.Extra.Lookup(name), p.Extra)
+}

@@ -105,6 +105,13 @@ func (r *Runner) prompt(ctx context.Context, name string, d *value.Dict) (any, e
 	if !value.Truth(answer) && q.def != nil {
 		answer = q.def
 	}
+	if q.private && value.Truth(answer) {
+		if value.Truth(d.Lookup("encrypt")) { // only its hash is kept
+			r.opt.Masker.DiscoverPassword(value.Str(answer))
+		} else {
+			r.opt.Masker.Discover(value.Str(answer))
+		}
+	}
 	if kind := d.Lookup("encrypt"); value.Truth(kind) {
 		if answer, err = r.opt.Engine.Encrypt(ctx, answer, value.Str(kind), d.Lookup("salt"), d.Lookup("salt_size")); err != nil {
 			return nil, err

@@ -13,6 +13,9 @@ import (
 // checked refuses a module's result whose text is not UTF-8. It then removes keys that a
 // host must not set, and completes the result.
 func (h *managedHost) checked(res *value.Dict) error {
+	if err := h.takeSecrets(res); err != nil {
+		return err
+	}
 	if c := h.runner.opt.Config; c == nil || c.Bool("MODULE_STRICT_UTF8_RESPONSE") {
 		if err := strictText(res, 0); err != nil {
 			return &usererr.Error{

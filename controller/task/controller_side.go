@@ -35,8 +35,8 @@ func (it *item) actionRun(ctx context.Context) *actions.Run {
 	h := it.useKeywords()
 	_, marked, _ := it.vars.Lookup("inventory_hostname")
 	t := &actions.Task{
-		Behavior: it.runner.opt.Behavior,
-		Home:     it.runner.opt.Home, Action: it.action, Args: it.args.Dict, RawArgs: it.raw,
+		Behavior: it.runner.opt.Behavior, Masker: it.runner.opt.Masker,
+		Home: it.runner.opt.Home, Action: it.action, Args: it.args.Dict, RawArgs: it.raw,
 		Marked: func(arg string) bool { return it.args.Marked[arg] },
 		Chosen: it.mayChoose, SafeName: template.SafeName,
 		Fetched: func(path string) bool { return it.runner.opt.Store.Fetched(it.Host, path) },

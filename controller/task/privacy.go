@@ -15,7 +15,7 @@ import (
 // hideSecrets tells the agent which known secrets a sub-task's arguments contain, so that it
 // keeps them out of the host's log. The host learns no secret that it is not sent anyway.
 func (h *managedHost) hideSecrets(t *wire.Task) {
-	find := h.runner.opt.Masker.In
+	find := h.runner.opt.Masker.For(h.Host).In
 	if t.Args.Dict == nil || t.Options.Dict == nil {
 		return
 	}

@@ -20,6 +20,7 @@ func (h *managedHost) send(ctx context.Context, req *fleet.Request) (*value.Dict
 	req.Task.ID = wire.TaskID{Host: h.Host, Step: h.Seq, Item: h.index, Attempt: h.attempt, N: h.sent}
 	req.Task.NoFastPaths = h.runner.noFastPaths
 	h.hideSecrets(&req.Task)
+	h.sendRegistered(&req.Task)
 	begin := time.Now()
 	h.readAhead, h.connecting = false, 0
 	ans, err := h.deliver(ctx, req)

@@ -16,6 +16,8 @@ const (
 	contextLines = 2   // lines shown above the one at fault
 	maxWidth     = 120 // of an excerpt's line
 	truncation   = "..."
+
+	redactedSource = "(source not shown: content redacted)"
 )
 
 // context is the Origin line and the excerpt below it, or empty.
@@ -24,11 +26,14 @@ func (e *Error) context() string {
 		if e.Excerpt == "" {
 			return ""
 		}
+		if e.HidesSource() {
+			return "Origin: <unknown>\n\n" + redactedSource
+		}
 		return "Origin: <unknown>\n\n" + Shorten(e.Excerpt)
 	}
 	head := "Origin: " + e.Pos.String()
-	if e.Redacted {
-		return head + "\n\n(source not shown: content redacted)"
+	if e.HidesSource() {
+		return head + "\n\n" + redactedSource
 	}
 	body := excerpt(e.Pos)
 	if !strings.HasPrefix(e.Pos.File, "/") && e.Excerpt != "" {

@@ -55,6 +55,8 @@ type Error struct {
 	AsIs bool
 	// Redacted shows the origin without the lines around it.
 	Redacted bool
+	// Confidential is Redacted for this link and for all that it causes.
+	Confidential bool
 }
 
 // New makes an Error of a kind at pos.

@@ -42,6 +42,7 @@ type Request struct {
 	MaxFiles    int64       // files a warm server's child may have open, as far as the host allows; 0: unchanged
 	Logged      bool        // the host's log has the line that a module leaves when it begins
 	Secrets     []string    // what a module of StylePython does not write to the host's log, the longest first
+	Registered  []string    // what such a module masks with ansible.module_utils.secrets
 }
 
 // Output is what a module's process left behind.

@@ -5,8 +5,13 @@ from __future__ import annotations
 from typing import Any
 
 
-def hide_in_log(module: Any, secrets: list[str]) -> None:
-    """Patches the class AnsibleModule. Longer secrets come first."""
+def hide_in_log(basic: Any, request: dict[str, Any]) -> None:
+    """Patches the class AnsibleModule, and passes registered secrets to an ansible-core that masks them."""
+    module, masking = basic.AnsibleModule, getattr(basic, '_secrets', None)
+    secrets = request['secrets'] or []  # the longest first
+    placeholder = '$REDACTED$' if masking else '********'
+    if masking:
+        masking.register_secrets(request['registered'] or [])
     log, log_invocation = module.log, module._log_invocation
 
     def hidden(value: Any) -> Any:
@@ -16,9 +21,9 @@ def hide_in_log(module: Any, secrets: list[str]) -> None:
             return [hidden(item) for item in value]
         if not isinstance(value, (str, int, float)):
             return value
-        text = str(value)
+        text = masking.mask_secrets(str(value)) if masking else str(value)
         for secret in secrets:
-            text = text.replace(secret, '********')
+            text = text.replace(secret, placeholder)
         return value if text == str(value) else text
 
     def hidden_log(self: Any, msg: Any, log_args: Any = None) -> None:

@@ -24,16 +24,17 @@ var (
 
 // hideRequest is hide.py and the secrets that it is called with.
 type hideRequest struct {
-	Source  string   `json:"source"`
-	Secrets []string `json:"secrets"`
+	Source     string   `json:"source"`
+	Secrets    []string `json:"secrets"`
+	Registered []string `json:"registered"`
 }
 
 // hideOf returns nil for a request without secrets.
 func hideOf(r *Request) *hideRequest {
-	if len(r.Secrets) == 0 {
+	if len(r.Secrets)+len(r.Registered) == 0 {
 		return nil
 	}
-	return &hideRequest{Source: hideSource, Secrets: r.Secrets}
+	return &hideRequest{Source: hideSource, Secrets: r.Secrets, Registered: r.Registered}
 }
 
 // launchRequest is what launch.py reads.

@@ -1,12 +1,17 @@
 package secrets
 
+import "errors"
+
 // Limits on the secrets that managed hosts register in one run.
 const (
-	MaxHostSecrets = 10_000    // from one host
-	MaxHostSecret  = 64 << 10  // bytes of one secret
+	maxHostSecrets = 10_000    // from one host
+	maxHostSecret  = 64 << 10  // bytes of one secret
 	maxHostBytes   = 1 << 20   // from one host
 	maxFleetBytes  = 128 << 20 // from all hosts
 )
+
+// ErrLimit means that a host registered too many or too long secrets.
+var ErrLimit = errors.New("the host registered more secrets than Volant can mask: the limits are 10,000 secrets and 1 MiB per host, and 64 KiB per secret")
 
 // hostSecrets is what one host has registered.
 type hostSecrets struct {
@@ -14,14 +19,13 @@ type hostSecrets struct {
 	count, bytes int
 }
 
-// RegisterFrom registers texts that a managed host sent. It reports false if the host exceeded a limit,
-// and some were dropped.
+// RegisterFrom registers texts that a managed host sent. It returns ErrLimit if it dropped some.
 //
 // A host could erase the output of all others with short texts. So a secret below MinLength is masked
-// anywhere only in that host's results (see For). Elsewhere it is masked as a whole word, from MinWord on.
-func (m *Masker) RegisterFrom(host string, texts ...string) bool {
+// only in that host's results (see For) and, from MinWord on, as a whole word in text for people.
+func (m *Masker) RegisterFrom(host string, texts ...string) error {
 	if m == nil || len(texts) == 0 {
-		return true
+		return nil
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -33,7 +37,7 @@ func (m *Masker) RegisterFrom(host string, texts ...string) bool {
 		h = &hostSecrets{}
 		m.hosts[host] = h
 	}
-	ok := true
+	var err error
 	for _, text := range texts {
 		text = Trim(text)
 		in := &m.texts
@@ -43,8 +47,8 @@ func (m *Masker) RegisterFrom(host string, texts ...string) bool {
 		if text == "" || in.scopeOf(text)&(registeredHere|registeredThere) != 0 {
 			continue
 		}
-		if len(text) > MaxHostSecret || h.count >= MaxHostSecrets || h.bytes+len(text) > maxHostBytes || m.hostBytes+len(text) > maxFleetBytes {
-			ok = false
+		if len(text) > maxHostSecret || h.count >= maxHostSecrets || h.bytes+len(text) > maxHostBytes || m.hostBytes+len(text) > maxFleetBytes {
+			err = ErrLimit
 			continue
 		}
 		h.count, h.bytes, m.hostBytes = h.count+1, h.bytes+len(text), m.hostBytes+len(text)
@@ -53,7 +57,7 @@ func (m *Masker) RegisterFrom(host string, texts ...string) bool {
 			m.insert(&m.texts, text, byHostWord)
 		}
 	}
-	return ok
+	return err
 }
 
 // For returns the Masker for the results of a host. It shares m's secrets, and also applies the short
@@ -62,5 +66,5 @@ func (m *Masker) For(host string) *Masker {
 	if !m.has(byHost) {
 		return m
 	}
-	return &Masker{store: m.store, host: host}
+	return &Masker{store: m.store, host: host, placeholder: m.placeholder}
 }

@@ -2,17 +2,23 @@ package secrets
 
 import "strings"
 
-// Mask replaces the registered secrets in text with Redacted.
-func (m *Masker) Mask(text string) string { return m.replace(text, Redacted, inOutput) }
+// Mask replaces the registered secrets in a text for people.
+func (m *Masker) Mask(text string) string { return m.mask(text, inText) }
 
-// MaskWith is Mask with another placeholder.
-func (m *Masker) MaskWith(text, placeholder string) string {
-	return m.replace(text, placeholder, inOutput)
-}
+// MaskField is Mask for a part of a result or of output for programs. Short secrets of other hosts
+// do not apply, see RegisterFrom.
+func (m *Masker) MaskField(text string) string { return m.mask(text, inFields) }
 
 // MaskSummary is Mask without the secrets of managed hosts, for text that hosts must not be able to
 // change, such as the recap.
-func (m *Masker) MaskSummary(text string) string { return m.replace(text, Redacted, byController) }
+func (m *Masker) MaskSummary(text string) string { return m.mask(text, byController) }
+
+func (m *Masker) mask(text string, s scope) string {
+	if m == nil {
+		return text
+	}
+	return m.replace(text, m.placeholder, s)
+}
 
 // Hide replaces all secrets in text, registered or added, with Hidden.
 func (m *Masker) Hide(text string) string {

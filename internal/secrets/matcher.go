@@ -21,8 +21,9 @@ const (
 	registeredThere
 
 	asWord    = addedWord | byHostWord // matches only where no letter or digit adjoins
-	inOutput  = byController | byHost | byHostWord
-	inRecords = inOutput | added | addedWord
+	inFields  = byController | byHost
+	inText    = inFields | byHostWord
+	inRecords = inFields | added | addedWord
 )
 
 // matcher finds many texts at once. It is a radix tree, so adding a text and searching both cost

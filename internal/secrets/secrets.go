@@ -23,6 +23,8 @@ const (
 	Redacted = "$REDACTED$"
 	// Hidden replaces a secret in records.
 	Hidden = "********"
+	// ResultKey is the key of a module's result that lists the secrets which the module registered.
+	ResultKey = "_ansible_new_secrets"
 
 	// MinLength is the length of the shortest added secret. If words such as "root" or "80" were
 	// removed, nothing would be readable.
@@ -33,12 +35,15 @@ const (
 	// Beyond maxSpellings texts, secrets are added without their encodings. Beyond maxTexts, none are added.
 	maxSpellings = 400_000
 	maxTexts     = 600_000
+	// maxSpelled is the length of the longest line whose encodings are added. Records keep no longer text.
+	maxSpelled = 128 << 10
 )
 
 // Masker is a set of secrets. It is safe for concurrent use. A nil Masker has no secrets and ignores new ones.
 type Masker struct {
 	*store
-	host string // see For
+	host        string // see For
+	placeholder string
 }
 
 type store struct {
@@ -56,10 +61,28 @@ type store struct {
 type Entry struct {
 	Text string
 	Host string // the managed host that registered it; "" for the controller
+	// Password marks a secret that must not be stored, see DiscoverPassword.
+	Password bool
 }
 
 // New returns an empty Masker.
-func New() *Masker { return &Masker{store: &store{}} }
+func New() *Masker { return &Masker{store: &store{}, placeholder: Redacted} }
+
+// Of returns a Masker for exactly these texts, without other spellings.
+func Of(texts ...string) *Masker {
+	m := New()
+	for _, text := range texts {
+		if text != "" {
+			m.insert(&m.texts, text, byController)
+		}
+	}
+	return m
+}
+
+// With returns a Masker that shares m's secrets, and masks them with another placeholder.
+func (m *Masker) With(placeholder string) *Masker {
+	return &Masker{store: m.store, host: m.host, placeholder: placeholder}
+}
 
 // SetAutomatic selects whether Discover registers secrets or only adds them.
 func (m *Masker) SetAutomatic(on bool) { m.automatic.Store(on) }
@@ -68,7 +91,9 @@ func (m *Masker) SetAutomatic(on bool) { m.automatic.Store(on) }
 func Trim(text string) string { return strings.Trim(text, " \t\r\n") }
 
 // Register masks texts everywhere. Texts that a managed host sent go to RegisterFrom instead.
-func (m *Masker) Register(texts ...string) {
+func (m *Masker) Register(texts ...string) { m.registerAll(texts, false) }
+
+func (m *Masker) registerAll(texts []string, password bool) {
 	if m == nil {
 		return
 	}
@@ -76,7 +101,7 @@ func (m *Masker) Register(texts ...string) {
 	defer m.mu.Unlock()
 	for _, text := range texts {
 		if text = Trim(text); text != "" && m.texts.scopeOf(text)&registeredHere == 0 {
-			m.register(&m.texts, Entry{Text: text}, byController, registeredHere)
+			m.register(&m.texts, Entry{Text: text, Password: password}, byController, registeredHere)
 		}
 	}
 }
@@ -96,11 +121,16 @@ func (m *Masker) insert(in *matcher, text string, s scope) {
 	m.scopes.Or(uint32(s))
 }
 
-// Discover takes secrets that nobody registered explicitly, such as passwords and vault contents.
+// Discover takes secrets that nobody registered explicitly, such as vault contents.
 // It registers them if masking is automatic, and adds them otherwise.
-func (m *Masker) Discover(texts ...string) {
+func (m *Masker) Discover(texts ...string) { m.discover(texts, false) }
+
+// DiscoverPassword is Discover for credentials, which a resumed run reads again and need not store.
+func (m *Masker) DiscoverPassword(texts ...string) { m.discover(texts, true) }
+
+func (m *Masker) discover(texts []string, password bool) {
 	if m != nil && m.automatic.Load() {
-		m.Register(texts...)
+		m.registerAll(texts, password)
 		return
 	}
 	m.Add(texts...)
@@ -146,7 +176,7 @@ func (m *Masker) add(text string) {
 		if len(line) < MinLength || m.texts.size >= maxTexts || m.texts.scopeOf(line)&spelled != 0 {
 			continue
 		}
-		if m.texts.size < maxSpellings {
+		if m.texts.size < maxSpellings && len(line) <= maxSpelled {
 			for _, spelling := range spellings(line) {
 				m.insert(&m.texts, spelling, added)
 			}
@@ -181,6 +211,6 @@ func (m *Masker) Since(n int) []Entry {
 }
 
 // Active reports whether any secret is registered.
-func (m *Masker) Active() bool { return m.has(inOutput) }
+func (m *Masker) Active() bool { return m.has(inText) }
 
 func (m *Masker) has(s scope) bool { return m != nil && scope(m.scopes.Load())&s != 0 }

@@ -39,14 +39,19 @@ func leaves(v any, depth int, visit func(any)) {
 }
 
 // In returns the secrets that occur in the texts and numbers of v, as they are spelled there.
-func (m *Masker) In(v any) []string {
-	if !m.has(inRecords) {
+func (m *Masker) In(v any) []string { return m.in(v, inRecords) }
+
+// RegisteredIn is In for registered secrets only.
+func (m *Masker) RegisteredIn(v any) []string { return m.in(v, inFields) }
+
+func (m *Masker) in(v any, s scope) []string {
+	if !m.has(s) {
 		return nil
 	}
 	var found map[string]bool
 	leaves(v, 0, func(v any) {
 		text := value.Str(v)
-		m.scan(text, inRecords, func(start, end int) {
+		m.scan(text, s, func(start, end int) {
 			if found == nil {
 				found = map[string]bool{}
 			}
@@ -63,11 +68,10 @@ func Structural(key string) bool {
 	case "changed", "failed", "skipped", "unreachable", "msg", "rc", "results", "item", "attempts", "retries", "censored",
 		"stdout", "stdout_lines", "stderr", "stderr_lines", "invocation", "module_args", "ansible_facts", "ansible_job_id",
 		"ansible_loop_var", "ansible_index_var", "ansible_loop", "skip_reason", "exception", "warnings", "deprecations",
-		"diff", "before", "after", "before_header", "after_header", "prepared",
-		"_ansible_no_log", "_ansible_item_label", "_ansible_verbose_always", "_ansible_verbose_override", "_ansible_delegated_vars":
+		"diff", "before", "after", "before_header", "after_header", "prepared", "ansible_host":
 		return true
 	}
-	return false
+	return strings.HasPrefix(key, "_ansible_")
 }
 
 // Counter reports whether the top level of a result has the controller's count of attempts under key.
@@ -80,6 +84,14 @@ func (m *Masker) MaskValue(v any) any {
 		v, _ = m.maskValue(v, 0)
 	}
 	return v
+}
+
+// MaskDict is MaskValue for a dictionary, which may be nil.
+func (m *Masker) MaskDict(d *value.Dict) *value.Dict {
+	if m.Active() {
+		d, _ = m.maskDict(d, 0)
+	}
+	return d
 }
 
 func (m *Masker) maskValue(v any, depth int) (masked any, changed bool) {
@@ -98,11 +110,11 @@ func (m *Masker) maskValue(v any, depth int) (masked any, changed bool) {
 		items = v.Items()
 	case *value.Vault: // decrypting it may register it
 		if plain, err := v.Decrypt(); err == nil {
-			return m.Mask(plain), true
+			return m.MaskField(plain), true
 		}
 	case string, *value.Template, value.Markup, int64, float64, *big.Int:
 		text := value.Str(v)
-		if masked := m.Mask(text); masked != text {
+		if masked := m.MaskField(text); masked != text {
 			return masked, true
 		}
 	}
@@ -124,30 +136,37 @@ func (m *Masker) maskDict(d *value.Dict, depth int) (masked *value.Dict, changed
 	if d == nil {
 		return nil, false
 	}
-	out := value.NewDict(d.Len())
-	copies := map[string]int{} // how many keys became the same text
-	for key, item := range d.All() {
-		name, _ := value.Text(key)
+	var out *value.Dict       // nil until the first change
+	var copies map[string]int // how many keys became the same text
+	for i := range d.Len() {
+		key, item := d.At(i)
+		var newKey, newItem bool
 		if _, count := item.(int64); !count || depth > 0 || !Counter(key) {
-			var ok bool
-			item, ok = m.maskValue(item, depth+1)
-			changed = changed || ok
+			item, newItem = m.maskValue(item, depth+1)
 		}
-		if !Structural(name) {
-			var ok bool
-			key, ok = m.maskValue(key, depth+1)
-			changed = changed || ok
+		if name, _ := value.Text(key); !Structural(name) {
+			key, newKey = m.maskValue(key, depth+1)
 		}
-		for base := value.Str(key); out.Has(key); {
-			copies[base]++
-			key = fmt.Sprintf("%s (%d)", base, copies[base]+1)
+		if out == nil {
+			if !newKey && !newItem {
+				continue
+			}
+			out, copies = value.NewDict(d.Len()), map[string]int{}
+			for j := range i {
+				out.Set(d.At(j))
+			}
+		}
+		for base := key; out.Has(key); {
+			name := value.Str(base)
+			copies[name]++
+			key = fmt.Sprintf("%s (%d)", name, copies[name]+1)
 		}
 		out.Set(key, item)
 	}
-	if !changed {
+	if out == nil {
 		return d, false
 	}
-	ResplitLines(d, out, func(text string) string { return m.Mask(text) })
+	ResplitLines(d, out, m.MaskField)
 	return out, true
 }
 

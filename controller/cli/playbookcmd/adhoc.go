@@ -86,6 +86,9 @@ func (p *runner) adhoc(ctx context.Context, opt *adhocOptions) error {
 	if err := p.AskPasswords(ctx, &r.Login, opt.ConnectOptions, opt.BecomeOptions); err != nil {
 		return err
 	}
+	if err := p.RegisterInputSecrets(ctx); err != nil {
+		return err
+	}
 	if err := p.LoadSecrets(ctx, opt.VaultOptions); err != nil {
 		return err
 	}

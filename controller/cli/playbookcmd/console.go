@@ -78,6 +78,9 @@ func (c *console) prepare(ctx context.Context) error {
 	if err := c.AskPasswords(ctx, &c.request.Login, c.task.ConnectOptions, c.task.BecomeOptions); err != nil {
 		return err
 	}
+	if err := c.RegisterInputSecrets(ctx); err != nil {
+		return err
+	}
 	if err := c.LoadSecrets(ctx, c.task.VaultOptions); err != nil {
 		return err
 	}

@@ -133,6 +133,9 @@ func (p *runner) playbooks(ctx context.Context, opt *playbookOptions, log *run.J
 	} else if err := p.AskPasswords(ctx, &r.Login, opt.ConnectOptions, opt.BecomeOptions); err != nil {
 		return err
 	}
+	if err := p.RegisterInputSecrets(ctx); err != nil {
+		return err
+	}
 	if err := p.LoadSecrets(ctx, opt.VaultOptions); err != nil {
 		return err
 	}

@@ -418,6 +418,7 @@ func vaultFilter(c *jinja.Context, a []any) (any, error) {
 	if !ok {
 		return nil, value.TypeErrorf("Can only vault strings, instead we got %s.", typeRepr(a[0]))
 	}
+	masker(c).Discover(string(secret), string(data))
 	var salt []byte
 	if a[2] != nil && truth(c, a[2]) {
 		s, err := text(c, a[2])
@@ -464,12 +465,15 @@ func unvaultFilter(c *jinja.Context, a []any) (any, error) {
 	if err != nil {
 		return nil, err
 	}
+	masker(c).Discover(string(secret))
 	if !vault.IsEncrypted(data) {
+		masker(c).Discover(string(data))
 		return string(data), nil
 	}
 	out, err := vault.New(vault.Secret{ID: id, Key: secret}).Decrypt(data, "")
 	if err != nil {
 		return nil, failBy(err, "Unable to decrypt.")
 	}
+	masker(c).Discover(string(out))
 	return string(out), nil
 }

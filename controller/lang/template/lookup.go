@@ -238,6 +238,9 @@ func (s *Scope) lookup(l *LookupCall) (any, error) {
 	}
 	if readsSecrets(l) {
 		s.e.opt.Masker.AddValue(value.ListOf(results...))
+		if base, _ := short(l.Name); base == "unvault" {
+			s.e.opt.Masker.DiscoverValue(value.ListOf(results...))
+		}
 	}
 	if wantlist || len(results) == 0 {
 		return value.ListOf(results...), nil

@@ -162,6 +162,7 @@ func (l *LookupCall) password(path string) (any, error) {
 	if err != nil {
 		return nil, err
 	}
+	masker(l.C).Discover(plain)
 	if encrypt == "" {
 		return plain, nil
 	}

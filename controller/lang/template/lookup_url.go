@@ -162,6 +162,7 @@ func (l *LookupCall) fetchURL(client *http.Client, u string) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
+	masker(l.C).DiscoverPassword(pass)
 	if user != "" {
 		req.SetBasicAuth(user, pass)
 	}

@@ -11,7 +11,7 @@ import (
 // builtinFilters, builtinTests and builtinGlobals are everything ansible-core
 // adds to Jinja's own.
 var (
-	builtinFilters = named(dataFilters, setFilters, randomFilters, mathFilters, textFilters, hashFilters, pathFilters, timeFilters, serialFilters, urlFilters, internalFilters)
+	builtinFilters = named(dataFilters, setFilters, randomFilters, mathFilters, textFilters, hashFilters, pathFilters, timeFilters, serialFilters, secretFilters, urlFilters, internalFilters)
 	builtinTests   = named(dataTests, resultTests, fileTests, versionTests, internalTests)
 )
 

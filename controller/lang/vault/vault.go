@@ -43,6 +43,8 @@ type Vault struct {
 	DefaultID string
 	// Opened, unless nil, is told what was decrypted.
 	Opened func(plain []byte)
+	// OpenedString, unless nil, is also told what DecryptString returns.
+	OpenedString func(plain string)
 
 	mu      sync.Mutex // guards secrets and keys
 	secrets []Secret
@@ -88,6 +90,9 @@ func (v *Vault) Decrypt(data []byte, file string) ([]byte, error) {
 // DecryptString returns the text of an inline encrypted value written at pos.
 func (v *Vault) DecryptString(ciphertext string, pos value.Pos) (string, error) {
 	plain, _, err := v.Open([]byte(ciphertext), pos)
+	if err == nil && v.OpenedString != nil {
+		v.OpenedString(string(plain))
+	}
 	return string(plain), err
 }
 

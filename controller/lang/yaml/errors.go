@@ -38,7 +38,7 @@ var (
 // Like ansible-core it looks at the line in question for common mistakes and
 // says those instead (ansible/_internal/_yaml/_errors.py).
 func (o *Options) wrap(err error, data []byte) error {
-	e := &usererr.Error{Kind: usererr.Parser, Class: "AnsibleYAMLParserError", Pos: value.Pos{File: o.File}, Redacted: o.Redacted, NoFollow: true}
+	e := &usererr.Error{Kind: usererr.Parser, Class: "AnsibleYAMLParserError", Pos: value.Pos{File: o.File}, Redacted: o.Redacted, Confidential: o.Confidential, NoFollow: true}
 	m := markedOf(err)
 	e.Cause = &SyntaxError{text: err.Error()}
 	if m != nil {

@@ -39,6 +39,8 @@ type Files struct {
 	Seen func(path string, data []byte)
 	// Secret, when set, is told what an encrypted file holds.
 	Secret func(v any)
+	// Confidential sets the option of that name for encrypted files.
+	Confidential bool
 	// Done, when closed, ends the waiting for pipes; nil waits for ever.
 	Done <-chan struct{}
 	// NoFastPaths turns off Prefetch, and has files read where their metadata would be compared.
@@ -127,7 +129,7 @@ func osError(err error, path string) error {
 
 // Options are the options with which a file of the operator is read.
 func (f *Files) options(file string, redacted bool, sink usererr.Sink) Options {
-	o := Options{File: file, Trusted: true, Sink: sink, Duplicates: f.Duplicates, Redacted: redacted}
+	o := Options{File: file, Trusted: true, Sink: sink, Duplicates: f.Duplicates, Redacted: redacted, Confidential: redacted && f.Confidential}
 	if f.Vault != nil {
 		o.Decrypt = f.Vault.DecryptString
 	}

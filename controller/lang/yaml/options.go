@@ -36,6 +36,8 @@ type Options struct {
 	Sink usererr.Sink
 	// Redacted keeps excerpts of the text out of messages.
 	Redacted bool
+	// Confidential extends Redacted to the errors that a syntax error causes.
+	Confidential bool
 	// Decrypt is given to every !vault value, with its place; nil leaves it
 	// without.
 	Decrypt func(ciphertext string, pos value.Pos) (string, error)

@@ -256,15 +256,7 @@ func (c *Call) finish(res Result, noLog []string) Result {
 	if len(c.Deprecations) > 0 {
 		res.Set("deprecations", value.ListOf(c.Deprecations...))
 	}
-	if len(noLog) > 0 {
-		slices.SortStableFunc(noLog, func(a, b string) int { return len(b) - len(a) })
-		for i := range res.Len() {
-			_, v := res.At(i)
-			if _, isBool := v.(bool); !isBool && v != nil {
-				res.SetAt(i, censor(v, noLog, 0))
-			}
-		}
-	}
+	c.protect(res, noLog)
 	return res
 }
 

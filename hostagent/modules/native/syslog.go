@@ -6,8 +6,10 @@ import (
 	"strings"
 	"time"
 
+	"volant/controller/compat"
 	"volant/hostagent/hostenv"
 	"volant/internal/py/value"
+	"volant/internal/secrets"
 )
 
 // facilities are those of syslog(3) by the names that syslog_facility takes.
@@ -34,17 +36,20 @@ func (c *Call) logInvocation(params *value.Dict, secrets []string, hiddenOptions
 	}
 }
 
-func (c *Call) logLine(params *value.Dict, secrets []string, hiddenOptions map[string]bool) *logLine {
-	if len(c.Secrets) > 0 { // before the values are quoted and shortened
-		params, _ = censor(params, c.Secrets, 0).(*value.Dict)
-		secrets = slices.Concat(c.Secrets, secrets)
+func (c *Call) logLine(params *value.Dict, noLog []string, hiddenOptions map[string]bool) *logLine {
+	line := &logLine{ident: "ansible-" + c.Name, info: c.LogInfo, text: c.logText(noLog)}
+	placeholder := secrets.Redacted
+	if !c.Has(compat.ModulesRegisterSecrets) {
+		placeholder, line.secrets = "NOT_LOGGING_PARAMETER", noLog
 	}
-	line := &logLine{ident: "ansible-" + c.Name, info: c.LogInfo, secrets: secrets}
-	line.names, line.texts = invocation(params, secrets, hiddenOptions)
-	if len(c.Secrets) > 0 {
-		for i, text := range line.texts { // as Python modules have it
-			line.texts[i] = strings.ReplaceAll(text, hidden, "********")
+	line.names, line.texts = make([]string, 0, params.Len()), make([]string, 0, params.Len())
+	for k, v := range params.All() {
+		name, _ := value.Text(k)
+		text := placeholder
+		if !hiddenOptions[name] {
+			text = line.text(v)
 		}
+		line.names, line.texts = append(line.names, name), append(line.texts, text)
 	}
 	var known bool
 	if line.facility, known = facilities[c.Facility]; !known {
@@ -59,7 +64,8 @@ func (c *Call) logLine(params *value.Dict, secrets []string, hiddenOptions map[s
 // logLine is a module's line in the host's log.
 type logLine struct {
 	ident, info  string
-	names, texts []string // of the arguments
+	names, texts []string           // of the arguments
+	text         func(v any) string // see logText
 	secrets      []string
 	facility     int
 	zone         *time.Location
@@ -70,7 +76,7 @@ type logLine struct {
 func (l *logLine) repeat(pairs ...string) {
 	for pair := range slices.Chunk(pairs, 2) {
 		if i := slices.Index(l.names, pair[0]); i >= 0 {
-			l.texts[i] = loggedText(pair[1], l.secrets)
+			l.texts[i] = l.text(pair[1])
 		}
 	}
 	hostenv.AwaitLog()
@@ -120,20 +126,6 @@ func (l *logLine) write() {
 var reservedFields = map[string]bool{
 	"PRIORITY": true, "MESSAGE": true, "MESSAGE_ID": true, "CODE_FILE": true, "CODE_LINE": true, "CODE_FUNC": true,
 	"SYSLOG_FACILITY": true, "SYSLOG_IDENTIFIER": true, "SYSLOG_PID": true,
-}
-
-// invocation is the arguments as the log shows them.
-func invocation(params *value.Dict, secrets []string, hiddenOptions map[string]bool) (names, texts []string) {
-	names, texts = make([]string, 0, params.Len()), make([]string, 0, params.Len())
-	for k, v := range params.All() {
-		name, _ := value.Text(k)
-		text := "NOT_LOGGING_PARAMETER"
-		if !hiddenOptions[name] {
-			text = loggedText(value.Str(v), secrets)
-		}
-		names, texts = append(names, name), append(texts, text)
-	}
-	return names, texts
 }
 
 // loggedText is the value of an argument without passwords and secrets.

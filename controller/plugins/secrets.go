@@ -1,0 +1,50 @@
+package plugins
+
+import (
+	"volant/internal/py/pyjson"
+	"volant/internal/py/value"
+	"volant/internal/secrets"
+)
+
+const (
+	// secretsKey lists new registered secrets in a frame, in either direction.
+	secretsKey = "~secrets"
+	// maxSecretBytes bounds the secrets of one frame. The rest follow with the next ones.
+	maxSecretBytes = 4 << 20
+)
+
+// unsentSecrets returns the registered secrets that the process does not have, and the value of
+// p.secretsSent once it has them.
+func (p *process) unsentSecrets() (list []any, sent int) {
+	sent, size := p.secretsSent, 0
+	for _, e := range p.masker.Since(sent) {
+		if size > maxSecretBytes {
+			break
+		}
+		sent++
+		// Python would mask a host's short secret anywhere, also in the JSON that a callback prints.
+		if e.Host == "" || len(e.Text) >= secrets.MinLength || !p.callbacks {
+			list, size = append(list, e.Text), size+len(e.Text)
+		}
+	}
+	return list, sent
+}
+
+// takeSecrets registers the secrets that a frame from the process carries.
+func (p *process) takeSecrets(frame *value.Dict) {
+	if list, ok := frame.Get(secretsKey); ok {
+		p.masker.Register(texts(list)...)
+		frame.Delete(secretsKey)
+	}
+}
+
+// sendSecrets gives the callbacks the secrets that were registered since the last event.
+func (c *Callbacks) sendSecrets() {
+	list, sent := c.p.unsentSecrets()
+	if c.p.secretsSent = sent; len(list) == 0 {
+		return
+	}
+	if data, err := pyjson.Encode(value.DictOf("op", "secrets", secretsKey, value.ListOf(list...))); err == nil {
+		c.feed.add(data, nil)
+	}
+}

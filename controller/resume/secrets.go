@@ -1,0 +1,33 @@
+package resume
+
+import "volant/controller/resumelog"
+
+// restoreSecrets registers the secrets of the tasks that are not run again.
+func (r *Run) restoreSecrets() {
+	m := r.opt.Masker
+	if r.opt.Past != nil {
+		for _, s := range r.opt.Past.Secrets {
+			if s.Host == "" {
+				m.Register(string(s.Text))
+			} else {
+				_ = m.RegisterFrom(s.Host, string(s.Text)) // they were within the limits before
+			}
+		}
+	}
+	r.keptSecrets = len(m.Since(0)) // the others were registered at startup, and will be again
+}
+
+// putWithSecrets writes a record, after adding to its list the secrets that were registered since the last one.
+func (r *Run) putWithSecrets(rec resumelog.Record, list *[]resumelog.Secret, then func()) {
+	if r.opt.Masker.Active() {
+		r.secretsMu.Lock() // no record is written before the secrets that it may contain
+		defer r.secretsMu.Unlock()
+		for _, e := range r.opt.Masker.Since(r.keptSecrets) {
+			r.keptSecrets++
+			if !e.Password {
+				*list = append(*list, resumelog.Secret{Text: []byte(e.Text), Host: e.Host})
+			}
+		}
+	}
+	r.opt.Journal.PutThen(rec, then)
+}
