@@ -72,7 +72,7 @@ cores: build reference ## every way a Python module runs, with ansible-core 2.17
 	@scripts/cores.sh
 
 modules: system-needs ## the native modules beside the Python ones: every case, and more random ones than make test (root)
-	@scripts/isolate.sh scripts/modules.sh $(REFERENCE) $(CACHE)/collections
+	@scripts/isolate.sh scripts/modules.sh $(REFERENCE) $(CACHE)/newest $(CACHE)/collections
 
 .PHONY: plugins
 plugins: build reference ## plugins of the community package, ARA, Molecule and mocks of Windows and switches, beside ansible-core

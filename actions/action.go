@@ -109,6 +109,8 @@ type Controller interface {
 	HasModule(name string) bool
 	// Warn shows a warning once.
 	Warn(text string)
+	// Deprecate shows a deprecation warning about what is written at pos.
+	Deprecate(d value.Deprecation, pos value.Pos)
 	// Prompt shows text and waits for the operator's keys. interactive is false,
 	// at once, when no terminal is attached. The error is ErrInterrupted when
 	// the operator interrupts.
@@ -175,7 +177,8 @@ type Task struct {
 	Check                  bool
 	Diff                   bool
 	NoLog                  bool
-	Async                  int // seconds, 0 when not async
+	OmitInvocation         bool // results have no invocation
+	Async                  int  // seconds, 0 when not async
 	Poll                   int
 	AsyncDir               string // where background jobs keep their status, such as ~/.ansible_async
 	Become                 bool
@@ -234,6 +237,8 @@ type Failure struct {
 	// During says that it came up while another error was handled, which is not
 	// shown: it is then never shown in one line with what it caused.
 	During bool
+	// Unhandled puts "Task failed: " before the result's msg, as for any other error.
+	Unhandled bool
 }
 
 // Error returns the message.
@@ -253,6 +258,22 @@ type Skip struct {
 
 // Error returns the message.
 func (s *Skip) Error() string { return s.Msg }
+
+// skip ends the action as skipped.
+func (r *Run) skip(msg string) (Result, error) {
+	if r.Behavior.Has(compat.ActionsReturnSkips) {
+		return value.DictOf("changed", false, "skipped", true, "msg", msg), nil
+	}
+	return nil, &Skip{Msg: msg}
+}
+
+// skippedInCheckMode is the result of an action that does nothing in check mode.
+func (r *Run) skippedInCheckMode(msg string) (Result, error) {
+	if r.Behavior.Has(compat.ActionsReturnSkips) {
+		return r.skip(msg)
+	}
+	return value.DictOf("skipped", true), nil
+}
 
 // Unreachable is returned by Host calls when the host cannot be reached. The
 // executor turns it into an unreachable host; reboot and wait_for_connection

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"sync"
 
+	"volant/controller/compat"
 	"volant/internal/py"
 	"volant/internal/py/value"
 	"volant/stage"
@@ -73,6 +74,9 @@ func copyAction(ctx context.Context, r *Run) (Result, error) {
 		return nil, remoteSrcFirst(err)
 	}
 	found, err := r.Controller.Find("files", src)
+	if err != nil && r.Behavior.Has(compat.MissingFileHint) {
+		return nil, &Failure{Msg: "Unexpected AnsibleActionFail error.", Cause: err, Result: invocation(r, value.NewDict(1))}
+	}
 	if err != nil {
 		return nil, &Failure{Msg: "Unexpected AnsibleActionFail error: " + err.Error(), Result: invocation(r, value.NewDict(1))}
 	}
@@ -360,6 +364,10 @@ func (c *copier) fileModuleArgs() *value.Dict {
 // invocation adds the task's arguments where no module reported its own, as
 // ansible-core does: content is never shown.
 func invocation(r *Run, res Result) Result {
+	if r.OmitInvocation {
+		res.Delete("invocation")
+		return res
+	}
 	if !res.Has("invocation") {
 		if r.NoLog {
 			res.Set("invocation", "CENSORED: no_log is set")

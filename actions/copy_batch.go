@@ -3,10 +3,13 @@ package actions
 import (
 	"context"
 	"errors"
+	"path"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
 
+	"volant/controller/compat"
 	"volant/internal/procs"
 	"volant/internal/py"
 	"volant/internal/py/value"
@@ -41,7 +44,7 @@ const (
 
 // step is one entry of a tree on its way: a source, or arguments for file.
 type step struct {
-	name string // below dest, of a file
+	name string // below dest, of a file or directory
 	src  *Source
 	args *value.Dict
 }
@@ -53,14 +56,41 @@ type batcher struct {
 	host  TreeHost // nil: one by one
 	ahead *step    // opened, but too big for the batch it was opened for
 	left  int
+	// nested says that the tree has directories. parents are those that hold a copied file and
+	// are therefore left as they are; it is nil if every directory is a step.
+	nested  bool
+	parents map[string]bool
 }
 
 func (c *copier) batcher(t *tree) *batcher {
-	b := &batcher{copier: c, t: t}
+	b := &batcher{copier: c, t: t, nested: len(t.dirs) > 0}
 	if host, ok := c.Host.(TreeHost); ok && len(t.files) != 1 && !c.follow && !strings.Contains(c.dest, "$") {
 		b.host = host
 	}
+	if !c.Behavior.Has(compat.CopyLeavesParents) {
+		return b
+	}
+	b.parents = map[string]bool{}
+	switch {
+	case option(c.args, "force", true):
+		for _, f := range t.files {
+			b.copied(f.to)
+		}
+		t.dirs = slices.DeleteFunc(t.dirs, func(d entry) bool { return b.parents[d.to] })
+	case slices.ContainsFunc(directoryAttributes, func(name string) bool { return c.args.Lookup(name) != nil }):
+		b.host = nil // a batch does not say which of its files existed
+	}
 	return b
+}
+
+// directoryAttributes are the options of copy that apply to directories.
+var directoryAttributes = []string{"directory_mode", "owner", "group", "attributes", "seuser", "serole", "selevel", "setype"}
+
+// copied notes the directories above a file.
+func (b *batcher) copied(file string) {
+	for dir := path.Dir(file); b.parents != nil && !b.parents[dir]; dir = path.Dir(dir) {
+		b.parents[dir] = true
+	}
 }
 
 func (b *batcher) len() int { return len(b.t.files) + len(b.t.dirs) + len(b.t.links) }
@@ -81,12 +111,12 @@ func (b *batcher) step(i int) (*step, error) {
 		return &step{name: f.to, src: &src}, nil
 	}
 	if i -= len(t.files); i < len(t.dirs) {
-		return &step{args: value.DictOf("path", py.Join(b.dest, t.dirs[i].to), "state", "directory",
+		return &step{name: t.dirs[i].to, args: value.DictOf("path", py.Join(b.dest, t.dirs[i].to), "state", "directory",
 			"mode", b.args.Lookup("directory_mode"), "recurse", false)}, nil
 	}
 	l := t.links[i-len(t.dirs)]
 	args := value.DictOf("path", py.Join(b.dest, l.to), "src", l.from, "state", "link", "force", true)
-	if len(t.dirs) > 0 {
+	if b.nested {
 		args.Set("follow", false)
 	}
 	return &step{args: args}, nil
@@ -95,7 +125,14 @@ func (b *batcher) step(i int) (*step, error) {
 // one does a step with modules of its own; a nil result means nothing was to be done.
 func (b *batcher) one(ctx context.Context, s *step) (Result, error) {
 	if s.src != nil {
-		return b.copyFile(ctx, opened(*s.src), s.name)
+		res, err := b.copyFile(ctx, opened(*s.src), s.name)
+		if res != nil {
+			b.copied(s.name)
+		}
+		return res, err
+	}
+	if b.parents[s.name] {
+		return nil, nil
 	}
 	return b.Host.Module(ctx, "ansible.legacy.file", b.otherArgs(s))
 }

@@ -5,6 +5,7 @@ import (
 	"math"
 	"math/big"
 
+	"volant/controller/compat"
 	"volant/internal/argspec"
 	"volant/internal/py/value"
 )
@@ -40,8 +41,14 @@ func debug(_ context.Context, r *Run) (Result, error) {
 		}
 	}
 	if verbosity > int64(r.Verbosity) {
-		res.Set("skipped_reason", "Verbosity threshold not met.")
+		const reason = "Verbosity threshold not met."
+		res.Set("skipped_reason", reason)
 		res.Set("skipped", true)
+		if r.Behavior.Has(compat.ActionsReturnSkips) {
+			old := value.NewTemplate(reason, value.Pos{})
+			old.Deprecated = &value.Deprecation{Msg: "modules returning `skipped_reason` is deprecated.", Help: "Use the `msg` return value instead.`", Version: "2.25"}
+			res.Update(value.DictOf("skipped_reason", old, "changed", false, "msg", reason))
+		}
 		res.Set("failed", false)
 		return res, nil
 	}

@@ -16,13 +16,14 @@ import (
 	"path/filepath"
 	"strings"
 
+	"volant/controller/compat"
 	"volant/internal/py/value"
 )
 
 // fetch brings a file of the host to the controller, under dest and nowhere else.
 func fetch(ctx context.Context, r *Run) (Result, error) {
 	if r.Check {
-		return nil, &Skip{Msg: "check mode not (yet) supported for this module"}
+		return r.skip("check mode not (yet) supported for this module")
 	}
 	src, dest, err := fetchPaths(r)
 	if err != nil {
@@ -166,8 +167,12 @@ func fetched(r *Run, src string, target *fetchDest, w *fetchWriter, remote strin
 	if err := w.commit(); err != nil {
 		return nil, Fail("Failed to fetch the file. %v", err)
 	}
-	return value.DictOf("changed", true, "md5sum", md5sum, "dest", target.path, "remote_md5sum", nil,
-		"checksum", sum, "remote_checksum", remote), nil
+	res := value.DictOf("changed", true, "md5sum", md5sum)
+	if r.Behavior.Has(compat.FetchReturnsFile) {
+		res.Set("file", src)
+	}
+	res.Update(value.DictOf("dest", target.path, "remote_md5sum", nil, "checksum", sum, "remote_checksum", remote))
+	return res, nil
 }
 
 // fetchDest is where a fetched file goes: name below root, which the playbook

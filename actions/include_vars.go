@@ -10,6 +10,7 @@ import (
 	"sort"
 	"strings"
 
+	"volant/controller/compat"
 	"volant/internal/py"
 	"volant/internal/py/pyregexp"
 	"volant/internal/py/value"
@@ -43,7 +44,11 @@ func includeVars(_ context.Context, r *Run) (Result, error) {
 			files++
 		case includeVarsAll[k]:
 		default:
-			return nil, fmt.Errorf("%v is not a valid option in include_vars", k)
+			f := &Failure{Msg: fmt.Sprintf("%v is not a valid option in include_vars", k), Unhandled: true}
+			if r.Behavior.Has(compat.IncludeVarsChecksLists) {
+				f.Pos = r.RawArgs.KeyPos(value.Str(k))
+			}
+			return nil, f
 		}
 	}
 	if dirs > 0 && files > 0 {
@@ -52,6 +57,9 @@ func includeVars(_ context.Context, r *Run) (Result, error) {
 	l := &varsLoad{Run: r, extensions: []string{"yaml", "yml", "json"}}
 	if ext, ok := r.Args.Get("extensions"); ok {
 		list, isList := ext.(*value.List)
+		if !isList && r.Behavior.Has(compat.IncludeVarsChecksLists) {
+			return nil, l.notList("extensions")
+		}
 		if text, isText := value.Text(ext); isText {
 			l.extensions = strings.Split(text, "") // Python's list() of a string: its letters
 		} else if names, ok := stringList(ext); isList && ok && list != nil {
@@ -92,6 +100,34 @@ func includeVars(_ context.Context, r *Run) (Result, error) {
 	return res, nil
 }
 
+// notList is the error for an option that must be a list.
+func (l *varsLoad) notList(option string) error {
+	return &Failure{Msg: "The '" + option + "' option must be a list.", Pos: l.RawArgs.ValuePos(option), Unhandled: true}
+}
+
+// checkIgnoreFiles rejects an ignore_files that is not a list. Text is only deprecated.
+func (l *varsLoad) checkIgnoreFiles() error {
+	v := l.Args.Lookup("ignore_files")
+	if _, isList := v.(*value.List); isList || !value.Truth(v) || !l.Behavior.Has(compat.IncludeVarsChecksLists) {
+		return nil
+	}
+	if _, isText := value.Text(v); !isText {
+		return l.notList("ignore_files")
+	}
+	l.Controller.Deprecate(value.Deprecation{
+		Msg: "Specifying 'ignore_files' as a string is deprecated.", Help: "Use a list of strings instead.", Version: "2.24",
+	}, l.RawArgs.ValuePos("ignore_files"))
+	return nil
+}
+
+// quoted is a file name as errors show it.
+func (l *varsLoad) quoted(name string) string {
+	if l.Behavior.Has(compat.IncludeVarsChecksLists) {
+		return value.Repr(name)
+	}
+	return name
+}
+
 // texts refuses arguments that are to be texts and are none, in the words of
 // what ansible-core then does with them.
 func (l *varsLoad) texts() error {
@@ -125,8 +161,8 @@ func (l *varsLoad) loadNamed(vars *value.Dict) (problem string, err error) {
 		name = strings.TrimRight(name, "\n")
 	}
 	if !l.Args.Has("file") && !l.Args.Has("_raw_params") {
-		l.Controller.Warn(`Invalid request to find a file that matches a "null" value`)
-		return "Could not find file on the Ansible Controller.\nIf you are using a module and expect the file to exist on the remote, see the remote_src option", nil
+		_, err := l.Controller.Find("vars", "") // warns, and finds nothing
+		return fmt.Sprint(err), nil
 	}
 	if err := l.refuseBelow(arg, name); err != nil {
 		return "", err
@@ -166,7 +202,7 @@ func levels(below string) float64 {
 // load reads one file into vars; problem is what the result shows as message.
 func (l *varsLoad) load(file string, vars *value.Dict, check bool) (problem string, err error) {
 	if check && !l.validExtension(file) {
-		return fmt.Sprintf("%s does not have a valid extension: %s", file, strings.Join(l.extensions, ", ")), nil
+		return fmt.Sprintf("%s does not have a valid extension: %s", l.quoted(file), strings.Join(l.extensions, ", ")), nil
 	}
 	v, vaulted, err := l.Controller.LoadVars(file)
 	if err != nil {
@@ -183,7 +219,7 @@ func (l *varsLoad) load(file string, vars *value.Dict, check bool) (problem stri
 			vars.Places = nil
 		}
 	default:
-		return file + " must be stored as a dictionary/hash", nil
+		return l.quoted(file) + " must be stored as a dictionary/hash", nil
 	}
 	l.files = append(l.files, file)
 	return "", nil
@@ -206,6 +242,9 @@ func (l *varsLoad) loadDir(dir string, vars *value.Dict) (problem string, err er
 		refuse = l.refuse
 	}
 	if err := refuse("dir", dir); err != nil {
+		return "", err
+	}
+	if err := l.checkIgnoreFiles(); err != nil {
 		return "", err
 	}
 	dir = l.rootDir(dir)
@@ -305,6 +344,9 @@ func (l *varsLoad) fileFilter() (keep func(string) bool, problem string, err err
 	}
 	for _, p := range patterns {
 		re, err := pyregexp.Compile(p+"$", 0)
+		if err != nil && l.Behavior.Has(compat.IncludeVarsChecksLists) {
+			return nil, "", &Failure{Msg: "Invalid regular expression: " + value.Repr(p), Cause: err, Pos: l.RawArgs.ValuePos("ignore_files"), Unhandled: true}
+		}
 		if err != nil {
 			return nil, "", fmt.Errorf("Invalid regular expression: %s", p) //nolint:staticcheck // ansible-core's text
 		}

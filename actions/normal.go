@@ -40,7 +40,7 @@ func raw(ctx context.Context, r *Run) (Result, error) {
 		r.Controller.Warn("raw module does not support the environment keyword")
 	}
 	if r.Check {
-		return value.DictOf("skipped", true), nil
+		return r.skippedInCheckMode("Task `raw` did not execute due to check_mode")
 	}
 	line := ""
 	if v := r.Args.Lookup("_raw_params"); v != nil {

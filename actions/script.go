@@ -32,7 +32,7 @@ func script(ctx context.Context, r *Run) (Result, error) {
 			return nil, err
 		}
 		if there {
-			return nil, &Skip{Msg: creates + " exists, matching creates option"}
+			return r.skip(creates + " exists, matching creates option")
 		}
 	}
 	if removes != "" {
@@ -41,7 +41,7 @@ func script(ctx context.Context, r *Run) (Result, error) {
 			return nil, err
 		}
 		if !there {
-			return nil, &Skip{Msg: removes + " does not exist, matching removes option"}
+			return r.skip(removes + " does not exist, matching removes option")
 		}
 	}
 	chdir, _ := args.Str("chdir")
@@ -70,7 +70,7 @@ func script(ctx context.Context, r *Run) (Result, error) {
 		if creates != "" || removes != "" {
 			return value.DictOf("changed", true), nil
 		}
-		return nil, &Skip{Msg: "Check mode is not supported for this task.", Result: value.DictOf("changed", false)}
+		return r.skip("Check mode is not supported for this task.")
 	}
 	src, err := r.Controller.Open(found, true)
 	if err != nil {

@@ -9,6 +9,7 @@ import (
 	"os"
 	"path"
 
+	"volant/controller/compat"
 	"volant/internal/py/value"
 )
 
@@ -41,6 +42,9 @@ func template(ctx context.Context, r *Run) (Result, error) {
 		return nil, err
 	}
 	found, err := r.Controller.Find("templates", src)
+	if err != nil && r.Behavior.Has(compat.TemplateReturnsMissingSource) {
+		return value.DictOf("failed", true, "msg", err.Error(), "changed", false), nil
+	}
 	if err != nil {
 		return nil, &Failure{Msg: err.Error(), During: true}
 	}

@@ -13,6 +13,7 @@ import (
 
 	"golang.org/x/tools/txtar"
 
+	"volant/controller/compat"
 	"volant/internal/py/pyjson"
 	"volant/internal/py/value"
 	"volant/stage"
@@ -54,6 +55,8 @@ func runTranscript(t *testing.T, archive *txtar.Archive) {
 			task.Action, _ = d.Str("action")
 			task.Args, _ = d.Lookup("args").(*value.Dict)
 			task.Check, task.Diff, task.Local, task.Become = d.Bool("check"), d.Bool("diff"), d.Bool("local"), d.Bool("become")
+			behavior, _ := d.Str("behavior")
+			task.Behavior = compat.Of(behavior)
 			if n, ok := d.Lookup("async").(int64); ok {
 				task.Async = int(n)
 			}
@@ -104,7 +107,7 @@ func runTranscript(t *testing.T, archive *txtar.Archive) {
 	var fail *Failure
 	var skip *Skip
 	switch {
-	case errors.As(err, &fail):
+	case errors.As(err, &fail) && !fail.Unhandled:
 		got = "error fail: " + fail.Msg
 	case errors.As(err, &skip):
 		got = "error skip: " + skip.Msg
@@ -300,11 +303,12 @@ func (c *testController) Vars() []string {
 	}
 	return names
 }
-func (c *testController) Basedir() string            { return c.dir }
-func (c *testController) RolePath() string           { return "" }
-func (c *testController) HasModule(name string) bool { return name != "nosuch" }
-func (c *testController) Warn(string)                {}
-func (c *testController) Display(string)             {}
+func (c *testController) Basedir() string                        { return c.dir }
+func (c *testController) RolePath() string                       { return "" }
+func (c *testController) HasModule(name string) bool             { return name != "nosuch" }
+func (c *testController) Warn(string)                            {}
+func (c *testController) Deprecate(value.Deprecation, value.Pos) {}
+func (c *testController) Display(string)                         {}
 func (c *testController) LoadVars(p string) (any, bool, error) {
 	data, err := os.ReadFile(p)
 	if err != nil {

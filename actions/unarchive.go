@@ -33,7 +33,7 @@ func unarchive(ctx context.Context, r *Run) (Result, error) {
 			return nil, err
 		}
 		if there {
-			return nil, &Skip{Msg: "skipped, since " + path + " exists"}
+			return r.skip("skipped, since " + path + " exists")
 		}
 	}
 	dest, err := expandUser(ctx, r, dest)
@@ -42,6 +42,9 @@ func unarchive(ctx context.Context, r *Run) (Result, error) {
 	}
 	var source Source
 	if !remote {
+		if strings.Contains(src, "://") {
+			return nil, Fail("Unsupported option, an URI src (%s) is only supported when remote_src is True", maskURL(src))
+		}
 		if err := r.refuseSent("src", src); err != nil {
 			return nil, remoteSrcFirst(err)
 		}
@@ -72,4 +75,22 @@ func unarchive(ctx context.Context, r *Run) (Result, error) {
 	file := source.File
 	file.Arg, file.Suffix = "src", "/source"
 	return r.Host.Module(ctx, "ansible.legacy.unarchive", args, file)
+}
+
+// maskURL replaces the user name and the password in a URL with asterisks.
+func maskURL(url string) string {
+	scheme, rest, _ := strings.Cut(url, "://")
+	authority := rest
+	if end := strings.IndexAny(rest, "/?#"); end >= 0 {
+		authority = rest[:end]
+	}
+	at := strings.LastIndexByte(authority, '@')
+	if at <= 0 {
+		return url
+	}
+	mask := "****"
+	if _, password, _ := strings.Cut(authority[:at], ":"); password != "" {
+		mask = "****:****"
+	}
+	return scheme + "://" + mask + rest[at:]
 }

@@ -21,7 +21,7 @@ func waitForConnection(ctx context.Context, r *Run) (Result, error) {
 		}
 	}
 	if r.Check {
-		return value.DictOf("skipped", true), nil
+		return r.skippedInCheckMode("`wait_for_connection` did not execute due to check mode")
 	}
 	start := time.Now()
 	if err := sleep(ctx, seconds(opt["delay"])); err != nil {

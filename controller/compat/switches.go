@@ -96,10 +96,80 @@ const (
 )
 
 // Actions.
-const ()
+const (
+	// CopyLeavesParents: when copy copies a directory, it does not set the attributes of existing directories that hold copied files.
+	CopyLeavesParents Switch = 20
+	// FetchReturnsFile: fetch also returns `file` when it reports a change.
+	FetchReturnsFile Switch = 20
+	// IncludeVarsChecksLists: include_vars requires lists for `extensions` and `ignore_files`, and quotes file names in its errors.
+	IncludeVarsChecksLists Switch = 20
+	// ResultsOmitInvocation: results have no `invocation`, unless `inject_invocation` is set.
+	ResultsOmitInvocation Switch = 21
+	// MissingFileHint: the `msg` for a file that an action cannot find on the controller omits the hint about `remote_src`.
+	MissingFileHint Switch = 21
+	// ActionsReturnSkips: skipped results of debug, fetch, raw, script, unarchive and wait_for_connection have `changed`, `failed` and `msg`; `skipped_reason` of debug is deprecated.
+	ActionsReturnSkips Switch = 22
+	// TemplateReturnsMissingSource: a missing `src` of template is a failed result, which `until` retries.
+	TemplateReturnsMissingSource Switch = 22
+)
 
 // Python plugins and the way Python modules are started. These follow the installed ansible-core.
 const ()
 
 // Native modules and facts. These follow the installed ansible-core, as its Python modules do.
-const ()
+const (
+	// EditsReadText: lineinfile, blockinfile and replace read files as text and accept `encoding`; lineinfile and replace convert CRLF to LF.
+	EditsReadText Switch = 20
+	// StatSELinuxContext: stat accepts `get_selinux_context`.
+	StatSELinuxContext Switch = 20
+	// DNFWithoutRepoquery: dnf and dnf5 reject `install_repoquery`.
+	DNFWithoutRepoquery Switch = 20
+	// KnownHostsReturnCode: known_hosts returns `rc` and `stderr` when the key does not match the host.
+	KnownHostsReturnCode Switch = 20
+	// AptMarkMessage: apt reports a failure of apt-mark as "Command '...' failed."
+	AptMarkMessage Switch = 20
+	// VolumeGroupVolumes: each volume group in the fact `lvm` lists its logical volumes under `lvs`.
+	VolumeGroupVolumes Switch = 20
+	// DistributionNames: facts put Univention in the Debian family and recognize names in single quotes in os-release.
+	DistributionNames Switch = 20
+	// ModulesOmitInvocation: modules return `invocation` only on request.
+	ModulesOmitInvocation Switch = 21
+	// CommandExitMessage: command and shell fail with "The command exited with a non-zero return code."
+	CommandExitMessage Switch = 21
+	// CommandSyntaxMessage: a `validate` command with unbalanced quotes fails with "Invalid command syntax in run_command".
+	CommandSyntaxMessage Switch = 21
+	// DiskUsageBytes: stat and find return `disk_usage_bytes`, and find also returns `blocks`.
+	DiskUsageBytes Switch = 21
+	// FileReportsAccessErrors: file warns about a path that it may not access, and fails for one below a regular file.
+	FileReportsAccessErrors Switch = 21
+	// SlurpArmor: slurp accepts `armor`.
+	SlurpArmor Switch = 21
+	// UserActualGroups: user returns the account's supplementary groups, requires `groups` with `append`, and does not create homes such as /nonexistent.
+	UserActualGroups Switch = 21
+	// GitVerifiesCommit: git verifies in check mode that a commit exists on the remote, and rejects `gpg_whitelist`.
+	GitVerifiesCommit Switch = 21
+	// PipEditableEach: pip applies `editable` to every package, rejects it with `requirements`, and resolves paths and URLs in check mode.
+	PipEditableEach Switch = 21
+	// AptMinimumVersion: apt honors `>=` for packages that are not installed, and recreates a missing lists directory.
+	AptMinimumVersion Switch = 21
+	// BhyveGuests: facts recognize guests of bhyve.
+	BhyveGuests Switch = 21
+	// CommandShownUnchanged: when a module's command fails, `cmd` is the list of arguments, and text that looks like a password is not hidden.
+	CommandShownUnchanged Switch = 22
+	// GitKeepsLocalCommits: without `force`, git fails instead of discarding local commits on a branch.
+	GitKeepsLocalCommits Switch = 22
+	// AptRepositoryValidates: apt_repository rejects incomplete source lines, and white space within a line is significant.
+	AptRepositoryValidates Switch = 22
+	// GetentServiceNeedsGlibc: getent rejects `service` on hosts without glibc.
+	GetentServiceNeedsGlibc Switch = 22
+	// PipNormalizesVirtualenv: pip normalizes the path in `virtualenv`.
+	PipNormalizesVirtualenv Switch = 22
+	// URIRedirectChoices: uri rejects "yes" and "no" for `follow_redirects`.
+	URIRedirectChoices Switch = 22
+	// UserKeyLinks: user treats a symbolic link in place of an SSH key as an existing key, and replaces the link with `force`.
+	UserKeyLinks Switch = 22
+	// DistributionCPEName: facts include `distribution_cpe_name`, and put UnionTech OS Server in the RedHat family.
+	DistributionCPEName Switch = 22
+	// DevicePathLinks: the facts `device_links` and `devices` list the links in /dev/disk/by-path under `paths`.
+	DevicePathLinks Switch = 22
+)

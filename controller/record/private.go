@@ -1,6 +1,7 @@
 package record
 
 import (
+	"cmp"
 	"encoding/hex"
 	"slices"
 	"strconv"
@@ -157,7 +158,7 @@ func private(shown *value.Dict, o *events.Outcome) bool {
 	diffs := diffsOf(shown)
 	for _, d := range diffs {
 		_, content := d.Str("after")
-		ofFile = ofFile || d.Has("before_header") || d.Has("after_header") || content && namesPath(argsOf(shown))
+		ofFile = ofFile || d.Has("before_header") || d.Has("after_header") || content && namesPath(cmp.Or(argsOf(shown), o.Args))
 		if before, ok := d.Lookup("before").(*value.Dict); ok {
 			told(before)
 		} else if text, _ := d.Str("before"); text != "" {

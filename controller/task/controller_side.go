@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"volant/actions"
+	"volant/controller/compat"
 	"volant/controller/events"
 	"volant/controller/lang/playbook"
 	"volant/controller/lang/template"
@@ -44,7 +45,8 @@ func (it *item) actionRun(ctx context.Context) *actions.Run {
 		Async: it.keywords.async, Poll: it.keywords.poll, AsyncDir: it.asyncDir(ctx),
 		Local: h.Local(ctx), Delegated: it.delegate != "", Delegate: it.delegate, DelegateFacts: it.keywords.delegateFacts,
 		Verbosity: it.runner.opt.Verbosity, Env: len(it.keywords.environment) > 0,
-		Hostname: it.Host, HostnameMarked: marked,
+		OmitInvocation: !it.keepsInvocation(ctx),
+		Hostname:       it.Host, HostnameMarked: marked,
 		Defaults: func(module string) *value.Dict {
 			resolved, ok, err := it.runner.opt.Loader.Plugins.Action(module, it.collections())
 			if err != nil || !ok {
@@ -101,7 +103,7 @@ func (it *item) actionRun(ctx context.Context) *actions.Run {
 func (c *controllerSide) Find(dir, name string) (string, error) {
 	if name == "" {
 		c.warn(events.Warning{Msg: `Invalid request to find a file that matches a "null" value`})
-		return "", fileNotFound("", nil)
+		return "", c.fileNotFound("", nil)
 	}
 	// Unlike lookups actions look beside the playbook last only, and once.
 	var (
@@ -116,11 +118,11 @@ func (c *controllerSide) Find(dir, name string) (string, error) {
 	if ok {
 		return path, nil
 	}
-	return "", fileNotFound(name, tried)
+	return "", c.fileNotFound(name, tried)
 }
 
 // fileNotFound is ansible-core's error for a missing controller file.
-func fileNotFound(name string, tried []string) error {
+func (c *controllerSide) fileNotFound(name string, tried []string) error {
 	msg := "Could not find file"
 	if name != "" {
 		msg = fmt.Sprintf("Could not find or access '%s'", name)
@@ -128,8 +130,12 @@ func fileNotFound(name string, tried []string) error {
 	if len(tried) > 0 {
 		msg += "\nSearched in:\n\t" + strings.Join(tried, "\n\t")
 	}
-	msg += " on the Ansible Controller.\nIf you are using a module and expect the file to exist on the remote, see the remote_src option"
-	return &usererr.Error{Kind: usererr.NotFound, Msg: msg}
+	msg += " on the Ansible Controller."
+	const hint = "If you are using a module and expect the file to exist on the remote, see the remote_src option"
+	if c.runner.opt.Behavior.Has(compat.MissingFileHint) {
+		return &usererr.Error{Kind: usererr.NotFound, Msg: msg, Help: hint + "."}
+	}
+	return &usererr.Error{Kind: usererr.NotFound, Msg: msg + "\n" + hint}
 }
 
 // Open implements actions.Controller.
@@ -299,6 +305,12 @@ func (c *controllerSide) HasModule(name string) bool {
 
 // Warn implements actions.Controller.
 func (c *controllerSide) Warn(text string) { c.warn(events.Warning{Msg: text}) }
+
+// Deprecate implements actions.Controller.
+func (c *controllerSide) Deprecate(d value.Deprecation, pos value.Pos) {
+	by := &usererr.Deprecator{Collection: "ansible.builtin", Plugin: actions.Short(c.resolved), Type: "action"}
+	c.Deprecated(usererr.Deprecation{Error: usererr.Error{Msg: d.Msg, Help: d.Help, Pos: pos}, Version: d.Version, By: by})
+}
 
 // Prompt implements actions.Controller.
 func (c *controllerSide) Prompt(ctx context.Context, text string, keys actions.Keys) (string, bool, error) {

@@ -82,6 +82,7 @@ func (h *managedHost) answer(ctx context.Context, req *fleet.Request) (actions.R
 		return nil, err
 	}
 	h.discovered(res)
+	h.dropInvocation(ctx, res)
 	return res, nil
 }
 
@@ -103,6 +104,7 @@ func (h *managedHost) StatThen(ctx context.Context, args *value.Dict, next actio
 			return nil, nil, err
 		}
 		h.discovered(then)
+		h.dropInvocation(ctx, then)
 	}
 	return stat, then, nil
 }
@@ -188,6 +190,7 @@ func (h *managedHost) options(ctx context.Context, name string) *value.Dict {
 func (h *managedHost) optionsKey(ctx context.Context, name string) moduleOptions {
 	shell, _ := h.shell(ctx) // request and Raw report the error
 	k := moduleOptions{name: name, shell: shell, noLog: h.keywords.noLog || h.runner.opt.Config != nil && h.quiet(ctx)}
+	k.invocation = h.keepsInvocation(ctx)
 	k.remoteTmp, k.facility = h.remoteTmp(ctx), h.ownText(ctx, "ansible_syslog_facility")
 	if h.runner.opt.Config != nil {
 		k.logInfo = cmp.Or(h.connText(ctx, "ansible_target_log_info"), h.runner.opt.Config.String("TARGET_LOG_INFO"))

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"sync"
 
+	"volant/controller/compat"
 	"volant/internal/py/value"
 )
 
@@ -14,6 +15,7 @@ type moduleOptions struct {
 	logInfo             string
 	remoteTmp, facility string
 	shell               string
+	invocation          bool // results have the key invocation
 	// loginShell asks that a raw line runs in the shell of the login user.
 	loginShell bool
 }
@@ -51,6 +53,9 @@ func (k moduleOptions) dict(r *Runner) *value.Dict {
 		"shell_executable", k.shell, "keep_remote_files", false, "remote_tmp", k.remoteTmp,
 		"ignore_unknown_opts", false,
 	)
+	if k.invocation && compat.Of(cmp.Or(r.opt.CoreVersion, r.opt.Behavior.Release())).Has(compat.ModulesOmitInvocation) {
+		d.Set("inject_invocation", true)
+	}
 	if k.loginShell {
 		d.Set("login_shell", true)
 	}

@@ -207,7 +207,9 @@ func (x *HostTask) failedDict(err error) (*value.Dict, error) {
 	case errors.As(err, &f):
 		res.Update(f.Result)
 		res.Set("failed", true)
-		res.Set("msg", usererr.Brief(cause(f)))
+		if !f.Unhandled {
+			res.Set("msg", usererr.Brief(cause(f)))
+		}
 	case errors.As(err, &late):
 		const help = "Configure `DISPLAY_TRACEBACK` to see a traceback on timeout errors."
 		frame := value.NewTemplate(help, value.Pos{})

@@ -12,6 +12,7 @@ import (
 	"strings"
 	"sync"
 
+	"volant/controller/compat"
 	"volant/internal/lazyregexp"
 	"volant/internal/py/value"
 )
@@ -19,12 +20,17 @@ import (
 // links are names of block devices by kind of link and device.
 type links map[string]map[string][]string
 
-// linkKinds in the order ansible-core lists them.
-var linkKinds = []string{"ids", "uuids", "labels", "masters"}
+// kinds returns the kinds of links in the order ansible-core lists them.
+func (l links) kinds() []string {
+	if l["paths"] != nil {
+		return []string{"ids", "uuids", "labels", "paths", "masters"}
+	}
+	return []string{"ids", "uuids", "labels", "masters"}
+}
 
 func (l links) of(device string) *value.Dict {
 	d := value.NewDict(4)
-	for _, kind := range linkKinds {
+	for _, kind := range l.kinds() {
 		d.Set(kind, value.Strings(l[kind][device]...))
 	}
 	return d
@@ -32,7 +38,7 @@ func (l links) of(device string) *value.Dict {
 
 func (l links) facts() *value.Dict {
 	d := value.NewDict(4)
-	for _, kind := range linkKinds {
+	for _, kind := range l.kinds() {
 		devices := value.NewDict(len(l[kind]))
 		names := make([]string, 0, len(l[kind]))
 		for n := range l[kind] {
@@ -48,9 +54,13 @@ func (l links) facts() *value.Dict {
 }
 
 // deviceLinks reads /dev/disk and who is built on whom.
-func deviceLinks(block sysDir, disks []string) links {
+func deviceLinks(block sysDir, disks []string, core compat.Behavior) links {
 	l := links{}
-	for kind, dir := range map[string]string{"ids": "/dev/disk/by-id", "uuids": "/dev/disk/by-uuid", "labels": "/dev/disk/by-label"} {
+	dirs := map[string]string{"ids": "/dev/disk/by-id", "uuids": "/dev/disk/by-uuid", "labels": "/dev/disk/by-label"}
+	if core.Has(compat.DevicePathLinks) {
+		dirs["paths"] = "/dev/disk/by-path"
+	}
+	for kind, dir := range dirs {
 		l[kind] = map[string][]string{}
 		entries, _ := os.ReadDir(dir) // sorted by name
 		for _, e := range entries {
@@ -92,7 +102,7 @@ func blockDevices(r *run) (*value.Dict, error) {
 			}
 		}
 	}
-	all := deviceLinks(block, entries)
+	all := deviceLinks(block, entries, r.host.Core)
 	devices := value.NewDict(len(entries))
 	sgInq := r.tool("sg_inq")
 	var pci func() string

@@ -6,6 +6,7 @@ import (
 	"regexp"
 	"strings"
 
+	"volant/controller/compat"
 	"volant/internal/lazyregexp"
 	"volant/internal/py/value"
 )
@@ -50,6 +51,7 @@ var distFiles = []distFile{
 	{path: "/etc/oracle-release", name: "OracleLinux"},
 	{path: "/etc/slackware-version", name: "Slackware", parse: leaveToPython},
 	{path: "/etc/centos-release", name: "CentOS", parse: parseCentOS},
+	{path: "/etc/redhat-release", name: "UnionTech", parse: parseUnionTech},
 	{path: "/etc/redhat-release", name: "RedHat"},
 	{path: "/etc/vmware-release", name: "VMwareESX", empty: true},
 	{path: "/etc/openwrt_release", name: "OpenWrt", parse: leaveToPython},
@@ -61,6 +63,7 @@ var distFiles = []distFile{
 	{path: "/etc/os-release", name: "SUSE", parse: parseSUSE},
 	{path: "/etc/SuSE-release", name: "SUSE", parse: leaveToPython},
 	{path: "/etc/gentoo-release", name: "Gentoo", parse: nobody},
+	{path: "/etc/os-release", name: "UnionTech", parse: parseUnionTech},
 	{path: "/etc/os-release", name: "Debian", parse: parseDebian},
 	{path: "/etc/lsb-release", name: "Debian", parse: parseDebian},
 	{path: "/etc/lsb-release", name: "Mandriva", parse: parseMandriva},
@@ -132,10 +135,26 @@ func distribution(r *run) (*value.Dict, error) {
 	}
 	name, _ := facts.Str("distribution")
 	family := osFamilies[name]
+	if name == "Univention Corporate Server" && r.host.Core.Has(compat.DistributionNames) {
+		family = "Debian"
+	}
+	if name == "UnionTech" && r.host.Core.Has(compat.DistributionCPEName) {
+		family = "RedHat"
+	}
 	if family == "" {
 		family = name
 	}
 	facts.Set("os_family", family)
+	if r.host.Core.Has(compat.DistributionCPEName) {
+		rel, err := osRelease()
+		if err != nil {
+			return nil, err
+		}
+		facts.Set("distribution_cpe_name", nil)
+		if cpe := rel["cpe_name"]; cpe != "" {
+			facts.Set("distribution_cpe_name", cpe)
+		}
+	}
 	return facts, nil
 }
 
@@ -237,6 +256,14 @@ func parseCentOS(_ *distro, data string) (*value.Dict, bool) {
 		return value.DictOf("distribution_release", "Stream"), true
 	case strings.Contains(data, "TencentOS Server"):
 		return value.DictOf("distribution", "TencentOS"), true
+	}
+	return nil, false
+}
+
+// parseUnionTech leaves UnionTech OS Server to Python.
+func parseUnionTech(d *distro, data string) (*value.Dict, bool) {
+	if d.run.host.Core.Has(compat.DistributionCPEName) && (strings.Contains(data, "OS Server release") || strings.Contains(data, "platform:uel")) {
+		return leaveToPython(d, data)
 	}
 	return nil, false
 }
@@ -414,13 +441,15 @@ func parseMandriva(_ *distro, data string) (*value.Dict, bool) {
 	return out, true
 }
 
-func parseClear(_ *distro, data string) (*value.Dict, bool) {
+func parseClear(d *distro, data string) (*value.Dict, bool) {
 	out := value.NewDict(4)
 	if name, ok := find(`NAME="(.*)"`, data); ok {
 		if !strings.Contains(name, "Clear Linux") {
 			return nil, false
 		}
 		out.Set("distribution", name)
+	} else if d.run.host.Core.Has(compat.DistributionNames) {
+		return nil, false
 	}
 	if v, ok := find(`VERSION_ID=(.*)`, data); ok {
 		out.Set("distribution_major_version", v)
@@ -448,13 +477,17 @@ func parseFlatcar(_ *distro, data string) (*value.Dict, bool) {
 
 func parseNA(d *distro, data string) (*value.Dict, bool) {
 	out := value.NewDict(2)
+	quotes := `"`
+	if d.run.host.Core.Has(compat.DistributionNames) {
+		quotes = `\'"`
+	}
 	for _, line := range strings.Split(data, "\n") {
 		if v, ok := find(`^NAME=(.*)`, line); ok {
-			out.Set("distribution", strings.Trim(v, `"`))
+			out.Set("distribution", strings.Trim(v, quotes))
 		}
 		if v, ok := find(`^VERSION=(.*)`, line); ok {
 			if have, _ := d.facts.Str("distribution_version"); have == "NA" {
-				out.Set("distribution_version", strings.Trim(v, `"`))
+				out.Set("distribution_version", strings.Trim(v, quotes))
 			}
 		}
 	}

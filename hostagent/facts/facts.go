@@ -19,6 +19,7 @@ import (
 	"sync"
 	"time"
 
+	"volant/controller/compat"
 	"volant/internal/fileio"
 	"volant/internal/procs"
 	"volant/internal/py"
@@ -41,6 +42,7 @@ type Request struct {
 
 // Host is the place that facts are gathered of.
 type Host struct {
+	Core    compat.Behavior  // the ansible-core whose setup module is reproduced
 	Environ []string         // environment of the sub-task, KEY=VALUE
 	Python  string           // interpreter that Python modules would run with
 	Now     func() time.Time // nil: time.Now
@@ -116,7 +118,7 @@ type onceFacts struct {
 // Collect gathers the facts that req selects. A *HandBack error leaves the case
 // to Python. Nothing is changed, unless a local fact's script does.
 func Collect(ctx context.Context, host *Host, req *Request) (*Output, error) {
-	selected, err := choose(req.Subset)
+	selected, err := choose(req.Subset, host.Core)
 	if err != nil {
 		return nil, err
 	}
@@ -189,20 +191,23 @@ func (r *run) collect(c collector) (found *value.Dict, err error) {
 }
 
 // choose selects collectors as gather_subset does, what they need included.
-func choose(subset []string) ([]collector, error) {
+func choose(subset []string, core compat.Behavior) ([]collector, error) {
 	valid, minimal, ids := map[string]bool{}, map[string]bool{}, map[string][]string{}
 	owner := map[string]*collector{}
 	for i := range table {
 		c := &table[i]
 		owner[c.name] = c
 		valid[c.name] = true
-		for _, id := range c.ids {
+		ids[c.name] = c.ids
+		if c.name == "distribution" && core.Has(compat.DistributionCPEName) {
+			ids[c.name] = append(slices.Clip(c.ids), "distribution_cpe_name")
+		}
+		for _, id := range ids[c.name] {
 			valid[id] = true
 			if owner[id] == nil {
 				owner[id] = c
 			}
 		}
-		ids[c.name] = c.ids
 		if c.minimal {
 			minimal[c.name] = true
 		}

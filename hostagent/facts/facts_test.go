@@ -16,6 +16,8 @@ import (
 	"testing"
 	"time"
 
+	"volant/controller/compat"
+	"volant/hostagent/python/coretest"
 	"volant/internal/py/value"
 )
 
@@ -63,7 +65,7 @@ func differences(t *testing.T, python string) (differ []string) {
 import json, sys
 from ansible.module_utils import basic
 from ansible.modules import setup
-basic._ANSIBLE_ARGS = json.dumps({"ANSIBLE_MODULE_ARGS": {"gather_subset": ["all", "!facter", "!ohai"], "_ansible_version": "2.19.12"}}).encode()
+basic._ANSIBLE_ARGS = json.dumps({"ANSIBLE_MODULE_ARGS": {"gather_subset": ["all", "!facter", "!ohai"]}}).encode()
 basic._ANSIBLE_PROFILE = "legacy"
 setup.main()`)
 	out, err := cmd.Output()
@@ -77,7 +79,7 @@ setup.main()`)
 		t.Fatal(err)
 	}
 	start := time.Now()
-	got, err := Collect(context.Background(), &Host{Environ: os.Environ(), Python: python}, &Request{Subset: []string{"all", "!facter", "!ohai"}, FactPath: "/etc/ansible/facts.d"})
+	got, err := Collect(context.Background(), &Host{Core: compat.Of(coretest.Find(t).Version(t)), Environ: os.Environ(), Python: python}, &Request{Subset: []string{"all", "!facter", "!ohai"}, FactPath: "/etc/ansible/facts.d"})
 	if err != nil {
 		t.Fatalf("handed back: %v", err)
 	}

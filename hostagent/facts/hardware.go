@@ -10,6 +10,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"volant/controller/compat"
 	"volant/internal/py/value"
 )
 
@@ -273,11 +274,22 @@ func volumes(r *run) (*value.Dict, error) {
 		return all
 	}
 	groups, logical, physical := value.NewDict(4), value.NewDict(4), value.NewDict(4)
+	members := map[string]*value.Dict{} // logical volumes by group
 	for _, f := range rows(vgs, 4) {
-		groups.Set(f[0], value.DictOf("size_g", f[len(f)-2], "free_g", f[len(f)-1], "num_lvs", f[2], "num_pvs", f[1]))
+		group := value.DictOf("size_g", f[len(f)-2], "free_g", f[len(f)-1], "num_lvs", f[2], "num_pvs", f[1])
+		if r.host.Core.Has(compat.VolumeGroupVolumes) {
+			members[f[0]] = value.NewDict(4)
+			group.Set("lvs", members[f[0]])
+		}
+		groups.Set(f[0], group)
 	}
 	for _, f := range rows(r.tool("lvs"), 4) {
 		logical.Set(f[0], value.DictOf("size_g", f[3], "vg", f[1]))
+		if volumes := members[f[1]]; volumes != nil {
+			volumes.Set(f[0], value.DictOf("size_g", f[3]))
+		} else if r.host.Core.Has(compat.VolumeGroupVolumes) {
+			return nil, &HandBack{Reason: "a volume group was created while facts were gathered"}
+		}
 	}
 	for _, f := range rows(r.tool("pvs"), 6) {
 		name := f[0]

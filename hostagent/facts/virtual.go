@@ -5,6 +5,7 @@ import (
 	"strconv"
 	"strings"
 
+	"volant/controller/compat"
 	"volant/hostagent/proc"
 	"volant/internal/lazyregexp"
 	"volant/internal/py/value"
@@ -96,7 +97,7 @@ func virtual(r *run) (*value.Dict, error) {
 	if !g.found {
 		g.role = "guest"
 	}
-	g.firmware()
+	g.firmware(r.host.Core)
 	if !g.found {
 		g.role = ""
 	}
@@ -137,7 +138,7 @@ func virtual(r *run) (*value.Dict, error) {
 		"virtualization_tech_guest", value.ListOf(g.guest.Items()...), "virtualization_tech_host", value.ListOf(g.host.Items()...)), nil
 }
 
-func (g *guessing) firmware() {
+func (g *guessing) firmware(core compat.Behavior) {
 	const dir = "/sys/devices/virtual/dmi/id/"
 	product, vendor, family, bios := read(dir+"product_name", ""), read(dir+"sys_vendor", ""), read(dir+"product_family", ""), read(dir+"bios_vendor", "")
 	if kvmProducts[product] {
@@ -158,6 +159,9 @@ func (g *guessing) firmware() {
 	}
 	if openstackProducts[product] {
 		g.product("openstack")
+	}
+	if product == "BHYVE" && core.Has(compat.BhyveGuests) {
+		g.product("bhyve")
 	}
 	if tech := biosVendors[bios]; tech != "" {
 		g.product(tech)

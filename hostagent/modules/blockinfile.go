@@ -6,11 +6,12 @@ import (
 	"fmt"
 	"os"
 	"strings"
+	"unicode/utf8"
 
+	"volant/controller/compat"
 	"volant/hostagent/modules/native"
 	"volant/internal/lazyregexp"
 	"volant/internal/py"
-	"volant/internal/py/pyregexp"
 	"volant/internal/py/value"
 )
 
@@ -28,6 +29,7 @@ type blockinfileArgs struct {
 	MarkerEnd    string  `arg:"marker_end,default=END"`
 	Append       bool    `arg:"append_newline,default=no"`
 	Prepend      bool    `arg:"prepend_newline,default=no"`
+	Encoding     string  `arg:"encoding,default=utf-8"`
 	native.FileCommon
 }
 
@@ -35,7 +37,7 @@ type blockinfileArgs struct {
 type blockEdit struct {
 	*native.Call
 	a            *blockinfileArgs
-	insert       *pyregexp.Regexp
+	insert       *linePattern
 	begin, end   []byte
 	original     []byte
 	lines, block [][]byte
@@ -53,6 +55,9 @@ func blockinfile(ctx context.Context, c *native.Call, a *blockinfileArgs) (nativ
 		return nil, native.HandBack("an unusual path")
 	}
 	if err := usableMode(a.Mode); err != nil {
+		return nil, err
+	}
+	if err := requireUTF8(c.Env, a.Encoding, a.Block, a.Marker); err != nil {
 		return nil, err
 	}
 	format, err := validateFormat(a.Validate)
@@ -81,7 +86,10 @@ func blockinfile(ctx context.Context, c *native.Call, a *blockinfileArgs) (nativ
 		if err != nil {
 			return nil, native.Raise(native.AsOSError(err, a.Path, false).Error())
 		}
-		e.original, e.lines = b, py.KeepByteLines(b)
+		if c.Has(compat.EditsReadText) && !utf8.Valid(b) {
+			return nil, native.HandBack("the file is not UTF-8")
+		}
+		e.original, e.lines = b, e.split(b)
 	}
 	if a.State == "absent" && !there {
 		return value.DictOf("changed", false, "msg", "File "+a.Path+" not present"), nil
@@ -151,7 +159,7 @@ func (e *blockEdit) patterns() error {
 			return native.HandBack("the pattern may look at several lines")
 		}
 		var err error
-		if e.insert, err = compileBytes(pattern); err != nil {
+		if e.insert, err = compileLinePattern(e.Env, pattern); err != nil {
 			return err
 		}
 	}
@@ -163,6 +171,18 @@ func (e *blockEdit) patterns() error {
 	e.begin = []byte(strings.ReplaceAll(a.Marker, "{mark}", a.MarkerBegin) + "\n")
 	e.end = []byte(strings.ReplaceAll(a.Marker, "{mark}", a.MarkerEnd) + "\n")
 	return nil
+}
+
+// split returns the lines with their ends. Text has more line separators than bytes, such as form feed.
+func (e *blockEdit) split(b []byte) [][]byte {
+	if !e.Has(compat.EditsReadText) {
+		return py.KeepByteLines(b)
+	}
+	var lines [][]byte
+	for _, line := range py.SplitLines(string(b), true) {
+		lines, b = append(lines, b[:len(line)]), b[len(line):]
+	}
+	return lines
 }
 
 // makeParent makes the directories of a file that is to be created.
@@ -187,7 +207,7 @@ func (e *blockEdit) edit() ([]byte, error) {
 		if !bytes.HasSuffix(block, []byte("\n")) {
 			block = append(block, '\n')
 		}
-		e.block = append(append([][]byte{e.begin}, py.KeepByteLines(block)...), e.end)
+		e.block = append(append([][]byte{e.begin}, e.split(block)...), e.end)
 	}
 	at, err := e.place()
 	if err != nil {
@@ -234,7 +254,7 @@ func (e *blockEdit) place() (int, error) {
 	case e.insert != nil:
 		at := -1
 		for i, line := range e.lines {
-			m, err := search(e.insert, line)
+			m, err := e.insert.search(line)
 			if err != nil {
 				return 0, err
 			}

@@ -2,12 +2,12 @@ package modules
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"strings"
 	"syscall"
 	"time"
 
+	"volant/controller/compat"
 	"volant/hostagent/modules/native"
 	"volant/internal/py/shlex"
 	"volant/internal/py/value"
@@ -93,8 +93,11 @@ func runCommand(ctx context.Context, c *native.Call, a *commandArgs) (native.Res
 		return nil, err
 	}
 	if r.Lookup("rc") != int64(0) {
-		r.Set("msg", "non-zero return code")
-		return nil, &native.Failure{Msg: "non-zero return code", Extra: r}
+		msg := "non-zero return code"
+		if c.Has(compat.CommandExitMessage) {
+			msg = "The command exited with a non-zero return code."
+		}
+		return nil, &native.Failure{Msg: msg, Extra: r}
 	}
 	return r, nil
 }
@@ -152,7 +155,7 @@ func execute(ctx context.Context, c *native.Call, r *value.Dict, a *commandArgs,
 		}
 		cmd.Argv = []string{sh, "-c", line}
 		shown = []string{line}
-		if sh != "/bin/sh" {
+		if sh != "/bin/sh" || native.Deref(a.Executable) != "" {
 			shown = cmd.Argv
 		}
 	} else {
@@ -183,12 +186,8 @@ func execute(ctx context.Context, c *native.Call, r *value.Dict, a *commandArgs,
 	start := c.LocalNow()
 	got, err := c.Run(ctx, cmd)
 	end := c.LocalNow()
-	var oe *native.OSError
-	if errors.As(err, &oe) {
-		return native.FailBecause(oe, "Error executing command.", "rc", int64(oe.Errno), "stdout", "", "stderr", "", "cmd", native.CleanArgs(shown))
-	}
 	if err != nil {
-		return err
+		return native.CommandFailed(err, shown)
 	}
 	r.Set("rc", int64(got.RC))
 	r.Set("start", dateTime(start))

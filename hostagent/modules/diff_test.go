@@ -16,6 +16,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"volant/controller/compat"
 	"volant/hostagent/modules/native"
 	"volant/hostagent/modules/sandbox"
 	"volant/hostagent/python"
@@ -44,6 +45,7 @@ type diffCase struct {
 // differ runs cases through both paths.
 type differ struct {
 	core    coretest.Core
+	version string // of core
 	py      *pythonSide
 	laidOut map[string]layout // by module
 	python  string
@@ -64,10 +66,13 @@ type differ struct {
 
 func newDiffer(t *testing.T) *differ {
 	core := coretest.Find(t)
-	d := &differ{core: core, py: newPythonSide(t, core), laidOut: map[string]layout{}, dir: filepath.Join(t.TempDir(), "work")}
+	d := &differ{core: core, version: core.Version(t), py: newPythonSide(t, core), laidOut: map[string]layout{}, dir: filepath.Join(t.TempDir(), "work")}
 	d.env = append(os.Environ(), "LANG=C.UTF-8")
 	return d
 }
+
+// has reports whether the Python modules that are compared have the switch.
+func (d *differ) has(s compat.Switch) bool { return compat.Of(d.version).Has(s) }
 
 // systemPython returns the system's interpreter. It skips the test unless the Debian package
 // python3-NAME is installed for each name.
@@ -124,9 +129,12 @@ func (d *differ) run(t *testing.T, native bool, module string, args *value.Dict,
 	l := d.layOut(t, module)
 	full := args.Clone()
 	for k, v := range value.DictOf("_ansible_check_mode", check, "_ansible_diff", !d.noDiff, "_ansible_module_name", module,
-		"_ansible_version", "2.19.12", "_ansible_shell_executable", "/bin/sh", "_ansible_tmpdir", tmp, "_ansible_no_log", true,
+		"_ansible_version", d.version, "_ansible_shell_executable", "/bin/sh", "_ansible_tmpdir", tmp, "_ansible_no_log", true,
 		"_ansible_remote_tmp", tmp, "_ansible_verbosity", int64(0)).All() {
 		full.Set(k, v)
+	}
+	if d.has(compat.ModulesOmitInvocation) {
+		full.Set("_ansible_inject_invocation", true)
 	}
 	out, err := d.py.pool.Run(ctx, &python.Request{
 		Name: module, FQN: l.fqn, File: l.file, Style: python.StylePython, Args: full, Interpreter: cmp2.Or(d.python, d.core.Python),
@@ -140,12 +148,25 @@ func (d *differ) run(t *testing.T, native bool, module string, args *value.Dict,
 		t.Logf("python said: %s", out.Stderr)
 	}
 	res.Delete("_ansible_parsed")
+	dropDefaults(res.Lookup("exception"))
 	return res
+}
+
+// dropDefaults removes a flag from an exception where it has the value that its absence stands for.
+func dropDefaults(v any) {
+	if d, ok := v.(*value.Dict); ok {
+		if d.Lookup("redact_source_context") == false {
+			d.Delete("redact_source_context")
+		}
+		for _, e := range d.All() {
+			dropDefaults(e)
+		}
+	}
 }
 
 func (d *differ) environment(module string, check bool, tmp string) *native.Env {
 	// NoPython has the native module report invalid arguments, so that its messages are compared.
-	return &native.Env{NoPython: true, Name: module, Check: check, Diff: !d.noDiff, Version: "2.19.12", Environ: d.env, Cwd: d.dir, Umask: 0o22, Tmpdir: given(tmp), Python: cmp2.Or(d.python, d.core.Python)}
+	return &native.Env{NoPython: true, Name: module, Check: check, Diff: !d.noDiff, Version: d.version, Invocation: true, Environ: d.env, Cwd: d.dir, Umask: 0o22, Tmpdir: given(tmp), Python: cmp2.Or(d.python, d.core.Python)}
 }
 
 // ahead runs the module in read mode, which must leave everything as it is. compare then

@@ -55,6 +55,7 @@ var distributions = []struct {
 		"lsb-release": `DISTRIB_ID="ManjaroLinux"|DISTRIB_RELEASE="24.0.0"|DISTRIB_CODENAME="Wynsdey"|`}},
 	{name: "Gentoo", lsb: true, files: map[string]string{"os-release": `NAME=Gentoo|ID=gentoo|PRETTY_NAME="Gentoo Linux"|VERSION_ID="2.15"|`, "gentoo-release": "Gentoo Base System release 2.15|"}},
 	{name: "Flatcar", lsb: true, files: map[string]string{"os-release": `NAME="Flatcar Container Linux by Kinvolk"|ID=flatcar|ID_LIKE=coreos|VERSION=3815.2.5|VERSION_ID=3815.2.5|PRETTY_NAME="Flatcar Container Linux by Kinvolk 3815.2.5 (Oklo)"|`}},
+	{name: "CPE name", lsb: true, files: map[string]string{"os-release": `NAME='Univention Corporate Server'|ID=ucs|VERSION_ID=5.2|CPE_NAME="cpe:/o:univention:ucs:5"|`}},
 	{name: "unknown", lsb: true, files: map[string]string{"os-release": `NAME="My Linux"|ID=mine|VERSION_ID=1.2|PRETTY_NAME="My Linux 1.2"|`}},
 }
 

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"syscall"
 
+	"volant/controller/compat"
 	"volant/hostagent/modules/native"
 	"volant/hostagent/proc"
 	"volant/internal/py"
@@ -134,6 +135,27 @@ func pathState(p string) string {
 	return "file"
 }
 
+// reportAccess warns or fails if the path cannot be examined for another reason than that it is missing.
+func (f *fileRun) reportAccess() error {
+	if !f.Has(compat.FileReportsAccessErrors) {
+		return nil
+	}
+	p := f.AbsPath(f.a.Path)
+	var st syscall.Stat_t
+	switch err := syscall.Lstat(p, &st); {
+	case errors.Is(err, syscall.ENOENT):
+	case errors.Is(err, os.ErrPermission):
+		f.Warn("Insufficient permissions to access %s. Treating as absent", f.a.Path)
+	case err != nil:
+		return native.Raise(native.AsOSError(err, f.a.Path, true).Error())
+	case st.Mode&syscall.S_IFMT == syscall.S_IFLNK && !f.NoPython:
+		if err := syscall.Stat(p, &st); err != nil && !errors.Is(err, syscall.ENOENT) {
+			return native.HandBack("the target of the link cannot be examined")
+		}
+	}
+	return nil
+}
+
 // handleParameters works out the final path and state, as the Python module's
 // additional_parameter_handling does. Both are part of the result's invocation.
 func (f *fileRun) handleParameters() (string, error) {
@@ -156,6 +178,9 @@ func (f *fileRun) handleParameters() (string, error) {
 			a.Path = py.Join(a.Path, base)
 			f.Params.Set("path", a.Path)
 		}
+	}
+	if err := f.reportAccess(); err != nil {
+		return "", err
 	}
 	if a.State == nil {
 		switch prev := pathState(f.AbsPath(a.Path)); {

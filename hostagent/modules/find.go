@@ -11,6 +11,7 @@ import (
 	"syscall"
 	"unicode/utf8"
 
+	"volant/controller/compat"
 	"volant/hostagent/modules/native"
 	"volant/internal/filemode"
 	"volant/internal/lazyregexp"
@@ -437,8 +438,7 @@ func (f *finding) info(path string, st *syscall.Stat_t) *value.Dict {
 	all := statDict(path, st)
 	d := value.NewDict(all.Len())
 	for k, v := range all.All() { // in the Python module's order, which the labels of a loop show
-		switch name, _ := value.Text(k); name {
-		case "exists", "block_size", "blocks", "device_type":
+		if k == any("exists") {
 			continue
 		}
 		d.Set(k, v)
@@ -446,6 +446,9 @@ func (f *finding) info(path string, st *syscall.Stat_t) *value.Dict {
 			d.Set("gr_name", group)
 			d.Set("pw_name", owner)
 		}
+	}
+	if f.Has(compat.DiskUsageBytes) {
+		addBlocks(f.Env, d, st)
 	}
 	return d
 }

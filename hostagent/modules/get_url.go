@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"net/url"
 	"os"
 	"path/filepath"
 	"strings"
@@ -55,6 +56,9 @@ func getURL(ctx context.Context, c *native.Call, a *getURLArgs) (native.Result, 
 	d.res = value.DictOf("changed", false, "checksum_dest", nil, "checksum_src", nil, "dest", a.Dest, "elapsed", int64(0), "url", a.URL)
 	if native.SELinuxOn() {
 		return nil, native.HandBack("SELinux is on")
+	}
+	if u, err := url.Parse(a.URL); !c.NoPython && strings.Contains(a.URL, "@") && (err != nil || u.User != nil) {
+		return nil, native.HandBack("a URL with credentials") // recent patch releases mask them in the result
 	}
 	if err := usableMode(a.Mode); err != nil {
 		return nil, err

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
+	"volant/controller/compat"
 	"volant/hostagent/modules/native"
 	"volant/internal/py"
 	"volant/internal/py/value"
@@ -26,6 +27,9 @@ func getent(ctx context.Context, c *native.Call, a *getentArgs) (native.Result, 
 	argv := []string{bin, a.Database}
 	if a.Key != nil {
 		argv = append(argv, *a.Key)
+	}
+	if a.Service != nil && c.Has(compat.GetentServiceNeedsGlibc) && !c.NoPython {
+		return nil, native.HandBack("the service depends on the interpreter's C library")
 	}
 	if a.Service != nil {
 		argv = append(argv, "-s", *a.Service)

@@ -5,6 +5,7 @@ import (
 	"path/filepath"
 	"strings"
 
+	"volant/controller/compat"
 	"volant/hostagent/modules/native"
 	"volant/internal/argspec"
 	"volant/internal/lazyregexp"
@@ -44,6 +45,8 @@ func gitRules(s *argspec.Spec) {
 	s.MutuallyExclusive = [][]string{{"separate_git_dir", "bare"}, {"accept_hostkey", "accept_newhostkey"}}
 	s.RequiredBy = []argspec.RequiredBy{{Key: "archive_prefix", Need: []string{"archive"}}}
 }
+
+var gitWithoutWhitelist = native.Option("gpg_allowlist", func(o *argspec.Option) { o.Aliases = nil })
 
 // gitTask updates one working copy. It runs the same git commands as the Python module.
 type gitTask struct {
@@ -346,9 +349,15 @@ func (g *gitTask) checked(before string, moved bool) (native.Result, error) {
 		if err != nil {
 			return nil, err
 		}
-		if out, err = g.refs("-h", "refs/heads/"+branch); err != nil {
+		words := []string{"ls-remote", g.a.Remote, "-h"}
+		if compat.GitArgumentLists.In(g.Version) {
+			words = append(words, "--")
+		}
+		r, err := g.need(append(words, "refs/heads/"+branch)...)
+		if err != nil {
 			return nil, err
 		}
+		out = string(r.Stdout)
 	} else if out, err = g.refs("-h", "refs/heads/"+v); err != nil {
 		return nil, err
 	} else if !strings.Contains(out, v) {
@@ -361,6 +370,11 @@ func (g *gitTask) checked(before string, moved bool) (native.Result, error) {
 			}
 		} else {
 			after = v // it seems to be a commit
+			if g.Has(compat.GitVerifiesCommit) {
+				if _, err := g.need("fetch", "--dry-run", g.a.Remote, v); err != nil {
+					return nil, err
+				}
+			}
 		}
 	}
 	if after == "" {
@@ -409,6 +423,9 @@ func (g *gitTask) headBranch() (string, error) {
 	line = line[strings.LastIndexByte(line, ' ')+1:]
 	parts := strings.SplitN(line, "/", 3)
 	branch := parts[len(parts)-1]
+	if strings.HasPrefix(branch, "-") { // git would read it as an option
+		return "", native.Fail("Invalid branch name (" + branch + ") from " + file + " in " + g.a.Remote)
+	}
 	if !plainRef.MatchString(branch) {
 		return "", native.HandBack("a branch that needs quoting")
 	}
@@ -435,16 +452,23 @@ func (g *gitTask) branches() ([]string, error) {
 // change switches to the version.
 func (g *gitTask) change() error {
 	v := g.a.Version
+	lists := compat.GitArgumentLists.In(g.Version)
 	var last []string
 	if v == "HEAD" {
 		branch, err := g.headBranch()
 		if err != nil {
 			return native.AfterChange(err)
 		}
-		if err := g.forced(branch, "Failed to checkout branch "+branch); err != nil {
+		msg := "Failed to checkout branch " + branch
+		last = []string{"reset", "--hard", g.a.Remote + "/" + branch}
+		if lists {
+			msg += " HEAD"
+		} else {
+			last = append(last, "--")
+		}
+		if _, err := g.forced(branch, msg); err != nil {
 			return err
 		}
-		last = []string{"reset", "--hard", g.a.Remote + "/" + branch, "--"}
 		v = "branch " + branch
 	} else {
 		out, err := g.refs("-h", "refs/heads/"+v)
@@ -468,10 +492,9 @@ func (g *gitTask) change() error {
 				local = true
 			}
 			if local {
-				if err := g.forced(v, "Failed to checkout branch "+v); err != nil {
+				if last, err = g.enterBranch(v); err != nil {
 					return err
 				}
-				last = []string{"reset", "--hard", g.a.Remote + "/" + v}
 			} else {
 				last = []string{"checkout", "--track", "-b", v, g.a.Remote + "/" + v}
 			}
@@ -482,9 +505,32 @@ func (g *gitTask) change() error {
 		return err
 	}
 	if r.RC != 0 {
-		return native.Fail("Failed to checkout "+v, "stdout", string(r.Stdout), "stderr", string(r.Stderr), "rc", int64(r.RC), "cmd", g.bin+" "+strings.Join(last, " "))
+		var cmd any = g.bin + " " + strings.Join(last, " ")
+		if lists {
+			cmd = value.Strings(append([]string{g.bin}, last...)...)
+		}
+		return native.Fail("Failed to checkout "+v, "stdout", string(r.Stdout), "stderr", string(r.Stderr), "rc", int64(r.RC), "cmd", cmd)
 	}
 	return g.verify()
+}
+
+// enterBranch checks out a local branch, and returns the command that moves it to the remote's.
+func (g *gitTask) enterBranch(name string) ([]string, error) {
+	upstream, careful := g.a.Remote+"/"+name, g.Has(compat.GitKeepsLocalCommits)
+	msg := "Failed to checkout branch " + name
+	if careful {
+		msg = "Failed to checkout branch version " + name
+	}
+	out, err := g.forced(name, msg)
+	switch {
+	case err != nil:
+		return nil, err
+	case !careful || g.a.Force:
+		return []string{"reset", "--hard", upstream}, nil
+	case strings.Contains(out, "ahead") || strings.Contains(out, "diverged"):
+		return nil, native.Fail("Unable to advance to " + upstream + " because local commits will be lost. Use `force: yes` to overwrite local commits.")
+	}
+	return []string{"merge", "--ff-only", upstream}, nil
 }
 
 // submodules brings the submodules up to the new version, and reports whether it had to.
@@ -538,12 +584,16 @@ func (g *gitTask) submodules() (bool, error) {
 	return true, nil
 }
 
-func (g *gitTask) forced(ref, msg string) error {
+// forced checks out ref and returns git's output. It fails with msg.
+func (g *gitTask) forced(ref, msg string) (string, error) {
 	r, err := g.ask("checkout", "--force", ref)
-	if err == nil && r.RC != 0 {
-		err = native.Fail(msg, "stdout", string(r.Stdout), "stderr", string(r.Stderr), "rc", int64(r.RC))
+	if err != nil {
+		return "", err
 	}
-	return err
+	if r.RC != 0 {
+		return "", native.Fail(msg, "stdout", string(r.Stdout), "stderr", string(r.Stderr), "rc", int64(r.RC))
+	}
+	return string(r.Stdout), nil
 }
 
 // diff is the difference between two versions. It fetches first, so that both are there.

@@ -29,6 +29,8 @@ func TestGitIsThePythonModule(t *testing.T) {
 		{name: "up to date", args: arg(), setup: clone},
 		{name: "path as repo", args: arg("repo", "@D/up"), setup: clone},
 		{name: "no update", args: arg("update", false), setup: ahead},
+		{name: "local commit", args: arg("version", "main"), setup: all(clone, sandbox.Shell(id+`cd w; echo 4 >f; git commit -qam four`)), handBackCheck: true, once: true},
+		{name: "branch behind", args: arg("version", "main"), setup: ahead, handBackCheck: true, once: true},
 		{name: "branch up to date", args: arg("version", "main"), setup: clone},
 		{name: "other branch", args: arg("version", "dev"), setup: clone, handBackCheck: true},
 		{name: "tag", args: arg("version", "v1"), setup: clone},

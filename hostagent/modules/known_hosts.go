@@ -14,6 +14,7 @@ import (
 	"strconv"
 	"strings"
 
+	"volant/controller/compat"
 	"volant/hostagent/modules/native"
 	"volant/internal/lazyregexp"
 	"volant/internal/py"
@@ -145,7 +146,14 @@ func (k *knownHost) sane() error {
 		return native.CommandFailed(err, []string{k.keygen})
 	}
 	if len(r.Stdout) == 0 {
-		return native.Fail("Host parameter does not match hashed host field in supplied key")
+		extra := value.NewDict(2)
+		if k.Has(compat.KnownHostsReturnCode) {
+			extra.Set("rc", int64(r.RC))
+			if len(r.Stderr) > 0 {
+				extra.Set("stderr", string(r.Stderr))
+			}
+		}
+		return &native.Failure{Msg: "Host parameter does not match hashed host field in supplied key", Extra: extra}
 	}
 	return nil
 }

@@ -7,7 +7,9 @@ import (
 	"fmt"
 	"os"
 	"strings"
+	"unicode/utf8"
 
+	"volant/controller/compat"
 	"volant/hostagent/modules/native"
 	"volant/internal/lazyregexp"
 	"volant/internal/py"
@@ -21,6 +23,7 @@ type lineinfileArgs struct {
 	Regexp       *string `arg:"regexp,alias=regex"`
 	Search       *string `arg:"search_string"`
 	Line         *string `arg:"line,alias=value"`
+	Encoding     string  `arg:"encoding,default=utf-8"`
 	InsertAfter  *string `arg:"insertafter"`
 	InsertBefore *string `arg:"insertbefore"`
 	Backrefs     bool    `arg:"backrefs,default=no"`
@@ -41,7 +44,7 @@ type lineEdit struct {
 	a      *lineinfileArgs
 	format func(string) string // of validate
 	lines  [][]byte
-	regexp *pyregexp.Regexp
+	regexp *linePattern
 	diff   *value.Dict
 }
 
@@ -88,6 +91,9 @@ func (e *lineEdit) covered() error {
 	if err := usableMode(e.a.Mode); err != nil {
 		return err
 	}
+	if err := requireUTF8(e.Env, e.a.Encoding, native.Deref(e.a.Line), native.Deref(e.a.Search), native.Deref(e.a.Regexp)); err != nil {
+		return err
+	}
 	var err error
 	e.format, err = validateFormat(e.a.Validate)
 	return err
@@ -124,27 +130,6 @@ func bytesOf(s string) []byte {
 // that mean something else there.
 var textFlags = lazyregexp.New(`\(\?[a-zA-Z]*[uL]`)
 
-// compileBytes compiles a regular expression for bytes. If it is wrong, the Python
-// module runs and reports that.
-func compileBytes(pattern string) (*pyregexp.Regexp, error) {
-	re, err := pyregexp.Compile(latin1([]byte(pattern)), pyregexp.ASCII)
-	if err != nil {
-		return nil, native.HandBack("regular expression: %v", err)
-	}
-	if textFlags.MatchString(pattern) {
-		return nil, native.HandBack("the pattern may set flags that bytes do not have")
-	}
-	return re, nil
-}
-
-func search(re *pyregexp.Regexp, line []byte) (*pyregexp.Match, error) {
-	m, err := re.Search(latin1(line))
-	if err != nil {
-		return nil, native.HandBack("regular expression: %v", err)
-	}
-	return m, nil
-}
-
 func (e *lineEdit) read() error {
 	b, err := e.ReadEdited(e.a.Path)
 	if h, ok := err.(*native.HandBackError); ok { //nolint:errorlint // made right there
@@ -153,7 +138,10 @@ func (e *lineEdit) read() error {
 	if err != nil {
 		return native.Raise(native.AsOSError(err, e.a.Path, true).Error())
 	}
-	for line := range bytes.Lines(b) {
+	if e.Has(compat.EditsReadText) && !utf8.Valid(b) {
+		return native.HandBack("the file is not UTF-8")
+	}
+	for line := range bytes.Lines(universalNewlines(e.Env, b)) {
 		e.lines = append(e.lines, line)
 	}
 	return nil
@@ -172,7 +160,7 @@ func (e *lineEdit) begin() error {
 		return nil
 	}
 	var err error
-	e.regexp, err = compileBytes(*e.a.Regexp)
+	e.regexp, err = compileLinePattern(e.Env, *e.a.Regexp)
 	return err
 }
 
@@ -229,7 +217,7 @@ func (e *lineEdit) matchAt() (at int, match *pyregexp.Match, err error) {
 	for i, line := range e.lines {
 		switch {
 		case e.regexp != nil:
-			m, err := search(e.regexp, line)
+			m, err := e.regexp.search(line)
 			if err != nil {
 				return 0, nil, err
 			}
@@ -274,13 +262,9 @@ func (e *lineEdit) insert() (string, error) {
 	case at >= 0:
 		fresh := line
 		if a.Backrefs && match != nil {
-			tmpl, err := e.regexp.Template(latin1(line))
-			if err != nil {
-				return "", native.HandBack("line as a replacement: %v", err)
+			if fresh, err = e.regexp.expand(line, match); err != nil {
+				return "", err
 			}
-			var b strings.Builder
-			tmpl.Expand(&b, match)
-			fresh = bytesOf(b.String())
 		}
 		if !bytes.HasSuffix(fresh, []byte("\n")) {
 			fresh = append(append([]byte(nil), fresh...), '\n')
@@ -332,11 +316,11 @@ func (e *lineEdit) put(at int, line []byte) {
 // asks for (ins). Each is -1 if there is none.
 func (e *lineEdit) insertAt(line []byte, after, before any) (at, ins int, err error) {
 	at, ins = -1, -1
-	var re *pyregexp.Regexp
+	var re *linePattern
 	if s, ok := after.(string); ok && s != "BOF" && s != "EOF" {
-		re, err = compileBytes(s)
+		re, err = compileLinePattern(e.Env, s)
 	} else if s, ok := before.(string); ok && s != "BOF" {
-		re, err = compileBytes(s)
+		re, err = compileLinePattern(e.Env, s)
 	}
 	if err != nil {
 		return 0, 0, err
@@ -351,7 +335,7 @@ func (e *lineEdit) insertAt(line []byte, after, before any) (at, ins int, err er
 		if re == nil {
 			continue
 		}
-		m, err := search(re, cur)
+		m, err := re.search(cur)
 		if err != nil {
 			return 0, 0, err
 		}
@@ -391,7 +375,7 @@ func (e *lineEdit) absent(ctx context.Context) (native.Result, error) {
 		gone := false
 		switch {
 		case e.regexp != nil:
-			m, err := search(e.regexp, line)
+			m, err := e.regexp.search(line)
 			if err != nil {
 				return nil, err
 			}

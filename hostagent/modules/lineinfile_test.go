@@ -3,6 +3,7 @@ package modules
 import (
 	"testing"
 
+	"volant/controller/compat"
 	"volant/internal/py/value"
 )
 
@@ -14,7 +15,8 @@ func TestLineinfileIsThePythonModule(t *testing.T) {
 		a.Update(value.DictOf(kv...))
 		return a
 	}
-	newDiffer(t).test(t, "lineinfile", []diffCase{
+	d := newDiffer(t)
+	d.test(t, "lineinfile", []diffCase{
 		{name: "append", args: arg("line", "five"), setup: f},
 		{name: "there", args: arg("line", "two"), setup: f},
 		{name: "append to open end", args: arg("line", "three"), setup: open},
@@ -31,7 +33,7 @@ func TestLineinfileIsThePythonModule(t *testing.T) {
 		{name: "regexp case", args: arg("regexp", "(?i)^TWO", "line", "X"), setup: f},
 		{name: "regexp utf-8", args: arg("regexp", "^.{5}$", "line", "X"), setup: mkfile("f", "äöü\naäb\nabc\n", 0o600)},
 		{name: "regexp utf-8 pattern", args: arg("regexp", "^ä", "line", "é"), setup: mkfile("f", "äöü\n", 0o600)},
-		{name: "not utf-8", args: arg("regexp", "^a", "line", "b"), setup: mkfile("f", "a\xff\nz\xfe\n", 0o600)},
+		{name: "not utf-8", args: arg("regexp", "^a", "line", "b"), setup: mkfile("f", "a\xff\nz\xfe\n", 0o600), handBack: d.has(compat.EditsReadText)},
 		{name: "regexp word", args: arg("regexp", `\bö`, "line", "X"), setup: mkfile("f", "aö\n ö\n", 0o600)},
 		{name: "backrefs", args: arg("regexp", "^(t)(w)o", "line", `\2\g<1>!`, "backrefs", true), setup: f},
 		{name: "backrefs no match", args: arg("regexp", "^nothing", "line", "X", "backrefs", true), setup: f},

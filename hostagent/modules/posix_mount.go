@@ -6,6 +6,7 @@ import (
 	"strings"
 	"syscall"
 
+	"volant/controller/compat"
 	"volant/hostagent/modules/native"
 	"volant/internal/argspec"
 	"volant/internal/py"
@@ -52,7 +53,7 @@ func posixMount(ctx context.Context, c *native.Call, a *mountArgs) (native.Resul
 			*o.to = *o.from
 		}
 	}
-	if !strings.HasPrefix(c.Version, "2.19.") {
+	if compat.TooOld(c.Version) {
 		return nil, native.HandBack("what this ansible-core says of the module's warnings")
 	}
 	noauto := strings.Contains(","+m.opts+",", ",noauto,")

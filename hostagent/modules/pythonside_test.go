@@ -20,21 +20,24 @@ type pythonSide struct {
 
 var side struct {
 	sync.Mutex
-	*pythonSide
+	byCore map[string]*pythonSide
 }
 
 func newPythonSide(t *testing.T, core coretest.Core) *pythonSide {
 	t.Helper()
 	side.Lock()
 	defer side.Unlock()
-	if side.pythonSide != nil {
-		return side.pythonSide
+	if s := side.byCore[core.Path]; s != nil {
+		return s
 	}
 	dir, err := os.MkdirTemp("", "volant-modules-") //nolint:usetesting // for all tests
 	must(t, err)
 	s := &pythonSide{dir: dir, base: filepath.Join(dir, "base"), pool: python.NewPool(python.Options{Dir: filepath.Join(dir, "pool")})}
 	core.Base(t, s.base)
-	side.pythonSide = s
+	if side.byCore == nil {
+		side.byCore = map[string]*pythonSide{}
+	}
+	side.byCore[core.Path] = s
 	return s
 }
 
@@ -42,9 +45,9 @@ func newPythonSide(t *testing.T, core coretest.Core) *pythonSide {
 func closePythonSide() {
 	side.Lock()
 	defer side.Unlock()
-	if side.pythonSide != nil {
-		_ = side.pool.Close()
-		_ = os.RemoveAll(side.dir)
+	for _, s := range side.byCore {
+		_ = s.pool.Close()
+		_ = os.RemoveAll(s.dir)
 	}
 }
 

@@ -55,7 +55,7 @@ func replaceModule(ctx context.Context, c *native.Call, a *replaceArgs) (native.
 	if !utf8.Valid(b) {
 		return nil, native.HandBack("the file is not UTF-8")
 	}
-	text := string(b)
+	text := string(universalNewlines(c.Env, b))
 	res := value.DictOf("rc", int64(0))
 	from, to := 0, len(text)
 	if r.section != nil {

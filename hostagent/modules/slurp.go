@@ -6,13 +6,15 @@ import (
 	"io"
 	"os"
 	"syscall"
+	"unicode/utf8"
 
 	"volant/hostagent/modules/native"
 	"volant/internal/py/value"
 )
 
 type slurpArgs struct {
-	Src string `arg:"src,required,type=path,alias=path"`
+	Src   string `arg:"src,required,type=path,alias=path"`
+	Armor *bool  `arg:"armor,default=yes"`
 }
 
 // maxSlurp bounds what is read into a result; larger files are left to the
@@ -39,6 +41,12 @@ func slurp(_ context.Context, c *native.Call, a *slurpArgs) (native.Result, erro
 			msg = "Source is a directory and must be a file: " + a.Src
 		}
 		return nil, native.FailBecause(e, msg)
+	}
+	if a.Armor != nil && !*a.Armor {
+		if !utf8.Valid(b) {
+			return nil, native.HandBack("the file is not UTF-8")
+		}
+		return value.DictOf("content", string(b), "source", a.Src, "encoding", "utf-8"), nil
 	}
 	return value.DictOf("content", base64.StdEncoding.EncodeToString(b), "source", a.Src, "encoding", "base64"), nil
 }

@@ -10,6 +10,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"volant/controller/compat"
 	"volant/hostagent/modules/native"
 	"volant/internal/py/value"
 )
@@ -20,6 +21,7 @@ type statArgs struct {
 	Checksum   bool   `arg:"get_checksum,default=yes"`
 	Mime       bool   `arg:"get_mime,default=yes,alias=mime|mime_type|mime-type"`
 	Attributes bool   `arg:"get_attributes,default=yes,alias=attr|attributes"`
+	SELinux    bool   `arg:"get_selinux_context,default=no"`
 	Algorithm  string `arg:"checksum_algorithm,default=sha1,choices=md5|sha1|sha224|sha256|sha384|sha512,alias=checksum|checksum_algo"`
 }
 
@@ -39,7 +41,13 @@ func statModule(ctx context.Context, c *native.Call, a *statArgs) (native.Result
 		e := native.AsOSError(err, a.Path, true)
 		return nil, native.FailBecause(e, value.Strerror(e.Errno))
 	}
+	if a.SELinux {
+		return nil, native.HandBack("the SELinux context is requested")
+	}
 	out := statDict(a.Path, &st)
+	addBlocks(c.Env, out, &st)
+	out.Set("block_size", int64(st.Blksize))
+	out.Set("device_type", int64(st.Rdev))
 	readable := syscall.Access(path, unix.R_OK) == nil
 	out.Set("readable", readable)
 	out.Set("writeable", syscall.Access(path, unix.W_OK) == nil)
@@ -157,10 +165,15 @@ func statDict(path string, st *syscall.Stat_t) *value.Dict {
 	} {
 		d.Set(p.name, st.Mode&p.bit != 0)
 	}
-	d.Set("blocks", st.Blocks)
-	d.Set("block_size", int64(st.Blksize))
-	d.Set("device_type", int64(st.Rdev))
 	return d
+}
+
+// addBlocks adds the space that a file occupies.
+func addBlocks(env *native.Env, d *value.Dict, st *syscall.Stat_t) {
+	d.Set("blocks", st.Blocks)
+	if env.Has(compat.DiskUsageBytes) {
+		d.Set("disk_usage_bytes", st.Blocks*512)
+	}
 }
 
 // fipsOn reports whether the kernel is in FIPS mode, in which md5 is refused.

@@ -9,6 +9,7 @@
 package modules
 
 import (
+	"volant/controller/compat"
 	"volant/hostagent/modules/fleetquery"
 	"volant/hostagent/modules/native"
 	"volant/hostagent/modules/packages"
@@ -28,7 +29,7 @@ var Table = map[string]native.Module{
 	"apt":             native.Define(packages.Apt, packages.AptDefaults()...),
 	"apt_repository":  native.Define(packages.AptRepository),
 	"async_status":    native.Define(asyncStatus),
-	"blockinfile":     native.Define(blockinfile, native.Exclusive("insertbefore", "insertafter"), native.UnsafeWritesRule),
+	"blockinfile":     native.DefineAdded(compat.EditsReadText, "encoding", blockinfile, native.Exclusive("insertbefore", "insertafter"), native.UnsafeWritesRule),
 	"command":         commandModule,
 	"copy":            native.Define(copyModule, native.UnsafeWritesRule),
 	"cron":            native.Define(cron, native.Exclusive("insertafter", "insertbefore")),
@@ -39,13 +40,13 @@ var Table = map[string]native.Module{
 	"find":            native.Define(find),
 	"get_url":         native.Define(getURL, native.UnsafeWritesRule),
 	"getent":          native.Define(getent),
-	"git":             native.Define(git, gitRules),
+	"git":             native.Select(compat.GitVerifiesCommit, native.Define(git, gitRules), native.Define(git, gitRules, gitWithoutWhitelist)),
 	"group":           native.Define(group, groupRules),
 	"hostname":        native.Define(hostname),
 	"known_hosts":     native.Define(knownHosts),
-	"lineinfile":      native.Define(lineinfile, lineinfileRules...),
+	"lineinfile":      native.DefineAdded(compat.EditsReadText, "encoding", lineinfile, lineinfileRules...),
 	"package_facts":   native.Define(packages.PackageFacts),
-	"pip":             native.Define(packages.Pip, packages.PipRules),
+	"pip":             packages.PipModule,
 	"ping":            native.Define(ping),
 	"raw":             rawModule,
 	"replace":         native.Define(replaceModule, native.UnsafeWritesRule),
@@ -53,14 +54,14 @@ var Table = map[string]native.Module{
 	"service_facts":   native.Define(services.ServiceFacts),
 	"setup":           native.Define(setup, emptyFilter),
 	"shell":           shellModule,
-	"slurp":           native.Define(slurp),
-	"stat":            native.Define(statModule),
+	"slurp":           native.DefineAdded(compat.SlurpArmor, "armor", slurp),
+	"stat":            native.DefineAdded(compat.StatSELinuxContext, "get_selinux_context", statModule),
 	"sysvinit":        native.Define(services.Sysvinit, native.OneOf("state", "enabled")),
 	"systemd":         native.Define(services.Systemd, services.SystemdRules),
 	"tempfile":        native.Define(tempfile),
 	"systemd_service": native.Define(services.Systemd, services.SystemdRules),
 	"unarchive":       native.Define(unarchive, native.Exclusive("include", "exclude"), native.UnsafeWritesRule),
-	"uri":             native.Define(uri, native.Exclusive("body", "src"), native.UnsafeWritesRule),
+	"uri":             uriModule,
 	"user":            userModule,
 	"wait_for":        native.Define(waitFor, waitForRule),
 }

@@ -15,7 +15,9 @@ import (
 	"time"
 	"unicode/utf8"
 
+	"volant/controller/compat"
 	"volant/hostagent/modules/native"
+	"volant/internal/argspec"
 	"volant/internal/lazyregexp"
 	"volant/internal/py/pyjson"
 	"volant/internal/py/value"
@@ -46,6 +48,11 @@ type uriArgs struct {
 	UseNetrc      bool        `arg:"use_netrc,default=yes"`
 	native.FileCommon
 }
+
+var uriModule = native.Select(compat.URIRedirectChoices,
+	native.Define(uri, native.Exclusive("body", "src"), native.UnsafeWritesRule),
+	native.Define(uri, native.Exclusive("body", "src"), native.UnsafeWritesRule,
+		native.Option("follow_redirects", func(o *argspec.Option) { o.Choices = []any{"all", "none", "safe", "urllib2"} })))
 
 var methodWord = lazyregexp.New(`^[A-Z]+$`)
 

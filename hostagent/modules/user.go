@@ -8,6 +8,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"volant/controller/compat"
 	"volant/hostagent/hostenv"
 	"volant/hostagent/modules/native"
 	"volant/internal/argspec"
@@ -75,7 +76,11 @@ func userModule(ctx context.Context, env *native.Env, args *value.Dict) (native.
 		return nil, native.HandBack("the host's name: %v", err)
 	}
 	comment := native.Option("ssh_key_comment", func(o *argspec.Option) { o.Default, o.HasDef = "ansible-generated on "+host, true })
-	return native.Define(user, comment)(ctx, env, args)
+	return native.Define(user, comment, func(s *argspec.Spec) {
+		if env.Has(compat.UserActualGroups) {
+			s.RequiredIf = []argspec.RequiredIf{{Key: "append", Value: true, Need: []string{"groups"}}}
+		}
+	})(ctx, env, args)
 }
 
 // user is the user module: it looks in passwd, group and shadow, and has
@@ -85,7 +90,7 @@ func user(ctx context.Context, c *native.Call, a *userArgs) (native.Result, erro
 	if err := u.covered(); err != nil {
 		return nil, err
 	}
-	if a.Groups == nil && a.Append {
+	if a.Groups == nil && a.Append && !c.Has(compat.UserActualGroups) {
 		c.Warn("'append' is set, but no 'groups' are specified. Use 'groups' for appending new groups." +
 			"This will change to an error in Ansible 2.14.")
 	}
@@ -164,7 +169,11 @@ func (u *account) finishUp() error {
 	for k, v := range value.DictOf("uid", uid, "group", gid, "comment", u.entry[4], "home", u.entry[5], "shell", u.entry[6]).All() {
 		res.Set(k, v)
 	}
-	if a.Groups != nil {
+	actual := u.Has(compat.UserActualGroups)
+	switch {
+	case actual:
+		res.Set("groups", strings.Join(native.Groups.Supplementary(a.Name, u.entry[3]), ","))
+	case a.Groups != nil:
 		res.Set("groups", strings.Join(a.Groups, ","))
 	}
 	home := u.entry[5]
@@ -174,7 +183,8 @@ func (u *account) finishUp() error {
 	if err := u.OnlyLocal(home); err != nil {
 		return err
 	}
-	if a.CreateHome && !native.Exists(u.AbsPath(home)) {
+	placeholder := actual && (home == "/nonexistent" || home == "/dev/null" || home == "/var/empty")
+	if a.CreateHome && !placeholder && !native.Exists(u.AbsPath(home)) {
 		if !u.Check {
 			if err := u.makeHome(home); err != nil {
 				return err
@@ -209,7 +219,7 @@ func (u *account) covered() error {
 		return native.HandBack("an unusual name")
 	case native.Exists("/etc/alpine-release") || native.Exists("/etc/SuSE-release"):
 		return native.HandBack("users are another tool's")
-	case a.Groups != nil && !groupsInFiles():
+	case (a.Groups != nil || a.State == "present" && u.Has(compat.UserActualGroups) && !u.NoPython) && !groupsInFiles():
 		return native.HandBack("groups are not in files only")
 	}
 	for _, tool := range []string{"useradd", "usermod", "userdel", "chage"} {

@@ -11,6 +11,7 @@ import (
 	"syscall"
 	"time"
 
+	"volant/controller/compat"
 	"volant/hostagent/modules/native"
 	"volant/internal/lazyregexp"
 	"volant/internal/py"
@@ -497,13 +498,17 @@ func (u *account) makeKey(file string) error {
 		if err == nil {
 			err = os.Lchown(dir, int(uid), int(gid))
 		}
+		if err != nil && u.Has(compat.UserKeyLinks) {
+			return failed("Failed to create ssh directory " + dir + ": " + errnoRepr(native.ErrnoOf(err)))
+		}
 		if err != nil {
 			return failed("Failed to create " + dir + ": " + native.AsOSError(err, dir, false).Error())
 		}
 	}
 	var answer []byte
 	for _, f := range []struct{ path, what string }{{file, "private"}, {file + ".pub", "public"}} {
-		if !native.Exists(f.path) {
+		link := u.Has(compat.UserKeyLinks) && native.IsLink(f.path)
+		if !link && !native.Exists(f.path) {
 			continue
 		}
 		if !a.Force {
@@ -516,9 +521,11 @@ func (u *account) makeKey(file string) error {
 		u.Warn(`Overwriting existing ssh key %s file "%s"`, f.what, f.path)
 		if f.what == "private" {
 			answer = []byte("y\n")
-		} else if u.Check {
-			continue // the Python module removes it even then
-		} else if err := syscall.Unlink(f.path); err != nil {
+		}
+		if u.Check || f.what == "private" && !link {
+			continue // older Python modules remove the public key even in check mode
+		}
+		if err := syscall.Unlink(f.path); err != nil {
 			return native.Raise(native.AsOSError(err, f.path, false).Error())
 		}
 	}
@@ -551,4 +558,13 @@ func (u *account) makeKey(file string) error {
 		}
 	}
 	return nil
+}
+
+// errnoRepr is repr() of the exception that Python raises for a failed mkdir or chown.
+func errnoRepr(no syscall.Errno) string {
+	class := map[syscall.Errno]string{
+		syscall.EACCES: "PermissionError", syscall.EPERM: "PermissionError", syscall.EEXIST: "FileExistsError",
+		syscall.ENOENT: "FileNotFoundError", syscall.ENOTDIR: "NotADirectoryError",
+	}[no]
+	return cmp.Or(class, "OSError") + "(" + strconv.Itoa(int(no)) + ", " + value.Repr(value.Strerror(no)) + ")"
 }

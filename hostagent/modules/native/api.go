@@ -68,6 +68,7 @@ type Env struct {
 	Tmpdir          func() string // the sub-task's staging directory; nil: the system's for temporary files
 	ShellExecutable string        // "/bin/sh" when empty
 	IgnoreUnknown   bool          // unknown arguments are ignored
+	Invocation      bool          // the result has `invocation` with every version of ansible-core
 	ReadOnly        bool          // the module ends where it would change anything, see Act
 	LogOnly         bool          // the module does no more than leave its line in the host's log
 	Cache           string        // private directory of this user's that outlives tasks; empty: there is none

@@ -25,6 +25,8 @@ type database struct {
 	byID map[uint32]string
 	ids  map[string]uint32
 	rest map[string][]string
+	// lines are the entries of the file, in its order.
+	lines [][]string
 	// first says that the name service asks the file before other sources, only that it has no others.
 	first, only bool
 	asked       map[string][]string // answers of getent since the last module or command started
@@ -50,6 +52,7 @@ func (d *database) load() {
 	d.only = OnlyFiles(d.getent)
 	d.first = d.only || hostenv.FilesFirst(hostenv.Sources(d.getent)) && withoutNIS(b)
 	d.byID, d.ids, d.rest = map[uint32]string{}, map[string]uint32{}, map[string][]string{}
+	d.lines = nil
 	for line := range bytes.Lines(b) {
 		d.add(strings.TrimRight(string(line), "\n"))
 	}
@@ -76,6 +79,7 @@ func (d *database) add(line string) {
 	if err != nil {
 		return
 	}
+	d.lines = append(d.lines, f)
 	if _, taken := d.byID[uint32(id)]; !taken {
 		d.byID[uint32(id)] = f[0]
 	}
@@ -222,4 +226,19 @@ func (d *database) Of(user string) map[string]bool {
 		}
 	}
 	return in
+}
+
+// Supplementary returns the groups that list a user, in the order of the group file, except those
+// with the ID of the primary group.
+func (d *database) Supplementary(user, primary string) []string {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.load()
+	var names []string
+	for _, f := range d.lines {
+		if len(f) > 3 && f[2] != primary && slices.Contains(strings.Split(f[3], ","), user) {
+			names = append(names, f[0])
+		}
+	}
+	return names
 }

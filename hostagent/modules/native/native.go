@@ -13,6 +13,7 @@ import (
 	"syscall"
 	"time"
 
+	"volant/controller/compat"
 	"volant/hostagent/python"
 	"volant/internal/argspec"
 	"volant/internal/py/value"
@@ -25,6 +26,8 @@ type Failure struct {
 	Msg   string
 	Extra *value.Dict
 	Cause error
+	// Command is the program that failed and its arguments, for the key cmd. It may be nil.
+	Command []string
 }
 
 func (f *Failure) Error() string { return f.Msg }
@@ -210,6 +213,7 @@ func Define[A any](run func(context.Context, *Call, *A) (Result, error), rules .
 		case errors.As(err, &p):
 			return p.Result, nil
 		case errors.As(err, &f):
+			c.showCommand(f)
 			out := f.Extra
 			out.Set("failed", true)
 			out.Set("msg", f.Msg)
@@ -241,7 +245,7 @@ func firstError(env *Env, checked *argspec.Result) string {
 // finish is what exit_json and fail_json add to a result.
 func (c *Call) finish(res Result, noLog []string) Result {
 	c.AddPathInfo(res)
-	if !res.Has("invocation") {
+	if !res.Has("invocation") && (c.Invocation || !c.Has(compat.ModulesOmitInvocation)) {
 		res.Set("invocation", value.DictOf("module_args", c.Params))
 	}
 	if len(c.Warnings) > 0 {

@@ -9,12 +9,14 @@ import (
 	"syscall"
 	"time"
 
+	"volant/controller/compat"
 	"volant/hostagent/hostenv"
 	"volant/hostagent/idle"
 	"volant/hostagent/proc"
 	"volant/internal/lazyregexp"
 	"volant/internal/py"
 	"volant/internal/py/shlex"
+	"volant/internal/py/value"
 )
 
 // Command is a program to run as run_command does.
@@ -176,6 +178,9 @@ func (e *Env) start(ctx context.Context, c *Command, cmd *exec.Cmd) (*Ran, error
 // RunLine is run_command of a line of words.
 func (c *Call) RunLine(ctx context.Context, line string) (*Ran, error) {
 	words, err := shlex.Split(line)
+	if err != nil && c.Has(compat.CommandSyntaxMessage) {
+		return nil, FailBecause(err, "Invalid command syntax in run_command")
+	}
 	if err != nil {
 		return nil, Raise(err.Error())
 	}
@@ -186,10 +191,7 @@ func (c *Call) RunLine(ctx context.Context, line string) (*Ran, error) {
 		return nil, Raise("list index out of range")
 	}
 	got, err := c.Run(ctx, &Command{Argv: words})
-	if oe, ok := err.(*OSError); ok { //nolint:errorlint // as run makes it
-		return nil, FailBecause(oe, "Error executing command.", "rc", int64(oe.Errno), "stdout", "", "stderr", "", "cmd", CleanArgs(words))
-	}
-	return got, err
+	return got, CommandFailed(err, words)
 }
 
 // FactScript runs a script of local facts, which may do anything.
@@ -208,19 +210,19 @@ func CommandFailed(err error, argv []string) error {
 	if !ok {
 		return err
 	}
-	return FailBecause(oe, "Error executing command.", "rc", int64(oe.Errno), "stdout", "", "stderr", "", "cmd", CleanArgs(argv))
+	return &Failure{Msg: "Error executing command.", Cause: oe, Command: argv, Extra: value.DictOf("rc", int64(oe.Errno), "stdout", "", "stderr", "", "cmd", nil)}
 }
 
 // FailedCommand is how run_command with check_rc ends a module.
 func FailedCommand(r *Ran, argv []string) error {
 	msg := strings.TrimRightFunc(string(r.Stderr), py.IsSpace)
-	return Fail(msg, "cmd", CleanArgs(argv), "rc", int64(r.RC), "stdout", string(r.Stdout), "stderr", string(r.Stderr))
+	return &Failure{Msg: msg, Command: argv, Extra: value.DictOf("cmd", nil, "rc", int64(r.RC), "stdout", string(r.Stdout), "stderr", string(r.Stderr))}
 }
 
 var passwordArg = lazyregexp.New(`^[-]{0,2}pass[-]?(word|wd)?`)
 
-// CleanArgs is a command line to show, without what follows a password option.
-func CleanArgs(argv []string) string {
+// cleanArgs is a command line to show, without what follows a password option.
+func cleanArgs(argv []string) string {
 	var out []string
 	next := false
 	for _, a := range argv {

@@ -15,6 +15,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"volant/controller/compat"
 	"volant/hostagent/modules/native"
 	"volant/internal/argspec"
 	"volant/internal/lazyregexp"
@@ -160,6 +161,8 @@ func (m *aptTask) covered() error {
 		return native.HandBack("a release that needs quoting")
 	case a.CacheValidTime > 1<<32 || a.CacheValidTime < -1<<32:
 		return native.HandBack("a cache_valid_time of centuries")
+	case m.Has(compat.AptMinimumVersion) && !native.IsDir("/var/lib/apt/lists"):
+		return native.HandBack("the directory of the lists is missing")
 	}
 	err := plainApt(m.Call, "apt-get", "apt-cache", "apt-mark", "dpkg")
 	if err != nil {

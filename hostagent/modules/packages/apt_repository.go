@@ -3,9 +3,11 @@ package packages
 import (
 	"context"
 	"path/filepath"
+	"slices"
 	"strings"
 	"unicode/utf8"
 
+	"volant/controller/compat"
 	"volant/hostagent/modules/native"
 	"volant/internal/py"
 	"volant/internal/py/value"
@@ -31,7 +33,7 @@ type aptSource struct {
 }
 
 // parseAptSource reads a line; rest is what of it an error shows.
-func parseAptSource(line string) (s aptSource, rest string) {
+func parseAptSource(env *native.Env, line string) (s aptSource, rest string) {
 	line = py.Strip(line)
 	s.enabled = !strings.HasPrefix(line, "#")
 	line = strings.TrimPrefix(line, "#")
@@ -40,10 +42,27 @@ func parseAptSource(line string) (s aptSource, rest string) {
 	}
 	words := py.Words(line)
 	s.source = py.Strip(line)
-	if len(words) > 0 && (words[0] == "deb" || words[0] == "deb-src") {
+	switch {
+	case len(words) == 0 || words[0] != "deb" && words[0] != "deb-src":
+	case env.Has(compat.AptRepositoryValidates):
+		s.valid = completeAptSource(words[1:])
+	default:
 		s.valid, s.source = true, strings.Join(words, " ")
 	}
 	return s, line
+}
+
+// completeAptSource reports whether the words after a source's type are optional [options], a URI,
+// and either a directory or a suite with components.
+func completeAptSource(words []string) bool {
+	if len(words) > 0 && strings.HasPrefix(words[0], "[") {
+		end := slices.IndexFunc(words, func(w string) bool { return strings.HasSuffix(w, "]") })
+		if end < 0 {
+			return false
+		}
+		words = words[end+1:]
+	}
+	return len(words) >= 2 && strings.HasSuffix(words[1], "/") == (len(words) == 2)
 }
 
 // AptRepository is the apt_repository module where the sources are as asked.
@@ -70,7 +89,7 @@ func AptRepository(_ context.Context, c *native.Call, a *aptRepositoryArgs) (nat
 	if err != nil {
 		return nil, err
 	}
-	want, rest := parseAptSource(a.Repo)
+	want, rest := parseAptSource(c.Env, a.Repo)
 	if !want.valid || !want.enabled {
 		return nil, native.Fail("Invalid repository string: " + rest)
 	}
@@ -107,7 +126,7 @@ func aptSources(c *native.Call) ([]aptSource, error) {
 			return nil, native.HandBack("%s cannot be read", f)
 		}
 		for line := range strings.Lines(string(b)) {
-			s, _ := parseAptSource(line)
+			s, _ := parseAptSource(c.Env, line)
 			all = append(all, s)
 		}
 	}

@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"strings"
 
+	"volant/controller/compat"
 	"volant/hostagent/modules/native"
 	"volant/internal/lazyregexp"
 	"volant/internal/py"
@@ -145,7 +146,9 @@ func (m *aptTask) status(s *aptSpec) (*aptStatus, error) {
 	}
 	st := &aptStatus{installed: k.installed != ""}
 	if !st.installed {
-		st.installable = best
+		if s.cmp != ">=" || s.takes(best) || !m.Has(compat.AptMinimumVersion) {
+			st.installable = best
+		}
 		return st, nil
 	}
 	st.matches = s.takes(k.installed)

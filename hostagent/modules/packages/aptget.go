@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"volant/controller/compat"
 	"volant/hostagent/modules/native"
 	"volant/internal/lazyregexp"
 	"volant/internal/py"
@@ -182,7 +183,14 @@ func (m *aptTask) mark(names []string) error {
 		return native.CommandFailed(err, argv)
 	}
 	if r.RC != 0 {
-		return native.Fail("'"+strings.Join(argv, " ")+"' failed: "+string(r.Stderr), "stdout", string(r.Stdout), "stderr", string(r.Stderr), "rc", int64(r.RC))
+		msg := "'" + strings.Join(argv, " ") + "' failed: " + string(r.Stderr)
+		if m.Has(compat.AptMarkMessage) {
+			for i, word := range argv {
+				argv[i] = shlex.Quote(word)
+			}
+			msg = "Command " + value.Repr(strings.Join(argv, " ")) + " failed."
+		}
+		return native.Fail(msg, "stdout", string(r.Stdout), "stderr", string(r.Stderr), "rc", int64(r.RC))
 	}
 	return nil
 }

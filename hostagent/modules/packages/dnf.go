@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"volant/controller/compat"
 	"volant/hostagent/modules/native"
 	"volant/internal/lazyregexp"
 	"volant/internal/py"
@@ -62,17 +63,18 @@ var yumRules = []native.Rule{native.OneOf("name", "list", "update_cache"), nativ
 
 // Both modules answer for packages that are installed, or absent, as asked.
 var (
-	DNFModule = current(native.Define(func(ctx context.Context, c *native.Call, a *dnfArgs) (native.Result, error) {
+	DNFModule = defineYum(func(ctx context.Context, c *native.Call, a *dnfArgs) (native.Result, error) {
 		return nothingToDo(ctx, c, &a.yumArgs, dnf4)
-	}, yumRules...))
-	DNF5Module = current(native.Define(func(ctx context.Context, c *native.Call, a *dnf5Args) (native.Result, error) {
+	})
+	DNF5Module = defineYum(func(ctx context.Context, c *native.Call, a *dnf5Args) (native.Result, error) {
 		return nothingToDo(ctx, c, &a.yumArgs, dnf5)
-	}, yumRules...))
+	})
 )
 
-// current hands back arguments whose use is deprecated, of which the Python
-// module tells.
-func current(m native.Module) native.Module {
+// defineYum defines dnf or dnf5. It hands back install_repoquery, which is deprecated or removed.
+func defineYum[A any](run func(context.Context, *native.Call, *A) (native.Result, error)) native.Module {
+	m := native.Select(compat.DNFWithoutRepoquery, native.Define(run, yumRules...),
+		native.Define(run, append(slices.Clip(yumRules), native.Without("install_repoquery"))...))
 	return func(ctx context.Context, env *native.Env, args *value.Dict) (native.Result, error) {
 		if args.Has("install_repoquery") {
 			return nil, native.HandBack("install_repoquery is deprecated")

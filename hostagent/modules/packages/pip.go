@@ -3,11 +3,13 @@ package packages
 import (
 	"context"
 	"maps"
+	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
 	"syscall"
 
+	"volant/controller/compat"
 	"volant/hostagent/modules/native"
 	"volant/internal/argspec"
 	"volant/internal/lazyregexp"
@@ -33,8 +35,12 @@ type pipArgs struct {
 	BreakSystem  bool     `arg:"break_system_packages,default=no"`
 }
 
-// PipRules adds the rules between the options of pip.
-func PipRules(s *argspec.Spec) {
+// PipModule is the pip module.
+var PipModule = native.Select(compat.PipEditableEach, native.Define(runPip, pipRules),
+	native.Define(runPip, pipRules, native.Exclusive("editable", "requirements")))
+
+// pipRules adds the rules between the options of pip.
+func pipRules(s *argspec.Spec) {
 	s.RequiredOneOf = [][]string{{"name", "requirements"}}
 	s.MutuallyExclusive = [][]string{{"name", "requirements"}, {"executable", "virtualenv"}}
 }
@@ -59,8 +65,11 @@ type pipTask struct {
 
 var plainUmask = lazyregexp.New(`^[0-7]{1,4}$`)
 
-// Pip is the pip module where pip, and the virtual environment, are there.
-func Pip(ctx context.Context, c *native.Call, a *pipArgs) (native.Result, error) {
+// runPip is the pip module where pip, and the virtual environment, are there.
+func runPip(ctx context.Context, c *native.Call, a *pipArgs) (native.Result, error) {
+	if a.Editable && c.Has(compat.PipEditableEach) {
+		return nil, native.HandBack("editable packages")
+	}
 	p := &pipTask{Call: c, ctx: ctx, a: a}
 	own, err := inspectPython(ctx, c, c.Python)
 	if err != nil {
@@ -88,6 +97,12 @@ func Pip(ctx context.Context, c *native.Call, a *pipArgs) (native.Result, error)
 	if v := native.Deref(a.Virtualenv); v != "" {
 		if p.venv = py.Join(native.Deref(a.Chdir), v); !strings.HasPrefix(p.venv, "/") {
 			return nil, native.HandBack("a relative virtual environment")
+		}
+		if c.Has(compat.PipNormalizesVirtualenv) {
+			if strings.HasPrefix(p.venv, "//") { // Python keeps two leading slashes
+				return nil, native.HandBack("an unusual virtual environment")
+			}
+			p.venv = filepath.Clean(p.venv)
 		}
 		if !native.Exists(p.venv + "/bin/activate") {
 			if c.Check {
@@ -301,6 +316,9 @@ func (p *pipTask) list() (cmd []string, out, text string, err error) {
 func (p *pipTask) checked(sure bool) (native.Result, error) {
 	if sure || len(p.packages) == 0 {
 		return value.DictOf("changed", true), nil
+	}
+	if p.Has(compat.PipEditableEach) && slices.ContainsFunc(p.packages, func(q *pipPackage) bool { return q.name == "" }) {
+		return nil, native.HandBack("a path or URL that pip must resolve")
 	}
 	cmd, out, text, err := p.list()
 	if err != nil {

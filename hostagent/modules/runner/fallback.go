@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 
+	"volant/controller/compat"
 	"volant/hostagent/modules"
 	"volant/hostagent/modules/native"
 	"volant/hostagent/proc"
@@ -32,6 +33,8 @@ func (r *runner) choose(ctx context.Context, henv *subtask.Env, t *wire.Task, ar
 			inGo = false
 		} else if t.Mode != wire.ModeRun {
 			return wouldAct(), nil
+		} else {
+			run.why = unknownCore(t)
 		}
 	}
 	if !sent {
@@ -54,12 +57,25 @@ func (r *runner) choose(ctx context.Context, henv *subtask.Env, t *wire.Task, ar
 }
 
 // startup tells whether the shell and the interpreter would add anything to the Python module that a
-// native one replaces.
+// native one replaces, or whether that module is of an unknown version.
 func (r *runner) startup(ctx context.Context, henv *subtask.Env, t *wire.Task, environ []string, found discovery) *python.Startup {
 	if t.Python == nil || builtin(t.Module) == "async_status" { // it reads what the agent wrote, as the agent's user
 		return &python.Startup{}
 	}
-	return r.python(henv).Inspect(ctx, &python.Request{Interpreter: found.Path, Environ: environ, Cwd: henv.Cwd, Launch: launchOf(henv.Environ, t)})
+	start := r.python(henv).Inspect(ctx, &python.Request{Interpreter: found.Path, Environ: environ, Cwd: henv.Cwd, Launch: launchOf(henv.Environ, t)})
+	if why := unknownCore(t); why != "" && start.Why == "" {
+		return &python.Startup{Why: why}
+	}
+	return start
+}
+
+// unknownCore says why the Python modules may differ from all that native modules reproduce. It is
+// empty for a known version of ansible-core.
+func unknownCore(t *wire.Task) string {
+	if core, _ := value.Text(taskOption(t, "version")); compat.TooNew(core) {
+		return "ansible-core " + core + " is newer than the native module"
+	}
+	return ""
 }
 
 // discovered reports whether discovery would choose the interpreter, without the help of a profile.
