@@ -5,7 +5,40 @@ package compat
 type Switch int
 
 // Tasks: results, conditionals, loops and retries.
-const ()
+const (
+	// DelegateShowsConnection: the address of a delegate is shown only if its connection uses one.
+	DelegateShowsConnection Switch = 20
+	// UniformResults: results always have `changed` and `failed`, and lack `skipped: false` and a null `msg` or `rc`. A loop ignores errors if any item has `ignore_errors`, and likewise for `ignore_unreachable`.
+	UniformResults Switch = 21
+	// ConditionResults: results have `changed_when_result`, `break_when_result` and `*_suppressed_exception`, and the error of a conditional names its keyword.
+	ConditionResults Switch = 21
+	// TaskVariableReserved: `_task` is always the current task, and hides a variable of that name.
+	TaskVariableReserved Switch = 21
+	// IgnoreNeedsBoolean: `ignore_errors` and `ignore_unreachable` are false if their value is invalid or the task fails before it is rendered.
+	IgnoreNeedsBoolean Switch = 21
+	// RetryCountsNextAttempt: the message about a retry counts the attempt that follows, so the last one says "0 retries left".
+	RetryCountsNextAttempt Switch = 21
+	// LabelBeforeFacts: the label of a loop item does not see the facts that the item sets, and an error in it is a warning.
+	LabelBeforeFacts Switch = 21
+	// LoopVariableChecks: `index_var` is checked like `loop_var`, and reserved names cause a warning.
+	LoopVariableChecks Switch = 21
+	// LoopFactsFollowLayers: later items of a loop see cacheable facts in `ansible_facts`, and do not see facts that `delegate_facts` gave to another host.
+	LoopFactsFollowLayers Switch = 21
+	// InventoryChangesAtOnce: `add_host` and `group_by` change the inventory before the task's conditionals are evaluated, even if the task then fails.
+	InventoryChangesAtOnce Switch = 21
+	// ModuleResultsKept: a module's `results` that is not a list stays in the result, beside `ansible_module_results`.
+	ModuleResultsKept Switch = 21
+	// AsyncTimeoutUnparsable: an `async` task that runs out of time fails with "async task produced unparsable results".
+	AsyncTimeoutUnparsable Switch = 21
+	// AsyncTimeoutNamed: an `async` task that runs out of time says so again.
+	AsyncTimeoutNamed Switch = 22
+	// ResultsShowParsed: the registered result of a module has `ansible_parsed`.
+	ResultsShowParsed Switch = 22
+	// FailureByRCDeprecated: a result with a nonzero `rc` and without `failed` causes a deprecation warning.
+	FailureByRCDeprecated Switch = 22
+	// EmptyDelegateFails: `delegate_to: ""` fails the task, as a template that gives an empty name does.
+	EmptyDelegateFails Switch = 22
+)
 
 // Plays, roles, includes, variables and inventories.
 const (

@@ -110,6 +110,18 @@ func (t *hostTask) record(o *task.Outcome, item int) (*resumelog.Outcome, error)
 		Delegate: o.Delegate, DelegateFacts: o.DelegateFacts, Notify: o.Notify, RunOnce: o.RunOnce,
 		Check: o.Shown.Check, Diff: o.Shown.Diff, NoLog: o.Shown.NoLog, ShownUnreachable: o.Shown.IgnoreUnreachable, ShownDelegate: o.Shown.DelegateTo,
 	}
+	for _, v := range o.Projections {
+		kept := &resumelog.Variable{Marked: v.Untrusted}
+		var err error
+		if kept.Value.Dict, err = resumelog.PackDict(value.DictOf(v.Name, v.Value)); err != nil {
+			return rec, err
+		}
+		if v.Untrusted {
+			kept.Own = trust.Marks(v.Value)
+		}
+		rec.Projections = append(rec.Projections, kept)
+	}
+	rec.Err = keptText(o.Err, 0)
 	if rec.Joined {
 		return rec, nil // its items are there
 	}
@@ -130,7 +142,6 @@ func (t *hostTask) record(o *task.Outcome, item int) (*resumelog.Outcome, error)
 		rec.Includes, rec.IncludeFile = true, inc.File
 		rec.IncludeArgs.Dict, errs[2] = resumelog.PackDict(inc.Args)
 	}
-	rec.Err = keptText(o.Err, 0)
 	for _, w := range o.Warnings {
 		rec.Warnings = append(rec.Warnings, &resumelog.Text{
 			Msg: w.Msg, Help: w.Help, File: w.Pos.File, Line: w.Pos.Line, Column: w.Pos.Column, Excerpt: w.Excerpt, Cause: keptText(w.Cause, 0),
@@ -194,6 +205,15 @@ func (r *Run) restore(shown *events.Task, rec *resumelog.Outcome, items []*resum
 		DelegateFacts: rec.DelegateFacts, Notify: rec.Notify, RunOnce: rec.RunOnce, Loop: rec.Loop, Resumed: true,
 	}
 	o.Status = events.Status(rec.Status)
+	for _, kept := range rec.Projections {
+		d, err := r.opt.Unpack.Dict(kept.Value.Dict)
+		if err != nil {
+			return nil, err
+		}
+		for name, v := range d.All() {
+			o.Projections = append(o.Projections, task.Variable{Name: value.Str(name), Value: trust.Apply(v, kept.Own), Untrusted: kept.Marked})
+		}
+	}
 	if rec.Joined {
 		list := &value.List{}
 		for _, item := range items {
@@ -205,7 +225,10 @@ func (r *Run) restore(shown *events.Task, rec *resumelog.Outcome, items []*resum
 			o.Items = append(o.Items, io)
 		}
 		o.Value = value.DictOf("results", list)
-		o.JoinItems(shown)
+		o.JoinItems(shown, r.behavior)
+		if rec.Err != nil { // of a projection
+			o.Fail(shownText(rec.Err))
+		}
 		return o, nil
 	}
 	var errs [3]error

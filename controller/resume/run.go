@@ -25,6 +25,7 @@ import (
 	"strings"
 	"sync"
 
+	"volant/controller/compat"
 	"volant/controller/events"
 	"volant/controller/lang/compile"
 	"volant/controller/resumelog"
@@ -50,6 +51,7 @@ type Options struct {
 type Run struct {
 	opt             Options
 	bus             *events.Bus
+	behavior        compat.Behavior
 	taskCounts      map[string]uint32 // tasks of the run on each host so far
 	plays           uint32
 	Muted           bool     // what happens was shown before
@@ -61,8 +63,8 @@ type Run struct {
 }
 
 // New returns what writes down a run, or goes on with one, as opt says.
-func New(opt Options, bus *events.Bus) *Run {
-	r := &Run{opt: opt, bus: bus, taskCounts: map[string]uint32{}}
+func New(opt Options, bus *events.Bus, behavior compat.Behavior) *Run {
+	r := &Run{opt: opt, bus: bus, behavior: behavior, taskCounts: map[string]uint32{}}
 	r.restoreSecrets()
 	return r
 }

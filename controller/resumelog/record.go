@@ -115,8 +115,17 @@ type Outcome struct {
 	// tells it of the loop's item in Value alone.
 	Own     []byte `cbor:"29,keyasint,omitempty"`
 	OwnItem []byte `cbor:"30,keyasint,omitempty"`
+	// Projections are the variables of the mapping form of `register`.
+	Projections []*Variable `cbor:"31,keyasint,omitempty"`
 
 	Secrets []Secret `cbor:"40,keyasint,omitempty"` // registered since the previous record that has some
+}
+
+// Variable is a variable that a task registered.
+type Variable struct {
+	Value  wire.Dict `cbor:"1,keyasint"` // packed; its only key is the variable's name
+	Marked bool      `cbor:"2,keyasint,omitempty"`
+	Own    []byte    `cbor:"3,keyasint,omitempty"` // see Outcome.Own
 }
 
 // Text is an error or warning as it is shown: a chain of messages.

@@ -67,6 +67,7 @@ type host struct {
 type message struct {
 	h     *host
 	taken chan struct{}
+	turn  chan struct{} // closed once the hosts before this one are done with the task
 	ev    events.Event
 	done  *task.Outcome
 	job   *running
@@ -74,6 +75,7 @@ type message struct {
 
 // running is a task on a host in progress.
 type running struct {
+	turn  chan struct{} // of a message that waits for the host's turn
 	h     *host
 	step  *compile.Step
 	task  *events.Task
@@ -333,7 +335,7 @@ func (b *batch) eventTask(ctx context.Context, x *task.HostTask) (*events.Task, 
 	if d := kw.Value(playbook.DelegateTo); value.Truth(d) {
 		ev.DelegateTo = value.Str(d) // as written: each item may have another
 	}
-	if k := kw.Setting(playbook.CheckMode); k != nil && k.Value != nil {
+	if k := kw.Setting(playbook.CheckMode); k != nil {
 		ev.Check = value.Truth(k.Value)
 	} else {
 		ev.Check = b.runner.opt.Check
@@ -345,7 +347,7 @@ func (b *batch) eventTask(ctx context.Context, x *task.HostTask) (*events.Task, 
 		ev.NoLogSet = value.Truth(k.Value)
 		ev.NoLog = k.Value == true
 	}
-	ev.Register = t.Keywords.Text(playbook.Register)
+	ev.Register = strings.Join(t.RegisteredNames(), ", ")
 	if t.Role != nil {
 		ev.Role = t.Role.FullName(true)
 	}

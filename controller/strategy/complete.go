@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"volant/actions"
@@ -32,6 +33,9 @@ func (b *batch) apply(j *running, o *task.Outcome) error {
 	h.busy = false
 	if o.Fatal != nil {
 		return o.Fatal
+	}
+	if err := b.adoptInventory(j, o); err != nil {
+		return err
 	}
 	n := b.runner.stats.Host(h.name)
 	t := j.step.Task
@@ -123,7 +127,7 @@ func (b *batch) applyFailure(j *running, o *task.Outcome, n *events.Counts) {
 	b.removed[h.name]--
 	b.hostsChanged = true
 	b.runner.opt.Store.SetFact(h.name, "ansible_failed_task", b.failedTask(j, o), false)
-	b.runner.opt.Store.SetFact(h.name, "ansible_failed_result", strip(o.Value), o.Untrusted)
+	b.runner.opt.Store.SetFact(h.name, "ansible_failed_result", b.runner.tasks.FailedResult(o), o.Untrusted)
 }
 
 // failedTask is the variable ansible_failed_task, for the rescue section of a block.
@@ -156,11 +160,6 @@ func (b *batch) failedTask(j *running, o *task.Outcome) *value.Dict {
 	return d
 }
 
-func strip(d *value.Dict) *value.Dict {
-	out, _ := events.StripInternal(d).(*value.Dict)
-	return out
-}
-
 // targets are the hosts that get the variables and facts of an outcome: all hosts of the
 // play with run_once, else the host itself.
 func (b *batch) targets(j *running, o *task.Outcome) []string {
@@ -176,24 +175,26 @@ func (b *batch) targets(j *running, o *task.Outcome) []string {
 	return out
 }
 
-// register stores the result under the task's register name.
+// register stores the variables that the task registers.
 func (b *batch) register(j *running, o *task.Outcome) {
-	name := j.step.Task.Keywords.Text(playbook.Register)
-	if name == "" {
+	t := j.step.Task
+	registered := o.Projections
+	if name := t.Keywords.Text(playbook.Register); name != "" {
+		registered = []task.Variable{{Name: name, Value: b.runner.tasks.Registered(o), Untrusted: o.Untrusted}}
+	}
+	if len(registered) == 0 {
 		return
 	}
-	from := o.Registered()
-	d := strip(from)
-	if d.Has("invocation") {
-		if d == from {
-			d = d.Clone()
-		}
-		d.Delete("invocation")
-	}
-	b.runner.opt.Store.WarnReserved(name, j.step.Task.Keywords.PosOf(playbook.Register))
 	b.noteFetched(j, o)
-	for _, h := range b.targets(j, o) {
-		b.runner.opt.Store.SetFact(h, name, d, o.Untrusted)
+	for _, v := range registered {
+		pos := t.Keywords.PosOf(playbook.Register)
+		if d := t.Projections(); d != nil {
+			pos = d.KeyPos(v.Name)
+		}
+		b.runner.opt.Store.WarnReserved(v.Name, pos)
+		for _, h := range b.targets(j, o) {
+			b.runner.opt.Store.SetFact(h, v.Name, v.Value, v.Untrusted)
+		}
 	}
 }
 
@@ -235,9 +236,11 @@ func (b *batch) applyResult(j *running, o *task.Outcome) error {
 			return err
 		}
 		changed = changed || task.IsChanged(it.Value) // only b.inventory knows whether add_host and group_by changed something
-		if facts, ok := it.Value.Lookup("ansible_facts").(*value.Dict); ok && actions.Short(it.Shown.Action) != "debug" {
+		if facts, ok := it.Value.Lookup("ansible_facts").(*value.Dict); ok && actions.Short(it.Shown.Action) != "debug" &&
+			it.HostVariables(actions.CacheableFactLayer) == nil {
 			b.facts(j, it, facts)
 		}
+		b.hostVariables(j, it)
 		if st, ok := it.Value.Lookup("ansible_stats").(*value.Dict); ok {
 			b.customStats(j, it, st)
 		}
@@ -288,18 +291,13 @@ func (b *batch) notifyHost(t *playbook.Task, h *host) {
 	b.runner.opt.Bus.Event(events.Notify{Host: h.name, Handler: b.handlerNames(t).full, Source: t})
 }
 
-// inventory adds the hosts and groups that add_host and group_by ask for.
-func (b *batch) inventory(j *running, o, it *task.Outcome) error {
+// changeInventory adds the host or group that the result of add_host or group_by on a host
+// asks for. Any goroutine may call it.
+func (b *batch) changeInventory(host string, it *task.Outcome) (changed bool, err error) {
 	add, isHost := it.Value.Lookup("add_host").(*value.Dict)
-	_, isGroup := it.Value.Get("add_group")
-	if !isHost && !isGroup {
-		return nil
-	}
 	if len(it.UntrustedArgs) == 0 { // no managed host had a say in the names: they are the operator's
 		add, _ = trust.KeepAll(add).(*value.Dict)
 	}
-	var err error
-	changed := false
 	b.runner.opt.Store.Change(func(inv *inventory.Inventory) {
 		if isHost {
 			name, _ := add.Str("host_name")
@@ -311,23 +309,60 @@ func (b *batch) inventory(j *running, o, it *task.Outcome) error {
 		if len(it.UntrustedArgs) == 0 {
 			group = trust.Keep(group)
 		}
-		changed, err = inv.AddToGroup(j.h.name, group, playbook.TextList(it.Value.Lookup("parent_groups")))
+		changed, err = inv.AddToGroup(host, group, playbook.TextList(it.Value.Lookup("parent_groups")))
 	})
+	if err == nil {
+		b.markInventory(host, it, add)
+	}
+	return changed, err
+}
+
+// noteAddedHost makes a host that add_host changed one of the play's.
+func (b *batch) noteAddedHost(it *task.Outcome) {
+	add, ok := it.Value.Lookup("add_host").(*value.Dict)
+	if !ok {
+		return
+	}
+	if name, _ := add.Str("host_name"); !slices.Contains(b.all, name) {
+		b.all = append(b.all, name)
+		b.hostsChanged = true
+	}
+}
+
+// adoptInventory acts on the changes to the inventory that a task made while it ran. Those
+// of an interrupted run are made again.
+func (b *batch) adoptInventory(j *running, o *task.Outcome) error {
+	items := o.Items
+	if len(items) == 0 {
+		items = []*task.Outcome{o}
+	}
+	for _, it := range items {
+		changed := it.ChangedInventory
+		if it.Resumed && it.AsksForInventory() && it.Value.Has(task.InventoryDone) {
+			var err error
+			if changed, err = b.changeInventory(j.h.name, it); err != nil {
+				return err
+			}
+		}
+		if changed {
+			b.noteAddedHost(it)
+		}
+	}
+	return nil
+}
+
+// inventory adds the hosts and groups that add_host and group_by ask for, unless the task did.
+func (b *batch) inventory(j *running, o, it *task.Outcome) error {
+	if !it.AsksForInventory() || it.Value.Has(task.InventoryDone) {
+		return nil
+	}
+	changed, err := b.changeInventory(j.h.name, it)
 	if err != nil {
 		return err
 	}
-	b.markInventory(j.h.name, it, add)
 	it.Value.Set("changed", changed)
-	if isHost && changed {
-		name, _ := add.Str("host_name")
-		known := false
-		for _, h := range b.all {
-			known = known || h == name
-		}
-		if !known {
-			b.all = append(b.all, name)
-			b.hostsChanged = true
-		}
+	if changed {
+		b.noteAddedHost(it)
 	}
 	if err := b.evaluateAgain(j, o, it); err != nil {
 		return err

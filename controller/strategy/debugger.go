@@ -137,7 +137,7 @@ func (b *batch) inspect(ctx context.Context, j *running, o *task.Outcome, expr s
 	j.edits.Apply(v)
 	all := v.Clone()
 	v.SetLazy("task_vars", true, func() any { return all.All() })
-	v.Set("result", strip(o.Value), true)
+	v.Set("result", events.StripInternal(o.Value), true)
 	v.Set("host", j.h.name, false)
 	v.Set("task", value.DictOf("name", j.step.Task.RawName(), "action", j.step.Task.ActionName(), "args", j.edits.ArgsOf(j.step.Task)), false)
 	out, _, err := x.Scope(ctx, v).Expression(value.NewTemplate(expr, value.Pos{}))

@@ -123,6 +123,8 @@ func (f *freeRun) take(m message) {
 	switch {
 	case m.taken != nil:
 		close(m.taken)
+	case m.turn != nil:
+		close(m.turn)
 	case m.done == nil:
 		f.b.runner.opt.Bus.Event(m.ev)
 	default:

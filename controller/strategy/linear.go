@@ -325,6 +325,10 @@ func (l *lockstep) take(ctx context.Context, m message) error {
 	}
 	j := m.job
 	if l.unordered || l.turn < len(l.all) && l.all[l.turn] == j {
+		if m.turn != nil {
+			close(m.turn)
+			return nil
+		}
 		if m.done == nil {
 			l.b.runner.opt.Bus.Event(m.ev)
 			return nil
@@ -343,9 +347,12 @@ func (l *lockstep) take(ctx context.Context, m message) error {
 	if l.oldest.IsZero() {
 		l.oldest = time.Now()
 	}
-	if m.done != nil {
+	switch {
+	case m.done != nil:
 		j.done = m.done
-	} else {
+	case m.turn != nil:
+		j.turn = m.turn
+	default:
 		j.held = append(j.held, m.ev)
 	}
 	return nil
@@ -376,6 +383,10 @@ func (l *lockstep) show(ctx context.Context, j *running) error {
 		l.b.runner.opt.Bus.Event(e)
 	}
 	j.held = nil
+	if j.turn != nil {
+		close(j.turn)
+		j.turn = nil
+	}
 	if j.done == nil {
 		return nil
 	}
@@ -449,6 +460,16 @@ func (b *batch) start(ctx context.Context, j *running, begin time.Time) {
 			select {
 			case <-taken:
 			case <-ctx.Done():
+			}
+		}
+		x.ChangeInventory = func(o *task.Outcome) (bool, error) {
+			turn := make(chan struct{}) // groups list their hosts in the order of the play
+			say(message{turn: turn})
+			select {
+			case <-turn:
+				return b.changeInventory(h.name, o)
+			case <-ctx.Done():
+				return false, ctx.Err()
 			}
 		}
 		x.Seq, x.Edits, x.Journal = j.seq, changed, b.runner.resume.Task(j.step, h.name, j.seq, j.task)

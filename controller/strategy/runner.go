@@ -48,7 +48,7 @@ type Runner struct {
 func New(opt Options) *Runner {
 	return &Runner{
 		opt: opt, stats: events.NewStats(), failed: map[string]bool{}, unreachable: map[string]bool{}, named: taskNames{},
-		checkMode: compile.CheckMode{Names: opt.Names, Strict: opt.Config.Bool("VOLANT_STRICT_CHECK")}, tasks: task.NewRunner(opt.Shared), resume: resume.New(opt.Resume, opt.Bus),
+		checkMode: compile.CheckMode{Names: opt.Names, Strict: opt.Config.Bool("VOLANT_STRICT_CHECK")}, tasks: task.NewRunner(opt.Shared), resume: resume.New(opt.Resume, opt.Bus, opt.Behavior),
 	}
 }
 
@@ -154,7 +154,7 @@ func (r *Runner) play(ctx context.Context, p *playbook.Play, last int) (stop boo
 
 // playCheck is the play's check mode as far as it is known unrendered.
 func (r *Runner) playCheck(p *playbook.Play) bool {
-	if v, ok := p.Keywords.Get(playbook.CheckMode); ok && v != nil {
+	if v, ok := p.Keywords.Get(playbook.CheckMode); ok {
 		return value.Truth(v)
 	}
 	return r.opt.Check

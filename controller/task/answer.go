@@ -2,9 +2,11 @@ package task
 
 import (
 	"errors"
+	"fmt"
 	"strings"
 
 	"volant/actions"
+	"volant/controller/compat"
 	"volant/controller/events"
 	"volant/controller/usererr"
 	"volant/internal/py/value"
@@ -32,10 +34,15 @@ func (h *managedHost) checked(res *value.Dict) error {
 // ansible-core does on arrival. A key such as add_host would otherwise let a host change
 // the inventory.
 func (h *managedHost) received(res *value.Dict) {
+	h.renameResults(res)
 	for _, k := range res.Keys() {
 		s, _ := value.Text(k)
 		if strings.HasPrefix(s, "_ansible_") && s != "_ansible_parsed" || s == "add_host" || s == "add_group" {
-			h.Report().Note("Removed unexpected internal key in module return: %s = %s", s, value.Str(res.Lookup(k)))
+			if h.has(compat.UniformResults) {
+				h.warn(events.Warning{Msg: fmt.Sprintf("Removed reserved key %s from module result.", value.Repr(s)), Excerpt: value.Str(res.Lookup(k))})
+			} else {
+				h.warn(events.Warning{Msg: fmt.Sprintf("Removed unexpected internal key in module return: %s = %s", s, value.Str(res.Lookup(k)))})
+			}
 			res.Delete(k)
 		}
 	}
@@ -52,25 +59,43 @@ func (h *managedHost) received(res *value.Dict) {
 			}
 		}
 	}
-	for _, k := range []string{"stdout", "stderr"} {
-		if s, ok := res.Str(k); ok && !res.Has(k+"_lines") {
-			res.Set(k+"_lines", lines(s))
-		}
+	addLines(res)
+	if h.has(compat.UniformResults) {
+		h.convertKeys(res)
 	}
 	exc, had := res.Get("exception")
 	if value.Truth(res.Lookup("failed")) || had && value.Truth(exc) {
-		msg := "Unknown error."
-		if m, ok := res.Get("msg"); ok {
-			msg = value.Str(m)
-		}
 		err := summary(exc, 0)
 		if err == nil {
-			err = &usererr.Error{Msg: msg, AsIs: true}
+			err = &usererr.Error{Msg: h.failureText(res), AsIs: true}
 		}
 		parsed, ok := res.Lookup("_ansible_parsed").(bool)
 		res.Set("exception", &moduleError{err, ok && !parsed})
 	} else if had {
 		res.Delete("exception")
+	}
+}
+
+// renameResults handles a module's `results` that is no list, which looks like that of a loop.
+func (h *managedHost) renameResults(res *value.Dict) {
+	v, ok := res.GetText("results")
+	if _, isList := v.(*value.List); !ok || isList {
+		return
+	}
+	res.Set("ansible_module_results", v)
+	if !h.has(compat.ModuleResultsKept) {
+		res.Delete("results")
+		h.warn(events.Warning{Msg: "Found internal 'results' key in module return, renamed to 'ansible_module_results'."})
+	}
+}
+
+// addLines adds stdout_lines and stderr_lines to a result that lacks them.
+func addLines(res *value.Dict) {
+	for _, k := range [][2]string{{"stdout", "stdout_lines"}, {"stderr", "stderr_lines"}} {
+		v, ok := res.GetText(k[0])
+		if s, isText := value.Text(v); ok && (isText || !value.Truth(v)) && !res.Has(k[1]) {
+			res.Set(k[1], lines(s))
+		}
 	}
 }
 

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"volant/actions"
+	"volant/controller/compat"
 	"volant/controller/events"
 	"volant/internal/py/value"
 	"volant/wire"
@@ -46,14 +47,14 @@ func (it *item) poll(ctx context.Context, res *value.Dict) (*value.Dict, error) 
 	jid, ok := res.Get("ansible_job_id")
 	if !ok || jid == nil {
 		res := value.DictOf("failed", true, "msg", "No job id was returned by the async task")
-		it.emit(events.AsyncFailed{Host: it.Host, Task: it.out.Shown, Outcome: &events.Outcome{Value: res, Status: events.Failed}})
+		it.emit(events.AsyncFailed{Host: it.Host, Task: it.out.Shown, Outcome: &events.Outcome{Value: res.Clone(), Status: events.Failed}})
 		return res, nil
 	}
 	final, err := it.wait(ctx, value.Str(jid))
 	if err != nil {
 		return nil, err
 	}
-	o := events.Outcome{Value: final, Status: StatusOf(final)}
+	o := events.Outcome{Value: final.Clone(), Status: StatusOf(final)}
 	if value.Truth(final.Lookup("failed")) {
 		it.emit(events.AsyncFailed{Host: it.Host, Task: it.out.Shown, Outcome: &o})
 	} else {
@@ -102,7 +103,15 @@ func (it *item) wait(ctx context.Context, jid string) (*value.Dict, error) {
 	if value.Truth(last.Lookup("finished")) {
 		it.runner.opt.Ahead.JobDone()
 	} else {
-		if value.Truth(last.Lookup("_ansible_parsed")) || last.Has("ansible_job_id") {
+		named := !it.has(compat.AsyncTimeoutUnparsable) || it.has(compat.AsyncTimeoutNamed)
+		parsed := value.Truth(last.Lookup("_ansible_parsed")) || last.Has("ansible_job_id")
+		if it.has(compat.UniformResults) {
+			last = last.Clone()
+			completeKeys(last)
+			last = it.runner.ordered(withoutTraceback(last), false)
+			last.Delete("ansible_parsed")
+		}
+		if named && parsed {
 			return value.DictOf("failed", true, "msg", fmt.Sprintf("async task did not complete within the requested time - %ds", it.keywords.async), "async_result", last), nil
 		}
 		return value.DictOf("failed", true, "msg", "async task produced unparsable results", "async_result", last), nil

@@ -1,15 +1,16 @@
 package task
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"time"
 
 	"volant/actions"
+	"volant/controller/compat"
 	"volant/controller/events"
 	"volant/controller/lang/playbook"
 	"volant/controller/lang/vars"
-	"volant/controller/usererr"
 	"volant/internal/py/value"
 )
 
@@ -43,6 +44,9 @@ func (it *item) attempts(ctx context.Context) (*value.Dict, error) {
 		}
 		res.Set("_ansible_retry", true)
 		res.Set("retries", int64(retries))
+		if it.has(compat.RetryCountsNextAttempt) {
+			res.Set("attempts", int64(attempt+1))
+		}
 		x := events.Outcome{Value: it.retryView(res), Status: events.Failed, Args: it.args.Dict}
 		it.emit(events.Retry{Host: it.Host, Task: it.out.Shown, Outcome: &x})
 		if !sleep(ctx, time.Duration(delay*float64(time.Second))) {
@@ -52,7 +56,7 @@ func (it *item) attempts(ctx context.Context) (*value.Dict, error) {
 	}
 	if retries > 1 {
 		res.Set("attempts", int64(retries-1))
-		res.Set("failed", true)
+		it.setFailed(res)
 	}
 	it.finish(res)
 	return res, nil
@@ -61,7 +65,7 @@ func (it *item) attempts(ctx context.Context) (*value.Dict, error) {
 // askFailedWhen asks failed_when of an action that ended in an error. What it does not
 // forgive stays the error.
 func (it *item) askFailedWhen(ctx context.Context, err error) (*value.Dict, error) {
-	if len(it.Task.Keywords.List(playbook.FailedWhen)) == 0 || isCancel(ctx, err) ||
+	if len(it.conditionsOf(playbook.FailedWhen)) == 0 || isCancel(ctx, err) ||
 		errors.As(err, new(*actions.Skip)) || errors.As(err, new(*actions.Unreachable)) || errors.As(err, new(*timedOut)) {
 		return nil, err
 	}
@@ -69,7 +73,9 @@ func (it *item) askFailedWhen(ctx context.Context, err error) (*value.Dict, erro
 	if _, wrong := it.evaluate(ctx, res, 1, 1, nil); wrong != nil || value.Truth(res.Lookup("failed")) {
 		return nil, err
 	}
-	res.Delete("failed_when_suppressed_exception") // there was no exception of a module
+	if !it.has(compat.ConditionResults) {
+		res.Delete("failed_when_suppressed_exception") // there was no exception of a module
+	}
 	return res, nil
 }
 
@@ -89,13 +95,9 @@ func (it *item) retryView(res *value.Dict) *value.Dict {
 // evaluate applies register, changed_when, failed_when and until to the result of one
 // attempt. It returns true if no further attempt is needed.
 func (it *item) evaluate(ctx context.Context, res *value.Dict, attempt, retries int, until []any) (bool, error) {
-	register := it.Task.Keywords.Text(playbook.Register)
-	set := func() {
-		if register != "" {
-			it.vars.Set(register, withoutTraceback(res), it.marked())
-		}
+	if it.has(compat.UniformResults) {
+		it.unify(res)
 	}
-	it.takeFacts(it.vars, res, it.marked())
 	if !res.Has("failed") {
 		rc, ok := res.Get("rc")
 		res.Set("failed", ok && !zeroRC(rc))
@@ -104,9 +106,14 @@ func (it *item) evaluate(ctx context.Context, res *value.Dict, attempt, retries 
 		res.Set("attempts", int64(attempt))
 	}
 	setDefault(res, "changed", false)
-	set()
+	if err := it.changeInventory(res); err != nil {
+		return false, err
+	}
+	it.recordResult(ctx, res)
+	it.takeFacts(it.vars, res, it.marked())
+	it.setRegistered(it.vars, it.out) // it hides a fact of the same name
 	if !res.Has("skipped") {
-		if err := it.evaluateConditions(ctx, res, set); err != nil {
+		if err := it.evaluateConditions(ctx, res); err != nil {
 			return false, err
 		}
 	}
@@ -118,6 +125,9 @@ func (it *item) evaluate(ctx context.Context, res *value.Dict, attempt, retries 
 	if len(until) > 0 {
 		var err error
 		if ok, err = it.Conditions(ctx, it.vars, until); err != nil {
+			if it.has(compat.ConditionResults) && !isCancel(ctx, err) {
+				err = conditionError("until", err)
+			}
 			return false, err
 		}
 	}
@@ -151,61 +161,61 @@ func zeroRC(rc any) bool {
 	return false
 }
 
-// evaluateConditions applies changed_when and failed_when. Their errors are part of the
-// result, as in ansible-core.
-func (it *item) evaluateConditions(ctx context.Context, res *value.Dict, set func()) error {
-	which := "changed"
-	err := func() error {
-		if list := it.Task.Keywords.List(playbook.ChangedWhen); len(list) > 0 {
-			ok, err := it.Conditions(ctx, it.vars, list)
-			if err != nil {
-				return err
-			}
-			res.Set("changed", ok)
-			set()
-		}
-		which = "failed"
-		if list := it.Task.Keywords.List(playbook.FailedWhen); len(list) > 0 {
-			ok, err := it.Conditions(ctx, it.vars, list)
-			if err != nil {
-				return err
-			}
-			res.Set("failed_when_result", ok)
-			res.Set("failed", ok)
-			if exc, had := res.Get("exception"); !ok && had && value.Truth(exc) {
-				res.Delete("exception")
-				res.Set("failed_when_suppressed_exception", unavailable)
-			}
-			set()
-		}
-		return nil
-	}()
-	if err == nil {
+// changeInventory carries out what the result of add_host or group_by asks for, so that
+// conditions and projections see whether it changed anything. Older versions leave that to the
+// strategy, once the task has succeeded.
+func (it *item) changeInventory(res *value.Dict) error {
+	ask := Outcome{Outcome: events.Outcome{Value: res}, Shown: it.out.Shown, UntrustedArgs: it.args.Marked}
+	if it.ChangeInventory == nil || !ask.AsksForInventory() || !it.has(compat.InventoryChangesAtOnce) && it.Task.Projections() == nil {
 		return nil
 	}
-	if isCancel(ctx, err) {
-		return err
+	if it.position != nil { // later items see the groups as they were when the task began
+		groups, marked, _ := it.Vars.Lookup("groups")
+		it.Vars.Set("groups", groups, marked)
 	}
-	res.Set("failed", true)
-	res.Set(which+"_when_result", usererr.Brief(err))
-	set()
-	return nil
+	changed, err := it.ChangeInventory(&ask)
+	res.Set("changed", changed || value.Truth(res.Lookup("changed")))
+	res.Set(InventoryDone, true)
+	it.out.ChangedInventory = it.out.ChangedInventory || changed
+	return err
 }
 
 // takeFacts shows facts of the result to conditions that follow; marked is
 // that of the result.
 func (it *item) takeFacts(v *vars.Context, res *value.Dict, marked bool) {
-	facts, ok := res.Lookup("ansible_facts").(*value.Dict)
-	short := actions.Short(it.resolved)
-	if !ok || short == "debug" {
+	facts, _ := res.Lookup("ansible_facts").(*value.Dict)
+	if facts == nil && !res.Has(actions.HostVariables) {
 		return
 	}
-	if short == "set_fact" || short == "include_vars" {
+	layered := it.has(compat.LoopFactsFollowLayers)
+	layers := []string{actions.IncludeVarsLayer, actions.EphemeralFactLayer, actions.RegisterVarsLayer}
+	switch short := actions.Short(it.resolved); {
+	case short == "debug":
+		return
+	case layered && it.out.Delegate != "" && it.out.DelegateFacts:
+		layers = layers[2:]
+	case short == "set_fact" || short == "include_vars":
+		if layered && value.Truth(res.Lookup("_ansible_facts_cacheable")) {
+			it.layFacts(v, facts, marked)
+		}
 		for k, f := range facts.All() {
 			if n, ok := value.Text(k); ok {
 				v.Set(n, it.out.Fact(n, f), it.args.Marked[n] || marked && short != "set_fact")
 			}
 		}
+	default:
+		it.layFacts(v, cmp.Or(it.out.HostVariables(actions.CacheableFactLayer), facts), marked)
+	}
+	for _, layer := range layers {
+		for k, f := range it.out.HostVariables(layer).All() {
+			v.Set(value.Str(k), f, marked)
+		}
+	}
+}
+
+// layFacts puts facts over those that v has.
+func (it *item) layFacts(v *vars.Context, facts *value.Dict, marked bool) {
+	if facts == nil {
 		return
 	}
 	old, _, _ := v.Lookup("ansible_facts")
@@ -235,6 +245,14 @@ func (it *item) finish(res *value.Dict) {
 		if v, ok := it.connVar(context.Background(), k); ok {
 			d.Set(k, v)
 		}
+	}
+	if it.has(compat.DelegateShowsConnection) {
+		ctx := context.Background()
+		connection, _ := it.reached(ctx).Variable(ctx, "ansible_connection")
+		if actions.Short(value.Str(connection)) == "local" {
+			d = value.DictOf("ansible_delegated_host", it.delegate)
+		}
+		d.Set("ansible_connection", connection)
 	}
 	res.Set("_ansible_delegated_vars", d)
 }

@@ -45,7 +45,7 @@ func (it *item) earlyKeywords(ctx context.Context) *reach.Keywords {
 			early = append(early, s)
 		}
 	}
-	f, err := it.runner.renderKeywords(it.Scope(ctx, it.vars), it.Task, early, false)
+	f, _, err := it.runner.renderKeywords(it.Scope(ctx, it.vars), it.Task, early, false)
 	if err != nil { // which the task fails with, if it is not skipped
 		d := it.runner.defaultKeywords()
 		f = &d
@@ -88,7 +88,7 @@ func (it *item) connText(ctx context.Context, names ...string) string {
 // Target is how the host of the task is reached, whatever its conditions say.
 func (x *HostTask) Target(ctx context.Context) (*reach.Target, error) {
 	it := &item{HostTask: x, vars: x.Vars, connVars: x.Vars, out: &Outcome{Shown: x.Shown}}
-	f, err := x.runner.renderKeywords(x.Scope(ctx, x.Vars), x.Task, x.Step.Keywords, false)
+	f, _, err := x.runner.renderKeywords(x.Scope(ctx, x.Vars), x.Task, x.Step.Keywords, false)
 	if err != nil {
 		return nil, err
 	}

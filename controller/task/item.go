@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"volant/actions"
+	"volant/controller/compat"
 	"volant/controller/events"
 	"volant/controller/lang/playbook"
 	"volant/controller/lang/template"
@@ -29,7 +30,8 @@ type item struct {
 	raw      *value.Dict          // arguments before rendering
 	names    map[string]value.Pos // of set_fact: where names that were templates are written
 	host     *managedHost
-	index    uint32 // of a loop, from 1
+	index    uint32    // of a loop, from 1
+	position *loopItem // nil without a loop
 	attempt  uint32
 	// connUntrusted: user, connection or become options were made of text that a
 	// managed host sent.
@@ -41,14 +43,17 @@ type item struct {
 }
 
 // runItem runs one item of the task's loop, or the task itself if it has none. It
-// returns an outcome, also if the item fails. index is the number of the item, from 1,
-// or 0 without a loop. untrusted says that the item contains text that a managed host
-// sent.
-func (x *HostTask) runItem(ctx context.Context, v *vars.Context, index int, untrusted bool) *Outcome {
-	it := &item{HostTask: x, vars: v, out: &Outcome{Shown: x.Shown}, index: uint32(index), untrusted: untrusted}
+// returns an outcome, also if the item fails. at is nil without a loop.
+func (x *HostTask) runItem(ctx context.Context, v *vars.Context, at *loopItem) *Outcome {
+	it := &item{HostTask: x, vars: v, out: &Outcome{Shown: x.Shown}, position: at}
+	if at != nil {
+		it.index, it.untrusted = uint32(at.index+1), at.untrusted
+	}
 	it.takeRawKeywords()
 	begin := time.Now()
+	x.progress.running = true
 	res, err := it.run(ctx)
+	x.progress.running = false
 	if res != nil && err == nil {
 		x.takeWarnings(res)
 		if block := x.normalize(res); block != nil {
@@ -60,10 +65,16 @@ func (x *HostTask) runItem(ctx context.Context, v *vars.Context, index int, untr
 		x.takeWarnings(res)
 	}
 	o := it.out
-	o.Value, o.Args = res, it.args.Dict
+	if x.has(compat.UniformResults) {
+		completeKeys(res)
+	}
+	if o.Value != res {
+		it.recordResult(ctx, res)
+	}
+	o.Args = it.args.Dict
 	x.noLog(ctx, it)
 	x.putWarnings(o)
-	o.Status = StatusOf(res)
+	o.Status = x.statusOf(res)
 	o.UntrustedArgs = it.args.Marked
 	o.Untrusted, o.UntrustedAnswer = it.marked(), it.untrustedAnswer
 	if in := x.runner.opt.Inputs; in != nil && o.Status == events.OK {
@@ -76,6 +87,16 @@ func (x *HostTask) runItem(ctx context.Context, v *vars.Context, index int, untr
 	return o
 }
 
+// recordResult makes res the item's result, which its later expressions can read.
+func (it *item) recordResult(ctx context.Context, res *value.Dict) {
+	it.out.Value, it.out.Untrusted = res, it.marked()
+	it.record(it.out, it.vars)
+	it.setRegistered(it.vars, it.out)
+	if it.position != nil && it.has(compat.LabelBeforeFacts) {
+		it.label(ctx, it.vars, it.position, res)
+	}
+}
+
 // marked reports whether a managed host influenced the item's result, which
 // also tells its arguments and which item of the loop it is.
 func (it *item) marked() bool { return it.untrustedAnswer || it.untrusted || len(it.args.Marked) > 0 }
@@ -86,6 +107,10 @@ func (it *item) takeRawKeywords() {
 	kw := it.Step.Keywords
 	it.out.IgnoreErrors = value.Truth(kw.Value(playbook.IgnoreErrors))
 	it.out.IgnoreUnreachable = value.Truth(kw.Value(playbook.IgnoreUnreachable))
+	if it.has(compat.IgnoreNeedsBoolean) {
+		it.out.IgnoreErrors = kw.Value(playbook.IgnoreErrors) == true
+		it.out.IgnoreUnreachable = kw.Value(playbook.IgnoreUnreachable) == true
+	}
 	it.out.RunOnce = value.Truth(kw.Value(playbook.RunOnce))
 	if d := kw.Value(playbook.DelegateTo); value.Truth(d) {
 		ev := *it.out.Shown
@@ -132,7 +157,13 @@ func (it *item) run(ctx context.Context) (*value.Dict, error) {
 	}
 	it.addConnectionVars(ctx)
 	ok, at, err := it.when(ctx, it.vars, it.Step.Keywords.Conditions())
+	if err != nil && it.has(compat.ConditionResults) && !isCancel(ctx, err) {
+		err = conditionError("when", err)
+	}
 	switch {
+	case err != nil && it.loopErr != nil && it.has(compat.ConditionResults):
+		it.Report().Error(err)
+		return nil, it.loopErr
 	case err != nil && it.loopErr != nil:
 		it.Verbose(1, usererr.Brief(err))
 		return nil, it.loopErr
@@ -161,7 +192,7 @@ func (it *item) run(ctx context.Context) (*value.Dict, error) {
 			return nil, err
 		}
 		it.out.Include = &Include{File: value.Str(file), Args: args}
-		return value.DictOf("include", file, "include_args", args), nil
+		return it.included("include", file, "include_args", args), nil
 	case playbook.IncludeRole:
 		for arg := range it.args.Marked {
 			if v, _ := it.args.Dict.Str(arg); arg != "apply" && v != "" {
@@ -171,9 +202,17 @@ func (it *item) run(ctx context.Context) (*value.Dict, error) {
 			}
 		}
 		it.out.Include = &Include{Args: it.args.Dict}
-		return value.DictOf("include_args", it.args.Dict), nil
+		return it.included("include_args", it.args.Dict), nil
 	}
 	return it.attempts(ctx)
+}
+
+// included is the result of an include, made of keys and values that say what it includes.
+func (it *item) included(kv ...any) *value.Dict {
+	if it.has(compat.UniformResults) {
+		return value.NewDict(2)
+	}
+	return value.DictOf(kv...)
 }
 
 // plain is an operator's text as data.
@@ -188,7 +227,7 @@ func plain(v any) any {
 func (it *item) delegation(ctx context.Context) error {
 	it.connVars = it.vars
 	k := it.Step.Keywords.Setting(playbook.DelegateTo)
-	if k == nil || !value.Truth(k.Value) {
+	if k == nil || k.Value == nil || !value.Truth(k.Value) && !it.has(compat.EmptyDelegateFails) {
 		return nil
 	}
 	v, _, err := it.Scope(ctx, it.vars).Render(k.Value)
@@ -232,8 +271,13 @@ func (it *item) validate(ctx context.Context) error {
 	s := it.Scope(ctx, it.vars)
 	it.action, it.resolved = it.Task.ActionName(), it.Task.Resolved
 	facts := actions.Short(it.resolved) == "gather_facts" || actions.Short(it.resolved) == "setup"
-	f, err := it.runner.renderKeywords(s, it.Task, it.Step.Keywords, facts)
+	f, failed, err := it.runner.renderKeywords(s, it.Task, it.Step.Keywords, facts)
 	if err != nil {
+		// ansible-core renders keywords in the order of their constants.
+		if k := it.Step.Keywords.Setting(playbook.IgnoreErrors); k != nil && failed > k.Key && it.has(compat.IgnoreNeedsBoolean) {
+			v, _ := keyword(s, k)
+			it.out.IgnoreErrors = v == true
+		}
 		return err
 	}
 	it.keywords = f

@@ -3,6 +3,7 @@ package task
 import (
 	"testing"
 
+	"volant/controller/compat"
 	"volant/controller/events"
 	"volant/internal/py/value"
 )
@@ -14,7 +15,7 @@ func TestJoinLeavesItemsAlone(t *testing.T) {
 	before := value.Repr(item)
 	o := &Outcome{Items: []*Outcome{{Outcome: events.Outcome{Value: item}}}}
 	o.Value = value.DictOf("results", value.ListOf(item))
-	o.JoinItems(&events.Task{})
+	o.JoinItems(&events.Task{}, compat.Behavior{})
 	if got := value.Repr(item); got != before {
 		t.Errorf("the item became %s", got)
 	}

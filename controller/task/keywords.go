@@ -52,17 +52,21 @@ var renderedElsewhere = map[playbook.Keyword]bool{
 	playbook.Tags: true,
 }
 
-// renderKeywords renders the keywords of task t in scope.
-func (r *Runner) renderKeywords(s *template.Scope, t *playbook.Task, kw playbook.Keywords, facts bool) (*keywords, error) {
+// renderKeywords renders the keywords of task t in scope. If one fails, it is returned with
+// the error.
+func (r *Runner) renderKeywords(s *template.Scope, t *playbook.Task, kw playbook.Keywords, facts bool) (*keywords, playbook.Keyword, error) {
 	f := r.defaultKeywords()
 	for i := range kw {
 		k := &kw[i]
+		if k.Value == nil && k.Key == playbook.CheckMode {
+			f.check = false // it overrides the command line, too
+		}
 		if renderedElsewhere[k.Key] || k.Value == nil {
 			continue
 		}
 		v, err := keyword(s, k)
 		if err != nil {
-			return nil, err
+			return nil, k.Key, err
 		}
 		if v == value.Omit { // as if the task had not set it
 			around, ok := playbook.Around(t, k.Key)
@@ -70,7 +74,7 @@ func (r *Runner) renderKeywords(s *template.Scope, t *playbook.Task, kw playbook
 				continue
 			}
 			if v, err = keyword(s, &around); err != nil {
-				return nil, err
+				return nil, k.Key, err
 			}
 			if v == nil || v == value.Omit {
 				continue
@@ -84,10 +88,10 @@ func (r *Runner) renderKeywords(s *template.Scope, t *playbook.Task, kw playbook
 	}
 	env, err := environment(s, kw, facts)
 	if err != nil {
-		return nil, err
+		return nil, playbook.Environment, err
 	}
 	f.environment = env
-	return &f, nil
+	return &f, playbook.NoKeyword, nil
 }
 
 // keyword renders and converts one keyword; omit comes back as value.Omit.

@@ -2,10 +2,10 @@ package task
 
 import (
 	"context"
-	"fmt"
 	"time"
 
 	"volant/actions"
+	"volant/controller/compat"
 	"volant/controller/events"
 	"volant/controller/lang/playbook"
 	"volant/controller/lang/trust"
@@ -96,141 +96,156 @@ func (x *HostTask) loopControl(ctx context.Context) (*loopOptions, error) {
 			f.set(v)
 		}
 	}
-	for _, n := range []struct {
-		name string
-		raw  any
-	}{{l.name, c.LoopVar}, {l.index, c.IndexVar}} {
-		if n.raw == nil || n.name == "" {
-			continue
-		}
-		if err := playbook.CheckVariableName(n.name, value.PosOf(n.raw)); err != nil {
-			return nil, err
-		}
+	if value.Truth(c.Label) {
+		l.label = c.Label
 	}
-	l.label = c.Label
 	switch b := c.BreakWhen.(type) {
 	case nil:
 	case *value.List:
 		l.breakWhen = b.Items
 	default:
-		l.breakWhen = []any{b}
+		if value.Truth(b) || x.has(compat.ConditionResults) {
+			l.breakWhen = []any{b}
+		}
 	}
 	return l, nil
+}
+
+// loopItem is one item of a loop.
+type loopItem struct {
+	opt       *loopOptions
+	value     any
+	index     int         // from 0
+	extended  *value.Dict // the variable ansible_loop; nil unless it is asked for
+	untrusted bool        // value contains text that a managed host sent
 }
 
 // loop runs the task for each item and joins the results.
 func (x *HostTask) loop(ctx context.Context, items []any) *Outcome {
 	lv, err := x.loopControl(ctx)
+	if err == nil {
+		err = x.checkLoopVariables(lv)
+	}
 	if err != nil {
 		return x.broken(ctx, err)
 	}
-	if _, _, used := x.Vars.Lookup(lv.name); used {
-		x.Report().Warn(events.Warning{
-			Msg: fmt.Sprintf("The loop variable '%s' is already in use.", lv.name),
-			Help: "You should set the `loop_var` value in the `loop_control` option for the task " +
-				"to something else to avoid variable collisions and unexpected behavior.",
-			Pos: x.loopVarPos(), Excerpt: lv.name,
-		})
-	}
 	o := &Outcome{Loop: true, Shown: x.Shown}
+	x.progress.loop = o
 	list := &value.List{}
-	register := x.Task.Keywords.Text(playbook.Register)
+	registers := x.Task.Keywords.Value(playbook.Register) != nil
 	for i, item := range items {
-		untrusted := x.untrusted && !trust.All(item)
-		if register != "" && !untrusted {
-			item = trust.KeepAll(item) // it will lie in the result, beside a host's text
+		at := &loopItem{opt: lv, value: item, index: i, untrusted: x.untrusted && !trust.All(item)}
+		if registers && !at.untrusted {
+			at.value = trust.KeepAll(item) // it will lie in the result, beside a host's text
 		}
-		known, err := x.doneItem(i, lv.name, item)
+		if lv.extended {
+			at.extended = extended(items, i, lv.allItems)
+		}
+		io, err := x.doneItem(i, lv.name, at.value)
 		if err != nil {
 			return x.broken(ctx, err)
 		}
-		if i > 0 && lv.pause > 0 && known == nil && !sleep(ctx, lv.pause) {
+		if i > 0 && lv.pause > 0 && io == nil && !sleep(ctx, lv.pause) {
 			break
 		}
-		v := x.Vars.Clone()
-		v.Set("ansible_loop_var", lv.name, false)
-		v.Set(lv.name, x.loopValues[i], untrusted)
-		if lv.index != "" {
-			v.Set("ansible_index_var", lv.index, false)
-			v.Set(lv.index, int64(i), false)
-		}
-		var ext *value.Dict
-		if lv.extended {
-			ext = extended(items, i, lv.allItems)
-			v.Set("ansible_loop", ext, x.untrusted)
-		}
-		io := known
+		v := x.itemVars(at)
 		if io == nil {
-			io = x.runItem(ctx, v, i+1, untrusted)
+			io = x.runLoopItem(ctx, v, at)
 		}
-		if register != "" {
-			v.Set(register, io.Value, io.Untrusted)
-			x.Vars.Set(register, io.Value, io.Untrusted)
-		}
-		res := io.Value
-		if register != "" && holdsTemplate(x.loopValues[i], 0) {
+		if registers && holdsTemplate(x.loopValues[i], 0) {
 			io.loopValue = x.loopValues[i]
-			if !untrusted {
+			if !at.untrusted {
 				io.loopValue = trust.KeepAll(io.loopValue)
 			}
 		}
-		if known == nil {
-			x.label(ctx, v, lv, res, item, i, ext)
-			io.Status, io.Fatal = StatusOf(res), ctx.Err()
-			if x.Journal != nil {
-				x.Journal.Keep(io, i+1)
-			}
-		}
+		io.done = true
+		x.record(io, v)
+		x.setRegistered(v, io)
+		x.setRegistered(x.Vars, io)
 		for _, ev := range ItemEvents(x.Host, io) {
 			x.emit(ev)
 		}
-		list.Items = append(list.Items, res)
+		list.Items = append(list.Items, io.Value)
 		o.Items = append(o.Items, io)
-		if len(lv.breakWhen) > 0 {
-			stop, err := x.Conditions(ctx, v, lv.breakWhen)
-			if err != nil {
+		stop := len(lv.breakWhen) > 0 && value.Truth(io.Value.Lookup("break_when_result"))
+		if !x.has(compat.ConditionResults) {
+			if stop, err = x.Conditions(ctx, v, lv.breakWhen); err != nil {
 				return x.broken(ctx, err)
 			}
-			if stop {
-				break
-			}
+			stop = stop && len(lv.breakWhen) > 0
 		}
-		if ctx.Err() != nil {
+		if stop || ctx.Err() != nil {
 			break
 		}
 	}
 	o.Value = value.DictOf("results", list)
-	o.JoinItems(x.Shown)
+	o.JoinItems(x.Shown, x.runner.opt.Behavior)
 	return o
 }
 
+// itemVars returns the variables of the task, with those of an item on top.
+func (x *HostTask) itemVars(at *loopItem) *vars.Context {
+	v := x.Vars.Clone()
+	v.Set("ansible_loop_var", at.opt.name, false)
+	v.Set(at.opt.name, x.loopValues[at.index], at.untrusted)
+	if at.opt.index != "" {
+		v.Set("ansible_index_var", at.opt.index, false)
+		v.Set(at.opt.index, int64(at.index), false)
+	}
+	if at.extended != nil {
+		v.Set("ansible_loop", at.extended, x.untrusted)
+	}
+	return v
+}
+
+// runLoopItem runs an item and writes its outcome to the journal.
+func (x *HostTask) runLoopItem(ctx context.Context, v *vars.Context, at *loopItem) *Outcome {
+	io := x.runItem(ctx, v, at)
+	x.setRegistered(v, io)
+	if !x.has(compat.LabelBeforeFacts) {
+		x.label(ctx, v, at, io.Value)
+	}
+	if len(at.opt.breakWhen) > 0 && x.has(compat.ConditionResults) {
+		x.recordBreakWhen(ctx, v, at.opt.breakWhen, io)
+	}
+	io.Status, io.Fatal = x.statusOf(io.Value), ctx.Err()
+	if x.Journal != nil {
+		x.Journal.Keep(io, at.index+1)
+	}
+	return io
+}
+
 // label tells in an item's result which item it is of.
-func (x *HostTask) label(ctx context.Context, v *vars.Context, lv *loopOptions, res *value.Dict, item any, i int, ext *value.Dict) {
-	res.Set(lv.name, item)
+func (x *HostTask) label(ctx context.Context, v *vars.Context, at *loopItem, res *value.Dict) {
+	lv := at.opt
+	res.Set(lv.name, at.value)
+	if at.value == nil && x.has(compat.UniformResults) {
+		res.Delete(lv.name)
+	}
 	res.Set("ansible_loop_var", lv.name)
 	if lv.index != "" {
-		res.Set(lv.index, int64(i))
+		res.Set(lv.index, int64(at.index))
 		res.Set("ansible_index_var", lv.index)
 	}
-	if ext != nil {
-		res.Set("ansible_loop", ext)
+	if at.extended != nil {
+		res.Set("ansible_loop", at.extended)
 	}
 	res.Set("_ansible_item_result", true)
 	if lv.label == nil {
-		res.Set("_ansible_item_label", item)
-	} else if label, _, err := x.Scope(ctx, v).Render(lv.label); err != nil {
+		res.Set("_ansible_item_label", at.value)
+		return
+	}
+	label, _, err := x.Scope(ctx, v).Render(lv.label)
+	switch {
+	case err == nil:
+		res.Set("_ansible_item_label", label)
+	case x.has(compat.LabelBeforeFacts):
+		res.Set("_ansible_item_label", at.value)
+		x.warn(events.Warning{Msg: "Failed to template loop_control label.", Pos: value.PosOf(lv.label), Cause: err})
+	default:
 		res.Set("failed", true)
 		res.Set("msg", "Failed to template loop_control.label: "+usererr.Brief(err))
-	} else {
-		res.Set("_ansible_item_label", label)
 	}
-}
-
-func (x *HostTask) loopVarPos() value.Pos {
-	if c := x.Task.LoopControl; c != nil && c.LoopVar != nil {
-		return value.PosOf(c.LoopVar)
-	}
-	return value.Pos{}
 }
 
 // doneItem is what an item of the loop ended with before the run was broken off,
@@ -250,9 +265,7 @@ func (x *HostTask) doneItem(i int, name string, item any) (*Outcome, error) {
 func (x *HostTask) takeOver(io *Outcome) {
 	it := &item{HostTask: x, out: io, resolved: x.Task.Resolved}
 	it.args.Marked = io.UntrustedArgs
-	if facts, ok := it.out.Value.Lookup("ansible_facts").(*value.Dict); ok && facts.Len() > 0 {
-		it.takeFacts(it.Vars, it.out.Value, io.Untrusted)
-	}
+	it.takeFacts(it.Vars, io.Value, io.Untrusted)
 }
 
 // extended is the variable ansible_loop.
@@ -284,26 +297,46 @@ func ItemEvents(host string, io *Outcome) (out []events.Event) {
 		if io.Shown.Diff {
 			out = append(out, events.FileDiff{Host: host, Task: io.Shown, Outcome: &io.Outcome})
 		}
-		if inventoryAction(io.Shown.Action) {
+		if inventoryAction(io.Shown.Action) && !io.Value.Has(InventoryDone) {
 			return out
 		}
 	}
 	return append(out, events.Item{Host: host, Task: io.Shown, Outcome: &io.Outcome})
 }
 
-// JoinItems makes a loop's result of its items'. What an item's event holds is read
+// JoinItems makes a loop's result of its items'.
+func (o *Outcome) JoinItems(shown *events.Task, behavior compat.Behavior) {
+	for _, io := range o.Items {
+		o.Untrusted = o.Untrusted || io.Untrusted
+		if value.Truth(io.Value.Lookup("_ansible_no_log")) {
+			o.Value.Set("_ansible_no_log", true)
+		}
+		o.Warnings = append(o.Warnings, io.Warnings...)
+		o.Deprecations = append(o.Deprecations, io.Deprecations...)
+		o.RunOnce = io.RunOnce
+		if o.Fatal == nil {
+			o.Fatal = io.Fatal
+		}
+	}
+	if behavior.Has(compat.UniformResults) {
+		o.joinUniform()
+	} else {
+		o.joinValues()
+	}
+	ev := *shown
+	ev.IgnoreUnreachable = o.IgnoreUnreachable
+	o.Shown = &ev
+}
+
+// joinValues is JoinItems for results that are not uniform. What an item's event holds is read
 // by others by now: a result that loses keys in the list is a copy.
-func (o *Outcome) JoinItems(shown *events.Task) {
+func (o *Outcome) joinValues() {
 	res := o.Value
 	list, _ := res.Lookup("results").(*value.List)
 	skipped := true
 	res.Set("skipped", true)
 	for i, io := range o.Items {
 		d := io.Value
-		o.Untrusted = o.Untrusted || io.Untrusted
-		if value.Truth(d.Lookup("_ansible_no_log")) {
-			res.Set("_ansible_no_log", true)
-		}
 		if value.Truth(d.Lookup("changed")) {
 			res.Set("changed", true)
 		}
@@ -328,8 +361,6 @@ func (o *Outcome) JoinItems(shown *events.Task) {
 				o.IgnoreUnreachable = false
 			}
 		}
-		o.Warnings = append(o.Warnings, io.Warnings...)
-		o.Deprecations = append(o.Deprecations, io.Deprecations...)
 		for _, k := range []string{"warnings", "deprecations"} {
 			if l, ok := d.Lookup(k).(*value.List); ok {
 				have, _ := res.Lookup(k).(*value.List)
@@ -344,10 +375,6 @@ func (o *Outcome) JoinItems(shown *events.Task) {
 				}
 			}
 		}
-		o.RunOnce = io.RunOnce
-		if io.Fatal != nil && o.Fatal == nil {
-			o.Fatal = io.Fatal
-		}
 	}
 	if !value.Truth(res.Lookup("failed")) {
 		res.Set("msg", "All items completed")
@@ -357,9 +384,6 @@ func (o *Outcome) JoinItems(shown *events.Task) {
 	}
 	setDefault(res, "changed", false)
 	o.Status = StatusOf(res)
-	ev := *shown
-	ev.IgnoreUnreachable = o.IgnoreUnreachable
-	o.Shown = &ev
 }
 
 // lacking is a result less one key.

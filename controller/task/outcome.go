@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"volant/actions"
+	"volant/controller/compat"
 	"volant/controller/events"
 	"volant/controller/usererr"
 	"volant/internal/py/value"
@@ -35,6 +36,29 @@ type Outcome struct {
 	loopValue         any         // value of the loop variable, if there are templates in it
 	FactValues        *value.Dict // of set_fact: what the variables hold, see template.Scope.Held
 	Fatal             error       // ends the run
+	Projections       []Variable  // what the mapping form of `register` gave
+	ChangedInventory  bool        // HostTask.ChangeInventory changed something
+
+	done     bool        // Value does not change anymore
+	exported *value.Dict // what later items of the loop see of it; nil until one asks
+}
+
+// InventoryDone is a key of the result of add_host or group_by if the task itself has changed
+// the inventory.
+const InventoryDone = "_ansible_inventory_done"
+
+// AsksForInventory reports whether the result asks to add a host or a group.
+func (o *Outcome) AsksForInventory() bool {
+	_, isHost := o.Value.Lookup("add_host").(*value.Dict)
+	return (isHost || o.Value.Has("add_group")) && actions.Short(o.Shown.Action) != "debug"
+}
+
+// HostVariables returns the variables that the action sets in a layer, or nil if it does not use
+// the layer. See [actions.HostVariables].
+func (o *Outcome) HostVariables(layer string) *value.Dict {
+	layers, _ := o.Value.Lookup(actions.HostVariables).(*value.Dict)
+	variables, _ := layers.Lookup(layer).(*value.Dict)
+	return variables
 }
 
 // Fact is the value of a variable that set_fact sets. result is its value in the task's
@@ -48,12 +72,12 @@ func (o *Outcome) Fact(name string, result any) any {
 	return result
 }
 
-// Registered is the value of the variable that the task registers. It is the result, but
-// templates in facts and loop items are as the operator wrote them.
-func (o *Outcome) Registered() *value.Dict {
+// withTemplates returns the result, but with templates in facts and loop items as the operator
+// wrote them.
+func (o *Outcome) withTemplates() *value.Dict {
 	results, ok := o.Value.Lookup("results").(*value.List)
 	if !o.Loop || !ok || len(results.Items) != len(o.Items) {
-		return o.ownFacts(o.Value)
+		return o.ownItem(o.Value)
 	}
 	var kept *value.List
 	for i, it := range o.Items {
@@ -61,13 +85,7 @@ func (o *Outcome) Registered() *value.Dict {
 		if !ok {
 			continue
 		}
-		res := it.ownFacts(was)
-		if name, named := it.Value.Str("ansible_loop_var"); it.loopValue != nil && named && res.Has(name) {
-			if res == was {
-				res = res.Clone()
-			}
-			res.Set(name, it.loopValue)
-		}
+		res := it.ownItem(was)
 		if res == was {
 			continue
 		}
@@ -82,6 +100,18 @@ func (o *Outcome) Registered() *value.Dict {
 	d := o.Value.Clone()
 	d.Set("results", kept)
 	return d
+}
+
+// ownItem is withTemplates for res, the result of one item.
+func (o *Outcome) ownItem(res *value.Dict) *value.Dict {
+	own := o.ownFacts(res)
+	if name, named := o.Value.Str("ansible_loop_var"); o.loopValue != nil && named && own.Has(name) {
+		if own == res {
+			own = own.Clone()
+		}
+		own.Set(name, o.loopValue)
+	}
+	return own
 }
 
 // ownFacts is a result of set_fact in which the facts have the values of Fact.
@@ -135,7 +165,7 @@ type Include struct {
 // executor.
 type moduleError struct {
 	err error
-	// noResult: the module's output contained no result.
+	// noResult: the error is not from a module's result, so it counts as the action's.
 	noResult bool
 }
 
@@ -235,41 +265,53 @@ func setDefault(d *value.Dict, key string, v any) {
 func (x *HostTask) normalize(res *value.Dict) error {
 	exc := res.Lookup("exception")
 	failed := value.Truth(res.Lookup("failed"))
-	if !failed && !value.Truth(exc) {
+	uniform := x.has(compat.UniformResults)
+	if !value.Truth(exc) && (!failed || uniform && res.Has("attempts")) { // running out of retries is no error
 		res.Delete("exception")
 		return nil
 	}
-	word, msg := "Action failed.", "Unknown error."
-	if m, ok := res.Get("msg"); ok {
-		msg = value.Str(m)
+	why := x.failure(res)
+	res.Delete("exception") // it comes after the keys that were added since
+	res.Set("exception", unavailable)
+	if !failed {
+		return why.err
 	}
-	var inner error = &usererr.Error{Msg: msg, AsIs: true}
-	switch c := exc.(type) {
+	word := "Module failed."
+	if why.noResult {
+		word = "Action failed."
+	}
+	block := x.block(&usererr.Error{Msg: word, Cause: why.err})
+	if !res.Has("msg") || uniform && !value.Truth(res.Lookup("msg")) {
+		res.Set("msg", usererr.Brief(block))
+	}
+	return block
+}
+
+// failure returns the error that a result describes.
+func (x *HostTask) failure(res *value.Dict) *moduleError {
+	switch exc := res.Lookup("exception").(type) {
+	case *moduleError:
+		return exc
 	case *value.List: // of the results of modules that the action sums up
-		sum := &usererr.Error{Msg: msg}
-		for _, part := range c.Items {
+		sum := &usererr.Error{Msg: x.failureText(res)}
+		for _, part := range exc.Items {
 			if c, ok := part.(*moduleError); ok {
 				sum.Parts = append(sum.Parts, c.err)
 			} else {
 				sum.Parts = append(sum.Parts, &usererr.Error{Msg: value.Str(part), AsIs: true})
 			}
 		}
-		inner = sum
-	case *moduleError:
-		inner = c.err
-		if !c.noResult {
-			word = "Module failed."
-		}
+		return &moduleError{err: sum, noResult: true}
 	}
-	res.Set("exception", unavailable)
-	if !failed {
-		return nil
+	return &moduleError{err: &usererr.Error{Msg: x.failureText(res), AsIs: true}, noResult: true}
+}
+
+// failureText is the message of a failed result.
+func (x *HostTask) failureText(res *value.Dict) string {
+	if m, ok := res.Get("msg"); ok && (value.Truth(m) || !x.has(compat.UniformResults)) {
+		return value.Str(m)
 	}
-	block := x.block(&usererr.Error{Msg: word, Cause: inner})
-	if !res.Has("msg") {
-		res.Set("msg", usererr.Brief(block))
-	}
-	return block
+	return "Unknown error."
 }
 
 // StatusOf of a result by its keys, as ansible-core reads them.
@@ -380,17 +422,30 @@ func (x *HostTask) takeWarnings(res *value.Dict) {
 func (x *HostTask) putWarnings(o *Outcome) {
 	o.Warnings, o.Deprecations = x.warnings, x.deprecations
 	x.warnings, x.deprecations = nil, nil
-	if len(o.Warnings) > 0 {
+	o.setWarnings(o.Warnings, o.Deprecations)
+}
+
+// setWarnings sets the keys `warnings` and `deprecations` of the result, unless there are none.
+func (o *Outcome) setWarnings(warnings []events.Warning, deprecations []events.Deprecation) {
+	if len(warnings) > 0 {
 		l := &value.List{}
-		for _, w := range o.Warnings {
-			l.Items = append(l.Items, w.Msg)
+		for _, w := range warnings {
+			l.Items = append(l.Items, usererr.Brief(&usererr.Error{Msg: w.Msg, AsIs: true, Cause: w.Cause}))
 		}
 		o.Value.Set("warnings", l)
 	}
-	if len(o.Deprecations) > 0 {
+	if len(deprecations) > 0 {
 		l := &value.List{}
-		for _, p := range o.Deprecations {
-			d := value.DictOf("msg", p.Msg, "collection_name", nil, "deprecator", nil)
+		for _, p := range deprecations {
+			d := value.DictOf("msg", p.Msg, "collection_name", nil)
+			if p.Date != "" {
+				d.Set("date", p.Date)
+			} else if p.Version != "" {
+				d.Set("version", p.Version)
+			} else {
+				d.Set("version", nil)
+			}
+			d.Set("deprecator", nil)
 			if p.Collection != "" {
 				who := value.DictOf("resolved_name", p.Collection, "type", nil)
 				if p.Plugin != "" {
@@ -401,13 +456,6 @@ func (x *HostTask) putWarnings(o *Outcome) {
 				}
 				d.Set("collection_name", p.Collection)
 				d.Set("deprecator", who)
-			}
-			if p.Date != "" {
-				d.Set("date", p.Date)
-			} else if p.Version != "" {
-				d.Set("version", p.Version)
-			} else {
-				d.Set("version", nil)
 			}
 			l.Items = append(l.Items, d)
 		}

@@ -153,7 +153,7 @@ func (r *Runner) Report() events.Reporter { return events.Reporter{To: r.opt.Bus
 
 // Prepare prepares a task on a host; shown is what callbacks know of it.
 func (r *Runner) Prepare(p *playbook.Play, v *vars.Play, s *compile.Step, host string, shown *events.Task, emit func(events.Event)) *HostTask {
-	if name := s.Task.Keywords.Text(playbook.Register); name != "" {
+	for _, name := range s.Task.RegisteredNames() {
 		if known, _ := r.registered.Load(name); known != s.Task {
 			r.registered.Store(name, s.Task)
 		}

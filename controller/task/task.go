@@ -29,6 +29,7 @@ import (
 	"runtime/debug"
 	"time"
 
+	"volant/controller/compat"
 	"volant/controller/events"
 	"volant/controller/lang/compile"
 	"volant/controller/lang/playbook"
@@ -55,6 +56,9 @@ type HostTask struct {
 	emit    func(events.Event)
 	// CaughtUp waits until what the task said so far is taken for the screen. It may be nil.
 	CaughtUp func()
+	// ChangeInventory adds the host or group that a result asks for, and reports whether that
+	// changed anything. It may be nil.
+	ChangeInventory func(o *Outcome) (bool, error)
 	// Silent says that the run was interrupted and the host did not say that it stopped.
 	Silent bool
 
@@ -63,6 +67,7 @@ type HostTask struct {
 	warnings []events.Warning
 
 	accumulator     accumulator
+	progress        progress
 	deprecations    []events.Deprecation
 	timing          events.Timing
 	loopValues      []any // what the loop variable holds for each item
@@ -101,7 +106,7 @@ func (x *HostTask) safely(ctx context.Context, begin time.Time) (o *Outcome) {
 	}
 	v.Set("ansible_search_path", value.Strings(x.search...), false)
 	x.Edits.Apply(v)
-	x.Vars = v
+	x.Vars, v.Running = v, x
 	if begin := x.runner.opt.PluginTask; begin != nil {
 		var end func()
 		ctx, end = begin(ctx)
@@ -109,6 +114,7 @@ func (x *HostTask) safely(ctx context.Context, begin time.Time) (o *Outcome) {
 	}
 	start := time.Now()
 	o = x.run(ctx)
+	x.project(ctx, o)
 	spent := x.timing
 	o.Timing = spent
 	o.Timing.Total = time.Since(start)
@@ -129,13 +135,13 @@ func (x *HostTask) run(ctx context.Context) *Outcome {
 		return x.broken(ctx, err)
 	}
 	if x.loopErr != nil || !loop {
-		o := x.runItem(ctx, x.Vars, 0, false)
+		o := x.runItem(ctx, x.Vars, nil)
 		setDefault(o.Value, "changed", false)
 		o.Loop = loop
 		return o
 	}
 	if len(items) == 0 {
-		o := x.newOutcome(value.DictOf("changed", false, "skipped", true, "skipped_reason", "No items in the list", "results", value.ListOf()))
+		o := x.newOutcome(x.emptyLoop())
 		o.Loop, o.RunOnce = true, value.Truth(x.Step.Keywords.Value(playbook.RunOnce))
 		x.putWarnings(o)
 		return o
@@ -143,9 +149,24 @@ func (x *HostTask) run(ctx context.Context) *Outcome {
 	return x.loop(ctx, items)
 }
 
+// emptyLoop is the result of a loop without items.
+func (x *HostTask) emptyLoop() *value.Dict {
+	const reason = "No items in the list"
+	if !x.has(compat.UniformResults) {
+		return value.DictOf("changed", false, "skipped", true, "skipped_reason", reason, "results", value.ListOf())
+	}
+	old := value.NewTemplate(reason, value.Pos{})
+	old.Deprecated = &value.Deprecation{Msg: "The 'skipped_reason' value is deprecated.", Help: "Use 'skip_reason' instead.", Version: "2.24"}
+	return value.DictOf("changed", false, "failed", false, "skipped", true, "skip_reason", reason, "skipped_reason", old, "results", value.ListOf())
+}
+
 // broken is the outcome of a task that failed before any item could run.
 func (x *HostTask) broken(ctx context.Context, err error) *Outcome {
 	res := value.DictOf("failed", true, "exception", unavailable, "msg", usererr.Brief(cause(err)))
+	if x.has(compat.UniformResults) {
+		completeKeys(res)
+	}
+	x.progress.loop = nil
 	it := &item{HostTask: x, vars: x.Vars, out: x.newOutcome(res)}
 	it.takeRawKeywords()
 	if x.Vars != nil {

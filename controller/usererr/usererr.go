@@ -4,6 +4,7 @@
 package usererr
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"strings"
@@ -45,6 +46,8 @@ type Error struct {
 	// Cause is shown after this link; NoFollow leaves it out of the texts.
 	Cause    error
 	NoFollow bool
+	// Reason, unless empty, introduces the cause instead of "caused by".
+	Reason string
 	// Parts are errors of their own that this link sums up, each shown whole
 	// below it.
 	Parts []error
@@ -108,6 +111,7 @@ func KindOf(err error) Kind {
 type link struct {
 	msg, context, help string
 	apart              bool // never joined with the link in front
+	reason             string
 	parts              []error
 	next               *link
 }
@@ -134,7 +138,7 @@ func chainWith(err error, depth int, context func(*Error) string) *link {
 		l.msg, l.next = strings.TrimSpace(err.Error()), nil
 		return l
 	}
-	l := &link{msg: strings.TrimSpace(e.Msg), context: context(e), help: e.Help, apart: e.During || len(e.Parts) > 0, parts: e.Parts}
+	l := &link{msg: strings.TrimSpace(e.Msg), context: context(e), help: e.Help, apart: e.During || len(e.Parts) > 0, parts: e.Parts, reason: e.Reason}
 	if e.AsIs {
 		l.msg = e.Msg
 	}
@@ -195,7 +199,7 @@ func verbose(err error, depth int) string {
 		}
 		segments = append(segments, lines(join(messages), l.help, l.context)+"\n"+parts(l.parts, depth+1))
 		if next != nil {
-			segments = append(segments, "\n<<< caused by >>>\n\n")
+			segments = append(segments, "\n"+cmp.Or(l.reason, "<<< caused by >>>")+"\n\n")
 		}
 		l = next
 	}

@@ -130,7 +130,7 @@ func (f *preflight) plugin(t *playbook.Task, kind, name string, collections []st
 
 // conditions are the keywords whose texts are expressions.
 var conditions = map[playbook.Keyword]bool{
-	playbook.When: true, playbook.ChangedWhen: true, playbook.FailedWhen: true, playbook.Until: true,
+	playbook.When: true, playbook.ChangedWhen: true, playbook.FailedWhen: true, playbook.Until: true, playbook.Register: true,
 }
 
 func (f *preflight) step(t *playbook.Task, kw playbook.Keywords) {
@@ -227,6 +227,10 @@ func (f *preflight) expressions(t *playbook.Task, v any, collections []string) {
 		for _, item := range v.Items {
 			f.expressions(t, item, collections)
 		}
+	case *value.Dict: // of register
+		for _, item := range v.All() {
+			f.expressions(t, item, collections)
+		}
 	}
 }
 
@@ -317,10 +321,11 @@ func (f *preflight) once(t *playbook.Task, file string) bool {
 		key = "handler " + file
 	}
 	if _, watched := f.support.(Watcher); watched { // its tasks inherit check_mode, which a Watcher reports
-		around, _ := playbook.Around(t, playbook.CheckMode)
-		key += "\x00" + value.Str(around.Value)
-		if apply, ok := t.Args.Lookup("apply").(*value.Dict); ok {
-			key += "\x00" + value.Str(apply.Lookup("check_mode"))
+		if around, ok := playbook.Around(t, playbook.CheckMode); ok {
+			key += "\x00" + value.Str(around.Value)
+		}
+		if apply, ok := t.Args.Lookup("apply").(*value.Dict); ok && apply.Has("check_mode") {
+			key += "\x01" + value.Str(apply.Lookup("check_mode"))
 		}
 	}
 	seen := f.files[key]

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"volant/actions"
@@ -30,9 +31,9 @@ func (c *CheckMode) Unjudged(t *playbook.Task, kw playbook.Keywords) string {
 	if t.Implicit || t.Include != playbook.NotInclude || t.Meta() != "" {
 		return ""
 	}
-	register := t.Keywords.Text(playbook.Register)
+	gives := t.RegisteredNames()
 	place := fmt.Sprintf("%s:%d", filepath.Base(t.Pos.File), t.Pos.Line)
-	why, cause := c.depends(t, kw, register), place
+	why, cause := c.depends(t, kw, gives), place
 	if why != "" {
 		cause = c.unsure[why]
 		why = fmt.Sprintf("It depends on %s, which check mode does not know: it skips the task at %s.", why, cause)
@@ -40,10 +41,6 @@ func (c *CheckMode) Unjudged(t *playbook.Task, kw playbook.Keywords) string {
 		why = c.skipped(t, kw)
 	} else if escapes, _ := EscapesCheckMode(t, kw); escapes && c.Strict {
 		why = "strict_check skips it, because it has `check_mode: false`."
-	}
-	var gives []string
-	if register != "" {
-		gives = append(gives, register)
 	}
 	if playbook.Is(t.ActionName(), "set_fact") {
 		for k := range t.Args.All() {
@@ -65,8 +62,8 @@ func (c *CheckMode) Unjudged(t *playbook.Task, kw playbook.Keywords) string {
 
 // runsAnyway tells whether check mode does not count for the task.
 func runsAnyway(kw playbook.Keywords) bool {
-	v := kw.Value(playbook.CheckMode)
-	if v == nil || playbook.MaybeTemplate(v) {
+	v, set := kw.Get(playbook.CheckMode) // without a value, it is false
+	if !set || playbook.MaybeTemplate(v) {
 		return false
 	}
 	if text, ok := value.Text(v); ok {
@@ -94,7 +91,7 @@ func (c *CheckMode) skipped(t *playbook.Task, kw playbook.Keywords) string {
 }
 
 // depends is a variable that the task uses and that check mode does not know, or "".
-func (c *CheckMode) depends(t *playbook.Task, kw playbook.Keywords, register string) string {
+func (c *CheckMode) depends(t *playbook.Task, kw playbook.Keywords, registered []string) string {
 	if len(c.unsure) == 0 {
 		return ""
 	}
@@ -105,7 +102,7 @@ func (c *CheckMode) depends(t *playbook.Task, kw playbook.Keywords, register str
 		case *value.Template:
 			expressionsOf(v.Text, expr, func(body string) {
 				variablesOf(body, func(name string) {
-					if c.unsure[name] != "" && found == "" && (!own || name != register) {
+					if c.unsure[name] != "" && found == "" && (!own || !slices.Contains(registered, name)) {
 						found = name
 					}
 				})
@@ -124,7 +121,9 @@ func (c *CheckMode) depends(t *playbook.Task, kw playbook.Keywords, register str
 	}
 	for _, s := range kw {
 		switch s.Key {
-		case playbook.Name, playbook.Tags, playbook.Collections, playbook.Register:
+		case playbook.Name, playbook.Tags, playbook.Collections:
+		case playbook.Register:
+			walk(t.Projections(), true, true)
 		default:
 			walk(s.Value, conditions[s.Key], s.Key != playbook.When)
 		}

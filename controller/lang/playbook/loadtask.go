@@ -200,11 +200,8 @@ func (l *Loader) finishTask(t *Task) error {
 	} else {
 		t.LoopControl = &LoopControl{}
 	}
-	if v, ok := t.Keywords.Get(Register); ok && v != nil {
-		pos := t.Keywords.PosOf(Register)
-		if err := CheckVariableName(v, pos); err != nil {
-			return usererr.New(usererr.Parser, pos, "Invalid 'register' specified.").Because(err)
-		}
+	if err := t.checkRegister(); err != nil {
+		return err
 	}
 	if v, ok := t.Keywords.Get(Listen); ok {
 		names, err := textList(Listen, v, t.Keywords.PosOf(Listen))

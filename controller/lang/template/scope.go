@@ -162,6 +162,9 @@ func (s *Scope) run(t *value.Template) (any, error) {
 		b := c.binding
 		return s.from(b.scope, func() (any, error) { return b.scope.Template(b.template) })
 	}
+	if c, _ := t.Program.Load().(*compiled); c != nil && c.expression != nil {
+		return s.project(c.expression)
+	}
 	prog, err := s.e.program(t, asValue)
 	if err != nil {
 		return s.marker(asFault(err, t, false)), nil
@@ -228,6 +231,8 @@ type compiled struct {
 	e       *Engine
 	forms   [3]*program
 	binding *binding // nil: it is rendered in the scope that reads it
+	// expression, unless nil, is evaluated instead of the text: see Engine.Projection.
+	expression *value.Template
 }
 
 // The forms a text is compiled in.

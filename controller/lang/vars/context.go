@@ -37,6 +37,15 @@ type Context struct {
 	// Fallback is asked for variables that are not found otherwise: those that
 	// ansible-core sets about the connection. It may be nil.
 	Fallback func(name string) (v any, marked, ok bool)
+	// Running is the task that runs with these variables. It may be nil.
+	Running Running
+}
+
+// Running is a task while it runs.
+type Running interface {
+	// TaskVariable returns the variable _task, or nil to leave that name to the playbook.
+	// defined says whether the playbook has such a variable.
+	TaskVariable(defined bool) any
 }
 
 type overlay struct {
@@ -171,6 +180,11 @@ func (c *Context) Own(name string) (v any, marked, ok bool) {
 		return o.v, o.marked, true
 	}
 	v, marked, ok = c.below(name)
+	if name == "_task" && c.Running != nil {
+		if t := c.Running.TaskVariable(ok); t != nil {
+			return t, false, true
+		}
+	}
 	_, distrusted := c.store.distrusted.get(name)
 	return v, marked || distrusted && ok, ok
 }

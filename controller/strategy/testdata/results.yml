@@ -1,0 +1,70 @@
+# Results as playbooks see them. Here, the module ping returns its argument as the result.
+- hosts: h1
+  gather_facts: false
+  ignore_errors: true
+  tasks:
+    - {debug: {}, when: false, register: r0}
+    - {debug: {}, when: nope, register: r1}
+    - {debug: {}, when: 1 / 0, register: r2}
+    - {debug: {}, when: nope, loop: "{{ nada }}", register: r3}
+    - {debug: {}, loop: [], register: r4}
+    - {debug: {}, loop: "{{ nada }}", register: r5}
+    - {debug: {}, loop: 5, register: r6}
+    - {debug: {msg: null}, loop: [1, null], loop_control: {index_var: i, extended: true}, register: r7}
+    - {debug: {}, loop: [1, 2], when: item == 1, register: r8}
+    - {debug: {}, loop: [1], when: false, register: r9}
+    - {debug: {}, changed_when: true, register: r10}
+    - {debug: {}, changed_when: false, register: r11}
+    - {debug: {}, changed_when: null, register: r12}
+    - {debug: {}, changed_when: "", register: r13}
+    - {debug: {}, changed_when: [], register: r14}
+    - {debug: {}, failed_when: false, register: r15}
+    - {debug: {}, failed_when: null, register: r16}
+    - {debug: {}, failed_when: true, register: r17}
+    - {debug: {}, changed_when: nope, register: r18}
+    - {debug: {}, failed_when: nope, register: r19}
+    - {debug: {}, until: nope, delay: 0, register: r20}
+    - {debug: {}, until: false, delay: 0, retries: 2, register: r21}
+    - {debug: {}, until: "false", delay: 0, retries: 1, failed_when: false, register: r22}
+    - {debug: {}, until: "", delay: 0, register: r23}
+    - {fail: {}, retries: 1, delay: 0, register: r24}
+    - {fail: {msg: ""}, register: r25}
+    - {fail: {}, failed_when: false, register: r26}
+    - {fail: {}, failed_when: true, register: r27}
+    - {fail: {}, changed_when: 1 / 0, register: r28}
+    - {fail: {}, loop: [1, 2], failed_when: item == 2, register: r29}
+    - {debug: {msg: "{{ 1 / item }}"}, loop: [0, 1], failed_when: false, register: r30}
+    - {debug: {}, loop: [1, 2, 3], loop_control: {break_when: item == 2}, register: r31}
+    - {debug: {}, loop: [1, 2], loop_control: {break_when: nope}, register: r32}
+    - {fail: {}, loop: [1, 2], loop_control: {break_when: [1 / 0]}, register: r33}
+    - {debug: {}, loop: [1], loop_control: {break_when: false}, register: r34}
+    - {debug: {}, loop: [1], loop_control: {break_when: ""}, register: r35}
+    - {debug: {}, loop: [1], loop_control: {label: "{{ nope }}"}, register: r36}
+    - {debug: {}, loop: [1], loop_control: {label: ""}, register: r37}
+    - {debug: {}, loop: [1], loop_control: {loop_var: "0"}, register: r38}
+    - {debug: {}, loop: [1], loop_control: {index_var: ""}, register: r39}
+    - {debug: {}, loop: [1], loop_control: {pause: x}, register: r40}
+    - {debug: {}, loop: [1], loop_control: {loop_var: a, index_var: a}, register: r41}
+    - {debug: {}, loop: [1], loop_control: {loop_var: ansible_loop, index_var: playbook_dir}, register: r42}
+    - {set_fact: {n: "{{ n | default(0) + 1 }}"}, loop: [a, b], loop_control: {label: "{{ item }}-{{ n | default(0) }}"}, register: r43}
+    - {set_fact: {cc: "{{ ansible_facts.cc | default(0) + 1 }}", cacheable: true}, loop: [a, b], register: r44}
+    - {set_fact: {dd: "{{ dd | default(0) + 1 }}"}, loop: [a, b], delegate_to: other, delegate_facts: true, register: r45}
+    - {ping: {data: "{'rc': 3}"}, register: r46}
+    - {ping: {data: "{'rc': '0', 'changed': 1, 'skipped': false, 'msg': null, 'finished': 0}"}, register: r47}
+    - {ping: {data: "{'rc': null, 'stdout': null}"}, register: r48}
+    - {ping: {data: "{'rc': 'x', 'failed': 0}"}, register: r49}
+    - {ping: {data: "{'results': 5, '_ansible_x': 1}"}, register: r50}
+    - {ping: {data: "{'results': [{'skipped': true, 'failed': true, 'changed': true}]}"}, register: r51}
+    - {ping: {data: "{'failed': true, 'msg': 'no', 'warnings': ['w1']}"}, failed_when: true, register: r52}
+    - {ping: {data: "{'warnings': ['w2']}"}, loop: [1, 2], register: r53}
+    - {ping: {data: "{'skipped': true}"}, changed_when: true, register: r54}
+    - {ping: {data: "{'exception': 'boom'}"}, register: r55}
+    - {debug: {}, delegate_to: "", register: r56}
+    - {debug: {}, delegate_to: null, register: r57}
+    - {add_host: {name: "x{{ item }}"}, loop: [1, 1], failed_when: item == 3, register: r58}
+    - {add_host: {name: y}, failed_when: r59 is changed, register: r59}
+    - {add_host: {name: y}, changed_when: r60 is not changed, register: r60}
+    - {debug: {}, no_log: true, loop: [1], failed_when: true, register: r61}
+    - debug:
+        msg: "r{{ item }} {{ lookup('vars', 'r' ~ item) | default('undefined') | to_json | replace('\"', '') }}"
+      loop: "{{ range(62) | list }}"
