@@ -43,8 +43,8 @@ demo: native ## start some hosts, run a playbook on them twice, show the metrics
 test: native test-needs ## unit and end-to-end tests, in under 10 minutes; passes without root
 	@scripts/isolate.sh scripts/test.sh default conformance
 
-test-system: system-needs native ## OpenSSH, sudo, systemd hosts, Prometheus, PostgreSQL, the race detector (root)
-	@scripts/isolate.sh scripts/test.sh hosts postgres race
+test-system: system-needs native ## OpenSSH, sudo, systemd hosts, Prometheus, PostgreSQL, the race detector, the newest ansible-core (root)
+	@scripts/isolate.sh scripts/test.sh hosts newest postgres race
 
 test-release: system-needs lint-tools ## everything, for hours; continues where it stopped (root; STEPS="diff" for some)
 	@scripts/test-release.sh $(STEPS)
@@ -63,6 +63,7 @@ test-needs: reference
 system-needs: test-needs
 	@test "$$(id -u)" = 0 || { echo "volant: systemd hosts need root; make test does not" >&2; exit 1; }
 	@scripts/packages.sh system
+	@scripts/reference.sh $(CACHE)/newest latest
 
 diff: build reference ## results, output and hosts beside ansible-core's on two systemd hosts (root, half an hour; VOLANT_DIFF_ONLY=^copy for a part)
 	@mkdir -p $(CACHE)/diff
@@ -142,8 +143,12 @@ dist: build ## .deb, .rpm, .tar.gz and Python wheels in dist/, each for amd64 an
 dist-test: dist ## the packages on new systemd hosts: installed, used, upgraded from the releases, removed (root)
 	@VOLANT_SYSTEMD_LAB=1 VOLANT_TEST_RELEASE=1 VOLANT_DIST=$(CURDIR)/dist VOLANT_BIN=$(CURDIR)/bin VOLANT_ANSIBLE_CORE=$(REFERENCE) $(GO) test -count=1 -timeout 1h -run 'TestPackages|TestUpgradeAndBack' -v ./e2e/upgrade
 
-conformance: build reference ## ansible-core's own integration targets (TARGETS="a b"); with CORPUS=DIR recorded cases
-	@scripts/conformance.sh "$(CORPUS)" $(TARGETS)
+conformance: $(if $(CORPUS),build reference,native) ## ansible-core's own integration targets (root; CORE=2.22 TARGETS="a b"); with CORPUS=DIR recorded cases
+	@set -f; CORE="$(CORE)" scripts/conformance.sh "$(CORPUS)" $(TARGETS)
+
+.PHONY: conformance-newest
+conformance-newest: ## make conformance with the newest ansible-core
+	@$(MAKE) --no-print-directory conformance CORE=latest
 
 .PHONY: fast-paths
 fast-paths: native reference ## generated plays with fast paths on and off (root; SEED=n PLAYS=n)

@@ -41,6 +41,12 @@ special_vars_hosts split strategy_free strategy_host_pinned strategy_linear tags
 templating_lookups templating_settings test_files unvault var_inheritance vars_files
 '''.split()
 
+# The same for the newest ansible-core: what it changed or added.
+FAST_NEWEST = '''
+break_when callback_minimal changed_when conditionals failed_when loop-validation play_arg_spec register_projections
+secret_masking_display secret_masking_filter secret_masking_lookup secret_masking_module_python templating-syntax-errors
+'''.split()
+
 # They need services, a journal, a name of their own or a package mirror: a host that runs systemd.
 BOOTED = {'cron', 'hostname', 'module_no_log', 'package', 'package_facts', 'reboot', 'service', 'service_facts', 'systemd'}
 
@@ -257,6 +263,9 @@ def enter(job):
     os.chmod(job['work'], 0o755)
     sh('ip', 'link', 'set', 'lo', 'up')
     install_key(job['key'])
+    for path in map(os.path.expanduser, ('~/.ansible', '~/.local/state/volant', '/etc/ansible')):  # of this machine's own runs
+        if os.path.isdir(path):
+            sh('mount', '-t', 'tmpfs', '-o', 'mode=755', 'tmpfs', path)
     for path in (job['reference'], job['bin'], os.path.realpath(os.path.join(job['reference'], 'bin', 'python'))):
         while (path := os.path.dirname(path)) not in ('', '/'):  # other users run these, even from root's home
             if not os.stat(path).st_mode & 0o001:
@@ -374,6 +383,7 @@ def run_one(job, log, timeout, host=None):
 
 # ---------------------------------------------------------------- a host that runs systemd, for those that need one
 HOST = '/opt/conformance'  # where the host has the suite, the reference and the commands
+INSTALLING = threading.Lock()  # guards the packages that all hosts get
 
 
 class Host:
@@ -397,19 +407,21 @@ class Host:
         subprocess.run([self.lab, 'down', '--dir', self.dir], check=False, capture_output=True)
         shutil.rmtree(self.dir, ignore_errors=True)
 
-    def prepare(self, suite, reference, core, cache, shims):
+    def prepare(self, target, suite, reference, core, cache, shims):
         """Give the host what a controller needs; the facts of its reference."""
         out = self.run('python3', '-c', 'import sys; print("%d.%d" % sys.version_info[:2])', capture_output=True, text=True)
         version = out.stdout.strip()
-        site = os.path.join(os.path.abspath(cache), 'host-python' + version)
-        if not os.path.exists(os.path.join(site, 'ansible')):
-            shutil.rmtree(site, ignore_errors=True)
-            sh(os.path.join(reference, 'bin', 'pip'), 'install', '-q', '--disable-pip-version-check', '--python-version', version,
-               '--only-binary=:all:', '--target', site, 'ansible-core==' + core, 'cryptography<51', 'passlib', 'bcrypt')
+        site = os.path.join(os.path.abspath(cache), 'host-python%s-%s' % (version, core))
+        with INSTALLING:
+            if not os.path.exists(site):
+                shutil.rmtree(site + '.new', ignore_errors=True)
+                sh(os.path.join(reference, 'bin', 'pip'), 'install', '-q', '--disable-pip-version-check', '--python-version', version,
+                   '--only-binary=:all:', '--target', site + '.new', 'ansible-core==' + core, 'cryptography<51', 'passlib', 'bcrypt')
+                os.rename(site + '.new', site)
         packages = '%s/venv/lib/python%s/site-packages' % (HOST, version)
         self.run('sh', '-c', 'mkdir -p %s && python3 -m venv --without-pip %s/venv' % (HOST, HOST))
         root = os.path.dirname(os.path.dirname(os.path.dirname(suite)))
-        self.send(root, ['test/integration/targets', 'test/support/integration'], HOST)
+        self.send(root, ['test/integration/targets/' + n for n in needed(suite, target)] + ['test/support/integration'], HOST)
         self.send(site, ['.'], packages)
         self.send(os.path.dirname(os.path.abspath(__file__)), ['conformance.py', 'conformance_entries.py', 'conformance_results.py'], HOST)
         self.run('sh', '-c', 'cd %s/venv/bin && for f in %s/bin/ansible*; do { echo "#!%s/venv/bin/python"; tail -n +2 $f; } > ${f##*/}; '
@@ -430,7 +442,7 @@ class Host:
 def run_booted(job, options, log):
     """Run job on a host of its own that runs systemd."""
     with Host(options.lab, job['work'] + '.lab') as host:
-        package, version = host.prepare(job['suite'], job['reference'], job['core'], options.cache, job['bin'])
+        package, version = host.prepare(job['target'], job['suite'], job['reference'], job['core'], options.cache, job['bin'])
         inner = dict(job, sandbox='', ssh=False, suite=HOST + '/test/integration/targets', reference=HOST + '/venv', package=package,
                      version=version, bin=HOST + '/shims' if job['bin'] else '',
                      modules=HOST + '/test/support/integration/plugins/modules')
@@ -442,7 +454,7 @@ def obstacle(target: Target, options: argparse.Namespace) -> str:
     """Why this machine cannot run the target; empty if it can."""
     if options.sandboxed:
         return 'requires volant-lab (--lab)' if target.name in BOOTED and not options.lab else ''
-    return '' if target.name in FAST else 'requires a throw-away system (root, without --fast)'
+    return '' if target.name in FAST + FAST_NEWEST else 'requires a throw-away system (root, without --fast)'
 
 
 class Run:
@@ -591,6 +603,7 @@ def main():
     parser.add_argument('--timeout', type=float, default=600, help='seconds for each target')
     parser.add_argument('--lab', help='the volant-lab program, for targets that need systemd')
     parser.add_argument('--fast', action='store_true', help='only the quick targets that need no root')
+    parser.add_argument('--newest', action='store_true', help='with --fast: those for the newest ansible-core')
     parser.add_argument('--jobs', type=int, default=1, help='how many targets run at once')
     parser.add_argument('--continue', dest='resume', action='store_true', help='keep the results so far, except failures that are not listed')
     parser.add_argument('--core-fails', action='store_true', help='run ansible-core on the targets that it is listed to fail')
@@ -603,8 +616,9 @@ def main():
     package, core, version = facts(reference)
     entries = results.for_version(conformance_entries.ENTRIES, '.'.join(core.split('.')[:2]))
     every = chosen(suite, ['*'])
+    quick = FAST_NEWEST if options.newest else FAST
     try:
-        names = chosen(suite, options.target or (FAST if options.fast else ['*']))
+        names = chosen(suite, options.target or (quick if options.fast else ['*']))
     except LookupError as e:
         parser.error(str(e))
     if options.core_fails:

@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
 # conformance.sh [CORPUS] [ARGUMENT...]: checks that Volant behaves like ansible-core.
 # With CORPUS, runs the recorded playbook and template cases in that directory. With an empty CORPUS, runs
-# ansible-core's own integration targets, which are fetched from PyPI into .cache once. The arguments go to
-# conformance.py: names of targets, --doc FILE, or first --fast for the quick targets that need no root.
+# ansible-core's own integration targets, which are fetched from PyPI into .cache once. The variable CORE selects the
+# version, 2.19 by default. The arguments go to conformance.py; --fast, for the quick targets that need no root, must be first.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 corpus=${1-}
@@ -22,13 +22,26 @@ if [ -n "$corpus" ]; then
   exit $code
 fi
 
-version=2.19.12
-cache=.cache/conformance
+version=$(scripts/core-release.sh "${CORE-}")
+series=${version%.*}
+cache=.cache/conformance/$series
 suite=$cache/ansible_core-$version
+mkdir -p "$cache"
+if [ "${1-}" != --fast ]; then
+  venv=$cache/venv
+  scripts/reference.sh "$venv" "$series" 'paramiko<4' pexpect==4.8.0
+elif [ "$version" = "$(scripts/core-release.sh)" ]; then
+  venv=.cache/reference
+  scripts/reference.sh $venv
+else
+  venv=.cache/newest
+  scripts/reference.sh $venv "$series"
+  set -- "$@" --newest
+fi
 if [ ! -d "$suite" ]; then
   # Unpacked aside, so that an interrupted run leaves no partial suite.
   download=$(mktemp -d "$cache/download.XXXXXX")
-  if ! .cache/reference/bin/pip download -q --disable-pip-version-check --no-deps --no-binary ansible-core -d "$download" "ansible-core==$version"; then
+  if ! "$venv/bin/pip" download -q --disable-pip-version-check --no-deps --no-binary ansible-core -d "$download" "ansible-core==$version"; then
     rm -rf "$download"
     echo "conformance: cannot fetch the source of ansible-core $version from PyPI" >&2
     exit 1
@@ -38,18 +51,14 @@ if [ ! -d "$suite" ]; then
   rm -rf "$download"
 fi
 python3 -B scripts/test_conformance_results.py -q
-if [ "${1-}" = --fast ]; then
-  exec python3 scripts/conformance.py --suite "$suite" --reference .cache/reference --cache "$cache" --bin "$shims" "$@"
-fi
-# A Python of the system's where there is one: other users of the targets must be able to run it.
-venv=$cache/venv
-if ! "$venv/bin/python" -c 'import ansible, passlib, pexpect' 2>/dev/null; then
-  python=python3
-  if /usr/bin/python3 -c 'import sys, ensurepip; raise SystemExit(sys.version_info < (3, 11))' 2>/dev/null; then python=/usr/bin/python3; fi
-  rm -rf "$venv"
-  "$python" -m venv "$venv"
-  "$venv/bin/pip" install -q --disable-pip-version-check "ansible-core==$version" 'cryptography<51' passlib bcrypt pexpect==4.8.0
-fi
+run=(python3 scripts/conformance.py --suite "$suite" --reference "$venv" --cache "$cache" --bin "$shims")
+[ "${1-}" != --fast ] || exec "${run[@]}" "$@"
 # What targets install with pip. Their systems have no network.
-"$venv/bin/pip" download -q --disable-pip-version-check -d "$cache/wheels" passlib==1.7.4 pexpect==4.9.0 tomli tomli-w
-exec python3 scripts/conformance.py --suite "$suite" --reference "$venv" --cache "$cache" --lab bin/volant-lab --bin "$shims" "$@"
+wheels=(bcrypt build coverage packaging passlib==1.7.4 pexpect==4.9.0 psutil==5.9.8 setuptools tomli tomli-w trustme wheel)
+stamp="$("$venv/bin/python" -V) ${wheels[*]}"
+if [ "$(cat "$cache/wheels/stamp" 2>/dev/null)" != "$stamp" ]; then
+  "$venv/bin/pip" download -q --disable-pip-version-check -d "$cache/wheels" "${wheels[@]}"
+  echo "$stamp" >"$cache/wheels/stamp"
+fi
+# Many targets wait, so more run at once than there are processors.
+exec "${run[@]}" --layer .cache/conformance --lab bin/volant-lab --jobs $((2 * $(nproc))) "$@"

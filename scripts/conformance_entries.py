@@ -16,6 +16,7 @@ from conformance_results import Entry, command_failed, core_fails, differs, fail
 __all__ = ["ENTRIES", "internals"]
 
 CI_FILES = "Downloads files from ci-files.testing.ansible.com."
+MIRROR = "Installs packages from a Debian mirror and downloads files from ci-files.testing.ansible.com."
 GITHUB = "Clones repositories from github.com."
 WEB_SERVER = "Requires the web server container of `ansible-test`."
 
@@ -26,7 +27,8 @@ ENTRIES: list[Entry] = [
         " (`_ANSIBLE_TEMPLAR_UNTRUSTED_TEMPLATE_BEHAVIOR`).",
         command_failed("grep 'Encountered untrusted template' ") + r"\S+/output\.txt",
     ),
-    core_fails("apt", CI_FILES),
+    core_fails("apt", MIRROR),
+    core_fails("apt_key", "Fetches keys from keyserver.ubuntu.com."),
     failed(
         "connection_local",
         "`ansible_local_become_strip_preamble: false` only gives a warning: what the become program prints before"
@@ -39,7 +41,7 @@ ENTRIES: list[Entry] = [
         " the failed login at once.",
         r"\nExpected to time out and we did not\. Exiting with failure\.\n\+ exit 1",
     ),
-    core_fails("deb822_repository", CI_FILES),
+    core_fails("deb822_repository", MIRROR),
     differs(
         "delegate_to",
         "Expects `SSH_CONNECTION` to show each of several addresses of one machine. They share one agent, and tasks"

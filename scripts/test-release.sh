@@ -4,8 +4,8 @@
 set -euo pipefail
 cd "$(dirname "$0")/.."
 # Each step is a make target with its arguments.
-steps=(lint test test-system test-slow modules diff conformance collections fast-paths cores plugins dist-test race chaos chaos-servers
-  e2e-servers sequences madeup "soak T=10m" "fuzz T=1m")
+steps=(lint test test-system test-slow modules diff conformance conformance-newest collections fast-paths cores plugins dist-test race
+  chaos chaos-servers e2e-servers sequences madeup "soak T=10m" "fuzz T=1m")
 names=" ${steps[*]%% *} "
 for name; do
   [[ $names == *" $name "* ]] || { echo "test-release: unknown step $name; the steps are:$names" >&2; exit 2; }
@@ -13,7 +13,7 @@ done
 [ "$(id -u)" = 0 ] || { echo "test-release: needs root for systemd hosts" >&2; exit 2; }
 
 # These would narrow a step, whose result would then stand for the whole.
-unset MAKEFLAGS MFLAGS STEPS PKG TARGETS CORPUS PLAYS RUNS LENGTH VERSIONS PYTHONS VOLANT_DIFF_ONLY VOLANT_TEST_FUZZ
+unset MAKEFLAGS MFLAGS STEPS PKG TARGETS CORE CORPUS PLAYS RUNS LENGTH VERSIONS PYTHONS VOLANT_DIFF_ONLY VOLANT_TEST_FUZZ
 
 digest() { { git rev-parse HEAD; git diff HEAD; git ls-files -z --others --exclude-standard | xargs -0 -r sha256sum; } | sha256sum | cut -c 1-12; }
 tree=$(digest)

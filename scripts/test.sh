@@ -2,6 +2,7 @@
 # test.sh SUITE...: runs suites of tests, keeps their results in .cache/results and prints a summary.
 #   default      every package
 #   conformance  the fast targets of ansible-core's integration suite
+#   newest       the same for the newest ansible-core
 #   hosts        the tests that scripts/skips.txt lists as "system"
 #   postgres     the suites of the store and the server on PostgreSQL
 #   race         the packages with the most concurrency, under the race detector
@@ -40,16 +41,17 @@ listed() {
 suite() {
   case $1 in
   default) go_test default ./hostagent/modules ./e2e/{jobruns,extensions,diff} ./... ;; # the longest first
-  conformance) scripts/conformance.sh "" --fast ;;
+  conformance) CORE="" scripts/conformance.sh "" --fast ;;
+  newest) CORE=latest scripts/conformance.sh "" --fast ;;
   # The longest first. The other packages of e2e then start their hosts after those of e2e/agent are down.
-  hosts) VOLANT_SYSTEMD_LAB=1 listed hosts system -parallel 4 ./hostagent/modules ./bootstrap ./e2e/agent ;;
+  hosts) VOLANT_TEST_NEWEST_CORE=$PWD/.cache/newest VOLANT_SYSTEMD_LAB=1 listed hosts system -parallel 4 ./hostagent/modules ./bootstrap ./e2e/agent ;;
   postgres)
     # shellcheck disable=SC2046 # a list of words
     VOLANT_TEST_POSTGRES=1 go_test postgres $(grep -rlE 'storetest\.(Open|OnPostgres)\(' --include='*_test.go' cmd controller | sed 's,^,./,; s,/[^/]*$,,' | sort -u)
     ;;
   race) CGO_ENABLED=1 go_test race -race "${concurrent[@]}" ;;
   # One package at a time: the dead mount of one test would block the tests of others.
-  release) VOLANT_SYSTEMD_LAB=1 VOLANT_TEST_RELEASE=1 TIMEOUT=2h listed release release -p 1 ;;
+  release) VOLANT_TEST_NEWEST_CORE=$PWD/.cache/newest VOLANT_SYSTEMD_LAB=1 VOLANT_TEST_RELEASE=1 TIMEOUT=2h listed release release -p 1 ;;
   *) echo "test.sh: unknown suite $1" >&2 && return 2 ;;
   esac
 }
