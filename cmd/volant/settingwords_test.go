@@ -159,6 +159,7 @@ var wordsOf = map[string]settingWords{
 	"SHOW_CUSTOM_STATS":              {"true", "Whether what `set_stats` collected is shown after the recap."},
 	"DEFAULT_VERBOSITY":              {"1", "As that many `-v`."},
 	"_SECRETS_INPUT_FILES":           {"", "Files that list secrets to mask in the output."},
+	"DOC_FRAGMENT_PLUGIN_PATH":       {"doc_fragments", "Directories of documentation fragments."},
 	"VERBOSE_TO_STDERR":              {"true", "Whether what `-v` adds goes to standard error."},
 	"DEFAULT_DEBUG":                  {"true", "Whether it is shown what goes on inside."},
 	"DEPRECATION_WARNINGS":           {"false", "Whether there are warnings of what will go away."},

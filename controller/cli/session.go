@@ -28,12 +28,16 @@ type Session struct {
 
 // Configure reads the configuration and makes the display.
 func Configure(p *Process, verbose int) (*Session, error) {
-	cfg, err := config.Load(config.Source{Getenv: p.Getenv, Dir: p.Dir, Home: p.Home})
+	src := config.Source{Getenv: p.Getenv, Dir: p.Dir, Home: p.Home}
+	j := newProject(p)
+	cfg, err := config.Load(src)
 	if err != nil { // so early ansible-core has another form, too
+		j.Config = config.Salvage(src)
+		j.SelectBehavior()
+		err = cmp.Or(j.Config.Check(), err)
 		fmt.Fprintf(p.Stderr, "ERROR: %s\n", strings.TrimSpace(usererr.Verbose(err)))
 		return nil, &Exit{Code: run.CodeOptions}
 	}
-	j := newProject(p)
 	j.Config = cfg
 	j.SelectBehavior()
 	log := openLog(p, cfg.String("DEFAULT_LOG_PATH"), cfg.Strings("DEFAULT_LOG_FILTER"))

@@ -116,6 +116,20 @@ const (
 	AgnosticPromptDeprecated Switch = 22
 	// ConfigErrorsNameOrigin: the error for a setting or option with an invalid choice says where it was set.
 	ConfigErrorsNameOrigin Switch = 22
+	// GalaxyServersLackAPIVersion: `volant config` knows no `api_version` for Galaxy servers.
+	GalaxyServersLackAPIVersion Switch = 20
+	// RoleDocsShowNotes: `volant doc` shows the version, notes and references of a role's entry points, and not their attributes.
+	RoleDocsShowNotes Switch = 20
+	// DocErrorsNameOption: `volant doc` names the option that lacks a description.
+	DocErrorsNameOption Switch = 20
+	// VaultChecksEditor: `volant vault edit` and `create` fail and keep the file if the editor fails.
+	VaultChecksEditor Switch = 21
+	// VaultErrorsNameAction: errors of `volant vault` start with the action and the file.
+	VaultErrorsNameAction Switch = 21
+	// ConfigDefaultsToAll: `volant config` includes the options of plugins unless `--type base` is given.
+	ConfigDefaultsToAll Switch = 22
+	// JinjaDocsHaveNoBlankItem: the description of a Jinja filter or test in `volant doc` has no empty paragraph.
+	JinjaDocsHaveNoBlankItem Switch = 22
 )
 
 // Secrets.

@@ -105,6 +105,16 @@ func Salvage(src Source) *Config {
 	return c
 }
 
+// Check returns the first error in the settings, in the words of the selected version.
+func (c *Config) Check() error {
+	for _, s := range Settings() {
+		if _, err := c.lookup(s, ""); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
 // read asks stop about each error; it ends with what stop returns, if anything.
 func read(src Source, stop func(error) error) (*Config, error) {
 	c := &Config{src: src, values: make(map[string]Value, len(index())), options: map[string]Value{}}

@@ -10,7 +10,6 @@ var ignored = map[string]string{
 	"DEFAULT_JINJA2_EXTENSIONS":               "templates have no extensions",
 	"DEFAULT_KEEP_REMOTE_FILES":               "staged files are removed when their task ends",
 	"DISPLAY_TRACEBACK":                       "there are no Python tracebacks",
-	"DOC_FRAGMENT_PLUGIN_PATH":                "fragments are those of ansible-core and of collections",
 	"MODULE_IGNORE_EXTS":                      "the default is built in",
 	"PARAMIKO_HOST_KEY_AUTO_ADD":              "SSH is Volant's own",
 	"PARAMIKO_LOOK_FOR_KEYS":                  "SSH is Volant's own",

@@ -175,7 +175,7 @@ func (p *page) setVia(d *value.Dict, indent string) {
 }
 
 // seeAlso is the section of references.
-func (p *page) seeAlso(doc *value.Dict) {
+func (p *page) seeAlso(doc *value.Dict, indent string) {
 	list, ok := doc.Lookup("seealso").(*value.List)
 	if !ok || len(list.Items) == 0 {
 		return
@@ -183,9 +183,9 @@ func (p *page) seeAlso(doc *value.Dict) {
 	p.add("")
 	p.add("%s", p.bold("SEE ALSO:"))
 	below := func(text, rest string) {
-		p.add("%s", wrap(p.markup(text), p.limit-6, optionIndent+"   ", rest, 0))
+		p.add("%s", wrap(p.markup(text), p.limit-6, indent+"   ", rest, 0))
 	}
-	deep := optionIndent + "   "
+	deep := indent + "   "
 	for _, item := range list.Items {
 		m, ok := item.(*value.Dict)
 		if !ok {
@@ -202,13 +202,13 @@ func (p *page) seeAlso(doc *value.Dict) {
 				below(description, deep)
 			}
 			if own {
-				below(p.link(page), optionIndent)
+				below(p.link(page), indent)
 			}
 		}
 		switch {
 		case m.Has("module"):
 			name := text("module")
-			p.bullet("Module " + name)
+			p.bullet("Module "+name, indent)
 			describe(name, "The official documentation on the "+name+" module.",
 				"collections/"+strings.Replace(name, ".", "/", 2)+"_module.html")
 		case m.Has("plugin") && m.Has("plugin_type"):
@@ -217,15 +217,15 @@ func (p *page) seeAlso(doc *value.Dict) {
 			if kind == "module" || kind == "role" {
 				suffix = ""
 			}
-			p.bullet(title(kind) + suffix + " " + name)
+			p.bullet(title(kind)+suffix+" "+name, indent)
 			describe(name, "The official documentation on the "+name+" "+kind+suffix+".",
 				"collections/"+strings.Replace(name, ".", "/", 2)+"_"+kind+".html")
 		case m.Has("name") && m.Has("link") && m.Has("description"):
-			p.bullet(text("name"))
+			p.bullet(text("name"), indent)
 			below(text("description"), deep)
 			below(text("link"), deep)
 		case m.Has("ref") && m.Has("description"):
-			p.bullet("Ansible documentation [" + text("ref") + "]")
+			p.bullet("Ansible documentation ["+text("ref")+"]", indent)
 			below(text("description"), deep)
 			below(p.link("/#stq="+text("ref")+"&stp=1"), deep)
 		}

@@ -10,8 +10,30 @@ import (
 	"volant/internal/py/value"
 )
 
+// fragmentKind is the kind of plugin that fragments are, and the name of their directory.
+const fragmentKind = "doc_fragments"
+
 // extend merges the fragments that a document names into it.
 func (l *Library) extend(doc *value.Dict, path string, module bool) error {
+	return l.eachFragment(doc, path, "DOCUMENTATION", func(fragment *value.Dict, collection string) error {
+		stamp(fragment, collection, module)
+		return mergeSections(doc, fragment)
+	})
+}
+
+// extendReturns merges the fragments that the return values name into them. returns may be nil.
+func (l *Library) extendReturns(returns *value.Dict, path string) error {
+	if returns == nil {
+		return nil
+	}
+	return l.eachFragment(returns, path, "RETURN", func(fragment *value.Dict, collection string) error {
+		stampReturns(fragment, collection)
+		return merge(returns, fragment)
+	})
+}
+
+// eachFragment removes the names of fragments from doc and calls add with the given section of each.
+func (l *Library) eachFragment(doc *value.Dict, path, section string, add func(fragment *value.Dict, collection string) error) error {
 	var names []string
 	switch v := doc.Lookup("extends_documentation_fragment").(type) {
 	case string:
@@ -25,7 +47,7 @@ func (l *Library) extend(doc *value.Dict, path string, module bool) error {
 	var unknown []string
 	for _, name := range names {
 		name = strings.TrimSpace(name)
-		fragment, collection, err := l.fragment(name)
+		fragment, collection, err := l.fragment(name, section)
 		if err != nil {
 			return err
 		}
@@ -33,36 +55,7 @@ func (l *Library) extend(doc *value.Dict, path string, module bool) error {
 			unknown = append(unknown, name)
 			continue
 		}
-		stamp(fragment, collection, module)
-		for _, key := range []string{"notes", "seealso"} {
-			more, _ := fragment.Lookup(key).(*value.List)
-			fragment.Delete(key)
-			if more == nil || len(more.Items) == 0 {
-				continue
-			}
-			own, _ := doc.Lookup(key).(*value.List)
-			out := &value.List{}
-			if own != nil {
-				out.Items = append(out.Items, own.Items...)
-			}
-			out.Items = append(out.Items, more.Items...)
-			doc.Set(key, out)
-		}
-		for _, key := range []string{"options", "attributes"} {
-			more, _ := fragment.Lookup(key).(*value.Dict)
-			fragment.Delete(key)
-			if more == nil {
-				continue
-			}
-			if own, ok := doc.Lookup(key).(*value.Dict); ok {
-				if err := merge(own, more); err != nil {
-					return err
-				}
-			} else {
-				doc.Set(key, more)
-			}
-		}
-		if err := merge(doc, fragment); err != nil {
+		if err := add(fragment, collection); err != nil {
 			return err
 		}
 	}
@@ -70,6 +63,39 @@ func (l *Library) extend(doc *value.Dict, path string, module bool) error {
 		return fmt.Errorf("unknown doc_fragment(s) in file %s: %s", path, strings.Join(unknown, ", "))
 	}
 	return nil
+}
+
+// mergeSections adds the sections of a fragment to a document.
+func mergeSections(doc, fragment *value.Dict) error {
+	for _, key := range []string{"notes", "seealso"} {
+		more, _ := fragment.Lookup(key).(*value.List)
+		fragment.Delete(key)
+		if more == nil || len(more.Items) == 0 {
+			continue
+		}
+		own, _ := doc.Lookup(key).(*value.List)
+		out := &value.List{}
+		if own != nil {
+			out.Items = append(out.Items, own.Items...)
+		}
+		out.Items = append(out.Items, more.Items...)
+		doc.Set(key, out)
+	}
+	for _, key := range []string{"options", "attributes"} {
+		more, _ := fragment.Lookup(key).(*value.Dict)
+		fragment.Delete(key)
+		if more == nil {
+			continue
+		}
+		if own, ok := doc.Lookup(key).(*value.Dict); ok {
+			if err := merge(own, more); err != nil {
+				return err
+			}
+		} else {
+			doc.Set(key, more)
+		}
+	}
+	return merge(doc, fragment)
 }
 
 // merge puts what more says below what d says.
@@ -106,8 +132,8 @@ func merge(d, more *value.Dict) error {
 
 // fragment finds a fragment by name: "files", "action_common_attributes.conn",
 // "ns.coll.name", "ns.coll.name.part". collection is where it comes from.
-func (l *Library) fragment(name string) (doc *value.Dict, collection string, err error) {
-	tries := [][2]string{{name, "DOCUMENTATION"}}
+func (l *Library) fragment(name, section string) (doc *value.Dict, collection string, err error) {
+	tries := [][2]string{{name, section}}
 	if i := strings.LastIndexByte(name, '.'); i > 0 {
 		tries = append(tries, [2]string{name[:i], strings.ToUpper(name[i+1:])})
 	}
@@ -121,7 +147,7 @@ func (l *Library) fragment(name string) (doc *value.Dict, collection string, err
 			return nil, "", err
 		}
 		text, ok := texts(string(b), true)[t[1]]
-		if !ok {
+		if !ok && t[1] != "DOCUMENTATION" && t[1] != "RETURN" {
 			return nil, "", nil
 		}
 		doc, err := mapping(text, file)
@@ -134,6 +160,13 @@ func (l *Library) fragment(name string) (doc *value.Dict, collection string, err
 }
 
 func (l *Library) fragmentFile(name string) (file, collection string) {
+	if own := strings.TrimPrefix(name, "ansible.legacy."); !strings.ContainsAny(own, "./") {
+		for _, dir := range l.project(fragmentKind) {
+			if file := filepath.Join(dir, own+".py"); readText(file) != "" {
+				return file, ""
+			}
+		}
+	}
 	name = strings.TrimPrefix(strings.TrimPrefix(name, "ansible.builtin."), "ansible.legacy.")
 	dir := filepath.Join(l.Union.Core().Path, "plugins", "doc_fragments")
 	collection = "ansible.builtin"

@@ -4,8 +4,10 @@ import (
 	"cmp"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 
+	"volant/controller/compat"
 	"volant/internal/lazyregexp"
 	"volant/internal/py/value"
 )
@@ -98,18 +100,19 @@ func (l *Library) jinjaDoc(kind, name string) *Doc {
 		return nil
 	}
 	full := "ansible.builtin." + short
-	return &Doc{Name: full, Type: kind, Collection: "ansible.builtin", Doc: value.DictOf(
-		"short_description", text,
-		"description", &value.List{Items: []any{
-			text, "", "This is the Jinja builtin " + kind + " plugin '" + short + "'.",
-			"See: U(https://jinja.palletsprojects.com/en/stable/templates/#jinja-" + kind + "s." + short + ")",
-		}},
-	)}
+	description := []string{
+		text, "This is the Jinja builtin " + kind + " plugin '" + short + "'.",
+		"See: U(https://jinja.palletsprojects.com/en/stable/templates/#jinja-" + kind + "s." + short + ")",
+	}
+	if !l.Behavior.Has(compat.JinjaDocsHaveNoBlankItem) {
+		description = slices.Insert(description, 1, "")
+	}
+	return &Doc{Name: full, Type: kind, Collection: "ansible.builtin", Doc: value.DictOf("short_description", text, "description", value.Strings(description...))}
 }
 
 var (
 	pluginClass = lazyregexp.New(`(?m)^class (?:FilterModule|TestModule)\b.*$`)
-	pluginName  = lazyregexp.New(`(?m)(?:^|[\s{(,])['"](\w+)['"]\s*:\s*[\w(]`)
+	pluginName  = lazyregexp.New(`(?m)(?:^|[\s{(,])['"](\w+)['"]\s*:\s*[\w(]|(?:dict\(|^\s+|,\s)(\w+)=\w`)
 	method      = lazyregexp.New(`^    def (\w+)\(`)
 	classEnd    = lazyregexp.New(`(?m)^\S`)
 )
@@ -140,9 +143,7 @@ func contained(file string) []string {
 			continue
 		}
 		for _, m := range pluginName.FindAllStringSubmatch(code, -1) {
-			if m[1] != "" {
-				out = append(out, m[1])
-			}
+			out = append(out, m[1]+m[2])
 		}
 	}
 	return out

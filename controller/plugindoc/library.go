@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"volant/controller/compat"
 	"volant/controller/union"
 	"volant/internal/py/value"
 )
@@ -22,6 +23,8 @@ var Types = []string{
 // Library finds documentation in what is installed.
 type Library struct {
 	Union *union.Union
+	// Behavior is the ansible-core version whose output is reproduced.
+	Behavior compat.Behavior
 	// Dirs are directories (of a project) that have library, filter_plugins and
 	// so on below them.
 	Dirs []string
@@ -106,6 +109,9 @@ func (l *Library) load(kind, name string) (*Doc, error) {
 	if err := l.extend(parts.doc, file, module); err != nil {
 		return nil, unreadable(err)
 	}
+	if err := l.extendReturns(parts.returns, file); err != nil {
+		return nil, unreadable(err)
+	}
 	d := &Doc{Name: p.name, Type: kind, File: file, Collection: p.collection, Doc: parts.doc, Examples: parts.examples, Returns: parts.returns}
 	if module {
 		d.Action = l.hasAction(name)
@@ -168,13 +174,17 @@ func (l *Library) find(kind, name string) (*plugin, error) {
 		collection := ns[0] + "." + ns[1]
 		if root := l.Union.CollectionDir(collection); root != "" {
 			dir := filepath.Join(root, "plugins", kind)
-			if file := cmp.Or(inDir(dir, ns[2]), holding(kind, dir, ns[2])); file != "" {
+			below := strings.ReplaceAll(ns[2], ".", "/")
+			if file := cmp.Or(inDir(dir, below), holding(kind, filepath.Join(dir, filepath.Dir(below)), last(ns[2]))); file != "" {
 				return &plugin{short, file, collection}, nil
 			}
 		}
 		return nil, fmt.Errorf("%s was %w", asked, ErrNotFound)
 	}
 	if p := l.own(kind, short); p != nil {
+		if old := filepath.Join(filepath.Dir(p.file), "_"+short+".py"); p.collection == "" && l.Deprecated != nil && readText(old) != "" {
+			l.Deprecated("ansible.builtin", fmt.Sprintf("Plugin '%s' automatically redirected to '_%s'.", short, short), "2.23", "")
+		}
 		return p, nil
 	}
 	return nil, fmt.Errorf("%s was %w", asked, ErrNotFound)
@@ -221,7 +231,11 @@ func (l *Library) own(kind, short string) *plugin {
 func (l *Library) project(kind string) []string {
 	var tops []string
 	for _, dir := range l.Dirs {
-		tops = append(tops, filepath.Join(dir, kind+"_plugins"))
+		if kind == fragmentKind {
+			tops = append(tops, filepath.Join(dir, kind))
+		} else {
+			tops = append(tops, filepath.Join(dir, kind+"_plugins"))
+		}
 	}
 	var out []string
 	for _, top := range append(tops, l.Paths[kind]...) {

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"volant/controller/lang/yaml"
+	"volant/controller/union"
 	"volant/internal/py/value"
 )
 
@@ -41,7 +42,11 @@ func (l *Library) List(kind string, only []string, summaries bool) []Entry {
 			l.dir(found, d, "ansible.legacy.", kind, true, 0)
 		}
 	}
-	for _, root := range l.collections() {
+	roots := l.collections()
+	if slices.Contains(only, union.InternalCollection) { // listed only on request
+		roots = append(roots, l.Union.CollectionDir(union.InternalCollection))
+	}
+	for _, root := range roots {
 		if collection := filepath.Base(filepath.Dir(root)) + "." + filepath.Base(root); within(collection) {
 			sub := kind
 			if kind == "module" {

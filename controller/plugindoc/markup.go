@@ -3,6 +3,7 @@ package plugindoc
 import (
 	"strings"
 
+	"volant/controller/compat"
 	"volant/internal/lazyregexp"
 )
 
@@ -15,6 +16,8 @@ type Look struct {
 	Verbose bool
 	Site    string // DOCSITE_ROOT_URL
 	Version string // ansible-core's
+	// Behavior is the ansible-core version whose output is reproduced.
+	Behavior compat.Behavior
 }
 
 var (

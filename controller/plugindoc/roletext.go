@@ -3,6 +3,7 @@ package plugindoc
 import (
 	"strings"
 
+	"volant/controller/compat"
 	"volant/controller/lang/yaml"
 	"volant/internal/py/value"
 )
@@ -36,6 +37,10 @@ func RoleText(look *Look, name string, doc *value.Dict, attributes func(entry st
 
 // entry writes one entry point of a role.
 func (p *page) entry(d *value.Dict, attributes func()) error {
+	notes := p.Behavior.Has(compat.RoleDocsShowNotes)
+	if v := d.Lookup("version_added"); notes && value.Truth(v) {
+		p.add("%s %s\n", p.bold("ADDED IN:"), addedIn(value.Str(v), ""))
+	}
 	if v := d.Lookup("description"); value.Truth(v) {
 		texts, err := descriptions(d, "description")
 		if err != nil {
@@ -52,10 +57,13 @@ func (p *page) entry(d *value.Dict, attributes func()) error {
 			return err
 		}
 	}
-	if value.Truth(d.Lookup("attributes")) {
+	if notes {
+		p.notes(d, roleIndent)
+		p.seeAlso(d, roleIndent)
+	} else if value.Truth(d.Lookup("attributes")) {
 		attributes()
+		p.attributes(d, roleIndent)
 	}
-	p.attributes(d, roleIndent)
 	if d.Has("author") {
 		p.add("")
 		switch v := d.Lookup("author").(type) {

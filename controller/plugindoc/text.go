@@ -100,14 +100,8 @@ func (d *Doc) Text(look *Look) (string, error) {
 		}
 	}
 	p.attributes(doc, optionIndent)
-	if notes, ok := doc.Lookup("notes").(*value.List); ok && len(notes.Items) > 0 {
-		p.add("")
-		p.add("%s", p.bold("NOTES:"))
-		for _, n := range notes.Items {
-			p.bullet(value.Str(n))
-		}
-	}
-	p.seeAlso(doc)
+	p.notes(doc, optionIndent)
+	p.seeAlso(doc, optionIndent)
 	if reqs, ok := doc.Lookup("requirements").(*value.List); ok && len(reqs.Items) > 0 {
 		p.add("")
 		p.add("%s%s\n", p.bold("REQUIREMENTS:"), wrap(p.markup(joined(reqs)), p.limit-16, "  ", optionIndent, 0))
@@ -182,8 +176,18 @@ func (p *page) deprecated(d *Doc) {
 	p.add("\tReason: %s\n\t%sAlternatives: %s", value.Str(m.Lookup("why")), removal, value.Str(alt))
 }
 
-func (p *page) bullet(text string) {
-	p.add("%s", wrap(p.markup(text), p.limit-6, optionIndent[:6]+"* ", optionIndent, 0))
+func (p *page) notes(doc *value.Dict, indent string) {
+	if notes, ok := doc.Lookup("notes").(*value.List); ok && len(notes.Items) > 0 {
+		p.add("")
+		p.add("%s", p.bold("NOTES:"))
+		for _, n := range notes.Items {
+			p.bullet(value.Str(n), indent)
+		}
+	}
+}
+
+func (p *page) bullet(text, indent string) {
+	p.add("%s", wrap(p.markup(text), p.limit-6, indent[2:]+"* ", indent, 0))
 }
 
 // others are the sections of keys that have no form of their own.

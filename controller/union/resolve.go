@@ -268,8 +268,14 @@ func (u *Union) collectionPlaces() []string {
 	return places
 }
 
+// InternalCollection is the collection of debugging plugins that ansible-core ships.
+const InternalCollection = "ansible._protomatter"
+
 // CollectionDir returns the directory of an installed collection, or "".
 func (u *Union) CollectionDir(name string) string {
+	if name == InternalCollection {
+		return filepath.Join(u.opt.Core.Path, "_internal", "ansible_collections", "ansible", "_protomatter")
+	}
 	ns, coll, ok := strings.Cut(name, ".")
 	if !ok {
 		return ""

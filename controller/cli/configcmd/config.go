@@ -14,6 +14,7 @@ import (
 
 	"volant/controller/cli"
 	"volant/controller/cli/doccmd"
+	"volant/controller/compat"
 	"volant/controller/config"
 	"volant/controller/events"
 	"volant/controller/lang/yaml"
@@ -27,7 +28,7 @@ import (
 type configCommon struct {
 	cli.VerbosityOptions
 	Config string   `short:"c" help:"Configuration file; the first one found otherwise."`
-	Type   string   `short:"t" default:"base" help:"Which settings: base, all, or a kind of plugin."`
+	Type   string   `short:"t" help:"Defaults to 'all' from core_behavior 2.22, and to 'base' before. A kind of plugin selects the options of those plugins."`
 	Args   []string `arg:"" optional:"" help:"Plugins, with --type."`
 }
 
@@ -78,6 +79,12 @@ func configMain(ctx context.Context, p *cli.Process, args []string) error {
 	lib, err := doccmd.Library(j)
 	if err != nil {
 		d.Note("Without the descriptions of ansible-core: %s", err) // the settings can be shown without them
+	}
+	if common.Type == "" {
+		common.Type = "base"
+		if c.Behavior.Has(compat.ConfigDefaultsToAll) {
+			common.Type = "all"
+		}
 	}
 	r := configReport{c: c, kind: common.Type, plugins: common.Args, lib: lib, warn: d.Note}
 	switch action {

@@ -1,18 +1,29 @@
 package configcmd
 
 import (
+	"slices"
 	"strings"
 
+	"volant/controller/compat"
 	"volant/controller/config"
 	"volant/internal/py/value"
 )
 
-// serverKeys are the settings of a galaxy server, as ansible-core has them.
-var serverKeys = []struct {
+// serverKey is a setting of a galaxy server.
+type serverKey struct {
 	name     string
 	required bool
 	kind     string
-}{
+}
+
+// serverKeys returns the settings of a galaxy server in the selected version.
+func serverKeys(c *config.Config) []serverKey {
+	return slices.DeleteFunc(slices.Clone(allServerKeys), func(k serverKey) bool {
+		return k.name == "api_version" && c.Behavior.Has(compat.GalaxyServersLackAPIVersion)
+	})
+}
+
+var allServerKeys = []serverKey{
 	{"url", true, "str"},
 	{"username", false, "str"},
 	{"password", false, "str"},
@@ -39,7 +50,7 @@ func (r configReport) servers() []string {
 // serverSettings are the settings of one galaxy server.
 func serverSettings(server string, c *config.Config) []config.Setting {
 	var out []config.Setting
-	for _, k := range serverKeys {
+	for _, k := range serverKeys(c) {
 		s := config.Setting{
 			Name: k.name, Type: map[string]config.Type{"str": config.Str, "int": config.Int, "bool": config.Bool}[k.kind],
 			Ini: []config.Entry{{Section: "galaxy_server." + server, Key: k.name}},
@@ -69,7 +80,7 @@ func sharedDefinitions() map[string]*value.List {
 func serverDefinitions(server string, c *config.Config, shared map[string]*value.List) *value.Dict {
 	out := value.NewDict(0)
 	for i, s := range serverSettings(server, c) {
-		k := serverKeys[i]
+		k := serverKeys(c)[i]
 		d := value.DictOf(
 			"description", "The "+k.name+" of the "+server+" Galaxy server",
 			"ini", value.ListOf(value.DictOf("section", s.Ini[0].Section, "key", s.Ini[0].Key)),
@@ -101,7 +112,7 @@ func (r configReport) serverEntries(server string) ([]configEntry, error) {
 		if err != nil {
 			return nil, err
 		}
-		if serverKeys[i].required && v.Value == nil {
+		if serverKeys(r.c)[i].required && v.Value == nil {
 			v.Origin = required
 		}
 		out = append(out, configEntry{s.Name, v})

@@ -92,7 +92,7 @@ func Library(p *cli.Session, modulePath ...string) (*plugindoc.Library, error) {
 	if err != nil || u == nil {
 		return nil, err
 	}
-	paths := map[string][]string{}
+	paths := map[string][]string{"doc_fragments": p.Config.Strings("DOC_FRAGMENT_PLUGIN_PATH")}
 	for _, kind := range plugindoc.Types {
 		setting := strings.ToUpper(kind) + "_PLUGIN_PATH"
 		if kind != "become" {
@@ -101,7 +101,7 @@ func Library(p *cli.Session, modulePath ...string) (*plugindoc.Library, error) {
 		paths[kind] = p.Config.Strings(setting)
 	}
 	return &plugindoc.Library{
-		Union: u, Collections: p.Config.Strings("COLLECTIONS_PATHS"), Paths: paths,
+		Union: u, Behavior: p.Config.Behavior, Collections: p.Config.Strings("COLLECTIONS_PATHS"), Paths: paths,
 		HasAction: func(name string) bool {
 			_, ok := actions.Lookup(name)
 			return ok
@@ -121,7 +121,7 @@ type docReport struct {
 func docLook(p *cli.Session, version string) *plugindoc.Look {
 	return &plugindoc.Look{
 		NoColor: p.Config.Bool("ANSIBLE_NOCOLOR"), Columns: p.Display.Columns, Verbose: p.Display.Verbosity > 0,
-		Site: p.Config.String("DOCSITE_ROOT_URL"), Version: version,
+		Site: p.Config.String("DOCSITE_ROOT_URL"), Version: version, Behavior: p.Config.Behavior,
 		Paint: func(text, setting string) string {
 			color := setting
 			if strings.HasPrefix(setting, "COLOR_") {

@@ -131,7 +131,7 @@ func (d *docReport) listRoles(ctx context.Context) error {
 
 // showRoles shows the roles that are named.
 func (d *docReport) showRoles(ctx context.Context) error {
-	docs, err := d.roleDocs(d.opt.Plugin, true)
+	docs, err := d.roleDocs(d.opt.Plugin, !d.opt.NoFailOnErrors)
 	if err != nil {
 		return err
 	}

@@ -17,6 +17,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"volant/controller/cli"
+	"volant/controller/compat"
 	"volant/controller/usererr"
 	"volant/internal/atomicfile"
 	"volant/internal/py/value"
@@ -113,7 +114,13 @@ func (r *vaultRun) withEditor(ctx context.Context, name string, text []byte) (ed
 	cmd := exec.CommandContext(ctx, words[0], words[1:]...) //nolint:gosec // the operator's own editor
 	cmd.Stdin, cmd.Stdout, cmd.Stderr = r.p.Stdin, r.p.Direct(), r.p.DirectError()
 	var status *exec.ExitError
-	if err := cmd.Run(); err != nil && !errors.As(err, &status) {
+	switch err := cmd.Run(); {
+	case errors.As(err, &status):
+		if r.c.Behavior.Has(compat.VaultChecksEditor) {
+			return nil, cli.PlainError("Unable to execute the command \"%s\": Command '%s' returned non-zero exit status %d.",
+				strings.Join(words, " "), value.Repr(value.Strings(words...)), status.ExitCode())
+		}
+	case err != nil:
 		return nil, cli.PlainError("Unable to execute the command \"%s\": %s", strings.Join(words, " "), value.OSError(err, words[0]))
 	}
 	return os.ReadFile(path)

@@ -9,9 +9,11 @@ import (
 	"strings"
 
 	"volant/controller/cli"
+	"volant/controller/compat"
 	"volant/controller/config"
 	"volant/controller/events"
 	"volant/controller/lang/vault"
+	"volant/controller/usererr"
 	"volant/internal/py/value"
 )
 
@@ -173,9 +175,12 @@ func (r *vaultRun) each(names []string, done string, do func(name string) error)
 	return nil
 }
 
-// opened decrypts data; shown is the name in messages.
-func (r *vaultRun) opened(data []byte, shown string) ([]byte, vault.Secret, error) {
+// opened decrypts data for an action; shown is the name in messages.
+func (r *vaultRun) opened(action string, data []byte, shown string) ([]byte, vault.Secret, error) {
 	plain, secret, err := r.v.Open(data, value.Pos{})
+	if err != nil && r.c.Behavior.Has(compat.VaultErrorsNameAction) {
+		return nil, secret, usererr.New(usererr.Generic, value.Pos{}, "Failed to %s %s.", action, value.Repr(shown)).Because(err)
+	}
 	if err != nil {
 		return nil, secret, cli.PlainError("%s for %s", err, shown)
 	}
@@ -188,7 +193,7 @@ func (r *vaultRun) decrypt(name, output string) error {
 	if err != nil {
 		return err
 	}
-	plain, _, err := r.opened(data, path)
+	plain, _, err := r.opened("decrypt", data, path)
 	if err != nil {
 		return err
 	}
@@ -227,7 +232,7 @@ func (r *vaultRun) view(ctx context.Context, name string) error {
 	if err != nil {
 		return err
 	}
-	plain, _, err := r.opened(data, name)
+	plain, _, err := r.opened("view", data, name)
 	if err != nil {
 		return err
 	}
@@ -273,7 +278,7 @@ func (r *vaultRun) edit(ctx context.Context, name string) error {
 	if err != nil {
 		return err
 	}
-	plain, secret, err := r.opened(data, path)
+	plain, secret, err := r.opened("edit", data, path)
 	if err != nil {
 		return err
 	}
@@ -325,7 +330,7 @@ func (r *vaultRun) rekey(ctx context.Context, names []string, id, newID, newFile
 		if err != nil {
 			return err
 		}
-		plain, _, err := r.opened(data, path)
+		plain, _, err := r.opened("rekey", data, path)
 		if err != nil {
 			return err
 		}
