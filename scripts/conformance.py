@@ -182,6 +182,9 @@ def run_target(job, target, root, integration, inventory, config, output, python
         os.makedirs(packages)
         os.symlink(job['package'], os.path.join(packages, 'ansible'))
         make_injector(job, injector)
+    if target.name == 'ansible-pull':  # it commits the output of `date` twice, and needs a second to pass in between
+        with open(os.open(os.path.join(injector, 'date'), os.O_WRONLY | os.O_CREAT, 0o755), 'w', encoding='utf-8') as f:
+            f.write('#!/bin/sh\nsleep 1\nexec /bin/date "$@"\n')
     paths.insert(0, injector)
     version = '%d.%d' % tuple(job['version'])
     home = os.environ['HOME']

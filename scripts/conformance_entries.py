@@ -21,12 +21,6 @@ GITHUB = "Clones repositories from github.com."
 WEB_SERVER = "Requires the web server container of `ansible-test`."
 
 ENTRIES: list[Entry] = [
-    differs(
-        "adhoc",
-        "Expects a warning that only a private setting of ansible-core enables"
-        " (`_ANSIBLE_TEMPLAR_UNTRUSTED_TEMPLATE_BEHAVIOR`).",
-        command_failed("grep 'Encountered untrusted template' ") + r"\S+/output\.txt",
-    ),
     core_fails("apt", MIRROR),
     core_fails("apt_key", "Fetches keys from keyserver.ubuntu.com."),
     failed(
@@ -50,6 +44,7 @@ ENTRIES: list[Entry] = [
         + r"(?:\n [^\n]*)*\n\}\n\nPLAY RECAP \*+\ntesthost3 [^\n]* failed=0 [^\n]*\ntesthost6 [^\n]*\n\n\+ teardown(?:\n\+ \[\[ [^\n]*)*",
     ),
     core_fails("dpkg_selections", CI_FILES),
+    internals("entry_points", "Installs ansible-core with pip and checks the scripts of that Python package."),
     differs(
         "fetch",
         "Fetches `../injection/here.txt`, which would be stored outside the host's own directory below `dest`."
@@ -65,12 +60,6 @@ ENTRIES: list[Entry] = [
         " text from a managed host ([ADR 0002](../adr/0002-provenance.md)).",
         r"\ninventory_data \| length == 5\n\n[^\n]+\n" + task_failed("Encountered untrusted template or expression."),
     ),
-    differs(
-        "lookup_env",
-        "Uses `ansible._protomatter.origin`, an unsupported filter for ansible-core's own tests that reads a tag of"
-        " its Python objects.",
-        task_failed("No filter named 'ansible._protomatter.origin'."),
-    ),
     core_fails("lookup_url", WEB_SERVER),
     failed(
         "loop-connection",
@@ -78,13 +67,11 @@ ENTRIES: list[Entry] = [
         task_failed(r'"assertion": "connected_test.results[1].stderr == \"ran - 2\""'),
     ),
     core_fails("module_utils_urls", WEB_SERVER),
+    internals("packaging_cli-doc", "Runs ansible-core's script that builds manual pages by importing its CLI classes."),
     core_fails("pip", GITHUB),
-    differs(
-        "templating",
-        "Uses `ansible._protomatter.dump_object`, an unsupported filter for ansible-core's own tests that exposes"
-        " its Python objects.",
-        task_failed("No filter named 'ansible._protomatter.dump_object'."),
-    ),
+    internals("preflight_encoding", "Expects Python to fail to set an invalid locale at startup. Volant uses UTF-8 in any locale."),
+    internals("protomatter", "Checks the Python classes and tags of values, such as `_AnsibleTaggedStr` and `WarningSummary`."),
+    internals("pyyaml", "Checks whether the process uses PyYAML with or without libyaml."),
     core_fails("unarchive", CI_FILES),
     core_fails("uri", WEB_SERVER),
 ]

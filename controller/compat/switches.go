@@ -120,7 +120,7 @@ const (
 	GalaxyServersLackAPIVersion Switch = 20
 	// RoleDocsShowNotes: `volant doc` shows the version, notes and references of a role's entry points, and not their attributes.
 	RoleDocsShowNotes Switch = 20
-	// DocErrorsNameOption: `volant doc` names the option that lacks a description.
+	// DocErrorsNameOption: `volant doc` shows where an option of a role lacks a description.
 	DocErrorsNameOption Switch = 20
 	// VaultChecksEditor: `volant vault edit` and `create` fail and keep the file if the editor fails.
 	VaultChecksEditor Switch = 21

@@ -20,7 +20,6 @@ var ignored = map[string]string{
 	"_TEMPLAR_SANDBOX_MODE":                   "templates reach no Python objects",
 	"_TEMPLAR_UNKNOWN_TYPE_CONVERSION":        "templates reach no Python objects",
 	"_TEMPLAR_UNKNOWN_TYPE_ENCOUNTERED":       "templates reach no Python objects",
-	"_TEMPLAR_UNTRUSTED_TEMPLATE_BEHAVIOR":    "what a host sent is never a template",
 }
 
 // withoutEffect are settings that nothing here acts on and nobody misses: they concern

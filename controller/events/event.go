@@ -274,6 +274,8 @@ type (
 	NoHostsRemaining struct{}
 	// TaskStart begins a step.
 	TaskStart struct{ Task *Task }
+	// ImplicitStart begins a meta task that the playbook does not list. Only Python callbacks can ask for it.
+	ImplicitStart struct{ Task *Task }
 	// HostStart says that a host begins the task.
 	HostStart struct {
 		Host string
@@ -384,6 +386,7 @@ func (PlayStart) event()        {}
 func (NoHostsMatched) event()   {}
 func (NoHostsRemaining) event() {}
 func (TaskStart) event()        {}
+func (ImplicitStart) event()    {}
 func (HostStart) event()        {}
 func (Item) event()             {}
 func (FileDiff) event()         {}

@@ -6,6 +6,8 @@ import (
 	"strings"
 	"unicode/utf8"
 
+	"volant/controller/compat"
+	"volant/controller/usererr"
 	"volant/internal/py/value"
 )
 
@@ -23,7 +25,7 @@ func (p *page) fields(fields *value.Dict, indent string, returns bool, base stri
 		if !ok {
 			return fmt.Errorf("%s is no mapping", name)
 		}
-		if err := p.field(name, d.Clone(), indent, returns, base, man); err != nil {
+		if err := p.field(name, fields.KeyPos(name), d.Clone(), indent, returns, base, man); err != nil {
 			return err
 		}
 	}
@@ -45,7 +47,7 @@ func take(d *value.Dict, key string) any {
 	return v
 }
 
-func (p *page) field(name string, d *value.Dict, indent string, returns bool, base string, man bool) error {
+func (p *page) field(name string, pos value.Pos, d *value.Dict, indent string, returns bool, base string, man bool) error {
 	required := false
 	if d.Has("required") {
 		v := take(d, "required")
@@ -68,6 +70,9 @@ func (p *page) field(name string, d *value.Dict, indent string, returns bool, ba
 		key = base + lead + " " + p.paint(name, "yellow")
 	}
 	description, err := descriptions(d, "description")
+	if err != nil && !d.Has("description") && p.Behavior.Has(compat.DocErrorsNameOption) {
+		return &usererr.Error{Msg: err.Error(), Pos: pos}
+	}
 	if err != nil {
 		return err
 	}

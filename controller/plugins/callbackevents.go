@@ -31,6 +31,13 @@ func (c *Callbacks) Event(e events.Event) {
 			c.tell("task", "", "task", id, "name", nameOf(e.Task))
 			c.sync(e)
 		}
+	case events.ImplicitStart:
+		if c.loaded() && !c.methods["wants_implicit_tasks"] {
+			return
+		}
+		if id, ok := c.task(e.Task.Source); ok { // ansible-core passes it only to the callbacks that want it
+			c.tell("task", "", "task", id, "name", nameOf(e.Task))
+		}
 	case events.HostStart:
 		if id, ok := c.task(e.Task.Source); ok {
 			c.tell("host", "v2_runner_on_start", "task", id, "host", e.Host)

@@ -92,7 +92,8 @@ class World:
         show.verbosity = verbosity
         if native:
             del self.plugins[0]
-        return sorted({m for c in self.plugins for m in core.callback_methods(c)})
+        implicit = ['wants_implicit_tasks'] if any(c.wants_implicit_tasks for c in self.plugins) else []
+        return sorted({m for c in self.plugins for m in core.callback_methods(c)}) + implicit
 
     # Hosts and variables.
 

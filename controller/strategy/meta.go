@@ -91,7 +91,9 @@ func (b *batch) meta(ctx context.Context, step *compile.Step, h *host) (o *task.
 		ID: t.ID, Name: t.Title(t.RawName(), true), Action: t.ActionName(), Handler: t.Handler, Implicit: t.Implicit,
 		Path: fmt.Sprintf("%s:%d", t.Pos.File, t.Pos.Line), Check: b.runner.opt.Check, Source: t,
 	}
-	if !t.Implicit {
+	if t.Implicit {
+		b.runner.opt.Bus.Event(events.ImplicitStart{Task: ev})
+	} else {
 		b.runner.opt.Bus.Event(events.TaskStart{Task: ev})
 	}
 	tell := events.Reporter{To: b.runner.opt.Bus, Host: h.name, Task: ev}

@@ -411,6 +411,10 @@ func (x *HostTask) takeWarnings(res *value.Dict) {
 					dep.Plugin = parts[len(parts)-1]
 				}
 			}
+			if path, ok := d.Lookup("value_path").(*value.List); ok {
+				x.deprecateValue(res, path.Items, dep)
+				continue
+			}
 			x.deprecate(dep)
 		}
 	}

@@ -33,6 +33,7 @@ func Parse(out Output, interpreter string) *value.Dict {
 }
 
 func finishParsed(d *value.Dict, junk string) *value.Dict {
+	deprecated := deprecatedValues(d, nil)
 	for _, k := range d.Keys() {
 		d.Set(k, Plain(d.Lookup(k)))
 	}
@@ -46,6 +47,12 @@ func finishParsed(d *value.Dict, junk string) *value.Dict {
 		for i, e := range dep.Items {
 			dep.Items[i] = plainDeprecation(e)
 		}
+	}
+	if len(deprecated) > 0 {
+		if others, ok := d.Lookup("deprecations").(*value.List); ok {
+			deprecated = append(others.Items, deprecated...)
+		}
+		d.Set("deprecations", value.ListOf(deprecated...))
 	}
 	d.Set("_ansible_parsed", true)
 	return d
@@ -76,9 +83,9 @@ func plainAt(v any, depth int) any {
 	case *value.Dict:
 		if kind, ok := v.Lookup("__ansible_type").(string); ok {
 			v.Delete("__ansible_type")
-			if kind == "_AnsibleTaggedStr" || kind == "_AnsibleTaggedInt" || kind == "_AnsibleTaggedFloat" {
+			if kind == "_AnsibleTaggedStr" || kind == "_AnsibleTaggedInt" || kind == "_AnsibleTaggedFloat" || kind == "_AnsibleTaggedList" || kind == "_AnsibleTaggedDict" {
 				if inner, ok := v.Get("value"); ok {
-					return inner
+					return plainAt(inner, depth+1)
 				}
 			}
 		}

@@ -50,9 +50,17 @@ type Decrypter interface {
 func (c *Context) readItem(v any) (any, error) {
 	switch v.(type) {
 	case nil, string, int64, bool, float64, *value.Dict, *value.List:
-		return v, nil
+		return c.watched(v), nil
 	}
 	return c.Read(v)
+}
+
+// watched passes an item of a container through Render.Watch.
+func (c *Context) watched(v any) any {
+	if c.r.Watch != nil {
+		return c.r.Watch(v)
+	}
+	return v
 }
 
 // unsafeNames are the underscore names that Python objects have; the sandbox

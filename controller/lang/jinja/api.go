@@ -146,6 +146,8 @@ type Render struct {
 	// Converted is told when a result is of a type that variables do not hold
 	// and becomes one of another; both are Python's names. nil: nobody is.
 	Converted func(from, to string)
+	// Watch is given each plain item that is read from a container, and returns it or a marker. It may be nil.
+	Watch func(v any) any
 	// Const renders a string literal that looks like a template; see
 	// Options.RenderConsts.
 	Const func(t *value.Template) (any, error)

@@ -176,7 +176,7 @@ func (c *Context) finalize(v any, depth int, text bool) (any, error) {
 			if _, omit := e.(value.Omitted); omit {
 				continue
 			}
-			n, err := c.finalize(e, depth+1, text)
+			n, err := c.finalize(c.watched(e), depth+1, text)
 			if err != nil {
 				return nil, err
 			}
@@ -218,7 +218,7 @@ func (c *Context) finalizeItems(items []any, depth int, text bool) (*value.List,
 		if _, omit := e.(value.Omitted); omit {
 			continue
 		}
-		n, err := c.finalize(e, depth+1, text)
+		n, err := c.finalize(c.watched(e), depth+1, text)
 		if err != nil {
 			return nil, err
 		}

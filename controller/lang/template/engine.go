@@ -97,6 +97,8 @@ type Options struct {
 	AllowBrokenConditionals bool
 	// NoEmbeddedTemplates turns ALLOW_EMBEDDED_TEMPLATES off.
 	NoEmbeddedTemplates bool
+	// UntrustedTemplates is what reading data that looks like a template gives: "warning", "error", or nothing.
+	UntrustedTemplates string
 	// ManagedString is DEFAULT_MANAGED_STR; "" is its default.
 	ManagedString string
 	// NoCache makes every variable volatile, and compiles template files at each use.
@@ -110,6 +112,8 @@ type Engine struct {
 	opt   Options
 	table *table
 	files sync.Map // fileKey -> *fileProgram: template files, by content
+
+	deprecated deprecatedValues
 }
 
 // New returns an Engine.

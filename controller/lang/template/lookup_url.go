@@ -11,10 +11,13 @@ import (
 	"net/http"
 	"net/url"
 	"os"
+	"slices"
 	"strings"
 	"syscall"
 	"time"
 
+	"volant/controller/compat"
+	"volant/internal/lazyregexp"
 	"volant/internal/py"
 	"volant/internal/py/value"
 )
@@ -108,6 +111,12 @@ func (l *LookupCall) httpClient() (*http.Client, error) {
 	if s, ok := value.Text(l.setting("follow_redirects")); ok {
 		follow = s
 	}
+	switch {
+	case has(l.C, compat.URLLookupRejectsYesNo) && !slices.Contains([]string{"all", "none", "safe", "urllib2"}, follow):
+		return nil, l.badChoice("follow_redirects", follow)
+	case follow == "yes" || follow == "no":
+		l.Scope.deprecate("Using 'yes' or 'no' for 'follow_redirects' parameter is deprecated.", nil, "", "2.22")
+	}
 	return &http.Client{
 		Transport: tr,
 		Timeout:   time.Duration(timeout * float64(time.Second)),
@@ -124,7 +133,7 @@ func (l *LookupCall) fetchURL(client *http.Client, u string) ([]byte, error) {
 	parsed, err := url.Parse(u)
 	switch {
 	case err != nil || parsed.Scheme == "":
-		return nil, value.ValueErrorf("unknown url type: %s", value.Repr(u))
+		return nil, value.ValueErrorf("unknown url type: %s", value.Repr(maskURL(u)))
 	case parsed.Scheme == "file":
 		if err := l.Scope.MayRead(l.what(), parsed.Path, u); err != nil {
 			return nil, err
@@ -140,7 +149,7 @@ func (l *LookupCall) fetchURL(client *http.Client, u string) ([]byte, error) {
 	}
 	req, err := http.NewRequestWithContext(l.Scope.ctx, http.MethodGet, u, nil)
 	if err != nil {
-		return nil, value.ValueErrorf("unknown url type: %s", value.Repr(u))
+		return nil, value.ValueErrorf("unknown url type: %s", value.Repr(maskURL(u)))
 	}
 	req.Header.Set("User-Agent", "ansible-httpget")
 	if agent, ok := value.Text(l.setting("http_agent")); ok {
@@ -173,14 +182,29 @@ func (l *LookupCall) fetchURL(client *http.Client, u string) ([]byte, error) {
 	defer resp.Body.Close()
 	if resp.StatusCode >= 300 {
 		status := fmt.Sprintf("HTTP Error %d: %s", resp.StatusCode, strings.TrimSpace(strings.TrimPrefix(resp.Status, fmt.Sprint(resp.StatusCode))))
-		return nil, failWhile("Received HTTP error for %s : %s", u, status)
+		return nil, failBy(errors.New(status), "Received HTTP error for %s", maskURL(u))
 	}
 	return readAll(resp.Body, maxFile)
 }
 
+var userInfo = lazyregexp.New(`^([^/?#]*//)([^/?#]+)@`)
+
+// maskURL hides the user name and the password of a URL.
+func maskURL(u string) string {
+	m := userInfo.FindStringSubmatch(u)
+	if m == nil {
+		return u
+	}
+	mask := "****@"
+	if _, password, _ := strings.Cut(m[2], ":"); password != "" {
+		mask = "****:****@"
+	}
+	return m[1] + mask + u[len(m[0]):]
+}
+
 // urlFailure is a request that Python's urllib could not make.
 func urlFailure(u, why string) error {
-	return failWhile("Failed lookup url for %s : <urlopen error %s>", u, why)
+	return failBy(fmt.Errorf("<urlopen error %s>", why), "Failed lookup url for %s", maskURL(u))
 }
 
 // urlError is the error of a request in the words of Python's urllib, which
@@ -197,7 +221,7 @@ func urlError(u string, err error) error {
 	dialing := errors.As(err, &op) && op.Op == "dial"
 	switch {
 	case errors.As(err, &cert):
-		return failWhile("Error validating the server's certificate for %s: %s", u, cert.Err)
+		return failBy(cert.Err, "Error validating the server's certificate for %s", maskURL(u))
 	case errors.As(err, &record):
 		return urlFailure(u, "[SSL: WRONG_VERSION_NUMBER] wrong version number (_ssl.c:1006)")
 	case errors.As(err, &dns) && dns.IsNotFound:
@@ -215,6 +239,9 @@ func urlError(u string, err error) error {
 		return failf("%s", value.Errno(code))
 	case errors.Is(err, io.EOF):
 		return failf("Remote end closed connection without response")
+	}
+	if request, ok := errors.AsType[*url.Error](err); ok { // its text has the user name
+		err = request.Err
 	}
 	return urlFailure(u, err.Error())
 }

@@ -93,6 +93,9 @@ func (s *Scope) Value(v any) (any, error) {
 	case *value.Vault:
 		return s.Vault(v)
 	}
+	if s.e.watching() {
+		return s.watch(v), nil
+	}
 	return v, nil
 }
 
@@ -206,6 +209,9 @@ func (s *Scope) render(pos value.Pos) *jinja.Render {
 		Converted: func(from, to string) {
 			s.warn("Type '"+from+"' is unsupported in variable storage, converting to '"+to+"'.", pos, "")
 		},
+	}
+	if s.e.watching() {
+		r.Watch = s.watch
 	}
 	if s.replace != nil {
 		r.Marker, r.Broken = s.replace.marker, s.replace.broken
