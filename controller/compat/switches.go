@@ -84,8 +84,6 @@ const (
 	StrftimeUsesDatetime Switch = 21
 	// PasswordsUseLibxcrypt: `password_hash`, the `password` lookup and `vars_prompt` encode the salt as libxcrypt does, so the same salt gives a different hash.
 	PasswordsUseLibxcrypt Switch = 21
-	// FirstFoundSearchesSubdirectory: `lookup('first_found')` also searches files, templates or vars, as `with_first_found` does.
-	FirstFoundSearchesSubdirectory Switch = 21
 	// TemplateErrorsHaveLine: a syntax error in a template file is reported with its line.
 	TemplateErrorsHaveLine Switch = 21
 	// SubelementsQuotesKeys: errors of the `subelements` filter quote the key and name the wrong type.

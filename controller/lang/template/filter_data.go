@@ -18,7 +18,7 @@ var dataFilters = map[string]*jinja.Plugin{
 	"items2dict":      lazy(def("list_of_dict_key_value_elements_to_dict(mylist, key_name='key', value_name='value')", items2dict)),
 	"mandatory":       markers(lazy(def("mandatory(a, msg=None)", mandatory))),
 	"rekey_on_member": lazy(def("rekey_on_member(data, key, duplicates='error')", rekeyOnMember)),
-	"subelements":     def("subelements(obj, subelements, skip_missing=False)", subelementsFilter),
+	"subelements":     renamed("subelement_obj", "subelements", def("subelements(obj, subelements, skip_missing=False)", subelementsFilter)),
 	"ternary":         markers(lazy(def("ternary(value, true_val, false_val, none_val=None)", ternary))),
 	"type_debug":      markers(lazy(def("type_debug(obj)", typeDebug))),
 	"bool":            def("to_bool(value)", boolFilter),

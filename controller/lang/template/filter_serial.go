@@ -263,7 +263,7 @@ func plain(c *jinja.Context, v any, behavior string, seen map[any]any) (any, err
 		case behavior == "redact":
 			return "<redacted>", nil
 		case behavior == "fail":
-			return nil, failf("Attempted to dump a vaulted value")
+			return nil, &usererr.Error{Msg: "Attempted to dump a vaulted value", Pos: secret.Pos}
 		}
 		return secret, nil
 	case *value.List:
@@ -399,7 +399,7 @@ func oldVaultID(c *jinja.Context, function string, id, old any) (string, error) 
 	case old == nil || s == nil:
 		return name, nil
 	case has(c, compat.NoVaultidParameter):
-		return "", value.TypeErrorf("%s() got an unexpected keyword argument 'vaultid'", function)
+		return "", value.TypeErrorf("%s() got an unexpected keyword argument 'vaultid'. Did you mean 'vault_id'?", function)
 	}
 	s.deprecate("Use of undocumented `vaultid`.", nil, "Use `vault_id` instead.", "2.20")
 	if name != "filter_default" {

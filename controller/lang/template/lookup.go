@@ -219,6 +219,7 @@ func (s *Scope) lookup(l *LookupCall) (any, error) {
 	}
 	if err != nil {
 		var u *value.Undefined
+		fault, _ := errors.AsType[*usererr.Error](err)
 		switch {
 		case errors.As(err, &u):
 			return u, nil
@@ -228,6 +229,8 @@ func (s *Scope) lookup(l *LookupCall) (any, error) {
 			s.warnOf("An error occurred while running the lookup plugin '"+l.Name+"'.", err)
 		case onError == "ignore":
 			s.sink().Verbose(1, fmt.Sprintf("An error occurred while running the lookup plugin '%s': %s", l.Name, err))
+		case fault != nil && fault.Class == classSyntax: // of the template that it rendered
+			return s.marker(err), nil
 		default:
 			return nil, newFault(usererr.Template, classRuntime, "The lookup plugin '"+l.Name+"' failed.", l.C.Pos(), err)
 		}

@@ -333,7 +333,7 @@ func configLookup(l *LookupCall) ([]any, error) {
 		return nil, err
 	}
 	if missing != "error" && missing != "warn" && missing != "skip" {
-		return nil, l.badChoice("on_missing", missing)
+		return nil, l.badChoice("on_missing", missing, "error", "warn", "skip")
 	}
 	kind, err := l.text("plugin_type", "")
 	if err != nil {

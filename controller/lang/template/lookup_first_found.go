@@ -5,7 +5,6 @@ import (
 	"slices"
 	"strings"
 
-	"volant/controller/compat"
 	"volant/controller/lang/trust"
 	"volant/internal/py"
 	"volant/internal/py/value"
@@ -28,9 +27,6 @@ func firstFound(l *LookupCall) ([]any, error) {
 		return nil, err
 	}
 	dir := cmp.Or(l.Dir, l.Scope.opt.Subdir, "files")
-	if !l.With && !has(l.C, compat.FirstFoundSearchesSubdirectory) {
-		dir = ""
-	}
 	opts, err := settle(l, l.Opts)
 	if err != nil {
 		return nil, err

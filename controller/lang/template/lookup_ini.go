@@ -113,7 +113,7 @@ func (l *LookupCall) iniValues(cp *pyini.File, key string, from ...any) ([]any, 
 		return nil, err
 	}
 	if kind != "ini" && kind != "properties" {
-		return nil, l.badChoice("type", kind)
+		return nil, l.badChoice("type", kind, "ini", "properties")
 	}
 	p, ok, err := l.find("files", file, from...)
 	if err != nil {

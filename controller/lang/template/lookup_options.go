@@ -1,10 +1,12 @@
 package template
 
 import (
+	"fmt"
 	"math/big"
 	"strings"
 
 	"volant/controller/compat"
+	"volant/controller/usererr"
 	"volant/internal/py/value"
 )
 
@@ -19,19 +21,21 @@ func (l *LookupCall) fullName() string {
 
 // badOption is an option of the wrong type.
 func (l *LookupCall) badOption(name, kind string, v any) error {
-	end := ""
+	e := &usererr.Error{Msg: fmt.Sprintf("Config '%s' for '%s' lookup plugin from 'Direct' has an invalid value: Invalid value provided for '%s': %s", name, l.fullName(), kind, value.Repr(v))}
 	if has(l.C, compat.ConfigErrorsNameOrigin) {
-		end = "."
+		e.Msg += "."
+		e.Help = "Value must be of type '" + kind + "'."
 	}
-	return failf("Config '%s' for '%s' lookup plugin from 'Direct' has an invalid value: Invalid value provided for '%s': %s%s", name, l.fullName(), kind, value.Repr(v), end)
+	return e
 }
 
 // badChoice is an option with a value that is none of its choices.
-func (l *LookupCall) badChoice(name, v string) error {
+func (l *LookupCall) badChoice(name, v string, choices ...string) error {
+	help := "Valid values are: " + strings.Join(choices, ", ")
 	if has(l.C, compat.ConfigErrorsNameOrigin) {
-		return failf("Config '%s' for '%s' lookup plugin from 'Direct' has an invalid value %s.", name, l.fullName(), value.Repr(v))
+		return &usererr.Error{Msg: fmt.Sprintf("Config '%s' for '%s' lookup plugin from 'Direct' has an invalid value %s.", name, l.fullName(), value.Repr(v)), Help: help + "."}
 	}
-	return failf("Invalid value %s for config '%s' for '%s' lookup plugin.", value.Repr(v), name, l.fullName())
+	return &usererr.Error{Msg: fmt.Sprintf("Invalid value %s for config '%s' for '%s' lookup plugin.", value.Repr(v), name, l.fullName()), Help: help}
 }
 
 // checkOptions refuses options of the wrong type and makes integers of what

@@ -14,7 +14,7 @@ import (
 	"volant/internal/py/value"
 )
 
-var passwordLookups = map[string]*Lookup{"password": {Run: passwordLookup}}
+var passwordLookups = map[string]*Lookup{"password": {Run: passwordLookup, Options: map[string]string{"length": "integer"}}}
 
 // charSets are the names of Python's string module that chars may use.
 var charSets = map[string]string{

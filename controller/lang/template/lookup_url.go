@@ -111,9 +111,9 @@ func (l *LookupCall) httpClient() (*http.Client, error) {
 	if s, ok := value.Text(l.setting("follow_redirects")); ok {
 		follow = s
 	}
-	switch {
-	case has(l.C, compat.URLLookupRejectsYesNo) && !slices.Contains([]string{"all", "none", "safe", "urllib2"}, follow):
-		return nil, l.badChoice("follow_redirects", follow)
+	switch choices := []string{"all", "none", "safe", "urllib2"}; {
+	case has(l.C, compat.URLLookupRejectsYesNo) && !slices.Contains(choices, follow):
+		return nil, l.badChoice("follow_redirects", follow, choices...)
 	case follow == "yes" || follow == "no":
 		l.Scope.deprecate("Using 'yes' or 'no' for 'follow_redirects' parameter is deprecated.", nil, "", "2.22")
 	}
@@ -204,7 +204,7 @@ func maskURL(u string) string {
 
 // urlFailure is a request that Python's urllib could not make.
 func urlFailure(u, why string) error {
-	return failBy(fmt.Errorf("<urlopen error %s>", why), "Failed lookup url for %s", maskURL(u))
+	return failBy(failWhile("<urlopen error %s>", why), "Failed lookup url for %s", maskURL(u))
 }
 
 // urlError is the error of a request in the words of Python's urllib, which

@@ -2,6 +2,7 @@ package template
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"volant/controller/compat"
@@ -31,6 +32,19 @@ func def(sig string, fn call) *jinja.Plugin {
 func has(c *jinja.Context, s compat.Switch) bool {
 	scope := of(c)
 	return scope != nil && scope.e.opt.Behavior.Has(s)
+}
+
+// renamed makes a plugin accept another name for a parameter.
+func renamed(alias, name string, p *jinja.Plugin) *jinja.Plugin {
+	call := p.Call
+	p.Call = func(c *jinja.Context, a jinja.Args) (any, error) {
+		if i := slices.IndexFunc(a.Kw, func(kw jinja.Kwarg) bool { return kw.Name == alias }); i >= 0 {
+			a.Kw = slices.Clone(a.Kw)
+			a.Kw[i].Name = name
+		}
+		return call(c, a)
+	}
+	return p
 }
 
 // markers lets undefined arguments through to the plugin.
