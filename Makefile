@@ -69,7 +69,7 @@ diff: build reference ## results, output and hosts beside ansible-core's on two 
 	@mkdir -p $(CACHE)/diff
 	@VOLANT_SYSTEMD_LAB=1 VOLANT_DIFF=1 VOLANT_DIFF_CACHE=$(CACHE)/diff VOLANT_ANSIBLE_CORE=$(REFERENCE) $(GO) test -count=1 -timeout 3h -run 'TestDiff$$' ./e2e/diff
 
-cores: build reference ## every way a Python module runs, with ansible-core 2.17 to 2.21 and every Python 3.7+ of this machine
+cores: build reference ## every way a Python module runs, with ansible-core 2.16 to 2.22 and Python 3.6 to 3.15
 	@scripts/cores.sh
 
 modules: system-needs ## the native modules beside the Python ones: every case, and more random ones than make test (root)

@@ -17,6 +17,7 @@ import fnmatch
 import hashlib
 import json
 import os
+import resource
 import shutil
 import signal
 import subprocess
@@ -134,6 +135,8 @@ def run_inside(job):
             if os.path.exists(source):  # the source distribution lacks some
                 os.makedirs(os.path.dirname(os.path.join(root, path)), exist_ok=True)
                 shutil.copy(source, os.path.join(root, path))
+    if job['target'] == 'module_utils':  # it expects to lie below the home directory, which it closes to other users
+        os.chmod(root, 0o700)
     config = os.path.join(integration, 'integration.cfg')
     open(config, 'w', encoding='utf-8').close()
     inventory = os.path.join(integration, 'inventory')
@@ -595,6 +598,9 @@ def facts(reference):
 def main():
     if len(sys.argv) == 3 and sys.argv[1] == '--inside':
         job = json.loads(sys.argv[2])
+        # The usual limit of a login, and the one that ansible-test sets for modules. With another, commands would run in Python.
+        hard = resource.getrlimit(resource.RLIMIT_NOFILE)[1]
+        resource.setrlimit(resource.RLIMIT_NOFILE, (min(1024, hard), hard))
         return build(job) if 'build' in job else enter(job) if job['sandbox'] else run_inside(job)
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument('--suite', required=True, help='an unpacked source distribution of ansible-core')

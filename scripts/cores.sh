@@ -1,24 +1,32 @@
 #!/usr/bin/env bash
 # cores.sh: every way a Python module runs, with each supported ansible-core as the source of modules and each
-# Python of this machine that it supports. VERSIONS="2.17 2.21" for some; PYTHONS="/path ..." for others.
+# Python of this machine that it supports. VERSIONS="2.16 2.22" for some; PYTHONS="/path ..." for others.
+# Where a version does not support a Python, the run must work or end with a message that says so.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 cache=$PWD/.cache/cores
-declare -A oldest=([2.17]=7 [2.18]=8 [2.19]=8 [2.20]=9 [2.21]=9) # of Python 3, on managed hosts
+# Minor versions of Python 3 on managed hosts.
+declare -A oldest=([2.16]=6 [2.17]=7 [2.18]=8 [2.19]=8 [2.20]=9 [2.21]=9 [2.22]=9)
+declare -A newest=([2.16]=12 [2.17]=12 [2.18]=13 [2.19]=13 [2.20]=14 [2.21]=14 [2.22]=15)
 # shellcheck disable=SC2206 # a list of words
 pythons=(${PYTHONS:-})
 if [ ${#pythons[@]} = 0 ]; then
-  for minor in 7 8 9 10 11 12 13 14; do
-    for p in python3.$minor "$HOME"/.pyenv/versions/3.$minor.*/bin/python; do
-      if found=$(command -v "$p") && "$found" -c pass 2>/dev/null; then pythons+=("$("$found" -c 'import sys; print(sys.executable)')"); break; fi
+  for minor in 6 7 8 9 10 11 12 13 14 15; do
+    for p in python3.$minor "$HOME"/.pyenv/versions/3.$minor.*/bin/python "$cache/python3.$minor/bin/python"; do
+      if found=$(command -v "$p") && "$found" -c pass 2>/dev/null; then pythons+=("$("$found" -c 'import sys; print(sys.executable)')"); continue 2; fi
     done
+    if command -v micromamba >/dev/null && micromamba create -q -y -p "$cache/python3.$minor" -c conda-forge "python=3.$minor" >/dev/null; then
+      pythons+=("$cache/python3.$minor/bin/python")
+    else
+      echo "Python 3.$minor: not run, it is not installed"
+    fi
   done
 fi
 scratch=$(mktemp -d "${TMPDIR:-/tmp}/volant-cores.XXXXXX")
 trap 'rm -rf "$scratch"' EXIT
 export ANSIBLE_NOCOLOR=1 VOLANT_NATIVE_MODULES=false VOLANT_FACTS=python VOLANT_STATE_DIR=$scratch/state
 failed=0
-for version in ${VERSIONS:-2.17 2.18 2.19 2.20 2.21}; do
+for version in ${VERSIONS:-2.16 2.17 2.18 2.19 2.20 2.21 2.22}; do
   core=$cache/$version
   if [ ! -d "$core/ansible" ]; then
     mkdir -p "$core"
@@ -27,11 +35,12 @@ for version in ${VERSIONS:-2.17 2.18 2.19 2.20 2.21}; do
   fi
   for python in "${pythons[@]}"; do
     minor=$("$python" -c 'import sys; print(sys.version_info[1])')
-    if [ "$minor" -lt "${oldest[$version]}" ]; then continue; fi
     out=$(VOLANT_ANSIBLE_CORE=$core/ansible timeout 300 bin/volant playbook -i localhost, -c local \
       -e "ansible_python_interpreter=$python scratch=$scratch" e2e/extensions/testdata/cores/site.yml 2>&1) && rc=0 || rc=$?
     if [ $rc = 0 ]; then
       echo "ansible-core $version, Python 3.$minor: $(grep '^localhost ' <<<"$out" | tr -s ' ')"
+    elif ((minor < ${oldest[$version]} || minor > ${newest[$version]})) && grep -q 'Set ansible_python_interpreter to a supported Python' <<<"$out"; then
+      echo "ansible-core $version, Python 3.$minor: not supported, and reported as such"
     else
       failed=1
       printf 'ansible-core %s, Python 3.%s: FAILED, exit code %s\n%s\n' "$version" "$minor" "$rc" "$out"

@@ -288,6 +288,9 @@ func (y *Python) append(b []byte) []byte {
 	f.texts(9, y.Fallback)
 	f.vars(10, y.Overrides)
 	f.Int(11, y.NoFile)
+	f.Text(12, y.Behavior)
+	f.Text(13, y.Profile)
+	f.Text(14, y.Extensions)
 	return f.B
 }
 
@@ -317,6 +320,12 @@ func (y *Python) parse(p *Parser) error {
 			return p.vars(&y.Overrides)
 		case 11:
 			return p.Int64(&y.NoFile)
+		case 12:
+			return p.Text(&y.Behavior)
+		case 13:
+			return p.Text(&y.Profile)
+		case 14:
+			return p.Text(&y.Extensions)
 		}
 		return p.Skip()
 	})

@@ -103,6 +103,12 @@ type Python struct {
 	Overrides []EnvVar `cbor:"10,keyasint,omitempty"`
 	// NoFile is how many files the module may have open; 0 leaves it as it is.
 	NoFile int64 `cbor:"11,keyasint,omitempty"`
+	// Behavior is the series that core_behavior selects, such as 2.22; empty for the default.
+	Behavior string `cbor:"12,keyasint,omitempty"`
+	// Profile is the serialization profile of arguments and results; empty for "legacy".
+	Profile string `cbor:"13,keyasint,omitempty"`
+	// Extensions is a JSON object with the options of the debuggers that start before the module; empty for none.
+	Extensions string `cbor:"14,keyasint,omitempty"`
 }
 
 // Become tells as which user a sub-task runs, and how to become that user. For empty fields

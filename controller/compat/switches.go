@@ -158,6 +158,14 @@ const (
 	TemplateReturnsMissingSource Switch = 22
 )
 
+// Connections and interpreter discovery.
+const (
+	// AutoLegacyRemoved: `auto_legacy` and `auto_legacy_silent` do not ask for interpreter discovery.
+	AutoLegacyRemoved Switch = 21
+	// ParamikoRemoved: the connection plugins `paramiko` and `paramiko_ssh` do not exist.
+	ParamikoRemoved Switch = 21
+)
+
 // Python plugins and the way Python modules are started. These follow the installed ansible-core.
 const ()
 

@@ -25,6 +25,7 @@ var runLocally = map[string]bool{
 	"ansible_become_exe": true, "ansible_become_flags": true, "ansible_sudo_exe": true, "ansible_sudo_flags": true,
 	"ansible_su_exe": true, "ansible_su_flags": true, "ansible_doas_exe": true, "ansible_doas_flags": true,
 	"ansible_shell_executable": true, "ansible_python_interpreter": true, "ansible_remote_tmp": true,
+	"_ansible_ansiballz_debugpy_config": true, "_ansible_ansiballz_pydevd_config": true,
 }
 
 // mayChoose returns an error when a managed host chose such a file or command. v

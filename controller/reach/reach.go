@@ -20,6 +20,7 @@ import (
 	"time"
 
 	"volant/bootstrap/enrol"
+	"volant/controller/compat"
 	"volant/controller/config"
 	"volant/controller/fleet"
 	"volant/internal/py/value"
@@ -38,8 +39,11 @@ type Settings struct {
 	Secret func(texts ...string)
 	// BecomePlugins has the methods that are not among Becomes; may be nil.
 	BecomePlugins BecomePlugins
+	// CoreVersion is that of the installed ansible-core; empty if there is none.
+	CoreVersion string
 
 	options options
+	python  pythonDefaults
 }
 
 // Variables are those of the host that is to be reached.
@@ -155,6 +159,10 @@ func (h *Host) Target(ctx context.Context) (*Target, error) {
 		return h.local(ctx)
 	case "relay":
 		return h.relay(ctx)
+	case "paramiko", "paramiko_ssh":
+		if c := h.set.Config; c != nil && c.Behavior.Has(compat.ParamikoRemoved) {
+			return nil, fmt.Errorf("the connection plugin '%s' was not found", plugin)
+		}
 	}
 	_, piped := pipePlugins[short]
 	if h.Agentless(ctx, plugin) {

@@ -111,7 +111,11 @@ func (h *managedHost) resolveTarget(ctx context.Context) (*reach.Target, error) 
 // interpreter fills in which Python runs the module.
 func (h *managedHost) interpreter(ctx context.Context, py *wire.Python) error {
 	found, _ := h.runner.opt.Store.Facts(h.targetName()).Str("discovered_interpreter_python")
-	return h.reached(ctx).Interpreter(ctx, found, py)
+	if err := h.reached(ctx).Interpreter(ctx, found, py); err != nil {
+		return err
+	}
+	h.announceDiscovery(py.Interpreter)
+	return nil
 }
 
 // targetName is the inventory's name of the host that the item works on.

@@ -78,6 +78,11 @@ func (h *managedHost) answer(ctx context.Context, req *fleet.Request) (actions.R
 	if err != nil {
 		return nil, err
 	}
+	if p := req.Task.Python; p != nil && p.Profile != "" {
+		for k, v := range res.Clone().All() {
+			res.Set(k, mapValues(v, unwrapTime, 0))
+		}
+	}
 	if err := h.checked(res); err != nil {
 		return nil, err
 	}
@@ -153,6 +158,7 @@ func (h *managedHost) request(ctx context.Context, name string, args *value.Dict
 	if err := h.interpreter(ctx, t.Python); err != nil {
 		return nil, err
 	}
+	preparePython(t)
 	if _, err := h.shell(ctx); err != nil {
 		return nil, err
 	}

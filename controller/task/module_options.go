@@ -68,6 +68,9 @@ func (k moduleOptions) dict(r *Runner) *value.Dict {
 	if k.logInfo != "" {
 		d.Set("target_log_info", k.logInfo)
 	}
+	if events := r.tracebackEvents(); len(events) > 0 {
+		d.Set("tracebacks_for", value.Strings(events...))
+	}
 	if c.Bool("DEFAULT_DEBUG") {
 		d.Set("debug", true)
 	}

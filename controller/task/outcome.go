@@ -1,6 +1,7 @@
 package task
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -167,6 +168,8 @@ type moduleError struct {
 	err error
 	// noResult: the error is not from a module's result, so it counts as the action's.
 	noResult bool
+	// traceback is the module's, if DISPLAY_TRACEBACK asks for it.
+	traceback string
 }
 
 // unavailable is the text that playbooks see in a result under "exception".
@@ -272,7 +275,7 @@ func (x *HostTask) normalize(res *value.Dict) error {
 	}
 	why := x.failure(res)
 	res.Delete("exception") // it comes after the keys that were added since
-	res.Set("exception", unavailable)
+	res.Set("exception", cmp.Or(why.traceback, unavailable))
 	if !failed {
 		return why.err
 	}

@@ -129,7 +129,7 @@ type Runner struct {
 func NewRunner(opt Shared) *Runner {
 	return &Runner{
 		opt:   opt,
-		reach: reach.Settings{Login: opt.Login, Config: opt.Config, Becomes: opt.Becomes, BecomePlugins: opt.BecomePlugins, Check: opt.Check, Log: opt.Log, Secret: opt.Masker.DiscoverPassword},
+		reach: reach.Settings{Login: opt.Login, Config: opt.Config, Becomes: opt.Becomes, BecomePlugins: opt.BecomePlugins, Check: opt.Check, Log: opt.Log, Secret: opt.Masker.DiscoverPassword, CoreVersion: opt.CoreVersion},
 
 		noFastPaths: opt.Config != nil && !opt.Config.Bool("VOLANT_FAST_PATHS"),
 		strictCheck: opt.Check && opt.Config != nil && opt.Config.Bool("VOLANT_STRICT_CHECK"),

@@ -47,6 +47,8 @@ type Module struct {
 	ExtraHash stage.Hash
 	// File is the module file's path within Extra.
 	File string
+	// Profile is the serialization profile that the module's METADATA names; empty for "legacy".
+	Profile string
 	// Deprecations are of the names that routing led through.
 	Deprecations []usererr.Deprecation
 
@@ -72,6 +74,7 @@ type Options struct {
 	// Python says of a builtin module, by its short name, that its Python file is
 	// run though a native could stand in; nil: of none.
 	Python   func(short string) bool
+	Metadata bool   // the METADATA of modules is read
 	CacheDir string // for the analysis cache; empty: none is kept
 	Log      *slog.Logger
 }

@@ -92,6 +92,14 @@ func (u *Union) buildModule(m *Module, f *found, fqn string, utils []string) err
 		if err := w.moduleFile(f.path, fqn); err != nil {
 			return err
 		}
+		if err := w.addEmbeds(); err != nil {
+			return err
+		}
+		if u.opt.Metadata {
+			if m.Profile, err = serializationProfile(f.path); err != nil {
+				return err
+			}
+		}
 		if info.Marked {
 			if err := u.replaced(w, m, f.path); err != nil {
 				return err
@@ -131,6 +139,7 @@ type walk struct {
 	extra  map[string]stage.ManifestFile
 	done   map[string]bool      // names looked at
 	files  map[string]fileid.ID // those that were read
+	embeds []embedded
 }
 
 func (w *walk) add(path string, b []byte) {
@@ -182,6 +191,11 @@ func (w *walk) scan(path, fqn string, isPkg bool) error {
 		names = append(names, im.name)
 	}
 	sort.Strings(names)
+	if w.u.baseHas["ansible/module_utils/embed.py"] && (slices.Contains(names, embedModule) || slices.Contains(names, embedModule+".EmbedManager")) {
+		if err := w.scanEmbeds(path, fqn); err != nil {
+			return err
+		}
+	}
 	for _, name := range slices.Compact(names) {
 		if err := w.name(name, true, optional[name]); err != nil {
 			return err

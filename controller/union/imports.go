@@ -81,6 +81,8 @@ type scanner struct {
 	i     int
 	depth int // of brackets
 
+	literals bool // string literals are tokens, with their prefix and quotes
+
 	tok   string // current token: a name, or one operator byte, or "\n"
 	first bool   // tok is the first of a statement
 	top   bool   // the statement stands at the top level of the file
@@ -118,8 +120,9 @@ func (s *scanner) next() bool {
 				s.i++
 			}
 		case c == '"' || c == '\'':
-			s.str()
-			s.fresh = false
+			if s.literal(s.i) {
+				return true
+			}
 		case nameByte(c):
 			start := s.i
 			for s.i < len(s.src) && nameByte(s.src[s.i]) {
@@ -127,8 +130,9 @@ func (s *scanner) next() bool {
 			}
 			word := string(s.src[start:s.i])
 			if s.i < len(s.src) && (s.src[s.i] == '"' || s.src[s.i] == '\'') && stringPrefix(word) {
-				s.str()
-				s.fresh = false
+				if s.literal(start) {
+					return true
+				}
 				continue
 			}
 			s.token(word)
@@ -153,6 +157,16 @@ func (s *scanner) next() bool {
 		}
 	}
 	return false
+}
+
+// literal reads the string literal whose prefix begins at start, and reports whether it is a token.
+func (s *scanner) literal(start int) bool {
+	s.str()
+	if s.literals {
+		s.token(string(s.src[start:s.i]))
+	}
+	s.fresh = false
+	return s.literals
 }
 
 func (s *scanner) token(tok string) {

@@ -194,6 +194,6 @@ func (u *Union) Python(m *Module) (*wire.Python, error) {
 	}
 	return &wire.Python{
 		Base: base, Extra: m.ExtraHash, FQN: m.FQN, File: m.File, Style: uint8(m.Style),
-		Shebang: m.Shebang, Core: u.opt.Core.Version,
+		Shebang: m.Shebang, Core: u.opt.Core.Version, Profile: m.Profile,
 	}, nil
 }

@@ -5,6 +5,7 @@
 package python
 
 import (
+	"cmp"
 	"time"
 
 	"volant/hostagent/proc"
@@ -43,7 +44,12 @@ type Request struct {
 	Logged      bool        // the host's log has the line that a module leaves when it begins
 	Secrets     []string    // what a module of StylePython does not write to the host's log, the longest first
 	Registered  []string    // what such a module masks with ansible.module_utils.secrets
+	Core        string      // version of the ansible-core that the module is from; empty: unknown
+	Profile     string      // see wire.Python
+	Extensions  string      // see wire.Python; they need NewProcess
 }
+
+func (r *Request) profile() string { return cmp.Or(r.Profile, "legacy") }
 
 // Output is what a module's process left behind.
 type Output struct {
@@ -54,6 +60,7 @@ type Output struct {
 	Cold           bool          // a server had to be started first
 	Why            string        // why a new-style module ran in a new process although Request.NewProcess was false
 	NoInterpreter  bool          // the shell or a wrapper found no interpreter, so the module did not run
+	Unsupported    string        // why ansible-core's code could not be imported, if that is due to the version of Python
 
 	imports   int  // see event
 	preloaded bool // it ran in a server of its own

@@ -68,7 +68,7 @@ func newSpawnRequest(r *Request) *spawnRequest {
 	req := &spawnRequest{
 		Path: filepath.Join(r.ExtraDir, filepath.FromSlash(r.File)), FQN: r.FQN, Extra: r.ExtraDir,
 		Isolate: l.isolate, Packages: l.packages, Cwd: rawStr(r.Cwd), Umask: r.Umask, Memory: r.MaxMemory, NoFile: max(r.MaxFiles, 0),
-		Logged: r.Logged,
+		Logged: r.Logged, Profile: r.profile(),
 	}
 	if req.Packages == nil {
 		req.Packages = []string{}

@@ -1,11 +1,9 @@
 """Keeps the secrets of a task out of the lines that its module writes to the host's log."""
 
-from __future__ import annotations
-
 from typing import Any
 
 
-def hide_in_log(basic: Any, request: dict[str, Any]) -> None:
+def hide_in_log(basic: Any, request: 'dict[str, Any]') -> None:
     """Patches the class AnsibleModule, and passes registered secrets to an ansible-core that masks them."""
     module, masking = basic.AnsibleModule, getattr(basic, '_secrets', None)
     secrets = request['secrets'] or []  # the longest first

@@ -11,6 +11,7 @@ import (
 	"strings"
 	"syscall"
 
+	"volant/controller/compat"
 	"volant/hostagent/proc"
 	"volant/internal/py/shlex"
 	"volant/internal/py/value"
@@ -77,16 +78,22 @@ const fallbackInterpreter = "/usr/bin/python3"
 // Discover looks for Python as ansible-core does: the first of the
 // candidates that the shell's `command -v` finds. mode is auto, auto_silent,
 // auto_legacy or auto_legacy_silent.
-func Discover(ctx context.Context, mode string, candidates []string, launch proc.Launch) Discovered {
+func Discover(ctx context.Context, b compat.Behavior, mode string, candidates []string, launch proc.Launch) Discovered {
 	silent := strings.HasSuffix(mode, "_silent")
-	if p := firstFound(ctx, candidates, launch); p != "" {
-		d := Discovered{Path: p, Found: true}
-		if !silent {
-			d.Warnings = append(d.Warnings, fmt.Sprintf("Host %%s is using the discovered Python interpreter at %s, "+
-				"but future installation of another Python interpreter could cause a different interpreter to be discovered. "+
-				"See https://docs.ansible.com/ansible-core/2.19/reference_appendices/interpreter_discovery.html for more information.", value.Repr(p)))
+	using := func(d Discovered) Discovered {
+		if silent {
+			return Discovered{Path: d.Path, Found: d.Found}
 		}
+		d.Warnings = append(d.Warnings, fmt.Sprintf("Host %%s is using the discovered Python interpreter at %s, "+
+			"but future installation of another Python interpreter could cause a different interpreter to be discovered. "+
+			"See https://docs.ansible.com/ansible-core/%s/reference_appendices/interpreter_discovery.html for more information.", value.Repr(d.Path), b))
 		return d
+	}
+	if p, answered := firstFound(ctx, candidates, launch); p != "" {
+		return using(Discovered{Path: p, Found: true})
+	} else if !answered {
+		const warning = "Unhandled error in Python interpreter discovery for host %s: unexpected output from Python interpreter discovery"
+		return using(Discovered{Path: fallbackInterpreter, Warnings: []string{warning}})
 	}
 	d := Discovered{Path: fallbackInterpreter}
 	if !silent {
@@ -100,15 +107,22 @@ func Discover(ctx context.Context, mode string, candidates []string, launch proc
 }
 
 // firstFound returns the path of the first candidate that the shell finds. The task's environment
-// has no part in it.
-func firstFound(ctx context.Context, candidates []string, launch proc.Launch) string {
+// has no part in it. answered is false if the shell fails, as ansible-core's does at an unmatched quote.
+func firstFound(ctx context.Context, candidates []string, launch proc.Launch) (path string, answered bool) {
+	quotes := 0
+	for _, c := range candidates {
+		quotes += strings.Count(c, "'")
+	}
+	if quotes%2 != 0 {
+		return "", false
+	}
 	if launch.Plain() {
 		for _, c := range candidates {
 			if p, err := lookPath(c, launch.Login); err == nil && syscall.Access(p, 1) == nil && strings.HasPrefix(p, "/") {
-				return p
+				return p, true
 			}
 		}
-		return ""
+		return "", true
 	}
 	const mark = "VOLANT-FOUND" // a profile may print something
 	var line strings.Builder
@@ -118,21 +132,14 @@ func firstFound(ctx context.Context, candidates []string, launch proc.Launch) st
 	launch.Vars = nil
 	argv, environ, _ := launch.Command("", "echo "+mark+line.String()+"; echo "+mark)
 	out, _, _ := runCommand(ctx, &Request{Environ: environ, Umask: -1}, &command{argv: argv, environ: environ}, nil, nil)
-	if parts := strings.Split(string(out.Stdout), mark); len(parts) == 3 {
-		for p := range strings.Lines(parts[1]) {
-			if strings.HasPrefix(p, "/") {
-				return strings.TrimSpace(p)
-			}
+	parts := strings.Split(string(out.Stdout), mark)
+	if len(parts) != 3 {
+		return "", false
+	}
+	for p := range strings.Lines(parts[1]) {
+		if strings.HasPrefix(p, "/") {
+			return strings.TrimSpace(p), true
 		}
 	}
-	return ""
-}
-
-// IsDiscovery reports whether the configured interpreter asks for discovery.
-func IsDiscovery(interpreter string) bool {
-	switch interpreter {
-	case "", "auto", "auto_legacy", "auto_silent", "auto_legacy_silent":
-		return true
-	}
-	return false
+	return "", true
 }

@@ -3,8 +3,6 @@
 A wrapper may have changed the user, the mounts or the root directory, so nothing here depends on the agent's files.
 """
 
-from __future__ import annotations
-
 import sys
 
 sys.path[:] = [p for p in sys.path if p not in ('', '.', '/dev/fd', '/')]  # before a file of the working directory is imported
@@ -23,14 +21,14 @@ class ModuleLoader(SourceFileLoader):
 
     place = ''
 
-    def find_spec(self, name: str, *unused: object) -> ModuleSpec | None:
+    def find_spec(self, name: str, *unused: object) -> 'ModuleSpec | None':
         if name != self.name:
             return None
         spec = ModuleSpec(name, self, origin=self.path)
         spec.has_location = True
         return spec
 
-    def get_code(self, fullname: str) -> CodeType | None:
+    def get_code(self, fullname: str) -> 'CodeType | None':
         code = super().get_code(fullname)
         if code is not None:
             _imp._fix_co_filename(code, self.place)  # type: ignore[attr-defined]
@@ -57,7 +55,7 @@ def set_limits(memory: int, nofile: int) -> None:
             pass
 
 
-def use_directories(req: dict[str, Any]) -> None:
+def use_directories(req: 'dict[str, Any]') -> None:
     """Imports from the agent's directories, which keep byte code."""
     sys.path[:0] = [req['extra'], req['base']]
     if req['fqn'].startswith('ansible.'):
@@ -68,7 +66,7 @@ def use_directories(req: dict[str, Any]) -> None:
     ansible.__file__ = os.path.join(req['base'], 'ansible', '__init__.py')
 
 
-def run(req: dict[str, Any], library: str) -> None:
+def run(req: 'dict[str, Any]', library: str) -> None:
     args = req['args']
     if not owned(req['tmpdir']):  # the module makes its own
         parsed = json.loads(args)
@@ -88,7 +86,8 @@ def run(req: dict[str, Any], library: str) -> None:
     if hasattr(basic, '_ANSIBLE_PROFILE'):  # 2.19 and later
         from ansible.module_utils._internal._ansiballz import _loader
         more: dict[str, Any] = {'secrets': frozenset()} if 'secrets' in _loader.run_module.__code__.co_varnames else {}  # 2.22
-        _loader.run_module(json_params=args.encode(), profile='legacy', module_fqn=req['fqn'], modlib_path=library, extensions={}, **more)
+        _loader.run_module(json_params=args.encode(), profile=req['profile'], module_fqn=req['fqn'], modlib_path=library,
+                           extensions=json.loads(req['extensions']), **more)
     else:
         import runpy
         basic._ANSIBLE_ARGS = args.encode()

@@ -24,6 +24,7 @@ func Parse(out Output, interpreter string) *value.Dict {
 		if v, err = pyjson.DecodeString(text); err == nil {
 			d, ok := v.(*value.Dict)
 			if ok {
+				addRemedy(d)
 				return finishParsed(d, junk)
 			}
 			err = errors.New("Module result is not a mapping.") //nolint:staticcheck // shown to users as written
@@ -82,6 +83,9 @@ func plainAt(v any, depth int) any {
 	switch v := v.(type) {
 	case *value.Dict:
 		if kind, ok := v.Lookup("__ansible_type").(string); ok {
+			if strings.HasPrefix(kind, "AnsibleSerializable") { // a date or time, which the controller decodes
+				return v
+			}
 			v.Delete("__ansible_type")
 			if kind == "_AnsibleTaggedStr" || kind == "_AnsibleTaggedInt" || kind == "_AnsibleTaggedFloat" || kind == "_AnsibleTaggedList" || kind == "_AnsibleTaggedDict" {
 				if inner, ok := v.Get("value"); ok {
@@ -267,7 +271,9 @@ func unparsed(out Output, interpreter string, cause error) *value.Dict {
 	brief := "Module result deserialization failed: " + cause.Error()
 	msgs := []string{msg, cause.Error()}
 	stdout, stderr := string(out.Stdout), string(out.Stderr)
-	if interpreter != "" {
+	if out.Unsupported != "" {
+		brief, msgs = out.Unsupported, []string{out.Unsupported}
+	} else if interpreter != "" {
 		missing := regexp.MustCompile(regexp.QuoteMeta(interpreter) + `: (?:No such file or directory|not found|command not found)`)
 		if missing.MatchString(stderr) || missing.MatchString(stdout) {
 			msg = "The module interpreter " + value.Repr(interpreter) + " was not found."

@@ -234,6 +234,9 @@ func (p *Pool) Run(ctx context.Context, r *Request, forked func(pgid int), outpu
 		return Output{}, err
 	}
 	out, err := p.run(ctx, r, forked, output)
+	if err == nil && r.Style == StylePython {
+		out.Unsupported = unsupported(ctx, r, out)
+	}
 	if err == nil && out.Truncated {
 		err = &wire.Fault{Code: wire.FaultTooLarge, Text: "The module's output is larger than max_result allows.", Started: true}
 	}

@@ -1,7 +1,5 @@
 """Ends the agent's idle processes before a module runs a program that refuses to work while a user has a process or a file is open."""
 
-from __future__ import annotations
-
 import os
 import re
 import subprocess

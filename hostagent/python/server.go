@@ -94,6 +94,7 @@ type spawnRequest struct {
 	Memory   int64        `json:"memory"`
 	NoFile   int64        `json:"nofile"`
 	Logged   bool         `json:"logged"`
+	Profile  string       `json:"profile"`
 	Hide     *hideRequest `json:"hide"`
 	Preload  string       `json:"preload,omitempty"` // preload.py: asks for a server instead of a run
 }

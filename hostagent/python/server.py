@@ -1,7 +1,7 @@
 # The warm Python server: it imports what every module imports once, then forks
 # a child per sub-task. Its parent passes requests over the socket on fd 3 and
 # the child's standard streams as descriptors with each; it answers with one
-# JSON line per event. Usage: server.py BASE_DIR IDLE_SECONDS. Python 3.7+.
+# JSON line per event. Usage: server.py BASE_DIR IDLE_SECONDS. Python 3.6+.
 #
 #   parent                     server                        child
 #   request + 3 fds  ------->  fork  ----------------------> runs the module
@@ -71,6 +71,24 @@ def try_import(name):
         return False
 
 
+def import_silent(name: str) -> None:
+    """Imports a module, and takes that back if it warns. The warning belongs to the tasks that import it themselves."""
+    before, hooks = set(sys.modules), list(sys.meta_path)
+    try_import(name)
+    state = getattr(sys.modules.get('ansible.module_utils.common.warnings'), '__dict__', {})
+    messages = [state[n] for n in ('_global_warnings', '_global_deprecations') if state.get(n)]
+    if not messages or name in PRELOAD:
+        return
+    for collected in messages:
+        collected.clear()
+    sys.meta_path[:] = hooks
+    for added in [n for n in sys.modules if n not in before and n.startswith('ansible.')]:
+        del sys.modules[added]
+        parent, _dot, child = added.rpartition('.')
+        if parent in before:
+            vars(sys.modules[parent]).pop(child, None)
+
+
 class Imports(object):
     """Notes what the server's imports depend on: variables, and files of packages that are installed on the host."""
 
@@ -91,7 +109,7 @@ class Imports(object):
         cls.__getitem__ = noting
         try:
             for name in names:
-                try_import(name)
+                import_silent(name)
         finally:
             cls.__getitem__ = get
         paths = [getattr(module, '__dict__', {}).get('__file__') for name, module in list(sys.modules.items()) if name not in self.seen]
@@ -317,7 +335,8 @@ class Server(object):
         """Makes what was imported cheap to share."""
         gc.collect()
         fill(self.keep)
-        gc.freeze()
+        if hasattr(gc, 'freeze'):  # 3.7
+            gc.freeze()
 
     def surround(self, env):
         """The server takes on the environment and locale of its children: they inherit both."""
@@ -547,6 +566,8 @@ class Server(object):
         _signal.signal(_signal.SIGCHLD, _signal.SIG_DFL)
         _signal.signal(_signal.SIGTERM, _signal.SIG_DFL)
         os.setpgid(0, 0)
+        if sys.version_info < (3, 7) and 'random' in sys.modules:  # later versions do so at each fork
+            sys.modules['random'].seed()
         self.control.close()
         os.close(self.wake_r)
         os.close(self.wake_w)
@@ -735,7 +756,7 @@ def main(req, code):
     basic = sys.modules[PRELOAD[0]]
     basic._ANSIBLE_ARGS = args
     if hasattr(basic, '_ANSIBLE_PROFILE'):
-        basic._ANSIBLE_PROFILE = 'legacy'
+        basic._ANSIBLE_PROFILE = req['profile']
     if req.get('hide'):
         hide = {}
         exec(req['hide']['source'], hide)
@@ -751,7 +772,7 @@ def main(req, code):
             pass
         if loader is not None:
             more = {'secrets': frozenset()} if 'secrets' in loader.run_module.__code__.co_varnames else {}  # 2.22
-            loader.run_module(json_params=args, profile='legacy', module_fqn=fqn, modlib_path=extra, extensions={}, **more)
+            loader.run_module(json_params=args, profile=req['profile'], module_fqn=fqn, modlib_path=extra, extensions={}, **more)
             return
         import runpy
         runpy.run_module(mod_name=fqn, init_globals=dict(_module_fqn=fqn, _modlib_path=extra), run_name='__main__', alter_sys=True)
@@ -764,7 +785,7 @@ def main(req, code):
         loader = sys.modules.get('ansible.module_utils._internal._ansiballz._loader')  # imported at the start where there is one
         if loader is None:
             raise
-        loader._handle_exception(ex, 'legacy')
+        loader._handle_exception(ex, req['profile'])
 
 
 def new_main(fqn: str, path: str, extra: str) -> dict:

@@ -15,6 +15,7 @@ import (
 	"strings"
 	"time"
 
+	"volant/controller/compat"
 	"volant/hostagent/hostenv"
 	"volant/hostagent/proc"
 	"volant/internal/atomicfile"
@@ -28,6 +29,7 @@ const (
 	maxStartups    = 64      // cached, in memory and on disk
 	maxStartupSize = 1 << 20 // bytes of a report
 	startupTimeout = 30 * time.Second
+	tooOld         = "the interpreter is too old"
 )
 
 // Startup says whether the shell and the interpreter add anything to a module.
@@ -37,8 +39,12 @@ type Startup struct {
 	Why string
 	// Absent says that the interpreter does not exist or is too old for any module.
 	Absent bool
+	// Missing says that it does not exist.
+	Missing bool
 	// NoLocale says that the environment names a locale that is not installed.
 	NoLocale bool
+	// Minor is N of Python 3.N, or 0 if the interpreter was not asked.
+	Minor int
 
 	// What the answer depends on.
 	Key    string // digest of the interpreter's path and the variables for which atStart is true
@@ -54,9 +60,17 @@ type Startup struct {
 // Inspect tells how the shell and the interpreter of r start. It runs nothing but a CPython
 // binary, and stops that before its startup files have an effect.
 func (p *Pool) Inspect(ctx context.Context, r *Request) *Startup {
+	s := p.inspect(ctx, r)
+	if s.Minor > 0 && s.Minor < compat.HostPythons(r.Core).Oldest {
+		return &Startup{Why: tooOld, Absent: true, NoLocale: s.NoLocale}
+	}
+	return s
+}
+
+func (p *Pool) inspect(ctx context.Context, r *Request) *Startup {
 	path, simple := r.program()
 	if simple && (strings.Contains(r.Interpreter, "/") || r.Launch.Plain()) && fileid.Stat(path) == (fileid.ID{}) {
-		return &Startup{Why: "no interpreter", Absent: true}
+		return &Startup{Why: "no interpreter", Absent: true, Missing: true}
 	}
 	if !r.Launch.Plain() {
 		return &Startup{Why: "the shell " + r.Launch.Shell + " may run other code"}
@@ -219,7 +233,7 @@ func trace(ctx context.Context, path string, environ []string) (s *Startup, last
 		switch {
 		case err == nil && s.read(string(out.Stdout)):
 		case err == nil && bytes.Contains(out.Stderr, []byte(`"<stdin>"`)) && bytes.Contains(out.Stderr, []byte("\nSyntaxError")):
-			s.Why, s.Absent = "the interpreter is too old", true
+			s.Why, s.Absent = tooOld, true
 		default:
 			return &Startup{Why: "the start of the interpreter could not be traced"}, false
 		}
@@ -251,6 +265,8 @@ func (s *Startup) read(report string) bool {
 			s.Files = append(s.Files, file)
 		} else if name, ok := strings.CutPrefix(field, "V"); ok {
 			s.Vars = append(s.Vars, name)
+		} else if minor, ok := strings.CutPrefix(field, "P"); ok {
+			s.Minor, _ = strconv.Atoi(minor)
 		}
 		s.NoLocale = s.NoLocale || field == "L"
 	}

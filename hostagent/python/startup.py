@@ -4,10 +4,8 @@ Code of .pth files, sitecustomize and usercustomize passes if it only computes, 
 import system, as that of distributions and packaging tools does. The process exits before anything else has an effect.
 
 The report has fields that end with NUL. Their first letter is W (why a module needs a new process), F (a file that the answer
-depends on), V (a variable that it depends on), L (the environment's locale is not installed) or E (the end).
+depends on), V (a variable that it depends on), P (the minor version), L (the environment's locale is not installed) or E (the end).
 """
-
-from __future__ import annotations
 
 import sys
 
@@ -46,14 +44,14 @@ def in_stdlib(path: str) -> bool:
     return path.startswith((STDLIB + '/', '<frozen ')) and '-packages/' not in path
 
 
-def names_in(directory: str) -> list[str]:
+def names_in(directory: str) -> 'list[str]':
     try:
         return os.listdir(directory)
     except OSError:
         return []
 
 
-def culprit(frame: FrameType | None) -> str:
+def culprit(frame: 'FrameType | None') -> str:
     """Returns the startup file on whose behalf a frame runs. It is empty for the work of site and the import system."""
     while frame is not None and frame.f_globals is not globals():
         path = frame.f_code.co_filename
@@ -77,7 +75,7 @@ class Trace:
         self.standard = self.standard.union(sys.builtin_module_names) - {'__pycache__', 'sitecustomize', 'test', 'usercustomize'}
         self.standard -= {n for n in self.standard if n.isupper() or not n.isidentifier()}
 
-    def report(self, why: str = '') -> NoReturn:
+    def report(self, why: str = '') -> 'NoReturn':
         sys.setprofile(None)
         for directory in sys.path:
             self.files.add(directory)
@@ -87,6 +85,7 @@ class Trace:
             if isinstance(path, str) and not in_stdlib(path):
                 self.files.update((path, os.path.dirname(path)))
         fields = ['W' + why] + ['F' + f for f in sorted(self.files) if f.startswith('/')] + ['V' + v for v in sorted(self.variables)]
+        fields.append(f'P{sys.version_info[1]}')
         try:
             _locale.setlocale(_locale.LC_ALL, '')
         except Exception:
@@ -95,30 +94,30 @@ class Trace:
             out.write(b''.join(os.fsencode(f) + b'\0' for f in [*fields, 'E']))
         os._exit(0)
 
-    def remember(self, name: str, namespace: dict[str, Any]) -> None:
+    def remember(self, name: str, namespace: 'dict[str, Any]') -> None:
         """Notes the attributes of a standard module and its classes."""
         if name not in ('__main__', 'site'):
             classes = [vars(v) for v in namespace.values() if isinstance(v, type) and v.__module__ == name != 'builtins']
             self.before += [(name, attributes, dict(attributes)) for attributes in [namespace, *classes]]
 
-    def observed_stat(self, path: Any, **options: Any) -> os.stat_result:
+    def observed_stat(self, path: 'Any', **options: 'Any') -> os.stat_result:
         name, source = '' if isinstance(path, int) else os.fsdecode(path), culprit(sys._getframe(1))
         if source and (options or not name.startswith('/') or name.startswith(('/dev/', '/proc/', '/sys/'))):
             self.report(f'{source} reads {name}')
         self.files.add(name)
         return self.stat(path, **options)
 
-    def observed_import(self, name: str, globals: Any = None, locals: Any = None, fromlist: Any = (), level: int = 0) -> Any:
+    def observed_import(self, name: str, globals: 'Any' = None, locals: 'Any' = None, fromlist: 'Any' = (), level: int = 0) -> 'Any':
         if not level:
             self.imports(name, sys._getframe(1))
         return self.load(name, globals, locals, fromlist, level)
 
-    def imports(self, name: str, frame: FrameType | None) -> None:
+    def imports(self, name: str, frame: 'FrameType | None') -> None:
         top = name.partition('.')[0]
         if top in self.standard and top not in INERT_MODULES and culprit(frame):
             self.report(f'{culprit(frame)} imports {name}')
 
-    def event(self, frame: FrameType, event: str, function: Any) -> None:
+    def event(self, frame: 'FrameType', event: str, function: 'Any') -> None:
         code = frame.f_code
         if event == 'c_call':
             name = function.__name__
@@ -160,7 +159,7 @@ class Trace:
         if sys.getfilesystemencoding() != 'utf-8':
             self.report('its encoding is not UTF-8')
 
-    def run(self) -> NoReturn:
+    def run(self) -> 'NoReturn':
         self.check_process()
         hooks = list(sys.meta_path)
         os.stat, builtins.__import__ = self.observed_stat, self.observed_import

@@ -4,6 +4,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os/exec"
+	"strconv"
+	"strings"
+	"sync"
 
 	"volant/controller/compat"
 	"volant/hostagent/modules"
@@ -62,9 +66,15 @@ func (r *runner) startup(ctx context.Context, henv *subtask.Env, t *wire.Task, e
 	if t.Python == nil || builtin(t.Module) == "async_status" { // it reads what the agent wrote, as the agent's user
 		return &python.Startup{}
 	}
-	start := r.python(henv).Inspect(ctx, &python.Request{Interpreter: found.Path, Environ: environ, Cwd: henv.Cwd, Launch: launchOf(henv.Environ, t)})
-	if why := unknownCore(t); why != "" && start.Why == "" {
-		return &python.Startup{Why: why}
+	launch := launchOf(henv.Environ, t)
+	start := r.python(henv).Inspect(ctx, &python.Request{Interpreter: found.Path, Environ: environ, Cwd: henv.Cwd, Launch: launch, Core: t.Python.Core})
+	switch {
+	case start.Missing && !found.asked && search(ctx, t, launch).Found: // a mistake, not a host without Python
+		return &python.Startup{Why: "the configured interpreter does not exist"}
+	case start.Why == "" && unknownCore(t) != "":
+		return &python.Startup{Why: unknownCore(t)}
+	case start.Why == "" && t.Python.NoFile > 0 && runsCommand(t) && t.Python.NoFile != inheritedFileLimit():
+		return &python.Startup{Why: "python_module_rlimit_nofile is set"}
 	}
 	return start
 }
@@ -78,10 +88,28 @@ func unknownCore(t *wire.Task) string {
 	return ""
 }
 
+// runsCommand reports whether the module's work is to run the user's own command.
+func runsCommand(t *wire.Task) bool {
+	name := builtin(t.Module)
+	return name == "command" || name == "shell"
+}
+
+// inheritedFileLimit is how many files a child process may open. The Go runtime has raised this process's own limit.
+var inheritedFileLimit = sync.OnceValue(func() int64 {
+	out, _ := exec.CommandContext(context.Background(), "/bin/sh", "-c", "ulimit -n").Output()
+	n, _ := strconv.ParseInt(strings.TrimSpace(string(out)), 10, 64)
+	return n
+})
+
+// search runs interpreter discovery although the task names an interpreter.
+func search(ctx context.Context, t *wire.Task, launch proc.Launch) python.Discovered {
+	return python.Discover(ctx, compat.Of(t.Python.Behavior), "auto_silent", t.Python.Fallback, launch)
+}
+
 // discovered reports whether discovery would choose the interpreter, without the help of a profile.
 func discovered(ctx context.Context, henv *subtask.Env, t *wire.Task, interpreter string) bool {
 	launch := launchOf(henv.Environ, t)
-	return launch.Plain() && python.Discover(ctx, "auto", t.Python.Fallback, launch).Path == interpreter
+	return launch.Plain() && search(ctx, t, launch).Path == interpreter
 }
 
 // runNative runs the module in Go. If that hands the task back, it fills in back and returns nil.

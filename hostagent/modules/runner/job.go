@@ -38,6 +38,7 @@ type jobSpec struct {
 	Umask   int               // 022, as ansible-core's background jobs have it
 	Layouts map[string]string // manifest -> directory laid out
 	Seconds int64             // it may take
+	Memory  int64             // see Options
 }
 
 // jobDirPrefix begins the name of a job's own directory.
@@ -57,7 +58,7 @@ func (r *runner) startJob(ctx context.Context, henv *subtask.Env, t *wire.Task) 
 	spec := jobSpec{
 		Status: filepath.Join(dir, id), Dir: filepath.Join(dir, jobDirPrefix+id), Cache: henv.Cache, Home: henv.Home,
 		Cwd: henv.Cwd, Environ: henv.Environ, Umask: 0o022, Layouts: map[string]string{},
-		Seconds: t.Async,
+		Seconds: t.Async, Memory: r.opt.Memory,
 	}
 	if p := t.Python; p != nil {
 		for _, h := range []wire.Hash{p.Base, p.Extra} {

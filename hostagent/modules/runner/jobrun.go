@@ -114,7 +114,7 @@ const jobOver = time.Second
 
 // run is the job itself.
 func (s *jobSpec) run(ctx context.Context, t *wire.Task, log *slog.Logger) error {
-	r := New(Options{Log: log, OneTask: true, KeepStderr: true})
+	r := New(Options{Log: log, Memory: s.Memory, OneTask: true, KeepStderr: true})
 	defer r.Close()
 	var group atomic.Int64
 	henv := &subtask.Env{

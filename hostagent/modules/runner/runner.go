@@ -9,6 +9,7 @@ import (
 	"strings"
 	"sync"
 
+	"volant/controller/compat"
 	"volant/hostagent/hostenv"
 	"volant/hostagent/modules"
 	"volant/hostagent/modules/native"
@@ -216,14 +217,15 @@ func discover(ctx context.Context, p *wire.Python, launch proc.Launch) discovery
 	if p == nil {
 		return discovery{}
 	}
-	if !python.IsDiscovery(p.Interpreter) {
+	b := compat.Of(p.Behavior)
+	if !b.Discovers(p.Interpreter) {
 		return discovery{Discovered: python.Discovered{Path: p.Interpreter, Found: true}}
 	}
 	mode := p.Interpreter
 	if mode == "" {
 		mode = "auto"
 	}
-	return discovery{Discovered: python.Discover(ctx, mode, p.Fallback, launch), asked: true}
+	return discovery{Discovered: python.Discover(ctx, b, mode, p.Fallback, launch), asked: true}
 }
 
 // wire is the discovery as the controller gets it; nil when it did not ask for one.

@@ -2,12 +2,12 @@ package runner
 
 import (
 	"context"
-	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
 	"sync"
 
+	"volant/controller/compat"
 	"volant/hostagent/python"
 	"volant/hostagent/subtask"
 	"volant/internal/py/value"
@@ -57,7 +57,8 @@ func (r *runner) runPython(ctx context.Context, henv *subtask.Env, t *wire.Task,
 		Name: builtin(t.Module), FQN: t.Python.FQN, File: t.Python.File, Style: int(t.Python.Style), Args: internalArgs(henv, t, args),
 		Interpreter: interp, BaseDir: base, BaseHash: t.Python.Base.String(), ExtraDir: extra,
 		Environ: environ, Cwd: henv.Cwd, Umask: henv.Umask, TempDir: henv.Staging(), MaxFiles: t.Python.NoFile,
-		Logged: back.logged, Secrets: t.Secrets, Registered: t.Registered, Launch: launchOf(henv.Environ, t), NewProcess: t.NoFastPaths || r.opt.OneTask,
+		Logged: back.logged, Secrets: t.Secrets, Registered: t.Registered, Launch: launchOf(henv.Environ, t), NewProcess: t.NoFastPaths || r.opt.OneTask || t.Python.Extensions != "",
+		MaxMemory: r.opt.Memory, Core: t.Python.Core, Profile: t.Python.Profile, Extensions: t.Python.Extensions,
 	}
 	out, err := r.python(henv).Run(ctx, req, henv.Forked, nil)
 	if err != nil {
@@ -127,24 +128,17 @@ func internalArgs(henv *subtask.Env, t *wire.Task, args *value.Dict) *value.Dict
 			full.Set("_ansible_"+k, false)
 		}
 	}
+	if !full.Has("_ansible_tracebacks_for") {
+		full.Set("_ansible_tracebacks_for", value.ListOf())
+	}
+	for _, k := range []string{"_ansible_socket", "_ansible_target_log_info"} {
+		full.Set(k, full.Lookup(k))
+	}
 	if !full.Has("_ansible_module_name") {
 		full.Set("_ansible_module_name", builtin(t.Module))
 	}
-	if older(t.Python.Core, 2, 19) {
-		full.Delete("_ansible_tracebacks_for")
-	}
-	if older(t.Python.Core, 2, 17) {
-		full.Delete("_ansible_target_log_info")
-		full.Delete("_ansible_ignore_unknown_opts")
+	for _, name := range compat.UnknownArguments(t.Python.Core) {
+		full.Delete(name)
 	}
 	return full
-}
-
-// older reports whether a version comes before major.minor; an unknown one does not.
-func older(version string, major, minor int) bool {
-	var a, b int
-	if n, _ := fmt.Sscanf(version, "%d.%d", &a, &b); n != 2 {
-		return false
-	}
-	return a < major || a == major && b < minor
 }
