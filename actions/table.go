@@ -21,6 +21,8 @@ type Spec struct {
 	// Early says that the action has answers, in check mode and on a local
 	// connection, that come before anything is looked at.
 	Early bool
+	// RawParams reports whether an action in Python takes free-form text. It may be nil.
+	RawParams func(ctx context.Context) (bool, error)
 	// Bytes are the arguments that take bytes in place of text.
 	Bytes []string
 }

@@ -34,7 +34,13 @@ func (h *Helper) Action(resolved string) (actions.Spec, bool) {
 	}
 	return actions.Spec{Async: true, Run: func(ctx context.Context, r *actions.Run) (actions.Result, error) {
 		return h.run(ctx, r, name)
-	}}, true
+	}, RawParams: func(ctx context.Context) (bool, error) { return h.takesRawParams(ctx, name) }}, true
+}
+
+// takesRawParams reports whether the class of an action plugin sets supports_raw_params.
+func (h *Helper) takesRawParams(ctx context.Context, name string) (bool, error) {
+	v, err := h.callApart(ctx, value.DictOf("op", "raw_params", "name", name), nil)
+	return v == true, err
 }
 
 // actionName is the name that ansible-core's loader knows the plugin by.

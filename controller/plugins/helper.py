@@ -418,6 +418,9 @@ class Helper:
             self.facts = Facts(frame['name'])
         return self.facts.serve(frame)
 
+    def do_raw_params(self, frame):
+        return bool(getattr(loading.action_loader.get(frame['name'], class_only=True), 'supports_raw_params', False))
+
     def do_action(self, frame):
         if self.action is None:
             self.action = bridge(self.channel)

@@ -365,10 +365,10 @@ func (l interruptedLink) Run(ctx context.Context, r *fleet.Request) (*fleet.Answ
 
 // cutShort is what is known of a run that the operator ended, and the journal of
 // the one that goes on.
-func cutShort(t *testing.T, dir, site string, key ed25519.PrivateKey) (*resumelog.Past, *resumelog.Writer) {
+func cutShort(t *testing.T, dir, site string, key ed25519.PrivateKey, change ...func(*strategy.Options)) (*resumelog.Past, *resumelog.Writer) {
 	t.Helper()
 	ctx, cancel := context.WithCancel(t.Context())
-	path, err := resumable(ctx, t, dir, "a\n", site, interrupted{newWorld(), cancel, false}, key)
+	path, err := resumable(ctx, t, dir, "a\n", site, interrupted{newWorld(), cancel, false}, key, change...)
 	cancel()
 	if !errors.Is(err, context.Canceled) {
 		t.Fatal(err)

@@ -1,6 +1,7 @@
 package task
 
 import (
+	"context"
 	"slices"
 	"strings"
 
@@ -13,13 +14,13 @@ import (
 )
 
 // renderAll renders the action's name, its defaults and its arguments.
-func (it *item) renderArgs(s *template.Scope) error {
+func (it *item) renderArgs(ctx context.Context, s *template.Scope) error {
 	if it.resolved == "" {
 		if err := it.nameAction(s); err != nil {
 			return err
 		}
 	}
-	args, given, err := it.rawArgs(s)
+	args, given, err := it.rawArgs(ctx, s)
 	if err != nil {
 		return err
 	}
@@ -88,7 +89,7 @@ func (it *item) nameAction(s *template.Scope) error {
 // rawArgs are the arguments as they are written, sorted. Of the same argument the last
 // counts: module_defaults, a template for all arguments (args: "{{ x }}"), the task's
 // own. given are the names of those that came as a whole from text of a managed host.
-func (it *item) rawArgs(s *template.Scope) (args *value.Dict, given []any, err error) {
+func (it *item) rawArgs(ctx context.Context, s *template.Scope) (args *value.Dict, given []any, err error) {
 	own := it.Edits.ArgsOf(it.Task)
 	args = value.NewDict(own.Len())
 	args.Places = own.Places
@@ -113,6 +114,12 @@ func (it *item) rawArgs(s *template.Scope) (args *value.Dict, given []any, err e
 	}
 	raw, isRaw := own.Get("_raw_params")
 	spread := isRaw && !playbook.RawParams(it.resolved) && it.Task.Include == playbook.NotInclude
+	if spread && it.runner.opt.Actions != nil {
+		if spec, _ := it.runner.opt.Actions(it.resolved); spec.RawParams != nil {
+			takes, _ := spec.RawParams(ctx) // running the action reports why it cannot be loaded
+			spread = !takes
+		}
+	}
 	if spread {
 		read, err := it.spreadRaw(s, args, raw)
 		if err != nil {

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"time"
 
 	"volant/actions"
@@ -223,7 +224,7 @@ func (it *item) layFacts(v *vars.Context, facts *value.Dict, marked bool) {
 	if it.runner.opt.Config.Bool("INJECT_FACTS_AS_VARS") {
 		for k, f := range vars.CleanFacts(facts, nil).All() {
 			if n, ok := value.Text(k); ok {
-				v.Set(n, f, marked)
+				v.SetInjected(n, f, marked)
 			}
 		}
 	}
@@ -294,8 +295,15 @@ var throughHost = map[string]bool{
 	"yum": true,
 }
 
+// maxTimeoutSeconds is the largest value of the keyword timeout.
+const maxTimeoutSeconds = 100_000_000
+
 // act runs the action once.
 func (it *item) act(ctx context.Context) (*value.Dict, error) {
+	if n := it.keywords.timeoutSeconds; n < 0 || n > maxTimeoutSeconds {
+		return nil, fmt.Errorf("Timeout %d is invalid, it must be between 0 and %d.", n, maxTimeoutSeconds) //nolint:staticcheck // shown to users
+	}
+	timeout := time.Duration(it.keywords.timeoutSeconds) * time.Second
 	if err := it.badName(); err != nil {
 		return nil, err
 	}
@@ -303,8 +311,8 @@ func (it *item) act(ctx context.Context) (*value.Dict, error) {
 		return nil, err
 	}
 	tctx, cancel := ctx, context.CancelFunc(func() {})
-	if it.keywords.timeout > 0 {
-		tctx, cancel = context.WithTimeout(ctx, it.keywords.timeout)
+	if timeout > 0 {
+		tctx, cancel = context.WithTimeout(ctx, timeout)
 	}
 	defer cancel()
 	it.host = &managedHost{item: it}
@@ -325,9 +333,9 @@ func (it *item) act(ctx context.Context) (*value.Dict, error) {
 	if err == nil && elsewhere == nil && it.keywords.async > 0 && it.keywords.poll > 0 && !value.Truth(res.Lookup("skipped")) && !value.Truth(res.Lookup("failed")) {
 		res, err = it.poll(tctx, res)
 	}
-	if it.keywords.timeout > 0 && errors.Is(tctx.Err(), context.DeadlineExceeded) && ctx.Err() == nil {
+	if timeout > 0 && errors.Is(tctx.Err(), context.DeadlineExceeded) && ctx.Err() == nil {
 		var f *actions.Failure
-		return nil, &timedOut{after: it.keywords.timeout, during: errors.As(err, &f) && f.During}
+		return nil, &timedOut{after: timeout, during: errors.As(err, &f) && f.During}
 	}
 	if err == nil && res == nil {
 		res = value.NewDict(0)

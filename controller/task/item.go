@@ -292,7 +292,7 @@ func (it *item) validate(ctx context.Context) error {
 	if skip { // its arguments may need the results of other skipped tasks
 		return nil
 	}
-	err = it.renderArgs(s)
+	err = it.renderArgs(ctx, s)
 	it.connUntrusted = it.connUntrusted || s.Saw()
 	return err
 }

@@ -1,8 +1,6 @@
 package task
 
 import (
-	"time"
-
 	"volant/controller/lang/playbook"
 	"volant/controller/lang/template"
 	"volant/controller/reach"
@@ -22,7 +20,7 @@ type keywords struct {
 	async, poll, retries                   int
 	retriesSet                             bool
 	delay                                  float64
-	timeout                                time.Duration
+	timeoutSeconds                         int64
 	notify                                 []string
 	notifySet                              bool
 }
@@ -36,7 +34,7 @@ func (r *Runner) defaultKeywords() keywords {
 	}
 	if c := r.opt.Config; c != nil {
 		f.poll = c.Int("DEFAULT_POLL_INTERVAL")
-		f.timeout = time.Duration(c.Int("TASK_TIMEOUT")) * time.Second
+		f.timeoutSeconds = int64(c.Int("TASK_TIMEOUT"))
 		f.noLog = c.Bool("DEFAULT_NO_LOG")
 	}
 	return f
@@ -168,7 +166,7 @@ func (f *keywords) set(k playbook.Keyword, v any) {
 			f.delay = d
 		}
 	case playbook.Timeout:
-		f.timeout = time.Duration(n) * time.Second
+		f.timeoutSeconds = n
 	case playbook.Notify:
 		f.notifySet = true
 		if l, ok := v.(*value.List); ok {

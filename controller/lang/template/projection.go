@@ -25,13 +25,19 @@ func (s *Scope) project(source *value.Template) (any, error) {
 		return s.marker(asFault(err, source, true)), nil
 	}
 	v, err := prog.Render(s.render(source.Pos))
-	if err != nil && s.ctx.Err() == nil {
+	if s.ctx.Err() != nil {
+		return nil, s.ctx.Err()
+	}
+	if err != nil {
 		return s.marker(asFault(err, source, true)), nil
+	}
+	if u, ok := v.(*value.Undefined); ok && u.Err != nil {
+		return s.marker(asFault(u, source, true)), nil
 	}
 	if v == value.Omit && s.depth == 1 { // in a container or another expression, omit is a value
 		return s.marker(omitted(source)), nil
 	}
-	return s.settle(v, err)(source)
+	return v, nil
 }
 
 // CurrentTask is the variable `_task`.

@@ -54,6 +54,7 @@ type overlay struct {
 	lazy   func() any
 	marked bool
 	gone   bool
+	fact   bool // see SetInjected
 }
 
 var _ template.Vars = (*Context)(nil)
@@ -125,6 +126,11 @@ func (c *Context) All() *value.Dict {
 // Set sets a variable that hides all others of that name in this context.
 func (c *Context) Set(name string, v any, marked bool) {
 	c.lay(overlay{name: name, v: v, marked: marked})
+}
+
+// SetInjected is Set for a fact that is injected as a variable.
+func (c *Context) SetInjected(name string, v any, marked bool) {
+	c.lay(overlay{name: name, v: v, marked: marked, fact: true})
 }
 
 // lay adds o to the overlay, and replaces an earlier variable of that name. So a loop
@@ -224,10 +230,13 @@ func (c *Context) Place(name string) (pos value.Pos) {
 
 // InjectedByDefault implements template.InjectedFacts.
 func (c *Context) InjectedByDefault(name string) (injected bool) {
-	if _, ok := c.facts.top.GetText(name); !ok || !c.store.injectByDefault || name == "ansible_local" {
+	if !c.store.injectByDefault || name == "ansible_local" {
 		return false
 	}
-	if slices.ContainsFunc(c.overlay, func(o overlay) bool { return o.name == name && !o.gone }) {
+	if i := slices.IndexFunc(c.overlay, func(o overlay) bool { return o.name == name && !o.gone }); i >= 0 {
+		return c.overlay[i].fact
+	}
+	if _, ok := c.facts.top.GetText(name); !ok {
 		return false
 	}
 	c.walkFrom(name, func(_ any, _ bool, from *value.Dict) bool {
