@@ -69,6 +69,7 @@ ENTRIES: list[Entry] = [
     core_fails("module_utils_urls", WEB_SERVER),
     internals("packaging_cli-doc", "Runs ansible-core's script that builds manual pages by importing its CLI classes."),
     core_fails("pip", GITHUB),
+    internals("result_pickle_error", "expects the error of pickling an action's result for the queue between worker processes."),
     internals("preflight_encoding", "Expects Python to fail to set an invalid locale at startup. Volant uses UTF-8 in any locale."),
     internals("protomatter", "Checks the Python classes and tags of values, such as `_AnsibleTaggedStr` and `WarningSummary`."),
     internals("pyyaml", "Checks whether the process uses PyYAML with or without libyaml."),

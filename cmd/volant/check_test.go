@@ -82,6 +82,11 @@ func TestUnjudged(t *testing.T) {
     - {shell: "a b", register: said}
     - {set_fact: {word: "{{ said.stdout }}"}}
     - {debug: {msg: kernel}, when: word == 'x'}
+    - {command: uname -r, register: {release: _task.result.stdout}}
+    - {debug: {}, register: {upper: release | upper}}
+    - {debug: {msg: "{{ upper }}"}}
+    - {command: uname -r, register: {release: _task.result.stdout}, check_mode: }
+    - {debug: {msg: "{{ release }}"}}
 `
 	if err := os.WriteFile(filepath.Join(dir, "site.yml"), []byte(text), 0o600); err != nil {
 		t.Fatal(err)
@@ -96,7 +101,7 @@ func TestUnjudged(t *testing.T) {
 	for _, f := range r.Unjudged {
 		lines = append(lines, f.Line)
 	}
-	if diff := cmp.Diff([]int{4, 5, 9, 10, 11}, lines); diff != "" {
+	if diff := cmp.Diff([]int{4, 5, 9, 10, 11, 12, 13, 14}, lines); diff != "" {
 		t.Errorf("%s: %+v", diff, r.Unjudged)
 	}
 }

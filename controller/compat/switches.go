@@ -14,6 +14,8 @@ const (
 	ConditionResults Switch = 21
 	// TaskVariableReserved: `_task` is always the current task, and hides a variable of that name.
 	TaskVariableReserved Switch = 21
+	// RegisterIsMapping: `ansible_failed_task.register` is a mapping, also where the task has a single name.
+	RegisterIsMapping Switch = 21
 	// IgnoreNeedsBoolean: `ignore_errors` and `ignore_unreachable` are false if their value is invalid or the task fails before it is rendered.
 	IgnoreNeedsBoolean Switch = 21
 	// RetryCountsNextAttempt: the message about a retry counts the attempt that follows, so the last one says "0 retries left".

@@ -47,11 +47,21 @@ func Shown(t *Task, o *Outcome) *value.Dict {
 			if s == "failed" || s == "skipped" || (debug && s == "invocation") {
 				continue
 			}
-			if strings.HasPrefix(s, "_ansible_") && !kept[s] {
+			if strings.HasPrefix(s, "_ansible_") && !kept[s] || s == "results" && o.UniformItems {
 				continue
 			}
 			out.Set(k, stripInternal(v, kept))
 		}
+	}
+	if items, ok := src.Lookup("results").(*value.List); ok && o.UniformItems {
+		hidden := *t
+		hidden.NoLog = out.Has("censored")
+		shown := &value.List{}
+		for _, it := range items.Items {
+			d, _ := it.(*value.Dict)
+			shown.Items = append(shown.Items, Shown(&hidden, &Outcome{Value: d}))
+		}
+		out.Set("results", shown)
 	}
 	if dv, ok := src.Lookup("_ansible_delegated_vars").(*value.Dict); ok {
 		sub := value.NewDict(4)

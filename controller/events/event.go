@@ -248,6 +248,9 @@ type Outcome struct {
 	Input string
 	// NotEvaluated means that strict_check skipped the task or item.
 	NotEvaluated bool
+	// UniformItems means that Value is the result of a loop whose items are shown like the
+	// result itself: without status keys, and all censored if one has no_log.
+	UniformItems bool
 }
 
 // InputTriggered is the Input of a task that runs only if another one changed something.

@@ -133,13 +133,17 @@ func (b *batch) applyFailure(j *running, o *task.Outcome, n *events.Counts) {
 // failedTask is the variable ansible_failed_task, for the rescue section of a block.
 func (b *batch) failedTask(j *running, o *task.Outcome) *value.Dict {
 	t := j.step.Task
-	d := value.NewDict(24)
+	d := value.DictOf("register", nil, "notify", nil, "loop", nil, "retries", nil,
+		"when", value.ListOf(), "changed_when", value.ListOf(), "failed_when", value.ListOf(), "until", value.ListOf(), "tags", value.ListOf())
 	for _, s := range j.step.Keywords {
 		switch s.Key {
 		case playbook.Action, playbook.ArgsKeyword, playbook.LoopControlKeyword:
 		default:
 			d.Set(s.Key.String(), playbook.Plain(s.Value))
 		}
+	}
+	if name := t.Keywords.Text(playbook.Register); name != "" && b.runner.opt.Behavior.Has(compat.RegisterIsMapping) {
+		d.Set("register", value.DictOf(name, "_task.polymorphic_result"))
 	}
 	d.Set("name", o.Shown.Bare)
 	if t.RawName() == "" {

@@ -183,7 +183,6 @@ func TestHostCannotSetHostVariables(t *testing.T) {
 	wantMessages(t, out, err, "false")
 }
 
-// The values are those of ansible-core.
 func TestKeywordsByVersion(t *testing.T) {
 	const site = play + `
     - block: [{fail: {}, loop: [true, false], ignore_errors: "{{ item }}"}, {debug: {msg: ignored}}]
@@ -200,7 +199,7 @@ func TestKeywordsByVersion(t *testing.T) {
 		late     = "async task did not complete within the requested time - 1s"
 	)
 	running := func(context.Context, string, *wire.Task) (*value.Dict, error) {
-		return value.DictOf("ansible_job_id", "j1", "started", true, "finished", false, "_ansible_parsed", true), nil
+		return value.DictOf("ansible_job_id", "j1", "started", true, "finished", false, "_ansible_parsed", true, "rc", int64(0)), nil
 	}
 	for version, want := range map[string][]string{
 		"2.19": {"rescued", "ignored", negative, late},
@@ -213,6 +212,20 @@ func TestKeywordsByVersion(t *testing.T) {
 				wantMessages(t, out, err, want...)
 			})
 		})
+	}
+}
+
+// Callbacks see no status keys in the items of a uniform loop result.
+func TestLoopResultForCallbacks(t *testing.T) {
+	gone := func(context.Context, string, *wire.Task) (*value.Dict, error) {
+		return value.DictOf("unreachable", true), nil
+	}
+	_, out, err := run(t.Context(), t, "a\n", play+"    - {ping: {}, loop: [1, 2], when: item == 2}\n", &scripted{answer: gone}, behaving("2.21"))
+	want := []string{`fatal: [a]: UNREACHABLE! => {"changed": false, "msg": "All items completed", "results": [` +
+		`{"ansible_loop_var": "item", "changed": false, "false_condition": "item == 2", "item": 1, "skip_reason": "Conditional result was False"}, ` +
+		`{"ansible_loop_var": "item", "changed": false, "item": 2, "unreachable": true}], "unreachable": true}`}
+	if diff := cmp.Diff(want, lines(out, "fatal")); diff != "" || err != nil {
+		t.Errorf("error %v, result differs (-want +got):\n%s", err, diff)
 	}
 }
 

@@ -192,7 +192,7 @@ func (o *Outcome) joinUniform() {
 		res.Set("msg", "All items completed")
 	}
 	o.setWarnings(o.Warnings, o.Deprecations)
-	o.Status = uniformStatus(res)
+	o.Status, o.UniformItems = uniformStatus(res), true
 }
 
 // Registered returns the value that a plain `register` stores for an outcome.
