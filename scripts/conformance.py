@@ -254,6 +254,8 @@ def overlay(base, upper, work, content):
         sh('mount', '--rbind', '/' + name, os.path.join(root, name))
     sh('mount', '-t', 'proc', 'proc', os.path.join(root, 'proc'))
     sh('mount', '-t', 'tmpfs', 'tmpfs', os.path.join(root, 'run'))
+    os.mkdir(os.path.join(root, 'run', 'lock'))
+    os.chmod(os.path.join(root, 'run', 'lock'), 0o1777)
     if content:  # the view does not show that the layer removes them
         sh('mount', '-t', 'tmpfs', '-o', 'mode=755', 'tmpfs', os.path.join(root, 'var/lib/apt/lists'))
     return root
