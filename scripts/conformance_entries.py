@@ -23,6 +23,7 @@ WEB_SERVER = "Requires the web server container of `ansible-test`."
 ENTRIES: list[Entry] = [
     core_fails("apt", MIRROR),
     core_fails("apt_key", "Fetches keys from keyserver.ubuntu.com."),
+    core_fails("binary_modules_posix", CI_FILES),
     failed(
         "connection_local",
         "`ansible_local_become_strip_preamble: false` only gives a warning: what the become program prints before"
@@ -54,6 +55,9 @@ ENTRIES: list[Entry] = [
     ),
     core_fails("get_url", WEB_SERVER),
     core_fails("git", GITHUB),
+    core_fails("hardware_facts", "Installs LVM and creates volumes. Those belong to the kernel, so the throw-away system has no LVM."),
+    core_fails("incidental_ios_file", "Requires a Cisco IOS device.", only="2.19"),
+    core_fails("infra", "Runs `hacking/test-module.py`, which the source distribution does not contain."),
     differs(
         "inventory_script",
         "Evaluates a module's output as an expression, with `ansible._protomatter.apply_trust`. Volant never trusts"
@@ -67,12 +71,13 @@ ENTRIES: list[Entry] = [
         task_failed(r'"assertion": "connected_test.results[1].stderr == \"ran - 2\""'),
     ),
     core_fails("module_utils_urls", WEB_SERVER),
+    core_fails("mount_facts", "Installs and starts an NFS server. That runs in the kernel, so the throw-away system has none."),
     internals("packaging_cli-doc", "Runs ansible-core's script that builds manual pages by importing its CLI classes."),
-    core_fails("pip", GITHUB),
-    internals("result_pickle_error", "expects the error of pickling an action's result for the queue between worker processes."),
+    core_fails("pip", "Expects an externally managed Python, and clones repositories from github.com."),
     internals("preflight_encoding", "Expects Python to fail to set an invalid locale at startup. Volant uses UTF-8 in any locale."),
     internals("protomatter", "Checks the Python classes and tags of values, such as `_AnsibleTaggedStr` and `WarningSummary`."),
     internals("pyyaml", "Checks whether the process uses PyYAML with or without libyaml."),
-    core_fails("unarchive", CI_FILES),
+    internals("result_pickle_error", "expects the error of pickling an action's result for the queue between worker processes."),
+    core_fails("unarchive", MIRROR),
     core_fails("uri", WEB_SERVER),
 ]
