@@ -182,7 +182,7 @@ func (l *Library) find(kind, name string) (*plugin, error) {
 		return nil, fmt.Errorf("%s was %w", asked, ErrNotFound)
 	}
 	if p := l.own(kind, short); p != nil {
-		if old := filepath.Join(filepath.Dir(p.file), "_"+short+".py"); p.collection == "" && l.Deprecated != nil && readText(old) != "" {
+		if old := filepath.Join(filepath.Dir(p.file), "_"+short+".py"); p.collection == "" && l.Deprecated != nil && readText(old) != "" && !strings.HasSuffix(p.file, "/"+short+".py") {
 			l.Deprecated("ansible.builtin", fmt.Sprintf("Plugin '%s' automatically redirected to '_%s'.", short, short), "2.23", "")
 		}
 		return p, nil
@@ -275,6 +275,9 @@ func (l *Library) module(name string) (*plugin, error) {
 	m, err := l.Union.Resolve(name, union.Scope{Library: l.library()})
 	switch {
 	case errors.Is(err, union.ErrNotFound):
+		if p := l.powerShell(name); p != nil {
+			return p, nil
+		}
 		return nil, fmt.Errorf("%s was %w", name, ErrNotFound)
 	case err != nil:
 		return nil, err
@@ -287,6 +290,26 @@ func (l *Library) module(name string) (*plugin, error) {
 		p.collection = ns[0] + "." + ns[1]
 	}
 	return p, nil
+}
+
+// powerShell finds a module that is written in PowerShell; nil for none.
+func (l *Library) powerShell(name string) *plugin {
+	name = strings.TrimPrefix(name, "ansible.legacy.")
+	dirs, short, collection := l.library(), name, ""
+	if ns := strings.SplitN(name, ".", 3); len(ns) == 3 {
+		short, collection = ns[2], ns[0]+"."+ns[1]
+		root := l.Union.CollectionDir(collection)
+		if root == "" {
+			return nil
+		}
+		dirs = []string{filepath.Join(root, "plugins", "modules")}
+	}
+	for _, dir := range dirs {
+		if file := firstFile(dir, []string{short + ".ps1"}); file != "" {
+			return &plugin{name, file, collection}
+		}
+	}
+	return nil
 }
 
 func (l *Library) library() []string {

@@ -49,6 +49,14 @@ func (l *Look) bold(s string) string {
 	return "\x1b[1m" + s + "\x1b[0m"
 }
 
+// strong is bold, but stays marked without color.
+func (l *Look) strong(s string) string {
+	if l.NoColor {
+		return "*" + s + "*"
+	}
+	return l.bold(s)
+}
+
 func (l *Look) underline(s string) string {
 	if l.NoColor {
 		return "`" + s + "`"

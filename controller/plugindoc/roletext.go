@@ -14,7 +14,7 @@ const roleIndent = "          "
 // called for each entry point that has attributes, which roles should not have.
 func RoleText(look *Look, name string, doc *value.Dict, attributes func(entry string)) (string, error) {
 	p := newPage(look, "")
-	p.add("> ROLE: %s (%s)", p.bold(name), value.Str(doc.Lookup("path")))
+	p.add("> ROLE: %s (%s)", p.strong(name), value.Str(doc.Lookup("path")))
 	entries, _ := doc.Lookup("entry_points").(*value.Dict)
 	for entry, v := range entries.All() {
 		d, ok := v.(*value.Dict)
@@ -26,7 +26,7 @@ func RoleText(look *Look, name string, doc *value.Dict, attributes func(entry st
 			short = "- " + value.Str(s)
 		}
 		p.add("")
-		p.add("ENTRY POINT: %s %s", p.bold(value.Str(entry)), short)
+		p.add("ENTRY POINT: %s %s", p.strong(value.Str(entry)), short)
 		p.add("")
 		if err := p.entry(d, func() { attributes(value.Str(entry)) }); err != nil {
 			return "", err

@@ -40,7 +40,7 @@ func (l *Library) routes(collection, kind string) *value.Dict {
 func (l *Library) routed(kind, name string) string {
 	for range maxRoutes {
 		ns := strings.SplitN(name, ".", 3)
-		if len(ns) != 3 {
+		if len(ns) != 3 || strings.HasPrefix(name, "ansible.legacy.") {
 			return name
 		}
 		collection := ns[0] + "." + ns[1]

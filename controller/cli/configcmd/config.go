@@ -76,9 +76,12 @@ func configMain(ctx context.Context, p *cli.Process, args []string) error {
 	}
 	j.Greet()
 	c, d := j.Config, j.Display
-	lib, err := doccmd.Library(j)
+	lib, err := doccmd.Library(j, "")
 	if err != nil {
 		d.Note("Without the descriptions of ansible-core: %s", err) // the settings can be shown without them
+	}
+	if c.IsSet("DEFAULT_LOCAL_TMP") {
+		_ = os.MkdirAll(c.String("DEFAULT_LOCAL_TMP"), 0o700) // as ansible-config does; nothing here needs it
 	}
 	if common.Type == "" {
 		common.Type = "base"

@@ -47,7 +47,7 @@ func docMain(ctx context.Context, p *cli.Process, args []string) error {
 		return err
 	}
 	j.Greet()
-	lib, err := Library(j, opt.ModulePath...)
+	lib, err := Library(j, j.PlaybookDir(opt.PlaybookDir), opt.ModulePath...)
 	switch {
 	case err != nil:
 		return err
@@ -57,9 +57,6 @@ func docMain(ctx context.Context, p *cli.Process, args []string) error {
 	lib.Warn = func(text string) { j.Display.Note("%s", text) }
 	lib.Deprecated = func(collection, text, version, date string) {
 		j.Display.Deprecate(events.Deprecation{Msg: text, Collection: collection, Version: version, Date: date})
-	}
-	if dir := cmp.Or(opt.PlaybookDir, j.Config.String("PLAYBOOK_DIR")); dir != "" {
-		lib.Dirs = append(lib.Dirs, j.Absolute(dir))
 	}
 	for _, m := range opt.ModulePath {
 		for _, d := range filepath.SplitList(m) {
@@ -86,9 +83,13 @@ func docMain(ctx context.Context, p *cli.Process, args []string) error {
 }
 
 // Library is where documentation is found; nil where there is no
-// ansible-core at all.
-func Library(p *cli.Session, modulePath ...string) (*plugindoc.Library, error) {
-	u, err := p.Modules(modulePath)
+// ansible-core at all. playbookDir may be empty.
+func Library(p *cli.Session, playbookDir string, modulePath ...string) (*plugindoc.Library, error) {
+	var dirs, collections []string
+	if playbookDir != "" {
+		dirs, collections = []string{playbookDir}, []string{filepath.Join(playbookDir, "collections")}
+	}
+	u, err := p.Modules(modulePath, dirs...)
 	if err != nil || u == nil {
 		return nil, err
 	}
@@ -101,7 +102,7 @@ func Library(p *cli.Session, modulePath ...string) (*plugindoc.Library, error) {
 		paths[kind] = p.Config.Strings(setting)
 	}
 	return &plugindoc.Library{
-		Union: u, Behavior: p.Config.Behavior, Collections: p.Config.Strings("COLLECTIONS_PATHS"), Paths: paths,
+		Union: u, Behavior: p.Config.Behavior, Dirs: dirs, Collections: append(collections, p.Config.Strings("COLLECTIONS_PATHS")...), Paths: paths,
 		HasAction: func(name string) bool {
 			_, ok := actions.Lookup(name)
 			return ok

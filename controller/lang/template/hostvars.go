@@ -134,13 +134,25 @@ func (v *allVars) Keys(*jinja.Context) ([]any, error) {
 	for name := range v.s.vars.Names() {
 		out = append(out, name)
 	}
+	if v.hasHostvars() {
+		out = append(out, "hostvars")
+	}
 	return out, nil
+}
+
+// hasHostvars reports whether hostvars is an entry besides the scope's own variables, as it is in `vars`.
+func (v *allVars) hasHostvars() bool {
+	_, _, own := v.s.vars.Lookup("hostvars")
+	return v.kind == "dict" && v.s.opt.Hosts != nil && !v.s.ofHost && !own
 }
 
 // Len implements jinja.Sized.
 func (v *allVars) Len() int {
 	n := 0
 	for range v.s.vars.Names() {
+		n++
+	}
+	if v.hasHostvars() {
 		n++
 	}
 	return n
