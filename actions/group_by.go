@@ -4,6 +4,7 @@ import (
 	"context"
 	"strings"
 
+	"volant/controller/compat"
 	"volant/internal/py/value"
 )
 
@@ -39,9 +40,13 @@ func groupBy(_ context.Context, r *Run) (Result, error) {
 	for i, p := range parents {
 		parents[i] = strings.ReplaceAll(p, " ", "-")
 	}
-	return value.DictOf("changed", false,
+	res := value.DictOf("changed", false,
 		"add_group", strings.ReplaceAll(name, " ", "-"),
-		"parent_groups", value.Strings(parents...)), nil
+		"parent_groups", value.Strings(parents...))
+	if r.Behavior.Has(compat.GroupByKeepsSpaces) {
+		res.Set(GroupName, name)
+	}
+	return res, nil
 }
 
 // pythonError is a fault that ansible-core meets as a Python exception.
@@ -49,3 +54,6 @@ type pythonError struct{ text string }
 
 // Error returns the exception's text.
 func (e *pythonError) Error() string { return e.text }
+
+// GroupName is the internal key of a group_by result that overrides add_group as the name of the group.
+const GroupName = "_ansible_group_name"

@@ -58,7 +58,7 @@ const (
 	IncludeErrorsAsResults Switch = 21
 	// RoleFileErrorsFailTask: a role file that is missing or outside its role is an ordinary error (exit code 1 for import_role) instead of a syntax error.
 	RoleFileErrorsFailTask Switch = 21
-	// LoadErrorsReworded: the errors about a missing role and a malformed block have new wording.
+	// LoadErrorsReworded: the errors about a missing role, a missing YAML file and a malformed block have new wording.
 	LoadErrorsReworded Switch = 21
 	// RoutingDeprecationOrigin: the warning about a deprecated module shows where the playbook names it.
 	RoutingDeprecationOrigin Switch = 21

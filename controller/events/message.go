@@ -104,6 +104,12 @@ func (r Reporter) Note(format string, args ...any) {
 	r.Warn(Warning{Msg: fmt.Sprintf(format, args...)})
 }
 
+// Deprecate reports a deprecation that no result carries.
+func (r Reporter) Deprecate(d Deprecation) {
+	err := d.err()
+	r.send(Message{Kind: DeprecationMessage, Text: usererr.Brief(err), Err: err})
+}
+
 // Deprecated implements usererr.Sink.
 func (r Reporter) Deprecated(d usererr.Deprecation) {
 	err := deprecationError(d)

@@ -94,7 +94,7 @@ func (p *Project) Secrets(ctx context.Context, wanted vault.Wanted, ask vault.Te
 	if _, err := p.Vault.Load(ctx, wanted, ask, p.tell()); err != nil {
 		return err
 	}
-	p.Files = &yaml.Files{Vault: p.Vault, Sink: p.tell(), Done: ctx.Done(), Secret: p.Masker.DiscoverValue, NoFastPaths: !p.fastPaths()}
+	p.Files = &yaml.Files{Behavior: p.Config.Behavior, Vault: p.Vault, Sink: p.tell(), Done: ctx.Done(), Secret: p.Masker.DiscoverValue, NoFastPaths: !p.fastPaths()}
 	if p.Read != nil {
 		p.Files.Seen = func(path string, data []byte) { p.Read(path, func() [32]byte { return blake3.Sum256(data) }) }
 	}

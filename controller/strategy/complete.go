@@ -309,7 +309,10 @@ func (b *batch) changeInventory(host string, it *task.Outcome) (changed bool, er
 			changed, err = inv.AddHost(name, playbook.TextList(add.Lookup("groups")), vars)
 			return
 		}
-		group := value.Str(it.Value.Lookup("add_group"))
+		group, ok := it.Value.Str(actions.GroupName)
+		if !ok {
+			group = value.Str(it.Value.Lookup("add_group"))
+		}
 		if len(it.UntrustedArgs) == 0 {
 			group = trust.Keep(group)
 		}

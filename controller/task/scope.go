@@ -85,12 +85,15 @@ func (x *HostTask) Report() events.Reporter {
 	return events.Reporter{To: x.runner.opt.Bus, Host: x.Host, Task: x.Shown}
 }
 
-// TellWarnings reports the warnings that no result will have.
+// TellWarnings reports the warnings and deprecations that no result will have.
 func (x *HostTask) TellWarnings() {
 	for _, w := range x.warnings {
 		x.Report().Warn(w)
 	}
-	x.warnings = nil
+	for _, d := range x.deprecations {
+		x.Report().Deprecate(d)
+	}
+	x.warnings, x.deprecations = nil, nil
 }
 
 // Warning implements usererr.Sink for the scopes of this task.

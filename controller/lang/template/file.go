@@ -51,6 +51,12 @@ func (l layered) Lookup(name string) (any, bool, bool) {
 	return l.Vars.Lookup(name)
 }
 
+// InjectedByDefault implements InjectedFacts.
+func (l layered) InjectedByDefault(name string) bool {
+	facts, ok := l.Vars.(InjectedFacts)
+	return ok && facts.InjectedByDefault(name) && !l.top.Has(name)
+}
+
 // Names implements Vars.
 func (l layered) Names() iter.Seq[string] {
 	return func(yield func(string) bool) {

@@ -309,3 +309,24 @@ func TestQuiet(t *testing.T) {
 		}
 	}
 }
+
+func TestJSONFilesNamesAndFormats(t *testing.T) {
+	for _, c := range []struct {
+		cache            vars.JSONFiles
+		host, file, text string
+	}{
+		{vars.JSONFiles{Plain: true}, "h1", "p_h1", `{"a": 1}`},
+		{vars.JSONFiles{}, "a..b", "p_s1_a..b", `{"__payload__": "{\"a\": 1}"}`},
+		{vars.JSONFiles{HashNames: true}, "/srv/chroot/web", "p_0559e7dd1736dec2b1", `{"__payload__": "{\"a\": 1}"}`},
+		{vars.JSONFiles{HashNames: true, Plain: true}, "..", "p_5ec1f7e700f3", `{"a": 1}`},
+	} {
+		c.cache.Dir, c.cache.Prefix, c.cache.Sink = t.TempDir(), "p_", &warnings{}
+		c.cache.Set(c.host, value.DictOf("a", int64(1)))
+		if text, err := os.ReadFile(filepath.Join(c.cache.Dir, c.file)); err != nil || string(text) != c.text {
+			t.Errorf("%s: file %s has %s (%v), want %s", c.host, c.file, text, err, c.text)
+		}
+		if got := c.cache.Get(c.host); got.Lookup("a") != int64(1) {
+			t.Errorf("%s: read %v, want the facts that were written", c.host, got)
+		}
+	}
+}

@@ -13,6 +13,7 @@ import (
 	"syscall"
 	"unicode/utf8"
 
+	"volant/controller/compat"
 	"volant/controller/usererr"
 	"volant/internal/fileid"
 	"volant/internal/py/value"
@@ -45,6 +46,8 @@ type Files struct {
 	Done <-chan struct{}
 	// NoFastPaths turns off Prefetch, and has files read where their metadata would be compared.
 	NoFastPaths bool
+	// Behavior selects the wording of errors.
+	Behavior compat.Behavior
 
 	mu         sync.RWMutex // guards the maps
 	prefetched map[string]*prefetched
@@ -88,6 +91,12 @@ func (f *Files) Read(path string) (data []byte, encrypted bool, err error) {
 		return nil, false, err
 	case len(data) > MaxSize:
 		return nil, false, &usererr.Error{Msg: fmt.Sprintf("The file %q is larger than %d bytes.", path, MaxSize)}
+	case errors.Is(err, fs.ErrNotExist) && f.Behavior.Has(compat.LoadErrorsReworded):
+		return nil, false, &usererr.Error{
+			Kind: usererr.NotFound, Class: "AnsibleFileNotFound", Cause: osError(err, path),
+			Msg:  "Unable to retrieve file contents. Could not find or access '" + path + "' on the Ansible Controller.",
+			Help: "If you are using a module and expect the file to exist on the remote, see the remote_src option.",
+		}
 	case errors.Is(err, fs.ErrNotExist):
 		return nil, false, &usererr.Error{
 			Kind: usererr.NotFound, Class: "AnsibleFileNotFound",
