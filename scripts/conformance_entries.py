@@ -24,6 +24,12 @@ ENTRIES: list[Entry] = [
     core_fails("apt", MIRROR),
     core_fails("apt_key", "Fetches keys from keyserver.ubuntu.com."),
     core_fails("binary_modules_posix", CI_FILES),
+    differs(
+        "cache-plugins",
+        "Expects a cached fact to keep the place where it was written, as `ansible._protomatter.tagged_with` reports"
+        " it. Volant reads cached facts as plain data ([ADR 0002](../adr/0002-provenance.md)).",
+        task_failed(r'"assertion": "ansible_facts.foo is ansible._protomatter.tagged_with \"Origin\""'),
+    ),
     failed(
         "connection_local",
         "`ansible_local_become_strip_preamble: false` only gives a warning: what the become program prints before"
@@ -53,6 +59,7 @@ ENTRIES: list[Entry] = [
         # The cleanup playbook runs on exit and fails too, because the setup that it undoes has not run yet.
         task_failed("/injection/here.txt is outside ") + r"\n\n\+ cleanup\n\+ ansible-playbook [^\n]*(?:\n(?!\+ )[^\n]*)*",
     ),
+    internals("gather_facts-errors", "Checks the Python tracebacks of the `gather_facts` action plugin."),
     core_fails("get_url", WEB_SERVER),
     core_fails("git", GITHUB),
     core_fails("hardware_facts", "Installs LVM and creates volumes. Those belong to the kernel, so the throw-away system has no LVM."),
@@ -72,6 +79,12 @@ ENTRIES: list[Entry] = [
     ),
     core_fails("module_utils_urls", WEB_SERVER),
     core_fails("mount_facts", "Installs and starts an NFS server. That runs in the kernel, so the throw-away system has none."),
+    differs(
+        "old_style_vars_plugins",
+        "Counts in the debug log how often vars plugins are loaded. Volant asks them once for each host and batch,"
+        " not for each task.",
+        r"\n\+ '\[' \d+ -eq 22 '\]'\n\+ rm -rf -- out\.txt",
+    ),
     internals("packaging_cli-doc", "Runs ansible-core's script that builds manual pages by importing its CLI classes."),
     core_fails("pip", "Expects an externally managed Python, and clones repositories from github.com."),
     internals("preflight_encoding", "Expects Python to fail to set an invalid locale at startup. Volant uses UTF-8 in any locale."),

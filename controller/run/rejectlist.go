@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"volant/controller/lang/playbook"
+	"volant/controller/lang/yaml"
 	"volant/controller/usererr"
 	"volant/internal/py/value"
 )
@@ -29,7 +30,7 @@ func (p *Project) rejectedModules() ([]string, error) {
 		}
 		return skip("The plugin filter file, %s does not exist. Skipping.")
 	}
-	data, _, err := p.Files.LoadFile(path)
+	data, _, err := (&yaml.Files{Sink: p.tell()}).LoadFile(path) // p.Files does not exist yet
 	if err != nil {
 		return skip("The plugin filter file, %s was not parsable. Skipping: %s", err)
 	}

@@ -95,11 +95,11 @@ func runArchive(t *testing.T, archive *txtar.Archive, version string) string {
 
 func runProject(t *testing.T, p *run.Project, request run.Request) (code int, err error) {
 	t.Helper()
-	if err := p.Secrets(t.Context(), vault.Wanted{}, nil); err != nil {
-		return 0, err
-	}
 	modules, err := p.Modules(nil)
 	if err != nil {
+		return 0, err
+	}
+	if err := p.Secrets(t.Context(), vault.Wanted{}, nil); err != nil {
 		return 0, err
 	}
 	prepared, err := p.Prepare(t.Context(), modules, request, nil)

@@ -146,7 +146,7 @@ func (c *Cursor) Fail() {
 	case c.done:
 		c.failed = true
 	case len(c.first) > 0 || len(c.frames) == 0 || c.taken == c.plan.Validate:
-		c.done, c.failed = true, true
+		c.frames, c.done, c.failed = nil, true, true
 	case !c.top().complete:
 		c.failTop()
 	}
