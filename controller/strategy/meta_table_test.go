@@ -32,7 +32,7 @@ func TestMetaWords(t *testing.T) {
 			t.Errorf("%s says nothing", name)
 		}
 		task := &playbook.Task{Action: "meta", Resolved: "ansible.builtin.meta", Args: value.DictOf("_raw_params", name)}
-		m := &metaTask{step: &compile.Step{Task: task}, h: &host{name: "h"}}
+		m := &metaTask{b: &batch{runner: &Runner{}}, step: &compile.Step{Task: task}, h: &host{name: "h"}}
 		if name != "noop" { // it never does anything
 			if _, got := a.result(m, true, true); got != want[0] {
 				t.Errorf("%s done: %q", name, got)
