@@ -165,6 +165,8 @@ type Task struct {
 	// Marked reports whether that argument holds text that a managed host sent.
 	// Never nil.
 	Marked func(arg string) bool
+	// Password returns the login password or the become password, for action plugins. May be nil.
+	Password func(become bool) (string, error)
 	// Masker gets the secrets that an action learns. May be nil.
 	Masker *secrets.Masker
 	// Chosen returns an error when a host's text in that argument chose the

@@ -138,6 +138,7 @@ func (m *Task) AppendBody(b []byte) ([]byte, error) {
 	f.Bytes(18, m.Ahead)
 	f.Bool(19, m.NoFastPaths)
 	f.texts(20, m.Secrets)
+	f.Int(22, int64(m.Session))
 	f.texts(23, m.Registered)
 	return f.B, nil
 }
@@ -207,6 +208,10 @@ func (m *Task) ParseBody(b []byte) error {
 			return p.texts(&m.Secrets)
 		case 23:
 			return p.texts(&m.Registered)
+		case 22:
+			session, err := p.uint8()
+			m.Session = Session(session)
+			return err
 		}
 		return p.Skip()
 	})

@@ -39,9 +39,20 @@ type Task struct {
 	// Secrets are texts in the arguments that the host's log must not show, the longest first. The
 	// option no_log is set with them, so that an agent that does not know them logs nothing.
 	Secrets []string `cbor:"20,keyasint,omitempty"`
+	// Session is set only for the controller's own machine.
+	Session Session `cbor:"22,keyasint,omitempty"`
 	// Registered are the registered secrets in the arguments, for ansible.module_utils.secrets.
 	Registered []string `cbor:"23,keyasint,omitempty"`
 }
+
+// Session says whether the programs that a native module starts have the agent's terminal.
+type Session uint8
+
+// With the zero value, a program gets a process group of its own in the agent's session.
+const (
+	SessionOwn    Session = 1 // no terminal
+	SessionShared Session = 2 // the agent's process group, so that the program can read the terminal
+)
 
 // Quiet reports whether the sub-task leaves no line in the host's log.
 func (m *Task) Quiet() bool {

@@ -100,9 +100,13 @@ const (
 	NoParamikoSettings Switch = 20
 	// DiscoversPython314: the default of INTERPRETER_PYTHON_FALLBACK starts with python3.14 and has no python3.8.
 	DiscoversPython314 Switch = 20
-	// DebugHidesUnderscoreKeys: debug with msg does not show a loop variable whose name starts with an underscore.
+	// CallbacksSeeConnection: in a result for Python callbacks, `task.connection` is the full name of the plugin that the task used.
+	CallbacksSeeConnection Switch = 21
+	// JUnitKeepsQuotes: the `junit` callback writes quotation marks in results unescaped, as Python 3.13 does.
+	JUnitKeepsQuotes Switch = 22
+	// DebugHidesUnderscoreKeys: `debug` with `msg` does not show a loop variable whose name starts with an underscore.
 	DebugHidesUnderscoreKeys Switch = 21
-	// CallbackDeprecationNamesOrigin: the deprecation warnings of the tree and oneline callbacks suggest a replacement and show an origin.
+	// CallbackDeprecationNamesOrigin: the deprecation warnings of the `tree` and `oneline` callbacks suggest a replacement and show an origin.
 	CallbackDeprecationNamesOrigin Switch = 21
 	// ListsInvocationSettings: `volant config dump` lists INJECT_INVOCATION and WORKER_SESSION_ISOLATION even if they are not set.
 	ListsInvocationSettings Switch = 21
@@ -134,9 +138,9 @@ const (
 
 // Secrets.
 const (
-	// MaskKnownSecrets: vault contents, passwords, private prompts and no_log role arguments are masked in all output.
+	// MaskKnownSecrets: vault contents, passwords, private prompts and `no_log` role arguments are masked in all output.
 	MaskKnownSecrets Switch = 22
-	// ModulesRegisterSecrets: modules leave no_log values in their results, and output masks them. This follows the installed ansible-core.
+	// ModulesRegisterSecrets: modules leave `no_log` values in their results, and output masks them. This follows the installed ansible-core.
 	ModulesRegisterSecrets Switch = 22
 	// RedactsWholeError: an error in an encrypted file also hides the source lines of the task that read the file.
 	RedactsWholeError Switch = 22

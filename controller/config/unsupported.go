@@ -57,7 +57,6 @@ var withoutEffect = map[string]string{
 	"STRING_TYPE_FILTERS":                          "the reference does not read it either",
 	"SYSTEM_WARNINGS":                              "there are no such warnings",
 	"USE_PERSISTENT_CONNECTIONS":                   "every link is persistent",
-	"WORKER_SESSION_ISOLATION":                     noWorkers,
 	"WORKER_SHUTDOWN_POLL_COUNT":                   noWorkers,
 	"WORKER_SHUTDOWN_POLL_DELAY":                   noWorkers,
 	"_ANSIBALLZ_COVERAGE_CONFIG":                   forTests,

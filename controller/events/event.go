@@ -148,6 +148,7 @@ type Task struct {
 	NoLog             bool
 	NoLogSet          bool // no_log was given in any form, rendered or not
 	DelegateTo        string
+	Connection        string // the plugin that the task ran with; "" if it is not known
 	IgnoreUnreachable bool
 	Register          string
 	Role              string

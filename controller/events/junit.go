@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"volant/controller/compat"
 	"volant/controller/usererr"
 	"volant/internal/atomicfile"
 	"volant/internal/lazyregexp"
@@ -181,6 +182,14 @@ func escape(s string) string {
 	}, strings.ToValidUTF8(s, "\ufffd")))
 }
 
+// escapeText is escape for the content of an element.
+func (c *JUnit) escapeText(s string) string {
+	if c.d.Behavior.Has(compat.JUnitKeepsQuotes) {
+		return strings.ReplaceAll(escape(s), "&quot;", `"`)
+	}
+	return escape(s)
+}
+
 // tracebacks stands for those of an error and what caused it: there are none.
 func tracebacks(err error) string {
 	const missing = "(traceback missing)\n"
@@ -237,7 +246,7 @@ func (c *JUnit) testCase(all *junitCase, f *Format, t *junitTask, h *junitHost) 
 		escape(fmt.Sprintf("[%s] %s: %s", m.MaskSummary(h.name), m.MaskField(t.play), m.MaskField(t.name))), took.Seconds())
 	body := func(text string) { fmt.Fprintf(&all.b, ">\n\t\t\t%s\n\t\t</testcase>\n", text) }
 	if h.result == nil {
-		body("<system-out>" + escape(m.MaskField(h.text)) + "</system-out>")
+		body("<system-out>" + c.escapeText(m.MaskField(h.text)) + "</system-out>")
 		return
 	}
 	o := maskedOutcome(m.For(h.name), h.result.Outcome)
@@ -245,18 +254,18 @@ func (c *JUnit) testCase(all *junitCase, f *Format, t *junitTask, h *junitHost) 
 	dump := f.result(c.d, shown, 0)
 	switch h.status {
 	case "ok":
-		body("<system-out>" + escape(dump) + "</system-out>")
+		body("<system-out>" + c.escapeText(dump) + "</system-out>")
 	case "skipped":
 		all.skipped++
 		msg := "skipped"
 		if s, ok := shown.Str("skip_reason"); ok {
 			msg = s
 		}
-		body("<skipped>" + escape(msg) + "</skipped>")
+		body("<skipped>" + c.escapeText(msg) + "</skipped>")
 	default:
 		if o.Err != nil {
 			all.errs++
-			body(fmt.Sprintf(`<error message="%s" type="error">%s</error>`, escape(usererr.Brief(o.Err)), escape(tracebacks(o.Err))))
+			body(fmt.Sprintf(`<error message="%s" type="error">%s</error>`, escape(usererr.Brief(o.Err)), c.escapeText(tracebacks(o.Err))))
 			return
 		}
 		all.failures++
@@ -264,6 +273,6 @@ func (c *JUnit) testCase(all *junitCase, f *Format, t *junitTask, h *junitHost) 
 		if !ok {
 			msg = "rc=" + pyText(shown.Lookup("rc"))
 		}
-		body(fmt.Sprintf(`<failure message="%s" type="failure">%s</failure>`, escape(msg), escape(dump)))
+		body(fmt.Sprintf(`<failure message="%s" type="failure">%s</failure>`, escape(msg), c.escapeText(dump)))
 	}
 }

@@ -209,7 +209,7 @@ func (b *bridge) serve(frame *value.Dict) *value.Dict {
 	switch frame.Lookup("ask") {
 	case "module", "raw", "put", "get", "reset":
 		b.view.s.tainted = true // by the host's answer, or by its error
-	case "find":
+	case "find", "password":
 	default:
 		return b.view.answer(frame)
 	}
@@ -233,6 +233,11 @@ func (b *bridge) done(frame *value.Dict) (any, error) {
 	switch c := b.r.Controller; word("ask") {
 	case "find":
 		return c.Find(word("dir"), word("name"))
+	case "password":
+		if b.r.Password == nil {
+			return "", nil
+		}
+		return b.r.Password(frame.Bool("become"))
 	case "module":
 		got, err := decode(frame.Lookup("args"), 0)
 		if err != nil {

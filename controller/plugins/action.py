@@ -8,6 +8,15 @@ def bridge(channel):
     from ansible.errors import AnsibleActionFail, AnsibleActionSkip
     from ansible.plugins.connection import ConnectionBase
 
+    def get_become_option(self, option, default=None):
+        if not isinstance(self._connection, Connection) or not self._play_context.become:
+            return self.get_plugin_option(self._connection.become, option, default=default)
+        if option == 'become_pass':
+            return channel.ask('password', become=True) or None
+        return self._play_context.become_user if option == 'become_user' else default
+
+    importlib.import_module('ansible.plugins.action').ActionBase.get_become_option = get_become_option
+
     class Connection(ConnectionBase):
         transport = 'ssh'
         has_pipelining = True
@@ -25,6 +34,8 @@ def bridge(channel):
             self.variables = {}
 
         def get_option(self, option, hostvars=None):
+            if option == 'password' and self.transport == 'ssh':
+                return channel.ask('password', become=False) or None
             found = {'remote_user': self._play_context.remote_user, 'host': self._play_context.remote_addr,
                      'remote_addr': self._play_context.remote_addr, 'port': self._play_context.port,
                      'private_key_file': self._play_context.private_key_file, 'pipelining': True}

@@ -73,6 +73,10 @@ class Values:
         tag = self._tags.VaultedValue.get_tag(text)
         return None if tag is None else str.__str__(tag.ciphertext)
 
+    def deprecation_of(self, text: str) -> Any:
+        """Returns the tag that deprecate_value gave text, or None."""
+        return sys.modules["ansible.module_utils._internal._datatag._tags"].Deprecated.get_tag(text)
+
     def decrypt_values_with(self, decrypt: Decrypt) -> None:
         if self.tagged:
             self.Encrypted._decrypt = lambda v: self.decrypted(decrypt(v._ciphertext.encode()).decode(), v._ciphertext)

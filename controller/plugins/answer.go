@@ -58,29 +58,37 @@ func notes(sink usererr.Sink) serve {
 	}
 }
 
-func note(sink usererr.Sink, frame *value.Dict) {
+func note(sink usererr.Sink, frame *value.Dict) { noteAt(sink, frame, value.Pos{}) }
+
+// noteAt shows a message of a plugin. at is the origin of a warning, or zero.
+func noteAt(sink usererr.Sink, frame *value.Dict, at value.Pos) {
 	msg, _ := frame.Str("msg")
 	help, _ := frame.Str("help")
 	switch kind, _ := frame.Str("note"); kind {
 	case "warning":
-		e := &usererr.Error{Msg: msg, Help: help}
+		e := &usererr.Error{Msg: msg, Help: help, Pos: at}
 		if chain, ok := frame.Lookup("chain").(*value.List); ok && chain.Len() > 0 {
 			e.Cause = exceptions(chain.Items)
 		}
 		sink.Warning(e)
 	case "deprecated":
-		d := usererr.Deprecation{}
-		d.Msg, d.Help = msg, help
-		d.Version, _ = frame.Str("version")
-		d.Date, _ = frame.Str("date")
-		by := &usererr.Deprecator{}
-		by.Collection, _ = frame.Str("collection")
-		by.Plugin, _ = frame.Str("plugin")
-		by.Type, _ = frame.Str("type")
-		d.By = by
+		d := deprecation(frame)
+		d.Pos = at
 		sink.Deprecated(d)
 	case "verbose":
 		level, _ := value.ToInt(frame.Lookup("level"))
 		sink.Verbose(int(level), msg)
 	}
+}
+
+func deprecation(frame *value.Dict) usererr.Deprecation {
+	d := usererr.Deprecation{By: &usererr.Deprecator{}}
+	d.Msg, _ = frame.Str("msg")
+	d.Help, _ = frame.Str("help")
+	d.Version, _ = frame.Str("version")
+	d.Date, _ = frame.Str("date")
+	d.By.Collection, _ = frame.Str("collection")
+	d.By.Plugin, _ = frame.Str("plugin")
+	d.By.Type, _ = frame.Str("type")
+	return d
 }

@@ -2,6 +2,7 @@ package plugins
 
 import (
 	"cmp"
+	"slices"
 	"strings"
 
 	"volant/controller/events"
@@ -176,6 +177,12 @@ func (c *Callbacks) outcome(op, method, host string, t *events.Task, o *events.O
 	}
 	if t.DelegateTo != "" {
 		fields.Set("delegate_to", t.DelegateTo)
+	}
+	if name := t.Connection; name != "" {
+		if name = strings.TrimPrefix(name, "ansible.legacy."); slices.Contains([]string{"local", "ssh", "psrp", "winrm"}, name) {
+			name = "ansible.builtin." + name
+		}
+		fields.Set("connection", name)
 	}
 	if o.Args != nil {
 		fields.Set("args", o.Args)

@@ -454,11 +454,18 @@ def serve(helper):
         helper.channel.send(answer)
 
 
+def deprecation(msg, help_text, version, date, name, kind):
+    """A deprecation for the controller. name and kind are those of the plugin that it comes from."""
+    parts = name.split('.')
+    return {'msg': str(msg), 'help': str(help_text or ''), 'version': str(version or ''), 'date': str(date or ''),
+            'collection': '.'.join(parts[:2]), 'plugin': parts[-1] if len(parts) > 2 else '', 'type': kind}
+
+
 def quiet(channel):
     """Messages of plugins go to the controller, which shows them."""
 
     def warning(self, msg, formatted=False, help_text=None, **kwargs):
-        channel.send({'note': 'warning', 'msg': str(msg), 'help': str(help_text or '')})
+        channel.send({'note': 'warning', 'msg': str(msg), 'help': str(help_text or ''), 'about': kwargs.get('obj') is not None})
 
     def error_as_warning(self, msg, exception, help_text=None, **kwargs):
         chain = report(exception)
@@ -470,10 +477,8 @@ def quiet(channel):
         _skip_stackwalk = True  # whoever calls this is the one that deprecates
         if removed:
             raise AnsibleError(str(msg))
-        name, kind = core.deprecator(deprecator, collection_name)
-        parts = name.split('.')
-        channel.send({'note': 'deprecated', 'msg': str(msg), 'help': str(help_text or ''), 'version': str(version or ''),
-                      'date': str(date or ''), 'collection': '.'.join(parts[:2]), 'plugin': parts[-1] if len(parts) > 2 else '', 'type': kind})
+        said = deprecation(msg, help_text, version, date, *core.deprecator(deprecator, collection_name))
+        channel.send({'note': 'deprecated', 'about': kwargs.get('obj') is not None, **said})
 
     def verbose(self, msg, host=None, caplevel=2):
         channel.send({'note': 'verbose', 'level': caplevel + 1, 'msg': str(msg)})
@@ -582,6 +587,9 @@ def tags(v):
     if isinstance(v, str):
         if (ciphertext := core.decrypted_from(v)) is not None:
             return {'~': 'decrypted', 'v': str.__str__(v), 'from': ciphertext}
+        if (tag := core.deprecation_of(v)) is not None and '{' not in v:  # a template must keep its trust
+            said = deprecation(tag.msg, tag.help_text, tag.version, tag.date, *core.deprecator(tag.deprecator, None))
+            return {**tagged('deprecated', str.__str__(v)), **said}
         return tagged('template', str.__str__(v)) if core.is_trusted(v) else None
     if kind is Ref:
         return tagged('ref', v.number)

@@ -146,6 +146,8 @@ func (w *view) returned(kind string, d *value.Dict) (out any, ok bool, err error
 			return trust.KeepDecrypted(text, from), true, nil
 		}
 		return text, true, nil
+	case "deprecated":
+		return w.out.Deprecate(text, deprecation(d)), true, nil
 	case "undefined":
 		u, known := w.markers[text]
 		return u, known, nil
@@ -217,7 +219,11 @@ func (w *view) call(ctx context.Context, plugin string, frame *value.Dict, own *
 // answer answers a question about variables, or shows a message.
 func (w *view) answer(frame *value.Dict) *value.Dict {
 	if frame.Has("note") {
-		note(w.sink, frame)
+		var at value.Pos
+		if frame.Bool("about") && w.c != nil { // the value came from the template that called the plugin
+			at = w.c.Pos()
+		}
+		noteAt(w.sink, frame, at)
 		return nil
 	}
 	v, found, untrusted, err := w.asked(frame)

@@ -12,7 +12,6 @@ import (
 	"volant/actions"
 	"volant/bootstrap"
 	"volant/controller/ahead"
-	"volant/controller/compat"
 	"volant/controller/config"
 	"volant/controller/events"
 	"volant/controller/inventory"
@@ -98,7 +97,7 @@ func (p *Project) Secrets(ctx context.Context, wanted vault.Wanted, ask vault.Te
 	if p.Read != nil {
 		p.Files.Seen = func(path string, data []byte) { p.Read(path, func() [32]byte { return blake3.Sum256(data) }) }
 	}
-	p.Files.Confidential = p.Config.Behavior.Has(compat.RedactsWholeError)
+	p.Files.Behavior = p.Config.Behavior
 	p.Vault.OpenedString = func(plain string) { p.Masker.Discover(plain) }
 	p.Vault.Opened = func(plain []byte) { p.Masker.Add(string(plain)) }
 	for _, s := range p.Vault.Secrets() {

@@ -74,6 +74,12 @@ func (it *item) actionRun(ctx context.Context) *actions.Run {
 		t.BecomeMethod, _ = h.BecomeMethod(ctx)
 	}
 	t.RemoteUser, _ = h.User(ctx)
+	t.Password = func(become bool) (string, error) { return it.reach.Password(ctx, become) }
+	if it.runner.opt.Behavior.Has(compat.CallbacksSeeConnection) {
+		ev := *it.out.Shown
+		ev.Connection, _ = it.reach.Connection(ctx)
+		it.out.Shown = &ev
+	}
 	t.Connection = func(variable string) any {
 		v, untrusted := h.Variable(ctx, variable)
 		it.untrustedAnswer = it.untrustedAnswer || untrusted

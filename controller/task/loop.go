@@ -1,6 +1,7 @@
 package task
 
 import (
+	"cmp"
 	"context"
 	"time"
 
@@ -325,6 +326,11 @@ func (o *Outcome) JoinItems(shown *events.Task, behavior compat.Behavior) {
 	}
 	ev := *shown
 	ev.IgnoreUnreachable = o.IgnoreUnreachable
+	for _, io := range o.Items {
+		if io.Shown != nil {
+			ev.Connection = cmp.Or(io.Shown.Connection, ev.Connection)
+		}
+	}
 	o.Shown = &ev
 }
 

@@ -44,6 +44,7 @@ func (h *managedHost) send(ctx context.Context, req *fleet.Request) (*value.Dict
 			ev.Work = min(ev.Work, wall)
 		}
 		ev.Wire = max(0, wall-ev.Work-ev.Connect)
+		h.showExec(ev.Module, ans.Path)
 		if ans.Became != "" {
 			h.Verbose(4, "<"+h.targetName()+"> BECOME "+ans.Became)
 		}
@@ -85,6 +86,10 @@ func (h *managedHost) exchange(ctx context.Context, req *fleet.Request) (*fleet.
 		req.Task.Become = h.target.Become
 	}
 	if h.target.Local { // it costs no round trip, and the controller's own work may change it
+		var err error
+		if req.Task.Session, err = h.localSession(ctx); err != nil {
+			return nil, err
+		}
 		ans, err := h.transport.Run(ctx, req)
 		h.runner.opt.Ahead.Note(req, ans, err)
 		return ans, err

@@ -55,6 +55,9 @@ func (c *Context) readItem(v any) (any, error) {
 	return c.Read(v)
 }
 
+// SetWatch sets Render.Watch for the rest of the render.
+func (c *Context) SetWatch(watch func(v any) any) { c.r.Watch = watch }
+
 // watched passes an item of a container through Render.Watch.
 func (c *Context) watched(v any) any {
 	if c.r.Watch != nil {

@@ -2,6 +2,7 @@ package template
 
 import (
 	"volant/controller/lang/jinja"
+	"volant/controller/usererr"
 	"volant/internal/py/value"
 )
 
@@ -107,3 +108,9 @@ func HostOf(m jinja.Mapping) (string, bool) {
 
 // Taint notes that the plugin's result may hold text of a managed host.
 func (o Outside) Taint() { o.s.mark = true }
+
+// Deprecate is Engine.DeprecateValue for a value that a plugin returns.
+func (o Outside) Deprecate(v any, d usererr.Deprecation) any {
+	o.c.SetWatch(o.s.watch)
+	return o.s.e.DeprecateValue(v, d)
+}

@@ -125,7 +125,7 @@ func (s *Scope) readFile(path string) ([]byte, error) {
 			return nil, err
 		}
 		if os.IsNotExist(err) {
-			return nil, failf("Unable to retrieve file contents.\nCould not find or access '%s' on the Ansible Controller.\nIf you are using a module and expect the file to exist on the remote, see the remote_src option", path)
+			return nil, usererr.Unreadable(path, s.e.opt.Behavior)
 		}
 		return nil, failBy(osError(err, path), "An error occurred while trying to read the file '%s'.", path)
 	}

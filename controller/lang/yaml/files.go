@@ -39,9 +39,8 @@ type Files struct {
 	// are on the disk.
 	Seen func(path string, data []byte)
 	// Secret, when set, is told what an encrypted file holds.
-	Secret func(v any)
-	// Confidential sets the option of that name for encrypted files.
-	Confidential bool
+	Secret   func(v any)
+	Behavior compat.Behavior
 	// Done, when closed, ends the waiting for pipes; nil waits for ever.
 	Done <-chan struct{}
 	// NoFastPaths turns off Prefetch, and has files read where their metadata would be compared.
@@ -98,12 +97,9 @@ func (f *Files) Read(path string) (data []byte, encrypted bool, err error) {
 			Help: "If you are using a module and expect the file to exist on the remote, see the remote_src option.",
 		}
 	case errors.Is(err, fs.ErrNotExist):
-		return nil, false, &usererr.Error{
-			Kind: usererr.NotFound, Class: "AnsibleFileNotFound",
-			Msg: "Unable to retrieve file contents.\nCould not find or access '" + path + "' on the Ansible Controller.\n" +
-				"If you are using a module and expect the file to exist on the remote, see the remote_src option",
-			Cause: osError(err, path),
-		}
+		e := usererr.Unreadable(path, f.Behavior)
+		e.Kind, e.Class, e.Cause = usererr.NotFound, "AnsibleFileNotFound", osError(err, path)
+		return nil, false, e
 	case err != nil:
 		return nil, false, &usererr.Error{
 			Kind: usererr.Parser, Cause: osError(err, path),
@@ -138,7 +134,7 @@ func osError(err error, path string) error {
 
 // Options are the options with which a file of the operator is read.
 func (f *Files) options(file string, redacted bool, sink usererr.Sink) Options {
-	o := Options{File: file, Trusted: true, Sink: sink, Duplicates: f.Duplicates, Redacted: redacted, Confidential: redacted && f.Confidential}
+	o := Options{File: file, Trusted: true, Sink: sink, Duplicates: f.Duplicates, Redacted: redacted, Confidential: redacted && f.Behavior.Has(compat.RedactsWholeError)}
 	if f.Vault != nil {
 		o.Decrypt = f.Vault.DecryptString
 	}

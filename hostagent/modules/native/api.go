@@ -62,6 +62,8 @@ type Env struct {
 	Version string   // ansible-core's, such as "2.19.12"
 	Secrets []string // see wire.Task.Secrets
 
+	OwnSession, SharesTerminal bool // see wire.Session
+
 	Environ         []string      // the sub-task's environment, KEY=VALUE: login's plus the task's
 	Cwd             string        // working directory; empty: the process's
 	Umask           int           // -1: the process's

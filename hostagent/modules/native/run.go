@@ -125,7 +125,9 @@ func (e *Env) start(ctx context.Context, c *Command, cmd *exec.Cmd) (*Ran, error
 		defer ends[i].Close() //nolint:errcheck // this process does not write to it
 	}
 	cmd.Stdout, cmd.Stderr = ends[0], ends[1]
-	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: !c.Apart, Setsid: c.Apart}
+	apart := c.Apart || e.OwnSession
+	shared := !apart && e.SharesTerminal
+	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: !apart && !shared, Setsid: apart}
 	var in *os.File
 	if c.Stdin != nil {
 		r, w, err := os.Pipe()
@@ -156,7 +158,13 @@ func (e *Env) start(ctx context.Context, c *Command, cmd *exec.Cmd) (*Ran, error
 	go caps[0].Read() // both end with their stream or with Finish
 	go caps[1].Read()
 	gone := make(chan struct{})
-	stop := context.AfterFunc(ctx, func() { proc.KillGroup(cmd.Process.Pid, gone) })
+	stop := context.AfterFunc(ctx, func() {
+		if shared { // it has no group of its own
+			_ = cmd.Process.Kill()
+			return
+		}
+		proc.KillGroup(cmd.Process.Pid, gone)
+	})
 	_ = cmd.Wait() // the state says it all
 	close(gone)
 	stop()
