@@ -189,6 +189,8 @@ const (
 	AptMarkMessage Switch = 20
 	// VolumeGroupVolumes: each volume group in the fact `lvm` lists its logical volumes under `lvs`.
 	VolumeGroupVolumes Switch = 20
+	// LegacyImportsDeprecated: modules that import `module_utils._text` or `module_utils.six` may warn, so those of ansible.posix that do so run in Python.
+	LegacyImportsDeprecated Switch = 20
 	// DistributionNames: facts put Univention in the Debian family and recognize names in single quotes in os-release.
 	DistributionNames Switch = 20
 	// ModulesOmitInvocation: modules return `invocation` only on request.

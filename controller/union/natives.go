@@ -1,11 +1,14 @@
 package union
 
 import (
+	"bytes"
 	"encoding/json"
 	"os"
 	"path/filepath"
 	"strconv"
 	"strings"
+
+	"volant/controller/compat"
 )
 
 // nativeModules are the collections' modules that natives stand in for: from
@@ -32,7 +35,17 @@ func (u *Union) nativeMayStandIn(f *found) bool {
 	if f.name != parts[1]+"."+parts[2]+"."+parts[len(parts)-1] {
 		return false
 	}
-	return versionIn(filepath.Dir(filepath.Dir(filepath.Dir(f.path))), known[0], known[1])
+	return versionIn(filepath.Dir(filepath.Dir(filepath.Dir(f.path))), known[0], known[1]) && !u.importsDeprecated(f.path)
+}
+
+// importsDeprecated reports whether a module may import something that the installed ansible-core
+// warns about. A native module would not give those warnings.
+func (u *Union) importsDeprecated(path string) bool {
+	if core := u.Core(); core == nil || !compat.Of(core.Version).Has(compat.LegacyImportsDeprecated) {
+		return false
+	}
+	source, err := os.ReadFile(path)
+	return err != nil || bytes.Contains(source, []byte("module_utils._text")) || bytes.Contains(source, []byte("module_utils.six"))
 }
 
 // VersionIn reports whether a collection is installed in a version from first on and below end.

@@ -43,3 +43,20 @@ func TestNativeMayStandIn(t *testing.T) {
 		}
 	}
 }
+
+func TestDeprecatedImportsRunInPython(t *testing.T) {
+	const legacy = "from ansible.module_utils._text import to_native\n"
+	for _, c := range []struct {
+		core, source string
+		want         bool
+	}{{"2.19.15", legacy, false}, {"2.20.10", legacy, true}, {"2.22.0", "import os\n", false}} {
+		path := filepath.Join(t.TempDir(), "sysctl.py")
+		if err := os.WriteFile(path, []byte(c.source), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		u := &Union{opt: Options{Core: &Core{Version: c.core}}}
+		if got := u.importsDeprecated(path); got != c.want {
+			t.Errorf("%q with %s: got %v, want %v", c.source, c.core, got, c.want)
+		}
+	}
+}

@@ -3,6 +3,7 @@ package modules
 import (
 	"testing"
 
+	"volant/controller/compat"
 	"volant/internal/py/value"
 )
 
@@ -16,7 +17,8 @@ func TestBlockinfileIsThePythonModule(t *testing.T) {
 		a.Update(value.DictOf(kv...))
 		return a
 	}
-	newDiffer(t).test(t, "blockinfile", []diffCase{
+	d := newDiffer(t)
+	d.test(t, "blockinfile", []diffCase{
 		{name: "append", args: arg("block", "a\nb"), setup: f},
 		{name: "append ended", args: arg("block", "a\nb\n"), setup: f},
 		{name: "append to open end", args: arg("block", "a"), setup: mkfile("f", "one\ntwo", 0o600)},
@@ -72,7 +74,7 @@ func TestBlockinfileIsThePythonModule(t *testing.T) {
 		{name: "validate", args: arg("block", "a", "validate", "grep -q BEGIN %s"), setup: f},
 		{name: "validate fails", args: arg("block", "a", "validate", "false %s"), setup: f},
 		{name: "validate without file", args: arg("block", "a", "validate", "true"), setup: f},
-		{name: "not utf-8", args: arg("block", "a"), setup: mkfile("f", "a\xff\n", 0o600)},
+		{name: "not utf-8", args: arg("block", "a"), setup: mkfile("f", "a\xff\n", 0o600), handBack: d.has(compat.EditsReadText)},
 		{name: "aliases", args: value.DictOf("dest", "@D/f", "content", "a"), setup: f},
 		{name: "unknown", args: arg("blocks", "x"), setup: f},
 		{name: "no path", args: value.DictOf("block", "x")},

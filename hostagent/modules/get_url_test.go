@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"volant/controller/compat"
 	"volant/hostagent/modules/sandbox"
 	"volant/internal/py/value"
 )
@@ -120,9 +121,12 @@ printf 'deb http://b.example/ stable  main\n#deb http://c.example/ stable main\n
 	// Both modules require gpg, but these cases never run it.
 	d.box.Start(t, sandbox.AptSystem+"mkdir -p /etc/apt/sources.list.d /usr/local/bin; ln -sf /bin/false /usr/local/bin/gpg")
 	d.env = append(d.env, "PATH=/usr/local/bin:/usr/bin:/bin")
+	exact := d.has(compat.AptRepositoryValidates) // white space counts
 	d.test(t, "apt_repository", []diffCase{
-		{name: "there", args: value.DictOf("repo", "deb [arch=amd64] http://a.example/debian stable main"), setup: lists, once: true},
-		{name: "there, spaces", args: value.DictOf("repo", "  deb http://b.example/   stable main", "filename", "b"), setup: lists, once: true},
+		{name: "there", args: value.DictOf("repo", "deb [arch=amd64] http://a.example/debian stable main"), setup: lists, once: true, handBack: exact},
+		{name: "there, same spaces", args: value.DictOf("repo", "deb   [arch=amd64]  http://a.example/debian stable main"), setup: lists, once: true},
+		{name: "incomplete", args: value.DictOf("repo", "deb http://z.example/ stable", "state", "absent"), setup: lists, once: true},
+		{name: "there, spaces", args: value.DictOf("repo", "  deb http://b.example/   stable main", "filename", "b"), setup: lists, once: true, handBack: exact},
 		{name: "absent", args: value.DictOf("repo", "deb http://z.example/ stable main", "state", "absent"), setup: lists, once: true},
 		{name: "absent, disabled", args: value.DictOf("repo", "deb http://c.example/ stable main", "state", "absent"), setup: lists, once: true},
 		{name: "new", args: value.DictOf("repo", "deb http://z.example/ stable main", "update_cache", false), setup: lists, handBack: true, once: true},

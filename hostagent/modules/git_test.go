@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"testing"
 
+	"volant/controller/compat"
 	"volant/hostagent/modules/sandbox"
 	"volant/internal/py/value"
 	"volant/internal/testneed"
@@ -53,7 +54,8 @@ func TestGitIsThePythonModule(t *testing.T) {
 		{name: "clone into a directory that is not empty", args: arg(), setup: all(origin, sandbox.Shell("mkdir w; echo x >w/f")), handBackCheck: true},
 		{name: "clone, depth", args: arg("depth", int64(1)), setup: origin, handBackCheck: true},
 		{name: "clone a branch, depth", args: arg("depth", int64(1), "version", "dev"), setup: origin, handBackCheck: true},
-		{name: "clone a tag, depth", args: arg("depth", int64(1), "version", "v1"), setup: origin, handBackCheck: true},
+		// With the fix, the Python module crashes when it updates this clone. The native one does not.
+		{name: "clone a tag, depth", args: arg("depth", int64(1), "version", "v1"), setup: origin, handBackCheck: true, once: compat.GitArgumentLists.In(d.version)},
 		{name: "clone and verify", args: arg("verify_commit", true), setup: origin, handBackCheck: true},
 		{name: "bare", args: arg("bare", true), setup: origin, handBack: true, once: true},
 		{name: "depth", args: arg("depth", int64(1)), setup: clone},

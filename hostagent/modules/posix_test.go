@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"volant/controller/compat"
 	"volant/hostagent/modules/native"
 	"volant/hostagent/modules/sandbox"
 	"volant/hostagent/python/coretest"
@@ -17,6 +18,9 @@ import (
 // packages or in the collections path that VOLANT_TEST_COLLECTIONS names.
 func posix(t *testing.T, d *differ) *differ {
 	t.Helper()
+	if d.has(compat.LegacyImportsDeprecated) {
+		t.Skip("with this ansible-core, the controller runs these modules in Python")
+	}
 	root := ""
 	for _, dir := range []string{os.Getenv("VOLANT_TEST_COLLECTIONS"), filepath.Dir(d.core.Path)} {
 		if p := filepath.Join(dir, "ansible_collections/ansible/posix/plugins"); dir != "" && native.Exists(p) {
