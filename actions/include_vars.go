@@ -342,10 +342,14 @@ func (l *varsLoad) fileFilter() (keep func(string) bool, problem string, err err
 		text, _ := value.Text(v)
 		patterns = strings.Fields(text)
 	}
-	for _, p := range patterns {
+	for i, p := range patterns {
 		re, err := pyregexp.Compile(p+"$", 0)
 		if err != nil && l.Behavior.Has(compat.IncludeVarsChecksLists) {
-			return nil, "", &Failure{Msg: "Invalid regular expression: " + value.Repr(p), Cause: err, Pos: l.RawArgs.ValuePos("ignore_files"), Unhandled: true}
+			f := &Failure{Msg: "Invalid regular expression: " + value.Repr(p), Cause: err, Unhandled: true}
+			if list, ok := l.RawArgs.Lookup("ignore_files").(*value.List); ok && len(list.Items) == len(patterns) {
+				f.Pos = list.ItemPos(i)
+			}
+			return nil, "", f
 		}
 		if err != nil {
 			return nil, "", fmt.Errorf("Invalid regular expression: %s", p) //nolint:staticcheck // ansible-core's text

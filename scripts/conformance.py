@@ -270,6 +270,8 @@ def enter(job):
     os.makedirs(job['work'])
     os.chmod(job['work'], 0o755)
     sh('ip', 'link', 'set', 'lo', 'up')
+    if job['target'] == 'facts_linux_network':
+        add_interface()
     install_key(job['key'])
     for path in map(os.path.expanduser, ('~/.ansible', '~/.local/state/volant', '/etc/ansible')):  # of this machine's own runs
         if os.path.isdir(path):
@@ -281,6 +283,15 @@ def enter(job):
     if job['ssh']:
         serve_ssh()
     return run_inside(job)
+
+
+def add_interface():
+    """Add an interface with a default route. Both ends are in this namespace, so it leads nowhere."""
+    sh('mount', '-t', 'sysfs', 'sysfs', '/sys')  # shows this namespace's interfaces
+    sh('ip', 'link', 'add', 'eth0', 'up', 'type', 'veth', 'peer', 'name', 'peer0')
+    sh('ip', 'link', 'set', 'peer0', 'up')
+    sh('ip', 'address', 'add', '192.0.2.2/24', 'dev', 'eth0')
+    sh('ip', 'route', 'add', 'default', 'via', '192.0.2.1')
 
 
 def install_key(source):

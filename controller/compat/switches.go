@@ -160,7 +160,7 @@ const (
 	MissingFileHint Switch = 21
 	// ActionsReturnSkips: skipped results of debug, fetch, raw, script, unarchive and wait_for_connection have `changed`, `failed` and `msg`; `skipped_reason` of debug is deprecated.
 	ActionsReturnSkips Switch = 22
-	// TemplateReturnsMissingSource: a missing `src` of template is a failed result, which `until` retries.
+	// TemplateReturnsMissingSource: a missing `src` of template is a failed result, to which `failed_when` and `until` apply. They do not apply to other errors of actions.
 	TemplateReturnsMissingSource Switch = 22
 )
 

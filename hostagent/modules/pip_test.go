@@ -14,6 +14,7 @@ import (
 	"testing"
 	"time"
 
+	"volant/controller/compat"
 	"volant/hostagent/modules/native"
 	"volant/hostagent/modules/sandbox"
 	"volant/internal/py/value"
@@ -124,6 +125,7 @@ func TestPipIsThePythonModule(t *testing.T) {
 		return setups[script]
 	}
 	l := func(items ...any) *value.List { return value.ListOf(items...) }
+	resolves := d.has(compat.PipEditableEach)
 	venv := func(kv ...any) *value.Dict { return value.DictOf(append([]any{"virtualenv", "@D/venv"}, kv...)...) }
 	name := func(n any, kv ...any) *value.Dict { return venv(append([]any{"name", n}, kv...)...) }
 	get := "venv/bin/pip -q install "
@@ -152,9 +154,9 @@ func TestPipIsThePythonModule(t *testing.T) {
 		{name: "absent is", args: name(l("vtpip-a", "vtpip-b"), "state", "absent")},
 		{name: "unknown", args: name("vtpip-nothing")},
 		{name: "unknown version", args: name("vtpip-a==7")},
-		{name: "a file", args: name(links + "/vtpip_a-1.1-py3-none-any.whl")},
-		{name: "a URL that fails", args: name("http://127.0.0.1:9/x.whl"), setup: with(""), once: true},
-		{name: "a repository that fails", args: name("git+file:///nowhere/x"), once: true},
+		{name: "a file", args: name(links + "/vtpip_a-1.1-py3-none-any.whl"), handBackCheck: resolves},
+		{name: "a URL that fails", args: name("http://127.0.0.1:9/x.whl"), setup: with(""), once: true, handBackCheck: resolves},
+		{name: "a repository that fails", args: name("git+file:///nowhere/x"), once: true, handBackCheck: resolves},
 
 		{name: "requirements", args: venv("requirements", "@D/r.txt"), setup: lines("# these\nvtpip-a==1.0\n\nvtpip-c[more] >=2 # and more\n")},
 		{name: "requirements are", args: venv("requirements", "r.txt", "chdir", "@D"), setup: all(with(get+"vtpip-a"), mkfile("r.txt", "vtpip-a\n", 0o644))},
@@ -168,7 +170,8 @@ func TestPipIsThePythonModule(t *testing.T) {
 
 		{name: "extra arguments", args: name("vtpip-a", "extra_args", "--no-deps --pre")},
 		{name: "extra arguments, quoted", args: name("vtpip-a", "extra_args", "--target '@D/a b'")},
-		{name: "editable", args: name("@D/nowhere", "editable", true)},
+		{name: "editable", args: name("@D/nowhere", "editable", true), handBack: resolves},
+		{name: "environment with a slash", args: name("vtpip-a", "virtualenv", "@D/venv/")},
 		{name: "umask", args: name("vtpip-a", "umask", "0077")},
 		{name: "break system", args: name("vtpip-a", "break_system_packages", true)},
 		{name: "relative environment", args: value.DictOf("name", "vtpip-a", "chdir", "@D", "virtualenv", "venv")},
