@@ -179,7 +179,7 @@ func TestSubsets(t *testing.T) {
 		{[]string{"!all", "!min", "mounts"}, []string{"hardware"}, []string{"network"}},
 		{nil, []string{"hardware", "ohai"}, nil},
 	} {
-		got, err := choose(c.subset)
+		got, err := choose(c.subset, compat.Behavior{})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -198,7 +198,7 @@ func TestSubsets(t *testing.T) {
 			}
 		}
 	}
-	if _, err := choose([]string{"nosuch"}); err == nil {
+	if _, err := choose([]string{"nosuch"}, compat.Behavior{}); err == nil {
 		t.Error("an unknown subset was accepted")
 	}
 }
