@@ -89,7 +89,7 @@ func TestProjectionsKeepProvenance(t *testing.T) {
 `
 	_, key, _ := ed25519.GenerateKey(nil)
 	past, journal := cutShort(t, dir, site, key)
-	defer journal.Close()
+	t.Cleanup(func() { _ = journal.Close() })
 	for name, change := range map[string]func(*strategy.Options){
 		"2.22": behaving("2.22"),
 		"resumed": func(o *strategy.Options) {
@@ -120,7 +120,7 @@ func TestResumeUniformResults(t *testing.T) {
 	dir := t.TempDir()
 	_, key, _ := ed25519.GenerateKey(nil)
 	past, journal := cutShort(t, dir, site, key, behaving("2.22"))
-	defer journal.Close()
+	t.Cleanup(func() { _ = journal.Close() })
 	then := newWorld()
 	_, out, err := runIn(t.Context(), t, dir, "a\n", site, then, behaving("2.22"), func(o *strategy.Options) {
 		o.Resume.Journal, o.Resume.Past, o.Resume.BootID = journal, past, "controller"

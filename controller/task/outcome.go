@@ -188,16 +188,14 @@ func (t *timedOut) Error() string {
 
 // cause returns an action's error in the form that is shown as a cause.
 func cause(err error) error {
-	var f *actions.Failure
-	if errors.As(err, &f) {
+	if f, ok := errors.AsType[*actions.Failure](err); ok {
 		e := &usererr.Error{Msg: f.Msg, During: f.During, Pos: f.Pos}
 		if f.Cause != nil {
 			e.Cause = cause(f.Cause)
 		}
 		return e
 	}
-	var late *timedOut
-	if errors.As(err, &late) {
+	if late, ok := errors.AsType[*timedOut](err); ok {
 		return &usererr.Error{Msg: late.Error(), During: late.during}
 	}
 	return err
