@@ -34,15 +34,19 @@ func behaving(version string) func(*strategy.Options) {
 
 // The .txt files have lines of the output of ansible-playbook for the same playbook.
 func TestResultsMatchAnsibleCore(t *testing.T) {
-	for _, tc := range []struct{ playbook, version string }{
-		{"results", "2.19"}, {"results", "2.21"}, {"results", "2.22"}, {"projections", "2.22"},
+	for _, tc := range []struct{ playbook, version, recorded string }{
+		{"results", "2.19", "2.19"},
+		{"results", "2.20", "2.19"}, // the two versions agree
+		{"results", "2.21", "2.21"},
+		{"results", "2.22", "2.22"},
+		{"projections", "2.22", "2.22"},
 	} {
 		t.Run(tc.playbook+"-"+tc.version, func(t *testing.T) {
 			site, err := os.ReadFile(filepath.Join("testdata", tc.playbook+".yml"))
 			if err != nil {
 				t.Fatal(err)
 			}
-			want, err := os.ReadFile(filepath.Join("testdata", tc.playbook+"-"+tc.version+".txt"))
+			want, err := os.ReadFile(filepath.Join("testdata", tc.playbook+"-"+tc.recorded+".txt"))
 			if err != nil {
 				t.Fatal(err)
 			}

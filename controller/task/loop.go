@@ -233,7 +233,7 @@ func (x *HostTask) label(ctx context.Context, v *vars.Context, at *loopItem, res
 	}
 	res.Set("_ansible_item_result", true)
 	if lv.label == nil {
-		res.Set("_ansible_item_label", at.value)
+		res.Set("_ansible_item_label", res.Lookup(lv.name))
 		return
 	}
 	label, _, err := x.Scope(ctx, v).Render(lv.label)
