@@ -39,8 +39,7 @@ type Files struct {
 	// are on the disk.
 	Seen func(path string, data []byte)
 	// Secret, when set, is told what an encrypted file holds.
-	Secret   func(v any)
-	Behavior compat.Behavior
+	Secret func(v any)
 	// Done, when closed, ends the waiting for pipes; nil waits for ever.
 	Done <-chan struct{}
 	// NoFastPaths turns off Prefetch, and has files read where their metadata would be compared.
