@@ -32,6 +32,7 @@ var elsewhere = map[string]string{
 	"GALAXY_SERVER_LIST":                "config list, dump and validate",
 	"GALAXY_SERVER_TIMEOUT":             "config list, dump and validate",
 	"HOST_KEY_CHECKING":                 "the option host_key_checking of ssh",
+	"INTERPRETER_PYTHON_FALLBACK":       "the variable ansible_interpreter_python_fallback, or the list of package compat",
 	"SHOW_CUSTOM_STATS":                 "the callback's option of the same name",
 }
 

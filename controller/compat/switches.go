@@ -98,8 +98,6 @@ const (
 const (
 	// NoParamikoSettings: the settings PARAMIKO_HOST_KEY_AUTO_ADD and PARAMIKO_LOOK_FOR_KEYS do not exist.
 	NoParamikoSettings Switch = 20
-	// DiscoversPython314: the default of INTERPRETER_PYTHON_FALLBACK starts with python3.14 and has no python3.8.
-	DiscoversPython314 Switch = 20
 	// CallbacksSeeConnection: in a result for Python callbacks, `task.connection` is the full name of the plugin that the task used.
 	CallbacksSeeConnection Switch = 21
 	// JUnitKeepsQuotes: the `junit` callback writes quotation marks in results unescaped, as Python 3.13 does.
@@ -114,8 +112,6 @@ const (
 	ListsSecretsInputFiles Switch = 22
 	// NoConnectionPathSetting: the settings ANSIBLE_CONNECTION_PATH and DEFAULT_LIBVIRT_LXC_NOSECLABEL do not exist.
 	NoConnectionPathSetting Switch = 22
-	// DiscoversPython315: the default of INTERPRETER_PYTHON_FALLBACK starts with python3.15.
-	DiscoversPython315 Switch = 22
 	// AgnosticPromptDeprecated: setting AGNOSTIC_BECOME_PROMPT gives a deprecation warning.
 	AgnosticPromptDeprecated Switch = 22
 	// ConfigErrorsNameOrigin: the error for a setting or option with an invalid choice says where it was set.

@@ -40,13 +40,7 @@ func (c *Config) Listed(name string) bool {
 // SetBehavior selects a version, with the defaults that depend on it. It must not run beside readers.
 func (c *Config) SetBehavior(b compat.Behavior) {
 	c.Behavior = b
-	if b.Has(compat.DiscoversPython314) {
-		names := []string{"python3.15", "python3.14", "python3.13", "python3.12", "python3.11", "python3.10", "python3.9", "/usr/bin/python3", "python3"}
-		if !b.Has(compat.DiscoversPython315) {
-			names = names[1:]
-		}
-		c.values["INTERPRETER_PYTHON_FALLBACK"] = Value{value.Strings(names...), "default"} // only a variable can set it
-	}
+	c.values["INTERPRETER_PYTHON_FALLBACK"] = Value{value.Strings(b.Interpreters("")...), "default"} // only a variable can set it
 }
 
 // removal returns the deprecation of a setting in the selected version, or nil.

@@ -82,6 +82,8 @@ func dumpJSON(c *jinja.Context, v any, style value.JSONStyle, kw *value.Dict) (a
 	}
 	style.Default = func(v any) (any, error) {
 		switch v := v.(type) {
+		case *value.Undefined:
+			return nil, v
 		case time.Time:
 			return value.FormatTime(v, "T"), nil
 		case value.Date:

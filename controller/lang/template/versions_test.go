@@ -52,6 +52,7 @@ func TestFiltersFollowTheVersion(t *testing.T) {
 		{"d | to_yaml(vault_behavior='fail')", "", "", "failed: Attempted to dump a vaulted value"},
 		{"d | to_yaml(vault_behavior='x')", "", "", "must be one of decrypt, keep_encrypted, redact, fail"},
 		{"[unreadable] | to_yaml(vault_behavior='decrypt')", "", "", "- !vault |-\n  CIPHER"},
+		{"{'a': [unreadable]} | to_json", "", "", "undecryptable variable"},
 		{"'^a.b+?[x]|(y){1}$-' | regex_escape('posix_extended')", "", "", `\^a\.b\+\?\[x\]\|\(y\)\{1\}\$-`},
 		{"'a' is regex('a', match_type='findall')", "2.20", "True", "Invalid match_type specified. Expected one of: search, match, fullmatch."},
 		{"'%f %z|%Z|%%f' | strftime(1.5, utc=true)", "2.21", "%f +0000|GMT|%f", "500000 +0000|UTC|%f"},
