@@ -68,6 +68,8 @@ type Prepared struct {
 	task    *taskPlay // of Request.Task
 
 	prefetch sync.WaitGroup
+
+	closeSSHAgent func() // nil without the setting ssh_agent
 }
 
 // Prepare reads the inventory and the variables, and prepares the loading of playbooks.
@@ -76,6 +78,9 @@ type Prepared struct {
 func (p *Project) Prepare(ctx context.Context, u *union.Union, r Request, j *Journal) (*Prepared, error) {
 	dirs := p.PlaybookDirs(r.Playbooks)
 	out := &Prepared{project: p, request: r, login: p.Login(r.Login), modules: u, journal: j}
+	if err := out.openSSHAgent(ctx); err != nil {
+		return nil, err
+	}
 	if out.journal == nil {
 		out.journal = &Journal{}
 	} else if j.kept(p) {
@@ -125,6 +130,9 @@ func (r *Prepared) gather(ctx context.Context) error {
 
 // Close ends what Prepare started.
 func (r *Prepared) Close() {
+	if r.closeSSHAgent != nil {
+		defer r.closeSSHAgent()
+	}
 	r.end()
 	r.prefetch.Wait()
 	if r.modules != nil {

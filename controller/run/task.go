@@ -44,6 +44,9 @@ func (p *Project) PrepareTask(ctx context.Context, u *union.Union, r Request) (*
 		so.BaseName = "." // as ansible-core has the directory it was started in
 	}
 	out := &Prepared{project: p, request: r, login: p.Login(r.Login), modules: u, store: vars.New(so), journal: &Journal{}}
+	if err := out.openSSHAgent(ctx); err != nil {
+		return nil, err
+	}
 	if p.kept != nil && p.store != nil { // the next task of a console
 		out.store.Inherit(p.store)
 	}
