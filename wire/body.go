@@ -353,6 +353,7 @@ func (m *Become) append(b []byte) []byte {
 		f.key(10)
 		f.B = m.Plugin.append(f.B)
 	}
+	f.Bool(11, m.KeepPreamble)
 	return f.B
 }
 
@@ -387,6 +388,8 @@ func (m *Become) parse(p *Parser) error {
 			}
 			m.Plugin = new(BecomePlugin)
 			return m.Plugin.parse(p)
+		case 11:
+			return p.Bool(&m.KeepPreamble)
 		}
 		return p.Skip()
 	})

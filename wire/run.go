@@ -137,6 +137,8 @@ type Become struct {
 	Timeout  int64    `cbor:"9,keyasint,omitempty"` // seconds for a prompt or success; 0: the agent's
 	// Plugin replaces Exe, Flags, Chdir, Prompts and Wrap where Method is BecomeByPlugin.
 	Plugin *BecomePlugin `cbor:"10,keyasint,omitempty"`
+	// KeepPreamble is the opposite of become_strip_preamble, an option of the connection "local".
+	KeepPreamble bool `cbor:"11,keyasint,omitempty"`
 }
 
 // TaskFile is a file the sub-task needs. It is staged under a name of the

@@ -20,7 +20,6 @@ type Inert struct {
 // InertOptions lists the options of ansible-core's shell, connection and become plugins that have
 // no effect on hosts with an agent. All others are honored.
 var InertOptions = []Inert{
-	{"connection", "local", []string{"become_strip_preamble"}, "what a become program prints before the command starts is never part of a result", true},
 	{"connection", "ssh", []string{"verbosity"}, "the debug output of ssh is not shown", true},
 	{"connection", "paramiko_ssh", []string{"use_rsa_sha2_algorithms", "host_key_auto_add", "look_for_keys", "record_host_keys", "banner_timeout"}, "paramiko is not used, and ssh_config decides", true},
 	{"connection", "paramiko_ssh", []string{"pty"}, noSession, false},

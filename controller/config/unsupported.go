@@ -13,9 +13,6 @@ var ignored = map[string]string{
 	"PARAMIKO_HOST_KEY_AUTO_ADD":              "SSH is Volant's own",
 	"PARAMIKO_LOOK_FOR_KEYS":                  "SSH is Volant's own",
 	"PLAYBOOK_VARS_ROOT":                      "group_vars and host_vars are those beside the playbook",
-	"SSH_AGENT":                               noAgent,
-	"SSH_AGENT_EXECUTABLE":                    noAgent,
-	"SSH_AGENT_KEY_LIFETIME":                  noAgent,
 	"_TEMPLAR_SANDBOX_MODE":                   "templates reach no Python objects",
 	"_TEMPLAR_UNKNOWN_TYPE_CONVERSION":        "templates reach no Python objects",
 	"_TEMPLAR_UNKNOWN_TYPE_ENCOUNTERED":       "templates reach no Python objects",
@@ -83,7 +80,6 @@ const (
 	noGalaxy  = "read by ansible-galaxy, which is ansible-core's own"
 	agentless = "read by ansible-core, for hosts without an agent"
 	noCows    = "there are no cows"
-	noAgent   = "an ssh-agent that runs is used (SSH_AUTH_SOCK); none is started"
 	noWorkers = "there are no worker processes"
 	forTests  = "for ansible-core's own tests"
 )

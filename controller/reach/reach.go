@@ -204,6 +204,13 @@ func (h *Host) local(ctx context.Context) (*Target, error) {
 	if err != nil {
 		return nil, err
 	}
+	if b != nil {
+		strip, err := h.optionBool(ctx, "connection", "local", "become_strip_preamble")
+		if err != nil {
+			return nil, err
+		}
+		b.KeepPreamble = !strip
+	}
 	return &Target{Local: true, Become: b}, nil
 }
 

@@ -66,7 +66,7 @@ var methods = map[string]method{
 		build: func(c pieces) string {
 			return join(c.exe, withoutN(c), quotedPrompt(c), userFlag(c), c.wrapped)
 		}},
-	"su": {exe: "su", fail: []string{"Authentication failure"}, asks: true,
+	"su": {exe: "su", fail: []string{"Authentication failure", "incorrect password"}, asks: true,
 		prompt: func(_ string, p Params) *regexp.Regexp { return suPrompt(p.Prompts) },
 		build: func(c pieces) string {
 			return join(c.exe, c.flags, c.user, "-c", shlex.Quote(c.wrapped))

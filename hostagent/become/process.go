@@ -58,6 +58,7 @@ func (w *watcher) look(text []byte) {
 type tail struct {
 	mu    sync.Mutex // guards all
 	buf   []byte
+	early []byte // buf when the worker began
 	watch *watcher
 }
 
@@ -78,7 +79,7 @@ func (t *tail) stopWatching() {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.watch = nil
-	t.buf = t.buf[:0] // prompts are no words of the worker's
+	t.early, t.buf = t.buf, nil // prompts are no words of the worker's
 }
 
 func (t *tail) String() string {

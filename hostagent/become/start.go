@@ -10,6 +10,7 @@ import (
 	"log/slog"
 	"os"
 	"os/exec"
+	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -148,6 +149,8 @@ type process struct {
 	stderrEnded chan struct{} // closed when standard error is at its end
 	once        sync.Once
 	tty         *terminal // nil for none
+	greeting    string    // standard output up to and including the mark
+	prompt      *regexp.Regexp
 }
 
 // sign is what the become command's output means before the worker begins.
@@ -241,6 +244,8 @@ func start(ctx context.Context, cfg Config, p Params, pl *plan) (*process, error
 			switch s {
 			case sawMark:
 				w.stderr.stopWatching()
+				<-read
+				w.greeting, w.prompt = preamble.String()+pl.mark+"\n", pl.prompt
 				cfg.Log.Debug("Became another user", "method", pl.method, "user", userOf(p), "pid", w.PID())
 				return w, nil
 			case sawPrompt, sawTerminalPrompt:

@@ -66,6 +66,22 @@ func setup(t *testing.T) (Config, Params) {
 		Params{Exe: filepath.Join(dir, "sudo")}
 }
 
+func TestPreambleHasWhatCameBeforeTheWorker(t *testing.T) {
+	cfg, p := setup(t)
+	cfg.Env, p.Password = append(cfg.Env, "NOISE=Welcome", "ASK=secret"), "secret"
+	w, err := Start(t.Context(), cfg, p)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer func() { _ = w.Close() }()
+	for _, strip := range []bool{false, true} {
+		stdout, stderr := w.(*process).Preamble(strip)
+		if strings.Contains(stdout, "Welcome") == strip || strings.Contains(stderr, "] password:") == strip {
+			t.Errorf("strip=%v: got %q and %q, want the greeting and the prompt only without strip", strip, stdout, stderr)
+		}
+	}
+}
+
 func TestStart(t *testing.T) {
 	for name, tc := range map[string]struct {
 		env    string

@@ -309,12 +309,14 @@ func (p *Pool) Execute(ctx context.Context, o Client, t *subtask.Conversation, t
 	var out *wire.Outcome
 	var body []byte
 	var unknown string
+	var preamble [2]string
 	for try, exited := 0, 0; ; try++ {
 		var err error
 		if w, err = p.get(ctx, o, task); err != nil {
 			return becomeFault(ctx, err), nil
 		}
 		queue, unknown = time.Since(begin), w.rules.unknown
+		preamble = p.preamble(w, task)
 		if try == 0 {
 			if err := h.Started(); err != nil { // before the worker can begin; the journal entry is withdrawn if it does not
 				p.release(w, o, task)
@@ -340,7 +342,7 @@ func (p *Pool) Execute(ctx context.Context, o Client, t *subtask.Conversation, t
 		}
 	}
 	told := task.Options.Dict != nil && verbosity(task) >= reportBecomeAt
-	if body == nil || !told && unknown == "" && queue < reportQueueAbove && out.Found == nil {
+	if body == nil || !told && unknown == "" && queue < reportQueueAbove && out.Found == nil && preamble == [2]string{} {
 		return out, body
 	}
 	out = new(wire.Outcome) // with the result
@@ -348,6 +350,11 @@ func (p *Pool) Execute(ctx context.Context, o Client, t *subtask.Conversation, t
 		return subtask.Fault(wire.FaultInternal, true, fmt.Errorf("decoding the worker's result: %w", err)), nil
 	}
 	out.Timings.Queue += int64(queue)
+	for i, key := range [...]string{"stdout", "stderr"} {
+		if text, ok := out.Result.Str(key); ok && preamble[i] != "" {
+			out.Result.Set(key, preamble[i]+text)
+		}
+	}
 	if unknown != "" && !task.NoFastPaths {
 		out.Path += " (new worker: " + unknown + ")"
 	}
@@ -358,6 +365,17 @@ func (p *Pool) Execute(ctx context.Context, o Client, t *subtask.Conversation, t
 		out.Found = p.find(ctx, task)
 	}
 	return out, nil
+}
+
+// preamble returns what the become command adds to the standard output and error of a local command line.
+func (p *Pool) preamble(w *worker, task *wire.Task) (text [2]string) {
+	proc, ok := w.proc.(interface {
+		Preamble(strip bool) (string, string)
+	})
+	if ok && p.cfg.Become.Local && task.Module == "ansible.builtin.raw" {
+		text[0], text[1] = proc.Preamble(!task.Become.KeepPreamble)
+	}
+	return text
 }
 
 // find looks for Python as the agent's user. Later sub-tasks of every user run what it
