@@ -52,7 +52,7 @@ secret_masking_display secret_masking_filter secret_masking_lookup secret_maskin
 BOOTED = {'cron', 'hostname', 'module_no_log', 'package', 'package_facts', 'reboot', 'service', 'service_facts', 'systemd'}
 
 # They need a host that is not the controller: it is reached by SSH.
-REMOTE = {'fetch'}
+REMOTE = {'fetch', 'ssh_agent'}
 
 # They measure time or race with something. After a failure beside other targets, each is run once more, alone.
 TIMED = set('''

@@ -21,8 +21,18 @@ GITHUB = "Clones repositories from github.com."
 WEB_SERVER = "Requires the web server container of `ansible-test`."
 
 ENTRIES: list[Entry] = [
+    differs(
+        "ansiballz_debug",
+        "Unpacks and runs the AnsiballZ file that ansible-core leaves on the host. Volant sends modules without that wrapper.",
+        task_failed("Error while resolving value for 'generated_wrapper'"),
+    ),
     core_fails("apt", MIRROR),
     core_fails("apt_key", "Fetches keys from keyserver.ubuntu.com."),
+    differs(
+        "become_unprivileged",
+        "Checks the group of the module file that two users share. With Volant, each become user receives its own files.",
+        re.escape('''"assertion": "stat.stdout == 'unpriv1 commongroup'",''') + r"(?:\n(?!fatal: )[^\n]*)*",
+    ),
     core_fails("binary_modules_posix", CI_FILES),
     differs(
         "cache-plugins",
@@ -30,16 +40,10 @@ ENTRIES: list[Entry] = [
         " it. Volant reads cached facts as plain data ([ADR 0002](../adr/0002-provenance.md)).",
         task_failed(r'"assertion": "ansible_facts.foo is ansible._protomatter.tagged_with \"Origin\""'),
     ),
-    failed(
-        "connection_local",
-        "`ansible_local_become_strip_preamble: false` only gives a warning: what the become program prints before"
-        " the command starts never appears in a result.",
-        task_failed(r'"assertion": "preamble_visible.stdout is contains \"stdout noise\""'),
-    ),
-    failed(
+    differs(
         "connection_ssh",
-        "The target expects sshpass, which Volant does not use, to hang for 5 seconds on a wrong prompt. Volant reports"
-        " the failed login at once.",
+        "Expects sshpass to hang on a wrong prompt, and the command line and debug output of an `ssh` process for each task."
+        " Volant uses no sshpass, reports the failed login at once, and runs tasks through its agent.",
         r"\nExpected to time out and we did not\. Exiting with failure\.\n\+ exit 1",
     ),
     core_fails("deb822_repository", MIRROR),
@@ -90,6 +94,11 @@ ENTRIES: list[Entry] = [
     internals("preflight_encoding", "Expects Python to fail to set an invalid locale at startup. Volant uses UTF-8 in any locale."),
     internals("protomatter", "Checks the Python classes and tags of values, such as `_AnsibleTaggedStr` and `WarningSummary`."),
     internals("pyyaml", "Checks whether the process uses PyYAML with or without libyaml."),
+    differs(
+        "remote_tmp",
+        "Expects the running module's AnsiballZ file in `remote_tmp`. Volant keeps modules in the agent's cache.",
+        task_failed('"assertion": "result.files|length == 1"'),
+    ),
     internals("result_pickle_error", "expects the error of pickling an action's result for the queue between worker processes."),
     core_fails("unarchive", MIRROR),
     core_fails("uri", WEB_SERVER),

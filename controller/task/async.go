@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"math/big"
 	"os"
+	"strings"
 	"time"
 
 	"volant/actions"
@@ -50,7 +51,8 @@ func (it *item) poll(ctx context.Context, res *value.Dict) (*value.Dict, error) 
 		it.emit(events.AsyncFailed{Host: it.Host, Task: it.out.Shown, Outcome: &events.Outcome{Value: res.Clone(), Status: events.Failed}})
 		return res, nil
 	}
-	final, err := it.wait(ctx, value.Str(jid))
+	status, _ := res.Str("results_file")
+	final, err := it.wait(ctx, value.Str(jid), status)
 	if err != nil {
 		return nil, err
 	}
@@ -63,7 +65,8 @@ func (it *item) poll(ctx context.Context, res *value.Dict) (*value.Dict, error) 
 	return final, nil
 }
 
-func (it *item) wait(ctx context.Context, jid string) (*value.Dict, error) {
+// wait polls a job. status is the path of its status file, if the host named one.
+func (it *item) wait(ctx context.Context, jid, status string) (*value.Dict, error) {
 	ask := func(mode string) (*value.Dict, error) {
 		args := value.DictOf("jid", jid)
 		if mode != "" {
@@ -72,6 +75,10 @@ func (it *item) wait(ctx context.Context, jid string) (*value.Dict, error) {
 		run := it.actionRun(ctx)
 		t := *run.Task
 		t.Action, t.Args, t.RawArgs, t.Async, t.Poll = "ansible.legacy.async_status", args, args, 0, 0
+		// The job's ~ is HOME, which may not be the home directory of the account.
+		if dir, ok := strings.CutSuffix(status, "/"+jid); ok && strings.HasPrefix(t.AsyncDir, "~/") && strings.HasSuffix(dir, t.AsyncDir[1:]) {
+			t.AsyncDir = dir
+		}
 		run.Task = &t
 		return actions.Start(ctx, run)
 	}

@@ -83,5 +83,5 @@ type Options struct {
 type Scope struct {
 	Collections []string // the `collections:` keyword, in order
 	Library     []string // library directories of the roles loaded, before ModulePath
-	ModuleUtils []string // module_utils directories of those roles
+	ModuleUtils []string // module_utils directories of those roles and the playbook, before ModuleUtilsPath
 }

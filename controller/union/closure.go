@@ -42,7 +42,7 @@ func (u *Union) fqnOf(f *found) string {
 
 // build completes a found file to a Module, once per file and search path.
 func (u *Union) build(f *found, scope Scope) (*Module, error) {
-	utils := append(slices.Clone(u.opt.ModuleUtilsPath), scope.ModuleUtils...)
+	utils := slices.Concat(scope.ModuleUtils, u.opt.ModuleUtilsPath)
 	k := buildKey{f.path, u.fqnOf(f), strings.Join(utils, "\x00")}
 	get := func(outdated *built) (b *built, made bool) {
 		u.mu.Lock()

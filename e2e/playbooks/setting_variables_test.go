@@ -29,8 +29,9 @@ m.exit_json(tmp=m.tmpdir, facility=m._syslog_facility)
     - {script: where.sh, register: unusable, vars: {ansible_remote_tmp: /dev/null/tmp}}
     - {old: {}, register: module, run_once: true, vars: {ansible_syslog_facility: LOG_LOCAL3, ansible_deprecation_warnings: false}}
     - {command: "true", async: 60, poll: 0, register: job}
+    - {command: "true", async: 60, poll: 1, run_once: true}
     - {raw: ls -A ~/scratch/tmp, register: left}
-    - set_fact: {ansible_local_become_strip_preamble: false}
+    - set_fact: {ansible_paramiko_use_rsa_sha2_algorithms: false}
     - assert:
         that:
           - "'/scratch/tmp/ansible-tmp-' in script.stdout"
@@ -44,7 +45,7 @@ m.exit_json(tmp=m.tmpdir, facility=m._syslog_facility)
 	checked, code := l.Run(time.Minute, "volant", "check", l.Home+"/site.yml")
 	l.Want(checked, code, 0)
 	for _, text := range []string{out, checked} {
-		for _, name := range []string{"ansible_ssh_verbosity", "ansible_local_become_strip_preamble"} {
+		for _, name := range []string{"ansible_ssh_verbosity", "ansible_paramiko_use_rsa_sha2_algorithms"} {
 			if strings.Count(text, "The variable "+name+" has no effect") != 1 {
 				t.Errorf("expected one warning about %s:\n%s", name, text)
 			}

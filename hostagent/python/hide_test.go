@@ -15,7 +15,8 @@ class Module:
     params = {'a': ['x hunter\\2', 1], 'b': None}
     def log(self, msg, log_args=None): print(msg)
     def _log_invocation(self): self.log(str(self.params))
-hide_in_log(Module, ['hunter\\2'])
+class basic: AnsibleModule = Module
+hide_in_log(basic, {'secrets': ['hunter\\2'], 'registered': None})
 m = Module()
 m._log_invocation()
 m.log('y hunter\\2')

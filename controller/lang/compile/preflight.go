@@ -133,6 +133,21 @@ var conditions = map[playbook.Keyword]bool{
 	playbook.When: true, playbook.ChangedWhen: true, playbook.FailedWhen: true, playbook.Until: true, playbook.Register: true,
 }
 
+// failureIgnored reports whether the task's module fails in ansible-core too, and the playbook ignores that.
+func (f *preflight) failureIgnored(t *playbook.Task, kw playbook.Keywords, collections []string) bool {
+	have, ok := f.support.(interface{ Unpackable(string, []string) bool })
+	if !ok || !have.Unpackable(t.Resolved, collections) {
+		return false
+	}
+	for _, s := range kw {
+		if s.Key == playbook.IgnoreErrors {
+			ignored, _ := playbook.ToBool(s.Value)
+			return ignored
+		}
+	}
+	return false
+}
+
 func (f *preflight) step(t *playbook.Task, kw playbook.Keywords) {
 	if t.Implicit || never(kw) {
 		return
@@ -142,7 +157,7 @@ func (f *preflight) step(t *playbook.Task, kw playbook.Keywords) {
 	}
 	collections := texts(kw.List(playbook.Collections))
 	if t.Resolved != "" && t.Include == playbook.NotInclude && t.Meta() == "" {
-		if why := f.support.Action(t.Resolved, collections); why != "" {
+		if why := f.support.Action(t.Resolved, collections); why != "" && !f.failureIgnored(t, kw, collections) {
 			f.report(t, "action", t.ActionName(), why, false, t.Pos)
 		}
 	}

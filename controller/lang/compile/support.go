@@ -68,6 +68,16 @@ func (h *Have) Action(resolved string, collections []string) string {
 	return ""
 }
 
+// Unpackable reports whether a module exists, but what it imports or embeds does not.
+func (h *Have) Unpackable(resolved string, collections []string) bool {
+	c := h.Catalog
+	if c.Union == nil || !c.Union.Has(resolved, c.Scope(collections)) {
+		return false
+	}
+	_, err := c.Union.Resolve(resolved, c.Scope(collections))
+	return err != nil
+}
+
 // missing says that there is no ansible-core, and how to get one.
 func (h *Have) missing() string {
 	return "it needs ansible-core, and none was found; `volant setup` installs one"
