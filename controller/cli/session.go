@@ -9,6 +9,7 @@ import (
 	"os/exec"
 	"strings"
 
+	"volant/actions"
 	"volant/controller/callbacks"
 	"volant/controller/compat"
 	"volant/controller/config"
@@ -78,9 +79,11 @@ func (p *Session) questions() run.Questions {
 	q := run.Questions{Passphrase: p.passphrases()}
 	t := p.Prompt
 	if t != nil {
-		q.Keys = t.keys
+		q.Keys = func(ctx context.Context, text string, keys actions.Keys) (string, bool, error) {
+			return t.keys(ctx, p.Masker.Mask(text), keys)
+		}
 		q.Line = func(ctx context.Context, text string, echo bool, seconds int) (string, error) {
-			answer, err := t.Ask(ctx, text, echo, seconds)
+			answer, err := t.Ask(ctx, p.Masker.Mask(text), echo, seconds)
 			if !echo {
 				p.Masker.Add(answer) // the play registers the answer that it accepts
 			}
@@ -90,7 +93,9 @@ func (p *Session) questions() run.Questions {
 		t = &Prompter{in: p.Stdin, out: p.Stdout, lines: bufio.NewReader(p.Stdin)}
 	}
 	if t != nil {
-		q.Input = func(ctx context.Context, text string) (string, error) { return t.Ask(ctx, text, true, 0) }
+		q.Input = func(ctx context.Context, text string) (string, error) {
+			return t.Ask(ctx, p.Masker.Mask(text), true, 0)
+		}
 	}
 	return q
 }

@@ -91,7 +91,7 @@ func (p *runner) finish(log *run.Journal, form profileForm, do func(more func(*e
 		bus.Add(p.meter)
 		p.recording.Listen(bus)
 		if pr != nil {
-			bus.Add(pr)
+			bus.Add(events.MaskedData(p.Masker, pr))
 		}
 		bus.Add(p.progress())
 	})
