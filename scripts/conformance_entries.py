@@ -100,6 +100,13 @@ ENTRIES: list[Entry] = [
         task_failed('"assertion": "result.files|length == 1"'),
     ),
     internals("result_pickle_error", "expects the error of pickling an action's result for the queue between worker processes."),
+    differs(
+        "secret_masking_display",
+        "Also expects a Python traceback of the controller with `DISPLAY_TRACEBACK=always`. Volant has none.",
+        r"\nFAIL: expected a rendered traceback [^\n]*\n\+ exit 1",
+        only="2.22",
+    ),
+    internals("stacktrace_dump", "Expects each forked worker to write its Python stack to a file on SIGUSR1.", only="2.22"),
     core_fails("unarchive", MIRROR),
     core_fails("uri", WEB_SERVER),
 ]
