@@ -142,10 +142,11 @@ def run_inside(job):
     inventory = os.path.join(integration, 'inventory')
     python = os.path.join(job['reference'], 'bin', 'python')
     with open(inventory, 'w', encoding='utf-8') as f:
+        on_host = '/usr/bin/python3' if job['target'] == 'package_facts' else python  # it imports apt with an empty PATH
         way = 'ansible_connection="local"'
         if job['target'] in REMOTE:
             way = 'ansible_host="127.0.0.1" ansible_user="root"'
-        f.write('[testgroup]\ntesthost %s ansible_pipelining="yes" ansible_python_interpreter="%s"\n' % (way, python))
+        f.write('[testgroup]\ntesthost %s ansible_pipelining="yes" ansible_python_interpreter="%s"\n' % (way, on_host))
     output = os.path.join(job['work'], 'output_dir')
     target = Target(job['suite'], job['target'])
     for name in target.setups() + [job['target']]:

@@ -55,11 +55,11 @@ run=(python3 scripts/conformance.py --suite "$suite" --reference "$venv" --cache
 [ "${1-}" != --fast ] || exec "${run[@]}" "$@"
 # What targets install with pip. Their systems have no network.
 wheels=(bcrypt build coverage packaging passlib==1.7.4 pexpect==4.9.0 psutil==5.9.8 setuptools tomli tomli-w trustme wheel)
-old=pexpect==3.3 # a second version, published only as source
-stamp="$("$venv/bin/python" -V) ${wheels[*]} $old"
+old=(pexpect==3.0 pexpect==3.3) # further versions, published only as source
+stamp="$("$venv/bin/python" -V) ${wheels[*]} ${old[*]}"
 if [ "$(cat "$cache/wheels/stamp" 2>/dev/null)" != "$stamp" ]; then
   "$venv/bin/pip" download -q --disable-pip-version-check -d "$cache/wheels" "${wheels[@]}"
-  "$venv/bin/pip" wheel -q --disable-pip-version-check -w "$cache/wheels" "$old"
+  for name in "${old[@]}"; do "$venv/bin/pip" wheel -q --disable-pip-version-check -w "$cache/wheels" "$name"; done
   echo "$stamp" >"$cache/wheels/stamp"
 fi
 # Many targets wait, so more run at once than there are processors.
