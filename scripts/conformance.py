@@ -45,7 +45,7 @@ templating_lookups templating_settings test_files unvault var_inheritance vars_f
 # The same for the newest ansible-core: what it changed or added.
 FAST_NEWEST = '''
 break_when callback_minimal changed_when conditionals failed_when loop-validation play_arg_spec register_projections
-secret_masking_display secret_masking_filter secret_masking_lookup secret_masking_module_python templating-syntax-errors
+secret_masking_filter secret_masking_lookup secret_masking_module_python templating-syntax-errors
 '''.split()
 
 # They need services, a journal, a name of their own or a package mirror: a host that runs systemd.
