@@ -6,7 +6,7 @@ cd "$(dirname "$0")/.."
 cache=.cache/collection-targets
 # Targets install these with pip, and their systems have no network.
 libraries=(fqdn hashids jc jmespath jsonpatch)
-installed=(ansible-core==2.19.12 'bcrypt<5' 'cryptography<46' dnspython idna lxml 'paramiko<4' passlib==1.7.4 petname prettytable pycdlib xkcdpass
+installed=("ansible-core==$(scripts/core-release.sh)" 'bcrypt<5' 'cryptography<46' dnspython idna lxml 'paramiko<4' passlib==1.7.4 petname prettytable pycdlib xkcdpass
   "${libraries[@]}")
 if [ "$(cat $cache/venv/contents 2>/dev/null)" != "${installed[*]}" ]; then
   rm -rf $cache/venv

@@ -4,7 +4,6 @@
 set -euo pipefail
 scripts=$(dirname "$0") dir=$1
 want=$("$scripts/core-release.sh" "${2-}")
-[ $# -gt 1 ] || want=2.19.12
 packages=("${@:3}")
 if [ -x "$dir/bin/ansible" ] && "$dir/bin/python" -c "import ansible.release as r; raise SystemExit(r.__version__ != '$want')" 2>/dev/null; then
   exit 0
