@@ -10,8 +10,8 @@ import (
 	"fmt"
 
 	"volant/controller/compat"
+	"volant/internal/masking"
 	"volant/internal/py/value"
-	"volant/internal/secrets"
 	"volant/stage"
 )
 
@@ -168,7 +168,7 @@ type Task struct {
 	// Password returns the login password or the become password, for action plugins. May be nil.
 	Password func(become bool) (string, error)
 	// Masker gets the secrets that an action learns. May be nil.
-	Masker *secrets.Masker
+	Masker *masking.Masker
 	// Chosen returns an error when a host's text in that argument chose the
 	// controller path name, and not the operator's; see refuse. May be nil.
 	Chosen func(arg, name string) error

@@ -4,8 +4,8 @@ import (
 	"strings"
 
 	"volant/internal/argspec"
+	"volant/internal/masking"
 	"volant/internal/py/value"
-	"volant/internal/secrets"
 )
 
 // tagged is where actions check arguments: values there have a place.
@@ -27,7 +27,7 @@ func validate(r *Run, name string, args *value.Dict, spec *argspec.Spec) (*value
 
 // validateRole checks arguments against a role's argument spec and returns the
 // text of every fault.
-func validateRole(m *secrets.Masker, spec, args *value.Dict) ([]string, error) {
+func validateRole(m *masking.Masker, spec, args *value.Dict) ([]string, error) {
 	parsed, err := argspec.FromDict(spec)
 	if err != nil {
 		return nil, err

@@ -13,8 +13,8 @@ import (
 	"volant/controller/lease"
 	"volant/controller/run"
 	"volant/controller/usererr"
+	"volant/internal/masking"
 	"volant/internal/py/argparse"
-	"volant/internal/secrets"
 )
 
 // Process is the surroundings of a command. Package main fills it in.
@@ -49,7 +49,7 @@ type Process struct {
 	// TTY opens the terminal that the process belongs to; nil for none.
 	TTY       func() (*os.File, error)
 	passwords *Passwords      // made by Passwords
-	masker    *secrets.Masker // made by secrets
+	masker    *masking.Masker // made by secrets
 }
 
 // Finish shows the error that ended a command, tells the observer, and returns the exit code.
@@ -122,9 +122,9 @@ type Observer interface {
 }
 
 // secrets returns the secrets of the process.
-func (p *Process) secrets() *secrets.Masker {
+func (p *Process) secrets() *masking.Masker {
 	if p.masker == nil {
-		p.masker = secrets.New()
+		p.masker = masking.New()
 	}
 	return p.masker
 }

@@ -15,7 +15,7 @@ import (
 	"volant/controller/compat"
 	"volant/controller/usererr"
 	"volant/internal/lazyregexp"
-	"volant/internal/secrets"
+	"volant/internal/masking"
 )
 
 // Display writes to the terminal as ansible-core's display object: coloured
@@ -24,7 +24,7 @@ import (
 type Display struct {
 	Behavior compat.Behavior // the ansible-core version whose output is reproduced
 
-	Masker *secrets.Masker // masks everything that is shown or logged; may be nil
+	Masker *masking.Masker // masks everything that is shown or logged; may be nil
 
 	Verbosity int
 	Columns   int  // width of banners, at least 79

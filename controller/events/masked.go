@@ -4,20 +4,20 @@ import (
 	"slices"
 
 	"volant/controller/usererr"
+	"volant/internal/masking"
 	"volant/internal/py/value"
-	"volant/internal/secrets"
 )
 
 // Masked returns a callback that passes events to c without registered secrets in their results.
 // It is enough for a callback that prints through a Display, which masks all other text.
-func Masked(m *secrets.Masker, c Callback) Callback { return masked{m: m, next: c} }
+func Masked(m *masking.Masker, c Callback) Callback { return masked{m: m, next: c} }
 
 // MaskedData is Masked for a callback that writes data for programs. It also masks names, arguments
 // and custom statistics. Host names, statuses and counts remain.
-func MaskedData(m *secrets.Masker, c Callback) Callback { return masked{m: m, next: c, data: true} }
+func MaskedData(m *masking.Masker, c Callback) Callback { return masked{m: m, next: c, data: true} }
 
 type masked struct {
-	m    *secrets.Masker
+	m    *masking.Masker
 	next Callback
 	data bool
 }
@@ -91,7 +91,7 @@ func (c masked) outcome(host string, o *Outcome) *Outcome {
 }
 
 // maskedOutcome returns a copy of o without registered secrets in its result and messages.
-func maskedOutcome(m *secrets.Masker, o *Outcome) *Outcome {
+func maskedOutcome(m *masking.Masker, o *Outcome) *Outcome {
 	if o == nil {
 		return nil
 	}
@@ -110,7 +110,7 @@ func maskedOutcome(m *secrets.Masker, o *Outcome) *Outcome {
 }
 
 // maskedStats returns s without registered secrets in the custom statistics.
-func maskedStats(m *secrets.Masker, s *Stats) *Stats {
+func maskedStats(m *masking.Masker, s *Stats) *Stats {
 	out := &Stats{hosts: s.hosts, custom: value.NewDict(s.custom.Len())}
 	for host, v := range s.custom.All() {
 		out.custom.Set(host, m.For(value.Str(host)).MaskValue(v))

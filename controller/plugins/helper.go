@@ -15,8 +15,8 @@ import (
 
 	"volant/controller/lang/jinja"
 	"volant/controller/usererr"
+	"volant/internal/masking"
 	"volant/internal/py/value"
-	"volant/internal/secrets"
 )
 
 // Options say what helpers are started with.
@@ -42,7 +42,7 @@ type Options struct {
 	// Vault opens what inventory plugins read encrypted. May be nil.
 	Vault Decrypter
 	// Masker has the secrets of the run, and gets those of plugins. May be nil.
-	Masker *secrets.Masker
+	Masker *masking.Masker
 	// VersionIn reports whether a collection is installed in a version from first on and
 	// below end. Nil leaves all its plugins to Python.
 	VersionIn func(collection, first, end string) bool

@@ -14,9 +14,9 @@ import (
 	"sync"
 	"time"
 
+	"volant/internal/masking"
 	"volant/internal/py/pyjson"
 	"volant/internal/py/value"
-	"volant/internal/secrets"
 )
 
 //go:embed bytecode.py
@@ -88,7 +88,7 @@ type process struct {
 	limit int
 	vault Decrypter
 
-	masker      *secrets.Masker
+	masker      *masking.Masker
 	secretsSent int  // how many of the registered secrets were considered for it
 	callbacks   bool // it runs callbacks
 }

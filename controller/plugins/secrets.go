@@ -1,9 +1,9 @@
 package plugins
 
 import (
+	"volant/internal/masking"
 	"volant/internal/py/pyjson"
 	"volant/internal/py/value"
-	"volant/internal/secrets"
 )
 
 const (
@@ -23,7 +23,7 @@ func (p *process) unsentSecrets() (list []any, sent int) {
 		}
 		sent++
 		// Python would mask a host's short secret anywhere, also in the JSON that a callback prints.
-		if e.Host == "" || len(e.Text) >= secrets.MinLength || !p.callbacks {
+		if e.Host == "" || len(e.Text) >= masking.MinLength || !p.callbacks {
 			list, size = append(list, e.Text), size+len(e.Text)
 		}
 	}

@@ -9,8 +9,8 @@ import (
 	"time"
 	"unicode/utf8"
 
+	"volant/internal/masking"
 	"volant/internal/py/value"
-	"volant/internal/secrets"
 )
 
 const (
@@ -176,13 +176,13 @@ func (e *encoder) dict(d *value.Dict, called string, depth int) {
 			continue
 		}
 		e.comma()
-		if secrets.Structural(name) && len(name) < briefText {
+		if masking.Structural(name) && len(name) < briefText {
 			e.text(name)
 		} else {
 			e.kept(name)
 		}
 		e.b = append(e.b, ':')
-		if n, ok := v.(int64); ok && depth == 0 && secrets.Counter(k) {
+		if n, ok := v.(int64); ok && depth == 0 && masking.Counter(k) {
 			e.b = strconv.AppendInt(e.b, n, 10)
 			continue
 		}

@@ -12,8 +12,8 @@ import (
 
 	"volant/controller/events"
 	"volant/controller/usererr"
+	"volant/internal/masking"
 	"volant/internal/py/value"
-	"volant/internal/secrets"
 )
 
 // TestArguments: of a command line the names of variables stay, however they are given.
@@ -41,7 +41,7 @@ func TestArguments(t *testing.T) {
 
 // TestWrappedBase64: programs divide base64 into lines, anywhere in a secret.
 func TestWrappedBase64(t *testing.T) {
-	s := &Secrets{secrets.New()}
+	s := &Secrets{masking.New()}
 	key := "-----BEGIN KEY-----\n" + strings.Repeat("MIIEpAIBAAKCAQEAfirstlineofthekeythatislong0123456789\nsecondlineofthekeythatislong0123456789abcdefghijklmnop\n", 3) + "-----END KEY-----"
 	s.Add(key, "correct-horse")
 	for before := range 80 {
@@ -74,7 +74,7 @@ func TestWrappedBase64(t *testing.T) {
 
 // TestSecretsByPlace: what a text is called, or where it stands, makes it a secret.
 func TestSecretsByPlace(t *testing.T) {
-	s := &Secrets{secrets.New()}
+	s := &Secrets{masking.New()}
 	for text, want := range map[string]string{
 		"http://joe:p@ss@example.com/":                     "http://joe:********@example.com/",
 		"git+https://ghp_0123456789abcdef@github.com/x":    "git+https://********@github.com/x",

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"volant/internal/secrets"
+	"volant/internal/masking"
 )
 
 // TestMaskArguments expects secret values alone to be masked, and code to stay visible.
@@ -84,7 +84,7 @@ func TestMaskArguments(t *testing.T) {
 
 // TestShortSecrets expects the short secret of an ad hoc command to be hidden only as a word.
 func TestShortSecrets(t *testing.T) {
-	s := &Secrets{secrets.New()}
+	s := &Secrets{masking.New()}
 	s.AddShort("ab12", "x")
 	if got, want := s.Hide("password=ab12 cab12 ab123 x ab12"), "password=******** cab12 ab123 x ********"; got != want {
 		t.Errorf("got %q, want %q", got, want)

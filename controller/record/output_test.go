@@ -7,13 +7,13 @@ import (
 	"testing"
 
 	"volant/controller/events"
+	"volant/internal/masking"
 	"volant/internal/py/value"
-	"volant/internal/secrets"
 )
 
 // TestSpellings expects a secret to be hidden in the output of filters.
 func TestSpellings(t *testing.T) {
-	s := &Secrets{secrets.New()}
+	s := &Secrets{masking.New()}
 	s.Add(`a/K7 M'D"E\N+<ü>=`, "abcd&efgh")
 	for filter, text := range map[string]string{
 		"urlencode":       `a/K7%20M%27D%22E%5CN%2B%3C%C3%BC%3E%3D`,

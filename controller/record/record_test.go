@@ -13,8 +13,8 @@ import (
 	"time"
 
 	"volant/controller/events"
+	"volant/internal/masking"
 	"volant/internal/py/value"
-	"volant/internal/secrets"
 )
 
 // madeUp tells a bus of a run on some hosts that nobody planned.
@@ -288,7 +288,7 @@ func TestTorn(t *testing.T) {
 // TestSecrets looks for a secret in all that a record keeps.
 func TestSecrets(t *testing.T) {
 	const secret, short = `hunter2&"x/=é`, "root"
-	s := &Secrets{secrets.New()}
+	s := &Secrets{masking.New()}
 	s.Add(secret, short, "-----BEGIN KEY-----\nMIIEpAIBAAKCAQEA\n-----END KEY-----\n")
 	for _, text := range []string{
 		secret, "a " + secret + " b " + secret, "x" + `hunter2&\"x/=é`, "hunter2%26%22x%2F%3D%C3%A9",

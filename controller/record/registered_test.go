@@ -3,12 +3,12 @@ package record
 import (
 	"testing"
 
+	"volant/internal/masking"
 	"volant/internal/py/value"
-	"volant/internal/secrets"
 )
 
 func TestShortSecretsOfAHostKeepTheRecordReadable(t *testing.T) {
-	s := &Secrets{secrets.New()}
+	s := &Secrets{masking.New()}
 	if err := s.RegisterFrom("evil", "e", "1", "stdout_lines"); err != nil {
 		t.Fatal(err)
 	}

@@ -6,15 +6,15 @@ import (
 	"strings"
 
 	"volant/internal/lazyregexp"
-	"volant/internal/secrets"
+	"volant/internal/masking"
 )
 
 // Hidden is written in place of a secret.
-const Hidden = secrets.Hidden
+const Hidden = masking.Hidden
 
 // Secrets keeps secrets out of a record. Without a Masker, it still hides those that it recognizes by
 // their name or their place in a URL.
-type Secrets struct{ *secrets.Masker }
+type Secrets struct{ *masking.Masker }
 
 var (
 	// credentials are a user and password in a URL.

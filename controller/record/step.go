@@ -8,8 +8,8 @@ import (
 
 	"volant/controller/events"
 	"volant/internal/lazyregexp"
+	"volant/internal/masking"
 	"volant/internal/py/value"
-	"volant/internal/secrets"
 )
 
 // step is the task that runs at the moment. It collects what its next Outcomes line will
@@ -285,7 +285,7 @@ func (r *Recorder) happened(kind, host string, t *events.Task, o *events.Outcome
 	hider := r.Secrets.of(host)
 	shown := events.Shown(t, o)
 	if hider.Active() {
-		secrets.ResplitLines(shown, shown, hider.Hide)
+		masking.ResplitLines(shown, shown, hider.Hide)
 	}
 	if kind == "" && t.Loop && shown.Has("results") {
 		shown.Set("results", value.ListOf()) // its items have lines of their own

@@ -31,8 +31,8 @@ import (
 	"volant/controller/resumelog"
 	"volant/controller/task"
 	"volant/controller/usererr"
+	"volant/internal/masking"
 	"volant/internal/py/value"
-	"volant/internal/secrets"
 	"volant/wire"
 )
 
@@ -43,7 +43,7 @@ type Options struct {
 	Past    *resumelog.Past   // nil: the run is a new one
 	Unpack  resumelog.Unpacker
 	BootID  string          // of the controller's machine
-	Masker  *secrets.Masker // may be nil
+	Masker  *masking.Masker // may be nil
 }
 
 // Run is a run as its journal has it. But for the tasks that it gives, it

@@ -23,8 +23,8 @@ import (
 	"volant/controller/lease"
 	"volant/controller/plugins"
 	"volant/controller/usererr"
+	"volant/internal/masking"
 	"volant/internal/py/value"
-	"volant/internal/secrets"
 	"volant/metrics"
 )
 
@@ -46,7 +46,7 @@ type Surroundings struct {
 	// FewHosts, where set, is told of plays on few hosts, see strategy.Options.
 	FewHosts func() (over func())
 	// Masker, where set, collects the secrets of the run.
-	Masker *secrets.Masker
+	Masker *masking.Masker
 	// Read, where set, is told of each file of the operator's that the run reads. digest
 	// is that of its bytes.
 	Read func(path string, digest func() [32]byte)

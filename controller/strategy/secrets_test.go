@@ -10,13 +10,13 @@ import (
 	"volant/controller/events"
 	"volant/controller/resumelog"
 	"volant/controller/strategy"
+	"volant/internal/masking"
 	"volant/internal/py/value"
-	"volant/internal/secrets"
 	"volant/wire"
 )
 
 func registering(texts ...string) *value.Dict {
-	return value.DictOf("changed", false, "data", texts[0], secrets.ResultKey, value.Strings(texts...))
+	return value.DictOf("changed", false, "data", texts[0], masking.ResultKey, value.Strings(texts...))
 }
 
 func TestHostCannotBlankJSONLines(t *testing.T) {
@@ -27,7 +27,7 @@ func TestHostCannotBlankJSONLines(t *testing.T) {
 		return value.DictOf("changed", true, "data", "ok 0"), nil
 	}}
 	var lines strings.Builder
-	m := secrets.New()
+	m := masking.New()
 	_, out, err := run(t.Context(), t, "evil\ngood\n", pings, s, func(o *strategy.Options) {
 		o.Masker, o.CoreVersion = m, "2.22.0"
 		o.Bus.Add(events.MaskedData(m, events.NewJSONL(&lines)))
@@ -49,7 +49,7 @@ func TestResultWithTooLongSecretIsRefused(t *testing.T) {
 	s := &scripted{answer: func(context.Context, string, *wire.Task) (*value.Dict, error) {
 		return registering(strings.Repeat("hunter2", 10_000)), nil
 	}}
-	code, out, _ := run(t.Context(), t, "h1\n", pings, s, func(o *strategy.Options) { o.Masker, o.CoreVersion = secrets.New(), "2.22.0" })
+	code, out, _ := run(t.Context(), t, "h1\n", pings, s, func(o *strategy.Options) { o.Masker, o.CoreVersion = masking.New(), "2.22.0" })
 	if code != strategy.CodeFailed || !strings.Contains(out, "its result was discarded") || strings.Contains(out, "hunter2") {
 		t.Errorf("got the code %d, want a failed task without the secret:\n%.2000s", code, out)
 	}
@@ -62,14 +62,14 @@ func TestResumedRunKnowsSecrets(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	m := secrets.New()
+	m := masking.New()
 	m.SetAutomatic(true)
 	w := &world{kept: map[wire.TaskID][]byte{}, ran: map[string]int{}, answer: func(string, *wire.Task) *value.Dict {
 		m.Register("of-a-filter")
 		m.DiscoverPassword("of-a-login")
 		return registering("of-a-module")
 	}}
-	attempt := func(m *secrets.Masker, past *resumelog.Past) {
+	attempt := func(m *masking.Masker, past *resumelog.Past) {
 		t.Helper()
 		_, out, err := runIn(t.Context(), t, dir, "h1\n", pings, w, func(o *strategy.Options) {
 			o.Masker, o.CoreVersion = m, "2.22.0"
@@ -84,7 +84,7 @@ func TestResumedRunKnowsSecrets(t *testing.T) {
 	if past, journal, err = resumelog.Resume(path, key, "controller", 0); err != nil {
 		t.Fatal(err)
 	}
-	resumed := secrets.New()
+	resumed := masking.New()
 	attempt(resumed, past)
 	if got, want := resumed.Mask("of-a-filter of-a-module of-a-login"), "$REDACTED$ $REDACTED$ of-a-login"; got != want {
 		t.Errorf("got %q, want %q: the journal has all secrets but passwords", got, want)

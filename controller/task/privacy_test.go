@@ -4,15 +4,15 @@ import (
 	"slices"
 	"testing"
 
+	"volant/internal/masking"
 	"volant/internal/py/value"
-	"volant/internal/secrets"
 	"volant/wire"
 )
 
 // TestHideSecrets expects a sub-task to name only the secrets in its own arguments, and to keep an
 // older agent from logging them.
 func TestHideSecrets(t *testing.T) {
-	masker := secrets.New()
+	masker := masking.New()
 	masker.Add("hunter2 hunter2", "of another host")
 	r := &Runner{}
 	r.opt.Masker = masker

@@ -20,7 +20,7 @@ import (
 	"volant/controller/lease"
 	"volant/controller/reach"
 	"volant/controller/union"
-	"volant/internal/secrets"
+	"volant/internal/masking"
 	"volant/wire"
 )
 
@@ -56,7 +56,7 @@ type Shared struct {
 	// BecomePlugins has the become methods in Python; may be nil.
 	BecomePlugins reach.BecomePlugins
 	// Masker has the secrets of the run, and gets those of hosts and actions; may be nil.
-	Masker *secrets.Masker
+	Masker *masking.Masker
 	// Explain asks hosts who changed what check mode would change back.
 	Explain bool
 	// Inputs, unless nil, has outcomes carry their Input.

@@ -6,8 +6,8 @@ import (
 
 	"volant/controller/compat"
 	"volant/controller/usererr"
+	"volant/internal/masking"
 	"volant/internal/py/value"
-	"volant/internal/secrets"
 	"volant/wire"
 )
 
@@ -29,11 +29,11 @@ func (h *managedHost) sendRegistered(t *wire.Task) {
 // takeSecrets registers the secrets that a module reports, and removes them from its result. If there are
 // too many, the result cannot be shown safely and is refused.
 func (h *managedHost) takeSecrets(res *value.Dict) error {
-	v, ok := res.Get(secrets.ResultKey)
+	v, ok := res.Get(masking.ResultKey)
 	if !ok || !h.modulesMask() {
 		return nil
 	}
-	res.Delete(secrets.ResultKey)
+	res.Delete(masking.ResultKey)
 	var texts []string
 	if list, ok := v.(*value.List); ok {
 		for _, item := range list.Items {

@@ -19,8 +19,8 @@ import (
 	"volant/controller/lang/jinja"
 	"volant/controller/lang/vault"
 	"volant/controller/usererr"
+	"volant/internal/masking"
 	"volant/internal/py/value"
-	"volant/internal/secrets"
 )
 
 // Vars are the variables of one host for one task, unrendered: values may hold
@@ -77,7 +77,7 @@ type Options struct {
 	// Overrides reports whether the project replaces a built-in filter, test or lookup. May be nil.
 	Overrides func(kind, name string) bool
 	// Masker gets the secrets that filters and lookups register or read; may be nil.
-	Masker *secrets.Masker
+	Masker *masking.Masker
 	// Read is told of each file that templates and lookups read; nil for nobody.
 	Read func(path string, digest func() [32]byte)
 	// Acted is told that a lookup ran which may have changed something, such as one that

@@ -3,8 +3,8 @@ package template
 import (
 	"volant/controller/lang/jinja"
 	"volant/controller/usererr"
+	"volant/internal/masking"
 	"volant/internal/py/value"
-	"volant/internal/secrets"
 )
 
 var secretFilters = map[string]*jinja.Plugin{
@@ -13,7 +13,7 @@ var secretFilters = map[string]*jinja.Plugin{
 }
 
 // masker returns the secrets of the run, or nil outside of one.
-func masker(c *jinja.Context) *secrets.Masker {
+func masker(c *jinja.Context) *masking.Masker {
 	if s := of(c); s != nil {
 		return s.e.opt.Masker
 	}
@@ -24,7 +24,7 @@ func registerSecret(c *jinja.Context, a []any) (any, error) {
 	text, ok := value.Text(a[0])
 	problem := "Secret must be a string"
 	if ok {
-		if secrets.Trim(text) != "" {
+		if masking.Trim(text) != "" {
 			masker(c).Register(text)
 			return a[0], nil
 		}

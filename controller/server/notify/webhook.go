@@ -14,7 +14,7 @@ import (
 
 	"volant/controller/record"
 	"volant/controller/server/settings"
-	"volant/internal/secrets"
+	"volant/internal/masking"
 )
 
 // client follows no redirect: notifications go where the settings say, and nowhere else. Its
@@ -33,7 +33,7 @@ const (
 // post sends a notification to a webhook. handed is called before that could have any of it.
 func (n *Notifier) post(ctx context.Context, w *pending, to *settings.Webhook, handed func() error) error {
 	address := to.URL
-	hidden := record.Secrets{Masker: secrets.New()} // that the other side may repeat
+	hidden := record.Secrets{Masker: masking.New()} // that the other side may repeat
 	if to.Secret != "" {
 		var err error
 		if address, err = n.Secret(ctx, to.Secret); err != nil {

@@ -4,8 +4,8 @@ import (
 	"slices"
 
 	"volant/controller/compat"
+	"volant/internal/masking"
 	"volant/internal/py/value"
-	"volant/internal/secrets"
 )
 
 // protect keeps the values of no_log options from being shown. It lists them for the controller, which
@@ -15,7 +15,7 @@ func (c *Call) protect(res Result, noLog []string) {
 		return
 	}
 	if c.Has(compat.ModulesRegisterSecrets) {
-		res.Set(secrets.ResultKey, value.Strings(noLog...))
+		res.Set(masking.ResultKey, value.Strings(noLog...))
 		return
 	}
 	slices.SortStableFunc(noLog, func(a, b string) int { return len(b) - len(a) })
@@ -29,15 +29,15 @@ func (c *Call) protect(res Result, noLog []string) {
 
 // logText returns the function that turns the value of an argument into its text in the host's log.
 func (c *Call) logText(noLog []string) func(v any) string {
-	var known *secrets.Masker
+	var known *masking.Masker
 	if c.Has(compat.ModulesRegisterSecrets) {
 		if all := slices.Concat(c.Secrets, noLog); len(all) > 0 {
-			known = secrets.Of(all...)
+			known = masking.Of(all...)
 		}
 		return func(v any) string { return known.Mask(value.Str(known.MaskValue(v))) }
 	}
 	if len(c.Secrets) > 0 {
-		known = secrets.Of(c.Secrets...).With(secrets.Hidden)
+		known = masking.Of(c.Secrets...).With(masking.Hidden)
 	}
 	// Secrets are masked before the value is quoted and shortened.
 	return func(v any) string { return loggedText(value.Str(known.MaskValue(v)), noLog) }

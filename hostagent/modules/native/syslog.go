@@ -8,8 +8,8 @@ import (
 
 	"volant/controller/compat"
 	"volant/hostagent/hostenv"
+	"volant/internal/masking"
 	"volant/internal/py/value"
-	"volant/internal/secrets"
 )
 
 // facilities are those of syslog(3) by the names that syslog_facility takes.
@@ -38,7 +38,7 @@ func (c *Call) logInvocation(params *value.Dict, secrets []string, hiddenOptions
 
 func (c *Call) logLine(params *value.Dict, noLog []string, hiddenOptions map[string]bool) *logLine {
 	line := &logLine{ident: "ansible-" + c.Name, info: c.LogInfo, text: c.logText(noLog)}
-	placeholder := secrets.Redacted
+	placeholder := masking.Redacted
 	if !c.Has(compat.ModulesRegisterSecrets) {
 		placeholder, line.secrets = "NOT_LOGGING_PARAMETER", noLog
 	}

@@ -1,4 +1,4 @@
-// Package secrets keeps the secrets of a process and removes them from text and values.
+// Package masking keeps the secrets of a process and removes them from text and values.
 //
 // There are two kinds of secrets:
 //
@@ -8,7 +8,7 @@
 //     only in records and in the host's log, from MinLength on, and also in encodings such as base64.
 //
 // Every registered secret is added, too.
-package secrets
+package masking
 
 import (
 	"strings"
