@@ -174,7 +174,7 @@ class Trace:
         self.files.update(site.getsitepackages())
         for name, now, before in self.before:
             for key, was in before.items():
-                same = now.get(key) is was
+                same = now.get(key) is was or name == 'sysconfig' and was is None  # caches that site fills in Python 3.6
                 if not same and key not in MODULE_ATTRIBUTES and not (name == 'sys' and key in SETTABLE):
                     self.report(f'its startup replaces {name}.{key}')
         for directory in sys.path:
