@@ -51,6 +51,7 @@ func (h *Helper) Elsewhere(e *actions.Elsewhere) actions.Spec {
 		}
 		frame := op("elsewhere")
 		frame.Set("delegate", simple(e.Delegate))
+		frame.Set("delegate_names", value.ListOf(e.Delegate.Keys()...))
 		frame.Set("environment", simple(e.Environment))
 		h.mu.Lock()
 		dirs := slices.Concat([]string{r.Controller.Basedir()}, h.dirs)

@@ -57,7 +57,8 @@ def executor_variables(lazy: Whole, frame: dict) -> dict:
             variables[name] = lazy[name]
     if delegate := frame['task']['delegate_to']:
         # The delegate must not get the login of the host that the task is for.
-        shared = {k: v for k, v in variables.items() if not k.startswith('ansible_')}
+        names = {'hostvars', variables.get('ansible_loop_var'), *decode(frame['delegate_names'])}
+        shared = {k: v for k, v in variables.items() if k in names and not k.startswith('ansible_')}
         variables['ansible_delegated_vars'] = {delegate: {**shared, **decode(frame['delegate'])}}
     return variables
 
