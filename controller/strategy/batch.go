@@ -263,7 +263,7 @@ func (b *batch) passesBy(h *host, s *compile.Step) bool {
 		}
 		return true
 	}
-	if r := t.Role; r != nil && r.AllowDuplicates == false && b.completedRoles[b.play.CachedRole(r)][h.name] {
+	if r := t.Role; r != nil && !t.Handler && r.AllowDuplicates == false && b.completedRoles[b.play.CachedRole(r)][h.name] {
 		return true
 	}
 	return false

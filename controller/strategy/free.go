@@ -4,7 +4,6 @@ import (
 	"context"
 	"time"
 
-	"volant/actions"
 	"volant/controller/events"
 	"volant/controller/lang/compile"
 	"volant/controller/lang/playbook"
@@ -257,7 +256,7 @@ func (f *freeRun) step(ctx context.Context, s *compile.Step, h *host) (started, 
 func (f *freeRun) task(ctx context.Context, x *task.HostTask, ev *events.Task) (started bool, err error) {
 	b := f.b
 	s, h := x.Step, b.byName[x.Host]
-	if spec, ok := actions.Lookup(s.Task.Resolved); ok && spec.Once {
+	if b.bypassesHostLoop(s.Task.Resolved) {
 		return false, usererr.New(usererr.Generic, s.Task.Pos, "The '%s' module bypasses the host loop, which is currently not supported in the free strategy "+
 			"and would instead execute for every host in the inventory list.", s.Task.ActionName())
 	}

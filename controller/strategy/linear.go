@@ -181,9 +181,18 @@ func (b *batch) step(ctx context.Context, step *compile.Step, group []*host) (do
 	return done, (fatal || once) && !b.errorsIgnored(step, done), err
 }
 
+// bypassesHostLoop reports whether an action, built in or in Python, runs once for all hosts.
+func (b *batch) bypassesHostLoop(resolved string) bool {
+	spec, ok := actions.Lookup(resolved)
+	if python := b.runner.opt.Actions; !ok && python != nil {
+		spec, _ = python(resolved)
+	}
+	return spec.Once
+}
+
 // runOnce reports whether the task runs on the first host only.
 func (b *batch) runOnce(ctx context.Context, x *task.HostTask) (bool, error) {
-	if spec, ok := actions.Lookup(x.Task.Resolved); ok && spec.Once {
+	if b.bypassesHostLoop(x.Task.Resolved) {
 		return true, nil
 	}
 	k := x.Step.Keywords.Setting(playbook.RunOnce)

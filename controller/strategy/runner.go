@@ -163,7 +163,10 @@ func (r *Runner) playCheck(p *playbook.Play) bool {
 func (r *Runner) strategy(v *playbook.Values) string {
 	name := cmp.Or(v.Strategy, r.opt.Config.String("DEFAULT_STRATEGY"), "linear")
 	if r.opt.StrategyBase != nil {
-		name = cmp.Or(r.opt.StrategyBase(name), name)
+		if base := r.opt.StrategyBase(name); base != "" {
+			r.tasks.Report().Deprecated(usererr.Deprecation{Error: usererr.Error{Msg: "Use of strategy plugins not included in ansible.builtin is deprecated."}})
+			name = base
+		}
 	}
 	return compile.Strategy(name)
 }
