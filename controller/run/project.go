@@ -116,6 +116,7 @@ func (p *Project) Secrets(ctx context.Context, wanted vault.Wanted, ask vault.Te
 		NoEmbeddedTemplates:     !p.Config.Bool("ALLOW_EMBEDDED_TEMPLATES"),
 		ManagedString:           p.Config.String("DEFAULT_MANAGED_STR"),
 		UntrustedTemplates:      p.Config.String("_TEMPLAR_UNTRUSTED_TEMPLATE_BEHAVIOR"),
+		LaxUTF8:                 !p.Config.Bool("MODULE_STRICT_UTF8_RESPONSE"),
 		NoCache:                 !p.fastPaths(),
 		Settings:                settings{p},
 		Masker:                  p.Masker,

@@ -8,6 +8,7 @@ import (
 	"volant/actions"
 	"volant/controller/compat"
 	"volant/controller/events"
+	"volant/controller/lang/template"
 	"volant/controller/usererr"
 	"volant/internal/py/value"
 )
@@ -19,11 +20,8 @@ func (h *managedHost) checked(res *value.Dict) error {
 		return err
 	}
 	if c := h.runner.opt.Config; c == nil || c.Bool("MODULE_STRICT_UTF8_RESPONSE") {
-		if err := strictText(res, 0); err != nil {
-			return &usererr.Error{
-				Msg: "Refusing to deserialize an invalid UTF8 string value.", Cause: err,
-				Help: "This check can be disabled with the `MODULE_STRICT_UTF8_RESPONSE` setting.",
-			}
+		if err := template.CheckUTF8(res); err != nil {
+			return err
 		}
 	}
 	h.received(res)

@@ -67,6 +67,8 @@ type Options struct {
 	Vault *vault.Vault
 	// Sink takes warnings and deprecations; nil drops them.
 	Sink usererr.Sink
+	// LaxUTF8 lets from_json return strings that cannot be encoded as UTF-8.
+	LaxUTF8 bool
 	// Settings answers the config lookup; may be nil.
 	Settings Settings
 	// Plugins resolves a project's and its collections' own filters, tests and

@@ -143,7 +143,7 @@ func textKeys(v any, depth int) any {
 	return v
 }
 
-func fromJSON(_ *jinja.Context, a []any) (any, error) {
+func fromJSON(c *jinja.Context, a []any) (any, error) {
 	if p, ok := value.Text(a[1]); a[1] != nil && !ok {
 		return nil, value.TypeErrorf("Name is <class '%s'> instead of <class 'str'> or <class 'module'>.", value.TypeName(a[1]))
 	} else if ok && p != "" && p != "tagless" && p != "inventory_legacy" && p != "legacy" {
@@ -151,7 +151,7 @@ func fromJSON(_ *jinja.Context, a []any) (any, error) {
 	}
 	switch v := a[0].(type) {
 	case string:
-		return pyjson.DecodeString(v)
+		return decodeJSON(c, v)
 	case []byte:
 		return pyjson.Decode(v)
 	}

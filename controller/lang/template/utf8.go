@@ -1,16 +1,39 @@
-package task
+package template
 
 import (
 	"fmt"
 	"unicode/utf8"
 
+	"volant/controller/lang/jinja"
+	"volant/controller/usererr"
+	"volant/internal/py/pyjson"
 	"volant/internal/py/value"
 )
 
 // maxNested bounds how deep a result is looked into; deeper ones do not arrive.
 const maxNested = 200
 
-// strictText returns Python's error for the first text of a module's result
+// CheckUTF8 returns ansible-core's error if v, which was decoded from JSON, has a string that is not UTF-8.
+func CheckUTF8(v any) error {
+	if err := strictText(v, 0); err != nil {
+		return &usererr.Error{
+			Msg: "Refusing to deserialize an invalid UTF8 string value.", Cause: err,
+			Help: "This check can be disabled with the `MODULE_STRICT_UTF8_RESPONSE` setting.",
+		}
+	}
+	return nil
+}
+
+// decodeJSON decodes the input of from_json.
+func decodeJSON(c *jinja.Context, text string) (any, error) {
+	v, err := pyjson.DecodeString(text)
+	if s := of(c); err == nil && (s == nil || !s.e.opt.LaxUTF8) {
+		err = CheckUTF8(v)
+	}
+	return v, err
+}
+
+// strictText returns Python's error for the first text of a value
 // that is not UTF-8, keys included.
 func strictText(v any, depth int) error {
 	if depth > maxNested {
@@ -18,7 +41,7 @@ func strictText(v any, depth int) error {
 	}
 	switch v := v.(type) {
 	case string:
-		return encodeError(v)
+		return surrogateError(v)
 	case *value.Dict:
 		for k, e := range v.All() {
 			if err := strictText(k, depth+1); err != nil {
@@ -38,9 +61,9 @@ func strictText(v any, depth int) error {
 	return nil
 }
 
-// encodeError is Python's error for a text with what UTF-8 cannot encode:
+// surrogateError is Python's error for a text with what UTF-8 cannot encode:
 // bytes that were none, which surrogates stand for.
-func encodeError(s string) error {
+func surrogateError(s string) error {
 	if utf8.ValidString(s) {
 		return nil
 	}

@@ -1,8 +1,10 @@
-package task
+package template
 
 import (
+	"strings"
 	"testing"
 
+	"volant/controller/lang/jinja"
 	"volant/internal/py/value"
 )
 
@@ -20,5 +22,14 @@ func TestStrictText(t *testing.T) {
 		if got != want {
 			t.Errorf("%q: %q, want %q", in, got, want)
 		}
+	}
+}
+
+func TestFromJSONRejectsSurrogates(t *testing.T) {
+	if _, err := decodeJSON(&jinja.Context{}, `{"a": ["\udc80"]}`); err == nil || !strings.Contains(err.Error(), "invalid UTF8 string") {
+		t.Errorf("a lone surrogate gave %v, want an error about UTF8", err)
+	}
+	if v, err := decodeJSON(&jinja.Context{}, `"\ud83d\ude00"`); err != nil || v != "😀" {
+		t.Errorf("a surrogate pair gave %q, %v; want 😀", v, err)
 	}
 }
