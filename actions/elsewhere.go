@@ -9,7 +9,6 @@ type Elsewhere struct {
 	Host        string      // in the inventory: the delegate of a delegated task
 	Delegate    *value.Dict // variables by which a delegate is reached; nil for others
 	Environment *value.Dict
-	Collections []string
 	// Keywords are the connection and become options of the task and the command line.
 	Keywords *value.Dict
 	// SearchPath is where the task's files and templates are looked for.

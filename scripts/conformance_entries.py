@@ -76,11 +76,6 @@ ENTRIES: list[Entry] = [
         r"\ninventory_data \| length == 5\n\n[^\n]+\n" + task_failed("Encountered untrusted template or expression."),
     ),
     core_fails("lookup_url", WEB_SERVER),
-    failed(
-        "loop-connection",
-        "A connection plugin written in Python is opened for each item of a loop. ansible-core reuses the connection.",
-        task_failed(r'"assertion": "connected_test.results[1].stderr == \"ran - 2\""'),
-    ),
     core_fails("module_utils_urls", WEB_SERVER),
     core_fails("mount_facts", "Installs and starts an NFS server. That runs in the kernel, so the throw-away system has none."),
     differs(

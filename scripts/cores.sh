@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # cores.sh: every way a Python module runs, with each supported ansible-core as the source of modules and each
 # Python of this machine that it supports. VERSIONS="2.16 2.22" for some; PYTHONS="/path ..." for others.
+# Each version also runs a plugin of every kind.
 # Where a version does not support a Python, the run must work or end with a message that says so.
 set -euo pipefail
 cd "$(dirname "$0")/.."
@@ -22,6 +23,15 @@ if [ ${#pythons[@]} = 0 ]; then
     fi
   done
 fi
+# environment VERSION: prints a virtual environment with that ansible-core, in which plugins run.
+environment() {
+  local venv=$cache/$1-venv python
+  if [ ! -x "$venv/bin/ansible" ]; then
+    python=$(scripts/python.sh "2.$((${1#2.} < 19 ? 19 : ${1#2.}))") && "$python" -m venv --clear "$venv" &&
+      "$venv/bin/pip" install -q --disable-pip-version-check "ansible-core==$1.*" >&2 || return
+  fi
+  echo "$venv"
+}
 scratch=$(mktemp -d "${TMPDIR:-/tmp}/volant-cores.XXXXXX")
 trap 'rm -rf "$scratch"' EXIT
 export ANSIBLE_NOCOLOR=1 VOLANT_NATIVE_MODULES=false VOLANT_FACTS=python VOLANT_STATE_DIR=$scratch/state
@@ -46,5 +56,15 @@ for version in ${VERSIONS:-2.16 2.17 2.18 2.19 2.20 2.21 2.22}; do
       printf 'ansible-core %s, Python 3.%s: FAILED, exit code %s\n%s\n' "$version" "$minor" "$rc" "$out"
     fi
   done
+  if ! venv=$(environment "$version"); then
+    failed=1
+    echo "ansible-core $version, plugins: FAILED, it cannot be installed"
+  elif out=$(VOLANT_ANSIBLE_CORE=$venv VOLANT_BIN=$PWD/bin env -u VOLANT_NATIVE_MODULES -u VOLANT_FACTS -u VOLANT_STATE_DIR \
+    go test -count=1 -run '^TestPluginKinds$' ./e2e/extensions 2>&1); then
+    echo "ansible-core $version, plugins: passed"
+  else
+    failed=1
+    printf 'ansible-core %s, plugins: FAILED\n%s\n' "$version" "$out"
+  fi
 done
 exit $failed

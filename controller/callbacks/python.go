@@ -48,7 +48,7 @@ func (p *Loader) InPython(stdout string, opt *PlaybookRun) (python plugins.Callb
 		case !own && slices.Contains(ForStdout, short): // those are for standard output alone
 		case p.callbackFile(n, opt) == "":
 			p.unknownCallback(n)
-		case p.Python() == nil:
+		case p.obstacle() != "":
 			p.notLoaded(n)
 		default:
 			python.Enabled = append(python.Enabled, n)
@@ -56,7 +56,7 @@ func (p *Loader) InPython(stdout string, opt *PlaybookRun) (python plugins.Callb
 	}
 	silent := p.silentCallbacks(opt, seen)
 	for _, n := range silent {
-		if p.Python() == nil {
+		if p.obstacle() != "" {
 			p.notLoaded(n)
 			continue
 		}
@@ -167,6 +167,11 @@ func (p *Loader) ownCallback(name string, opt *PlaybookRun) bool {
 func (p *Loader) callbackFile(name string, opt *PlaybookRun) string {
 	parts := strings.SplitN(name, ".", 3)
 	if len(parts) == 3 {
+		if h := p.Python(); h != nil {
+			if to, err := h.Follow("callback", name); err == nil {
+				parts = strings.SplitN(to, ".", 3)
+			}
+		}
 		for _, dir := range p.collectionDirs(parts[0], parts[1]) {
 			f := filepath.Join(dir, "plugins", "callback", strings.ReplaceAll(parts[2], ".", "/")+".py")
 			if _, err := os.Stat(f); err == nil {
@@ -207,12 +212,26 @@ func (p *Loader) collectionDirs(namespace, name string) []string {
 	return out
 }
 
+// obstacle returns why callbacks in Python cannot run, or "".
+func (p *Loader) obstacle() string {
+	if p.Python() == nil {
+		return "it is written in Python, and there is no ansible-core to run it"
+	}
+	return p.Python().CallbackObstacle()
+}
+
 func (p *Loader) notLoaded(name string) {
-	p.Display.Note("Skipping callback plugin '%s': it is written in Python, and there is no ansible-core to run it", name)
+	p.Display.Note("Skipping callback plugin '%s': %s", name, p.obstacle())
 }
 
 // unknownCallback warns, in ansible-core's words, of a callback that is nowhere.
 func (p *Loader) unknownCallback(name string) {
+	if h := p.Python(); h != nil {
+		if _, err := h.Follow("callback", name); err != nil {
+			p.Display.Note("Skipping callback plugin '%s': %s", name, err)
+			return
+		}
+	}
 	if parts := strings.Split(name, "."); len(parts) > 2 {
 		missing := "ansible_collections." + parts[0]
 		if parts[0] == "ansible" {

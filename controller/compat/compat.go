@@ -63,6 +63,9 @@ func Of(version string) Behavior {
 // Newer reports whether version belongs to a later series than b.
 func (b Behavior) Newer(version string) bool { return minor(version) > b.index+oldest }
 
+// Predates reports whether version is older than every supported behavior.
+func Predates(version string) bool { return minor(version) > 0 && minor(version) < oldest }
+
 // Has reports whether the switch is on.
 func (b Behavior) Has(s Switch) bool { return b.index+oldest >= int(s) }
 

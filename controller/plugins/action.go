@@ -1,6 +1,7 @@
 package plugins
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"errors"
@@ -12,6 +13,8 @@ import (
 	"volant/actions"
 	"volant/controller/lang/template"
 	"volant/controller/lang/trust"
+	"volant/internal/fileio"
+	"volant/internal/lazyregexp"
 	"volant/internal/py/shlex"
 	"volant/internal/py/value"
 	"volant/stage"
@@ -21,18 +24,18 @@ import (
 // project (ansible.legacy.NAME) or a collection, or of a module whose collection
 // says which action does it. Those of ansible-core itself are in package actions.
 func (h *Helper) Action(resolved string) (actions.Spec, bool) {
-	name, ok := "", false
+	name := ""
 	if h.opt.Handler != nil {
 		name = h.opt.Handler(resolved)
 	}
 	if name == "" {
 		name = resolved
 	}
-	name, ok = h.actionName(name)
-	if !ok {
+	name, file := h.actionName(name)
+	if file == "" {
 		return actions.Spec{}, false
 	}
-	return actions.Spec{Async: true, Run: func(ctx context.Context, r *actions.Run) (actions.Result, error) {
+	return actions.Spec{Async: true, Once: h.bypassesHostLoop(file), Run: func(ctx context.Context, r *actions.Run) (actions.Result, error) {
 		return h.run(ctx, r, name)
 	}, RawParams: func(ctx context.Context) (bool, error) { return h.takesRawParams(ctx, name) }}, true
 }
@@ -43,35 +46,51 @@ func (h *Helper) takesRawParams(ctx context.Context, name string) (bool, error) 
 	return v == true, err
 }
 
-// actionName is the name that ansible-core's loader knows the plugin by.
-func (h *Helper) actionName(resolved string) (string, bool) {
+// actionName returns the name that ansible-core's loader knows the plugin by, and its file.
+// file is "" if there is no such plugin.
+func (h *Helper) actionName(resolved string) (name, file string) {
 	if name, isLegacy := strings.CutPrefix(resolved, "ansible.legacy."); isLegacy {
 		h.mu.Lock()
 		defer h.mu.Unlock()
 		if strings.ContainsAny(name, "./") {
-			return "", false
+			return "", ""
 		}
 		for _, dir := range h.dirs {
-			if isFile(filepath.Join(dir, "action_plugins", name+".py")) {
-				return name, true
+			if file := filepath.Join(dir, "action_plugins", name+".py"); isFile(file) {
+				return name, file
 			}
 		}
 		for _, dir := range h.opt.Configured["action"] {
-			if isFile(filepath.Join(dir, name+".py")) {
-				return name, true
+			if file := filepath.Join(dir, name+".py"); isFile(file) {
+				return name, file
 			}
 		}
-		return "", false
+		return "", ""
 	}
 	parts := strings.SplitN(resolved, ".", 3)
 	if len(parts) < 3 || parts[0]+"."+parts[1] == "ansible.builtin" || h.opt.CollectionDir == nil || strings.Contains(parts[2], "/") {
-		return "", false
+		return "", ""
 	}
 	dir := h.opt.CollectionDir(parts[0] + "." + parts[1])
-	if dir == "" || !isFile(filepath.Join(dir, "plugins", "action", strings.ReplaceAll(parts[2], ".", "/")+".py")) {
-		return "", false
+	file = filepath.Join(dir, "plugins", "action", strings.ReplaceAll(parts[2], ".", "/")+".py")
+	if dir == "" || !isFile(file) {
+		return "", ""
 	}
-	return resolved, true
+	return resolved, file
+}
+
+var bypassAttribute = lazyregexp.New(`(?m)^[ \t]+BYPASS_HOST_LOOP\s*=\s*True\b`)
+
+// bypassesHostLoop reports whether the action in a file runs once for all hosts.
+func (h *Helper) bypassesHostLoop(file string) bool {
+	once, known := h.bypassing.Load(file)
+	if !known {
+		var source bytes.Buffer
+		_ = fileio.CopyFile(&source, file, maxScannedSource) // Python reports what it cannot read
+		once = bypassAttribute.Match(source.Bytes())
+		h.bypassing.Store(file, once)
+	}
+	return once == true
 }
 
 func isFile(path string) bool {
@@ -115,7 +134,7 @@ func (h *Helper) bridge(ctx context.Context, s *session, r *actions.Run) (b *bri
 		return nil, nil, errors.New("an action plugin in Python was called outside of a task")
 	}
 	scope, done := c.PluginScope()
-	w := &view{s: s, out: scope.Outside(), sink: h.sink()}
+	w := &view{s: s, out: scope.Outside(), sink: template.SinkOf(scope)}
 	earlier := s.tainted // the plugin may have kept a host's text from then
 	return &bridge{ctx: ctx, r: r, view: w}, func() { done(earlier || w.untrusted) }, nil
 }
@@ -148,7 +167,11 @@ func taskOf(r *actions.Run) *value.Dict {
 	if r.Local {
 		connection = "local"
 	}
-	return value.DictOf("action", r.Action, "name", r.Name, "async", int64(r.Async), "poll", int64(r.Poll),
+	var collections []string
+	if c, ok := r.Controller.(interface{ PluginCollections() []string }); ok {
+		collections = c.PluginCollections()
+	}
+	return value.DictOf("collections", value.Strings(collections...), "action", r.Action, "name", r.Name, "async", int64(r.Async), "poll", int64(r.Poll),
 		"check", r.Check, "diff", r.Diff, "no_log", r.NoLog, "verbosity", int64(r.Verbosity), "delegate_to", r.Delegate,
 		"become", r.Become, "become_user", r.BecomeUser, "become_method", r.BecomeMethod,
 		"remote_user", r.RemoteUser, "remote_addr", cmp.Or(addr, r.Hostname), "port", get("ansible_port"), "connection", connection,

@@ -113,11 +113,11 @@ def bridge(channel):
     own_module = core.override_actions(execute_module, low_level, find_needle)
 
     def play_context(said):
-        pc = core.play_context()
+        pc = core.play_context(said['verbosity'])
         pc.remote_addr, pc.remote_user, pc.port = said['remote_addr'], said['remote_user'] or None, said['port']
         pc.private_key_file, pc.connection = said['private_key_file'] or None, said['connection']
         pc.become, pc.become_user, pc.become_method = said['become'], said['become_user'] or None, said['become_method'] or None
-        pc.check_mode, pc.diff, pc.verbosity = said['check'], said['diff'], said['verbosity']
+        pc.check_mode, pc.diff = said['check'], said['diff']
         pc.no_log, pc.timeout = said['no_log'], 10
         return pc
 
@@ -135,7 +135,7 @@ def bridge(channel):
         t.check_mode, t.diff, t.no_log = said['check'], said['diff'], said['no_log']
         t.become, t.become_user, t.become_method = said['become'], said['become_user'] or None, said['become_method'] or None
         t.delegate_to, t.connection, t.environment = said['delegate_to'] or None, said['connection'], []
-        t.remote_user, t.vars = said['remote_user'] or None, {}
+        t.remote_user, t.vars, t.collections = said['remote_user'] or None, {}, said['collections']
         return t
 
     def run(helper, frame):
@@ -146,18 +146,17 @@ def bridge(channel):
         pc = play_context(said)
         connection = Connection(pc, said['connection'])
         templar = Templar(loader=loader, variables=variables)
-        this = task(said, args)
-        action = loading.action_loader.get(frame['name'], task=this, connection=connection, play_context=pc,
+        action = loading.action_loader.get(frame['name'], task=task(said, args), connection=connection, play_context=pc,
                                            loader=loader, templar=templar, shared_loader_obj=loading)
         if action is None:
             raise AnsibleError('The action plugin %r was not found.' % frame['name'])
         Display().verbosity = said['verbosity']
         try:
-            with core.action_context(this, variables, said['host'], None) as registered:
-                result = action.run(task_vars=variables)
-            return {'result': result, 'registered': registered}
+            return {'result': core.run_action(action, variables, said['host'])}
         except AnsibleActionSkip as ex:
             return {'skip': report(ex)[0]['msg'], 'result': getattr(ex, 'result', None) or {}}
+        except core.check_mode_errors() as ex:
+            return {'result': {**ex.result, 'changed': False, 'msg': ex.message}}
         except AnsibleActionFail as ex:
             return {'fail': report(ex), 'during': bool(ex.__context__ and not ex.__cause__),
                     'result': getattr(ex, 'result', None) or {}}

@@ -12,7 +12,7 @@ import os
 import sys
 import threading
 import types
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Mapping
 from typing import Any
 
 Decrypt = Callable[[bytes], bytes]
@@ -186,7 +186,8 @@ class Messages(Values):
         _skip_stackwalk = True  # ansible-core looks for this local variable in the stack
         if not self.tagged:
             return collection or "ansible.builtin", ""
-        found = sys.modules["ansible.module_utils._internal._deprecator"].get_best_deprecator(deprecator=deprecator, collection_name=collection)
+        module = sys.modules["ansible.module_utils._internal._deprecator"]
+        found = module.get_best_deprecator(deprecator=deprecator, collection_name=collection)
         return found.resolved_name or "", str(found.type or "")
 
     def summary(self, kind: str, message: dict[str, Any]) -> Any:
@@ -249,7 +250,9 @@ class Inventories(Values):
 
     def entity_state(self, kind: str, name: str) -> dict[str, Any]:
         """Returns the attributes that a host or group needs before its variables and members are known."""
-        return {"name": name, "_uuid": name} | ({"address": name, "implicit": False} if kind == "host" else {"_hosts": None, "_hosts_cache": None})
+        if kind == "host":
+            return {"name": name, "_uuid": name, "address": name, "implicit": False}
+        return {"name": name, "_uuid": name, "_hosts": None, "_hosts_cache": None}
 
     def run_vars_plugins(self, loader: object, path: str, entities: list[Any], stage: str, skip: Callable[[Any], bool]) -> list[Any]:
         """Returns the variables of each vars plugin whose turn it is, in order; None for those to skip."""
@@ -270,6 +273,33 @@ class Inventories(Values):
         finally:
             plugins._plugin_should_run = should_run
         return results
+
+
+class InventoryChange:
+    """Receives an action's call of add_host or add_group, which the controller applies when the action ends."""
+
+    def __init__(self) -> None:
+        self.keys: dict[str, Any] = {}
+
+    def add_host(self, host: Any) -> bool:
+        groups, variables = host.parent_group_names or [], host.host_vars or {}
+        return self._note(add_host={"host_name": host.host_name, "groups": groups, "host_vars": variables})
+
+    def add_group(self, host_name: str, group: Any) -> bool:
+        return self._note(add_group=group.group_name, parent_groups=group.parent_group_names or ["all"])
+
+    def _note(self, **keys: object) -> bool:
+        if self.keys:
+            raise NotImplementedError("Volant supports only one call of add_host or add_group for each run of an action.")
+        self.keys = keys
+        return True
+
+    def complete(self, result: dict[str, Any], layers: Mapping[Any, Any]) -> dict[str, Any]:
+        """Returns the result with the keys for the controller. This core lets a module, and so a host, return those keys."""
+        out = {k: v for k, v in result.items() if k not in ("add_host", "add_group")} | self.keys
+        if layers:
+            out["_ansible_host_variables"] = {layer.name: variables for layer, variables in layers.items()}
+        return out
 
 
 class Tasks(Messages):
@@ -310,29 +340,26 @@ class Tasks(Messages):
 
         return type("Task", (Task,), methods)
 
-    def play_context(self, **passwords: str) -> Any:
+    def play_context(self, verbosity: int, **passwords: str) -> Any:
         from ansible.playbook.play_context import PlayContext
 
-        return PlayContext(passwords=passwords)
+        context = PlayContext(passwords=passwords)
+        vars(context)["verbosity"] = verbosity  # not through the deprecated property of 2.16
+        return context
 
-    @contextlib.contextmanager
-    def action_context(self, task: object, variables: object, host: str, inventory: object) -> Iterator[dict[str, Any]]:
-        """Surrounds an action. Afterward, the dict holds the variables that it registered, by layer.
+    def check_mode_errors(self) -> Any:
+        """Returns the exception by which an action says that it does not support check mode, or an empty tuple."""
+        return getattr(sys.modules["ansible.errors"], "AnsibleActionNoCheckMode", ())
 
-        inventory receives the action's calls of add_host and add_group.
-        """
-        registered: dict[str, Any] = {}
+    def run_action(self, action: Any, variables: object, host: str) -> Any:
+        """Runs an action plugin. The result includes the variables, hosts and groups that it added."""
         if not (api := self.unified):
-            yield registered
-            return
-        changes = api.PendingChanges()
-        with api.TaskContext(_task=task, _base_task_vars=variables, _active_task_vars=variables, _host_name=host) as context:
+            return action.run(task_vars=variables)
+        changes, inventory = api.PendingChanges(), InventoryChange()
+        with api.TaskContext(_task=action._task, _base_task_vars=variables, _active_task_vars=variables, _host_name=host) as context:
             context.pending_changes, context.inventory_rpc_client = changes, inventory
-            yield registered
-        registered.update(self._layers(changes))
-
-    def _layers(self, changes: Any) -> dict[str, Any]:
-        return {layer.name: variables for layer, variables in changes.register_host_variables.items()}
+            result = action.run(task_vars=variables)
+        return inventory.complete(result, changes.register_host_variables) if isinstance(result, dict) else result
 
     def executor_task(self, loader: Any, role_path: str, search_path: list[str], decrypt: Decrypt) -> Any:
         """Returns an empty task for execute."""
@@ -356,8 +383,8 @@ class Tasks(Messages):
 
         context.CLIARGS = CLIArgs(options)
 
-    def execute(self, host: str, task: Any, variables: dict[str, Any], play_context: object, run: Any) -> tuple[Any, dict[str, Any]]:
-        """Runs one item of a task in ansible-core's executor. Returns the result, and registered variables by layer.
+    def execute(self, host: str, task: Any, variables: dict[str, Any], play_context: object, run: Any) -> dict[str, Any]:
+        """Runs one item of a task in ansible-core's executor, and returns a result like that of run_action.
 
         run stands for the variable manager and the queue of results. The executor starts with run.connection, which
         may be None, and run.opened receives every connection that it makes.
@@ -374,15 +401,16 @@ class Tasks(Messages):
         connect = executor._get_connection
         executor._connection, executor._get_connection = run.connection, lambda *args: run.opened(connect(*args))
         if api := self.unified:
-            with api.TaskContext.create(task=task, task_vars=variables, host_name=host):
+            inventory = InventoryChange()
+            with api.TaskContext.create(task=task, task_vars=variables, host_name=host) as context:
+                context.inventory_rpc_client = inventory
                 result = executor._execute()
                 plain = self.plain_result(result.as_result_dict(for_round_trip=True))
-            layers = self._layers(result.pending_changes)
-            if layers.get("CACHEABLE_FACT") is result.ansible_facts:  # the executor put the result's facts there
-                layers.pop("CACHEABLE_FACT", None)
-            return plain, layers
+            facts = api.VariableLayer.CACHEABLE_FACT  # the executor puts the result's own facts there
+            layers = result.pending_changes.register_host_variables
+            return inventory.complete(plain, {k: v for k, v in layers.items() if k is not facts or v is not result.ansible_facts})
         arguments = (executor._task_templar, variables) if self.tagged else (variables,)
-        return self.plain_result(executor._execute(*arguments)), {}
+        return self.plain_result(executor._execute(*arguments))
 
     def runs_locally(self, connection: object) -> bool:
         """Reports whether a connection plugin runs modules on the controller."""

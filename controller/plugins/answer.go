@@ -58,6 +58,14 @@ func notes(sink usererr.Sink) serve {
 	}
 }
 
+// repeat shows notes that were held back. held may be nil.
+func repeat(sink usererr.Sink, held *value.List) {
+	for _, frame := range items(held) {
+		d, _ := frame.(*value.Dict)
+		note(sink, d)
+	}
+}
+
 func note(sink usererr.Sink, frame *value.Dict) { noteAt(sink, frame, value.Pos{}) }
 
 // noteAt shows a message of a plugin. at is the origin of a warning, or zero.

@@ -13,6 +13,7 @@ import (
 	"syscall"
 	"time"
 
+	"volant/controller/compat"
 	"volant/controller/events"
 	"volant/controller/inventory"
 	"volant/controller/lang/playbook"
@@ -85,6 +86,9 @@ func (h *Helper) CallbackDirs() []string {
 
 // Callbacks starts callback plugins. The caller calls Close.
 func (h *Helper) Callbacks(opt CallbackOptions) (*Callbacks, error) {
+	if why := h.CallbackObstacle(); why != "" {
+		return nil, &usererr.Error{Msg: "Could not load " + value.Repr(opt.Stdout) + " callback plugin: " + why + "."}
+	}
 	out, errs := opt.Out, opt.Err
 	p, err := h.launch(helperSource+callbackWorldSource+callbacksSource, out, errs)
 	if err != nil {
@@ -279,6 +283,22 @@ func (c *Callbacks) relay(l events.Line, write func()) {
 		return
 	}
 	c.feed.add(data, write)
+}
+
+// CallbackObstacle returns why callback plugins cannot run with the installed ansible-core, or "".
+func (h *Helper) CallbackObstacle() string {
+	if !compat.Predates(h.opt.CoreVersion) {
+		return ""
+	}
+	return fmt.Sprintf("callback plugins in Python need ansible-core %s or newer, and %s is installed", compat.Behavior{}, h.opt.CoreVersion)
+}
+
+// Follow returns the name that a plugin has after all redirects, or the error of its tombstone.
+func (h *Helper) Follow(kind, name string) (string, error) {
+	if h.opt.Follow == nil {
+		return name, nil
+	}
+	return h.opt.Follow(kind, name)
 }
 
 // Routed is where ansible-core's routing sends a plugin without a collection in its name.

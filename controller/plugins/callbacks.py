@@ -149,12 +149,12 @@ def work(feed, world):
 def serve_callbacks():
     feed = Feed()
     start = feed.receive()
+    feed.follow()  # loading asks the controller to decrypt files of extra variables
     try:
         world, methods = begin(feed, start)
     except Exception as ex:
         feed.send({'failed': report(ex) if 'AnsibleError' in globals() else [{'msg': '%s: %s' % (type(ex).__name__, ex), 'help': ''}]})
         return
-    feed.follow()
     feed.send({'methods': methods, 'plugins': [c._load_name for c in world.plugins] if world else []})
     if world is None:
         feed.events.get()  # the end

@@ -1,6 +1,8 @@
 package plugins
 
 import (
+	"strings"
+
 	"volant/controller/events"
 	"volant/controller/lang/playbook"
 	"volant/internal/py/value"
@@ -105,11 +107,12 @@ func (c *Callbacks) taskID(t *playbook.Task) int64 {
 		if err != nil || t.Args == nil {
 			args = value.NewDict(0)
 		}
+		resolved := strings.TrimPrefix(t.Resolved, "ansible.legacy.")
 		var source any
 		if t.Source != nil {
 			source, _ = codec{raw: true}.encode(t.Source, 0) // else the keywords stand for it
 		}
-		return value.DictOf("source", source, "parent", c.parentID(t.Parent), "role", c.roleID(t.Role), "action", value.Str(t.Action), "resolved", t.Resolved, "args", args,
+		return value.DictOf("source", source, "parent", c.parentID(t.Parent), "role", c.roleID(t.Role), "action", value.Str(t.Action), "resolved", resolved, "args", args,
 			"implicit", t.Implicit, "include", include, "includes", role, "handler", t.Handler, "same", int64(t.ID)) //nolint:gosec // a count
 	})
 }

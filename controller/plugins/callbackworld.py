@@ -251,7 +251,8 @@ class World:
             for name, attribute in written.fattributes.items():
                 v = getattr(written, name)
                 if attribute.isa == 'list' and name != 'loop' and v is not None and not isinstance(v, list):
-                    setattr(checked, name, [v])
+                    v = [v]
+                setattr(checked, name, v)  # a finalized task inherits nothing
             core.finalize(checked)
             checked.dumped = checked.dump_attrs()
         task = copy.copy(written.checked)

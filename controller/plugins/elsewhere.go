@@ -25,17 +25,6 @@ func simple(vars *value.Dict) *value.Dict {
 	return out
 }
 
-// executors are helpers of their own: those that ran action plugins have another idea of how
-// a host is reached.
-func (h *Helper) executors() *Helper {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	if h.apart == nil {
-		h.apart = New(h.opt)
-	}
-	return h.apart
-}
-
 // Elsewhere runs tasks on hosts that have no agent, such as switches and Windows, in
 // ansible-core's own executor and through its connection plugins.
 func (h *Helper) Elsewhere(e *actions.Elsewhere) actions.Spec {
@@ -49,6 +38,7 @@ func (h *Helper) Elsewhere(e *actions.Elsewhere) actions.Spec {
 		if err != nil {
 			return nil, err
 		}
+		defer b.view.out.Mute()() // the executor reads every variable, also deprecated ones that the task does not use
 		frame := op("elsewhere")
 		frame.Set("delegate", simple(e.Delegate))
 		frame.Set("delegate_names", value.ListOf(e.Delegate.Keys()...))
@@ -66,17 +56,15 @@ func (h *Helper) Elsewhere(e *actions.Elsewhere) actions.Spec {
 		frame.Set("connection", e.Connection)
 		frame.Set("basedir", r.Controller.Basedir())
 		frame.Set("dirs", value.Strings(dirs...))
-		frame.Set("collections", value.Strings(e.Collections...))
 		frame.Set("task", taskOf(r))
 		if own := textsOfArgs(r); own.untrusted {
 			own.tell(frame)
 		}
-		v, err := h.executors().call(ctx, frame, h.serveExecutor(e.Host, b))
+		v, err := h.execute(ctx, frame, h.serveExecutor(e.Host, b))
 		if err != nil {
 			return nil, explainTask(err, r, "connection "+value.Repr(e.Connection))
 		}
-		outcome, _ := v.(*value.Dict)
-		res, _ := outcome.Lookup("result").(*value.Dict)
+		res, _ := v.(*value.Dict)
 		if res == nil {
 			return nil, errors.New("ansible-core's executor returned no result")
 		}

@@ -6,15 +6,22 @@
 class Elsewhere:
     """Stands for the parts of a run that a task executor expects around it."""
 
-    def __init__(self, channel: Channel, variables: Whole) -> None:
-        self.channel, self.variables = channel, variables
-        self.connection = None
+    def __init__(self) -> None:
+        self.connection = None  # stays open until the controller releases this process
+        self.variables = None  # of the current item
 
     def opened(self, connection: object) -> object:
+        self.release()
         self.connection = connection
         if not core.runs_locally(connection):
-            guard_connection(connection, self.variables)
+            guard_connection(connection, self)
         return connection
+
+    def release(self) -> None:
+        connection, self.connection = self.connection, None
+        if connection is not None:
+            with contextlib.suppress(Exception):  # the task has its result
+                connection.close()
 
     def get_delegated_vars_and_hostname(self, templar, task, variables):
         return {}, task.delegate_to
@@ -29,16 +36,19 @@ class Elsewhere:
         raise AnsibleError('Nobody can be asked on this connection.')
 
 
-def guard_connection(connection: object, variables: Whole) -> None:
+executing = Elsewhere()
+
+
+def guard_connection(connection: object, run: Elsewhere) -> None:
     """Has the guard judge a connection plugin by its own variables. What it runs on the host may hold that host's text."""
     names = settings.config.get_plugin_vars('connection', connection._load_name)
-    untrusted = [encode(variables[name]) for name in names if name in variables._tainted]
 
     def guarded(method: abc.Callable, local_path: str | None) -> abc.Callable:
         def call(*args: object, **kwargs: object) -> object:
             given = {**dict(zip(('in_path', 'out_path') if local_path else ('cmd',), args)), **kwargs}
             if local_path in given:
                 guard.sent(given[local_path])
+            untrusted = [encode(run.variables[name]) for name in names if name in run.variables._tainted]
             with guard.connecting(untrusted, [as_text(v) for v in given.values() if isinstance(v, (str, bytes))]):
                 return method(*args, **kwargs)
         return call
@@ -51,7 +61,7 @@ def executor_variables(lazy: Whole, frame: dict) -> dict:
     """The task's variables, rendered."""
     variables = {}
     for name in lazy:
-        if name in ('vars', 'play_hosts'):  # the second is deprecated: reading it warns
+        if name in ('vars', '_task', 'play_hosts'):  # the last is deprecated: reading it warns
             continue
         with contextlib.suppress(AnsibleError):  # what needs it says so; most is never read
             variables[name] = lazy[name]
@@ -72,14 +82,14 @@ def executor_task(frame: dict, loader: object) -> object:
     for name in ('become', 'become_user', 'become_method', 'become_exe', 'become_flags', 'remote_user', 'port'):
         setattr(t, name, frame['keywords'][name])
     t.connection, t.environment = frame['connection'], [decode(frame['environment'])]
-    t.retries, t.collections = None, frame['collections'] or None
+    t.retries, t.collections = None, said['collections'] or None
     return t
 
 
 def executor_context(frame: dict) -> object:
     said, keywords = frame['task'], frame['keywords']
-    pc = core.play_context(conn_pass=keywords['password'] or '', become_pass=keywords['become_pass'] or '')
-    pc.check_mode, pc.diff, pc.verbosity = said['check'], said['diff'], said['verbosity']
+    pc = core.play_context(said['verbosity'], conn_pass=keywords['password'] or '', become_pass=keywords['become_pass'] or '')
+    pc.check_mode, pc.diff = said['check'], said['diff']
     pc.private_key_file, pc.timeout = keywords['private_key_file'], keywords['timeout'] or pc.timeout
     return pc
 
@@ -94,20 +104,19 @@ def elsewhere(helper: Helper, frame: dict) -> dict:
     core.set_command_line({name: frame['keywords'][name] for name in ('private_key_file', 'timeout', 'ssh_common_args', 'ssh_extra_args')})
     Display().verbosity = frame['task']['verbosity']
     # A host's facts may name these too, if it resembles the controller.
-    guard.learn_own([*frame['library'], *frame['module_utils'], *settings.DEFAULT_MODULE_PATH, *settings.DEFAULT_MODULE_UTILS_PATH])
-    run = Elsewhere(helper.channel, Whole(helper.channel))
-    variables = executor_variables(run.variables, frame)
+    package = os.path.dirname(settings.__file__)
+    guard.learn_own([package, *frame['library'], *frame['module_utils'], *settings.DEFAULT_MODULE_PATH,
+                     *settings.DEFAULT_MODULE_UTILS_PATH])
+    executing.variables = Whole(helper.channel)
+    variables = executor_variables(executing.variables, frame)
     loader = helper.files()
     loader.set_basedir(frame['basedir'])
     try:
-        result, registered = core.execute(frame['host'], executor_task(frame, loader), variables, executor_context(frame), run)
-        return {'result': result, 'registered': registered}
+        return core.execute(frame['host'], executor_task(frame, loader), variables, executor_context(frame), executing)
     finally:
         loader.cleanup_all_tmp_files()
-        if run.connection is not None:
-            report_connection(helper.channel, run.connection)
-            with contextlib.suppress(Exception):  # the task has its result
-                run.connection.close()
+        if executing.connection is not None:
+            report_connection(helper.channel, executing.connection)
 
 
 def report_connection(channel: Channel, connection: object) -> None:
@@ -127,3 +136,4 @@ def disconnect(helper: Helper, frame: dict) -> None:
 
 Helper.do_disconnect = disconnect
 Helper.do_elsewhere = elsewhere
+Helper.do_release = lambda helper, frame: executing.release()

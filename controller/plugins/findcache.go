@@ -50,7 +50,7 @@ func (h *Helper) findCached(kind, name string) *plugin {
 		return cached
 	}
 	p := h.load(context.Background(), h.call, kind, name)
-	if p.name == name && os.MkdirAll(h.opt.CacheDir, 0o700) == nil { // a redirect depends on other collections
+	if p.name == name && p.notes == nil && os.MkdirAll(h.opt.CacheDir, 0o700) == nil { // a redirect depends on other collections
 		b, _ := json.Marshal(findEntry{key, p.markers, p.context}) //nolint:errchkjson // a string and bools
 		_ = atomicfile.Replace(path, b, 0o600)                     // else the next run asks again
 	}
@@ -58,10 +58,10 @@ func (h *Helper) findCached(kind, name string) *plugin {
 }
 
 // callApart is call in a worker of its own, so that no helper keeps what it loads.
-func (h *Helper) callApart(ctx context.Context, frame *value.Dict, _ serve) (any, error) {
+func (h *Helper) callApart(ctx context.Context, frame *value.Dict, on serve) (any, error) {
 	s, done := h.session(ctx)
 	defer done()
-	return s.call(ctx, "", frame, func(*value.Dict) *value.Dict { return nil })
+	return s.call(ctx, "", frame, on)
 }
 
 // findEntryOf returns the file and the current key of a plugin's entry; no file if it is not cached.

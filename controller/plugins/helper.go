@@ -22,6 +22,7 @@ import (
 // Options say what helpers are started with.
 type Options struct {
 	Python      string   // interpreter of ansible-core
+	CoreVersion string   // of ansible-core; "" if it is unknown
 	Path        string   // directory that holds the `ansible` package; "" when the interpreter has it
 	Collections []string // collections paths, before those of the configuration
 	Dir         string   // working directory
@@ -31,6 +32,8 @@ type Options struct {
 	// Routed says where ansible-core's routing sends a name without dots of a
 	// kind (filter, test, lookup), "" for nowhere. May be nil.
 	Routed func(kind, name string) string
+	// Follow returns the name that a plugin has after all redirects, or the error of its tombstone. May be nil.
+	Follow func(kind, name string) (string, error)
 	// CollectionDir is where a collection (namespace.name) is installed, ""
 	// for nowhere. May be nil.
 	CollectionDir func(name string) string
@@ -82,6 +85,8 @@ type Helper struct {
 
 	overrides overrides
 
+	bypassing sync.Map // of action plugins: file to the result of bypassesHostLoop
+
 	becomes becomes
 	sockets sync.Map // of persistent connections: path to the name of the host
 
@@ -101,6 +106,8 @@ type plugin struct {
 	context bool  // it is given the template's context
 	builtin bool  // it is ansible-core's or Jinja's
 	err     error // why it does not load
+	// notes are the warnings and deprecations from loading it, which each call repeats. Nil for none.
+	notes *value.List
 }
 
 var _ jinja.Table = (*Helper)(nil)
@@ -192,7 +199,7 @@ func (h *Helper) may(kind, name string) bool {
 	}
 	if h.opt.Routed != nil {
 		if to := h.opt.Routed(kind, name); to != "" {
-			return h.may(kind, to)
+			return strings.HasPrefix(to, "ansible.builtin.") || h.may(kind, to)
 		}
 	}
 	return false
@@ -226,15 +233,24 @@ func (h *Helper) load(ctx context.Context, call caller, kind, name string) *plug
 	frame := op("find")
 	frame.Set("kind", kind)
 	frame.Set("name", name)
-	v, err := call(ctx, frame, nil)
-	if err != nil {
+	var held []any
+	v, err := call(ctx, frame, func(said *value.Dict) *value.Dict {
+		if said.Lookup("note") == "verbose" {
+			note(h.sink(), said)
+		} else if said.Has("note") {
+			held = append(held, said)
+		}
+		return nil
+	})
+	d, _ := v.(*value.Dict)
+	if err != nil || !d.Bool("found") {
+		repeat(h.sink(), value.ListOf(held...)) // they may say why
 		return &plugin{err: err}
 	}
-	d, _ := v.(*value.Dict)
-	if !d.Bool("found") {
-		return &plugin{}
-	}
 	p := &plugin{markers: d.Bool("markers"), context: d.Bool("context"), builtin: d.Bool("builtin")}
+	if len(held) > 0 {
+		p.notes = value.ListOf(held...)
+	}
 	if p.name, _ = d.Str("name"); p.name == "" {
 		p.name = name
 	}

@@ -148,7 +148,7 @@ def decode(v):
         return float(inner)
     if kind == 'undefined':
         return core.undefined(inner, v.get('failed'))
-    if kind in ('ref', 'decrypted', 'hostvars', 'omit'):
+    if kind in ('ref', 'decrypted', 'hostvars', 'omit', 'task'):
         return of_task(kind, inner, v)
     if kind == 'vault':
         return core.encrypted(inner)
@@ -552,12 +552,25 @@ class Variable:
         return self.source.rendered(self.name)
 
 
+class CurrentTask:
+    """The variable _task. The controller computes a property when it is read."""
+
+    def __init__(self, refs):
+        self._refs = refs
+
+    result = property(lambda self: self._refs['result'].resolve())
+    loop_result = property(lambda self: self._refs['loop_result'].resolve())
+    polymorphic_result = property(lambda self: self._refs['polymorphic_result'].resolve())
+
+
 def of_task(kind, inner, whole):
     """Decodes the kinds of values that belong to a task."""
     if kind == 'ref':
         return Ref(inner) if core.tagged else Ref(inner).resolve()
     if kind == 'decrypted':
         return core.decrypted(inner, whole['from'])
+    if kind == 'task':
+        return CurrentTask({name: Ref(ref['v']) for name, ref in inner.items()})
     if kind == 'omit':
         return core.omit
     hosts = core.HostVars.__new__(core.HostVars)

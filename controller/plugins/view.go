@@ -77,6 +77,9 @@ func (w *view) special(c codec, v any, depth int) (out any, ok bool, err error) 
 		return value.DictOf(tag, "undefined", "v", v.Hint, "failed", v.Err != nil && usererr.KindOf(v.Err) != usererr.Undefined), true, nil
 	case value.Omitted:
 		return tagged("omit", nil), true, nil
+	case *template.CurrentTask:
+		return tagged("task", value.DictOf("result", w.refer(v, "result"), "loop_result", w.refer(v, "loop_result"),
+			"polymorphic_result", w.refer(v, "polymorphic_result"))), true, nil
 	case jinja.Mapping:
 		out, err := w.mapping(c, v, depth)
 		return out, true, err
@@ -181,7 +184,7 @@ func (w *view) resolve(r ref) (v any, untrusted bool, err error) {
 		out = r.scope.Outside()
 	}
 	return out.Read(func(c *jinja.Context) (any, error) {
-		if m, ok := r.v.(jinja.Mapping); ok {
+		if m, ok := r.v.(jinja.Indexer); ok {
 			v, _, err := m.Item(c, r.key)
 			return v, err
 		}

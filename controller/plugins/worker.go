@@ -8,6 +8,7 @@ import (
 	"os"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"time"
 
@@ -49,7 +50,8 @@ func newWorkers() *workers {
 
 // session is the Python state of one task on one host.
 type session struct {
-	h *Helper
+	h        *Helper
+	executor atomic.Pointer[process] // holds the task's connection to a host without an agent
 
 	mu      sync.Mutex // held while the worker runs, but not while the controller answers a question
 	p       *process   // the worker, while a call runs or it has state of this task
@@ -101,6 +103,7 @@ func (s *session) leave() {
 }
 
 func (s *session) end(ctx context.Context) {
+	s.h.release(ctx, s.executor.Swap(nil))
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	p := s.p

@@ -66,10 +66,16 @@ func (p *Project) Modules(modulePath []string, playbookDirs ...string) (*union.U
 	for _, d := range playbookDirs {
 		collections = append(collections, filepath.Join(d, "collections"))
 	}
+	var pythonPath []string
+	list, _ := p.Getenv("PYTHONPATH")
+	for _, d := range filepath.SplitList(list) {
+		pythonPath = append(pythonPath, p.Absolute(d))
+	}
 	natives, facts := p.fastPath("VOLANT_NATIVE_MODULES"), p.Config.String("VOLANT_FACTS")
 	return union.New(union.Options{
 		Python: func(short string) bool { return !natives || short == "setup" && facts == "python" },
 		Core:   core, Collections: append(collections, p.Config.Strings("COLLECTIONS_PATHS")...),
+		PythonPath:      pythonPath,
 		NoSysPath:       !p.Config.Bool("COLLECTIONS_SCAN_SYS_PATH"),
 		ModulePath:      append(dirs, p.Config.Strings("DEFAULT_MODULE_PATH")...),
 		ModuleUtilsPath: p.Config.Strings("DEFAULT_MODULE_UTILS_PATH"), CacheDir: cache,

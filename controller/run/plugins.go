@@ -67,6 +67,7 @@ func (p *Project) Names(u *union.Union, dirs ...string) (names *compile.Catalog,
 	}
 	core := u.Core()
 	opt := plugins.Options{
+		CoreVersion: core.Version, Follow: u.Follow,
 		Python: core.Python, Dir: p.Dir, Stdout: p.tell().Output(), Sink: p.tell(), Routed: names.Routed,
 		CollectionDir: u.CollectionDir, Handler: u.Handler, Masker: p.Masker, NoFastPaths: !p.fastPaths(),
 		Configured: map[string][]string{

@@ -59,6 +59,11 @@ func (p *Project) PrepareTask(ctx context.Context, u *union.Union, r Request) (*
 		out.Names.AddDir(r.Task.Dir)
 	}
 	out.Loader = p.Loader(ctx, out.store, out.Names)
+	if r.Task.Dir != "" {
+		if name := out.Loader.UseCollectionAt(base); name != "" {
+			p.tell().Note("running with default collection %s", name)
+		}
+	}
 	play, err := p.taskPlay(out.Loader, r.Task, base)
 	if err != nil {
 		out.Close()

@@ -25,7 +25,7 @@ func (it *item) elsewhere(ctx context.Context) *actions.Spec {
 	if own, ok := actions.Lookup(it.resolved); ok && own.Controller {
 		return nil
 	}
-	e := &actions.Elsewhere{Connection: plugin, Host: it.Host, Collections: it.collections(), Environment: value.NewDict(0)}
+	e := &actions.Elsewhere{Connection: plugin, Host: it.Host, Environment: value.NewDict(0)}
 	if it.delegate != "" {
 		e.Host, e.Delegate = it.delegate, it.delegateVars(ctx)
 	}

@@ -7,3 +7,6 @@ import "volant/controller/lang/template"
 func (c *controllerSide) PluginScope() (s *template.Scope, done func(untrusted bool)) {
 	return c.Scope(c.ctx, c.vars), c.read
 }
+
+// PluginCollections returns the task's search list, which action plugins in Python see as _task.collections.
+func (c *controllerSide) PluginCollections() []string { return c.collections() }

@@ -18,7 +18,7 @@ import (
 
 // cacheHead begins the cache's file; it changes when what is kept per file
 // changes.
-const cacheHead = "volant union 4\n"
+const cacheHead = "volant union 5\n"
 
 // maxCached bounds how many files are remembered. Beyond it only those of the
 // present run are kept.

@@ -19,10 +19,15 @@ import (
 type ImportError struct {
 	Module string
 	Looked []string
+	// Collection is the collection of Looked[0], if it is not installed.
+	Collection string
 }
 
 // Error is ansible-core's text.
 func (e *ImportError) Error() string {
+	if e.Collection != "" {
+		return fmt.Sprintf("error processing module_util %s loading redirected collection %s: unable to locate collection %[2]s", e.Looked[0], e.Collection)
+	}
 	return fmt.Sprintf("Could not find imported module support code for %s. Looked for (['%s'])", e.Module, strings.Join(e.Looked, "', '"))
 }
 
@@ -293,6 +298,9 @@ func (w *walk) collectionName(parts []string, ambiguous, optional bool) error {
 	}
 	collection := parts[1] + "." + parts[2]
 	root := w.u.CollectionDir(collection)
+	if root == "" && !optional {
+		return &ImportError{Module: w.module, Looked: []string{strings.Join(parts, ".")}, Collection: collection}
+	}
 	for _, c := range candidates(parts, ambiguous, 5) {
 		if c[len(c)-1] == "*" {
 			continue

@@ -97,11 +97,11 @@ func coreAt(dir, from string) *Core {
 	if abs, err := filepath.Abs(dir); err == nil {
 		dir = abs
 	}
-	if c := coreIn(dir, from); c != nil {
-		return c
-	}
-	if c := coreIn(filepath.Join(dir, "ansible"), from); c != nil {
-		return c
+	for _, pkg := range []string{dir, filepath.Join(dir, "ansible")} {
+		if c := coreIn(pkg, from); c != nil {
+			c.Python = pythonOfPackage(pkg)
+			return c
+		}
 	}
 	for _, lib := range []string{"lib", "lib64"} {
 		found, _ := filepath.Glob(filepath.Join(dir, lib, "python3*", "site-packages", "ansible"))
@@ -113,6 +113,16 @@ func coreAt(dir, from string) *Core {
 		}
 	}
 	return nil
+}
+
+// pythonOfPackage returns the interpreter of a package in PREFIX/lib/python3.N/site-packages, or "".
+func pythonOfPackage(pkg string) string {
+	lib := filepath.Dir(filepath.Dir(pkg))
+	python := filepath.Join(lib, "..", "..", "bin", filepath.Base(lib))
+	if _, err := os.Stat(python); err != nil || !strings.HasPrefix(filepath.Base(lib), "python3") {
+		return ""
+	}
+	return python
 }
 
 func coreIn(pkg, from string) *Core {

@@ -155,12 +155,8 @@ func (u *Union) step(name string, collections []string, scope Scope, deprecated 
 
 // legacy searches library directories, then the core.
 func (u *Union) legacy(name string, scope Scope, deprecated *[]usererr.Deprecation) (*found, string, error) {
-	for _, dirs := range [][]string{u.opt.Adjacent, scope.Library, u.opt.ModulePath} {
-		for _, dir := range dirs {
-			if path := u.inLibrary(dir, name); path != "" {
-				return &found{name: "ansible.legacy." + name, path: path}, "", nil
-			}
-		}
+	if f := u.inLibraries(name, scope); f != nil {
+		return f, "", nil
 	}
 	if path := u.inDir(u.coreModules(), name); path != "" {
 		_, runtime := u.collection("ansible.builtin")
@@ -172,6 +168,13 @@ func (u *Union) legacy(name string, scope Scope, deprecated *[]usererr.Deprecati
 		return &found{name: "ansible.builtin." + name, path: path, builtin: true}, "", nil
 	}
 	if !strings.HasPrefix(name, "_") {
+		if f := u.inLibraries("_"+name, scope); f != nil {
+			*deprecated = append(*deprecated, usererr.Deprecation{Version: "2.23", Error: usererr.Error{
+				Msg:  fmt.Sprintf("Plugin '%s' automatically redirected to '_%[1]s'.", name),
+				Help: fmt.Sprintf("Use '_%s' instead of '%[1]s' to refer to the plugin.", name),
+			}})
+			return f, "", nil
+		}
 		if path := u.inDir(u.coreModules(), "_"+name); path != "" {
 			return &found{name: "ansible.builtin._" + name, path: path, builtin: true}, "", nil
 		}
@@ -180,6 +183,18 @@ func (u *Union) legacy(name string, scope Scope, deprecated *[]usererr.Deprecati
 		return nil, "", fmt.Errorf("%w: %s", ErrNotFound, name)
 	}
 	return u.qualified("ansible.builtin."+name, deprecated)
+}
+
+// inLibraries searches the library directories. It returns nil if none has the module.
+func (u *Union) inLibraries(name string, scope Scope) *found {
+	for _, dirs := range [][]string{u.opt.Adjacent, scope.Library, u.opt.ModulePath} {
+		for _, dir := range dirs {
+			if path := u.inLibrary(dir, name); path != "" {
+				return &found{name: "ansible.legacy." + name, path: path}
+			}
+		}
+	}
+	return nil
 }
 
 func (u *Union) coreModules() string { return filepath.Join(u.opt.Core.Path, "modules") }
@@ -263,7 +278,7 @@ func (u *Union) collection(name string) (modules, runtime string) {
 func (u *Union) collectionPlaces() []string {
 	places := slices.Clone(u.opt.Collections)
 	if !u.opt.NoSysPath {
-		places = append(places, filepath.Dir(u.opt.Core.Path))
+		places = append(append(places, u.opt.PythonPath...), filepath.Dir(u.opt.Core.Path))
 	}
 	return places
 }

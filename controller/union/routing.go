@@ -28,6 +28,15 @@ type notice struct {
 	Text    string `yaml:"warning_text" json:"text,omitempty"`
 }
 
+// UnmarshalYAML ignores an entry that is not a mapping. ansible-core reads only the entries that it needs.
+func (r *route) UnmarshalYAML(node *yaml.Node) error {
+	type fields route
+	if node.Kind != yaml.MappingNode {
+		return nil
+	}
+	return node.Decode((*fields)(r))
+}
+
 // routing is the part of a meta/runtime.yml that concerns plugins.
 type routing struct {
 	Modules     routeTable       `json:"m,omitempty"`
@@ -55,10 +64,10 @@ func readRouting(path string) (*routing, error) {
 	}
 	var doc struct {
 		Routing struct {
-			Modules     map[string]*route `yaml:"modules"`
-			ModuleUtils map[string]*route `yaml:"module_utils"`
-			Actions     map[string]*route `yaml:"action"`
-			Others      map[string]any    `yaml:",inline"`
+			Modules     map[string]*route    `yaml:"modules"`
+			ModuleUtils map[string]*route    `yaml:"module_utils"`
+			Actions     map[string]*route    `yaml:"action"`
+			Others      map[string]yaml.Node `yaml:",inline"`
 		} `yaml:"plugin_routing"`
 		Groups map[string][]any `yaml:"action_groups"`
 	}
@@ -69,19 +78,42 @@ func readRouting(path string) (*routing, error) {
 	return &routing{newRouteTable(r.Modules), newRouteTable(r.ModuleUtils), newRouteTable(r.Actions), redirects(r.Others), doc.Groups}, nil
 }
 
-// redirects collects the redirects of all kinds of plugin. It skips what is malformed.
-func redirects(kinds map[string]any) routeTable {
+// redirects collects the routes of all kinds of plugin. It skips what is malformed.
+func redirects(kinds map[string]yaml.Node) routeTable {
 	all := map[string]*route{}
-	for kind, v := range kinds {
-		routes, _ := v.(map[string]any)
-		for name, v := range routes {
-			r, _ := v.(map[string]any)
-			if to, ok := r["redirect"].(string); ok {
-				all[kind+" "+name] = &route{Redirect: to}
-			}
+	for kind, node := range kinds {
+		var routes map[string]*route
+		_ = node.Decode(&routes) // it keeps the entries that are well formed
+		for name, r := range routes {
+			all[kind+" "+name] = r
 		}
 	}
 	return newRouteTable(all)
+}
+
+// Follow returns the name of a plugin after the redirects of ansible-core and of collections: a full name,
+// or name itself if nothing redirects it. The error is a *RemovedError.
+func (u *Union) Follow(kind, name string) (string, error) {
+	for range maxRedirects {
+		collection, short := "ansible.builtin", name
+		if parts := strings.SplitN(name, ".", 3); len(parts) == 3 {
+			collection, short = parts[0]+"."+parts[1], parts[2]
+		}
+		_, runtime := u.collection(collection)
+		var to *route
+		if r, err := u.cache.routing(runtime); err == nil { // else loading the plugin reports the error
+			to = r.Plugins.get(kind + " " + short)
+		}
+		if to != nil && to.Tombstone != nil {
+			t := to.Tombstone
+			return "", &RemovedError{Msg: t.removed(name, kind+" plugin", collection), Version: t.Version, Date: t.Date, Collection: collection}
+		}
+		if to == nil || strings.Count(to.Redirect, ".") < 2 {
+			break
+		}
+		name = to.Redirect
+	}
+	return name, nil
 }
 
 // Redirect is the full name of a plugin that moved from ansible-core to a collection, or "".

@@ -67,8 +67,10 @@ func inventoryMain(ctx context.Context, p *cli.Process, args []string) error {
 		return err
 	}
 	basedir := cmp.Or(dir, j.Dir)
+	store := j.StoreOptions(ctx, basedir, nil)
+	store.Dirs = inventory.NewVarsDirs(j.InventoryOptions(ctx), inventory.AtAll)
 	r := &inventoryReport{
-		inv: j.Inventory, store: j.Store(ctx, basedir, nil), dirs: inventory.NewVarsDirs(j.InventoryOptions(ctx), inventory.AtAll),
+		inv: j.Inventory, store: vars.New(store), dirs: store.Dirs,
 		dir: dir, basedir: basedir, export: opt.Export || j.Config.Bool("INVENTORY_EXPORT"),
 		vars: opt.Vars, merge: j.Config.String("DEFAULT_HASH_BEHAVIOUR") == "merge",
 	}

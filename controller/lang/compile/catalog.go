@@ -331,6 +331,10 @@ func (c *Catalog) RolePath(name string, collections []string) (role, path, colle
 
 // PlaybookPath implements playbook.Plugins.
 func (c *Catalog) PlaybookPath(name string) (path, collection string, ok bool) {
+	extensions := []string{".yml", ".yaml", ".json"}
+	if ext := filepath.Ext(name); (ext == ".yml" || ext == ".yaml") && strings.Count(name, ".") > 2 {
+		name, extensions = strings.TrimSuffix(name, ext), []string{ext}
+	}
 	ns := strings.SplitN(name, ".", 3)
 	if len(ns) < 3 || !validName(name) {
 		return "", "", false
@@ -341,7 +345,7 @@ func (c *Catalog) PlaybookPath(name string) (path, collection string, ok bool) {
 		return "", "", false
 	}
 	base := filepath.Join(dir, "playbooks", strings.ReplaceAll(ns[2], ".", "/"))
-	for _, ext := range []string{".yml", ".yaml", ".json"} {
+	for _, ext := range extensions {
 		if _, err := os.Stat(base + ext); err == nil {
 			return base + ext, coll, true
 		}

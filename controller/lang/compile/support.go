@@ -129,6 +129,11 @@ func (h *Have) installed(kind, name, short string, collections []string) bool {
 
 		name = to
 	}
+	if u := h.Catalog.Union; u != nil && strings.Count(name, ".") >= 2 && kind != "filter" && kind != "test" {
+		if to, err := u.Follow(kind, name); err == nil && to != name {
+			name, short = to, actions.Short(to)
+		}
+	}
 	if h.projectPlugin(kind, short) != "" || h.Catalog.plugin(kind, name, collections) != "" {
 		return true
 	}

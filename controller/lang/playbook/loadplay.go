@@ -339,3 +339,9 @@ func (l *Loader) Make(d *value.Dict, dir string) (*Play, error) {
 	defer func() { l.basedir = before }()
 	return l.loadPlay(d, nil)
 }
+
+// UseCollectionAt makes the collection that contains dir the default one, and returns its name or "".
+func (l *Loader) UseCollectionAt(dir string) string {
+	l.defaultCollection = l.Plugins.CollectionOf(filepath.Join(dir, "playbook"))
+	return l.defaultCollection
+}

@@ -46,6 +46,9 @@ func (l *Loader) roles(v any, p *Play, pos value.Pos) ([]*Role, error) {
 			&malformed{"ds (" + value.Str(v) + ") should be a list but was a " + className(v)})
 	}
 	opt := roleOptions{collections: collectionNames(p.Keywords)}
+	if len(opt.collections) == 0 && p.Collection != "" {
+		opt.collections = []string{p.Collection}
+	}
 	uses := make([]*roleUse, 0, len(list.Items))
 	for _, item := range list.Items {
 		u, err := l.roleUse(item, p, opt)

@@ -37,6 +37,13 @@ func (o Outside) Read(read func(c *jinja.Context) (any, error)) (v any, untruste
 	return v, untrusted, err
 }
 
+// Mute drops the warnings and deprecations of what is read, until restore is called.
+func (o Outside) Mute() (restore func()) {
+	sink := o.s.opt.Sink
+	o.s.opt.Sink = usererr.Discard
+	return func() { o.s.opt.Sink = sink }
+}
+
 // FactsOf returns the entries of v if it is the variable ansible_facts, and notes that
 // they were read.
 func FactsOf(v any) (*value.Dict, bool) {

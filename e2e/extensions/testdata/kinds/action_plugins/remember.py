@@ -1,0 +1,9 @@
+from ansible.plugins.action import ActionBase, VariableLayer
+
+
+class ActionModule(ActionBase):
+    def run(self, tmp=None, task_vars=None):
+        self.register_host_variables({"remembered": self._task.args["text"]})
+        self.register_host_variables({"remembered_fact": task_vars["inventory_hostname"]}, VariableLayer.CACHEABLE_FACT)
+        self.add_group("remembering", parent_group_names=["all"])
+        return {}
