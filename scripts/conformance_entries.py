@@ -69,6 +69,12 @@ ENTRIES: list[Entry] = [
         # The cleanup playbook runs on exit and fails too, because the setup that it undoes has not run yet.
         task_failed("/injection/here.txt is outside ") + r"\n\n\+ cleanup\n\+ ansible-playbook [^\n]*(?:\n(?!\+ )[^\n]*)*",
     ),
+    differs(
+        "filter_core",
+        "Expects `regex_escape` to reject `posix_extended`. Volant accepts the options of later versions under every version.",
+        task_failed('"assertion": "regex_escape_fail_1 is failed"'),
+        only="2.19",
+    ),
     internals("gather_facts-errors", "Checks the Python tracebacks of the `gather_facts` action plugin."),
     core_fails("get_url", WEB_SERVER),
     core_fails("git", GITHUB),
