@@ -169,6 +169,7 @@ var wordsOf = map[string]settingWords{
 	"DOC_FRAGMENT_PLUGIN_PATH":             {"doc_fragments", "Directories of documentation fragments."},
 	"_TEMPLAR_UNTRUSTED_TEMPLATE_BEHAVIOR": {"", "Whether reading data that looks like a template gives a `warning` or an `error`. Such data is never rendered."},
 	"PLUGIN_FILTERS_CFG":                   {"plugin_filters.yml", "A file that lists modules that must not be used."},
+	"WORKER_SESSION_ISOLATION":             {"false", "Whether tasks on the controller are detached from the terminal."},
 	"VERBOSE_TO_STDERR":                    {"true", "Whether what `-v` adds goes to standard error."},
 	"DEFAULT_DEBUG":                        {"true", "Whether it is shown what goes on inside."},
 	"DEPRECATION_WARNINGS":                 {"false", "Whether there are warnings of what will go away."},
