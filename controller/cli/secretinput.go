@@ -44,7 +44,7 @@ func (p *Session) readSecretInput(ctx context.Context, path string) ([]byte, err
 		return source.Read(ctx.Done(), path, maxSecretInput)
 	}
 	cmd := exec.CommandContext(ctx, path)
-	cmd.Stdin, cmd.Stderr = p.Stdin, p.Process.Stderr
+	cmd.Stdin, cmd.Stderr = p.Stdin, p.Stderr
 	out, err := cmd.StdoutPipe()
 	if err == nil {
 		err = cmd.Start()
