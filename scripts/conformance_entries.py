@@ -13,12 +13,13 @@ import re
 
 from conformance_results import Entry, command_failed, core_fails, differs, failed, internals, task_failed
 
-__all__ = ["ENTRIES", "internals"]
+__all__ = ["ENTRIES", "command_failed", "failed", "internals"]
 
 CI_FILES = "Downloads files from ci-files.testing.ansible.com."
 MIRROR = "Installs packages from a Debian mirror and downloads files from ci-files.testing.ansible.com."
 GITHUB = "Clones repositories from github.com."
 WEB_SERVER = "Requires the web server container of `ansible-test`."
+EXEC_LINE = "Expects `-vvv` to show the shell command that starts a module. The agent starts modules without a shell."
 
 ENTRIES: list[Entry] = [
     differs(
@@ -39,6 +40,12 @@ ENTRIES: list[Entry] = [
         "Expects a cached fact to keep the place where it was written, as `ansible._protomatter.tagged_with` reports"
         " it. Volant reads cached facts as plain data ([ADR 0002](../adr/0002-provenance.md)).",
         task_failed(r'"assertion": "ansible_facts.foo is ansible._protomatter.tagged_with \"Origin\""'),
+    ),
+    differs(
+        "collections_runtime_pythonpath",
+        "Installs a collection into a new virtual environment and activates that. Volant searches `PYTHONPATH` and the"
+        " packages beside the ansible-core that it uses, not those of the first `python` on `PATH`.",
+        r"Frodo[^\n]*\n\[WARNING\]: Error loading plugin 'python\.dist\.boo'[^\n]*",
     ),
     differs(
         "connection_ssh",
@@ -113,6 +120,8 @@ ENTRIES: list[Entry] = [
         r"\nFAIL: expected a rendered traceback [^\n]*\n\+ exit 1",
         only="2.22",
     ),
+    differs("shell", EXEC_LINE, task_failed("No first item, sequence was empty."), only="2.19"),
+    differs("shell-plugins", EXEC_LINE, task_failed("No first item, sequence was empty."), only="2.22"),
     internals("stacktrace_dump", "Expects each forked worker to write its Python stack to a file on SIGUSR1.", only="2.22"),
     core_fails("unarchive", MIRROR),
     core_fails("uri", WEB_SERVER),

@@ -516,6 +516,17 @@ class Callbacks(Tasks):
         if role is not None:
             task._role_name = role
 
+    def resolve_late(self, task: Any) -> None:
+        """Sets the full name of an action that is known only when its task runs. Task itself ignores the keyword collections."""
+        from ansible.plugins import loader
+
+        for plugins in () if task._resolved_action else (loader.action_loader, loader.module_loader):
+            with contextlib.suppress(sys.modules["ansible.errors"].AnsibleError):  # the task has reported it
+                found = plugins.find_plugin_with_context(task.action, collection_list=task.collections, ignore_deprecated=True)
+                if found.resolved:
+                    task._resolved_action = found.resolved_fqcn
+                    return
+
     def attach(self, thing: Any, loader: object, variables: object, source: dict[str, Any], file: str, line: int, column: int) -> None:
         """Tells a play, role, block or task how and where it was written."""
         thing._loader, thing._variable_manager, thing._ds = loader, variables, source

@@ -258,6 +258,8 @@ class World:
         task = copy.copy(written.checked)
         for name, v in frame['fields'].items():
             setattr(task, name, v)
+        if task.collections and '{' not in task.action:
+            core.resolve_late(task)
         return task, {**task.dumped, **frame['fields']}
 
     def result(self, frame):

@@ -160,6 +160,8 @@ class Guard(FileRules, CommandRules):
             return
         if event == 'open' and isinstance(args[0], str) and self._imports(args[0]):
             return
+        if event == 'os.listdir' and caller().f_globals.get('__name__') in IMPORTERS:  # it searches sys.path
+            return
         with self.trusting():
             self._take()
             EVENTS[event](self, *args)
