@@ -151,7 +151,7 @@ func fromJSON(c *jinja.Context, a []any) (any, error) {
 	}
 	switch v := a[0].(type) {
 	case string:
-		return decodeJSON(c, v)
+		return decodeJSON(of(c), v)
 	case []byte:
 		return pyjson.Decode(v)
 	}

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"unicode/utf8"
 
-	"volant/controller/lang/jinja"
 	"volant/controller/usererr"
 	"volant/internal/py/pyjson"
 	"volant/internal/py/value"
@@ -24,10 +23,10 @@ func CheckUTF8(v any) error {
 	return nil
 }
 
-// decodeJSON decodes the input of from_json.
-func decodeJSON(c *jinja.Context, text string) (any, error) {
+// decodeJSON decodes the input of from_json. s may be nil.
+func decodeJSON(s *Scope, text string) (any, error) {
 	v, err := pyjson.DecodeString(text)
-	if s := of(c); err == nil && (s == nil || !s.e.opt.LaxUTF8) {
+	if err == nil && (s == nil || !s.e.opt.LaxUTF8) {
 		err = CheckUTF8(v)
 	}
 	return v, err

@@ -4,7 +4,6 @@ import (
 	"strings"
 	"testing"
 
-	"volant/controller/lang/jinja"
 	"volant/internal/py/value"
 )
 
@@ -26,10 +25,10 @@ func TestStrictText(t *testing.T) {
 }
 
 func TestFromJSONRejectsSurrogates(t *testing.T) {
-	if _, err := decodeJSON(&jinja.Context{}, `{"a": ["\udc80"]}`); err == nil || !strings.Contains(err.Error(), "invalid UTF8 string") {
+	if _, err := decodeJSON(nil, `{"a": ["\udc80"]}`); err == nil || !strings.Contains(err.Error(), "invalid UTF8 string") {
 		t.Errorf("a lone surrogate gave %v, want an error about UTF8", err)
 	}
-	if v, err := decodeJSON(&jinja.Context{}, `"\ud83d\ude00"`); err != nil || v != "😀" {
+	if v, err := decodeJSON(nil, `"\ud83d\ude00"`); err != nil || v != "😀" {
 		t.Errorf("a surrogate pair gave %q, %v; want 😀", v, err)
 	}
 }
