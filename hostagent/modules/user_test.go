@@ -27,7 +27,7 @@ func TestUserIsThePythonModule(t *testing.T) {
 		{name: "there", args: value.DictOf("name", "root")},
 		{name: "as it is", args: value.DictOf("name", "root", "uid", int64(0), "group", "root", "home", "/root")},
 		{name: "group by number", args: value.DictOf("name", "root", "group", "0")},
-		{name: "placeholder home", args: value.DictOf("name", "nobody", "home", "/nonexistent"), once: true},
+		{name: "placeholder home", args: arg("home", "/var/empty"), setup: sandbox.Shell("useradd -M -u 7001 -d /var/empty someone")},
 		{name: "no groups", args: value.DictOf("name", "root", "groups", l())},
 		{name: "empty groups text", args: value.DictOf("name", "root", "groups", "")},
 		{name: "append nothing", args: value.DictOf("name", "root", "groups", l(), "append", true)},
