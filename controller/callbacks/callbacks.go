@@ -111,7 +111,7 @@ func (p *Loader) Screen(stdout string, opt *PlaybookRun) (events.Callback, error
 	case "minimal":
 		return events.Masked(p.Masker, events.NewMinimal(p.Display, p.Format("minimal"))), nil
 	case "oneline":
-		p.deprecated(name)
+		p.WarnDeprecated(name)
 		f := p.Format("minimal")
 		f.Indent = 0 // it has no such option
 		return events.Masked(p.Masker, events.NewOneline(p.Display, f)), nil
@@ -136,7 +136,7 @@ func (p *Loader) Screen(stdout string, opt *PlaybookRun) (events.Callback, error
 func (p *Loader) notifier(name string) (events.Callback, error) {
 	switch name {
 	case "tree":
-		p.deprecated(name)
+		p.WarnDeprecated(name)
 		return events.Masked(p.Masker, events.NewTree(p.Display, events.Format{DiffContext: 3}, p.treeDir())), nil
 	case "junit":
 		return p.junit(), nil

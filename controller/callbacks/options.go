@@ -40,8 +40,8 @@ func (p *Loader) variable(name string) (any, bool) {
 	return v, ok
 }
 
-// deprecated warns that a built-in callback will be removed.
-func (p *Loader) deprecated(name string) {
+// WarnDeprecated warns that a built-in callback will be removed.
+func (p *Loader) WarnDeprecated(name string) {
 	d := events.Deprecation{Msg: "The " + name + " callback plugin is deprecated.", Version: "2.23", Collection: "ansible.builtin"}
 	if p.Config.Behavior.Has(compat.CallbackDeprecationNamesOrigin) {
 		d.Msg = name + " has been deprecated. Use another callback plugin, or vendor and/or move the " + name + " callback to a collection."

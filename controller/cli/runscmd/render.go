@@ -36,6 +36,7 @@ func ScreenOf(p *cli.Session, s *record.Summary) *record.Replay {
 	case "minimal":
 		bus.Add(events.NewMinimal(d, p.Callbacks().Format("minimal")))
 	case "oneline":
+		p.Callbacks().WarnDeprecated(callback)
 		bus.Add(events.NewOneline(d, p.Callbacks().Format("minimal")))
 	default:
 		o.YAML = o.YAML || callback == "yaml"
