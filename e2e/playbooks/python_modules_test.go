@@ -1,6 +1,7 @@
 package playbooks
 
 import (
+	"slices"
 	"testing"
 	"time"
 
@@ -32,7 +33,7 @@ m.exit_json(year=m.params["when"].year, when=m.params["when"])
           - "'Could not find imported module support code' in unpacked.msg"
           - "'absent_debugger' in debugged.msg"
 `)
-	env := []string{"_ANSIBLE_MODULE_METADATA=1", "ANSIBLE_DISPLAY_TRACEBACK=error"}
+	env := append(slices.Clone(l.Env), "_ANSIBLE_MODULE_METADATA=1", "ANSIBLE_DISPLAY_TRACEBACK=error")
 	out, code := l.RunEnv(env, 2*time.Minute, "volant", "playbook", "-i", l.Inventory(), site)
 	l.Want(out, code, 0)
 }
