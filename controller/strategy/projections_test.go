@@ -53,8 +53,13 @@ func TestTaskVariableUnderDefaultBehavior(t *testing.T) {
     - {debug: {msg: "{{ _task.result }}"}, loop: [{result: item}], loop_control: {loop_var: _task}}
     - {add_host: {name: b}, register: {added: _task.result.changed}}
     - {debug: {msg: "{{ added }}"}}
+    - {debug: {msg: "{{ _task['name'] }}"}, when: _task is defined}
+    - {debug: {msg: "{{ _task | default('none') }} {{ my_task['result'] }} {{ my_task.result }}"}, vars: {my_task: {result: 1}}}
+    - {command: three, changed_when: "_task['result'].rc == 0 and _task[\"result\"].rc == 0"}
+    - {command: four, loop: [1], ignore_errors: true, register: {missing: _task.result.nope}}
+    - {debug: {msg: continued}}
 `, &scripted{answer: saying})
-	wantMessages(t, out, err, "DID ONE", "true", "unset", "mine", "item", "true")
+	wantMessages(t, out, err, "DID ONE", "true", "unset", "mine", "item", "true", "none 1 1", "continued")
 	if strings.Contains(out, "WARNING") {
 		t.Errorf("want no warning:\n%s", out)
 	}

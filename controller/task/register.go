@@ -11,6 +11,7 @@ import (
 	"volant/controller/lang/template"
 	"volant/controller/lang/vars"
 	"volant/controller/usererr"
+	"volant/internal/lazyregexp"
 	"volant/internal/py/value"
 )
 
@@ -103,11 +104,12 @@ func (x *HostTask) readsTaskVariable() bool {
 	if c := x.Task.LoopControl; c != nil {
 		written = append(written, c.BreakWhen, c.Label)
 	}
-	text := value.Repr(value.ListOf(written...))
-	return slices.ContainsFunc(
-		[]string{"_task." + resultProperty, "_task." + loopResultProperty, "_task." + polymorphicProperty, "_task["},
-		func(s string) bool { return strings.Contains(text, s) })
+	return taskProperty.MatchString(value.Repr(value.ListOf(written...)))
 }
+
+// taskProperty matches _task.result and _task['result'], and likewise the other properties, in the
+// repr of a task. There a quote may have a backslash before it, and a line break is two characters.
+var taskProperty = lazyregexp.New(`(^|[^\w.]|\\[nt])_task(\.|\[\s*\\?['"])(` + resultProperty + `|` + loopResultProperty + `|` + polymorphicProperty + `)\b`)
 
 // property returns a property of the variable _task.
 func (x *HostTask) property(name string) (v any, marked, ok bool) {
@@ -182,6 +184,9 @@ func (x *HostTask) project(ctx context.Context, o *Outcome) {
 	plural := "s"
 	if len(errs) == 1 {
 		plural = ""
+	}
+	if !value.Truth(o.Value.Lookup("failed")) { // the loop of 2.19 takes ignore_errors only from items that failed
+		o.IgnoreErrors = o.IgnoreErrors || slices.ContainsFunc(o.Items, func(item *Outcome) bool { return item.IgnoreErrors })
 	}
 	o.Value = o.Value.Clone() // a projection may hold the result as it was
 	o.Fail(&usererr.Error{
