@@ -183,7 +183,7 @@ func (r *Recorder) Event(e events.Event) {
 		r.endStep()
 		l := &Include{File: r.Secrets.Hide(e.File), Hosts: e.Hosts}
 		if value.Truth(e.Label) {
-			l.Label = r.Secrets.body(e.Label)
+			l.Label = r.Secrets.of(e.Hosts...).body(e.Label)
 		}
 		r.Line(l)
 	case events.Message:

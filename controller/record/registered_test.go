@@ -1,8 +1,11 @@
 package record
 
 import (
+	"bytes"
+	"strings"
 	"testing"
 
+	"volant/controller/events"
 	"volant/internal/masking"
 	"volant/internal/py/value"
 )
@@ -19,6 +22,30 @@ func TestShortSecretsOfAHostKeepTheRecordReadable(t *testing.T) {
 	} {
 		if got := string(s.of(host).body(result)); got != want {
 			t.Errorf("the result of %s is %s, want %s", host, got, want)
+		}
+	}
+}
+
+func TestShortSecretsOfAHostAreHiddenInLabelsAndMessages(t *testing.T) {
+	r := New(Run{}, &Secrets{masking.New()})
+	noError(t, r.Secrets.RegisterFrom("b", "ZQb"))
+	noError(t, r.Secrets.RegisterFrom("c", "ZQc"))
+	task, hosts := &events.Task{ID: 1, Loop: true}, []string{"a", "b", "c"}
+	r.Event(events.PlayStart{Play: &events.Play{Hosts: hosts}})
+	r.Event(events.TaskStart{Task: task})
+	for i, secret := range []string{"ZQb", "ZQb", "ZQc"} {
+		for _, item := range []any{secret, value.DictOf("h", secret)} {
+			r.Event(events.Item{Host: hosts[i], Task: task, Outcome: &events.Outcome{Status: events.OK, Value: value.DictOf("item", item)}})
+		}
+		r.Event(events.Result{Host: hosts[i], Task: task, Outcome: &events.Outcome{Status: events.OK, Value: value.DictOf()}})
+	}
+	r.Event(events.Include{File: "x.yml", Hosts: hosts, Label: "for ZQc"})
+	r.Event(events.Message{Kind: events.TextMessage, Host: "b", Text: "said ZQb"})
+	got := string(bytes.Join(r.early, []byte("\n")))
+	const labels = `["********",{"h":"********"}]`
+	for _, want := range []string{`"labels":` + labels, `"c":` + labels, "for ********", "said ********"} {
+		if !strings.Contains(got, want) || strings.Contains(got, "ZQ") {
+			t.Errorf("want %s and no secret in the record:\n%s", want, got)
 		}
 	}
 }

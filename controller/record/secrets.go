@@ -40,9 +40,9 @@ func hideURLs(text string) string {
 	return text
 }
 
-// of returns the Secrets for the results of a host.
-func (s *Secrets) of(host string) *Secrets {
-	if m := s.For(host); m != s.Masker {
+// of returns the Secrets for the results of hosts.
+func (s *Secrets) of(hosts ...string) *Secrets {
+	if m := s.For(hosts...); m != s.Masker {
 		return &Secrets{m}
 	}
 	return s

@@ -198,7 +198,7 @@ func (r *Recorder) result(e events.Result) {
 		if s.other == nil {
 			s.other = map[string][]json.RawMessage{}
 		}
-		s.other[e.Host] = r.labels(s.own)
+		s.other[e.Host] = r.Secrets.of(e.Host).labels(s.own)
 	}
 	s.item, s.own, s.differ = s.item[:0], nil, false
 	t := &e.Timing
@@ -209,10 +209,10 @@ func (r *Recorder) result(e events.Result) {
 	s.spent.Barrier += t.Barrier + t.Queue
 }
 
-func (r *Recorder) labels(list []any) []json.RawMessage {
+func (s *Secrets) labels(list []any) []json.RawMessage {
 	var out []json.RawMessage
 	for _, l := range list {
-		out = append(out, r.Secrets.body(l))
+		out = append(out, s.body(l))
 	}
 	return out
 }
@@ -357,7 +357,8 @@ func (r *Recorder) endStep() {
 	l := &Outcomes{Task: s.task.ID, Outcomes: string(s.outcomes), Took: string(s.took), At: r.at(), Wall: s.wall.Milliseconds(), Spent: spentOf(s.spent)}
 	for _, items := range s.items {
 		if items != "" {
-			l.Items, l.Labels, l.OtherLabels = s.items, r.labels(s.labels), s.other
+			// The hosts share these labels, so a secret of any of them is hidden.
+			l.Items, l.Labels, l.OtherLabels = s.items, r.Secrets.of(r.play.Hosts...).labels(s.labels), s.other
 			break
 		}
 	}

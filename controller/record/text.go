@@ -112,7 +112,8 @@ func (r *Recorder) message(m events.Message) {
 		return
 	}
 	r.split()
-	r.Line(&Message{Kind: m.Kind.String(), Level: m.Level, Text: r.Secrets.kept(m.Text), Host: m.Host, Error: r.Secrets.text(m.Err, 0)})
+	hider := r.Secrets.of(m.Host)
+	r.Line(&Message{Kind: m.Kind.String(), Level: m.Level, Text: hider.kept(m.Text), Host: m.Host, Error: hider.text(m.Err, 0)})
 }
 
 // messageKind is the kind of that name.

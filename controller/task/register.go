@@ -171,7 +171,11 @@ func (x *HostTask) project(ctx context.Context, o *Outcome) {
 		v := Variable{Name: value.Str(k)}
 		var err error
 		if v.Value, v.Untrusted, err = x.projection(ctx, expression); err != nil {
-			hint := fmt.Sprintf("The variable '%s' is undefined because its register expression failed: %s", v.Name, usererr.Brief(err))
+			reason := usererr.Brief(err)
+			if value.Truth(o.Value.Lookup("_ansible_no_log")) { // the error may quote the result, and later tasks show the hint
+				reason = "The error is hidden because the task has no_log."
+			}
+			hint := fmt.Sprintf("The variable '%s' is undefined because its register expression failed: %s", v.Name, reason)
 			v.Value, v.Untrusted = &value.Undefined{Name: v.Name, Hint: hint, Pos: value.PosOf(expression)}, true
 			errs = append(errs, &usererr.Error{Msg: fmt.Sprintf("Register projection '%s' failed.", v.Name), Cause: err})
 		}

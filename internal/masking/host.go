@@ -1,6 +1,9 @@
 package masking
 
-import "errors"
+import (
+	"errors"
+	"slices"
+)
 
 // Limits on the secrets that managed hosts register in one run.
 const (
@@ -60,11 +63,11 @@ func (m *Masker) RegisterFrom(host string, texts ...string) error {
 	return err
 }
 
-// For returns the Masker for the results of a host. It shares m's secrets, and also applies the short
-// ones that this host registered.
-func (m *Masker) For(host string) *Masker {
+// For returns the Masker for the results of hosts. It shares m's secrets, and also applies the short
+// ones that these hosts registered.
+func (m *Masker) For(hosts ...string) *Masker {
 	if !m.has(byHost) {
 		return m
 	}
-	return &Masker{store: m.store, host: host, placeholder: m.placeholder}
+	return &Masker{store: m.store, owners: slices.Clone(hosts), placeholder: m.placeholder}
 }

@@ -53,13 +53,20 @@ func (m *Masker) replace(text, placeholder string, s scope) string {
 func (m *Masker) scan(text string, s scope, found func(start, end int)) {
 	m.mu.RLock()
 	defer m.mu.RUnlock()
-	own := m.hosts[m.host]
+	own := make([]*matcher, 0, 1)
+	for _, host := range m.owners {
+		if h := m.hosts[host]; h != nil && h.short.size > 0 {
+			own = append(own, &h.short)
+		}
+	}
 	for i := range len(text) {
 		if m.texts.mayStart(text[i:]) {
 			m.texts.match(text, i, s, found)
 		}
-		if own != nil && own.short.mayStart(text[i:]) {
-			own.short.match(text, i, s, found)
+		for _, short := range own {
+			if short.mayStart(text[i:]) {
+				short.match(text, i, s, found)
+			}
 		}
 	}
 }

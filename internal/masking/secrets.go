@@ -42,7 +42,7 @@ const (
 // Masker is a set of secrets. It is safe for concurrent use. A nil Masker has no secrets and ignores new ones.
 type Masker struct {
 	*store
-	host        string // see For
+	owners      []string // see For
 	placeholder string
 }
 
@@ -81,7 +81,7 @@ func Of(texts ...string) *Masker {
 
 // With returns a Masker that shares m's secrets, and masks them with another placeholder.
 func (m *Masker) With(placeholder string) *Masker {
-	return &Masker{store: m.store, host: m.host, placeholder: placeholder}
+	return &Masker{store: m.store, owners: m.owners, placeholder: placeholder}
 }
 
 // SetAutomatic selects whether Discover registers secrets or only adds them.
@@ -106,10 +106,10 @@ func (m *Masker) registerAll(texts []string, password bool) {
 	}
 }
 
-// register stores a secret and its forms inside JSON strings. mark is set on the secret alone.
+// register stores a secret and its forms inside JSON and Python strings. mark is set on the secret alone.
 func (m *Masker) register(in *matcher, e Entry, s, mark scope) {
 	m.insert(in, e.Text, s|mark)
-	for _, form := range jsonForms(e.Text) {
+	for _, form := range append(jsonForms(e.Text), reprForms(e.Text)...) {
 		m.insert(in, form, s)
 	}
 	m.add(e.Text)

@@ -22,6 +22,8 @@ func TestMaskReplacesEveryOccurrence(t *testing.T) {
 		{[]string{"ab", "cd"}, "abcd ab cd", "# # #"},
 		{[]string{"abcdefghijkl", "cde"}, "abcdefghijkl abcdefghijk", "# ab#fghijk"},
 		{[]string{"q\"ü\n2"}, `"q\"\u00fc\n2" "q\"ü\n2"`, `"#" "#"`},
+		{[]string{`it's "q"`}, `{'p': 'it\'s "q"'}`, `{'p': '#'}`},
+		{[]string{"it's\n\x01"}, `["it's\n\x01", '"it\'s\n\x01"']`, `["#", '"#"']`},
 		{[]string{"first line\nsecond line"}, "first line", "first line"},
 	} {
 		m := New()

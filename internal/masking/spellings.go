@@ -75,6 +75,13 @@ func jsonForms(text string) (forms []string) {
 	return forms
 }
 
+// reprForms are the forms of a text inside the repr of a Python string. Whether that escapes
+// an apostrophe depends on the rest of the string: it does if there is a double quote.
+func reprForms(text string) []string {
+	alone, beside := value.Repr(text), value.Repr(`"`+text)
+	return []string{alone[1 : len(alone)-1], beside[2 : len(beside)-1]}
+}
+
 // escapes are the forms of a text inside a URL, HTML or a pattern.
 func escapes(text string) []string {
 	query := url.QueryEscape(text)
