@@ -138,6 +138,9 @@ func (s *session) call(ctx context.Context, plugin string, frame *value.Dict, on
 	frame.Set("watch", watch)
 	p := s.p
 	v, err := p.call(ctx, frame, func(asked *value.Dict) *value.Dict {
+		if on == nil {
+			return nil
+		}
 		s.mu.Unlock()
 		defer s.mu.Lock()
 		return on(asked)
