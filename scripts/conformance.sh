@@ -59,7 +59,7 @@ old=(pexpect==3.0 pexpect==3.3) # further versions, published only as source
 stamp="$("$venv/bin/python" -V) ${wheels[*]} ${old[*]}"
 if [ "$(cat "$cache/wheels/stamp" 2>/dev/null)" != "$stamp" ]; then
   "$venv/bin/pip" download -q --disable-pip-version-check -d "$cache/wheels" "${wheels[@]}"
-  for name in "${old[@]}"; do "$venv/bin/pip" wheel -q --disable-pip-version-check -w "$cache/wheels" "$name"; done
+  for name in "${old[@]}"; do "$venv/bin/pip" wheel --use-pep517 -q --disable-pip-version-check -w "$cache/wheels" "$name"; done
   echo "$stamp" >"$cache/wheels/stamp"
 fi
 # Many targets wait, so more run at once than there are processors.
