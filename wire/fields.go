@@ -1,6 +1,10 @@
 package wire
 
-import "volant/internal/py/value"
+import (
+	"slices"
+
+	"volant/internal/py/value"
+)
 
 // Body is a message, or a part of one, that writes and reads its own encoding.
 // What travels with every sub-task does: it is done for each of them on both
@@ -14,20 +18,24 @@ type Body interface {
 	ParseBody(b []byte) error
 }
 
-// Fields writes a mapping with integer keys below 24, in ascending order: the
+// Fields writes a mapping with integer keys up to 255, in ascending order: the
 // encoding of a struct. Empty values are left out but where Always is in the name.
 type Fields struct {
 	B  []byte
-	at int
+	at int // where the head of the mapping starts in B
+	n  int // fields written
 }
 
 // NewFields begins a mapping behind b.
 func NewFields(b []byte) Fields { return Fields{B: append(b, 0xa0), at: len(b)} }
 
-// key begins a field; fewer than 24 of them keep the head at one byte.
+// key begins a field; it updates the count in the head, which grows by a byte at 24 and at 256.
 func (f *Fields) key(k byte) {
-	f.B[f.at]++
-	f.B = append(f.B, k)
+	if f.n++; f.n == 24 || f.n == 256 {
+		f.B = slices.Insert(f.B, f.at, 0)
+	}
+	appendHead(f.B[:f.at], 5, uint64(f.n)) // overwrites the head in place
+	f.B = appendHead(f.B, 0, uint64(k))
 }
 
 // Int writes n unless it is 0.
