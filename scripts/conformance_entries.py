@@ -61,12 +61,6 @@ ENTRIES: list[Entry] = [
         re.escape(r'"assertion": "\"127.0.0.3\" in ansible_facts[\"env\"][\"SSH_CONNECTION\"]",')
         + r"(?:\n [^\n]*)*\n\}\n\nPLAY RECAP \*+\ntesthost3 [^\n]* failed=0 [^\n]*\ntesthost6 [^\n]*\n\n\+ teardown(?:\n\+ \[\[ [^\n]*)*",
     ),
-    failed(
-        "deprecations",
-        "Expects a warning for a deprecated ini key of `_Z_TEST_ENTRY`, a setting for ansible-core's own tests."
-        " Volant warns about deprecated settings, but not about single keys.",
-        command_failed("'[' 0 -eq 1 ']'"),
-    ),
     core_fails("dpkg_selections", CI_FILES),
     internals("entry_points", "Installs ansible-core with pip and checks the scripts of that Python package."),
     differs(

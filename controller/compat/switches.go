@@ -166,6 +166,8 @@ const (
 	AutoLegacyRemoved Switch = 21
 	// ParamikoRemoved: the connection plugins `paramiko` and `paramiko_ssh` do not exist.
 	ParamikoRemoved Switch = 21
+	// NoSmartTransportWarning: `transport = smart` gives no deprecation warning.
+	NoSmartTransportWarning Switch = 20
 )
 
 // Python plugins and the way Python modules are started. These follow the installed ansible-core.

@@ -9,7 +9,6 @@ import (
 	"sync"
 
 	"volant/controller/compat"
-	"volant/controller/usererr"
 	"volant/internal/py/value"
 )
 
@@ -53,7 +52,10 @@ type Setting struct {
 	Vars, Keywords []string
 	Choices        []string
 	Deprecated     *Removal
-	Strict         bool // of a Bool: text that is neither true nor false is an error, not false
+	// DeprecatedSources are single ways to set it that go away, by the name of the
+	// environment variable or variable, or by "[section]key".
+	DeprecatedSources map[string]*Removal
+	Strict            bool // of a Bool: text that is neither true nor false is an error, not false
 }
 
 // Value is a setting's value and where it came from: "default", "env: NAME",
@@ -234,20 +236,6 @@ func isDefault(s *Setting, v any) bool {
 		or = value.Strings(l...)
 	}
 	return value.Repr(v) == value.Repr(or)
-}
-
-// Deprecations are those of the settings that are set.
-func (c *Config) Deprecations() []usererr.Deprecation {
-	var out []usererr.Deprecation
-	for _, s := range Settings() {
-		gone := c.removal(&s)
-		if gone == nil || c.values[s.Name].IsDefault() {
-			continue
-		}
-		out = append(out, usererr.Deprecation{Version: gone.Version, Error: usererr.Error{Msg: fmt.Sprintf(
-			"%s option. Reason: %s\nAlternatives: %s", s.Name, gone.Why, gone.Alternatives)}})
-	}
-	return out
 }
 
 // Option returns the value of a plugin's option (kind "connection", plugin

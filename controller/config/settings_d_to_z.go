@@ -105,7 +105,7 @@ var settingsDToZ = []Setting{
 	{Name: "_TEMPLAR_UNKNOWN_TYPE_CONVERSION", Type: Choices, Default: "warning", Env: []string{"_ANSIBLE_TEMPLAR_UNKNOWN_TYPE_CONVERSION"}, Choices: []string{"error", "warning", "ignore"}},
 	{Name: "_TEMPLAR_UNKNOWN_TYPE_ENCOUNTERED", Type: Choices, Default: "ignore", Env: []string{"_ANSIBLE_TEMPLAR_UNKNOWN_TYPE_ENCOUNTERED"}, Choices: []string{"error", "warning", "ignore"}},
 	{Name: "_TEMPLAR_UNTRUSTED_TEMPLATE_BEHAVIOR", Type: Choices, Default: "ignore", Env: []string{"_ANSIBLE_TEMPLAR_UNTRUSTED_TEMPLATE_BEHAVIOR"}, Choices: []string{"error", "warning", "ignore"}},
-	{Name: "_Z_TEST_ENTRY", Env: []string{"ANSIBLE_TEST_ENTRY", "ANSIBLE_TEST_ENTRY_D"}, Ini: []Entry{{"testing", "valid"}, {"testing", "deprecated"}}, Vars: []string{"_z_test_entry"}},
+	{Name: "_Z_TEST_ENTRY", Env: []string{"ANSIBLE_TEST_ENTRY", "ANSIBLE_TEST_ENTRY_D"}, Ini: []Entry{{"testing", "valid"}, {"testing", "deprecated"}}, Vars: []string{"_z_test_entry"}, DeprecatedSources: map[string]*Removal{"ANSIBLE_TEST_ENTRY_D": {"3.30", "for testing", "nothing"}, "[testing]deprecated": {"3.30", "for testing", "nothing"}}},
 	{Name: "_Z_TEST_ENTRY_2", Env: []string{"ANSIBLE_TEST_ENTRY2"}, Ini: []Entry{{"testing", "valid2"}}, Deprecated: &Removal{"3.30", "for testing", "nothing"}},
 	{Name: "_Z_TEST_ENTRY_3", Type: Path, Default: "{{ANSIBLE_HOME}}", Env: []string{"ANSIBLE_TEST_ENTRY3"}, Ini: []Entry{{"testing", "valid3"}}},
 }

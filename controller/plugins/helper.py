@@ -457,8 +457,11 @@ def serve(helper):
 def deprecation(msg, help_text, version, date, name, kind):
     """A deprecation for the controller. name and kind are those of the plugin that it comes from."""
     parts = name.split('.')
+    collection, plugin = '.'.join(parts[:2]), parts[-1] if len(parts) > 2 else ''
+    if kind and len(parts) == 1:  # a plugin outside collections
+        collection, plugin = '', name
     return {'msg': str(msg), 'help': str(help_text or ''), 'version': str(version or ''), 'date': str(date or ''),
-            'collection': '.'.join(parts[:2]), 'plugin': parts[-1] if len(parts) > 2 else '', 'type': kind}
+            'collection': collection, 'plugin': plugin, 'type': kind}
 
 
 def quiet(channel):

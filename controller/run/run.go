@@ -125,6 +125,7 @@ func (r *Prepared) gather(ctx context.Context) error {
 		p.forget(r.store)
 	}
 	r.Loader = p.Loader(ctx, r.store, r.Names)
+	p.warnSmartTransport()
 	return nil
 }
 

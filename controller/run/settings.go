@@ -4,11 +4,21 @@ import (
 	"cmp"
 	"fmt"
 
+	"volant/controller/compat"
 	"volant/controller/config"
 	"volant/controller/lang/template"
 	"volant/controller/usererr"
 	"volant/internal/py/value"
 )
+
+// warnSmartTransport warns about `transport = smart`. ansible-core does so for playbooks only.
+func (p *Project) warnSmartTransport() {
+	if p.Config.String("DEFAULT_TRANSPORT") == "smart" && !p.Config.Behavior.Has(compat.NoSmartTransportWarning) {
+		p.tell().Deprecated(usererr.Deprecation{Version: "2.20", Error: usererr.Error{
+			Msg: "The `smart` option for connections is deprecated.", Help: "Set the connection plugin directly instead.",
+		}})
+	}
+}
 
 // settings answers the config lookup.
 type settings struct{ p *Project }
@@ -26,6 +36,11 @@ func (s settings) Setting(l *template.LookupCall, name, kind, plugin string) (v 
 	switch {
 	case kind == "":
 		got, ok, err = s.p.Config.InTask(name, vars)
+		if ok && err == nil {
+			for _, d := range s.p.Config.DeprecationsOf(name, got) {
+				l.Deprecated(d.Msg, d.Version)
+			}
+		}
 	case config.PluginOption(kind, plugin, name) != nil:
 		ok = true
 		got, err = s.p.Config.Option(kind, plugin, name, vars, nil)

@@ -322,6 +322,7 @@ func (it *item) act(ctx context.Context) (*value.Dict, error) {
 			run.Spec = &spec
 		}
 	}
+	it.warnDeprecatedConnection(tctx)
 	elsewhere := it.elsewhere(tctx)
 	if elsewhere != nil {
 		run.Spec = elsewhere

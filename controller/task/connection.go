@@ -4,8 +4,11 @@ import (
 	"cmp"
 	"context"
 
+	"volant/actions"
+	"volant/controller/compat"
 	"volant/controller/lang/playbook"
 	"volant/controller/reach"
+	"volant/controller/usererr"
 	"volant/internal/py/value"
 	"volant/wire"
 )
@@ -106,6 +109,17 @@ func (h *managedHost) resolveTarget(ctx context.Context) (*reach.Target, error) 
 		h.target = t
 	}
 	return h.target, nil
+}
+
+// warnDeprecatedConnection warns if the item uses the paramiko connection.
+func (it *item) warnDeprecatedConnection(ctx context.Context) {
+	if it.has(compat.ParamikoRemoved) {
+		return
+	}
+	plugin, _ := it.useKeywords().Connection(ctx) // an error fails the task when it connects
+	if short := actions.Short(plugin); short == "paramiko" || short == "paramiko_ssh" {
+		it.Deprecated(usererr.Deprecation{Error: usererr.Error{Msg: "The paramiko connection plugin is deprecated."}, Version: "2.21"})
+	}
 }
 
 // interpreter fills in which Python runs the module.

@@ -327,6 +327,9 @@ func inventoryHostnames(l *LookupCall) ([]any, error) {
 	return out, nil
 }
 
+// Deprecated warns that the lookup read something deprecated, with the template as the origin.
+func (l *LookupCall) Deprecated(msg, version string) { l.Scope.deprecated(msg, "", version) }
+
 func configLookup(l *LookupCall) ([]any, error) {
 	missing, err := l.text("on_missing", "error")
 	if err != nil {
