@@ -64,9 +64,6 @@ func ShortName(name string) string {
 // Add adds the callbacks to a bus: stdout is the one for standard output, opt
 // the options of a playbook run or nil. Callbacks in Python are started in helper.
 func (p *Loader) Add(ctx context.Context, bus *events.Bus, stdout string, opt *PlaybookRun, helper *Python) error {
-	if err := p.checkRemoved(stdout, opt); err != nil {
-		return err
-	}
 	name := ShortName(stdout)
 	p.skipping(name)
 	if err := p.readVariables(ctx); err != nil {
@@ -126,9 +123,6 @@ func (p *Loader) Screen(stdout string, opt *PlaybookRun) (events.Callback, error
 	c, err := p.notifier(name) // one that writes elsewhere alone
 	if c != nil || err != nil {
 		return c, err
-	}
-	if err := p.tombstone(stdout); err != nil {
-		return nil, err
 	}
 	e := &usererr.Error{Msg: fmt.Sprintf("Could not load %s callback plugin.", value.Repr(stdout))}
 	if p.callbackFile(stdout, opt) != "" {

@@ -226,9 +226,11 @@ func (p *Loader) notLoaded(name string) {
 
 // unknownCallback warns, in ansible-core's words, of a callback that is nowhere.
 func (p *Loader) unknownCallback(name string) {
-	if err := p.tombstone(name); err != nil { // only `volant check` gets this far
-		p.Display.Warning(err)
-		return
+	if h := p.Python(); h != nil {
+		if _, err := h.Follow("callback", name); err != nil {
+			p.Display.Note("Skipping callback plugin '%s': %s", name, err)
+			return
+		}
 	}
 	if parts := strings.Split(name, "."); len(parts) > 2 {
 		missing := "ansible_collections." + parts[0]

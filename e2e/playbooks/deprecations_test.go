@@ -7,12 +7,11 @@ import (
 	"volant/e2e/harness"
 )
 
-// TestDeprecatedAndRemovedPlugins checks the messages for a deprecated setting that a lookup reads, for
-// a deprecation from a project's plugin, and for a callback that its collection has removed.
-func TestDeprecatedAndRemovedPlugins(t *testing.T) {
+// TestDeprecatedOptionsWarn checks the messages for a deprecated setting that a lookup reads, and for
+// a deprecation from a project's plugin.
+func TestDeprecatedOptionsWarn(t *testing.T) {
 	t.Parallel()
 	l := harness.NewLab(t, "process", "1")
-	l.File("collections/ansible_collections/a/b/meta/runtime.yml", "plugin_routing: {callback: {gone: {tombstone: {removal_version: 2.0.0}}}}\n")
 	l.File("lookup_plugins/old.py", `from ansible.plugins.lookup import LookupBase
 DOCUMENTATION = """
 name: old
@@ -34,10 +33,5 @@ class LookupModule(LookupBase):
 	l.Want(out, code, 0, "from lookup plugin 'old' in the future.")
 	if _, task, _ := strings.Cut(out, "TASK [debug]"); !strings.Contains(task, "DEFAULT_MANAGED_STR option.") {
 		t.Errorf("expected the task to warn about the setting:\n%s", out)
-	}
-	for _, key := range []string{"callbacks_enabled", "stdout_callback"} {
-		l.File("ansible.cfg", "[defaults]\n"+key+" = a.b.gone\n")
-		out, code = l.Playbook(play)
-		l.Want(out, code, 1, "[ERROR]: The 'a.b.gone' callback plugin has been removed. This feature was removed from collection 'a.b' version 2.0.0.")
 	}
 }
