@@ -15,4 +15,8 @@ type Elsewhere struct {
 	SearchPath []string
 	// Library and ModuleUtils are the directories of that kind that roles and playbooks bring.
 	Library, ModuleUtils []string
+	// Reset asks that the connection is reset after the task.
+	Reset bool
+	// Refused is set if the task was stopped because it used text of a managed host on the controller.
+	Refused bool
 }

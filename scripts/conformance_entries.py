@@ -22,18 +22,8 @@ WEB_SERVER = "Requires the web server container of `ansible-test`."
 EXEC_LINE = "Expects `-vvv` to show the shell command that starts a module. The agent starts modules without a shell."
 
 ENTRIES: list[Entry] = [
-    differs(
-        "ansiballz_debug",
-        "Unpacks and runs the AnsiballZ file that ansible-core leaves on the host. Volant sends modules without that wrapper.",
-        task_failed("Error while resolving value for 'generated_wrapper'"),
-    ),
     core_fails("apt", MIRROR),
     core_fails("apt_key", "Fetches keys from keyserver.ubuntu.com."),
-    differs(
-        "become_unprivileged",
-        "Checks the group of the module file that two users share. With Volant, each become user receives its own files.",
-        re.escape('''"assertion": "stat.stdout == 'unpriv1 commongroup'",''') + r"(?:\n(?!fatal: )[^\n]*)*",
-    ),
     core_fails("binary_modules_posix", CI_FILES),
     differs(
         "cache-plugins",

@@ -127,6 +127,7 @@ var wordsOf = map[string]settingWords{
 
 	// Where things are.
 	"ANSIBLE_HOME":                      {"/srv/ansible", "The directory that other defaults lie below."},
+	"DEFAULT_KEEP_REMOTE_FILES":         {"true", "Whether ansible-core runs the tasks and leaves their module files on the host, for debugging."},
 	"DEFAULT_LOCAL_TMP":                 {"/var/tmp/ansible", "Where the controller makes its temporary directories."},
 	"DEFAULT_ROLES_PATH":                {"roles:/srv/roles", "Where roles are looked for, beside `roles/` of the playbook."},
 	"COLLECTIONS_PATHS":                 {"collections", "Where collections are looked for."},

@@ -8,7 +8,6 @@ var ignored = map[string]string{
 	"ANSIBLE_COW_SELECTION":                   noCows,
 	"COLLECTIONS_ON_ANSIBLE_VERSION_MISMATCH": "collections' requires_ansible is not looked at",
 	"DEFAULT_JINJA2_EXTENSIONS":               "templates have no extensions",
-	"DEFAULT_KEEP_REMOTE_FILES":               "staged files are removed when their task ends",
 	"MODULE_IGNORE_EXTS":                      "the default is built in",
 	"PARAMIKO_HOST_KEY_AUTO_ADD":              "SSH is Volant's own",
 	"PARAMIKO_LOOK_FOR_KEYS":                  "SSH is Volant's own",

@@ -53,6 +53,7 @@ func (h *Helper) Elsewhere(e *actions.Elsewhere) actions.Spec {
 		frame.Set("library", value.Strings(e.Library...))
 		frame.Set("module_utils", value.Strings(e.ModuleUtils...))
 		frame.Set("host", e.Host)
+		frame.Set("reset", e.Reset)
 		frame.Set("connection", e.Connection)
 		frame.Set("basedir", r.Controller.Basedir())
 		frame.Set("dirs", value.Strings(dirs...))
@@ -62,6 +63,7 @@ func (h *Helper) Elsewhere(e *actions.Elsewhere) actions.Spec {
 		}
 		v, err := h.execute(ctx, frame, h.serveExecutor(e.Host, b))
 		if err != nil {
+			e.Refused = errors.As(err, new(*chosen))
 			return nil, explainTask(err, r, "connection "+value.Repr(e.Connection))
 		}
 		res, _ := v.(*value.Dict)

@@ -9,11 +9,14 @@ class Elsewhere:
     def __init__(self) -> None:
         self.connection = None  # stays open until the controller releases this process
         self.variables = None  # of the current item
+        self.refused = None  # the guard's refusal of a local command of the current item
 
     def opened(self, connection: object) -> object:
         self.release()
         self.connection = connection
-        if not core.runs_locally(connection):
+        if core.runs_locally(connection):
+            stop_after_refusal(connection, self)
+        else:
             guard_connection(connection, self)
         return connection
 
@@ -37,6 +40,22 @@ class Elsewhere:
 
 
 executing = Elsewhere()
+
+
+def stop_after_refusal(connection: object, run: Elsewhere) -> None:
+    """Runs no command after a refused one, also where ansible-core ignores the error, so that the agent can take over the task."""
+    execute = connection.exec_command
+
+    def exec_command(*args: object, **kwargs: object) -> object:
+        if run.refused is not None:
+            raise run.refused
+        try:
+            return execute(*args, **kwargs)
+        except Refused as refusal:
+            run.refused = refusal
+            raise
+
+    connection.exec_command = exec_command
 
 
 def guard_connection(connection: object, run: Elsewhere) -> None:
@@ -107,7 +126,7 @@ def elsewhere(helper: Helper, frame: dict) -> dict:
     package = os.path.dirname(settings.__file__)
     guard.learn_own([package, *frame['library'], *frame['module_utils'], *settings.DEFAULT_MODULE_PATH,
                      *settings.DEFAULT_MODULE_UTILS_PATH])
-    executing.variables = Whole(helper.channel)
+    executing.variables, executing.refused = Whole(helper.channel), None
     variables = executor_variables(executing.variables, frame)
     loader = helper.files()
     loader.set_basedir(frame['basedir'])
@@ -117,6 +136,8 @@ def elsewhere(helper: Helper, frame: dict) -> dict:
         loader.cleanup_all_tmp_files()
         if executing.connection is not None:
             report_connection(helper.channel, executing.connection)
+            if frame['reset']:
+                executing.connection.reset()
 
 
 def report_connection(channel: Channel, connection: object) -> None:

@@ -211,6 +211,9 @@ func (b *batch) resetConnection(ctx context.Context, step *compile.Step, h *host
 	if t.Local || b.runner.opt.Transport == nil || b.runner.resume.Muted {
 		return nil
 	}
+	if err := x.ResetKept(ctx); err != nil {
+		x.Report().Verbose(4, "resetting the connection of ansible-core: "+err.Error())
+	}
 	tr, err := b.runner.opt.Transport.Remote(ctx, t.Fleet)
 	if err == nil {
 		err = b.runner.opt.Transport.Reset(ctx, tr)

@@ -323,15 +323,11 @@ func (it *item) act(ctx context.Context) (*value.Dict, error) {
 		}
 	}
 	it.warnDeprecatedConnection(tctx)
-	elsewhere := it.elsewhere(tctx)
-	if elsewhere != nil {
-		run.Spec = elsewhere
-	}
-	res, err := actions.Start(tctx, run)
+	res, onAgent, err := it.start(tctx, run)
 	if _, own := actions.Lookup(it.resolved); (own || run.Spec != nil) && !throughHost[actions.Short(it.resolved)] {
 		it.runner.opt.Ahead.Acted()
 	}
-	if err == nil && elsewhere == nil && it.keywords.async > 0 && it.keywords.poll > 0 && !value.Truth(res.Lookup("skipped")) && !value.Truth(res.Lookup("failed")) {
+	if err == nil && onAgent && it.keywords.async > 0 && it.keywords.poll > 0 && !value.Truth(res.Lookup("skipped")) && !value.Truth(res.Lookup("failed")) {
 		res, err = it.poll(tctx, res)
 	}
 	if timeout > 0 && errors.Is(tctx.Err(), context.DeadlineExceeded) && ctx.Err() == nil {

@@ -90,13 +90,22 @@ func (it *item) connText(ctx context.Context, names ...string) string {
 
 // Target is how the host of the task is reached, whatever its conditions say.
 func (x *HostTask) Target(ctx context.Context) (*reach.Target, error) {
+	it, err := x.bareItem(ctx)
+	if err != nil {
+		return nil, err
+	}
+	return it.useKeywords().Target(ctx)
+}
+
+// bareItem returns an item that has only the task's variables and keywords.
+func (x *HostTask) bareItem(ctx context.Context) (*item, error) {
 	it := &item{HostTask: x, vars: x.Vars, connVars: x.Vars, out: &Outcome{Shown: x.Shown}}
 	f, _, err := x.runner.renderKeywords(x.Scope(ctx, x.Vars), x.Task, x.Step.Keywords, false)
 	if err != nil {
 		return nil, err
 	}
 	it.keywords = f
-	return it.useKeywords().Target(ctx)
+	return it, nil
 }
 
 // resolveTarget returns how the item's host is reached, decided once.

@@ -12,20 +12,27 @@ import (
 // of an action.
 const moduleFailed = "_module_failed"
 
-// elsewhere is what runs the task on a host that gets no agent; nil
-// where an agent does, or the controller alone.
-func (it *item) elsewhere(ctx context.Context) *actions.Spec {
-	if it.runner.opt.Elsewhere == nil {
-		return nil
+// elsewhere describes the task for ansible-core's executor, which runs it on a host that gets no
+// agent, or under keep_remote_files. It is nil where an agent runs it, or the controller alone.
+// optional reports that the agent could run it too.
+func (it *item) elsewhere(ctx context.Context) (e *actions.Elsewhere, optional bool) {
+	if it.runner.opt.Elsewhere == nil && !it.runner.reach.KeepsFiles() {
+		return nil, false
 	}
 	plugin, err := it.useKeywords().Connection(ctx)
-	if err != nil || !it.reach.Agentless(ctx, plugin) {
-		return nil
+	if err != nil {
+		return nil, false
+	}
+	if optional = !it.reach.Agentless(ctx, plugin); optional && !it.runner.reach.KeepsFiles() {
+		return nil, false
 	}
 	if own, ok := actions.Lookup(it.resolved); ok && own.Controller {
-		return nil
+		return nil, false
 	}
-	e := &actions.Elsewhere{Connection: plugin, Host: it.Host, Environment: value.NewDict(0)}
+	if optional && !it.keepsFiles(ctx, plugin) || it.runner.opt.Elsewhere == nil {
+		return nil, false
+	}
+	e = &actions.Elsewhere{Connection: plugin, Host: it.Host, Environment: value.NewDict(0)}
 	if it.delegate != "" {
 		e.Host, e.Delegate = it.delegate, it.delegateVars(ctx)
 	}
@@ -34,9 +41,15 @@ func (it *item) elsewhere(ctx context.Context) *actions.Spec {
 	}
 	scope := it.unionScope()
 	e.SearchPath, e.Library, e.ModuleUtils = it.Task.SearchPath(), scope.Library, scope.ModuleUtils
+	return e, optional
+}
+
+// inExecutor runs the action in ansible-core's executor.
+func (it *item) inExecutor(ctx context.Context, task actions.Run, e *actions.Elsewhere) (actions.Result, error) {
 	spec := it.runner.opt.Elsewhere(e)
 	run := spec.Run
 	spec.Run = func(ctx context.Context, r *actions.Run) (actions.Result, error) {
+		var err error
 		if e.Keywords, err = it.reach.PluginKeywords(ctx); err != nil {
 			return nil, err
 		}
@@ -52,5 +65,6 @@ func (it *item) elsewhere(ctx context.Context) *actions.Spec {
 		}
 		return res, err
 	}
-	return &spec
+	task.Spec = &spec
+	return actions.Start(ctx, &task)
 }
