@@ -32,9 +32,10 @@ END
 fi
 # Mitogen in an environment of its own, with the same ansible-core.
 mitogen=$cache/mitogen
-if ! "$mitogen/bin/pip" show -q mitogen 2>/dev/null; then # also where the tree was moved
+core=$(scripts/core-release.sh)
+if ! "$mitogen/bin/pip" show -q mitogen 2>/dev/null || ! "$mitogen/bin/pip" freeze | grep -Fx "ansible-core==$core" >/dev/null; then # also where the tree was moved
   python=$("$VOLANT_ANSIBLE_CORE/bin/python" -c 'import sys; print(sys.base_prefix)')/bin/python3
-  if ! { "$python" -m venv --clear "$mitogen" && "$mitogen/bin/pip" install -q --disable-pip-version-check ansible-core==2.19.12 mitogen==0.3.54; } >&2; then
+  if ! { "$python" -m venv --clear "$mitogen" && "$mitogen/bin/pip" install -q --disable-pip-version-check "ansible-core==$core" mitogen==0.3.54; } >&2; then
     echo "Mitogen cannot be installed: it is not compared" >&2
     rm -rf "$mitogen"
   fi
