@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"volant/controller/lang/jinja"
+	"volant/controller/lang/template"
 	"volant/controller/usererr"
 	"volant/internal/masking"
 	"volant/internal/py/value"
@@ -191,6 +192,9 @@ func (h *Helper) Close() {
 // may reports whether a plugin of that name may be there, without starting a
 // process.
 func (h *Helper) may(kind, name string) bool {
+	if kind == "lookup" && name == template.PythonURLLookup {
+		return true
+	}
 	if parts := strings.SplitN(name, ".", 3); len(parts) == 3 {
 		return h.opt.CollectionDir != nil && h.opt.CollectionDir(parts[0]+"."+parts[1]) != ""
 	}

@@ -55,11 +55,11 @@ func TestURL(t *testing.T) {
 	defer srv.Close()
 	vars := value.DictOf("u", srv.URL, "n", int64(5))
 	for text, want := range map[string]string{
-		"{{ lookup('url', u) }}":                                              "'{{ n }},two'",
-		"{{ query('url', u, split_lines=false) }}":                            "['{{ n }}\\ntwo\\n']",
-		"{{ lookup('url', u, username='a', password='b') }}":                  "'a:b'",
-		"{{ lookup('url', u ~ '/none', errors='ignore') }}":                   "None",
-		"{{ lookup('url', 'http://127.0.0.1:1/', errors='ignore') is none }}": "True",
+		"{{ lookup('url', u) }}":                                                    "'{{ n }},two'",
+		"{{ query('url', u, split_lines=false) }}":                                  "['{{ n }}\\ntwo\\n']",
+		"{{ lookup('url', u, username='a', password='b', force_basic_auth=true) }}": "'a:b'",
+		"{{ lookup('url', u ~ '/none', errors='ignore') }}":                         "None",
+		"{{ lookup('url', 'http://127.0.0.1:1/', errors='ignore') is none }}":       "True",
 	} {
 		got, _, err := scope(t, vars).Render(op(text))
 		if err != nil || value.Repr(got) != want {

@@ -14,7 +14,6 @@ import (
 	"slices"
 	"strings"
 	"syscall"
-	"time"
 
 	"volant/controller/compat"
 	"volant/internal/lazyregexp"
@@ -24,7 +23,32 @@ import (
 
 var urlLookups = map[string]*Lookup{"url": {Run: urlLookup}}
 
-func urlLookup(l *LookupCall) ([]any, error) {
+func urlLookup(call *LookupCall) ([]any, error) {
+	l, err := call.urlOptions()
+	if err != nil {
+		return nil, err
+	}
+	pass, err := l.text("password", "")
+	if err != nil {
+		return nil, err
+	}
+	masker(l.C).DiscoverPassword(pass)
+	if feature := l.pythonOnly(); feature != "" {
+		if python, ok := l.pythonURL(); ok {
+			return python.Run(call)
+		}
+		l.Scope.warn("The url lookup ignores "+feature+" because ansible-core is not installed.", nil, "Run `volant setup`.")
+	}
+	out, err := l.fetchURLs()
+	if errors.Is(err, errDigest) {
+		if python, ok := l.pythonURL(); ok {
+			return python.Run(call)
+		}
+	}
+	return out, err
+}
+
+func (l *LookupCall) fetchURLs() ([]any, error) {
 	client, err := l.httpClient()
 	if err != nil {
 		return nil, err
@@ -51,20 +75,6 @@ func urlLookup(l *LookupCall) ([]any, error) {
 	return out, nil
 }
 
-// setting is an option that may also come from a variable or the environment.
-func (l *LookupCall) setting(name string) any {
-	if v, ok := l.Opts.Get(name); ok {
-		return v
-	}
-	if v, ok, err := l.Scope.Resolve("ansible_lookup_url_" + name); err == nil && ok {
-		return v
-	}
-	if v, ok := l.Scope.e.opt.Getenv("ANSIBLE_LOOKUP_URL_" + strings.ToUpper(name)); ok {
-		return v
-	}
-	return nil
-}
-
 func (l *LookupCall) httpClient() (*http.Client, error) {
 	verify, err := l.flag("validate_certs", true)
 	if err != nil {
@@ -78,7 +88,7 @@ func (l *LookupCall) httpClient() (*http.Client, error) {
 	if proxy {
 		tr.Proxy = http.ProxyFromEnvironment
 	}
-	if ca, ok := value.Text(l.setting("ca_path")); ok && ca != "" {
+	if ca, ok := value.Text(l.Opts.Lookup("ca_path")); ok && ca != "" {
 		if err := l.Scope.MayRead(l.what(), ca); err != nil {
 			return nil, err
 		}
@@ -89,7 +99,7 @@ func (l *LookupCall) httpClient() (*http.Client, error) {
 		tr.TLSClientConfig.RootCAs = x509.NewCertPool()
 		tr.TLSClientConfig.RootCAs.AppendCertsFromPEM(pem)
 	}
-	if sock, ok := value.Text(l.setting("unix_socket")); ok && sock != "" {
+	if sock, ok := value.Text(l.Opts.Lookup("unix_socket")); ok && sock != "" {
 		if err := l.Scope.MayRead(l.what(), sock); err != nil {
 			return nil, err
 		}
@@ -97,18 +107,8 @@ func (l *LookupCall) httpClient() (*http.Client, error) {
 			return (&net.Dialer{}).DialContext(ctx, "unix", sock)
 		}
 	}
-	timeout := 10.0
-	if v := l.setting("timeout"); v != nil {
-		if s, ok := value.Text(v); ok {
-			if n, err := toInt(s); err == nil {
-				timeout = float64(n)
-			}
-		} else if f, err := real(v); err == nil {
-			timeout = f
-		}
-	}
 	follow := "urllib2"
-	if s, ok := value.Text(l.setting("follow_redirects")); ok {
+	if s, ok := value.Text(l.Opts.Lookup("follow_redirects")); ok {
 		follow = s
 	}
 	switch choices := []string{"all", "none", "safe", "urllib2"}; {
@@ -119,10 +119,13 @@ func (l *LookupCall) httpClient() (*http.Client, error) {
 	}
 	return &http.Client{
 		Transport: tr,
-		Timeout:   time.Duration(timeout * float64(time.Second)),
-		CheckRedirect: func(_ *http.Request, via []*http.Request) error {
+		Timeout:   l.urlTimeout(),
+		CheckRedirect: func(next *http.Request, via []*http.Request) error {
 			if follow == "no" || follow == "none" || len(via) >= 10 {
 				return http.ErrUseLastResponse
+			}
+			for _, name := range l.list("unredirected_headers") {
+				next.Header.Del(value.Str(name))
 			}
 			return nil
 		},
@@ -152,7 +155,7 @@ func (l *LookupCall) fetchURL(client *http.Client, u string) ([]byte, error) {
 		return nil, value.ValueErrorf("unknown url type: %s", value.Repr(maskURL(u)))
 	}
 	req.Header.Set("User-Agent", "ansible-httpget")
-	if agent, ok := value.Text(l.setting("http_agent")); ok {
+	if agent, ok := value.Text(l.Opts.Lookup("http_agent")); ok {
 		req.Header.Set("User-Agent", agent)
 	}
 	if h, ok := l.Opts.Lookup("headers").(*value.Dict); ok {
@@ -160,7 +163,7 @@ func (l *LookupCall) fetchURL(client *http.Client, u string) ([]byte, error) {
 			req.Header.Set(value.Str(k), value.Str(v))
 		}
 	}
-	if force := l.setting("force"); force != nil && truth(l.C, force) {
+	if l.enabled("force", false) {
 		req.Header.Set("Cache-Control", "no-cache")
 	}
 	user, err := l.text("username", "")
@@ -171,11 +174,22 @@ func (l *LookupCall) fetchURL(client *http.Client, u string) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	masker(l.C).DiscoverPassword(pass)
-	if user != "" {
+	if user == "" && req.URL.User != nil {
+		user = req.URL.User.Username()
+		pass, _ = req.URL.User.Password()
+	}
+	req.URL.User = nil // the client would send it unasked
+	forced := user != "" && l.enabled("force_basic_auth", false)
+	if forced {
 		req.SetBasicAuth(user, pass)
 	}
 	resp, err := client.Do(req)
+	if err == nil && user != "" && !forced && resp.StatusCode == http.StatusUnauthorized && resp.Request.URL.Host == req.URL.Host {
+		resp, err = l.answerChallenge(client, resp, user, pass)
+	}
+	if errors.Is(err, errDigest) {
+		return nil, err
+	}
 	if err != nil {
 		return nil, urlError(u, err)
 	}
@@ -185,6 +199,28 @@ func (l *LookupCall) fetchURL(client *http.Client, u string) ([]byte, error) {
 		return nil, failBy(errors.New(status), "Received HTTP error for %s", maskURL(u))
 	}
 	return readAll(resp.Body, maxFile)
+}
+
+// answerChallenge repeats a request with credentials if its 401 response asks for Basic
+// authentication. It closes that response unless it returns it.
+func (l *LookupCall) answerChallenge(client *http.Client, challenge *http.Response, user, pass string) (*http.Response, error) {
+	schemes := strings.ToLower(strings.Join(challenge.Header.Values("WWW-Authenticate"), ","))
+	digest := strings.HasPrefix(schemes, "digest")
+	if !digest && !strings.Contains(schemes, "basic") {
+		return challenge, nil
+	}
+	_ = challenge.Body.Close()
+	if digest {
+		return nil, errDigest
+	}
+	req := challenge.Request.Clone(l.Scope.ctx)
+	req.SetBasicAuth(user, pass)
+	once := *client
+	once.CheckRedirect = func(next *http.Request, via []*http.Request) error {
+		next.Header.Del("Authorization") // the answer is for this request only
+		return client.CheckRedirect(next, via)
+	}
+	return once.Do(req)
 }
 
 var userInfo = lazyregexp.New(`^([^/?#]*//)([^/?#]+)@`)

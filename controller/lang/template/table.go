@@ -109,7 +109,7 @@ var differences = map[string]string{
 	"filter regex_search":         "a match may take 5 seconds at most",
 	"filter regex_findall":        "a match may take 5 seconds at most",
 	"lookup fileglob":             "sorted; the reference gives the directory's order",
-	"lookup url":                  "GSSAPI is not supported",
+	"lookup url":                  "`use_gssapi`, `ciphers`, `.netrc` and Digest authentication require ansible-core; otherwise credentials and cookies do not follow a redirect to another domain",
 	"lookup pipe":                 "ends with the task; a command that a managed host's value is part of is refused",
 	"lookup lines":                "ends with the task; a command that a managed host's value is part of is refused",
 }
