@@ -7,7 +7,7 @@ import (
 
 // mended are cases of bugs of 2.19 that later releases do not have, nor Volant:
 // first_found looks into files/.
-var mended = []string{"lk-1-432", "lk-1-467", "lk-1-1371"}
+var mended = []string{"lk-1-432", "lk-1-467"}
 
 // testdata/recorded.jsonl holds generated templates with what ansible-core
 // 2.19.12 makes of them.

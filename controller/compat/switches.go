@@ -86,6 +86,8 @@ const (
 	StrftimeUsesDatetime Switch = 21
 	// PasswordsUseLibxcrypt: `password_hash`, the `password` lookup and `vars_prompt` encode the salt as libxcrypt does, so the same salt gives a different hash.
 	PasswordsUseLibxcrypt Switch = 21
+	// FirstFoundSearchesSubdirectory: `lookup('first_found')` looks in `files`, `templates` or `vars` first, as `with_first_found` does. Before, Volant looks there only where ansible-core fails the task.
+	FirstFoundSearchesSubdirectory Switch = 21
 	// TemplateErrorsHaveLine: a syntax error in a template file is reported with its line.
 	TemplateErrorsHaveLine Switch = 21
 	// SubelementsQuotesKeys: errors of the `subelements` filter quote the key and name the wrong type.

@@ -41,6 +41,8 @@ type LookupCall struct {
 	Dir  string
 	// Untrusted: a term or option contains text that a managed host sent.
 	Untrusted bool
+
+	tolerant bool // an error does not fail the task: errors is warn or ignore
 }
 
 // builtinGlobals are the functions and values ansible-core adds.
@@ -206,6 +208,7 @@ func (s *Scope) lookup(l *LookupCall) (any, error) {
 	}
 	wantlist := truth(l.C, l.Opts.Lookup("wantlist"))
 	onError, _ := value.Text(l.Opts.Lookup("errors"))
+	l.tolerant = onError == "warn" || onError == "ignore"
 	l.Opts.Delete("wantlist")
 	l.Opts.Delete("errors")
 

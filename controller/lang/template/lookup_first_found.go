@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"volant/controller/compat"
 	"volant/controller/lang/trust"
 	"volant/internal/py"
 	"volant/internal/py/value"
@@ -26,7 +27,6 @@ func firstFound(l *LookupCall) ([]any, error) {
 	if err != nil {
 		return nil, err
 	}
-	dir := cmp.Or(l.Dir, l.Scope.opt.Subdir, "files")
 	opts, err := settle(l, l.Opts)
 	if err != nil {
 		return nil, err
@@ -49,19 +49,36 @@ func firstFound(l *LookupCall) ([]any, error) {
 	if err != nil {
 		return nil, err
 	}
-	for _, n := range names {
-		p, ok, err := l.file(dir, n.text, n.from...)
-		if err != nil {
-			return nil, err
-		}
-		if ok {
-			return []any{l.found(l.Scope.unfrack(p, ""), n)}, nil
+	for _, dir := range firstFoundDirs(l, o.skip) {
+		for _, n := range names {
+			p, ok, err := l.file(dir, n.text, n.from...)
+			if err != nil {
+				return nil, err
+			}
+			if ok {
+				return []any{l.found(l.Scope.unfrack(p, ""), n)}, nil
+			}
 		}
 	}
 	if o.skip {
 		return nil, nil
 	}
 	return nil, failf("No file was found when using first_found.")
+}
+
+// firstFoundDirs returns the subdirectory of each pass over the candidates. Where an older
+// ansible-core would fail the task, a second pass searches as newer ones do, because
+// playbooks that ran with earlier releases of Volant may rely on it.
+func firstFoundDirs(l *LookupCall, skip bool) []string {
+	const none = "None" // those versions search a directory named after Python's None
+	dir := cmp.Or(l.Dir, l.Scope.opt.Subdir, "files")
+	switch {
+	case l.With || has(l.C, compat.FirstFoundSearchesSubdirectory):
+		return []string{dir}
+	case skip || l.tolerant:
+		return []string{none}
+	}
+	return []string{none, dir}
 }
 
 // settle renders terms, leaving undefined ones out in a loop.

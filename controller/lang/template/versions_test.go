@@ -129,3 +129,30 @@ func TestUntrustedTemplateIsNeverRendered(t *testing.T) {
 		}
 	}
 }
+
+// The values are those of ansible-core 2.19.15 and 2.22.0, except that 2.19 fails the last case.
+func TestFirstFoundFollowsTheVersion(t *testing.T) {
+	dir := t.TempDir()
+	if err := os.Mkdir(filepath.Join(dir, "files"), 0o700); err != nil {
+		t.Fatal(err)
+	}
+	for _, name := range []string{"both", "files/both", "files/below"} {
+		if err := os.WriteFile(filepath.Join(dir, name), nil, 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	for args, want := range map[string][2]string{
+		"'both'":                   {"['/both']", "['/files/both']"},
+		"['below', 'both']":        {"['/both']", "['/files/below']"},
+		"'below', skip=true":       {"[]", "['/files/below']"},
+		"'below', errors='ignore'": {"[]", "['/files/below']"},
+		"'below'":                  {"['/files/below']", "['/files/below']"},
+	} {
+		for version, i := range map[string]int{"2.19": 0, "2.20": 0, "2.21": 1, "2.22": 1} {
+			got := evaluate(t, template.New(template.Options{Behavior: compat.Of(version)}), value.NewDict(0), dir, "query('first_found', "+args+")")
+			if got = strings.ReplaceAll(got, dir, ""); got != want[i] {
+				t.Errorf("%s under %s: got %s, want %s", args, version, got, want[i])
+			}
+		}
+	}
+}
