@@ -138,8 +138,10 @@ const (
 const (
 	// MaskKnownSecrets: vault contents, passwords, private prompts and `no_log` role arguments are masked in all output.
 	MaskKnownSecrets Switch = 22
-	// ModulesRegisterSecrets: modules leave `no_log` values in their results, and output masks them. This follows the installed ansible-core.
+	// ModulesRegisterSecrets: modules register `no_log` values, and output masks them. This follows the installed ansible-core.
 	ModulesRegisterSecrets Switch = 22
+	// ResultsKeepNoLogValues: modules that register `no_log` values also leave them in their results.
+	ResultsKeepNoLogValues Switch = 22
 	// RedactsWholeError: an error in an encrypted file also hides the source lines of the task that read the file.
 	RedactsWholeError Switch = 22
 )

@@ -1,6 +1,7 @@
 package task
 
 import (
+	"cmp"
 	"slices"
 	"unicode/utf8"
 
@@ -12,8 +13,9 @@ import (
 )
 
 // modulesMask reports whether the installed ansible-core's modules register and mask secrets.
+// Without one, native modules follow core_behavior.
 func (h *managedHost) modulesMask() bool {
-	return compat.Of(h.runner.opt.CoreVersion).Has(compat.ModulesRegisterSecrets)
+	return compat.Of(cmp.Or(h.runner.opt.CoreVersion, h.runner.opt.Behavior.Release())).Has(compat.ModulesRegisterSecrets)
 }
 
 // sendRegistered gives a Python module the registered secrets that its arguments contain, for its own masking.

@@ -112,7 +112,7 @@ class CallbackModule(CallbackBase):
           - python.echo | py_mask == '$REDACTED$'
     - debug: {msg: "all {{ python.echo }} of-a-plugin of-a-native"}
 `,
-	}, "VOLANT_ANSIBLE_CORE="+core)
+	}, "VOLANT_ANSIBLE_CORE="+core, "VOLANT_CORE_BEHAVIOR=2.22")
 	hidden := []string{"zq7", "7qz", "of-a-plugin", "of-a-native"}
 	wantMasked(t, "the output", volant("playbook", "-v", "site.yml"), []string{"all $REDACTED$ $REDACTED$ $REDACTED$", "reversed $DETCADER$"}, hidden)
 	wantMasked(t, "the record", volant("runs", "events", "last"), []string{"all ******** ******** ********"}, hidden)

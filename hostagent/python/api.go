@@ -44,6 +44,7 @@ type Request struct {
 	Logged      bool        // the host's log has the line that a module leaves when it begins
 	Secrets     []string    // what a module of StylePython does not write to the host's log, the longest first
 	Registered  []string    // what such a module masks with ansible.module_utils.secrets
+	Censor      bool        // remove no_log values from the result of such a module, as before ansible-core 2.22
 	Core        string      // version of the ansible-core that the module is from; empty: unknown
 	Profile     string      // see wire.Python
 	Extensions  string      // see wire.Python; they need NewProcess

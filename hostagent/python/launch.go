@@ -28,14 +28,15 @@ type hideRequest struct {
 	Source     string   `json:"source"`
 	Secrets    []string `json:"secrets"`
 	Registered []string `json:"registered"`
+	Censor     bool     `json:"censor"`
 }
 
-// hideOf returns nil for a request without secrets.
+// hideOf returns nil for a request with nothing to hide.
 func hideOf(r *Request) *hideRequest {
-	if len(r.Secrets)+len(r.Registered) == 0 {
+	if len(r.Secrets)+len(r.Registered) == 0 && !r.Censor {
 		return nil
 	}
-	return &hideRequest{Source: hideSource, Secrets: r.Secrets, Registered: r.Registered}
+	return &hideRequest{Source: hideSource, Secrets: r.Secrets, Registered: r.Registered, Censor: r.Censor}
 }
 
 // launchRequest is what launch.py reads.

@@ -80,7 +80,7 @@ def run(req: 'dict[str, Any]', library: str) -> None:
     if req.get('hide'):
         hide: dict[str, Any] = {}
         exec(req['hide']['source'], hide)
-        hide['hide_in_log'](basic, req['hide'])
+        hide['hide'](basic, req['hide'])
     if req['logged']:
         basic.AnsibleModule._log_invocation = lambda self: None
     if hasattr(basic, '_ANSIBLE_PROFILE'):  # 2.19 and later

@@ -760,7 +760,7 @@ def main(req, code):
     if req.get('hide'):
         hide = {}
         exec(req['hide']['source'], hide)
-        hide['hide_in_log'](basic, req['hide'])
+        hide['hide'](basic, req['hide'])
     if req['logged']:  # by the agent, before it left the task to us
         basic.AnsibleModule._log_invocation = lambda self: None
     extra, fqn = req['extra'], req['fqn']

@@ -61,6 +61,7 @@ type Env struct {
 	NoLog   bool
 	Version string   // ansible-core's, such as "2.19.12"
 	Secrets []string // see wire.Task.Secrets
+	Censor  bool     // remove no_log values from the result although Version registers them
 
 	OwnSession, SharesTerminal bool // see wire.Session
 

@@ -270,7 +270,8 @@ const hidden = "VALUE_SPECIFIED_IN_NO_LOG_PARAMETER"
 // maxDepth bounds how deep results are looked into.
 const maxDepth = 64
 
-// censor takes no_log texts out of a value, longest first.
+// censor takes no_log texts out of a value, longest first. Like ansible-core before 2.22, it replaces one
+// after the other, also where they overlap: playbooks see the outcome.
 func censor(v any, secrets []string, depth int) any {
 	if depth > maxDepth {
 		return hidden

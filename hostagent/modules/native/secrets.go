@@ -9,21 +9,23 @@ import (
 )
 
 // protect keeps the values of no_log options from being shown. It lists them for the controller, which
-// masks its output. For an ansible-core without masking, it removes them from the result.
+// masks its output. For an ansible-core or a core_behavior without masking, it removes them from the result.
 func (c *Call) protect(res Result, noLog []string) {
 	if len(noLog) == 0 {
 		return
 	}
-	if c.Has(compat.ModulesRegisterSecrets) {
-		res.Set(masking.ResultKey, value.Strings(noLog...))
-		return
-	}
-	slices.SortStableFunc(noLog, func(a, b string) int { return len(b) - len(a) })
-	for i := range res.Len() {
-		_, v := res.At(i)
-		if _, isBool := v.(bool); !isBool && v != nil {
-			res.SetAt(i, censor(v, noLog, 0))
+	registers := c.Has(compat.ModulesRegisterSecrets)
+	if !registers || c.Censor {
+		slices.SortStableFunc(noLog, func(a, b string) int { return len(b) - len(a) })
+		for i := range res.Len() {
+			_, v := res.At(i)
+			if _, isBool := v.(bool); !isBool && v != nil {
+				res.SetAt(i, censor(v, noLog, 0))
+			}
 		}
+	}
+	if registers {
+		res.Set(masking.ResultKey, value.Strings(noLog...))
 	}
 }
 
@@ -37,7 +39,8 @@ func (c *Call) logText(noLog []string) func(v any) string {
 		return func(v any) string { return known.Mask(value.Str(known.MaskValue(v))) }
 	}
 	if len(c.Secrets) > 0 {
-		known = masking.Of(c.Secrets...).With(masking.Hidden)
+		// In one pass, since a no_log value is not found once a secret inside it is masked.
+		known = masking.Of(slices.Concat(c.Secrets, noLog)...).With(masking.Hidden)
 	}
 	// Secrets are masked before the value is quoted and shortened.
 	return func(v any) string { return loggedText(value.Str(known.MaskValue(v)), noLog) }

@@ -143,7 +143,11 @@ func (s *jobSpec) run(ctx context.Context, t *wire.Task, log *slog.Logger) error
 	select {
 	case e := <-ended:
 		if limit.Err() == nil || e.err == nil {
-			return writeStatus(s.Status, jobResult(e.out, e.err, filepath.Base(s.Status)))
+			res := jobResult(e.out, e.err, filepath.Base(s.Status))
+			if censors(t) {
+				dropUnusedSecrets(res)
+			}
+			return writeStatus(s.Status, res)
 		}
 	case <-limit.Done():
 		if g := group.Load(); g > 1 {

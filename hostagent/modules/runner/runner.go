@@ -187,7 +187,7 @@ func (r *runner) env(henv *subtask.Env, t *wire.Task, environ []string) *native.
 	}
 	e.Facility, _ = value.Text(taskOption(t, "syslog_facility"))
 	e.LogInfo, _ = value.Text(taskOption(t, "target_log_info"))
-	e.NoLog, e.Secrets = t.Quiet(), t.Secrets
+	e.NoLog, e.Secrets, e.Censor = t.Quiet(), t.Secrets, censors(t)
 	e.OwnSession, e.SharesTerminal = t.Session == wire.SessionOwn, t.Session == wire.SessionShared
 	e.Invocation = taskOption(t, "inject_invocation") == true
 	e.IgnoreUnknown, _ = taskOption(t, "ignore_unknown_opts").(bool)

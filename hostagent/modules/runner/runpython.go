@@ -57,7 +57,7 @@ func (r *runner) runPython(ctx context.Context, henv *subtask.Env, t *wire.Task,
 		Name: builtin(t.Module), FQN: t.Python.FQN, File: t.Python.File, Style: int(t.Python.Style), Args: internalArgs(henv, t, args),
 		Interpreter: interp, BaseDir: base, BaseHash: t.Python.Base.String(), ExtraDir: extra,
 		Environ: environ, Cwd: henv.Cwd, Umask: henv.Umask, TempDir: henv.Staging(), MaxFiles: t.Python.NoFile,
-		Logged: back.logged, Secrets: t.Secrets, Registered: t.Registered, Launch: launchOf(henv.Environ, t), NewProcess: t.NoFastPaths || r.opt.OneTask || t.Python.Extensions != "",
+		Logged: back.logged, Secrets: t.Secrets, Registered: t.Registered, Censor: censors(t), Launch: launchOf(henv.Environ, t), NewProcess: t.NoFastPaths || r.opt.OneTask || t.Python.Extensions != "",
 		MaxMemory: r.opt.Memory, Core: t.Python.Core, Profile: t.Python.Profile, Extensions: t.Python.Extensions,
 	}
 	out, err := r.python(henv).Run(ctx, req, henv.Forked, nil)
