@@ -232,7 +232,7 @@ func (b *bridge) serve(frame *value.Dict) *value.Dict {
 	switch frame.Lookup("ask") {
 	case "module", "raw", "put", "get", "reset":
 		b.view.s.tainted = true // by the host's answer, or by its error
-	case "find", "password":
+	case "find", "password", "secrets":
 	default:
 		return b.view.answer(frame)
 	}
@@ -261,6 +261,8 @@ func (b *bridge) done(frame *value.Dict) (any, error) {
 			return "", nil
 		}
 		return b.r.Password(frame.Bool("become"))
+	case "secrets":
+		return nil, b.takeSecrets(frame)
 	case "module":
 		got, err := decode(frame.Lookup("args"), 0)
 		if err != nil {

@@ -111,6 +111,7 @@ def bridge(channel):
         return channel.ask('find', dir=dirname, name=needle)
 
     own_module = core.override_actions(execute_module, low_level, find_needle)
+    core.divert_module_secrets(channel.ask)
 
     def play_context(said):
         pc = core.play_context(said['verbosity'])

@@ -601,6 +601,24 @@ class Secrets:
 
     _received: tuple[str, ...] = ()  # not registered yet
     _tracker: Any = None
+    _diverted = False
+
+    def divert_module_secrets(self, ask: Callable[..., Any]) -> None:
+        """Sends the secrets in the results of modules to the controller, which limits them as a host's and returns them."""
+        if self._diverted or self._masker() is None:
+            return
+        from ansible._internal._task import UnifiedTaskResult
+
+        self._diverted, convert = True, UnifiedTaskResult.from_module_result_dict
+
+        def limited(result: Any) -> Any:
+            if isinstance(result, dict) and (listed := result.pop("_ansible_new_secrets", None)):
+                texts = [str(text) for text in listed]
+                fits = sum(len(text) + 1 for text in texts) <= 4 << 20  # in a frame; a host may register less
+                ask("secrets", texts=texts if fits else None)
+            return convert(result)
+
+        UnifiedTaskResult.from_module_result_dict = staticmethod(limited)
 
     def _masker(self) -> Any:
         """Returns None before ansible-core is loaded, and for versions without masking."""

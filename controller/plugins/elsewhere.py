@@ -116,6 +116,7 @@ def executor_context(frame: dict) -> object:
 def elsewhere(helper: Helper, frame: dict) -> dict:
     """Runs a task, and returns its result as ansible-core has it."""
     helper.do_dirs(frame)
+    core.divert_module_secrets(helper.channel.ask)
     for d in frame['library']:
         loading.module_loader.add_directory(d)
     for d in frame['module_utils']:

@@ -1,6 +1,8 @@
 package plugins
 
 import (
+	"fmt"
+
 	"volant/internal/masking"
 	"volant/internal/py/pyjson"
 	"volant/internal/py/value"
@@ -36,6 +38,19 @@ func (p *process) takeSecrets(frame *value.Dict) {
 		p.masker.Register(texts(list)...)
 		frame.Delete(secretsKey)
 	}
+}
+
+// takeSecrets registers the secrets of a module that ansible-core ran over a connection of its own.
+// The frame has no list if they do not fit into it.
+func (b *bridge) takeSecrets(frame *value.Dict) error {
+	err := masking.ErrLimit
+	if list, ok := frame.Lookup("texts").(*value.List); ok {
+		err = b.r.Masker.RegisterFrom(b.r.Hostname, texts(list)...)
+	}
+	if err != nil {
+		return fmt.Errorf("the module ran, but its result was discarded: %w", err)
+	}
+	return nil
 }
 
 // sendSecrets gives the callbacks the secrets that were registered since the last event.
