@@ -138,6 +138,7 @@ type Task struct {
 	Path   string // FILE:LINE of the task
 	// Args is what display_args_to_stdout shows: " a=1, b=2" text made on demand.
 	Args              func() string
+	Templated         bool // the name is the result of a template
 	Loop              bool // the task has a loop
 	NoItems           bool // the loop is written as an empty list
 	Include           bool // include_tasks or include_role: no result lines
@@ -339,7 +340,8 @@ type (
 	// Notify says that a handler was notified on a host.
 	Notify struct {
 		Host, Handler string
-		Source        any // the handler's *playbook.Task, as in Task
+		Source        any  // the handler's *playbook.Task, as in Task
+		Templated     bool // the handler's name is the result of a template
 	}
 	// SubTask is one exchange with a host, for metrics and the journal.
 	SubTask struct {

@@ -85,7 +85,7 @@ func (c *JUnit) start(t *Task) {
 	if c.byID[t.ID] != nil {
 		return
 	}
-	name := strings.TrimSpace(t.Name)
+	name := strings.TrimSpace(masked{m: c.d.Masker}.task(t).Name)
 	if !t.NoLogSet && !c.opt.HideArgs && t.Args != nil {
 		if args := t.Args(); args != "" {
 			name += " " + args

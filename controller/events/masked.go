@@ -8,12 +8,13 @@ import (
 	"volant/internal/py/value"
 )
 
-// Masked returns a callback that passes events to c without registered secrets in their results.
+// Masked returns a callback that passes events to c without registered secrets in their results,
+// templated names and custom statistics.
 // It is enough for a callback that prints through a Display, which masks all other text.
 func Masked(m *masking.Masker, c Callback) Callback { return masked{m: m, next: c} }
 
-// MaskedData is Masked for a callback that writes data for programs. It also masks names, arguments
-// and custom statistics. Host names, statuses and counts remain.
+// MaskedData is Masked for a callback that writes data for programs. It also masks all names
+// and arguments. Host names, statuses and counts remain.
 func MaskedData(m *masking.Masker, c Callback) Callback { return masked{m: m, next: c, data: true} }
 
 type masked struct {
@@ -53,32 +54,40 @@ func (c masked) mask(e Event) Event {
 			e.File, e.Vars = c.m.MaskField(e.File), c.m.MaskDict(e.Vars)
 		}
 		return e
-	}
-	if !c.data {
-		return e
-	}
-	switch e := e.(type) {
 	case PlayStart:
-		play := *e.Play
-		play.Name = c.m.MaskField(play.Name)
-		return PlayStart{&play}
+		if c.data {
+			play := *e.Play
+			play.Name = c.m.MaskField(play.Name)
+			return PlayStart{&play}
+		}
 	case TaskStart:
 		return TaskStart{c.task(e.Task)}
 	case Notify:
-		e.Handler = c.m.MaskField(e.Handler)
+		if c.data || e.Templated {
+			e.Handler = NameMasker(c.m, e.Templated).MaskField(e.Handler)
+		}
 		return e
 	case StatsReady:
-		return StatsReady{maskedStats(c.m, e.Stats)}
+		return StatsReady{MaskedStats(c.m, e.Stats)}
 	}
 	return e
 }
 
+// NameMasker returns the Masker for the name of a task or handler. A template can put any host's secret
+// into a name. Short secrets of hosts do not change other names.
+func NameMasker(m *masking.Masker, templated bool) *masking.Masker {
+	if templated {
+		return m.ForAll()
+	}
+	return m
+}
+
 func (c masked) task(t *Task) *Task {
-	if !c.data || t == nil {
+	if t == nil || !c.data && !t.Templated {
 		return t
 	}
-	out := *t
-	out.Name, out.Bare = c.m.MaskField(t.Name), c.m.MaskField(t.Bare)
+	out, m := *t, NameMasker(c.m, t.Templated)
+	out.Name, out.Bare = m.MaskField(t.Name), m.MaskField(t.Bare)
 	return &out
 }
 
@@ -109,11 +118,11 @@ func maskedOutcome(m *masking.Masker, o *Outcome) *Outcome {
 	return &out
 }
 
-// maskedStats returns s without registered secrets in the custom statistics.
-func maskedStats(m *masking.Masker, s *Stats) *Stats {
+// MaskedStats returns s without registered secrets in the custom statistics, which may come from any host.
+func MaskedStats(m *masking.Masker, s *Stats) *Stats {
 	out := &Stats{hosts: s.hosts, custom: value.NewDict(s.custom.Len())}
 	for host, v := range s.custom.All() {
-		out.custom.Set(host, m.For(value.Str(host)).MaskValue(v))
+		out.custom.Set(host, m.ForAll().MaskValue(v))
 	}
 	return out
 }

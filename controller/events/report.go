@@ -48,7 +48,7 @@ func (c *Report) task(t *Task) *value.Dict {
 		return d
 	}
 	d := value.DictOf("hosts", value.NewDict(0), "task", value.DictOf("duration", value.DictOf("start", c.stamp()),
-		"id", strconv.FormatUint(t.ID, 10), "name", t.Name, "path", t.Path))
+		"id", strconv.FormatUint(t.ID, 10), "name", masked{m: c.d.Masker}.task(t).Name, "path", t.Path))
 	c.tasks[t.ID] = d
 	play, _ := c.plays.Items[c.plays.Len()-1].(*value.Dict)
 	list, _ := play.Lookup("tasks").(*value.List)
@@ -93,7 +93,7 @@ func (c *Report) result(e Result) {
 func (c *Report) print(s *Stats) {
 	c.mask()
 	hosts, run := value.NewDict(0), value.NewDict(0)
-	for k, v := range maskedStats(c.d.Masker, s).Custom().All() {
+	for k, v := range MaskedStats(c.d.Masker, s).Custom().All() {
 		if name, _ := value.Text(k); name == "_run" {
 			run, _ = v.(*value.Dict)
 			continue

@@ -189,7 +189,7 @@ func (r *Recorder) Event(e events.Event) {
 	case events.Message:
 		r.message(e)
 	case events.Notify:
-		r.Line(&Notify{Host: e.Host, Handler: r.Secrets.Hide(e.Handler)})
+		r.Line(&Notify{Host: e.Host, Handler: r.Secrets.ofName(e.Templated).Hide(e.Handler)})
 	case events.StepDone:
 		if s := r.step; s != nil && s.task.ID == e.Task.ID {
 			s.wall = e.Wall
@@ -203,7 +203,7 @@ func (r *Recorder) Event(e events.Event) {
 		r.endStep()
 		l := &Recap{Hosts: recapOf(e.Stats), At: r.at()}
 		if e.Stats.Custom().Len() > 0 {
-			l.Custom = r.Secrets.body(e.Stats.Custom())
+			l.Custom = r.Secrets.stats(e.Stats)
 		}
 		r.Line(l)
 	}

@@ -1,10 +1,12 @@
 package record
 
 import (
+	"encoding/json"
 	"fmt"
 	"slices"
 	"strings"
 
+	"volant/controller/events"
 	"volant/internal/lazyregexp"
 	"volant/internal/masking"
 )
@@ -38,6 +40,19 @@ func hideURLs(text string) string {
 		text = secretQuery.ReplaceAllString(text, "${1}"+Hidden)
 	}
 	return text
+}
+
+// ofName returns the Secrets for the name of a task or handler.
+func (s *Secrets) ofName(templated bool) *Secrets {
+	return &Secrets{events.NameMasker(s.Masker, templated)}
+}
+
+// stats encodes the custom statistics. Short secrets of hosts do not change the host names in them.
+func (s *Secrets) stats(stats *events.Stats) json.RawMessage {
+	if s.Active() {
+		stats = events.MaskedStats(s.With(Hidden), stats)
+	}
+	return s.body(stats.Custom())
 }
 
 // of returns the Secrets for the results of hosts.

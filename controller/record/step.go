@@ -80,8 +80,9 @@ func (r *Recorder) begin(t *events.Task) {
 	if r.known != nil {
 		r.known[t.ID] = true
 	}
+	names := r.Secrets.ofName(t.Templated)
 	l := &Task{
-		ID: t.ID, Name: r.Secrets.Hide(t.Name), Bare: r.Secrets.Hide(t.Bare), Role: t.Role, Action: t.Action, Path: t.Path, Register: t.Register,
+		ID: t.ID, Name: names.Hide(t.Name), Bare: names.Hide(t.Bare), Role: t.Role, Action: t.Action, Path: t.Path, Register: t.Register,
 		Delegate: t.DelegateTo, Loop: t.Loop, NoItems: t.NoItems, Include: t.Include, Handler: t.Handler, Implicit: t.Implicit, Check: t.Check, Diff: t.Diff,
 		NoLog: t.NoLog, NoLogSet: t.NoLogSet, IgnoreUnreachable: t.IgnoreUnreachable, Unjudged: t.Unjudged, At: r.at(),
 	}

@@ -320,7 +320,7 @@ func (b *batch) eventTask(ctx context.Context, x *task.HostTask) (*events.Task, 
 		}
 	}
 	x.TellWarnings()
-	ev.Name, ev.Bare = t.Title(name, true), name
+	ev.Name, ev.Bare, ev.Templated = t.Title(name, true), name, name != t.RawName()
 	if ev.Bare == "" {
 		ev.Bare = ev.Name
 	} else if t.Role != nil {

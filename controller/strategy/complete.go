@@ -292,7 +292,8 @@ func (b *batch) notifyHost(t *playbook.Task, h *host) {
 		return
 	}
 	b.notified[t][h.name] = true
-	b.runner.opt.Bus.Event(events.Notify{Host: h.name, Handler: b.handlerNames(t).full, Source: t})
+	names := b.handlerNames(t)
+	b.runner.opt.Bus.Event(events.Notify{Host: h.name, Handler: names.full, Source: t, Templated: names.name != t.RawName()})
 }
 
 // changeInventory adds the host or group that the result of add_host or group_by on a host

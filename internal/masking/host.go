@@ -25,7 +25,8 @@ type hostSecrets struct {
 // RegisterFrom registers texts that a managed host sent. It returns ErrLimit if it dropped some.
 //
 // A host could erase the output of all others with short texts. So a secret below MinLength is masked
-// only in that host's results (see For) and, from MinWord on, as a whole word in text for people.
+// only in that host's results (see For), in what any host may have supplied (see ForAll)
+// and, from MinWord on, as a whole word in text for people.
 func (m *Masker) RegisterFrom(host string, texts ...string) error {
 	if m == nil || len(texts) == 0 {
 		return nil
@@ -56,8 +57,13 @@ func (m *Masker) RegisterFrom(host string, texts ...string) error {
 		}
 		h.count, h.bytes, m.hostBytes = h.count+1, h.bytes+len(text), m.hostBytes+len(text)
 		m.register(in, Entry{Text: text, Host: host}, byHost, registeredThere)
-		if len(text) >= MinWord && len(text) < MinLength {
-			m.insert(&m.texts, text, byHostWord)
+		if len(text) < MinLength {
+			for _, form := range slices.Concat([]string{text}, jsonForms(text), reprForms(text)) {
+				m.insert(&m.texts, form, byHostShort)
+			}
+			if len(text) >= MinWord {
+				m.insert(&m.texts, text, byHostWord)
+			}
 		}
 	}
 	return err
@@ -70,4 +76,13 @@ func (m *Masker) For(hosts ...string) *Masker {
 		return m
 	}
 	return &Masker{store: m.store, owners: slices.Clone(hosts), placeholder: m.placeholder}
+}
+
+// ForAll returns the Masker for text that may come from any host, such as a templated task name.
+// It shares m's secrets, and also applies the short ones of all hosts.
+func (m *Masker) ForAll() *Masker {
+	if !m.has(byHostShort) {
+		return m
+	}
+	return &Masker{store: m.store, allHosts: true, placeholder: m.placeholder}
 }

@@ -53,6 +53,9 @@ func (m *Masker) replace(text, placeholder string, s scope) string {
 func (m *Masker) scan(text string, s scope, found func(start, end int)) {
 	m.mu.RLock()
 	defer m.mu.RUnlock()
+	if m.allHosts && s&byHost != 0 {
+		s |= byHostShort
+	}
 	own := make([]*matcher, 0, 1)
 	for _, host := range m.owners {
 		if h := m.hosts[host]; h != nil && h.short.size > 0 {

@@ -14,6 +14,7 @@ const (
 	byController
 	byHost
 	byHostWord
+	byHostShort // applies only with ForAll
 
 	// These only prevent repeated work.
 	spelled

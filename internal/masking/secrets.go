@@ -43,6 +43,7 @@ const (
 type Masker struct {
 	*store
 	owners      []string // see For
+	allHosts    bool     // see ForAll
 	placeholder string
 }
 
@@ -81,7 +82,7 @@ func Of(texts ...string) *Masker {
 
 // With returns a Masker that shares m's secrets, and masks them with another placeholder.
 func (m *Masker) With(placeholder string) *Masker {
-	return &Masker{store: m.store, owners: m.owners, placeholder: placeholder}
+	return &Masker{store: m.store, owners: m.owners, allHosts: m.allHosts, placeholder: placeholder}
 }
 
 // SetAutomatic selects whether Discover registers secrets or only adds them.
