@@ -104,7 +104,8 @@ func (h *Helper) Callbacks(opt CallbackOptions) (*Callbacks, error) {
 	h.mu.Unlock()
 	var sources []string
 	opt.Inventory(func(inv *inventory.Inventory) { sources = inv.Sources })
-	hello := value.DictOf("path", h.opt.Path, "collections", value.Strings(h.opt.Collections...), "dirs", value.Strings(dirs...), "args", value.Strings(opt.Args...),
+	hello := value.DictOf("path", h.opt.Path, "collections", value.Strings(h.opt.Collections...), "activated", value.Strings(h.opt.Activated...),
+		"dirs", value.Strings(dirs...), "args", value.Strings(opt.Args...),
 		"adhoc", opt.AdHoc, "stdout", opt.Stdout, "enabled", value.Strings(opt.Enabled...), "others", opt.Others, "tree", false, "look", opt.Look,
 		"verbosity", int64(opt.Verbosity), "sources", value.Strings(sources...))
 	if err := p.send(hello); err != nil {

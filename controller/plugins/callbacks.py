@@ -99,6 +99,7 @@ def begin(feed, start):
     core.load()
     core.decrypt_values_with(feed.decrypt)
     Display().verbosity = start['verbosity']
+    sys.path += [d for d in start['activated'] if d not in sys.path]
     loading.init_plugin_loader(start['collections'])
     for d in start['dirs']:
         loading.add_all_plugin_dirs(d)

@@ -26,6 +26,7 @@ type Options struct {
 	CoreVersion string   // of ansible-core; "" if it is unknown
 	Path        string   // directory that holds the `ansible` package; "" when the interpreter has it
 	Collections []string // collections paths, before those of the configuration
+	Activated   []string // package directories of the activated virtual environment, searched last
 	Dir         string   // working directory
 	Environ     []string // environment; nil is our own
 	Stdout      io.Writer

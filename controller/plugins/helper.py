@@ -512,6 +512,7 @@ def main():
     names.update(AnsibleError=AnsibleError, settings=settings, loading=loading, Templar=Templar, Display=Display, Undefined=Undefined,
                  UndefinedError=UndefinedError, EvalContext=EvalContext, Loader=core.loader_class(channel.decrypt), controller=channel)
     quiet(channel)
+    sys.path += [d for d in start.get('activated') or [] if d not in sys.path]
     loading.init_plugin_loader(start.get('collections') or [])
     for d in start.get('library') or []:
         if d not in settings.DEFAULT_MODULE_PATH:  # from --module-path

@@ -150,6 +150,7 @@ func (h *Helper) start(ctx context.Context) (*process, error) {
 	hello := value.DictOf("state", stateSource)
 	hello.Set("path", h.opt.Path)
 	hello.Set("library", value.Strings(h.opt.Configured["module"]...))
+	hello.Set("activated", value.Strings(h.opt.Activated...))
 	hello.Set("collections", value.Strings(h.opt.Collections...))
 	if _, err := p.call(ctx, hello, nil); err != nil {
 		p.end()

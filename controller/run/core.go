@@ -2,6 +2,7 @@ package run
 
 import (
 	"errors"
+	"io/fs"
 	"os"
 	"os/user"
 	"path/filepath"
@@ -76,11 +77,27 @@ func (p *Project) Modules(modulePath []string, playbookDirs ...string) (*union.U
 		Python: func(short string) bool { return !natives || short == "setup" && facts == "python" },
 		Core:   core, Collections: append(collections, p.Config.Strings("COLLECTIONS_PATHS")...),
 		PythonPath:      pythonPath,
+		Activated:       p.activatedPackages(),
 		NoSysPath:       !p.Config.Bool("COLLECTIONS_SCAN_SYS_PATH"),
 		ModulePath:      append(dirs, p.Config.Strings("DEFAULT_MODULE_PATH")...),
 		ModuleUtilsPath: p.Config.Strings("DEFAULT_MODULE_UTILS_PATH"), CacheDir: cache,
 		Metadata: p.Config.Bool("_MODULE_METADATA"),
 	}), nil
+}
+
+// activatedPackages returns the package directories of the activated virtual environment that hold collections.
+func (p *Project) activatedPackages() []string {
+	venv, _ := p.Getenv("VIRTUAL_ENV")
+	if venv == "" {
+		return nil
+	}
+	var dirs []string
+	venv = p.Absolute(venv)
+	found, _ := fs.Glob(os.DirFS(venv), "lib/python3*/site-packages/ansible_collections") // the pattern is valid
+	for _, d := range found {
+		dirs = append(dirs, filepath.Join(venv, filepath.Dir(d)))
+	}
+	return dirs
 }
 
 // environment is the virtual environment that this program was installed into, "" for

@@ -68,7 +68,8 @@ type Options struct {
 	Core            *Core
 	Collections     []string // collections paths, each with or without /ansible_collections
 	PythonPath      []string // the directories of PYTHONPATH, which may hold collections
-	NoSysPath       bool     // collections in PythonPath and beside the core's package are not searched
+	Activated       []string // the package directories of the activated virtual environment, likewise
+	NoSysPath       bool     // collections in PythonPath, in Activated and beside the core's package are not searched
 	Adjacent        []string // library directories beside the playbook: searched first
 	ModulePath      []string // configured library directories (ANSIBLE_LIBRARY, library in ansible.cfg), after those of roles
 	ModuleUtilsPath []string // module_utils directories, before the core's

@@ -274,11 +274,11 @@ func (u *Union) collection(name string) (modules, runtime string) {
 }
 
 // collectionPlaces are the directories that collections are searched in, in
-// order; the last one has those of the `ansible` package.
+// order.
 func (u *Union) collectionPlaces() []string {
 	places := slices.Clone(u.opt.Collections)
 	if !u.opt.NoSysPath {
-		places = append(append(places, u.opt.PythonPath...), filepath.Dir(u.opt.Core.Path))
+		places = slices.Concat(places, u.opt.PythonPath, []string{filepath.Dir(u.opt.Core.Path)}, u.opt.Activated)
 	}
 	return places
 }
