@@ -35,6 +35,8 @@ type Welcome struct {
 	MaxFile    uint64 `cbor:"7,keyasint,omitempty"` // bytes of one staged file; 0 is no limit
 	Compressed bool   `cbor:"8,keyasint,omitempty"` // results may be compressed
 	KeepBecome uint32 `cbor:"9,keyasint,omitempty"` // seconds for which a worker that needed a password may serve later sessions
+	// Connection is SSH_CONNECTION of the last login to the address that this link stands for. May be empty.
+	Connection string `cbor:"10,keyasint,omitempty"`
 
 	// Only runs of servers that share a fleet have these.
 	Fence   *Fence   `cbor:"20,keyasint,omitempty"`

@@ -100,6 +100,8 @@ type Reply struct {
 	PID      int               `json:"pid"`               // of the serving agent
 	Home     string            `json:"home"`              // its directory
 	Started  bool              `json:"started"`           // this call started it
+	// Connection is SSH_CONNECTION of this login; empty from earlier releases.
+	Connection string `json:"connection,omitempty"`
 	// Transient says that the process that answers is the agent: datagrams follow.
 	Transient bool   `json:"transient,omitempty"`
 	Unit      string `json:"unit,omitempty"`    // what keeps it alive: "system" or "user" unit of systemd, "" nothing

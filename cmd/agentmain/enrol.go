@@ -81,7 +81,7 @@ func replyOf(h home.Home, s *home.Serving, started bool) enrol.Reply {
 	return enrol.Reply{
 		Agent: s.Agent, Port: s.Port, Address: address, BootID: stage.BootID(), Machine: home.MachineHash(),
 		Version: s.Version, Protocol: s.Protocol, PID: s.PID, Home: string(h), Started: started, Unit: s.Unit,
-		Session: s.EndsWithSession(),
+		Session: s.EndsWithSession(), Connection: os.Getenv("SSH_CONNECTION"),
 	}
 }
 

@@ -113,7 +113,7 @@ func (d *dialer) callNow(ctx context.Context, timeout time.Duration, suspected f
 		}
 		return nil, err
 	}
-	c, err = d.f.handshake(ctx, conn, suspected)
+	c, err = d.f.handshake(ctx, conn, p.Connection, suspected)
 	if err != nil {
 		_ = conn.Close(session.CodeProtocol, err.Error())
 		return nil, err

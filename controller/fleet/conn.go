@@ -78,7 +78,7 @@ type slot struct {
 // handshake shakes hands on a new connection. The link is up only when the
 // agent's first frame has come.
 // A link beside another goes no further when still says that it is not needed.
-func (f *Fleet) handshake(ctx context.Context, quic session.Conn, suspected func() bool) (*conn, error) {
+func (f *Fleet) handshake(ctx context.Context, quic session.Conn, sshConnection string, suspected func() bool) (*conn, error) {
 	ctx, cancel := context.WithTimeoutCause(ctx, helloTimeout, errors.New("the agent does not answer"))
 	defer cancel()
 	stop := context.AfterFunc(ctx, func() { _ = quic.Close(session.CodeProtocol, "no Hello") })
@@ -109,6 +109,7 @@ func (f *Fleet) handshake(ctx context.Context, quic session.Conn, suspected func
 		Clock: time.Now().UnixNano(), MaxResult: f.cfg.MaxResult, MaxFile: f.cfg.MaxFile,
 		KeepBecome: uint32(f.cfg.KeepBecome / time.Second),
 		Compressed: quic.Peer() != nil, // not within this process
+		Connection: sshConnection,
 	}
 	w.Fence, w.Revoked = f.cfg.Lease.Fence(), f.revoked
 	c.welcome(w, suspected == nil && f.large())

@@ -239,6 +239,9 @@ func (d *dialer) storePin(info bootstrap.AgentInfo) {
 		Agent: info.Agent, Address: info.DialAddress, HostKey: info.HostKey, HostKeyOK: info.HostKeyOK,
 		Home: info.Home, Version: info.Version, Build: cmp.Or(info.Build, otherBuild), Enrolled: time.Now().UTC().Truncate(time.Second),
 	}
+	if len(info.Connection) <= maxConnection {
+		p.Connection = info.Connection
+	}
 	d.noteRoute(p, info)
 	old := d.pin.Load()
 	if old != nil && old.Address == p.Address {
@@ -289,7 +292,7 @@ func (b localBuilder) build(ctx context.Context, _ int) (*conn, error) {
 	if err != nil {
 		return nil, err
 	}
-	c, err := b.f.handshake(ctx, conn, nil)
+	c, err := b.f.handshake(ctx, conn, "", nil)
 	if err != nil {
 		_ = conn.Close(session.CodeProtocol, err.Error())
 		return nil, err

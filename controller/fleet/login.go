@@ -171,7 +171,7 @@ func (d *dialer) transient(ctx context.Context) (*conn, error) {
 		d.storePin(info)
 		return d.callOrBridge(ctx, ssh, info)
 	}
-	c, err := d.f.tunnel(ctx, rw, info.Agent)
+	c, err := d.f.tunnel(ctx, rw, info.Agent, "")
 	if err != nil {
 		_ = ssh.Close()
 	}
@@ -184,18 +184,19 @@ func (d *dialer) bridge(ctx context.Context, ssh bootstrap.Session, home string)
 	if err != nil {
 		return nil, err
 	}
-	return d.f.tunnel(ctx, rw, d.pin.Load().Agent)
+	p := d.pin.Load()
+	return d.f.tunnel(ctx, rw, p.Agent, p.Connection)
 }
 
 // tunnel makes a link over a stream, which ends with it.
-func (f *Fleet) tunnel(ctx context.Context, rw io.ReadWriteCloser, agent ed25519.PublicKey) (c *conn, err error) {
+func (f *Fleet) tunnel(ctx context.Context, rw io.ReadWriteCloser, agent ed25519.PublicKey, sshConnection string) (c *conn, err error) {
 	defer f.countConnect("ssh", time.Now(), &err)
 	e := session.NewTunnel(rw, f.id)
 	ctx, cancel := context.WithTimeout(ctx, dialTimeout)
 	defer cancel()
 	conn, err := e.Dial(ctx, session.TunnelAddr, agent)
 	if err == nil {
-		if c, err = f.handshake(ctx, conn, nil); err != nil {
+		if c, err = f.handshake(ctx, conn, sshConnection, nil); err != nil {
 			_ = conn.Close(session.CodeProtocol, err.Error())
 		}
 	}

@@ -40,7 +40,12 @@ type pin struct {
 	Resolved bool `json:"resolved,omitzero"`
 	// Elsewhere says that the login took another route than that of the key.
 	Elsewhere bool `json:"elsewhere,omitzero"`
+	// Connection is SSH_CONNECTION of the login; empty in pins of earlier releases.
+	Connection string `json:"connection,omitempty"`
 }
+
+// maxConnection bounds pin.Connection, in bytes: two addresses with zones and two ports.
+const maxConnection = 160
 
 // otherBuild is pin.Build where another controller's agent serves. Pins of earlier
 // releases have no build.

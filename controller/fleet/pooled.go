@@ -83,7 +83,7 @@ func (d *dialer) fromPool(ctx context.Context) *conn {
 	if err != nil {
 		return nil
 	}
-	c, err := f.handshake(ctx, link, nil)
+	c, err := f.handshake(ctx, link, p.Connection, nil)
 	if err != nil {
 		_ = link.Close(session.CodeReconnect, "")
 		return nil

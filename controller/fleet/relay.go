@@ -123,7 +123,7 @@ func (f *Fleet) overRelay(ctx context.Context, rw io.ReadWriteCloser, agent ed25
 	}
 	defer release()
 	if !streams {
-		return f.tunnel(ctx, rw, agent)
+		return f.tunnel(ctx, rw, agent, "")
 	}
 	defer f.countConnect("relay", time.Now(), &err)
 	ctx, cancel := context.WithTimeout(ctx, helloTimeout+time.Duration(len(f.dials))*extraPerHandshake)
@@ -135,7 +135,7 @@ func (f *Fleet) overRelay(ctx context.Context, rw io.ReadWriteCloser, agent ed25
 		}
 		return nil, err
 	}
-	if c, err = f.handshake(ctx, link, nil); err != nil {
+	if c, err = f.handshake(ctx, link, "", nil); err != nil {
 		_ = link.Close(session.CodeProtocol, err.Error())
 	}
 	return c, err

@@ -80,7 +80,7 @@ func (l *link) readAhead(ctx context.Context, t *subtask.Conversation, m *wire.T
 		task.ID = m.ID
 		task.ID.N += uint32(i+1) << 8 // only to tell a worker which one to cancel
 		task.Mode, task.Ahead = wire.ModeRead, nil
-		body := l.sess.readOnly(ctx, apart, task)
+		body := l.sess.readOnly(ctx, apart, task, l.sshConnection)
 		if size += len(body); ctx.Err() != nil || size > wire.MaxAheadBytes {
 			break
 		}
@@ -112,8 +112,8 @@ func apartFromLink() *subtask.Conversation {
 
 // readOnly runs a sub-task in ModeRead or ModeLog and returns its encoded outcome, nil where
 // it would change something.
-func (s *agentSession) readOnly(ctx context.Context, t *subtask.Conversation, task *wire.Task) []byte {
-	out, body := s.execute(ctx, t, task, unjournalled)
+func (s *agentSession) readOnly(ctx context.Context, t *subtask.Conversation, task *wire.Task, sshConnection string) []byte {
+	out, body := s.execute(ctx, t, task, sshConnection, unjournalled)
 	if out.Fault != nil || !out.ReadOnly {
 		return nil
 	}
@@ -262,7 +262,7 @@ func (a *readAhead) log(s *agentSession) {
 		ctx, cancel := context.WithTimeout(s.ctx, logWithin)
 		for _, task := range lines {
 			if ctx.Err() == nil {
-				s.execute(ctx, apart, task, unjournalled)
+				s.execute(ctx, apart, task, "", unjournalled)
 			}
 		}
 		cancel()

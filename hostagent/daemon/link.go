@@ -27,6 +27,8 @@ type link struct {
 	// compress says that the controller reads compressed results. It is set before welcomed
 	// is closed.
 	compress bool
+	// sshConnection is wire.Welcome.Connection. It is set before welcomed is closed.
+	sshConnection string
 
 	ctl   *frame.Writer
 	ctlMu sync.Mutex // guards ctl
@@ -74,7 +76,7 @@ func (a *Agent) ServeConn(ctx context.Context, conn session.Conn) error {
 		_ = conn.Close(session.CodeRefused, err.Error())
 		return err
 	}
-	l.sess, l.compress = sess, w.Compressed
+	l.sess, l.compress, l.sshConnection = sess, w.Compressed, w.Connection
 	close(l.welcomed)
 	stop := context.AfterFunc(ctx, func() {
 		l.send(&wire.Drain{Reason: "the agent ends"})

@@ -188,7 +188,7 @@ func (s *agentSession) finished(id wire.TaskID, j *job) {
 // run runs one sub-task and writes its outcome to the journal. It returns the encoded
 // outcome, and whether nothing was changed on the host. watch is the context of the
 // slot: if the controller resets the slot, the sub-task is cancelled.
-func (s *agentSession) run(t *subtask.Conversation, task *wire.Task, watch context.Context) (body []byte, readOnly bool, err error) {
+func (s *agentSession) run(t *subtask.Conversation, task *wire.Task, sshConnection string, watch context.Context) (body []byte, readOnly bool, err error) {
 	j, ctx, err := s.start(task.ID)
 	if err != nil {
 		return nil, false, err
@@ -213,7 +213,7 @@ func (s *agentSession) run(t *subtask.Conversation, task *wire.Task, watch conte
 		},
 		Forked: func(group int) { s.journal.Forked(task.ID, group) },
 	}
-	out, body := s.execute(ctx, t, task, h)
+	out, body := s.execute(ctx, t, task, sshConnection, h)
 	if known {
 		return nil, false, errSeenBefore
 	}
@@ -234,11 +234,12 @@ func (s *agentSession) run(t *subtask.Conversation, task *wire.Task, watch conte
 
 // execute runs a sub-task as the user that it asks for. body is the outcome as the worker
 // encoded it, nil where none did; out then lacks the result.
-func (s *agentSession) execute(ctx context.Context, t *subtask.Conversation, task *wire.Task, h subtask.Hooks) (out *wire.Outcome, body []byte) {
+func (s *agentSession) execute(ctx context.Context, t *subtask.Conversation, task *wire.Task, sshConnection string, h subtask.Hooks) (out *wire.Outcome, body []byte) {
 	s.agent.refreshLogin(ctx, s.client.Session, task)
 	if task.Become != nil {
 		return s.agent.workers.Execute(ctx, s.client, t, task, h)
 	}
+	task.Environment = withConnection(task.Environment, s.agent.shell.Login().Environ, sshConnection)
 	out = s.exec.Execute(ctx, t, task, h)
 	s.agent.workers.Ran(out)
 	return out, nil

@@ -133,7 +133,7 @@ func (l *link) checkPermission() error {
 
 // task runs one sub-task. Its result is buffered, and sent with the next Pull.
 func (l *link) task(s session.Stream, t *subtask.Conversation, m *wire.Task) error {
-	body, readOnly, err := l.sess.run(t, m, s.Context())
+	body, readOnly, err := l.sess.run(t, m, l.sshConnection, s.Context())
 	if errors.Is(err, errSeenBefore) { // it came before: send the outcome of then
 		body, err = l.outcome(s.Context(), m.ID)
 	}
