@@ -55,6 +55,13 @@ class Values:
         """Returns where v was written, or None."""
         return self._tags.Origin.get_tag(v) if self.tagged else None
 
+    def with_origin(self, v: object, file: str, line: int, column: int) -> Any:
+        """Returns v tagged with where it was written."""
+        if not self.tagged:
+            return v
+        place = {"path" if file.startswith("/") else "description": file}
+        return self._tags.Origin(line_num=line or None, col_num=column or None, **place).tag(v)
+
     def encrypted(self, ciphertext: str) -> Any:
         return self.Encrypted(ciphertext=ciphertext)
 

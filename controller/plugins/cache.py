@@ -11,10 +11,15 @@ class Facts:
     def serve(self, frame):
         host = frame['host']
         if frame['do'] == 'set':
-            self.plugin.set(host, decode(frame['facts']))
+            facts = decode(frame['facts'])
+            for name in facts.keys() & frame['origins'].keys():
+                facts[name] = core.with_origin(facts[name], *frame['origins'][name])
+            self.plugin.set(host, facts)
         elif frame['do'] == 'delete':
             with contextlib.suppress(KeyError):
                 self.plugin.delete(host)
         else:
             with contextlib.suppress(KeyError):
-                return self.plugin.get(host)
+                facts = self.plugin.get(host)
+                named = facts.items() if isinstance(facts, abc.Mapping) else ()
+                return {'facts': facts, 'origins': {k: position(v) for k, v in named if isinstance(v, str) and core.origin(v)}}

@@ -1,6 +1,7 @@
 package task
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"strings"
@@ -9,6 +10,7 @@ import (
 	"volant/controller/events"
 	"volant/controller/lang/playbook"
 	"volant/controller/lang/template"
+	"volant/controller/lang/trust"
 	"volant/controller/usererr"
 	"volant/internal/py/value"
 )
@@ -40,6 +42,9 @@ func (it *item) renderArgs(ctx context.Context, s *template.Scope) error {
 		}
 		if it.index > 0 {
 			it.accumulator.share(out.Dict, it.out.FactValues)
+		}
+		if out.Dict.Lookup("cacheable") != nil {
+			addOrigins(out.Dict, args)
 		}
 		it.out.FactValues.Places = it.Task.Args.Places
 		if err := it.renderNames(s, out.Dict, it.Task.Args, &out); err != nil {
@@ -193,6 +198,16 @@ func sortedArgs(args *value.Dict) *value.Dict {
 	}
 	out.Places = args.Places
 	return out
+}
+
+// addOrigins gives each text of facts the position of its value in written, for the fact cache.
+func addOrigins(facts, written *value.Dict) {
+	for i := range facts.Len() {
+		name, v := facts.At(i)
+		if text, ok := v.(string); ok {
+			facts.SetAt(i, trust.WithOrigin(text, cmp.Or(value.PosOf(written.Lookup(value.Str(name))), written.ValuePos(value.Str(name)))))
+		}
+	}
 }
 
 // renderNames renders those names of variables that are templates, of set_fact

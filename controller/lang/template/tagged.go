@@ -1,7 +1,10 @@
 package template
 
 import (
+	"cmp"
+
 	"volant/controller/lang/jinja"
+	"volant/controller/lang/trust"
 	"volant/internal/py/value"
 )
 
@@ -30,7 +33,7 @@ func taggedWith(_ *jinja.Context, a []any) (any, error) {
 		_, ok := a[0].(*value.Template)
 		return ok, nil
 	case "Origin":
-		return !value.PosOf(a[0]).IsZero(), nil
+		return !writtenAt(a[0]).IsZero(), nil
 	case "VaultedValue":
 		_, ok := a[0].(*value.Vault)
 		return ok, nil
@@ -48,9 +51,12 @@ func applyTrust(c *jinja.Context, a []any) (any, error) {
 	return value.NewTemplate(text, value.Pos{}), nil
 }
 
+// writtenAt returns where a value was written, or the zero position.
+func writtenAt(v any) value.Pos { return cmp.Or(value.PosOf(v), trust.OriginOf(v)) }
+
 // originFilter returns where a value was written or read from, or None.
 func originFilter(c *jinja.Context, a []any) (any, error) {
-	if pos := value.PosOf(a[0]); !pos.IsZero() {
+	if pos := writtenAt(a[0]); !pos.IsZero() {
 		return pos.String(), nil
 	}
 	if s := of(c); s != nil && s.originOf(a[0]).from != "" {

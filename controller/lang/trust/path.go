@@ -30,5 +30,5 @@ func Path(text string) bool {
 // Movable reports whether a copy of text is as trusted as text: nothing is known of it.
 func Movable(text string) bool {
 	known, _ := find(text)
-	return !known
+	return !known && OriginOf(text).IsZero()
 }

@@ -1,5 +1,7 @@
 package trust
 
+import "volant/internal/py/value"
+
 // ansible-core tags strings, and a tag stays on a string for as long as nothing makes
 // another string of it. Python plugins see two of these tags, which are kept with the
 // memory that a text lies in.
@@ -12,6 +14,9 @@ type Tags struct {
 	Source bool
 	// Ciphertext is what the text was decrypted from, or "".
 	Ciphertext string
+
+	origin  value.Pos // see WithOrigin
+	foreign bool      // the text has an origin, but is not the operator's
 }
 
 // TagsOf returns the tags of text; none if it is not the operator's.
@@ -20,6 +25,24 @@ func TagsOf(text string) Tags {
 		return *b.tags
 	}
 	return Tags{}
+}
+
+// WithOrigin returns a copy of text for which OriginOf reports pos. The copy is the
+// operator's only if text is: an origin gives no trust.
+func WithOrigin(text string, pos value.Pos) string {
+	if text == "" || pos.IsZero() {
+		return text
+	}
+	known, path := find(text)
+	tags := TagsOf(text)
+	tags.origin, tags.foreign = pos, !known
+	return keep(text, path, &tags)
+}
+
+// OriginOf returns the position that WithOrigin gave v, or the zero position.
+func OriginOf(v any) value.Pos {
+	text, _ := v.(string)
+	return TagsOf(text).origin
 }
 
 // KeepDecrypted is Keep for the plaintext of an encrypted value.

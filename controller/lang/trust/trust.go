@@ -102,7 +102,7 @@ func find(text string) (known, path bool) {
 		return true, false
 	}
 	b := blockOf(text)
-	return b.start != 0, b.path
+	return b.start != 0 && (b.tags == nil || !b.tags.foreign), b.path
 }
 
 // blockOf returns the block in which text lies whole, or the zero block.

@@ -1,9 +1,11 @@
 package vars
 
 import (
+	"cmp"
 	"errors"
 	"strings"
 
+	"volant/controller/lang/trust"
 	"volant/internal/py/pyjson"
 	"volant/internal/py/value"
 )
@@ -14,28 +16,33 @@ const typeKey = "__ansible_type"
 // encodeFacts are facts as a cached file has them. What would be read as more
 // than data is left out: no host may write it.
 func encodeFacts(facts *value.Dict, plain bool) ([]byte, error) {
-	inner, err := pyjson.Append(nil, untyped(facts))
+	inner, err := pyjson.Append(nil, untyped(facts, !plain))
 	if err != nil || plain {
 		return inner, err
 	}
 	return pyjson.Append(nil, value.DictOf(payload, string(inner)))
 }
 
-// untyped is a copy of v without keys that give a mapping a type.
-func untyped(v any) any {
+// untyped is a copy of v without keys that give a mapping a type. With origins, a text
+// that has an origin is tagged with it.
+func untyped(v any, origins bool) any {
 	switch v := v.(type) {
+	case string:
+		if pos := trust.OriginOf(v); origins && !pos.IsZero() {
+			return value.DictOf("value", v, "tags", value.ListOf(originTag(pos)), typeKey, "_AnsibleTaggedStr")
+		}
 	case *value.Dict:
 		out := value.NewDict(v.Len())
 		for k, e := range v.All() {
 			if name, ok := value.Text(k); !ok || name != typeKey {
-				out.Set(k, untyped(e))
+				out.Set(k, untyped(e, origins))
 			}
 		}
 		return out
 	case *value.List:
 		out := &value.List{Items: make([]any, len(v.Items))}
 		for i, e := range v.Items {
-			out.Items[i] = untyped(e)
+			out.Items[i] = untyped(e, origins)
 		}
 		return out
 	}
@@ -66,8 +73,8 @@ func decodeFacts(b []byte, plain bool) (*value.Dict, error) {
 	return facts, nil
 }
 
-// typed is v with what mappings of a type stand for in their place. Where values
-// were written and whether they were trusted is forgotten: facts are data.
+// typed is v with what mappings of a type stand for in their place. A text keeps
+// its origin. Whether it was trusted is forgotten: facts are data.
 func typed(v any) any {
 	switch v := v.(type) {
 	case *value.Dict:
@@ -91,6 +98,9 @@ func typed(v any) any {
 			}
 		}
 		if inner, ok := v.Get(key); ok {
+			if text, ok := inner.(string); ok {
+				return trust.WithOrigin(text, originIn(v))
+			}
 			return typed(inner)
 		}
 	case *value.List:
@@ -99,4 +109,43 @@ func typed(v any) any {
 		}
 	}
 	return v
+}
+
+// originTag is a position as ansible-core serializes it.
+func originTag(pos value.Pos) *value.Dict {
+	place := "description"
+	if strings.HasPrefix(pos.File, "/") {
+		place = "path"
+	}
+	tag := value.DictOf(place, cmp.Or(pos.File, "<unknown>"))
+	if pos.Line > 0 {
+		tag.Set("line_num", int64(pos.Line))
+	}
+	if pos.Column > 0 {
+		tag.Set("col_num", int64(pos.Column))
+	}
+	tag.Set(typeKey, "Origin")
+	return tag
+}
+
+// originIn returns the origin among the tags of a serialized value, or the zero position.
+func originIn(tagged *value.Dict) value.Pos {
+	tags, ok := tagged.Lookup("tags").(*value.List)
+	if !ok {
+		return value.Pos{}
+	}
+	for _, t := range tags.Items {
+		tag, ok := t.(*value.Dict)
+		if !ok {
+			continue
+		}
+		if kind, _ := tag.Str(typeKey); kind == "Origin" {
+			path, _ := tag.Str("path")
+			description, _ := tag.Str("description")
+			line, _ := tag.Lookup("line_num").(int64)
+			column, _ := tag.Lookup("col_num").(int64)
+			return value.Pos{File: cmp.Or(path, description), Line: int(line), Column: int(column)}
+		}
+	}
+	return value.Pos{}
 }
