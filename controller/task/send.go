@@ -44,7 +44,7 @@ func (h *managedHost) send(ctx context.Context, req *fleet.Request) (*value.Dict
 			ev.Work = min(ev.Work, wall)
 		}
 		ev.Wire = max(0, wall-ev.Work-ev.Connect)
-		h.showExec(ev.Module, ans.Path)
+		h.showExec(ev.Module, ans.Path, req.Task.Python)
 		if ans.Became != "" {
 			h.Verbose(4, "<"+h.targetName()+"> BECOME "+ans.Became)
 		}

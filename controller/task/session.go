@@ -2,7 +2,9 @@ package task
 
 import (
 	"context"
+	"strings"
 
+	"volant/internal/py/value"
 	"volant/wire"
 )
 
@@ -23,10 +25,14 @@ func (h *managedHost) localSession(ctx context.Context) (wire.Session, error) {
 	return wire.SessionOwn, err
 }
 
-// showExec reports at -vvv which module ran, and how.
-func (h *managedHost) showExec(module, path string) {
+// showExec reports at -vvv which module ran, how, and which interpreter the sub-task asked for.
+func (h *managedHost) showExec(module, path string, python *wire.Python) {
 	const level = 3
 	if cfg := h.runner.opt.Config; h.runner.opt.Verbosity >= level || cfg != nil && cfg.Int("LOG_VERBOSITY") >= level {
-		h.Verbose(level, "<"+h.targetName()+"> EXEC "+module+" ("+path+")")
+		line := "<" + h.targetName() + "> EXEC " + module + " (" + path + ")"
+		if python != nil && python.Interpreter != "" && !strings.HasPrefix(python.Interpreter, "auto") {
+			line += ", requested interpreter " + value.Repr(python.Interpreter)
+		}
+		h.Verbose(level, line)
 	}
 }

@@ -33,3 +33,13 @@ func TestWrapperDropsPrivileges(t *testing.T) {
 	out, code := interpreterPlay(l, "root.yml")
 	l.Want(out, code, 0)
 }
+
+// TestVerboseInterpreter checks that -vvv names the interpreter of the host that a task is delegated to.
+func TestVerboseInterpreter(t *testing.T) {
+	l := harness.ProjectWith(t, map[string]string{
+		"two.ini":  "a ansible_python_interpreter=/nonexistent\nb ansible_python_interpreter=python3\n",
+		"site.yml": "- {hosts: a, gather_facts: false, tasks: [{ping: , delegate_to: b}]}\n",
+	})
+	out, code := l.Run(time.Minute, "volant", "playbook", "-i", "two.ini", "-c", "local", "-vvv", "site.yml")
+	l.Want(out, code, 0, "<b> EXEC ansible.builtin.ping (", "), requested interpreter 'python3'")
+}
