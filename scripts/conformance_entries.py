@@ -26,31 +26,12 @@ ENTRIES: list[Entry] = [
     core_fails("apt_key", "Fetches keys from keyserver.ubuntu.com."),
     core_fails("binary_modules_posix", CI_FILES),
     differs(
-        "cache-plugins",
-        "Expects a cached fact to keep the place where it was written, as `ansible._protomatter.tagged_with` reports"
-        " it. Volant reads cached facts as plain data ([ADR 0002](../adr/0002-provenance.md)).",
-        task_failed(r'"assertion": "ansible_facts.foo is ansible._protomatter.tagged_with \"Origin\""'),
-    ),
-    differs(
-        "collections_runtime_pythonpath",
-        "Installs a collection into a new virtual environment and activates that. Volant searches `PYTHONPATH` and the"
-        " packages beside the ansible-core that it uses, not those of the first `python` on `PATH`.",
-        r"Frodo[^\n]*\n\[WARNING\]: Error loading plugin 'python\.dist\.boo'[^\n]*",
-    ),
-    differs(
         "connection_ssh",
         "Expects sshpass to hang on a wrong prompt, and the command line and debug output of an `ssh` process for each task."
         " Volant uses no sshpass, reports the failed login at once, and runs tasks through its agent.",
         r"\nExpected to time out and we did not\. Exiting with failure\.\n\+ exit 1",
     ),
     core_fails("deb822_repository", MIRROR),
-    differs(
-        "delegate_to",
-        "Expects `SSH_CONNECTION` to show each of several addresses of one machine. They share one agent, and tasks"
-        " do not run in an SSH session of their own.",
-        re.escape(r'"assertion": "\"127.0.0.3\" in ansible_facts[\"env\"][\"SSH_CONNECTION\"]",')
-        + r"(?:\n [^\n]*)*\n\}\n\nPLAY RECAP \*+\ntesthost3 [^\n]* failed=0 [^\n]*\ntesthost6 [^\n]*\n\n\+ teardown(?:\n\+ \[\[ [^\n]*)*",
-    ),
     core_fails("dpkg_selections", CI_FILES),
     internals("entry_points", "Installs ansible-core with pip and checks the scripts of that Python package."),
     differs(
