@@ -114,7 +114,9 @@ func installCore(ctx context.Context, p *cli.Session, s *union.Setup) error {
 // advise warns if runs will not use the ansible-core that was installed, or not behave like it.
 func advise(p *cli.Session, core *union.Core) {
 	if used, err := p.Core(); err == nil && used.Path != core.Path {
-		p.Display.Note("Volant finds ansible-core %s first (%s). To use this one, set VOLANT_ANSIBLE_CORE=%s.", used.Version, used.From, coreDir(p))
+		p.Display.Note("Runs will not use ansible-core %s: Volant finds ansible-core %s first (%s), and `core_behavior = auto` means %s with it. "+
+			"To use %[1]s, set VOLANT_ANSIBLE_CORE=%[5]s, or `ansible_core = %[5]s` in the [volant] section of ansible.cfg.",
+			core.Version, used.Version, used.From, compat.Of(used.Version), coreDir(p))
 		return
 	}
 	for _, text := range p.CoreAdvice(core.Version) {
