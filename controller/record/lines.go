@@ -68,7 +68,9 @@ type (
 		SkipTags  []string `json:"skip_tags,omitempty"`
 		Check     bool     `json:"check,omitempty"`
 		Diff      bool     `json:"diff,omitempty"`
-		Core      string   `json:"ansible_core,omitempty"`
+		Core      string   `json:"ansible_core,omitempty"` // the release that the run behaves like
+		// InstalledCore is the version of the ansible-core that gave modules and plugins, if any.
+		InstalledCore string `json:"installed_core,omitempty"`
 		// UnreadInventory are the inventory sources that could not be parsed.
 		UnreadInventory []string `json:"unread_inventory,omitempty"`
 		// Shown is how the terminal showed the run.

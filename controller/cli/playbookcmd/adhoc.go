@@ -178,7 +178,7 @@ func (p *runner) adhocRun(ctx context.Context, opt *adhocOptions, r run.Request)
 		return err
 	}
 	defer prepared.Close()
-	p.recording.Hosts(p.Project, &r, callbacks.ShortName(p.adhocCallback(opt)))
+	p.recording.Hosts(p.Project, u, &r, callbacks.ShortName(p.adhocCallback(opt)))
 	p.python = &callbacks.Python{Args: opt.coreArgs(), AdHoc: true}
 	return p.finish(nil, opt.Profile, func(more func(*events.Bus)) (*run.Summary, error) {
 		defer p.python.Close(ctx)

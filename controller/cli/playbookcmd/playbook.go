@@ -141,7 +141,7 @@ func (p *runner) playbooks(ctx context.Context, opt *playbookOptions, log *run.J
 	}
 	prepared, err := p.Prepare(ctx, u, r, log)
 	if p.Inventory != nil { // also after an error, so that the record has the run's mode and limit
-		p.recording.Hosts(p.Project, &r, callbacks.ShortName(p.Config.String("DEFAULT_STDOUT_CALLBACK")))
+		p.recording.Hosts(p.Project, u, &r, callbacks.ShortName(p.Config.String("DEFAULT_STDOUT_CALLBACK")))
 	}
 	if err != nil {
 		return err

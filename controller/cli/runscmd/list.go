@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"volant/controller/cli"
+	"volant/controller/compat"
 	"volant/controller/record"
 	"volant/controller/resumelog"
 	"volant/controller/usererr"
@@ -171,6 +172,9 @@ func recorded(s *record.Summary, kept *runReport) *runReport {
 	}
 	if h := s.Hosts; h != nil {
 		r.Playbooks, r.Inventory, r.Limit, r.Check, r.Module, r.Pattern = h.Playbooks, h.Inventory, h.Limit, h.Check, h.Module, h.Pattern
+		if h.Core != "" {
+			r.Behavior, r.Core = compat.Of(h.Core).String(), h.InstalledCore
+		}
 		if !slices.Equal(h.Tags, []string{"all"}) {
 			r.Tags = h.Tags
 		}
@@ -191,12 +195,15 @@ func recorded(s *record.Summary, kept *runReport) *runReport {
 	}
 	if kept != nil {
 		r.Resumable, r.Tasks, r.Failures = kept.Resumable, kept.Tasks, kept.Failures
-		if r.Resumable { // it tells a run that was killed from one that was stopped
+		if r.interrupted() { // it tells a run that was killed from one that was stopped
 			r.State = kept.State
 		}
 	}
 	return r
 }
+
+// interrupted reports whether the run can be resumed for another reason than an error that ended it.
+func (r *runReport) interrupted() bool { return r.Resumable && r.Outcome != record.StateFailed }
 
 // where is the directory of the run, and the commit that it was at.
 func (r *runReport) where() string {
@@ -230,7 +237,7 @@ func duration(d time.Duration) string {
 
 // shownState is how the run ended, for a table.
 func (r *runReport) shownState() string {
-	if r.Outcome == "" || r.Resumable {
+	if r.Outcome == "" || r.interrupted() {
 		return r.State
 	}
 	return string(r.Outcome)

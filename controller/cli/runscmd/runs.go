@@ -31,6 +31,8 @@ type runReport struct {
 	Playbooks []string             `json:"playbooks,omitempty"`
 	Directory string               `json:"directory,omitempty"`
 	Source    *record.Source       `json:"source,omitempty"`
+	Behavior  string               `json:"core_behavior,omitempty"`
+	Core      string               `json:"installed_core,omitempty"`
 	Inventory []string             `json:"inventory,omitempty"`
 	Limit     string               `json:"limit,omitempty"`
 	Tags      []string             `json:"tags,omitempty"`

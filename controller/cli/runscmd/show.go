@@ -95,6 +95,12 @@ func (r *runReport) printHead(w io.Writer, source *record.Source) error {
 	if len(r.Inventory) > 0 {
 		_, _ = fmt.Fprintf(t, "inventory\t%s\n", record.Cell(strings.Join(r.Inventory, ", ")))
 	}
+	if r.Behavior != "" {
+		_, _ = fmt.Fprintf(t, "behavior\t%s\n", r.Behavior)
+	}
+	if r.Core != "" {
+		_, _ = fmt.Fprintf(t, "core\t%s\n", record.Cell(r.Core))
+	}
 	where := r.Directory
 	if source != nil && source.Commit != "" {
 		where += ", commit " + source.Commit[:min(12, len(source.Commit))]

@@ -25,6 +25,7 @@ import (
 	"volant/controller/record"
 	"volant/controller/resumelog"
 	"volant/controller/run"
+	"volant/controller/union"
 	"volant/controller/usererr"
 	"volant/internal/py/value"
 	"volant/wire"
@@ -239,7 +240,8 @@ func (c *Recording) source(dir string) {
 }
 
 // Hosts notes what is to be run where, once both are known, and which callback shows it.
-func (c *Recording) Hosts(j *run.Project, r *run.Request, callback string) {
+// u is nil without ansible-core.
+func (c *Recording) Hosts(j *run.Project, u *union.Union, r *run.Request, callback string) {
 	if c == nil || c.off {
 		return
 	}
@@ -247,6 +249,9 @@ func (c *Recording) Hosts(j *run.Project, r *run.Request, callback string) {
 		Playbooks: r.Playbooks, Inventory: r.Inventory, Limit: r.Limit, Tags: run.TagList(j.Config.Strings("TAGS_RUN"), r.Tags),
 		SkipTags: run.TagList(j.Config.Strings("TAGS_SKIP"), r.SkipTags), Check: r.Check, Diff: r.Diff || j.Config.Bool("DIFF_ALWAYS"), Core: j.Config.Behavior.Release(),
 		Shown: record.Shown{Callback: callback, Verbosity: j.Display.Verbosity, Columns: j.Display.Columns},
+	}
+	if u != nil {
+		l.InstalledCore = u.Core().Version
 	}
 	if len(l.Inventory) == 0 {
 		l.Inventory = j.Config.Strings("DEFAULT_HOST_LIST")
