@@ -129,6 +129,10 @@ func (w *watching) Unloadable(t *playbook.Task, err error) {
 	if pos.IsZero() {
 		pos = t.Pos
 	}
+	if t.NotRescuable() {
+		w.c.problem(&usererr.Error{Msg: usererr.Brief(err) + " With `rescuable: false`, the run ends if the include is reached.", Pos: pos}, pos)
+		return
+	}
 	w.c.warn(usererr.Brief(err)+ifReached, pos)
 }
 

@@ -4,6 +4,7 @@ import (
 	"strconv"
 	"time"
 
+	"volant/controller/compat"
 	"volant/internal/py/value"
 )
 
@@ -79,7 +80,9 @@ func (c *Report) result(e Result) {
 	if !out.Has("changed") {
 		out.Set("changed", false)
 	}
-	out.Set("_ansible_no_log", e.Task.NoLog)
+	if e.Task.NoLog || !c.d.Behavior.Has(compat.UniformResults) {
+		out.Set("_ansible_no_log", e.Task.NoLog)
+	}
 	hosts, _ := entry.Lookup("hosts").(*value.Dict)
 	hosts.Set(e.Host, out)
 	end := c.stamp()

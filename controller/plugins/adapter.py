@@ -219,8 +219,8 @@ class Messages(Values):
             event=event(message), deprecator=by, date=message["date"] or None, version=message["version"] or None
         )
 
-    def plain_result(self, result: Mapping[str, Any]) -> dict[str, Any]:
-        """Returns a result without summary objects. _module_failed tells whether its error came from a module."""
+    def plain_result(self, result: Mapping[str, Any], with_error: bool = True) -> dict[str, Any]:
+        """Returns a result without summary objects. The error of a failed task becomes a mapping."""
         out = dict(result)
         if warnings := out.pop("warnings", None):
             out["warnings"] = [w if isinstance(w, (str, dict)) else w.event.msg for w in warnings]
@@ -229,14 +229,19 @@ class Messages(Values):
                 d if isinstance(d, (str, dict)) else {"msg": d.event.msg, "version": d.version, "date": d.date} for d in deprecations
             ]
         if "failed_modules" in out:  # of gather_facts
-            failed = {name: self.plain_result(r) for name, r in out["failed_modules"].items()}
-            out["failed_modules"] = {name: {k: v for k, v in r.items() if k != "_module_failed"} for name, r in failed.items()}
+            out["failed_modules"] = {name: self.plain_result(r, with_error=False) for name, r in out["failed_modules"].items()}
         error = out.get("exception", "")
         if not isinstance(error, str):
             del out["exception"]
-            chain = error and error.event.chain
-            out["_module_failed"] = bool(chain and chain.event.msg.startswith("Module failed"))
+            chain = error and error.event.chain  # the first event only says that the task failed
+            if chain and with_error and out.get("failed") and "failed_modules" not in out:
+                out["exception"] = self._plain_event(chain.event)
         return out
+
+    def _plain_event(self, event: Any) -> dict[str, Any]:
+        """Returns an error and its causes in the form that modules use."""
+        chain = event.chain and {"follow": event.chain.follow, "event": self._plain_event(event.chain.event)}
+        return {"msg": event.msg, "help_text": event.help_text, "chain": chain}
 
 
 class Inventories(Values):
@@ -283,27 +288,29 @@ class Inventories(Values):
 
 
 class InventoryChange:
-    """Receives an action's call of add_host or add_group, which the controller applies when the action ends."""
+    """Receives an action's calls of add_host and add_group, which the controller applies when the action ends."""
 
     def __init__(self) -> None:
-        self.keys: dict[str, Any] = {}
+        self.calls: list[dict[str, Any]] = []
 
     def add_host(self, host: Any) -> bool:
-        groups, variables = host.parent_group_names or [], host.host_vars or {}
+        groups, variables = list(host.parent_group_names or []), dict(host.host_vars or {})  # the action may reuse its own
         return self._note(add_host={"host_name": host.host_name, "groups": groups, "host_vars": variables})
 
     def add_group(self, host_name: str, group: Any) -> bool:
-        return self._note(add_group=group.group_name, parent_groups=group.parent_group_names or ["all"])
+        return self._note(add_group=group.group_name, parent_groups=list(group.parent_group_names or ["all"]))
 
     def _note(self, **keys: object) -> bool:
-        if self.keys:
-            raise NotImplementedError("Volant supports only one call of add_host or add_group for each run of an action.")
-        self.keys = keys
+        self.calls.append(keys)
         return True
 
     def complete(self, result: dict[str, Any], layers: Mapping[Any, Any]) -> dict[str, Any]:
         """Returns the result with the keys for the controller. This core lets a module, and so a host, return those keys."""
-        out = {k: v for k, v in result.items() if k not in ("add_host", "add_group")} | self.keys
+        out = {k: v for k, v in result.items() if k not in ("add_host", "add_group", "_ansible_more_inventory")}
+        if self.calls:
+            out.update(self.calls[0], _ansible_more_inventory=self.calls[1:])
+        if "ansible_parsed" in out:  # core_behavior decides whether playbooks see it
+            out["_ansible_parsed"] = out.pop("ansible_parsed")
         if layers:
             out["_ansible_host_variables"] = {layer.name: variables for layer, variables in layers.items()}
         return out
@@ -593,7 +600,7 @@ class Callbacks(Tasks):
             unified.loop_results = [self._unify(api, item, False) for item in data.pop("results")]
         for name in "changed", "failed", "skipped", "unreachable":
             setattr(unified, name, bool(data.pop(name, False)))
-        unified.no_log = data.pop("_ansible_no_log", None)
+        unified.no_log = data.pop("_ansible_no_log", None) or None  # this core leaves out False
         for key, name in ("exception", "exception"), ("warnings", "_warnings"), ("deprecations", "_deprecations"):
             summaries = data.get(key)
             if hasattr(summaries[0] if isinstance(summaries, list) and summaries else summaries, "event"):

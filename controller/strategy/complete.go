@@ -1,6 +1,7 @@
 package strategy
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -126,7 +127,7 @@ func (b *batch) applyFailure(j *running, o *task.Outcome, n *events.Counts) {
 	n.Rescued++
 	b.removed[h.name]--
 	b.hostsChanged = true
-	b.runner.opt.Store.SetFact(h.name, "ansible_failed_task", b.failedTask(j, o), false)
+	b.runner.opt.Store.SetFact(h.name, "ansible_failed_task", b.failedTask(j, o), len(o.UntrustedArgs) > 0)
 	b.runner.opt.Store.SetFact(h.name, "ansible_failed_result", b.runner.tasks.FailedResult(o), o.Untrusted)
 }
 
@@ -151,9 +152,7 @@ func (b *batch) failedTask(j *running, o *task.Outcome) *value.Dict {
 	}
 	d.Set("action", o.Shown.Action)
 	args := value.NewDict(t.Args.Len())
-	for k, v := range t.Args.All() {
-		args.Set(k, playbook.Plain(v))
-	}
+	args.Update(cmp.Or(o.Args, t.Args)) // those of a loop, and those that failed to render, are rendered when they are read
 	d.Set("args", args)
 	d.Set("vars", playbook.Plain(t.Vars))
 	d.Set("ignore_errors", o.IgnoreErrors)
@@ -296,10 +295,21 @@ func (b *batch) notifyHost(t *playbook.Task, h *host) {
 	b.runner.opt.Bus.Event(events.Notify{Host: h.name, Handler: names.full, Source: t, Templated: names.name != t.RawName()})
 }
 
-// changeInventory adds the host or group that the result of add_host or group_by on a host
-// asks for. Any goroutine may call it.
+// changeInventory adds the hosts and groups that a result on a host asks for. Any goroutine may
+// call it.
 func (b *batch) changeInventory(host string, it *task.Outcome) (changed bool, err error) {
-	add, isHost := it.Value.Lookup("add_host").(*value.Dict)
+	for _, request := range it.InventoryRequests() {
+		added, err := b.addToInventory(host, it, request)
+		if changed = changed || added; err != nil {
+			return changed, err
+		}
+	}
+	return changed, nil
+}
+
+// addToInventory adds one host or group.
+func (b *batch) addToInventory(host string, it *task.Outcome, request *value.Dict) (changed bool, err error) {
+	add, isHost := request.Lookup("add_host").(*value.Dict)
 	if len(it.UntrustedArgs) == 0 { // no managed host had a say in the names: they are the operator's
 		add, _ = trust.KeepAll(add).(*value.Dict)
 	}
@@ -310,14 +320,14 @@ func (b *batch) changeInventory(host string, it *task.Outcome) (changed bool, er
 			changed, err = inv.AddHost(name, playbook.TextList(add.Lookup("groups")), vars)
 			return
 		}
-		group, ok := it.Value.Str(actions.GroupName)
+		group, ok := request.Str(actions.GroupName)
 		if !ok {
-			group = value.Str(it.Value.Lookup("add_group"))
+			group = value.Str(request.Lookup("add_group"))
 		}
 		if len(it.UntrustedArgs) == 0 {
 			group = trust.Keep(group)
 		}
-		changed, err = inv.AddToGroup(host, group, playbook.TextList(it.Value.Lookup("parent_groups")))
+		changed, err = inv.AddToGroup(host, group, playbook.TextList(request.Lookup("parent_groups")))
 	})
 	if err == nil {
 		b.markInventory(host, it, add)
@@ -325,15 +335,14 @@ func (b *batch) changeInventory(host string, it *task.Outcome) (changed bool, er
 	return changed, err
 }
 
-// noteAddedHost makes a host that add_host changed one of the play's.
+// noteAddedHost makes the hosts that add_host changed part of the play.
 func (b *batch) noteAddedHost(it *task.Outcome) {
-	add, ok := it.Value.Lookup("add_host").(*value.Dict)
-	if !ok {
-		return
-	}
-	if name, _ := add.Str("host_name"); !slices.Contains(b.all, name) {
-		b.all = append(b.all, name)
-		b.hostsChanged = true
+	for _, request := range it.InventoryRequests() {
+		add, ok := request.Lookup("add_host").(*value.Dict)
+		if name, _ := add.Str("host_name"); ok && !slices.Contains(b.all, name) {
+			b.all = append(b.all, name)
+			b.hostsChanged = true
+		}
 	}
 }
 

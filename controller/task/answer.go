@@ -68,7 +68,7 @@ func (h *managedHost) received(res *value.Dict) {
 			err = &usererr.Error{Msg: h.failureText(res), AsIs: true}
 		}
 		parsed, ok := res.Lookup("_ansible_parsed").(bool)
-		res.Set("exception", &moduleError{err, ok && !parsed, h.runner.traceback(res)})
+		res.Set("exception", &moduleError{err: err, noResult: ok && !parsed, traceback: h.runner.traceback(res)})
 	} else if had {
 		res.Delete("exception")
 	}

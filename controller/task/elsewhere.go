@@ -2,15 +2,13 @@ package task
 
 import (
 	"context"
+	"errors"
+	"time"
 
 	"volant/actions"
 	"volant/controller/usererr"
 	"volant/internal/py/value"
 )
-
-// moduleFailed marks results of modules that failed, whose message begins otherwise than that
-// of an action.
-const moduleFailed = "_module_failed"
 
 // elsewhere describes the task for ansible-core's executor, which runs it on a host that gets no
 // agent, or under keep_remote_files. It is nil where an agent runs it, or the controller alone.
@@ -53,18 +51,24 @@ func (it *item) inExecutor(ctx context.Context, task actions.Run, e *actions.Els
 		if e.Keywords, err = it.reach.PluginKeywords(ctx); err != nil {
 			return nil, err
 		}
+		start := time.Now()
 		res, err := run(ctx, r)
+		it.timing.Host += time.Since(start) // with the login, which the executor does not report apart
 		it.untrustedAnswer = true
 		it.runner.opt.Ahead.Acted()
-		if err == nil && value.Truth(res.Lookup(moduleFailed)) {
-			msg, _ := res.Str("msg")
-			res.Set("exception", &moduleError{err: &usererr.Error{Msg: msg, AsIs: true}})
-		}
-		if err == nil {
-			res.Delete(moduleFailed)
+		if e, ok := errors.AsType[*usererr.Error](summary(res.Lookup("exception"), 0)); ok {
+			res.Set("exception", executorError(e))
 		}
 		return res, err
 	}
 	task.Spec = &spec
 	return actions.Start(ctx, &task)
+}
+
+// executorError converts the cause that ansible-core's executor gives for a failed task.
+func executorError(e *usererr.Error) *moduleError {
+	if e.Cause != nil && (e.Msg == moduleFailed || e.Msg == actionFailed) {
+		return &moduleError{err: e.Cause, noResult: e.Msg == actionFailed}
+	}
+	return &moduleError{err: e, noResult: true, raised: true}
 }

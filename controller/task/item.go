@@ -194,6 +194,9 @@ func (it *item) run(ctx context.Context) (*value.Dict, error) {
 		it.out.Include = &Include{File: value.Str(file), Args: args}
 		return it.included("include", file, "include_args", args), nil
 	case playbook.IncludeRole:
+		if _, err := it.Task.RoleOptions(it.args.Dict); err != nil {
+			return nil, err
+		}
 		for arg := range it.args.Marked {
 			if v, _ := it.args.Dict.Str(arg); arg != "apply" && v != "" {
 				if err := it.mayRead(arg, v); err != nil {
@@ -281,6 +284,7 @@ func (it *item) validate(ctx context.Context) error {
 		return err
 	}
 	it.keywords = f
+	it.warnNotTemplatable()
 	skip := it.enforceCheckMode(f)
 	it.out.IgnoreErrors, it.out.IgnoreUnreachable = f.ignoreErrors, f.ignoreUnreachable
 	it.out.RunOnce, it.out.DelegateFacts = f.runOnce, f.delegateFacts

@@ -1,6 +1,10 @@
 package task
 
 import (
+	"fmt"
+	"slices"
+
+	"volant/controller/events"
 	"volant/controller/lang/playbook"
 	"volant/controller/lang/template"
 	"volant/controller/reach"
@@ -90,6 +94,38 @@ func (r *Runner) renderKeywords(s *template.Scope, t *playbook.Task, kw playbook
 	}
 	f.environment = env
 	return &f, playbook.NoKeyword, nil
+}
+
+// warnNotTemplatable warns of templates in the keywords that are never rendered.
+func (it *item) warnNotTemplatable() {
+	for _, k := range [...]playbook.Keyword{playbook.Collections, playbook.Register, playbook.Listen} {
+		v := it.Step.Keywords.Value(k)
+		if !hasTemplate(v) {
+			continue
+		}
+		if playbook.MaybeTemplate(v) { // listen
+			v = value.ListOf(v)
+		}
+		it.warn(events.Warning{Msg: fmt.Sprintf(`"%s" is not templatable, but we found: %s, it will not be templated and will be used "as is".`,
+			k, value.Repr(playbook.Plain(v)))})
+	}
+}
+
+// hasTemplate reports whether v is or contains text with template delimiters.
+func hasTemplate(v any) bool {
+	switch v := v.(type) {
+	case string: // names of collections are loaded as plain text
+		return playbook.MaybeTemplate(&value.Template{Text: v})
+	case *value.List:
+		return slices.ContainsFunc(v.Items, hasTemplate)
+	case *value.Dict:
+		for _, e := range v.All() {
+			if hasTemplate(e) {
+				return true
+			}
+		}
+	}
+	return playbook.MaybeTemplate(v)
 }
 
 // keyword renders and converts one keyword; omit comes back as value.Omit.

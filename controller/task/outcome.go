@@ -54,6 +54,20 @@ func (o *Outcome) AsksForInventory() bool {
 	return (isHost || o.Value.Has("add_group")) && actions.Short(o.Shown.Action) != "debug"
 }
 
+// InventoryRequests returns the hosts and groups that the result asks to add, in order. Each is
+// a mapping with add_host or add_group. Only a Python action can ask for more than one.
+func (o *Outcome) InventoryRequests() []*value.Dict {
+	requests := []*value.Dict{o.Value}
+	if more, ok := o.Value.Lookup("_ansible_more_inventory").(*value.List); ok {
+		for _, item := range more.Items {
+			if d, ok := item.(*value.Dict); ok {
+				requests = append(requests, d)
+			}
+		}
+	}
+	return requests
+}
+
 // HostVariables returns the variables that the action sets in a layer, or nil if it does not use
 // the layer. See [actions.HostVariables].
 func (o *Outcome) HostVariables(layer string) *value.Dict {
@@ -170,7 +184,15 @@ type moduleError struct {
 	noResult bool
 	// traceback is the module's, if DISPLAY_TRACEBACK asks for it.
 	traceback string
+	// raised: the action raised the error, so it is the direct cause of the task's failure.
+	raised bool
 }
+
+// The errors between that of a task and that of its module or action.
+const (
+	moduleFailed = "Module failed."
+	actionFailed = "Action failed."
+)
 
 // unavailable is the text that playbooks see in a result under "exception".
 const unavailable = "(traceback unavailable)"
@@ -277,11 +299,13 @@ func (x *HostTask) normalize(res *value.Dict) error {
 	if !failed {
 		return why.err
 	}
-	word := "Module failed."
-	if why.noResult {
-		word = "Action failed."
+	block := x.block(why.err)
+	switch {
+	case !why.noResult:
+		block.Cause = &usererr.Error{Msg: moduleFailed, Cause: why.err}
+	case !why.raised:
+		block.Cause = &usererr.Error{Msg: actionFailed, Cause: why.err}
 	}
-	block := x.block(&usererr.Error{Msg: word, Cause: why.err})
 	if !res.Has("msg") || uniform && !value.Truth(res.Lookup("msg")) {
 		res.Set("msg", usererr.Brief(block))
 	}

@@ -297,7 +297,7 @@ func (f *preflight) include(t *playbook.Task) {
 				from[k], ok = name(v)
 			}
 		}
-		if !ok || f.once(t, fmt.Sprint("role ", role, from)) {
+		if !ok || f.once(t, fmt.Sprint("role ", role, from, t.NotRescuable())) {
 			return
 		}
 		skip := value.DictOf("rolespec_validate", false)

@@ -15,6 +15,8 @@
           - remembered == 'kept'
           - ansible_facts.remembered_fact == inventory_hostname
           - "'remembering' in group_names"
+          - "'remembering_too' in group_names"
+          - groups.added == ['first', 'second'] and hostvars.second.order == 'second'
           - "'intruder' not in groups.all"
 
 - hosts: agent
