@@ -202,7 +202,7 @@ func (a *readAhead) used(l *link, m *wire.Used) {
 			continue
 		}
 		for _, n := range m.N {
-			if int(n) >= len(list.tasks) || list.tasks[n] == nil {
+			if int64(n) >= int64(len(list.tasks)) || list.tasks[n] == nil {
 				continue
 			}
 			task := *list.tasks[n]

@@ -78,7 +78,7 @@ func ask(socket, destination, path string) (Properties, error) {
 
 // greet authenticates as the process's user.
 func greet(w io.Writer, r *bufio.Reader) error {
-	user := hex.EncodeToString([]byte(strconv.Itoa(os.Geteuid())))
+	user := hex.EncodeToString([]byte(strconv.FormatUint(uint64(uint32(os.Geteuid())), 10)))
 	if _, err := io.WriteString(w, "\x00AUTH EXTERNAL "+user+"\r\nBEGIN\r\n"); err != nil {
 		return err
 	}

@@ -492,7 +492,7 @@ func (j *Journal) readResult(id wire.TaskID, e *entry) (*record, error) {
 	}
 	for len(b) >= 9 { // acknowledgements may precede it
 		n := int(binary.BigEndian.Uint32(b))
-		if len(b) < 9+n {
+		if n < 0 || n > len(b)-9 {
 			break
 		}
 		body := b[9 : 9+n]

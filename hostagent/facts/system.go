@@ -75,7 +75,7 @@ func chroot(r *run) (*value.Dict, error) {
 	ino := uint64(2)
 	var fs unix.Statfs_t
 	if err := unix.Statfs("/", &fs); err == nil && r.tool("stat") != "" {
-		switch int64(fs.Type) {
+		switch uint32(fs.Type) {
 		case unix.BTRFS_SUPER_MAGIC:
 			ino = 256
 		case unix.XFS_SUPER_MAGIC:
@@ -341,7 +341,7 @@ func userFacts(r *run) (*value.Dict, error) {
 			break
 		}
 	}
-	uid := strconv.Itoa(os.Getuid())
+	uid := fmt.Sprint(uint32(os.Getuid()))
 	entries := lines("/etc/passwd")
 	if !hostenv.FilesFirst(hostenv.Sources("passwd")) {
 		out, _ := r.command(r.tool("getent"), "passwd", "--", name, uid) // it fails if one of them is unknown
@@ -361,8 +361,8 @@ func userFacts(r *run) (*value.Dict, error) {
 	number := func(s string) int64 { n, _ := strconv.ParseInt(s, 10, 64); return n }
 	return value.DictOf("user_id", name, "user_uid", number(entry[2]), "user_gid", number(entry[3]),
 		"user_gecos", entry[4], "user_dir", entry[5], "user_shell", entry[6],
-		"real_user_id", int64(syscall.Getuid()), "effective_user_id", int64(syscall.Geteuid()),
-		"real_group_id", int64(syscall.Getgid()), "effective_group_id", int64(syscall.Getgid())), nil
+		"real_user_id", int64(uint32(syscall.Getuid())), "effective_user_id", int64(uint32(syscall.Geteuid())),
+		"real_group_id", int64(uint32(syscall.Getgid())), "effective_group_id", int64(uint32(syscall.Getgid()))), nil
 }
 
 func passwdEntry(entries []string, name, uid string) (byName, byID []string) {

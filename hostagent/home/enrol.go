@@ -176,8 +176,8 @@ func groupsIn(status string) []int {
 	for line := range strings.Lines(status) {
 		if ids, ok := strings.CutPrefix(line, "Groups:"); ok {
 			for id := range strings.FieldsSeq(ids) {
-				if n, err := strconv.Atoi(id); err == nil {
-					list = append(list, n)
+				if n, err := strconv.ParseUint(id, 10, 32); err == nil {
+					list = append(list, int(n)) // wraps on 32-bit systems, as in os.Getgroups
 				}
 			}
 		}

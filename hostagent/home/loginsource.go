@@ -43,8 +43,8 @@ func setGroups(login []int) {
 	if u, err := user.Current(); err == nil {
 		ids, _ := u.GroupIds()
 		for _, id := range ids {
-			if n, err := strconv.Atoi(id); err == nil {
-				want = append(want, n)
+			if n, err := strconv.ParseUint(id, 10, 32); err == nil {
+				want = append(want, int(n))
 			}
 		}
 	}

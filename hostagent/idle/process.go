@@ -50,8 +50,8 @@ func processes(dir string) (list []process) {
 			name, rest, _ := strings.Cut(l, ":")
 			var numbers []int
 			for f := range strings.FieldsSeq(rest) {
-				if n, err := strconv.Atoi(f); err == nil {
-					numbers = append(numbers, n)
+				if n, err := strconv.ParseUint(f, 10, 32); err == nil {
+					numbers = append(numbers, int(n))
 				}
 			}
 			switch {

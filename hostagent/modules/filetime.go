@@ -89,7 +89,8 @@ func (f *fileRun) setTimes(p string, diff *value.Dict) (bool, error) {
 	if err := syscall.Stat(f.AbsPath(p), &st); err != nil {
 		return false, bad(err)
 	}
-	haveM, haveA := seconds(st.Mtim), seconds(st.Atim)
+	have := native.FileTimes(f.AbsPath(p), &st)
+	haveM, haveA := seconds(have.Mtime), seconds(have.Atime)
 	now := float64(f.LocalNow().UnixNano()) / 1e9
 	pick := func(s stamp, have float64) float64 {
 		switch {
@@ -114,7 +115,7 @@ func (f *fileRun) setTimes(p string, diff *value.Dict) (bool, error) {
 		if bothNow {
 			err = syscall.UtimesNano(f.AbsPath(p), []syscall.Timespec{{Nsec: native.UtimeNow}, {Nsec: native.UtimeNow}})
 		} else {
-			err = syscall.UtimesNano(f.AbsPath(p), []syscall.Timespec{timespec(wantA), timespec(wantM)})
+			err = native.SetTimes(f.AbsPath(p), fromSeconds(wantA), fromSeconds(wantM))
 		}
 		if err != nil && unchanged { // Python's message names the file only since 3.13
 			return false, native.HandBack("the times cannot be set")
@@ -134,7 +135,7 @@ func (f *fileRun) setTimes(p string, diff *value.Dict) (bool, error) {
 	return true, nil
 }
 
-func timespec(s float64) syscall.Timespec {
+func fromSeconds(s float64) time.Time {
 	sec := int64(s)
-	return syscall.Timespec{Sec: sec, Nsec: int64((s - float64(sec)) * 1e9)}
+	return time.Unix(sec, int64((s-float64(sec))*1e9))
 }

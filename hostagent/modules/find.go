@@ -312,7 +312,7 @@ func (f *finding) look(path, name string) error {
 		}
 	}
 	wanted, err := f.named(name)
-	if err != nil || !wanted || !f.aged(&st) || !f.moded(&st) {
+	if err != nil || !wanted || !f.aged(path, &st) || !f.moded(&st) {
 		return err
 	}
 	if kind == syscall.S_IFREG && (f.a.FileType == "any" || f.a.FileType == "file") {
@@ -359,16 +359,17 @@ func (f *finding) named(name string) (bool, error) {
 	return false, nil
 }
 
-func (f *finding) aged(st *syscall.Stat_t) bool {
+func (f *finding) aged(path string, st *syscall.Stat_t) bool {
 	if f.age == nil {
 		return true
 	}
-	stamp := st.Mtim
+	times := native.FileTimes(path, st)
+	stamp := times.Mtime
 	switch f.a.AgeStamp {
 	case "atime":
-		stamp = st.Atim
+		stamp = times.Atime
 	case "ctime":
-		stamp = st.Ctim
+		stamp = times.Ctime
 	}
 	age := f.now - seconds(stamp)
 	if *f.age >= 0 {
@@ -435,7 +436,7 @@ func (f *finding) contentOK(path string) (bool, error) {
 func (f *finding) info(path string, st *syscall.Stat_t) *value.Dict {
 	group, _ := native.Groups.Name(st.Gid)
 	owner, _ := native.Users.Name(st.Uid)
-	all := statDict(path, st)
+	all := statDict(path, st, native.FileTimes(path, st))
 	d := value.NewDict(all.Len())
 	for k, v := range all.All() { // in the Python module's order, which the labels of a loop show
 		if k == any("exists") {

@@ -128,7 +128,7 @@ func (d *download) there() (bool, error) {
 	if err := syscall.Stat(d.AbsPath(d.dest), &st); err != nil {
 		return false, native.HandBack("looking at dest: %v", err)
 	}
-	d.since = time.Unix(st.Mtim.Sec, 0).UTC()
+	d.since = native.FileTimes(d.AbsPath(d.dest), &st).Mtime.Truncate(time.Second).UTC()
 	if d.force || d.checksum == "" {
 		return false, nil
 	}

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"sync"
 	"syscall"
+	"time"
 
 	"golang.org/x/sys/unix"
 
@@ -44,7 +45,7 @@ func statModule(ctx context.Context, c *native.Call, a *statArgs) (native.Result
 	if a.SELinux {
 		return nil, native.HandBack("the SELinux context is requested")
 	}
-	out := statDict(a.Path, &st)
+	out := statDict(a.Path, &st, native.FileTimes(path, &st))
 	addBlocks(c.Env, out, &st)
 	out.Set("block_size", int64(st.Blksize))
 	out.Set("device_type", int64(st.Rdev))
@@ -123,9 +124,9 @@ func addMime(ctx context.Context, c *native.Call, out *value.Dict, path string) 
 }
 
 // seconds is a time as Python's float.
-func seconds(t syscall.Timespec) float64 { return float64(t.Sec) + 1e-9*float64(t.Nsec) }
+func seconds(t time.Time) float64 { return float64(t.Unix()) + 1e-9*float64(t.Nanosecond()) }
 
-func statDict(path string, st *syscall.Stat_t) *value.Dict {
+func statDict(path string, st *syscall.Stat_t, times native.Times) *value.Dict {
 	kind := st.Mode & syscall.S_IFMT
 	d := value.NewDict(40)
 	d.Set("exists", true)
@@ -144,9 +145,9 @@ func statDict(path string, st *syscall.Stat_t) *value.Dict {
 	d.Set("inode", int64(st.Ino))
 	d.Set("dev", int64(st.Dev))
 	d.Set("nlink", int64(st.Nlink))
-	d.Set("atime", seconds(st.Atim))
-	d.Set("mtime", seconds(st.Mtim))
-	d.Set("ctime", seconds(st.Ctim))
+	d.Set("atime", seconds(times.Atime))
+	d.Set("mtime", seconds(times.Mtime))
+	d.Set("ctime", seconds(times.Ctime))
 	for _, p := range []struct {
 		name string
 		bit  uint32

@@ -229,7 +229,7 @@ func trace(ctx context.Context, path string, environ []string) (s *Startup, last
 		ctx, cancel := context.WithTimeout(ctx, startupTimeout)
 		defer cancel()
 		r := &Request{Cwd: "/", Umask: -1, MaxOutput: maxStartupSize}
-		out, _, err := runCommand(ctx, r, &command{argv: []string{path, "-S", "-B", "-", strconv.Itoa(os.Geteuid())}, environ: environ, input: startupSource}, nil, nil)
+		out, _, err := runCommand(ctx, r, &command{argv: []string{path, "-S", "-B", "-", strconv.FormatUint(uint64(uint32(os.Geteuid())), 10)}, environ: environ, input: startupSource}, nil, nil)
 		switch {
 		case err == nil && s.read(string(out.Stdout)):
 		case err == nil && bytes.Contains(out.Stderr, []byte(`"<stdin>"`)) && bytes.Contains(out.Stderr, []byte("\nSyntaxError")):

@@ -44,7 +44,7 @@ func Run(ctx context.Context, agent home.Home, runner subtask.Runner, log *slog.
 	defer x.Close() //nolint:errcheck // what is left is removed by the next worker
 	in := &workerInput{r: frame.NewReader(bufio.NewReaderSize(r, 64<<10)), ch: make(chan wire.Message)}
 	t := subtask.NewConversation(in.next, frame.NewWriter(w))
-	hello := &wire.Worker{Version: wire.Version, UID: int64(os.Getuid()), PID: int64(os.Getpid()), Session: sessionDigest(login)}
+	hello := &wire.Worker{Version: wire.Version, UID: int64(uint32(os.Getuid())), PID: int64(os.Getpid()), Session: sessionDigest(login)}
 	if u, err := user.Current(); err == nil {
 		hello.User = u.Username
 	}

@@ -34,6 +34,10 @@ func (m *mux) receiveFrame(r *bufio.Reader) error {
 	}
 	kind, id, n := head[0], binary.BigEndian.Uint32(head[1:]), int(binary.BigEndian.Uint32(head[5:]))
 	_, _ = r.Discard(muxHead) // they are in the buffer
+	// Only an int of 32 bits wraps.
+	if n < 0 {
+		return fmt.Errorf("%w: a frame of %d bytes", errMuxProtocol, uint32(n))
+	}
 	var data []byte
 	if kind == frameData || kind == frameClose {
 		if n > muxData {
@@ -84,7 +88,7 @@ func (s *muxStream) received(kind byte, n int, data []byte) error {
 		} else {
 			s.unread = append(s.unread, data...)
 		}
-	case kind == frameCredit && s.credit+n <= math.MaxInt32:
+	case kind == frameCredit && n <= math.MaxInt32-s.credit:
 		s.credit += n
 	case kind == frameEnd:
 		s.peerEnded = true

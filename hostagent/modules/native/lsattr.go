@@ -69,7 +69,7 @@ func (e *Env) FileAttributes(path string, version bool) (attributes, bool) {
 	}
 	var a attributes
 	if version {
-		v, err := unix.IoctlGetInt(fd, 0x80087601) // FS_IOC_GETVERSION
+		v, err := unix.IoctlGetInt(fd, unix.FS_IOC_GETFLAGS&^0xff00|'v'<<8) // FS_IOC_GETVERSION, whose number includes the size of a long
 		if err != nil {
 			return attributes{}, false
 		}

@@ -60,7 +60,8 @@ func CopyStat(from, to string) error {
 	if err := syscall.Stat(from, &st); err != nil {
 		return err
 	}
-	if err := syscall.UtimesNano(to, []syscall.Timespec{st.Atim, st.Mtim}); err != nil {
+	times := FileTimes(from, &st)
+	if err := SetTimes(to, times.Atime, times.Mtime); err != nil {
 		return err
 	}
 	if err := copyXattrs(from, to); err != nil {

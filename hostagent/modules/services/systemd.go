@@ -102,7 +102,7 @@ func Systemd(ctx context.Context, c *native.Call, a *systemdArgs) (native.Result
 func (u *unit) ctl(words ...string) (*native.Ran, error) {
 	c := &native.Command{Argv: append(slices.Clip(u.systemctl), words...), Reads: len(words) == 0 || systemctlReads[words[0]]}
 	if u.Getenv("XDG_RUNTIME_DIR") == "" {
-		c.Env = []string{fmt.Sprintf("XDG_RUNTIME_DIR=/run/user/%d", os.Geteuid())}
+		c.Env = []string{fmt.Sprintf("XDG_RUNTIME_DIR=/run/user/%d", uint32(os.Geteuid()))}
 	}
 	return u.Run(u.ctx, c)
 }

@@ -2,6 +2,7 @@ package value
 
 import (
 	"bytes"
+	"cmp"
 	"math"
 	"math/big"
 	"time"
@@ -308,7 +309,7 @@ func compare(op string, a, b any, depth int) (bool, error) {
 		}
 	case time.Duration:
 		if y, ok := b.(time.Duration); ok {
-			return holds(op, compareInts(int(x), int(y))), nil
+			return holds(op, cmp.Compare(x, y)), nil
 		}
 	}
 	return false, notSupported(op, a, b)
