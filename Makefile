@@ -8,6 +8,7 @@ VERSION := $(shell scripts/version.sh)
 endif
 LDFLAGS := -s -w -X volant/wire.Build=$(VERSION) -X main.version=$(VERSION)
 BUILD := CGO_ENABLED=0 $(GO) build -trimpath -buildvcs=false -ldflags '$(LDFLAGS)'
+# make dist adds arm, the agent for ARMv6 and newer 32-bit processors.
 AGENTS := amd64 arm64
 BIN := bin
 CACHE := $(CURDIR)/.cache
@@ -22,7 +23,7 @@ PKG ?= ./...
 define programs
 	@mkdir -p $(BIN) dist/agents
 	@for arch in $(1); do \
-		GOOS=linux GOARCH=$$arch $(BUILD) -o dist/agents/volant-agent-linux-$$arch ./cmd/volant-agent || exit 1; \
+		GOOS=linux GOARCH=$$arch GOARM=6 $(BUILD) -o dist/agents/volant-agent-linux-$$arch ./cmd/volant-agent || exit 1; \
 	done
 	@rm -rf cmd/volant/agents
 	@CGO_ENABLED=0 $(GO) run -trimpath ./bootstrap/pack $(VERSION) cmd/volant/agents $(foreach a,$(1),$(a)=dist/agents/volant-agent-linux-$(a))
@@ -137,8 +138,9 @@ install: $(if $(shell command -v $(GO)),build) ## volant with its man pages and 
 uninstall: ## remove what install put below PREFIX
 	scripts/install.sh --remove $(DESTDIR)$(PREFIX)
 
-dist: build ## .deb, .rpm, .tar.gz and Python wheels in dist/, each for amd64 and arm64
-	@scripts/dist.sh $(VERSION) $(AGENTS)
+dist: needs ## .deb, .rpm, .tar.gz and Python wheels in dist/, each for amd64 and arm64
+	$(call programs,$(sort $(AGENTS) arm))
+	@scripts/dist.sh $(VERSION) $(filter-out arm,$(AGENTS))
 
 dist-test: dist ## the packages on new systemd hosts: installed, used, upgraded from the releases, removed (root)
 	@VOLANT_SYSTEMD_LAB=1 VOLANT_TEST_RELEASE=1 VOLANT_DIST=$(CURDIR)/dist VOLANT_BIN=$(CURDIR)/bin VOLANT_ANSIBLE_CORE=$(REFERENCE) $(GO) test -count=1 -timeout 1h -run 'TestPackages|TestUpgradeAndBack' -v ./e2e/upgrade

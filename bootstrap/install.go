@@ -167,11 +167,11 @@ func (c *Client) accept(info *AgentInfo, out Output) error {
 // choose finds the agent for the host and checks that it fits.
 func (c *Client) choose(bins Binaries, p *probed) (Binary, error) {
 	if p.goarch == "" {
-		return Binary{}, hostError(KindArch, nil, "There is no agent for this host: it is %s on %s, agents exist for Linux on amd64 and arm64", p.system, p.machine)
+		return Binary{}, hostError(KindArch, nil, "There is no agent for this host: it is %s on %s, agents exist for Linux on amd64, arm64 and ARMv6 or newer", p.system, p.machine)
 	}
 	bin, err := bins.Open(p.goarch)
 	if errors.Is(err, fs.ErrNotExist) {
-		return Binary{}, hostError(KindArch, err, "There is no agent for this host: it is %s on %s, and this volant carries none for %s (%v)", p.system, p.machine, p.goarch, err)
+		return Binary{}, hostError(KindArch, err, "There is no agent for this host: it is %s on %s, and this volant carries none for %s: use a release package, or make build AGENTS='amd64 arm64 arm'", p.system, p.machine, p.goarch)
 	}
 	if err != nil {
 		return Binary{}, hostError(KindArch, err, "Reading the agent for %s: %v", p.goarch, err)

@@ -43,8 +43,12 @@ var probeScript string
 // probeEnrols is what the probe ends with when the wanted agent is there.
 const probeEnrols = `exec "$x" enrol --home "$d"`
 
-// architectures maps uname -m to GOARCH.
-var architectures = map[string]string{"x86_64": "amd64", "amd64": "amd64", "aarch64": "arm64", "arm64": "arm64"}
+// architectures maps uname -m to GOARCH. The agent is static, so only the kernel matters:
+// the arm64 agent also serves a 32-bit user space on a 64-bit kernel.
+var architectures = map[string]string{
+	"x86_64": "amd64", "amd64": "amd64", "aarch64": "arm64", "arm64": "arm64",
+	"armv6l": "arm", "armv7l": "arm", "armv8l": "arm",
+}
 
 // probe looks at the host. Where the wanted agent is there, it does what then
 // says, with the request on its standard input. Where there is no agent at all and install is

@@ -40,6 +40,7 @@ check shellcheck shell
 check ruff new_python ruff check --quiet
 except='(^|/)(testdata/|test_[^/]*$)' check mypy new_python mypy
 check "go vet" go vet ./...
+check "32-bit agent" env GOARCH=arm GOARM=6 go build -o /dev/null ./cmd/volant-agent
 check golangci-lint "$tools/golangci-lint" run --allow-serial-runners --new-from-rev=$go_since
 if [ ${#failed[@]} -gt 0 ]; then
   echo "lint: failed: ${failed[*]}" >&2
