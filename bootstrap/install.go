@@ -9,7 +9,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"io/fs"
 	"net"
 	"strconv"
 	"strings"
@@ -36,7 +35,16 @@ const (
 // Where the agent is present and current, or there is none, this takes one channel: probe,
 // upload and enrol. Where another agent makes way it takes two: probe, and then upload and
 // enrol.
-func (c *Client) EnsureAgent(ctx context.Context, bins Binaries, e Enrolment) (AgentInfo, error) {
+func (c *Client) EnsureAgent(ctx context.Context, bins Binaries, e Enrolment) (info AgentInfo, err error) {
+	err = c.place(ctx, bins, e, func(skip []string) (err error) {
+		info, err = c.ensureAgent(ctx, bins, e, skip)
+		return err
+	})
+	return info, err
+}
+
+// ensureAgent is one attempt of EnsureAgent, without the directories in skip.
+func (c *Client) ensureAgent(ctx context.Context, bins Binaries, e Enrolment, skip []string) (AgentInfo, error) {
 	if len(e.Controller) == 0 {
 		return AgentInfo{}, hostError(KindConfig, nil, "no controller key to enrol")
 	}
@@ -49,7 +57,7 @@ func (c *Client) EnsureAgent(ctx context.Context, bins Binaries, e Enrolment) (A
 	if e.Met.Boot != "" { // an agent was there: see first why it is gone
 		install = ""
 	}
-	p, out, err := c.probe(ctx, bins, request, probeEnrols, install)
+	p, out, err := c.probe(ctx, bins, request, probeEnrols, install, skip)
 	if err != nil {
 		return AgentInfo{}, err
 	}
@@ -62,7 +70,7 @@ func (c *Client) EnsureAgent(ctx context.Context, bins Binaries, e Enrolment) (A
 		info.Installed, info.Build = true, short(p.sent)
 		return info, c.accept(&info, out)
 	}
-	newer, keep := wire.NewerRelease(p.found, bins.Version()), e.Keep && p.found != ""
+	newer, keep := wire.NewerRelease(p.found, bins.Version()), p.found != "" && (e.Keep || p.linked && e.AsRoot == nil && e.Replaces != enrol.AnyBuild)
 	returned := e.LeaveOlder && wire.OlderRelease(p.found, bins.Version()) && p.found != ""
 	if !p.installed && (newer || keep || returned || !p.older(bins, e)) {
 		out, err = c.script(ctx, probeWithin, shlex.Quote(p.home+"/bin/volant-agent")+" enrol --home "+shlex.Quote(p.home), bytes.NewReader(append(request, '\n')))
@@ -70,7 +78,11 @@ func (c *Client) EnsureAgent(ctx context.Context, bins Binaries, e Enrolment) (A
 			return info, err
 		}
 		if err = c.accept(&info, out); keep && err == nil {
-			c.verbose("The agent on this host (%s) stays, as agent_upgrade says; `volant agent upgrade` replaces it by this volant's (%s)", p.found, bins.Version())
+			why := "agent_upgrade says"
+			if !e.Keep {
+				why = "only root can replace its program"
+			}
+			c.verbose("The agent on this host (%s) stays, as %s; `volant agent upgrade` replaces it by this volant's (%s)", p.found, why, bins.Version())
 			return info, nil
 		}
 		speaks := err == nil && info.Protocol >= wire.MinVersion && info.Protocol <= wire.Version
@@ -125,11 +137,12 @@ func (c *Client) verbose(format string, args ...any) {
 // that made way for a command such as usermod (see hostagent/idle) may be installed again,
 // too.
 func (c *Client) uninstalled(ctx context.Context, p *probed, met enrol.Met) (bool, error) {
-	if met.Boot == "" || p.home == "" {
+	home := cmp.Or(p.home, met.Home)
+	if met.Boot == "" || home == "" {
 		return false, nil
 	}
 	script := strings.NewReplacer(
-		"HOME_DIR", shlex.Quote(p.home), "MET_DIR", shlex.Quote(cmp.Or(met.Home, p.home)), "MET_BOOT", shlex.Quote(met.Boot),
+		"HOME_DIR", shlex.Quote(home), "MET_DIR", shlex.Quote(cmp.Or(met.Home, p.home)), "MET_BOOT", shlex.Quote(met.Boot),
 		"MET_AGO", strconv.FormatInt(time.Since(met.At).Milliseconds()/10, 10),
 	).Replace(shellscript.Line(uninstalledScript))
 	out, err := c.script(ctx, probeWithin, script, nil)
@@ -145,6 +158,8 @@ var uninstalledScript string
 func (c *Client) accept(info *AgentInfo, out Output) error {
 	rep, err := enrol.ParseReply(string(out.Stdout))
 	switch {
+	case errors.Is(err, enrol.ErrNoReply) && refusesToExecute(string(out.Stderr)):
+		return cannotExecute(printed(out))
 	case errors.Is(err, enrol.ErrNoReply):
 		return hostError(KindStart, err, "The agent on this host did not start: %s", printed(out))
 	case err != nil:
@@ -162,34 +177,6 @@ func (c *Client) accept(info *AgentInfo, out Output) error {
 	}
 	info.DialAddress = net.JoinHostPort(host, strconv.Itoa(rep.Port))
 	return nil
-}
-
-// choose finds the agent for the host and checks that it fits.
-func (c *Client) choose(bins Binaries, p *probed) (Binary, error) {
-	if p.goarch == "" {
-		return Binary{}, hostError(KindArch, nil, "There is no agent for this host: it is %s on %s, agents exist for Linux on amd64, arm64 and ARMv6 or newer", p.system, p.machine)
-	}
-	bin, err := bins.Open(p.goarch)
-	if errors.Is(err, fs.ErrNotExist) {
-		return Binary{}, hostError(KindArch, err, "There is no agent for this host: it is %s on %s, and this volant carries none for %s: use a release package, or make build AGENTS='amd64 arm64 arm'", p.system, p.machine, p.goarch)
-	}
-	if err != nil {
-		return Binary{}, hostError(KindArch, err, "Reading the agent for %s: %v", p.goarch, err)
-	}
-	if p.home == "" {
-		return Binary{}, p.noHome()
-	}
-	if need := bin.room(); p.freeKiB >= 0 && p.freeKiB<<10 < need {
-		return Binary{}, diskFull(p.home, p.freeKiB<<10, need)
-	}
-	return bin, nil
-}
-
-// room is how many bytes have to be free on the host for the agent.
-func (b Binary) room() int64 { return b.Size + b.Size/8 + 256<<10 }
-
-func diskFull(home string, free, need int64) *Error {
-	return hostError(KindDiskFull, nil, "There is no room for the agent in %s: %.1f MB are free, %.1f MB are needed", home, float64(free)/1e6, float64(need)/1e6)
 }
 
 // uploadScript installs the agent that comes behind the request.
@@ -213,26 +200,12 @@ func (c *Client) upload(ctx context.Context, bin Binary, p *probed, request []by
 		}
 		packing, body = "none\n", raw
 	}
-	script := strings.NewReplacer("HOME_DIR", shlex.Quote(p.home), "SHORT", short(bin), "DIGEST", bin.SHA256, "ENROL", then).Replace(shellscript.Line(uploadScript))
+	script := strings.NewReplacer("HOME_DIR", shlex.Quote(p.home), "MADE_DIR", shlex.Quote(p.made), "SHORT", short(bin), "DIGEST", bin.SHA256, "ENROL", then).Replace(shellscript.Line(uploadScript))
 	out, err := c.script(ctx, uploadWithin, script, io.MultiReader(bytes.NewReader(append(request, '\n')), strings.NewReader(packing), bytes.NewReader(body)))
 	if err != nil {
 		return out, err
 	}
 	return out, uploaded(out, bin, p)
-}
-
-// uploaded is the error of an upload that failed, by what the host printed.
-func uploaded(out Output, bin Binary, p *probed) error {
-	_, why, failed := strings.Cut(string(out.Stdout), "VOLANT-UPLOAD ")
-	switch {
-	case !failed:
-		return nil
-	case strings.HasPrefix(why, "digest"):
-		return hostError(KindUpload, nil, "The agent arrived damaged on this host: its digest is %s, not %s", clip(strings.TrimSpace(strings.TrimPrefix(why, "digest")), 64), bin.SHA256)
-	case strings.Contains(string(out.Stderr), "No space left") || strings.Contains(string(out.Stderr), "quota"):
-		return diskFull(p.home, max(0, freeFromDF(why))<<10, bin.Size)
-	}
-	return hostError(KindHome, nil, "The agent cannot be written to %s: %s", p.home, printed(out))
 }
 
 // script runs a one-line shell script through the host's login shell, whatever

@@ -9,11 +9,14 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"slices"
 	"strconv"
 	"strings"
 
 	"github.com/klauspost/compress/gzip"
 
+	"volant/internal/py/shlex"
+	"volant/internal/rootcopy"
 	"volant/internal/shellscript"
 )
 
@@ -23,6 +26,9 @@ type probed struct {
 	goarch          string // "" when there is no agent for it
 	uid             string
 	home            string // the agent's directory: writable, lets programs run; "" none
+	made            string // the topmost directory that the probe created for it
+	linked          bool   // the program there is a link to root's copy
+	writable        bool   // a refused directory could be the home if root had a copy
 	freeKiB         int64  // there; -1 unknown
 	installed       bool   // the wanted agent is there and has enrolled this controller
 	installs        bool   // there was none, and the host has installed the one it was sent in the same command
@@ -52,8 +58,9 @@ var architectures = map[string]string{
 
 // probe looks at the host. Where the wanted agent is there, it does what then
 // says, with the request on its standard input. Where there is no agent at all and install is
-// not empty, it uploads the agent and does what install says.
-func (c *Client) probe(ctx context.Context, bins Binaries, request []byte, then, install string) (*probed, Output, error) {
+// not empty, it uploads the agent and does what install says. The directories in skip are no
+// candidates.
+func (c *Client) probe(ctx context.Context, bins Binaries, request []byte, then, install string, skip []string) (*probed, Output, error) {
 	var wanted strings.Builder
 	agent := &agentOnDemand{agents: map[string]Binary{}, settled: make(chan struct{})}
 	for machine, arch := range architectures {
@@ -70,9 +77,10 @@ func (c *Client) probe(ctx context.Context, bins Binaries, request []byte, then,
 	may, upload := "false", ":"
 	if install != "" {
 		may = "true"
-		upload = strings.NewReplacer("HOME_DIR", `"$d"`, "SHORT", "$w", "DIGEST", `"$sum"`, "ENROL", install).Replace(shellscript.Line(uploadScript))
+		upload = strings.NewReplacer("HOME_DIR", `"$d"`, "MADE_DIR", `"$made"`, "SHORT", "$w", "DIGEST", `"$sum"`, "ENROL", install).Replace(shellscript.Line(uploadScript))
 	}
 	script := strings.NewReplacer("ENROL", then, "WANTED) ;; ", wanted.String(), "RANDOM_NAME", strings.ToLower(rand.Text()[:12]),
+		"SKIPPED", shlex.Quote("|"+strings.Join(skip, "|")+"|"), "ROOT_BASES", strings.Join(rootcopy.Bases, " "),
 		"MAY_INSTALL", may, "INSTALL", upload).Replace(shellscript.Line(probeScript))
 	out, err := c.scriptWith(ctx, probeWithin, script, bytes.NewReader(append(request, '\n')), agent)
 	if err != nil {
@@ -117,6 +125,12 @@ func parseProbe(text string) (*probed, error) {
 			p.python = clip(value, 256)
 		case "home":
 			p.home = value
+		case "made":
+			p.made = value
+		case "linked":
+			p.linked = true
+		case "writable":
+			p.writable = true
 		case "free":
 			if n, err := strconv.ParseInt(value, 10, 64); err == nil && n >= 0 && n < 1<<50 {
 				p.freeKiB = n
@@ -130,8 +144,8 @@ func parseProbe(text string) (*probed, error) {
 		case "build":
 			p.build = clip(value, 64)
 		case "refused":
-			if len(p.refused) < 16 {
-				p.refused = append(p.refused, clip(value, 300))
+			if value = clip(value, 300); len(p.refused) < 16 && !slices.Contains(p.refused, value) {
+				p.refused = append(p.refused, value)
 			}
 		}
 	}
@@ -139,31 +153,6 @@ func parseProbe(text string) (*probed, error) {
 		p.goarch = architectures[p.machine]
 	}
 	return p, nil
-}
-
-// noHome says why no directory will do, and what kind of trouble that is.
-func (p *probed) noHome() *Error {
-	kind := KindHome
-	full := len(p.refused) > 0
-	for _, r := range p.refused {
-		full = full && strings.Contains(r, "No space left")
-	}
-	if full {
-		kind = KindDiskFull
-	}
-	return hostError(kind, nil, "No directory on this host can hold the agent (it must be writable and let programs run):\n  %s", strings.Join(p.refused, "\n  "))
-}
-
-// freeFromDF finds the free KiB in what df -kP printed; -1 when it is not there.
-func freeFromDF(text string) int64 {
-	for line := range strings.Lines(text) {
-		if f := strings.Fields(line); len(f) >= 6 {
-			if n, err := strconv.ParseInt(f[3], 10, 64); err == nil {
-				return n
-			}
-		}
-	}
-	return -1
 }
 
 // raw is the executable itself.

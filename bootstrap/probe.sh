@@ -3,7 +3,11 @@
 # between two marks. When the wanted agent is there, it enrols the controller at once, with
 # the request from standard input.
 #
-# The agent's home is the first candidate directory that can be written and lets programs run.
+# The agent's home is a candidate directory that can be written. Three passes look for it:
+#   existing  the first that has an agent
+#   new       the first that lets programs run and has room
+#   link      the first at all, if root has installed the wanted program (internal/rootcopy)
+# Nothing is created on a system for which there is no agent.
 # Directories in places where everyone may write have random names. They are found again by
 # their owner and mode, and are made with mkdir, which follows no link.
 #
@@ -14,11 +18,12 @@
 #
 # Replaced before it is sent: "WANTED) ;;" by a case for each machine there is an agent for,
 # which sets w to the agent's short digest, sum to the whole one and need to the KiB it takes;
-# RANDOM_NAME; ENROL by a command; MAY_INSTALL by true or false; INSTALL by upload.sh.
+# RANDOM_NAME; ENROL by a command; MAY_INSTALL by true or false; INSTALL by upload.sh;
+# SKIPPED by "|DIR|DIR|"; ROOT_BASES by directories.
 #
-# shellcheck disable=SC2012,SC2034,SC3067
+# shellcheck disable=SC2012,SC2015,SC2034,SC2043,SC3067
 # ls shows mode and type in one word on every system; read names fields that nobody needs;
-# test -O is in every sh of Linux.
+# test -O is in the sh of Linux, the BSDs and macOS.
 o=$(umask)
 umask 077
 echo
@@ -39,66 +44,114 @@ case $m in
   WANTED) ;;
   *) w=;;
 esac
+[ "$s" = Linux ] || w=
+skip=SKIPPED
 
-# try DIR makes it the home (d) if it can be one, and else prints why not.
-try() {
-  [ -n "$1" ] || return 1
-  n=
-  [ -d "$1" ] || n=1
-  e=$(mkdir -p "$1/bin" 2>&1) || { echo "refused $1: $e"; return 1; }
-  t="$1/bin/.probe.$$"
-  e=$( { echo '#!/bin/sh' > "$t"; } 2>&1 ) || { rm -f "$t" 2> /dev/null; echo "refused $1: $e$(full "$1")"; clean "$1"; return 1; }
-  chmod 700 "$t"
-  e=$("$t" 2>&1)
-  r=$?
-  [ -s "$t" ] || { r=28; e="No space left on device"; }
-  rm -f "$t"
-  [ $r = 0 ] || { echo "refused $1: programs do not run there: $e"; clean "$1"; return 1; }
-  d=$1
+# skipped DIR tells whether an upload to DIR, or to a new directory in it, has failed.
+skipped() {
+  case $skip in
+    *"|$1|"*) return 0;;
+  esac
+  return 1
 }
 
-# full DIR says whether the disk is full: the echo of some shells says only "I/O error".
-full() {
+# free DIR prints the KiB that are free there, if df knows.
+free() {
   df -kP "$1" 2> /dev/null | while read -r a b c f g; do
-    [ "$f" = 0 ] && echo " No space left on device"
-  done
-}
-
-# clean DIR removes what try made.
-clean() {
-  [ -z "$n" ] || rmdir "$1/bin" "$1" 2> /dev/null
-}
-
-d=
-if [ -n "$VOLANT_AGENT_HOME" ]; then
-  try "$VOLANT_AGENT_HOME"
-else
-  if [ "$u" = 0 ]; then
-    try /var/lib/volant-agent
-  fi
-  [ -n "$d" ] || { [ -n "$HOME" ] && try "$HOME/.local/share/volant-agent"; }
-  for b in /var/tmp /dev/shm /tmp; do
-    [ -z "$d" ] || break
-    for f in "$b/volant-agent-$u-"*; do
-      [ -z "$d" ] && [ -d "$f" ] && [ ! -L "$f" ] && [ -O "$f" ] && case $(ls -ld "$f") in
-        drwx------*) try "$f";;
-      esac
-    done
-    [ -z "$d" ] && {
-      f="$b/volant-agent-$u-RANDOM_NAME"
-      e=$(mkdir "$f" 2>&1) || echo "refused $b: $e"
-      [ -O "$f" ] && { try "$f" || rmdir "$f" 2> /dev/null; }
-    }
-  done
-fi
-if [ -n "$d" ]; then
-  echo "home $d"
-  f=$(df -kP "$d" 2> /dev/null | while read -r a b c f g; do
     case $f in
       (*[0-9]) echo "$f";;
     esac
-  done)
-  [ -z "$f" ] || echo "free $f"
+  done
+}
+
+# refuse DIR REASON prints the reason and removes the directories that try made.
+refuse() {
+  echo "refused $1: $2"
+  c="$1/bin"
+  rmdir "$c" 2> /dev/null
+  while [ -n "$made" ] && [ "${#c}" -gt "${#made}" ]; do
+    c=${c%/*}
+    rmdir "$c" 2> /dev/null
+  done
+  return 1
+}
+
+# try DIR makes it the home (d) if it can be one in this pass. made is the topmost directory
+# that had to be created for it.
+try() {
+  [ -n "$1" ] && ! skipped "$1" || return 1
+  [ "$pass" != existing ] || [ -x "$1/bin/volant-agent" ] || return 1
+  made=$2
+  c=$1
+  while [ -n "$c" ] && [ ! -e "$c" ]; do
+    made=$c
+    [ "$c" != "${c%/*}" ] || break
+    c=${c%/*}
+  done
+  e=$(mkdir -p "$1/bin" 2>&1) || { refuse "$1" "$e"; return; }
+  k=$(free "$1")
+  t="$1/bin/.probe.$$"
+  e=$( { echo '#!/bin/sh' > "$t"; } 2>&1 ) && [ -s "$t" ] || {
+    [ "$k" != 0 ] && [ -n "$e" ] && [ ! -e "$t" ] || e="No space left on device${e:+ ($e)}"
+    rm -f "$t" 2> /dev/null
+    refuse "$1" "$e"
+    return
+  }
+  chmod 700 "$t"
+  e=$("$t" 2>&1)
+  r=$?
+  rm -f "$t"
+  if [ "$pass" = link ]; then
+    rm -f "$1"/bin/volant-agent-*
+    e=$( { ln -s "$roots" "$1/bin/volant-agent-$w" && ln -sfn "volant-agent-$w" "$1/bin/volant-agent"; } 2>&1 ) || { refuse "$1" "$e"; return; }
+  elif [ "$pass" = existing ] && [ -L "$1/bin/$(readlink "$1/bin/volant-agent")" ]; then
+    echo "linked yes"
+  elif [ $r != 0 ]; then
+    echo "writable yes"
+    refuse "$1" "programs do not run there: $e"
+    return
+  elif [ "$pass" = new ] && [ ! -x "$1/bin/volant-agent-$w" ] && [ "${k:-$need}" -lt "$need" ]; then
+    echo "writable yes"
+    refuse "$1" "No space left on device: $k KiB are free, $need KiB are needed"
+    return
+  fi
+  d=$1
+}
+
+# search PASS tries the candidates in order.
+search() {
+  pass=$1
+  if [ -n "$VOLANT_AGENT_HOME" ]; then
+    try "$VOLANT_AGENT_HOME"
+    return
+  fi
+  [ "$u" = 0 ] && try /var/lib/volant-agent && return
+  [ -n "$HOME" ] && try "$HOME/.local/share/volant-agent" && return
+  for b in /var/tmp /dev/shm /tmp; do
+    ! skipped "$b" || continue
+    for f in "$b/volant-agent-$u-"*; do
+      [ -d "$f" ] && [ ! -L "$f" ] && [ -O "$f" ] && case $(ls -ld "$f") in
+        drwx------*) try "$f" "$f" && return;;
+      esac
+    done
+    [ "$pass" != existing ] || continue
+    f="$b/volant-agent-$u-RANDOM_NAME"
+    e=$(mkdir "$f" 2>&1) || { echo "refused $b: $e"; continue; }
+    try "$f" "$f" && return
+  done
+}
+
+d=
+search existing
+[ -n "$d" ] || [ -z "$w" ] || search new
+for b in ROOT_BASES; do
+  roots="$b/volant-agent-$u/bin/volant-agent-$w"
+  [ -n "$d" ] || [ -z "$w" ] || [ ! -x "$roots" ] || search link
+done
+if [ -n "$d" ]; then
+  echo "home $d"
+  [ -z "$made" ] || echo "made $made"
+  [ -z "$k" ] || echo "free $k"
   a="$d/bin/volant-agent"
   x=
   if [ -n "$w" ] && [ -x "$a-$w" ]; then
@@ -116,7 +169,7 @@ if [ -n "$d" ]; then
     ENROL
     exit 0
   fi
-  if MAY_INSTALL && [ "$s" = Linux ] && [ -n "$w" ] && [ -n "$z" ] && [ ! -e "$a" ] && [ "${f:-$need}" -ge "$need" ]; then
+  if MAY_INSTALL && [ -n "$w" ] && [ -n "$z" ] && [ ! -e "$a" ]; then
     echo "installs $w"
     echo VOLANT-PROBE-END
     umask "$o"

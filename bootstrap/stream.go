@@ -35,7 +35,16 @@ func (c *Client) Bridge(ctx context.Context, home string) (io.ReadWriteCloser, e
 //
 //	the agent's program is there, or none is   two channels: probe and upload, then the agent
 //	another one is                             three: probe, upload, the agent
-func (c *Client) Transient(ctx context.Context, bins Binaries, e Enrolment) (AgentInfo, io.ReadWriteCloser, error) {
+func (c *Client) Transient(ctx context.Context, bins Binaries, e Enrolment) (info AgentInfo, rw io.ReadWriteCloser, err error) {
+	err = c.place(ctx, bins, e, func(skip []string) (err error) {
+		info, rw, err = c.transient(ctx, bins, e, skip)
+		return err
+	})
+	return info, rw, err
+}
+
+// transient is one attempt of Transient, without the directories in skip.
+func (c *Client) transient(ctx context.Context, bins Binaries, e Enrolment, skip []string) (AgentInfo, io.ReadWriteCloser, error) {
 	if e.Transient == "" {
 		e.Transient = enrol.TransientAlways
 	}
@@ -45,7 +54,7 @@ func (c *Client) Transient(ctx context.Context, bins Binaries, e Enrolment) (Age
 	if err != nil {
 		return info, nil, hostError(KindConfig, err, "encoding the enrolment: %v", err)
 	}
-	p, _, err := c.probe(ctx, bins, request, ":", uploadOnly)
+	p, _, err := c.probe(ctx, bins, request, ":", uploadOnly, skip)
 	if err != nil {
 		return info, nil, err
 	}

@@ -9,7 +9,8 @@
 # the agent is renamed, nothing is left. Once the connection is lost, whatever it prints
 # ends it by SIGPIPE.
 #
-# Replaced before it is sent: HOME_DIR, SHORT and DIGEST (of the agent), ENROL by a command.
+# Replaced before it is sent: HOME_DIR, MADE_DIR (the topmost directory that the probe created),
+# SHORT and DIGEST (of the agent), ENROL by a command.
 # shellcheck disable=SC2034 # ENROL uses req
 IFS= read -r req || exit 1
 read -r packing || exit 1
@@ -24,28 +25,41 @@ o=$(umask)
 n="$d/bin/volant-agent-SHORT"
 t="$d/bin/.new.$$"
 umask 077
-trap '[ ! -e "$t" ] || rm -f "$t"; [ -e "$n" ] || rmdir "$d/bin" "$d" 2> /dev/null' 0
+made=MADE_DIR
+undo() {
+  c=$d
+  rmdir "$c/bin" "$c" 2> /dev/null
+  while [ -n "$made" ] && [ "${#c}" -gt "${#made}" ]; do
+    c=${c%/*}
+    rmdir "$c" 2> /dev/null
+  done
+}
+trap '[ ! -e "$t" ] || rm -f "$t"; [ -e "$n" ] || undo' 0
 trap 'exit 1' HUP INT PIPE TERM
 [ -d "$d/bin" ] || mkdir -p "$d/bin" || { echo VOLANT-UPLOAD write; exit 1; }
 if ! unpack > "$t"; then
   cat > /dev/null
   echo
   echo VOLANT-UPLOAD write
-  df -kP "$d"
   exit 1
 fi
 chmod 755 "$t" || { echo VOLANT-UPLOAD write; exit 1; }
+ran=
 if [ "$packing" = zstd ] && [ -s "$t" ]; then
   s=DIGEST
+elif s=$("$t" version --digest 2> /dev/null); then
+  ran=yes
 else
-  s=$("$t" version --digest 2> /dev/null) || s=$(sha256sum < "$t")
+  s=$(sha256sum < "$t") || s=DIGEST
 fi
 case $s in
   DIGEST*) ;;
   *) echo; echo VOLANT-UPLOAD digest "$s"; exit 1;;
 esac
-# shellcheck disable=SC2015 # also when only ln fails
-mv -f "$t" "$n" && ln -sfn "volant-agent-SHORT" "$d/bin/volant-agent" || { echo VOLANT-UPLOAD write; exit 1; }
+mv -f "$t" "$n" || { echo VOLANT-UPLOAD write; exit 1; }
+# A host may allow the program by its final name only.
+[ -n "$ran" ] || e=$( { "$n" version --short; } 2>&1 ) || { r=$?; rm -f "$n"; echo; echo VOLANT-UPLOAD exec "$r" "$e"; exit 1; }
+ln -sfn "volant-agent-SHORT" "$d/bin/volant-agent" || { echo VOLANT-UPLOAD write; exit 1; }
 for f in "$d"/bin/volant-agent-*; do
   [ "$f" = "$n" ] || rm -f "$f"
 done

@@ -24,6 +24,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"regexp"
 	"strings"
 	"time"
 )
@@ -70,6 +71,17 @@ type Request struct {
 	// LeaveOlder, for the bootstrap alone, leaves an older agent: it took the place of ours,
 	// and would do so again.
 	LeaveOlder bool `json:"-"`
+	// AsRoot, for the bootstrap alone, wraps a command in the play's become method. It is nil
+	// where the play does not become root.
+	AsRoot func(argv []string) (Privileged, error) `json:"-"`
+}
+
+// Privileged is a command that runs as root.
+type Privileged struct {
+	Line     string         // for /bin/sh
+	Mark     string         // printed as a line before the command itself starts
+	Prompt   *regexp.Regexp // asks for Password, which is read from standard input; nil: none is expected
+	Password string
 }
 
 // AnyBuild is a value of Request.Replaces.

@@ -1,0 +1,178 @@
+package bootstrap
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"strconv"
+	"strings"
+	"sync"
+	"time"
+
+	"volant/bootstrap/enrol"
+	"volant/internal/py/shlex"
+	"volant/internal/rootcopy"
+)
+
+// becomeWithin bounds the wait for a become method to succeed.
+const becomeWithin = 30 * time.Second
+
+// installAsRoot has root install the agent's program for the login, and checks that the login
+// can run it. An error that is no *Error says why root could not do so.
+func (c *Client) installAsRoot(ctx context.Context, bins Binaries, p *probed, e Enrolment) error {
+	uid, err := strconv.Atoi(p.uid)
+	if err != nil {
+		return fmt.Errorf("reading the user ID: %w", err)
+	}
+	bin, err := bins.Open(p.goarch)
+	body := bin.Gzip
+	if err == nil && !p.gzip {
+		body, err = bin.raw()
+	}
+	if err != nil {
+		return err
+	}
+	said, err := c.asRoot(ctx, e, rootcopy.Install(uid, bin.SHA256, p.gzip), body)
+	if err != nil {
+		return err
+	}
+	program, err := rootcopy.Installed(said)
+	if err != nil {
+		return err
+	}
+	c.verbose("The login cannot run a program of its own on this host; root has installed %s", clip(program, 300))
+	out, err := c.script(ctx, probeWithin, `e=$( { `+shlex.Quote(program)+` version --short; } 2>&1 ) || echo VOLANT-EXEC $? "$e"`, nil)
+	if _, report, failed := strings.Cut(string(out.Stdout), "VOLANT-EXEC "); failed {
+		_, _ = c.asRoot(ctx, e, rootcopy.Remove(uid), nil) // best effort; the reason matters more
+		return failedToRun(report)
+	}
+	return err
+}
+
+// RemoveRootCopy removes the program that root has installed for the login, if there is one.
+func (c *Client) RemoveRootCopy(ctx context.Context, e Enrolment) error {
+	find := func() (uid int, dir string, err error) {
+		out, err := c.script(ctx, probeWithin, `u=$(id -u); for b in `+strings.Join(rootcopy.Bases, " ")+
+			`; do [ ! -d "$b/volant-agent-$u/bin" ] || echo "VOLANT-COPY $u $b/volant-agent-$u"; done`, nil)
+		if _, rest, ok := strings.Cut(string(out.Stdout), "VOLANT-COPY "); ok {
+			_, err = fmt.Sscan(rest, &uid, &dir)
+		}
+		return uid, clip(dir, 300), err
+	}
+	uid, dir, err := find()
+	if err != nil || dir == "" {
+		return err
+	}
+	said, err := c.asRoot(ctx, e, rootcopy.Remove(uid), nil)
+	if err != nil {
+		return fmt.Errorf("%s stays, as only root can remove it (see --become-method and --ask-become-pass): %w", dir, err)
+	}
+	if _, dir, err = find(); dir != "" {
+		return fmt.Errorf("removing %s failed: %s", dir, clip(said, 500))
+	}
+	return err
+}
+
+// asRoot runs argv as root with input, and returns its output. The become method gets no
+// terminal.
+func (c *Client) asRoot(ctx context.Context, e Enrolment, argv []string, input []byte) (string, error) {
+	if e.AsRoot == nil {
+		return "", errors.New("become is not configured")
+	}
+	command, err := e.AsRoot(argv)
+	if err != nil {
+		return "", err
+	}
+	limited, cancel := context.WithCancel(ctx)
+	defer cancel()
+	late := time.AfterFunc(becomeWithin, cancel)
+	defer late.Stop()
+	talk := &becoming{Privileged: command, next: make(chan io.Reader, 2), body: input, began: func() { late.Reset(uploadWithin) }}
+	defer talk.end()
+	defer context.AfterFunc(limited, talk.end)()
+	// The last line ends the input of a method that has failed.
+	script := "(" + command.Line + ") 2>&1; echo; echo " + becomeEnd + "\n"
+	if strings.Count(script, "\n") > 1 {
+		return "", errors.New("the become command has a line break")
+	}
+	out, err := c.run(limited, `exec /bin/sh -c 'IFS= read -r l && eval "$l"'`, io.MultiReader(strings.NewReader(script), talk), maxChatter, talk.seen)
+	said, _, _ := strings.Cut(string(out.Stdout), becomeEnd)
+	if _, after, began := strings.Cut(said, command.Mark+"\n"); began {
+		return after, err
+	}
+	if command.Password != "" {
+		said = strings.ReplaceAll(said, command.Password, "********")
+	}
+	if err != nil && (ctx.Err() != nil || limited.Err() == nil) {
+		return "", err
+	}
+	return "", fmt.Errorf("becoming root failed: %s", printed(Output{Stdout: []byte(said), Code: 1}))
+}
+
+// becomeEnd is printed when the become method has ended.
+const becomeEnd = "VOLANT-BECOME-END"
+
+// becoming is the standard input of a become method: the password when it asks, and the body
+// once the command has started.
+type becoming struct {
+	enrol.Privileged
+	body    []byte
+	began   func()
+	next    chan io.Reader // closed at the end
+	current io.Reader      // of Read
+
+	mu             sync.Mutex // guards what follows
+	said           []byte     // since the last prompt, at most 4 KiB
+	answered, over bool
+}
+
+// seen takes what the host prints.
+func (b *becoming) seen(p []byte) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if b.over {
+		return
+	}
+	b.said = append(b.said[max(0, len(b.said)-4096):], p...)
+	asks := b.Prompt != nil && b.Prompt.Match(b.said)
+	switch {
+	case bytes.Contains(b.said, []byte(b.Mark+"\n")):
+		b.began()
+		b.next <- bytes.NewReader(b.body)
+	case asks && !b.answered && b.Password != "":
+		b.answered, b.said = true, nil
+		b.next <- strings.NewReader(b.Password + "\n")
+		return
+	case !asks && !bytes.Contains(b.said, []byte(becomeEnd)):
+		return
+	}
+	b.over = true
+	close(b.next)
+}
+
+// end ends the input.
+func (b *becoming) end() {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if !b.over {
+		b.over = true
+		close(b.next)
+	}
+}
+
+// Read implements io.Reader.
+func (b *becoming) Read(p []byte) (int, error) {
+	for {
+		if b.current != nil {
+			if n, err := b.current.Read(p); err == nil {
+				return n, nil
+			}
+		}
+		var ok bool
+		if b.current, ok = <-b.next; !ok {
+			return 0, io.EOF
+		}
+	}
+}

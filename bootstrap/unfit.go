@@ -1,0 +1,160 @@
+package bootstrap
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"path"
+	"slices"
+	"strings"
+)
+
+// maxCandidates bounds the directories that an upload is tried in.
+const maxCandidates = 6
+
+// unwritten is the cause of a failed upload that another directory may not have.
+type unwritten struct {
+	candidate string // as the probe skips it
+	reason    string
+}
+
+func (u *unwritten) Error() string { return u.reason }
+
+// homeless is the cause where the login cannot install the program itself.
+type homeless struct{ host *probed }
+
+func (*homeless) Error() string { return "no directory can hold the agent's program" }
+
+// place calls attempt until the agent's program has a place. It skips a directory where the
+// upload fails, as a quota does not show before. As a last resort, root installs the program.
+func (c *Client) place(ctx context.Context, bins Binaries, e Enrolment, attempt func(skip []string) error) error {
+	var skip, reasons []string
+	err := attempt(nil)
+	for u := (*unwritten)(nil); errors.As(err, &u) && len(skip) < maxCandidates; {
+		skip, reasons = append(skip, u.candidate), append(reasons, u.reason)
+		err = attempt(skip)
+	}
+	h, ok := errors.AsType[*homeless](err)
+	if !ok {
+		return err
+	}
+	p := h.host
+	p.refused = append(reasons, p.refused...)
+	if e.AsRoot == nil || p.uid == "0" || !p.writable && !p.linked {
+		return p.noHome()
+	}
+	if err := c.installAsRoot(ctx, bins, p, e); err != nil {
+		if errors.As(err, new(*Error)) || ctx.Err() != nil {
+			return err
+		}
+		p.refused = append(p.refused, "with become: "+clip(err.Error(), 500))
+		return p.noHome()
+	}
+	if err = attempt(skip); errors.As(err, &h) {
+		return h.host.noHome()
+	}
+	return err
+}
+
+// choose finds the agent for the host and checks that it fits.
+func (c *Client) choose(bins Binaries, p *probed) (Binary, error) {
+	if p.goarch == "" {
+		return Binary{}, hostError(KindArch, nil, "There is no agent for this host: it is %s on %s, agents exist for Linux on amd64, arm64 and ARMv6 or newer", p.system, p.machine)
+	}
+	bin, err := bins.Open(p.goarch)
+	if errors.Is(err, fs.ErrNotExist) {
+		return Binary{}, hostError(KindArch, err, "There is no agent for this host: it is %s on %s, and this volant carries none for %s: use a release package, or make build AGENTS='amd64 arm64 arm'", p.system, p.machine, p.goarch)
+	}
+	if err != nil {
+		return Binary{}, hostError(KindArch, err, "Reading the agent for %s: %v", p.goarch, err)
+	}
+	if p.home == "" || p.linked && !p.installed {
+		return Binary{}, &homeless{p}
+	}
+	if need := bin.room(); !p.installed && !p.installs && p.freeKiB >= 0 && p.freeKiB<<10 < need {
+		return Binary{}, hostError(KindDiskFull, nil, "There is no room for the agent in %s: %.1f MB are free, %.1f MB are needed. Free some space there.",
+			p.home, float64(p.freeKiB<<10)/1e6, float64(need)/1e6)
+	}
+	return bin, nil
+}
+
+// room is how many bytes have to be free on the host for the agent.
+func (b Binary) room() int64 { return b.Size + b.Size/8 + 256<<10 }
+
+// noHome says why no directory can hold the agent, and what would help.
+func (p *probed) noHome() *Error {
+	list := strings.Join(append([]string{""}, p.refused...), "\n  ")
+	switch {
+	case p.linked:
+		return hostError(KindHome, nil, "Only root can replace the agent's program on this host. Run `volant agent upgrade --become` as a user who can become root.%s", list)
+	case slices.ContainsFunc(p.refused, noRoom):
+		return hostError(KindDiskFull, nil, "There is no room for the agent on this host. Free some space, or set VOLANT_AGENT_HOME on the host to another directory.%s", list)
+	}
+	return hostError(KindHome, nil, "No directory on this host can hold the agent: it must be writable and let programs run. "+
+		"Run `volant agent upgrade --become` once, or set VOLANT_AGENT_HOME on the host to such a directory.%s", list)
+}
+
+func containsAny(text string, parts ...string) bool {
+	text = strings.ToLower(text)
+	return slices.ContainsFunc(parts, func(part string) bool { return strings.Contains(text, part) })
+}
+
+// noRoom reports whether a host's message is about a full disk, a quota or a file size limit.
+func noRoom(text string) bool {
+	return containsAny(text, "no space left", "quota exceeded", "file too large", "file size limit")
+}
+
+// refusesToExecute reports whether a shell's message says that the program cannot run at all.
+func refusesToExecute(text string) bool {
+	return slices.ContainsFunc(strings.Split(text, "\n"), func(line string) bool {
+		return strings.Contains(line, "/bin/volant-agent") && containsAny(line, "operation not permitted", "exec format error")
+	})
+}
+
+func cannotExecute(said string) *Error {
+	return hostError(KindExec, nil, "This host cannot execute the agent's program: %s\n"+
+		"  If a policy such as fapolicyd or SELinux refuses it, allow it there. Otherwise the processor or the kernel is not supported.", said)
+}
+
+// failedToRun classifies a run of the verified program that failed, from "STATUS OUTPUT".
+func failedToRun(report string) *Error {
+	status, said, _ := strings.Cut(strings.TrimSpace(report), " ")
+	said, _, _ = strings.Cut(strings.TrimSpace(said), "\n")
+	said = strings.TrimSpace(fmt.Sprintf("%s (exit status %s)", clip(said, 300), clip(status, 8)))
+	interrupted := slices.Contains([]string{"127", "129", "130", "137", "143"}, status) // removed meanwhile, or HUP, INT, KILL, TERM
+	if interrupted || containsAny(report, "memory", "temporarily unavailable", "text file busy", "fork", "failed to create new os thread", "too many open files") {
+		return hostError(KindStart, nil, "The agent on this host did not start: %s", said)
+	}
+	return cannotExecute(said)
+}
+
+// uploaded is the error of an upload that failed, by what the host printed.
+func uploaded(out Output, bin Binary, p *probed) error {
+	_, why, failed := strings.Cut(string(out.Stdout), "VOLANT-UPLOAD ")
+	if !failed {
+		return nil
+	}
+	if digest, ok := strings.CutPrefix(why, "digest"); ok {
+		return hostError(KindUpload, nil, "The agent arrived damaged on this host: its digest is %s, not %s", clip(strings.TrimSpace(digest), 64), bin.SHA256)
+	}
+	if report, ok := strings.CutPrefix(why, "exec"); ok {
+		return failedToRun(report)
+	}
+	said, kind := printed(out), KindHome
+	switch {
+	case noRoom(string(out.Stderr)):
+		kind = KindDiskFull
+	case containsAny(said, "unexpected end", "premature end", "crc error", "invalid compressed", "corrupt", "not in gzip"):
+		return hostError(KindUpload, nil, "The agent arrived damaged on this host: %s", said)
+	}
+	var cause error
+	if p.found == "" { // an agent that is there keeps its home
+		candidate := p.home
+		if strings.HasPrefix(path.Base(candidate), "volant-agent-"+p.uid+"-") && slices.Contains([]string{"/var/tmp", "/dev/shm", "/tmp"}, path.Dir(candidate)) {
+			candidate = path.Dir(candidate)
+		}
+		cause = &unwritten{candidate, clip(p.home, 300) + ": " + said}
+	}
+	return hostError(kind, cause, "The agent cannot be written to %s: %s", p.home, said)
+}

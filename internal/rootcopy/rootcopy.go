@@ -1,0 +1,55 @@
+// Package rootcopy is the copy of the agent's program that root installs for a login on a host
+// with noexec mounts: BASE/volant-agent-UID/bin/volant-agent-SHORT, where SHORT is the first 16
+// hex digits of its SHA-256. Every user can run it, and only root can write it.
+package rootcopy
+
+import (
+	_ "embed"
+	"errors"
+	"fmt"
+	"strconv"
+	"strings"
+
+	"volant/internal/shellscript"
+)
+
+// Bases are the directories that may hold the copy, in order of preference.
+var Bases = []string{"/var/lib", "/usr/local/lib"}
+
+//go:embed install.sh
+var installScript string
+
+// Dirs are the directories that may hold the copy for the login uid.
+func Dirs(uid int) []string {
+	dirs := make([]string, len(Bases))
+	for i, base := range Bases {
+		dirs[i] = base + "/volant-agent-" + strconv.Itoa(uid)
+	}
+	return dirs
+}
+
+// Install returns the command with which root installs the program that has the hex SHA-256
+// digest. It reads the program from standard input, compressed by gzip if gzipped is set.
+// Installed interprets what it prints.
+func Install(uid int, digest string, gzipped bool) []string {
+	packing := "none"
+	if gzipped {
+		packing = "gzip"
+	}
+	return append([]string{"/bin/sh", "-c", shellscript.Line(installScript), "sh", digest, packing}, Dirs(uid)...)
+}
+
+// Installed returns the path of the copy from the output of Install's command.
+func Installed(output string) (string, error) {
+	if _, rest, ok := strings.Cut(output, "VOLANT-INSTALLED "); ok {
+		path, _, _ := strings.Cut(rest, "\n")
+		return strings.TrimSpace(path), nil
+	}
+	if output = strings.TrimSpace(output); output == "" {
+		return "", errors.New("the command printed nothing")
+	}
+	return "", fmt.Errorf("%.500s", output)
+}
+
+// Remove returns the command with which root removes the copy.
+func Remove(uid int) []string { return append([]string{"rm", "-rf", "--"}, Dirs(uid)...) }
