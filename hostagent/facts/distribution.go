@@ -7,7 +7,6 @@ import (
 	"strings"
 
 	"volant/controller/compat"
-	"volant/internal/lazyregexp"
 	"volant/internal/py/value"
 )
 
@@ -49,12 +48,12 @@ type distFile struct {
 var distFiles = []distFile{
 	{path: "/etc/altlinux-release", name: "Altlinux"},
 	{path: "/etc/oracle-release", name: "OracleLinux"},
-	{path: "/etc/slackware-version", name: "Slackware", parse: leaveToPython},
+	{path: "/etc/slackware-version", name: "Slackware", parse: parseSlackware},
 	{path: "/etc/centos-release", name: "CentOS", parse: parseCentOS},
 	{path: "/etc/redhat-release", name: "UnionTech", parse: parseUnionTech},
 	{path: "/etc/redhat-release", name: "RedHat"},
 	{path: "/etc/vmware-release", name: "VMwareESX", empty: true},
-	{path: "/etc/openwrt_release", name: "OpenWrt", parse: leaveToPython},
+	{path: "/etc/openwrt_release", name: "OpenWrt", parse: parseOpenWrt},
 	{path: "/etc/os-release", name: "Amazon", parse: parseAmazon},
 	{path: "/etc/system-release", name: "Amazon", parse: parseAmazon},
 	{path: "/etc/alpine-release", name: "Alpine", parse: parseAlpine},
@@ -101,7 +100,7 @@ func distribution(r *run) (*value.Dict, error) {
 		return nil, err
 	}
 	facts := value.DictOf("distribution", u.system, "distribution_release", u.release, "distribution_version", u.version)
-	if err := guess(facts, r.tool("lsb_release") != ""); err != nil {
+	if err := guess(r, facts); err != nil {
 		return nil, err
 	}
 	d := &distro{run: r, facts: facts}
@@ -124,7 +123,10 @@ func distribution(r *run) (*value.Dict, error) {
 			got, ok = f.parse(d, data)
 		}
 		if d.handed != "" {
-			return nil, &HandBack{Reason: d.handed}
+			if err := r.incomplete("distribution", &HandBack{Reason: d.handed}); err != nil {
+				return nil, err
+			}
+			break
 		}
 		if ok {
 			facts.Update(value.DictOf("distribution", f.name, "distribution_file_path", f.path,
@@ -158,75 +160,6 @@ func distribution(r *run) (*value.Dict, error) {
 	return facts, nil
 }
 
-// idAliases are the ids that Python's distro library replaces.
-var idAliases = map[string]string{"ol": "oracle", "opensuse-leap": "opensuse"}
-
-// guess reads id, version and code name as Python's distro library does. Where that
-// would ask the program lsb_release, the facts are left to Python.
-func guess(facts *value.Dict, lsbRelease bool) error {
-	rel, err := osRelease()
-	if err != nil {
-		return err
-	}
-	id := strings.ReplaceAll(strings.ToLower(rel["id"]), " ", "_")
-	if a, ok := idAliases[id]; ok {
-		id = a
-	}
-	if id == "" {
-		return &HandBack{Reason: "there is no os-release with an ID"}
-	}
-	name := strings.ToUpper(id[:1]) + strings.ToLower(id[1:])
-	switch name {
-	case "Amzn":
-		name = "Amazon"
-	case "Rhel":
-		name = "Redhat"
-	}
-	version := rel["version_id"]
-	if version == "" && lsbRelease {
-		return &HandBack{Reason: "the version of " + id + " is lsb_release's"}
-	}
-	if version == "" || id == "centos" {
-		// Here the library also asks lsb_release and reads release files.
-		if id != "debian" && id != "arch" {
-			return &HandBack{Reason: "the version of " + id + " is read by Python"}
-		}
-	}
-	if id == "debian" {
-		precise := read("/etc/debian_version", "")
-		if strings.Count(precise, ".") > strings.Count(version, ".") || version == "" {
-			version = precise
-		}
-	}
-	code := rel["version_codename"]
-	if code == "" {
-		code = rel["ubuntu_codename"]
-	}
-	var release any = code
-	if _, has := rel["version_codename"]; !has && code == "" {
-		m := codeName.FindStringSubmatch(rel["version"])
-		if m == nil && lsbRelease {
-			return &HandBack{Reason: "the code name of " + id + " is lsb_release's"}
-		}
-		release = "NA"
-		if m != nil {
-			release = strings.TrimSpace(m[1] + m[2])
-		} else if name := releaseFileCodeName("/etc"); name != "" {
-			release = name
-		}
-	}
-	major, _, _ := strings.Cut(version, ".")
-	orNA := func(s string) string {
-		if s == "" {
-			return "NA"
-		}
-		return s
-	}
-	facts.Update(value.DictOf("distribution", orNA(name), "distribution_version", orNA(version),
-		"distribution_release", release, "distribution_major_version", orNA(major)))
-	return nil
-}
-
 func bySearch(name, data string) *value.Dict {
 	if words := searchWords[name]; strings.Contains(data, words) {
 		return value.DictOf("distribution", name, "distribution_file_search_string", words)
@@ -237,9 +170,6 @@ func bySearch(name, data string) *value.Dict {
 	}
 	return value.DictOf("distribution", first)
 }
-
-// codeName is a code name in a version such as "12 (bookworm)".
-var codeName = lazyregexp.New(`\((\D+)\)|,\s*(\D+)`)
 
 // find returns the first group of pattern in data.
 func find(pattern, data string) (string, bool) {
@@ -292,6 +222,25 @@ func parseAmazon(d *distro, data string) (*value.Dict, bool) {
 	}
 	out.Set("distribution_version", version)
 	return out, true
+}
+
+func parseSlackware(_ *distro, data string) (*value.Dict, bool) {
+	out := value.NewDict(1)
+	if v, ok := find(`(\w+\.\w+\+?)`, data); ok {
+		out.Set("distribution_version", v)
+	}
+	return out, strings.Contains(data, "Slackware")
+}
+
+func parseOpenWrt(_ *distro, data string) (*value.Dict, bool) {
+	out := value.NewDict(2)
+	if v, ok := find(`DISTRIB_RELEASE="(.*)"`, data); ok {
+		out.Set("distribution_version", v)
+	}
+	if v, ok := find(`DISTRIB_CODENAME="(.*)"`, data); ok {
+		out.Set("distribution_release", v)
+	}
+	return out, strings.Contains(data, "OpenWrt")
 }
 
 func parseAlpine(_ *distro, data string) (*value.Dict, bool) {
@@ -352,7 +301,7 @@ func parseSUSE(_ *distro, data string) (*value.Dict, bool) {
 }
 
 // parseDebian reads the files of Debian and of distributions that are based on it.
-func parseDebian(d *distro, data string) (*value.Dict, bool) {
+func parseDebian(_ *distro, data string) (*value.Dict, bool) {
 	out := value.NewDict(4)
 	has := func(words ...string) bool {
 		for _, w := range words {
@@ -379,10 +328,6 @@ func parseDebian(d *distro, data string) (*value.Dict, bool) {
 	case has("Debian", "Raspbian"):
 		out.Set("distribution", "Debian")
 		set("distribution_release", `PRETTY_NAME=[^(]+ \(?([^)]+?)\)`)
-		if r, _ := d.facts.Str("distribution_release"); r == "NA" && has("Debian") {
-			d.handed = "the release of this Debian is read by Python"
-			return nil, false
-		}
 		for _, line := range lines("/etc/debian_version") {
 			if minor, ok := find(`\d+\.(\d+)`, line); ok {
 				out.Set("distribution_minor_version", minor)

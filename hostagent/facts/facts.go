@@ -6,8 +6,8 @@ package facts
 
 import (
 	"bytes"
+	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"os"
@@ -48,6 +48,8 @@ type Host struct {
 	Now     func() time.Time // nil: time.Now
 	Cache   string           // private directory for the cached output of slow commands; empty: they are cached in memory only
 	NoCache bool             // no cached output is used
+	// NoPython says that the host has no usable Python. Facts that would be handed back are left out, with a warning.
+	NoPython bool
 	// Run runs a script of FactPath; nil: hosts that have one are left to Python.
 	Run func(ctx context.Context, path string) (rc int, stdout, stderr []byte, err error)
 }
@@ -101,18 +103,20 @@ var table = []collector{
 
 // run is one gathering.
 type run struct {
-	ctx    context.Context
-	host   *Host
-	req    *Request
-	locale string // of commands, ansible-core's best parsable locale
-	mu     sync.Mutex
-	warned []string
-	system onceFacts // distribution and platform, which others read
+	ctx     context.Context
+	host    *Host
+	req     *Request
+	locale  string // of commands, ansible-core's best parsable locale
+	mu      sync.Mutex
+	warned  []string
+	missing []string  // see incomplete
+	system  onceFacts // distribution and platform, which others read
 }
 
 // onceFacts memoises a collector's facts for those that need them.
 type onceFacts struct {
 	distribution, platform func() (*value.Dict, error)
+	lsb                    func() string
 }
 
 // Collect gathers the facts that req selects. A *HandBack error leaves the case
@@ -128,17 +132,17 @@ func Collect(ctx context.Context, host *Host, req *Request) (*Output, error) {
 	r := &run{ctx: ctx, host: host, req: req, locale: "C.UTF-8"}
 	r.system.distribution = sync.OnceValues(func() (*value.Dict, error) { return distribution(r) })
 	r.system.platform = sync.OnceValues(func() (*value.Dict, error) { return platformOf(r) })
+	r.system.lsb = sync.OnceValue(r.lsbRelease)
 
 	defer procs.All()()
 	found, errs := r.collectAll(selected)
 	facts := value.NewDict(128)
 	for i := range selected {
-		if err := errs[i]; err != nil {
-			var back *HandBack
-			if errors.As(err, &back) {
-				return nil, back
+		if errs[i] != nil {
+			if err := r.incomplete(selected[i].name, errs[i]); err != nil {
+				return nil, err
 			}
-			return nil, &HandBack{Reason: fmt.Sprintf("collecting %s: %v", selected[i].name, err)}
+			continue
 		}
 		for k, v := range found[i].All() {
 			name, _ := k.(string)
@@ -152,6 +156,7 @@ func Collect(ctx context.Context, host *Host, req *Request) (*Output, error) {
 	// These two keep their bare names: their collector has no namespace.
 	facts.Set("gather_subset", subset)
 	facts.Set("module_setup", true)
+	r.warnOfMissing()
 	return &Output{Facts: filter(facts, req.Filter), Warnings: r.warned}, nil
 }
 
@@ -315,14 +320,16 @@ const maxFile = 4 << 20
 // read returns a file's content without white space around it, or def when it
 // cannot be read or is empty.
 func read(path, def string) string {
+	return cmp.Or(strings.TrimSpace(readAll(path)), def)
+}
+
+// readAll returns a file's content, or nothing when it cannot be read.
+func readAll(path string) string {
 	var b strings.Builder
 	if fileio.CopyFile(&b, path, maxFile) != nil {
-		return def
+		return ""
 	}
-	if s := strings.TrimSpace(b.String()); s != "" {
-		return s
-	}
-	return def
+	return b.String()
 }
 
 func lines(path string) []string {
@@ -388,7 +395,7 @@ func (l *limited) Write(p []byte) (int, error) {
 func absentTool(names ...string) func(*run) (*value.Dict, error) {
 	return func(r *run) (*value.Dict, error) {
 		for _, n := range names {
-			if r.tool(n) != "" {
+			if r.tool(n) != "" || n != "ohai" && exists("/opt/puppetlabs/bin/"+n) {
 				return nil, &HandBack{Reason: n + " is installed"}
 			}
 		}

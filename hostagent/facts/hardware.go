@@ -17,8 +17,8 @@ import (
 // hardware joins the collectors of processors, memory, firmware, disks and
 // mounts; they run side by side.
 func hardware(r *run) (*value.Dict, error) {
-	if exists("/proc/sysinfo") || exists("/proc/xen") {
-		return nil, &HandBack{Reason: "hardware of this kind is read by Python"}
+	if exists("/proc/sysinfo") {
+		return nil, &HandBack{Reason: "s390 hardware is read by Python"}
 	}
 	parts := []func(*run) (*value.Dict, error){processors, memory, firmware, blockDevices, uptime, volumes, mounts}
 	const disks = 3 // the slowest part, which must not wait for a processor
@@ -33,10 +33,11 @@ func hardware(r *run) (*value.Dict, error) {
 	wg.Wait()
 	out := value.NewDict(64)
 	for i := range parts {
-		if errs[i] != nil {
-			return nil, errs[i]
+		if errs[i] == nil {
+			out.Update(found[i])
+		} else if err := r.incomplete("hardware", errs[i]); err != nil {
+			return nil, err
 		}
-		out.Update(found[i])
 	}
 	return out, nil
 }
@@ -101,6 +102,7 @@ func processors(*run) (*value.Dict, error) {
 	out.Set("processor", list)
 	count, vendors, models, numbers := 0, 0, 0, 0
 	socket, core := "0", "0"
+	xen, paravirtual := exists("/proc/xen") || read("/sys/hypervisor/type", "") == "xen", false
 	sockets, cores := value.NewDict(2), value.NewDict(8)
 	for _, line := range cpuinfo {
 		key, val, _ := strings.Cut(line, ":")
@@ -108,6 +110,7 @@ func processors(*run) (*value.Dict, error) {
 		number := func() int64 { n, _ := strconv.ParseInt(val, 10, 64); return n }
 		switch key {
 		case "flags":
+			paravirtual = paravirtual || xen && !strings.Contains(val, "vme")
 			out.Set("flags", value.Strings(strings.Fields(val)...))
 		case "model name", "Processor", "vendor_id", "cpu", "Vendor", "processor":
 			list.Items = append(list.Items, val)
@@ -166,10 +169,14 @@ func processors(*run) (*value.Dict, error) {
 		siblings = v.(int64)
 	}
 	threads := int64(math.RoundToEven(float64(siblings) / float64(perSocket)))
+	vcpus := threads * total * perSocket
+	if paravirtual { // such a guest sees no topology
+		total, perSocket, threads, vcpus = int64(count), int64(count), 1, int64(count)
+	}
 	out.Set("processor_count", total)
 	out.Set("processor_cores", perSocket)
 	out.Set("processor_threads_per_core", threads)
-	out.Set("processor_vcpus", threads*total*perSocket)
+	out.Set("processor_vcpus", vcpus)
 	usable := int64(numbers)
 	var set unix.CPUSet
 	if err := unix.SchedGetaffinity(0, &set); err == nil {

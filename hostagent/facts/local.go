@@ -28,46 +28,65 @@ func local(r *run) (*value.Dict, error) {
 	files = slices.DeleteFunc(files, func(f string) bool { return strings.HasPrefix(filepath.Base(f), ".") })
 	// What is not for us is found before a script runs: Python would run it again.
 	texts := make(map[string]string, len(files)) // of files that are no scripts
+	var usable []string
 	for _, f := range files {
-		st, err := os.Stat(f)
-		if err != nil || !st.Mode().IsRegular() || st.Size() > maxFile {
-			return nil, &HandBack{Reason: "the local fact " + f + " is no plain file"}
-		}
-		if st.Mode()&0o100 != 0 {
-			if r.host.Run == nil || !wordPath.MatchString(f) {
-				return nil, &HandBack{Reason: "the local fact " + f + " is a script"}
+		text, script, err := r.factFile(f)
+		if err != nil {
+			if err := r.incomplete("local", err); err != nil {
+				return nil, err
 			}
 			continue
 		}
-		text := strings.ReplaceAll(strings.ReplaceAll(read(f, ""), "\r\n", "\n"), "\r", "\n")
-		if !utf8.ValidString(text) {
-			return nil, &HandBack{Reason: "the local fact " + f + " is not UTF-8"}
+		usable = append(usable, f)
+		if !script {
+			texts[f] = text
 		}
-		texts[f] = text
 	}
-	for _, f := range files {
-		name := strings.ReplaceAll(filepath.Base(f), ".fact", "")
-		text, plain := texts[f]
-		if !plain {
-			rc, stdout, stderr, err := r.host.Run(r.ctx, f)
-			switch {
-			case err != nil:
-				return nil, err
-			case !utf8.Valid(stdout) || !utf8.Valid(stderr):
-				return nil, &HandBack{Reason: "the output of " + f + " is not UTF-8"}
-			case rc != 0:
-				found.Set(name, r.badFact("Failure executing fact script (%s), rc: %d, err: %s", f, rc, stderr))
-				continue
-			}
-			text = string(stdout)
-		}
-		fact, err := r.parseFact(f, text)
-		if err != nil {
+	for _, f := range usable {
+		fact, err := r.localFact(f, texts)
+		if err == nil {
+			found.Set(strings.ReplaceAll(filepath.Base(f), ".fact", ""), fact)
+		} else if err := r.incomplete("local", err); err != nil {
 			return nil, err
 		}
-		found.Set(name, fact)
 	}
 	return value.DictOf("local", found), nil
+}
+
+// factFile returns the text of a local fact, unless it is a script.
+func (r *run) factFile(f string) (text string, script bool, err error) {
+	st, err := os.Stat(f)
+	if err != nil || !st.Mode().IsRegular() || st.Size() > maxFile {
+		return "", false, &HandBack{Reason: "the local fact " + f + " is no plain file"}
+	}
+	if st.Mode()&0o100 != 0 {
+		if r.host.Run == nil || !wordPath.MatchString(f) {
+			return "", true, &HandBack{Reason: "the local fact " + f + " is a script"}
+		}
+		return "", true, nil
+	}
+	text = strings.ReplaceAll(strings.ReplaceAll(read(f, ""), "\r\n", "\n"), "\r", "\n")
+	if !utf8.ValidString(text) {
+		return "", false, &HandBack{Reason: "the local fact " + f + " is not UTF-8"}
+	}
+	return text, false, nil
+}
+
+// localFact parses the text of a file or, if texts does not have it, its output.
+func (r *run) localFact(f string, texts map[string]string) (any, error) {
+	if text, ok := texts[f]; ok {
+		return r.parseFact(f, text)
+	}
+	rc, stdout, stderr, err := r.host.Run(r.ctx, f)
+	switch {
+	case err != nil:
+		return nil, err
+	case !utf8.Valid(stdout) || !utf8.Valid(stderr):
+		return nil, &HandBack{Reason: "the output of " + f + " is not UTF-8"}
+	case rc != 0:
+		return r.badFact("Failure executing fact script (%s), rc: %d, err: %s", f, rc, stderr), nil
+	}
+	return r.parseFact(f, string(stdout))
 }
 
 // badFact warns of a fact and returns the warning, which stands in its place.

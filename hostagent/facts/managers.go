@@ -1,7 +1,6 @@
 package facts
 
 import (
-	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
@@ -76,14 +75,10 @@ func serviceManager(r *run) (*value.Dict, error) {
 	}
 	one := read("/proc/1/comm", "")
 	if one == "" {
-		link, err := os.Readlink("/sbin/init")
-		if err != nil {
-			return nil, fmt.Errorf("reading the name of process 1: %w", err)
-		}
-		one = link
+		one, _ = os.Readlink("/sbin/init")
 	}
 	one = strings.TrimSpace(filepath.Base(one))
-	if one != "init" && !strings.HasSuffix(one, "sh") {
+	if one != "." && one != "init" && !strings.HasSuffix(one, "sh") {
 		if n, ok := initNames[one]; ok {
 			one = n
 		}

@@ -24,7 +24,7 @@ func network(r *run) (*value.Dict, error) {
 	if ip == "" {
 		return value.NewDict(0), nil
 	}
-	if !hostenv.SystemBinary(ip) {
+	if !hostenv.SystemBinary(ip) && !r.host.NoPython {
 		return nil, &HandBack{Reason: ip + " may be a wrapper"}
 	}
 	var default4, default6 *value.Dict

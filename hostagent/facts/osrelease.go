@@ -1,13 +1,6 @@
 package facts
 
-import (
-	"os"
-	"path/filepath"
-	"slices"
-	"strings"
-
-	"volant/internal/lazyregexp"
-)
+import "strings"
 
 // osRelease reads /etc/os-release, or the vendor's copy. Its names are in lower case.
 func osRelease() (map[string]string, error) {
@@ -70,51 +63,4 @@ func shellWords(text string) (words []string, ok bool) {
 	}
 	end()
 	return words, quote == 0
-}
-
-var (
-	releaseFile = lazyregexp.New(`^\w+[-_](?:release|version)$`)
-	// releaseLine is a line such as "openEuler release 22.03 (LTS-SP4)" from its end.
-	releaseLine = lazyregexp.New(`^(?:[^)]*\)(.*)\()? *(?:STL )?(?:[\d.+\-a-z]*\d) *(?:esaeler *)?(?:.+)`)
-)
-
-// otherReleaseFiles are named like release files and are none.
-var otherReleaseFiles = []string{
-	"debian_version", "lsb-release", "oem-release", "os-release", "system-release", "plesk-release",
-	"iredmail-release", "board-release", "ec2_version",
-}
-
-// releaseFileCodeName is the text in parentheses in the first release file of the
-// directory, where the distro library looks last.
-func releaseFileCodeName(dir string) string {
-	entries, err := os.ReadDir(dir) // sorted
-	if err != nil {
-		return ""
-	}
-	for _, e := range entries {
-		name := e.Name()
-		if slices.Contains(otherReleaseFiles, name) || !releaseFile.MatchString(name) {
-			continue
-		}
-		path := filepath.Join(dir, name)
-		if st, err := os.Stat(path); err != nil || !st.Mode().IsRegular() {
-			continue
-		}
-		text := lines(path)
-		if len(text) == 0 {
-			continue
-		}
-		m := releaseLine.FindStringSubmatch(reversed(strings.TrimSpace(text[0])))
-		if m == nil {
-			return ""
-		}
-		return reversed(m[1])
-	}
-	return ""
-}
-
-func reversed(s string) string {
-	r := []rune(s)
-	slices.Reverse(r)
-	return string(r)
 }

@@ -40,7 +40,7 @@ func TestReleaseFileCodeName(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		if got := releaseFileCodeName(dir); got != want {
+		if got := firstReleaseFile(dir).codeName; got != want {
 			t.Errorf("%q: %q, not %q", text, got, want)
 		}
 	}

@@ -40,7 +40,7 @@ func platformOf(r *run) (*value.Dict, error) {
 		return nil, err
 	}
 	py, err := r.python()
-	if err != nil {
+	if err != nil && !r.host.NoPython {
 		return nil, err
 	}
 	fqdn, err := r.fqdn(u.node)
@@ -49,10 +49,16 @@ func platformOf(r *run) (*value.Dict, error) {
 	}
 	host, _, _ := strings.Cut(u.node, ".")
 	_, domain, _ := strings.Cut(fqdn, ".")
-	bits, _ := py.Str("bits")
+	bits, ok := py.Str("bits")
+	if !ok {
+		bits = shellBits()
+	}
 	out := value.DictOf("system", u.system, "kernel", u.release, "kernel_version", u.version, "machine", u.machine,
 		"python_version", py.Lookup("text"), "fqdn", fqdn, "hostname", host, "nodename", u.node, "domain", domain,
 		"userspace_bits", bits)
+	if py == nil {
+		out.Delete("python_version")
+	}
 	user := map[string]string{"64": "x86_64", "32": "i386"}[bits]
 	switch m := u.machine; {
 	case m == "x86_64":
@@ -113,7 +119,10 @@ func (r *run) python() (*value.Dict, error) {
 
 func pythonFacts(r *run) (*value.Dict, error) {
 	py, err := r.python()
-	if err != nil {
+	switch {
+	case err != nil && r.host.NoPython:
+		return value.NewDict(0), nil
+	case err != nil:
 		return nil, err
 	}
 	info, ok := py.Lookup("version").(*value.List)
@@ -135,6 +144,9 @@ func (r *run) fqdn(node string) (string, error) {
 		return name, nil
 	}
 	out, ok := r.command(r.host.Python, "-c", "import socket; print(socket.getfqdn())")
+	if !ok && r.host.NoPython {
+		return resolveName(r.ctx, node), nil
+	}
 	if !ok {
 		return "", &HandBack{Reason: "the host's own name does not resolve"}
 	}

@@ -286,19 +286,6 @@ func sshKeys(*run) (*value.Dict, error) {
 	return out, nil
 }
 
-// selinux answers for hosts where SELinux is off. Otherwise Python asks libselinux.
-func selinux(*run) (*value.Dict, error) {
-	if exists("/sys/fs/selinux/enforce") {
-		return nil, &HandBack{Reason: "SELinux is enabled"}
-	}
-	for _, dir := range []string{"/usr/lib64", "/usr/lib/x86_64-linux-gnu", "/usr/lib/aarch64-linux-gnu", "/lib64", "/lib/*", "/usr/lib/*", "/lib", "/usr/lib"} {
-		if found, _ := filepath.Glob(dir + "/libselinux.so.1"); len(found) > 0 {
-			return value.DictOf("selinux_python_present", true, "selinux", value.DictOf("status", "disabled")), nil
-		}
-	}
-	return value.DictOf("selinux", value.DictOf("status", "Missing selinux Python library"), "selinux_python_present", false), nil
-}
-
 // systemd reads the output of `systemctl --version`, which is cached until that program
 // changes.
 func systemd(r *run) (*value.Dict, error) {
@@ -319,11 +306,11 @@ func systemd(r *run) (*value.Dict, error) {
 	all := strings.Split(out, "\n")
 	words := strings.Split(out, " ")
 	if len(all) < 2 || len(words) < 2 {
-		return nil, fmt.Errorf("systemctl printed %q", out)
+		return value.NewDict(0), nil
 	}
 	version, err := strconv.Atoi(words[1])
-	if err != nil {
-		return nil, fmt.Errorf("reading the version of systemd: %w", err)
+	if err != nil { // the first line ends with the number, as on CentOS 7
+		return value.NewDict(0), nil //nolint:nilerr // absent, as in ansible-core
 	}
 	return value.DictOf("systemd", value.DictOf("features", all[1], "version", int64(version))), nil
 }
@@ -332,8 +319,8 @@ func bootedWithSystemd() bool {
 	return exists("/run/systemd/system/") || exists("/dev/.run/systemd/") || exists("/dev/.systemd/")
 }
 
-// userFacts describe the user that the sub-task runs as. A user who is not in
-// /etc/passwd is left to Python, which asks the name service.
+// userFacts describe the user that the sub-task runs as. getent answers for users of other name
+// services than /etc/passwd.
 func userFacts(r *run) (*value.Dict, error) {
 	name := ""
 	for _, v := range []string{"LOGNAME", "USER", "LNAME", "USERNAME"} {
@@ -342,12 +329,12 @@ func userFacts(r *run) (*value.Dict, error) {
 		}
 	}
 	uid := fmt.Sprint(uint32(os.Getuid()))
-	entries := lines("/etc/passwd")
-	if !hostenv.FilesFirst(hostenv.Sources("passwd")) {
-		out, _ := r.command(r.tool("getent"), "passwd", "--", name, uid) // it fails if one of them is unknown
-		entries = strings.Split(out, "\n")
+	byName, byID := passwdEntry(lines("/etc/passwd"), name, uid)
+	local := byName != nil || name == "" && byID != nil
+	if getent := r.tool("getent"); !hostenv.FilesFirst(hostenv.Sources("passwd")) && (getent != "" || !r.host.NoPython) || !local && getent != "" {
+		out, _ := r.command(getent, "passwd", "--", name, uid) // it fails if one of them is unknown
+		byName, byID = passwdEntry(strings.Split(out, "\n"), name, uid)
 	}
-	byName, byID := passwdEntry(entries, name, uid)
 	if name == "" && byID != nil {
 		name = byID[0]
 	}
@@ -355,14 +342,16 @@ func userFacts(r *run) (*value.Dict, error) {
 	if entry == nil {
 		entry = byID
 	}
+	ids := value.DictOf("real_user_id", int64(syscall.Getuid()), "effective_user_id", int64(syscall.Geteuid()),
+		"real_group_id", int64(syscall.Getgid()), "effective_group_id", int64(syscall.Getgid()))
 	if entry == nil {
-		return nil, &HandBack{Reason: "user " + name + " is not in /etc/passwd"}
+		return ids, r.incomplete("user", &HandBack{Reason: "user " + name + " has no passwd entry"})
 	}
 	number := func(s string) int64 { n, _ := strconv.ParseInt(s, 10, 64); return n }
-	return value.DictOf("user_id", name, "user_uid", number(entry[2]), "user_gid", number(entry[3]),
-		"user_gecos", entry[4], "user_dir", entry[5], "user_shell", entry[6],
-		"real_user_id", int64(uint32(syscall.Getuid())), "effective_user_id", int64(uint32(syscall.Geteuid())),
-		"real_group_id", int64(uint32(syscall.Getgid())), "effective_group_id", int64(uint32(syscall.Getgid()))), nil
+	out := value.DictOf("user_id", name, "user_uid", number(entry[2]), "user_gid", number(entry[3]),
+		"user_gecos", entry[4], "user_dir", entry[5], "user_shell", entry[6])
+	out.Update(ids)
+	return out, nil
 }
 
 func passwdEntry(entries []string, name, uid string) (byName, byID []string) {
@@ -381,26 +370,30 @@ func passwdEntry(entries []string, name, uid string) (byName, byID []string) {
 	return byName, byID
 }
 
-// lsb is the output of lsb_release. It is cached until its files change.
+// lsbRelease is the output of lsb_release, or nothing if it fails. It is cached until its files change.
+func (r *run) lsbRelease() string {
+	bin := r.tool("lsb_release")
+	if bin == "" {
+		return ""
+	}
+	files := []string{
+		bin, "/etc/os-release", "/usr/lib/os-release", "/etc/lsb-release", "/etc/lsb-release.d", "/etc/debian_version", "/etc/redhat-release",
+		"/etc/system-release", "/etc/dpkg/origins/default", "/etc/apt/sources.list",
+	}
+	known := hostenv.SystemProgram(bin) && r.getenv("LSB_OS_RELEASE") == "" && r.getenv("LSB_ETC_LSB_RELEASE") == ""
+	text, _ := r.cached("lsb", known, files, func() (string, error) {
+		text, ok := r.command(bin, "-a")
+		if !ok {
+			return "", fmt.Errorf("%s -a failed", bin)
+		}
+		return text, nil
+	})
+	return text
+}
+
 func lsb(r *run) (*value.Dict, error) {
 	out := value.NewDict(5)
-	if bin := r.tool("lsb_release"); bin != "" {
-		files := []string{
-			bin, "/etc/os-release", "/usr/lib/os-release", "/etc/lsb-release", "/etc/lsb-release.d", "/etc/debian_version", "/etc/redhat-release",
-			"/etc/dpkg/origins/default", "/etc/apt/sources.list",
-		}
-		known := hostenv.SystemProgram(bin) && r.getenv("LSB_OS_RELEASE") == "" && r.getenv("LSB_ETC_LSB_RELEASE") == ""
-		text, err := r.cached("lsb", known, files, func() (string, error) {
-			text, ok := r.command(bin, "-a")
-			if !ok {
-				return "", fmt.Errorf("%s -a failed", bin)
-			}
-			return text, nil
-		})
-		if err == nil {
-			readLSB(out, text, ":", []string{"LSB Version:", "release", "Distributor ID:", "id", "Description:", "description", "Release:", "release", "Codename:", "codename"})
-		}
-	}
+	readLSB(out, r.system.lsb(), ":", []string{"LSB Version:", "release", "Distributor ID:", "id", "Description:", "description", "Release:", "release", "Codename:", "codename"})
 	if out.Len() == 0 && exists("/etc/lsb-release") {
 		readLSB(out, read("/etc/lsb-release", ""), "=", []string{"DISTRIB_ID", "id", "DISTRIB_RELEASE", "release", "DISTRIB_DESCRIPTION", "description", "DISTRIB_CODENAME", "codename"})
 	}

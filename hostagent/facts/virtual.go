@@ -58,9 +58,6 @@ var (
 )
 
 func virtual(r *run) (*value.Dict, error) {
-	if exists("/proc/xen") || exists("/proc/vz") {
-		return nil, &HandBack{Reason: "Xen and OpenVZ are told by Python"}
-	}
 	g := &guessing{guest: value.SetOf(), host: value.SetOf()}
 	for _, line := range lines("/proc/1/cgroup") {
 		if dockerGroup.MatchString(line) {
@@ -84,6 +81,7 @@ func virtual(r *run) (*value.Dict, error) {
 			g.asGuest("container")
 		}
 	}
+	g.openVZ()
 	manager := read("/run/systemd/container", "")
 	if manager != "" {
 		g.asGuest(manager)
@@ -91,9 +89,10 @@ func virtual(r *run) (*value.Dict, error) {
 	if exists("/.dockerenv") || exists("/.dockerinit") {
 		g.asGuest("docker")
 	}
-	if manager != "" || g.guest.Has("docker") || g.guest.Has("lxc") || g.guest.Has("podman") || g.guest.Has("containerd") {
+	if manager != "" || g.guest.Has("docker") || g.guest.Has("lxc") || g.guest.Has("podman") || g.guest.Has("containerd") || g.guest.Has("openvz") {
 		g.guest.Add("container")
 	}
+	g.xen()
 	if !g.found {
 		g.role = "guest"
 	}
@@ -136,6 +135,29 @@ func virtual(r *run) (*value.Dict, error) {
 	}
 	return value.DictOf("virtualization_type", g.kind, "virtualization_role", g.role,
 		"virtualization_tech_guest", value.ListOf(g.guest.Items()...), "virtualization_tech_host", value.ListOf(g.host.Items()...)), nil
+}
+
+// openVZ replaces a type that was found before. CloudLinux has /proc/vz too, and /proc/lve.
+func (g *guessing) openVZ() {
+	if !exists("/proc/vz") || exists("/proc/lve") {
+		return
+	}
+	if exists("/proc/bc") {
+		g.asHost("openvz")
+	} else {
+		g.asGuest("openvz")
+	}
+	g.kind = "openvz"
+}
+
+// xen does not count as a guest technology here; the firmware may add it.
+func (g *guessing) xen() {
+	switch {
+	case strings.Contains(read("/proc/xen/capabilities", ""), "control_d"):
+		g.asHost("xen")
+	case !g.found && exists("/proc/xen"):
+		g.kind, g.role, g.found = "xen", "guest", true
+	}
 }
 
 func (g *guessing) firmware(core compat.Behavior) {

@@ -52,8 +52,8 @@ var Coverage = map[string]struct{ Native, Back string }{
 	"ping": {"everything", ""},
 	"raw":  {"everything", ""},
 	"setup": {
-		"every subset on Linux distributions with an os-release; filter",
-		"an unknown subset; local facts that are no plain files or not UTF-8; SELinux is on; distributions told by other files, and centos; s390, Xen and OpenVZ hosts; puppet's facter or ohai installed; a user that is not in /etc/passwd; a wrapper for ip; no interpreter found",
+		"every subset; filter; on a [host without Python](../hosts.md#hosts-without-python), all that can be known",
+		"an unknown subset; local facts that are no plain files or not UTF-8; distributions with /etc/SuSE-release; UnionTech OS Server; s390; facter or ohai installed; a user without a passwd entry; a wrapper for ip",
 	},
 	"shell": {"everything", "no command at all; an argument with a zero byte"},
 	"slurp": {"everything", "files beyond the bound of a result; without armor, files that are not UTF-8"},

@@ -77,6 +77,7 @@ type Env struct {
 	Cache           string        // private directory of this user's that outlives tasks; empty: there is none
 	Python          string        // interpreter that a hand-back would use, when known
 	NoPython        bool          // there is no Python module to hand back to
+	NoInterpreter   bool          // the reason is that the host has no usable Python
 	NoFastPaths     bool          // no cached answer is used
 
 	Facility string // of the host's log: "LOG_USER" when empty

@@ -53,7 +53,7 @@ func (r *runner) choose(ctx context.Context, henv *subtask.Env, t *wire.Task, ar
 	})
 	if err == nil && inGo && run.noInterpreter && discovered(ctx, henv, t, found.Path) {
 		// It is the shim of a version that is not active. The host counts as one without Python.
-		if out, err := r.runNative(ctx, henv, t, args, environ, discovery{}, &python.Startup{}, &run); out != nil || err != nil {
+		if out, err := r.runNative(ctx, henv, t, args, environ, discovery{}, &python.Startup{Absent: true}, &run); out != nil || err != nil {
 			return out, err
 		}
 	}
@@ -116,7 +116,7 @@ func discovered(ctx context.Context, henv *subtask.Env, t *wire.Task, interprete
 func (r *runner) runNative(ctx context.Context, henv *subtask.Env, t *wire.Task, args *value.Dict, environ []string, found discovery, start *python.Startup, back *pythonRun) (*wire.Outcome, error) {
 	short := builtin(t.Module)
 	env := r.env(henv, t, environ)
-	env.Python, env.NoPython = found.Path, env.NoPython || start.Absent
+	env.Python, env.NoPython, env.NoInterpreter = found.Path, env.NoPython || start.Absent, start.Absent
 	if start.NoLocale { // as AnsibleModule does
 		l := env.Parsable(ctx)
 		env.Environ = (&proc.Launch{Login: environ, Vars: []string{"LANG=" + l, "LC_ALL=" + l, "LC_MESSAGES=" + l}}).Environ()
@@ -130,7 +130,7 @@ func (r *runner) runNative(ctx context.Context, henv *subtask.Env, t *wire.Task,
 	case env.Refused || isBack && env.ReadOnly: // whatever the module made of that
 		return wouldAct(), nil
 	case isBack:
-		back.why, back.logged = h.Reason, env.Logged
+		back.why, back.logged, back.absent = h.Reason, env.Logged, start.Absent
 		return nil, nil
 	case err != nil:
 		return nil, err

@@ -35,6 +35,7 @@ func joinOnce(base, extra string) error {
 type pythonRun struct {
 	why           string // the native module handed the task back
 	logged        bool   // it left the line in the host's log
+	absent        bool   // it did so although the host has no usable Python
 	noInterpreter bool   // see python.Output
 }
 
@@ -67,6 +68,9 @@ func (r *runner) runPython(ctx context.Context, henv *subtask.Env, t *wire.Task,
 	res := python.Parse(out, interp)
 	if r.opt.KeepStderr && len(out.Stderr) > 0 && res.Bool("_ansible_parsed") {
 		res.Set("stderr", string(out.Stderr))
+	}
+	if msg, ok := res.Str("msg"); ok && back.absent && !res.Bool("_ansible_parsed") {
+		res.Set("msg", msg+" The module "+builtin(t.Module)+" needs Python for this task: "+back.why+".")
 	}
 	back.noInterpreter = out.NoInterpreter
 	path := "python"
