@@ -54,6 +54,11 @@ test-slow: system-needs build ## the Go tests that are too slow for CI, such as 
 	@scripts/packages.sh release
 	@scripts/isolate.sh scripts/test.sh release
 
+.PHONY: test-vm
+test-vm: system-needs native ## SELinux, fapolicyd and a mixed inventory on an emulated virtual machine (root)
+	@scripts/packages.sh vm
+	@scripts/isolate.sh scripts/test.sh vm
+
 e2e: system-needs native ## the part of test-system that runs on systemd hosts (root)
 	@scripts/isolate.sh scripts/test.sh hosts
 

@@ -10,6 +10,7 @@ declare -A sets=(
   [system]="createrepo-c debian-archive-keyring debootstrap gcc libc6-dev prometheus prometheus-node-exporter python3-dnf rpm
     systemd-container"
   [release]="pgbouncer"
+  [vm]="e2fsprogs qemu-system-x86"
 )
 wanted=()
 for set; do

@@ -7,6 +7,7 @@
 #   postgres     the suites of the store and the server on PostgreSQL
 #   race         the packages with the most concurrency, under the race detector
 #   release      the tests that scripts/skips.txt lists as "release"
+#   vm           the tests on a virtual machine
 # With VOLANT_TEST_COVER, which scripts/cover.sh sets, all suites but race write coverage data there.
 set -euo pipefail
 cd "$(dirname "$0")/.."
@@ -35,6 +36,10 @@ listed() {
   local selected
   read -ra selected < <("$results/testreport" select scripts/skips.txt "$2")
   [ ${#selected[@]} -gt 0 ] && go_test "$1" "${selected[@]:0:2}" "${@:3}" "${selected[@]:2}" || return
+  no_skips "$1"
+}
+
+no_skips() {
   ! grep -q '"Action":"skip"' "$results/$1.json" || { echo "expected no skip in the suite $1" >&2 && return 1; }
 }
 
@@ -52,6 +57,7 @@ suite() {
   race) CGO_ENABLED=1 go_test race -race "${concurrent[@]}" ;;
   # One package at a time: the dead mount of one test would block the tests of others.
   release) VOLANT_TEST_NEWEST_CORE=$PWD/.cache/newest VOLANT_SYSTEMD_LAB=1 VOLANT_TEST_RELEASE=1 TIMEOUT=2h listed release release -p 1 ;;
+  vm) VOLANT_TEST_VM=1 TIMEOUT=3h go_test vm ./e2e/vm && no_skips vm ;;
   *) echo "test.sh: unknown suite $1" >&2 && return 2 ;;
   esac
 }

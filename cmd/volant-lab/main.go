@@ -21,7 +21,7 @@ type cli struct {
 	Process processCmd `cmd:"" help:"SSH servers on loopback; no root needed."`
 	Systemd systemdCmd `cmd:"" help:"Debian hosts with systemd; needs root."`
 	Status  statusCmd  `cmd:"" help:"Say what is up."`
-	Exec    execCmd    `cmd:"" help:"Run a command on a host, as root where the lab has root, without SSH."`
+	Exec    execCmd    `cmd:"" help:"Run a command on a host, as root where the lab has root, without SSH (except on the virtual machine)."`
 	Shape   shapeCmd   `cmd:"" help:"Make a host's network slow or lossy, or cut it; systemd labs."`
 	Reboot  rebootCmd  `cmd:"" help:"Reboot a host; its address and files stay."`
 	Sshd    sshdCmd    `cmd:"" help:"Stop, start or restart the SSH servers; logins that are open stay or go as with a real one."`

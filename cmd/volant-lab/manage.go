@@ -41,6 +41,11 @@ func (c *downCmd) Run(ctx context.Context) error {
 	var wait sync.WaitGroup
 	for i := range l.Hosts { // all at once: each shuts its own systemd down
 		h := &l.Hosts[i]
+		if h.VM && c.Keep && h.Keeper.alive() { // qemu ends without a shutdown
+			if out, err := l.overSSH(ctx, h, "sync").CombinedOutput(); err != nil {
+				say("%s may lose its latest changes: %v: %s", h.Name, err, out)
+			}
+		}
 		wait.Go(func() { h.Relay.end(time.Second); h.Keeper.end(12 * time.Second) })
 	}
 	wait.Wait()
@@ -50,6 +55,9 @@ func (c *downCmd) Run(ctx context.Context) error {
 	}
 	var problems []error
 	for _, h := range l.Hosts {
+		if h.VM && exists("/sys/class/net/"+h.Link) {
+			problems = append(problems, ip(ctx, "link", "del", h.Link))
+		}
 		root := l.path("hosts", h.Name, "root")
 		if l.Kind == "systemd" && mounted(root) {
 			if err := unmount(root); err != nil {
@@ -226,6 +234,9 @@ func (c *rebootCmd) Run(ctx context.Context) error {
 	}
 	if l.Kind != "systemd" {
 		return errors.New("hosts of a process lab are this machine: they cannot be rebooted")
+	}
+	if h.VM {
+		return l.rebootVM(ctx, h, c.Wait)
 	}
 	before, err := l.hostInit(h)
 	if err != nil {

@@ -8,6 +8,7 @@ var pages = map[string]manual.Page{
 		Summary: "hosts to try, test and measure Volant on",
 		Text: []string{
 			"There are two kinds of lab. The hosts of a process lab are SSH servers on loopback ports, each with its own HOME: no root needed, up in a moment; they share this machine's files and users. The hosts of a systemd lab are Debian with systemd as pid 1, sshd, python3 and sudo, each in its own namespaces with its own address: it needs root, and the first one takes a minute to fetch Debian.",
+			"With --vm, a systemd lab also has the host vm: the same Debian under qemu, with its own kernel, SELinux enforcing, auditd, and fapolicyd installed but disabled. It needs no KVM and is slow.",
 			"A lab lives in one directory, given by --dir, and several can be up at once.",
 		},
 		Environment: []manual.Item{{Term: "VOLANT_LAB_DIR", Text: "The directory of the lab where --dir is not given."}},

@@ -24,7 +24,14 @@ func (l *lab) prepareHost(ctx context.Context, h *host) ([]string, error) {
 		}
 	}
 	if !mounted(root) {
-		options := fmt.Sprintf("lowerdir=%s,upperdir=%s/upper,workdir=%s/work", l.Image, base, base)
+		lower := l.Image
+		if h.VM {
+			var err error
+			if lower, err = l.vmImage(ctx); err != nil {
+				return nil, err
+			}
+		}
+		options := fmt.Sprintf("lowerdir=%s,upperdir=%s/upper,workdir=%s/work", lower, base, base)
 		if err := syscall.Mount("volant-lab", root, "overlay", 0, options); err != nil {
 			return nil, fmt.Errorf("mounting overlay on %s (is the lab's directory itself on an overlay? use another --dir): %w", root, err)
 		}
@@ -48,7 +55,7 @@ func (l *lab) personalise(ctx context.Context, h *host, root string) error {
 	for i := 1; i <= 200; i++ {
 		fmt.Fprintf(&names, "%s.%d h%d\n", l.Subnet, 10+i, i)
 	}
-	fmt.Fprintf(&names, "%s controller\n", l.gateway())
+	fmt.Fprintf(&names, "%s controller\n%s.%d %s\n", l.gateway(), l.Subnet, vmNumber, vmName)
 	key, err := os.ReadFile(l.path("keys", "id.pub"))
 	if err != nil {
 		return err
@@ -67,8 +74,8 @@ func (l *lab) personalise(ctx context.Context, h *host, root string) error {
 		{"etc/ssh/ssh_host_ed25519_key.pub", string(ssh.MarshalAuthorizedKey(signer.PublicKey()))},
 		{"etc/ssh/sshd_config.d/volant-lab.conf", "HostKey /etc/ssh/ssh_host_ed25519_key\n"},
 		{"etc/apt/apt.conf.d/99volant-lab", fmt.Sprintf("Acquire::http::Proxy \"http://%s:%d\";\n", l.gateway(), proxyPort)},
-		{"etc/apt/sources.list", "deb " + plainHTTP(l.Mirror) + " " + suite + " main\n"},
-		{"etc/systemd/network/10-host0.network", fmt.Sprintf("[Match]\nName=host0\n[Network]\nAddress=%s/24\nDHCP=no\nLinkLocalAddressing=no\nIPv6AcceptRA=no\n", h.Address)},
+		{"etc/apt/sources.list", l.aptSource()},
+		{"etc/systemd/network/10-host0.network", fmt.Sprintf("[Match]\nName=host0 eth0\n[Network]\nAddress=%s/24\nDHCP=no\nLinkLocalAddressing=no\nIPv6AcceptRA=no\n", h.Address)},
 	}
 	for _, f := range files {
 		if err := writeFile(filepath.Join(root, f.name), f.content, 0o644); err != nil {
@@ -100,6 +107,8 @@ func (l *lab) personalise(ctx context.Context, h *host, root string) error {
 	}
 	return writeFile(filepath.Join(root, "etc/volant-lab"), h.Name+"\n", 0o644) // last: says that all of this is there
 }
+
+func (l *lab) aptSource() string { return "deb " + plainHTTP(l.Mirror) + " " + suite + " main\n" }
 
 type account struct {
 	uid, gid int

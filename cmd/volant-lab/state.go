@@ -41,6 +41,9 @@ type host struct {
 	Link    string   `json:"link,omitempty"`    // systemd: this side of its network cable
 	Keeper  *process `json:"keeper,omitempty"`  // systemd: the process that keeps it up
 	Relay   *process `json:"relay,omitempty"`   // systemd: the process that delays and loses its packets
+
+	VM        bool `json:"vm,omitempty"`         // systemd: the virtual machine, whose keeper is qemu
+	NoSELinux bool `json:"no_selinux,omitempty"` // it boots with SELinux disabled
 }
 
 // process names a process so that a later one with the same pid is not taken for it.
@@ -142,12 +145,14 @@ func (l *lab) path(names ...string) string {
 
 // find returns the host called name.
 func (l *lab) find(name string) (*host, error) {
+	var names []string
 	for i := range l.Hosts {
 		if l.Hosts[i].Name == name {
 			return &l.Hosts[i], nil
 		}
+		names = append(names, l.Hosts[i].Name)
 	}
-	return nil, fmt.Errorf("no host %s in this lab; it has h1 to h%d", name, len(l.Hosts))
+	return nil, fmt.Errorf("no host %s in this lab; it has %s", name, strings.Join(names, ", "))
 }
 
 // lock holds DIR/.lock until unlocked, so that two commands on one lab take turns.

@@ -28,6 +28,9 @@ func (c *superviseCmd) Run(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	if c.Host == vmName {
+		return l.execQemu()
+	}
 	// The keeper is started before it is recorded, so only the name is looked up here.
 	machine, root := "vl"+l.ID+c.Host, l.path("hosts", c.Host, "root")
 	for _, cg := range cgroupRoots() {

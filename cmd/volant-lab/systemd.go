@@ -24,6 +24,10 @@ type systemdUpCmd struct {
 	dirFlag
 	Hosts  int    `help:"How many hosts." default:"2"`
 	Mirror string `help:"Debian mirror; else the one this machine's apt uses." env:"DEBIAN_MIRROR" placeholder:"URL"`
+
+	VM         bool     `name:"vm" help:"Also start the host vm, an emulated machine with SELinux enforcing. --hosts may then be 0."`
+	NoSELinux  bool     `name:"no-selinux" help:"Boot the virtual machine with SELinux disabled."`
+	VMPackages []string `name:"vm-packages" help:"Debian packages to add to a new virtual machine, which is faster than installing them in it." placeholder:"NAME"`
 }
 
 // Help explains the parts a user meets.
@@ -40,8 +44,15 @@ The Debian image and the packages are kept under ~/.cache/volant-lab.`
 
 // Run starts what is not up yet and waits until every host answers.
 func (c *systemdUpCmd) Run(ctx context.Context) error {
-	if c.Hosts < 1 || c.Hosts > 200 {
+	if (c.Hosts < 1 || c.Hosts > 200) && (c.Hosts != 0 || !c.VM) {
 		return fmt.Errorf("--hosts must be 1 to 200, not %d", c.Hosts)
+	}
+	if c.VM {
+		if err := needQemu(); err != nil {
+			return err
+		}
+	} else if c.NoSELinux || len(c.VMPackages) > 0 {
+		return errors.New("--no-selinux and --vm-packages need --vm")
 	}
 	if err := needTools(ctx); err != nil {
 		return err
@@ -76,10 +87,18 @@ func (c *systemdUpCmd) Run(ctx context.Context) error {
 	if err := l.startProxy(); err != nil {
 		return err
 	}
-	for i := len(l.Hosts) + 1; i <= c.Hosts; i++ {
-		name := fmt.Sprintf("h%d", i)
-		machine := "vl" + l.ID + name
-		l.Hosts = append(l.Hosts, host{Name: name, Address: fmt.Sprintf("%s.%d", l.Subnet, 10+i), Port: 22, Machine: machine, Link: "vb-" + machine})
+	for i := 1; i <= c.Hosts; i++ {
+		l.addHost(fmt.Sprintf("h%d", i), 10+i)
+	}
+	if c.VM {
+		h := l.addHost(vmName, vmNumber)
+		if h.Keeper.alive() && h.NoSELinux != c.NoSELinux {
+			return errors.New("the virtual machine is running with the other SELinux setting: run `volant-lab down --keep` first")
+		}
+		h.VM, h.NoSELinux = true, c.NoSELinux
+	}
+	if err := l.save(); err != nil {
+		return err
 	}
 	if _, err := makeKey(l.path("keys", "id"), "volant-lab"); err != nil {
 		return err
@@ -95,6 +114,11 @@ func (c *systemdUpCmd) Run(ctx context.Context) error {
 		if hostKeys[i], err = l.prepareHost(ctx, h); err != nil {
 			return fmt.Errorf("preparing %s: %w", h.Name, err)
 		}
+		if h.VM {
+			if err := l.prepareVM(ctx, h, c.VMPackages); err != nil {
+				return fmt.Errorf("preparing %s: %w", h.Name, err)
+			}
+		}
 		if !h.Keeper.alive() {
 			if h.Keeper, err = l.startDaemon(h.Name+".log", "supervise-one", "--dir", l.Dir, "--host", h.Name); err != nil {
 				return err
@@ -104,20 +128,30 @@ func (c *systemdUpCmd) Run(ctx context.Context) error {
 			}
 		}
 	}
+	if err := l.writeClientFiles("deploy", hostKeys); err != nil {
+		return err
+	}
 	var wait sync.WaitGroup
 	errs := make([]error, len(l.Hosts))
 	for i := range l.Hosts {
-		wait.Go(func() { errs[i] = l.waitHost(ctx, &l.Hosts[i]) }) // ends with the host's answer or after a minute
+		wait.Go(func() { errs[i] = l.waitHost(ctx, &l.Hosts[i]) }) // ends with the host's answer or its time limit
 	}
 	wait.Wait()
 	if err := errors.Join(errs...); err != nil {
 		return err
 	}
-	if err := l.writeClientFiles("deploy", hostKeys); err != nil {
-		return err
-	}
 	say("%d hosts up in %s; try: volant playbook -i %s SITE.yml", len(l.Hosts), time.Since(begin).Round(100*time.Millisecond), l.path("inventory.ini"))
 	return nil
+}
+
+// addHost returns the host with that name, and adds it if it is missing.
+func (l *lab) addHost(name string, number int) *host {
+	if h, err := l.find(name); err == nil {
+		return h
+	}
+	machine := "vl" + l.ID + name
+	l.Hosts = append(l.Hosts, host{Name: name, Address: fmt.Sprintf("%s.%d", l.Subnet, number), Port: 22, Machine: machine, Link: "vb-" + machine})
+	return &l.Hosts[len(l.Hosts)-1]
 }
 
 // network chooses and makes the bridge, one lab at a time on this machine.
@@ -141,6 +175,9 @@ func (l *lab) network(ctx context.Context) error {
 
 // waitHost returns when sshd answers and systemd says the boot is over.
 func (l *lab) waitHost(ctx context.Context, h *host) error {
+	if h.VM {
+		return l.waitVM(ctx, h, "")
+	}
 	state := "no answer"
 	for deadline := time.Now().Add(time.Minute); time.Now().Before(deadline); {
 		if !h.Keeper.alive() {
@@ -180,6 +217,9 @@ func sshAnswers(h *host) bool {
 
 // inside is a command in all of the host's namespaces, as its root.
 func (l *lab) inside(ctx context.Context, h *host, args ...string) *exec.Cmd {
+	if h.VM {
+		return l.overSSH(ctx, h, args...)
+	}
 	pid, err := l.hostInit(h)
 	if err != nil {
 		cmd := command(ctx, "false")
@@ -191,9 +231,12 @@ func (l *lab) inside(ctx context.Context, h *host, args ...string) *exec.Cmd {
 }
 
 // hostInit returns the pid, seen from here, of the host's own pid 1: a
-// descendant of its keeper whose innermost pid is 1.
+// descendant of its keeper whose innermost pid is 1. For the virtual machine it is qemu's.
 func (l *lab) hostInit(h *host) (int, error) {
 	if h.Keeper.alive() {
+		if h.VM {
+			return h.Keeper.PID, nil
+		}
 		for _, nspawn := range children(h.Keeper.PID) {
 			for _, pid := range children(nspawn) {
 				if innerPID(pid) == 1 {

@@ -68,6 +68,14 @@ func WrappedLab(t *testing.T, kind, n string, wrap []string) *Lab {
 	if kind == "systemd" {
 		SystemTier(t)
 	}
+	l := newController(t, kind, wrap)
+	l.up(10*time.Minute, "--hosts", n)
+	return l
+}
+
+// newController returns a lab whose hosts are not started.
+func newController(t *testing.T, kind string, wrap []string) *Lab {
+	t.Helper()
 	core := Reference(t)
 	bin, err := Binaries()
 	if err != nil {
@@ -81,15 +89,21 @@ func WrappedLab(t *testing.T, kind, n string, wrap []string) *Lab {
 		l.Env = append(l.Env, RemoteTmp)
 	}
 	l.File("ansible.cfg", "[defaults]\n")
+	return l
+}
+
+// up starts the hosts and takes them down with the test.
+func (l *Lab) up(limit time.Duration, args ...string) {
+	t := l.T
+	t.Helper()
 	t.Cleanup(func() {
 		if out, code := l.Run(time.Minute, "volant-lab", "down", "--dir", l.Dir); code != 0 {
 			t.Errorf("taking the lab down: %s", out)
 		}
 	})
-	if out, code := l.RunEnv(os.Environ(), 10*time.Minute, "volant-lab", kind, "up", "--hosts", n, "--dir", l.Dir); code != 0 {
+	if out, code := l.RunEnv(os.Environ(), limit, "volant-lab", append([]string{l.kind, "up", "--dir", l.Dir}, args...)...); code != 0 {
 		t.Fatalf("starting the lab: %s", out)
 	}
-	return l
 }
 
 // Patience is how many times longer than on a machine that does nothing else a

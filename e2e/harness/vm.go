@@ -1,0 +1,38 @@
+package harness
+
+import (
+	"os"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+)
+
+// VM is the name of the virtual machine in the inventory of VMLab.
+const VM = "vm"
+
+// VMLab starts a virtual machine with SELinux enforcing, and that many systemd hosts beside it.
+// If VOLANT_TEST_VM_LAB names the directory of a running lab, it uses that lab and leaves it running.
+func VMLab(t *testing.T, hosts int) *Lab {
+	t.Helper()
+	if os.Getenv("VOLANT_TEST_VM") != "1" {
+		t.Skip("runs in make test-vm")
+	}
+	l := newController(t, "systemd", nil)
+	if dir := os.Getenv("VOLANT_TEST_VM_LAB"); dir != "" {
+		l.Dir = dir
+		return l
+	}
+	l.up(20*time.Minute, "--vm", "--hosts", strconv.Itoa(hosts))
+	return l
+}
+
+// MustExec runs a command on a host as root and returns its trimmed output. The command must succeed.
+func (l *Lab) MustExec(host, cmd string) string {
+	l.T.Helper()
+	out, code := l.Run(5*time.Minute, "volant-lab", "exec", "--dir", l.Dir, host, cmd)
+	if code != 0 {
+		l.T.Fatalf("%s on %s: exit %d, want 0:\n%s", cmd, host, code, out)
+	}
+	return strings.TrimSpace(out)
+}
