@@ -1,6 +1,14 @@
 package actions
 
-import "volant/internal/py/value"
+import (
+	"errors"
+
+	"volant/internal/py/value"
+)
+
+// ErrAgentless is the error of a Host on which no agent can run. Nothing was sent to it. The action
+// gives up, and ansible-core runs the task instead.
+var ErrAgentless = errors.New("no agent can run on this host")
 
 // Elsewhere is a host that no agent serves, such as a switch: ansible-core itself runs tasks
 // there, through a connection plugin.

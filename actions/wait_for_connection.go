@@ -2,6 +2,7 @@ package actions
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"time"
 
@@ -32,6 +33,9 @@ func waitForConnection(ctx context.Context, r *Run) (Result, error) {
 	for time.Now().Before(end) {
 		if last = pingAnew(ctx, r, seconds(opt["connect_timeout"])); last == nil {
 			break
+		}
+		if errors.Is(last, ErrAgentless) {
+			return nil, last
 		}
 		if err := sleep(ctx, seconds(opt["sleep"])); err != nil {
 			return nil, err

@@ -164,6 +164,8 @@ func (c *Client) accept(info *AgentInfo, out Output) error {
 		return hostError(KindStart, err, "The agent on this host did not start: %s", printed(out))
 	case err != nil:
 		return hostError(KindStart, err, "The agent on this host gave an answer that cannot be used: %v", err)
+	case strings.HasPrefix(rep.Error, "starting the agent"):
+		return hostError(KindStart, ErrNotResident, "The agent on this host did not start: %s", clip(rep.Error, 500))
 	case rep.Error != "":
 		return hostError(KindStart, nil, "The agent on this host did not start: %s", clip(rep.Error, 500))
 	}

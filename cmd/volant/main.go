@@ -10,8 +10,10 @@ import (
 	"log"
 	"os"
 	"os/signal"
+	"os/user"
 	"path/filepath"
 	"runtime/debug"
+	"strconv"
 	"strings"
 	"syscall"
 	"time"
@@ -118,7 +120,7 @@ func start(argv []string) int {
 	p := &cli.Process{App: newApp(), Stdin: os.Stdin, Getenv: os.LookupEnv, SharedCores: true, TTY: cli.OpenTTY}
 	p.UseFiles(os.Stdout, os.Stderr, cancel)
 	p.Dir, _ = os.Getwd()
-	p.Home, _ = os.UserHomeDir()
+	p.Home = homeDir()
 	name, args := filepath.Base(argv[0]), argv[1:]
 	if setupcmd.PassedOn[name] {
 		p.Name = name
@@ -163,6 +165,17 @@ func start(argv []string) int {
 		return run.CodeUsage
 	}
 	return p.Finish(ctx, cli.Guarded(func() error { return do.Run(ctx, p, args) }))
+}
+
+// homeDir is HOME, or else the home directory of the account; "" if there is neither.
+func homeDir() string {
+	if home, err := os.UserHomeDir(); err == nil {
+		return home
+	}
+	if u, err := user.LookupId(strconv.Itoa(os.Getuid())); err == nil && filepath.IsAbs(u.HomeDir) {
+		return u.HomeDir
+	}
+	return ""
 }
 
 // release is the version of this binary.

@@ -9,6 +9,7 @@ type settingWords struct{ example, meaning string }
 var wordsOf = map[string]settingWords{
 	// [volant]
 	"VOLANT_AGENT":             {"transient", ""},
+	"VOLANT_AGENT_FALLBACK":    {"false", ""},
 	"VOLANT_AGENT_LISTEN":      {"10.0.0.7", ""},
 	"VOLANT_AGENT_PORT":        {"24000", ""},
 	"VOLANT_AGENT_UPGRADE":     {"manual", ""},

@@ -346,7 +346,7 @@ type (
 	// SubTask is one exchange with a host, for metrics and the journal.
 	SubTask struct {
 		Host, Action, Module string
-		Path                 string // "native", "python", "raw", with the reason of a hand-back
+		Path                 string // "native", "python", "raw" or PathAgentless, with the reason of a hand-back
 		// Union, Connect, Wire and Work are as in Timing, which calls Work Host.
 		Union, Connect time.Duration
 		Wire, Work     time.Duration
@@ -411,3 +411,6 @@ func (VarsPrompt) event()       {}
 func (StatsReady) event()       {}
 func (Stopping) event()         {}
 func (Stopped) event()          {}
+
+// PathAgentless is SubTask.Path of a whole task that ansible-core ran without an agent.
+const PathAgentless = "agentless"

@@ -31,6 +31,8 @@ type Target struct {
 	// Transient asks for an agent that ends with the run: enrol.TransientAlways,
 	// or enrol.TransientAbsent where none serves.
 	Transient string
+	// Fallback is what may replace an agent that cannot run on the host.
+	Fallback Fallback
 	// Way is how an agent is reached that was installed over SSH: WayRelay, WayAny, or "" for
 	// directly.
 	Way string

@@ -57,6 +57,8 @@ type dialer struct {
 	renew, restart atomic.Bool
 	// strayed says that a repeated login led to another destination than that of key.
 	strayed atomic.Bool
+	// demoted says that no resident agent can be started, so one is started for the run.
+	demoted atomic.Bool
 }
 
 func (d *dialer) build(ctx context.Context, attempt int) (*conn, error) {
@@ -76,7 +78,7 @@ func (d *dialer) reach(ctx context.Context, attempt int) (*conn, error) {
 		return d.viaRelay(ctx, r)
 	}
 	d.load()
-	if d.target.Transient == enrol.TransientAlways {
+	if d.target.Transient == enrol.TransientAlways || d.demoted.Load() {
 		return d.transient(ctx)
 	}
 	if c := d.fromPool(ctx); c != nil {

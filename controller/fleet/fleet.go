@@ -76,6 +76,7 @@ type Fleet struct {
 	key     [wire.SessionKeyLen]byte // seals results that wait on agents
 	id      *session.Identity
 	pins    pinStore
+	choices choices
 	ssh     chan struct{} // a token per SSH session
 	dials   chan struct{} // a token per QUIC handshake
 	probes  chan struct{} // a token per silent link that is probed
@@ -175,6 +176,7 @@ func New(cfg Config) (*Fleet, error) {
 		sockets: map[string]*outbound.Client{}, revoked: cluster.Revoked, backlog: backlog{moved: make(chan struct{}, 1)},
 	}
 	f.unanswered, f.probes = make(chan struct{}, pacedPerProcessor*runtime.NumCPU()), make(chan struct{}, maxSuspects)
+	f.choices.exist.Store(f.pins.hasChoices())
 	if cfg.Pooling != nil {
 		f.pool, f.opens = pool.NewClient(pool.Config{StateDir: cfg.StateDir, Key: cfg.Key}), make(chan struct{}, opensPerProcessor*runtime.NumCPU())
 	}
@@ -190,19 +192,23 @@ func New(cfg Config) (*Fleet, error) {
 }
 
 // Link returns the link to t, connected. The first call for a target connects;
-// later and concurrent ones share it. An error is *Unreachable or the context's.
+// later and concurrent ones share it. An error is *Unreachable, ErrAgentless or the context's.
 func (f *Fleet) Link(ctx context.Context, t Target) (Link, error) {
 	key, to := keyOf(ctx, f.shared, &t)
 	l := f.link(key, &t, func(l *hostLink) {
 		l.build, l.name = &dialer{f: f, target: t, key: key, to: to}, t.Name
 		l.window = t.Reconnect
 	})
-	if d, ok := l.build.(*dialer); ok && d.strayed.Swap(false) {
+	d, ok := l.build.(*dialer)
+	if !ok { // only the local session has the empty key
+		return f.Local(ctx)
+	}
+	if d.strayed.Swap(false) {
 		if err := l.Reset(ctx); err != nil {
 			return nil, err
 		}
 	}
-	if _, err := l.get(ctx, time.Now()); err != nil {
+	if err := f.connectOrFallBack(ctx, l, d, &t); err != nil {
 		return nil, err
 	}
 	return l, nil

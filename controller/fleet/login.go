@@ -1,6 +1,7 @@
 package fleet
 
 import (
+	"cmp"
 	"context"
 	"crypto/ed25519"
 	"errors"
@@ -157,7 +158,7 @@ func (d *dialer) transient(ctx context.Context) (*conn, error) {
 		return nil, err
 	}
 	e := d.enrolment()
-	e.Transient = d.target.Transient
+	e.Transient = cmp.Or(d.target.Transient, enrol.TransientAbsent)
 	info, rw, err := ssh.Transient(ctx, d.f.cfg.Binaries, e)
 	if err == nil {
 		err = d.speaks(info)

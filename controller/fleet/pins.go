@@ -152,7 +152,7 @@ func (s pinStore) remove(k linkKey) error {
 	if err := os.Remove(s.file(k)); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return fmt.Errorf("removing a pin: %w", err)
 	}
-	return nil
+	return s.removeChoice(k)
 }
 
 // SavePin records an agent that was introduced in another way than over SSH,

@@ -122,6 +122,10 @@ def elsewhere(helper: Helper, frame: dict) -> dict:
     for d in frame['module_utils']:
         loading.module_utils_loader.add_directory(d)
     core.set_command_line({name: frame['keywords'][name] for name in ('private_key_file', 'timeout', 'ssh_common_args', 'ssh_extra_args')})
+    if socket := frame['keywords'].get('auth_sock'):
+        os.environ['SSH_AUTH_SOCK'] = socket
+        # Runs with other keys must not share the connections that this key opens.
+        os.environ['ANSIBLE_SSH_CONTROL_PATH_DIR'] = os.path.dirname(socket)
     Display().verbosity = frame['task']['verbosity']
     # A host's facts may name these too, if it resembles the controller.
     package = os.path.dirname(settings.__file__)

@@ -12,6 +12,8 @@ import (
 // what was not given.
 type Login struct {
 	User, Connection, PrivateKey string
+	// KeyAgent serves PrivateKeyText to the ssh that ansible-core starts; may be nil.
+	KeyAgent func() (*bootstrap.KeyAgent, error)
 	// PrivateKeyText is the key itself where PrivateKey is a file that only this process
 	// has open.
 	PrivateKeyText              string

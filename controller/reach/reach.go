@@ -41,6 +41,8 @@ type Settings struct {
 	BecomePlugins BecomePlugins
 	// CoreVersion is that of the installed ansible-core; empty if there is none.
 	CoreVersion string
+	// IgnoreNone has Target describe hosts whose agent is set to "none", which may still have one.
+	IgnoreNone bool
 
 	options options
 	python  pythonDefaults
@@ -87,6 +89,8 @@ type Target struct {
 	Fleet fleet.Target // how to log in, and which agent is wanted
 	// Become is who modules run as; nil for the login user.
 	Become *wire.Become
+	// NoFallback tells users why ansible-core may not replace the agent; "" if it may.
+	NoFallback string
 }
 
 // Connections are the connection plugins that there are, by the names that a
@@ -187,6 +191,9 @@ func (h *Host) Target(ctx context.Context) (*Target, error) {
 	if err := h.agent(ctx, &t.Fleet); err != nil {
 		return nil, err
 	}
+	if err := h.fallback(ctx, short, t); err != nil {
+		return nil, err
+	}
 	if piped { // nothing is installed in what may be gone tomorrow
 		t.Fleet.Transient = enrol.TransientAlways
 	}
@@ -232,7 +239,7 @@ func (h *Host) agent(ctx context.Context, t *fleet.Target) error {
 	switch mode := set("VOLANT_AGENT", "volant_agent"); {
 	case mode == "transient":
 		t.Transient = enrol.TransientAlways
-	case mode != "" && mode != "resident":
+	case mode != "" && mode != "resident" && mode != "none":
 		bad.keep(invalid(mode, "volant_agent"))
 	case h.set.Check:
 		t.Transient = enrol.TransientAbsent

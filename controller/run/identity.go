@@ -38,7 +38,16 @@ func (p *Project) keyFile() string {
 }
 
 // Identity is the controller's key; it is made at the first run.
-func (p *Project) Identity() (ed25519.PrivateKey, error) { return keyfile.Load(p.keyFile()) }
+func (p *Project) Identity() (ed25519.PrivateKey, error) {
+	if p.StateDir() == "" {
+		return nil, ErrNoStateDir
+	}
+	key, err := keyfile.Load(p.keyFile())
+	if err != nil && p.Config.String("VOLANT_PRIVATE_KEY_FILE") == "" && !writable(p.StateDir()) {
+		err = fmt.Errorf("%w; set VOLANT_STATE_DIR to a writable directory", err)
+	}
+	return key, err
+}
 
 // ReplaceIdentity makes key the controller's. Hosts that do not know it yet are
 // enrolled at their next contact over SSH.

@@ -263,33 +263,3 @@ func (p *Project) forget(store *vars.Store) {
 		store.ClearFacts(h.Name)
 	}
 }
-
-// CacheDir is where what can be made again is kept; "" for nowhere.
-func (p *Project) CacheDir() string {
-	if d := p.Config.String("VOLANT_CACHE_DIR"); d != "" {
-		return d
-	}
-	return p.xdg("XDG_CACHE_HOME", ".cache")
-}
-
-// StateDir is where keys, pins and journals are.
-func (p *Project) StateDir() string {
-	if d := p.Config.String("VOLANT_STATE_DIR"); d != "" {
-		return d
-	}
-	return p.xdg("XDG_STATE_HOME", ".local/state")
-}
-
-// DataDir is where Volant installs things for this user.
-func (p *Project) DataDir() string { return p.xdg("XDG_DATA_HOME", ".local/share") }
-
-// xdg is Volant's directory below one of the user's.
-func (p *Project) xdg(env, below string) string {
-	if d, ok := p.Getenv(env); ok && filepath.IsAbs(d) {
-		return filepath.Join(d, "volant")
-	}
-	if p.Home == "" {
-		return ""
-	}
-	return filepath.Join(p.Home, below, "volant")
-}

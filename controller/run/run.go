@@ -180,7 +180,7 @@ func (r *Prepared) drive(ctx context.Context, bus *events.Bus, dir string, load 
 	opt := strategy.Options{
 		Shared: task.Shared{
 			Config: p.Config, Store: r.store, Engine: p.Engine, Loader: r.Loader, Names: r.Names, Actions: p.foreignAction, Elsewhere: p.elsewhere(), Files: p.Files,
-			Bus: bus, Transport: tr, Lease: p.Lease, Modules: modulesOf(r.modules), Login: *r.login, Becomes: Becomes, Log: p.debugLog(),
+			Bus: bus, Transport: tr, Fallbacks: tr.fleet, Lease: p.Lease, Modules: modulesOf(r.modules), Login: *r.login, Becomes: Becomes, Log: p.debugLog(),
 			Check: q.Check, Diff: q.Diff || p.Config.Bool("DIFF_ALWAYS"), Verbosity: p.Display.Verbosity, Keys: p.Ask.Keys, Home: p.Home, Masker: p.Masker, Read: p.Read, Explain: q.Explain,
 			Inputs: q.Inputs, Behavior: p.Config.Behavior,
 		},
@@ -194,6 +194,7 @@ func (r *Prepared) drive(ctx context.Context, bus *events.Bus, dir string, load 
 	if p.plugins != nil {
 		opt.BecomePlugins, opt.Disconnect, opt.PluginTask = p.plugins, p.plugins.Disconnect, p.plugins.Task
 	}
+	defer serveKey(&opt.Login)()
 	have := p.Have(r.Names)
 	have.Dirs = append(have.Dirs, dir)
 	opt.StrategyBase = have.StrategyBase

@@ -4,8 +4,11 @@ import (
 	"context"
 	"fmt"
 	"os"
+	"sync"
+	"sync/atomic"
 
 	"volant/bootstrap"
+	"volant/controller/reach"
 	"volant/controller/usererr"
 )
 
@@ -57,6 +60,22 @@ func setenv(name, value string) (restore func()) {
 			_ = os.Setenv(name, old)
 		} else {
 			_ = os.Unsetenv(name)
+		}
+	}
+}
+
+// serveKey lets the ssh of ansible-core's executor use a private key that only this process can read.
+// The socket is opened when the first task needs it.
+func serveKey(l *reach.Login) (stop func()) {
+	var started atomic.Pointer[bootstrap.KeyAgent]
+	l.KeyAgent = sync.OnceValues(func() (*bootstrap.KeyAgent, error) {
+		a, err := bootstrap.NewKeyAgent(l.PrivateKeyText, "")
+		started.Store(a)
+		return a, err
+	})
+	return func() {
+		if a := started.Load(); a != nil {
+			a.Close()
 		}
 	}
 }

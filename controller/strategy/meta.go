@@ -201,18 +201,24 @@ func (b *batch) resetConnection(ctx context.Context, step *compile.Step, h *host
 		return err
 	}
 	t, err := x.Target(ctx)
-	if disconnect := b.runner.opt.Disconnect; disconnect != nil && errors.As(err, new(*reach.NotBuiltIn)) {
+	disconnect := b.runner.opt.Disconnect
+	agentless := disconnect != nil && errors.As(err, new(*reach.NotBuiltIn))
+	switch {
+	case agentless:
 		disconnect(ctx, h.name)
-		return nil
-	}
-	if err != nil {
+	case err != nil:
 		return err
-	}
-	if t.Local || b.runner.opt.Transport == nil || b.runner.resume.Muted {
+	case t.Local || b.runner.opt.Transport == nil:
 		return nil
 	}
-	if err := x.ResetKept(ctx); err != nil {
+	if b.runner.resume.Muted {
+		return nil
+	}
+	if err := x.ResetSSH(ctx); err != nil {
 		x.Report().Verbose(4, "resetting the connection of ansible-core: "+err.Error())
+	}
+	if agentless {
+		return nil
 	}
 	tr, err := b.runner.opt.Transport.Remote(ctx, t.Fleet)
 	if err == nil {

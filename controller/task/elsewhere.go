@@ -6,6 +6,9 @@ import (
 	"time"
 
 	"volant/actions"
+	"volant/controller/ask"
+	"volant/controller/events"
+	"volant/controller/reach"
 	"volant/controller/usererr"
 	"volant/internal/py/value"
 )
@@ -21,16 +24,16 @@ func (it *item) elsewhere(ctx context.Context) (e *actions.Elsewhere, optional b
 	if err != nil {
 		return nil, false
 	}
-	if optional = !it.reach.Agentless(ctx, plugin); optional && !it.runner.reach.KeepsFiles() {
+	if own, ok := actions.Lookup(it.resolved); ok && own.Controller || it.resolved == ask.Module {
 		return nil, false
 	}
-	if own, ok := actions.Lookup(it.resolved); ok && own.Controller {
+	if optional = !it.reach.Agentless(ctx, plugin) && !it.host.fellBack(ctx); optional && !it.runner.reach.KeepsFiles() {
 		return nil, false
 	}
 	if optional && !it.keepsFiles(ctx, plugin) || it.runner.opt.Elsewhere == nil {
 		return nil, false
 	}
-	e = &actions.Elsewhere{Connection: plugin, Host: it.Host, Environment: value.NewDict(0)}
+	e = &actions.Elsewhere{Connection: reach.ExecutorConnection(plugin), Host: it.Host, Environment: value.NewDict(0)}
 	if it.delegate != "" {
 		e.Host, e.Delegate = it.delegate, it.delegateVars(ctx)
 	}
@@ -53,7 +56,11 @@ func (it *item) inExecutor(ctx context.Context, task actions.Run, e *actions.Els
 		}
 		start := time.Now()
 		res, err := run(ctx, r)
-		it.timing.Host += time.Since(start) // with the login, which the executor does not report apart
+		took := time.Since(start) // with the login, which the executor does not report apart
+		it.timing.Host += took
+		if !e.Reset {
+			it.emit(events.SubTask{Host: it.Host, Action: it.Shown.Action, Module: it.resolved, Path: events.PathAgentless, Work: took, Err: err})
+		}
 		it.untrustedAnswer = true
 		it.runner.opt.Ahead.Acted()
 		if e, ok := errors.AsType[*usererr.Error](summary(res.Lookup("exception"), 0)); ok {

@@ -11,7 +11,8 @@ import (
 )
 
 // start runs the action with the agent or in ansible-core's executor. Under keep_remote_files, the
-// agent takes over the tasks that the executor cannot start.
+// agent takes over the tasks that the executor cannot start. The executor takes over if the first
+// connection shows that the host cannot run an agent.
 func (it *item) start(ctx context.Context, run *actions.Run) (res actions.Result, onAgent bool, err error) {
 	if e, optional := it.elsewhere(ctx); e != nil {
 		builtIn, untrusted := run.Spec == nil, it.untrustedAnswer
@@ -32,25 +33,34 @@ func (it *item) start(ctx context.Context, run *actions.Run) (res actions.Result
 			return res, false, err
 		}
 	}
-	res, err = actions.Start(ctx, run)
-	return res, true, err
+	if it.host.connectEarly(ctx, run); !it.host.agentless {
+		task := *run.Task // the action may replace its arguments
+		res, err = actions.Start(ctx, run)
+		if !it.host.agentless {
+			return res, true, err
+		}
+		*run.Task = task
+	}
+	if e, _ := it.elsewhere(ctx); e != nil {
+		res, err = it.inExecutor(ctx, *run, e)
+		return res, false, err
+	}
+	return nil, false, actions.ErrAgentless
 }
 
-// ResetKept resets the SSH connection that ansible-core's executor uses under keep_remote_files.
-func (x *HostTask) ResetKept(ctx context.Context) error {
-	if !x.runner.reach.KeepsFiles() {
-		return nil
-	}
+// ResetSSH resets the SSH connection of ansible-core's executor, if that runs the host's tasks.
+func (x *HostTask) ResetSSH(ctx context.Context) error {
 	it, err := x.bareItem(ctx)
 	if err != nil {
 		return err
 	}
+	it.host = &managedHost{item: it}
 	e, _ := it.elsewhere(ctx)
-	if e == nil {
+	if e == nil || actions.Short(e.Connection) != "ssh" {
 		return nil
 	}
 	// debug makes the executor set up the connection plugin without contacting the host.
-	e.Reset, it.action, it.args.Dict, it.host = true, "ansible.builtin.debug", value.NewDict(0), &managedHost{item: it}
+	e.Reset, it.action, it.args.Dict = true, "ansible.builtin.debug", value.NewDict(0)
 	_, err = it.inExecutor(ctx, *it.actionRun(ctx), e)
 	return err
 }

@@ -39,6 +39,7 @@ type Shared struct {
 	Files     *yaml.Files
 	Bus       *events.Bus
 	Transport Transports
+	Fallbacks Fallbacks    // may be nil
 	Ahead     *ahead.Run   // nil: nothing is read ahead
 	Lease     *lease.Lease // nil: the run needs none
 	// Actions finds an action that is not ours by its full name. May be nil.

@@ -24,6 +24,10 @@ func (h *managedHost) send(ctx context.Context, req *fleet.Request) (*value.Dict
 	begin := time.Now()
 	h.readAhead, h.connecting = false, 0
 	ans, err := h.deliver(ctx, req)
+	if h.agentless {
+		return nil, actions.ErrAgentless
+	}
+	h.started = h.started || ans != nil
 	wall := time.Since(begin)
 	h.Silent = h.Silent || errors.Is(err, fleet.ErrNotStopped)
 	h.untrustedAnswer = h.untrustedAnswer || !h.ownAnswer(ctx)
@@ -79,6 +83,7 @@ func (h *managedHost) deliver(ctx context.Context, req *fleet.Request) (*fleet.A
 
 // exchange connects to the host and runs a sub-task there, unless its answer was read ahead.
 func (h *managedHost) exchange(ctx context.Context, req *fleet.Request) (*fleet.Answer, error) {
+	h.started = h.started || req.Before != nil
 	if err := h.connect(ctx); err != nil {
 		return nil, err
 	}
@@ -148,9 +153,16 @@ func (h *managedHost) connect(ctx context.Context) error {
 	if h.transport != nil {
 		return nil
 	}
+	if err := h.earlyErr; err != nil {
+		h.earlyErr = nil
+		return err
+	}
 	t, err := h.resolveTarget(ctx)
 	if err != nil {
-		return err
+		return h.explainNoAgent(err)
+	}
+	if h.started {
+		t.Fleet.Fallback, t.NoFallback = min(t.Fleet.Fallback, fleet.ToTransient), "The task has started with an agent, so ansible-core does not repeat it."
 	}
 	if h.runner.opt.Transport == nil {
 		return errors.New("no way to reach hosts")
@@ -162,8 +174,12 @@ func (h *managedHost) connect(ctx context.Context) error {
 		h.transport, err = h.runner.opt.Transport.Remote(ctx, t.Fleet)
 	}
 	h.connecting = time.Since(begin)
+	if errors.Is(err, fleet.ErrAgentless) {
+		h.agentless = true
+		return actions.ErrAgentless
+	}
 	if err != nil {
-		return h.sendError(ctx, err)
+		return h.sendError(ctx, h.explainNoAgent(err))
 	}
 	return nil
 }

@@ -54,11 +54,17 @@ func FindCore(p Places) (*Core, error) {
 			return c, nil
 		}
 	}
+	wrapper := ""
 	for _, dir := range p.PATH {
-		if py := scriptPython(filepath.Join(dir, "ansible")); py != "" {
+		script := filepath.Join(dir, "ansible")
+		if py := scriptPython(script); py != "" {
 			if c := coreOfPython(py, "ansible on PATH"); c != nil {
 				return c, nil
 			}
+		} else if c := coreOfWrapper(script, "ansible on PATH"); c != nil {
+			return c, nil
+		} else if _, err := os.Stat(script); err == nil && wrapper == "" && filepath.IsAbs(script) {
+			wrapper = script
 		}
 	}
 	looked = append(looked, "ansible on PATH")
@@ -85,6 +91,11 @@ func FindCore(p Places) (*Core, error) {
 	// Asking the interpreter takes as long as the rest of a start: it comes last.
 	if python != "" {
 		if c := askPython(python, "python3"); c != nil {
+			return c, nil
+		}
+	}
+	if wrapper != "" {
+		if c := askWrapper(wrapper, "ansible on PATH"); c != nil {
 			return c, nil
 		}
 	}
@@ -140,7 +151,7 @@ func coreIn(pkg, from string) *Core {
 	return &Core{Path: pkg, Version: string(m[1]), From: from}
 }
 
-// scriptPython is the interpreter named in the first line of an installed script.
+// scriptPython is the Python interpreter named in the first line of an installed script.
 func scriptPython(script string) string {
 	f, err := os.Open(script)
 	if err != nil {
@@ -152,7 +163,7 @@ func scriptPython(script string) string {
 		return ""
 	}
 	words := strings.Fields(line[2:])
-	if len(words) == 0 || !filepath.IsAbs(words[0]) || strings.HasSuffix(words[0], "/env") {
+	if len(words) == 0 || !filepath.IsAbs(words[0]) || !strings.Contains(filepath.Base(words[0]), "py") {
 		return ""
 	}
 	return words[0]

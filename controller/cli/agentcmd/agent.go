@@ -48,8 +48,9 @@ type agentOptions struct {
 // agentState is what is known of a host's agent.
 type agentState struct {
 	Host        string       `json:"host"`
-	State       string       `json:"state"` // running, stopped, absent, removed, unreachable, failed
+	State       string       `json:"state"` // running, stopped, absent, agentless, removed, unreachable, failed
 	Error       string       `json:"error,omitempty"`
+	Cause       string       `json:"cause,omitempty"` // why there is no resident agent
 	Version     string       `json:"version,omitempty"`
 	Was         string       `json:"was,omitempty"`   // release before an upgrade
 	Older       bool         `json:"older,omitempty"` // than the agent of this volant
@@ -88,7 +89,7 @@ func agentMain(ctx context.Context, p *cli.Process, args []string) error {
 	}
 	everywhere := opt.Pattern == ""
 	opt.Pattern = cmp.Or(opt.Pattern, "all")
-	targets, err := agentTargets(ctx, j, &opt)
+	targets, agentless, err := agentTargets(ctx, j, &opt)
 	if err != nil {
 		return err
 	}
@@ -107,7 +108,8 @@ func agentMain(ctx context.Context, p *cli.Process, args []string) error {
 			return err
 		}
 	}
-	states := w.all(ctx, targets)
+	states := append(w.all(ctx, targets), agentless...)
+	sort.Slice(states, func(a, b int) bool { return states[a].Host < states[b].Host })
 	if w.next != nil {
 		if err := j.ReplaceIdentity(w.next); err != nil {
 			return err
@@ -126,47 +128,51 @@ func sure(ctx context.Context, p *cli.Session, question string) (bool, error) {
 	return err == nil && (answer == "y" || answer == "yes"), err
 }
 
-// agentTargets finds how to log in to the hosts, as a play on them would.
-func agentTargets(ctx context.Context, p *cli.Session, opt *agentOptions) ([]fleet.Target, error) {
+// agentTargets finds how to log in to the hosts, as a play on them would. agentless are the hosts
+// that are configured to have no agent.
+func agentTargets(ctx context.Context, p *cli.Session, opt *agentOptions) (targets []fleet.Target, agentless []agentState, err error) {
 	how := cli.Login(opt.ConnectOptions, cli.BecomeOptions{})
 	if err := p.AskPasswords(ctx, &how, opt.ConnectOptions, cli.BecomeOptions{}); err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	if err := p.LoadSecrets(ctx, opt.VaultOptions); err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	if err := p.Variables(opt.ExtraVars); err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	if err := p.Load(ctx, opt.Inventory, "", false); err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	if err := p.Limit(opt.Limit, opt.Pattern); err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	store := p.Store(ctx, filepath.Clean(p.Dir), p.RunVars(&run.Request{Limit: opt.Limit}))
 	hosts, err := p.Inventory.Select(opt.Pattern)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
-	settings := &reach.Settings{Login: *p.Login(how), Config: p.Config}
-	var targets []fleet.Target
+	settings := &reach.Settings{Login: *p.Login(how), Config: p.Config, IgnoreNone: opt.Action == "uninstall" || opt.Action == "keys"}
 	for _, h := range hosts {
 		v, err := store.Host(h.Name, p.Dir)
 		if err != nil {
-			return nil, err
+			return nil, nil, err
 		}
 		k := settings.Login.Keywords()
 		t, err := settings.Host(h.Name, &k, &agentVars{v, p.Engine.Scope(ctx, v, store.ScopeOptions(v, []string{p.Dir}))}).Target(ctx)
+		if errors.As(err, new(*reach.NotBuiltIn)) {
+			agentless = append(agentless, agentState{Host: h.Name, State: "agentless", Cause: "as configured"})
+			continue
+		}
 		if err != nil {
-			return nil, fmt.Errorf("%s: %w", h.Name, err)
+			return nil, nil, fmt.Errorf("%s: %w", h.Name, err)
 		}
 		if !t.Local {
 			targets = append(targets, t.Fleet)
 		}
 	}
 	sort.Slice(targets, func(a, b int) bool { return targets[a].Name < targets[b].Name })
-	return targets, nil
+	return targets, agentless, nil
 }
 
 // agentVars are a host's variables outside any play.
@@ -232,6 +238,11 @@ func (w *agentWork) one(ctx context.Context, t fleet.Target, s *agentState) erro
 	case "keys":
 		return w.keys(ctx, c, t, s)
 	}
+	if chosen := fleet.ChoiceOf(ctx, w.j.StateDir(), w.j.Release, t); chosen != nil && t.Fallback != fleet.NoFallback {
+		if s.Cause = chosen.Cause; chosen.To == fleet.ToAgentless {
+			s.State = "agentless"
+		}
+	}
 	return nil
 }
 
@@ -285,7 +296,15 @@ func (w *agentWork) upgrade(ctx context.Context, c *bootstrap.Client, t fleet.Ta
 	was := s.Version
 	e := w.enrolment(t, w.key)
 	e.Replaces, e.Keep = enrol.AnyBuild, false
-	if _, err := c.EnsureAgent(ctx, w.j.Agents, e); err != nil {
+	_, err := c.EnsureAgent(ctx, w.j.Agents, e)
+	if bootstrap.Lasting(err) != nil && s.State == "absent" && t.Fallback != fleet.NoFallback {
+		s.State, s.Cause = "agentless", err.Error()
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	if err := fleet.ForgetChoice(ctx, w.j.StateDir(), t); err != nil {
 		return err
 	}
 	if err := w.look(ctx, c, s); err != nil {
@@ -401,8 +420,8 @@ func (s *agentState) print(out io.Writer, keys bool) {
 	if s.Was != "" && s.Was != s.Version {
 		line += " (was " + s.Was + ")"
 	}
-	if s.Error != "" {
-		line += " " + strings.ReplaceAll(s.Error, "\n", " ")
+	if why := cmp.Or(s.Error, s.Cause); why != "" {
+		line += " " + strings.ReplaceAll(why, "\n", " ")
 	}
 	fmt.Fprintln(out, strings.TrimRight(line, " "))
 	if keys {

@@ -16,7 +16,7 @@ var Command = &cli.Command{
 		Text: []string{
 			"Runs the plays of the playbooks on the hosts of an inventory. Options, output, recap and exit codes are those of ansible-playbook.",
 			"Before the first connection every statement that cannot run here is named and the run is refused, so that nothing is left half-done; --unsupported=warn lets it go on. --syntax-check and the listings do not look for that.",
-			"A host that has no agent gets one over SSH; a host whose agent lives is not logged in to. The first interrupt cancels what runs and ends with code 99, the second ends at once.",
+			"A host that has no agent gets one over SSH; a host whose agent lives is not logged in to. VOLANT_AGENT=transient ends the agent with the run, and VOLANT_AGENT=none puts none on hosts: ansible-core runs the tasks, as it does for a host that cannot run an agent. The first interrupt cancels what runs and ends with code 99, the second ends at once.",
 			"A run is written down as it goes, sealed with the controller's key. One whose controller was killed, interrupted or switched off goes on with --resume RUN where it stood, with its variables, loops, handlers and counts: what was done is not done again, what was running on the hosts is collected, and what may or may not have completed is reported as such. Ctrl-C, and a signal such as timeout sends, end the tasks that run; --resume runs these again. It is refused when a file it read or the hosts of a play are not what they were; passwords are asked for again.",
 		},
 		Environment: cli.ConfigEnvironment, Files: cli.RunFiles, Exit: cli.RunExit,

@@ -12,6 +12,7 @@ import (
 	"volant/controller/cli"
 	"volant/controller/events"
 	"volant/controller/record"
+	"volant/controller/run"
 	"volant/controller/usererr"
 	"volant/internal/atomicfile"
 )
@@ -201,6 +202,9 @@ func exportRun(_ context.Context, j *cli.Session, opt *runsOptions) error {
 
 // importRuns takes over records of elsewhere.
 func importRuns(_ context.Context, j *cli.Session, opt *runsOptions) error {
+	if j.StateDir() == "" {
+		return run.ErrNoStateDir
+	}
 	return ImportInto(j, records(j), opt.Names, func(string) error { return nil })
 }
 

@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"fmt"
 	"io"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -89,17 +90,18 @@ func size(n int64) string {
 
 // Profile collects where the time of a run went.
 type Profile struct {
-	form    string
-	load    time.Duration // until the first playbook began
-	compile time.Duration
-	names   []string // of hosts, in the order met
-	hosts   map[string]spent
-	counts  map[string]int
-	ahead   events.ReadAhead
-	tasks   []*taskProfile
-	byID    map[uint64]*taskProfile
-	doing   map[string]*did // each host's task in progress
-	step    []ended
+	form      string
+	load      time.Duration // until the first playbook began
+	compile   time.Duration
+	names     []string // of hosts, in the order met
+	hosts     map[string]spent
+	counts    map[string]int
+	agentless map[string]bool // hosts for which ansible-core ran a task
+	ahead     events.ReadAhead
+	tasks     []*taskProfile
+	byID      map[uint64]*taskProfile
+	doing     map[string]*did // each host's task in progress
+	step      []ended
 }
 
 // ended is a host done with the step in progress.
@@ -115,7 +117,7 @@ func New(form string) *Profile {
 	if form == "" {
 		return nil
 	}
-	return &Profile{form: form, hosts: map[string]spent{}, counts: map[string]int{}, byID: map[uint64]*taskProfile{}, doing: map[string]*did{}}
+	return &Profile{form: form, hosts: map[string]spent{}, counts: map[string]int{}, agentless: map[string]bool{}, byID: map[uint64]*taskProfile{}, doing: map[string]*did{}}
 }
 
 // Event implements events.Callback.
@@ -134,6 +136,9 @@ func (p *Profile) Event(e events.Event) {
 		if d == nil {
 			d = &did{ways: map[string]int{}}
 			p.doing[e.Host] = d
+		}
+		if e.Path == events.PathAgentless {
+			p.agentless[e.Host] = true
 		}
 		way := e.Path
 		if way == "" {
@@ -240,6 +245,9 @@ func (p *Profile) Report(w io.Writer) {
 			fmt.Fprintf(w, "%48s%d sub-tasks, %d round trips%s%s\n", "", t.subTasks, t.trips, early, t.moved())
 		}
 	}
+	if len(p.agentless) > 0 {
+		fmt.Fprintf(w, "\nWithout an agent: %s\n", strings.Join(slices.Sorted(maps.Keys(p.agentless)), ", "))
+	}
 	if a := p.ahead; a.Used+a.Dropped > 0 {
 		fmt.Fprintf(w, "\nRead ahead: %d sub-tasks, of which %d were used\n", a.Used+a.Dropped, a.Used)
 	}
@@ -280,6 +288,9 @@ func (p *Profile) json(w io.Writer) {
 	for _, n := range p.names {
 		d := p.hosts[n].dict()
 		d.Set("tasks", int64(p.counts[n]))
+		if p.agentless[n] {
+			d.Set("agentless", true)
+		}
 		hosts.Set(n, d)
 	}
 	for _, t := range p.tasks {

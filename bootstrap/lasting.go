@@ -1,0 +1,16 @@
+package bootstrap
+
+import "errors"
+
+// ErrNotResident is the cause of a KindStart error where the agent's program runs on the host,
+// but could not be started to stay there.
+var ErrNotResident = errors.New("the agent cannot stay on this host")
+
+// Lasting returns the error in err's chain that says why no agent can run on a host that accepted
+// the login, or nil if the failure may pass or has another cause.
+func Lasting(err error) *Error {
+	if e, ok := errors.AsType[*Error](err); ok && (e.Kind == KindArch || e.Kind == KindHome || e.Kind == KindDiskFull || e.Kind == KindExec) {
+		return e
+	}
+	return nil
+}

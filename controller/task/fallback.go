@@ -1,0 +1,62 @@
+package task
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+
+	"volant/actions"
+	"volant/bootstrap"
+	"volant/controller/ask"
+	"volant/controller/fleet"
+	"volant/controller/reach"
+)
+
+// Fallbacks knows the hosts on which no agent can run; *fleet.Fleet is one.
+type Fallbacks interface {
+	// HasFallbacks reports whether Agentless may be true for any host.
+	HasFallbacks() bool
+	// Agentless reports, without connecting, whether ansible-core runs the tasks of t.
+	Agentless(ctx context.Context, t fleet.Target) bool
+}
+
+// fellBack reports whether the item's host is known to be unable to run an agent.
+func (h *managedHost) fellBack(ctx context.Context) bool {
+	known := h.runner.opt.Fallbacks
+	if h.agentless || known == nil || !known.HasFallbacks() {
+		return h.agentless
+	}
+	t, err := h.resolveTarget(ctx)
+	return err == nil && !t.Local && known.Agentless(ctx, t.Fleet)
+}
+
+// connectEarly connects before an action that runs the operator's code on the controller first.
+// That code would run twice if the host turned out to need ansible-core's executor.
+func (h *managedHost) connectEarly(ctx context.Context, run *actions.Run) {
+	if run.Local || run.Spec == nil && actions.Short(h.resolved) != "template" || run.Spec != nil && (run.Spec.Connects == nil || !run.Spec.Connects()) {
+		return
+	}
+	if t, err := h.resolveTarget(ctx); err == nil && t.Fleet.Fallback == fleet.ToAgentless {
+		h.earlyErr = h.connect(ctx)
+		h.timing.Connect += h.connecting
+	}
+}
+
+// explainNoAgent adds to the error of a host without an agent why ansible-core does not run its tasks.
+func (h *managedHost) explainNoAgent(err error) error {
+	cause := bootstrap.Lasting(err)
+	switch asked := h.resolved == ask.Module; {
+	case asked && errors.As(err, new(*reach.NotBuiltIn)):
+		return errors.New("this host has no agent, and only agents answer questions")
+	case cause == nil:
+		return err
+	case asked:
+		return withAdvice(cause, "Only agents answer questions.")
+	}
+	return withAdvice(cause, h.target.NoFallback)
+}
+
+func withAdvice(cause error, advice string) error {
+	return &fleet.Unreachable{Err: fmt.Errorf("%s. %s", strings.TrimSuffix(cause.Error(), "."), advice)}
+}

@@ -1,0 +1,128 @@
+package ssh
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"volant/e2e/harness"
+	"volant/internal/testneed"
+)
+
+const fallbackWarning = "runs without an agent"
+
+// foreignLab has n hosts. Those named claim an architecture without an agent.
+func foreignLab(t *testing.T, n string, foreign ...string) *harness.Lab {
+	t.Helper()
+	testneed.Programs(t, "ssh")
+	l := harness.NewLab(t, "process", n)
+	l.File("ansible.cfg", "[ssh_connection]\nssh_args = -o ControlMaster=no\nusetty = false\ntransfer_method = piped\n")
+	for _, h := range foreign {
+		out, code := l.Exec(h, `mkdir -p ~/bin && printf '#!/bin/sh\necho >> ~/probes\ncase $1 in -m) echo s390x;; *) echo Linux;; esac\n' > ~/bin/uname && chmod +x ~/bin/uname`)
+		l.Want(out, code, 0)
+	}
+	return l
+}
+
+func wantOnHost(l *harness.Lab, host, command, want string) {
+	l.T.Helper()
+	if out, _ := l.Exec(host, command); strings.TrimSpace(out) != want {
+		l.T.Errorf("%s on %s printed %q, want %q", command, host, out, want)
+	}
+}
+
+// TestFallback checks that hosts without an agent run each task once, with one warning, and that the choice is remembered and expires.
+func TestFallback(t *testing.T) {
+	t.Parallel()
+	l := foreignLab(t, "3", "h2", "h3")
+	const site = "- {hosts: all, gather_facts: false, strategy: free, tasks: [{raw: 'echo {{ item }} >> ~/ran', loop: [a, b]}]}\n"
+	out, code := l.Playbook(site, "--profile")
+	l.Want(out, code, 0, "s390x", "volant_agent: none", "Without an agent: h2, h3")
+	if n := strings.Count(out, fallbackWarning); n != 1 {
+		t.Errorf("got %d warnings, want 1:\n%s", n, out)
+	}
+	for _, h := range []string{"h1", "h2", "h3"} {
+		wantOnHost(l, h, "cat ~/ran; rm -f ~/probes", "a\nb")
+	}
+	volant := func(args ...string) (string, int) {
+		return l.Run(time.Minute, "volant", append(args, "-i", l.Inventory())...)
+	}
+	out, code = volant("adhoc", "h2", "-m", "raw", "-a", "true")
+	if l.Want(out, code, 0); strings.Contains(out, fallbackWarning) {
+		t.Errorf("the second run warned again:\n%s", out)
+	}
+	wantOnHost(l, "h2", "test -e ~/probes || echo not probed", "not probed")
+
+	out, code = volant("agent", "status", "-e", "volant_agent={{ 'none' if inventory_hostname == 'h3' else 'resident' }}")
+	l.Want(out, code, 0, "running", "agentless   There is no agent", "agentless   as configured")
+	out, code = volant("agent", "upgrade", "h2")
+	l.Want(out, code, 0, "agentless")
+	out, code = volant("adhoc", "h2", "-m", "raw", "-a", "true", "-e", "volant_agent_fallback=false")
+	l.Want(out, code, 4, "UNREACHABLE", "agent_fallback is off")
+
+	notes, err := filepath.Glob(filepath.Join(l.Home, "state/fallbacks/*"))
+	if err != nil || len(notes) != 2 {
+		t.Fatalf("got the choices %v, %v; want two", notes, err)
+	}
+	for _, name := range notes {
+		text, err := os.ReadFile(name)
+		if err != nil {
+			t.Fatal(err)
+		}
+		l.File(strings.TrimPrefix(name, l.Home), strings.Replace(string(text), `"time": "2`, `"time": "1`, 1))
+	}
+	wantOnHost(l, "h2", "rm ~/bin/uname", "")
+	out, code = volant("adhoc", "h2", "-m", "ping")
+	l.Want(out, code, 0)
+	out, code = volant("agent", "status", "h2")
+	l.Want(out, code, 0, "running")
+}
+
+// TestFallbackRunsPluginOnce checks that an action plugin's work on the controller is not repeated.
+func TestFallbackRunsPluginOnce(t *testing.T) {
+	t.Parallel()
+	l := foreignLab(t, "1", "h1")
+	l.File("action_plugins/counted.py", `from ansible.plugins.action import ActionBase
+class ActionModule(ActionBase):
+    def run(self, tmp=None, task_vars=None):
+        with open(self._task.args['log'], 'a') as f:
+            f.write('ran\n')
+        return self._low_level_execute_command('true')
+`)
+	log := filepath.Join(l.Home, "log")
+	out, code := l.Playbook("- {hosts: all, gather_facts: false, tasks: [{counted: {log: " + log + "}}]}\n")
+	l.Want(out, code, 0, fallbackWarning)
+	if got, err := os.ReadFile(log); string(got) != "ran\n" {
+		t.Errorf("the plugin logged %q, %v; want one line", got, err)
+	}
+}
+
+// TestNoFallback checks the failures that leave a host unreachable.
+func TestNoFallback(t *testing.T) {
+	t.Parallel()
+	l := foreignLab(t, "1", "h1")
+	for setting, want := range map[string]string{
+		"ansible_user=nobody-here ansible_ssh_private_key_file=/dev/null":                                                                "Permission denied",
+		`{"ansible_ssh_common_args": "-o StrictHostKeyChecking=yes -o UserKnownHostsFile=/dev/null", "ansible_host_key_checking": true}`: "Host key verification failed",
+		"volant_agent_fallback=no": "agent_fallback is off",
+	} {
+		out, code := l.Run(time.Minute, "volant", "adhoc", "all", "-i", l.Inventory(), "-m", "raw", "-a", "true", "-e", setting)
+		l.Want(out, code, 4, "UNREACHABLE", want)
+	}
+	if _, err := os.Stat(filepath.Join(l.Home, "state/fallbacks")); err == nil {
+		t.Error("a fallback was remembered")
+	}
+}
+
+// TestAgentNone checks that the setting keeps agents off a host that could run one.
+func TestAgentNone(t *testing.T) {
+	t.Parallel()
+	l := foreignLab(t, "1")
+	out, code := l.RunEnv(append(l.Env, "VOLANT_AGENT=none"), time.Minute, "volant", "adhoc", "all", "-i", l.Inventory(), "-m", "raw", "-a", "true")
+	if l.Want(out, code, 0); strings.Contains(out, "WARNING") {
+		t.Errorf("got a warning, want none:\n%s", out)
+	}
+	wantOnHost(l, "h1", "test -e ~/.local/share/volant-agent || echo absent", "absent")
+}
