@@ -48,10 +48,7 @@ var manyLines = lazyregexp.New(`\(\?[a-zA-Z]*m`)
 
 func blockinfile(ctx context.Context, c *native.Call, a *blockinfileArgs) (native.Result, error) {
 	e := &blockEdit{Call: c, a: a}
-	switch {
-	case native.SELinuxOn():
-		return nil, native.HandBack("SELinux is on")
-	case a.Path == "" || strings.IndexByte(a.Path, 0) >= 0:
+	if a.Path == "" || strings.IndexByte(a.Path, 0) >= 0 {
 		return nil, native.HandBack("an unusual path")
 	}
 	if err := usableMode(a.Mode); err != nil {

@@ -82,8 +82,6 @@ func copyModule(ctx context.Context, c *native.Call, a *copyArgs) (native.Result
 func (r *copyRun) covered() error {
 	a := r.a
 	switch {
-	case native.SELinuxOn():
-		return native.HandBack("SELinux is on")
 	case a.Src == nil || *a.Src == "":
 		return native.HandBack("no src")
 	case a.Dest == "" || strings.IndexByte(a.Dest+*a.Src, 0) >= 0:

@@ -15,6 +15,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"volant/hostagent/modules/runner"
+	"volant/hostagent/selinux"
 	"volant/hostagent/subtask"
 	"volant/internal/py/value"
 	"volant/stage"
@@ -113,9 +114,13 @@ func copyTwice(t *testing.T, args *value.Dict, batch int) (seen []string, runs i
 			var st syscall.Stat_t
 			text, err := os.ReadFile(dest + name)
 			must(t, err, syscall.Lstat(dest+name, &st))
-			seen = append(seen, fmt.Sprintf("%s %o %d:%d %s", name, st.Mode, st.Uid, st.Gid, text))
+			label, _ := selinux.Label(dest + name)
+			seen = append(seen, fmt.Sprintf("%s %o %d:%d %s %s", name, st.Mode, st.Uid, st.Gid, label, text))
 		}
 		_ = os.Chown(dest+"new/2", 9, -1) // needs root
+		if selinux.Enabled() {
+			must(t, selinux.SetLabel(dest+"setgid/2", "system_u:object_r:bin_t:s0"))
+		}
 		must(t, os.Chmod(dest+"a/2", 0o700), os.Chmod(dest+"a/5.sh", 0o644), os.WriteFile(dest+"new/3", []byte("NEW/3"), 0))
 	}
 	must(t, x.Close())
@@ -128,6 +133,8 @@ func TestPrecedentsDoWhatTheModulesDo(t *testing.T) {
 		{"mode", "0604"},
 		{"mode", "a+rX"},
 		{"mode", "preserve"},
+		{"setype", "etc_t"},
+		{"setype", "_default"},
 		{"validate", "/bin/true %s"},
 		{"owner", "3", "group", "4", "mode", "6755"},
 	} {
@@ -138,7 +145,8 @@ func TestPrecedentsDoWhatTheModulesDo(t *testing.T) {
 			}
 			want, all := copyTwice(t, args, 1)
 			got, runs := copyTwice(t, args, len(treeFiles))
-			if diff := cmp.Diff(want, got); diff != "" || (runs == all) != args.Has("validate") {
+			needsModules := args.Has("validate") || selinux.Enabled() && args.Lookup("setype") == "_default"
+			if diff := cmp.Diff(want, got); diff != "" || (runs == all) != needsModules {
 				t.Errorf("%v: %d of %d modules ran\n%s", pairs, runs, all, diff)
 			}
 		})

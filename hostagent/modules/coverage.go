@@ -14,7 +14,7 @@ var Coverage = map[string]struct{ Native, Back string }{
 	"command": {"everything", "no command at all; an argument with a zero byte"},
 	"copy": {
 		"files, with mode, owner, attributes, backup, validate, checksum, remote_src",
-		"SELinux is on; src missing, a directory or no regular file; a validate with another format than %s; a mode that is no whole number or text",
+		"src missing, a directory or no regular file; a validate with another format than %s; a mode that is no whole number or text",
 	},
 	"dnf": {
 		"packages that are installed, or absent, as asked by plain name, told from the rpm database without a look at the repositories; it is read once per change: SQLite's here (13 ms for 1,500 packages), another by one `rpm -qa`",
@@ -26,11 +26,11 @@ var Coverage = map[string]struct{ Native, Back string }{
 	},
 	"file": {
 		"all states, times and attributes",
-		"SELinux is on; a mode that is no whole number or text; a time in a format of its own",
+		"a mode that is no whole number or text; a time in a format of its own",
 	},
 	"get_url": {
 		"a file that is there with its checksum; plain downloads by HTTP and HTTPS, with headers, checksum, backup, mode, owner and attributes",
-		"SELinux is on; another scheme or a user in the URL; a checksum that is to be fetched; credentials, a client's certificate or a .netrc; a proxy in the environment; SSL_CERT_FILE, SSL_CERT_DIR; ciphers, unredirected_headers, tmp_dest, a Host header; every answer but 200 and 304; a directory as dest where the answer may name the file",
+		"another scheme or a user in the URL; a checksum that is to be fetched; credentials, a client's certificate or a .netrc; a proxy in the environment; SSL_CERT_FILE, SSL_CERT_DIR; ciphers, unredirected_headers, tmp_dest, a Host header; every answer but 200 and 304; a directory as dest where the answer may name the file",
 	},
 	"git": {
 		"cloning and bringing a working copy up to date, by the commands that the Python module runs",
@@ -39,7 +39,7 @@ var Coverage = map[string]struct{ Native, Back string }{
 	"hostname": {"hosts that systemd manages", "use of another strategy than systemd or debian; other init systems; no interpreter found, which is asked for the full name"},
 	"lineinfile": {
 		"everything",
-		"SELinux is on; from ansible-core 2.20, other encodings than UTF-8; files beyond the bound for editing in memory; a regular expression or replacement that our engine does not take; a validate with another format than %s",
+		"from ansible-core 2.20, other encodings than UTF-8; files beyond the bound for editing in memory; a regular expression or replacement that our engine does not take; a validate with another format than %s",
 	},
 	"package_facts": {
 		"packages of dpkg, as apt's library tells of them, and of rpm",
@@ -57,7 +57,7 @@ var Coverage = map[string]struct{ Native, Back string }{
 	},
 	"shell": {"everything", "no command at all; an argument with a zero byte"},
 	"slurp": {"everything", "files beyond the bound of a result; without armor, files that are not UTF-8"},
-	"stat":  {"everything", "get_checksum with md5 while FIPS mode is on; get_selinux_context"},
+	"stat":  {"everything", "get_checksum with md5 while FIPS mode is on"},
 	"systemd": {
 		"everything",
 		"there is no systemctl; a unit's name with quotes or backslashes",
@@ -66,24 +66,24 @@ var Coverage = map[string]struct{ Native, Back string }{
 		"everything (the same module as systemd)",
 		"there is no systemctl; a unit's name with quotes or backslashes",
 	},
-	"ansible.posix.authorized_key": {"everything, of ansible.posix 1.6.2 to 2.2", "keys by URL or in a file on the host; SELinux on; files that are no plain text"},
+	"ansible.posix.authorized_key": {"everything, of ansible.posix 1.6.2 to 2.2", "keys by URL or in a file on the host; files that are no plain text"},
 	"ansible.posix.mount":          {"lines of fstab; mounts that are as asked; check mode; of ansible.posix 1.6.2 to 2.1, with ansible-core 2.19 or newer", "mounting, unmounting, remounting, ephemeral; opts_no_log; comments within lines of fstab; noauto with boot"},
 	"ansible.posix.sysctl":         {"everything, of ansible.posix 1.6.2 to 2.2", "names and values that need quoting; files that are no plain text"},
 	"volant.fleet.ask":             {"packages, facts, the kernel, units and files, for `volant ask`; ansible-core has no such module", ""},
 	"volant.fleet.who":             {"who changed a file, a unit or a package, for check runs that a server started; ansible-core has no such module", ""},
 	"async_status":                 {"reading and removing a job's status", "a status that is no JSON dict"},
-	"blockinfile":                  {"everything but the right column", "SELinux on; from ansible-core 2.20, other encodings than UTF-8; patterns with (?m), empty or unreadable; markers with backslashes or beyond ASCII"},
+	"blockinfile":                  {"everything but the right column", "from ansible-core 2.20, other encodings than UTF-8; patterns with (?m), empty or unreadable; markers with backslashes or beyond ASCII"},
 	"find":                         {"everything but the right column", "follow; relative paths; names or contents that are not UTF-8; an encoding of its own; unreadable patterns"},
 	"getent":                       {"everything but the right column", "an empty separator; from ansible-core 2.22, service; answers that are not UTF-8"},
 	"group":                        {"everything", "local; BusyBox"},
-	"cron":                         {"everything", "SELinux on; a variable's name that is a pattern; tables that are not UTF-8"},
+	"cron":                         {"everything", "a variable's name that is a pattern; tables that are not UTF-8"},
 	"known_hosts":                  {"everything", "files that are no plain text; odd lines"},
-	"replace":                      {"everything but the right column", "SELinux on; files that are not UTF-8; an encoding of its own; unreadable patterns"},
+	"replace":                      {"everything but the right column", "files that are not UTF-8; an encoding of its own; unreadable patterns"},
 	"service":                      {"init scripts (update-rc.d, insserv, chkconfig), OpenRC and systemd", "upstart; names and runlevels that need quoting; chkconfig learning of a service in check mode"},
 	"sysvinit":                     {"everything", "names, runlevels and arguments that cannot be split or need quoting; a script that cannot be run, with daemonize"},
 	"service_facts":                {"systemd, init scripts, with chkconfig or without, and OpenRC", "upstart; services whose names need quoting"},
 	"tempfile":                     {"everything but the right column", "directories that are not writable or not absolute"},
-	"unarchive":                    {"archives of tar: plain, gzip, bzip2, xz, zstd", "zip; downloads; a dest that is not absolute; names that tar quotes; archives that cannot be listed; SELinux on"},
+	"unarchive":                    {"archives of tar: plain, gzip, bzip2, xz, zstd", "zip; downloads; a dest that is not absolute; names that tar quotes; archives that cannot be listed"},
 	"debconf":                      {"questions, and answers that are texts or truths", "passwords; lists; names that need quoting"},
 	"uri": {
 		"GET and HEAD by HTTP and HTTPS, with headers and status_code; answers of any status but redirects and 401, JSON and text; a server that refuses or does not answer; creates, removes",

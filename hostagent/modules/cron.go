@@ -65,8 +65,6 @@ var (
 // cron is the cron module.
 func cron(ctx context.Context, c *native.Call, a *cronArgs) (native.Result, error) {
 	switch {
-	case native.SELinuxOn():
-		return nil, native.HandBack("SELinux is on")
 	case a.Env && !cronEnvName.MatchString(a.Name) && !strings.Contains(a.Name, " "):
 		return nil, native.HandBack("the variable's name is a pattern")
 	case a.Env && a.State == "present" && a.neighbour() != "" && !cronEnvName.MatchString(a.neighbour()):
@@ -285,7 +283,7 @@ func (t *crontab) write() error {
 		if _, err := f.WriteString(t.render()); err != nil {
 			return native.Raise(native.AsOSError(err, "", false).Error())
 		}
-		return nil
+		return t.SetDefaultLabel(t.file)
 	}
 	f, err := t.TempFile("crontab")
 	if err != nil {

@@ -60,6 +60,7 @@ type differ struct {
 	gitState bool
 	// unordered is for what a program of the host lists in another order each time.
 	unordered bool
+	specialFS *value.List                                               // selinux_special_filesystems; nil: the default
 	acted     bool                                                      // the native that ran last may have changed something
 	source    func(t testing.TB, dir, module string) (file, fqn string) // of the Python module; nil: the core's
 }
@@ -133,6 +134,9 @@ func (d *differ) run(t *testing.T, native bool, module string, args *value.Dict,
 		"_ansible_remote_tmp", tmp, "_ansible_verbosity", int64(0)).All() {
 		full.Set(k, v)
 	}
+	if d.specialFS != nil {
+		full.Set("_ansible_selinux_special_fs", d.specialFS)
+	}
 	if d.has(compat.ModulesOmitInvocation) {
 		full.Set("_ansible_inject_invocation", true)
 	}
@@ -166,7 +170,7 @@ func dropDefaults(v any) {
 
 func (d *differ) environment(module string, check bool, tmp string) *native.Env {
 	// NoPython has the native module report invalid arguments, so that its messages are compared.
-	return &native.Env{NoPython: true, Name: module, Check: check, Diff: !d.noDiff, Version: d.version, Invocation: true, Environ: d.env, Cwd: d.dir, Umask: 0o22, Tmpdir: given(tmp), Python: cmp2.Or(d.python, d.core.Python)}
+	return &native.Env{NoPython: true, Name: module, Check: check, Diff: !d.noDiff, Version: d.version, Invocation: true, Environ: d.env, Cwd: d.dir, Umask: 0o22, Tmpdir: given(tmp), SpecialFS: d.specialFS, Python: cmp2.Or(d.python, d.core.Python)}
 }
 
 // ahead runs the module in read mode, which must leave everything as it is. compare then
@@ -301,7 +305,7 @@ func snapshot(t *testing.T, dir string) []string {
 			return err
 		}
 		rel := strings.TrimPrefix(path, dir)
-		line := fmt.Sprintf("%s %o %d:%d", volatileText.ReplaceAllString(rel, ".PID.TIME~"), st.Mode, st.Uid, st.Gid)
+		line := fmt.Sprintf("%s %o %d:%d", volatileText.ReplaceAllString(rel, ".PID.TIME~"), st.Mode, st.Uid, st.Gid) + labelOf(path)
 		switch st.Mode & syscall.S_IFMT {
 		case syscall.S_IFREG:
 			b, err := os.ReadFile(path)

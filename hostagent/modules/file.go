@@ -41,9 +41,6 @@ type fileRun struct {
 }
 
 func fileModule(ctx context.Context, c *native.Call, a *fileArgs) (native.Result, error) {
-	if native.SELinuxOn() {
-		return nil, native.HandBack("SELinux is on")
-	}
 	if strings.IndexByte(a.Path, 0) >= 0 || a.Path == "" {
 		return nil, native.HandBack("an unusual path")
 	}

@@ -54,9 +54,6 @@ type download struct {
 func getURL(ctx context.Context, c *native.Call, a *getURLArgs) (native.Result, error) {
 	d := &download{Call: c, ctx: ctx, a: a, dest: a.Dest, force: a.Force}
 	d.res = value.DictOf("changed", false, "checksum_dest", nil, "checksum_src", nil, "dest", a.Dest, "elapsed", int64(0), "url", a.URL)
-	if native.SELinuxOn() {
-		return nil, native.HandBack("SELinux is on")
-	}
 	if u, err := url.Parse(a.URL); !c.NoPython && strings.Contains(a.URL, "@") && (err != nil || u.User != nil) {
 		return nil, native.HandBack("a URL with credentials") // recent patch releases mask them in the result
 	}
@@ -278,6 +275,9 @@ func (d *download) install(tmp string, changed bool) error {
 	backup := ""
 	if changed {
 		failed := func(err error) error {
+			if f, ok := errors.AsType[*native.Failure](err); ok {
+				return f
+			}
 			return d.failed("failed to copy " + tmp + " to " + d.dest + ": " + err.Error())
 		}
 		if d.a.Backup && native.Exists(d.AbsPath(d.dest)) {

@@ -82,10 +82,7 @@ func lineinfile(ctx context.Context, c *native.Call, a *lineinfileArgs) (native.
 
 // covered hands back the options that only the Python module has.
 func (e *lineEdit) covered() error {
-	switch {
-	case native.SELinuxOn():
-		return native.HandBack("SELinux is on")
-	case e.a.Path == "" || strings.IndexByte(e.a.Path, 0) >= 0:
+	if e.a.Path == "" || strings.IndexByte(e.a.Path, 0) >= 0 {
 		return native.HandBack("an unusual path")
 	}
 	if err := usableMode(e.a.Mode); err != nil {

@@ -151,10 +151,7 @@ func (f *keyFile) drop(id string) {
 
 // posixAuthorizedKey is ansible.posix.authorized_key.
 func posixAuthorizedKey(_ context.Context, c *native.Call, a *authorizedKeyArgs) (native.Result, error) {
-	switch {
-	case native.SELinuxOn():
-		return nil, native.HandBack("SELinux is on")
-	case strings.HasPrefix(a.Key, "http") || strings.HasPrefix(a.Key, "file"):
+	if strings.HasPrefix(a.Key, "http") || strings.HasPrefix(a.Key, "file") {
 		return nil, native.HandBack("the key is somewhere else")
 	}
 	f := &keyFile{Call: c, a: a, keys: map[string]*authorizedKey{}}
@@ -245,6 +242,9 @@ func (f *keyFile) prepare(o *keyOwner, dir string) error {
 			if err := os.Mkdir(f.AbsPath(dir), 0o700); err != nil {
 				return native.Fail("Failed to create directory " + dir + " : " + native.AsOSError(err, dir, false).Error())
 			}
+			if err := f.SetDefaultLabel(dir); err != nil {
+				return err
+			}
 		}
 		switch err := o.give(f.AbsPath(dir), 0o700); {
 		case errors.Is(err, errAstray):
@@ -260,6 +260,9 @@ func (f *keyFile) prepare(o *keyOwner, dir string) error {
 		}
 		if err := os.WriteFile(f.AbsPath(f.path), nil, 0o666&^os.FileMode(f.EffectiveUmask())); err != nil {
 			return native.Raise(native.AsOSError(err, f.path, false).Error())
+		}
+		if err := f.SetDefaultLabel(f.path); err != nil {
+			return err
 		}
 	}
 	if err := o.give(f.AbsPath(f.path), 0o600); errors.Is(err, errAstray) {

@@ -110,8 +110,6 @@ func replaceModule(ctx context.Context, c *native.Call, a *replaceArgs) (native.
 func (r *replacement) prepare() (func(string) string, error) {
 	a := r.a
 	switch {
-	case native.SELinuxOn():
-		return nil, native.HandBack("SELinux is on")
 	case a.Path == "" || strings.IndexByte(a.Path, 0) >= 0:
 		return nil, native.HandBack("an unusual path")
 	case a.Encoding != "utf-8":

@@ -42,9 +42,6 @@ func statModule(ctx context.Context, c *native.Call, a *statArgs) (native.Result
 		e := native.AsOSError(err, a.Path, true)
 		return nil, native.FailBecause(e, value.Strerror(e.Errno))
 	}
-	if a.SELinux {
-		return nil, native.HandBack("the SELinux context is requested")
-	}
 	out := statDict(a.Path, &st, native.FileTimes(path, &st))
 	addBlocks(c.Env, out, &st)
 	out.Set("block_size", int64(st.Blksize))
@@ -92,6 +89,13 @@ func statModule(ctx context.Context, c *native.Call, a *statArgs) (native.Result
 			out.Set("attributes", at.Words())
 			out.Set("attr_flags", at.Flags)
 		}
+	}
+	if a.SELinux {
+		parts, err := c.LabelParts(a.Path)
+		if err != nil {
+			return nil, err
+		}
+		out.Set("selinux_context", parts)
 	}
 	return value.DictOf("changed", false, "stat", out), nil
 }

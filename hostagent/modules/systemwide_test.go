@@ -59,7 +59,7 @@ func sandboxLine(name, path string) (string, error) {
 	if err := syscall.Lstat(path, &st); err != nil {
 		return "", err
 	}
-	line := fmt.Sprintf("%s %o %d:%d", name, st.Mode, st.Uid, st.Gid)
+	line := fmt.Sprintf("%s %o %d:%d", name, st.Mode, st.Uid, st.Gid) + labelOf(path)
 	switch st.Mode & syscall.S_IFMT {
 	case syscall.S_IFCHR:
 		return name + " is gone", nil

@@ -105,10 +105,7 @@ func unarchive(ctx context.Context, c *native.Call, a *unarchiveArgs) (native.Re
 // look sees what the archive is.
 func (t *tarball) look() error {
 	a := t.a
-	switch {
-	case native.SELinuxOn():
-		return native.HandBack("SELinux is on")
-	case !filepath.IsAbs(a.Dest) || filepath.Clean(a.Dest) != strings.TrimRight(a.Dest, "/") && a.Dest != "/":
+	if !filepath.IsAbs(a.Dest) || filepath.Clean(a.Dest) != strings.TrimRight(a.Dest, "/") && a.Dest != "/" {
 		return native.HandBack("an unusual dest")
 	}
 	if err := usableMode(a.Mode); err != nil {

@@ -13,6 +13,7 @@ import (
 
 	"volant/controller/compat"
 	"volant/hostagent/modules/native"
+	"volant/hostagent/selinux"
 	"volant/internal/lazyregexp"
 	"volant/internal/py"
 	"volant/internal/py/value"
@@ -402,6 +403,9 @@ func copyTree(from, to string) error {
 			var target string
 			if target, err = os.Readlink(src); err == nil {
 				err = os.Symlink(target, dst)
+			}
+			if label, _ := selinux.Label(src); err == nil && label != "" {
+				_ = selinux.SetLabel(dst, label) // shutil ignores a refusal
 			}
 		case e.IsDir():
 			err = copyTree(src, dst)

@@ -74,7 +74,7 @@ func TestChangedModules(t *testing.T) {
 		},
 		"stat": {
 			{name: "file", args: args("path", "@D/f"), setup: text},
-			{name: "context", args: args("path", "@D/f", "get_selinux_context", true), setup: text, handBack: true, once: true},
+			{name: "context", args: args("path", "@D/f", "get_selinux_context", true), setup: text},
 		},
 		"find": {{name: "file", args: args("paths", "@D"), setup: text}},
 		"slurp": {

@@ -12,6 +12,7 @@ import (
 	"strings"
 	"syscall"
 
+	"volant/hostagent/selinux"
 	"volant/internal/fileio"
 	"volant/internal/mounts"
 	"volant/internal/py/value"
@@ -31,6 +32,7 @@ type tree struct {
 	changed    bool // an entry changed the host
 	precedents precedents
 	remote     mounts.Remote
+	labeled    bool // SELinux is enabled
 }
 
 // treeEntry is a file, or arguments for the file module.
@@ -52,7 +54,7 @@ func readTree(task *wire.Task, cwd string) (*tree, error) {
 	if a == nil {
 		return nil, errTree
 	}
-	t := &tree{cwd: cwd, force: a.Bool("force"), preserve: a.Bool("preserve"), remote: mounts.Current()}
+	t := &tree{cwd: cwd, force: a.Bool("force"), preserve: a.Bool("preserve"), remote: mounts.Current(), labeled: selinux.Enabled()}
 	var ok [4]bool
 	var list *value.List
 	t.dest, ok[0] = a.Str("dest")
@@ -122,6 +124,10 @@ func (t *tree) compare(e *treeEntry) state {
 	var st syscall.Stat_t
 	err := syscall.Lstat(path, &st)
 	e.absent, e.attrs = errors.Is(err, fs.ErrNotExist), attrsOf(&st)
+	if t.labeled && err == nil {
+		e.attrs.dev = st.Dev
+		e.attrs.label, err = selinux.Label(path)
+	}
 	switch kind := st.Mode & syscall.S_IFMT; {
 	case e.absent, errors.Is(err, syscall.ENOTDIR):
 		return stateDiffers

@@ -20,9 +20,13 @@ type precedents struct {
 }
 
 // fileAttrs are the attributes that the modules compare.
-type fileAttrs struct{ mode, uid, gid uint32 }
+type fileAttrs struct {
+	mode, uid, gid uint32
+	label          string // of SELinux
+	dev            uint64 // only with SELinux, where the file system may decide the label
+}
 
-func attrsOf(st *syscall.Stat_t) fileAttrs { return fileAttrs{st.Mode, st.Uid, st.Gid} }
+func attrsOf(st *syscall.Stat_t) fileAttrs { return fileAttrs{mode: st.Mode, uid: st.Uid, gid: st.Gid} }
 
 // unchangedFile is all that decides whether the file module changes a regular file.
 type unchangedFile struct {
@@ -51,6 +55,11 @@ func (t *tree) needsModules() bool {
 			return true
 		}
 	}
+	for _, name := range []string{"seuser", "serole", "setype", "selevel"} {
+		if text, _ := t.copy.Str(name); t.labeled && text == "_default" {
+			return true
+		}
+	}
 	return false
 }
 
@@ -76,6 +85,7 @@ func (t *tree) runModule(ctx context.Context, runner Runner, env Env, task *wire
 	case !isNew: // the replaced file may be /etc/passwd, which gives the owner another id
 		clear(p.unchanged)
 		clear(p.created)
+	case t.labeled: // the label of a new file depends on its name
 	case syscall.Lstat(t.path(e), &final) == nil && final.Dev == staged.Dev && final.Ino == staged.Ino: // renamed, not copied
 		p.created[e.asNew()] = creation{attrsOf(&staged), attrsOf(&final), log}
 	}

@@ -27,6 +27,29 @@ var table struct {
 	file       *os.File
 	fd         int32
 	remote     Remote
+	all        []Mount
+}
+
+// Mount is a mounted file system. White space in Point is escaped, as in /proc/mounts.
+type Mount struct{ Point, Type string }
+
+// All returns every file system of this process, at the same cost as Current.
+func All() []Mount {
+	Current()
+	table.Lock()
+	defer table.Unlock()
+	return table.all
+}
+
+func parseAll(text string) (all []Mount) {
+	for line := range strings.Lines(text) {
+		mount, source, _ := strings.Cut(line, " - ")
+		kind, _, _ := strings.Cut(source, " ")
+		if f := strings.Split(mount, " "); len(f) > 4 {
+			all = append(all, Mount{f[4], kind})
+		}
+	}
+	return all
 }
 
 // Current returns the remote file systems of this process. It costs one system call unless
@@ -45,7 +68,7 @@ func Current() Remote {
 		return table.remote
 	}
 	if text, err := io.ReadAll(io.NewSectionReader(table.file, 0, maxTable)); err == nil {
-		table.remote = parse(string(text))
+		table.remote, table.all = parse(string(text)), parseAll(string(text))
 	}
 	return table.remote
 }
@@ -57,15 +80,10 @@ var unescape = strings.NewReplacer(`\040`, " ", `\011`, "\t", `\012`, "\n", `\13
 // parse reads mountinfo. It leaves out the root and what lies in /proc and /sys, without which no
 // process works.
 func parse(text string) (r Remote) {
-	for line := range strings.Lines(text) {
-		mount, source, _ := strings.Cut(line, " - ")
-		kind, _, _ := strings.Cut(source, " ")
-		kind, _, _ = strings.Cut(kind, ".") // fuse.sshfs
-		if !slices.Contains(remoteTypes, kind) {
-			continue
-		}
-		if f := strings.Split(mount, " "); len(f) > 4 && f[4] != "/" && !below(f[4], "/proc") && !below(f[4], "/sys") {
-			r = append(r, unescape.Replace(f[4]))
+	for _, m := range parseAll(text) {
+		kind, _, _ := strings.Cut(m.Type, ".") // fuse.sshfs
+		if slices.Contains(remoteTypes, kind) && m.Point != "/" && !below(m.Point, "/proc") && !below(m.Point, "/sys") {
+			r = append(r, unescape.Replace(m.Point))
 		}
 	}
 	return r

@@ -80,6 +80,8 @@ type Env struct {
 	NoInterpreter   bool          // the reason is that the host has no usable Python
 	NoFastPaths     bool          // no cached answer is used
 
+	SpecialFS *value.List // selinux_special_filesystems; nil: the default
+
 	Facility string // of the host's log: "LOG_USER" when empty
 	LogInfo  string // what target_log_info puts before each line there
 

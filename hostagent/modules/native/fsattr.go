@@ -36,6 +36,8 @@ type Attrs struct {
 	Mode         any
 	owner, group *string
 	attributes   *string
+	label        label
+	labelErr     error // from resolving _default
 }
 
 // CommonArgs is load_file_common_arguments: with follow, a link's target.
@@ -44,7 +46,9 @@ func (c *Call) CommonArgs(f *FileCommon, path string, follow bool) Attrs {
 	if follow && IsLink(c.AbsPath(path)) {
 		path = Realpath(c.AbsPath(path))
 	}
-	return Attrs{Path: path, Mode: f.Mode, owner: f.Owner, group: f.Group, attributes: f.Attributes}
+	a := Attrs{Path: path, Mode: f.Mode, owner: f.Owner, group: f.Group, attributes: f.Attributes}
+	a.label, a.labelErr = c.wantedLabel(f, path)
+	return a
 }
 
 // part returns diff's dict of that name, making it.
@@ -71,7 +75,13 @@ func (c *Call) absentInCheck(path string) bool { return c.Check && !Exists(c.Abs
 // SetAttrs is set_fs_attributes_if_different. It returns whether anything
 // changed, changed being what did before; in check mode nothing is done.
 func (c *Call) SetAttrs(ctx context.Context, a Attrs, changed bool, diff *value.Dict) (bool, error) {
-	changed, err := c.SetOwner(a.Path, a.owner, changed, diff)
+	if a.labelErr != nil {
+		return changed, a.labelErr
+	}
+	changed, err := c.setLabel(a.Path, a.label, changed, diff)
+	if err == nil {
+		changed, err = c.SetOwner(a.Path, a.owner, changed, diff)
+	}
 	if err == nil {
 		changed, err = c.SetGroup(a.Path, a.group, changed, diff)
 	}

@@ -131,6 +131,9 @@ func (c *Call) BackupLocal(ctx context.Context, fn string) (string, error) {
 	}
 	var st, got syscall.Stat_t
 	if err == nil {
+		if err := c.copyLabel(fn, name); err != nil {
+			return "", err
+		}
 		if err = syscall.Stat(from, &st); err == nil {
 			err = syscall.Stat(to, &got)
 		}
@@ -150,6 +153,15 @@ func (c *Call) BackupLocal(ctx context.Context, fn string) (string, error) {
 	return name, nil
 }
 
+// copyLabel gives a file the SELinux label of another.
+func (c *Call) copyLabel(from, to string) error {
+	l, err := c.currentLabel(from)
+	if err == nil {
+		_, err = c.setLabel(to, l, false, nil)
+	}
+	return err
+}
+
 // Mover is how a file is put in the place of another.
 type Mover struct {
 	*Call
@@ -159,8 +171,8 @@ type Mover struct {
 }
 
 // AtomicMove renames from to dest. With keep, a dest that is there hands its
-// owner, mode and attributes on; a new file gets what the umask leaves. shown
-// is the name of the source in messages.
+// owner, mode, label and attributes on; a new file gets what the umask leaves, and the
+// default label. shown is the name of the source in messages.
 func (r *Mover) AtomicMove(from, shown, dest string, keep bool) error {
 	if err := r.Act(); err != nil {
 		return err
@@ -168,6 +180,14 @@ func (r *Mover) AtomicMove(from, shown, dest string, keep bool) error {
 	to := r.AbsPath(dest)
 	var was *syscall.Stat_t
 	there := Exists(to)
+	labelOf := r.defaultLabel
+	if there && keep {
+		labelOf = r.currentLabel
+	}
+	want, err := labelOf(dest)
+	if err != nil {
+		return err
+	}
 	if there && keep {
 		was = new(syscall.Stat_t)
 		err := syscall.Stat(to, was)
@@ -193,14 +213,17 @@ func (r *Mover) AtomicMove(from, shown, dest string, keep bool) error {
 		default:
 			return Raise("Could not replace "+value.Repr(dest)+" with "+value.Repr([]byte(shown))+".", LinkError(err, shown, dest))
 		}
-		if err := r.moveAcross(from, shown, dest, was, keep); err != nil {
+		if err := r.moveAcross(from, shown, dest, was, keep, want); err != nil {
 			return err
 		}
 	}
 	if !there {
-		return r.newFile(to, dest)
+		if err := r.newFile(to, dest); err != nil {
+			return err
+		}
 	}
-	return nil
+	_, err = r.setLabel(dest, want, false, nil)
+	return err
 }
 
 // newFile gives a file that was not there before what creating it would have.
@@ -218,7 +241,7 @@ func (r *Mover) newFile(to, dest string) error {
 }
 
 // moveAcross replaces dest by renaming a temporary file in the same directory.
-func (r *Mover) moveAcross(from, shown, dest string, was *syscall.Stat_t, keep bool) error {
+func (r *Mover) moveAcross(from, shown, dest string, was *syscall.Stat_t, keep bool, want label) error {
 	to := r.AbsPath(dest)
 	unsafe := func() error {
 		if err := CopyContent(from, to, 0o666); err != nil {
@@ -249,6 +272,11 @@ func (r *Mover) moveAcross(from, shown, dest string, was *syscall.Stat_t, keep b
 			if err == nil {
 				_ = os.Remove(from)
 			}
+		}
+	}
+	if err == nil {
+		if _, err := r.setLabel(tmp.Name(), want, false, nil); err != nil {
+			return err
 		}
 	}
 	if err == nil && keep {

@@ -135,6 +135,8 @@ func Option(name string, change func(*argspec.Option)) Rule {
 type Call struct {
 	*Env
 	Params *value.Dict
+
+	selinux *bool // see labeled
 }
 
 // specOf returns the options of an argument struct, and which of their names take secrets.
@@ -185,6 +187,9 @@ func Define[A any](run func(context.Context, *Call, *A) (Result, error), rules .
 			return value.NewDict(0), nil
 		}
 		if err := c.onlyLocalArgs(spec); err != nil {
+			return nil, err
+		}
+		if err := c.onlyKnownLabels(spec); err != nil {
 			return nil, err
 		}
 		res, err := run(ctx, c, &a)
@@ -340,6 +345,9 @@ func (c *Call) AddPathInfo(res Result) {
 		state = "hard"
 	}
 	res.Set("state", state)
+	if l, _ := c.currentLabel(path); l != (label{}) {
+		res.Set("secontext", l.String())
+	}
 	res.Set("size", st.Size)
 }
 
@@ -388,12 +396,6 @@ func IsFile(path string) bool {
 func IsLink(path string) bool {
 	var st syscall.Stat_t
 	return syscall.Lstat(path, &st) == nil && st.Mode&syscall.S_IFMT == syscall.S_IFLNK
-}
-
-// SELinuxOn reports whether SELinux labels files here.
-func SELinuxOn() bool {
-	_, err := os.Stat("/sys/fs/selinux/enforce")
-	return err == nil
 }
 
 // Opt returns the text of an option, or nil if it is not given.

@@ -185,6 +185,7 @@ func (r *runner) env(henv *subtask.Env, t *wire.Task, environ []string) *native.
 	if s, ok := value.Text(taskOption(t, "version")); ok {
 		e.Version = s
 	}
+	e.SpecialFS, _ = taskOption(t, "selinux_special_fs").(*value.List)
 	e.Facility, _ = value.Text(taskOption(t, "syslog_facility"))
 	e.LogInfo, _ = value.Text(taskOption(t, "target_log_info"))
 	e.NoLog, e.Secrets, e.Censor = t.Quiet(), t.Secrets, censors(t)
