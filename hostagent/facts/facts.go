@@ -48,6 +48,7 @@ type Host struct {
 	Now     func() time.Time // nil: time.Now
 	Cache   string           // private directory for the cached output of slow commands; empty: they are cached in memory only
 	NoCache bool             // no cached output is used
+	Yum     bool             // the installed ansible-core has the yum module
 	// NoPython says that the host has no usable Python. Facts that would be handed back are left out, with a warning.
 	NoPython bool
 	// Run runs a script of FactPath; nil: hosts that have one are left to Python.

@@ -3,6 +3,7 @@ package facts
 import (
 	"os"
 	"path/filepath"
+	"strconv"
 	"strings"
 
 	"volant/internal/py/value"
@@ -37,6 +38,9 @@ func packageManager(r *run) (*value.Dict, error) {
 	switch {
 	case family == "RedHat":
 		name = redHatManager()
+		if r.host.Yum && name != "atomic_container" && precedesDNF(dist) && exists("/usr/bin/yum") {
+			name = "yum"
+		}
 	case family == "Debian":
 		name = "apt"
 	case family == "Altlinux" && name == "apt":
@@ -63,6 +67,15 @@ func redHatManager() string {
 		}
 	}
 	return "unknown"
+}
+
+// precedesDNF reports whether a release of the Red Hat family is older than its first one with dnf.
+func precedesDNF(dist *value.Dict) bool {
+	name, _ := dist.Str("distribution")
+	text, _ := dist.Str("distribution_major_version")
+	major, err := strconv.Atoi(strings.TrimLeft(text, "V"))
+	first := map[string]int{"Fedora": 23, "Amazon": 2022, "Kylin Linux Advanced Server": 10}[name]
+	return err == nil && major < max(first, 8)
 }
 
 // initNames translate the name of process 1.

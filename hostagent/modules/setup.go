@@ -27,7 +27,10 @@ func setup(ctx context.Context, c *native.Call, a *setupArgs) (native.Result, er
 		return nil, native.HandBack("a file system may not answer")
 	}
 	out, err := facts.Collect(ctx,
-		&facts.Host{Core: compat.Of(c.Version), Environ: c.Environ, Python: c.Python, Now: c.Now, Cache: c.Cache, NoCache: c.NoFastPaths, NoPython: c.NoInterpreter, Run: c.FactScript},
+		&facts.Host{
+			Yum: c.Version != "" && !compat.YumRemoved.In(c.Version), Core: compat.Of(c.Version),
+			Environ: c.Environ, Python: c.Python, Now: c.Now, Cache: c.Cache, NoCache: c.NoFastPaths, NoPython: c.NoInterpreter, Run: c.FactScript,
+		},
 		&facts.Request{Subset: a.GatherSubset, Filter: a.Filter, Timeout: time.Duration(a.GatherTimeout) * time.Second, FactPath: a.FactPath})
 	var back *facts.HandBack
 	switch {

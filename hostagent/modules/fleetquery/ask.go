@@ -253,13 +253,16 @@ func askFact(ctx context.Context, c *native.Call, name, op, want string) (said, 
 	if python == "" && native.Exists("/usr/bin/python3") {
 		python = "/usr/bin/python3"
 	}
-	out, err := facts.Collect(ctx, &facts.Host{Environ: c.Environ, Python: python, Now: c.Now, Cache: c.Cache, Run: c.FactScript},
+	out, err := facts.Collect(ctx, &facts.Host{Environ: c.Environ, Python: python, NoPython: python == "", Now: c.Now, Cache: c.Cache, Run: c.FactScript},
 		&facts.Request{Subset: subset, Timeout: 10 * time.Second, FactPath: "/etc/ansible/facts.d"})
 	if back := (*facts.HandBack)(nil); errors.As(err, &back) {
 		return said{}, unknown("the facts of this host take Python: %s", back.Reason)
 	}
 	if err != nil {
 		return said{}, err
+	}
+	if python == "" && len(out.Warnings) > 0 { // the fact may be among the missing ones
+		return said{}, unknown("%s", out.Warnings[len(out.Warnings)-1])
 	}
 	var v any = out.Facts
 	for i, part := range strings.Split(name, ".") {
