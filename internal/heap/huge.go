@@ -73,5 +73,5 @@ func reservable() int {
 	if unix.Sysinfo(&system) != nil || debug.SetMemoryLimit(-1) != math.MaxInt64 {
 		return 0
 	}
-	return int(min(hugeRange, system.Totalram*uint64(system.Unit)/4))
+	return int(min(hugeRange, uint64(system.Totalram)*uint64(system.Unit)/4))
 }
