@@ -38,6 +38,10 @@ build: needs ## all programs in bin/, static, with the agents for amd64 and arm6
 native: needs ## as build, with only this machine's agent and without volant-corpus
 	$(call programs,$(shell $(GO) env GOARCH))
 
+.PHONY: every-agent
+every-agent: needs ## as native, with the agents of a release: amd64, arm64 and arm
+	$(call programs,$(sort $(AGENTS) arm))
+
 demo: native ## start some hosts, run a playbook on them twice, show the metrics, remove them
 	@scripts/demo.sh
 
@@ -80,6 +84,11 @@ cores: build reference ## every way a Python module runs, with ansible-core 2.16
 
 modules: system-needs ## the native modules beside the Python ones: every case, and more random ones than make test (root)
 	@scripts/isolate.sh scripts/modules.sh $(REFERENCE) $(CACHE)/newest $(CACHE)/collections
+
+.PHONY: arm
+arm: every-agent reference ## the ARM agents run a playbook on emulated machines with Debian's kernels
+	@scripts/packages.sh arm
+	@VOLANT_TEST_ARM=$(CACHE)/arm VOLANT_BIN=$(CURDIR)/bin VOLANT_ANSIBLE_CORE=$(REFERENCE) scripts/isolate.sh $(GO) test -trimpath -count=1 -timeout 1h -v ./e2e/arm
 
 .PHONY: plugins
 plugins: build reference ## plugins of the community package, ARA, Molecule and mocks of Windows and switches, beside ansible-core
@@ -143,8 +152,7 @@ install: $(if $(shell command -v $(GO)),build) ## volant with its man pages and 
 uninstall: ## remove what install put below PREFIX
 	scripts/install.sh --remove $(DESTDIR)$(PREFIX)
 
-dist: needs ## .deb, .rpm, .tar.gz and Python wheels in dist/, each for amd64 and arm64
-	$(call programs,$(sort $(AGENTS) arm))
+dist: every-agent ## .deb, .rpm, .tar.gz and Python wheels in dist/, each for amd64 and arm64
 	@scripts/dist.sh $(VERSION) $(filter-out arm,$(AGENTS))
 
 dist-test: dist ## the packages on new systemd hosts: installed, used, upgraded from the releases, removed (root)

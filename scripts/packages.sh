@@ -9,6 +9,7 @@ declare -A sets=(
     python3-apt python3-packaging rsync sudo tzdata unzip xz-utils zstd"
   [system]="createrepo-c debian-archive-keyring debootstrap gcc libc6-dev prometheus prometheus-node-exporter python3-dnf rpm
     systemd-container"
+  [arm]="cpio debian-archive-keyring openssh-client qemu-system-arm qemu-user-static xz-utils"
   [release]="pgbouncer"
   [vm]="e2fsprogs qemu-system-x86"
 )
