@@ -7,6 +7,7 @@ import (
 	"errors"
 	"strings"
 
+	"volant/internal/agenthome"
 	"volant/internal/py/shlex"
 	"volant/internal/shellscript"
 )
@@ -14,10 +15,12 @@ import (
 // ErrNoAgent says that no agent is installed for the login account.
 var ErrNoAgent = errors.New("no agent is installed")
 
-// agentScript runs the installed agent.
+// agentSource runs the installed agent.
 //
 //go:embed agent.sh
-var agentScript string
+var agentSource string
+
+var agentScript = agenthome.Script + agentSource
 
 // Agent runs the agent program that is installed for the login account with
 // these arguments, and gives what it printed; ErrNoAgent when there is none.

@@ -5,7 +5,7 @@
 u=$(id -u)
 r=
 [ "$u" = 0 ] && r=/var/lib/volant-agent
-for d in "$VOLANT_AGENT_HOME" "$r" "$HOME/.local/share/volant-agent" /var/tmp/volant-agent-"$u"-* /dev/shm/volant-agent-"$u"-* /tmp/volant-agent-"$u"-*; do
+for d in "$VOLANT_AGENT_HOME" "$r" "$(home_in "$HOME")" /var/tmp/volant-agent-"$u"-* /dev/shm/volant-agent-"$u"-* /tmp/volant-agent-"$u"-*; do
   [ -n "$d" ] && [ -O "$d" ] && [ -x "$d/bin/volant-agent" ] && {
     echo
     echo VOLANT-AGENT

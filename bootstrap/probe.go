@@ -15,6 +15,7 @@ import (
 
 	"github.com/klauspost/compress/gzip"
 
+	"volant/internal/agenthome"
 	"volant/internal/py/shlex"
 	"volant/internal/rootcopy"
 	"volant/internal/shellscript"
@@ -41,10 +42,12 @@ type probed struct {
 	refused         []string // candidate directories and why not
 }
 
-// probeScript looks at the host and, where the wanted agent is there, enrols.
+// probeSource looks at the host and, where the wanted agent is there, enrols.
 //
 //go:embed probe.sh
-var probeScript string
+var probeSource string
+
+var probeScript = agenthome.Script + probeSource
 
 // probeEnrols is what the probe ends with when the wanted agent is there.
 const probeEnrols = `exec "$x" enrol --home "$d"`

@@ -126,7 +126,7 @@ search() {
     return
   fi
   [ "$u" = 0 ] && try /var/lib/volant-agent && return
-  [ -n "$HOME" ] && try "$HOME/.local/share/volant-agent" && return
+  [ -n "$HOME" ] && try "$(home_in "$HOME")" && return
   for b in /var/tmp /dev/shm /tmp; do
     ! skipped "$b" || continue
     for f in "$b/volant-agent-$u-"*; do

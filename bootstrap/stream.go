@@ -31,7 +31,8 @@ func (c *Client) Bridge(ctx context.Context, home string) (io.ReadWriteCloser, e
 	return st, nil
 }
 
-// Transient implements Session.
+// Transient implements Session. With enrol.TransientAlways it takes two channels, the probe and
+// startPrivate. Otherwise the program and its cache stay for the resident agent to come:
 //
 //	the agent's program is there, or none is   two channels: probe and upload, then the agent
 //	another one is                             three: probe, upload, the agent
@@ -54,7 +55,11 @@ func (c *Client) transient(ctx context.Context, bins Binaries, e Enrolment, skip
 	if err != nil {
 		return info, nil, hostError(KindConfig, err, "encoding the enrolment: %v", err)
 	}
-	p, _, err := c.probe(ctx, bins, request, ":", uploadOnly, skip)
+	private, install := e.Transient == enrol.TransientAlways, uploadOnly
+	if private {
+		install = ""
+	}
+	p, _, err := c.probe(ctx, bins, request, ":", install, skip)
 	if err != nil {
 		return info, nil, err
 	}
@@ -62,6 +67,10 @@ func (c *Client) transient(ctx context.Context, bins Binaries, e Enrolment, skip
 	bin, err := c.choose(bins, p)
 	if err != nil {
 		return info, nil, err
+	}
+	if rootsCopy := p.installed && (p.linked || p.writable); private && !rootsCopy {
+		rw, err := c.startPrivate(ctx, bin, p, request, &info)
+		return info, rw, err
 	}
 	info.Installed = p.installs
 	if !p.installed && !p.installs {
@@ -138,7 +147,11 @@ func (c *Client) streamOn(ctx context.Context, ready func(channel) error, script
 // returns that; what follows is left unread. When it does not come, out is what
 // was printed.
 func (st *stream) until(ctx context.Context, mark string) (line string, out Output, err error) {
-	ctx, cancel := context.WithTimeout(ctx, bridgeWithin)
+	return st.untilWithin(ctx, bridgeWithin, mark)
+}
+
+func (st *stream) untilWithin(ctx context.Context, within time.Duration, mark string) (line string, out Output, err error) {
+	ctx, cancel := context.WithTimeout(ctx, within)
 	defer cancel()
 	stop := context.AfterFunc(ctx, func() { _ = st.sess.Close() })
 	defer stop()

@@ -30,6 +30,6 @@ if ! there "$d" && ! there MET_DIR && [ "$(cat /proc/sys/kernel/random/boot_id)"
   echo VOLANT-UNINSTALLED
   rmdir "$d/bin" "$d" 2> /dev/null
   case $d in
-    */.local/share/volant-agent) rmdir "${d%/*}" "${d%/*/*}" 2> /dev/null;;
+    */.local/share/volant-agent*) rmdir "${d%/*}" "${d%/*/*}" 2> /dev/null;;
   esac
 fi

@@ -221,7 +221,7 @@ func sweep(parent string) {
 				continue // being made
 			}
 		}
-		lock, err := os.Open(filepath.Join(path, "lock"))
+		lock, err := os.OpenFile(filepath.Join(path, "lock"), os.O_RDWR, 0) // NFS locks only what is open for writing
 		if err == nil {
 			busy := unix.Flock(int(lock.Fd()), unix.LOCK_EX|unix.LOCK_NB) != nil
 			if busy {

@@ -43,6 +43,7 @@ type cli struct {
 	Bridge    bridgeCmd    `cmd:"" hidden:"" help:"Pass datagrams between standard input and output and the agent of a home."`
 	Job       jobCmd       `cmd:"" hidden:"" help:"Run a background job that standard input describes."`
 	Release   releaseCmd   `cmd:"" hidden:"" help:"End idle processes of the agent that would be in the way of a command."`
+	Sweep     sweepCmd     `cmd:"" hidden:"" help:"Remove the directories of transient agents that have ended."`
 	Manual    manualCmd    `cmd:"" hidden:"" help:"Write the manual."`
 }
 

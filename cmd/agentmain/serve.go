@@ -2,6 +2,7 @@ package agentmain
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"os"
@@ -27,6 +28,10 @@ import (
 // maxLog bounds the agent's log file, in bytes; beyond it starts anew.
 const maxLog = 4 << 20
 
+// failurePause delays the restart of an agent that cannot start. Before version 254, systemd
+// does not back off.
+const failurePause = 5 * time.Second
+
 type homeFlag struct {
 	Home string `help:"The agent's directory." placeholder:"DIR"`
 }
@@ -41,7 +46,7 @@ func (h homeFlag) home() (home.Home, error) {
 	if err != nil && os.Getuid() != 0 {
 		return "", fmt.Errorf("finding the agent's home: %w", err)
 	}
-	return home.DefaultHome(os.Getuid(), dir), nil
+	return home.Locate(dir)
 }
 
 type serveCmd struct {
@@ -73,6 +78,17 @@ func (c *serveCmd) Run() error {
 	err := c.serve(ctx, say)
 	if err != nil {
 		say(err.Error())
+	}
+	if err != nil && c.Unit != "" {
+		fmt.Fprintln(os.Stderr, "volant-agent:", err)
+		if errors.Is(err, home.ErrOtherHost) {
+			os.Exit(home.ExitOtherHost)
+		}
+		select {
+		case <-ctx.Done():
+		case <-time.After(failurePause):
+		}
+		os.Exit(1)
 	}
 	return err
 }
@@ -151,7 +167,7 @@ type workerCmd struct {
 	OneRun bool `hidden:"" help:"Has no effect. Agents of earlier releases pass it."`
 	Purge  bool `hidden:"" help:"Remove what workers of this user cached."`
 
-	AgentHome string `hidden:"" help:"The directory of root's agent, if it is not the usual one."`
+	AgentHome string `hidden:"" help:"The directory of a transient agent, or of root's agent if it is not the usual one."`
 }
 
 // Run implements the command.
@@ -198,6 +214,16 @@ func (c *uninstallCmd) Run() error {
 	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 	defer cancel()
 	return h.Uninstall(ctx)
+}
+
+type sweepCmd struct {
+	homeFlag
+}
+
+// Run implements the command: a transient agent was killed, or has left a background job.
+func (c *sweepCmd) Run() error {
+	home.Home(c.Home).Sweep()
+	return nil
 }
 
 type bridgeCmd struct {

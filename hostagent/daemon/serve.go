@@ -48,6 +48,9 @@ func Serve(ctx context.Context, h home.Home, cfg Config, opt ServeOptions) error
 		return err
 	}
 	if opt.Unit != "" {
+		if err := h.CheckHost(); err != nil {
+			return err
+		}
 		w := h.ListenSettings()
 		opt.Port, opt.Listen = w.Port, w.Listen
 	}
@@ -163,7 +166,7 @@ func bind(h home.Home, opt ServeOptions) (*net.UDPConn, error) {
 		return nil, fmt.Errorf("agent_listen is not an address: %q", opt.Listen)
 	}
 	open := func(port int) (*net.UDPConn, error) {
-		return net.ListenUDP("udp", &net.UDPAddr{IP: ip, Port: port})
+		return listenUDP(&net.UDPAddr{IP: ip, Port: port})
 	}
 	keep := func(c *net.UDPConn) (*net.UDPConn, error) {
 		if err := h.SavePort(c.LocalAddr().(*net.UDPAddr).Port); err != nil {

@@ -5,6 +5,9 @@ import (
 	"errors"
 	"net"
 	"sync"
+	"syscall"
+
+	"golang.org/x/sys/unix"
 
 	"volant/hostagent/home"
 	"volant/wire/session"
@@ -33,6 +36,9 @@ func openSockets(h home.Home, a *Agent, id *session.Identity, g *home.Gate, opt 
 	if err != nil {
 		return nil, errors.Join(err, in.close())
 	}
+	if !home.HasAddress(opt.Listen) {
+		a.log.Warn("The listen address is not assigned to this host; until it is, controllers connect through SSH", "address", opt.Listen)
+	}
 	in.ep = session.NewEndpoint(udp, id)
 	in.ep.KeepPacketsSmall()
 	if n := in.ep.BufferShortfall(); n > 0 {
@@ -42,6 +48,21 @@ func openSockets(h home.Home, a *Agent, id *session.Identity, g *home.Gate, opt 
 		return nil, errors.Join(err, in.close())
 	}
 	return in, nil
+}
+
+// listenUDP binds an address even if the host does not have it now. Datagrams arrive as soon as
+// it does.
+func listenUDP(address *net.UDPAddr) (*net.UDPConn, error) {
+	lc := net.ListenConfig{Control: func(_, _ string, raw syscall.RawConn) error {
+		return raw.Control(func(fd uintptr) {
+			_ = unix.SetsockoptInt(int(fd), unix.IPPROTO_IP, unix.IP_FREEBIND, 1) // also for IPv6; without it, bind decides
+		})
+	}}
+	c, err := lc.ListenPacket(context.Background(), "udp", address.String())
+	if err != nil {
+		return nil, err
+	}
+	return c.(*net.UDPConn), nil
 }
 
 // port is the UDP port, 0 without one.

@@ -20,12 +20,17 @@ import (
 
 // ServeTransient is an agent for one run. It serves one controller over rw, the channel of
 // an SSH session, and ends after it and its sub-tasks. Its key is new and its journal in
-// memory. Only the content cache stays in the home. ready is called before the first
-// datagram.
+// memory. A transient home is removed; in another, the content cache stays. ready is called
+// before the first datagram.
 func ServeTransient(ctx context.Context, h home.Home, cfg Config, controller ed25519.PublicKey, rw io.ReadWriteCloser, ready func(home.Serving) error) error {
 	if err := h.Open(); err != nil {
 		return err
 	}
+	release, err := h.Hold()
+	if err != nil {
+		return err
+	}
+	defer release()
 	_, key, err := ed25519.GenerateKey(nil)
 	if err != nil {
 		return fmt.Errorf("making the agent's key: %w", err)

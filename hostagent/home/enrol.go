@@ -56,6 +56,9 @@ func (h Home) Enrol(ctx context.Context, exe, version string, e Enrolment) (s *S
 	if !h.stillLocked(lock, "enrol.lock") {
 		return nil, false, errors.New("the agent was uninstalled meanwhile")
 	}
+	if err := h.claim(); err != nil {
+		return nil, false, err
+	}
 	_ = os.Remove(h.Path(uninstalling))  // left by an uninstall that was interrupted
 	key, err := h.LoadKey(MachineHash()) // first, as it removes the controllers' keys from the home of a cloned machine
 	if err != nil {
@@ -127,7 +130,7 @@ func (h Home) Enrol(ctx context.Context, exe, version string, e Enrolment) (s *S
 }
 
 // listenOn is the address to bind: the one asked for, else the one that the SSH session
-// came to, or all addresses when sessions came to several.
+// came to, or all addresses when sessions came to several that the host still has.
 func listenOn(asked, arrived string, s *Serving) string {
 	switch {
 	case asked != "":
@@ -136,6 +139,8 @@ func listenOn(asked, arrived string, s *Serving) string {
 		return arrived
 	case arrived == "" || arrived == s.Listen || s.Listen == "none":
 		return s.Listen
+	case s.Listen != "" && !HasAddress(s.Listen):
+		return arrived
 	}
 	return ""
 }

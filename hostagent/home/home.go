@@ -7,7 +7,9 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"os/exec"
 	"path/filepath"
+	"syscall"
 
 	"volant/hostagent/become"
 	"volant/internal/atomicfile"
@@ -19,6 +21,7 @@ import (
 //	keys           controller keys it serves, with their leases
 //	revoked.json   controller keys that no voucher lets in
 //	fences.json    leases of servers that have expired
+//	host           the host that it belongs to, if it is in a home directory
 //	port           UDP port, chosen once
 //	login.json     the environment of a login, from the last SSH contact
 //	agent.json     who serves now: pid, start time, port, version
@@ -39,7 +42,7 @@ type Home string
 // Path is the path of a file in the home.
 func (h Home) Path(name string) string { return filepath.Join(string(h), name) }
 
-// DefaultHome is the home of the agent that runs as this user.
+// DefaultHome is the home of a user's agent unless hosts share the home directory. See Locate.
 func DefaultHome(uid int, home string) Home {
 	if uid == 0 {
 		return "/var/lib/volant-agent"
@@ -96,4 +99,22 @@ func (h Home) Remove() error {
 		return errors.New("refusing to remove the root directory")
 	}
 	return errors.Join(become.RemoveCopy(become.Config{Dir: string(h)}), os.RemoveAll(string(h)))
+}
+
+// removeOpen is Remove by a process that holds lock, which may be nil, and may run from the home.
+// NFS keeps deleted files that are open, and with them their directory. A shell removes that
+// once this process has ended.
+func (h Home) removeOpen(lock *os.File) error {
+	err := h.Remove()
+	if !errors.Is(err, syscall.ENOTEMPTY) && !errors.Is(err, syscall.EBUSY) {
+		return err
+	}
+	_ = lock.Close()
+	const script = `for _ in 1 2 3 4 5; do sleep 1; rmdir "$1/bin"; rmdir "$1" && break; done`
+	cmd := exec.Command("/bin/sh", "-c", script, "sh", string(h)) //nolint:noctx // it outlives us
+	cmd.Dir, cmd.SysProcAttr = "/", &syscall.SysProcAttr{Setsid: true}
+	if kept, _ := filepath.Glob(h.Path("bin/.nfs*")); len(kept) == 0 || cmd.Start() != nil {
+		return h.Remove()
+	}
+	return cmd.Process.Release()
 }

@@ -2,10 +2,13 @@ package home
 
 import (
 	"encoding/json"
+	"errors"
 	"fmt"
+	"net"
 	"os"
 	"strconv"
 	"strings"
+	"syscall"
 )
 
 // ListenSettings are the port and address of the last enrolment, for an agent that systemd
@@ -29,6 +32,15 @@ func (h Home) ListenSettings() (w ListenSettings) {
 		_ = json.Unmarshal(b, &w)
 	}
 	return w
+}
+
+// HasAddress reports whether an IP address is one of this host's now.
+func HasAddress(address string) bool {
+	c, err := net.ListenUDP("udp", &net.UDPAddr{IP: net.ParseIP(address)})
+	if err == nil {
+		_ = c.Close()
+	}
+	return !errors.Is(err, syscall.EADDRNOTAVAIL)
 }
 
 // SavePort records the agent's UDP port for its next start.

@@ -75,7 +75,7 @@ func (h Home) Serving() *Serving {
 	if json.Unmarshal(b, s) != nil || !stage.Alive(s.PID, s.Start) {
 		return nil
 	}
-	f, err := os.Open(h.Path("lock"))
+	f, err := os.OpenFile(h.Path("lock"), os.O_RDWR, 0) // NFS locks only what is open for writing
 	if err != nil {
 		return nil
 	}

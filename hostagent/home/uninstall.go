@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
-	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
@@ -36,10 +35,13 @@ var ErrUninstalled = errors.New("the agent is being uninstalled")
 //
 // Where the agent itself runs the uninstall, in a sub-task, that sub-task may finish.
 func (h Home) Uninstall(ctx context.Context) error {
+	if err := h.CheckHost(); err != nil {
+		return err
+	}
 	var errs []error
+	var lock *os.File
 	if _, err := os.Stat(string(h)); err == nil {
-		lock, err := h.lock(ctx, "enrol.lock", startTimeout)
-		if err != nil {
+		if lock, err = h.lock(ctx, "enrol.lock", startTimeout); err != nil {
 			return err
 		}
 		defer lock.Close() //nolint:errcheck // it is removed with the home
@@ -66,13 +68,11 @@ func (h Home) Uninstall(ctx context.Context) error {
 	} else {
 		end(ctx, agents, started)
 	}
-	errs = append(errs, h.purgeWorkers(ctx), h.Remove())
+	errs = append(errs, h.purgeWorkers(ctx), h.removeOpen(lock))
 	if os.Getuid() == 0 {
 		_ = os.Remove(idle.ReleasedFile)
 	}
-	if dir, ok := strings.CutSuffix(string(h), "/.local/share/volant-agent"); ok { // perhaps created for the home
-		removeEmpty(filepath.Join(dir, ".local/share"), filepath.Join(dir, ".local"))
-	}
+	h.removeParents()
 	return errors.Join(errs...)
 }
 

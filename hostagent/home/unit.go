@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"volant/hostagent/proc"
+	"volant/internal/agenthome"
 )
 
 const (
@@ -23,6 +24,10 @@ const (
 	systemUnits = "/etc/systemd/system"
 	lingerDir   = "/var/lib/systemd/linger"
 )
+
+// ExitOtherHost is the exit status of an agent that was started for another host's home. Its
+// unit does not restart it, nor a program that cannot be executed (203), as on another architecture.
+const ExitOtherHost = 78
 
 // The kinds of unit; also the argument --unit of `serve`.
 const (
@@ -48,13 +53,26 @@ func (h Home) unit(unwanted bool) *unit {
 		return nil
 	}
 	dir, err := os.UserHomeDir()
+	in, usual := h.userDir()
 	switch {
 	case os.Getuid() == 0 && h == DefaultHome(0, ""):
 		return &unit{home: h, kind: unitSystem, file: filepath.Join(systemUnits, unitName)}
-	case os.Getuid() != 0 && err == nil && h == DefaultHome(os.Getuid(), dir):
-		return &unit{home: h, kind: unitUser, file: filepath.Join(dir, ".config/systemd/user", unitName)}
+	case os.Getuid() != 0 && err == nil && usual && filepath.Clean(in+"/") == filepath.Clean(dir):
+		// Hosts that share the home directory share its units, so each is named after its home.
+		return &unit{home: h, kind: unitUser, file: filepath.Join(dir, ".config/systemd/user", filepath.Base(string(h))+".service")}
 	}
 	return nil
+}
+
+func (u *unit) name() string { return filepath.Base(u.file) }
+
+// condition keeps other hosts that share the home directory from starting the unit.
+func (u *unit) condition() string {
+	name, err := os.Hostname()
+	if id := u.home.hostID(); err != nil || id == "" || id == agenthome.Local || !strings.HasPrefix(id, name+"-") {
+		return ""
+	}
+	return "ConditionHost=" + name + "\n"
 }
 
 // outdated reports whether an agent in the unit would lack groups of the login: the user's
@@ -95,13 +113,16 @@ func (u *unit) text(limits []Limit) string {
 Description=Volant agent
 After=network.target
 StartLimitIntervalSec=0
-
+%s
 [Service]
 Type=notify
 NotifyAccess=all
 ExecStart=%s serve --home %s --unit %s
 Restart=always
-RestartSec=200ms
+RestartSec=1s
+RestartSteps=10
+RestartMaxDelaySec=1min
+RestartPreventExitStatus=%d 203
 KillMode=process
 OOMPolicy=continue
 TasksMax=infinity
@@ -109,7 +130,7 @@ Delegate=yes
 TimeoutStopSec=30s
 StandardOutput=append:%s
 StandardError=append:%s
-`, q(u.home.Path("bin/volant-agent")), q(string(u.home)), u.kind, path, path)
+`, u.condition(), q(u.home.Path("bin/volant-agent")), q(string(u.home)), u.kind, ExitOtherHost, path, path)
 	for _, l := range limits {
 		fmt.Fprintf(&b, "Limit%s=%s:%s\n", l.Name, l.Soft, l.Hard)
 	}
@@ -144,14 +165,14 @@ func (u *unit) install(ctx context.Context) error {
 	if err := u.systemctl(ctx, "daemon-reload"); err != nil {
 		return err
 	}
-	return u.systemctl(ctx, "enable", "--quiet", unitName)
+	return u.systemctl(ctx, "enable", "--quiet", u.name())
 }
 
 // start installs the unit and starts the agent in it, returning once it listens.
 func (u *unit) start(ctx context.Context) error {
 	err := u.install(ctx)
 	if err == nil {
-		err = u.systemctl(ctx, "restart", unitName)
+		err = u.systemctl(ctx, "restart", u.name())
 	}
 	if err != nil { // an agent without a unit will serve; systemd must not start another
 		_ = u.remove(ctx)
@@ -162,13 +183,13 @@ func (u *unit) start(ctx context.Context) error {
 // remove ends the agent in its unit and deletes the unit.
 func (u *unit) remove(ctx context.Context) error {
 	if _, err := os.Stat(u.file); err == nil {
-		_ = u.systemctl(ctx, "disable", "--quiet", "--now", unitName)
+		_ = u.systemctl(ctx, "disable", "--quiet", "--now", u.name())
 	}
 	if err := os.Remove(u.file); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return fmt.Errorf("removing the unit: %w", err)
 	}
 	_ = u.systemctl(ctx, "daemon-reload")
-	_ = u.systemctl(ctx, "reset-failed", unitName)
+	_ = u.systemctl(ctx, "reset-failed", u.name())
 	newSELinux(u.run).removeRule(ctx, u.home.Path("bin"))
 	if u.kind == unitUser {
 		removeEmpty(filepath.Join(filepath.Dir(u.file), "default.target.wants"), filepath.Dir(u.file), filepath.Dir(filepath.Dir(u.file)), filepath.Dir(filepath.Dir(filepath.Dir(u.file))))

@@ -29,17 +29,21 @@ func (h Home) workerDirs(release func()) WorkerDirs {
 	return WorkerDirs{Cache: h.Path("cache"), Staging: h.Path("staging"), Release: release}
 }
 
-// WorkerArgs returns the arguments with which root's agent in an unusual home tells its workers of it.
+// WorkerArgs returns the arguments with which a transient agent, or root's agent in an unusual
+// home, tells its workers of its home.
 func (h Home) WorkerArgs() []string {
-	if os.Getuid() != 0 || h == "" || h == DefaultHome(0, "") {
+	if !h.Transient() && (os.Getuid() != 0 || h == "" || h == DefaultHome(0, "")) {
 		return nil
 	}
 	return []string{"--agent-home", string(h)}
 }
 
 // NewWorkerDirs finds the directories of a worker that runs as this process's user. Root's
-// are in agent, if that is not empty.
+// are in agent, if that is not empty. Those of a transient agent's workers end with them.
 func NewWorkerDirs(agent Home) (WorkerDirs, error) {
+	if agent.Transient() {
+		return transientWorkerDirs()
+	}
 	if os.Getuid() == 0 {
 		if h := cmp.Or(agent, DefaultHome(0, "")); h.Open() == nil && h.writable() {
 			return h.workerDirs(func() {}), nil
@@ -59,7 +63,7 @@ func NewWorkerDirs(agent Home) (WorkerDirs, error) {
 			return h.workerDirs(func() { _ = lock.Close() }), nil
 		}
 	} else if dir != "" { // staged programs have to run
-		if h := DefaultHome(os.Getuid(), dir); h.Open() == nil && h.writable() {
+		if h, err := Locate(dir); err == nil && h.Open() == nil && h.writable() {
 			return h.workerDirs(func() { _ = h.purge() }), nil
 		}
 	}
@@ -118,7 +122,7 @@ func (h Home) purge() error {
 func (h Home) inUse() bool {
 	locks, _ := filepath.Glob(h.Path("staging/*/lock"))
 	for _, path := range locks {
-		f, err := os.Open(path)
+		f, err := os.OpenFile(path, os.O_RDWR, 0)
 		if err != nil {
 			continue
 		}

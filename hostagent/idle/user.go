@@ -86,7 +86,7 @@ func busy(p process) bool {
 			return true
 		}
 	}
-	f, err := os.OpenFile(filepath.Join(p.home(), BusyFile), os.O_RDONLY|unix.O_NOFOLLOW|unix.O_NONBLOCK, 0)
+	f, err := os.OpenFile(filepath.Join(p.home(), BusyFile), os.O_RDWR|unix.O_NOFOLLOW|unix.O_NONBLOCK, 0)
 	if err != nil {
 		return false
 	}
@@ -108,10 +108,11 @@ func uninstall(ctx context.Context, p process) {
 // as runs a program as the user of p, with nothing of this process's environment.
 func (p process) as(ctx context.Context, name string, args ...string) error {
 	runtime := "/run/user/" + strconv.Itoa(p.uid)
+	dir, _, _ := strings.Cut(p.home(), agentHome)
 	cmd := exec.CommandContext(ctx, name, args...)
 	cmd.Dir = "/"
 	cmd.Env = []string{
-		"PATH=/usr/local/bin:/usr/bin:/bin:/usr/sbin:/sbin", "HOME=" + strings.TrimSuffix(p.home(), agentHome),
+		"PATH=/usr/local/bin:/usr/bin:/bin:/usr/sbin:/sbin", "HOME=" + dir,
 		"XDG_RUNTIME_DIR=" + runtime, "DBUS_SESSION_BUS_ADDRESS=unix:path=" + runtime + "/bus",
 	}
 	groups := make([]uint32, len(p.groups))

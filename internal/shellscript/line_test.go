@@ -28,7 +28,7 @@ f() {
 func TestPrograms(t *testing.T) {
 	comment := regexp.MustCompile(`[^$\s]\s+#|<<`)
 	files := 0
-	for _, pattern := range []string{"../../bootstrap/*.sh", "../../hostagent/*/*.sh", "../rootcopy/*.sh"} {
+	for _, pattern := range []string{"../../bootstrap/*.sh", "../../hostagent/*/*.sh", "../agenthome/*.sh", "../rootcopy/*.sh"} {
 		paths, err := filepath.Glob(pattern)
 		if err != nil {
 			t.Fatal(err)

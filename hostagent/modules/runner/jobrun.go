@@ -37,12 +37,19 @@ func RunJob(ctx context.Context, in io.Reader, out io.WriteCloser, log *slog.Log
 	if err := json.Unmarshal(b, &s); err != nil {
 		return fmt.Errorf("reading the job: %w", err)
 	}
+	release, err := home.Home(filepath.Dir(s.Cache)).Hold()
+	if err != nil {
+		return err
+	}
+	defer release()
 	defer os.RemoveAll(s.Dir)
 	lock, err := lockJob(s.Dir)
 	if err != nil {
 		return fmt.Errorf("locking the job's directory: %w", err)
 	}
 	defer lock.Close()
+	host, _ := os.Hostname()
+	_, _ = lock.WriteString(host) // for sweepJobs
 	t := new(wire.Task)
 	if err := frame.Unmarshal(s.Task, t); err != nil {
 		return fmt.Errorf("reading the job's task: %w", err)
@@ -79,8 +86,10 @@ func lockJob(dir string) (*os.File, error) {
 // jobOrphan is the age from which an unlocked directory is nobody's.
 const jobOrphan = 2 * jobBegins
 
-// sweepJobs removes directories of jobs that were killed.
+// sweepJobs removes directories of this host's jobs that were killed. Hosts that share dir may
+// not see each other's locks.
 func sweepJobs(dir string) {
+	host, _ := os.Hostname()
 	entries, err := os.ReadDir(dir)
 	if err != nil {
 		return
@@ -92,6 +101,9 @@ func sweepJobs(dir string) {
 		d := filepath.Join(dir, e.Name())
 		st, err := os.Lstat(d)
 		if err != nil || time.Since(st.ModTime()) < jobOrphan {
+			continue
+		}
+		if other, _ := os.ReadFile(filepath.Join(d, jobLock)); len(other) > 0 && string(other) != host {
 			continue
 		}
 		lock, err := lockJob(d)

@@ -1,0 +1,50 @@
+package home
+
+import (
+	"os"
+	"path/filepath"
+	"testing"
+)
+
+func TestLastUserRemovesTransientHome(t *testing.T) {
+	dir := t.TempDir()
+	hold := func(name string) (Home, func()) {
+		h := Home(filepath.Join(dir, ".local/share/volant-agent", name))
+		if err := h.Open(); err != nil {
+			t.Fatal(err)
+		}
+		release, err := h.Hold()
+		if err != nil {
+			t.Fatal(err)
+		}
+		return h, release
+	}
+	exists := func(h Home) bool { _, err := os.Stat(string(h)); return err == nil }
+	first, agent := hold("volant-run-a")
+	_, job := hold("volant-run-a")
+	second, otherAgent := hold("volant-run-b")
+	if agent(); !exists(first) {
+		t.Error("expected the directory to stay for the background job")
+	}
+	if job(); exists(first) || !exists(second) {
+		t.Error("expected only the directory of the other run to stay")
+	}
+	otherAgent()
+	if left, _ := os.ReadDir(dir); len(left) > 0 {
+		t.Errorf("expected an empty home directory, got %v", left)
+	}
+}
+
+func TestChangedAddressIsNotWidened(t *testing.T) {
+	const gone = "192.0.2.1"
+	for _, tc := range []struct{ asked, serving, want string }{
+		{"", gone, "127.0.0.1"},
+		{gone, gone, gone},
+		{"", "127.0.0.2", ""},
+		{"", "none", "none"},
+	} {
+		if got := listenOn(tc.asked, "127.0.0.1", &Serving{Listen: tc.serving}); got != tc.want {
+			t.Errorf("asked for %q, serving on %q: expected %q, got %q", tc.asked, tc.serving, tc.want, got)
+		}
+	}
+}
