@@ -34,7 +34,7 @@ func TestModules(t *testing.T) {
 
 	for _, core := range []struct{ name, venv, tests string }{
 		{"reference", harness.Reference(t), moduleTests},
-		{"newest", os.Getenv("VOLANT_TEST_NEWEST_CORE"), "^TestSELinux(File|Writes|Stat|FileSystems)$"},
+		{"newest", filepath.Join(harness.Root(t), ".cache/newest"), "^TestSELinux(File|Writes|Stat|FileSystems)$"},
 	} {
 		packages, err := filepath.Glob(filepath.Join(core.venv, "lib/python3*/site-packages"))
 		if err != nil || len(packages) != 1 {

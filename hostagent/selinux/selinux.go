@@ -91,6 +91,21 @@ func SetLabel(path, label string) error {
 	return err
 }
 
+// NewFileLabel returns the label that a new file in dir would get. It leaves no trace there.
+func NewFileLabel(dir string) (string, error) {
+	fd, err := unix.Open(dir, unix.O_TMPFILE|unix.O_WRONLY|unix.O_CLOEXEC, 0o600)
+	if err != nil {
+		return "", err
+	}
+	defer unix.Close(fd) //nolint:errcheck // nothing was written
+	buf := make([]byte, maxLabel)
+	n, err := unix.Fgetxattr(fd, attribute, buf)
+	if err != nil {
+		return "", err
+	}
+	return unix.ByteSliceToString(buf[:n]), nil
+}
+
 // Canonical returns a label as the kernel spells it, with aliases resolved. The result is empty
 // if the loaded policy rejects the label.
 func Canonical(label string) string {
@@ -118,8 +133,14 @@ for path in sys.argv[1:]:
 `
 
 // AskLibrary returns the default label of each path from libselinux itself, which a Python
-// interpreter loads in the directory dir. A label is empty if there is no default.
+// interpreter loads in the directory dir. A label is empty if there is no default. Without an
+// interpreter, it uses one of the system's.
 func AskLibrary(interpreter, dir string, paths ...string) ([]string, error) {
+	for _, pattern := range []string{"/usr/bin/python3", "/usr/libexec/platform-python", "/usr/bin/python3.*[0-9]", "/usr/local/bin/python3"} {
+		if found, _ := filepath.Glob(pattern); interpreter == "" && len(found) > 0 {
+			interpreter = found[0]
+		}
+	}
 	argv := strings.Fields(interpreter)
 	if len(argv) == 0 {
 		return nil, errors.New("there is no Python interpreter to query libselinux")

@@ -61,14 +61,17 @@ func NewExecutor(cfg Config) (*Executor, error) {
 	if err != nil {
 		return nil, err
 	}
-	area, err := stage.OpenArea(cfg.StagingDir)
-	if err != nil {
-		return nil, err
-	}
 	login := cfg.Login
 	if login == nil {
 		l := home.CurrentLogin()
 		login = func() home.Login { return l }
+	}
+	if !cfg.Become || os.Geteuid() == 0 { // ansible-core stages the files of other users in a temporary directory
+		labelStaging(cfg.StagingDir, login().Home)
+	}
+	area, err := stage.OpenArea(cfg.StagingDir)
+	if err != nil {
+		return nil, err
 	}
 	log := cfg.Log
 	if log == nil {

@@ -32,7 +32,8 @@ type tree struct {
 	changed    bool // an entry changed the host
 	precedents precedents
 	remote     mounts.Remote
-	labeled    bool // SELinux is enabled
+	labeled    bool   // SELinux is enabled
+	onlyPython string // why the native modules cannot set its labels
 }
 
 // treeEntry is a file, or arguments for the file module.
@@ -55,6 +56,9 @@ func readTree(task *wire.Task, cwd string) (*tree, error) {
 		return nil, errTree
 	}
 	t := &tree{cwd: cwd, force: a.Bool("force"), preserve: a.Bool("preserve"), remote: mounts.Current(), labeled: selinux.Enabled()}
+	if t.labeled {
+		t.onlyPython = selinux.Unsupported()
+	}
 	var ok [4]bool
 	var list *value.List
 	t.dest, ok[0] = a.Str("dest")
@@ -147,7 +151,7 @@ func (t *tree) compare(e *treeEntry) state {
 
 // stage puts the files that the host lacks into dir.
 func (t *tree) stage(ctx context.Context, fetch stage.Fetch, task *wire.Task, dir *stage.Dir) error {
-	if task.Check {
+	if task.Check || t.onlyPython != "" {
 		return nil
 	}
 	var want []stage.Hash
@@ -250,6 +254,9 @@ func (t *tree) refresh(e *treeEntry) {
 // not nil if the entry would change in check mode. left tells why the controller has to do
 // the entry and all after it.
 func (t *tree) step(task *wire.Task, e *treeEntry) (module string, args *value.Dict, left string) {
+	if t.onlyPython != "" {
+		return "", nil, t.onlyPython
+	}
 	if e.other != nil {
 		return "ansible.legacy.file", e.other, ""
 	}
