@@ -38,7 +38,8 @@ var may = map[string]string{
 var mayInside = map[string]string{
 	"hostagent/dedup":    "",
 	"hostagent/home":     "access become dbus hostenv idle proc",
-	"hostagent/subtask":  "home proc",
+	"hostagent/subtask":  "home proc selinux",
+	"hostagent/selinux":  "",
 	"hostagent/workers":  "become home hostenv idle subtask",
 	"hostagent/callhome": "home",
 	"hostagent/daemon":   "become callhome dedup home idle proc subtask workers",
