@@ -11,9 +11,10 @@ import (
 	"sync"
 	"time"
 
-	"volant/bootstrap/enrol"
 	"volant/internal/py/shlex"
 	"volant/internal/rootcopy"
+	"volant/internal/shellscript"
+	"volant/wire/becomecmd"
 )
 
 // becomeWithin bounds the wait for a become method to succeed.
@@ -75,21 +76,25 @@ func (c *Client) RemoveRootCopy(ctx context.Context, e Enrolment) error {
 	return err
 }
 
-// asRoot runs argv as root with input, and returns its output. The become method gets no
-// terminal.
-func (c *Client) asRoot(ctx context.Context, e Enrolment, argv []string, input []byte) (string, error) {
+// asRoot runs a line of shell as root, with input, and returns its output. The become method
+// gets no terminal.
+func (c *Client) asRoot(ctx context.Context, e Enrolment, line string, input []byte) (string, error) {
 	if e.AsRoot == nil {
 		return "", errors.New("become is not configured")
 	}
-	command, err := e.AsRoot(argv)
+	command, err := becomecmd.New(becomecmd.ParamsOf(e.AsRoot), shellscript.Reader())
 	if err != nil {
 		return "", err
 	}
+	password := e.AsRoot.Password
 	limited, cancel := context.WithCancel(ctx)
 	defer cancel()
 	late := time.AfterFunc(becomeWithin, cancel)
 	defer late.Stop()
-	talk := &becoming{Privileged: command, next: make(chan io.Reader, 2), body: input, began: func() { late.Reset(uploadWithin) }}
+	talk := &becoming{
+		plan: command, password: password, preamble: command.Input, body: io.MultiReader(strings.NewReader(line), bytes.NewReader(input)),
+		next: make(chan io.Reader, 3), began: func() { late.Reset(uploadWithin) },
+	}
 	defer talk.end()
 	defer context.AfterFunc(limited, talk.end)()
 	// The last line ends the input of a method that has failed.
@@ -102,8 +107,8 @@ func (c *Client) asRoot(ctx context.Context, e Enrolment, argv []string, input [
 	if _, after, began := strings.Cut(said, command.Mark+"\n"); began {
 		return after, err
 	}
-	if command.Password != "" {
-		said = strings.ReplaceAll(said, command.Password, "********")
+	if password != "" {
+		said = strings.ReplaceAll(said, password, "********")
 	}
 	if err != nil && (ctx.Err() != nil || limited.Err() == nil) {
 		return "", err
@@ -117,14 +122,16 @@ const becomeEnd = "VOLANT-BECOME-END"
 // becoming is the standard input of a become method: the password when it asks, and the body
 // once the command has started.
 type becoming struct {
-	enrol.Privileged
-	body    []byte
-	began   func()
-	next    chan io.Reader // closed at the end
-	current io.Reader      // of Read
+	plan     *becomecmd.Plan
+	password string
+	body     io.Reader
+	began    func()
+	next     chan io.Reader // closed at the end
+	current  io.Reader      // of Read
 
 	mu             sync.Mutex // guards what follows
 	said           []byte     // since the last prompt, at most 4 KiB
+	preamble       string     // to be written after the mark, which it prints again
 	answered, over bool
 }
 
@@ -136,14 +143,19 @@ func (b *becoming) seen(p []byte) {
 		return
 	}
 	b.said = append(b.said[max(0, len(b.said)-4096):], p...)
-	asks := b.Prompt != nil && b.Prompt.Match(b.said)
+	asks := b.plan.Prompt != nil && b.plan.Prompt.Match(b.said)
 	switch {
-	case bytes.Contains(b.said, []byte(b.Mark+"\n")):
+	case bytes.Contains(b.said, []byte(b.plan.Mark+"\n")):
+		if b.preamble != "" {
+			b.next <- strings.NewReader(b.preamble)
+			b.preamble, b.said = "", nil
+			return
+		}
 		b.began()
-		b.next <- bytes.NewReader(b.body)
-	case asks && !b.answered && b.Password != "":
+		b.next <- b.body
+	case asks && !b.answered && b.password != "":
 		b.answered, b.said = true, nil
-		b.next <- strings.NewReader(b.Password + "\n")
+		b.next <- strings.NewReader(b.password + "\n")
 		return
 	case !asks && !bytes.Contains(b.said, []byte(becomeEnd)):
 		return
@@ -166,7 +178,7 @@ func (b *becoming) end() {
 func (b *becoming) Read(p []byte) (int, error) {
 	for {
 		if b.current != nil {
-			if n, err := b.current.Read(p); err == nil {
+			if n, err := b.current.Read(p); n > 0 || err == nil {
 				return n, nil
 			}
 		}

@@ -41,7 +41,7 @@ func (c *Client) place(ctx context.Context, bins Binaries, e Enrolment, attempt 
 	}
 	p := h.host
 	p.refused = append(reasons, p.refused...)
-	if e.AsRoot == nil || p.uid == "0" || !p.writable && !p.linked {
+	if e.AsRoot == nil || p.uid == "0" || !p.linked && (!p.writable || e.RootCopyOnly) {
 		return p.noHome()
 	}
 	if err := c.installAsRoot(ctx, bins, p, e); err != nil {

@@ -315,6 +315,7 @@ const (
 	FaultWithdrawn   FaultCode = 11 // the link was lost before anything was done: to be sent again
 	FaultSilent      FaultCode = 12 // becoming the user brought neither prompt nor success in time: the host counts as unreachable
 	FaultWouldAct    FaultCode = 13 // the sub-task was to read only, and would have changed something; never sent to a controller
+	FaultNoWorker    FaultCode = 14 // the become user cannot run the agent's program from any directory
 )
 
 // Kind is KindPull.

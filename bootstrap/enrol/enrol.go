@@ -24,9 +24,10 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"regexp"
 	"strings"
 	"time"
+
+	"volant/wire"
 )
 
 // Mark begins the line that carries a Reply.
@@ -71,17 +72,10 @@ type Request struct {
 	// LeaveOlder, for the bootstrap alone, leaves an older agent: it took the place of ours,
 	// and would do so again.
 	LeaveOlder bool `json:"-"`
-	// AsRoot, for the bootstrap alone, wraps a command in the play's become method. It is nil
-	// where the play does not become root.
-	AsRoot func(argv []string) (Privileged, error) `json:"-"`
-}
-
-// Privileged is a command that runs as root.
-type Privileged struct {
-	Line     string         // for /bin/sh
-	Mark     string         // printed as a line before the command itself starts
-	Prompt   *regexp.Regexp // asks for Password, which is read from standard input; nil: none is expected
-	Password string
+	// AsRoot, for the bootstrap alone, is how the play becomes root; nil if it does not.
+	AsRoot *wire.Become `json:"-"`
+	// RootCopyOnly limits AsRoot to replacing a program that root has installed.
+	RootCopyOnly bool `json:"-"`
 }
 
 // AnyBuild is a value of Request.Replaces.

@@ -194,6 +194,9 @@ func (h *Host) Target(ctx context.Context) (*Target, error) {
 	if err := h.fallback(ctx, short, t); err != nil {
 		return nil, err
 	}
+	if b := t.Become; b != nil && (b.User == "root" || b.User == "" && b.Plugin == nil) {
+		t.Fleet.Enrol.AsRoot = b
+	}
 	if piped { // nothing is installed in what may be gone tomorrow
 		t.Fleet.Transient = enrol.TransientAlways
 	}

@@ -17,31 +17,32 @@ import (
 	"log/slog"
 	"time"
 
-	"volant/wire"
+	"volant/wire/becomecmd"
 )
 
-// Params are the task's become keywords and variables. For empty fields the method's
-// defaults in ansible-core apply.
-type Params struct {
-	Method   string   // "sudo", "su", "doas", ...; "": sudo
-	User     string   // "": root
-	Exe      string   // become_exe
-	Flags    *string  // become_flags; nil: the method's default
-	Password string   // never logged, never in argv or environment; "": none
-	Chdir    string   // ansible_sudo_chdir
-	Prompts  []string // localized_prompts of su, doas and ksu
-	// Wrap is wrap_execution of pbrun and pfexec, alternative_method of sudosu.
-	Wrap bool
-	// Timeout is for a prompt or success; 0: the Config's.
-	Timeout time.Duration
-	// Plugin is the command line of a method that is not built in; else nil.
-	Plugin *wire.BecomePlugin
+// Params are the task's become keywords and variables.
+type Params = becomecmd.Params
+
+type plan = becomecmd.Plan
+
+// Methods are the names of the built-in methods.
+func Methods() []string { return becomecmd.Methods() }
+
+// newPlan builds the command line of p's method around argv.
+func newPlan(p Params, argv []string) (*plan, error) {
+	pl, err := becomecmd.New(p, argv)
+	if err != nil {
+		return nil, &Error{Msg: err.Error()}
+	}
+	return pl, nil
 }
 
 // Error is a failure to become, in ansible-core's words.
 type Error struct {
 	Msg     string // such as "Missing sudo password"; fit to be a task's msg
 	Timeout bool   // no prompt and no success in time: ansible-core counts this host as unreachable
+	// NoProgram is set when the user cannot run the agent's program from any directory.
+	NoProgram bool
 	// Exited is set when the become command ended before the worker began. ansible-core
 	// then returns its output as module_stdout and module_stderr, and its status as rc.
 	Exited         bool

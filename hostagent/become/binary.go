@@ -51,7 +51,7 @@ func reachable(cfg Config, p Params) (string, error) {
 		}
 	}
 	if note != "" {
-		_ = RemoveCopy(cfg) // of an older version; what runs from it runs on
+		_ = removePublic(cfg) // of an older version; what runs from it runs on
 	}
 	var problems []error
 	bases := cfg.public
@@ -178,6 +178,11 @@ func copyTo(base, original string) (path string, err error) {
 // RemoveCopy removes the copy that workers of other users ran from, when there
 // is one: for the agent's uninstall, and for what it leaves at its end.
 func RemoveCopy(cfg Config) error {
+	return errors.Join(removePublic(cfg), removeRootCopy(cfg))
+}
+
+// removePublic removes the copy in a public directory.
+func removePublic(cfg Config) error {
 	if cfg.Dir == "" {
 		copying.Lock()
 		defer copying.Unlock()

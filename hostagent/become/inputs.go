@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"volant/internal/lazyregexp"
+	"volant/wire/becomecmd"
 )
 
 // plainFlags match the flags of each method that start no login shell and need no expansion.
@@ -31,7 +32,7 @@ type Inputs struct {
 // InputsOf examines the become command for p, started in the environment env.
 func InputsOf(p Params, env []string) Inputs {
 	in := Inputs{Method: cmp.Or(p.Method[strings.LastIndexByte(p.Method, '.')+1:], "sudo")}
-	exe, flags := cmp.Or(p.Exe, in.Method), methods[in.Method].flags
+	exe, flags := cmp.Or(p.Exe, in.Method), becomecmd.DefaultFlags(in.Method)
 	if p.Flags != nil {
 		flags = *p.Flags
 	}

@@ -31,22 +31,22 @@ func (w *watcher) Write(p []byte) (int, error) {
 
 // look reports what it finds in text. It blanks a prompt, so that it is reported once.
 func (w *watcher) look(text []byte) {
-	for _, s := range w.plan.fail {
+	for _, s := range w.plan.Fail {
 		if bytes.Contains(text, []byte(s)) {
 			w.tell(sawWrong)
 			return
 		}
 	}
-	for _, s := range w.plan.missing {
+	for _, s := range w.plan.Missing {
 		if bytes.Contains(text, []byte(s)) {
 			w.tell(sawMissing)
 			return
 		}
 	}
-	if w.plan.prompt == nil {
+	if w.plan.Prompt == nil {
 		return
 	}
-	if at := w.plan.prompt.FindIndex(text); at != nil {
+	if at := w.plan.Prompt.FindIndex(text); at != nil {
 		for i := at[0]; i < at[1]; i++ {
 			text[i] = ' ' // reported once
 		}

@@ -51,8 +51,8 @@ func TestCommandLines(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		seen[pl.method] = true
-		got := strings.NewReplacer(pl.mark, "MARK", strings.TrimPrefix(pl.mark, "BECOME-SUCCESS-"), "ID").Replace(pl.line)
+		seen[pl.Method] = true
+		got := strings.NewReplacer(pl.Mark, "MARK", strings.TrimPrefix(pl.Mark, "BECOME-SUCCESS-"), "ID").Replace(pl.Line)
 		if got != tc.want {
 			t.Errorf("%s:\n%s\nwant\n%s", tc.plugin, got, tc.want)
 		}
@@ -63,8 +63,8 @@ func TestCommandLines(t *testing.T) {
 		}
 	}
 	pl, err := newPlan(Params{Method: "su"}, []string{"/opt/my agent", "worker"})
-	if want := `su root -c '/bin/sh -c '"'"'echo MARK ; exec '"'"'"'"'"'"'"'"'/opt/my agent'"'"'"'"'"'"'"'"' worker'"'"''`; err != nil || strings.ReplaceAll(pl.line, pl.mark, "MARK") != want {
-		t.Errorf("%s, %v", pl.line, err)
+	if want := `su root -c '/bin/sh -c '"'"'echo MARK ; exec '"'"'"'"'"'"'"'"'/opt/my agent'"'"'"'"'"'"'"'"' worker'"'"''`; err != nil || strings.ReplaceAll(pl.Line, pl.Mark, "MARK") != want {
+		t.Errorf("%s, %v", pl.Line, err)
 	}
 }
 

@@ -35,14 +35,9 @@ func Start(ctx context.Context, cfg Config, p Params) (Worker, error) {
 	}
 	binary, err := reachable(cfg, p)
 	if err != nil {
-		cfg.Log.Debug("No place for a copy that others can run; sending it", "error", err)
-		public := err
-		if binary, err = stream(ctx, cfg, p); err != nil {
-			var e *Error
-			if errors.As(err, &e) || ctx.Err() != nil {
-				return nil, err
-			}
-			return nil, &Error{Msg: fmt.Sprintf("The agent's program cannot be made available to %s: %v; %v", userOf(p), public, err)}
+		cfg.Log.Debug("No place for a copy that others can run", "error", err)
+		if binary, err = provide(ctx, cfg, p, err); err != nil {
+			return nil, err
 		}
 	}
 	args := cfg.Args
@@ -54,12 +49,12 @@ func Start(ctx context.Context, cfg Config, p Params) (Worker, error) {
 		return nil, err
 	}
 	if cfg.Local {
-		pl.fail, pl.missing = nil, nil
+		pl.Fail, pl.Missing = nil, nil
 	}
 	w, err := start(ctx, cfg, p, pl)
 	var e *Error
-	if errors.As(err, &e) && (e.Exited || cfg.Local) && !pl.tty && wantsTerminal(ctx, cfg, p, pl, e) {
-		pl.tty, pl.either = true, true
+	if errors.As(err, &e) && (e.Exited || cfg.Local) && !pl.TTY && wantsTerminal(ctx, cfg, p, pl, e) {
+		pl.TTY, pl.Either = true, true
 		w, err = start(ctx, cfg, p, pl)
 	}
 	if errors.As(err, &e) && e.Exited && !cfg.Local && p.Password == "" && !plain(cfg.Env) {
@@ -78,7 +73,7 @@ func wantsTerminal(ctx context.Context, cfg Config, p Params, pl *plan, e *Error
 	if strings.Contains(e.Stderr, words) {
 		return true
 	}
-	if pl.method != "sudo" || plain(cfg.Env) {
+	if pl.Method != "sudo" || plain(cfg.Env) {
 		return false
 	}
 	err := again(ctx, cfg, p, pl)
@@ -117,8 +112,8 @@ func inEnglish(ctx context.Context, cfg Config, p Params, pl *plan, e *Error) er
 	return e
 }
 
-// timeout is how long a method may take to ask or to succeed.
-func (p Params) timeout(cfg Config) time.Duration {
+// timeoutOf is how long a method may take to ask or to succeed.
+func timeoutOf(p Params, cfg Config) time.Duration {
 	for _, t := range []time.Duration{p.Timeout, cfg.Timeout} {
 		if t > 0 {
 			return t
@@ -169,7 +164,7 @@ const (
 func start(ctx context.Context, cfg Config, p Params, pl *plan) (*process, error) {
 	w, stderr, err := launch(cfg, pl)
 	if err != nil {
-		return nil, &Error{Msg: fmt.Sprintf("Starting %s: %v", pl.method, err)}
+		return nil, &Error{Msg: fmt.Sprintf("Starting %s: %v", pl.Method, err)}
 	}
 	// Signs come from up to three readers; each stops at the mark or at its end of file.
 	signs := make(chan sign, 64)
@@ -191,8 +186,8 @@ func start(ctx context.Context, cfg Config, p Params, pl *plan) (*process, error
 	go func() { // ends at the mark or with standard output; the caller reads on from there
 		defer close(read)
 		s := w.readToMark(pl, &preamble, tell)
-		if s == sawMark && pl.input != "" {
-			_, _ = io.WriteString(w.stdin, pl.input) // if that fails, the output ends
+		if s == sawMark && pl.Input != "" {
+			_, _ = io.WriteString(w.stdin, pl.Input) // if that fails, the output ends
 			preamble.Reset()
 			s = w.readToMark(pl, &preamble, tell)
 		}
@@ -208,7 +203,7 @@ func start(ctx context.Context, cfg Config, p Params, pl *plan) (*process, error
 			}}, w.tty.outer)
 		}()
 	}
-	timeout := p.timeout(cfg)
+	timeout := timeoutOf(p, cfg)
 	timer := time.NewTimer(timeout)
 	defer timer.Stop()
 	answered := false
@@ -245,25 +240,25 @@ func start(ctx context.Context, cfg Config, p Params, pl *plan) (*process, error
 			case sawMark:
 				w.stderr.stopWatching()
 				<-read
-				w.greeting, w.prompt = preamble.String()+pl.mark+"\n", pl.prompt
-				cfg.Log.Debug("Became another user", "method", pl.method, "user", userOf(p), "pid", w.PID())
+				w.greeting, w.prompt = preamble.String()+pl.Mark+"\n", pl.Prompt
+				cfg.Log.Debug("Became another user", "method", pl.Method, "user", userOf(p), "pid", w.PID())
 				return w, nil
 			case sawPrompt, sawTerminalPrompt:
 				switch {
 				case answered:
-					return fail(&Error{Msg: "Incorrect " + pl.method + " password"})
+					return fail(&Error{Msg: "Incorrect " + pl.Method + " password"})
 				case p.Password == "":
 					return timedOut() // it asks and there is no answer: nothing else will come
 				}
 				answered = true
-				if err := w.answer(p.Password, w.tty != nil && (s == sawTerminalPrompt || !pl.either)); err != nil {
+				if err := w.answer(p.Password, w.tty != nil && (s == sawTerminalPrompt || !pl.Either)); err != nil {
 					cfg.Log.Debug("Answering the prompt", "error", err) // the command's exit will tell the reason
 				}
 				timer.Reset(timeout)
 			case sawWrong:
-				return fail(&Error{Msg: "Incorrect " + pl.method + " password"})
+				return fail(&Error{Msg: "Incorrect " + pl.Method + " password"})
 			case sawMissing:
-				return fail(&Error{Msg: "Missing " + pl.method + " password"})
+				return fail(&Error{Msg: "Missing " + pl.Method + " password"})
 			case sawEnd:
 				w, err := w.ended(pl, &preamble, signs)
 				if e := (*Error)(nil); cfg.Local && errors.As(err, &e) {
@@ -279,7 +274,7 @@ func start(ctx context.Context, cfg Config, p Params, pl *plan) (*process, error
 // method's refusals.
 func localText(reason string, pl *plan, answered bool, e *Error) string {
 	msg := reason + " waiting for become success"
-	if pl.password && !answered {
+	if pl.Password && !answered {
 		msg += " or become password prompt"
 	}
 	msg += "."
@@ -318,9 +313,9 @@ func (w *process) ended(pl *plan, preamble *bytes.Buffer, signs <-chan sign) (*p
 		case s := <-signs: // standard error may have been read later than standard output
 			switch s {
 			case sawWrong:
-				return nil, &Error{Msg: "Incorrect " + pl.method + " password", Stderr: e.Stderr}
+				return nil, &Error{Msg: "Incorrect " + pl.Method + " password", Stderr: e.Stderr}
 			case sawMissing:
-				return nil, &Error{Msg: "Missing " + pl.method + " password", Stderr: e.Stderr}
+				return nil, &Error{Msg: "Missing " + pl.Method + " password", Stderr: e.Stderr}
 			}
 			continue
 		default:
@@ -331,7 +326,7 @@ func (w *process) ended(pl *plan, preamble *bytes.Buffer, signs <-chan sign) (*p
 	if said == "" {
 		said = strings.TrimSpace(e.Stdout)
 	}
-	e.Msg = fmt.Sprintf("%s ended with status %d before the task could begin", pl.method, e.Code)
+	e.Msg = fmt.Sprintf("%s ended with status %d before the task could begin", pl.Method, e.Code)
 	if said != "" {
 		e.Msg += ": " + said
 	}
@@ -340,7 +335,7 @@ func (w *process) ended(pl *plan, preamble *bytes.Buffer, signs <-chan sign) (*p
 
 // launch starts the become command with pipes, and a terminal where the method reads from one.
 func launch(cfg Config, pl *plan) (*process, io.ReadCloser, error) {
-	line := pl.line
+	line := pl.Line
 	if cfg.Umask != nil {
 		line = fmt.Sprintf("umask %03o; %s", *cfg.Umask, line)
 	}
@@ -358,8 +353,8 @@ func launch(cfg Config, pl *plan) (*process, io.ReadCloser, error) {
 		cmd.Dir = cfg.Cwd
 	}
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true}
-	w := &process{cmd: cmd, line: pl.line, done: make(chan struct{}), stderrEnded: make(chan struct{})}
-	if pl.tty {
+	w := &process{cmd: cmd, line: pl.Line, done: make(chan struct{}), stderrEnded: make(chan struct{})}
+	if pl.TTY {
 		t, err := openTerminal()
 		if err != nil {
 			return nil, nil, err
@@ -403,7 +398,7 @@ func (w *process) readToMark(pl *plan, preamble *bytes.Buffer, tell func(sign)) 
 		}
 		preamble.WriteByte(b)
 		if b == '\n' {
-			if bytes.Contains(preamble.Bytes()[line:], []byte(pl.mark)) {
+			if bytes.Contains(preamble.Bytes()[line:], []byte(pl.Mark)) {
 				preamble.Truncate(line)
 				return sawMark
 			}

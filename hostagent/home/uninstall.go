@@ -110,7 +110,7 @@ func (h Home) processes() (list []process) {
 		list = append(list, process{pid: s.PID, start: s.Start})
 	}
 	for pid, words := range proc.Commands("/proc") {
-		if len(words) < 2 || !strings.HasPrefix(words[0], h.Path("bin")+"/") || words[1] == "uninstall" || words[1] == "enrol" {
+		if len(words) < 2 || !h.hasProgram(words[0]) || words[1] == "uninstall" || words[1] == "enrol" {
 			continue // who enrols waits for our lock, and then gives up
 		}
 		p := process{pid, stage.ProcessStart(pid), words[1] == "job"}
@@ -122,6 +122,18 @@ func (h Home) processes() (list []process) {
 		}
 	}
 	return list
+}
+
+// hasProgram reports whether path is a program of the home, or root's copy that the home links to.
+func (h Home) hasProgram(path string) bool {
+	if strings.HasPrefix(path, h.Path("bin")+"/") {
+		return true
+	}
+	if !strings.HasPrefix(filepath.Base(path), "volant-agent-") {
+		return false
+	}
+	target, err := filepath.EvalSymlinks(h.Path("bin/volant-agent"))
+	return err == nil && filepath.Dir(target) == filepath.Dir(path)
 }
 
 // endOrphans ends agents that run without their home, which something else than an

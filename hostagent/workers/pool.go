@@ -22,6 +22,7 @@ import (
 	"volant/hostagent/subtask"
 	"volant/internal/py/value"
 	"volant/wire"
+	"volant/wire/becomecmd"
 	"volant/wire/frame"
 )
 
@@ -150,13 +151,6 @@ func (p *Pool) evict() bool {
 	return false
 }
 
-func paramsOf(b *wire.Become) become.Params {
-	return become.Params{
-		Method: b.Method, User: b.User, Exe: b.Exe, Flags: b.Flags, Password: b.Password, Chdir: b.Chdir, Prompts: b.Prompts,
-		Wrap: b.Wrap, Timeout: time.Duration(b.Timeout) * time.Second, Plugin: b.Plugin,
-	}
-}
-
 func (p *Pool) start(ctx context.Context, key workerKey, b *wire.Become, login home.Login, made ruleStamp) (w *worker, err error) {
 	if err := p.reserve(); err != nil {
 		return nil, err
@@ -184,7 +178,7 @@ func (p *Pool) start(ctx context.Context, key workerKey, b *wire.Become, login h
 	if login.Umask >= 0 {
 		cfg.Umask = &login.Umask
 	}
-	proc, err := p.cfg.Start(ctx, cfg, paramsOf(b))
+	proc, err := p.cfg.Start(ctx, cfg, becomecmd.ParamsOf(b))
 	if err != nil {
 		return nil, err
 	}
@@ -406,6 +400,8 @@ func becomeFault(ctx context.Context, err error) *wire.Outcome {
 		return subtask.Fault(wire.FaultCancelled, false, subtask.ErrCancelled)
 	case errors.Is(err, errNotAhead):
 		return subtask.Fault(wire.FaultWouldAct, false, err)
+	case errors.As(err, &be) && be.NoProgram:
+		return subtask.Fault(wire.FaultNoWorker, false, err)
 	case errors.As(err, &be) && be.Exited:
 		// In ansible-core this is a module whose output is not a result.
 		return &wire.Outcome{Path: "become", Result: wire.Dict{Dict: value.DictOf(

@@ -12,6 +12,7 @@ import (
 
 	"volant/hostagent/home"
 	"volant/wire"
+	"volant/wire/becomecmd"
 )
 
 // recheckAfter is how long a worker with hidden rules is used without asking sudo again, while
@@ -53,7 +54,7 @@ func (p *Pool) get(ctx context.Context, o Client, task *wire.Task) (*worker, err
 	}
 	stamp := ruleStamp{unknown: "fast_paths is off"}
 	if !task.NoFastPaths {
-		stamp = p.rules.stamp(paramsOf(task.Become), login.Environ)
+		stamp = p.rules.stamp(becomecmd.ParamsOf(task.Become), login.Environ)
 	}
 	if stamp.unknown != "" && task.Mode != wire.ModeRun {
 		return nil, errNotAhead

@@ -10,6 +10,7 @@ import (
 	"strconv"
 	"strings"
 
+	"volant/internal/py/shlex"
 	"volant/internal/shellscript"
 )
 
@@ -28,18 +29,17 @@ func Dirs(uid int) []string {
 	return dirs
 }
 
-// Install returns the command with which root installs the program that has the hex SHA-256
-// digest. It reads the program from standard input, compressed by gzip if gzipped is set.
-// Installed interprets what it prints.
-func Install(uid int, digest string, gzipped bool) []string {
+// Install returns the line, for shellscript.Reader, with which root installs the program that has
+// the hex SHA-256 digest. The program follows the line, compressed by gzip if gzipped is set.
+func Install(uid int, digest string, gzipped bool) string {
 	packing := "none"
 	if gzipped {
 		packing = "gzip"
 	}
-	return append([]string{"/bin/sh", "-c", shellscript.Line(installScript), "sh", digest, packing}, Dirs(uid)...)
+	return fmt.Sprintf("set -- %s %s %s; %s\n", shlex.Quote(digest), packing, strings.Join(Dirs(uid), " "), shellscript.Line(installScript))
 }
 
-// Installed returns the path of the copy from the output of Install's command.
+// Installed returns the path of the copy from the output of Install's line.
 func Installed(output string) (string, error) {
 	if _, rest, ok := strings.Cut(output, "VOLANT-INSTALLED "); ok {
 		path, _, _ := strings.Cut(rest, "\n")
@@ -51,5 +51,5 @@ func Installed(output string) (string, error) {
 	return "", fmt.Errorf("%.500s", output)
 }
 
-// Remove returns the command with which root removes the copy.
-func Remove(uid int) []string { return append([]string{"rm", "-rf", "--"}, Dirs(uid)...) }
+// Remove returns the line with which root removes the copy.
+func Remove(uid int) string { return "rm -rf " + strings.Join(Dirs(uid), " ") + "\n" }

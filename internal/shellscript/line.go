@@ -10,6 +10,12 @@ import (
 // open are the words after which the shell takes the next line as part of the same command.
 var open = []string{"then", "do", "else", "in", "{", "(", "&&", "||", "|", ";;"}
 
+// Reader is a command that runs the first line of its standard input and leaves the rest to that
+// line. It has no dollar sign, which `sudo -i` would expand.
+func Reader() []string {
+	return []string{"/bin/sh", "-c", "eval \"`IFS= read -r l && export l && printenv l`\""}
+}
+
 // Line joins the lines of a POSIX shell program into one. Lines that are comments are left
 // out. A comment behind a command, a here-document and a quoted text of several lines
 // cannot be joined: the program must have none.

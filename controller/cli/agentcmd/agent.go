@@ -33,6 +33,7 @@ type agentOptions struct {
 	cli.InventoryOptions
 	cli.VaultOptions   `group:"Vault options"`
 	cli.ConnectOptions `group:"Connection options"`
+	cli.BecomeOptions  `group:"Privilege escalation options"`
 
 	ExtraVars []string `short:"e" sep:"none" help:"Variables as key=value, YAML, JSON or @FILE. May be given more than once."`
 	Forks     int      `short:"f" default:"16" help:"How many hosts are worked on at once."`
@@ -131,8 +132,8 @@ func sure(ctx context.Context, p *cli.Session, question string) (bool, error) {
 // agentTargets finds how to log in to the hosts, as a play on them would. agentless are the hosts
 // that are configured to have no agent.
 func agentTargets(ctx context.Context, p *cli.Session, opt *agentOptions) (targets []fleet.Target, agentless []agentState, err error) {
-	how := cli.Login(opt.ConnectOptions, cli.BecomeOptions{})
-	if err := p.AskPasswords(ctx, &how, opt.ConnectOptions, cli.BecomeOptions{}); err != nil {
+	how := cli.Login(opt.ConnectOptions, opt.BecomeOptions)
+	if err := p.AskPasswords(ctx, &how, opt.ConnectOptions, opt.BecomeOptions); err != nil {
 		return nil, nil, err
 	}
 	if err := p.LoadSecrets(ctx, opt.VaultOptions); err != nil {
@@ -159,13 +160,20 @@ func agentTargets(ctx context.Context, p *cli.Session, opt *agentOptions) (targe
 			return nil, nil, err
 		}
 		k := settings.Login.Keywords()
-		t, err := settings.Host(h.Name, &k, &agentVars{v, p.Engine.Scope(ctx, v, store.ScopeOptions(v, []string{p.Dir}))}).Target(ctx)
+		variables := &agentVars{v, p.Engine.Scope(ctx, v, store.ScopeOptions(v, []string{p.Dir}))}
+		t, err := settings.Host(h.Name, &k, variables).Target(ctx)
 		if errors.As(err, new(*reach.NotBuiltIn)) {
 			agentless = append(agentless, agentState{Host: h.Name, State: "agentless", Cause: "as configured"})
 			continue
 		}
 		if err != nil {
 			return nil, nil, fmt.Errorf("%s: %w", h.Name, err)
+		}
+		if k.Become = true; t.Fleet.Enrol.AsRoot == nil && (opt.Action == "upgrade" || opt.Action == "uninstall") {
+			// A play has let root install the program; it is replaced and removed the same way.
+			if root, err := settings.Host(h.Name, &k, variables).Target(ctx); err == nil {
+				t.Fleet.Enrol.AsRoot, t.Fleet.Enrol.RootCopyOnly = root.Fleet.Enrol.AsRoot, true
+			}
 		}
 		if !t.Local {
 			targets = append(targets, t.Fleet)
@@ -326,7 +334,7 @@ func (w *agentWork) uninstall(ctx context.Context, c *bootstrap.Client, t fleet.
 		}
 		*s = agentState{Host: s.Host, State: "removed", Was: was, Error: s.Error}
 	}
-	return fleet.RemovePin(ctx, w.j.StateDir(), t)
+	return errors.Join(c.RemoveRootCopy(ctx, t.Enrol), fleet.RemovePin(ctx, w.j.StateDir(), t))
 }
 
 func (w *agentWork) keys(ctx context.Context, c *bootstrap.Client, t fleet.Target, s *agentState) error {

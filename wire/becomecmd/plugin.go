@@ -1,4 +1,4 @@
-package become
+package becomecmd
 
 import (
 	"fmt"
@@ -10,24 +10,24 @@ import (
 )
 
 // pluginPlan puts argv into the command line that a become plugin built.
-func pluginPlan(p Params, argv []string) (*plan, error) {
+func pluginPlan(p Params, argv []string) (*Plan, error) {
 	plugin := p.Plugin
-	pl := &plan{method: plugin.Name, mark: wire.BecomeMark, fail: plugin.Fail, missing: plugin.Missing, tty: plugin.Terminal, either: true}
+	pl := &Plan{Method: plugin.Name, Mark: wire.BecomeMark, Fail: plugin.Fail, Missing: plugin.Missing, TTY: plugin.Terminal, Either: true}
 	if plugin.Prompt != "" && p.Password != "" {
 		prompt, err := regexp.Compile(plugin.Prompt)
 		if err != nil {
-			return nil, &Error{Msg: fmt.Sprintf("The prompt of the become plugin %s cannot be used: %v", plugin.Name, err)}
+			return nil, fmt.Errorf("The prompt of the become plugin %s cannot be used: %w", plugin.Name, err) //nolint:staticcheck,revive // shown to users
 		}
-		pl.prompt, pl.password, pl.tty = prompt, true, true
+		pl.Prompt, pl.Password, pl.TTY = prompt, true, true
 	}
 	program := quoteAll(argv)
 	// It is not known how the plugin quoted its command. So words that need quotes go to a
 	// shell on standard input.
 	if program != strings.Join(argv, " ") || !strings.Contains(plugin.Line, wire.BecomeProgram) {
-		pl.input = "echo " + pl.mark + " ; exec " + program + "\n"
+		pl.Input = "echo " + pl.Mark + " ; exec " + program + "\n"
 		program = "/bin/sh"
 	}
-	pl.line = strings.ReplaceAll(plugin.Line, wire.BecomeProgram, program)
+	pl.Line = strings.ReplaceAll(plugin.Line, wire.BecomeProgram, program)
 	return pl, nil
 }
 

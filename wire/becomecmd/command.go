@@ -1,4 +1,4 @@
-package become
+package becomecmd
 
 import (
 	"crypto/rand"
@@ -12,20 +12,20 @@ import (
 	"volant/internal/py/shlex"
 )
 
-// plan is how one become method is run and understood.
-type plan struct {
-	method  string
-	line    string         // for /bin/sh -c
-	mark    string         // printed when the privilege is there
-	input   string         // written after the mark, which it prints again; "" for nothing
-	prompt  *regexp.Regexp // asks for the password; nil when none is expected
-	fail    []string       // the password was wrong
-	missing []string       // a password is needed
-	asks    bool           // the method always asks: without a password there is no point in waiting
-	tty     bool           // the password is read from the controlling terminal
-	either  bool           // it has a terminal for other reasons: the password is read where it is asked for
+// Plan is how one become method is run and understood.
+type Plan struct {
+	Method  string
+	Line    string         // for /bin/sh -c
+	Mark    string         // printed when the privilege is there
+	Input   string         // written after the mark, which it prints again; "" for nothing
+	Prompt  *regexp.Regexp // asks for the password; nil when none is expected
+	Fail    []string       // the password was wrong
+	Missing []string       // a password is needed
+	Asks    bool           // the method always asks: without a password there is no point in waiting
+	TTY     bool           // the password is read from the controlling terminal
+	Either  bool           // it has a terminal for other reasons: the password is read where it is asked for
 	// a prompt is expected, and Params has its answer
-	password bool
+	Password bool
 }
 
 // method is one become plugin: defaults and how its command line is put together.
@@ -175,8 +175,8 @@ func promptText(name, id string) string {
 	return fmt.Sprintf("[%s via ansible, key=%s] password:", name, id)
 }
 
-// newPlan builds the command line of p's method around argv.
-func newPlan(p Params, argv []string) (*plan, error) {
+// New builds the command line of p's method around argv.
+func New(p Params, argv []string) (*Plan, error) {
 	if p.Plugin != nil {
 		return pluginPlan(p, argv)
 	}
@@ -189,10 +189,10 @@ func newPlan(p Params, argv []string) (*plan, error) {
 	}
 	m, ok := methods[name]
 	if !ok {
-		return nil, &Error{Msg: fmt.Sprintf("Invalid become method specified, could not find matching plugin: '%s'. Use `ansible-doc -t become -l` to list available plugins.", p.Method)}
+		return nil, fmt.Errorf("Invalid become method specified, could not find matching plugin: '%s'. Use `ansible-doc -t become -l` to list available plugins.", p.Method) //nolint:staticcheck,revive // shown to users
 	}
 	id := strings.ToLower(rand.Text())
-	pl := &plan{method: name, mark: "BECOME-SUCCESS-" + id, fail: m.fail, missing: m.missing, asks: m.asks}
+	pl := &Plan{Method: name, Mark: "BECOME-SUCCESS-" + id, Fail: m.fail, Missing: m.missing, Asks: m.asks}
 	c := pieces{exe: m.exe, flags: m.flags, user: p.User, password: p.Password != ""}
 	if p.Exe != "" {
 		c.exe = p.Exe
@@ -205,25 +205,25 @@ func newPlan(p Params, argv []string) (*plan, error) {
 	}
 	c.wrap = p.Wrap
 	if m.prompt != nil && c.password {
-		pl.prompt, pl.password = m.prompt(id, p), true
-		pl.tty = m.tty
+		pl.Prompt, pl.Password = m.prompt(id, p), true
+		pl.TTY = m.tty
 		c.prompt = promptText(m.asker(name), id)
 	} else if m.asks {
-		pl.prompt = m.prompt(id, p)
+		pl.Prompt = m.prompt(id, p)
 	}
 	if m.echoes {
-		pl.tty = true
+		pl.TTY = true
 	}
 	begin := "echo "
 	if m.echoes { // before the mark: nothing is sent until that is seen
 		begin = "stty raw -echo ; echo "
 	}
-	c.echo = shlex.Quote(begin + pl.mark + " ; exec " + quoteAll(argv))
+	c.echo = shlex.Quote(begin + pl.Mark + " ; exec " + quoteAll(argv))
 	c.wrapped = "/bin/sh -c " + c.echo
 	if name == "sudo" && p.Chdir != "" {
 		c.exe = "cd " + shlex.Quote(p.Chdir) + " && " + c.exe
 	}
-	pl.line = m.build(c)
+	pl.Line = m.build(c)
 	return pl, nil
 }
 
