@@ -42,6 +42,8 @@ type Choice struct {
 	Cause   string    `json:"cause"`
 	Release string    `json:"release"` // another one may have an agent for the host
 	Time    time.Time `json:"time"`
+	// WithoutBecome is set if root might have installed the agent, had the play used become.
+	WithoutBecome bool `json:"without_become,omitempty"`
 }
 
 // choices are the fallbacks of a run. One that was read holds until the run ends.
@@ -126,7 +128,11 @@ func (f *Fleet) chosen(key linkKey, t *Target) Fallback {
 	}
 	v, ok := f.choices.byKey.Load(key)
 	if !ok {
-		v, _ = f.choices.byKey.LoadOrStore(key, f.pins.loadChoice(key, f.cfg.Version))
+		c := f.pins.loadChoice(key, f.cfg.Version)
+		if c != nil && c.WithoutBecome && t.Enrol.AsRoot != nil {
+			c, _ = nil, f.pins.removeChoice(key) // a new failure is remembered again
+		}
+		v, _ = f.choices.byKey.LoadOrStore(key, c)
 	}
 	if c, _ := v.(*Choice); c != nil && c.To <= t.Fallback {
 		return c.To
@@ -156,11 +162,11 @@ func (f *Fleet) connectOrFallBack(ctx context.Context, l *hostLink, d *dialer, t
 		d.demoted.Store(true)
 		var c *conn
 		if c, err = l.get(ctx, time.Now()); err == nil && c.hello.Transient {
-			f.choose(d.key, t.Name, ToTransient, bootstrap.KindStart, cause)
+			f.choose(d.key, t, ToTransient, bootstrap.KindStart, cause)
 		}
 	}
 	if cause := bootstrap.Lasting(err); cause != nil && t.Fallback == ToAgentless {
-		f.choose(d.key, t.Name, ToAgentless, cause.Kind, cause)
+		f.choose(d.key, t, ToAgentless, cause.Kind, cause)
 		return ErrAgentless
 	}
 	return err
@@ -174,12 +180,13 @@ func (l *hostLink) wasUp() bool {
 }
 
 // choose remembers a fallback. It warns once per run for each kind of cause.
-func (f *Fleet) choose(key linkKey, host string, to Fallback, kind bootstrap.Kind, cause error) {
+func (f *Fleet) choose(key linkKey, t *Target, to Fallback, kind bootstrap.Kind, cause error) {
 	c := &Choice{To: to, Cause: strings.Join(strings.Fields(cause.Error()), " "), Release: f.cfg.Version, Time: time.Now().UTC()}
+	c.WithoutBecome = t.Enrol.AsRoot == nil && (kind == bootstrap.KindHome || kind == bootstrap.KindDiskFull)
 	f.choices.byKey.Store(key, c)
 	f.choices.exist.Store(true)
 	if err := f.pins.saveChoice(key, c); err != nil {
-		f.log.Warn("Fallback cannot be remembered", "host", host, "err", err)
+		f.log.Warn("Fallback cannot be remembered", "host", t.Name, "err", err)
 	}
 	if _, said := f.choices.warned.LoadOrStore(kind, true); said {
 		return
@@ -192,5 +199,5 @@ func (f *Fleet) choose(key linkKey, host string, to Fallback, kind bootstrap.Kin
 	if kind == bootstrap.KindArch {
 		remedy = "Set `volant_agent: none` to accept this."
 	}
-	f.warn(fmt.Sprintf("%s %s, which is slower. %s. %s `volant agent status` lists all such hosts.", host, outcome, strings.TrimSuffix(c.Cause, "."), remedy))
+	f.warn(fmt.Sprintf("%s %s, which is slower. %s. %s `volant agent status` lists all such hosts.", t.Name, outcome, strings.TrimSuffix(c.Cause, "."), remedy))
 }

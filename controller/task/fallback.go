@@ -9,8 +9,11 @@ import (
 	"volant/actions"
 	"volant/bootstrap"
 	"volant/controller/ask"
+	"volant/controller/events"
 	"volant/controller/fleet"
 	"volant/controller/reach"
+	"volant/internal/py/value"
+	"volant/wire"
 )
 
 // Fallbacks knows the hosts on which no agent can run; *fleet.Fleet is one.
@@ -41,6 +44,24 @@ func (h *managedHost) connectEarly(ctx context.Context, run *actions.Run) {
 		h.earlyErr = h.connect(ctx)
 		h.timing.Connect += h.connecting
 	}
+}
+
+// lacksWorker hands the item to ansible-core if err says that its become user cannot run the
+// agent's program, and nothing of the item has run.
+func (h *managedHost) lacksWorker(ctx context.Context, err error) bool {
+	f, ok := errors.AsType[*wire.Fault](err)
+	if !ok || f.Code != wire.FaultNoWorker || f.Started || h.started || h.resolved == ask.Module {
+		return false
+	}
+	t, err := h.resolveTarget(ctx)
+	if err != nil || t.Become == nil || t.Fleet.Fallback != fleet.ToAgentless {
+		return false
+	}
+	h.Verbose(3, "<"+h.targetName()+"> BECOME "+value.Repr(f.Text))
+	h.warn(events.Warning{Msg: fmt.Sprintf("ansible-core runs the tasks of the become user %s where that user cannot run the agent's program, which is slower. "+
+		"Allow programs in /var/tmp, or let the login become root with sudo. -vvv shows the cause.", value.Repr(t.Become.User))})
+	h.agentless = true
+	return true
 }
 
 // explainNoAgent adds to the error of a host without an agent why ansible-core does not run its tasks.

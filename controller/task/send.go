@@ -24,7 +24,7 @@ func (h *managedHost) send(ctx context.Context, req *fleet.Request) (*value.Dict
 	begin := time.Now()
 	h.readAhead, h.connecting = false, 0
 	ans, err := h.deliver(ctx, req)
-	if h.agentless {
+	if h.agentless || h.lacksWorker(ctx, err) {
 		return nil, actions.ErrAgentless
 	}
 	h.started = h.started || ans != nil

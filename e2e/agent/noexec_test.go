@@ -21,10 +21,11 @@ const ours = "ls -d /home/*/.local /var/lib/volant-agent-* /var/tmp/volant-agent
 const threeUsers = `
 - hosts: all
   become: true
+  become_flags: "{{ flags | default('-H -S -n') }}"
   tasks:
     - {command: id -un, register: root}
     - {command: id -un, register: login, become: false}
-    - {command: id -un, register: other, become_user: daemon}
+    - {command: id -un, register: other, become_user: daemon, become_flags: -H -S -n}
     - debug: {msg: "users {{ root.stdout }} {{ login.stdout }} {{ other.stdout }}"}
 `
 
@@ -60,10 +61,12 @@ func TestNoexecHome(t *testing.T) {
 	l.Want(out, code, 2, "programs do not run there", "--become")
 	out, code = volantAgent(l, "upgrade", "-b", "-e", "ansible_user=ops ansible_become_password=wrong")
 	l.Want(out, code, 2, "becoming root failed")
+	out, code = l.Playbook("- {hosts: all, gather_facts: false, tasks: [raw: 'true']}")
+	l.Want(out, code, 0, "runs without an agent")
 	wantNothing("without become")
 
 	for user, vars := range map[string]string{
-		"deploy": "ansible_become_flags=-i",
+		"deploy": "flags=-i",
 		"ops":    "ansible_user=ops ansible_become_password=" + strings.TrimSpace(string(password)),
 	} {
 		out, code = l.Playbook(threeUsers, "-e", vars)
@@ -106,6 +109,17 @@ func TestNoexecTemporary(t *testing.T) {
 			t.Errorf("after uninstall as %s: want no files, got %s", user, left)
 		}
 	}
+
+	hostOutput(t, l, "echo 'deploy ALL=(root) NOPASSWD: !ALL' > /etc/sudoers.d/zz-no-root")
+	out, code := l.Playbook(`
+- hosts: all
+  gather_facts: false
+  vars: {ansible_pipelining: true}
+  tasks:
+    - {command: id -un, register: other, become: true, become_user: daemon}
+    - debug: {msg: "user {{ other.stdout }}"}
+`)
+	l.Want(out, code, 0, "user daemon", "ansible-core runs the tasks of the become user 'daemon'")
 }
 
 // TestSmallHome: a home without room is passed over, and the agent stays where it is.
