@@ -17,6 +17,9 @@ import (
 	"volant/wire/becomecmd"
 )
 
+// ErrBecome is the cause where the become method refused to install the agent, as for a wrong password.
+var ErrBecome = errors.New("becoming root failed")
+
 // becomeWithin bounds the wait for a become method to succeed.
 const becomeWithin = 30 * time.Second
 
@@ -113,7 +116,7 @@ func (c *Client) asRoot(ctx context.Context, e Enrolment, line string, input []b
 	if err != nil && (ctx.Err() != nil || limited.Err() == nil) {
 		return "", err
 	}
-	return "", fmt.Errorf("becoming root failed: %s", printed(Output{Stdout: []byte(said), Code: 1}))
+	return "", fmt.Errorf("%w: %s", ErrBecome, printed(Output{Stdout: []byte(said), Code: 1}))
 }
 
 // becomeEnd is printed when the become method has ended.

@@ -49,7 +49,9 @@ func (c *Client) place(ctx context.Context, bins Binaries, e Enrolment, attempt 
 			return err
 		}
 		p.refused = append(p.refused, "with become: "+clip(err.Error(), 500))
-		return p.noHome()
+		failed := p.noHome()
+		failed.Err = err
+		return failed
 	}
 	if err = attempt(skip); errors.As(err, &h) {
 		return h.host.noHome()

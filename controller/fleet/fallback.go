@@ -42,7 +42,7 @@ type Choice struct {
 	Cause   string    `json:"cause"`
 	Release string    `json:"release"` // another one may have an agent for the host
 	Time    time.Time `json:"time"`
-	// WithoutBecome is set if root might have installed the agent, had the play used become.
+	// WithoutBecome is set if root might have installed the agent, had the play become root.
 	WithoutBecome bool `json:"without_become,omitempty"`
 }
 
@@ -182,7 +182,7 @@ func (l *hostLink) wasUp() bool {
 // choose remembers a fallback. It warns once per run for each kind of cause.
 func (f *Fleet) choose(key linkKey, t *Target, to Fallback, kind bootstrap.Kind, cause error) {
 	c := &Choice{To: to, Cause: strings.Join(strings.Fields(cause.Error()), " "), Release: f.cfg.Version, Time: time.Now().UTC()}
-	c.WithoutBecome = t.Enrol.AsRoot == nil && (kind == bootstrap.KindHome || kind == bootstrap.KindDiskFull)
+	c.WithoutBecome = errors.Is(cause, bootstrap.ErrBecome) || t.Enrol.AsRoot == nil && (kind == bootstrap.KindHome || kind == bootstrap.KindDiskFull)
 	f.choices.byKey.Store(key, c)
 	f.choices.exist.Store(true)
 	if err := f.pins.saveChoice(key, c); err != nil {

@@ -58,9 +58,9 @@ func TestNoexecHome(t *testing.T) {
 		}
 	}
 	out, code := volantAgent(l, "upgrade")
-	l.Want(out, code, 2, "programs do not run there", "--become")
+	l.Want(out, code, 0, "agentless", "programs do not run there", "--become")
 	out, code = volantAgent(l, "upgrade", "-b", "-e", "ansible_user=ops ansible_become_password=wrong")
-	l.Want(out, code, 2, "becoming root failed")
+	l.Want(out, code, 0, "agentless", "becoming root failed")
 	out, code = l.Playbook("- {hosts: all, gather_facts: false, tasks: [raw: 'true']}")
 	l.Want(out, code, 0, "runs without an agent")
 	wantNothing("without become")
