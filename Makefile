@@ -49,7 +49,7 @@ test: native test-needs ## unit and end-to-end tests, in under 10 minutes; passe
 	@scripts/isolate.sh scripts/test.sh default conformance
 
 test-system: system-needs native ## OpenSSH, sudo, systemd hosts, Prometheus, PostgreSQL, the race detector, the newest ansible-core (root)
-	@scripts/isolate.sh scripts/test.sh hosts newest postgres race
+	@scripts/isolate.sh scripts/test.sh hosts newest postgres portable race
 
 test-release: system-needs lint-tools ## everything, for hours; continues where it stopped (root; STEPS="diff" for some)
 	@scripts/test-release.sh $(STEPS)
@@ -152,7 +152,7 @@ install: $(if $(shell command -v $(GO)),build) ## volant with its man pages and 
 uninstall: ## remove what install put below PREFIX
 	scripts/install.sh --remove $(DESTDIR)$(PREFIX)
 
-dist: every-agent ## .deb, .rpm, .tar.gz and Python wheels in dist/, each for amd64 and arm64
+dist: every-agent ## .deb, .rpm, .tar.gz and Python wheels in dist/, each for amd64 and arm64; the last two also for macOS
 	@scripts/dist.sh $(VERSION) $(filter-out arm,$(AGENTS))
 
 dist-test: dist ## the packages on new systemd hosts: installed, used, upgraded from the releases, removed (root)

@@ -23,6 +23,9 @@ type Elsewhere struct {
 	SearchPath []string
 	// Library and ModuleUtils are the directories of that kind that roles and playbooks bring.
 	Library, ModuleUtils []string
+	// Direct is set for a local task that the built-in agent would run if this build had one. Like
+	// that agent, the executor then passes text of managed hosts to modules.
+	Direct bool
 	// Reset asks that the connection is reset after the task.
 	Reset bool
 	// Refused is set if the task was stopped because it used text of a managed host on the controller.

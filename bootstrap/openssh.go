@@ -84,9 +84,9 @@ func dialOpen(ctx context.Context, r *route) (*Client, error) {
 }
 
 // socketDir makes a directory for the sockets of one login. Their names must be
-// short: the system takes 108 bytes, of which ssh needs 17 for itself.
+// short: the system takes 104 bytes (macOS; Linux takes 108), of which ssh needs 17 for itself.
 func socketDir() (string, error) {
-	const most = 108 - 17 - len("/volant-ssh-1234567890/ask") - 1
+	const most = 104 - 17 - len("/volant-ssh-1234567890/ask") - 1
 	var failed error
 	for _, dir := range []string{os.TempDir(), os.Getenv("XDG_RUNTIME_DIR"), "/tmp", "/var/tmp", "/dev/shm"} {
 		if dir == "" || len(dir) > most {

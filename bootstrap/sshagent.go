@@ -13,11 +13,12 @@ import (
 	"path/filepath"
 	"slices"
 	"sync"
-	"syscall"
 	"time"
 
 	"golang.org/x/crypto/ssh"
 	"golang.org/x/crypto/ssh/agent"
+
+	"volant/internal/platform"
 )
 
 // sshAgentTimeout bounds the start of an ssh-agent and each request to it.
@@ -60,7 +61,7 @@ func (a *SSHAgent) start(ctx context.Context, executable string, warn func(strin
 	if err != nil {
 		return fmt.Errorf("SSH_AGENT set to auto, but cannot find ssh-agent binary: %w", err)
 	}
-	dir, err := os.MkdirTemp("", "volant-ssh-")
+	dir, err := socketDir()
 	if err != nil {
 		return fmt.Errorf("making a directory for ssh-agent: %w", err)
 	}
@@ -72,7 +73,7 @@ func (a *SSHAgent) start(ctx context.Context, executable string, warn func(strin
 	ctx, cancel := context.WithCancel(ctx)
 	cmd := exec.CommandContext(ctx, program, "-D", "-s", "-a", a.Socket) //nolint:gosec // the configured program
 	cmd.Stdout = theirs
-	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL} // it holds keys
+	cmd.SysProcAttr = platform.KillWithParent() // it holds keys
 	err = cmd.Start()
 	_ = theirs.Close()
 	a.stop = func() {

@@ -9,9 +9,12 @@ rm -rf dist/programs dist/volant[-_]* dist/SHA256SUMS
 SOURCE_DATE_EPOCH=${SOURCE_DATE_EPOCH:-$(git show -s --format=%ct HEAD)}
 export SOURCE_DATE_EPOCH
 for arch; do
-  CGO_ENABLED=0 GOOS=linux GOARCH=$arch go build -trimpath -buildvcs=false -tags release \
-    -ldflags "-s -w -X volant/wire.Build=$version -X main.version=$version" -o "dist/programs/volant-$arch" ./cmd/volant
-  HELPER=bin/volant scripts/dist/pack.sh "dist/programs/volant-$arch" "$arch" "$version" dist
+  for system in linux darwin; do
+    CGO_ENABLED=0 GOOS=$system GOARCH=$arch go build -trimpath -buildvcs=false -tags release \
+      -ldflags "-s -w -X volant/wire.Build=$version -X main.version=$version" -o "dist/programs/volant-$arch" ./cmd/volant
+    SYSTEM=$system HELPER=bin/volant scripts/dist/pack.sh "dist/programs/volant-$arch" "$arch" "$version" dist
+  done
+  python3 scripts/dist/check_macos.py dist "$arch" "$@"
 done
 rm -rf dist/programs
 cd dist

@@ -34,12 +34,20 @@ new_python() {
   { git diff -z --name-only --find-renames --diff-filter=A $python_since -- '*.py'; git ls-files -z --others --exclude-standard '*.py'; } |
     { grep -zvE "${except:-^$}" || true; } | xargs -0 -r "$tools/python/bin/$1" "${@:2}"
 }
+# vet_macos: volant and the packages that it links, for darwin/arm64. The overlay hides the tests, which need Linux.
+vet_macos() (
+  export GOOS=darwin GOARCH=arm64
+  files '*_test.go' | .cache/reference/bin/python -c 'import json, sys
+json.dump({"Replace": dict.fromkeys(sys.stdin.read().split("\0")[:-1], "")}, sys.stdout)' >.cache/no-tests.json
+  go list -deps ./cmd/volant | grep ^volant/ | xargs go vet -overlay .cache/no-tests.json
+)
 
 check gofmt formatted
 check shellcheck shell
 check ruff new_python ruff check --quiet
 except='(^|/)(testdata/|test_[^/]*$)' check mypy new_python mypy
 check "go vet" go vet ./...
+check "go vet for macOS" vet_macos
 check "32-bit agent" env GOARCH=arm GOARM=6 go build -o /dev/null ./cmd/volant-agent
 check golangci-lint "$tools/golangci-lint" run --allow-serial-runners --new-from-rev=$go_since
 if [ ${#failed[@]} -gt 0 ]; then

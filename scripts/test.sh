@@ -5,10 +5,11 @@
 #   newest       the same for the newest ansible-core
 #   hosts        the tests that scripts/skips.txt lists as "system"
 #   postgres     the suites of the store and the server on PostgreSQL
+#   portable     the code paths of macOS: volant and some packages, built for Linux with the tag portable
 #   race         the packages with the most concurrency, under the race detector
 #   release      the tests that scripts/skips.txt lists as "release"
 #   vm           the tests on a virtual machine
-# With VOLANT_TEST_COVER, which scripts/cover.sh sets, all suites but race write coverage data there.
+# With VOLANT_TEST_COVER, which scripts/cover.sh sets, all suites but portable and race write coverage data there.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 # The flags of make build, so that the tests and the programs that they build share its cache.
@@ -43,6 +44,14 @@ no_skips() {
   ! grep -q '"Action":"skip"' "$results/$1.json" || { echo "expected no skip in the suite $1" >&2 && return 1; }
 }
 
+# portable: volant gets the agents that make native has packed.
+portable() {
+  local bin=$PWD/.cache/portable version=${VERSION:-$(scripts/version.sh)}
+  go build -tags release,portable -ldflags "-s -w -X volant/wire.Build=$version -X main.version=$version" -o "$bin/" ./cmd/volant || return
+  ln -sf "$VOLANT_BIN/volant-lab" "$bin/"
+  VOLANT_BIN=$bin VOLANT_TEST_COVER="" go_test portable -tags portable ./e2e/portable ./internal/{platform,atomicfile,unixsock} ./controller/{record,resumelog,run}
+}
+
 suite() {
   case $1 in
   default) go_test default ./hostagent/modules ./e2e/{jobruns,extensions,diff} ./... ;; # the longest first
@@ -54,6 +63,7 @@ suite() {
     # shellcheck disable=SC2046 # a list of words
     VOLANT_TEST_POSTGRES=1 go_test postgres $(grep -rlE 'storetest\.(Open|OnPostgres)\(' --include='*_test.go' cmd controller | sed 's,^,./,; s,/[^/]*$,,' | sort -u)
     ;;
+  portable) portable ;;
   race) CGO_ENABLED=1 go_test race -race "${concurrent[@]}" ;;
   # One package at a time: the dead mount of one test would block the tests of others.
   release) VOLANT_TEST_NEWEST_CORE=$PWD/.cache/newest VOLANT_SYSTEMD_LAB=1 VOLANT_TEST_RELEASE=1 TIMEOUT=2h listed release release -p 1 ;;

@@ -5,6 +5,8 @@ import (
 	"path/filepath"
 
 	"golang.org/x/sys/unix"
+
+	"volant/internal/platform"
 )
 
 // elsewhere is a staging directory outside the area, for one sub-task.
@@ -33,7 +35,7 @@ func (e *elsewhere) open() bool {
 		e.made = append(e.made, dir)
 	}
 	var fs unix.Statfs_t
-	if os.MkdirAll(parent, 0o700) != nil || unix.Statfs(parent, &fs) != nil || fs.Flags&unix.ST_NOEXEC != 0 {
+	if os.MkdirAll(parent, 0o700) != nil || unix.Statfs(parent, &fs) != nil || fs.Flags&platform.MountNoExec != 0 {
 		return false
 	}
 	e.path, _ = os.MkdirTemp(parent, "ansible-tmp-") // "" if it fails

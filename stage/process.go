@@ -8,18 +8,12 @@ import (
 	"strings"
 
 	"golang.org/x/sys/unix"
+
+	"volant/internal/platform"
 )
 
 // BootID is the kernel's id of this boot; empty where there is none.
-func BootID() string {
-	f, err := os.Open("/proc/sys/kernel/random/boot_id")
-	if err != nil {
-		return ""
-	}
-	defer f.Close() //nolint:errcheck // it is only read
-	b, _ := io.ReadAll(io.LimitReader(f, 64))
-	return strings.TrimSpace(string(b))
-}
+func BootID() string { return platform.BootID() }
 
 // ProcessStart is the start time of a process in the kernel's ticks since
 // boot: with the pid it names a process for ever. Empty when there is none.

@@ -8,6 +8,7 @@ import (
 	"sync"
 
 	"volant/bootstrap"
+	"volant/internal/platform"
 	"volant/wire"
 )
 
@@ -21,6 +22,9 @@ var agents = sync.OnceValue(func() bootstrap.Binaries {
 			exe = real
 		}
 		dir, self = filepath.Dir(exe), exe
+	}
+	if platform.Portable { // it contains no agent
+		self = ""
 	}
 	return bootstrap.FromDir(dir, self, wire.Release())
 })

@@ -19,7 +19,6 @@ import (
 	"time"
 
 	"volant/bootstrap"
-	"volant/cmd/agentmain"
 	"volant/cmd/internal/private"
 	"volant/controller/cli"
 	"volant/controller/cli/agentcmd"
@@ -37,7 +36,6 @@ import (
 	"volant/controller/cli/setupcmd"
 	"volant/controller/cli/vaultcmd"
 	"volant/controller/run"
-	"volant/hostagent/facts"
 	"volant/internal/heap"
 	"volant/internal/keyfile"
 	"volant/internal/suggest"
@@ -51,7 +49,7 @@ var commands = map[string]*cli.Command{
 	"playbook":   playbookcmd.Command,
 	"adhoc":      playbookcmd.AdhocCommand,
 	"console":    playbookcmd.ConsoleCommand,
-	"pull":       pullcmd.Command(facts.FullName),
+	"pull":       pullcmd.Command(fullName),
 	"ask":        askcmd.Command,
 	"check":      checkcmd.Command,
 	"runs":       runscmd.Command,
@@ -81,11 +79,9 @@ func newApp() *cli.App {
 var drives = map[string]bool{"playbook": true, "adhoc": true, "ask": true, "console": true}
 
 func main() {
-	if agentmain.Called(os.Args[0]) { // this program is the agent of a host that it was sent to
-		agentmain.Main(os.Args[1:], agentmain.Options{})
-		return
+	if !ranAsAgent() {
+		os.Exit(start(os.Args))
 	}
-	os.Exit(start(os.Args))
 }
 
 // sameSignal is how close signals come that are one: timeout(1) signals both the

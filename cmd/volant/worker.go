@@ -1,3 +1,5 @@
+//go:build linux && !portable
+
 package main
 
 import (
@@ -7,14 +9,27 @@ import (
 	"os/signal"
 	"syscall"
 
+	"volant/cmd/agentmain"
 	"volant/cmd/internal/stdio"
 	"volant/controller/cli"
+	"volant/hostagent/facts"
 	"volant/hostagent/idle"
 	"volant/hostagent/modules/runner"
 	"volant/hostagent/proc"
 	"volant/hostagent/workers"
 	"volant/internal/procs"
 )
+
+var fullName = facts.FullName
+
+// ranAsAgent runs the agent if this program was sent to a host as one.
+func ranAsAgent() bool {
+	called := agentmain.Called(os.Args[0])
+	if called {
+		agentmain.Main(os.Args[1:], agentmain.Options{})
+	}
+	return called
+}
 
 // workerMain is the helper of the local session under another user: it speaks
 // frames on standard input and output.

@@ -12,6 +12,7 @@ import (
 	"golang.org/x/term"
 
 	"volant/actions"
+	"volant/internal/platform"
 )
 
 const (
@@ -93,8 +94,8 @@ func (t *Prompter) key(fd int) (key byte, ok bool, err error) {
 		key, err = t.lines.ReadByte()
 		return key, err == nil, err
 	}
-	n, err := unix.Poll([]unix.PollFd{{Fd: int32(fd), Events: unix.POLLIN}}, int(keyPoll/time.Millisecond))
-	if n == 0 || errors.Is(err, unix.EINTR) {
+	ready, err := platform.Readable(fd, keyPoll)
+	if !ready && err == nil || errors.Is(err, unix.EINTR) {
 		return 0, false, nil
 	}
 	if err != nil {

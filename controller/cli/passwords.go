@@ -22,6 +22,7 @@ import (
 	"volant/controller/lang/vault"
 	"volant/controller/reach"
 	"volant/controller/usererr"
+	"volant/internal/platform"
 	"volant/internal/py/value"
 	"volant/internal/source"
 )
@@ -86,16 +87,16 @@ func (a *Passwords) Line(ctx context.Context) (string, error) {
 // context ends, too.
 func unseen(ctx context.Context, tty *os.File, out io.Writer, text string) (string, error) {
 	fd := int(tty.Fd())
-	before, err := unix.IoctlGetTermios(fd, unix.TCGETS)
+	before, err := unix.IoctlGetTermios(fd, platform.GetTermios)
 	if err != nil {
 		return "", fmt.Errorf("asking on the terminal: %w", err)
 	}
 	quiet := *before
 	quiet.Lflag &^= unix.ECHO
-	if err := unix.IoctlSetTermios(fd, unix.TCSETSF, &quiet); err != nil {
+	if err := unix.IoctlSetTermios(fd, platform.SetTermiosFlush, &quiet); err != nil {
 		return "", fmt.Errorf("asking on the terminal: %w", err)
 	}
-	defer func() { _ = unix.IoctlSetTermios(fd, unix.TCSETS, before) }()
+	defer func() { _ = unix.IoctlSetTermios(fd, platform.SetTermios, before) }()
 	fmt.Fprint(out, text)
 	answer, err := oneLine(ctx, func() (string, error) { return ttyLine(tty) })
 	if err == nil {

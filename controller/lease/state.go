@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"volant/internal/platform"
 )
 
 const (
@@ -33,7 +35,7 @@ type State struct {
 // includes a suspend.
 func Now() time.Duration {
 	var t unix.Timespec
-	_ = unix.ClockGettime(unix.CLOCK_BOOTTIME, &t) // every supported kernel has this clock
+	_ = unix.ClockGettime(platform.BootClock, &t) // every supported kernel has this clock
 	return time.Duration(t.Nano())
 }
 

@@ -12,10 +12,14 @@ import os
 import sys
 import threading
 import types
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Iterator, Mapping
 from typing import Any
 
 Decrypt = Callable[[bytes], bytes]
+# The methods of ActionBase that override_actions replaces.
+OVERRIDDEN = (
+    "_execute_module", "_low_level_execute_command", "_find_needle", "_fixup_perms2", "_is_become_unprivileged", "_get_remote_user",
+)  # fmt: skip
 
 
 class Values:
@@ -338,16 +342,33 @@ class Tasks(Messages):
 
         become._gen_id = lambda length=32: text
 
+    replaced: Mapping[str, Any] = types.MappingProxyType({})  # the original methods, once they are overridden
+
     def override_actions(self, module: Callable[..., Any], command: Callable[..., Any], find: Callable[..., Any]) -> Any:
         """Replaces the methods by which actions reach a host, and returns the original one for modules."""
         from ansible.plugins.action import ActionBase
 
         original = ActionBase._execute_module
+        self.replaced = self.replaced or {name: getattr(ActionBase, name) for name in OVERRIDDEN}
         ActionBase._execute_module, ActionBase._low_level_execute_command, ActionBase._find_needle = module, command, find
         ActionBase._fixup_perms2 = lambda action, remote_paths, remote_user=None, execute=True: remote_paths
         ActionBase._is_become_unprivileged = lambda action: False
         ActionBase._get_remote_user = lambda action: action._play_context.remote_user
         return original
+
+    @contextlib.contextmanager
+    def original_actions(self) -> Iterator[None]:
+        """Undoes override_actions for a while: the executor needs ansible-core's own become and file transfer."""
+        from ansible.plugins.action import ActionBase
+
+        ours = {name: getattr(ActionBase, name) for name in self.replaced}
+        try:
+            for name, method in self.replaced.items():
+                setattr(ActionBase, name, method)
+            yield
+        finally:
+            for name, method in ours.items():
+                setattr(ActionBase, name, method)
 
     def task_class(self, **methods: object) -> Any:
         from ansible.playbook.task import Task

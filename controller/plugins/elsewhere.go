@@ -54,6 +54,7 @@ func (h *Helper) Elsewhere(e *actions.Elsewhere) actions.Spec {
 		frame.Set("module_utils", value.Strings(e.ModuleUtils...))
 		frame.Set("host", e.Host)
 		frame.Set("reset", e.Reset)
+		frame.Set("direct", e.Direct)
 		frame.Set("connection", e.Connection)
 		frame.Set("basedir", r.Controller.Basedir())
 		frame.Set("dirs", value.Strings(dirs...))

@@ -9,6 +9,7 @@ class Elsewhere:
     def __init__(self) -> None:
         self.connection = None  # stays open until the controller releases this process
         self.variables = None  # of the current item
+        self.direct = False  # the current item is local, and its module may be given text of a host
         self.refused = None  # the guard's refusal of a local command of the current item
 
     def opened(self, connection: object) -> object:
@@ -50,7 +51,8 @@ def stop_after_refusal(connection: object, run: Elsewhere) -> None:
         if run.refused is not None:
             raise run.refused
         try:
-            return execute(*args, **kwargs)
+            with guard.trusting() if run.direct else contextlib.nullcontext():
+                return execute(*args, **kwargs)
         except Refused as refusal:
             run.refused = refusal
             raise
@@ -90,6 +92,19 @@ def executor_variables(lazy: Whole, frame: dict) -> dict:
         shared = {k: v for k, v in variables.items() if k in names and not k.startswith('ansible_')}
         variables['ansible_delegated_vars'] = {delegate: {**shared, **decode(frame['delegate'])}}
     return variables
+
+
+def without_interpreters(facts: dict) -> dict:
+    return {k: v for k, v in facts.items() if not k.startswith('discovered_interpreter_')}
+
+
+def prepare_direct(variables: dict, tainted: set, frame: dict) -> None:
+    """Keeps text of hosts out of the unquoted parts of a local command line. The controller has checked the connection variables."""
+    for name in decode(frame['environment']):
+        if not re.fullmatch(r'\w+', str(name)):
+            raise AnsibleError('The environment of a local task has the invalid name %r.' % str(name))
+    if 'ansible_facts' in tainted and 'ansible_facts' in variables:  # the interpreter is discovered again
+        variables['ansible_facts'] = without_interpreters(variables['ansible_facts'])
 
 
 def executor_task(frame: dict, loader: object) -> object:
@@ -133,10 +148,19 @@ def elsewhere(helper: Helper, frame: dict) -> dict:
                      *settings.DEFAULT_MODULE_UTILS_PATH])
     executing.variables, executing.refused = Whole(helper.channel), None
     variables = executor_variables(executing.variables, frame)
+    executing.direct = frame['direct']
+    if executing.direct:
+        prepare_direct(variables, executing.variables._tainted, frame)
     loader = helper.files()
     loader.set_basedir(frame['basedir'])
     try:
-        return core.execute(frame['host'], executor_task(frame, loader), variables, executor_context(frame), executing)
+        with core.original_actions():
+            result = core.execute(frame['host'], executor_task(frame, loader), variables, executor_context(frame), executing)
+        if executing.direct and 'ansible_facts' in executing.variables._tainted and result.get('ansible_facts'):
+            # The controller's interpreter must not become that of a managed host.
+            if facts := without_interpreters(result.pop('ansible_facts')):
+                result['ansible_facts'] = facts
+        return result
     finally:
         loader.cleanup_all_tmp_files()
         if executing.connection is not None:

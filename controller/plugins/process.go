@@ -10,6 +10,7 @@ import (
 	"io"
 	"os"
 	"os/exec"
+	"runtime"
 	"strings"
 	"sync"
 	"time"
@@ -120,6 +121,9 @@ func (h *Helper) launch(source string, stdout, stderr io.Writer, more ...*os.Fil
 	p.cmd.Stdin = strings.NewReader(bytecodeSource + adapterSource + source)
 	p.cmd.Stdout, p.cmd.Stderr = stdout, stderr
 	p.cmd.Dir, p.cmd.Env = h.opt.Dir, h.opt.Environ
+	if runtime.GOOS == "darwin" { // or a forked worker aborts when it first uses a system framework, as proxy lookups do
+		p.cmd.Env = append(p.cmd.Environ(), "OBJC_DISABLE_INITIALIZE_FORK_SAFETY=YES")
+	}
 	p.cmd.ExtraFiles = append([]*os.File{in, theirs}, more...)
 	p.cmd.WaitDelay = time.Second
 	err = p.cmd.Start()

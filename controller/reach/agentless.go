@@ -7,6 +7,7 @@ import (
 
 	"volant/controller/fleet"
 	"volant/controller/lang/playbook"
+	"volant/internal/platform"
 	"volant/internal/py/value"
 )
 
@@ -28,7 +29,7 @@ func (h *Host) Agentless(ctx context.Context, connection string) bool {
 		return true
 	}
 	if builtin(connection) == "local" {
-		return false
+		return platform.Portable // such a build has no agent of its own
 	}
 	shell, _ := h.Text(ctx, "ansible_shell_type")
 	switch shell[strings.LastIndexByte(shell, '.')+1:] {
@@ -82,6 +83,11 @@ func (h *Host) fallback(ctx context.Context, short string, t *Target) error {
 func (h *Host) PluginKeywords(ctx context.Context) (*value.Dict, error) {
 	for name := range onController {
 		if _, _, err := h.get(ctx, name); err != nil && h.untrusted {
+			return nil, err
+		}
+	}
+	if platform.Portable && h.Local(ctx) {
+		if err := h.checkLocalShell(ctx); err != nil {
 			return nil, err
 		}
 	}

@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"volant/internal/platform"
 )
 
 // Some runs of a server work as users who cannot see its records. The server makes their
@@ -78,7 +80,7 @@ func (d Dir) Begin(id string, s Started) (f *os.File, err error) {
 
 // moveNew gives a file a name that no other has.
 func moveNew(from, to string) error {
-	err := unix.Renameat2(unix.AT_FDCWD, from, unix.AT_FDCWD, to, unix.RENAME_NOREPLACE)
+	err := platform.RenameNew(from, to)
 	if !errors.Is(err, unix.EINVAL) && !errors.Is(err, unix.ENOSYS) {
 		return err
 	}

@@ -7,6 +7,8 @@ import (
 
 	"github.com/klauspost/compress/zstd"
 	"golang.org/x/sys/unix"
+
+	"volant/internal/platform"
 )
 
 // endReserve is the disk space that a record allocates ahead of its last byte, so that the run
@@ -66,7 +68,7 @@ func (o *output) flush(reserve int) error {
 // allocate reserves n bytes behind the last segment without changing the size of the file. It
 // does nothing on file systems that cannot do that.
 func (o *output) allocate(n int) error {
-	err := unix.Fallocate(int(o.f.Fd()), unix.FALLOC_FL_KEEP_SIZE, o.offset, int64(n))
+	err := platform.Allocate(o.f, o.offset, int64(n))
 	if errors.Is(err, unix.ENOSPC) || errors.Is(err, unix.EDQUOT) {
 		return err
 	}

@@ -14,7 +14,8 @@ import (
 	"time"
 
 	"github.com/klauspost/compress/s2"
-	"golang.org/x/sys/unix"
+
+	"volant/internal/platform"
 )
 
 // syncEvery is the shortest time between two syncs of a file to the disk.
@@ -338,7 +339,7 @@ func (w *Writer) sync() {
 	upTo := w.written
 	if err == nil {
 		w.mu.Unlock()
-		err = unix.Fdatasync(int(w.f.Fd()))
+		err = platform.SyncData(w.f)
 		w.mu.Lock()
 	}
 	w.syncing = false

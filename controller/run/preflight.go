@@ -3,21 +3,17 @@ package run
 import (
 	"cmp"
 	"context"
-	"maps"
 	"path/filepath"
-	"slices"
 
 	"volant/controller/lang/compile"
 	"volant/controller/lang/playbook"
 	"volant/controller/reach"
-	"volant/hostagent/become"
-	"volant/hostagent/modules"
 )
 
 // The plugins of these kinds that there are.
 var (
 	Connections = reach.Connections()
-	Becomes     = become.Methods()
+	Becomes     = becomeMethods()
 	Strategies  = []string{"linear", "free", "host_pinned", "debug"}
 	Shells      = []string{"sh", "csh", "fish"} // of logins; the agent needs none
 	Caches      = []string{"memory", "jsonfile"}
@@ -26,7 +22,7 @@ var (
 // Have is what can run here.
 func (p *Project) Have(names *compile.Catalog) *compile.Have {
 	return &compile.Have{
-		Catalog: names, Natives: slices.Sorted(maps.Keys(modules.Table)),
+		Catalog: names, Natives: nativeModules(),
 		Filter: p.Engine.HasFilter, Test: p.Engine.HasTest, Lookup: p.Engine.HasLookup,
 		Python: p.plugins != nil, Connections: Connections, Becomes: Becomes, Strategies: Strategies, Shells: Shells, Caches: Caches,
 		Configured: map[string][]string{

@@ -16,8 +16,9 @@ import (
 func (it *item) start(ctx context.Context, run *actions.Run) (res actions.Result, onAgent bool, err error) {
 	if e, optional := it.elsewhere(ctx); e != nil {
 		builtIn, untrusted := run.Spec == nil, it.untrustedAnswer
+		e.Direct = !optional && builtIn && run.Local
 		res, err = it.inExecutor(ctx, *run, e)
-		if !optional {
+		if !optional && !e.Direct {
 			return res, false, err
 		}
 		// The executor reads every variable, but only templates and plugins use more than their arguments.
@@ -25,6 +26,8 @@ func (it *item) start(ctx context.Context, run *actions.Run) (res actions.Result
 			it.untrustedAnswer = untrusted || !it.host.ownAnswer(ctx)
 		}
 		switch {
+		case e.Direct:
+			return res, false, err
 		case err == nil && interpreterMissing(res): // native modules need none
 			it.warnNotKept("the Python interpreter was not found")
 		case e.Refused && builtIn && run.Local: // the agent starts modules without a shell

@@ -16,6 +16,8 @@ import (
 	"syscall"
 
 	"golang.org/x/sys/unix"
+
+	"volant/internal/platform"
 )
 
 // Options say how Write leaves a regular file.
@@ -245,7 +247,7 @@ func (t *target) overwrite(data []byte, opt Options) error {
 		}
 	}
 	// Space is reserved first, so that a full disk leaves the old content.
-	if err := unix.Fallocate(int(f.Fd()), unix.FALLOC_FL_KEEP_SIZE, 0, max(1, int64(len(data)))); errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT) {
+	if err := platform.Allocate(f, 0, max(1, int64(len(data)))); errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT) {
 		return err
 	}
 	if _, err := f.Write(data); err != nil {

@@ -9,6 +9,8 @@ import (
 	"path/filepath"
 
 	"golang.org/x/sys/unix"
+
+	"volant/internal/platform"
 )
 
 // Fill has write write the file that path names, for content that does not fit into
@@ -28,8 +30,8 @@ func Fill(path string, mode fs.FileMode, write func(io.Writer) error) (err error
 	}
 	// A file without a name leaves nothing behind if the process is killed.
 	name := ""
-	f, err := os.OpenFile(filepath.Dir(t.path), os.O_WRONLY|unix.O_TMPFILE, mode)
-	if _, noProc := os.Stat("/proc/self/fd"); err != nil || noProc != nil {
+	f, err := platform.CreateUnnamed(filepath.Dir(t.path), mode)
+	if _, noProc := os.Stat(platform.OpenFiles); err != nil || noProc != nil {
 		_ = f.Close() // it is nil or unused
 		if f, err = t.temporary(mode); err != nil {
 			return named(path, err)
@@ -49,7 +51,7 @@ func Fill(path string, mode fs.FileMode, write func(io.Writer) error) (err error
 	}
 	if name == "" {
 		link := t.temporaryName()
-		if err := unix.Linkat(unix.AT_FDCWD, fmt.Sprint("/proc/self/fd/", f.Fd()), unix.AT_FDCWD, link, unix.AT_SYMLINK_FOLLOW); err != nil {
+		if err := unix.Linkat(unix.AT_FDCWD, fmt.Sprint(platform.OpenFiles, "/", f.Fd()), unix.AT_FDCWD, link, unix.AT_SYMLINK_FOLLOW); err != nil {
 			return named(path, err)
 		}
 		name = link

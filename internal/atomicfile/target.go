@@ -10,6 +10,8 @@ import (
 	"syscall"
 
 	"golang.org/x/sys/unix"
+
+	"volant/internal/platform"
 )
 
 // target is the file that a path leads to.
@@ -31,7 +33,7 @@ func find(path string) (*target, error) {
 	case strings.HasSuffix(path, "/"):
 		return nil, syscall.EISDIR
 	}
-	open, _ := filepath.EvalSymlinks("/proc/self/fd")
+	open, _ := filepath.EvalSymlinks(platform.OpenFiles)
 	for range maxLinks {
 		dir, err := filepath.EvalSymlinks(filepath.Dir(path))
 		if err != nil {

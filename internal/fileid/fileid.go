@@ -7,6 +7,8 @@ import (
 	"os"
 	"syscall"
 	"time"
+
+	"volant/internal/platform"
 )
 
 // Tick is the coarsest timestamp resolution of supported file systems. A file that is written
@@ -34,7 +36,8 @@ func Of(info fs.FileInfo) ID {
 
 // OfStat returns the ID of a file from the result of stat(2).
 func OfStat(st *syscall.Stat_t) ID {
-	return ID{Dev: st.Dev, Ino: st.Ino, Size: st.Size, Mtime: st.Mtim.Nano(), Ctime: st.Ctim.Nano()}
+	dev, mtime, ctime := platform.FileStamp(st)
+	return ID{Dev: dev, Ino: st.Ino, Size: st.Size, Mtime: mtime, Ctime: ctime}
 }
 
 // Stat returns the ID of the file at path, following symbolic links, or the zero ID if that fails.

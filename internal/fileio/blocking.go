@@ -4,10 +4,9 @@ import (
 	"context"
 	"path"
 	"syscall"
-)
 
-// nullDevice is the device number of /dev/null.
-const nullDevice = 1<<8 | 3
+	"volant/internal/platform"
+)
 
 // Blocks reports whether opening or reading a file may wait without end or take data from another
 // reader. st is the result of stat(2) for it.
@@ -16,7 +15,7 @@ func Blocks(name string, st *syscall.Stat_t) bool {
 	case syscall.S_IFIFO, syscall.S_IFBLK:
 		return true
 	case syscall.S_IFCHR:
-		return st.Rdev != nullDevice
+		return st.Rdev != platform.NullDevice
 	case syscall.S_IFREG: // the kernel's streams in /proc and /sys
 		base := path.Base(name)
 		return st.Size == 0 && (base == "kmsg" || base == "trace_pipe" || base == "trace_pipe_raw")

@@ -157,3 +157,6 @@ func readHeap() heapState {
 	n := func(i int) uint64 { return s[i].Value.Uint64() }
 	return heapState{live: n(0), held: n(1) + n(2) + n(3), allocated: n(4), roots: n(5) + n(6)}
 }
+
+// ManyLinks is the smallest number of QUIC connections for which tuning the heap pays.
+const ManyLinks = 2000

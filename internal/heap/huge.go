@@ -1,3 +1,5 @@
+//go:build linux && !portable
+
 package heap
 
 import (
@@ -14,9 +16,6 @@ import (
 
 // hugeRange is how much address space is marked for huge pages. Only what gets used takes memory.
 const hugeRange = 2 << 30
-
-// ManyLinks is the smallest number of QUIC connections for which tuning the heap pays.
-const ManyLinks = 2000
 
 var hugeOnce sync.Once
 

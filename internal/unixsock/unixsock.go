@@ -7,12 +7,11 @@ import (
 	"fmt"
 	"net"
 	"os"
-	"path/filepath"
 
-	"golang.org/x/sys/unix"
+	"volant/internal/platform"
 )
 
-// maxPath leaves room in sun_path, which holds 107 bytes.
+// maxPath leaves room in sun_path, which holds 107 bytes on Linux and 103 on macOS.
 const maxPath = 100
 
 // at calls use with a path that fits into the address of a socket.
@@ -20,12 +19,7 @@ func at(path string, use func(short string) error) error {
 	if len(path) <= maxPath {
 		return use(path)
 	}
-	dir, err := os.Open(filepath.Dir(path))
-	if err != nil {
-		return err
-	}
-	defer dir.Close() //nolint:errcheck // nothing was written
-	return use(filepath.Join("/proc/self/fd", fmt.Sprint(dir.Fd()), filepath.Base(path)))
+	return platform.ShortPath(path, use)
 }
 
 // Listen binds a socket with mode 0600 in place of what is at path. Closing it leaves the file,
@@ -72,8 +66,8 @@ func ownPeer(c *net.UnixConn) bool {
 	}
 	ok := false
 	_ = raw.Control(func(fd uintptr) {
-		cred, err := unix.GetsockoptUcred(int(fd), unix.SOL_SOCKET, unix.SO_PEERCRED)
-		ok = err == nil && (int(cred.Uid) == os.Getuid() || cred.Uid == 0)
+		uid, err := platform.PeerUID(int(fd))
+		ok = err == nil && (uid == os.Getuid() || uid == 0)
 	})
 	return ok
 }

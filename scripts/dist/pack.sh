@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
 # pack.sh PROGRAM GOARCH VERSION DIR: makes .deb, .rpm, .tar.gz and wheel of a program. Files get the time SOURCE_DATE_EPOCH. HELPER is as
-# for scripts/install.sh.
+# for scripts/install.sh. With SYSTEM=darwin, the program is for macOS and gets only .tar.gz and wheel.
 set -euo pipefail
-program=$(realpath "$1") arch=$2 version=$3 out=$(realpath "$4")
+program=$(realpath "$1") arch=$2 version=$3 out=$(realpath "$4") system=${SYSTEM:-linux}
 HELPER=$(realpath "${HELPER:-$program}")
 cd "$(dirname "$0")/../.."
 export ARCH=$arch HELPER SOURCE_DATE_EPOCH LC_ALL=C TZ=UTC
@@ -21,7 +21,7 @@ The program contains the Go library and the modules below.
 END
   printf '\n===== Go\n\n'
   cat "$(go env GOROOT)/LICENSE"
-  go list -deps -f '{{with .Module}}{{if not .Main}}{{.Path}} {{.Version}} {{.Dir}}{{end}}{{end}}' ./cmd/volant | sort -u | while read -r path v dir; do
+  GOOS=$system go list -deps -f '{{with .Module}}{{if not .Main}}{{.Path}} {{.Version}} {{.Dir}}{{end}}{{end}}' ./cmd/volant | sort -u | while read -r path v dir; do
     printf '\n===== %s %s\n\n' "$path" "$v"
     find "$dir" -maxdepth 1 -type f '(' -iname 'licen[cs]e*' -o -iname 'copying*' -o -iname 'notice*' ')' | sort | xargs -d '\n' cat
   done
@@ -34,14 +34,20 @@ install -m 644 README.md CHANGELOG.md CONTRIBUTING.md SECURITY.md LICENSE "$tree
 find docs -name '*.md' -exec install -D -m 644 {} "$tree/usr/share/doc/volant/{}" ';'
 ln -s examples "$tree/usr/share/doc/volant/contrib" # as pages link to them
 copyright > "$tree/usr/share/doc/volant/copyright"
-install -m 755 scripts/dist/*install.sh scripts/dist/*remove.sh "$tree/"
-install -D -m 644 contrib/volant-serve.service "$tree/usr/lib/systemd/system/volant.service"
-install -D -m 644 scripts/dist/sysusers.conf "$tree/usr/lib/sysusers.d/volant.conf"
+if [ "$system" = linux ]; then
+  install -m 755 scripts/dist/*install.sh scripts/dist/*remove.sh "$tree/"
+  install -D -m 644 contrib/volant-serve.service "$tree/usr/lib/systemd/system/volant.service"
+  install -D -m 644 scripts/dist/sysusers.conf "$tree/usr/lib/sysusers.d/volant.conf"
+  packagers=(deb rpm) target=$arch nfpm=$(scripts/nfpm.sh)
+else
+  rm -r "$tree/usr/bin/volant-agent" "$tree/usr/share/man/man8"
+  packagers=() target=$system-$arch
+fi
 find "$tree" -exec touch -h -d "@$SOURCE_DATE_EPOCH" {} +
-nfpm=$(scripts/nfpm.sh) config=$PWD/scripts/dist/nfpm.yaml
-for packager in deb rpm; do
+config=$PWD/scripts/dist/nfpm.yaml
+for packager in "${packagers[@]}"; do
   (cd "$tree" && "$nfpm" package --config "$config" --packager "$packager" --target "$out/" > /dev/null)
 done
-name=volant-$version-linux-$arch
+name=volant-$version-$system-$arch
 tar -C "$tree/usr" --sort=name --owner=0 --group=0 --numeric-owner --transform "flags=r;s,^\.,$name," -cf - . | gzip -n9 > "$out/$name.tar.gz"
-python3 scripts/dist/volant_wheel.py "$program" "$arch" "$version" "$out" "$tree/usr/share/doc/volant/copyright" > /dev/null
+python3 scripts/dist/volant_wheel.py "$program" "$target" "$version" "$out" "$tree/usr/share/doc/volant/copyright" > /dev/null

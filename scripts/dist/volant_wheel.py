@@ -4,7 +4,7 @@ pip calls this by the hooks of PEP 517 to build the tree, which takes Go. `make 
 
     volant_wheel.py PROGRAM GOARCH VERSION DIR [COPYRIGHT]
 
-COPYRIGHT has the licences of what is linked into the program.
+GOARCH has the prefix "darwin-" for macOS. COPYRIGHT has the licences of what is linked into the program.
 """
 
 import base64
@@ -29,6 +29,9 @@ CORE = "ansible-core>=2.19"
 PLATFORMS = {
     "amd64": ["manylinux_2_17_x86_64", "manylinux2014_x86_64", "musllinux_1_1_x86_64"],
     "arm64": ["manylinux_2_17_aarch64", "manylinux2014_aarch64", "musllinux_1_1_aarch64"],
+    # Go sets the oldest macOS; check_macos.py compares these tags with the program.
+    "darwin-amd64": ["macosx_12_0_x86_64"],
+    "darwin-arm64": ["macosx_12_0_arm64"],
 }
 
 
@@ -69,6 +72,7 @@ Summary: Runs Ansible playbooks through resident agents
 License-Expression: GPL-3.0-or-later
 License-File: LICENSE
 Classifier: Environment :: Console
+Classifier: Operating System :: MacOS
 Classifier: Operating System :: POSIX :: Linux
 Classifier: Topic :: System :: Systems Administration
 Requires-Python: >=3.8
@@ -119,6 +123,8 @@ def find_go():
 
 def build(directory):
     """Builds the program for this machine; returns its path, architecture and version."""
+    if sys.platform == "darwin":
+        sys.exit("volant: a build from source would lack the agents for Linux hosts; install a macOS wheel, which `make dist` writes on Linux")
     go = find_go()
     env = dict(os.environ, CGO_ENABLED="0", GOOS="linux")
     goarch = subprocess.run([go, "env", "GOARCH"], check=True, stdout=subprocess.PIPE, env=env).stdout.decode().strip()

@@ -5,17 +5,24 @@ import (
 	"strconv"
 
 	"golang.org/x/sys/unix"
+
+	"volant/internal/platform"
 )
 
 // Files keeps open files that this process was started with from what it starts. They may
 // be secrets, or locks that must end with this process.
 func Files() {
-	if unix.CloseRange(3, 1<<31-1, unix.CLOSE_RANGE_CLOEXEC) == nil {
+	if platform.CloseAllOnExec() == nil {
 		return
 	}
-	open, _ := os.ReadDir("/proc/self/fd") // for kernels before 5.11
-	for _, f := range open {
-		if fd, err := strconv.Atoi(f.Name()); err == nil && fd > 2 {
+	dir, err := os.Open(platform.OpenFiles) // for macOS, and Linux before 5.11
+	if err != nil {
+		return
+	}
+	defer dir.Close() //nolint:errcheck // it is only read
+	open, _ := dir.Readdirnames(0)
+	for _, name := range open {
+		if fd, err := strconv.Atoi(name); err == nil && fd > 2 {
 			unix.CloseOnExec(fd)
 		}
 	}

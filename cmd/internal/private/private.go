@@ -5,7 +5,7 @@ package private
 import (
 	"os"
 
-	"golang.org/x/sys/unix"
+	"volant/internal/platform"
 )
 
 // Core is the variable that, set to anything, leaves core dumps on and lets
@@ -17,6 +17,6 @@ const Core = "VOLANT_CORE"
 // kernel forgets it at exec, and limits stay those of the login.
 func Keep() {
 	if os.Getenv(Core) == "" {
-		_ = unix.Prctl(unix.PR_SET_DUMPABLE, 0, 0, 0, 0) // cannot fail with this value
+		platform.ForbidDumps()
 	}
 }

@@ -1,3 +1,5 @@
+//go:build linux && !portable
+
 package agentcmd
 
 import (
@@ -16,14 +18,6 @@ import (
 	"volant/controller/server/relay"
 	"volant/controller/server/settings"
 )
-
-// enrolOptions are those of volant agent enrol.
-type enrolOptions struct {
-	ServerDir string        `placeholder:"DIR" help:"The data directory of the server. Default: as volant serve has it."`
-	Hosts     int           `default:"1" placeholder:"N" help:"How many hosts the command is good for."`
-	Within    time.Duration `default:"24h" placeholder:"TIME" help:"How long it is good, such as 1h or 720h."`
-	Group     []string      `placeholder:"GROUP" help:"Groups of the inventory that the hosts come into. May be given more than once."`
-}
 
 // enrolHosts prints the command that installs the agent on a host that nobody can reach.
 func enrolHosts(ctx context.Context, p *cli.Session, opt *agentOptions) (err error) {

@@ -1,3 +1,5 @@
+//go:build linux && !portable
+
 package servecmd
 
 import (
@@ -21,9 +23,6 @@ import (
 	"volant/internal/atomicfile"
 	"volant/internal/source"
 )
-
-// standardStream stands for standard output or input where a file is named.
-const standardStream = "-"
 
 // backupServer writes the data directory into one encrypted file. The server may run.
 func backupServer(ctx context.Context, j *cli.Session, dir string, opt *serveOptions) error {

@@ -1,0 +1,63 @@
+//go:build linux && !portable
+
+package run
+
+import (
+	"context"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+
+	"golang.org/x/sys/unix"
+
+	"volant/hostagent/become"
+	"volant/hostagent/daemon"
+	"volant/hostagent/home"
+	"volant/hostagent/modules"
+	"volant/hostagent/modules/runner"
+	"volant/wire/session"
+)
+
+func nativeModules() []string { return slices.Sorted(maps.Keys(modules.Table)) }
+
+func becomeMethods() []string { return become.Methods() }
+
+// session starts the agent of this machine in this process.
+func (t *links) session(p *Project, dir string) (session.Conn, error) {
+	cache, err := t.localDir(p)
+	if err != nil {
+		return nil, err
+	}
+	login := home.CurrentLogin()
+	login.Cwd = dir
+	a, err := daemon.New(daemon.Config{
+		Runner: runner.New(runner.Options{}), Version: p.Release, CacheDir: cache, StagingDir: filepath.Join(cache, "staging"),
+		Login: func() home.Login { return login },
+		Start: become.Start, Become: become.Config{Binary: p.Program, Args: []string{"worker"}, Cwd: dir, Local: true}, Log: p.debugLog(),
+	})
+	if err != nil {
+		return nil, err
+	}
+	mine, theirs := session.Pipe()
+	t.local.Go(func() { // ends with the fleet's Goodbye
+		_ = a.ServeConn(context.Background(), theirs)
+		_ = a.Close()
+	})
+	return mine, nil
+}
+
+// localDir is where the local session keeps its files: below the user's cache,
+// or, where that cannot be written, in a directory of its own that goes with
+// the run.
+func (t *links) localDir(p *Project) (string, error) {
+	if d := p.CacheDir(); d != "" {
+		d = filepath.Join(d, "local")
+		if os.MkdirAll(filepath.Join(d, "staging"), 0o700) == nil && unix.Access(d, unix.W_OK) == nil {
+			return d, nil
+		}
+	}
+	tmp, err := os.MkdirTemp("", "volant-local-")
+	t.tmp = tmp
+	return tmp, err
+}
