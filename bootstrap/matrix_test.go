@@ -345,7 +345,7 @@ var situations = []situation{
 		}, options: as("m-nopython"),
 	},
 	{
-		group: "host", name: "an architecture without an agent", outcome: "refused; names the architectures there are",
+		group: "host", name: "an architecture without an agent", outcome: "no agent; ansible-core runs the tasks",
 		setup: func(b *bench) string {
 			return b.user("m-arch", "/bin/bash", `mkdir -p /opt/riscv; printf '#!/bin/sh\ncase $1 in -m) echo riscv64;; *) echo Linux;; esac\n' > /opt/riscv/uname; chmod 755 /opt/riscv/uname; `+
 				sshd("m-arch", "SetEnv PATH=/opt/riscv:/usr/bin:/bin"))

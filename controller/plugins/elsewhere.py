@@ -90,7 +90,7 @@ def executor_variables(lazy: Whole, frame: dict) -> dict:
         # The delegate must not get the login of the host that the task is for.
         names = {'hostvars', variables.get('ansible_loop_var'), *decode(frame['delegate_names'])}
         shared = {k: v for k, v in variables.items() if k in names and not k.startswith('ansible_')}
-        variables['ansible_delegated_vars'] = {delegate: {**shared, **decode(frame['delegate'])}}
+        variables['ansible_delegated_vars'] = {delegate: {'ansible_facts': {}, **shared, **decode(frame['delegate'])}}
     return variables
 
 

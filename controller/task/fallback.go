@@ -67,17 +67,11 @@ func (h *managedHost) lacksWorker(ctx context.Context, err error) bool {
 // explainNoAgent adds to the error of a host without an agent why ansible-core does not run its tasks.
 func (h *managedHost) explainNoAgent(err error) error {
 	cause := bootstrap.Lasting(err)
-	switch asked := h.resolved == ask.Module; {
-	case asked && errors.As(err, new(*reach.NotBuiltIn)):
+	if h.resolved == ask.Module && (cause != nil || errors.As(err, new(*reach.NotBuiltIn))) {
 		return errors.New("this host has no agent, and only agents answer questions")
-	case cause == nil:
-		return err
-	case asked:
-		return withAdvice(cause, "Only agents answer questions.")
 	}
-	return withAdvice(cause, h.target.NoFallback)
-}
-
-func withAdvice(cause error, advice string) error {
-	return &fleet.Unreachable{Err: fmt.Errorf("%s. %s", strings.TrimSuffix(cause.Error(), "."), advice)}
+	if cause == nil {
+		return err
+	}
+	return &fleet.Unreachable{Host: h.Host, Err: fmt.Errorf("%s. %s", strings.TrimSuffix(cause.Msg, "."), h.target.NoFallback)}
 }

@@ -57,6 +57,8 @@ func TestFallback(t *testing.T) {
 
 	out, code = volant("agent", "status", "-e", "volant_agent={{ 'none' if inventory_hostname == 'h3' else 'resident' }}")
 	l.Want(out, code, 0, "running", "agentless   There is no agent", "agentless   as configured")
+	out, code = volant("ask", "package bash")
+	l.Want(out, code, 4, "only agents answer questions")
 	out, code = volant("agent", "upgrade", "h2")
 	l.Want(out, code, 0, "agentless")
 	out, code = volant("adhoc", "h2", "-m", "raw", "-a", "true", "-e", "volant_agent_fallback=false")
@@ -125,4 +127,30 @@ func TestAgentNone(t *testing.T) {
 		t.Errorf("got a warning, want none:\n%s", out)
 	}
 	wantOnHost(l, "h1", "test -e ~/.local/share/volant-agent || echo absent", "absent")
+}
+
+// TestFallbackToTransient checks that a host whose agent cannot stay gets one for each run.
+func TestFallbackToTransient(t *testing.T) {
+	t.Parallel()
+	l := foreignLab(t, "1")
+	ping := func(args ...string) (string, int) {
+		return l.Run(time.Minute, "volant", append([]string{"adhoc", "all", "-i", l.Inventory(), "-m", "ping"}, args...)...)
+	}
+	wantOnHost(l, "h1", "umask 077; mkdir -p ~/.local/share/volant-agent/log", "") // only a resident agent opens its log
+	out, code := ping("-e", "volant_agent_fallback=false")
+	l.Want(out, code, 4, "did not start")
+	out, code = ping()
+	l.Want(out, code, 0, "gets an agent for each run only", "pong")
+	out, code = ping()
+	if l.Want(out, code, 0, "pong"); strings.Contains(out, "for each run only") {
+		t.Errorf("the second run warned again:\n%s", out)
+	}
+}
+
+// TestFallbackDelegate checks a delegate without facts that is first contacted by an action that retries.
+func TestFallbackDelegate(t *testing.T) {
+	t.Parallel()
+	l := foreignLab(t, "1", "h1")
+	out, code := l.Playbook("- {hosts: localhost, gather_facts: false, tasks: [{wait_for_connection: {timeout: 60}, delegate_to: h1}]}\n")
+	l.Want(out, code, 0, fallbackWarning, "ok: [localhost -> h1")
 }

@@ -1,0 +1,30 @@
+package union
+
+import (
+	"os"
+	"path/filepath"
+	"testing"
+)
+
+func TestFindCoreBehindWrapper(t *testing.T) {
+	venv := t.TempDir()
+	pkg, python := filepath.Join(venv, "lib/python3.13/site-packages/ansible"), filepath.Join(venv, "bin/python3")
+	files(t, venv, map[string]string{
+		"lib/python3.13/site-packages/ansible/release.py":            "__version__ = '2.19.1'\n",
+		"lib/python3.13/site-packages/ansible/module_utils/basic.py": "",
+		"bin/ansible": "#!" + python + "\n",
+	})
+	for name, script := range map[string]string{
+		"wrapper":       "#!/bin/sh\n# not /usr/bin/ansible\nexec " + venv + "/bin/ansible \"$@\"\n",
+		"pip long path": "#!/bin/sh\n'''exec' \"" + python + "\" \"$0\" \"$@\"\n' '''\n",
+		"shim":          "#!/bin/sh\necho '  ansible python module location = " + pkg + "'\necho '  python version = 3.13.5 (main) [GCC] (" + python + ")'\n",
+	} {
+		dir := t.TempDir()
+		if err := os.WriteFile(filepath.Join(dir, "ansible"), []byte(script), 0o755); err != nil {
+			t.Fatal(err)
+		}
+		if c, err := FindCore(Places{PATH: []string{dir}}); err != nil || c.Path != pkg || c.Python != python {
+			t.Errorf("%s: got %+v, %v; want %s with %s", name, c, err, pkg, python)
+		}
+	}
+}
