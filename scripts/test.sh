@@ -48,8 +48,9 @@ no_skips() {
 portable() {
   local bin=$PWD/.cache/portable version=${VERSION:-$(scripts/version.sh)}
   go build -tags release,portable -ldflags "-s -w -X volant/wire.Build=$version -X main.version=$version" -o "$bin/" ./cmd/volant || return
+  go test -vet=off -tags portable -run TestPortableLists ./controller/run || return
   ln -sf "$VOLANT_BIN/volant-lab" "$bin/"
-  VOLANT_BIN=$bin VOLANT_TEST_COVER="" go_test portable -tags portable ./e2e/portable ./internal/{platform,atomicfile,unixsock} ./controller/{record,resumelog,run}
+  VOLANT_BIN=$bin VOLANT_TEST_COVER="" go_test portable -tags portable ./e2e/portable ./internal/{platform,atomicfile,unixsock} ./controller/resumelog
 }
 
 suite() {

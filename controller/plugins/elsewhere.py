@@ -103,6 +103,9 @@ def prepare_direct(variables: dict, tainted: set, frame: dict) -> None:
     for name in decode(frame['environment']):
         if not re.fullmatch(r'\w+', str(name)):
             raise AnsibleError('The environment of a local task has the invalid name %r.' % str(name))
+    if frame['task']['delegate_to']:  # the poll of an async job reads these of the host, not of its delegate
+        for name in [n for n in tainted if re.fullmatch(r'ansible_\w+_interpreter|_ansible_ansiballz_\w+', n)]:
+            variables.pop(name, None)
     if 'ansible_facts' in tainted and 'ansible_facts' in variables:  # the interpreter is discovered again
         variables['ansible_facts'] = without_interpreters(variables['ansible_facts'])
 

@@ -47,7 +47,7 @@ func TestLocalTasks(t *testing.T) {
         - {command: "echo {{ item }}", loop: "{{ said.split() }}", register: looped}
         - {command: pwd, register: cwd}
         - {command: echo later, async: 30, poll: 1, register: job}
-        - {shell: echo $BECAME, become: true, become_user: other, become_exe: "{{ playbook_dir }}/sudo", register: became}
+        - {shell: echo $BECAME, become: true, become_user: daemon, become_exe: "{{ playbook_dir }}/sudo", register: became}
         - {pinged: , register: pinged}
     - assert:
         that:
@@ -55,7 +55,7 @@ func TestLocalTasks(t *testing.T) {
           - lookup('file', cwd.stdout ~ '/report') == 'python3 text on Linux'
           - looped.results | map(attribute='stdout') == ['python3', 'text']
           - job.stdout == 'later' and 'ansible_facts' not in job
-          - became.stdout == 'other'
+          - became.stdout == 'daemon'
           - pinged.ping == 'pong'
 - hosts: localhost
   connection: local
@@ -84,7 +84,7 @@ func TestHostCannotChooseLocalCommand(t *testing.T) {
         - {ping: , vars: {ansible_python_interpreter: "{{ r.stdout }}"}}
         - {ping: , vars: {ansible_remote_tmp: "{{ r.stdout }}"}}
         - {ping: , become: true, become_user: "{{ r.stdout }}"}
-        - {ping: , become: true, become_user: other, become_exe: "{{ r.stdout }}"}
+        - {ping: , become: true, become_user: daemon, become_exe: "{{ r.stdout }}"}
         - {ping: , environment: "{{ {r.stdout: 'v'} }}"}
         - copy: {src: "{{ path.stdout }}", dest: "` + marker + `"}
 `)

@@ -249,6 +249,10 @@ func (t *target) overwrite(data []byte, opt Options) error {
 	// Space is reserved first, so that a full disk leaves the old content.
 	if err := platform.Allocate(f, 0, max(1, int64(len(data)))); errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT) {
 		return err
+	} else if size := t.info.Size(); err != nil && size < int64(len(data)) { // without reservations, the file grows first
+		if _, err := f.WriteAt(data[size:], size); err != nil {
+			return errors.Join(err, f.Truncate(size))
+		}
 	}
 	if _, err := f.Write(data); err != nil {
 		return errors.Join(err, f.Truncate(0)) // a part would mislead
