@@ -48,7 +48,6 @@ func TestLocalTasks(t *testing.T) {
         - {command: pwd, register: cwd}
         - {command: echo later, async: 30, poll: 1, register: job}
         - {shell: echo $BECAME, become: true, become_user: daemon, become_exe: "{{ playbook_dir }}/sudo", register: became}
-        - {pinged: , register: pinged}
     - assert:
         that:
           - echoed.stdout == 'python3 text python3 text'
@@ -56,15 +55,15 @@ func TestLocalTasks(t *testing.T) {
           - looped.results | map(attribute='stdout') == ['python3', 'text']
           - job.stdout == 'later' and 'ansible_facts' not in job
           - became.stdout == 'daemon'
-          - pinged.ping == 'pong'
 - hosts: localhost
   connection: local
   tasks:
+    - {pinged: , register: pinged, failed_when: pinged.ping != 'pong'}
     - {tempfile: {path: "{{ playbook_dir }}"}, register: made}
     - copy: {content: own, dest: "{{ made.path }}"}
     - assert: {that: "lookup('file', made.path) == 'own' and ansible_facts.system == 'Linux'"}
 `)
-	l.Want(out, code, 0, "ok=13", "ok=4")
+	l.Want(out, code, 0, "ok=12", "ok=5")
 }
 
 func TestHostCannotChooseLocalCommand(t *testing.T) {
