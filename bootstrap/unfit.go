@@ -125,7 +125,8 @@ func failedToRun(report string) *Error {
 	said, _, _ = strings.Cut(strings.TrimSpace(said), "\n")
 	said = strings.TrimSpace(fmt.Sprintf("%s (exit status %s)", clip(said, 300), clip(status, 8)))
 	interrupted := slices.Contains([]string{"127", "129", "130", "137", "143"}, status) // removed meanwhile, or HUP, INT, KILL, TERM
-	if interrupted || containsAny(report, "memory", "temporarily unavailable", "text file busy", "fork", "failed to create new os thread", "too many open files") {
+	asScript := strings.Contains(report, "ELF")                                         // BusyBox reads a program of another format as a script
+	if interrupted && !asScript || containsAny(report, "memory", "temporarily unavailable", "text file busy", "fork", "failed to create new os thread", "too many open files") {
 		return hostError(KindStart, nil, "The agent on this host did not start: %s", said)
 	}
 	return cannotExecute(said)
