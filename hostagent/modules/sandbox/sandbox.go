@@ -12,6 +12,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"volant/hostagent/selinux"
 )
 
 // sandboxed are the directories of the machine that cases may change: in a
@@ -88,6 +90,12 @@ func Overlay(dir, lower, upper string) error {
 	work := upper + ".work"
 	if err := errors.Join(os.RemoveAll(work), os.Mkdir(work, 0o755), os.Mkdir(upper, 0o755)); err != nil {
 		return err
+	}
+	if selinux.Enabled() { // dir takes the label of upper, and confined programs must still enter it
+		label, err := selinux.Label(dir)
+		if err = errors.Join(err, selinux.SetLabel(upper, label)); err != nil {
+			return err
+		}
 	}
 	return syscall.Mount("overlay", dir, "overlay", 0, "index=off,lowerdir="+lower+",upperdir="+upper+",workdir="+work)
 }
