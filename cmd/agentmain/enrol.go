@@ -39,6 +39,9 @@ func (c *enrolCmd) Run() error {
 	req, err := enrol.ReadRequest(os.Stdin)
 	var rep enrol.Reply
 	if err == nil {
+		if err := home.CheckFapolicyd(ctx); err != nil {
+			return err // without a reply, as when the shell cannot start the program
+		}
 		if h, herr := c.home(); herr == nil && (req.Transient == enrol.TransientAlways || req.Transient == enrol.TransientAbsent && h.Serving() == nil) {
 			return c.transient(h, req)
 		}

@@ -2,6 +2,7 @@ package home
 
 import (
 	"bufio"
+	"cmp"
 	"context"
 	"crypto/ed25519"
 	"errors"
@@ -68,6 +69,7 @@ func (h Home) Enrol(ctx context.Context, exe, version string, e Enrolment) (s *S
 	if !e.Local {
 		login.RecordStartup(ctx)
 	}
+	login.Context = cmp.Or(loginContext(), before.Context)
 	moves := !e.Local && h.Serving().movesTo(&login, before)
 	if err := h.saveLogin(login); err != nil {
 		return nil, false, err
@@ -82,7 +84,7 @@ func (h Home) Enrol(ctx context.Context, exe, version string, e Enrolment) (s *S
 	if s = h.Serving(); s == nil {
 		h.endOrphans(ctx)
 	}
-	e.Restart = e.Restart || moves || s != nil && !e.Local && s.hasOldLimits(before, login)
+	e.Restart = e.Restart || moves || login.Context != before.Context || s != nil && !e.Local && s.hasOldLimits(before, login)
 	listen := listenOn(e.Listen, arrivedAt(os.Getenv("SSH_CONNECTION")), s)
 	u := h.unit(e.NoUnit)
 	if u != nil && u.outdated(login) {

@@ -21,6 +21,7 @@ type Login struct {
 	Groups  []int    `json:"groups,omitempty"`  // supplementary groups
 	Limits  []Limit  `json:"limits,omitempty"`  // of a process that the login started
 	Startup *Startup `json:"startup,omitempty"` // nil: its shell reads no startup files
+	Context string   `json:"context,omitempty"` // its SELinux context; empty without SELinux
 	// Sessionless counts the logins in a row that got no logind session when the agent needed one.
 	Sessionless int `json:"sessionless,omitempty"`
 }

@@ -7,12 +7,15 @@ import (
 	"path/filepath"
 	"regexp"
 	"strings"
+	"time"
 
 	"golang.org/x/sys/unix"
 )
 
 // programType is the SELinux type of programs that systemd may start.
 const programType = "bin_t"
+
+const enforceFile = "/sys/fs/selinux/enforce"
 
 // selinux gives the agent's programs the type that lets systemd start them. New
 // files have the type of their directory, which is one for data.
@@ -23,8 +26,41 @@ type selinux struct {
 	run     func(ctx context.Context, name string, args ...string) error
 }
 
-func newSELinux(run func(ctx context.Context, name string, args ...string) error) selinux {
-	return selinux{enforce: "/sys/fs/selinux/enforce", local: "/etc/selinux/*/contexts/files/file_contexts.local", typeOf: selinuxType, run: run}
+func newSELinux() selinux {
+	return selinux{enforce: enforceFile, local: "/etc/selinux/*/contexts/files/file_contexts.local", typeOf: selinuxType, run: runBriefly}
+}
+
+// runBriefly waits a few seconds for a command, and then lets it finish in the background. On a slow
+// host, semanage takes longer than an enrolment may.
+func runBriefly(ctx context.Context, name string, args ...string) error {
+	cmd := exec.Command(name, args...) //nolint:noctx // it may outlive us
+	cmd.SysProcAttr = &unix.SysProcAttr{Setsid: true}
+	if err := cmd.Start(); err != nil {
+		return err
+	}
+	done := make(chan error, 1)
+	go func() { done <- cmd.Wait() }() // ends with the command
+	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
+	defer cancel()
+	select {
+	case err := <-done:
+		return err
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+}
+
+// loginContext is the SELinux context of this process. It is empty without SELinux, and in a
+// service such as cloud-init, whose context is not a login's.
+func loginContext() string {
+	if _, err := os.Stat(enforceFile); err != nil { // other security modules use the same attribute
+		return ""
+	}
+	b, _ := os.ReadFile("/proc/self/attr/current")
+	if c := strings.TrimRight(string(b), "\x00\n"); !strings.HasPrefix(c, "system_u:system_r:") {
+		return c
+	}
+	return ""
 }
 
 // selinuxType is the type in a file's security context, or empty.
@@ -54,11 +90,10 @@ func (s selinux) label(ctx context.Context, dir string) {
 		return
 	}
 	if _, err := exec.LookPath("semanage"); err == nil && os.Getuid() == 0 {
-		if !s.hasRule(dir) {
-			_ = s.run(ctx, "semanage", "fcontext", "-a", "-t", programType, s.rule(dir))
+		if s.hasRule(dir) || s.run(ctx, "semanage", "fcontext", "-a", "-t", programType, s.rule(dir)) == nil {
+			_ = s.run(ctx, "restorecon", append([]string{"-F"}, programs...)...)
+			programs = s.mislabelled(dir)
 		}
-		_ = s.run(ctx, "restorecon", append([]string{"-F"}, programs...)...)
-		programs = s.mislabelled(dir)
 	}
 	if len(programs) > 0 {
 		_ = s.run(ctx, "chcon", append([]string{"-t", programType}, programs...)...)

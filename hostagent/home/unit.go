@@ -98,7 +98,7 @@ func (u *unit) outdated(l Login) bool {
 
 // text is the unit file. It needs no sandbox: what the agent runs is what a
 // login would.
-func (u *unit) text(limits []Limit) string {
+func (u *unit) text(login Login) string {
 	q := func(s string) string {
 		return `"` + strings.NewReplacer(`\`, `\\`, `"`, `\"`, `%`, `%%`, `$`, `$$`).Replace(s) + `"`
 	}
@@ -131,7 +131,10 @@ TimeoutStopSec=30s
 StandardOutput=append:%s
 StandardError=append:%s
 `, u.condition(), q(u.home.Path("bin/volant-agent")), q(string(u.home)), u.kind, ExitOtherHost, path, path)
-	for _, l := range limits {
+	if login.Context != "" { // tasks inherit it; "-" lets the unit start when SELinux or the context is gone
+		fmt.Fprintf(&b, "SELinuxContext=-%s\n", login.Context)
+	}
+	for _, l := range login.Limits {
 		fmt.Fprintf(&b, "Limit%s=%s:%s\n", l.Name, l.Soft, l.Hard)
 	}
 	fmt.Fprintf(&b, "\n[Install]\nWantedBy=%s\n", target)
@@ -148,8 +151,8 @@ func (u *unit) install(ctx context.Context) error {
 			return err
 		}
 	}
-	newSELinux(u.run).label(ctx, u.home.Path("bin")) // an upgrade or a relabelling may have changed it
-	text := u.text(u.home.loadLogin().Limits)
+	newSELinux().label(ctx, u.home.Path("bin")) // an upgrade or a relabelling may have changed it
+	text := u.text(u.home.loadLogin())
 	if b, err := os.ReadFile(u.file); err == nil && string(b) == text {
 		return nil
 	}
@@ -190,7 +193,7 @@ func (u *unit) remove(ctx context.Context) error {
 	}
 	_ = u.systemctl(ctx, "daemon-reload")
 	_ = u.systemctl(ctx, "reset-failed", u.name())
-	newSELinux(u.run).removeRule(ctx, u.home.Path("bin"))
+	newSELinux().removeRule(ctx, u.home.Path("bin"))
 	if u.kind == unitUser {
 		removeEmpty(filepath.Join(filepath.Dir(u.file), "default.target.wants"), filepath.Dir(u.file), filepath.Dir(filepath.Dir(u.file)), filepath.Dir(filepath.Dir(filepath.Dir(u.file))))
 		if _, err := os.Stat(u.home.Path("lingers")); err == nil {
