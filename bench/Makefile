@@ -15,6 +15,12 @@ bench-data: build reference ## large directories and files beside ansible-core o
 bench-public: build reference ## roles of k3s-ansible, devsec.hardening and DebOps beside ansible-core on systemd hosts (root; K3S=dir HARDENING=dir DEBOPS=dir)
 	@bench/public.sh
 
+.PHONY: bench-selinux
+bench-selinux: native reference ## the four public roles on a virtual machine, with and without SELinux (root; RUNS=n)
+	@scripts/packages.sh vm
+	@export VOLANT_ANSIBLE_CORE=$(REFERENCE) ANSIBLE_ROLES_PATH=$${ANSIBLE_ROLES_PATH:-$(CACHE)/roles}; \
+		bench/roles.sh "$$ANSIBLE_ROLES_PATH" && python3 bench/selinux_roles.py
+
 bench-links: build ## connects, memory a link, reconnect storm with 1,000 and 10,000 simulated agents; 100 hosts bootstrapped (SIZES="1000" COLD=0 for less)
 	@bench/links.sh
 

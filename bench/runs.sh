@@ -14,17 +14,9 @@ export VOLANT_ANSIBLE_CORE=${VOLANT_ANSIBLE_CORE:-$cache/reference}
 export BENCH_ANSIBLE=$VOLANT_ANSIBLE_CORE/bin/ansible-playbook
 mkdir -p dist "$cache"
 if [ -z "${PLAYBOOK:-}" ]; then
-  # shellcheck disable=SC2054 # name and version
-  roles=(geerlingguy.security,3.0.2 geerlingguy.nginx,3.3.1 geerlingguy.git,3.0.1 geerlingguy.pip,3.1.2)
   where=${ANSIBLE_ROLES_PATH:-$cache/roles}
-  if [ -d "$where/geerlingguy.pip" ] || timeout 60 "$VOLANT_ANSIBLE_CORE/bin/ansible-galaxy" role install -p "$where" "${roles[@]}" >/dev/null 2>&1; then
-    export ANSIBLE_ROLES_PATH=$where PLAYBOOK=$cache/roles.yml
-    cat >"$PLAYBOOK" <<'END'
-- hosts: all
-  become: true
-  vars: {security_ssh_permit_root_login: prohibit-password}
-  roles: [geerlingguy.security, geerlingguy.nginx, geerlingguy.git, geerlingguy.pip]
-END
+  if bench/roles.sh "$where" >/dev/null 2>&1; then
+    export ANSIBLE_ROLES_PATH=$where PLAYBOOK=bench/roles.yml
   else
     echo "the four roles cannot be fetched: bench/modules.yml stands in for them" >&2
     export PLAYBOOK=bench/modules.yml
