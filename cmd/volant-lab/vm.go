@@ -66,7 +66,8 @@ func (l *lab) execQemu() error {
 	return syscall.Exec(program, []string{
 		qemu, "-accel", "tcg", "-m", "1536", "-cpu", "max", "-nodefaults", "-display", "none", "-serial", "stdio",
 		"-kernel", "root/vmlinuz", "-initrd", "root/initrd.img",
-		"-append", "root=/dev/vda rw console=ttyS0 net.ifnames=0 systemd.default_timeout_start_sec=900 " + security,
+		"-append", "root=/dev/vda rw console=ttyS0 net.ifnames=0 systemd.default_timeout_start_sec=900 " +
+			"systemd.mask=ldconfig.service systemd.mask=systemd-journal-catalog-update.service " + security,
 		"-drive", "file=disk,format=raw,if=virtio,cache=unsafe",
 		"-netdev", "tap,id=lab,script=no,downscript=no,ifname=" + h.Link, "-device", "virtio-net-pci,netdev=lab",
 	}, os.Environ())

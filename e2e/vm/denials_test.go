@@ -1,0 +1,99 @@
+package vm
+
+import (
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/google/go-cmp/cmp"
+
+	"volant/e2e/harness"
+)
+
+const (
+	auditLog = "/var/log/audit/audit.log"
+	runLimit = 10 * time.Minute
+	// countRules counts the agent's file context rules, which semanage may change in the background.
+	countRules = "cat /etc/selinux/default/contexts/files/file_contexts.local 2>/dev/null | grep -c volant"
+)
+
+// bothPlaybooks returns the commands that run a playbook with ansible-core and with Volant.
+func bothPlaybooks(l *harness.Lab) (core, volant []string) {
+	l.Env = append(l.Env, "ANSIBLE_PIPELINING=1", "ANSIBLE_TIMEOUT=120")
+	return []string{filepath.Join(harness.Reference(l.T), "bin", "ansible-playbook")}, []string{"volant", "playbook"}
+}
+
+// play runs a playbook of testdata, which must succeed, and returns the output.
+func play(l *harness.Lab, command []string, inventory, playbook string, args ...string) string {
+	l.T.Helper()
+	file := filepath.Join(harness.Root(l.T), "e2e/vm/testdata", playbook)
+	out, code := l.Run(runLimit, command[0], append(append(command[1:len(command):len(command)], "-i", inventory, file), args...)...)
+	l.Want(out, code, 0)
+	return out
+}
+
+// takeDenials empties the audit log and returns a record of each kind of denial that it had.
+func takeDenials(l *harness.Lab) map[string]string {
+	l.T.Helper()
+	kind := regexp.MustCompile(`denied +(\{.*?\}) .*?(scontext=\S+ tcontext=\S+ tclass=\w+)`)
+	denials := map[string]string{}
+	for line := range strings.Lines(l.MustExec(harness.VM, "cat "+auditLog+" && : >"+auditLog)) {
+		if m := kind.FindStringSubmatch(line); m != nil {
+			denials[m[1]+m[2]] = line
+		} else if strings.Contains(line, "SELINUX_ERR") {
+			_, message, _ := strings.Cut(line, "): ")
+			denials[message] = line
+		}
+	}
+	return denials
+}
+
+// TestAgentCausesNoDenials also compares the contexts of tasks and of their files with ansible-core's.
+func TestAgentCausesNoDenials(t *testing.T) {
+	l := harness.VMLab(t, 0)
+	core, volant := bothPlaybooks(l)
+	inventories := []string{l.Inventory(), filepath.Join(l.Dir, "inventory-root.ini")}
+	contexts := func(command []string) (lines []string) {
+		for _, inventory := range inventories {
+			lines = append(lines, regexp.MustCompile(`context: [^"]*`).FindAllString(play(l, command, inventory, "contexts.yml"), -1)...)
+		}
+		return lines
+	}
+	reboot := func() {
+		out, code := l.Run(runLimit, "volant-lab", "reboot", "--dir", l.Dir, harness.VM)
+		l.Want(out, code, 0)
+	}
+
+	l.Exec(harness.VM, ": >"+auditLog+"; systemd-run --wait -p SELinuxContext=system_u:system_r:sshd_t:s0 /bin/true; systemctl reset-failed")
+	if len(takeDenials(l)) == 0 {
+		t.Fatal("expected the audit log to show that /bin/true cannot run as sshd_t")
+	}
+	want := contexts(core)
+	if len(want) != 16 {
+		t.Fatalf("expected 16 contexts from ansible-core, got %q", want)
+	}
+	reboot()
+	expected := takeDenials(l)
+
+	if diff := cmp.Diff(want, contexts(volant)); diff != "" {
+		t.Errorf("contexts with new agents (-ansible-core +Volant):\n%s", diff)
+	}
+	l.Eventually(harness.VM, countRules, "1", 2*time.Minute)
+	reboot()
+	l.Eventually(harness.VM, "find /sys/fs/cgroup -name volant-agent.service | wc -l", "2", time.Minute)
+	if diff := cmp.Diff(want, contexts(volant)); diff != "" {
+		t.Errorf("contexts after a reboot (-ansible-core +Volant):\n%s", diff)
+	}
+	for _, inventory := range inventories {
+		out, code := l.Run(runLimit, "volant", "agent", "uninstall", "-i", inventory, harness.VM)
+		l.Want(out, code, 0, "removed")
+	}
+	l.Eventually(harness.VM, countRules, "0", 2*time.Minute)
+	for kind, record := range takeDenials(l) {
+		if expected[kind] == "" {
+			t.Errorf("a denial that ansible-core does not cause: %s", record)
+		}
+	}
+}
