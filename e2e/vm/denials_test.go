@@ -66,6 +66,7 @@ func TestAgentCausesNoDenials(t *testing.T) {
 		l.Want(out, code, 0)
 	}
 
+	l.MustExec(harness.VM, "loginctl enable-linger deploy") // for a user unit
 	l.Exec(harness.VM, ": >"+auditLog+"; systemd-run --wait -p SELinuxContext=system_u:system_r:sshd_t:s0 /bin/true; systemctl reset-failed")
 	if len(takeDenials(l)) == 0 {
 		t.Fatal("expected the audit log to show that /bin/true cannot run as sshd_t")
