@@ -110,7 +110,7 @@ func TestNoexecTemporary(t *testing.T) {
 		}
 	}
 
-	hostOutput(t, l, "echo 'deploy ALL=(root) NOPASSWD: !ALL' > /etc/sudoers.d/zz-no-root")
+	// sudo would allow root, but this play does not ask for it.
 	out, code := l.Playbook(`
 - hosts: all
   gather_facts: false
@@ -120,6 +120,7 @@ func TestNoexecTemporary(t *testing.T) {
     - debug: {msg: "user {{ other.stdout }}"}
 `)
 	l.Want(out, code, 0, "user daemon", "ansible-core runs the tasks of the become user 'daemon'")
+	hostOutput(t, l, "test ! -e /var/lib/volant-agent-$(id -u deploy)")
 }
 
 // TestSmallHome: a home without room is passed over, and the agent stays where it is.

@@ -12,6 +12,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"time"
 
@@ -22,6 +23,10 @@ import (
 // ownPassword are the methods that ask for the login's own password. Another method would
 // present the become user's password as root's, and might lock that account.
 var ownPassword = []string{"sudo", "doas", "dzdo"}
+
+// becameRoot is set once a task has become root. Until then the agent does not try to: no playbook
+// has asked for it, and the host would report the attempt.
+var becameRoot atomic.Bool
 
 // refusalLasts is how long a refused installation is not repeated, as the host logs each.
 const refusalLasts = 10 * time.Minute
@@ -72,6 +77,8 @@ func installRootCopy(ctx context.Context, cfg Config, p Params, digest string) (
 	switch method := cmp.Or(p.Method[strings.LastIndexByte(p.Method, '.')+1:], "sudo"); {
 	case os.Geteuid() == 0:
 		said, err = feedDirectly(ctx, cfg, line)
+	case !becameRoot.Load():
+		return "", errors.New("no task has become root")
 	case p.Plugin == nil && slices.Contains(ownPassword, method):
 		p.User = "root"
 		said, _, err = feed(ctx, cfg, p, line)

@@ -63,6 +63,9 @@ func Start(ctx context.Context, cfg Config, p Params) (Worker, error) {
 	if err != nil {
 		return nil, err
 	}
+	if userOf(p) == "root" {
+		becameRoot.Store(true)
+	}
 	return w, nil
 }
 
