@@ -15,8 +15,6 @@ import (
 const (
 	auditLog = "/var/log/audit/audit.log"
 	runLimit = 10 * time.Minute
-	// countRules counts the agent's file context rules, which semanage may change in the background.
-	countRules = "cat /etc/selinux/default/contexts/files/file_contexts.local 2>/dev/null | grep -c volant"
 )
 
 // bothPlaybooks returns the commands that run a playbook with ansible-core and with Volant.
@@ -81,7 +79,7 @@ func TestAgentCausesNoDenials(t *testing.T) {
 	if diff := cmp.Diff(want, contexts(volant)); diff != "" {
 		t.Errorf("contexts with new agents (-ansible-core +Volant):\n%s", diff)
 	}
-	l.Eventually(harness.VM, countRules, "1", 2*time.Minute)
+	l.MustExec(harness.VM, "restorecon -RF /var/lib/volant-agent /home/deploy/.local") // as a relabelling does
 	reboot()
 	l.Eventually(harness.VM, "find /sys/fs/cgroup -name volant-agent.service | wc -l", "2", time.Minute)
 	if diff := cmp.Diff(want, contexts(volant)); diff != "" {
@@ -91,7 +89,6 @@ func TestAgentCausesNoDenials(t *testing.T) {
 		out, code := l.Run(runLimit, "volant", "agent", "uninstall", "-i", inventory, harness.VM)
 		l.Want(out, code, 0, "removed")
 	}
-	l.Eventually(harness.VM, countRules, "0", 2*time.Minute)
 	for kind, record := range takeDenials(l) {
 		if expected[kind] == "" {
 			t.Errorf("a denial that ansible-core does not cause: %s", record)

@@ -31,7 +31,7 @@ func newSELinux() selinux {
 }
 
 // runBriefly waits a few seconds for a command, and then lets it finish in the background. On a slow
-// host, semanage takes longer than an enrolment may.
+// host, semanage takes longer than an uninstall may.
 func runBriefly(ctx context.Context, name string, args ...string) error {
 	cmd := exec.Command(name, args...) //nolint:noctx // it may outlive us
 	cmd.SysProcAttr = &unix.SysProcAttr{Setsid: true}
@@ -79,25 +79,20 @@ func selinuxType(path string) string {
 // rule is the pattern of a rule for all programs in dir.
 func (s selinux) rule(dir string) string { return regexp.QuoteMeta(dir) + "(/.*)?" }
 
-// label labels the programs in dir, best effort. With semanage it also adds a rule to the
-// host's own, so that a relabelling of the file system keeps the label.
+// label labels the programs in dir, best effort. It adds no rule to the policy, as semanage is
+// slow and causes denials of its own. The unit restores the label after a relabelling.
 func (s selinux) label(ctx context.Context, dir string) {
-	if _, err := os.Stat(s.enforce); err != nil {
+	if !s.on() {
 		return
 	}
-	programs := s.mislabelled(dir)
-	if len(programs) == 0 {
-		return
-	}
-	if _, err := exec.LookPath("semanage"); err == nil && os.Getuid() == 0 {
-		if s.hasRule(dir) || s.run(ctx, "semanage", "fcontext", "-a", "-t", programType, s.rule(dir)) == nil {
-			_ = s.run(ctx, "restorecon", append([]string{"-F"}, programs...)...)
-			programs = s.mislabelled(dir)
-		}
-	}
-	if len(programs) > 0 {
+	if programs := s.mislabelled(dir); len(programs) > 0 {
 		_ = s.run(ctx, "chcon", append([]string{"-t", programType}, programs...)...)
 	}
+}
+
+func (s selinux) on() bool {
+	_, err := os.Stat(s.enforce)
+	return err == nil
 }
 
 // mislabelled lists the programs in dir that have another type.
@@ -122,7 +117,7 @@ func (s selinux) hasRule(dir string) bool {
 	return false
 }
 
-// removeRule removes the rule for dir.
+// removeRule removes the rule for dir, which earlier releases added.
 func (s selinux) removeRule(ctx context.Context, dir string) {
 	if s.hasRule(dir) {
 		_ = s.run(ctx, "semanage", "fcontext", "-d", s.rule(dir))

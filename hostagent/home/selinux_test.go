@@ -26,10 +26,7 @@ func (p *policy) selinux() selinux {
 		run: func(_ context.Context, name string, args ...string) error {
 			p.ran = append(p.ran, name+" "+args[0])
 			rules := filepath.Join(p.dir, "targeted/file_contexts.local")
-			switch {
-			case name == "semanage" && args[1] == "-a":
-				return os.WriteFile(rules, []byte(args[4]+" system_u:object_r:bin_t:s0\n"), 0o600)
-			case name == "semanage":
+			if name == "semanage" {
 				return os.Remove(rules)
 			}
 			for _, path := range args {
@@ -42,26 +39,19 @@ func (p *policy) selinux() selinux {
 	}
 }
 
-// The agent's programs are labelled whenever they are not, by a rule of the host
-// where that can be made.
+// The agent's programs are labelled whenever they are not. The rule of an earlier release is removed.
 func TestSELinuxLabels(t *testing.T) {
 	for _, withRules := range []bool{false, true} {
 		t.Run(fmt.Sprint("rules=", withRules), func(t *testing.T) {
-			if withRules && os.Getuid() != 0 {
-				t.Skip("needs root to add an SELinux rule")
-			}
 			p := &policy{t: t, dir: t.TempDir(), labels: map[string]string{"volant-agent-1": "var_lib_t", "volant-agent": "var_lib_t"}}
-			tools, bin := t.TempDir(), filepath.Join(t.TempDir(), "bin")
-			t.Setenv("PATH", tools)
-			label := []string{"chcon -t"}
-			if withRules {
-				label = []string{"semanage fcontext", "restorecon -F"}
-				if err := os.WriteFile(filepath.Join(tools, "semanage"), []byte("#!/bin/sh\n"), 0o755); err != nil {
+			bin, label := filepath.Join(t.TempDir(), "bin"), []string{"chcon -t"}
+			for _, dir := range []string{bin, filepath.Join(p.dir, "targeted")} {
+				if err := os.Mkdir(dir, 0o755); err != nil {
 					t.Fatal(err)
 				}
 			}
-			for _, dir := range []string{bin, filepath.Join(p.dir, "targeted")} {
-				if err := os.Mkdir(dir, 0o755); err != nil {
+			if withRules {
+				if err := os.WriteFile(filepath.Join(p.dir, "targeted/file_contexts.local"), []byte(p.selinux().rule(bin)), 0o600); err != nil {
 					t.Fatal(err)
 				}
 			}
@@ -77,7 +67,7 @@ func TestSELinuxLabels(t *testing.T) {
 			}{
 				{"new", func(s selinux) { s.label(t.Context(), bin) }, label},
 				{"again", func(s selinux) { s.label(t.Context(), bin) }, nil},
-				{"upgraded", func(s selinux) { p.labels["volant-agent-1"] = "var_lib_t"; s.label(t.Context(), bin) }, label[len(label)-1:]},
+				{"upgraded", func(s selinux) { p.labels["volant-agent-1"] = "var_lib_t"; s.label(t.Context(), bin) }, label},
 				{"removed", func(s selinux) { s.removeRule(t.Context(), bin) }, map[bool][]string{true: {"semanage fcontext"}}[withRules]},
 			}
 			for _, step := range steps {

@@ -131,6 +131,9 @@ TimeoutStopSec=30s
 StandardOutput=append:%s
 StandardError=append:%s
 `, u.condition(), q(u.home.Path("bin/volant-agent")), q(string(u.home)), u.kind, ExitOtherHost, path, path)
+	if newSELinux().on() { // a relabelling of the file system resets the type
+		fmt.Fprintf(&b, "ExecStartPre=-/usr/bin/chcon -t %s %s\n", programType, q(u.home.Path("bin/volant-agent")))
+	}
 	if login.Context != "" { // tasks inherit it; "-" lets the unit start when SELinux or the context is gone
 		fmt.Fprintf(&b, "SELinuxContext=-%s\n", login.Context)
 	}
