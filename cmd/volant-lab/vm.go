@@ -61,7 +61,7 @@ func (l *lab) execQemu() error {
 	}
 	security := "security=selinux selinux=1 enforcing=1"
 	if h.NoSELinux {
-		security = "security=selinux selinux=0"
+		security = "selinux=0 apparmor=0" // security=selinux would override selinux=0
 	}
 	return syscall.Exec(program, []string{
 		qemu, "-accel", "tcg", "-m", "1536", "-cpu", "max", "-nodefaults", "-display", "none", "-serial", "stdio",
