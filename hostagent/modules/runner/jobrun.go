@@ -17,6 +17,7 @@ import (
 	"volant/hostagent/home"
 	"volant/hostagent/subtask"
 	"volant/internal/py/value"
+	"volant/internal/source"
 	"volant/stage"
 	"volant/wire"
 	"volant/wire/frame"
@@ -103,7 +104,7 @@ func sweepJobs(dir string) {
 		if err != nil || time.Since(st.ModTime()) < jobOrphan {
 			continue
 		}
-		if other, _ := os.ReadFile(filepath.Join(d, jobLock)); len(other) > 0 && string(other) != host {
+		if other, _ := source.Read(nil, filepath.Join(d, jobLock), 4096); len(other) > 0 && string(other) != host {
 			continue
 		}
 		lock, err := lockJob(d)
