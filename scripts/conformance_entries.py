@@ -9,8 +9,6 @@ ENDING is a regular expression that the log must end with; see task_failed and c
 version unless it has an argument such as only="2.22". A target can have one entry for each version.
 """
 
-import re
-
 from conformance_results import Entry, command_failed, core_fails, differs, failed, internals, task_failed
 
 __all__ = ["ENTRIES", "command_failed", "failed", "internals"]
