@@ -4,38 +4,91 @@ import (
 	"bytes"
 	"context"
 	_ "embed"
+	"encoding/json"
 	"errors"
+	"fmt"
 	"strings"
 
 	"volant/internal/agenthome"
 	"volant/internal/py/shlex"
+	"volant/internal/rootcopy"
 	"volant/internal/shellscript"
+	"volant/wire"
 )
 
 // ErrNoAgent says that no agent is installed for the login account.
 var ErrNoAgent = errors.New("no agent is installed")
+
+// ErrBlocked is the cause where an agent is installed, but its program cannot be run.
+var ErrBlocked = errors.New("the agent's program cannot be run")
 
 // agentSource runs the installed agent.
 //
 //go:embed agent.sh
 var agentSource string
 
-var agentScript = agenthome.Script + agentSource
+var agentScript = agenthome.Script + rootcopy.CheckScript + agentSource
 
 // Agent runs the agent program that is installed for the login account with
 // these arguments, and gives what it printed; ErrNoAgent when there is none.
 func (c *Client) Agent(ctx context.Context, args ...string) (Output, error) {
+	return c.agent(ctx, "report", nil, args...)
+}
+
+// Uninstall removes the agent, also one that is blocked. The password of become, which may be
+// nil, lets the agent remove the caches of other users.
+func (c *Client) Uninstall(ctx context.Context, become *wire.Become) error {
+	var input []byte
+	if become != nil && become.Password != "" {
+		var err error
+		if input, err = json.Marshal(agenthome.Credential{Method: become.Method, User: become.User, Password: become.Password}); err != nil { //nolint:gosec // for standard input only
+			return fmt.Errorf("encoding the become password: %w", err)
+		}
+	}
+	out, err := c.agent(ctx, "remove", input, "uninstall")
+	switch {
+	case errors.Is(err, ErrNoAgent):
+		return nil
+	case err == nil && out.Code != 0:
+		return errors.New(printed(out))
+	}
+	return err
+}
+
+// RemoveRootCache removes what workers cached as root, for a login that has no agent to do so.
+// It leaves root's own agent, and a cache that is in use.
+func (c *Client) RemoveRootCache(ctx context.Context, e Enrolment) error {
+	const dir = "/var/lib/volant-agent"
+	if out, err := c.script(ctx, probeWithin, "[ -d "+dir+" ]", nil); err != nil || out.Code != 0 {
+		return err
+	}
+	_, err := c.asRoot(ctx, e, "cd "+dir+` && [ ! -e bin ] && [ -z "$(ls -A staging 2> /dev/null)" ] && rm -rf cache staging since && rmdir `+dir+"\n", nil)
+	if err != nil {
+		return fmt.Errorf("root's cache in %s stays: %w", dir, err)
+	}
+	return nil
+}
+
+// agent runs agent.sh. onBlocked is one of its functions; credential is for standard input.
+func (c *Client) agent(ctx context.Context, onBlocked string, credential []byte, args ...string) (Output, error) {
 	words := make([]string, len(args))
 	for i, a := range args {
 		words[i] = shlex.Quote(a)
 	}
-	out, err := c.script(ctx, probeWithin, strings.ReplaceAll(shellscript.Line(agentScript), "ARGUMENTS", strings.Join(words, " ")), nil)
+	script := strings.NewReplacer("ARGUMENTS", strings.Join(words, " "), "ON_BLOCKED", onBlocked).Replace(shellscript.Line(agentScript))
+	if credential != nil {
+		script = "export " + agenthome.CredentialFollows + "=1; " + script
+	}
+	out, err := c.script(ctx, probeWithin, script, bytes.NewReader(credential))
 	if err != nil {
 		return out, err
 	}
 	if _, rest, ok := bytes.Cut(out.Stdout, []byte("\nVOLANT-AGENT\n")); ok {
 		out.Stdout = rest
 		return out, nil
+	}
+	if _, why, ok := strings.Cut(string(out.Stdout), "\nVOLANT-BLOCKED "); ok {
+		return out, hostError(KindExec, ErrBlocked, "%s Run `volant agent uninstall` to remove it, or `volant agent upgrade --become` to replace it.", clip(strings.TrimSpace(why), 600))
 	}
 	if bytes.Contains(out.Stdout, []byte("VOLANT-NO-AGENT")) {
 		return out, ErrNoAgent

@@ -1,17 +1,84 @@
 #!/bin/sh
-# agent.sh finds the installed agent where probe.sh would have put it, and runs it.
+# agent.sh finds the installed agent where probe.sh would have put it, and runs it. An agent
+# whose program cannot be run is blocked. One that is still running is reported first, because
+# it keeps serving its controllers.
 #
-# Replaced before it is sent: ARGUMENTS by quoted words.
+# Replaced before it is sent: ARGUMENTS by quoted words; ON_BLOCKED by report or remove.
+#
+# shellcheck disable=SC2154,SC2317,SC2329,SC3067 # copy and agent_pid are set by shared functions
 u=$(id -u)
 r=
 [ "$u" = 0 ] && r=/var/lib/volant-agent
-for d in "$VOLANT_AGENT_HOME" "$r" "$(home_in "$HOME")" /var/tmp/volant-agent-"$u"-* /dev/shm/volant-agent-"$u"-* /tmp/volant-agent-"$u"-*; do
-  [ -n "$d" ] && [ -O "$d" ] && [ -x "$d/bin/volant-agent" ] && {
+
+# report prints why the agent in d is blocked, and ends the script.
+report() {
+  printf '\nVOLANT-BLOCKED %s\n' "The agent in $d is $state, but $why."
+  exit 0
+}
+
+# remove uninstalls the agent in d without its program.
+remove() {
+  [ "$state" = running ] || ! in_use "$d" || report
+  : > "$d/uninstalling"
+  unit=
+  case $d in
+    "$r") scope=--system unit=/etc/systemd/system/volant-agent.service;;
+    "$HOME"/.local/share/*) scope=--user unit=$HOME/.config/systemd/user/${d##*/}.service;;
+  esac
+  if [ -f "$unit" ]; then
+    export XDG_RUNTIME_DIR="${XDG_RUNTIME_DIR:-/run/user/$u}"
+    systemctl "$scope" disable --quiet --now "${unit##*/}"
+    rm -f "$unit" "${unit%/*}"/*.target.wants/"${unit##*/}"
+    systemctl "$scope" daemon-reload
+    [ ! -e "$d/lingers" ] || loginctl disable-linger
+  fi
+  for signal in TERM 0 0 0 0 0 0 0 0 0 0 0 0 0 0 KILL; do
+    runs_here "$d" || break
+    kill -"$signal" "${agent_pid%,}"
+    sleep 1
+  done
+  ! runs_here "$d" || report
+  [ ! -f "$d/worker-copy" ] || case $(cat "$d/worker-copy") in
+    */volant-worker-"$u"-*/volant-agent) rm -rf "$(dirname "$(cat "$d/worker-copy")")";;
+  esac
+  rm -rf "$d" || report
+  case $d in
+    */.local/share/volant-agent*) rmdir "${d%/*}" "${d%/*/*}" 2> /dev/null;;
+  esac
+}
+
+# look sets state and, if the agent in d is blocked, why. It fails if there is no agent.
+look() {
+  [ -n "$d" ] && [ -O "$d" ] || return 1
+  state=stopped why=
+  ! runs_here "$d" || state=running
+  if [ ! -e "$d/bin/volant-agent" ]; then
+    why="its program is missing"
+    [ "$state" = running ]
+  elif untrusted_link "$d"; then
+    why="its program $copy is not used, as others than root can replace it"
+  elif [ ! -x "$d/bin/volant-agent" ]; then
+    why="its program cannot be executed, as on a noexec mount"
+  fi
+}
+
+if [ -n "$VOLANT_AGENT_HOME" ]; then
+  set -- "$VOLANT_AGENT_HOME"
+else
+  set -- "$r" "$(home_in "$HOME")" /var/tmp/volant-agent-"$u"-* /dev/shm/volant-agent-"$u"-* /tmp/volant-agent-"$u"-*
+fi
+for d in "$@"; do
+  look && [ -n "$why" ] && [ "$state" = running ] && ON_BLOCKED
+done
+for d in "$@"; do
+  look && [ -z "$why" ] && {
     echo
     echo VOLANT-AGENT
     exec "$d/bin/volant-agent" ARGUMENTS --home "$d"
   }
-  [ -z "$VOLANT_AGENT_HOME" ] || break
+done
+for d in "$@"; do
+  look && ON_BLOCKED
 done
 echo
 echo VOLANT-NO-AGENT

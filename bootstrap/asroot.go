@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -14,10 +15,11 @@ import (
 	"volant/internal/py/shlex"
 	"volant/internal/rootcopy"
 	"volant/internal/shellscript"
+	"volant/wire"
 	"volant/wire/becomecmd"
 )
 
-// ErrBecome is the cause where the become method refused to install the agent, as for a wrong password.
+// ErrBecome is the cause where the become method refused to install the agent, as for lack of a terminal.
 var ErrBecome = errors.New("becoming root failed")
 
 // becomeWithin bounds the wait for a become method to succeed.
@@ -110,6 +112,9 @@ func (c *Client) asRoot(ctx context.Context, e Enrolment, line string, input []b
 	if _, after, began := strings.Cut(said, command.Mark+"\n"); began {
 		return after, err
 	}
+	if text := talk.passwordFailure(said); text != "" {
+		return "", hostError(KindBecome, &wire.Fault{Code: wire.FaultPassword, Text: text}, "%s", text)
+	}
 	if password != "" {
 		said = strings.ReplaceAll(said, password, "********")
 	}
@@ -165,6 +170,21 @@ func (b *becoming) seen(p []byte) {
 	}
 	b.over = true
 	close(b.next)
+}
+
+// passwordFailure returns ansible-core's message if the method, which printed said, failed
+// because of the password.
+func (b *becoming) passwordFailure(said string) string {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	inOutput := func(text string) bool { return strings.Contains(said, text) }
+	switch {
+	case b.answered && (b.plan.Prompt.Match(b.said) || slices.ContainsFunc(b.plan.Fail, inOutput)):
+		return "Incorrect " + b.plan.Method + " password"
+	case b.password == "" && slices.ContainsFunc(b.plan.Missing, inOutput):
+		return "Missing " + b.plan.Method + " password"
+	}
+	return ""
 }
 
 // end ends the input.

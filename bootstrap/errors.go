@@ -18,6 +18,7 @@ const (
 	KindDiskFull Kind = "disk_full" // not enough room for the agent
 	KindHome     Kind = "home"      // no directory is writable and lets programs run
 	KindExec     Kind = "exec"      // the host refuses the agent's program or cannot execute it
+	KindBecome   Kind = "become"    // the become password is wrong or missing; the cause is a *wire.Fault
 	KindNoise    Kind = "noise"     // the login shell's output hides ours, or it is no shell
 	KindUpload   Kind = "upload"    // what arrived is not what was sent
 	KindRemoved  Kind = "removed"   // the agent was uninstalled while it was in use

@@ -15,7 +15,7 @@ func TestUploadByZstd(t *testing.T) {
 	}
 	l := newLab(t, "process", 1)
 	c := dial(t, l.options("h1"))
-	program := []byte("#!/bin/sh\nexit 1\n" + strings.Repeat("# an agent\n", 1000))
+	program := []byte("#!/bin/sh\nexit 0\n" + strings.Repeat("# an agent\n", 1000))
 	z, d, err := Pack(program, "1", 1)
 	if err != nil {
 		t.Fatal(err)

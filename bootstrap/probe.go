@@ -47,7 +47,7 @@ type probed struct {
 //go:embed probe.sh
 var probeSource string
 
-var probeScript = agenthome.Script + probeSource
+var probeScript = agenthome.Script + rootcopy.CheckScript + probeSource
 
 // probeEnrols is what the probe ends with when the wanted agent is there.
 const probeEnrols = `exec "$x" enrol --home "$d"`

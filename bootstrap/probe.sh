@@ -81,6 +81,10 @@ refuse() {
 try() {
   [ -n "$1" ] && ! skipped "$1" || return 1
   [ "$pass" != existing ] || [ -x "$1/bin/volant-agent" ] || return 1
+  if [ "$pass" = existing ] && untrusted_link "$1"; then
+    rm -f "$1"/bin/volant-agent*
+    return 1
+  fi
   made=$2
   c=$1
   while [ -n "$c" ] && [ ! -e "$c" ]; do
@@ -98,7 +102,7 @@ try() {
     return
   }
   chmod 700 "$t"
-  e=$("$t" 2>&1)
+  "$t" > /dev/null 2>&1
   r=$?
   rm -f "$t"
   if [ "$pass" = link ]; then
@@ -108,7 +112,7 @@ try() {
     echo "linked yes"
   elif [ $r != 0 ]; then
     echo "writable yes"
-    refuse "$1" "programs do not run there: $e"
+    refuse "$1" "programs do not run there"
     return
   elif [ "$pass" = new ] && [ ! -x "$1/bin/volant-agent-$w" ] && [ "${k:-$need}" -lt "$need" ]; then
     echo "writable yes"
@@ -146,7 +150,12 @@ search existing
 [ -n "$d" ] || [ -z "$w" ] || search new
 for b in ROOT_BASES; do
   roots="$b/volant-agent-$u/bin/volant-agent-$w"
-  [ -n "$d" ] || [ -z "$w" ] || [ ! -x "$roots" ] || search link
+  [ -z "$d" ] && [ -n "$w" ] && [ -x "$roots" ] || continue
+  if only_root_writes "$roots"; then
+    search link
+  else
+    echo "refused $roots: not used, as others than root can replace it"
+  fi
 done
 if [ -n "$d" ]; then
   echo "home $d"

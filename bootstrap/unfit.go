@@ -86,15 +86,32 @@ func (b Binary) room() int64 { return b.Size + b.Size/8 + 256<<10 }
 
 // noHome says why no directory can hold the agent, and what would help.
 func (p *probed) noHome() *Error {
-	list := strings.Join(append([]string{""}, p.refused...), "\n  ")
+	list := strings.Join(append([]string{""}, p.reasons()...), "\n  ")
 	switch {
 	case p.linked:
 		return hostError(KindHome, nil, "Only root can replace the agent's program on this host. Run `volant agent upgrade --become` as a user who can become root.%s", list)
 	case slices.ContainsFunc(p.refused, noRoom):
 		return hostError(KindDiskFull, nil, "There is no room for the agent on this host. Free some space, or set VOLANT_AGENT_HOME on the host to another directory.%s", list)
 	}
-	return hostError(KindHome, nil, "No directory on this host can hold the agent: it must be writable and let programs run. "+
-		"Run `volant agent upgrade --become` once, or set VOLANT_AGENT_HOME on the host to such a directory.%s", list)
+	return hostError(KindHome, nil, "No directory on this host can hold the agent. "+
+		"Run `volant agent upgrade --become` once, or set VOLANT_AGENT_HOME on the host.%s", list)
+}
+
+// reasons lists the refused directories. Those that are noexec share a line.
+func (p *probed) reasons() (lines []string) {
+	const noexec = ": programs do not run there"
+	var dirs []string
+	for _, line := range p.refused {
+		if dir, ok := strings.CutSuffix(line, noexec); !ok {
+			lines = append(lines, line)
+		} else if dir, _, _ = strings.Cut(dir, "/volant-agent-"+p.uid+"-"); !slices.Contains(dirs, dir) {
+			dirs = append(dirs, dir)
+		}
+	}
+	if len(dirs) == 0 {
+		return lines
+	}
+	return append([]string{strings.Join(dirs, ", ") + noexec}, lines...)
 }
 
 func containsAny(text string, parts ...string) bool {

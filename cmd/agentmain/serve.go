@@ -213,7 +213,11 @@ func (c *uninstallCmd) Run() error {
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 	defer cancel()
-	return h.Uninstall(ctx)
+	credential, err := home.ReadCredential(os.Stdin)
+	if err != nil {
+		return err
+	}
+	return h.Uninstall(ctx, credential)
 }
 
 type sweepCmd struct {

@@ -60,7 +60,15 @@ func (l *hostLink) neverUp(t *Target) bool {
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return l.lastHello == nil && l.attempt == nil && credentials(&d.target.SSH) != credentials(&t.SSH)
+	return l.lastHello == nil && l.attempt == nil && (credentials(&d.target.SSH) != credentials(&t.SSH) || rootLogin(&d.target) != rootLogin(t))
+}
+
+// rootLogin is what decides whether root can install the agent.
+func rootLogin(t *Target) [2]string {
+	if b := t.Enrol.AsRoot; b != nil {
+		return [2]string{b.Method, b.Password}
+	}
+	return [2]string{}
 }
 
 // credentials is what decides whether a login to a destination succeeds.

@@ -153,6 +153,9 @@ func (f *Fleet) connectOrFallBack(ctx context.Context, l *hostLink, d *dialer, t
 		}
 	}
 	_, err := l.get(ctx, time.Now())
+	if e, ok := errors.AsType[*bootstrap.Error](err); ok && e.Kind == bootstrap.KindBecome {
+		return e.Err // the task fails; the host is reachable
+	}
 	if err == nil || !first || t.Fallback == NoFallback || l.wasUp() {
 		return err
 	}

@@ -192,7 +192,8 @@ func New(cfg Config) (*Fleet, error) {
 }
 
 // Link returns the link to t, connected. The first call for a target connects;
-// later and concurrent ones share it. An error is *Unreachable, ErrAgentless or the context's.
+// later and concurrent ones share it. An error is *Unreachable, ErrAgentless, the context's,
+// or a *wire.Fault for the become password.
 func (f *Fleet) Link(ctx context.Context, t Target) (Link, error) {
 	key, to := keyOf(ctx, f.shared, &t)
 	l := f.link(key, &t, func(l *hostLink) {

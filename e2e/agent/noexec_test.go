@@ -3,6 +3,7 @@ package agent
 import (
 	"os"
 	"path/filepath"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -60,7 +61,14 @@ func TestNoexecHome(t *testing.T) {
 	out, code := volantAgent(l, "upgrade")
 	l.Want(out, code, 0, "agentless", "programs do not run there", "--become")
 	out, code = volantAgent(l, "upgrade", "-b", "-e", "ansible_user=ops ansible_become_password=wrong")
-	l.Want(out, code, 0, "agentless", "becoming root failed")
+	l.Want(out, code, 2, "Incorrect sudo password")
+	const failures = `journalctl --no-pager | grep -c "sudo:auth): authentication failure"; true`
+	before, _ := strconv.Atoi(hostOutput(t, l, failures))
+	out, code = l.Playbook(threeUsers, "-e", "flags=-S ansible_user=ops ansible_become_password=wrong")
+	l.Want(out, code, 2, "Incorrect sudo password", "unreachable=0")
+	if after, _ := strconv.Atoi(hostOutput(t, l, failures)); after > before+1 || strings.Contains(out, "without an agent") {
+		t.Errorf("want one attempt and no fallback, got %d attempts:\n%s", after-before, out)
+	}
 	out, code = l.Playbook("- {hosts: all, gather_facts: false, tasks: [raw: 'true']}")
 	l.Want(out, code, 0, "runs without an agent")
 	wantNothing("without become")
@@ -89,9 +97,46 @@ func TestNoexecHome(t *testing.T) {
 		out, code = l.Playbook(threeUsers, "-e", vars)
 		l.Want(out, code, 0, "users root "+user+" daemon")
 
-		out, _ = volantAgent(l, "uninstall", "-e", vars) // with a password, it fails for the workers' caches
-		l.Want(out, 0, 0, "removed")
+		out, code = volantAgent(l, "uninstall", "-e", vars)
+		l.Want(out, code, 0, "removed")
 		wantNothing("after uninstall as " + user)
+	}
+}
+
+// TestHomeBecomesNoexec: an agent whose program cannot be run is reported, and can be uninstalled.
+func TestHomeBecomesNoexec(t *testing.T) {
+	l := harness.ParallelHost(t)
+	out, code := l.Playbook(threeUsers)
+	l.Want(out, code, 0)
+	out, code = volantAgent(l, "status", "-e", "volant_agent=none")
+	l.Want(out, code, 0, "running", "not used")
+	hostOutput(t, l, noexec("/home"))
+	out, code = volantAgent(l, "keys", "--revoke", "all")
+	l.Want(out, code, 2, "is running, but", "noexec")
+	out, code = volantAgent(l, "uninstall", "--become")
+	l.Want(out, code, 0, "removed")
+	if left := hostOutput(t, l, "pgrep -af ' serv[e] --home'; ls -d /var/lib/volant* /var/tmp/volant-worker-[0-9]* 2> /dev/null; "+ours); left != "" {
+		t.Errorf("want no agent and no files, got %s", left)
+	}
+}
+
+// TestUninstallWithPassword: root's cache goes with the password, also in a second attempt.
+func TestUninstallWithPassword(t *testing.T) {
+	l := harness.ParallelHost(t)
+	hostOutput(t, l, "install -d -o ops -m 700 /home/ops/.ssh; install -o ops -m 600 /home/deploy/.ssh/authorized_keys /home/ops/.ssh/")
+	const ops = "--extra-vars=ansible_user=ops"
+	password := "--become-password-file=" + filepath.Join(l.Dir, "ops.password")
+	for _, retry := range []bool{false, true} {
+		out, code := l.Playbook("- {hosts: all, become: true, gather_facts: false, tasks: [command: id]}", ops, password)
+		l.Want(out, code, 0)
+		hostOutput(t, l, "test -d /var/lib/volant-agent")
+		if retry {
+			out, code = volantAgent(l, "uninstall", ops)
+			l.Want(out, code, 2, "a password is needed")
+		}
+		out, code = volantAgent(l, "uninstall", ops, password)
+		l.Want(out, code, 0)
+		hostOutput(t, l, "! ls -R /var/lib/volant-agent")
 	}
 }
 

@@ -66,7 +66,7 @@ func reachable(cfg Config, p Params) (string, error) {
 		}
 		if note != "" {
 			if err := os.WriteFile(note, []byte(path+"\n"), 0o600); err != nil {
-				return "", err
+				return "", errors.Join(err, os.RemoveAll(filepath.Dir(path)))
 			}
 		} else if cfg.Copy != nil {
 			*cfg.Copy = path

@@ -98,6 +98,12 @@ func (h Home) Remove() error {
 	if filepath.Clean(string(h)) == string(filepath.Separator) {
 		return errors.New("refusing to remove the root directory")
 	}
+	entries, _ := os.ReadDir(string(h))
+	for _, e := range entries { // only a run's directory records where its copy is
+		if run := Home(h.Path(e.Name())); run.Transient() {
+			_ = become.RemoveCopy(become.Config{Dir: string(run)})
+		}
+	}
 	return errors.Join(become.RemoveCopy(become.Config{Dir: string(h)}), os.RemoveAll(string(h)))
 }
 

@@ -1,6 +1,7 @@
 package home
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -9,11 +10,13 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"time"
 
 	"volant/hostagent/become"
 	"volant/hostagent/idle"
 	"volant/hostagent/proc"
+	"volant/internal/agenthome"
 	"volant/wire"
 )
 
@@ -63,9 +66,24 @@ func (h Home) RecordBecome(b BecomeRecord) {
 	}
 }
 
+// ReadCredential reads the become password that the controller has sent for an uninstall, if any.
+func ReadCredential(in io.Reader) (c agenthome.Credential, err error) {
+	if os.Getenv(agenthome.CredentialFollows) != "" && json.NewDecoder(io.LimitReader(in, 1<<16)).Decode(&c) != nil {
+		err = errors.New("the become password on standard input cannot be read")
+	}
+	return c, err
+}
+
+// accepts reports whether c is the password that b asks for. Another one could lock an account.
+func (b BecomeRecord) accepts(c agenthome.Credential) bool {
+	short := func(method string) string { return cmp.Or(method[strings.LastIndexByte(method, '.')+1:], "sudo") }
+	loginPassword := slices.Contains([]string{"sudo", "doas", "dzdo"}, short(b.Method))
+	return c.Password != "" && short(c.Method) == short(b.Method) && (loginPassword || cmp.Or(c.User, "root") == cmp.Or(b.User, "root"))
+}
+
 // purgeWorkers removes what workers cached as other users, by a process of each user. The
-// error names the users for whom that needs a password.
-func (h Home) purgeWorkers(ctx context.Context) error {
+// error names the users for whom that needs a password other than credential.
+func (h Home) purgeWorkers(ctx context.Context, credential agenthome.Credential) error {
 	exe, err := proc.Executable()
 	if err != nil {
 		return fmt.Errorf("finding this executable: %w", err)
@@ -75,7 +93,11 @@ func (h Home) purgeWorkers(ctx context.Context) error {
 	for _, b := range h.becomeRecords() {
 		err := errors.New("a password is needed to become that user")
 		if !b.Password {
-			err = purge(ctx, cfg, b)
+			err = purge(ctx, cfg, b, "")
+		} else if b.accepts(credential) {
+			if err = purge(ctx, cfg, b, credential.Password); err != nil && strings.Contains(err.Error(), "password") {
+				credential.Password = "" // one failed attempt is enough
+			}
 		}
 		if err != nil {
 			errs = append(errs, fmt.Errorf("the cache of user %s stays: %w", b.User, err))
@@ -84,10 +106,10 @@ func (h Home) purgeWorkers(ctx context.Context) error {
 	return errors.Join(errs...)
 }
 
-func purge(ctx context.Context, cfg become.Config, b BecomeRecord) error {
+func purge(ctx context.Context, cfg become.Config, b BecomeRecord, password string) error {
 	ctx, cancel := context.WithTimeout(ctx, purgeTimeout)
 	defer cancel()
-	w, err := become.Start(ctx, cfg, become.Params{Method: b.Method, User: b.User, Exe: b.Exe, Flags: b.Flags, Plugin: b.Plugin})
+	w, err := become.Start(ctx, cfg, become.Params{Method: b.Method, User: b.User, Exe: b.Exe, Flags: b.Flags, Plugin: b.Plugin, Password: password})
 	if err != nil {
 		return err
 	}

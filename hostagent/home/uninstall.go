@@ -16,6 +16,7 @@ import (
 
 	"volant/hostagent/idle"
 	"volant/hostagent/proc"
+	"volant/internal/agenthome"
 	"volant/stage"
 )
 
@@ -35,7 +36,7 @@ var ErrUninstalled = errors.New("the agent is being uninstalled")
 // agent can start there meanwhile.
 //
 // Where the agent itself runs the uninstall, in a sub-task, that sub-task may finish.
-func (h Home) Uninstall(ctx context.Context) error {
+func (h Home) Uninstall(ctx context.Context, credential agenthome.Credential) error {
 	if err := h.CheckHost(); err != nil {
 		return err
 	}
@@ -69,7 +70,7 @@ func (h Home) Uninstall(ctx context.Context) error {
 	} else {
 		end(ctx, agents, started)
 	}
-	errs = append(errs, h.purgeWorkers(ctx), h.removeOpen(lock))
+	errs = append(errs, h.purgeWorkers(ctx, credential), h.removeOpen(lock))
 	if os.Getuid() == 0 {
 		_ = os.Remove(idle.ReleasedFile)
 	}

@@ -24,7 +24,7 @@ for c in "$@"; do
     continue
   fi
   d=$c
-  chmod 755 "$d" "$d/bin" && echo '#!/bin/sh' > "$t" && chmod 700 "$t" && "$t" && break
+  chmod 755 "$d" "$d/bin" && rm -f "$t" && echo '#!/bin/sh' > "$t" && chmod 700 "$t" && "$t" && break
   undo
   d=
 done

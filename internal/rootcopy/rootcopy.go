@@ -20,6 +20,11 @@ var Bases = []string{"/var/lib", "/usr/local/lib"}
 //go:embed install.sh
 var installScript string
 
+// CheckScript defines the shell functions only_root_writes and untrusted_link.
+//
+//go:embed trusted.sh
+var CheckScript string
+
 // Dirs are the directories that may hold the copy for the login uid.
 func Dirs(uid int) []string {
 	dirs := make([]string, len(Bases))

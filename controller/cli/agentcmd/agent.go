@@ -10,6 +10,7 @@ import (
 	"fmt"
 	"io"
 	"path/filepath"
+	"slices"
 	"sort"
 	"strings"
 	"sync"
@@ -109,7 +110,7 @@ func agentMain(ctx context.Context, p *cli.Process, args []string) error {
 			return err
 		}
 	}
-	states := append(w.all(ctx, targets), agentless...)
+	states := withAgentless(w.all(ctx, targets), agentless)
 	sort.Slice(states, func(a, b int) bool { return states[a].Host < states[b].Host })
 	if w.next != nil {
 		if err := j.ReplaceIdentity(w.next); err != nil {
@@ -117,6 +118,24 @@ func agentMain(ctx context.Context, p *cli.Process, args []string) error {
 		}
 	}
 	return w.show(states)
+}
+
+// withAgentless adds the hosts that are configured to have no agent, unless one was found there.
+func withAgentless(states, agentless []agentState) []agentState {
+	for _, a := range agentless {
+		switch i := slices.IndexFunc(states, func(s agentState) bool { return s.Host == a.Host }); {
+		case i < 0:
+			states = append(states, a)
+		case states[i].State == "unreachable":
+			a.Cause += "; not checked for an agent: " + states[i].Error
+			states[i] = a
+		case states[i].State == "absent" || states[i].State == "agentless":
+			states[i] = a
+		case states[i].Error == "":
+			states[i].Cause = "(not used: agent is set to none)"
+		}
+	}
+	return states
 }
 
 // sure asks a question where there is a terminal; elsewhere the answer is yes.
@@ -154,6 +173,7 @@ func agentTargets(ctx context.Context, p *cli.Session, opt *agentOptions) (targe
 		return nil, nil, err
 	}
 	settings := &reach.Settings{Login: *p.Login(how), Config: p.Config, IgnoreNone: opt.Action == "uninstall" || opt.Action == "keys"}
+	despiteNone := &reach.Settings{Login: settings.Login, Config: p.Config, IgnoreNone: true}
 	for _, h := range hosts {
 		v, err := store.Host(h.Name, p.Dir)
 		if err != nil {
@@ -164,6 +184,12 @@ func agentTargets(ctx context.Context, p *cli.Session, opt *agentOptions) (targe
 		t, err := settings.Host(h.Name, &k, variables).Target(ctx)
 		if errors.As(err, new(*reach.NotBuiltIn)) {
 			agentless = append(agentless, agentState{Host: h.Name, State: "agentless", Cause: "as configured"})
+			if opt.Action == "status" { // an earlier run may have left an agent
+				if t, err := despiteNone.Host(h.Name, &k, variables).Target(ctx); err == nil && !t.Local {
+					t.Fleet.Fallback = fleet.NoFallback
+					targets = append(targets, t.Fleet)
+				}
+			}
 			continue
 		}
 		if err != nil {
@@ -173,6 +199,10 @@ func agentTargets(ctx context.Context, p *cli.Session, opt *agentOptions) (targe
 			// A play has let root install the program; it is replaced and removed the same way.
 			if root, err := settings.Host(h.Name, &k, variables).Target(ctx); err == nil {
 				t.Fleet.Enrol.AsRoot, t.Fleet.Enrol.RootCopyOnly = root.Fleet.Enrol.AsRoot, true
+				if b := root.Become; b != nil && root.Fleet.Enrol.AsRoot == nil && opt.Action == "uninstall" && b.Method == "sudo" {
+					asRoot := *b // sudo asks for the same password whoever become_user is
+					asRoot.User, t.Fleet.Enrol.AsRoot = "root", &asRoot
+				}
 			}
 		}
 		if !t.Local {
@@ -235,7 +265,8 @@ func (w *agentWork) one(ctx context.Context, t fleet.Target, s *agentState) erro
 		return err
 	}
 	defer c.Close()
-	if err := w.look(ctx, c, s); err != nil {
+	err = w.look(ctx, c, s)
+	if mends := w.opt.Action == "upgrade" || w.opt.Action == "uninstall"; err != nil && (!mends || !errors.Is(err, bootstrap.ErrBlocked)) {
 		return err
 	}
 	switch w.opt.Action {
@@ -323,9 +354,13 @@ func (w *agentWork) upgrade(ctx context.Context, c *bootstrap.Client, t fleet.Ta
 }
 
 func (w *agentWork) uninstall(ctx context.Context, c *bootstrap.Client, t fleet.Target, s *agentState) error {
+	ranProgram := s.State == "running" || s.State == "stopped"
 	if s.State != "absent" {
 		was := s.Version
-		err := w.tell(ctx, c, "uninstall")
+		err := c.Uninstall(ctx, t.Enrol.AsRoot)
+		if err == nil && errors.Is(w.look(ctx, c, s), bootstrap.ErrBlocked) { // an earlier home
+			err = c.Uninstall(ctx, nil)
+		}
 		if err != nil { // it may be gone all the same, but for what another user keeps
 			if lerr := w.look(ctx, c, s); lerr != nil || s.State != "absent" {
 				return err
@@ -334,7 +369,11 @@ func (w *agentWork) uninstall(ctx context.Context, c *bootstrap.Client, t fleet.
 		}
 		*s = agentState{Host: s.Host, State: "removed", Was: was, Error: s.Error}
 	}
-	return errors.Join(c.RemoveRootCopy(ctx, t.Enrol), fleet.RemovePin(ctx, w.j.StateDir(), t))
+	var err error
+	if b := t.Enrol.AsRoot; !ranProgram && b != nil && (b.Password != "" || w.opt.Become) {
+		err = c.RemoveRootCache(ctx, t.Enrol)
+	}
+	return errors.Join(err, c.RemoveRootCopy(ctx, t.Enrol), fleet.RemovePin(ctx, w.j.StateDir(), t))
 }
 
 func (w *agentWork) keys(ctx context.Context, c *bootstrap.Client, t fleet.Target, s *agentState) error {
