@@ -26,6 +26,10 @@ type Elsewhere struct {
 	// Direct is set for a local task that the built-in agent would run if this build had one. Like
 	// that agent, the executor then passes text of managed hosts to modules.
 	Direct bool
+	// Call, if set, is one request of an action plugin to its host, which runs in place of the action.
+	Call *value.Dict
+	// Async receives the executor's callbacks about a background job, by their names in ansible-core.
+	Async func(callback string, res Result)
 	// Reset asks that the connection is reset after the task.
 	Reset bool
 	// Refused is set if the task was stopped because it used text of a managed host on the controller.

@@ -245,7 +245,7 @@ func (b *bridge) serve(frame *value.Dict) *value.Dict {
 	default:
 		return b.view.answer(frame)
 	}
-	v, err := b.done(frame)
+	v, err := b.serveHost(frame)
 	if err == nil {
 		v, err = encode(v, 0)
 	}
@@ -309,7 +309,10 @@ func (b *bridge) done(frame *value.Dict) (any, error) {
 		if err != nil {
 			return nil, err
 		}
-		return nil, b.r.Host.Get(b.ctx, word("path"), sink)
+		if err = b.r.Host.Get(b.ctx, word("path"), sink); errors.Is(err, actions.ErrAgentless) {
+			_ = sink.Close(err) // removes the empty file
+		}
+		return nil, err
 	case "reset":
 		_, err := b.r.Host.Reconnect(b.ctx)
 		return nil, err

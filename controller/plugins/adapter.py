@@ -447,6 +447,12 @@ class Tasks(Messages):
         arguments = (executor._task_templar, variables) if self.tagged else (variables,)
         return self.plain_result(executor._execute(*arguments))
 
+    def callback_result(self, result: Any) -> dict[str, Any]:
+        """Returns a result that the executor passes to a callback, like that of execute."""
+        if self.unified:
+            return self.plain_result(result.as_result_dict(for_round_trip=True))
+        return self.plain_result(dict(result._return_data if self.tagged else result._result))
+
     def runs_locally(self, connection: object) -> bool:
         """Reports whether a connection plugin runs modules on the controller."""
         kinds = {kind.__module__ for kind in type(connection).__mro__}

@@ -53,6 +53,9 @@ func (h *Helper) Elsewhere(e *actions.Elsewhere) actions.Spec {
 		frame.Set("library", value.Strings(e.Library...))
 		frame.Set("module_utils", value.Strings(e.ModuleUtils...))
 		frame.Set("host", e.Host)
+		if e.Call != nil {
+			frame.Set("call", e.Call)
+		}
 		frame.Set("reset", e.Reset)
 		frame.Set("direct", e.Direct)
 		frame.Set("connection", e.Connection)
@@ -62,7 +65,7 @@ func (h *Helper) Elsewhere(e *actions.Elsewhere) actions.Spec {
 		if own := textsOfArgs(r); own.untrusted {
 			own.tell(frame)
 		}
-		v, err := h.execute(ctx, frame, h.serveExecutor(e.Host, b))
+		v, err := h.execute(ctx, frame, h.serveExecutor(e, b))
 		if err != nil {
 			e.Refused = errors.As(err, new(*chosen))
 			return nil, explainTask(err, r, "connection "+value.Repr(e.Connection))
@@ -79,17 +82,40 @@ func (h *Helper) Elsewhere(e *actions.Elsewhere) actions.Spec {
 	}}
 }
 
-// serveExecutor answers the executor of a task on host.
-func (h *Helper) serveExecutor(host string, b *bridge) serve {
+// executorHost is a host whose requests ansible-core's executor can serve.
+type executorHost interface {
+	CallExecutor(ctx context.Context, call *value.Dict) (actions.Result, error)
+}
+
+// serveHost does what an action plugin asks for, through the executor if the host turns out to have no agent.
+func (b *bridge) serveHost(frame *value.Dict) (any, error) {
+	v, err := b.done(frame)
+	host, ok := b.r.Host.(executorHost)
+	if !ok || !errors.Is(err, actions.ErrAgentless) {
+		return v, err
+	}
+	return b.shown(host.CallExecutor(b.ctx, frame))
+}
+
+// serveExecutor answers the executor of a task.
+func (h *Helper) serveExecutor(e *actions.Elsewhere, b *bridge) serve {
 	return func(frame *value.Dict) *value.Dict {
 		if frame.Lookup("ask") == "decrypt" {
 			return h.sources()(frame)
+		}
+		if frame.Lookup("note") == "async" {
+			callback, _ := frame.Str("callback")
+			v, err := decode(frame.Lookup("result"), 0)
+			if res, ok := v.(*value.Dict); ok && err == nil && e.Async != nil {
+				e.Async(callback, res)
+			}
+			return nil
 		}
 		if frame.Lookup("note") != "connection" {
 			return b.serve(frame)
 		}
 		if socket, ok := frame.Str("socket"); ok {
-			h.sockets.Store(socket, host)
+			h.sockets.Store(socket, e.Host)
 		}
 		h.opt.Masker.DiscoverPassword(texts(frame.Lookup("passwords"))...)
 		return nil

@@ -8,6 +8,7 @@ class Elsewhere:
 
     def __init__(self) -> None:
         self.connection = None  # stays open until the controller releases this process
+        self.channel = None
         self.variables = None  # of the current item
         self.direct = False  # the current item is local, and its module may be given text of a host
         self.refused = None  # the guard's refusal of a local command of the current item
@@ -30,8 +31,9 @@ class Elsewhere:
     def get_delegated_vars_and_hostname(self, templar, task, variables):
         return {}, task.delegate_to
 
-    def send_callback(self, *args, **kwargs):
-        pass
+    def send_callback(self, name: str, *args: object, **kwargs: object) -> None:
+        if name.startswith('v2_runner_on_async_'):
+            self.channel.send({'note': 'async', 'callback': name, 'result': encode(core.callback_result(args[-1]))})
 
     def send_display(self, method, *args, **kwargs):
         getattr(Display(), method)(*args, **kwargs)
@@ -131,6 +133,58 @@ def executor_context(frame: dict) -> object:
     return pc
 
 
+def execute_task(frame: dict, task: object, variables: dict) -> dict:
+    return core.execute(frame['host'], task, variables, executor_context(frame), executing)
+
+
+def execute_call(frame: dict, task: object, variables: dict) -> dict:
+    """Serves one request of an action plugin that runs in another process. The raw action lends its connection."""
+    call, answers = frame['call'], []
+    task.action, task.args, task.poll = 'ansible.builtin.raw', {}, 0
+    if not call.get('background'):
+        task.async_val = 0
+
+    def run(action: object, tmp: None = None, task_vars: dict | None = None) -> dict:
+        answers.append(serve_call(action, call, task_vars))
+        return {}
+
+    raw = loading.action_loader.get(task.action, class_only=True)
+    original, raw.run = raw.run, run
+    try:
+        result = execute_task(frame, task, variables)
+    finally:
+        raw.run = original
+    if answers:
+        return core.plain_result(answers[0])
+    if result.get('unreachable'):
+        return result
+    raise AnsibleError(str(result.get('msg')))
+
+
+def serve_call(action: object, call: dict, variables: dict) -> dict:
+    """Files are transferred as the become user, as with the agent. The plugin's own guard has judged their local paths."""
+    import base64
+    import shlex
+    if call['ask'] == 'module':
+        return action._execute_module(module_name=call['name'], module_args=decode(call['args']), task_vars=variables,
+                                      wrap_async=call['background'])
+    if call['ask'] == 'raw':
+        return action._low_level_execute_command(call['cmd'], executable=call.get('executable') or None)
+    if call['ask'] == 'put':
+        with guard.trusting(), open(call['path'], 'rb') as f:
+            data = f.read()
+        got = action._low_level_execute_command('%s > %s' % ('cat' if data else ':', shlex.quote(call['dest'])), in_data=data)
+        if got['rc']:
+            raise AnsibleError('failed to transfer file to %s:\n%s' % (call['dest'], got['stderr']))
+    if call['ask'] == 'get':
+        got = action._execute_module(module_name='ansible.builtin.slurp', module_args={'src': call['path']}, task_vars=variables)
+        if got.get('failed'):
+            raise AnsibleError(str(got.get('msg')))
+        with guard.trusting(), open(call['dest'], 'wb') as f:
+            f.write(base64.b64decode(got['content']))
+    return {}
+
+
 def elsewhere(helper: Helper, frame: dict) -> dict:
     """Runs a task, and returns its result as ansible-core has it."""
     helper.do_dirs(frame)
@@ -151,14 +205,15 @@ def elsewhere(helper: Helper, frame: dict) -> dict:
                      *settings.DEFAULT_MODULE_UTILS_PATH])
     executing.variables, executing.refused = Whole(helper.channel), None
     variables = executor_variables(executing.variables, frame)
-    executing.direct = frame['direct']
+    executing.channel, executing.direct = helper.channel, frame['direct']
     if executing.direct:
         prepare_direct(variables, executing.variables._tainted, frame)
     loader = helper.files()
     loader.set_basedir(frame['basedir'])
     try:
         with core.original_actions():
-            result = core.execute(frame['host'], executor_task(frame, loader), variables, executor_context(frame), executing)
+            execute = execute_call if 'call' in frame else execute_task
+            result = execute(frame, executor_task(frame, loader), variables)
         if executing.direct and 'ansible_facts' in executing.variables._tainted and result.get('ansible_facts'):
             # The controller's interpreter must not become that of a managed host.
             if facts := without_interpreters(result.pop('ansible_facts')):

@@ -484,7 +484,7 @@ def quiet(channel):
         channel.send({'note': 'deprecated', 'about': kwargs.get('obj') is not None, **said})
 
     def verbose(self, msg, host=None, caplevel=2):
-        channel.send({'note': 'verbose', 'level': caplevel + 1, 'msg': str(msg)})
+        channel.send({'note': 'verbose', 'level': caplevel + 1, 'msg': str(msg) if host is None else '<%s> %s' % (host, msg)})
 
     Display.warning = warning
     Display.error_as_warning = error_as_warning

@@ -173,6 +173,9 @@ func (h *managedHost) discovered(res *value.Dict) {
 	for _, w := range f.Warnings {
 		h.warn(events.Warning{Msg: strings.ReplaceAll(w, "%s", value.Repr(host))})
 	}
+	if h.delegate != "" && !h.keywords.delegateFacts { // ansible-core discovers it again for each such task
+		return
+	}
 	facts, ok := res.Lookup("ansible_facts").(*value.Dict)
 	if !ok {
 		facts = value.NewDict(1)

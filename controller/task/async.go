@@ -80,6 +80,11 @@ func (it *item) wait(ctx context.Context, jid, status string) (*value.Dict, erro
 			t.AsyncDir = dir
 		}
 		run.Task = &t
+		if it.host.continued {
+			if e, _ := it.elsewhere(ctx); e != nil {
+				return it.inExecutor(ctx, *run, e)
+			}
+		}
 		return actions.Start(ctx, run)
 	}
 	var last *value.Dict

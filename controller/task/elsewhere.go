@@ -47,6 +47,7 @@ func (it *item) elsewhere(ctx context.Context) (e *actions.Elsewhere, optional b
 
 // inExecutor runs the action in ansible-core's executor.
 func (it *item) inExecutor(ctx context.Context, task actions.Run, e *actions.Elsewhere) (actions.Result, error) {
+	e.Async = it.asyncCallback
 	spec := it.runner.opt.Elsewhere(e)
 	run := spec.Run
 	spec.Run = func(ctx context.Context, r *actions.Run) (actions.Result, error) {
@@ -63,13 +64,32 @@ func (it *item) inExecutor(ctx context.Context, task actions.Run, e *actions.Els
 		}
 		it.untrustedAnswer = true
 		it.runner.opt.Ahead.Acted()
-		if e, ok := errors.AsType[*usererr.Error](summary(res.Lookup("exception"), 0)); ok {
-			res.Set("exception", executorError(e))
-		}
+		convertException(res)
 		return res, err
 	}
 	task.Spec = &spec
 	return actions.Start(ctx, &task)
+}
+
+// asyncCallback reports the progress of a background job that ansible-core's executor polls.
+func (it *item) asyncCallback(callback string, res actions.Result) {
+	convertException(res)
+	o := &events.Outcome{Value: res, Status: StatusOf(res)}
+	switch callback {
+	case "v2_runner_on_async_poll":
+		it.emit(events.AsyncPoll{Host: it.Host, Task: it.out.Shown, Outcome: o})
+	case "v2_runner_on_async_ok":
+		it.emit(events.AsyncOK{Host: it.Host, Task: it.out.Shown, Outcome: o})
+	case "v2_runner_on_async_failed":
+		it.emit(events.AsyncFailed{Host: it.Host, Task: it.out.Shown, Outcome: o})
+	}
+}
+
+// convertException replaces the description of an error in a result of the executor by that error.
+func convertException(res actions.Result) {
+	if e, ok := errors.AsType[*usererr.Error](summary(res.Lookup("exception"), 0)); ok {
+		res.Set("exception", executorError(e))
+	}
 }
 
 // executorError converts the cause that ansible-core's executor gives for a failed task.

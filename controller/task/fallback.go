@@ -35,7 +35,7 @@ func (h *managedHost) fellBack(ctx context.Context) bool {
 }
 
 // connectEarly connects before an action that runs the operator's code on the controller first.
-// That code would run twice if the host turned out to need ansible-core's executor.
+// If the host needs ansible-core's executor, the whole action then runs there.
 func (h *managedHost) connectEarly(ctx context.Context, run *actions.Run) {
 	if run.Local || run.Spec == nil && actions.Short(h.resolved) != "template" || run.Spec != nil && (run.Spec.Connects == nil || !run.Spec.Connects()) {
 		return
@@ -62,6 +62,18 @@ func (h *managedHost) lacksWorker(ctx context.Context, err error) bool {
 		"Allow programs in /var/tmp, or let the login become root with sudo. -vvv shows the cause.", value.Repr(t.Become.User))})
 	h.agentless = true
 	return true
+}
+
+// CallExecutor has ansible-core's executor serve one request of an action plugin that was already
+// running when its host fell back. The plugin continues, because its work must not be repeated.
+func (h *managedHost) CallExecutor(ctx context.Context, call *value.Dict) (actions.Result, error) {
+	h.continued = true
+	e, _ := h.elsewhere(ctx)
+	if e == nil {
+		return nil, actions.ErrAgentless
+	}
+	e.Call, e.Reset = call, call.Lookup("ask") == "reset"
+	return h.inExecutor(ctx, *h.actionRun(ctx), e)
 }
 
 // explainNoAgent adds to the error of a host without an agent why ansible-core does not run its tasks.

@@ -26,6 +26,7 @@ type managedHost struct {
 	transport Transport
 	agentless bool  // connecting showed that no agent can run on the host
 	started   bool  // a sub-task may have run, if only before the run was resumed
+	continued bool  // the executor served an action plugin that had started with the agent
 	earlyErr  error // of connectEarly, for the first sub-task
 	// interpreterFound is the interpreter that the last sub-task discovered, nil when it
 	// was named.

@@ -39,7 +39,7 @@ func (it *item) start(ctx context.Context, run *actions.Run) (res actions.Result
 	if it.host.connectEarly(ctx, run); !it.host.agentless {
 		task := *run.Task // the action may replace its arguments
 		res, err = actions.Start(ctx, run)
-		if !it.host.agentless {
+		if !it.host.agentless || it.host.continued {
 			return res, true, err
 		}
 		*run.Task = task

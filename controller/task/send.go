@@ -16,6 +16,9 @@ import (
 
 // send runs a sub-task on the host, and measures where the time went.
 func (h *managedHost) send(ctx context.Context, req *fleet.Request) (*value.Dict, error) {
+	if h.agentless {
+		return nil, actions.ErrAgentless
+	}
 	h.sent++
 	req.Task.ID = wire.TaskID{Host: h.Host, Step: h.Seq, Item: h.index, Attempt: h.attempt, N: h.sent}
 	req.Task.NoFastPaths = h.runner.noFastPaths

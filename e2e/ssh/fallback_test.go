@@ -101,6 +101,64 @@ class ActionModule(ActionBase):
 	}
 }
 
+// TestFallbackContinuesPlugin checks that a plugin that is running when its host falls back continues,
+// with each kind of request.
+func TestFallbackContinuesPlugin(t *testing.T) {
+	t.Parallel()
+	l := foreignLab(t, "1", "h1")
+	l.File("action_plugins/counted.py", `from ansible.plugins.action import ActionBase
+class ActionModule(ActionBase):
+    def run(self, tmp=None, task_vars=None):
+        log, connection, module = self._task.args['log'], self._connection, self._execute_module
+        with open(log, 'a') as f:
+            f.write('ran\n')
+        path = connection.exec_command('echo >> ~/ran; echo ~/copy')[1].decode().strip()
+        connection.put_file(log, path)
+        connection.fetch_file(path, log + '.back')
+        return module('ansible.legacy.command', {'_raw_params': 'echo done'}, task_vars=task_vars, wrap_async=True)
+`)
+	log := filepath.Join(l.Home, "log")
+	out, code := l.Playbook("- {hosts: all, gather_facts: false, tasks: [{counted: {log: " + log + "}, async: 60, poll: 1, register: r, failed_when: r.stdout != 'done'}]}\n",
+		"-e", "ansible_async_dir="+filepath.Join(l.Home, "async"))
+	l.Want(out, code, 0, fallbackWarning, "ASYNC OK on h1")
+	for _, name := range []string{log, log + ".back"} {
+		if got, err := os.ReadFile(name); string(got) != "ran\n" {
+			t.Errorf("%s holds %q, %v; want one line", name, got, err)
+		}
+	}
+	wantOnHost(l, "h1", "wc -l < ~/ran", "1")
+}
+
+// TestAgentlessOutput checks the lines that ansible-core's executor prints while a task runs.
+func TestAgentlessOutput(t *testing.T) {
+	t.Parallel()
+	l := foreignLab(t, "1")
+	out, code := l.Playbook(`
+- hosts: all
+  gather_facts: false
+  vars: {volant_agent: none}
+  tasks:
+    - {command: "true", async: 60, poll: 1}
+    - {shell: "sleep 4; false", async: 60, poll: 1}
+`, "-vvv", "-e", "ansible_async_dir="+filepath.Join(l.Home, "async"))
+	l.Want(out, code, 2, "ASYNC OK on h1: jid=j", "ASYNC POLL on h1: jid=j", "ASYNC FAILED on h1: jid=j", "> ESTABLISH SSH CONNECTION")
+}
+
+// TestDelegateInterpreter checks that only delegate_facts puts a delegate's interpreter into the result.
+func TestDelegateInterpreter(t *testing.T) {
+	t.Parallel()
+	l := foreignLab(t, "1")
+	out, code := l.Playbook(`
+- hosts: localhost
+  gather_facts: false
+  tasks:
+    - {ping: , delegate_to: h1, register: plain}
+    - {ping: , delegate_to: h1, delegate_facts: true, register: kept}
+    - assert: {that: ["'ansible_facts' not in plain", "'discovered_interpreter_python' in kept.ansible_facts"]}
+`, "-e", "ansible_python_interpreter=auto_silent")
+	l.Want(out, code, 0)
+}
+
 // TestNoFallback checks the failures that leave a host unreachable.
 func TestNoFallback(t *testing.T) {
 	t.Parallel()
