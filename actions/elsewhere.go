@@ -1,13 +1,14 @@
 package actions
 
 import (
+	"context"
 	"errors"
 
 	"volant/internal/py/value"
 )
 
 // ErrAgentless is the error of a Host on which no agent can run. Nothing was sent to it. The action
-// gives up, and ansible-core runs the task instead.
+// gives up, and ansible-core runs the task instead, or it continues through ExecutorHost.
 var ErrAgentless = errors.New("no agent can run on this host")
 
 // Elsewhere is a host that no agent serves, such as a switch: ansible-core itself runs tasks
@@ -26,7 +27,7 @@ type Elsewhere struct {
 	// Direct is set for a local task that the built-in agent would run if this build had one. Like
 	// that agent, the executor then passes text of managed hosts to modules.
 	Direct bool
-	// Call, if set, is one request of an action plugin to its host, which runs in place of the action.
+	// Call, if set, is one request of a running action to its host. It runs in place of the action.
 	Call *value.Dict
 	// Async receives the executor's callbacks about a background job, by their names in ansible-core.
 	Async func(callback string, res Result)
@@ -34,4 +35,11 @@ type Elsewhere struct {
 	Reset bool
 	// Refused is set if the task was stopped because it used text of a managed host on the controller.
 	Refused bool
+}
+
+// ExecutorHost lets an action continue after ErrAgentless, if its work on the controller must not be repeated.
+type ExecutorHost interface {
+	// CallExecutor has ansible-core's executor serve the request of an action plugin, or copy a rendered
+	// template: then call has copy_args, the file's name, and its content in Base64.
+	CallExecutor(ctx context.Context, call *value.Dict) (Result, error)
 }

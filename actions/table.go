@@ -23,8 +23,6 @@ type Spec struct {
 	Early bool
 	// RawParams reports whether an action in Python takes free-form text. It may be nil.
 	RawParams func(ctx context.Context) (bool, error)
-	// Connects, if set, reports whether a plugin in Python is likely to work on the host.
-	Connects func() bool
 	// Bytes are the arguments that take bytes in place of text.
 	Bytes []string
 }

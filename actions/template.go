@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"context"
 	"crypto/sha256"
+	"encoding/base64"
+	"errors"
 	"fmt"
 	"math/rand/v2"
 	"os"
@@ -73,7 +75,13 @@ func template(ctx context.Context, r *Run) (Result, error) {
 	task := *r.Task
 	task.Args = args
 	c := &copier{Run: &Run{Task: &task, Host: r.Host, Controller: r.Controller}, args: args, dest: dest}
-	return c.copySource(ctx, opened(source), path.Base(found))
+	call := value.DictOf("copy_args", args.Clone(), "name", path.Base(found))
+	res, err := c.copySource(ctx, opened(source), path.Base(found))
+	if host, ok := r.Host.(ExecutorHost); ok && errors.Is(err, ErrAgentless) { // rendering again would repeat the lookups
+		call.Set("content", base64.StdEncoding.EncodeToString([]byte(text)))
+		return host.CallExecutor(ctx, call)
+	}
+	return res, err
 }
 
 // LocalTmp is the name a diff shows for what a task made of controller files:

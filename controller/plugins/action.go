@@ -37,17 +37,8 @@ func (h *Helper) Action(resolved string) (actions.Spec, bool) {
 	}
 	return actions.Spec{Async: true, Once: h.bypassesHostLoop(file), Run: func(ctx context.Context, r *actions.Run) (actions.Result, error) {
 		return h.run(ctx, r, name)
-	}, RawParams: func(ctx context.Context) (bool, error) { return h.takesRawParams(ctx, name) }, Connects: func() bool {
-		var source bytes.Buffer
-		return fileio.CopyFile(&source, file, maxScanned) == nil && usesHost.Regexp().Match(source.Bytes())
-	}}, true
+	}, RawParams: func(ctx context.Context) (bool, error) { return h.takesRawParams(ctx, name) }}, true
 }
-
-// maxScanned bounds the source of an action plugin that usesHost is applied to, in bytes.
-const maxScanned = 4 << 20
-
-// usesHost matches the source of an action plugin that works on the host, or extends one.
-var usesHost = lazyregexp.New(`\._(execute_module|execute_remote_stat|low_level_execute_command|transfer_file|transfer_data|make_tmp_path)\(|import ActionModule`)
 
 // takesRawParams reports whether the class of an action plugin sets supports_raw_params.
 func (h *Helper) takesRawParams(ctx context.Context, name string) (bool, error) {

@@ -53,7 +53,14 @@ func (h *Helper) Elsewhere(e *actions.Elsewhere) actions.Spec {
 		frame.Set("library", value.Strings(e.Library...))
 		frame.Set("module_utils", value.Strings(e.ModuleUtils...))
 		frame.Set("host", e.Host)
-		if e.Call != nil {
+		if copied, ok := e.Call.Lookup("copy_args").(*value.Dict); ok {
+			encoded, err := codec{view: b.view}.encodeNamed(copied)
+			if err != nil {
+				return nil, err
+			}
+			frame.Set("args", encoded)
+			frame.Set("rendered", value.DictOf("name", e.Call.Lookup("name"), "content", e.Call.Lookup("content")))
+		} else if e.Call != nil {
 			frame.Set("call", e.Call)
 		}
 		frame.Set("reset", e.Reset)
@@ -82,15 +89,10 @@ func (h *Helper) Elsewhere(e *actions.Elsewhere) actions.Spec {
 	}}
 }
 
-// executorHost is a host whose requests ansible-core's executor can serve.
-type executorHost interface {
-	CallExecutor(ctx context.Context, call *value.Dict) (actions.Result, error)
-}
-
 // serveHost does what an action plugin asks for, through the executor if the host turns out to have no agent.
 func (b *bridge) serveHost(frame *value.Dict) (any, error) {
 	v, err := b.done(frame)
-	host, ok := b.r.Host.(executorHost)
+	host, ok := b.r.Host.(actions.ExecutorHost)
 	if !ok || !errors.Is(err, actions.ErrAgentless) {
 		return v, err
 	}

@@ -137,6 +137,23 @@ def execute_task(frame: dict, task: object, variables: dict) -> dict:
     return core.execute(frame['host'], task, variables, executor_context(frame), executing)
 
 
+def copy_rendered(frame: dict, task: object, variables: dict) -> dict:
+    """Finishes a template task whose text the controller has rendered."""
+    import base64
+    import shutil
+    import tempfile
+    with guard.trusting():
+        directory = tempfile.mkdtemp(dir=settings.DEFAULT_LOCAL_TMP)
+    try:
+        task.action, task.args['src'] = 'ansible.legacy.copy', os.path.join(directory, frame['rendered']['name'])
+        with guard.trusting(), open(task.args['src'], 'wb') as f:
+            f.write(base64.b64decode(frame['rendered']['content']))
+        return execute_task(frame, task, variables)
+    finally:
+        with guard.trusting():
+            shutil.rmtree(directory)
+
+
 def execute_call(frame: dict, task: object, variables: dict) -> dict:
     """Serves one request of an action plugin that runs in another process. The raw action lends its connection."""
     call, answers = frame['call'], []
@@ -212,7 +229,7 @@ def elsewhere(helper: Helper, frame: dict) -> dict:
     loader.set_basedir(frame['basedir'])
     try:
         with core.original_actions():
-            execute = execute_call if 'call' in frame else execute_task
+            execute = execute_call if 'call' in frame else copy_rendered if 'rendered' in frame else execute_task
             result = execute(frame, executor_task(frame, loader), variables)
         if executing.direct and 'ansible_facts' in executing.variables._tainted and result.get('ansible_facts'):
             # The controller's interpreter must not become that of a managed host.

@@ -34,18 +34,6 @@ func (h *managedHost) fellBack(ctx context.Context) bool {
 	return err == nil && !t.Local && known.Agentless(ctx, t.Fleet)
 }
 
-// connectEarly connects before an action that runs the operator's code on the controller first.
-// If the host needs ansible-core's executor, the whole action then runs there.
-func (h *managedHost) connectEarly(ctx context.Context, run *actions.Run) {
-	if run.Local || run.Spec == nil && actions.Short(h.resolved) != "template" || run.Spec != nil && (run.Spec.Connects == nil || !run.Spec.Connects()) {
-		return
-	}
-	if t, err := h.resolveTarget(ctx); err == nil && t.Fleet.Fallback == fleet.ToAgentless {
-		h.earlyErr = h.connect(ctx)
-		h.timing.Connect += h.connecting
-	}
-}
-
 // lacksWorker hands the item to ansible-core if err says that its become user cannot run the
 // agent's program, and nothing of the item has run.
 func (h *managedHost) lacksWorker(ctx context.Context, err error) bool {
@@ -64,8 +52,8 @@ func (h *managedHost) lacksWorker(ctx context.Context, err error) bool {
 	return true
 }
 
-// CallExecutor has ansible-core's executor serve one request of an action plugin that was already
-// running when its host fell back. The plugin continues, because its work must not be repeated.
+// CallExecutor has ansible-core's executor serve one request of an action that was already
+// running when its host fell back. It implements actions.ExecutorHost.
 func (h *managedHost) CallExecutor(ctx context.Context, call *value.Dict) (actions.Result, error) {
 	h.continued = true
 	e, _ := h.elsewhere(ctx)

@@ -36,14 +36,12 @@ func (it *item) start(ctx context.Context, run *actions.Run) (res actions.Result
 			return res, false, err
 		}
 	}
-	if it.host.connectEarly(ctx, run); !it.host.agentless {
-		task := *run.Task // the action may replace its arguments
-		res, err = actions.Start(ctx, run)
-		if !it.host.agentless || it.host.continued {
-			return res, true, err
-		}
-		*run.Task = task
+	task := *run.Task // the action may replace its arguments
+	res, err = actions.Start(ctx, run)
+	if !it.host.agentless || it.host.continued {
+		return res, true, err
 	}
+	*run.Task = task
 	if e, _ := it.elsewhere(ctx); e != nil {
 		res, err = it.inExecutor(ctx, *run, e)
 		return res, false, err

@@ -156,10 +156,6 @@ func (h *managedHost) connect(ctx context.Context) error {
 	if h.transport != nil {
 		return nil
 	}
-	if err := h.earlyErr; err != nil {
-		h.earlyErr = nil
-		return err
-	}
 	t, err := h.resolveTarget(ctx)
 	if err != nil {
 		return h.explainNoAgent(err)

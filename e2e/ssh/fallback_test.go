@@ -82,23 +82,18 @@ func TestFallback(t *testing.T) {
 	l.Want(out, code, 0, "running")
 }
 
-// TestFallbackRunsPluginOnce checks that an action plugin's work on the controller is not repeated.
-func TestFallbackRunsPluginOnce(t *testing.T) {
+// TestFallbackRendersOnce checks that the lookups of a template are not repeated.
+func TestFallbackRendersOnce(t *testing.T) {
 	t.Parallel()
 	l := foreignLab(t, "1", "h1")
-	l.File("action_plugins/counted.py", `from ansible.plugins.action import ActionBase
-class ActionModule(ActionBase):
-    def run(self, tmp=None, task_vars=None):
-        with open(self._task.args['log'], 'a') as f:
-            f.write('ran\n')
-        return self._low_level_execute_command('true')
-`)
 	log := filepath.Join(l.Home, "log")
-	out, code := l.Playbook("- {hosts: all, gather_facts: false, tasks: [{counted: {log: " + log + "}}]}\n")
-	l.Want(out, code, 0, fallbackWarning)
+	l.File("t.j2", "{{ lookup('pipe', 'echo ran | tee -a "+log+"') }} {{ '{{ 1 }}' }}\n")
+	out, code := l.Playbook("- {hosts: all, gather_facts: false, tasks: [{template: {src: t.j2, dest: '"+l.Home+"/out/', mode: '0640'}}]}\n", "--diff")
+	l.Want(out, code, 0, fallbackWarning, "+ran {{ 1 }}", "changed: [h1]")
 	if got, err := os.ReadFile(log); string(got) != "ran\n" {
-		t.Errorf("the plugin logged %q, %v; want one line", got, err)
+		t.Errorf("the lookup logged %q, %v; want one line", got, err)
 	}
+	wantOnHost(l, "h1", "cd "+l.Home+"/out && cat t.j2 && stat -c %a t.j2", "ran {{ 1 }}\n640")
 }
 
 // TestFallbackContinuesPlugin checks that a plugin that is running when its host falls back continues,
@@ -118,7 +113,7 @@ class ActionModule(ActionBase):
         return module('ansible.legacy.command', {'_raw_params': 'echo done'}, task_vars=task_vars, wrap_async=True)
 `)
 	log := filepath.Join(l.Home, "log")
-	out, code := l.Playbook("- {hosts: all, gather_facts: false, tasks: [{counted: {log: " + log + "}, async: 60, poll: 1, register: r, failed_when: r.stdout != 'done'}]}\n",
+	out, code := l.Playbook("- {hosts: all, gather_facts: false, tasks: [{counted: {log: "+log+"}, async: 60, poll: 1, register: r, failed_when: r.stdout != 'done'}]}\n",
 		"-e", "ansible_async_dir="+filepath.Join(l.Home, "async"))
 	l.Want(out, code, 0, fallbackWarning, "ASYNC OK on h1")
 	for _, name := range []string{log, log + ".back"} {
