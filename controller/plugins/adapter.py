@@ -447,6 +447,18 @@ class Tasks(Messages):
         arguments = (executor._task_templar, variables) if self.tagged else (variables,)
         return self.plain_result(executor._execute(*arguments))
 
+    def run_module(self, action: Any, name: str, args: object, variables: object, background: bool = False) -> dict[str, Any]:
+        """Runs a module through the connection of an action, and returns a result like that of execute."""
+        result = action._execute_module(module_name=name, module_args=args, task_vars=variables, wrap_async=background)
+        out = self.plain_result(result, with_error=False)
+        if event := getattr(result.get("exception"), "event", None):
+            out["exception"] = self._plain_event(event)
+        return out
+
+    def run_command(self, action: Any, command: str, **options: object) -> dict[str, Any]:
+        """Runs a command line through the connection of an action."""
+        return dict(action._low_level_execute_command(command, **options))
+
     def callback_result(self, result: Any) -> dict[str, Any]:
         """Returns a result that the executor passes to a callback, like that of execute."""
         if self.unified:

@@ -172,7 +172,7 @@ def execute_call(frame: dict, task: object, variables: dict) -> dict:
     finally:
         raw.run = original
     if answers:
-        return core.plain_result(answers[0])
+        return answers[0]
     if result.get('unreachable'):
         return result
     raise AnsibleError(str(result.get('msg')))
@@ -183,18 +183,17 @@ def serve_call(action: object, call: dict, variables: dict) -> dict:
     import base64
     import shlex
     if call['ask'] == 'module':
-        return action._execute_module(module_name=call['name'], module_args=decode(call['args']), task_vars=variables,
-                                      wrap_async=call['background'])
+        return core.run_module(action, call['name'], decode(call['args']), variables, call['background'])
     if call['ask'] == 'raw':
-        return action._low_level_execute_command(call['cmd'], executable=call.get('executable') or None)
+        return core.run_command(action, call['cmd'], executable=call.get('executable') or None)
     if call['ask'] == 'put':
         with guard.trusting(), open(call['path'], 'rb') as f:
             data = f.read()
-        got = action._low_level_execute_command('%s > %s' % ('cat' if data else ':', shlex.quote(call['dest'])), in_data=data)
+        got = core.run_command(action, '%s > %s' % ('cat' if data else ':', shlex.quote(call['dest'])), in_data=data)
         if got['rc']:
             raise AnsibleError('failed to transfer file to %s:\n%s' % (call['dest'], got['stderr']))
     if call['ask'] == 'get':
-        got = action._execute_module(module_name='ansible.builtin.slurp', module_args={'src': call['path']}, task_vars=variables)
+        got = core.run_module(action, 'ansible.builtin.slurp', {'src': call['path']}, variables)
         if got.get('failed'):
             raise AnsibleError(str(got.get('msg')))
         with guard.trusting(), open(call['dest'], 'wb') as f:
