@@ -452,7 +452,7 @@ class Tasks(Messages):
         result = action._execute_module(module_name=name, module_args=args, task_vars=variables, wrap_async=background)
         out = self.plain_result(result, with_error=False)
         if event := getattr(result.get("exception"), "event", None):
-            out["exception"] = self._plain_event(event)
+            out["exception"] = {"msg": "Module failed.", "chain": {"event": self._plain_event(event)}}
         return out
 
     def run_command(self, action: Any, command: str, **options: object) -> dict[str, Any]:
