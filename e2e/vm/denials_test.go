@@ -37,7 +37,8 @@ func takeDenials(l *harness.Lab) map[string]string {
 	l.T.Helper()
 	kind := regexp.MustCompile(`denied +(\{.*?\}) .*?(scontext=\S+ tcontext=\S+ tclass=\w+)`)
 	denials := map[string]string{}
-	for line := range strings.Lines(l.MustExec(harness.VM, "cat "+auditLog+" && : >"+auditLog)) {
+	const userManager = "journalctl -q -o cat _COMM=systemd _UID=$(id -u deploy)" // it cannot write to the audit log
+	for line := range strings.Lines(l.MustExec(harness.VM, userManager+" && cat "+auditLog+" && : >"+auditLog)) {
 		if m := kind.FindStringSubmatch(line); m != nil {
 			denials[m[1]+m[2]] = line
 		} else if strings.Contains(line, "SELINUX_ERR") {

@@ -15,7 +15,10 @@ import (
 // programType is the SELinux type of programs that systemd may start.
 const programType = "bin_t"
 
-const enforceFile = "/sys/fs/selinux/enforce"
+const (
+	enforceFile = "/sys/fs/selinux/enforce"
+	restorecon  = "/sbin/restorecon" // not on every login's PATH
+)
 
 // selinux gives the agent's programs the type that lets systemd start them. New
 // files have the type of their directory, which is one for data.

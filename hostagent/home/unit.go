@@ -168,6 +168,9 @@ func (u *unit) install(ctx context.Context) error {
 	if err := os.Chmod(u.file, 0o644); err != nil {
 		return fmt.Errorf("installing the unit: %w", err)
 	}
+	if u.kind == unitUser && newSELinux().on() { // the file has the type of the home directory, which the policy does not start
+		_ = u.run(ctx, restorecon, u.file)
+	}
 	if err := u.systemctl(ctx, "daemon-reload"); err != nil {
 		return err
 	}
