@@ -228,5 +228,8 @@ var openThere = sync.OnceValue(func() bool {
 	return err == nil
 })
 
+// HasOpenSSH reports whether the system has an ssh program.
+func HasOpenSSH() bool { return openThere() }
+
 // forwardWithin bounds the question whether an agent is forwarded.
 const forwardWithin = 10 * time.Second

@@ -13,7 +13,7 @@ type Fix map[int]int
 // `cmd` and some messages of its failures.
 var GitArgumentLists = Fix{19: 15, 21: 6, 22: 0}
 
-// YumRemoved: there is no yum module, and the fact pkg_mgr is never "yum".
+// YumRemoved means that there is no yum module, and the fact pkg_mgr is never "yum".
 var YumRemoved = Fix{17: 0}
 
 // In reports whether a release such as "2.19.15" has the fix.

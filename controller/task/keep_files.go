@@ -2,10 +2,10 @@ package task
 
 import (
 	"context"
-	"os/exec"
 	"strings"
 
 	"volant/actions"
+	"volant/bootstrap"
 	"volant/controller/events"
 	"volant/internal/py/value"
 )
@@ -73,7 +73,7 @@ func (it *item) keepsFiles(ctx context.Context, connection string) bool {
 	switch {
 	case why != "":
 	case !it.reach.Local(ctx):
-		if _, err := exec.LookPath("ssh"); err != nil {
+		if !bootstrap.HasOpenSSH() {
 			why = "ssh is not installed"
 		}
 	case it.keywords.async > 0: // the agent could not take over a job that has started

@@ -3,6 +3,7 @@ package extensions
 import (
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 )
@@ -97,7 +98,7 @@ func TestShortSecretsOfHostsAreMaskedInNamesAndStatistics(t *testing.T) {
 	}, "VOLANT_ANSIBLE_CORE="+newestCore(t), "ANSIBLE_SHOW_CUSTOM_STATS=1", "ANSIBLE_CALLBACKS_ENABLED=junit", "JUNIT_OUTPUT_DIR=junit")
 	env, hidden := l.Env, []string{"ZQ7"}
 	for _, callback := range []string{"default", "json", "volant.jsonl"} {
-		l.Env = append(env[:len(env):len(env)], "ANSIBLE_STDOUT_CALLBACK="+callback)
+		l.Env = append(slices.Clip(env), "ANSIBLE_STDOUT_CALLBACK="+callback)
 		wantMasked(t, callback, volant("playbook", "-vv", "site.yml"), []string{"task $REDACTED$", "handler $REDACTED$"}, hidden)
 	}
 	wantMasked(t, "junit", filesText(t, l.Home+"/junit/*", 3), []string{"task $REDACTED$"}, hidden)

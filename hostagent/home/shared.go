@@ -6,8 +6,6 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
-
-	"volant/internal/agenthome"
 )
 
 // hostFile has the ID of the host that a home belongs to. See package agenthome.
@@ -21,7 +19,7 @@ func Locate(dir string) (Home, error) {
 	if os.Getuid() == 0 {
 		return DefaultHome(0, dir), nil
 	}
-	path, err := agenthome.In(dir)
+	path, err := locate(dir)
 	return Home(path), err
 }
 
@@ -48,7 +46,7 @@ func (h Home) CheckHost() error {
 }
 
 func (h Home) identify() (string, error) {
-	id, owned, err := agenthome.Identify(string(h))
+	id, owned, err := identify(string(h))
 	if err == nil && !owned && h.hostID() != "" {
 		err = fmt.Errorf("agent home %s: %w", h, ErrOtherHost)
 	}

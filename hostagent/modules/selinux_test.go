@@ -110,8 +110,10 @@ func TestSELinuxWrites(t *testing.T) {
 		"replace":     {{name: "keeps", args: args("path", "@D/f", "regexp", "a", "replace", "b"), setup: f}},
 		"get_url": {{name: "present", setup: f, args: args("url", "http://127.0.0.1/f", "dest", "@D/f", "setype", "bin_t",
 			"checksum", "sha1:3f786850e387550fdab836ed7e6dc881de23001b")}},
-		"unarchive": {{name: "type", args: args("src", "@D/a.tar", "dest", "@D/web", "remote_src", true, "setype", "_default"),
-			setup: cached(t, sandbox.Shell("mkdir web d; echo a >d/x; tar --mtime 2020-01-01 -cf a.tar d"))}},
+		"unarchive": {{
+			name: "type", args: args("src", "@D/a.tar", "dest", "@D/web", "remote_src", true, "setype", "_default"),
+			setup: cached(t, sandbox.Shell("mkdir web d; echo a >d/x; tar --mtime 2020-01-01 -cf a.tar d")),
+		}},
 		"known_hosts": {{name: "new", args: args("path", "@D/n.sh", "name", "h", "key", "h "+labelTestKey)}},
 	} {
 		for i := range cases {

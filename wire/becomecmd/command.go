@@ -189,7 +189,7 @@ func New(p Params, argv []string) (*Plan, error) {
 	}
 	m, ok := methods[name]
 	if !ok {
-		return nil, fmt.Errorf("Invalid become method specified, could not find matching plugin: '%s'. Use `ansible-doc -t become -l` to list available plugins.", p.Method) //nolint:staticcheck,revive // shown to users
+		return nil, fmt.Errorf("Invalid become method specified, could not find matching plugin: '%s'. Use `ansible-doc -t become -l` to list available plugins.", p.Method) //nolint:staticcheck // shown to users
 	}
 	id := strings.ToLower(rand.Text())
 	pl := &Plan{Method: name, Mark: "BECOME-SUCCESS-" + id, Fail: m.fail, Missing: m.missing, Asks: m.asks}

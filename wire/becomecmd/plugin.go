@@ -16,7 +16,7 @@ func pluginPlan(p Params, argv []string) (*Plan, error) {
 	if plugin.Prompt != "" && p.Password != "" {
 		prompt, err := regexp.Compile(plugin.Prompt)
 		if err != nil {
-			return nil, fmt.Errorf("The prompt of the become plugin %s cannot be used: %w", plugin.Name, err) //nolint:staticcheck,revive // shown to users
+			return nil, fmt.Errorf("The prompt of the become plugin %s cannot be used: %w", plugin.Name, err) //nolint:staticcheck // shown to users
 		}
 		pl.Prompt, pl.Password, pl.TTY = prompt, true, true
 	}

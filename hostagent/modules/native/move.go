@@ -24,7 +24,7 @@ func (c *Call) TemporaryCopy(from, dir string) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	tmp.Close()
+	_ = tmp.Close() // nothing was written
 	if err := CopyContent(from, tmp.Name(), 0o600); err != nil {
 		_ = os.Remove(tmp.Name())
 		return "", err
@@ -45,7 +45,7 @@ func CopyContent(from, to string, mode os.FileMode) error {
 	if err != nil {
 		return err
 	}
-	defer in.Close()
+	defer in.Close() //nolint:errcheck // only read
 	out, err := os.OpenFile(to, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, mode)
 	if err != nil {
 		return err
@@ -139,7 +139,7 @@ func (c *Call) BackupLocal(ctx context.Context, fn string) (string, error) {
 		}
 	}
 	if err == nil && (st.Uid != got.Uid || st.Gid != got.Gid) {
-		if err = syscall.Chown(to, int(st.Uid), int(st.Gid)); err == syscall.EPERM {
+		if err = syscall.Chown(to, int(st.Uid), int(st.Gid)); errors.Is(err, syscall.EPERM) {
 			err = nil
 		}
 	}
@@ -200,7 +200,7 @@ func (r *Mover) AtomicMove(from, shown, dest string, keep bool) error {
 		if err == nil {
 			err = touchNow(from)
 		}
-		if err != nil && err != syscall.EPERM {
+		if err != nil && !errors.Is(err, syscall.EPERM) {
 			return r.Raised(err, shown)
 		}
 	}
@@ -256,7 +256,7 @@ func (r *Mover) moveAcross(from, shown, dest string, was *syscall.Stat_t, keep b
 		}
 		return Raise("The destination directory "+value.Repr(py.Dirname(dest))+" is not writable by the current user.", AsOSError(err, py.Dirname(dest), false).Error())
 	}
-	tmp.Close()
+	_ = tmp.Close() // nothing was written
 	defer os.Remove(tmp.Name()) //nolint:errcheck // already renamed unless there was an error
 	err = syscall.Rename(from, tmp.Name())
 	if err != nil {
@@ -311,7 +311,7 @@ func (r *Mover) keepOwner(tmp string, was *syscall.Stat_t) error {
 	if err == nil {
 		err = touchNow(tmp)
 	}
-	if err == syscall.EPERM {
+	if errors.Is(err, syscall.EPERM) {
 		return nil
 	}
 	return err
