@@ -24,7 +24,7 @@ import (
 )
 
 // treeFiles hold their own names. link is a link to a, so link/3 replaces a/3.
-var treeFiles = strings.Fields("a/1 a/2 a/3 a/4.sh a/5.sh link/0 link/3 new/1 new/2 new/3 setgid/1 setgid/2")
+var treeFiles = strings.Fields("a/1 a/2 a/3 a/4.sh a/5.sh link/0 link/3 new/1 new/2 new/3 new/4 new/5 setgid/1 setgid/2")
 
 // countingRunner counts the runs of the real modules, and notes the files in place of the host's log.
 type countingRunner struct {
