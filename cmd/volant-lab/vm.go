@@ -61,7 +61,7 @@ func (l *lab) execQemu() error {
 	}
 	security := "security=selinux selinux=1 enforcing=1"
 	if h.NoSELinux {
-		security = "selinux=0 apparmor=0" // security=selinux would override selinux=0
+		security = "lsm=landlock,lockdown,yama,loadpin,safesetid,integrity,bpf,ipe" // Debian's kernel ignores selinux=0
 	}
 	return syscall.Exec(program, []string{
 		qemu, "-accel", "tcg", "-m", "1536", "-cpu", "max", "-nodefaults", "-display", "none", "-serial", "stdio",
