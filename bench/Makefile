@@ -16,7 +16,7 @@ bench-public: build reference ## roles of k3s-ansible, devsec.hardening and DebO
 	@bench/public.sh
 
 .PHONY: bench-selinux
-bench-selinux: native reference ## the four public roles on a virtual machine, with and without SELinux (root; RUNS=n)
+bench-selinux: native reference ## the four public roles on two virtual machines, with and without SELinux (root; RUNS=n)
 	@scripts/packages.sh vm
 	@export VOLANT_ANSIBLE_CORE=$(REFERENCE) ANSIBLE_ROLES_PATH=$${ANSIBLE_ROLES_PATH:-$(CACHE)/roles}; \
 		bench/roles.sh "$$ANSIBLE_ROLES_PATH" && python3 bench/selinux_roles.py
