@@ -264,7 +264,7 @@ func (w *agentWork) one(ctx context.Context, t fleet.Target, s *agentState) erro
 		s.State = "unreachable"
 		return err
 	}
-	defer c.Close()
+	defer c.Close() //nolint:errcheck // the result is already known
 	err = w.look(ctx, c, s)
 	if mends := w.opt.Action == "upgrade" || w.opt.Action == "uninstall"; err != nil && (!mends || !errors.Is(err, bootstrap.ErrBlocked)) {
 		return err

@@ -256,7 +256,7 @@ func (r *Mover) moveAcross(from, shown, dest string, was *syscall.Stat_t, keep b
 		}
 		return Raise("The destination directory "+value.Repr(py.Dirname(dest))+" is not writable by the current user.", AsOSError(err, py.Dirname(dest), false).Error())
 	}
-	_ = tmp.Close() // nothing was written
+	_ = tmp.Close()             // nothing was written
 	defer os.Remove(tmp.Name()) //nolint:errcheck // already renamed unless there was an error
 	err = syscall.Rename(from, tmp.Name())
 	if err != nil {
