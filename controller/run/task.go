@@ -91,7 +91,7 @@ func (p *Project) taskPlay(loader *playbook.Loader, t *Task, dir string) (*taskP
 		return nil, err
 	}
 	if t.Literal {
-		args, _ = plainText(args).(*value.Dict)
+		args, _ = playbook.Plain(args).(*value.Dict)
 	}
 	poll := int64(p.Config.Int("DEFAULT_POLL_INTERVAL"))
 	if t.Poll != nil {
@@ -104,7 +104,7 @@ func (p *Project) taskPlay(loader *playbook.Loader, t *Task, dir string) (*taskP
 		task.Set("async_val", int64(t.Async))
 		task.Set("poll", poll)
 	}
-	out := &taskPlay{dir: dir, shown: value.Repr(plainText(task))}
+	out := &taskPlay{dir: dir, shown: value.Repr(playbook.Plain(task))}
 	task.Set("action", value.NewTemplate(t.Module, value.Pos{File: "<CLI option '-m'>"}))
 	task.Places = &value.Places{File: fmt.Sprintf("<adhoc %s task>", value.Repr(t.Module))}
 	data := value.DictOf("name", "Ansible Ad-Hoc", "hosts", value.NewTemplate(t.Pattern, value.Pos{}), "gather_facts", false, "tasks", value.ListOf(task))
@@ -142,27 +142,6 @@ func trusted(v any, pos value.Pos) any {
 			_, e := v.At(i)
 			v.SetAt(i, trusted(e, pos))
 		}
-	}
-	return v
-}
-
-// plainText is v with the operator's text as data.
-func plainText(v any) any {
-	switch v := v.(type) {
-	case *value.Template:
-		return v.Text
-	case *value.List:
-		out := &value.List{}
-		for _, e := range v.Items {
-			out.Items = append(out.Items, plainText(e))
-		}
-		return out
-	case *value.Dict:
-		out := value.NewDict(v.Len())
-		for k, e := range v.All() {
-			out.Set(k, plainText(e))
-		}
-		return out
 	}
 	return v
 }
