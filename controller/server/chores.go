@@ -21,7 +21,7 @@ func (s *Server) chores() []chore {
 	return []chore{
 		{"recording daily host status", time.Hour, s.history.NoteDay},
 		{"deleting old records", day, func(ctx context.Context, now time.Time) error {
-			return s.history.Clean(ctx, s.Settings.Keep.Records(), now)
+			return s.history.Clean(ctx, s.Settings.Current().Keep.Records(), now)
 		}},
 		{"deleting old requests", day, s.executor.Forget},
 		{"deleting old firings", day, s.scheduler.Prune},

@@ -25,7 +25,7 @@ func (s *Server) join(ctx context.Context) (err error) {
 	machine, _ := os.Hostname()                        // its id tells servers apart in any case
 	_, port, _ := net.SplitHostPort(s.Settings.Listen) // Listen reports a wrong address
 	c := cluster.Config{
-		DB: s.db, Dir: s.Dir, Name: machine + ":" + port, Release: s.Release, Slots: s.Settings.RunsAtOnce, Log: s.Log,
+		DB: s.db, Dir: s.Dir, Name: machine + ":" + port, Release: s.Release, Slots: s.Settings.Current().RunsAtOnce, Log: s.Log,
 		StateDirs: s.projects.StateDirs(), Projects: s.projects.Runnable(), Revoked: func() { s.executor.SpreadRevocations() },
 	}
 	if s.db.Shared() {

@@ -22,7 +22,7 @@ func (e *Executor) currentJob(q *model.Request) (*projects.Project, *jobs.Job, e
 
 // conditions returns the conditions of admission that cost no I/O. Callers add the others.
 func (e *Executor) conditions(q *model.Request) queue.Conditions {
-	c := queue.Conditions{Now: e.Now(), Groups: e.Settings.Groups, Content: q.Content}
+	c := queue.Conditions{Now: e.Now(), Groups: e.Settings.Current().Groups, Content: q.Content}
 	if _, j, err := e.currentJob(q); err == nil {
 		c.Rules = new(RulesOf(j))
 	}
@@ -91,7 +91,7 @@ func (e *Executor) admit(ctx context.Context, q *model.Request) (spec model.RunS
 	if err != nil {
 		return spec, nil, err
 	}
-	c := queue.Conditions{Now: e.Now(), Groups: e.Settings.Groups, Rules: new(RulesOf(j))}
+	c := queue.Conditions{Now: e.Now(), Groups: e.Settings.Current().Groups, Rules: new(RulesOf(j))}
 	if c.Requester, err = e.activeUser(ctx, q.Requester.Name); err == nil && q.Approver != "" {
 		c.Approver, err = e.activeUser(ctx, q.Approver)
 	}

@@ -33,7 +33,7 @@ func (e *Executor) startQueued(ctx context.Context, queued, running []*model.Req
 	for _, q := range queued {
 		since := cmp.Or(e.localOf(q).yielding, time.Now())
 		e.update(q, func(l *local) { l.yielding = time.Time{} })
-		if e.owned(running) >= e.Settings.RunsAtOnce {
+		if e.owned(running) >= e.Settings.Current().RunsAtOnce {
 			continue
 		}
 		if wait, err := e.waitReason(ctx, q, pause, running); err != nil {
@@ -121,7 +121,7 @@ func (e *Executor) noServer(ctx context.Context, project string, running []*mode
 		return "Every server is drained. volant serve undrain lets one start runs again.", nil
 	case len(servers) > 1 && !slices.ContainsFunc(servers, func(s model.Server) bool { return !s.Draining && !e.Cluster.LacksProject(s.ID, project) }):
 		return "Every server that has this project is drained or down.", nil
-	case len(servers) <= 1 && e.owned(running) >= e.Settings.RunsAtOnce:
+	case len(servers) <= 1 && e.owned(running) >= e.Settings.Current().RunsAtOnce:
 		return "The server has as many runs as it may have at a time.", nil
 	case len(servers) > 1 && !slices.ContainsFunc(servers, model.Server.TakesRuns):
 		return "The servers have as many runs as they may have at a time.", nil

@@ -84,7 +84,7 @@ func (e *Executor) newRequest(s model.RunSpec, user *model.User) (*model.Request
 	if q.RunSpec, err = e.buildSpec(s, p, j, content); err != nil {
 		return q, err
 	}
-	d := queue.Admit(q, queue.Conditions{Now: q.Requested, Rules: &q.Rules, Content: content, Groups: e.Settings.Groups, Requester: user})
+	d := queue.Admit(q, queue.Conditions{Now: q.Requested, Rules: &q.Rules, Content: content, Groups: e.Settings.Current().Groups, Requester: user})
 	switch {
 	case d.Refusal != "":
 		return q, model.UserError(d.Refusal)

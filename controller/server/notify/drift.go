@@ -26,7 +26,7 @@ func (n *Notifier) maskedDrift(ctx context.Context, o store.RequestResult, chang
 		outcome = "drifted"
 	}
 	for _, target := range n.Wants(o.Project, o.Job) {
-		to, ok := n.Settings.Notify[target]
+		to, ok := n.Settings.Current().Notify[target]
 		if !ok || !wants(to.On, "drifted") {
 			continue
 		}

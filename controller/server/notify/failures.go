@@ -43,13 +43,13 @@ func (n *Notifier) failureChanges(ctx context.Context, db store.Reader) (changes
 		}
 		for _, target := range n.Wants(f.Project, f.Job) {
 			k := store.Notified{Subject: subject, Target: target, Outcome: "failed"}
-			if to, ok := n.Settings.Notify[target]; ok && !known[k] && wants(to.On, "failed") {
+			if to, ok := n.Settings.Current().Notify[target]; ok && !known[k] && wants(to.On, "failed") {
 				changes = append(changes, change{k, n.describeFailure(f, "ok", "failed")})
 			}
 		}
 	}
 	for _, k := range notified {
-		if to, ok := n.Settings.Notify[k.Target]; ok && !current[k.Subject] {
+		if to, ok := n.Settings.Current().Notify[k.Target]; ok && !current[k.Subject] {
 			parts, c := strings.SplitN(k.Subject, "/", 3), change{Notified: k}
 			if c.Outcome = "ok"; wants(to.On, "ok") {
 				c.notification = n.describeFailure(model.Failure{Project: parts[0], Job: parts[1], Kind: model.FailureKind(parts[2])}, "failed", "ok")

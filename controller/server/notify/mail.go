@@ -90,7 +90,7 @@ var errSomeRejected = errors.New("sent to the other recipients")
 // list. It calls handed before the server can have the whole message. If the server defers some
 // recipients, mail adds the others to Done and fails, so that a retry reaches only those.
 func (n *Notifier) mail(ctx context.Context, w *pending, to []string, handed func() error) error {
-	s := n.Settings.SMTP
+	s := n.Settings.Current().SMTP
 	c, err := connect(ctx, s, n.Roots)
 	if err != nil {
 		return err

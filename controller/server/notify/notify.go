@@ -74,7 +74,7 @@ type Notification struct {
 // New parses the templates of the settings.
 func New(c Config) (*Notifier, error) {
 	n := &Notifier{Config: c, templates: map[string]*template.Template{}, wake: make(chan struct{}, 1), unknown: map[int64]time.Time{}}
-	for name, target := range c.Settings.Notify {
+	for name, target := range c.Settings.Current().Notify {
 		if target.Webhook == nil {
 			continue
 		}
@@ -128,11 +128,11 @@ func (n *Notifier) Run(ctx context.Context) error {
 }
 
 // Targets returns the names of all targets.
-func (n *Notifier) Targets() []string { return slices.Sorted(maps.Keys(n.Settings.Notify)) }
+func (n *Notifier) Targets() []string { return slices.Sorted(maps.Keys(n.Settings.Current().Notify)) }
 
 // Test sends a test notification.
 func (n *Notifier) Test(ctx context.Context, target, who string) error {
-	if _, ok := n.Settings.Notify[target]; !ok {
+	if _, ok := n.Settings.Current().Notify[target]; !ok {
 		return model.UserError("The server's settings have no such target under notify.")
 	}
 	test := &Notification{Title: "A test of Volant", Text: cmp.Or(who, "A user") + " sent this test notification to " + target + ".", Outcome: "test", URL: n.Address + "/notices"}

@@ -156,7 +156,7 @@ func (n *Notifier) evaluateRequest(ctx context.Context, o store.RequestResult) e
 	var changes []change
 	described := map[string]Notification{}
 	for _, target := range n.Wants(o.Project, o.Job) {
-		to, ok := n.Settings.Notify[target]
+		to, ok := n.Settings.Current().Notify[target]
 		if !ok || outcome == "" {
 			continue
 		}

@@ -42,7 +42,7 @@ func (n *Notifier) add(ctx context.Context, tx *store.Tx, target string, notific
 		row.State = model.DeliveryDropped
 		n.Log.Warn("A notification is dropped because the queue is full", "target", target, "title", notification.Title)
 	}
-	to := n.Settings.Notify[target]
+	to := n.Settings.Current().Notify[target]
 	for channel, used := range map[string]bool{"mail": len(to.Mail) > 0, "webhook": to.Webhook != nil} {
 		if row.Channel = channel; used && err == nil {
 			err = tx.AddNotification(ctx, row)
@@ -102,7 +102,7 @@ func (n *Notifier) attempt(ctx context.Context, w *pending) error {
 	within, cancel := context.WithTimeout(ctx, attemptTimeout)
 	defer cancel()
 	var err error
-	switch to := n.Settings.Notify[w.Target]; {
+	switch to := n.Settings.Current().Notify[w.Target]; {
 	case w.Channel == "mail" && len(to.Mail) > 0:
 		err = n.mail(within, w, to.Mail, handed)
 	case w.Channel == "webhook" && to.Webhook != nil:

@@ -95,7 +95,7 @@ func New(c Config) *Manager {
 		}
 	}
 	m := &Manager{Config: c, Now: time.Now, secrets: secrets.New(c.Dir, c.Settings, c.Env).In(c.DB), states: map[string]*state{}}
-	for name, p := range c.Settings.Projects {
+	for name, p := range c.Settings.Current().Projects {
 		s := &state{Project: p, name: name, wake: make(chan struct{}, 1), logged: map[model.FailureKind]string{}, installs: map[string]install{}}
 		s.source = fmt.Sprintf("%x", sha256.Sum256(fmt.Appendf(nil, "%q %q %q", name, cmp.Or(p.Git, p.Path), p.Branch)))
 		if p.User != "" {
@@ -112,7 +112,7 @@ func New(c Config) *Manager {
 
 // state returns the state of a project. That of an unknown project is empty.
 func (m *Manager) state(name string) *state {
-	if _, ok := m.Settings.Projects[name]; ok && m.states[name] != nil {
+	if _, ok := m.Settings.Current().Projects[name]; ok && m.states[name] != nil {
 		return m.states[name]
 	}
 	return &state{name: name}

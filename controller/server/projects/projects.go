@@ -37,7 +37,7 @@ const rereadAfter = 5 * time.Second
 
 // List returns all projects, sorted by name.
 func (m *Manager) List() (out []*Project) {
-	for _, name := range slices.Sorted(maps.Keys(m.Settings.Projects)) {
+	for _, name := range slices.Sorted(maps.Keys(m.Settings.Current().Projects)) {
 		out = append(out, m.Get(name))
 	}
 	return out
@@ -137,10 +137,10 @@ func (m *Manager) lastValid(s *state) *Project {
 func (m *Manager) setJobs(p *Project, f *jobs.File) {
 	p.Jobs, p.text, p.requirements = f.Jobs, f.Text, f.Requirements
 	for _, j := range f.Jobs {
-		if j.Approve != "" && len(m.Settings.Groups[j.Approve]) == 0 {
+		if j.Approve != "" && len(m.Settings.Current().Groups[j.Approve]) == 0 {
 			p.Warnings = append(p.Warnings, "Runs of the job "+j.Name+" cannot be approved: the group "+j.Approve+" has no members in the server's settings.")
 		}
-		if names := m.Settings.NoNotify(j.Notify); names != "" {
+		if names := m.Settings.Current().NoNotify(j.Notify); names != "" {
 			p.Warnings = append(p.Warnings, "The job "+j.Name+" sends notifications to "+names+", which the server's settings do not have under notify.")
 		}
 	}

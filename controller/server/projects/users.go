@@ -33,7 +33,7 @@ func (m *Manager) Separates() bool { return len(m.Users()) > 0 }
 
 // Trust returns a warning about projects that are not isolated from each other, or "".
 func (m *Manager) Trust() string {
-	projects := m.Settings.Projects
+	projects := m.Settings.Current().Projects
 	by := map[string][]string{} // names of projects by their user
 	for _, name := range slices.Sorted(maps.Keys(projects)) {
 		by[projects[name].User] = append(by[projects[name].User], name)
@@ -68,7 +68,7 @@ func (m *Manager) StateDir(project string) string {
 // StateDirs returns all state directories with their users. That of the server has nil.
 func (m *Manager) StateDirs() map[string]*osuser.User {
 	out := map[string]*osuser.User{m.Dir: nil}
-	for project := range m.Settings.Projects {
+	for project := range m.Settings.Current().Projects {
 		out[m.StateDir(project)] = m.state(project).user
 	}
 	return out
@@ -121,7 +121,7 @@ func (m *Manager) Facts(report *record.Report) {
 // Runnable returns the projects that this server can run.
 func (m *Manager) Runnable() map[string]bool {
 	out := map[string]bool{}
-	for name := range m.Settings.Projects {
+	for name := range m.Settings.Current().Projects {
 		if m.state(name).userErr == nil {
 			out[name] = true
 		}

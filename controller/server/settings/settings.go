@@ -11,6 +11,7 @@ import (
 	"path/filepath"
 	"reflect"
 	"strings"
+	"sync/atomic"
 	"time"
 	"unicode"
 
@@ -49,6 +50,8 @@ type Settings struct {
 	Notify map[string]Notify `yaml:"notify"` // where notices go
 
 	Relay Relay `yaml:"relay"`
+
+	replaced atomic.Pointer[Settings] // see Current
 }
 
 // Relay is where agents call that nobody can reach.

@@ -69,7 +69,7 @@ func (p *Pages) jobs(w http.ResponseWriter, r *http.Request) {
 	last, err := p.History.Index.LatestRuns(r.Context())
 	failures, ferr := p.Executor.Projects.Failures(r.Context())
 	for _, project := range p.Executor.Projects.List() {
-		of := projectJobs{Project: project, Git: p.Executor.Settings.Projects[project.Name].Git != ""}
+		of := projectJobs{Project: project, Git: p.Executor.Settings.Current().Projects[project.Name].Git != ""}
 		of.Failures = slices.DeleteFunc(slices.Clone(failures), func(f model.Failure) bool { return f.Project != project.Name })
 		for _, j := range project.Jobs {
 			of.Lines = append(of.Lines, jobLast{Job: j, Last: last[project.Name+"/"+j.Name], Next: scheduler.Next(project.Name, j, p.Executor.Now())})
@@ -172,7 +172,7 @@ func (p *Pages) showJob(w http.ResponseWriter, r *http.Request, status int, page
 			page.Command = &model.Command{Module: "command", Pattern: page.Limit}
 		}
 	}
-	page.Open, page.Approves = executor.RulesOf(page.Job).InWindow(p.Executor.Now()), p.Executor.Settings.Groups[page.Job.Approve]
+	page.Open, page.Approves = executor.RulesOf(page.Job).InWindow(p.Executor.Now()), p.Executor.Settings.Current().Groups[page.Job.Approve]
 	if who := auth.From(r.Context()); who != nil {
 		page.May, page.Admin = who.Role.May(model.Operator), who.Role.May(model.Administrator)
 	}

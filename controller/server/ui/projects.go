@@ -9,7 +9,7 @@ import (
 // syncProject fetches a project. The page Jobs shows the result.
 func (p *Pages) syncProject(w http.ResponseWriter, r *http.Request) {
 	err := p.Executor.Projects.Sync(r.Context(), r.PathValue("project"))
-	if err != nil && p.Executor.Settings.Projects[r.PathValue("project")].Git == "" {
+	if err != nil && p.Executor.Settings.Current().Projects[r.PathValue("project")].Git == "" {
 		p.Error(w, r, http.StatusNotFound, err)
 		return
 	}
