@@ -9,7 +9,6 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 	"github.com/google/go-cmp/cmp/cmpopts"
-	"github.com/google/go-cmp/cmp/cmpopts"
 
 	"volant/controller/record"
 	"volant/controller/server/auth"
@@ -49,7 +48,7 @@ oidc: {issuer: "https://sso.example.com", client_id: volant, client_secret_file:
 		},
 		Keep: Keep{Duration(30 * day), 500 << 20, Duration(400 * day)}, RunsAtOnce: 10,
 	}
-	if diff := cmp.Diff(want, s, cmpopts.IgnoreFields(Settings{}, "Proxies")); diff != "" {
+	if diff := cmp.Diff(want, s, cmpopts.IgnoreFields(Settings{}, "Proxies", "replaced")); diff != "" {
 		t.Error(diff)
 	}
 	if len(s.Proxies) != 2 || s.Proxies[0].String() != "10.0.0.5/32" || s.Proxies[1].String() != "10.1.0.0/16" {
