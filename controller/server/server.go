@@ -42,6 +42,7 @@ import (
 	"volant/controller/server/datadir"
 	"volant/controller/server/executor"
 	"volant/controller/server/live"
+	"volant/controller/server/model"
 	"volant/controller/server/notify"
 	"volant/controller/server/projects"
 	"volant/controller/server/relay"
@@ -116,7 +117,7 @@ func Open(ctx context.Context, o Options) (*Server, error) {
 	s.receiver = record.NewReceiver(records)
 	if s.access, err = auth.New(s.db, o.Log, auth.Options{
 		OIDC: o.Settings.OIDC, URL: o.Settings.URL, Proxies: o.Settings.Proxies.Contains, Session: time.Duration(o.Settings.Sessions),
-		Groups: o.Settings.Groups,
+		Policy: func() model.Policy { return o.Settings.Current().Policy() },
 	}); err != nil {
 		return nil, errors.Join(err, s.Close())
 	}

@@ -22,6 +22,7 @@ import (
 	"net/netip"
 	"time"
 
+	"volant/controller/server/model"
 	"volant/controller/server/store"
 )
 
@@ -37,8 +38,8 @@ type Options struct {
 	Proxies func(netip.Addr) bool
 	// Session is how long a login in a browser lasts at most. 0 is two weeks.
 	Session time.Duration
-	// Groups are those of server.yml, with the names of their members.
-	Groups map[string][]string
+	// Policy returns the teams and grants that are in effect. Nil stands for none.
+	Policy func() model.Policy
 }
 
 // Access is who may do what. Several goroutines may use it.
@@ -72,6 +73,14 @@ func New(db *store.DB, log *slog.Logger, o Options) (*Access, error) {
 		a.provider = p
 	}
 	return a, nil
+}
+
+// Policy returns the teams and grants that are in effect.
+func (a *Access) Policy() model.Policy {
+	if a.o.Policy == nil {
+		return model.Policy{}
+	}
+	return a.o.Policy()
 }
 
 // Provider is where people log in by OpenID Connect, nil where that is not set up.

@@ -39,6 +39,10 @@ const (
 
 const errToken = InputError("This needs a user who is logged in. A token cannot do it.")
 
+// granted stands in a rule for operators and for users whose teams may do more than view
+// something. The handler checks the right on the project or job.
+const granted model.Role = "granted"
+
 // rules are matched in this order.
 var rules = []rule{
 	{"/api/v1/records", model.Viewer, model.Operator, tokensReport},
@@ -47,9 +51,19 @@ var rules = []rule{
 	{"/api/v1/access/enrollments", model.Administrator, model.Administrator, tokensWrite},
 	{"/api/v1/access", model.Administrator, model.Administrator, tokensRead},
 	{"/api/v1/servers", model.Viewer, model.Administrator, tokensWrite},
-	{"/api/v1", model.Viewer, model.Operator, tokensWrite},
-	{"/account", model.Viewer, model.Viewer, tokensNever},
-	{"/logout", model.Viewer, model.Viewer, tokensNever},
+	{"/api/v1", model.Member, granted, tokensWrite},
+	{"/api/v2/records", model.Viewer, model.Operator, tokensReport},
+	{"/api/v2/facts", model.Viewer, model.Operator, tokensReport},
+	{"/api/v2/enrolled-hosts", model.Administrator, model.Administrator, tokensWrite},
+	{"/api/v2/enrollments", model.Administrator, model.Administrator, tokensWrite},
+	{"/api/v2/users", model.Administrator, model.Administrator, tokensRead},
+	{"/api/v2/tokens", model.Administrator, model.Administrator, tokensRead},
+	{"/api/v2/invitations", model.Administrator, model.Administrator, tokensRead},
+	{"/api/v2/audit-log", model.Administrator, model.Administrator, tokensRead},
+	{"/api/v2/servers", model.Viewer, model.Administrator, tokensWrite},
+	{"/api/v2", model.Member, granted, tokensWrite},
+	{"/account", model.Member, model.Member, tokensNever},
+	{"/logout", model.Member, model.Member, tokensNever},
 	{"/access/callers", model.Administrator, model.Administrator, tokensWrite},
 	{"/access/enrollments/*/revoke", model.Administrator, model.Administrator, tokensWrite},
 	{"/access/invitations/*/withdraw", model.Administrator, model.Administrator, tokensWrite},
@@ -57,13 +71,13 @@ var rules = []rule{
 	{"/access/tokens/*/remove", model.Administrator, model.Administrator, tokensWrite},
 	{"/access", model.Administrator, model.Administrator, tokensRead},
 	{"/servers", model.Viewer, model.Administrator, tokensWrite},
-	{"/ask", model.Viewer, model.Operator, tokensWrite},
-	{"/findings", model.Viewer, model.Operator, tokensWrite},
-	{"/jobs", model.Viewer, model.Operator, tokensWrite},
+	{"/ask", model.Member, granted, tokensWrite},
+	{"/findings", model.Member, granted, tokensWrite},
+	{"/jobs", model.Member, granted, tokensWrite},
 	{"/notices", model.Viewer, model.Operator, tokensWrite},
 	{"/pause", model.Viewer, model.Operator, tokensWrite},
-	{"/requests", model.Viewer, model.Operator, tokensWrite},
-	{"/runs", model.Viewer, model.Operator, tokensWrite},
+	{"/requests", model.Member, granted, tokensWrite},
+	{"/runs", model.Member, granted, tokensWrite},
 }
 
 // below tells whether a path is another one or below it. Paths are compared as
@@ -97,7 +111,7 @@ func ruleOf(path []string) rule {
 			return r
 		}
 	}
-	return rule{"/", model.Viewer, model.Operator, tokensRead}
+	return rule{"/", model.Member, model.Operator, tokensRead}
 }
 
 func isOpen(path []string) bool {
@@ -132,6 +146,8 @@ func (a *Access) Guard(next http.Handler) http.Handler {
 		case l != nil && (l.Scope != model.ScopeReport || !isOpen(path)): // which only sends records, and sees what everybody sees
 			r = r.WithContext(context.WithValue(With(r.Context(), &l.User), sessionKey{}, l.session))
 		}
+		permissions := a.Policy().Permissions(From(r.Context()))
+		r = r.WithContext(model.WithPermissions(r.Context(), permissions))
 		if isOpen(path) {
 			next.ServeHTTP(w, r)
 			return
@@ -140,7 +156,7 @@ func (a *Access) Guard(next http.Handler) http.Handler {
 			a.ask(w, r, err)
 			return
 		}
-		if err := allowed(l, ruleOf(path), r.Method); err != nil {
+		if err := allowed(l, permissions, ruleOf(path), r.Method); err != nil {
 			a.refuse(w, r, http.StatusForbidden, err)
 			return
 		}
@@ -148,11 +164,16 @@ func (a *Access) Guard(next http.Handler) http.Handler {
 	})
 }
 
-func allowed(l *login, r rule, method string) error {
+func allowed(l *login, permissions *model.Permissions, r rule, method string) error {
 	p := &l.User
 	needs, reads := r.write, method == http.MethodGet || method == http.MethodHead
 	if reads {
 		needs = r.read
+	}
+	if needs == granted {
+		if needs = model.Operator; permissions.MayAnywhere(model.AllRights &^ model.RightView) {
+			needs = model.Member
+		}
 	}
 	switch {
 	case p.Token != "" && (r.tokens == tokensNever || r.tokens == tokensRead && !reads):

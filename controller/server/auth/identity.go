@@ -45,7 +45,7 @@ type identity struct {
 	nameErr error
 	trusted bool // the user cannot have chosen the name
 	role    model.Role
-	groups  []string // for display
+	groups  []string
 	// overage is set if the provider left the groups out because there are too many.
 	overage bool
 }
@@ -109,7 +109,8 @@ func (p *Provider) connect(ctx context.Context, user int64, id identity) (*model
 
 // login finds or creates the account of an identity, and gives it the role of its groups.
 func (p *Provider) login(ctx context.Context, id identity) (*model.User, error) {
-	u := &model.User{Name: id.name, Role: id.role, Unconfirmed: !id.trusted}
+	u := &model.User{Name: id.name, Unconfirmed: !id.trusted, Provider: model.ProviderOIDC, Groups: id.groups}
+	u.Role = p.a.roleOrMember(id.role, u)
 	err := p.a.DB.Update(ctx, func(tx *store.Tx) error {
 		old, err := tx.AccountBySubject(ctx, id.subject)
 		switch {
@@ -119,9 +120,12 @@ func (p *Provider) login(ctx context.Context, id identity) (*model.User, error) 
 			return p.create(With(ctx, u), tx, u, id)
 		}
 		*u = old.User
+		u.Groups = id.groups
 		return p.update(With(ctx, u), tx, u, old, id)
 	})
-	p.a.revoked(func(_ string, l *login) bool { return l.User.ID == u.ID && l.User.Role != u.Role })
+	p.a.revoked(func(_ string, l *login) bool {
+		return l.User.ID == u.ID && (l.User.Role != u.Role || !slices.Equal(l.User.Groups, u.Groups))
+	})
 	if err == nil && u.Role == "" { // the loss of the role is committed
 		err = p.noRole(u.Name, id)
 	}
@@ -172,6 +176,7 @@ func (p *Provider) update(ctx context.Context, tx *store.Tx, u *model.User, old 
 			return err
 		}
 	}
+	id.role = p.a.roleOrMember(id.role, u)
 	switch err := setRole(ctx, tx, old, id.role, ", by groups"); {
 	case err == nil:
 		u.Role = id.role

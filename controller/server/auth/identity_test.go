@@ -50,7 +50,9 @@ func (s *site) wantMember(name string, want bool) {
 }
 
 func TestChosenNameGrantsNoGroup(t *testing.T) {
-	p, s := newOIDCSite(t, auth.Options{Groups: map[string][]string{"approvers": {"ben"}}}, func(*auth.OIDC) {})
+	p, s := newOIDCSite(t, auth.Options{Policy: func() model.Policy {
+		return model.Policy{Teams: map[string]model.Team{"approvers": {Users: []string{"ben"}}}}
+	}}, func(*auth.OIDC) {})
 	ana, ben := s.first(), s.browser()
 	p.as(ben, "1", "Ben", map[string]any{"email": "other@example.com", "email_verified": true}).want(t, http.StatusSeeOther)
 	s.wantMember("ben", false)

@@ -80,7 +80,7 @@ func (o *OIDC) Check() error {
 	}
 	for group, role := range o.Groups {
 		if !role.Valid() {
-			return fmt.Errorf("oidc.groups.%s: %q is no role; there are viewer, operator and administrator", group, role)
+			return fmt.Errorf("oidc.groups.%s: %q is no role; there are member, viewer, operator and administrator", group, role)
 		}
 	}
 	return nil

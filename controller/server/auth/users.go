@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
 
 	"volant/controller/server/model"
@@ -22,9 +21,18 @@ const (
 
 // PendingGroups returns the groups of server.yml that a user joins once the name is confirmed.
 func (a *Access) PendingGroups(u model.User) []string {
-	return slices.DeleteFunc(slices.Sorted(maps.Keys(a.o.Groups)), func(group string) bool {
-		return !u.Unconfirmed || !slices.Contains(a.o.Groups[group], u.Name)
-	})
+	policy, confirmed := a.Policy(), u
+	confirmed.Unconfirmed = false
+	return slices.DeleteFunc(policy.TeamsOf(&confirmed), func(team string) bool { return policy.Teams[team].Has(&u) })
+}
+
+// roleOrMember returns the role of a provider's user at login: the one that the groups give, or
+// else member if the user is in a team.
+func (a *Access) roleOrMember(role model.Role, u *model.User) model.Role {
+	if role == "" && len(a.Policy().TeamsOf(u)) > 0 {
+		return model.Member
+	}
+	return role
 }
 
 // changeUser calls do for an active user. The change applies to the next request on any server.

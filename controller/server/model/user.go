@@ -10,13 +10,14 @@ type Role string
 
 // The roles. A user whose OIDC groups grant none has the role "".
 const (
-	Viewer        Role = "viewer"        // sees everything
+	Member        Role = "member"        // has only the rights of the user's teams
+	Viewer        Role = "viewer"        // sees everything that access does not restrict
 	Operator      Role = "operator"      // also sends records and runs jobs
 	Administrator Role = "administrator" // also manages access
 )
 
 // Roles lists the roles in ascending order.
-var Roles = []Role{Viewer, Operator, Administrator}
+var Roles = []Role{Member, Viewer, Operator, Administrator}
 
 // Valid reports whether r is one of Roles.
 func (r Role) Valid() bool { return slices.Contains(Roles, r) }
@@ -24,6 +25,14 @@ func (r Role) Valid() bool { return slices.Contains(Roles, r) }
 // May reports whether the role includes another.
 func (r Role) May(wanted Role) bool {
 	return r.Valid() && slices.Index(Roles, r) >= slices.Index(Roles, wanted)
+}
+
+// AtMost returns the lower of two roles.
+func (r Role) AtMost(limit Role) Role {
+	if r.May(limit) {
+		return limit
+	}
+	return r
 }
 
 // User is the user on whose behalf something is done.
@@ -35,7 +44,20 @@ type User struct {
 	Token string
 	// Unconfirmed is set while the name rests only on an OIDC claim that the user may have chosen.
 	Unconfirmed bool
+	// Scope and FullRole are set for a token. FullRole is Role before the scope limits it.
+	Scope    Scope
+	FullRole Role
+	// Provider is ProviderOIDC, ProviderLDAP or "". Groups are those that it sent at the last login.
+	Provider string
+	Groups   []string
 }
+
+// The identity providers. The stored subject of an LDAP user begins with LDAPSubject.
+const (
+	ProviderOIDC = "oidc"
+	ProviderLDAP = "ldap"
+	LDAPSubject  = "ldap "
+)
 
 // InGroup reports whether the user belongs to a group of server.yml, given the names that it
 // lists. An unconfirmed name grants no membership.

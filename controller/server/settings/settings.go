@@ -17,6 +17,7 @@ import (
 
 	"volant/controller/record"
 	"volant/controller/server/auth"
+	"volant/controller/server/model"
 	"volant/controller/server/yamlfile"
 	"volant/internal/lazyregexp"
 	"volant/internal/source"
@@ -40,11 +41,12 @@ type Settings struct {
 	Database       string `yaml:"database"`        // URL of PostgreSQL, maybe with a password; "": SQLite
 	DatabaseSecret string `yaml:"database_secret"` // the entry of Secrets with its password
 
-	Projects   map[string]Project  `yaml:"projects"`
-	Secrets    map[string]Secret   `yaml:"secrets"`
-	SealKey    string              `yaml:"seal_key"` // file; "": SealKeyName
-	Groups     map[string][]string `yaml:"groups"`   // of people
-	RunsAtOnce int                 `yaml:"runs_at_once"`
+	Projects   map[string]Project                 `yaml:"projects"`
+	Secrets    map[string]Secret                  `yaml:"secrets"`
+	SealKey    string                             `yaml:"seal_key"` // file; "": SealKeyName
+	Groups     map[string][]string                `yaml:"groups"`   // of people
+	Teams      map[string]yamlfile.At[model.Team] `yaml:"teams"`
+	RunsAtOnce int                                `yaml:"runs_at_once"`
 
 	SMTP   *SMTP             `yaml:"smtp"`   // nil: no mail
 	Notify map[string]Notify `yaml:"notify"` // where notices go
@@ -71,6 +73,7 @@ type Project struct {
 	Key      string   `yaml:"key"`      // secret with the private key for SSH
 	Token    string   `yaml:"token"`    // secret with the password or token for HTTPS
 	Username string   `yaml:"username"` // that goes with the token; default: the one in the address, or oauth2
+	Access   *Access  `yaml:"access"`   // nil: roles decide
 	Webhook  string   `yaml:"webhook"`  // secret that webhooks are signed with
 	Poll     Duration `yaml:"poll"`     // how often to fetch; default: 5m with a webhook, otherwise never
 }
@@ -128,6 +131,9 @@ func Read(dir string) (*Settings, error) {
 	f := yamlfile.File{Path: path, Noun: "setting"}
 	if f.Read(text, s); len(f.Mistakes()) > 0 {
 		return nil, withoutPassword(source.UTF8(text), f.Mistakes()[0])
+	}
+	if s.checkAccess(&f); len(f.Mistakes()) > 0 {
+		return nil, f.Mistakes()[0]
 	}
 	names := []*string{&s.TLS.Certificate, &s.TLS.Key}
 	if s.OIDC != nil {

@@ -11,8 +11,8 @@ import (
 // SessionCredential returns the session with a digest, even an expired one, or nil.
 func (r Reader) SessionCredential(ctx context.Context, digest string) (*model.Credential, error) {
 	return selectOne(ctx, r, func(rows *sql.Rows, c *model.Credential) error {
-		return rows.Scan(&c.User.ID, &c.User.Name, &c.User.Role, &c.User.Unconfirmed, unixMillis{&c.Expires}, unixMillis{&c.Used}, &c.Address)
-	}, `SELECT p.id, p.name, p.role, p.unconfirmed, s.expires, s.used, s.address
+		return scanUser(rows, &c.User, unixMillis{&c.Expires}, unixMillis{&c.Used}, &c.Address)
+	}, `SELECT `+userColumns+`, s.expires, s.used, s.address
 		FROM sessions s JOIN people p ON p.id = s.person WHERE s.digest = $1 AND p.removed = 0`, digest)
 }
 

@@ -16,14 +16,11 @@ func (r Reader) TokenCredential(ctx context.Context, digest string) (*model.Cred
 	return selectOne(ctx, r, func(rows *sql.Rows, c *model.Credential) error {
 		var maxRole model.Role
 		u := &c.User
-		err := rows.Scan(&u.ID, &u.Name, &u.Role, &u.Unconfirmed, &u.Token, &c.Scope, &maxRole, unixMillis{&c.Expires}, unixMillis{&c.Used}, &c.Address)
-		for _, limit := range []model.Role{c.Scope.Role(), cmp.Or(maxRole, model.Administrator)} {
-			if u.Role.May(limit) {
-				u.Role = limit
-			}
-		}
+		err := scanUser(rows, u, &u.Token, &c.Scope, &maxRole, unixMillis{&c.Expires}, unixMillis{&c.Used}, &c.Address)
+		u.Scope, u.FullRole = c.Scope, u.Role.AtMost(cmp.Or(maxRole, model.Administrator))
+		u.Role = u.FullRole.AtMost(c.Scope.Role())
 		return err
-	}, `SELECT p.id, p.name, p.role, p.unconfirmed, t.name, t.scope, t.max_role, t.expires, t.used, t.address
+	}, `SELECT `+userColumns+`, t.name, t.scope, t.max_role, t.expires, t.used, t.address
 		FROM tokens t JOIN people p ON p.id = t.person WHERE t.digest = $1 AND p.removed = 0`, digest)
 }
 
@@ -74,7 +71,8 @@ func (tx *Tx) TouchToken(ctx context.Context, digest string, used time.Time, add
 // an expiry, which only administrators may have, expire now.
 func (tx *Tx) DemoteTokens(ctx context.Context, user int64, role model.Role) error {
 	return errors.Join(
-		tx.execute(ctx, "UPDATE tokens SET max_role = $1 WHERE person = $2 AND max_role <> $3", role, user, model.Viewer),
+		tx.execute(ctx, "UPDATE tokens SET max_role = $1 WHERE person = $2 AND max_role <> $3 AND (max_role <> $4 OR $5)",
+			role, user, model.Member, model.Viewer, role == model.Member),
 		tx.execute(ctx, "UPDATE tokens SET expires = $1 WHERE person = $2 AND expires = 0", time.Now().UnixMilli(), user),
 	)
 }

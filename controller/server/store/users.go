@@ -9,13 +9,30 @@ import (
 	"volant/controller/server/model"
 )
 
-const selectAccounts = "SELECT id, name, role, unconfirmed, password <> '', subject IS NOT NULL, oidc_groups, made, login, removed FROM people"
+// userColumns are the columns of people p that scanUser reads.
+const userColumns = "p.id, p.name, p.role, p.unconfirmed, coalesce(p.subject, ''), p.oidc_groups"
+
+// scanUser reads a row of userColumns and further columns.
+func scanUser(r *sql.Rows, u *model.User, more ...any) error {
+	var subject, groups string
+	err := r.Scan(append([]any{&u.ID, &u.Name, &u.Role, &u.Unconfirmed, &subject, &groups}, more...)...)
+	if strings.HasPrefix(subject, model.LDAPSubject) {
+		u.Provider = model.ProviderLDAP
+	} else if subject != "" {
+		u.Provider = model.ProviderOIDC
+	}
+	if groups != "" {
+		u.Groups = strings.Split(groups, "\n")
+	}
+	return err
+}
+
+const selectAccounts = "SELECT " + userColumns + ", password <> '', made, login, removed FROM people p"
 
 func scanAccount(r *sql.Rows, a *model.Account) error {
-	var groups string
-	err := r.Scan(&a.ID, &a.Name, &a.Role, &a.Unconfirmed, &a.Password, &a.OIDC, &groups, unixMillis{&a.Created}, unixMillis{&a.LastLogin}, unixMillis{&a.Removed})
-	if groups != "" {
-		a.OIDCGroups = strings.Split(groups, "\n")
+	err := scanUser(r, &a.User, &a.Password, unixMillis{&a.Created}, unixMillis{&a.LastLogin}, unixMillis{&a.Removed})
+	if a.OIDC = a.Provider == model.ProviderOIDC; a.OIDC {
+		a.OIDCGroups = a.Groups
 	}
 	return err
 }

@@ -1,0 +1,86 @@
+package model
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+)
+
+// Grant gives a team rights on a project, or on one of its jobs.
+type Grant struct {
+	Team   string
+	Job    string // "" for the whole project
+	Rights Rights
+}
+
+// Policy is what server.yml says about teams and access. The zero value leaves everything to roles.
+type Policy struct {
+	Teams map[string]Team
+	// Restricted has the grants of the projects that have access. Without any, only administrators have rights.
+	Restricted map[string][]Grant
+	Open       []string // the other projects
+}
+
+// Restricts reports whether a project has access.
+func (p Policy) Restricts(project string) bool {
+	_, ok := p.Restricted[project]
+	return ok
+}
+
+// TeamsOf returns the names of a user's teams, sorted.
+func (p Policy) TeamsOf(u *User) []string {
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(p.Teams)), func(name string) bool { return !p.Teams[name].Has(u) })
+}
+
+// Permissions returns what a user may do. Nil stands for an anonymous caller, who may view what
+// is not restricted, as far as a route needs no login. The result is never nil.
+func (p Policy) Permissions(u *User) *Permissions {
+	u = cmp.Or(u, &User{Role: Viewer, Unconfirmed: true})
+	role, limit := cmp.Or(u.FullRole, u.Role), AllRights
+	if !role.Valid() {
+		return &Permissions{}
+	}
+	if u.Scope == ScopeRead {
+		limit = RightView
+	}
+	byRole := map[Role]Rights{Viewer: RightView, Operator: AllRights, Administrator: AllRights}[role] & limit
+	out := &Permissions{Others: byRole, Unassigned: byRole}
+	if role == Administrator || len(p.Restricted) == 0 {
+		return out
+	}
+	out.Others = 0 // a project that was removed or renamed may have been restricted
+	out.Projects = map[string]ProjectRights{}
+	for _, name := range p.Open {
+		out.Projects[name] = ProjectRights{Project: byRole}
+	}
+	teams := p.TeamsOf(u)
+	for name, grants := range p.Restricted {
+		r := ProjectRights{Jobs: map[string]Rights{}}
+		for _, g := range grants {
+			switch rights := (g.Rights | RightView) & limit; {
+			case !slices.Contains(teams, g.Team):
+			case g.Job == "":
+				r.Project |= rights
+			default:
+				r.Jobs[g.Job] |= rights
+			}
+		}
+		out.Projects[name] = r
+	}
+	return out
+}
+
+// MayAnywhere reports whether the caller has one of the rights on some project or job.
+func (p *Permissions) MayAnywhere(rights Rights) bool {
+	if p == nil {
+		return true
+	}
+	has := p.Others | p.Unassigned
+	for _, r := range p.Projects {
+		has |= r.Project
+		for _, job := range r.Jobs {
+			has |= job
+		}
+	}
+	return has&rights != 0
+}
