@@ -29,7 +29,7 @@ func (e *Executor) command(ctx context.Context, s model.RunSpec, p *projects.Pro
 	if err := cmp.Or(userErr, err); err != nil {
 		return nil, nil, err
 	}
-	files, d, c := &osuser.Files{User: u}, *s.Definition, s.Options.Command
+	files, d, c := &osuser.Files{User: u}, launched(s), s.Options.Command
 	args := append([]string{"playbook"}, d.Playbooks...)
 	if c != nil { // a limit also keeps the command off the server itself
 		args, d.Limit, d.Diff, d.Forks = []string{"adhoc"}, cmp.Or(d.Limit, "all"), c.Diff, cmp.Or(c.Forks, d.Forks)
@@ -52,6 +52,9 @@ func (e *Executor) command(ctx context.Context, s model.RunSpec, p *projects.Pro
 	}
 	add("--tags", strings.Join(d.Tags, ","))
 	add("--skip-tags", strings.Join(d.SkipTags, ","))
+	if s.Options.Verbosity > 0 {
+		args = append(args, "-"+strings.Repeat("v", s.Options.Verbosity))
+	}
 	if s.Options.Check {
 		args = append(args, "--check")
 	}

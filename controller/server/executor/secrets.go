@@ -23,13 +23,14 @@ const argumentsName = "arguments"
 
 // splitSecrets returns the options of a requester without their secrets, and the secrets.
 func splitSecrets(o model.Options, j *jobs.Job) (_ model.Options, secrets map[string]string, err error) {
-	answers := o.Answers
-	o.Answers, o.SecretAnswers, secrets = map[string]string{}, nil, map[string]string{}
+	answers, err := answersOf(o, j)
+	if err != nil {
+		return o, nil, err
+	}
+	o.Answers, o.Values, o.SecretAnswers, secrets = map[string]string{}, nil, nil, map[string]string{}
 	for _, name := range slices.Sorted(maps.Keys(answers)) {
-		switch prompt, ok := j.Prompts[name]; {
-		case !ok:
-			return o, nil, userError("The job does not ask for %.100s.", name)
-		case prompt.Type != jobs.Secret:
+		switch {
+		case j.Prompts[name].Type != jobs.Secret:
 			o.Answers[name] = answers[name]
 		case answers[name] != "":
 			o.SecretAnswers = append(o.SecretAnswers, name)

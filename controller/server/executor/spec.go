@@ -2,7 +2,6 @@ package executor
 
 import (
 	"encoding/json"
-	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -32,6 +31,7 @@ func (e *Executor) buildSpec(s model.RunSpec, p *projects.Project, j *jobs.Job, 
 	if err := validate(s, j); err != nil {
 		return s, err
 	}
+	s.Options = normalizeLaunch(s.Options, j)
 	d := &model.Definition{
 		Playbooks: values(j.Playbook), Inventories: values(j.Inventory), Limit: j.Limit, Tags: j.Tags, SkipTags: j.SkipTags, Diff: j.Diff, Forks: j.Forks,
 		SSHKey: j.SSHKey, Vault: j.Vault, Secrets: j.Secrets,
@@ -47,30 +47,8 @@ func (e *Executor) buildSpec(s model.RunSpec, p *projects.Project, j *jobs.Job, 
 		}
 		d.ExtraVars[name] = v
 	}
-	for _, name := range slices.Sorted(maps.Keys(j.Prompts)) {
-		prompt := j.Prompts[name]
-		if prompt.Type == jobs.Secret {
-			if prompt.Needed && !slices.Contains(s.Options.SecretAnswers, name) {
-				return s, userError("%s: it may not be empty.", name)
-			}
-			d.Prompts[name] = model.PromptValue{Secret: true}
-			continue
-		}
-		v := prompt.Default
-		d.ExtraVars[name] = v
-		if text, given := s.Options.Answers[name]; v == nil || given && text != fmt.Sprint(v) {
-			if v, err = prompt.Value(text); err != nil {
-				return s, userError("%s: %s.", name, err)
-			}
-			if d.ExtraVars[name] = v; prompt.Type != jobs.Choice { // the project wrote the choices
-				d.ExtraVars[name] = literal(v)
-			}
-		}
-		shown, err := json.Marshal(masked(name, v))
-		if err != nil {
-			return s, userError("%s: %s.", name, err)
-		}
-		d.Prompts[name] = model.PromptValue{Value: shown}
+	if err := addPrompts(d, s.Options, j); err != nil {
+		return s, err
 	}
 	s.Definition = d
 	return s, nil
@@ -126,27 +104,6 @@ func masked(name string, v any) any {
 	return v
 }
 
-// PromptValues returns the prompt values of a run for display, including defaults. Secrets are masked.
-func PromptValues(s model.RunSpec) map[string]string {
-	out := map[string]string{}
-	for name, text := range s.Options.Answers {
-		out[name] = fmt.Sprint(masked(name, text))
-	}
-	if s.Definition == nil {
-		return out
-	}
-	for name, p := range s.Definition.Prompts {
-		text := string(p.Value)
-		if p.Secret {
-			text = record.Hidden
-		} else if strings.HasPrefix(text, `"`) {
-			_ = json.Unmarshal(p.Value, &text) // it was parsed before
-		}
-		out[name] = text
-	}
-	return out
-}
-
 // validate rejects options that a run cannot be given, or that select more than they seem to.
 func validate(s model.RunSpec, j *jobs.Job) error {
 	o := s.Options
@@ -174,6 +131,9 @@ func validate(s model.RunSpec, j *jobs.Job) error {
 		if strings.TrimSpace(h) != h || h == "" || strings.ContainsAny(h, "\r\n\x00") { // it would be another host, or several
 			return userError("The host %.100q cannot be selected by its name.", h)
 		}
+	}
+	if err := validateLaunch(o, j); err != nil {
+		return err
 	}
 	_, err := within(j.Limit, o.Limit)
 	if err == nil && o.Command != nil {

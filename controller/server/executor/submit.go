@@ -129,6 +129,7 @@ func auditDetail(q *model.Request) string {
 	if q.Options.Command == nil && q.Options.Limited() {
 		parts = append(parts, "on "+q.Options.Where())
 	}
+	parts = append(parts, strings.Join(q.Options.Launch(), ", "))
 	if q.Options.Check {
 		parts = append(parts, "check mode")
 	}

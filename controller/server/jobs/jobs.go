@@ -52,6 +52,7 @@ type Job struct {
 	Forks       int                   `yaml:"forks" doc:"Hosts at a time"`
 	Vars        map[string]any        `yaml:"vars" doc:"Variables, as -e gives them"`
 	Prompts     map[string]Prompt     `yaml:"prompts" doc:"Variables that whoever starts it may choose"`
+	Launch      Launch                `yaml:"launch" doc:"Options that the requester may choose: ref, tags, skip_tags, verbosity, {inventory: [...]}"`
 	SSHKey      string                `yaml:"ssh_key" doc:"The secret with the private key for logins"`
 	Vault       []string              `yaml:"vault" doc:"Secrets with passwords of ansible-vault"`
 	Secrets     map[string]string     `yaml:"secrets" doc:"Variables whose values are secrets of the server"`
@@ -64,15 +65,6 @@ type Job struct {
 	Parallel    bool                  `yaml:"parallel" doc:"May run on a host while another job does"`
 	Retry       bool                  `yaml:"retry" doc:"Run again when the server was interrupted in the middle"`
 	Notify      []string              `yaml:"notify" doc:"Where notices go, by their names in the server's settings"`
-}
-
-// Prompt is a variable that is chosen when a job is started.
-type Prompt struct {
-	Text    string   `yaml:"text" doc:"The question"`
-	Type    Kind     `yaml:"type" doc:"text, number, bool, choice or secret; default: text, or choice if it has choices"`
-	Default any      `yaml:"default" doc:"What a run has that nobody was asked for"`
-	Choices []string `yaml:"choices" doc:"What may be chosen"`
-	Needed  bool     `yaml:"required" doc:"It may not be empty"`
 }
 
 // file is all that volant.yml may have.
@@ -140,6 +132,7 @@ func Parse(dir string, text []byte) (_ *File, mistakes []error) {
 			f.Wrong(n.Line, n.Column, "%q is no name for a job: it has letters, digits, spaces and . _ - only, and 100 characters at most.", name)
 		}
 		if len(f.Mistakes()) == before {
+			j.placePrompts(&top.Defaults, &n)
 			j.check(f, dir, &n)
 		}
 		out.Jobs = append(out.Jobs, j)
@@ -194,7 +187,7 @@ func (j *Job) check(f *yamlfile.File, dir string, n *yaml.Node) {
 	if len(j.Playbook) == 0 && j.Adhoc == nil {
 		wrong("names no playbook.")
 	}
-	for kind, list := range map[string][]yamlfile.At[string]{"playbook": j.Playbook, "inventory": j.Inventory} {
+	for kind, list := range map[string][]yamlfile.At[string]{"playbook": j.Playbook, "inventory": slices.Concat(j.Inventory, j.Launch.Inventories)} {
 		for _, p := range list {
 			if kind == "inventory" && (strings.Contains(p.Value, ",") || p.Value == Enrolled) { // a list of hosts
 				continue
@@ -206,7 +199,7 @@ func (j *Job) check(f *yamlfile.File, dir string, n *yaml.Node) {
 	}
 	for name, p := range j.Prompts {
 		if why := p.Mistake(); why != "" {
-			wrong("has a prompt %s that %s.", name, why)
+			f.Wrong(p.key.Line, p.key.Column, "The job %s has a prompt %s that %s.", j.Name, name, why)
 		}
 		j.Prompts[name] = p // with its default type
 		if _, both := j.Vars[name]; both {

@@ -43,6 +43,9 @@ func schemaOf(t reflect.Type) map[string]any {
 	if strings.HasPrefix(t.Name(), "At[") { // yamlfile.At
 		return schemaOf(t.Field(0).Type)
 	}
+	if t == reflect.TypeFor[Launch]() {
+		return launchSchema()
+	}
 	if reflect.PointerTo(t).Implements(reflect.TypeFor[encoding.TextUnmarshaler]()) {
 		return patterns[t.Name()]
 	}
@@ -62,6 +65,10 @@ func schemaOf(t reflect.Type) map[string]any {
 	case reflect.Slice: // one is a list of one
 		one := schemaOf(t.Elem())
 		return map[string]any{"anyOf": []any{one, map[string]any{"type": "array", "items": one}}}
+	case reflect.Pointer:
+		return schemaOf(t.Elem())
+	case reflect.Float64:
+		return map[string]any{"type": "number"}
 	case reflect.Bool:
 		return map[string]any{"type": "boolean"}
 	case reflect.Int:

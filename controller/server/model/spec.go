@@ -54,7 +54,7 @@ type Definition struct {
 	ExtraVars map[string]any `json:"-"`
 }
 
-// PromptValue is the value that a prompt has in a run.
+// PromptValue is the value that a prompt has in a run. The zero value leaves the variable undefined.
 type PromptValue struct {
 	Value  json.RawMessage `json:"value,omitempty"`
 	Secret bool            `json:"secret,omitempty" doc:"The value is not shown"`
@@ -91,6 +91,17 @@ type Options struct {
 	// Force overrides maintenance windows and an earlier pause.
 	Force   bool     `json:"anyway,omitempty"`
 	Command *Command `json:"command,omitempty"`
+
+	// The launch options. The job must allow each one that is set.
+	Ref       string   `json:"ref,omitempty" doc:"A branch or tag in place of the project's"`
+	Tags      []string `json:"tags,omitempty" doc:"Only tasks with one of these tags"`
+	SkipTags  []string `json:"skip_tags,omitempty" doc:"Tags to skip in addition to the job's"`
+	Verbosity int      `json:"verbosity,omitempty" doc:"The number of -v options"`
+	Inventory string   `json:"inventory,omitempty" doc:"An inventory in place of the job's"`
+
+	// Values are answers as JSON values: strings, numbers, booleans, lists or nil. They take
+	// precedence over Answers, and become part of them when the run is requested.
+	Values map[string]any `json:"-"`
 }
 
 // Limited reports whether the run covers only some of the job's hosts.

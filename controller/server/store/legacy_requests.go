@@ -15,6 +15,32 @@ import (
 type legacyOptions struct {
 	model.Options
 	Commit string `json:"commit,omitempty"` // of a run that needs approval
+	// RealLimit holds the limit while Limit is legacyRefusal.
+	RealLimit *string `json:"real_limit,omitempty"`
+}
+
+// legacyRefusal is a limit that a5dd2967 refuses at the start, because it names a file. Its pages
+// show the limit, and its retries copy it.
+const legacyRefusal = "@this-run-needs-a-newer-Volant"
+
+// legacyCanRun reports whether a5dd2967 honors all that a spec says about its command. It lists
+// what that release knows, so a new field of Options or Definition counts as soon as it is set.
+func legacyCanRun(s model.RunSpec) bool {
+	known, o := s, s.Options
+	known.Rules.StrictCheck = s.Rules.StrictCheck && !o.Check
+	known.Options = model.Options{Limit: o.Limit, Hosts: o.Hosts, Check: o.Check, Answers: o.Answers, SecretAnswers: o.SecretAnswers, Force: o.Force, Command: o.Command}
+	if d := s.Definition; d != nil {
+		known.Definition = &model.Definition{
+			Playbooks: d.Playbooks, Inventories: d.Inventories, Limit: d.Limit, Tags: d.Tags, SkipTags: d.SkipTags, Diff: d.Diff, Forks: d.Forks,
+			Vars: d.Vars, Prompts: d.Prompts, SSHKey: d.SSHKey, Vault: d.Vault, Secrets: d.Secrets,
+		}
+		for _, p := range d.Prompts {
+			if !p.Secret && (len(p.Value) == 0 || p.Value[0] == '[') { // undefined, or a list
+				return false
+			}
+		}
+	}
+	return known.Encode() == s.Encode()
 }
 
 // LegacyOptions returns the options that make a5dd2967 run no more than a spec asks for.
@@ -31,6 +57,9 @@ func encodeLegacyOptions(q *model.Request) (string, error) {
 	if q.State == model.RequestAwaitingApproval || q.Approver != "" {
 		o.Commit = q.Content.Commit
 	}
+	if !legacyCanRun(q.RunSpec) {
+		o.Limit, o.RealLimit = legacyRefusal, &q.Options.Limit
+	}
 	text, err := json.Marshal(o)
 	return string(text), err
 }
@@ -40,6 +69,9 @@ func encodeLegacyOptions(q *model.Request) (string, error) {
 func decodeLegacySpec(s *model.RunSpec, options string, isUser bool) error {
 	var o legacyOptions
 	err := json.Unmarshal([]byte(options), &o)
+	if o.RealLimit != nil {
+		o.Limit = *o.RealLimit
+	}
 	s.Options, s.Content.Commit, s.Requester.Kind = o.Options, o.Commit, model.ByUser
 	if kind := model.RequesterKind(s.Requester.Name); !isUser && (kind == model.BySchedule || kind == model.ByPush) {
 		s.Requester.Kind = kind

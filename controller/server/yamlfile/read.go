@@ -40,6 +40,11 @@ type placed interface{ inner(n *yaml.Node) any }
 // Placed is a struct that is told where it stands.
 type Placed interface{ Stands(line, column int) }
 
+// Reader is a value that reads its own node. name is that of its key.
+type Reader interface {
+	ReadYAML(f *File, n *yaml.Node, name string)
+}
+
 // File is one that is read.
 type File struct {
 	Path string
@@ -135,6 +140,9 @@ func (f *File) read(n *yaml.Node, into reflect.Value, name string) {
 	case *yaml.Node:
 		*v = *n
 		return
+	case Reader:
+		v.ReadYAML(f, n, name)
+		return
 	case Placed:
 		v.Stands(n.Line, n.Column)
 	case placed:
@@ -171,7 +179,7 @@ func (f *File) read(n *yaml.Node, into reflect.Value, name string) {
 }
 
 // kinds say what a key takes.
-var kinds = map[reflect.Kind]string{reflect.String: "a text", reflect.Bool: "true or false", reflect.Int: "a number", reflect.Interface: "a value"}
+var kinds = map[reflect.Kind]string{reflect.String: "a text", reflect.Bool: "true or false", reflect.Int: "a number", reflect.Float64: "a number", reflect.Interface: "a value"}
 
 // keys gives each key of a mapping once.
 func (f *File) keys(n *yaml.Node, name string, do func(key, v *yaml.Node, full string)) {

@@ -1,0 +1,106 @@
+package executor
+
+import (
+	"slices"
+	"strings"
+	"unicode"
+	"unicode/utf8"
+
+	"volant/controller/server/jobs"
+	"volant/controller/server/model"
+)
+
+// MaxVerbosity is the highest verbosity that a requester may choose.
+const MaxVerbosity = 4
+
+const (
+	maxTags      = 100
+	maxTagLength = 200 // bytes
+	maxRef       = 255 // bytes
+)
+
+// validateLaunch rejects launch options that the job does not allow, or that would run a task
+// that its tags and skip_tags exclude.
+func validateLaunch(o model.Options, j *jobs.Job) error {
+	for _, option := range []struct {
+		name            string
+		chosen, allowed bool
+	}{
+		{"ref", o.Ref != "", j.Launch.Ref},
+		{"tags", o.Tags != nil, j.Launch.Tags},
+		{"skip_tags", len(o.SkipTags) > 0, j.Launch.SkipTags},
+		{"verbosity", o.Verbosity != 0, j.Launch.Verbosity},
+		{"inventory", o.Inventory != "", len(j.Launch.Inventories) > 0},
+	} {
+		if option.chosen && !option.allowed {
+			return userError("The job %s does not allow the launch option %s. Its key launch in %s lists the allowed options.", j.Name, option.name, jobs.Name)
+		}
+	}
+	switch {
+	case o.Verbosity < 0 || o.Verbosity > MaxVerbosity:
+		return userError("The verbosity must be between 0 and %d.", MaxVerbosity)
+	case o.Inventory != "" && !j.Launch.Inventory(o.Inventory):
+		return userError("The inventory %.100q is not allowed. Choose one of: %s.", o.Inventory, strings.Join(values(j.Launch.Inventories), ", "))
+	case len(o.Ref) > maxRef || o.Ref != "" && !plainWord(o.Ref):
+		return userError("%.100q is not a valid ref.", o.Ref)
+	case o.Ref != "":
+		return userError("This server cannot run a job at another ref.")
+	}
+	return validateTags(o, j)
+}
+
+func validateTags(o model.Options, j *jobs.Job) error {
+	switch {
+	case o.Tags != nil && len(o.Tags) == 0:
+		return userError("The list of tags is empty. To run all tasks of the job, leave it out.")
+	case len(o.Tags) > maxTags || len(o.SkipTags) > maxTags:
+		return userError("A run can have at most %d tags and %[1]d skipped tags.", maxTags)
+	case slices.Contains(o.SkipTags, "all"): // Ansible then runs every task tagged always, whatever else is skipped
+		return userError("The tag all cannot be skipped.")
+	}
+	for _, tag := range slices.Concat(o.Tags, o.SkipTags) {
+		if len(tag) > maxTagLength || !plainWord(tag) || strings.Contains(tag, ",") {
+			return userError("%.100q is not a valid tag.", tag)
+		}
+	}
+	own := jobs.SplitTags(j.Tags...)
+	for _, tag := range o.Tags {
+		if len(own) > 0 && !slices.Contains(own, tag) && !slices.Contains(own, "all") {
+			return userError("The tag %q is not allowed. Choose among the job's tags: %s.", tag, strings.Join(own, ", "))
+		}
+	}
+	return nil
+}
+
+// plainWord reports whether a text is printable and cannot be taken for an option or a template.
+func plainWord(text string) bool {
+	return text != "" && text[0] != '-' && text == strings.TrimSpace(text) && utf8.ValidString(text) &&
+		!strings.ContainsFunc(text, func(r rune) bool { return r == '{' || !unicode.IsPrint(r) })
+}
+
+// normalizeLaunch gives equal choices one form, and drops those that only repeat the job. The
+// options must be valid.
+func normalizeLaunch(o model.Options, j *jobs.Job) model.Options {
+	set := func(tags []string) []string { return slices.Compact(slices.Sorted(slices.Values(tags))) }
+	o.Tags, o.SkipTags = set(o.Tags), set(o.SkipTags)
+	if slices.Equal(o.Tags, set(jobs.SplitTags(j.Tags...))) {
+		o.Tags = nil
+	}
+	if slices.Equal(values(j.Inventory), []string{o.Inventory}) {
+		o.Inventory = ""
+	}
+	return o
+}
+
+// launched returns the definition of a run with its launch options applied.
+func launched(s model.RunSpec) model.Definition {
+	d, o := *s.Definition, s.Options
+	if o.Tags != nil {
+		d.Tags = o.Tags
+	}
+	d.SkipTags = slices.Concat(d.SkipTags, o.SkipTags)
+	if o.Inventory != "" {
+		d.Inventories = []string{o.Inventory}
+	}
+	return d
+}

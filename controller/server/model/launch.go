@@ -1,0 +1,32 @@
+package model
+
+import (
+	"strconv"
+	"strings"
+)
+
+// Partial reports whether the run has other tasks, hosts or content than a plain run of its job,
+// so that its outcome does not stand for the job.
+func (o Options) Partial() bool { return o.Limited() || o.Variant() }
+
+// Variant reports whether the run may do something else on a host than a plain run of its job.
+func (o Options) Variant() bool {
+	return o.Ref != "" || len(o.Tags) > 0 || len(o.SkipTags) > 0 || o.Inventory != ""
+}
+
+// Launch describes each chosen launch option in a few words.
+func (o Options) Launch() (parts []string) {
+	add := func(name, value string) {
+		if value != "" {
+			parts = append(parts, name+" "+Quote(value))
+		}
+	}
+	add("ref", o.Ref)
+	add("inventory", o.Inventory)
+	add("tags", strings.Join(o.Tags, ","))
+	add("skip tags", strings.Join(o.SkipTags, ","))
+	if o.Verbosity > 0 {
+		add("verbosity", strconv.Itoa(o.Verbosity))
+	}
+	return parts
+}
