@@ -18,6 +18,7 @@ import (
 	"volant/controller/pool"
 	"volant/controller/record"
 	"volant/controller/usererr"
+	"volant/internal/jobenv"
 	"volant/internal/lazyregexp"
 	"volant/internal/py/value"
 	"volant/wire"
@@ -105,9 +106,11 @@ func (p *Project) startPool(ctx context.Context, cfg pool.Config) error {
 	cmd := exec.Command(p.Program, "pool") //nolint:noctx // it outlives the run
 	cmd.Args[0] = "volant"                 // the program may have one of ansible-core's names
 	cmd.Dir, cmd.Stdin = p.Dir, bytes.NewReader(input)
+	ofJob := jobenv.Variables() // other jobs use the pool too
 	cmd.Env = slices.DeleteFunc(cmd.Environ(), func(kv string) bool {
 		name, _, _ := strings.Cut(kv, "=")
-		return strings.HasPrefix(name, "VOLANT_") || strings.HasPrefix(name, "ANSIBLE_") || name != "SSH_AUTH_SOCK" && record.SecretName(name)
+		return strings.HasPrefix(name, "VOLANT_") || strings.HasPrefix(name, "ANSIBLE_") || name != "SSH_AUTH_SOCK" && record.SecretName(name) ||
+			slices.ContainsFunc(ofJob, func(v jobenv.Variable) bool { return v.Name == name })
 	})
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true}
 	out, err := cmd.StdoutPipe()

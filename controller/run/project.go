@@ -23,7 +23,9 @@ import (
 	"volant/controller/lease"
 	"volant/controller/plugins"
 	"volant/controller/usererr"
+	"volant/internal/jobenv"
 	"volant/internal/masking"
+	"volant/internal/py/pyjson"
 	"volant/internal/py/value"
 	"volant/metrics"
 )
@@ -45,6 +47,8 @@ type Surroundings struct {
 	SharedCores bool
 	// FewHosts, where set, is told of plays on few hosts, see strategy.Options.
 	FewHosts func() (over func())
+	// Given is Extra without the variables by which a server describes its request.
+	Given *value.Dict
 	// Masker, where set, collects the secrets of the run.
 	Masker *masking.Masker
 	// Read, where set, is told of each file of the operator's that the run reads. digest
@@ -159,6 +163,15 @@ func (p *Project) Variables(opts []string) error {
 		}
 		p.Extra = inventory.CombineVars(p.Extra, d, p.mergeHashes())
 		p.Masker.AddValue(d)
+	}
+	p.Given = p.Extra
+	if text, _ := p.Getenv(jobenv.AnsibleVariables); text != "" { // data: neither templates nor secrets
+		v, _ := pyjson.DecodeString(text) // nil after an error
+		d, ok := v.(*value.Dict)
+		if !ok {
+			return usererr.New(usererr.Options, value.Pos{}, "%s is not a JSON object. Only volant serve sets this variable.", jobenv.AnsibleVariables)
+		}
+		p.Extra = inventory.CombineVars(d, p.Given, false)
 	}
 	return nil
 }

@@ -134,8 +134,9 @@ func Open(ctx context.Context, o Options) (*Server, error) {
 	if err := s.join(ctx); err != nil {
 		return nil, errors.Join(err, s.Close())
 	}
+	address := o.Settings.Address(listening(o.Settings.Listen))
 	if s.executor, err = executor.New(executor.Config{
-		Dir: o.Dir, Program: o.Program, DB: s.db, Cluster: s.cluster, History: s.history, Live: s.live, Access: s.access, Settings: o.Settings, Log: o.Log, Projects: s.projects, Now: o.Now,
+		Address: address, Dir: o.Dir, Program: o.Program, DB: s.db, Cluster: s.cluster, History: s.history, Live: s.live, Access: s.access, Settings: o.Settings, Log: o.Log, Projects: s.projects, Now: o.Now,
 	}); err != nil {
 		return nil, errors.Join(err, s.Close())
 	}
@@ -144,7 +145,6 @@ func Open(ctx context.Context, o Options) (*Server, error) {
 		Jobs:   s.executor.AllJobs,
 		Submit: s.executor.SubmitScheduled,
 	})
-	address := o.Settings.Address(listening(o.Settings.Listen))
 	if s.notifier, err = notify.New(notify.Config{
 		DB: s.db, History: s.history, Settings: o.Settings, Address: address, Wants: s.projects.Notify, HasJob: s.projects.HasJob, Secret: s.projects.OwnSecret, Log: o.Log, Now: time.Now,
 	}); err != nil {

@@ -27,6 +27,7 @@ import (
 	"volant/controller/run"
 	"volant/controller/union"
 	"volant/controller/usererr"
+	"volant/internal/jobenv"
 	"volant/internal/py/value"
 	"volant/wire"
 	"volant/wire/session"
@@ -83,10 +84,9 @@ func Resume(env run.Surroundings, command string, args []string, id string, begu
 }
 
 func (c *Recording) start(env run.Surroundings, command string, args []string, id string, resumed bool) {
-	for _, kv := range os.Environ() { // passwords that the command was given
-		if name, text, _ := strings.Cut(kv, "="); record.SecretName(name) {
-			c.secrets.Add(text)
-		}
+	c.secrets.AddEnviron(os.Environ())
+	for _, text := range jobenv.Secrets() {
+		c.secrets.AddDocument(text)
 	}
 	user, _ := env.Getenv("SUDO_USER")
 	// A server tells by these whom it works for.
@@ -267,9 +267,9 @@ func (c *Recording) Hosts(j *run.Project, u *union.Union, r *run.Request, callba
 	c.r.Args = j.Config.Bool("DISPLAY_ARGS_TO_STDOUT")
 	c.r.Verbosity, c.r.Debugging = j.Display.Verbosity, j.Display.Debugging
 	c.key, c.sources = digestKey(j), j.Inventory.Sources
-	if c.key != nil && j.Extra != nil && j.Extra.Len() > 0 {
+	if c.key != nil && j.Given != nil && j.Given.Len() > 0 {
 		mac := hmac.New(sha256.New, c.key)
-		mac.Write([]byte(events.Dump(j.Extra, -1, true)))
+		mac.Write([]byte(events.Dump(j.Given, -1, true)))
 		l.Variables = hex.EncodeToString(mac.Sum(nil)[:16])
 	}
 	l.HostVariables = hostVariables(c.key, j.Inventory, "")

@@ -68,7 +68,7 @@ func (e *Executor) AskHosts(ctx context.Context, project, job, question string) 
 	}
 	var answers questions.Result
 	if wrong := json.Unmarshal(out.buf.Bytes(), &answers); wrong != nil {
-		text := strings.TrimSpace(said.buf.String())
+		text := strings.TrimSpace(e.hideEnv(ctx, project, accessOf(j), said.buf.String()))
 		if text == "" {
 			text = fmt.Sprint(errors.Join(err, wrong))
 		}

@@ -67,9 +67,10 @@ func (e *Executor) command(ctx context.Context, s model.RunSpec, p *projects.Pro
 	keys, keysErr := e.keyArgs(ctx, s.Project, &d, files)
 	vars, varsErr := e.varArgs(ctx, s, secrets, files)
 	adhoc, adhocErr := adhocArgs(c, secrets, files)
+	own, envErr := e.jobEnviron(ctx, s.Project, &d, files)
 	cmd := exec.Command(e.Program, slices.Concat(args, keys, vars, adhoc)...) //nolint:noctx,gosec // this program; it outlives the server
-	cmd.Dir, cmd.Env = p.Path, append(e.Projects.Environ(s.Project), env...)
-	return cmd, files, cmp.Or(keysErr, varsErr, adhocErr)
+	cmd.Dir, cmd.Env = p.Path, slices.Concat(e.Projects.Environ(s.Project), env, own)
+	return cmd, files, cmp.Or(keysErr, varsErr, adhocErr, envErr)
 }
 
 func (e *Executor) inventoryArgs(project string, d *model.Definition) (args []string) {
@@ -132,7 +133,7 @@ func (e *Executor) varArgs(ctx context.Context, s model.RunSpec, secrets map[str
 
 // accessOf returns the part of a job's definition that reaches its hosts.
 func accessOf(j *jobs.Job) *model.Definition {
-	return &model.Definition{Inventories: values(j.Inventory), SSHKey: j.SSHKey, Vault: j.Vault}
+	return &model.Definition{Inventories: values(j.Inventory), SSHKey: j.SSHKey, Vault: j.Vault, Env: envOf(j)}
 }
 
 // hostCommand builds a command of volant other than a run, with the inventories and keys of d.
@@ -141,12 +142,13 @@ func (e *Executor) hostCommand(ctx context.Context, p *projects.Project, d *mode
 	u, err := e.Projects.User(p.Name)
 	files := &osuser.Files{User: u}
 	keys, keysErr := e.keyArgs(ctx, p.Name, d, files)
-	if err := errors.Join(err, keysErr); err != nil {
+	own, envErr := e.jobEnviron(ctx, p.Name, d, files)
+	if err := errors.Join(err, keysErr, envErr); err != nil {
 		return nil, nil, err
 	}
 	env, _ := e.Projects.RunEnviron(p)                                                                            // the inventory may do without the requirements
 	cmd := exec.CommandContext(ctx, e.Program, slices.Concat(before, e.inventoryArgs(p.Name, d), keys, after)...) //nolint:gosec // this program
-	cmd.Dir, cmd.Env, cmd.WaitDelay = p.Path, append(e.Projects.Environ(p.Name), env...), time.Second
+	cmd.Dir, cmd.Env, cmd.WaitDelay = p.Path, slices.Concat(e.Projects.Environ(p.Name), env, own), time.Second
 	u.Prepare(cmd)
 	return cmd, files, nil
 }

@@ -27,6 +27,7 @@ import (
 
 // Config holds the dependencies of an Executor.
 type Config struct {
+	Address  string // of the pages, without a final slash
 	Dir      string // the data directory
 	Program  string // volant
 	DB       *store.DB

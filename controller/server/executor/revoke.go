@@ -92,7 +92,7 @@ func (e *Executor) onHosts(ctx context.Context, p *projects.Project, j *model.De
 		err = cmd.Wait()
 	}
 	if err != nil {
-		text, _, _ := strings.Cut(strings.TrimSpace(said.String()), "\n")
+		text, _, _ := strings.Cut(strings.TrimSpace(e.hideEnv(ctx, p.Name, j, said.String())), "\n")
 		return fmt.Sprintf("not on all hosts of %s: %s (%s)", p.Name, text, err)
 	}
 	return "on the hosts of " + p.Name

@@ -106,7 +106,7 @@ func (e *Executor) claim(ctx context.Context, q *model.Request, spec model.RunSp
 
 // spawn starts the process of a claimed request.
 func (e *Executor) spawn(q *model.Request, cmd *exec.Cmd, files *osuser.Files, fence *wire.Fence) error {
-	cmd.Env = append(cmd.Env, "VOLANT_JOB="+q.FullName(), "VOLANT_REQUEST="+strconv.FormatInt(q.ID, 10), "VOLANT_REQUESTED_BY="+q.Requester.Name)
+	cmd.Env = append(cmd.Env, e.requestEnviron(q)...)
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true}
 	files.User.Prepare(cmd)
 	if err := e.passLease(cmd, files, fence); err != nil {

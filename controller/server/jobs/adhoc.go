@@ -24,6 +24,7 @@ type Adhoc struct {
 	SSHKey    string                `yaml:"ssh_key" doc:"The secret with the private key for logins"`
 	Vault     []string              `yaml:"vault" doc:"Secrets with passwords of ansible-vault"`
 	Secrets   map[string]string     `yaml:"secrets" doc:"Variables whose values are secrets of the server"`
+	Env       map[string]EnvVar     `yaml:"env" doc:"Environment variables: values or secrets, also as temporary files"`
 	Windows   []yamlfile.At[Window] `yaml:"windows" doc:"When commands may run: \"sat,sun 01:00-05:00 Europe/Berlin\""`
 	Approve   string                `yaml:"approve" doc:"A second person of this group has to agree to each command"`
 	Timeout   yamlfile.Duration     `yaml:"timeout" doc:"End a command that takes longer: 2h"`
@@ -52,7 +53,7 @@ func readAdhoc(f *yamlfile.File, dir string, top *file) *Job {
 		f.ReadNode(&top.Defaults, j, "defaults")
 	}
 	asAnsible(&top.Adhoc)
-	a := &Adhoc{Inventory: j.Inventory, Vars: j.Vars, SSHKey: j.SSHKey, Vault: j.Vault, Secrets: j.Secrets, Forks: j.Forks, Windows: j.Windows, Approve: j.Approve}
+	a := &Adhoc{Inventory: j.Inventory, Vars: j.Vars, SSHKey: j.SSHKey, Vault: j.Vault, Secrets: j.Secrets, Env: j.Env, Forks: j.Forks, Windows: j.Windows, Approve: j.Approve}
 	if top.Adhoc.Kind != yaml.ScalarNode || top.Adhoc.ShortTag() != "!!null" { // adhoc: without anything is for administrators
 		f.ReadNode(&top.Adhoc, a, AdhocName)
 	}
@@ -61,7 +62,7 @@ func readAdhoc(f *yamlfile.File, dir string, top *file) *Job {
 	}
 	j = &Job{
 		Name: AdhocName, Line: j.Line, Description: "Single commands on hosts", Adhoc: a, Inventory: a.Inventory, Limit: a.Limit, Forks: a.Forks, Vars: a.Vars,
-		SSHKey: a.SSHKey, Vault: a.Vault, Secrets: a.Secrets, Windows: a.Windows, Approve: a.Approve, Timeout: a.Timeout, Parallel: true, StrictCheck: j.StrictCheck,
+		SSHKey: a.SSHKey, Vault: a.Vault, Secrets: a.Secrets, Env: a.Env, Windows: a.Windows, Approve: a.Approve, Timeout: a.Timeout, Parallel: true, StrictCheck: j.StrictCheck,
 	}
 	if len(f.Mistakes()) == 0 {
 		j.check(f, dir, &top.Adhoc)

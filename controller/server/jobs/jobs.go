@@ -56,6 +56,7 @@ type Job struct {
 	SSHKey      string                `yaml:"ssh_key" doc:"The secret with the private key for logins"`
 	Vault       []string              `yaml:"vault" doc:"Secrets with passwords of ansible-vault"`
 	Secrets     map[string]string     `yaml:"secrets" doc:"Variables whose values are secrets of the server"`
+	Env         map[string]EnvVar     `yaml:"env" doc:"Environment variables: values or secrets, also as temporary files"`
 	Push        string                `yaml:"push" doc:"Run when this branch moves"`
 	Schedules   []Schedule            `yaml:"schedules" doc:"When it runs by itself"`
 	Windows     []yamlfile.At[Window] `yaml:"windows" doc:"When it may change hosts: \"sat,sun 01:00-05:00 Europe/Berlin\""`
@@ -209,6 +210,7 @@ func (j *Job) check(f *yamlfile.File, dir string, n *yaml.Node) {
 	if _, err := json.Marshal(j.Vars); err != nil {
 		wrong("has a variable that cannot be given to a run: %s.", err)
 	}
+	j.checkEnv(f)
 	if j.Forks < 0 {
 		wrong("has a negative number of forks.")
 	}

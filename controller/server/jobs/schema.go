@@ -8,6 +8,8 @@ import (
 	"strings"
 
 	"go.yaml.in/yaml/v4"
+
+	"volant/controller/server/yamlfile"
 )
 
 // Schema is a JSON schema of volant.yml, for editors that complete and check it.
@@ -58,6 +60,9 @@ func schemaOf(t reflect.Type) map[string]any {
 				maps.Copy(p, schemaOf(f.Type))
 				properties[key] = p
 			}
+		}
+		if reflect.PointerTo(t).Implements(reflect.TypeFor[yamlfile.Short]()) {
+			return map[string]any{"type": []string{"object", "string", "number", "boolean"}, "additionalProperties": false, "properties": properties}
 		}
 		return map[string]any{"type": "object", "additionalProperties": false, "properties": properties}
 	case reflect.Map:

@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 )
@@ -47,11 +48,33 @@ type Definition struct {
 	SSHKey      string                     `json:"ssh_key,omitempty" doc:"The name of a secret"`
 	Vault       []string                   `json:"vault,omitempty" doc:"Names of secrets"`
 	Secrets     map[string]string          `json:"secrets,omitempty" doc:"Names of secrets, by variable"`
+	Env         map[string]EnvVar          `json:"env,omitempty" doc:"Environment variables"`
 	// CoreBehavior is empty for the default, so that earlier approvals keep their digest.
 	CoreBehavior string `json:"core_behavior,omitempty" doc:"The ansible-core version that the run behaves like. Default: 2.19"`
 	// ExtraVars are Vars and Prompts as the run gets them. They are not stored: in those two, values
 	// whose names suggest a secret are masked. Content and Options determine them.
 	ExtraVars map[string]any `json:"-"`
+}
+
+// EnvVar is an environment variable of a run.
+type EnvVar struct {
+	Value  string `json:"value,omitempty" doc:"Masked where it looks like a secret"`
+	Secret string `json:"secret,omitempty" doc:"The name of the secret that has the value"`
+	File   bool   `json:"file,omitempty" doc:"The variable is the path of a temporary file with the value"`
+	// Text is Value as the run gets it. Like ExtraVars, it is not stored.
+	Text string `json:"-"`
+}
+
+// String describes the variable for an approver.
+func (v EnvVar) String() string {
+	text := strconv.Quote(v.Value)
+	if v.Secret != "" {
+		text = "the secret " + v.Secret
+	}
+	if v.File {
+		return "a file with " + text
+	}
+	return text
 }
 
 // PromptValue is the value that a prompt has in a run. The zero value leaves the variable undefined.

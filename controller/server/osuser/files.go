@@ -16,6 +16,8 @@ type Files struct {
 	Texts []string
 	files []*os.File // behind the texts: the lease and the record
 	User  *User      // that the process works as
+
+	shared, variables []string // see Share
 }
 
 // Add returns the path by which the process opens a text.
@@ -53,6 +55,9 @@ func (g *Files) Start(cmd *exec.Cmd) (err error) {
 		cmd.ExtraFiles, g.files = append(cmd.ExtraFiles, f), append(g.files, f)
 	}
 	cmd.ExtraFiles = append(cmd.ExtraFiles, behind...)
+	if err := g.share(cmd); err != nil {
+		return err
+	}
 	return cmd.Start()
 }
 

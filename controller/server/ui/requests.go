@@ -202,6 +202,9 @@ func specRows(s model.RunSpec) (rows [][2]string) {
 	for _, name := range slices.Sorted(maps.Keys(d.Secrets)) {
 		add("Variable "+name, "the secret "+d.Secrets[name])
 	}
+	for _, name := range slices.Sorted(maps.Keys(d.Env)) {
+		add("Environment variable "+name, d.Env[name].String())
+	}
 	add("SSH key", d.SSHKey)
 	add("Vault passwords", d.Vault...)
 	add("Approving group", r.Approve)

@@ -45,12 +45,16 @@ type Reader interface {
 	ReadYAML(f *File, n *yaml.Node, name string)
 }
 
+// Short is a struct that may be written as a single value.
+type Short interface{ Expand(scalar *yaml.Node) }
+
 // File is one that is read.
 type File struct {
 	Path string
 	// Noun is what a key is called in messages, such as "setting".
 	Noun     string
 	mistakes []error
+	once     []string // see WrongOnce
 }
 
 // Mistakes are all that were found, in order.
@@ -59,6 +63,14 @@ func (f *File) Mistakes() []error { return f.mistakes }
 // Wrong notes a mistake.
 func (f *File) Wrong(line, column int, format string, args ...any) {
 	f.mistakes = append(f.mistakes, usererr.New(usererr.Options, value.Pos{File: f.Path, Line: line, Column: column}, format, args...))
+}
+
+// WrongOnce is Wrong for a part of the file that is checked several times.
+func (f *File) WrongOnce(line, column int, format string, args ...any) {
+	if key := fmt.Sprint(line, column, fmt.Sprintf(format, args...)); !slices.Contains(f.once, key) {
+		f.once = append(f.once, key)
+		f.Wrong(line, column, format, args...)
+	}
 }
 
 func (f *File) wrong(n *yaml.Node, format string, args ...any) {
@@ -154,6 +166,10 @@ func (f *File) read(n *yaml.Node, into reflect.Value, name string) {
 		} else if err := v.UnmarshalText([]byte(n.Value)); err != nil {
 			f.wrong(n, "%s: %s.", name, err)
 		}
+		return
+	}
+	if short, ok := into.Addr().Interface().(Short); ok && n.Kind == yaml.ScalarNode {
+		short.Expand(n)
 		return
 	}
 	switch into.Kind() {

@@ -1,0 +1,85 @@
+package jobs
+
+import (
+	"maps"
+	"slices"
+	"strings"
+
+	"go.yaml.in/yaml/v4"
+
+	"volant/controller/server/yamlfile"
+	"volant/internal/lazyregexp"
+)
+
+const (
+	// MaxEnvValue is the size in bytes of the longest variable that is not a file. Linux allows 128 KiB.
+	MaxEnvValue = 100 << 10
+	maxEnv      = 200 // variables of a job
+)
+
+// EnvVar is an environment variable of a job. A single value is short for {value: ...}.
+type EnvVar struct {
+	Line   int `yaml:"-"`
+	Column int `yaml:"-"`
+
+	Value  *string `yaml:"value" doc:"The value, as it is written. It is not a template"`
+	Secret string  `yaml:"secret" doc:"The secret that has the value"`
+	File   bool    `yaml:"file" doc:"The variable is the path of a temporary file with the value"`
+}
+
+// Stands implements yamlfile.Placed.
+func (v *EnvVar) Stands(line, column int) { v.Line, v.Column = line, column }
+
+// Expand implements yamlfile.Short.
+func (v *EnvVar) Expand(n *yaml.Node) {
+	if n.ShortTag() != "!!null" {
+		v.Value = new(n.Value)
+	}
+}
+
+var envName = lazyregexp.New(`^[A-Za-z_][A-Za-z0-9_]{0,199}$`)
+
+// reservedEnv returns why a job cannot set a variable, or "".
+func reservedEnv(name string) string {
+	switch name {
+	case "HOME", "USER", "LOGNAME", "SUDO_USER":
+		return "the server sets the user of a run"
+	case "ANSIBLE_CONFIG":
+		return "a run uses the project's ansible.cfg"
+	case "ANSIBLE_COLLECTIONS_PATH", "ANSIBLE_ROLES_PATH":
+		return "it would hide the project's requirements; set the path in ansible.cfg"
+	case "PYTHONPATH":
+		return "it would hide the project's requirements; list the packages in requirements.txt"
+	}
+	if strings.HasPrefix(name, "VOLANT_") {
+		return "the server controls runs with VOLANT_ variables; put settings into the section [volant] of ansible.cfg"
+	}
+	return ""
+}
+
+// checkEnv reports the errors in the environment of a job. Each one in defaults is reported once.
+func (j *Job) checkEnv(f *yamlfile.File) {
+	if len(j.Env) > maxEnv {
+		f.Wrong(j.Line, 1, "The job %s has %d environment variables; the maximum is %d.", j.Name, len(j.Env), maxEnv)
+	}
+	for _, name := range slices.Sorted(maps.Keys(j.Env)) {
+		v, why := j.Env[name], reservedEnv(name)
+		switch {
+		case why != "":
+		case !envName.MatchString(name):
+			why = "a name has up to 200 letters, digits and underscores, and does not start with a digit"
+		case v.Value == nil && v.Secret == "":
+			why = `it needs a value or a secret; write "" for an empty value`
+		case v.Value != nil && v.Secret != "":
+			why = "it has both a value and a secret"
+		case v.Value != nil && !v.File && !FitsEnv(*v.Value):
+			why = "its value has a NUL character or more than 100 KiB; add file: true"
+		default:
+			continue
+		}
+		f.WrongOnce(v.Line, v.Column, "The environment variable %.200q cannot be set: %s.", name, why)
+	}
+}
+
+// FitsEnv reports whether a text can be the value of an environment variable.
+func FitsEnv(text string) bool { return len(text) <= MaxEnvValue && !strings.Contains(text, "\x00") }

@@ -1,0 +1,50 @@
+// Package jobenv has the environment variables by which a server describes a job to its run.
+package jobenv
+
+import (
+	"encoding/json"
+	"os"
+)
+
+const (
+	// AnsibleVariables has a JSON object with Ansible variables that describe the request.
+	AnsibleVariables = "VOLANT_JOB_VARIABLES"
+	// list has the Variables of the job as JSON.
+	list = "VOLANT_JOB_ENV"
+)
+
+// Variable is an environment variable that a job sets.
+type Variable struct {
+	Name   string `json:"name"`
+	Secret bool   `json:"secret,omitempty"`
+	File   bool   `json:"file,omitempty"` // its value is the path of a file with the content
+}
+
+// Encode returns the entry of the environment that Variables reads.
+func Encode(variables []Variable) string {
+	text, _ := json.Marshal(variables) // strings and booleans
+	return list + "=" + string(text)
+}
+
+// Variables returns the variables that the job of this process sets.
+func Variables() (variables []Variable) {
+	if text := os.Getenv(list); text != "" {
+		_ = json.Unmarshal([]byte(text), &variables) // only Encode writes it
+	}
+	return variables
+}
+
+// Secrets returns the secrets in the variables and files of this process's job.
+func Secrets() (secrets []string) {
+	for _, v := range Variables() {
+		text := os.Getenv(v.Name)
+		if v.Secret && v.File {
+			content, _ := os.ReadFile(text) // then no other program of the run can read it either
+			text = string(content)
+		}
+		if v.Secret {
+			secrets = append(secrets, text)
+		}
+	}
+	return secrets
+}
