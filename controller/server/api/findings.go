@@ -32,7 +32,7 @@ func (a *API) findings() {
 			return nil, huma.Error422UnprocessableEntity(string(mistake))
 		}
 		if err != nil {
-			return nil, a.failed(err)
+			return nil, a.requestError(err)
 		}
 		action, detail := m.Entry()
 		a.Access.Log(ctx, action, m.Key.String(), detail)
@@ -46,7 +46,7 @@ func (a *API) findings() {
 	) (*struct{}, error) {
 		m, err := a.History.Unmark(ctx, in.Mark)
 		if err != nil {
-			return nil, a.failed(err)
+			return nil, a.requestError(err)
 		}
 		if m == nil {
 			return nil, huma.Error404NotFound("There is no such mark.")

@@ -36,7 +36,7 @@ func (a *API) jobs() {
 				return nil, a.failed(err)
 			}
 			out := []job{}
-			for _, p := range a.Executor.Projects.List() {
+			for _, p := range a.Executor.Projects.Visible(ctx) {
 				for _, j := range p.Jobs {
 					it := job{Project: p.Name, Name: j.Name, Description: j.Description, Playbooks: []string{}, Prompts: []string{}, Approve: j.Approve}
 					it.LastRun, it.Commit, it.Failures = latest[p.Name+"/"+j.Name], p.Commit, model.FailuresOf(failures, p.Name, j.Name)

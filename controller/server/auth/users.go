@@ -27,9 +27,9 @@ func (a *Access) PendingGroups(u model.User) []string {
 }
 
 // roleOrMember returns the role of a provider's user at login: the one that the groups give, or
-// else member if the user is in a team.
+// else member if the user is in a team and a project has access.
 func (a *Access) roleOrMember(role model.Role, u *model.User) model.Role {
-	if role == "" && len(a.Policy().TeamsOf(u)) > 0 {
+	if p := a.Policy(); role == "" && len(p.Restricted) > 0 && len(p.TeamsOf(u)) > 0 {
 		return model.Member
 	}
 	return role

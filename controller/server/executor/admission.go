@@ -22,7 +22,7 @@ func (e *Executor) currentJob(q *model.Request) (*projects.Project, *jobs.Job, e
 
 // conditions returns the conditions of admission that cost no I/O. Callers add the others.
 func (e *Executor) conditions(q *model.Request) queue.Conditions {
-	c := queue.Conditions{Now: e.Now(), Groups: e.Settings.Current().Groups, Content: q.Content}
+	c := queue.Conditions{Now: e.Now(), Policy: e.policy(), Content: q.Content}
 	if _, j, err := e.currentJob(q); err == nil {
 		c.Rules = new(RulesOf(j))
 	}
@@ -91,7 +91,7 @@ func (e *Executor) admit(ctx context.Context, q *model.Request) (spec model.RunS
 	if err != nil {
 		return spec, nil, err
 	}
-	c := queue.Conditions{Now: e.Now(), Groups: e.Settings.Current().Groups, Rules: new(RulesOf(j))}
+	c := queue.Conditions{Now: e.Now(), Policy: e.policy(), Rules: new(RulesOf(j))}
 	if c.Requester, err = e.activeUser(ctx, q.Requester.Name); err == nil && q.Approver != "" {
 		c.Approver, err = e.activeUser(ctx, q.Approver)
 	}
@@ -160,11 +160,14 @@ func withSecretAnswers(q *model.Request, j *jobs.Job) model.RunSpec {
 // Waits says what a pending request waits for. It is "" if the request is about to start.
 func (e *Executor) Waits(ctx context.Context, q *model.Request) (string, error) {
 	if q.State == model.RequestAwaitingApproval {
-		return cmp.Or(e.Outdated(q), e.approvers(q)), nil
+		approvers, err := e.approvers(ctx, q)
+		return cmp.Or(e.Outdated(q), approvers), err
 	}
 	if q.State != model.RequestQueued {
 		return "", nil
 	}
+	may := model.PermissionsFrom(ctx)
+	ctx = model.WithPermissions(ctx, nil) // hidden runs hold it back too
 	pause, err := e.DB.Pause(ctx)
 	if err != nil {
 		return "", err
@@ -174,7 +177,7 @@ func (e *Executor) Waits(ctx context.Context, q *model.Request) (string, error) 
 		return "", err
 	}
 	if wait, err := e.waitReason(ctx, q, pause, running); wait != "" || err != nil {
-		return wait, err
+		return withoutHiddenJob(wait, running, may), err
 	}
 	return e.noServer(ctx, q.Project, running)
 }

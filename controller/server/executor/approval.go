@@ -121,17 +121,17 @@ func needsApproval(q *model.Request) bool {
 }
 
 // approvers says who can approve a request.
-func (e *Executor) approvers(q *model.Request) string {
+func (e *Executor) approvers(ctx context.Context, q *model.Request) (string, error) {
 	c := e.conditions(q)
 	groups := queue.ApproverGroups(q, c)
 	if c.Rules == nil || len(groups) == 0 {
-		return "The job has changed or was removed since this run was requested."
+		return "The job has changed or was removed since this run was requested.", nil
 	}
-	names := slices.DeleteFunc(slices.Clone(c.Groups[groups[0]]), q.Requester.Is)
+	names, err := e.ApproverNames(ctx, q)
 	if len(names) == 0 {
-		return "A second person of the group " + groups[0] + " has to approve, but it has no other member."
+		return "A second person of the group " + groups[0] + " has to approve, but it has no other member who may.", err
 	}
-	return "A second person of the group " + groups[0] + " has to approve: " + strings.Join(names, ", ") + "."
+	return "A second person of the group " + groups[0] + " has to approve: " + strings.Join(names, ", ") + ".", err
 }
 
 // bind gives a request that a5dd2967 wrote its spec, if it needs approval: from then on, a change

@@ -11,7 +11,6 @@ import (
 	"time"
 
 	questions "volant/controller/ask"
-	"volant/controller/server/auth"
 	"volant/controller/server/model"
 )
 
@@ -26,6 +25,9 @@ const (
 // AskHosts puts a question to the hosts of a job, as `volant ask` does, with the job's
 // inventory, limit and key. Nothing changes there.
 func (e *Executor) AskHosts(ctx context.Context, project, job, question string) (*questions.Result, error) {
+	if err := e.requireOnJob(ctx, model.RightRun, project, job); err != nil {
+		return nil, err
+	}
 	p := e.Projects.Get(project)
 	j, err := p.Job(job)
 	if err != nil {
@@ -34,9 +36,6 @@ func (e *Executor) AskHosts(ctx context.Context, project, job, question string) 
 	q, err := questions.Parse(question)
 	if err != nil {
 		return nil, userError("The question cannot be read: %s.", err)
-	}
-	if who := auth.From(ctx); who == nil || !who.Role.May(model.Operator) {
-		return nil, userError("Asking hosts takes the role operator.")
 	}
 	if e.questions.Add(1) > mostQuestions {
 		e.questions.Add(-1)

@@ -19,10 +19,10 @@ func (e *Executor) Cancel(ctx context.Context, id int64) error {
 	if err != nil {
 		return err
 	}
-	user := auth.From(ctx)
-	if user == nil || !user.Role.May(model.Operator) {
-		return model.ForbiddenError("This requires the role operator.")
+	if err := e.mayCancel(ctx, q); err != nil {
+		return err
 	}
+	user := auth.From(ctx)
 	switch message := "Canceled by " + user.Name + "."; {
 	case q.State.Pending():
 		err = e.apply(ctx, q, queue.Cancel, because(model.CauseCanceled, message))

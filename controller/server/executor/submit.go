@@ -50,6 +50,9 @@ func (e *Executor) submit(ctx context.Context, project, job string, o model.Opti
 	if user == nil {
 		return nil, userError("This requires a user.")
 	}
+	if err := e.requireOnJob(ctx, queue.RightToRequest(o), project, job); err != nil {
+		return nil, err
+	}
 	reason, err := cleanReason(reason)
 	if err != nil {
 		return nil, err
@@ -84,7 +87,7 @@ func (e *Executor) newRequest(s model.RunSpec, user *model.User) (*model.Request
 	if q.RunSpec, err = e.buildSpec(s, p, j, content); err != nil {
 		return q, err
 	}
-	d := queue.Admit(q, queue.Conditions{Now: q.Requested, Rules: &q.Rules, Content: content, Groups: e.Settings.Current().Groups, Requester: user})
+	d := queue.Admit(q, queue.Conditions{Now: q.Requested, Rules: &q.Rules, Content: content, Policy: e.policy(), Requester: user})
 	switch {
 	case d.Refusal != "":
 		return q, model.UserError(d.Refusal)

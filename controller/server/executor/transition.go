@@ -12,8 +12,8 @@ import (
 // Request returns a request, or a model.NotFoundError.
 func (e *Executor) Request(ctx context.Context, id int64) (*model.Request, error) {
 	q, err := e.DB.Request(ctx, id)
-	if q == nil && err == nil {
-		err = model.NotFoundError(fmt.Sprintf("There is no request %d.", id))
+	if err == nil && (q == nil || !model.PermissionsFrom(ctx).May(model.RightView, q.Project, q.Job)) {
+		return nil, model.NotFoundError(fmt.Sprintf("There is no request %d.", id))
 	}
 	return q, err
 }

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"maps"
 	"slices"
+	"strings"
 )
 
 // Grant gives a team rights on a project, or on one of its jobs.
@@ -83,4 +84,28 @@ func (p *Permissions) MayAnywhere(rights Rights) bool {
 		}
 	}
 	return has&rights != 0
+}
+
+// String lists the rights as server.yml names them.
+func (r Rights) String() string {
+	var names []string
+	for i, name := range []string{"view", "run", "approve", "adhoc"} {
+		if r&(1<<i) != 0 {
+			names = append(names, name)
+		}
+	}
+	return strings.Join(names, ", ")
+}
+
+// MayOnFinding reports whether the caller has rights on a finding of the job PROJECT/JOB. An
+// unreachable host concerns every job, and a reported playbook none, so they take a server-wide role.
+func (p *Permissions) MayOnFinding(rights Rights, state HostStatus, name string) bool {
+	if p == nil {
+		return true
+	}
+	project, job, _ := strings.Cut(name, "/")
+	if _, known := p.Projects[project]; !known || state == HostUnreachable {
+		project, job = "", ""
+	}
+	return p.May(rights, project, job)
 }

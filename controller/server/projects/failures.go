@@ -66,7 +66,7 @@ func (m *Manager) Failures(ctx context.Context) ([]model.Failure, error) {
 	}
 	all, err := m.DB.Failures(ctx)
 	return slices.DeleteFunc(all, func(f model.Failure) bool {
-		return m.states[f.Project] == nil || f.Job != "" && !m.HasJob(f.Project+"/"+f.Job)
+		return !model.PermissionsFrom(ctx).May(model.RightView, f.Project, f.Job) || m.states[f.Project] == nil || f.Job != "" && !m.HasJob(f.Project+"/"+f.Job)
 	}), err
 }
 

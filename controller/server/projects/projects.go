@@ -137,7 +137,7 @@ func (m *Manager) lastValid(s *state) *Project {
 func (m *Manager) setJobs(p *Project, f *jobs.File) {
 	p.Jobs, p.text, p.requirements = f.Jobs, f.Text, f.Requirements
 	for _, j := range f.Jobs {
-		if j.Approve != "" && len(m.Settings.Current().Groups[j.Approve]) == 0 {
+		if j.Approve != "" && m.Settings.Current().Policy().Teams[j.Approve].Empty() {
 			p.Warnings = append(p.Warnings, "Runs of the job "+j.Name+" cannot be approved: the group "+j.Approve+" has no members in the server's settings.")
 		}
 		if names := m.Settings.Current().NoNotify(j.Notify); names != "" {

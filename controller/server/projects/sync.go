@@ -92,11 +92,14 @@ func (s *state) syncAfter(d time.Duration) {
 // Sync fetches a git project and switches to its newest commit, unless that is unusable. It
 // returns an error if the fetch fails. Failures reports everything else.
 func (m *Manager) Sync(ctx context.Context, name string) error {
-	s := m.state(name)
-	if s.Git == "" {
-		return userError("The project %s is not in git.", name)
+	s, may := m.state(name), model.PermissionsFrom(ctx)
+	if s.Git == "" || !may.SeesProject(name) {
+		return model.NotFoundError("There is no git project " + name + ".")
 	}
-	return m.sync(ctx, s)
+	if !may.May(model.RightRun, name, "") {
+		return model.ForbiddenError("This requires the right run on the project " + name + ".")
+	}
+	return m.sync(model.WithPermissions(ctx, nil), s)
 }
 
 // Behind reports whether this server has a different commit than the one that all servers run.

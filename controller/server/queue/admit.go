@@ -15,7 +15,7 @@ type Conditions struct {
 	Rules *model.Rules
 	// Content is the project's current content.
 	Content model.Content
-	Groups  map[string][]string
+	Policy  model.Policy
 	// Requester and Approver have their current roles. They are nil for users without access.
 	Requester, Approver *model.User
 	Pause               *model.Pause
@@ -60,7 +60,7 @@ func Admit(q *model.Request, c Conditions) Decision {
 		d.Refusal = c.refuseApproval(q)
 	case d.NeedsApproval && q.State == model.RequestQueued:
 		d.Refusal = "The job requires approval now, and this run has none. Request it again."
-	case d.NeedsApproval && len(c.Groups[groups[0]]) == 0:
+	case d.NeedsApproval && c.Policy.Teams[groups[0]].Empty():
 		d.Refusal = fmt.Sprintf("This run cannot be approved: the group %s has no members in the server's settings.", groups[0])
 	case closed && q.State == "" && q.Requester.Kind != model.ByPush: // a push cannot be repeated, so it waits
 		d.Refusal = "Hosts may not be changed now: the windows of this job are closed. Check mode is possible at any time."
@@ -97,12 +97,14 @@ func (c Conditions) rulesOf(q *model.Request) (rules []model.Rules) {
 
 func (c Conditions) refuseRequester(q *model.Request, rules []model.Rules) string {
 	u, name := c.Requester, q.Requester.Name
-	switch {
+	switch denied := RefuseRight(c.Policy, u, RightToRequest(q.Options), q.Project, q.Job); {
 	case q.Requester.Kind != model.ByUser:
 		return ""
 	case u == nil:
 		return name + " no longer has access to this server."
-	case !u.Role.May(model.Operator):
+	case denied != "" && c.Policy.Restricts(q.Project):
+		return denied
+	case denied != "":
 		return "Running a job requires the role operator, which " + name + " does not have."
 	case u.Role.May(model.Administrator):
 		return ""
@@ -112,8 +114,8 @@ func (c Conditions) refuseRequester(q *model.Request, rules []model.Rules) strin
 		return ""
 	}
 	for _, r := range rules {
-		if !slices.ContainsFunc(r.AdhocGroups, func(g string) bool { return u.InGroup(c.Groups[g]) }) {
-			return fmt.Sprintf("%s may not run commands on the hosts of %s. Its volant.yml names the groups that may, under adhoc.", name, q.Project)
+		if text := RefuseCommand(c.Policy, u, q.Project, r.AdhocGroups); text != "" {
+			return text
 		}
 	}
 	return ""
@@ -140,16 +142,16 @@ func ApproverGroups(q *model.Request, c Conditions) (groups []string) {
 	return groups
 }
 
-// RefuseApprover says why a user may not approve or reject a request. It uses c.Rules and c.Groups.
+// RefuseApprover says why a user may not approve or reject a request. It uses c.Rules and c.Policy.
 func RefuseApprover(q *model.Request, u *model.User, c Conditions) string {
-	switch {
-	case u == nil || !u.Role.May(model.Operator):
-		return "This requires the role operator."
+	switch denied := RefuseRight(c.Policy, u, model.RightApprove, q.Project, q.Job); {
+	case denied != "":
+		return denied
 	case q.Requester.Is(u.Name):
 		return "This requires a second person."
 	}
 	for _, g := range ApproverGroups(q, c) {
-		if !u.InGroup(c.Groups[g]) {
+		if !c.Policy.Teams[g].Has(u) {
 			return fmt.Sprintf("This requires a member of the group %s.", g)
 		}
 	}

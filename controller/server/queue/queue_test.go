@@ -38,7 +38,7 @@ func admissible() (*model.Request, *Conditions) {
 		Project: "infra", Job: "site", Definition: &model.Definition{}, Requester: model.Requester{Kind: model.ByUser, Name: "ana"},
 	}}
 	return q, &Conditions{
-		Now: now, Rules: &model.Rules{}, Groups: map[string][]string{"leads": {"ana", "ben", "push"}, "ops": {"ana"}},
+		Now: now, Rules: &model.Rules{}, Policy: model.Policy{Teams: map[string]model.Team{"leads": {Users: []string{"ana", "ben", "push"}}, "ops": {Users: []string{"ana"}}}},
 		Requester: &model.User{Name: "ana", Role: model.Operator}, Approver: &model.User{Name: "ben", Role: model.Operator},
 	}
 }
@@ -51,7 +51,18 @@ func TestAdmit(t *testing.T) {
 			c.Running = []Neighbor{{&model.Request{ID: 2, RunSpec: model.RunSpec{Project: "infra", Job: job}}, known, shared}}
 		}
 	}
+	grant := func(team, job string, rights model.Rights) change {
+		return func(q *model.Request, c *Conditions) {
+			c.Policy.Restricted = map[string][]model.Grant{q.Project: append(c.Policy.Restricted[q.Project], model.Grant{Team: team, Job: job, Rights: rights})}
+		}
+	}
 	changes := map[string]change{
+		"may-view": grant("leads", "", model.RightView), "may-run": grant("ops", "", model.RightRun), "may-run-db": grant("ops", "db", model.RightRun),
+		"may-run-site": grant("ops", "site", model.RightRun), "may-approve": grant("leads", "", model.RightApprove), "may-adhoc": grant("ops", "", model.RightAdhoc),
+		"member":    func(_ *model.Request, c *Conditions) { c.Requester.Role = model.Member },
+		"left":      func(_ *model.Request, c *Conditions) { delete(c.Policy.Teams, "ops") },
+		"is-others": func(_ *model.Request, c *Conditions) { c.Rules.AdhocGroups = []string{"others"} },
+
 		"new":      func(q *model.Request, _ *Conditions) { q.State = "" },
 		"check":    func(q *model.Request, _ *Conditions) { q.Options.Check = true },
 		"force":    func(q *model.Request, _ *Conditions) { q.Options.Force = true },
@@ -94,6 +105,7 @@ func TestAdmit(t *testing.T) {
 			"", "new", "edited", "push", "check is-guarded is-closed is-check", "is-strict", "admin force is-closed paused", "schedule was-closed",
 			"was-guarded is-guarded approved", "push was-guarded approved approver-push", "adhoc was-ops is-ops same-job", "adhoc admin",
 			"other-hosts", "was-parallel is-parallel same-hosts",
+			"may-run member", "may-run-site viewer", "may-view admin", "adhoc may-adhoc member", "may-run may-approve was-guarded approved approver-viewer",
 		},
 		"approve": {"new is-guarded", "new admin force is-guarded is-closed", "new push is-guarded is-closed"},
 		"wait": {
@@ -105,6 +117,8 @@ func TestAdmit(t *testing.T) {
 			"is-guarded", "was-guarded", "schedule is-guarded", "admin force is-guarded", "new is-for-none", "adhoc was-ops", "adhoc is-ops",
 			"was-guarded approved edited", "was-guarded approved check", "was-guarded approved approver-viewer", "was-guarded approved approver-ana",
 			"was-guarded approved unconfirmed", "was-guarded approved is-for-ops",
+			"member", "may-view", "may-run-db", "may-run left", "may-approve", "may-adhoc", "may-run force", "adhoc may-run was-ops is-ops", "adhoc may-adhoc is-others",
+			"may-run may-view was-guarded approved", "may-run may-approve was-guarded approved is-for-ops",
 		},
 	} {
 		for _, names := range cases {

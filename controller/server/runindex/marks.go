@@ -17,6 +17,8 @@ const (
 	maxReason      = 1000
 )
 
+const errMayNotMark = model.ForbiddenError("This requires the right to run the job, or for unreachable hosts the role operator.")
+
 // Mark acknowledges or silences a finding. Invalid marks return a model.UserError.
 func (h *History) Mark(ctx context.Context, m *model.Mark) error {
 	m.At = time.Now()
@@ -47,6 +49,9 @@ func (h *History) Mark(ctx context.Context, m *model.Mark) error {
 	if len(m.Key.Hosts) == 0 {
 		return model.UserError("This finding no longer exists.")
 	}
+	if !model.PermissionsFrom(ctx).MayOnFinding(model.RightRun, m.Key.State, m.Key.Job) {
+		return errMayNotMark
+	}
 	if m.Key.State == model.HostUnreachable {
 		m.Key.Job, m.Key.Task = "", ""
 	}
@@ -66,8 +71,12 @@ func (h *History) Mark(ctx context.Context, m *model.Mark) error {
 func (h *History) Unmark(ctx context.Context, id int64) (*model.Mark, error) {
 	marks, err := h.db.Marks(ctx, time.Now())
 	i := slices.IndexFunc(marks, func(m model.Mark) bool { return m.ID == id })
-	if i < 0 {
+	may := model.PermissionsFrom(ctx)
+	if i < 0 || !may.MayOnFinding(model.RightView, marks[i].Key.State, marks[i].Key.Job) {
 		return nil, err
+	}
+	if !may.MayOnFinding(model.RightRun, marks[i].Key.State, marks[i].Key.Job) {
+		return nil, errMayNotMark
 	}
 	return &marks[i], h.write(ctx, func(tx *store.Tx) error { return tx.DeleteMark(ctx, id) })
 }

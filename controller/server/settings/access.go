@@ -96,3 +96,22 @@ func (s *Settings) checkAccess(f *yamlfile.File) {
 		})
 	}
 }
+
+// NotIsolated says why the access of a project does not hold against those who can commit, or
+// returns "". It names no other project.
+func (s *Settings) NotIsolated(name string) string {
+	p := s.Projects[name]
+	if p.Access == nil {
+		return ""
+	}
+	const intro = "Access does not isolate the project "
+	if p.User == "" {
+		return intro + name + ": it has no user of its own, so whoever can commit to it can read and change everything on the server."
+	}
+	for other, o := range s.Projects {
+		if other != name && (o.User == "" || o.User == p.User) {
+			return intro + name + ": another project runs as the same user or as the server's, so whoever can commit to that one can read this one."
+		}
+	}
+	return ""
+}

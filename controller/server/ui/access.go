@@ -219,11 +219,14 @@ func (p *Pages) accept(w http.ResponseWriter, r *http.Request) {
 }
 
 // scopes are what a person may make tokens for, with what they mean.
-func scopes(r model.Role) []choice {
+func scopes(r model.Role, may *model.Permissions) []choice {
 	all := []choice{
 		{string(model.ScopeReport), "send records"}, {string(model.ScopeRead), "see everything"}, {string(model.ScopeAdmin), "do all that I may"},
 	}
-	return slices.DeleteFunc(all, func(c choice) bool { return !r.May(model.Operator) && c.Value != string(model.ScopeRead) })
+	return slices.DeleteFunc(all, func(c choice) bool {
+		granted := c.Value == string(model.ScopeAdmin) && may.MayAnywhere(model.AllRights&^model.RightView)
+		return !r.May(model.Operator) && c.Value != string(model.ScopeRead) && !granted
+	})
 }
 
 type choice struct{ Value, Text string }

@@ -17,6 +17,7 @@ type accountPage struct {
 	Tokens   []model.Token
 	Scopes   []choice
 	Lasting  []choice
+	Rights   userRights
 	Server   string   // its address, for the example of a report
 	Pending  []string // groups that wait for the confirmation of the name
 	Provider string   // of OpenID Connect, "" for none
@@ -28,7 +29,8 @@ func (p *Pages) account(w http.ResponseWriter, r *http.Request) {
 
 func (p *Pages) showAccount(w http.ResponseWriter, r *http.Request, status int, f form) {
 	ctx, me := r.Context(), personOf(r)
-	page := &accountPage{form: f, Scopes: scopes(me.Role), Lasting: lasting(me.Role), Server: p.Access.Base(r), Pending: p.Access.PendingGroups(*me)}
+	page := &accountPage{form: f, Scopes: scopes(me.Role, model.PermissionsFrom(ctx)), Lasting: lasting(me.Role), Server: p.Access.Base(r), Pending: p.Access.PendingGroups(*me)}
+	page.Rights = rightsOf(p.Access.Policy(), me)
 	if o := p.Access.Provider(); o != nil {
 		page.Provider = o.Name()
 	}

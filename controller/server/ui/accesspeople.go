@@ -21,6 +21,7 @@ type accessPage struct {
 	Tokens      []model.Token
 	Expiring    []model.Token
 	Keys        []auth.Key
+	Teams       []teamRow
 	Roles       []model.Role
 	Pending     map[string][]string // by user: groups that wait for the confirmation of the name
 	For         string              // whom the link is for
@@ -51,6 +52,7 @@ func (p *Pages) showAccess(w http.ResponseWriter, r *http.Request, status int, p
 		p.Error(w, r, http.StatusInternalServerError, err)
 		return
 	}
+	page.Teams = teamRows(p.Access.Policy(), page.People)
 	page.Pending = map[string][]string{}
 	for _, u := range page.People {
 		if u.Active() {
@@ -90,6 +92,7 @@ type personPage struct {
 	Log      []model.AuditEntry
 	Roles    []model.Role
 	Me       bool
+	Rights   userRights
 	Pending  []string // groups that wait for the confirmation of the name
 }
 
@@ -112,6 +115,9 @@ func (p *Pages) showPerson(w http.ResponseWriter, r *http.Request, status int, f
 		return
 	}
 	page.Pending = p.Access.PendingGroups(page.User)
+	if page.Active() {
+		page.Rights = rightsOf(p.Access.Policy(), &page.User)
+	}
 	if page.Sessions, err = p.Access.Sessions(ctx, page.ID); err == nil {
 		page.Tokens, err = p.Access.DB.UserTokens(ctx, page.ID)
 	}

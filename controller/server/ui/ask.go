@@ -7,7 +7,6 @@ import (
 	"strings"
 
 	"volant/controller/ask"
-	"volant/controller/server/auth"
 	"volant/controller/server/model"
 )
 
@@ -21,7 +20,7 @@ type askPage struct {
 	Matching []string
 	Run      string // address of the job on the hosts that match
 	Forms    any
-	May      bool
+	HasJobs  bool // even if the reader may ask none
 }
 
 func (p *Pages) askForm(w http.ResponseWriter, r *http.Request) {
@@ -29,15 +28,15 @@ func (p *Pages) askForm(w http.ResponseWriter, r *http.Request) {
 }
 
 func (p *Pages) showAsk(w http.ResponseWriter, r *http.Request, status int, page *askPage) {
-	for _, project := range p.Executor.Projects.List() {
+	for _, project := range p.Executor.Projects.Visible(r.Context()) {
 		for _, j := range project.Jobs {
-			page.Jobs = append(page.Jobs, project.Name+"/"+j.Name)
+			page.HasJobs = true
+			if model.PermissionsFrom(r.Context()).May(model.RightRun, project.Name, j.Name) {
+				page.Jobs = append(page.Jobs, project.Name+"/"+j.Name)
+			}
 		}
 	}
 	page.Forms = ask.Forms
-	if who := auth.From(r.Context()); who != nil {
-		page.May = who.Role.May(model.Operator)
-	}
 	p.Render(w, r, status, "ask", &Page{Title: "Ask the hosts", Section: "hosts", Data: page})
 }
 
@@ -51,7 +50,7 @@ func (p *Pages) askHosts(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	if err != nil {
-		p.Error(w, r, http.StatusInternalServerError, err)
+		p.requestError(w, r, err)
 		return
 	}
 	page.Result = result

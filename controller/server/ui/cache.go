@@ -68,6 +68,7 @@ type mainKey struct {
 	run     string
 	version uint64
 	part    bool
+	cancel  bool // the page has that button
 }
 
 type keptMain struct {

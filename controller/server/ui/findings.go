@@ -29,12 +29,8 @@ func (p *Pages) mark(w http.ResponseWriter, r *http.Request) {
 		m.Until = day.AddDate(0, 0, 1) // the day counts
 	}
 	err := p.History.Mark(r.Context(), m)
-	if mistake, ok := errors.AsType[model.UserError](err); ok {
-		p.Error(w, r, http.StatusUnprocessableEntity, mistake)
-		return
-	}
 	if err != nil {
-		p.Error(w, r, http.StatusInternalServerError, err)
+		p.requestError(w, r, err)
 		return
 	}
 	if p.Access != nil {
@@ -53,7 +49,7 @@ func (p *Pages) unmark(w http.ResponseWriter, r *http.Request) {
 	}
 	m, err := p.History.Unmark(r.Context(), id)
 	if err != nil {
-		p.Error(w, r, http.StatusInternalServerError, err)
+		p.requestError(w, r, err)
 		return
 	}
 	if m != nil && p.Access != nil {

@@ -1,6 +1,7 @@
 package ui
 
 import (
+	"context"
 	"crypto/sha256"
 	"encoding/hex"
 	"html/template"
@@ -10,7 +11,6 @@ import (
 	"time"
 
 	"volant/controller/record"
-	"volant/controller/server/auth"
 	"volant/controller/server/model"
 	"volant/controller/server/runindex"
 )
@@ -27,10 +27,15 @@ type fleetPage struct {
 	ForMe       []*model.Request // runs that wait for the reader's approval
 	Grid        *grid
 	Lines       []jobLine
-	May         bool // the reader may look after findings
+	may         *model.Permissions
 	Failures    []model.Failure
 	// Remediate has the address of the job for each of Findings, "" where there is none.
 	Remediate []string
+}
+
+// May reports whether the reader may acknowledge and silence a finding.
+func (f *fleetPage) May(l *runindex.Finding) bool {
+	return f.may.MayOnFinding(model.RightRun, l.State, l.Job)
 }
 
 const shownChanges = 20
@@ -63,7 +68,7 @@ func (p *Pages) fleet(w http.ResponseWriter, r *http.Request) {
 	page.Bar = bar(share{"ok", "as they should be", f.InSync}, share{"changed", "drifted", f.Drifted}, share{"failed", "failing", f.Failed},
 		share{"lost", "silent", f.Unreachable}, share{"waits", "not rolled out", f.Pending + f.New}, share{"none", "unknown", f.Unknown})
 	for _, l := range f.Findings {
-		page.Remediate = append(page.Remediate, p.remediation(l))
+		page.Remediate = append(page.Remediate, p.remediation(ctx, l))
 	}
 	for _, j := range f.Jobs {
 		page.Lines = append(page.Lines, jobLine{j, page.Grid.line(j.States)})
@@ -82,9 +87,7 @@ func (p *Pages) fleet(w http.ResponseWriter, r *http.Request) {
 		p.Error(w, r, http.StatusInternalServerError, err)
 		return
 	}
-	if who := auth.From(ctx); who != nil {
-		page.May = who.Role.May(model.Operator)
-	}
+	page.may = model.PermissionsFrom(ctx)
 	p.Render(w, r, http.StatusOK, "fleet", &Page{Title: "Fleet", Section: "fleet", Live: "/live", Version: version, Data: page})
 }
 
@@ -92,13 +95,13 @@ func (p *Pages) fleet(w http.ResponseWriter, r *http.Request) {
 const longestLimit = 4000
 
 // remediation returns the address of a finding's job, limited to its hosts. It is "" if no job of
-// this server can remediate it.
-func (p *Pages) remediation(l *runindex.Finding) string {
+// this server can remediate it, or if the reader may not run that job.
+func (p *Pages) remediation(ctx context.Context, l *runindex.Finding) string {
 	project, name, ok := strings.Cut(l.Job, "/")
 	if p.Executor == nil || !ok || l.State == model.HostUnreachable {
 		return ""
 	}
-	if j, err := p.Executor.Projects.Job(project, name); err != nil || j.Check {
+	if j, err := p.Executor.Projects.Job(project, name); err != nil || j.Check || !p.Executor.MayRun(ctx, project, name) {
 		return ""
 	}
 	to := "/jobs/" + url.PathEscape(project) + "/" + url.PathEscape(name)

@@ -47,6 +47,8 @@ type jobsPage struct {
 	Trust    string // which projects are not apart; "" for none
 	Shared   bool   // the database is PostgreSQL
 	Admin    bool
+	SeesAll  bool
+	Viewer   bool // the reader has a server-wide role
 }
 
 type projectJobs struct {
@@ -54,25 +56,32 @@ type projectJobs struct {
 	Lines    []jobLast
 	Failures []model.Failure
 	Git      bool
+	MaySync  bool
 }
 
 // jobLast is a job with its last run.
 type jobLast struct {
 	*jobs.Job
-	Last *model.Run // nil for none
-	Next time.Time  // by its schedules, zero for none
+	Last   *model.Run // nil for none
+	Next   time.Time  // by its schedules, zero for none
+	MayRun bool
 }
 
 func (p *Pages) jobs(w http.ResponseWriter, r *http.Request) {
 	version, _ := p.History.Changes.Value()
-	page := &jobsPage{Settings: filepath.Join(p.Executor.Dir, settings.Name), Trust: p.Executor.Projects.Trust(), Shared: p.Executor.DB.Shared()}
+	page := &jobsPage{Settings: filepath.Join(p.Executor.Dir, settings.Name), Shared: p.Executor.DB.Shared()}
+	may := model.PermissionsFrom(r.Context())
+	if page.SeesAll = may.SeesAll(); page.SeesAll {
+		page.Trust = p.Executor.Projects.Trust()
+	}
 	last, err := p.History.Index.LatestRuns(r.Context())
 	failures, ferr := p.Executor.Projects.Failures(r.Context())
-	for _, project := range p.Executor.Projects.List() {
+	for _, project := range p.Executor.Projects.Visible(r.Context()) {
 		of := projectJobs{Project: project, Git: p.Executor.Settings.Current().Projects[project.Name].Git != ""}
+		of.MaySync = may.May(model.RightRun, project.Name, "")
 		of.Failures = slices.DeleteFunc(slices.Clone(failures), func(f model.Failure) bool { return f.Project != project.Name })
 		for _, j := range project.Jobs {
-			of.Lines = append(of.Lines, jobLast{Job: j, Last: last[project.Name+"/"+j.Name], Next: scheduler.Next(project.Name, j, p.Executor.Now())})
+			of.Lines = append(of.Lines, jobLast{Job: j, MayRun: p.Executor.MayRun(r.Context(), project.Name, j.Name), Last: last[project.Name+"/"+j.Name], Next: scheduler.Next(project.Name, j, p.Executor.Now())})
 		}
 		page.Projects = append(page.Projects, of)
 	}
@@ -84,41 +93,42 @@ func (p *Pages) jobs(w http.ResponseWriter, r *http.Request) {
 	}
 	page.Open, page.Paused = open, paused
 	if who := auth.From(r.Context()); who != nil {
-		page.Admin = who.Role.May(model.Administrator)
+		page.Admin, page.Viewer = who.Role.May(model.Administrator), who.Role.May(model.Viewer)
 	}
 	p.Render(w, r, http.StatusOK, "jobs", &Page{Title: "Jobs", Section: "jobs", Live: "/live", Version: version, Data: page})
 }
 
 // jobPage is a job before it is started: what it would do where.
 type jobPage struct {
-	Project  string
-	Job      *jobs.Job
-	Failures []model.Failure
-	Runs     []*model.Run
-	Findings []*runindex.Finding // of the last run on each host
-	Omitted  []runindex.Omitted
-	FoundBy  []string     // see otherPromptValues
-	Hosts    int          // of the last run; 0 if that is not known
-	Open     bool         // its windows
-	Paused   *model.Pause // nil: runs begin
-	Limit    string
-	Again    string         // a run that this one repeats
-	On       executor.Which // on these of its hosts
-	Chosen   model.Options  // what that comes to
-	Command  *model.Command // for ad-hoc commands
-	Expected *expected      // what would probably change; nil: no check says so
-	Modules  []string
-	Answers  map[string]string
-	Reason   string
-	Mistake  string
-	Anyway   bool              // outside its windows
-	Asked    []*model.Request  // the last that had no run, and those that wait for one
-	Coming   []scheduler.Times // by its schedules
-	Skipped  []model.Firing
-	Scan     *jobs.ScanResult // nil unless the job is guarded
-	Approves []string
-	May      bool // the reader may run it
-	Admin    bool
+	Project    string
+	Job        *jobs.Job
+	Failures   []model.Failure
+	Runs       []*model.Run
+	Findings   []*runindex.Finding // of the last run on each host
+	Omitted    []runindex.Omitted
+	FoundBy    []string     // see otherPromptValues
+	Hosts      int          // of the last run; 0 if that is not known
+	Open       bool         // its windows
+	Paused     *model.Pause // nil: runs begin
+	Limit      string
+	Again      string         // a run that this one repeats
+	On         executor.Which // on these of its hosts
+	Chosen     model.Options  // what that comes to
+	Command    *model.Command // for ad-hoc commands
+	Expected   *expected      // what would probably change; nil: no check says so
+	Modules    []string
+	Answers    map[string]string
+	Reason     string
+	Mistake    string
+	Anyway     bool              // outside its windows
+	Asked      []*model.Request  // the last that had no run, and those that wait for one
+	Coming     []scheduler.Times // by its schedules
+	Skipped    []model.Firing
+	Scan       *jobs.ScanResult // nil unless the job is guarded
+	Approves   []string
+	Restricted bool // the project has access
+	May        bool // the reader may run it
+	Admin      bool
 }
 
 func (p *Pages) job(w http.ResponseWriter, r *http.Request) {
@@ -157,7 +167,7 @@ func (p *Pages) rerunOptions(ctx context.Context, project, job string, page *job
 func (p *Pages) showJob(w http.ResponseWriter, r *http.Request, status int, page *jobPage) {
 	project, name := r.PathValue("project"), r.PathValue("job")
 	var err error
-	if page.Job, err = p.Executor.Projects.Job(project, name); err != nil {
+	if page.Job, err = p.Executor.Projects.VisibleJob(r.Context(), project, name); err != nil {
 		p.requestError(w, r, err)
 		return
 	}
@@ -172,9 +182,9 @@ func (p *Pages) showJob(w http.ResponseWriter, r *http.Request, status int, page
 			page.Command = &model.Command{Module: "command", Pattern: page.Limit}
 		}
 	}
-	page.Open, page.Approves = executor.RulesOf(page.Job).InWindow(p.Executor.Now()), p.Executor.Settings.Current().Groups[page.Job.Approve]
+	page.Open, page.Restricted = executor.RulesOf(page.Job).InWindow(p.Executor.Now()), p.Executor.Settings.Current().Policy().Restricts(project)
 	if who := auth.From(r.Context()); who != nil {
-		page.May, page.Admin = who.Role.May(model.Operator), who.Role.May(model.Administrator)
+		page.May, page.Admin = p.Executor.MayRun(r.Context(), project, name), who.Role.May(model.Administrator)
 	}
 	if page.Job.Guarded() {
 		page.Scan = p.Executor.Projects.Scan(r.Context(), project, page.Job)
@@ -190,6 +200,9 @@ func (p *Pages) showJob(w http.ResponseWriter, r *http.Request, status int, page
 	if err == nil {
 		page.Coming = scheduler.Upcoming(project, page.Job, p.Executor.Now(), 5)
 		page.Skipped, err = p.Scheduler.Skipped(r.Context(), project, page.Job)
+	}
+	if err == nil && page.Job.Approve != "" {
+		page.Approves, err = p.Executor.ApproverNames(r.Context(), &model.Request{RunSpec: model.RunSpec{Project: project, Job: name}})
 	}
 	if err == nil {
 		page.Paused, err = p.Executor.DB.Pause(r.Context())

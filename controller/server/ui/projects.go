@@ -4,13 +4,15 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+
+	"volant/controller/server/model"
 )
 
 // syncProject fetches a project. The page Jobs shows the result.
 func (p *Pages) syncProject(w http.ResponseWriter, r *http.Request) {
 	err := p.Executor.Projects.Sync(r.Context(), r.PathValue("project"))
-	if err != nil && p.Executor.Settings.Current().Projects[r.PathValue("project")].Git == "" {
-		p.Error(w, r, http.StatusNotFound, err)
+	if errors.As(err, new(model.NotFoundError)) || errors.As(err, new(model.ForbiddenError)) {
+		p.requestError(w, r, err)
 		return
 	}
 	http.Redirect(w, r, "/jobs", http.StatusSeeOther)

@@ -10,7 +10,6 @@ import (
 	"strconv"
 	"strings"
 
-	"volant/controller/server/auth"
 	"volant/controller/server/executor"
 	"volant/controller/server/model"
 	"volant/controller/server/projects"
@@ -116,16 +115,24 @@ func (p *Pages) request(w http.ResponseWriter, r *http.Request) {
 		http.Redirect(w, r, "/runs/"+url.PathEscape(q.Run), http.StatusSeeOther)
 		return
 	}
-	user := auth.From(ctx)
 	page := &requestPage{
 		Request: q, Outdated: p.Executor.Outdated(q), Closed: !q.Rules.InWindow(p.Executor.Now()),
-		MayDecide: p.Executor.MayDecide(ctx, q), MayCancel: q.State.Pending() && user != nil && user.Role.May(model.Operator),
+		MayDecide: p.Executor.MayDecide(ctx, q), MayCancel: q.State.Pending() && p.Executor.MayCancel(ctx, q),
 	}
 	if page.Waits, err = p.Executor.Waits(ctx, q); err != nil {
 		p.requestError(w, r, err)
 		return
 	}
 	p.Render(w, r, http.StatusOK, "request", &Page{Title: q.Job, Section: "jobs", Live: "/live", Version: version, Data: page})
+}
+
+// mayCancel reports whether the reader may cancel a request. Its run may not be linked to it yet.
+func (p *Pages) mayCancel(r *http.Request, id int64) bool {
+	if id == 0 {
+		return false
+	}
+	q, err := p.Executor.Request(r.Context(), id)
+	return err == nil && p.Executor.MayCancel(r.Context(), q)
 }
 
 // decide approves, rejects or cancels a request and shows it again.

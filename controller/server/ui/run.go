@@ -58,6 +58,7 @@ type runPage struct {
 	Stopping  []string       // hosts that were at work when it was interrupted, and still are
 	Silent    []string       // those that did not say that they stopped
 	Stopped   int            // those that did
+	May       bool           // the reader may cancel it, or once it has ended, run it again
 	Undone    int            // hosts on which it was not done
 }
 
@@ -89,17 +90,18 @@ func (p *Pages) run(w http.ResponseWriter, r *http.Request) {
 		var number int64
 		going.View(func(report *record.Report, _ uint64) { number = report.Request })
 		request := p.requestOfRun(r, id, number)
+		mayCancel := p.mayCancel(r, number)
 		var err error
 		var body []byte
 		going.View(func(report *record.Report, version uint64) { // one reader makes the page, others get the same
 			page.Live, page.Version = "/live/"+id, version
-			key := mainKey{id, version, part}
+			key := mainKey{id, version, part, mayCancel}
 			if body = p.mains.get(key); body != nil && !part {
 				body = nil // the frame has the reader's name
 			}
 			if body == nil {
 				data := p.runPage(report, before)
-				data.For = request
+				data.For, data.May = request, mayCancel
 				if data.Going != nil { // else its last lines have just come
 					data.Going.Of = expected
 				}
@@ -124,7 +126,9 @@ func (p *Pages) run(w http.ResponseWriter, r *http.Request) {
 	}
 	before, _ := p.around(r, id)
 	data := p.runPage(report, before)
-	data.For = p.requestOfRun(r, id, data.Request)
+	if data.For = p.requestOfRun(r, id, data.Request); data.For != nil {
+		data.May = p.Executor.MayRun(r.Context(), data.For.Project, data.For.Job)
+	}
 	page.Title, page.Data = data.Title, data
 	p.Render(w, r, http.StatusOK, "run", page)
 }
