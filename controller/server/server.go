@@ -116,7 +116,7 @@ func Open(ctx context.Context, o Options) (*Server, error) {
 	s.live = live.New(s.history, o.Log)
 	s.receiver = record.NewReceiver(records)
 	if s.access, err = auth.New(s.db, o.Log, auth.Options{
-		OIDC: o.Settings.OIDC, URL: o.Settings.URL, Proxies: o.Settings.Proxies.Contains, Session: time.Duration(o.Settings.Sessions),
+		OIDC: o.Settings.OIDC, URL: o.Settings.URL, BasePath: o.Settings.BasePath(), Proxies: o.Settings.Proxies.Contains, Session: time.Duration(o.Settings.Sessions),
 		Policy: func() model.Policy { return o.Settings.Current().Policy() },
 	}); err != nil {
 		return nil, errors.Join(err, s.Close())
@@ -159,10 +159,10 @@ func Open(ctx context.Context, o Options) (*Server, error) {
 	}
 	mux := http.NewServeMux()
 	p.Register(mux)
-	api.Register(mux, api.Options{Executor: s.executor, Relay: s.relay, Notifier: s.notifier, Access: s.access, History: s.history, Live: s.live, Receiver: s.receiver, Log: o.Log, Release: o.Release})
+	api.Register(mux, api.Options{Executor: s.executor, Relay: s.relay, Notifier: s.notifier, Access: s.access, History: s.history, Live: s.live, Receiver: s.receiver, Log: o.Log, Release: o.Release, BasePath: o.Settings.BasePath()})
 	mux.HandleFunc("GET /healthz", s.healthy)
 	mux.HandleFunc("GET /metrics", s.measured)
-	s.handler = s.counted(hardened(s.recovered(compressed(s.forwarded(s.access.Guard(mux))))))
+	s.handler = compressed(mounted(o.Settings.BasePath(), s.counted(hardened(s.recovered(s.forwarded(s.access.Guard(mux)))))))
 	return s, nil
 }
 

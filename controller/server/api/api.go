@@ -35,6 +35,7 @@ type Options struct {
 	Relay    *relay.Relay // nil: no host calls
 	Log      *slog.Logger
 	Release  string
+	BasePath string // such as /volant; "" at the root
 }
 
 // API answers programs.
@@ -54,6 +55,9 @@ func Register(mux humago.Mux, o Options) *API {
 	config.CreateHooks = nil // no $schema in answers
 	config.DocsPath = ""     // its page loads scripts from elsewhere
 	config.Security = security
+	if o.BasePath != "" {
+		config.Servers = []*huma.Server{{URL: o.BasePath}}
+	}
 	config.Components.Schemas = huma.NewMapRegistry("#/components/schemas/", schemaName)
 	config.Components.SecuritySchemes = map[string]*huma.SecurityScheme{
 		"token":   {Type: "http", Scheme: "bearer", Description: "A token of an account."},

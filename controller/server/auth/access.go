@@ -33,6 +33,8 @@ type Options struct {
 	OIDC *OIDC
 	// URL is the address that users know the server by. "" stands for the one they ask for.
 	URL string
+	// BasePath is the path of URL, such as /volant, to which cookies are limited.
+	BasePath string
 	// Proxies tells whose X-Forwarded-For and X-Forwarded-Proto are believed; nil for
 	// nobody's.
 	Proxies func(netip.Addr) bool

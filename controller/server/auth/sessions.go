@@ -1,6 +1,7 @@
 package auth
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"net/http"
@@ -24,10 +25,11 @@ const (
 const (
 	secureCookie = "__Host-volant"
 	plainCookie  = "volant"
+	pathCookie   = "__Secure-volant" // __Host- requires the path /
 )
 
 func (a *Access) cookie(r *http.Request, name, value string, lasts time.Duration) *http.Cookie {
-	c := &http.Cookie{Name: name, Value: value, Path: "/", HttpOnly: true, SameSite: http.SameSiteLaxMode, MaxAge: int(lasts / time.Second)}
+	c := &http.Cookie{Name: name, Value: value, Path: cmp.Or(a.o.BasePath, "/"), HttpOnly: true, SameSite: http.SameSiteLaxMode, MaxAge: int(lasts / time.Second)}
 	if a.secure(r) {
 		c.Secure = true
 	}
@@ -38,10 +40,13 @@ func (a *Access) cookie(r *http.Request, name, value string, lasts time.Duration
 }
 
 func (a *Access) cookieName(r *http.Request) string {
-	if a.secure(r) {
-		return secureCookie
+	switch {
+	case !a.secure(r):
+		return plainCookie
+	case a.o.BasePath != "":
+		return pathCookie
 	}
-	return plainCookie
+	return secureCookie
 }
 
 // Begin logs a user in: the browser gets a new session, and the one that it had ends.

@@ -208,10 +208,10 @@ func (s *Settings) Check() error {
 		return nil
 	}
 	u, err := url.Parse(s.URL)
-	if err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Host == "" || strings.Trim(u.Path, "/") != "" || u.RawQuery != "" {
+	if err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Host == "" || u.RawQuery != "" {
 		return fmt.Errorf("url: %q is not the address of a server, such as https://volant.example.com", s.URL)
 	}
-	return nil
+	return s.checkBasePath(u)
 }
 
 // Address is where people find the server, which listens at an address.
