@@ -24,7 +24,7 @@ type request struct {
 	Asked    time.Time          `json:"asked"`
 	Approver string             `json:"approver,omitempty"`
 	Run      string             `json:"run,omitempty" doc:"The name of its run, as soon as there is one"`
-	Cause    model.Cause        `json:"cause,omitempty" enum:"canceled,rejected,superseded,not_admitted,start_failed,stopped,server_lost" doc:"Why it did not run to its end"`
+	Cause    model.Cause        `json:"cause,omitempty" enum:"canceled,rejected,expired,superseded,not_admitted,start_failed,stopped,server_lost" doc:"Why it did not run to its end"`
 	Error    string             `json:"error,omitempty"`
 	Waits    string             `json:"waits,omitempty" doc:"What it waits for"`
 	Server   string             `json:"server,omitempty" doc:"The id of the server that runs it; before that, of the one that received it"`

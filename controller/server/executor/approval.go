@@ -78,6 +78,8 @@ func (e *Executor) mayDecide(user *model.User, q *model.Request) error {
 		return errDecided
 	case text != "":
 		return model.ForbiddenError(text)
+	case !c.Now.Before(queue.Expires(q, c)):
+		return userError("The request has expired.")
 	case c.Rules == nil:
 		return userError("There is no job %s.", q.FullName())
 	}
@@ -89,10 +91,12 @@ func (e *Executor) MayDecide(ctx context.Context, q *model.Request) bool {
 	return e.mayDecide(auth.From(ctx), q) == nil
 }
 
-// AwaitingUser returns the requests that the user of ctx may approve or reject.
+// AwaitingUser returns the requests that the user of ctx may approve, without outdated ones.
 func (e *Executor) AwaitingUser(ctx context.Context) ([]*model.Request, error) {
 	open, err := e.DB.OpenRequests(ctx)
-	return slices.DeleteFunc(open, func(q *model.Request) bool { return q.State != model.RequestAwaitingApproval || !e.MayDecide(ctx, q) }), err
+	return slices.DeleteFunc(open, func(q *model.Request) bool {
+		return q.State != model.RequestAwaitingApproval || !e.MayDecide(ctx, q) || e.Outdated(q) != ""
+	}), err
 }
 
 // Outdated says why a pending request that needs approval cannot run as the project is now, or "".

@@ -97,7 +97,8 @@ func (e *Executor) changed() {
 	e.History.Changes.Add()
 }
 
-// pollInterval is the longest time between two passes while a window may open or a run time out.
+// pollInterval is the longest time between two passes while a window may open, or a run or an
+// approval time out.
 const pollInterval = 5 * time.Second
 
 // Run processes the queue until ctx is canceled. Runs continue after that.
@@ -164,7 +165,7 @@ func (e *Executor) pass(ctx context.Context) (next time.Duration, err error) {
 		if q.State == model.RequestRunning {
 			exited, err = e.supervise(ctx, q)
 		} else if err = e.bind(ctx, q); err == nil {
-			err = e.cancelNeedlessRetry(ctx, q)
+			err = errors.Join(e.cancelNeedlessRetry(ctx, q), e.expire(ctx, q))
 		}
 		if ignoring(err, store.ErrRequestChanged) != nil {
 			return 0, err
@@ -174,9 +175,7 @@ func (e *Executor) pass(ctx context.Context) (next time.Duration, err error) {
 		} else if q.State == model.RequestRunning && !exited {
 			running = append(running, q)
 		}
-		if q.State != model.RequestAwaitingApproval {
-			next = pollInterval
-		}
+		next = pollInterval
 	}
 	yielded, err := e.startQueued(ctx, queued, running)
 	if yielded {

@@ -24,7 +24,7 @@ func (e *Executor) AllJobs(yield func(string, *jobs.Job) bool) {
 func (e *Executor) SubmitScheduled(ctx context.Context, run model.ScheduledRun, record func(*store.Tx, int64) error) (rejected string, err error) {
 	var replaced []*model.Request
 	q, err := e.newRequest(model.RunSpec{
-		Project: run.Project, Job: run.Job, Options: model.Options{Check: run.Check, Hosts: run.Hosts}, Requester: model.Trigger(model.BySchedule), Reason: run.Reason,
+		Project: run.Project, Job: run.Job, Options: model.Options{Check: run.Check, Hosts: run.Hosts, Schedule: run.Schedule}, Requester: model.Trigger(model.BySchedule), Reason: run.Reason,
 	}, nil)
 	if err == nil {
 		err = e.DB.Update(ctx, func(tx *store.Tx) error {
@@ -58,9 +58,10 @@ func (e *Executor) SubmitScheduled(ctx context.Context, run model.ScheduledRun, 
 func resolveOverlap(ctx context.Context, tx *store.Tx, run model.ScheduledRun, q *model.Request) (replaced []*model.Request, err error) {
 	open, err := tx.OpenRequestsOfJob(ctx, q.Project, q.Job)
 	for _, old := range open {
-		same := old.State.Pending() && old.Requester == q.Requester && old.Options.Check == q.Options.Check && !old.Options.Limited()
+		same := old.State.Pending() && old.Requester == q.Requester && old.Options.Check == q.Options.Check && len(old.Options.Hosts) == 0
 		switch {
 		case old.ID == q.ID || err != nil:
+		case old.Options.Schedule != q.Options.Schedule && !run.CatchUp: // it does other work
 		case same && !run.CatchUp && old.Content != q.Content && needsApproval(old): // it can never run
 			err = supersede(ctx, tx, old, q)
 		case same || old.State.Pending() && run.CatchUp:
@@ -73,4 +74,20 @@ func resolveOverlap(ctx context.Context, tx *store.Tx, run model.ScheduledRun, q
 		}
 	}
 	return replaced, err
+}
+
+// withSchedule applies the schedule that a spec names: its variables to the job and, unless a user
+// repeats the run, its limit to the spec.
+func withSchedule(s *model.RunSpec, j *jobs.Job) (*jobs.Job, error) {
+	if s.Options.Schedule == "" {
+		return j, nil
+	}
+	schedule := j.Schedule(s.Options.Schedule)
+	if schedule == nil {
+		return nil, userError("The schedule of this run has been changed or removed.")
+	}
+	if s.Requester.Kind == model.BySchedule {
+		s.Options.Limit = schedule.Limit.Value
+	}
+	return j.With(schedule), nil
 }

@@ -26,6 +26,10 @@ const (
 // defines it. Every spec comes from here: when a run is requested, and again before it starts, so
 // that nothing in the database can choose the code that runs.
 func (e *Executor) buildSpec(s model.RunSpec, p *projects.Project, j *jobs.Job, content model.Content) (model.RunSpec, error) {
+	j, scheduleErr := withSchedule(&s, j)
+	if scheduleErr != nil {
+		return s, scheduleErr
+	}
 	s.Content, s.Rules = content, RulesOf(j)
 	s.Options.Check = s.Options.Check || j.Check
 	if err := validate(s, j); err != nil {
@@ -59,6 +63,7 @@ func RulesOf(j *jobs.Job) model.Rules {
 	r := model.Rules{
 		CheckOnly: j.Check, StrictCheck: j.StrictCheck, Approve: j.Approve, Windows: values(j.Windows), Parallel: j.Parallel, Retry: j.Retry,
 		Timeout: time.Duration(j.Timeout), StopAboveHosts: j.StopAbove.Hosts, StopAbovePercent: j.StopAbove.Percent,
+		Concurrent: j.Concurrent, ApprovalTimeout: time.Duration(j.ApprovalTimeout),
 	}
 	if j.Adhoc != nil {
 		r.AdhocGroups = j.Adhoc.Groups

@@ -97,7 +97,7 @@ func (e *Executor) newRequest(s model.RunSpec, user *model.User) (*model.Request
 		if err := reviewable(q.Options, secrets); err != nil {
 			return q, err
 		}
-		q.State = model.RequestAwaitingApproval
+		q.State, q.AwaitingSince = model.RequestAwaitingApproval, q.Requested
 	default:
 		q.State = model.RequestQueued
 	}

@@ -28,6 +28,9 @@ type Adhoc struct {
 	Windows   []yamlfile.At[Window] `yaml:"windows" doc:"When commands may run: \"sat,sun 01:00-05:00 Europe/Berlin\""`
 	Approve   string                `yaml:"approve" doc:"A second person of this group has to agree to each command"`
 	Timeout   yamlfile.Duration     `yaml:"timeout" doc:"End a command that takes longer: 2h"`
+
+	ApprovalTimeout yamlfile.Duration `yaml:"approval_timeout" doc:"A request expires if it is not approved within this time; default: 7d"`
+	Notify          []string          `yaml:"notify" doc:"Targets that are notified of approvals"`
 }
 
 // onHosts are modules that do all their work on the hosts. Others, such as copy, read files
@@ -54,6 +57,7 @@ func readAdhoc(f *yamlfile.File, dir string, top *file) *Job {
 	}
 	asAnsible(&top.Adhoc)
 	a := &Adhoc{Inventory: j.Inventory, Vars: j.Vars, SSHKey: j.SSHKey, Vault: j.Vault, Secrets: j.Secrets, Env: j.Env, Forks: j.Forks, Windows: j.Windows, Approve: j.Approve}
+	a.ApprovalTimeout, a.Notify = j.ApprovalTimeout, j.Notify
 	if top.Adhoc.Kind != yaml.ScalarNode || top.Adhoc.ShortTag() != "!!null" { // adhoc: without anything is for administrators
 		f.ReadNode(&top.Adhoc, a, AdhocName)
 	}
@@ -64,6 +68,7 @@ func readAdhoc(f *yamlfile.File, dir string, top *file) *Job {
 		Name: AdhocName, Line: j.Line, Description: "Single commands on hosts", Adhoc: a, Inventory: a.Inventory, Limit: a.Limit, Forks: a.Forks, Vars: a.Vars,
 		SSHKey: a.SSHKey, Vault: a.Vault, Secrets: a.Secrets, Env: a.Env, Windows: a.Windows, Approve: a.Approve, Timeout: a.Timeout, Parallel: true, StrictCheck: j.StrictCheck,
 	}
+	j.ApprovalTimeout, j.Notify = a.ApprovalTimeout, a.Notify
 	if len(f.Mistakes()) == 0 {
 		j.check(f, dir, &top.Adhoc)
 	}

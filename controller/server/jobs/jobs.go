@@ -66,6 +66,9 @@ type Job struct {
 	Parallel    bool                  `yaml:"parallel" doc:"May run on a host while another job does"`
 	Retry       bool                  `yaml:"retry" doc:"Run again when the server was interrupted in the middle"`
 	Notify      []string              `yaml:"notify" doc:"Where notices go, by their names in the server's settings"`
+
+	Concurrent      bool              `yaml:"concurrent" doc:"Runs of this job whose limits select no common host may run at the same time"`
+	ApprovalTimeout yamlfile.Duration `yaml:"approval_timeout" doc:"A request expires if it is not approved within this time; default: 7d"`
 }
 
 // file is all that volant.yml may have.
@@ -214,11 +217,7 @@ func (j *Job) check(f *yamlfile.File, dir string, n *yaml.Node) {
 	if j.Forks < 0 {
 		wrong("has a negative number of forks.")
 	}
-	for i := range j.Schedules {
-		if why := j.Schedules[i].Mistake(); why != "" {
-			f.Wrong(j.Schedules[i].Line, j.Schedules[i].Column, "A schedule of the job %s %s.", j.Name, why)
-		}
-	}
+	j.checkSchedules(f)
 }
 
 // inside says why a path cannot be used: it has to be there, within the project.

@@ -36,6 +36,12 @@ func (s *Schedule) next(after time.Time) time.Time {
 		every := time.Duration(s.Every)
 		return after.Truncate(every).Add(every)
 	}
+	if s.At != "" {
+		if at := s.once(); at.After(after) {
+			return at
+		}
+		return time.Time{}
+	}
 	zone, err := zoneOf(s.Zone)
 	if err != nil {
 		return time.Time{}

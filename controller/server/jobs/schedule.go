@@ -15,10 +15,15 @@ type Schedule struct {
 	Line   int `yaml:"-"`
 	Column int `yaml:"-"`
 
+	Name  string              `yaml:"name" doc:"Identifies the schedule on pages and in the API, and keeps its pause when it is edited"`
+	At    string              `yaml:"at" doc:"Run once, at this date and time in zone: 2027-01-15 02:00"`
+	Limit yamlfile.At[string] `yaml:"limit" doc:"Run only on these hosts or groups, within the job's limit"`
+	Vars  map[string]any      `yaml:"vars" doc:"Values for prompts and variables. They override those of the job"`
+
 	Every   yamlfile.Duration `yaml:"every" doc:"From time to time: 10m"`
 	Cron    string            `yaml:"cron" doc:"Minute, hour, day, month, day of the week: \"30 3 * * *\""`
 	Days    Days              `yaml:"days" doc:"If cron has both a day of month and a day of week: any (one must match, as in crontab) or both; default: both, with a warning"`
-	Zone    string            `yaml:"zone" doc:"The time zone of cron, such as Europe/Berlin"`
+	Zone    string            `yaml:"zone" doc:"The time zone of cron or at, such as Europe/Berlin"`
 	Check   bool              `yaml:"check" doc:"Only say what would change: this watches for drift"`
 	Spread  yamlfile.Duration `yaml:"spread" doc:"Begin up to so much later, always by the same time, so that not all jobs begin at once"`
 	Missed  Missed            `yaml:"missed" doc:"When the server was down: skip or once; default: skip"`
@@ -59,16 +64,18 @@ const shortest = yamlfile.Duration(time.Minute)
 // Mistake says what is wrong with a schedule; "" is nothing.
 func (s *Schedule) Mistake() string {
 	switch {
+	case s.Within != 0 && s.Missed != "once":
+		return "has within, which belongs to missed: once"
+	case s.At != "":
+		return s.onceError()
 	case (s.Every == 0) == (s.Cron == ""):
-		return "takes either every or cron"
+		return "takes either every or cron, or at for a single run"
 	case s.Every != 0 && s.Every < shortest:
 		return "repeats more often than once a minute"
 	case s.Every != 0 && s.Zone != "":
 		return "has a zone, which belongs to cron"
 	case s.Every != 0 && s.Days != "":
 		return "has days, which belongs to cron"
-	case s.Within != 0 && s.Missed != "once":
-		return "has within, which belongs to missed: once"
 	case s.Cron != "" && s.Zone == "":
 		return "names no zone, such as Europe/Berlin or UTC"
 	case s.Cron == "":

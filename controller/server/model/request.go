@@ -11,7 +11,7 @@ const (
 	RequestQueued           RequestState = "waiting"
 	RequestRunning          RequestState = "running"
 	RequestFinished         RequestState = "over"      // its run has the outcome
-	RequestCanceled         RequestState = "withdrawn" // canceled, rejected by an approver, or superseded
+	RequestCanceled         RequestState = "withdrawn" // canceled, rejected by an approver, expired or superseded
 	RequestFailed           RequestState = "broken"    // not admitted, or there is no record of a run
 )
 
@@ -28,6 +28,7 @@ type Cause string
 const (
 	CauseCanceled    Cause = "canceled"     // by a user
 	CauseRejected    Cause = "rejected"     // by an approver
+	CauseExpired     Cause = "expired"      // nobody approved it in time
 	CauseSuperseded  Cause = "superseded"   // another request does its work
 	CauseNotAdmitted Cause = "not_admitted" // the rules do not allow it, or its options are invalid
 	CauseStartFailed Cause = "start_failed" // the process did not start or left no record
@@ -52,6 +53,10 @@ type Request struct {
 	Approver           string
 	// ApprovedDigest is the digest of the approved spec, or "" if a5dd2967 recorded the approval.
 	ApprovedDigest string
+	// AwaitingSince is when its approval timeout began. It is zero if it never awaited approval.
+	AwaitingSince time.Time
+	// Listing has its hosts while it is open. It is nil if they have not been listed.
+	Listing *Listing
 
 	Server  string // the ID of its owner; before it runs, of the server that received it
 	Lease   int64  // the owner's fencing number
@@ -64,6 +69,28 @@ type Request struct {
 	Attempt  int   // 1, and higher for retries
 	MayRetry bool  // decided at the start
 	Retry    int64 // the request that retries it, or 0
+}
+
+// Listing is the result of resolving the inventory and the limit of a request to host names.
+type Listing struct {
+	Hosts []string `json:"hosts,omitempty"` // sorted
+	Error string   `json:"error,omitempty"` // why the hosts are unknown
+	// Complete means all hosts within the limit. Otherwise they are those that the plays name.
+	Complete bool `json:"complete,omitempty"`
+	// Enforced means that the run was started with these hosts as an additional limit.
+	Enforced bool `json:"enforced,omitempty"`
+}
+
+// Review is what an approver is shown besides the spec.
+type Review struct {
+	Expires time.Time
+	// Hosts are those that the plays name. If they are unknown, HostsError says why.
+	Hosts      []string
+	HostsError string
+	// Subject and Author are those of the commit, if they are known.
+	Subject, Author string
+	Prompts         map[string]string // secrets are masked
+	LastCheck       *Run              // the job's latest check run, or nil
 }
 
 // HasRun reports whether a record that names this request belongs to it. An imported record may

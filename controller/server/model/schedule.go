@@ -8,6 +8,8 @@ type ScheduledRun struct {
 	Check        bool
 	Hosts        []string // nil for all
 	Reason       string
+	// Schedule is the ID of a schedule whose runs are distinct from the job's others, or "".
+	Schedule string
 	// Overlap is the schedule's policy for a run of the job that is still running: "queue",
 	// "cancel", or anything else to skip this one.
 	Overlap string

@@ -95,6 +95,8 @@ type Rules struct {
 	Timeout          time.Duration `json:"timeout,omitempty" doc:"In nanoseconds"`
 	StopAboveHosts   int           `json:"stop_above_hosts,omitempty"`
 	StopAbovePercent float64       `json:"stop_above_percent,omitempty"`
+	Concurrent       bool          `json:"concurrent,omitempty"`
+	ApprovalTimeout  time.Duration `json:"approval_timeout,omitempty" doc:"In nanoseconds. Default: 7 days"`
 }
 
 // InWindow reports whether the job may change hosts at a time.
@@ -111,6 +113,8 @@ type Options struct {
 	Answers map[string]string `json:"answers,omitempty"`
 	// SecretAnswers are the secret prompts that were given a value.
 	SecretAnswers []string `json:"secret_answers,omitempty"`
+	// Schedule is the ID of the schedule whose variables the run has.
+	Schedule string `json:"schedule,omitempty"`
 	// Force overrides maintenance windows and an earlier pause.
 	Force   bool     `json:"anyway,omitempty"`
 	Command *Command `json:"command,omitempty"`

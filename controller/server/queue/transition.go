@@ -13,9 +13,11 @@ type Event string
 
 // The events.
 const (
-	Bind      Event = "bind"      // a request of a5dd2967 gets its spec
+	Bind      Event = "bind"      // a request of a5dd2967 gets its spec or its approval timeout
 	Approve   Event = "approve"   // by an approver
 	Reject    Event = "reject"    // by an approver
+	Expire    Event = "expire"    // nobody has approved it in time
+	List      Event = "list"      // its hosts have been listed
 	Cancel    Event = "cancel"    // before the start; also when it is superseded
 	Refuse    Event = "refuse"    // it is not admitted, or its command cannot be built
 	Start     Event = "start"     // a server claims it
@@ -31,15 +33,15 @@ const (
 //
 //	AwaitingApproval --Approve--> Queued --Start--> Running --Finish--> Finished
 //	       |                       |  ^--Requeue-----| | ^
-//	       | Reject, Cancel        |              Fail v | Link
+//	       | Reject, Expire, Cancel|              Fail v | Link
 //	       +----> Canceled <-Cancel+-----Refuse----> Failed
 func Next(s model.RequestState, e Event) (next model.RequestState, ok bool) {
 	switch running := s == model.RequestRunning; {
-	case s.Pending() && e == Bind, running && slices.Contains([]Event{Spawn, Link, Interrupt}, e):
+	case s.Pending() && (e == Bind || e == List), running && slices.Contains([]Event{Spawn, Link, Interrupt}, e):
 		return s, true
 	case s == model.RequestAwaitingApproval && e == Approve, running && e == Requeue:
 		return model.RequestQueued, true
-	case s == model.RequestAwaitingApproval && e == Reject, s.Pending() && e == Cancel:
+	case s == model.RequestAwaitingApproval && (e == Reject || e == Expire), s.Pending() && e == Cancel:
 		return model.RequestCanceled, true
 	case s == model.RequestQueued && e == Start, s == model.RequestFailed && e == Link: // a record may arrive late
 		return model.RequestRunning, true

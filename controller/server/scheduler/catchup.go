@@ -8,7 +8,6 @@ import (
 	"strings"
 	"time"
 
-	"volant/controller/server/model"
 	"volant/controller/server/store"
 )
 
@@ -26,8 +25,12 @@ func (s *Scheduler) catchUp(ctx context.Context) error {
 	if len(connected) == 0 {
 		return nil
 	}
+	pauses, err := s.DB.SchedulePauses(ctx)
+	if err != nil {
+		return err
+	}
 	for _, e := range s.entries() {
-		if e.CatchUp == 0 {
+		if e.CatchUp == 0 || e.paused(pauses) != nil {
 			continue
 		}
 		missed, err := s.Unreachable(ctx, e.project+"/"+e.job.Name, s.Now().Add(-time.Duration(e.CatchUp)))
@@ -38,10 +41,8 @@ func (s *Scheduler) catchUp(ctx context.Context) error {
 		if len(hosts) == 0 {
 			continue
 		}
-		run := model.ScheduledRun{
-			Project: e.project, Job: e.job.Name, Check: e.Check, Hosts: hosts, CatchUp: true,
-			Reason: "Catching up on hosts that missed the last run and have reconnected.",
-		}
+		run := e.run("Catching up on hosts that missed the last run and have reconnected.")
+		run.Hosts, run.CatchUp, run.Overlap = hosts, true, ""
 		rejected, err := s.Submit(ctx, run, func(*store.Tx, int64) error { return nil })
 		if err != nil {
 			return fmt.Errorf("catching up %q: %w", e.name, err)

@@ -18,9 +18,10 @@ type Success struct {
 
 const maxMissed = 10
 
-// Successes returns the Success of each job with a schedule that changes hosts, by PROJECT/JOB.
+// Successes returns the Success of each job with a recurring schedule that changes all its hosts,
+// by PROJECT/JOB. The times of a schedule count from the end of its last pause.
 func (s *Scheduler) Successes(ctx context.Context) (map[string]Success, error) {
-	entries := slices.DeleteFunc(s.entries(), func(e entry) bool { return e.Check || e.job.Check })
+	entries := slices.DeleteFunc(s.entries(), func(e entry) bool { return e.Check || e.job.Check || e.At != "" || e.Limit.Value != "" })
 	limits := map[string]string{}
 	for _, e := range entries {
 		limits[e.project+"/"+e.job.Name] = e.job.Limit
@@ -29,11 +30,18 @@ func (s *Scheduler) Successes(ctx context.Context) (map[string]Success, error) {
 	if err != nil {
 		return nil, err
 	}
+	pauses, err := s.DB.SchedulePauses(ctx)
+	if err != nil {
+		return nil, err
+	}
 	out, now := map[string]Success{}, s.Now()
 	for _, e := range entries {
 		name := e.project + "/" + e.job.Name
 		p, missed := progress[name], out[name].Missed
-		if since := cmp.Or(p.LastSuccess, p.FirstRun); !since.IsZero() {
+		if since := cmp.Or(p.LastSuccess, p.FirstRun); !since.IsZero() && e.paused(pauses) == nil {
+			if resumed := e.lastPause(pauses).Resumed; resumed.After(since) {
+				since = resumed
+			}
 			missed = max(missed, e.countTimes(since, now))
 		}
 		out[name] = Success{Last: p.LastSuccess, Missed: missed}

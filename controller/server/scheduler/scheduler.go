@@ -70,9 +70,11 @@ type entry struct {
 	*jobs.Schedule
 	project string
 	job     *jobs.Job
-	// name is the key in the database and the seed of the spread. Servers of all releases must
-	// agree on it, or they would fire the same time separately.
+	// name is the key in the database. Servers of all releases must agree on it, or they would fire
+	// the same time separately.
 	name string
+	// seed determines the spread. A change of the limit or the variables does not move the times.
+	seed string
 	// duplicate means that another schedule of the job has the same name, and so the same cursor.
 	duplicate bool
 }
@@ -81,7 +83,8 @@ func entriesOf(project string, j *jobs.Job) []entry {
 	out, seen := make([]entry, len(j.Schedules)), map[string]int{}
 	for i := range j.Schedules {
 		s := &j.Schedules[i]
-		out[i] = entry{s, project, j, fmt.Sprintf("%s/%s %s%s %s %v", project, j.Name, time.Duration(s.Every), s.Cron, s.Zone, s.Check), false}
+		job := project + "/" + j.Name + " "
+		out[i] = entry{s, project, j, job + s.Key(), job + s.Timing(), false}
 		if first, ok := seen[out[i].name]; ok {
 			out[first].duplicate, out[i].duplicate = true, true
 		}
@@ -98,7 +101,15 @@ func (s *Scheduler) entries() []entry {
 	return out
 }
 
-func (e entry) next(after time.Time) time.Time { return e.Next(e.name, after) }
+func (e entry) next(after time.Time) time.Time { return e.Next(e.seed, after) }
+
+func (e entry) run(reason string) model.ScheduledRun {
+	run := model.ScheduledRun{Project: e.project, Job: e.job.Name, Check: e.Check, Overlap: string(e.Overlap), Reason: reason}
+	if e.Distinct() {
+		run.Schedule = e.ID()
+	}
+	return run
+}
 
 func (e entry) cursorAt(at time.Time) store.ScheduleCursor {
 	return store.ScheduleCursor{Time: at, Days: string(e.Days), Spread: time.Duration(e.Spread).Truncate(time.Millisecond)}
@@ -210,7 +221,7 @@ func (s *Scheduler) advance(ctx context.Context, e entry, c store.ScheduleCursor
 	if c.Time.After(now) {
 		changed.Time = c.Time
 	}
-	changed.Time = changed.Time.Add(e.Offset(e.name) - old.Offset(e.name))
+	changed.Time = changed.Time.Add(e.Offset(e.seed) - old.Offset(e.seed))
 	if err := s.DB.Update(ctx, func(tx *store.Tx) error { return tx.ChangeSchedule(ctx, e.name, c, changed) }); err != nil {
 		return time.Time{}, err
 	}
@@ -251,7 +262,8 @@ func (s *Scheduler) cursors(ctx context.Context, entries []entry, now time.Time)
 			}
 			writes = append(writes, func(tx *store.Tx) error { return tx.AddSchedule(ctx, e.name, first) })
 		}
-		if c.Time.Sub(now) > maxClockStep+c.Spread {
+		firedOnce := e.At != "" && e.next(c.Time.Add(-time.Millisecond)).Equal(c.Time)
+		if c.Time.Sub(now) > maxClockStep+c.Spread && !firedOnce {
 			s.Log.Warn("The clock was set back; the schedule continues from now", "schedule", e.name)
 			c.Time = now
 			writes = append(writes, func(tx *store.Tx) error { return tx.RewindSchedule(ctx, e.name, now) })
@@ -272,41 +284,4 @@ func (s *Scheduler) cursors(ctx context.Context, entries []entry, now time.Time)
 		}
 	}
 	return cursors, nil
-}
-
-// fire requests the run of a scheduled time, or records why there is none. late is how long
-// after that time no server was running, and missed counts the earlier times that have not fired.
-func (s *Scheduler) fire(ctx context.Context, e entry, at time.Time, late time.Duration, missed int) error {
-	earlier := ""
-	if missed == 1 {
-		earlier = " 1 earlier time was missed."
-	} else if missed > 1 {
-		earlier = fmt.Sprintf(" %d earlier times were missed.", missed)
-	}
-	reason := "No server was running at that time."
-	if late <= missedAfter || e.Missed == "once" && (e.Within == 0 || late <= time.Duration(e.Within)) {
-		run := model.ScheduledRun{
-			Project: e.project, Job: e.job.Name, Check: e.Check, Overlap: string(e.Overlap),
-			Reason: "Scheduled for " + at.Format("2 January 15:04 MST") + "." + earlier,
-		}
-		var err error
-		reason, err = s.Submit(ctx, run, func(tx *store.Tx, request int64) error {
-			return tx.AddFiring(ctx, e.name, model.Firing{Time: at, Request: request}, s.Now())
-		})
-		if reason == "" || err != nil {
-			return err
-		}
-	}
-	err := s.DB.Update(ctx, func(tx *store.Tx) error {
-		return tx.AddFiring(ctx, e.name, model.Firing{Time: at, Reason: reason + earlier}, s.Now())
-	})
-	if err == nil {
-		s.Log.Warn("A scheduled run was skipped", "project", e.project, "job", e.job.Name, "time", at, "reason", reason+earlier)
-	}
-	return err
-}
-
-// Prune deletes old firings.
-func (s *Scheduler) Prune(ctx context.Context, now time.Time) error {
-	return s.DB.Update(ctx, func(tx *store.Tx) error { return tx.DeleteFirings(ctx, now.Add(-firingRetention)) })
 }

@@ -12,7 +12,20 @@ import (
 // Times is a schedule with the next times at which it fires.
 type Times struct {
 	*jobs.Schedule
-	Times []time.Time // in the schedule's zone
+	Times  []time.Time  // in the schedule's zone
+	Paused *model.Pause // only Schedules sets it; a paused schedule has no times
+}
+
+// Schedules is Upcoming from now on, with the pauses.
+func (s *Scheduler) Schedules(ctx context.Context, project string, j *jobs.Job, n int) ([]Times, error) {
+	pauses, err := s.DB.SchedulePauses(ctx)
+	out := Upcoming(project, j, s.Now(), n)
+	for i, e := range entriesOf(project, j) {
+		if out[i].Paused = e.paused(pauses); out[i].Paused != nil {
+			out[i].Times = nil
+		}
+	}
+	return out, err
 }
 
 // Upcoming returns up to n times after now for each schedule of a job.
@@ -31,14 +44,17 @@ func Upcoming(project string, j *jobs.Job, now time.Time, n int) []Times {
 	return out
 }
 
-// Next returns the first time after now at which a job is scheduled, or the zero time.
-func Next(project string, j *jobs.Job, now time.Time) (next time.Time) {
-	for _, e := range entriesOf(project, j) {
-		if at := e.next(now); !at.IsZero() && (next.IsZero() || at.Before(next)) {
-			next = at
+// NextTimes returns when each job is scheduled next, by PROJECT/JOB. Paused schedules do not count.
+func (s *Scheduler) NextTimes(ctx context.Context) (map[string]time.Time, error) {
+	pauses, err := s.DB.SchedulePauses(ctx)
+	out, now := map[string]time.Time{}, s.Now()
+	for _, e := range s.entries() {
+		name := e.project + "/" + e.job.Name
+		if at := e.next(now); !at.IsZero() && e.paused(pauses) == nil && (out[name].IsZero() || at.Before(out[name])) {
+			out[name] = at
 		}
 	}
-	return next
+	return out, err
 }
 
 // Skipped returns the latest firings of each schedule of a job that requested no run, newest first.

@@ -18,17 +18,21 @@ var ErrRequestChanged = errors.New("the request has changed")
 const requestIsOpen = "state IN ('asked', 'waiting', 'running')"
 
 const selectRequests = `SELECT id, project, job, who, reason, options, spec, sealed, state, cause, error, asked, begun, approved, approved_digest,
-	server, lease, hosts, process, run, stop, stopped, attempt, may_retry, retry,
+	server, lease, hosts, process, run, stop, stopped, attempt, may_retry, retry, awaiting_since, listing,
 	spec = '' AND EXISTS (SELECT 1 FROM people WHERE name = requests.who) FROM requests WHERE `
 
 func scanRequest(rows *sql.Rows, into **model.Request) error {
 	q := &model.Request{}
 	*into = q
-	var options, spec string
+	var options, spec, listing string
 	var isUser bool
 	err := rows.Scan(&q.ID, &q.Project, &q.Job, &q.Requester.Name, &q.Reason, &options, &spec, &q.Sealed, &q.State, &q.Cause, &q.Error,
 		unixMillis{&q.Requested}, unixMillis{&q.Started}, &q.Approver, &q.ApprovedDigest,
-		&q.Server, &q.Lease, &q.Load, &q.Process, &q.Run, &q.Interrupts, &q.InterruptsSent, &q.Attempt, &q.MayRetry, &q.Retry, &isUser)
+		&q.Server, &q.Lease, &q.Load, &q.Process, &q.Run, &q.Interrupts, &q.InterruptsSent, &q.Attempt, &q.MayRetry, &q.Retry,
+		unixMillis{&q.AwaitingSince}, &listing, &isUser)
+	if err == nil && listing != "" {
+		err = json.Unmarshal([]byte(listing), &q.Listing)
+	}
 	if err != nil {
 		return err
 	}
@@ -103,29 +107,30 @@ func (tx *Tx) AddRequest(ctx context.Context, q *model.Request) error {
 	if err != nil {
 		return err
 	}
-	return tx.q.QueryRowContext(ctx, `INSERT INTO requests (project, job, who, reason, options, spec, sealed, state, cause, error, asked, approved, approved_digest, server, attempt)
-		VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13, $14, $15) RETURNING id`,
+	return tx.q.QueryRowContext(ctx, `INSERT INTO requests (project, job, who, reason, options, spec, sealed, state, cause, error, asked, approved, approved_digest, server, attempt, awaiting_since)
+		VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13, $14, $15, $16) RETURNING id`,
 		q.Project, q.Job, q.Requester.Name, q.Reason, options, q.Encode(), q.Sealed, string(q.State), string(q.Cause), q.Error,
-		q.Requested.UnixMilli(), q.Approver, q.ApprovedDigest, q.Server, q.Attempt).Scan(&q.ID)
+		q.Requested.UnixMilli(), q.Approver, q.ApprovedDigest, q.Server, q.Attempt, millisOrZero(q.AwaitingSince)).Scan(&q.ID)
 }
 
 // UpdateRequest is the only write that changes the state of a request. It stores after if the row
 // still has the state and the run of before, and otherwise returns ErrRequestChanged.
 func (tx *Tx) UpdateRequest(ctx context.Context, before, after *model.Request) error {
-	var started int64
-	if !after.Started.IsZero() {
-		started = after.Started.UnixMilli()
+	var listing []byte
+	if after.Listing != nil {
+		listing, _ = json.Marshal(after.Listing) // it has only strings and booleans
 	}
 	var spec sql.NullString
 	if text := after.Encode(); text != before.Encode() {
 		spec = sql.NullString{String: text, Valid: true}
 	}
 	updated, err := tx.modifies(ctx, `UPDATE requests SET spec = coalesce($1, spec), sealed = $2, state = $3, cause = $4, error = $5, begun = $6,
-		approved = $7, approved_digest = $8, server = $9, lease = $10, hosts = $11, process = $12, run = $13, stop = $14, stopped = $15, may_retry = $16, retry = $17
+		approved = $7, approved_digest = $8, server = $9, lease = $10, hosts = $11, process = $12, run = $13, stop = $14, stopped = $15, may_retry = $16, retry = $17,
+		awaiting_since = $21, listing = $22
 		WHERE id = $18 AND state = $19 AND run = $20`,
-		spec, after.Sealed, string(after.State), string(after.Cause), after.Error, started,
+		spec, after.Sealed, string(after.State), string(after.Cause), after.Error, millisOrZero(after.Started),
 		after.Approver, after.ApprovedDigest, after.Server, after.Lease, after.Load, after.Process, after.Run, after.Interrupts, after.InterruptsSent, after.MayRetry, after.Retry,
-		before.ID, string(before.State), before.Run)
+		before.ID, string(before.State), before.Run, millisOrZero(after.AwaitingSince), string(listing))
 	if updated || err != nil {
 		return err
 	}

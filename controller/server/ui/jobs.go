@@ -28,6 +28,8 @@ func (p *Pages) registerJobs(mux *http.ServeMux) {
 	mux.HandleFunc("GET /runs/{run}/again/{which}", p.againOn)
 	mux.HandleFunc("GET /jobs/{project}/{job}", p.job)
 	mux.HandleFunc("POST /jobs/{project}/{job}", p.submit)
+	mux.HandleFunc("POST /jobs/{project}/{job}/schedules/{schedule}/pause", p.pauseSchedule)
+	mux.HandleFunc("POST /jobs/{project}/{job}/schedules/{schedule}/resume", p.resumeSchedule)
 	mux.HandleFunc("POST /jobs/{project}", p.syncProject)
 	mux.HandleFunc("GET /servers", p.servers)
 	mux.HandleFunc("POST /servers/{server}/drain", p.drain(true))
@@ -75,19 +77,20 @@ func (p *Pages) jobs(w http.ResponseWriter, r *http.Request) {
 		page.Trust = p.Executor.Projects.Trust()
 	}
 	last, err := p.History.Index.LatestRuns(r.Context())
+	next, nerr := p.Scheduler.NextTimes(r.Context())
 	failures, ferr := p.Executor.Projects.Failures(r.Context())
 	for _, project := range p.Executor.Projects.Visible(r.Context()) {
 		of := projectJobs{Project: project, Git: p.Executor.Settings.Current().Projects[project.Name].Git != ""}
 		of.MaySync = may.May(model.RightRun, project.Name, "")
 		of.Failures = slices.DeleteFunc(slices.Clone(failures), func(f model.Failure) bool { return f.Project != project.Name })
 		for _, j := range project.Jobs {
-			of.Lines = append(of.Lines, jobLast{Job: j, MayRun: p.Executor.MayRun(r.Context(), project.Name, j.Name), Last: last[project.Name+"/"+j.Name], Next: scheduler.Next(project.Name, j, p.Executor.Now())})
+			of.Lines = append(of.Lines, jobLast{Job: j, MayRun: p.Executor.MayRun(r.Context(), project.Name, j.Name), Last: last[project.Name+"/"+j.Name], Next: next[project.Name+"/"+j.Name]})
 		}
 		page.Projects = append(page.Projects, of)
 	}
 	open, oerr := p.Executor.DB.OpenRequests(r.Context())
 	paused, perr := p.Executor.DB.Pause(r.Context())
-	if err = errors.Join(err, ferr, oerr, perr); err != nil {
+	if err = errors.Join(err, nerr, ferr, oerr, perr); err != nil {
 		p.Error(w, r, http.StatusInternalServerError, err)
 		return
 	}
@@ -145,7 +148,7 @@ func (p *Pages) repeats(ctx context.Context, page *jobPage) error {
 	if err != nil {
 		return err
 	}
-	page.Chosen = o
+	page.Chosen, page.Job = o, page.Job.With(page.Job.Schedule(o.Schedule))
 	if page.Answers == nil {
 		page.Answers = o.Answers
 	}
@@ -198,7 +201,9 @@ func (p *Pages) showJob(w http.ResponseWriter, r *http.Request, status int, page
 		page.Failures = model.FailuresOf(page.Failures, project, name)
 	}
 	if err == nil {
-		page.Coming = scheduler.Upcoming(project, page.Job, p.Executor.Now(), 5)
+		page.Coming, err = p.Scheduler.Schedules(r.Context(), project, page.Job, 5)
+	}
+	if err == nil {
 		page.Skipped, err = p.Scheduler.Skipped(r.Context(), project, page.Job)
 	}
 	if err == nil && page.Job.Approve != "" {

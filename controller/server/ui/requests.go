@@ -188,6 +188,7 @@ func specRows(s model.RunSpec) (rows [][2]string) {
 		addIf(c.Timeout > 0, "Task timeout in seconds", c.Timeout)
 		addIf(c.OneLine, "Output", "one line per host")
 	}
+	add("Schedule", o.Schedule)
 	add("Requested limit", o.Limit)
 	add("Requested hosts", o.Hosts...)
 	addIf(o.Force, "Overrides", "windows and pause")
@@ -220,6 +221,7 @@ func specRows(s model.RunSpec) (rows [][2]string) {
 	}
 	addIf(r.StrictCheck, "Strict check", "yes")
 	addIf(r.Parallel, "Parallel", "yes")
+	addIf(r.Concurrent, "Concurrent", "yes")
 	addIf(r.Retry, "Retry", "yes")
 	addIf(r.Timeout > 0, "Timeout", r.Timeout)
 	addIf(r.StopAboveHosts > 0, "Stop above failed hosts", r.StopAboveHosts)
