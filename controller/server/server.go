@@ -147,6 +147,7 @@ func Open(ctx context.Context, o Options) (*Server, error) {
 	})
 	if s.notifier, err = notify.New(notify.Config{
 		DB: s.db, History: s.history, Settings: o.Settings, Address: address, Wants: s.projects.Notify, HasJob: s.projects.HasJob, Secret: s.projects.OwnSecret, Log: o.Log, Now: time.Now,
+		Review: s.executor.Review,
 	}); err != nil {
 		return nil, errors.Join(err, s.Close())
 	}

@@ -58,14 +58,11 @@ func (e *Executor) waitReason(ctx context.Context, q *model.Request, pause *mode
 	if err != nil {
 		return "", nil //nolint:nilerr // the start refuses it
 	}
-	for _, other := range running {
-		n := queue.Neighbor{Request: other}
-		if other.FullName() != q.FullName() {
-			if n.HostsShared, n.HostsKnown, err = e.DB.JobsShareHosts(ctx, q.FullName(), other.FullName()); err != nil {
-				return "", err
-			}
-		}
-		c.Running = append(c.Running, n)
+	if c.Running, err = e.neighbors(ctx, q, running); err == nil && queue.Concurrent(q, c) && queue.Admit(q, c).Wait == "" {
+		c.Ahead, err = e.ahead(ctx, q, pause)
+	}
+	if err != nil {
+		return "", err
 	}
 	if wait := queue.Admit(q, c).Wait; wait != "" {
 		return wait, nil

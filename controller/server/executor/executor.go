@@ -51,6 +51,7 @@ type Executor struct {
 	work        sync.WaitGroup
 	behindSince atomic.Pointer[time.Time] // the start of the oldest pass that has not succeeded
 	questions   atomic.Int32              // calls of AskHosts in progress
+	listings    atomic.Int32              // requests whose hosts are being listed
 
 	mu    sync.Mutex
 	local map[int64]*local // by open request
@@ -170,6 +171,7 @@ func (e *Executor) pass(ctx context.Context) (next time.Duration, err error) {
 		if ignoring(err, store.ErrRequestChanged) != nil {
 			return 0, err
 		}
+		e.listForApprover(ctx, q)
 		if q.State == model.RequestQueued {
 			queued = append(queued, q)
 		} else if q.State == model.RequestRunning && !exited {

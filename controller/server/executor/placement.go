@@ -32,13 +32,15 @@ func (e *Executor) startQueued(ctx context.Context, queued, running []*model.Req
 	}
 	for _, q := range queued {
 		since := cmp.Or(e.localOf(q).yielding, time.Now())
-		e.update(q, func(l *local) { l.yielding = time.Time{} })
+		var fresh *model.Listing
+		e.update(q, func(l *local) { l.yielding, fresh, l.fresh = time.Time{}, l.fresh, nil })
+		q.Listing = cmp.Or(fresh, q.Listing)
 		if e.owned(running) >= e.Settings.Current().RunsAtOnce {
 			continue
 		}
 		if wait, err := e.waitReason(ctx, q, pause, running); err != nil {
 			return false, err
-		} else if wait != "" || e.forOthers(q, servers) {
+		} else if e.forOthers(q, servers) || e.awaitsListing(ctx, q, pause, wait != "", fresh != nil) || wait != "" {
 			continue
 		}
 		if q.Load = len(q.Options.Hosts); q.Load == 0 {
@@ -50,6 +52,7 @@ func (e *Executor) startQueued(ctx context.Context, queued, running []*model.Req
 		e.update(q, func(l *local) { l.yielding = since })
 		if best := leastLoaded(servers, running, q.Server); best != "" && !e.Cluster.Is(best) && time.Since(since) < yieldFor {
 			q.Server, yielded = best, true
+			e.update(q, func(l *local) { l.fresh = fresh })
 		} else if err := e.start(ctx, q, running); err != nil {
 			return true, ignoring(err, store.ErrRequestChanged)
 		} else if q.State != model.RequestRunning {

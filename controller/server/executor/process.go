@@ -21,10 +21,12 @@ import (
 
 // local is what only this server knows about an open request.
 type local struct {
-	yielding    time.Time   // since when it is left to a server with less load
-	child       *os.Process // while a process that this server started is alive
-	started     time.Time   // of the child, by the monotonic clock
-	adopted     bool        // an earlier server started the process, and this one waits for it
+	yielding    time.Time      // since when it is left to a server with less load
+	listing     bool           // its hosts are being listed
+	fresh       *model.Listing // one that this server has made since the last pass
+	child       *os.Process    // while a process that this server started is alive
+	started     time.Time      // of the child, by the monotonic clock
+	adopted     bool           // an earlier server started the process, and this one waits for it
 	interrupted time.Time
 	exited      time.Time
 	status      string // of a child that failed

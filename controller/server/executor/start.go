@@ -52,7 +52,7 @@ func (e *Executor) start(ctx context.Context, q *model.Request, running []*model
 	if datadir.Full(e.Dir) {
 		return fail(queue.Refuse, model.CauseStartFailed, userError("The server's disk is full, so the run could not have been recorded."))
 	}
-	cmd, files, err := e.command(ctx, spec, p, e.unseal(q))
+	cmd, files, err := e.command(ctx, e.confine(q, spec), p, e.unseal(q))
 	if errors.Is(err, store.ErrUnavailable) {
 		return err
 	}
@@ -88,6 +88,11 @@ func (e *Executor) claim(ctx context.Context, q *model.Request, spec model.RunSp
 		unknown := slices.ContainsFunc(running, func(r *model.Request) bool {
 			return !e.Cluster.Is(r.Server) && !slices.ContainsFunc(known, func(k *model.Request) bool { return k.ID == r.ID })
 		})
+		for _, r := range running { // one that was left to another server has started with the hosts that it listed
+			if queue.Concurrent(q, c) && r.FullName() == q.FullName() && slices.ContainsFunc(known, func(k *model.Request) bool { return k.ID == r.ID }) {
+				c.Running = append(c.Running, queue.Neighbor{Request: r})
+			}
+		}
 		if err != nil || fence == nil || unknown || queue.Admit(q, c).Wait != "" {
 			return nil, cmp.Or(err, store.ErrRequestChanged)
 		}
@@ -98,6 +103,7 @@ func (e *Executor) claim(ctx context.Context, q *model.Request, spec model.RunSp
 		}
 		return transition(ctx, tx, q, queue.Start, func(next *model.Request) {
 			next.RunSpec, next.Started, next.Server, next.Lease, next.Load = spec, c.Now, e.Cluster.ID, fence.Number, q.Load
+			next.Listing = q.Listing
 			next.MayRetry = spec.Rules.Retry && c.Rules != nil && c.Rules.Retry
 		})
 	})

@@ -30,6 +30,9 @@ func (n *Notifier) describe(ctx context.Context, o store.RequestResult, outcome 
 		Title: fmt.Sprintf(titles[outcome], job), Text: line(o.Error), Project: o.Project, Job: job, Outcome: outcome, Check: o.Options.Check,
 		Run: o.Run, Who: o.Requester.Name, Ended: o.Finished, URL: n.Address + "/runs/" + url.PathEscape(o.Run),
 	}
+	if limitedSchedule(o) {
+		out.Title += " (limit " + line(o.Options.Limit) + ")"
+	}
 	if o.Run == "" {
 		out.URL = fmt.Sprintf("%s/requests/%d", n.Address, o.ID)
 		return out

@@ -15,10 +15,10 @@ import (
 // another host is unreachable, and when it returns while changes are pending. changes are those
 // of the outcome.
 func (n *Notifier) maskedDrift(ctx context.Context, o store.RequestResult, changes []change) (masked []change, err error) {
-	if !o.Options.Check || o.Options.Limited() || o.Hosts == 0 || o.Cause != "" {
+	if !o.Options.Check || !reportable(o) || o.Hosts == 0 || o.Cause != "" {
 		return nil, nil
 	}
-	job, outcome := o.Project+"/"+o.Job, "ok"
+	job, outcome := subjectOf(o), "ok"
 	if o.Drifted > 0 {
 		if len(n.drift(ctx, o.Run)) == 0 { // it is silenced
 			return nil, nil

@@ -1,5 +1,5 @@
-// Package notify sends notifications, by mail and by webhook, when the outcome of a job changes
-// and when a failure of a project starts or ends.
+// Package notify sends notifications, by mail and by webhook, when the outcome of a job changes,
+// when a failure of a project starts or ends, and when a request needs approval or gets a decision.
 //
 // A notification is stored in the same transaction as the change that it reports, and each attempt
 // before the receiver can have it. So a restart loses none, and sends none twice.
@@ -34,6 +34,8 @@ type Config struct {
 	Wants func(project, job string) []string
 	// HasJob reports whether this server knows PROJECT/JOB. nil: it knows all jobs.
 	HasJob func(name string) bool
+	// Review describes a request that needs approval.
+	Review func(ctx context.Context, q *model.Request) (*model.Review, error)
 	// Secret returns a secret of the server.
 	Secret func(ctx context.Context, name string) (string, error)
 	Log    *slog.Logger
@@ -67,6 +69,13 @@ type Notification struct {
 	Hosts   []string          `json:"hosts,omitempty"` // some of the affected ones
 	Number  int               `json:"number_of_hosts"` // of affected hosts
 	Target  string            `json:"-"`
+	// These describe a request that needs approval.
+	Request  int64             `json:"request,omitempty"`
+	Reason   string            `json:"reason,omitempty"` // of the requester
+	Commit   string            `json:"commit,omitempty"`
+	Prompts  map[string]string `json:"prompts,omitempty"` // secrets are masked
+	Approver string            `json:"approver,omitempty"`
+	Expires  time.Time         `json:"expires,omitzero"`
 	// Done are the mail recipients that a retry leaves out: they have it, or were rejected permanently.
 	Done []string `json:"recipients_done,omitempty"`
 }
@@ -102,7 +111,7 @@ func (n *Notifier) Run(ctx context.Context) error {
 			resumed, err = time.Now(), n.resume(ctx)
 		}
 		_, changed := n.History.Changes.Value() // first, so that no change is missed
-		err = errors.Join(err, n.evaluate(ctx))
+		err = errors.Join(err, n.evaluateApprovals(ctx), n.evaluate(ctx))
 		next, serr := n.send(ctx)
 		if err = errors.Join(err, serr); err != nil && ctx.Err() == nil {
 			n.Log.Error("Notifications cannot be processed", "error", err)

@@ -3,6 +3,8 @@ package notify
 import (
 	"cmp"
 	"context"
+	"crypto/sha256"
+	"fmt"
 	"maps"
 	"slices"
 	"time"
@@ -49,12 +51,30 @@ func (n *Notifier) leaveToOthers(o store.RequestResult) bool {
 	return now.Sub(n.unknown[o.ID]) < claimFor
 }
 
+// reportable reports whether a request stands for its job, or for a schedule with its own limit.
+func reportable(o store.RequestResult) bool {
+	return o.Options.Command == nil && (!o.Options.Partial() || limitedSchedule(o))
+}
+
+func limitedSchedule(o store.RequestResult) bool {
+	return o.Requester.Kind == model.BySchedule && o.Options.Limit != "" && len(o.Options.Hosts) == 0
+}
+
+// subjectOf returns the subject under which an outcome is tracked. Each limit of a schedule has its
+// own, so that a success on some hosts does not end a failure on others.
+func subjectOf(o store.RequestResult) string {
+	if limitedSchedule(o) {
+		return fmt.Sprintf("%s@%.8x", o.FullName(), sha256.Sum256([]byte(o.Options.Limit)))
+	}
+	return o.FullName()
+}
+
 // outcomeOf returns the outcome of a job, or "" for a request that says nothing about it: one for
 // some of its hosts, one that a user canceled, or one of a user that did not start.
 func outcomeOf(o store.RequestResult) string {
 	state := record.State(o.RunState)
 	switch {
-	case o.Options.Limited(), rejectedPush(o): // which is a failure with its own notification
+	case !reportable(o), rejectedPush(o): // which is a failure with its own notification
 		return ""
 	case o.Cause == model.CauseServerLost:
 		return string(record.StateInterrupted)
@@ -143,7 +163,7 @@ func (n *Notifier) apply(ctx context.Context, tx *store.Tx, changes []change) (e
 // evaluateRequest creates the notifications for a request, and marks it as evaluated.
 func (n *Notifier) evaluateRequest(ctx context.Context, o store.RequestResult) error {
 	outcome, inventory := outcomeOf(o), n.inventoryError(ctx, o)
-	if inventory != "" && outcome != "no hosts" && !o.Options.Limited() {
+	if inventory != "" && outcome != "no hosts" && reportable(o) {
 		outcome = "failed"
 	}
 	if outcome != "" && outcome != "ok" && o.Run != "" && inventory == "" {
@@ -160,7 +180,7 @@ func (n *Notifier) evaluateRequest(ctx context.Context, o store.RequestResult) e
 		if !ok || outcome == "" {
 			continue
 		}
-		c := change{Notified: store.Notified{Subject: o.Project + "/" + o.Job, Check: o.Options.Check, Target: target}}
+		c := change{Notified: store.Notified{Subject: subjectOf(o), Check: o.Options.Check, Target: target}}
 		last, err := n.DB.NotifiedOutcome(ctx, c.Subject, c.Check, target)
 		if err != nil {
 			return err

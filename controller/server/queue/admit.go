@@ -20,9 +20,11 @@ type Conditions struct {
 	Requester, Approver *model.User
 	Pause               *model.Pause
 	Running             []Neighbor
+	// Ahead are the earlier requests that wait only for other runs. Only concurrent jobs need them.
+	Ahead []Neighbor
 }
 
-// Neighbor is another request that is running.
+// Neighbor is another request that is running or queued.
 type Neighbor struct {
 	*model.Request
 	// HostsKnown reports that both jobs have run before, and HostsShared that they had a common host.
@@ -153,23 +155,6 @@ func RefuseApprover(q *model.Request, u *model.User, c Conditions) string {
 	for _, g := range ApproverGroups(q, c) {
 		if !c.Policy.Teams[g].Has(u) {
 			return fmt.Sprintf("This requires a member of the group %s.", g)
-		}
-	}
-	return ""
-}
-
-// overlap names a run that may be on the same hosts. Ad hoc commands neither wait nor block.
-func (c Conditions) overlap(q *model.Request, parallel bool) string {
-	for _, n := range c.Running {
-		switch {
-		case n.ID == q.ID, q.Options.Command != nil, n.Options.Command != nil:
-		case n.FullName() == q.FullName():
-			return "Another run of this job is in progress."
-		case parallel:
-		case n.HostsShared:
-			return n.FullName() + " runs on the same hosts."
-		case !n.HostsKnown:
-			return n.FullName() + " is running, possibly on the same hosts. That is known once both jobs have run."
 		}
 	}
 	return ""

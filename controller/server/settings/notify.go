@@ -35,11 +35,14 @@ type Webhook struct {
 	Headers  map[string]string `yaml:"headers"`  // with the names of secrets that have their values
 }
 
+// OnApproval selects the notifications about requests that need approval.
+const OnApproval = "approval"
+
 // Outcomes are those of jobs that there can be notices of.
-var Outcomes = []string{"ok", "changed", "drifted", "unreachable", "failed", "interrupted", "no hosts", "unknown"}
+var Outcomes = []string{"ok", "changed", "drifted", "unreachable", "failed", "interrupted", "no hosts", "unknown", OnApproval}
 
 // DefaultOutcomes are told where the settings name none.
-var DefaultOutcomes = []string{"ok", "drifted", "unreachable", "failed", "interrupted", "no hosts"}
+var DefaultOutcomes = []string{"ok", "drifted", "unreachable", "failed", "interrupted", "no hosts", OnApproval}
 
 // NoNotify are those of some names that are no place where notices go.
 func (s *Settings) NoNotify(names []string) string {

@@ -92,6 +92,7 @@ func (p *Pages) pause(w http.ResponseWriter, r *http.Request) {
 // requestPage is a request without a run.
 type requestPage struct {
 	*model.Request
+	Review               *model.Review
 	Waits, Outdated      string
 	Closed               bool // its windows
 	MayDecide, MayCancel bool
@@ -119,7 +120,10 @@ func (p *Pages) request(w http.ResponseWriter, r *http.Request) {
 		Request: q, Outdated: p.Executor.Outdated(q), Closed: !q.Rules.InWindow(p.Executor.Now()),
 		MayDecide: p.Executor.MayDecide(ctx, q), MayCancel: q.State.Pending() && p.Executor.MayCancel(ctx, q),
 	}
-	if page.Waits, err = p.Executor.Waits(ctx, q); err != nil {
+	if page.Waits, err = p.Executor.Waits(ctx, q); err == nil {
+		page.Review, err = p.Executor.Review(ctx, q)
+	}
+	if err != nil {
 		p.requestError(w, r, err)
 		return
 	}
