@@ -23,7 +23,8 @@ func sentWithOn(t *testing.T, env, files map[string]string, command string, args
 	sent := make(chan string, 1)
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.Method == http.MethodGet {
-			_, _ = io.WriteString(w, `[{"project": "infra", "job": "site", "prompt_types": {"word": "text", "n": "number", "b": "bool"}}]`)
+			_, _ = io.WriteString(w, `[{"project": "infra", "job": "site", "prompt_types": {"word": "text", "n": "number", "b": "bool", "l": "multiselect"}},
+				{"project": "infra", "job": "open", "launch": ["inventory", "ref", "skip_tags", "tags", "verbosity"]}]`)
 			return
 		}
 		b, _ := io.ReadAll(r.Body)
@@ -72,7 +73,7 @@ func TestEveryOptionWithOn(t *testing.T) {
 				"--limit": `"limit":"a=7"`, "--check": `"check":true`, "--extra-vars": `"answers":{"a":"7"}`, "--reason": `"reason":"a=7"`,
 				"--anyway": `"anyway":true`, "--verbose": "",
 			},
-			shared + "--tags --skip-tags --start-at-task --step --syntax-check --list-tasks --list-tags --force-handlers --become --become-user --forks --diff --resume",
+			shared + "--ref --tags --skip-tags --start-at-task --step --syntax-check --list-tasks --list-tags --force-handlers --become --become-user --forks --diff --resume",
 		},
 		"adhoc": {
 			"infra/web",
@@ -148,6 +149,13 @@ func TestValuesWithOn(t *testing.T) {
 		{line: "adhoc|infra/web|-f|0"},
 		{line: "adhoc|infra/web|--task-timeout=-1"},
 		{line: "adhoc|infra/web", env: "ANSIBLE_BECOME_USER=joe"},
+		{line: "playbook|infra/open|--tags=a,"},
+		{line: "playbook|infra/open|--ref="},
+		{line: "playbook|infra/open|-i|a|-i|b"},
+		{line: `playbook|infra/site|-e|{"l": ["{{ x }}"]}`},
+		{line: `playbook|infra/site|-e|{"l": ["a", 2]}`, want: `{"answers":{"l":"[\"a\",\"2\"]"}}`},
+		{line: "playbook|infra/site|-vv", want: `{}`},
+		{line: "playbook|infra/open|-t|a,b|-t|c|--skip-tags|d|-i|e|--ref|f|-vvvvv", want: `{"ref":"f","tags":["a","b","c"],"skip_tags":["d"],"verbosity":4,"inventory":"e"}`},
 		{line: "playbook|infra/site|-CD", want: `{"check":true}`},
 		{line: "playbook|infra/site", env: "ANSIBLE_RUN_TAGS=all", cfg: "[defaults]\ninventory = hosts", want: `{}`},
 		{line: `playbook|infra/site|-e|@vars.yml|-e|{"n": 1.5}`, want: `{"answers":{"b":"True","n":"1.5","word":"yes please"}}`},

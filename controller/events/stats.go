@@ -1,6 +1,7 @@
 package events
 
 import (
+	"cmp"
 	"slices"
 
 	"volant/internal/py/value"
@@ -14,12 +15,13 @@ type Counts struct {
 // Stats is the recap of a run. It is owned by the coordinator.
 type Stats struct {
 	hosts  map[string]*Counts
-	custom *value.Dict // host, or "_run" -> dict
+	custom *value.Dict        // host, or "_run" -> dict
+	noLog  map[[2]string]bool // the hosts and keys that tasks with no_log have set
 }
 
 // NewStats returns empty Stats.
 func NewStats() *Stats {
-	return &Stats{hosts: map[string]*Counts{}, custom: value.NewDict(0)}
+	return &Stats{hosts: map[string]*Counts{}, custom: value.NewDict(0), noLog: map[[2]string]bool{}}
 }
 
 // Host returns the numbers of host, which count as processed from now on.
@@ -90,6 +92,23 @@ func (s *Stats) customOf(host string) *value.Dict {
 	d := value.NewDict(1)
 	s.custom.Set(host, d)
 	return d
+}
+
+// MarkNoLog notes that a task with no_log has set a value for host, or for the run when empty.
+func (s *Stats) MarkNoLog(host, key string) { s.noLog[[2]string{cmp.Or(host, "_run"), key}] = true }
+
+// WithoutNoLog returns s with a placeholder for each value that MarkNoLog has named.
+func (s *Stats) WithoutNoLog(placeholder string) *Stats {
+	out := &Stats{hosts: s.hosts, custom: value.NewDict(s.custom.Len())}
+	for host, values := range s.custom.All() {
+		if d, ok := values.(*value.Dict); ok {
+			out.custom.Set(host, d.Clone())
+		}
+	}
+	for name := range s.noLog {
+		out.SetCustom(name[0], name[1], placeholder)
+	}
+	return out
 }
 
 // Custom is what set_stats collected: host or "_run" to its values.

@@ -50,6 +50,8 @@ type (
 		Release string    `json:"release"` // of Volant
 		Job     string    `json:"job,omitempty"`
 		Request int64     `json:"request,omitempty"` // that a server started it for
+		// Variant has the launch options that make the run differ from its job.
+		Variant Variant `json:"variant,omitzero"`
 		// Controller is the fingerprint of the key that agents know the controller by.
 		Controller string `json:"controller,omitempty"`
 		// Resumed says that the lines from here on are of a process that went on with
@@ -299,6 +301,8 @@ type (
 		Source *Source      `json:"source,omitempty"`
 		Hosts  []*HostRecap `json:"hosts"`
 		Tasks  int          `json:"tasks"`
+		// Stats are the results of set_stats; nil for none.
+		Stats *Stats `json:"stats,omitempty"`
 		// Lost counts the lines that could not be written, and LostCause says why.
 		Lost      int    `json:"lost,omitempty"`
 		LostCause string `json:"lost_cause,omitempty"`

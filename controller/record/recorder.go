@@ -219,6 +219,9 @@ func (r *Recorder) Close(code int, recap *events.Stats, err error, state State) 
 	end := &End{Ended: r.begun.Add(r.elapsed()), Code: code, State: state, Hosts: []*HostRecap{}, Tasks: r.tasks}
 	if recap != nil {
 		end.Hosts = recapOf(recap)
+		if recap.Custom().Len() > 0 {
+			end.Stats = boundedStats(r.Secrets.stats(recap))
+		}
 	}
 	if err != nil {
 		end.Error, end.Shown = r.Secrets.kept(err.Error()), r.Secrets.text(err, 0)

@@ -543,6 +543,9 @@ func (b *batch) customStats(j *running, it *task.Outcome, st *value.Dict) {
 	}
 	for _, h := range hosts {
 		for k, v := range data.All() {
+			if it.Shown.NoLog {
+				b.runner.stats.MarkNoLog(h, value.Str(k))
+			}
 			if value.Truth(st.Lookup("aggregate")) {
 				b.runner.stats.UpdateCustom(h, value.Str(k), v)
 			} else {

@@ -19,9 +19,9 @@ import (
 )
 
 // withOn are the options that each command accepts with --on. All others are refused. --verbose
-// applies to the local display; the rest are sent to the server.
+// applies to the local display (but see launchOptions); the rest are sent to the server.
 var withOn = map[string][]string{
-	"playbook": {"--on", "--reason", "--anyway", "--verbose", "--limit", "--check", "--diff", "--extra-vars"},
+	"playbook": {"--on", "--reason", "--anyway", "--verbose", "--limit", "--check", "--diff", "--extra-vars", "--tags", "--skip-tags", "--inventory", "--ref"},
 	"adhoc": {
 		"--on", "--reason", "--anyway", "--verbose", "--limit", "--check", "--diff",
 		"--module-name", "--args", "--become", "--become-user", "--forks", "--task-timeout", "--one-line",
@@ -59,6 +59,9 @@ func (p *runner) playbookLaunch(ctx context.Context, c *client.Client, opt *play
 	}
 	if !pathElement(l.Project) || !pathElement(l.Job) {
 		return nil, cli.UsageError("with --on, name one job of the server, such as infra/site")
+	}
+	if err := p.launchOptions(ctx, c, l, opt); err != nil {
+		return nil, err
 	}
 	return l, p.promptValues(ctx, c, l, opt.ExtraVars)
 }
@@ -156,31 +159,61 @@ func (p *runner) promptValues(ctx context.Context, c *client.Client, l *client.L
 	typed := map[string]jobs.Kind{} // the type that a prompt needs to restore the value
 	for k, v := range p.Given.All() {
 		name := value.Str(k)
-		switch v := v.(type) {
-		case string:
-		case *value.Template:
-			if strings.Contains(v.Text, "{{") || strings.Contains(v.Text, "{%") || strings.Contains(v.Text, "{#") {
-				return cli.UsageError("-e %s: the server does not render templates; to send the text as it is, use -e '{%s: !unsafe \"...\"}'", name, name)
-			}
-		case bool:
-			typed[name] = jobs.Bool
-		case int64, float64:
-			typed[name] = jobs.Number
-		default:
-			return cli.UsageError("-e %s: with --on, a value must be an unencrypted string, a number or a boolean", name)
+		items := []any{v}
+		list, isList := v.(*value.List)
+		if isList {
+			items = list.Items
 		}
-		if l.Prompts[name] = value.Str(v); name == "_raw_params" || !utf8.ValidString(l.Prompts[name]) {
+		var texts []string
+		for _, item := range items {
+			kind, err := answerKind(name, item)
+			if err != nil {
+				return err
+			}
+			if texts = append(texts, value.Str(item)); kind != jobs.Text {
+				typed[name] = kind
+			}
+		}
+		if l.Prompts[name] = strings.Join(texts, ""); name == "_raw_params" || !utf8.ValidString(l.Prompts[name]) {
 			return cli.UsageError("with --on, -e takes NAME=VALUE in valid UTF-8")
+		}
+		if isList {
+			l.Prompts[name], typed[name] = jobs.ListAnswer(texts), jobs.Multiselect
 		}
 	}
 	if len(typed) == 0 {
 		return nil
 	}
-	types, err := c.PromptTypes(ctx, l.Project, l.Job)
+	job, err := c.Job(ctx, l.Project, l.Job)
+	if job == nil { // the launch reports an unknown job
+		return err
+	}
 	for _, name := range slices.Sorted(maps.Keys(typed)) {
-		if kind, ok := types[name]; ok && jobs.Kind(kind) != typed[name] {
+		switch kind, ok := job.PromptTypes[name]; {
+		case jobs.Kind(kind) == typed[name]:
+		case typed[name] == jobs.Multiselect:
+			return cli.UsageError("-e %s is a list, but the job has no such prompt of the type multiselect", name)
+		case ok:
 			return cli.UsageError("-e %s is a %s, but the job's prompt has the type %s; write it as %s=VALUE", name, typed[name], kind, name)
 		}
 	}
 	return err
+}
+
+// answerKind returns the type of prompt that takes a value of -e, or an item of a list.
+func answerKind(name string, v any) (jobs.Kind, error) {
+	switch v := v.(type) {
+	case string:
+	case *value.Template:
+		if strings.Contains(v.Text, "{{") || strings.Contains(v.Text, "{%") || strings.Contains(v.Text, "{#") {
+			return "", cli.UsageError("-e %s: the server does not render templates; to send the text as it is, use -e '{%s: !unsafe \"...\"}'", name, name)
+		}
+	case bool:
+		return jobs.Bool, nil
+	case int64, float64:
+		return jobs.Number, nil
+	default:
+		return "", cli.UsageError("-e %s: with --on, a value must be an unencrypted string, a number or a boolean, or a list of these", name)
+	}
+	return jobs.Text, nil
 }

@@ -40,7 +40,8 @@ type playbookOptions struct {
 	Step          bool     `help:"Confirm each task before it runs."`
 	StartAtTask   string   `help:"Start at the task of this name."`
 	Resume        string   `placeholder:"RUN" help:"Go on with a run that was broken off: --resume RUN, or --resume last. Without a name: list the runs."`
-	On            string   `placeholder:"URL" help:"Let this server run a job, such as infra/site in place of the playbook, and show it as if it ran here. Only --limit, --check and -e are sent; other options are refused."`
+	On            string   `placeholder:"URL" help:"Let this server run a job, such as infra/site in place of the playbook, and show it as if it ran here. --limit, --check, -e and the launch options that the job allows are sent; other options are refused."`
+	Ref           string   `placeholder:"REF" help:"With --on: run this branch or tag of the project, if the job allows it."`
 	Version       bool     `help:"Show the version."`
 	Playbook      []string `arg:"" optional:"" help:"Playbooks to run, one after the other."`
 }
@@ -69,6 +70,9 @@ func playbookMain(ctx context.Context, p *cli.Process, args []string) error {
 	}
 	if p.Gave("--on") {
 		return j.onServer(ctx, opt.On, func(c *client.Client) (*client.Launch, error) { return j.playbookLaunch(ctx, c, &opt) })
+	}
+	if p.Gave("--ref") {
+		return cli.UsageError("--ref goes with --on")
 	}
 	if err := opt.alone(); err != nil {
 		return err

@@ -10,6 +10,7 @@ import (
 	"crypto/hmac"
 	"crypto/sha256"
 	"encoding/hex"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"os"
@@ -94,9 +95,14 @@ func (c *Recording) start(env run.Surroundings, command string, args []string, i
 		user = asked
 	}
 	job, _ := env.Getenv("VOLANT_JOB")
+	var variant record.Variant
+	if text, _ := env.Getenv(record.VariantVariable); text != "" {
+		_ = json.Unmarshal([]byte(text), &variant) // a server wrote it
+	}
 	host, _ := os.Hostname()
 	c.r = record.New(record.Run{
 		ID: id, Begun: c.Begun, Command: command, Args: record.Arguments(args), User: cmp.Or(user, run.UserName()), Machine: host, Dir: env.Dir, Release: env.Release, Resumed: resumed, Job: job, Request: ServerRequest(env),
+		Variant: variant,
 	}, c.secrets)
 }
 

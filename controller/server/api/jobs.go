@@ -20,7 +20,8 @@ type job struct {
 	Prompts     []string `json:"prompts" doc:"Variables that may be chosen"`
 	Approve     string   `json:"approve,omitempty" doc:"A second person of this group has to approve"`
 
-	PromptTypes map[string]jobs.Kind `json:"prompt_types,omitempty" doc:"The type of each prompt: text, number, bool, choice or secret"`
+	PromptTypes map[string]jobs.Kind `json:"prompt_types,omitempty" doc:"The type of each prompt: text, textarea, number, bool, choice, multiselect or secret"`
+	Launch      []string             `json:"launch,omitempty" doc:"The launch options that it allows"`
 
 	LastRun  *model.Run      `json:"last_run,omitempty"`
 	Commit   string          `json:"commit,omitempty" doc:"The commit in use, for a project in git"`
@@ -43,9 +44,9 @@ func (a *API) jobs() {
 					for _, path := range j.Playbook {
 						it.Playbooks = append(it.Playbooks, path.Value)
 					}
-					it.PromptTypes = map[string]jobs.Kind{}
-					for name, prompt := range j.Prompts {
-						it.Prompts, it.PromptTypes[name] = append(it.Prompts, name), cmp.Or(prompt.Type, jobs.Text)
+					it.PromptTypes, it.Launch = map[string]jobs.Kind{}, j.Launch.Names()
+					for _, name := range j.PromptNames() {
+						it.Prompts, it.PromptTypes[name] = append(it.Prompts, name), cmp.Or(j.Prompts[name].Type, jobs.Text)
 					}
 					out = append(out, it)
 				}

@@ -91,6 +91,12 @@ type runInput struct {
 	Reason  string            `json:"reason,omitempty" doc:"For the audit log"`
 	Anyway  bool              `json:"anyway,omitempty" doc:"Also outside its windows, and while runs are paused: for administrators, with a reason"`
 	Command *model.Command    `json:"command,omitempty" doc:"For the job adhoc: what to run"`
+
+	Ref       string   `json:"ref,omitempty" doc:"Launch option: a branch or tag in place of the project's"`
+	Tags      []string `json:"tags,omitempty" doc:"Launch option: only tasks with one of these tags. An empty list is an error"`
+	SkipTags  []string `json:"skip_tags,omitempty" doc:"Launch option: tags to skip in addition to the job's"`
+	Verbosity int      `json:"verbosity,omitempty" doc:"Launch option: the number of -v options, up to 4"`
+	Inventory string   `json:"inventory,omitempty" doc:"Launch option: one of the inventories that the job lists"`
 }
 
 type againInput struct {
@@ -129,7 +135,10 @@ func (a *API) requests() {
 	},
 	) (*answer[request], error) {
 		b := in.Body
-		q, err := a.Executor.Submit(ctx, in.Project, in.Job, model.Options{Limit: b.Limit, Hosts: b.Hosts, Check: b.Check, Answers: b.Answers, Force: b.Anyway, Command: b.Command}, b.Reason)
+		q, err := a.Executor.Submit(ctx, in.Project, in.Job, model.Options{
+			Limit: b.Limit, Hosts: b.Hosts, Check: b.Check, Answers: b.Answers, Force: b.Anyway, Command: b.Command,
+			Ref: b.Ref, Tags: b.Tags, SkipTags: b.SkipTags, Verbosity: b.Verbosity, Inventory: b.Inventory,
+		}, b.Reason)
 		return a.requestOf(ctx, q, err)
 	})
 	huma.Register(a.huma, post("run-again", "/runs/{run}/again", "Run the job of a run once more, on all or some of its hosts", http.StatusAccepted), func(ctx context.Context, in *struct {

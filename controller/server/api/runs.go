@@ -87,6 +87,7 @@ type runReport struct {
 	Spent        record.Spent        `json:"spent_milliseconds"`
 	Request      int64               `json:"request,omitempty" doc:"The request for which this server started the run"`
 	Answers      map[string]string   `json:"answers,omitempty" doc:"The values of its prompts; secrets are masked"`
+	Stats        *record.Stats       `json:"stats,omitempty" doc:"The results of set_stats, once the run has ended; secrets are masked"`
 }
 
 func (a *API) runs() {
@@ -217,7 +218,7 @@ func reportOf(r *record.Report) *runReport {
 		out.Check, out.Limit = r.Check, r.Limit
 	}
 	if r.End != nil {
-		out.Code, out.Ended, out.Error = &r.End.Code, r.End.Ended, r.Cause()
+		out.Code, out.Ended, out.Error, out.Stats = &r.End.Code, r.End.Ended, r.Cause(), r.End.Stats
 	}
 	for _, t := range r.Tasks {
 		hosts := map[string]int{}

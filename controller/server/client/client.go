@@ -1,5 +1,5 @@
-// Package client calls the API of a server for the command line. It sends only fields that
-// every released server knows.
+// Package client calls the API of a server for the command line. It sends a field that a
+// released server lacks only if the user asks for it; such a server refuses the request.
 package client
 
 import (
@@ -34,6 +34,12 @@ type Launch struct {
 	Reason  string            `json:"reason,omitempty"`
 	Anyway  bool              `json:"anyway,omitempty"`
 	Command *Command          `json:"command,omitempty"`
+
+	Ref       string   `json:"ref,omitempty"`
+	Tags      []string `json:"tags,omitempty"`
+	SkipTags  []string `json:"skip_tags,omitempty"`
+	Verbosity int      `json:"verbosity,omitempty"`
+	Inventory string   `json:"inventory,omitempty"`
 }
 
 // Command is an ad hoc command.
@@ -80,18 +86,21 @@ func (c *Client) Cancel(ctx context.Context, id int64) error {
 	return c.call(ctx, http.MethodPost, fmt.Sprintf("/requests/%d/cancel", id), nil, nil)
 }
 
-// PromptTypes returns the types of a job's prompts by name. It returns nil for an unknown job,
-// and if the server does not report them.
-func (c *Client) PromptTypes(ctx context.Context, project, job string) (map[string]string, error) {
-	var jobs []struct {
-		Project string            `json:"project"`
-		Job     string            `json:"job"`
-		Types   map[string]string `json:"prompt_types"`
-	}
+// Job describes a job. Older servers report neither prompt types nor launch options.
+type Job struct {
+	Project     string            `json:"project"`
+	Name        string            `json:"job"`
+	PromptTypes map[string]string `json:"prompt_types"`
+	Launch      []string          `json:"launch"`
+}
+
+// Job returns a job, or nil if the server does not list it.
+func (c *Client) Job(ctx context.Context, project, name string) (*Job, error) {
+	var jobs []Job
 	err := c.call(ctx, http.MethodGet, "/jobs", nil, &jobs)
 	for _, j := range jobs {
-		if j.Project == project && j.Job == job {
-			return j.Types, err
+		if j.Project == project && j.Name == name {
+			return &j, err
 		}
 	}
 	return nil, err

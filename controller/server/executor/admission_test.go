@@ -141,7 +141,7 @@ func TestOtherReleasesRunNoMoreThanRequested(t *testing.T) {
 	if old.Limit != "all" || len(old.Hosts) != 1 || !old.Check {
 		t.Errorf("expected options with which a5dd2967 matches no group, got %+v", old)
 	}
-	storetest.Exec(t, e.DB, `UPDATE requests SET spec = replace(spec, '"options":{', '"options":{"tags":["motd"],')`)
+	storetest.Exec(t, e.DB, `UPDATE requests SET spec = replace(spec, '"options":{', '"options":{"future":["motd"],')`)
 	steps(t, e)
 	if why, err := e.Waits(ana, e.expect(t, q.ID, model.RequestQueued, "")); err != nil || !strings.Contains(why, "newer release") {
 		t.Errorf("expected a spec with an unknown option to wait, got %q, %v", why, err)

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"volant/controller/inventory"
+	"volant/controller/record"
 	"volant/controller/server/datadir"
 	"volant/controller/server/jobs"
 	"volant/controller/server/model"
@@ -52,6 +53,10 @@ func (e *Executor) command(ctx context.Context, s model.RunSpec, p *projects.Pro
 	}
 	add("--tags", strings.Join(d.Tags, ","))
 	add("--skip-tags", strings.Join(d.SkipTags, ","))
+	if s.Options.Variant() {
+		text, _ := json.Marshal(s.Options.Recorded()) // it has only strings
+		env = append(env, record.VariantVariable+"="+string(text))
+	}
 	if s.Options.Verbosity > 0 {
 		args = append(args, "-"+strings.Repeat("v", s.Options.Verbosity))
 	}

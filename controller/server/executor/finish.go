@@ -146,6 +146,9 @@ func (e *Executor) finish(ctx context.Context, q *model.Request, p *store.Reques
 			}
 		})
 	})
+	if err == nil && q.Run != "" {
+		e.auditStats(ctx, q)
+	}
 	if err == nil && q.Cause == model.CauseServerLost {
 		e.Access.Log(ctx, "run interrupted", q.FullName(), q.Error)
 	}

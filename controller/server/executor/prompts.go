@@ -1,6 +1,7 @@
 package executor
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"maps"
@@ -42,13 +43,13 @@ func answersOf(o model.Options, j *jobs.Job) (map[string]string, error) {
 
 // addPrompts adds the values of a job's prompts to its definition.
 func addPrompts(d *model.Definition, o model.Options, j *jobs.Job) error {
-	for _, name := range j.PromptNames() {
+	for i, name := range j.PromptNames() {
 		prompt := j.Prompts[name]
 		if prompt.Type == jobs.Secret {
 			if prompt.Needed && !slices.Contains(o.SecretAnswers, name) {
 				return userError("%s: it may not be empty.", name)
 			}
-			d.Prompts[name] = model.PromptValue{Secret: true}
+			d.Prompts[name] = model.PromptValue{Secret: true, Position: i + 1}
 			continue
 		}
 		text, given := o.Answers[name]
@@ -56,7 +57,7 @@ func addPrompts(d *model.Definition, o model.Options, j *jobs.Job) error {
 			text = prompt.DefaultText()
 		}
 		v, variable := prompt.Default, prompt.Default
-		if v == nil || text != prompt.DefaultText() || prompt.Type == jobs.Multiselect {
+		if v == nil || text != prompt.DefaultText() || prompt.Type == jobs.Multiselect || prompt.Type == jobs.Bool { // the default no is read as a string
 			var err error
 			if v, err = prompt.Value(text); err != nil {
 				return userError("%s: %s.", name, err)
@@ -66,14 +67,14 @@ func addPrompts(d *model.Definition, o model.Options, j *jobs.Job) error {
 			}
 		}
 		if v == nil {
-			d.Prompts[name] = model.PromptValue{}
+			d.Prompts[name] = model.PromptValue{Position: i + 1}
 			continue
 		}
 		shown, err := json.Marshal(masked(name, v))
 		if err != nil {
 			return userError("%s: %s.", name, err)
 		}
-		d.ExtraVars[name], d.Prompts[name] = variable, model.PromptValue{Value: shown}
+		d.ExtraVars[name], d.Prompts[name] = variable, model.PromptValue{Value: shown, Position: i + 1}
 	}
 	return nil
 }
@@ -101,4 +102,14 @@ func PromptValues(s model.RunSpec) map[string]string {
 		out[name] = text
 	}
 	return out
+}
+
+// PromptList returns PromptValues as pairs of name and value, in file order.
+func PromptList(s model.RunSpec) (list [][2]string) {
+	values, prompts := PromptValues(s), cmp.Or(s.Definition, &model.Definition{}).Prompts
+	for _, name := range slices.Sorted(maps.Keys(values)) {
+		list = append(list, [2]string{name, values[name]})
+	}
+	slices.SortStableFunc(list, func(a, b [2]string) int { return prompts[a[0]].Position - prompts[b[0]].Position })
+	return list
 }

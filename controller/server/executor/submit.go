@@ -124,9 +124,8 @@ func auditDetail(q *model.Request) string {
 		parts = append(parts, "outside its windows")
 	}
 	parts = append(parts, q.Reason, q.Error)
-	values := PromptValues(q.RunSpec)
-	for _, name := range slices.Sorted(maps.Keys(values)) {
-		prompts = append(prompts, fmt.Sprintf("%s=%.200q", name, values[name]))
+	for _, prompt := range PromptList(q.RunSpec) {
+		prompts = append(prompts, fmt.Sprintf("%s=%.200q", prompt[0], prompt[1]))
 	}
 	parts = append(parts, strings.Join(prompts, " "))
 	if q.Options.Command == nil && q.Options.Limited() {

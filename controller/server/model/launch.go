@@ -3,6 +3,8 @@ package model
 import (
 	"strconv"
 	"strings"
+
+	"volant/controller/record"
 )
 
 // Partial reports whether the run has other tasks, hosts or content than a plain run of its job,
@@ -10,8 +12,11 @@ import (
 func (o Options) Partial() bool { return o.Limited() || o.Variant() }
 
 // Variant reports whether the run may do something else on a host than a plain run of its job.
-func (o Options) Variant() bool {
-	return o.Ref != "" || len(o.Tags) > 0 || len(o.SkipTags) > 0 || o.Inventory != ""
+func (o Options) Variant() bool { return !o.Recorded().IsZero() }
+
+// Recorded returns the launch options that the record of the run has.
+func (o Options) Recorded() record.Variant {
+	return record.Variant{Ref: o.Ref, Inventory: o.Inventory, Tags: strings.Join(o.Tags, ","), SkipTags: strings.Join(o.SkipTags, ",")}
 }
 
 // Launch describes each chosen launch option in a few words.

@@ -77,10 +77,11 @@ func (v EnvVar) String() string {
 	return text
 }
 
-// PromptValue is the value that a prompt has in a run. The zero value leaves the variable undefined.
+// PromptValue is the value that a prompt has in a run. Without Value and Secret, the variable is undefined.
 type PromptValue struct {
-	Value  json.RawMessage `json:"value,omitempty"`
-	Secret bool            `json:"secret,omitempty" doc:"The value is not shown"`
+	Value    json.RawMessage `json:"value,omitempty"`
+	Secret   bool            `json:"secret,omitempty" doc:"The value is not shown"`
+	Position int             `json:"position,omitempty" doc:"Its place among the prompts of the job, from 1"`
 }
 
 // Rules is the part of a job that determines whether, when and for how long it may run.

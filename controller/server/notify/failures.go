@@ -94,12 +94,12 @@ func recordFailures(ctx context.Context, tx *store.Tx, o store.RequestResult, in
 			changed = append(changed, f)
 		}
 	}
-	if inventory != "" && !o.Options.Limited() || inventory == "" && o.Hosts > 0 {
+	if inventory != "" && !o.Options.Partial() || inventory == "" && o.Hosts > 0 {
 		update(model.FailureInventory, inventory)
 	}
 	if rejectedPush(o) {
 		update(model.FailurePush, line(o.Error))
-	} else if o.Run != "" && !o.Options.Limited() && (!o.Options.Check || o.Requester.Kind == model.ByPush) {
+	} else if o.Run != "" && !o.Options.Partial() && (!o.Options.Check || o.Requester.Kind == model.ByPush) {
 		update(model.FailurePush, "")
 	}
 	return changed, err

@@ -29,6 +29,11 @@ func disjoint(a, b *model.Request) bool {
 	})
 }
 
+// otherHosts reports whether earlier runs say nothing about the hosts of one of two requests.
+func otherHosts(a, b *model.Request) bool {
+	return a.Options.Recorded().OtherHosts() || b.Options.Recorded().OtherHosts()
+}
+
 // overlap names a run that may be on the same hosts. Ad hoc commands neither wait nor block.
 func (c Conditions) overlap(q *model.Request, parallel bool) string {
 	concurrent, joins := Concurrent(q, c), false
@@ -42,6 +47,8 @@ func (c Conditions) overlap(q *model.Request, parallel bool) string {
 				return "Another run of this job is in progress, possibly on the same hosts."
 			}
 		case parallel:
+		case otherHosts(q, n.Request):
+			return n.FullName() + " is running, possibly on the same hosts."
 		case n.HostsShared:
 			return n.FullName() + " runs on the same hosts."
 		case !n.HostsKnown:
@@ -52,7 +59,7 @@ func (c Conditions) overlap(q *model.Request, parallel bool) string {
 	for _, n := range c.Ahead {
 		sameJob := n.FullName() == q.FullName()
 		if concurrent && n.Options.Command == nil &&
-			(sameJob && !disjoint(q, n.Request) || !sameJob && joins && !n.Rules.Parallel && (n.HostsShared || !n.HostsKnown)) {
+			(sameJob && !disjoint(q, n.Request) || !sameJob && joins && !n.Rules.Parallel && (n.HostsShared || !n.HostsKnown || otherHosts(q, n.Request))) {
 			return fmt.Sprintf("Request %d was made earlier, possibly for the same hosts.", n.ID)
 		}
 	}

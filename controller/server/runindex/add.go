@@ -162,7 +162,7 @@ func (x *indexer) hostIDs(ctx context.Context, names []string) (ids []int64, err
 // saveInventory records the groups of hosts if they differ from the last run with this inventory.
 func (x *indexer) saveInventory(ctx context.Context) error {
 	inventory := x.report.Hosts
-	if inventory == nil || len(inventory.Hosts) == 0 || len(inventory.UnreadInventory) > 0 {
+	if inventory == nil || len(inventory.Hosts) == 0 || len(inventory.UnreadInventory) > 0 || x.report.Variant.Ref != "" {
 		return nil
 	}
 	project := x.report.Dir
@@ -241,7 +241,7 @@ func (x *indexer) saveRun(ctx context.Context) (err error) {
 			return err
 		}
 	}
-	return x.tx.SaveRun(ctx, x.run)
+	return x.tx.SaveRun(ctx, x.variantRun())
 }
 
 // saveLastSeen records when hosts last answered.

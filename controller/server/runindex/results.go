@@ -18,7 +18,7 @@ const maxFindings = 2000
 // evaluate determines the status of each host after the run.
 func (x *indexer) evaluate(ctx context.Context) (err error) {
 	run := x.run
-	if run.JobID == 0 || run.HostSet == 0 || run.State == record.StateRunning || x.report.End == nil {
+	if run.JobID == 0 || run.HostSet == 0 || run.State == record.StateRunning || x.report.End == nil || x.report.Variant.OtherHosts() {
 		return nil
 	}
 	if x.before, err = x.tx.HostJobsToReplace(ctx, run.JobID); err != nil {
@@ -46,7 +46,11 @@ func (x *indexer) evaluate(ctx context.Context) (err error) {
 		}
 		x.results[host.Host] = &store.HostJob{Job: run.JobID, Host: id, Status: status, Started: run.Started, Run: run.ID}
 	}
-	return x.detectDrift(ctx, differing)
+	err = x.detectDrift(ctx, differing)
+	if !x.report.Variant.IsZero() {
+		x.keepWorsened()
+	}
+	return err
 }
 
 // incidental reports whether a change says nothing about the host by itself.
@@ -138,7 +142,8 @@ func (x *indexer) saveResults(ctx context.Context) error {
 	if x.results == nil {
 		return nil
 	}
-	if r := x.report; r.Hosts != nil && r.Limit == "" && len(r.UnreadInventory) == 0 && !r.State.Bad() {
+	plain := x.report.Variant.IsZero()
+	if r := x.report; plain && r.Hosts != nil && r.Limit == "" && len(r.UnreadInventory) == 0 && !r.State.Bad() {
 		if err := x.tx.SaveCompleteRun(ctx, x.run.JobID, x.run.Inventory, x.run.Started); err != nil {
 			return err
 		}
@@ -149,6 +154,9 @@ func (x *indexer) saveResults(ctx context.Context) error {
 				return err
 			}
 		}
+	}
+	if !plain {
+		return nil
 	}
 	return x.tx.AdvanceHostsInSync(ctx, x.run)
 }

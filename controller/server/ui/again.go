@@ -103,8 +103,8 @@ type expected struct {
 }
 
 // expect finds what the last check of a job found on some hosts; nil hosts are all. It is
-// nil where there was no check.
-func (p *Pages) expect(ctx context.Context, job string, hosts []string) (*expected, error) {
+// nil where there was no check, or the last one had other launch options.
+func (p *Pages) expect(ctx context.Context, job string, hosts []string, variant record.Variant) (*expected, error) {
 	checks, err := p.History.Index.Runs(ctx, model.RunQuery{Job: job, Check: "yes", Limit: 1})
 	if err != nil || len(checks) == 0 || checks[0].Finished.IsZero() {
 		return nil, err
@@ -116,7 +116,7 @@ func (p *Pages) expect(ctx context.Context, job string, hosts []string) (*expect
 	}
 	out.Since = len(real) > 0 && real[0].ID > out.Check.ID
 	report, err := p.report(ctx, out.Check.ID)
-	if err != nil { // its record was too old
+	if err != nil || report.Variant != variant { // an error: its record was too old
 		return nil, nil //nolint:nilerr // nothing is known then
 	}
 	wanted := map[string]bool{}

@@ -120,7 +120,7 @@ type jobPage struct {
 	Command    *model.Command // for ad-hoc commands
 	Expected   *expected      // what would probably change; nil: no check says so
 	Modules    []string
-	Answers    map[string]string
+	Launch     model.Options // the answers and launch options in the form
 	Reason     string
 	Mistake    string
 	Anyway     bool              // outside its windows
@@ -149,8 +149,8 @@ func (p *Pages) repeats(ctx context.Context, page *jobPage) error {
 		return err
 	}
 	page.Chosen, page.Job = o, page.Job.With(page.Job.Schedule(o.Schedule))
-	if page.Answers == nil {
-		page.Answers = o.Answers
+	if page.Launch.Answers == nil {
+		page.Launch = o
 	}
 	if page.Command == nil {
 		page.Command = o.Command
@@ -213,7 +213,7 @@ func (p *Pages) showJob(w http.ResponseWriter, r *http.Request, status int, page
 		page.Paused, err = p.Executor.DB.Pause(r.Context())
 	}
 	if err == nil && page.Again != "" && page.Job.Adhoc == nil {
-		page.Expected, err = p.expect(r.Context(), full, page.Chosen.Hosts)
+		page.Expected, err = p.expect(r.Context(), full, page.Chosen.Hosts, page.Launch.Recorded())
 	}
 	if err == nil && page.Again == "" {
 		page.Findings, page.Omitted, err = p.History.JobFindings(r.Context(), full, strings.Split(page.Limit, ","))
@@ -224,7 +224,9 @@ func (p *Pages) showJob(w http.ResponseWriter, r *http.Request, status int, page
 		return
 	}
 	for _, run := range page.Runs {
-		page.Hosts = max(page.Hosts, run.Hosts())
+		if len(page.Job.Launch.Inventories) == 0 { // else the number depends on the choice
+			page.Hosts = max(page.Hosts, run.Hosts())
+		}
 	}
 	p.Render(w, r, status, "job", &Page{Title: name, Section: "jobs", Data: page})
 }

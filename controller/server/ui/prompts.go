@@ -3,6 +3,7 @@ package ui
 import (
 	"fmt"
 	"net/http"
+	"reflect"
 	"slices"
 
 	"volant/controller/server/executor"
@@ -37,12 +38,8 @@ func otherAnswers(s model.RunSpec, j *jobs.Job) (values []string) {
 		if !ok {
 			continue
 		}
-		usual := ""
-		if prompt.Default != nil {
-			usual = fmt.Sprint(prompt.Default)
-		}
 		given, _ := prompt.Value(text) // nil if the prompt does not accept it
-		if v, _ := prompt.Value(usual); v != given {
+		if v, _ := prompt.Value(prompt.DefaultText()); !reflect.DeepEqual(v, given) {
 			values = append(values, fmt.Sprintf("%s=%.200q", name, shown[name]))
 		}
 	}

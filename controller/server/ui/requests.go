@@ -40,12 +40,7 @@ func (p *Pages) submit(w http.ResponseWriter, r *http.Request) {
 	}
 	page := &jobPage{
 		Limit: strings.TrimSpace(form.Get("limit")), Again: form.Get("again"), On: executor.Which(form.Get("on")),
-		Answers: map[string]string{}, Reason: form.Get("reason"), Anyway: form.Get("anyway") != "",
-	}
-	for name := range form {
-		if prompt, ok := strings.CutPrefix(name, "prompt."); ok {
-			page.Answers[prompt] = form.Get(name)
-		}
+		Reason: form.Get("reason"), Anyway: form.Get("anyway") != "",
 	}
 	o := model.Options{Limit: page.Limit}
 	var err error
@@ -63,7 +58,9 @@ func (p *Pages) submit(w http.ResponseWriter, r *http.Request) {
 		c.Pattern, c.Module, c.Args, c.Become = strings.TrimSpace(form.Get("pattern")), form.Get("module"), form.Get("args"), form.Get("become") != ""
 		page.Command = &c
 	}
-	o.Check, o.Force, o.Answers, o.Command = form.Get("what") == "check", page.Anyway, page.Answers, page.Command
+	o.Check, o.Force, o.Command = form.Get("what") == "check", page.Anyway, page.Command
+	readLaunch(form, &o)
+	page.Launch = o
 	q, err := p.Executor.SubmitOnce(r.Context(), project, job, o, page.Reason)
 	switch {
 	case errors.As(err, new(model.UserError)):
@@ -195,6 +192,11 @@ func specRows(s model.RunSpec) (rows [][2]string) {
 	add("Schedule", o.Schedule)
 	add("Requested limit", o.Limit)
 	add("Requested hosts", o.Hosts...)
+	add("Requested ref", o.Ref)
+	add("Requested inventory", o.Inventory)
+	add("Requested tags", o.Tags...)
+	add("Also skipped tags", o.SkipTags...)
+	addIf(o.Verbosity > 0, "Verbosity", o.Verbosity)
 	addIf(o.Force, "Overrides", "windows and pause")
 	d := s.Definition
 	if d == nil {
@@ -202,9 +204,9 @@ func specRows(s model.RunSpec) (rows [][2]string) {
 	}
 	add("Playbooks", d.Playbooks...)
 	add("Behaves like ansible-core", d.CoreBehavior)
-	add("Inventories", d.Inventories...)
+	addIf(o.Inventory == "", "Inventories", strings.Join(d.Inventories, ", "))
 	add("Limit of the job", d.Limit)
-	add("Tags", d.Tags...)
+	addIf(o.Tags == nil, "Tags", strings.Join(d.Tags, ", "))
 	add("Skipped tags", d.SkipTags...)
 	addIf(d.Diff, "Diff", "yes")
 	addIf(d.Forks > 0, "Forks", d.Forks)

@@ -35,6 +35,8 @@ type runPage struct {
 	Cut        bool   // see record.Report
 	Incomplete string // see record.End.Incomplete
 
+	Stats *record.Stats // of set_stats
+
 	NotEvaluated     []*record.Finding
 	MoreNotEvaluated int
 
@@ -176,7 +178,7 @@ func (p *Pages) runPage(r *record.Report, before string) *runPage {
 	page.Counts = record.Count(page.Hosts)
 	page.Bar = runBar(page.Counts)
 	if r.End != nil {
-		page.Error = r.Cause()
+		page.Error, page.Stats = r.Cause(), r.End.Stats
 		page.Source = cmp.Or(r.End.Source, r.Source)
 	}
 	if r.State == record.StateRunning {

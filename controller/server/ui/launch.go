@@ -1,0 +1,133 @@
+package ui
+
+import (
+	"cmp"
+	"net/url"
+	"slices"
+	"strconv"
+	"strings"
+
+	"volant/controller/server/executor"
+	"volant/controller/server/jobs"
+	"volant/controller/server/model"
+)
+
+// readLaunch sets the answers and the launch options that a form has. It keeps the other options,
+// which are those of the run that is repeated.
+func readLaunch(form url.Values, o *model.Options) {
+	o.Answers, o.Values = map[string]string{}, map[string]any{}
+	for field, values := range form {
+		name, ok := strings.CutPrefix(field, "prompt.")
+		if !ok {
+			continue
+		}
+		if o.Answers[name] = values[0]; len(values) > 1 {
+			if values[0] == "" { // the hidden field of a multiselect prompt
+				values = values[1:]
+			}
+			o.Answers[name], o.Values[name] = jobs.ListAnswer(values), values
+		}
+	}
+	for field, into := range map[string]*[]string{"tags": &o.Tags, "skip_tags": &o.SkipTags} {
+		if text := strings.TrimSpace(form.Get(field)); text != "" {
+			*into = jobs.SplitTags(form[field]...)
+		} else if form.Has(field) {
+			*into = nil
+		}
+	}
+	if form.Has("ref") {
+		o.Ref = strings.TrimSpace(form.Get("ref"))
+	}
+	if form.Has("inventory") {
+		o.Inventory = form.Get("inventory")
+	}
+	if form.Has("verbosity") {
+		var err error
+		if o.Verbosity, err = strconv.Atoi(cmp.Or(form.Get("verbosity"), "0")); err != nil {
+			o.Verbosity = -1 // the executor names the valid range
+		}
+	}
+}
+
+// promptField is a prompt in the launch form.
+type promptField struct {
+	jobs.Prompt
+	Name, Label, Given string
+	Range              string // Min and Max in words
+	Options            []selectOption
+}
+
+type selectOption struct {
+	Value, Label string
+	Selected     bool
+}
+
+// PromptFields returns the prompts of the form in file order.
+func (page *jobPage) PromptFields() (fields []promptField) {
+	for _, name := range page.Job.PromptNames() {
+		p := page.Job.Prompts[name]
+		f := promptField{Prompt: p, Name: name, Label: cmp.Or(p.Text, name), Range: promptRange(p)}
+		var given bool
+		if f.Given, given = page.Launch.Answers[name]; !given {
+			f.Given = p.DefaultText()
+		}
+		selected := []string{f.Given}
+		switch p.Type {
+		case jobs.Secret:
+			f.Given = ""
+		case jobs.Multiselect:
+			selected = p.Selected(f.Given)
+		case jobs.Bool:
+			v, _ := p.Value(f.Given) // an invalid answer shows as no
+			f.Options = []selectOption{{"false", "no", false}, {"true", "yes", v == true}}
+		}
+		for _, c := range p.Choices {
+			f.Options = append(f.Options, selectOption{c, c, slices.Contains(selected, c)})
+		}
+		fields = append(fields, f)
+	}
+	return fields
+}
+
+func promptRange(p jobs.Prompt) string {
+	var parts []string
+	if p.Min != nil {
+		parts = append(parts, "at least "+jobs.BoundText(p.Min))
+	}
+	if p.Max != nil {
+		parts = append(parts, "at most "+jobs.BoundText(p.Max))
+	}
+	if parts == nil {
+		return ""
+	}
+	subject := map[jobs.Kind]string{jobs.Number: "Value", jobs.Multiselect: "Selections"}[p.Type]
+	return cmp.Or(subject, "Characters") + ": " + strings.Join(parts, ", ") + "."
+}
+
+// Inventories returns the choices of an inventory, starting with the job's own.
+func (page *jobPage) Inventories() []selectOption {
+	var own []string
+	for _, at := range page.Job.Inventory {
+		own = append(own, at.Value)
+	}
+	chosen := page.Launch.Inventory
+	options := []selectOption{{"", cmp.Or(strings.Join(own, ", "), "from ansible.cfg") + " (default)", false}}
+	for _, at := range page.Job.Launch.Inventories {
+		if !slices.Equal(own, []string{at.Value}) {
+			options = append(options, selectOption{at.Value, at.Value, at.Value == chosen})
+		}
+	}
+	if chosen != "" && !page.Job.Launch.Inventory(chosen) { // a rerun must not move to other hosts unnoticed
+		options = append(options, selectOption{chosen, chosen + " (not allowed)", true})
+	}
+	return options
+}
+
+// Verbosities returns the choices of a verbosity.
+func (page *jobPage) Verbosities() []selectOption {
+	options := []selectOption{{"0", "0 (normal)", false}}
+	for n := 1; n <= executor.MaxVerbosity; n++ {
+		options = append(options, selectOption{strconv.Itoa(n), strconv.Itoa(n) + " (-" + strings.Repeat("v", n) + ")", n == page.Launch.Verbosity})
+	}
+	return options
+}
