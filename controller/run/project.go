@@ -165,6 +165,12 @@ func (p *Project) Variables(opts []string) error {
 		p.Masker.AddValue(d)
 	}
 	p.Given = p.Extra
+	names, _ := p.Getenv(jobenv.SecretVariables)
+	for name := range strings.SplitSeq(names, "\n") {
+		if text, ok := value.Text(p.Extra.Lookup(name)); ok && name != "" {
+			p.Masker.Register(text)
+		}
+	}
 	if text, _ := p.Getenv(jobenv.AnsibleVariables); text != "" { // data: neither templates nor secrets
 		v, _ := pyjson.DecodeString(text) // nil after an error
 		d, ok := v.(*value.Dict)

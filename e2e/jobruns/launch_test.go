@@ -71,7 +71,7 @@ func (f *fixture) launch(job string, form url.Values) string {
 	if strings.HasPrefix(at, "/jobs/") {
 		f.t.Fatalf("expected a request for %v:\n%s", form, body)
 	}
-	return f.until(at, "Slowest tasks")
+	return "/runs/" + f.until(at, "Slowest tasks")
 }
 
 func TestLaunchOptions(t *testing.T) {

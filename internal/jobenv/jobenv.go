@@ -48,3 +48,7 @@ func Secrets() (secrets []string) {
 	}
 	return secrets
 }
+
+// SecretVariables is the environment variable that names, one per line, the variables of -e that
+// are masked at any length. A server sets it for a run whose requester has chosen a verbosity.
+const SecretVariables = "VOLANT_SECRET_VARIABLES"

@@ -20,6 +20,7 @@ import (
 	"volant/controller/server/model"
 	"volant/controller/server/osuser"
 	"volant/controller/server/projects"
+	"volant/internal/jobenv"
 )
 
 // command builds the process of a spec. p has its content, and secrets are the values that were
@@ -59,6 +60,7 @@ func (e *Executor) command(ctx context.Context, s model.RunSpec, p *projects.Pro
 	}
 	if s.Options.Verbosity > 0 {
 		args = append(args, "-"+strings.Repeat("v", s.Options.Verbosity))
+		env = append(env, jobenv.SecretVariables+"="+strings.Join(slices.AppendSeq(slices.Clone(s.Options.SecretAnswers), maps.Keys(d.Secrets)), "\n"))
 	}
 	if s.Options.Check {
 		args = append(args, "--check")

@@ -98,7 +98,7 @@ func (e *Executor) requestEnviron(q *model.Request) []string {
 		awx["job_type"] = "check"
 	}
 	awx["project_revision"], awx["project_scm_branch"] = q.Content.Commit, e.Settings.Current().Projects[q.Project].Branch
-	awx["inventory_name"] = strings.Join(q.Definition.Inventories, ",")
+	awx["inventory_name"] = strings.Join(launched(q.RunSpec).Inventories, ",")
 	if host, err := os.Hostname(); err == nil {
 		awx["execution_node"] = host
 	}
