@@ -48,7 +48,7 @@ oidc: {issuer: "https://sso.example.com", client_id: volant, client_secret_file:
 		},
 		Keep: Keep{Duration(30 * day), 500 << 20, Duration(400 * day)}, RunsAtOnce: 10,
 	}
-	if diff := cmp.Diff(want, s, cmpopts.IgnoreFields(Settings{}, "Proxies", "replaced")); diff != "" {
+	if diff := cmp.Diff(want, s, cmpopts.IgnoreFields(Settings{}, "Proxies"), cmpopts.IgnoreUnexported(Settings{})); diff != "" {
 		t.Error(diff)
 	}
 	if len(s.Proxies) != 2 || s.Proxies[0].String() != "10.0.0.5/32" || s.Proxies[1].String() != "10.1.0.0/16" {
@@ -59,7 +59,7 @@ oidc: {issuer: "https://sso.example.com", client_id: volant, client_secret_file:
 	}
 	for _, text := range []string{"", "# nothing yet\n", "---\n"} {
 		s, err := Read(write(t, text))
-		if diff := cmp.Diff(Defaults(), s); err != nil || diff != "" {
+		if diff := cmp.Diff(Defaults(), s, cmpopts.IgnoreUnexported(Settings{})); err != nil || diff != "" {
 			t.Errorf("%q: %v, %s", text, err, diff)
 		}
 	}
