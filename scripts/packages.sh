@@ -6,7 +6,7 @@ declare -A sets=(
   [python]="python3 python3-venv"
   [lint]="git shellcheck"
   [test]="acl bzip2 chromium cron curl debconf dpkg-dev fonts-dejavu-core git gnupg iproute2 jq nftables openssh-client postgresql procps
-    python3-apt python3-packaging rsync sudo tzdata unzip xz-utils zstd"
+    python3-apt python3-packaging rsync slapd sudo tzdata unzip xz-utils zstd"
   [system]="createrepo-c debian-archive-keyring debootstrap gcc libc6-dev prometheus prometheus-node-exporter python3-dnf rpm
     systemd-container"
   [arm]="cpio debian-archive-keyring openssh-client qemu-system-arm qemu-user-static xz-utils"

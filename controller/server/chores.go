@@ -18,7 +18,7 @@ const choreRetry = time.Hour
 
 func (s *Server) chores() []chore {
 	const day = 24 * time.Hour
-	return []chore{
+	chores := []chore{
 		{"recording daily host status", time.Hour, s.history.NoteDay},
 		{"deleting old records", day, func(ctx context.Context, now time.Time) error {
 			return s.history.Clean(ctx, s.Settings.Current().Keep.Records(), now)
@@ -31,6 +31,10 @@ func (s *Server) chores() []chore {
 			return s.history.Records().Tended(now)
 		}},
 	}
+	if ldap := s.Settings.LDAP; ldap != nil {
+		chores = append(chores, chore{"refreshing LDAP users", ldap.Interval(), s.access.RefreshLDAP})
+	}
+	return chores
 }
 
 // run repeats the chore until ctx is canceled. It starts immediately, so that a server that is

@@ -116,7 +116,7 @@ func Open(ctx context.Context, o Options) (*Server, error) {
 	s.live = live.New(s.history, o.Log)
 	s.receiver = record.NewReceiver(records)
 	if s.access, err = auth.New(s.db, o.Log, auth.Options{
-		OIDC: o.Settings.OIDC, URL: o.Settings.URL, BasePath: o.Settings.BasePath(), Proxies: o.Settings.Proxies.Contains, Session: time.Duration(o.Settings.Sessions),
+		OIDC: o.Settings.OIDC, LDAP: o.Settings.LDAP, URL: o.Settings.URL, BasePath: o.Settings.BasePath(), Proxies: o.Settings.Proxies.Contains, Session: time.Duration(o.Settings.Sessions),
 		Policy: func() model.Policy { return o.Settings.Current().Policy() },
 	}); err != nil {
 		return nil, errors.Join(err, s.Close())

@@ -14,7 +14,7 @@ type serveOptions struct {
 	Projects       []string `placeholder:"NAME,..." help:"With secret set: the projects that may use it."`
 	PassphraseFile string   `placeholder:"FILE" help:"With backup and restore: a file with the passphrase. Default: it is asked for."`
 	Action         string   `arg:"" optional:"" help:"admin, backup, restore, secret, reindex, export, import, check, schema, convert, servers, drain, undrain or shut-out."`
-	Files          []string `arg:"" optional:"" sep:"none" help:"The file of a backup, - for standard output or input; the file of an export; records to import; the name of an administrator; the server to drain, undrain or shut out; the project whose volant.yml is checked; set NAME, list, rm NAME or rekey for secrets; or what Semaphore or AWX wrote out, and the folder for the new volant.yml."`
+	Files          []string `arg:"" optional:"" sep:"none" help:"The file of a backup, - for standard output or input; the file of an export; records to import; the name of an administrator; the server to drain, undrain or shut out; the project whose volant.yml is checked, or a server.yml; set NAME, list, rm NAME or rekey for secrets; or what Semaphore or AWX wrote out, and the folder for the new volant.yml."`
 }
 
 // standardStream stands for standard output or input where a file is named.

@@ -36,7 +36,7 @@ var serveActions = map[string]struct {
 	"reindex": {0, 0, reindexServer},
 	"export":  {1, 1, exportServer},
 	"import":  {1, 1 << 20, importToServer},
-	"check":   {0, 1, checkJobs},
+	"check":   {0, 1, checkFile},
 	"schema":  {0, 0, jobsSchema},
 	"convert": {1, 2, convertJobs},
 

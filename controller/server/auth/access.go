@@ -22,6 +22,7 @@ import (
 	"net/netip"
 	"time"
 
+	"volant/controller/server/auth/directory"
 	"volant/controller/server/model"
 	"volant/controller/server/store"
 )
@@ -31,6 +32,8 @@ type Options struct {
 	// OIDC lets users log in with the account that they have elsewhere; nil for nobody.
 	// Accounts of this server go on working beside it.
 	OIDC *OIDC
+	// LDAP checks the passwords of users who have no other account here; nil for none.
+	LDAP *directory.Config
 	// URL is the address that users know the server by. "" stands for the one they ask for.
 	URL string
 	// BasePath is the path of URL, such as /volant, to which cookies are limited.

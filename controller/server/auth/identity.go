@@ -94,6 +94,9 @@ func (p *Provider) connect(ctx context.Context, user int64, id identity) (*model
 	if u == nil || u.Token != "" || u.ID != user {
 		return nil, InputError("Your session has ended meanwhile. Log in with your password, and try again.")
 	}
+	if u.Provider == model.ProviderLDAP { // which would escape the directory's control
+		return nil, errLDAPUser
+	}
 	return u, p.a.DB.Update(ctx, func(tx *store.Tx) error {
 		other, err := tx.AccountBySubject(ctx, id.subject)
 		if err != nil {

@@ -88,6 +88,8 @@ func invitee(ctx context.Context, tx *store.Tx, kind model.InvitationKind, name 
 		return nil, err
 	case kind == model.InvitePassword && !u.Active():
 		return nil, ErrNoUser
+	case kind == model.InvitePassword && u.Provider == model.ProviderLDAP:
+		return nil, errLDAPUser
 	case kind == model.InvitePassword && !u.Password:
 		return nil, inputErrorf("%s logs in with OIDC and has no password here.", name)
 	case !u.Active():
@@ -170,7 +172,7 @@ func accept(ctx context.Context, tx *store.Tx, i *model.Invitation, u *model.Use
 	case model.InviteAdmin:
 		detail = "invited on the machine of the server"
 	}
-	if old != nil && (!old.Active() || old.Unconfirmed) { // whoever had the name may be someone else
+	if old != nil && (!old.Active() || old.Unconfirmed || old.Provider == model.ProviderLDAP) { // whoever had the name may be someone else
 		if err := errors.Join(tx.SetUserSubject(ctx, old.ID, ""), revokeAll(ctx, tx, &old.User)); err != nil {
 			return err
 		}

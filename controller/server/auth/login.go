@@ -49,6 +49,13 @@ func (a *Access) Login(ctx context.Context, typed, password string) (*model.User
 		a.giveAttempt(ctx, counted)
 		return nil, err
 	}
+	if a.HasLDAP() && nameErr == nil && (u == nil || u.Provider == model.ProviderLDAP) { // other users' passwords stay here
+		user, err := a.loginLDAP(ctx, name, password)
+		if err == nil || errors.Is(err, errDirectory) {
+			a.giveAttempt(ctx, counted)
+		}
+		return user, err
+	}
 	if !ok || nameErr != nil || !u.Active() {
 		a.failed(ctx, u)
 		return nil, errWrong
@@ -58,16 +65,20 @@ func (a *Access) Login(ctx context.Context, typed, password string) (*model.User
 }
 
 // failed notes a failed login. What was typed as a name may be a password, so that only
-// names of users are kept. A flood of failures does not fill the log.
+// names of users are kept.
 func (a *Access) failed(ctx context.Context, u *model.Account) {
-	if a.attempts.take(map[string]allowance{"log": perLog}) > 0 {
-		return
-	}
 	if !u.Active() {
-		a.Log(ctx, "login failed", "", "nobody has the name that was given")
+		a.logFailure(ctx, "", "nobody has the name that was given")
 		return
 	}
-	a.Log(ctx, "login failed", u.Name, "wrong password")
+	a.logFailure(ctx, u.Name, "wrong password")
+}
+
+// logFailure adds a failed login to the audit log, unless there is a flood of them.
+func (a *Access) logFailure(ctx context.Context, name, reason string) {
+	if a.attempts.take(map[string]allowance{"log": perLog}) <= 0 {
+		a.Log(ctx, "login failed", name, reason)
+	}
 }
 
 // SetPassword changes the password of the user who asks, and ends the other sessions.
@@ -75,6 +86,9 @@ func (a *Access) SetPassword(ctx context.Context, old, password string) error {
 	p := From(ctx)
 	if p == nil || p.Token != "" {
 		return errToken
+	}
+	if p.Provider == model.ProviderLDAP {
+		return errLDAPUser
 	}
 	if _, err := a.Login(With(ctx, nil), p.Name, old); err != nil {
 		if errors.Is(err, errWrong) {

@@ -59,6 +59,9 @@ func (a *Access) Begin(w http.ResponseWriter, r *http.Request, p *model.User, ho
 	if how == ByOIDC {
 		lasts = min(lasts, oidcSession)
 	}
+	if how == ByPassword && p.Provider == model.ProviderLDAP {
+		how = ByLDAP
+	}
 	secret := newSecret()
 	sum := digest(secret)
 	address := addressIn(ctx)
@@ -80,6 +83,7 @@ func (a *Access) Begin(w http.ResponseWriter, r *http.Request, p *model.User, ho
 const (
 	ByPassword = "by password"
 	ByOIDC     = "by OIDC"
+	ByLDAP     = "by LDAP"
 	ByLink     = "by a link"
 )
 

@@ -69,13 +69,21 @@ func (a *Access) SetRole(ctx context.Context, name string, role model.Role, reas
 	})
 }
 
-// setRole is the only way to change a role, whether an administrator or OIDC groups do so.
+// setRole is storeRole, but refuses to demote the only administrator.
 func setRole(ctx context.Context, tx *store.Tx, u *model.Account, role model.Role, why string) error {
 	if u.Role == role {
 		return nil
 	}
 	if err := keepAdministrator(ctx, tx, u); err != nil {
 		return err
+	}
+	return storeRole(ctx, tx, u, role, why)
+}
+
+// storeRole is the only way to change a role, whether an administrator or a provider's groups do so.
+func storeRole(ctx context.Context, tx *store.Tx, u *model.Account, role model.Role, why string) error {
+	if u.Role == role {
+		return nil
 	}
 	err := tx.SetUserRole(ctx, u.ID, role)
 	switch {

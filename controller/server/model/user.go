@@ -76,5 +76,8 @@ type Account struct {
 	Removed    time.Time // zero unless the user was removed
 }
 
+// LDAP reports whether the account belongs to an entry of the LDAP directory.
+func (a *Account) LDAP() bool { return a.Provider == ProviderLDAP }
+
 // Active reports whether the account exists and was not removed.
 func (a *Account) Active() bool { return a != nil && a.Removed.IsZero() }

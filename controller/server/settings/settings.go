@@ -17,6 +17,7 @@ import (
 
 	"volant/controller/record"
 	"volant/controller/server/auth"
+	"volant/controller/server/auth/directory"
 	"volant/controller/server/model"
 	"volant/controller/server/yamlfile"
 	"volant/internal/lazyregexp"
@@ -37,6 +38,8 @@ type Settings struct {
 	Sessions  Duration   `yaml:"sessions"` // how long a login in a browser lasts
 	OIDC      *auth.OIDC `yaml:"oidc"`     // nil: people log in with passwords alone
 	Keep      Keep       `yaml:"keep"`
+
+	LDAP *directory.Config `yaml:"ldap"` // nil: no directory
 
 	Database       string `yaml:"database"`        // URL of PostgreSQL, maybe with a password; "": SQLite
 	DatabaseSecret string `yaml:"database_secret"` // the entry of Secrets with its password
@@ -132,12 +135,21 @@ func Read(dir string) (*Settings, error) {
 	if f.Read(text, s); len(f.Mistakes()) > 0 {
 		return nil, withoutPassword(source.UTF8(text), f.Mistakes()[0])
 	}
+	if s.LDAP != nil {
+		if err := s.LDAP.Check(); err != nil {
+			f.Wrong(s.LDAP.Line, s.LDAP.Column, "%s.", err)
+		}
+		s.LDAP.Stands(0, 0) // a section that only moved has not changed
+	}
 	if s.checkAccess(&f); len(f.Mistakes()) > 0 {
 		return nil, f.Mistakes()[0]
 	}
 	names := []*string{&s.TLS.Certificate, &s.TLS.Key}
 	if s.OIDC != nil {
 		names = append(names, &s.OIDC.SecretFile)
+	}
+	if s.LDAP != nil {
+		names = append(names, &s.LDAP.PasswordFile, &s.LDAP.CAFile)
 	}
 	if s.SMTP != nil {
 		names = append(names, &s.SMTP.PasswordFile)

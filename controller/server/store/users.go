@@ -52,6 +52,18 @@ func (r Reader) Accounts(ctx context.Context) ([]model.Account, error) {
 	return selectAll(ctx, r, scanAccount, selectAccounts+" ORDER BY removed > 0, name LIMIT 5000")
 }
 
+// LDAPUsers returns the LDAP users who have a role, by subject.
+func (r Reader) LDAPUsers(ctx context.Context) (map[string]model.User, error) {
+	users := map[string]model.User{}
+	_, err := selectAll(ctx, r, func(rows *sql.Rows, u *model.User) error {
+		var subject string
+		err := scanUser(rows, u, &subject)
+		users[subject] = *u
+		return err
+	}, "SELECT "+userColumns+", p.subject FROM people p WHERE subject LIKE $1 AND removed = 0 AND role <> ''", model.LDAPSubject+"%")
+	return users, err
+}
+
 // PasswordHash returns the hash of a user's password, or "" if there is none.
 func (r Reader) PasswordHash(ctx context.Context, name string) (string, error) {
 	return selectValue[string](ctx, r, "SELECT password FROM people WHERE name = $1 AND removed = 0", name)

@@ -93,9 +93,11 @@ type loginPage struct {
 	form
 	Next string
 	OIDC string // what the provider is called, "" for none
+	LDAP bool
 }
 
 func (p *Pages) showLogin(w http.ResponseWriter, r *http.Request, status int, page *loginPage) {
+	page.LDAP = p.Access.HasLDAP()
 	if o := p.Access.Provider(); o != nil {
 		page.OIDC = o.Name()
 	}

@@ -1,0 +1,137 @@
+package auth
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"volant/controller/server/auth/directory"
+	"volant/controller/server/model"
+	"volant/controller/server/store"
+)
+
+const (
+	errDirectory = InputError("The LDAP directory is unavailable or misconfigured. Try again later; the server's log has the cause.")
+	errLDAPUser  = InputError("This account is managed in the LDAP directory.")
+)
+
+// HasLDAP reports whether users can log in with the password of a directory.
+func (a *Access) HasLDAP() bool { return a.o.LDAP != nil }
+
+// loginLDAP checks a password in the directory, and creates or updates the user's account.
+func (a *Access) loginLDAP(ctx context.Context, name, password string) (*model.User, error) {
+	entry, err := a.o.LDAP.Authenticate(ctx, name, password)
+	if refusal, ok := errors.AsType[directory.Refusal](err); ok {
+		if refusal == directory.ErrNotFound || refusal == directory.ErrEmpty {
+			name = "" // it may be a password
+		}
+		a.logFailure(ctx, name, ByLDAP+": "+string(refusal))
+		return nil, errWrong
+	}
+	if err != nil {
+		a.log.Warn("An LDAP login failed", "error", err)
+		return nil, errDirectory
+	}
+	u, err := a.applyEntry(ctx, model.LDAPSubject+entry.ID, name, entry, ", by groups")
+	if err == nil && u.Role == "" { // the loss of the role is committed
+		err = InputError("None of your LDAP groups has a role or a team on this server. Ask its administrator which group you need.")
+	}
+	if isInputError(err) {
+		a.logFailure(ctx, name, ByLDAP+": "+err.Error())
+	}
+	if err != nil {
+		return nil, err
+	}
+	return u, nil
+}
+
+// withEntry returns u with the role and groups of a directory entry. Nil gives none.
+func (a *Access) withEntry(u model.User, entry *directory.User) *model.User {
+	u.Provider, u.Role, u.Groups = model.ProviderLDAP, "", nil
+	if entry != nil {
+		u.Groups = entry.Groups
+		u.Role = a.roleOrMember(a.o.LDAP.Role(u.Groups), &u)
+	}
+	return &u
+}
+
+func sameRights(a, b *model.User) bool { return a.Role == b.Role && slices.Equal(a.Groups, b.Groups) }
+
+// applyEntry stores the role and groups of an entry. If the subject has no account, it creates
+// one with newName, unless that is "".
+func (a *Access) applyEntry(ctx context.Context, subject, newName string, entry *directory.User, why string) (u *model.User, err error) {
+	a.later.flush(ctx) // so that the user's newest session can be ended
+	u = a.withEntry(model.User{Name: newName}, entry)
+	defer a.revoked(func(_ string, l *login) bool { return l.User.ID == u.ID && !sameRights(&l.User, u) })
+	err = a.DB.Update(ctx, func(tx *store.Tx) error {
+		old, err := tx.AccountBySubject(ctx, subject)
+		switch {
+		case err != nil || old == nil && (newName == "" || u.Role == ""):
+			return err
+		case old == nil:
+			return createLDAPUser(With(ctx, u), tx, u, subject)
+		case !old.Active():
+			return InputError("An administrator has taken away your access to this server.")
+		}
+		u = a.withEntry(old.User, entry)
+		// The directory also decides for the last administrator; volant serve admin creates another.
+		err = errors.Join(storeRole(ctx, tx, old, u.Role, why), tx.SetUserOIDCGroups(ctx, u.ID, u.Groups))
+		policy := a.Policy()
+		if from, to := policy.TeamsOf(&old.User), policy.TeamsOf(u); !slices.Equal(from, to) {
+			err = errors.Join(err, Audit(ctx, tx, "teams changed", u.Name, fmt.Sprintf("from %v to %v%s", from, to, why)))
+		}
+		return err
+	})
+	return u, err
+}
+
+func createLDAPUser(ctx context.Context, tx *store.Tx, u *model.User, subject string) error {
+	taken, err := tx.Account(ctx, u.Name)
+	if err := cmp.Or(err, checkNewName(u.Name)); err != nil {
+		return err
+	}
+	if taken != nil && (taken.Active() || taken.Provider != model.ProviderLDAP) {
+		return inputErrorf("The name %s belongs to another account on this server. Ask its administrator.", u.Name)
+	}
+	if err := tx.PutUser(ctx, u, ""); err != nil {
+		return err
+	}
+	return errors.Join(tx.SetUserSubject(ctx, u.ID, subject), tx.SetUserOIDCGroups(ctx, u.ID, u.Groups),
+		Audit(ctx, tx, "account made", u.Name, string(u.Role)+", "+ByLDAP))
+}
+
+// RefreshLDAP looks up every LDAP user who has a role, and applies the result to the user's
+// sessions and tokens. A lookup that fails changes nothing.
+func (a *Access) RefreshLDAP(ctx context.Context, _ time.Time) error {
+	users, err := a.DB.LDAPUsers(ctx)
+	if err != nil || len(users) == 0 {
+		return err
+	}
+	conn, err := a.o.LDAP.Connect(ctx)
+	if err != nil {
+		return err
+	}
+	defer conn.Close()
+	var first error
+	for subject, u := range users { // in random order, so that one slow lookup does not always block the same others
+		entry, err := conn.Lookup(strings.TrimPrefix(subject, model.LDAPSubject))
+		if directory.Unavailable(err) {
+			return fmt.Errorf("looking up %s: %w", u.Name, err)
+		}
+		why := ", by groups"
+		if refusal, ok := errors.AsType[directory.Refusal](err); ok {
+			why, err = ", "+ByLDAP+": "+string(refusal), nil
+		}
+		if err == nil && !sameRights(&u, a.withEntry(u, entry)) {
+			_, err = a.applyEntry(ctx, subject, "", entry, why)
+		}
+		if err != nil && first == nil {
+			first = fmt.Errorf("refreshing %s: %w", u.Name, err)
+		}
+	}
+	return first
+}

@@ -1,0 +1,212 @@
+package auth_test
+
+import (
+	"net"
+	"net/http"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/go-ldap/ldap/v3"
+
+	"volant/controller/server/auth"
+	"volant/controller/server/auth/directory"
+	"volant/controller/server/auth/ldaptest"
+	"volant/controller/server/model"
+	"volant/internal/freeport"
+)
+
+const (
+	ldapPassword = "secret"
+	wrongLogin   = "do not belong together"
+	unavailable  = "directory is unavailable"
+)
+
+func ldapSite(t *testing.T, d *ldaptest.Server, change func(*directory.Config)) *site {
+	t.Helper()
+	config := d.Config()
+	config.Groups = map[string]model.Role{"admins": model.Administrator, "CN=Ops, " + ldaptest.Groups: model.Operator, "staff": model.Viewer}
+	change(config)
+	policy := model.Policy{Teams: map[string]model.Team{"shop": {LDAP: []string{"shop"}}}}
+	return newSite(t, auth.Options{LDAP: config, Policy: func() model.Policy { return policy }})
+}
+
+func (s *site) ldapLogin(name string) *browser {
+	s.t.Helper()
+	b := s.browser()
+	b.post("/login", "name", name, "password", ldapPassword).want(s.t, http.StatusSeeOther)
+	return b
+}
+
+func (s *site) refused(name, password, message string) {
+	s.t.Helper()
+	s.browser().post("/login", "name", name, "password", password).want(s.t, http.StatusUnprocessableEntity, message)
+}
+
+func (s *site) wantLogged(action, target, detail string) {
+	s.t.Helper()
+	entries := s.logged(action)
+	if !slices.ContainsFunc(entries, func(e model.AuditEntry) bool { return e.Target == target && strings.Contains(e.Detail, detail) }) {
+		s.t.Errorf("want %q of %q with %q in the audit log, got %+v", action, target, detail, entries)
+	}
+}
+
+func TestLDAPConnections(t *testing.T) {
+	d := ldaptest.Start(t)
+	d.AddGroup("ops", d.AddUser("ben", ldapPassword))
+	use := func(urls ...directory.URL) func(*directory.Config) {
+		return func(c *directory.Config) { c.URLs = urls }
+	}
+	for name, c := range map[string]struct {
+		change func(*directory.Config)
+		works  bool
+	}{
+		"ldaps":                       {use(d.LDAPS), true},
+		"StartTLS":                    {use(d.StartTLS), true},
+		"first server down":           {use(directory.URL("ldaps://"+freeport.Address(t).String()), d.LDAPS), true},
+		"group search":                {func(c *directory.Config) { c.GroupBase = ldaptest.Groups }, true},
+		"unknown authority":           {func(c *directory.Config) { c.CAFile = "" }, false},
+		"StartTLS, unknown authority": {func(c *directory.Config) { c.URLs[0], c.CAFile = d.StartTLS, "" }, false},
+		"other host name":             {use(directory.URL(strings.Replace(string(d.LDAPS), "127.0.0.1", "localhost", 1))), false},
+		"wrong bind account":          {func(c *directory.Config) { c.BindDN = "cn=nobody," + ldaptest.Users }, false},
+		"missing identifier":          {func(c *directory.Config) { c.IDAttribute = "objectGUID" }, false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			if s := ldapSite(t, d, c.change); c.works {
+				s.ldapLogin("ben").get("/api/v1/who").want(t, http.StatusOK, "ben operator")
+			} else {
+				s.refused("ben", ldapPassword, unavailable)
+			}
+		})
+	}
+}
+
+func TestLDAPSilentServerTimesOut(t *testing.T) {
+	t.Parallel()
+	d := ldaptest.Start(t)
+	d.AddGroup("ops", d.AddUser("ben", ldapPassword))
+	silent, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer silent.Close() //nolint:errcheck // never used
+	ldapSite(t, d, func(c *directory.Config) {
+		c.URLs = []directory.URL{directory.URL("ldap://" + silent.Addr().String()), d.LDAPS}
+	}).ldapLogin("ben")
+}
+
+func TestLDAPLogin(t *testing.T) {
+	d := ldaptest.Start(t)
+	ben := d.AddUser("Ben", ldapPassword)
+	d.AddGroup("ops", ben, d.AddUser("ana", ldapPassword), d.AddUser("twin", ldapPassword), d.AddUser("system", ldapPassword), d.AddUser("ｅｖｅ", ldapPassword))
+	d.Set(d.AddUser("other", ldapPassword), "uid", "twin")
+	d.AddGroup("shop", d.AddUser("cy", ldapPassword))
+	d.AddUser("guest", ldapPassword)
+	s := ldapSite(t, d, func(*directory.Config) {})
+	admin := s.first()
+
+	b := s.ldapLogin("BEN")
+	s.ldapLogin(" ben").get("/api/v1/who").want(t, http.StatusOK, "ben operator")
+	s.ldapLogin("cy").get("/account").want(t, http.StatusOK, "member", "cn=shop")
+	admin.get("/access").want(t, http.StatusOK, "LDAP")
+	s.wantLogged("account made", "ben", "operator, by LDAP")
+	s.wantLogged(model.ActionLogin, "", "by LDAP")
+	b.post("/account/password", "old", ldapPassword, "password", password, "again", password).want(t, http.StatusUnprocessableEntity)
+	admin.post("/access/people/ben/password").want(t, http.StatusUnprocessableEntity)
+
+	for _, c := range [][2]string{{"ben", ""}, {"ben", "wrong"}, {"ben", password}, {"b*", ldapPassword}, {"ben)(uid=*", ldapPassword}, {"nobody", ldapPassword}, {"twin", ldapPassword}, {"ana", ldapPassword}, {"eve", ldapPassword}} {
+		s.refused(c[0], c[1], wrongLogin)
+	}
+	s.wantLogged("login failed", "twin", "several entries")
+	s.refused("guest", ldapPassword, "None of your LDAP groups")
+	s.refused("system", ldapPassword, "reserved")
+
+	// The account follows the entry, not the name.
+	d.Set(ben, "uid", "benjamin")
+	s.ldapLogin("benjamin").get("/api/v1/who").want(t, http.StatusOK, "ben operator")
+	successor := d.AddUser("successor", ldapPassword)
+	d.Set(successor, "uid", "ben")
+	d.AddGroup("staff", successor)
+	s.refused("ben", ldapPassword, "belongs to another account")
+	admin.post("/access/people/ben/remove").want(t, http.StatusSeeOther)
+	s.refused("benjamin", ldapPassword, "taken away your access")
+	s.ldapLogin("ben").get("/api/v1/who").want(t, http.StatusOK, "ben viewer")
+	b.get("/api/v1/who").want(t, http.StatusUnauthorized)
+
+	for range 10 {
+		s.browser().post("/login", "name", "cy", "password", "wrong")
+	}
+	s.refused("CY", ldapPassword, "Too many attempts")
+}
+
+func TestLDAPRefresh(t *testing.T) {
+	d := ldaptest.Start(t)
+	dn := map[string]string{}
+	for _, name := range []string{"deleted", "locked", "demoted", "moved", "stays"} {
+		dn[name] = d.AddUser(name, ldapPassword)
+	}
+	ops := d.AddGroup("ops", dn["deleted"], dn["locked"], dn["demoted"], dn["moved"], dn["stays"])
+	shop := d.AddGroup("shop", dn["demoted"], dn["stays"])
+	d.AddGroup("staff", dn["demoted"])
+	s := ldapSite(t, d, func(*directory.Config) {})
+	s.first()
+	sessions, tokens := map[string]*browser{}, map[string]string{}
+	for name := range dn {
+		sessions[name] = s.ldapLogin(name)
+		tokens[name] = sessions[name].post("/account/tokens", "name", "CI", "scope", "admin").secret(t)
+	}
+	want := func(name string, status int, texts ...string) {
+		t.Helper()
+		sessions[name].get("/api/v1/who").want(t, status, texts...)
+		s.browser().do(http.MethodGet, "/api/v1/who", nil, "Authorization", "Bearer "+tokens[name]).want(t, status, texts...)
+	}
+
+	d.Stop()
+	if err := s.access.RefreshLDAP(t.Context(), time.Now()); err == nil {
+		t.Error("the refresh succeeds during an outage, want an error")
+	}
+	want("stays", http.StatusOK, "operator")
+	s.refused("stays", ldapPassword, unavailable)
+	s.browser().post("/login", "name", "ana", "password", password).want(t, http.StatusSeeOther)
+	d.Resume()
+
+	d.Delete(dn["deleted"])
+	d.Set(dn["locked"], "pwdAccountLockedTime", "000001010000Z")
+	d.Set(ops, "member", dn["locked"], dn["moved"], dn["stays"])
+	d.Set(shop, "member", dn["stays"])
+	d.Do(func(c *ldap.Conn) error {
+		return c.ModifyDN(ldap.NewModifyDNRequest(dn["moved"], "cn=moved", true, ldaptest.Groups))
+	})
+	if err := s.access.RefreshLDAP(t.Context(), time.Now()); err != nil {
+		t.Fatal(err)
+	}
+	want("deleted", http.StatusUnauthorized)
+	want("locked", http.StatusUnauthorized)
+	want("moved", http.StatusUnauthorized)
+	want("demoted", http.StatusOK, "viewer")
+	want("stays", http.StatusOK, "operator")
+	s.refused("locked", ldapPassword, wrongLogin)
+	s.wantLogged("role changed", "locked", "to none, by LDAP: the account is disabled")
+	s.wantLogged("teams changed", "demoted", "from [shop] to []")
+}
+
+func TestLDAPRefreshRevokesLastAdministrator(t *testing.T) {
+	d := ldaptest.Start(t)
+	ben := d.AddUser("ben", ldapPassword)
+	d.AddGroup("admins", ben)
+	var config *directory.Config
+	s := ldapSite(t, d, func(c *directory.Config) { config = c })
+	b := s.ldapLogin("ben")
+	config.UserBase = "ou=missing," + ldaptest.Users
+	if err := s.access.RefreshLDAP(t.Context(), time.Now()); err == nil {
+		t.Error("the refresh succeeds with a wrong base, want an error")
+	}
+	b.get("/access").want(t, http.StatusOK)
+	config.UserBase = ldaptest.Users
+	d.Delete(ben)
+	if err := s.access.RefreshLDAP(t.Context(), time.Now()); err != nil {
+		t.Fatal(err)
+	}
+	b.get("/access").want(t, http.StatusSeeOther, "/login")
+}
