@@ -28,7 +28,7 @@ func ldapSite(t *testing.T, d *ldaptest.Server, change func(*directory.Config)) 
 	config := d.Config()
 	config.Groups = map[string]model.Role{"admins": model.Administrator, "CN=Ops, " + ldaptest.Groups: model.Operator, "staff": model.Viewer}
 	change(config)
-	policy := model.Policy{Teams: map[string]model.Team{"shop": {LDAP: []string{"shop"}}}}
+	policy := model.Policy{Teams: map[string]model.Team{"shop": {LDAP: []string{"shop"}}}, Restricted: map[string][]model.Grant{"shop": nil}}
 	return newSite(t, auth.Options{LDAP: config, Policy: func() model.Policy { return policy }})
 }
 
