@@ -1,6 +1,6 @@
-// Package api is what pages show, as JSON, and the way by which runs elsewhere send
-// their records. /openapi.json describes it: every operation is registered with its
-// types, so that the description cannot say otherwise.
+// Package api serves /api/v2 (the files v2*.go) and the released /api/v1, which also receives
+// records. Both translate the results of the same methods. Their OpenAPI documents are generated
+// from the types of the operations.
 package api
 
 import (
@@ -18,24 +18,27 @@ import (
 	"volant/controller/server/damage"
 	"volant/controller/server/executor"
 	"volant/controller/server/live"
+	"volant/controller/server/model"
 	"volant/controller/server/notify"
 	"volant/controller/server/relay"
 	"volant/controller/server/runindex"
+	"volant/controller/server/scheduler"
 	"volant/controller/server/store"
 )
 
 // Options are what the API needs.
 type Options struct {
-	History  *runindex.History
-	Live     *live.Watcher
-	Receiver *record.Receiver
-	Access   *auth.Access
-	Executor *executor.Executor
-	Notifier *notify.Notifier
-	Relay    *relay.Relay // nil: no host calls
-	Log      *slog.Logger
-	Release  string
-	BasePath string // such as /volant; "" at the root
+	History   *runindex.History
+	Live      *live.Watcher
+	Receiver  *record.Receiver
+	Access    *auth.Access
+	Executor  *executor.Executor
+	Scheduler *scheduler.Scheduler
+	Notifier  *notify.Notifier
+	Relay     *relay.Relay // nil: no host calls
+	Log       *slog.Logger
+	Release   string
+	BasePath  string // such as /volant; "" at the root
 }
 
 // API answers programs.
@@ -47,23 +50,30 @@ type API struct {
 // security is how every operation is guarded; the middleware of package access does it.
 var security = []map[string][]string{{"token": {}}, {"session": {}}}
 
-// Register adds the API to a mux.
-func Register(mux humago.Mux, o Options) *API {
-	quiet()
-	config := huma.DefaultConfig("Volant", o.Release)
-	config.Info.Description = "Runs on record, hosts, and what needs a look. Errors are application/problem+json."
+func (a *API) config(description string) huma.Config {
+	config := huma.DefaultConfig("Volant", a.Release)
+	config.Info.Description = description
 	config.CreateHooks = nil // no $schema in answers
 	config.DocsPath = ""     // its page loads scripts from elsewhere
 	config.Security = security
-	if o.BasePath != "" {
-		config.Servers = []*huma.Server{{URL: o.BasePath}}
+	if a.BasePath != "" {
+		config.Servers = []*huma.Server{{URL: a.BasePath}}
 	}
-	config.Components.Schemas = huma.NewMapRegistry("#/components/schemas/", schemaName)
 	config.Components.SecuritySchemes = map[string]*huma.SecurityScheme{
 		"token":   {Type: "http", Scheme: "bearer", Description: "A token of an account."},
 		"session": {Type: "apiKey", In: "cookie", Name: "volant", Description: "The login of a browser."},
 	}
-	a := &API{Options: o, huma: humago.New(mux, config)}
+	return config
+}
+
+// Register adds the API to a mux.
+func Register(mux humago.Mux, o Options) *API {
+	quiet()
+	a := &API{Options: o}
+	a.registerV2(mux)
+	config := a.config("Runs on record, hosts, and what needs a look. Errors are application/problem+json.")
+	config.Components.Schemas = huma.NewMapRegistry("#/components/schemas/", schemaName)
+	a.huma = humago.New(mux, config)
 	a.huma.UseMiddleware(checkBody)
 	a.fleet()
 	a.findings()
@@ -98,9 +108,12 @@ var quiet = sync.OnceFunc(func() {
 })
 
 // failed is the answer for an error of ours.
-func (a *API) failed(err error) error {
+func (a *API) failed(err error) huma.StatusError {
 	if _, down := a.History.Down(); down || errors.Is(err, store.ErrUnavailable) {
 		return huma.Error503ServiceUnavailable("The database does not answer. Try again later.")
+	}
+	if missing, ok := errors.AsType[model.NotFoundError](err); ok {
+		return huma.Error404NotFound(string(missing))
 	}
 	if errors.Is(err, fs.ErrNotExist) {
 		return huma.Error404NotFound("There is no run of this name on record.")

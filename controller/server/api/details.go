@@ -7,6 +7,7 @@ import (
 	"github.com/danielgtaylor/huma/v2"
 
 	"volant/controller/record"
+	"volant/controller/server/model"
 )
 
 // detail is what a task did, on hosts where it did the same.
@@ -38,16 +39,9 @@ func (a *API) details() {
 			Number int `path:"number" minimum:"1" doc:"The number of the task in the run"`
 		},
 		) (*answer[[]detail], error) {
-			dir, err := a.History.Record(ctx, in.Run)
+			_, list, err := a.taskDetails(ctx, in.Run, in.Number)
 			if err != nil {
 				return nil, a.failed(err)
-			}
-			r, list, err := dir.TaskDetails(in.Run, in.Number)
-			if err != nil {
-				return nil, a.failed(err)
-			}
-			if in.Number > len(r.Tasks) {
-				return nil, huma.Error404NotFound("The run has no such task.")
 			}
 			return &answer[[]detail]{detailsOf(list)}, nil
 		})
@@ -57,14 +51,30 @@ func (a *API) details() {
 			Host string `path:"host" doc:"The name of the host in the inventory"`
 		},
 		) (*answer[[]detail], error) {
-			dir, err := a.History.Record(ctx, in.Run)
-			if err != nil {
-				return nil, a.failed(err)
-			}
-			_, list, err := dir.HostDetails(in.Run, in.Host)
+			_, list, err := a.hostDetails(ctx, in.Run, in.Host)
 			if err != nil {
 				return nil, a.failed(err)
 			}
 			return &answer[[]detail]{detailsOf(list)}, nil
 		})
+}
+
+func (a *API) taskDetails(ctx context.Context, run string, number int) (*record.Report, []*record.Detail, error) {
+	dir, err := a.History.Record(ctx, run)
+	if err != nil {
+		return nil, nil, err
+	}
+	r, list, err := dir.TaskDetails(run, number)
+	if err == nil && number > len(r.Tasks) {
+		err = model.NotFoundError("The run has no such task.")
+	}
+	return r, list, err
+}
+
+func (a *API) hostDetails(ctx context.Context, run, host string) (*record.Report, []*record.Detail, error) {
+	dir, err := a.History.Record(ctx, run)
+	if err != nil {
+		return nil, nil, err
+	}
+	return dir.HostDetails(run, host)
 }

@@ -1,8 +1,8 @@
 package api
 
 import (
+	"cmp"
 	"context"
-	"errors"
 	"net/http"
 	"time"
 
@@ -24,18 +24,9 @@ func (a *API) findings() {
 	},
 	) (*answer[*model.Mark], error) {
 		m := &model.Mark{Reason: in.Body.Reason, Until: in.Body.Until, Key: in.Body.FindingKey}
-		if p := auth.From(ctx); p != nil {
-			m.User = p.Name
-		}
-		err := a.History.Mark(ctx, m)
-		if mistake, ok := errors.AsType[model.UserError](err); ok {
-			return nil, huma.Error422UnprocessableEntity(string(mistake))
-		}
-		if err != nil {
+		if err := a.mark(ctx, m); err != nil {
 			return nil, a.requestError(err)
 		}
-		action, detail := m.Entry()
-		a.Access.Log(ctx, action, m.Key.String(), detail)
 		return &answer[*model.Mark]{m}, nil
 	})
 	end := operation("unmark-finding", "/findings/marks/{mark}", "Look after a finding no longer, or let it speak again")
@@ -44,14 +35,27 @@ func (a *API) findings() {
 		Mark int64 `path:"mark" minimum:"1" doc:"The number of the mark"`
 	},
 	) (*struct{}, error) {
-		m, err := a.History.Unmark(ctx, in.Mark)
-		if err != nil {
-			return nil, a.requestError(err)
-		}
-		if m == nil {
-			return nil, huma.Error404NotFound("There is no such mark.")
-		}
-		a.Access.Log(ctx, "finding open again", m.Key.String(), "")
-		return nil, nil
+		return nil, a.requestError(a.unmark(ctx, in.Mark))
 	})
+}
+
+func (a *API) mark(ctx context.Context, m *model.Mark) error {
+	if p := auth.From(ctx); p != nil {
+		m.User = p.Name
+	}
+	if err := a.History.Mark(ctx, m); err != nil {
+		return err
+	}
+	action, detail := m.Entry()
+	a.Access.Log(ctx, action, m.Key.String(), detail)
+	return nil
+}
+
+func (a *API) unmark(ctx context.Context, id int64) error {
+	m, err := a.History.Unmark(ctx, id)
+	if err != nil || m == nil {
+		return cmp.Or[error](err, model.NotFoundError("There is no such mark."))
+	}
+	a.Access.Log(ctx, "finding open again", m.Key.String(), "")
+	return nil
 }

@@ -49,11 +49,7 @@ func (a *API) fleet() {
 			Group string `query:"group" doc:"Only hosts of this group"`
 		},
 		) (*answer[fleetStatus], error) {
-			f, err := a.History.Fleet(ctx, in.Group)
-			out := fleetStatus{Fleet: f}
-			if err == nil && a.Executor != nil {
-				out.Failures, err = a.Executor.Projects.Failures(ctx)
-			}
+			out, err := a.fleetStatus(ctx, in.Group)
 			if err != nil {
 				return nil, a.failed(err)
 			}
@@ -66,10 +62,7 @@ func (a *API) fleet() {
 			Limit int       `query:"most" minimum:"1" maximum:"1000" default:"20" doc:"At most this many changes"`
 		},
 		) (*listPage[model.Change], error) {
-			if in.Since.IsZero() {
-				in.Since = time.Now().Add(-24 * time.Hour)
-			}
-			list, total, err := a.History.Index.RecentChanges(ctx, in.Since, in.Group, in.Limit)
+			list, total, err := a.recentChanges(ctx, in.Since, in.Group, in.Limit)
 			if err != nil {
 				return nil, a.failed(err)
 			}
@@ -86,4 +79,18 @@ func (a *API) fleet() {
 			}
 			return &answer[*runindex.Found]{f}, nil
 		})
+}
+
+func (a *API) fleetStatus(ctx context.Context, group string) (out fleetStatus, err error) {
+	if out.Fleet, err = a.History.Fleet(ctx, group); err == nil && a.Executor != nil {
+		out.Failures, err = a.Executor.Projects.Failures(ctx)
+	}
+	return out, err
+}
+
+func (a *API) recentChanges(ctx context.Context, since time.Time, group string, limit int) (list []model.Change, total int, err error) {
+	if since.IsZero() {
+		since = time.Now().Add(-24 * time.Hour)
+	}
+	return a.History.Index.RecentChanges(ctx, since, group, limit)
 }

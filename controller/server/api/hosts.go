@@ -38,12 +38,9 @@ func (a *API) hosts() {
 			Host string `path:"host" doc:"Its name in the inventory"`
 		},
 		) (*answer[*host], error) {
-			h, err := a.History.Host(ctx, in.Host)
+			h, err := a.host(ctx, in.Host)
 			if err != nil {
 				return nil, a.failed(err)
-			}
-			if h == nil {
-				return nil, huma.Error404NotFound("No run has met a host of this name.")
 			}
 			out := &host{Host: h}
 			if h.Facts != nil {
@@ -51,4 +48,12 @@ func (a *API) hosts() {
 			}
 			return &answer[*host]{out}, nil
 		})
+}
+
+func (a *API) host(ctx context.Context, name string) (*runindex.Host, error) {
+	h, err := a.History.Host(ctx, name)
+	if h == nil && err == nil {
+		err = model.NotFoundError("No run has met a host of this name.")
+	}
+	return h, err
 }

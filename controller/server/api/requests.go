@@ -56,14 +56,22 @@ func (a *API) requestOf(ctx context.Context, q *model.Request, err error) (*answ
 
 // withRequest adds to a report what the request of its run knows.
 func (a *API) withRequest(ctx context.Context, r *runReport) (*answer[*runReport], error) {
-	id := r.Request
-	if r.Request = 0; id != 0 && a.Executor != nil {
-		// The record may be from another server or outlive its request. It is also shown without a database.
-		if q, err := a.Executor.Request(ctx, id); err == nil && q.HasRun(r.Run, r.Begun) {
-			r.Request, r.Answers = id, executor.PromptValues(q.RunSpec)
-		}
+	q := a.requestOfRun(ctx, r.Request, r.Run, r.Begun)
+	if r.Request = 0; q != nil {
+		r.Request, r.Answers = q.ID, executor.PromptValues(q.RunSpec)
 	}
 	return &answer[*runReport]{r}, nil
+}
+
+// requestOfRun returns the request that a record names, or nil. The record may be from another
+// server or outlive its request. It is also shown without a database.
+func (a *API) requestOfRun(ctx context.Context, id int64, run string, started time.Time) *model.Request {
+	if id != 0 && a.Executor != nil {
+		if q, err := a.Executor.Request(ctx, id); err == nil && q.HasRun(run, started) {
+			return q
+		}
+	}
+	return nil
 }
 
 // requestError is the response for an error of the executor.
@@ -146,7 +154,7 @@ func (a *API) requests() {
 		Body againInput
 	},
 	) (*answer[request], error) {
-		q, err := a.rerun(ctx, in.Run, in.Body)
+		q, err := a.rerun(ctx, in.Run, in.Body, nil)
 		return a.requestOf(ctx, q, err)
 	})
 	huma.Register(a.huma, operation("get-request", "/requests/{request}", "A requested run: what it runs and how far it is"),
@@ -174,20 +182,21 @@ func (a *API) requests() {
 		})
 }
 
-func (a *API) rerun(ctx context.Context, run string, in againInput) (*model.Request, error) {
+// rerun requests a run again. values are typed answers.
+func (a *API) rerun(ctx context.Context, run string, in againInput, values map[string]any) (*model.Request, error) {
 	before, o, err := a.Executor.Rerun(ctx, run, in.On, in.Hosts)
 	if err != nil {
 		return nil, err
 	}
 	for _, name := range o.SecretAnswers {
-		if _, given := in.Answers[name]; !given {
+		if _, given := in.Answers[name]; !given && values[name] == nil {
 			return nil, model.UserError("That run had a secret answer to " + name + ", which is not stored. Give it under answers.")
 		}
 	}
 	answers := map[string]string{}
 	maps.Copy(answers, o.Answers)
 	maps.Copy(answers, in.Answers)
-	if o.Answers, o.Force = answers, in.Anyway; in.Check != nil {
+	if o.Answers, o.Values, o.Force = answers, values, in.Anyway; in.Check != nil {
 		o.Check = *in.Check
 	}
 	return a.Executor.Submit(ctx, before.Project, before.Job, o, in.Reason)

@@ -2,38 +2,32 @@ package api
 
 import (
 	"context"
-	"errors"
-	"fmt"
 	"net/http"
-	"os"
 	"time"
 
 	"github.com/danielgtaylor/huma/v2"
-	"github.com/danielgtaylor/huma/v2/adapters/humago"
 	"github.com/danielgtaylor/huma/v2/sse"
 
 	"volant/controller/record"
-	"volant/controller/server/auth"
-	"volant/controller/server/damage"
-	"volant/controller/server/live"
 	"volant/controller/server/model"
 	"volant/controller/server/runindex"
 )
 
 // runsInput says which runs are wanted.
 type runsInput struct {
-	Job    string    `query:"job" doc:"Runs of this job"`
-	Host   string    `query:"host" doc:"Runs that this host took part in"`
-	Group  string    `query:"group" doc:"Runs that a host of this group took part in"`
-	User   string    `query:"who" doc:"Runs that this user started"`
-	State  string    `query:"state" doc:"Runs that ended so; bad: all that need a look; changed: those that changed something"`
-	Commit string    `query:"commit" pattern:"^[0-9a-f]*$" doc:"Runs of this commit, or of those that begin so"`
-	Text   string    `query:"text" doc:"Runs with this in their title"`
-	Check  string    `query:"check" enum:"yes,no" doc:"Runs in check mode, or not"`
-	Since  time.Time `query:"since" doc:"Runs that began then or later"`
-	Until  time.Time `query:"until" doc:"Runs that began earlier"`
-	Before string    `query:"before" doc:"Runs older than this one: for the next page"`
-	Limit  int       `query:"most" minimum:"1" maximum:"1000" default:"100" doc:"At most so many runs"`
+	Job    string         `query:"job" doc:"Runs of this job"`
+	Host   string         `query:"host" doc:"Runs that this host took part in"`
+	Group  string         `query:"group" doc:"Runs that a host of this group took part in"`
+	User   string         `query:"who" doc:"Runs that this user started"`
+	State  string         `query:"state" doc:"Runs that ended so; bad: all that need a look; changed: those that changed something"`
+	Commit string         `query:"commit" pattern:"^[0-9a-f]*$" doc:"Runs of this commit, or of those that begin so"`
+	Text   string         `query:"text" doc:"Runs with this in their title"`
+	Check  string         `query:"check" enum:"yes,no" doc:"Runs in check mode, or not"`
+	Since  time.Time      `query:"since" doc:"Runs that began then or later"`
+	Until  time.Time      `query:"until" doc:"Runs that began earlier"`
+	Before string         `query:"before" doc:"Runs older than this one: for the next page"`
+	Limit  int            `query:"most" minimum:"1" maximum:"1000" default:"100" doc:"At most so many runs"`
+	States []record.State // only in /api/v2
 }
 
 // RunInput names a run.
@@ -101,111 +95,23 @@ func (a *API) runs() {
 		})
 	huma.Register(a.huma, operation("get-run", "/runs/{run}", "What came of a run"),
 		func(ctx context.Context, in *RunInput) (*answer[*runReport], error) {
-			if going := a.Live.Find(ctx, in.Run); going != nil {
-				var out *runReport
-				going.View(func(r *record.Report, _ uint64) { out = reportOf(r) })
-				return a.withRequest(ctx, out)
-			}
-			r, err := a.History.Report(ctx, in.Run)
-			if err != nil {
+			var out *runReport
+			if err := a.report(ctx, in.Run, func(r *record.Report) { out = reportOf(r) }); err != nil {
 				return nil, a.failed(err)
 			}
-			return a.withRequest(ctx, reportOf(r))
+			return a.withRequest(ctx, out)
 		})
 	a.details()
 	a.events()
 	download := operation("get-record", "/runs/{run}/record", "The record of a run, as its file")
 	download.Responses = binary("application/zstd", "Lines of JSON, compressed by zstd")
-	huma.Register(a.huma, download, func(ctx context.Context, in *struct {
-		RunInput
-		Follow bool `query:"follow" doc:"Go on until the run has ended"`
-	},
-	) (*huma.StreamResponse, error) {
-		dir, _, err := a.History.Summary(ctx, in.Run)
-		if err != nil {
-			return nil, a.failed(err)
-		}
-		path := dir.Path(in.Run)
-		return &huma.StreamResponse{Body: func(ctx huma.Context) {
-			ctx.SetHeader("Content-Type", "application/zstd")
-			ctx.SetHeader("Content-Disposition", fmt.Sprintf("attachment; filename=%q", in.Run+record.Suffix))
-			a.copyFile(ctx, path, in.Follow)
-		}}, nil
-	})
+	huma.Register(a.huma, download, a.runRecord)
 	text := operation("get-text", "/runs/{run}/text", "A run as the terminal showed it")
 	text.Responses = binary("text/plain", "What the terminal showed, without colours")
-	huma.Register(a.huma, text, func(ctx context.Context, in *RunInput) (*huma.StreamResponse, error) {
-		dir, _, err := a.History.Summary(ctx, in.Run)
-		if err != nil {
-			return nil, a.failed(err)
-		}
-		return &huma.StreamResponse{Body: func(ctx huma.Context) {
-			ctx.SetHeader("Content-Type", "text/plain; charset=utf-8")
-			if err := dir.WriteText(ctx.Context(), ctx.BodyWriter(), in.Run); err != nil && ctx.Context().Err() == nil {
-				a.Log.Warn("The text of a run is not complete", "run", in.Run, "error", err)
-				_, _ = fmt.Fprintln(ctx.BodyWriter(), damage.Unreadable(err))
-			}
-		}}, nil
-	})
+	huma.Register(a.huma, text, a.runText)
 	remove := operation("remove-run", "/runs/{run}", "Remove the record of a run: for administrators")
 	remove.Method, remove.DefaultStatus = http.MethodDelete, http.StatusNoContent
-	huma.Register(a.huma, remove, func(ctx context.Context, in *RunInput) (*struct{}, error) {
-		if p := auth.From(ctx); p == nil || !p.Role.May(model.Administrator) {
-			return nil, huma.Error403Forbidden("This needs the role administrator.")
-		}
-		if _, _, err := a.History.Summary(ctx, in.Run); err != nil && !record.IsDamaged(err) {
-			return nil, a.failed(err)
-		}
-		err := a.History.Forget(ctx, in.Run)
-		if errors.Is(err, record.ErrRunning) {
-			return nil, huma.Error409Conflict("This run goes on.")
-		}
-		if err != nil {
-			return nil, a.failed(err)
-		}
-		a.Access.Log(ctx, "record removed", in.Run, "")
-		return nil, nil
-	})
-}
-
-// binary describes an answer that is no JSON.
-func binary(kind, what string) map[string]*huma.Response {
-	return map[string]*huma.Response{"200": {Description: what, Content: map[string]*huma.MediaType{kind: {Schema: &huma.Schema{Type: "string"}}}}}
-}
-
-// copyFile sends a record. follow sends what is added, too, until the run has ended.
-func (a *API) copyFile(ctx huma.Context, path string, follow bool) {
-	f, err := os.Open(path)
-	if err != nil {
-		ctx.SetStatus(http.StatusNotFound)
-		return
-	}
-	out := http.NewResponseController(writerOf(ctx))
-	_ = out.SetWriteDeadline(time.Time{}) // a long run takes its time
-	for follow {
-		going := record.Going(path) // before the rest is read: it is complete then
-		if _, err := f.WriteTo(ctx.BodyWriter()); err != nil || out.Flush() != nil {
-			break // a client that left
-		}
-		if !going {
-			break
-		}
-		select {
-		case <-time.After(followEvery):
-		case <-ctx.Context().Done():
-			follow = false
-		}
-	}
-	defer f.Close()                    //nolint:errcheck // only read
-	_, _ = f.WriteTo(ctx.BodyWriter()) // a client that left
-}
-
-// followEvery is how often a record is looked at that grows.
-const followEvery = 100 * time.Millisecond
-
-func writerOf(ctx huma.Context) http.ResponseWriter {
-	_, w := humago.Unwrap(ctx)
-	return w
+	huma.Register(a.huma, remove, func(ctx context.Context, in *RunInput) (*struct{}, error) { return nil, a.deleteRun(ctx, in) })
 }
 
 func reportOf(r *record.Report) *runReport {
@@ -251,39 +157,20 @@ type ended struct {
 	Run string `json:"run"`
 }
 
-// eventsEvery is how often a client is told of progress at most.
-const eventsEvery = 500 * time.Millisecond
-
 func (a *API) events() {
 	sse.Register(a.huma, operation("follow-run", "/runs/{run}/events", "Follow a run that goes on, by server-sent events"),
 		map[string]any{"progress": progress{}, "ended": ended{}},
 		func(ctx context.Context, in *RunInput, send sse.Sender) {
-			run := a.Live.Find(ctx, in.Run)
-			for known := uint64(0); run != nil; {
-				version, over, err := run.Wait(ctx, known)
-				if err != nil || send.Data(progressOf(run)) != nil {
-					return
-				}
-				if known = version; over {
-					break
-				}
-				select {
-				case <-time.After(eventsEvery):
-				case <-ctx.Done():
-					return
-				}
+			if a.follow(ctx, in.Run, send, func(r *record.Report) any { return progressOf(r) }) {
+				_ = send.Data(ended{in.Run}) // a client that left
 			}
-			_ = send.Data(ended{in.Run}) // a client that left
 		})
 }
 
-func progressOf(run *live.Run) progress {
-	var p progress
-	run.View(func(r *record.Report, _ uint64) {
-		p = progress{State: r.State, Number: len(r.Tasks), Counts: record.Count(r.Recaps())}
-		if p.Number > 0 {
-			p.Task = r.Tasks[p.Number-1].Name
-		}
-	})
+func progressOf(r *record.Report) progress {
+	p := progress{State: r.State, Number: len(r.Tasks), Counts: record.Count(r.Recaps())}
+	if p.Number > 0 {
+		p.Task = r.Tasks[p.Number-1].Name
+	}
 	return p
 }

@@ -32,13 +32,18 @@ func (a *API) drain(o huma.Operation, drain bool) {
 		Server string `path:"server" maxLength:"300" doc:"Its id or name"`
 	},
 	) (*answer[model.Server], error) {
-		s, err := a.Executor.Drain(ctx, in.Server, drain)
-		if m, ok := errors.AsType[model.UserError](err); ok {
-			return nil, huma.Error404NotFound(string(m))
-		}
+		s, err := a.drainServer(ctx, in.Server, drain)
 		if err != nil {
 			return nil, a.failed(err)
 		}
 		return &answer[model.Server]{s}, nil
 	})
+}
+
+func (a *API) drainServer(ctx context.Context, server string, drain bool) (model.Server, error) {
+	s, err := a.Executor.Drain(ctx, server, drain)
+	if unknown, ok := errors.AsType[model.UserError](err); ok {
+		err = model.NotFoundError(unknown)
+	}
+	return s, err
 }

@@ -12,7 +12,7 @@ import (
 	"volant/controller/server/store"
 )
 
-var errDecided = model.UserError("This run is no longer awaiting approval.")
+var errDecided = model.Conflict("This run is no longer awaiting approval.")
 
 // Approve queues a request for the user of ctx. digest is that of the spec the user saw. It may be
 // "", because a spec does not change while it awaits approval.
@@ -29,13 +29,13 @@ func (e *Executor) Approve(ctx context.Context, id int64, digest string) error {
 		return err
 	}
 	if text := e.Outdated(q); text != "" {
-		return model.UserError(text)
+		return model.Conflict(text)
 	}
 	if err := reviewable(q.Options, e.unseal(q)); err != nil { // a5dd2967 may have stored it
 		return err
 	}
 	if digest != "" && digest != q.Digest() {
-		return userError("The digest is not that of this request. Review the request again.")
+		return model.Conflict("The digest is not that of this request. Review the request again.")
 	}
 	err = e.apply(ctx, q, queue.Approve, func(next *model.Request) { next.Approver, next.ApprovedDigest = user.Name, q.Digest() })
 	if errors.Is(err, store.ErrRequestChanged) {

@@ -29,7 +29,7 @@ func (e *Executor) Cancel(ctx context.Context, id int64) error {
 	case q.State == model.RequestRunning:
 		err = e.stop(ctx, q, model.CauseCanceled, message)
 	default:
-		return userError("This run is over.")
+		return model.Conflict("This run is over.")
 	}
 	if errors.Is(err, store.ErrRequestChanged) { // it has just started or ended
 		return e.Cancel(ctx, id)

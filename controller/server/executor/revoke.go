@@ -97,3 +97,24 @@ func (e *Executor) onHosts(ctx context.Context, p *projects.Project, j *model.De
 	}
 	return "on the hosts of " + p.Name
 }
+
+// RemoveUser removes a user, and revokes the controller keys that nobody else uses.
+func (e *Executor) RemoveUser(ctx context.Context, name, reason string) error {
+	if err := e.Access.Remove(ctx, name, reason); err != nil {
+		return err
+	}
+	keys, err := e.Access.Keys(ctx, name)
+	var alone []string
+	for _, k := range keys {
+		if len(k.Others(name)) == 0 {
+			alone = append(alone, k.Fingerprint)
+		}
+	}
+	if err == nil {
+		err = e.Revoke(ctx, alone)
+	}
+	if err != nil {
+		e.Log.Error("The keys of somebody who was removed cannot be revoked", "person", name, "error", err)
+	}
+	return nil
+}

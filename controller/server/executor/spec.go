@@ -87,6 +87,9 @@ func literal(v any) any {
 	return v
 }
 
+// Masked returns a variable of a job as users may see it.
+func Masked(name string, v any) any { return masked(name, v) }
+
 // masked returns a value without the parts whose names suggest a secret.
 func masked(name string, v any) any {
 	if _, flag := v.(bool); !flag && record.SecretName(name) {

@@ -104,3 +104,13 @@ type Pause struct {
 	Who, Reason string
 	Since       time.Time
 }
+
+// RequestQuery selects requests. Zero fields do not filter.
+type RequestQuery struct {
+	Project   string
+	Job       string // PROJECT/JOB
+	Requester string
+	State     RequestState
+	Before    int64 // requests older than the one with this ID
+	Limit     int   // required
+}

@@ -53,6 +53,7 @@ type RunQuery struct {
 	Until  time.Time
 	Before string // runs older than this one
 	Limit  int
+	States []record.State // any of these
 }
 
 // Change is a task that changed hosts, summed over runs.

@@ -17,3 +17,12 @@ type ForbiddenError string
 
 // Error implements error.
 func (e ForbiddenError) Error() string { return string(e) }
+
+// ConflictError is a UserError about an action that the current state does not allow.
+type ConflictError struct{ UserError }
+
+// Conflict returns a ConflictError.
+func Conflict(text string) error { return ConflictError{UserError(text)} }
+
+// Unwrap returns the UserError.
+func (e ConflictError) Unwrap() error { return e.UserError }

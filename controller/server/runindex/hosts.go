@@ -117,6 +117,7 @@ type HostQuery struct {
 	Group         string
 	State         model.HostStatus
 	Text          string // in the name
+	After         string // hosts that sort after this name
 	Offset, Limit int
 }
 
@@ -131,7 +132,9 @@ func (h *History) Hosts(ctx context.Context, q HostQuery) (page []*HostLine, tot
 		return nil, 0, err
 	}
 	status := func(host store.Host) model.HostStatus { return cmp.Or(fleet.byHost[host.ID], model.HostInSync) }
-	hosts = slices.DeleteFunc(hosts, func(host store.Host) bool { return q.State != "" && status(host) != q.State })
+	hosts = slices.DeleteFunc(hosts, func(host store.Host) bool {
+		return q.State != "" && status(host) != q.State || q.After != "" && compareNames(host.Name, q.After) <= 0
+	})
 	slices.SortFunc(hosts, func(a, b store.Host) int { return compareNames(a.Name, b.Name) })
 	total, hosts = len(hosts), hosts[min(q.Offset, len(hosts)):]
 	if q.Limit > 0 {

@@ -80,6 +80,13 @@ func (r Reader) Runs(ctx context.Context, q model.RunQuery) ([]*model.Run, error
 	default:
 		f.addIf("r.state = ?", q.State)
 	}
+	if len(q.States) > 0 {
+		states := make([]any, len(q.States))
+		for i, s := range q.States {
+			states[i] = string(s)
+		}
+		f.add("r.state IN (?"+strings.Repeat(", ?", len(states)-1)+")", states...)
+	}
 	if q.Commit != "" {
 		f.add("r.commit_id >= ? AND r.commit_id < ?", q.Commit, q.Commit+"g") // g follows the hexadecimal digits
 	}

@@ -134,24 +134,12 @@ func (p *Pages) showPerson(w http.ResponseWriter, r *http.Request, status int, f
 	p.Render(w, r, status, "person", &Page{Title: name, Section: "access", Data: page})
 }
 
-// revokeKeys takes the keys that nobody else uses off the hosts that the server reaches.
-func (p *Pages) revokeKeys(ctx context.Context, name string) {
+// removeUser also revokes the user's keys, if this server runs jobs.
+func (p *Pages) removeUser(ctx context.Context, name, reason string) error {
 	if p.Executor == nil {
-		return
+		return p.Access.Remove(ctx, name, reason)
 	}
-	keys, err := p.Access.Keys(ctx, name)
-	var alone []string
-	for _, k := range keys {
-		if len(k.Others(name)) == 0 {
-			alone = append(alone, k.Fingerprint)
-		}
-	}
-	if err == nil {
-		err = p.Executor.Revoke(ctx, alone)
-	}
-	if err != nil {
-		p.Log.Error("The keys of somebody who was removed cannot be revoked", "person", name, "error", err)
-	}
+	return p.Executor.RemoveUser(ctx, name, reason)
 }
 
 // changePerson does what a form of a person's page asks for.
@@ -164,8 +152,7 @@ func (p *Pages) changePerson(w http.ResponseWriter, r *http.Request) {
 	case "role":
 		err = p.Access.SetRole(ctx, name, model.Role(r.PostForm.Get("role")), reason)
 	case "remove":
-		if err = p.Access.Remove(ctx, name, reason); err == nil {
-			p.revokeKeys(ctx, name)
+		if err = p.removeUser(ctx, name, reason); err == nil {
 			http.Redirect(w, r, page, http.StatusSeeOther) // which says what is left to do
 			return
 		}

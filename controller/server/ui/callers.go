@@ -81,15 +81,9 @@ func (p *Pages) revokeEnrollment(w http.ResponseWriter, r *http.Request) {
 }
 
 func (p *Pages) removeCaller(w http.ResponseWriter, r *http.Request) {
-	name := r.PathValue("host")
-	key, err := p.Relay.Hosts.Remove(r.Context(), name)
-	if err != nil {
+	if err := p.Relay.Remove(r.Context(), p.Access, r.PathValue("host")); err != nil {
 		p.Error(w, r, http.StatusInternalServerError, err)
 		return
-	}
-	if key != nil {
-		p.Relay.Withdraw(key)
-		p.Access.Log(r.Context(), "host removed", name, "it calls no longer")
 	}
 	back(w, r, "/access/callers", "host")
 }

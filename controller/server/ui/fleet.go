@@ -2,8 +2,6 @@ package ui
 
 import (
 	"context"
-	"crypto/sha256"
-	"encoding/hex"
 	"html/template"
 	"net/http"
 	"net/url"
@@ -97,36 +95,26 @@ const longestLimit = 4000
 // remediation returns the address of a finding's job, limited to its hosts. It is "" if no job of
 // this server can remediate it, or if the reader may not run that job.
 func (p *Pages) remediation(ctx context.Context, l *runindex.Finding) string {
-	project, name, ok := strings.Cut(l.Job, "/")
-	if p.Executor == nil || !ok || l.State == model.HostUnreachable {
+	if p.Executor == nil || !p.Executor.Remediates(l) {
 		return ""
 	}
-	if j, err := p.Executor.Projects.Job(project, name); err != nil || j.Check || !p.Executor.MayRun(ctx, project, name) {
+	project, name, _ := strings.Cut(l.Job, "/")
+	if !p.Executor.MayRun(ctx, project, name) {
 		return ""
 	}
 	to := "/jobs/" + url.PathEscape(project) + "/" + url.PathEscape(name)
 	if limit := strings.Join(l.Hosts, ","); len(limit) <= longestLimit {
 		return to + "?limit=" + url.QueryEscape(limit)
 	}
-	return to + "?finding=" + findingName(l)
-}
-
-// findingName identifies a finding in an address.
-func findingName(l *runindex.Finding) string {
-	sum := sha256.Sum256([]byte(string(l.State) + "\x00" + l.Job + "\x00" + l.Task + "\x00" + l.Message))
-	return hex.EncodeToString(sum[:8])
+	return to + "?finding=" + l.ID()
 }
 
 // limitOf are the hosts that an address of a job asks for.
 func (p *Pages) limitOf(r *http.Request) string {
 	v := r.URL.Query()
 	if name := v.Get("finding"); name != "" {
-		if f, err := p.History.Fleet(r.Context(), ""); err == nil { // else all hosts would be meant
-			for _, l := range f.Findings {
-				if findingName(l) == name {
-					return strings.Join(l.Hosts, ",")
-				}
-			}
+		if f, err := p.History.Finding(r.Context(), name); err == nil { // else all hosts would be meant
+			return strings.Join(f.Hosts, ",")
 		}
 		return "!all" // nothing is like this any more
 	}

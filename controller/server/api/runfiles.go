@@ -1,0 +1,153 @@
+package api
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"os"
+	"time"
+
+	"github.com/danielgtaylor/huma/v2"
+	"github.com/danielgtaylor/huma/v2/adapters/humago"
+	"github.com/danielgtaylor/huma/v2/sse"
+
+	"volant/controller/record"
+	"volant/controller/server/damage"
+	"volant/controller/server/model"
+)
+
+// report calls view with the report of a run. That of a run in progress is valid only during the call.
+func (a *API) report(ctx context.Context, id string, view func(*record.Report)) error {
+	if going := a.Live.Find(ctx, id); going != nil {
+		going.View(func(r *record.Report, _ uint64) { view(r) })
+		return nil
+	}
+	r, err := a.History.Report(ctx, id)
+	if err == nil {
+		view(r)
+	}
+	return err
+}
+
+func (a *API) runRecord(ctx context.Context, in *struct {
+	RunInput
+	Follow bool `query:"follow" doc:"Go on until the run has ended"`
+},
+) (*huma.StreamResponse, error) {
+	dir, _, err := a.History.Summary(ctx, in.Run)
+	if err != nil {
+		return nil, a.failed(err)
+	}
+	path := dir.Path(in.Run)
+	return &huma.StreamResponse{Body: func(ctx huma.Context) {
+		ctx.SetHeader("Content-Type", "application/zstd")
+		ctx.SetHeader("Content-Disposition", fmt.Sprintf("attachment; filename=%q", in.Run+record.Suffix))
+		a.copyFile(ctx, path, in.Follow)
+	}}, nil
+}
+
+func (a *API) runText(ctx context.Context, in *RunInput) (*huma.StreamResponse, error) {
+	dir, _, err := a.History.Summary(ctx, in.Run)
+	if err != nil {
+		return nil, a.failed(err)
+	}
+	return &huma.StreamResponse{Body: func(ctx huma.Context) {
+		ctx.SetHeader("Content-Type", "text/plain; charset=utf-8")
+		if err := dir.WriteText(ctx.Context(), ctx.BodyWriter(), in.Run); err != nil && ctx.Context().Err() == nil {
+			a.Log.Warn("The text of a run is not complete", "run", in.Run, "error", err)
+			_, _ = fmt.Fprintln(ctx.BodyWriter(), damage.Unreadable(err))
+		}
+	}}, nil
+}
+
+func (a *API) deleteRun(ctx context.Context, in *RunInput) error {
+	if err := requireRole(ctx, model.Administrator); err != nil {
+		return err
+	}
+	if _, _, err := a.History.Summary(ctx, in.Run); err != nil && !record.IsDamaged(err) {
+		return a.failed(err)
+	}
+	err := a.History.Forget(ctx, in.Run)
+	if errors.Is(err, record.ErrRunning) {
+		return huma.Error409Conflict("This run goes on.")
+	}
+	if err != nil {
+		return a.failed(err)
+	}
+	a.Access.Log(ctx, "record removed", in.Run, "")
+	return nil
+}
+
+// binary describes an answer that is no JSON.
+func binary(kind, what string) map[string]*huma.Response {
+	return map[string]*huma.Response{"200": {Description: what, Content: map[string]*huma.MediaType{kind: {Schema: &huma.Schema{Type: "string"}}}}}
+}
+
+// copyFile sends a record. follow sends what is added, too, until the run has ended.
+func (a *API) copyFile(ctx huma.Context, path string, follow bool) {
+	f, err := os.Open(path)
+	if err != nil {
+		ctx.SetStatus(http.StatusNotFound)
+		return
+	}
+	out := http.NewResponseController(writerOf(ctx))
+	_ = out.SetWriteDeadline(time.Time{}) // a long run takes its time
+	for follow {
+		going := record.Going(path) // before the rest is read: it is complete then
+		if _, err := f.WriteTo(ctx.BodyWriter()); err != nil || out.Flush() != nil {
+			break // a client that left
+		}
+		if !going {
+			break
+		}
+		select {
+		case <-time.After(followEvery):
+		case <-ctx.Context().Done():
+			follow = false
+		}
+	}
+	defer f.Close()                    //nolint:errcheck // only read
+	_, _ = f.WriteTo(ctx.BodyWriter()) // a client that left
+}
+
+// followEvery is how often a record is looked at that grows.
+const followEvery = 100 * time.Millisecond
+
+func writerOf(ctx huma.Context) http.ResponseWriter {
+	_, w := humago.Unwrap(ctx)
+	return w
+}
+
+// follow sends an event whenever a run changes. It reports whether the run has ended.
+func (a *API) follow(ctx context.Context, id string, send sse.Sender, event func(*record.Report) any) bool {
+	run := a.Live.Find(ctx, id)
+	for known := uint64(0); run != nil; {
+		version, over, err := run.Wait(ctx, known)
+		if err != nil {
+			return false
+		}
+		var data any
+		run.View(func(r *record.Report, _ uint64) { data = event(r) })
+		if known = version; send.Data(data) != nil {
+			return false
+		}
+		if over || !rest(ctx) {
+			return over
+		}
+	}
+	return true
+}
+
+// eventInterval is the least time between two events.
+const eventInterval = 500 * time.Millisecond
+
+// rest waits for eventInterval. It reports false if ctx ends first.
+func rest(ctx context.Context) bool {
+	select {
+	case <-time.After(eventInterval):
+		return true
+	case <-ctx.Done():
+		return false
+	}
+}

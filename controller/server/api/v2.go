@@ -1,0 +1,125 @@
+package api
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"net/http"
+	"slices"
+	"strings"
+
+	"github.com/danielgtaylor/huma/v2"
+	"github.com/danielgtaylor/huma/v2/adapters/humago"
+
+	"volant/controller/server/auth"
+	"volant/controller/server/model"
+)
+
+const prefixV2 = "/api/v2"
+
+// v2 is /api/v2. Its request and response types are the exported types of the files v2_*.go.
+type v2 struct {
+	*API
+	ops huma.API
+}
+
+func (a *API) registerV2(mux humago.Mux) {
+	config := a.config("Everything that the pages of the server can do. Errors are application/problem+json (RFC 9457).")
+	config.OpenAPIPath, config.SchemasPath = prefixV2+"/openapi", ""
+	config.RejectUnknownQueryParameters = true
+	v := &v2{a, humago.New(mux, config)}
+	v.ops.UseMiddleware(checkBody, checkInput)
+	for _, register := range []func(){
+		v.fleet, v.hosts, v.findings, v.runs, v.results, v.projects, v.jobs, v.launches, v.requests,
+		v.operations, v.users, v.credentials, v.enrollments,
+	} {
+		register()
+	}
+	mux.HandleFunc(prefixV2+"/", unmatched(v.ops.OpenAPI()).ServeHTTP)
+}
+
+// unmatched answers the requests that no operation takes: 405 for a known path, otherwise 404.
+func unmatched(doc *huma.OpenAPI) http.Handler {
+	mux := http.NewServeMux()
+	mux.HandleFunc("/", func(w http.ResponseWriter, _ *http.Request) {
+		Problem(w, http.StatusNotFound, "There is no such operation; "+prefixV2+"/openapi.json lists them.")
+	})
+	for path, p := range doc.Paths {
+		methods := map[string]*huma.Operation{"GET": p.Get, "HEAD": p.Get, "POST": p.Post, "PUT": p.Put, "PATCH": p.Patch, "DELETE": p.Delete}
+		maps.DeleteFunc(methods, func(_ string, o *huma.Operation) bool { return o == nil })
+		allow := strings.Join(slices.Sorted(maps.Keys(methods)), ", ")
+		mux.HandleFunc(path, func(w http.ResponseWriter, _ *http.Request) {
+			w.Header().Set("Allow", allow)
+			Problem(w, http.StatusMethodNotAllowed, "This path allows "+allow+".")
+		})
+	}
+	return mux
+}
+
+// op describes an operation. route is a method and a path below prefixV2.
+func op(route, id, summary string) huma.Operation {
+	method, path, _ := strings.Cut(route, " ")
+	return huma.Operation{OperationID: id, Method: method, Path: prefixV2 + path, Summary: summary, Tags: strings.Split(path, "/")[1:2]}
+}
+
+// handle registers an operation and translates its errors.
+func handle[I, O any](v *v2, o huma.Operation, do func(context.Context, *I) (*O, error)) {
+	huma.Register(v.ops, o, func(ctx context.Context, in *I) (*O, error) {
+		out, err := do(ctx, in)
+		if err != nil {
+			return nil, v.problem(err)
+		}
+		return out, nil
+	})
+}
+
+// respond registers an operation that answers 200 with a value.
+func respond[I, O any](v *v2, o huma.Operation, do func(context.Context, *I) (O, error)) {
+	handle(v, o, func(ctx context.Context, in *I) (*answer[O], error) {
+		out, err := do(ctx, in)
+		return &answer[O]{out}, err
+	})
+}
+
+// act registers an operation that answers 204.
+func act[I any](v *v2, o huma.Operation, do func(context.Context, *I) error) {
+	o.DefaultStatus = http.StatusNoContent
+	handle(v, o, func(ctx context.Context, in *I) (*struct{}, error) { return nil, do(ctx, in) })
+}
+
+type located[T any] struct {
+	Location     string `header:"Location" doc:"The path of the result"`
+	CacheControl string `header:"Cache-Control" hidden:"true"`
+	Body         T
+}
+
+// create registers an operation that answers with a new resource and its path below prefixV2.
+func create[I, O any](v *v2, status int, o huma.Operation, do func(context.Context, *I) (out O, path string, err error)) {
+	o.DefaultStatus = status
+	handle(v, o, func(ctx context.Context, in *I) (*located[O], error) {
+		out, path, err := do(ctx, in)
+		return &located[O]{prefixV2 + path, "no-store", out}, err
+	})
+}
+
+// problem is the response for an error.
+func (v *v2) problem(err error) error {
+	if invalid, ok := errors.AsType[auth.InputError](err); ok {
+		return huma.NewError(invalid.Status(), invalid.Error())
+	}
+	switch {
+	case errors.As(err, new(huma.StatusError)):
+		return err
+	case errors.As(err, new(model.ConflictError)):
+		return huma.Error409Conflict(err.Error())
+	}
+	return v.requestError(err)
+}
+
+// requireRole fails unless the caller has a server-wide role.
+func requireRole(ctx context.Context, role model.Role) error {
+	if u := auth.From(ctx); u == nil || !u.Role.May(role) {
+		return huma.Error403Forbidden("This needs the role " + string(role) + ".")
+	}
+	return nil
+}

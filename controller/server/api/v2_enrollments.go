@@ -1,0 +1,92 @@
+package api
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+	"time"
+
+	"volant/controller/server/model"
+)
+
+// Enrollment is a link that lets hosts enroll.
+type Enrollment struct {
+	ID        int64        `json:"id"`
+	Remaining int          `json:"remaining_hosts"`
+	Groups    List[string] `json:"groups"`
+	CreatedBy string       `json:"created_by"`
+	Token     string       `json:"token,omitempty" doc:"The token that created it; the link ends with it"`
+	CreatedAt time.Time    `json:"created_at"`
+	ExpiresAt time.Time    `json:"expires_at"`
+	Command   string       `json:"command,omitempty" doc:"Installs the agent; only in the response that creates the link"`
+}
+
+// NewEnrollment is the input of create-enrollment.
+type NewEnrollment struct {
+	Hosts  int          `json:"max_hosts" minimum:"1" maximum:"100000"`
+	Days   int          `json:"days" minimum:"1" maximum:"399" doc:"How long it is valid"`
+	Groups List[string] `json:"groups,omitempty" maxItems:"50" doc:"Inventory groups that the hosts join"`
+}
+
+// EnrolledHost is a host whose agent connects to the server.
+type EnrolledHost struct {
+	Name        string       `json:"name"`
+	Groups      List[string] `json:"groups"`
+	Connected   bool         `json:"connected"`
+	ConnectedAt time.Time    `json:"connected_at,omitzero"`
+	LastSeenAt  time.Time    `json:"last_seen_at,omitzero"`
+	Address     string       `json:"address"`
+	System      string       `json:"system,omitempty"`
+	Version     string       `json:"agent_version"`
+	Key         []byte       `json:"agent_key"`
+}
+
+func enrollmentOf(e model.Enrollment) Enrollment {
+	return Enrollment{ID: e.ID, Remaining: e.Hosts, Groups: e.Groups, CreatedBy: e.Who, Token: e.Token, CreatedAt: e.Created, ExpiresAt: e.Expires}
+}
+
+func (v *v2) enrollments() {
+	links := collection[Enrollment, int64]{"enrollment link", func(e Enrollment) int64 { return e.ID }, func(ctx context.Context) ([]Enrollment, error) {
+		if v.Relay == nil {
+			return nil, nil
+		}
+		list, err := v.Access.DB.Enrollments(ctx, time.Now())
+		return each(list, enrollmentOf), err
+	}}
+	links.register(v, "/enrollments", "enrollment")
+	create(v, http.StatusCreated, op("POST /enrollments", "create-enrollment", "Create an enrollment link"), func(ctx context.Context, in *struct{ Body NewEnrollment }) (out Enrollment, path string, err error) {
+		if v.Relay == nil {
+			return out, "", model.Conflict("Hosts cannot enroll: server.yml has no relay.")
+		}
+		e := &model.Enrollment{Hosts: in.Body.Hosts, Groups: in.Body.Groups, Expires: time.Now().AddDate(0, 0, in.Body.Days)}
+		command, err := v.Relay.Enroll(ctx, e)
+		out = enrollmentOf(*e)
+		out.Command = command
+		return out, fmt.Sprint("/enrollments/", e.ID), err
+	})
+	act(v, op("DELETE /enrollments/{id}", "delete-enrollment", "Revoke an enrollment link; its hosts stay enrolled"), func(ctx context.Context, in *ByID[int64]) error {
+		if _, err := links.find(ctx, in.ID); err != nil {
+			return err
+		}
+		return v.Relay.Hosts.Revoke(ctx, in.ID)
+	})
+	hosts := collection[EnrolledHost, string]{"enrolled host", func(h EnrolledHost) string { return h.Name }, v.enrolledHosts}
+	hosts.register(v, "/enrolled-hosts", "enrolled-host")
+	act(v, op("DELETE /enrolled-hosts/{id}", "delete-enrolled-host", "Remove an enrolled host and end its connection"), func(ctx context.Context, in *ByID[string]) error {
+		if _, err := hosts.find(ctx, in.ID); err != nil {
+			return err
+		}
+		return v.Relay.Remove(ctx, v.Access, in.ID)
+	})
+}
+
+func (v *v2) enrolledHosts(ctx context.Context) ([]EnrolledHost, error) {
+	if v.Relay == nil {
+		return nil, nil
+	}
+	list, err := v.Relay.Hosts.List(ctx)
+	return each(list, func(h model.EnrolledHost) EnrolledHost {
+		since := v.Relay.Connected(h.Agent)
+		return EnrolledHost{h.Name, h.Groups, !since.IsZero(), since, h.Seen, h.Address, h.System, h.Release, h.Agent}
+	}), err
+}

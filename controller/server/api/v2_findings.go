@@ -1,0 +1,179 @@
+package api
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+	"slices"
+	"strings"
+	"time"
+
+	"volant/controller/events"
+	"volant/controller/server/model"
+	"volant/controller/server/runindex"
+)
+
+// Finding is something that needs attention, with the hosts on which it is the same.
+type Finding struct {
+	ID         string       `json:"id"`
+	Status     HostStatus   `json:"status"`
+	Job        string       `json:"job,omitempty"`
+	Task       string       `json:"task,omitempty"`
+	Message    string       `json:"message,omitempty" doc:"The error or the diff"`
+	Varied     bool         `json:"varied" doc:"Some hosts have another diff"`
+	Run        string       `json:"run_id"`
+	Number     int          `json:"task_number,omitempty"`
+	Since      time.Time    `json:"since"`
+	Hosts      List[string] `json:"hosts"`
+	ChangedBy  List[Cause]  `json:"changed_by"`
+	Mark       *Mark        `json:"mark,omitempty" doc:"Its acknowledgment or silence"`
+	Remediable bool         `json:"remediable" doc:"A job of this server can remediate it"`
+}
+
+// Cause is a user or command that caused drift.
+type Cause struct {
+	Who     string    `json:"user,omitempty"`
+	At      time.Time `json:"changed_at,omitzero"`
+	Command string    `json:"command,omitempty"`
+	Guess   bool      `json:"guess" doc:"Only the time connects the command with the change"`
+}
+
+// Mark is the acknowledgment or the silence of a finding.
+type Mark struct {
+	ID        int64        `json:"id"`
+	Type      string       `json:"type" enum:"acknowledgment,silence"`
+	Status    HostStatus   `json:"status"`
+	Job       string       `json:"job,omitempty"`
+	Task      string       `json:"task,omitempty"`
+	Hosts     List[string] `json:"hosts"`
+	Reason    string       `json:"reason,omitempty"`
+	CreatedBy string       `json:"created_by"`
+	CreatedAt time.Time    `json:"created_at"`
+	ExpiresAt time.Time    `json:"expires_at,omitzero"`
+}
+
+// Acknowledgment is the input of acknowledge-finding.
+type Acknowledgment struct {
+	Reason string       `json:"reason,omitempty" maxLength:"1000"`
+	Hosts  List[string] `json:"hosts,omitempty" minItems:"1" doc:"Default: all hosts that the finding has now"`
+}
+
+// Silence is the input of silence-finding.
+type Silence struct {
+	Acknowledgment
+	ExpiresAt time.Time `json:"expires_at" doc:"At most a year ahead. A silence also needs a reason"`
+}
+
+func markOf(m model.Mark) Mark {
+	out := Mark{m.ID, "acknowledgment", hostStatuses[m.Key.State], m.Key.Job, m.Key.Task, m.Key.Hosts, m.Reason, m.User, m.At, m.Until}
+	if !m.Until.IsZero() {
+		out.Type = "silence"
+	}
+	return out
+}
+
+func (v *v2) findingOf(f *runindex.Finding) Finding {
+	out := Finding{
+		ID: f.ID(), Status: hostStatuses[f.State], Job: f.Job, Task: f.Task, Message: f.Message, Varied: f.Varied, Run: f.Run, Number: f.Number,
+		Since: f.Since, Hosts: f.Hosts, ChangedBy: each(f.By, func(c *events.Cause) Cause { return Cause(*c) }),
+		Remediable: v.Executor != nil && v.Executor.Remediates(f),
+	}
+	if f.Mark != nil {
+		out.Mark = new(markOf(*f.Mark))
+	}
+	return out
+}
+
+// findingKey sorts the most severe findings first. Each silence has its own part of a finding.
+func findingKey(f Finding) string {
+	key := fmt.Sprint(len(model.HostStatuses)-f.Status.stored().Severity(), f.ID)
+	if f.Mark != nil && !f.Mark.ExpiresAt.IsZero() {
+		key += fmt.Sprint("/", f.Mark.ID)
+	}
+	return key
+}
+
+func (v *v2) findings() {
+	respond(v, op("GET /findings", "list-findings", "List findings, the most severe first"), func(ctx context.Context, in *struct {
+		Paging
+		InGroup
+		Status   HostStatus `query:"status"`
+		Job      string     `query:"job" doc:"PROJECT/JOB"`
+		Host     string     `query:"host"`
+		Silenced bool       `query:"silenced" doc:"List the silenced findings instead of the open ones"`
+	},
+	) (Page[Finding], error) {
+		fleet, err := v.History.Fleet(ctx, in.Group)
+		if err != nil {
+			return Page[Finding]{}, err
+		}
+		list := fleet.Findings
+		if in.Silenced {
+			list = fleet.Silenced
+		}
+		return pageByKey(in.Paging, slices.DeleteFunc(each(list, v.findingOf), func(f Finding) bool {
+			return differs(in.Status, f.Status) || differs(in.Job, f.Job) || in.Host != "" && !slices.Contains(f.Hosts, in.Host)
+		}), findingKey)
+	})
+	respond(v, op("GET /findings/{id}", "get-finding", "Get an open finding"), func(ctx context.Context, in *ByID[string]) (out Finding, err error) {
+		f, err := v.History.Finding(ctx, in.ID)
+		if err != nil {
+			return out, err
+		}
+		return v.findingOf(f), nil
+	})
+	create(v, http.StatusCreated, op("POST /findings/{id}/acknowledge", "acknowledge-finding", "Acknowledge a finding"), func(ctx context.Context, in *struct {
+		ByID[string]
+		Body Acknowledgment
+	},
+	) (Mark, string, error) {
+		return v.markFinding(ctx, in.ID, Silence{Acknowledgment: in.Body})
+	})
+	create(v, http.StatusCreated, op("POST /findings/{id}/silence", "silence-finding", "Silence a finding until a time"), func(ctx context.Context, in *struct {
+		ByID[string]
+		Body Silence
+	},
+	) (Mark, string, error) {
+		if in.Body.ExpiresAt.IsZero() { // it would be an acknowledgment
+			return Mark{}, "", model.UserError("The end of the silence is in the past.")
+		}
+		return v.markFinding(ctx, in.ID, in.Body)
+	})
+	collection[Mark, int64]{"mark", func(m Mark) int64 { return m.ID }, func(ctx context.Context) ([]Mark, error) {
+		list, err := v.Access.DB.Marks(ctx, time.Now())
+		return each(list, markOf), err
+	}}.register(v, "/marks", "mark")
+	act(v, op("DELETE /marks/{id}", "delete-mark", "End an acknowledgment or a silence"), func(ctx context.Context, in *ByID[int64]) error {
+		return v.unmark(ctx, in.ID)
+	})
+}
+
+func (v *v2) markFinding(ctx context.Context, id string, in Silence) (Mark, string, error) {
+	f, err := v.History.Finding(ctx, id)
+	if err == nil {
+		in.Hosts, err = someHosts(f, in.Hosts)
+	}
+	if err != nil {
+		return Mark{}, "", err
+	}
+	m := &model.Mark{Reason: strings.TrimSpace(in.Reason), Until: in.ExpiresAt, Key: model.FindingKey{State: f.State, Job: f.Job, Task: f.Task, Hosts: in.Hosts}}
+	err = v.mark(ctx, m)
+	return markOf(*m), fmt.Sprint("/marks/", m.ID), err
+}
+
+// someHosts returns the chosen hosts of a finding, or all of them for nil.
+func someHosts(f *runindex.Finding, chosen []string) ([]string, error) {
+	if chosen == nil {
+		return f.Hosts, nil
+	}
+	has := slices.Sorted(slices.Values(f.Hosts))
+	for _, host := range chosen {
+		if _, ok := slices.BinarySearch(has, host); !ok {
+			return nil, model.UserError(fmt.Sprintf("The finding does not have the host %.100q.", host))
+		}
+	}
+	return chosen, nil
+}
+
+// differs reports whether a filter is set and excludes a value.
+func differs[T ~string](filter, value T) bool { return filter != "" && filter != value }

@@ -1,0 +1,161 @@
+package api
+
+import (
+	"context"
+	"maps"
+	"math"
+	"slices"
+	"time"
+
+	"github.com/danielgtaylor/huma/v2/sse"
+
+	"volant/controller/server/model"
+	"volant/controller/server/runindex"
+)
+
+// HostCounts counts hosts by status.
+type HostCounts struct {
+	Hosts       int `json:"total"`
+	InSync      int `json:"in_sync"`
+	Drifted     int `json:"drifted"`
+	Pending     int `json:"pending_changes"`
+	New         int `json:"new"`
+	Failed      int `json:"failed"`
+	Unreachable int `json:"unreachable"`
+	Unknown     int `json:"unknown"`
+}
+
+// Fleet is the status of all hosts, or of a group.
+type Fleet struct {
+	Hosts     HostCounts          `json:"hosts"`
+	Yesterday *HostCounts         `json:"hosts_yesterday,omitempty"`
+	CheckedAt time.Time           `json:"checked_at,omitzero" doc:"When the latest run started"`
+	Jobs      List[FleetJob]      `json:"jobs"`
+	Failures  List[model.Failure] `json:"failures" doc:"Current failures of projects and jobs"`
+}
+
+// FleetJob is the status of a job's hosts.
+type FleetJob struct {
+	Job       string     `json:"job"`
+	Run       string     `json:"run_id"`
+	StartedAt time.Time  `json:"started_at"`
+	Hosts     HostCounts `json:"hosts"`
+}
+
+// Change is a task that changed hosts, summed over runs.
+type Change struct {
+	Task   string    `json:"task"`
+	Job    string    `json:"job,omitempty"`
+	Run    string    `json:"run_id" doc:"The latest of the runs"`
+	Number int       `json:"task_number"`
+	At     time.Time `json:"changed_at"`
+	Hosts  int       `json:"host_count"`
+	Runs   int       `json:"run_count"`
+}
+
+// Group is an inventory group.
+type Group struct {
+	Name string `json:"name"`
+}
+
+// SearchResults are the first matches of each kind.
+type SearchResults struct {
+	Hosts     List[string]             `json:"hosts"`
+	Runs      List[Run]                `json:"runs"`
+	Findings  List[FindingMatch]       `json:"findings"`
+	Tasks     List[TaskMatch]          `json:"tasks"`
+	Packages  List[model.FoundPackage] `json:"packages"`
+	Truncated List[string]             `json:"truncated" doc:"The lists that have further matches"`
+}
+
+// FindingMatch is a result whose task name or message matches a search.
+type FindingMatch struct {
+	Outcome Outcome   `json:"outcome"`
+	Task    string    `json:"task"`
+	Message string    `json:"message,omitempty"`
+	Run     string    `json:"run_id"`
+	Number  int       `json:"task_number"`
+	At      time.Time `json:"found_at"`
+	Hosts   int       `json:"host_count"`
+}
+
+// TaskMatch is a task whose name matches a search.
+type TaskMatch struct {
+	Task string `json:"task"`
+	Job  string `json:"job"`
+	Run  string `json:"run_id"`
+}
+
+// Update tells a client to read again what it shows.
+type Update struct {
+	Version uint64 `json:"version"`
+}
+
+// InGroup filters by inventory group.
+type InGroup struct {
+	Group string `query:"group" doc:"Only hosts of this inventory group"`
+}
+
+func (v *v2) fleet() {
+	respond(v, op("GET /fleet", "get-fleet", "Get the status of all hosts"), func(ctx context.Context, in *InGroup) (*Fleet, error) {
+		f, err := v.fleetStatus(ctx, in.Group)
+		if err != nil {
+			return nil, err
+		}
+		jobs := each(f.Jobs, func(j *runindex.JobLine) FleetJob { return FleetJob{j.Name, j.Run, j.At, HostCounts(j.Counts)} })
+		return &Fleet{HostCounts(f.States), (*HostCounts)(f.Yesterday), f.Checked, jobs, f.Failures}, nil
+	})
+	respond(v, op("GET /groups", "list-groups", "List inventory groups"), func(ctx context.Context, in *Paging) (Page[Group], error) {
+		names, err := v.History.Index.GroupNames(ctx)
+		if err != nil {
+			return Page[Group]{}, err
+		}
+		return pageByKey(*in, each(names, func(name string) Group { return Group{name} }), func(g Group) string { return g.Name })
+	})
+	respond(v, op("GET /changes", "list-changes", "List what runs have changed, newest first"), func(ctx context.Context, in *struct {
+		Paging
+		InGroup
+		Since time.Time `query:"since" doc:"Default: 24 hours ago"`
+	},
+	) (Page[Change], error) {
+		list, _, err := v.recentChanges(ctx, in.Since, in.Group, math.MaxInt32)
+		if err != nil {
+			return Page[Change]{}, err
+		}
+		return pageInOrder(in.Paging, each(list, func(c model.Change) Change { return Change(c) }))
+	})
+	respond(v, op("GET /search", "search", "Search hosts, runs, tasks, messages, packages and commits"), v.search)
+	sse.Register(v.ops, op("GET /events", "follow-updates", "Receive a server-sent event whenever runs, hosts or requests change"),
+		map[string]any{"update": Update{}}, v.updates)
+}
+
+func (v *v2) search(ctx context.Context, in *struct {
+	Text string `query:"q" required:"true" maxLength:"500"`
+},
+) (*SearchResults, error) {
+	f, err := v.History.Search(ctx, in.Text)
+	if err != nil {
+		return nil, err
+	}
+	return &SearchResults{
+		Hosts: f.Hosts, Runs: each(f.Runs, runOf), Packages: f.Packages, Truncated: slices.Sorted(maps.Keys(f.Truncated)),
+		Tasks: each(f.Tasks, func(t model.FoundTask) TaskMatch { return TaskMatch(t) }),
+		Findings: each(f.Findings, func(f model.FoundFinding) FindingMatch {
+			return FindingMatch{outcomes[f.State], f.Task, f.Message, f.Run, f.Number, f.At, f.Hosts}
+		}),
+	}, nil
+}
+
+func (v *v2) updates(ctx context.Context, _ *struct{}, send sse.Sender) {
+	for {
+		version, next := v.History.Changes.Value()
+		if send.Data(Update{version}) != nil || !rest(ctx) {
+			return
+		}
+		select {
+		case <-next:
+		case <-ctx.Done():
+			return
+		}
+	}
+}

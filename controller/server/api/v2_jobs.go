@@ -1,0 +1,208 @@
+package api
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"volant/controller/server/executor"
+	"volant/controller/server/jobs"
+	"volant/controller/server/model"
+	"volant/controller/server/scheduler"
+	"volant/controller/server/yamlfile"
+)
+
+// Job is a job of volant.yml. The ad hoc commands of a project are its job adhoc.
+type Job struct {
+	Project      string              `json:"project"`
+	Name         string              `json:"name"`
+	Description  string              `json:"description,omitempty"`
+	Playbooks    List[string]        `json:"playbooks"`
+	Inventories  List[string]        `json:"inventories"`
+	Limit        string              `json:"limit,omitempty"`
+	Tags         List[string]        `json:"tags"`
+	SkipTags     List[string]        `json:"skip_tags"`
+	Diff         bool                `json:"diff"`
+	Forks        int                 `json:"forks,omitempty"`
+	Vars         any                 `json:"vars,omitempty" doc:"Values whose names suggest a secret are masked"`
+	SSHKey       string              `json:"ssh_key,omitempty" doc:"The name of a secret"`
+	Vault        List[string]        `json:"vault" doc:"Names of secrets"`
+	Secrets      map[string]string   `json:"secrets,omitempty" doc:"Names of secrets, by variable"`
+	Push         string              `json:"push,omitempty" doc:"The branch whose pushes run the job"`
+	Notify       List[string]        `json:"notify"`
+	AdhocModules List[string]        `json:"adhoc_modules" doc:"The modules that ad hoc commands may use"`
+	Prompts      List[Prompt]        `json:"prompts" doc:"In file order"`
+	Launch       AllowedOptions      `json:"launch" doc:"What a requester may choose"`
+	Rules        Rules               `json:"rules"`
+	Schedules    List[Schedule]      `json:"schedules"`
+	Rights       List[string]        `json:"rights" doc:"The caller's: view, run, approve, adhoc"`
+	InWindow     bool                `json:"in_window" doc:"Its maintenance windows allow changes now"`
+	NextRunAt    time.Time           `json:"next_run_at,omitzero"`
+	LastRun      *Run                `json:"last_run,omitempty"`
+	Failures     List[model.Failure] `json:"failures" doc:"Of the job and its project"`
+}
+
+// Prompt is a variable that a requester chooses.
+type Prompt struct {
+	Name     string       `json:"name"`
+	Text     string       `json:"text,omitempty"`
+	Type     jobs.Kind    `json:"type" enum:"text,textarea,number,bool,choice,multiselect,secret"`
+	Required bool         `json:"required"`
+	Default  any          `json:"default,omitempty"`
+	Choices  List[string] `json:"choices"`
+	Min      *float64     `json:"min,omitempty" doc:"The lowest number, or the fewest characters or selections"`
+	Max      *float64     `json:"max,omitempty"`
+}
+
+// AllowedOptions are the launch options of a job.
+type AllowedOptions struct {
+	Ref         bool         `json:"ref"`
+	Tags        bool         `json:"tags"`
+	SkipTags    bool         `json:"skip_tags"`
+	Verbosity   bool         `json:"verbosity"`
+	Inventories List[string] `json:"inventories"`
+}
+
+// Rules determine whether, when and for how long a job may run.
+type Rules struct {
+	CheckOnly        bool         `json:"check_only"`
+	StrictCheck      bool         `json:"strict_check"`
+	Approve          string       `json:"approve,omitempty" doc:"The team that approves runs"`
+	Windows          List[string] `json:"maintenance_windows"`
+	AdhocTeams       List[string] `json:"adhoc_teams"`
+	Parallel         bool         `json:"parallel"`
+	Retry            bool         `json:"retry"`
+	Timeout          float64      `json:"timeout_seconds,omitempty"`
+	StopAboveHosts   int          `json:"stop_above_hosts,omitempty"`
+	StopAbovePercent float64      `json:"stop_above_percent,omitempty"`
+}
+
+// Scan lists what check mode cannot keep from changing hosts.
+type Scan struct {
+	Tasks List[Remark] `json:"tasks" doc:"Tasks with check_mode: false that do more than read"`
+	Gaps  List[Remark] `json:"gaps" doc:"Parts of the playbooks that could not be scanned"`
+}
+
+// Remark is a text about a place in a playbook.
+type Remark struct {
+	File   string `json:"file,omitempty"`
+	Line   int    `json:"line,omitempty"`
+	Column int    `json:"column,omitempty"`
+	Text   string `json:"text"`
+}
+
+// JobInput names a job.
+type JobInput struct {
+	Project string `path:"project"`
+	Job     string `path:"job"`
+}
+
+func (in JobInput) fullName() string { return in.Project + "/" + in.Job }
+
+func (v *v2) jobs() {
+	respond(v, op("GET /jobs", "list-jobs", "List jobs"), func(ctx context.Context, in *struct {
+		Paging
+		Project string `query:"project"`
+	},
+	) (Page[Job], error) {
+		describe, err := v.jobDescriber(ctx)
+		if err != nil {
+			return Page[Job]{}, err
+		}
+		var list []Job
+		for _, p := range v.Executor.Projects.Visible(ctx) {
+			if !differs(in.Project, p.Name) {
+				list = append(list, each(p.Jobs, func(j *jobs.Job) Job { return describe(p.Name, j) })...)
+			}
+		}
+		return pageByKey(in.Paging, list, func(j Job) string { return j.Project + "/" + j.Name })
+	})
+	respond(v, op("GET /jobs/{project}/{job}", "get-job", "Get a job"), func(ctx context.Context, in *JobInput) (*Job, error) {
+		j, err := v.job(ctx, *in)
+		if err != nil {
+			return nil, err
+		}
+		describe, err := v.jobDescriber(ctx)
+		return new(describe(in.Project, j)), err
+	})
+	respond(v, op("GET /jobs/{project}/{job}/findings", "list-job-findings", "List what the last run of a job found on each host"), v.jobFindings)
+	respond(v, op("GET /jobs/{project}/{job}/scan", "scan-job", "Find the tasks of a job that change hosts in check mode"), func(ctx context.Context, in *JobInput) (*Scan, error) {
+		j, err := v.job(ctx, *in)
+		if err != nil || !j.Guarded() {
+			return nil, cmp.Or[error](err, model.Conflict("Only jobs with approve, windows or check are scanned."))
+		}
+		scan, remark := v.Executor.Projects.Scan(ctx, in.Project, j), func(r jobs.Remark) Remark { return Remark(r) }
+		return &Scan{each(scan.Tasks, remark), each(scan.Gaps, remark)}, nil
+	})
+	v.schedules()
+}
+
+// job returns a job that the caller may view.
+func (v *v2) job(ctx context.Context, in JobInput) (*jobs.Job, error) {
+	return v.Executor.Projects.VisibleJob(ctx, in.Project, in.Job)
+}
+
+func (v *v2) jobFindings(ctx context.Context, in *struct {
+	JobInput
+	Paging
+},
+) (page Page[Finding], err error) {
+	if _, err := v.job(ctx, in.JobInput); err != nil {
+		return page, err
+	}
+	list, _, err := v.History.JobFindings(ctx, in.fullName(), []string{""})
+	if err != nil {
+		return page, err
+	}
+	return pageInOrder(in.Paging, each(list, v.findingOf))
+}
+
+// jobDescriber reads the state of all jobs once, and returns a function that describes one.
+func (v *v2) jobDescriber(ctx context.Context) (func(project string, j *jobs.Job) Job, error) {
+	latest, runsErr := v.History.Index.LatestRuns(ctx)
+	failures, failuresErr := v.Executor.Projects.Failures(ctx)
+	now := v.Executor.Now()
+	return func(project string, j *jobs.Job) Job {
+		out := definitionOf(project, j)
+		out.InWindow, out.Failures = executor.RulesOf(j).InWindow(now), model.FailuresOf(failures, project, j.Name)
+		out.Schedules, out.NextRunAt = each(scheduler.Upcoming(project, j, now, upcomingTimes), scheduleOf), scheduler.Next(project, j, now)
+		if last := latest[project+"/"+j.Name]; last != nil {
+			out.LastRun = new(runOf(last))
+		}
+		out.Rights = rightNames(func(r model.Rights) bool { return model.PermissionsFrom(ctx).May(r, project, j.Name) })
+		return out
+	}, errors.Join(runsErr, failuresErr)
+}
+
+func definitionOf(project string, j *jobs.Job) Job {
+	paths := func(list []yamlfile.At[string]) []string {
+		return each(list, func(at yamlfile.At[string]) string { return at.Value })
+	}
+	out := Job{
+		Project: project, Name: j.Name, Description: j.Description, Playbooks: paths(j.Playbook), Inventories: paths(j.Inventory), Limit: j.Limit,
+		Tags: j.Tags, SkipTags: j.SkipTags, Diff: j.Diff, Forks: j.Forks, Vars: executor.Masked("", j.Vars), SSHKey: j.SSHKey, Vault: j.Vault,
+		Secrets: j.Secrets, Push: j.Push, Notify: j.Notify, Rules: rulesOf(executor.RulesOf(j)),
+		Launch: AllowedOptions{j.Launch.Ref, j.Launch.Tags, j.Launch.SkipTags, j.Launch.Verbosity, paths(j.Launch.Inventories)},
+	}
+	if j.Adhoc != nil {
+		out.AdhocModules = slices.Concat(j.Adhoc.Modules, jobs.OnHosts())
+	}
+	for _, name := range j.PromptNames() {
+		p := j.Prompts[name]
+		prompt := Prompt{name, p.Text, cmp.Or(p.Type, jobs.Text), p.Needed, nil, p.Choices, p.Min, p.Max}
+		if value, err := p.Value(p.DefaultText()); p.Default != nil && err == nil {
+			prompt.Default = executor.Masked(name, value)
+		}
+		out.Prompts = append(out.Prompts, prompt)
+	}
+	return out
+}
+
+func rulesOf(r model.Rules) Rules {
+	return Rules{
+		CheckOnly: r.CheckOnly, StrictCheck: r.StrictCheck, Approve: r.Approve, Windows: each(r.Windows, model.Window.String), AdhocTeams: r.AdhocGroups,
+		Parallel: r.Parallel, Retry: r.Retry, Timeout: r.Timeout.Seconds(), StopAboveHosts: r.StopAboveHosts, StopAbovePercent: r.StopAbovePercent,
+	}
+}

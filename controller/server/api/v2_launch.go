@@ -1,0 +1,175 @@
+package api
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"strings"
+
+	"volant/controller/ask"
+	"volant/controller/server/executor"
+	"volant/controller/server/jobs"
+	"volant/controller/server/model"
+)
+
+// Submission has the fields of every operation that requests a run.
+type Submission struct {
+	Hosts  List[string] `json:"hosts,omitempty" minItems:"1" maxItems:"100000" doc:"Only these hosts: exact names, not groups or patterns"`
+	Check  *bool        `json:"check,omitempty" doc:"Run in check mode"`
+	Reason string       `json:"reason,omitempty" doc:"For approvers and the audit log"`
+	Force  bool         `json:"force,omitempty" doc:"Ignore maintenance windows and a pause; for administrators, with a reason"`
+}
+
+// Answered adds the values of prompts.
+type Answered struct {
+	Submission
+	Answers map[string]json.RawMessage `json:"answers,omitempty" doc:"Values of the job's prompts, each of its prompt's type"`
+}
+
+// Launch is the input of launch-job.
+type Launch struct {
+	Answered
+	Limit     string       `json:"limit,omitempty" pattern:"[^\\s,:]" patternDescription:"a host pattern that is not empty" doc:"A host pattern, as --limit takes it"`
+	Ref       string       `json:"ref,omitempty" minLength:"1" doc:"A branch or tag"`
+	Tags      List[string] `json:"tags,omitempty" minItems:"1"`
+	SkipTags  List[string] `json:"skip_tags,omitempty"`
+	Verbosity int          `json:"verbosity,omitempty" minimum:"0" maximum:"4"`
+	Inventory string       `json:"inventory,omitempty" minLength:"1" doc:"One of the job's launch.inventories"`
+}
+
+// Rerun is the input of rerun.
+type Rerun struct {
+	Answered
+	On string `json:"on,omitempty" enum:"all,failed,unreachable,failed_or_unreachable" doc:"Which hosts of the earlier run; default: all"`
+}
+
+// Command is an ad hoc command.
+type Command struct {
+	Pattern    string `json:"pattern" minLength:"1" doc:"A host pattern"`
+	Module     string `json:"module,omitempty" minLength:"1" doc:"Default: command"`
+	Args       string `json:"args,omitempty" doc:"As KEY=VALUE or JSON; never a template"`
+	Become     bool   `json:"become,omitempty"`
+	BecomeUser string `json:"become_user,omitempty" minLength:"1"`
+	Diff       bool   `json:"diff,omitempty"`
+	Forks      int    `json:"forks,omitempty" minimum:"1"`
+	Timeout    int    `json:"timeout_seconds,omitempty" minimum:"1" doc:"Of the task"`
+	OneLine    bool   `json:"one_line,omitempty" doc:"Print one line for each host"`
+	Hidden     bool   `json:"-"`
+}
+
+// Adhoc is the input of run-adhoc-command.
+type Adhoc struct {
+	Command
+	Submission
+}
+
+// Question is the input of ask-hosts.
+type Question struct {
+	Question string `json:"question" minLength:"1" doc:"As volant ask takes it"`
+}
+
+// Answers are the answers of hosts to a question.
+type Answers struct {
+	Question string          `json:"question"`
+	Asked    int             `json:"asked"`
+	Matching int             `json:"matching"`
+	Answers  List[HostReply] `json:"answers"`
+}
+
+// HostReply is an answer and the hosts that gave it.
+type HostReply struct {
+	Text    string       `json:"answer,omitempty"`
+	Matches bool         `json:"matches"`
+	Error   string       `json:"error,omitempty"`
+	Hosts   List[string] `json:"hosts"`
+}
+
+func (s Submission) options() model.Options {
+	return model.Options{Hosts: s.Hosts, Check: s.Check != nil && *s.Check, Force: s.Force}
+}
+
+func (s Answered) options() model.Options {
+	o := s.Submission.options()
+	o.Values = map[string]any{}
+	for name, value := range s.Answers {
+		o.Values[name] = value
+	}
+	return o
+}
+
+// submit registers an operation that requests a run.
+func submit[I any](v *v2, route, id, summary string, do func(context.Context, *I) (*model.Request, error)) {
+	create(v, http.StatusAccepted, op(route, id, summary), func(ctx context.Context, in *I) (Request, string, error) {
+		q, err := do(ctx, in)
+		if err != nil {
+			return Request{}, "", err
+		}
+		out, err := v.requestOf(ctx, q)
+		return out, fmt.Sprint("/requests/", q.ID), err
+	})
+}
+
+func (v *v2) launches() {
+	submit(v, "POST /jobs/{project}/{job}/launch", "launch-job", "Request a run of a job", func(ctx context.Context, in *struct {
+		JobInput
+		Body Launch
+	},
+	) (*model.Request, error) {
+		b, o := in.Body, in.Body.options()
+		o.Limit, o.Ref, o.Tags, o.SkipTags, o.Verbosity, o.Inventory = b.Limit, b.Ref, b.Tags, b.SkipTags, b.Verbosity, b.Inventory
+		return v.Executor.Submit(ctx, in.Project, in.Job, o, b.Reason)
+	})
+	submit(v, "POST /projects/{id}/adhoc", "run-adhoc-command", "Request an ad hoc command", func(ctx context.Context, in *struct {
+		ByID[string]
+		Body Adhoc
+	},
+	) (*model.Request, error) {
+		o := in.Body.options()
+		o.Command = new(model.Command(in.Body.Command))
+		return v.Executor.Submit(ctx, in.ID, jobs.AdhocName, o, in.Body.Reason)
+	})
+	submit(v, "POST /runs/{run}/rerun", "rerun", "Request a run with the options of an earlier one", func(ctx context.Context, in *struct {
+		RunInput
+		Body Rerun
+	},
+	) (*model.Request, error) {
+		b, which := in.Body, executor.Which(in.Body.On)
+		if b.On == "failed_or_unreachable" {
+			which = executor.Undone
+		}
+		return v.rerun(ctx, in.Run, againInput{On: which, Hosts: b.Hosts, Check: b.Check, Reason: b.Reason, Anyway: b.Force}, b.options().Values)
+	})
+	submit(v, "POST /findings/{id}/remediate", "remediate-finding", "Request a run of a finding's job on its hosts", v.remediate)
+	respond(v, op("POST /jobs/{project}/{job}/ask", "ask-hosts", "Ask the hosts of a job a question that changes nothing"), func(ctx context.Context, in *struct {
+		JobInput
+		Body Question
+	},
+	) (*Answers, error) {
+		r, err := v.Executor.AskHosts(ctx, in.Project, in.Job, in.Body.Question)
+		if err != nil {
+			return nil, err
+		}
+		return &Answers{r.Question, r.Asked, r.Matching, each(r.Answers, func(g *ask.Group) HostReply { return HostReply{g.Text, g.Matches, g.Error, g.Hosts} })}, nil
+	})
+}
+
+func (v *v2) remediate(ctx context.Context, in *struct {
+	ByID[string]
+	Body Answered
+},
+) (*model.Request, error) {
+	f, err := v.History.Finding(ctx, in.ID)
+	if err != nil {
+		return nil, err
+	}
+	if !v.Executor.Remediates(f) {
+		return nil, model.Conflict("No job of this server can remediate this finding.")
+	}
+	o := in.Body.options()
+	if o.Hosts, err = someHosts(f, o.Hosts); err != nil {
+		return nil, err
+	}
+	project, job, _ := strings.Cut(f.Job, "/")
+	return v.Executor.Submit(ctx, project, job, o, in.Body.Reason)
+}

@@ -1,0 +1,127 @@
+package api
+
+import (
+	"context"
+	"errors"
+	"net/http"
+	"strings"
+	"time"
+
+	"volant/controller/server/auth"
+	"volant/controller/server/model"
+	"volant/controller/server/notify"
+)
+
+// Pause says whether new runs are held.
+type Pause struct {
+	Paused   bool      `json:"paused"`
+	PausedBy string    `json:"paused_by,omitempty"`
+	PausedAt time.Time `json:"paused_at,omitzero"`
+	Reason   string    `json:"reason,omitempty"`
+}
+
+// Server is one of the servers that share the database.
+type Server struct {
+	ID         string    `json:"id"`
+	Name       string    `json:"name"`
+	Status     string    `json:"status" enum:"up,draining,drained,down,evicted"`
+	Version    string    `json:"version"`
+	SealKeyID  string    `json:"seal_key_id,omitempty" doc:"Equal on servers that have the same seal key"`
+	Runs       int       `json:"run_count"`
+	MaxRuns    int       `json:"max_runs"`
+	Hosts      int       `json:"host_count" doc:"An estimate for its runs"`
+	StartedAt  time.Time `json:"started_at"`
+	LastSeenAt time.Time `json:"last_seen_at"`
+	Current    bool      `json:"current" doc:"It sent this response"`
+}
+
+// Notification is a message on its way to one target.
+type Notification struct {
+	ID            int64          `json:"id"`
+	Target        string         `json:"target"`
+	Channel       string         `json:"channel" doc:"mail or webhook"`
+	Status        DeliveryStatus `json:"status"`
+	CreatedAt     time.Time      `json:"created_at"`
+	NextAttemptAt time.Time      `json:"next_attempt_at,omitzero"`
+	Title         string         `json:"title"`
+	Text          string         `json:"text,omitempty"`
+	Project       string         `json:"project,omitempty"`
+	Job           string         `json:"job,omitempty"`
+	Run           string         `json:"run_id,omitempty"`
+	Attempts      List[Attempt]  `json:"attempts"`
+}
+
+// Attempt is an attempt to send a notification.
+type Attempt struct {
+	At    time.Time `json:"attempted_at"`
+	Error string    `json:"error,omitempty"`
+}
+
+// Target is a target of notifications in server.yml.
+type Target struct {
+	Name string `json:"name"`
+}
+
+func (v *v2) operations() {
+	respond(v, op("GET /pause", "get-pause", "Get whether runs are paused"), func(ctx context.Context, _ *struct{}) (Pause, error) {
+		p, err := v.Executor.DB.Pause(ctx)
+		if p == nil {
+			return Pause{}, err
+		}
+		return Pause{true, p.Who, p.Since, p.Reason}, nil
+	})
+	act(v, op("PUT /pause", "pause", "Hold all runs that have not started; this needs a reason"), func(ctx context.Context, in *struct{ Body Reason }) error {
+		return v.Executor.SetPause(ctx, true, in.Body.Reason)
+	})
+	act(v, op("DELETE /pause", "resume", "Resume runs"), func(ctx context.Context, _ *struct{}) error { return v.Executor.SetPause(ctx, false, "") })
+	v.servers()
+	v.notifications()
+}
+
+func (v *v2) serverOf(s model.Server) Server {
+	return Server{s.ID, s.Name, strings.Replace(s.State, "shut out", "evicted", 1), s.Release, s.KeyID, s.Runs, s.Slots, s.Hosts, s.Started, s.Seen, s.ID == v.Executor.Cluster.ID}
+}
+
+func (v *v2) servers() {
+	collection[Server, string]{"server", func(s Server) string { return s.ID }, func(ctx context.Context) ([]Server, error) {
+		list, err := v.Executor.DB.Servers(ctx)
+		return each(list, v.serverOf), err
+	}}.register(v, "/servers", "server")
+	for action, summary := range map[string]string{"drain": "Let a server finish its runs and start no others", "undrain": "Let a server start runs again"} {
+		respond(v, op("POST /servers/{id}/"+action, action+"-server", summary), func(ctx context.Context, in *ByID[string]) (Server, error) {
+			s, err := v.drainServer(ctx, in.ID, action == "drain")
+			return v.serverOf(s), err
+		})
+	}
+}
+
+func (v *v2) notifications() {
+	respond(v, op("GET /notifications", "list-notifications", "List notifications, newest first"), func(ctx context.Context, in *Paging) (Page[Notification], error) {
+		return pageFrom(*in, func(n Notification) int64 { return n.ID }, func(after int64, n int) ([]Notification, error) {
+			list, err := v.Notifier.List(ctx, after, n)
+			return each(list, notificationOf), err
+		})
+	})
+	respond(v, op("GET /notification-targets", "list-notification-targets", "List the targets of notifications"), func(_ context.Context, in *Paging) (Page[Target], error) {
+		return pageByKey(*in, each(v.Notifier.Targets(), func(name string) Target { return Target{name} }), func(t Target) string { return t.Name })
+	})
+	test := op("POST /notification-targets/{id}/test", "test-notification-target", "Queue a test notification")
+	create(v, http.StatusAccepted, test, func(ctx context.Context, in *ByID[string]) (Target, string, error) {
+		if err := requireRole(ctx, model.Administrator); err != nil {
+			return Target{}, "", err
+		}
+		err := v.Notifier.Test(ctx, in.ID, auth.From(ctx).Name)
+		if errors.As(err, new(model.UserError)) {
+			err = model.NotFoundError(err.Error())
+		} else if err == nil {
+			v.Access.Log(ctx, "notice tested", in.ID, "")
+		}
+		return Target{in.ID}, "/notifications", err
+	})
+}
+
+func notificationOf(d *notify.Delivery) Notification {
+	n := d.Notification
+	attempts := each(d.Attempts, func(a notify.Attempt) Attempt { return Attempt(a) })
+	return Notification{d.ID, d.Target, d.Channel, deliveryStatuses[d.State], d.At, d.Next, n.Title, n.Text, n.Project, n.Job, n.Run, attempts}
+}

@@ -1,0 +1,126 @@
+package api
+
+import (
+	"cmp"
+	"context"
+	"encoding/base64"
+	"encoding/json"
+	"slices"
+
+	"github.com/danielgtaylor/huma/v2"
+
+	"volant/controller/server/model"
+)
+
+// List is a JSON array that is never null.
+type List[T any] []T
+
+// MarshalJSON implements json.Marshaler.
+func (l List[T]) MarshalJSON() ([]byte, error) { return json.Marshal(append([]T{}, l...)) }
+
+// TransformSchema implements huma.SchemaTransformer.
+func (List[T]) TransformSchema(_ huma.Registry, s *huma.Schema) *huma.Schema {
+	s.Nullable = false
+	return s
+}
+
+// each converts the items of a list.
+func each[T, U any](list []T, convert func(T) U) []U {
+	out := make([]U, len(list))
+	for i, item := range list {
+		out[i] = convert(item)
+	}
+	return out
+}
+
+// Paging are the query parameters of every list.
+type Paging struct {
+	Limit  int    `query:"limit" minimum:"1" maximum:"500" default:"100" doc:"The maximum number of items"`
+	Cursor string `query:"cursor" maxLength:"4000" doc:"The next_cursor of the previous page"`
+}
+
+// Page is a part of a list.
+type Page[T any] struct {
+	Items      List[T] `json:"items"`
+	NextCursor *string `json:"next_cursor" doc:"Null on the last page"`
+}
+
+// lastKey returns the key of the last item of the previous page, or zero for the first page.
+func lastKey[K any](p Paging) (key K, err error) {
+	if p.Cursor == "" {
+		return key, nil
+	}
+	text, err := base64.RawURLEncoding.DecodeString(p.Cursor)
+	if err != nil || json.Unmarshal(text, &key) != nil {
+		return key, huma.Error400BadRequest("The cursor is not a next_cursor of this list.")
+	}
+	return key, nil
+}
+
+// pageFrom returns a page of a list that fetch reads in parts: up to n items that follow a key.
+func pageFrom[T any, K cmp.Ordered](p Paging, key func(T) K, fetch func(after K, n int) ([]T, error)) (Page[T], error) {
+	after, err := lastKey[K](p)
+	if err != nil {
+		return Page[T]{}, err
+	}
+	items, err := fetch(after, p.Limit+1)
+	if err != nil || len(items) <= p.Limit {
+		return Page[T]{Items: items}, err
+	}
+	text, err := json.Marshal(key(items[p.Limit-1]))
+	return Page[T]{items[:p.Limit], new(base64.RawURLEncoding.EncodeToString(text))}, err
+}
+
+// pageByKey sorts a list by a unique key and returns a page of it.
+func pageByKey[T any, K cmp.Ordered](p Paging, items []T, key func(T) K) (Page[T], error) {
+	slices.SortFunc(items, func(a, b T) int { return cmp.Compare(key(a), key(b)) })
+	return pageFrom(p, key, func(after K, _ int) ([]T, error) {
+		return slices.DeleteFunc(items, func(item T) bool { return p.Cursor != "" && key(item) <= after }), nil
+	})
+}
+
+// pageInOrder returns a page of a list whose items have no key but their position.
+func pageInOrder[T any](p Paging, items []T) (Page[T], error) {
+	positions := make([]int, len(items))
+	for i := range positions {
+		positions[i] = i
+	}
+	page, err := pageByKey(p, positions, func(i int) int { return i })
+	return Page[T]{each(page.Items, func(i int) T { return items[i] }), page.NextCursor}, err
+}
+
+// ByID names an item of a collection.
+type ByID[K any] struct {
+	ID K `path:"id"`
+}
+
+// collection is a list that is read whole.
+type collection[T any, K cmp.Ordered] struct {
+	noun string
+	key  func(T) K
+	all  func(context.Context) ([]T, error)
+}
+
+func (c collection[T, K]) find(ctx context.Context, key K) (item T, err error) {
+	items, err := c.all(ctx)
+	i := slices.IndexFunc(items, func(item T) bool { return c.key(item) == key })
+	if err != nil || i < 0 {
+		return item, cmp.Or[error](err, model.NotFoundError("There is no such "+c.noun+"."))
+	}
+	return items[i], nil
+}
+
+// register adds the operations that list the collection and get one item. id is the singular in
+// their IDs.
+func (c collection[T, K]) register(v *v2, path, id string) {
+	respond(v, op("GET "+path, "list-"+id+"s", "List "+c.noun+"s"), func(ctx context.Context, in *Paging) (Page[T], error) {
+		items, err := c.all(ctx)
+		if err != nil {
+			return Page[T]{}, err
+		}
+		return pageByKey(*in, items, c.key)
+	})
+	respond(v, op("GET "+path+"/{id}", "get-"+id, "Get one "+c.noun), func(ctx context.Context, in *ByID[K]) (T, error) {
+		return c.find(ctx, in.ID)
+	})
+}

@@ -1,0 +1,53 @@
+package api
+
+import (
+	"context"
+	"errors"
+	"slices"
+
+	"volant/controller/server/model"
+	"volant/controller/server/projects"
+)
+
+// Project is a project of server.yml.
+type Project struct {
+	Name     string              `json:"name"`
+	Source   string              `json:"source" enum:"git,directory"`
+	Commit   string              `json:"commit,omitempty" doc:"The commit in use"`
+	Jobs     List[string]        `json:"jobs"`
+	Warnings List[string]        `json:"warnings"`
+	Failures List[model.Failure] `json:"failures"`
+}
+
+func (v *v2) projects() {
+	all := collection[Project, string]{"project", func(p Project) string { return p.Name }, func(ctx context.Context) ([]Project, error) {
+		failures, err := v.Executor.Projects.Failures(ctx)
+		return each(v.Executor.Projects.Visible(ctx), func(p *projects.Project) Project { return v.projectOf(p, failures) }), err
+	}}
+	all.register(v, "/projects", "project")
+	respond(v, op("POST /projects/{id}/sync", "sync-project", "Fetch a project from git; failures has the result"), func(ctx context.Context, in *ByID[string]) (Project, error) {
+		p, err := all.find(ctx, in.ID)
+		switch {
+		case err != nil:
+			return p, err
+		case p.Source != "git":
+			return p, model.Conflict("The project " + p.Name + " is not in git.")
+		}
+		if err := v.Executor.Projects.Sync(ctx, p.Name); errors.As(err, new(model.ForbiddenError)) { // other errors are among the failures
+			return p, err
+		}
+		return all.find(ctx, in.ID)
+	})
+}
+
+func (v *v2) projectOf(p *projects.Project, failures []model.Failure) Project {
+	out := Project{Name: p.Name, Source: "directory", Commit: p.Commit, Warnings: p.Warnings}
+	if v.Executor.Settings.Current().Projects[p.Name].Git != "" {
+		out.Source = "git"
+	}
+	for _, j := range p.Jobs {
+		out.Jobs = append(out.Jobs, j.Name)
+	}
+	out.Failures = slices.DeleteFunc(slices.Clone(failures), func(f model.Failure) bool { return f.Project != p.Name })
+	return out
+}

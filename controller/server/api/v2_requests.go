@@ -1,0 +1,169 @@
+package api
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"time"
+
+	"volant/controller/record"
+	"volant/controller/server/executor"
+	"volant/controller/server/model"
+)
+
+// Request is a requested run: what it runs, and how far it is.
+type Request struct {
+	ID          int64                      `json:"id"`
+	Project     string                     `json:"project"`
+	Job         string                     `json:"job"`
+	Status      RequestStatus              `json:"status" doc:"Once it is finished, its run has the outcome"`
+	Cause       model.Cause                `json:"cause,omitempty" doc:"Why it did not run to its end"`
+	Error       string                     `json:"error,omitempty"`
+	WaitingFor  string                     `json:"waiting_for,omitempty" doc:"Not in lists"`
+	Requester   model.Requester            `json:"requested_by"`
+	Reason      string                     `json:"reason,omitempty"`
+	RequestedAt time.Time                  `json:"requested_at"`
+	StartedAt   time.Time                  `json:"started_at,omitzero"`
+	ApprovedBy  string                     `json:"approved_by,omitempty"`
+	MayApprove  bool                       `json:"may_approve" doc:"The caller may approve or reject it now"`
+	Run         string                     `json:"run_id,omitempty"`
+	Server      string                     `json:"server_id,omitempty"`
+	Retry       int64                      `json:"retry_id,omitempty" doc:"The request that retries an interrupted run"`
+	Content     model.Content              `json:"content"`
+	Definition  *model.Definition          `json:"definition,omitempty" doc:"The job as that content defines it"`
+	Rules       Rules                      `json:"rules"`
+	Options     ChosenOptions              `json:"options"`
+	Answers     map[string]json.RawMessage `json:"answers" doc:"The values of its prompts, including defaults; secrets are masked"`
+	Digest      string                     `json:"digest" doc:"Identifies all that it runs; an approval names it"`
+}
+
+// ChosenOptions are the choices of the requester.
+type ChosenOptions struct {
+	Check     bool         `json:"check"`
+	Force     bool         `json:"force"`
+	Limit     string       `json:"limit,omitempty"`
+	Hosts     List[string] `json:"hosts,omitempty"`
+	Ref       string       `json:"ref,omitempty"`
+	Tags      List[string] `json:"tags,omitempty"`
+	SkipTags  List[string] `json:"skip_tags,omitempty"`
+	Verbosity int          `json:"verbosity,omitempty"`
+	Inventory string       `json:"inventory,omitempty"`
+	Command   *Command     `json:"command,omitempty"`
+}
+
+// Approval is the input of approve-request.
+type Approval struct {
+	Digest string `json:"digest" minLength:"64" maxLength:"64" doc:"The digest of the request, as it was reviewed"`
+}
+
+// Reason is the input of an operation that takes an optional reason.
+type Reason struct {
+	Reason string `json:"reason,omitempty" maxLength:"1000"`
+}
+
+func (r *Reason) text() string { return cmp.Or(r, &Reason{}).Reason }
+
+func (v *v2) listedRequest(ctx context.Context, q *model.Request) Request {
+	o := q.Options
+	return Request{
+		ID: q.ID, Project: q.Project, Job: q.Job, Status: requestStatusOf(q), Cause: q.Cause, Error: q.Error, Requester: q.Requester, Reason: q.Reason,
+		RequestedAt: q.Requested, StartedAt: q.Started, ApprovedBy: q.Approver, Run: q.Run, Server: q.Server, Retry: q.Retry,
+		MayApprove: q.State == model.RequestAwaitingApproval && v.Executor.MayDecide(ctx, q),
+		Content:    q.Content, Definition: q.Definition, Rules: rulesOf(q.Rules), Answers: answersOf(q.RunSpec), Digest: q.Digest(),
+		Options: ChosenOptions{o.Check, o.Force, o.Limit, o.Hosts, o.Ref, o.Tags, o.SkipTags, o.Verbosity, o.Inventory, (*Command)(o.Command)},
+	}
+}
+
+func (v *v2) requestOf(ctx context.Context, q *model.Request) (out Request, err error) {
+	out = v.listedRequest(ctx, q)
+	out.WaitingFor, err = v.Executor.Waits(ctx, q)
+	return out, err
+}
+
+// answersOf returns the prompt values of a run with their types.
+func answersOf(s model.RunSpec) map[string]json.RawMessage {
+	out := map[string]json.RawMessage{}
+	for name, text := range executor.PromptValues(s) {
+		out[name], _ = json.Marshal(text) // a string always encodes
+	}
+	for name, p := range cmp.Or(s.Definition, &model.Definition{}).Prompts {
+		if !p.Secret {
+			out[name] = p.Value
+		}
+	}
+	return out
+}
+
+func (v *v2) requests() {
+	respond(v, op("GET /requests", "list-requests", "List requests, newest first"), v.listRequests)
+	respond(v, op("GET /queue", "list-queue", "List the requests that are pending or running, oldest first"), func(ctx context.Context, in *Paging) (Page[Request], error) {
+		open, err := v.Executor.DB.OpenRequests(ctx)
+		if err != nil {
+			return Page[Request]{}, err
+		}
+		return pageByKey(*in, each(open, func(q *model.Request) Request { return v.listedRequest(ctx, q) }), func(q Request) int64 { return q.ID })
+	})
+	respond(v, op("GET /requests/{id}", "get-request", "Get a request"), func(ctx context.Context, in *ByID[int64]) (Request, error) {
+		q, err := v.Executor.Request(ctx, in.ID)
+		if err != nil {
+			return Request{}, err
+		}
+		return v.requestOf(ctx, q)
+	})
+	act(v, op("POST /requests/{id}/approve", "approve-request", "Approve a request"), func(ctx context.Context, in *struct {
+		ByID[int64]
+		Body Approval
+	},
+	) error {
+		return v.Executor.Approve(ctx, in.ID, in.Body.Digest)
+	})
+	act(v, op("POST /requests/{id}/reject", "reject-request", "Reject a request"), func(ctx context.Context, in *struct {
+		ByID[int64]
+		Body *Reason
+	},
+	) error {
+		return v.Executor.Reject(ctx, in.ID, in.Body.text())
+	})
+	act(v, op("POST /requests/{id}/cancel", "cancel-request", "Cancel a request, or interrupt its run"), func(ctx context.Context, in *ByID[int64]) error {
+		return v.Executor.Cancel(ctx, in.ID)
+	})
+	act(v, op("POST /runs/{run}/cancel", "cancel-run", "Interrupt a run that this server started"), func(ctx context.Context, in *RunInput) error {
+		var run record.Run
+		if err := v.report(ctx, in.Run, func(r *record.Report) { run = *r.Run }); err != nil {
+			return err
+		}
+		q := v.requestOfRun(ctx, run.Request, run.ID, run.Begun)
+		if q == nil {
+			return model.Conflict("This server did not start that run.")
+		}
+		return v.Executor.Cancel(ctx, q.ID)
+	})
+}
+
+func (v *v2) listRequests(ctx context.Context, in *struct {
+	Paging
+	Project string        `query:"project"`
+	Job     string        `query:"job" doc:"PROJECT/JOB"`
+	User    string        `query:"requested_by"`
+	Status  RequestStatus `query:"status"`
+},
+) (Page[Request], error) {
+	q := model.RequestQuery{Project: in.Project, Job: in.Job, Requester: in.User, State: append(keysOf(requestStatuses, in.Status), "")[0]}
+	if in.Status == requestRejected {
+		q.State = model.RequestCanceled
+	}
+	return pageFrom(in.Paging, func(q Request) int64 { return q.ID }, func(after int64, n int) (out []Request, err error) {
+		for q.Before, q.Limit = after, n; len(out) < n; {
+			list, err := v.Executor.DB.Requests(ctx, q)
+			for _, r := range list {
+				if q.Before = r.ID; !differs(in.Status, requestStatusOf(r)) { // several statuses share a stored state
+					out = append(out, v.listedRequest(ctx, r))
+				}
+			}
+			if err != nil || len(list) < n {
+				return out, err
+			}
+		}
+		return out, nil
+	})
+}

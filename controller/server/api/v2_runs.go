@@ -1,0 +1,166 @@
+package api
+
+import (
+	"context"
+	"encoding/json"
+	"time"
+
+	"github.com/danielgtaylor/huma/v2"
+	"github.com/danielgtaylor/huma/v2/adapters/humago"
+	"github.com/danielgtaylor/huma/v2/sse"
+
+	"volant/controller/record"
+	"volant/controller/server/model"
+	"volant/controller/server/runindex"
+)
+
+// Run is a run as lists show it.
+type Run struct {
+	ID          string        `json:"id"`
+	Job         string        `json:"job,omitempty"`
+	Title       string        `json:"title"`
+	Status      RunStatus     `json:"status"`
+	ExitCode    *int          `json:"exit_code,omitempty"`
+	StartedAt   time.Time     `json:"started_at"`
+	FinishedAt  time.Time     `json:"finished_at,omitzero"`
+	Duration    *float64      `json:"duration_seconds,omitempty"`
+	User        string        `json:"user"`
+	Machine     string        `json:"machine"`
+	Directory   string        `json:"directory"`
+	ReportedBy  string        `json:"reported_by,omitempty" doc:"Who sent the record from another machine"`
+	Commit      string        `json:"commit,omitempty"`
+	Branch      string        `json:"branch,omitempty"`
+	Dirty       bool          `json:"dirty" doc:"The checkout had uncommitted changes"`
+	Check       bool          `json:"check"`
+	Limit       string        `json:"limit,omitempty"`
+	Tasks       int           `json:"task_count"`
+	Error       string        `json:"error,omitempty"`
+	Hosts       record.Counts `json:"host_counts"`
+	HostOutcome Outcome       `json:"host_outcome,omitempty" doc:"On the host that the filter names"`
+}
+
+// RunDetail is all that is known about a run, except its tasks and hosts.
+type RunDetail struct {
+	Run
+	Command    List[string]               `json:"command"`
+	Incomplete string                     `json:"incomplete,omitempty" doc:"What the record lacks, and why"`
+	Truncated  bool                       `json:"truncated" doc:"The run is too long: tasks and findings cover only its beginning"`
+	Spent      map[string]float64         `json:"spent_seconds" doc:"Summed over hosts: render, connect, network, host and wait"`
+	Previous   string                     `json:"previous_run_id,omitempty" doc:"With the same job, inventory and mode"`
+	Request    int64                      `json:"request_id,omitempty"`
+	Answers    map[string]json.RawMessage `json:"answers,omitempty" doc:"The values of its prompts; secrets are masked"`
+}
+
+// Progress is how far a run is.
+type Progress struct {
+	Status RunStatus     `json:"status"`
+	Task   string        `json:"task,omitempty"`
+	Number int           `json:"task_number"`
+	Hosts  record.Counts `json:"host_counts"`
+}
+
+// Finished is the last event of a run.
+type Finished struct {
+	Run string `json:"run_id"`
+}
+
+func runOf(r *model.Run) Run {
+	out := Run{
+		ID: r.ID, Job: r.Job, Title: r.Title, Status: runStatusOf(r.State, r.Check), StartedAt: r.Started, FinishedAt: r.Finished, User: r.User,
+		Machine: r.Machine, Directory: r.Directory, ReportedBy: r.Sender, Commit: r.Commit, Branch: r.Branch, Dirty: r.Dirty, Check: r.Check,
+		Limit: r.Limit, Tasks: r.Tasks, Error: r.Error, Hosts: r.Counts, HostOutcome: outcomes[r.Host],
+	}
+	if !r.Finished.IsZero() {
+		out.ExitCode, out.Duration = &r.Code, new(seconds(r.Duration().Milliseconds()))
+	}
+	if out.Branch == "(detached)" {
+		out.Branch = ""
+	}
+	return out
+}
+
+type runFilter struct {
+	Paging
+	Job    string    `query:"job" doc:"PROJECT/JOB"`
+	Host   string    `query:"host"`
+	Group  string    `query:"group" doc:"An inventory group"`
+	User   string    `query:"user"`
+	Status RunStatus `query:"status"`
+	Commit string    `query:"commit" pattern:"^[0-9a-f]+$" doc:"A commit or its prefix"`
+	Text   string    `query:"q" maxLength:"500" doc:"Text in the title"`
+	Check  string    `query:"check" enum:"true,false" doc:"Only runs in check mode, or only others"`
+	Since  time.Time `query:"since" doc:"Started at or after this time"`
+	Until  time.Time `query:"until" doc:"Started before this time"`
+}
+
+func (v *v2) runs() {
+	respond(v, op("GET /runs", "list-runs", "List runs, newest first"), v.listRuns)
+	respond(v, op("GET /runs/{run}", "get-run", "Get a run"), v.getRun)
+	act(v, op("DELETE /runs/{run}", "delete-run", "Delete the record of a run"), v.deleteRun)
+	output := op("GET /runs/{run}/output", "get-run-output", "Get the output of a run as text")
+	output.Responses = binary("text/plain", "The output, without colors")
+	handle(v, output, v.runText)
+	download := op("GET /runs/{run}/record", "get-run-record", "Download the record of a run")
+	download.Responses = binary("application/zstd", "JSON lines, compressed with zstd")
+	handle(v, download, v.runRecord)
+	events := op("GET /runs/{run}/events", "follow-run", "Follow a run with server-sent events")
+	events.Middlewares = huma.Middlewares{v.requireRun}
+	sse.Register(v.ops, events, map[string]any{"progress": Progress{}, "finished": Finished{}}, func(ctx context.Context, in *RunInput, send sse.Sender) {
+		if v.follow(ctx, in.Run, send, func(r *record.Report) any {
+			p := progressOf(r)
+			return Progress{runStatusOf(p.State, r.Hosts != nil && r.Check), p.Task, p.Number, p.Counts}
+		}) {
+			_ = send.Data(Finished{in.Run}) // the client may have left
+		}
+	})
+}
+
+// requireRun answers for an unknown run before a stream starts.
+func (v *v2) requireRun(ctx huma.Context, next func(huma.Context)) {
+	if v.Live.Find(ctx.Context(), ctx.Param("run")) == nil {
+		if _, _, err := v.History.Summary(ctx.Context(), ctx.Param("run")); err != nil {
+			_, w := humago.Unwrap(ctx)
+			problem := v.failed(err)
+			Problem(w, problem.GetStatus(), problem.Error())
+			return
+		}
+	}
+	next(ctx)
+}
+
+func (v *v2) listRuns(ctx context.Context, in *runFilter) (Page[Run], error) {
+	q := model.RunQuery{Job: in.Job, Host: in.Host, Group: in.Group, User: in.User, Commit: in.Commit, Text: in.Text, Since: in.Since, Until: in.Until}
+	q.Check, q.States = map[string]string{"true": "yes", "false": "no"}[in.Check], keysOf(runStatuses, in.Status)
+	if check, ok := map[RunStatus]string{runChanged: "no", runWouldChange: "yes"}[in.Status]; ok {
+		if differs(q.Check, check) {
+			return Page[Run]{}, nil
+		}
+		q.Check, q.States = check, []record.State{record.StateChanged}
+	}
+	return pageFrom(in.Paging, func(r Run) string { return r.ID }, func(after string, n int) ([]Run, error) {
+		q.Before, q.Limit = after, n
+		list, err := v.History.Index.Runs(ctx, q)
+		return each(list, runOf), err
+	})
+}
+
+func (v *v2) getRun(ctx context.Context, in *RunInput) (*RunDetail, error) {
+	var out *RunDetail
+	if err := v.report(ctx, in.Run, func(r *record.Report) { out = runDetailOf(r) }); err != nil {
+		return nil, err
+	}
+	out.Previous, _ = v.History.Index.PreviousRun(ctx, in.Run) // a run is also shown without the database
+	q := v.requestOfRun(ctx, out.Request, out.ID, out.StartedAt)
+	if out.Request = 0; q != nil {
+		out.Request, out.Answers = q.ID, answersOf(q.RunSpec)
+	}
+	return out, nil
+}
+
+func runDetailOf(r *record.Report) *RunDetail {
+	s := r.Spent
+	return &RunDetail{
+		Run: runOf(runindex.RunOf(r)), Command: r.Args, Incomplete: r.End.Incomplete(), Truncated: r.Cut, Request: r.Request,
+		Spent: map[string]float64{"render": seconds(s.Render), "connect": seconds(s.Connect), "network": seconds(s.Wire), "host": seconds(s.Host), "wait": seconds(s.Wait)},
+	}
+}

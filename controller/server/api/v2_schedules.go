@@ -1,0 +1,61 @@
+package api
+
+import (
+	"cmp"
+	"context"
+	"time"
+
+	"volant/controller/server/model"
+	"volant/controller/server/scheduler"
+	"volant/controller/server/yamlfile"
+)
+
+const upcomingTimes = 5
+
+// Schedule is a schedule of a job.
+type Schedule struct {
+	Every    float64         `json:"every_seconds,omitempty"`
+	Cron     string          `json:"cron,omitempty"`
+	Days     string          `json:"days,omitempty" enum:"any,both"`
+	Zone     string          `json:"time_zone,omitempty"`
+	Check    bool            `json:"check"`
+	Spread   float64         `json:"spread_seconds,omitempty"`
+	Missed   string          `json:"missed" enum:"skip,once"`
+	Within   float64         `json:"within_seconds,omitempty"`
+	Overlap  string          `json:"overlap" enum:"skip,queue,cancel"`
+	CatchUp  float64         `json:"catch_up_seconds,omitempty"`
+	Upcoming List[time.Time] `json:"upcoming" doc:"Its next five times"`
+}
+
+// SkippedTime is a scheduled time at which no run was requested.
+type SkippedTime struct {
+	ScheduledAt time.Time `json:"scheduled_at"`
+	Reason      string    `json:"reason"`
+}
+
+func scheduleOf(s scheduler.Times) Schedule {
+	seconds := func(d yamlfile.Duration) float64 { return time.Duration(d).Seconds() }
+	return Schedule{
+		Every: seconds(s.Every), Cron: s.Cron, Days: string(s.Days), Zone: s.Zone, Check: s.Check, Spread: seconds(s.Spread),
+		Missed: cmp.Or(string(s.Missed), "skip"), Within: seconds(s.Within), Overlap: cmp.Or(string(s.Overlap), "skip"), CatchUp: seconds(s.CatchUp),
+		Upcoming: s.Times,
+	}
+}
+
+func (v *v2) schedules() {
+	respond(v, op("GET /jobs/{project}/{job}/skipped", "list-skipped-times", "List the latest scheduled times that requested no run"), func(ctx context.Context, in *struct {
+		JobInput
+		Paging
+	},
+	) (page Page[SkippedTime], err error) {
+		j, err := v.job(ctx, in.JobInput)
+		if err != nil {
+			return page, err
+		}
+		list, err := v.Scheduler.Skipped(ctx, in.Project, j)
+		if err != nil {
+			return page, err
+		}
+		return pageInOrder(in.Paging, each(list, func(f model.Firing) SkippedTime { return SkippedTime{f.Time, f.Reason} }))
+	})
+}

@@ -1,0 +1,39 @@
+package runindex
+
+import (
+	"context"
+	"crypto/sha256"
+	"encoding/hex"
+	"fmt"
+	"path/filepath"
+
+	"volant/controller/record"
+	"volant/controller/server/model"
+)
+
+// ID identifies a finding in a URL for as long as it stays the same.
+func (f *Finding) ID() string {
+	sum := sha256.Sum256(fmt.Appendf(nil, "%q %q %q %d %q", f.State, f.Job, f.Task, f.Number, f.Message))
+	return hex.EncodeToString(sum[:8])
+}
+
+// Finding returns the open finding with an ID, or a model.NotFoundError.
+func (h *History) Finding(ctx context.Context, id string) (*Finding, error) {
+	fleet, err := h.Fleet(ctx, "")
+	if err != nil {
+		return nil, err
+	}
+	for _, f := range fleet.Findings {
+		if f.ID() == id {
+			return f, nil
+		}
+	}
+	return nil, model.NotFoundError("There is no such open finding.")
+}
+
+// RunOf describes the run of a report as lists do.
+func RunOf(r *record.Report) *model.Run {
+	run := &indexedRun(r, r.Recaps()).Run
+	run.Sender = record.Dir(filepath.Dir(r.Path)).From(r.ID)
+	return run
+}
