@@ -11,6 +11,9 @@ import (
 	"volant/controller/server/store"
 )
 
+// ErrNoRole tells a user why a correct password does not log in.
+const ErrNoRole = InputError("Your account has no role yet. Ask an administrator to give you one.")
+
 const errNameTaken = InputError("An account or an invitation has this name already.")
 
 // InviteWithoutRole creates a link for a new user who cannot log in until an administrator sets a

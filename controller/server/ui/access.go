@@ -116,6 +116,9 @@ func (p *Pages) login(w http.ResponseWriter, r *http.Request) {
 func (p *Pages) loggingIn(w http.ResponseWriter, r *http.Request) {
 	next, name := auth.Local(r.PostForm.Get("next")), r.PostForm.Get("name")
 	who, err := p.Access.Login(r.Context(), name, r.PostForm.Get("password"))
+	if err == nil && who.Role == "" {
+		err = auth.ErrNoRole
+	}
 	if err != nil {
 		if p.mistaken(w, r, err) {
 			p.showLogin(w, r, http.StatusUnprocessableEntity, &loginPage{Next: next, form: wrong("login", err, map[string]string{"name": clipped(name)})})
@@ -201,6 +204,10 @@ func (p *Pages) accept(w http.ResponseWriter, r *http.Request) {
 	var who *model.User
 	if password == r.PostForm.Get("again") {
 		who, err = p.Access.Accept(r.Context(), secret, name, password)
+	}
+	if err == nil && who.Role == "" {
+		p.showLogin(w, r, http.StatusOK, &loginPage{Next: "/", form: wrong("login", auth.ErrNoRole, nil)})
+		return
 	}
 	if err == nil {
 		p.Access.Begin(w, r, who, auth.ByLink)
