@@ -8,7 +8,6 @@ import (
 
 	"github.com/danielgtaylor/huma/v2"
 
-	"volant/controller/server/auth"
 	"volant/controller/server/model"
 )
 
@@ -24,7 +23,7 @@ func (a *API) findings() {
 	},
 	) (*answer[*model.Mark], error) {
 		m := &model.Mark{Reason: in.Body.Reason, Until: in.Body.Until, Key: in.Body.FindingKey}
-		if err := a.mark(ctx, m); err != nil {
+		if err := a.History.Mark(ctx, m); err != nil {
 			return nil, a.requestError(err)
 		}
 		return &answer[*model.Mark]{m}, nil
@@ -39,23 +38,10 @@ func (a *API) findings() {
 	})
 }
 
-func (a *API) mark(ctx context.Context, m *model.Mark) error {
-	if p := auth.From(ctx); p != nil {
-		m.User = p.Name
-	}
-	if err := a.History.Mark(ctx, m); err != nil {
-		return err
-	}
-	action, detail := m.Entry()
-	a.Access.Log(ctx, action, m.Key.String(), detail)
-	return nil
-}
-
 func (a *API) unmark(ctx context.Context, id int64) error {
 	m, err := a.History.Unmark(ctx, id)
 	if err != nil || m == nil {
 		return cmp.Or[error](err, model.NotFoundError("There is no such mark."))
 	}
-	a.Access.Log(ctx, "finding open again", m.Key.String(), "")
 	return nil
 }

@@ -157,7 +157,7 @@ func (v *v2) markFinding(ctx context.Context, id string, in Silence) (Mark, stri
 		return Mark{}, "", err
 	}
 	m := &model.Mark{Reason: strings.TrimSpace(in.Reason), Until: in.ExpiresAt, Key: model.FindingKey{State: f.State, Job: f.Job, Task: f.Task, Hosts: in.Hosts}}
-	err = v.mark(ctx, m)
+	err = v.History.Mark(ctx, m)
 	return markOf(*m), fmt.Sprint("/marks/", m.ID), err
 }
 

@@ -10,7 +10,6 @@ import (
 	"volant/controller/server/executor"
 	"volant/controller/server/jobs"
 	"volant/controller/server/model"
-	"volant/controller/server/scheduler"
 	"volant/controller/server/yamlfile"
 )
 
@@ -42,6 +41,8 @@ type Job struct {
 	NextRunAt    time.Time           `json:"next_run_at,omitzero"`
 	LastRun      *Run                `json:"last_run,omitempty"`
 	Failures     List[model.Failure] `json:"failures" doc:"Of the job and its project"`
+
+	job *jobs.Job
 }
 
 // Prompt is a variable that a requester chooses.
@@ -73,6 +74,8 @@ type Rules struct {
 	Windows          List[string] `json:"maintenance_windows"`
 	AdhocTeams       List[string] `json:"adhoc_teams"`
 	Parallel         bool         `json:"parallel"`
+	Concurrent       bool         `json:"concurrent" doc:"Its runs may overlap if they have no common host"`
+	ApprovalTimeout  float64      `json:"approval_timeout_seconds,omitempty" doc:"Default: 7 days"`
 	Retry            bool         `json:"retry"`
 	Timeout          float64      `json:"timeout_seconds,omitempty"`
 	StopAboveHosts   int          `json:"stop_above_hosts,omitempty"`
@@ -107,25 +110,22 @@ func (v *v2) jobs() {
 		Project string `query:"project"`
 	},
 	) (Page[Job], error) {
-		describe, err := v.jobDescriber(ctx)
-		if err != nil {
-			return Page[Job]{}, err
-		}
 		var list []Job
 		for _, p := range v.Executor.Projects.Visible(ctx) {
 			if !differs(in.Project, p.Name) {
-				list = append(list, each(p.Jobs, func(j *jobs.Job) Job { return describe(p.Name, j) })...)
+				list = append(list, each(p.Jobs, func(j *jobs.Job) Job { return definitionOf(p.Name, j) })...)
 			}
 		}
-		return pageByKey(in.Paging, list, func(j Job) string { return j.Project + "/" + j.Name })
+		page, err := pageByKey(in.Paging, list, func(j Job) string { return j.Project + "/" + j.Name })
+		return page, cmp.Or(err, v.addJobState(ctx, page.Items))
 	})
 	respond(v, op("GET /jobs/{project}/{job}", "get-job", "Get a job"), func(ctx context.Context, in *JobInput) (*Job, error) {
 		j, err := v.job(ctx, *in)
 		if err != nil {
 			return nil, err
 		}
-		describe, err := v.jobDescriber(ctx)
-		return new(describe(in.Project, j)), err
+		list := []Job{definitionOf(in.Project, j)}
+		return &list[0], v.addJobState(ctx, list)
 	})
 	respond(v, op("GET /jobs/{project}/{job}/findings", "list-job-findings", "List what the last run of a job found on each host"), v.jobFindings)
 	respond(v, op("GET /jobs/{project}/{job}/scan", "scan-job", "Find the tasks of a job that change hosts in check mode"), func(ctx context.Context, in *JobInput) (*Scan, error) {
@@ -159,21 +159,27 @@ func (v *v2) jobFindings(ctx context.Context, in *struct {
 	return pageInOrder(in.Paging, each(list, v.findingOf))
 }
 
-// jobDescriber reads the state of all jobs once, and returns a function that describes one.
-func (v *v2) jobDescriber(ctx context.Context) (func(project string, j *jobs.Job) Job, error) {
+// addJobState completes the results of definitionOf.
+func (v *v2) addJobState(ctx context.Context, list []Job) error {
 	latest, runsErr := v.History.Index.LatestRuns(ctx)
 	failures, failuresErr := v.Executor.Projects.Failures(ctx)
-	now := v.Executor.Now()
-	return func(project string, j *jobs.Job) Job {
-		out := definitionOf(project, j)
-		out.InWindow, out.Failures = executor.RulesOf(j).InWindow(now), model.FailuresOf(failures, project, j.Name)
-		out.Schedules, out.NextRunAt = each(scheduler.Upcoming(project, j, now, upcomingTimes), scheduleOf), scheduler.Next(project, j, now)
-		if last := latest[project+"/"+j.Name]; last != nil {
-			out.LastRun = new(runOf(last))
+	next, nextErr := v.Scheduler.NextTimes(ctx)
+	for i := range list {
+		j := &list[i]
+		name := j.Project + "/" + j.Name
+		j.InWindow, j.NextRunAt = executor.RulesOf(j.job).InWindow(v.Executor.Now()), next[name]
+		j.Failures = model.FailuresOf(failures, j.Project, j.Name)
+		j.Rights = rightNames(func(r model.Rights) bool { return model.PermissionsFrom(ctx).May(r, j.Project, j.Name) })
+		if last := latest[name]; last != nil {
+			j.LastRun = new(runOf(last))
 		}
-		out.Rights = rightNames(func(r model.Rights) bool { return model.PermissionsFrom(ctx).May(r, project, j.Name) })
-		return out
-	}, errors.Join(runsErr, failuresErr)
+		schedules, err := v.Scheduler.Schedules(ctx, j.Project, j.job, upcomingTimes)
+		if err != nil {
+			return err
+		}
+		j.Schedules = each(schedules, scheduleOf)
+	}
+	return errors.Join(runsErr, failuresErr, nextErr)
 }
 
 func definitionOf(project string, j *jobs.Job) Job {
@@ -181,7 +187,7 @@ func definitionOf(project string, j *jobs.Job) Job {
 		return each(list, func(at yamlfile.At[string]) string { return at.Value })
 	}
 	out := Job{
-		Project: project, Name: j.Name, Description: j.Description, Playbooks: paths(j.Playbook), Inventories: paths(j.Inventory), Limit: j.Limit,
+		job: j, Project: project, Name: j.Name, Description: j.Description, Playbooks: paths(j.Playbook), Inventories: paths(j.Inventory), Limit: j.Limit,
 		Tags: j.Tags, SkipTags: j.SkipTags, Diff: j.Diff, Forks: j.Forks, Vars: executor.Masked("", j.Vars), SSHKey: j.SSHKey, Vault: j.Vault,
 		Secrets: j.Secrets, Push: j.Push, Notify: j.Notify, Rules: rulesOf(executor.RulesOf(j)),
 		Launch: AllowedOptions{j.Launch.Ref, j.Launch.Tags, j.Launch.SkipTags, j.Launch.Verbosity, paths(j.Launch.Inventories)},
@@ -204,5 +210,6 @@ func rulesOf(r model.Rules) Rules {
 	return Rules{
 		CheckOnly: r.CheckOnly, StrictCheck: r.StrictCheck, Approve: r.Approve, Windows: each(r.Windows, model.Window.String), AdhocTeams: r.AdhocGroups,
 		Parallel: r.Parallel, Retry: r.Retry, Timeout: r.Timeout.Seconds(), StopAboveHosts: r.StopAboveHosts, StopAbovePercent: r.StopAbovePercent,
+		Concurrent: r.Concurrent, ApprovalTimeout: r.ApprovalTimeout.Seconds(),
 	}
 }

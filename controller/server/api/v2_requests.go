@@ -34,7 +34,18 @@ type Request struct {
 	Rules       Rules                      `json:"rules"`
 	Options     ChosenOptions              `json:"options"`
 	Answers     map[string]json.RawMessage `json:"answers" doc:"The values of its prompts, including defaults; secrets are masked"`
+	Review      *Review                    `json:"review,omitempty" doc:"While it awaits approval; not in lists"`
 	Digest      string                     `json:"digest" doc:"Identifies all that it runs; an approval names it"`
+}
+
+// Review is what an approver sees besides the request.
+type Review struct {
+	ExpiresAt  time.Time    `json:"expires_at,omitzero"`
+	Hosts      List[string] `json:"hosts" doc:"The hosts that its plays name"`
+	HostsError string       `json:"hosts_error,omitempty" doc:"Why the hosts are unknown"`
+	Subject    string       `json:"commit_subject,omitempty"`
+	Author     string       `json:"commit_author,omitempty"`
+	LastCheck  *Run         `json:"last_check,omitempty" doc:"The job's latest run in check mode"`
 }
 
 // ChosenOptions are the choices of the requester.
@@ -48,6 +59,7 @@ type ChosenOptions struct {
 	SkipTags  List[string] `json:"skip_tags,omitempty"`
 	Verbosity int          `json:"verbosity,omitempty"`
 	Inventory string       `json:"inventory,omitempty"`
+	Schedule  string       `json:"schedule_id,omitempty" doc:"The schedule whose variables it has"`
 	Command   *Command     `json:"command,omitempty"`
 }
 
@@ -70,14 +82,24 @@ func (v *v2) listedRequest(ctx context.Context, q *model.Request) Request {
 		RequestedAt: q.Requested, StartedAt: q.Started, ApprovedBy: q.Approver, Run: q.Run, Server: q.Server, Retry: q.Retry,
 		MayApprove: q.State == model.RequestAwaitingApproval && v.Executor.MayDecide(ctx, q),
 		Content:    q.Content, Definition: q.Definition, Rules: rulesOf(q.Rules), Answers: answersOf(q.RunSpec), Digest: q.Digest(),
-		Options: ChosenOptions{o.Check, o.Force, o.Limit, o.Hosts, o.Ref, o.Tags, o.SkipTags, o.Verbosity, o.Inventory, (*Command)(o.Command)},
+		Options: ChosenOptions{o.Check, o.Force, o.Limit, o.Hosts, o.Ref, o.Tags, o.SkipTags, o.Verbosity, o.Inventory, o.Schedule, (*Command)(o.Command)},
 	}
 }
 
 func (v *v2) requestOf(ctx context.Context, q *model.Request) (out Request, err error) {
 	out = v.listedRequest(ctx, q)
-	out.WaitingFor, err = v.Executor.Waits(ctx, q)
-	return out, err
+	if out.WaitingFor, err = v.Executor.Waits(ctx, q); err != nil || q.State != model.RequestAwaitingApproval {
+		return out, err
+	}
+	r, err := v.Executor.Review(ctx, q)
+	if err != nil {
+		return out, err
+	}
+	out.Review = &Review{ExpiresAt: r.Expires, Hosts: r.Hosts, HostsError: r.HostsError, Subject: r.Subject, Author: r.Author}
+	if r.LastCheck != nil {
+		out.Review.LastCheck = new(runOf(r.LastCheck))
+	}
+	return out, nil
 }
 
 // answersOf returns the prompt values of a run with their types.
@@ -87,8 +109,10 @@ func answersOf(s model.RunSpec) map[string]json.RawMessage {
 		out[name], _ = json.Marshal(text) // a string always encodes
 	}
 	for name, p := range cmp.Or(s.Definition, &model.Definition{}).Prompts {
-		if !p.Secret {
+		if p.Value != nil {
 			out[name] = p.Value
+		} else if !p.Secret { // the variable is undefined
+			delete(out, name)
 		}
 	}
 	return out

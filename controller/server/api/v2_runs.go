@@ -1,6 +1,7 @@
 package api
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"time"
@@ -47,6 +48,7 @@ type RunDetail struct {
 	Truncated  bool                       `json:"truncated" doc:"The run is too long: tasks and findings cover only its beginning"`
 	Spent      map[string]float64         `json:"spent_seconds" doc:"Summed over hosts: render, connect, network, host and wait"`
 	Previous   string                     `json:"previous_run_id,omitempty" doc:"With the same job, inventory and mode"`
+	Stats      *record.Stats              `json:"stats,omitempty" doc:"The results of set_stats; secrets are masked"`
 	Request    int64                      `json:"request_id,omitempty"`
 	Answers    map[string]json.RawMessage `json:"answers,omitempty" doc:"The values of its prompts; secrets are masked"`
 }
@@ -161,6 +163,7 @@ func runDetailOf(r *record.Report) *RunDetail {
 	s := r.Spent
 	return &RunDetail{
 		Run: runOf(runindex.RunOf(r)), Command: r.Args, Incomplete: r.End.Incomplete(), Truncated: r.Cut, Request: r.Request,
+		Stats: cmp.Or(r.End, &record.End{}).Stats,
 		Spent: map[string]float64{"render": seconds(s.Render), "connect": seconds(s.Connect), "network": seconds(s.Wire), "host": seconds(s.Host), "wait": seconds(s.Wait)},
 	}
 }

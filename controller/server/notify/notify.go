@@ -17,6 +17,7 @@ import (
 	"text/template"
 	"time"
 
+	"volant/controller/server/auth"
 	"volant/controller/server/model"
 	"volant/controller/server/runindex"
 	"volant/controller/server/settings"
@@ -145,7 +146,9 @@ func (n *Notifier) Test(ctx context.Context, target, who string) error {
 		return model.UserError("The server's settings have no such target under notify.")
 	}
 	test := &Notification{Title: "A test of Volant", Text: cmp.Or(who, "A user") + " sent this test notification to " + target + ".", Outcome: "test", URL: n.Address + "/notices"}
-	if err := n.DB.Update(ctx, func(tx *store.Tx) error { return n.add(ctx, tx, target, test) }); err != nil {
+	if err := n.DB.Update(ctx, func(tx *store.Tx) error {
+		return errors.Join(n.add(ctx, tx, target, test), auth.Audit(ctx, tx, "notice tested", target, ""))
+	}); err != nil {
 		return err
 	}
 	select {

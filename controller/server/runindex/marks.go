@@ -2,11 +2,13 @@ package runindex
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"time"
 	"unicode/utf8"
 
+	"volant/controller/server/auth"
 	"volant/controller/server/model"
 	"volant/controller/server/store"
 )
@@ -22,6 +24,9 @@ const errMayNotMark = model.ForbiddenError("This requires the right to run the j
 // Mark acknowledges or silences a finding. Invalid marks return a model.UserError.
 func (h *History) Mark(ctx context.Context, m *model.Mark) error {
 	m.At = time.Now()
+	if u := auth.From(ctx); u != nil {
+		m.User = u.Name
+	}
 	switch {
 	case len(m.Reason) > maxReason || !utf8.ValidString(m.Reason):
 		return model.UserError(fmt.Sprintf("The reason has more than %d characters.", maxReason))
@@ -63,7 +68,8 @@ func (h *History) Mark(ctx context.Context, m *model.Mark) error {
 		if n >= maxMarks {
 			return model.UserError("Too many findings are silenced. End some of the silences first.")
 		}
-		return tx.AddMark(ctx, m)
+		action, detail := m.Entry()
+		return errors.Join(tx.AddMark(ctx, m), auth.Audit(ctx, tx, action, m.Key.String(), detail))
 	})
 }
 
@@ -78,7 +84,9 @@ func (h *History) Unmark(ctx context.Context, id int64) (*model.Mark, error) {
 	if !may.MayOnFinding(model.RightRun, marks[i].Key.State, marks[i].Key.Job) {
 		return nil, errMayNotMark
 	}
-	return &marks[i], h.write(ctx, func(tx *store.Tx) error { return tx.DeleteMark(ctx, id) })
+	return &marks[i], h.write(ctx, func(tx *store.Tx) error {
+		return errors.Join(tx.DeleteMark(ctx, id), auth.Audit(ctx, tx, "finding open again", marks[i].Key.String(), ""))
+	})
 }
 
 // applyMarks splits findings into open and silenced ones. It does not modify them.

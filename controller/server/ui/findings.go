@@ -7,7 +7,6 @@ import (
 	"strings"
 	"time"
 
-	"volant/controller/server/auth"
 	"volant/controller/server/model"
 )
 
@@ -16,9 +15,6 @@ func (p *Pages) mark(w http.ResponseWriter, r *http.Request) {
 	m := &model.Mark{
 		Reason: strings.TrimSpace(r.PostForm.Get("reason")),
 		Key:    model.FindingKey{State: model.HostStatus(r.PostForm.Get("state")), Job: r.PostForm.Get("job"), Task: r.PostForm.Get("task")},
-	}
-	if who := auth.From(r.Context()); who != nil {
-		m.User = who.Name
 	}
 	if r.PostForm.Get("what") == "silence" {
 		day, err := time.ParseInLocation(time.DateOnly, r.PostForm.Get("until"), time.Local)
@@ -33,10 +29,6 @@ func (p *Pages) mark(w http.ResponseWriter, r *http.Request) {
 		p.requestError(w, r, err)
 		return
 	}
-	if p.Access != nil {
-		action, detail := m.Entry()
-		p.Access.Log(r.Context(), action, m.Key.String(), detail)
-	}
 	http.Redirect(w, r, "/", http.StatusSeeOther)
 }
 
@@ -47,13 +39,10 @@ func (p *Pages) unmark(w http.ResponseWriter, r *http.Request) {
 		p.Error(w, r, http.StatusNotFound, nil)
 		return
 	}
-	m, err := p.History.Unmark(r.Context(), id)
+	_, err = p.History.Unmark(r.Context(), id)
 	if err != nil {
 		p.requestError(w, r, err)
 		return
-	}
-	if m != nil && p.Access != nil {
-		p.Access.Log(r.Context(), "finding open again", m.Key.String(), "")
 	}
 	http.Redirect(w, r, "/", http.StatusSeeOther)
 }

@@ -55,8 +55,5 @@ func (p *Pages) testNotice(w http.ResponseWriter, r *http.Request) {
 		p.Error(w, r, http.StatusInternalServerError, err)
 		return
 	}
-	if p.Access != nil {
-		p.Access.Log(r.Context(), "notice tested", target, "")
-	}
 	http.Redirect(w, r, "/notices", http.StatusSeeOther)
 }
