@@ -23,7 +23,7 @@ func (o Options) Recorded() record.Variant {
 func (o Options) Launch() (parts []string) {
 	add := func(name, value string) {
 		if value != "" {
-			parts = append(parts, name+" "+Quote(value))
+			parts = append(parts, name+" "+value)
 		}
 	}
 	add("ref", o.Ref)
