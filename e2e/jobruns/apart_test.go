@@ -83,7 +83,7 @@ func TestApart(t *testing.T) {
 		}
 	}
 	for path, text := range map[string]string{
-		"infra/volant.yml": "defaults: {inventory: hosts, parallel: true}\njobs:\n  spy: {playbook: spy.yml, secrets: {own: own}}\n  slow: {playbook: slow.yml}\n  theirs: {playbook: slow.yml, secrets: {a: theirs}}\n",
+		"infra/volant.yml": "defaults: {inventory: hosts, parallel: true}\njobs:\n  spy: {playbook: spy.yml, secrets: {own: own}, env: {KEY: {secret: own, file: true}}}\n  slow: {playbook: slow.yml}\n  theirs: {playbook: slow.yml, secrets: {a: theirs}}\n",
 		"infra/hosts":      playbooks["hosts"], "shop/hosts": playbooks["hosts"], "infra/slow.yml": playbooks["slow.yml"],
 		"shop/slow.yml":   strings.Replace(playbooks["slow.yml"], "sleep 30", "sleep 180", 1), // it lasts for most of the test
 		"shop/volant.yml": "jobs:\n  slow: {playbook: slow.yml, inventory: hosts, parallel: true, secrets: {theirs: theirs}}\n",
@@ -92,6 +92,7 @@ func TestApart(t *testing.T) {
   gather_facts: false
   tasks:
     - {name: Its own, assert: {that: ["own == 'walnut-' ~ 'cabinet-17'"]}}
+    - {name: Its own file, shell: 'cat "$KEY"', register: key, failed_when: key.stdout != own}
     - {name: Who is it, command: id -un, register: id, failed_when: id.stdout != 'OWN'}
     - {name: With which groups, command: id -Gn, register: id, failed_when: id.stdout != 'OWN'}
     - {name: Is there another run, command: pgrep -u NAME}

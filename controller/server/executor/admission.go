@@ -112,6 +112,7 @@ func (e *Executor) admit(ctx context.Context, q *model.Request) (spec model.RunS
 	at, err := e.requestedProject(q, p)
 	if err == nil && at != p {
 		content = q.Content
+		content.Branches = e.Projects.Branches(at)
 		j, err = at.Job(q.Job)
 	}
 	if err == nil {

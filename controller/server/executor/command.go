@@ -27,7 +27,7 @@ import (
 // sealed with it. Variables, keys and passwords are passed as files in memory.
 func (e *Executor) command(ctx context.Context, s model.RunSpec, p *projects.Project, secrets map[string]string) (*exec.Cmd, *osuser.Files, error) {
 	u, userErr := e.Projects.User(s.Project)
-	env, err := e.Projects.RunEnviron(p)
+	env, err := e.Projects.RunEnviron(p.WithBranches(s.Content.Branches))
 	if err := cmp.Or(userErr, err); err != nil {
 		return nil, nil, err
 	}

@@ -55,7 +55,7 @@ func (e *Executor) jobEnviron(ctx context.Context, project string, d *model.Defi
 		default:
 			environ = append(environ, name+"="+v.Text)
 		}
-		list = append(list, jobenv.Variable{Name: name, Secret: v.Secret != "" || record.SecretName(name), File: v.File})
+		list = append(list, jobenv.Variable{Name: name, Secret: v.Secret != "" || v.File && record.SecretName(name), File: v.File})
 	}
 	if len(list) > 0 {
 		environ = append(environ, jobenv.Encode(list))
@@ -98,6 +98,9 @@ func (e *Executor) requestEnviron(q *model.Request) []string {
 		awx["job_type"] = "check"
 	}
 	awx["project_revision"], awx["project_scm_branch"] = q.Content.Commit, e.Settings.Current().Projects[q.Project].Branch
+	if q.Options.Ref != "" {
+		awx["job_scm_branch"] = q.Options.Ref
+	}
 	awx["inventory_name"] = strings.Join(launched(q.RunSpec).Inventories, ",")
 	if host, err := os.Hostname(); err == nil {
 		awx["execution_node"] = host

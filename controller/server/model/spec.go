@@ -32,6 +32,7 @@ type RunSpec struct {
 type Content struct {
 	Commit    string `json:"commit,omitempty" doc:"The commit of a project in git"`
 	Directory string `json:"directory,omitempty" doc:"The digest of a directory project"`
+	Branches  string `json:"branches,omitempty" doc:"A line with URL, branch and commit for each role or collection that follows a branch"`
 }
 
 // Definition is the part of a job that determines the command of a run.

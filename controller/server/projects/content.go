@@ -47,8 +47,9 @@ func (m *Manager) At(current *Project, commit string) (*Project, error) {
 // links and what they point to. It leaves out what Python, git and runs write there.
 func (m *Manager) Content(p *Project) (c model.Content, newest string, err error) {
 	s := m.state(p.Name)
+	c.Branches = m.Branches(p)
 	if s.Git != "" {
-		return model.Content{Commit: p.Commit}, "", nil
+		return model.Content{Commit: p.Commit, Branches: c.Branches}, "", nil
 	}
 	w := &walk{root: p.Path, visited: map[[2]uint64]bool{}}
 	cached := *cmp.Or(s.digests.Load(), new(map[fileid.ID][]byte))
@@ -72,7 +73,7 @@ func (m *Manager) Content(p *Project) (c model.Content, newest string, err error
 		return c, "", err
 	}
 	s.digests.Store(&digests)
-	return model.Content{Directory: hex.EncodeToString(sum.Sum(nil))}, w.newest, nil
+	return model.Content{Directory: hex.EncodeToString(sum.Sum(nil)), Branches: c.Branches}, w.newest, nil
 }
 
 // outputs returns the paths, relative to the project, that the server or Ansible's settings write to.

@@ -18,7 +18,10 @@ import (
 // ansibleEnviron adds those that a project's ansible.cfg may set, too.
 var passed = strings.Fields(`PATH HOME USER LOGNAME LANG LC_ALL TZ TMPDIR XDG_STATE_HOME XDG_DATA_HOME XDG_CACHE_HOME
 	http_proxy https_proxy ftp_proxy all_proxy no_proxy HTTP_PROXY HTTPS_PROXY FTP_PROXY ALL_PROXY NO_PROXY
-	SSL_CERT_FILE SSL_CERT_DIR CURL_CA_BUNDLE REQUESTS_CA_BUNDLE PIP_CERT GIT_SSL_CAINFO GIT_SSL_CAPATH GIT_PROXY_SSL_CAINFO`)
+	SSL_CERT_FILE SSL_CERT_DIR CURL_CA_BUNDLE REQUESTS_CA_BUNDLE PIP_CERT GIT_SSL_CAINFO GIT_SSL_CAPATH GIT_PROXY_SSL_CAINFO AWS_CA_BUNDLE`)
+
+// passedToInstall are the variables that only the installation of requirements gets.
+var passedToInstall = strings.Fields(`PIP_INDEX_URL PIP_EXTRA_INDEX_URL PIP_NO_INDEX PIP_FIND_LINKS PIP_TRUSTED_HOST PIP_PROXY PIP_CLIENT_CERT PIP_CONFIG_FILE`)
 
 const (
 	collectionsPath = "ANSIBLE_COLLECTIONS_PATH"
@@ -35,6 +38,17 @@ func (m *Manager) Environ(project string) []string {
 		}
 	}
 	return m.state(project).user.Environ(out)
+}
+
+// installEnviron returns the environment of the programs that fetch requirements.
+func (m *Manager) installEnviron(s *state, p *Project) []string {
+	out := slices.Concat(m.Environ(s.name), m.ansibleEnviron(s, p, ""), []string{"GIT_TERMINAL_PROMPT=0"})
+	for _, name := range passedToInstall {
+		if value := m.getenv(name); value != "" {
+			out = append(out, name+"="+value)
+		}
+	}
+	return out
 }
 
 // getenv returns a variable of the server's environment, unless it is a secret.

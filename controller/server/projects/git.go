@@ -8,7 +8,6 @@ import (
 	"net"
 	"net/url"
 	"os/exec"
-	"path/filepath"
 	"strings"
 	"syscall"
 	"time"
@@ -62,7 +61,7 @@ func parseRemote(address string) remote {
 }
 
 // sshCommand adds the project's key if ssh is called for the project's host and port. The host is
-// the argument before the last. ssh closes inherited files, so it opens the key through its parent.
+// the argument before the last.
 const sshCommand = `f() {
 	host= port=22 last=
 	for arg; do
@@ -70,7 +69,7 @@ const sshCommand = `f() {
 		host=$last last=$arg
 	done
 	if [ -n "$VOLANT_GIT_KEY" ] && [ "$(printf %s "${host##*@}" | tr A-Z a-z):$port" = "$VOLANT_GIT_HOST" ]; then
-		set -- -o IdentitiesOnly=yes -i "/proc/$PPID/fd/$VOLANT_GIT_KEY" "$@"
+		set -- -o IdentitiesOnly=yes -i "$VOLANT_GIT_KEY" "$@"
 	fi
 	exec ssh -o BatchMode=yes -o StrictHostKeyChecking=accept-new -o ConnectTimeout=30 -o ServerAliveInterval=20 "$@"
 }; f`
@@ -79,7 +78,11 @@ const sshCommand = `f() {
 func (m *Manager) git(ctx context.Context, s *state, args ...string) (string, error) {
 	ctx, cancel := context.WithTimeoutCause(ctx, gitTimeout, fmt.Errorf("it takes longer than %s", gitTimeout))
 	defer cancel()
-	r, files := parseRemote(s.Git), osuser.Files{User: s.user}
+	files := &osuser.Files{User: s.user}
+	credentials, hidden, err := m.credentials(ctx, s, files)
+	if err != nil {
+		return "", err
+	}
 	env := append(m.Environ(s.name), "GIT_TERMINAL_PROMPT=0", "GIT_ASKPASS=/bin/false", "SSH_ASKPASS=/bin/false", "LC_ALL=C",
 		"GIT_SSH_COMMAND="+sshCommand, "GIT_SSH_VARIANT=ssh")
 	config := []string{
@@ -88,44 +91,19 @@ func (m *Manager) git(ctx context.Context, s *state, args ...string) (string, er
 	if _, err := exec.LookPath("git-lfs"); err == nil { // also without `git lfs install`
 		config = append(config, "filter.lfs.process=git-lfs filter-process", "filter.lfs.required=true")
 	}
-	if s.Key != "" && r.ssh != "" {
-		key, err := m.Secret(ctx, s.name, s.Key)
-		if err != nil {
-			return "", err
-		}
-		env = append(env, "VOLANT_GIT_HOST="+r.ssh, "VOLANT_GIT_KEY="+filepath.Base(files.Add(key+"\n")))
-	}
-	if s.Token != "" && r.password == "" {
-		var err error
-		if r.password, err = m.Secret(ctx, s.name, s.Token); err != nil {
-			return "", err
-		}
-	}
-	if r.password != "" && r.origin != "" {
-		user := cmp.Or(s.Username, r.user, "oauth2")
-		if strings.ContainsAny(user+r.password, "\r\n\x00") {
-			return "", errors.New("the token or its user name has more than one line")
-		}
-		// The empty value keeps the machine's own helpers from storing the token.
-		helper := "credential." + r.origin + ".helper="
-		config = append(config, helper, helper+"!f() { cat "+files.Add("username="+user+"\npassword="+r.password+"\n")+"; }; f")
-	}
 	var options []string
 	for _, c := range config {
 		options = append(options, "-c", c)
 	}
 	cmd := s.command(ctx, "git", append(options, args...)...)
 	var out, stderr output
-	cmd.Dir, cmd.Env, cmd.Stdout, cmd.Stderr = m.directory(s), env, &out, &stderr
-	err := files.Start(cmd)
+	cmd.Dir, cmd.Env, cmd.Stdout, cmd.Stderr = m.directory(s), append(env, credentials...), &out, &stderr
+	err = files.Start(cmd)
 	if err == nil {
 		err = cmd.Wait()
 	}
 	if err != nil && !errors.Is(err, exec.ErrWaitDelay) { // a background process of git or ssh may hold the pipes
-		text := strings.TrimSpace(string(stderr))
-		if r.password != "" { // the host may echo it
-			text = strings.ReplaceAll(text, r.password, "********")
-		}
+		text := strings.TrimSpace(hidden.Masker.Hide(string(stderr))) // the host may echo a password
 		return "", fmt.Errorf("git: %s (%w)", text, cmp.Or(context.Cause(ctx), err))
 	}
 	return strings.TrimSpace(string(out)), nil

@@ -29,6 +29,7 @@ type Project struct {
 
 	text         []byte   // the volant.yml that has Jobs
 	requirements []string // files, relative to Path
+	branches     string   // see WithBranches
 }
 
 // rereadAfter is the least time for which a directory is cached while its volant.yml is

@@ -1,6 +1,7 @@
 package projects
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"encoding/hex"
@@ -9,20 +10,27 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
+
+	"volant/controller/server/model"
 )
 
 // Requirements are installed once for each content of their files, into a directory that is named
-// after its digest. Commits with the same files share it.
+// after its digest. Commits with the same files share it. An installation never changes: when a
+// branch that the requirements follow moves, there is a new one.
 //
 //	projects/NAME/requirements/DIGEST/{roles,collections,python}
+//	projects/NAME/requirements/DIGEST-BRANCHES/...    with the digest of the branches
+//	projects/NAME/requirements/DIGEST.branches        see branches.go
 
 const (
 	installTimeout   = 15 * time.Minute
 	maxInstalled     = 4 << 30 // bytes
 	maxRequirements  = 1 << 20 // bytes of one file
 	keepRequirements = 30 * 24 * time.Hour
+	keepReplaced     = time.Hour // after its last use, for commands other than runs
 	checkSizeEvery   = 2 * time.Second
 )
 
@@ -35,6 +43,25 @@ type install struct {
 
 // requirementsDir returns the directory for the requirements of a project, or "" if it has none.
 func (m *Manager) requirementsDir(p *Project) (string, error) {
+	base, err := m.requirementsBase(p)
+	current, _ := m.state(p.Name).branches(base)
+	return installationDir(base, cmp.Or(p.branches, current)), err
+}
+
+func installationDir(base, branches string) string {
+	if base == "" || branches == "" {
+		return base
+	}
+	return base + branchesDigest(branches)
+}
+
+func branchesDigest(branches string) string {
+	sum := sha256.Sum256([]byte(branches))
+	return "-" + hex.EncodeToString(sum[:16])
+}
+
+// requirementsBase is requirementsDir without the part that depends on branches.
+func (m *Manager) requirementsBase(p *Project) (string, error) {
 	if len(p.requirements) == 0 {
 		return "", nil
 	}
@@ -88,18 +115,43 @@ func (s *state) lastInstall(dir string) install {
 	return s.installs[dir]
 }
 
-// install installs the requirements of a project unless they are there.
-func (m *Manager) install(ctx context.Context, s *state, p *Project) error {
+// installed reports whether a project has an installation, although perhaps not of the newest commits.
+func (m *Manager) installed(s *state, p *Project) bool {
 	dir, err := m.requirementsDir(p)
-	if dir == "" || err != nil || s.user.Exists(dir) {
+	return err == nil && (dir == "" || s.user.Exists(dir))
+}
+
+// install installs the requirements of a project unless they are there, at the heads of the
+// branches that they follow. After an error, an earlier installation stays in use.
+func (m *Manager) install(ctx context.Context, s *state, p *Project) error {
+	base, err := m.requirementsBase(p)
+	if base == "" || err != nil {
 		return err
 	}
+	branches, lookupErr := m.remoteBranches(ctx, s, p, base)
+	switch {
+	case lookupErr != nil && m.installed(s, p):
+		return lookupErr
+	case lookupErr == nil && s.user.Exists(installationDir(base, branches)):
+		return m.setBranches(ctx, s, base, branches)
+	}
+	current, _ := s.branches(base)
+	dir := installationDir(base, current) // which Ready asks for
 	attempt := s.lastInstall(dir)
 	attempt.running = true
 	s.mu.Lock()
 	s.installs[dir] = attempt
 	s.mu.Unlock()
-	err = m.installInto(ctx, s, p, dir)
+	switch {
+	case lookupErr == nil:
+		if err = m.installInto(ctx, s, p, base, branches); err == nil {
+			err = m.setBranches(ctx, s, base, branches)
+		}
+	case current == "": // ansible-galaxy may succeed, or explain the error better
+		err = cmp.Or(m.installInto(ctx, s, p, base, ""), lookupErr)
+	default:
+		err = lookupErr
+	}
 	s.mu.Lock()
 	if s.installs[dir] = (install{err: err, ended: m.Now()}); err == nil || ctx.Err() != nil {
 		delete(s.installs, dir)
@@ -109,11 +161,8 @@ func (m *Manager) install(ctx context.Context, s *state, p *Project) error {
 	return err
 }
 
-func (m *Manager) installInto(ctx context.Context, s *state, p *Project, dir string) error {
-	fresh := dir + ".new"
-	if err := s.user.Do(func() error { return errors.Join(os.RemoveAll(fresh), os.MkdirAll(fresh, 0o700)) }); err != nil {
-		return err
-	}
+func (m *Manager) installInto(ctx context.Context, s *state, p *Project, base, branches string) error {
+	fresh := base + ".new"
 	defer s.remove(fresh) //nolint:errcheck // the next attempt removes it
 	ctx, cancel := context.WithTimeoutCause(ctx, installTimeout, fmt.Errorf("it takes longer than %s", installTimeout))
 	defer cancel()
@@ -131,34 +180,62 @@ func (m *Manager) installInto(ctx context.Context, s *state, p *Project, dir str
 			}
 		}
 	}()
+	if err := s.withLogin(func(login bool) error { return m.installFiles(ctx, s, p, fresh, login) }); err != nil {
+		return err
+	}
+	if branches != "" {
+		if now, err := m.remoteBranches(ctx, s, p, base); err != nil || now != branches {
+			return cmp.Or(err, errBranchMoved)
+		}
+	}
+	m.pruneRequirements(ctx, s, base)
+	return s.user.Do(func() error { return os.Rename(fresh, installationDir(base, branches)) })
+}
+
+// installFiles installs what each requirements file names into an emptied directory.
+func (m *Manager) installFiles(ctx context.Context, s *state, p *Project, dir string, login bool) error {
+	if err := s.user.Do(func() error { return errors.Join(os.RemoveAll(dir), os.MkdirAll(dir, 0o700)) }); err != nil {
+		return err
+	}
 	for _, name := range p.requirements {
-		cmd := s.command(ctx, m.Program, "setup", "--into", fresh, "--requirements="+name, "--installed="+m.getenv(collectionsPath))
-		var out output
-		cmd.Dir, cmd.Env, cmd.Stdout, cmd.Stderr = p.Path, append(m.Environ(s.name), m.ansibleEnviron(s, p, "")...), &out, &out
-		if err := cmd.Run(); err != nil {
-			if ctx.Err() != nil {
-				err = context.Cause(ctx)
-			} else if text := installError(string(out)); text != "" {
-				err = errors.New(printable(text))
-			}
+		galaxy := !strings.HasSuffix(name, ".txt") // pip gets no credentials: it runs the code of the packages that it builds
+		if _, err := m.download(ctx, s, p, login && galaxy, m.Program, "setup", "--into", dir, "--requirements="+name, "--installed="+m.getenv(collectionsPath)); err != nil {
 			return fmt.Errorf("%s: %w", name, err)
 		}
 	}
-	return s.user.Do(func() error {
-		entries, _ := os.ReadDir(filepath.Dir(dir)) // what cannot be removed stays until the next time
+	return nil
+}
+
+// pruneRequirements removes the installations that are not in use and were replaced, or are old.
+// What it cannot remove stays until the next time.
+func (m *Manager) pruneRequirements(ctx context.Context, s *state, base string) {
+	open, err := m.DB.OpenRequests(ctx)
+	if err != nil {
+		return
+	}
+	current, _ := s.branches(base)
+	_ = s.user.Do(func() error {
+		entries, err := os.ReadDir(filepath.Dir(base))
 		for _, e := range entries {
-			if st, err := e.Info(); err == nil && time.Since(st.ModTime()) > keepRequirements {
-				_ = os.RemoveAll(filepath.Join(filepath.Dir(dir), e.Name()))
+			path, keep := filepath.Join(filepath.Dir(base), e.Name()), keepRequirements
+			if strings.HasPrefix(path, base+"-") {
+				keep = keepReplaced
+			}
+			used := path == installationDir(base, current) || slices.ContainsFunc(open, func(q *model.Request) bool {
+				return strings.HasSuffix(path, branchesDigest(q.Content.Branches))
+			})
+			if st, err := e.Info(); err == nil && e.IsDir() && !used && time.Since(st.ModTime()) > keep {
+				_ = os.RemoveAll(path)
 			}
 		}
-		return os.Rename(fresh, dir)
+		return err
 	})
 }
 
 // installError extracts the cause from the output of ansible-galaxy or pip. ansible-galaxy reports
 // a role that it could not install as a warning.
 func installError(out string) string {
-	for _, mark := range []string{"[WARNING]: - ", "[ERROR]: ", "ERROR: "} {
+	for _, mark := range []string{"[WARNING]: - ", "[ERROR]: ", "ERROR: ", "fatal: "} {
 		_, rest, ok := strings.Cut("\n"+out, "\n"+mark)
 		if ok && (mark != "[WARNING]: - " || strings.Contains(rest, "NOT installed successfully")) {
 			rest, _, _ = strings.Cut(rest, "\n\n")

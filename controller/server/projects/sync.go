@@ -40,6 +40,7 @@ func (m *Manager) follow(ctx context.Context, s *state) {
 	}
 	for ctx.Err() == nil {
 		m.checkDirectory(ctx, s)
+		_, _ = m.behindBranches(ctx, s) // it schedules a sync, and is asked again after an error
 		inputs, err := m.inputs(ctx, s)
 		s.mu.Lock()
 		wait, changed := time.Until(s.due), err == nil && inputs != s.seen
@@ -106,8 +107,8 @@ func (m *Manager) Sync(ctx context.Context, name string) error {
 // It starts no run of the project until it has fetched that.
 func (m *Manager) Behind(ctx context.Context, project string) (bool, error) {
 	s := m.state(project)
-	if s.Git == "" {
-		return false, nil
+	if behind, err := m.behindBranches(ctx, s); behind || err != nil || s.Git == "" {
+		return behind, err
 	}
 	commit, err := m.DB.ProjectCommit(ctx, s.source)
 	return commit != "" && commit != m.Commit(project), err
@@ -251,7 +252,9 @@ func (m *Manager) candidate(ctx context.Context, s *state, head, good string, r 
 	}
 	r.set(model.FailureCommit, head, nil)
 	if head != good && m.Path(s.name) != "" {
-		err = m.install(ctx, s, p)
+		if err = m.install(ctx, s, p); m.installed(s, p) { // a branch that cannot be followed does not hold up the project
+			err = nil
+		}
 	}
 	if r.set(model.FailureRequirements, head, err); err != nil {
 		return nil

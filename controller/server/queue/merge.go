@@ -21,6 +21,9 @@ func Follows(q *model.Request) bool {
 // must not run with it. An earlier state of a directory cannot be restored, so a request that needs
 // no approval accepts changed files as long as its command stays the same.
 func Revise(q *model.Request, now model.RunSpec) (refusal string) {
+	if q.Approver == "" { // it runs the requirements that are installed at its start
+		now.Content.Branches = q.Content.Branches
+	}
 	if Follows(q) || q.Digest() == now.Digest() || q.Approver == "" && now.Content.Commit == "" && SameRun(q.RunSpec, now) {
 		return ""
 	}

@@ -177,6 +177,9 @@ func specRows(s model.RunSpec) (rows [][2]string) {
 	o, r := s.Options, s.Rules
 	add("Commit", s.Content.Commit)
 	add("Directory digest", s.Content.Directory)
+	for line := range strings.SplitSeq(s.Content.Branches, "\n") {
+		add("Requirement", line)
+	}
 	add("Mode", map[bool]string{true: "check", false: "changes hosts"}[o.Check])
 	if c := o.Command; c != nil {
 		add("Host pattern", c.Pattern)

@@ -1,0 +1,159 @@
+package projects
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"volant/controller/server/store"
+)
+
+// Roles and collections may follow a branch. The "branches" of an installation are a text with a
+// line "URL BRANCH COMMIT" for each of them. It is part of the spec of a run. A file has those of
+// the current installation, and a shared database has them too, so that all servers follow.
+
+const (
+	branchesSuffix  = ".branches"
+	lsRemoteTimeout = 2 * time.Minute
+	maxGitSources   = 500
+)
+
+// Branches returns the commits of the installed requirements that follow a branch.
+func (m *Manager) Branches(p *Project) string {
+	base, _ := m.requirementsBase(p) // RunEnviron reports the error
+	text, _ := m.state(p.Name).branches(base)
+	return text
+}
+
+// WithBranches returns the project with the installation that Branches once described. For "",
+// that is the current one.
+func (p *Project) WithBranches(branches string) *Project {
+	pinned := *p
+	pinned.branches = branches
+	return &pinned
+}
+
+// branches returns the branches of the current installation, and whether they were ever looked up.
+func (s *state) branches(base string) (text string, known bool) {
+	if base == "" {
+		return "", false
+	}
+	var b []byte
+	err := s.user.Do(func() (err error) { b, err = readRequirements(base + branchesSuffix); return err })
+	return string(b), err == nil
+}
+
+// remoteBranches asks the git hosts where the branches are now.
+func (m *Manager) remoteBranches(ctx context.Context, s *state, p *Project, base string) (string, error) {
+	var sources []gitSource
+	_ = s.user.Do(func() error {
+		for _, name := range p.requirements {
+			if !strings.HasSuffix(name, ".txt") {
+				sources = append(sources, gitSources(p.Path, filepath.Join(p.Path, name))...)
+			}
+		}
+		return nil
+	})
+	if len(sources) > maxGitSources {
+		return "", fmt.Errorf("more than %d requirements are in git", maxGitSources)
+	}
+	installed, known := s.branches(base)
+	var lines []string
+	for i, g := range sources {
+		fixed := commitForm.MatchString(g.version) || known && !strings.Contains("\n"+installed, "\n"+g.String()+" ")
+		if fixed || slices.Contains(sources[:i], g) {
+			continue
+		}
+		commit, err := m.branchHead(ctx, s, p, g)
+		if known && commit == "" && err == nil {
+			err = errors.New("the branch does not exist")
+		}
+		if err != nil {
+			return "", fmt.Errorf("checking %s for new commits: %w", g, err)
+		}
+		if commit != "" {
+			lines = append(lines, g.String()+" "+commit)
+		}
+	}
+	return strings.Join(lines, "\n"), nil
+}
+
+// branchHead returns the commit of a source, or "" if its version is not a branch.
+func (m *Manager) branchHead(ctx context.Context, s *state, p *Project, g gitSource) (string, error) {
+	ctx, cancel := context.WithTimeoutCause(ctx, lsRemoteTimeout, fmt.Errorf("it takes longer than %s", lsRemoteTimeout))
+	defer cancel()
+	ref := g.version
+	if ref != "HEAD" {
+		ref = "refs/heads/" + strings.TrimPrefix(ref, "origin/")
+	}
+	var out string
+	err := s.withLogin(func(login bool) (err error) {
+		// In "/", the configuration of a repository around the project does not apply, as for a clone.
+		out, err = m.download(ctx, s, p, login, "git", "-C", "/", "ls-remote", "--", g.url, ref)
+		return err
+	})
+	for line := range strings.Lines(out) {
+		if commit, name, _ := strings.Cut(strings.TrimSpace(line), "\t"); name == ref && commitForm.MatchString(commit) {
+			return commit, err
+		}
+	}
+	return "", err
+}
+
+// setBranches makes an installation the current one, and tells the other servers.
+func (m *Manager) setBranches(ctx context.Context, s *state, base, text string) error {
+	if old, known := s.branches(base); !known || old != text {
+		path := base + branchesSuffix
+		err := s.user.Do(func() error {
+			if err := os.WriteFile(path+".new", []byte(text), 0o600); err != nil {
+				return err
+			}
+			return os.Rename(path+".new", path)
+		})
+		if m.Changed(); err != nil {
+			return err
+		}
+	}
+	if differs, err := m.branchesDiffer(ctx, s, base, false); !differs || err != nil {
+		return err
+	}
+	defer m.DB.NotifyOthers(topic)
+	return m.DB.Update(ctx, func(tx *store.Tx) error { return tx.SetProjectCommit(ctx, s.branchesKey(base), text) })
+}
+
+func (s *state) branchesKey(base string) string { return s.source + " " + filepath.Base(base) }
+
+// branchesDiffer reports whether a shared database has other branches than this server.
+func (m *Manager) branchesDiffer(ctx context.Context, s *state, base string, ifStored bool) (bool, error) {
+	if base == "" || !m.DB.Shared() {
+		return false, nil
+	}
+	stored, err := m.DB.ProjectCommit(ctx, s.branchesKey(base))
+	local, _ := s.branches(base)
+	return err == nil && stored != local && (stored != "" || !ifStored), err
+}
+
+// behindBranches reports whether another server has installed other commits of the requirements.
+// It then schedules a sync, unless a failed one is being retried.
+func (m *Manager) behindBranches(ctx context.Context, s *state) (bool, error) {
+	if !m.DB.Shared() || s.userErr != nil {
+		return false, nil
+	}
+	base, _ := m.requirementsBase(m.Get(s.name)) // the sync reports the error
+	behind, err := m.branchesDiffer(ctx, s, base, true)
+	s.mu.Lock()
+	due := behind && s.retries == 0 && time.Until(s.due) > firstRetry
+	s.mu.Unlock()
+	if due {
+		s.syncAfter(firstRetry)
+	}
+	return behind, err
+}
+
+// errBranchMoved means that an installation may have other commits than those it is named after.
+var errBranchMoved = errors.New("a branch of the requirements moved during their installation")

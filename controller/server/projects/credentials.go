@@ -1,0 +1,82 @@
+package projects
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"os/exec"
+	"strings"
+
+	"volant/controller/record"
+	"volant/controller/server/osuser"
+	"volant/internal/masking"
+)
+
+// credentials returns the variables that give git the project's key and token, also when another
+// program starts it. hidden has the passwords that its output may repeat.
+func (m *Manager) credentials(ctx context.Context, s *state, files *osuser.Files) (env []string, hidden *record.Secrets, err error) {
+	r, hidden := parseRemote(s.Git), &record.Secrets{Masker: masking.New()}
+	hidden.AddEnviron(m.secrets.Environ())
+	if s.Key != "" && r.ssh != "" {
+		key, err := m.Secret(ctx, s.name, s.Key)
+		if err != nil {
+			return nil, nil, err
+		}
+		files.Share("VOLANT_GIT_KEY", key+"\n")
+		env = append(env, "VOLANT_GIT_HOST="+r.ssh, "GIT_SSH_COMMAND="+sshCommand, "GIT_SSH_VARIANT=ssh")
+	}
+	if s.Token != "" && r.password == "" {
+		if r.password, err = m.Secret(ctx, s.name, s.Token); err != nil {
+			return nil, nil, err
+		}
+	}
+	if r.password != "" && r.origin != "" {
+		user := cmp.Or(s.Username, r.user, "oauth2")
+		if strings.ContainsAny(user+r.password, "\r\n\x00") {
+			return nil, nil, errors.New("the token or its user name has more than one line")
+		}
+		hidden.AddShort(r.password)
+		files.Share("VOLANT_GIT_LOGIN", "username="+user+"\npassword="+r.password+"\n")
+		// This is how git passes -c on; GIT_CONFIG_COUNT needs git 2.31. The empty value keeps the
+		// machine's own helpers from storing the token.
+		helper := "'credential." + strings.ReplaceAll(r.origin, "'", `'\''`) + ".helper="
+		env = append(env, "GIT_CONFIG_PARAMETERS="+helper+"' "+helper+`!f() { cat "$VOLANT_GIT_LOGIN"; }; f'`)
+	}
+	return env, hidden, nil
+}
+
+// withLogin calls fetch with the project's credentials and, if that fails, without them. A deploy key
+// or token may open only the project's repository, and the user's own credentials the others.
+func (s *state) withLogin(fetch func(login bool) error) error {
+	err := fetch(true)
+	if err != nil && s.Key+s.Token+parseRemote(s.Git).password != "" && fetch(false) == nil {
+		return nil
+	}
+	return err
+}
+
+// download runs a program that fetches requirements, and returns its output. With login, it has
+// the project's credentials.
+func (m *Manager) download(ctx context.Context, s *state, p *Project, login bool, program string, args ...string) (string, error) {
+	files := &osuser.Files{User: s.user}
+	credentials, hidden, err := m.credentials(ctx, s, files)
+	if err != nil {
+		return "", err
+	}
+	if !login {
+		files, credentials = &osuser.Files{User: s.user}, nil
+	}
+	var out output
+	cmd := s.command(ctx, program, args...)
+	cmd.Dir, cmd.Env, cmd.Stdout, cmd.Stderr = p.Path, append(m.installEnviron(s, p), credentials...), &out, &out
+	if err = files.Start(cmd); err == nil {
+		err = cmd.Wait()
+	}
+	if err == nil || errors.Is(err, exec.ErrWaitDelay) { // a background process of git or ssh may hold the pipes
+		return string(out), nil
+	}
+	if text := installError(hidden.Masker.Hide(string(out))); text != "" {
+		err = errors.New(printable(text))
+	}
+	return "", cmp.Or(context.Cause(ctx), err)
+}
