@@ -1,6 +1,7 @@
 package server_test
 
 import (
+	"fmt"
 	"html"
 	"io"
 	"maps"
@@ -18,7 +19,9 @@ import (
 	"time"
 
 	"volant/controller/record"
+	"volant/controller/server/auth"
 	"volant/controller/server/client"
+	"volant/controller/server/model"
 	"volant/controller/server/sample"
 	"volant/controller/server/settings"
 	"volant/internal/freeport"
@@ -161,6 +164,24 @@ func crawl(t *testing.T, browser *http.Client, origin string) map[string]string 
 		}
 	}
 	return pages
+}
+
+func TestBasePathInOIDCCallback(t *testing.T) {
+	provider := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.URL.Path == "/authorize" {
+			fmt.Fprint(w, r.URL.Query().Get("redirect_uri"))
+			return
+		}
+		fmt.Fprintf(w, `{"issuer": "http://%s", "authorization_endpoint": "http://%[1]s/authorize"}`, r.Host)
+	}))
+	defer provider.Close()
+	o := options(t)
+	o.Settings.Listen = freeport.Address(t).String()
+	o.Settings.URL = "http://" + o.Settings.Listen + basePath
+	o.Settings.OIDC = &auth.OIDC{Issuer: provider.URL, ClientID: "volant", Groups: map[string]model.Role{"*": model.Viewer}}
+	if _, got := get(t, serving(t, o)+"/oidc/login"); got != o.Settings.URL+"/oidc/callback" {
+		t.Errorf("redirect_uri = %q, want the callback below %s", got, o.Settings.URL)
+	}
 }
 
 func TestBasePathIsNoRoute(t *testing.T) {

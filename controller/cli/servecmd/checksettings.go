@@ -4,7 +4,9 @@ package servecmd
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"io/fs"
 	"os"
 	"path/filepath"
 
@@ -14,14 +16,18 @@ import (
 	"volant/controller/server/settings"
 )
 
-// checkFile checks a project, or a server.yml that is named. It contacts no other server.
+// checkFile checks a project. It checks a server.yml instead if that is named, or if the directory
+// has one and no volant.yml. It contacts no other server.
 func checkFile(ctx context.Context, j *cli.Session, dir string, opt *serveOptions) error {
-	if len(opt.Files) == 0 || filepath.Base(opt.Files[0]) != settings.Name {
-		return checkJobs(ctx, j, dir, opt)
+	path := j.Dir
+	if len(opt.Files) > 0 {
+		path = j.Absolute(opt.Files[0])
 	}
-	path := j.Absolute(opt.Files[0])
-	if _, err := os.Stat(path); err != nil {
-		return &cli.Exit{Code: run.CodeUsage, Err: err}
+	if _, err := os.Stat(filepath.Join(path, jobs.Name)); errors.Is(err, fs.ErrNotExist) && filepath.Base(path) != settings.Name {
+		path = filepath.Join(path, settings.Name)
+	}
+	if st, err := os.Stat(path); err != nil || st.IsDir() || filepath.Base(path) != settings.Name {
+		return checkJobs(ctx, j, dir, opt)
 	}
 	set, err := settings.Read(filepath.Dir(path))
 	if err == nil && set.LDAP != nil {

@@ -1,0 +1,41 @@
+package main
+
+import (
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+)
+
+// TestCheckServerSettings checks the manual's LDAP examples, with and without errors.
+func TestCheckServerSettings(t *testing.T) {
+	manual, err := os.ReadFile("../../docs/access.md")
+	examples := regexp.MustCompile("(?s)```yaml\n(ldap:.*?)```").FindAllStringSubmatch(string(manual), -1)
+	if err != nil || len(examples) != 2 {
+		t.Fatalf("found %d examples, %v; want 2", len(examples), err)
+	}
+	dir := t.TempDir()
+	local := strings.NewReplacer("/etc/volant/", "")
+	openLDAP, activeDirectory := local.Replace(examples[0][1]), local.Replace(examples[1][1])
+	for _, c := range []struct {
+		settings, want string
+		code           int
+	}{
+		{openLDAP, "no errors", 0},
+		{openLDAP + "  user_filter: (uid\n", "server.yml:10:16: ldap.user_filter", 5},
+		{strings.Replace(activeDirectory, "  ca_file: corp-ca.pem\n", "", 1), "no errors", 0},
+		{activeDirectory, "reading ldap.ca_file", 5},
+	} {
+		for name, text := range map[string]string{"server.yml": c.settings, "ldap-password": "secret\n"} {
+			if err := os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600); err != nil {
+				t.Fatal(err)
+			}
+		}
+		for _, path := range []string{dir, filepath.Join(dir, "server.yml")} {
+			if out, code := called(t, "serve", "check", path); code != c.code || !strings.Contains(out, c.want) {
+				t.Errorf("%s: exit code %d, %q; want %d, %q", c.settings, code, out, c.code, c.want)
+			}
+		}
+	}
+}
