@@ -37,6 +37,7 @@ type fixture struct {
 	people   map[string]*harness.ServerClient
 	environ  []string                 // of the server, after that of the test
 	with     func(*settings.Settings) // changes the settings; may be nil
+	now      func() time.Time         // the clock of the server; may be nil
 	log      bytes.Buffer             // of the server; read after stop
 }
 
@@ -100,7 +101,7 @@ func (f *fixture) start() {
 	}
 	s := inprocess.Start(f.t, server.Options{
 		Dir: f.dir, Log: slog.New(slog.NewTextHandler(&f.log, &slog.HandlerOptions{Level: slog.LevelDebug})), Settings: set,
-		Environ: append(harness.ServerEnviron(f.home), f.environ...),
+		Environ: append(harness.ServerEnviron(f.home), f.environ...), Now: f.now,
 	})
 	f.address, f.stop = s.URL, s.Stop
 	if f.people["ana"] == nil {

@@ -76,6 +76,7 @@ type request struct {
 	options   options
 	version   int // of the project when it was made
 	pause     int // the pause during which it was made; 0 for none
+	made      time.Time
 
 	approver string
 	canceled bool
@@ -196,6 +197,11 @@ func (m *model) forbidden(q *request) string {
 		return m.lostRight(q)
 	}
 	return m.obstacle(q)
+}
+
+// expired reports whether a request has awaited approval for longer than the jobs' approval_timeout.
+func (m *model) expired(q *request) bool {
+	return q.state == awaitingApproval && m.now.Sub(q.made) > 15*time.Hour
 }
 
 // outdated reports whether the server may reject a request as things are now.

@@ -28,7 +28,7 @@ const playbook = `- hosts: all
 // wait for each other.
 func (s *sequence) jobsFile() string {
 	var b strings.Builder
-	b.WriteString("defaults: {inventory: hosts, playbook: site.yml, parallel: true, prompts: {note: {default: ''}}}\njobs:\n")
+	b.WriteString("defaults: {inventory: hosts, playbook: site.yml, parallel: true, approval_timeout: 15h, prompts: {note: {default: ''}}}\njobs:\n")
 	for i, j := range s.current().jobs {
 		fmt.Fprintf(&b, "  %s:\n    vars: {job: %[1]s, revision: %d}\n    limit: %q\n    tags: [%s]\n    check: %t\n", jobNames[i], j.revision, j.limit, j.tag, j.check)
 		if j.approve {

@@ -49,6 +49,11 @@ func (s *sequence) start() (firstLink string) {
 // setClock sets the server's clock, which then runs on.
 func (s *sequence) setClock(now time.Time) {
 	s.now = now
+	for _, q := range s.requests {
+		if q.approver == "" && s.expired(q) {
+			q.canceled, q.mayFail = true, true
+		}
+	}
 	s.offset.Store(int64(time.Until(now.Add(time.Second))))
 }
 

@@ -130,7 +130,7 @@ func (s *sequence) rerun(r *rand.Rand) {
 }
 
 func (s *sequence) newRequest(job int, requester string) *request {
-	return &request{job: job, requester: requester, version: s.version(), pause: s.pause, state: queued}
+	return &request{job: job, requester: requester, version: s.version(), pause: s.pause, made: s.now, state: queued}
 }
 
 func (s *sequence) submit(q *request, path string, body any) {

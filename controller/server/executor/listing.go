@@ -27,6 +27,8 @@ const (
 	everyHost = "- hosts: all,localhost\n  gather_facts: false\n"
 )
 
+const errUnapprovedRef = model.UserError("Listing them would run code of the requested ref, which is not approved.")
+
 // listForApprover starts to list the hosts of a request that awaits approval, once.
 func (e *Executor) listForApprover(ctx context.Context, q *model.Request) {
 	const others = 5 * time.Second // for so long, it is left to the server that received it
@@ -90,7 +92,7 @@ func (e *Executor) listable(ctx context.Context, q *model.Request) (spec model.R
 		return e.admit(ctx, q)
 	}
 	if q.Options.Ref != "" {
-		return spec, nil, userError("Listing them would run code of the requested ref, which is not approved.")
+		return spec, nil, errUnapprovedRef
 	}
 	p, j, err := e.currentJob(q)
 	if err != nil {

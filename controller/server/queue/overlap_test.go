@@ -1,0 +1,36 @@
+package queue
+
+import (
+	"testing"
+
+	"volant/controller/server/model"
+)
+
+func TestConcurrentOverlap(t *testing.T) {
+	on := func(job string, state model.RequestState, enforced bool, hosts ...string) []Neighbor {
+		q := &model.Request{ID: 2, State: state, RunSpec: model.RunSpec{Project: "infra", Job: job}, Listing: &model.Listing{Hosts: hosts, Complete: true, Enforced: enforced}}
+		return []Neighbor{{q, true, true}}
+	}
+	beside := on("site", model.RequestRunning, true, "b")
+	for name, tt := range map[string]struct {
+		running, ahead []Neighbor
+		off, waits     bool
+	}{
+		"disjoint":                    {running: beside},
+		"key removed":                 {running: beside, off: true, waits: true},
+		"common host":                 {running: on("site", model.RequestRunning, true, "a", "b"), waits: true},
+		"unknown hosts":               {running: on("site", model.RequestRunning, true), waits: true},
+		"not confined":                {running: on("site", model.RequestRunning, false, "b"), waits: true},
+		"earlier on other hosts":      {running: beside, ahead: on("site", model.RequestQueued, false, "b")},
+		"earlier on a common host":    {running: beside, ahead: on("site", model.RequestQueued, false, "a", "b"), waits: true},
+		"another job would starve":    {running: beside, ahead: on("db", model.RequestQueued, false), waits: true},
+		"another job waits elsewhere": {ahead: on("db", model.RequestQueued, false)},
+	} {
+		q, c := admissible()
+		q.Listing, q.Rules.Concurrent = &model.Listing{Hosts: []string{"a"}, Complete: true}, true
+		c.Rules.Concurrent, c.Running, c.Ahead = !tt.off, tt.running, tt.ahead
+		if got := Admit(q, *c).Wait; (got != "") != tt.waits {
+			t.Errorf("%s: got the wait %q, want one: %t", name, got, tt.waits)
+		}
+	}
+}
