@@ -87,6 +87,11 @@ groups:
         for: 5m
         annotations:
           summary: "{{ $value }} projects or jobs have a failure of the kind {{ $labels.kind }}. The page Jobs has the details."
+      - alert: VolantConfigReloadFailed
+        expr: volant_server_config_last_reload_successful == 0
+        for: 5m
+        annotations:
+          summary: "The server could not reload server.yml and uses the last valid settings. Its log has the error."
       - alert: VolantNoticesLost
         expr: volant_server_notices_undelivered > 0
         annotations:

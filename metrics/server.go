@@ -71,6 +71,9 @@ type ServerState struct {
 	OwnRuns       int                  // that this server owns now
 	Expires       map[string]time.Time // what stops working then: a certificate, a token
 
+	ReloadFailed    bool // server.yml is not in effect
+	RestartRequired bool // it has changes that need a restart
+
 	// What has names of jobs and hosts, nil for who may not know them.
 	Jobs     []JobState
 	Failures []Failure
@@ -129,6 +132,14 @@ func (s *Server) Write(w io.Writer, now *ServerState) error {
 	damaged := gauge("volant_server_database_damaged", "Whether the database is damaged: 1 or 0. A damaged database also counts as down.").WithLabelValues()
 	if now.Damaged {
 		damaged.Set(1)
+	}
+	reloaded := gauge("volant_server_config_last_reload_successful", "Whether the last reload of server.yml succeeded: 1 or 0.").WithLabelValues()
+	if !now.ReloadFailed {
+		reloaded.Set(1)
+	}
+	restart := gauge("volant_server_config_restart_required", "Whether server.yml has changes that require a restart: 1 or 0.").WithLabelValues()
+	if now.RestartRequired {
+		restart.Set(1)
 	}
 	gauge("volant_server_database_bytes", "Size of the database.").WithLabelValues().Set(float64(now.DatabaseBytes))
 	gauge("volant_server_agents_connected", "Agents of hosts that nobody can reach, which are connected to the server.").WithLabelValues().Set(float64(now.Connected))

@@ -33,6 +33,9 @@ const (
 	typeEnd      = "end"
 )
 
+// RefVariable tells a run which branch or tag the server has checked out for it.
+const RefVariable = "VOLANT_REF"
+
 // Line is one line of a record: a pointer to one of the types below.
 type Line interface{ kind() string }
 

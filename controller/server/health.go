@@ -86,6 +86,8 @@ func (s *Server) measured(w http.ResponseWriter, r *http.Request) {
 	if s.relay != nil {
 		state.Connected = s.relay.Count()
 	}
+	reload := s.reloadStatus()
+	state.ReloadFailed, state.RestartRequired = reload.Error != "", reload.Restart != ""
 	var body bytes.Buffer
 	if err == nil {
 		err = s.metrics.Write(&body, &state)

@@ -28,6 +28,7 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"sync/atomic"
 	"syscall"
 	"time"
 
@@ -37,7 +38,6 @@ import (
 	"volant/controller/record"
 	"volant/controller/server/api"
 	"volant/controller/server/auth"
-	"volant/controller/server/backup"
 	"volant/controller/server/cluster"
 	"volant/controller/server/datadir"
 	"volant/controller/server/executor"
@@ -66,6 +66,11 @@ type Options struct {
 	Agents   bootstrap.Binaries
 	// Now is the clock of requests, maintenance windows and schedules. Only tests set it.
 	Now func() time.Time
+	// Override applies the command line to settings that were reloaded. If it is nil, Settings do not
+	// come from server.yml, and are never reloaded.
+	Override func(*settings.Settings)
+	// Reload receives when server.yml is to be reloaded at once.
+	Reload <-chan os.Signal
 }
 
 // Server is an open data directory.
@@ -86,6 +91,7 @@ type Server struct {
 	certificates *certificates // nil without TLS
 	metrics      *metrics.Server
 	sums         sums
+	reloaded     atomic.Pointer[model.ReloadStatus]
 	handler      http.Handler
 }
 
@@ -121,15 +127,8 @@ func Open(ctx context.Context, o Options) (*Server, error) {
 	}); err != nil {
 		return nil, errors.Join(err, s.Close())
 	}
-	if s.projects.Separates() {
-		if err := os.Chmod(o.Dir, 0o700); err != nil { // whatever is in it
-			return nil, errors.Join(fmt.Errorf("closing the data directory to others: %w", err), s.Close())
-		}
-		for _, u := range s.projects.Users() {
-			if err := backup.HandOver(o.Dir, u); err != nil {
-				return nil, errors.Join(err, s.Close())
-			}
-		}
+	if err := s.isolate(); err != nil {
+		return nil, errors.Join(err, s.Close())
 	}
 	if err := s.join(ctx); err != nil {
 		return nil, errors.Join(err, s.Close())
@@ -154,7 +153,7 @@ func Open(ctx context.Context, o Options) (*Server, error) {
 	if err := s.newRelay(ctx); err != nil {
 		return nil, errors.Join(err, s.Close())
 	}
-	p, err := ui.New(ui.Options{Executor: s.executor, Scheduler: s.scheduler, Relay: s.relay, Notifier: s.notifier, History: s.history, Live: s.live, Access: s.access, Log: o.Log})
+	p, err := ui.New(ui.Options{Reload: s.reloadStatus, Executor: s.executor, Scheduler: s.scheduler, Relay: s.relay, Notifier: s.notifier, History: s.history, Live: s.live, Access: s.access, Log: o.Log})
 	if err != nil {
 		return nil, errors.Join(err, s.Close())
 	}
@@ -227,6 +226,7 @@ func (s *Server) Serve(ctx context.Context, l net.Listener) error {
 	start(func(ctx context.Context) error { return s.serveHTTP(ctx, l) })
 	start(s.serveRelay)
 	start(s.cluster.Run)
+	start(s.watchSettings)
 	start(s.live.Watch)
 	start(s.access.Run)
 	start(s.notifier.Run)

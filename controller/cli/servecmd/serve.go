@@ -10,7 +10,9 @@ import (
 	"log/slog"
 	"maps"
 	"os"
+	"os/signal"
 	"slices"
+	"syscall"
 
 	"volant/controller/cli"
 	"volant/controller/run"
@@ -85,15 +87,21 @@ func ServerDir(p *cli.Session, given string) (string, error) {
 
 // serve answers browsers until it is interrupted.
 func serve(ctx context.Context, p *cli.Session, dir string, opt *serveOptions) (err error) {
+	reload := make(chan os.Signal, 1)
+	signal.Notify(reload, syscall.SIGHUP)
+	defer signal.Stop(reload)
 	set, err := settings.Read(dir)
 	if err != nil {
 		return err
 	}
-	set.Listen = cmp.Or(opt.Listen, set.Listen)
-	if opt.Certificate != "" || opt.Key != "" {
-		set.TLS = settings.TLS{Certificate: opt.Certificate, Key: opt.Key}
+	override := func(set *settings.Settings) {
+		set.Listen = cmp.Or(opt.Listen, set.Listen)
+		if opt.Certificate != "" || opt.Key != "" {
+			set.TLS = settings.TLS{Certificate: opt.Certificate, Key: opt.Key}
+		}
+		set.PlainHTTP = set.PlainHTTP || opt.PlainHTTP
 	}
-	set.PlainHTTP = set.PlainHTTP || opt.PlainHTTP
+	override(set)
 	if err := set.Check(); err != nil {
 		return &cli.Exit{Code: run.CodeOptions, Err: err}
 	}
@@ -101,7 +109,7 @@ func serve(ctx context.Context, p *cli.Session, dir string, opt *serveOptions) (
 	if err != nil {
 		return fmt.Errorf("finding this program: %w", err)
 	}
-	s, err := server.Open(ctx, server.Options{Dir: dir, Log: ServerLog(p), Settings: set, Release: p.Release, Program: program, Environ: os.Environ(), Name: run.ControllerName(), Agents: p.Agents})
+	s, err := server.Open(ctx, server.Options{Dir: dir, Log: ServerLog(p), Settings: set, Release: p.Release, Program: program, Environ: os.Environ(), Name: run.ControllerName(), Agents: p.Agents, Override: override, Reload: reload})
 	if err != nil {
 		return err
 	}

@@ -19,6 +19,9 @@ import (
 // content is what a run is made of: the files that it read. With it later runs can tell
 // whether a host changed or the project did.
 type content struct {
+	// checkout is the server's checkout, whose path differs for each commit. It may have files outside the project.
+	checkout string
+
 	mu    sync.Mutex // guards what follows
 	files map[string][sha256.Size]byte
 	more  bool // than are kept: then nothing is said about any
@@ -105,7 +108,11 @@ func (c *content) line(key []byte, dir string, sources []string) *record.Files {
 	}
 	for path, sum := range c.files {
 		if !ofInventory(path, sources) {
-			out.Files[contentName(dir, path)] = keyed(key, sum[:])
+			name := contentName(dir, path)
+			if rest, ok := strings.CutPrefix(name, c.checkout+"/"); ok && c.checkout != "" {
+				name = "../" + rest
+			}
+			out.Files[name] = keyed(key, sum[:])
 		}
 	}
 	return out

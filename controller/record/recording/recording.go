@@ -143,7 +143,8 @@ func (c *Recording) Open(j *run.Project) {
 		j.Display.Note("This run is not recorded: %s", err)
 		return
 	}
-	c.source(j.Dir)
+	ref, _ := j.Getenv(record.RefVariable)
+	c.source(j.Dir, ref)
 }
 
 // make makes the record's file, unless a server has.
@@ -209,8 +210,9 @@ func (c *Recording) configure(p *run.Project) {
 	}
 }
 
-// source notes the commit of the project, where it is in a git repository.
-func (c *Recording) source(dir string) {
+// source notes the commit of the project, where it is in a git repository. ref names it if no
+// branch is checked out.
+func (c *Recording) source(dir, ref string) {
 	root := dir
 	for ; ; root = filepath.Dir(root) {
 		if _, err := os.Stat(filepath.Join(root, ".git")); err == nil {
@@ -219,6 +221,9 @@ func (c *Recording) source(dir string) {
 		if root == filepath.Dir(root) {
 			return
 		}
+	}
+	if ref != "" {
+		c.content.checkout = root
 	}
 	ctx, cancel := context.WithCancel(context.Background())
 	c.git, c.gitDone = cancel, make(chan struct{})
@@ -230,12 +235,12 @@ func (c *Recording) source(dir string) {
 		if err != nil {
 			return
 		}
-		var s record.Source
+		s := record.Source{Branch: ref}
 		for line := range strings.Lines(string(out)) {
 			line = strings.TrimSpace(line)
 			if oid, ok := strings.CutPrefix(line, "# branch.oid "); ok {
 				s.Commit = oid
-			} else if name, ok := strings.CutPrefix(line, "# branch.head "); ok {
+			} else if name, ok := strings.CutPrefix(line, "# branch.head "); ok && name != "(detached)" {
 				s.Branch = name
 			} else if !strings.HasPrefix(line, "#") {
 				s.Dirty = true

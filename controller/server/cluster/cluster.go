@@ -162,7 +162,7 @@ func (m *Member) self(ctx context.Context) (model.Server, error) {
 // valid.
 func (m *Member) register(ctx context.Context, keep int64) error {
 	asked := lease.Now()
-	self := model.Server{ID: m.ID, Name: m.Name, Place: m.place(), Release: m.Release, KeyID: m.Sealer.ID(), Slots: m.Slots, Lease: keep}
+	self := model.Server{ID: m.ID, Name: m.Name, Place: m.place(), Release: m.Release, KeyID: m.Sealer.ID(), Slots: m.config().Slots, Lease: keep}
 	var number int64
 	err := m.DB.UpdateUnlocked(ctx, func(tx *store.Tx) (err error) {
 		number, err = tx.RegisterServer(ctx, self)

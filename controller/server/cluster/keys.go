@@ -107,7 +107,7 @@ func (m *Member) exchangeKeys(ctx context.Context) error {
 		}
 		m.DB.Notify(valuesTopic)
 	}
-	for dir, u := range m.StateDirs {
+	for dir, u := range m.config().StateDirs {
 		err = errors.Join(err, writeChanged(u, filepath.Join(dir, fleet.ClusterFile), m.forRuns(userName(u), cards, revoked)))
 	}
 	return errors.Join(err, m.remember(revoked))
@@ -115,9 +115,9 @@ func (m *Member) exchangeKeys(ctx context.Context) error {
 
 // ownCard signs a voucher for each key that another server has for the same user.
 func (m *Member) ownCard(others map[string]card) (own card, failed error) {
-	own = card{Name: m.Name, Relay: m.Relay, Projects: m.Projects, Keys: map[string]ed25519.PublicKey{}, Vouchers: map[string]session.Voucher{}}
+	own = card{Name: m.Name, Relay: m.Relay, Projects: m.config().Projects, Keys: map[string]ed25519.PublicKey{}, Vouchers: map[string]session.Voucher{}}
 	expires := time.Now().Truncate(day).Add(voucherLife) // the card changes once a day
-	for dir, u := range m.StateDirs {
+	for dir, u := range m.config().StateDirs {
 		key, err := controllerKey(dir, u)
 		if err != nil {
 			failed = errors.Join(failed, err)

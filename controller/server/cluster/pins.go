@@ -52,7 +52,7 @@ func (p *pins) pull(ctx context.Context) error {
 			continue
 		}
 		p.enrolled[name] = enrolled
-		for dir, u := range p.StateDirs {
+		for dir, u := range p.config().StateDirs {
 			if userName(u) != user {
 				continue
 			}
@@ -85,7 +85,7 @@ func (p *pins) push(ctx context.Context) (failed error) {
 	if !p.pulled {
 		return nil
 	}
-	for dir, u := range p.StateDirs {
+	for dir, u := range p.config().StateDirs {
 		begun := time.Now()
 		if err := p.pushDir(ctx, fleet.PinsDir(dir), u, p.scanned[dir].Add(-mtimeSlack)); err != nil && !errors.Is(err, fs.ErrNotExist) {
 			failed = err

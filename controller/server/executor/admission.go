@@ -11,6 +11,7 @@ import (
 	"volant/controller/server/model"
 	"volant/controller/server/projects"
 	"volant/controller/server/queue"
+	"volant/controller/server/store"
 )
 
 // currentJob returns the project of a request as it is now, and its job.
@@ -67,18 +68,25 @@ func (e *Executor) waitReason(ctx context.Context, q *model.Request, pause *mode
 	if wait := queue.Admit(q, c).Wait; wait != "" {
 		return wait, nil
 	}
-	if p, err = e.requestedProject(q, p); err == nil && !e.Projects.Ready(p, q.Requested) {
+	if p, err = e.requestedProject(q, p); err == nil && q.Options.Ref != "" {
+		if p, err = e.Projects.PrepareRef(p, q); p == nil && err == nil {
+			return "The ref " + q.Options.Ref + " is being checked out, and its requirements installed.", nil
+		}
+	} else if err == nil && !e.Projects.Ready(p, q.Requested) {
 		return "What the project requires is being installed: roles, collections, Python packages.", nil
 	}
 	return "", nil
 }
 
-// requestedProject returns the project at the commit that a request names. current is its present state.
+// requestedProject returns the project at the commit that defines a request's job. current is its present state.
 func (e *Executor) requestedProject(q *model.Request, current *projects.Project) (*projects.Project, error) {
 	if q.Content.Commit == "" || queue.Follows(q) {
 		return current, nil
 	}
-	return e.Projects.At(current, q.Content.Commit)
+	if q.Content.Path != current.Directory {
+		return nil, userError("The project's directory has changed since this run was requested. Request it again.")
+	}
+	return e.Projects.At(current, baseCommit(q))
 }
 
 // admit repeats the admission of a queued request, and returns the spec to run with its project.
@@ -95,7 +103,7 @@ func (e *Executor) admit(ctx context.Context, q *model.Request) (spec model.RunS
 	if err != nil {
 		return spec, nil, err
 	}
-	content, newest, err := e.Projects.Content(p)
+	content, newest, err := e.contentFor(q, p)
 	if err != nil && q.Approver != "" {
 		return spec, nil, userError("The approval cannot be verified: %s.", err)
 	}
@@ -129,7 +137,12 @@ func (e *Executor) admit(ctx context.Context, q *model.Request) (spec model.RunS
 	} else if q.Rules.StrictCheck {
 		spec.Rules.StrictCheck = true
 	}
-	return spec, at, nil
+	if q.Options.Ref != "" {
+		if at, err = e.Projects.PrepareRef(at, q); at == nil && err == nil { // a reload has discarded it
+			err = store.ErrRequestChanged
+		}
+	}
+	return spec, at, err
 }
 
 func newestFile(path string) string {

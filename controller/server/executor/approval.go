@@ -108,7 +108,7 @@ func (e *Executor) Outdated(q *model.Request) string {
 	if err != nil {
 		return err.Error()
 	}
-	switch content, newest, err := e.Projects.Content(p); {
+	switch content, newest, err := e.contentFor(q, p); {
 	case q.Unsupported:
 		return "A newer release of Volant made this request. Open it on a server of that release."
 	case err != nil:

@@ -43,8 +43,6 @@ func validateLaunch(o model.Options, j *jobs.Job) error {
 		return userError("The inventory %.100q is not allowed. Choose one of: %s.", o.Inventory, strings.Join(values(j.Launch.Inventories), ", "))
 	case len(o.Ref) > maxRef || o.Ref != "" && !plainWord(o.Ref):
 		return userError("%.100q is not a valid ref.", o.Ref)
-	case o.Ref != "":
-		return userError("This server cannot run a job at another ref.")
 	}
 	return validateTags(o, j)
 }

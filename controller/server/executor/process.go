@@ -120,12 +120,13 @@ func (e *Executor) adopt(q *model.Request) {
 
 // interrupt does what Ctrl-C does on a terminal. child is nil for an adopted run.
 func (e *Executor) interrupt(q *model.Request, child *os.Process) error {
-	u, _ := e.Projects.User(q.Project) // without the user, the signal fails
 	switch {
-	case child != nil && u == nil:
-		return child.Signal(os.Interrupt)
 	case child != nil:
-		return u.Signal(child.Pid, syscall.SIGINT)
+		err := child.Signal(os.Interrupt)
+		if errors.Is(err, os.ErrPermission) { // it belongs to the project's user
+			return e.Projects.Signal(q.Project, child.Pid, syscall.SIGINT)
+		}
+		return err
 	case q.Run == "":
 		return userError("The process of this run is not known.")
 	}
@@ -133,7 +134,7 @@ func (e *Executor) interrupt(q *model.Request, child *os.Process) error {
 	if err != nil {
 		return err
 	}
-	return u.Signal(pid, syscall.SIGINT)
+	return e.Projects.Signal(q.Project, pid, syscall.SIGINT)
 }
 
 // processOf returns the process of a run that an earlier server started.

@@ -6,16 +6,17 @@ import (
 
 	"volant/controller/server/model"
 	"volant/controller/server/queue"
+	"volant/controller/server/settings"
 	"volant/controller/server/store"
 )
 
-// SubmitPush requests the jobs that follow a branch. record stores the new commit in the same
+// SubmitPush requests the jobs that follow a branch or tag. record stores the new commit in the same
 // transaction, so a push is neither lost nor doubled; an error from it aborts. A run that is not
 // admitted is stored as a failed request.
 func (e *Executor) SubmitPush(ctx context.Context, project, branch string, record func(*store.Tx) error) error {
 	var requests []*model.Request
 	for _, j := range e.Projects.Get(project).Jobs {
-		if j.Push == "" || j.Push != branch {
+		if j.Push == "" || settings.Ref(j.Push).Short() != branch {
 			continue
 		}
 		q, err := e.newRequest(model.RunSpec{Project: project, Job: j.Name, Requester: model.Trigger(model.ByPush), Reason: "The branch moved."}, nil)

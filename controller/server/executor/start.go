@@ -59,6 +59,7 @@ func (e *Executor) start(ctx context.Context, q *model.Request, running []*model
 	if err != nil {
 		return fail(queue.Refuse, model.CauseStartFailed, err)
 	}
+	cmd.Env = append(cmd.Env, record.RefVariable+"="+p.Ref)
 	fence, err := e.claim(ctx, q, spec, running)
 	if err != nil {
 		return err

@@ -58,6 +58,9 @@ func (e *Executor) submit(ctx context.Context, project, job string, o model.Opti
 		return nil, err
 	}
 	q, err := e.newRequest(model.RunSpec{Project: project, Job: job, Options: o, Requester: model.Requester{Kind: model.ByUser, Name: user.Name}, Reason: reason}, user)
+	if err == nil {
+		err = e.pinRef(ctx, q)
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -82,6 +85,9 @@ func (e *Executor) newRequest(s model.RunSpec, user *model.User) (*model.Request
 	var secrets map[string]string
 	if s.Options, secrets, err = splitSecrets(s.Options, j); err != nil {
 		return q, err
+	}
+	if j.Launch.Ref && s.Options.Ref == p.Ref {
+		s.Options.Ref = ""
 	}
 	content, _, contentErr := e.Projects.Content(p)
 	if q.RunSpec, err = e.buildSpec(s, p, j, content); err != nil {

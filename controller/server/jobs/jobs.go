@@ -57,7 +57,7 @@ type Job struct {
 	Vault       []string              `yaml:"vault" doc:"Secrets with passwords of ansible-vault"`
 	Secrets     map[string]string     `yaml:"secrets" doc:"Variables whose values are secrets of the server"`
 	Env         map[string]EnvVar     `yaml:"env" doc:"Environment variables: values or secrets, also as temporary files"`
-	Push        string                `yaml:"push" doc:"Run when this branch moves"`
+	Push        string                `yaml:"push" doc:"Run when the project follows this branch or tag, and it moves"`
 	Schedules   []Schedule            `yaml:"schedules" doc:"When it runs by itself"`
 	Windows     []yamlfile.At[Window] `yaml:"windows" doc:"When it may change hosts: \"sat,sun 01:00-05:00 Europe/Berlin\""`
 	Approve     string                `yaml:"approve" doc:"A second person of this group has to agree to each run that changes hosts"`

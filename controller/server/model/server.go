@@ -56,3 +56,9 @@ func (s Server) CurrentState() string {
 	}
 	return "up"
 }
+
+// ReloadStatus is the result of a server's last attempt to reload server.yml.
+type ReloadStatus struct {
+	Error   string // why the file is not in effect; "" if it is
+	Restart string // the changed keys that require a restart, separated by commas
+}

@@ -33,6 +33,8 @@ type Content struct {
 	Commit    string `json:"commit,omitempty" doc:"The commit of a project in git"`
 	Directory string `json:"directory,omitempty" doc:"The digest of a directory project"`
 	Branches  string `json:"branches,omitempty" doc:"A line with URL, branch and commit for each role or collection that follows a branch"`
+	Path      string `json:"path,omitempty" doc:"The project's directory in its repository"`
+	Base      string `json:"base,omitempty" doc:"For a run of another ref: the commit of the configured ref, which defines the job"`
 }
 
 // Definition is the part of a job that determines the command of a run.

@@ -91,6 +91,9 @@ var errSomeRejected = errors.New("sent to the other recipients")
 // recipients, mail adds the others to Done and fails, so that a retry reaches only those.
 func (n *Notifier) mail(ctx context.Context, w *pending, to []string, handed func() error) error {
 	s := n.Settings.Current().SMTP
+	if s == nil { // a reload has just removed it
+		return errors.New("the settings have no smtp")
+	}
 	c, err := connect(ctx, s, n.Roots)
 	if err != nil {
 		return err

@@ -14,7 +14,6 @@ import (
 	"log/slog"
 	"maps"
 	"slices"
-	"text/template"
 	"time"
 
 	"volant/controller/server/auth"
@@ -48,9 +47,8 @@ type Config struct {
 // Notifier creates and sends notifications.
 type Notifier struct {
 	Config
-	templates map[string]*template.Template // by target
-	wake      chan struct{}
-	unknown   map[int64]time.Time // see leaveToOthers
+	wake    chan struct{}
+	unknown map[int64]time.Time // see leaveToOthers
 }
 
 // Notification is what a target receives. Webhook templates have its fields.
@@ -81,20 +79,25 @@ type Notification struct {
 	Done []string `json:"recipients_done,omitempty"`
 }
 
-// New parses the templates of the settings.
+// New returns a Notifier, unless a template of the settings is invalid.
 func New(c Config) (*Notifier, error) {
-	n := &Notifier{Config: c, templates: map[string]*template.Template{}, wake: make(chan struct{}, 1), unknown: map[int64]time.Time{}}
-	for name, target := range c.Settings.Current().Notify {
+	if err := CheckTemplates(c.Settings.Current()); err != nil {
+		return nil, err
+	}
+	return &Notifier{Config: c, wake: make(chan struct{}, 1), unknown: map[int64]time.Time{}}, nil
+}
+
+// CheckTemplates returns an error if the template of a webhook is invalid.
+func CheckTemplates(s *settings.Settings) error {
+	for name, target := range s.Notify {
 		if target.Webhook == nil {
 			continue
 		}
-		t, err := parse(target.Webhook.Template)
-		if err != nil {
-			return nil, fmt.Errorf("notify: the template of %q %w", name, err)
+		if _, err := parse(target.Webhook.Template); err != nil {
+			return fmt.Errorf("notify: the template of %q %w", name, err)
 		}
-		n.templates[name] = t
 	}
-	return n, nil
+	return nil
 }
 
 const (

@@ -45,7 +45,11 @@ func (n *Notifier) post(ctx context.Context, w *pending, to *settings.Webhook, h
 		hidden.Add(partsOf(address)...)
 	}
 	var body bytes.Buffer
-	if err := n.templates[w.Target].Execute(&body, w.content); err != nil {
+	t, err := parse(to.Template)
+	if err == nil {
+		err = t.Execute(&body, w.content)
+	}
+	if err != nil {
 		return fmt.Errorf("making the text for the webhook: %w", err)
 	}
 	if body.Len() > maxBody {

@@ -20,9 +20,11 @@ import (
 //	projects/NAME/mirror.git
 //	projects/NAME/COMMIT/     a checkout
 //	projects/NAME/current     a link to the checkout that runs use
+//	projects/NAME/origin      the source and the ref of that link
 const (
 	mirror  = "mirror.git"
 	current = "current"
+	origin  = "origin"
 
 	keptCheckouts = 5
 )
@@ -33,44 +35,10 @@ var commitForm = lazyregexp.New(`^[0-9a-f]{40,64}$`)
 func (m *Manager) linkedCommit(s *state) (commit string) {
 	link := filepath.Join(m.directory(s), current)
 	_ = s.user.Do(func() (err error) { commit, err = os.Readlink(link); return err }) // there is none yet
-	if !commitForm.MatchString(commit) || !s.user.Exists(link) {
+	if source, _ := m.readOrigin(s); source != "" && source != s.source || !commitForm.MatchString(commit) || !s.user.Exists(link) {
 		return ""
 	}
 	return commit
-}
-
-// fetch updates the mirror and returns the head of the project's branch. If the settings name no
-// branch, that is the repository's default branch.
-func (m *Manager) fetch(ctx context.Context, s *state) (commit, branch string, err error) {
-	top, url := m.directory(s), parseRemote(s.Git).url
-	if err := s.user.Do(func() error { return os.MkdirAll(top, 0o700) }); err != nil {
-		return "", "", err
-	}
-	if !s.user.Exists(filepath.Join(top, mirror, "HEAD")) {
-		if err := s.remove(filepath.Join(top, mirror)); err != nil {
-			return "", "", err
-		}
-		_, err = m.git(ctx, s, "clone", "--quiet", "--mirror", "--", url, mirror)
-	} else {
-		_, err = m.git(ctx, s, "-C", mirror, "fetch", "--quiet", "--prune", "--force", "--", url, "+refs/*:refs/*")
-	}
-	if err != nil {
-		return "", "", err
-	}
-	branch, ref := s.Branch, "refs/heads/"+s.Branch
-	if branch == "" {
-		head, err := m.git(ctx, s, "ls-remote", "--symref", "--", url, "HEAD") // ref: refs/heads/main	HEAD
-		if err != nil {
-			return "", "", err
-		}
-		ref, _, _ = strings.Cut(strings.TrimPrefix(head, "ref: "), "\t") // a commit, if HEAD is detached
-		branch = strings.TrimPrefix(ref, "refs/heads/")
-	}
-	commit, err = m.git(ctx, s, "-C", mirror, "rev-parse", "--verify", "--quiet", "--end-of-options", ref+"^{commit}")
-	if err != nil || !commitForm.MatchString(commit) {
-		return "", "", fmt.Errorf("the repository has no branch %q", cmp.Or(branch, "HEAD"))
-	}
-	return commit, branch, nil
 }
 
 func (s *state) remove(path string) error {
@@ -79,20 +47,34 @@ func (s *state) remove(path string) error {
 
 // checkout returns the content of a commit, which it checks out if necessary.
 func (m *Manager) checkout(ctx context.Context, s *state, commit string) (*Project, error) {
-	if !commitForm.MatchString(commit) {
-		return nil, fmt.Errorf("%q is not a commit", commit)
+	created, err := m.checkoutInto(ctx, s, m.directory(s), commit)
+	if err != nil {
+		return nil, err
 	}
-	dir, url := filepath.Join(m.directory(s), commit), parseRemote(s.Git).url
+	if created {
+		m.prune(ctx, s, commit)
+	}
+	return m.readCommit(s, commit), nil
+}
+
+// checkoutInto creates the checkout parent/COMMIT unless it exists.
+func (m *Manager) checkoutInto(ctx context.Context, s *state, parent, commit string) (created bool, err error) {
+	if !commitForm.MatchString(commit) {
+		return false, fmt.Errorf("%q is not a commit", commit)
+	}
+	s.locks.files.Lock()
+	defer s.locks.files.Unlock()
+	dir, url := filepath.Join(parent, commit), parseRemote(s.Git).url
 	if s.user.Exists(dir) {
-		return m.readCommit(s, commit), nil
+		return false, nil
 	}
 	fresh := filepath.Join(m.directory(s), "checkout.new")
 	if err := s.remove(fresh); err != nil {
-		return nil, err
+		return false, err
 	}
 	if _, err := m.git(ctx, s, "-C", mirror, "cat-file", "-e", commit); err != nil { // a force push has left it on no branch
 		if _, err := m.git(ctx, s, "-C", mirror, "fetch", "--quiet", "--", url, commit); err != nil {
-			return nil, err
+			return false, err
 		}
 	}
 	for _, args := range [][]string{
@@ -102,20 +84,15 @@ func (m *Manager) checkout(ctx context.Context, s *state, commit string) (*Proje
 		{"-C", fresh, "submodule", "--quiet", "update", "--init", "--recursive"},
 	} {
 		if _, err := m.git(ctx, s, args...); err != nil {
-			return nil, err
+			return false, err
 		}
 	}
-	if err := s.user.Do(func() error { return os.Rename(fresh, dir) }); err != nil {
-		return nil, err
-	}
-	p := m.readCommit(s, commit)
-	m.prune(ctx, s, commit)
-	return p, nil
+	return true, s.user.Do(func() error { return cmp.Or(os.MkdirAll(parent, 0o700), os.Rename(fresh, dir)) })
 }
 
 // activate makes a checkout the one that runs use.
 func (m *Manager) activate(s *state, p *Project) error {
-	if m.linkedCommit(s) == p.Commit && m.Commit(s.name) == p.Commit {
+	if m.linkedCommit(s) == p.Commit && m.get(s).Commit == p.Commit {
 		return nil
 	}
 	link := filepath.Join(m.directory(s), current)
@@ -136,6 +113,17 @@ func (s *state) setCurrent(p *Project) {
 	s.current = p
 }
 
+// change replaces the current content, if there is any, with a modified copy.
+func (s *state) change(modify func(*Project)) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.current != nil {
+		p := *s.current
+		modify(&p)
+		s.current = &p
+	}
+}
+
 // prune removes old checkouts that no open request names. What it cannot remove stays until the next time.
 func (m *Manager) prune(ctx context.Context, s *state, newest string) {
 	top, used := m.directory(s), []string{newest, m.linkedCommit(s)}
@@ -144,7 +132,7 @@ func (m *Manager) prune(ctx context.Context, s *state, newest string) {
 		return
 	}
 	for _, q := range open {
-		used = append(used, q.Content.Commit)
+		used = append(used, q.Content.Commit, q.Content.Base)
 	}
 	_ = s.user.Do(func() error {
 		entries, err := os.ReadDir(top)
@@ -167,13 +155,13 @@ func (m *Manager) prune(ctx context.Context, s *state, newest string) {
 // lfsPointers returns an error if a checkout has Git LFS pointers in place of the files' contents.
 func (m *Manager) lfsPointers(ctx context.Context, s *state, p *Project) error {
 	dirs := []string{"."}
-	if s.user.Exists(filepath.Join(p.Path, ".gitmodules")) {
-		out, _ := m.git(ctx, s, "-C", p.Path, "submodule", "--quiet", "foreach", "--recursive", `printf '%s\0' "$displaypath"`) // it worked for the checkout
+	if s.user.Exists(filepath.Join(p.root, ".gitmodules")) {
+		out, _ := m.git(ctx, s, "-C", p.root, "submodule", "--quiet", "foreach", "--recursive", `printf '%s\0' "$displaypath"`) // it worked for the checkout
 		dirs = append(dirs, splitNames(out)...)
 	}
 	var files []string
 	for _, dir := range dirs {
-		out, _ := m.git(ctx, s, "-C", filepath.Join(p.Path, dir), "grep", "-z", "-l", "-I", "-F", // it fails if nothing matches
+		out, _ := m.git(ctx, s, "-C", filepath.Join(p.root, dir), "grep", "-z", "-l", "-I", "-F", // it fails if nothing matches
 			"-e", "version https://git-lfs.github.com/spec/v1", "--", ":(attr:filter=lfs)")
 		for _, name := range splitNames(out) {
 			files = append(files, filepath.Join(dir, name))

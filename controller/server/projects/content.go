@@ -49,7 +49,7 @@ func (m *Manager) Content(p *Project) (c model.Content, newest string, err error
 	s := m.state(p.Name)
 	c.Branches = m.Branches(p)
 	if s.Git != "" {
-		return model.Content{Commit: p.Commit, Branches: c.Branches}, "", nil
+		return model.Content{Commit: p.Commit, Path: p.Directory, Branches: c.Branches}, "", nil
 	}
 	w := &walk{root: p.Path, visited: map[[2]uint64]bool{}}
 	cached := *cmp.Or(s.digests.Load(), new(map[fileid.ID][]byte))

@@ -61,12 +61,12 @@ func (s *state) setErrors(r results) {
 
 // Failures returns the current failures of this server's projects and their jobs.
 func (m *Manager) Failures(ctx context.Context) ([]model.Failure, error) {
-	for _, s := range m.states {
+	for _, s := range m.allStates() {
 		m.checkDirectory(ctx, s)
 	}
 	all, err := m.DB.Failures(ctx)
 	return slices.DeleteFunc(all, func(f model.Failure) bool {
-		return !model.PermissionsFrom(ctx).May(model.RightView, f.Project, f.Job) || m.states[f.Project] == nil || f.Job != "" && !m.HasJob(f.Project+"/"+f.Job)
+		return !model.PermissionsFrom(ctx).May(model.RightView, f.Project, f.Job) || m.state(f.Project).source == "" || f.Job != "" && !m.HasJob(f.Project+"/"+f.Job)
 	}), err
 }
 
@@ -83,7 +83,7 @@ func (m *Manager) checkDirectory(ctx context.Context, s *state) {
 	}
 	s.recording.Lock()
 	defer s.recording.Unlock()
-	p := m.Get(s.name)
+	p := m.get(s)
 	if p == s.recorded {
 		return
 	}
@@ -105,7 +105,7 @@ func (m *Manager) checkDirectory(ctx context.Context, s *state) {
 func (m *Manager) record(ctx context.Context, s *state, commit string, r results) ([]model.Failure, error) {
 	s.recording.Lock()
 	defer s.recording.Unlock()
-	p := m.Get(s.name)
+	p := m.get(s)
 	failures, err := m.recordLocked(ctx, s, p, commit, r)
 	if err == nil && s.Git != "" {
 		s.recorded = p

@@ -7,11 +7,10 @@
 package projects
 
 import (
-	"cmp"
 	"context"
-	"crypto/sha256"
 	"fmt"
 	"log/slog"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -36,7 +35,7 @@ type Config struct {
 	Env      []string // of the server
 	// Changed is called when the jobs, failures or requirements of a project have changed.
 	Changed func()
-	// Pushed is called when the branch of a project has moved to a usable commit, which Get then
+	// Pushed is called when the ref of a project has moved to a usable commit, which Get then
 	// returns. It must call record in the transaction that stores the requests for the push.
 	Pushed func(ctx context.Context, project, branch string, record func(*store.Tx) error) error
 }
@@ -49,8 +48,13 @@ type Manager struct {
 	// Now returns the current time.
 	Now func() time.Time
 
-	secrets *secrets.Store
-	states  map[string]*state // by project
+	secrets  *secrets.Store
+	reloaded chan struct{} // receives when states has changed
+
+	mu     sync.RWMutex // guards the maps, whose keys are projects
+	states map[string]*state
+	locks  map[string]*locks
+	users  map[string][]*osuser.User // all that a project has had, the latest last
 }
 
 // state is what a server knows about one of its projects.
@@ -61,11 +65,12 @@ type state struct {
 	user    *osuser.User // nil for the server's own
 	userErr error        // why the server cannot run as that user
 	wake    chan struct{}
+	retired chan struct{} // closed when a reload has replaced or removed it
+	locks   *locks
 
 	digests atomic.Pointer[map[fileid.ID][]byte] // of the files of a directory project
 
-	syncing   sync.Mutex // held during a sync
-	lfsCommit string     // that was last searched for Git LFS pointers
+	lfsCommit string // that was last searched for Git LFS pointers
 	lfsErr    error
 
 	scans scanCache
@@ -82,6 +87,7 @@ type state struct {
 	retries  int                // consecutive syncs that did not succeed
 	seen     string             // the inputs of the last sync
 	installs map[string]install // those that are running or have failed, by directory
+	launches map[int64]launch   // by request
 }
 
 // New returns a Manager. It fetches nothing before Run or Sync.
@@ -94,24 +100,18 @@ func New(c Config) *Manager {
 			return c.DB.Update(ctx, record)
 		}
 	}
-	m := &Manager{Config: c, Now: time.Now, secrets: secrets.New(c.Dir, c.Settings, c.Env).In(c.DB), states: map[string]*state{}}
-	for name, p := range c.Settings.Current().Projects {
-		s := &state{Project: p, name: name, wake: make(chan struct{}, 1), logged: map[model.FailureKind]string{}, installs: map[string]install{}}
-		s.source = fmt.Sprintf("%x", sha256.Sum256(fmt.Appendf(nil, "%q %q %q", name, cmp.Or(p.Git, p.Path), p.Branch)))
-		if p.User != "" {
-			if u, err := osuser.Find(p.User); err != nil {
-				s.userErr = userError("The project %s cannot work as the user %s: %s.", name, p.User, err)
-			} else {
-				s.user = u
-			}
-		}
-		m.states[name] = s
+	m := &Manager{
+		Config: c, Now: time.Now, secrets: secrets.New(c.Dir, c.Settings, c.Env).In(c.DB),
+		reloaded: make(chan struct{}, 1), locks: map[string]*locks{}, users: map[string][]*osuser.User{},
 	}
+	m.Reload()
 	return m
 }
 
 // state returns the state of a project. That of an unknown project is empty.
 func (m *Manager) state(name string) *state {
+	m.mu.RLock()
+	defer m.mu.RUnlock()
 	if _, ok := m.Settings.Current().Projects[name]; ok && m.states[name] != nil {
 		return m.states[name]
 	}
@@ -127,12 +127,21 @@ func (m *Manager) Run(ctx context.Context) error {
 		m.Log.Error("Jobs do not get their secrets", "error", err)
 	}
 	var all sync.WaitGroup
-	for _, s := range m.states {
-		all.Go(func() { m.follow(ctx, s) }) // ends with ctx
+	defer all.Wait()
+	for followed := []*state(nil); ; {
+		states := m.allStates()
+		for _, s := range states {
+			if !slices.Contains(followed, s) {
+				all.Go(func() { m.follow(ctx, s) }) // ends with ctx, or when s is retired
+			}
+		}
+		followed = states
+		select {
+		case <-m.reloaded:
+		case <-ctx.Done():
+			return nil
+		}
 	}
-	all.Wait()
-	<-ctx.Done()
-	return nil
 }
 
 func userError(format string, args ...any) error {

@@ -2,6 +2,7 @@ package projects
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"io/fs"
@@ -22,11 +23,15 @@ type Project struct {
 	Name   string
 	Path   string // the directory of its runs; "" before the first checkout
 	Commit string // "" for a directory project
-	Jobs   []*jobs.Job
+	// Ref is the short name of the branch or tag. Subject and Author describe Commit, from its first sync on.
+	Ref, Subject, Author string
+	Directory            string // of Path in the repository; "" for its root
+	Jobs                 []*jobs.Job
 	// Errors say why the newest content is not used. Meanwhile, Jobs are the last valid ones.
 	Errors   []string
 	Warnings []string // names in volant.yml that the server's settings lack
 
+	root         string   // the checkout
 	text         []byte   // the volant.yml that has Jobs
 	requirements []string // files, relative to Path
 	branches     string   // see WithBranches
@@ -45,8 +50,9 @@ func (m *Manager) List() (out []*Project) {
 }
 
 // Get returns a project. An unknown one has no jobs.
-func (m *Manager) Get(name string) *Project {
-	s := m.state(name)
+func (m *Manager) Get(name string) *Project { return m.get(m.state(name)) }
+
+func (m *Manager) get(s *state) *Project {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	switch {
@@ -54,9 +60,9 @@ func (m *Manager) Get(name string) *Project {
 		m.refreshDirectory(s)
 	case s.current != nil:
 	case s.Git == "":
-		s.current = &Project{Name: name}
+		s.current = &Project{Name: s.name}
 	default:
-		s.current = &Project{Name: name, Errors: []string{"The first fetch has not finished."}}
+		s.current = &Project{Name: s.name, Errors: []string{"The first fetch has not finished."}}
 		if commit := m.linkedCommit(s); commit != "" {
 			s.current = m.readCommit(s, commit)
 		}
@@ -112,12 +118,38 @@ func (m *Manager) read(s *state, dir string) *Project {
 }
 
 func (m *Manager) readCommit(s *state, commit string) *Project {
-	p := m.read(s, filepath.Join(m.directory(s), commit))
-	p.Commit = commit
+	root := filepath.Join(m.directory(s), commit)
+	dir, err := s.subdirectory(root)
+	p := &Project{Name: s.name, Path: dir}
+	if err != nil {
+		p.Errors = []string{err.Error()}
+	} else {
+		p = m.read(s, dir)
+	}
+	p.Commit, p.Ref, p.Directory, p.root = commit, m.refName(s), string(s.Directory), root
 	for i, text := range p.Errors {
-		p.Errors[i] = strings.ReplaceAll(text, p.Path+"/", "")
+		p.Errors[i] = strings.ReplaceAll(text, root+"/", "")
 	}
 	return p
+}
+
+// subdirectory returns the project's directory in a checkout. It fails if a link leads out of the checkout.
+func (s *state) subdirectory(root string) (string, error) {
+	dir := filepath.Join(root, string(s.Directory))
+	if s.Directory == "" {
+		return dir, nil
+	}
+	err := s.user.Do(func() error {
+		inside, err := os.OpenInRoot(root, string(s.Directory)+"/")
+		if err != nil {
+			return err
+		}
+		return inside.Close()
+	})
+	if err != nil {
+		return dir, userError("The repository has no directory %s: %s.", s.Directory, cmp.Or(errors.Unwrap(err), err))
+	}
+	return dir, nil
 }
 
 // lastValid returns a project with the jobs of its last valid volant.yml, if the database has one.
@@ -136,15 +168,19 @@ func (m *Manager) lastValid(s *state) *Project {
 }
 
 func (m *Manager) setJobs(p *Project, f *jobs.File) {
-	p.Jobs, p.text, p.requirements = f.Jobs, f.Text, f.Requirements
-	for _, j := range f.Jobs {
+	p.Jobs, p.Warnings, p.text, p.requirements = f.Jobs, m.warnings(f.Jobs), f.Text, f.Requirements
+}
+
+func (m *Manager) warnings(list []*jobs.Job) (out []string) {
+	for _, j := range list {
 		if j.Approve != "" && m.Settings.Current().Policy().Teams[j.Approve].Empty() {
-			p.Warnings = append(p.Warnings, "Runs of the job "+j.Name+" cannot be approved: the group "+j.Approve+" has no members in the server's settings.")
+			out = append(out, "Runs of the job "+j.Name+" cannot be approved: the group "+j.Approve+" has no members in the server's settings.")
 		}
 		if names := m.Settings.Current().NoNotify(j.Notify); names != "" {
-			p.Warnings = append(p.Warnings, "The job "+j.Name+" sends notifications to "+names+", which the server's settings do not have under notify.")
+			out = append(out, "The job "+j.Name+" sends notifications to "+names+", which the server's settings do not have under notify.")
 		}
 	}
+	return out
 }
 
 // NotReadyError means that the jobs of a project are not known, because it has never been read.

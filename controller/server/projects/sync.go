@@ -32,6 +32,8 @@ var errMoved = errors.New("another server has changed the commit")
 
 // follow syncs a project whenever that is due, until ctx ends.
 func (m *Manager) follow(ctx context.Context, s *state) {
+	ctx, cancel := s.whileCurrent(ctx)
+	defer cancel()
 	others, stop := m.DB.Listen(topic)
 	defer stop()
 	checkEvery := checkDirectoryEvery
@@ -41,6 +43,7 @@ func (m *Manager) follow(ctx context.Context, s *state) {
 	for ctx.Err() == nil {
 		m.checkDirectory(ctx, s)
 		_, _ = m.behindBranches(ctx, s) // it schedules a sync, and is asked again after an error
+		m.prepareRefs(ctx, s)
 		inputs, err := m.inputs(ctx, s)
 		s.mu.Lock()
 		wait, changed := time.Until(s.due), err == nil && inputs != s.seen
@@ -62,7 +65,7 @@ func (m *Manager) follow(ctx context.Context, s *state) {
 // and what other servers have recorded about a git project.
 func (m *Manager) inputs(ctx context.Context, s *state) (string, error) {
 	if s.Git == "" {
-		dir, err := m.requirementsDir(m.Get(s.name))
+		dir, err := m.requirementsDir(m.get(s))
 		return fmt.Sprint(dir, err), nil
 	}
 	commit, err := m.DB.ProjectCommit(ctx, s.source)
@@ -84,6 +87,10 @@ func (s *state) syncAfter(d time.Duration) {
 	if at := time.Now().Add(d); at.Before(s.due) {
 		s.due = at
 	}
+	s.wakeUp()
+}
+
+func (s *state) wakeUp() {
 	select {
 	case s.wake <- struct{}{}:
 	default:
@@ -100,7 +107,9 @@ func (m *Manager) Sync(ctx context.Context, name string) error {
 	if !may.May(model.RightRun, name, "") {
 		return model.ForbiddenError("This requires the right run on the project " + name + ".")
 	}
-	return m.sync(model.WithPermissions(ctx, nil), s)
+	ctx, cancel := s.whileCurrent(model.WithPermissions(ctx, nil))
+	defer cancel()
+	return m.sync(ctx, s)
 }
 
 // Behind reports whether this server has a different commit than the one that all servers run.
@@ -116,8 +125,8 @@ func (m *Manager) Behind(ctx context.Context, project string) (bool, error) {
 
 // sync brings a project up to date, records the results and schedules the next sync.
 func (m *Manager) sync(ctx context.Context, s *state) error {
-	s.syncing.Lock()
-	defer s.syncing.Unlock()
+	s.locks.syncing.Lock()
+	defer s.locks.syncing.Unlock()
 	poll := time.Duration(s.Poll)
 	if poll == 0 && s.Webhook != "" {
 		poll = webhookPoll
@@ -132,7 +141,7 @@ func (m *Manager) sync(ctx context.Context, s *state) error {
 	switch {
 	case err != nil:
 	case s.Git == "" && s.userErr == nil:
-		r.set(model.FailureRequirements, "", m.install(ctx, s, m.Get(s.name)))
+		r.set(model.FailureRequirements, "", m.install(ctx, s, m.get(s)))
 	case s.Git != "":
 		commit, err = m.syncGit(ctx, s, r)
 	}
@@ -179,7 +188,11 @@ func (m *Manager) syncGit(ctx context.Context, s *state, r results) (string, err
 	if !m.DB.Shared() { // an earlier release on SQLite moves only the link
 		good = cmp.Or(local, stored)
 	}
+	m.describe(ctx, s)
 	head, branch, err := m.fetch(ctx, s)
+	if err != nil {
+		head = ""
+	}
 	r.set(model.FailureFetch, "", err)
 
 	var restoreErr error
@@ -203,7 +216,7 @@ func (m *Manager) syncGit(ctx context.Context, s *state, r results) (string, err
 		return errors.Join(tx.SetProjectCommit(ctx, s.source, good), tx.ClearFailure(ctx, s.name, model.FailureCommit))
 	}
 	if good != stored {
-		previous := m.Get(s.name)
+		previous := m.get(s)
 		if next != nil && head != local && stored+local != "" { // the first commit that the servers see is no push
 			s.setCurrent(next)
 			err = m.Pushed(ctx, s.name, branch, move)
@@ -220,7 +233,8 @@ func (m *Manager) syncGit(ctx context.Context, s *state, r results) (string, err
 		r.set(model.FailureFetch, head, m.activate(s, next))
 	}
 
-	if p := m.Get(s.name); p.Path != "" {
+	m.describe(ctx, s)
+	if p := m.get(s); p.Path != "" {
 		if err := m.install(ctx, s, p); err != nil || head != "" && r[model.FailureRequirements].Message == "" {
 			r.set(model.FailureRequirements, p.Commit, err)
 		}
@@ -251,7 +265,7 @@ func (m *Manager) candidate(ctx context.Context, s *state, head, good string, r 
 		return nil
 	}
 	r.set(model.FailureCommit, head, nil)
-	if head != good && m.Path(s.name) != "" {
+	if head != good && m.get(s).Path != "" {
 		if err = m.install(ctx, s, p); m.installed(s, p) { // a branch that cannot be followed does not hold up the project
 			err = nil
 		}

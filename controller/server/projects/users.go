@@ -20,7 +20,7 @@ func (m *Manager) User(project string) (*osuser.User, error) {
 
 // Users returns the users that projects run as, other than the server's own.
 func (m *Manager) Users() (out []*osuser.User) {
-	for _, s := range m.states {
+	for _, s := range m.allStates() {
 		if s.user != nil {
 			out = append(out, s.user)
 		}

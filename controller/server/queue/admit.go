@@ -46,7 +46,9 @@ func Admit(q *model.Request, c Conditions) Decision {
 	changes := !q.Options.Check
 	closed := changes && !q.Options.Force && slices.ContainsFunc(rules, func(r model.Rules) bool { return !r.InWindow(c.Now) })
 	groups := ApproverGroups(q, c)
-	d := Decision{Refusal: c.refuseRequester(q, rules), NeedsApproval: changes && len(groups) > 0 && q.Approver == ""}
+	// Check mode does not restrain code that nobody has reviewed.
+	unreviewed := q.Options.Ref != "" && slices.ContainsFunc(rules, func(r model.Rules) bool { return r.Approve != "" || len(r.Windows) > 0 || r.CheckOnly })
+	d := Decision{Refusal: c.refuseRequester(q, rules), NeedsApproval: (changes || unreviewed) && len(groups) > 0 && q.Approver == ""}
 
 	switch {
 	case d.Refusal != "":
@@ -58,6 +60,8 @@ func Admit(q *model.Request, c Conditions) Decision {
 		d.Refusal = "The job has been restricted to check mode since this run was requested."
 	case !changes && c.Rules.StrictCheck && !q.Rules.StrictCheck && !Follows(q):
 		d.Refusal = "The job has been given strict_check since this run was requested. Request it again."
+	case unreviewed && len(groups) == 0:
+		d.Refusal = "Another ref of a job with windows or check: true requires approval, but the job has no approve key."
 	case q.Approver != "":
 		d.Refusal = c.refuseApproval(q)
 	case d.NeedsApproval && q.State == model.RequestQueued:

@@ -31,6 +31,12 @@ func ListenRuns(path string) (*net.UnixListener, error) {
 	return l, nil
 }
 
+// ServeRuns serves a further socket from ListenRuns until ctx ends, and closes it.
+func (r *Relay) ServeRuns(ctx context.Context, l *net.UnixListener) {
+	context.AfterFunc(ctx, func() { _ = l.Close() })
+	r.acceptRuns(ctx, l)
+}
+
 // acceptRuns leads runs to agents, until l is closed.
 func (r *Relay) acceptRuns(ctx context.Context, l *net.UnixListener) {
 	places := make(chan struct{}, maxRuns)

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"os/exec"
+	"slices"
 	"strings"
 	"time"
 )
@@ -21,8 +22,8 @@ const (
 func (s *Store) command(ctx context.Context, name string, words []string) (string, error) {
 	s.mu.Lock()
 	last := s.said[name]
-	if last == nil {
-		last = &said{}
+	if last == nil || !slices.Equal(last.words, words) {
+		last = &said{words: words}
 		s.said[name] = last
 	}
 	s.mu.Unlock()

@@ -60,7 +60,7 @@ func (s *Store) VaultPasswords(ctx context.Context, project, name string) ([]str
 }
 
 func (s *Store) raw(ctx context.Context, project, name string) (string, error) {
-	from, ok := s.settings.Secrets[name]
+	from, ok := s.settings.Current().Secrets[name]
 	if !ok {
 		return s.sealed.read(project, name)
 	}
@@ -82,7 +82,7 @@ func asText(raw string) string {
 
 // Own returns a secret that the server's settings name for the server itself.
 func (s *Store) Own(ctx context.Context, name string) (string, error) {
-	if from, ok := s.settings.Secrets[name]; ok {
+	if from, ok := s.settings.Current().Secrets[name]; ok {
 		raw, err := s.text(ctx, name, from)
 		return asText(raw), err
 	}
@@ -134,7 +134,7 @@ func (s *Store) Check() error {
 
 // Environ is the environment of the server without the variables that are secrets.
 func (s *Store) Environ() []string {
-	secret := s.settings.SecretVariables()
+	secret := s.settings.Current().SecretVariables()
 	return slices.DeleteFunc(slices.Clone(s.environ), func(kv string) bool {
 		name, _, _ := strings.Cut(kv, "=")
 		return slices.Contains(secret, name)
@@ -143,7 +143,8 @@ func (s *Store) Environ() []string {
 
 // said is what a command printed.
 type said struct {
-	mu   sync.Mutex // held while the command runs
-	text string
-	at   time.Time
+	mu    sync.Mutex // held while the command runs
+	words []string   // of the command
+	text  string
+	at    time.Time
 }

@@ -56,6 +56,7 @@ type Settings struct {
 
 	Relay Relay `yaml:"relay"`
 
+	text     []byte                   // of the file
 	replaced atomic.Pointer[Settings] // see Current
 }
 
@@ -79,6 +80,10 @@ type Project struct {
 	Access   *Access  `yaml:"access"`   // nil: roles decide
 	Webhook  string   `yaml:"webhook"`  // secret that webhooks are signed with
 	Poll     Duration `yaml:"poll"`     // how often to fetch; default: 5m with a webhook, otherwise never
+
+	Ref        Ref          `yaml:"ref"`         // a branch or tag, in place of Branch
+	Directory  Subdirectory `yaml:"directory"`   // of the repository, with volant.yml
+	LaunchRefs []RefPattern `yaml:"launch_refs"` // other refs that a requester may choose
 }
 
 // TLS names files in PEM form.
@@ -118,11 +123,19 @@ func Defaults() *Settings {
 // Read reads the file of a data directory, which need not be there. Names of files in it
 // are relative to the directory.
 func Read(dir string) (*Settings, error) {
-	s := Defaults()
+	text, err := ReadFile(dir)
+	if err != nil {
+		return nil, err
+	}
+	return Parse(dir, text)
+}
+
+// ReadFile returns the content of the file, or nil if there is none.
+func ReadFile(dir string) ([]byte, error) {
 	path := filepath.Join(dir, Name)
 	st, err := os.Stat(path)
 	if errors.Is(err, fs.ErrNotExist) {
-		return s, nil
+		return nil, nil
 	}
 	if err == nil && (!st.Mode().IsRegular() || st.Size() > maxSize) {
 		return nil, errors.New(path + " is no file of a sensible size")
@@ -131,7 +144,14 @@ func Read(dir string) (*Settings, error) {
 	if err != nil {
 		return nil, fmt.Errorf("reading the settings of the server: %w", err)
 	}
-	f := yamlfile.File{Path: path, Noun: "setting"}
+	return text, nil
+}
+
+// Parse is Read for content that has been read.
+func Parse(dir string, text []byte) (*Settings, error) {
+	s := Defaults()
+	s.text = text
+	f := yamlfile.File{Path: filepath.Join(dir, Name), Noun: "setting"}
 	if f.Read(text, s); len(f.Mistakes()) > 0 {
 		return nil, withoutPassword(source.UTF8(text), f.Mistakes()[0])
 	}
@@ -184,6 +204,9 @@ func (s *Settings) Check() error {
 	for name, p := range s.Projects {
 		if (p.Path == "") == (p.Git == "") || strings.ContainsAny(name, "/\\") || name == "" {
 			return fmt.Errorf("projects: %q takes either path or git, and a name without a slash", name)
+		}
+		if err := p.checkRepository(); err != nil {
+			return fmt.Errorf("projects: %q: %w", name, err)
 		}
 		if p.Poll != 0 && (p.Git == "" || p.Poll < Duration(time.Second)) {
 			return fmt.Errorf("projects: %q: poll requires git, and must be at least 1s", name)

@@ -76,6 +76,11 @@ func (tx *Tx) SetServerDraining(ctx context.Context, id string, draining bool) e
 	return tx.execute(ctx, "UPDATE servers SET draining = $1 WHERE id = $2", draining, id)
 }
 
+// SetServerSlots sets how many runs a server has at a time.
+func (tx *Tx) SetServerSlots(ctx context.Context, id string, slots int) error {
+	return tx.execute(ctx, "UPDATE servers SET slots = $1 WHERE id = $2", slots, id)
+}
+
 // EvictServer ends a server's lease permanently.
 func (tx *Tx) EvictServer(ctx context.Context, id string) error {
 	return tx.execute(ctx, "UPDATE servers SET shut_out = TRUE, expired = lease WHERE id = $1", id)

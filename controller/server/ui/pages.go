@@ -46,6 +46,8 @@ type Options struct {
 	Access    *auth.Access         // nil for pages without logins
 	Relay     *relay.Relay         // nil: no host calls
 	Log       *slog.Logger
+
+	Reload func() model.ReloadStatus // nil: the settings are never reloaded
 }
 
 // Pages makes pages.
@@ -153,9 +155,10 @@ type Page struct {
 	Live    string
 	Version uint64 // of what it shows, where there is a Live
 	Person  *model.User
-	Query   string // what was searched for
-	Late    string // for how long schedules have waited, "" while they are followed
-	Outage  bool   // the database does not answer
+	Query   string             // what was searched for
+	Late    string             // for how long schedules have waited, "" while they are followed
+	Outage  bool               // the database does not answer
+	Reload  model.ReloadStatus // for administrators
 	Data    any
 }
 
@@ -170,6 +173,9 @@ func (p *Pages) Render(w http.ResponseWriter, r *http.Request, status int, name 
 		if late := max(p.Executor.Late(), p.Scheduler.Delay()); late > scheduler.MaxDelay {
 			page.Late = took(late)
 		}
+	}
+	if p.Reload != nil && page.Person != nil && page.Person.Role.May(model.Administrator) {
+		page.Reload = p.Reload()
 	}
 	body, err := p.execute(name, page, r.Header.Get(partOnly) != "")
 	if err != nil {

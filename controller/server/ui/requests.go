@@ -176,6 +176,8 @@ func specRows(s model.RunSpec) (rows [][2]string) {
 	}
 	o, r := s.Options, s.Rules
 	add("Commit", s.Content.Commit)
+	add("Job defined by commit", s.Content.Base)
+	add("Directory in the repository", s.Content.Path)
 	add("Directory digest", s.Content.Directory)
 	for line := range strings.SplitSeq(s.Content.Branches, "\n") {
 		add("Requirement", line)

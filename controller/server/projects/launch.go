@@ -1,0 +1,218 @@
+package projects
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"volant/controller/server/jobs"
+	"volant/controller/server/model"
+	"volant/controller/server/settings"
+)
+
+// Checkouts of refs that requesters choose are kept apart, so that no job is ever read from them.
+//
+//	projects/NAME/launch/COMMIT/
+const (
+	launchDir = "launch"
+	// keepLaunched is how long after its last use a checkout remains that no open request names.
+	keepLaunched = time.Hour
+)
+
+// launch is the preparation of another ref for one request.
+type launch struct {
+	base   *Project
+	ref    settings.Ref
+	commit string
+
+	done    bool
+	project *Project
+	err     error
+}
+
+// allowedRef returns a ref if launch_refs allows one of its full names.
+func (s *state) allowedRef(text string) (ref settings.Ref, err error) {
+	if err := ref.UnmarshalText([]byte(text)); err != nil {
+		return "", userError("%s.", err)
+	}
+	if !slices.ContainsFunc(ref.FullNames(), s.AllowsRef) {
+		return "", s.notAllowed(ref)
+	}
+	return ref, s.userErr
+}
+
+func (s *state) notAllowed(ref settings.Ref) error {
+	if len(s.LaunchRefs) == 0 {
+		return userError("The project %s allows no other ref: it has no launch_refs in %s.", s.name, settings.Name)
+	}
+	return userError("The ref %s is not allowed. It must match launch_refs: %s.", ref, strings.Trim(fmt.Sprint(s.LaunchRefs), "[]"))
+}
+
+// fetchRef fetches the repository and returns the commit of a ref that launch_refs allows.
+func (m *Manager) fetchRef(ctx context.Context, s *state, ref settings.Ref) (string, error) {
+	if err := m.updateMirror(ctx, s); err != nil {
+		return "", err
+	}
+	commit, full, err := m.resolve(ctx, s, ref)
+	if err == nil && !s.AllowsRef(full) {
+		err = s.notAllowed(full)
+	}
+	return commit, err
+}
+
+// refError makes the cause of a failure fit for the requester.
+func refError(ref settings.Ref, err error) error {
+	if err == nil || errors.As(err, new(model.UserError)) {
+		return err
+	}
+	return userError("The ref %s cannot be used: %s.", ref, strings.TrimSuffix(printable(err.Error()), "."))
+}
+
+// ResolveRef fetches a ref that a requester has chosen. It returns base, which defines the jobs,
+// with the files of that ref. It runs no code of the ref. paths must exist there.
+func (m *Manager) ResolveRef(ctx context.Context, base *Project, text string, paths []string) (*Project, error) {
+	s := m.state(base.Name)
+	ctx, cancel := s.whileCurrent(ctx)
+	defer cancel()
+	ref, err := s.allowedRef(text)
+	if err != nil {
+		return nil, err
+	}
+	commit, err := m.fetchRef(ctx, s, ref)
+	if err != nil {
+		return nil, refError(ref, err)
+	}
+	p, err := m.checkoutRef(ctx, s, base, ref, commit)
+	if err == nil {
+		err = s.user.Do(func() error { return jobs.CheckPaths(p.Path, paths) })
+	}
+	return p, refError(ref, err)
+}
+
+// checkoutRef returns base with the files and requirements of another commit.
+func (m *Manager) checkoutRef(ctx context.Context, s *state, base *Project, ref settings.Ref, commit string) (*Project, error) {
+	parent := filepath.Join(m.directory(s), launchDir)
+	if _, err := m.checkoutInto(ctx, s, parent, commit); err != nil {
+		return nil, err
+	}
+	p := *base
+	p.Commit, p.Ref, p.Subject, p.Author, p.root = commit, ref.Short(), "", "", filepath.Join(parent, commit)
+	var err error
+	if p.Path, err = s.subdirectory(p.root); err != nil {
+		return nil, err
+	}
+	return &p, s.user.Do(func() error {
+		f, _ := jobs.Parse(p.Path, base.text) // the files of other jobs may be missing
+		p.requirements = f.Requirements
+		return cmp.Or(os.Chtimes(p.root, time.Now(), time.Now()), jobs.CheckPaths(p.Path, p.requirements))
+	})
+}
+
+// PrepareRef returns the project for a queued request with another ref, once its commit is checked
+// out and its requirements are installed. Until then it returns nil, and Run does that work.
+func (m *Manager) PrepareRef(base *Project, q *model.Request) (*Project, error) {
+	s := m.state(base.Name)
+	ref, err := s.allowedRef(q.Options.Ref)
+	if err != nil {
+		return nil, err
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	l, known := s.launches[q.ID]
+	if !known {
+		s.launches[q.ID] = launch{base: base, ref: ref, commit: q.Content.Commit}
+		s.wakeUp()
+	}
+	return l.project, l.err
+}
+
+// prepareRefs does the work that PrepareRef has asked for.
+func (m *Manager) prepareRefs(ctx context.Context, s *state) {
+	s.mu.Lock()
+	all := maps.Clone(s.launches)
+	s.mu.Unlock()
+	for id, l := range all {
+		if l.done {
+			continue
+		}
+		p, err := m.prepareRef(ctx, s, l)
+		if ctx.Err() != nil {
+			return
+		}
+		if l.done, l.err = true, refError(l.ref, err); err == nil {
+			l.project = p
+		}
+		s.mu.Lock()
+		s.launches[id] = l
+		s.mu.Unlock()
+		m.Changed()
+	}
+	m.pruneRefs(ctx, s, slices.Collect(maps.Keys(all)))
+}
+
+func (m *Manager) prepareRef(ctx context.Context, s *state, l launch) (*Project, error) {
+	if !commitForm.MatchString(l.commit) {
+		return nil, fmt.Errorf("%q is not a commit", l.commit)
+	}
+	// If another server resolved the ref, the database alone must not select the code that runs.
+	if !s.user.Exists(filepath.Join(m.directory(s), launchDir, l.commit)) {
+		head, err := m.fetchRef(ctx, s, l.ref)
+		if err != nil {
+			return nil, err
+		}
+		if _, err := m.git(ctx, s, "-C", mirror, "merge-base", "--is-ancestor", l.commit, head); err != nil {
+			return nil, fmt.Errorf("it does not contain the requested commit %.12s; request the run again", l.commit)
+		}
+	}
+	p, err := m.checkoutRef(ctx, s, l.base, l.ref, l.commit)
+	if err != nil {
+		return nil, err
+	}
+	s.locks.syncing.Lock() // one installation at a time
+	defer s.locks.syncing.Unlock()
+	return p, m.install(ctx, s, p)
+}
+
+// pruneRefs removes the checkouts, and those of the preparations for requests, that no open request
+// needs. What it cannot remove stays until the next time.
+func (m *Manager) pruneRefs(ctx context.Context, s *state, requests []int64) {
+	parent := filepath.Join(m.directory(s), launchDir)
+	var old []string
+	_ = s.user.Do(func() error {
+		entries, err := os.ReadDir(parent)
+		for _, e := range entries {
+			if st, err := e.Info(); err == nil && time.Since(st.ModTime()) > keepLaunched {
+				old = append(old, e.Name())
+			}
+		}
+		return err
+	})
+	if len(old)+len(requests) == 0 {
+		return
+	}
+	open, err := m.DB.OpenRequests(ctx)
+	if err != nil {
+		return
+	}
+	s.mu.Lock()
+	for _, id := range requests {
+		if !slices.ContainsFunc(open, func(q *model.Request) bool { return q.ID == id }) {
+			delete(s.launches, id)
+		}
+	}
+	s.mu.Unlock()
+	s.locks.files.Lock()
+	defer s.locks.files.Unlock()
+	for _, commit := range old {
+		if !slices.ContainsFunc(open, func(q *model.Request) bool { return q.Content.Commit == commit }) {
+			_ = s.remove(filepath.Join(parent, commit))
+		}
+	}
+}

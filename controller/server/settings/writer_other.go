@@ -1,0 +1,5 @@
+//go:build !linux
+
+package settings
+
+func hasWriter(string) bool { return false }
