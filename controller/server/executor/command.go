@@ -55,7 +55,7 @@ func (e *Executor) command(ctx context.Context, s model.RunSpec, p *projects.Pro
 	add("--tags", strings.Join(d.Tags, ","))
 	add("--skip-tags", strings.Join(d.SkipTags, ","))
 	if s.Options.Variant() {
-		text, _ := json.Marshal(s.Options.Recorded()) // it has only strings
+		text, _ := json.Marshal(VariantOf(s.Options)) // it has only strings
 		env = append(env, record.VariantVariable+"="+string(text))
 	}
 	if s.Options.Verbosity > 0 {

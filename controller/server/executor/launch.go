@@ -6,6 +6,7 @@ import (
 	"unicode"
 	"unicode/utf8"
 
+	"volant/controller/record"
 	"volant/controller/server/jobs"
 	"volant/controller/server/model"
 )
@@ -101,4 +102,9 @@ func launched(s model.RunSpec) model.Definition {
 		d.Inventories = []string{o.Inventory}
 	}
 	return d
+}
+
+// VariantOf returns the launch options that the record of a run has.
+func VariantOf(o model.Options) record.Variant {
+	return record.Variant{Ref: o.Ref, Inventory: o.Inventory, Tags: strings.Join(o.Tags, ","), SkipTags: strings.Join(o.SkipTags, ",")}
 }

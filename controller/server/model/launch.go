@@ -3,8 +3,6 @@ package model
 import (
 	"strconv"
 	"strings"
-
-	"volant/controller/record"
 )
 
 // Partial reports whether the run has other tasks, hosts or content than a plain run of its job,
@@ -12,12 +10,10 @@ import (
 func (o Options) Partial() bool { return o.Limited() || o.Variant() }
 
 // Variant reports whether the run may do something else on a host than a plain run of its job.
-func (o Options) Variant() bool { return !o.Recorded().IsZero() }
+func (o Options) Variant() bool { return o.OtherHosts() || len(o.Tags) > 0 || len(o.SkipTags) > 0 }
 
-// Recorded returns the launch options that the record of the run has.
-func (o Options) Recorded() record.Variant {
-	return record.Variant{Ref: o.Ref, Inventory: o.Inventory, Tags: strings.Join(o.Tags, ","), SkipTags: strings.Join(o.SkipTags, ",")}
-}
+// OtherHosts reports whether the run may have hosts that a plain run of its job does not have.
+func (o Options) OtherHosts() bool { return o.Ref != "" || o.Inventory != "" }
 
 // Launch describes each chosen launch option in a few words.
 func (o Options) Launch() (parts []string) {

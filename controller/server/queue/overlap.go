@@ -31,7 +31,7 @@ func disjoint(a, b *model.Request) bool {
 
 // otherHosts reports whether earlier runs say nothing about the hosts of one of two requests.
 func otherHosts(a, b *model.Request) bool {
-	return a.Options.Recorded().OtherHosts() || b.Options.Recorded().OtherHosts()
+	return a.Options.OtherHosts() || b.Options.OtherHosts()
 }
 
 // overlap names a run that may be on the same hosts. Ad hoc commands neither wait nor block.

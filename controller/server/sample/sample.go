@@ -23,6 +23,7 @@ type Run struct {
 	Inventory string // inventory
 	Job       string
 	Request   int64
+	Variant   record.Variant
 	Directory string // /srv/infra
 	Who       string // ana
 	Machine   string // control1
@@ -95,7 +96,7 @@ func Begin(dir string, run Run) (*Going, error) {
 	g := &Going{run: run, stats: events.NewStats(), gone: map[string]bool{}}
 	g.r = record.New(record.Run{
 		ID: run.ID, Begun: run.Begun, Command: "playbook", Args: []string{run.Playbook}, User: run.Who, Machine: run.Machine, Dir: run.Directory,
-		Release: "sample", Job: run.Job, Request: run.Request, Controller: run.Key,
+		Release: "sample", Job: run.Job, Request: run.Request, Variant: run.Variant, Controller: run.Key,
 	}, &record.Secrets{})
 	g.r.Elapsed = func() time.Duration { return g.took }
 	if err := g.r.Open(dir); err != nil {

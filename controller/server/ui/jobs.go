@@ -213,7 +213,7 @@ func (p *Pages) showJob(w http.ResponseWriter, r *http.Request, status int, page
 		page.Paused, err = p.Executor.DB.Pause(r.Context())
 	}
 	if err == nil && page.Again != "" && page.Job.Adhoc == nil {
-		page.Expected, err = p.expect(r.Context(), full, page.Chosen.Hosts, page.Launch.Recorded())
+		page.Expected, err = p.expect(r.Context(), full, page.Chosen.Hosts, executor.VariantOf(page.Launch))
 	}
 	if err == nil && page.Again == "" {
 		page.Findings, page.Omitted, err = p.History.JobFindings(r.Context(), full, strings.Split(page.Limit, ","))
