@@ -11,7 +11,6 @@ import (
 	"volant/controller/server/model"
 	"volant/controller/server/projects"
 	"volant/controller/server/queue"
-	"volant/controller/server/store"
 )
 
 // currentJob returns the project of a request as it is now, and its job.
@@ -119,8 +118,9 @@ func (e *Executor) admit(ctx context.Context, q *model.Request) (spec model.RunS
 	}
 	at, err := e.requestedProject(q, p)
 	if err == nil && at != p {
-		content = q.Content
-		content.Branches = e.Projects.Branches(at)
+		if content = q.Content; q.Options.Ref == "" {
+			content.Branches = e.Projects.Branches(at)
+		}
 		j, err = at.Job(q.Job)
 	}
 	if err == nil {
@@ -138,11 +138,9 @@ func (e *Executor) admit(ctx context.Context, q *model.Request) (spec model.RunS
 		spec.Rules.StrictCheck = true
 	}
 	if q.Options.Ref != "" {
-		if at, err = e.Projects.PrepareRef(at, q); at == nil && err == nil { // a reload has discarded it
-			err = store.ErrRequestChanged
-		}
+		return e.withRef(q, spec, at)
 	}
-	return spec, at, err
+	return spec, at, nil
 }
 
 func newestFile(path string) string {

@@ -97,7 +97,7 @@ func (e *Executor) requestEnviron(q *model.Request) []string {
 	if q.Options.Check {
 		awx["job_type"] = "check"
 	}
-	awx["project_revision"], awx["project_scm_branch"] = q.Content.Commit, e.Settings.Current().Projects[q.Project].Branch
+	awx["project_revision"], awx["project_scm_branch"] = q.Content.Commit, e.Settings.Current().Projects[q.Project].ConfiguredRef().Short()
 	if q.Options.Ref != "" {
 		awx["job_scm_branch"] = q.Options.Ref
 	}

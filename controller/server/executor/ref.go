@@ -1,11 +1,13 @@
 package executor
 
 import (
+	"cmp"
 	"context"
 	"slices"
 
 	"volant/controller/server/model"
 	"volant/controller/server/projects"
+	"volant/controller/server/store"
 )
 
 // pinRef resolves the ref of a request that was admitted but is not stored yet. The commit becomes
@@ -24,7 +26,7 @@ func (e *Executor) pinRef(ctx context.Context, q *model.Request) error {
 		return err
 	}
 	secrets := e.unseal(q)
-	q.Content.Commit, q.Content.Base = p.Commit, q.Content.Commit
+	q.Content = model.Content{Commit: p.Commit, Path: p.Directory, Base: base.Commit}
 	q.Sealed, err = e.seal(q.RunSpec, secrets)
 	return err
 }
@@ -33,9 +35,20 @@ func (e *Executor) pinRef(ctx context.Context, q *model.Request) error {
 // another ref stays pinned. newest is as in projects.Manager.Content.
 func (e *Executor) contentFor(q *model.Request, p *projects.Project) (c model.Content, newest string, err error) {
 	if c, newest, err = e.Projects.Content(p); q.Options.Ref != "" {
-		c.Commit, c.Base = q.Content.Commit, c.Commit
+		c.Commit, c.Branches, c.Base = q.Content.Commit, q.Content.Branches, c.Commit
 	}
 	return c, newest, err
+}
+
+// withRef completes the admission of a request with another ref. Its requirements are installed only
+// after the approval, so the branches that they follow enter the spec now.
+func (e *Executor) withRef(q *model.Request, spec model.RunSpec, base *projects.Project) (model.RunSpec, *projects.Project, error) {
+	p, err := e.Projects.PrepareRef(base, q)
+	if p == nil { // without an error, a reload has discarded it
+		return spec, nil, cmp.Or(err, store.ErrRequestChanged)
+	}
+	spec.Content.Branches = e.Projects.Branches(p)
+	return spec, p, nil
 }
 
 // baseCommit returns the commit that defines the job of a request.

@@ -177,7 +177,10 @@ func (m *Manager) prepareRef(ctx context.Context, s *state, l launch) (*Project,
 	}
 	s.locks.syncing.Lock() // one installation at a time
 	defer s.locks.syncing.Unlock()
-	return p, m.install(ctx, s, p)
+	if err := m.install(ctx, s, p); err != nil && !m.installed(s, p) {
+		return nil, err
+	}
+	return p, nil
 }
 
 // pruneRefs removes the checkouts, and those of the preparations for requests, that no open request
