@@ -107,7 +107,11 @@ func TestEnvReachesTheRunAcrossARestartAndIsMasked(t *testing.T) {
 	at, _ = f.post("ana", "/jobs/infra/foreign", url.Values{"what": {"run"}})
 	f.says(at, "has no secret foreign")
 	at, _ = f.post("ana", "/jobs/infra/broken", url.Values{"what": {"run"}})
-	text += f.says("/runs/"+f.during(at, "")+"/text", "rejected ********")
+	text += f.says(at, "No inventory was parsed")
+	_, body := f.post("ana", "/ask", url.Values{"job": {"infra/broken"}, "question": {"kernel"}})
+	if text += body; !strings.Contains(body, "rejected ********") {
+		t.Errorf("expected the masked error of the inventory script:\n%s", body)
+	}
 	f.stop()
 	write(t, filepath.Join(f.dir, "shown"), f.log.String()+text)
 	for _, dir := range []string{f.dir, f.home} {
