@@ -15,7 +15,6 @@ import (
 	"time"
 
 	"volant/controller/fleet"
-	"volant/controller/server/datadir"
 	"volant/controller/server/model"
 	"volant/controller/server/osuser"
 	"volant/controller/server/relay"
@@ -47,6 +46,7 @@ func (s *Server) newRelay(ctx context.Context) error {
 	}
 	hosts := relay.NewHosts(s.db, s.Log)
 	hosts.Changed = func() { s.db.Notify(callersTopic) }
+	hosts.HasProject = func(name string) bool { _, ok := s.Settings.Current().Projects[name]; return ok }
 	s.writeInventories(ctx, hosts)
 	web := &relay.Web{Hosts: hosts, Agents: s.Agents, Address: s.Settings.Relay.Address, Key: id.Public(), Log: s.Log, Controllers: s.controllers}
 	if err := s.writeCall(ctx, hosts, id.Public()); err != nil {
@@ -86,19 +86,6 @@ func (s *Server) keepInventories(ctx context.Context, changed <-chan struct{}) {
 			return
 		}
 	}
-}
-
-func (s *Server) writeInventories(ctx context.Context, hosts *relay.Hosts) {
-	for dir, u := range s.projects.StateDirs() {
-		text, err := hosts.Inventory(ctx, filepath.Join(dir, fleet.RelaySocket))
-		if err == nil {
-			err = put(u, filepath.Join(dir, datadir.Enrolled), text)
-		}
-		if err != nil && ctx.Err() == nil {
-			s.Log.Error("Jobs do not learn of a new host", "error", err)
-		}
-	}
-	s.history.Changes.Add()
 }
 
 // put writes a file for the runs of a user.

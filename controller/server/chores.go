@@ -20,6 +20,7 @@ func (s *Server) chores() []chore {
 	const day = 24 * time.Hour
 	chores := []chore{
 		{"recording daily host status", time.Hour, s.history.NoteDay},
+		{"assigning runs to projects", time.Hour, s.history.AssignOwners},
 		{"deleting old records", day, func(ctx context.Context, now time.Time) error {
 			return s.history.Clean(ctx, s.Settings.Current().Keep.Records(), now)
 		}},

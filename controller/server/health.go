@@ -8,6 +8,7 @@ import (
 	"io"
 	"maps"
 	"net/http"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -15,6 +16,7 @@ import (
 	"volant/controller/server/auth"
 	"volant/controller/server/damage"
 	"volant/controller/server/model"
+	"volant/controller/server/scheduler"
 	"volant/controller/server/store"
 	"volant/metrics"
 )
@@ -70,7 +72,7 @@ const sumsFor = 5 * time.Second
 // measured answers Prometheus. Names of jobs and hosts are for people and programs that
 // are logged in.
 func (s *Server) measured(w http.ResponseWriter, r *http.Request) {
-	state, err := s.state(r.Context())
+	state, err := s.state(model.Unrestricted(r.Context()))
 	if err == nil && auth.From(r.Context()) != nil {
 		err = s.named(r.Context(), &state)
 	}
@@ -151,7 +153,12 @@ func (s *Server) named(ctx context.Context, state *metrics.ServerState) error {
 		return err
 	}
 	state.Expires = maps.Clone(state.Expires)
-	delete(state.Expires, "token")
+	p := model.PermissionsFrom(ctx)
+	if p.SeesAll() {
+		delete(state.Expires, "token")
+	} else { // the name of a token may name a project
+		tokens = slices.DeleteFunc(tokens, func(t model.Token) bool { return t.User != auth.From(ctx).Name })
+	}
 	for _, t := range tokens {
 		state.Expires["token "+t.Name+" of "+t.User] = t.Expires
 	}
@@ -163,6 +170,7 @@ func (s *Server) named(ctx context.Context, state *metrics.ServerState) error {
 	if err != nil {
 		return err
 	}
+	maps.DeleteFunc(successes, func(job string, _ scheduler.Success) bool { return !p.MayOn(model.RightView, model.Owner(job)) })
 	latest, err := s.history.Index.LatestRuns(ctx)
 	if err != nil {
 		return err

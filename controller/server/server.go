@@ -115,7 +115,7 @@ func Open(ctx context.Context, o Options) (*Server, error) {
 		Dir: o.Dir, Program: o.Program, DB: s.db, Records: records, Settings: o.Settings, Log: o.Log, Env: o.Environ,
 		Changed: func() { s.history.Changes.Add() },
 		Pushed: func(ctx context.Context, project, branch string, record func(*store.Tx) error) error {
-			return s.executor.SubmitPush(ctx, project, branch, record)
+			return s.executor.SubmitPush(model.Unrestricted(ctx), project, branch, record)
 		},
 	})
 	s.history = runindex.NewWithProjects(s.db, records, runindex.Projects{Own: s.projects.HasJob, Facts: s.projects.Facts})

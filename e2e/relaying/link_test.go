@@ -170,7 +170,11 @@ func TestCall(t *testing.T) {
 	if _, err := io.ReadFull(c, got); err != nil || string(got) != "through" {
 		t.Errorf("%q, %v", got, err)
 	}
-	if text, err := s.Hosts.Inventory(t.Context(), s.socket); err != nil || strings.Count(string(text), "web-2") != 2 { // as a host and in its group
+	enrolled, err := s.Hosts.List(t.Context())
+	if err != nil {
+		t.Fatal(err)
+	}
+	if text, err := relay.Inventory(enrolled, s.socket); err != nil || strings.Count(string(text), "web-2") != 2 { // as a host and in its group
 		t.Errorf("%s, %v", text, err)
 	}
 }

@@ -45,7 +45,9 @@ func enrolHosts(ctx context.Context, p *cli.Session, opt *agentOptions) (err err
 		return err
 	}
 	until := time.Now().Add(opt.Within)
-	token, err := relay.NewHosts(db, servecmd.ServerLog(p)).Enroll(ctx, &model.Enrollment{Hosts: opt.Hosts, Groups: opt.Group, Expires: until, Who: run.UserName()})
+	enrolled := relay.NewHosts(db, servecmd.ServerLog(p))
+	enrolled.HasProject = func(name string) bool { _, ok := set.Projects[name]; return ok }
+	token, err := enrolled.Enroll(ctx, &model.Enrollment{Hosts: opt.Hosts, Groups: opt.Group, Project: opt.Project, Expires: until, Who: run.UserName()})
 	if err != nil {
 		return &cli.Exit{Code: run.CodeUsage, Err: err}
 	}

@@ -8,4 +8,5 @@ type enrolOptions struct {
 	Hosts     int           `default:"1" placeholder:"N" help:"How many hosts the command is good for."`
 	Within    time.Duration `default:"24h" placeholder:"TIME" help:"How long it is good, such as 1h or 720h."`
 	Group     []string      `placeholder:"GROUP" help:"Groups of the inventory that the hosts come into. May be given more than once."`
+	Project   string        `placeholder:"NAME" help:"The project that the hosts belong to. Default: none."`
 }

@@ -18,6 +18,7 @@ import (
 type caller struct {
 	Name      string    `json:"name"`
 	Groups    []string  `json:"groups"`
+	Project   string    `json:"project,omitempty"`
 	Connected time.Time `json:"connected,omitzero" doc:"Since when; missing for one that is away"`
 	Seen      time.Time `json:"last_seen"`
 	Address   string    `json:"address"`
@@ -45,7 +46,7 @@ func (a *API) callers() {
 			}
 			out := []caller{}
 			for _, h := range list {
-				out = append(out, caller{h.Name, h.Groups, a.Relay.Connected(h.Agent), h.Seen, h.Address, h.System, h.Release, base64.StdEncoding.EncodeToString(h.Agent)})
+				out = append(out, caller{h.Name, h.Groups, h.Project, a.Relay.Connected(h.Agent), h.Seen, h.Address, h.System, h.Release, base64.StdEncoding.EncodeToString(h.Agent)})
 			}
 			return &answer[[]caller]{out}, nil
 		})
@@ -53,13 +54,14 @@ func (a *API) callers() {
 	o.Method, o.DefaultStatus = http.MethodPost, http.StatusCreated
 	huma.Register(a.huma, o, func(ctx context.Context, in *struct {
 		Body struct {
-			Hosts  int      `json:"hosts" minimum:"1" maximum:"100000" doc:"How many it is good for"`
-			Days   int      `json:"days" minimum:"1" maximum:"399" doc:"How long it is good"`
-			Groups []string `json:"groups,omitempty" maxItems:"50" doc:"Groups of the inventory that they come into"`
+			Hosts   int      `json:"hosts" minimum:"1" maximum:"100000" doc:"How many it is good for"`
+			Days    int      `json:"days" minimum:"1" maximum:"399" doc:"How long it is good"`
+			Groups  []string `json:"groups,omitempty" maxItems:"50" doc:"Groups of the inventory that they come into"`
+			Project string   `json:"project,omitempty" doc:"The project that they belong to"`
 		}
 	},
 	) (*answer[enrolled], error) {
-		e := &model.Enrollment{Hosts: in.Body.Hosts, Groups: in.Body.Groups, Expires: time.Now().AddDate(0, 0, in.Body.Days)}
+		e := &model.Enrollment{Hosts: in.Body.Hosts, Groups: in.Body.Groups, Project: in.Body.Project, Expires: time.Now().AddDate(0, 0, in.Body.Days)}
 		command, err := a.Relay.Enroll(ctx, e)
 		if invalid, ok := errors.AsType[auth.InputError](err); ok {
 			return nil, huma.Error422UnprocessableEntity(invalid.Error())
@@ -69,6 +71,25 @@ func (a *API) callers() {
 		}
 		return &answer[enrolled]{enrolled{e.ID, command, e.Expires}}, nil
 	})
+	o = operation("assign-host", "/access/callers/{host}/project", "Assign an enrolled host to a project")
+	o.Method, o.DefaultStatus = http.MethodPut, http.StatusNoContent
+	huma.Register(a.huma, o, func(ctx context.Context, in *struct {
+		Host string `path:"host"`
+		Body struct {
+			Project string `json:"project" doc:"Empty for none"`
+		}
+	},
+	) (*struct{}, error) {
+		switch err := a.Relay.Hosts.Assign(ctx, in.Host, in.Body.Project); {
+		case errors.Is(err, relay.ErrNoHost):
+			return nil, huma.Error404NotFound(err.Error())
+		case errors.As(err, new(auth.InputError)):
+			return nil, huma.Error422UnprocessableEntity(err.Error())
+		case err != nil:
+			return nil, a.failed(err)
+		}
+		return nil, nil
+	})
 	a.enrollments()
 }
 
@@ -77,6 +98,7 @@ type enrollment struct {
 	ID      int64     `json:"id"`
 	Hosts   int       `json:"hosts" doc:"How many hosts may still use it"`
 	Groups  []string  `json:"groups"`
+	Project string    `json:"project,omitempty"`
 	Who     string    `json:"created_by"`
 	Token   string    `json:"token,omitempty" doc:"The name of the token that created it"`
 	Created time.Time `json:"created"`

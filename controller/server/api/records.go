@@ -90,7 +90,7 @@ func (a *API) takeFacts(ctx context.Context, name string, body []byte) error {
 // sender is who sends a record: the person, not the token, which may be renewed.
 func sender(ctx context.Context) string {
 	if p := auth.From(ctx); p != nil {
-		return p.Name
+		return p.Sender()
 	}
 	return "somebody"
 }

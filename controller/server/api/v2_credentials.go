@@ -22,6 +22,7 @@ type Token struct {
 	Name        string      `json:"name"`
 	User        string      `json:"user"`
 	Scope       model.Scope `json:"scope" enum:"read,report,admin"`
+	Project     string      `json:"project,omitempty" doc:"The project that the runs it reports belong to"`
 	MaxRole     model.Role  `json:"max_role,omitempty" doc:"The lowest role that its user was demoted to"`
 	CreatedAt   time.Time   `json:"created_at"`
 	ExpiresAt   time.Time   `json:"expires_at,omitzero"`
@@ -32,9 +33,10 @@ type Token struct {
 
 // NewToken is the input of create-token.
 type NewToken struct {
-	Name  string      `json:"name"`
-	Scope model.Scope `json:"scope" enum:"read,report,admin"`
-	Days  *int        `json:"days,omitempty" doc:"How long it is valid; default: 90. Administrators may give 0 for no expiry"`
+	Name    string      `json:"name"`
+	Scope   model.Scope `json:"scope" enum:"read,report,admin"`
+	Project string      `json:"project,omitempty" doc:"Only with the scope report: the project that its runs belong to"`
+	Days    *int        `json:"days,omitempty" doc:"How long it is valid; default: 90. Administrators may give 0 for no expiry"`
 }
 
 // Session is a login.
@@ -81,7 +83,7 @@ func (o *Origin) Resolve(ctx huma.Context) []error {
 }
 
 func tokenOf(t model.Token) Token {
-	return Token{ID: t.ID, Name: t.Name, User: t.User, Scope: t.Scope, MaxRole: t.MaxRole, CreatedAt: t.Created, ExpiresAt: t.Expires, LastUsedAt: t.Used, LastAddress: t.Address}
+	return Token{ID: t.ID, Name: t.Name, User: t.User, Scope: t.Scope, Project: t.Project, MaxRole: t.MaxRole, CreatedAt: t.Created, ExpiresAt: t.Expires, LastUsedAt: t.Used, LastAddress: t.Address}
 }
 
 func (v *v2) credentials() {
@@ -114,7 +116,7 @@ func (v *v2) tokens() {
 		return v.Access.RemoveToken(ctx, in.ID)
 	})
 	create(v, http.StatusCreated, op("POST /account/tokens", "create-token", "Create a token (session only)"), func(ctx context.Context, in *struct{ Body NewToken }) (Token, string, error) {
-		secret, err := v.Access.NewToken(ctx, in.Body.Name, in.Body.Scope, *cmp.Or(in.Body.Days, new(auth.TokenDays)))
+		secret, err := v.Access.NewProjectToken(ctx, in.Body.Name, in.Body.Scope, in.Body.Project, *cmp.Or(in.Body.Days, new(auth.TokenDays)))
 		if err != nil {
 			return Token{}, "", err
 		}

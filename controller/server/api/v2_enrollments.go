@@ -14,6 +14,7 @@ type Enrollment struct {
 	ID        int64        `json:"id"`
 	Remaining int          `json:"remaining_hosts"`
 	Groups    List[string] `json:"groups"`
+	Project   string       `json:"project,omitempty" doc:"The project that its hosts belong to"`
 	CreatedBy string       `json:"created_by"`
 	Token     string       `json:"token,omitempty" doc:"The token that created it; the link ends with it"`
 	CreatedAt time.Time    `json:"created_at"`
@@ -23,15 +24,17 @@ type Enrollment struct {
 
 // NewEnrollment is the input of create-enrollment.
 type NewEnrollment struct {
-	Hosts  int          `json:"max_hosts" minimum:"1" maximum:"100000"`
-	Days   int          `json:"days" minimum:"1" maximum:"399" doc:"How long it is valid"`
-	Groups List[string] `json:"groups,omitempty" maxItems:"50" doc:"Inventory groups that the hosts join"`
+	Hosts   int          `json:"max_hosts" minimum:"1" maximum:"100000"`
+	Days    int          `json:"days" minimum:"1" maximum:"399" doc:"How long it is valid"`
+	Groups  List[string] `json:"groups,omitempty" maxItems:"50" doc:"Inventory groups that the hosts join"`
+	Project string       `json:"project,omitempty" doc:"The project that the hosts belong to"`
 }
 
 // EnrolledHost is a host whose agent connects to the server.
 type EnrolledHost struct {
 	Name        string       `json:"name"`
 	Groups      List[string] `json:"groups"`
+	Project     string       `json:"project,omitempty"`
 	Connected   bool         `json:"connected"`
 	ConnectedAt time.Time    `json:"connected_at,omitzero"`
 	LastSeenAt  time.Time    `json:"last_seen_at,omitzero"`
@@ -41,8 +44,13 @@ type EnrolledHost struct {
 	Key         []byte       `json:"agent_key"`
 }
 
+// HostAssignment is the input of assign-enrolled-host.
+type HostAssignment struct {
+	Project string `json:"project" doc:"Empty for none"`
+}
+
 func enrollmentOf(e model.Enrollment) Enrollment {
-	return Enrollment{ID: e.ID, Remaining: e.Hosts, Groups: e.Groups, CreatedBy: e.Who, Token: e.Token, CreatedAt: e.Created, ExpiresAt: e.Expires}
+	return Enrollment{ID: e.ID, Remaining: e.Hosts, Groups: e.Groups, Project: e.Project, CreatedBy: e.Who, Token: e.Token, CreatedAt: e.Created, ExpiresAt: e.Expires}
 }
 
 func (v *v2) enrollments() {
@@ -58,7 +66,7 @@ func (v *v2) enrollments() {
 		if v.Relay == nil {
 			return out, "", model.Conflict("Hosts cannot enroll: server.yml has no relay.")
 		}
-		e := &model.Enrollment{Hosts: in.Body.Hosts, Groups: in.Body.Groups, Expires: time.Now().AddDate(0, 0, in.Body.Days)}
+		e := &model.Enrollment{Hosts: in.Body.Hosts, Groups: in.Body.Groups, Project: in.Body.Project, Expires: time.Now().AddDate(0, 0, in.Body.Days)}
 		command, err := v.Relay.Enroll(ctx, e)
 		out = enrollmentOf(*e)
 		out.Command = command
@@ -72,6 +80,16 @@ func (v *v2) enrollments() {
 	})
 	hosts := collection[EnrolledHost, string]{"enrolled host", func(h EnrolledHost) string { return h.Name }, v.enrolledHosts}
 	hosts.register(v, "/enrolled-hosts", "enrolled-host")
+	act(v, op("PUT /enrolled-hosts/{id}/project", "assign-enrolled-host", "Assign an enrolled host to a project"), func(ctx context.Context, in *struct {
+		ByID[string]
+		Body HostAssignment
+	},
+	) error {
+		if _, err := hosts.find(ctx, in.ID); err != nil {
+			return err
+		}
+		return v.Relay.Hosts.Assign(ctx, in.ID, in.Body.Project)
+	})
 	act(v, op("DELETE /enrolled-hosts/{id}", "delete-enrolled-host", "Remove an enrolled host and end its connection"), func(ctx context.Context, in *ByID[string]) error {
 		if _, err := hosts.find(ctx, in.ID); err != nil {
 			return err
@@ -87,6 +105,6 @@ func (v *v2) enrolledHosts(ctx context.Context) ([]EnrolledHost, error) {
 	list, err := v.Relay.Hosts.List(ctx)
 	return each(list, func(h model.EnrolledHost) EnrolledHost {
 		since := v.Relay.Connected(h.Agent)
-		return EnrolledHost{h.Name, h.Groups, !since.IsZero(), since, h.Seen, h.Address, h.System, h.Release, h.Agent}
+		return EnrolledHost{h.Name, h.Groups, h.Project, !since.IsZero(), since, h.Seen, h.Address, h.System, h.Release, h.Agent}
 	}), err
 }

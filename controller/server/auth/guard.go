@@ -179,6 +179,12 @@ func allowed(l *login, permissions *model.Permissions, r rule, method string) er
 	if reads {
 		needs = r.read
 	}
+	if p.TokenProject != "" && r.tokens == tokensReport {
+		if !permissions.May(model.RightRun, p.TokenProject, "") {
+			return inputErrorf("The user of this token may not run jobs of the project %s.", p.TokenProject)
+		}
+		needs = model.Member
+	}
 	if needs == granted {
 		if needs = model.Operator; permissions.MayAnywhere(model.AllRights &^ model.RightView) {
 			needs = model.Member

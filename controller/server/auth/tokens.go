@@ -8,6 +8,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"hash/crc32"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -53,6 +54,19 @@ const (
 // NewToken makes a token of the user who asks, for a number of days; 0 is for ever.
 // Nothing shows it again.
 func (a *Access) NewToken(ctx context.Context, name string, scope model.Scope, days int) (secret string, err error) {
+	return a.NewProjectToken(ctx, name, scope, "", days)
+}
+
+// ReportProjects returns the projects for which the caller may create a report token, sorted.
+func (a *Access) ReportProjects(ctx context.Context) []string {
+	policy := a.Policy()
+	all := slices.AppendSeq(slices.Clone(policy.Open), maps.Keys(policy.Restricted))
+	slices.Sort(all)
+	return slices.DeleteFunc(all, func(project string) bool { return !model.PermissionsFrom(ctx).May(model.RightRun, project, "") })
+}
+
+// NewProjectToken is NewToken with the project that the runs of a report token belong to, or "".
+func (a *Access) NewProjectToken(ctx context.Context, name string, scope model.Scope, project string, days int) (secret string, err error) {
 	p := From(ctx)
 	name = strings.TrimSpace(name)
 	switch {
@@ -62,17 +76,24 @@ func (a *Access) NewToken(ctx context.Context, name string, scope model.Scope, d
 		return "", inputErrorf("A token needs a name of at most %d characters, such as the program that will use it.", maxTokenName)
 	case scope.Role() == "":
 		return "", inputErrorf("Choose what the token is for.")
-	case scope == model.ScopeReport && !p.Role.May(model.Operator):
+	case project != "" && scope != model.ScopeReport:
+		return "", inputErrorf("Only a token that sends records can have a project.")
+	case project != "" && !slices.Contains(a.ReportProjects(ctx), project):
+		return "", inputErrorf("Choose a project whose jobs you may run.")
+	case project == "" && scope == model.ScopeReport && !p.Role.May(model.Operator):
 		return "", inputErrorf("Your role does not allow sending records.")
 	case days == 0 && !p.Role.May(model.Administrator):
 		return "", inputErrorf("Only administrators may have a token that never expires.")
 	case days < 0 || days > maxTokenDays:
 		return "", inputErrorf("A token lasts from 1 to %d days.", maxTokenDays)
 	}
-	t, until := model.Token{Name: name, Scope: scope, Created: time.Now()}, "for ever"
+	t, until := model.Token{Name: name, Scope: scope, Project: project, Created: time.Now()}, "for ever"
 	if days > 0 {
 		t.Expires = t.Created.AddDate(0, 0, days)
 		until = "until " + t.Expires.Format(time.DateOnly)
+	}
+	if project != "" {
+		until += ", project " + project
 	}
 	secret = newToken()
 	return secret, a.DB.Update(ctx, func(tx *store.Tx) error {

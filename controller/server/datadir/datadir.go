@@ -26,8 +26,10 @@ const (
 	RecordCache = ".cache-records"
 	// Projects has what is fetched from git repositories, and can be fetched again.
 	Projects = "projects"
-	// Enrolled is the inventory of hosts whose agents call.
+	// Enrolled is the inventory of the enrolled hosts that belong to no project.
 	Enrolled = "enrolled.yml"
+	// EnrolledByProject has the file PROJECT.yml with those that are assigned to a project.
+	EnrolledByProject = "enrolled.d"
 	// ClusterID names the server among those that share a database.
 	ClusterID = "cluster.id"
 	// Lease tells runs whether their server still owns them.

@@ -7,7 +7,6 @@ import (
 	"errors"
 	"maps"
 	"os/exec"
-	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
@@ -15,7 +14,6 @@ import (
 
 	"volant/controller/inventory"
 	"volant/controller/record"
-	"volant/controller/server/datadir"
 	"volant/controller/server/jobs"
 	"volant/controller/server/model"
 	"volant/controller/server/osuser"
@@ -83,7 +81,8 @@ func (e *Executor) command(ctx context.Context, s model.RunSpec, p *projects.Pro
 func (e *Executor) inventoryArgs(project string, d *model.Definition) (args []string) {
 	for _, path := range d.Inventories {
 		if path == jobs.Enrolled {
-			path = filepath.Join(e.Projects.StateDir(project), datadir.Enrolled)
+			args = append(args, e.enrolledArgs(project)...)
+			continue
 		}
 		args = append(args, "--inventory", path)
 	}

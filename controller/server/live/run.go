@@ -12,6 +12,7 @@ import (
 // Run is a run that goes on.
 type Run struct {
 	ID     string
+	dir    record.Dir
 	reader *record.Reader
 	more   chan struct{} // has an element when the file has changed
 	remote bool          // it runs on another server
@@ -26,7 +27,7 @@ type Run struct {
 
 func newRun(dir record.Dir, id string, r *record.Reader) *Run {
 	s := &record.Summary{Run: &record.Run{ID: id}, State: record.StateRunning, Path: dir.Path(id)}
-	return &Run{ID: id, reader: r, more: make(chan struct{}, 1), builder: record.NewBuilder(s)}
+	return &Run{ID: id, dir: dir, reader: r, more: make(chan struct{}, 1), builder: record.NewBuilder(s)}
 }
 
 func (r *Run) wake() {

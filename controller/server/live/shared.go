@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"volant/controller/record"
+	"volant/controller/server/runindex"
 )
 
 // This file has what differs when several servers share the database.
@@ -24,13 +25,18 @@ func (w *Watcher) Find(ctx context.Context, id string) *Run {
 		}
 	}
 	run := w.Get(id)
-	if run == nil {
+	if run == nil || !runindex.Visible(ctx, run.dir, id) {
 		return nil
 	}
 	if s, err := dir.Summary(id); err == nil && s.State != record.StateRunning {
 		return nil
 	}
 	return run
+}
+
+// Visible returns the runs in progress that the caller may view, the latest first.
+func (w *Watcher) Visible(ctx context.Context) []*Run {
+	return slices.DeleteFunc(w.Running(), func(r *Run) bool { return !runindex.Visible(ctx, r.dir, r.ID) })
 }
 
 // share follows the runs of other servers until ctx ends.

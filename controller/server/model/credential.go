@@ -40,7 +40,8 @@ type Token struct {
 	User    string
 	Name    string
 	Scope   Scope
-	MaxRole Role // the lowest role that its user was demoted to, or ""
+	Project string // that the runs of a report token belong to, or ""
+	MaxRole Role   // the lowest role that its user was demoted to, or ""
 	Created time.Time
 	Expires time.Time // zero for never
 	Used    time.Time

@@ -10,6 +10,7 @@ type Enrollment struct {
 	ID      int64
 	Hosts   int      // how many may still use it
 	Groups  []string // that they join
+	Project string   // that they belong to, or ""
 	Who     string   // who created it
 	Token   string   // the name of the API token that created it, or ""
 	Created time.Time
@@ -25,6 +26,7 @@ type EnrolledHost struct {
 	Name    string
 	Agent   ed25519.PublicKey
 	Groups  []string
+	Project string // "" for none
 	Seen    time.Time
 	Address string
 	Release string

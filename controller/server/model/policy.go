@@ -96,16 +96,3 @@ func (r Rights) String() string {
 	}
 	return strings.Join(names, ", ")
 }
-
-// MayOnFinding reports whether the caller has rights on a finding of the job PROJECT/JOB. An
-// unreachable host concerns every job, and a reported playbook none, so they take a server-wide role.
-func (p *Permissions) MayOnFinding(rights Rights, state HostStatus, name string) bool {
-	if p == nil {
-		return true
-	}
-	project, job, _ := strings.Cut(name, "/")
-	if _, known := p.Projects[project]; !known || state == HostUnreachable {
-		project, job = "", ""
-	}
-	return p.May(rights, project, job)
-}

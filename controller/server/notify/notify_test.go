@@ -158,6 +158,12 @@ func TestChanges(t *testing.T) {
 	if err != nil || len(list) != 6 || list[0].State != model.DeliverySent || len(list[0].Attempts) != 1 || list[0].Notification.URL != "https://volant.example.com/requests/14" || list[5].Notification.Number != 1 {
 		t.Errorf("on record: %+v, %v", list, err)
 	}
+	for job, want := range map[string]int{"site": len(list), "other": 0} {
+		p := &model.Permissions{Projects: map[string]model.ProjectRights{"infra": {Jobs: map[string]model.Rights{job: model.RightView}}}}
+		if list, err := f.List(model.WithPermissions(t.Context(), p), 0, 100); err != nil || len(list) != want {
+			t.Errorf("a viewer of the job %s sees %d notifications (%v), want %d", job, len(list), err, want)
+		}
+	}
 }
 
 // TestSilenced: what is wrong on hosts where it is known is no news.

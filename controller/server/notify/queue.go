@@ -38,6 +38,7 @@ func (n *Notifier) add(ctx context.Context, tx *store.Tx, target string, notific
 	}
 	queued, _, err := tx.NotificationQueue(ctx)
 	row := store.Notification{Target: target, State: model.DeliveryQueued, Created: n.Now(), Body: string(body)}
+	row.Owner = cmp.Or(model.Owner(notification.Job), model.OwnerOf(notification.Project, ""))
 	if queued >= maxQueued {
 		row.State = model.DeliveryDropped
 		n.Log.Warn("A notification is dropped because the queue is full", "target", target, "title", notification.Title)

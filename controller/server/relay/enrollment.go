@@ -48,7 +48,7 @@ func checkEnrollment(e *model.Enrollment) error {
 // user, the link is that user's. A link that an API token creates does not outlast the token.
 func (h *Hosts) Enroll(ctx context.Context, e *model.Enrollment) (secret string, err error) {
 	e.Created, secret = h.Now(), rand.Text()
-	if err := checkEnrollment(e); err != nil {
+	if err := cmp.Or(checkEnrollment(e), h.checkProject(e.Project)); err != nil {
 		return "", err
 	}
 	return secret, h.DB.Update(ctx, func(tx *store.Tx) error {
@@ -63,8 +63,35 @@ func (h *Hosts) Enroll(ctx context.Context, e *model.Enrollment) (secret string,
 				e.Expires = t.Expires
 			}
 		}
-		return errors.Join(err, tx.AddEnrollment(ctx, digest(secret), e),
-			auth.Audit(ctx, tx, model.ActionEnroll, strings.Join(e.Groups, ", "), fmt.Sprintf("%d until %s", e.Hosts, e.Expires.Format(time.DateOnly))))
+		detail := fmt.Sprintf("%d until %s", e.Hosts, e.Expires.Format(time.DateOnly))
+		if e.Project != "" {
+			detail += ", project " + e.Project
+		}
+		return errors.Join(err, tx.AddEnrollment(ctx, digest(secret), e), auth.Audit(ctx, tx, model.ActionEnroll, strings.Join(e.Groups, ", "), detail))
+	})
+}
+
+func (h *Hosts) checkProject(project string) error {
+	if project != "" && !h.HasProject(project) {
+		return auth.InputError(fmt.Sprintf("There is no project %.120q.", project))
+	}
+	return nil
+}
+
+// ErrNoHost is returned for a host that is not enrolled.
+const ErrNoHost = auth.InputError("There is no such enrolled host.")
+
+// Assign moves a host to a project, or to none.
+func (h *Hosts) Assign(ctx context.Context, name, project string) error {
+	if err := h.checkProject(project); err != nil {
+		return err
+	}
+	defer h.Changed()
+	return h.DB.Update(ctx, func(tx *store.Tx) error {
+		if found, err := tx.AssignEnrolledHost(ctx, name, project); !found {
+			return cmp.Or[error](err, ErrNoHost)
+		}
+		return auth.Audit(ctx, tx, "host assigned", name, cmp.Or(project, "no project"))
 	})
 }
 

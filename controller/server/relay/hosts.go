@@ -23,7 +23,9 @@ type Hosts struct {
 	Log *slog.Logger
 	// Changed is called after hosts came or went.
 	Changed func()
-	Now     func() time.Time // the clock
+	// HasProject reports whether hosts can be assigned to a project.
+	HasProject func(name string) bool
+	Now        func() time.Time // the clock
 
 	mu   sync.Mutex
 	seen map[string]time.Time // by key: what the database does not know yet
@@ -31,7 +33,7 @@ type Hosts struct {
 
 // NewHosts are those of a database.
 func NewHosts(db *store.DB, log *slog.Logger) *Hosts {
-	return &Hosts{DB: db, Log: log, Changed: func() {}, Now: time.Now}
+	return &Hosts{DB: db, Log: log, Changed: func() {}, HasProject: func(string) bool { return false }, Now: time.Now}
 }
 
 func encoded(key ed25519.PublicKey) string { return base64.StdEncoding.EncodeToString(key) }

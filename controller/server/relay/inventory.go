@@ -1,10 +1,11 @@
 package relay
 
 import (
-	"context"
 	"encoding/json"
 	"strings"
 	"time"
+
+	"volant/controller/server/model"
 )
 
 type group struct {
@@ -15,13 +16,9 @@ type group struct {
 // which run on the server, and a host says what it likes.
 var plain = strings.NewReplacer("{", "", "}", "")
 
-// Inventory is an inventory of the hosts that call, for runs that find the relay's socket at
+// Inventory is an inventory of enrolled hosts, for runs that find the relay's socket at
 // a path. It is YAML, which JSON is.
-func (h *Hosts) Inventory(ctx context.Context, socket string) ([]byte, error) {
-	list, err := h.List(ctx)
-	if err != nil {
-		return nil, err
-	}
+func Inventory(list []model.EnrolledHost, socket string) ([]byte, error) {
 	all := struct {
 		group
 		Children map[string]*group `json:"children"`

@@ -35,7 +35,11 @@ func TestNoTemplates(t *testing.T) {
 	if w, err := h.admit(t.Context(), key, "192.0.2.1:1", outbound.Hello{Token: token, Name: text, User: text, System: text, Release: text}); err != nil || w.Refused != "" {
 		t.Fatalf("%+v, %v", w, err)
 	}
-	inventory, err := h.Inventory(t.Context(), "socket")
+	enrolled, err := h.List(t.Context())
+	if err != nil {
+		t.Fatal(err)
+	}
+	inventory, err := Inventory(enrolled, "socket")
 	if err != nil {
 		t.Fatal(err)
 	}

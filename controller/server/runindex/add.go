@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"maps"
 	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"time"
@@ -70,7 +71,7 @@ func (h *History) add(ctx context.Context, id string) error {
 	if len(r.Facts) == 0 {
 		return nil
 	}
-	return h.write(ctx, func(tx *store.Tx) error { return h.addFacts(ctx, tx, r.Facts) })
+	return h.write(ctx, func(tx *store.Tx) error { return h.addFacts(ctx, tx, ownerOf(h.records, id, r.Job), r.Facts) })
 }
 
 // indexer writes one run to the index.
@@ -96,8 +97,8 @@ func (h *History) index(ctx context.Context, tx *store.Tx, dir record.Dir, r *re
 	slices.SortFunc(x.recaps, func(a, b *record.HostRecap) int { return strings.Compare(a.Host, b.Host) })
 	x.recaps = slices.CompactFunc(x.recaps, func(a, b *record.HostRecap) bool { return a.Host == b.Host })
 	x.run = indexedRun(r, x.recaps)
-	if x.run.Sender = dir.From(r.ID); x.run.Sender != "" && h.projects.Own != nil && h.projects.Own(x.run.Job) {
-		x.run.Job += ", sent by " + x.run.Sender
+	if err := x.setOwner(ctx, dir, h.projects.Own); err != nil {
+		return err
 	}
 	for _, step := range []func(context.Context) error{
 		x.saveInventory, x.saveHostSet, x.saveJob, x.saveRun, x.evaluate, x.saveFindings, x.saveLastSeen, x.saveResults,
@@ -175,7 +176,10 @@ func (x *indexer) saveInventory(ctx context.Context) error {
 		texts = append(texts, group, inventory.Groups[group])
 	}
 	id, digest := store.Digest(project, x.run.Inventory), store.Digest(texts...)
-	if stored, err := x.tx.InventoryDigest(ctx, id); stored == digest || err != nil {
+	if x.run.Sender != "" && (x.run.Owner != "" || !filepath.IsAbs(project)) { // it must not pass for that of another owner
+		id = store.Digest(string(x.run.Owner), id)
+	}
+	if stored, err := x.tx.InventoryDigest(ctx, id, x.run.Owner); stored == digest || err != nil {
 		return err
 	}
 	hosts, err := x.hostIDs(ctx, inventory.Hosts)
@@ -188,7 +192,10 @@ func (x *indexer) saveInventory(ctx context.Context) error {
 			members = append(members, store.Membership{Group: keyOf(group), Host: x.hosts[host]})
 		}
 	}
-	return x.tx.ReplaceInventory(ctx, id, digest, hosts, members)
+	if err := x.tx.ReplaceInventory(ctx, id, digest, hosts, members); err != nil {
+		return err
+	}
+	return x.tx.SetInventoryOwner(ctx, id, digest, x.run.Owner, hosts, x.run.Started)
 }
 
 // saveHostSet finds or adds the set of the run's hosts, which most runs share with others.
@@ -222,7 +229,7 @@ func (x *indexer) saveJob(ctx context.Context) (err error) {
 	if x.run.Job == "" {
 		return nil
 	}
-	if x.run.JobID, err = x.tx.SaveJobRun(ctx, x.run.Job, x.run.ID, x.run.Started); err != nil || len(x.report.Tasks) == 0 {
+	if x.run.JobID, err = x.tx.SaveJobRun(ctx, x.run); err != nil || len(x.report.Tasks) == 0 {
 		return err
 	}
 	var names []string
@@ -246,8 +253,8 @@ func (x *indexer) saveRun(ctx context.Context) (err error) {
 
 // saveLastSeen records when hosts last answered.
 func (x *indexer) saveLastSeen(ctx context.Context) error {
-	if x.run.State == record.StateRunning {
-		return nil
+	if err := x.tx.AddHostOwners(ctx, x.run); err != nil || x.run.State == record.StateRunning {
+		return err
 	}
 	at := x.run.Finished
 	if at.IsZero() || at.After(time.Now().Add(time.Hour)) { // the sender's clock may be wrong
@@ -259,5 +266,5 @@ func (x *indexer) saveLastSeen(ctx context.Context) error {
 			unreachable = append(unreachable, x.hosts[host.Host])
 		}
 	}
-	return x.tx.SetHostsSeen(ctx, x.run.HostSet, unreachable, at)
+	return x.tx.SetHostsSeen(ctx, x.run, unreachable, at)
 }

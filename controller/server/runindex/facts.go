@@ -17,7 +17,7 @@ import (
 const maxPackages = 20_000
 
 // addFacts records the latest facts and packages of hosts.
-func (h *History) addFacts(ctx context.Context, tx *store.Tx, all []*record.Facts) error {
+func (h *History) addFacts(ctx context.Context, tx *store.Tx, owner model.Owner, all []*record.Facts) error {
 	type key struct{ kind, host string }
 	latest := map[key]string{}
 	var names []string
@@ -27,7 +27,7 @@ func (h *History) addFacts(ctx context.Context, tx *store.Tx, all []*record.Fact
 		}
 	}
 	slices.Sort(names)
-	hosts, err := tx.HostFacts(ctx, slices.Compact(names))
+	hosts, err := tx.HostFacts(ctx, owner, slices.Compact(names))
 	if err != nil {
 		return err
 	}
@@ -44,12 +44,12 @@ func (h *History) addFacts(ctx context.Context, tx *store.Tx, all []*record.Fact
 		if name, facts := changed(key{"", host.Name}, host.Facts); facts != nil && (facts.Has("kernel") || facts.Has("distribution")) {
 			text := func(key string) string { s, _ := facts.Str(key); return clipped(s, maxTitle) }
 			system := strings.TrimSpace(text("distribution") + " " + text("distribution_version"))
-			if err := tx.SetHostFacts(ctx, host.Name, name, system, text("kernel")); err != nil {
+			if err := tx.SetHostFacts(ctx, owner, host.Name, name, system, text("kernel")); err != nil {
 				return err
 			}
 		}
 		if name, facts := changed(key{record.PackageFacts, host.Name}, host.Packages); facts != nil {
-			if err := addPackages(ctx, tx, host.Name, name, facts); err != nil {
+			if err := addPackages(ctx, tx, owner, host.Name, name, facts); err != nil {
 				return err
 			}
 		}
@@ -57,7 +57,7 @@ func (h *History) addFacts(ctx context.Context, tx *store.Tx, all []*record.Fact
 	return nil
 }
 
-func addPackages(ctx context.Context, tx *store.Tx, host, set string, facts *value.Dict) error {
+func addPackages(ctx context.Context, tx *store.Tx, owner model.Owner, host, set string, facts *value.Dict) error {
 	known, err := tx.HasPackageSet(ctx, set)
 	if err == nil && !known {
 		err = tx.AddPackageSet(ctx, set, packagesOf(facts))
@@ -65,7 +65,7 @@ func addPackages(ctx context.Context, tx *store.Tx, host, set string, facts *val
 	if err != nil {
 		return err
 	}
-	return tx.SetHostPackages(ctx, host, set)
+	return tx.SetHostPackages(ctx, owner, host, set)
 }
 
 // packagesOf returns what package_facts found, sorted by name.

@@ -30,7 +30,8 @@ type Finding struct {
 	By   []*events.Cause `json:"changed_by,omitempty"`
 	Mark *model.Mark     `json:"mark,omitempty"`
 	// Incidental marks a handler, or a task that check mode cannot evaluate.
-	Incidental bool `json:"-"`
+	Incidental bool        `json:"-"`
+	Owner      model.Owner `json:"-"` // of Job
 
 	listed bool // it is among the first findings of some host
 }
@@ -156,7 +157,7 @@ func (c *collector) add(r *store.HostJob, status model.HostStatus, row *findingR
 			row.merged[status] = f
 		}
 		if f.Varied = f.Varied || row.Varied; r.Run > f.Run {
-			f.Job, f.Run, f.Number = c.jobs[r.Job].Name, r.Run, row.Number
+			f.Job, f.Owner, f.Run, f.Number = c.jobs[r.Job].Name, c.jobs[r.Job].Owner, r.Run, row.Number
 		}
 	}
 	if f.listed = f.listed || listed; r.Since.Before(f.Since) {

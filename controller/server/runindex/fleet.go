@@ -97,8 +97,10 @@ type fleetCache struct {
 	mu          sync.Mutex
 	version     uint64
 	made, until time.Time
-	byGroup     map[string]*Fleet
+	byGroup     map[fleetKey]*Fleet
 }
+
+type fleetKey struct{ permissions, group string }
 
 const (
 	// staleFactor times the time it took to compute is how long a result is used although the
@@ -117,14 +119,15 @@ func (h *History) cachedFleet(ctx context.Context, group string) (*Fleet, error)
 	started := time.Now()
 	expired := h.archive != nil && started.Sub(c.made) > sharedFleetAge
 	if v, _ := h.Changes.Value(); c.byGroup == nil || expired || v != c.version && started.After(c.until) {
-		c.version, c.made, c.byGroup = v, started, map[string]*Fleet{}
+		c.version, c.made, c.byGroup = v, started, map[fleetKey]*Fleet{}
 	}
-	if f := c.byGroup[group]; f != nil {
+	key := fleetKey{model.PermissionsFrom(ctx).Key(), group}
+	if f := c.byGroup[key]; f != nil {
 		return f, nil
 	}
 	f, err := h.loadFleet(ctx, group)
 	if err == nil && len(c.byGroup) < maxCachedGroups {
-		c.byGroup[group] = f
+		c.byGroup[key] = f
 	}
 	c.until = time.Now().Add(staleFactor * time.Since(started))
 	return f, err

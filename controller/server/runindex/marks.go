@@ -19,7 +19,7 @@ const (
 	maxReason      = 1000
 )
 
-const errMayNotMark = model.ForbiddenError("This requires the right to run the job, or for unreachable hosts the role operator.")
+const errMayNotMark = model.ForbiddenError("This requires the right to run the job.")
 
 // Mark acknowledges or silences a finding. Invalid marks return a model.UserError.
 func (h *History) Mark(ctx context.Context, m *model.Mark) error {
@@ -54,11 +54,12 @@ func (h *History) Mark(ctx context.Context, m *model.Mark) error {
 	if len(m.Key.Hosts) == 0 {
 		return model.UserError("This finding no longer exists.")
 	}
-	if !model.PermissionsFrom(ctx).MayOnFinding(model.RightRun, m.Key.State, m.Key.Job) {
-		return errMayNotMark
-	}
 	if m.Key.State == model.HostUnreachable {
 		m.Key.Job, m.Key.Task = "", ""
+	}
+	jobs := markedJobs(model.PermissionsFrom(ctx), m.Key, fleet)
+	if len(jobs) == 0 {
+		return errMayNotMark
 	}
 	return h.write(ctx, func(tx *store.Tx) error {
 		n, err := tx.DeleteExpiredMarks(ctx, m.At)
@@ -68,24 +69,57 @@ func (h *History) Mark(ctx context.Context, m *model.Mark) error {
 		if n >= maxMarks {
 			return model.UserError("Too many findings are silenced. End some of the silences first.")
 		}
+		for i := 0; i < len(jobs) && err == nil; i++ {
+			m.Key.Job = jobs[i]
+			err = tx.AddMark(ctx, m)
+		}
 		action, detail := m.Entry()
-		return errors.Join(tx.AddMark(ctx, m), auth.Audit(ctx, tx, action, m.Key.String(), detail))
+		return errors.Join(err, auth.Audit(ctx, tx, action, m.Key.String(), detail))
 	})
+}
+
+// markedJobs returns the jobs for which a caller's mark is stored. Unreachable hosts are marked for
+// all jobs, as "", only by a caller who may run them all.
+func markedJobs(p *model.Permissions, key model.FindingKey, fleet *Fleet) (jobs []string) {
+	if p.MayEverywhere(model.RightRun) {
+		return []string{key.Job}
+	}
+	for _, r := range fleet.outOfSync.results {
+		j := fleet.outOfSync.jobs[r.Job]
+		meant := j.Name == key.Job || key.State == model.HostUnreachable && r.Status == key.State
+		if meant && j.ID != 0 && !slices.Contains(jobs, j.Name) && p.MayOn(model.RightRun, j.Owner) {
+			jobs = append(jobs, j.Name)
+		}
+	}
+	return jobs
 }
 
 // Unmark removes a mark and returns it, or nil if there is none.
 func (h *History) Unmark(ctx context.Context, id int64) (*model.Mark, error) {
 	marks, err := h.db.Marks(ctx, time.Now())
 	i := slices.IndexFunc(marks, func(m model.Mark) bool { return m.ID == id })
-	may := model.PermissionsFrom(ctx)
-	if i < 0 || !may.MayOnFinding(model.RightView, marks[i].Key.State, marks[i].Key.Job) {
+	if i < 0 {
 		return nil, err
 	}
-	if !may.MayOnFinding(model.RightRun, marks[i].Key.State, marks[i].Key.Job) {
+	jobs, err := h.db.IndexedJobs(ctx, 0)
+	if err != nil {
+		return nil, err
+	}
+	m, p, mayRun := marks[i], model.PermissionsFrom(ctx), map[string]bool{}
+	for _, j := range jobs {
+		mayRun[j.Name] = p.MayOn(model.RightRun, j.Owner)
+	}
+	if !mayRun[m.Key.Job] && !p.MayEverywhere(model.RightRun) {
 		return nil, errMayNotMark
 	}
-	return &marks[i], h.write(ctx, func(tx *store.Tx) error {
-		return errors.Join(tx.DeleteMark(ctx, id), auth.Audit(ctx, tx, "finding open again", marks[i].Key.String(), ""))
+	return &m, h.write(ctx, func(tx *store.Tx) (err error) {
+		for _, o := range marks {
+			together := m.Key.State == model.HostUnreachable && o.Key.State == m.Key.State && o.User == m.User && o.At.Equal(m.At) && mayRun[o.Key.Job]
+			if err == nil && (o.ID == id || together) {
+				err = tx.DeleteMark(ctx, o.ID)
+			}
+		}
+		return errors.Join(err, auth.Audit(ctx, tx, "finding open again", m.Key.String(), ""))
 	})
 }
 
@@ -100,7 +134,7 @@ func (h *History) applyMarks(ctx context.Context, findings []*Finding, now time.
 		rest := *f
 		for i := range marks {
 			m := &marks[i]
-			if !m.Key.Matches(f.State, f.Job, f.Task) {
+			if !m.Key.Matches(f.State, f.Job, f.Task) || m.Key.Job != "" && m.Key.Job != f.Job {
 				continue
 			}
 			covers := setOf(m.Key.Hosts)

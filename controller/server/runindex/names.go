@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"volant/controller/record"
+	"volant/controller/server/datadir"
 	"volant/controller/server/store"
 )
 
@@ -60,6 +61,11 @@ func InventoryName(s *record.Summary) string {
 	for _, i := range s.Inventory {
 		if rel, err := filepath.Rel(s.Dir, i); filepath.IsAbs(i) && err == nil && filepath.IsLocal(rel) {
 			i = rel
+		}
+		if dir := filepath.Dir(i); filepath.Base(dir) == datadir.EnrolledByProject { // assigning hosts keeps their baselines
+			if i = filepath.Join(filepath.Dir(dir), datadir.Enrolled); slices.Contains(names, i) {
+				continue
+			}
 		}
 		names = append(names, filepath.Clean(i))
 	}

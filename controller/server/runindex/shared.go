@@ -4,12 +4,14 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
 	"log/slog"
 	"math/rand/v2"
 	"sync"
 	"time"
 
 	"volant/controller/record"
+	"volant/controller/server/model"
 	"volant/controller/server/recordsync"
 	"volant/controller/server/store"
 	"volant/internal/py/value"
@@ -35,12 +37,16 @@ func (h *History) Archive() *recordsync.Archive { return h.archive }
 // Down tells whether the database has stopped answering, and when.
 func (h *History) Down() (since time.Time, down bool) { return h.db.Down() }
 
-// Record returns the directory in which the record of any server's run can be read now.
-func (h *History) Record(ctx context.Context, id string) (record.Dir, error) {
-	if h.archive == nil {
-		return h.records, nil
+// Record returns the directory in which the record of any server's run can be read now. A
+// record that the caller may not view does not exist.
+func (h *History) Record(ctx context.Context, id string) (dir record.Dir, err error) {
+	if dir = h.records; h.archive != nil {
+		dir, err = h.archive.Dir(model.Unrestricted(ctx), id)
 	}
-	return h.archive.Dir(ctx, id)
+	if err == nil && !Visible(ctx, dir, id) {
+		return "", fs.ErrNotExist
+	}
+	return dir, err
 }
 
 // Summary reads the beginning and the end of the record of any server's run.
@@ -115,7 +121,7 @@ func (h *History) addShared(ctx context.Context, id string) error {
 		if err != nil {
 			return err
 		}
-		return h.addFacts(ctx, tx, r.Facts) // another server may have indexed the record before they were stored
+		return h.addFacts(ctx, tx, ownerOf(at.Dir, id, r.Job), r.Facts) // another server may have indexed the record before they were stored
 	})
 }
 

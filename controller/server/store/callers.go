@@ -12,14 +12,14 @@ import (
 	"volant/controller/server/model"
 )
 
-const selectEnrolledHosts = `SELECT name, agent, host_groups, seen, address, release, system, account,
+const selectEnrolledHosts = `SELECT name, agent, host_groups, project, seen, address, release, system, account,
 	enrolment IN (SELECT id FROM enrolments WHERE who = '` + model.EnrolledByRuns + `') FROM callers`
 
 func agentKey(key ed25519.PublicKey) string { return base64.StdEncoding.EncodeToString(key) }
 
 func scanEnrolledHost(r *sql.Rows, h *model.EnrolledHost) (err error) {
 	var key, groups string
-	if err := r.Scan(&h.Name, &key, &groups, unixMillis{&h.Seen}, &h.Address, &h.Release, &h.System, &h.User, &h.ByRun); err != nil {
+	if err := r.Scan(&h.Name, &key, &groups, &h.Project, unixMillis{&h.Seen}, &h.Address, &h.Release, &h.System, &h.User, &h.ByRun); err != nil {
 		return err
 	}
 	h.Agent, err = base64.StdEncoding.DecodeString(key)
@@ -47,16 +47,21 @@ func (r Reader) HostNameTaken(ctx context.Context, name string) (bool, error) {
 		OR EXISTS (SELECT 1 FROM hosts WHERE name = $1 AND name NOT IN (SELECT name FROM removed_callers))`, name)
 }
 
-// AddEnrolledHost stores a host that used an enrollment link. It joins the link's groups.
+// AddEnrolledHost stores a host that used an enrollment link. It joins the link's groups and project.
 func (tx *Tx) AddEnrolledHost(ctx context.Context, h model.EnrolledHost, link *model.Enrollment) error {
-	return tx.execute(ctx, `INSERT INTO callers (agent, name, enrolment, host_groups, made, seen, address, release, system, account)
-		VALUES ($1, $2, $3, (SELECT host_groups FROM enrolments WHERE id = $3), $4, $4, $5, $6, $7, $8)`,
-		agentKey(h.Agent), h.Name, link.ID, h.Seen.UnixMilli(), h.Address, h.Release, h.System, h.User)
+	return tx.execute(ctx, `INSERT INTO callers (agent, name, enrolment, host_groups, made, seen, address, release, system, account, project)
+		VALUES ($1, $2, $3, (SELECT host_groups FROM enrolments WHERE id = $3), $4, $4, $5, $6, $7, $8, $9)`,
+		agentKey(h.Agent), h.Name, link.ID, h.Seen.UnixMilli(), h.Address, h.Release, h.System, h.User, link.Project)
 }
 
 // UpdateEnrolledHost stores the address, release and system of a host.
 func (tx *Tx) UpdateEnrolledHost(ctx context.Context, h model.EnrolledHost) error {
 	return tx.execute(ctx, "UPDATE callers SET address = $1, release = $2, system = $3 WHERE agent = $4", h.Address, h.Release, h.System, agentKey(h.Agent))
+}
+
+// AssignEnrolledHost sets the project of a host, and reports whether there is such a host.
+func (tx *Tx) AssignEnrolledHost(ctx context.Context, name, project string) (bool, error) {
+	return tx.modifies(ctx, "UPDATE callers SET project = $1 WHERE name = $2", project, name)
 }
 
 // SetEnrolledHostsSeen stores when agents were last seen, by the bytes of their keys.

@@ -21,12 +21,12 @@ const (
 			WHERE a.who = enrolments.who AND a.action = '` + model.ActionEnroll + `' AND abs(a.at - enrolments.made) < 60000))`
 	// validEnrollment takes the time as $1.
 	validEnrollment   = "hosts > 0 AND expires > $1 AND NOT " + orphanedEnrollment
-	enrollmentColumns = "id, hosts, host_groups, who, token, made, expires"
+	enrollmentColumns = "id, hosts, host_groups, project, who, token, made, expires"
 )
 
 func scanEnrollment(r *sql.Rows, e *model.Enrollment) error {
 	var groups []byte
-	err := r.Scan(&e.ID, &e.Hosts, &groups, &e.Who, &e.Token, unixMillis{&e.Created}, unixMillis{&e.Expires})
+	err := r.Scan(&e.ID, &e.Hosts, &groups, &e.Project, &e.Who, &e.Token, unixMillis{&e.Created}, unixMillis{&e.Expires})
 	return errors.Join(err, json.Unmarshal(groups, &e.Groups))
 }
 
@@ -47,8 +47,8 @@ func (tx *Tx) AddEnrollment(ctx context.Context, digest string, e *model.Enrollm
 	if err != nil {
 		return err
 	}
-	e.ID, err = selectValue[int64](ctx, tx.Reader, "INSERT INTO enrolments (digest, hosts, host_groups, who, token, made, expires) VALUES ($1, $2, $3, $4, $5, $6, $7) RETURNING id",
-		digest, e.Hosts, string(groups), e.Who, e.Token, e.Created.UnixMilli(), e.Expires.UnixMilli())
+	e.ID, err = selectValue[int64](ctx, tx.Reader, "INSERT INTO enrolments (digest, hosts, host_groups, who, token, made, expires, project) VALUES ($1, $2, $3, $4, $5, $6, $7, $8) RETURNING id",
+		digest, e.Hosts, string(groups), e.Who, e.Token, e.Created.UnixMilli(), e.Expires.UnixMilli(), e.Project)
 	return err
 }
 

@@ -69,7 +69,7 @@ func (r Reader) RecentChanges(ctx context.Context, since time.Time, group string
 // SearchFindings returns the latest finding for each pair of task name and message of which
 // one contains text.
 func (r Reader) SearchFindings(ctx context.Context, text string, limit int) ([]model.FoundFinding, error) {
-	texts, arg := r.textsContaining(text)
+	texts, arg := r.textsContaining(ctx, text)
 	return selectAll(ctx, r, func(rows *sql.Rows, f *model.FoundFinding) error {
 		return rows.Scan(&f.State, &f.Task, &f.Message, &f.Run, &f.Number, unixMillis{&f.At}, &f.Hosts)
 	}, `SELECT f.state, t.body, m.body, f.run, f.number, f.at, f.hosts FROM findings f JOIN texts t ON t.id = f.task JOIN texts m ON m.id = f.message

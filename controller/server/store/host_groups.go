@@ -3,6 +3,8 @@ package store
 import (
 	"context"
 	"database/sql"
+
+	"volant/controller/server/model"
 )
 
 // Membership says that a host is in a group.
@@ -27,9 +29,10 @@ func (r Reader) Memberships(ctx context.Context, hosts ...int64) ([]Membership, 
 		"SELECT DISTINCT name, host FROM host_groups"+where+" ORDER BY name")
 }
 
-// InventoryDigest returns the digest that ReplaceInventory was last given, or "".
-func (r Reader) InventoryDigest(ctx context.Context, id string) (string, error) {
-	return selectValue[string](ctx, r, "SELECT digest FROM inventories WHERE id = $1", id)
+// InventoryDigest returns the digest that ReplaceInventory was last given if the owner has the same, or "".
+func (r Reader) InventoryDigest(ctx context.Context, id string, owner model.Owner) (string, error) {
+	return selectValue[string](ctx, r, `SELECT i.digest FROM inventories i JOIN inventory_owners o ON o.inventory = i.id AND o.digest = i.digest
+		WHERE i.id = $1 AND o.owner = $2`, id, string(owner))
 }
 
 // ReplaceInventory records the hosts of an inventory and their groups. Hosts that have left it

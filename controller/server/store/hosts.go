@@ -7,6 +7,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"volant/controller/server/model"
 )
 
 // Host is a row of the table hosts.
@@ -86,17 +88,19 @@ func (r Reader) HostsWithoutJobs(ctx context.Context) ([]int64, error) {
 		AND id NOT IN (SELECT host FROM host_jobs)`)
 }
 
-// HostFacts returns the named hosts with only Name, Facts and Packages.
-func (r Reader) HostFacts(ctx context.Context, names []string) (hosts []Host, err error) {
+// HostFacts returns the named hosts with only Name, Facts and Packages. These are empty unless
+// the owner has the same.
+func (r Reader) HostFacts(ctx context.Context, owner model.Owner, names []string) (hosts []Host, err error) {
 	for batch := range slices.Chunk(names, 100) { // saves round trips, during which other servers cannot write
 		var args []any
 		for _, name := range batch {
 			args = append(args, name)
 		}
-		var f filter
+		f := filter{args: []any{string(owner)}}
 		f.add("name IN (?"+strings.Repeat(", ?", len(batch)-1)+")", args...)
 		found, err := selectAll(ctx, r, func(rows *sql.Rows, h *Host) error { return rows.Scan(&h.Name, &h.Facts, &h.Packages) },
-			"SELECT name, facts, packages FROM hosts"+f.where(), f.args...)
+			`SELECT name, CASE WHEN o.facts = h.facts THEN h.facts ELSE '' END, CASE WHEN o.packages = h.packages THEN h.packages ELSE '' END
+			FROM hosts h LEFT JOIN host_owners o ON o.host = h.id AND o.owner = $1`+f.where(), f.args...)
 		if err != nil {
 			return nil, err
 		}
@@ -114,18 +118,32 @@ func (tx *Tx) EnsureHost(ctx context.Context, name string, at time.Time) (int64,
 	return selectValue[int64](ctx, tx.Reader, "INSERT INTO hosts (name, first_seen, last_seen) VALUES ($1, $2, 0) RETURNING id", name, at.UnixMilli())
 }
 
-// SetHostsSeen records that the hosts of a set answered, with some exceptions.
-func (tx *Tx) SetHostsSeen(ctx context.Context, set int64, except []int64, at time.Time) error {
-	return tx.execute(ctx, `UPDATE hosts SET last_seen = $1 WHERE last_seen < $1
-		AND id IN (SELECT host FROM set_hosts WHERE host_set = $2) AND id NOT IN `+idList(except), at.UnixMilli(), set)
+// SetHostsSeen records that the hosts of a run answered, with some exceptions.
+func (tx *Tx) SetHostsSeen(ctx context.Context, r *IndexedRun, except []int64, at time.Time) error {
+	answered := " IN (SELECT host FROM set_hosts WHERE host_set = $2 AND host NOT IN " + idList(except) + ")"
+	if err := tx.execute(ctx, "UPDATE hosts SET last_seen = $1 WHERE last_seen < $1 AND id"+answered, at.UnixMilli(), r.HostSet); err != nil {
+		return err
+	}
+	return tx.execute(ctx, "UPDATE host_owners SET last_seen = $1 WHERE last_seen < $1 AND host"+answered+" AND owner = $3", at.UnixMilli(), r.HostSet, string(r.Owner))
 }
 
 // SetHostFacts records a host's latest facts.
-func (tx *Tx) SetHostFacts(ctx context.Context, host, facts, system, kernel string) error {
-	return tx.execute(ctx, "UPDATE hosts SET facts = $1, system = $2, kernel = $3 WHERE name = $4", facts, system, kernel, host)
+func (tx *Tx) SetHostFacts(ctx context.Context, owner model.Owner, host, facts, system, kernel string) error {
+	return tx.updateHost(ctx, owner, host, "facts = $1, system = $2, kernel = $3", facts, system, kernel)
 }
 
 // SetHostPackages records a host's latest package set.
-func (tx *Tx) SetHostPackages(ctx context.Context, host, set string) error {
-	return tx.execute(ctx, "UPDATE hosts SET packages = $1 WHERE name = $2", set, host)
+func (tx *Tx) SetHostPackages(ctx context.Context, owner model.Owner, host, set string) error {
+	return tx.updateHost(ctx, owner, host, "packages = $1", set)
+}
+
+// updateHost sets columns of a host, and of what an owner knows of it.
+func (tx *Tx) updateHost(ctx context.Context, owner model.Owner, host, set string, args ...any) error {
+	all, own := filter{args: slices.Clip(args)}, filter{args: slices.Clip(args)}
+	all.add("name = ?", host)
+	own.add("host = (SELECT id FROM hosts WHERE name = ?) AND owner = ?", host, string(owner))
+	if err := tx.execute(ctx, "UPDATE hosts SET "+set+all.where(), all.args...); err != nil {
+		return err
+	}
+	return tx.execute(ctx, "UPDATE host_owners SET "+set+own.where(), own.args...)
 }

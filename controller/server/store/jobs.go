@@ -13,6 +13,7 @@ type IndexedJob struct {
 	ID        int64
 	Name, Run string
 	Started   time.Time
+	Owner     model.Owner
 }
 
 // IndexedJobs returns the jobs that have results on a host, or all jobs if host is 0, by id.
@@ -24,10 +25,10 @@ func (r Reader) IndexedJobs(ctx context.Context, host int64) (map[int64]IndexedJ
 	jobs := map[int64]IndexedJob{}
 	_, err := selectAll(ctx, r, func(rows *sql.Rows, _ *struct{}) error {
 		var j IndexedJob
-		err := rows.Scan(&j.ID, &j.Name, &j.Run, unixMillis{&j.Started})
+		err := rows.Scan(&j.ID, &j.Name, &j.Run, unixMillis{&j.Started}, &j.Owner)
 		jobs[j.ID] = j
 		return err
-	}, "SELECT id, name, run, at FROM jobs"+f.where(), f.args...)
+	}, "SELECT id, name, run, at, coalesce(owner, '') FROM jobs"+f.where(), f.args...)
 	return jobs, err
 }
 
@@ -37,10 +38,11 @@ func (r Reader) JobNames(ctx context.Context) ([]string, error) {
 }
 
 // SaveJobRun records a run of a job unless it has a later one. It returns the job's id.
-func (tx *Tx) SaveJobRun(ctx context.Context, job, run string, started time.Time) (int64, error) {
-	return selectValue[int64](ctx, tx.Reader, `INSERT INTO jobs (name, run, at) VALUES ($1, $2, $3) ON CONFLICT (name) DO UPDATE
+func (tx *Tx) SaveJobRun(ctx context.Context, r *IndexedRun) (int64, error) {
+	return selectValue[int64](ctx, tx.Reader, `INSERT INTO jobs (name, run, at, owner) VALUES ($1, $2, $3, $4) ON CONFLICT (name) DO UPDATE
 		SET run = CASE WHEN jobs.run > excluded.run THEN jobs.run ELSE excluded.run END,
-		at = CASE WHEN jobs.at > excluded.at THEN jobs.at ELSE excluded.at END RETURNING id`, job, run, started.UnixMilli())
+		at = CASE WHEN jobs.at > excluded.at THEN jobs.at ELSE excluded.at END,
+		owner = coalesce(nullif(jobs.owner, ''), excluded.owner) RETURNING id`, r.Job, r.ID, r.Started.UnixMilli(), string(r.Owner))
 }
 
 // SaveCompleteRun records that a run covered all of a job's hosts in an inventory. Hosts that
@@ -64,7 +66,7 @@ func (tx *Tx) AddJobTasks(ctx context.Context, job int64, digest string, names [
 
 // SearchTasks returns the tasks of jobs whose names contain text.
 func (r Reader) SearchTasks(ctx context.Context, text string, limit int) ([]model.FoundTask, error) {
-	texts, arg := r.textsContaining(text)
+	texts, arg := r.textsContaining(ctx, text)
 	return selectAll(ctx, r, func(rows *sql.Rows, t *model.FoundTask) error { return rows.Scan(&t.Task, &t.Job, &t.Run) },
 		`SELECT t.body, j.name, j.run FROM job_tasks k JOIN texts t ON t.id = k.task JOIN jobs j ON j.id = k.job
 		WHERE k.task IN (`+texts+`) ORDER BY j.at DESC LIMIT $2`, arg, limit)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"database/sql"
 	"encoding/json"
+	"slices"
 	"time"
 
 	"volant/controller/server/model"
@@ -16,7 +17,7 @@ const markIsActive = "(until > $1 OR until = 0 AND at >= $2)"
 
 // Marks returns the marks that are active at a time, the latest first.
 func (r Reader) Marks(ctx context.Context, now time.Time) ([]model.Mark, error) {
-	return selectAll(ctx, r, func(rows *sql.Rows, m *model.Mark) error {
+	marks, err := selectAll(ctx, r, func(rows *sql.Rows, m *model.Mark) error {
 		var hosts []byte
 		if err := rows.Scan(&m.ID, &m.Key.State, &m.Key.Job, &m.Key.Task, &hosts, &m.User, &m.Reason, unixMillis{&m.At}, unixMillis{&m.Until}); err != nil {
 			return err
@@ -24,6 +25,18 @@ func (r Reader) Marks(ctx context.Context, now time.Time) ([]model.Mark, error) 
 		return json.Unmarshal(hosts, &m.Key.Hosts)
 	}, "SELECT id, state, job, task, hosts, who, reason, at, until FROM marks WHERE "+markIsActive+" ORDER BY id DESC",
 		now.UnixMilli(), now.Add(-acknowledgedFor).UnixMilli())
+	if len(marks) == 0 || model.PermissionsFrom(ctx).SeesAll() {
+		return marks, err
+	}
+	// A mark of unreachable hosts may have hosts of other jobs. Without a job, its reason may name any project.
+	visible, err := selectMap[string, int](ctx, r, "SELECT name, 1 FROM hosts")
+	for i := range marks {
+		m := &marks[i]
+		if m.Key.Hosts = slices.DeleteFunc(m.Key.Hosts, func(host string) bool { return visible[host] == 0 }); m.Key.Job == "" {
+			m.Reason = ""
+		}
+	}
+	return slices.DeleteFunc(marks, func(m model.Mark) bool { return len(m.Key.Hosts) == 0 }), err
 }
 
 // DeleteExpiredMarks returns the number of marks that are left.

@@ -17,6 +17,7 @@ type Notification struct {
 	Created, Due    time.Time
 	Body            string // JSON
 	Attempts        int
+	Owner           model.Owner // only written
 }
 
 // NotificationAttempt is an attempt to send a notification. Error is "" if it succeeded.
@@ -66,8 +67,8 @@ func (r Reader) UndeliveredNotifications(ctx context.Context, after time.Time) (
 
 // AddNotification stores a notification that is due when it is created.
 func (tx *Tx) AddNotification(ctx context.Context, n Notification) error {
-	return tx.execute(ctx, "INSERT INTO notices (target, way, state, at, due, body) VALUES ($1, $2, $3, $4, $4, $5)",
-		n.Target, n.Channel, string(n.State), n.Created.UnixMilli(), n.Body)
+	return tx.execute(ctx, "INSERT INTO notices (target, way, state, at, due, body, owner) VALUES ($1, $2, $3, $4, $4, $5, $6)",
+		n.Target, n.Channel, string(n.State), n.Created.UnixMilli(), n.Body, string(n.Owner))
 }
 
 // UpdateNotification stores the body of n with a new state and due time, and the attempt if there

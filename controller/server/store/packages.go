@@ -3,6 +3,7 @@ package store
 import (
 	"context"
 	"database/sql"
+	"slices"
 	"strings"
 
 	"volant/controller/record"
@@ -33,12 +34,16 @@ func (tx *Tx) AddPackageSet(ctx context.Context, digest string, packages []model
 // SearchPackages returns the packages whose names contain text, the shortest names first.
 func (r Reader) SearchPackages(ctx context.Context, text string, limit int) ([]model.FoundPackage, error) {
 	places := map[int]int{} // by id
+	candidates, restricted := limit, !model.PermissionsFrom(ctx).SeesAll()
+	if restricted { // only their hosts show which packages are visible
+		candidates = 10_000
+	}
 	found, err := selectAll(ctx, r, func(rows *sql.Rows, p *model.FoundPackage) error {
 		var id int
 		err := rows.Scan(&id, &p.Name, &p.Version)
 		places[id] = len(places)
 		return err
-	}, "SELECT id, name, version FROM packages WHERE "+r.matches("name", "$1")+" ORDER BY length(name), name, version LIMIT $2", containing(text), limit)
+	}, "SELECT id, name, version FROM packages WHERE "+r.matches("name", "$1")+" ORDER BY length(name), name, version LIMIT $2", containing(text), candidates)
 	if len(found) == 0 {
 		return nil, err
 	}
@@ -52,5 +57,8 @@ func (r Reader) SearchPackages(ctx context.Context, text string, limit int) ([]m
 		}
 		return err
 	}, "SELECT s.members, string_agg(h.name, '\n') FROM package_sets s JOIN hosts h ON h.packages = s.digest GROUP BY s.digest")
-	return found, err
+	if restricted {
+		found = slices.DeleteFunc(found, func(p model.FoundPackage) bool { return len(p.Hosts) == 0 })
+	}
+	return found[:min(limit, len(found))], err
 }

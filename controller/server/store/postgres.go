@@ -58,7 +58,7 @@ func Connect(ctx context.Context, url, password string) (*DB, error) {
 	p.unlocked = p.pool(unlockedWriters, "")
 	// With one connection, a frozen server is in the queue for the write lock only once.
 	d := &DB{pg: p, write: p.pool(1, ""), read: p.pool(postgresReaders, readOnlySettings)}
-	d.Reader = Reader{d.read, d}
+	d.Reader = Reader{restricting{d.read, ""}, d}
 	d.topics.sender, d.topics.queued = rand.Text(), make(chan struct{}, 1)
 	ctx, p.stop = context.WithCancel(context.WithoutCancel(ctx))
 	p.running.Go(func() { d.monitor(ctx, conn) }) // ends with Close

@@ -18,6 +18,7 @@ const maxRuns = 1000
 type IndexedRun struct {
 	model.Run
 	RunContent
+	Owner          model.Owner
 	JobID, HostSet int64 // 0 for none
 	Outcomes       Outcomes
 	Command        string
@@ -182,7 +183,7 @@ func (r Reader) RunFileVersions(ctx context.Context) (map[string]FileVersion, er
 
 var saveRun = upsert("runs", "id", `job, title, command, state, code, begun, ended, who, machine, directory, origin, commit_id, branch, dirty,
 	checked, limited, variables, tasks, ok, changed, failed, unreachable, host_set, states, size, modified, request, error,
-	controller, inventory, files, host_variables, inputs`)
+	controller, inventory, files, host_variables, inputs, owner`)
 
 // upsert is the statement that inserts or replaces a row. Its arguments are key and columns.
 func upsert(table, key, columns string) string {
@@ -203,7 +204,7 @@ func (tx *Tx) SaveRun(ctx context.Context, r *IndexedRun) error {
 	return tx.execute(ctx, saveRun, r.ID, nullID(r.JobID), r.Title, r.Command, string(r.State), r.Code, r.Started.UnixMilli(), finished,
 		r.User, r.Machine, r.Directory, r.Sender, r.Commit, r.Branch, r.Dirty, r.Check, r.Limit, r.Variables, r.Tasks,
 		r.OK, r.Changed, r.Failed, r.Unreachable, nullID(r.HostSet), string(r.Outcomes), r.File.Size, r.File.Modified, r.Request, r.Error,
-		r.Controller, r.Inventory, r.Files, r.HostVariables, r.Inputs)
+		r.Controller, r.Inventory, r.Files, r.HostVariables, r.Inputs, string(r.Owner))
 }
 
 // DeleteRun removes a run and its findings.

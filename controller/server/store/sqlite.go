@@ -39,7 +39,7 @@ func Open(ctx context.Context, path string) (*DB, error) {
 		return nil, errors.Join(fmt.Errorf("opening the database: %w", err), d.write.Close())
 	}
 	d.read.SetMaxOpenConns(readers)
-	d.Reader = Reader{d.read, d}
+	d.Reader = Reader{restricting{d.read, "main."}, d}
 	if err := migrateSQLite(ctx, d.write); err != nil {
 		if damage := verify(ctx, path, "quick_check"); FaultOf(damage) == Damaged { // the migration's error may hide it
 			err = damage

@@ -5,6 +5,8 @@ import (
 	"crypto/sha256"
 	"encoding/hex"
 	"strings"
+
+	"volant/controller/server/model"
 )
 
 // Digest identifies a list of texts. Digests are stored, so the result must not change.
@@ -33,9 +35,16 @@ func (tx *Tx) ensureText(ctx context.Context, text string) (int64, error) {
 
 // textsContaining returns a query for the ids of the latest texts that contain text, and its
 // argument $1. The index needs three characters.
-func (r Reader) textsContaining(text string) (query, arg string) {
-	if r.db.pg != nil {
-		return `SELECT id FROM texts WHERE body COLLATE "default" ILIKE $1 ORDER BY id DESC LIMIT 500`, containing(text)
+func (r Reader) textsContaining(ctx context.Context, text string) (query, arg string) {
+	used := func(id string) string { // hidden texts must not use up the limit
+		if model.PermissionsFrom(ctx).SeesAll() {
+			return ""
+		}
+		return strings.ReplaceAll(` AND (EXISTS (SELECT 1 FROM job_tasks k WHERE k.task = ?) OR EXISTS (SELECT 1 FROM findings f WHERE f.task = ?)
+			OR EXISTS (SELECT 1 FROM findings f WHERE f.message = ?))`, "?", id)
 	}
-	return "SELECT rowid FROM texts_index WHERE texts_index MATCH $1 ORDER BY rowid DESC LIMIT 500", `"` + strings.ReplaceAll(text, `"`, `""`) + `"`
+	if r.db.pg != nil {
+		return `SELECT id FROM texts WHERE body COLLATE "default" ILIKE $1` + used("texts.id") + " ORDER BY id DESC LIMIT 500", containing(text)
+	}
+	return "SELECT rowid FROM texts_index WHERE texts_index MATCH $1" + used("texts_index.rowid") + " ORDER BY rowid DESC LIMIT 500", `"` + strings.ReplaceAll(text, `"`, `""`) + `"`
 }

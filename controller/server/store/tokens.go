@@ -16,18 +16,18 @@ func (r Reader) TokenCredential(ctx context.Context, digest string) (*model.Cred
 	return selectOne(ctx, r, func(rows *sql.Rows, c *model.Credential) error {
 		var maxRole model.Role
 		u := &c.User
-		err := scanUser(rows, u, &u.Token, &c.Scope, &maxRole, unixMillis{&c.Expires}, unixMillis{&c.Used}, &c.Address)
+		err := scanUser(rows, u, &u.Token, &u.TokenProject, &c.Scope, &maxRole, unixMillis{&c.Expires}, unixMillis{&c.Used}, &c.Address)
 		u.Scope, u.FullRole = c.Scope, u.Role.AtMost(cmp.Or(maxRole, model.Administrator))
 		u.Role = u.FullRole.AtMost(c.Scope.Role())
 		return err
-	}, `SELECT `+userColumns+`, t.name, t.scope, t.max_role, t.expires, t.used, t.address
+	}, `SELECT `+userColumns+`, t.name, t.project, t.scope, t.max_role, t.expires, t.used, t.address
 		FROM tokens t JOIN people p ON p.id = t.person WHERE t.digest = $1 AND p.removed = 0`, digest)
 }
 
-const selectTokens = "SELECT t.id, p.name, t.name, t.scope, t.max_role, t.made, t.expires, t.used, t.address FROM tokens t JOIN people p ON p.id = t.person"
+const selectTokens = "SELECT t.id, p.name, t.name, t.project, t.scope, t.max_role, t.made, t.expires, t.used, t.address FROM tokens t JOIN people p ON p.id = t.person"
 
 func scanToken(r *sql.Rows, t *model.Token) error {
-	return r.Scan(&t.ID, &t.User, &t.Name, &t.Scope, &t.MaxRole, unixMillis{&t.Created}, unixMillis{&t.Expires}, unixMillis{&t.Used}, &t.Address)
+	return r.Scan(&t.ID, &t.User, &t.Name, &t.Project, &t.Scope, &t.MaxRole, unixMillis{&t.Created}, unixMillis{&t.Expires}, unixMillis{&t.Used}, &t.Address)
 }
 
 // Token returns the token with an ID, or nil.
@@ -58,8 +58,8 @@ func (tx *Tx) AddToken(ctx context.Context, user int64, digest string, t model.T
 	if !t.Expires.IsZero() {
 		expires = t.Expires.UnixMilli()
 	}
-	return tx.execute(ctx, "INSERT INTO tokens (digest, person, name, scope, made, expires) VALUES ($1, $2, $3, $4, $5, $6)",
-		digest, user, t.Name, t.Scope, t.Created.UnixMilli(), expires)
+	return tx.execute(ctx, "INSERT INTO tokens (digest, person, name, scope, made, expires, project) VALUES ($1, $2, $3, $4, $5, $6, $7)",
+		digest, user, t.Name, t.Scope, t.Created.UnixMilli(), expires, t.Project)
 }
 
 // TouchToken records the last use of a token.

@@ -8,6 +8,7 @@ import (
 
 // Reader has the queries that only read. DB runs each on its own, Tx in its transaction. Rows are
 // closed before a query returns: a slow client would keep SQLite from merging its log.
+// Those of DB return only what the caller may view; see visibility.go.
 type Reader struct {
 	q  queryer
 	db *DB

@@ -78,6 +78,7 @@ var done = map[string]string{
 	"token":     "The token is removed.", "invitation": "The invitation is withdrawn.",
 	"host": "The host is removed, and its connection has ended. The agent stays there until somebody runs: sudo /var/lib/volant-agent/bin/volant-agent uninstall",
 	"role": "The role is changed.", "restored": "This user may log in again.", "confirm": "The name is confirmed.",
+	"assigned":   "The host is reassigned. Runs that start from now on use the new project.",
 	"enrollment": "The enrollment link is revoked. Hosts that have used it stay enrolled.",
 }
 

@@ -20,6 +20,7 @@ type accountPage struct {
 	Rights   userRights
 	Server   string   // its address, for the example of a report
 	Pending  []string // groups that wait for the confirmation of the name
+	Projects []string // that a report token can have
 	Provider string   // of OpenID Connect, "" for none
 }
 
@@ -31,6 +32,9 @@ func (p *Pages) showAccount(w http.ResponseWriter, r *http.Request, status int, 
 	ctx, me := r.Context(), personOf(r)
 	page := &accountPage{form: f, Scopes: scopes(me.Role, model.PermissionsFrom(ctx)), Lasting: lasting(me.Role), Server: p.Access.Base(r), Pending: p.Access.PendingGroups(*me)}
 	page.Rights = rightsOf(p.Access.Policy(), me)
+	if page.Projects = p.Access.ReportProjects(ctx); len(page.Projects) > 0 && !me.Role.May(model.Operator) {
+		page.Scopes = scopes(model.Operator, nil)
+	}
 	if o := p.Access.Provider(); o != nil {
 		page.Provider = o.Name()
 	}
@@ -92,10 +96,10 @@ func (p *Pages) makeToken(w http.ResponseWriter, r *http.Request) {
 	if err != nil {
 		days = -1 // NewToken names the range
 	}
-	secret, err := p.Access.NewToken(r.Context(), name, model.Scope(scope), days)
+	secret, err := p.Access.NewProjectToken(r.Context(), name, model.Scope(scope), r.PostForm.Get("project"), days)
 	if err != nil {
 		if p.mistaken(w, r, err) {
-			p.showAccount(w, r, http.StatusUnprocessableEntity, wrong("token", err, map[string]string{"token": clipped(name), "scope": scope}))
+			p.showAccount(w, r, http.StatusUnprocessableEntity, wrong("token", err, map[string]string{"token": clipped(name), "scope": scope, "project": clipped(r.PostForm.Get("project"))}))
 		}
 		return
 	}

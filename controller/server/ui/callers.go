@@ -1,6 +1,7 @@
 package ui
 
 import (
+	"errors"
 	"net/http"
 	"strconv"
 	"strings"
@@ -8,6 +9,7 @@ import (
 
 	"volant/controller/server/auth"
 	"volant/controller/server/model"
+	"volant/controller/server/relay"
 )
 
 // callersPage lists the hosts that call the server.
@@ -15,6 +17,7 @@ type callersPage struct {
 	form
 	Hosts     []callerLine
 	Links     []model.Enrollment
+	Projects  []string
 	Connected int
 	Until     time.Time // how long the command is good
 }
@@ -31,6 +34,7 @@ func (p *Pages) registerCallers(mux *http.ServeMux) {
 	mux.HandleFunc("POST /access/callers", p.enroll)
 	mux.HandleFunc("POST /access/enrollments/{id}/revoke", p.revokeEnrollment)
 	mux.HandleFunc("POST /access/callers/{host}/remove", p.removeCaller)
+	mux.HandleFunc("POST /access/callers/{host}/project", p.assignCaller)
 }
 
 func (p *Pages) showCallers(w http.ResponseWriter, r *http.Request, status int, page *callersPage) {
@@ -42,6 +46,7 @@ func (p *Pages) showCallers(w http.ResponseWriter, r *http.Request, status int, 
 		p.Error(w, r, http.StatusInternalServerError, err)
 		return
 	}
+	page.Projects = p.Access.ReportProjects(r.Context())
 	for _, h := range list {
 		since := p.Relay.Connected(h.Agent)
 		if !since.IsZero() {
@@ -54,11 +59,11 @@ func (p *Pages) showCallers(w http.ResponseWriter, r *http.Request, status int, 
 
 // enroll creates the command that installs the agent on hosts.
 func (p *Pages) enroll(w http.ResponseWriter, r *http.Request) {
-	values := map[string]string{"hosts": r.PostForm.Get("hosts"), "days": r.PostForm.Get("days"), "groups": r.PostForm.Get("groups")}
+	values := map[string]string{"hosts": r.PostForm.Get("hosts"), "days": r.PostForm.Get("days"), "groups": r.PostForm.Get("groups"), "project": r.PostForm.Get("project")}
 	hosts, hostsErr := strconv.Atoi(values["hosts"])
 	days, daysErr := strconv.ParseInt(values["days"], 10, 32)
 	e := &model.Enrollment{
-		Hosts: hosts, Expires: time.Now().AddDate(0, 0, int(days)),
+		Hosts: hosts, Project: values["project"], Expires: time.Now().AddDate(0, 0, int(days)),
 		Groups: strings.FieldsFunc(values["groups"], func(c rune) bool { return c == ',' || c == ' ' }),
 	}
 	command, err := "", error(auth.InputError("The numbers of hosts and days must be whole numbers."))
@@ -77,6 +82,21 @@ func (p *Pages) revokeEnrollment(w http.ResponseWriter, r *http.Request) {
 		back(w, r, "/access/callers", "enrollment")
 	} else if p.mistaken(w, r, err) {
 		p.Error(w, r, http.StatusNotFound, err)
+	}
+}
+
+func (p *Pages) assignCaller(w http.ResponseWriter, r *http.Request) {
+	err := error(auth.InputError("The form lacks the field project. Nothing was changed."))
+	if r.PostForm.Has("project") {
+		err = p.Relay.Hosts.Assign(r.Context(), r.PathValue("host"), r.PostForm.Get("project"))
+	}
+	switch {
+	case err == nil:
+		back(w, r, "/access/callers", "assigned")
+	case errors.Is(err, relay.ErrNoHost):
+		p.Error(w, r, http.StatusNotFound, err)
+	case p.mistaken(w, r, err):
+		p.Error(w, r, http.StatusUnprocessableEntity, err)
 	}
 }
 

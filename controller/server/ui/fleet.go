@@ -33,7 +33,7 @@ type fleetPage struct {
 
 // May reports whether the reader may acknowledge and silence a finding.
 func (f *fleetPage) May(l *runindex.Finding) bool {
-	return f.may.MayOnFinding(model.RightRun, l.State, l.Job)
+	return f.may.MayOn(model.RightRun, l.Owner)
 }
 
 const shownChanges = 20
@@ -62,7 +62,7 @@ func (p *Pages) fleet(w http.ResponseWriter, r *http.Request) {
 		p.Error(w, r, http.StatusInternalServerError, err)
 		return
 	}
-	page := &fleetPage{Fleet: f, Group: group, Grid: newGrid(f.Columns), Running: p.running()}
+	page := &fleetPage{Fleet: f, Group: group, Grid: newGrid(f.Columns), Running: p.running(ctx)}
 	page.Bar = bar(share{"ok", "as they should be", f.InSync}, share{"changed", "drifted", f.Drifted}, share{"failed", "failing", f.Failed},
 		share{"lost", "silent", f.Unreachable}, share{"waits", "not rolled out", f.Pending + f.New}, share{"none", "unknown", f.Unknown})
 	for _, l := range f.Findings {
@@ -122,9 +122,9 @@ func (p *Pages) limitOf(r *http.Request) string {
 }
 
 // running are the runs that go on.
-func (p *Pages) running() []*goingRun {
+func (p *Pages) running(ctx context.Context) []*goingRun {
 	var out []*goingRun
-	for _, run := range p.Live.Running() {
+	for _, run := range p.Live.Visible(ctx) {
 		run.View(func(r *record.Report, _ uint64) { out = append(out, goingOf(r)) })
 	}
 	return out

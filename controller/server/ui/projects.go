@@ -23,7 +23,7 @@ const maxWebhook = 25 << 20
 
 // webhook receives the call of a git host after a push. The signature authenticates it.
 func (p *Pages) webhook(w http.ResponseWriter, r *http.Request) {
-	err := p.Executor.Projects.Webhook(r.Context(), r.PathValue("project"), r.Header, http.MaxBytesReader(w, r.Body, maxWebhook))
+	err := p.Executor.Projects.Webhook(model.Unrestricted(r.Context()), r.PathValue("project"), r.Header, http.MaxBytesReader(w, r.Body, maxWebhook))
 	if err == nil {
 		w.WriteHeader(http.StatusAccepted)
 		return

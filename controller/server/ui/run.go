@@ -97,7 +97,7 @@ func (p *Pages) run(w http.ResponseWriter, r *http.Request) {
 		var body []byte
 		going.View(func(report *record.Report, version uint64) { // one reader makes the page, others get the same
 			page.Live, page.Version = "/live/"+id, version
-			key := mainKey{id, version, part, mayCancel}
+			key := mainKey{id, version, part, model.PermissionsFrom(r.Context()).Key(), mayCancel}
 			if body = p.mains.get(key); body != nil && !part {
 				body = nil // the frame has the reader's name
 			}
@@ -172,6 +172,9 @@ func (p *Pages) runPage(r *record.Report, before string) *runPage {
 		ID: r.ID, Title: runindex.Title(r.Summary), State: r.State, Run: r.Run, Asked: r.Hosts, Source: r.Source, Took: r.Took(),
 		Hosts: slices.Clone(r.Recaps()), Spent: r.Spent, Before: before, Inventory: runindex.InventoryName(r.Summary), From: record.Dir(filepath.Dir(r.Path)).From(r.ID), Tasks: len(r.Tasks), MoreTasks: max(0, len(r.Tasks)-shownTasks), Cut: r.Cut,
 		Incomplete: r.End.Incomplete(),
+	}
+	if user, project := model.SplitSender(page.From); project != "" {
+		page.From = user + " for the project " + project
 	}
 	page.Stopping, page.Silent = slices.Clone(r.Stopping), slices.Clone(r.Silent) // a run that goes on changes its own
 	page.Stopped = r.Interrupted - len(r.Stopping) - len(r.Silent)

@@ -1,0 +1,59 @@
+package server
+
+import (
+	"context"
+	"errors"
+	"io/fs"
+	"os"
+	"path/filepath"
+
+	"volant/controller/fleet"
+	"volant/controller/server/datadir"
+	"volant/controller/server/model"
+	"volant/controller/server/osuser"
+	"volant/controller/server/relay"
+)
+
+// writeInventories writes the files behind volant.enrolled: one for each project that has hosts or
+// access, and one with the unassigned hosts for the projects without access.
+func (s *Server) writeInventories(ctx context.Context, hosts *relay.Hosts) {
+	defer s.history.Changes.Add()
+	list, err := hosts.List(ctx)
+	if err == nil {
+		err = s.putInventories(list)
+	}
+	if err != nil && ctx.Err() == nil {
+		s.Log.Error("Jobs do not learn of a new host", "error", err)
+	}
+}
+
+func (s *Server) putInventories(list []model.EnrolledHost) (err error) {
+	byProject := map[string][]model.EnrolledHost{}
+	for _, h := range list {
+		byProject[h.Project] = append(byProject[h.Project], h)
+	}
+	write := func(u *osuser.User, dir, path string, hosts []model.EnrolledHost) error {
+		text, err := relay.Inventory(hosts, filepath.Join(dir, fleet.RelaySocket))
+		if err != nil {
+			return err
+		}
+		return put(u, path, text)
+	}
+	users, unassigned := s.projects.StateDirs(), map[string][]model.EnrolledHost{s.Dir: byProject[""]}
+	for name, project := range s.Settings.Current().Projects {
+		dir := s.projects.StateDir(name)
+		if project.Access == nil {
+			unassigned[dir] = byProject[""]
+		}
+		path := filepath.Join(dir, datadir.EnrolledByProject, name+".yml")
+		if project.Access != nil || len(byProject[name]) > 0 {
+			err = errors.Join(err, write(users[dir], dir, path, byProject[name]))
+		} else if failed := users[dir].Do(func() error { return os.Remove(path) }); !errors.Is(failed, fs.ErrNotExist) {
+			err = errors.Join(err, failed)
+		}
+	}
+	for dir, u := range users {
+		err = errors.Join(err, write(u, dir, filepath.Join(dir, datadir.Enrolled), unassigned[dir]))
+	}
+	return err
+}
