@@ -252,9 +252,9 @@ func TestOnlyStoreHasSQL(t *testing.T) {
 }
 
 func TestModelAndQueueDoNoIO(t *testing.T) {
-	pure := strings.Fields(`bytes cmp crypto/ed25519 crypto/sha256 encoding/hex encoding/json errors fmt iter maps math regexp slices sort strconv strings
+	pure := strings.Fields(`bytes cmp context crypto/ed25519 crypto/sha256 encoding/hex encoding/json errors fmt iter maps math regexp slices sort strconv strings
 		time time/tzdata unicode unicode/utf8 volant/controller/record volant/controller/server/model`)
-	impure := regexp.MustCompile(`^(fmt\.(Print|Fprint|Scan|Fscan)|time\.(Now|Since|Until|Sleep|After|Tick|NewTi))`)
+	impure := regexp.MustCompile(`^(fmt\.(Print|Fprint|Scan|Fscan)|context\.(After|With[CDT])|time\.(Now|Since|Until|Sleep|After|Tick|NewTi))`)
 	plainTypes := []string{"record.State", "record.Counts"}
 	eachSource(t, func(path string, f *ast.File) {
 		ast.Inspect(f, func(n ast.Node) bool {
