@@ -1,6 +1,7 @@
 package executor
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"maps"
@@ -87,7 +88,7 @@ func (e *Executor) requestEnviron(q *model.Request) []string {
 	case model.ByUser:
 		awx["user_name"] = q.Requester.Name
 	case model.BySchedule:
-		awx["job_launch_type"], awx["schedule_name"] = "scheduled", q.Job
+		awx["job_launch_type"], awx["schedule_name"] = "scheduled", cmp.Or(e.scheduleName(q), q.Job)
 	case model.ByPush:
 		awx["job_launch_type"] = "webhook"
 	}
@@ -115,4 +116,21 @@ func (e *Executor) requestEnviron(q *model.Request) []string {
 		"VOLANT_JOB=" + q.FullName(), "VOLANT_REQUEST=" + id, "VOLANT_REQUESTED_BY=" + q.Requester.Name, "VOLANT_RUN_URL=" + url,
 		jobenv.AnsibleVariables + "=" + string(text),
 	}
+}
+
+// scheduleName returns the name of the schedule that made a request. It is "" if that has none, or
+// if several schedules make the same request.
+func (e *Executor) scheduleName(q *model.Request) string {
+	_, j, err := e.currentJob(q)
+	if err != nil {
+		return ""
+	}
+	if s := j.Schedule(q.Options.Schedule); s != nil {
+		return s.Name
+	}
+	same := slices.DeleteFunc(slices.Clone(j.Schedules), func(s jobs.Schedule) bool { return s.Distinct() || (s.Check || j.Check) != q.Options.Check })
+	if len(same) != 1 {
+		return ""
+	}
+	return same[0].Name
 }
