@@ -11,6 +11,7 @@ import (
 	"syscall"
 	"time"
 
+	"volant/controller/inventory"
 	"volant/controller/server/model"
 	"volant/controller/server/projects"
 	"volant/controller/server/queue"
@@ -168,6 +169,9 @@ func parseHosts(lines *bufio.Scanner) (hosts []string, err error) {
 func (e *Executor) confine(q *model.Request, spec model.RunSpec) model.RunSpec {
 	if l := q.Listing; l != nil && l.Complete && len(l.Hosts) > 0 && queue.Concurrent(q, e.conditions(q)) {
 		spec.Options.Hosts, q.Listing = l.Hosts, &model.Listing{Hosts: l.Hosts, Complete: true, Enforced: true}
+		if slices.Equal(slices.Sorted(slices.Values(inventory.SplitPatterns(spec.Options.Limit))), l.Hosts) {
+			spec.Options.Limit = "" // it only repeats the hosts, and would make the recorded limit hard to read
+		}
 	} else {
 		q.Listing = nil
 	}
