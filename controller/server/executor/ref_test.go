@@ -54,6 +54,9 @@ jobs:
 	if q.State != model.RequestAwaitingApproval || q.Content != (model.Content{Commit: pinned, Base: base}) || len(q.Definition.Vars) > 0 || e.unseal(q)["pin"] != "1234" {
 		t.Fatalf("expected the configured job at the pinned commit to await approval, got %+v", q)
 	}
+	if r, err := e.Review(ana, q); err != nil || r.Author == "" || r.Subject != g.Git("log", "-1", "--format=%s", pinned) {
+		t.Errorf("expected the approver to see the pinned commit, got %+v, %v", r, err)
+	}
 	g.Commit("moved")
 	must(t, e.Approve(as(t, "ben"), q.ID, q.Digest()))
 	var wg sync.WaitGroup

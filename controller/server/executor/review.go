@@ -8,12 +8,17 @@ import (
 	"volant/controller/server/queue"
 )
 
-// Review returns what an approver is shown besides the spec. The hosts, the expiry and the last
-// check are set only while the request awaits approval.
+// Review returns what an approver is shown besides the spec. All but the prompts is set only
+// while the request awaits approval.
 func (e *Executor) Review(ctx context.Context, q *model.Request) (*model.Review, error) {
 	r := &model.Review{Prompts: PromptValues(q.RunSpec)}
 	if q.State != model.RequestAwaitingApproval {
 		return r, nil
+	}
+	if p := e.Projects.Get(q.Project); p.Commit == q.Content.Commit && p.Author != "" {
+		r.Subject, r.Author = p.Subject, p.Author
+	} else {
+		r.Subject, r.Author = e.Projects.Describe(ctx, q.Project, q.Content.Commit)
 	}
 	r.Expires, r.HostsError = queue.Expires(q, e.conditions(q)), "They have not been listed yet."
 	if q.Listing != nil {

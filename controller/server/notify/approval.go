@@ -63,7 +63,7 @@ func (n *Notifier) evaluateApproval(ctx context.Context, q *model.Request) (err 
 
 func (n *Notifier) describeApproval(q *model.Request, r *model.Review, outcome string) *Notification {
 	out := &Notification{
-		Project: q.Project, Job: q.FullName(), Outcome: outcome, Who: q.Requester.Name, URL: fmt.Sprintf("%s/requests/%d", n.Address, q.ID),
+		Project: q.Project, Job: q.FullName(), Outcome: outcome, Check: q.Options.Check, Who: q.Requester.Name, URL: fmt.Sprintf("%s/requests/%d", n.Address, q.ID),
 		Request: q.ID, Reason: line(q.Reason), Commit: q.Content.Commit, Approver: q.Approver, Expires: r.Expires, Number: len(r.Hosts), Prompts: map[string]string{},
 	}
 	out.Title = fmt.Sprintf("%s: request %d %s", out.Job, q.ID, map[string]string{

@@ -123,11 +123,26 @@ func (m *Manager) describe(ctx context.Context, s *state) {
 	if old.Commit == "" || old.Author != "" && old.Ref == ref {
 		return
 	}
-	out, _ := m.git(ctx, s, "-C", old.root, "log", "-1", "--no-show-signature", "--format=%<(100,trunc)%an%n%<(200,trunc)%s") // the next sync tries again
-	author, subject, _ := strings.Cut(strings.ToValidUTF8(out, "?"), "\n")
+	subject, author := m.Describe(ctx, s.name, old.Commit) // after an error, the next sync tries again
 	s.change(func(p *Project) {
 		if p.Commit == old.Commit {
-			p.Ref, p.Author, p.Subject = ref, record.Cell(strings.TrimSpace(author)), record.Cell(subject)
+			p.Ref, p.Author, p.Subject = ref, author, subject
 		}
 	})
+}
+
+// Describe returns the subject and the author of a commit, or "" if this server has no checkout of it.
+func (m *Manager) Describe(ctx context.Context, project, commit string) (subject, author string) {
+	s := m.state(project)
+	if s.Git == "" || !commitForm.MatchString(commit) {
+		return "", ""
+	}
+	for _, dir := range []string{"", launchDir} {
+		out, err := m.git(ctx, s, "-C", filepath.Join(m.directory(s), dir, commit), "log", "-1", "--no-show-signature", "--format=%<(100,trunc)%an%n%<(200,trunc)%s")
+		if err == nil {
+			author, subject, _ = strings.Cut(strings.ToValidUTF8(out, "?"), "\n")
+			break
+		}
+	}
+	return record.Cell(strings.TrimSpace(subject)), record.Cell(strings.TrimSpace(author))
 }

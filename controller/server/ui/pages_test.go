@@ -56,7 +56,7 @@ func newSite(t testing.TB, infra ...string) *site {
 	if err != nil {
 		t.Fatal(err)
 	}
-	p, err := ui.New(ui.Options{History: h, Live: live.New(h, log), Log: log, Executor: jobs, Scheduler: scheduler.New(scheduler.Config{DB: db})})
+	p, err := ui.New(ui.Options{History: h, Live: live.New(h, log), Log: log, Executor: jobs, Scheduler: scheduler.New(scheduler.Config{DB: db, Now: time.Now, Jobs: jobs.AllJobs})})
 	if err != nil {
 		t.Fatal(err)
 	}
