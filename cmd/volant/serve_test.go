@@ -114,6 +114,14 @@ func TestServeCheck(t *testing.T) {
 			t.Errorf("%q: exit %d, %s%s", c.text, code, out, errs)
 		}
 	}
+	settings := filepath.Join(dir, "server.yml")
+	if err := os.WriteFile(settings, []byte("groups: {a: [b]}\nprojects: {shop: {path: ., access: {jobs: {gone: {run: a}}}}}\n"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	out, errs, code := own(t, t.TempDir(), "serve", "check", settings)
+	if code != 0 || !strings.Contains(out, "warning: Access does not isolate the project shop") || !strings.Contains(out, `"gone", which does not exist`) {
+		t.Errorf("expected two warnings about access, got exit %d, %s%s", code, out, errs)
+	}
 	if out, errs, code := own(t, t.TempDir(), "serve", "schema"); code != 0 || !strings.Contains(out, `"stop_above"`) {
 		t.Errorf("schema: exit %d, %s%s", code, out, errs)
 	}

@@ -7,12 +7,16 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"maps"
 	"os"
 	"path/filepath"
+	"slices"
 
 	"volant/controller/cli"
+	"volant/controller/record"
 	"volant/controller/run"
 	"volant/controller/server/jobs"
+	"volant/controller/server/projects"
 	"volant/controller/server/settings"
 )
 
@@ -37,6 +41,25 @@ func checkFile(ctx context.Context, j *cli.Session, dir string, opt *serveOption
 		_, _ = fmt.Fprintln(j.Stdout, jobs.Line(err)) // the exit code reports it too
 		return &cli.Exit{Code: run.CodeOptions}
 	}
+	for _, text := range accessWarnings(set) {
+		_, _ = fmt.Fprintf(j.Stdout, "%s: warning: %s\n", path, record.Cell(text)) // the next write reports a failure
+	}
 	_, err = fmt.Fprintf(j.Stdout, "%s: no errors\n", path)
 	return err
+}
+
+// accessWarnings compares grants with jobs only for directory projects, since it fetches nothing.
+func accessWarnings(set *settings.Settings) (out []string) {
+	policy := set.Policy()
+	for _, name := range slices.Sorted(maps.Keys(policy.Restricted)) {
+		if text := set.NotIsolated(name); text != "" {
+			out = append(out, text)
+		}
+		if dir := set.Projects[name].Path; dir != "" {
+			if f, errs, err := jobs.Read(dir); err == nil && len(errs) == 0 {
+				out = append(out, projects.GrantWarnings(policy, name, f.Jobs)...)
+			}
+		}
+	}
+	return out
 }

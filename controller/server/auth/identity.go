@@ -61,13 +61,20 @@ func (p *Provider) identity(c claims) identity {
 	sent := c.get(p.o.GroupsClaim)
 	groupsMatter := len(p.o.Groups) > 1 || id.role == ""
 	id.overage = groupsMatter && sent == nil && (c.get("_claim_names."+p.o.GroupsClaim) != nil || c.get("hasgroups") == true)
+	ofTeams := map[string]bool{} // these are stored beyond the limit
+	for _, team := range p.a.Policy().Teams {
+		for _, group := range team.OIDC {
+			ofTeams[group] = true
+		}
+	}
 	many, _ := sent.([]any)
 	for _, v := range slices.Concat(many, []any{sent}) {
 		group, _ := v.(string)
 		if role := p.o.Groups[group]; group != "" && role.May(id.role) {
 			id.role = role
 		}
-		if group != "" && len(id.groups) < maxStoredGroups {
+		if group != "" && (len(id.groups) < maxStoredGroups || ofTeams[group]) {
+			delete(ofTeams, group)
 			id.groups = append(id.groups, record.Cell(clip(group)))
 		}
 	}

@@ -75,8 +75,6 @@ func (o *OIDC) Check() error {
 		return fmt.Errorf("oidc.issuer: %q is not an address, such as https://sso.example.com", o.Issuer)
 	case o.ClientID == "":
 		return errors.New("oidc.client_id is missing")
-	case len(o.Groups) == 0:
-		return errors.New("oidc.groups is missing: without it nobody has a role")
 	}
 	for group, role := range o.Groups {
 		if !role.Valid() {

@@ -28,10 +28,10 @@ type Access struct {
 }
 
 // each calls do for every team that is named.
-func (a *Access) each(do func(team yamlfile.At[string], job string, right model.Rights)) {
+func (a *Access) each(do func(team *yamlfile.At[string], job string, right model.Rights)) {
 	list := func(teams TeamNames, job string, right model.Rights) {
-		for _, team := range teams {
-			do(team, job, right)
+		for i := range teams {
+			do(&teams[i], job, right)
 		}
 	}
 	lists := func(j JobAccess, job string) {
@@ -61,14 +61,15 @@ func (s *Settings) Policy() model.Policy {
 			continue
 		}
 		p.Restricted[name] = nil
-		project.Access.each(func(team yamlfile.At[string], job string, right model.Rights) {
+		project.Access.each(func(team *yamlfile.At[string], job string, right model.Rights) {
 			p.Restricted[name] = append(p.Restricted[name], model.Grant{Team: team.Value, Job: job, Rights: right})
 		})
 	}
 	return p
 }
 
-// checkAccess reports the errors in teams and access to f.
+// checkAccess reports the errors in teams and access to f. It then clears their places, so that
+// settings compare equal when only lines have moved.
 func (s *Settings) checkAccess(f *yamlfile.File) {
 	for _, name := range slices.Sorted(maps.Keys(s.Teams)) {
 		t := s.Teams[name]
@@ -78,6 +79,7 @@ func (s *Settings) checkAccess(f *yamlfile.File) {
 		if slices.Contains(slices.Concat([]string{name}, t.Value.Users, t.Value.OIDC, t.Value.LDAP), "") {
 			f.Wrong(t.Line, t.Column, "teams.%s has an empty name or entry.", name)
 		}
+		s.Teams[name] = yamlfile.At[model.Team]{Value: t.Value}
 	}
 	teams := slices.Sorted(maps.Keys(s.Policy().Teams))
 	for _, name := range slices.Sorted(maps.Keys(s.Projects)) {
@@ -88,11 +90,12 @@ func (s *Settings) checkAccess(f *yamlfile.File) {
 		if _, ok := access.Jobs[""]; ok {
 			f.Wrong(0, 0, "projects.%s.access.jobs has an empty job name.", name)
 		}
-		access.each(func(team yamlfile.At[string], _ string, _ model.Rights) {
+		access.each(func(team *yamlfile.At[string], _ string, _ model.Rights) {
 			if !slices.Contains(teams, team.Value) {
 				end := cmp.Or(suggest.Meant(team.Value, teams), ".")
 				f.Wrong(team.Line, team.Column, "projects.%s.access: the team %q is not defined under teams or groups%s", name, team.Value, end)
 			}
+			team.Line, team.Column = 0, 0
 		})
 	}
 }

@@ -200,6 +200,9 @@ func (s *Settings) Check() error {
 		if err := s.OIDC.Check(); err != nil {
 			return err
 		}
+		if len(s.OIDC.Groups) == 0 && len(s.Policy().Restricted) == 0 { // with access, teams let members in
+			return errors.New("oidc.groups is missing: without it nobody has a role")
+		}
 	}
 	for name, p := range s.Projects {
 		if (p.Path == "") == (p.Git == "") || strings.ContainsAny(name, "/\\") || name == "" {

@@ -12,7 +12,7 @@ import (
 // earlier release does not delete invitations when it changes one.
 const (
 	validInvitation   = "expires > $1 AND made_by NOT IN " + nonAdministrators
-	selectInvitations = "SELECT id, kind, name, role, made_by, expires FROM invitations WHERE " + validInvitation
+	selectInvitations = "SELECT id, kind, name, CASE WHEN role = '' AND kind = 'new' THEN 'member' ELSE role END, made_by, expires FROM invitations WHERE " + validInvitation
 )
 
 func scanInvitation(r *sql.Rows, i *model.Invitation) error {
@@ -38,7 +38,7 @@ func (tx *Tx) PutInvitation(ctx context.Context, digest string, i model.Invitati
 		}
 	}
 	return tx.execute(ctx, "INSERT INTO invitations (digest, kind, name, role, made_by, made, expires) VALUES ($1, $2, $3, $4, $5, $6, $7)",
-		digest, i.Kind, i.Name, i.Role, i.By, time.Now().UnixMilli(), i.Expires.UnixMilli())
+		digest, i.Kind, i.Name, storedRole(i.Role), i.By, time.Now().UnixMilli(), i.Expires.UnixMilli())
 }
 
 // DeleteInvitation deletes an invitation and returns the name that it was for, or "".

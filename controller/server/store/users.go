@@ -9,8 +9,16 @@ import (
 	"volant/controller/server/model"
 )
 
-// userColumns are the columns of people p that scanUser reads.
-const userColumns = "p.id, p.name, p.role, p.unconfirmed, coalesce(p.subject, ''), p.oidc_groups"
+// userColumns are the columns of people p that scanUser reads. The role member is stored as no
+// role and a flag, so that earlier releases refuse the user.
+const userColumns = "p.id, p.name, CASE WHEN p.role = '' AND p.member THEN 'member' ELSE p.role END, p.unconfirmed, coalesce(p.subject, ''), p.oidc_groups"
+
+func storedRole(r model.Role) model.Role {
+	if r == model.Member {
+		return ""
+	}
+	return r
+}
 
 // scanUser reads a row of userColumns and further columns.
 func scanUser(r *sql.Rows, u *model.User, more ...any) error {
@@ -77,15 +85,15 @@ func (r Reader) HasAdministrator(ctx context.Context, except int64) (bool, error
 // PutUser creates a user and sets u.ID. An account with that name is reused, so that the audit
 // log stays attached to it.
 func (tx *Tx) PutUser(ctx context.Context, u *model.User, passwordHash string) (err error) {
-	u.ID, err = selectValue[int64](ctx, tx.Reader, `INSERT INTO people (name, role, password, unconfirmed, made) VALUES ($1, $2, $3, $4, $5)
-		ON CONFLICT (name) DO UPDATE SET role = excluded.role, password = excluded.password, unconfirmed = excluded.unconfirmed, removed = 0
-		RETURNING id`, u.Name, u.Role, passwordHash, u.Unconfirmed, time.Now().UnixMilli())
+	u.ID, err = selectValue[int64](ctx, tx.Reader, `INSERT INTO people (name, role, password, unconfirmed, made, member) VALUES ($1, $2, $3, $4, $5, $6)
+		ON CONFLICT (name) DO UPDATE SET role = excluded.role, member = excluded.member, password = excluded.password, unconfirmed = excluded.unconfirmed, removed = 0
+		RETURNING id`, u.Name, storedRole(u.Role), passwordHash, u.Unconfirmed, time.Now().UnixMilli(), u.Role == model.Member)
 	return err
 }
 
 // SetUserRole changes a user's role.
 func (tx *Tx) SetUserRole(ctx context.Context, id int64, role model.Role) error {
-	return tx.execute(ctx, "UPDATE people SET role = $1 WHERE id = $2", role, id)
+	return tx.execute(ctx, "UPDATE people SET role = $1, member = $2 WHERE id = $3", storedRole(role), role == model.Member, id)
 }
 
 // SetUserPassword replaces the hash of a user's password.
