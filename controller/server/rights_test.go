@@ -105,17 +105,20 @@ func TestTeamRights(t *testing.T) {
 		want(who, "POST /api/v1/jobs/shop/adhoc/runs", command, status)
 	}
 	want("dev", "GET /jobs/shop/production", "", 404, "There is no job shop/production.")
-	want("admin", production, "{}", 202, "approve: lead.")
+	digest := "{" + regexp.MustCompile(`"digest":"[^"]+"`).FindString(want("admin", production, "{}", 202, "approve: lead.")) + "}"
 	want("admin", "POST /api/v1/jobs/shop/adhoc/runs", command, 202)
 	want("otto", "POST /api/v1/requests/2/cancel", "", 204)
 	for who, status := range map[string]int{"dev": 404, "oscar": 404, "otto": 403} {
-		want(who, "POST /api/v1/requests/1/approve", "", status)
+		want(who, "POST /api/v1/requests/1/approve", digest, status)
 		want(who, "POST /api/v1/requests/1/reject", "{}", status)
 	}
 	want("oscar", "POST /api/v1/requests/1/cancel", "", 404)
 	want("lead", "POST /api/v1/requests/1/cancel", "", 403)
-	want("lead", "POST /api/v1/requests/1/approve", "", 204)
+	want("lead", "POST /api/v1/requests/1/approve", digest, 204)
 	want("otto", "POST /pause", "", 403)
+	if t.Failed() {
+		return
+	}
 
 	o.Settings.Replace(withOps("nobody"))
 	want("admin", "GET /api/v1/requests/1", "", 404)
