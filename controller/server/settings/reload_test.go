@@ -73,6 +73,7 @@ func TestCheckComplete(t *testing.T) {
 		{"{}\n", false, true},
 		{head, false, false},
 		{head, true, true},
+		{"groups: {ops: [ana]}\n", false, false},
 		{"# new\n" + head[:len(head)-1], false, false},
 		{"# new\n" + head, false, true},
 	} {

@@ -54,8 +54,10 @@ func (s *Settings) CheckComplete(next *Settings, confirmed bool) error {
 	if confirmed || bytes.HasSuffix(source.UTF8(text), []byte("\n")) && !bytes.HasPrefix(before, text) {
 		return nil
 	}
-	for name, p := range next.Projects {
-		if s.Projects[name].Access != nil && p.Access == nil {
+	restricted := next.Policy().Restricted
+	for name := range s.Policy().Restricted {
+		// Without any access, roles decide who sees the runs of a removed project.
+		if p, stays := next.Projects[name]; stays && p.Access == nil || len(restricted) == 0 {
 			return fmt.Errorf("%s looks truncated, which would remove access from the project %s; send SIGHUP to apply it", Name, name)
 		}
 	}
