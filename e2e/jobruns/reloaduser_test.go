@@ -21,6 +21,7 @@ import (
 // TestReloadChangesUser gives a project another user while it has a run. The server has the
 // capabilities of the packaged service.
 func TestReloadChangesUser(t *testing.T) {
+	harness.ReleaseTier(t)
 	if !inPrivateEtc(t) {
 		return
 	}
