@@ -148,7 +148,7 @@ func TestServeConvert(t *testing.T) {
 		out, errs string
 		args      []string
 	}{
-		{0, "#   infra: {git: 'git@git.example.com:infra.git'}\n", "template Cloud: It runs tofu.", []string{"backup.json"}},
+		{0, "#   infra: {git: 'git@git.example.com:infra.git', poll: 60s}\n", "template Cloud: It runs tofu.", []string{"backup.json"}},
 		{0, "jobs:\n  # It runs after another one.", "job Site: It runs after another one.", []string{"backup.json"}},
 		{0, "project/volant.yml\n", "", []string{"backup.json", "project"}},
 		{2, "", "there is a file already; nothing was written", []string{"backup.json", "project"}},

@@ -4,8 +4,9 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
-	"volant/controller/server/jobs"
+	"volant/controller/server/settings"
 )
 
 // awx converts what `awx export` writes. Its objects name each other by natural keys, which
@@ -22,13 +23,23 @@ type awx struct {
 	homes       map[string]*project
 	inventories map[string]string // of jobs, to see what a schedule changes
 	seen        map[string]bool   // schedules, which stand in two places
+
+	typeOf, notifierOf, organizations map[string]*object
+	targets                           map[string]*settings.Notify // by notification template; nil: not converted
+	targetNames                       map[string]string           // by notification template and events
+	restricted                        bool                        // the export has users or teams
 }
 
 func newAWX(c *conversion, top *object) *awx {
 	a := &awx{
 		conversion: c, top: top, sources: map[string][]*object{}, projects: map[string]*project{}, jobs: map[string]*job{},
 		homes: map[string]*project{}, inventories: map[string]string{}, seen: map[string]bool{},
-		projectOf: byKey(top.objects("projects")), inventoryOf: byKey(top.objects("inventory")), credential: byKey(top.objects("credentials")),
+		projectOf: byKey(top.objects("projects")), inventoryOf: byKey(top.objects("inventory")), credential: map[string]*object{},
+		typeOf: byKey(top.objects("credential_types")), notifierOf: byKey(top.objects("notification_templates")), organizations: byKey(top.objects("organizations")),
+		targets: map[string]*settings.Notify{}, targetNames: map[string]string{},
+	}
+	for _, o := range top.objects("credentials") {
+		a.credential[credentialID(o)] = o
 	}
 	for _, o := range top.objects("inventory_sources") {
 		_, id := ref(o, "inventory")
@@ -60,6 +71,19 @@ func identity(k *object) (name, id string) {
 	return name, org + "\x00" + name
 }
 
+// organizationOf returns the identity of an object's organization.
+func organizationOf(id string) string {
+	name, _, _ := strings.Cut(id, "\x00")
+	return "\x00" + name
+}
+
+// credentialID is the identity of a credential, which includes its type.
+func credentialID(k *object) string {
+	_, id := identity(k)
+	kind, _ := ref(k, "credential_type")
+	return id + "\x00" + kind
+}
+
 func byKey(list []*object) map[string]*object {
 	out := map[string]*object{}
 	for _, o := range list {
@@ -71,16 +95,13 @@ func byKey(list []*object) map[string]*object {
 
 // awxParts are parts of an export without a counterpart.
 var awxParts = []struct{ key, what, why string }{
-	{"notification_templates", "notifications", "Define their targets under notify in server.yml."},
 	{"execution_environments", "execution environments", "Playbooks run with the Python and the collections of the server."},
-	{"credential_types", "types of credentials", "Secrets are files, and variables with their contents."},
-	{"organizations", "organizations", "A server has projects and groups of people."},
-	{"teams", "teams", "Write them under groups of server.yml if they agree to runs."},
-	{"users", "users", "Invite them on the server's page."},
 	{"applications", "applications", "Programs use tokens."},
 }
 
 func (a *awx) convert() {
+	a.readTeams()
+	a.restricted = len(a.teams) > 0
 	for _, t := range a.top.objects("job_templates") {
 		if a.stop() {
 			return
@@ -112,6 +133,11 @@ func (a *awx) convert() {
 			}
 		}
 	}
+	for _, p := range a.conversion.projects {
+		if a.restricted && len(p.jobs) > 0 {
+			a.grant(p)
+		}
+	}
 	a.unused()
 	for _, key := range a.top.left() {
 		a.note(key, "It has no counterpart here.")
@@ -127,6 +153,7 @@ func (a *awx) unused() {
 	}{
 		{"projects", a.projectOf, func(id string, _ *object) bool { return a.projects[id] != nil }},
 		{"inventories", a.inventoryOf, func(_ string, o *object) bool { return o.read["kind"] }},
+		{"notifications", a.notifierOf, func(_ string, o *object) bool { return o.read["notification_type"] }},
 		{"credentials", a.credential, func(id string, o *object) bool { return o.read["inputs"] || a.secrets["credential "+id] != nil }},
 	} {
 		var list []string
@@ -158,7 +185,12 @@ func (a *awx) project(name, id string) *project {
 	switch kind := o.text("scm_type"); kind {
 	case "git":
 		a.setGit(p, about, o.text("scm_url"), o.text("scm_branch"))
+		p.anyRef = true
+		if o.flag("scm_update_on_launch") {
+			a.poll(p, about, max(time.Duration(o.number("scm_update_cache_timeout"))*time.Second, time.Minute))
+		}
 		if title, id := ref(o, "credential"); id != "" && p.settings.Git != "" {
+			id = credentialID(o.object("credential"))
 			if strings.HasPrefix(p.settings.Git, "http") {
 				p.settings.Token = a.secretFor(p, "credential "+id, title, "the password or token of the credential "+title)
 				if p.settings.Username = gitUser(a.credential[id]); p.settings.Username == "" {
@@ -176,10 +208,8 @@ func (a *awx) project(name, id string) *project {
 		a.note(about, "It comes from %s. Projects here are git repositories and folders.", kind)
 	}
 	for _, part := range []struct{ key, why string }{
-		{"scm_refspec", "Its refspec has no counterpart; a project has one branch."},
-		{"scm_update_on_launch", fetched},
+		{"scm_refspec", "Its refspec has no counterpart; only branches and tags are fetched."},
 		{"signature_validation_credential", "Signatures of its commits are not checked here."},
-		{"allow_override", "Jobs could choose a branch. A project has one here."},
 	} {
 		if !empty(o.get(part.key)) {
 			a.note(about, "%s", part.why)
@@ -192,29 +222,21 @@ func (a *awx) project(name, id string) *project {
 var awxReasons = map[string]string{
 	"natural_key": "", "related": "", "organization": "", "ask_limit_on_launch": "", "ask_diff_mode_on_launch": "", "ask_job_type_on_launch": "",
 	"ask_labels_on_launch": "", "ask_instance_groups_on_launch": "", "ask_execution_environment_on_launch": "", "ask_job_slice_count_on_launch": "",
-	"ask_forks_on_launch": "", "ask_timeout_on_launch": "", "ask_verbosity_on_launch": "", "prevent_instance_group_fallback": "", "unified_job_template": "",
-	"instance_id":                  "",
-	"instance_groups":              "It ran on certain instances. The server runs all jobs itself.",
-	"execution_environment":        "It runs in an execution environment. Playbooks here run with the Python and the collections of the server.",
-	"verbosity":                    "Its verbosity has no counterpart. The record of a run has every result.",
-	"force_handlers":               "It runs handlers after failures, too. Set force_handlers in ansible.cfg or in the play.",
-	"use_fact_cache":               "It keeps facts. Set fact_caching in ansible.cfg.",
-	"become_enabled":               "It runs as another user (--become). Set become in the play or in ansible.cfg.",
-	"allow_simultaneous":           "It ran several times at once. A job runs once at a time here.",
-	"job_slice_count":              "",
-	"host_config_key":              "Hosts could call for it (provisioning callback). A program can start it with a token; see docs/jobs.md.",
-	"webhook_service":              "A webhook started it. Name a branch under push, and a secret under webhook in server.yml.",
-	"webhook_credential":           "",
-	"ask_variables_on_launch":      "People could write any variables at the start. Name those that they need under prompts.",
-	"ask_inventory_on_launch":      "People could choose the inventory at the start. A job has its own here.",
-	"ask_credential_on_launch":     "People could choose credentials at the start. A job has its own here.",
-	"ask_tags_on_launch":           "People could choose tags at the start. Make a job for each choice.",
-	"ask_skip_tags_on_launch":      "",
-	"ask_scm_branch_on_launch":     "People could choose a branch at the start. A project has one branch here.",
-	"custom_virtualenv":            "It runs in a virtualenv of its own. Playbooks here run with the Python of the server.",
-	"labels":                       "",
-	"opa_query_path":               "A policy (OPA) allowed its runs, which has no counterpart here.",
-	"notification_templates_error": "",
+	"ask_forks_on_launch": "", "ask_timeout_on_launch": "", "prevent_instance_group_fallback": "", "unified_job_template": "",
+	"instance_id":              "",
+	"instance_groups":          "It ran on certain instances. The server runs all jobs itself.",
+	"execution_environment":    "It runs in an execution environment. Playbooks here run with the Python and the collections of the server.",
+	"verbosity":                "It has a fixed verbosity. With verbosity under launch, the requester can choose one.",
+	"use_fact_cache":           "It keeps facts. Set fact_caching in ansible.cfg.",
+	"job_slice_count":          "",
+	"host_config_key":          "Hosts could call for it (provisioning callback). A program can start it with a token; see docs/jobs.md.",
+	"webhook_service":          "A webhook started it. Name a branch under push, and a secret under webhook in server.yml.",
+	"webhook_credential":       "",
+	"ask_variables_on_launch":  "People could write any variables at the start. Name those that they need under prompts.",
+	"ask_credential_on_launch": "People could choose credentials at the start. A job has its own here.",
+	"custom_virtualenv":        "It runs in a virtualenv of its own. Playbooks here run with the Python of the server.",
+	"labels":                   "",
+	"opa_query_path":           "A policy (OPA) allowed its runs, which has no counterpart here.",
 }
 
 func (a *awx) template(t *object) {
@@ -225,8 +247,8 @@ func (a *awx) template(t *object) {
 		a.note("job template "+title, "It has no project, or no playbook in it.")
 		return
 	}
-	p := a.project(projectName, projectID)
-	j := &job{playbook: []string{book}}
+	p := a.onBranch(a.project(projectName, projectID), t.text("scm_branch"))
+	j := &job{playbook: []string{book}, kind: awxTemplate, id: id}
 	j.describe(t.text("description"))
 	p.add(j, title)
 	a.jobs[id], a.homes[id] = j, p
@@ -243,9 +265,17 @@ func (a *awx) template(t *object) {
 	}
 	_, a.inventories[id] = ref(t, "inventory")
 	a.launch(p, j, t, "")
+	for key, name := range map[string]string{"become_enabled": "ANSIBLE_BECOME", "force_handlers": "ANSIBLE_FORCE_HANDLERS"} {
+		if t.flag(key) {
+			j.setEnv(name, envVar{Value: "true"})
+		}
+	}
+	source := a.projectOf[projectID]
+	j.overridable = source != nil && source.flag("allow_override")
+	a.launchOptions(p, j, t)
 	related := t.object("related")
 	for _, k := range related.objects("credentials") {
-		a.login(p, j, k)
+		a.login(p, j, k, false)
 	}
 	if spec := related.object("survey_spec"); t.flag("survey_enabled") {
 		for _, q := range spec.objects("spec") {
@@ -254,7 +284,7 @@ func (a *awx) template(t *object) {
 	} else if len(spec.list("spec")) > 0 {
 		j.note("It has a survey that is turned off.")
 	}
-	a.others(j, related)
+	a.others(j, related, source)
 	j.rest(t, awxReasons)
 	for _, s := range related.objects("schedules") {
 		a.schedule(s, id)
@@ -262,23 +292,32 @@ func (a *awx) template(t *object) {
 	j.rest(related, awxReasons)
 }
 
-// others notes what belongs to a template besides.
-func (a *awx) others(j *job, related *object) {
-	var notices, labels []string
-	for _, key := range sortedKeys(related.fields) {
-		if strings.HasPrefix(key, "notification_templates") {
-			for _, n := range related.objects(key) {
-				if name := line(n.text("name")); !slices.Contains(notices, name) {
-					notices = append(notices, name)
-				}
-			}
+// launchOptions converts what the requester of a template or workflow may choose.
+func (a *awx) launchOptions(p *project, j *job, o *object) {
+	j.launch, j.choices, j.concurrent = nil, nil, o.flag("allow_simultaneous")
+	if o.flag("ask_scm_branch_on_launch") && j.overridable {
+		a.allowRef(p, j)
+	}
+	for _, option := range []string{"tags", "skip_tags", "verbosity"} {
+		j.allow(o, "ask_"+option+"_on_launch", option)
+	}
+	if o.flag("ask_inventory_on_launch") {
+		a.inventoryChoices(p, j)
+	}
+}
+
+// others converts the notifications of a template, with those of its project and organization, and notes its labels.
+func (a *awx) others(j *job, related, project *object) {
+	owners := []*object{related}
+	for _, o := range []*object{project, a.organizations[organizationOf(j.id)]} {
+		if o != nil {
+			owners = append(owners, o.object("related"))
 		}
 	}
+	a.notifications(j, owners...)
+	var labels []string
 	for _, l := range related.objects("labels") {
 		labels = append(labels, l.text("name"))
-	}
-	if len(notices) > 0 {
-		j.note("Its notifications are not converted: %s. Define their targets under notify in server.yml, and name them under notify of the job.", quoted(notices))
 	}
 	if len(labels) > 0 {
 		j.note("Its labels have no counterpart: %s.", quoted(labels))
@@ -321,131 +360,28 @@ func (a *awx) launch(p *project, j *job, o *object, usual string) {
 	}
 }
 
-// login follows a credential.
-func (a *awx) login(p *project, j *job, k *object) {
-	title, id := identity(k)
-	kind := k.object("credential_type")
-	var inputs *object
-	if o := a.credential[id]; o != nil {
-		inputs = o.object("inputs")
-	}
-	has := func(key string) bool { return inputs != nil && !empty(inputs.fields[key]) }
-	secret := func(part, what string) string {
-		return a.secretFor(p, "credential "+id+part, title+part, "the "+what+" of the credential "+title)
-	}
-	switch kind.text("kind") {
-	case "ssh":
-		if has("ssh_key_data") || inputs == nil {
-			j.sshKey = secret("", "private SSH key")
-		}
-		if has("password") {
-			j.secret("ansible_password", secret(" password", "password"))
-		}
-		if has("become_password") {
-			j.secret("ansible_become_password", secret(" become", "password for become"))
-		}
-		if has("username") {
-			j.note("The credential %s logs in as %s. Write it into the inventory as ansible_user, or into ansible.cfg as remote_user.", title, inputs.text("username"))
-		}
-		if has("ssh_key_unlock") {
-			j.note("The key of %s has a passphrase. The server needs one without.", title)
-		}
-		if has("become_username") || has("become_method") && inputs.text("become_method") != "sudo" {
-			j.note("The credential %s sets how and as whom to become. Write this into ansible.cfg.", title)
-		}
-	case "vault":
-		j.vault = append(j.vault, secret("", "password of ansible-vault"))
-	default:
-		what := kind.text("name")
-		if what == "" {
-			what = "an unknown type"
-		}
-		j.note("The credential %s (%s) is left out. Make secrets of what the playbook needs, and name them under secrets.", title, what)
-	}
-}
-
-// question is one of a survey.
-func (a *awx) question(j *job, q *object) {
-	name := q.text("variable")
-	p := jobs.Prompt{Text: q.text("question_name"), Needed: q.flag("required")}
-	if about := q.text("question_description"); about != "" {
-		p.Text += " (" + about + ")"
-	}
-	choices := q.texts("choices")
-	if len(choices) == 1 {
-		choices = lines(choices[0])
-	}
-	if def := q.get("default"); def != nil && def != "" {
-		p.Default = q.text("default")
-	}
-	bounds := false
-	switch kind := q.text("type"); kind {
-	case "text", "textarea":
-		p.Type = jobs.Text
-		bounds = q.number("min") > 0 || q.number("max") > 0 && q.number("max") != 1024 // as AWX fills them in
-	case "password":
-		p.Type, p.Default = jobs.Secret, nil
-		if q.text("default") != "" {
-			j.note("The prompt %s had a secret as its default, which is left out.", name)
-		}
-	case "integer", "float":
-		p.Type = jobs.Number
-		bounds = !empty(q.get("min")) || !empty(q.get("max"))
-	case "multiplechoice":
-		p.Type, p.Choices = jobs.Choice, choices
-	case "multiselect":
-		list := []any{}
-		for _, s := range lines(q.text("default")) {
-			list = append(list, s)
-		}
-		if j.vars == nil {
-			j.vars = map[string]any{}
-		}
-		if !hides(name, list) {
-			j.vars[name] = list
-		}
-		j.note("The prompt %s takes several choices, which has no counterpart. The variable has its default.", name)
-		return
-	default:
-		j.note("The prompt %s is one of the type %s, which has no counterpart here.", name, kind)
-		return
-	}
-	if bounds {
-		j.note("The bounds of the prompt %s are not checked.", name)
-	}
-	j.ask(name, p)
-}
-
-func lines(text string) []string {
-	var out []string
-	for part := range strings.SplitSeq(text, "\n") {
-		if part = strings.TrimSpace(part); part != "" {
-			out = append(out, part)
-		}
-	}
-	return out
-}
-
 // schedule follows one. id is that of its template, if it stands there.
 func (a *awx) schedule(s *object, id string) {
 	name := s.text("name")
 	target := s.object("unified_job_template")
 	title, kind := target.text("name"), target.text("type")
 	if id == "" {
-		_, id = identity(target)
+		if _, id = identity(target); kind == awxWorkflow {
+			id += workflowSuffix
+		}
 	}
-	key := kind + "\x00" + id + "\x00" + name
-	if kind == "" { // it stands at its template
-		key = "job_template\x00" + id + "\x00" + name
+	key := id + "\x00" + name
+	if kind != "" && kind != awxTemplate && kind != awxWorkflow {
+		key = kind + "\x00" + key
 	}
 	if a.seen[key] {
 		return
 	}
 	a.seen[key] = true
 	switch kind {
-	case "job_template", "workflow_job_template", "":
+	case awxTemplate, awxWorkflow, "":
 	case "project":
-		a.note("schedule "+name, "It updates the project %s. The server looks for new commits at a push, at its start, and by a button.", title)
+		a.note("schedule "+name, "It updates the project %s. Set poll or webhook of the project in server.yml.", title)
 		return
 	default:
 		a.note("schedule "+name, "It runs %s (%s), which has no counterpart here.", title, strings.ReplaceAll(kind, "_", " "))
@@ -464,7 +400,7 @@ func (a *awx) schedule(s *object, id string) {
 	}
 	a.launch(p, with, s, a.inventories[id])
 	for _, k := range s.object("related").objects("credentials") {
-		a.login(p, with, k)
+		a.login(p, with, k, false)
 	}
 	s.text("description")
 	times, why := fromRules(s.text("rrule"), a.now)

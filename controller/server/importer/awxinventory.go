@@ -11,25 +11,17 @@ func (a *awx) inventory(p *project, j *job, name, id string) {
 		j.lack("Its inventory %s is not in the export. Name another under inventory.", name)
 		return
 	}
-	if path, ok := p.paths[id]; ok {
-		j.inventory = []string{path}
-		return
-	}
 	about := "inventory " + name
 	if kind := o.text("kind"); kind != "" {
 		j.lack("Its inventory %s is a %s one, which has no counterpart here. Patterns under limit, and the plugin constructed, can do the same.", name, kind)
 		return
 	}
-	for _, s := range a.sources[id] {
-		title, kind := s.text("name"), s.text("source")
-		_, from := ref(s, "source_project")
-		if path := local(s.text("source_path")); kind == "scm" && path != "" && a.projects[from] == p {
-			j.inventory = append(j.inventory, path)
-			p.paths[id] = path
-			a.note(about, "It is the file %s of the project. Hosts and variables that AWX had besides are left out.", path)
-			return
-		}
-		a.note(about, "Its source %s (%s) is not asked again: it has the hosts of the day of the export. Inventory plugins can ask it.", title, kind)
+	if a.useSources(p, j, o, name, id) {
+		return
+	}
+	if path, ok := p.paths[id]; ok {
+		j.inventory = []string{path}
+		return
 	}
 	vars, hosts, groups := a.hosts(o, about)
 	all := map[string]any{"hosts": hosts}
@@ -39,13 +31,18 @@ func (a *awx) inventory(p *project, j *job, name, id string) {
 	if len(groups) > 0 {
 		all["children"] = groups
 	}
+	a.staticInventory(p, j, name, id, all)
+}
+
+// staticInventory gives a job an inventory file with the group all.
+func (a *awx) staticInventory(p *project, j *job, name, id string, all map[string]any) {
 	text, left, err := structured(map[string]any{"all": all})
 	if err != nil {
 		j.lack("Its inventory %s is left out: %s.", name, err)
 		return
 	}
 	if len(left) > 0 {
-		a.note(about, "%s: left out, as these look like secrets. Put them into files encrypted with ansible-vault.", quoted(left))
+		a.noteOnce("inventory "+name, "%s: left out, as these look like secrets. Put them into files encrypted with ansible-vault.", quoted(left))
 	}
 	j.inventory = []string{p.file(id, name, ".yml", text)}
 }

@@ -4,6 +4,9 @@ import (
 	"strings"
 )
 
+// workflowSuffix tells a workflow from a job template of the same name.
+const workflowSuffix = "\x00workflow"
+
 // workflow follows a workflow job template. One with a single job becomes a job, also where
 // somebody has to approve it first; others have no counterpart.
 func (a *awx) workflow(w *object) {
@@ -34,12 +37,14 @@ func (a *awx) workflow(w *object) {
 	if j == nil || !simple {
 		a.note("workflow "+title, "Its steps were: %s. Nothing follows another job here; a job can run several playbooks one after the other.", quoted(steps))
 		for _, s := range related.objects("schedules") {
-			a.seen["workflow_job_template\x00"+id+"\x00"+s.text("name")] = true
+			a.seen[id+workflowSuffix+"\x00"+s.text("name")] = true
 			a.note("schedule "+s.text("name"), "It runs the workflow %s, which has no counterpart here.", title)
 		}
 		return
 	}
 	with := j.clone()
+	with.kind, with.id = awxWorkflow, id
+	a.launchOptions(p, with, w)
 	with.describe(w.text("description"))
 	p.add(with, title)
 	if with.name == title {
@@ -59,10 +64,9 @@ func (a *awx) workflow(w *object) {
 	if approval == nil {
 		with.note("Older versions of awx leave approvals out of an export. If somebody had to agree, name a group under approve.")
 	} else {
-		with.approve = "approvers"
-		a.groups["approvers"] = true
-		if ask := approval.object("related").object("create_approval_template"); ask.number("timeout") > 0 {
-			with.note("An approval that did not come in time was a refusal. Runs wait here.")
+		with.approve = a.approvers(with)
+		if with.approvalSeconds = approval.object("related").object("create_approval_template").number("timeout"); with.approvalSeconds == 0 {
+			with.note("Its approval had no timeout. A request expires after 7 days, or after approval_timeout.")
 		}
 	}
 	if spec := related.object("survey_spec"); w.flag("survey_enabled") {
@@ -70,9 +74,10 @@ func (a *awx) workflow(w *object) {
 			a.question(with, q)
 		}
 	}
-	a.others(with, related)
+	a.others(with, related, nil)
 	w.text("description")
 	with.rest(w, awxReasons)
+	id += workflowSuffix
 	a.jobs[id], a.homes[id], a.inventories[id] = with, p, a.inventories[target]
 	for _, s := range related.objects("schedules") {
 		a.schedule(s, id)

@@ -66,10 +66,13 @@ func (j *job) ask(name string, p jobs.Prompt) {
 	}
 	if why := p.Mistake(); why != "" {
 		j.note("The prompt %s %s; it takes any text.", name, why)
-		p.Type, p.Choices = jobs.Text, nil
+		p.Type, p.Choices, p.Min, p.Max = jobs.Text, nil, nil, nil
 	}
 	if j.prompts == nil {
 		j.prompts = map[string]jobs.Prompt{}
+	}
+	for _, other := range j.prompts {
+		p.Position = max(p.Position, other.Position+1)
 	}
 	j.prompts[name] = p
 }
@@ -87,6 +90,7 @@ func (j *job) clone() *job {
 	out := *j
 	out.vars, out.prompts, out.secrets = maps.Clone(j.vars), maps.Clone(j.prompts), maps.Clone(j.secrets)
 	out.tags, out.skipTags, out.inventory, out.vault = slices.Clone(j.tags), slices.Clone(j.skipTags), slices.Clone(j.inventory), slices.Clone(j.vault)
+	out.env, out.launch, out.notify = maps.Clone(j.env), slices.Clone(j.launch), slices.Clone(j.notify)
 	out.notes, out.schedules = nil, nil
 	return &out
 }
@@ -116,8 +120,8 @@ type timed struct {
 	why   string // there is no schedule with just these times, or there should be none
 }
 
-// setSchedule gives a schedule to the job. One that changes more than check mode becomes a
-// job of its own.
+// setSchedule gives a schedule to the job. One that changes more than a schedule can
+// becomes a job of its own.
 func (c *conversion) setSchedule(p *project, j *job, t timed) {
 	name := line(t.name)
 	for i := range t.times {
@@ -133,7 +137,7 @@ func (c *conversion) setSchedule(p *project, j *job, t timed) {
 	if t.why != "" {
 		var times []string
 		for _, s := range t.times {
-			text := strings.TrimSpace(s.Every + s.Cron + " " + s.Zone)
+			text := strings.TrimSpace(s.Every + s.Cron + s.At + " " + s.Zone)
 			if s.Days != "" {
 				text += ", days: " + string(s.Days)
 			}
@@ -157,15 +161,18 @@ func (c *conversion) setSchedule(p *project, j *job, t timed) {
 		}
 		t.with.check = false
 	}
-	if t.with.same(j) {
-		j.schedules = append(j.schedules, t.times...)
+	if limit, vars, ok := j.overrides(t.with); ok {
+		for _, s := range t.times {
+			s.Limit, s.Vars = limit, vars
+			j.addSchedule(name, s)
+		}
 		j.notes = append(j.notes, t.with.notes...)
 		return
 	}
 	if c.stop() {
 		return
 	}
-	t.with.schedules = t.times
+	t.with.schedules, t.with.scheduled = t.times, true
 	t.with.description = "The job " + j.name + " as its schedule " + name + " runs it"
 	t.with.name = p.names.free(jobName(j.name+" "+t.name), " ")
 	p.jobs = append(p.jobs, t.with)
@@ -233,6 +240,16 @@ func (c *conversion) option(p *project, j *job, name, v string) {
 		if list, err := numbers([]string{v}, 1_000_000); err == nil {
 			j.forks = list[0]
 		}
+	case "--become", "-b":
+		j.setEnv("ANSIBLE_BECOME", envVar{Value: "true"})
+	case "--force-handlers":
+		j.setEnv("ANSIBLE_FORCE_HANDLERS", envVar{Value: "true"})
+	case "--user":
+		j.setEnv("ANSIBLE_REMOTE_USER", envVar{Value: v})
+	case "--become-user":
+		j.setEnv("ANSIBLE_BECOME_USER", envVar{Value: v})
+	case "--become-method":
+		j.setEnv("ANSIBLE_BECOME_METHOD", envVar{Value: v})
 	case "--check", "-C":
 		j.check = true
 	case "--diff", "-D":

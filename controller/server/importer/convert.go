@@ -83,6 +83,7 @@ func Convert(text []byte, now time.Time) (*Result, error) {
 		return nil, fmt.Errorf("its lists and objects are more than %d deep", deepest)
 	}
 	c := &conversion{now: now, secrets: map[string]*secret{}, taken: taken{}, groups: map[string]bool{}, values: maxValues}
+	c.teamNames, c.notify, c.noted = taken{}, map[string]settings.Notify{}, map[Note]bool{}
 	top := &object{first: &c.wrong, fields: fields, read: map[string]bool{}}
 	switch {
 	case has(fields, "templates") && (has(fields, "repositories") || has(fields, "meta")):
@@ -149,6 +150,12 @@ type conversion struct {
 	order    []*secret
 	groups   map[string]bool // of people who approve
 	notes    []Note
+	noted    map[Note]bool // by noteOnce
+
+	teams     []*team
+	teamNames taken
+	notify    map[string]settings.Notify
+	smtp      *settings.SMTP
 }
 
 // project becomes a volant.yml, and an entry of the server's settings.
@@ -161,6 +168,10 @@ type project struct {
 	files    []File
 	paths    map[string]string // of inventories, by their keys
 	folder   taken             // names in the folder of inventories
+
+	branches map[string]*project // the projects for other branches of its repository
+	anyRef   bool                // its branch may be a tag
+	access   map[string]grants   // by job, and "" for all; nil: roles decide
 }
 
 // secret is a file that somebody has to fill in.
@@ -171,11 +182,15 @@ type secret struct {
 
 // schedule is one of a job.
 type schedule struct {
-	Every string    `yaml:"every,omitempty"`
-	Cron  string    `yaml:"cron,omitempty"`
-	Days  jobs.Days `yaml:"days,omitempty"`
-	Zone  string    `yaml:"zone,omitempty"`
-	Check bool      `yaml:"check,omitempty"`
+	Name  string         `yaml:"name,omitempty"`
+	At    string         `yaml:"at,omitempty"`
+	Every string         `yaml:"every,omitempty"`
+	Cron  string         `yaml:"cron,omitempty"`
+	Days  jobs.Days      `yaml:"days,omitempty"`
+	Zone  string         `yaml:"zone,omitempty"`
+	Check bool           `yaml:"check,omitempty"`
+	Limit string         `yaml:"limit,omitempty"`
+	Vars  map[string]any `yaml:"vars,omitempty"`
 
 	differs string // how its times differ from the original's
 }
@@ -196,6 +211,15 @@ type job struct {
 	schedules             []schedule
 	notes                 []string
 	lacks                 bool // what decides where it runs, or with what: it gets no schedules
+
+	env             map[string]envVar
+	launch, choices []string // options, and inventories that may be chosen
+	notify          []string
+	concurrent      bool
+	approvalSeconds int
+	kind, id        string // of its AWX template
+	overridable     bool   // its AWX project allows other branches
+	scheduled       bool   // it was made for a schedule
 }
 
 // stop counts a job. It tells whether there is no use in going on.
@@ -208,6 +232,13 @@ func (c *conversion) stop() bool {
 
 func (c *conversion) note(about, format string, args ...any) {
 	c.notes = append(c.notes, Note{About: line(about), Text: line(fmt.Sprintf(format, args...))})
+}
+
+// noteOnce is note for what several jobs have in common.
+func (c *conversion) noteOnce(about, format string, args ...any) {
+	if n := (Note{About: line(about), Text: line(fmt.Sprintf(format, args...))}); !c.noted[n] {
+		c.notes, c.noted[n] = append(c.notes, n), true
+	}
 }
 
 func (j *job) note(format string, args ...any) {
@@ -233,7 +264,7 @@ func (j *job) rest(o *object, reasons map[string]string) {
 
 // addProject makes a project with a name of its own.
 func (c *conversion) addProject(title, about string) *project {
-	p := &project{name: c.taken.free(slug(title), "-"), about: line(about), names: taken{}, paths: map[string]string{}, folder: taken{}}
+	p := &project{name: c.taken.free(slug(title), "-"), about: line(about), names: taken{}, paths: map[string]string{}, folder: taken{}, branches: map[string]*project{}}
 	c.projects = append(c.projects, p)
 	return p
 }
@@ -248,7 +279,7 @@ func (p *project) add(j *job, title string) {
 }
 
 // secretFor is the name of a secret that a project uses. key tells apart what has the same
-// title, and what says what belongs into the file.
+// title, and what says what belongs into the file. p is nil for a secret of the server.
 func (c *conversion) secretFor(p *project, key, title, what string) string {
 	s := c.secrets[key]
 	if s == nil {
@@ -256,7 +287,7 @@ func (c *conversion) secretFor(p *project, key, title, what string) string {
 		c.secrets[key] = s
 		c.order = append(c.order, s)
 	}
-	if !slices.Contains(s.projects, p.name) {
+	if p != nil && !slices.Contains(s.projects, p.name) {
 		s.projects = append(s.projects, p.name)
 	}
 	return s.name

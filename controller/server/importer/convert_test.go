@@ -89,7 +89,7 @@ func all(r *Result) string {
 // TestFiles converts a file of each program, and reads what comes out. testdata has the texts
 // that are expected; -update writes them.
 func TestFiles(t *testing.T) {
-	for _, name := range []string{"semaphore", "awx"} {
+	for _, name := range []string{"semaphore", "awx", "awx-teams"} {
 		text, err := os.ReadFile("testdata/" + name + ".json")
 		if err != nil {
 			t.Fatal(err)

@@ -2,6 +2,7 @@ package importer
 
 import (
 	"fmt"
+	"reflect"
 	"slices"
 	"strconv"
 	"strings"
@@ -60,6 +61,9 @@ func fromRules(text string, now time.Time) (out []schedule, why string) {
 		if err != nil {
 			return nil, errRule
 		}
+		if len(rules) == 1 && r.count == 1 && len(r.by) == 0 && start.After(now) {
+			return []schedule{once(start)}, ""
+		}
 		s, problem := r.schedule(start)
 		if problem != "" {
 			return nil, problem
@@ -67,7 +71,7 @@ func fromRules(text string, now time.Time) (out []schedule, why string) {
 		if s.Cron != "" {
 			s.Zone = zone
 		}
-		if !slices.Contains(out, s) {
+		if !slices.ContainsFunc(out, func(o schedule) bool { return reflect.DeepEqual(o, s) }) {
 			out = append(out, s)
 		}
 		if why == "" {
@@ -78,6 +82,11 @@ func fromRules(text string, now time.Time) (out []schedule, why string) {
 		why = "it begins only on " + start.Format(time.DateOnly)
 	}
 	return out, why
+}
+
+// once is the schedule of a single run.
+func once(at time.Time) schedule {
+	return schedule{At: strings.TrimSuffix(at.Format(time.DateTime), ":00"), Zone: at.Location().String()}
 }
 
 // rule is one RRULE.

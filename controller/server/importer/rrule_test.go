@@ -1,6 +1,7 @@
 package importer
 
 import (
+	"reflect"
 	"strings"
 	"testing"
 
@@ -141,7 +142,7 @@ func TestCron(t *testing.T) {
 		"@every 90m":                   {Every: "90m"},
 		"@every 2h":                    {Every: "2h"},
 	} {
-		if got, why := fromCron(text, "UTC"); got != want || why != "" {
+		if got, why := fromCron(text, "UTC"); !reflect.DeepEqual(got, want) || why != "" {
 			t.Errorf("%s: %v, %s", text, got, why)
 		}
 	}

@@ -6,8 +6,10 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	"volant/controller/server/jobs"
+	"volant/controller/server/settings"
 )
 
 // semaphore converts a project backup of Semaphore UI. Its objects name each other.
@@ -45,7 +47,7 @@ var semaphoreParts = []struct{ key, what, why string }{
 	{"integration_aliases", "addresses of integrations", "Programs start jobs by a request."},
 	{"workflows", "workflows", "Nothing follows another job here; a job can run several playbooks one after the other."},
 	{"runners", "runners", "The server runs all jobs itself."},
-	{"roles", "roles", "People get their roles on the server's page."},
+	{"roles", "roles", "A backup does not list their members. Define teams and access in server.yml."},
 	{"secret_storages", "secret storages", "Secrets are files on the server."},
 	{"proxies", "proxies", "Jobs follow ssh_config of the server's user: name the jump host there, with ProxyJump."},
 	{"host_configs", "SSH settings of hosts", "Jobs follow ssh_config of the server's user."},
@@ -67,7 +69,7 @@ func (s *semaphore) convert() {
 		s.keys[name] = k.text("type")
 		if owner := k.text("owner"); owner == "variable" || owner == "environment" {
 			s.keys[name] = "none"
-			s.note("secret "+name, "It belongs to a group of variables. Name it under secrets of the jobs that use it.")
+			s.note("secret "+name, "It belongs to a group of variables. Name it under secrets or env of the jobs that use it.")
 		}
 	}
 	for _, t := range s.top.objects("templates") {
@@ -147,9 +149,7 @@ func (s *semaphore) project(name string) *project {
 		return p
 	}
 	s.setGit(p, "repository "+name, o.text("git_url"), o.text("git_branch"))
-	if p.settings.Git != "" {
-		s.note("repository "+name, "%s", fetched)
-	}
+	s.poll(p, "repository "+name, time.Minute)
 	if key := o.text("ssh_key"); s.keys[key] == "ssh" && p.settings.Git != "" {
 		p.settings.Key = s.key(p, key)
 	} else if s.keys[key] == "login_password" && p.settings.Git != "" {
@@ -162,8 +162,13 @@ func (s *semaphore) project(name string) *project {
 // gitUsername is the note for a repository that is fetched with a password or token.
 const gitUsername = "If the credential %s has a user name, set it as username of the project in server.yml."
 
-// fetched is what is different about new commits.
-const fetched = "New commits were fetched before each run. Here a webhook tells the server of them; see docs/jobs.md."
+// poll replaces the fetch before each run.
+func (c *conversion) poll(p *project, about string, interval time.Duration) {
+	if p.settings.Git != "" {
+		p.settings.Poll = settings.Duration(interval)
+		c.note(about, "It is fetched at the poll interval, not before each run. A webhook makes new commits available at once.")
+	}
+}
 
 // setGit says where a project comes from.
 func (c *conversion) setGit(p *project, about, address, branch string) {
@@ -195,26 +200,21 @@ func (s *semaphore) key(p *project, name string) string {
 // templateReasons are for what a template has and a job has not. What is "" needs no word.
 var templateReasons = map[string]string{
 	"view": "", "suppress_success_alerts": "", "project_id": "",
-	"type":                          "It builds or deploys versions, which have no counterpart here.",
-	"start_version":                 "",
-	"build_template":                "It deploys what another job built. Nothing follows another job here.",
-	"autorun":                       "It runs after another one. Nothing follows another job here; a playbook can import the other.",
-	"runner_tag":                    "It asks for a certain runner. The server runs all jobs itself.",
-	"executor_image":                "It runs in a container image. The server runs all jobs itself.",
-	"working_directory":             "It has a working directory. Jobs run in the folder of volant.yml.",
-	"allow_override_args_in_task":   "People could change its arguments at the start. Prompts are the way here.",
-	"allow_override_branch_in_task": "People could choose a branch at the start. A project has one branch here.",
-	"allow_parallel_tasks":          "It ran several times at once. A job runs once at a time here.",
-	"roles":                         "Some people had rights for it alone. Roles are those of the server here.",
-	"jwt_params":                    "It got a token for other services, which has no counterpart here.",
+	"type":                        "It builds or deploys versions, which have no counterpart here.",
+	"start_version":               "",
+	"build_template":              "It deploys what another job built. Nothing follows another job here.",
+	"autorun":                     "It runs after another one. Nothing follows another job here; a playbook can import the other.",
+	"runner_tag":                  "It asks for a certain runner. The server runs all jobs itself.",
+	"executor_image":              "It runs in a container image. The server runs all jobs itself.",
+	"working_directory":           "It has a working directory. Jobs run in the folder of volant.yml.",
+	"allow_override_args_in_task": "People could change its arguments at the start. Prompts are the way here.",
+	"roles":                       "Some people had rights for it alone. A backup does not list them. Grant them under access in server.yml.",
+	"jwt_params":                  "It got a token for other services, which has no counterpart here.",
 }
 
 // paramReasons are for the options of a template for Ansible.
 var paramReasons = map[string]string{
-	"allow_override_limit": "", "allow_debug": "", "debug": "", "debug_level": "", // a limit and check mode can be chosen at each start
-	"allow_override_inventory":           "People could choose the inventory at the start. A job has its own here.",
-	"allow_override_tags":                "People could choose tags at the start. Make a job for each choice.",
-	"allow_override_skip_tags":           "",
+	"allow_override_limit": "", "debug": "", "debug_level": "", // a limit and check mode can be chosen at each start
 	"skip_galaxy_install":                "",
 	"allow_override_skip_galaxy_install": "",
 }
@@ -230,8 +230,8 @@ func (s *semaphore) template(t *object) {
 		s.note("template "+title, "Its playbook is not within the repository.")
 		return
 	}
-	p := s.project(t.text("repository"))
-	j := &job{playbook: []string{book}}
+	p := s.onBranch(s.project(t.text("repository")), t.text("git_branch"))
+	j := &job{playbook: []string{book}, concurrent: t.flag("allow_parallel_tasks")}
 	j.describe(t.text("description"))
 	p.add(j, title)
 	s.jobs[title], s.homes[title] = j, p
@@ -246,7 +246,17 @@ func (s *semaphore) template(t *object) {
 	if name := t.text("inventory"); name != "" {
 		s.inventory(p, j, name)
 	}
-	s.params(j, t.object("task_params"))
+	params := t.object("task_params")
+	if t.flag("allow_override_branch_in_task") {
+		s.allowRef(p, j)
+	}
+	j.allow(params, "allow_override_tags", "tags")
+	j.allow(params, "allow_override_skip_tags", "skip_tags")
+	j.allow(params, "allow_debug", "verbosity")
+	if params.flag("allow_override_inventory") {
+		s.inventoryChoices(p, j, t.text("inventory"))
+	}
+	s.params(j, params)
 	s.texts(p, j, t.get("arguments"))
 	unfold(t, "survey_vars")
 	for _, v := range t.objects("survey_vars") {
@@ -269,6 +279,22 @@ func (s *semaphore) template(t *object) {
 		s.cron(p, j, "cron", text, true, j.clone())
 	}
 	j.rest(t, templateReasons)
+}
+
+// inventoryChoices lets the requester choose the inventories that have the keys of the job's own.
+func (s *semaphore) inventoryChoices(p *project, j *job, own string) {
+	for _, name := range slices.Sorted(maps.Keys(s.inventories)) {
+		o, other := s.inventories[name], &job{}
+		sameKeys := s.inventories[own] != nil && !slices.ContainsFunc([]string{"ssh_key", "become_key"}, func(key string) bool { return o.text(key) != s.inventories[own].text(key) })
+		if sameKeys {
+			s.inventory(p, other, name)
+		}
+		if !sameKeys || other.lacks {
+			j.note("The inventory %s is not under launch: it has other keys, or cannot be converted.", name)
+		} else if name != own {
+			j.choices = append(j.choices, other.inventory...)
+		}
+	}
 }
 
 // unfold makes a list of one that stands in a text, as releases up to 2.12 write it.
@@ -326,9 +352,10 @@ func (s *semaphore) environment(p *project, j *job, name string) {
 	} else {
 		s.setVars(p, j, vars)
 	}
-	environ, err := s.variables(o.get("env"))
-	if err != nil || len(environ) > 0 {
-		j.note("The group of variables %s sets the environment of ansible-playbook (%s). A play can do so with environment.", name, quoted(sortedKeys(environ)))
+	if environ, err := s.variables(o.get("env")); err != nil {
+		j.lack("The environment variables of %s are left out: %s.", name, err)
+	} else {
+		s.environ(p, j, name, environ)
 	}
 	if o.text("password") != "" {
 		j.note("The group of variables %s has a vault password. Make a secret of it and name it under vault.", name)
@@ -345,7 +372,7 @@ func (s *semaphore) inventory(p *project, j *job, name string) {
 	switch kind := o.text("type"); kind {
 	case "file":
 		path := local(text)
-		if other := o.text("repository"); other != "" && s.projects[other] != p || path == "" {
+		if other := o.text("repository"); other != "" && !s.projects[other].includes(p) || path == "" {
 			j.lack("Its inventory %s is not within the repository. Name another under inventory.", name)
 			break
 		}
@@ -415,7 +442,9 @@ func (s *semaphore) survey(j *job, o *object) {
 		}
 	}
 	switch kind := o.text("type"); kind {
-	case "", "text":
+	case "text":
+		p.Type, p.Choices = jobs.Textarea, nil
+	case "":
 		p.Type, p.Choices = jobs.Text, nil
 	case "int":
 		p.Type, p.Choices = jobs.Number, nil
@@ -445,11 +474,12 @@ func (s *semaphore) schedule(o *object) {
 		return
 	}
 	active, ok := o.get("active").(bool)
-	if o.text("type") == "run_at" {
-		j.note("The schedule %s is left out: %s.", name, strings.TrimSpace("it runs only once "+o.word("run_at")))
-		return
-	}
+	active = active || !ok
 	if o.text("checkable_repository") != "" {
+		if !active {
+			j.note("The schedule %s is left out: it is turned off.", name)
+			return
+		}
 		if j.lacks {
 			j.note("The schedule %s is left out: something is missing, see above.", name)
 			return
@@ -478,7 +508,22 @@ func (s *semaphore) schedule(o *object) {
 		with.lack("The schedule %s runs the branch %s. A project has one branch here.", name, branch)
 	}
 	with.rest(params, map[string]string{"id": "", "project_id": "", "message": "", "version": ""})
-	s.cron(p, j, name, o.text("cron_format"), active || !ok, with)
+	if o.text("type") != "run_at" {
+		s.cron(p, j, name, o.text("cron_format"), active, with)
+		return
+	}
+	t := timed{name: name, with: with}
+	switch at, err := time.Parse(time.RFC3339, o.word("run_at")); {
+	case !active:
+		t.why = "it is turned off"
+	case err != nil:
+		t.why = "it runs only once, and the backup does not say when"
+	case !at.After(s.now):
+		t.why = "its time has passed"
+	default:
+		t.times = []schedule{once(at.UTC())}
+	}
+	s.setSchedule(p, j, t)
 }
 
 func (s *semaphore) cron(p *project, j *job, name, text string, active bool, with *job) {

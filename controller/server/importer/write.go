@@ -66,6 +66,35 @@ func (m *mapping) some(key string, list []string) {
 	}
 }
 
+// list adds a list in one line, unless it is empty.
+func (m *mapping) list(key string, list []string) {
+	if len(list) > 0 {
+		m.add(key, list)
+		m.Content[len(m.Content)-1].Style = yaml.FlowStyle
+	}
+}
+
+// bound adds a number without an exponent, unless it is nil.
+func (m *mapping) bound(key string, n *float64) {
+	if n != nil {
+		m.add(key, 0)
+		*m.Content[len(m.Content)-1] = yaml.Node{Kind: yaml.ScalarNode, Value: jobs.BoundText(n)}
+	}
+}
+
+// section adds a mapping, unless it is empty.
+func (m *mapping) section(key string, sub *mapping) {
+	if len(sub.Content) > 0 {
+		m.add(key, sub)
+	}
+}
+
+// flow makes the mapping one line.
+func (m *mapping) flow() *mapping {
+	m.Style = yaml.FlowStyle
+	return m
+}
+
 func (m *mapping) text(key, v string) {
 	if v != "" {
 		m.add(key, v)
@@ -113,15 +142,43 @@ func (j *job) node() *mapping {
 	}
 	if len(j.prompts) > 0 {
 		prompts := newMapping()
-		for _, name := range slices.Sorted(maps.Keys(j.prompts)) {
+		for _, name := range (&jobs.Job{Prompts: j.prompts}).PromptNames() {
 			prompts.add(name, promptNode(j.prompts[name]))
 		}
 		m.add("prompts", prompts)
+	}
+	var launch []any
+	for _, option := range j.launch {
+		launch = append(launch, option)
+	}
+	if len(j.choices) > 0 {
+		launch = append(launch, map[string][]string{"inventory": j.choices})
+	}
+	if launch != nil {
+		m.add("launch", launch)
+		m.Content[len(m.Content)-1].Style = yaml.FlowStyle
 	}
 	m.text("ssh_key", j.sshKey)
 	m.some("vault", j.vault)
 	if len(j.secrets) > 0 {
 		m.add("secrets", j.secrets)
+	}
+	env := newMapping()
+	for _, name := range slices.Sorted(maps.Keys(j.env)) {
+		switch v := j.env[name]; {
+		case v.Secret == "" && !v.File:
+			env.add(name, v.Value)
+		case v.Secret == "":
+			env.add(name, map[string]any{"value": v.Value, "file": true})
+		default:
+			env.add(name, v)
+			env.Content[len(env.Content)-1].Style = yaml.FlowStyle
+		}
+	}
+	m.section("env", env)
+	m.some("notify", j.notify)
+	if j.concurrent {
+		m.add("concurrent", true)
 	}
 	m.text("push", j.push)
 	if len(j.schedules) > 0 {
@@ -131,6 +188,9 @@ func (j *job) node() *mapping {
 		}
 	}
 	m.text("approve", j.approve)
+	if j.approvalSeconds > 0 {
+		m.add("approval_timeout", fmt.Sprintf("%ds", j.approvalSeconds))
+	}
 	if j.seconds > 0 {
 		m.add("timeout", fmt.Sprintf("%ds", j.seconds))
 	}
@@ -147,6 +207,8 @@ func promptNode(p jobs.Prompt) *mapping {
 	if len(p.Choices) > 0 {
 		m.add("choices", p.Choices)
 	}
+	m.bound("min", p.Min)
+	m.bound("max", p.Max)
 	if p.Needed {
 		m.add("required", true)
 	}
@@ -154,10 +216,17 @@ func promptNode(p jobs.Prompt) *mapping {
 	return m
 }
 
+var commitID = lazyregexp.New(`^[0-9a-f]{7,64}$`)
+
 // result writes all files.
 func (c *conversion) result() (*Result, error) {
-	out := &Result{From: c.from, Notes: c.notes}
 	used := slices.DeleteFunc(c.projects, func(p *project) bool { return len(p.jobs) == 0 })
+	for _, p := range used {
+		if commitID.MatchString(p.settings.Branch) {
+			c.note("project "+p.name, "It is pinned to a commit, but a project follows a branch or tag. Tag the commit, and name the tag under ref.")
+		}
+	}
+	out := &Result{From: c.from, Notes: c.notes}
 	for _, p := range used {
 		all := newMapping()
 		for _, j := range p.jobs {
@@ -180,48 +249,4 @@ func (c *conversion) result() (*Result, error) {
 	var err error
 	out.Server, err = c.server(used)
 	return out, err
-}
-
-// server writes what server.yml needs.
-func (c *conversion) server(used []*project) ([]byte, error) {
-	projects, secrets, groups, top := newMapping(), newMapping(), newMapping(), newMapping()
-	known := map[string]bool{}
-	for _, p := range used {
-		known[p.name] = true
-		m := newMapping()
-		m.text("path", p.settings.Path)
-		m.text("git", p.settings.Git)
-		m.text("branch", p.settings.Branch)
-		m.text("key", p.settings.Key)
-		m.text("token", p.settings.Token)
-		m.text("username", p.settings.Username)
-		m.Style = yaml.FlowStyle
-		projects.add(p.name, m, p.about)
-	}
-	for _, s := range c.order {
-		list := slices.DeleteFunc(slices.Clone(s.projects), func(name string) bool { return !known[name] })
-		if len(list) == 0 {
-			continue
-		}
-		m := newMapping()
-		m.add("file", "secrets/"+s.name)
-		m.add("projects", list)
-		m.Style = yaml.FlowStyle
-		secrets.add(s.name, m, s.what)
-	}
-	for _, name := range slices.Sorted(maps.Keys(c.groups)) {
-		groups.add(name, []string{}, "those who may agree to runs")
-	}
-	for _, part := range []struct {
-		key string
-		m   *mapping
-	}{{"projects", projects}, {"secrets", secrets}, {"groups", groups}} {
-		if len(part.m.Content) > 0 {
-			top.add(part.key, part.m)
-		}
-	}
-	if len(top.Content) == 0 {
-		return nil, nil
-	}
-	return top.bytes("For server.yml in the server's data directory. Each file of a secret has to be written there,", "readable for the server's user alone.")
 }

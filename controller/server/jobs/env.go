@@ -14,7 +14,8 @@ import (
 const (
 	// MaxEnvValue is the size in bytes of the longest variable that is not a file. Linux allows 128 KiB.
 	MaxEnvValue = 100 << 10
-	maxEnv      = 200 // variables of a job
+	// MaxEnv is the most variables of a job.
+	MaxEnv = 200
 )
 
 // EnvVar is an environment variable of a job. A single value is short for {value: ...}.
@@ -59,8 +60,8 @@ func reservedEnv(name string) string {
 
 // checkEnv reports the errors in the environment of a job. Each one in defaults is reported once.
 func (j *Job) checkEnv(f *yamlfile.File) {
-	if len(j.Env) > maxEnv {
-		f.Wrong(j.Line, 1, "The job %s has %d environment variables; the maximum is %d.", j.Name, len(j.Env), maxEnv)
+	if len(j.Env) > MaxEnv {
+		f.Wrong(j.Line, 1, "The job %s has %d environment variables; the maximum is %d.", j.Name, len(j.Env), MaxEnv)
 	}
 	for _, name := range slices.Sorted(maps.Keys(j.Env)) {
 		v, why := j.Env[name], reservedEnv(name)
@@ -83,3 +84,6 @@ func (j *Job) checkEnv(f *yamlfile.File) {
 
 // FitsEnv reports whether a text can be the value of an environment variable.
 func FitsEnv(text string) bool { return len(text) <= MaxEnvValue && !strings.Contains(text, "\x00") }
+
+// SettableEnv reports whether a job may set a variable with this name.
+func SettableEnv(name string) bool { return envName.MatchString(name) && reservedEnv(name) == "" }
