@@ -1,0 +1,146 @@
+package importer
+
+import (
+	"strings"
+
+	"volant/controller/lang/playbook"
+)
+
+// optionValues are options of ansible-playbook that take a value, with their short forms.
+var optionValues = map[string]string{
+	"-l": "--limit", "-t": "--tags", "-f": "--forks", "-e": "--extra-vars", "-i": "--inventory", "-u": "--user", "-T": "--timeout", "-c": "--connection",
+	"-M": "--module-path", "--skip-tags": "", "--vault-id": "", "--vault-password-file": "", "--private-key": "", "--start-at-task": "",
+	"--become-method": "", "--become-user": "", "--ssh-common-args": "", "--ssh-extra-args": "", "--sftp-extra-args": "", "--scp-extra-args": "",
+	"--become-password-file": "", "--connection-password-file": "", "--key-file": "", "--inventory-file": "", "--vault-pass-file": "",
+}
+
+// takesValue gives the long form of an option that takes a value.
+func takesValue(name string) (string, bool) {
+	if long, ok := optionValues[name]; ok {
+		if long == "" {
+			long = name
+		}
+		return long, true
+	}
+	for _, long := range optionValues {
+		if name == long && name != "" {
+			return name, true
+		}
+	}
+	return name, false
+}
+
+// arguments follows the command line that a job was given.
+func (c *conversion) arguments(p *project, j *job, args []string) {
+	for i := 0; i < len(args); i++ {
+		name, v, has := strings.Cut(args[i], "=")
+		if !strings.HasPrefix(name, "-") {
+			if book := local(args[i]); book != "" && (strings.HasSuffix(book, ".yml") || strings.HasSuffix(book, ".yaml")) {
+				j.playbook = append([]string{book}, j.playbook...)
+			} else {
+				j.note("One of its arguments is no option and is left out.")
+			}
+			continue
+		}
+		if !strings.HasPrefix(name, "--") && len(args[i]) > 2 { // -lweb
+			if _, ok := takesValue(args[i][:2]); ok {
+				name, v, has = args[i][:2], args[i][2:], true
+			}
+		}
+		name, takes := takesValue(name)
+		if takes && !has && i+1 < len(args) {
+			i++
+			v = args[i]
+		}
+		c.option(p, j, name, v)
+	}
+}
+
+func (c *conversion) option(p *project, j *job, name, v string) {
+	switch name {
+	case "--limit":
+		j.limit = v
+	case "--tags":
+		j.tags = append(j.tags, commas(v)...)
+	case "--skip-tags":
+		j.skipTags = append(j.skipTags, commas(v)...)
+	case "--forks":
+		if list, err := numbers([]string{v}, 1_000_000); err == nil {
+			j.forks = list[0]
+		}
+	case "--become", "-b":
+		j.setEnv("ANSIBLE_BECOME", envVar{Value: "true"})
+	case "--force-handlers":
+		j.setEnv("ANSIBLE_FORCE_HANDLERS", envVar{Value: "true"})
+	case "--user":
+		j.setEnv("ANSIBLE_REMOTE_USER", envVar{Value: v})
+	case "--become-user":
+		j.setEnv("ANSIBLE_BECOME_USER", envVar{Value: v})
+	case "--become-method":
+		j.setEnv("ANSIBLE_BECOME_METHOD", envVar{Value: v})
+	case "--check", "-C":
+		j.check = true
+	case "--diff", "-D":
+		j.diff = true
+	case "--syntax-check", "--list-hosts", "--list-tasks", "--list-tags":
+		j.check = true
+		j.note("It only looked at the playbook (%s). The nearest is check mode.", name)
+	case "--start-at-task":
+		j.lack("It starts at a certain task, which has no counterpart here.")
+	case "--inventory", "--inventory-file":
+		if name := local(v); name != "" || strings.Contains(v, ",") {
+			j.inventory = append(j.inventory, v)
+			return
+		}
+		j.lack("An inventory outside of the project is left out.")
+	case "--extra-vars":
+		c.extraVars(p, j, v)
+	default:
+		if strings.Trim(name, "-v") != "" {
+			j.note("The argument %s has no counterpart here. Settings of ansible.cfg count for jobs, too.", name)
+		}
+	}
+}
+
+// extraVars reads variables as -e takes them.
+func (c *conversion) extraVars(p *project, j *job, text string) {
+	text = strings.TrimSpace(text)
+	if strings.HasPrefix(text, "@") {
+		j.lack("The file of variables %s is left out. The playbook can name it under vars_files.", text[1:])
+		return
+	}
+	if !strings.HasPrefix(text, "{") && !strings.HasPrefix(text, "[") {
+		pairs, err := playbook.ParseKV(text, false)
+		if err != nil || pairs.Has("_raw_params") {
+			j.lack("Some of its arguments for variables cannot be read and are left out.")
+			return
+		}
+		vars := map[string]any{}
+		for key, v := range pairs.All() {
+			name, _ := c.plain(key, 1)
+			plain, err := c.plain(v, 1)
+			if text, ok := name.(string); ok && err == nil {
+				vars[text] = plain
+			}
+		}
+		c.answer(p, j, vars)
+		return
+	}
+	vars, err := c.variables(text)
+	if err != nil {
+		j.lack("Some of its arguments for variables are left out: %s.", err)
+		return
+	}
+	c.answer(p, j, vars)
+}
+
+// commas splits a list that is written with commas.
+func commas(text string) []string {
+	var out []string
+	for part := range strings.SplitSeq(text, ",") {
+		if part = strings.TrimSpace(part); part != "" {
+			out = append(out, part)
+		}
+	}
+	return out
+}

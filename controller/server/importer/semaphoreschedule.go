@@ -1,0 +1,86 @@
+package importer
+
+import (
+	"cmp"
+	"strings"
+	"time"
+)
+
+// schedule reads one of newer backups, where they stand by themselves.
+func (s *semaphore) schedule(o *object) {
+	name, template := o.text("name"), o.text("template")
+	if name == "" && template == "" { // in place of one whose template is gone
+		return
+	}
+	j, p := s.jobs[template], s.homes[template]
+	if j == nil {
+		s.note("schedule "+name, "What it runs is not among the jobs.")
+		return
+	}
+	active, ok := o.get("active").(bool)
+	active = active || !ok
+	if o.text("checkable_repository") != "" {
+		if !active {
+			j.note("The schedule %s is left out: it is turned off.", name)
+			return
+		}
+		if j.lacks {
+			j.note("The schedule %s is left out: something is missing, see above.", name)
+			return
+		}
+		j.push = cmp.Or(p.settings.Branch, "main")
+		j.note("The schedule %s looked for new commits. Now the job runs when the branch moves.", name)
+		return
+	}
+	with := j.clone()
+	params := o.object("task_params")
+	vars, err := s.variables(params.get("environment"))
+	if err != nil {
+		with.lack("The variables of the schedule %s are left out: %s.", name, err)
+	} else {
+		s.answer(p, with, vars)
+	}
+	s.texts(p, with, params.get("arguments"))
+	s.params(with, params.object("params"))
+	if inventory := cmp.Or(params.word("inventory"), params.word("inventory_name")); inventory != "" {
+		s.inventory(p, with, inventory)
+	}
+	if params.text("inventory_id") != "" && len(params.word("inventory")+params.word("inventory_name")) == 0 {
+		with.lack("The schedule %s has an inventory of its own, which the backup does not name.", name)
+	}
+	if branch := params.text("git_branch"); branch != "" && branch != p.settings.Branch {
+		with.lack("The schedule %s runs the branch %s. A project has one branch here.", name, branch)
+	}
+	with.rest(params, map[string]string{"id": "", "project_id": "", "message": "", "version": ""})
+	if o.text("type") != "run_at" {
+		s.cron(p, j, name, o.text("cron_format"), active, with)
+		return
+	}
+	t := timed{name: name, with: with}
+	switch at, err := time.Parse(time.RFC3339, o.word("run_at")); {
+	case !active:
+		t.why = "it is turned off"
+	case err != nil:
+		t.why = "it runs only once, and the backup does not say when"
+	case !at.After(s.now):
+		t.why = "its time has passed"
+	default:
+		t.times = []schedule{once(at.UTC())}
+	}
+	s.setSchedule(p, j, t)
+}
+
+func (s *semaphore) cron(p *project, j *job, name, text string, active bool, with *job) {
+	times, why := fromCron(text, "UTC")
+	if times.Zone == "UTC" && !strings.Contains(text, "TZ=") {
+		s.inUTC = append(s.inUTC, j.name+" "+name)
+	}
+	t := timed{name: name, with: with, why: why}
+	if why == "" {
+		t.times = []schedule{times}
+	}
+	if !active {
+		t.why = "it is turned off"
+	}
+	s.setSchedule(p, j, t)
+}
