@@ -12,7 +12,7 @@ import (
 // earlier release does not delete invitations when it changes one.
 const (
 	validInvitation   = "expires > $1 AND made_by NOT IN " + nonAdministrators
-	selectInvitations = "SELECT id, kind, name, CASE WHEN role = '' AND kind = 'new' THEN 'member' ELSE role END, made_by, expires FROM invitations WHERE " + validInvitation
+	selectInvitations = "SELECT id, kind, name, CASE WHEN member THEN 'member' ELSE role END, made_by, expires FROM invitations WHERE " + validInvitation
 )
 
 func scanInvitation(r *sql.Rows, i *model.Invitation) error {
@@ -37,8 +37,8 @@ func (tx *Tx) PutInvitation(ctx context.Context, digest string, i model.Invitati
 			return err
 		}
 	}
-	return tx.execute(ctx, "INSERT INTO invitations (digest, kind, name, role, made_by, made, expires) VALUES ($1, $2, $3, $4, $5, $6, $7)",
-		digest, i.Kind, i.Name, storedRole(i.Role), i.By, time.Now().UnixMilli(), i.Expires.UnixMilli())
+	return tx.execute(ctx, "INSERT INTO invitations (digest, kind, name, role, made_by, made, expires, member) VALUES ($1, $2, $3, $4, $5, $6, $7, $8)",
+		digest, i.Kind, i.Name, storedRole(i.Role), i.By, time.Now().UnixMilli(), i.Expires.UnixMilli(), i.Role == model.Member)
 }
 
 // DeleteInvitation deletes an invitation and returns the name that it was for, or "".

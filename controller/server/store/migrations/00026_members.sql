@@ -3,5 +3,6 @@
 
 -- +goose Up
 ALTER TABLE people ADD COLUMN member BOOLEAN NOT NULL DEFAULT FALSE;
+ALTER TABLE invitations ADD COLUMN member BOOLEAN NOT NULL DEFAULT FALSE;
 
 -- +goose Down
