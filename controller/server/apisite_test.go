@@ -31,6 +31,7 @@ jobs:
     approve: ops
     timeout: 90s
     vars: {db_password: hunter2, port: 80}
+    env: {REGION: eu, DB_PASSWORD: hunter2}
     launch: [tags, verbosity]
     prompts:
       replicas: {type: number, default: 2, min: 1}

@@ -21,7 +21,7 @@ func TestAPIReads(t *testing.T) {
 	get("/search?q=nginx").has(t, "packages.0.version", `"1.26"`, "truncated", "[]")
 	get("/account").has(t, "name", `"ana"`, "teams", `["ops"]`, "token", `"CI"`)
 	get("/jobs/infra/site").has(t, "rules.timeout_seconds", "90", "vars.port", "80", "prompts.0.default", "2", "prompts.0.min", "1", "prompts.2.default", `["a"]`,
-		"prompts.3.type", `"secret"`, "launch.tags", "true", "launch.ref", "false", "schedules.0.spread_seconds", "60", "last_run.status", `"failed"`)
+		"prompts.3.type", `"secret"`, "env.REGION.value", `"eu"`, "launch.tags", "true", "launch.ref", "false", "schedules.0.spread_seconds", "60", "last_run.status", `"failed"`)
 	if text := get("/jobs").text; strings.Contains(text, "hunter2") {
 		t.Errorf("want the password masked, got %s", text)
 	}
@@ -152,6 +152,9 @@ func TestAPIRequests(t *testing.T) {
 	launched := s.token.call(202, "POST /jobs/infra/site/launch", `{"limit": "web", "tags": ["a"], "answers": {"replicas": 9007199254740993, "reboot": true, "zones": ["a", "b"], "pin": "4711"}}`)
 	launched.has(t, "status", `"awaiting_approval"`, "answers.replicas", "9007199254740993", "answers.reboot", "true", "answers.zones", `["a","b"]`, "options.tags", `["a"]`, "may_approve", "false")
 	request, digest := launched.header.Get("Location"), `{"digest": "`+launched.at("digest")+`"}`
+	if launched.at("review.expires_at") == "" {
+		t.Errorf("want a review with an expiry, got %s", launched.text)
+	}
 	if strings.Contains(launched.text, `"4711"`) {
 		t.Errorf("want the secret masked, got %s", launched.text)
 	}
@@ -179,6 +182,11 @@ func TestAPIRequests(t *testing.T) {
 	ben.call(200, "GET /findings?silenced=true", "").has(t, "items.0.hosts", `["web2"]`, "items.0.mark.type", `"silence"`)
 	ben.call(204, "DELETE "+mark, "")
 	ben.call(404, "DELETE "+mark, "")
+	schedule := "POST /jobs/infra/site/schedules/" + ben.call(200, "GET /jobs/infra/site", "").at("schedules.0.id")
+	ben.call(204, schedule+"/pause", `{"reason": "freeze"}`)
+	ben.call(200, "GET /jobs/infra/site", "").has(t, "schedules.0.paused_by", `"ben"`, "schedules.0.upcoming", "[]", "next_run_at", "")
+	ben.call(204, schedule+"/resume", "")
+	ben.call(404, schedule+"x/resume", "")
 	ben.call(409, "POST /projects/infra/sync", "")
 	ben.call(409, "POST /runs/"+s.runs[0]+"/cancel", "")
 	ben.call(403, "DELETE /runs/"+s.runs[0], "")
@@ -210,7 +218,7 @@ func TestAPITokenGrantsNoAccess(t *testing.T) {
 	s.ana.call(409, "PATCH /users/ana", `{"role": "viewer"}`)
 	s.ana.call(200, "PATCH /users/ben", `{"role": "viewer", "reason": "new"}`).has(t, "role", `"viewer"`)
 	ben, _ = s.accept(s.ana.call(201, "POST /users/ben/password-reset", "").at("url"))
-	for _, path := range []string{"/users", "/tokens", "/invitations", "/teams", "/controller-keys", "/enrollments", "/enrolled-hosts", "/audit-log"} {
+	for _, path := range []string{"/users", "/tokens", "/invitations", "/teams", "/controller-keys", "/enrollments", "/enrolled-hosts", "/audit-log", "/configuration", "/notification-targets"} {
 		ben.call(403, "GET "+path, "")
 	}
 	ben.call(404, "DELETE /account/tokens/1", "")

@@ -10,7 +10,7 @@ import (
 func TestLaunchRefusesUnknownOptions(t *testing.T) {
 	s := newService(t)
 	for _, c := range []struct{ path, body string }{
-		{"/jobs/infra/site/runs", `{"tags": ["a"]}`},
+		{"/jobs/infra/site/runs", `{"forks": 2}`},
 		{"/jobs/infra/site/runs?check=true", `{}`},
 		{"/jobs/infra/adhoc/runs", `{"command": {"pattern": "web", "user": "joe"}}`},
 		{"/runs/20260102-030405-abcd/again", `{"limit": "web"}`},

@@ -3,6 +3,7 @@ package api
 import (
 	"context"
 	"errors"
+	"io/fs"
 	"maps"
 	"net/http"
 	"slices"
@@ -66,6 +67,9 @@ func op(route, id, summary string) huma.Operation {
 func handle[I, O any](v *v2, o huma.Operation, do func(context.Context, *I) (*O, error)) {
 	huma.Register(v.ops, o, func(ctx context.Context, in *I) (*O, error) {
 		out, err := do(ctx, in)
+		if errors.Is(err, fs.ErrNotExist) && !strings.Contains(o.Path, "{run}") { // the missing file is not a record
+			err = errors.New(err.Error())
+		}
 		if err != nil {
 			return nil, v.problem(err)
 		}

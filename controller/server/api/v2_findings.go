@@ -80,6 +80,11 @@ func (v *v2) findingOf(f *runindex.Finding) Finding {
 	}
 	if f.Mark != nil {
 		out.Mark = new(markOf(*f.Mark))
+		has := slices.Sorted(slices.Values(f.Hosts))
+		out.Mark.Hosts = slices.DeleteFunc(slices.Clone(out.Mark.Hosts), func(host string) bool { // the others may be hidden
+			_, ok := slices.BinarySearch(has, host)
+			return !ok
+		})
 	}
 	return out
 }
@@ -141,7 +146,8 @@ func (v *v2) findings() {
 	})
 	collection[Mark, int64]{"mark", func(m Mark) int64 { return m.ID }, func(ctx context.Context) ([]Mark, error) {
 		list, err := v.Access.DB.Marks(ctx, time.Now())
-		return each(list, markOf), err
+		hidden := func(m model.Mark) bool { return m.Key.Job == "" && !model.PermissionsFrom(ctx).SeesAll() } // it covers all projects
+		return each(slices.DeleteFunc(list, hidden), markOf), err
 	}}.register(v, "/marks", "mark")
 	act(v, op("DELETE /marks/{id}", "delete-mark", "End an acknowledgment or a silence"), func(ctx context.Context, in *ByID[int64]) error {
 		return v.unmark(ctx, in.ID)

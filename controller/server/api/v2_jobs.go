@@ -15,32 +15,33 @@ import (
 
 // Job is a job of volant.yml. The ad hoc commands of a project are its job adhoc.
 type Job struct {
-	Project      string              `json:"project"`
-	Name         string              `json:"name"`
-	Description  string              `json:"description,omitempty"`
-	Playbooks    List[string]        `json:"playbooks"`
-	Inventories  List[string]        `json:"inventories"`
-	Limit        string              `json:"limit,omitempty"`
-	Tags         List[string]        `json:"tags"`
-	SkipTags     List[string]        `json:"skip_tags"`
-	Diff         bool                `json:"diff"`
-	Forks        int                 `json:"forks,omitempty"`
-	Vars         any                 `json:"vars,omitempty" doc:"Values whose names suggest a secret are masked"`
-	SSHKey       string              `json:"ssh_key,omitempty" doc:"The name of a secret"`
-	Vault        List[string]        `json:"vault" doc:"Names of secrets"`
-	Secrets      map[string]string   `json:"secrets,omitempty" doc:"Names of secrets, by variable"`
-	Push         string              `json:"push,omitempty" doc:"The branch whose pushes run the job"`
-	Notify       List[string]        `json:"notify"`
-	AdhocModules List[string]        `json:"adhoc_modules" doc:"The modules that ad hoc commands may use"`
-	Prompts      List[Prompt]        `json:"prompts" doc:"In file order"`
-	Launch       AllowedOptions      `json:"launch" doc:"What a requester may choose"`
-	Rules        Rules               `json:"rules"`
-	Schedules    List[Schedule]      `json:"schedules"`
-	Rights       List[string]        `json:"rights" doc:"The caller's: view, run, approve, adhoc"`
-	InWindow     bool                `json:"in_window" doc:"Its maintenance windows allow changes now"`
-	NextRunAt    time.Time           `json:"next_run_at,omitzero"`
-	LastRun      *Run                `json:"last_run,omitempty"`
-	Failures     List[model.Failure] `json:"failures" doc:"Of the job and its project"`
+	Project      string                  `json:"project"`
+	Name         string                  `json:"name"`
+	Description  string                  `json:"description,omitempty"`
+	Playbooks    List[string]            `json:"playbooks"`
+	Inventories  List[string]            `json:"inventories"`
+	Limit        string                  `json:"limit,omitempty"`
+	Tags         List[string]            `json:"tags"`
+	SkipTags     List[string]            `json:"skip_tags"`
+	Diff         bool                    `json:"diff"`
+	Forks        int                     `json:"forks,omitempty"`
+	Vars         any                     `json:"vars,omitempty" doc:"Values whose names suggest a secret are masked"`
+	SSHKey       string                  `json:"ssh_key,omitempty" doc:"The name of a secret"`
+	Vault        List[string]            `json:"vault" doc:"Names of secrets"`
+	Secrets      map[string]string       `json:"secrets,omitempty" doc:"Names of secrets, by variable"`
+	Env          map[string]model.EnvVar `json:"env,omitempty" doc:"Environment variables"`
+	Push         string                  `json:"push,omitempty" doc:"The branch whose pushes run the job"`
+	Notify       List[string]            `json:"notify"`
+	AdhocModules List[string]            `json:"adhoc_modules" doc:"The modules that ad hoc commands may use"`
+	Prompts      List[Prompt]            `json:"prompts" doc:"In file order"`
+	Launch       AllowedOptions          `json:"launch" doc:"What a requester may choose"`
+	Rules        Rules                   `json:"rules"`
+	Schedules    List[Schedule]          `json:"schedules"`
+	Rights       List[string]            `json:"rights" doc:"The caller's: view, run, approve, adhoc"`
+	InWindow     bool                    `json:"in_window" doc:"Its maintenance windows allow changes now"`
+	NextRunAt    time.Time               `json:"next_run_at,omitzero"`
+	LastRun      *Run                    `json:"last_run,omitempty"`
+	Failures     List[model.Failure]     `json:"failures" doc:"Of the job and its project"`
 
 	job *jobs.Job
 }
@@ -189,7 +190,7 @@ func definitionOf(project string, j *jobs.Job) Job {
 	out := Job{
 		job: j, Project: project, Name: j.Name, Description: j.Description, Playbooks: paths(j.Playbook), Inventories: paths(j.Inventory), Limit: j.Limit,
 		Tags: j.Tags, SkipTags: j.SkipTags, Diff: j.Diff, Forks: j.Forks, Vars: executor.Masked("", j.Vars), SSHKey: j.SSHKey, Vault: j.Vault,
-		Secrets: j.Secrets, Push: j.Push, Notify: j.Notify, Rules: rulesOf(executor.RulesOf(j)),
+		Secrets: j.Secrets, Env: executor.EnvOf(j), Push: j.Push, Notify: j.Notify, Rules: rulesOf(executor.RulesOf(j)),
 		Launch: AllowedOptions{j.Launch.Ref, j.Launch.Tags, j.Launch.SkipTags, j.Launch.Verbosity, paths(j.Launch.Inventories)},
 	}
 	if j.Adhoc != nil {

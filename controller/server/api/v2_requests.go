@@ -173,7 +173,7 @@ func (v *v2) listRequests(ctx context.Context, in *struct {
 },
 ) (Page[Request], error) {
 	q := model.RequestQuery{Project: in.Project, Job: in.Job, Requester: in.User, State: append(keysOf(requestStatuses, in.Status), "")[0]}
-	if in.Status == requestRejected {
+	if keysOf(canceledStatuses, in.Status) != nil {
 		q.State = model.RequestCanceled
 	}
 	return pageFrom(in.Paging, func(q Request) int64 { return q.ID }, func(after int64, n int) (out []Request, err error) {

@@ -1,6 +1,7 @@
 package api
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 
@@ -88,18 +89,16 @@ var requestStatuses = map[model.RequestState]RequestStatus{
 	model.RequestFinished: "finished", model.RequestCanceled: "canceled", model.RequestFailed: "error",
 }
 
-const requestRejected RequestStatus = "rejected"
+// canceledStatuses has the causes of a canceled request that are statuses of their own.
+var canceledStatuses = map[model.Cause]RequestStatus{model.CauseRejected: "rejected", model.CauseExpired: "expired"}
 
 // Schema implements huma.SchemaProvider.
 func (RequestStatus) Schema(huma.Registry) *huma.Schema {
-	return enum(requestStatuses, requestRejected)
+	return enum(requestStatuses, slices.Collect(maps.Values(canceledStatuses))...)
 }
 
 func requestStatusOf(q *model.Request) RequestStatus {
-	if q.Cause == model.CauseRejected {
-		return requestRejected
-	}
-	return requestStatuses[q.State]
+	return cmp.Or(canceledStatuses[q.Cause], requestStatuses[q.State])
 }
 
 // DeliveryStatus is the status of a notification.

@@ -63,9 +63,10 @@ var rules = []rule{
 	{"/api/v2/tokens/*", model.Administrator, model.Administrator, tokensWrite},
 	{"/api/v2/tokens", model.Administrator, model.Administrator, tokensRead},
 	{"/api/v2/invitations", model.Administrator, model.Administrator, tokensWrite}, // only without a role
+	{"/api/v2/configuration", model.Administrator, model.Administrator, tokensRead},
 	{"/api/v2/teams", model.Administrator, model.Administrator, tokensRead},
 	{"/api/v2/controller-keys", model.Administrator, model.Administrator, tokensRead},
-	{"/api/v2/notification-targets", model.Viewer, model.Administrator, tokensWrite},
+	{"/api/v2/notification-targets", model.Administrator, model.Administrator, tokensWrite},
 	{"/api/v2/notifications", model.Viewer, model.Administrator, tokensRead},
 	{"/api/v2/pause", model.Member, model.Administrator, tokensWrite},
 	{"/api/v2/audit-log", model.Administrator, model.Administrator, tokensRead},

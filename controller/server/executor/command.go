@@ -139,7 +139,7 @@ func (e *Executor) varArgs(ctx context.Context, s model.RunSpec, secrets map[str
 
 // accessOf returns the part of a job's definition that reaches its hosts.
 func accessOf(j *jobs.Job) *model.Definition {
-	return &model.Definition{Inventories: values(j.Inventory), SSHKey: j.SSHKey, Vault: j.Vault, Env: envOf(j)}
+	return &model.Definition{Inventories: values(j.Inventory), SSHKey: j.SSHKey, Vault: j.Vault, Env: EnvOf(j)}
 }
 
 // hostCommand builds a command of volant other than a run, with the inventories and keys of d.

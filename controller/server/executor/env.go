@@ -18,8 +18,8 @@ import (
 	"volant/internal/masking"
 )
 
-// envOf returns the environment of a job for its spec.
-func envOf(j *jobs.Job) map[string]model.EnvVar {
+// EnvOf returns the environment of a job for its spec.
+func EnvOf(j *jobs.Job) map[string]model.EnvVar {
 	if len(j.Env) == 0 {
 		return nil
 	}

@@ -38,7 +38,7 @@ func (e *Executor) buildSpec(s model.RunSpec, p *projects.Project, j *jobs.Job, 
 	s.Options = normalizeLaunch(s.Options, j)
 	d := &model.Definition{
 		Playbooks: values(j.Playbook), Inventories: values(j.Inventory), Limit: j.Limit, Tags: j.Tags, SkipTags: j.SkipTags, Diff: j.Diff, Forks: j.Forks,
-		SSHKey: j.SSHKey, Vault: j.Vault, Secrets: j.Secrets, Env: envOf(j),
+		SSHKey: j.SSHKey, Vault: j.Vault, Secrets: j.Secrets, Env: EnvOf(j),
 		Vars: map[string]json.RawMessage{}, Prompts: map[string]model.PromptValue{}, ExtraVars: map[string]any{},
 	}
 	var err error
