@@ -159,7 +159,7 @@ func Open(ctx context.Context, o Options) (*Server, error) {
 	}
 	mux := http.NewServeMux()
 	p.Register(mux)
-	api.Register(mux, api.Options{Executor: s.executor, Scheduler: s.scheduler, Relay: s.relay, Notifier: s.notifier, Access: s.access, History: s.history, Live: s.live, Receiver: s.receiver, Log: o.Log, Release: o.Release, BasePath: o.Settings.BasePath()})
+	api.Register(mux, api.Options{Reload: s.reloadStatus, Executor: s.executor, Scheduler: s.scheduler, Relay: s.relay, Notifier: s.notifier, Access: s.access, History: s.history, Live: s.live, Receiver: s.receiver, Log: o.Log, Release: o.Release, BasePath: o.Settings.BasePath()})
 	mux.HandleFunc("GET /healthz", s.healthy)
 	mux.HandleFunc("GET /metrics", s.measured)
 	s.handler = compressed(mounted(o.Settings.BasePath(), s.counted(hardened(s.recovered(s.forwarded(s.access.Guard(mux)))))))

@@ -38,6 +38,7 @@ type Options struct {
 	Relay     *relay.Relay // nil: no host calls
 	Log       *slog.Logger
 	Release   string
+	Reload    func() model.ReloadStatus
 	BasePath  string // such as /volant; "" at the root
 }
 

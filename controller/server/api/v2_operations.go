@@ -35,6 +35,13 @@ type Server struct {
 	Current    bool      `json:"current" doc:"It sent this response"`
 }
 
+// Configuration is the state of server.yml on the server that responds.
+type Configuration struct {
+	Error   string       `json:"reload_error,omitempty" doc:"Why the file is not in effect; the last valid settings are"`
+	Restart List[string] `json:"restart_required" doc:"Changed keys that need a restart"`
+	Warning string       `json:"isolation_warning,omitempty" doc:"Which projects are not isolated"`
+}
+
 // Notification is a message on its way to one target.
 type Notification struct {
 	ID            int64          `json:"id"`
@@ -78,6 +85,10 @@ func (v *v2) operations() {
 		return v.Executor.SetPause(ctx, true, in.Body.Reason)
 	})
 	act(v, op("DELETE /pause", "resume", "Resume runs"), func(ctx context.Context, _ *struct{}) error { return v.Executor.SetPause(ctx, false, "") })
+	respond(v, op("GET /configuration", "get-configuration", "Get whether server.yml is in effect"), func(context.Context, *struct{}) (Configuration, error) {
+		s := v.Reload()
+		return Configuration{s.Error, strings.Fields(strings.ReplaceAll(s.Restart, ",", " ")), v.Executor.Projects.Trust()}, nil
+	})
 	v.servers()
 	v.notifications()
 }

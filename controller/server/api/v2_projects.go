@@ -1,22 +1,28 @@
 package api
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
 
 	"volant/controller/server/model"
 	"volant/controller/server/projects"
+	"volant/controller/server/settings"
 )
 
 // Project is a project of server.yml.
 type Project struct {
-	Name     string              `json:"name"`
-	Source   string              `json:"source" enum:"git,directory"`
-	Commit   string              `json:"commit,omitempty" doc:"The commit in use"`
-	Jobs     List[string]        `json:"jobs"`
-	Warnings List[string]        `json:"warnings"`
-	Failures List[model.Failure] `json:"failures"`
+	Name       string                    `json:"name"`
+	Source     string                    `json:"source" enum:"git,directory"`
+	Ref        string                    `json:"ref,omitempty" doc:"The configured branch or tag"`
+	Directory  string                    `json:"directory,omitempty" doc:"Where volant.yml is in the repository"`
+	LaunchRefs List[settings.RefPattern] `json:"launch_refs" doc:"Patterns of other refs that a requester may choose"`
+	Restricted bool                      `json:"restricted" doc:"Only teams with access see it"`
+	Commit     string                    `json:"commit,omitempty" doc:"The commit in use"`
+	Jobs       List[string]              `json:"jobs"`
+	Warnings   List[string]              `json:"warnings"`
+	Failures   List[model.Failure]       `json:"failures"`
 }
 
 func (v *v2) projects() {
@@ -41,8 +47,12 @@ func (v *v2) projects() {
 }
 
 func (v *v2) projectOf(p *projects.Project, failures []model.Failure) Project {
-	out := Project{Name: p.Name, Source: "directory", Commit: p.Commit, Warnings: p.Warnings}
-	if v.Executor.Settings.Current().Projects[p.Name].Git != "" {
+	s := v.Executor.Settings.Current().Projects[p.Name]
+	out := Project{
+		Name: p.Name, Source: "directory", Ref: cmp.Or(string(s.Ref), s.Branch), Directory: string(s.Directory), LaunchRefs: s.LaunchRefs,
+		Restricted: s.Access != nil, Commit: p.Commit, Warnings: p.Warnings,
+	}
+	if s.Git != "" {
 		out.Source = "git"
 	}
 	for _, j := range p.Jobs {
