@@ -53,6 +53,6 @@ func TestAPIManual(t *testing.T) {
 	cmd.Dir, cmd.Env = t.TempDir(), []string{"PATH=" + os.Getenv("PATH"), "URL=" + f.address, "TOKEN=" + token.Secret, "PASSWORD=" + harness.ServerPassword}
 	got, err := cmd.CombinedOutput()
 	if diff := cmp.Diff(want.String(), string(got)); err != nil || diff != "" || want.Len() == 0 {
-		t.Errorf("want the output that the manual shows, got %v and (-want +got):\n%s", err, diff)
+		t.Errorf("want the output that the manual shows, got %v and (-want +got):\n%s\nrequests: %s", err, diff, f.people["ana"].Get(f.address+"/api/v2/requests").Body)
 	}
 }
