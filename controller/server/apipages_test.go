@@ -67,6 +67,7 @@ var pageOperations = map[string]string{
 	"GET /access/callers":                    "list-enrolled-hosts list-enrollments",
 	"POST /access/callers":                   "create-enrollment",
 	"POST /access/enrollments/{id}/revoke":   "delete-enrollment",
+	"POST /access/callers/{host}/project":    "assign-enrolled-host",
 	"POST /access/callers/{host}/remove":     "delete-enrolled-host",
 }
 

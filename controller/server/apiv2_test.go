@@ -13,7 +13,7 @@ func TestAPIReads(t *testing.T) {
 	s := newAPISite(t)
 	run, get := "/runs/"+s.runs[2], func(path string) apiReply { return s.token.call(200, "GET "+path, "") }
 	get("/fleet").has(t, "hosts.total", "3", "hosts.drifted", "2", "hosts.unknown", "1", "failures", "[]", "jobs.0.job", `"infra/site"`)
-	get(run).has(t, "status", `"failed"`, "check", "true", "host_counts.changed", "2", "previous_run_id", "")
+	get(run).has(t, "status", `"failed"`, "job", `"infra/site"`, "check", "true", "host_counts.changed", "2", "previous_run_id", "")
 	get("/runs/"+s.runs[1]).has(t, "status", `"succeeded"`, "exit_code", "0", "previous_run_id", `"`+s.runs[0]+`"`)
 	get(run+"/tasks?outcome=failed").has(t, "items.0.name", `"Install nginx"`, "items.0.duration_seconds", "1.5", "items.1", "")
 	get("/hosts/web1").has(t, "status", `"drifted"`, "groups", `["web"]`, "jobs.0.findings.0.task", `"Install nginx"`)

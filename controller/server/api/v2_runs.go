@@ -152,6 +152,9 @@ func (v *v2) getRun(ctx context.Context, in *RunInput) (*RunDetail, error) {
 		return nil, err
 	}
 	out.Previous, _ = v.History.Index.PreviousRun(ctx, in.Run) // a run is also shown without the database
+	if indexed, _ := v.History.Index.RunsByIDPrefix(ctx, in.Run, 1); len(indexed) > 0 && indexed[0].ID == in.Run {
+		out.Job = indexed[0].Job
+	}
 	q := v.requestOfRun(ctx, out.Request, out.ID, out.StartedAt)
 	if out.Request = 0; q != nil {
 		out.Request, out.Answers = q.ID, answersOf(q.RunSpec)

@@ -31,9 +31,12 @@ func (h *History) Finding(ctx context.Context, id string) (*Finding, error) {
 	return nil, model.NotFoundError("There is no such open finding.")
 }
 
-// RunOf describes the run of a report as lists do.
+// RunOf describes the run of a report as lists do. A reported run has no job: the record may claim
+// any, and only the index tells it from that of another owner.
 func RunOf(r *record.Report) *model.Run {
 	run := &indexedRun(r, r.Recaps()).Run
-	run.Sender = record.Dir(filepath.Dir(r.Path)).From(r.ID)
+	if run.Sender, _ = model.SplitSender(record.Dir(filepath.Dir(r.Path)).From(r.ID)); run.Sender != "" {
+		run.Job = ""
+	}
 	return run
 }
