@@ -78,8 +78,8 @@ projects:
 		check(t, err)
 		t.Cleanup(func() { check(t, s.db.Close()) })
 	}
-	for name, role := range map[string]string{"owner": "member", "member": "member", "operator": "operator", "guest": "member"} {
-		s.users[name] = s.invite(name, role)
+	for _, u := range [][2]string{{"owner", "member"}, {"member", "member"}, {"operator", "operator"}, {"guest", "member"}} { // the owner gets the ID 1
+		s.users[u[0]] = s.invite(u[0], u[1])
 	}
 	return s
 }
