@@ -17,6 +17,8 @@ import (
 // writeInventories writes the files behind volant.enrolled: one for each project that has hosts or
 // access, and one with the unassigned hosts for the projects without access.
 func (s *Server) writeInventories(ctx context.Context, hosts *relay.Hosts) {
+	s.inventories.Lock()
+	defer s.inventories.Unlock()
 	defer s.history.Changes.Add()
 	list, err := hosts.List(ctx)
 	if err == nil {

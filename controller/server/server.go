@@ -28,6 +28,7 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"sync"
 	"sync/atomic"
 	"syscall"
 	"time"
@@ -91,6 +92,7 @@ type Server struct {
 	certificates *certificates // nil without TLS
 	metrics      *metrics.Server
 	sums         sums
+	inventories  sync.Mutex // held while those of enrolled hosts are written
 	reloaded     atomic.Pointer[model.ReloadStatus]
 	handler      http.Handler
 }

@@ -21,6 +21,12 @@ import (
 // TestCatchUp runs a job on a host that calls the server and was away when the job came: once
 // it is back, without anybody asking.
 func TestCatchUp(t *testing.T) {
+	t.Run("unassigned", func(t *testing.T) { catchUp(t, "", "enrolled.yml") })
+	t.Run("assigned", func(t *testing.T) { catchUp(t, "infra", "enrolled.d/infra.yml") })
+}
+
+func catchUp(t *testing.T, project, inventory string) {
+	t.Parallel() // it mostly waits for the scheduler
 	f := bareFixture(t)
 	f.database = "" // the test works with the files of the data directory
 	port := freeport.Address(t).String()
@@ -42,8 +48,8 @@ func TestCatchUp(t *testing.T) {
 	if err != nil || kerr != nil {
 		t.Fatal(err, kerr)
 	}
-	write(t, filepath.Join(f.dir, "server.yml"), "relay: {listen: '"+port+"', address: '"+port+"'}\n")
-	out, err := exec.Command(filepath.Join(os.Getenv("VOLANT_BIN"), "volant"), "agent", "enrol", "--server-dir", f.dir).Output()
+	write(t, filepath.Join(f.dir, "server.yml"), "relay: {listen: '"+port+"', address: '"+port+"'}\nprojects: {infra: {path: '"+t.TempDir()+"'}}\n")
+	out, err := exec.Command(filepath.Join(os.Getenv("VOLANT_BIN"), "volant"), "agent", "enrol", "--server-dir", f.dir, "--project", project).Output()
 	token := regexp.MustCompile(`/enrol/([A-Z2-7]+)`).FindSubmatch(out)
 	if err != nil || token == nil {
 		t.Fatalf("%v: %s", err, out)
@@ -88,4 +94,7 @@ func TestCatchUp(t *testing.T) {
 	f.await("/runs?who=schedule", "a run that catches up", func(_, body string) bool {
 		return strings.Contains(body, "1 changed") || strings.Contains(body, `class="state changed"`)
 	})
+	if text, err := os.ReadFile(filepath.Join(f.dir, inventory)); !strings.Contains(string(text), "volant_agent_key") {
+		t.Errorf("%s: %s, %v; want the host", inventory, text, err)
+	}
 }
