@@ -18,6 +18,7 @@ import (
 	"volant/controller/record"
 	"volant/controller/server/sample"
 	"volant/controller/server/settings"
+	"volant/controller/server/store/storetest"
 	"volant/internal/freeport"
 	"volant/internal/testwait"
 )
@@ -70,7 +71,9 @@ func newAPISite(t *testing.T) *apiSite {
 			t.Fatal(err)
 		}
 	}
-	o.Program = "/bin/false"
+	if o.Program = "/bin/false"; storetest.OnPostgres() {
+		o.Settings.Database = storetest.URL(t)
+	}
 	o.Settings.Relay.Listen, o.Settings.Relay.Address = freeport.Address(t).String(), "127.0.0.1:1"
 	o.Settings.Projects, o.Settings.Groups = map[string]settings.Project{"infra": {Path: project}}, map[string][]string{"ops": {"ana", "ben"}}
 	hosts := []string{"web1", "web2", "web10"}
@@ -91,11 +94,7 @@ func newAPISite(t *testing.T) *apiSite {
 	address, server := started(t, o)
 	s.address, s.ana = address, apiCaller{s, administrator(t, address, server), ""}
 	s.token = apiCaller{s, http.DefaultClient, s.ana.call(201, "POST /account/tokens", `{"name": "CI", "scope": "admin", "days": 3}`).at("secret")}
-	if !testwait.Poll(testwait.Timeout, func() bool {
-		return s.ana.call(200, "GET /runs", "").all("id") == fmt.Sprint(s.runs[2], " ", s.runs[1], " ", s.runs[0])
-	}) {
-		t.Fatal("the runs were not indexed")
-	}
+	testwait.Until(t, "three indexed runs", func() bool { return s.ana.call(200, "GET /runs", "").all("status") == "failed succeeded changed" })
 	return s
 }
 

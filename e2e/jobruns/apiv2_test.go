@@ -23,8 +23,8 @@ func TestAPIFollowsAndCancelsRun(t *testing.T) {
 		t.Errorf("want one host with the file, got %+v", answers)
 	}
 	var request struct {
-		Status string
-		Run    string `json:"run_id"`
+		Status, Cause string
+		Run           string `json:"run_id"`
 	}
 	call("/jobs/infra/slow/launch", "{}", nil)
 	testwait.Until(t, "a run", func() bool { call("/requests/1", "", &request); return request.Run != "" })
@@ -50,8 +50,11 @@ func TestAPIFollowsAndCancelsRun(t *testing.T) {
 	call("/runs/"+request.Run+"/cancel", "{}", nil)
 	await("event: finished")
 	var run struct{ Status string }
-	if call("/runs/"+request.Run, "", &run); run.Status != "canceled" {
-		t.Errorf("want the status canceled, got %s", run.Status)
+	if call("/runs/"+request.Run, "", &run); run.Status != "interrupted" {
+		t.Errorf("want the status interrupted, got %s", run.Status)
 	}
 	testwait.Until(t, "a finished request", func() bool { call("/requests/1", "", &request); return request.Status == "finished" })
+	if request.Cause != "canceled" {
+		t.Errorf("want the cause canceled, got %q", request.Cause)
+	}
 }
