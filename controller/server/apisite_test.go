@@ -94,7 +94,9 @@ func newAPISite(t *testing.T) *apiSite {
 	address, server := started(t, o)
 	s.address, s.ana = address, apiCaller{s, administrator(t, address, server), ""}
 	s.token = apiCaller{s, http.DefaultClient, s.ana.call(201, "POST /account/tokens", `{"name": "CI", "scope": "admin", "days": 3}`).at("secret")}
-	testwait.Until(t, "three indexed runs", func() bool { return s.ana.call(200, "GET /runs", "").all("status") == "failed succeeded changed" })
+	testwait.Until(t, "three indexed runs and their findings", func() bool {
+		return s.ana.call(200, "GET /runs", "").all("status") == "failed succeeded changed" && s.ana.call(200, "GET /findings", "").all("status") == "drifted unknown"
+	})
 	return s
 }
 
