@@ -32,10 +32,11 @@ func (s *Server) chores() []chore {
 			return s.history.Records().Tended(now)
 		}},
 	}
+	refresh := day // without a directory, it revokes the users of an earlier one
 	if ldap := s.Settings.LDAP; ldap != nil {
-		chores = append(chores, chore{"refreshing LDAP users", ldap.Interval(), s.access.RefreshLDAP})
+		refresh = ldap.Interval()
 	}
-	return chores
+	return append(chores, chore{"refreshing LDAP users", refresh, s.access.RefreshLDAP})
 }
 
 // run repeats the chore until ctx is canceled. It starts immediately, so that a server that is

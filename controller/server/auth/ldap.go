@@ -3,6 +3,7 @@ package auth
 import (
 	"cmp"
 	"context"
+	"crypto/rand"
 	"errors"
 	"fmt"
 	"slices"
@@ -15,7 +16,7 @@ import (
 )
 
 const (
-	errDirectory = InputError("The LDAP directory is unavailable or misconfigured. Try again later; the server's log has the cause.")
+	errDirectory = InputError("The LDAP directory is unavailable or misconfigured. Try again later; the server's log has the cause. For a local account, check the name and password.")
 	errLDAPUser  = InputError("This account is managed in the LDAP directory.")
 )
 
@@ -47,6 +48,18 @@ func (a *Access) loginLDAP(ctx context.Context, name, password string) (*model.U
 		return nil, err
 	}
 	return u, nil
+}
+
+// wrongLocalLogin returns the error that a name without a local account would get now.
+func (a *Access) wrongLocalLogin(ctx context.Context) error {
+	if !a.HasLDAP() {
+		return errWrong
+	}
+	_, err := a.o.LDAP.Authenticate(ctx, rand.Text(), rand.Text())
+	if _, refused := errors.AsType[directory.Refusal](err); !refused {
+		return errDirectory
+	}
+	return errWrong
 }
 
 // withEntry returns u with the role and groups of a directory entry. Nil gives none.
@@ -105,10 +118,17 @@ func createLDAPUser(ctx context.Context, tx *store.Tx, u *model.User, subject st
 }
 
 // RefreshLDAP looks up every LDAP user who has a role, and applies the result to the user's
-// sessions and tokens. A lookup that fails changes nothing.
+// sessions and tokens. A lookup that fails changes nothing. Without a directory, all lose their rights.
 func (a *Access) RefreshLDAP(ctx context.Context, _ time.Time) error {
 	users, err := a.DB.LDAPUsers(ctx)
 	if err != nil || len(users) == 0 {
+		return err
+	}
+	if !a.HasLDAP() {
+		for subject := range users {
+			_, failed := a.applyEntry(ctx, subject, "", nil, ", because LDAP is not configured")
+			err = cmp.Or(err, failed)
+		}
 		return err
 	}
 	conn, err := a.o.LDAP.Connect(ctx)

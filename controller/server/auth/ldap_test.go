@@ -1,8 +1,10 @@
 package auth_test
 
 import (
+	"log/slog"
 	"net"
 	"net/http"
+	"net/http/httptest"
 	"slices"
 	"strings"
 	"testing"
@@ -167,7 +169,10 @@ func TestLDAPRefresh(t *testing.T) {
 		t.Error("the refresh succeeds during an outage, want an error")
 	}
 	want("stays", http.StatusOK, "operator")
-	s.refused("stays", ldapPassword, unavailable)
+	for _, name := range []string{"stays", "nobody", "ana"} {
+		s.refused(name, ldapPassword, unavailable)
+		s.refused(name, "", wrongLogin)
+	}
 	s.browser().post("/login", "name", "ana", "password", password).want(t, http.StatusSeeOther)
 	d.Resume()
 
@@ -209,4 +214,27 @@ func TestLDAPRefreshRevokesLastAdministrator(t *testing.T) {
 		t.Fatal(err)
 	}
 	b.get("/access").want(t, http.StatusSeeOther, "/login")
+}
+
+func TestRemovingLDAPRevokesItsUsers(t *testing.T) {
+	d := ldaptest.Start(t)
+	d.AddGroup("ops", d.AddUser("ben", ldapPassword))
+	s := ldapSite(t, d, func(*directory.Config) {})
+	admin, b := s.first(), s.ldapLogin("ben")
+	token := b.post("/account/tokens", "name", "CI", "scope", "admin").secret(t)
+	restarted, err := auth.New(s.db, slog.New(slog.DiscardHandler), auth.Options{})
+	if err == nil {
+		err = restarted.RefreshLDAP(t.Context(), time.Now())
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	s.handler = restarted.Guard(http.NotFoundHandler())
+	server := httptest.NewServer(s.handler)
+	defer server.Close()
+	s.url, admin.url, b.url = server.URL, server.URL, server.URL
+	admin.get("/api/v1/who").want(t, http.StatusNotFound)
+	b.get("/api/v1/who").want(t, http.StatusUnauthorized)
+	s.browser().do(http.MethodGet, "/api/v1/who", nil, "Authorization", "Bearer "+token).want(t, http.StatusUnauthorized)
+	s.wantLogged("role changed", "ben", "LDAP is not configured")
 }

@@ -51,14 +51,17 @@ func (a *Access) Login(ctx context.Context, typed, password string) (*model.User
 	}
 	if a.HasLDAP() && nameErr == nil && (u == nil || u.Provider == model.ProviderLDAP) { // other users' passwords stay here
 		user, err := a.loginLDAP(ctx, name, password)
-		if err == nil || errors.Is(err, errDirectory) {
+		if err == nil { // attempts during an outage count too, as they do for local names
 			a.giveAttempt(ctx, counted)
 		}
 		return user, err
 	}
 	if !ok || nameErr != nil || !u.Active() {
 		a.failed(ctx, u)
-		return nil, errWrong
+		if nameErr != nil || password == "" { // the directory is not asked about these
+			return nil, errWrong
+		}
+		return nil, a.wrongLocalLogin(ctx)
 	}
 	a.giveAttempt(ctx, counted)
 	return &u.User, nil
