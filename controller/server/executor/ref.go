@@ -27,6 +27,11 @@ func (e *Executor) pinRef(ctx context.Context, q *model.Request) error {
 	}
 	secrets := e.unseal(q)
 	q.Content = model.Content{Commit: p.Commit, Path: p.Directory, Base: base.Commit}
+	if q.State == model.RequestAwaitingApproval {
+		if q.Content.Branches, err = e.Projects.RemoteBranches(ctx, p); err != nil {
+			return err
+		}
+	}
 	q.Sealed, err = e.seal(q.RunSpec, secrets)
 	return err
 }
@@ -41,13 +46,15 @@ func (e *Executor) contentFor(q *model.Request, p *projects.Project) (c model.Co
 }
 
 // withRef completes the admission of a request with another ref. Its requirements are installed only
-// after the approval, so the branches that they follow enter the spec now.
+// after the approval, so the branches that they follow must still be at the approved commits.
 func (e *Executor) withRef(q *model.Request, spec model.RunSpec, base *projects.Project) (model.RunSpec, *projects.Project, error) {
 	p, err := e.Projects.PrepareRef(base, q)
 	if p == nil { // without an error, a reload has discarded it
 		return spec, nil, cmp.Or(err, store.ErrRequestChanged)
 	}
-	spec.Content.Branches = e.Projects.Branches(p)
+	if spec.Content.Branches = e.Projects.Branches(p); q.Approver != "" && spec.Content.Branches != q.Content.Branches {
+		return spec, nil, userError("A branch that the requirements of %s follow has moved since the request. Request the run again.", q.Options.Ref)
+	}
 	return spec, p, nil
 }
 

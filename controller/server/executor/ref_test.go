@@ -1,6 +1,8 @@
 package executor
 
 import (
+	"os"
+	"path/filepath"
 	"strings"
 	"sync"
 	"testing"
@@ -77,5 +79,40 @@ jobs:
 	e.Projects.Reload()
 	if _, _, err := e.admit(t.Context(), q); !strings.Contains(refusal(err), "allows no other ref") {
 		t.Errorf("expected a refusal without launch_refs, got %v", err)
+	}
+}
+
+func TestApprovalOfARefCoversItsRequirements(t *testing.T) {
+	role, g := gittest.New(t), gittest.New(t)
+	g.Commit("jobs: {site: {playbook: site.yml, launch: [ref], approve: leads}}")
+	g.Git("checkout", "-q", "-b", "next")
+	must(t, os.WriteFile(filepath.Join(g.Dir, "requirements.yml"), []byte("- {src: 'git+file://"+role.Dir+"', version: main}"), 0o600))
+	g.Git("add", ".")
+	g.Commit("# ignored")
+	e, ana, _ := newExecutor(t, settings.Project{Git: g.Dir, Branch: "main", LaunchRefs: []settings.RefPattern{"next"}})
+	e.Projects.Program = "/bin/true"
+	must(t, e.Projects.Sync(t.Context(), "infra"))
+	var wg sync.WaitGroup
+	wg.Go(func() { _ = e.Projects.Run(t.Context()) }) // it returns nil
+	t.Cleanup(wg.Wait)
+	commit := role.Commit("1")
+	for _, moves := range []bool{true, false} {
+		q := ask(ana, t, e, model.Options{Ref: "next"})
+		if !strings.HasSuffix(q.Content.Branches, " main "+commit) {
+			t.Fatalf("expected the request to have the role at %s, got %+v", commit, q.Content)
+		}
+		if moves {
+			commit = role.Commit("2")
+		}
+		must(t, e.Approve(as(t, "ben"), q.ID, q.Digest()))
+		q = e.stateOf(t, q.ID)
+		testwait.Until(t, "the installation", func() bool {
+			wait, err := e.waitReason(t.Context(), q, nil, nil)
+			return wait == "" && err == nil
+		})
+		spec, _, err := e.admit(t.Context(), q)
+		if moves && !strings.Contains(refusal(err), "has moved") || !moves && (err != nil || spec.Digest() != q.Digest()) {
+			t.Errorf("the branch moves: %v; expected only the approved commit to run, got %+v, %v", moves, spec.Content, err)
+		}
 	}
 }

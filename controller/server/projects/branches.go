@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"volant/controller/server/settings"
 	"volant/controller/server/store"
 )
 
@@ -81,6 +82,19 @@ func (m *Manager) remoteBranches(ctx context.Context, s *state, p *Project, base
 		}
 	}
 	return strings.Join(lines, "\n"), nil
+}
+
+// RemoteBranches returns what Branches would after an installation now. It runs no code of p.
+func (m *Manager) RemoteBranches(ctx context.Context, p *Project) (string, error) {
+	s := m.state(p.Name)
+	ctx, cancel := s.whileCurrent(ctx)
+	defer cancel()
+	base, err := m.requirementsBase(p)
+	text := ""
+	if base != "" && err == nil {
+		text, err = m.remoteBranches(ctx, s, p, base)
+	}
+	return text, refError(settings.Ref(p.Ref), err)
 }
 
 // branchHead returns the commit of a source, or "" if its version is not a branch.
