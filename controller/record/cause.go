@@ -22,6 +22,15 @@ func (b *Builder) warning(l *Message) {
 	if text = strings.Join(strings.Fields(text), " "); len(text) > maxMessage/4 {
 		text = strings.ToValidUTF8(text[:maxMessage/4], "") + "..."
 	}
+	for e := l.Error; e != nil; e = e.Cause {
+		if stderr, ok := strings.CutPrefix(e.Help, "Standard error from inventory script:"); ok {
+			if stderr = strings.Join(strings.Fields(stderr), " "); len(stderr) > maxMessage/4 { // a traceback ends with its cause
+				stderr = "..." + strings.ToValidUTF8(stderr[len(stderr)-maxMessage/4:], "")
+			}
+			text += " Standard error: " + stderr
+			break
+		}
+	}
 	b.out.warnings = append(b.out.warnings, Printable(text))
 }
 
@@ -36,7 +45,10 @@ func (r *Report) Cause() string {
 		if e := r.End.Shown; e != nil && e.File != "" && !strings.Contains(summary, e.File) {
 			summary += " (" + e.place(r.Dir) + ")"
 		}
-		if r.Hosts == nil || len(r.UnreadInventory) == 0 {
+		unparsed := strings.HasPrefix(summary, "No inventory was parsed") || strings.HasPrefix(summary, "Completely failed to parse inventory")
+		if unparsed && len(details) > 0 {
+			summary, details = strings.TrimSuffix(summary, ".")+". "+details[0], details[1:]
+		} else if r.Hosts == nil || len(r.UnreadInventory) == 0 {
 			return summary
 		}
 	case r.Hosts != nil && len(r.UnreadInventory) > 0:

@@ -103,7 +103,7 @@ func (p *Project) runVars(r *Request, tags, skip []string) *value.Dict {
 		"ansible_verbosity", int64(p.Display.Verbosity),
 	)
 	if r.Limit != "" {
-		d.Set("ansible_limit", r.Limit)
+		d.Set("ansible_limit", p.RequestedLimit(r.Limit))
 	}
 	return d
 }

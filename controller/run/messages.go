@@ -1,6 +1,7 @@
 package run
 
 import (
+	"slices"
 	"sync"
 
 	"volant/controller/events"
@@ -36,6 +37,13 @@ func (m projectMessages) Event(e events.Event) {
 		return
 	}
 	events.NewScreen(m.p.Display).Event(e)
+}
+
+// EarlyMessages returns the messages that were shown while there was no run.
+func (p *Project) EarlyMessages() []events.Message {
+	p.messages.mu.Lock()
+	defer p.messages.mu.Unlock()
+	return slices.Clone(p.messages.kept)
 }
 
 // newBus makes the bus of a run, and hands it the project's messages until end.

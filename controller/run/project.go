@@ -136,6 +136,8 @@ func (p *Project) Secrets(ctx context.Context, wanted vault.Wanted, ask vault.Te
 // Variables reads the options -e.
 func (p *Project) Variables(opts []string) error {
 	p.Extra = value.NewDict(0)
+	text, _ := p.Getenv(jobenv.PublicVariables)
+	public := strings.Split(text, "\n")
 	for _, o := range opts {
 		if o == "" {
 			continue
@@ -162,7 +164,11 @@ func (p *Project) Variables(opts []string) error {
 			return usererr.New(usererr.Options, value.Pos{}, "Invalid extra vars data supplied. '%s' could not be made into a dictionary", shown)
 		}
 		p.Extra = inventory.CombineVars(p.Extra, d, p.mergeHashes())
-		p.Masker.AddValue(d)
+		for name, v := range d.All() {
+			if text == "" || !slices.Contains(public, value.Str(name)) {
+				p.Masker.AddValue(v)
+			}
+		}
 	}
 	p.Given = p.Extra
 	names, _ := p.Getenv(jobenv.SecretVariables)
@@ -259,6 +265,15 @@ func (p *Project) Limit(subset, pattern string) error {
 		return &usererr.Error{Msg: "Specified inventory, host pattern and/or --limit leaves us with no hosts to target."}
 	}
 	return nil
+}
+
+// RequestedLimit returns a limit without the hosts that a server has confined the run to.
+func (p *Project) RequestedLimit(limit string) string {
+	confined, _ := p.Getenv(jobenv.ConfinedLimit)
+	if i := strings.LastIndex(limit, ",&@"); i > 0 && limit == confined {
+		return limit[:i]
+	}
+	return limit
 }
 
 // Store makes the variables of a run whose playbook is in basedir; run are the

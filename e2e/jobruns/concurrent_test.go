@@ -86,8 +86,8 @@ func TestConcurrentRunsOnDisjointHosts(t *testing.T) {
 	}
 	awaitStarted(t, gates, "a-h1", "b-h2", "c-h2", "d-h1", "d-h2", "e-h2")
 	var runs []struct{ Limit string }
-	if err := f.people["ana"].Call(f.address+"/api/v1/runs", "", &runs); err != nil || len(runs) != 5 || runs[0].Limit != "h2" {
-		t.Errorf("got the runs %+v, %v; want 5, the last with the limit h2, and no record of a listing", runs, err)
+	if err := f.people["ana"].Call(f.address+"/api/v1/runs", "", &runs); err != nil || len(runs) != 5 || runs[0].Limit != "h2" || runs[2].Limit != "moving" {
+		t.Errorf("got the runs %+v, %v; want 5, with the requested limits, and no record of a listing", runs, err)
 	}
 	var host struct{ Jobs []struct{ State string } }
 	if err := f.people["ana"].Call(f.address+"/api/v1/hosts/h1", "", &host); err != nil || len(host.Jobs) != 1 || host.Jobs[0].State != "ok" {

@@ -50,6 +50,7 @@ defaults:
 jobs:
   deploy-everything: {}
   guarded: {approve: leads}
+  hostless: {env: {FAIL: 1}}
   foreign: {env: {CLOUD: {secret: foreign}}}
   broken: {env: {FAIL: 1, ANSIBLE_INVENTORY_UNPARSED_FAILED: true}}
 `, "hosts.sh": `#!/bin/sh
@@ -107,7 +108,9 @@ func TestEnvReachesTheRunAcrossARestartAndIsMasked(t *testing.T) {
 	at, _ = f.post("ana", "/jobs/infra/foreign", url.Values{"what": {"run"}})
 	f.says(at, "has no secret foreign")
 	at, _ = f.post("ana", "/jobs/infra/broken", url.Values{"what": {"run"}})
-	text += f.says(at, "No inventory was parsed")
+	text += f.says(at, "No inventory was parsed", "rejected ********")
+	at, _ = f.post("ana", "/jobs/infra/hostless", url.Values{"what": {"run"}})
+	text += f.says(at, "Cannot read the inventory", "rejected ********")
 	_, body := f.post("ana", "/ask", url.Values{"job": {"infra/broken"}, "question": {"kernel"}})
 	if text += body; !strings.Contains(body, "rejected ********") {
 		t.Errorf("expected the masked error of the inventory script:\n%s", body)

@@ -154,3 +154,24 @@ func TestPromptsAndStats(t *testing.T) {
 	}
 	expectVariables(`[[], 0, "", false]`)
 }
+
+func TestOnlySecretVariablesAreMasked(t *testing.T) {
+	f := newFixture(t)
+	f.write(map[string]string{"staging": launchFiles["staging"], "show.yml": `
+- hosts: all
+  gather_facts: false
+  tasks:
+    - debug: {msg: "got {{ version }} {{ channel }} {{ word }} {{ db_password }} {{ db.token }} {{ api_token }}."}
+    - set_stats: {data: {deployed: "is {{ version }}"}}
+`, "volant.yml": `
+jobs:
+  show:
+    playbook: show.yml
+    inventory: staging
+    vars: {channel: long-term-support, db_password: copper-kettle, db: {token: silver-spoon}}
+    prompts: {version: {}, word: {type: secret}, api_token: {}}
+`})
+	run := f.launch("show", url.Values{"what": {"run"}, "prompt.version": {"release-1.2.3"}, "prompt.word": {"opensesame"}, "prompt.api_token": {"golden-ladle"}})
+	f.says(run+"/text", "got release-1.2.3 long-term-support ******** ******** ******** ********.")
+	f.says(run, "is release-1.2.3")
+}

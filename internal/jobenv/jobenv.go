@@ -52,3 +52,11 @@ func Secrets() (secrets []string) {
 // SecretVariables is the environment variable that names, one per line, the variables of -e that
 // are masked at any length. A server sets it for a run whose requester has chosen a verbosity.
 const SecretVariables = "VOLANT_SECRET_VARIABLES"
+
+// PublicVariables is the environment variable that names, one per line, the variables of -e that
+// are not masked: the server shows their values itself.
+const PublicVariables = "VOLANT_PUBLIC_VARIABLES"
+
+// ConfinedLimit is the environment variable that repeats --limit if the server has added a file of
+// hosts to the requested pattern, only to keep concurrent runs apart.
+const ConfinedLimit = "VOLANT_CONFINED_LIMIT"

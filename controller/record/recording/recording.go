@@ -53,6 +53,8 @@ type Recording struct {
 	content content
 	key     []byte   // of digests; nil before the inventory is known
 	sources []string // of the inventory
+	// early returns what was said before the run started. It is nil once a bus delivers that.
+	early func() []events.Message
 }
 
 // sending is a record on its way to a server.
@@ -123,7 +125,7 @@ func (c *Recording) HideArguments(module, args string) {
 // Watch has a project tell the recording of each file that it reads.
 func (c *Recording) Watch(j *run.Project) {
 	if c != nil && !c.off {
-		j.Read = c.content.read
+		j.Read, c.early = c.content.read, j.EarlyMessages
 	}
 }
 
@@ -257,7 +259,7 @@ func (c *Recording) Hosts(j *run.Project, u *union.Union, r *run.Request, callba
 		return
 	}
 	l := &record.Hosts{
-		Playbooks: r.Playbooks, Inventory: r.Inventory, Limit: r.Limit, Tags: run.TagList(j.Config.Strings("TAGS_RUN"), r.Tags),
+		Playbooks: r.Playbooks, Inventory: r.Inventory, Limit: j.RequestedLimit(r.Limit), Tags: run.TagList(j.Config.Strings("TAGS_RUN"), r.Tags),
 		SkipTags: run.TagList(j.Config.Strings("TAGS_SKIP"), r.SkipTags), Check: r.Check, Diff: r.Diff || j.Config.Bool("DIFF_ALWAYS"), Core: j.Config.Behavior.Release(),
 		Shown: record.Shown{Callback: callback, Verbosity: j.Display.Verbosity, Columns: j.Display.Columns},
 	}
@@ -330,6 +332,7 @@ func digestKey(j *run.Project) []byte {
 // Listen records the events of a bus.
 func (c *Recording) Listen(bus *events.Bus) {
 	if c != nil && !c.off {
+		c.early = nil
 		bus.Add(c.r)
 		if c.content.hosts != nil {
 			bus.Add(&c.content)
@@ -367,6 +370,11 @@ func (c *Recording) End(env run.Surroundings, code int, err error) string {
 		}
 		c.git()
 		<-c.gitDone
+	}
+	if c.early != nil && err != nil { // warnings have the cause of an inventory error
+		for _, m := range c.early() {
+			c.r.Event(m)
+		}
 	}
 	if l := c.content.line(c.key, env.Dir, c.sources); l != nil {
 		c.r.Line(l)

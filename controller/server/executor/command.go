@@ -47,6 +47,7 @@ func (e *Executor) command(ctx context.Context, s model.RunSpec, p *projects.Pro
 	if add("--limit", limit); names {
 		env = append(env, inventory.HostNamesVariable+"="+limit)
 	}
+	env = append(env, jobenv.PublicVariables+"="+strings.Join(publicVariables(&d), "\n"))
 	if s.Rules.StrictCheck {
 		env = append(env, "VOLANT_STRICT_CHECK=true")
 	}

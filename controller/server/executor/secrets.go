@@ -83,3 +83,11 @@ func sealLabel(s model.RunSpec, o model.Options) string {
 	c := cmp.Or(o.Command, &model.Command{})
 	return fmt.Sprintf("answers %q %q", []string{s.Project, s.Job, o.Limit, c.Pattern, c.Module}, o.Hosts)
 }
+
+// publicVariables returns the names of the variables and prompts that a request shows in full.
+func publicVariables(d *model.Definition) []string {
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(d.ExtraVars)), func(name string) bool {
+		_, secret := d.Secrets[name]
+		return secret || d.Prompts[name].Secret || strings.Contains(string(d.Vars[name])+string(d.Prompts[name].Value), record.Hidden)
+	})
+}

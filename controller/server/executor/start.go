@@ -21,6 +21,7 @@ import (
 	"volant/controller/server/osuser"
 	"volant/controller/server/queue"
 	"volant/controller/server/store"
+	"volant/internal/jobenv"
 	"volant/wire"
 )
 
@@ -60,6 +61,9 @@ func (e *Executor) start(ctx context.Context, q *model.Request, running []*model
 		return fail(queue.Refuse, model.CauseStartFailed, err)
 	}
 	cmd.Env = append(cmd.Env, record.RefVariable+"="+p.Ref)
+	if i := slices.Index(cmd.Args, "--limit"); i > 0 && len(spec.Options.Hosts) == 0 { // any file of hosts in it is from confine
+		cmd.Env = append(cmd.Env, jobenv.ConfinedLimit+"="+cmd.Args[i+1])
+	}
 	fence, err := e.claim(ctx, q, spec, running)
 	if err != nil {
 		return err
