@@ -45,7 +45,10 @@ func record(t *testing.T, playbook string, request run.Request) (*run.Summary, *
 		t.Fatal(err)
 	}
 	getenv := func(name string) (string, bool) {
-		return os.Getenv("VOLANT_ANSIBLE_CORE"), name == "VOLANT_ANSIBLE_CORE"
+		if name != "VOLANT_ANSIBLE_CORE" {
+			return "", false
+		}
+		return os.Getenv(name), true
 	}
 	cfg, err := config.Load(config.Source{Getenv: getenv, Dir: dir, Home: dir})
 	if err != nil {
