@@ -48,7 +48,7 @@ func TestEnvOfAProjectUser(t *testing.T) {
 	write(t, filepath.Join(secrets, "cloud"), cloudSecret)
 	const access = "inventory: [lab.ini, hosts.sh], ssh_key: login, env: {CLOUD: {secret: cloud}, KEY: {secret: cloud, file: true}}"
 	for name, text := range map[string]string{
-		"lab.ini":     inventory + "\n[lab:vars]\nvolant_ssh=openssh\n",
+		"lab.ini":     inventory + "\n[lab:vars]\nvolant_ssh=openssh\nvolant_agent_listen=none\n",
 		"ansible.cfg": "[volant]\nkeep_connections = 5m\n",
 		"site.yml":    "- hosts: all\n  gather_facts: false\n  tasks: [{ping: }]\n",
 		"volant.yml":  "jobs: {site: {playbook: site.yml, approve: leads, " + access + "}}\nadhoc: {groups: [leads], " + access + "}\n",
@@ -105,9 +105,8 @@ echo '{"cloud": {"hosts": ["of-'$(id -un)'"], "vars": {"ansible_connection": "lo
 			}
 			left += fmt.Sprintf("%q environment=%v secret=%v\n", command, len(environ) > 0, strings.Contains(string(environ), cloudSecret))
 		}
-		return strings.Contains(left, `pool\x00" environment=true`) && !strings.Contains(left, "secret=true")
+		return strings.Contains(left, `pool\x00" environment=true`) && strings.Contains(left, "ControlPersist") && !strings.Contains(left, "secret=true")
 	}) {
-		t.Errorf("expected a pool, and no process with the secret:\n%s", left)
+		t.Errorf("expected a pool with an ssh, and no process with the secret:\n%s", left)
 	}
-	t.Log(left)
 }
