@@ -40,15 +40,16 @@ func EnvOf(j *jobs.Job) map[string]model.EnvVar {
 func (e *Executor) jobEnviron(ctx context.Context, project string, d *model.Definition, files *osuser.Files) (environ []string, err error) {
 	var list []jobenv.Variable
 	for _, name := range slices.Sorted(maps.Keys(d.Env)) {
-		v := d.Env[name]
+		v, read := d.Env[name], e.Projects.Secret
+		if v.File {
+			read = e.Projects.SecretFile
+		}
 		if v.Secret != "" {
-			if v.Text, err = e.Projects.Secret(ctx, project, v.Secret); err != nil {
+			if v.Text, err = read(ctx, project, v.Secret); err != nil {
 				return nil, err
 			}
 		}
 		switch {
-		case v.File && v.Secret != "" && strings.Contains(v.Text, "\n"): // secrets lose their last line break, which keys need
-			files.Share(name, v.Text+"\n")
 		case v.File:
 			files.Share(name, v.Text)
 		case !jobs.FitsEnv(v.Text):

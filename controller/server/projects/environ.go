@@ -136,6 +136,15 @@ func (m *Manager) Secret(ctx context.Context, project, name string) (string, err
 	return text, err
 }
 
+// SecretFile is Secret for the content of a file; see secrets.Store.File.
+func (m *Manager) SecretFile(ctx context.Context, project, name string) (string, error) {
+	content, err := m.secrets.File(ctx, project, name)
+	if errors.Is(err, secrets.ErrUnknown) {
+		_, err = m.Secret(ctx, project, name) // for its message
+	}
+	return content, err
+}
+
 // VaultPasswords is Secret for a vault password, which may have two forms; see
 // secrets.Store.VaultPasswords.
 func (m *Manager) VaultPasswords(ctx context.Context, project, name string) ([]string, error) {

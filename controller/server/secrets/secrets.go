@@ -19,6 +19,7 @@ import (
 	"strings"
 	"sync"
 	"time"
+	"unicode/utf8"
 
 	"volant/controller/server/settings"
 	"volant/internal/source"
@@ -50,6 +51,20 @@ func New(dir string, s *settings.Settings, environ []string) *Store {
 func (s *Store) Read(ctx context.Context, project, name string) (string, error) {
 	raw, err := s.raw(ctx, project, name)
 	return asText(raw), err
+}
+
+// File returns a secret as the content of a file. Binary data is unchanged. Text is as from Read,
+// with a final line end if it has several lines, which private keys need.
+func (s *Store) File(ctx context.Context, project, name string) (string, error) {
+	raw, err := s.raw(ctx, project, name)
+	switch text := asText(raw); {
+	case !utf8.ValidString(text) || strings.Contains(text, "\x00"):
+		return raw, err
+	case strings.Contains(text, "\n"):
+		return text + "\n", err
+	default:
+		return text, err
+	}
 }
 
 // VaultPasswords returns what Read does, followed by the secret's own bytes if they differ.
