@@ -73,6 +73,8 @@ func (j *Job) checkEnv(f *yamlfile.File) {
 			why = `it needs a value or a secret; write "" for an empty value`
 		case v.Value != nil && v.Secret != "":
 			why = "it has both a value and a secret"
+		case v.Value != nil && !v.File && strings.HasPrefix(*v.Value, "$ANSIBLE_VAULT;"):
+			why = "its value is encrypted with ansible-vault, and would not be decrypted; use {secret: NAME}"
 		case v.Value != nil && !v.File && !FitsEnv(*v.Value):
 			why = "its value has a NUL character or more than 100 KiB; add file: true"
 		default:

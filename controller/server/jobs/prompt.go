@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"math"
+	"math/big"
 	"slices"
 	"strconv"
 	"strings"
@@ -192,6 +193,9 @@ func (p *Prompt) number(text string) (any, error) {
 	}
 	if strings.HasPrefix(text, "-") {
 		n = -n
+	}
+	if exact, ok := new(big.Int).SetString(text, 10); ok { // beyond 64 bits
+		return exact, p.inBounds(n, "it")
 	}
 	if n == float64(int64(n)) {
 		return int64(n), p.inBounds(n, "it")

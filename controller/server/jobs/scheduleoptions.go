@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 	"time"
+	"unicode"
 
 	"volant/controller/server/yamlfile"
 )
@@ -106,7 +107,7 @@ func (j *Job) checkSchedules(f *yamlfile.File) {
 
 // optionsError says what is wrong with the name, the limit or the variables of a schedule, or returns "".
 func (j *Job) optionsError(s *Schedule, earlier []Schedule) string {
-	patterns := strings.FieldsFunc(s.Limit.Value, func(r rune) bool { return strings.ContainsRune(",:!& \t\r\n", r) })
+	patterns := strings.FieldsFunc(s.Limit.Value, func(r rune) bool { return strings.ContainsRune(",:!&", r) || unicode.IsSpace(r) })
 	switch _, err := json.Marshal(s.Vars); {
 	case err != nil:
 		return "has a variable that cannot be given to a run: " + err.Error()
@@ -129,8 +130,8 @@ func (j *Job) optionsError(s *Schedule, earlier []Schedule) string {
 		if _, secret := j.Secrets[name]; secret || p.Type == Secret {
 			return "sets " + name + ", which is a secret"
 		}
-		if why := p.Mistake(); isPrompt && why != "" {
-			return "sets the prompt " + name + " to an invalid value: " + strings.TrimPrefix(why, "has a default that does not fit: ")
+		if _, err := p.Value(p.DefaultText()); isPrompt && err != nil { // null is an empty answer
+			return "sets the prompt " + name + " to an invalid value: " + err.Error()
 		}
 	}
 	return ""

@@ -25,6 +25,8 @@ func TestScheduleOptions(t *testing.T) {
 		"{every: 1h, vars: {pin: 1}}":                  "is a secret",
 		"{every: 1h, vars: {db: 1}}":                   "is a secret",
 		"{every: 1h, vars: {size: xl}}":                "invalid value",
+		"{every: 1h, vars: {size: }}":                  "invalid value",
+		"{every: 1h, limit: '\u00a0'}":                 "empty limit",
 		"{every: 1h, name: a/b}":                       "has the name",
 		"[{every: 1h, name: a}, {every: 2h, name: a}]": "same name",
 		"[{every: 1h, name: a}, {every: 1h, name: b}]": "same times",
