@@ -434,6 +434,9 @@ func fromCron(text, zone string) (schedule, string) {
 		return schedule{Every: strconv.Itoa(int(d/time.Minute)) + "m"}, ""
 	}
 	f := strings.Fields(text)
+	if len(f) == 0 {
+		return schedule{}, "it has no cron expression"
+	}
 	if len(f) != 5 {
 		return schedule{Cron: text, Zone: zone}, ""
 	}

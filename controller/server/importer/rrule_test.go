@@ -146,7 +146,9 @@ func TestCron(t *testing.T) {
 			t.Errorf("%s: %v, %s", text, got, why)
 		}
 	}
-	if _, why := fromCron("@every 30s", "UTC"); why == "" {
-		t.Error("every 30 seconds was taken")
+	for _, text := range []string{"@every 30s", "", " ", "TZ=UTC"} {
+		if got, why := fromCron(text, "UTC"); why == "" {
+			t.Errorf("expected %q to be left out, got %+v", text, got)
+		}
 	}
 }
