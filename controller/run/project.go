@@ -47,8 +47,6 @@ type Surroundings struct {
 	SharedCores bool
 	// FewHosts, where set, is told of plays on few hosts, see strategy.Options.
 	FewHosts func() (over func())
-	// Given is Extra without the variables by which a server describes its request.
-	Given *value.Dict
 	// Masker, where set, collects the secrets of the run.
 	Masker *masking.Masker
 	// Read, where set, is told of each file of the operator's that the run reads. digest
@@ -88,6 +86,8 @@ type Project struct {
 	messages messages
 	kept     *keptLinks // nil: each run has its own connections
 	ahead    *ahead.Run // of the run; nil: nothing is read ahead
+
+	jobVars *value.Dict // see vars.Options.Job
 }
 
 // Secrets loads the vault's passwords, and makes what reads files and templates.
@@ -170,7 +170,6 @@ func (p *Project) Variables(opts []string) error {
 			}
 		}
 	}
-	p.Given = p.Extra
 	names, _ := p.Getenv(jobenv.SecretVariables)
 	for name := range strings.SplitSeq(names, "\n") {
 		if text, ok := value.Text(p.Extra.Lookup(name)); ok && name != "" {
@@ -183,7 +182,7 @@ func (p *Project) Variables(opts []string) error {
 		if !ok {
 			return usererr.New(usererr.Options, value.Pos{}, "%s is not a JSON object. Only volant serve sets this variable.", jobenv.AnsibleVariables)
 		}
-		p.Extra = inventory.CombineVars(d, p.Given, false)
+		p.jobVars = d
 	}
 	return nil
 }
@@ -286,7 +285,7 @@ func (p *Project) Store(ctx context.Context, basedir string, run *value.Dict) *v
 func (p *Project) StoreOptions(ctx context.Context, basedir string, run *value.Dict) vars.Options {
 	return vars.Options{
 		Config: p.Config, Inventory: p.Inventory, Dirs: inventory.NewVarsDirs(p.InventoryOptions(ctx), inventory.AtTask), Files: p.Files, Engine: p.Engine,
-		Sink: p.tell(), Extra: p.Extra, Run: run, Cache: p.cache(), Basedir: basedir, Home: p.Home,
+		Sink: p.tell(), Extra: p.Extra, Job: p.jobVars, Run: run, Cache: p.cache(), Basedir: basedir, Home: p.Home,
 	}
 }
 

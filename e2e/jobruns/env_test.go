@@ -22,6 +22,7 @@ const (
 
 const envSite = `- hosts: all
   gather_facts: false
+  vars: {tower_inventory_name: own}
   tasks:
     - assert:
         that:
@@ -30,6 +31,7 @@ const envSite = `- hosts: all
           - lookup('pipe', 'stat -Lc %a "$KUBECONFIG"') == '600'
           - awx_job_id == lookup('env', 'VOLANT_REQUEST') | int and tower_job_id == awx_job_id
           - awx_user_name == 'ana' and awx_job_launch_type == 'manual' and awx_job_type == 'run' and awx_schedule_name is undefined
+          - tower_inventory_name == 'own' and hostvars[inventory_hostname].awx_job_id == awx_job_id and 'awx_job_id' in q('varnames', '^awx_')
           - awx_inventory_name == 'hosts.sh' and volant_run_url.endswith('/requests/' ~ awx_job_id)
     - debug: {msg: "job {{ awx_job_template_name }} has {{ lookup('env', 'KUBECONFIG') }} of {{ lookup('pipe', 'echo $PPID') }}."}
     - {name: Wait for the server, shell: 'while [ ! -e started ]; do sleep 0.05; done; sh -c "cat $KUBECONFIG"; echo $CLOUD $ftp_proxy', register: out}

@@ -157,7 +157,7 @@ func (p *runner) promptValues(ctx context.Context, c *client.Client, l *client.L
 	}
 	l.Prompts = map[string]string{}
 	typed := map[string]jobs.Kind{} // the type that a prompt needs to restore the value
-	for k, v := range p.Given.All() {
+	for k, v := range p.Extra.All() {
 		name := value.Str(k)
 		items := []any{v}
 		list, isList := v.(*value.List)

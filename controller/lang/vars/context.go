@@ -325,7 +325,7 @@ func (c *Context) walkFrom(name string, f func(v any, marked bool, from *value.D
 			return
 		}
 	}
-	dicts(c.step.below...)
+	_ = dicts(c.step.below...) && dicts(c.store.opt.Job)
 }
 
 // Names implements template.Vars.
@@ -369,7 +369,7 @@ func (c *Context) Except(skip map[string]bool) iter.Seq2[string, any] {
 			}
 			return true
 		}
-		if !dicts(c.step.below...) || !dicts(c.layer.dicts...) {
+		if !dicts(c.store.opt.Job) || !dicts(c.step.below...) || !dicts(c.layer.dicts...) {
 			return
 		}
 		if c.host != "" && (!strs(hostMagicNames) || !emit("ansible_facts")) {

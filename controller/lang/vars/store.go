@@ -18,6 +18,7 @@
 //	host         host_vars (playbook, inventory), the host's own
 //	groups       by the precedence setting, deepest group first
 //	defaults     of the task's role, then of the others
+//	job          what a server says about its job, such as awx_job_id
 //
 // Looking a name up costs one probe per layer, whatever number of hosts and
 // variables there is.
@@ -46,6 +47,8 @@ type Options struct {
 	Home      string // home directory of who runs the controller
 	// Extra are the variables of -e; may be nil.
 	Extra *value.Dict
+	// Job are the variables that describe a server's job; may be nil.
+	Job *value.Dict
 	// Run are the magic variables that are the same everywhere: playbook
 	// options, version, interpreter. May be nil.
 	Run *value.Dict

@@ -280,9 +280,9 @@ func (c *Recording) Hosts(j *run.Project, u *union.Union, r *run.Request, callba
 	c.r.Args = j.Config.Bool("DISPLAY_ARGS_TO_STDOUT")
 	c.r.Verbosity, c.r.Debugging = j.Display.Verbosity, j.Display.Debugging
 	c.key, c.sources = digestKey(j), j.Inventory.Sources
-	if c.key != nil && j.Given != nil && j.Given.Len() > 0 {
+	if c.key != nil && j.Extra != nil && j.Extra.Len() > 0 {
 		mac := hmac.New(sha256.New, c.key)
-		mac.Write([]byte(events.Dump(j.Given, -1, true)))
+		mac.Write([]byte(events.Dump(j.Extra, -1, true)))
 		l.Variables = hex.EncodeToString(mac.Sum(nil)[:16])
 	}
 	l.HostVariables = hostVariables(c.key, j.Inventory, "")
