@@ -124,7 +124,7 @@ type timed struct {
 func (c *conversion) setSchedule(p *project, j *job, t timed) {
 	name := line(t.name)
 	for i := range t.times {
-		if why := (&jobs.Schedule{Cron: t.times[i].Cron, Days: t.times[i].Days, Zone: t.times[i].Zone}).Mistake(); t.times[i].Cron != "" && why != "" && t.why == "" {
+		if why := (&jobs.Schedule{Cron: t.times[i].Cron, At: t.times[i].At, Days: t.times[i].Days, Zone: t.times[i].Zone}).Mistake(); t.times[i].Every == "" && why != "" && t.why == "" {
 			t.times, t.why = nil, "it "+why
 			break
 		}

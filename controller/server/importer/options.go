@@ -84,7 +84,7 @@ func (c *conversion) onBranch(p *project, branch string) *project {
 // schedule's limit narrows the job's, so it cannot replace one.
 func (j *job) overrides(with *job) (limit string, vars map[string]any, ok bool) {
 	rest := with.clone()
-	if j.limit == "" && !strings.Contains(with.limit, "@") && strings.Trim(with.limit, ",:!& \t\r\n") != "" {
+	if j.limit == "" && !strings.Contains(with.limit, "@") && strings.Trim(strings.Join(strings.Fields(with.limit), ""), ",:!&") != "" {
 		limit, rest.limit = with.limit, ""
 	}
 	for name, v := range with.vars {
@@ -92,7 +92,8 @@ func (j *job) overrides(with *job) (limit string, vars map[string]any, ok bool) 
 			continue
 		}
 		if p, asked := j.prompts[name]; asked {
-			if p.Default = v; p.Mistake() != "" {
+			p.Default = v
+			if _, err := p.Value(p.DefaultText()); err != nil {
 				return "", nil, false
 			}
 			rest.prompts[name] = j.prompts[name]

@@ -88,6 +88,8 @@ func (s *Schedule) onceError() string {
 		return err.Error()
 	case s.once().IsZero():
 		return fmt.Sprintf("has at: %q, which is not a date and time such as 2027-01-15 02:00", s.At)
+	case s.once().Year() > 2999: // with its zone and spread, it must remain a time of RFC 3339
+		return "has an at after the year 2999"
 	}
 	return ""
 }

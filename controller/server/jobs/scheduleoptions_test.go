@@ -19,6 +19,7 @@ func TestScheduleOptions(t *testing.T) {
 		"{at: 2027-01-15 02:00}":                       "names no zone",
 		"{at: 2027-02-30 02:00, zone: UTC}":            "not a date",
 		"{at: 2027-01-15 02:00, zone: UTC, every: 1h}": "cannot be combined",
+		"{at: 9999-12-31 23:59, zone: UTC}":            "after the year 2999",
 		"{every: 1h, limit: ''}":                       "empty limit",
 		"{every: 1h, limit: 'web,&@hosts'}":            "names a file",
 		"{every: 1h, limit: web, catch_up: 1d}":        "catch_up",
