@@ -47,6 +47,15 @@ func TestApprovalIsNotifiedOnce(t *testing.T) {
 	}
 }
 
+func TestApprovalMailDoesNotSayThatTheRunStarted(t *testing.T) {
+	q := &model.Request{ID: 7, RunSpec: model.RunSpec{Project: "infra", Job: "site"}}
+	q.Requester.Name = "ana"
+	text := newFixture(t).describeApproval(q, &model.Review{}, "rejected").plain()
+	if !strings.Contains(text, "Requested by: ana") || strings.Contains(text, "Started by") {
+		t.Errorf("got %q, want ana only as the requester", text)
+	}
+}
+
 func TestLimitedScheduleHasItsOwnOutcome(t *testing.T) {
 	var subjects []string
 	for _, limit := range []string{"", "web", "db/1/2"} {

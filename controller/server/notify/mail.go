@@ -77,7 +77,7 @@ func (n *Notification) plain() string {
 	if n.Text != "" {
 		parts = append(parts, n.Text)
 	}
-	if n.Who != "" {
+	if n.Who != "" && n.Request == 0 { // the text of an approval names the requester
 		parts = append(parts, "Started by "+n.Who+".")
 	}
 	return strings.Join(append(parts, n.URL), "\n\n") + "\n"
