@@ -148,6 +148,18 @@ func TestReceivedGroupsAreShown(t *testing.T) {
 	ana.get("/access/people/ben").want(t, http.StatusOK, "ops, /dba")
 }
 
+func TestFirstLinkEndsWithAProvidersAdministrator(t *testing.T) {
+	p, s := newOIDCSite(t, auth.Options{}, func(*auth.OIDC) {})
+	first, _, err := s.access.FirstLink(t.Context())
+	if err != nil {
+		t.Fatal(err)
+	}
+	p.as(s.browser(), "1", "ben", nil).want(t, http.StatusSeeOther)
+	s.browser().get(first).want(t, http.StatusOK, "first administrator")
+	p.as(s.browser(), "2", "ana", map[string]any{"groups": []string{"leads"}}).want(t, http.StatusSeeOther)
+	s.browser().get(first).want(t, http.StatusNotFound, "of no use any more")
+}
+
 func TestReservedNames(t *testing.T) {
 	p, s := newOIDCSite(t, auth.Options{}, func(*auth.OIDC) {})
 	first, _, err := s.access.FirstLink(t.Context())

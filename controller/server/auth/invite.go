@@ -117,6 +117,11 @@ func (a *Access) Invited(ctx context.Context, secret string) (*model.Invitation,
 	if i == nil {
 		return nil, cmp.Or[error](err, errLink)
 	}
+	if i.Kind == model.InviteFirst {
+		if exists, err := a.DB.HasAdministrator(ctx, 0); err != nil || exists { // one has logged in with LDAP or OIDC
+			return nil, cmp.Or[error](err, errLink)
+		}
+	}
 	return i, nil
 }
 
