@@ -326,6 +326,9 @@ func parseKey(text, passphrase string) (any, error) {
 	pem := []byte(strings.TrimSpace(text) + "\n")
 	key, err := ssh.ParseRawPrivateKey(pem)
 	if _, locked := errors.AsType[*ssh.PassphraseMissingError](err); locked {
+		if passphrase == "" {
+			return nil, errors.New("it needs a passphrase: set ansible_ssh_private_key_passphrase")
+		}
 		key, err = ssh.ParseRawPrivateKeyWithPassphrase(pem, []byte(passphrase))
 	}
 	return key, err

@@ -137,6 +137,17 @@ func TestKeys(t *testing.T) {
 			}
 		})
 	}
+	t.Run("encrypted, in a variable", func(t *testing.T) {
+		key, err := os.ReadFile(locked)
+		if err != nil {
+			t.Fatal(err)
+		}
+		o := o
+		o.PrivateKeyFile, o.PrivateKey = stranger, string(key)
+		if e, want := refused(t, o), "it needs a passphrase: set ansible_ssh_private_key_passphrase"; !strings.Contains(e.Msg, want) {
+			t.Errorf("got %q, want %q", e.Msg, want)
+		}
+	})
 	t.Run("ssh-agent", func(t *testing.T) {
 		b, err := os.ReadFile(o.PrivateKeyFile)
 		if err != nil {
