@@ -36,26 +36,34 @@ func (e *Executor) buildSpec(s model.RunSpec, p *projects.Project, j *jobs.Job, 
 		return s, err
 	}
 	s.Options = normalizeLaunch(s.Options, j)
-	d := &model.Definition{
-		Playbooks: values(j.Playbook), Inventories: values(j.Inventory), Limit: j.Limit, Tags: j.Tags, SkipTags: j.SkipTags, Diff: j.Diff, Forks: j.Forks,
-		SSHKey: j.SSHKey, Vault: j.Vault, Secrets: j.Secrets, Env: EnvOf(j),
-		Vars: map[string]json.RawMessage{}, Prompts: map[string]model.PromptValue{}, ExtraVars: map[string]any{},
+	d, err := DefinitionOf(j)
+	if err != nil {
+		return s, err
 	}
-	var err error
 	if d.CoreBehavior, err = e.Projects.CoreBehavior(p); err != nil {
 		return s, userError("The project cannot run: %s.", err)
-	}
-	for name, v := range j.Vars {
-		if d.Vars[name], err = json.Marshal(masked(name, v)); err != nil {
-			return s, err
-		}
-		d.ExtraVars[name] = v
 	}
 	if err := addPrompts(d, s.Options, j); err != nil {
 		return s, err
 	}
 	s.Definition = d
 	return s, nil
+}
+
+// DefinitionOf returns the part of a definition that depends only on the job.
+func DefinitionOf(j *jobs.Job) (d *model.Definition, err error) {
+	d = &model.Definition{
+		Playbooks: values(j.Playbook), Inventories: values(j.Inventory), Limit: j.Limit, Tags: j.Tags, SkipTags: j.SkipTags, Diff: j.Diff, Forks: j.Forks,
+		SSHKey: j.SSHKey, Vault: j.Vault, Secrets: j.Secrets, Env: EnvOf(j),
+		Vars: map[string]json.RawMessage{}, Prompts: map[string]model.PromptValue{}, ExtraVars: map[string]any{},
+	}
+	for name, v := range j.Vars {
+		if d.Vars[name], err = json.Marshal(masked(name, v)); err != nil {
+			return nil, err
+		}
+		d.ExtraVars[name] = v
+	}
+	return d, nil
 }
 
 // RulesOf returns the rules of a job.

@@ -23,7 +23,7 @@ func functions() template.FuncMap {
 		},
 		"past":  func(t time.Time) bool { return !t.After(time.Now()) },
 		"minus": func(a, b int) int { return a - b }, "options": options,
-		"dict": dict, "promptValues": executor.PromptList, "specRows": specRows, "limited": limited, "hostURL": hostURL, "first": first, "join": strings.Join, "oneline": oneLine, "marked_code": markedCode, "loginhint": loginHint, "letter": func(b byte) string { return string(rune(b)) },
+		"dict": dict, "promptValues": executor.PromptList, "specRows": specRows, "jobRows": jobRows, "limited": limited, "hostURL": hostURL, "first": first, "join": strings.Join, "oneline": oneLine, "marked_code": markedCode, "loginhint": loginHint, "letter": func(b byte) string { return string(rune(b)) },
 	}
 }
 

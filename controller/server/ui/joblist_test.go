@@ -35,3 +35,28 @@ func TestJobPages(t *testing.T) {
 		}
 	}
 }
+
+func TestJobPageShowsDefinitionWithoutSecrets(t *testing.T) {
+	dir := t.TempDir()
+	for name, text := range map[string]string{
+		"site.yml": "- hosts: all\n",
+		"staging":  "web1\n",
+		"volant.yml": "jobs:\n  site: {playbook: site.yml, inventory: staging, ssh_key: deploy, push: main, notify: [ops, chat],\n" +
+			"    vars: {port: 8080, db_password: hunter22}}\n",
+	} {
+		if err := os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	page := newSite(t, dir).get("/jobs/infra/site", http.StatusOK)
+	for label, value := range map[string]string{
+		"Inventories": "staging", "SSH key": "deploy", "Runs on a push to": "main", "Notification targets": "ops, chat", "Variable port": "8080",
+	} {
+		if !strings.Contains(page, label+`</th><td class="mono spec">`+value+"<") {
+			t.Errorf("want the row %s: %s in:\n%s", label, value, page)
+		}
+	}
+	if strings.Contains(page, "hunter22") {
+		t.Error("want db_password masked, got its value")
+	}
+}

@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"volant/controller/server/executor"
+	"volant/controller/server/jobs"
 	"volant/controller/server/model"
 	"volant/controller/server/projects"
 )
@@ -237,6 +238,13 @@ func specRows(s model.RunSpec) (rows [][2]string) {
 	addIf(r.Timeout > 0, "Timeout", r.Timeout)
 	addIf(r.StopAboveHosts > 0, "Stop above failed hosts", r.StopAboveHosts)
 	addIf(r.StopAbovePercent > 0, "Stop above percent of failed hosts", r.StopAbovePercent)
-	add("Digest", s.Digest())
 	return rows
+}
+
+// jobRows lists how a job is defined, as label and value.
+func jobRows(j *jobs.Job) ([][2]string, error) {
+	d, err := executor.DefinitionOf(j)
+	rows := specRows(model.RunSpec{Definition: d, Rules: executor.RulesOf(j), Options: model.Options{Check: j.Check}})
+	rows = append(rows, [2]string{"Runs on a push to", j.Push}, [2]string{"Notification targets", strings.Join(j.Notify, ", ")})
+	return slices.DeleteFunc(rows, func(row [2]string) bool { return row[1] == "" }), err
 }
