@@ -71,10 +71,6 @@ func (v view) of(table string) string {
 		where = v.visible("project || '/' || job")
 	case "callers", "enrolments":
 		where = v.visible("CASE WHEN project = '' THEN '' ELSE project || '/' END")
-	case "schedules":
-		where = v.visible("name")
-	case "firings":
-		where = v.visible("schedule")
 	case "findings":
 		where = "EXISTS (SELECT 1" + from("runs") + " AND o.id = t.run)"
 	case "notice_tries":
@@ -105,16 +101,12 @@ func hostsView(schema, own string) string {
 		" FROM " + schema + "hosts t WHERE EXISTS (SELECT 1" + own + ")"
 }
 
-// visible returns the condition that the caller may view a model.Owner. As in the name of a
-// schedule, a blank and more text may follow the job.
+// visible returns the condition that the caller may view a model.Owner.
 func (v view) visible(owner string) string {
 	quote := func(s string) string { return "'" + strings.ReplaceAll(CleanText(s), "'", "''") + "'" }
-	between := func(from, to string) string {
-		return owner + " >= " + quote(from) + " AND " + owner + " < " + quote(to)
-	}
 	shown, hidden := []string{"false"}, []string{"false"}
 	for _, project := range slices.Sorted(maps.Keys(v.Projects)) {
-		all := between(project+"/", project+"0") // 0 follows the slash
+		all := owner + " >= " + quote(project+"/") + " AND " + owner + " < " + quote(project+"0") // 0 follows the slash
 		if v.May(model.RightView, project, "") {
 			shown = append(shown, all)
 			continue
@@ -122,7 +114,7 @@ func (v view) visible(owner string) string {
 		hidden = append(hidden, all)
 		for _, job := range slices.Sorted(maps.Keys(v.Projects[project].Jobs)) {
 			if v.May(model.RightView, project, job) {
-				shown = append(shown, between(project+"/"+job, project+"/"+job+"!")) // ! follows the blank
+				shown = append(shown, owner+" = "+quote(project+"/"+job))
 			}
 		}
 	}

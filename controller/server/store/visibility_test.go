@@ -14,6 +14,8 @@ func TestEveryTableIsClassified(t *testing.T) {
 		"people", "invitations", "sessions", "tokens", "audit", "login_attempts", "pause", "servers", "shared_values", "sealed_secrets",
 		// Found only by a key from a restricted row.
 		"inventories", "host_sets", "set_hosts", "texts", "packages", "package_sets", "contents", "record_facts",
+		// Found only by the name of a visible job.
+		"schedules", "firings",
 		// Read only on behalf of the server. runindex.Visible guards records.
 		"project_commits", "project_files", "records", "record_chunks",
 	}
@@ -34,7 +36,7 @@ func TestQueriesFollowPermissions(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer db.Close() //nolint:errcheck // the directory is removed
-	owners := []model.Owner{"", "?", "gone/a", "it's/a", "shop-2/a", "shop/", "shop/a", "shop/a-2", "shop/ab"}
+	owners := []model.Owner{"", "?", "gone/a", "it's/a", "shop 2/a", "shop-2/a", "shop/", "shop/a", "shop/a 2", "shop/a-2", "shop/ab"}
 	for _, owner := range owners {
 		if _, err := db.write.ExecContext(t.Context(), "INSERT INTO jobs (name, run, at, owner) VALUES ($1, '', 0, $1)", owner); err != nil {
 			t.Fatal(err)
