@@ -32,6 +32,7 @@ const hidden, absent = "feedbee", "deadbee"
 type teamSite struct {
 	*routeSite
 	dir           string
+	settings      *settings.Settings
 	db            *store.DB
 	users         map[string]*routeSite
 	finished      string // IDs of hidden runs
@@ -70,7 +71,7 @@ projects:
 		o.Settings.Database = storetest.URL(t)
 	}
 	address, server := started(t, o)
-	s := &teamSite{routeSite: &routeSite{t: t, address: address, session: administrator(t, address, server)}, dir: o.Dir, users: map[string]*routeSite{}, started: time.Now().Add(-time.Hour)}
+	s := &teamSite{routeSite: &routeSite{t: t, address: address, session: administrator(t, address, server)}, dir: o.Dir, settings: o.Settings, users: map[string]*routeSite{}, started: time.Now().Add(-time.Hour)}
 	if storetest.OnPostgres() {
 		s.db = storetest.Connect(t, o.Settings.Database)
 	} else {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
 	"net/http"
 	"os"
 	"time"
@@ -13,6 +14,7 @@ import (
 	"github.com/danielgtaylor/huma/v2/sse"
 
 	"volant/controller/record"
+	"volant/controller/server/auth"
 	"volant/controller/server/damage"
 	"volant/controller/server/model"
 )
@@ -43,7 +45,7 @@ func (a *API) runRecord(ctx context.Context, in *struct {
 	return &huma.StreamResponse{Body: func(ctx huma.Context) {
 		ctx.SetHeader("Content-Type", "application/zstd")
 		ctx.SetHeader("Content-Disposition", fmt.Sprintf("attachment; filename=%q", in.Run+record.Suffix))
-		a.copyFile(ctx, path, in.Follow)
+		a.copyFile(ctx, in.Run, path, in.Follow)
 	}}, nil
 }
 
@@ -85,13 +87,14 @@ func binary(kind, what string) map[string]*huma.Response {
 }
 
 // copyFile sends a record. follow sends what is added, too, until the run has ended.
-func (a *API) copyFile(ctx huma.Context, path string, follow bool) {
+func (a *API) copyFile(ctx huma.Context, id, path string, follow bool) {
 	f, err := os.Open(path)
 	if err != nil {
 		ctx.SetStatus(http.StatusNotFound)
 		return
 	}
-	out := http.NewResponseController(writerOf(ctx))
+	defer f.Close() //nolint:errcheck // only read
+	out, revoked := http.NewResponseController(writerOf(ctx)), a.revoked(ctx.Context(), id)
 	_ = out.SetWriteDeadline(time.Time{}) // a long run takes its time
 	for follow {
 		going := record.Going(path) // before the rest is read: it is complete then
@@ -106,13 +109,35 @@ func (a *API) copyFile(ctx huma.Context, path string, follow bool) {
 		case <-ctx.Context().Done():
 			follow = false
 		}
+		if revoked() {
+			return
+		}
 	}
-	defer f.Close()                    //nolint:errcheck // only read
 	_, _ = f.WriteTo(ctx.BodyWriter()) // a client that left
 }
 
 // followEvery is how often a record is looked at that grows.
 const followEvery = 100 * time.Millisecond
+
+// recheckEvery is how often a stream checks the rights of its caller.
+const recheckEvery = time.Second
+
+// revoked returns a function that reports whether the caller of a stream has lost access to its run.
+func (a *API) revoked(ctx context.Context, id string) func() bool {
+	checked := time.Now()
+	return func() bool {
+		if time.Since(checked) < recheckEvery {
+			return false
+		}
+		checked = time.Now()
+		ctx, ok := auth.Recheck(ctx)
+		if !ok || model.PermissionsFrom(ctx).SeesAll() || a.Live.Find(ctx, id) != nil {
+			return !ok
+		}
+		_, err := a.History.Record(ctx, id)
+		return errors.Is(err, fs.ErrNotExist)
+	}
+}
 
 func writerOf(ctx huma.Context) http.ResponseWriter {
 	_, w := humago.Unwrap(ctx)
@@ -121,10 +146,10 @@ func writerOf(ctx huma.Context) http.ResponseWriter {
 
 // follow sends an event whenever a run changes. It reports whether the run has ended.
 func (a *API) follow(ctx context.Context, id string, send sse.Sender, event func(*record.Report) any) bool {
-	run := a.Live.Find(ctx, id)
+	run, revoked := a.Live.Find(ctx, id), a.revoked(ctx, id)
 	for known := uint64(0); run != nil; {
 		version, over, err := run.Wait(ctx, known)
-		if err != nil {
+		if err != nil || revoked() {
 			return false
 		}
 		var data any

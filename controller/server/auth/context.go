@@ -10,6 +10,7 @@ type (
 	contextKey struct{}
 	addressKey struct{}
 	sessionKey struct{}
+	recheckKey struct{}
 )
 
 // With returns a context that carries a user.

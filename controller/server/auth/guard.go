@@ -170,7 +170,7 @@ func (a *Access) Guard(next http.Handler) http.Handler {
 			a.refuse(w, r, http.StatusForbidden, err)
 			return
 		}
-		next.ServeHTTP(w, r)
+		next.ServeHTTP(w, a.withRecheck(r, ruleOf(path)))
 	})
 }
 
