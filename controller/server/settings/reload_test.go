@@ -83,6 +83,16 @@ func TestCheckComplete(t *testing.T) {
 	}
 }
 
+func TestTruncatedFileKeepsUser(t *testing.T) {
+	const head = "projects:\n  p:\n    path: /p\n    access: {}\n"
+	old := parsed(t, head+"    user: p\n")
+	for _, confirmed := range []bool{false, true} {
+		if err := old.CheckComplete(parsed(t, head), confirmed); (err == nil) != confirmed {
+			t.Errorf("expected acceptance without the user to be %t, got %v", confirmed, err)
+		}
+	}
+}
+
 func TestWatcherFollowsLinksAndWaitsForWriters(t *testing.T) {
 	t.Chdir(t.TempDir())
 	w := Watcher{Dir: "."}

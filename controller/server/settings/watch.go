@@ -54,6 +54,11 @@ func (s *Settings) CheckComplete(next *Settings, confirmed bool) error {
 	if confirmed || bytes.HasSuffix(source.UTF8(text), []byte("\n")) && !bytes.HasPrefix(before, text) {
 		return nil
 	}
+	for name, p := range next.Projects {
+		if p.User == "" && s.Projects[name].User != "" {
+			return fmt.Errorf("%s looks truncated, which would run the project %s as the server's user; send SIGHUP to apply it", Name, name)
+		}
+	}
 	restricted := next.Policy().Restricted
 	for name := range s.Policy().Restricted {
 		// Without any access, roles decide who sees the runs of a removed project.
