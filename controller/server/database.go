@@ -57,6 +57,11 @@ func (s *Server) openData(ctx context.Context) (err error) {
 	if err != nil {
 		return errors.Join(err, s.db.Close(), s.lock.Close())
 	}
+	if sqlite {
+		if err := s.db.DeleteStaleOwners(ctx); err != nil { // a server with a full disk or a damaged database must start
+			s.Log.Error("Checking the projects of hosts failed; run volant serve reindex", "error", err)
+		}
+	}
 	return nil
 }
 

@@ -307,7 +307,13 @@ func TestOtherTeamsSeeNothing(t *testing.T) {
 		}
 	})
 	t.Run("rows of an earlier release", func(t *testing.T) {
-		storetest.Exec(t, s.db, "UPDATE runs SET request = 77 WHERE origin = '' AND owner <> ''; UPDATE runs SET owner = NULL; UPDATE jobs SET owner = NULL; DELETE FROM host_owners")
+		check(t, s.db.DeleteStaleOwners(t.Context()))
+		if storetest.Value[int](t, s.db, "SELECT count(*) FROM host_owners") == 0 {
+			t.Error("the owners of hosts were deleted, want them kept while the index is current")
+		}
+		storetest.Exec(t, s.db, "UPDATE runs SET request = 77 WHERE origin = '' AND owner <> ''; UPDATE runs SET owner = NULL; UPDATE jobs SET owner = NULL")
+		storetest.Exec(t, s.db, "UPDATE host_owners SET owner = 'shop/x' || owner") // as if reindexing had given the IDs to other hosts
+		check(t, s.db.DeleteStaleOwners(t.Context()))
 		ctx := model.WithPermissions(t.Context(), &model.Permissions{Projects: map[string]model.ProjectRights{"shop": {Project: model.RightView}}})
 		for _, want := range []string{"0 [] []", "1 [shop/deploy] [offline shared shop-host]"} {
 			runs, runsErr := s.db.Runs(ctx, model.RunQuery{})

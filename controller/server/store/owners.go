@@ -2,6 +2,7 @@ package store
 
 import (
 	"context"
+	"errors"
 	"time"
 
 	"volant/controller/server/model"
@@ -55,4 +56,17 @@ func (tx *Tx) AssignOwners(ctx context.Context) (bool, error) {
 		}
 	}
 	return tx.modifies(ctx, "UPDATE runs SET owner = "+owner+" WHERE id IN "+batch)
+}
+
+// DeleteStaleOwners forgets who may view hosts and inventories if an earlier release has rebuilt the
+// index. That release leaves these rows behind, and SQLite gives their IDs to other hosts.
+func (d *DB) DeleteStaleOwners(ctx context.Context) error {
+	stale, err := selectValue[bool](ctx, d.Reader, `SELECT EXISTS (SELECT 1 FROM host_owners) AND NOT EXISTS (SELECT 1 FROM runs WHERE owner IS NOT NULL)
+		AND (EXISTS (SELECT 1 FROM runs) OR NOT EXISTS (SELECT 1 FROM hosts))`)
+	if !stale || err != nil {
+		return err
+	}
+	return d.Update(ctx, func(tx *Tx) error {
+		return errors.Join(tx.execute(ctx, "DELETE FROM host_owners"), tx.execute(ctx, "DELETE FROM inventory_owners"))
+	})
 }
