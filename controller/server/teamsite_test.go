@@ -203,7 +203,10 @@ func (s *teamSite) fill() {
 
 	until := time.Now().Add(time.Hour).Format(time.RFC3339)
 	testwait.Until(s.t, "the finding", func() bool {
-		return strings.Contains(owner.want(http.StatusOK, "GET /api/v1/fleet", ""), `"job":"`+job+`","task":"any `) && strings.Contains(owner.want(http.StatusOK, "GET /", ""), hidden+"-live")
+		sees := func(u *routeSite) bool { // each has a cached fleet of its own
+			return strings.Contains(u.want(http.StatusOK, "GET /api/v1/fleet", ""), `"job":"`+job+`","task":"any `)
+		}
+		return sees(owner) && sees(s.routeSite) && strings.Contains(owner.want(http.StatusOK, "GET /", ""), hidden+"-live")
 	})
 	owner.want(http.StatusCreated, "POST /api/v1/findings/marks", fmt.Sprintf(`{"state": "failing", "job": %q, "task": "any %s-task", "reason": "%[2]s-mark"}`, job, hidden))
 	// The silence is also for the job of the guest, who sees it.
