@@ -11,7 +11,6 @@ import (
 	"os"
 	"path/filepath"
 	"strconv"
-	"strings"
 	"time"
 
 	"volant/controller/fleet"
@@ -48,11 +47,12 @@ func (s *Server) newRelay(ctx context.Context) error {
 	hosts.Changed = func() { s.db.Notify(callersTopic) }
 	hosts.HasProject = func(name string) bool { _, ok := s.Settings.Current().Projects[name]; return ok }
 	s.writeInventories(ctx, hosts)
-	web := &relay.Web{Hosts: hosts, Agents: s.Agents, Address: s.Settings.Relay.Address, Key: id.Public(), Log: s.Log, Controllers: s.controllers}
+	access := &relay.Access{Settings: s.Settings, User: s.projectUser, Keys: s.controllerKeys}
+	web := &relay.Web{Hosts: hosts, Agents: s.Agents, Address: s.Settings.Relay.Address, Key: id.Public(), Log: s.Log, Access: access}
 	if err := s.writeCall(ctx, hosts, id.Public()); err != nil {
 		return err
 	}
-	s.relay = relay.New(relay.Options{Identity: id, Hosts: hosts, Address: s.Settings.Relay.Address, Web: web.Handler(), Log: s.Log})
+	s.relay = relay.New(relay.Options{Identity: id, Hosts: hosts, Address: s.Settings.Relay.Address, Web: web.Handler(), Log: s.Log, Access: access})
 	if s.db.Shared() {
 		s.relay.Peers = &relay.Peers{Addresses: s.cluster.Relays, Token: hex.EncodeToString(s.cluster.Sealer.Derive("relay peers"))}
 	}
@@ -76,6 +76,7 @@ func (s *Server) keepInventories(ctx context.Context, changed <-chan struct{}) {
 			return
 		}
 		begun := time.Now()
+		s.relay.Recheck()
 		s.writeInventories(ctx, s.relay.Hosts)
 		if s.db.Shared() {
 			_ = s.relay.DropRemoved(ctx) // writeInventories has reported a database that fails
@@ -135,29 +136,6 @@ func (s *Server) connected() map[string]time.Time {
 		return nil
 	}
 	return s.relay.Names()
-}
-
-// controllers are the keys of the runs of all servers.
-func (s *Server) controllers() (map[string]ed25519.PublicKey, error) {
-	out := s.cluster.Controllers()
-	for dir, u := range s.projects.StateDirs() {
-		name := s.Name
-		if u != nil {
-			_, machine, _ := strings.Cut(s.Name, "@")
-			name = u.Name + "@" + machine
-		}
-		err := u.Do(func() error {
-			key, err := keyfile.Load(filepath.Join(dir, "controller.key"))
-			if err == nil {
-				out[name] = key.Public().(ed25519.PublicKey)
-			}
-			return err
-		})
-		if err != nil {
-			return nil, err
-		}
-	}
-	return out, nil
 }
 
 // serveRelay lets agents call until ctx ends.

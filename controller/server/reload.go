@@ -137,6 +137,7 @@ func (r *reloader) extendRelay(ctx context.Context) (failed error) {
 	if r.relay == nil {
 		return nil
 	}
+	r.relay.Recheck()
 	r.writeInventories(ctx, r.relay.Hosts) // which also creates the directories
 	for dir, u := range r.projects.StateDirs() {
 		if _, ok := r.served[dir]; ok {

@@ -4,6 +4,7 @@ package callhome
 
 import (
 	"context"
+	cryptorand "crypto/rand"
 	"errors"
 	"io"
 	"log/slog"
@@ -124,7 +125,8 @@ var errUnknown = errors.New("the server does not know this host, and its token i
 // hold serves what comes over a connection until it ends.
 func (c *Caller) hold(ctx context.Context, s home.Call, conn session.Conn) error {
 	defer conn.Close(session.CodeShutdown, "the agent ends") //nolint:errcheck // it may have ended
-	welcome, beats, err := c.greet(ctx, conn, s.Token)
+	nonce := cryptorand.Text()
+	welcome, beats, err := c.greet(ctx, conn, s.Token, nonce)
 	if err != nil {
 		return err
 	}
@@ -143,6 +145,7 @@ func (c *Caller) hold(ctx context.Context, s home.Call, conn session.Conn) error
 	work.Go(func() { c.renew(ctx, s) })                     // ends with ctx
 	work.Go(func() { c.follow(ctx, conn, s.Addresses[0]) }) // as above
 	work.Go(func() { beat(ctx, beats) })                    // as above
+	work.Go(func() { c.followKeys(s, nonce, beats) })       // ends when beat resets the stream
 	links := make(chan struct{}, maxLinks)
 	for {
 		stream, err := conn.AcceptStream(ctx)
@@ -192,7 +195,7 @@ func (c *Caller) note(s home.Call, w outbound.Welcome) {
 }
 
 // greet says who calls, on a stream that then carries the heartbeats.
-func (c *Caller) greet(ctx context.Context, conn session.Conn, token string) (w outbound.Welcome, stream session.Stream, err error) {
+func (c *Caller) greet(ctx context.Context, conn session.Conn, token, nonce string) (w outbound.Welcome, stream session.Stream, err error) {
 	ctx, cancel := context.WithTimeout(ctx, outbound.AnswerWithin)
 	defer cancel()
 	stream, err = conn.OpenStream(ctx)
@@ -201,7 +204,7 @@ func (c *Caller) greet(ctx context.Context, conn session.Conn, token string) (w 
 	}
 	defer context.AfterFunc(ctx, stream.Reset)()
 	hello := c.Hello
-	hello.Token = token
+	hello.Token, hello.Nonce = token, nonce
 	if err := outbound.Write(stream, hello); err != nil {
 		return w, nil, err
 	}
@@ -212,7 +215,7 @@ func (c *Caller) greet(ctx context.Context, conn session.Conn, token string) (w 
 // beat sends heartbeats until ctx ends. Their intervals vary, so that agents which a run has
 // brought into step fall out of it again.
 func beat(ctx context.Context, stream session.Stream) {
-	defer context.AfterFunc(ctx, stream.Reset)()
+	context.AfterFunc(ctx, stream.Reset)
 	for {
 		select {
 		case <-time.After(session.Heartbeat - rand.N(session.Heartbeat/3)):

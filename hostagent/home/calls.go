@@ -25,6 +25,8 @@ type Call struct {
 	// OverSSH is set where a controller that logged in over SSH asked for it. Whether that
 	// may still log in goes on counting.
 	OverSSH bool `json:"over_ssh,omitempty"`
+	// Restricted says that Controllers are only some of the server's; see ReplaceKeys.
+	Restricted bool `json:"restricted,omitempty"`
 }
 
 // Called is a controller whose server the agent calls.
@@ -76,7 +78,7 @@ func (h Home) AddCall(c Call) error {
 		if !o.Relay.Equal(c.Relay) {
 			continue
 		}
-		c.OverSSH = c.OverSSH && o.OverSSH
+		c.OverSSH, c.Restricted = c.OverSSH && o.OverSSH, c.Restricted || o.Restricted
 		for _, k := range o.Controllers {
 			if !slices.ContainsFunc(c.Controllers, func(n Called) bool { return n.Key.Equal(k.Key) }) {
 				c.Controllers = append(c.Controllers, k)
@@ -125,23 +127,27 @@ func (h Home) saveCalls(list []Call) error {
 // Renew keeps up the leases of a server's controllers while the agent is connected to it.
 func (h Home) Renew(c Call) error {
 	return h.changeControllers(func(list []Controller) []Controller {
-		now := time.Now().UTC().Truncate(time.Second)
 		if calls, err := h.Calls(); err == nil { // controllers come and go while the connection lasts
 			if i := slices.IndexFunc(calls, func(o Call) bool { return o.Relay.Equal(c.Relay) }); i >= 0 {
 				c = calls[i]
 			}
 		}
-		for _, k := range c.Controllers {
-			i := slices.IndexFunc(list, func(o Controller) bool { return o.Key.Equal(k.Key) })
-			switch {
-			case i >= 0:
-				list[i].Expires = now.Add(DefaultLease)
-			case !c.OverSSH:
-				list = append(list, Controller{Key: k.Key, Name: k.Name, Local: true, Renewed: now, Expires: now.Add(DefaultLease)})
-			}
-		}
-		return list
+		return c.renew(list)
 	})
+}
+
+func (c *Call) renew(list []Controller) []Controller {
+	now := time.Now().UTC().Truncate(time.Second)
+	for _, k := range c.Controllers {
+		i := slices.IndexFunc(list, func(o Controller) bool { return o.Key.Equal(k.Key) })
+		switch {
+		case i >= 0:
+			list[i].Expires = now.Add(DefaultLease)
+		case !c.OverSSH:
+			list = append(list, Controller{Key: k.Key, Name: k.Name, Local: true, Renewed: now, Expires: now.Add(DefaultLease)})
+		}
+	}
+	return list
 }
 
 // JoinedFile says what servers answered last.

@@ -40,6 +40,8 @@ type Hello struct {
 	// Streams says that the agent accepts session.Identity.DialStream. Older agents only
 	// accept a tunnel.
 	Streams bool `json:"streams,omitempty"`
+	// Nonce is random for each connection. An agent that sends one takes SignedKeys.
+	Nonce string `json:"nonce,omitempty"`
 }
 
 // Welcome answers a Hello.

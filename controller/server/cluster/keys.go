@@ -22,6 +22,7 @@ import (
 	"volant/internal/keyfile"
 	"volant/internal/source"
 	"volant/wire"
+	"volant/wire/outbound"
 	"volant/wire/session"
 )
 
@@ -118,7 +119,7 @@ func (m *Member) ownCard(others map[string]card) (own card, failed error) {
 	own = card{Name: m.Name, Relay: m.Relay, Projects: m.config().Projects, Keys: map[string]ed25519.PublicKey{}, Vouchers: map[string]session.Voucher{}}
 	expires := time.Now().Truncate(day).Add(voucherLife) // the card changes once a day
 	for dir, u := range m.config().StateDirs {
-		key, err := controllerKey(dir, u)
+		key, err := ControllerKey(dir, u)
 		if err != nil {
 			failed = errors.Join(failed, err)
 			continue
@@ -134,7 +135,8 @@ func (m *Member) ownCard(others map[string]card) (own card, failed error) {
 	return own, failed
 }
 
-func controllerKey(dir string, u *osuser.User) (key ed25519.PrivateKey, err error) {
+// ControllerKey returns the key in a state directory, which it creates if there is none.
+func ControllerKey(dir string, u *osuser.User) (key ed25519.PrivateKey, err error) {
 	path := filepath.Join(dir, "controller.key")
 	err = u.Do(func() (err error) {
 		if _, err := readFile(path); err != nil && !os.IsNotExist(err) {
@@ -164,17 +166,29 @@ func (m *Member) forRuns(user string, cards map[string]card, revoked map[string]
 	return out
 }
 
-// Controllers are the keys of the other servers' runs, by name.
-func (m *Member) Controllers() map[string]ed25519.PublicKey {
+// Controllers are the keys of the other servers' runs, by user; "" is a server's own.
+func (m *Member) Controllers() map[string][]outbound.Controller {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	out := map[string]ed25519.PublicKey{}
+	out := map[string][]outbound.Controller{}
 	for id, c := range m.cards {
 		if !ByID(m.servers, id).Up() {
 			continue
 		}
 		for user, key := range c.Keys {
-			out[c.keyName(user)] = key
+			out[user] = append(out[user], outbound.Controller{Key: key, Name: c.keyName(user)})
+		}
+	}
+	return out
+}
+
+// Vouchers are those that the other servers have signed for this one's own key.
+func (m *Member) Vouchers() (out []session.Voucher) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	for _, c := range m.cards {
+		if v, ok := c.Vouchers[m.ID+"/"]; ok && v.Expires > time.Now().Unix() {
+			out = append(out, v)
 		}
 	}
 	return out

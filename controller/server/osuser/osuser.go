@@ -79,6 +79,9 @@ func (u *User) checkHome() error {
 	return nil
 }
 
+// ID returns the user ID.
+func (u *User) ID() int { return u.uid }
+
 // StateDir is where `volant` of this user keeps keys, journals and what it knows of agents.
 func (u *User) StateDir() string { return filepath.Join(u.Home, ".local", "state", "volant") }
 

@@ -81,7 +81,7 @@ func FuzzRelay(f *testing.F) {
 				t.Errorf("the agent got %q from a peer, want %q", got, rest)
 			}
 		case fromRun:
-			got := forwarded(r, func() { outbound.ServeLocal(t.Context(), scripted{in: bytes.NewReader(in)}, r.lead) })
+			got := forwarded(r, func() { outbound.ServeLocal(t.Context(), scripted{in: bytes.NewReader(in)}, r.lead("")) })
 			want, asked := bytes.CutPrefix(in, fuzzKey)
 			if !asked {
 				want = nil

@@ -16,7 +16,7 @@ import (
 )
 
 // ListenRuns opens the socket by which runs ask for agents. Every user of the machine may
-// connect to it: agents let in only those whose keys they know.
+// connect to it: Access decides, and agents let in only those whose keys they know.
 func ListenRuns(path string) (*net.UnixListener, error) {
 	if err := os.Remove(path); err != nil && !errors.Is(err, fs.ErrNotExist) { // left by a server that was killed
 		return nil, fmt.Errorf("opening the socket for runs: %w", err)
@@ -55,14 +55,27 @@ func (r *Relay) acceptRuns(ctx context.Context, l *net.UnixListener) {
 		places <- struct{}{}
 		runs.Go(func() { // ends with the run's connection, or with ctx
 			defer func() { <-places }()
-			outbound.ServeLocal(ctx, c, r.lead)
+			outbound.ServeLocal(ctx, c, r.lead(r.Access.peerUser(c)))
 		})
 	}
 }
 
-// lead connects a run with an agent until either ends.
-func (r *Relay) lead(ctx context.Context, run io.ReadWriteCloser, key ed25519.PublicKey) {
-	stream, w := r.open(ctx, key)
+// lead returns a function that connects a user's run with an agent until either ends.
+func (r *Relay) lead(user string) func(context.Context, io.ReadWriteCloser, ed25519.PublicKey) {
+	return func(ctx context.Context, run io.ReadWriteCloser, key ed25519.PublicKey) {
+		r.connect(ctx, user, run, key, func(ctx context.Context) (io.ReadWriteCloser, outbound.Welcome) { return r.open(ctx, user, key) })
+	}
+}
+
+// connect joins a run with the stream that open returns, for as long as its user may reach the agent.
+func (r *Relay) connect(ctx context.Context, user string, run io.ReadWriteCloser, key ed25519.PublicKey, open func(context.Context) (io.ReadWriteCloser, outbound.Welcome)) {
+	ctx, done, ok := r.authorize(ctx, user, key)
+	defer done()
+	if !ok {
+		_ = outbound.Write(run, outbound.Welcome{Refused: notAllowed}) // the run may have gone
+		return
+	}
+	stream, w := open(ctx)
 	_ = outbound.Write(run, w) // Splice notices a run that has gone
 	if stream != nil {
 		outbound.Splice(ctx, run, stream)
@@ -70,12 +83,12 @@ func (r *Relay) lead(ctx context.Context, run io.ReadWriteCloser, key ed25519.Pu
 }
 
 // open opens a stream to an agent. Where there is none, the answer for the run says why.
-func (r *Relay) open(ctx context.Context, key ed25519.PublicKey) (io.ReadWriteCloser, outbound.Welcome) {
+func (r *Relay) open(ctx context.Context, user string, key ed25519.PublicKey) (io.ReadWriteCloser, outbound.Welcome) {
 	switch here, at := r.find(ctx, key); {
 	case here != nil:
 		return here.open(ctx)
 	case at != nil:
-		return at.open(ctx, key)
+		return at.open(ctx, user, key)
 	}
 	return nil, outbound.Welcome{Refused: r.Hosts.absent(ctx, key)}
 }

@@ -49,6 +49,7 @@ type peerAgent struct {
 // peerRequest begins a stream. It asks for a link to an agent, or else for a peerList.
 type peerRequest struct {
 	Agent   []byte `json:"agent,omitempty"`
+	User    string `json:"user,omitempty"`    // whose run asks; empty if unknown
 	Version uint64 `json:"version,omitempty"` // of the list that the asking relay has
 }
 
@@ -186,8 +187,8 @@ func (p *peer) ask(ctx context.Context, req peerRequest, read func(io.Reader) er
 }
 
 // open is Relay.open for an agent of the peer.
-func (p *peer) open(ctx context.Context, key ed25519.PublicKey) (_ io.ReadWriteCloser, w outbound.Welcome) {
-	s, err := p.ask(ctx, peerRequest{Agent: key}, func(s io.Reader) error { return outbound.Read(s, &w) })
+func (p *peer) open(ctx context.Context, user string, key ed25519.PublicKey) (_ io.ReadWriteCloser, w outbound.Welcome) {
+	s, err := p.ask(ctx, peerRequest{Agent: key, User: user}, func(s io.Reader) error { return outbound.Read(s, &w) })
 	if err != nil {
 		return nil, outbound.Welcome{Refused: "the server that this host calls does not answer"}
 	}

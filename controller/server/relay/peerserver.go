@@ -69,11 +69,7 @@ func (r *Relay) answerPeer(s session.Stream) {
 	r.mu.Lock()
 	a := r.agents[string(req.Agent)]
 	r.mu.Unlock()
-	stream, w := a.open(s.Context())
-	_ = outbound.Write(s, w) // Splice notices a peer that has gone
-	if stream != nil {
-		outbound.Splice(s.Context(), outbound.Local{Stream: s}, stream)
-	}
+	r.connect(s.Context(), req.User, outbound.Local{Stream: s}, req.Agent, a.open)
 }
 
 // listFor lists the agents that are connected here, unless the peer has this version.

@@ -12,7 +12,6 @@ import (
 	"crypto/ed25519"
 	"crypto/tls"
 	"errors"
-	"io"
 	"log/slog"
 	"net"
 	"net/http"
@@ -33,8 +32,9 @@ type Options struct {
 	Web http.Handler
 	Log *slog.Logger
 	// Begun is when the server started, zero for now: agents take a while to come back.
-	Begun time.Time
-	Peers *Peers // nil for a single server
+	Begun  time.Time
+	Peers  *Peers // nil for a single server
+	Access *Access
 }
 
 // Relay knows which agents are connected.
@@ -42,6 +42,7 @@ type Relay struct {
 	Options
 
 	greeted chan struct{} // holds one for each agent that has not said yet who it is
+	recheck chan struct{}
 
 	mu       sync.Mutex
 	agents   map[string]*agent        // by key
@@ -53,10 +54,11 @@ type Relay struct {
 
 // agent is one that is connected.
 type agent struct {
-	conn    session.Conn
-	name    string // of the host
-	since   time.Time
-	streams bool // see wire.Hello
+	conn     session.Conn
+	name     string // of the host
+	since    time.Time
+	streams  bool // see wire.Hello
+	greeting *greeting
 }
 
 // New makes a relay.
@@ -64,7 +66,7 @@ func New(o Options) *Relay {
 	if o.Begun.IsZero() {
 		o.Begun = time.Now()
 	}
-	return &Relay{Options: o, greeted: make(chan struct{}, maxNew), agents: map[string]*agent{}, awaited: map[string]chan struct{}{}, version: 1, peers: map[*peer]bool{}}
+	return &Relay{Options: o, greeted: make(chan struct{}, maxNew), recheck: make(chan struct{}, 1), agents: map[string]*agent{}, awaited: map[string]chan struct{}{}, version: 1, peers: map[*peer]bool{}}
 }
 
 const (
@@ -112,6 +114,7 @@ func (r *Relay) Serve(ctx context.Context, udp *net.UDPConn, tcp net.Listener, l
 	for _, l := range local {
 		work.Go(func() { r.acceptRuns(ctx, l) }) // ends with l
 	}
+	work.Go(func() { r.keepAccess(ctx) })            // ends with ctx
 	work.Go(func() { r.keepPeers(ctx) })             // ends with ctx
 	work.Go(func() { r.Hosts.Keep(ctx, r.present) }) // ends with ctx
 	for {
@@ -179,7 +182,7 @@ func (r *Relay) keep(ctx context.Context, conn session.Conn) {
 		time.AfterFunc(time.Second, func() { _ = conn.Close(session.CodeRefused, welcome.Refused) }) // it reads the reason first
 		return
 	}
-	a := &agent{conn: conn, name: welcome.Name, since: time.Now(), streams: welcome.Streams}
+	a := &agent{conn: conn, name: welcome.Name, since: time.Now(), streams: welcome.Streams, greeting: beats}
 	r.mu.Lock()
 	before := r.agents[string(key)]
 	r.agents[string(key)] = a
@@ -189,6 +192,7 @@ func (r *Relay) keep(ctx context.Context, conn session.Conn) {
 	if before != nil {
 		_ = before.conn.Close(session.CodeReplaced, "the agent has called again")
 	}
+	r.sendKeys(ctx, a)
 	for beat := make([]byte, outbound.HeartbeatSize); err == nil; {
 		_, err = beats.Read(beat)
 	}
@@ -203,7 +207,7 @@ func (r *Relay) keep(ctx context.Context, conn session.Conn) {
 }
 
 // greet answers the Hello of an agent. Its heartbeats follow on the same stream.
-func (r *Relay) greet(ctx context.Context, conn session.Conn) (w outbound.Welcome, beats io.Reader, err error) {
+func (r *Relay) greet(ctx context.Context, conn session.Conn) (w outbound.Welcome, beats *greeting, err error) {
 	ctx, cancel := context.WithTimeout(ctx, outbound.AnswerWithin)
 	defer cancel()
 	stream, err := conn.AcceptStream(ctx)
@@ -220,7 +224,11 @@ func (r *Relay) greet(ctx context.Context, conn session.Conn) (w outbound.Welcom
 		w = outbound.Welcome{Refused: "the server cannot look up who calls"}
 	}
 	w.Streams = hello.Streams
-	return w, stream, errors.Join(outbound.Write(stream, w), stream.Close())
+	beats = &greeting{Stream: stream, nonce: hello.Nonce}
+	if err = outbound.Write(stream, w); hello.Nonce == "" || w.Refused != "" {
+		err = errors.Join(err, stream.Close())
+	}
+	return w, beats, err
 }
 
 // endAll tells all agents that the server ends, so that they come back soon.

@@ -16,6 +16,7 @@ import (
 
 	"volant/bootstrap"
 	"volant/internal/shellscript"
+	"volant/wire/outbound"
 )
 
 //go:embed install.sh
@@ -27,9 +28,8 @@ type Web struct {
 	Agents  bootstrap.Binaries
 	Address string            // of the relay, as hosts reach it: host:port
 	Key     ed25519.PublicKey // of the relay
-	// Controllers are the keys of the server's runs, by the names that agents list them with.
-	Controllers func() (map[string]ed25519.PublicKey, error)
-	Log         *slog.Logger
+	Access  *Access
+	Log     *slog.Logger
 }
 
 // pin names the relay's key as curl wants it.
@@ -93,28 +93,27 @@ type Join struct {
 	Relay       []byte       `json:"relay"`
 	Controllers []Controller `json:"controllers,omitempty"`
 	Token       string       `json:"token"`
+	Restricted  bool         `json:"restricted,omitempty"` // see outbound.KeyList
 }
 
 // Controller is a key that the agent is to serve.
-type Controller struct {
-	Key  []byte `json:"key"`
-	Name string `json:"name"`
-}
+type Controller = outbound.Controller
 
 func (w *Web) script(r *http.Request) (string, error) {
 	token := r.PathValue("token")
 	if ok, err := w.Hosts.Good(r.Context(), token); err != nil || !ok {
 		return "", errors.Join(err, errToken)
 	}
-	j := Join{Addresses: []string{w.Address}, Relay: w.Key, Token: token}
-	keys, err := w.Controllers()
+	project, err := w.Hosts.DB.EnrollmentProject(r.Context(), digest(token))
 	if err != nil {
 		return "", err
 	}
-	for name, key := range keys {
-		j.Controllers = append(j.Controllers, Controller{Key: key, Name: name})
+	keys, err := w.Access.Keys()
+	if err != nil {
+		return "", err
 	}
-	text, err := json.Marshal(j)
+	list := keys.list(w.Access.Settings.Current(), project)
+	text, err := json.Marshal(Join{Addresses: []string{w.Address}, Relay: w.Key, Token: token, Controllers: list.Controllers, Restricted: list.Restricted})
 	if err != nil {
 		return "", err
 	}

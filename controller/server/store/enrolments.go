@@ -41,6 +41,11 @@ func (r Reader) EnrollmentValid(ctx context.Context, digest string, now time.Tim
 	return selectValue[bool](ctx, r, "SELECT EXISTS (SELECT 1 FROM enrolments WHERE "+validEnrollment+" AND digest = $2)", now.UnixMilli(), digest)
 }
 
+// EnrollmentProject returns the project of the link with a digest, or "".
+func (r Reader) EnrollmentProject(ctx context.Context, digest string) (string, error) {
+	return selectValue[string](ctx, r, "SELECT project FROM enrolments WHERE digest = $1", digest)
+}
+
 // AddEnrollment stores an enrollment link and sets e.ID.
 func (tx *Tx) AddEnrollment(ctx context.Context, digest string, e *model.Enrollment) error {
 	groups, err := json.Marshal(append([]string{}, e.Groups...))
