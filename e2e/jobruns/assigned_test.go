@@ -39,10 +39,10 @@ func TestAssignedHostIsIsolated(t *testing.T) {
 	marks := t.TempDir()
 	for project := range homes {
 		writeProject(project, map[string]string{
-			"volant.yml": "defaults: {inventory: hosts, parallel: true}\njobs: {mark: {playbook: mark.yml}, loop: {playbook: loop.yml}}\n",
+			"volant.yml": "defaults: {inventory: hosts, parallel: true}\njobs: {mark: {playbook: mark.yml}, slow: {playbook: slow.yml}}\n",
 			"hosts":      "",
 			"mark.yml":   "- {hosts: all, gather_facts: false, tasks: [{command: touch " + marks + "/" + project + "}]}\n",
-			"loop.yml":   "- {hosts: all, gather_facts: false, tasks: [{shell: 'touch " + marks + "/loop; sleep 1', with_sequence: count=600}]}\n",
+			"slow.yml":   "- {hosts: all, gather_facts: false, tasks: [{shell: 'touch " + marks + "/slow; sleep 20'}, {command: touch " + marks + "/late}]}\n",
 		})
 	}
 	dir, port := t.TempDir(), freeport.Address(t).String()
@@ -97,11 +97,14 @@ func TestAssignedHostIsIsolated(t *testing.T) {
 	}
 	onlyReachedBy("b")
 
-	loop, _ := f.post("ana", "/jobs/b/loop", url.Values{"what": {"run"}})
-	testwait.Until(t, "a run in progress on the host", func() bool { return os.Remove(filepath.Join(marks, "loop")) == nil })
+	slow, _ := f.post("ana", "/jobs/b/slow", url.Values{"what": {"run"}})
+	testwait.Until(t, "a run in progress on the host", func() bool { return os.Remove(filepath.Join(marks, "slow")) == nil })
 	assign("a")
 	onlyReachedBy("a")
-	f.until(loop, "unreachable")
+	f.until(slow, "unreachable")
+	if os.Remove(filepath.Join(marks, "late")) == nil {
+		t.Error("expected the run in progress to lose the host before its next task")
+	}
 
 	assign("")
 	onlyReachedBy()
