@@ -38,7 +38,7 @@ func (s *Secrets) AddEnviron(environ []string) {
 		if !strings.HasSuffix(strings.ToLower(name), "_proxy") && !strings.HasSuffix(name, "_URL") {
 			continue
 		}
-		for _, address := range strings.Fields(text) {
+		for address := range strings.FieldsSeq(text) {
 			if _, rest, ok := strings.Cut(address, "://"); ok { // a proxy needs no scheme
 				address = rest
 			}

@@ -168,7 +168,7 @@ func (f *File) read(n *yaml.Node, into reflect.Value, name string) {
 		}
 		return
 	}
-	if short, ok := into.Addr().Interface().(Short); ok && n.Kind == yaml.ScalarNode {
+	if short, ok := reflect.TypeAssert[Short](into.Addr()); ok && n.Kind == yaml.ScalarNode {
 		short.Expand(n)
 		return
 	}
