@@ -59,7 +59,7 @@ func (p *Pages) log(w http.ResponseWriter, r *http.Request) {
 		older.Set("before", strconv.FormatInt(page.Entries[entriesOnPage-1].ID, 10))
 		page.Older = "/access/log?" + older.Encode()
 	}
-	p.Render(w, r, http.StatusOK, "log", &Page{Title: "Log", Section: "access", Data: page})
+	p.Render(w, r, http.StatusOK, "audit", adminPage("Audit log", page))
 }
 
 // logSpreadsheet gives the log as CSV.

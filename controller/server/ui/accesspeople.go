@@ -59,7 +59,7 @@ func (p *Pages) showAccess(w http.ResponseWriter, r *http.Request, status int, p
 			page.Pending[u.Name] = p.Access.PendingGroups(u.User)
 		}
 	}
-	p.Render(w, r, status, "access", &Page{Title: "Access", Section: "access", Data: page})
+	p.Render(w, r, status, "access", adminPage("Users", page))
 }
 
 func (p *Pages) invite(w http.ResponseWriter, r *http.Request) {
@@ -131,7 +131,7 @@ func (p *Pages) showPerson(w http.ResponseWriter, r *http.Request, status int, f
 		p.Error(w, r, http.StatusInternalServerError, err)
 		return
 	}
-	p.Render(w, r, status, "person", &Page{Title: name, Section: "access", Data: page})
+	p.Render(w, r, status, "person", &Page{Title: name, Section: "admin", Tab: "Users", Data: page})
 }
 
 // removeUser also revokes the user's keys, if this server runs jobs.

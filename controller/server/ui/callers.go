@@ -54,7 +54,7 @@ func (p *Pages) showCallers(w http.ResponseWriter, r *http.Request, status int, 
 		}
 		page.Hosts = append(page.Hosts, callerLine{h, since})
 	}
-	p.Render(w, r, status, "callers", &Page{Title: "Enrolled hosts", Section: "access", Data: page})
+	p.Render(w, r, status, "callers", adminPage("Enrolled hosts", page))
 }
 
 // enroll creates the command that installs the agent on hosts.

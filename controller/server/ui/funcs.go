@@ -16,14 +16,39 @@ import (
 // functions are those of the templates.
 func functions() template.FuncMap {
 	return template.FuncMap{
-		"at": at, "ago": func(t time.Time) string { return ago(time.Since(t)) }, "took": took, "seconds": func(ms int64) string { return took(time.Duration(ms) * time.Millisecond) },
-		"class": class, "word": record.Word, "short": short, "hosts": someHosts, "count": count, "lines": func(s string) []string { return strings.Split(strings.TrimRight(s, "\n"), "\n") }, "diffclass": diffClass,
+		"ago":          func(t time.Time) string { return ago(time.Since(t)) },
+		"at":           at,
+		"class":        class,
+		"count":        count,
+		"dict":         dict,
+		"diffclass":    diffClass,
+		"first":        first,
+		"hostURL":      hostURL,
+		"hosts":        someHosts,
+		"jobRows":      jobRows,
+		"join":         strings.Join,
+		"letter":       func(b byte) string { return string(rune(b)) },
+		"limited":      limited,
+		"lines":        func(s string) []string { return strings.Split(strings.TrimRight(s, "\n"), "\n") },
+		"loginhint":    loginHint,
+		"marked_code":  markedCode,
+		"minus":        func(a, b int) int { return a - b },
+		"oneline":      oneLine,
+		"options":      options,
+		"outcome":      outcomeLabel,
+		"past":         func(t time.Time) bool { return !t.After(time.Now()) },
+		"promptValues": executor.PromptList,
+		"runStatus":    runLabel,
+		"seconds":      func(ms int64) string { return took(time.Duration(ms) * time.Millisecond) },
+		"short":        short,
+		"specRows":     specRows,
+		"status":       statusOf,
+		"took":         took,
+		"word":         record.Word,
+
 		"marked": func(id int, l *runindex.Finding, may bool) map[string]any {
 			return dict("May", may, "ID", id, "Mark", l.Mark, "State", l.State, "Job", l.Job, "Task", l.Task)
 		},
-		"past":  func(t time.Time) bool { return !t.After(time.Now()) },
-		"minus": func(a, b int) int { return a - b }, "options": options,
-		"dict": dict, "promptValues": executor.PromptList, "specRows": specRows, "jobRows": jobRows, "limited": limited, "hostURL": hostURL, "first": first, "join": strings.Join, "oneline": oneLine, "marked_code": markedCode, "loginhint": loginHint, "letter": func(b byte) string { return string(rune(b)) },
 	}
 }
 

@@ -35,7 +35,7 @@ func (p *Pages) notices(w http.ResponseWriter, r *http.Request) {
 	if who := auth.From(r.Context()); who != nil {
 		page.Admin = who.Role.May(model.Administrator)
 	}
-	p.Render(w, r, http.StatusOK, "notices", &Page{Title: "Notices", Section: "jobs", Data: page})
+	p.Render(w, r, http.StatusOK, "notices", adminPage("Notifications", page))
 }
 
 // testNotice lets an administrator see whether notices arrive.

@@ -7,9 +7,7 @@ package ui
 
 import (
 	"bytes"
-	"crypto/sha256"
 	"embed"
-	"encoding/hex"
 	"errors"
 	"fmt"
 	"html/template"
@@ -18,7 +16,6 @@ import (
 	"net/http"
 	"path"
 	"strings"
-	"time"
 	"unicode"
 
 	"volant/controller/server/auth"
@@ -59,29 +56,12 @@ type Pages struct {
 	mains     mainCache
 }
 
-type asset struct {
-	kind string
-	body []byte
-}
-
 // New reads the templates.
 func New(o Options) (*Pages, error) {
 	p := &Pages{Options: o, templates: map[string]*template.Template{}, static: map[string]asset{}}
-	hashed := map[string]string{} // name to path
-	static, err := fs.ReadDir(files, "static")
+	hashed, err := p.loadAssets()
 	if err != nil {
 		return nil, err
-	}
-	for _, f := range static {
-		body, err := files.ReadFile("static/" + f.Name())
-		if err != nil {
-			return nil, err
-		}
-		sum := sha256.Sum256(body)
-		at := "/static/" + hex.EncodeToString(sum[:6]) + "/" + f.Name()
-		kind := map[string]string{".css": "text/css; charset=utf-8", ".js": "text/javascript; charset=utf-8", ".svg": "image/svg+xml"}[path.Ext(f.Name())]
-		hashed[f.Name()], p.static[at] = at, asset{kind, body}
-		p.static[f.Name()] = p.static[at]
 	}
 	funcs := functions()
 	funcs["static"] = func(name string) string { return hashed[name] }
@@ -150,7 +130,9 @@ func (p *Pages) Register(root *http.ServeMux) {
 // Page is what a template is given.
 type Page struct {
 	Title   string
-	Section string // of the navigation: fleet, runs, hosts or access
+	Section string // of the navigation: fleet, runs, jobs, hosts, admin or account
+	Tab     string // within the section admin
+	Admin   []adminTab
 	// Live is where the page hears of changes; "" for one that has none.
 	Live    string
 	Version uint64 // of what it shows, where there is a Live
@@ -169,6 +151,7 @@ const partOnly = "Volant-Part"
 // Render writes a page.
 func (p *Pages) Render(w http.ResponseWriter, r *http.Request, status int, name string, page *Page) {
 	page.Person = auth.From(r.Context())
+	page.Admin = p.adminTabs(page.Person)
 	if p.Executor != nil && page.Person != nil {
 		if late := max(p.Executor.Late(), p.Scheduler.Delay()); late > scheduler.MaxDelay {
 			page.Late = took(late)
@@ -253,20 +236,4 @@ func (p *Pages) outage(w http.ResponseWriter, r *http.Request) {
 	}
 	w.Header().Set("Volant-Outage", "database") // the script shows this error, and no other
 	p.Render(w, r, http.StatusServiceUnavailable, "error", page)
-}
-
-func (p *Pages) asset(w http.ResponseWriter, r *http.Request) {
-	a, ok := p.static[r.URL.Path]
-	caching := "public, max-age=31536000, immutable" // the address has the content's digest
-	if !ok && p.History.Archive() != nil {           // during an upgrade, a server of another release may have made the page
-		a, ok = p.static[path.Base(r.URL.Path)]
-		caching = "no-store"
-	}
-	if !ok {
-		http.NotFound(w, r)
-		return
-	}
-	w.Header().Set("Content-Type", a.kind)
-	w.Header().Set("Cache-Control", caching)
-	http.ServeContent(w, r, "", time.Time{}, bytes.NewReader(a.body))
 }

@@ -26,7 +26,7 @@ func (p *Pages) servers(w http.ResponseWriter, r *http.Request) {
 	self, who := p.Executor.Cluster, auth.From(r.Context())
 	page := &serversPage{Servers: list, Self: self.ID, Admin: who != nil && who.Role.May(model.Administrator)}
 	page.KeysDiffer = slices.ContainsFunc(list, func(s model.Server) bool { return s.Up() && s.KeyID != self.Sealer.ID() })
-	p.Render(w, r, http.StatusOK, "servers", &Page{Title: "Servers", Section: "jobs", Data: page})
+	p.Render(w, r, http.StatusOK, "servers", adminPage("Servers", page))
 }
 
 func (p *Pages) drain(drain bool) http.HandlerFunc {

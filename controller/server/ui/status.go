@@ -1,0 +1,106 @@
+package ui
+
+import (
+	"fmt"
+
+	"volant/controller/record"
+	"volant/controller/server/model"
+)
+
+// statusLabel is how pages show a status. The template "status" renders it.
+type statusLabel struct {
+	Class string // selects color and shape
+	Word  string
+}
+
+var hostLabels = map[model.HostStatus]statusLabel{
+	model.HostInSync:      {"ok", "In sync"},
+	model.HostDrifted:     {"changed", "Drifted"},
+	model.HostPending:     {"waits", "Pending changes"},
+	model.HostFailed:      {"failed", "Failed"},
+	model.HostUnreachable: {"lost", "Unreachable"},
+	model.HostNew:         {"waits", "New"},
+	model.HostUnknown:     {"none", "Unknown"},
+}
+
+var runLabels = map[record.State]statusLabel{
+	record.StateRunning:         {"going", "Running"},
+	record.StateOK:              {"ok", "Succeeded"},
+	record.StateChanged:         {"changed", "Changed"},
+	record.StateSomeUnreachable: {"lost", "Unreachable"},
+	record.StateUnreachable:     {"lost", "Unreachable"},
+	record.StateSomeFailed:      {"failed", "Failed"},
+	record.StateFailed:          {"failed", "Failed"},
+	record.StateNoHosts:         {"failed", "No hosts matched"},
+	record.StateInterrupted:     {"none", "Interrupted"},
+	record.StateCancelled:       {"none", "Canceled"},
+	record.StateNotEvaluated:    {"none", "Not evaluated"},
+}
+
+// statusOf returns the label of a host status, a run or a request.
+func statusOf(v any) (statusLabel, error) {
+	switch v := v.(type) {
+	case model.HostStatus:
+		return hostStatus(v), nil
+	case model.Run:
+		return runLabel(v.State, v.Check), nil
+	case *model.Run:
+		return runLabel(v.State, v.Check), nil
+	case *model.Request:
+		return requestStatus(v), nil
+	}
+	return statusLabel{}, fmt.Errorf("a value of type %T has no status", v)
+}
+
+func hostStatus(s model.HostStatus) statusLabel {
+	if l, ok := hostLabels[s]; ok {
+		return l
+	}
+	return hostLabels[model.HostUnknown]
+}
+
+// runLabel returns the label of a run. check is whether it ran in check mode.
+func runLabel(s record.State, check bool) statusLabel {
+	if s == record.StateChanged && check {
+		return statusLabel{"changed", "Would change"}
+	}
+	if l, ok := runLabels[s]; ok {
+		return l
+	}
+	return statusLabel{"none", string(s)}
+}
+
+// outcomeLabel returns the label of one host's result in a task (a byte) or a run (a record.State).
+func outcomeLabel(result any, check bool) statusLabel {
+	if letter, ok := result.(byte); ok {
+		result = record.Word(letter)
+	}
+	switch s := fmt.Sprint(result); s {
+	case record.Word(record.OK):
+		return statusLabel{"ok", "OK"}
+	case record.Word(record.Skipped):
+		return statusLabel{"none", "Skipped"}
+	case record.Word(record.Ignored):
+		return statusLabel{"ignored", "Failed, ignored"}
+	default:
+		return runLabel(record.State(s), check)
+	}
+}
+
+func requestStatus(q *model.Request) statusLabel {
+	switch {
+	case q.State == model.RequestAwaitingApproval:
+		return statusLabel{"waits", "Awaiting approval"}
+	case q.State == model.RequestQueued:
+		return statusLabel{"waits", "Queued"}
+	case q.State == model.RequestRunning:
+		return runLabels[record.StateRunning]
+	case q.State == model.RequestFinished:
+		return statusLabel{"none", "Finished"}
+	case q.Cause == model.CauseRejected, q.Cause == model.CauseNotAdmitted:
+		return statusLabel{"none", "Rejected"}
+	case q.State == model.RequestCanceled:
+		return runLabels[record.StateCancelled]
+	}
+	return statusLabel{"failed", "Error"}
+}
