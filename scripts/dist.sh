@@ -6,7 +6,7 @@ cd "$(dirname "$0")/.."
 version=$1
 shift
 rm -rf dist/programs dist/volant[-_]* dist/SHA256SUMS
-SOURCE_DATE_EPOCH=${SOURCE_DATE_EPOCH:-$(git show -s --format=%ct HEAD)}
+SOURCE_DATE_EPOCH=${SOURCE_DATE_EPOCH:-$(git show -s --format=%ct HEAD 2> /dev/null || stat -c %Y go.mod)}
 export SOURCE_DATE_EPOCH
 for arch; do
   for system in linux darwin; do

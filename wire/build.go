@@ -2,28 +2,10 @@ package wire
 
 import (
 	"cmp"
-	"runtime/debug"
 	"slices"
 	"strconv"
 	"strings"
 )
-
-// Build is the release of this binary, linked in by the Makefile.
-var Build = ""
-
-// Release is the release of this binary: linked in, else what the Go toolchain
-// recorded, else 0.0.0-devel.
-func Release() string {
-	if Build != "" {
-		return Build
-	}
-	if info, ok := debug.ReadBuildInfo(); ok {
-		if v := info.Main.Version; v != "" && !strings.HasPrefix(v, "(") {
-			return strings.TrimPrefix(v, "v")
-		}
-	}
-	return "0.0.0-devel"
-}
 
 // NewerRelease tells whether release a is strictly newer than b, by the rules of
 // semantic versions: a candidate as 1.2.3-rc.1 comes before 1.2.3. Commits between two

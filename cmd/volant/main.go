@@ -4,6 +4,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -12,9 +13,7 @@ import (
 	"os/signal"
 	"os/user"
 	"path/filepath"
-	"runtime/debug"
 	"strconv"
-	"strings"
 	"syscall"
 	"time"
 
@@ -39,6 +38,7 @@ import (
 	"volant/internal/heap"
 	"volant/internal/keyfile"
 	"volant/internal/suggest"
+	"volant/wire"
 )
 
 // version is linked in by a release build.
@@ -176,13 +176,7 @@ func homeDir() string {
 
 // release is the version of this binary.
 func release() string {
-	if version != "" {
-		return version
-	}
-	if info, ok := debug.ReadBuildInfo(); ok && info.Main.Version != "" && info.Main.Version != "(devel)" {
-		return strings.TrimPrefix(info.Main.Version, "v")
-	}
-	return "devel"
+	return cmp.Or(version, wire.Release())
 }
 
 // commandNames are the commands that users call.
