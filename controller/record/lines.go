@@ -103,6 +103,10 @@ type (
 		Commit string `json:"commit"`
 		Dirty  bool   `json:"dirty,omitempty"` // tracked files had changes
 		Branch string `json:"branch,omitempty"`
+		// Subject and Author describe Commit. Repository is the web address of the remote origin.
+		Subject    string `json:"subject,omitempty"`
+		Author     string `json:"author,omitempty"`
+		Repository string `json:"repository,omitempty"`
 	}
 	// Files are digests of the project's files that the run read, by their names in the
 	// project. They are made with a key of this controller.

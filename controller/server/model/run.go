@@ -27,6 +27,10 @@ type Run struct {
 	Tasks     int          `json:"tasks"`
 	Error     string       `json:"error,omitempty"`
 	record.Counts
+	// The fields without JSON are not part of /api/v1.
+	Subject, Author string `json:"-"` // of Commit
+	Repository      string `json:"-"` // see record.Source
+	CommitURL       string `json:"-"` // set by projects.Manager.DescribeRuns
 	// Host is the outcome on the host that the query named.
 	Host record.State `json:"host,omitempty"`
 }
@@ -38,6 +42,9 @@ func (r *Run) Duration() time.Duration {
 	}
 	return r.Finished.Sub(r.Started)
 }
+
+// CommitInfo returns what is known about the commit of the run.
+func (r *Run) CommitInfo() Commit { return Commit{r.Commit, r.Subject, r.Author, r.CommitURL} }
 
 // RunQuery selects runs. Zero fields do not filter.
 type RunQuery struct {

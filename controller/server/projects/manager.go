@@ -73,7 +73,8 @@ type state struct {
 	lfsCommit string // that was last searched for Git LFS pointers
 	lfsErr    error
 
-	scans scanCache
+	scans   scanCache
+	commits commitCache
 
 	recording sync.Mutex // held while results are recorded
 	recorded  *Project   // the content that was recorded last

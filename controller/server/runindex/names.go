@@ -127,3 +127,6 @@ func digits(s string) int {
 	}
 	return n
 }
+
+// CompareNames is the order of names in lists: web9 precedes web10.
+func CompareNames(a, b string) int { return compareNames(a, b) }

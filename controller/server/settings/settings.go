@@ -84,6 +84,7 @@ type Project struct {
 	Ref        Ref          `yaml:"ref"`         // a branch or tag, in place of Branch
 	Directory  Subdirectory `yaml:"directory"`   // of the repository, with volant.yml
 	LaunchRefs []RefPattern `yaml:"launch_refs"` // other refs that a requester may choose
+	CommitURL  CommitURL    `yaml:"commit_url"`  // default: derived from the repository's URL
 }
 
 // TLS names files in PEM form.

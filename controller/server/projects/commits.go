@@ -1,0 +1,83 @@
+package projects
+
+import (
+	"cmp"
+	"context"
+	"path/filepath"
+	"strings"
+	"sync"
+	"time"
+
+	"volant/controller/record"
+	"volant/controller/server/model"
+	"volant/internal/forge"
+)
+
+const (
+	maxCachedCommits = 10000
+	// commitsTimeout bounds git, for which a page waits.
+	commitsTimeout = 2 * time.Second
+	// commitBatch commits fit into maxOutput.
+	commitBatch = 50
+)
+
+// commitCache holds the subjects and authors of a project's commits.
+type commitCache struct {
+	mu      sync.Mutex
+	found   map[string]model.Commit
+	missing map[string]bool // since expires was set
+	origin  string          // the remote of a directory project
+	expires time.Time       // of missing and origin
+}
+
+// Commits describes commits of a project by hash. Those that its repository lacks have only a hash,
+// and a link if the project has a forge. The caller checks the permissions.
+func (m *Manager) Commits(ctx context.Context, project string, hashes ...string) map[string]model.Commit {
+	s := m.state(project)
+	c := &s.commits
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), commitsTimeout) // others share the result
+	defer cancel()
+	if c.found == nil || len(c.found)+len(c.missing) > maxCachedCommits {
+		c.found, c.expires = map[string]model.Commit{}, time.Time{}
+	}
+	if now := m.Now(); now.After(c.expires) {
+		c.missing, c.expires = map[string]bool{}, now.Add(time.Minute)
+		if s.Path != "" {
+			c.origin = strings.TrimSpace(m.readGit(ctx, s, "config", "--get", "remote.origin.url"))
+		}
+	}
+	var wanted []string
+	for _, hash := range hashes {
+		if _, ok := c.found[hash]; !ok && !c.missing[hash] && forge.IsHash(hash) {
+			wanted, c.missing[hash] = append(wanted, hash), true
+		}
+	}
+	for ; len(wanted) > 0; wanted = wanted[min(commitBatch, len(wanted)):] {
+		args := append([]string{"log", "--no-walk", "--ignore-missing", "--no-show-signature", record.CommitFormat}, wanted[:min(commitBatch, len(wanted))]...)
+		for line := range strings.Lines(m.readGit(ctx, s, append(args, "--")...)) {
+			hash, author, subject := record.ParseCommit(line)
+			c.found[hash] = model.Commit{Subject: subject, Author: author}
+		}
+	}
+	pattern, out := cmp.Or(string(s.CommitURL), forge.Pattern(cmp.Or(s.Git, c.origin))), map[string]model.Commit{}
+	for _, hash := range hashes {
+		out[hash] = model.Commit{Hash: hash, Subject: c.found[hash].Subject, Author: c.found[hash].Author, URL: forge.Link(pattern, hash)}
+	}
+	return out
+}
+
+// readGit returns the output of a git command that reads the project's repository, or "" if it fails.
+func (m *Manager) readGit(ctx context.Context, s *state, args ...string) string {
+	if s.Path == "" && s.Git == "" || s.userErr != nil {
+		return ""
+	}
+	cmd := s.command(ctx, "git", append([]string{"-C", cmp.Or(s.Path, filepath.Join(m.directory(s), mirror))}, args...)...)
+	var out output
+	cmd.Dir, cmd.Env, cmd.Stdout = "/", append(m.Environ(s.name), "GIT_NO_LAZY_FETCH=1", "GIT_ALLOW_PROTOCOL=none"), &out
+	if cmd.Run() != nil {
+		return ""
+	}
+	return string(out)
+}
