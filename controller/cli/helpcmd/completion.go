@@ -47,7 +47,7 @@ func completionMain(_ context.Context, p *cli.Process, args []string) error {
 var choices = map[string][]string{
 	"volant agent":      {"status", "upgrade", "keys", "uninstall"},
 	"volant completion": {"bash", "zsh", "fish"},
-	"volant serve":      {"admin", "backup", "restore", "secret", "reindex", "export", "import", "check", "schema", "convert", "servers", "drain", "undrain", "shut-out"},
+	"volant serve":      {"admin", "backup", "restore", "secret", "reindex", "export", "import", "check", "schema", "convert", "servers", "drain", "undrain", "evict"},
 }
 
 // words are the spellings of a command's options, those of them that take a value, and

@@ -45,7 +45,8 @@ var serveActions = map[string]struct {
 	"servers":  {0, 0, onServers((*serversCommand).list)},
 	"drain":    {0, 1, onServers((*serversCommand).drain)},
 	"undrain":  {0, 1, onServers((*serversCommand).undrain)},
-	"shut-out": {1, 1, onServers((*serversCommand).shutOut)},
+	"evict":    {1, 1, onServers((*serversCommand).shutOut)},
+	"shut-out": {1, 1, onServers((*serversCommand).shutOut)}, // alias of evict
 }
 
 // serveMain is the server.

@@ -19,7 +19,7 @@ func (e *Executor) SubmitPush(ctx context.Context, project, branch string, recor
 		if j.Push == "" || settings.Ref(j.Push).Short() != branch {
 			continue
 		}
-		q, err := e.newRequest(model.RunSpec{Project: project, Job: j.Name, Requester: model.Trigger(model.ByPush), Reason: "The branch moved."}, nil)
+		q, err := e.newRequest(model.RunSpec{Project: project, Job: j.Name, Requester: model.Trigger(model.ByPush), Reason: "Triggered by a push to " + branch + "."}, nil)
 		if err != nil {
 			q.State, q.Cause, q.Error = model.RequestFailed, model.CauseNotAdmitted, err.Error()
 		}

@@ -40,7 +40,7 @@ func TestNeeds(t *testing.T) {
 	}
 	for text, want := range map[string]string{
 		"jobs: {site: {playbook: site.yml}}\nrequirements: [gone.yml]\n":    "volant.yml:2:16: The file gone.yml under requirements does not exist.",
-		"adhoc: {playbook: site.yml}\n":                                     "volant.yml:1:9: There is no key adhoc.playbook",
+		"adhoc: {playbook: site.yml}\n":                                     "volant.yml:1:9: Unknown key adhoc.playbook",
 		"adhoc: {}\njobs: {adhoc: {playbook: site.yml}}\n":                  "There is a job adhoc already.",
 		"adhoc: {inventory: gone}\n":                                        "The inventory gone of the job adhoc does not exist.",
 		"jobs: {site: {playbook: site.yml}}\nrequirements: [/etc/passwd]\n": "is not in this project",

@@ -43,7 +43,7 @@ func TestEnvErrorsAreReportedOnceWithTheirLine(t *testing.T) {
 		"A: {value: a, secret: b}":     "both",
 		`A: "a\0"`:                     "NUL",
 		"A: !vault $ANSIBLE_VAULT;1.1": "would not be decrypted",
-		"A: {secrt: b}":                "no key defaults.env.A.secrt",
+		"A: {secrt: b}":                "Unknown key defaults.env.A.secrt",
 		"A: [b]":                       "defaults.env.A takes",
 	} {
 		_, errs := parseEnv(t, "defaults:\n  env:\n    "+entry+"\njobs: {a: {playbook: a.yml}, b: {playbook: a.yml}}\n")

@@ -61,7 +61,7 @@ type Job struct {
 	Schedules   []Schedule            `yaml:"schedules" doc:"When it runs by itself"`
 	Windows     []yamlfile.At[Window] `yaml:"windows" doc:"When it may change hosts: \"sat,sun 01:00-05:00 Europe/Berlin\""`
 	Approve     string                `yaml:"approve" doc:"A second person of this group has to agree to each run that changes hosts"`
-	StopAbove   Share                 `yaml:"stop_above" doc:"End the run when more hosts have failed: \"2%\" or a number"`
+	StopAbove   Share                 `yaml:"max_failures" alias:"stop_above" doc:"End the run when more hosts have failed: \"2%\" or a number"`
 	Timeout     yamlfile.Duration     `yaml:"timeout" doc:"End a run that takes longer: 2h"`
 	Parallel    bool                  `yaml:"parallel" doc:"May run on a host while another job does"`
 	Retry       bool                  `yaml:"retry" doc:"Run again when the server was interrupted in the middle"`

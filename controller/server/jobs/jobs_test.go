@@ -81,8 +81,8 @@ func TestMistakes(t *testing.T) {
 	const job = "jobs:\n  a:\n    playbook: site.yml\n    "
 	for text, want := range map[string]string{
 		"jobs: {}":                                                            "1:1: The file has no jobs.",
-		"job: {}":                                                             `1:1: There is no key job, did you mean "jobs"?`,
-		"jobs:\n  a: {playbok: site.yml}":                                     `2:7: There is no key jobs.a.playbok, did you mean "playbook"?`,
+		"job: {}":                                                             `1:1: Unknown key job, did you mean "jobs"?`,
+		"jobs:\n  a: {playbok: site.yml}":                                     `2:7: Unknown key jobs.a.playbok, did you mean "playbook"?`,
 		"jobs:\n  a: {limit: web}":                                            "2:6: The job a names no playbook.",
 		"jobs:\n  a: {playbook: gone.yml}":                                    "2:17: The playbook gone.yml of the job a does not exist.",
 		"jobs:\n  a: {playbook: /etc/passwd}":                                 "is not in this project",
@@ -91,7 +91,7 @@ func TestMistakes(t *testing.T) {
 		job + "schedules: {every: 10s}":                                       "repeats more often than once a minute",
 		job + "schedules: {cron: '30 3 * * *'}":                               "4:16: A schedule of the job a names no zone",
 		"jobs:\n  '..': {playbook: site.yml}":                                 "is no name for a job",
-		"jobs:\n  a: {playbook: site.yml, '-': {groups: [ops]}}":              "There is no key jobs.a.-",
+		"jobs:\n  a: {playbook: site.yml, '-': {groups: [ops]}}":              "Unknown key jobs.a.-",
 		"jobs:\n  a: {playbook: site.yml, description: caf\xe9}":              "2:43: The file cannot be read: this is no text in UTF-8",
 		"jobs:\n  a: {playbook: site.yml}\n\x00":                              "3:1: The file cannot be read",
 		"jobs:\n  a: {playbook: site.yml}\n---\njobs:\n  b: {}":               "4:1: The file has a second document here",
@@ -102,7 +102,8 @@ func TestMistakes(t *testing.T) {
 		job + "schedules: {every: 1h, missed: never}":                         `"never" is none of skip, once`,
 		job + "windows: ['sat 1-5 UTC']":                                      "hours are written as 01:00-05:00",
 		job + "windows: ['someday 01:00-05:00 UTC']":                          "days are mon",
-		job + "stop_above: 200%":                                              "neither a part",
+		job + "max_failures: 1\n    stop_above: 1":                            "are the same key. Use only max_failures.",
+		job + "max_failures: 200%":                                            "neither a part",
 		job + "launch: [tag]":                                                 `unknown option "tag"`,
 		job + "launch: [inventory]":                                           "must list the inventories",
 		job + "launch: [{inventory: [../x]}]":                                 "is not in this project",
@@ -186,6 +187,10 @@ func TestSchema(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	if p["stop_above"]["description"] != "Alias of max_failures" {
+		t.Errorf("expected the alias stop_above in the schema, got %v", p["stop_above"])
+	}
+	delete(p, "stop_above")
 	for key := range p {
 		if !strings.Contains(string(doc), "\n| `"+key+"` |") {
 			t.Errorf("docs/jobs.md does not explain %s", key)

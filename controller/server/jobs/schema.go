@@ -53,18 +53,28 @@ func schemaOf(t reflect.Type) map[string]any {
 	}
 	switch t.Kind() {
 	case reflect.Struct:
-		properties := map[string]any{}
+		properties, exclusive := map[string]any{}, map[string]any{}
 		for f := range t.Fields() {
 			if key := f.Tag.Get("yaml"); key != "" && key != "-" && f.Type != reflect.TypeFor[yaml.Node]() {
 				p := map[string]any{"description": f.Tag.Get("doc")}
 				maps.Copy(p, schemaOf(f.Type))
 				properties[key] = p
+				if alias := f.Tag.Get("alias"); alias != "" {
+					p = maps.Clone(p)
+					p["description"] = "Alias of " + key
+					properties[alias] = p
+					exclusive[alias] = map[string]any{"not": map[string]any{"required": []string{key}}}
+				}
 			}
 		}
+		schema := map[string]any{"type": "object", "additionalProperties": false, "properties": properties}
 		if reflect.PointerTo(t).Implements(reflect.TypeFor[yamlfile.Short]()) {
-			return map[string]any{"type": []string{"object", "string", "number", "boolean"}, "additionalProperties": false, "properties": properties}
+			schema["type"] = []string{"object", "string", "number", "boolean"}
 		}
-		return map[string]any{"type": "object", "additionalProperties": false, "properties": properties}
+		if len(exclusive) > 0 {
+			schema["dependencies"] = exclusive
+		}
+		return schema
 	case reflect.Map:
 		return map[string]any{"type": "object", "additionalProperties": schemaOf(t.Elem())}
 	case reflect.Slice: // one is a list of one

@@ -17,7 +17,7 @@ func TestAccessErrors(t *testing.T) {
 		shop:                                     "server.yml:5:12: projects.shop.access takes lines",
 		shop + "{view: }":                        `the team "" is not defined`,
 		shop + "{jobs: {deploy: {run: dev}}}":    `server.yml:5:35: projects.shop.access: the team "dev" is not defined under teams or groups, did you mean "devs"?`,
-		shop + "{jobs: {deploy: {adhoc: devs}}}": "There is no setting projects.shop.access.jobs.deploy.adhoc",
+		shop + "{jobs: {deploy: {adhoc: devs}}}": "Unknown setting projects.shop.access.jobs.deploy.adhoc",
 		shop + "{jobs: {'': {run: devs}}}":       "empty job name",
 		shop + "{}\nteams: {devs: {oidc: a}}":    "server.yml:6:15: teams.devs is also defined under groups",
 		"teams: {ops: {ldap: }}":                 "empty name or entry",

@@ -41,8 +41,8 @@ func TestInvalidRepositoryKeys(t *testing.T) {
 func TestReloadedKeepsRestartKeys(t *testing.T) {
 	next := parsed(t, "listen: 127.0.0.1:1\nruns_at_once: 3\n")
 	changed, restart, err := Defaults().Reloaded(next)
-	if err != nil || !slices.Equal(changed, []string{"runs_at_once"}) || !slices.Equal(restart, []string{"listen"}) || next.Listen != Defaults().Listen {
-		t.Errorf("expected runs_at_once to change and listen to stay, got %q, %q, %s, %v", changed, restart, next.Listen, err)
+	if err != nil || !slices.Equal(changed, []string{"max_concurrent_runs"}) || !slices.Equal(restart, []string{"listen"}) || next.Listen != Defaults().Listen {
+		t.Errorf("expected max_concurrent_runs to change and listen to stay, got %q, %q, %s, %v", changed, restart, next.Listen, err)
 	}
 }
 

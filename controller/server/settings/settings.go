@@ -34,10 +34,10 @@ type Settings struct {
 	URL       string     `yaml:"url"` // the address that people know the server by
 	TLS       TLS        `yaml:"tls"`
 	PlainHTTP bool       `yaml:"plain_http"`
-	Proxies   Networks   `yaml:"proxies"`  // whose X-Forwarded-* headers are believed
-	Sessions  Duration   `yaml:"sessions"` // how long a login in a browser lasts
-	OIDC      *auth.OIDC `yaml:"oidc"`     // nil: people log in with passwords alone
-	Keep      Keep       `yaml:"keep"`
+	Proxies   Networks   `yaml:"trusted_proxies" alias:"proxies"`   // whose X-Forwarded-* headers are believed
+	Sessions  Duration   `yaml:"session_lifetime" alias:"sessions"` // how long a login in a browser lasts
+	OIDC      *auth.OIDC `yaml:"oidc"`                              // nil: people log in with passwords alone
+	Keep      Keep       `yaml:"retention" alias:"keep"`
 
 	LDAP *directory.Config `yaml:"ldap"` // nil: no directory
 
@@ -46,10 +46,10 @@ type Settings struct {
 
 	Projects   map[string]Project                 `yaml:"projects"`
 	Secrets    map[string]Secret                  `yaml:"secrets"`
-	SealKey    string                             `yaml:"seal_key"` // file; "": SealKeyName
-	Groups     map[string][]string                `yaml:"groups"`   // of people
+	SealKey    string                             `yaml:"encryption_key_file" alias:"seal_key"` // file; "": SealKeyName
+	Groups     map[string][]string                `yaml:"groups"`                               // of people
 	Teams      map[string]yamlfile.At[model.Team] `yaml:"teams"`
-	RunsAtOnce int                                `yaml:"runs_at_once"`
+	RunsAtOnce int                                `yaml:"max_concurrent_runs" alias:"runs_at_once"`
 
 	SMTP   *SMTP             `yaml:"smtp"`   // nil: no mail
 	Notify map[string]Notify `yaml:"notify"` // where notices go
@@ -241,7 +241,7 @@ func (s *Settings) Check() error {
 		return fmt.Errorf("relay.peer_address: %q takes relay.listen, and is a host with a port, such as 10.0.0.5:8441", a)
 	}
 	if s.RunsAtOnce < 1 {
-		return errors.New("runs_at_once: this server would run nothing")
+		return errors.New("max_concurrent_runs must be at least 1")
 	}
 	if s.URL == "" {
 		return nil

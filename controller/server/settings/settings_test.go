@@ -71,9 +71,9 @@ oidc: {issuer: "https://sso.example.com", client_id: volant, client_secret_file:
 func TestRefused(t *testing.T) {
 	for text, want := range map[string]string{
 		"url: x\nlistn: y":                          `server.yml:2:1`,
-		"listn: y":                                  `There is no setting listn, did you mean "listen"?`,
-		"keep: {result: 1d}":                        `There is no setting keep.result, did you mean "results"?`,
-		"frobnicate: 1":                             `There is no setting frobnicate.`,
+		"listn: y":                                  `Unknown setting listn, did you mean "listen"?`,
+		"keep: {result: 1d}":                        `Unknown setting keep.result, did you mean "results"?`,
+		"frobnicate: 1":                             `Unknown setting frobnicate.`,
 		"keep:\n  size: 10 apples":                  `server.yml:2:9`,
 		"keep: {results: -1d}":                      `"-1d" is not a time span`,
 		"keep: {results: 999999999d}":               `is not a time span`,
@@ -100,7 +100,7 @@ func TestRefused(t *testing.T) {
 		"url: https://example.com/a%22b":                               `may contain only letters`,
 		"url: https://example.com//volant":                             `may contain only letters`,
 		"url: https://example.com/jobs/volant":                         `cannot start with /jobs`,
-		"a: &a [*a]":                                                   `There is no setting a`,
+		"a: &a [*a]":                                                   `Unknown setting a`,
 		strings.Repeat("[", 20000):                                     `The file cannot be read`,
 		"url: \"\xff\"":                                                `The file cannot be read`,
 	} {

@@ -1,7 +1,8 @@
 // Package yamlfile reads the server's YAML files into structs, and names every mistake
 // with its place. Nothing is passed over: a key that nobody knows is a mistake, too.
 //
-// Fields have the tag yaml. Where a list is asked for, a single value is a list of one.
+// Fields have the tag yaml, and may have the tag alias with an older name of their key.
+// Where a list is asked for, a single value is a list of one.
 package yamlfile
 
 import (
@@ -10,7 +11,6 @@ import (
 	"encoding"
 	"errors"
 	"fmt"
-	"maps"
 	"reflect"
 	"slices"
 	"strings"
@@ -21,7 +21,6 @@ import (
 	"volant/controller/usererr"
 	"volant/internal/py/value"
 	"volant/internal/source"
-	"volant/internal/suggest"
 )
 
 // At is a value with its place in the file, for mistakes that are found later.
@@ -216,22 +215,6 @@ func (f *File) keys(n *yaml.Node, name string, do func(key, v *yaml.Node, full s
 	}
 }
 
-func (f *File) fields(n *yaml.Node, into reflect.Value, name string) {
-	fields := map[string]reflect.Value{}
-	fieldsOf(into, fields)
-	f.keys(n, name, func(key, v *yaml.Node, full string) {
-		if field, ok := fields[key.Value]; ok {
-			f.read(v, field, full)
-			return
-		}
-		end := suggest.Meant(key.Value, slices.Sorted(maps.Keys(fields)))
-		if end == "" {
-			end = "."
-		}
-		f.wrong(key, "There is no %s %s%s", f.Noun, full, end)
-	})
-}
-
 // entries reads a map. What it has already stays, but for keys that are in the file.
 func (f *File) entries(n *yaml.Node, into reflect.Value, name string) {
 	out := reflect.MakeMap(into.Type())
@@ -244,40 +227,4 @@ func (f *File) entries(n *yaml.Node, into reflect.Value, name string) {
 		out.SetMapIndex(reflect.ValueOf(key.Value).Convert(into.Type().Key()), e)
 	})
 	into.Set(out)
-}
-
-// fieldsOf collects the fields of a struct by their keys, with those of structs that it
-// includes.
-func fieldsOf(v reflect.Value, into map[string]reflect.Value) {
-	for i := range v.NumField() {
-		tag := v.Type().Field(i).Tag.Get("yaml")
-		if tag == ",inline" {
-			fieldsOf(v.Field(i), into)
-		} else if tag != "" && tag != "-" {
-			into[tag] = v.Field(i)
-		}
-	}
-}
-
-// Keys are the names of all keys of a struct, such as tls.key.
-func Keys(t reflect.Type) []string {
-	var out []string
-	var add func(t reflect.Type, name string)
-	add = func(t reflect.Type, name string) {
-		if t.Kind() == reflect.Pointer {
-			t = t.Elem()
-		}
-		if t.Kind() != reflect.Struct {
-			out = append(out, name)
-			return
-		}
-		fields := map[string]reflect.Value{}
-		fieldsOf(reflect.New(t).Elem(), fields)
-		for key, v := range fields {
-			add(v.Type(), strings.TrimPrefix(fmt.Sprintf("%s.%s", name, key), "."))
-		}
-	}
-	add(t, "")
-	slices.Sort(out)
-	return out
 }
