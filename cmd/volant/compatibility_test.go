@@ -80,7 +80,7 @@ func nativeTable(w io.Writer) {
 func pluginTables(w io.Writer) {
 	table(w, "Plugins of other kinds", "kind", "there are", "of the reference not")
 	row(w, "callback", codes(callbacks.ForStdout)+"; beside one of them "+codes(callbacks.Notifiers)+"; all others are Python plugins", "")
-	row(w, "connection", codes(run.Connections)+"; `chroot`, `docker`, `podman` and `volant.command` (whose `volant_command` is any program that runs a command line there) run the agent in a pipe; `volant.relay` is for [hosts that nobody can reach](../calling.md); those between are reached through SSH and the agent; all others, of ansible-core, collections and projects, run in ansible-core itself on the controller, which is slower", "")
+	row(w, "connection", codes(run.Connections)+"; `chroot`, `docker`, `podman` and `volant.command` (whose `volant_command` is any program that runs a command line there) run the agent in a pipe; `volant.relay` is for [hosts that nobody can reach](../outbound-agents.md); those between are reached through SSH and the agent; all others, of ansible-core, collections and projects, run in ansible-core itself on the controller, which is slower", "")
 	row(w, "become", codes(run.Becomes)+"; all others are [Python plugins](plugins.md#become-plugins)", "")
 	row(w, "strategy", codes(run.Strategies)+"; Mitogen's `mitogen`, `mitogen_linear`, `mitogen_free` and `mitogen_host_pinned` mean these, and one in Python that derives from one of them runs as that one", "")
 	row(w, "cache", codes(run.Caches)+"; all others are Python plugins", "")

@@ -183,7 +183,7 @@ func TestSchema(t *testing.T) {
 			t.Errorf("%s: %v", key, v)
 		}
 	}
-	doc, err := os.ReadFile("../../../docs/jobs.md")
+	doc, err := os.ReadFile("../../../docs/reference/volant-yml.md")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -193,7 +193,7 @@ func TestSchema(t *testing.T) {
 	delete(p, "stop_above")
 	for key := range p {
 		if !strings.Contains(string(doc), "\n| `"+key+"` |") {
-			t.Errorf("docs/jobs.md does not explain %s", key)
+			t.Errorf("docs/reference/volant-yml.md does not explain %s", key)
 		}
 	}
 	if len(p) < 20 {

@@ -27,7 +27,7 @@ import (
 // Name is the file's name in the data directory.
 const Name = "server.yml"
 
-// Settings are what the file may say. docs/server.md explains every key; a test compares
+// Settings are what the file may say. docs/reference/server-yml.md explains every key; a test compares
 // the two.
 type Settings struct {
 	Listen    string     `yaml:"listen"`

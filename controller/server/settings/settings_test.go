@@ -111,15 +111,15 @@ func TestRefused(t *testing.T) {
 	}
 }
 
-// TestDocumented: docs/server.md explains every setting.
+// TestDocumented: docs/reference/server-yml.md explains every setting.
 func TestDocumented(t *testing.T) {
-	doc, err := os.ReadFile("../../../docs/server.md")
+	doc, err := os.ReadFile("../../../docs/reference/server-yml.md")
 	if err != nil {
 		t.Fatal(err)
 	}
 	for _, key := range Keys() {
 		if !strings.Contains(string(doc), "\n| `"+key+"` |") {
-			t.Errorf("docs/server.md does not explain %s", key)
+			t.Errorf("docs/reference/server-yml.md does not explain %s", key)
 		}
 	}
 	if len(Keys()) < 8 || time.Duration(Defaults().Keep.Runs) != 400*day {

@@ -22,7 +22,7 @@ import (
 	"volant/internal/source"
 )
 
-// Config is the section ldap of server.yml. docs/server.md explains the keys.
+// Config is the section ldap of server.yml. docs/reference/server-yml.md explains the keys.
 type Config struct {
 	URLs          []URL                 `yaml:"url"`
 	CAFile        string                `yaml:"ca_file"`
