@@ -36,7 +36,7 @@ type cli struct {
 	Install   installCmd   `cmd:"" help:"Put this binary into a home and start it."`
 	Uninstall uninstallCmd `cmd:"" help:"End the agent with whatever it runs, and remove everything it keeps."`
 	Version   versionCmd   `cmd:"" help:"Show the release and the protocol."`
-	Enrol     enrolCmd     `cmd:"" help:"Enrol the controller described on standard input; for the bootstrap over SSH."`
+	Enrol     enrolCmd     `cmd:"" name:"enroll" aliases:"enrol" help:"Enroll the controller described on standard input; for the bootstrap over SSH."`
 	Join      joinCmd      `cmd:"" hidden:"" help:"Put this binary into a home, start it, and have it call the server that standard input describes."`
 	Serve     serveCmd     `cmd:"" help:"Serve links until SIGTERM."`
 	Worker    workerCmd    `cmd:"" help:"Run sub-tasks for an agent over standard input and output."`

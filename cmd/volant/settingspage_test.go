@@ -82,6 +82,10 @@ func inertText(w io.Writer) {
 // settingRow has a setting under its key, with the variables that set it, too.
 func settingRow(w io.Writer, s config.Setting) {
 	words := wordsOf[s.Name]
+	if s.Own() && len(s.Ini) > 1 {
+		s.Text += " Aliases: " + codes(slices.Concat([]string{s.Ini[0].Key, s.Env[0]}, s.Vars[:len(s.Vars)/2])) + "."
+		s.Ini, s.Env, s.Vars = s.Ini[1:], s.Env[1:], s.Vars[len(s.Vars)/2:]
+	}
 	key, example, meaning := code(s.Name), "", words.meaning
 	if len(s.Ini) > 0 {
 		key, example = code(s.Ini[0].Key), code(s.Ini[0].Key+" = "+words.example)

@@ -126,6 +126,9 @@ func (p *Process) ownGrammar(g argparse.Parser, model *kong.Application) []argpa
 			continue
 		}
 		o := argparse.Option{Names: []string{"--" + f.Name}, Exact: true, Unlisted: !p.ownName()}
+		for _, alias := range f.Aliases {
+			o.Names = append(o.Names, "--"+alias)
+		}
 		for choice := range strings.SplitSeq(f.Tag.Enum, ",") {
 			if choice != "" { // where it is not given
 				o.Choices = append(o.Choices, choice)

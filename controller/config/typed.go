@@ -15,6 +15,9 @@ import (
 // lookup finds a setting's value in the environment, the file or its default.
 // label is what messages say behind the setting's name.
 func (c *Config) lookup(s Setting, label string) (Value, error) {
+	if err := c.oneKey(s); err != nil {
+		return Value{}, err
+	}
 	for i := len(s.Env) - 1; i >= 0; i-- {
 		text, ok := c.src.Getenv(s.Env[i])
 		if !ok {
@@ -32,6 +35,23 @@ func (c *Config) lookup(s Setting, label string) (Value, error) {
 		}
 	}
 	return c.typed(s, c.fromDefault(s.Default), "default", label)
+}
+
+// oneKey rejects a file that sets one of Volant's settings under both its key and an alias.
+func (c *Config) oneKey(s Setting) error {
+	if !s.Own() || len(s.Ini) < 2 {
+		return nil
+	}
+	var keys []string
+	for _, e := range s.Ini {
+		if _, ok := c.ini.get(e.Section, e.Key); ok {
+			keys = append(keys, e.Key)
+		}
+	}
+	if len(keys) < 2 {
+		return nil
+	}
+	return usererr.New(usererr.Options, posNone, "%s sets both %s and its alias %s in the [volant] section. Remove %[3]s.", c.File, keys[1], keys[0])
 }
 
 // fromDefault turns a default of the table into a value.

@@ -17,7 +17,7 @@ func (s *Settings) KeepsFiles() bool {
 // Agentless, or "" if it can.
 func (h *Host) NeedsAgent(ctx context.Context, connection string) string {
 	mode, _ := h.Text(ctx, "volant_agent") // Target reports errors
-	way, _ := h.Text(ctx, "volant_reach")
+	way, _ := h.Text(ctx, "volant_route", "volant_reach")
 	switch short := builtin(connection); {
 	case h.set.CoreVersion == "" || compat.Predates(h.set.CoreVersion):
 		return "it requires ansible-core 2.19 or newer"
@@ -27,7 +27,7 @@ func (h *Host) NeedsAgent(ctx context.Context, connection string) string {
 		return ""
 	case short != "ssh":
 		return "the connection '" + connection + "' requires the agent"
-	case cmp.Or(way, h.set.Config.String("VOLANT_REACH"), "direct") != "direct":
+	case cmp.Or(way, h.set.Config.String("VOLANT_ROUTE"), "direct") != "direct":
 		return "hosts behind a relay require the agent"
 	case h.set.Login.PrivateKeyText != "":
 		return "the private key is not available to ssh"

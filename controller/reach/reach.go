@@ -228,8 +228,8 @@ func (h *Host) local(ctx context.Context) (*Target, error) {
 // settings, which variables of the host override.
 func (h *Host) agent(ctx context.Context, t *fleet.Target) error {
 	var bad firstError
-	set := func(name, variable string) string {
-		s, err := h.Text(ctx, variable)
+	set := func(name string, variables ...string) string {
+		s, err := h.Text(ctx, variables...)
 		bad.keep(err)
 		if s != "" || h.set.Config == nil {
 			return s
@@ -261,18 +261,18 @@ func (h *Host) agent(ctx context.Context, t *fleet.Target) error {
 	default:
 		bad.keep(invalid(upgrade, "volant_agent_upgrade"))
 	}
-	switch way := set("VOLANT_REACH", "volant_reach"); way {
+	switch way := set("VOLANT_ROUTE", "volant_route", "volant_reach"); way {
 	case "", "direct":
 	case fleet.WayRelay, fleet.WayAny:
 		t.Way = way
 	default:
-		bad.keep(invalid(way, "volant_reach"))
+		bad.keep(invalid(way, "volant_route"))
 	}
 	t.Enrol.Listen = set("VOLANT_AGENT_LISTEN", "volant_agent_listen")
-	if ttl := set("VOLANT_ENROL_TTL", "volant_enrol_ttl"); ttl != "" {
+	if ttl := set("VOLANT_ENROLLMENT_TTL", "volant_enrollment_ttl", "volant_enrol_ttl"); ttl != "" {
 		days, err := strconv.Atoi(ttl)
 		if err != nil || days < 1 || days > maxLease {
-			bad.keep(invalid(ttl, "volant_enrol_ttl"))
+			bad.keep(invalid(ttl, "volant_enrollment_ttl"))
 		}
 		t.Enrol.TTLSeconds = int64(days) * 24 * 60 * 60
 	}

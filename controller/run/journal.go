@@ -98,7 +98,7 @@ func (j *Journal) Name() string {
 }
 
 // kept reports whether the run is written down, or will be.
-func (j *Journal) kept(p *Project) bool { return j.w != nil || p.Config.Int("VOLANT_KEEP_RUNS") > 0 }
+func (j *Journal) kept(p *Project) bool { return j.w != nil || p.Config.Int("VOLANT_KEEP_JOURNALS") > 0 }
 
 // seen notes a file that the run read.
 func (j *Journal) seen(path string, data []byte) {
@@ -124,7 +124,7 @@ func (j *Journal) begin(p *Project, playbooks []string) error {
 			return fmt.Errorf("the run behaved like ansible-core %s and cannot continue like %s: set VOLANT_CORE_BEHAVIOR=%[1]s", began, behavior)
 		}
 	}
-	keep := p.Config.Int("VOLANT_KEEP_RUNS")
+	keep := p.Config.Int("VOLANT_KEEP_JOURNALS")
 	if j.w != nil || keep <= 0 {
 		return nil
 	}

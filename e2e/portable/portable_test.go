@@ -27,7 +27,7 @@ func TestServerRequiresLinux(t *testing.T) {
 	l := harness.ProjectWith(t, map[string]string{"volant.yml": "jobs:\n  site:\n    playbook: site.yml\n", "site.yml": "- hosts: all\n"})
 	volant(l, 2, "serve", "volant serve requires Linux")
 	volant(l, 2, "serve backup file", "volant serve requires Linux")
-	volant(l, 2, "agent enrol", "volant agent enrol requires Linux")
+	volant(l, 2, "agent enrol", "volant agent enroll requires Linux")
 	volant(l, 0, "serve check", "1 job")
 	volant(l, 0, "completion zsh", "playbook")
 }

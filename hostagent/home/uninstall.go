@@ -112,7 +112,7 @@ func (h Home) processes() (list []process) {
 		list = append(list, process{pid: s.PID, start: s.Start})
 	}
 	for pid, words := range proc.Commands("/proc") {
-		if len(words) < 2 || !h.hasProgram(words[0]) || words[1] == "uninstall" || words[1] == "enrol" {
+		if len(words) < 2 || !h.hasProgram(words[0]) || words[1] == "uninstall" || words[1] == "enrol" || words[1] == "enroll" {
 			continue // who enrols waits for our lock, and then gives up
 		}
 		p := process{pid, stage.ProcessStart(pid), words[1] == "job"}

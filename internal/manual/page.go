@@ -187,7 +187,7 @@ func describe(f *kong.Flag) string {
 		text += " Environment: " + strings.Join(f.Envs, ", ") + "."
 	}
 	if len(f.Aliases) > 0 {
-		text += " Also --" + strings.Join(f.Aliases, ", --") + "."
+		text += " Alias: --" + strings.Join(f.Aliases, ", --") + "."
 	}
 	if f.Required {
 		text += " Required."

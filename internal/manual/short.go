@@ -63,7 +63,7 @@ func (c *Command) About(name string) string {
 	for _, g := range c.Groups {
 		for _, o := range g.Options {
 			if o.is(name) {
-				text, _, _ := strings.Cut(o.Text, " Also --")
+				text, _, _ := strings.Cut(o.Text, " Alias: --")
 				return text
 			}
 		}

@@ -41,10 +41,10 @@ type agentOptions struct {
 	JSON      bool     `help:"Print JSON."`
 	Revoke    string   `placeholder:"KEY" help:"With keys: no longer serve the controller of this fingerprint or name; all for every one."`
 	Rotate    bool     `help:"With keys: make this controller a new key, and have every host serve that instead of the old one."`
-	Action    string   `arg:"" enum:"status,upgrade,keys,uninstall,enrol" help:"status, upgrade, keys, uninstall, or enrol, which prints the command for a host that nobody can reach."`
+	Action    string   `arg:"" enum:"status,upgrade,keys,uninstall,enroll,enrol" help:"status, upgrade, keys, uninstall, or enroll, which prints the command for a host that nobody can reach."`
 	Pattern   string   `arg:"" optional:"" help:"Hosts to look after, all unless given."`
 
-	enrolOptions `group:"Options of enrol"`
+	enrolOptions `group:"Enrollment options"`
 }
 
 // agentState is what is known of a host's agent.
@@ -86,7 +86,7 @@ func agentMain(ctx context.Context, p *cli.Process, args []string) error {
 		return err
 	}
 	j.Printable(opt.JSON)
-	if opt.Action == "enrol" {
+	if opt.Action == "enroll" || opt.Action == "enrol" {
 		return enrolHosts(ctx, j, &opt)
 	}
 	everywhere := opt.Pattern == ""

@@ -22,7 +22,7 @@ import (
 // enrolHosts prints the command that installs the agent on a host that nobody can reach.
 func enrolHosts(ctx context.Context, p *cli.Session, opt *agentOptions) (err error) {
 	if opt.Pattern != "" {
-		return &cli.Exit{Code: run.CodeUsage, Err: errors.New("volant agent enrol takes no hosts: it prints a command to run on them")}
+		return &cli.Exit{Code: run.CodeUsage, Err: errors.New("volant agent enroll takes no hosts: it prints a command to run on them")}
 	}
 	dir, err := servecmd.ServerDir(p, opt.ServerDir)
 	if err != nil {

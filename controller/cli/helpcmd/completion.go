@@ -45,7 +45,7 @@ func completionMain(_ context.Context, p *cli.Process, args []string) error {
 
 // choices are what the first argument of a command may be.
 var choices = map[string][]string{
-	"volant agent":      {"status", "upgrade", "keys", "uninstall"},
+	"volant agent":      {"status", "upgrade", "keys", "uninstall", "enroll"},
 	"volant completion": {"bash", "zsh", "fish"},
 	"volant serve":      {"admin", "backup", "restore", "secret", "reindex", "export", "import", "check", "schema", "convert", "servers", "drain", "undrain", "evict"},
 }

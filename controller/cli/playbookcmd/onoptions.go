@@ -21,9 +21,9 @@ import (
 // withOn are the options that each command accepts with --on. All others are refused. --verbose
 // applies to the local display (but see launchOptions); the rest are sent to the server.
 var withOn = map[string][]string{
-	"playbook": {"--on", "--reason", "--anyway", "--verbose", "--limit", "--check", "--diff", "--extra-vars", "--tags", "--skip-tags", "--inventory", "--ref"},
+	"playbook": {"--on", "--reason", "--ignore-windows", "--verbose", "--limit", "--check", "--diff", "--extra-vars", "--tags", "--skip-tags", "--inventory", "--ref"},
 	"adhoc": {
-		"--on", "--reason", "--anyway", "--verbose", "--limit", "--check", "--diff",
+		"--on", "--reason", "--ignore-windows", "--verbose", "--limit", "--check", "--diff",
 		"--module-name", "--args", "--become", "--become-user", "--forks", "--task-timeout", "--one-line",
 	},
 }
@@ -40,7 +40,7 @@ var runSettings = []string{
 // alone refuses options that need --on.
 func (o *onOptions) alone() error {
 	if o.Reason != "" || o.Anyway {
-		return &cli.Exit{Code: run.CodeUsage, Err: errors.New("--reason and --anyway go with --on")}
+		return &cli.Exit{Code: run.CodeUsage, Err: errors.New("--reason and --ignore-windows go with --on")}
 	}
 	return nil
 }

@@ -34,7 +34,7 @@ type (
 	// onOptions go with --on.
 	onOptions struct {
 		Reason string `placeholder:"TEXT" help:"With --on: why this is run. Others read it in the log."`
-		Anyway bool   `help:"With --on: also outside the windows of the job, and while runs are paused. This takes an administrator and --reason."`
+		Anyway bool   `name:"ignore-windows" aliases:"anyway" help:"With --on: also outside the windows of the job, and while runs are paused. This takes an administrator and --reason."`
 	}
 	// ownOptions are Volant's own.
 	ownOptions struct {

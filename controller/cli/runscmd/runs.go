@@ -47,19 +47,19 @@ type runsOptions struct {
 	cli.VerbosityOptions
 	Host     string `placeholder:"HOST" help:"Runs that this host took part in."`
 	Group    string `placeholder:"GROUP" help:"Runs that a host of this group took part in."`
-	Who      string `placeholder:"USER" help:"Runs that this user started."`
+	Who      string `name:"user" aliases:"who" placeholder:"USER" help:"Runs that this user started."`
 	Playbook string `placeholder:"FILE" help:"Runs of this playbook."`
 	Failed   bool   `help:"Runs in which something failed or was unreachable, or that were interrupted."`
 	Changed  bool   `help:"Runs that changed something."`
 	Since    string `placeholder:"TIME" help:"Runs from then on: 2026-01-31, \"2026-01-31 14:00\" or a time ago, such as 36h or 7d."`
 	Until    string `placeholder:"TIME" help:"Runs up to then."`
-	Most     int    `short:"n" placeholder:"N" help:"At most so many runs, the latest. Default: 20 in a table, else all."`
+	Most     int    `short:"n" name:"max-count" aliases:"most" placeholder:"N" help:"At most so many runs, the latest. Default: 20 in a table, else all."`
 	JSON     bool   `help:"Print JSON."`
 	CSV      bool   `help:"Print a table for spreadsheets."`
 	Format   string `default:"jsonl" enum:"jsonl,junit,runner,record" help:"With events: jsonl (as the callback volant.jsonl), junit, runner (as ansible-runner), or record (the lines as they are kept)."`
 
 	Remove []string `sep:"none" placeholder:"RUN" help:"Remove what is kept of a run, as rm does. May be given more than once."`
-	Action string   `arg:"" optional:"" help:"show, text, follow, diff, host, events, rm, export or import; or a RUN to show."`
+	Action string   `arg:"" optional:"" help:"show, log, follow, diff, host, events, rm, export or import; or a RUN to show."`
 	Names  []string `arg:"" optional:"" sep:"none" help:"Runs by their names or what these begin with, last for the latest; a host; or files."`
 }
 
@@ -70,7 +70,8 @@ var runsActions = map[string]struct {
 	do          func(ctx context.Context, j *cli.Session, opt *runsOptions) error
 }{
 	"show":   {1, 1, showRun},
-	"text":   {1, 1, textOfRun},
+	"log":    {1, 1, textOfRun},
+	"text":   {1, 1, textOfRun}, // released name of log
 	"follow": {0, 1, followRun},
 	"diff":   {2, 2, diffRuns},
 	"host":   {1, 1, hostRuns},
