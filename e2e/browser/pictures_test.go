@@ -8,36 +8,38 @@ import (
 
 	"github.com/chromedp/chromedp"
 
-	"volant/internal/testwait"
+	"volant/e2e/harness"
 )
 
-var pictures = flag.Bool("pictures", false, "write the pictures of the manual anew")
+var pictures = flag.Bool("pictures", false, "write the pictures of the manual")
 
-// TestPictures writes docs/images, which the manual shows.
+// TestPictures writes docs/images from real runs of public roles.
 func TestPictures(t *testing.T) {
 	if !*pictures {
 		t.Skip("only with -pictures")
 	}
-	s := NewSite(t)
+	s, fleet := NewFleetSite(t)
+	if !fleet.PublicRoles {
+		t.Fatal("expected the public roles in .cache/roles")
+	}
 	s.look(1280, "light")
-	s.Login()
-	s.says("The replica is 4 hours behind")
-	for name, path := range map[string]string{"fleet": "/", "run": "/runs/" + s.runs[len(s.runs)-4]} {
+	for name, path := range map[string]string{"fleet": "/", "run": "/runs/" + fleet.Failed + "/log"} {
 		s.Open(path)
-		testwait.Until(t, "the script to show times in the zone of the browser", func() bool {
-			loaded, _ := chromedp.Run(s.Ctx, chromedp.Evaluate[bool]("document.readyState == 'complete'"))
-			return loaded
-		})
-		png, err := chromedp.Run(s.Ctx, chromedp.FullScreenshot(100))
-		if err != nil {
-			t.Fatal(err)
-		}
-		dir := filepath.Join("..", "..", "docs", "images")
-		if err := os.MkdirAll(dir, 0o755); err != nil {
-			t.Fatal(err)
-		}
-		if err := os.WriteFile(filepath.Join(dir, name+".png"), png, 0o644); err != nil {
-			t.Fatal(err)
-		}
+		s.screenshot(filepath.Join(harness.Root(t), "docs", "images", name+".png"))
+	}
+}
+
+// screenshot writes the whole page to a PNG file.
+func (s *Site) screenshot(file string) {
+	s.t.Helper()
+	png, err := chromedp.Run(s.Ctx, chromedp.FullScreenshot(100))
+	if err == nil {
+		err = os.MkdirAll(filepath.Dir(file), 0o755)
+	}
+	if err == nil {
+		err = os.WriteFile(file, png, 0o644)
+	}
+	if err != nil {
+		s.t.Fatal(err)
 	}
 }
