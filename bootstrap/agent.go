@@ -64,7 +64,7 @@ func (c *Client) RemoveRootCache(ctx context.Context, e Enrolment) error {
 	}
 	_, err := c.asRoot(ctx, e, "cd "+dir+` && [ ! -e bin ] && [ -z "$(ls -A staging 2> /dev/null)" ] && rm -rf cache staging since && rmdir `+dir+"\n", nil)
 	if err != nil {
-		return fmt.Errorf("root's cache in %s stays: %w", dir, err)
+		return fmt.Errorf("cannot remove root's cache in %s: %w", dir, err)
 	}
 	return nil
 }
@@ -93,5 +93,5 @@ func (c *Client) agent(ctx context.Context, onBlocked string, credential []byte,
 	if bytes.Contains(out.Stdout, []byte("VOLANT-NO-AGENT")) {
 		return out, ErrNoAgent
 	}
-	return out, hostError(KindNoise, nil, "The login shell of %s on this host does not run commands as it should: %s", c.s.user, printed(out))
+	return out, hostError(KindNoise, nil, "The login shell of %s on this host does not run commands correctly: %s", c.s.user, printed(out))
 }

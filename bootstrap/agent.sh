@@ -56,9 +56,9 @@ look() {
     why="its program is missing"
     [ "$state" = running ]
   elif untrusted_link "$d"; then
-    why="its program $copy is not used, as others than root can replace it"
+    why="its program $copy is not used because users other than root can replace it"
   elif [ ! -x "$d/bin/volant-agent" ]; then
-    why="its program cannot be executed, as on a noexec mount"
+    why="its program cannot be executed (check for a noexec mount)"
   fi
 }
 

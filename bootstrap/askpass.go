@@ -44,7 +44,7 @@ type secrets struct {
 func newSecrets(o Options, path string) (*secrets, error) {
 	ln, err := net.Listen("unix", path)
 	if err != nil {
-		return nil, fmt.Errorf("making a socket for passwords: %w", err)
+		return nil, fmt.Errorf("creating the password socket: %w", err)
 	}
 	if err := os.Chmod(path, 0o600); err != nil {
 		ln.Close()
@@ -162,7 +162,7 @@ func (s *secrets) of(prompt string) (string, bool) {
 func AnswerAskpass(socket, prompt string, w io.Writer) error {
 	c, err := net.Dial("unix", socket)
 	if err != nil {
-		return fmt.Errorf("reaching the controller: %w", err)
+		return fmt.Errorf("connecting to the controller: %w", err)
 	}
 	defer c.Close()
 	_ = c.SetDeadline(time.Now().Add(askWithin))
@@ -174,7 +174,7 @@ func AnswerAskpass(socket, prompt string, w io.Writer) error {
 		return err
 	}
 	if len(a) == 0 || a[0] != 1 {
-		return errors.New("there is no answer")
+		return errors.New("no response is available for the prompt")
 	}
 	_, err = w.Write(append(a[1:], '\n'))
 	return err

@@ -48,7 +48,7 @@ func (c *Client) installAsRoot(ctx context.Context, bins Binaries, p *probed, e 
 	if err != nil {
 		return err
 	}
-	c.verbose("The login cannot run a program of its own on this host; root has installed %s", clip(program, 300))
+	c.verbose("The login user cannot run its own programs on this host, so root installed %s", clip(program, 300))
 	out, err := c.script(ctx, probeWithin, `e=$( { `+shlex.Quote(program)+` version --short; } 2>&1 ) || echo VOLANT-EXEC $? "$e"`, nil)
 	if _, report, failed := strings.Cut(string(out.Stdout), "VOLANT-EXEC "); failed {
 		_, _ = c.asRoot(ctx, e, rootcopy.Remove(uid), nil) // best effort; the reason matters more
@@ -73,7 +73,7 @@ func (c *Client) RemoveRootCopy(ctx context.Context, e Enrolment) error {
 	}
 	said, err := c.asRoot(ctx, e, rootcopy.Remove(uid), nil)
 	if err != nil {
-		return fmt.Errorf("%s stays, as only root can remove it (see --become-method and --ask-become-pass): %w", dir, err)
+		return fmt.Errorf("%s was not removed because that requires root (see --become-method and --ask-become-pass): %w", dir, err)
 	}
 	if _, dir, err = find(); dir != "" {
 		return fmt.Errorf("removing %s failed: %s", dir, clip(said, 500))
@@ -105,7 +105,7 @@ func (c *Client) asRoot(ctx context.Context, e Enrolment, line string, input []b
 	// The last line ends the input of a method that has failed.
 	script := "(" + command.Line + ") 2>&1; echo; echo " + becomeEnd + "\n"
 	if strings.Count(script, "\n") > 1 {
-		return "", errors.New("the become command has a line break")
+		return "", errors.New("the become command contains a line break")
 	}
 	out, err := c.run(limited, `exec /bin/sh -c 'IFS= read -r l && eval "$l"'`, io.MultiReader(strings.NewReader(script), talk), maxChatter, talk.seen)
 	said, _, _ := strings.Cut(string(out.Stdout), becomeEnd)

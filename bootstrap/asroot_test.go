@@ -47,7 +47,7 @@ func TestWritableRootCopyIsNotRun(t *testing.T) {
 	if _, err := c.Agent(t.Context(), "status"); !errors.Is(err, ErrBlocked) {
 		t.Errorf("status: got %v, want ErrBlocked", err)
 	}
-	if _, err := c.EnsureAgent(t.Context(), agent, Enrolment{Controller: make([]byte, 32)}); err == nil || !strings.Contains(err.Error(), "others than root") {
+	if _, err := c.EnsureAgent(t.Context(), agent, Enrolment{Controller: make([]byte, 32)}); err == nil || !strings.Contains(err.Error(), "users other than root") {
 		t.Errorf("got %v, want the copy to be refused", err)
 	}
 	if _, err := os.Stat(dir + "/ran"); err == nil {

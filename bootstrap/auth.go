@@ -96,7 +96,7 @@ func (a *authenticator) otherKeys() ssh.AuthMethod {
 		bare = cert.Key
 	}
 	if a.inAgent[wire] || a.inAgent[string(bare.Marshal())] { // ssh tells its agent which host it is for, which some keys depend on
-		a.s.otherKey = "a key that the ssh-agent refuses to our own client"
+		a.s.otherKey = "a key that the ssh-agent does not offer to the built-in client"
 	}
 	i := slices.IndexFunc(a.keys, func(s ssh.Signer) bool { return string(s.PublicKey().Marshal()) == wire })
 	if a.keys = a.keys[i+1:]; len(a.keys) == 0 {

@@ -166,7 +166,7 @@ func (l *loose) find(goarch string) (f *os.File, err error) {
 			return f, nil
 		}
 	}
-	return nil, fmt.Errorf("there is no %s; release packages have agents for every architecture: %w", files[0], fs.ErrNotExist)
+	return nil, fmt.Errorf("%s was not found; release packages include agents for every architecture: %w", files[0], fs.ErrNotExist)
 }
 
 func (l *loose) read(goarch string) (Binary, error) {

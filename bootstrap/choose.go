@@ -58,7 +58,7 @@ func beyond(o Options, a *sshconfig.Answer, s *settings) string {
 		}
 	}
 	if s.bind != "" && net.ParseIP(s.bind) == nil {
-		return "a BindAddress that is a name"
+		return "a host name in BindAddress"
 	}
 	// Distributions turn it on for everybody: it counts for those who have a ticket.
 	if yes(a.First("gssapiauthentication")) && (o.Kerberos || gssapiArgument(o)) {

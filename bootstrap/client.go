@@ -87,7 +87,7 @@ func (c *Client) run(ctx context.Context, command string, stdin io.Reader, limit
 		out.Code = exit.code
 		return out, nil
 	}
-	return out, viaSSH(KindConnect, err, "the connection ended while a command ran: %v", err)
+	return out, viaSSH(KindConnect, err, "the connection closed while a command was running: %v", err)
 }
 
 // opening is a session that could not be opened.

@@ -68,7 +68,7 @@ func dialOnce(ctx context.Context, o Options) (c *Client, err error) {
 	}()
 	told := func(why string) {
 		if o.Told != nil {
-			o.Told(fmt.Sprintf("<%s> SSH: logging in with the system's ssh, for %s", o.Host, why))
+			o.Told(fmt.Sprintf("<%s> SSH: using the system's ssh client because of %s", o.Host, why))
 		}
 	}
 	there := o.Executable != "" || openThere()
@@ -81,7 +81,7 @@ func dialOnce(ctx context.Context, o Options) (c *Client, err error) {
 		told(r.beyond)
 		return dialOpen(ctx, r)
 	case r.beyond != "":
-		o.Log.Warn("There is no ssh program on this machine; trying without", "host", o.Host, "needed_for", r.beyond)
+		o.Log.Warn("The ssh program was not found; using the built-in client", "host", o.Host, "needed_for", r.beyond)
 	}
 	c, err = dialNative(ctx, r)
 	if why := r.better(err); why != "" && there && ctx.Err() == nil {
@@ -201,7 +201,7 @@ func login(ctx context.Context, o Options, s *settings, via *Client) (c *Client,
 	}
 	auth.addUsedToAgent()
 	if check.changed {
-		o.Log.Warn("The SSH host key is not the known one; accepted because host key checking is off", "address", check.name())
+		o.Log.Warn("The SSH host key does not match the known key; it was accepted because host key checking is disabled", "address", check.name())
 		s.forward = "" // as ssh does: an attacker who has taken over the address could use the agent
 	}
 	return &Client{
@@ -221,7 +221,7 @@ func connect(ctx context.Context, o Options, s *settings, via *Client) (net.Conn
 	if via != nil {
 		hop, ok := via.ssh.(native)
 		if !ok {
-			return nil, viaSSH(KindConfig, nil, "a jump host that is not reached by our own client")
+			return nil, viaSSH(KindConfig, nil, "a jump host that the built-in client cannot connect to")
 		}
 		conn, err := hop.dial(tctx, addr)
 		if err != nil {

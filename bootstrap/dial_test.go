@@ -126,7 +126,7 @@ func TestKeys(t *testing.T) {
 	for name, tc := range map[string]struct{ file, want string }{
 		"not authorised": {stranger, prefix + denied},
 		"absent":         {filepath.Join(dir, "none"), prefix + "no such identity: " + filepath.Join(dir, "none") + ": No such file or directory\r\n" + denied},
-		"encrypted":      {locked, prefix + "The key " + locked + " needs a passphrase: add it to ssh-agent with ssh-add, it cannot be asked for here.\r\n" + denied},
+		"encrypted":      {locked, prefix + "The key " + locked + " needs a passphrase, and Volant cannot prompt for it here. Add the key to ssh-agent with ssh-add.\r\n" + denied},
 		"too open":       {open, prefix + "Permissions 0644 for '" + open + "' are too open.\r\nIt is required that your private key files are NOT accessible by others.\r\nThis private key will be ignored.\r\nLoad key \"" + open + "\": bad permissions\r\n" + denied},
 	} {
 		t.Run(name, func(t *testing.T) {

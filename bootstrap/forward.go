@@ -53,12 +53,12 @@ func (c *Client) Forward(ctx context.Context) (socket string, gone <-chan struct
 	line, out, err := st.until(ctx, socketMark)
 	if err != nil {
 		st.free()
-		return "", nil, hostError(KindStart, err, "The ssh-agent cannot be lent to this host: %s", printed(out))
+		return "", nil, hostError(KindStart, err, "Cannot forward the ssh-agent to this host: %s", printed(out))
 	}
 	socket = strings.TrimSpace(strings.TrimPrefix(line, socketMark))
 	if socket == "" || strings.ContainsAny(socket, "\x00\n") {
 		st.free()
-		return "", nil, hostError(KindStart, nil, "The host takes no ssh-agent (AllowAgentForwarding)")
+		return "", nil, hostError(KindStart, nil, "The host does not allow ssh-agent forwarding (AllowAgentForwarding)")
 	}
 	end := make(chan struct{})
 	go func() { // ends with the session
@@ -77,7 +77,7 @@ func (c *Client) forwarding(ch channel) error {
 	}
 	over, ok := c.ssh.(native)
 	if !ok || c.s.forward == "" {
-		return errors.New("there is no ssh-agent, or the host's key has changed")
+		return errors.New("no ssh-agent is running, or the host key has changed")
 	}
 	if err := agent.ForwardToRemote(over.c, c.s.forward); err != nil {
 		return err

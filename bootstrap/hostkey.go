@@ -112,7 +112,7 @@ func (c *hostKeyCheck) callback(_ string, remote net.Addr, key ssh.PublicKey) er
 // certificate checks one that is signed by an authority for the host.
 func (c *hostKeyCheck) certificate(cert *ssh.Certificate) error {
 	if cert.CertType != ssh.HostCert {
-		return errors.New("the certificate is not one for hosts")
+		return errors.New("the certificate is not a host certificate")
 	}
 	if a := c.s.offer.authorities; a != nil && !slices.Contains(a, cert.Signature.Format) {
 		return fmt.Errorf("the certificate is signed by %s, which CASignatureAlgorithms does not allow", cert.Signature.Format)

@@ -46,12 +46,12 @@ func (c *Client) EnsureAgent(ctx context.Context, bins Binaries, e Enrolment) (i
 // ensureAgent is one attempt of EnsureAgent, without the directories in skip.
 func (c *Client) ensureAgent(ctx context.Context, bins Binaries, e Enrolment, skip []string) (AgentInfo, error) {
 	if len(e.Controller) == 0 {
-		return AgentInfo{}, hostError(KindConfig, nil, "no controller key to enrol")
+		return AgentInfo{}, hostError(KindConfig, nil, "no controller key to enroll")
 	}
 	e.LoginKey = c.loginKey
 	request, err := json.Marshal(e)
 	if err != nil {
-		return AgentInfo{}, hostError(KindConfig, err, "encoding the enrolment: %v", err)
+		return AgentInfo{}, hostError(KindConfig, err, "encoding the enrollment: %v", err)
 	}
 	install := uploadEnrols
 	if e.Met.Boot != "" { // an agent was there: see first why it is gone
@@ -78,20 +78,20 @@ func (c *Client) ensureAgent(ctx context.Context, bins Binaries, e Enrolment, sk
 			return info, err
 		}
 		if err = c.accept(&info, out); keep && err == nil {
-			why := "agent_upgrade says"
+			why := "of the agent_upgrade setting"
 			if !e.Keep {
 				why = "only root can replace its program"
 			}
-			c.verbose("The agent on this host (%s) stays, as %s; `volant agent upgrade` replaces it by this volant's (%s)", p.found, why, bins.Version())
+			c.verbose("The agent on this host (%s) is not upgraded because %s; run `volant agent upgrade` to install %s", p.found, why, bins.Version())
 			return info, nil
 		}
 		speaks := err == nil && info.Protocol >= wire.MinVersion && info.Protocol <= wire.Version
 		if returned && speaks {
-			c.verbose("The agent on this host (%s) is older than this volant's (%s), which it has replaced. Somebody uses an older volant with this account, so it stays for a day; `volant agent upgrade` replaces it", p.found, bins.Version())
+			c.verbose("The agent on this host (%s) is older than this controller (%s), but an older controller reinstalled it for this account. Automatic upgrades are suspended for a day; run `volant agent upgrade` to upgrade it now", p.found, bins.Version())
 			return info, nil
 		}
 		if newer || !returned && speaks {
-			c.verbose("The agent on this host is of another build (%s) than this volant's (%s). It is not older as far as is known, and stays; `volant agent upgrade` replaces it", p.found, bins.Version())
+			c.verbose("The agent on this host (%s) is a different build than this controller (%s) and is not known to be older, so it is left in place; run `volant agent upgrade` to replace it", p.found, bins.Version())
 			return info, err
 		}
 	}
@@ -100,13 +100,13 @@ func (c *Client) ensureAgent(ctx context.Context, bins Binaries, e Enrolment, sk
 		bin, err = bins.Open(p.goarch)
 	} else {
 		if gone, err := c.uninstalled(ctx, p, e.Met); err != nil || gone {
-			return info, cmp.Or(err, error(hostError(KindRemoved, nil, "The agent was uninstalled from this host while it was in use. It is not installed again in the same run.")))
+			return info, cmp.Or(err, error(hostError(KindRemoved, nil, "The agent was uninstalled from this host while it was in use. It will not be reinstalled during this run.")))
 		}
 		if bin, err = c.choose(bins, p); err != nil {
 			return info, err
 		}
 		if p.found != "" {
-			c.verbose("Replacing the agent on this host (%s) by this volant's (%s)", p.found, bins.Version())
+			c.verbose("Replacing the agent on this host (%s) with version %s", p.found, bins.Version())
 		}
 		if out, err = c.upload(ctx, bin, p, request, uploadEnrols); err != nil {
 			return info, err
@@ -163,7 +163,7 @@ func (c *Client) accept(info *AgentInfo, out Output) error {
 	case errors.Is(err, enrol.ErrNoReply):
 		return hostError(KindStart, err, "The agent on this host did not start: %s", printed(out))
 	case err != nil:
-		return hostError(KindStart, err, "The agent on this host gave an answer that cannot be used: %v", err)
+		return hostError(KindStart, err, "The agent on this host sent an invalid response: %v", err)
 	case strings.HasPrefix(rep.Error, "starting the agent"):
 		return hostError(KindStart, ErrNotResident, "The agent on this host did not start: %s", clip(rep.Error, 500))
 	case rep.Error != "":
@@ -241,7 +241,7 @@ func (c *Client) scriptWith(ctx context.Context, within time.Duration, script st
 	}
 	out, err := c.run(limited, `exec /bin/sh -c 'IFS= read -r l && eval "$l"'`, io.MultiReader(in...), maxChatter, seen)
 	if err != nil && ctx.Err() == nil && limited.Err() != nil {
-		return out, hostError(KindTimeout, err, "This host let us log in, but did not finish installing the agent within %s: %s", within, printed(out))
+		return out, hostError(KindTimeout, err, "The login succeeded, but the agent installation did not finish within %s: %s", within, printed(out))
 	}
 	return out, err
 }
@@ -261,7 +261,7 @@ func printed(out Output) string {
 		text = strings.TrimSpace(string(out.Stdout))
 	}
 	if text == "" {
-		return fmt.Sprintf("it printed nothing and ended with status %d", out.Code)
+		return fmt.Sprintf("it exited with status %d and no output", out.Code)
 	}
 	return clip(text, 500)
 }

@@ -4,7 +4,7 @@ import "errors"
 
 // ErrNotResident is the cause of a KindStart error where the agent's program runs on the host,
 // but could not be started to stay there.
-var ErrNotResident = errors.New("the agent cannot stay on this host")
+var ErrNotResident = errors.New("the agent cannot remain installed on this host")
 
 // Lasting returns the error in err's chain that says why no agent can run on a host that accepted
 // the login, or nil if the failure may pass or has another cause.

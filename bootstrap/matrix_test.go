@@ -275,7 +275,7 @@ var situations = []situation{
 		setup: func(b *bench) string {
 			return b.user("m-nowhere", "/bin/bash", `mountpoint -q $H || { mount --bind $H $H; mount -o remount,bind,noexec $H; }; `+
 				`for d in /var/tmp /tmp /dev/shm; do mountpoint -q $d || mount --bind $d $d; mount -o remount,bind,noexec $d; done`)
-		}, options: as("m-nowhere"), kind: KindHome, text: "programs do not run there",
+		}, options: as("m-nowhere"), kind: KindHome, text: "cannot execute programs there",
 		check: func(t *testing.T, b *bench, _ Options) {
 			b.exec("h1", "for d in /var/tmp /tmp /dev/shm; do mount -o remount,bind,exec $d; done")
 		},
@@ -349,7 +349,7 @@ var situations = []situation{
 		setup: func(b *bench) string {
 			return b.user("m-arch", "/bin/bash", `mkdir -p /opt/riscv; printf '#!/bin/sh\ncase $1 in -m) echo riscv64;; *) echo Linux;; esac\n' > /opt/riscv/uname; chmod 755 /opt/riscv/uname; `+
 				sshd("m-arch", "SetEnv PATH=/opt/riscv:/usr/bin:/bin"))
-		}, options: as("m-arch"), kind: KindArch, text: "There is no agent for this host: it is Linux on riscv64",
+		}, options: as("m-arch"), kind: KindArch, text: "There is no agent for this host: it runs Linux on riscv64",
 	},
 	{
 		group: "host", name: "no gzip, no sha256sum", outcome: "agent installed, sent uncompressed",

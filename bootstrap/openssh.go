@@ -98,7 +98,7 @@ func socketDir() (string, error) {
 		}
 		failed = errors.Join(failed, err)
 	}
-	return "", fmt.Errorf("there is no directory for ssh's sockets: %w", failed)
+	return "", fmt.Errorf("no directory is available for ssh control sockets: %w", failed)
 }
 
 // addKeyToAgent gives ssh the key that a variable holds, through an ssh-agent of its own.
@@ -198,7 +198,7 @@ func sshRefusal(code int, stderr string) error {
 	if code != 255 {
 		return nil
 	}
-	text := withoutDebug(stderr, "ssh ended with status 255")
+	text := withoutDebug(stderr, "ssh exited with status 255")
 	for _, r := range refusals {
 		if slices.ContainsFunc(r.words, func(w string) bool { return strings.Contains(text, w) }) {
 			return viaSSH(r.kind, nil, "%s", text)

@@ -32,7 +32,7 @@ func (a *authenticator) unlock(path string, pem []byte) (signer ssh.Signer, why 
 		return nil, fmt.Sprintf("Load key %q: incorrect passphrase supplied to decrypt private key", path)
 	}
 	if a.ask == nil || a.s.batch {
-		return nil, fmt.Sprintf("The key %s needs a passphrase: add it to ssh-agent with ssh-add, it cannot be asked for here.", path)
+		return nil, fmt.Sprintf("The key %s needs a passphrase, and Volant cannot prompt for it here. Add the key to ssh-agent with ssh-add.", path)
 	}
 	a.shared.keyMu.Lock()
 	defer a.shared.keyMu.Unlock()
@@ -47,7 +47,7 @@ func (a *authenticator) unlock(path string, pem []byte) (signer ssh.Signer, why 
 			return nil, k.why // another host may ask again
 		}
 		if err != nil || said == "" {
-			k.why = fmt.Sprintf("The key %s needs a passphrase: add it to ssh-agent with ssh-add, it cannot be asked for here.", path)
+			k.why = fmt.Sprintf("The key %s needs a passphrase, and Volant cannot prompt for it here. Add the key to ssh-agent with ssh-add.", path)
 			break
 		}
 		if k.key, k.signer, err = decrypt(pem, said); err == nil {

@@ -95,7 +95,7 @@ func (c *Client) probe(ctx context.Context, bins Binaries, request []byte, then,
 		return p, out, uploaded(out, p.sent, p)
 	}
 	if err != nil {
-		return nil, out, hostError(KindNoise, err, "The login shell of %s on this host does not run commands as it should: %s", c.s.user, printed(out))
+		return nil, out, hostError(KindNoise, err, "The login shell of %s on this host does not run commands correctly: %s", c.s.user, printed(out))
 	}
 	return p, out, nil
 }
@@ -104,11 +104,11 @@ func (c *Client) probe(ctx context.Context, bins Binaries, request []byte, then,
 func parseProbe(text string) (*probed, error) {
 	_, rest, ok := strings.Cut(text, "VOLANT-PROBE-BEGIN\n")
 	if !ok {
-		return nil, errors.New("no beginning mark")
+		return nil, errors.New("the output has no start marker")
 	}
 	facts, _, ok := strings.Cut(rest, "VOLANT-PROBE-END")
 	if !ok {
-		return nil, errors.New("no end mark")
+		return nil, errors.New("the output has no end marker")
 	}
 	p := &probed{freeKiB: -1}
 	for line := range strings.Lines(facts) {

@@ -112,7 +112,7 @@ try() {
     echo "linked yes"
   elif [ $r != 0 ]; then
     echo "writable yes"
-    refuse "$1" "programs do not run there"
+    refuse "$1" "cannot execute programs there"
     return
   elif [ "$pass" = new ] && [ ! -x "$1/bin/volant-agent-$w" ] && [ "${k:-$need}" -lt "$need" ]; then
     echo "writable yes"
@@ -154,7 +154,7 @@ for b in ROOT_BASES; do
   if only_root_writes "$roots"; then
     search link
   else
-    echo "refused $roots: not used, as others than root can replace it"
+    echo "refused $roots: not used because users other than root can replace it"
   fi
 done
 if [ -n "$d" ]; then

@@ -214,7 +214,7 @@ func (p *program) judge(err error, stderr string) error {
 	}
 	code := exit.ExitCode()
 	if code < 0 {
-		return errors.New("the program that connects was ended")
+		return errors.New("the connection program was terminated")
 	}
 	if p.refusal != nil {
 		if err := p.refusal(code, stderr); err != nil {

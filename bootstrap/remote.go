@@ -37,7 +37,7 @@ type channel interface {
 // exitError is a command that ended with a status other than 0.
 type exitError struct{ code int }
 
-func (e *exitError) Error() string { return fmt.Sprintf("the command ended with status %d", e.code) }
+func (e *exitError) Error() string { return fmt.Sprintf("the command exited with status %d", e.code) }
 
 // native is our own SSH connection.
 type native struct{ c *ssh.Client }

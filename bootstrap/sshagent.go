@@ -63,7 +63,7 @@ func (a *SSHAgent) start(ctx context.Context, executable string, warn func(strin
 	}
 	dir, err := socketDir()
 	if err != nil {
-		return fmt.Errorf("making a directory for ssh-agent: %w", err)
+		return fmt.Errorf("creating a directory for ssh-agent: %w", err)
 	}
 	a.Socket, a.stop = filepath.Join(dir, "agent.sock"), func() { _ = os.RemoveAll(dir) }
 	out, theirs, err := os.Pipe()

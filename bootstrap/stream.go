@@ -53,7 +53,7 @@ func (c *Client) transient(ctx context.Context, bins Binaries, e Enrolment, skip
 	e.LoginKey = c.loginKey
 	request, err := json.Marshal(e)
 	if err != nil {
-		return info, nil, hostError(KindConfig, err, "encoding the enrolment: %v", err)
+		return info, nil, hostError(KindConfig, err, "encoding the enrollment: %v", err)
 	}
 	private, install := e.Transient == enrol.TransientAlways, uploadOnly
 	if private {

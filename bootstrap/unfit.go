@@ -24,7 +24,7 @@ func (u *unwritten) Error() string { return u.reason }
 // homeless is the cause where the login cannot install the program itself.
 type homeless struct{ host *probed }
 
-func (*homeless) Error() string { return "no directory can hold the agent's program" }
+func (*homeless) Error() string { return "no directory is usable for the agent's program" }
 
 // place calls attempt until the agent's program has a place. It skips a directory where the
 // upload fails, as a quota does not show before. As a last resort, root installs the program.
@@ -62,11 +62,11 @@ func (c *Client) place(ctx context.Context, bins Binaries, e Enrolment, attempt 
 // choose finds the agent for the host and checks that it fits.
 func (c *Client) choose(bins Binaries, p *probed) (Binary, error) {
 	if p.goarch == "" {
-		return Binary{}, hostError(KindArch, nil, "There is no agent for this host: it is %s on %s, agents exist for Linux on amd64, arm64 and ARMv6 or newer", p.system, p.machine)
+		return Binary{}, hostError(KindArch, nil, "There is no agent for this host: it runs %s on %s. Agents are available for Linux on amd64, arm64 and ARMv6 or newer", p.system, p.machine)
 	}
 	bin, err := bins.Open(p.goarch)
 	if errors.Is(err, fs.ErrNotExist) {
-		return Binary{}, hostError(KindArch, err, "There is no agent for this host: it is %s on %s, and this volant carries none for %s: use a release package, or make build AGENTS='amd64 arm64 arm'", p.system, p.machine, p.goarch)
+		return Binary{}, hostError(KindArch, err, "There is no agent for this host: it runs %s on %s, and this build includes no agent for %s. Use a release package, or run make build AGENTS='amd64 arm64 arm'", p.system, p.machine, p.goarch)
 	}
 	if err != nil {
 		return Binary{}, hostError(KindArch, err, "Reading the agent for %s: %v", p.goarch, err)
@@ -75,7 +75,7 @@ func (c *Client) choose(bins Binaries, p *probed) (Binary, error) {
 		return Binary{}, &homeless{p}
 	}
 	if need := bin.room(); !p.installed && !p.installs && p.freeKiB >= 0 && p.freeKiB<<10 < need {
-		return Binary{}, hostError(KindDiskFull, nil, "There is no room for the agent in %s: %.1f MB are free, %.1f MB are needed. Free some space there.",
+		return Binary{}, hostError(KindDiskFull, nil, "Not enough disk space for the agent in %s: %.1f MB are free, %.1f MB are needed. Free some space there.",
 			p.home, float64(p.freeKiB<<10)/1e6, float64(need)/1e6)
 	}
 	return bin, nil
@@ -91,15 +91,15 @@ func (p *probed) noHome() *Error {
 	case p.linked:
 		return hostError(KindHome, nil, "Only root can replace the agent's program on this host. Run `volant agent upgrade --become` as a user who can become root.%s", list)
 	case slices.ContainsFunc(p.refused, noRoom):
-		return hostError(KindDiskFull, nil, "There is no room for the agent on this host. Free some space, or set VOLANT_AGENT_HOME on the host to another directory.%s", list)
+		return hostError(KindDiskFull, nil, "Not enough disk space for the agent on this host. Free some space, or set VOLANT_AGENT_HOME on the host to another directory.%s", list)
 	}
-	return hostError(KindHome, nil, "No directory on this host can hold the agent. "+
+	return hostError(KindHome, nil, "No directory on this host is usable for the agent. "+
 		"Run `volant agent upgrade --become` once, or set VOLANT_AGENT_HOME on the host.%s", list)
 }
 
 // reasons lists the refused directories. Those that are noexec share a line.
 func (p *probed) reasons() (lines []string) {
-	const noexec = ": programs do not run there"
+	const noexec = ": cannot execute programs there"
 	var dirs []string
 	for _, line := range p.refused {
 		if dir, ok := strings.CutSuffix(line, noexec); !ok {
@@ -133,7 +133,7 @@ func refusesToExecute(text string) bool {
 
 func cannotExecute(said string) *Error {
 	return hostError(KindExec, nil, "This host cannot execute the agent's program: %s\n"+
-		"  If a policy such as fapolicyd or SELinux refuses it, allow it there. Otherwise the processor or the kernel is not supported.", said)
+		"  If a policy such as fapolicyd or SELinux blocks it, add an exception. Otherwise the CPU or the kernel is not supported.", said)
 }
 
 // failedToRun classifies a run of the verified program that failed, from "STATUS OUTPUT".
@@ -156,7 +156,7 @@ func uploaded(out Output, bin Binary, p *probed) error {
 		return nil
 	}
 	if digest, ok := strings.CutPrefix(why, "digest"); ok {
-		return hostError(KindUpload, nil, "The agent arrived damaged on this host: its digest is %s, not %s", clip(strings.TrimSpace(digest), 64), bin.SHA256)
+		return hostError(KindUpload, nil, "The agent was corrupted during upload to this host: its digest is %s, not %s", clip(strings.TrimSpace(digest), 64), bin.SHA256)
 	}
 	if report, ok := strings.CutPrefix(why, "exec"); ok {
 		return failedToRun(report)
@@ -166,7 +166,7 @@ func uploaded(out Output, bin Binary, p *probed) error {
 	case noRoom(string(out.Stderr)):
 		kind = KindDiskFull
 	case containsAny(said, "unexpected end", "premature end", "crc error", "invalid compressed", "corrupt", "not in gzip"):
-		return hostError(KindUpload, nil, "The agent arrived damaged on this host: %s", said)
+		return hostError(KindUpload, nil, "The agent was corrupted during upload to this host: %s", said)
 	}
 	var cause error
 	if p.found == "" { // an agent that is there keeps its home

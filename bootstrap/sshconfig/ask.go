@@ -48,7 +48,7 @@ func ask(ctx context.Context, program string, q Question) (*Answer, error) {
 		a.Values[keyword] = append(a.Values[keyword], value)
 	}
 	if a.Values["hostname"] == nil {
-		return nil, &Refusal{stderr.String(), errors.New("this is no answer of ssh")}
+		return nil, &Refusal{stderr.String(), errors.New("unexpected output from ssh")}
 	}
 	for _, k := range fileLists {
 		if v := a.Values[k]; v != nil {

@@ -297,7 +297,7 @@ func (r *reading) tokens() Tokens {
 func (r *reading) finish() error {
 	t := r.tokens()
 	if h := strings.NewReplacer("%%", "", "%h", "").Replace(r.a.First("hostname")); strings.Contains(h, "%") {
-		return fmt.Errorf("HostName %q in ssh_config: only %%h and %%%% stand for anything", clip(r.a.First("hostname")))
+		return fmt.Errorf("HostName %q in ssh_config: only the tokens %%h and %%%% are allowed", clip(r.a.First("hostname")))
 	}
 	if p := r.a.First("port"); p != "" {
 		if _, err := portOf(p); err != nil {

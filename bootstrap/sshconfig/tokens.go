@@ -61,7 +61,7 @@ func (t Tokens) env(s string) (string, error) {
 		case !found:
 			return out.String(), nil
 		case !closed:
-			return "", fmt.Errorf("environment variable %q in ssh_config does not end", clip(rest))
+			return "", fmt.Errorf("environment variable %q in ssh_config is not terminated", clip(rest))
 		}
 		value, ok := "", false
 		if t.Getenv != nil {
