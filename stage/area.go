@@ -31,7 +31,7 @@ type Area struct {
 // OpenArea makes an area below parent and sweeps what dead processes left there.
 func OpenArea(parent string) (*Area, error) {
 	if err := os.MkdirAll(parent, 0o700); err != nil {
-		return nil, fmt.Errorf("making the staging area: %w", err)
+		return nil, fmt.Errorf("creating the staging area: %w", err)
 	}
 	sweep(parent)
 	a := &Area{parent: parent}
@@ -44,16 +44,16 @@ func OpenArea(parent string) (*Area, error) {
 // open makes the area's directory. The caller holds mu, or is alone.
 func (a *Area) open() error {
 	if err := os.MkdirAll(a.parent, 0o700); err != nil {
-		return fmt.Errorf("making the staging area: %w", err)
+		return fmt.Errorf("creating the staging area: %w", err)
 	}
 	// Locked before it gets its final name, so that no sweep sees it unlocked.
 	tmp, err := os.MkdirTemp(a.parent, "new-")
 	if err != nil {
-		return fmt.Errorf("making the staging area: %w", err)
+		return fmt.Errorf("creating the staging area: %w", err)
 	}
 	lock, err := os.OpenFile(filepath.Join(tmp, "lock"), os.O_RDWR|os.O_CREATE, 0o600)
 	if err != nil {
-		return fmt.Errorf("making the staging area: %w", err)
+		return fmt.Errorf("creating the staging area: %w", err)
 	}
 	fmt.Fprintf(lock, "%d %s\n", os.Getpid(), ProcessStart(os.Getpid()))
 	if err := unix.Flock(int(lock.Fd()), unix.LOCK_EX|unix.LOCK_NB); err != nil {
@@ -63,7 +63,7 @@ func (a *Area) open() error {
 	dir := filepath.Join(a.parent, fmt.Sprintf("%d-%s-%s", os.Getpid(), ProcessStart(os.Getpid()), randomName()))
 	if err := os.Rename(tmp, dir); err != nil {
 		lock.Close()
-		return fmt.Errorf("making the staging area: %w", err)
+		return fmt.Errorf("creating the staging area: %w", err)
 	}
 	if a.lock != nil {
 		_ = a.lock.Close()
@@ -121,7 +121,7 @@ func (a *Area) fresh() (string, error) {
 		}
 	}
 	if err != nil {
-		return "", fmt.Errorf("making a staging directory: %w", err)
+		return "", fmt.Errorf("creating a staging directory: %w", err)
 	}
 	return filepath.Join(a.dir, name), nil
 }
@@ -203,7 +203,7 @@ func (d *Dir) Create(suffix string) (*os.File, error) {
 	}
 	sub := filepath.Join(d.Path(), randomName())
 	if err := os.Mkdir(sub, 0o700); err != nil {
-		return nil, fmt.Errorf("making a staging directory: %w", err)
+		return nil, fmt.Errorf("creating a staging directory: %w", err)
 	}
 	return createNew(filepath.Join(sub, name))
 }

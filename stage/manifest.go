@@ -65,7 +65,7 @@ func DecodeManifest(b []byte) (*Manifest, error) {
 		}
 		n, w := binary.Uvarint(b)
 		if w <= 0 || n == 0 || n > maxManifestPath || uint64(len(b)-w) < n+uint64(len(Hash{})) {
-			return nil, errors.New("manifest cut short")
+			return nil, errors.New("manifest is truncated")
 		}
 		b = b[w:]
 		f := ManifestFile{Path: string(b[:n])}
@@ -74,7 +74,7 @@ func DecodeManifest(b []byte) (*Manifest, error) {
 		b = b[len(f.Hash):]
 		size, w := binary.Uvarint(b)
 		if w <= 0 || size > 1<<40 {
-			return nil, errors.New("manifest cut short")
+			return nil, errors.New("manifest is truncated")
 		}
 		b = b[w:]
 		f.Size = int64(size)
@@ -83,7 +83,7 @@ func DecodeManifest(b []byte) (*Manifest, error) {
 			return nil, fmt.Errorf("manifest names an unusable path %q", f.Path)
 		}
 		if f.Path <= last {
-			return nil, fmt.Errorf("manifest is not in order at %q", f.Path)
+			return nil, fmt.Errorf("manifest is not sorted at %q", f.Path)
 		}
 		last = f.Path
 		m.Files = append(m.Files, f)

@@ -68,7 +68,7 @@ type layout struct {
 func OpenStore(dir string) (*Store, error) {
 	for _, d := range []string{"blobs", "union"} {
 		if err := os.MkdirAll(filepath.Join(dir, d), 0o700); err != nil {
-			return nil, fmt.Errorf("making the cache: %w", err)
+			return nil, fmt.Errorf("creating the cache: %w", err)
 		}
 	}
 	return &Store{dir: dir, laid: map[Hash]*layout{}, clock: time.Now}, nil
@@ -146,7 +146,7 @@ func (s *Store) build(ctx context.Context, dir string, h Hash, fetch Fetch) erro
 	}
 	tree := filepath.Join(dir, "tree")
 	if err := os.MkdirAll(tree, 0o700); err != nil {
-		return fmt.Errorf("laying out a union: %w", err)
+		return fmt.Errorf("staging a union: %w", err)
 	}
 	for _, f := range m.Files {
 		to := filepath.Join(tree, filepath.FromSlash(f.Path))
@@ -154,11 +154,11 @@ func (s *Store) build(ctx context.Context, dir string, h Hash, fetch Fetch) erro
 			continue
 		}
 		if err := place(s.blob(f.Hash), to); err != nil {
-			return fmt.Errorf("laying out a union: %w", err)
+			return fmt.Errorf("staging a union: %w", err)
 		}
 	}
 	if err := atomicfile.Replace(filepath.Join(dir, "manifest"), enc.Bytes(), 0o600); err != nil {
-		return fmt.Errorf("laying out a union: %w", err)
+		return fmt.Errorf("staging a union: %w", err)
 	}
 	return nil
 }

@@ -10,7 +10,7 @@ import (
 	"volant/internal/py/value"
 )
 
-var errShort = errors.New("value cut short")
+var errShort = errors.New("value is truncated")
 
 // DecodeValue decodes one value, which must take up all of b. Depth and number
 // of elements are bounded, and no length is believed that b cannot hold.
@@ -22,7 +22,7 @@ func DecodeValue(b []byte) (any, error) {
 		return nil, fmt.Errorf("decoding a value: %w", err)
 	}
 	if len(d.b) != 0 {
-		return nil, fmt.Errorf("decoding a value: %d bytes behind it", len(d.b))
+		return nil, fmt.Errorf("decoding a value: %d trailing bytes", len(d.b))
 	}
 	return v, nil
 }
@@ -178,14 +178,14 @@ func (d *decoder) dict(n uint64, depth int) (any, error) {
 			return nil, err
 		}
 		if !value.Hashable(k) {
-			return nil, errors.New("mapping key that cannot be one")
+			return nil, errors.New("invalid mapping key")
 		}
 		v, err := d.value(depth + 1)
 		if err != nil {
 			return nil, err
 		}
 		if !m.Add(k, v) {
-			return nil, errors.New("mapping with a key twice")
+			return nil, errors.New("duplicate mapping key")
 		}
 	}
 	return m, nil
@@ -240,7 +240,7 @@ func (d *decoder) tagged(tag uint64, depth int) (any, error) {
 			s := value.SetOf()
 			for _, e := range l.Items {
 				if !value.Hashable(e) {
-					return nil, errors.New("set member that cannot be one")
+					return nil, errors.New("invalid set member")
 				}
 				s.Add(e)
 			}

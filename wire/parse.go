@@ -9,7 +9,7 @@ import (
 
 // errKeys refuses a mapping whose keys are not ascending integers: it is not of this
 // protocol, or has a key twice.
-var errKeys = errors.New("keys that are not in order")
+var errKeys = errors.New("keys are not sorted")
 
 // Parser reads the encoding of structs: see Fields. Lengths are believed only as
 // far as there are bytes.
@@ -23,7 +23,7 @@ func Parse(b []byte, field func(p *Parser, key uint64) error) error {
 		return err
 	}
 	if len(p.d.b) != 0 {
-		return fmt.Errorf("%d bytes behind a message", len(p.d.b))
+		return fmt.Errorf("%d trailing bytes after a message", len(p.d.b))
 	}
 	return nil
 }
@@ -60,7 +60,7 @@ func (p *Parser) Object(field func(p *Parser, key uint64) error) error {
 func (p *Parser) due(major byte, what string) (uint64, error) {
 	got, _, n, err := p.d.head()
 	if err == nil && got != major {
-		err = fmt.Errorf("%s was due", what)
+		err = fmt.Errorf("expected %s", what)
 	}
 	return n, err
 }
@@ -84,9 +84,9 @@ func (p *Parser) Int(lo, hi int64) (int64, error) {
 	case err != nil:
 		return 0, err
 	case major > 1:
-		return 0, errors.New("an integer was due")
+		return 0, errors.New("expected an integer")
 	case n > math.MaxInt64:
-		return 0, errors.New("an integer that is too large")
+		return 0, errors.New("integer is too large")
 	}
 	v := int64(n)
 	if major == 1 {
@@ -125,7 +125,7 @@ func (p *Parser) Bool(to *bool) error {
 	}
 	c := p.d.b[0]
 	if c != 0xf4 && c != 0xf5 {
-		return errors.New("true or false was due")
+		return errors.New("expected true or false")
 	}
 	*to, p.d.b = c == 0xf5, p.d.b[1:]
 	return nil
@@ -141,7 +141,7 @@ func (p *Parser) Text(to *string) error {
 		n, err = p.due(2, "a string")
 		major = 2
 	} else if err == nil && major != 3 {
-		err = errors.New("a string was due")
+		err = errors.New("expected a string")
 	}
 	if err != nil {
 		return err
@@ -151,7 +151,7 @@ func (p *Parser) Text(to *string) error {
 		return err
 	}
 	if major == 3 && !utf8.Valid(b) {
-		return errors.New("text that is not UTF-8")
+		return errors.New("the text is not UTF-8")
 	}
 	*to = string(b)
 	return nil

@@ -30,7 +30,7 @@ type knownKey struct {
 	value any // text, as a key of a mapping
 }
 
-var errText = errors.New("text that is not UTF-8")
+var errText = errors.New("the text is not UTF-8")
 
 // share makes one text of what is left of the message, for texts in it to be
 // parts of.

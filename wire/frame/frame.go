@@ -130,7 +130,7 @@ func (w *Writer) finish(start int) error {
 	n := len(w.buf) - start - 4
 	if n > wire.MaxFrame {
 		w.buf = w.buf[:start]
-		return fmt.Errorf("message of %d bytes, the most is %d: %w", n, wire.MaxFrame, ErrTooLong)
+		return fmt.Errorf("message of %d bytes exceeds the limit of %d: %w", n, wire.MaxFrame, ErrTooLong)
 	}
 	binary.BigEndian.PutUint32(w.buf[start:], uint32(n))
 	return nil
@@ -185,7 +185,7 @@ func (r *Reader) ReadRaw() (wire.Kind, []byte, error) {
 		if err == io.EOF {
 			return 0, nil, err
 		}
-		return 0, nil, fmt.Errorf("reading frame head: %w", err)
+		return 0, nil, fmt.Errorf("reading frame header: %w", err)
 	}
 	n := binary.BigEndian.Uint32(r.head[:4])
 	if n < 1 {

@@ -64,7 +64,7 @@ func Ask(rw io.ReadWriter, agent ed25519.PublicKey) (w Welcome, err error) {
 		err = Read(rw, &w)
 	}
 	if err != nil {
-		return w, fmt.Errorf("asking the relay: %w", err)
+		return w, fmt.Errorf("contacting the relay: %w", err)
 	}
 	if w.Refused != "" {
 		return w, errors.New(w.Refused)

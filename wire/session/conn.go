@@ -52,7 +52,7 @@ type Stream interface {
 }
 
 // ErrReset says that the other side reset the stream: cancel.
-var ErrReset = errors.New("stream reset by the other side")
+var ErrReset = errors.New("stream reset by the peer")
 
 // Code says why a connection was closed.
 type Code uint64
@@ -79,7 +79,7 @@ type ClosedError struct {
 // Error says why.
 func (e *ClosedError) Error() string {
 	if e.Reason == "" {
-		return "connection closed by the other side"
+		return "connection closed by the peer"
 	}
-	return "connection closed by the other side: " + e.Reason
+	return "connection closed by the peer: " + e.Reason
 }

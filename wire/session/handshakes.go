@@ -55,7 +55,7 @@ func (d *handshakes) needsRetry(net.Addr) bool {
 	return d.starts > calmStarts || d.half > calmStarts
 }
 
-var errTooMany = errors.New("too many handshakes at once")
+var errTooMany = errors.New("too many concurrent handshakes")
 
 // begin counts a handshake that begins, or refuses it. The handshake counts as finished
 // when ctx ends, or when handshakeDone gets the context that begin returns.

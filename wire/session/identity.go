@@ -18,10 +18,10 @@ import (
 const alpn = "volant"
 
 // ErrPin says that the other side proved another key than the pinned one.
-var ErrPin = errors.New("the key is not the one that was pinned")
+var ErrPin = errors.New("the key does not match the pinned key")
 
 // ErrNotServed says that the other side refused our key in the handshake.
-var ErrNotServed = errors.New("the other side refused our key")
+var ErrNotServed = errors.New("the peer refused our key")
 
 // Identity is a side's key and its certificate, which is made for each process.
 type Identity struct {
@@ -35,7 +35,7 @@ type Identity struct {
 // clocks that are wrong: only the key counts.
 func NewIdentity(key ed25519.PrivateKey, vouchers ...Voucher) (*Identity, error) {
 	if len(key) != ed25519.PrivateKeySize {
-		return nil, fmt.Errorf("making an identity: key of %d bytes", len(key))
+		return nil, fmt.Errorf("creating an identity: key of %d bytes", len(key))
 	}
 	t := &x509.Certificate{
 		SerialNumber: big.NewInt(1),
@@ -45,11 +45,11 @@ func NewIdentity(key ed25519.PrivateKey, vouchers ...Voucher) (*Identity, error)
 		KeyUsage:     x509.KeyUsageDigitalSignature,
 	}
 	if err := addVouchers(t, vouchers); err != nil {
-		return nil, fmt.Errorf("making a certificate: %w", err)
+		return nil, fmt.Errorf("creating a certificate: %w", err)
 	}
 	der, err := x509.CreateCertificate(rand.Reader, t, t, key.Public(), key)
 	if err != nil {
-		return nil, fmt.Errorf("making a certificate: %w", err)
+		return nil, fmt.Errorf("creating a certificate: %w", err)
 	}
 	return &Identity{key: key, cert: tls.Certificate{Certificate: [][]byte{der}, PrivateKey: key}}, nil
 }
@@ -72,11 +72,11 @@ func Fingerprint(k ed25519.PublicKey) string {
 // peerKey is the key that the other side proved in the handshake.
 func peerKey(s tls.ConnectionState) (ed25519.PublicKey, error) {
 	if len(s.PeerCertificates) != 1 {
-		return nil, errors.New("the other side did not show one certificate")
+		return nil, errors.New("the peer did not present exactly one certificate")
 	}
 	k, ok := s.PeerCertificates[0].PublicKey.(ed25519.PublicKey)
 	if !ok {
-		return nil, errors.New("the other side's key is not Ed25519")
+		return nil, errors.New("the peer's key is not Ed25519")
 	}
 	return k, nil
 }

@@ -165,7 +165,7 @@ func (m *mux) send(kind byte, stream uint32, n int, data []byte) {
 		return
 	}
 	if len(m.queue) > muxBacklog {
-		m.end(closedHere("the other side does not read"))
+		m.end(closedHere("the peer is not reading"))
 		return
 	}
 	m.queue = binary.BigEndian.AppendUint32(append(m.queue, kind), stream)

@@ -10,7 +10,7 @@ import (
 )
 
 // errMuxProtocol says that the other side sent a frame that a mux must not get.
-var errMuxProtocol = errors.New("the other side breaks the protocol")
+var errMuxProtocol = errors.New("the peer violated the protocol")
 
 // minBuffer holds the frames of a short sub-task.
 const minBuffer = 512
@@ -70,7 +70,7 @@ func (m *mux) receiveFrame(r *bufio.Reader) error {
 // peerOpened makes a stream that the other side has opened. mu is held.
 func (m *mux) peerOpened(id uint32) error {
 	if id != m.last+1 || len(m.streams) >= m.opt.Accept || len(m.pending) >= m.opt.Accept {
-		return fmt.Errorf("%w: it opens too many streams, or one out of turn", errMuxProtocol)
+		return fmt.Errorf("%w: too many streams, or a stream opened out of order", errMuxProtocol)
 	}
 	if m.pending = append(m.pending, m.newStream()); len(m.pending) == 1 {
 		m.opened <- struct{}{}

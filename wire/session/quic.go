@@ -116,7 +116,7 @@ func (e *Endpoint) closeConns() {
 		defer close(told)
 		var all sync.WaitGroup
 		for _, c := range conns {
-			all.Go(func() { _ = c.CloseWithError(quic.ApplicationErrorCode(CodeShutdown), "the other side ends") })
+			all.Go(func() { _ = c.CloseWithError(quic.ApplicationErrorCode(CodeShutdown), "the peer is shutting down") })
 		}
 		all.Wait()
 	}()
