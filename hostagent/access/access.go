@@ -65,9 +65,9 @@ func (h *Host) Ended(l *Login, login, up, now time.Time) string {
 	old := now.Sub(login).Abs() > Again         // a login in the future was before the clock was set
 	switch {
 	case l == nil && fresh && h.Changed.After(login):
-		return "something that decides over logins has changed since its last one"
+		return "the host's login configuration has changed since its last login"
 	case l == nil && old:
-		return "its last login was more than a day ago, and how it logged in is not known"
+		return "its last login was more than a day ago, and the authentication method is unknown"
 	case l == nil:
 		return ""
 	case l.Key != "" && h.Keys[l.Key] == "":
@@ -75,11 +75,11 @@ func (h *Host) Ended(l *Login, login, up, now time.Time) string {
 	case fresh && l.Key != "" && l.Proof != h.Keys[l.Key]:
 		return "the options of the key that it logged in with have changed"
 	case fresh && l.Key == "" && l.Proof != h.All:
-		return "the account's keys or password have changed, and which of them let it in is not known"
+		return "the account's keys or password have changed, and the credential that it used is unknown"
 	case fresh && l.Rules != h.Rules:
-		return "the host's rules for logins have changed"
+		return "the host's login rules have changed"
 	case old && l.Key == "":
-		return "its last login was more than a day ago, and how it logged in is not known"
+		return "its last login was more than a day ago, and the authentication method is unknown"
 	case old && h.Hidden != "":
 		return "its last login was more than a day ago, and " + h.Hidden
 	}

@@ -51,10 +51,10 @@ func readSSHD(f *files, a Account) *sshd {
 		}
 	}
 	if len(s.text) == 0 {
-		s.hide("the settings of its SSH server were not found")
+		s.hide("the SSH server's configuration was not found")
 	}
 	if f.blind {
-		s.hide("the settings of its SSH server cannot be read")
+		s.hide("the SSH server's configuration cannot be read")
 	}
 	for _, pattern := range sshdStart {
 		for _, file := range f.list(pattern) {
@@ -75,7 +75,7 @@ func (s *sshd) hide(why string) {
 func (s *sshd) file(name string, in scope, depth int) {
 	text, whole := s.files.read(name)
 	if !whole {
-		s.hide("the settings of its SSH server cannot be read")
+		s.hide("the SSH server's configuration cannot be read")
 		s.text = append(s.text, text)
 		return
 	}
@@ -112,7 +112,7 @@ func (s *sshd) set(keyword string, values []string, in scope) {
 			s.keys[in] = values
 		}
 		if in == perhaps {
-			s.hide("where its keys are depends on the connection")
+			s.hide("the location of its authorized keys depends on the connection")
 		}
 	case "revokedkeys":
 		s.revoked = append(s.revoked, values...)
@@ -120,7 +120,7 @@ func (s *sshd) set(keyword string, values []string, in scope) {
 		s.others = append(s.others, values...)
 	case "authenticationmethods":
 		if !slices.Equal(values, []string{"any"}) && !slices.Equal(values, []string{"publickey"}) {
-			s.hide("the host asks for more than a key")
+			s.hide("the host requires more than a key")
 		}
 	}
 }

@@ -47,7 +47,7 @@ func read(f *files, a Account, now time.Time) *Host {
 	}
 	local, account, secret := readAccount(f, a, now)
 	if !local {
-		s.hide("its account is not one of the host's own")
+		s.hide("its account is not a local account")
 	}
 	rules = append(rules, account...)
 
@@ -56,7 +56,7 @@ func read(f *files, a Account, now time.Time) *Host {
 	for _, file := range s.keyFiles() {
 		for p := file; ; p = filepath.Dir(p) {
 			if f.loose(p, a.UID) { // sshd ignores such a file
-				rules = append(rules, "others may write to "+p)
+				rules = append(rules, "other users can write to "+p)
 			}
 			if p == "/" || p == a.Home {
 				break

@@ -86,11 +86,11 @@ func restore(path string) error {
 	}
 	self, err := os.Open("/proc/self/exe")
 	if err != nil {
-		return fmt.Errorf("the agent's program is gone: %w", err)
+		return fmt.Errorf("the agent's program is missing: %w", err)
 	}
 	defer self.Close() //nolint:errcheck // only read
 	if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
-		return fmt.Errorf("writing the agent's program again: %w", err)
+		return fmt.Errorf("restoring the agent's program: %w", err)
 	}
 	return errors.Join(proc.WriteProgram(path, self), os.Chmod(path, 0o755))
 }
@@ -117,7 +117,7 @@ func openToAll(path string) bool {
 // from this version of the original.
 func sound(path, original string) error {
 	if !filepath.IsAbs(path) {
-		return fmt.Errorf("%q is no absolute path", path)
+		return fmt.Errorf("%q is not an absolute path", path)
 	}
 	for _, p := range []string{filepath.Dir(path), path} {
 		st, err := os.Lstat(p)
@@ -126,14 +126,14 @@ func sound(path, original string) error {
 		}
 		owner, ok := st.Sys().(*syscall.Stat_t)
 		if !ok || int(owner.Uid) != os.Geteuid() || st.Mode().Perm()&0o022 != 0 {
-			return fmt.Errorf("%s is not ours alone", p)
+			return fmt.Errorf("%s is not controlled only by this user", p)
 		}
 		if p == path && !st.Mode().IsRegular() || p != path && !st.IsDir() {
-			return fmt.Errorf("%s is not what it was", p)
+			return fmt.Errorf("%s has changed", p)
 		}
 	}
 	if from, _ := os.ReadFile(path + sourceSuffix); string(from) != fmt.Sprint(fileid.Stat(original)) {
-		return fmt.Errorf("%s is another version", path)
+		return fmt.Errorf("%s is a different version", path)
 	}
 	return nil
 }
@@ -142,10 +142,10 @@ func sound(path, original string) error {
 func copyTo(base, original string) (path string, err error) {
 	var fs unix.Statfs_t
 	if err := unix.Statfs(base, &fs); err != nil {
-		return "", fmt.Errorf("looking at %s: %w", base, err)
+		return "", fmt.Errorf("examining %s: %w", base, err)
 	}
 	if fs.Flags&unix.ST_NOEXEC != 0 {
-		return "", fmt.Errorf("%s does not let programs run", base)
+		return "", fmt.Errorf("%s does not allow execution", base)
 	}
 	dir := filepath.Join(base, fmt.Sprintf("volant-worker-%d-%s", os.Geteuid(), strings.ToLower(rand.Text()[:12])))
 	if err := os.Mkdir(dir, 0o700); err != nil {

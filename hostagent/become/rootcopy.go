@@ -61,7 +61,7 @@ func onlyRootWrites(path string) bool {
 // installRootCopy has root install the program, with the task's become method, and returns its path.
 func installRootCopy(ctx context.Context, cfg Config, p Params, digest string) (string, error) {
 	if cfg.Dir == "" || cfg.public != nil {
-		return "", errors.New("only an installed agent does so")
+		return "", errors.New("this requires an installed agent")
 	}
 	refusal.Lock()
 	defer refusal.Unlock()
@@ -83,7 +83,7 @@ func installRootCopy(ctx context.Context, cfg Config, p Params, digest string) (
 		p.User = "root"
 		said, _, err = feed(ctx, cfg, p, line)
 	default:
-		return "", fmt.Errorf("%s is not used for that", method)
+		return "", fmt.Errorf("%s is not supported for this", method)
 	}
 	var path string
 	if err == nil {

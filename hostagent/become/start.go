@@ -35,7 +35,7 @@ func Start(ctx context.Context, cfg Config, p Params) (Worker, error) {
 	}
 	binary, err := reachable(cfg, p)
 	if err != nil {
-		cfg.Log.Debug("No place for a copy that others can run", "error", err)
+		cfg.Log.Debug("No directory is usable for a copy that other users can run", "error", err)
 		if binary, err = provide(ctx, cfg, p, err); err != nil {
 			return nil, err
 		}
@@ -329,7 +329,7 @@ func (w *process) ended(pl *plan, preamble *bytes.Buffer, signs <-chan sign) (*p
 	if said == "" {
 		said = strings.TrimSpace(e.Stdout)
 	}
-	e.Msg = fmt.Sprintf("%s ended with status %d before the task could begin", pl.Method, e.Code)
+	e.Msg = fmt.Sprintf("%s exited with status %d before the task started", pl.Method, e.Code)
 	if said != "" {
 		e.Msg += ": " + said
 	}

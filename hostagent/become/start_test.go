@@ -148,7 +148,7 @@ func TestStartFails(t *testing.T) {
 		"silent":       {"HANG=1", Params{}, "Timeout (3s) waiting for privilege escalation prompt:", true, false},
 		"noisy silent": {"HANG=1\x00NOISE=hello", Params{}, "Timeout (3s) waiting for privilege escalation prompt: hello", true, false},
 		"no terminal":  {"TTY=1\x00ASK=secret", Params{Password: "guess"}, "Incorrect sudo password", false, false},
-		"unknown user": {"", Params{User: "nosuch"}, "sudo ended with status 1 before the task could begin: sudo: unknown user nosuch", false, true},
+		"unknown user": {"", Params{User: "nosuch"}, "sudo exited with status 1 before the task started: sudo: unknown user nosuch", false, true},
 		"no program":   {"", Params{Exe: "/nosudo"}, "/nosudo: not found", false, true},
 		"no method":    {"", Params{Method: "magic"}, "Invalid become method specified, could not find matching plugin: 'magic'. Use `ansible-doc -t become -l` to list available plugins.", false, false},
 	} {

@@ -65,7 +65,7 @@ func stream(ctx context.Context, cfg Config, p Params, digest string) (string, e
 	}
 	path := strings.TrimSpace(stdout)
 	if !strings.HasPrefix(path, "/") || strings.Contains(path, "\n") {
-		return "", fmt.Errorf("handing the program to %s: %s", userOf(p), strings.TrimSpace(stderr+" "+path))
+		return "", fmt.Errorf("passing the program to %s: %s", userOf(p), strings.TrimSpace(stderr+" "+path))
 	}
 	return path, nil
 }

@@ -47,7 +47,7 @@ const (
 func (c *Caller) Run(ctx context.Context) {
 	calls, err := c.Home.Calls()
 	if err != nil {
-		c.Log.Error("No server is called", "err", err)
+		c.Log.Error("Not connecting to any server", "err", err)
 	}
 	if len(calls) == 0 {
 		return
@@ -55,7 +55,7 @@ func (c *Caller) Run(ctx context.Context) {
 	var changed <-chan struct{}
 	if !c.Steady {
 		if changed, err = watch(ctx, string(c.Home), home.CallsFile); err != nil {
-			c.Log.Warn("Changes of the servers to call count after a restart", "err", err)
+			c.Log.Warn("Changes to the list of servers take effect after a restart", "err", err)
 		}
 	}
 	for ctx.Err() == nil {
@@ -120,11 +120,11 @@ func pause(try int, err error) time.Duration {
 }
 
 // errUnknown says that the server knows neither the agent nor its token.
-var errUnknown = errors.New("the server does not know this host, and its token is used up or has expired")
+var errUnknown = errors.New("the server does not know this host, and its enrollment token is used up or has expired")
 
 // hold serves what comes over a connection until it ends.
 func (c *Caller) hold(ctx context.Context, s home.Call, conn session.Conn) error {
-	defer conn.Close(session.CodeShutdown, "the agent ends") //nolint:errcheck // it may have ended
+	defer conn.Close(session.CodeShutdown, "the agent is stopping") //nolint:errcheck // it may have ended
 	nonce := cryptorand.Text()
 	welcome, beats, err := c.greet(ctx, conn, s.Token, nonce)
 	if err != nil {
@@ -135,7 +135,7 @@ func (c *Caller) hold(ctx context.Context, s home.Call, conn session.Conn) error
 		return errUnknown
 	}
 	if welcome.Refused != "" {
-		return errors.New("the server refuses: " + welcome.Refused)
+		return errors.New("the server refused the connection: " + welcome.Refused)
 	}
 	c.Log.Info("Connected to the server", "server", conn.RemoteAddr(), "as", welcome.Name)
 	ctx, end := context.WithCancel(ctx)
@@ -175,7 +175,7 @@ func (c *Caller) follow(ctx context.Context, conn session.Conn, server string) {
 		select {
 		case <-moved:
 			if now := source(server); now != "" && now != from {
-				_ = conn.Close(session.CodeReconnect, "the host has another address")
+				_ = conn.Close(session.CodeReconnect, "the host's address changed")
 				return
 			}
 		case <-ctx.Done():
@@ -190,7 +190,7 @@ func (c *Caller) note(s home.Call, w outbound.Welcome) {
 		return
 	}
 	if err := c.Home.SaveJoined(home.Joined{Relay: s.Relay, Name: w.Name, Refused: w.Refused, At: time.Now().UTC().Truncate(time.Second)}); err != nil {
-		c.Log.Warn("The answer of the server cannot be noted", "err", err)
+		c.Log.Warn("Cannot save the server's response", "err", err)
 	}
 }
 

@@ -35,7 +35,7 @@ func (c *Caller) dial(ctx context.Context, s home.Call, tcp bool) (session.Conn,
 		case ends <- end{conn, err}:
 		case <-over:
 			if err == nil {
-				_ = conn.Close(session.CodeReconnect, "another way was faster")
+				_ = conn.Close(session.CodeReconnect, "another route was faster")
 			}
 		}
 	}

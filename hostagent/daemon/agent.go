@@ -130,7 +130,7 @@ func (a *Agent) session(key sessionKey, w *wire.Welcome, l *link) (*agentSession
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if a.closed {
-		return nil, errors.New("the agent ends")
+		return nil, errors.New("the agent is stopping")
 	}
 	s := a.sessions[key]
 	if s == nil {
@@ -200,7 +200,7 @@ func (a *Agent) end(s *agentSession, goodbye bool) {
 func (a *Agent) reset(controller string) {
 	a.workers.CloseController(controller)
 	if err := a.cfg.Runner.Close(); err != nil {
-		a.log.Warn("Warm servers could not be ended", "err", err)
+		a.log.Warn("Cannot stop the preloaded Python servers", "err", err)
 	}
 }
 

@@ -62,7 +62,7 @@ func (l *link) readAhead(ctx context.Context, t *subtask.Conversation, m *wire.T
 		err = frame.Unmarshal(b, &guesses)
 	}
 	if err != nil {
-		l.sess.log.Warn("What is to be read ahead cannot be read", "err", err)
+		l.sess.log.Warn("Cannot parse the read-ahead requests", "err", err)
 		return nil
 	}
 	ctx, end := l.ahead.begin(ctx)

@@ -105,7 +105,7 @@ func (a *Agent) revokeKeys(list [][]byte) {
 		return
 	}
 	if err := a.shutOut(keys); err != nil {
-		a.log.Error("Keys of a server that was shut out cannot be revoked", "err", err)
+		a.log.Error("Cannot revoke the keys of an evicted server", "err", err)
 	}
 }
 

@@ -79,7 +79,7 @@ func (a *Agent) ServeConn(ctx context.Context, conn session.Conn) error {
 	l.sess, l.compress, l.sshConnection = sess, w.Compressed, w.Connection
 	close(l.welcomed)
 	stop := context.AfterFunc(ctx, func() {
-		l.send(&wire.Drain{Reason: "the agent ends"})
+		l.send(&wire.Drain{Reason: "the agent is stopping"})
 		l.mu.Lock()
 		l.drain = true
 		l.mu.Unlock()
@@ -109,7 +109,7 @@ func (l *link) greet(ctx context.Context) (control *frame.Reader, err error) {
 	}
 	l.ctl = frame.NewWriter(streams[0])
 	if err := l.ctl.Send(hello); err != nil {
-		return nil, fmt.Errorf("saying hello: %w", err)
+		return nil, fmt.Errorf("sending Hello: %w", err)
 	}
 	for _, s := range streams[1:] {
 		pull(s)
@@ -141,7 +141,7 @@ func (l *link) greeted() bool {
 func (l *link) welcome(ctx context.Context, r *frame.Reader) (*wire.Welcome, error) {
 	timer := time.AfterFunc(welcomeTimeout, func() { _ = l.conn.Close(session.CodeProtocol, "no Welcome") })
 	defer timer.Stop()
-	stop := context.AfterFunc(ctx, func() { _ = l.conn.Close(session.CodeShutdown, "the agent ends") })
+	stop := context.AfterFunc(ctx, func() { _ = l.conn.Close(session.CodeShutdown, "the agent is stopping") })
 	defer stop()
 	m, err := r.Read()
 	if err != nil {
@@ -150,13 +150,13 @@ func (l *link) welcome(ctx context.Context, r *frame.Reader) (*wire.Welcome, err
 	switch m := m.(type) {
 	case *wire.Welcome:
 		if m.Version < wire.MinVersion || m.Version > wire.Version {
-			return nil, fmt.Errorf("the controller chose protocol %d, this agent speaks %d to %d", m.Version, wire.MinVersion, wire.Version)
+			return nil, fmt.Errorf("the controller chose protocol %d, this agent supports %d to %d", m.Version, wire.MinVersion, wire.Version)
 		}
 		return m, nil
 	case *wire.Refused:
 		return nil, fmt.Errorf("refused by the controller: %s", m.Text)
 	}
-	return nil, fmt.Errorf("%s where Welcome was due", m.Kind())
+	return nil, fmt.Errorf("got %s, expected Welcome", m.Kind())
 }
 
 // maxControlWork bounds the requests of the control stream that are worked on at the same
@@ -182,7 +182,7 @@ func (l *link) control(r *frame.Reader) bool {
 		}
 		if err != nil {
 			if !errors.Is(err, io.EOF) {
-				l.sess.log.Debug("Link ended", "err", err)
+				l.sess.log.Debug("Connection closed", "err", err)
 			}
 			return false
 		}
@@ -224,7 +224,7 @@ func (l *link) send(m wire.Message) {
 }
 
 // closeReplaced closes a link whose session has a newer one.
-func (l *link) closeReplaced() { _ = l.conn.Close(session.CodeReplaced, "a newer link took over") }
+func (l *link) closeReplaced() { _ = l.conn.Close(session.CodeReplaced, "replaced by a newer connection") }
 
 // refill opens slots until wire.IdleSlots are idle.
 func (l *link) refill() {

@@ -25,7 +25,7 @@ func (a *Agent) servePooled(ctx context.Context, conn session.Conn) error {
 		}
 		links.Go(func() { // ends with the stream and its sub-tasks
 			if err := a.ServeConn(ctx, session.AgentMux(outbound.Channel{Stream: s}, conn.Peer(), conn.RemoteAddr())); err != nil {
-				a.log.Info("Link refused", "remote", conn.RemoteAddr(), "err", err)
+				a.log.Info("Connection rejected", "remote", conn.RemoteAddr(), "err", err)
 			}
 		})
 	}

@@ -28,10 +28,10 @@ func (a *Agent) ServeRelayed(ctx context.Context, rw io.ReadWriteCloser, id *ses
 	}
 	conn, err := id.AcceptStream(ctx, whole, allow)
 	if err == nil {
-		defer context.AfterFunc(ctx, func() { _ = conn.Close(session.CodeShutdown, "the agent ends") })()
+		defer context.AfterFunc(ctx, func() { _ = conn.Close(session.CodeShutdown, "the agent is stopping") })()
 		err = a.ServeConn(ctx, conn)
 	}
 	if err != nil {
-		a.log.Info("Link refused", "remote", "relay", "err", err)
+		a.log.Info("Connection rejected", "remote", "relay", "err", err)
 	}
 }

@@ -99,7 +99,7 @@ func Serve(ctx context.Context, h home.Home, cfg Config, opt ServeOptions) error
 	if err := h.SaveServing(s); err != nil {
 		return errors.Join(err, in.close())
 	}
-	a.log.Info("Agent serves", "port", s.Port, "version", s.Version, "pid", s.PID)
+	a.log.Info("Agent started", "port", s.Port, "version", s.Version, "pid", s.PID)
 	if opt.Ready != nil {
 		opt.Ready(s)
 	}
@@ -126,12 +126,12 @@ func Serve(ctx context.Context, h home.Home, cfg Config, opt ServeOptions) error
 	conns.Go(func() { caller.Run(ctx) }) // ends with ctx
 	in.accept(ctx, a, id, g, &conns)
 	_ = lock.Close() // a successor may start now
-	a.log.Info("Agent ends", "running", a.Running())
+	a.log.Info("Agent stopping", "running", a.Running())
 	select {
 	case <-handover:
 		if opt.Succeed != nil {
 			if err := opt.Succeed(); err != nil {
-				a.log.Error("Successor cannot be started", "err", err)
+				a.log.Error("Cannot start the replacement agent", "err", err)
 			}
 		}
 	default:
@@ -146,13 +146,13 @@ func (a *Agent) acceptAll(ctx context.Context, l *session.Listener, conns *sync.
 		conn, err := l.Accept(ctx)
 		if err != nil {
 			if ctx.Err() == nil {
-				a.log.Error("Listening ended", "err", err)
+				a.log.Error("Listener stopped", "err", err)
 			}
 			return
 		}
 		conns.Go(func() { // ends with the connection and its sub-tasks
 			if err := a.ServeConn(ctx, conn); err != nil {
-				a.log.Info("Link refused", "remote", conn.RemoteAddr(), "err", err)
+				a.log.Info("Connection rejected", "remote", conn.RemoteAddr(), "err", err)
 			}
 		})
 	}

@@ -146,7 +146,7 @@ func (s *agentSession) close(goodbye bool) {
 }
 
 // errSeenBefore refuses a sub-task whose id came before: it must not run again.
-var errSeenBefore = errors.New("a sub-task of that id was here before")
+var errSeenBefore = errors.New("duplicate sub-task ID")
 
 // start makes the job of a sub-task.
 func (s *agentSession) start(id wire.TaskID) (*job, context.Context, error) {
@@ -332,7 +332,7 @@ func (s *agentSession) state(id wire.TaskID) wire.TaskState {
 	st := s.journal.State(id)
 	if st == wire.StateDone {
 		if _, err := s.journal.Result(id); err != nil {
-			s.log.Warn("Journalled result cannot be read", "task", id.String(), "err", err)
+			s.log.Warn("Cannot read a result from the journal", "task", id.String(), "err", err)
 			return wire.StateLost
 		}
 	}

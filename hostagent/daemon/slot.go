@@ -66,7 +66,7 @@ func (l *link) slot(s session.Stream) {
 			continue
 		}
 		if err := l.checkPermission(); err != nil { // its key may have been revoked, or its lease have ended, since the handshake
-			l.sess.log.Info("Link ended", "err", err)
+			l.sess.log.Info("Connection closed", "err", err)
 			_ = l.conn.Close(session.CodeRefused, err.Error())
 			return
 		}

@@ -27,7 +27,7 @@ func openSockets(h home.Home, a *Agent, id *session.Identity, g *home.Gate, opt 
 		if opt.Listen == "none" {
 			return nil, err
 		}
-		a.log.Warn("Controllers cannot come through SSH", "err", err)
+		a.log.Warn("Cannot accept controller connections through SSH", "err", err)
 	}
 	if opt.Listen == "none" {
 		return in, nil
@@ -42,7 +42,7 @@ func openSockets(h home.Home, a *Agent, id *session.Identity, g *home.Gate, opt 
 	in.ep = session.NewEndpoint(udp, id)
 	in.ep.KeepPacketsSmall()
 	if n := in.ep.BufferShortfall(); n > 0 {
-		a.log.Warn("The kernel allows less UDP buffer than wanted (net.core.rmem_max); large transfers are slower", "missing_bytes", n)
+		a.log.Warn("The kernel limits the UDP receive buffer (net.core.rmem_max); large transfers are slower", "missing_bytes", n)
 	}
 	if in.quic, err = in.ep.Listen(g.Allow); err != nil {
 		return nil, errors.Join(err, in.close())

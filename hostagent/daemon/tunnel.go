@@ -58,7 +58,7 @@ func (a *Agent) acceptLocal(ctx context.Context, l *net.UnixListener, id *sessio
 		c, err := unixsock.Accept(l)
 		if err != nil {
 			if !errors.Is(err, net.ErrClosed) {
-				a.log.Error("Local socket ended", "err", err)
+				a.log.Error("Local socket closed", "err", err)
 			}
 			return
 		}
@@ -98,11 +98,11 @@ func (a *Agent) serveTunnel(ctx context.Context, rw io.ReadWriteCloser, id *sess
 			conns.Go(func() { // ends with the connection and its sub-tasks
 				defer func() { <-links }()
 				if err := a.ServeConn(ctx, conn); err != nil {
-					a.log.Info("Link refused", "remote", conn.RemoteAddr(), "err", err)
+					a.log.Info("Connection rejected", "remote", conn.RemoteAddr(), "err", err)
 				}
 			})
 		case err == nil:
-			_ = conn.Close(session.CodeRefused, "too many links")
+			_ = conn.Close(session.CodeRefused, "too many connections")
 		case late && len(links) > 0:
 		default:
 			_ = ep.Close() // the links end, their sub-tasks go on

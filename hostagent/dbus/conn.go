@@ -46,7 +46,7 @@ func request(socket, destination string, question []byte) (*decoder, error) {
 		_ = c.Close()
 	}
 	if m.kind != methodReturn {
-		return nil, errors.New("systemd refuses to answer")
+		return nil, errors.New("systemd rejected the request")
 	}
 	return &decoder{b: m.body}, nil
 }

@@ -87,7 +87,7 @@ func greet(w io.Writer, r *bufio.Reader) error {
 		return err
 	}
 	if !strings.HasPrefix(string(line), "OK ") {
-		return fmt.Errorf("the bus does not know us: %.80q", line)
+		return fmt.Errorf("D-Bus authentication failed: %.80q", line)
 	}
 	return nil
 }
@@ -175,7 +175,7 @@ func read(r io.Reader) (*message, error) {
 		return nil, err
 	}
 	if head[0] != 'l' { // systemd writes in the byte order of its machine, and agents are made for little-endian ones
-		return nil, errors.New("that is no D-Bus message of this machine")
+		return nil, errors.New("not a D-Bus message in this machine's format")
 	}
 	m := &message{kind: head[1]}
 	body, fields := binary.LittleEndian.Uint32(head[4:]), binary.LittleEndian.Uint32(head[12:])

@@ -14,7 +14,7 @@ import (
 // so that the controller does not take an empty journal as proof that nothing ran.
 func ID(dir string) (string, error) {
 	if err := os.MkdirAll(dir, 0o700); err != nil {
-		return "", fmt.Errorf("making the journal: %w", err)
+		return "", fmt.Errorf("creating the journal: %w", err)
 	}
 	path := filepath.Join(dir, "id")
 	if b, err := os.ReadFile(path); err == nil && len(b) == 32 {

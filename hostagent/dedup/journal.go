@@ -464,7 +464,7 @@ func (j *Journal) empty() {
 	_ = j.writeHeader()
 }
 
-var errSealed = errors.New("the result is sealed with another session's key")
+var errSealed = errors.New("the result is encrypted with another session's key")
 
 // Result returns the encoded outcome of a done sub-task.
 func (j *Journal) Result(id wire.TaskID) ([]byte, error) {

@@ -221,7 +221,7 @@ func sizes(d *value.Dict, dir sysDir, missing any) error {
 	}
 	text := dir.read("size")
 	if text == "" && missing == nil {
-		return errors.New("it has no size")
+		return errors.New("the device reports no size")
 	}
 	n := int64(0)
 	if text != "" {

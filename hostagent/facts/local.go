@@ -57,7 +57,7 @@ func local(r *run) (*value.Dict, error) {
 func (r *run) factFile(f string) (text string, script bool, err error) {
 	st, err := os.Stat(f)
 	if err != nil || !st.Mode().IsRegular() || st.Size() > maxFile {
-		return "", false, &HandBack{Reason: "the local fact " + f + " is no plain file"}
+		return "", false, &HandBack{Reason: "the local fact " + f + " is not a regular file"}
 	}
 	if st.Mode()&0o100 != 0 {
 		if r.host.Run == nil || !wordPath.MatchString(f) {

@@ -159,11 +159,11 @@ func localRoutes() (*value.Dict, error) {
 func dump(what, family int) ([]syscall.NetlinkMessage, error) {
 	raw, err := syscall.NetlinkRIB(what, family)
 	if err != nil {
-		return nil, fmt.Errorf("asking the kernel: %w", err)
+		return nil, fmt.Errorf("querying the kernel: %w", err)
 	}
 	msgs, err := syscall.ParseNetlinkMessage(raw)
 	if err != nil {
-		return nil, fmt.Errorf("reading the kernel's answer: %w", err)
+		return nil, fmt.Errorf("reading the kernel's response: %w", err)
 	}
 	return msgs, nil
 }

@@ -33,11 +33,11 @@ func network(r *run) (*value.Dict, error) {
 	wg.Go(func() { default6 = r.defaultRoute(ip, "-6", "2404:6800:400a:800::1012") })
 	addrs, err := addresses()
 	if err != nil {
-		return nil, &HandBack{Reason: fmt.Sprintf("asking the kernel for addresses: %v", err)}
+		return nil, &HandBack{Reason: fmt.Sprintf("querying the kernel for addresses: %v", err)}
 	}
 	local, err := localRoutes()
 	if err != nil {
-		return nil, &HandBack{Reason: fmt.Sprintf("asking the kernel for routes: %v", err)}
+		return nil, &HandBack{Reason: fmt.Sprintf("querying the kernel for routes: %v", err)}
 	}
 	wg.Wait()
 	n := &netFacts{

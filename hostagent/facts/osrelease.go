@@ -10,7 +10,7 @@ func osRelease() (map[string]string, error) {
 	}
 	words, ok := shellWords(strings.Join(text, "\n"))
 	if !ok {
-		return nil, &HandBack{Reason: "os-release has an open quote"}
+		return nil, &HandBack{Reason: "os-release has an unterminated quote"}
 	}
 	out := make(map[string]string, len(words))
 	for _, w := range words {

@@ -23,7 +23,7 @@ type utsname struct{ system, node, release, version, machine string }
 func uname() (utsname, error) {
 	var u unix.Utsname
 	if err := unix.Uname(&u); err != nil {
-		return utsname{}, fmt.Errorf("asking the kernel its name: %w", err)
+		return utsname{}, fmt.Errorf("reading the kernel name: %w", err)
 	}
 	text := func(b []byte) string {
 		if i := bytes.IndexByte(b, 0); i >= 0 {
@@ -102,7 +102,7 @@ func (r *run) python() (*value.Dict, error) {
 	text, err := r.cached("python", known, []string{r.host.Python, filepath.Join(r.host.Python, "../../pyvenv.cfg")}, func() (string, error) {
 		out, ok := r.command(r.host.Python, "-c", probe)
 		if !ok {
-			return "", fmt.Errorf("%s does not answer", r.host.Python)
+			return "", fmt.Errorf("%s does not respond", r.host.Python)
 		}
 		return out, nil
 	})
@@ -112,7 +112,7 @@ func (r *run) python() (*value.Dict, error) {
 	v, err := pyjson.DecodeString(text)
 	d, ok := v.(*value.Dict)
 	if err != nil || !ok {
-		return nil, &HandBack{Reason: r.host.Python + " answered what is no JSON"}
+		return nil, &HandBack{Reason: r.host.Python + " returned invalid JSON"}
 	}
 	return d, nil
 }
@@ -127,7 +127,7 @@ func pythonFacts(r *run) (*value.Dict, error) {
 	}
 	info, ok := py.Lookup("version").(*value.List)
 	if !ok || info.Len() != 5 {
-		return nil, errors.New("the interpreter's version has not five parts")
+		return nil, errors.New("the interpreter's version does not have five parts")
 	}
 	return value.DictOf("python", value.DictOf(
 		"version", value.DictOf("major", info.Items[0], "minor", info.Items[1], "micro", info.Items[2],

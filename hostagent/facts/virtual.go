@@ -120,7 +120,7 @@ func virtual(r *run) (*value.Dict, error) {
 		case strings.HasPrefix(line, "vendor_id") && strings.Contains(line, "PowerVM Lx86"):
 			g.asGuest("powervm_lx86")
 		case strings.HasPrefix(line, "vendor_id") && strings.Contains(line, "IBM/S390"):
-			return nil, &HandBack{Reason: "virtualization on s390 is told by Python"}
+			return nil, &HandBack{Reason: "virtualization on s390 is detected by Python"}
 		}
 	}
 	g.modules()

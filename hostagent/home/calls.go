@@ -38,7 +38,7 @@ type Called struct {
 // Check refuses what cannot be called.
 func (c *Call) Check() error {
 	if len(c.Addresses) == 0 || len(c.Relay) != ed25519.PublicKeySize || len(c.Controllers) == 0 {
-		return errors.New("a server takes an address, the key of its relay and that of a controller")
+		return errors.New("a server entry requires an address, a relay key and a controller key")
 	}
 	for _, k := range c.Controllers {
 		if len(k.Key) != ed25519.PublicKeySize {
@@ -55,11 +55,11 @@ func (h Home) Calls() ([]Call, error) {
 		return nil, nil
 	}
 	if err != nil {
-		return nil, fmt.Errorf("reading which servers to call: %w", err)
+		return nil, fmt.Errorf("reading the list of servers: %w", err)
 	}
 	var list []Call
 	if err := json.Unmarshal(b, &list); err != nil {
-		return nil, fmt.Errorf("reading which servers to call: %w", err)
+		return nil, fmt.Errorf("reading the list of servers: %w", err)
 	}
 	return slices.DeleteFunc(list, func(c Call) bool { return c.Check() != nil }), nil
 }
@@ -119,7 +119,7 @@ func (h Home) endCalls(revoked func(Controller) bool) error {
 func (h Home) saveCalls(list []Call) error {
 	b, err := json.MarshalIndent(list, "", "  ")
 	if err != nil {
-		return fmt.Errorf("writing which servers to call: %w", err)
+		return fmt.Errorf("writing the list of servers: %w", err)
 	}
 	return writeFile(h.Path(CallsFile), b)
 }
@@ -166,7 +166,7 @@ func (h Home) SaveJoined(j Joined) error {
 	list := slices.DeleteFunc(h.readJoined(), func(o Joined) bool { return o.Relay.Equal(j.Relay) })
 	b, err := json.MarshalIndent(append(list, j), "", "  ")
 	if err != nil {
-		return fmt.Errorf("writing what a server answered: %w", err)
+		return fmt.Errorf("saving the server's response: %w", err)
 	}
 	return writeFile(h.Path(JoinedFile), b)
 }

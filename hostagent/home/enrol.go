@@ -42,7 +42,7 @@ type Enrolment struct {
 // records the environment of that login.
 func (h Home) Enrol(ctx context.Context, exe, version string, e Enrolment) (s *Serving, started bool, err error) {
 	if _, err := os.Stat(exe); err != nil { // before the home is created again
-		return nil, false, fmt.Errorf("the agent was uninstalled meanwhile: %w", err)
+		return nil, false, fmt.Errorf("the agent has been uninstalled: %w", err)
 	}
 	if err := h.Open(); err != nil {
 		return nil, false, err
@@ -55,7 +55,7 @@ func (h Home) Enrol(ctx context.Context, exe, version string, e Enrolment) (s *S
 	}
 	defer lock.Close() //nolint:errcheck // it is only locked
 	if !h.stillLocked(lock, "enrol.lock") {
-		return nil, false, errors.New("the agent was uninstalled meanwhile")
+		return nil, false, errors.New("the agent has been uninstalled")
 	}
 	if err := h.claim(); err != nil {
 		return nil, false, err
@@ -126,7 +126,7 @@ func (h Home) Enrol(ctx context.Context, exe, version string, e Enrolment) (s *S
 		return nil, false, errors.Join(err, unitErr)
 	}
 	if s = h.Serving(); s == nil {
-		return nil, false, errors.New("the agent started and ended again at once; see its log in " + h.Path("log"))
+		return nil, false, errors.New("the agent exited immediately after it started; see its log in " + h.Path("log"))
 	}
 	return s, true, nil
 }
@@ -253,5 +253,5 @@ func (h Home) start(ctx context.Context, exe string, port int, listen string) er
 	case line != "":
 		return fmt.Errorf("starting the agent: %s", line)
 	}
-	return fmt.Errorf("starting the agent: it ended before it listened; see its log in %s", h.Path("log"))
+	return fmt.Errorf("starting the agent: it exited before it started listening; see its log in %s", h.Path("log"))
 }

@@ -13,7 +13,7 @@ import (
 )
 
 // ErrNotServed refuses a controller that is not enrolled, or whose lease is over.
-var ErrNotServed = errors.New("this agent does not serve that key")
+var ErrNotServed = errors.New("this key is not authorized on this agent")
 
 // recheckAfter is how long the answer of the host's files about SSH access is valid for
 // links that are up.
@@ -89,7 +89,7 @@ func (g *Gate) stillLogsIn(c *Controller, up, now time.Time) error {
 	}
 	why := g.host.Ended(c.Login, c.Renewed, up, now)
 	if why == "" && up.IsZero() && g.env.changed(g.home) { // a run keeps the environment in which it began
-		why = "the environment of logins may have changed"
+		why = "the login environment may have changed"
 	}
 	if why == "" && up.IsZero() && g.Scope.needsLogin() {
 		why = "the agent's login session has ended"
@@ -98,9 +98,9 @@ func (g *Gate) stillLogsIn(c *Controller, up, now time.Time) error {
 		return nil
 	}
 	if g.log != nil {
-		g.log.Info("Controller has to log in over SSH again", "controller", c.Name, "why", why)
+		g.log.Info("Controller must log in over SSH again", "controller", c.Name, "why", why)
 	}
-	return errors.New("the controller has to log in over SSH again: " + why)
+	return errors.New("the controller must log in over SSH again: " + why)
 }
 
 // accountAllowed reports an error when the agent's account may not log in today. The caller
@@ -113,7 +113,7 @@ func (g *Gate) accountAllowed(today int64) error {
 	passwd, _ := os.ReadFile("/etc/passwd")
 	shadow, _ := os.ReadFile("/etc/shadow") // root only; others rely on passwd
 	if !loginAllowed(string(passwd), string(shadow), os.Getuid(), today) {
-		return errors.New("the account of this agent may not log in any more")
+		return errors.New("the agent's account is no longer allowed to log in")
 	}
 	g.accounts, g.today = now, today
 	return nil

@@ -57,7 +57,7 @@ func (h Home) Open() error {
 		return fmt.Errorf("agent home %q is not absolute", string(h))
 	}
 	if err := os.MkdirAll(string(h), 0o700); err != nil {
-		return fmt.Errorf("making the agent's home: %w", err)
+		return fmt.Errorf("creating the agent's home: %w", err)
 	}
 	st, err := os.Lstat(string(h))
 	if err != nil {
@@ -69,7 +69,7 @@ func (h Home) Open() error {
 	case ok && uid != os.Getuid():
 		return fmt.Errorf("agent home %s belongs to another user", h)
 	case st.Mode().Perm()&0o022 != 0:
-		return fmt.Errorf("agent home %s can be written by others", h)
+		return fmt.Errorf("agent home %s is writable by other users", h)
 	}
 	return nil
 }

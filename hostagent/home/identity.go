@@ -43,11 +43,11 @@ func (h Home) LoadKey(machine string) (ed25519.PrivateKey, error) {
 	case err == nil: // the file is of another machine, or damaged
 		for _, name := range []string{"keys", "journal"} {
 			if err := os.RemoveAll(h.Path(name)); err != nil {
-				return nil, fmt.Errorf("forgetting a cloned identity: %w", err)
+				return nil, fmt.Errorf("removing a cloned identity: %w", err)
 			}
 		}
 		if err := h.forgetCalls(); err != nil {
-			return nil, fmt.Errorf("forgetting a cloned identity: %w", err)
+			return nil, fmt.Errorf("removing a cloned identity: %w", err)
 		}
 	case !errors.Is(err, fs.ErrNotExist):
 		return nil, fmt.Errorf("reading the agent's key: %w", err)

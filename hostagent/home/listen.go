@@ -21,7 +21,7 @@ type ListenSettings struct {
 func (h Home) saveListenSettings(w ListenSettings) error {
 	b, err := json.Marshal(w)
 	if err != nil {
-		return fmt.Errorf("recording the enrolment: %w", err)
+		return fmt.Errorf("recording the enrollment: %w", err)
 	}
 	return writeFile(h.Path("serve.json"), b)
 }

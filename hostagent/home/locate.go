@@ -16,7 +16,7 @@ const locateTimeout = 20 * time.Second
 func locate(dir string) (string, error) {
 	home, err := runLocate(`home_in "$1"`, dir)
 	if err == nil && home == "" {
-		err = fmt.Errorf("the file system of %s cannot hold an agent", dir)
+		err = fmt.Errorf("the file system of %s is not usable for an agent", dir)
 	}
 	return home, err
 }

@@ -100,7 +100,7 @@ func (h Home) purgeWorkers(ctx context.Context, credential agenthome.Credential)
 			}
 		}
 		if err != nil {
-			errs = append(errs, fmt.Errorf("the cache of user %s stays: %w", b.User, err))
+			errs = append(errs, fmt.Errorf("cannot remove the cache of user %s: %w", b.User, err))
 		}
 	}
 	return errors.Join(errs...)

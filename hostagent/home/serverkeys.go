@@ -30,7 +30,7 @@ func (h Home) ReplaceKeys(relay ed25519.PublicKey, nonce string, signed *outboun
 		before, call := calls[i], &calls[i]
 		vouched := func(v session.Voucher) bool { return before.renews(v.Issuer) && v.Valid(signed.Signer, time.Now()) }
 		if hasKey(revoked, signed.Signer) || !before.renews(signed.Signer) && !slices.ContainsFunc(signed.Vouchers, vouched) {
-			failed = errors.New("this agent does not serve the signer, " + session.Fingerprint(signed.Signer))
+			failed = errors.New("this agent does not trust the signer, " + session.Fingerprint(signed.Signer))
 			return list
 		}
 		call.Controllers, call.Restricted = nil, next.Restricted

@@ -96,7 +96,7 @@ func (h Home) Stop(ctx context.Context, s *Serving) error {
 		signal = unix.SIGUSR2
 	}
 	if err := unix.Kill(s.PID, signal); err != nil && !errors.Is(err, unix.ESRCH) {
-		return fmt.Errorf("ending the agent: %w", err)
+		return fmt.Errorf("stopping the agent: %w", err)
 	}
 	if s.Unit != "" {
 		return h.waitForSuccessor(ctx, s)
@@ -115,5 +115,5 @@ func (h Home) waitForSuccessor(ctx context.Context, s *Serving) error {
 			return nil
 		}
 	}
-	return fmt.Errorf("the agent in its unit made no way for another; see its log in %s", h.Path("log"))
+	return fmt.Errorf("the agent's systemd unit did not stop for the replacement; see its log in %s", h.Path("log"))
 }

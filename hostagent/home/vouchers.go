@@ -29,7 +29,7 @@ func (g *Gate) Redeem(key ed25519.PublicKey, vouchers []session.Voucher) bool {
 		}
 		err := g.home.copyEnrolment(v, key)
 		if g.log != nil {
-			g.log.Info("Controller shows a voucher", "controller", v.Name, "issuer", session.Fingerprint(v.Issuer), "err", err)
+			g.log.Info("Controller presented a voucher", "controller", v.Name, "issuer", session.Fingerprint(v.Issuer), "err", err)
 		}
 		return err == nil
 	}

@@ -139,11 +139,11 @@ func (h Home) inUse() bool {
 func temporary() (WorkerDirs, error) {
 	tmp, err := os.MkdirTemp("", workerPrefix) // 0700 and a random name
 	if err != nil {
-		return WorkerDirs{}, fmt.Errorf("finding a place for a worker's files: %w", err)
+		return WorkerDirs{}, fmt.Errorf("finding a directory for a worker's files: %w", err)
 	}
 	lock, err := os.OpenFile(filepath.Join(tmp, "lock"), os.O_RDWR|os.O_CREATE, 0o600)
 	if err != nil {
-		return WorkerDirs{}, fmt.Errorf("finding a place for a worker's files: %w", err)
+		return WorkerDirs{}, fmt.Errorf("finding a directory for a worker's files: %w", err)
 	}
 	_ = unix.Flock(int(lock.Fd()), unix.LOCK_EX|unix.LOCK_NB)
 	sweepWorkers(filepath.Dir(tmp))

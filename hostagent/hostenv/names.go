@@ -18,7 +18,7 @@ import (
 const maxAddresses = 64
 
 // ErrNoGetent is returned on a host without getent, the program that asks the name service.
-var ErrNoGetent = errors.New("there is no getent")
+var ErrNoGetent = errors.New("getent was not found")
 
 // NotFoundError says that the name service does not know a host.
 type NotFoundError struct{ Name string }

@@ -28,7 +28,7 @@ func TestAsk(t *testing.T) {
 		{`[["file","` + file + `2","missing",""]]`, true, "there is none"},
 		{`[["file","/","=","directory"],["kernel","","=","0.1"]]`, false, "/ directory"},
 		{`[["kernel","",">","2.6"]]`, true, "."},
-		{`[["moon","","",""]]`, false, "does not know questions about a moon"},
+		{`[["moon","","",""]]`, false, "does not support queries about a moon"},
 	} {
 		res, err := Table["volant.fleet.ask"](t.Context(), &native.Env{Name: "volant.fleet.ask", Umask: -1}, value.DictOf("terms", c.terms))
 		if err != nil {

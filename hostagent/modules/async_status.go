@@ -42,7 +42,7 @@ func asyncStatus(_ context.Context, c *native.Call, a *asyncStatusArgs) (native.
 	}
 	data, ok := v.(*value.Dict)
 	if !ok {
-		return nil, native.HandBack("the status is no dict")
+		return nil, native.HandBack("the status is not a dict")
 	}
 	if !data.Has("started") {
 		data.Set("finished", true)

@@ -49,7 +49,7 @@ var manyLines = lazyregexp.New(`\(\?[a-zA-Z]*m`)
 func blockinfile(ctx context.Context, c *native.Call, a *blockinfileArgs) (native.Result, error) {
 	e := &blockEdit{Call: c, a: a}
 	if a.Path == "" || strings.IndexByte(a.Path, 0) >= 0 {
-		return nil, native.HandBack("an unusual path")
+		return nil, native.HandBack("unsupported path")
 	}
 	if err := usableMode(a.Mode); err != nil {
 		return nil, err
@@ -149,11 +149,11 @@ func (e *blockEdit) patterns() error {
 		pattern = *a.InsertBefore
 	}
 	if a.InsertAfter != nil && *a.InsertAfter == "" || a.InsertBefore != nil && *a.InsertBefore == "" {
-		return native.HandBack("an empty pattern")
+		return native.HandBack("the pattern is empty")
 	}
 	if pattern != "" {
 		if manyLines.MatchString(pattern) {
-			return native.HandBack("the pattern may look at several lines")
+			return native.HandBack("the pattern may match across lines")
 		}
 		var err error
 		if e.insert, err = compileLinePattern(e.Env, pattern); err != nil {
@@ -162,7 +162,7 @@ func (e *blockEdit) patterns() error {
 	}
 	for _, m := range []string{a.MarkerBegin, a.MarkerEnd} {
 		if strings.ContainsRune(m, '\\') || strings.IndexFunc(m, func(r rune) bool { return r >= 0x80 }) >= 0 {
-			return native.HandBack("an unusual marker")
+			return native.HandBack("unsupported marker")
 		}
 	}
 	e.begin = []byte(strings.ReplaceAll(a.Marker, "{mark}", a.MarkerBegin) + "\n")

@@ -66,7 +66,7 @@ func runCommand(ctx context.Context, c *native.Call, a *commandArgs) (native.Res
 		argv = a.Argv
 		r.Set("cmd", native.StringList(argv))
 	default:
-		return nil, native.HandBack("there is nothing to run")
+		return nil, native.HandBack("the command is empty")
 	}
 	if a.Chdir != nil && *a.Chdir != "" {
 		dir := c.AbsPath(*a.Chdir)
@@ -169,11 +169,11 @@ func execute(ctx context.Context, c *native.Call, r *value.Dict, a *commandArgs,
 		shown = cmd.Argv
 	}
 	if len(cmd.Argv) == 0 {
-		return native.HandBack("there is nothing to run")
+		return native.HandBack("the command is empty")
 	}
 	for _, w := range cmd.Argv {
 		if strings.IndexByte(w, 0) >= 0 {
-			return native.HandBack("an argument holds a zero byte")
+			return native.HandBack("an argument contains a NUL byte")
 		}
 	}
 	if a.Stdin != nil && *a.Stdin != "" {

@@ -85,7 +85,7 @@ func (r *copyRun) covered() error {
 	case a.Src == nil || *a.Src == "":
 		return native.HandBack("no src")
 	case a.Dest == "" || strings.IndexByte(a.Dest+*a.Src, 0) >= 0:
-		return native.HandBack("an unusual path")
+		return native.HandBack("unsupported path")
 	case native.IsDir(r.AbsPath(*a.Src)):
 		return native.HandBack("src is a directory")
 	}
@@ -111,7 +111,7 @@ func validateFormat(v *string) (func(string) string, error) {
 	}
 	parts := strings.Split(strings.ReplaceAll(*v, "%%", "\x00"), "%s")
 	if strings.Contains(strings.Join(parts, ""), "%") || len(parts) > 2 || strings.Contains(*v, "\x00") {
-		return nil, native.HandBack("validate has a format of its own")
+		return nil, native.HandBack("validate uses an unsupported format")
 	}
 	if len(parts) < 2 {
 		return nil, nil

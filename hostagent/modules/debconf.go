@@ -28,7 +28,7 @@ var plainPackage = lazyregexp.New(`^[A-Za-z0-9][A-Za-z0-9.+:_/-]*$`)
 // debconf is the debconf module for answers that are texts or truths.
 func debconf(ctx context.Context, c *native.Call, a *debconfArgs) (native.Result, error) {
 	if !plainPackage.MatchString(a.Name) {
-		return nil, native.HandBack("a package's name that needs quoting")
+		return nil, native.HandBack("the package name needs quoting")
 	}
 	want, text := a.Value.(string)
 	if a.Question != nil {
@@ -42,7 +42,7 @@ func debconf(ctx context.Context, c *native.Call, a *debconfArgs) (native.Result
 			return nil, native.HandBack("a password")
 		}
 		if !text {
-			return nil, native.HandBack("an answer that is no text")
+			return nil, native.HandBack("the value is not a string")
 		}
 	}
 	show, err := c.NeedBin("debconf-show")
@@ -61,7 +61,7 @@ func debconf(ctx context.Context, c *native.Call, a *debconfArgs) (native.Result
 	for _, line := range py.SplitLines(string(r.Stdout), false) {
 		k, v, ok := strings.Cut(line, ":")
 		if !ok {
-			return nil, native.HandBack("an odd answer of debconf-show")
+			return nil, native.HandBack("unexpected output from debconf-show")
 		}
 		prev.Set(py.Strip(strings.Trim(k, "*")), py.Strip(v))
 	}

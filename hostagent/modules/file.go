@@ -42,7 +42,7 @@ type fileRun struct {
 
 func fileModule(ctx context.Context, c *native.Call, a *fileArgs) (native.Result, error) {
 	if strings.IndexByte(a.Path, 0) >= 0 || a.Path == "" {
-		return nil, native.HandBack("an unusual path")
+		return nil, native.HandBack("unsupported path")
 	}
 	f := &fileRun{Call: c, a: a}
 	state, err := f.handleParameters()

@@ -123,7 +123,7 @@ func (f *finding) prepare() error {
 	}
 	for _, p := range a.Paths {
 		if !strings.HasPrefix(p, "/") || strings.HasPrefix(p, "//") || strings.IndexByte(p, 0) >= 0 || !utf8.ValidString(p) {
-			return native.HandBack("an unusual path")
+			return native.HandBack("unsupported path")
 		}
 	}
 	switch m := a.Mode.(type) {
@@ -158,7 +158,7 @@ func (f *finding) prepare() error {
 	}
 	if a.Contains != nil {
 		if a.Encoding != nil && *a.Encoding != "utf-8" && *a.Encoding != "utf8" {
-			return native.HandBack("an encoding of its own")
+			return native.HandBack("a custom encoding is set")
 		}
 		if f.contains, err = pyregexp.Compile(*a.Contains, 0); err != nil {
 			return native.HandBack("regular expression: %v", err)
@@ -266,7 +266,7 @@ func (f *finding) list(dir string) (names, dirs []string, err error) {
 	}
 	for _, e := range entries {
 		if !utf8.ValidString(e.Name()) {
-			return nil, nil, native.HandBack("a name that is not UTF-8")
+			return nil, nil, native.HandBack("a file name is not UTF-8")
 		}
 		if e.IsDir() || e.Type()&os.ModeSymlink != 0 && native.IsDir(dir+"/"+e.Name()) {
 			dirs = append(dirs, e.Name())
@@ -410,7 +410,7 @@ func (f *finding) contentOK(path string) (bool, error) {
 		return false, nil
 	}
 	if !utf8.Valid(b) {
-		return false, native.HandBack("a file that is not UTF-8")
+		return false, native.HandBack("a file is not UTF-8")
 	}
 	text := strings.ReplaceAll(strings.ReplaceAll(string(b), "\r\n", "\n"), "\r", "\n")
 	if f.a.WholeFile {

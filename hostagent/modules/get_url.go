@@ -55,7 +55,7 @@ func getURL(ctx context.Context, c *native.Call, a *getURLArgs) (native.Result, 
 	d := &download{Call: c, ctx: ctx, a: a, dest: a.Dest, force: a.Force}
 	d.res = value.DictOf("changed", false, "checksum_dest", nil, "checksum_src", nil, "dest", a.Dest, "elapsed", int64(0), "url", a.URL)
 	if u, err := url.Parse(a.URL); !c.NoPython && strings.Contains(a.URL, "@") && (err != nil || u.User != nil) {
-		return nil, native.HandBack("a URL with credentials") // recent patch releases mask them in the result
+		return nil, native.HandBack("the URL contains credentials") // recent patch releases mask them in the result
 	}
 	if err := usableMode(a.Mode); err != nil {
 		return nil, err
@@ -72,10 +72,10 @@ func getURL(ctx context.Context, c *native.Call, a *getURLArgs) (native.Result, 
 		}
 	}
 	if a.Username != nil || a.Password != nil {
-		return nil, native.HandBack("a request with credentials")
+		return nil, native.HandBack("the request uses credentials")
 	}
 	if len(a.Ciphers) > 0 || len(a.Unredirected) > 0 || a.TmpDest != nil {
-		return nil, native.HandBack("options out of the ordinary")
+		return nil, native.HandBack("unsupported options")
 	}
 	w := &web{Call: c, a: &a.urlCommon, headers: a.Headers, limit: time.Duration(a.Timeout) * time.Second, netrc: a.UseNetrc}
 	if err := w.plain(); err != nil {
@@ -106,10 +106,10 @@ func (d *download) sum() error {
 		return d.failed("The checksum parameter has to be in format <algorithm>:<checksum>")
 	}
 	if strings.Contains(sum, ":") || strings.Contains(sum, "_") || strings.IndexFunc(sum, func(r rune) bool { return r > 126 }) >= 0 {
-		return native.HandBack("the checksum is somewhere else, or odd")
+		return native.HandBack("the checksum is a URL or is malformed")
 	}
 	if native.Hashes[algorithm] == nil || algorithm == "md5" && fipsOn() {
-		return native.HandBack("the checksum's algorithm")
+		return native.HandBack("unsupported checksum algorithm")
 	}
 	sum = strings.ToLower(notInSum.ReplaceAllString(sum, ""))
 	if !hexText.MatchString(sum) {
@@ -123,7 +123,7 @@ func (d *download) sum() error {
 func (d *download) there() (bool, error) {
 	var st syscall.Stat_t
 	if err := syscall.Stat(d.AbsPath(d.dest), &st); err != nil {
-		return false, native.HandBack("looking at dest: %v", err)
+		return false, native.HandBack("examining dest: %v", err)
 	}
 	d.since = native.FileTimes(d.AbsPath(d.dest), &st).Mtime.Truncate(time.Second).UTC()
 	if d.force || d.checksum == "" {
@@ -189,13 +189,13 @@ func (d *download) fetch(w *web) (native.Result, error) {
 			"status_code", int64(304), "elapsed", elapsed()), nil
 	}
 	if r.StatusCode != http.StatusOK || r.Header.Get("Content-Encoding") != "" {
-		return nil, native.HandBack("the server answers %s", r.Status)
+		return nil, native.HandBack("the server responded with %s", r.Status)
 	}
 	toDir := native.IsDir(d.AbsPath(d.dest))
 	if toDir {
 		name := filepath.Base(r.Request.URL.Path)
 		if r.Header.Get("Content-Disposition") != "" || name == "" || name == "." || name == "/" || strings.HasSuffix(r.Request.URL.Path, "/") || r.Request.URL.RawPath != "" {
-			return nil, native.HandBack("the server may name the file")
+			return nil, native.HandBack("the server may choose the file name")
 		}
 		d.dest = py.Join(d.dest, name)
 	}
@@ -206,7 +206,7 @@ func (d *download) fetch(w *web) (native.Result, error) {
 	defer os.Remove(tmp.Name()) //nolint:errcheck // already renamed unless there was an error
 	n, err := io.Copy(tmp, r.Body)
 	if err = errors.Join(err, tmp.Close()); err != nil || !d.Check && r.ContentLength >= 0 && n != r.ContentLength {
-		return nil, native.HandBack("the download broke off")
+		return nil, native.HandBack("the download was interrupted")
 	}
 	d.res.Set("elapsed", elapsed())
 	d.res.Set("src", tmp.Name())
@@ -248,7 +248,7 @@ func (d *download) compare(tmp string) error {
 		return d.failed("Destination " + d.dest + " is not readable")
 	case native.Exists(p):
 		if !native.IsFile(p) {
-			return native.HandBack("dest is no file")
+			return native.HandBack("dest is not a file")
 		}
 		if sum, err = native.Digest(d.ctx, p, "sha1"); err != nil {
 			return native.HandBack("the checksum of dest: %v", err)

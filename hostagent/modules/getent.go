@@ -22,7 +22,7 @@ type getentArgs struct {
 func getent(ctx context.Context, c *native.Call, a *getentArgs) (native.Result, error) {
 	bin, ok := c.BinPath("getent")
 	if !ok {
-		return nil, native.HandBack("there is no getent")
+		return nil, native.HandBack("getent was not found")
 	}
 	argv := []string{bin, a.Database}
 	if a.Key != nil {
@@ -43,7 +43,7 @@ func getent(ctx context.Context, c *native.Call, a *getentArgs) (native.Result, 
 		}
 	}
 	if split != nil && *split == "" {
-		return nil, native.HandBack("an empty separator")
+		return nil, native.HandBack("the separator is empty")
 	}
 	r, err := c.Run(ctx, &native.Command{Argv: argv, Reads: true})
 	if err != nil {
@@ -56,7 +56,7 @@ func getent(ctx context.Context, c *native.Call, a *getentArgs) (native.Result, 
 	case 0:
 		out := string(r.Stdout)
 		if !utf8.ValidString(out) {
-			return nil, native.HandBack("the answer is not UTF-8")
+			return nil, native.HandBack("the output is not UTF-8")
 		}
 		if err := records(out, split, tree); err != nil {
 			return nil, err
@@ -87,7 +87,7 @@ func records(out string, split *string, into *value.Dict) error {
 			f = py.Words(line)
 		}
 		if len(f) == 0 {
-			return native.HandBack("an empty record")
+			return native.HandBack("a record is empty")
 		}
 		rest := &value.List{Items: make([]any, 0, len(f)-1)}
 		for _, s := range f[1:] {
@@ -101,7 +101,7 @@ func records(out string, split *string, into *value.Dict) error {
 		default:
 			l, ok := into.Lookup(f[0]).(*value.List)
 			if !ok {
-				return native.HandBack("an odd record")
+				return native.HandBack("unexpected record format")
 			}
 			l.Items = append(l.Items, rest)
 		}

@@ -95,13 +95,13 @@ func (g *gitTask) covered() error {
 	case a.Dest == nil || *a.Dest == "" || !a.Clone:
 		return native.HandBack("no working copy")
 	case a.Bare || a.Separate != nil || a.Archive != nil || a.Reference != nil || a.Refspec != nil || a.Umask != nil:
-		return native.HandBack("more than a plain working copy")
+		return native.HandBack("an option requires more than a plain working copy")
 	case a.AcceptNew || a.Track || len(a.Allowlist) > 0 || g.Params.Has("gpg_whitelist"):
-		return native.HandBack("options out of the ordinary")
+		return native.HandBack("unsupported options")
 	case !plainRef.MatchString(a.Version) || !plainRef.MatchString(a.Remote) || strings.HasPrefix(a.Version, "-") || strings.HasPrefix(a.Remote, "-"):
-		return native.HandBack("a version or remote that needs quoting")
+		return native.HandBack("the version or remote needs quoting")
 	case strings.Contains(*a.Dest, "\x00") || a.Repo == "" || a.Repo == a.Remote:
-		return native.HandBack("an unusual path")
+		return native.HandBack("unsupported path")
 	}
 	g.bin = native.Deref(a.Executable)
 	if g.bin == "" {
@@ -124,16 +124,16 @@ func (g *gitTask) covered() error {
 	case g.fresh && (g.Check || a.Single):
 		return native.HandBack("there is no working copy")
 	case !g.fresh && (!native.IsDir(g.dir) || !native.Exists(filepath.Join(g.dir, "config"))):
-		return native.HandBack("an unusual working copy")
+		return native.HandBack("unsupported working copy")
 	case (g.fresh || g.depth() != "") && !plainURL.MatchString(g.repo):
-		return native.HandBack("a repository that needs quoting")
+		return native.HandBack("the repository needs quoting")
 	}
 	r, err := g.Run(g.ctx, &native.Command{Argv: []string{g.bin, "--version"}})
 	if err != nil {
-		return native.HandBack("git does not run: %v", err)
+		return native.HandBack("cannot run git: %v", err)
 	}
 	if m := gitNumber.FindSubmatch(r.Stdout); r.RC != 0 || m == nil || string(m[1]) < "2" || len(m[1]) > 1 {
-		return native.HandBack("an old or odd git")
+		return native.HandBack("unsupported git version")
 	}
 	l := g.Parsable(g.ctx)
 	g.env = []string{"LANG=" + l, "LC_ALL=" + l, "LC_MESSAGES=" + l, "LC_CTYPE=" + l, "LANGUAGE=" + l, "GIT_SSH_COMMAND=" + g.ssh()}
@@ -291,7 +291,7 @@ func (g *gitTask) remote() (bool, error) {
 		return false, err
 	}
 	if r.RC != 0 {
-		return false, native.HandBack("git does not tell the remote's URL")
+		return false, native.HandBack("git did not report the remote's URL")
 	}
 	url := strings.TrimRight(string(r.Stdout), "\n")
 	if url == g.repo || g.unfrack(url) == g.unfrack(g.repo) {
@@ -385,7 +385,7 @@ func (g *gitTask) checked(before string, moved bool) (native.Result, error) {
 	g.res.Set("changed", before != after || moved)
 	g.res.Set("after", after)
 	if g.Diff && before != after {
-		return nil, native.HandBack("a diff with what is not fetched")
+		return nil, native.HandBack("the diff requires commits that are not fetched")
 	}
 	return g.res, nil
 }

@@ -45,7 +45,7 @@ func (g *gitTask) headBranch() (string, error) {
 		return "", native.Fail("Invalid branch name (" + branch + ") from " + file + " in " + g.a.Remote)
 	}
 	if !plainRef.MatchString(branch) {
-		return "", native.HandBack("a branch that needs quoting")
+		return "", native.HandBack("the branch needs quoting")
 	}
 	return branch, nil
 }

@@ -30,11 +30,11 @@ func groupRules(s *argspec.Spec) {
 func group(ctx context.Context, c *native.Call, a *groupArgs) (native.Result, error) {
 	switch {
 	case a.Local:
-		return nil, native.HandBack("a group of files only")
+		return nil, native.HandBack("the local option is set")
 	case a.Name == "":
-		return nil, native.HandBack("an unusual name")
+		return nil, native.HandBack("unsupported name")
 	case native.Exists("/etc/alpine-release"):
-		return nil, native.HandBack("groups are BusyBox's")
+		return nil, native.HandBack("groups are managed by BusyBox")
 	}
 	gid, there := native.Groups.ID(a.Name)
 	if there == (a.State == "absent") && c.Check {
@@ -73,7 +73,7 @@ func (a *groupArgs) command(c *native.Call, gid uint32, there bool) ([]string, e
 	}
 	bin, ok := c.BinPath(tool)
 	if !ok {
-		return nil, native.HandBack("there is no %s", tool)
+		return nil, native.HandBack("%s was not found", tool)
 	}
 	argv := []string{bin}
 	switch tool {

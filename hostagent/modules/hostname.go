@@ -29,11 +29,11 @@ type namer struct {
 func hostname(ctx context.Context, c *native.Call, a *hostnameArgs) (native.Result, error) {
 	switch {
 	case a.Use != nil && *a.Use != "systemd" && *a.Use != "debian":
-		return nil, native.HandBack("a strategy other than systemd's")
+		return nil, native.HandBack("the strategy is not systemd")
 	case a.Use == nil && !services.SystemdManaged(c):
 		return nil, native.HandBack("systemd does not manage the host")
 	case c.Python == "":
-		return nil, native.HandBack("no interpreter to ask for the full name")
+		return nil, native.HandBack("no interpreter is available to resolve the FQDN")
 	}
 	bin, err := c.NeedBin("hostnamectl")
 	if err != nil {

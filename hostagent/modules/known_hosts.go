@@ -92,7 +92,7 @@ func knownHosts(ctx context.Context, c *native.Call, a *knownHostsArgs) (native.
 
 func (k *knownHost) content() (text string, there bool, err error) {
 	if filepath.Dir(k.a.Path) == "." {
-		return "", false, native.HandBack("a path without directory")
+		return "", false, native.HandBack("the path has no directory")
 	}
 	text, err = k.ReadPlain(k.a.Path)
 	switch {
@@ -112,7 +112,7 @@ func hashHost(host, key string) (string, error) {
 		at = 1
 	}
 	if len(f) <= at {
-		return "", native.HandBack("an odd key")
+		return "", native.HandBack("unexpected key format")
 	}
 	var salt [20]byte
 	_, _ = rand.Read(salt[:]) // never fails
@@ -194,7 +194,7 @@ func (k *knownHost) search() error {
 	}
 	want, ok := parseHostKey(k.key)
 	if !ok {
-		return native.HandBack("an odd key")
+		return native.HandBack("unexpected key format")
 	}
 	at := 0
 	for l := range strings.SplitSeq(string(r.Stdout), "\n") {
@@ -204,14 +204,14 @@ func (k *knownHost) search() error {
 		if l[0] == '#' {
 			m := foundLine.FindStringSubmatch(l)
 			if m == nil {
-				return native.HandBack("an odd answer of ssh-keygen")
+				return native.HandBack("unexpected output from ssh-keygen")
 			}
 			at, _ = strconv.Atoi(m[1])
 			continue
 		}
 		have, ok := parseHostKey(l)
 		if !ok {
-			return native.HandBack("an odd line in the file")
+			return native.HandBack("unexpected line in the file")
 		}
 		marked := strings.HasPrefix(have.marker, "@cert-authority") || strings.HasPrefix(have.marker, "@revoke")
 		if !marked && strings.HasPrefix(want.host, "|1|") && strings.HasPrefix(have.host, "|1|") {

@@ -83,7 +83,7 @@ func lineinfile(ctx context.Context, c *native.Call, a *lineinfileArgs) (native.
 // covered hands back the options that only the Python module has.
 func (e *lineEdit) covered() error {
 	if e.a.Path == "" || strings.IndexByte(e.a.Path, 0) >= 0 {
-		return native.HandBack("an unusual path")
+		return native.HandBack("unsupported path")
 	}
 	if err := usableMode(e.a.Mode); err != nil {
 		return err

@@ -31,7 +31,7 @@ func compileLinePattern(env *native.Env, pattern string) (*linePattern, error) {
 	case err != nil:
 		return nil, native.HandBack("regular expression: %v", err)
 	case !p.text && textFlags.MatchString(pattern):
-		return nil, native.HandBack("the pattern may set flags that bytes do not have")
+		return nil, native.HandBack("the pattern may set flags that do not apply to bytes")
 	}
 	return p, nil
 }
@@ -72,9 +72,9 @@ func requireUTF8(env *native.Env, encoding string, texts ...string) error {
 	case !env.Has(compat.EditsReadText):
 		return nil
 	case encoding != "utf-8":
-		return native.HandBack("an encoding other than UTF-8")
+		return native.HandBack("the encoding is not UTF-8")
 	case slices.ContainsFunc(texts, func(s string) bool { return !utf8.ValidString(s) }):
-		return native.HandBack("text that is not UTF-8")
+		return native.HandBack("the text is not UTF-8")
 	}
 	return nil
 }

@@ -120,7 +120,7 @@ func parseAuthorizedKey(raw string, rank int) (k *authorizedKey, ok bool, err er
 		return nil, false, nil
 	}
 	if len(f) < at+2 {
-		return nil, false, native.HandBack("a kind of key without a key")
+		return nil, false, native.HandBack("a key type has no key")
 	}
 	return &authorizedKey{
 		id: f[at+1], kind: f[at], comment: strings.Join(f[at+2:], " "), options: parseKeyOptions(strings.Join(f[:at], " ")), rank: rank,
@@ -152,7 +152,7 @@ func (f *keyFile) drop(id string) {
 // posixAuthorizedKey is ansible.posix.authorized_key.
 func posixAuthorizedKey(_ context.Context, c *native.Call, a *authorizedKeyArgs) (native.Result, error) {
 	if strings.HasPrefix(a.Key, "http") || strings.HasPrefix(a.Key, "file") {
-		return nil, native.HandBack("the key is somewhere else")
+		return nil, native.HandBack("the key is a URL or a file")
 	}
 	f := &keyFile{Call: c, a: a, keys: map[string]*authorizedKey{}}
 	if err := f.place(false); err != nil {
@@ -203,7 +203,7 @@ func (f *keyFile) place(write bool) error {
 		return native.Fail("Failed to lookup user " + a.User + ": " + value.Repr("getpwnam(): name not found: "+value.Repr(a.User)))
 	}
 	if len(entry) != 7 {
-		return native.HandBack("an odd entry in passwd")
+		return native.HandBack("unexpected entry in passwd")
 	}
 	dir := py.Join(entry[5], ".ssh")
 	f.path = py.Join(dir, "authorized_keys")
@@ -272,10 +272,10 @@ func (f *keyFile) prepare(o *keyOwner, dir string) error {
 }
 
 // errAstray is of a link by which root would read or give away what is not the user's.
-var errAstray = errors.New("a link leads to what is not the user's")
+var errAstray = errors.New("a link points to a file that the user does not own")
 
 func astray(path, user string) error {
-	return native.Fail(path + " is a link to what is neither " + user + "'s nor beside it; with `follow` it is taken as it is")
+	return native.Fail(path + " is a link to a target that is neither owned by " + user + " nor in the same directory; set `follow` to use it anyway")
 }
 
 // keyOwner is who the keys belong to.
@@ -368,7 +368,7 @@ func (f *keyFile) merge() (bool, error) {
 			k.comment = *a.Comment
 		}
 		if k.kind == "" {
-			return false, native.HandBack("a comment as a key")
+			return false, native.HandBack("the key is a comment")
 		}
 		have := f.keys[k.id]
 		if a.State == "absent" {

@@ -54,16 +54,16 @@ func posixMount(ctx context.Context, c *native.Call, a *mountArgs) (native.Resul
 		}
 	}
 	if compat.TooOld(c.Version) {
-		return nil, native.HandBack("what this ansible-core says of the module's warnings")
+		return nil, native.HandBack("this ansible-core version reports the module's warnings differently")
 	}
 	noauto := strings.Contains(","+m.opts+",", ",noauto,")
 	switch {
 	case a.OptsNoLog:
-		return nil, native.HandBack("options that are not to be shown")
+		return nil, native.HandBack("opts_no_log is set")
 	case a.Boot && noauto:
-		return nil, native.HandBack("noauto and boot")
+		return nil, native.HandBack("noauto is combined with boot")
 	case a.State == "ephemeral" || a.State == "remounted":
-		return nil, native.HandBack("something is to be mounted")
+		return nil, native.HandBack("a file system must be mounted")
 	}
 	boot := "yes"
 	if !a.Boot {
@@ -100,15 +100,15 @@ func posixMount(ctx context.Context, c *native.Call, a *mountArgs) (native.Resul
 	case "mounted":
 		if !isMounted(c, a.Path) {
 			if !c.Check {
-				return nil, native.HandBack("it is to be mounted")
+				return nil, native.HandBack("it must be mounted")
 			}
 			changed = true
 		} else if changed && !c.Check {
-			return nil, native.HandBack("it is to be remounted")
+			return nil, native.HandBack("it must be remounted")
 		}
 	case "absent", "unmounted":
 		if changed && !c.Check {
-			return nil, native.HandBack("it is to be unmounted")
+			return nil, native.HandBack("it must be unmounted")
 		}
 	}
 	res.Set("changed", changed)
@@ -193,7 +193,7 @@ func (m *fstabRun) set(text string) (bool, error) {
 			continue
 		}
 		if strings.Contains(bare, "#") {
-			return false, native.HandBack("a line of fstab has a comment in it") // versions of the collection differ
+			return false, native.HandBack("a line of fstab contains a comment") // versions of the collection differ
 		}
 		f := py.Words(line)
 		if len(f) < 4 || len(f) > 6 || m.other(f) {

@@ -59,7 +59,7 @@ func posixSysctl(ctx context.Context, c *native.Call, a *sysctlArgs) (native.Res
 	a.Name = py.Strip(a.Name)
 	s.value = sysctlValue(a.Value)
 	if strings.ContainsAny(a.Name, "'\"\\ \t\n$~") || strings.ContainsAny(s.value, "'\"\\$~") {
-		return nil, native.HandBack("a setting that needs quoting")
+		return nil, native.HandBack("the setting needs quoting")
 	}
 	if err := s.current(); err != nil {
 		return nil, err

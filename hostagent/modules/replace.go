@@ -70,7 +70,7 @@ func replaceModule(ctx context.Context, c *native.Call, a *replaceArgs) (native.
 		}
 		n, _ := r.section.GroupIndex("subsection")
 		if from, to = m.Span(n); from < 0 {
-			return nil, native.HandBack("the section took no part in the match")
+			return nil, native.HandBack("the section group did not participate in the match")
 		}
 	}
 	fresh, count, err := r.substitute(text[from:to])
@@ -111,9 +111,9 @@ func (r *replacement) prepare() (func(string) string, error) {
 	a := r.a
 	switch {
 	case a.Path == "" || strings.IndexByte(a.Path, 0) >= 0:
-		return nil, native.HandBack("an unusual path")
+		return nil, native.HandBack("unsupported path")
 	case a.Encoding != "utf-8":
-		return nil, native.HandBack("an encoding of its own")
+		return nil, native.HandBack("a custom encoding is set")
 	}
 	if err := usableMode(a.Mode); err != nil {
 		return nil, err

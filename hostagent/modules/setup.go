@@ -24,7 +24,7 @@ type setupArgs struct {
 func setup(ctx context.Context, c *native.Call, a *setupArgs) (native.Result, error) {
 	// Facts ask every mounted file system for its size.
 	if len(mounts.Current()) > 0 && (c.ReadOnly || facts.Blocked() && !c.NoPython) {
-		return nil, native.HandBack("a file system may not answer")
+		return nil, native.HandBack("a file system may not respond")
 	}
 	out, err := facts.Collect(ctx,
 		&facts.Host{

@@ -33,9 +33,9 @@ func tempfile(_ context.Context, c *native.Call, a *tempfileArgs) (native.Result
 	}
 	switch {
 	case !strings.HasPrefix(dir, "/") || strings.Contains(dir, "//") || strings.Contains(dir, "/."):
-		return nil, native.HandBack("an unusual directory")
+		return nil, native.HandBack("unsupported directory")
 	case strings.ContainsAny(a.Prefix+a.Suffix, "/\x00"):
-		return nil, native.HandBack("an unusual name")
+		return nil, native.HandBack("unsupported name")
 	case !native.IsDir(dir) || unix.Access(dir, unix.W_OK|unix.X_OK) != nil:
 		return nil, native.HandBack("the directory is not writable")
 	}
@@ -61,5 +61,5 @@ func tempfile(_ context.Context, c *native.Call, a *tempfileArgs) (native.Result
 		}
 		return value.DictOf("changed", true, "path", path), nil
 	}
-	return nil, native.HandBack("every name was taken")
+	return nil, native.HandBack("no unused name was found")
 }

@@ -106,7 +106,7 @@ func unarchive(ctx context.Context, c *native.Call, a *unarchiveArgs) (native.Re
 func (t *tarball) look() error {
 	a := t.a
 	if !filepath.IsAbs(a.Dest) || filepath.Clean(a.Dest) != strings.TrimRight(a.Dest, "/") && a.Dest != "/" {
-		return native.HandBack("an unusual dest")
+		return native.HandBack("unsupported dest")
 	}
 	if err := usableMode(a.Mode); err != nil {
 		return err
@@ -117,7 +117,7 @@ func (t *tarball) look() error {
 	case err != nil && !a.RemoteSrc:
 		return native.Fail("Source '" + a.Src + "' failed to transfer")
 	case err != nil && strings.Contains(a.Src, "://"):
-		return native.HandBack("the archive is to be downloaded")
+		return native.HandBack("the archive must be downloaded")
 	case err != nil:
 		return native.Fail("Source '" + a.Src + "' does not exist")
 	case syscall.Access(t.AbsPath(a.Src), 4) != nil:
@@ -130,7 +130,7 @@ func (t *tarball) look() error {
 	case !native.IsDir(a.Dest):
 		return native.Fail("Destination '" + a.Dest + "' is not a directory")
 	case syscall.Access(a.Dest, 1) != nil:
-		return native.HandBack("dest cannot be entered")
+		return native.HandBack("dest is not accessible")
 	}
 	f, err := os.Open(t.src)
 	if err != nil {
@@ -141,7 +141,7 @@ func (t *tarball) look() error {
 	n, _ := io.ReadFull(f, head)
 	at := slices.IndexFunc(tarKinds, func(k tarKind) bool { return n >= k.at && bytes.HasPrefix(head[k.at:n], k.magic) })
 	if at < 0 {
-		return native.HandBack("no archive of tar's")
+		return native.HandBack("not a tar archive")
 	}
 	t.kind = tarKinds[at]
 	return t.tool()
@@ -152,12 +152,12 @@ func (t *tarball) tool() error {
 	ok := false
 	if t.bin, ok = t.BinPath("gtar"); !ok {
 		if t.bin, ok = t.BinPath("tar"); !ok {
-			return native.HandBack("there is no tar")
+			return native.HandBack("tar was not found")
 		}
 	}
 	r, err := t.Run(t.ctx, &native.Command{Argv: []string{t.bin, "--version"}, Reads: true})
 	if err != nil || !bytes.HasPrefix(r.Stdout, []byte("tar")) || !bytes.Contains(r.Stdout, []byte("GNU")) {
-		return native.HandBack("tar is not GNU's")
+		return native.HandBack("tar is not GNU tar")
 	}
 	l := t.Parsable(t.ctx)
 	t.env = []string{"LANG=" + l, "LC_ALL=" + l, "LC_MESSAGES=" + l, "LANGUAGE=" + l}
@@ -212,7 +212,7 @@ func (t *tarball) list() ([]string, error) {
 		return nil, err
 	}
 	if r.RC != 0 || bytes.IndexByte(r.Stdout, '\\') >= 0 {
-		return nil, native.HandBack("tar does not list the archive plainly")
+		return nil, native.HandBack("unexpected archive listing from tar")
 	}
 	var out []string
 	for _, name := range py.SplitLines(string(r.Stdout), false) {

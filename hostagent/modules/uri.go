@@ -69,11 +69,11 @@ func uri(ctx context.Context, c *native.Call, a *uriArgs) (native.Result, error)
 	}
 	switch {
 	case method != http.MethodGet && method != http.MethodHead || a.Body != nil || a.Src != nil || a.BodyFormat != "raw":
-		return nil, native.HandBack("a request that may change something")
+		return nil, native.HandBack("the request may change something")
 	case a.Dest != nil || a.UnixSocket != nil || a.CAPath != nil || len(a.Ciphers) > 0 || len(a.Unredirected) > 0 || a.Follow == "yes" || a.Follow == "no":
-		return nil, native.HandBack("options out of the ordinary")
+		return nil, native.HandBack("unsupported options")
 	case a.Username != nil || a.Password != nil:
-		return nil, native.HandBack("a request with credentials")
+		return nil, native.HandBack("the request uses credentials")
 	}
 	if a.Creates != nil && native.Exists(c.AbsPath(*a.Creates)) {
 		return value.DictOf("stdout", "skipped, since '"+*a.Creates+"' exists", "changed", false), nil
@@ -158,7 +158,7 @@ var ownNames = map[string]bool{
 func (q *question) answered(r *http.Response) (string, error) {
 	bad := r.StatusCode >= 400
 	if !bad && (r.StatusCode < 200 || r.StatusCode >= 300) || r.StatusCode == http.StatusUnauthorized || r.Header.Get("Content-Encoding") != "" || len(r.Header["Set-Cookie"]) > 0 {
-		return "", native.HandBack("the server answers %s in a way of its own", r.Status)
+		return "", native.HandBack("the response %s requires special handling", r.Status)
 	}
 	if len(r.TransferEncoding) > 0 {
 		r.Header.Set("Transfer-Encoding", strings.Join(r.TransferEncoding, ", "))
@@ -173,7 +173,7 @@ func (q *question) answered(r *http.Response) (string, error) {
 		}
 		key := strings.ReplaceAll(strings.ToLower(name), "-", "_")
 		if ownNames[key] || strings.IndexFunc(text, func(c rune) bool { return c > '~' }) >= 0 {
-			return "", native.HandBack("a header like no other: %s", name)
+			return "", native.HandBack("unsupported header: %s", name)
 		}
 		q.res.Set(key, text)
 	}
@@ -199,7 +199,7 @@ func (q *question) answered(r *http.Response) (string, error) {
 	}
 	b, err := io.ReadAll(io.LimitReader(r.Body, maxContent+1))
 	if err != nil || len(b) > maxContent || !utf8.Valid(b) {
-		return "", native.HandBack("the answer is cut off, too long or no UTF-8")
+		return "", native.HandBack("the response is truncated, too long or not UTF-8")
 	}
 	if unread { // of an error the module's library has read it already
 		q.res.Set("body", string(b))
@@ -223,7 +223,7 @@ func isJSON(contentType string) (bool, error) {
 	}
 	kind, params, err := mime.ParseMediaType(contentType)
 	if cs := strings.ToLower(params["charset"]); err != nil || strings.Contains(kind, ",") || cs != "" && cs != "utf-8" && cs != "us-ascii" {
-		return false, native.HandBack("the answer's type %s", contentType)
+		return false, native.HandBack("unsupported response type %s", contentType)
 	}
 	_, sub, _ := strings.Cut(kind, "/")
 	if _, suffix, ok := strings.Cut(sub, "+"); ok {

@@ -73,7 +73,7 @@ type account struct {
 func userModule(ctx context.Context, env *native.Env, args *value.Dict) (native.Result, error) {
 	host, err := os.Hostname()
 	if err != nil {
-		return nil, native.HandBack("the host's name: %v", err)
+		return nil, native.HandBack("reading the host name: %v", err)
 	}
 	comment := native.Option("ssh_key_comment", func(o *argspec.Option) { o.Default, o.HasDef = "ansible-generated on "+host, true })
 	return native.Define(user, comment, func(s *argspec.Spec) {
@@ -140,7 +140,7 @@ func (u *account) look() error {
 		return nil
 	}
 	if len(u.entry) != 7 {
-		return native.HandBack("an odd entry in passwd")
+		return native.HandBack("unexpected entry in passwd")
 	}
 	text, err := readShadow()
 	if err != nil {
@@ -208,27 +208,27 @@ func (u *account) covered() error {
 	a := u.a
 	switch {
 	case a.Local != nil && *a.Local:
-		return native.HandBack("a user of files only")
+		return native.HandBack("the local option is set")
 	case a.Expires != nil && (math.IsNaN(*a.Expires) || math.Abs(*a.Expires) > 1e11):
-		return native.HandBack("an unusual date")
+		return native.HandBack("unsupported date")
 	case a.GenerateKey != nil && *a.GenerateKey && a.KeyPassphrase != nil:
-		return native.HandBack("a key with a passphrase")
+		return native.HandBack("the key has a passphrase")
 	case a.SEUser != nil:
-		return native.HandBack("a user of SELinux")
+		return native.HandBack("seuser is set")
 	case a.Name == "" || strings.ContainsAny(a.Name, ":\n"):
-		return native.HandBack("an unusual name")
+		return native.HandBack("unsupported name")
 	case native.Exists("/etc/alpine-release") || native.Exists("/etc/SuSE-release"):
-		return native.HandBack("users are another tool's")
+		return native.HandBack("users are managed by another tool")
 	case (a.Groups != nil || a.State == "present" && u.Has(compat.UserActualGroups) && !u.NoPython) && !groupsInFiles():
 		return native.HandBack("groups are not in files only")
 	}
 	for _, tool := range []string{"useradd", "usermod", "userdel", "chage"} {
 		bin, ok := u.BinPath(tool)
 		if !ok {
-			return native.HandBack("there is no %s", tool)
+			return native.HandBack("%s was not found", tool)
 		}
 		if unix.Access(bin, unix.X_OK) != nil {
-			return native.HandBack("%s may not be run", tool)
+			return native.HandBack("%s is not executable", tool)
 		}
 	}
 	return nil

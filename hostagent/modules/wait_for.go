@@ -55,15 +55,15 @@ func waitFor(ctx context.Context, c *native.Call, a *waitForArgs) (native.Result
 	}
 	port, path := a.Port != nil && *a.Port != 0, a.Path != nil && *a.Path != ""
 	if a.Search != nil || a.State == "drained" {
-		return nil, native.HandBack("more than a port or path is waited for")
+		return nil, native.HandBack("the condition is more than a port or path")
 	}
 	for _, s := range a.States {
 		if !tcpStates[s] {
-			return nil, native.HandBack("another connection state")
+			return nil, native.HandBack("unsupported connection state")
 		}
 	}
 	if a.Timeout < 0 || a.Delay < 0 || a.Sleep < 0 || a.Connect <= 0 || a.Timeout > 1e9 || a.Delay > 1e9 || a.Sleep > 1e9 || a.Connect > 1e9 {
-		return nil, native.HandBack("an unusual time")
+		return nil, native.HandBack("unsupported time value")
 	}
 	switch {
 	case port && path:

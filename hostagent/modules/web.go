@@ -43,9 +43,9 @@ func (w *web) plain() error {
 	u, err := url.Parse(a.URL)
 	switch {
 	case err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Host == "" || u.User != nil || strings.ContainsAny(a.URL, " \t\r\n"):
-		return native.HandBack("no plain URL")
+		return native.HandBack("not a plain URL")
 	case a.ClientCert != nil || a.ClientKey != nil || a.GSSAPI || a.ForceBasic:
-		return native.HandBack("a request with credentials")
+		return native.HandBack("the request uses credentials")
 	}
 	for _, v := range []string{"http_proxy", "https_proxy", "all_proxy", "HTTP_PROXY", "HTTPS_PROXY", "ALL_PROXY"} {
 		if w.Getenv(v) != "" {
@@ -53,13 +53,13 @@ func (w *web) plain() error {
 		}
 	}
 	if u.Scheme == "https" && (w.Getenv("SSL_CERT_FILE") != "" || w.Getenv("SSL_CERT_DIR") != "") {
-		return native.HandBack("certificates of its own")
+		return native.HandBack("custom certificates are configured")
 	}
 	if u.Scheme == "https" && (w.Getenv("OPENSSL_CONF") != "" || !hostenv.PlainOpenSSL()) {
-		return native.HandBack("OpenSSL has settings of its own")
+		return native.HandBack("OpenSSL has a custom configuration")
 	}
 	if w.netrc && (w.Getenv("NETRC") != "" || native.Exists(w.ArgEnv().ExpandPath("~/.netrc"))) {
-		return native.HandBack("there is a .netrc")
+		return native.HandBack("a .netrc file exists")
 	}
 	return nil
 }
@@ -79,7 +79,7 @@ func (w *web) do(ctx context.Context, method string, extra http.Header, redirect
 			req.Header.Set(value.Str(k), value.Str(v))
 		}
 		if h := req.Header.Get("Host"); h != "" {
-			return nil, errors.New("a Host of its own")
+			return nil, errors.New("a custom Host header is set")
 		}
 	}
 	client := &http.Client{CheckRedirect: redirect, Transport: &http.Transport{

@@ -37,7 +37,7 @@ type Capture struct {
 func NewCapture(max int64, piece func([]byte)) (*Capture, *os.File, error) {
 	r, w, err := os.Pipe()
 	if err != nil {
-		return nil, nil, fmt.Errorf("making a pipe: %w", err)
+		return nil, nil, fmt.Errorf("creating a pipe: %w", err)
 	}
 	if max == 0 {
 		max = DefaultMaxOutput

@@ -126,7 +126,7 @@ func (s *server) wait(ctx context.Context, events <-chan event, outs *streams, f
 				close(gone)
 				out := outs.finish()
 				out.RC = 1
-				return out, fmt.Errorf("the Python server ended while the module ran")
+				return out, fmt.Errorf("the Python server exited while the module was running")
 			case e.Variable != "":
 				return Output{Why: e.Variable + " affects an import"}, errOtherEnvironment
 			case e.Error != "":

@@ -20,29 +20,29 @@ func Join(base, extra string) error {
 	root := filepath.Join(extra, "ansible")
 	if _, err := os.Stat(root); errors.Is(err, fs.ErrNotExist) {
 		if err := os.MkdirAll(filepath.Join(root, "module_utils"), 0o755); err != nil {
-			return fmt.Errorf("laying out a module: %w", err)
+			return fmt.Errorf("staging a module: %w", err)
 		}
 	}
 	if err := os.MkdirAll(filepath.Join(root, "module_utils"), 0o755); err != nil {
-		return fmt.Errorf("laying out a module: %w", err)
+		return fmt.Errorf("staging a module: %w", err)
 	}
 	return filepath.WalkDir(root, func(path string, d fs.DirEntry, err error) error {
 		if err != nil {
-			return fmt.Errorf("laying out a module: %w", err)
+			return fmt.Errorf("staging a module: %w", err)
 		}
 		if !d.IsDir() {
 			return nil
 		}
 		rel, err := filepath.Rel(extra, path)
 		if err != nil {
-			return fmt.Errorf("laying out a module: %w", err)
+			return fmt.Errorf("staging a module: %w", err)
 		}
 		theirs, err := os.ReadFile(filepath.Join(base, rel, "__init__.py"))
 		if errors.Is(err, fs.ErrNotExist) {
 			return nil
 		}
 		if err != nil {
-			return fmt.Errorf("laying out a module: %w", err)
+			return fmt.Errorf("staging a module: %w", err)
 		}
 		return joinInit(filepath.Join(path, "__init__.py"), theirs, filepath.Join(base, rel))
 	})
@@ -59,11 +59,11 @@ func joinInit(file string, theirs []byte, dir string) error {
 	case errors.Is(err, fs.ErrNotExist):
 		ours = theirs
 	case err != nil:
-		return fmt.Errorf("laying out a module: %w", err)
+		return fmt.Errorf("staging a module: %w", err)
 	}
 	text := strings.TrimRight(string(ours), "\n") + "\n__path__.append(" + value.Repr(dir) + ")  " + joinMark
 	if err := atomicfile.Replace(file, []byte(text), 0o644); err != nil {
-		return fmt.Errorf("laying out a module: %w", err)
+		return fmt.Errorf("staging a module: %w", err)
 	}
 	return nil
 }

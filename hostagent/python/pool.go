@@ -108,7 +108,7 @@ func (p *Pool) writeScript() (string, error) {
 		}
 	}
 	if err := os.MkdirAll(p.opt.Dir, 0o700); err != nil {
-		return "", fmt.Errorf("making the Python server's directory: %w", err)
+		return "", fmt.Errorf("creating the Python server's directory: %w", err)
 	}
 	script := filepath.Join(p.opt.Dir, "server.py")
 	release := atomicfile.Replace(filepath.Join(p.opt.Dir, "release.py"), []byte(releaseSource), 0o600)

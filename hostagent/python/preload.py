@@ -242,7 +242,7 @@ def run_captured(parts: list[CodeType], namespace: dict[str, Any]) -> list[bytes
     for part in parts:
         exec(part, namespace)
     if os.listdir('/proc/self/fd') != descriptors:
-        raise RuntimeError('a file stays open, and children would share its position')
+        raise RuntimeError('an import left a file open, and child processes would share its position')
     sys.__stdout__.flush()
     sys.__stderr__.flush()
     return [os.pread(fd, os.fstat(fd).st_size, 0) for fd in (1, 2)]
@@ -260,5 +260,5 @@ def preload(path: str, whole: CodeType, namespace: dict[str, Any], constant_dirs
         output = run_captured(parts[:count], namespace)
     sys.dont_write_bytecode = no_bytecode
     if len(sys.modules) == imported:
-        raise RuntimeError('no import qualifies')
+        raise RuntimeError('no import can be preloaded')
     return compile_part(body[count:], whole, False), output, files

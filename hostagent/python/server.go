@@ -26,10 +26,10 @@ import (
 var serverSource []byte
 
 // errServerEnded says that the server ended.
-var errServerEnded = errors.New("the Python server ended")
+var errServerEnded = errors.New("the Python server exited")
 
 // errOtherEnvironment says that the server imported something under another value of a variable. Nothing was run.
-var errOtherEnvironment = errors.New("the Python server has another environment")
+var errOtherEnvironment = errors.New("the Python server has a different environment")
 
 // server is one warm Python process. Its reader goroutine ends when the
 // process closes its end of the control socket.
@@ -135,7 +135,7 @@ func (e *startError) Error() string {
 func newServer() (*server, *os.File, error) {
 	pair, err := unix.Socketpair(unix.AF_UNIX, unix.SOCK_STREAM|unix.SOCK_CLOEXEC, 0)
 	if err != nil {
-		return nil, nil, fmt.Errorf("making the control socket: %w", err)
+		return nil, nil, fmt.Errorf("creating the control socket: %w", err)
 	}
 	ours, theirs := os.NewFile(uintptr(pair[0]), "control"), os.NewFile(uintptr(pair[1]), "control")
 	conn, err := net.FileConn(ours)

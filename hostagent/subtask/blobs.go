@@ -88,7 +88,7 @@ func (b *blobReader) open() error {
 		return noBlob(m)
 	case *wire.Blob:
 		if m.Hash != b.hash {
-			return errors.New("a blob that was not wanted next")
+			return errors.New("received a blob out of order")
 		}
 		if m.Encoding == wire.EncodingZstd {
 			if b.dec, _ = decoders.Get().(*zstd.Decoder); b.dec != nil {
@@ -104,7 +104,7 @@ func (b *blobReader) open() error {
 		return nil
 	}
 	b.last = true
-	return fmt.Errorf("%s where a blob was due", m.Kind())
+	return fmt.Errorf("got %s, expected a blob", m.Kind())
 }
 
 // Read returns decoded content.

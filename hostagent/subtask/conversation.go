@@ -18,7 +18,7 @@ import (
 
 // ErrWithdrawn ends a sub-task whose link was lost before it changed anything. The
 // controller may send it again.
-var ErrWithdrawn = errors.New("the link was lost before the sub-task began")
+var ErrWithdrawn = errors.New("the connection was lost before the sub-task started")
 
 // startedDelay is how long Started is buffered, so that it can travel with the Result. The
 // controller starts probing only after 250 ms without any packet.

@@ -23,10 +23,10 @@ import (
 
 // Why a sub-task ended before its module did. They are causes of its context.
 var (
-	ErrCancelled = errors.New("cancelled by the controller")
-	ErrLost      = errors.New("the agent stopped while the sub-task ran; it may or may not have completed")
+	ErrCancelled = errors.New("canceled by the controller")
+	ErrLost      = errors.New("the agent stopped while the sub-task was running; it may or may not have completed")
 	errTimeout   = errors.New("timed out")
-	errWouldAct  = errors.New("the sub-task needs files of the controller, or sends one")
+	errWouldAct  = errors.New("the sub-task transfers files to or from the controller")
 )
 
 // Executor runs sub-tasks as this process's user. The agent has one, and so has each
@@ -192,7 +192,7 @@ func (x *Executor) execute(ctx context.Context, cancel context.CancelCauseFunc, 
 		return x.failure(ctx, err, wire.FaultInternal, true)
 	}
 	if out == nil {
-		return Fault(wire.FaultInternal, true, fmt.Errorf("module %s gave no outcome", task.Module))
+		return Fault(wire.FaultInternal, true, fmt.Errorf("module %s returned no result", task.Module))
 	}
 	out.Timings.Stage += int64(staged)
 	if out.Timings.Work == 0 {

@@ -276,7 +276,7 @@ func (t *tree) step(task *wire.Task, e *treeEntry) (module string, args *value.D
 			return "", value.NewDict(0), ""
 		}
 		if e.staged == "" {
-			return "", nil, "it changed meanwhile"
+			return "", nil, "it changed during the task"
 		}
 		args = t.copy.Clone()
 		args.Set("src", e.staged)

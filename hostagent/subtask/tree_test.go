@@ -194,7 +194,7 @@ func TestTreeComparesAgainAfterAChange(t *testing.T) {
 		t.Errorf("before a change: module %q", module)
 	}
 	tr.changed = true
-	if _, _, left := tr.step(&wire.Task{}, e); left != "it changed meanwhile" {
+	if _, _, left := tr.step(&wire.Task{}, e); left != "it changed during the task" {
 		t.Errorf("after a change: %q", left)
 	}
 }

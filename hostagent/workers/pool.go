@@ -193,7 +193,7 @@ func (p *Pool) start(ctx context.Context, key workerKey, b *wire.Become, login h
 	h, ok := m.(*wire.Worker)
 	if !ok || h.Version != wire.Version {
 		_ = proc.Close()
-		return nil, fmt.Errorf("the worker is not of this agent's version")
+		return nil, fmt.Errorf("the worker's version differs from the agent's")
 	}
 	w.digest, w.hidden = h.Session, made.unreadable && h.UID != 0 || b.Chdir != ""
 	return w, nil

@@ -28,7 +28,7 @@ func newQuota(task *wire.Task) quota {
 	return s
 }
 
-var errUnrequested = errors.New("the worker sends what it was not asked for")
+var errUnrequested = errors.New("the worker sent data that was not requested")
 
 // allow reports whether m is passed on. An error ends the worker.
 func (s *quota) allow(task *wire.Task, m wire.Message) (bool, error) {
@@ -41,7 +41,7 @@ func (s *quota) allow(task *wire.Task, m wire.Message) (bool, error) {
 		return s.output > 0, nil
 	case *wire.Data:
 		if !s.file || len(m.Data) == 0 { // only the controller knows how long the file may be
-			return false, fmt.Errorf("%w: a piece of a file", errUnrequested)
+			return false, fmt.Errorf("%w: file data", errUnrequested)
 		}
 	case *wire.FileDone:
 		if !s.file {
@@ -61,7 +61,7 @@ func (s *quota) allow(task *wire.Task, m wire.Message) (bool, error) {
 // unreachable.
 func checkFault(f *wire.Fault, lost bool) error {
 	if f != nil && (f.Code == wire.FaultSilent || f.Code == wire.FaultWithdrawn && !lost) {
-		return errors.New("the worker did not run the sub-task, for a reason that is not its own to give")
+		return errors.New("the worker did not run the sub-task and reported an invalid reason")
 	}
 	return nil
 }

@@ -47,7 +47,7 @@ func (r *relay) run(ctx context.Context, task *wire.Task) (out *wire.Outcome, bo
 	if err != nil {
 		m, _ := r.w.r.Read() // Goodbye, if it exited while idle
 		_, r.exitedIdle = m.(*wire.Goodbye)
-		return subtask.Fault(wire.FaultBecome, false, fmt.Errorf("the worker ended: %s", exitMessage(r.w.proc, err))), nil, false
+		return subtask.Fault(wire.FaultBecome, false, fmt.Errorf("the worker exited: %s", exitMessage(r.w.proc, err))), nil, false
 	}
 	body, err = r.relayMessages(task)
 	if err != nil {
@@ -55,7 +55,7 @@ func (r *relay) run(ctx context.Context, task *wire.Task) (out *wire.Outcome, bo
 		if r.started {
 			code = wire.FaultLost
 		}
-		return subtask.Fault(code, r.started, fmt.Errorf("the worker ended: %s", exitMessage(r.w.proc, err))), nil, false
+		return subtask.Fault(code, r.started, fmt.Errorf("the worker exited: %s", exitMessage(r.w.proc, err))), nil, false
 	}
 	out = new(wire.Outcome)
 	if err := out.ParseHead(body); err != nil {
@@ -94,7 +94,7 @@ func (r *relay) relayMessages(task *wire.Task) (body []byte, err error) {
 		switch m := m.(type) {
 		case *wire.Goodbye: // see idle.Signal
 			r.exitedIdle = !r.started
-			return nil, errors.New("it was told to end")
+			return nil, errors.New("it was stopped")
 		case *wire.Started:
 			r.started = true
 			// A worker reports its start once, and each process group. One that repeats
@@ -126,7 +126,7 @@ func (r *relay) relayMessages(task *wire.Task) (body []byte, err error) {
 			}
 		case *wire.Result:
 			if len(body)+len(m.Data) > wire.MaxResult+4096 {
-				return nil, errors.New("a result without end")
+				return nil, errors.New("the result exceeds the size limit")
 			}
 			if body = append(body, m.Data...); !m.More {
 				return body, nil
@@ -158,7 +158,7 @@ func (r *relay) relayBlobs(want *wire.Want) error {
 			case *wire.NoBlob:
 				last = true
 			default:
-				err = fmt.Errorf("%s where a blob was due", m.Kind())
+				err = fmt.Errorf("got %s, expected a blob", m.Kind())
 				continue
 			}
 			if werr := r.w.send(m); werr != nil {

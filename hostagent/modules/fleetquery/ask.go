@@ -53,14 +53,14 @@ func Ask(ctx context.Context, c *native.Call, a *askArgs) (native.Result, error)
 	v, err := pyjson.DecodeString(a.Terms)
 	list, ok := v.(*value.List)
 	if err != nil || !ok || len(list.Items) == 0 || len(list.Items) > mostTerms {
-		return nil, native.Fail("terms is no list of questions")
+		return nil, native.Fail("terms is not a list of queries")
 	}
 	var texts []string
 	matches := true
 	for _, it := range list.Items {
 		words, ok := it.(*value.List)
 		if !ok || len(words.Items) != 4 {
-			return nil, native.Fail("terms is no list of questions")
+			return nil, native.Fail("terms is not a list of queries")
 		}
 		var t [4]string
 		for i, w := range words.Items {
@@ -88,7 +88,7 @@ func term(ctx context.Context, c *native.Call, kind, name, op, want string) (sai
 	case "kernel":
 		var u unix.Utsname
 		if err := unix.Uname(&u); err != nil {
-			return said{}, unknown("the kernel does not tell: %w", err)
+			return said{}, unknown("cannot query the kernel: %w", err)
 		}
 		have := unix.ByteSliceToString(u.Release[:])
 		bare := have
@@ -103,7 +103,7 @@ func term(ctx context.Context, c *native.Call, kind, name, op, want string) (sai
 	case "file":
 		return askFile(ctx, c, name, op, want)
 	}
-	return said{}, unknown("this agent does not know questions about a %s", kind)
+	return said{}, unknown("this agent does not support queries about a %s", kind)
 }
 
 // compared tells whether a value that there is compares so.
@@ -199,7 +199,7 @@ func installedVersions(ctx context.Context, c *native.Call, name string) ([]inst
 	if file, _ := packages.RPMStamp(); file != "" {
 		bin, ok := c.BinPath("rpm")
 		if !ok {
-			return nil, nil, errors.New("there is no rpm")
+			return nil, nil, errors.New("rpm was not found")
 		}
 		r, err := c.Run(ctx, &native.Command{Argv: []string{bin, "-qa", "--qf", `%{NAME}\t%|EPOCH?{%{EPOCH}:}|%{VERSION}-%{RELEASE}\n`, name}, Env: []string{"LC_ALL=C"}, Reads: true})
 		if err != nil || r.RC != 0 {
@@ -221,7 +221,7 @@ const apkInstalled = "/lib/apk/db/installed"
 func apkVersions(name string) ([]installedPackage, error) {
 	f, err := os.Open(apkInstalled)
 	if err != nil {
-		return nil, errors.New("there is neither dpkg, rpm nor apk")
+		return nil, errors.New("none of dpkg, rpm and apk was found")
 	}
 	defer f.Close() //nolint:errcheck // only read
 	b, err := io.ReadAll(io.LimitReader(f, packages.MaxStatus))
@@ -256,7 +256,7 @@ func askFact(ctx context.Context, c *native.Call, name, op, want string) (said, 
 	out, err := facts.Collect(ctx, &facts.Host{Environ: c.Environ, Python: python, NoPython: python == "", Now: c.Now, Cache: c.Cache, Run: c.FactScript},
 		&facts.Request{Subset: subset, Timeout: 10 * time.Second, FactPath: "/etc/ansible/facts.d"})
 	if back := (*facts.HandBack)(nil); errors.As(err, &back) {
-		return said{}, unknown("the facts of this host take Python: %s", back.Reason)
+		return said{}, unknown("gathering the facts of this host requires Python: %s", back.Reason)
 	}
 	if err != nil {
 		return said{}, err
@@ -299,7 +299,7 @@ func askUnit(name, op, want string) (said, error) {
 	}
 	p, err := dbus.Unit(name)
 	if err != nil {
-		return said{}, unknown("systemd does not answer: %w", err)
+		return said{}, unknown("systemd does not respond: %w", err)
 	}
 	if services.PlainText(p["LoadState"]) == "not-found" {
 		return said{"there is no such unit", op == "missing" || op == "!="}, nil

@@ -31,7 +31,7 @@ type Module func(ctx context.Context, env *Env, args *value.Dict) (Result, error
 type HandBackError struct{ Reason string }
 
 // Error returns the reason.
-func (h *HandBackError) Error() string { return "handed back to Python: " + h.Reason }
+func (h *HandBackError) Error() string { return "falling back to Python: " + h.Reason }
 
 // HandBack returns a *HandBackError with a formatted reason.
 func HandBack(format string, args ...any) error {

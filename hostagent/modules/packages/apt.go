@@ -154,15 +154,15 @@ func (m *aptTask) covered() error {
 	release := native.Deref(a.DefaultRelease)
 	switch {
 	case a.Deb != nil && a.State != "present":
-		return native.HandBack("a package from a file that is not to be present")
+		return native.HandBack("deb is set and state is not present")
 	case !plainDpkgOptions.MatchString(a.DpkgOptions):
-		return native.HandBack("dpkg_options that need quoting")
+		return native.HandBack("dpkg_options needs quoting")
 	case release != "" && !plainRelease.MatchString(release):
-		return native.HandBack("a release that needs quoting")
+		return native.HandBack("the release needs quoting")
 	case a.CacheValidTime > 1<<32 || a.CacheValidTime < -1<<32:
-		return native.HandBack("a cache_valid_time of centuries")
+		return native.HandBack("cache_valid_time is too large")
 	case m.Has(compat.AptMinimumVersion) && !native.IsDir("/var/lib/apt/lists"):
-		return native.HandBack("the directory of the lists is missing")
+		return native.HandBack("the package lists directory is missing")
 	}
 	err := plainApt(m.Call, "apt-get", "apt-cache", "apt-mark", "dpkg")
 	if err != nil {
@@ -176,10 +176,10 @@ func (m *aptTask) covered() error {
 	}
 	var ok bool
 	if m.aptGet, ok = m.BinPath("apt-get"); !ok || strings.ContainsAny(m.aptGet, " '\"\\$~") {
-		return native.HandBack("there is no apt-get, or its path needs quoting")
+		return native.HandBack("apt-get was not found, or its path needs quoting")
 	}
 	if _, aptitude := m.BinPath("aptitude"); aptitude && !a.ForceAptGet && m.upgrades() {
-		return native.HandBack("there is aptitude, which upgrades")
+		return native.HandBack("the upgrade would use aptitude")
 	}
 	for _, n := range a.Package {
 		if n == "*" {
@@ -187,12 +187,12 @@ func (m *aptTask) covered() error {
 		}
 		n = py.Strip(n)
 		if strings.Count(n, "=") < 2 && !aptSpecText.MatchString(n) {
-			return native.HandBack("%q is no plain package name", n)
+			return native.HandBack("%q is not a plain package name", n)
 		}
 		m.names = append(m.names, n)
 	}
 	if release != "" && (a.State == "absent" || a.State == "build-dep" || len(m.names) == 0) {
-		return native.HandBack("default_release for more than an installation")
+		return native.HandBack("default_release is set for an operation other than install")
 	}
 	m.locale = m.Parsable(m.ctx)
 	m.env = []string{"DEBIAN_FRONTEND=noninteractive", "DEBIAN_PRIORITY=critical"}
@@ -219,11 +219,11 @@ var plainDeb = lazyregexp.New(`^/[A-Za-z0-9_./+:@-]+$`)
 func (m *aptTask) debs(files []string) error {
 	bin, ok := m.BinPath("dpkg")
 	if !ok || m.foreign() {
-		return native.HandBack("packages of several architectures")
+		return native.HandBack("packages have several architectures")
 	}
 	for _, f := range files {
 		if !plainDeb.MatchString(f) {
-			return native.HandBack("a package to be fetched, or a path that needs quoting")
+			return native.HandBack("the package must be downloaded, or its path needs quoting")
 		}
 		r, err := m.Run(m.ctx, &native.Command{Argv: []string{bin, "--field", f, "Package", "Version"}, Env: m.env, Reads: true})
 		if err != nil || r.RC != 0 {
@@ -239,7 +239,7 @@ func (m *aptTask) debs(files []string) error {
 			}
 		}
 		if !m.packages.native(name) || CompareDeb(m.packages[name][""].Version, version) != 0 {
-			return native.HandBack("%s is to be installed", f)
+			return native.HandBack("%s must be installed", f)
 		}
 	}
 	return nil
@@ -279,11 +279,11 @@ func (m *aptTask) update(before time.Time) (bool, time.Time, error) {
 	}
 	switch {
 	case m.a.UpdateCacheRetries < 1 || m.a.UpdateCacheRetryMaxDelay < 0 || m.a.UpdateCacheRetryMaxDelay > 1<<32:
-		return false, before, native.HandBack("an unusual number or delay of tries")
+		return false, before, native.HandBack("unsupported retry count or delay")
 	case os.Geteuid() != 0:
-		return false, before, native.HandBack("only root updates the lists")
+		return false, before, native.HandBack("updating the package lists requires root")
 	case locked("/var/lib/apt/lists/lock"):
-		return false, before, native.HandBack("the lists are locked")
+		return false, before, native.HandBack("the package lists are locked")
 	}
 	random := time.Duration(rand.IntN(1000)) * time.Millisecond
 	why := ""
@@ -306,7 +306,7 @@ func (m *aptTask) update(before time.Time) (bool, time.Time, error) {
 			why, notices = aptErrors(notices, string(r.Stderr))
 		}
 		if i == 0 && (unreadableApt(r) || strings.Contains(why, "Could not get lock")) {
-			return false, before, native.HandBack("the lists cannot be used: %s", firstLine(r.Stderr))
+			return false, before, native.HandBack("the package lists cannot be used: %s", firstLine(r.Stderr))
 		}
 		m.Warn("Failed to update cache after %d retries due to %s, retrying", i+1, why)
 		limit := time.Duration(m.a.UpdateCacheRetryMaxDelay) * time.Second

@@ -83,7 +83,7 @@ func AptRepository(_ context.Context, c *native.Call, a *aptRepositoryArgs) (nat
 	}
 	_, key := c.BinPath("apt-key")
 	if _, gpg := c.BinPath("gpg"); !key && !gpg {
-		return nil, native.HandBack("there is neither apt-key nor gpg")
+		return nil, native.HandBack("neither apt-key nor gpg was found")
 	}
 	all, err := aptSources(c)
 	if err != nil {
@@ -100,11 +100,11 @@ func AptRepository(_ context.Context, c *native.Call, a *aptRepositoryArgs) (nat
 		}
 		found = found || s.enabled || a.State == "present"
 		if a.State == "present" && !s.enabled {
-			return nil, native.HandBack("a source is to be enabled")
+			return nil, native.HandBack("a source must be enabled")
 		}
 	}
 	if found != (a.State == "present") {
-		return nil, native.HandBack("the sources are to change")
+		return nil, native.HandBack("the sources must be changed")
 	}
 	return value.DictOf("changed", false, "repo", a.Repo, "sources_added", value.ListOf(), "sources_removed", value.ListOf(), "state", a.State,
 		"diff", value.ListOf()), nil

@@ -43,7 +43,7 @@ func (m *aptTask) lookUp(names []string) error {
 	for _, n := range names {
 		k := m.known[n]
 		if state := m.packages[n][""].State; state == "odd" || k != nil && (k.installed != "") != (state == DpkgInstalled) {
-			return native.HandBack("%s is not installed in full", n)
+			return native.HandBack("%s is not fully installed", n)
 		}
 	}
 	return nil
@@ -52,14 +52,14 @@ func (m *aptTask) lookUp(names []string) error {
 func (m *aptTask) aptCache(args ...string) (string, error) {
 	bin, ok := m.BinPath("apt-cache")
 	if !ok {
-		return "", native.HandBack("there is no apt-cache")
+		return "", native.HandBack("apt-cache was not found")
 	}
 	r, err := m.Run(m.ctx, &native.Command{Argv: append([]string{bin}, args...), Env: m.env, Reads: true})
 	switch {
 	case err != nil && m.ctx.Err() != nil:
 		return "", err
 	case err != nil:
-		return "", native.HandBack("apt-cache does not run: %v", err)
+		return "", native.HandBack("cannot run apt-cache: %v", err)
 	case r.RC != 0:
 		return "", native.HandBack("apt-cache failed: %s", firstLine(r.Stderr))
 	}
@@ -171,7 +171,7 @@ func (m *aptTask) virtual(s *aptSpec, mentioned bool) (*aptStatus, error) {
 	}
 	offers, ok := parseProviders(out)
 	if !ok {
-		return nil, native.HandBack("an odd answer of apt-cache")
+		return nil, native.HandBack("unexpected output from apt-cache")
 	}
 	var names []string
 	for _, o := range offers {
@@ -201,7 +201,7 @@ func (m *aptTask) virtual(s *aptSpec, mentioned bool) (*aptStatus, error) {
 		only.name = provide[0]
 		m.known[only.name] = known[only.name]
 		if state := m.packages[only.name][""].State; state == "odd" {
-			return nil, native.HandBack("%s is not installed in full", only.name)
+			return nil, native.HandBack("%s is not fully installed", only.name)
 		}
 		st, err := m.status(&only)
 		if err != nil || st.installed {
@@ -241,7 +241,7 @@ func (k *aptPackage) best(s *aptSpec) (string, error) {
 		}
 		if py.Fnmatch(s.version, v.version) {
 			if v.phased || p < 0 {
-				return "", native.HandBack("%s is offered to some hosts only, or to none", s.name)
+				return "", native.HandBack("%s is a phased update or has no candidate", s.name)
 			}
 			p = 1001
 		}
@@ -277,7 +277,7 @@ func (m *aptTask) unpinned(name string) error {
 			field, v, _ := strings.Cut(line, ":")
 			if !strings.EqualFold(strings.TrimSpace(field), "package") {
 				if line[0] == ' ' || line[0] == '\t' { // names may go on here
-					return native.HandBack("preferences of several lines")
+					return native.HandBack("multiline preferences")
 				}
 				continue
 			}
@@ -294,7 +294,7 @@ func (m *aptTask) unpinned(name string) error {
 // allNames are the names of all packages, in order.
 func (m *aptTask) allNames() ([]string, error) {
 	if m.foreign() {
-		return nil, native.HandBack("packages of several architectures")
+		return nil, native.HandBack("packages have several architectures")
 	}
 	out, err := m.aptCache("pkgnames")
 	if err != nil {

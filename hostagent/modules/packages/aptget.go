@@ -86,7 +86,7 @@ func optional(option string, on bool) string {
 func (m *aptTask) get(line string) (*native.Ran, error) {
 	argv, err := shlex.Split(line)
 	if err != nil {
-		return nil, native.HandBack("a command line that cannot be split")
+		return nil, native.HandBack("the command line cannot be split")
 	}
 	restore, err := m.policy()
 	if err != nil {

@@ -37,7 +37,7 @@ func (m *aptTask) ask(names []string, into map[string]*aptPackage) error {
 	}
 	found, ok := parseAptPolicy(out)
 	if !ok {
-		return native.HandBack("an odd answer of apt-cache")
+		return native.HandBack("unexpected output from apt-cache")
 	}
 	for _, n := range todo {
 		if found[n] != nil {
@@ -45,7 +45,7 @@ func (m *aptTask) ask(names []string, into map[string]*aptPackage) error {
 		} else {
 			for other := range found {
 				if strings.HasPrefix(other, n+":") {
-					return native.HandBack("%s is there for another architecture", n)
+					return native.HandBack("%s is present for another architecture", n)
 				}
 			}
 		}

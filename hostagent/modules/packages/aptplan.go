@@ -180,7 +180,7 @@ func (m *aptTask) planRemoval(specs []aptSpec) (*aptPlan, error) {
 	var ask []string
 	for _, s := range specs {
 		if st := m.packages[s.name][""].State; st == "odd" {
-			return nil, native.HandBack("%s is not installed in full", s.name)
+			return nil, native.HandBack("%s is not fully installed", s.name)
 		}
 		if left(s.name) {
 			ask = append(ask, s.name)

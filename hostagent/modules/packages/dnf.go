@@ -123,7 +123,7 @@ func nothingToDo(ctx context.Context, c *native.Call, a *yumArgs, kind *dnfKind)
 	case !installed.names[kind.binding] && !debHas(kind.binding):
 		return nil, native.HandBack("%s is not installed", kind.binding)
 	case kind.release && !slices.ContainsFunc(releasePackages, func(p string) bool { return installed.provides[p] }):
-		return nil, native.HandBack("no package tells the distribution's version")
+		return nil, native.HandBack("no package provides the distribution's version")
 	}
 	absent := a.State != nil && (*a.State == "absent" || *a.State == "removed")
 	results := value.ListOf()
@@ -131,7 +131,7 @@ func nothingToDo(ctx context.Context, c *native.Call, a *yumArgs, kind *dnfKind)
 		name = py.Strip(name)
 		switch {
 		case !onlyPackage(name):
-			return nil, native.HandBack("%q is no plain package name", name)
+			return nil, native.HandBack("%q is not a plain package name", name)
 		case !absent && !installed.names[name]:
 			return nil, native.HandBack("%s is not installed", name)
 		case absent && (installed.names[name] || installed.provides[name]):
@@ -149,19 +149,19 @@ func (a *yumArgs) beyond() string {
 	comma := func(s string) bool { return strings.Contains(s, ",") }
 	switch {
 	case len(a.Name) == 0 || a.List != nil:
-		return "no package is named"
+		return "no package is specified"
 	case a.State != nil && *a.State == "latest":
-		return "the latest version is asked for"
+		return "the latest version is requested"
 	case a.Autoremove || a.UpdateOnly || a.Bugfix || a.Security:
-		return "it may be more than leaving packages as they are"
+		return "the options may change packages"
 	case a.UpdateCache || a.Cacheonly || a.DownloadOnly || a.DownloadDir != nil:
-		return "the repositories are to be looked at"
+		return "the repositories must be queried"
 	case a.ConfFile != nil || a.Releasever != nil || a.Installroot != "/":
-		return "another system's packages are meant, or its settings"
+		return "another root, release or configuration is selected"
 	case len(a.Exclude) > 0 || a.DisableExcludes != nil || len(a.EnablePlugin) > 0 || len(a.DisablePlugin) > 0:
-		return "packages may be out of sight"
+		return "packages may be excluded"
 	case slices.ContainsFunc(a.Enablerepo, comma) || slices.ContainsFunc(a.Disablerepo, comma):
-		return "a list of repositories within another"
+		return "the repository list is nested"
 	}
 	return ""
 }
@@ -222,7 +222,7 @@ func hiding(c *native.Call, patterns []string) string {
 					}
 				}
 			case hidingLine.Match(b):
-				return f + " takes packages out of sight"
+				return f + " excludes packages"
 			}
 		}
 	}

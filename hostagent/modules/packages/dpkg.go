@@ -38,11 +38,11 @@ const MaxStatus = 256 << 20
 func (c *dpkgCache) Installed() (dpkgPackages, error) {
 	// Packages that dpkg has begun to change are in files of their own.
 	if pending, err := os.ReadDir("/var/lib/dpkg/updates"); err == nil && len(pending) > 0 {
-		return nil, errors.New("dpkg is at work")
+		return nil, errors.New("dpkg is running")
 	}
 	info, err := os.Stat(DpkgStatus)
 	if err != nil {
-		return nil, fmt.Errorf("looking at dpkg's status: %w", err)
+		return nil, fmt.Errorf("examining dpkg's status: %w", err)
 	}
 	if info.Size() > MaxStatus {
 		return nil, errors.New("dpkg's status is too large")
@@ -97,7 +97,7 @@ func readDpkg(path string) (dpkgPackages, error) {
 	}
 	end()
 	if own == "" {
-		return nil, errors.New("dpkg's status does not tell the architecture")
+		return nil, errors.New("dpkg's status does not specify the architecture")
 	}
 	packages := make(dpkgPackages, len(all))
 	for _, e := range all {

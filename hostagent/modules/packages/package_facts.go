@@ -43,7 +43,7 @@ func PackageFacts(ctx context.Context, c *native.Call, a *packageFactsArgs) (nat
 		}
 	}
 	if a.Strategy != "first" || len(a.Manager) == 0 {
-		return nil, native.HandBack("every package manager is asked for")
+		return nil, native.HandBack("all package managers are requested")
 	}
 	if !rpm && len(a.Manager) == 1 && strings.EqualFold(a.Manager[0], "auto") && !slices.ContainsFunc(managersBefore, func(m string) bool {
 		_, there := c.BinPath(m)
@@ -62,7 +62,7 @@ func PackageFacts(ctx context.Context, c *native.Call, a *packageFactsArgs) (nat
 		return value.DictOf("ansible_facts", value.DictOf("packages", packages.Clone())), nil
 	}
 	if _, ok := c.BinPath("apk"); ok {
-		return nil, native.HandBack("there is apk")
+		return nil, native.HandBack("apk is installed")
 	}
 	packages, err := aptPackageFacts(ctx, c)
 	if err != nil {
@@ -174,7 +174,7 @@ func aptPackageFacts(ctx context.Context, c *native.Call) (*value.Dict, error) {
 	for _, x := range append([]aptIndex{{DpkgStatus, ""}}, indexes...) {
 		info, err := os.Stat(x.file)
 		if err != nil {
-			return nil, fmt.Errorf("looking at %s: %w", x.file, err)
+			return nil, fmt.Errorf("examining %s: %w", x.file, err)
 		}
 		seen.WriteString(x.file + x.origin + native.Identity(info) + "\n")
 	}
@@ -185,17 +185,17 @@ func aptPackageFacts(ctx context.Context, c *native.Call) (*value.Dict, error) {
 func aptIndexes(ctx context.Context, c *native.Call) ([]aptIndex, error) {
 	bin, ok := c.BinPath("apt-get")
 	if !ok {
-		return nil, errors.New("there is no apt-get")
+		return nil, errors.New("apt-get was not found")
 	}
 	r, err := c.Run(ctx, &native.Command{Argv: []string{bin, "indextargets", "--format", "$(FILENAME)|$(ORIGIN)", "Created-By: Packages"}, Reads: true})
 	if err != nil || r.RC != 0 {
-		return nil, errors.New("apt-get does not tell its package lists")
+		return nil, errors.New("apt-get did not report its package lists")
 	}
 	var out []aptIndex
 	for line := range strings.Lines(string(r.Stdout)) {
 		file, origin, ok := strings.Cut(strings.TrimSuffix(line, "\n"), "|")
 		if !ok {
-			return nil, errors.New("an odd answer of apt-get")
+			return nil, errors.New("unexpected output from apt-get")
 		}
 		out = append(out, aptIndex{file, origin})
 	}
@@ -233,9 +233,9 @@ func aptFacts(ctx context.Context, indexes []aptIndex) (*value.Dict, error) {
 	case err != nil:
 		return nil, fmt.Errorf("reading dpkg's status: %w", err)
 	case odd != "":
-		return nil, native.HandBack("%s is not installed in full", odd)
+		return nil, native.HandBack("%s is not fully installed", odd)
 	case own == "":
-		return nil, errors.New("dpkg's status does not tell the architecture")
+		return nil, errors.New("dpkg's status does not specify the architecture")
 	}
 	origins := map[string]string{}
 	for _, x := range indexes {

@@ -80,7 +80,7 @@ func runPip(ctx context.Context, c *native.Call, a *pipArgs) (native.Result, err
 	}
 	if u := native.Deref(a.Umask); u != "" {
 		if !plainUmask.MatchString(u) {
-			return nil, native.HandBack("an unusual umask")
+			return nil, native.HandBack("unsupported umask")
 		}
 		n, _ := strconv.ParseInt(u, 8, 32)
 		c.Umask = int(n)
@@ -89,18 +89,18 @@ func runPip(ctx context.Context, c *native.Call, a *pipArgs) (native.Result, err
 		return nil, native.Fail("version is incompatible with state=latest")
 	}
 	if a.Chdir != nil && (!strings.HasPrefix(*a.Chdir, "/") || !native.IsDir(*a.Chdir)) {
-		return nil, native.HandBack("an unusual directory to run in")
+		return nil, native.HandBack("unsupported working directory")
 	}
 	if p.dir = native.Deref(a.Chdir); a.Chdir == nil {
 		p.dir = c.TempDir()
 	}
 	if v := native.Deref(a.Virtualenv); v != "" {
 		if p.venv = py.Join(native.Deref(a.Chdir), v); !strings.HasPrefix(p.venv, "/") {
-			return nil, native.HandBack("a relative virtual environment")
+			return nil, native.HandBack("the virtual environment path is relative")
 		}
 		if c.Has(compat.PipNormalizesVirtualenv) {
 			if strings.HasPrefix(p.venv, "//") { // Python keeps two leading slashes
-				return nil, native.HandBack("an unusual virtual environment")
+				return nil, native.HandBack("unsupported virtual environment")
 			}
 			p.venv = filepath.Clean(p.venv)
 		}
@@ -108,7 +108,7 @@ func runPip(ctx context.Context, c *native.Call, a *pipArgs) (native.Result, err
 			if c.Check {
 				return value.DictOf("changed", true), nil
 			}
-			return nil, native.HandBack("there is no virtual environment yet")
+			return nil, native.HandBack("the virtual environment does not exist yet")
 		}
 	}
 	if err := p.find(own); err != nil {
@@ -138,7 +138,7 @@ func (p *pipTask) find(own *pythonInstall) error {
 				return nil
 			}
 		}
-		return native.HandBack("there is no pip in the virtual environment")
+		return native.HandBack("pip was not found in the virtual environment")
 	case p.a.Executable == nil && own.pip != "":
 		p.pip, p.path, p.python = []string{own.executable, "-m", "pip"}, own.path, own.prefix
 		return nil
@@ -150,7 +150,7 @@ func (p *pipTask) find(own *pythonInstall) error {
 	}
 	file, ok := p.BinPath(executable)
 	if !ok || executable == "" {
-		return native.HandBack("there is no pip")
+		return native.HandBack("pip was not found")
 	}
 	p.pip = []string{file}
 	return nil
@@ -179,7 +179,7 @@ func (p *pipTask) want() error {
 	case *p.a.Version == "":
 		return nil
 	case version == "" || first.name == "":
-		return native.HandBack("a version of what is no plain package")
+		return native.HandBack("version is set for something other than a plain package")
 	default:
 		separator := " "
 		if version[0] >= '0' && version[0] <= '9' {
@@ -210,7 +210,7 @@ func (p *pipTask) act() (native.Result, error) {
 	if extra != "" {
 		words, err := shlex.Split(extra)
 		if err != nil {
-			return nil, native.HandBack("extra_args that cannot be split")
+			return nil, native.HandBack("extra_args cannot be split")
 		}
 		cmd = append(cmd, words...)
 	}
@@ -318,7 +318,7 @@ func (p *pipTask) checked(sure bool) (native.Result, error) {
 		return value.DictOf("changed", true), nil
 	}
 	if p.Has(compat.PipEditableEach) && slices.ContainsFunc(p.packages, func(q *pipPackage) bool { return q.name == "" }) {
-		return nil, native.HandBack("a path or URL that pip must resolve")
+		return nil, native.HandBack("pip must resolve a path or URL")
 	}
 	cmd, out, text, err := p.list()
 	if err != nil {
@@ -337,7 +337,7 @@ func (p *pipTask) checked(sure bool) (native.Result, error) {
 			}
 			takes, ok := q.takes(version)
 			if !ok {
-				return nil, native.HandBack("versions that are more than numbers")
+				return nil, native.HandBack("a version is not purely numeric")
 			}
 			present = present || takes
 		}

@@ -61,23 +61,23 @@ func parsePip(s string) (*pipPackage, error) {
 	}
 	m := pipPlain.FindStringSubmatch(s)
 	if m == nil {
-		return nil, native.HandBack("%q is no plain requirement", s)
+		return nil, native.HandBack("%q is not a plain requirement", s)
 	}
 	p := &pipPackage{text: m[1], name: canonicalPip(m[1])}
 	if p.name == "distribute" {
-		return nil, native.HandBack("a package with two names")
+		return nil, native.HandBack("a package has two names")
 	}
 	if m[2] != "" {
 		extras := strings.Split(m[2], ",")
 		for i := range extras {
 			extras[i] = strings.TrimSpace(extras[i])
 			if !pipExtra.MatchString(extras[i]) {
-				return nil, native.HandBack("%q is no plain requirement", s)
+				return nil, native.HandBack("%q is not a plain requirement", s)
 			}
 		}
 		slices.Sort(extras)
 		if len(slices.Compact(extras)) < len(extras) {
-			return nil, native.HandBack("an extra twice")
+			return nil, native.HandBack("an extra is listed twice")
 		}
 		p.text += "[" + strings.Join(extras, ",") + "]"
 	}
@@ -88,13 +88,13 @@ func parsePip(s string) (*pipPackage, error) {
 	for _, c := range strings.Split(m[3], ",") {
 		c := pipCondition.FindStringSubmatch(c)
 		if c == nil {
-			return nil, native.HandBack("%q is no plain requirement", s)
+			return nil, native.HandBack("%q is not a plain requirement", s)
 		}
 		spec := pipSpec{c[1], c[2]}
 		star := strings.HasSuffix(spec.version, ".*")
 		if star && (spec.op != "==" && spec.op != "!=" || strings.Contains(spec.version, ".dev")) || spec.op == "~=" && !strings.Contains(spec.version, ".") ||
 			slices.Contains(texts, c[1]+c[2]) {
-			return nil, native.HandBack("an odd condition on the version")
+			return nil, native.HandBack("unsupported version specifier")
 		}
 		p.specs = append(p.specs, spec)
 		texts = append(texts, c[1]+c[2])

@@ -56,11 +56,11 @@ func inspectPython(ctx context.Context, c *native.Call, interpreter string) (*py
 		return nil, err
 	}
 	if err != nil || r.RC != 0 {
-		return nil, native.HandBack("%s does not tell of its packages", interpreter)
+		return nil, native.HandBack("%s did not report its packages", interpreter)
 	}
 	lines := strings.Split(strings.TrimSuffix(string(r.Stdout), "\n"), "\n")
 	if len(lines) < 5 {
-		return nil, native.HandBack("%s does not tell of its packages", interpreter)
+		return nil, native.HandBack("%s did not report its packages", interpreter)
 	}
 	in = &pythonInstall{lines[0], lines[1], lines[2], lines[3], lines[4:], start}
 	pythonInstalls.Lock()

@@ -97,7 +97,7 @@ func RPMStamp() (path string, stamp rpmState) {
 // readRPM reads an SQLite database that nobody is writing to: its log is empty.
 func readRPM(path string) (*rpmPackages, error) {
 	if !strings.HasSuffix(path, ".sqlite") {
-		return nil, errors.New("another kind of database")
+		return nil, errors.New("unsupported database format")
 	}
 	for _, beside := range []string{"-wal", "-journal"} {
 		if info, err := os.Stat(path + beside); err == nil && info.Size() > 0 {
@@ -137,7 +137,7 @@ func readRPM(path string) (*rpmPackages, error) {
 func listRPM(ctx context.Context, c *native.Call) (*rpmPackages, error) {
 	bin, ok := c.BinPath("rpm")
 	if !ok {
-		return nil, errors.New("there is no rpm")
+		return nil, errors.New("rpm was not found")
 	}
 	r, err := c.Run(ctx, &native.Command{Argv: []string{bin, "-qa", "--qf", `=%{NAME}\n[%{PROVIDENAME}\n]`}, Env: []string{"LC_ALL=C"}, Reads: true})
 	if err != nil {

@@ -44,7 +44,7 @@ func readRPMFacts(out string) (*value.Dict, error) {
 	for line := range strings.Lines(out) {
 		f := strings.Split(strings.TrimSuffix(line, "\n"), "\t")
 		if len(f) != 5 {
-			return nil, errors.New("an odd line of rpm's")
+			return nil, errors.New("unexpected output from rpm")
 		}
 		for i := range f {
 			if f[i] == "(none)" {
@@ -59,7 +59,7 @@ func readRPMFacts(out string) (*value.Dict, error) {
 		list.Items = append(list.Items, value.DictOf("name", f[0], "version", f[1], "release", f[2], "epoch", f[3], "arch", f[4], "source", "rpm"))
 	}
 	if facts.Len() == 0 {
-		return nil, errors.New("rpm lists no package")
+		return nil, errors.New("rpm lists no packages")
 	}
 	return facts, nil
 }

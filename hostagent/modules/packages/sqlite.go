@@ -36,7 +36,7 @@ func newSQLite(r io.ReaderAt, size int64) (*sqliteFile, error) {
 	s.usable = s.page - int(head[20])
 	utf8Text := binary.BigEndian.Uint32(head[56:]) == 1
 	if string(head[:16]) != "SQLite format 3\x00" || s.page < 512 || s.page&(s.page-1) != 0 || s.usable < 480 || !utf8Text {
-		return nil, errors.New("no database that we can read")
+		return nil, errors.New("unsupported database format")
 	}
 	s.pages = size / int64(s.page)
 	return s, nil

@@ -42,7 +42,7 @@ func (r *runner) choose(ctx context.Context, henv *subtask.Env, t *wire.Task, ar
 		}
 	}
 	if !sent {
-		const cure = "and the controller has no ansible-core to send. `volant setup` installs one there."
+		const cure = "and ansible-core was not found on the controller. Run `volant setup` there to install it."
 		if run.why != "" {
 			return fault(wire.FaultInterpreter, fmt.Sprintf("The module %s needs Python for this (%s), %s", t.Module, run.why, cure)), nil
 		}
@@ -122,7 +122,7 @@ func (r *runner) runNative(ctx context.Context, henv *subtask.Env, t *wire.Task,
 		env.Environ = (&proc.Launch{Login: environ, Vars: []string{"LANG=" + l, "LC_ALL=" + l, "LC_MESSAGES=" + l}}).Environ()
 	}
 	if start.Why != "" && !start.Absent {
-		env.Warn("The module ran without its interpreter, although %s. The controller has no ansible-core; `volant setup` installs one.", start.Why)
+		env.Warn("The module ran without its interpreter, although %s. ansible-core was not found on the controller; run `volant setup` to install it.", start.Why)
 	}
 	res, err := modules.Table[short](ctx, env, args.Clone())
 	var h *native.HandBackError

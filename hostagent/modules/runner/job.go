@@ -188,15 +188,15 @@ const jobBegins = 15 * time.Second
 func (s *jobSpec) launch(spec []byte, argv []string) error {
 	fd, err := unix.MemfdCreate("job", unix.MFD_CLOEXEC)
 	if err != nil {
-		return fmt.Errorf("keeping the job in memory: %w", err)
+		return fmt.Errorf("storing the job in memory: %w", err)
 	}
 	in := os.NewFile(uintptr(fd), "job")
 	defer in.Close()
 	if _, err := in.Write(spec); err != nil {
-		return fmt.Errorf("keeping the job in memory: %w", err)
+		return fmt.Errorf("storing the job in memory: %w", err)
 	}
 	if _, err := in.Seek(0, io.SeekStart); err != nil {
-		return fmt.Errorf("keeping the job in memory: %w", err)
+		return fmt.Errorf("storing the job in memory: %w", err)
 	}
 	ours, theirs, err := os.Pipe()
 	if err != nil {
@@ -217,7 +217,7 @@ func (s *jobSpec) launch(spec []byte, argv []string) error {
 	}
 	if _, err := ours.Read(make([]byte, 1)); err != nil {
 		_ = syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL)
-		return fmt.Errorf("its process did not begin: %w", err)
+		return fmt.Errorf("its process did not start: %w", err)
 	}
 	return nil
 }

@@ -60,7 +60,7 @@ func RunJob(ctx context.Context, in io.Reader, out io.WriteCloser, log *slog.Log
 		err = cerr
 	}
 	if err != nil {
-		return fmt.Errorf("saying that the job began: %w", err)
+		return fmt.Errorf("reporting the start of the job: %w", err)
 	}
 	err = s.run(ctx, t, log)
 	if errors.Is(context.Cause(ctx), home.ErrUninstalled) { // nobody will ask what became of it
@@ -136,10 +136,10 @@ func (s *jobSpec) run(ctx context.Context, t *wire.Task, log *slog.Logger) error
 			if dir, ok := s.Layouts[wire.Hash(m).String()]; ok {
 				return dir, nil
 			}
-			return "", fmt.Errorf("manifest %s is not laid out for this job", wire.Hash(m))
+			return "", fmt.Errorf("manifest %s is not staged for this job", wire.Hash(m))
 		},
 		Forked: func(g int) { group.Store(int64(g)) },
-		Send:   func(context.Context, string) (int64, error) { return 0, errors.New("a background job sends no files") },
+		Send:   func(context.Context, string) (int64, error) { return 0, errors.New("a background job cannot send files") },
 	}
 	type end struct {
 		out *wire.Outcome

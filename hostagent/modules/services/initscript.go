@@ -40,7 +40,7 @@ func plainWord(s string) bool {
 func splitLine(e *native.Env, line string, expand bool) ([]string, error) {
 	words, err := shlex.Split(line)
 	if err != nil {
-		return nil, native.HandBack("arguments that cannot be split: %v", err)
+		return nil, native.HandBack("the arguments cannot be split: %v", err)
 	}
 	for i, w := range words {
 		if !expand {

@@ -64,11 +64,11 @@ type serviceTask struct {
 func Service(ctx context.Context, c *native.Call, a *serviceArgs) (native.Result, error) {
 	switch {
 	case !plainWord(a.Name):
-		return nil, native.HandBack("a service's name that needs quoting")
+		return nil, native.HandBack("the service name needs quoting")
 	case !plainWord(a.Runlevel):
-		return nil, native.HandBack("a runlevel that needs quoting")
+		return nil, native.HandBack("the runlevel needs quoting")
 	case a.Sleep != nil && (*a.Sleep < 0 || *a.Sleep > 1<<31):
-		return nil, native.HandBack("a sleep that is none")
+		return nil, native.HandBack("invalid sleep value")
 	}
 	s := &serviceTask{Call: c, ctx: ctx, args: a, result: value.DictOf("name", a.Name)}
 	var err error
@@ -106,7 +106,7 @@ func (s *serviceTask) tools() error {
 		s.kind, s.control, s.enabler = underSystemd, []string{systemctl}, systemctl
 		return nil
 	case initTool(s.Env, "initctl") != "":
-		return native.HandBack("there is upstart's initctl")
+		return native.HandBack("upstart's initctl is installed")
 	case openrc != "":
 		s.kind, s.control, s.enabler = underOpenRC, []string{openrc, s.args.Name}, initTool(s.Env, "rc-update")
 		return nil

@@ -133,7 +133,7 @@ func (s *services) units(out string) error {
 		}
 		f := strings.Fields(line)
 		if len(f) < 4 {
-			return native.HandBack("an odd line of systemctl")
+			return native.HandBack("unexpected output from systemctl")
 		}
 		status, bad := f[2], 0
 		for _, w := range f[:len(f)-1] {
@@ -143,7 +143,7 @@ func (s *services) units(out string) error {
 			}
 		}
 		if bad > 1 { // which of them the module finds first is not fixed
-			return native.HandBack("a unit in several bad states")
+			return native.HandBack("a unit has several failure states")
 		}
 		state := "stopped"
 		if f[3] == "running" {
@@ -166,7 +166,7 @@ func (s *services) unitFiles(bin, out string, listed bool) error {
 		}
 		f := strings.Fields(line)
 		if len(f) < 2 {
-			return native.HandBack("an odd line of systemctl")
+			return native.HandBack("unexpected output from systemctl")
 		}
 		d, ok := s.all.Lookup(f[0]).(*value.Dict)
 		switch {

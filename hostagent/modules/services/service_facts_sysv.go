@@ -20,7 +20,7 @@ func (s *services) scripts() error {
 	case red:
 		return s.chkconfig(chkconfig)
 	case upstart:
-		return native.HandBack("there is upstart's initctl")
+		return native.HandBack("upstart's initctl is installed")
 	case isOpenRC && complete:
 		return s.openRC(status, update)
 	case isOpenRC:
@@ -82,7 +82,7 @@ func (s *services) chkconfig(bin string) error {
 func (s *services) chkconfigService(name string, enabled bool) error {
 	bin, ok := s.BinPath("service")
 	if !ok || !shellWord.MatchString(name) {
-		return native.HandBack("services that cannot be asked for")
+		return native.HandBack("some services cannot be queried")
 	}
 	r, err := s.ask(bin, name, "status")
 	if err != nil {
@@ -109,7 +109,7 @@ var shellWord = lazyregexp.New(`^[A-Za-z0-9_.@:+-]+$`)
 // openRC asks OpenRC for the services and their runlevels.
 func (s *services) openRC(status, update string) error {
 	if !pathWord.MatchString(status) || !pathWord.MatchString(update) {
-		return native.HandBack("tools whose names need quoting")
+		return native.HandBack("a tool name needs quoting")
 	}
 	states, err := s.ask("/bin/sh", "-c", status+" -a -s -m 2>&1 | grep '^ ' | tr -d '[]'")
 	if err != nil {

@@ -80,7 +80,7 @@ func (s *serviceTask) enableOpenRC(want bool) (native.Result, error) {
 	for _, line := range py.SplitLines(string(r.Stdout), false) {
 		name, levels, ok := strings.Cut(line, "|")
 		if !ok || strings.Contains(levels, "|") {
-			return nil, native.HandBack("an odd line of rc-update")
+			return nil, native.HandBack("unexpected output from rc-update")
 		}
 		if py.Strip(name) == s.args.Name {
 			has = slices.Contains(py.Words(levels), s.args.Runlevel)
@@ -155,7 +155,7 @@ func (s *serviceTask) enableChkconfig(want bool) (native.Result, error) {
 	r, err := s.ask(s.enabler, "--list", name)
 	if err == nil && strings.Contains(string(r.Stderr), "chkconfig --add "+name) {
 		if s.Check {
-			return nil, native.HandBack("chkconfig is to learn of the service in check mode")
+			return nil, native.HandBack("the service must be added to chkconfig in check mode")
 		}
 		if _, err = s.ask(s.enabler, "--add", name); err == nil {
 			r, err = s.ask(s.enabler, "--list", name)

@@ -52,7 +52,7 @@ type unit struct {
 func Systemd(ctx context.Context, c *native.Call, a *systemdArgs) (native.Result, error) {
 	bin, ok := c.BinPath("systemctl")
 	if !ok {
-		return nil, native.HandBack("there is no systemctl")
+		return nil, native.HandBack("systemctl was not found")
 	}
 	u := &unit{Call: c, ctx: ctx, args: a, systemctl: []string{bin}, status: value.NewDict(0)}
 	var name any

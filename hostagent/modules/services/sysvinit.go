@@ -39,11 +39,11 @@ type initScript struct {
 // and the script change what is not as asked.
 func Sysvinit(ctx context.Context, c *native.Call, a *sysvinitArgs) (native.Result, error) {
 	if !plainWord(a.Name) {
-		return nil, native.HandBack("a service's name that needs quoting")
+		return nil, native.HandBack("the service name needs quoting")
 	}
 	for _, r := range a.Runlevels {
 		if !plainWord(r) || strings.Contains(r, "/") {
-			return nil, native.HandBack("a runlevel that needs quoting")
+			return nil, native.HandBack("the runlevel needs quoting")
 		}
 	}
 	s := &initScript{Call: c, ctx: ctx, args: a, script: sysvScript(a.Name), last: &native.Ran{}, status: value.NewDict(2)}
@@ -54,7 +54,7 @@ func Sysvinit(ctx context.Context, c *native.Call, a *sysvinitArgs) (native.Resu
 	if a.State != nil {
 		switch {
 		case a.Sleep < 0 || a.Sleep > 1<<31:
-			return nil, native.HandBack("a sleep that is none")
+			return nil, native.HandBack("invalid sleep value")
 		case a.Daemonize && syscall.Access(s.script, 1) != nil:
 			return nil, native.HandBack("the script cannot be run")
 		case a.Arguments != nil:
