@@ -24,13 +24,13 @@ func NewServer(version string) *Server {
 	s := &Server{
 		registry: prometheus.NewRegistry(),
 		requests: prometheus.NewCounterVec(prometheus.CounterOpts{
-			Name: "volant_server_requests_total", Help: "Requests answered, by kind (page, live, api, report, other) and status.",
+			Name: "volant_server_requests_total", Help: "HTTP requests by kind (page, live, api, report, other) and status.",
 		}, []string{"kind", "status"}),
 		seconds: prometheus.NewHistogramVec(prometheus.HistogramOpts{
-			Name: "volant_server_request_seconds", Help: "Time of requests, by kind. Those that stay open are left out.", Buckets: buckets,
+			Name: "volant_server_request_seconds", Help: "Duration of HTTP requests by kind, excluding streams.", Buckets: buckets,
 		}, []string{"kind"}),
 		received: prometheus.NewCounter(prometheus.CounterOpts{
-			Name: "volant_server_records_received_total", Help: "Records of runs elsewhere that began to come.",
+			Name: "volant_server_records_received_total", Help: "Uploads of run records started by other controllers.",
 		}),
 	}
 	info := prometheus.NewGaugeVec(prometheus.GaugeOpts{Name: "volant_server_info", Help: "Version of the server; the value is 1."}, []string{"version"})
@@ -104,17 +104,17 @@ func (s *Server) Write(w io.Writer, now *ServerState) error {
 		state.MustRegister(v)
 		return v
 	}
-	runs := gauge("volant_server_runs", "Runs on record, by state.", "state")
+	runs := gauge("volant_server_runs", "Recorded runs by state.", "state")
 	for is, n := range now.Runs {
 		runs.WithLabelValues(is).Set(float64(n))
 	}
-	hosts := gauge("volant_server_hosts", "Hosts by the worst state that a job has on them: ok, drifted, intended, new, failing, silent, unknown.", "state")
+	hosts := gauge("volant_server_hosts", "Hosts by their worst state in any job: ok, drifted, intended (pending changes), new, failing, silent (unreachable), unknown.", "state")
 	for is, n := range now.Hosts {
 		hosts.WithLabelValues(is).Set(float64(n))
 	}
-	gauge("volant_server_index_delay_seconds", "How long the record of a run that ended has waited for the index; 0 if none waits.").WithLabelValues().Set(now.IndexDelay.Seconds())
-	gauge("volant_server_schedule_delay_seconds", "How long schedules and the queue of runs have waited to be looked after; 0 while they are.").WithLabelValues().Set(now.ScheduleDelay.Seconds())
-	findings := gauge("volant_server_finding_hosts", "Hosts with a finding that needs a look, by state; silenced ones are left out.", "state")
+	gauge("volant_server_index_delay_seconds", "How long the record of a finished run has been waiting to be indexed; 0 if none is waiting.").WithLabelValues().Set(now.IndexDelay.Seconds())
+	gauge("volant_server_schedule_delay_seconds", "How long the processing of schedules and queued runs is overdue; 0 if it is on time.").WithLabelValues().Set(now.ScheduleDelay.Seconds())
+	findings := gauge("volant_server_finding_hosts", "Hosts with a finding that needs attention, by state, excluding silenced findings.", "state")
 	for is, n := range now.Findings {
 		findings.WithLabelValues(is).Set(float64(n))
 	}
@@ -123,12 +123,12 @@ func (s *Server) Write(w io.Writer, now *ServerState) error {
 		paused = 1
 	}
 	gauge("volant_server_paused", "Whether an administrator has paused all runs: 1 or 0.").WithLabelValues().Set(paused)
-	gauge("volant_server_notices_undelivered", "Notices of the last day that have not arrived for certain.").WithLabelValues().Set(float64(now.Undelivered))
+	gauge("volant_server_notices_undelivered", "Notifications from the last day whose delivery is not confirmed.").WithLabelValues().Set(float64(now.Undelivered))
 	up := 1.0
 	if now.DatabaseDown {
 		up = 0
 	}
-	gauge("volant_server_database_up", "Whether the database answers: 1 or 0.").WithLabelValues().Set(up)
+	gauge("volant_server_database_up", "Whether the database responds: 1 or 0.").WithLabelValues().Set(up)
 	damaged := gauge("volant_server_database_damaged", "Whether the database is damaged: 1 or 0. A damaged database also counts as down.").WithLabelValues()
 	if now.Damaged {
 		damaged.Set(1)
@@ -142,13 +142,13 @@ func (s *Server) Write(w io.Writer, now *ServerState) error {
 		restart.Set(1)
 	}
 	gauge("volant_server_database_bytes", "Size of the database.").WithLabelValues().Set(float64(now.DatabaseBytes))
-	gauge("volant_server_agents_connected", "Agents of hosts that nobody can reach, which are connected to the server.").WithLabelValues().Set(float64(now.Connected))
-	servers := gauge("volant_server_servers", "Servers that share the database, by state: up, draining, drained, down, shut out.", "state")
+	gauge("volant_server_agents_connected", "Outbound agents that are connected to the server.").WithLabelValues().Set(float64(now.Connected))
+	servers := gauge("volant_server_servers", "Servers that share the database, by state.", "state")
 	for is, n := range now.Servers {
 		servers.WithLabelValues(is).Set(float64(n))
 	}
-	gauge("volant_server_owned_runs", "Runs that this server owns now.").WithLabelValues().Set(float64(now.OwnRuns))
-	expires := gauge("volant_server_expires_timestamp_seconds", "When something stops working unless it is renewed.", "what")
+	gauge("volant_server_owned_runs", "Runs that this server currently owns.").WithLabelValues().Set(float64(now.OwnRuns))
+	expires := gauge("volant_server_expires_timestamp_seconds", "Expiration time of a certificate or token.", "what")
 	for what, at := range now.Expires {
 		expires.WithLabelValues(label(what)).Set(seconds(at))
 	}
@@ -167,11 +167,11 @@ func (s *Server) Write(w io.Writer, now *ServerState) error {
 			return v.WithLabelValues(append([]string{label(job), label(job)}, values...)...)
 		}
 	}
-	last := jobGauge("volant_server_job_last_run_timestamp_seconds", "When a job last began.")
-	success := jobGauge("volant_server_job_last_success_timestamp_seconds", "When a job with schedules last went through, check mode left out; 0 for never.")
-	missed := jobGauge("volant_server_job_missed_times", "Planned times of a job since it last went through, up to 10.")
+	last := jobGauge("volant_server_job_last_run_timestamp_seconds", "Start time of a job's last run.")
+	success := jobGauge("volant_server_job_last_success_timestamp_seconds", "Time of a scheduled job's last successful run, excluding check mode; 0 if there is none.")
+	missed := jobGauge("volant_server_job_missed_times", "Scheduled times of a job since its last successful run, up to 10.")
 	lastState := jobGauge("volant_server_job_last_run_state", "1 for the state of the last run of a job, such as ok, failed or no hosts.", "state")
-	jobHosts := jobGauge("volant_server_job_hosts", "Hosts of a job by how its last run left them.", "state")
+	jobHosts := jobGauge("volant_server_job_hosts", "Hosts of a job by their status in its last run.", "state")
 	for _, j := range now.Jobs {
 		if !j.Last.IsZero() {
 			last(j.Name).Set(seconds(j.Last))
@@ -191,7 +191,7 @@ func (s *Server) Write(w io.Writer, now *ServerState) error {
 			jobHosts(j.Name, is).Set(float64(n))
 		}
 	}
-	seen := gauge("volant_server_host_last_seen_timestamp_seconds", "When a host last answered a run; 0 for never.", "host")
+	seen := gauge("volant_server_host_last_seen_timestamp_seconds", "Time at which a host last responded in a run; 0 if it never has.", "host")
 	for host, at := range now.LastSeen {
 		v := 0.0
 		if !at.IsZero() {
