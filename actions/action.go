@@ -21,7 +21,7 @@ type Result = *value.Dict
 
 // ErrLost is returned by Host calls when the agent stopped while the sub-task
 // ran: it may or may not have completed, and is never run again.
-var ErrLost = errors.New("The agent on this host stopped while the task ran; it may or may not have completed.") //nolint:staticcheck // shown to users as written
+var ErrLost = errors.New("The agent on this host stopped while the task was running; it may or may not have completed.") //nolint:staticcheck // shown to users as written
 
 // Host is the managed host a task works on. Every call is one sub-task sent
 // over the link the task already has; all block and end early with ctx. An

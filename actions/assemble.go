@@ -88,7 +88,7 @@ func fragments(r *Run, dir string) (parts []part, err error) {
 		return nil, Fail("reading %s: %v", dir, err)
 	}
 	if len(entries) > maxFragments {
-		return nil, Fail("%s holds more than %d files", dir, maxFragments)
+		return nil, Fail("%s contains more than %d files", dir, maxFragments)
 	}
 	delimiter, isText := r.Args.Str("delimiter")
 	if v := r.Args.Lookup("delimiter"); !isText && present(v) {

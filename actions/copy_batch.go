@@ -18,7 +18,7 @@ import (
 
 // ErrNoTree is returned by TreeHost.Tree when nothing was done, and every entry
 // is to be done by modules of its own.
-var ErrNoTree = errors.New("no trees on this host")
+var ErrNoTree = errors.New("the host does not support copying directory trees")
 
 // TreeHost is a Host that may do a part of a directory in one sub-task.
 type TreeHost interface {
@@ -193,7 +193,7 @@ func (b *batcher) some(ctx context.Context, i int) (ans TreeAnswer, all bool, er
 		return ans, false, err
 	}
 	if ans.Done < 0 || ans.Done > len(steps) || ans.Failed != nil && ans.Done == len(steps) {
-		return ans, false, errors.New("the host says that it did more of the directory than it was asked to")
+		return ans, false, errors.New("the host reported more copied files than were requested")
 	}
 	if ans.Done < len(steps) {
 		b.ahead = nil // of a later entry

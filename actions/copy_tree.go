@@ -93,7 +93,7 @@ func (t *tree) walk(dir, to string, parents []string, follow bool) error {
 	for _, e := range entries {
 		from, dest := filepath.Join(dir, e.Name()), path.Join(to, e.Name())
 		if len(t.files)+len(t.dirs)+len(t.links) > maxTree {
-			return fmt.Errorf("%s holds more than %d files", dir, maxTree)
+			return fmt.Errorf("%s contains more than %d files", dir, maxTree)
 		}
 		if e.Type().IsRegular() {
 			t.files = append(t.files, entry{from, dest})

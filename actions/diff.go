@@ -65,7 +65,7 @@ func fileDiff(ctx context.Context, r *Run, dest string, src Source, after string
 		if content, ok := got.Str("content"); ok {
 			old, err := base64.StdEncoding.DecodeString(strings.Map(dropSpace, content))
 			if err != nil {
-				return nil, Fail("the host's copy of %s is no base64: %v", dest, err)
+				return nil, Fail("the host's copy of %s is not valid base64: %v", dest, err)
 			}
 			diff.Set("before_header", dest)
 			diff.Set("before", string(old))

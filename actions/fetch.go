@@ -106,7 +106,7 @@ func fetchUnread(ctx context.Context, r *Run, src, dest string, failMissing bool
 	text, _ := got.Str("content")
 	data, err := base64.StdEncoding.DecodeString(strings.Map(dropSpace, text))
 	if err != nil {
-		return nil, Fail("the content the host sent is no base64: %v", err)
+		return nil, Fail("the content that the host sent is not valid base64: %v", err)
 	}
 	target, err := awaitTarget(ctx, r, src, dest)
 	if err != nil {
@@ -193,7 +193,7 @@ func fetchTarget(r *Run, src, dest string) (*fetchDest, error) {
 	}
 	if !option(r.Args, "flat", false) {
 		if r.HostnameMarked || r.Hostname == "" || r.Hostname == "." || r.Hostname == ".." || strings.Contains(r.Hostname, "/") {
-			return nil, Fail("the inventory_hostname '%s' is not one path component, and fetch files what it fetches under it", r.Hostname)
+			return nil, Fail("the inventory_hostname '%s' is not a single path component, so fetch cannot use it as a directory name", r.Hostname)
 		}
 		root := abs(dest)
 		name := path.Join(r.Hostname, src)
@@ -318,7 +318,7 @@ func (d *fetchDest) create(ctx context.Context) (*fetchWriter, error) {
 	}
 	if statErr == nil { // a replaced file keeps its mode
 		if err := w.file.Chmod(old.Mode().Perm()); err != nil {
-			return nil, errors.Join(Fail("keeping the mode of %s: %v", d.path, err), w.discard())
+			return nil, errors.Join(Fail("preserving the mode of %s: %v", d.path, err), w.discard())
 		}
 	}
 	return w, nil

@@ -19,7 +19,7 @@ func groupBy(_ context.Context, r *Run) (Result, error) {
 		return nil, &pythonError{"'" + value.TaggedName(key) + "' object has no attribute 'replace'"}
 	}
 	if r.Marked("key") && strings.ContainsAny(name, "/\\") {
-		return nil, Fail("the 'key' of this task was named by a managed host, and '%s' is no plain group name", name)
+		return nil, Fail("the 'key' of this task was named by a managed host, and '%s' is not a plain group name", name)
 	}
 	var parents []string
 	switch p := r.Args.Lookup("parents").(type) {

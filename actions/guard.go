@@ -38,5 +38,5 @@ func remoteSrcFirst(refused error) error {
 }
 
 func refusal(arg string) string {
-	return "the '" + arg + "' of this task was named by a managed host, and a controller file a host chose is never read"
+	return "the '" + arg + "' of this task was named by a managed host, and hosts may not select files on the controller"
 }

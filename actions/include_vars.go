@@ -407,7 +407,7 @@ func varFiles(dir string) (map[string][]string, error) {
 				continue
 			}
 			if count++; count > maxVarFiles {
-				return fmt.Errorf("%s holds more than %d files", dir, maxVarFiles)
+				return fmt.Errorf("%s contains more than %d files", dir, maxVarFiles)
 			}
 			found[d] = append(found[d], e.Name())
 		}
