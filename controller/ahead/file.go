@@ -150,18 +150,18 @@ func (r *Run) Save() error {
 	slices.Sort(names)
 	plain, err := frame.Marshal(r.collect(names))
 	if err != nil {
-		return fmt.Errorf("keeping the requests of the run: %w", err)
+		return fmt.Errorf("saving the read-ahead requests: %w", err)
 	}
 	if len(plain) > maxFile {
-		return fmt.Errorf("keeping the requests of the run: they are %d bytes, more than %d", len(plain), maxFile)
+		return fmt.Errorf("saving the read-ahead requests: %d bytes exceed the limit of %d", len(plain), maxFile)
 	}
 	aead, err := sealer(r.opt.Key)
 	if err != nil {
-		return fmt.Errorf("keeping the requests of the run: %w", err)
+		return fmt.Errorf("saving the read-ahead requests: %w", err)
 	}
 	dir := filepath.Dir(r.opt.File)
 	if err := os.MkdirAll(dir, 0o700); err != nil {
-		return fmt.Errorf("keeping the requests of the run: %w", err)
+		return fmt.Errorf("saving the read-ahead requests: %w", err)
 	}
 	prune(dir, time.Now())
 	return atomicfile.Write(r.opt.File, aead.Seal(nil, nil, compress.Encode(plain), nil), atomicfile.Options{Mode: 0o600})

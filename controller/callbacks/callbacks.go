@@ -126,7 +126,7 @@ func (p *Loader) Screen(stdout string, opt *PlaybookRun) (events.Callback, error
 	}
 	e := &usererr.Error{Msg: fmt.Sprintf("Could not load %s callback plugin.", value.Repr(stdout))}
 	if p.callbackFile(stdout, opt) != "" {
-		e.Help = "It is written in Python, and there is no ansible-core to run it: `volant setup` installs one."
+		e.Help = "It is written in Python and requires ansible-core. Run `volant setup` to install it."
 	}
 	return nil, e
 }
@@ -151,7 +151,7 @@ func (p *Loader) notifier(name string) (events.Callback, error) {
 	case "volant.jsonl":
 		path, _ := p.Getenv("VOLANT_JSONL_FILE")
 		if path == "" {
-			return nil, usererr.New(usererr.Options, value.Pos{}, "The callback volant.jsonl writes to the file that VOLANT_JSONL_FILE names, which is not set")
+			return nil, usererr.New(usererr.Options, value.Pos{}, "The callback volant.jsonl requires an output file: set VOLANT_JSONL_FILE")
 		}
 		f, err := p.Streams.Stream(p.Absolute(path), atomicfile.Create)
 		if err != nil {

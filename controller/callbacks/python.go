@@ -215,7 +215,7 @@ func (p *Loader) collectionDirs(namespace, name string) []string {
 // obstacle returns why callbacks in Python cannot run, or "".
 func (p *Loader) obstacle() string {
 	if p.Python() == nil {
-		return "it is written in Python, and there is no ansible-core to run it"
+		return "it is written in Python and requires ansible-core, which was not found"
 	}
 	return p.Python().CallbackObstacle()
 }

@@ -83,10 +83,10 @@ func (c *conn) follow(s *slot, r *Reading) {
 				c.put(s)
 				return
 			default:
-				err = fmt.Errorf("%s where Pull was due", m.Kind())
+				err = fmt.Errorf("got %s, expected Pull", m.Kind())
 			}
 			if err != nil {
-				c.f.log.Warn("The agent breaks the protocol", "remote", c.quic.RemoteAddr(), "err", err)
+				c.f.log.Warn("The agent violated the protocol", "remote", c.quic.RemoteAddr(), "err", err)
 				s.s.Reset()
 				return
 			}
@@ -108,7 +108,7 @@ func (r *Reading) take(m *wire.Ahead) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.ended || int(m.N) != len(r.bodies) || len(r.bodies) >= len(r.Tasks) {
-		return errors.New("an answer to what was not asked")
+		return errors.New("unsolicited response")
 	}
 	if len(m.Data) == 0 {
 		r.ended = true

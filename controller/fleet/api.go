@@ -114,11 +114,11 @@ type Link interface {
 
 // ErrLost says that the agent stopped while the sub-task ran: it may or may not
 // have completed, and must never be run again.
-var ErrLost = errors.New("the agent stopped while the sub-task ran")
+var ErrLost = errors.New("the agent stopped while the sub-task was running")
 
 // ErrNotStopped goes with the error of a sub-task that was cancelled, and whose host did not
 // say that it ended.
-var ErrNotStopped = errors.New("the host did not say that it stopped")
+var ErrNotStopped = errors.New("the host did not confirm that it stopped")
 
 // Unreachable says that a host cannot be reached. Its text is ansible-core's.
 type Unreachable struct {

@@ -26,7 +26,7 @@ const (
 // serve sends the wanted blobs, each in turn, on the slot.
 func (x *exchange) serve(ctx context.Context, s *slot, b *budget, want *wire.Want) error {
 	if n := len(want.Hashes); n == 0 || n > wire.MaxWant {
-		return violation("asks for %d files at once", n)
+		return violation("requested %d files in one message", n)
 	}
 	flushedAt := x.ans.Sent
 	for _, h := range want.Hashes {

@@ -31,19 +31,19 @@ func (x *exchange) countUnasked(b *budget, m wire.Message) error {
 	switch m := m.(type) {
 	case *wire.Started:
 		if b.started++; b.started > maxStarted {
-			return violation("says that it started without end")
+			return violation("sent too many start messages")
 		}
 	case *wire.Output:
 		if b.output += max(len(m.Data), outputCost); b.output > maxOutput {
-			return violation("sends output without end")
+			return violation("sent too much output")
 		}
 	case *wire.Data:
 		if x.r.Sink == nil || x.got.done != nil || len(m.Data) == 0 {
-			return violation("sends a piece of a file that is not asked for")
+			return violation("sent data of a file that was not requested")
 		}
 	case *wire.FileDone:
 		if x.r.Sink == nil || x.got.done != nil {
-			return violation("sends the end of a file that is not asked for")
+			return violation("sent the end of a file that was not requested")
 		}
 	}
 	return nil
@@ -60,7 +60,7 @@ func (x *exchange) countWanted(b *budget, h wire.Hash) error {
 	}
 	if !part && !x.mayServe(h) {
 		if b.refused++; b.refused > maxRefused {
-			return violation("asks for files without end that are no part of the sub-task")
+			return violation("requested too many files that are not part of the sub-task")
 		}
 		return nil
 	}
@@ -68,7 +68,7 @@ func (x *exchange) countWanted(b *budget, h wire.Hash) error {
 		b.wanted = map[wire.Hash]int{}
 	}
 	if b.wanted[h]++; b.wanted[h] > most {
-		return violation("asks for the same file again and again")
+		return violation("requested the same file too many times")
 	}
 	return nil
 }

@@ -20,11 +20,11 @@ type callFailed struct{ err error }
 
 func (e *callFailed) Error() string { return e.err.Error() }
 
-var errSilent = errors.New("it does not answer")
+var errSilent = errors.New("it does not respond")
 
 // errLoginOutdated says that an agent refused the controller that had just enrolled. It does so
 // when users or login files changed in between, as they do while cloud-init runs.
-var errLoginOutdated = errors.New("the agent refused this controller right after its login (the agent's log says why)")
+var errLoginOutdated = errors.New("the agent refused this controller immediately after the login (see the agent's log)")
 
 // callStarted dials an agent that SSH just spoke to.
 func (d *dialer) callStarted(ctx context.Context, began func()) (*conn, error) {
@@ -47,7 +47,7 @@ func (d *dialer) callStarted(ctx context.Context, began func()) (*conn, error) {
 			return nil, &callError{err}
 		}
 	}
-	return nil, &callError{fmt.Errorf("the agent runs but does not answer on UDP %s (is a firewall between?): %w", d.pin.Load().Address, err)}
+	return nil, &callError{fmt.Errorf("the agent is running but does not respond on UDP %s (check the firewall): %w", d.pin.Load().Address, err)}
 }
 
 // callError says that an agent did not answer, as ansible-core speaks of a
@@ -95,7 +95,7 @@ func (d *dialer) callNow(ctx context.Context, timeout time.Duration, suspected f
 	defer cancel()
 	addr, err := net.ResolveUDPAddr("udp", p.Address)
 	if err != nil {
-		return nil, fmt.Errorf("dialling the agent: %w", err)
+		return nil, fmt.Errorf("connecting to the agent: %w", err)
 	}
 	e, err := d.f.endpoint(addr.IP)
 	if err != nil {
@@ -124,7 +124,7 @@ func (d *dialer) callNow(ctx context.Context, timeout time.Duration, suspected f
 }
 
 // errRefused says that nothing listens at the agent's address.
-var errRefused = errors.New("nothing listens there")
+var errRefused = errors.New("nothing is listening on the port")
 
 // probeAfter is how long an agent may take before it is asked whether anything
 // listens at its port at all. Each other handshake at the same time adds to that.

@@ -60,5 +60,5 @@ func (l *hostLink) fenced(c *conn) error {
 	if l.f.cfg.Lease.Refused(); l.f.cfg.Lease.Lost() {
 		return context.Canceled
 	}
-	return &Unreachable{Host: l.name, Err: errors.New("the agent says that the lease of this run has expired")}
+	return &Unreachable{Host: l.name, Err: errors.New("the agent reports that the lease of this run has expired")}
 }

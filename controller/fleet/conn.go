@@ -79,7 +79,7 @@ type slot struct {
 // agent's first frame has come.
 // A link beside another goes no further when still says that it is not needed.
 func (f *Fleet) handshake(ctx context.Context, quic session.Conn, sshConnection string, suspected func() bool) (*conn, error) {
-	ctx, cancel := context.WithTimeoutCause(ctx, helloTimeout, errors.New("the agent does not answer"))
+	ctx, cancel := context.WithTimeoutCause(ctx, helloTimeout, errors.New("the agent does not respond"))
 	defer cancel()
 	stop := context.AfterFunc(ctx, func() { _ = quic.Close(session.CodeProtocol, "no Hello") })
 	defer stop()
@@ -94,7 +94,7 @@ func (f *Fleet) handshake(ctx context.Context, quic session.Conn, sshConnection 
 	}
 	h, ok := m.(*wire.Hello)
 	if !ok {
-		return nil, fmt.Errorf("%s where Hello was due", m.Kind())
+		return nil, fmt.Errorf("got %s, expected Hello", m.Kind())
 	}
 	c := &conn{f: f, quic: quic, hello: h, ctl: frame.NewWriter(s), ended: map[wire.TaskID]chan struct{}{}, heard: time.Now(), answered: time.Now()}
 	if h.Version < wire.MinVersion || h.MinVersion > wire.Version {
@@ -102,7 +102,7 @@ func (f *Fleet) handshake(ctx context.Context, quic session.Conn, sshConnection 
 		return nil, &versionError{agent: h}
 	}
 	if suspected != nil && !suspected() {
-		return nil, errors.New("the agent was heard of again")
+		return nil, errors.New("the agent responded again")
 	}
 	w := &wire.Welcome{
 		Version: min(h.Version, wire.Version), Controller: f.cfg.Name, Run: f.run, SessionKey: f.key[:],
@@ -145,7 +145,7 @@ func (c *conn) releaseWelcome() {
 type versionError struct{ agent *wire.Hello }
 
 func (e *versionError) Error() string {
-	return fmt.Sprintf("the agent (%s) speaks protocol %d to %d, this controller %d to %d",
+	return fmt.Sprintf("the agent (%s) supports protocol %d to %d, this controller %d to %d",
 		e.agent.Agent, e.agent.MinVersion, e.agent.Version, wire.MinVersion, wire.Version)
 }
 
@@ -212,7 +212,7 @@ func (c *conn) put(s *slot) {
 }
 
 // errLink says that the connection went away; the sub-task's state is to be asked.
-var errLink = errors.New("link lost")
+var errLink = errors.New("connection lost")
 
 // take returns a slot on which the agent has pulled.
 func (c *conn) take(ctx context.Context) (*slot, error) {
@@ -238,7 +238,7 @@ func (c *conn) take(ctx context.Context) (*slot, error) {
 			continue
 		}
 		if m.Kind() != wire.KindPull {
-			_ = c.quic.Close(session.CodeProtocol, m.Kind().String()+" where Pull was due")
+			_ = c.quic.Close(session.CodeProtocol, m.Kind().String()+" instead of Pull")
 			return nil, errLink
 		}
 		return s, nil
@@ -322,7 +322,7 @@ func (c *conn) control(r *frame.Reader) {
 		case *wire.Drain:
 			c.draining.Store(true)
 		case *wire.Refused:
-			c.f.log.Warn("Agent refused the link", "code", int(m.Code), "text", m.Text)
+			c.f.log.Warn("Agent refused the connection", "code", int(m.Code), "text", m.Text)
 		}
 	}
 }
@@ -422,11 +422,11 @@ func (c *conn) probe(now time.Time) {
 	c.mu.Unlock()
 	switch {
 	case silent > silence:
-		c.f.log.Info("Link is silent, dialling again", "remote", c.quic.RemoteAddr())
+		c.f.log.Info("Connection is unresponsive, reconnecting", "remote", c.quic.RemoteAddr())
 		_ = c.quic.Close(session.CodeSilent, "silent")
 	case unanswered:
-		c.f.log.Info("Link passes packets but nothing in them, dialling again", "remote", c.quic.RemoteAddr())
-		_ = c.quic.Close(session.CodeSilent, "what is sent does not arrive")
+		c.f.log.Info("Connection passes packets but no data, reconnecting", "remote", c.quic.RemoteAddr())
+		_ = c.quic.Close(session.CodeSilent, "sent data does not arrive")
 	case due:
 		c.f.spawn(func() { // ends when written, or with the connection
 			c.expect() // never met: it looks until something came

@@ -47,7 +47,7 @@ func (d *dialer) noteRoute(p *pin, info bootstrap.AgentInfo) {
 	bare := linkKey{host: d.key.host, port: d.key.port, user: d.key.user}
 	if old, _ := d.f.pins.load(bare); old != nil && !old.Resolved && old.Agent.Equal(p.Agent) {
 		if err := d.f.pins.remove(bare); err != nil {
-			d.f.log.Warn("An outdated pin cannot be removed", "host", d.target.Name, "err", err)
+			d.f.log.Warn("Cannot remove an outdated pinned key", "host", d.target.Name, "err", err)
 		}
 	}
 }

@@ -108,7 +108,7 @@ func (d *dialer) reach(ctx context.Context, attempt int) (*conn, error) {
 			return nil, err
 		}
 		callErr = failed.err
-		d.f.log.Info("Agent does not answer", "host", d.target.Name, "address", d.pin.Load().Address, "err", callErr)
+		d.f.log.Info("Agent does not respond", "host", d.target.Name, "address", d.pin.Load().Address, "err", callErr)
 		if attempt%sshEvery == 1 { // the first and then now and then: SSH costs more than a datagram
 			return nil, &callError{callErr}
 		}
@@ -128,7 +128,7 @@ func (d *dialer) load() {
 	d.once.Do(func() {
 		p, err := d.f.pins.load(d.key)
 		if d.pin.Store(p); err != nil {
-			d.f.log.Warn("Pin cannot be used", "host", d.target.Name, "err", err)
+			d.f.log.Warn("Cannot use the pinned key", "host", d.target.Name, "err", err)
 		}
 	})
 }
@@ -143,7 +143,7 @@ func (d *dialer) meet(ctx context.Context, attempt int) (*conn, error) {
 	mayAsk := attempt%sshEvery != 1 && d.target.Transient == ""
 	if p := d.pin.Load(); p.Way == waySSH && mayAsk && time.Since(p.Called) < retryDirectAfter {
 		d.warnSlowPath() // known to be the only way: not tried every time
-		return nil, &callFailed{errors.New("it did not answer before")}
+		return nil, &callFailed{errors.New("it did not respond earlier")}
 	}
 	if !mayAsk {
 		c, err := d.call(ctx, callTimeout, nil)
@@ -196,7 +196,7 @@ func (d *dialer) callOrBridge(ctx context.Context, ssh bootstrap.Session, info b
 	switch {
 	case err == nil && c.udp == nil: // it lives as long as the link
 	case err == nil && info.Session && info.Started: // else it ends with whoever started it
-		d.f.log.Info("Agent ends with its login, which is kept open", "host", d.target.Name)
+		d.f.log.Info("Agent depends on its login session, which stays open", "host", d.target.Name)
 		d.held.keep(ssh)
 	default:
 		_ = ssh.Close()
@@ -281,7 +281,7 @@ func (d *dialer) warnSlowPath() {
 func (d *dialer) keepPin(p *pin) {
 	d.pin.Store(p)
 	if err := d.f.pins.save(d.key, p); err != nil {
-		d.f.log.Warn("Pin cannot be kept", "host", d.target.Name, "err", err)
+		d.f.log.Warn("Cannot save the pinned key", "host", d.target.Name, "err", err)
 	}
 }
 

@@ -95,7 +95,7 @@ func (s pinStore) saveChoice(k linkKey, c *Choice) error {
 
 func (s pinStore) removeChoice(k linkKey) error {
 	if err := os.Remove(s.choiceFile(k)); err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return fmt.Errorf("forgetting a fallback: %w", err)
+		return fmt.Errorf("removing a saved fallback: %w", err)
 	}
 	return nil
 }
@@ -189,14 +189,14 @@ func (f *Fleet) choose(key linkKey, t *Target, to Fallback, kind bootstrap.Kind,
 	f.choices.byKey.Store(key, c)
 	f.choices.exist.Store(true)
 	if err := f.pins.saveChoice(key, c); err != nil {
-		f.log.Warn("Fallback cannot be remembered", "host", t.Name, "err", err)
+		f.log.Warn("Cannot save the fallback mode", "host", t.Name, "err", err)
 	}
 	if _, said := f.choices.warned.LoadOrStore(kind, true); said {
 		return
 	}
 	outcome, mode := "runs without an agent: ansible-core runs its tasks", "none"
 	if to == ToTransient {
-		outcome, mode = "gets an agent for each run only", "transient"
+		outcome, mode = "gets a temporary agent for each run", "transient"
 	}
 	remedy := "Correct this and run `volant agent upgrade`, or set `volant_agent: " + mode + "` to accept it."
 	if kind == bootstrap.KindArch {

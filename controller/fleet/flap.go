@@ -11,13 +11,13 @@ import (
 )
 
 // errFlapping says that a link comes up and is lost, over and over.
-var errFlapping = errors.New("the link is lost again and again before the agent answers")
+var errFlapping = errors.New("the connection was lost repeatedly before the agent responded")
 
 // lost is why a connection ended before the agent answered: it may have said so.
 func (c *conn) lost() error {
 	var closed *session.ClosedError
 	if errors.As(session.Cause(c.quic), &closed) && closed.Code == session.CodeRefused {
-		return fmt.Errorf("the agent refuses the link: %s", closed.Reason)
+		return fmt.Errorf("the agent refused the connection: %s", closed.Reason)
 	}
 	return errFlapping
 }

@@ -123,7 +123,7 @@ func (f *Fleet) warnSlowPath(host, address string) {
 	f.slow = true
 	f.mu.Unlock()
 	if !said {
-		f.warn(fmt.Sprintf("The agent on %s does not answer on UDP %s; it is reached through SSH, which is slower. Other hosts of this run may be, too.", host, address))
+		f.warn(fmt.Sprintf("The agent on %s does not respond on UDP %s; it is reached through SSH, which is slower. Other hosts in this run may also be affected.", host, address))
 	}
 }
 
@@ -299,7 +299,7 @@ func (f *Fleet) Close() error {
 }
 
 // errOver says that the fleet is closed.
-var errOver = errors.New("the run is over")
+var errOver = errors.New("the run has finished")
 
 // spawn runs do in a goroutine that Close waits for, unless it waits already.
 func (f *Fleet) spawn(do func()) bool {
@@ -335,7 +335,7 @@ func (f *Fleet) endpoint(ip net.IP) (*session.Endpoint, error) {
 	if n := e.BufferShortfall(); n > 0 {
 		f.cfg.Metrics.BufferShortfall(n)
 		if !f.small {
-			f.log.Warn("The kernel allows less UDP buffer than wanted (net.core.rmem_max); large transfers are slower", "missing_bytes", n)
+			f.log.Warn("The kernel limits the UDP receive buffer (net.core.rmem_max); large transfers are slower", "missing_bytes", n)
 		}
 		f.small = true
 	}

@@ -206,7 +206,7 @@ func TestUnreadable(t *testing.T) {
 		"cut":       {good[:len(good)-1], "the host's result cannot be read"},
 		"too deep":  {deep, "the host's result cannot be read"},
 		"empty":     {nil, "the host's result cannot be read"},
-		"nothing":   {nothing, "neither a result nor a fault"},
+		"nothing":   {nothing, "neither a result nor an error"},
 		"a fault":   {become, "no such user"},
 		"it's lost": {lost, ErrLost.Error()},
 		"a result":  {good, ""},

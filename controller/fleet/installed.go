@@ -21,7 +21,7 @@ func (d *dialer) noteInstalled() {
 		return
 	}
 	if err := os.WriteFile(d.f.pins.installedFile(d.key), []byte(d.f.cfg.Binaries.Version()), 0o600); err != nil {
-		d.f.log.Warn("It cannot be noted that the agent was installed", "host", d.target.Name, "err", err)
+		d.f.log.Warn("Cannot record that the agent was installed", "host", d.target.Name, "err", err)
 	}
 }
 

@@ -144,7 +144,7 @@ func (l *hostLink) try(a *attempt, n int, bound time.Duration) {
 	ctx := l.f.ctx
 	if bound > 0 {
 		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeoutCause(ctx, bound, errors.New("the link did not come back in time"))
+		ctx, cancel = context.WithTimeoutCause(ctx, bound, errors.New("the connection was not restored in time"))
 		defer cancel()
 	}
 	a.conn, a.err = l.build.build(ctx, n)
@@ -191,7 +191,7 @@ func (l *hostLink) finish(a *attempt) {
 // Reconnect implements Link.
 func (l *hostLink) Reconnect(ctx context.Context) (string, error) {
 	if c := l.current(); c != nil {
-		_ = c.quic.Close(session.CodeReconnect, "asked to reconnect")
+		_ = c.quic.Close(session.CodeReconnect, "reconnect requested")
 	}
 	c, err := l.get(ctx, time.Time{}) // no window: one attempt
 	if err != nil {

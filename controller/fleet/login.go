@@ -89,7 +89,7 @@ func explainRefusal(err, callErr error) error {
 	}
 	return &bootstrap.Error{
 		Kind: refused.Kind, Err: err,
-		Msg: refused.Msg + "\r\nThe agent on this host serves this controller only after a login over SSH, as its access there has ended or changed.",
+		Msg: refused.Msg + "\r\nThe agent on this host requires a new SSH login because this controller's access has expired or changed.",
 	}
 }
 
@@ -98,10 +98,10 @@ func (d *dialer) speaks(info bootstrap.AgentInfo) error {
 	if info.Protocol < wire.MinVersion || info.Protocol > wire.Version+1 {
 		advice := ""
 		if d.target.Enrol.Keep {
-			advice = "; `volant agent upgrade` replaces it"
+			advice = "; run `volant agent upgrade` to replace it"
 		}
 		return &bootstrap.Error{Kind: bootstrap.KindStart, Msg: fmt.Sprintf(
-			"the agent on the host (%s) speaks protocol %d, this controller %d to %d%s", info.Version, info.Protocol, wire.MinVersion, wire.Version, advice)}
+			"the agent on the host (%s) supports protocol %d, this controller %d to %d%s", info.Version, info.Protocol, wire.MinVersion, wire.Version, advice)}
 	}
 	return nil
 }
@@ -132,7 +132,7 @@ func (d *dialer) outdated(c *conn) bool {
 // upgrade replaces the agent over SSH; where that cannot be done the old one
 // serves on: it speaks our protocol.
 func (d *dialer) upgrade(ctx context.Context, c *conn) (*conn, error) {
-	d.f.log.Info("Agent is of another release", "host", d.target.Name, "agent", c.hello.Agent)
+	d.f.log.Info("Agent has a different version", "host", d.target.Name, "agent", c.hello.Agent)
 	ssh, info, err := d.bootstrap(ctx, nil)
 	if err != nil {
 		d.f.log.Warn("Agent could not be replaced", "host", d.target.Name, "err", err)

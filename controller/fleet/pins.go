@@ -97,14 +97,14 @@ func (s pinStore) load(k linkKey) (*pin, error) {
 		return nil, nil
 	}
 	if err != nil {
-		return nil, fmt.Errorf("reading a pin: %w", err)
+		return nil, fmt.Errorf("reading a pinned key: %w", err)
 	}
 	p := new(pin)
 	if err := json.Unmarshal(b.Bytes(), p); err != nil {
-		return nil, fmt.Errorf("reading a pin: %w", err)
+		return nil, fmt.Errorf("reading a pinned key: %w", err)
 	}
 	if p.Host != k.host || p.Port != k.port || p.User != k.user || len(p.Agent) != ed25519.PublicKeySize {
-		return nil, errors.New("reading a pin: it is of another link")
+		return nil, errors.New("reading a pinned key: it belongs to another connection")
 	}
 	return p, nil
 }
@@ -117,15 +117,15 @@ func (s pinStore) save(k linkKey, p *pin) error {
 	p.Host, p.Port, p.User = k.host, k.port, k.user
 	b, err := json.MarshalIndent(p, "", "  ")
 	if err != nil {
-		return fmt.Errorf("writing a pin: %w", err)
+		return fmt.Errorf("writing a pinned key: %w", err)
 	}
 	path := s.file(k)
 	if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
-		return fmt.Errorf("writing a pin: %w", err)
+		return fmt.Errorf("writing a pinned key: %w", err)
 	}
 	f, err := os.CreateTemp(filepath.Dir(path), ".new-") // 0600
 	if err != nil {
-		return fmt.Errorf("writing a pin: %w", err)
+		return fmt.Errorf("writing a pinned key: %w", err)
 	}
 	defer func() { _ = os.Remove(f.Name()) }() // nothing is there once it was renamed
 	_, err = f.Write(append(b, '\n'))
@@ -136,7 +136,7 @@ func (s pinStore) save(k linkKey, p *pin) error {
 		err = os.Rename(f.Name(), path)
 	}
 	if err != nil {
-		return fmt.Errorf("writing a pin: %w", err)
+		return fmt.Errorf("writing a pinned key: %w", err)
 	}
 	return nil
 }
@@ -150,7 +150,7 @@ func RemovePin(ctx context.Context, stateDir string, t Target) error {
 func (s pinStore) remove(k linkKey) error {
 	_ = os.Remove(s.installedFile(k)) // it counts for a day at most
 	if err := os.Remove(s.file(k)); err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return fmt.Errorf("removing a pin: %w", err)
+		return fmt.Errorf("removing a pinned key: %w", err)
 	}
 	return s.removeChoice(k)
 }

@@ -130,6 +130,6 @@ func (f *Fleet) closePool(hosts []pool.Host) {
 	ctx, cancel := context.WithTimeout(context.Background(), poolAddTimeout)
 	defer cancel()
 	if err := f.pool.Add(ctx, hosts, f.cfg.Pooling.Start); err != nil {
-		f.log.Warn("Connections are not kept for the next run", "err", err)
+		f.log.Warn("Connections will not be reused by the next run", "err", err)
 	}
 }

@@ -50,7 +50,7 @@ func (d *dialer) race(ctx context.Context, first func(ctx context.Context, began
 	stop()
 	closeSecond := func() { // ends with the attempt that was just cancelled
 		if e := <-ended; e.conn != nil {
-			_ = e.conn.quic.Close(session.CodeReconnect, "another way was faster")
+			_ = e.conn.quic.Close(session.CodeReconnect, "another route was faster")
 		}
 	}
 	if !d.f.spawn(closeSecond) {

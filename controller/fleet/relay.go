@@ -45,7 +45,7 @@ func (f *Fleet) serverCall() json.RawMessage {
 			return text
 		}
 	}
-	f.log.Warn("Agents are not told to call a server: volant serve with a relay has to use the same directory", "err", err)
+	f.log.Warn("Agents are not configured to connect to a server: this requires volant serve with a relay and the same directory", "err", err)
 	return nil
 }
 
@@ -97,7 +97,7 @@ func (d *dialer) viaRelay(ctx context.Context, r *Relay) (*conn, error) {
 	defer cancel()
 	s, err := d.f.socket(r.Socket).Open(asking)
 	if err != nil {
-		return nil, &relayError{fmt.Errorf("volant serve does not run here, or not with the same directory: %w", err), true}
+		return nil, &relayError{fmt.Errorf("volant serve is not running on this machine, or uses another directory: %w", err), true}
 	}
 	stop := context.AfterFunc(asking, s.Reset)
 	w, err := outbound.Ask(s, r.Agent)

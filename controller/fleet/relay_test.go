@@ -20,7 +20,7 @@ func TestServerAway(t *testing.T) {
 		defer f.Close() //nolint:errcheck // it has no links
 		begin := time.Now()
 		_, err = f.Link(t.Context(), Target{Relay: &Relay{Socket: filepath.Join(t.TempDir(), RelaySocket), Agent: agent}})
-		if took := time.Since(begin); err == nil || !strings.Contains(err.Error(), "does not run here") || took < restartWithin || took > 2*restartWithin {
+		if took := time.Since(begin); err == nil || !strings.Contains(err.Error(), "is not running on this machine") || took < restartWithin || took > 2*restartWithin {
 			t.Errorf("after %s: %v", took, err)
 		}
 	})

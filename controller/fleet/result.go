@@ -15,7 +15,7 @@ func (f *Fleet) join(body []byte, m *wire.Result) ([]byte, error) {
 	// An agent that keeps to the protocol sends FaultTooLarge instead, which needs some room.
 	limit := cmp.Or(f.cfg.MaxResult, wire.MaxResult) + 4096
 	if uint64(len(body)+len(m.Data)) > limit {
-		return nil, &lostSlot{errors.New("a result larger than max_result")}
+		return nil, &lostSlot{errors.New("the result exceeds max_result")}
 	}
 	body = append(body, m.Data...)
 	if m.More || !m.Compressed {
@@ -38,7 +38,7 @@ func readable(body []byte) (*wire.Outcome, []byte) {
 	case err != nil:
 		err = fmt.Errorf("the host's result cannot be read: %w", err)
 	case out.Fault == nil && out.Result.Dict == nil:
-		err = errors.New("the agent sent neither a result nor a fault")
+		err = errors.New("the agent sent neither a result nor an error")
 	default:
 		return out, body
 	}

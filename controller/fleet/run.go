@@ -234,7 +234,7 @@ func (x *exchange) tryConn(ctx context.Context, c *conn) (*wire.Outcome, error) 
 		// of the sub-task, at most maxBroken times.
 		x.l.f.log.Debug("Slot lost", "task", x.r.Task.ID.String(), "err", err)
 		if x.broken++; x.broken > maxBroken {
-			return nil, fmt.Errorf("the agent breaks the protocol: %w", err)
+			return nil, fmt.Errorf("the agent violated the protocol: %w", err)
 		}
 	}
 }
@@ -327,7 +327,7 @@ func (x *exchange) state(c *conn, s *slot) (again bool, err error) {
 	x.answered()
 	st, ok := m.(*wire.State)
 	if !ok || st.ID != x.r.Task.ID {
-		return false, &lostSlot{fmt.Errorf("%s where State was due", m.Kind())}
+		return false, &lostSlot{fmt.Errorf("got %s, expected State", m.Kind())}
 	}
 	x.messages++
 	switch st.State {
@@ -355,7 +355,7 @@ func (x *exchange) restart() error {
 		x.got.size, x.got.sum, x.got.done, x.got.err = 0, nil, nil, nil
 		return nil
 	}
-	return errors.New("the link was lost while a file was received")
+	return errors.New("the connection was lost while receiving a file")
 }
 
 // listen reads the agent's messages about the sub-task until its result is complete.

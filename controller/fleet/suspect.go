@@ -153,13 +153,13 @@ func (c *conn) suspect(n uint64) {
 	if !suspected() {
 		return
 	}
-	c.f.log.Debug("Agent does not answer", "remote", c.quic.RemoteAddr())
+	c.f.log.Debug("Agent does not respond", "remote", c.quic.RemoteAddr())
 	go c.send(&wire.Ping{N: uint64(time.Now().UnixNano())}) // ends when written, or with the connection
 	begin := time.Now()
 	if c.udp != nil && portClosed(ctx, c.udp) && suspected() {
-		c.f.log.Info("Agent is gone, dialling again", "remote", c.quic.RemoteAddr())
+		c.f.log.Info("Agent has stopped, reconnecting", "remote", c.quic.RemoteAddr())
 		c.owner.build.markPortClosed()
-		_ = c.quic.Close(session.CodeSilent, "nothing listens there any more")
+		_ = c.quic.Close(session.CodeSilent, "nothing is listening on the port anymore")
 		return
 	}
 	for ; time.Since(begin) < dialAfter-pingAfter; time.Sleep(listenStep) {
@@ -184,8 +184,8 @@ func (l *hostLink) redialInParallel(old *conn, suspected func() bool) {
 	a.conn, a.err = l.build.redialInParallel(l.f.ctx, suspected)
 	l.finish(a)
 	if a.err == nil {
-		l.f.log.Info("Link is silent, another took over", "remote", old.quic.RemoteAddr())
-		_ = old.quic.Close(session.CodeSilent, "silent; another link took over")
+		l.f.log.Info("Connection is unresponsive and was replaced", "remote", old.quic.RemoteAddr())
+		_ = old.quic.Close(session.CodeSilent, "unresponsive; replaced by another connection")
 	}
 }
 

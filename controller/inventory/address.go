@@ -200,7 +200,7 @@ func expandRange(s string, out []string) ([]string, error) {
 		case step == 0:
 			return nil, during(rangeError("range() arg 3 must not be zero"))
 		case step > 0 && (to-from)/step > maxExpanded:
-			return nil, rangeError("host range '%s' stands for more than %d hosts", s, maxExpanded)
+			return nil, rangeError("host range '%s' expands to more than %d hosts", s, maxExpanded)
 		}
 		for n := from; n <= to && step > 0; n += step {
 			text := strconv.Itoa(n)
@@ -220,7 +220,7 @@ func expandRange(s string, out []string) ([]string, error) {
 			continue
 		}
 		if out = append(out, name); len(out) > maxExpanded {
-			return nil, rangeError("host range '%s' stands for more than %d hosts", s, maxExpanded)
+			return nil, rangeError("host range '%s' expands to more than %d hosts", s, maxExpanded)
 		}
 	}
 	return out, nil

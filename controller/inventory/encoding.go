@@ -25,10 +25,10 @@ func (inv *Inventory) encodingError(path string) error {
 	case source.Wide(data):
 		what = "UTF-16 or UTF-32 text"
 	case !utf8.Valid(data) && !bytes.ContainsRune(data, 0) && slices.Contains([]string{".yml", ".yaml", ".json", ".toml"}, filepath.Ext(path)):
-		what = "no UTF-8 text"
+		what = "not UTF-8 text"
 	default:
 		return nil
 	}
 	return usererr.New(usererr.Parser, value.Pos{File: path}, "The inventory source %s cannot be read: it is %s.", value.Repr(path), what).
-		WithHelp("Save this file in the encoding UTF-8.")
+		WithHelp("Save this file as UTF-8.")
 }

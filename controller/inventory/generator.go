@@ -33,7 +33,7 @@ func parseGenerator(ctx context.Context, inv *Inventory, source string) error {
 		}
 		lists[i] = l.Items
 		if total *= len(l.Items); total > maxGenerated {
-			return parserError("the layers stand for more than %d hosts", maxGenerated)
+			return parserError("the layers expand to more than %d hosts", maxGenerated)
 		}
 	}
 	extra, err := inv.extraVars("generator", d)

@@ -307,8 +307,8 @@ func TestOtherEncodings(t *testing.T) {
 		{"hosts", utf16("web1 city=Bern\n"), "UTF-16 or UTF-32 text"},
 		{"hosts", utf16("web1 city=Bern\n")[2:], "UTF-16 or UTF-32 text"},
 		{"hosts.yml", utf16("all: {hosts: {web1: }}\n"), "UTF-16 or UTF-32 text"},
-		{"hosts.yml", "all: {hosts: {web1: {city: Z\xfcrich}}}\n", "no UTF-8 text"},
-		{"hosts.json", "{\"all\": {\"hosts\": {\"web1\": {\"city\": \"Z\xfcrich\"}}}}\n", "no UTF-8 text"},
+		{"hosts.yml", "all: {hosts: {web1: {city: Z\xfcrich}}}\n", "not UTF-8 text"},
+		{"hosts.json", "{\"all\": {\"hosts\": {\"web1\": {\"city\": \"Z\xfcrich\"}}}}\n", "not UTF-8 text"},
 		{"hosts.png", "\x89PNG\r\n\x1a\n\x00\x00\x00\rIHDR", "no such host"},
 	} {
 		path := filepath.Join(t.TempDir(), tt.name)

@@ -75,7 +75,7 @@ func (inv *Inventory) Limit(patterns ...string) error {
 		}
 		if source.Wide(data) {
 			return usererr.New(usererr.Generic, value.Pos{}, "The limit file %s cannot be read: it is UTF-16 or UTF-32 text.", value.Repr(name)).
-				WithHelp("Save this file in the encoding UTF-8.")
+				WithHelp("Save this file as UTF-8.")
 		}
 		if among {
 			only = map[string]bool{}

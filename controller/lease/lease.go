@@ -20,7 +20,7 @@ type Grant struct {
 }
 
 // ErrLost is why a run stops itself.
-var ErrLost = errors.New("the run stopped because its server lost the lease or did not come back")
+var ErrLost = errors.New("the run stopped because its server lost the lease or did not recover")
 
 // poll is how often the file is read while nothing else asks.
 const poll = 200 * time.Millisecond

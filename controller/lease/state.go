@@ -58,7 +58,7 @@ func Read(r io.ReaderAt) (s State, err error) {
 		return s, err
 	}
 	if crc32.ChecksumIEEE(b[:size]) != binary.BigEndian.Uint32(b[size:]) {
-		return s, errors.New("the lease file has a wrong checksum")
+		return s, errors.New("the lease file has an invalid checksum")
 	}
 	_, err = binary.Decode(b[:size], binary.BigEndian, &s)
 	return s, err

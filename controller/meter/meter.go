@@ -252,6 +252,6 @@ func (m *Meter) write(out Output) error {
 	case err := <-done:
 		return err
 	case <-time.After(pipeWait):
-		return fmt.Errorf("nobody reads %s", m.file)
+		return fmt.Errorf("no process is reading %s", m.file)
 	}
 }

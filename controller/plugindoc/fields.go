@@ -23,7 +23,7 @@ func (p *page) fields(fields *value.Dict, indent string, returns bool, base stri
 	for _, name := range sortedKeys(fields) {
 		d, ok := fields.Lookup(name).(*value.Dict)
 		if !ok {
-			return fmt.Errorf("%s is no mapping", name)
+			return fmt.Errorf("%s is not a mapping", name)
 		}
 		if err := p.field(name, fields.KeyPos(name), d.Clone(), indent, returns, base, man); err != nil {
 			return err

@@ -137,7 +137,7 @@ func (r *Role) Specs() (*value.Dict, error) {
 			return value.NewDict(0), nil
 		}
 	}
-	return nil, fmt.Errorf("argument_specs of role %s is no mapping", r.Name)
+	return nil, fmt.Errorf("argument_specs of role %s is not a mapping", r.Name)
 }
 
 // Summary is what a list of roles has of one: what its galaxy_info says, its

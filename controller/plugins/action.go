@@ -183,7 +183,7 @@ func (b *bridge) outcome(v any) (actions.Result, error) {
 	d, _ := v.(*value.Dict)
 	res, _ := d.Lookup("result").(*value.Dict)
 	if res == nil {
-		return nil, errors.New("the action plugin returned no dict")
+		return nil, errors.New("the action plugin did not return a dict")
 	}
 	if text, ok := res.Str("exception"); ok && b.exceptions[text] != nil {
 		res.Set("exception", b.exceptions[text])
@@ -270,7 +270,7 @@ func (b *bridge) done(frame *value.Dict) (any, error) {
 		}
 		args, ok := got.(*value.Dict)
 		if !ok {
-			return nil, errors.New("the arguments of a module are no dict")
+			return nil, errors.New("the module arguments are not a dict")
 		}
 		run := b.r.Host.Module
 		if frame.Bool("background") {
@@ -308,7 +308,7 @@ func (b *bridge) done(frame *value.Dict) (any, error) {
 		_, err := b.r.Host.Reconnect(b.ctx)
 		return nil, err
 	}
-	return nil, errors.New("the helper for Python plugins asked what nobody answers")
+	return nil, errors.New("the Python plugin helper sent an unsupported request")
 }
 
 // download is a file fetched for a plugin: it is there once it is whole.

@@ -54,7 +54,7 @@ def bridge(channel):
 
         def exec_command(self, cmd, in_data=None, sudoable=True):
             if in_data:
-                raise AnsibleError('A command of an action plugin cannot be given standard input here.')
+                raise AnsibleError('Volant does not support standard input for commands that an action plugin runs.')
             if isinstance(cmd, bytes):
                 cmd = cmd.decode('utf-8', 'surrogateescape')
             got = channel.ask('raw', cmd=cmd)

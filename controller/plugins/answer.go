@@ -28,7 +28,7 @@ func answer(d *value.Dict, c codec) (any, error) {
 // raises of its own is an exception, what ansible-core words is an error with
 // its text.
 func exceptions(chain []any) error {
-	var err error = &usererr.Error{Msg: "the plugin failed without saying why"}
+	var err error = &usererr.Error{Msg: "the plugin failed without an error message"}
 	for i := len(chain) - 1; i >= 0; i-- {
 		d, ok := chain[i].(*value.Dict)
 		if !ok {

@@ -128,10 +128,10 @@ func (c *Callbacks) send(frame *value.Dict) {
 		}
 	}
 	if err == nil && len(data) > maxFrame {
-		err = &usererr.Error{Msg: "it is over 64 MiB"}
+		err = &usererr.Error{Msg: "it exceeds 64 MiB"}
 	}
 	if err != nil {
-		c.opt.Display.Warning(&usererr.Error{Msg: "Callback plugins in Python are not told of an event.", Cause: err})
+		c.opt.Display.Warning(&usererr.Error{Msg: "An event was not delivered to Python callback plugins.", Cause: err})
 		return
 	}
 	c.feed.add(data, nil)

@@ -164,7 +164,7 @@ func (c *Callbacks) Close(ctx context.Context) {
 	c.end.Wait()
 	c.opt.Display.Through(nil)
 	if waited >= time.Second {
-		c.opt.Display.Note("Callback plugins were slower than the run, which waited %s for them.", waited.Round(time.Second/10))
+		c.opt.Display.Note("Slow callback plugins delayed the run by %s.", waited.Round(time.Second/10))
 	}
 }
 
@@ -192,18 +192,18 @@ func (c *Callbacks) listen() {
 	code := c.p.cmd.Wait()
 	_ = c.p.raw.Close()
 	if err == nil && !interrupted && !c.ended() {
-		err = fmt.Errorf("the process of the callback plugins ended: %w", errors.Join(code, errOver))
+		err = fmt.Errorf("the callback plugin process exited: %w", errors.Join(code, errOver))
 	}
 	if err != nil && (c.loaded() || c.opt.Stdout == "") { // else the run does not begin
 		c.feed.lost()
-		c.opt.Display.Warning(&usererr.Error{Msg: "Callback plugins in Python are no longer called.", Cause: err})
+		c.opt.Display.Warning(&usererr.Error{Msg: "Python callback plugins are disabled for the rest of the run.", Cause: err})
 	}
 	c.failed = err
 	c.feed.lost()
 	close(c.over)
 }
 
-var errOver = errors.New("it was not told to")
+var errOver = errors.New("unexpected exit")
 
 func (c *Callbacks) loaded() bool {
 	select {

@@ -156,7 +156,7 @@ func (h *Helper) lookup(l *template.LookupCall, name string, flattened bool) ([]
 	}
 	list, ok := v.(*value.List)
 	if !ok {
-		return nil, &usererr.Error{Msg: "the lookup returned no list"}
+		return nil, &usererr.Error{Msg: "the lookup did not return a list"}
 	}
 	return list.Items, nil
 }

@@ -23,10 +23,10 @@ const tag = "~"
 type errType struct{ name string }
 
 func (e *errType) Error() string {
-	return "a value of type " + e.name + " cannot be given to a Python plugin"
+	return "a value of type " + e.name + " cannot be passed to a Python plugin"
 }
 
-var errDeep = errors.New("the value is nested too deep for a Python plugin")
+var errDeep = errors.New("the value is nested too deeply for a Python plugin")
 
 func tagged(kind string, v any) *value.Dict {
 	d := value.NewDict(2)
@@ -71,7 +71,7 @@ func (c codec) encode(v any, depth int) (any, error) {
 		if c.raw {
 			return tagged("vault", v.Ciphertext), nil
 		}
-		return nil, errors.New("an encrypted value cannot be given to a Python plugin")
+		return nil, errors.New("an encrypted value cannot be passed to a Python plugin")
 	case value.Markup:
 		return string(v), nil
 	case float64:
@@ -242,7 +242,7 @@ func (c codec) decodePairs(list *value.List, depth int) (any, error) {
 	for _, p := range list.Items {
 		pair, ok := p.(*value.List)
 		if !ok || pair.Len() != 2 {
-			return nil, errors.New("the helper sent a dict with something else than pairs")
+			return nil, errors.New("the helper sent a dict with an entry that is not a pair")
 		}
 		items, err := c.decodeItems(pair.Items, depth)
 		if err != nil {
@@ -252,7 +252,7 @@ func (c codec) decodePairs(list *value.List, depth int) (any, error) {
 			items[0] = key.Text
 		}
 		if !value.Hashable(items[0]) {
-			return nil, errors.New("the helper sent a dict with a key that is none")
+			return nil, errors.New("the helper sent a dict with an invalid key")
 		}
 		out.Set(items[0], items[1])
 	}
@@ -283,7 +283,7 @@ func (c codec) written(kind string, v any) (any, error) {
 	}
 	list, ok := v.(*value.List)
 	if !ok || list.Len() != 4 {
-		return nil, errors.New("the helper sent a template that is none")
+		return nil, errors.New("the helper sent an invalid template")
 	}
 	text, _ := value.Text(list.Items[0])
 	file, _ := value.Text(list.Items[1])

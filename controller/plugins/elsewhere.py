@@ -39,7 +39,7 @@ class Elsewhere:
         getattr(Display(), method)(*args, **kwargs)
 
     def send_prompt(self, *args, **kwargs):
-        raise AnsibleError('Nobody can be asked on this connection.')
+        raise AnsibleError('This connection does not support prompts.')
 
 
 executing = Elsewhere()

@@ -101,9 +101,9 @@ type chosen struct{ kind, name string }
 func (c *chosen) Error() string { return c.text("plugin") }
 
 func (c *chosen) text(who string) string {
-	what := "a controller file a host chose is never read"
+	what := "hosts may not select files on the controller"
 	if c.kind == "command" {
-		what = "a command a host chose is never run on the controller"
+		what = "hosts may not select commands to run on the controller"
 	}
 	return "the " + c.kind + " " + value.Repr(c.name) + " of this " + who + " was named by a managed host, and " + what
 }

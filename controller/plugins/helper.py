@@ -48,7 +48,7 @@ class Channel:
     def send(self, frame):
         data = json.dumps(core.give_secrets(frame)).encode('ascii')
         if len(data) > MAX_FRAME:
-            data = json.dumps({'error': [{'class': 'ValueError', 'msg': 'the result of the plugin is over 64 MiB'}]}).encode('ascii')
+            data = json.dumps({'error': [{'class': 'ValueError', 'msg': 'the result of the plugin exceeds 64 MiB'}]}).encode('ascii')
         self.out.write(struct.pack('>I', len(data)) + data)
         self.out.flush()
 
@@ -87,7 +87,7 @@ def tagged(name, value):
 def encode(v, depth=0, keep=None):
     """The JSON of a value; keep may encode it otherwise, or return None."""
     if depth > MAX_DEPTH:
-        raise ValueError('the value is nested too deep')
+        raise ValueError('the value is nested too deeply')
     if v is None or v is True or v is False:
         return v
     kept = keep(v) if keep else None
@@ -152,7 +152,7 @@ def decode(v):
         return of_task(kind, inner, v)
     if kind == 'vault':
         return core.encrypted(inner)
-    raise ValueError('no value is called %r' % kind)
+    raise ValueError('unknown value kind %r' % kind)
 
 
 def trusted(text):

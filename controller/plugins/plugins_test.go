@@ -205,7 +205,7 @@ func TestHelperDies(t *testing.T) {
 	s := scope(t.Context(), t, h, value.NewDict(0))
 	for range 2 {
 		_, _, err := s.Expression(value.NewTemplate("1 | die", value.Pos{}))
-		if err == nil || !strings.Contains(err.Error(), "the helper for Python plugins ended") {
+		if err == nil || !strings.Contains(err.Error(), "the Python plugin helper exited") {
 			t.Fatalf("error %v", err)
 		}
 		s = scope(t.Context(), t, h, value.NewDict(0))
@@ -271,7 +271,7 @@ func TestAnswerTooLarge(t *testing.T) {
 	p.limit = 4000
 	h.idle <- p
 	_, _, err := scope(t.Context(), t, h, v).Expression(value.NewTemplate("lookup('mine', 'a')", value.Pos{}))
-	if err == nil || !strings.Contains(err.Error(), "over 64 MiB") {
+	if err == nil || !strings.Contains(err.Error(), "64 MiB") {
 		t.Fatal(err)
 	}
 	got, _, err := scope(t.Context(), t, h, value.NewDict(0)).Expression(value.NewTemplate("1 | add", value.Pos{}))

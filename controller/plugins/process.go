@@ -238,7 +238,7 @@ func (p *process) exchange(frame *value.Dict, on serve) (any, error) {
 			}
 			if got.Has("ask") {
 				if reply == nil {
-					reply = refusal("nothing can be asked here")
+					reply = refusal("requests are not supported here")
 				}
 				if err := p.reply(reply); err != nil {
 					return nil, err
@@ -272,7 +272,7 @@ func (p *process) send(frame *value.Dict) error {
 		return err
 	}
 	if len(b)-4 > p.limit {
-		return errors.New("what a Python plugin is given is over 64 MiB")
+		return errors.New("the input of a Python plugin exceeds 64 MiB")
 	}
 	binary.BigEndian.PutUint32(b, uint32(len(b)-4)) //nolint:gosec // bounded above
 	if _, err := p.to.Write(b); err != nil {
@@ -298,7 +298,7 @@ func (p *process) next() (*value.Dict, error) {
 	}
 	n := binary.BigEndian.Uint32(head[:])
 	if n > maxFrame {
-		return nil, &errDied{"the helper for Python plugins sent a frame over 64 MiB"}
+		return nil, &errDied{"the Python plugin helper sent a frame larger than 64 MiB"}
 	}
 	b := make([]byte, n)
 	if _, err := io.ReadFull(p.from, b); err != nil {
@@ -306,11 +306,11 @@ func (p *process) next() (*value.Dict, error) {
 	}
 	v, err := pyjson.Decode(b)
 	if err != nil {
-		return nil, &errDied{"the helper for Python plugins sent what is no JSON: " + err.Error()}
+		return nil, &errDied{"the Python plugin helper sent invalid JSON: " + err.Error()}
 	}
 	d, ok := v.(*value.Dict)
 	if !ok {
-		return nil, &errDied{"the helper for Python plugins sent what is no object"}
+		return nil, &errDied{"the Python plugin helper sent a value that is not an object"}
 	}
 	p.takeSecrets(d)
 	return d, nil
@@ -319,7 +319,7 @@ func (p *process) next() (*value.Dict, error) {
 // died says what is known of a helper that went away.
 func (p *process) died(err error) error {
 	_ = p.os.Kill()
-	why := "the helper for Python plugins ended"
+	why := "the Python plugin helper exited"
 	if p.parent != nil {
 		return &errDied{fmt.Sprintf("%s: %s", why, err)}
 	}

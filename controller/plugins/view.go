@@ -309,7 +309,7 @@ func (w *view) asked(frame *value.Dict) (v any, found, untrusted bool, err error
 		})
 		return v, found, untrusted, err
 	}
-	return nil, false, false, errors.New("the helper for Python plugins sent an unknown question")
+	return nil, false, false, errors.New("the Python plugin helper sent an unknown request")
 }
 
 // variable returns a variable as a template reads it.

@@ -268,7 +268,7 @@ func (p *process) fork(ctx context.Context, warm []any) (*process, error) {
 	v, err := p.call(ctx, frame, nil)
 	pid, _ := v.(int64)
 	if err == nil && pid <= 1 {
-		err = &errDied{"the helper for Python plugins sent an invalid process ID"}
+		err = &errDied{"the Python plugin helper sent an invalid process ID"}
 	}
 	var child *os.Process
 	if err == nil {
@@ -290,7 +290,7 @@ func socketPair() (ours, theirs *os.File, err error) {
 	defer syscall.ForkLock.RUnlock()
 	fds, err := syscall.Socketpair(syscall.AF_UNIX, syscall.SOCK_STREAM, 0)
 	if err != nil {
-		return nil, nil, fmt.Errorf("making a socket for Python plugins: %w", err)
+		return nil, nil, fmt.Errorf("creating a socket for Python plugins: %w", err)
 	}
 	syscall.CloseOnExec(fds[0])
 	syscall.CloseOnExec(fds[1])

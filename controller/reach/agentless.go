@@ -17,7 +17,7 @@ type NotBuiltIn struct{ Connection string }
 // Error says what is missing.
 func (e *NotBuiltIn) Error() string {
 	if Ours(e.Connection) {
-		return "this host gets no agent, because of the setting agent, volant_agent or ansible_shell_type; ansible-core is needed to run tasks on it (`volant setup` installs it)"
+		return "this host runs without an agent because of agent, volant_agent or ansible_shell_type; ansible-core is needed to run tasks on it (run `volant setup` to install it)"
 	}
 	return fmt.Sprintf("the connection plugin '%s' was not found", e.Connection)
 }
@@ -70,7 +70,7 @@ func (h *Host) fallback(ctx context.Context, short string, t *Target) error {
 	case short == "command":
 		t.Fleet.Fallback, t.NoFallback = fleet.ToTransient, "The connection volant.command requires the agent."
 	case h.set.CoreVersion == "":
-		t.Fleet.Fallback, t.NoFallback = fleet.ToTransient, "A host without an agent requires ansible-core, which was not found; `volant setup` installs it."
+		t.Fleet.Fallback, t.NoFallback = fleet.ToTransient, "A host without an agent requires ansible-core, which was not found. Run `volant setup` to install it."
 	default:
 		t.Fleet.Fallback = fleet.ToAgentless
 	}

@@ -44,7 +44,7 @@ func (h *Host) mayChoose(ctx context.Context, name string, written, v any) error
 }
 
 func refused(what string) error {
-	return usererr.New(usererr.Generic, value.Pos{}, "%s was named by a managed host, and what a host chose is never read or run on the controller", what)
+	return usererr.New(usererr.Generic, value.Pos{}, "%s was named by a managed host, and hosts may not select files or commands on the controller", what)
 }
 
 var (

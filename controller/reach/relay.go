@@ -28,7 +28,7 @@ func (h *Host) relay(ctx context.Context) (*Target, error) {
 	}
 	agent, err := base64.StdEncoding.DecodeString(key)
 	if err != nil || len(agent) != ed25519.PublicKeySize || socket == "" {
-		return nil, fmt.Errorf("the connection 'volant.relay' needs volant_relay and volant_agent_key, which the inventory of hosts that call the server has")
+		return nil, fmt.Errorf("the connection 'volant.relay' needs volant_relay and volant_agent_key; use the server's inventory of enrolled hosts, which sets both")
 	}
 	t.Fleet.Relay = &fleet.Relay{Socket: socket, Agent: agent}
 	t.Become, err = h.become(ctx, o.User, becomePatience)

@@ -50,7 +50,7 @@ func (s *Started) correct(l Line) error {
 func (d Dir) Begin(id string, s Started) (f *os.File, err error) {
 	defer func() {
 		if err != nil {
-			err = fmt.Errorf("making the record of the run: %w", err)
+			err = fmt.Errorf("creating the run record: %w", err)
 		}
 	}()
 	if err := os.MkdirAll(string(d), 0o700); err != nil {
@@ -128,7 +128,7 @@ func (r *Recorder) OpenFile(f *os.File, dir string) error {
 	return r.open(dir, func() (*writer, error) {
 		// A server that was restarted finds the process by this lock.
 		if err := unix.FcntlFlock(f.Fd(), unix.F_SETLK, &unix.Flock_t{Type: unix.F_WRLCK}); err != nil {
-			return nil, fmt.Errorf("making the record of the run: %w", err)
+			return nil, fmt.Errorf("creating the run record: %w", err)
 		}
 		return newWriter(f)
 	})

@@ -82,7 +82,7 @@ func (b *brought) line(raw []byte, id string, first bool) error {
 		}
 		b.identity = identity(raw)
 	} else if run != nil && run.ID != id {
-		return refuse("a line is of the run %q, not of %s", clip(run.ID), id)
+		return refuse("a line belongs to run %q instead of %s", clip(run.ID), id)
 	}
 	switch l := l.(type) {
 	case *Facts:
@@ -101,10 +101,10 @@ func (b *brought) line(raw []byte, id string, first bool) error {
 func sized(raw []byte) error {
 	if bytes.HasPrefix(raw, []byte(`{"type":"`+typeResult+`"`)) {
 		if len(raw) > maxResultLine {
-			return refuse("a result of more than %d MB", maxResultLine>>20)
+			return refuse("a result exceeds %d MB", maxResultLine>>20)
 		}
 	} else if len(raw) > maxLine || bytes.Count(raw, []byte("{")) > maxObjects {
-		return refuse("a line that is longer than any of a run")
+		return refuse("a line exceeds the maximum length")
 	}
 	return nil
 }
@@ -113,14 +113,14 @@ func sized(raw []byte) error {
 // one of a later year would stand above all others.
 func beginning(run *Run, id string) error {
 	if run == nil || run.ID != id {
-		return refuse("the first line is not of the run %s", id)
+		return refuse("the first line does not belong to run %s", id)
 	}
 	begun, err := time.Parse(idTime, id[:len(idTime)])
 	switch {
 	case err != nil || run.Begun.Sub(begun).Abs() > clockOff:
-		return refuse("the run %s does not begin when its name says", id)
+		return refuse("the start time of run %s does not match its ID", id)
 	case time.Until(begun) > clockOff:
-		return refuse("the run %s begins in the future: the clock of its machine is wrong", id)
+		return refuse("run %s starts in the future: check the clock of its controller", id)
 	}
 	return nil
 }
@@ -150,7 +150,7 @@ func plausible(l Line) error {
 	case *Facts:
 		hosts = []string{l.Host}
 		if !factsForm.MatchString(l.Facts) {
-			return refuse("%q is not the name of facts", clip(l.Facts))
+			return refuse("%q is not a valid facts ID", clip(l.Facts))
 		}
 	}
 	if len(hosts) > maxHosts {
@@ -158,7 +158,7 @@ func plausible(l Line) error {
 	}
 	for _, h := range hosts {
 		if len(h) > maxHostName {
-			return refuse("the name of a host is longer than %d bytes", maxHostName)
+			return refuse("a host name is longer than %d bytes", maxHostName)
 		}
 	}
 	return nil

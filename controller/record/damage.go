@@ -47,11 +47,11 @@ func (e *End) Incomplete() string {
 	if e.LostCause != "" {
 		cause = " (" + clip(e.LostCause) + ")"
 	}
-	return fmt.Sprintf("This record is incomplete: %d lines could not be written%s. The outcome and the recap are those of the whole run.", e.Lost, cause)
+	return fmt.Sprintf("This record is incomplete: %d lines could not be written%s. The outcome and the recap cover the whole run.", e.Lost, cause)
 }
 
 // ErrExists says that a directory already has a record that the imported one does not improve on.
-var ErrExists = errors.New("the run is on record already")
+var ErrExists = errors.New("the run is already recorded")
 
 // Import copies a record from elsewhere into the directory. It replaces an earlier copy that is
 // cut off or damaged. prepare gets the new file before it has its final name. whole is false if
@@ -98,10 +98,10 @@ func (r *Reader) check() (id string, whole bool, err error) {
 		}
 		if run, ok := l.(*Run); ok && id == "" {
 			if id = run.ID; !idForm.MatchString(id) {
-				return "", false, fmt.Errorf("%q is not the name of a run", clip(id))
+				return "", false, fmt.Errorf("%q is not a valid run ID", clip(id))
 			}
 		} else if id == "" && l == nil {
-			return "", false, r.damaged(0, errors.New("it is empty, or cut off before its first line"))
+			return "", false, r.damaged(0, errors.New("it is empty or truncated before its first line"))
 		} else if id == "" {
 			return "", false, errNoRecord
 		}

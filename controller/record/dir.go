@@ -45,7 +45,7 @@ func (d Dir) IDs() ([]string, error) {
 		return nil, nil
 	}
 	if err != nil {
-		return nil, fmt.Errorf("listing the records of runs: %w", err)
+		return nil, fmt.Errorf("listing run records: %w", err)
 	}
 	var out []string
 	for _, e := range entries {
@@ -135,7 +135,7 @@ func Summarize(path string) (*Summary, error) {
 }
 
 // errNoBeginning is of a run that was killed, or looked at, before it wrote a line.
-var errNoBeginning = errors.New("this record has no beginning")
+var errNoBeginning = errors.New("this record has no header")
 
 // Keep says how long records are kept.
 type Keep struct {
@@ -179,7 +179,7 @@ func (d Dir) Clean(keep Keep, now time.Time) error {
 }
 
 // ErrRunning says that a run still writes its record.
-var ErrRunning = errors.New("this run goes on")
+var ErrRunning = errors.New("this run is still in progress")
 
 // Remove removes the record of a run that has ended.
 func (d Dir) Remove(id string) error {
@@ -274,7 +274,7 @@ func (d Dir) Find(name string) (string, error) {
 	case 1:
 		return found[0], nil
 	case 0:
-		return "", fmt.Errorf("there is no run %q on record", name)
+		return "", fmt.Errorf("run %q was not found", name)
 	}
-	return "", fmt.Errorf("%d runs on record begin with %q", len(found), name)
+	return "", fmt.Errorf("%d recorded runs match the prefix %q", len(found), name)
 }

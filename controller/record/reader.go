@@ -34,7 +34,7 @@ func Open(path string) (*Reader, error) {
 		return nil, fmt.Errorf("opening the record: %w", err)
 	}
 	if st, err := f.Stat(); err != nil || !st.Mode().IsRegular() {
-		return nil, errors.Join(errors.New("this is no regular file"), err, f.Close())
+		return nil, errors.Join(errors.New("not a regular file"), err, f.Close())
 	}
 	dec, err := theDecoder()
 	if err != nil {
@@ -110,7 +110,7 @@ func (r *Reader) Next() (Line, error) {
 	}
 }
 
-var errLaterRelease = errors.New("this record is of a later release")
+var errLaterRelease = errors.New("this record was written by a newer release")
 
 // Parse reads one line; nil for one of a type that is not known.
 func Parse(raw []byte) (Line, error) {
@@ -123,7 +123,7 @@ func Parse(raw []byte) (Line, error) {
 			Type string `json:"type"`
 		}
 		if err := json.Unmarshal(raw, &head); err != nil {
-			return nil, fmt.Errorf("a line of the record is no JSON: %w", err)
+			return nil, fmt.Errorf("a line of the record is not valid JSON: %w", err)
 		}
 		kind = []byte(head.Type)
 	}
@@ -135,10 +135,10 @@ func Parse(raw []byte) (Line, error) {
 		return nil, fmt.Errorf("a line of the record cannot be read: %w", err)
 	}
 	if hollow(line) {
-		return nil, errors.New("a line of the record has null where a value belongs")
+		return nil, errors.New("a line of the record has null instead of a value")
 	}
 	if run, ok := line.(*Run); ok && run.Version > Version {
-		return nil, fmt.Errorf("%w: its format has version %d, and version %d is the latest that is known here", errLaterRelease, run.Version, Version)
+		return nil, fmt.Errorf("%w: its format version is %d, and this release supports versions up to %d", errLaterRelease, run.Version, Version)
 	}
 	return line, nil
 }

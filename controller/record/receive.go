@@ -78,14 +78,14 @@ func NewReceiver(dir Dir) *Receiver {
 // are missing.
 func (r *Receiver) Take(id, from string, offset int64, body io.Reader) (size int64, missing []string, err error) {
 	if !idForm.MatchString(id) {
-		return 0, nil, refuse("%q is not the name of a run", clip(id))
+		return 0, nil, refuse("%q is not a valid run ID", clip(id))
 	}
 	b, err := io.ReadAll(io.LimitReader(body, maxPost+1))
 	if err != nil {
 		return 0, nil, fmt.Errorf("receiving a record: %w", err)
 	}
 	if len(b) > maxPost {
-		return 0, nil, refuse("more than %d MB at a time", maxPost>>20)
+		return 0, nil, refuse("more than %d MB in one request", maxPost>>20)
 	}
 	c, err := r.open(id, from)
 	if errors.Is(err, errOwn) && r.dir.has(id, offset, b) {
@@ -101,14 +101,14 @@ func (r *Receiver) Take(id, from string, offset int64, body io.Reader) (size int
 	}
 	if st.Size() != offset {
 		r.rest(id, c, false)
-		return 0, nil, &Refused{Reason: fmt.Sprintf("%d bytes of this record are here, not %d", st.Size(), offset), Size: st.Size()}
+		return 0, nil, &Refused{Reason: fmt.Sprintf("the server has %d bytes of this record, not %d", st.Size(), offset), Size: st.Size()}
 	}
 	r.checking <- struct{}{}
 	lines, err := checked(b, id, offset == 0, r.atOnce)
 	<-r.checking
 	b = b[:lines.bytes]
 	if err == nil && offset+int64(len(b)) > maxRecord {
-		err = refuse("a record of more than %d MB", maxRecord>>20)
+		err = refuse("the record exceeds %d MB", maxRecord>>20)
 	}
 	if err != nil {
 		if offset == 0 { // nothing of it stays
@@ -133,7 +133,7 @@ func (r *Receiver) Take(id, from string, offset int64, body io.Reader) (size int
 }
 
 // errOwn is of a record that was written here, or imported.
-var errOwn = refuse("the server has another record of this name")
+var errOwn = refuse("the server has a different record with this ID")
 
 // has tells whether a record has these bytes.
 func (d Dir) has(id string, offset int64, b []byte) bool {
@@ -156,7 +156,7 @@ func (r *Receiver) open(id, from string) (*coming, error) {
 	_, there := os.Stat(path)
 	switch {
 	case err == nil && string(owner) != from:
-		return nil, refuse("this record was sent by somebody else")
+		return nil, refuse("this record was sent by another user")
 	case errors.Is(err, fs.ErrNotExist) && there == nil:
 		return nil, errOwn
 	case errors.Is(err, fs.ErrNotExist):
@@ -178,7 +178,7 @@ func (r *Receiver) open(id, from string) (*coming, error) {
 			}
 		}
 		if n >= maxComing {
-			return nil, fmt.Errorf("%s sends %d records at a time already", from, n)
+			return nil, fmt.Errorf("%s is already sending %d records", from, n)
 		}
 		f, err := os.OpenFile(path, os.O_RDWR|os.O_CREATE, 0o600)
 		if err != nil {
@@ -191,7 +191,7 @@ func (r *Receiver) open(id, from string) (*coming, error) {
 		r.coming[id] = c
 	}
 	if !c.mu.TryLock() {
-		return nil, errors.New("another request adds to this record")
+		return nil, errors.New("another request is appending to this record")
 	}
 	if c.timer != nil {
 		c.timer.Stop()
@@ -259,10 +259,10 @@ func (r *Receiver) TakeFacts(name string, body io.Reader) error {
 // CheckFacts refuses a file of facts that is too large, damaged or of another name.
 func CheckFacts(name string, b []byte) error {
 	if !factsForm.MatchString(name) {
-		return refuse("%q is not the name of facts", clip(name))
+		return refuse("%q is not a valid facts ID", clip(name))
 	}
 	if len(b) > maxFactFile {
-		return refuse("facts of more than %d MB", maxFactFile>>20)
+		return refuse("the facts exceed %d MB", maxFactFile>>20)
 	}
 	dec, err := theDecoder()
 	if err != nil {
@@ -273,10 +273,10 @@ func CheckFacts(name string, b []byte) error {
 		return refuse("these facts are damaged: %s", err)
 	}
 	if len(text) > maxFactText {
-		return refuse("facts of more than %d MB", maxFactText>>20)
+		return refuse("the facts exceed %d MB", maxFactText>>20)
 	}
 	if sum := blake3.Sum256(text); fmt.Sprintf("%x", sum[:16]) != name {
-		return refuse("these facts have another name")
+		return refuse("these facts do not match their ID")
 	}
 	return nil
 }

@@ -26,9 +26,9 @@ const (
 
 // errTorn says that the file ends inside a segment: it is being written, or its
 // writer was killed.
-var errTorn = errors.New("the last segment is not whole")
+var errTorn = errors.New("the last segment is truncated")
 
-var errNoRecord = errors.New("this is not a record of a run")
+var errNoRecord = errors.New("not a run record")
 
 // trailer is the frame behind the last segment, which begins at offset.
 func trailer(offset int64) []byte {
@@ -81,7 +81,7 @@ func segmentAt(r io.ReaderAt, offset, size int64) (length int64, skip bool, err 
 		}
 		return length, true, nil
 	case magic != frameMagic && offset > 0:
-		return 0, false, errors.New("no segment starts there")
+		return 0, false, errors.New("no segment starts at this offset")
 	case magic != frameMagic:
 		return 0, false, errNoRecord
 	}

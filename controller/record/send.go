@@ -28,9 +28,9 @@ func (s *Server) Parse(text string) error {
 	u, err := url.Parse(text)
 	switch {
 	case err != nil || u.Host == "" || u.Scheme != "https" && u.Scheme != "http":
-		return fmt.Errorf("%q is not the address of a server, such as https://volant.example.com", text)
+		return fmt.Errorf("%q is not a server URL such as https://volant.example.com", text)
 	case u.User != nil:
-		return errors.New("an address of a server takes no password: name a file with a token in report_token_file")
+		return errors.New("the server URL must not contain a password: set report_token_file to a file that contains a token")
 	}
 	s.URL = strings.TrimSuffix(text, "/")
 	return nil
@@ -40,9 +40,9 @@ func (s *Server) Parse(text string) error {
 // set, that is how to set one.
 func (s *Server) Refusal(resp *http.Response, detail string) string {
 	if resp.StatusCode == http.StatusUnauthorized && s.TokenFile == "" {
-		return fmt.Sprintf("it asks for a token. Make one at %s/account, and name a file with it in VOLANT_REPORT_TOKEN_FILE or report_token_file", s.URL)
+		return fmt.Sprintf("a token is required. Create one at %s/account, save it to a file, and set VOLANT_REPORT_TOKEN_FILE or report_token_file to that file", s.URL)
 	}
-	return strings.TrimSpace(Printable("it answers " + resp.Status + " " + detail))
+	return strings.TrimSpace(Printable("it responded with " + resp.Status + " " + detail))
 }
 
 const (
@@ -53,7 +53,7 @@ const (
 )
 
 // errRefused says that the server will not take the record later either.
-var errRefused = errors.New("the server refuses the record")
+var errRefused = errors.New("the server rejected the record")
 
 // Sender sends a record while it grows: whole segments, so that what the server has
 // never changes. One goroutine uses it.
@@ -73,7 +73,7 @@ func (d Dir) SenderOf(id string, server Server) (*Sender, error) {
 		err = os.WriteFile(d.Path(id)+unsentAfter, b, 0o600)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("noting that a record is to be sent: %w", err)
+		return nil, fmt.Errorf("queuing the record for upload: %w", err)
 	}
 	return &Sender{dir: d, id: id, server: server, client: newClient()}, nil
 }
@@ -133,11 +133,11 @@ func (s *Sender) More(ctx context.Context) error {
 			return err
 		}
 		if has < 0 || has > st.Size() {
-			return fmt.Errorf("%w: it has another one of this name", errRefused)
+			return fmt.Errorf("%w: it has a different record with this ID", errRefused)
 		}
 		if has <= s.sent { // once it may have lost some; a server that always says so keeps nothing
 			if back++; back > 1 {
-				return errors.New("the server keeps nothing of the record")
+				return errors.New("the server did not store any of the record")
 			}
 		}
 		s.sent = has
@@ -178,7 +178,7 @@ func (s *Sender) post(ctx context.Context, body []byte) (has int64, err error) {
 		}
 		return *reply.Size, nil
 	case resp.StatusCode == http.StatusTooManyRequests || resp.StatusCode >= 500:
-		return 0, fmt.Errorf("the server answers %s %s", Printable(resp.Status), Printable(clip(cmp.Or(reply.Detail, reply.Error))))
+		return 0, fmt.Errorf("the server responded with %s %s", Printable(resp.Status), Printable(clip(cmp.Or(reply.Detail, reply.Error))))
 	}
 	return 0, fmt.Errorf("%w: %s", errRefused, s.server.Refusal(resp, clip(cmp.Or(reply.Detail, reply.Error))))
 }
@@ -220,13 +220,13 @@ func (s *Sender) request(ctx context.Context, path string, body []byte) (*http.R
 func (s *Server) Request(ctx context.Context, method, path, kind string, body io.Reader) (*http.Request, error) {
 	req, err := http.NewRequestWithContext(ctx, method, s.URL+path, body)
 	if err != nil {
-		return nil, fmt.Errorf("asking the server: %w", err)
+		return nil, fmt.Errorf("contacting the server: %w", err)
 	}
 	req.Header.Set("Content-Type", kind)
 	if s.TokenFile != "" {
 		token, err := os.ReadFile(s.TokenFile)
 		if err != nil {
-			return nil, fmt.Errorf("reading the token of the server: %w", err)
+			return nil, fmt.Errorf("reading the server token: %w", err)
 		}
 		req.Header.Set("Authorization", "Bearer "+strings.TrimSpace(string(source.UTF8(token))))
 	}
@@ -236,7 +236,7 @@ func (s *Server) Request(ctx context.Context, method, path, kind string, body io
 // Done notes that the server has the whole record.
 func (s *Sender) Done() error {
 	if err := os.Remove(s.dir.Path(s.id) + unsentAfter); err != nil && !errors.Is(err, os.ErrNotExist) {
-		return fmt.Errorf("noting that a record was sent: %w", err)
+		return fmt.Errorf("marking the record as sent: %w", err)
 	}
 	return nil
 }

@@ -105,17 +105,17 @@ type Piece struct {
 // CheckPiece checks bytes of a record as Receiver.Take does.
 func CheckPiece(id string, offset int64, b []byte) (*Piece, error) {
 	if !idForm.MatchString(id) {
-		return nil, refuse("%q is not the name of a run", clip(id))
+		return nil, refuse("%q is not a valid run ID", clip(id))
 	}
 	if len(b) > maxPost {
-		return nil, refuse("more than %d MB at a time", maxPost>>20)
+		return nil, refuse("more than %d MB in one request", maxPost>>20)
 	}
 	lines, err := checked(b, id, offset == 0, maxUnpacked)
 	if err != nil {
 		return nil, err
 	}
 	if offset > maxRecord-int64(lines.bytes) {
-		return nil, refuse("a record of more than %d MB", maxRecord>>20)
+		return nil, refuse("the record exceeds %d MB", maxRecord>>20)
 	}
 	return &Piece{Bytes: b[:lines.bytes], Identity: lines.identity, Facts: lines.facts, Hosts: lines.hosts, Last: lines.whole}, nil
 }

@@ -53,7 +53,7 @@ type writer struct {
 func create(path string) (*writer, error) {
 	f, err := os.OpenFile(path, os.O_CREATE|os.O_RDWR, 0o600)
 	if err != nil {
-		return nil, fmt.Errorf("making the record of the run: %w", err)
+		return nil, fmt.Errorf("creating the run record: %w", err)
 	}
 	return newWriter(f)
 }
@@ -68,7 +68,7 @@ func newWriter(f *os.File) (*writer, error) {
 		err = w.continueAt()
 	}
 	if err != nil {
-		return nil, errors.Join(fmt.Errorf("making the record of the run: %w", err), f.Close())
+		return nil, errors.Join(fmt.Errorf("creating the run record: %w", err), f.Close())
 	}
 	go w.run() // ends with close
 	return w, nil
@@ -181,7 +181,7 @@ func (w *writer) finish(last func(loss) []byte) error {
 	switch {
 	case err != nil:
 		_ = w.f.Truncate(w.offset) // readers skip a torn segment anyway
-		return fmt.Errorf("writing the record of the run: %w", err)
+		return fmt.Errorf("writing the run record: %w", err)
 	case w.lost.lines > 0:
 		return fmt.Errorf("%d lines could not be written: %s", w.lost.lines, w.lost.cause)
 	}
@@ -203,6 +203,6 @@ func (w *writer) close(last func(loss) []byte) error {
 	case err := <-w.done:
 		return err
 	case <-time.After(closeWithin):
-		return errors.New("writing the record of the run takes too long")
+		return errors.New("writing the run record timed out")
 	}
 }

@@ -49,7 +49,7 @@ func (t *hostTask) Item(i int, name string, item any) (*task.Outcome, error) {
 		return nil, err
 	}
 	if was, _ := io.Value.Get(name); !value.Equal(was, item) {
-		return nil, actions.Fail("the items of this loop are not what they were when the run was broken off; %d of them are done", len(items))
+		return nil, actions.Fail("the items of this loop have changed since the run was interrupted; %d of them had completed", len(items))
 	}
 	return io, nil
 }

@@ -134,8 +134,8 @@ func place(s *compile.Step) uint32 { return resumelog.Place(s.Task.Pos, s.Task.A
 // AnotherWay is the error of a run that does not do again what it did; pos is
 // zero where no task is to blame.
 func anotherWay(pos value.Pos, host string) error {
-	return usererr.New(usererr.Generic, pos, "The run cannot be resumed: on %s it takes another way than before it was broken off.", host).
-		WithHelp("Something that decides what runs is not what it was: an inventory script, a lookup, the time, a random number.")
+	return usererr.New(usererr.Generic, pos, "The run cannot be resumed: on %s it reaches different tasks than before it was interrupted.", host).
+		WithHelp("An input that determines which tasks run has changed, such as an inventory script, a lookup, the time or a random number.")
 }
 
 // AnotherWay is the error of a run whose hosts do nothing that is known next.
@@ -247,9 +247,9 @@ func sameHosts(before, now []string) ([]string, error) {
 	if len(missing)+len(added) == 0 {
 		return before, nil
 	}
-	msg := "The run cannot be resumed: the inventory is not what it was."
+	msg := "The run cannot be resumed: the inventory has changed."
 	if len(missing) > 0 {
-		msg += " No longer there: " + strings.Join(missing, ", ") + "."
+		msg += " Missing hosts: " + strings.Join(missing, ", ") + "."
 	}
 	if len(added) > 0 {
 		msg += " New: " + strings.Join(added, ", ") + "."

@@ -43,18 +43,18 @@ var (
 	// or is none of ours.
 	ErrForeign = errors.New("the journal was not written with this controller's key")
 	// ErrBusy says that another process has the run.
-	ErrBusy = errors.New("the run is going on in another process")
+	ErrBusy = errors.New("the run is in progress in another process")
 )
 
 // sealer makes the cipher of one file: its key comes from the controller's.
 func sealer(key ed25519.PrivateKey, salt []byte) (cipher.AEAD, error) {
 	k, err := hkdf.Key(sha256.New, key.Seed(), salt, "volant run journal", 32)
 	if err != nil {
-		return nil, fmt.Errorf("making the key of a journal: %w", err)
+		return nil, fmt.Errorf("deriving the journal key: %w", err)
 	}
 	b, err := aes.NewCipher(k)
 	if err != nil {
-		return nil, fmt.Errorf("making the key of a journal: %w", err)
+		return nil, fmt.Errorf("deriving the journal key: %w", err)
 	}
 	return cipher.NewGCMWithRandomNonce(b)
 }

@@ -44,7 +44,7 @@ func PackDict(d *value.Dict) (*value.Dict, error) {
 
 func pack(v any, depth int) (any, error) {
 	if depth > value.MaxDepth {
-		return nil, errors.New("a value is nested too deep to be kept")
+		return nil, errors.New("a value is nested too deeply to be saved")
 	}
 	switch v := v.(type) {
 	case nil, bool, int64, int, float64, string, []byte, *big.Int:
@@ -95,7 +95,7 @@ func pack(v any, depth int) (any, error) {
 	case interface{ Value() any }:
 		return pack(v.Value(), depth+1)
 	}
-	return nil, fmt.Errorf("a value of type %T cannot be kept", v)
+	return nil, fmt.Errorf("a value of type %T cannot be saved", v)
 }
 
 func packList(l *value.List, depth int) (any, error) {
@@ -168,7 +168,7 @@ type Unpacker struct {
 	Decrypt func(ciphertext string, pos value.Pos) (string, error)
 }
 
-var errPacked = errors.New("a value of the journal is not what was written")
+var errPacked = errors.New("a value in the journal is corrupt")
 
 // Value reads one.
 func (u Unpacker) Value(v any) (any, error) { return u.value(v, 0) }

@@ -123,7 +123,7 @@ func each(body []byte, f func(Record) error) error {
 		k := kind(body[0])
 		n, w := binary.Uvarint(body[1:])
 		if w <= 0 || n > uint64(len(body)-1-w) {
-			return errors.New("a frame of the journal is not what was written")
+			return errors.New("a frame in the journal is corrupt")
 		}
 		r, err := decode(k, body[1+w:1+w+int(n)])
 		if err != nil {
@@ -173,7 +173,7 @@ func (p *Past) add(r Record) error {
 	switch r := r.(type) {
 	case *Header:
 		if p.Header != nil {
-			return errors.New("the journal has two beginnings")
+			return errors.New("the journal has two headers")
 		}
 		p.Header, p.bootID = r, r.BootID
 	case *File:
@@ -220,7 +220,7 @@ func Resume(path string, key ed25519.PrivateKey, bootID string, now int64) (*Pas
 	for {
 		f, err := os.OpenFile(path, os.O_RDWR|os.O_APPEND, 0)
 		if err != nil {
-			return nil, nil, fmt.Errorf("opening the journal of the run: %w", err)
+			return nil, nil, fmt.Errorf("opening the run journal: %w", err)
 		}
 		p, w, err := resume(f, path, key, bootID, now)
 		if w == nil {
@@ -234,7 +234,7 @@ func Resume(path string, key ed25519.PrivateKey, bootID string, now int64) (*Pas
 }
 
 // errReplaced says that a file has lost its name to another, see Writer.End.
-var errReplaced = errors.New("the journal of the run was replaced")
+var errReplaced = errors.New("the run journal was replaced")
 
 func resume(f *os.File, path string, key ed25519.PrivateKey, bootID string, now int64) (*Past, *Writer, error) {
 	if err := hold(f); err != nil {
@@ -251,11 +251,11 @@ func resume(f *os.File, path string, key ed25519.PrivateKey, bootID string, now 
 		return p, nil, nil
 	}
 	if err := f.Truncate(r.good); err != nil {
-		return nil, nil, fmt.Errorf("repairing the journal of the run: %w", err)
+		return nil, nil, fmt.Errorf("repairing the run journal: %w", err)
 	}
 	salt := make([]byte, saltLen)
 	if _, err := f.ReadAt(salt, int64(len(magic))); err != nil {
-		return nil, nil, fmt.Errorf("reading the journal of the run: %w", err)
+		return nil, nil, fmt.Errorf("reading the run journal: %w", err)
 	}
 	w, err := newWriter(f, path, key, salt)
 	if err != nil {

@@ -217,7 +217,7 @@ var records = map[kind]func() Record{
 func encode(r Record) ([]byte, error) {
 	body, err := frame.Marshal(r)
 	if err != nil {
-		return nil, fmt.Errorf("encoding a record of the run: %w", err)
+		return nil, fmt.Errorf("encoding a journal entry: %w", err)
 	}
 	return body, nil
 }
@@ -229,7 +229,7 @@ func decode(k kind, body []byte) (Record, error) {
 	}
 	r := empty()
 	if err := frame.Unmarshal(body, r); err != nil {
-		return nil, fmt.Errorf("decoding a record of the run: %w", err)
+		return nil, fmt.Errorf("decoding a journal entry: %w", err)
 	}
 	return r, nil
 }

@@ -85,7 +85,7 @@ const endedSalt = "ended"
 func create(path string, key ed25519.PrivateKey, h *Header, salt string) (*Writer, error) {
 	f, err := os.OpenFile(path, os.O_CREATE|os.O_EXCL|os.O_RDWR|os.O_APPEND, 0o600)
 	if err != nil {
-		return nil, fmt.Errorf("making the journal of the run: %w", err)
+		return nil, fmt.Errorf("creating the run journal: %w", err)
 	}
 	head := append([]byte(magic), make([]byte, saltLen)...)
 	_, _ = rand.Read(head[len(magic):]) // never fails, see crypto/rand
@@ -108,7 +108,7 @@ func create(path string, key ed25519.PrivateKey, h *Header, salt string) (*Write
 	if err != nil {
 		_ = f.Close()
 		_ = os.Remove(path)
-		return nil, fmt.Errorf("making the journal of the run: %w", err)
+		return nil, fmt.Errorf("creating the run journal: %w", err)
 	}
 	return w, nil
 }
@@ -240,11 +240,11 @@ func (w *Writer) write() {
 	switch {
 	case err != nil:
 		// A reader ignores the incomplete frame, and no frame follows it.
-		w.fail(fmt.Errorf("writing the journal of the run: %w", err))
+		w.fail(fmt.Errorf("writing the run journal: %w", err))
 	default:
 		w.written, w.size, w.frames = n, w.size+int64(len(out)), frames+1
 		if w.size > MaxSize {
-			w.fail(fmt.Errorf("the journal of the run is larger than %d bytes", int64(MaxSize)))
+			w.fail(fmt.Errorf("the run journal exceeds %d bytes", int64(MaxSize)))
 		}
 	}
 	w.turn.Broadcast()
@@ -274,7 +274,7 @@ func (w *Writer) seal(records []byte, number uint64) ([]byte, error) {
 		w.sealed = out
 	}
 	if len(out)-4 > maxFrame {
-		return nil, errors.New("a result is too large to be kept")
+		return nil, errors.New("a result is too large to be saved")
 	}
 	binary.BigEndian.PutUint32(out, uint32(len(out)-4))
 	return out, nil
@@ -344,7 +344,7 @@ func (w *Writer) sync() {
 	}
 	w.syncing = false
 	if err != nil {
-		w.fail(fmt.Errorf("syncing the journal of the run: %w", err))
+		w.fail(fmt.Errorf("syncing the run journal: %w", err))
 	} else {
 		w.synced = max(w.synced, upTo)
 	}

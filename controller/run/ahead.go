@@ -32,7 +32,7 @@ func (r *Prepared) readAhead(opt *strategy.Options) (save func()) {
 	askedAPerson(opt, a)
 	return func() {
 		if err := a.Save(); err != nil {
-			p.tell().Verbose(1, "The next run reads nothing ahead: "+err.Error())
+			p.tell().Verbose(1, "Read-ahead is disabled for the next run: "+err.Error())
 		}
 	}
 }

@@ -121,7 +121,7 @@ func (j *Journal) begin(p *Project, playbooks []string) error {
 	behavior := p.Config.Behavior.String()
 	if j.past != nil {
 		if began := compat.Of(j.header.Behavior).String(); began != behavior {
-			return fmt.Errorf("the run behaved like ansible-core %s and cannot continue like %s: set VOLANT_CORE_BEHAVIOR=%[1]s", began, behavior)
+			return fmt.Errorf("the run used the behavior of ansible-core %s and cannot continue with that of %s: set VOLANT_CORE_BEHAVIOR=%[1]s", began, behavior)
 		}
 	}
 	keep := p.Config.Int("VOLANT_KEEP_JOURNALS")
@@ -178,7 +178,7 @@ func (j *Journal) end(p *Project, code int, err error, recap *events.Stats) bool
 		lost = e
 	}
 	if lost != nil {
-		p.tell().Note("This run could not have been resumed: %s", lost)
+		p.tell().Note("The journal needed to resume this run is incomplete: %s", lost)
 		return false
 	}
 	return interrupted
@@ -198,11 +198,11 @@ func changed(files []*resumelog.File) error {
 		b, err := os.ReadFile(path)
 		switch {
 		case err != nil:
-			return &usererr.Error{Msg: fmt.Sprintf("The run cannot be resumed: %s, which it read, cannot be read any more.", path), Cause: err}
+			return &usererr.Error{Msg: fmt.Sprintf("The run cannot be resumed: its input file %s is no longer readable.", path), Cause: err}
 		case blake3.Sum256(b) != last[path]:
 			return &usererr.Error{
-				Msg:  fmt.Sprintf("The run cannot be resumed: %s is not what it was when the run read it.", path),
-				Help: "Put back what it was, or start a new run, for example with --start-at-task.",
+				Msg:  fmt.Sprintf("The run cannot be resumed: %s has changed since the run read it.", path),
+				Help: "Restore the file, or start a new run, for example with --start-at-task.",
 			}
 		}
 	}

@@ -219,7 +219,7 @@ func (v *varsPlugins) Vars(q inventory.VarsQuery) ([]*value.Dict, error) {
 		}
 	}
 	if h == nil {
-		return nil, &usererr.Error{Msg: "Vars plugins in Python need ansible-core on the controller, and there is none.", Help: "`volant setup` installs one."}
+		return nil, &usererr.Error{Msg: "Python vars plugins require ansible-core on the controller, and it was not found.", Help: "Run `volant setup` to install it."}
 	}
 	return h.Vars(v.ctx, q)
 }

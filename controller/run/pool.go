@@ -36,7 +36,7 @@ func (p *Project) pooling() (*fleet.Pooling, error) {
 	text := p.Config.String("VOLANT_KEEP_CONNECTIONS")
 	set, err := parseIdle(text)
 	if text != "auto" && err != nil {
-		return nil, usererr.New(usererr.Options, value.Pos{}, "keep_connections is %q. It must be auto, no, or a time such as 15m.", text)
+		return nil, usererr.New(usererr.Options, value.Pos{}, "keep_connections is %q. It must be auto, no, or a duration such as 15m.", text)
 	}
 	if text != "auto" && set == 0 || p.Program == "" || !p.fastPaths() {
 		return nil, nil
@@ -54,7 +54,7 @@ func (p *Project) pooling() (*fleet.Pooling, error) {
 func parseKeepBecome(text string) (time.Duration, error) {
 	keep, err := parseIdle(text)
 	if err != nil || keep > 0 && keep < time.Second || keep > wire.MaxKeepBecome*time.Second {
-		return 0, usererr.New(usererr.Options, value.Pos{}, "keep_become is %q. It must be no, or a time from 1s to 1h, such as 15m.", text)
+		return 0, usererr.New(usererr.Options, value.Pos{}, "keep_become is %q. It must be no, or a duration from 1s to 1h, such as 15m.", text)
 	}
 	return keep, nil
 }
@@ -69,7 +69,7 @@ func parseIdle(text string) (time.Duration, error) {
 	}
 	d, err := time.ParseDuration(text)
 	if d < 0 {
-		return 0, errors.New("a negative time")
+		return 0, errors.New("the duration is negative")
 	}
 	return d, err
 }

@@ -29,7 +29,7 @@ func (c *pythonCache) use(do func(f *plugins.Facts) error) {
 	if failed {
 		return
 	}
-	err := error(&usererr.Error{Msg: "there is no ansible-core to run it"})
+	err := error(&usererr.Error{Msg: "it requires ansible-core, which was not found"})
 	if c.p.plugins != nil {
 		err = do(c.p.plugins.Facts(c.name))
 	}
@@ -40,7 +40,7 @@ func (c *pythonCache) use(do func(f *plugins.Facts) error) {
 	defer c.mu.Unlock()
 	if !c.failed {
 		c.failed = true
-		c.p.tell().Warning(&usererr.Error{Msg: "The cache plugin " + value.Repr(c.name) + " failed, and facts are not kept.", Cause: err})
+		c.p.tell().Warning(&usererr.Error{Msg: "The cache plugin " + value.Repr(c.name) + " failed, so facts are not cached.", Cause: err})
 	}
 }
 

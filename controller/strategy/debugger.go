@@ -120,7 +120,7 @@ func (b *batch) debugger(ctx context.Context, j *running, o *task.Outcome) (redo
 			case err != nil:
 				tell.Print("***" + usererr.Brief(err))
 			case !ok:
-				tell.Print("***there is no command " + command + ": p EXPRESSION (Jinja, over host, result, task and task_vars), " +
+				tell.Print("***unknown command " + command + ": p EXPRESSION (Jinja, over host, result, task and task_vars), " +
 					"task.args[KEY] = EXPRESSION, task_vars[KEY] = EXPRESSION, u(pdate_task), c(ontinue), r(edo), q(uit)")
 			}
 		}

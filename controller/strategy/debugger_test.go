@@ -48,7 +48,7 @@ func TestDebuggerRedo(t *testing.T) {
 	want := []string{
 		`fatal: [h1]: FAILED! => {"changed": true, "msg": "non-zero return code", "rc": 7}`,
 		"TASK: Try", "8", "'h1'", "'true'", "***'nosuch' is undefined",
-		"***there is no command bla: p EXPRESSION (Jinja, over host, result, task and task_vars), " +
+		"***unknown command bla: p EXPRESSION (Jinja, over host, result, task and task_vars), " +
 			"task.args[KEY] = EXPRESSION, task_vars[KEY] = EXPRESSION, u(pdate_task), c(ontinue), r(edo), q(uit)",
 		`fatal: [h1]: FAILED! => {"changed": true, "msg": "non-zero return code", "rc": 7}`, "changed: [h1]", "ok: [h1] => {",
 		"h1                         : ok=2    changed=1    unreachable=0    failed=0    skipped=0    rescued=0    ignored=0",

@@ -154,7 +154,7 @@ func TestAddedHostsKeepTheMark(t *testing.T) {
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			_, out, err := run(t.Context(), t, "h1\nh2\n", tt.site, hostile)
-			if err != nil || !strings.Contains(out, "a controller file a host chose is never read") {
+			if err != nil || !strings.Contains(out, "hosts may not select files on the controller") {
 				t.Errorf("err %v, shown:\n%s", err, out)
 			}
 		})
@@ -163,7 +163,7 @@ func TestAddedHostsKeepTheMark(t *testing.T) {
 		_, out, err := run(t.Context(), t, "h1\n", strings.Replace(begin, "register: said", "register: said\n    - add_host: {name: new, v: ../nosuch.yml, w: \"{{ said.stdout }}\"}", 1)+`
     - include_tasks: "{{ hostvars['new'].v }}"
 `, hostile)
-		if err != nil || strings.Contains(out, "never read") {
+		if err != nil || strings.Contains(out, "hosts may not select") {
 			t.Errorf("err %v, shown:\n%s", err, out)
 		}
 	})

@@ -507,7 +507,7 @@ func TestAnotherWayWithoutFacts(t *testing.T) {
 		t.Fatal(err)
 	}
 	_, out, err := runIn(t.Context(), t, dir, "a\nb\n", site, newWorld(), skip, func(o *strategy.Options) { o.Resume.Journal, o.Resume.Past, o.Resume.BootID = w, past, "controller" })
-	if err == nil || !strings.Contains(err.Error(), "on a it takes another way than before") {
+	if err == nil || !strings.Contains(err.Error(), "on a it reaches different tasks than before") {
 		t.Errorf("%v\n%s", err, out)
 	}
 }

@@ -272,7 +272,7 @@ func TestUnreachableAndLost(t *testing.T) {
 	}
 	want := []string{
 		`fatal: [a]: UNREACHABLE! => {"changed": false, "msg": "Task failed: no route", "unreachable": true}`,
-		`fatal: [b]: FAILED! => {"changed": false, "msg": "Task failed: The agent on this host stopped while the task ran; it may or may not have completed."}`,
+		`fatal: [b]: FAILED! => {"changed": false, "msg": "Task failed: The agent on this host stopped while the task was running; it may or may not have completed."}`,
 		"changed: [c]", "changed: [c]",
 	}
 	if diff := cmp.Diff(want, lines(out, "fatal", "changed")); diff != "" {
@@ -344,7 +344,7 @@ func TestResultsOfHostsAreMarked(t *testing.T) {
 	if !strings.Contains(out, `"msg": "{{ 1 + 1 }}"`) {
 		t.Error("what a host sent was rendered", out)
 	}
-	if !strings.Contains(out, "a controller file a host chose is never read") {
+	if !strings.Contains(out, "hosts may not select files on the controller") {
 		t.Error("a host chose a controller file", out)
 	}
 }

@@ -153,7 +153,7 @@ func lines(s string) *value.List {
 func answered(got *value.Dict) (actions.Result, error) {
 	rc, ok := got.Lookup("rc").(int64)
 	if !ok {
-		return nil, errors.New("the host answered a command line without a return code")
+		return nil, errors.New("the host's response to a command has no return code")
 	}
 	out, _ := got.Str("stdout")
 	errs, _ := got.Str("stderr")

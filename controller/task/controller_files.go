@@ -35,7 +35,7 @@ func (it *item) mayChoose(arg, name string) error {
 	if arg == "_raw_params" {
 		what = "file"
 	}
-	msg := "the " + what + " of this task was named by a managed host, and a controller file a host chose is never read: " + value.Repr(name)
+	msg := "the " + what + " of this task was named by a managed host, and hosts may not select files on the controller: " + value.Repr(name)
 	if source := it.args.Source[arg]; source != "" {
 		msg += ". " + template.Advice(source, it.sourceOf(source))
 	}

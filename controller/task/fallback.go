@@ -47,7 +47,7 @@ func (h *managedHost) lacksWorker(ctx context.Context, err error) bool {
 	}
 	h.Verbose(3, "<"+h.targetName()+"> BECOME "+value.Repr(f.Text))
 	h.warn(events.Warning{Msg: fmt.Sprintf("ansible-core runs the tasks of the become user %s where that user cannot run the agent's program, which is slower. "+
-		"Allow programs in /var/tmp, or let the login become root with sudo. -vvv shows the cause.", value.Repr(t.Become.User))})
+		"Allow execution in /var/tmp, or let the login user become root with sudo. Use -vvv to see the cause.", value.Repr(t.Become.User))})
 	h.agentless = true
 	return true
 }
@@ -68,7 +68,7 @@ func (h *managedHost) CallExecutor(ctx context.Context, call *value.Dict) (actio
 func (h *managedHost) explainNoAgent(err error) error {
 	cause := bootstrap.Lasting(err)
 	if h.resolved == ask.Module && (cause != nil || errors.As(err, new(*reach.NotBuiltIn))) {
-		return errors.New("this host has no agent, and only agents answer questions")
+		return errors.New("queries require an agent, and this host has none")
 	}
 	if cause == nil {
 		return err

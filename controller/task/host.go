@@ -317,7 +317,7 @@ func (h *managedHost) Tree(ctx context.Context, args *value.Dict, files ...stage
 	}
 	done, ok := res.Lookup("done").(int64)
 	if !ok {
-		return ans, errors.New("the host does not say how much of a directory it did")
+		return ans, errors.New("the host did not report how many files of the directory it processed")
 	}
 	ans.Done, ans.Changed = int(done), res.Bool("changed")
 	if failed, ok := res.Lookup("result").(*value.Dict); ok {

@@ -31,7 +31,7 @@ func (it *item) start(ctx context.Context, run *actions.Run) (res actions.Result
 		case err == nil && interpreterMissing(res): // native modules need none
 			it.warnNotKept("the Python interpreter was not found")
 		case e.Refused && builtIn && run.Local: // the agent starts modules without a shell
-			it.warnNotKept("a local task uses text of a managed host")
+			it.warnNotKept("a local task uses text from a managed host")
 		default:
 			return res, false, err
 		}

@@ -143,7 +143,7 @@ func (h *managedHost) sendError(ctx context.Context, err error) error {
 				limit = min(limit, c.Int("VOLANT_MAX_RESULT"))
 			}
 			told := *f
-			told.Text += fmt.Sprintf(" That is %d bytes; VOLANT_MAX_RESULT sets it.", limit)
+			told.Text += fmt.Sprintf(" The limit is %d bytes; set VOLANT_MAX_RESULT to raise it.", limit)
 			return &told
 		}
 		return f
@@ -164,7 +164,7 @@ func (h *managedHost) connect(ctx context.Context) error {
 		t.Fleet.Fallback, t.NoFallback = min(t.Fleet.Fallback, fleet.ToTransient), "The task has started with an agent, so ansible-core does not repeat it."
 	}
 	if h.runner.opt.Transport == nil {
-		return errors.New("no way to reach hosts")
+		return errors.New("no connection method is configured")
 	}
 	begin := time.Now()
 	if t.Local {

@@ -135,7 +135,7 @@ func (c *cache) save() error {
 	for path, f := range c.files {
 		record, err := cbor.Marshal(f)
 		if err != nil {
-			return fmt.Errorf("writing the union's cache: %w", err)
+			return fmt.Errorf("writing the union cache: %w", err)
 		}
 		put(path, record)
 	}
@@ -145,16 +145,16 @@ func (c *cache) save() error {
 		}
 	}
 	if err := os.MkdirAll(filepath.Dir(c.path), 0o700); err != nil {
-		return fmt.Errorf("writing the union's cache: %w", err)
+		return fmt.Errorf("writing the union cache: %w", err)
 	}
 	f, err := os.CreateTemp(filepath.Dir(c.path), ".union-*")
 	if err != nil {
-		return fmt.Errorf("writing the union's cache: %w", err)
+		return fmt.Errorf("writing the union cache: %w", err)
 	}
 	defer os.Remove(f.Name()) // gone already when all went well
 	_, err = f.Write(b)
 	if err = errors.Join(err, f.Close(), os.Rename(f.Name(), c.path)); err != nil {
-		return fmt.Errorf("writing the union's cache: %w", err)
+		return fmt.Errorf("writing the union cache: %w", err)
 	}
 	c.dirty = false
 	return nil
@@ -170,7 +170,7 @@ func (c *cache) file(path string) (*fact, error) {
 		return nil, err
 	}
 	if !st.Mode().IsRegular() || st.Size() > maxModuleFile {
-		return nil, fmt.Errorf("reading %s: not a file of usable size", path)
+		return nil, fmt.Errorf("reading %s: not a regular file, or too large", path)
 	}
 	c.mu.Lock()
 	f := c.known(path)

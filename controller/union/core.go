@@ -27,9 +27,9 @@ type MissingError struct{ Looked []string }
 
 // Error is fit to be shown to the user.
 func (e *MissingError) Error() string {
-	return "ansible-core was not found (looked at " + strings.Join(e.Looked, ", ") + "). " +
-		"Run `volant setup` to install ansible-core for Volant alone, " +
-		"or name an installed one with VOLANT_ANSIBLE_CORE or `ansible_core` in the [volant] section of ansible.cfg."
+	return "ansible-core was not found (searched " + strings.Join(e.Looked, ", ") + "). " +
+		"Run `volant setup` to install a private copy of ansible-core for Volant, " +
+		"or select an existing installation with VOLANT_ANSIBLE_CORE or `ansible_core` in the [volant] section of ansible.cfg."
 }
 
 var versionLine = lazyregexp.New(`(?m)^__version__ = ['"]([^'"]+)['"]`)
@@ -45,7 +45,7 @@ func FindCore(p Places) (*Core, error) {
 		}
 		c := coreAt(named.dir, named.from)
 		if c == nil {
-			return nil, fmt.Errorf("%s names %s, where there is no ansible-core", named.from, named.dir)
+			return nil, fmt.Errorf("%s is set to %s, which does not contain ansible-core", named.from, named.dir)
 		}
 		return c, nil
 	}

@@ -110,7 +110,7 @@ func (s *Setup) InstallOffline(ctx context.Context, dir string) (*Core, []string
 	switch {
 	case slices.ContainsFunc(versions, func(v string) bool { return strings.HasPrefix(v, series+".") }):
 	case len(versions) == 0:
-		return nil, nil, fmt.Errorf("%s has no wheels of ansible-core: `volant setup --bundle FILE` makes an archive with them, or: pip download '%s'", dir, requirement(s.Version))
+		return nil, nil, fmt.Errorf("%s contains no ansible-core wheels: create an archive with `volant setup --bundle FILE`, or run: pip download '%s'", dir, requirement(s.Version))
 	case s.Version != "":
 		return nil, nil, fmt.Errorf("%s has ansible-core %s, not %s", dir, strings.Join(versions, " and "), s.Version)
 	default:

@@ -60,7 +60,7 @@ func (s *Setup) Install(ctx context.Context) (*Core, error) {
 	fresh := s.Dir + ".new"
 	defer os.RemoveAll(fresh) //nolint:errcheck // the next attempt clears it
 	if err := runTool(ctx, s.Out, python, "-m", "venv", "--clear", fresh); err != nil {
-		return nil, fmt.Errorf("making a virtual environment with %s (Debian and Ubuntu have it in python3-venv): %w", python, err)
+		return nil, fmt.Errorf("creating a virtual environment with %s (on Debian and Ubuntu, install python3-venv): %w", python, err)
 	}
 	if err := s.pipInstall(ctx, fresh).Run(); err != nil {
 		return nil, fmt.Errorf("installing %s with %s: %w", requirement(s.Version), python, err)
@@ -138,7 +138,7 @@ func (s *Setup) findPython(ctx context.Context) (string, error) {
 	if usable {
 		return "python3", nil
 	}
-	return "", fmt.Errorf("%s, and none was found: install it, or name it with --python", needs)
+	return "", fmt.Errorf("%s, and none was found: install it, or select it with --python", needs)
 }
 
 // probePython returns the version of a Python, such as "3.13", and whether it is at least oldest.
@@ -166,7 +166,7 @@ func lockDirectory(dir string) (*os.File, error) {
 	}
 	// Some network file systems have no locks.
 	if err := unix.Flock(int(f.Fd()), unix.LOCK_EX|unix.LOCK_NB); errors.Is(err, unix.EWOULDBLOCK) {
-		return nil, errors.Join(fmt.Errorf("another `volant setup` is working in %s", dir), f.Close())
+		return nil, errors.Join(fmt.Errorf("another `volant setup` is running in %s", dir), f.Close())
 	}
 	return f, nil
 }
@@ -189,7 +189,7 @@ func (s *Setup) keepAdditions(ctx context.Context, oldSite, env, site string) er
 		if err := s.pipInstall(ctx, env, name).Run(); ctx.Err() != nil {
 			return ctx.Err()
 		} else if err != nil {
-			_, _ = fmt.Fprintf(s.Out, "[WARNING]: The Python package %s could not be installed again. Run: %s/bin/pip install %[1]s\n", name, s.Dir)
+			_, _ = fmt.Fprintf(s.Out, "[WARNING]: The Python package %s could not be reinstalled. Run: %s/bin/pip install %[1]s\n", name, s.Dir)
 		}
 	}
 	return nil

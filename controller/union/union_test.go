@@ -327,7 +327,7 @@ for sub in ('module_utils', 'modules'):
 }
 
 func TestFindCore(t *testing.T) {
-	if _, err := FindCore(Places{Env: t.TempDir()}); err == nil || !strings.Contains(err.Error(), "there is no ansible-core") {
+	if _, err := FindCore(Places{Env: t.TempDir()}); err == nil || !strings.Contains(err.Error(), "does not contain ansible-core") {
 		t.Errorf("empty directory: %v", err)
 	}
 	var missing *MissingError

@@ -22,13 +22,13 @@ func TestFullDisk(t *testing.T) {
 		want  []string
 	}{
 		"to the end": {false, []string{
-			"This run could not have been resumed: writing the journal of the run: ",
+			"The journal needed to resume this run is incomplete: writing the run journal: ",
 			"[WARNING]: Lines of the log are missing: ",
 			"Could not create retry file '",
 			"error in 'jsonfile' cache plugin while trying to write to '",
 		}},
 		"for a while": {true, []string{
-			"This run could not have been resumed: writing the journal of the run: ",
+			"The journal needed to resume this run is incomplete: writing the run journal: ",
 			"[WARNING]: Lines of the log are missing: ",
 			"error in 'jsonfile' cache plugin while trying to write to '",
 		}},

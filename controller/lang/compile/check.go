@@ -52,7 +52,7 @@ func Report(list []Refusal, warn bool, sink usererr.Sink) error {
 	}
 	return &usererr.Error{
 		Kind: usererr.Parser,
-		Msg:  "Nothing was started, since this project uses what Volant does not have:\n" + strings.Join(lines, "\n"),
-		Help: "With --unsupported=warn it runs, and such a statement fails when it is reached.",
+		Msg:  "Nothing was started, because this project uses features that Volant does not support:\n" + strings.Join(lines, "\n"),
+		Help: "Use --unsupported=warn to run anyway; an unsupported statement then fails when it is reached.",
 	}
 }

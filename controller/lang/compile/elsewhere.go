@@ -99,13 +99,13 @@ func Strategy(name string) string {
 func (f *preflight) strategy(name, from string, pos value.Pos) {
 	if own := Strategy(name); own != name && !f.seen["strategy "+name] {
 		f.report(nil, "strategy", name, "", true, pos)
-		f.out[len(f.out)-1].Note = fmt.Sprintf("The strategy '%s' means '%s' here: hosts are worked on by Volant's agent.", name, own)
+		f.out[len(f.out)-1].Note = fmt.Sprintf("The strategy '%s' runs as '%s', using Volant's agent.", name, own)
 		return
 	}
 	if d, ok := f.support.(Deriver); ok && !f.seen["strategy "+name] {
 		if base := d.StrategyBase(name); base != "" {
 			f.report(nil, "strategy", name, "", true, pos)
-			f.out[len(f.out)-1].Note = fmt.Sprintf("The strategy '%s' runs as '%s', from which it derives. What it changes of that is left out.", name, base)
+			f.out[len(f.out)-1].Note = fmt.Sprintf("The strategy '%s' runs as '%s', from which it derives. Its own changes to that strategy are ignored.", name, base)
 			return
 		}
 	}

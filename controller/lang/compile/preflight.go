@@ -57,7 +57,7 @@ func (r Refusal) Text() string {
 		from = " (" + r.From + ")"
 	}
 	if r.Kind == "strategy" {
-		then = "the run ends where it is reached"
+		then = "the run stops if it is reached"
 	}
 	if r.Unknown {
 		return fmt.Sprintf("No %s plugin named '%s'%s is installed; %s.", r.Kind, r.Name, from, then)

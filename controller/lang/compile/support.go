@@ -32,7 +32,7 @@ var _ Support = (*Have)(nil)
 
 var builtInActions = sync.OnceValue(actions.Names)
 
-const notLoaded = "it is a Python plugin of a kind that Volant does not load"
+const notLoaded = "Volant does not load this type of Python plugin"
 
 // Action implements Support.
 func (h *Have) Action(resolved string, collections []string) string {
@@ -80,7 +80,7 @@ func (h *Have) Unpackable(resolved string, collections []string) bool {
 
 // missing says that there is no ansible-core, and how to get one.
 func (h *Have) missing() string {
-	return "it needs ansible-core, and none was found; `volant setup` installs one"
+	return "it requires ansible-core, which was not found; run `volant setup` to install it"
 }
 
 // noPython says why a plugin in Python does not run that is of a kind that does.
@@ -88,7 +88,7 @@ func (h *Have) noPython() string {
 	if h.Catalog.Union == nil {
 		return h.missing()
 	}
-	return "it is a Python plugin, and no python3 was found to run it"
+	return "it is a Python plugin, and python3 was not found"
 }
 
 // Plugin implements Support.

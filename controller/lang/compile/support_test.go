@@ -25,7 +25,7 @@ func TestWhyPython(t *testing.T) {
 	})
 	with := &Catalog{Union: union.New(union.Options{Core: core(t), Collections: []string{filepath.Join(dir, "collections")}})}
 	python := &Catalog{Union: with.Union, Actions: func(n string) bool { return n == "ansible.legacy.own" || n == "acme.tools.driven" }}
-	const setup, noPython, notLoaded = "`volant setup`", "no python3 was found", "does not load"
+	const setup, noPython, notLoaded = "`volant setup`", "python3 was not found", "does not load"
 	for name, tt := range map[string]struct {
 		h    *Have
 		want map[string]string // by kind and name; "" for no refusal

@@ -36,7 +36,7 @@ func (c *CheckMode) Unjudged(t *playbook.Task, kw playbook.Keywords) string {
 	why, cause := c.depends(t, kw, gives), place
 	if why != "" {
 		cause = c.unsure[why]
-		why = fmt.Sprintf("It depends on %s, which check mode does not know: it skips the task at %s.", why, cause)
+		why = fmt.Sprintf("It depends on %s, which is unknown because check mode skips the task at %s.", why, cause)
 	} else if !runsAnyway(kw) {
 		why = c.skipped(t, kw)
 	} else if escapes, _ := EscapesCheckMode(t, kw); escapes && c.Strict {
@@ -82,7 +82,7 @@ func (c *CheckMode) skipped(t *playbook.Task, kw playbook.Keywords) string {
 		if name != "raw" && (t.Args.Has("creates") || t.Args.Has("removes") || strings.Contains(value.Str(t.Args.Lookup("_raw_params")), "creates=")) {
 			return ""
 		}
-		return "Check mode skips it: nobody knows what a command would do. `creates` or `removes` tell; `check_mode: false` runs it also then."
+		return "Check mode skips it because the effect of a command is unknown. Add `creates` or `removes`, or set `check_mode: false` to run it in check mode."
 	}
 	if c.Names != nil && !c.Names.ChecksMode(t.Resolved, texts(kw.List(playbook.Collections))) {
 		return fmt.Sprintf("Check mode skips it: the module %s does not support it.", name)

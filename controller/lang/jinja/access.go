@@ -29,7 +29,7 @@ func (c *Context) Read(v any) (any, error) {
 			return r, nil
 		}
 		if x.Decrypt == nil {
-			return c.marker(value.ValueErrorf("no way to decrypt"))
+			return c.marker(value.ValueErrorf("no vault secret is available"))
 		}
 		s, err := x.Decrypt()
 		if err != nil {

@@ -167,7 +167,7 @@ func (l *Loader) loadRole(u *roleUse, p *Play, opt roleOptions) (*Role, error) {
 	defer func() { l.loading = l.loading[:len(l.loading)-1] }()
 	if l.depth++; l.depth > maxDepth {
 		if !slices.Contains(l.loading[:len(l.loading)-1], u.path) {
-			return nil, usererr.New(usererr.Generic, u.pos, "Roles depend on one another more than %d deep, which is the limit.", maxDepth)
+			return nil, usererr.New(usererr.Generic, u.pos, "Role dependencies are nested deeper than the limit of %d.", maxDepth)
 		}
 		return nil, usererr.New(usererr.Generic, u.pos, "A recursion loop was detected with the roles specified. "+
 			"Make sure child roles do not have dependencies on parent roles").Because(

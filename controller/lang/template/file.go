@@ -304,7 +304,7 @@ func (s *Scope) loader() jinja.Loader {
 // Load implements jinja.Loader.
 func (l *fileLoader) Load(c *jinja.Context, name, _ string) (*jinja.Template, error) {
 	if c.Untrusted() && !trust.Known(name) && !SafeName(name) {
-		return nil, l.s.refusal("the template " + value.Repr(name) + " was named by a managed host, and a controller file a host chose is never read")
+		return nil, l.s.refusal("the template " + value.Repr(name) + " was named by a managed host, and hosts may not select files on the controller")
 	}
 	for _, part := range strings.Split(name, "/") {
 		if part == ".." {

@@ -20,7 +20,7 @@ func (s *Scope) MayRead(who, name string, from ...any) error {
 	if !s.mark || trust.Known(name) || SafeName(name) || len(from) > 0 && trust.All(value.ListOf(from...)) {
 		return nil
 	}
-	return s.refusal("the file " + value.Repr(name) + " of this " + who + " was named by a managed host, and a controller file a host chose is never read")
+	return s.refusal("the file " + value.Repr(name) + " of this " + who + " was named by a managed host, and hosts may not select files on the controller")
 }
 
 // mayRun is MayRead for a command.
@@ -28,7 +28,7 @@ func (s *Scope) mayRun(who, command string) error {
 	if !s.mark || trust.Known(command) {
 		return nil
 	}
-	return s.refusal("the command of this " + who + " was named by a managed host, and a command a host chose is never run on the controller")
+	return s.refusal("the command of this " + who + " was named by a managed host, and hosts may not select commands to run on the controller")
 }
 
 func (s *Scope) refusal(msg string) error {
@@ -49,7 +49,7 @@ func Advice(variable, where string) string {
 	if where != "" {
 		from += " (" + where + ")"
 	}
-	return from + " holds text that a managed host sent. If the host may choose here, add `volant_trust: [" + variable + "]` to the vars of this task."
+	return from + " contains text that a managed host sent. To trust this value, add `volant_trust: [" + variable + "]` to the vars of this task."
 }
 
 // SafeName reports whether a host that influenced a name chose no more than

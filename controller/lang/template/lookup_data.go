@@ -217,7 +217,7 @@ func randomChoice(l *LookupCall) ([]any, error) {
 	}
 	n, err := rand.Int(rand.Reader, big.NewInt(int64(len(l.Terms))))
 	if err != nil {
-		return nil, fmt.Errorf("drawing a random number: %w", err)
+		return nil, fmt.Errorf("generating a random number: %w", err)
 	}
 	return []any{l.Terms[n.Int64()]}, nil
 }

@@ -17,7 +17,7 @@ import (
 const PythonURLLookup = "ansible.builtin.url"
 
 // errDigest means that the server asked for Digest authentication, which only the Python lookup has.
-var errDigest = errors.New("the server asks for Digest authentication, which requires ansible-core")
+var errDigest = errors.New("the server requests Digest authentication, which requires ansible-core")
 
 // urlOptions returns the options of the url lookup. Those that the call omits come from
 // variables, the environment or the [url_lookup] section, in that order.

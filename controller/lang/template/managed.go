@@ -6,7 +6,7 @@ import (
 	"volant/internal/py/value"
 )
 
-var errManagedField = errors.New("the fields of the setting ansible_managed have no parts")
+var errManagedField = errors.New("the fields in the ansible_managed setting do not support attributes or indexes")
 
 // managedText fills in the fields of DEFAULT_MANAGED_STR, which is a format of
 // Python's str.format. They become templates, so that a file's name cannot be

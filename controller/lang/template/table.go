@@ -97,21 +97,21 @@ type Row struct {
 
 // differences are what we do otherwise, on purpose.
 var differences = map[string]string{
-	"filter union":                "keeps the order of first appearance; the reference's order changes from run to run",
+	"filter union":                "keeps the order of first appearance; ansible-core's order changes from run to run",
 	"filter intersect":            "keeps the first list's order",
 	"filter difference":           "keeps the first list's order",
 	"filter symmetric_difference": "keeps the order of first appearance",
 	"filter unique":               "",
 	"filter password_hash":        "needs neither passlib nor libxcrypt, and always offers `yescrypt`",
-	"filter fileglob":             "sorted; the reference gives the directory's order",
-	"filter hash":                 "the shake and sm3 algorithms are not offered",
-	"filter regex_replace":        "a match may take 5 seconds at most",
-	"filter regex_search":         "a match may take 5 seconds at most",
-	"filter regex_findall":        "a match may take 5 seconds at most",
-	"lookup fileglob":             "sorted; the reference gives the directory's order",
+	"filter fileglob":             "sorted; ansible-core returns the directory's order",
+	"filter hash":                 "the shake and sm3 algorithms are not supported",
+	"filter regex_replace":        "a match times out after 5 seconds",
+	"filter regex_search":         "a match times out after 5 seconds",
+	"filter regex_findall":        "a match times out after 5 seconds",
+	"lookup fileglob":             "sorted; ansible-core returns the directory's order",
 	"lookup url":                  "`use_gssapi`, `ciphers`, `.netrc` and Digest authentication require ansible-core; otherwise credentials and cookies do not follow a redirect to another domain",
-	"lookup pipe":                 "ends with the task; a command that a managed host's value is part of is refused",
-	"lookup lines":                "ends with the task; a command that a managed host's value is part of is refused",
+	"lookup pipe":                 "ends with the task; a command that contains a value from a managed host is refused",
+	"lookup lines":                "ends with the task; a command that contains a value from a managed host is refused",
 }
 
 // Compatibility lists every filter, test and lookup of ansible-core by kind

@@ -68,7 +68,7 @@ func decodeFacts(b []byte, plain bool) (*value.Dict, error) {
 	}
 	facts, ok := typed(v).(*value.Dict)
 	if !ok {
-		return nil, errors.New("the facts are no mapping")
+		return nil, errors.New("the facts are not a mapping")
 	}
 	return facts, nil
 }

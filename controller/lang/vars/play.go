@@ -82,7 +82,7 @@ func (p *Play) varsFiles(ctx context.Context, c *Context) ([]*value.Dict, error)
 			}
 			if marked && !template.SafeName(name) {
 				return nil, usererr.New(usererr.Generic, value.PosOf(n),
-					"the file %s of `vars_files` was named by a managed host, and a controller file a host chose is never read", value.Repr(name))
+					"the file %s of `vars_files` was named by a managed host, and hosts may not select files on the controller", value.Repr(name))
 			}
 			path, ok := findIn([]string{p.play.Dir}, "vars", name, p.store.opt.Home)
 			if !ok {

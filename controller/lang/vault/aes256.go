@@ -115,7 +115,7 @@ func (v *Vault) decryptBody(body []byte, secret Secret) ([]byte, error) {
 func stream(k *keys, in []byte) ([]byte, error) {
 	block, err := aes.NewCipher(k.cipher)
 	if err != nil {
-		return nil, fmt.Errorf("making the vault cipher: %w", err)
+		return nil, fmt.Errorf("creating the vault cipher: %w", err)
 	}
 	out := make([]byte, len(in))
 	cipher.NewCTR(block, k.iv).XORKeyStream(out, in)

@@ -127,7 +127,7 @@ func ask(term Terminal, id, source string, fresh bool) ([]byte, error) {
 			return nil, &usererr.Error{Msg: "EOFError (ctrl-d) on prompt for (" + id + ")"}
 		}
 		if err != nil {
-			return nil, fmt.Errorf("asking for the vault password: %w", err)
+			return nil, fmt.Errorf("prompting for the vault password: %w", err)
 		}
 		if text == "" {
 			return nil, &usererr.Error{Msg: "Invalid vault password was provided"}

@@ -172,7 +172,7 @@ func TestOtherEncodings(t *testing.T) {
 		"{\"city\": \"Z\xfcrich\"}\n":  `'utf-8' codec can't encode character '\udcfc' in position 11: surrogates not allowed`,
 		"ö: Z\xfcrich\n":               `'utf-8' codec can't encode character '\udcfc' in position 4: surrogates not allowed`,
 		"\xff\xfec\x00i\x00:\x00 \x00": `'utf-8' codec can't encode characters in position 0-1: surrogates not allowed`,
-		"a: 1\n\ufeffb: 2\n":           `unacceptable character #xfeff: a byte order mark is allowed at the beginning only in "<unicode string>", position 5`,
+		"a: 1\n\ufeffb: 2\n":           `unacceptable character #xfeff: a byte order mark is allowed only at the start of the file in "<unicode string>", position 5`,
 	} {
 		if v, err := Load([]byte(text), Options{}); err == nil || err.Error() != "YAML parsing failed: "+want {
 			t.Errorf("%q: %v, %v; want %s", text, v, err, want)

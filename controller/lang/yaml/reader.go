@@ -38,7 +38,7 @@ func blankMarks(data []byte) ([]byte, error) {
 		}
 		line, _, _ := bytes.Cut(data[at:], []byte("\n"))
 		if line = bytes.TrimSpace(line); len(line) > 0 && line[0] != '#' {
-			return nil, unacceptable(0xfeff, "a byte order mark is allowed at the beginning only", i)
+			return nil, unacceptable(0xfeff, "a byte order mark is allowed only at the start of the file", i)
 		}
 		if !copied {
 			data, copied = bytes.Clone(data), true

@@ -21,8 +21,11 @@ var began = time.Now()
 var phases = []string{"queue", "render", "union", "connect", "wire", "host", "barrier"}
 
 // phaseNotes say what the phases are.
-const phaseNotes = "queue: until the host's turn; render: templates and conditions; union: finding modules; connect: until the link was up;\n" +
-	"wire: to the host and back; host: the module's work; barrier: waiting for other hosts"
+const phaseNotes = "queue: waiting to start; render: templates and conditions; union: finding modules; connect: waiting for the connection;\n" +
+	"wire: network round trips; host: module execution; barrier: waiting for other hosts"
+
+// displayNames rewords execution paths for the table. The JSON form has them as released.
+var displayNames = strings.NewReplacer("handed back:", "fallback:", "no answer", "no response")
 
 type spent map[string]time.Duration
 
@@ -231,11 +234,11 @@ func (p *Profile) Report(w io.Writer) {
 		}
 		fmt.Fprintln(w)
 	}
-	fmt.Fprintf(w, "\n%9s %9s %9s %9s %6s  %s\n", "time", "render", "wire", "host", "hosts", "task, and how it ran")
+	fmt.Fprintf(w, "\n%9s %9s %9s %9s %6s  %s\n", "time", "render", "wire", "host", "hosts", "task and execution path")
 	for _, t := range p.tasks {
 		fmt.Fprintf(w, "%9s %9s %9s %9s %6d  %s\n", secs(t.took()), secs(t.spent["render"]), secs(t.spent["wire"]), secs(t.spent["host"]), t.hosts, t.name)
 		for _, way := range t.sorted() {
-			fmt.Fprintf(w, "%48s%s\n", "", way)
+			fmt.Fprintf(w, "%48s%s\n", "", displayNames.Replace(way))
 		}
 		early := ""
 		if t.readAhead > 0 {

@@ -33,7 +33,7 @@ func TestProfile(t *testing.T) {
 	}
 	text := feed(New("text"))
 	for _, want := range []string{
-		"copy it", "native, 2 times", "python (handed back: validate), 2 times", "no answer, 2 times",
+		"copy it", "native, 2 times", "python (fallback: validate), 2 times", "no response, 2 times",
 		"6 sub-tasks, 8 round trips, 24 MB sent, 10 bytes received", "skipped",
 	} {
 		if !strings.Contains(text, want) {

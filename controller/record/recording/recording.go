@@ -173,7 +173,7 @@ func (c *Recording) Report(j *run.Project, given string) error {
 	}
 	s, err := c.dir.SenderOf(c.r.ID(), server)
 	if err != nil {
-		j.Display.Note("The record of this run is not sent: %s", err)
+		j.Display.Note("The record of this run will not be sent: %s", err)
 		return nil
 	}
 	ctx, cancel := context.WithCancel(context.Background())
@@ -196,7 +196,7 @@ func (s *sending) end() error {
 	case err := <-s.done:
 		return err
 	case <-time.After(sentWithin):
-		return errors.New("the server takes too long; a later run sends it")
+		return errors.New("the server did not respond in time; a later run will send it")
 	}
 }
 
@@ -388,7 +388,7 @@ func (c *Recording) End(env run.Surroundings, code int, err error) string {
 	}
 	text := ""
 	if err := c.r.Close(code, c.recap, err, state); err != nil {
-		text = fmt.Sprintf("The record of this run is not complete: %s", err)
+		text = fmt.Sprintf("The record of this run is incomplete: %s", err)
 	}
 	if err := c.sending.end(); err != nil && text == "" {
 		text = fmt.Sprintf("The record of this run was not sent: %s", err)

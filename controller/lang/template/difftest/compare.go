@@ -77,7 +77,7 @@ func (o *Ours) Render(ctx context.Context, text string) (Answer, error) {
 	}
 	vars, ok := written(d).(*value.Dict)
 	if !ok {
-		return Answer{}, errors.New("the variables are no mapping")
+		return Answer{}, errors.New("the variables are not a mapping")
 	}
 	s := o.engine.Scope(ctx, dictVars{vars}, template.ScopeOptions{SearchPath: []string{o.dir}, Basedir: o.dir})
 	v, _, err := s.Render(value.NewTemplate(text, value.Pos{}))
