@@ -5,7 +5,7 @@ groups:
       - alert: VolantRunFailed
         expr: volant_run_success{check="false", playbook!="ad hoc"} == 0
         annotations:
-          summary: "The last run of {{ $labels.playbook }} failed. On the controller: volant runs show last"
+          summary: "The last run of {{ $labels.playbook }} failed. For details, run on the controller: volant runs show last"
       # Name the runs that are scheduled.
       - alert: VolantNoSuccess
         expr: time() - volant_run_last_success_timestamp_seconds{check="false", playbook=~"site.yml|backup.yml"} > 26 * 3600
@@ -14,7 +14,7 @@ groups:
       - alert: VolantRunMissing
         expr: absent(volant_run_success{check="false", playbook="site.yml"})
         annotations:
-          summary: "site.yml never wrote its metrics, or the file is gone."
+          summary: "The metrics file of site.yml is missing."
       - alert: VolantHostsUnreachable
         expr: volant_run_hosts{status="unreachable"} > 0
         annotations:
@@ -22,55 +22,55 @@ groups:
       - alert: VolantDrift
         expr: volant_run_changed_tasks{check="true"} > 0
         annotations:
-          summary: "Hosts are not as {{ $labels.playbook }} wants them: a check run found {{ $value }} changes."
+          summary: "Hosts have drifted from {{ $labels.playbook }}: a check run found {{ $value }} changes."
       - alert: VolantRunWithoutHosts
         expr: sum without (status) (volant_run_hosts) == 0 and volant_run_success == 1
         annotations:
-          summary: "{{ $labels.playbook }} ended well because it had no hosts."
+          summary: "{{ $labels.playbook }} succeeded but matched no hosts."
       - alert: TextfileBroken
         expr: node_textfile_scrape_error == 1
         annotations:
-          summary: "node_exporter cannot read a file in its directory for metrics."
+          summary: "node_exporter cannot read a file in its textfile directory."
   # Of volant serve, where Prometheus reads its /metrics.
   - name: volant-server
     rules:
       - alert: VolantServerExpires
         expr: volant_server_expires_timestamp_seconds - time() < 7 * 86400
         annotations:
-          summary: "This stops working within a week: {{ $labels.what }}."
+          summary: "Expires within a week: {{ $labels.what }}."
       - alert: VolantServerBehind
         expr: volant_server_index_delay_seconds > 600
         annotations:
-          summary: "The server does not show the latest runs. Is its disk full? journalctl -u volant"
+          summary: "The server has not indexed the latest runs. Check its disk space and journalctl -u volant."
       - alert: VolantDatabaseDown
         expr: volant_server_database_up == 0
         annotations:
-          summary: "The server cannot reach PostgreSQL, so it starts no runs. journalctl -u volant"
+          summary: "The server cannot reach PostgreSQL, so it cannot start runs. See journalctl -u volant."
       - alert: VolantServerGone
         expr: (volant_server_info offset 1h) unless on (instance) volant_server_info
         for: 2m
         annotations:
-          summary: "The server on {{ $labels.instance }} does not answer. Its schedules do not run."
+          summary: "The server on {{ $labels.instance }} is down. Its scheduled jobs are not running."
       - alert: VolantScheduleLate
         expr: volant_server_schedule_delay_seconds > 60
         annotations:
-          summary: "Planned runs have waited for {{ $value | humanizeDuration }}. journalctl -u volant"
+          summary: "Scheduled runs are overdue by {{ $value | humanizeDuration }}. See journalctl -u volant."
       - alert: VolantServerPaused
         expr: volant_server_paused == 1
         for: 12h
         annotations:
-          summary: "All runs are paused. The page Jobs says by whom, and why."
+          summary: "All runs are paused. The Jobs page shows who paused them and why."
       # With a token of the role viewer, since it names jobs.
       - alert: VolantJobNotSucceeded
         expr: volant_server_job_missed_times >= 3
         annotations:
-          summary: "{{ $labels.volant_job }} has not succeeded for {{ $value }} scheduled times."
+          summary: "{{ $labels.volant_job }} has not succeeded in its last {{ $value }} scheduled runs."
       # Silenced findings are left out.
       - alert: VolantHostsDrifted
         expr: volant_server_finding_hosts{state="drifted"} > 0
         for: 30m
         annotations:
-          summary: "{{ $value }} hosts are not as their playbooks want them."
+          summary: "{{ $value }} hosts have drifted from their playbooks."
       - alert: VolantHostsFailing
         expr: volant_server_finding_hosts{state="failing"} > 0
         for: 30m
@@ -80,19 +80,19 @@ groups:
         expr: volant_server_finding_hosts{state="silent"} > 0
         for: 30m
         annotations:
-          summary: "{{ $value }} hosts do not answer."
+          summary: "{{ $value }} hosts are unreachable."
       # With a token, volant_server_failure_info names the project and the job.
       - alert: VolantProjectFailure
         expr: volant_server_failures > 0
         for: 5m
         annotations:
-          summary: "{{ $value }} projects or jobs have a failure of the kind {{ $labels.kind }}. The page Jobs has the details."
+          summary: "{{ $value }} projects or jobs have a failure of type {{ $labels.kind }}. See the Jobs page for details."
       - alert: VolantConfigReloadFailed
         expr: volant_server_config_last_reload_successful == 0
         for: 5m
         annotations:
-          summary: "The server could not reload server.yml and uses the last valid settings. Its log has the error."
+          summary: "The server could not reload server.yml and is using the last valid settings. See its log for the error."
       - alert: VolantNoticesLost
         expr: volant_server_notices_undelivered > 0
         annotations:
-          summary: "{{ $value }} notices have not arrived. The page Notices says why."
+          summary: "{{ $value }} notifications were not delivered. See the Notifications page for details."
