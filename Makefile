@@ -30,16 +30,16 @@ define programs
 	$(BUILD) -tags release -o $(BIN)/ ./cmd/volant ./cmd/volant-agent ./cmd/volant-lab
 endef
 
-build: needs ## all programs in bin/, static, with the agents for amd64 and arm64 inside volant
+build: needs ## build all programs into bin/, with the amd64 and arm64 agents embedded in volant
 	$(call programs,$(AGENTS))
 	$(BUILD) -o $(BIN)/ ./cmd/volant-corpus
 
 .PHONY: native test-system test-release test-slow test-needs system-needs
-native: needs ## as build, with only this machine's agent and without volant-corpus
+native: needs ## like build, with only this machine's agent and without volant-corpus
 	$(call programs,$(shell $(GO) env GOARCH))
 
 .PHONY: every-agent
-every-agent: needs ## as native, with the agents of a release: amd64, arm64 and arm
+every-agent: needs ## like native, with all release agents: amd64, arm64 and arm
 	$(call programs,$(sort $(AGENTS) arm))
 
 demo: native ## start some hosts, run a playbook on them twice, show the metrics, remove them
@@ -51,7 +51,7 @@ test: native test-needs ## unit and end-to-end tests, in under 10 minutes; passe
 test-system: system-needs native ## OpenSSH, sudo, systemd hosts, Prometheus, PostgreSQL, the race detector, the newest ansible-core (root)
 	@scripts/isolate.sh scripts/test.sh hosts newest postgres portable race
 
-test-release: system-needs lint-tools ## everything, for hours; continues where it stopped (root; STEPS="diff" for some)
+test-release: system-needs lint-tools ## all checks; takes hours and resumes where it stopped (root; STEPS="diff" selects steps)
 	@scripts/test-release.sh $(STEPS)
 
 test-slow: system-needs build ## the Go tests that are too slow for CI, such as those that build the released commits (root)
@@ -75,14 +75,14 @@ system-needs: test-needs
 	@scripts/packages.sh system
 	@scripts/reference.sh $(CACHE)/newest latest
 
-diff: build reference ## results, output and hosts beside ansible-core's on two systemd hosts (root, half an hour; VOLANT_DIFF_ONLY=^copy for a part)
+diff: build reference ## compare results, output and host state with ansible-core on two systemd hosts (root, half an hour; VOLANT_DIFF_ONLY=^copy selects tests)
 	@mkdir -p $(CACHE)/diff
 	@VOLANT_SYSTEMD_LAB=1 VOLANT_DIFF=1 VOLANT_DIFF_CACHE=$(CACHE)/diff VOLANT_ANSIBLE_CORE=$(REFERENCE) $(GO) test -count=1 -timeout 3h -run 'TestDiff$$' ./e2e/diff
 
 cores: build reference ## every way a Python module runs, with ansible-core 2.16 to 2.22 and Python 3.6 to 3.15
 	@scripts/cores.sh
 
-modules: system-needs ## the native modules beside the Python ones: every case, and more random ones than make test (root)
+modules: system-needs ## compare native and Python modules: every case, and more random ones than make test (root)
 	@scripts/isolate.sh scripts/modules.sh $(REFERENCE) $(CACHE)/newest $(CACHE)/collections
 
 .PHONY: arm
@@ -91,7 +91,7 @@ arm: every-agent reference ## the ARM agents run a playbook on emulated machines
 	@VOLANT_TEST_ARM=$(CACHE)/arm VOLANT_BIN=$(CURDIR)/bin VOLANT_ANSIBLE_CORE=$(REFERENCE) scripts/isolate.sh $(GO) test -trimpath -count=1 -timeout 1h -v ./e2e/arm
 
 .PHONY: plugins
-plugins: build reference ## plugins of the community package, ARA, Molecule and mocks of Windows and switches, beside ansible-core
+plugins: build reference ## plugins of the community package, ARA, Molecule and mocks of Windows and switches, compared with ansible-core
 	@scripts/plugins.sh $(REFERENCE) $(CACHE)/community
 
 race: native test-needs ## the tests of make test under the race detector (PKG=./wire/... for some)
@@ -126,16 +126,16 @@ sequences: native ## random requests, approvals, pushes and restarts, compared w
 e2e-servers: build ## the slow tests of several servers: upgrades from a5dd2967, and PostgreSQL stopped for OUTAGE (2m)
 	@VOLANT_BIN=$(CURDIR)/bin $(GO) test ./e2e/multiserver -count=1 -timeout 0 -v -args -servers.outage $(or $(OUTAGE),2m)
 
-soak: ## the same runs again and again for T: memory, descriptors and goroutines of both ends stay flat (make soak T=10m)
+soak: ## repeat runs for T and check that memory, descriptors and goroutines do not grow (make soak T=10m)
 	@scripts/soak.sh $(T)
 
 .PHONY: madeup
-madeup: build reference ## made-up projects run with ansible-core and with volant, what differs made small (make madeup SEED=n RUNS=n)
+madeup: build reference ## run generated projects with ansible-core and volant, and minimize the differences (make madeup SEED=n RUNS=n)
 	@VOLANT_ANSIBLE_CORE=$(REFERENCE) $(GO) test ./e2e/generated -run TestProjects -count=1 -timeout 0 -v -args \
 		-madeup.seed $(or $(SEED),1) -madeup.runs $(or $(RUNS),50) -madeup.volant $(CURDIR)/bin/volant \
 		-madeup.answers $(CURDIR)/.cache/madeup
 
-golden: ## rewrite the golden files from what the code does now; read the diff
+golden: ## regenerate the golden files; review the diff
 	$(GO) test ./controller/lang/compile -update
 	$(GO) test $$(git grep -l 'flag.Bool("update"' -- cmd bootstrap | xargs -n 1 dirname | sort -u | sed 's,^,./,') -run 'Document$$' -update
 
@@ -145,11 +145,11 @@ docs: build ## man pages of every program in dist/man
 PREFIX ?= /usr/local
 
 # sudo may know no Go: then what was built before is installed.
-install: $(if $(shell command -v $(GO)),build) ## volant with its man pages and completions below PREFIX (/usr/local)
+install: $(if $(shell command -v $(GO)),build) ## install volant, its man pages and completions under PREFIX (/usr/local)
 	@test -x bin/volant || scripts/needs.sh
 	scripts/install.sh bin/volant $(DESTDIR)$(PREFIX)
 
-uninstall: ## remove what install put below PREFIX
+uninstall: ## remove the installed files from PREFIX
 	scripts/install.sh --remove $(DESTDIR)$(PREFIX)
 
 dist: every-agent ## .deb, .rpm, .tar.gz and Python wheels in dist/, each for amd64 and arm64; the last two also for macOS
@@ -181,10 +181,10 @@ cover: ## make test with coverage, end-to-end tests included; the report is dist
 needs:
 	@scripts/needs.sh
 
-reference: ## ansible-core in a virtual environment of its own under .cache
+reference: ## install ansible-core into a virtual environment under .cache
 	@scripts/reference.sh $(REFERENCE)
 
-clean: ## remove what was built
+clean: ## remove build output
 	rm -rf bin dist cmd/volant/agents
 
 include bench/Makefile

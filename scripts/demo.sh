@@ -21,14 +21,14 @@ say() { printf '\n\033[1m== %s\033[0m\n' "$*"; }
 # The tests share this image of the hosts (scripts/isolate.sh).
 lab() { XDG_CACHE_HOME=/var/cache volant-lab "$@"; }
 
-say "ansible-core, the source of the Python modules"
+say "Installing ansible-core, which provides the Python modules"
 python3 -c 'import ensurepip' 2>/dev/null || scripts/packages.sh python
 volant setup
 
-say "$hosts $kind hosts"
+say "Starting $hosts $kind hosts"
 if ! lab "$kind" up --hosts "$hosts" --dir "$dir/lab"; then
   [ "$kind" = systemd ] || exit 1
-  echo "systemd hosts cannot be started here; going on with hosts that are processes"
+  echo "Cannot start systemd hosts on this machine; using process hosts instead"
   volant-lab down --dir "$dir/lab" >/dev/null 2>&1 || true
   kind=process
   volant-lab process up --hosts "$hosts" --dir "$dir/lab"
@@ -42,16 +42,16 @@ run() { # run N: the playbook, timed, its metrics in N.prom
   end=$(date +%s%N)
   echo "pass $1: $(((end - start) / 1000000)) ms"
 }
-say "first pass: agents are installed over SSH, then everything runs over QUIC"
+say "First pass: agents are installed over SSH, then tasks run over QUIC"
 run 1
-say "second pass: the agents are resident, nothing changes"
+say "Second pass: the agents are already running, and nothing changes"
 run 2 | tee "$dir/second"
 if ! grep -qE 'changed=0 ' "$dir/second" || grep -qE 'changed=[1-9]' "$dir/second"; then
-  echo "the second pass changed something" >&2
+  echo "demo: expected no changes in the second pass" >&2
   exit 1
 fi
 
-say "a few metrics of the second pass"
+say "Selected metrics of the second pass"
 grep -hE '^volant_(run_duration|run_hosts|connects|union_bytes|subtasks_total|round_trip_seconds_(sum|count))' "$dir/2.prom" | sort
-say "where the time of its tasks went (sum over hosts, seconds)"
+say "Task time by phase (seconds, summed over hosts)"
 grep -hE '^volant_(task_phase|subtask)_seconds_(sum|count)' "$dir/2.prom" | sort

@@ -8,7 +8,7 @@ if ! [ -x "$tools/nfpm-$want" ]; then
   dir=$(mktemp -d "$tools/new.XXXXXX")
   trap 'rm -rf "$dir"' EXIT
   env -u GOOS -u GOARCH GOFLAGS=-mod=mod GOBIN="$dir" go install "github.com/goreleaser/nfpm/v2/cmd/nfpm@$want" >&2 ||
-    { echo "volant: nfpm $want cannot be built: no way to a Go module proxy?" >&2; exit 1; }
+    { echo "volant: cannot build nfpm $want; check access to the Go module proxy" >&2; exit 1; }
   mv "$dir/nfpm" "$tools/nfpm-$want"
 fi
 echo "$tools/nfpm-$want"

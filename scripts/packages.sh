@@ -28,7 +28,7 @@ for package in "${wanted[@]}"; do
 done
 [ ${#missing[@]} -gt 0 ] || exit 0
 if [ "$(id -u)" != 0 ]; then
-  echo "packages: not installed, because that needs root: ${missing[*]}" >&2
+  echo "packages: run as root to install the missing packages: ${missing[*]}" >&2
   exit 0
 fi
 

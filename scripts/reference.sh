@@ -14,4 +14,4 @@ rm -rf "$dir"
 "$python" -m venv "$dir"
 # From cryptography 51 on, ansible-core 2.19 begins every output with a warning of Python's.
 "$dir/bin/pip" install -q --disable-pip-version-check "ansible-core==$want" 'cryptography<51' passlib bcrypt "${packages[@]:-ansible-runner==2.4.1}" ||
-  { echo "volant: pip cannot install ansible-core==$want: no way to PyPI?" >&2; rm -rf "$dir"; exit 1; }
+  { echo "volant: pip cannot install ansible-core==$want; check access to PyPI" >&2; rm -rf "$dir"; exit 1; }

@@ -3,4 +3,4 @@
 [ -d /run/systemd/system ] || exit 0
 systemd-sysusers volant.conf || exit 0
 systemctl daemon-reload
-systemctl try-restart volant.service || echo "volant.service does not start: journalctl -u volant" >&2
+systemctl try-restart volant.service || echo "volant.service failed to restart; see journalctl -u volant" >&2

@@ -117,7 +117,7 @@ def write_wheel(program, goarch, version, directory, copyright=None):
 def find_go():
     """Path of the go command, or the end."""
     return shutil.which("go") or sys.exit(
-        "volant: building the program needs Go 1.21 or newer (https://go.dev/doc/install); the project's wheels need none"
+        "volant: building from source requires Go 1.21 or newer (https://go.dev/doc/install); the prebuilt wheels do not"
     )
 
 
@@ -129,12 +129,12 @@ def build(directory):
     env = dict(os.environ, CGO_ENABLED="0", GOOS="linux")
     goarch = subprocess.run([go, "env", "GOARCH"], check=True, stdout=subprocess.PIPE, env=env).stdout.decode().strip()
     if goarch not in PLATFORMS:
-        sys.exit(f"volant: there is no agent for {goarch}, so there is no package: amd64 and arm64 have one")
+        sys.exit(f"volant: {goarch} is not supported; packages can be built for amd64 and arm64")
     version, program = release(), os.path.join(directory, "volant")
     flags = f"-s -w -X volant/wire.Build={version} -X main.version={version}"
     done = subprocess.run([go, "build", "-trimpath", "-buildvcs=false", "-ldflags", flags, "-o", program, "./cmd/volant"], cwd=ROOT, env=env)
     if done.returncode:
-        sys.exit("volant: go build failed; what it said stands above")
+        sys.exit("volant: go build failed; see its output above")
     return program, goarch, version
 
 
@@ -164,7 +164,7 @@ def build_sdist(sdist_directory, config_settings=None):
     """Packs the files that git knows, with the version."""
     listed = subprocess.run(["git", "-C", ROOT, "ls-files", "-z"], stdout=subprocess.PIPE)
     if listed.returncode:
-        sys.exit("volant: a source package is made of a git checkout")
+        sys.exit("volant: building a source package requires a git checkout")
     version = python_version(release())
     files = {name: read(ROOT, name) for name in sorted(listed.stdout.decode().split("\0")) if os.path.isfile(os.path.join(ROOT, name))}
     files["VERSION"], files["PKG-INFO"] = f"{release()}\n".encode(), metadata(version)

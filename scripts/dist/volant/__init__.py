@@ -12,4 +12,4 @@ def program():
         path = os.path.join(sysconfig.get_path("scripts", *([scheme] if scheme else [])), "volant")
         if os.path.isfile(path):
             return path
-    raise FileNotFoundError("the program volant is not where pip puts programs: install the package again")
+    raise FileNotFoundError("the volant program is missing from pip's scripts directory; reinstall the package")
