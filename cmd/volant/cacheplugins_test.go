@@ -54,7 +54,7 @@ class CacheModule(BaseFileCacheModule):
 	for _, tt := range []struct{ plugin, book, want string }{
 		{"mine", "set.yml", "ok=1"},
 		{"mine", "get.yml", `"two"`},
-		{"broken", "get.yml", "[WARNING]: The cache plugin 'broken' failed, and facts are not kept: no server"},
+		{"broken", "get.yml", "[WARNING]: The cache plugin 'broken' failed, so facts are not cached: no server"},
 		{"nowhere", "get.yml", "nowhere"},
 	} {
 		t.Setenv("ANSIBLE_CACHE_PLUGIN", tt.plugin)

@@ -33,7 +33,7 @@ func TestCallbacksWithoutCore(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	const notLoaded = ": it is written in Python, and there is no ansible-core to run it"
+	const notLoaded = ": it is written in Python and requires ansible-core, which was not found"
 	for _, c := range []struct {
 		env        map[string]string
 		want, not  string
@@ -43,8 +43,8 @@ func TestCallbacksWithoutCore(t *testing.T) {
 		{env: map[string]string{"ANSIBLE_CALLBACKS_ENABLED": "waits"}, want: "Skipping callback plugin 'waits'" + notLoaded, not: "unable to load"},
 		{env: map[string]string{"ANSIBLE_CALLBACKS_ENABLED": "ns.coll.inside"}, want: "Skipping callback plugin 'ns.coll.inside'" + notLoaded, not: "No module named"},
 		{env: map[string]string{"ANSIBLE_CALLBACKS_ENABLED": "nowhere"}, want: "Skipping callback plugin 'nowhere', unable to load", not: "'nowhere'" + notLoaded},
-		{env: map[string]string{"ANSIBLE_STDOUT_CALLBACK": "ns.coll.inside"}, want: "there is no ansible-core to run it: `volant setup` installs one", wantFailed: true},
-		{env: map[string]string{"ANSIBLE_STDOUT_CALLBACK": "shows"}, want: "there is no ansible-core to run it: `volant setup` installs one", wantFailed: true},
+		{env: map[string]string{"ANSIBLE_STDOUT_CALLBACK": "ns.coll.inside"}, want: "requires ansible-core. Run `volant setup` to install it", wantFailed: true},
+		{env: map[string]string{"ANSIBLE_STDOUT_CALLBACK": "shows"}, want: "requires ansible-core. Run `volant setup` to install it", wantFailed: true},
 		{env: map[string]string{"ANSIBLE_STDOUT_CALLBACK": "tree", "ANSIBLE_CALLBACK_TREE_DIR": filepath.Join(dir, "tree")}, not: "Could not load"},
 		{env: map[string]string{"ANSIBLE_STDOUT_CALLBACK": "junit", "JUNIT_OUTPUT_DIR": filepath.Join(dir, "junit")}, not: "Could not load"},
 		{env: map[string]string{"ANSIBLE_STDOUT_CALLBACK": "nowhere"}, want: "Could not load 'nowhere' callback plugin.", not: "volant setup", wantFailed: true},

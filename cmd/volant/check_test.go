@@ -49,7 +49,7 @@ func TestCheck(t *testing.T) {
 			t.Errorf("no %q in %s", want, out)
 		}
 	}
-	if len(r.Unjudged) != 1 || !strings.Contains(r.Unjudged[0].Text, "nobody knows what a command would do") || r.Unjudged[0].Line != 5 {
+	if len(r.Unjudged) != 1 || !strings.Contains(r.Unjudged[0].Text, "the effect of a command is unknown") || r.Unjudged[0].Line != 5 {
 		t.Errorf("what check mode cannot judge: %+v", r.Unjudged)
 	}
 	paths := map[string]string{}

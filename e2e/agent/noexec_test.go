@@ -59,7 +59,7 @@ func TestNoexecHome(t *testing.T) {
 		}
 	}
 	out, code := volantAgent(l, "upgrade")
-	l.Want(out, code, 0, "agentless", "programs do not run there", "--become")
+	l.Want(out, code, 0, "agentless", "cannot execute programs there", "--become")
 	out, code = volantAgent(l, "upgrade", "-b", "-e", "ansible_user=ops ansible_become_password=wrong")
 	l.Want(out, code, 2, "Incorrect sudo password")
 	const failures = `journalctl --no-pager | grep -c "sudo:auth): authentication failure"; true`

@@ -161,7 +161,7 @@ func TestAgentKilledDuringTask(t *testing.T) {
 			t.Fatalf("the agent was not killed: %s", out)
 		}
 	}, func(out string, code int) {
-		l.Want(out, code, 2, "The agent on this host stopped while the task ran; it may or may not have completed.")
+		l.Want(out, code, 2, "The agent on this host stopped while the task was running; it may or may not have completed.")
 		if n, _ := l.Exec("h1", "grep -c started /tmp/ran"); strings.TrimSpace(n) != "1" {
 			t.Errorf("the task ran %s times", n)
 		}
@@ -262,7 +262,7 @@ func TestResume(t *testing.T) {
 		}
 		l.File("vars.yml", "secret: other\n")
 		out, code := l.Run(time.Minute, "volant", "playbook", "--resume", "last")
-		l.Want(out, code, 1, vars+" is not what it was")
+		l.Want(out, code, 1, vars+" has changed since the run read it")
 		l.File("vars.yml", "secret: sesame\n")
 		out, code = l.Run(2*time.Minute, "volant", "playbook", "--resume", "last")
 		l.Want(out, code, 0, "failed=0", "unreachable=0")

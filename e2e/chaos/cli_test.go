@@ -20,7 +20,7 @@ const (
 	cliHosts = 2
 	// cliPatience is for the command's last attempt, which nobody kills.
 	cliPatience = 4 * time.Minute
-	lostText    = "The agent on this host stopped while the task ran; it may or may not have completed."
+	lostText    = "The agent on this host stopped while the task was running; it may or may not have completed."
 )
 
 // cliRun is a whole command that is killed and continued with --resume until it

@@ -188,7 +188,7 @@ func TestCommunityPluginsLoad(t *testing.T) {
 			t.Run(kind+"/"+name, func(t *testing.T) {
 				complaints := func(program string) []string {
 					out := runShell(l, "rm -rf facts; "+variable+"="+name+" "+program+" -i hosts short.yml || echo exit $?")
-					out = strings.ReplaceAll(out, "The cache plugin '"+name+"' failed, and facts are not kept: ", "") // which Volant puts before the reason
+					out = strings.ReplaceAll(out, "The cache plugin '"+name+"' failed, so facts are not cached: ", "") // which Volant puts before the reason
 					return slices.Compact(slices.Sorted(slices.Values(complaint.FindAllString(out, -1))))
 				}
 				if want, got := complaints("ansible-playbook"), complaints(l.Bin+"/volant playbook"); !slices.Equal(want, got) {

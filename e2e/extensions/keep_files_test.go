@@ -37,7 +37,7 @@ func TestKeepRemoteFiles(t *testing.T) {
 	env := append(slices.Clone(l.Env), "ANSIBLE_KEEP_REMOTE_FILES=1")
 	out, code := l.RunEnv(env, time.Minute, "volant", "playbook", "-vvv", "-i", l.Inventory(), site)
 	l.Want(out, code, 0, "SSH: EXEC ssh", "sending connection check", "/AnsiballZ_tempfile.py",
-		"a local task uses text of a managed host", "volant_agent selects the agent", "the Python interpreter was not found", "EXEC ansible.builtin.stat")
+		"a local task uses text from a managed host", "volant_agent selects the agent", "the Python interpreter was not found", "EXEC ansible.builtin.stat")
 	kept, _ := filepath.Glob(filepath.Join(tmp, "*", "AnsiballZ_tempfile.py"))
 	if len(kept) != 1 || strings.Contains(out, "AnsiballZ_ping.py") {
 		t.Fatalf("kept %q, want one file of tempfile and none of ping:\n%s", kept, out)

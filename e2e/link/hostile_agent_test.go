@@ -163,8 +163,8 @@ func TestHostileSlot(t *testing.T) {
 // do, again and again, is dialled with pauses and given up.
 func TestFlappingAgent(t *testing.T) {
 	for code, want := range map[session.Code]string{
-		session.CodeShutdown: "lost again and again",
-		session.CodeRefused:  "the agent refuses the link: no more",
+		session.CodeShutdown: "lost repeatedly",
+		session.CodeRefused:  "the agent refused the connection: no more",
 	} {
 		t.Run(want, func(t *testing.T) { flap(t, code, want) })
 	}

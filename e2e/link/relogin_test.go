@@ -49,7 +49,7 @@ func TestChangeAfterLogin(t *testing.T) {
 func TestChangeAfterEveryLogin(t *testing.T) {
 	f, logins := changingHost(t, 100)
 	_, err := f.Link(t.Context(), target("h"))
-	if err == nil || !strings.Contains(err.Error(), "right after") || strings.Contains(err.Error(), "firewall") || *logins != 3 {
+	if err == nil || !strings.Contains(err.Error(), "immediately after") || strings.Contains(err.Error(), "firewall") || *logins != 3 {
 		t.Errorf("after %d logins: %v", *logins, err)
 	}
 }

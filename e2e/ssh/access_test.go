@@ -53,7 +53,7 @@ func TestAccessLost(t *testing.T) {
 	sshd("start")
 
 	authorize(other)
-	ping(4, "UNREACHABLE!", "Permission denied (publickey)", "serves this controller only after a login over SSH")
+	ping(4, "UNREACHABLE!", "Permission denied (publickey)", "requires a new SSH login")
 	authorize(string(mine))
 	ping(0, "pong")
 

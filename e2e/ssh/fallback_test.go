@@ -58,7 +58,7 @@ func TestFallback(t *testing.T) {
 	out, code = volant("agent", "status", "-e", "volant_agent={{ 'none' if inventory_hostname == 'h3' else 'resident' }}")
 	l.Want(out, code, 0, "running", "agentless   There is no agent", "agentless   as configured")
 	out, code = volant("ask", "package bash")
-	l.Want(out, code, 4, "only agents answer questions")
+	l.Want(out, code, 4, "queries require an agent")
 	out, code = volant("agent", "upgrade", "h2")
 	l.Want(out, code, 0, "agentless")
 	out, code = volant("adhoc", "h2", "-m", "raw", "-a", "true", "-e", "volant_agent_fallback=false")
@@ -193,9 +193,9 @@ func TestFallbackToTransient(t *testing.T) {
 	out, code := ping("-e", "volant_agent_fallback=false")
 	l.Want(out, code, 4, "did not start")
 	out, code = ping()
-	l.Want(out, code, 0, "gets an agent for each run only", "pong")
+	l.Want(out, code, 0, "gets a temporary agent for each run", "pong")
 	out, code = ping()
-	if l.Want(out, code, 0, "pong"); strings.Contains(out, "for each run only") {
+	if l.Want(out, code, 0, "pong"); strings.Contains(out, "temporary agent for each run") {
 		t.Errorf("the second run warned again:\n%s", out)
 	}
 }

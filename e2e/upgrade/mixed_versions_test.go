@@ -167,7 +167,7 @@ func TestProtocols(t *testing.T) {
 		{"an older agent without a common version is replaced", older, ours, false, "1.0.0", 0, ""},
 		{
 			"a newer agent without a common version is left alone", newer, ours, false, "3.0.0", 4,
-			"the agent (3.0.0) speaks protocol 2 to 2, this controller 1 to 1",
+			"the agent (3.0.0) supports protocol 2 to 2, this controller 1 to 1",
 		},
 	} {
 		host := fmt.Sprintf("h%d", i+1)
