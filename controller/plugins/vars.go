@@ -125,7 +125,7 @@ func (f family) answer(frame *value.Dict) *value.Dict {
 		more = value.DictOf("vars", vars, "depth", int64(e.Depth), "priority", int64(e.Priority),
 			"members", value.DictOf("hosts", hosts, "child_groups", groups(e.Children), "parent_groups", groups(e.Parents)))
 	default:
-		return refusal("there is no " + kind + " " + name)
+		return refusal("unknown " + kind + " " + name)
 	}
 	if err != nil {
 		return refusal(err.Error())

@@ -167,7 +167,7 @@ func TestPipe(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, path := range []string{pipe, t.TempDir()} {
-		if _, _, err := Dir(t.TempDir()).Import(path, nil); err == nil || !strings.Contains(err.Error(), "no regular file") {
+		if _, _, err := Dir(t.TempDir()).Import(path, nil); err == nil || !strings.Contains(err.Error(), "not a regular file") {
 			t.Errorf("%s: %v", path, err)
 		}
 	}

@@ -224,7 +224,9 @@ func (l *link) send(m wire.Message) {
 }
 
 // closeReplaced closes a link whose session has a newer one.
-func (l *link) closeReplaced() { _ = l.conn.Close(session.CodeReplaced, "replaced by a newer connection") }
+func (l *link) closeReplaced() {
+	_ = l.conn.Close(session.CodeReplaced, "replaced by a newer connection")
+}
 
 // refill opens slots until wire.IdleSlots are idle.
 func (l *link) refill() {

@@ -139,7 +139,9 @@ func (s *jobSpec) run(ctx context.Context, t *wire.Task, log *slog.Logger) error
 			return "", fmt.Errorf("manifest %s is not staged for this job", wire.Hash(m))
 		},
 		Forked: func(g int) { group.Store(int64(g)) },
-		Send:   func(context.Context, string) (int64, error) { return 0, errors.New("a background job cannot send files") },
+		Send: func(context.Context, string) (int64, error) {
+			return 0, errors.New("a background job cannot send files")
+		},
 	}
 	type end struct {
 		out *wire.Outcome
