@@ -31,13 +31,13 @@ func TestServeActions(t *testing.T) {
 			t.Errorf("%v: exit %d, want %d and %q:\n%s%s", args, code, want, text, out, errs)
 		}
 	}
-	do(1, "has no data of a server", "backup", file, "--dir", data, "--passphrase-file", secret)
+	do(1, "contains no server data", "backup", file, "--dir", data, "--passphrase-file", secret)
 	do(0, "1 of 1 runs", "reindex", "--dir", data)
-	do(1, "has no data of a server", "admin", "ana", "--dir", home)
-	do(0, "ana chooses a password at\nhttp://127.0.0.1:8440/invite/", "admin", "ana", "--dir", data)
-	do(1, "A name consists of", "admin", "<ana>", "--dir", data)
-	do(2, "is in the data directory", "backup", filepath.Join(data, "x"), "--dir", data, "--passphrase-file", secret)
-	do(0, "The backup is in volant.age", "backup", "volant.age", "--dir", data, "--passphrase-file", secret)
+	do(1, "contains no server data", "admin", "ana", "--dir", home)
+	do(0, "password for ana, open\nhttp://127.0.0.1:8440/invite/", "admin", "ana", "--dir", data)
+	do(1, "The name can contain only", "admin", "<ana>", "--dir", data)
+	do(2, "is inside the data directory", "backup", filepath.Join(data, "x"), "--dir", data, "--passphrase-file", secret)
+	do(0, "Backup written to volant.age", "backup", "volant.age", "--dir", data, "--passphrase-file", secret)
 	do(1, "is not empty", "restore", file, "--dir", data, "--passphrase-file", secret)
 	do(0, "volant serve --dir "+filepath.Join(home, "new"), "restore", file, "--dir", "new", "--passphrase-file", secret)
 	if _, err := os.Stat(filepath.Join(home, "new", "records", id+".jsonl.zst")); err != nil {
@@ -45,8 +45,8 @@ func TestServeActions(t *testing.T) {
 	}
 	do(1, "on record already", "import", filepath.Join(data, "records", id+".jsonl.zst"), "--dir", "new")
 	do(0, "is on record", "import", filepath.Join(data, "records", id+".jsonl.zst"), "--dir", "other")
-	do(2, "0 names were given", "backup", "--dir", data)
-	do(5, "TLS takes two files", "--dir", data, "--certificate", "x")
+	do(2, "wrong number of arguments (0)", "backup", "--dir", data)
+	do(5, "TLS requires both", "--dir", data, "--certificate", "x")
 	if err := os.WriteFile(filepath.Join(data, "server.yml"), []byte("listn: x\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
@@ -76,18 +76,18 @@ func TestServeSecret(t *testing.T) {
 			t.Errorf("%v: exit %d, want %d and %q:\n%s", args, code, want, text, &out)
 		}
 	}
-	do(2, "name the projects that may use it", "set", "deploy")
-	do(2, `a project "gone", which there is not`, "set", "deploy", "--projects", "gone")
-	do(2, "server.yml has a secret own", "set", "own", "--projects", "shop")
-	do(2, "cannot be the name of a secret", "set", "a b", "--projects", "shop")
+	do(2, "specify the projects that can use the secret", "set", "deploy")
+	do(2, `the unknown project "gone"`, "set", "deploy", "--projects", "gone")
+	do(2, "server.yml already defines the secret own", "set", "own", "--projects", "shop")
+	do(2, "invalid secret name", "set", "a b", "--projects", "shop")
 	do(2, "usage:", "set")
 	do(2, `did you mean "list"?`, "lst")
-	do(0, "The secret deploy is sealed, for infra, shop.", "set", "deploy", "--projects", "infra,shop")
-	do(0, "The secret deploy is sealed, for infra, shop.", "set", "deploy")
+	do(0, "Secret deploy encrypted and stored for infra, shop.", "set", "deploy", "--projects", "infra,shop")
+	do(0, "Secret deploy encrypted and stored for infra, shop.", "set", "deploy")
 	do(0, "deploy: infra, shop\n", "list")
-	do(0, "are sealed with a new key", "rekey")
+	do(0, "encrypted with a new key", "rekey")
 	do(0, "deploy: infra, shop\n", "list")
-	do(1, `there is no sealed secret deplo, did you mean "deploy"?`, "rm", "deplo")
+	do(1, `no stored secret is named deplo, did you mean "deploy"?`, "rm", "deplo")
 	do(0, "is removed", "rm", "deploy")
 }
 
@@ -149,11 +149,11 @@ func TestServeConvert(t *testing.T) {
 		args      []string
 	}{
 		{0, "#   infra: {git: 'git@git.example.com:infra.git', poll: 60s}\n", "template Cloud: It runs tofu.", []string{"backup.json"}},
-		{0, "jobs:\n  # It runs after another one.", "job Site: It runs after another one.", []string{"backup.json"}},
+		{0, "jobs:\n  # It runs after another job.", "job Site: It runs after another job.", []string{"backup.json"}},
 		{0, "project/volant.yml\n", "", []string{"backup.json", "project"}},
-		{2, "", "there is a file already; nothing was written", []string{"backup.json", "project"}},
+		{2, "", "the file already exists; nothing was written", []string{"backup.json", "project"}},
 		{5, "", "no job that runs a playbook", []string{"other.json"}},
-		{5, "", "it is no JSON", []string{"text.json"}},
+		{5, "", "it is not valid JSON", []string{"text.json"}},
 		{1, "", "no such file", []string{"gone.json"}},
 	} {
 		out, errs, code := own(t, dir, "serve", append([]string{"convert"}, c.args...)...)

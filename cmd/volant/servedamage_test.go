@@ -45,14 +45,14 @@ func TestServeRepairsDatabase(t *testing.T) {
 	d.do(1, "volant.db is empty", "--dir a --listen 127.0.0.1:0")
 	d.check(os.Remove(d.home + "/a/volant.db"))
 	d.do(1, "volant.db is missing", "--dir a --listen 127.0.0.1:0")
-	d.do(0, "Nothing could be saved", "reindex --dir a")
+	d.do(0, "No data could be recovered", "reindex --dir a")
 }
 
 func TestServeRefusesUnfinishedImport(t *testing.T) {
 	d := usedDirectory(t)
 	d.check(os.MkdirAll(d.home+"/.backup-1", 0o700))
 	d.write(".backup-1/volant.lock", "")
-	d.do(0, "The export is in", "export a.db --dir a")
+	d.do(0, "Export written to", "export a.db --dir a")
 	if datadir.Has(d.home, ".backup-1") {
 		t.Error("expected the directory of a killed export to be removed")
 	}
@@ -61,6 +61,6 @@ func TestServeRefusesUnfinishedImport(t *testing.T) {
 	d.do(1, "cut off", "import cut.db --dir b")
 	d.write("b/"+datadir.Importing, "")
 	d.do(1, "run `volant serve import` again", "--dir b --listen 127.0.0.1:0")
-	d.do(0, "is imported", "import a.db --dir b")
+	d.do(0, "Import complete", "import a.db --dir b")
 	d.do(0, "/invite/", "admin ben --dir b")
 }

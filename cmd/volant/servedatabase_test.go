@@ -97,30 +97,30 @@ func TestServeExport(t *testing.T) {
 	d.do(0, "3 of 3", "reindex --dir a")
 	d.do(0, "/invite/", "admin ana --dir a")
 	want := d.content("a")
-	d.do(0, "The export is in", "export one.db --dir a")
-	d.do(1, "exists already", "export one.db --dir a")
+	d.do(0, "Export written to", "export one.db --dir a")
+	d.do(1, "already exists", "export one.db --dir a")
 	d.do(1, "volant.db away", "import one.db --dir a")
 
 	d.usePostgres("a")
 	d.do(1, "volant.db has data", "--dir a")
-	d.do(0, "is imported", "import one.db --dir a")
+	d.do(0, "Import complete", "import one.db --dir a")
 	d.do(1, "is not empty", "import one.db --dir a")
 	d.do(0, "is removed", "secret rm old --dir a")
 	d.do(0, "new key", "secret rekey --dir a")
 	d.write("passphrase", "correct horse")
-	d.do(0, "The backup is in", "backup all.age --dir a --passphrase-file passphrase")
+	d.do(0, "Backup written to", "backup all.age --dir a --passphrase-file passphrase")
 
 	d.do(0, "volant serve import", "restore all.age --dir b --passphrase-file passphrase")
 	d.usePostgres("b")
-	d.do(0, "is imported", "import b/export.db --dir b")
+	d.do(0, "Import complete", "import b/export.db --dir b")
 	d.do(0, "/invite/", "admin ben --dir b")
 	d.do(0, "3 of 3", "reindex --dir b")
-	d.do(0, "The export is in", "export two.db --dir b")
+	d.do(0, "Export written to", "export two.db --dir b")
 
 	d.write("b/server.yml", "")
-	d.do(0, "is imported", "import two.db --dir b")
+	d.do(0, "Import complete", "import two.db --dir b")
 	d.do(0, "deploy: infra", "secret list --dir b")
-	d.do(1, "no sealed secret", "secret rm old --dir b")
+	d.do(1, "no stored secret", "secret rm old --dir b")
 	if diff := cmp.Diff(want, d.content("b")); diff != "" {
 		t.Error(diff)
 	}
@@ -129,7 +129,7 @@ func TestServeExport(t *testing.T) {
 	d.check(err)
 	d.write("half.db", string(whole[:len(whole)/2]))
 	d.do(1, "half.db", "import half.db --dir c")
-	d.do(0, "is imported", "import two.db --dir c")
+	d.do(0, "Import complete", "import two.db --dir c")
 }
 
 // TestServeHidesPassword makes mistakes in and near the URL of the database.

@@ -124,7 +124,7 @@ func (s *Server) writeCall(ctx context.Context, hosts *relay.Hosts, key ed25519.
 	}
 	for dir, u := range s.projects.StateDirs() {
 		if err := put(u, filepath.Join(dir, fleet.CallFile), text); err != nil {
-			return fmt.Errorf("writing what agents call: %w", err)
+			return fmt.Errorf("writing the relay address file: %w", err)
 		}
 	}
 	return nil
@@ -153,11 +153,11 @@ func (s *Server) serveRelay(ctx context.Context) error {
 	}
 	udp, err := net.ListenUDP("udp", &net.UDPAddr{IP: ip, Port: n})
 	if err != nil {
-		return fmt.Errorf("opening the port of the relay: %w", err)
+		return fmt.Errorf("opening the relay port: %w", err)
 	}
 	tcp, err := net.ListenTCP("tcp", &net.TCPAddr{IP: ip, Port: udp.LocalAddr().(*net.UDPAddr).Port})
 	if err != nil {
-		return errors.Join(fmt.Errorf("opening the port of the relay: %w", err), udp.Close())
+		return errors.Join(fmt.Errorf("opening the relay port: %w", err), udp.Close())
 	}
 	var local []*net.UnixListener
 	for dir, u := range s.projects.StateDirs() {

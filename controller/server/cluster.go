@@ -59,7 +59,7 @@ func (s *Server) peerAddress(ctx context.Context) (string, error) {
 		host, err = os.Hostname()
 	}
 	if err != nil {
-		return "", fmt.Errorf("finding the address of this server, which relay.peer_address can name: %w", err)
+		return "", fmt.Errorf("determining the address of this server (set relay.peer_address to specify it): %w", err)
 	}
 	return net.JoinHostPort(host, port), nil
 }

@@ -72,7 +72,7 @@ func OpenExistingDatabase(ctx context.Context, dir string, set *settings.Setting
 		return nil, err
 	}
 	if _, err := os.Stat(filepath.Join(dir, datadir.Database)); err != nil && set.Database == "" {
-		return nil, fmt.Errorf("%s has no data of a server; %s names another directory: %w", dir, flag, err)
+		return nil, fmt.Errorf("%s contains no server data; use %s to specify another directory: %w", dir, flag, err)
 	}
 	db, err := OpenDatabase(ctx, dir, set, environ)
 	if err != nil {
@@ -106,12 +106,12 @@ func (s *Server) checkImported(ctx context.Context) error {
 		return err
 	}
 	for name, advice := range map[string]string{
-		datadir.Database: "run `volant serve export FILE` without the setting database, then `volant serve import FILE` with it",
+		datadir.Database: "run `volant serve export FILE` without the database setting, then `volant serve import FILE` with it",
 		datadir.Export:   "load it with `volant serve import`",
 	} {
 		path := filepath.Join(s.Dir, name)
 		if _, err := os.Stat(path); err == nil {
-			return fmt.Errorf("the PostgreSQL database is empty, but %s has data: %s; or move the file away", path, advice)
+			return fmt.Errorf("the PostgreSQL database is empty, but %s has data: %s; or move the file elsewhere", path, advice)
 		}
 	}
 	return nil

@@ -25,7 +25,7 @@ func (s *Server) writeInventories(ctx context.Context, hosts *relay.Hosts) {
 		err = s.putInventories(list)
 	}
 	if err != nil && ctx.Err() == nil {
-		s.Log.Error("Jobs do not learn of a new host", "error", err)
+		s.Log.Error("Updating the inventory of enrolled hosts failed", "error", err)
 	}
 }
 

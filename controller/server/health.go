@@ -38,10 +38,10 @@ func (s *Server) healthy(w http.ResponseWriter, r *http.Request) {
 	}
 	if _, err := s.db.Used(ctx); err != nil {
 		if _, down := s.db.Down(); !down { // that is logged once
-			s.Log.Error("The database does not answer", "error", err)
+			s.Log.Error("The database is unavailable", "error", err)
 		}
 		w.WriteHeader(http.StatusServiceUnavailable)
-		_, _ = io.WriteString(w, "The database does not answer. The log of the server says why.\n") // a client that left
+		_, _ = io.WriteString(w, "The database is unavailable. See the server log for details.\n") // a client that left
 		return
 	}
 	_, _ = io.WriteString(w, "ok\n") // as above
@@ -95,8 +95,8 @@ func (s *Server) measured(w http.ResponseWriter, r *http.Request) {
 		err = s.metrics.Write(&body, &state)
 	}
 	if err != nil {
-		s.Log.Error("Metrics cannot be made", "error", err)
-		http.Error(w, "The metrics cannot be made. The log of the server says why.", http.StatusServiceUnavailable)
+		s.Log.Error("Collecting metrics failed", "error", err)
+		http.Error(w, "Collecting metrics failed. See the server log for details.", http.StatusServiceUnavailable)
 		return
 	}
 	w.Header().Set("Cache-Control", "no-store")

@@ -42,8 +42,8 @@ func (s *Server) recovered(next http.Handler) http.Handler {
 			case http.ErrAbortHandler: // wanted
 				panic(fault)
 			default:
-				s.Log.Error("A request met a fault of the server", "path", r.URL.Path, "fault", fault, "stack", string(debug.Stack()))
-				http.Error(w, "The server made a mistake. Its log says more.", http.StatusInternalServerError)
+				s.Log.Error("Panic while handling a request", "path", r.URL.Path, "fault", fault, "stack", string(debug.Stack()))
+				http.Error(w, "Internal server error. See the server log for details.", http.StatusInternalServerError)
 			}
 		}()
 		next.ServeHTTP(w, r)

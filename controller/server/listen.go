@@ -24,18 +24,18 @@ func Listen(ctx context.Context, s *settings.Settings) (net.Listener, error) {
 	l, err := c.Listen(ctx, "tcp", address)
 	switch {
 	case errors.Is(err, unix.EADDRINUSE):
-		return nil, fmt.Errorf("another program listens on port %s already; choose another one: %w", port, err)
+		return nil, fmt.Errorf("port %s is already in use; choose another one: %w", port, err)
 	case errors.Is(err, unix.EADDRNOTAVAIL):
 		return nil, fmt.Errorf("this machine does not have the address %s: %w", host, err)
 	case errors.Is(err, unix.EACCES):
-		return nil, fmt.Errorf("this user may not listen on port %s; ports from 1024 on are free for all: %w", port, err)
+		return nil, fmt.Errorf("this user is not allowed to listen on port %s; use port 1024 or higher: %w", port, err)
 	case err != nil:
 		return nil, fmt.Errorf("listening on %s: %w", address, err)
 	}
 	// Nothing is accepted yet.
 	if at, ok := l.Addr().(*net.TCPAddr); ok && !at.IP.IsLoopback() && s.TLS.Certificate == "" && !s.PlainHTTP {
-		return nil, errors.Join(fmt.Errorf("other machines can reach %s, and without TLS others could read passwords on the way; "+
-			"give it --certificate and --key, or put a proxy with TLS before it; --plain-http serves it as it is", address), l.Close())
+		return nil, errors.Join(fmt.Errorf("%s is reachable from other machines, and passwords would be sent unencrypted; "+
+			"use --certificate and --key, or a TLS proxy, or allow this with --plain-http", address), l.Close())
 	}
 	return l, nil
 }

@@ -159,7 +159,7 @@ func (r *reloader) extendRelay(ctx context.Context) (failed error) {
 func (s *Server) isolate() error {
 	for _, u := range s.projects.Users() {
 		if err := os.Chmod(s.Dir, 0o700); err != nil {
-			return fmt.Errorf("closing the data directory to others: %w", err)
+			return fmt.Errorf("restricting access to the data directory: %w", err)
 		}
 		if err := backup.HandOver(s.Dir, u); err != nil {
 			return err

@@ -116,7 +116,7 @@ func TestTokenObtainsNoCredential(t *testing.T) {
 	const fields = "name=eve&role=administrator&scope=admin&days=0&old=three+blue+kettles&password=four+green+kettles&again=four+green+kettles"
 	for _, route := range append(s.routes(), refused...) {
 		status, text := s.send(route, fields, "Authorization", "Bearer "+s.token, "Content-Type", formType)
-		if got, want := status == http.StatusForbidden && strings.Contains(text, "A token cannot"), slices.Contains(refused, route); got != want {
+		if got, want := status == http.StatusForbidden && strings.Contains(text, "cannot be done with a token"), slices.Contains(refused, route); got != want {
 			t.Errorf("%s: refused for tokens = %v (status %d), want %v; see rules in auth/guard.go", route, got, status, want)
 		}
 		if secret := regexp.MustCompile(`(/invite/|/first/|/enrol/|volant_)[A-Z2-7]{26}`).FindString(text); secret != "" {

@@ -194,7 +194,7 @@ func TestListen(t *testing.T) {
 		{"0.0.0.0:0", true, false, ""},
 		{"0.0.0.0:0", false, false, "without TLS"},
 		{":0", false, false, "without TLS"},
-		{taken.Addr().String(), false, false, "another program listens"},
+		{taken.Addr().String(), false, false, "is already in use"},
 		{"192.0.2.1:0", false, true, "does not have the address"},
 		{"8440", false, false, "not an address with a port"},
 		{"127.0.0.1:http", false, false, "not an address with a port"},

@@ -110,7 +110,7 @@ func TestPagesOnTwoServers(t *testing.T) {
 	}
 
 	pg.Stop(t)
-	const banner = "The database does not answer"
+	const banner = "The database is unavailable"
 	for path, status := range map[string]int{"/healthz": 503, "/runs": 503, "/jobs": 503, "/api/v1/runs": 503, "/runs/" + id: 200} {
 		if body := p.shows(p.b+path, status, banner); strings.Contains(body, pg.Password) {
 			t.Errorf("%s shows the password", path)

@@ -90,7 +90,7 @@ func (c *certificates) get(*tls.ClientHelloInfo) (*tls.Certificate, error) {
 	}
 	if err != nil {
 		if state != c.state { // said once for each change
-			c.log.Error("The new certificate cannot be used, so the one before stays", "error", err)
+			c.log.Error("The new certificate is invalid; keeping the previous one", "error", err)
 		}
 		c.state = state
 		return c.now, nil
@@ -155,7 +155,7 @@ var hostForm = lazyregexp.New(`^[\w.-]+(:\d+)?$|^\[[0-9a-fA-F:]+\](:\d+)?$`)
 func (c *firstByte) redirect() {
 	r, err := http.ReadRequest(bufio.NewReader(io.LimitReader(c.in, maxHello)))
 	if err != nil || !hostForm.MatchString(r.Host) {
-		_, _ = io.WriteString(c.Conn, "HTTP/1.1 400 Bad Request\r\nContent-Type: text/plain\r\nConnection: close\r\n\r\nThis server speaks HTTPS.\n") // a client that left
+		_, _ = io.WriteString(c.Conn, "HTTP/1.1 400 Bad Request\r\nContent-Type: text/plain\r\nConnection: close\r\n\r\nThis server requires HTTPS.\n") // a client that left
 		return
 	}
 	to := url.URL{Scheme: "https", Host: r.Host, Path: r.URL.Path, RawPath: r.URL.RawPath, RawQuery: r.URL.RawQuery}

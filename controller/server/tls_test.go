@@ -101,7 +101,7 @@ func TestTLS(t *testing.T) {
 	if _, err := io.WriteString(c, "SSH-2.0-client\r\n\r\n"); err != nil {
 		t.Fatal(err)
 	}
-	if text, _ := io.ReadAll(c); !strings.Contains(string(text), "This server speaks HTTPS.") {
+	if text, _ := io.ReadAll(c); !strings.Contains(string(text), "This server requires HTTPS.") {
 		t.Errorf("neither TLS nor HTTP gets %q", text)
 	}
 }

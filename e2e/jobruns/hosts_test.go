@@ -80,9 +80,9 @@ func TestCommands(t *testing.T) {
 		{"infra/web1 -m ping", 0, []string{`"ping": "pong"`}},
 		{"infra/db1 -m ping", 1, []string{"leaves us with no hosts"}}, // not in the limit
 		{"infra/localhost -a id", 1, []string{"leaves us with no hosts"}},
-		{"infra/web1 -m debug -a var=x", 1, []string{"The server does not run debug by itself"}},
-		{"infra/web1 -m copy -a src=/etc/passwd§dest=/tmp/x", 1, []string{"The server does not run copy by itself"}},
-		{"infra/{{web1}} -m ping", 1, []string{"cannot be a template"}},
+		{"infra/web1 -m debug -a var=x", 1, []string{"The module debug is not allowed by default"}},
+		{"infra/web1 -m copy -a src=/etc/passwd§dest=/tmp/x", 1, []string{"The module copy is not allowed by default"}},
+		{"infra/{{web1}} -m ping", 1, []string{"cannot contain a template"}},
 		{"web1 -m ping", 2, []string{"such as infra/web"}},
 		{"infra/web1 -m ping -e x=1", 2, []string{"--extra-vars does not go with --on"}},
 	} {

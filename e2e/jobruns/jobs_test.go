@@ -344,14 +344,14 @@ func TestRemoved(t *testing.T) {
 // TestWindows: outside its windows a job changes nothing, unless an administrator says why.
 func TestWindows(t *testing.T) {
 	f := newFixture(t)
-	if _, body := f.post("ana", "/jobs/infra/closed", url.Values{"what": {"run"}}); !strings.Contains(body, "the windows of this job are closed") {
+	if _, body := f.post("ana", "/jobs/infra/closed", url.Values{"what": {"run"}}); !strings.Contains(body, "outside its maintenance windows and cannot change hosts") {
 		t.Errorf("outside the window:\n%s", body)
 	}
-	if _, body := f.post("ana", "/jobs/infra/closed", url.Values{"what": {"run"}, "anyway": {"yes"}}); !strings.Contains(body, "Say why") {
+	if _, body := f.post("ana", "/jobs/infra/closed", url.Values{"what": {"run"}, "anyway": {"yes"}}); !strings.Contains(body, "Enter a reason") {
 		t.Errorf("without a reason:\n%s", body)
 	}
 	laptop := f.laptop()
-	if out, err := laptop("playbook", "infra/closed", "--anyway").CombinedOutput(); err == nil || !strings.Contains(string(out), "Say why") {
+	if out, err := laptop("playbook", "infra/closed", "--anyway").CombinedOutput(); err == nil || !strings.Contains(string(out), "Enter a reason") {
 		t.Errorf("from a terminal, without a reason: %v\n%s", err, out)
 	}
 	at, _ := f.post("ana", "/jobs/infra/closed", url.Values{"what": {"run"}, "anyway": {"yes"}, "reason": {"the site is down"}})

@@ -58,7 +58,7 @@ func TestRequirements(t *testing.T) {
 		"volant.yml":       "jobs:\n  greet: {playbook: greet.yml, inventory: hosts}\n",
 	})
 	at, _ := f.post("ana", "/jobs/infra/greet", url.Values{"what": {"run"}})
-	if _, body := f.get("ana", at); !strings.Contains(body, "is being installed") {
+	if _, body := f.get("ana", at); !strings.Contains(body, "are being installed") {
 		t.Errorf("meanwhile the page says:\n%s", body)
 	}
 	run := f.until(at, "1 host ok")

@@ -51,7 +51,7 @@ func TestRequestOptions(t *testing.T) {
 	}
 
 	expectTexts(t, "a rerun on no hosts", call("/runs/"+run+"/again", `{"hosts": [], "answers": {"pin": ""}}`), `"status":422`)
-	expectTexts(t, "a rerun without the secret", call("/runs/"+run+"/again", `{}`), "secret answer to pin")
+	expectTexts(t, "a rerun without the secret", call("/runs/"+run+"/again", `{}`), "secret prompt pin")
 	expectTexts(t, "a rerun", call("/runs/"+run+"/again", `{"answers": {"pin": "wardrobe"}}`), values, `"check":true`)
 	f.until("/requests/2", "1 host ok")
 }
@@ -68,7 +68,7 @@ func TestApproverSeesTheSpec(t *testing.T) {
 	}
 	f.post("ana", "/access/people/ben/role", url.Values{"role": {"operator"}})
 	_, body = f.get("ben", at)
-	expectTexts(t, "the approver's page", body, at+"/approve", "outside its windows", "Directory digest", "quick.yml", ">web<", ">motd<", ">8443<")
+	expectTexts(t, "the approver's page", body, at+"/approve", "outside its maintenance windows", "Directory digest", "quick.yml", ">web<", ">motd<", ">8443<")
 
 	f.write(map[string]string{"quick.yml": "[]\n"})
 	_, body = f.post("ben", at+"/approve", nil)

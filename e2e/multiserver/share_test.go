@@ -54,7 +54,7 @@ func TestShare(t *testing.T) {
 	if !a.reaches() {
 		t.Fatal("the first server does not reach the host")
 	}
-	b.Serve("shut-out", a.id)
+	b.Serve("evict", a.id)
 	testwait.Until(s.t, "the server that was shut out to end", a.Server.Ended)
 	testwait.Until(s.t, "the host to be notified", func() bool {
 		var n int

@@ -215,7 +215,7 @@ func TestRemove(t *testing.T) {
 	s.Withdraw(key)
 	testwait.Until(t, "the next call to be refused", func() bool { return s.joined(h).Refused != "" })
 	s.Begun = time.Now().Add(-time.Hour) // nobody is waited for any more
-	if _, err := s.ask(id.Public()); err == nil || !strings.Contains(err.Error(), "does not call this server") {
+	if _, err := s.ask(id.Public()); err == nil || !strings.Contains(err.Error(), "is not enrolled with this server") {
 		t.Error(err)
 	}
 }

@@ -29,7 +29,7 @@ func backupServer(ctx context.Context, j *cli.Session, dir string, opt *serveOpt
 	name := opt.Files[0]
 	if name == standardStream {
 		if j.Color {
-			return &cli.Exit{Code: run.CodeUsage, Err: errors.New("a backup is nothing to read on a terminal; name a file, or another program behind a |")}
+			return &cli.Exit{Code: run.CodeUsage, Err: errors.New("cannot write a backup to a terminal; specify a file or pipe the output to another program")}
 		}
 		passphrases, err := backupPassphrases(ctx, j, opt, true)
 		if err != nil {
@@ -39,7 +39,7 @@ func backupServer(ctx context.Context, j *cli.Session, dir string, opt *serveOpt
 	}
 	path := j.Absolute(name)
 	if below, err := filepath.Rel(dir, path); err == nil && filepath.IsLocal(below) {
-		return &cli.Exit{Code: run.CodeUsage, Err: fmt.Errorf("%s is in the data directory; a backup belongs elsewhere, best on another disk", name)}
+		return &cli.Exit{Code: run.CodeUsage, Err: fmt.Errorf("%s is inside the data directory; write the backup elsewhere, preferably to another disk", name)}
 	}
 	passphrases, err := backupPassphrases(ctx, j, opt, true)
 	if err != nil {
@@ -49,7 +49,7 @@ func backupServer(ctx context.Context, j *cli.Session, dir string, opt *serveOpt
 	if err != nil {
 		return err
 	}
-	_, err = fmt.Fprintf(j.Stdout, "The backup is in %s. Nobody can open it without the passphrase.\n", name)
+	_, err = fmt.Fprintf(j.Stdout, "Backup written to %s. The passphrase is required to restore it.\n", name)
 	return err
 }
 
@@ -58,7 +58,7 @@ func restoreServer(ctx context.Context, j *cli.Session, dir string, opt *serveOp
 	in := io.Reader(j.Stdin)
 	if opt.Files[0] == standardStream {
 		if opt.PassphraseFile == "" && j.TTY == nil {
-			return &cli.Exit{Code: run.CodeUsage, Err: errors.New("standard input is the backup; name a file with the passphrase with --passphrase-file")}
+			return &cli.Exit{Code: run.CodeUsage, Err: errors.New("--passphrase-file is required when the backup is read from standard input")}
 		}
 	} else {
 		f, err := os.Open(j.Absolute(opt.Files[0]))
@@ -77,14 +77,14 @@ func restoreServer(ctx context.Context, j *cli.Session, dir string, opt *serveOp
 		return err
 	}
 	if restored.Replaced != "" {
-		_, _ = fmt.Fprintf(j.Stdout, "What an unfinished restore had left in the directory is in %s. Remove it when the server works.\n", restored.Replaced)
+		_, _ = fmt.Fprintf(j.Stdout, "Files from an unfinished restore were moved to %s. Delete them once the server works.\n", restored.Replaced)
 	}
 	if export := filepath.Join(dir, datadir.Export); backup.IsExport(export) {
-		_, err = fmt.Fprintf(j.Stdout, "The data directory is restored. If the database was lost too, name an empty one in %s, and fill it with:\n  volant serve import %s --dir %s\n"+
-			"Then remove that file, and start the server with: volant serve --dir %[3]s\n", settings.Name, export, dir)
+		_, err = fmt.Fprintf(j.Stdout, "Data directory restored. If the database was also lost, configure an empty one in %s and load it with:\n  volant serve import %s --dir %s\n"+
+			"Then delete that file and start the server with: volant serve --dir %[3]s\n", settings.Name, export, dir)
 		return err
 	}
-	_, err = fmt.Fprintf(j.Stdout, "The backup is restored. Start the server with: volant serve --dir %s\n", dir)
+	_, err = fmt.Fprintf(j.Stdout, "Backup restored. Start the server with: volant serve --dir %s\n", dir)
 	return err
 }
 
@@ -110,16 +110,16 @@ func backupPassphrases(ctx context.Context, p *cli.Session, opt *serveOptions, i
 
 // askPassphrase prompts for a passphrase, twice if it is new.
 func askPassphrase(ctx context.Context, p *cli.Session, isNew bool) ([]byte, error) {
-	first, err := p.Passwords().Ask(ctx, "Passphrase of the backup: ")
+	first, err := p.Passwords().Ask(ctx, "Backup passphrase: ")
 	if err == nil && isNew {
 		var again string
-		if again, err = p.Passwords().Ask(ctx, "Once more: "); err == nil && again != strings.TrimPrefix(first, source.BOM) && again != first {
-			return nil, errors.New("these are two passphrases; nothing was written")
+		if again, err = p.Passwords().Ask(ctx, "Confirm passphrase: "); err == nil && again != strings.TrimPrefix(first, source.BOM) && again != first {
+			return nil, errors.New("the passphrases do not match; no backup was written")
 		}
 	}
 	switch {
 	case errors.Is(err, io.EOF) || err == nil && first == "":
-		return nil, errors.New("a backup takes a passphrase")
+		return nil, errors.New("a passphrase is required")
 	case err != nil:
 		return nil, fmt.Errorf("asking for the passphrase: %w", err)
 	}
@@ -130,7 +130,7 @@ func askPassphrase(ctx context.Context, p *cli.Session, isNew bool) ([]byte, err
 func reindexServer(ctx context.Context, j *cli.Session, dir string, _ *serveOptions) error {
 	return server.Reindex(ctx, dir, os.Environ(), func(r *backup.Repair) { printRepair(j.Stdout, r) }, func(n, of int) {
 		if n == of || n%1000 == 0 {
-			_, _ = fmt.Fprintf(j.Stdout, "%d of %d runs are in the index.\n", n, of)
+			_, _ = fmt.Fprintf(j.Stdout, "Indexed %d of %d runs.\n", n, of)
 		}
 	})
 }
@@ -150,18 +150,18 @@ func printRepair(w io.Writer, r *backup.Repair) {
 			saved = append(saved, entry)
 		}
 	}
-	text := fmt.Sprintf("The database was replaced by a new one (%s).\n", record.Cell(r.Cause.Error()))
+	text := fmt.Sprintf("The database was rebuilt (%s).\n", record.Cell(r.Cause.Error()))
 	if r.Kept != "" {
 		text += fmt.Sprintf("The damaged file is kept as %s.\n", r.Kept)
 	}
 	if len(saved) > 0 {
-		text += fmt.Sprintf("Saved completely: %s.\n", strings.Join(saved, ", "))
+		text += fmt.Sprintf("Fully recovered: %s.\n", strings.Join(saved, ", "))
 	}
 	switch {
 	case len(saved) == 0 && len(lost) == len(r.Tables):
-		text += "Nothing could be saved: users, tokens, requests and the audit log are lost. A backup has them.\n"
+		text += "No data could be recovered: users, tokens, requests and the audit log are lost. Restore them from a backup.\n"
 	case len(lost) > 0:
-		text += fmt.Sprintf("Not fully readable, with the number of rows saved: %s. A backup has the rest.\n", strings.Join(lost, ", "))
+		text += fmt.Sprintf("Partially recovered (number of rows): %s. Restore the rest from a backup.\n", strings.Join(lost, ", "))
 	}
 	if len(lost) > 0 {
 		text += "If no administrator can log in, run: volant serve admin NAME\n"

@@ -38,6 +38,6 @@ func admitAdministrator(ctx context.Context, j *cli.Session, dir string, opt *se
 	if err != nil {
 		return fmt.Errorf("finding the address of the server: %w", err)
 	}
-	_, err = fmt.Fprintf(j.Stdout, "%s chooses a password at\n%s%s\nThis link counts once, until %s.\n", name, set.Address(at), link, until.Format("2 January 15:04"))
+	_, err = fmt.Fprintf(j.Stdout, "To set the password for %s, open\n%s%s\nThis link works once and expires on %s.\n", name, set.Address(at), link, until.Format("2 January 15:04"))
 	return err
 }

@@ -23,7 +23,7 @@ func convertJobs(_ context.Context, j *cli.Session, _ string, opt *serveOptions)
 	name := opt.Files[0]
 	text, err := readConverted(j, name)
 	if err != nil {
-		return fmt.Errorf("reading what is to be converted: %w", err)
+		return fmt.Errorf("reading the export: %w", err)
 	}
 	if name == standardStream {
 		name = "standard input"
@@ -36,7 +36,7 @@ func convertJobs(_ context.Context, j *cli.Session, _ string, opt *serveOptions)
 		_, _ = fmt.Fprintln(j.Stderr, n)
 	}
 	if len(r.Projects) == 0 {
-		return &cli.Exit{Code: run.CodeOptions, Err: fmt.Errorf("%s has no job that runs a playbook", name)}
+		return &cli.Exit{Code: run.CodeOptions, Err: fmt.Errorf("%s contains no job that runs a playbook", name)}
 	}
 	if len(opt.Files) == 1 {
 		return printConverted(j, r)
@@ -78,7 +78,7 @@ func printConverted(j *cli.Session, r *importer.Result) error {
 		files += len(p.Files) - 1
 	}
 	if len(r.Projects) > 1 || files > 0 {
-		_, _ = fmt.Fprintf(j.Stderr, "There are %d projects and %d inventories. Name a folder to have each in a file of its own.\n", len(r.Projects), files)
+		_, _ = fmt.Fprintf(j.Stderr, "The export has %d projects and %d inventories. Specify an output directory to write each to its own file.\n", len(r.Projects), files)
 	}
 	_, err := j.Stdout.Write(b.Bytes())
 	return err
@@ -106,7 +106,7 @@ func writeConverted(j *cli.Session, r *importer.Result, dir string) error {
 	for _, f := range files {
 		if _, err := os.Lstat(f.path); !errors.Is(err, fs.ErrNotExist) {
 			if err == nil {
-				err = errors.New("there is a file already; nothing was written")
+				err = errors.New("the file already exists; nothing was written")
 			}
 			return &cli.Exit{Code: run.CodeUsage, Err: fmt.Errorf("%s: %w", f.path, err)}
 		}

@@ -28,7 +28,7 @@ func ServerDatabase(ctx context.Context, dir string, set *settings.Settings, fla
 // exportServer writes the database and the records into one file. The server may run.
 func exportServer(ctx context.Context, j *cli.Session, dir string, opt *serveOptions) (err error) {
 	if opt.Files[0] == standardStream {
-		return &cli.Exit{Code: run.CodeUsage, Err: errors.New("an export cannot go to standard output; name a file")}
+		return &cli.Exit{Code: run.CodeUsage, Err: errors.New("cannot write an export to standard output; specify a file")}
 	}
 	set, err := settings.Read(dir)
 	if err != nil {
@@ -44,9 +44,9 @@ func exportServer(ctx context.Context, j *cli.Session, dir string, opt *serveOpt
 		return err
 	}
 	for _, path := range skipped {
-		_, _ = fmt.Fprintf(j.Stderr, "%s is left out: it is damaged, or the database has another record of its name.\n", path)
+		_, _ = fmt.Fprintf(j.Stderr, "Skipped %s: it is damaged, or the database has a different record with the same name.\n", path)
 	}
-	_, err = fmt.Fprintf(j.Stdout, "The export is in %s. It is not encrypted, and has neither %s nor the keys of the data directory.\n", opt.Files[0], settings.Name)
+	_, err = fmt.Fprintf(j.Stdout, "Export written to %s. It is not encrypted, and does not include %s or the keys in the data directory.\n", opt.Files[0], settings.Name)
 	return err
 }
 
@@ -67,13 +67,13 @@ func importExport(ctx context.Context, j *cli.Session, dir, path string) (err er
 	err = backup.Import(ctx, dir, path, func() (*store.DB, error) { return server.OpenDatabase(ctx, dir, set, os.Environ()) })
 	switch {
 	case errors.Is(err, store.ErrNotEmpty) && set.Database == "":
-		return fmt.Errorf("importing %s: %w; move %s away first", path, err, filepath.Join(dir, datadir.Database))
+		return fmt.Errorf("importing %s: %w; move %s elsewhere first", path, err, filepath.Join(dir, datadir.Database))
 	case errors.Is(err, store.ErrNotEmpty):
-		return fmt.Errorf("importing %s: %w; create a new one, and import before a server starts on it", path, err)
+		return fmt.Errorf("importing %s: %w; create a new database, and import before starting a server on it", path, err)
 	case err != nil:
 		return fmt.Errorf("importing %s: %w", path, err)
 	}
-	_, err = fmt.Fprintf(j.Stdout, "The export is imported. Start the server with: volant serve --dir %s\n", dir)
+	_, err = fmt.Fprintf(j.Stdout, "Import complete. Start the server with: volant serve --dir %s\n", dir)
 	return err
 }
 

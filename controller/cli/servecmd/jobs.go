@@ -25,7 +25,7 @@ func checkJobs(ctx context.Context, j *cli.Session, _ string, opt *serveOptions)
 	}
 	f, mistakes, err := jobs.Read(dir)
 	if errors.Is(err, fs.ErrNotExist) {
-		return &cli.Exit{Code: run.CodeUsage, Err: fmt.Errorf("there is no %s", filepath.Join(dir, jobs.Name))}
+		return &cli.Exit{Code: run.CodeUsage, Err: fmt.Errorf("%s does not exist", filepath.Join(dir, jobs.Name))}
 	}
 	if err != nil {
 		return err
@@ -43,7 +43,7 @@ func checkJobs(ctx context.Context, j *cli.Session, _ string, opt *serveOptions)
 	if len(f.Jobs) == 1 {
 		noun = "job"
 	}
-	_, err = fmt.Fprintf(j.Stdout, "%s: %d %s, no mistake\n", f.Path, len(f.Jobs), noun)
+	_, err = fmt.Fprintf(j.Stdout, "%s: %d %s, no errors\n", f.Path, len(f.Jobs), noun)
 	return err
 }
 

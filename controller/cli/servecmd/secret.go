@@ -43,7 +43,7 @@ type secretWork struct {
 func changeSecrets(ctx context.Context, j *cli.Session, dir string, opt *serveOptions) error {
 	action, ok := secretActions[opt.Files[0]]
 	if !ok {
-		return &cli.Exit{Code: run.CodeUsage, Err: fmt.Errorf("volant serve secret has no action %q%s", opt.Files[0], suggest.Meant(opt.Files[0], slices.Sorted(maps.Keys(secretActions))))}
+		return &cli.Exit{Code: run.CodeUsage, Err: fmt.Errorf("unknown action %q for volant serve secret%s", opt.Files[0], suggest.Meant(opt.Files[0], slices.Sorted(maps.Keys(secretActions))))}
 	}
 	if action.named != (len(opt.Files) == 2) {
 		return &cli.Exit{Code: run.CodeUsage, Err: errors.New("usage: volant serve secret set NAME, list, rm NAME or rekey")}
@@ -72,7 +72,7 @@ func setSecret(ctx context.Context, j *cli.Session, w *secretWork) error {
 		return &cli.Exit{Code: run.CodeUsage, Err: err}
 	}
 	if _, ok := w.set.Secrets[w.name]; ok {
-		return &cli.Exit{Code: run.CodeUsage, Err: fmt.Errorf("%s has a secret %s, which would count; remove it there first", settings.Name, w.name)}
+		return &cli.Exit{Code: run.CodeUsage, Err: fmt.Errorf("%s already defines the secret %s, which takes precedence; remove it there first", settings.Name, w.name)}
 	}
 	if err := w.set.CheckProjects(w.name, w.projects); err != nil {
 		return &cli.Exit{Code: run.CodeUsage, Err: err}
@@ -87,7 +87,7 @@ func setSecret(ctx context.Context, j *cli.Session, w *secretWork) error {
 			w.projects = slices.Collect(maps.Keys(w.set.Projects))
 		}
 		if len(w.projects) == 0 {
-			return &cli.Exit{Code: run.CodeUsage, Err: errors.New("name the projects that may use it: --projects a,b")}
+			return &cli.Exit{Code: run.CodeUsage, Err: errors.New("specify the projects that can use the secret: --projects a,b")}
 		}
 	}
 	text, err := secretText(ctx, j, w.name)
@@ -101,7 +101,7 @@ func setSecret(ctx context.Context, j *cli.Session, w *secretWork) error {
 	if err != nil {
 		return err
 	}
-	_, err = fmt.Fprintf(j.Stdout, "The secret %s is sealed, for %s.\n", w.name, strings.Join(w.projects, ", "))
+	_, err = fmt.Fprintf(j.Stdout, "Secret %s encrypted and stored for %s.\n", w.name, strings.Join(w.projects, ", "))
 	return err
 }
 
@@ -110,7 +110,7 @@ func secretText(ctx context.Context, j *cli.Session, name string) ([]byte, error
 	if j.Stdin != nil && cli.IsTerminal(j.Stdin) {
 		text, err := j.Passwords().Ask(ctx, "Secret "+name+": ")
 		if err == nil && text == "" {
-			err = errors.New("a secret is not empty")
+			err = errors.New("the secret cannot be empty")
 		}
 		return []byte(text), err
 	}
@@ -119,9 +119,9 @@ func secretText(ctx context.Context, j *cli.Session, name string) ([]byte, error
 	case err != nil:
 		return nil, fmt.Errorf("reading the secret: %w", err)
 	case len(text) > secrets.Max:
-		return nil, fmt.Errorf("a secret has %d bytes at most", secrets.Max)
+		return nil, fmt.Errorf("the secret is longer than %d bytes", secrets.Max)
 	case len(bytes.TrimSpace(source.UTF8(text))) == 0:
-		return nil, errors.New("standard input has no secret")
+		return nil, errors.New("no secret on standard input")
 	}
 	return text, nil
 }
@@ -142,7 +142,7 @@ func listSecrets(_ context.Context, j *cli.Session, w *secretWork) error {
 func removeSecret(_ context.Context, j *cli.Session, w *secretWork) error {
 	err := w.sealed.Change(func(all map[string]secrets.Entry) error {
 		if _, ok := all[w.name]; !ok {
-			return fmt.Errorf("there is no sealed secret %s%s", w.name, suggest.Meant(w.name, slices.Sorted(maps.Keys(all))))
+			return fmt.Errorf("no stored secret is named %s%s", w.name, suggest.Meant(w.name, slices.Sorted(maps.Keys(all))))
 		}
 		delete(all, w.name)
 		return nil
@@ -150,7 +150,7 @@ func removeSecret(_ context.Context, j *cli.Session, w *secretWork) error {
 	if err != nil {
 		return err
 	}
-	_, err = fmt.Fprintf(j.Stdout, "The secret %s is removed.\n", w.name)
+	_, err = fmt.Fprintf(j.Stdout, "Secret %s removed.\n", w.name)
 	return err
 }
 
@@ -158,7 +158,7 @@ func rekeySecrets(_ context.Context, j *cli.Session, w *secretWork) error {
 	if err := w.sealed.Rekey(); err != nil {
 		return err
 	}
-	_, err := fmt.Fprintf(j.Stdout, "The secrets are sealed with a new key, %s.\n", w.sealed.Key())
+	_, err := fmt.Fprintf(j.Stdout, "The secrets are now encrypted with a new key, %s.\n", w.sealed.Key())
 	if err == nil && w.set.Database != "" {
 		_, err = fmt.Fprintln(j.Stdout, "Copy it to the other servers, and restart all of them.")
 	}

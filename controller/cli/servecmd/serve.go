@@ -52,7 +52,7 @@ var serveActions = map[string]struct {
 // serveMain is the server.
 func serveMain(ctx context.Context, p *cli.Process, args []string) (err error) {
 	var opt serveOptions
-	if err := cli.Parse(p, &opt, "Show runs and hosts in a browser.", args); err != nil {
+	if err := cli.Parse(p, &opt, "Run the web interface, API and job scheduler.", args); err != nil {
 		return err
 	}
 	j, err := cli.Configure(p, opt.Verbose)
@@ -65,10 +65,10 @@ func serveMain(ctx context.Context, p *cli.Process, args []string) (err error) {
 	}
 	action, ok := serveActions[opt.Action]
 	if !ok {
-		return &cli.Exit{Code: run.CodeUsage, Err: fmt.Errorf("volant serve has no action %q%s", opt.Action, suggest.Meant(opt.Action, slices.Sorted(maps.Keys(serveActions))))}
+		return &cli.Exit{Code: run.CodeUsage, Err: fmt.Errorf("unknown action %q for volant serve%s", opt.Action, suggest.Meant(opt.Action, slices.Sorted(maps.Keys(serveActions))))}
 	}
 	if len(opt.Files) < action.least || len(opt.Files) > action.most {
-		return &cli.Exit{Code: run.CodeUsage, Err: fmt.Errorf("volant serve %s: %d names were given; see volant serve --help", opt.Action, len(opt.Files))}
+		return &cli.Exit{Code: run.CodeUsage, Err: fmt.Errorf("volant serve %s: wrong number of arguments (%d); see volant serve --help", opt.Action, len(opt.Files))}
 	}
 	err = action.do(ctx, j, dir, &opt)
 	if _, advice := damage.Explain(err); advice != "" && store.FaultOf(err) != store.DiskFull { // that may be any disk, and the error says so
@@ -81,7 +81,7 @@ func serveMain(ctx context.Context, p *cli.Process, args []string) (err error) {
 func ServerDir(p *cli.Session, given string) (string, error) {
 	dir := cmp.Or(given, p.StateDir())
 	if dir == "" {
-		return "", &cli.Exit{Code: run.CodeUsage, Err: errors.New("this user has no home directory; name the data directory with --dir")}
+		return "", &cli.Exit{Code: run.CodeUsage, Err: errors.New("this user has no home directory; specify the data directory with --dir")}
 	}
 	return p.Absolute(dir), nil
 }
@@ -108,7 +108,7 @@ func serve(ctx context.Context, p *cli.Session, dir string, opt *serveOptions) (
 	}
 	program, err := os.Executable()
 	if err != nil {
-		return fmt.Errorf("finding this program: %w", err)
+		return fmt.Errorf("locating the volant executable: %w", err)
 	}
 	s, err := server.Open(ctx, server.Options{Dir: dir, Log: ServerLog(p), Settings: set, Release: p.Release, Program: program, Environ: os.Environ(), Name: run.ControllerName(), Agents: p.Agents, Override: override, Reload: reload})
 	if err != nil {
@@ -129,7 +129,7 @@ func serve(ctx context.Context, p *cli.Session, dir string, opt *serveOptions) (
 		return errors.Join(err, l.Close())
 	}
 	if link != "" {
-		_, _ = fmt.Fprintf(p.Stdout, "Nobody can log in yet. The first administrator chooses a password at\n%s%s\nThis link counts once, until %s.\n", address, link, until.Format("2 January 15:04"))
+		_, _ = fmt.Fprintf(p.Stdout, "No users exist yet. To create the first administrator, open\n%s%s\nThis link works once and expires on %s.\n", address, link, until.Format("2 January 15:04"))
 	}
 	return s.Serve(ctx, l)
 }

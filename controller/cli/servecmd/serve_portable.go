@@ -22,7 +22,7 @@ var projectActions = map[string]struct {
 
 func serveMain(ctx context.Context, p *cli.Process, args []string) error {
 	var opt serveOptions
-	if err := cli.Parse(p, &opt, "Show runs and hosts in a browser.", args); err != nil {
+	if err := cli.Parse(p, &opt, "Run the web interface, API and job scheduler.", args); err != nil {
 		return err
 	}
 	action, ok := projectActions[opt.Action]

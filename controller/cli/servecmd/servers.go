@@ -59,7 +59,7 @@ func (c *serversCommand) list(ctx context.Context) error {
 		return err
 	}
 	w := tabwriter.NewWriter(&record.FilterWriter{W: c.Stdout, Filter: record.Printable}, 0, 0, 2, ' ', 0)
-	_, _ = fmt.Fprintln(w, "NAME\tID\tSTATE\tRUNS\tHOSTS\tRELEASE\tSEAL KEY") // Flush reports errors
+	_, _ = fmt.Fprintln(w, "NAME\tID\tSTATE\tRUNS\tHOSTS\tRELEASE\tKEY ID") // Flush reports errors
 	for _, s := range list {
 		if !c.db.Shared() && !datadir.InUse(c.dataDir) { // it sends no heartbeats
 			s.State = "down"
@@ -76,7 +76,7 @@ func (c *serversCommand) target(ctx context.Context) (model.Server, error) {
 	}
 	id, err := cluster.ID(c.db, c.dataDir)
 	if err != nil {
-		return model.Server{}, fmt.Errorf("no server has run in %s, so name one: %w", c.dataDir, err)
+		return model.Server{}, fmt.Errorf("no server has run in %s; specify a server name: %w", c.dataDir, err)
 	}
 	return cluster.Find(ctx, c.db, id)
 }
@@ -92,7 +92,7 @@ func (c *serversCommand) audit(ctx context.Context, action string, s model.Serve
 func (c *serversCommand) setDrain(ctx context.Context, drain bool, action string) (model.Server, error) {
 	s, err := c.target(ctx)
 	if err == nil && !drain && s.State == "shut out" {
-		err = fmt.Errorf("%s is shut out; it can join again only with a new data directory", s.Name)
+		err = fmt.Errorf("%s was evicted; it can rejoin only with a new data directory", s.Name)
 	}
 	if err == nil {
 		err = cluster.Drain(ctx, c.db, s.ID, drain)
@@ -114,9 +114,9 @@ func (c *serversCommand) drain(ctx context.Context) error {
 		case err != nil:
 			return err
 		case !s.Draining:
-			return errors.New("somebody has undrained " + s.Name)
+			return errors.New("another user has undrained " + s.Name)
 		case s.Runs == 0:
-			_, err = fmt.Fprintf(c.Stdout, "%s is drained. It starts no run until volant serve undrain, also after a restart.\n", s.Name)
+			_, err = fmt.Fprintf(c.Stdout, "%s is drained. It starts no runs, even after a restart, until you run volant serve undrain.\n", s.Name)
 			return err
 		case s.Runs != told:
 			told = s.Runs
@@ -128,7 +128,7 @@ func (c *serversCommand) drain(ctx context.Context) error {
 func (c *serversCommand) undrain(ctx context.Context) error {
 	s, err := c.setDrain(ctx, false, "server undrained")
 	if err == nil {
-		_, err = fmt.Fprintf(c.Stdout, "%s is no longer drained.\n", s.Name)
+		_, err = fmt.Fprintf(c.Stdout, "%s accepts runs again.\n", s.Name)
 	}
 	return err
 }
@@ -139,7 +139,7 @@ func (c *serversCommand) shutOut(ctx context.Context) error {
 		return err
 	}
 	if own, err := cluster.ID(c.db, c.dataDir); err != nil || own == s.ID {
-		return &cli.Exit{Code: run.CodeUsage, Err: errors.New("run this on a server that stays: it takes the other one's keys off the hosts")}
+		return &cli.Exit{Code: run.CodeUsage, Err: errors.New("run this command on one of the remaining servers, which revokes the evicted server's keys on the hosts")}
 	}
 	sealer, err := server.Sealer(c.dataDir, c.set)
 	if err != nil {
@@ -149,13 +149,13 @@ func (c *serversCommand) shutOut(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	text := "The other servers now revoke its keys on the hosts; the audit log has the result.\n"
+	text := "The other servers are revoking its keys on the hosts; see the audit log for the result.\n"
 	if len(keys) == 0 {
-		text = "No key of its own is known here. Revoke its keys with volant agent keys --revoke.\n"
+		text = "No keys are recorded for it. Revoke its keys with volant agent keys --revoke.\n"
 	}
 	for _, user := range slices.Sorted(maps.Keys(keys)) {
 		text += fmt.Sprintf("  %s  %s\n", session.Fingerprint(keys[user]), cmp.Or(user, "server"))
 	}
-	_, err = fmt.Fprintf(c.Stdout, "%s is shut out. %sIf it is in other hands, also change the database password, the seal key and all secrets.\n", s.Name, text)
+	_, err = fmt.Fprintf(c.Stdout, "%s was evicted. %sIf it was compromised, also change the database password, the encryption key and all secrets.\n", s.Name, text)
 	return errors.Join(err, c.audit(ctx, "server shut out", s))
 }

@@ -14,8 +14,8 @@ type person struct {
 	Name        string     `json:"name"`
 	Role        model.Role `json:"role"`
 	LastLogin   time.Time  `json:"last_login,omitzero"`
-	Removed     time.Time  `json:"removed,omitzero" doc:"When access was taken away"`
-	Unconfirmed bool       `json:"unconfirmed,omitempty" doc:"The name came from OIDC and does not count for the groups of server.yml yet"`
+	Removed     time.Time  `json:"removed,omitzero" doc:"When the user was removed"`
+	Unconfirmed bool       `json:"unconfirmed,omitempty" doc:"The name came from OIDC and does not match group members in server.yml until it is confirmed"`
 	OIDCGroups  []string   `json:"oidc_groups,omitempty" doc:"The groups that the provider sent at the last login"`
 }
 
@@ -24,7 +24,7 @@ type token struct {
 	Name    string      `json:"name"`
 	Person  string      `json:"person"`
 	Scope   model.Scope `json:"scope"`
-	Expires time.Time   `json:"expires,omitzero" doc:"Missing for one that lasts"`
+	Expires time.Time   `json:"expires,omitzero" doc:"Absent if the token never expires"`
 	Used    time.Time   `json:"last_used,omitzero"`
 }
 
@@ -41,7 +41,7 @@ type entry struct {
 }
 
 func (a *API) access() {
-	huma.Register(a.huma, operation("list-people", "/access/people", "Who has access, and who had it"),
+	huma.Register(a.huma, operation("list-people", "/access/people", "List current and removed users"),
 		func(ctx context.Context, _ *struct{}) (*answer[[]person], error) {
 			list, err := a.Access.DB.Accounts(ctx)
 			if err != nil {
@@ -53,7 +53,7 @@ func (a *API) access() {
 			}
 			return &answer[[]person]{out}, nil
 		})
-	huma.Register(a.huma, operation("list-tokens", "/access/tokens", "Tokens of all people, without their secrets"),
+	huma.Register(a.huma, operation("list-tokens", "/access/tokens", "List the tokens of all users, without their secrets"),
 		func(ctx context.Context, _ *struct{}) (*answer[[]token], error) {
 			list, err := a.Access.DB.Tokens(ctx)
 			if err != nil {
@@ -65,15 +65,15 @@ func (a *API) access() {
 			}
 			return &answer[[]token]{out}, nil
 		})
-	huma.Register(a.huma, operation("list-log", "/access/log", "Who did what, the latest first"),
+	huma.Register(a.huma, operation("list-log", "/access/log", "List audit log entries, newest first"),
 		func(ctx context.Context, in *struct {
-			Who    string    `query:"who" doc:"What this person did"`
-			Action string    `query:"action" doc:"Entries of this kind"`
-			Text   string    `query:"text" doc:"Entries with this in their target, detail or address"`
-			Since  time.Time `query:"since" doc:"Entries from then on"`
-			Until  time.Time `query:"until" doc:"Entries before then"`
-			Before int64     `query:"before" minimum:"0" doc:"Entries older than the one with this id: for the next page"`
-			Most   int       `query:"most" minimum:"1" maximum:"1000" default:"100" doc:"At most so many"`
+			Who    string    `query:"who" doc:"Filter by user"`
+			Action string    `query:"action" doc:"Filter by action"`
+			Text   string    `query:"text" doc:"Filter by text in the target, detail or address"`
+			Since  time.Time `query:"since" doc:"Only entries at or after this time"`
+			Until  time.Time `query:"until" doc:"Only entries before this time"`
+			Before int64     `query:"before" minimum:"0" doc:"Only entries older than this ID, for paging"`
+			Most   int       `query:"most" minimum:"1" maximum:"1000" default:"100" doc:"The maximum number of entries"`
 		},
 		) (*answer[[]entry], error) {
 			list, err := a.Access.Entries(ctx, model.AuditQuery(*in))

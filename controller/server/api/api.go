@@ -61,8 +61,8 @@ func (a *API) config(description string) huma.Config {
 		config.Servers = []*huma.Server{{URL: a.BasePath}}
 	}
 	config.Components.SecuritySchemes = map[string]*huma.SecurityScheme{
-		"token":   {Type: "http", Scheme: "bearer", Description: "A token of an account."},
-		"session": {Type: "apiKey", In: "cookie", Name: "volant", Description: "The login of a browser."},
+		"token":   {Type: "http", Scheme: "bearer", Description: "An API token."},
+		"session": {Type: "apiKey", In: "cookie", Name: "volant", Description: "A browser session."},
 	}
 	return config
 }
@@ -72,7 +72,7 @@ func Register(mux humago.Mux, o Options) *API {
 	quiet()
 	a := &API{Options: o}
 	a.registerV2(mux)
-	config := a.config("Runs on record, hosts, and what needs a look. Errors are application/problem+json.")
+	config := a.config("Recorded runs, hosts and findings. Errors are application/problem+json.")
 	config.Components.Schemas = huma.NewMapRegistry("#/components/schemas/", schemaName)
 	a.huma = humago.New(mux, config)
 	a.huma.UseMiddleware(checkBody)
@@ -88,7 +88,7 @@ func Register(mux humago.Mux, o Options) *API {
 	a.requests()
 	a.servers()
 	mux.HandleFunc("/api/", func(w http.ResponseWriter, r *http.Request) {
-		Problem(w, http.StatusNotFound, "There is no such operation; /openapi.json lists them.")
+		Problem(w, http.StatusNotFound, "Unknown operation. See /openapi.json for the available operations.")
 	})
 	return a
 }
@@ -111,19 +111,19 @@ var quiet = sync.OnceFunc(func() {
 // failed is the answer for an error of ours.
 func (a *API) failed(err error) huma.StatusError {
 	if _, down := a.History.Down(); down || errors.Is(err, store.ErrUnavailable) {
-		return huma.Error503ServiceUnavailable("The database does not answer. Try again later.")
+		return huma.Error503ServiceUnavailable("The database is unavailable. Try again later.")
 	}
 	if missing, ok := errors.AsType[model.NotFoundError](err); ok {
 		return huma.Error404NotFound(string(missing))
 	}
 	if errors.Is(err, fs.ErrNotExist) {
-		return huma.Error404NotFound("There is no run of this name on record.")
+		return huma.Error404NotFound("No such run.")
 	}
-	a.Log.Error("A request of the API failed", "error", err)
+	a.Log.Error("API request failed", "error", err)
 	if status, message := damage.Explain(err); message != "" {
 		return huma.NewError(status, message)
 	}
-	return huma.Error500InternalServerError("The server could not do this. Its log says why.")
+	return huma.Error500InternalServerError("Internal server error. See the server log for details.")
 }
 
 // operation describes a reading operation.

@@ -19,26 +19,26 @@ type caller struct {
 	Name      string    `json:"name"`
 	Groups    []string  `json:"groups"`
 	Project   string    `json:"project,omitempty"`
-	Connected time.Time `json:"connected,omitzero" doc:"Since when; missing for one that is away"`
+	Connected time.Time `json:"connected,omitzero" doc:"When the agent connected; absent if it is disconnected"`
 	Seen      time.Time `json:"last_seen"`
 	Address   string    `json:"address"`
 	System    string    `json:"system,omitempty"`
-	Release   string    `json:"release" doc:"Of the agent"`
-	Agent     string    `json:"agent" doc:"The key of the agent, in base64"`
+	Release   string    `json:"release" doc:"The agent version"`
+	Agent     string    `json:"agent" doc:"The agent's public key, in base64"`
 }
 
 // enrolled is a command that lets hosts in.
 type enrolled struct {
-	ID      int64     `json:"id" doc:"Of the enrollment link"`
-	Command string    `json:"command" doc:"Installs the agent where it is run"`
-	Expires time.Time `json:"expires" doc:"No later than the token that made the request"`
+	ID      int64     `json:"id" doc:"The ID of the enrollment link"`
+	Command string    `json:"command" doc:"The command that installs the agent on a host"`
+	Expires time.Time `json:"expires" doc:"No later than the expiry of the token that created the link"`
 }
 
 func (a *API) callers() {
 	if a.Relay == nil {
 		return
 	}
-	huma.Register(a.huma, operation("list-callers", "/access/callers", "Hosts that nobody can reach, whose agents call the server"),
+	huma.Register(a.huma, operation("list-callers", "/access/callers", "List enrolled hosts, whose outbound agents connect to the server"),
 		func(ctx context.Context, _ *struct{}) (*answer[[]caller], error) {
 			list, err := a.Relay.Hosts.List(ctx)
 			if err != nil {
@@ -50,14 +50,14 @@ func (a *API) callers() {
 			}
 			return &answer[[]caller]{out}, nil
 		})
-	o := operation("enrol-hosts", "/access/callers", "Make the command that installs the agent on such hosts")
+	o := operation("enrol-hosts", "/access/callers", "Create an enrollment link and its installation command")
 	o.Method, o.DefaultStatus = http.MethodPost, http.StatusCreated
 	huma.Register(a.huma, o, func(ctx context.Context, in *struct {
 		Body struct {
-			Hosts   int      `json:"hosts" minimum:"1" maximum:"100000" doc:"How many it is good for"`
-			Days    int      `json:"days" minimum:"1" maximum:"399" doc:"How long it is good"`
-			Groups  []string `json:"groups,omitempty" maxItems:"50" doc:"Groups of the inventory that they come into"`
-			Project string   `json:"project,omitempty" doc:"The project that they belong to"`
+			Hosts   int      `json:"hosts" minimum:"1" maximum:"100000" doc:"The maximum number of hosts that can use the link"`
+			Days    int      `json:"days" minimum:"1" maximum:"399" doc:"How long the link is valid"`
+			Groups  []string `json:"groups,omitempty" maxItems:"50" doc:"Inventory groups that the hosts join"`
+			Project string   `json:"project,omitempty" doc:"The project that the hosts belong to"`
 		}
 	},
 	) (*answer[enrolled], error) {
@@ -106,7 +106,7 @@ type enrollment struct {
 }
 
 func (a *API) enrollments() {
-	huma.Register(a.huma, operation("list-enrollments", "/access/enrollments", "Enrollment links that are still valid"),
+	huma.Register(a.huma, operation("list-enrollments", "/access/enrollments", "List valid enrollment links"),
 		func(ctx context.Context, _ *struct{}) (*answer[[]enrollment], error) {
 			list, err := a.Access.DB.Enrollments(ctx, time.Now())
 			if err != nil {

@@ -19,7 +19,7 @@ type detail struct {
 	Message  string          `json:"message,omitempty"`
 	Diff     string          `json:"diff,omitempty"`
 	Warnings []string        `json:"warnings,omitempty"`
-	Result   json.RawMessage `json:"result,omitempty" doc:"The whole result, where one host was asked for"`
+	Result   json.RawMessage `json:"result,omitempty" doc:"The full result; only present when a single host is requested"`
 	Hosts    []string        `json:"hosts"`
 }
 
@@ -33,7 +33,7 @@ func detailsOf(list []*record.Detail) []detail {
 }
 
 func (a *API) details() {
-	huma.Register(a.huma, operation("get-task", "/runs/{run}/tasks/{number}", "What a task did, on which hosts"),
+	huma.Register(a.huma, operation("get-task", "/runs/{run}/tasks/{number}", "Get the results of a task on each host"),
 		func(ctx context.Context, in *struct {
 			RunInput
 			Number int `path:"number" minimum:"1" doc:"The number of the task in the run"`
@@ -45,7 +45,7 @@ func (a *API) details() {
 			}
 			return &answer[[]detail]{detailsOf(list)}, nil
 		})
-	huma.Register(a.huma, operation("get-host-in-run", "/runs/{run}/hosts/{host}", "What happened on a host in a run"),
+	huma.Register(a.huma, operation("get-host-in-run", "/runs/{run}/hosts/{host}", "Get the results of a host in a run"),
 		func(ctx context.Context, in *struct {
 			RunInput
 			Host string `path:"host" doc:"The name of the host in the inventory"`

@@ -12,13 +12,13 @@ import (
 )
 
 func (a *API) findings() {
-	mark := operation("mark-finding", "/findings/marks", "Look after a finding, or silence it until a time")
+	mark := operation("mark-finding", "/findings/marks", "Acknowledge a finding, or silence it until a given time")
 	mark.Method, mark.DefaultStatus = http.MethodPost, http.StatusCreated
 	huma.Register(a.huma, mark, func(ctx context.Context, in *struct {
 		Body struct {
 			model.FindingKey
-			Reason string    `json:"reason,omitempty" maxLength:"1000" doc:"Others read it; silencing takes one"`
-			Until  time.Time `json:"until,omitzero" required:"false" doc:"Silence it until then; without it you look after the finding"`
+			Reason string    `json:"reason,omitempty" maxLength:"1000" doc:"Visible to other users; required for a silence"`
+			Until  time.Time `json:"until,omitzero" required:"false" doc:"Silence the finding until this time. If omitted, the finding is acknowledged"`
 		}
 	},
 	) (*answer[*model.Mark], error) {
@@ -28,10 +28,10 @@ func (a *API) findings() {
 		}
 		return &answer[*model.Mark]{m}, nil
 	})
-	end := operation("unmark-finding", "/findings/marks/{mark}", "Look after a finding no longer, or let it speak again")
+	end := operation("unmark-finding", "/findings/marks/{mark}", "End an acknowledgment or a silence")
 	end.Method, end.DefaultStatus = http.MethodDelete, http.StatusNoContent
 	huma.Register(a.huma, end, func(ctx context.Context, in *struct {
-		Mark int64 `path:"mark" minimum:"1" doc:"The number of the mark"`
+		Mark int64 `path:"mark" minimum:"1" doc:"The ID of the acknowledgment or silence"`
 	},
 	) (*struct{}, error) {
 		return nil, a.requestError(a.unmark(ctx, in.Mark))
@@ -41,7 +41,7 @@ func (a *API) findings() {
 func (a *API) unmark(ctx context.Context, id int64) error {
 	m, err := a.History.Unmark(ctx, id)
 	if err != nil || m == nil {
-		return cmp.Or[error](err, model.NotFoundError("There is no such mark."))
+		return cmp.Or[error](err, model.NotFoundError("No such acknowledgment or silence."))
 	}
 	return nil
 }

@@ -16,7 +16,7 @@ type answer[T any] struct{ Body T }
 
 // listPage is a part of a list.
 type listPage[T any] struct {
-	Total int `header:"Total-Count" doc:"The length of the whole list"`
+	Total int `header:"Total-Count" doc:"The total number of items"`
 	Body  []T
 }
 
@@ -44,7 +44,7 @@ type fleetStatus struct {
 }
 
 func (a *API) fleet() {
-	huma.Register(a.huma, operation("get-fleet", "/fleet", "How all hosts are, and what needs a look"),
+	huma.Register(a.huma, operation("get-fleet", "/fleet", "Get the status of all hosts and the open findings"),
 		func(ctx context.Context, in *struct {
 			Group string `query:"group" doc:"Only hosts of this group"`
 		},
@@ -55,11 +55,11 @@ func (a *API) fleet() {
 			}
 			return &answer[fleetStatus]{out}, nil
 		})
-	huma.Register(a.huma, operation("list-changes", "/changes", "What runs have changed lately"),
+	huma.Register(a.huma, operation("list-changes", "/changes", "List recent changes"),
 		func(ctx context.Context, in *struct {
-			Since time.Time `query:"since" doc:"From then on; default: a day ago"`
+			Since time.Time `query:"since" doc:"Only changes at or after this time; default: 24 hours ago"`
 			Group string    `query:"group" doc:"Only runs on a host of this group"`
-			Limit int       `query:"most" minimum:"1" maximum:"1000" default:"20" doc:"At most this many changes"`
+			Limit int       `query:"most" minimum:"1" maximum:"1000" default:"20" doc:"The maximum number of changes"`
 		},
 		) (*listPage[model.Change], error) {
 			list, total, err := a.recentChanges(ctx, in.Since, in.Group, in.Limit)
@@ -68,9 +68,9 @@ func (a *API) fleet() {
 			}
 			return &listPage[model.Change]{total, list}, nil
 		})
-	huma.Register(a.huma, operation("search", "/search", "Find hosts, runs, tasks, messages, packages and commits"),
+	huma.Register(a.huma, operation("search", "/search", "Search hosts, runs, tasks, messages, packages and commits"),
 		func(ctx context.Context, in *struct {
-			Text string `query:"q" required:"true" minLength:"1" maxLength:"500" doc:"What to look for"`
+			Text string `query:"q" required:"true" minLength:"1" maxLength:"500" doc:"The search text"`
 		},
 		) (*answer[*runindex.Found], error) {
 			f, err := a.History.Search(ctx, in.Text)

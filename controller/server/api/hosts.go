@@ -18,13 +18,13 @@ type host struct {
 }
 
 func (a *API) hosts() {
-	huma.Register(a.huma, operation("list-hosts", "/hosts", "Hosts, by name"),
+	huma.Register(a.huma, operation("list-hosts", "/hosts", "List hosts by name"),
 		func(ctx context.Context, in *struct {
-			Group  string `query:"group" doc:"Hosts of this group"`
-			State  string `query:"state" enum:"ok,drifted,intended,new,failing,silent,unknown" doc:"Hosts in this state"`
-			Text   string `query:"text" doc:"Hosts with this in their names"`
-			Offset int    `query:"offset" minimum:"0" doc:"Skip this many hosts"`
-			Limit  int    `query:"most" minimum:"1" doc:"At most this many hosts; default: all"`
+			Group  string `query:"group" doc:"Filter by inventory group"`
+			State  string `query:"state" enum:"ok,drifted,intended,new,failing,silent,unknown" doc:"Filter by status"`
+			Text   string `query:"text" doc:"Filter by text in the name"`
+			Offset int    `query:"offset" minimum:"0" doc:"The number of hosts to skip"`
+			Limit  int    `query:"most" minimum:"1" doc:"The maximum number of hosts; default: all"`
 		},
 		) (*listPage[*runindex.HostLine], error) {
 			list, total, err := a.History.Hosts(ctx, runindex.HostQuery{Group: in.Group, State: model.HostStatus(in.State), Text: in.Text, Offset: in.Offset, Limit: in.Limit})
@@ -33,9 +33,9 @@ func (a *API) hosts() {
 			}
 			return &listPage[*runindex.HostLine]{total, list}, nil
 		})
-	huma.Register(a.huma, operation("get-host", "/hosts/{host}", "What is known of a host"),
+	huma.Register(a.huma, operation("get-host", "/hosts/{host}", "Get a host"),
 		func(ctx context.Context, in *struct {
-			Host string `path:"host" doc:"Its name in the inventory"`
+			Host string `path:"host" doc:"The inventory name of the host"`
 		},
 		) (*answer[*host], error) {
 			h, err := a.host(ctx, in.Host)
@@ -53,7 +53,7 @@ func (a *API) hosts() {
 func (a *API) host(ctx context.Context, name string) (*runindex.Host, error) {
 	h, err := a.History.Host(ctx, name)
 	if h == nil && err == nil {
-		err = model.NotFoundError("No run has met a host of this name.")
+		err = model.NotFoundError("No such host.")
 	}
 	return h, err
 }

@@ -17,11 +17,11 @@ type job struct {
 	Name        string   `json:"job"`
 	Description string   `json:"description,omitempty"`
 	Playbooks   []string `json:"playbooks"`
-	Prompts     []string `json:"prompts" doc:"Variables that may be chosen"`
-	Approve     string   `json:"approve,omitempty" doc:"A second person of this group has to approve"`
+	Prompts     []string `json:"prompts" doc:"The variables that a requester can set"`
+	Approve     string   `json:"approve,omitempty" doc:"The group whose members approve runs"`
 
 	PromptTypes map[string]jobs.Kind `json:"prompt_types,omitempty" doc:"The type of each prompt: text, textarea, number, bool, choice, multiselect or secret"`
-	Launch      []string             `json:"launch,omitempty" doc:"The launch options that it allows"`
+	Launch      []string             `json:"launch,omitempty" doc:"The launch options that the job allows"`
 
 	LastRun  *model.Run      `json:"last_run,omitempty"`
 	Commit   string          `json:"commit,omitempty" doc:"The commit in use, for a project in git"`
@@ -29,7 +29,7 @@ type job struct {
 }
 
 func (a *API) jobs() {
-	huma.Register(a.huma, operation("list-jobs", "/jobs", "What the server runs"),
+	huma.Register(a.huma, operation("list-jobs", "/jobs", "List jobs"),
 		func(ctx context.Context, _ *struct{}) (*answer[[]job], error) {
 			latest, err := a.History.Index.LatestRuns(ctx)
 			failures, ferr := a.Executor.Projects.Failures(ctx)

@@ -9,10 +9,10 @@ import (
 )
 
 func (a *API) notices() {
-	huma.Register(a.huma, operation("list-notices", "/notices", "What people were told, the latest first, with each try"),
+	huma.Register(a.huma, operation("list-notices", "/notices", "List notifications and their delivery attempts, newest first"),
 		func(ctx context.Context, in *struct {
-			Before int64 `query:"before" minimum:"0" doc:"Notices older than this one: for the next page"`
-			Most   int   `query:"most" minimum:"1" maximum:"1000" default:"100" doc:"At most so many notices"`
+			Before int64 `query:"before" minimum:"0" doc:"Only notifications older than this ID, for paging"`
+			Most   int   `query:"most" minimum:"1" maximum:"1000" default:"100" doc:"The maximum number of notifications"`
 		},
 		) (*answer[[]*notify.Delivery], error) {
 			list, err := a.Notifier.List(ctx, in.Before, in.Most)

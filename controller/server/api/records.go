@@ -18,8 +18,8 @@ import (
 
 // received tells a sender how much of a record is here.
 type received struct {
-	Size  int64    `json:"size" doc:"How many bytes of the record the server has"`
-	Facts []string `json:"facts,omitempty" doc:"Facts that the record names and the server has not"`
+	Size  int64    `json:"size" doc:"The number of bytes of the record that the server has"`
+	Facts []string `json:"facts,omitempty" doc:"Digests of facts that the record refers to and the server lacks"`
 }
 
 const (
@@ -29,14 +29,14 @@ const (
 
 func (a *API) records() {
 	post := huma.Operation{
-		OperationID: "send-record", Method: http.MethodPost, Path: "/api/v1/records/{run}", Summary: "Send the record of a run, while it goes on or afterwards",
+		OperationID: "send-record", Method: http.MethodPost, Path: "/api/v1/records/{run}", Summary: "Upload the record of a running or finished run",
 		MaxBodyBytes: maxBody, BodyReadTimeout: bodyWithin,
-		Description: "The body has bytes of the record's file from an offset on, whole segments. 409 says that the server has another number of bytes: go on from there.",
-		Responses:   map[string]*huma.Response{"409": {Description: "Other bytes are expected", Content: map[string]*huma.MediaType{"application/json": {Schema: a.huma.OpenAPI().Components.Schemas.Schema(reflect.TypeFor[received](), true, "received")}}}},
+		Description: "The body contains whole segments of the record file, starting at the offset. Status 409 means that the server has a different number of bytes; continue from that offset.",
+		Responses:   map[string]*huma.Response{"409": {Description: "The offset does not match the stored record", Content: map[string]*huma.MediaType{"application/json": {Schema: a.huma.OpenAPI().Components.Schemas.Schema(reflect.TypeFor[received](), true, "received")}}}},
 	}
 	huma.Register(a.huma, post, func(ctx context.Context, in *struct {
 		RunInput
-		Offset  int64  `query:"offset" minimum:"0" doc:"Where in the file the bytes begin"`
+		Offset  int64  `query:"offset" minimum:"0" doc:"The position in the file of the first byte"`
 		RawBody []byte `contentType:"application/zstd"`
 	}) (*struct {
 		Status int
@@ -58,7 +58,7 @@ func (a *API) records() {
 		return out, nil
 	})
 	facts := huma.Operation{
-		OperationID: "send-facts", Method: http.MethodPost, Path: "/api/v1/facts/{name}", Summary: "Send facts that a record names", DefaultStatus: http.StatusNoContent,
+		OperationID: "send-facts", Method: http.MethodPost, Path: "/api/v1/facts/{name}", Summary: "Upload facts that a record refers to", DefaultStatus: http.StatusNoContent,
 		MaxBodyBytes: maxBody, BodyReadTimeout: bodyWithin,
 	}
 	huma.Register(a.huma, facts, func(ctx context.Context, in *struct {
@@ -101,7 +101,7 @@ func (a *API) refused(err error) error {
 	if refused, ok := errors.AsType[*record.Refused](err); ok {
 		return huma.Error422UnprocessableEntity(refused.Reason)
 	}
-	a.Log.Warn("A record cannot be received", "error", err)
+	a.Log.Warn("Receiving a record failed", "error", err)
 	_, message := damage.Explain(err)
-	return huma.Error503ServiceUnavailable(cmp.Or(message, "The server cannot store this now."))
+	return huma.Error503ServiceUnavailable(cmp.Or(message, "The server could not store the data. Try again later."))
 }

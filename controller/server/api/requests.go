@@ -23,15 +23,15 @@ type request struct {
 	Who      string             `json:"who"`
 	Asked    time.Time          `json:"asked"`
 	Approver string             `json:"approver,omitempty"`
-	Run      string             `json:"run,omitempty" doc:"The name of its run, as soon as there is one"`
-	Cause    model.Cause        `json:"cause,omitempty" enum:"canceled,rejected,expired,superseded,not_admitted,start_failed,stopped,server_lost" doc:"Why it did not run to its end"`
+	Run      string             `json:"run,omitempty" doc:"The name of the run, once it has started"`
+	Cause    model.Cause        `json:"cause,omitempty" enum:"canceled,rejected,expired,superseded,not_admitted,start_failed,stopped,server_lost" doc:"Why the run did not complete"`
 	Error    string             `json:"error,omitempty"`
-	Waits    string             `json:"waits,omitempty" doc:"What it waits for"`
-	Server   string             `json:"server,omitempty" doc:"The id of the server that runs it; before that, of the one that received it"`
-	Retry    int64              `json:"retry,omitempty" doc:"The request that runs the job again, since this run was interrupted"`
+	Waits    string             `json:"waits,omitempty" doc:"Why the request is waiting"`
+	Server   string             `json:"server,omitempty" doc:"The ID of the server that runs the request or, before it starts, of the server that received it"`
+	Retry    int64              `json:"retry,omitempty" doc:"The request that retries this interrupted run"`
 	Answers  map[string]string  `json:"answers,omitempty" doc:"The values of its prompts, including defaults; secrets are masked"`
-	Spec     model.RunSpec      `json:"spec" doc:"What it runs"`
-	Digest   string             `json:"digest" doc:"Identifies the spec; an approval names it"`
+	Spec     model.RunSpec      `json:"spec" doc:"The specification of the run"`
+	Digest   string             `json:"digest" doc:"Identifies the specification; an approval must include it"`
 }
 
 // requestOf is the response for the result of a call to the executor.
@@ -92,13 +92,13 @@ func (a *API) requestError(err error) error {
 }
 
 type runInput struct {
-	Limit   string            `json:"limit,omitempty" doc:"Only on these hosts or groups"`
-	Hosts   []string          `json:"hosts,omitempty" maxItems:"100000" doc:"Only on these hosts: names, not groups or patterns. An empty list is an error"`
-	Check   bool              `json:"check,omitempty" doc:"Only say what would change"`
+	Limit   string            `json:"limit,omitempty" doc:"Limit the run to these hosts or groups"`
+	Hosts   []string          `json:"hosts,omitempty" maxItems:"100000" doc:"Limit the run to these hosts: exact names, not groups or patterns. An empty list is an error"`
+	Check   bool              `json:"check,omitempty" doc:"Run in check mode"`
 	Answers map[string]string `json:"answers,omitempty" doc:"The values of the job's prompts"`
-	Reason  string            `json:"reason,omitempty" doc:"For the audit log"`
-	Anyway  bool              `json:"anyway,omitempty" doc:"Also outside its windows, and while runs are paused: for administrators, with a reason"`
-	Command *model.Command    `json:"command,omitempty" doc:"For the job adhoc: what to run"`
+	Reason  string            `json:"reason,omitempty" doc:"Recorded in the audit log"`
+	Anyway  bool              `json:"anyway,omitempty" doc:"Ignore maintenance windows and a pause; for administrators, with a reason"`
+	Command *model.Command    `json:"command,omitempty" doc:"The command to run; only for the job adhoc"`
 
 	Ref       string   `json:"ref,omitempty" doc:"Launch option: a branch or tag in place of the project's"`
 	Tags      []string `json:"tags,omitempty" doc:"Launch option: only tasks with one of these tags. An empty list is an error"`
@@ -108,17 +108,17 @@ type runInput struct {
 }
 
 type againInput struct {
-	On      executor.Which    `json:"on,omitempty" enum:"all,undone,failed,unreachable" default:"all" doc:"The hosts of that run on which it runs; undone are those that failed or were unreachable"`
-	Hosts   []string          `json:"hosts,omitempty" maxItems:"100000" doc:"Only these of them. An empty list is an error"`
-	Check   *bool             `json:"check,omitempty" doc:"Only say what would change. Default: as in that run"`
-	Answers map[string]string `json:"answers,omitempty" doc:"Prompt values that replace those of that run. Secret ones must be given again"`
-	Reason  string            `json:"reason,omitempty" doc:"For the audit log"`
-	Anyway  bool              `json:"anyway,omitempty" doc:"Also outside its windows, and while runs are paused: for administrators, with a reason"`
+	On      executor.Which    `json:"on,omitempty" enum:"all,undone,failed,unreachable" default:"all" doc:"Which hosts of the earlier run to include; undone selects failed and unreachable hosts"`
+	Hosts   []string          `json:"hosts,omitempty" maxItems:"100000" doc:"Narrow the selection to these hosts. An empty list is an error"`
+	Check   *bool             `json:"check,omitempty" doc:"Run in check mode. Default: the mode of the earlier run"`
+	Answers map[string]string `json:"answers,omitempty" doc:"Prompt values that replace those of the earlier run. Secret values must be sent again"`
+	Reason  string            `json:"reason,omitempty" doc:"Recorded in the audit log"`
+	Anyway  bool              `json:"anyway,omitempty" doc:"Ignore maintenance windows and a pause; for administrators, with a reason"`
 }
 
 // RequestInput names a request.
 type RequestInput struct {
-	Request int64 `path:"request" minimum:"1" doc:"The number of the request"`
+	Request int64 `path:"request" minimum:"1" doc:"The request ID"`
 }
 
 type approveInput struct {
@@ -149,7 +149,7 @@ func (a *API) requests() {
 		}, b.Reason)
 		return a.requestOf(ctx, q, err)
 	})
-	huma.Register(a.huma, post("run-again", "/runs/{run}/again", "Run the job of a run once more, on all or some of its hosts", http.StatusAccepted), func(ctx context.Context, in *struct {
+	huma.Register(a.huma, post("run-again", "/runs/{run}/again", "Rerun a job on all or some hosts of an earlier run", http.StatusAccepted), func(ctx context.Context, in *struct {
 		RunInput
 		Body againInput
 	},
@@ -157,7 +157,7 @@ func (a *API) requests() {
 		q, err := a.rerun(ctx, in.Run, in.Body, nil)
 		return a.requestOf(ctx, q, err)
 	})
-	huma.Register(a.huma, operation("get-request", "/requests/{request}", "A requested run: what it runs and how far it is"),
+	huma.Register(a.huma, operation("get-request", "/requests/{request}", "Get a request and its status"),
 		func(ctx context.Context, in *RequestInput) (*answer[request], error) {
 			q, err := a.Executor.Request(ctx, in.Request)
 			return a.requestOf(ctx, q, err)
@@ -190,7 +190,7 @@ func (a *API) rerun(ctx context.Context, run string, in againInput, values map[s
 	}
 	for _, name := range o.SecretAnswers {
 		if _, given := in.Answers[name]; !given && values[name] == nil {
-			return nil, model.UserError("That run had a secret answer to " + name + ", which is not stored. Give it under answers.")
+			return nil, model.UserError("The value of the secret prompt " + name + " is not stored. Send it again under answers.")
 		}
 	}
 	answers := map[string]string{}

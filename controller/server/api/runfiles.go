@@ -34,7 +34,7 @@ func (a *API) report(ctx context.Context, id string, view func(*record.Report)) 
 
 func (a *API) runRecord(ctx context.Context, in *struct {
 	RunInput
-	Follow bool `query:"follow" doc:"Go on until the run has ended"`
+	Follow bool `query:"follow" doc:"Stream the output until the run finishes"`
 },
 ) (*huma.StreamResponse, error) {
 	dir, _, err := a.History.Summary(ctx, in.Run)
@@ -57,7 +57,7 @@ func (a *API) runText(ctx context.Context, in *RunInput) (*huma.StreamResponse, 
 	return &huma.StreamResponse{Body: func(ctx huma.Context) {
 		ctx.SetHeader("Content-Type", "text/plain; charset=utf-8")
 		if err := dir.WriteText(ctx.Context(), ctx.BodyWriter(), in.Run); err != nil && ctx.Context().Err() == nil {
-			a.Log.Warn("The text of a run is not complete", "run", in.Run, "error", err)
+			a.Log.Warn("Sending the output of a run failed", "run", in.Run, "error", err)
 			_, _ = fmt.Fprintln(ctx.BodyWriter(), damage.Unreadable(err))
 		}
 	}}, nil
@@ -72,7 +72,7 @@ func (a *API) deleteRun(ctx context.Context, in *RunInput) error {
 	}
 	err := a.History.Forget(ctx, in.Run)
 	if errors.Is(err, record.ErrRunning) {
-		return huma.Error409Conflict("This run goes on.")
+		return huma.Error409Conflict("This run is still in progress.")
 	}
 	if err != nil {
 		return a.failed(err)

@@ -15,18 +15,18 @@ import (
 
 // runsInput says which runs are wanted.
 type runsInput struct {
-	Job    string         `query:"job" doc:"Runs of this job"`
-	Host   string         `query:"host" doc:"Runs that this host took part in"`
-	Group  string         `query:"group" doc:"Runs that a host of this group took part in"`
-	User   string         `query:"who" doc:"Runs that this user started"`
-	State  string         `query:"state" doc:"Runs that ended so; bad: all that need a look; changed: those that changed something"`
-	Commit string         `query:"commit" pattern:"^[0-9a-f]*$" doc:"Runs of this commit, or of those that begin so"`
-	Text   string         `query:"text" doc:"Runs with this in their title"`
-	Check  string         `query:"check" enum:"yes,no" doc:"Runs in check mode, or not"`
-	Since  time.Time      `query:"since" doc:"Runs that began then or later"`
-	Until  time.Time      `query:"until" doc:"Runs that began earlier"`
-	Before string         `query:"before" doc:"Runs older than this one: for the next page"`
-	Limit  int            `query:"most" minimum:"1" maximum:"1000" default:"100" doc:"At most so many runs"`
+	Job    string         `query:"job" doc:"Filter by job"`
+	Host   string         `query:"host" doc:"Filter by host"`
+	Group  string         `query:"group" doc:"Filter by inventory group"`
+	User   string         `query:"who" doc:"Filter by the user who started the run"`
+	State  string         `query:"state" doc:"Filter by outcome; bad selects all unsuccessful runs, and changed selects runs with changes"`
+	Commit string         `query:"commit" pattern:"^[0-9a-f]*$" doc:"Filter by commit or commit prefix"`
+	Text   string         `query:"text" doc:"Filter by text in the title"`
+	Check  string         `query:"check" enum:"yes,no" doc:"Filter by check mode"`
+	Since  time.Time      `query:"since" doc:"Only runs started at or after this time"`
+	Until  time.Time      `query:"until" doc:"Only runs started before this time"`
+	Before string         `query:"before" doc:"Only runs older than this one, for paging"`
+	Limit  int            `query:"most" minimum:"1" maximum:"1000" default:"100" doc:"The maximum number of runs"`
 	States []record.State // only in /api/v2
 }
 
@@ -42,7 +42,7 @@ type task struct {
 	Action       string         `json:"action"`
 	Path         string         `json:"path,omitempty"`
 	Milliseconds int64          `json:"milliseconds"`
-	Hosts        map[string]int `json:"hosts" doc:"How many hosts ended how"`
+	Hosts        map[string]int `json:"hosts" doc:"The number of hosts by outcome"`
 }
 
 // finding is something that happened, with its hosts.
@@ -70,7 +70,7 @@ type runReport struct {
 	Check        bool                `json:"check"`
 	Limit        string              `json:"limit,omitempty"`
 	Error        string              `json:"error,omitempty"`
-	Incomplete   string              `json:"incomplete,omitempty" doc:"What the record lacks, and why"`
+	Incomplete   string              `json:"incomplete,omitempty" doc:"What is missing from the record, and why"`
 	Counts       record.Counts       `json:"counts"`
 	Wrong        []finding           `json:"wrong"`
 	Changed      []finding           `json:"changed"`
@@ -85,7 +85,7 @@ type runReport struct {
 }
 
 func (a *API) runs() {
-	huma.Register(a.huma, operation("list-runs", "/runs", "Runs, the latest first"),
+	huma.Register(a.huma, operation("list-runs", "/runs", "List runs, newest first"),
 		func(ctx context.Context, in *runsInput) (*answer[[]*model.Run], error) {
 			list, err := a.History.Index.Runs(ctx, model.RunQuery(*in))
 			if err != nil {
@@ -93,7 +93,7 @@ func (a *API) runs() {
 			}
 			return &answer[[]*model.Run]{list}, nil
 		})
-	huma.Register(a.huma, operation("get-run", "/runs/{run}", "What came of a run"),
+	huma.Register(a.huma, operation("get-run", "/runs/{run}", "Get a run"),
 		func(ctx context.Context, in *RunInput) (*answer[*runReport], error) {
 			var out *runReport
 			if err := a.report(ctx, in.Run, func(r *record.Report) { out = reportOf(r) }); err != nil {
@@ -103,13 +103,13 @@ func (a *API) runs() {
 		})
 	a.details()
 	a.events()
-	download := operation("get-record", "/runs/{run}/record", "The record of a run, as its file")
-	download.Responses = binary("application/zstd", "Lines of JSON, compressed by zstd")
+	download := operation("get-record", "/runs/{run}/record", "Download the record of a run")
+	download.Responses = binary("application/zstd", "JSON lines, compressed with zstd")
 	huma.Register(a.huma, download, a.runRecord)
-	text := operation("get-text", "/runs/{run}/text", "A run as the terminal showed it")
-	text.Responses = binary("text/plain", "What the terminal showed, without colours")
+	text := operation("get-text", "/runs/{run}/text", "Get the output of a run as text")
+	text.Responses = binary("text/plain", "The output, without colors")
 	huma.Register(a.huma, text, a.runText)
-	remove := operation("remove-run", "/runs/{run}", "Remove the record of a run: for administrators")
+	remove := operation("remove-run", "/runs/{run}", "Delete the record of a run (administrators only)")
 	remove.Method, remove.DefaultStatus = http.MethodDelete, http.StatusNoContent
 	huma.Register(a.huma, remove, func(ctx context.Context, in *RunInput) (*struct{}, error) { return nil, a.deleteRun(ctx, in) })
 }
@@ -158,7 +158,7 @@ type ended struct {
 }
 
 func (a *API) events() {
-	sse.Register(a.huma, operation("follow-run", "/runs/{run}/events", "Follow a run that goes on, by server-sent events"),
+	sse.Register(a.huma, operation("follow-run", "/runs/{run}/events", "Follow a run with server-sent events"),
 		map[string]any{"progress": progress{}, "ended": ended{}},
 		func(ctx context.Context, in *RunInput, send sse.Sender) {
 			if a.follow(ctx, in.Run, send, func(r *record.Report) any { return progressOf(r) }) {

@@ -14,7 +14,7 @@ func (a *API) servers() {
 	if a.Executor == nil {
 		return
 	}
-	huma.Register(a.huma, operation("list-servers", "/servers", "The servers that share the database"),
+	huma.Register(a.huma, operation("list-servers", "/servers", "List the servers that share the database"),
 		func(ctx context.Context, _ *struct{}) (*answer[[]model.Server], error) {
 			list, err := a.Executor.DB.Servers(ctx)
 			if err != nil {
@@ -22,14 +22,14 @@ func (a *API) servers() {
 			}
 			return &answer[[]model.Server]{list}, nil
 		})
-	a.drain(operation("drain-server", "/servers/{server}/drain", "Let a server finish its runs and start no others"), true)
-	a.drain(operation("undrain-server", "/servers/{server}/undrain", "Let a server start runs again"), false)
+	a.drain(operation("drain-server", "/servers/{server}/drain", "Drain a server: it finishes its runs and starts no new ones"), true)
+	a.drain(operation("undrain-server", "/servers/{server}/undrain", "Undrain a server, so that it starts runs again"), false)
 }
 
 func (a *API) drain(o huma.Operation, drain bool) {
 	o.Method = http.MethodPost
 	huma.Register(a.huma, o, func(ctx context.Context, in *struct {
-		Server string `path:"server" maxLength:"300" doc:"Its id or name"`
+		Server string `path:"server" maxLength:"300" doc:"The ID or name of the server"`
 	},
 	) (*answer[model.Server], error) {
 		s, err := a.drainServer(ctx, in.Server, drain)

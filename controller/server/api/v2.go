@@ -25,7 +25,7 @@ type v2 struct {
 }
 
 func (a *API) registerV2(mux humago.Mux) {
-	config := a.config("Everything that the pages of the server can do. Errors are application/problem+json (RFC 9457).")
+	config := a.config("All operations of the web interface. Errors are application/problem+json (RFC 9457).")
 	config.OpenAPIPath, config.SchemasPath = prefixV2+"/openapi", ""
 	config.RejectUnknownQueryParameters = true
 	v := &v2{a, humago.New(mux, config)}
@@ -43,7 +43,7 @@ func (a *API) registerV2(mux humago.Mux) {
 func unmatched(doc *huma.OpenAPI) http.Handler {
 	mux := http.NewServeMux()
 	mux.HandleFunc("/", func(w http.ResponseWriter, _ *http.Request) {
-		Problem(w, http.StatusNotFound, "There is no such operation; "+prefixV2+"/openapi.json lists them.")
+		Problem(w, http.StatusNotFound, "Unknown operation. See "+prefixV2+"/openapi.json for the available operations.")
 	})
 	for path, p := range doc.Paths {
 		methods := map[string]*huma.Operation{"GET": p.Get, "HEAD": p.Get, "POST": p.Post, "PUT": p.Put, "PATCH": p.Patch, "DELETE": p.Delete}
@@ -123,7 +123,7 @@ func (v *v2) problem(err error) error {
 // requireRole fails unless the caller has a server-wide role.
 func requireRole(ctx context.Context, role model.Role) error {
 	if u := auth.From(ctx); u == nil || !u.Role.May(role) {
-		return huma.Error403Forbidden("This needs the role " + string(role) + ".")
+		return huma.Error403Forbidden("This requires the role " + string(role) + ".")
 	}
 	return nil
 }

@@ -22,7 +22,7 @@ type Token struct {
 	Name        string      `json:"name"`
 	User        string      `json:"user"`
 	Scope       model.Scope `json:"scope" enum:"read,report,admin"`
-	Project     string      `json:"project,omitempty" doc:"The project that the runs it reports belong to"`
+	Project     string      `json:"project,omitempty" doc:"The project that runs reported with this token belong to"`
 	MaxRole     model.Role  `json:"max_role,omitempty" doc:"The lowest role that its user was demoted to"`
 	CreatedAt   time.Time   `json:"created_at"`
 	ExpiresAt   time.Time   `json:"expires_at,omitzero"`
@@ -36,7 +36,7 @@ type NewToken struct {
 	Name    string      `json:"name"`
 	Scope   model.Scope `json:"scope" enum:"read,report,admin"`
 	Project string      `json:"project,omitempty" doc:"Only with the scope report: the project that its runs belong to"`
-	Days    *int        `json:"days,omitempty" doc:"How long it is valid; default: 90. Administrators may give 0 for no expiry"`
+	Days    *int        `json:"days,omitempty" doc:"How long the token is valid; default: 90. Administrators can use 0 for no expiry"`
 }
 
 // Session is a login.
@@ -47,7 +47,7 @@ type Session struct {
 	ExpiresAt  time.Time `json:"expires_at"`
 	Address    string    `json:"address"`
 	Browser    string    `json:"browser"`
-	Current    bool      `json:"current" doc:"It made the request"`
+	Current    bool      `json:"current" doc:"Whether this session made the request"`
 }
 
 // Invitation is a link with which a user chooses a password.
@@ -199,7 +199,7 @@ func (v *v2) invitations() {
 		link, err := v.Access.PasswordLink(ctx, in.ID)
 		return v.invited(in.request, link, err)
 	})
-	act(v, op("DELETE /invitations/{id}", "delete-invitation", "Withdraw an invitation"), func(ctx context.Context, in *ByID[int64]) error {
+	act(v, op("DELETE /invitations/{id}", "delete-invitation", "Revoke an invitation"), func(ctx context.Context, in *ByID[int64]) error {
 		if _, err := all.find(ctx, in.ID); err != nil {
 			return err
 		}

@@ -16,7 +16,7 @@ type Enrollment struct {
 	Groups    List[string] `json:"groups"`
 	Project   string       `json:"project,omitempty" doc:"The project that its hosts belong to"`
 	CreatedBy string       `json:"created_by"`
-	Token     string       `json:"token,omitempty" doc:"The token that created it; the link ends with it"`
+	Token     string       `json:"token,omitempty" doc:"The token that created the link; the link expires with it"`
 	CreatedAt time.Time    `json:"created_at"`
 	ExpiresAt time.Time    `json:"expires_at"`
 	Command   string       `json:"command,omitempty" doc:"Installs the agent; only in the response that creates the link"`
@@ -25,7 +25,7 @@ type Enrollment struct {
 // NewEnrollment is the input of create-enrollment.
 type NewEnrollment struct {
 	Hosts   int          `json:"max_hosts" minimum:"1" maximum:"100000"`
-	Days    int          `json:"days" minimum:"1" maximum:"399" doc:"How long it is valid"`
+	Days    int          `json:"days" minimum:"1" maximum:"399" doc:"How long the link is valid"`
 	Groups  List[string] `json:"groups,omitempty" maxItems:"50" doc:"Inventory groups that the hosts join"`
 	Project string       `json:"project,omitempty" doc:"The project that the hosts belong to"`
 }
@@ -64,7 +64,7 @@ func (v *v2) enrollments() {
 	links.register(v, "/enrollments", "enrollment")
 	create(v, http.StatusCreated, op("POST /enrollments", "create-enrollment", "Create an enrollment link"), func(ctx context.Context, in *struct{ Body NewEnrollment }) (out Enrollment, path string, err error) {
 		if v.Relay == nil {
-			return out, "", model.Conflict("Hosts cannot enroll: server.yml has no relay.")
+			return out, "", model.Conflict("Enrollment is disabled: configure relay in server.yml.")
 		}
 		e := &model.Enrollment{Hosts: in.Body.Hosts, Groups: in.Body.Groups, Project: in.Body.Project, Expires: time.Now().AddDate(0, 0, in.Body.Days)}
 		command, err := v.Relay.Enroll(ctx, e)

@@ -20,7 +20,7 @@ type Finding struct {
 	Job        string       `json:"job,omitempty"`
 	Task       string       `json:"task,omitempty"`
 	Message    string       `json:"message,omitempty" doc:"The error or the diff"`
-	Varied     bool         `json:"varied" doc:"Some hosts have another diff"`
+	Varied     bool         `json:"varied" doc:"The diff differs on some hosts"`
 	Run        string       `json:"run_id"`
 	Number     int          `json:"task_number,omitempty"`
 	Since      time.Time    `json:"since"`
@@ -35,7 +35,7 @@ type Cause struct {
 	Who     string    `json:"user,omitempty"`
 	At      time.Time `json:"changed_at,omitzero"`
 	Command string    `json:"command,omitempty"`
-	Guess   bool      `json:"guess" doc:"Only the time connects the command with the change"`
+	Guess   bool      `json:"guess" doc:"The command is linked to the change only by its timing"`
 }
 
 // Mark is the acknowledgment or the silence of a finding.

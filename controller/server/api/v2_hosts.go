@@ -34,7 +34,7 @@ type HostJob struct {
 	Since     time.Time     `json:"since"`
 	Run       string        `json:"run_id"`
 	StartedAt time.Time     `json:"started_at"`
-	Removed   bool          `json:"removed" doc:"The job does not include the host any more"`
+	Removed   bool          `json:"removed" doc:"The job no longer includes the host"`
 	Findings  List[Finding] `json:"findings"`
 	Truncated bool          `json:"findings_truncated" doc:"The run has further findings"`
 }

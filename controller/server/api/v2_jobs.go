@@ -37,11 +37,11 @@ type Job struct {
 	Launch       AllowedOptions          `json:"launch" doc:"What a requester may choose"`
 	Rules        Rules                   `json:"rules"`
 	Schedules    List[Schedule]          `json:"schedules"`
-	Rights       List[string]            `json:"rights" doc:"The caller's: view, run, approve, adhoc"`
-	InWindow     bool                    `json:"in_window" doc:"Its maintenance windows allow changes now"`
+	Rights       List[string]            `json:"rights" doc:"The caller's rights: view, run, approve, adhoc"`
+	InWindow     bool                    `json:"in_window" doc:"Whether a maintenance window allows changes now"`
 	NextRunAt    time.Time               `json:"next_run_at,omitzero"`
 	LastRun      *Run                    `json:"last_run,omitempty"`
-	Failures     List[model.Failure]     `json:"failures" doc:"Of the job and its project"`
+	Failures     List[model.Failure]     `json:"failures" doc:"Current failures of the job and its project"`
 
 	job *jobs.Job
 }
@@ -75,7 +75,7 @@ type Rules struct {
 	Windows          List[string] `json:"maintenance_windows"`
 	AdhocTeams       List[string] `json:"adhoc_teams"`
 	Parallel         bool         `json:"parallel"`
-	Concurrent       bool         `json:"concurrent" doc:"Its runs may overlap if they have no common host"`
+	Concurrent       bool         `json:"concurrent" doc:"Whether runs of the job can overlap if they have no host in common"`
 	ApprovalTimeout  float64      `json:"approval_timeout_seconds,omitempty" doc:"Default: 7 days"`
 	Retry            bool         `json:"retry"`
 	Timeout          float64      `json:"timeout_seconds,omitempty"`

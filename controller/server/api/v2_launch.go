@@ -30,7 +30,7 @@ type Answered struct {
 // Launch is the input of launch-job.
 type Launch struct {
 	Answered
-	Limit     string       `json:"limit,omitempty" pattern:"[^\\s,:]" patternDescription:"a host pattern that is not empty" doc:"A host pattern, as --limit takes it"`
+	Limit     string       `json:"limit,omitempty" pattern:"[^\\s,:]" patternDescription:"a host pattern that is not empty" doc:"A host pattern, as for --limit"`
 	Ref       string       `json:"ref,omitempty" minLength:"1" doc:"A branch or tag"`
 	Tags      List[string] `json:"tags,omitempty" minItems:"1"`
 	SkipTags  List[string] `json:"skip_tags,omitempty"`
@@ -53,7 +53,7 @@ type Command struct {
 	BecomeUser string `json:"become_user,omitempty" minLength:"1"`
 	Diff       bool   `json:"diff,omitempty"`
 	Forks      int    `json:"forks,omitempty" minimum:"1"`
-	Timeout    int    `json:"timeout_seconds,omitempty" minimum:"1" doc:"Of the task"`
+	Timeout    int    `json:"timeout_seconds,omitempty" minimum:"1" doc:"The task timeout"`
 	OneLine    bool   `json:"one_line,omitempty" doc:"Print one line for each host"`
 	Hidden     bool   `json:"-"`
 }
@@ -66,7 +66,7 @@ type Adhoc struct {
 
 // Question is the input of ask-hosts.
 type Question struct {
-	Question string `json:"question" minLength:"1" doc:"As volant ask takes it"`
+	Question string `json:"question" minLength:"1" doc:"The question, in the syntax of volant ask"`
 }
 
 // Answers are the answers of hosts to a question.
@@ -141,7 +141,7 @@ func (v *v2) launches() {
 		return v.rerun(ctx, in.Run, againInput{On: which, Hosts: b.Hosts, Check: b.Check, Reason: b.Reason, Anyway: b.Force}, b.options().Values)
 	})
 	submit(v, "POST /findings/{id}/remediate", "remediate-finding", "Request a run of a finding's job on its hosts", v.remediate)
-	respond(v, op("POST /jobs/{project}/{job}/ask", "ask-hosts", "Ask the hosts of a job a question that changes nothing"), func(ctx context.Context, in *struct {
+	respond(v, op("POST /jobs/{project}/{job}/ask", "ask-hosts", "Run a read-only query on the hosts of a job"), func(ctx context.Context, in *struct {
 		JobInput
 		Body Question
 	},

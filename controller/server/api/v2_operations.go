@@ -26,18 +26,18 @@ type Server struct {
 	Name       string    `json:"name"`
 	Status     string    `json:"status" enum:"up,draining,drained,down,evicted"`
 	Version    string    `json:"version"`
-	SealKeyID  string    `json:"seal_key_id,omitempty" doc:"Equal on servers that have the same seal key"`
+	SealKeyID  string    `json:"seal_key_id,omitempty" doc:"Equal on servers that have the same encryption key"`
 	Runs       int       `json:"run_count"`
 	MaxRuns    int       `json:"max_runs"`
-	Hosts      int       `json:"host_count" doc:"An estimate for its runs"`
+	Hosts      int       `json:"host_count" doc:"The estimated number of hosts in its runs"`
 	StartedAt  time.Time `json:"started_at"`
 	LastSeenAt time.Time `json:"last_seen_at"`
-	Current    bool      `json:"current" doc:"It sent this response"`
+	Current    bool      `json:"current" doc:"Whether this server sent the response"`
 }
 
 // Configuration is the state of server.yml on the server that responds.
 type Configuration struct {
-	Error   string       `json:"reload_error,omitempty" doc:"Why the file is not in effect; the last valid settings are"`
+	Error   string       `json:"reload_error,omitempty" doc:"Why the file was rejected; the last valid settings stay in effect"`
 	Restart List[string] `json:"restart_required" doc:"Changed keys that need a restart"`
 	Warning string       `json:"isolation_warning,omitempty" doc:"Which projects are not isolated"`
 }
@@ -77,15 +77,15 @@ func pauseOf(p *model.Pause) Pause {
 }
 
 func (v *v2) operations() {
-	respond(v, op("GET /pause", "get-pause", "Get whether runs are paused"), func(ctx context.Context, _ *struct{}) (Pause, error) {
+	respond(v, op("GET /pause", "get-pause", "Get the pause status"), func(ctx context.Context, _ *struct{}) (Pause, error) {
 		p, err := v.Executor.DB.Pause(ctx)
 		return pauseOf(p), err
 	})
-	act(v, op("PUT /pause", "pause", "Hold all runs that have not started; this needs a reason"), func(ctx context.Context, in *struct{ Body Reason }) error {
+	act(v, op("PUT /pause", "pause", "Pause all runs that have not started; a reason is required"), func(ctx context.Context, in *struct{ Body Reason }) error {
 		return v.Executor.SetPause(ctx, true, in.Body.Reason)
 	})
 	act(v, op("DELETE /pause", "resume", "Resume runs"), func(ctx context.Context, _ *struct{}) error { return v.Executor.SetPause(ctx, false, "") })
-	respond(v, op("GET /configuration", "get-configuration", "Get whether server.yml is in effect"), func(context.Context, *struct{}) (Configuration, error) {
+	respond(v, op("GET /configuration", "get-configuration", "Get the reload status of server.yml"), func(context.Context, *struct{}) (Configuration, error) {
 		s := v.Reload()
 		return Configuration{s.Error, strings.Fields(strings.ReplaceAll(s.Restart, ",", " ")), v.Executor.Projects.Trust()}, nil
 	})
@@ -102,7 +102,7 @@ func (v *v2) servers() {
 		list, err := v.Executor.DB.Servers(ctx)
 		return each(list, v.serverOf), err
 	}}.register(v, "/servers", "server")
-	for action, summary := range map[string]string{"drain": "Let a server finish its runs and start no others", "undrain": "Let a server start runs again"} {
+	for action, summary := range map[string]string{"drain": "Drain a server: it finishes its runs and starts no new ones", "undrain": "Undrain a server, so that it starts runs again"} {
 		respond(v, op("POST /servers/{id}/"+action, action+"-server", summary), func(ctx context.Context, in *ByID[string]) (Server, error) {
 			s, err := v.drainServer(ctx, in.ID, action == "drain")
 			return v.serverOf(s), err

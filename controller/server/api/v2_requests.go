@@ -16,10 +16,10 @@ type Request struct {
 	ID          int64                      `json:"id"`
 	Project     string                     `json:"project"`
 	Job         string                     `json:"job"`
-	Status      RequestStatus              `json:"status" doc:"Once it is finished, its run has the outcome"`
-	Cause       model.Cause                `json:"cause,omitempty" doc:"Why it did not run to its end"`
+	Status      RequestStatus              `json:"status" doc:"When the request is finished, see its run for the outcome"`
+	Cause       model.Cause                `json:"cause,omitempty" doc:"Why the run did not complete"`
 	Error       string                     `json:"error,omitempty"`
-	WaitingFor  string                     `json:"waiting_for,omitempty" doc:"Not in lists"`
+	WaitingFor  string                     `json:"waiting_for,omitempty" doc:"Omitted from lists"`
 	Requester   model.Requester            `json:"requested_by"`
 	Reason      string                     `json:"reason,omitempty"`
 	RequestedAt time.Time                  `json:"requested_at"`
@@ -30,18 +30,18 @@ type Request struct {
 	Server      string                     `json:"server_id,omitempty"`
 	Retry       int64                      `json:"retry_id,omitempty" doc:"The request that retries an interrupted run"`
 	Content     model.Content              `json:"content"`
-	Definition  *model.Definition          `json:"definition,omitempty" doc:"The job as that content defines it"`
+	Definition  *model.Definition          `json:"definition,omitempty" doc:"The job definition at the requested commit or content"`
 	Rules       Rules                      `json:"rules"`
 	Options     ChosenOptions              `json:"options"`
 	Answers     map[string]json.RawMessage `json:"answers" doc:"The values of its prompts, including defaults; secrets are masked"`
 	Review      *Review                    `json:"review,omitempty" doc:"While it awaits approval; not in lists"`
-	Digest      string                     `json:"digest" doc:"Identifies all that it runs; an approval names it"`
+	Digest      string                     `json:"digest" doc:"Identifies the specification; an approval must include it"`
 }
 
 // Review is what an approver sees besides the request.
 type Review struct {
 	ExpiresAt  time.Time    `json:"expires_at,omitzero"`
-	Hosts      List[string] `json:"hosts" doc:"The hosts that its plays name"`
+	Hosts      List[string] `json:"hosts" doc:"The hosts that the plays target"`
 	HostsError string       `json:"hosts_error,omitempty" doc:"Why the hosts are unknown"`
 	Subject    string       `json:"commit_subject,omitempty"`
 	Author     string       `json:"commit_author,omitempty"`
@@ -59,7 +59,7 @@ type ChosenOptions struct {
 	SkipTags  List[string] `json:"skip_tags,omitempty"`
 	Verbosity int          `json:"verbosity,omitempty"`
 	Inventory string       `json:"inventory,omitempty"`
-	Schedule  string       `json:"schedule_id,omitempty" doc:"The schedule whose variables it has"`
+	Schedule  string       `json:"schedule_id,omitempty" doc:"The schedule that supplies the variables"`
 	Command   *Command     `json:"command,omitempty"`
 }
 

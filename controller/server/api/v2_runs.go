@@ -28,7 +28,7 @@ type Run struct {
 	User        string        `json:"user"`
 	Machine     string        `json:"machine"`
 	Directory   string        `json:"directory"`
-	ReportedBy  string        `json:"reported_by,omitempty" doc:"Who sent the record from another machine"`
+	ReportedBy  string        `json:"reported_by,omitempty" doc:"The user who uploaded the record from another machine"`
 	Commit      string        `json:"commit,omitempty"`
 	Branch      string        `json:"branch,omitempty"`
 	Dirty       bool          `json:"dirty" doc:"The checkout had uncommitted changes"`
@@ -44,7 +44,7 @@ type Run struct {
 type RunDetail struct {
 	Run
 	Command    List[string]               `json:"command"`
-	Incomplete string                     `json:"incomplete,omitempty" doc:"What the record lacks, and why"`
+	Incomplete string                     `json:"incomplete,omitempty" doc:"What is missing from the record, and why"`
 	Truncated  bool                       `json:"truncated" doc:"The run is too long: tasks and findings cover only its beginning"`
 	Spent      map[string]float64         `json:"spent_seconds" doc:"Summed over hosts: render, connect, network, host and wait"`
 	Previous   string                     `json:"previous_run_id,omitempty" doc:"With the same job, inventory and mode"`

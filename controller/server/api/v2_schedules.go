@@ -15,7 +15,7 @@ const upcomingTimes = 5
 
 // Schedule is a schedule of a job.
 type Schedule struct {
-	ID       string          `json:"id" doc:"Its name, or else a digest"`
+	ID       string          `json:"id" doc:"The schedule name, or a digest if it has none"`
 	Name     string          `json:"name,omitempty"`
 	At       string          `json:"at,omitempty" doc:"The local time of a single run, as volant.yml has it"`
 	Limit    string          `json:"limit,omitempty"`
@@ -30,7 +30,7 @@ type Schedule struct {
 	Within   float64         `json:"within_seconds,omitempty"`
 	Overlap  string          `json:"overlap" enum:"skip,queue,cancel"`
 	CatchUp  float64         `json:"catch_up_seconds,omitempty"`
-	Upcoming List[time.Time] `json:"upcoming" doc:"Its next five times"`
+	Upcoming List[time.Time] `json:"upcoming" doc:"The next five scheduled times"`
 	Pause
 }
 

@@ -16,7 +16,7 @@ type User struct {
 	Role           model.Role   `json:"role,omitempty" enum:"member,viewer,operator,administrator" doc:"A user without one cannot log in"`
 	Teams          List[string] `json:"teams"`
 	PendingTeams   List[string] `json:"pending_teams" doc:"Teams that the user joins once the name is confirmed"`
-	Confirmed      bool         `json:"confirmed" doc:"The name counts for the teams that list it"`
+	Confirmed      bool         `json:"confirmed" doc:"Whether the name is confirmed, and so matches teams that list it"`
 	HasPassword    bool         `json:"has_password"`
 	Provider       string       `json:"provider,omitempty" enum:"oidc,ldap"`
 	ProviderGroups List[string] `json:"provider_groups" doc:"As of the last login"`

@@ -114,7 +114,7 @@ func (a *Access) Run(ctx context.Context) error {
 		if time.Since(cleaned) >= time.Hour {
 			cleaned = time.Now()
 			if err := a.Clean(ctx); err != nil && ctx.Err() == nil {
-				a.log.Warn("Old logins and log entries are not removed", "error", err)
+				a.log.Warn("Deleting old sessions and audit log entries failed", "error", err)
 			}
 		}
 		select {

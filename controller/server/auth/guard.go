@@ -37,7 +37,7 @@ const (
 	tokensReport // tokensWrite, also for tokens that only send records
 )
 
-const errToken = InputError("This needs a user who is logged in. A token cannot do it.")
+const errToken = InputError("This requires a logged-in user and cannot be done with a token.")
 
 // granted stands in a rule for operators and for users whose teams may do more than view
 // something. The handler checks the right on the project or job.
@@ -140,7 +140,7 @@ func (a *Access) Guard(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		r = r.WithContext(context.WithValue(r.Context(), addressKey{}, a.addressOf(r)))
 		if err := sameSite.Check(r); err != nil {
-			a.refuse(w, r, http.StatusForbidden, errors.New("This request was sent by a page of another site.")) //nolint:staticcheck // shown as it is
+			a.refuse(w, r, http.StatusForbidden, errors.New("Cross-site requests are not allowed.")) //nolint:staticcheck // shown as it is
 			return
 		}
 		path := partsOf(r.URL)
@@ -150,7 +150,7 @@ func (a *Access) Guard(next http.Handler) http.Handler {
 		switch {
 		case err != nil && (down || cause != "") && isOpen(path): // /metrics must be able to say so
 		case err != nil && !isInputError(err):
-			a.log.Error("It cannot be found out who makes a request", "error", err)
+			a.log.Error("Authenticating a request failed", "error", err)
 			a.refuse(w, r, http.StatusServiceUnavailable, databaseError{err})
 			return
 		case l != nil && (l.Scope != model.ScopeReport || !isOpen(path)): // which only sends records, and sees what everybody sees
@@ -182,7 +182,7 @@ func allowed(l *login, permissions *model.Permissions, r rule, method string) er
 	}
 	if p.TokenProject != "" && r.tokens == tokensReport {
 		if !permissions.May(model.RightRun, p.TokenProject, "") {
-			return inputErrorf("The user of this token may not run jobs of the project %s.", p.TokenProject)
+			return inputErrorf("The owner of this token is not allowed to run jobs in the project %s.", p.TokenProject)
 		}
 		needs = model.Member
 	}
@@ -195,11 +195,11 @@ func allowed(l *login, permissions *model.Permissions, r rule, method string) er
 	case p.Token != "" && (r.tokens == tokensNever || r.tokens == tokensRead && !reads):
 		return errToken
 	case l.Scope == model.ScopeReport && r.tokens != tokensReport:
-		return inputErrorf("This token only sends records.")
+		return inputErrorf("This token can only report runs.")
 	case !p.Role.May(needs) && p.Token != "":
-		return inputErrorf("This needs the role %s, and the token gives the role %s.", needs, p.Role)
+		return inputErrorf("This requires the role %s, but the token has the role %s.", needs, p.Role)
 	case !p.Role.May(needs):
-		return inputErrorf("This needs the role %s, and you have the role %s.", needs, p.Role)
+		return inputErrorf("This requires the role %s, but you have the role %s.", needs, p.Role)
 	}
 	return nil
 }
@@ -212,7 +212,7 @@ func (a *Access) who(r *http.Request) (*login, error) {
 		kind, text, _ := strings.Cut(header, " ")
 		text = strings.TrimSpace(text)
 		if !strings.EqualFold(kind, "Bearer") || !isToken(text) {
-			return nil, inputErrorf("This is no token of this server. Tokens begin with %s and are sent as: Authorization: Bearer TOKEN", tokenPrefix)
+			return nil, inputErrorf("Invalid token. Tokens start with %s and are sent as: Authorization: Bearer TOKEN", tokenPrefix)
 		}
 		sum := digest(text)
 		l, err := a.find(ctx, sum, a.DB.TokenCredential)
@@ -220,11 +220,11 @@ func (a *Access) who(r *http.Request) (*login, error) {
 		case err != nil:
 			return nil, err
 		case l == nil:
-			return nil, inputErrorf("This token was removed, or is of another server.")
+			return nil, inputErrorf("This token was deleted or belongs to another server.")
 		case !l.Expires.IsZero() && !l.Expires.After(time.Now()):
 			return nil, inputErrorf("This token expired on %s.", l.Expires.Format(time.DateOnly))
 		case l.User.Role == "":
-			return nil, inputErrorf("The user of this token has no role any more.")
+			return nil, inputErrorf("The owner of this token no longer has a role.")
 		}
 		a.known.touch(sum, addressIn(ctx))
 		return l, nil
@@ -254,7 +254,7 @@ func (a *Access) find(ctx context.Context, sum string, look func(context.Context
 			return nil, err
 		case err != nil:
 			if _, down := a.DB.Down(); !down { // that is logged once
-				a.log.Warn("The database does not answer; who was logged in goes on", "error", err)
+				a.log.Warn("The database is unavailable; existing sessions stay valid", "error", err)
 			}
 		case c == nil:
 			if l != nil {
@@ -321,7 +321,7 @@ func (e databaseError) Unwrap() error { return e.cause }
 
 func (e databaseError) Error() string {
 	_, message := damage.Explain(e.cause)
-	return cmp.Or(message, "The database does not answer. The log of the server says more.")
+	return cmp.Or(message, "The database is unavailable. See the server log for details.")
 }
 
 // problem answers a program, as RFC 9457 says.

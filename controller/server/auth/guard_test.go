@@ -78,7 +78,7 @@ func TestRoles(t *testing.T) {
 	// A role counts at once, for tokens, too.
 	admin.post("/access/people/ops/role", "role", "viewer", "reason", "holidays").want(t, http.StatusSeeOther)
 	operator.do("POST", "/api/v1/jobs", nil).want(t, no)
-	nobody.bearer(weak, "POST", "/api/v1/jobs").want(t, no, "gives the role viewer")
+	nobody.bearer(weak, "POST", "/api/v1/jobs").want(t, no, "has the role viewer")
 	nobody.bearer(reports, "POST", "/api/v1/records/x").want(t, no)
 }
 
@@ -94,7 +94,7 @@ func TestProgramsAreToldWhy(t *testing.T) {
 		t.Error("a token is shown again")
 	}
 	typo := "volant_" + strings.Repeat("A", 33)
-	for header, why := range map[string]string{"": "Log in, or send a token", "Bearer " + typo: "no token of this server", "Basic YTpi": "no token of this server", "Bearer": "no token of this server"} {
+	for header, why := range map[string]string{"": "Log in, or send a token", "Bearer " + typo: "Invalid token", "Basic YTpi": "Invalid token", "Bearer": "Invalid token"} {
 		got := s.browser().do("GET", "/api/v1/runs", nil, "Authorization", header, "Accept", "application/json").want(t, http.StatusUnauthorized, why)
 		var said struct {
 			Title, Detail string
@@ -105,7 +105,7 @@ func TestProgramsAreToldWhy(t *testing.T) {
 			t.Errorf("%q: %v %s", header, got.Header, got.Body)
 		}
 	}
-	admin.post("/account/tokens", "name", "CI", "scope", "read", "days", "30").want(t, http.StatusUnprocessableEntity, "of this name already")
+	admin.post("/account/tokens", "name", "CI", "scope", "read", "days", "30").want(t, http.StatusUnprocessableEntity, "already have a token with this name")
 }
 
 // TestOtherSites sends forms from pages of other sites.
@@ -113,8 +113,8 @@ func TestOtherSites(t *testing.T) {
 	s := newSite(t, auth.Options{})
 	admin := s.first()
 	form := url.Values{"name": {"eve"}, "role": {"administrator"}}
-	admin.do("POST", "/access/invitations", form, "Sec-Fetch-Site", "cross-site").want(t, http.StatusForbidden, "another site")
-	admin.do("POST", "/access/invitations", form, "Sec-Fetch-Site", "", "Origin", "https://evil.example").want(t, http.StatusForbidden, "another site")
+	admin.do("POST", "/access/invitations", form, "Sec-Fetch-Site", "cross-site").want(t, http.StatusForbidden, "Cross-site")
+	admin.do("POST", "/access/invitations", form, "Sec-Fetch-Site", "", "Origin", "https://evil.example").want(t, http.StatusForbidden, "Cross-site")
 	s.browser().do("POST", "/login", url.Values{"name": {"ana"}, "password": {password}}, "Sec-Fetch-Site", "cross-site").want(t, http.StatusForbidden)
 	if list, err := s.access.DB.Invitations(t.Context()); err != nil || len(list) > 0 {
 		t.Errorf("there are invitations: %+v, %v", list, err)

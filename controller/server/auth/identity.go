@@ -99,7 +99,7 @@ func (p *Provider) identity(c claims) identity {
 func (p *Provider) connect(ctx context.Context, user int64, id identity) (*model.User, error) {
 	u := From(ctx)
 	if u == nil || u.Token != "" || u.ID != user {
-		return nil, InputError("Your session has ended meanwhile. Log in with your password, and try again.")
+		return nil, InputError("Your session has expired. Log in with your password and try again.")
 	}
 	if u.Provider == model.ProviderLDAP { // which would escape the directory's control
 		return nil, errLDAPUser
@@ -110,10 +110,10 @@ func (p *Provider) connect(ctx context.Context, user int64, id identity) (*model
 			return err
 		}
 		if other != nil && other.ID != u.ID {
-			return inputErrorf("This login at %s belongs to the account %s here.", p.o.Name, other.Name)
+			return inputErrorf("This %s login is already linked to the account %s.", p.o.Name, other.Name)
 		}
 		return errors.Join(tx.SetUserSubject(ctx, u.ID, id.subject), tx.SetUserOIDCGroups(ctx, u.ID, id.groups),
-			Audit(ctx, tx, "account connected", u.Name, "logs in by OIDC, too"))
+			Audit(ctx, tx, "account connected", u.Name, "linked to OIDC"))
 	})
 }
 
@@ -147,23 +147,23 @@ func (p *Provider) login(ctx context.Context, id identity) (*model.User, error) 
 		return nil, err
 	}
 	if id.overage {
-		p.a.log.Warn("The OIDC provider left out the groups of a user who has too many", "user", u.Name, "role", u.Role)
+		p.a.log.Warn("The OIDC provider omitted the groups of a user who has too many", "user", u.Name, "role", u.Role)
 	}
 	if groups := p.a.PendingGroups(*u); len(groups) > 0 {
-		p.a.log.Warn("A user is not in these groups until an administrator confirms the name on the page Access", "user", u.Name, "groups", groups)
+		p.a.log.Warn("A user joins these groups only after an administrator confirms the name on the Users page", "user", u.Name, "groups", groups)
 	}
 	return u, nil
 }
 
 func (p *Provider) create(ctx context.Context, tx *store.Tx, u *model.User, id identity) error {
 	if id.nameErr != nil {
-		return inputErrorf("%s gives no name that can be used here, in the claim %s or email: %s", capital(p.o.Name), p.o.NameClaim, id.nameErr)
+		return inputErrorf("%s sent no usable name in the claim %s or email: %s", capital(p.o.Name), p.o.NameClaim, id.nameErr)
 	}
 	if u.Role == "" {
 		return p.noRole(u.Name, id)
 	}
 	if taken, err := tx.Account(ctx, u.Name); err != nil || taken != nil {
-		return cmp.Or(err, inputErrorf("There is an account %s on this server that is not yours at %s. Log in with its password, and connect the two on the page of your account.", u.Name, p.o.Name))
+		return cmp.Or(err, inputErrorf("The account %s already exists and is not linked to your %s login. Log in with its password, and link the two on your account page.", u.Name, p.o.Name))
 	}
 	if err := tx.PutUser(ctx, u, ""); err != nil {
 		return err
@@ -175,7 +175,7 @@ func (p *Provider) create(ctx context.Context, tx *store.Tx, u *model.User, id i
 // update applies an identity to its account, and to u.
 func (p *Provider) update(ctx context.Context, tx *store.Tx, u *model.User, old *model.Account, id identity) error {
 	if !old.Active() {
-		return InputError("An administrator has taken away your access to this server.")
+		return InputError("An administrator has removed your access to this server.")
 	}
 	if id.overage && !id.role.May(old.Role) { // unknown groups neither take the role away nor prove it
 		return p.noRole(u.Name, id)
@@ -198,9 +198,9 @@ func (p *Provider) update(ctx context.Context, tx *store.Tx, u *model.User, old 
 
 // noRole explains why the groups of an identity grant no role.
 func (p *Provider) noRole(name string, id identity) error {
-	known := fmt.Sprintf("%s knows you as %s, but", capital(p.o.Name), name)
+	known := fmt.Sprintf("%s authenticated you as %s, but", capital(p.o.Name), name)
 	if id.overage {
-		return inputErrorf("%s it left out your groups because you are in too many (groups overage), so your role is unknown. "+
+		return inputErrorf("%s it omitted your groups because you are in too many (groups overage), so your role is unknown. "+
 			"Ask its administrator to send only the groups that are assigned to this application.", known)
 	}
 	sent := "no groups"

@@ -92,7 +92,7 @@ func TestChosenNameGrantsNoGroup(t *testing.T) {
 	// Whoever had a name cannot log in to the account of its next user.
 	ana.post("/access/people/ben/remove").want(t, http.StatusSeeOther)
 	s.add(ana, "ben", model.Operator)
-	p.as(s.browser(), "1", "ben", nil).want(t, http.StatusForbidden, "not yours")
+	p.as(s.browser(), "1", "ben", nil).want(t, http.StatusForbidden, "not linked to your")
 }
 
 func TestTrustedNames(t *testing.T) {
@@ -157,7 +157,7 @@ func TestFirstLinkEndsWithAProvidersAdministrator(t *testing.T) {
 	p.as(s.browser(), "1", "ben", nil).want(t, http.StatusSeeOther)
 	s.browser().get(first).want(t, http.StatusOK, "first administrator")
 	p.as(s.browser(), "2", "ana", map[string]any{"groups": []string{"leads"}}).want(t, http.StatusSeeOther)
-	s.browser().get(first).want(t, http.StatusNotFound, "of no use any more")
+	s.browser().get(first).want(t, http.StatusNotFound, "no longer valid")
 }
 
 func TestReservedNames(t *testing.T) {

@@ -17,7 +17,7 @@ const (
 )
 
 // errLink does not tell links that were used from those that never existed.
-const errLink = InputError("This link is of no use any more. It was used, has expired, or was withdrawn or replaced.")
+const errLink = InputError("This link is no longer valid. It was used, revoked or replaced, or it has expired.")
 
 // FirstLink creates the link with which the first administrator chooses a name and a password.
 // If there is an administrator, path is "".
@@ -38,7 +38,7 @@ func (a *Access) FirstLink(ctx context.Context) (path string, expires time.Time,
 func (a *Access) AdministratorLink(ctx context.Context, name string) (path string, expires time.Time, err error) {
 	expires = time.Now().Add(linkLasts)
 	path, err = a.createLink(ctx, model.Invitation{Kind: model.InviteAdmin, Name: name, Role: model.Administrator, Expires: expires},
-		"invitation made", "as administrator, on the machine of the server")
+		"invitation made", "as administrator, from the command line")
 	return path, expires, err
 }
 
@@ -95,7 +95,7 @@ func invitee(ctx context.Context, tx *store.Tx, kind model.InvitationKind, name 
 	case !u.Active():
 		return u, checkNewName(name)
 	case kind == model.InviteNew || kind == model.InviteFirst:
-		return nil, inputErrorf("%s has access already.", name)
+		return nil, inputErrorf("%s already has access.", name)
 	}
 	return u, nil
 }
@@ -168,14 +168,14 @@ func accept(ctx context.Context, tx *store.Tx, i *model.Invitation, u *model.Use
 	case model.InvitePassword:
 		*u = old.User
 		return errors.Join(tx.SetUserPassword(ctx, u.ID, hash), tx.DeleteUserSessions(ctx, u.ID, ""),
-			Audit(ctx, tx, "password changed", u.Name, "with a link made by "+i.By))
+			Audit(ctx, tx, "password changed", u.Name, "with a link created by "+i.By))
 	case model.InviteFirst:
 		if exists, err := tx.HasAdministrator(ctx, 0); err != nil || exists { // one has logged in with OIDC meanwhile
 			return cmp.Or[error](err, errLink)
 		}
 		detail = "the first administrator"
 	case model.InviteAdmin:
-		detail = "invited on the machine of the server"
+		detail = "invited from the command line"
 	}
 	if old != nil && (!old.Active() || old.Unconfirmed || old.Provider == model.ProviderLDAP) { // whoever had the name may be someone else
 		if err := errors.Join(tx.SetUserSubject(ctx, old.ID, ""), revokeAll(ctx, tx, &old.User)); err != nil {

@@ -88,7 +88,7 @@ func (a *Access) applyEntry(ctx context.Context, subject, newName string, entry 
 		case old == nil:
 			return createLDAPUser(With(ctx, u), tx, u, subject)
 		case !old.Active():
-			return InputError("An administrator has taken away your access to this server.")
+			return InputError("An administrator has removed your access to this server.")
 		}
 		u = a.withEntry(old.User, entry)
 		// The directory also decides for the last administrator; volant serve admin creates another.

@@ -21,7 +21,7 @@ import (
 
 const (
 	ldapPassword = "secret"
-	wrongLogin   = "do not belong together"
+	wrongLogin   = "Incorrect username or password"
 	unavailable  = "directory is unavailable"
 )
 
@@ -132,7 +132,7 @@ func TestLDAPLogin(t *testing.T) {
 	d.AddGroup("staff", successor)
 	s.refused("ben", ldapPassword, "belongs to another account")
 	admin.post("/access/people/ben/remove").want(t, http.StatusSeeOther)
-	s.refused("benjamin", ldapPassword, "taken away your access")
+	s.refused("benjamin", ldapPassword, "removed your access")
 	s.ldapLogin("ben").get("/api/v1/who").want(t, http.StatusOK, "ben viewer")
 	b.get("/api/v1/who").want(t, http.StatusUnauthorized)
 

@@ -42,5 +42,5 @@ func TestLog(t *testing.T) {
 	if got := table[1][5]; got != "'=1+1" {
 		t.Errorf("a spreadsheet gets %q", got)
 	}
-	vera.get("/access/log").want(t, http.StatusForbidden, "needs the role administrator")
+	vera.get("/access/log").want(t, http.StatusForbidden, "requires the role administrator")
 }

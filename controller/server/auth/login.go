@@ -10,7 +10,7 @@ import (
 )
 
 // errWrong does not say which of the two is wrong.
-const errWrong = InputError("This name and password do not belong together.")
+const errWrong = InputError("Incorrect username or password.")
 
 // knownFor is how long an address counts as one that a user logs in from.
 const knownFor = 60 * day
@@ -71,7 +71,7 @@ func (a *Access) Login(ctx context.Context, typed, password string) (*model.User
 // names of users are kept.
 func (a *Access) failed(ctx context.Context, u *model.Account) {
 	if !u.Active() {
-		a.logFailure(ctx, "", "nobody has the name that was given")
+		a.logFailure(ctx, "", "unknown user")
 		return
 	}
 	a.logFailure(ctx, u.Name, "wrong password")
@@ -95,7 +95,7 @@ func (a *Access) SetPassword(ctx context.Context, old, password string) error {
 	}
 	if _, err := a.Login(With(ctx, nil), p.Name, old); err != nil {
 		if errors.Is(err, errWrong) {
-			return inputErrorf("The present password is another one.")
+			return inputErrorf("The current password is incorrect.")
 		}
 		return err
 	}

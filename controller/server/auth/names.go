@@ -41,19 +41,19 @@ const maxName = 64
 // letters alone are the same.
 func NameOf(typed string) (string, error) {
 	if len(typed) > 8*maxName { // before it is worked on
-		return "", inputErrorf("A name has at most %d characters.", maxName)
+		return "", inputErrorf("The name must be at most %d characters long.", maxName)
 	}
 	name := strings.ToLower(norm.NFKC.String(strings.TrimSpace(typed)))
 	n := utf8.RuneCountInString(name)
 	switch {
 	case n == 0:
-		return "", inputErrorf("A name is missing.")
+		return "", inputErrorf("Enter a name.")
 	case n > maxName:
-		return "", inputErrorf("A name has at most %d characters.", maxName)
+		return "", inputErrorf("The name must be at most %d characters long.", maxName)
 	case strings.ContainsFunc(name, func(r rune) bool { return !inName(r) }):
-		return "", inputErrorf("A name consists of letters, digits and . _ - + @.")
+		return "", inputErrorf("The name can contain only letters, digits and . _ - + @.")
 	case strings.IndexFunc(name, letterOrDigit) != 0:
-		return "", inputErrorf("A name begins with a letter or a digit.")
+		return "", inputErrorf("The name must start with a letter or a digit.")
 	}
 	return name, nil
 }
@@ -89,16 +89,16 @@ func checkPassword(name, password string) error {
 	low := strings.ToLower(password)
 	switch {
 	case utf8.RuneCountInString(password) < minPassword:
-		return inputErrorf("A password has at least %d characters. A few words make a good one.", minPassword)
+		return inputErrorf("The password must be at least %d characters long. A phrase of several words works well.", minPassword)
 	case len(password) > maxPassword:
-		return inputErrorf("A password has at most %d characters.", maxPassword)
+		return inputErrorf("The password must be at most %d characters long.", maxPassword)
 	case len(kinds) < minVariety:
-		return inputErrorf("This password is the same few characters over and over.")
+		return inputErrorf("The password is too repetitive. Choose another one.")
 	case strings.Trim(strings.ReplaceAll(low, name, ""), "0123456789 .-_!") == "":
-		return inputErrorf("This password is the name.")
+		return inputErrorf("The password must differ from the username.")
 	}
 	if slices.Contains(common, low) {
-		return inputErrorf("This password is one of the first that others would try.")
+		return inputErrorf("The password is too common. Choose another one.")
 	}
 	return nil
 }

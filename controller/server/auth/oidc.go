@@ -72,13 +72,13 @@ func (o *OIDC) Check() error {
 	u, err := url.Parse(o.Issuer)
 	switch {
 	case err != nil || u.Scheme != "https" && u.Scheme != "http" || u.Host == "":
-		return fmt.Errorf("oidc.issuer: %q is not an address, such as https://sso.example.com", o.Issuer)
+		return fmt.Errorf("oidc.issuer: %q is not a URL, such as https://sso.example.com", o.Issuer)
 	case o.ClientID == "":
 		return errors.New("oidc.client_id is missing")
 	}
 	for group, role := range o.Groups {
 		if !role.Valid() {
-			return fmt.Errorf("oidc.groups.%s: %q is no role; there are member, viewer, operator and administrator", group, role)
+			return fmt.Errorf("oidc.groups.%s: unknown role %q; use member, viewer, operator or administrator", group, role)
 		}
 	}
 	return nil
@@ -98,7 +98,7 @@ func newProvider(a *Access, o OIDC) (*Provider, error) {
 func (p *Provider) Name() string { return p.o.Name }
 
 // errProvider is of a provider that does not answer as it should. The log has the cause.
-const errProvider = InputError("The login server does not answer as it should. Try again later; the log of this server says more.")
+const errProvider = InputError("The identity provider is unavailable or misconfigured. Try again later, or see the server log for details.")
 
 // flow is a login that has begun. The browser keeps it in a cookie, so that nobody else
 // can end it.
@@ -140,14 +140,14 @@ func (p *Provider) Finish(w http.ResponseWriter, r *http.Request) (*model.User, 
 	}
 	q := r.URL.Query()
 	if q.Get("error") != "" {
-		p.a.log.Info("A login by OIDC was refused", "error", clip(q.Get("error")), "description", clip(q.Get("error_description")))
-		return nil, "", inputErrorf("%s did not let you in.", capital(p.o.Name))
+		p.a.log.Info("An OIDC login was refused", "error", clip(q.Get("error")), "description", clip(q.Get("error_description")))
+		return nil, "", inputErrorf("%s denied the login.", capital(p.o.Name))
 	}
 	ctx, cancel := p.context(r.Context())
 	defer cancel()
 	claims, err := p.claims(ctx, r, f, q.Get("code"))
 	if err != nil {
-		p.a.log.Warn("A login by OIDC failed", "error", err)
+		p.a.log.Warn("An OIDC login failed", "error", err)
 		return nil, "", errProvider
 	}
 	var who *model.User
@@ -161,7 +161,7 @@ func (p *Provider) Finish(w http.ResponseWriter, r *http.Request) (*model.User, 
 
 func (p *Provider) flow(w http.ResponseWriter, r *http.Request) (*flow, error) {
 	name := p.a.cookieName(r) + oidcCookie
-	old := inputErrorf("This login took too long, or began in another browser. Try again.")
+	old := inputErrorf("This login has expired or was started in another browser. Try again.")
 	c, err := r.Cookie(name)
 	if err != nil {
 		return nil, old
@@ -204,7 +204,7 @@ func (p *Provider) config(ctx context.Context, r *http.Request) (*oauth2.Config,
 	if p.found == nil {
 		found, err := oidc.NewProvider(ctx, p.o.Issuer)
 		if err != nil {
-			p.a.log.Warn("The OIDC provider does not answer as it should", "issuer", p.o.Issuer, "error", err)
+			p.a.log.Warn("OIDC discovery failed", "issuer", p.o.Issuer, "error", err)
 			return nil, nil, errProvider
 		}
 		p.found = found
@@ -216,7 +216,7 @@ func (p *Provider) config(ctx context.Context, r *http.Request) (*oauth2.Config,
 	if p.o.SecretFile != "" {
 		secret, err := os.ReadFile(p.o.SecretFile)
 		if err != nil {
-			p.a.log.Error("The secret of the OIDC client cannot be read", "error", err)
+			p.a.log.Error("Reading the OIDC client secret failed", "error", err)
 			return nil, nil, errProvider
 		}
 		c.ClientSecret = strings.TrimSpace(string(source.UTF8(secret)))
@@ -232,7 +232,7 @@ func (p *Provider) claims(ctx context.Context, r *http.Request, f *flow, code st
 	}
 	token, err := c.Exchange(ctx, code, oauth2.VerifierOption(f.Verifier))
 	if err != nil {
-		return nil, fmt.Errorf("asking for the token: %w", err)
+		return nil, fmt.Errorf("requesting the token: %w", err)
 	}
 	raw, _ := token.Extra("id_token").(string)
 	id, err := provider.VerifierContext(ctx, &oidc.Config{ClientID: p.o.ClientID}).Verify(ctx, raw)
@@ -240,7 +240,7 @@ func (p *Provider) claims(ctx context.Context, r *http.Request, f *flow, code st
 		return nil, fmt.Errorf("checking the token: %w", err)
 	}
 	if subtle.ConstantTimeCompare([]byte(id.Nonce), []byte(f.Nonce)) != 1 {
-		return nil, errors.New("checking the token: it is of another login")
+		return nil, errors.New("checking the token: the nonce does not match this login")
 	}
 	var inToken, inInfo map[string]any
 	if err := id.Claims(&inToken); err != nil {

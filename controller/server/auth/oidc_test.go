@@ -155,12 +155,12 @@ func TestOIDC(t *testing.T) {
 	as("1", "ben", "other")
 	p.login(s.browser(), "/").want(t, http.StatusForbidden, "none of your groups has a role")
 	ben.get("/account").want(t, http.StatusSeeOther, "/login")
-	ben.bearer(token, "GET", "/api/v1/jobs").want(t, http.StatusUnauthorized, "was removed")
+	ben.bearer(token, "GET", "/api/v1/jobs").want(t, http.StatusUnauthorized, "was deleted")
 
 	as("2", "eve")
-	p.login(s.browser(), "/").want(t, http.StatusForbidden, "Keycloak knows you as eve")
+	p.login(s.browser(), "/").want(t, http.StatusForbidden, "Keycloak authenticated you as eve")
 	as("3", "ana", "leads") // who is another ana
-	p.login(s.browser(), "/").want(t, http.StatusForbidden, "not yours at Keycloak")
+	p.login(s.browser(), "/").want(t, http.StatusForbidden, "not linked to your Keycloak login")
 	as("4", `CORP\cora<script>`, "leads")
 	cora := s.browser()
 	p.login(cora, "//evil.example").want(t, http.StatusSeeOther).wantLocation(t, "/")
@@ -169,7 +169,7 @@ func TestOIDC(t *testing.T) {
 	// Who is removed stays out, whatever the groups say, until somebody lets him in.
 	cora.post("/access/people/ben/remove").want(t, http.StatusSeeOther)
 	as("1", "ben", "ops")
-	p.login(s.browser(), "/").want(t, http.StatusForbidden, "taken away your access")
+	p.login(s.browser(), "/").want(t, http.StatusForbidden, "removed your access")
 	admin.get("/access/people/ben").want(t, http.StatusOK, "Let in again")
 	admin.post("/access/people/ben/restored").want(t, http.StatusSeeOther)
 	p.login(s.browser(), "/").want(t, http.StatusSeeOther)
@@ -179,7 +179,7 @@ func TestOIDC(t *testing.T) {
 	p.info = map[string]any{"sub": "5", "realm_access": map[string]any{"roles": []string{"ops"}}}
 	p.login(s.browser(), "/").want(t, http.StatusSeeOther)
 	p.info["sub"] = "6"
-	p.login(s.browser(), "/").want(t, http.StatusForbidden, "does not answer as it should")
+	p.login(s.browser(), "/").want(t, http.StatusForbidden, "unavailable or misconfigured")
 }
 
 func (a answer) wantLocation(t *testing.T, want string) {
@@ -199,7 +199,7 @@ func TestOIDCRefused(t *testing.T) {
 	o := &auth.OIDC{Issuer: p.server.URL, ClientID: "volant", SecretFile: secret, Groups: map[string]model.Role{"*": model.Viewer}}
 	s := newSite(t, auth.Options{OIDC: o})
 	p.claims = map[string]any{"sub": "1", "preferred_username": "ben", "groups": "all"}
-	const again, wrong = "began in another browser", "does not answer as it should"
+	const again, wrong = "started in another browser", "unavailable or misconfigured"
 
 	back := p.visit(s.browser(), "/")
 	s.browser().get(back).want(t, http.StatusForbidden, again) // a link that somebody was sent
@@ -252,14 +252,14 @@ func TestConnect(t *testing.T) {
 	back := connect(ben)
 	ben.post("/logout")
 	ben.post("/login", "name", "ana", "password", password).want(t, http.StatusSeeOther)
-	ben.get(back).want(t, http.StatusForbidden, "session has ended meanwhile") // it was for ben
+	ben.get(back).want(t, http.StatusForbidden, "session has expired") // it was for ben
 	ana.get(connect(ana)).want(t, http.StatusSeeOther, "/account?done=connected")
 	ana.get("/account?done=connected").want(t, http.StatusOK, "both ways")
 	b := s.browser()
 	p.login(b, "/access").want(t, http.StatusSeeOther)
 	b.get("/access").want(t, http.StatusOK)
 	ben.post("/login", "name", "ben", "password", password).want(t, http.StatusSeeOther)
-	ben.get(connect(ben)).want(t, http.StatusForbidden, "belongs to the account ana")
+	ben.get(connect(ben)).want(t, http.StatusForbidden, "linked to the account ana")
 
 	ana.post("/access/people/ben/role", "role", "administrator").want(t, http.StatusSeeOther)
 	p.login(b, "/").want(t, http.StatusSeeOther)

@@ -29,7 +29,7 @@ const hashesAtOnce = 2
 const hashWithin = 10 * time.Second
 
 // ErrBusy is of a login that waited too long for others.
-const ErrBusy = InputError("Too many logins at the moment. Try again in a minute.")
+const ErrBusy = InputError("Too many logins are in progress. Try again in a minute.")
 
 var encoding = base64.RawStdEncoding
 
@@ -79,7 +79,7 @@ func (h hasher) matches(ctx context.Context, hash, password string) (bool, error
 	if hash != "" {
 		parts := strings.Split(hash, "$")
 		if len(parts) != 6 || parts[1] != "argon2id" {
-			return false, fmt.Errorf("a hash of a password has another form than expected")
+			return false, fmt.Errorf("the password hash has an unexpected format")
 		}
 		var err error
 		if _, err = fmt.Sscanf(parts[3], "m=%d,t=%d,p=1", &memory, &rounds); err == nil {
@@ -89,7 +89,7 @@ func (h hasher) matches(ctx context.Context, hash, password string) (bool, error
 			sum, err = encoding.DecodeString(parts[5])
 		}
 		if err != nil {
-			return false, fmt.Errorf("reading the hash of a password: %w", err)
+			return false, fmt.Errorf("reading the password hash: %w", err)
 		}
 	}
 	got, err := h.compute(ctx, password, salt, memory, rounds)

@@ -64,7 +64,7 @@ func (q *queue) flush(ctx context.Context) {
 	}
 	if err := q.commit(ctx, now); err != nil {
 		q.failed = time.Now()
-		q.log.Warn("The database takes no logins and log entries now; they are written later", "waiting", len(now), "lost", lost, "error", err)
+		q.log.Warn("Writing sessions and audit log entries failed; retrying later", "waiting", len(now), "lost", lost, "error", err)
 		return
 	}
 	q.mu.Lock()

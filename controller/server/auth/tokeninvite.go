@@ -14,7 +14,7 @@ import (
 // ErrNoRole tells a user why a correct password does not log in.
 const ErrNoRole = InputError("Your account has no role yet. Ask an administrator to give you one.")
 
-const errNameTaken = InputError("An account or an invitation has this name already.")
+const errNameTaken = InputError("An account or an invitation with this name already exists.")
 
 // InviteWithoutRole creates a link for a new user who cannot log in until an administrator sets a
 // role, which needs a session. A token may do this, because the link grants nothing by itself. The

@@ -73,21 +73,21 @@ func (a *Access) NewProjectToken(ctx context.Context, name string, scope model.S
 	case p == nil || p.Token != "":
 		return "", errToken
 	case name == "" || utf8.RuneCountInString(name) > maxTokenName || record.Cell(name) != name || !utf8.ValidString(name):
-		return "", inputErrorf("A token needs a name of at most %d characters, such as the program that will use it.", maxTokenName)
+		return "", inputErrorf("Enter a token name of at most %d characters, such as the name of the program that will use it.", maxTokenName)
 	case scope.Role() == "":
-		return "", inputErrorf("Choose what the token is for.")
+		return "", inputErrorf("Choose a scope for the token.")
 	case project != "" && scope != model.ScopeReport:
-		return "", inputErrorf("Only a token that sends records can have a project.")
+		return "", inputErrorf("Only a token with the scope report can have a project.")
 	case project != "" && !slices.Contains(a.ReportProjects(ctx), project):
-		return "", inputErrorf("Choose a project whose jobs you may run.")
+		return "", inputErrorf("Choose a project whose jobs you can run.")
 	case project == "" && scope == model.ScopeReport && !p.Role.May(model.Operator):
-		return "", inputErrorf("Your role does not allow sending records.")
+		return "", inputErrorf("Your role does not allow reporting runs.")
 	case days == 0 && !p.Role.May(model.Administrator):
-		return "", inputErrorf("Only administrators may have a token that never expires.")
+		return "", inputErrorf("Only administrators can create a token that never expires.")
 	case days < 0 || days > maxTokenDays:
-		return "", inputErrorf("A token lasts from 1 to %d days.", maxTokenDays)
+		return "", inputErrorf("The token lifetime must be between 1 and %d days.", maxTokenDays)
 	}
-	t, until := model.Token{Name: name, Scope: scope, Project: project, Created: time.Now()}, "for ever"
+	t, until := model.Token{Name: name, Scope: scope, Project: project, Created: time.Now()}, "no expiry"
 	if days > 0 {
 		t.Expires = t.Created.AddDate(0, 0, days)
 		until = "until " + t.Expires.Format(time.DateOnly)
@@ -101,9 +101,9 @@ func (a *Access) NewProjectToken(ctx context.Context, name string, scope model.S
 		case err != nil:
 			return err
 		case len(others) >= mostTokens:
-			return inputErrorf("You have %d tokens. Remove those that nothing uses.", len(others))
+			return inputErrorf("You already have %d tokens. Delete unused ones first.", len(others))
 		case slices.ContainsFunc(others, func(o model.Token) bool { return o.Name == name }):
-			return inputErrorf("You have a token of this name already.")
+			return inputErrorf("You already have a token with this name.")
 		}
 		return errors.Join(tx.AddToken(ctx, p.ID, digest(secret), t), Audit(ctx, tx, "token made", name, string(scope)+", "+until))
 	})

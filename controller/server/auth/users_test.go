@@ -32,7 +32,7 @@ func TestFirstStart(t *testing.T) {
 	if s.db.Shared() { // another server may have printed it
 		s.browser().get(old).want(t, http.StatusOK, "first administrator")
 	} else {
-		s.browser().get(old).want(t, http.StatusNotFound, "of no use any more")
+		s.browser().get(old).want(t, http.StatusNotFound, "no longer valid")
 	}
 	s.browser().get(path).want(t, http.StatusOK, "first administrator")
 	s.browser().post(path, "name", "ana", "password", password, "again", "another").want(t, http.StatusUnprocessableEntity, "not the same")
@@ -50,7 +50,7 @@ func TestFirstStart(t *testing.T) {
 	}
 	wg.Wait()
 	close(won)
-	s.browser().get(old).want(t, http.StatusNotFound, "of no use any more")
+	s.browser().get(old).want(t, http.StatusNotFound, "no longer valid")
 	people, err := s.access.DB.Accounts(t.Context())
 	if err != nil {
 		t.Fatal(err)
@@ -69,7 +69,7 @@ func TestLogin(t *testing.T) {
 	b := s.browser()
 	b.get("/runs?state=bad").want(t, http.StatusSeeOther, "/login?next=%2Fruns%3Fstate%3Dbad")
 	b.get("/login?next=/runs").want(t, http.StatusOK, `value="/runs"`, "<label>Name")
-	wrong := b.post("/login", "name", "ana", "password", "four blue kettles").want(t, http.StatusUnprocessableEntity, "do not belong together", `value="ana"`)
+	wrong := b.post("/login", "name", "ana", "password", "four blue kettles").want(t, http.StatusUnprocessableEntity, "Incorrect username or password", `value="ana"`)
 	unknown := b.post("/login", "name", "ben", "password", password).want(t, http.StatusUnprocessableEntity)
 	if strings.ReplaceAll(unknown.Body, "ben", "ana") != wrong.Body {
 		t.Error("the answer tells who has an account")
@@ -131,7 +131,7 @@ func TestPasswords(t *testing.T) {
 	admin := s.first()
 	path := admin.post("/access/invitations", "name", "benedict", "role", "viewer").secret(t)
 	for bad, why := range map[string]string{
-		"eleven char": "at least 12", "aaaaaaaaaaaaaaaa": "over and over", "Benedict-2026": "is the name", "PasswordPassword": "first that others would try",
+		"eleven char": "at least 12", "aaaaaaaaaaaaaaaa": "too repetitive", "Benedict-2026": "differ from the username", "PasswordPassword": "too common",
 		strings.Repeat("long ", 300): "at most 1000",
 	} {
 		s.browser().post(path, "password", bad, "again", bad).want(t, http.StatusUnprocessableEntity, why)
@@ -141,7 +141,7 @@ func TestPasswords(t *testing.T) {
 		b.post("/login", "name", "ana", "password", password).want(t, http.StatusSeeOther)
 	}
 	const changed = "four green kettles"
-	here.post("/account/password", "old", "wrong password", "password", changed, "again", changed).want(t, http.StatusUnprocessableEntity, "present password is another")
+	here.post("/account/password", "old", "wrong password", "password", changed, "again", changed).want(t, http.StatusUnprocessableEntity, "current password is incorrect")
 	here.post("/account/password", "old", password, "password", changed, "again", changed).want(t, http.StatusSeeOther)
 	here.get("/account?done=password").want(t, http.StatusOK, "is changed")
 	other.get("/account").want(t, http.StatusSeeOther, "/login")

@@ -29,7 +29,7 @@ import (
 func Write(ctx context.Context, dir string, out io.Writer, passphrase string) (files int, err error) {
 	database := filepath.Join(dir, datadir.Database)
 	if _, err := os.Stat(database); err != nil {
-		return 0, fmt.Errorf("making a backup: %s has no data of a server: %w", dir, err)
+		return 0, fmt.Errorf("creating the backup: %s contains no server data: %w", dir, err)
 	}
 	w := &writer{ctx: ctx, database: datadir.Database}
 	return w.all(dir, out, passphrase, func(path string) error {
@@ -54,20 +54,20 @@ func WriteShared(ctx context.Context, db *store.DB, dir string, out io.Writer, p
 func (w *writer) all(dir string, out io.Writer, passphrase string, copyTo func(path string) error) (files int, err error) {
 	recipient, err := age.NewScryptRecipient(passphrase)
 	if err != nil {
-		return 0, fmt.Errorf("making a backup: %w", err)
+		return 0, fmt.Errorf("creating the backup: %w", err)
 	}
 	database, err := copyOf(dir, copyTo)
 	if err != nil {
-		return 0, fmt.Errorf("making a backup: %w", err)
+		return 0, fmt.Errorf("creating the backup: %w", err)
 	}
 	defer database.Close() //nolint:errcheck // only read
 	sealed, err := age.Encrypt(out, recipient)
 	if err != nil {
-		return 0, fmt.Errorf("making a backup: %w", err)
+		return 0, fmt.Errorf("creating the backup: %w", err)
 	}
 	packed, err := zstd.NewWriter(sealed, zstd.WithEncoderConcurrency(1))
 	if err != nil {
-		return 0, fmt.Errorf("making a backup: %w", err)
+		return 0, fmt.Errorf("creating the backup: %w", err)
 	}
 	w.tar = tar.NewWriter(packed)
 	// The database comes first: what runs add meanwhile is in the records, and the index
@@ -83,7 +83,7 @@ func (w *writer) all(dir string, out io.Writer, passphrase string, copyTo func(p
 		err = w.users(dir)
 	}
 	if err = errors.Join(err, w.tar.Close(), packed.Close(), sealed.Close()); err != nil {
-		return 0, fmt.Errorf("making a backup: %w", err)
+		return 0, fmt.Errorf("creating the backup: %w", err)
 	}
 	return w.files, nil
 }
@@ -181,7 +181,7 @@ func (w *writer) sealKey(dir string) error {
 	}
 	f, err := os.Open(path)
 	if err != nil {
-		return fmt.Errorf("reading the key of the sealed secrets: %w", err)
+		return fmt.Errorf("reading the encryption key: %w", err)
 	}
 	return errors.Join(w.file(settings.SealKeyName, f), f.Close())
 }
@@ -202,7 +202,7 @@ func (w *writer) file(name string, f *os.File) error {
 		return fmt.Errorf("reading %s: %w", f.Name(), err)
 	}
 	if n < st.Size() {
-		return fmt.Errorf("%s became shorter while it was read; try again", f.Name())
+		return fmt.Errorf("%s was truncated while it was being read; try again", f.Name())
 	}
 	w.files++
 	return nil

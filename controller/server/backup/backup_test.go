@@ -202,7 +202,7 @@ func TestForeignArchives(t *testing.T) {
 		}
 	}
 	huge := &tar.Header{Typeflag: tar.TypeReg, Name: "huge", Size: 1 << 50}
-	if _, err := backup.Restore(t.Context(), sealed(t, huge), filepath.Join(t.TempDir(), "new"), passphrase); err == nil || !strings.Contains(err.Error(), "no room") {
+	if _, err := backup.Restore(t.Context(), sealed(t, huge), filepath.Join(t.TempDir(), "new"), passphrase); err == nil || !strings.Contains(err.Error(), "not enough disk space") {
 		t.Errorf("a file larger than the disk: %v", err)
 	}
 }

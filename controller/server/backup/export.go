@@ -42,7 +42,7 @@ func IsExport(path string) bool {
 // run. It returns the files that were left out because they are no usable records.
 func Export(ctx context.Context, db *store.DB, dir, path string) (skipped []string, err error) {
 	if _, err := os.Lstat(path); err == nil {
-		return nil, fmt.Errorf("%s exists already; name a new file", path)
+		return nil, fmt.Errorf("%s already exists; specify a new file", path)
 	}
 	scratch, remove, err := datadir.WorkDir(filepath.Dir(path))
 	if err != nil {
@@ -138,7 +138,7 @@ func openCopy(ctx context.Context, from, to string) (*store.DB, error) {
 	err = store.Verify(ctx, to)
 	const pageSize = 4096 // SQLite pads a short last page with zeros
 	if store.FaultOf(err) == store.Damaged || st.Size()%pageSize != 0 {
-		return nil, errors.New("the export is cut off or damaged, and nothing was imported; copy it again, or make a new one")
+		return nil, errors.New("the export is truncated or damaged, and nothing was imported; copy it again or create a new one")
 	}
 	if err != nil {
 		return nil, err

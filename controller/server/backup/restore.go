@@ -23,10 +23,10 @@ import (
 
 // What is wrong with a backup, or with how it is opened.
 var (
-	ErrPassphrase = errors.New("this is not the passphrase of this backup")
-	ErrDamaged    = errors.New("this backup is damaged or not complete")
-	ErrNoBackup   = errors.New("this file is no backup of a server")
-	ErrNotEmpty   = errors.New("this directory is not empty; a backup is restored into a new one")
+	ErrPassphrase = errors.New("incorrect passphrase for this backup")
+	ErrDamaged    = errors.New("the backup is damaged or incomplete")
+	ErrNoBackup   = errors.New("the file is not a Volant server backup")
+	ErrNotEmpty   = errors.New("the directory is not empty; restore into a new directory")
 )
 
 // keepFree is room that a restored server needs to begin with.
@@ -192,7 +192,7 @@ func put(root *os.Root, dir string, h *tar.Header, content io.Reader) error {
 	name := filepath.FromSlash(strings.TrimSuffix(h.Name, "/"))
 	switch {
 	case !filepath.IsLocal(name) || h.Typeflag != tar.TypeReg && h.Typeflag != tar.TypeDir:
-		return fmt.Errorf("%w: it has %q, which no server keeps", ErrDamaged, h.Name)
+		return fmt.Errorf("%w: it contains the unexpected file %q", ErrDamaged, h.Name)
 	case h.Typeflag == tar.TypeDir:
 		if err := root.MkdirAll(name, 0o700); err != nil {
 			return fmt.Errorf("restoring: %w", err)
@@ -204,7 +204,7 @@ func put(root *os.Root, dir string, h *tar.Header, content io.Reader) error {
 		return fmt.Errorf("restoring: %w", err)
 	}
 	if free := int64(disk.Bavail)*disk.Bsize - keepFree; h.Size > free {
-		return fmt.Errorf("there is no room for the backup: %s takes %d MB, and %d MB are free", h.Name, h.Size>>20, max(free, 0)>>20)
+		return fmt.Errorf("not enough disk space for the backup: %s needs %d MB, but only %d MB are free", h.Name, h.Size>>20, max(free, 0)>>20)
 	}
 	f, err := root.OpenFile(name, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
 	if err != nil {

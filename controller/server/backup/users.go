@@ -81,11 +81,11 @@ func HandOver(dir string, u *osuser.User) error {
 			return give(u, path, to)
 		})
 		if err != nil {
-			return fmt.Errorf("giving %s what the backup has of it: %w", u.Name, err)
+			return fmt.Errorf("restoring the files of user %s: %w", u.Name, err)
 		}
 	}
 	if err := os.RemoveAll(from); err != nil {
-		return fmt.Errorf("giving %s what the backup has of it: %w", u.Name, err)
+		return fmt.Errorf("restoring the files of user %s: %w", u.Name, err)
 	}
 	_ = os.Remove(filepath.Join(dir, usersName)) // when it is empty
 	return nil

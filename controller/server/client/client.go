@@ -171,5 +171,5 @@ func (c *Client) send(ctx context.Context, method, path string, body any) (*http
 	if why == "" || resp.StatusCode == http.StatusUnauthorized {
 		why = c.Refusal(resp, why)
 	}
-	return nil, &usererr.Error{Msg: "The server refuses this: " + record.Printable(why)}
+	return nil, &usererr.Error{Msg: "The server rejected the request: " + record.Printable(why)}
 }

@@ -78,12 +78,12 @@ func ID(db *store.DB, dir string) (string, error) {
 	path := filepath.Join(dir, datadir.ClusterID)
 	b, err := os.ReadFile(path)
 	if err != nil {
-		return "", fmt.Errorf("reading the id of this server: %w", err)
+		return "", fmt.Errorf("reading the server ID: %w", err)
 	}
 	if id := strings.TrimSpace(string(b)); len(id) == idLength {
 		return id, nil
 	}
-	return "", errors.New(path + " holds no id of a server; remove it to get a new one")
+	return "", errors.New(path + " does not contain a server ID; delete it to generate a new one")
 }
 
 // Join registers the server. After a quick restart it has the lease that it had, so that its
@@ -91,7 +91,7 @@ func ID(db *store.DB, dir string) (string, error) {
 func (m *Member) Join(ctx context.Context) (err error) {
 	if !m.DB.Shared() {
 		if err := m.register(ctx, 0); err != nil { // pages work on a full disk, too
-			m.Log.Warn("The server cannot be listed", "error", err)
+			m.Log.Warn("Registering the server failed", "error", err)
 		}
 		return nil
 	}
@@ -129,8 +129,8 @@ func (m *Member) Close() error {
 
 // Errors that end a server.
 var (
-	ErrShutOut = errors.New("this server was shut out; it can join again with a new data directory")
-	ErrCopy    = errors.New("another server runs with a copy of this data directory; give each server a new one with only server.yml, seal.key and the secrets")
+	ErrShutOut = errors.New("this server was evicted; it can rejoin with a new data directory")
+	ErrCopy    = errors.New("another server is running with a copy of this data directory; give each server its own, containing only server.yml, seal.key and the secrets")
 )
 
 func (m *Member) place() string { return stage.BootID() + " " + m.Dir }
@@ -182,7 +182,7 @@ func (m *Member) warnOfOtherKeys(ctx context.Context) {
 	list, _ := m.DB.Servers(ctx) // the heartbeat reports a database that does not answer
 	for _, s := range list {
 		if s.Up() && s.KeyID != m.Sealer.ID() {
-			m.Log.Warn("Another server has another seal key, so the two share no enrolled hosts, relay or secret answers; copy seal.key", "server", s.Name)
+			m.Log.Warn("Another server has a different encryption key, so the two cannot share enrolled hosts, the relay or secret prompt values; copy seal.key", "server", s.Name)
 		}
 	}
 }

@@ -33,7 +33,7 @@ func (m *Member) heartbeats(ctx context.Context) error {
 		}
 		if err != nil && ctx.Err() == nil {
 			if err = errors.Join(err, m.extend()); !failing {
-				m.Log.Warn("The lease cannot be renewed", "error", err)
+				m.Log.Warn("Renewing the lease failed", "error", err)
 			}
 		}
 		failing = err != nil
@@ -65,7 +65,7 @@ func (m *Member) beat(ctx context.Context, others *detector) error {
 			return err
 		}
 		if expired {
-			m.Log.Warn("A server is silent, and its lease has expired", "server", s.Name, "runs", s.Runs)
+			m.Log.Warn("A server stopped responding, and its lease has expired", "server", s.Name, "runs", s.Runs)
 			m.DB.Notify(Topic)
 		}
 	}
@@ -83,7 +83,7 @@ func (m *Member) renew(ctx context.Context) error {
 	if held {
 		return m.confirm(number, asked)
 	}
-	m.Log.Warn("This server has lost its lease; its runs stop")
+	m.Log.Warn("This server has lost its lease and is stopping its runs")
 	if err := m.confirm(0, asked); err != nil {
 		return err
 	}

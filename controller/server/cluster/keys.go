@@ -73,7 +73,7 @@ func (m *Member) exchange(ctx context.Context) {
 			}
 		}
 		if err = errors.Join(err, pins.push(ctx)); err != nil && !failing && ctx.Err() == nil {
-			m.Log.Warn("Keys and pins cannot be shared with other servers", "error", err)
+			m.Log.Warn("Sharing keys and pins with other servers failed", "error", err)
 		}
 		failing = err != nil
 		select {
@@ -209,7 +209,7 @@ func readFile(path string) ([]byte, error) {
 		return nil, err
 	}
 	if !st.Mode().IsRegular() || st.Size() > maxFile {
-		return nil, errors.New(path + " is no file of a sensible size")
+		return nil, errors.New(path + " is not a regular file or is too large")
 	}
 	return source.Read(nil, path, maxFile)
 }

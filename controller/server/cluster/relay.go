@@ -31,7 +31,7 @@ func (m *Member) RelayKey(ctx context.Context, path string) (ed25519.PrivateKey,
 		return key, err
 	}
 	if !isNew {
-		m.Log.Warn("The relay takes the key of the other servers", "former_key", path+".old")
+		m.Log.Warn("The relay is switching to the key of the other servers", "former_key", path+".old")
 		if err := os.Rename(path, path+".old"); err != nil {
 			return nil, err
 		}
@@ -51,7 +51,7 @@ func (m *Member) agreeOnRelayKey(ctx context.Context, own ed25519.PrivateKey, is
 			return err
 		}
 		if isNew && (hosts || otherKey) {
-			return errors.New("agents know the relay by a key that this server cannot read: start the server that has relay.key first, and copy its seal.key to this one")
+			return errors.New("agents use a relay key that this server cannot decrypt: first start the server that has relay.key, and copy its seal.key to this server")
 		}
 		key = own
 		return m.Sealer.put(ctx, tx, kindRelay, "key", key)

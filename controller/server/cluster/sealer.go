@@ -55,7 +55,7 @@ func (s *Sealer) Seal(label string, value any) (string, error) {
 // Open is the reverse of Seal.
 func (s *Sealer) Open(label, sealed string, value any) error {
 	if s == nil {
-		return errors.New("this server shares no key with others")
+		return errors.New("this server has no shared encryption key")
 	}
 	b, err := base64.StdEncoding.DecodeString(sealed)
 	if err == nil {

@@ -23,7 +23,7 @@ func ByID(list []model.Server, id string) model.Server {
 }
 
 // ErrUnknown says that a name does not stand for exactly one server.
-var ErrUnknown = errors.New("volant serve servers lists names and ids")
+var ErrUnknown = errors.New("run volant serve servers to list names and IDs")
 
 // Find finds a server by its id or its name.
 func Find(ctx context.Context, db *store.DB, name string) (model.Server, error) {
@@ -37,11 +37,11 @@ func Find(ctx context.Context, db *store.DB, name string) (model.Server, error) 
 	}
 	switch len(list) {
 	case 0:
-		return model.Server{}, fmt.Errorf("there is no server %.100q; %w", name, ErrUnknown)
+		return model.Server{}, fmt.Errorf("unknown server %.100q; %w", name, ErrUnknown)
 	case 1:
 		return list[0], nil
 	}
-	return model.Server{}, fmt.Errorf("%d servers are called %q, so name one by its id; %w", len(list), name, ErrUnknown)
+	return model.Server{}, fmt.Errorf("%d servers are named %q, so specify an ID; %w", len(list), name, ErrUnknown)
 }
 
 // Drain keeps a server from starting runs, also after a restart, or lets it start them again.

@@ -40,18 +40,18 @@ const (
 )
 
 // ErrInUse says that a server runs on the directory.
-var ErrInUse = errors.New("another server uses this directory: stop it first, or name another one with --dir")
+var ErrInUse = errors.New("another server is using this directory; stop it first, or specify another directory with --dir")
 
 // Lock makes the directory where there is none, and takes it for this process until the
 // file is closed.
 func Lock(dir string) (*os.File, error) {
 	if err := os.MkdirAll(dir, 0o700); err != nil {
-		return nil, fmt.Errorf("making the data directory: %w", err)
+		return nil, fmt.Errorf("creating the data directory: %w", err)
 	}
 	f, err := os.OpenFile(filepath.Join(dir, lockName), os.O_RDWR|os.O_CREATE, 0o600)
 	switch {
 	case errors.Is(err, fs.ErrPermission), errors.Is(err, unix.EROFS):
-		return nil, fmt.Errorf("this user cannot write to the data directory; --dir names another: %w", err)
+		return nil, fmt.Errorf("this user cannot write to the data directory; specify another one with --dir: %w", err)
 	case err != nil:
 		return nil, fmt.Errorf("opening the data directory: %w", err)
 	}
@@ -84,14 +84,14 @@ func Own(dir, path string) error {
 	}
 	st, err := os.Stat(dir)
 	if err != nil {
-		return fmt.Errorf("giving a file to the owner of the data directory: %w", err)
+		return fmt.Errorf("changing the owner of a file in the data directory: %w", err)
 	}
 	owner, ok := st.Sys().(*syscall.Stat_t)
 	if !ok || owner.Uid == 0 {
 		return nil
 	}
 	if err := os.Lchown(path, int(owner.Uid), int(owner.Gid)); err != nil {
-		return fmt.Errorf("giving a file to the owner of the data directory: %w", err)
+		return fmt.Errorf("changing the owner of a file in the data directory: %w", err)
 	}
 	return nil
 }

@@ -24,15 +24,15 @@ var (
 func validateCommand(c *model.Command, a *jobs.Adhoc) error {
 	switch {
 	case strings.TrimSpace(c.Pattern) == "":
-		return userError("Say on which hosts this is to run.")
+		return userError("Specify the hosts to run the command on.")
 	case strings.Contains(c.Pattern, "{{"), strings.Contains(c.Pattern, "{%"), strings.Contains(c.Pattern, "{#"):
-		return userError("The hosts of a command cannot be a template: templates run programs on the server.")
+		return userError("The host pattern cannot contain a template, because templates run code on the server.")
 	case !moduleForm.MatchString(c.Module):
-		return userError("%.100q is not the name of a module.", c.Module)
+		return userError("%.100q is not a valid module name.", c.Module)
 	case !a.May(c.Module):
-		return userError("The server does not run %s by itself, since it may work on the server, too. %s can name it under adhoc.modules.", c.Module, jobs.Name)
+		return userError("The module %s is not allowed by default, because it may also run code on the server. To allow it, list it in %s under adhoc.modules.", c.Module, jobs.Name)
 	case c.BecomeUser != "" && !userForm.MatchString(c.BecomeUser):
-		return userError("%.100q is not the name of a user.", c.BecomeUser)
+		return userError("%.100q is not a valid username.", c.BecomeUser)
 	}
 	return nil
 }
@@ -67,7 +67,7 @@ func adhocArgs(c *model.Command, secrets map[string]string, files *osuser.Files)
 	if c.Hidden {
 		var ok bool
 		if text, ok = secrets[argumentsName]; !ok {
-			return nil, userError("The server was restarted before this command started, and its arguments were not stored, since they have a secret. Request it again.")
+			return nil, userError("The server restarted before this command started. Its arguments contain a secret and were not stored. Request it again.")
 		}
 	}
 	args := []string{"--module-name", c.Module}

@@ -46,10 +46,10 @@ func (e *Executor) waitReason(ctx context.Context, q *model.Request, pause *mode
 		return wait, nil
 	}
 	if q.Unsupported {
-		return "A newer release of Volant made this request. It waits for a server of that release.", nil
+		return "This request was created by a newer release of Volant and is waiting for a server of that release.", nil
 	}
 	if behind, err := e.Projects.Behind(ctx, q.Project); behind || err != nil {
-		return "This server has another commit of the project than the others, and fetches it.", err
+		return "This server is fetching the commit that the other servers use for the project.", err
 	}
 	p, _, err := e.currentJob(q)
 	if errors.As(err, new(projects.NotReadyError)) {
@@ -69,10 +69,10 @@ func (e *Executor) waitReason(ctx context.Context, q *model.Request, pause *mode
 	}
 	if p, err = e.requestedProject(q, p); err == nil && q.Options.Ref != "" {
 		if p, err = e.Projects.PrepareRef(p, q); p == nil && err == nil {
-			return "The ref " + q.Options.Ref + " is being checked out, and its requirements installed.", nil
+			return "The ref " + q.Options.Ref + " is being checked out, and its requirements are being installed.", nil
 		}
 	} else if err == nil && !e.Projects.Ready(p, q.Requested) {
-		return "What the project requires is being installed: roles, collections, Python packages.", nil
+		return "The project's requirements (roles, collections and Python packages) are being installed.", nil
 	}
 	return "", nil
 }

@@ -22,11 +22,11 @@ func TestStartAppliesWhatChangedWhileQueued(t *testing.T) {
 		"approved, playbook edited": {keys: "approve: leads", file: "site.yml", text: "[]", refusal: `since ben approved this run. Request it again. The most recent change is to "site.yml"`},
 		"approved, guard removed":   {keys: "approve: leads", file: "volant.yml", text: site(""), refusal: "project has changed"},
 		"approved, bytecode":        {keys: "approve: leads", file: "library/__pycache__/m.pyc"},
-		"approver demoted":          {keys: "approve: leads", sql: "UPDATE people SET role = 'viewer' WHERE name = 'ben'", refusal: "may no longer"},
+		"approver demoted":          {keys: "approve: leads", sql: "UPDATE people SET role = 'viewer' WHERE name = 'ben'", refusal: "no longer allowed"},
 		"playbook edited":           {file: "site.yml", text: "[]"},
 		"limit dropped":             {keys: "limit: web", file: "volant.yml", text: site(""), refusal: "job has changed"},
 		"default changed":           {keys: "prompts: {a: {default: x}}", file: "volant.yml", text: site("prompts: {a: {default: z}}"), refusal: "job has changed"},
-		"approval added":            {file: "volant.yml", text: site("approve: leads"), refusal: "requires approval now"},
+		"approval added":            {file: "volant.yml", text: site("approve: leads"), refusal: "now requires approval"},
 		"check added":               {file: "volant.yml", text: site("check: true"), refusal: "restricted to check mode"},
 		"job removed":               {file: "volant.yml", text: "jobs: {other: {playbook: site.yml}}", refusal: "no job infra/site"},
 		"requester demoted":         {sql: "UPDATE people SET role = 'viewer'", refusal: "requires the role operator"},
@@ -93,7 +93,7 @@ func TestSecretsAreNotStoredOrShown(t *testing.T) {
 		restarted, err := New(e.Config)
 		must(t, err)
 		steps(t, restarted)
-		e.expect(t, q.ID, model.RequestFailed, "The server was restarted")
+		e.expect(t, q.ID, model.RequestFailed, "The server restarted")
 	}
 }
 
@@ -152,7 +152,7 @@ func TestOutdatedRequestDoesNotClaimToAwaitAnApprover(t *testing.T) {
 	e, ana, _ := inDirectory(t, "jobs:\n  site: {playbook: site.yml, approve: leads}\n")
 	e.Settings.Groups["leads"] = []string{"ana", "ben"}
 	q := ask(ana, t, e, model.Options{})
-	for _, want := range []string{"has to approve: ben", "Request it again"} {
+	for _, want := range []string{"another member of the group leads: ben", "Request it again"} {
 		if why, err := e.Waits(ana, e.stateOf(t, q.ID)); err != nil || !strings.Contains(why, want) {
 			t.Errorf("Waits returned %q, %v; want %q", why, err, want)
 		}

@@ -35,7 +35,7 @@ func (e *Executor) Approve(ctx context.Context, id int64, digest string) error {
 		return err
 	}
 	if digest != "" && digest != q.Digest() {
-		return model.Conflict("The digest is not that of this request. Review the request again.")
+		return model.Conflict("The digest does not match this request. Review the request again.")
 	}
 	err = e.apply(ctx, q, queue.Approve, func(next *model.Request) { next.Approver, next.ApprovedDigest = user.Name, q.Digest() })
 	if errors.Is(err, store.ErrRequestChanged) {
@@ -110,7 +110,7 @@ func (e *Executor) Outdated(q *model.Request) string {
 	}
 	switch content, newest, err := e.contentFor(q, p); {
 	case q.Unsupported:
-		return "A newer release of Volant made this request. Open it on a server of that release."
+		return "This request was created by a newer release of Volant. Open it on a server of that release."
 	case err != nil:
 		return "The project cannot be compared with the request: " + err.Error() + "."
 	case content != q.Content:
@@ -133,9 +133,9 @@ func (e *Executor) approvers(ctx context.Context, q *model.Request) (string, err
 	}
 	names, err := e.ApproverNames(ctx, q)
 	if len(names) == 0 {
-		return "A second person of the group " + groups[0] + " has to approve, but it has no other member who may.", err
+		return "Approval is required from another member of the group " + groups[0] + ", but no other member can approve.", err
 	}
-	return "A second person of the group " + groups[0] + " has to approve: " + strings.Join(names, ", ") + ".", err
+	return "Approval is required from another member of the group " + groups[0] + ": " + strings.Join(names, ", ") + ".", err
 }
 
 // bind gives a request that a5dd2967 wrote its spec, if it needs approval: from then on, a change

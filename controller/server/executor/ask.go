@@ -35,11 +35,11 @@ func (e *Executor) AskHosts(ctx context.Context, project, job, question string) 
 	}
 	q, err := questions.Parse(question)
 	if err != nil {
-		return nil, userError("The question cannot be read: %s.", err)
+		return nil, userError("Invalid query: %s.", err)
 	}
 	if e.questions.Add(1) > mostQuestions {
 		e.questions.Add(-1)
-		return nil, userError("Others are asking just now. Try again in a moment.")
+		return nil, userError("Too many queries are in progress. Try again in a moment.")
 	}
 	defer e.questions.Add(-1)
 	e.Access.Log(ctx, "hosts asked", project+"/"+job, q.Text)
@@ -63,7 +63,7 @@ func (e *Executor) AskHosts(ctx context.Context, project, job, question string) 
 	}
 	err = cmd.Wait()
 	if ctx.Err() != nil {
-		return nil, userError("The hosts did not answer within %s.", askedWithin)
+		return nil, userError("The hosts did not respond within %s.", askedWithin)
 	}
 	var answers questions.Result
 	if wrong := json.Unmarshal(out.buf.Bytes(), &answers); wrong != nil {
@@ -71,7 +71,7 @@ func (e *Executor) AskHosts(ctx context.Context, project, job, question string) 
 		if text == "" {
 			text = fmt.Sprint(errors.Join(err, wrong))
 		}
-		return nil, userError("The hosts cannot be asked: %s", text)
+		return nil, userError("The query failed: %s", text)
 	}
 	return &answers, nil
 }

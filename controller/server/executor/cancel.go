@@ -29,7 +29,7 @@ func (e *Executor) Cancel(ctx context.Context, id int64) error {
 	case q.State == model.RequestRunning:
 		err = e.stop(ctx, q, model.CauseCanceled, message)
 	default:
-		return model.Conflict("This run is over.")
+		return model.Conflict("This run has already finished.")
 	}
 	if errors.Is(err, store.ErrRequestChanged) { // it has just started or ended
 		return e.Cancel(ctx, id)
@@ -112,7 +112,7 @@ func (e *Executor) exceeded(q *model.Request, r model.Rules) (why string) {
 		started = l.started
 	}
 	if r.Timeout > 0 && e.Now().Sub(started) > r.Timeout {
-		return "it takes longer than " + r.Timeout.String()
+		return "it exceeded the timeout of " + r.Timeout.String()
 	}
 	if run := e.Live.Get(q.Run); run != nil && (r.StopAboveHosts > 0 || r.StopAbovePercent > 0) {
 		run.View(func(report *record.Report, _ uint64) {
@@ -122,8 +122,8 @@ func (e *Executor) exceeded(q *model.Request, r model.Rules) (why string) {
 			}
 			bad := c.Failed + c.Unreachable
 			if r.StopAboveHosts > 0 && bad > r.StopAboveHosts || r.StopAbovePercent > 0 && all > 0 && 100*float64(bad)/float64(all) > r.StopAbovePercent {
-				if why = fmt.Sprintf("it has failed on %d hosts", bad); bad == 1 {
-					why = "it has failed on 1 host"
+				if why = fmt.Sprintf("it failed on %d hosts", bad); bad == 1 {
+					why = "it failed on 1 host"
 				}
 			}
 		})

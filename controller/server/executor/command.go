@@ -120,7 +120,7 @@ func (e *Executor) varArgs(ctx context.Context, s model.RunSpec, secrets map[str
 		}
 		text, ok := secrets[name]
 		if !ok && slices.Contains(s.Options.SecretAnswers, name) {
-			return nil, userError("The server was restarted before this run started, and the answer to %s was not stored. Request the run again.", name)
+			return nil, userError("The server restarted before this run started, and the value of the prompt %s was not stored. Request the run again.", name)
 		}
 		vars[name] = literal(text)
 	}

@@ -12,11 +12,11 @@ import (
 // Drain keeps a server from starting runs, or lets it start them again, for the person of ctx.
 func (e *Executor) Drain(ctx context.Context, server string, drain bool) (model.Server, error) {
 	if p := auth.From(ctx); p == nil || !p.Role.May(model.Administrator) {
-		return model.Server{}, userError("This needs the role administrator.")
+		return model.Server{}, userError("This requires the role administrator.")
 	}
 	s, err := cluster.Find(ctx, e.DB, server)
 	if errors.Is(err, cluster.ErrUnknown) {
-		return s, userError("No server has this id.")
+		return s, userError("No server has this ID.")
 	}
 	if err == nil {
 		err = cluster.Drain(ctx, e.DB, s.ID, drain)

@@ -72,7 +72,7 @@ func (e *Executor) supervise(ctx context.Context, q *model.Request) (exited bool
 			p.Orphaned = true
 			return false, e.finish(ctx, q, p)
 		}
-		return false, e.fail(ctx, q, "The server stopped while it started this run, which left no record.")
+		return false, e.fail(ctx, q, "The server stopped while starting this run, and no record was written.")
 	}
 	if exited {
 		return true, nil
@@ -183,5 +183,5 @@ func (e *Executor) cancelNeedlessRetry(ctx context.Context, q *model.Request) er
 	if p == nil || incomplete(p) {
 		return err
 	}
-	return e.apply(ctx, q, queue.Cancel, because(model.CauseSuperseded, "The earlier run has finished after all."))
+	return e.apply(ctx, q, queue.Cancel, because(model.CauseSuperseded, "The earlier run finished, so no retry is needed."))
 }

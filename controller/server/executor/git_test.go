@@ -59,7 +59,7 @@ func TestOlderPushDoesNotRunAfterNewerOne(t *testing.T) {
 func TestRefusedPushIsStored(t *testing.T) {
 	e, _, _, push := inGit(t, "push: main")
 	commit := push("push: main, prompts: {version: {required: true}}")
-	if q := e.expect(t, 1, model.RequestFailed, "version: it may not be empty"); q.Cause != model.CauseNotAdmitted || q.Content.Commit != commit {
+	if q := e.expect(t, 1, model.RequestFailed, "version: a value is required"); q.Cause != model.CauseNotAdmitted || q.Content.Commit != commit {
 		t.Errorf("expected the cause and the commit, got %+v", q)
 	}
 }
@@ -80,8 +80,8 @@ func TestUserRunsTheRequestedCommitAndScheduleTheNewest(t *testing.T) {
 	}
 	push("limit: db, approve: leads")
 	steps(t, e)
-	e.expect(t, 1, model.RequestFailed, "requires approval now")
-	e.expect(t, 2, model.RequestFailed, "requires approval now")
+	e.expect(t, 1, model.RequestFailed, "now requires approval")
+	e.expect(t, 2, model.RequestFailed, "now requires approval")
 }
 
 func TestApprovalIsForOneCommit(t *testing.T) {

@@ -34,7 +34,7 @@ func validateLaunch(o model.Options, j *jobs.Job) error {
 		{"inventory", o.Inventory != "", len(j.Launch.Inventories) > 0},
 	} {
 		if option.chosen && !option.allowed {
-			return userError("The job %s does not allow the launch option %s. Its key launch in %s lists the allowed options.", j.Name, option.name, jobs.Name)
+			return userError("The job %s does not allow the launch option %s. Allowed options are listed under launch in %s.", j.Name, option.name, jobs.Name)
 		}
 	}
 	switch {

@@ -21,11 +21,11 @@ func within(own, asked string) (string, error) {
 		return own, nil
 	}
 	if strings.TrimSpace(strings.Join(parts, "")) == "" { // it would be no limit
-		return "", userError("The limit %q names no host.", asked)
+		return "", userError("The limit %q does not select any host.", asked)
 	}
 	for part := range strings.FieldsSeq(strings.Join(parts, " ")) {
 		if strings.HasPrefix(strings.TrimLeft(part, "!&"), "@") { // its lines would be shown in warnings
-			return "", userError("A limit names hosts and groups. It cannot be read from a file of the server.")
+			return "", userError("The limit must list hosts or groups. It cannot refer to a file on the server.")
 		}
 	}
 	if own == "" {
@@ -41,7 +41,7 @@ func within(own, asked string) (string, error) {
 			case p[0] == '~': // it need not match the whole name
 				some = append(some, "(?:"+p[1:]+").*")
 			case strings.Contains(p, "["):
-				return "", userError("The job has a limit of its own, in which %q cannot be looked for. Name the hosts or groups.", p)
+				return "", userError("%q cannot be combined with the job's own limit. List the hosts or groups by name.", p)
 			default:
 				some = append(some, wildcards.Replace(regexp.QuoteMeta(p)))
 			}

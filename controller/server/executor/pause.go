@@ -12,7 +12,7 @@ import (
 func (e *Executor) SetPause(ctx context.Context, hold bool, reason string) error {
 	user := auth.From(ctx)
 	if user == nil || !user.Role.May(model.Administrator) {
-		return userError("This needs the role administrator.")
+		return userError("This requires the role administrator.")
 	}
 	reason, err := cleanReason(reason)
 	if err != nil {
@@ -21,7 +21,7 @@ func (e *Executor) SetPause(ctx context.Context, hold bool, reason string) error
 	action, pause := "runs go on", (*model.Pause)(nil)
 	if hold {
 		if reason == "" {
-			return userError("Say why runs are paused. Other users see the reason.")
+			return userError("Enter a reason for the pause. Other users will see it.")
 		}
 		action, pause = "runs paused", &model.Pause{Who: user.Name, Reason: reason, Since: e.Now()}
 	}

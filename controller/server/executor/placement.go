@@ -121,13 +121,13 @@ func (e *Executor) noServer(ctx context.Context, project string, running []*mode
 	case err != nil:
 		return "", err
 	case len(servers) > 0 && !slices.ContainsFunc(servers, func(s model.Server) bool { return !s.Draining }):
-		return "Every server is drained. volant serve undrain lets one start runs again.", nil
+		return "All servers are drained. Run volant serve undrain to let one start runs again.", nil
 	case len(servers) > 1 && !slices.ContainsFunc(servers, func(s model.Server) bool { return !s.Draining && !e.Cluster.LacksProject(s.ID, project) }):
 		return "Every server that has this project is drained or down.", nil
 	case len(servers) <= 1 && e.owned(running) >= e.Settings.Current().RunsAtOnce:
-		return "The server has as many runs as it may have at a time.", nil
+		return "The server has reached max_concurrent_runs.", nil
 	case len(servers) > 1 && !slices.ContainsFunc(servers, model.Server.TakesRuns):
-		return "The servers have as many runs as they may have at a time.", nil
+		return "All servers have reached max_concurrent_runs.", nil
 	}
 	return "", nil
 }

@@ -128,7 +128,7 @@ func (e *Executor) interrupt(q *model.Request, child *os.Process) error {
 		}
 		return err
 	case q.Run == "":
-		return userError("The process of this run is not known.")
+		return userError("The process of this run is unknown.")
 	}
 	pid, err := e.processOf(q)
 	if err != nil {

@@ -23,7 +23,7 @@ func answersOf(o model.Options, j *jobs.Job) (map[string]string, error) {
 	for _, name := range slices.Sorted(maps.Keys(given)) {
 		prompt, ok := j.Prompts[name]
 		if !ok {
-			return nil, userError("The job does not ask for %.100s.", name)
+			return nil, userError("Unknown prompt %.100s.", name)
 		}
 		var err error
 		text, isText := given[name].(string)
@@ -47,7 +47,7 @@ func addPrompts(d *model.Definition, o model.Options, j *jobs.Job) error {
 		prompt := j.Prompts[name]
 		if prompt.Type == jobs.Secret {
 			if prompt.Needed && !slices.Contains(o.SecretAnswers, name) {
-				return userError("%s: it may not be empty.", name)
+				return userError("%s: a value is required.", name)
 			}
 			d.Prompts[name] = model.PromptValue{Secret: true, Position: i + 1}
 			continue

@@ -34,7 +34,7 @@ func TestWindowAtStart(t *testing.T) {
 	if got.State != model.RequestQueued {
 		t.Errorf("outside its window the run is %s", got.State)
 	}
-	if why, err := r.Waits(t.Context(), got); err != nil || why != "The windows of the job are closed." {
+	if why, err := r.Waits(t.Context(), got); err != nil || why != "The job is outside its maintenance windows." {
 		t.Errorf("it waits for %q, %v", why, err)
 	}
 	*now = now.Add(6*24*time.Hour + 16*time.Hour)
@@ -253,13 +253,13 @@ func TestTwice(t *testing.T) {
 func TestSensible(t *testing.T) {
 	r, ana, _ := inDirectory(t, "jobs:\n  site: {playbook: site.yml}\n")
 	for want, o := range map[string]model.Options{
-		"100000 characters":      {Limit: strings.Repeat("a,", 50_000)},
-		"not valid text":         {Limit: "a\x00b"},
-		`"web1\nweb2" cannot be`: {Hosts: []string{"web1\nweb2"}},
-		`" web1" cannot be`:      {Hosts: []string{"web1", " web1"}},
-		"list of hosts is empty": {Hosts: []string{}},
-		"names no host":          {Limit: " "},
-		`"" cannot be`:           {Hosts: []string{""}},
+		"100000 characters":        {Limit: strings.Repeat("a,", 50_000)},
+		"not valid text":           {Limit: "a\x00b"},
+		`"web1\nweb2" cannot be`:   {Hosts: []string{"web1\nweb2"}},
+		`" web1" cannot be`:        {Hosts: []string{"web1", " web1"}},
+		"list of hosts is empty":   {Hosts: []string{}},
+		"does not select any host": {Limit: " "},
+		`"" cannot be`:             {Hosts: []string{""}},
 	} {
 		if _, err := r.Submit(ana, "infra", "site", o, ""); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%v, want %q", err, want)

@@ -30,13 +30,13 @@ func (e *Executor) Rerun(ctx context.Context, run string, which Which, only []st
 		return nil, o, err
 	}
 	if s.Request == 0 || dir.From(run) != "" {
-		return nil, o, userError("This server did not start that run, so it cannot run it again.")
+		return nil, o, userError("This run cannot be rerun, because this server did not start it.")
 	}
 	if before, err = e.Request(ctx, s.Request); err != nil {
 		return nil, o, err
 	}
 	if before.FullName() != s.Job || !before.HasRun(run, s.Begun) { // a repaired or restored database reuses request numbers
-		return nil, o, userError("This server did not start that run, so it cannot run it again.")
+		return nil, o, userError("This run cannot be rerun, because this server did not start it.")
 	}
 	o = before.Options
 	o.Force = false
@@ -58,7 +58,7 @@ func (e *Executor) Rerun(ctx context.Context, run string, which Which, only []st
 		o.Hosts = slices.DeleteFunc(o.Hosts, func(h string) bool { return !wanted[h] })
 	}
 	if len(o.Hosts) == 0 {
-		return nil, o, userError("That run had no such hosts.")
+		return nil, o, userError("No hosts of that run match the selection.")
 	}
 	return before, o, nil
 }
@@ -95,7 +95,7 @@ func Chosen(report *record.Report, which Which) ([]string, error) {
 				continue
 			}
 		default:
-			return nil, userError("Hosts of a run are all, undone, failed or unreachable, not %q.", string(which))
+			return nil, userError("The host selection must be all, undone, failed or unreachable, not %q.", string(which))
 		}
 		out = append(out, h.Host)
 	}
@@ -125,7 +125,7 @@ func Marked(places []int, all int) Which {
 func (w Which) marked(names []string) ([]string, error) {
 	at := strings.IndexAny(string(w), "rb")
 	if at < 0 || string(w[:at]) != strconv.Itoa(len(names)) {
-		return nil, userError("The run has other hosts than when these were marked. Mark them again.")
+		return nil, userError("The hosts of the run have changed since you selected them. Select them again.")
 	}
 	var out []string
 	if w[at] == 'r' {
@@ -136,7 +136,7 @@ func (w Which) marked(names []string) ([]string, error) {
 	}
 	bits, err := base64.RawURLEncoding.DecodeString(string(w[at+1:]))
 	if err != nil {
-		return nil, userError("These marks cannot be read. Mark the hosts again.")
+		return nil, userError("The host selection is invalid. Select the hosts again.")
 	}
 	for i, name := range names {
 		if i/8 < len(bits) && bits[i/8]&(1<<(i%8)) != 0 {

@@ -45,7 +45,7 @@ func (e *Executor) expire(ctx context.Context, q *model.Request) error {
 	if c.Now.Before(at) {
 		return nil
 	}
-	message := "The request expired: nobody approved it by " + at.UTC().Format(time.DateTime) + " UTC."
+	message := "The request expired because it was not approved by " + at.UTC().Format(time.DateTime) + " UTC."
 	if err := e.apply(ctx, q, queue.Expire, because(model.CauseExpired, message)); err != nil {
 		return err
 	}

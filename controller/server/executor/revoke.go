@@ -73,7 +73,7 @@ func (e *Executor) SpreadRevocations() { signal(e.revocations) }
 func (e *Executor) contactHosts(ctx context.Context) {
 	for _, p := range e.Projects.List() {
 		for _, j := range reaches(p) {
-			e.Access.Log(ctx, "key revoked", "of a server that was shut out", e.onHosts(ctx, p, j, "ask", "kernel"))
+			e.Access.Log(ctx, "key revoked", "of an evicted server", e.onHosts(ctx, p, j, "ask", "kernel"))
 		}
 	}
 }
@@ -114,7 +114,7 @@ func (e *Executor) RemoveUser(ctx context.Context, name, reason string) error {
 		err = e.Revoke(ctx, alone)
 	}
 	if err != nil {
-		e.Log.Error("The keys of somebody who was removed cannot be revoked", "person", name, "error", err)
+		e.Log.Error("Revoking the keys of a removed user failed", "person", name, "error", err)
 	}
 	return nil
 }

@@ -96,7 +96,7 @@ func TestPushOnce(t *testing.T) {
 	must(t, a.Projects.Sync(ctx, "infra"), b.Projects.Sync(ctx, "infra"))
 	g.Commit(jobs + "# changed\n")
 	must(t, a.Projects.Sync(ctx, "infra"))
-	if why, err := b.Waits(ctx, b.stateOf(t, 1)); err != nil || !strings.Contains(why, "another commit") {
+	if why, err := b.Waits(ctx, b.stateOf(t, 1)); err != nil || !strings.Contains(why, "fetching the commit") {
 		t.Errorf("with the old commit: %q, %v", why, err)
 	}
 	a.claims(t, 1)

@@ -129,19 +129,19 @@ func validate(s model.RunSpec, j *jobs.Job) error {
 	}
 	switch {
 	case (j.Adhoc == nil) != (o.Command == nil):
-		return userError("The job %s takes a command, and no other job does.", jobs.AdhocName)
+		return userError("A command is required for the job %s, and is not allowed for other jobs.", jobs.AdhocName)
 	case len(pattern) > maxPattern:
 		return userError("The host pattern has %d characters; the maximum is %d. List the hosts, or name groups.", len(pattern), maxPattern)
 	case strings.Contains(pattern, "\x00") || !utf8.ValidString(pattern):
 		return userError("The host pattern is not valid text.")
 	case !utf8.ValidString(strings.Join(texts, " ")): // it could not be stored as it is
-		return userError("Hosts, answers and arguments must be valid UTF-8.")
+		return userError("Hosts, prompt values and arguments must be valid UTF-8.")
 	case o.Hosts != nil && len(o.Hosts) == 0:
 		return userError("The list of hosts is empty. To run on all hosts of the job, leave it out.")
 	case len(o.Hosts) > maxHosts:
 		return userError("The list has %d hosts; the maximum is %d. Name groups in the limit.", len(o.Hosts), maxHosts)
 	case o.Force && s.Reason == "":
-		return userError("Say why this has to run outside its windows. The audit log keeps the reason.")
+		return userError("Enter a reason for running outside the maintenance windows. It is recorded in the audit log.")
 	}
 	for _, h := range o.Hosts {
 		if strings.TrimSpace(h) != h || h == "" || strings.ContainsAny(h, "\r\n\x00") { // it would be another host, or several

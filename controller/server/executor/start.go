@@ -30,7 +30,7 @@ import (
 // an error only if it could store nothing; the request then stays queued.
 func (e *Executor) start(ctx context.Context, q *model.Request, running []*model.Request) error {
 	fail := func(event queue.Event, cause model.Cause, err error) error {
-		e.Log.Warn("A run cannot be started", "project", q.Project, "job", q.Job, "error", err)
+		e.Log.Warn("Starting a run failed", "project", q.Project, "job", q.Job, "error", err)
 		if err := e.apply(ctx, q, event, because(cause, err.Error())); err != nil {
 			return err
 		}
@@ -51,7 +51,7 @@ func (e *Executor) start(ctx context.Context, q *model.Request, running []*model
 		return err
 	}
 	if datadir.Full(e.Dir) {
-		return fail(queue.Refuse, model.CauseStartFailed, userError("The server's disk is full, so the run could not have been recorded."))
+		return fail(queue.Refuse, model.CauseStartFailed, userError("The run was not started because the server's disk is full."))
 	}
 	cmd, files, err := e.command(ctx, e.confine(q, spec), p, e.unseal(q))
 	if errors.Is(err, store.ErrUnavailable) {

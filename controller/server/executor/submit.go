@@ -127,7 +127,7 @@ func auditDetail(q *model.Request) string {
 		parts = append(parts, q.Options.Where())
 	}
 	if q.Options.Force {
-		parts = append(parts, "outside its windows")
+		parts = append(parts, "outside its maintenance windows")
 	}
 	parts = append(parts, q.Reason, q.Error)
 	for _, prompt := range PromptList(q.RunSpec) {

@@ -38,7 +38,7 @@ func (c *conversion) arguments(p *project, j *job, args []string) {
 			if book := local(args[i]); book != "" && (strings.HasSuffix(book, ".yml") || strings.HasSuffix(book, ".yaml")) {
 				j.playbook = append([]string{book}, j.playbook...)
 			} else {
-				j.note("One of its arguments is no option and is left out.")
+				j.note("An argument that is not an option was omitted.")
 			}
 			continue
 		}
@@ -84,20 +84,20 @@ func (c *conversion) option(p *project, j *job, name, v string) {
 		j.diff = true
 	case "--syntax-check", "--list-hosts", "--list-tasks", "--list-tags":
 		j.check = true
-		j.note("It only looked at the playbook (%s). The nearest is check mode.", name)
+		j.note("It only inspected the playbook (%s). The closest equivalent is check mode.", name)
 	case "--start-at-task":
-		j.lack("It starts at a certain task, which has no counterpart here.")
+		j.lack("Starting at a specific task is not supported.")
 	case "--inventory", "--inventory-file":
 		if name := local(v); name != "" || strings.Contains(v, ",") {
 			j.inventory = append(j.inventory, v)
 			return
 		}
-		j.lack("An inventory outside of the project is left out.")
+		j.lack("An inventory outside the project was omitted.")
 	case "--extra-vars":
 		c.extraVars(p, j, v)
 	default:
 		if strings.Trim(name, "-v") != "" {
-			j.note("The argument %s has no counterpart here. Settings of ansible.cfg count for jobs, too.", name)
+			j.note("The argument %s is not supported. Settings in ansible.cfg also apply to jobs.", name)
 		}
 	}
 }
@@ -106,13 +106,13 @@ func (c *conversion) option(p *project, j *job, name, v string) {
 func (c *conversion) extraVars(p *project, j *job, text string) {
 	text = strings.TrimSpace(text)
 	if strings.HasPrefix(text, "@") {
-		j.lack("The file of variables %s is left out. The playbook can name it under vars_files.", text[1:])
+		j.lack("The variables file %s was omitted. List it under vars_files in the playbook.", text[1:])
 		return
 	}
 	if !strings.HasPrefix(text, "{") && !strings.HasPrefix(text, "[") {
 		pairs, err := playbook.ParseKV(text, false)
 		if err != nil || pairs.Has("_raw_params") {
-			j.lack("Some of its arguments for variables cannot be read and are left out.")
+			j.lack("Some extra variable arguments could not be parsed and were omitted.")
 			return
 		}
 		vars := map[string]any{}
@@ -128,7 +128,7 @@ func (c *conversion) extraVars(p *project, j *job, text string) {
 	}
 	vars, err := c.variables(text)
 	if err != nil {
-		j.lack("Some of its arguments for variables are left out: %s.", err)
+		j.lack("Some extra variable arguments were omitted: %s.", err)
 		return
 	}
 	c.answer(p, j, vars)

@@ -95,8 +95,8 @@ func byKey(list []*object) map[string]*object {
 
 // awxParts are parts of an export without a counterpart.
 var awxParts = []struct{ key, what, why string }{
-	{"execution_environments", "execution environments", "Playbooks run with the Python and the collections of the server."},
-	{"applications", "applications", "Programs use tokens."},
+	{"execution_environments", "execution environments", "Playbooks use the server's Python and collections."},
+	{"applications", "applications", "Use API tokens instead."},
 }
 
 func (a *awx) convert() {
@@ -123,7 +123,7 @@ func (a *awx) convert() {
 			list = append(list, o.text("name")+o.text("username"))
 		}
 		if len(list) > 0 {
-			a.note(part.what, "%s: left out. %s", quoted(list), part.why)
+			a.note(part.what, "%s: not converted. %s", quoted(list), part.why)
 		}
 	}
 	for _, id := range slices.Sorted(maps.Keys(a.sources)) {
@@ -140,7 +140,7 @@ func (a *awx) convert() {
 	}
 	a.unused()
 	for _, key := range a.top.left() {
-		a.note(key, "It has no counterpart here.")
+		a.note(key, "Volant has no equivalent.")
 	}
 }
 
@@ -163,7 +163,7 @@ func (a *awx) unused() {
 			}
 		}
 		if len(list) > 0 {
-			a.note(part.what, "%s: left out. No job uses them.", quoted(list))
+			a.note(part.what, "%s: not converted, because no job uses them.", quoted(list))
 		}
 	}
 }
@@ -178,7 +178,7 @@ func (a *awx) project(name, id string) *project {
 	o := a.projectOf[id]
 	if o == nil {
 		p.settings.Path = "/srv/" + p.name
-		a.note("project "+name, "The export does not say where it is. Write its address into server.yml, or export projects, too.")
+		a.note("project "+name, "The export does not include its location. Add its URL to server.yml, or include projects in the export.")
 		return p
 	}
 	about := "project " + name
@@ -202,14 +202,14 @@ func (a *awx) project(name, id string) *project {
 		}
 	case "":
 		p.settings.Path = "/srv/" + p.name
-		a.note(about, "Its folder on AWX was /var/lib/awx/projects/%s. Copy it to the server, and write the new folder into server.yml.", o.text("local_path"))
+		a.note(about, "Its directory in AWX was /var/lib/awx/projects/%s. Copy it to the server, and set the new path in server.yml.", o.text("local_path"))
 	default:
 		p.settings.Path = "/srv/" + p.name
-		a.note(about, "It comes from %s. Projects here are git repositories and folders.", kind)
+		a.note(about, "Its source type is %s. Only git repositories and directories are supported.", kind)
 	}
 	for _, part := range []struct{ key, why string }{
-		{"scm_refspec", "Its refspec has no counterpart; only branches and tags are fetched."},
-		{"signature_validation_credential", "Signatures of its commits are not checked here."},
+		{"scm_refspec", "Its refspec is not supported; only branches and tags are fetched."},
+		{"signature_validation_credential", "Commit signatures are not verified."},
 	} {
 		if !empty(o.get(part.key)) {
 			a.note(about, "%s", part.why)
@@ -224,19 +224,19 @@ var awxReasons = map[string]string{
 	"ask_labels_on_launch": "", "ask_instance_groups_on_launch": "", "ask_execution_environment_on_launch": "", "ask_job_slice_count_on_launch": "",
 	"ask_forks_on_launch": "", "ask_timeout_on_launch": "", "prevent_instance_group_fallback": "", "unified_job_template": "",
 	"instance_id":              "",
-	"instance_groups":          "It ran on certain instances. The server runs all jobs itself.",
-	"execution_environment":    "It runs in an execution environment. Playbooks here run with the Python and the collections of the server.",
+	"instance_groups":          "Instance groups are not supported. The server runs all jobs itself.",
+	"execution_environment":    "Execution environments are not supported. Playbooks use the server's Python and collections.",
 	"verbosity":                "It has a fixed verbosity. With verbosity under launch, the requester can choose one.",
-	"use_fact_cache":           "It keeps facts. Set fact_caching in ansible.cfg.",
+	"use_fact_cache":           "It used the fact cache. Set fact_caching in ansible.cfg.",
 	"job_slice_count":          "",
-	"host_config_key":          "Hosts could call for it (provisioning callback). A program can start it with a token; see docs/jobs.md.",
-	"webhook_service":          "A webhook started it. Name a branch under push, and a secret under webhook in server.yml.",
+	"host_config_key":          "Provisioning callbacks are not supported. Start the job through the API with a token; see docs/jobs.md.",
+	"webhook_service":          "It was triggered by a webhook. Set a branch under push, and a secret under webhook in server.yml.",
 	"webhook_credential":       "",
-	"ask_variables_on_launch":  "People could write any variables at the start. Name those that they need under prompts.",
-	"ask_credential_on_launch": "People could choose credentials at the start. A job has its own here.",
-	"custom_virtualenv":        "It runs in a virtualenv of its own. Playbooks here run with the Python of the server.",
+	"ask_variables_on_launch":  "It accepted arbitrary variables at launch. Define the required ones under prompts.",
+	"ask_credential_on_launch": "Choosing credentials at launch is not supported. Each job has fixed credentials.",
+	"custom_virtualenv":        "Custom virtual environments are not supported. Playbooks use the server's Python.",
 	"labels":                   "",
-	"opa_query_path":           "A policy (OPA) allowed its runs, which has no counterpart here.",
+	"opa_query_path":           "OPA policies are not supported.",
 }
 
 func (a *awx) template(t *object) {
@@ -244,7 +244,7 @@ func (a *awx) template(t *object) {
 	projectName, projectID := ref(t, "project")
 	book := local(t.text("playbook"))
 	if projectName == "" || book == "" {
-		a.note("job template "+title, "It has no project, or no playbook in it.")
+		a.note("job template "+title, "It has no project or no playbook.")
 		return
 	}
 	p := a.onBranch(a.project(projectName, projectID), t.text("scm_branch"))
@@ -253,15 +253,15 @@ func (a *awx) template(t *object) {
 	p.add(j, title)
 	a.jobs[id], a.homes[id] = j, p
 	if vars, err := a.variables(t.get("extra_vars")); err != nil {
-		j.lack("Its variables are left out: %s.", err)
+		j.lack("Its variables were omitted: %s.", err)
 	} else {
 		a.setVars(p, j, vars)
 	}
 	if t.number("job_slice_count") > 1 {
-		j.note("It was cut into several runs. One run has all hosts here.")
+		j.note("Job slicing is not supported. One run covers all hosts.")
 	}
 	if t.text("start_at_task") != "" {
-		j.lack("It starts at a certain task, which has no counterpart here.")
+		j.lack("Starting at a specific task is not supported.")
 	}
 	_, a.inventories[id] = ref(t, "inventory")
 	a.launch(p, j, t, "")
@@ -282,7 +282,7 @@ func (a *awx) template(t *object) {
 			a.question(j, q)
 		}
 	} else if len(spec.list("spec")) > 0 {
-		j.note("It has a survey that is turned off.")
+		j.note("Its survey is disabled.")
 	}
 	a.others(j, related, source)
 	j.rest(t, awxReasons)
@@ -320,7 +320,7 @@ func (a *awx) others(j *job, related, project *object) {
 		labels = append(labels, l.text("name"))
 	}
 	if len(labels) > 0 {
-		j.note("Its labels have no counterpart: %s.", quoted(labels))
+		j.note("Its labels were not converted: %s.", quoted(labels))
 	}
 }
 
@@ -356,6 +356,6 @@ func (a *awx) launch(p *project, j *job, o *object, usual string) {
 		}
 	}
 	if branch := o.text("scm_branch"); branch != "" && branch != p.settings.Branch {
-		j.lack("It runs the branch %s. Make a second project in server.yml with this branch.", branch)
+		j.lack("It uses the branch %s. Add a second project for this branch to server.yml.", branch)
 	}
 }

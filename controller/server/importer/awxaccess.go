@@ -77,7 +77,7 @@ func (a *awx) readTeams() {
 		return
 	}
 	a.note("users", "Accounts are not converted. Invite the users under their AWX names with the role member, or add their LDAP or OpenID Connect groups to the teams.")
-	a.note("access", "Whoever may run a job can also choose a limit within the job's, and check mode.")
+	a.note("access", "Anyone who can run a job can also narrow its limit and choose check mode.")
 	if len(admins) > 0 {
 		a.note("users", "Invite the superusers as administrators: %s.", quoted(admins))
 	}
@@ -111,7 +111,7 @@ func (a *awx) readRoles(t *team, about string, o *object, teams map[string]*team
 		}
 	}
 	if len(omitted) > 0 {
-		a.note(about, "These roles grant no right on a job and are left out: %s.", quoted(omitted))
+		a.note(about, "These roles grant no right on a job and were omitted: %s.", quoted(omitted))
 	}
 }
 
@@ -139,7 +139,7 @@ func (a *awx) approvers(j *job) string {
 	slices.Sort(users)
 	t.users, t.used = slices.Compact(users), true
 	if len(users) == 0 {
-		j.note("Nobody has a role that approves it. Add users to the team %s.", t.name)
+		j.note("No user has a role that can approve it. Add users to the team %s.", t.name)
 	}
 	return t.name
 }

@@ -49,13 +49,13 @@ func (a *awx) login(p *project, j *job, k *object, source bool) {
 	case kind.text("kind") == "ssh":
 		c.machine()
 	case kind.text("kind") == "vault":
-		j.vault = append(j.vault, c.secret("", "password of ansible-vault"))
+		j.vault = append(j.vault, c.secret("", "ansible-vault password"))
 	case custom != nil:
 		c.custom(custom)
 	case builtin:
 		c.builtin(name)
 	default:
-		j.note("The credential %s is left out: the export does not define its type %q. Name what the playbook needs under env or secrets.", c.title, name)
+		j.note("The credential %s was omitted: the export does not define its type %q. Add the values that the playbook needs under env or secrets.", c.title, name)
 	}
 }
 
@@ -102,8 +102,8 @@ func (c *credential) machine() {
 	}
 	for _, s := range []struct{ input, variable, part, what string }{
 		{"password", "ansible_password", " password", "password"},
-		{"become_password", "ansible_become_password", " become", "password for become"},
-		{"ssh_key_unlock", "ansible_ssh_private_key_passphrase", " passphrase", "passphrase of the key"},
+		{"become_password", "ansible_become_password", " become", "become password"},
+		{"ssh_key_unlock", "ansible_ssh_private_key_passphrase", " passphrase", "key passphrase"},
 	} {
 		if c.inputs[s.input] == "ASK" {
 			c.j.ask(s.variable, jobs.Prompt{Text: "The " + s.what, Type: jobs.Secret, Needed: true})
@@ -185,7 +185,7 @@ func (c *credential) custom(kind *object) {
 		if fileName.MatchString(template) || !strings.Contains(template, "tower.filename") && !strings.Contains(template, "awx.filename") {
 			return false
 		}
-		c.j.lack("%s of the credential %s is left out: the path of a file can only be a whole value.", name, c.title)
+		c.j.lack("%s of the credential %s was omitted: a file path must be the entire value.", name, c.title)
 		return true
 	}
 	for _, name := range sortedKeys(env.fields) {
@@ -196,7 +196,7 @@ func (c *credential) custom(kind *object) {
 	for _, name := range sortedKeys(vars.fields) {
 		template, ok := vars.get(name).(string)
 		if !ok || !variableName.MatchString(name) {
-			c.j.lack("The variable %s of the credential %s is left out: it is nested, or its name is a template.", name, c.title)
+			c.j.lack("The variable %s of the credential %s was omitted: it is nested, or its name is a template.", name, c.title)
 			continue
 		}
 		if embedded(name, template) {

@@ -8,12 +8,12 @@ import (
 func (a *awx) inventory(p *project, j *job, name, id string) {
 	o := a.inventoryOf[id]
 	if o == nil {
-		j.lack("Its inventory %s is not in the export. Name another under inventory.", name)
+		j.lack("Its inventory %s is not in the export. Set another one under inventory.", name)
 		return
 	}
 	about := "inventory " + name
 	if kind := o.text("kind"); kind != "" {
-		j.lack("Its inventory %s is a %s one, which has no counterpart here. Patterns under limit, and the plugin constructed, can do the same.", name, kind)
+		j.lack("Its inventory %s is a %s inventory, which is not supported. Use a pattern under limit, or the constructed inventory plugin.", name, kind)
 		return
 	}
 	if a.useSources(p, j, o, name, id) {
@@ -38,11 +38,11 @@ func (a *awx) inventory(p *project, j *job, name, id string) {
 func (a *awx) staticInventory(p *project, j *job, name, id string, all map[string]any) {
 	text, left, err := structured(map[string]any{"all": all})
 	if err != nil {
-		j.lack("Its inventory %s is left out: %s.", name, err)
+		j.lack("Its inventory %s was omitted: %s.", name, err)
 		return
 	}
 	if len(left) > 0 {
-		a.noteOnce("inventory "+name, "%s: left out, as these look like secrets. Put them into files encrypted with ansible-vault.", quoted(left))
+		a.noteOnce("inventory "+name, "%s: omitted because they look like secrets. Move them to files encrypted with ansible-vault.", quoted(left))
 	}
 	j.inventory = []string{p.file(id, name, ".yml", text)}
 }
@@ -53,7 +53,7 @@ func (a *awx) hosts(o *object, about string) (vars, hosts, groups map[string]any
 	read := func(o *object, what string) map[string]any {
 		vars, err := a.variables(o.get("variables"))
 		if err != nil {
-			a.note(about, "The variables of %s are left out: %s.", what, err)
+			a.note(about, "The variables of %s were omitted: %s.", what, err)
 		}
 		return vars
 	}
@@ -107,7 +107,7 @@ func (a *awx) hosts(o *object, about string) (vars, hosts, groups map[string]any
 		}
 	}
 	if len(off) > 0 {
-		a.note(about, "Hosts that are turned off are left out: %s.", quoted(off))
+		a.note(about, "Disabled hosts were omitted: %s.", quoted(off))
 	}
 	return vars, hosts, groups
 }

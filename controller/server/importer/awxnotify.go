@@ -38,12 +38,12 @@ func (a *awx) notifications(j *job, owners ...*object) {
 		}
 	}
 	if len(started) > 0 {
-		j.note("The start of a run sends no notification: %s.", quoted(started))
+		j.note("Notifications at the start of a run are not supported: %s.", quoted(started))
 	}
 	for _, id := range ids {
 		target := a.target(id, titles[id])
 		if target == nil {
-			j.note("The notification %s is left out. Define a target under notify in server.yml, and name it under notify of the job.", titles[id])
+			j.note("The notification %s was omitted. Define a target under notify in server.yml, and list it under notify in the job.", titles[id])
 			continue
 		}
 		n, suffix := *target, ""
@@ -78,7 +78,7 @@ func (a *awx) target(id, title string) *settings.Notify {
 		n = a.mail(about, config)
 	case "slack":
 		n.Webhook = &settings.Webhook{Template: kind, Secret: secret("url", "the URL of an incoming webhook for the channel")}
-		a.note(about, "It needs an incoming webhook of Slack instead of a token, and one target for each channel: %s.", quoted(config.texts("channels")))
+		a.note(about, "It requires a Slack incoming webhook instead of a token, and one target for each channel: %s.", quoted(config.texts("channels")))
 	case "mattermost":
 		n.Webhook = &settings.Webhook{Template: kind, Secret: secret("url", "the URL")}
 		if channel := config.text("mattermost_channel"); channel != "" {
@@ -94,16 +94,16 @@ func (a *awx) target(id, title string) *settings.Notify {
 			if name != "" && len(name) < longestName && letters(name, "-") == name && name[0] != '-' && !strings.Contains(name, " ") {
 				n.Webhook.Headers[name] = secret(name, "the whole value of the header "+name)
 			} else {
-				a.note(about, "A header with an invalid name is left out.")
+				a.note(about, "A header with an invalid name was omitted.")
 			}
 		}
-		a.note(about, "The request is a POST with other fields than those of AWX. Adapt the receiver, or write a template.")
+		a.note(about, "Volant sends a POST with different fields than AWX. Adapt the receiver, or write a template.")
 	default:
 		n = nil
-		a.note(about, "The type %s has no counterpart. A webhook with a template may reach the service.", kind)
+		a.note(about, "The type %s is not supported. A webhook with a template may work instead.", kind)
 	}
 	if n != nil && !empty(o.get("messages")) {
-		a.note(about, "Its custom messages are left out.")
+		a.note(about, "Its custom messages were omitted.")
 	}
 	if n != nil && len(a.notify) == 0 {
 		a.note("notifications", "They are sent when the outcome of a job changes, not after every run.")
@@ -131,10 +131,10 @@ func (a *awx) mail(about string, config *object) *settings.Notify {
 		return nil
 	case a.smtp == nil:
 		if a.smtp = &smtp; smtp.User != "" {
-			a.note(about, "Write the password of the mail server into the file %s.", smtp.PasswordFile)
+			a.note(about, "Write the mail server password to the file %s.", smtp.PasswordFile)
 		}
 	case *a.smtp != smtp:
-		a.note(about, "There is one mail server, so it is sent through %s from %s.", a.smtp.Server, a.smtp.From)
+		a.note(about, "Only one mail server is supported, so it is sent through %s from %s.", a.smtp.Server, a.smtp.From)
 	}
 	return &n
 }

@@ -28,17 +28,17 @@ func (a *awx) schedule(s *object, id string) {
 		a.note("schedule "+name, "It updates the project %s. Set poll or webhook of the project in server.yml.", title)
 		return
 	default:
-		a.note("schedule "+name, "It runs %s (%s), which has no counterpart here.", title, strings.ReplaceAll(kind, "_", " "))
+		a.note("schedule "+name, "It runs %s (%s), which is not supported.", title, strings.ReplaceAll(kind, "_", " "))
 		return
 	}
 	j, p := a.jobs[id], a.homes[id]
 	if j == nil {
-		a.note("schedule "+name, "What it runs is not among the jobs.")
+		a.note("schedule "+name, "It refers to a job that was not converted.")
 		return
 	}
 	with := j.clone()
 	if vars, err := a.variables(s.get("extra_data")); err != nil {
-		with.lack("The variables of the schedule %s are left out: %s.", name, err)
+		with.lack("The variables of the schedule %s were omitted: %s.", name, err)
 	} else {
 		a.answer(p, with, vars)
 	}
@@ -49,7 +49,7 @@ func (a *awx) schedule(s *object, id string) {
 	s.text("description")
 	times, why := fromRules(s.text("rrule"), a.now)
 	if on, ok := s.get("enabled").(bool); ok && !on {
-		why = "it is turned off"
+		why = "it is disabled"
 	}
 	with.rest(s, awxReasons)
 	a.setSchedule(p, j, timed{name: name, with: with, times: times, why: why})

@@ -40,7 +40,7 @@ func (a *awx) useSources(p *project, j *job, o *object, name, id string) bool {
 		return false
 	}
 	if vars, err := a.variables(o.get("variables")); err != nil {
-		j.lack("The variables of its inventory %s are left out: %s.", name, err)
+		j.lack("The variables of its inventory %s were omitted: %s.", name, err)
 	} else if len(vars) > 0 {
 		a.staticInventory(p, j, name, id, map[string]any{"vars": vars})
 	}

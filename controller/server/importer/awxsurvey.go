@@ -21,7 +21,7 @@ func (a *awx) question(j *job, q *object) {
 	}
 	switch p.Type {
 	case "":
-		j.note("The prompt %s is one of the type %s, which has no counterpart here.", name, kind)
+		j.note("The prompt %s has the unsupported type %s.", name, kind)
 		return
 	case jobs.Choice, jobs.Multiselect:
 		p.Choices = lines(strings.Join(q.texts("choices"), "\n"))
@@ -29,7 +29,7 @@ func (a *awx) question(j *job, q *object) {
 		p.Min, p.Max = bound(q, "min", p.Type), bound(q, "max", p.Type)
 		if why := p.Mistake(); why != "" {
 			p.Min, p.Max = nil, nil
-			j.note("The prompt %s %s; both are left out.", name, why)
+			j.note("Prompt %s: %s; min and max were omitted.", name, why)
 		}
 	}
 	if p.Type == jobs.Multiselect {
@@ -44,7 +44,7 @@ func (a *awx) question(j *job, q *object) {
 		p.Default = text
 	}
 	if j.ask(name, p); p.Type == jobs.Choice && !p.Needed && j.prompts[name].Default == nil {
-		j.note("The prompt %s was optional. A choice needs an answer or a default.", name)
+		j.note("The prompt %s was optional, but a choice requires a value or a default.", name)
 	}
 }
 

@@ -35,10 +35,10 @@ func (a *awx) workflow(w *object) {
 	j, p := a.jobs[target], a.homes[target]
 	simple := len(nodes) == 1 && approval == nil || len(nodes) == 2 && approval != nil && leadsTo(approval, work)
 	if j == nil || !simple {
-		a.note("workflow "+title, "Its steps were: %s. Nothing follows another job here; a job can run several playbooks one after the other.", quoted(steps))
+		a.note("workflow "+title, "Its steps were: %s. Workflows are not supported; a job can run several playbooks in sequence.", quoted(steps))
 		for _, s := range related.objects("schedules") {
 			a.seen[id+workflowSuffix+"\x00"+s.text("name")] = true
-			a.note("schedule "+s.text("name"), "It runs the workflow %s, which has no counterpart here.", title)
+			a.note("schedule "+s.text("name"), "It runs the workflow %s, which was not converted.", title)
 		}
 		return
 	}
@@ -55,14 +55,14 @@ func (a *awx) workflow(w *object) {
 		key  string
 	}{{work, "extra_data"}, {w, "extra_vars"}} {
 		if vars, err := a.variables(o.from.get(o.key)); err != nil {
-			with.lack("Its variables are left out: %s.", err)
+			with.lack("Its variables were omitted: %s.", err)
 		} else {
 			a.answer(p, with, vars)
 		}
 		a.launch(p, with, o.from, a.inventories[target])
 	}
 	if approval == nil {
-		with.note("Older versions of awx leave approvals out of an export. If somebody had to agree, name a group under approve.")
+		with.note("Older versions of awx omit approvals from exports. If the workflow required approval, set a group under approve.")
 	} else {
 		with.approve = a.approvers(with)
 		if with.approvalSeconds = approval.object("related").object("create_approval_template").number("timeout"); with.approvalSeconds == 0 {

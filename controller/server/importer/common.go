@@ -23,7 +23,7 @@ func local(name string) string {
 // description is a text for people, unless there is a secret in it.
 func (j *job) describe(text string) {
 	if secretValues.MatchString(text) {
-		j.note("Its description has a secret in it and is left out.")
+		j.note("Its description contains a secret and was omitted.")
 		return
 	}
 	j.description = strings.TrimSpace(text)
@@ -39,20 +39,20 @@ func (j *job) ask(name string, p jobs.Prompt) {
 	}
 	if _, ok := j.secrets[name]; ok {
 		delete(j.secrets, name)
-		j.note("The prompt %s had a secret as its default, which is left out.", name)
+		j.note("The default of the prompt %s is a secret and was omitted.", name)
 	}
 	if secretValues.MatchString(p.Text) {
 		p.Text = ""
-		j.note("The text of the prompt %s has a secret in it and is left out.", name)
+		j.note("The text of the prompt %s contains a secret and was omitted.", name)
 	}
 	p.Text = line(p.Text)
 	if slices.ContainsFunc(p.Choices, secretValues.MatchString) {
 		p.Choices = slices.DeleteFunc(p.Choices, secretValues.MatchString)
-		j.note("Some choices of the prompt %s are secrets and are left out.", name)
+		j.note("Some choices of the prompt %s are secrets and were omitted.", name)
 	}
 	if p.Default != nil && (p.Type == jobs.Secret || hides(name, p.Default)) {
 		p.Default = nil
-		j.note("The default of the prompt %s is a secret and is left out.", name)
+		j.note("The default of the prompt %s is a secret and was omitted.", name)
 	}
 	if text, ok := p.Default.(string); ok && p.Type == jobs.Number {
 		if n, err := p.Value(text); err == nil {
@@ -61,10 +61,10 @@ func (j *job) ask(name string, p jobs.Prompt) {
 	}
 	if why := p.Mistake(); why != "" && p.Default != nil {
 		p.Default = nil
-		j.note("The default of the prompt %s does not fit its type and is left out.", name)
+		j.note("The default of the prompt %s does not match its type and was omitted.", name)
 	}
 	if why := p.Mistake(); why != "" {
-		j.note("The prompt %s %s; it takes any text.", name, why)
+		j.note("Prompt %s: %s; it was converted to a text prompt.", name, why)
 		p.Type, p.Choices, p.Min, p.Max = jobs.Text, nil, nil, nil
 	}
 	if j.prompts == nil {
@@ -125,13 +125,13 @@ func (c *conversion) setSchedule(p *project, j *job, t timed) {
 	name := line(t.name)
 	for i := range t.times {
 		if why := (&jobs.Schedule{Cron: t.times[i].Cron, At: t.times[i].At, Days: t.times[i].Days, Zone: t.times[i].Zone}).Mistake(); t.times[i].Every == "" && why != "" && t.why == "" {
-			t.times, t.why = nil, "it "+why
+			t.times, t.why = nil, why
 			break
 		}
 	}
 	if t.with.lacks && t.why == "" {
 		j.notes = append(j.notes, t.with.notes...)
-		t.why = "something is missing, see above"
+		t.why = "it is incomplete; see the notes above"
 	}
 	if t.why != "" {
 		var times []string
@@ -146,12 +146,12 @@ func (c *conversion) setSchedule(p *project, j *job, t timed) {
 		if len(times) > 0 {
 			text = " Its times: " + strings.Join(times, "; ")
 		}
-		j.note("The schedule %s is left out: %s.%s", name, t.why, text)
+		j.note("The schedule %s was omitted: %s.%s", name, t.why, text)
 		return
 	}
 	for _, s := range t.times {
 		if s.differs != "" {
-			t.with.note("The schedule %s runs at other times here: %s.", name, s.differs)
+			t.with.note("The schedule %s now runs at different times: %s.", name, s.differs)
 		}
 	}
 	if t.with.check && !j.check {
@@ -172,7 +172,7 @@ func (c *conversion) setSchedule(p *project, j *job, t timed) {
 		return
 	}
 	t.with.schedules, t.with.scheduled = t.times, true
-	t.with.description = "The job " + j.name + " as its schedule " + name + " runs it"
+	t.with.description = "The job " + j.name + " with the options of its schedule " + name
 	t.with.name = p.names.free(jobName(j.name+" "+t.name), " ")
 	p.jobs = append(p.jobs, t.with)
 }

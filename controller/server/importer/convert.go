@@ -70,17 +70,17 @@ func Convert(text []byte, now time.Time) (*Result, error) {
 	d.UseNumber()
 	var v any
 	if err := d.Decode(&v); err != nil {
-		return nil, fmt.Errorf("it is no JSON: %w", err)
+		return nil, fmt.Errorf("it is not valid JSON: %w", err)
 	}
 	if _, err := d.Token(); !errors.Is(err, io.EOF) {
-		return nil, errors.New("it is no JSON: there is more after its end")
+		return nil, errors.New("it is not valid JSON: unexpected data after the end")
 	}
 	fields, ok := v.(map[string]any)
 	if !ok {
 		return nil, errUnknown
 	}
 	if tooDeep(v, deepest) {
-		return nil, fmt.Errorf("its lists and objects are more than %d deep", deepest)
+		return nil, fmt.Errorf("it is nested more than %d levels deep", deepest)
 	}
 	c := &conversion{now: now, secrets: map[string]*secret{}, taken: taken{}, groups: map[string]bool{}, values: maxValues}
 	c.teamNames, c.notify, c.noted = taken{}, map[string]settings.Notify{}, map[Note]bool{}
@@ -99,17 +99,17 @@ func Convert(text []byte, now time.Time) (*Result, error) {
 		return nil, errMany
 	}
 	if c.wrong != nil {
-		return nil, fmt.Errorf("it is no %s file as that program writes it: %w", c.from, c.wrong)
+		return nil, fmt.Errorf("it is not a valid %s export: %w", c.from, c.wrong)
 	}
 	return c.result()
 }
 
-var errUnknown = errors.New("it is neither a project backup of Semaphore (with templates and repositories) nor an export of AWX (with job_templates)")
+var errUnknown = errors.New("it is neither a Semaphore project backup (with templates and repositories) nor an AWX export (with job_templates)")
 
 // maxJobs is far above what people have. It bounds memory and time.
 const maxJobs = 5000
 
-var errMany = fmt.Errorf("it would be more than %d jobs", maxJobs)
+var errMany = fmt.Errorf("it would produce more than %d jobs", maxJobs)
 
 func has(fields map[string]any, key string) bool {
 	_, ok := fields[key]
@@ -255,7 +255,7 @@ func (j *job) lack(format string, args ...any) {
 func (j *job) rest(o *object, reasons map[string]string) {
 	for _, key := range o.left() {
 		if why, ok := reasons[key]; !ok {
-			j.note("%s has no counterpart.", key)
+			j.note("%s is not supported.", key)
 		} else if why != "" {
 			j.note("%s", why)
 		}
@@ -300,7 +300,7 @@ func (c *conversion) setVars(p *project, j *job, vars map[string]any) {
 	}
 	for _, name := range strip(vars, "") {
 		if name.nested {
-			j.note("The variable %s looks like a secret and is left out. Put it into a file encrypted with ansible-vault.", name.path)
+			j.note("The variable %s looks like a secret and was omitted. Move it to a file encrypted with ansible-vault.", name.path)
 			continue
 		}
 		delete(j.vars, name.path)

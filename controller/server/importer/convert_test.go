@@ -120,11 +120,11 @@ func TestFiles(t *testing.T) {
 func TestRefused(t *testing.T) {
 	for text, want := range map[string]string{
 		" \n":                            "it is empty",
-		"{":                              "no JSON",
-		"{} {}":                          "more after its end",
-		"[]":                             "neither a project backup of Semaphore",
-		`{"templates": []}`:              "neither a project backup of Semaphore",
-		`{"users": [], "teams":[]}`:      "neither a project backup of Semaphore",
+		"{":                              "not valid JSON",
+		"{} {}":                          "data after the end",
+		"[]":                             "neither a Semaphore project backup",
+		`{"templates": []}`:              "neither a Semaphore project backup",
+		`{"users": [], "teams":[]}`:      "neither a Semaphore project backup",
 		`{"meta": {}, "templates": {}}`:  "templates is not a list",
 		`{"meta": [], "templates": []}`:  "meta is not an object",
 		`{"meta": {}, "templates": [7]}`: "templates[0] is not an object",
@@ -204,7 +204,7 @@ func TestAnchors(t *testing.T) {
 		t.Fatal(err)
 	}
 	r := convert(t, `{"job_templates": [{"name": "x", "playbook": "site.yml", "project": {"name": "p"}, "extra_vars": `+string(vars)+`}]}`)
-	if got := all(r); !strings.Contains(got, "Its variables are left out") || len(got) > 10_000 {
+	if got := all(r); !strings.Contains(got, "Its variables were omitted") || len(got) > 10_000 {
 		t.Errorf("%d bytes: %.500s", len(got), got)
 	}
 }

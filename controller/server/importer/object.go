@@ -45,7 +45,7 @@ func (o *object) text(key string) string {
 	case json.Number:
 		return v.String()
 	default:
-		o.wrong(key, "a text")
+		o.wrong(key, "a string")
 	}
 	return ""
 }
@@ -126,7 +126,7 @@ func (o *object) texts(key string) []string {
 		case json.Number:
 			out = append(out, v.String())
 		default:
-			o.wrong(key, "a list of texts")
+			o.wrong(key, "a list of strings")
 		}
 	}
 	return out

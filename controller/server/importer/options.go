@@ -21,7 +21,7 @@ type envVar struct {
 
 func (j *job) setEnv(name string, v envVar) {
 	if _, ok := j.env[name]; !jobs.SettableEnv(name) || !v.File && !jobs.FitsEnv(v.Value) || !ok && len(j.env) >= jobs.MaxEnv {
-		j.note("The environment variable %s is left out: a job cannot set it.", name)
+		j.note("The environment variable %s was omitted: a job cannot set it.", name)
 		return
 	}
 	if j.env == nil {
@@ -35,7 +35,7 @@ func (c *conversion) environ(p *project, j *job, group string, vars map[string]a
 	for _, name := range sortedKeys(vars) {
 		switch v := vars[name].(type) {
 		case nil, []any, map[string]any:
-			j.note("The environment variable %s is left out: it is not a string.", name)
+			j.note("The environment variable %s was omitted: it is not a string.", name)
 		default:
 			if hides(name, v) && jobs.SettableEnv(name) {
 				j.setEnv(name, envVar{Secret: c.secretFor(p, "env "+group+"\x00"+name, group+" "+name, "the environment variable "+name+" of "+group)})
@@ -57,7 +57,7 @@ func (j *job) allow(o *object, flag, option string) {
 func (c *conversion) allowRef(p *project, j *job) {
 	if p.settings.Git != "" {
 		j.launch, p.settings.LaunchRefs = append(j.launch, "ref"), []settings.RefPattern{"*"}
-		c.noteOnce("project "+p.name, "launch_refs allows every branch and tag. Whoever can push one can run code with the project's secrets.")
+		c.noteOnce("project "+p.name, "launch_refs allows every branch and tag. Anyone who can push one can run code with the project's secrets.")
 	}
 }
 
@@ -113,7 +113,7 @@ func (j *job) addSchedule(title string, s schedule) {
 	for _, other := range j.schedules {
 		names[other.Name] = 1
 		if other.Name, other.differs = "", s.differs; reflect.DeepEqual(other, s) {
-			j.note("The schedule %s is left out: it repeats another one.", title)
+			j.note("The schedule %s was omitted: it duplicates another one.", title)
 			return
 		}
 	}

@@ -15,7 +15,7 @@ import (
 // maxRule bounds the text of a recurrence rule.
 const maxRule = 10_000
 
-var errRule = "its rule cannot be read"
+var errRule = "its rule cannot be parsed"
 
 // fromRules turns the recurrence rules of a schedule of AWX (RFC 5545) into schedules that
 // come at the same times. Where there are none, why says so, and what is returned is the
@@ -39,7 +39,7 @@ func fromRules(text string, now time.Time) (out []schedule, why string) {
 			}
 			place, err := time.LoadLocation(zone)
 			if err != nil || zone == "Local" || zone == "" {
-				return nil, "it has the time zone " + line(zone) + ", which is not known here"
+				return nil, "it has the time zone " + line(zone) + ", which is unknown"
 			}
 			if start, err = time.ParseInLocation("20060102T150405", strings.TrimSuffix(v, "Z"), place); err != nil {
 				return nil, errRule
@@ -79,7 +79,7 @@ func fromRules(text string, now time.Time) (out []schedule, why string) {
 		}
 	}
 	if why == "" && start.After(now) {
-		why = "it begins only on " + start.Format(time.DateOnly)
+		why = "it does not start until " + start.Format(time.DateOnly)
 	}
 	return out, why
 }
@@ -147,7 +147,7 @@ func (r *rule) ends(start, now time.Time) string {
 		return errRule
 	}
 	if until.Before(now.AddDate(0, 0, -1)) {
-		return "it has ended on " + until.Format(time.DateOnly)
+		return "it ended on " + until.Format(time.DateOnly)
 	}
 	return "it ends on " + until.Format(time.DateOnly)
 }
@@ -162,7 +162,7 @@ type fields struct {
 func (r *rule) schedule(start time.Time) (schedule, string) {
 	for key := range r.by {
 		if !slices.Contains([]string{"BYMINUTE", "BYHOUR", "BYDAY", "BYMONTHDAY", "BYMONTH", "BYSETPOS"}, key) {
-			return schedule{}, "cron has nothing like " + line(key)
+			return schedule{}, "cron has no equivalent of " + line(key)
 		}
 	}
 	var f fields
@@ -228,14 +228,14 @@ func (r *rule) clock(start time.Time, f *fields) string {
 			return uneven
 		}
 		if f.minutes = both(steps(start.Minute(), interval, 0, 59), f.minutes); len(f.minutes) == 0 {
-			return "it never comes"
+			return "it never matches a date"
 		}
 	case "HOURLY":
 		if 24%interval != 0 {
 			return uneven
 		}
 		if f.hours = both(steps(start.Hour(), interval, 0, 23), f.hours); len(f.hours) == 0 {
-			return "it never comes"
+			return "it never matches a date"
 		}
 	case "DAILY", "WEEKLY", "MONTHLY", "YEARLY":
 		if len(f.hours) == 0 {
@@ -257,12 +257,12 @@ func (r *rule) days(start time.Time, f *fields) string {
 	monthDays, byDay, position := r.by["BYMONTHDAY"], r.by["BYDAY"], r.by["BYSETPOS"]
 	switch {
 	case r.interval > 1 && (r.freq == "DAILY" || r.freq == "WEEKLY" || r.freq == "YEARLY"):
-		return fmt.Sprintf("cron cannot count: it comes every %d %s", r.interval, map[string]string{"DAILY": "days", "WEEKLY": "weeks", "YEARLY": "years"}[r.freq])
+		return fmt.Sprintf("cron cannot express an interval of %d %s", r.interval, map[string]string{"DAILY": "days", "WEEKLY": "weeks", "YEARLY": "years"}[r.freq])
 	case r.freq == "MONTHLY" && 12%r.interval != 0:
-		return fmt.Sprintf("cron cannot count: it comes every %d months", r.interval)
+		return fmt.Sprintf("cron cannot express an interval of %d months", r.interval)
 	case r.freq == "MONTHLY" && r.interval > 1:
 		if f.months = both(steps(int(start.Month()), r.interval, 1, 12), f.months); len(f.months) == 0 {
-			return "it never comes"
+			return "it never matches a date"
 		}
 	}
 	if len(monthDays)+len(byDay) == 0 { // the start says the day
@@ -305,7 +305,7 @@ func (r *rule) days(start time.Time, f *fields) string {
 			}
 			suffix := occurrence(nth)
 			if suffix == "" {
-				return "cron has no day like " + line(d)
+				return "cron cannot express the day " + line(d)
 			}
 			name += suffix
 		}
@@ -317,7 +317,7 @@ func (r *rule) days(start time.Time, f *fields) string {
 // position is that of BYSETPOS: the first monday, or the last day.
 func (r *rule) position(f *fields) string {
 	byDay, position := r.by["BYDAY"], r.by["BYSETPOS"]
-	const other = "cron has nothing like its BYSETPOS"
+	const other = "cron has no equivalent of its BYSETPOS"
 	if r.freq != "MONTHLY" && (r.freq != "YEARLY" || len(f.months) != 1) || len(position) != 1 || len(r.by["BYMONTHDAY"]) > 0 || len(f.hours) != 1 || len(f.minutes) != 1 {
 		return other
 	}
@@ -426,7 +426,7 @@ func fromCron(text, zone string) (schedule, string) {
 	if span, ok := strings.CutPrefix(text, "@every "); ok {
 		d, err := time.ParseDuration(strings.TrimSpace(span))
 		if err != nil || d < time.Minute || d%time.Minute != 0 {
-			return schedule{}, "it does not repeat in full minutes"
+			return schedule{}, "its interval is not a whole number of minutes"
 		}
 		if d%time.Hour == 0 {
 			return schedule{Every: strconv.Itoa(int(d/time.Hour)) + "h"}, ""

@@ -41,14 +41,14 @@ func TestRules(t *testing.T) {
 		"FREQ=DAILY;INTERVAL=1;BYHOUR=6,18;BYMINUTE=0":            "0 6,18 * * *",
 		"FREQ=DAILY;INTERVAL=1;COUNT=1":                           "!only once, on 2024-01-15 03:30",
 		"FREQ=DAILY;INTERVAL=1;COUNT=9":                           "!ends after 9 runs",
-		"FREQ=DAILY;INTERVAL=1;UNTIL=20250101T000000Z":            "!has ended",
+		"FREQ=DAILY;INTERVAL=1;UNTIL=20250101T000000Z":            "!ended on",
 		"FREQ=DAILY;INTERVAL=1;UNTIL=20270101T000000Z":            "!ends on 2027-01-01",
 		"FREQ=SECONDLY;INTERVAL=1":                                "!secondly",
-		"FREQ=DAILY;INTERVAL=0":                                   "!cannot be read",
-		"FREQ=DAILY;BYHOUR=99":                                    "!cannot be read",
-		"FREQ=WEEKLY;BYDAY=X":                                     "!cannot be read",
-		"FREQ=WEEKLY;BYDAY=,":                                     "!cannot be read",
-		"FREQ":                                                    "!cannot be read",
+		"FREQ=DAILY;INTERVAL=0":                                   "!cannot be parsed",
+		"FREQ=DAILY;BYHOUR=99":                                    "!cannot be parsed",
+		"FREQ=WEEKLY;BYDAY=X":                                     "!cannot be parsed",
+		"FREQ=WEEKLY;BYDAY=,":                                     "!cannot be parsed",
+		"FREQ":                                                    "!cannot be parsed",
 		"FREQ=DAILY EXRULE:FREQ=WEEKLY":                           "!exceptions",
 	} {
 		list, why := fromRules(start+rule, today)
@@ -77,7 +77,7 @@ func TestRules(t *testing.T) {
 	}
 	for text, want := range map[string]string{
 		"": "cannot be read", "DTSTART:20240101T000000Z": "cannot be read", "RRULE:FREQ=DAILY": "cannot be read", "DTSTART;TZID=Mars/Base:20240101T000000 RRULE:FREQ=DAILY": "time zone",
-		"DTSTART:20300101T000000Z RRULE:FREQ=DAILY": "begins only on 2030-01-01",
+		"DTSTART:20300101T000000Z RRULE:FREQ=DAILY": "does not start until 2030-01-01",
 	} {
 		if _, why := fromRules(text, today); !strings.Contains(why, want) {
 			t.Errorf("%q: %q, want %q", text, why, want)
@@ -122,7 +122,7 @@ func TestIntervalWithOtherTimesIsNoted(t *testing.T) {
 		times, why := fromRules(rule, today)
 		j := &job{}
 		new(conversion).setSchedule(nil, j, timed{name: "nightly", with: j.clone(), times: times, why: why})
-		if len(j.schedules) != 1 || strings.Contains(strings.Join(j.notes, ""), "runs at other times") != noted {
+		if len(j.schedules) != 1 || strings.Contains(strings.Join(j.notes, ""), "runs at different times") != noted {
 			t.Errorf("%s: got %v with the notes %q; want one schedule, and a note: %t", rule, j.schedules, j.notes, noted)
 		}
 	}

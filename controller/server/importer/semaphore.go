@@ -42,25 +42,25 @@ func byName(list []*object) map[string]*object {
 
 // semaphoreParts are parts of a backup without a counterpart.
 var semaphoreParts = []struct{ key, what, why string }{
-	{"integrations", "integrations", "Programs start jobs by a request, and pushes start them by a webhook of the project."},
-	{"integration_aliases", "addresses of integrations", "Programs start jobs by a request."},
-	{"workflows", "workflows", "Nothing follows another job here; a job can run several playbooks one after the other."},
+	{"integrations", "integrations", "Start jobs through the API, or on a push with the project's webhook."},
+	{"integration_aliases", "integration aliases", "Start jobs through the API."},
+	{"workflows", "workflows", "Workflows are not supported; a job can run several playbooks in sequence."},
 	{"runners", "runners", "The server runs all jobs itself."},
 	{"roles", "roles", "A backup does not list their members. Define teams and access in server.yml."},
 	{"secret_storages", "secret storages", "Secrets are files on the server."},
-	{"proxies", "proxies", "Jobs follow ssh_config of the server's user: name the jump host there, with ProxyJump."},
-	{"host_configs", "SSH settings of hosts", "Jobs follow ssh_config of the server's user."},
-	{"views", "views", "The page shows all jobs of a project together."},
+	{"proxies", "proxies", "Jobs use the ssh_config of the server's user. Set the jump host there with ProxyJump."},
+	{"host_configs", "SSH settings of hosts", "Jobs use the ssh_config of the server's user."},
+	{"views", "views", "The Jobs page lists all jobs of a project together."},
 }
 
 func (s *semaphore) convert() {
 	meta := s.top.object("meta")
 	title := meta.text("name")
 	if meta.flag("alert") || meta.text("alert_chat") != "" {
-		s.note("project "+title, "Its alerts are not converted. Define their targets under notify in server.yml, and name them under notify in volant.yml.")
+		s.note("project "+title, "Its alerts were not converted. Define their targets under notify in server.yml, and list them under notify in volant.yml.")
 	}
 	if meta.number("max_parallel_tasks") > 0 {
-		s.note("project "+title, "The number of jobs at once is runs_at_once in server.yml, for all projects together.")
+		s.note("project "+title, "To limit parallel runs, set max_concurrent_runs in server.yml. It applies to all projects together.")
 	}
 	s.top.text("version")
 	for _, k := range s.top.objects("keys") {
@@ -68,7 +68,7 @@ func (s *semaphore) convert() {
 		s.keys[name] = k.text("type")
 		if owner := k.text("owner"); owner == "variable" || owner == "environment" {
 			s.keys[name] = "none"
-			s.note("secret "+name, "It belongs to a group of variables. Name it under secrets or env of the jobs that use it.")
+			s.note("secret "+name, "It belongs to a variable group. List it under secrets or env in the jobs that use it.")
 		}
 	}
 	for _, t := range s.top.objects("templates") {
@@ -84,7 +84,7 @@ func (s *semaphore) convert() {
 		var list []string
 		if part.key == "integration_aliases" {
 			if n := len(s.top.texts(part.key)); n > 0 {
-				s.note(part.what, "They are left out. %s", part.why)
+				s.note(part.what, "They were not converted. %s", part.why)
 			}
 			continue
 		}
@@ -92,24 +92,24 @@ func (s *semaphore) convert() {
 			list = append(list, o.text("name")+o.text("title"))
 		}
 		if len(list) > 0 {
-			s.note(part.what, "%s: left out. %s", quoted(list), part.why)
+			s.note(part.what, "%s: not converted. %s", quoted(list), part.why)
 		}
 	}
 	s.unused()
 	for _, key := range s.top.left() {
-		s.note(key, "It has no counterpart here.")
+		s.note(key, "Volant has no equivalent.")
 	}
 }
 
 // unused names what no job needs.
 func (s *semaphore) unused() {
 	if len(s.inUTC) > 0 {
-		s.note("schedules", "%s: in UTC, the default of Semaphore. The backup does not say which time zone the server had.", quoted(s.inUTC))
+		s.note("schedules", "%s: converted as UTC, the Semaphore default. The backup does not include the server's time zone.", quoted(s.inUTC))
 	}
 	for _, part := range []struct {
 		what, key string
 		list      map[string]*object
-	}{{"repositories", "git_url", s.repositories}, {"inventories", "inventory", s.inventories}, {"groups of variables", "json", s.environments}} {
+	}{{"repositories", "git_url", s.repositories}, {"inventories", "inventory", s.inventories}, {"variable groups", "json", s.environments}} {
 		var list []string
 		for _, name := range slices.Sorted(maps.Keys(part.list)) {
 			if !part.list[name].read[part.key] {
@@ -117,7 +117,7 @@ func (s *semaphore) unused() {
 			}
 		}
 		if len(list) > 0 {
-			s.note(part.what, "%s: left out. No job uses them.", quoted(list))
+			s.note(part.what, "%s: not converted, because no job uses them.", quoted(list))
 		}
 	}
 	var keys []string
@@ -127,7 +127,7 @@ func (s *semaphore) unused() {
 		}
 	}
 	if len(keys) > 0 {
-		s.note("keys", "%s: left out. No job uses them.", quoted(keys))
+		s.note("keys", "%s: not converted, because no job uses them.", quoted(keys))
 	}
 }
 
@@ -144,7 +144,7 @@ func (s *semaphore) project(name string) *project {
 	o := s.repositories[name]
 	if o == nil {
 		p.settings.Path = "/srv/" + p.name
-		s.note("repository "+name, "The file does not say where it is. Write its address into server.yml.")
+		s.note("repository "+name, "The backup does not include its location. Add its URL to server.yml.")
 		return p
 	}
 	s.setGit(p, "repository "+name, o.text("git_url"), o.text("git_branch"))
@@ -178,12 +178,12 @@ func (c *conversion) setGit(p *project, about, address, branch string) {
 		p.settings.Path = path
 	case clean == "":
 		p.settings.Path = "/srv/" + p.name
-		c.note(about, "It has no address that can be used. Write the right one into server.yml.")
+		c.note(about, "It has no usable URL. Set the correct one in server.yml.")
 	default:
 		p.settings.Git, p.settings.Branch = clean, line(branch)
 	}
 	if secret {
-		c.note(about, "Its address had a password in it, which is left out.")
+		c.note(about, "Its URL contained a password, which was omitted.")
 	}
 }
 
@@ -199,16 +199,16 @@ func (s *semaphore) key(p *project, name string) string {
 // templateReasons are for what a template has and a job has not. What is "" needs no word.
 var templateReasons = map[string]string{
 	"view": "", "suppress_success_alerts": "", "project_id": "",
-	"type":                        "It builds or deploys versions, which have no counterpart here.",
+	"type":                        "Build and deploy versions are not supported.",
 	"start_version":               "",
-	"build_template":              "It deploys what another job built. Nothing follows another job here.",
-	"autorun":                     "It runs after another one. Nothing follows another job here; a playbook can import the other.",
-	"runner_tag":                  "It asks for a certain runner. The server runs all jobs itself.",
+	"build_template":              "It deploys the build of another job. Chaining jobs is not supported.",
+	"autorun":                     "It runs after another job. Chaining jobs is not supported; one playbook can import the other.",
+	"runner_tag":                  "It requires a specific runner. The server runs all jobs itself.",
 	"executor_image":              "It runs in a container image. The server runs all jobs itself.",
-	"working_directory":           "It has a working directory. Jobs run in the folder of volant.yml.",
-	"allow_override_args_in_task": "People could change its arguments at the start. Prompts are the way here.",
-	"roles":                       "Some people had rights for it alone. A backup does not list them. Grant them under access in server.yml.",
-	"jwt_params":                  "It got a token for other services, which has no counterpart here.",
+	"working_directory":           "Its working directory was ignored. Jobs run in the directory of volant.yml.",
+	"allow_override_args_in_task": "Changing arguments at launch is not supported. Use prompts instead.",
+	"roles":                       "It had its own permissions, which a backup does not list. Grant them under access in server.yml.",
+	"jwt_params":                  "Issuing tokens for other services is not supported.",
 }
 
 // paramReasons are for the options of a template for Ansible.
@@ -221,12 +221,12 @@ var paramReasons = map[string]string{
 func (s *semaphore) template(t *object) {
 	title := t.text("name")
 	if app := t.text("app"); app != "" && app != "ansible" {
-		s.note("template "+title, "It runs %s. Jobs here run playbooks.", app)
+		s.note("template "+title, "It runs %s. Only Ansible playbooks are supported.", app)
 		return
 	}
 	book := local(t.text("playbook"))
 	if book == "" {
-		s.note("template "+title, "Its playbook is not within the repository.")
+		s.note("template "+title, "Its playbook is outside the repository.")
 		return
 	}
 	p := s.onBranch(s.project(t.text("repository")), t.text("git_branch"))
@@ -268,11 +268,11 @@ func (s *semaphore) template(t *object) {
 		if name := v.text("vault_key"); name != "" {
 			j.vault = append(j.vault, s.key(p, name))
 		} else if v.text("script") != "" {
-			j.note("A script gives a vault password. Secrets are files here.")
+			j.note("It gets a vault password from a script. Define a secret for it in server.yml.")
 		}
 	}
 	if branch := t.text("git_branch"); branch != "" && branch != p.settings.Branch {
-		j.lack("It runs the branch %s. Make a second project in server.yml with this branch.", branch)
+		j.lack("It uses the branch %s. Add a second project for this branch to server.yml.", branch)
 	}
 	if text := t.text("cron"); text != "" {
 		s.cron(p, j, "cron", text, true, j.clone())
@@ -318,7 +318,7 @@ func (s *semaphore) texts(p *project, j *job, v any) {
 	}
 	var args []string
 	if json.Unmarshal([]byte(text), &args) != nil {
-		j.lack("Its arguments cannot be read and are left out.")
+		j.lack("Its arguments could not be parsed and were omitted.")
 		return
 	}
 	s.arguments(p, j, args)
@@ -342,29 +342,29 @@ func (s *semaphore) params(j *job, o *object) {
 func (s *semaphore) environment(p *project, j *job, name string) {
 	o := s.environments[name]
 	if o == nil {
-		j.lack("Its group of variables %s is not in the file.", name)
+		j.lack("Its variable group %s is not in the backup.", name)
 		return
 	}
 	vars, err := s.variables(o.get("json"))
 	if err != nil {
-		j.lack("The variables of %s are left out: %s.", name, err)
+		j.lack("The variables of %s were omitted: %s.", name, err)
 	} else {
 		s.setVars(p, j, vars)
 	}
 	if environ, err := s.variables(o.get("env")); err != nil {
-		j.lack("The environment variables of %s are left out: %s.", name, err)
+		j.lack("The environment variables of %s were omitted: %s.", name, err)
 	} else {
 		s.environ(p, j, name, environ)
 	}
 	if o.text("password") != "" {
-		j.note("The group of variables %s has a vault password. Make a secret of it and name it under vault.", name)
+		j.note("The variable group %s has a vault password. Store it as a secret and list it under vault.", name)
 	}
 }
 
 func (s *semaphore) inventory(p *project, j *job, name string) {
 	o := s.inventories[name]
 	if o == nil {
-		j.lack("Its inventory %s is not in the file.", name)
+		j.lack("Its inventory %s is not in the backup.", name)
 		return
 	}
 	text := o.text("inventory")
@@ -372,7 +372,7 @@ func (s *semaphore) inventory(p *project, j *job, name string) {
 	case "file":
 		path := local(text)
 		if other := o.text("repository"); other != "" && !s.projects[other].includes(p) || path == "" {
-			j.lack("Its inventory %s is not within the repository. Name another under inventory.", name)
+			j.lack("Its inventory %s is outside the repository. Set another one under inventory.", name)
 			break
 		}
 		j.inventory = []string{path}
@@ -390,7 +390,7 @@ func (s *semaphore) inventory(p *project, j *job, name string) {
 				clean, left, err = structured(vars)
 			}
 			if err != nil {
-				j.lack("Its inventory %s is left out: %s.", name, err)
+				j.lack("Its inventory %s was omitted: %s.", name, err)
 				break
 			}
 			j.inventory = []string{p.file(key, name, ".yml", clean)}
@@ -400,13 +400,13 @@ func (s *semaphore) inventory(p *project, j *job, name string) {
 			j.inventory = []string{p.file(key, name, ".ini", []byte(clean))}
 		}
 		if len(left) > 0 {
-			s.note("inventory "+name, "%s: left out, as these look like secrets. Put them into files encrypted with ansible-vault.", quoted(left))
+			s.note("inventory "+name, "%s: omitted because they look like secrets. Move them to files encrypted with ansible-vault.", quoted(left))
 		}
 	default:
-		j.lack("Its inventory %s is one of %s, which has no counterpart here.", name, kind)
+		j.lack("Its inventory %s has the unsupported type %s.", name, kind)
 	}
 	if proxy := o.text("proxy"); proxy != "" {
-		j.lack("The hosts of its inventory %s are reached through the proxy %s. Write it into ssh_config of the server's user, with ProxyJump.", name, proxy)
+		j.lack("The hosts of its inventory %s use the proxy %s. Set it with ProxyJump in the ssh_config of the server's user.", name, proxy)
 	}
 	switch key := o.text("ssh_key"); s.keys[key] {
 	case "ssh":
@@ -414,7 +414,7 @@ func (s *semaphore) inventory(p *project, j *job, name string) {
 		j.note("If the key %s has a user name, which backups omit, set it in the inventory as ansible_user.", key)
 	case "login_password":
 		j.secret("ansible_password", s.key(p, key))
-		j.note("The key %s has a login name, too. Write it into the inventory as ansible_user.", key)
+		j.note("The key %s also has a login name. Set it in the inventory as ansible_user.", key)
 	}
 	if key := o.text("become_key"); s.keys[key] == "login_password" {
 		j.secret("ansible_become_password", s.key(p, key))
@@ -434,7 +434,7 @@ func (s *semaphore) survey(j *job, o *object) {
 	switch def := o.get("default_value").(type) {
 	case nil:
 	case map[string]any: // as backups have it
-		j.note("The default of the prompt %s is not in the backup. Write it under default.", name)
+		j.note("The default of the prompt %s is not in the backup. Set it under default.", name)
 	default:
 		if list := o.texts("default_value"); len(list) > 0 && def != "" {
 			p.Default = list[0]
@@ -452,11 +452,11 @@ func (s *semaphore) survey(j *job, o *object) {
 	case "secret":
 		p.Type, p.Choices = jobs.Secret, nil
 	default:
-		j.note("The prompt %s is one of the type %s, which has no counterpart here.", name, kind)
+		j.note("The prompt %s has the unsupported type %s.", name, kind)
 		return
 	}
 	if o.text("target") == "env" {
-		j.note("The prompt %s was a variable of the environment. It is one of Ansible here.", name)
+		j.note("The prompt %s was an environment variable. It is now an Ansible variable.", name)
 	}
 	j.ask(name, p)
 }

@@ -14,29 +14,29 @@ func (s *semaphore) schedule(o *object) {
 	}
 	j, p := s.jobs[template], s.homes[template]
 	if j == nil {
-		s.note("schedule "+name, "What it runs is not among the jobs.")
+		s.note("schedule "+name, "It refers to a job that was not converted.")
 		return
 	}
 	active, ok := o.get("active").(bool)
 	active = active || !ok
 	if o.text("checkable_repository") != "" {
 		if !active {
-			j.note("The schedule %s is left out: it is turned off.", name)
+			j.note("The schedule %s was omitted: it is disabled.", name)
 			return
 		}
 		if j.lacks {
-			j.note("The schedule %s is left out: something is missing, see above.", name)
+			j.note("The schedule %s was omitted: it is incomplete; see the notes above.", name)
 			return
 		}
 		j.push = cmp.Or(p.settings.Branch, "main")
-		j.note("The schedule %s looked for new commits. Now the job runs when the branch moves.", name)
+		j.note("The schedule %s polled for new commits. The job now runs on each push to the branch.", name)
 		return
 	}
 	with := j.clone()
 	params := o.object("task_params")
 	vars, err := s.variables(params.get("environment"))
 	if err != nil {
-		with.lack("The variables of the schedule %s are left out: %s.", name, err)
+		with.lack("The variables of the schedule %s were omitted: %s.", name, err)
 	} else {
 		s.answer(p, with, vars)
 	}
@@ -46,10 +46,10 @@ func (s *semaphore) schedule(o *object) {
 		s.inventory(p, with, inventory)
 	}
 	if params.text("inventory_id") != "" && len(params.word("inventory")+params.word("inventory_name")) == 0 {
-		with.lack("The schedule %s has an inventory of its own, which the backup does not name.", name)
+		with.lack("The schedule %s has its own inventory, which the backup does not identify.", name)
 	}
 	if branch := params.text("git_branch"); branch != "" && branch != p.settings.Branch {
-		with.lack("The schedule %s runs the branch %s. A project has one branch here.", name, branch)
+		with.lack("The schedule %s uses the branch %s, but a project tracks only one branch.", name, branch)
 	}
 	with.rest(params, map[string]string{"id": "", "project_id": "", "message": "", "version": ""})
 	if o.text("type") != "run_at" {
@@ -59,7 +59,7 @@ func (s *semaphore) schedule(o *object) {
 	t := timed{name: name, with: with}
 	switch at, err := time.Parse(time.RFC3339, o.word("run_at")); {
 	case !active:
-		t.why = "it is turned off"
+		t.why = "it is disabled"
 	case err != nil:
 		t.why = "it runs only once, and the backup does not say when"
 	case !at.After(s.now):
@@ -80,7 +80,7 @@ func (s *semaphore) cron(p *project, j *job, name, text string, active bool, wit
 		t.times = []schedule{times}
 	}
 	if !active {
-		t.why = "it is turned off"
+		t.why = "it is disabled"
 	}
 	s.setSchedule(p, j, t)
 }

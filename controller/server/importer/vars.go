@@ -51,13 +51,13 @@ func (c *conversion) variables(v any) (map[string]any, error) {
 	case map[string]any:
 		return plain, nil
 	}
-	return nil, errors.New("they are no names with values")
+	return nil, errors.New("they are not a mapping of names to values")
 }
 
 // plain is a value as Go's encoders take it.
 func (c *conversion) plain(v any, deep int) (any, error) {
 	if c.values--; c.values < 0 || deep < 0 {
-		return nil, errors.New("they are too many, or too deep within each other")
+		return nil, errors.New("there are too many, or they are nested too deeply")
 	}
 	switch v := v.(type) {
 	case *value.Dict:

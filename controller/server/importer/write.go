@@ -223,7 +223,7 @@ func (c *conversion) result() (*Result, error) {
 	used := slices.DeleteFunc(c.projects, func(p *project) bool { return len(p.jobs) == 0 })
 	for _, p := range used {
 		if commitID.MatchString(p.settings.Branch) {
-			c.note("project "+p.name, "It is pinned to a commit, but a project follows a branch or tag. Tag the commit, and name the tag under ref.")
+			c.note("project "+p.name, "It is pinned to a commit, but a project tracks a branch or tag. Tag the commit, and set the tag under ref.")
 		}
 	}
 	out := &Result{From: c.from, Notes: c.notes}
@@ -237,12 +237,12 @@ func (c *conversion) result() (*Result, error) {
 		}
 		top := newMapping()
 		top.add("jobs", all)
-		text, err := top.bytes("What the server runs, taken over from " + c.from + ". What has no counterpart is said above each job.")
+		text, err := top.bytes("Job definitions converted from " + c.from + ". Comments above each job list what was not converted.")
 		if err != nil {
 			return nil, err
 		}
 		if len(text) > jobs.MaxSize {
-			return nil, fmt.Errorf("the jobs of %s take more than the %d MiB that a volant.yml may have", p.name, jobs.MaxSize>>20)
+			return nil, fmt.Errorf("the jobs of %s exceed the size limit of %d MiB for volant.yml", p.name, jobs.MaxSize>>20)
 		}
 		out.Projects = append(out.Projects, Project{Name: p.name, Jobs: len(p.jobs), Files: append([]File{{Path: jobs.Name, Text: text}}, p.files...)})
 	}

@@ -53,7 +53,7 @@ func (c *conversion) server(used []*project) ([]byte, error) {
 		secrets.add(s.name, m, s.what)
 	}
 	for _, name := range slices.Sorted(maps.Keys(c.groups)) {
-		groups.add(name, []string{}, "those who may agree to runs")
+		groups.add(name, []string{}, "the users who can approve runs")
 	}
 	teams := newMapping()
 	for _, t := range c.teams {
@@ -71,7 +71,7 @@ func (c *conversion) server(used []*project) ([]byte, error) {
 	if len(top.Content) == 0 {
 		return nil, nil
 	}
-	return top.bytes("For server.yml in the server's data directory. Each file of a secret has to be written there,", "readable for the server's user alone.")
+	return top.bytes("Add this to server.yml in the server's data directory. Create each secret file in that directory,", "readable only by the server's user.")
 }
 
 // writeNotify adds the mail server and the notification targets.

@@ -15,19 +15,19 @@ const AdhocName = "adhoc"
 // Adhoc says who may run single commands on the hosts of a project, and how these are
 // reached.
 type Adhoc struct {
-	Groups    []string              `yaml:"groups" doc:"Who may run them besides administrators: groups of the server's settings"`
-	Modules   []string              `yaml:"modules" doc:"Modules that may be run besides those that work on hosts alone"`
-	Inventory []yamlfile.At[string] `yaml:"inventory" doc:"Inventories; default: that of ansible.cfg"`
-	Limit     string                `yaml:"limit" doc:"A pattern of hosts: commands run on no others"`
-	Forks     int                   `yaml:"forks" doc:"Hosts at a time"`
-	Vars      map[string]any        `yaml:"vars" doc:"Variables, as -e gives them"`
-	SSHKey    string                `yaml:"ssh_key" doc:"The secret with the private key for logins"`
-	Vault     []string              `yaml:"vault" doc:"Secrets with passwords of ansible-vault"`
-	Secrets   map[string]string     `yaml:"secrets" doc:"Variables whose values are secrets of the server"`
+	Groups    []string              `yaml:"groups" doc:"Groups from server.yml that can run ad hoc commands, in addition to administrators"`
+	Modules   []string              `yaml:"modules" doc:"Additional modules to allow. By default, only modules that run entirely on the hosts are allowed"`
+	Inventory []yamlfile.At[string] `yaml:"inventory" doc:"Inventories; default: the inventory in ansible.cfg"`
+	Limit     string                `yaml:"limit" doc:"A host pattern that restricts all commands"`
+	Forks     int                   `yaml:"forks" doc:"The number of hosts to run on in parallel"`
+	Vars      map[string]any        `yaml:"vars" doc:"Extra variables, as with -e"`
+	SSHKey    string                `yaml:"ssh_key" doc:"The secret that holds the SSH private key"`
+	Vault     []string              `yaml:"vault" doc:"Secrets that hold ansible-vault passwords"`
+	Secrets   map[string]string     `yaml:"secrets" doc:"Variables whose values come from server secrets"`
 	Env       map[string]EnvVar     `yaml:"env" doc:"Environment variables: values or secrets, also as temporary files"`
-	Windows   []yamlfile.At[Window] `yaml:"windows" doc:"When commands may run: \"sat,sun 01:00-05:00 Europe/Berlin\""`
-	Approve   string                `yaml:"approve" doc:"A second person of this group has to agree to each command"`
-	Timeout   yamlfile.Duration     `yaml:"timeout" doc:"End a command that takes longer: 2h"`
+	Windows   []yamlfile.At[Window] `yaml:"windows" doc:"Maintenance windows in which commands can run, such as \"sat,sun 01:00-05:00 Europe/Berlin\""`
+	Approve   string                `yaml:"approve" doc:"Require approval of each command by another member of this group"`
+	Timeout   yamlfile.Duration     `yaml:"timeout" doc:"Stop a command after this duration, such as 2h"`
 
 	ApprovalTimeout yamlfile.Duration `yaml:"approval_timeout" doc:"A request expires if it is not approved within this time; default: 7d"`
 	Notify          []string          `yaml:"notify" doc:"Targets that are notified of approvals"`
@@ -62,10 +62,10 @@ func readAdhoc(f *yamlfile.File, dir string, top *file) *Job {
 		f.ReadNode(&top.Adhoc, a, AdhocName)
 	}
 	if _, both := top.Jobs[AdhocName]; both {
-		f.Wrong(top.Adhoc.Line, top.Adhoc.Column, "There is a job %s already. Give it another name: ad-hoc commands are called so.", AdhocName)
+		f.Wrong(top.Adhoc.Line, top.Adhoc.Column, "The job name %s is reserved for ad hoc commands. Rename the job.", AdhocName)
 	}
 	j = &Job{
-		Name: AdhocName, Line: j.Line, Description: "Single commands on hosts", Adhoc: a, Inventory: a.Inventory, Limit: a.Limit, Forks: a.Forks, Vars: a.Vars,
+		Name: AdhocName, Line: j.Line, Description: "Ad hoc commands", Adhoc: a, Inventory: a.Inventory, Limit: a.Limit, Forks: a.Forks, Vars: a.Vars,
 		SSHKey: a.SSHKey, Vault: a.Vault, Secrets: a.Secrets, Env: a.Env, Windows: a.Windows, Approve: a.Approve, Timeout: a.Timeout, Parallel: true, StrictCheck: j.StrictCheck,
 	}
 	j.ApprovalTimeout, j.Notify = a.ApprovalTimeout, a.Notify

@@ -41,9 +41,9 @@ func TestNeeds(t *testing.T) {
 	for text, want := range map[string]string{
 		"jobs: {site: {playbook: site.yml}}\nrequirements: [gone.yml]\n":    "volant.yml:2:16: The file gone.yml under requirements does not exist.",
 		"adhoc: {playbook: site.yml}\n":                                     "volant.yml:1:9: Unknown key adhoc.playbook",
-		"adhoc: {}\njobs: {adhoc: {playbook: site.yml}}\n":                  "There is a job adhoc already.",
+		"adhoc: {}\njobs: {adhoc: {playbook: site.yml}}\n":                  "The job name adhoc is reserved",
 		"adhoc: {inventory: gone}\n":                                        "The inventory gone of the job adhoc does not exist.",
-		"jobs: {site: {playbook: site.yml}}\nrequirements: [/etc/passwd]\n": "is not in this project",
+		"jobs: {site: {playbook: site.yml}}\nrequirements: [/etc/passwd]\n": "is outside the project",
 	} {
 		_, mistakes, err := Read(project(t, text))
 		if err != nil || len(mistakes) != 1 || !strings.Contains(Line(mistakes[0]), want) {

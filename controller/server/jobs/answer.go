@@ -41,7 +41,7 @@ func (p *Prompt) Answer(v any) (string, error) {
 	case err != nil, raw[0] == '{':
 		return "", errors.New("the value must be a string, a number, a boolean or a list")
 	case raw[0] == '[' && p.Type != Multiselect:
-		return "", errors.New("it does not take a list")
+		return "", errors.New("the value cannot be a list")
 	case raw[0] == 'n':
 		return "", nil
 	}

@@ -23,9 +23,9 @@ type EnvVar struct {
 	Line   int `yaml:"-"`
 	Column int `yaml:"-"`
 
-	Value  *string `yaml:"value" doc:"The value, as it is written. It is not a template"`
-	Secret string  `yaml:"secret" doc:"The secret that has the value"`
-	File   bool    `yaml:"file" doc:"The variable is the path of a temporary file with the value"`
+	Value  *string `yaml:"value" doc:"A literal value; templates are not evaluated"`
+	Secret string  `yaml:"secret" doc:"The secret that holds the value"`
+	File   bool    `yaml:"file" doc:"Write the value to a temporary file and set the variable to its path"`
 }
 
 // Stands implements yamlfile.Placed.
@@ -68,7 +68,7 @@ func (j *Job) checkEnv(f *yamlfile.File) {
 		switch {
 		case why != "":
 		case !envName.MatchString(name):
-			why = "a name has up to 200 letters, digits and underscores, and does not start with a digit"
+			why = "the name must have at most 200 letters, digits and underscores, and cannot start with a digit"
 		case v.Value == nil && v.Secret == "":
 			why = `it needs a value or a secret; write "" for an empty value`
 		case v.Value != nil && v.Secret != "":

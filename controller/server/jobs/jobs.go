@@ -40,32 +40,32 @@ type Job struct {
 	Line  int    `yaml:"-"` // where it stands
 	Adhoc *Adhoc `yaml:"-"` // not nil: it is whatever command somebody asks for
 
-	Description string                `yaml:"description" doc:"What it is for"`
-	Playbook    []yamlfile.At[string] `yaml:"playbook" doc:"One playbook or several, relative to this file"`
-	Inventory   []yamlfile.At[string] `yaml:"inventory" doc:"Inventories; default: that of ansible.cfg. volant.enrolled has the hosts whose agents call the server"`
-	Limit       string                `yaml:"limit" doc:"A pattern of hosts, as --limit takes it"`
-	Tags        []string              `yaml:"tags" doc:"Only tasks with one of these tags"`
-	SkipTags    []string              `yaml:"skip_tags" doc:"All but tasks with one of these tags"`
-	Check       bool                  `yaml:"check" doc:"Only say what would change"`
+	Description string                `yaml:"description" doc:"A description of the job"`
+	Playbook    []yamlfile.At[string] `yaml:"playbook" doc:"One or more playbooks, relative to this file"`
+	Inventory   []yamlfile.At[string] `yaml:"inventory" doc:"Inventories; default: the inventory in ansible.cfg. volant.enrolled contains the enrolled hosts"`
+	Limit       string                `yaml:"limit" doc:"A host pattern, as for --limit"`
+	Tags        []string              `yaml:"tags" doc:"Run only tasks with one of these tags"`
+	SkipTags    []string              `yaml:"skip_tags" doc:"Skip tasks with one of these tags"`
+	Check       bool                  `yaml:"check" doc:"Always run in check mode"`
 	StrictCheck bool                  `yaml:"strict_check" doc:"Check runs skip tasks with check_mode: false, except those that only read"`
 	Diff        bool                  `yaml:"diff" doc:"Show differences"`
-	Forks       int                   `yaml:"forks" doc:"Hosts at a time"`
-	Vars        map[string]any        `yaml:"vars" doc:"Variables, as -e gives them"`
-	Prompts     map[string]Prompt     `yaml:"prompts" doc:"Variables that whoever starts it may choose"`
+	Forks       int                   `yaml:"forks" doc:"The number of hosts to run on in parallel"`
+	Vars        map[string]any        `yaml:"vars" doc:"Extra variables, as with -e"`
+	Prompts     map[string]Prompt     `yaml:"prompts" doc:"Variables that the requester can set"`
 	Launch      Launch                `yaml:"launch" doc:"Options that the requester may choose: ref, tags, skip_tags, verbosity, {inventory: [...]}"`
-	SSHKey      string                `yaml:"ssh_key" doc:"The secret with the private key for logins"`
-	Vault       []string              `yaml:"vault" doc:"Secrets with passwords of ansible-vault"`
-	Secrets     map[string]string     `yaml:"secrets" doc:"Variables whose values are secrets of the server"`
+	SSHKey      string                `yaml:"ssh_key" doc:"The secret that holds the SSH private key"`
+	Vault       []string              `yaml:"vault" doc:"Secrets that hold ansible-vault passwords"`
+	Secrets     map[string]string     `yaml:"secrets" doc:"Variables whose values come from server secrets"`
 	Env         map[string]EnvVar     `yaml:"env" doc:"Environment variables: values or secrets, also as temporary files"`
-	Push        string                `yaml:"push" doc:"Run when the project follows this branch or tag, and it moves"`
-	Schedules   []Schedule            `yaml:"schedules" doc:"When it runs by itself"`
-	Windows     []yamlfile.At[Window] `yaml:"windows" doc:"When it may change hosts: \"sat,sun 01:00-05:00 Europe/Berlin\""`
-	Approve     string                `yaml:"approve" doc:"A second person of this group has to agree to each run that changes hosts"`
-	StopAbove   Share                 `yaml:"max_failures" alias:"stop_above" doc:"End the run when more hosts have failed: \"2%\" or a number"`
-	Timeout     yamlfile.Duration     `yaml:"timeout" doc:"End a run that takes longer: 2h"`
-	Parallel    bool                  `yaml:"parallel" doc:"May run on a host while another job does"`
-	Retry       bool                  `yaml:"retry" doc:"Run again when the server was interrupted in the middle"`
-	Notify      []string              `yaml:"notify" doc:"Where notices go, by their names in the server's settings"`
+	Push        string                `yaml:"push" doc:"Run on each push to this branch or tag, which the project must track"`
+	Schedules   []Schedule            `yaml:"schedules" doc:"Schedules that run the job automatically"`
+	Windows     []yamlfile.At[Window] `yaml:"windows" doc:"Maintenance windows in which the job can change hosts, such as \"sat,sun 01:00-05:00 Europe/Berlin\""`
+	Approve     string                `yaml:"approve" doc:"Require approval by another member of this group for each run that changes hosts"`
+	StopAbove   Share                 `yaml:"max_failures" alias:"stop_above" doc:"Stop the run when more than this number or percentage of hosts have failed, such as \"2%\""`
+	Timeout     yamlfile.Duration     `yaml:"timeout" doc:"Stop a run after this duration, such as 2h"`
+	Parallel    bool                  `yaml:"parallel" doc:"Allow the job to run on a host at the same time as other jobs"`
+	Retry       bool                  `yaml:"retry" doc:"Retry a run that was interrupted by a server failure"`
+	Notify      []string              `yaml:"notify" doc:"Notification targets, as named in server.yml"`
 
 	Concurrent      bool              `yaml:"concurrent" doc:"Runs of this job whose limits select no common host may run at the same time"`
 	ApprovalTimeout yamlfile.Duration `yaml:"approval_timeout" doc:"A request expires if it is not approved within this time; default: 7d"`
@@ -73,11 +73,11 @@ type Job struct {
 
 // file is all that volant.yml may have.
 type file struct {
-	Defaults yaml.Node            `yaml:"defaults" doc:"What every job has that does not say otherwise"`
-	Jobs     map[string]yaml.Node `yaml:"jobs" doc:"Jobs by their names"`
-	Adhoc    yaml.Node            `yaml:"adhoc" doc:"Who may run single commands on the hosts"`
+	Defaults yaml.Node            `yaml:"defaults" doc:"Default values for all jobs"`
+	Jobs     map[string]yaml.Node `yaml:"jobs" doc:"Jobs by name"`
+	Adhoc    yaml.Node            `yaml:"adhoc" doc:"Settings for ad hoc commands"`
 	// Requirements are nil where the file does not name them.
-	Requirements []yamlfile.At[string] `yaml:"requirements" doc:"Files that name roles, collections and Python packages"`
+	Requirements []yamlfile.At[string] `yaml:"requirements" doc:"Requirements files for roles, collections and Python packages"`
 }
 
 // File is a volant.yml that was read.
@@ -98,7 +98,7 @@ func Read(dir string) (_ *File, mistakes []error, err error) {
 		return nil, nil, err
 	}
 	if !st.Mode().IsRegular() || st.Size() > MaxSize {
-		return nil, nil, errors.New(path + " is no file of a sensible size")
+		return nil, nil, errors.New(path + " is not a regular file or is too large")
 	}
 	text, err := os.ReadFile(path)
 	if err != nil {
@@ -117,7 +117,7 @@ func Parse(dir string, text []byte) (_ *File, mistakes []error) {
 	asAnsible(&top.Defaults)
 	out := &File{Path: path, Text: text, Requirements: requirements(f, dir, top.Requirements)}
 	if len(f.Mistakes()) == 0 && len(top.Jobs) == 0 && top.Adhoc.Kind == 0 {
-		f.Wrong(1, 1, "The file has no jobs.")
+		f.Wrong(1, 1, "The file defines no jobs.")
 	}
 	for _, name := range slices.Sorted(maps.Keys(top.Jobs)) {
 		n := top.Jobs[name]
@@ -133,7 +133,7 @@ func Parse(dir string, text []byte) (_ *File, mistakes []error) {
 		before := len(f.Mistakes())
 		f.ReadNode(&n, j, "jobs."+name)
 		if !nameForm(name) {
-			f.Wrong(n.Line, n.Column, "%q is no name for a job: it has letters, digits, spaces and . _ - only, and 100 characters at most.", name)
+			f.Wrong(n.Line, n.Column, "Invalid job name %q: use at most 100 letters, digits, spaces and . _ -", name)
 		}
 		if len(f.Mistakes()) == before {
 			j.placePrompts(&top.Defaults, &n)
@@ -160,7 +160,7 @@ func requirements(f *yamlfile.File, dir string, named []yamlfile.At[string]) []s
 	var out []string
 	for _, p := range named {
 		if why := inside(dir, p.Value); why != "" {
-			f.Wrong(p.Line, p.Column, "The file %s under requirements %s.", p.Value, why)
+			f.Wrong(p.Line, p.Column, "The requirements file %s %s.", p.Value, why)
 		}
 		out = append(out, p.Value)
 	}
@@ -189,7 +189,7 @@ func (j *Job) check(f *yamlfile.File, dir string, n *yaml.Node) {
 		f.Wrong(n.Line, n.Column, "The job "+j.Name+" "+format, args...)
 	}
 	if len(j.Playbook) == 0 && j.Adhoc == nil {
-		wrong("names no playbook.")
+		wrong("has no playbook.")
 	}
 	for kind, list := range map[string][]yamlfile.At[string]{"playbook": j.Playbook, "inventory": slices.Concat(j.Inventory, j.Launch.Inventories)} {
 		for _, p := range list {
@@ -203,7 +203,7 @@ func (j *Job) check(f *yamlfile.File, dir string, n *yaml.Node) {
 	}
 	for name, p := range j.Prompts {
 		if why := p.Mistake(); why != "" {
-			f.Wrong(p.key.Line, p.key.Column, "The job %s has a prompt %s that %s.", j.Name, name, why)
+			f.Wrong(p.key.Line, p.key.Column, "Job %s, prompt %s: %s.", j.Name, name, why)
 		}
 		j.Prompts[name] = p // with its default type
 		if _, both := j.Vars[name]; both {
@@ -211,7 +211,7 @@ func (j *Job) check(f *yamlfile.File, dir string, n *yaml.Node) {
 		}
 	}
 	if _, err := json.Marshal(j.Vars); err != nil {
-		wrong("has a variable that cannot be given to a run: %s.", err)
+		wrong("has a variable that cannot be passed to a run: %s.", err)
 	}
 	j.checkEnv(f)
 	if j.Forks < 0 {
@@ -223,7 +223,7 @@ func (j *Job) check(f *yamlfile.File, dir string, n *yaml.Node) {
 // inside says why a path cannot be used: it has to be there, within the project.
 func inside(dir, path string) string {
 	if filepath.IsAbs(path) || !filepath.IsLocal(path) {
-		return "is not in this project"
+		return "is outside the project"
 	}
 	real, err := filepath.EvalSymlinks(filepath.Join(dir, path))
 	if errors.Is(err, fs.ErrNotExist) {
@@ -237,7 +237,7 @@ func inside(dir, path string) string {
 		return "cannot be read"
 	}
 	if rel, err := filepath.Rel(top, real); err != nil || !filepath.IsLocal(rel) {
-		return "leads out of this project"
+		return "links to a path outside the project"
 	}
 	return ""
 }

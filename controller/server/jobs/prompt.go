@@ -19,13 +19,13 @@ import (
 
 // Prompt is a variable that is chosen when a job is started.
 type Prompt struct {
-	Text    string   `yaml:"text" doc:"The question"`
+	Text    string   `yaml:"text" doc:"The label of the prompt"`
 	Type    Kind     `yaml:"type" doc:"text, textarea, number, bool, choice, multiselect or secret; default: text, or choice if it has choices"`
-	Default any      `yaml:"default" doc:"What a run has that nobody was asked for"`
-	Choices []string `yaml:"choices" doc:"What may be chosen"`
-	Needed  bool     `yaml:"required" doc:"It may not be empty"`
-	Min     *float64 `yaml:"min" doc:"The lowest number, the fewest characters or the fewest selections"`
-	Max     *float64 `yaml:"max" doc:"The highest number, the most characters or the most selections"`
+	Default any      `yaml:"default" doc:"The value to use if the requester gives none"`
+	Choices []string `yaml:"choices" doc:"The allowed values"`
+	Needed  bool     `yaml:"required" doc:"Reject an empty value"`
+	Min     *float64 `yaml:"min" doc:"The minimum value, length or number of selections"`
+	Max     *float64 `yaml:"max" doc:"The maximum value, length or number of selections"`
 
 	// Position orders the prompts of a job. It is 0 if the prompt was not read from a file.
 	Position int `yaml:"-"`
@@ -51,7 +51,7 @@ var kinds = []Kind{Text, Textarea, Number, Bool, Choice, Multiselect, Secret}
 // UnmarshalText implements encoding.TextUnmarshaler.
 func (k *Kind) UnmarshalText(text []byte) error {
 	if *k = Kind(text); !slices.Contains(kinds, *k) {
-		return fmt.Errorf("%q is none of text, textarea, number, bool, choice, multiselect and secret", text)
+		return fmt.Errorf("unknown type %q; use text, textarea, number, bool, choice, multiselect or secret", text)
 	}
 	return nil
 }
@@ -92,17 +92,17 @@ func (p *Prompt) Mistake() string {
 	}
 	switch chosen := p.Type == Choice || p.Type == Multiselect; {
 	case chosen && len(p.Choices) == 0:
-		return "has no choices"
+		return "choices is required for this type"
 	case !chosen && len(p.Choices) > 0:
-		return "has choices, but not the type choice or multiselect"
+		return "choices requires the type choice or multiselect"
 	case p.Type == Secret && p.Default != nil:
-		return "is secret and has its value in this file"
+		return "a secret prompt cannot have a default"
 	}
 	if why := p.checkBounds(); why != "" || p.Default == nil {
 		return why
 	}
 	if _, err := p.Value(p.DefaultText()); err != nil {
-		return "has a default that does not fit: " + err.Error()
+		return "invalid default: " + err.Error()
 	}
 	return ""
 }
@@ -112,18 +112,18 @@ func (p *Prompt) checkBounds() string {
 		switch {
 		case bound == nil:
 		case p.Type == Bool || p.Type == Choice:
-			return "has min or max, which the type " + string(p.Type) + " does not take"
+			return "the type " + string(p.Type) + " does not support min or max"
 		case math.IsNaN(*bound) || math.IsInf(*bound, 0):
-			return "has a min or max that is not a finite number"
+			return "min and max must be finite numbers"
 		case p.Type != Number && (*bound < 0 || *bound != math.Trunc(*bound)):
-			return "has a min or max that is negative or not a whole number"
+			return "min and max must be non-negative integers"
 		}
 	}
 	switch {
 	case p.Min != nil && p.Max != nil && *p.Min > *p.Max:
-		return "has a min above its max"
+		return "min is greater than max"
 	case p.Min != nil && p.Type == Multiselect && *p.Min > float64(len(p.Choices)):
-		return "has a min above the number of its choices"
+		return "min is greater than the number of choices"
 	}
 	return ""
 }
@@ -171,13 +171,13 @@ func (p *Prompt) Value(text string) (any, error) {
 	case text == "":
 		return text, nil
 	}
-	return text, p.inBounds(float64(utf8.RuneCountInString(text)), "its length")
+	return text, p.inBounds(float64(utf8.RuneCountInString(text)), "the length")
 }
 
-var errEmpty = errors.New("it may not be empty")
+var errEmpty = errors.New("a value is required")
 
 func (p *Prompt) notAChoice(text string) error {
-	return fmt.Errorf("%.100q is none of %s", text, strings.Join(p.Choices, ", "))
+	return fmt.Errorf("%.100q is not one of %s", text, strings.Join(p.Choices, ", "))
 }
 
 func (p *Prompt) number(text string) (any, error) {
@@ -189,7 +189,7 @@ func (p *Prompt) number(text string) (any, error) {
 	}
 	n, unit, err := yamlfile.Number(strings.TrimPrefix(text, "-"))
 	if err != nil || unit != "" {
-		return nil, fmt.Errorf("%.100q is no number", text)
+		return nil, fmt.Errorf("%.100q is not a number", text)
 	}
 	if strings.HasPrefix(text, "-") {
 		n = -n

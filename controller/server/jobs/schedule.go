@@ -20,16 +20,16 @@ type Schedule struct {
 	Limit yamlfile.At[string] `yaml:"limit" doc:"Run only on these hosts or groups, within the job's limit"`
 	Vars  map[string]any      `yaml:"vars" doc:"Values for prompts and variables. They override those of the job"`
 
-	Every   yamlfile.Duration `yaml:"every" doc:"From time to time: 10m"`
-	Cron    string            `yaml:"cron" doc:"Minute, hour, day, month, day of the week: \"30 3 * * *\""`
+	Every   yamlfile.Duration `yaml:"every" doc:"Run at this interval, such as 10m"`
+	Cron    string            `yaml:"cron" doc:"A cron expression (minute, hour, day of month, month, day of week), such as \"30 3 * * *\""`
 	Days    Days              `yaml:"days" doc:"If cron has both a day of month and a day of week: any (one must match, as in crontab) or both; default: both, with a warning"`
 	Zone    string            `yaml:"zone" doc:"The time zone of cron or at, such as Europe/Berlin"`
-	Check   bool              `yaml:"check" doc:"Only say what would change: this watches for drift"`
-	Spread  yamlfile.Duration `yaml:"spread" doc:"Begin up to so much later, always by the same time, so that not all jobs begin at once"`
-	Missed  Missed            `yaml:"missed" doc:"When the server was down: skip or once; default: skip"`
-	Within  yamlfile.Duration `yaml:"within" doc:"With missed: once, only up to so much later: 6h"`
-	Overlap Overlap           `yaml:"overlap" doc:"When the last run still goes on: skip, queue or cancel it; default: skip"`
-	CatchUp yamlfile.Duration `yaml:"catch_up" doc:"Run later on hosts that come back within this time: 7d"`
+	Check   bool              `yaml:"check" doc:"Run in check mode, to detect drift"`
+	Spread  yamlfile.Duration `yaml:"spread" doc:"Delay the start by a fixed offset of up to this duration, so that jobs do not all start at once"`
+	Missed  Missed            `yaml:"missed" doc:"What to do about times missed while the server was down: skip, or run once; default: skip"`
+	Within  yamlfile.Duration `yaml:"within" doc:"With missed: once, the maximum delay of the late run, such as 6h"`
+	Overlap Overlap           `yaml:"overlap" doc:"What to do if the previous run is still in progress: skip, queue or cancel; default: skip"`
+	CatchUp yamlfile.Duration `yaml:"catch_up" doc:"Run on hosts that missed a run if they reconnect within this duration, such as 7d"`
 }
 
 // Stands implements yamlfile.Placed.
@@ -53,7 +53,7 @@ func choose[T ~string](into *T, text []byte, from ...T) error {
 		for _, f := range from {
 			words = append(words, string(f))
 		}
-		return fmt.Errorf("%q is none of %s", text, strings.Join(words, ", "))
+		return fmt.Errorf("%q is not one of %s", text, strings.Join(words, ", "))
 	}
 	return nil
 }
@@ -65,19 +65,19 @@ const shortest = yamlfile.Duration(time.Minute)
 func (s *Schedule) Mistake() string {
 	switch {
 	case s.Within != 0 && s.Missed != "once":
-		return "has within, which belongs to missed: once"
+		return "within requires missed: once"
 	case s.At != "":
 		return s.onceError()
 	case (s.Every == 0) == (s.Cron == ""):
-		return "takes either every or cron, or at for a single run"
+		return "set exactly one of every, cron and at"
 	case s.Every != 0 && s.Every < shortest:
-		return "repeats more often than once a minute"
+		return "the interval must be at least one minute"
 	case s.Every != 0 && s.Zone != "":
-		return "has a zone, which belongs to cron"
+		return "zone requires cron or at"
 	case s.Every != 0 && s.Days != "":
-		return "has days, which belongs to cron"
+		return "days requires cron"
 	case s.Cron != "" && s.Zone == "":
-		return "names no zone, such as Europe/Berlin or UTC"
+		return "zone is required, such as Europe/Berlin or UTC"
 	case s.Cron == "":
 		return ""
 	}
@@ -86,14 +86,14 @@ func (s *Schedule) Mistake() string {
 		return err.Error()
 	}
 	if strings.Contains(s.Cron, "TZ=") {
-		return "has its zone in cron: write it under zone"
+		return "set the time zone with zone, not in the cron expression"
 	}
 	times, err := s.parseCron()
 	if err != nil {
-		return fmt.Sprintf("cannot be read: %s", err)
+		return fmt.Sprintf("cannot parse the cron expression: %s", err)
 	}
 	if times.Next(time.Now().In(zone)).IsZero() {
-		return fmt.Sprintf("never comes: %s", s.Cron)
+		return fmt.Sprintf("the cron expression never matches: %s", s.Cron)
 	}
 	return ""
 }
@@ -108,7 +108,7 @@ func zoneOf(name string) (*time.Location, error) {
 	}
 	zone, err := time.LoadLocation(name)
 	if err != nil || name == "Local" || name == "" {
-		return nil, fmt.Errorf("names a time zone that there is not: %q; others are Europe/Berlin and UTC", name)
+		return nil, fmt.Errorf("unknown time zone %q; use a name such as Europe/Berlin or UTC", name)
 	}
 	zones.Store(name, zone)
 	return zone, nil

@@ -81,15 +81,15 @@ func (s *Schedule) once() time.Time {
 func (s *Schedule) onceError() string {
 	switch _, err := zoneOf(s.Zone); {
 	case s.Every != 0 || s.Cron != "" || s.Days != "" || s.CatchUp != 0:
-		return "has at, which cannot be combined with every, cron, days or catch_up"
+		return "at cannot be combined with every, cron, days or catch_up"
 	case s.Zone == "":
-		return "names no zone, such as Europe/Berlin or UTC"
+		return "zone is required, such as Europe/Berlin or UTC"
 	case err != nil:
 		return err.Error()
 	case s.once().IsZero():
-		return fmt.Sprintf("has at: %q, which is not a date and time such as 2027-01-15 02:00", s.At)
+		return fmt.Sprintf("at: %q is not a date and time such as 2027-01-15 02:00", s.At)
 	case s.once().Year() > 2999: // with its zone and spread, it must remain a time of RFC 3339
-		return "has an at after the year 2999"
+		return "at cannot be after the year 2999"
 	}
 	return ""
 }
@@ -102,7 +102,7 @@ func (j *Job) checkSchedules(f *yamlfile.File) {
 			why = j.optionsError(s, j.Schedules[:i])
 		}
 		if why != "" {
-			f.Wrong(s.Line, s.Column, "A schedule of the job %s %s.", j.Name, why)
+			f.Wrong(s.Line, s.Column, "Job %s has an invalid schedule: %s.", j.Name, why)
 		}
 	}
 }
@@ -112,28 +112,28 @@ func (j *Job) optionsError(s *Schedule, earlier []Schedule) string {
 	patterns := strings.FieldsFunc(s.Limit.Value, func(r rune) bool { return strings.ContainsRune(",:!&", r) || unicode.IsSpace(r) })
 	switch _, err := json.Marshal(s.Vars); {
 	case err != nil:
-		return "has a variable that cannot be given to a run: " + err.Error()
+		return "a variable cannot be passed to a run: " + err.Error()
 	case s.Name != "" && !nameForm(s.Name):
-		return fmt.Sprintf("has the name %q; a name has up to 100 letters, digits, spaces and . _ -", s.Name)
+		return fmt.Sprintf("the name %q must have at most 100 letters, digits, spaces and . _ -", s.Name)
 	case s.Name != "" && slices.ContainsFunc(earlier, func(o Schedule) bool { return o.Name == s.Name }):
-		return "has the same name as another one: " + s.Name
+		return "another schedule has the same name: " + s.Name
 	case slices.ContainsFunc(earlier, func(o Schedule) bool { return o.Name != s.Name && o.Key() == s.Key() }):
-		return "has the same times, limit and variables as another one"
+		return "another schedule has the same times, limit and variables"
 	case s.Limit.Line > 0 && len(patterns) == 0:
-		return "has an empty limit; leave it out to run on all hosts of the job"
+		return "limit is empty; omit it to run on all hosts of the job"
 	case slices.ContainsFunc(patterns, func(p string) bool { return p[0] == '@' }):
-		return "has a limit that names a file; name hosts or groups"
+		return "limit cannot refer to a file; list hosts or groups"
 	case s.Limit.Value != "" && s.CatchUp != 0:
-		return "has both limit and catch_up, which is not supported"
+		return "limit cannot be combined with catch_up"
 	}
 	prompts := j.With(s).Prompts
 	for _, name := range slices.Sorted(maps.Keys(s.Vars)) {
 		p, isPrompt := prompts[name]
 		if _, secret := j.Secrets[name]; secret || p.Type == Secret {
-			return "sets " + name + ", which is a secret"
+			return "vars cannot set " + name + ", which is a secret"
 		}
 		if _, err := p.Value(p.DefaultText()); isPrompt && err != nil { // null is an empty answer
-			return "sets the prompt " + name + " to an invalid value: " + err.Error()
+			return "the prompt " + name + " has an invalid value: " + err.Error()
 		}
 	}
 	return ""

@@ -16,19 +16,19 @@ func TestScheduleOptions(t *testing.T) {
 	const job = "jobs:\n  site:\n    playbook: site.yml\n    vars: {a: 1, b: 1}\n    secrets: {db: db}\n" +
 		"    prompts: {pin: {type: secret}, size: {choices: [s, m]}}\n    schedules: "
 	for schedules, want := range map[string]string{
-		"{at: 2027-01-15 02:00}":                       "names no zone",
+		"{at: 2027-01-15 02:00}":                       "zone is required",
 		"{at: 2027-02-30 02:00, zone: UTC}":            "not a date",
 		"{at: 2027-01-15 02:00, zone: UTC, every: 1h}": "cannot be combined",
 		"{at: 9999-12-31 23:59, zone: UTC}":            "after the year 2999",
-		"{every: 1h, limit: ''}":                       "empty limit",
-		"{every: 1h, limit: 'web,&@hosts'}":            "names a file",
+		"{every: 1h, limit: ''}":                       "limit is empty",
+		"{every: 1h, limit: 'web,&@hosts'}":            "cannot refer to a file",
 		"{every: 1h, limit: web, catch_up: 1d}":        "catch_up",
 		"{every: 1h, vars: {pin: 1}}":                  "is a secret",
 		"{every: 1h, vars: {db: 1}}":                   "is a secret",
 		"{every: 1h, vars: {size: xl}}":                "invalid value",
 		"{every: 1h, vars: {size: }}":                  "invalid value",
-		"{every: 1h, limit: '\u00a0'}":                 "empty limit",
-		"{every: 1h, name: a/b}":                       "has the name",
+		"{every: 1h, limit: '\u00a0'}":                 "limit is empty",
+		"{every: 1h, name: a/b}":                       "the name",
 		"[{every: 1h, name: a}, {every: 2h, name: a}]": "same name",
 		"[{every: 1h, name: a}, {every: 1h, name: b}]": "same times",
 	} {

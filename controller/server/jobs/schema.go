@@ -16,15 +16,15 @@ import (
 func Schema() ([]byte, error) {
 	job := schemaOf(reflect.TypeFor[Job]())
 	adhoc := schemaOf(reflect.TypeFor[Adhoc]())
-	adhoc["type"], adhoc["description"] = []string{"object", "null"}, "Who may run single commands on the hosts"
+	adhoc["type"], adhoc["description"] = []string{"object", "null"}, "Settings for ad hoc commands"
 	return json.MarshalIndent(map[string]any{
-		"$schema": "http://json-schema.org/draft-07/schema#", "title": "volant.yml: what the server of Volant runs", "type": "object", "additionalProperties": false,
+		"$schema": "http://json-schema.org/draft-07/schema#", "title": "volant.yml: job definitions for the Volant server", "type": "object", "additionalProperties": false,
 		"anyOf": []any{map[string]any{"required": []string{"jobs"}}, map[string]any{"required": []string{"adhoc"}}},
 		"properties": map[string]any{
-			"defaults":     map[string]any{"$ref": "#/definitions/job", "description": "What every job has that does not say otherwise"},
-			"jobs":         map[string]any{"type": "object", "description": "Jobs by their names", "additionalProperties": map[string]any{"$ref": "#/definitions/job"}},
+			"defaults":     map[string]any{"$ref": "#/definitions/job", "description": "Default values for all jobs"},
+			"jobs":         map[string]any{"type": "object", "description": "Jobs by name", "additionalProperties": map[string]any{"$ref": "#/definitions/job"}},
 			"adhoc":        adhoc,
-			"requirements": map[string]any{"type": []string{"string", "array"}, "items": map[string]any{"type": "string"}, "description": "Files that name roles, collections and Python packages"},
+			"requirements": map[string]any{"type": []string{"string", "array"}, "items": map[string]any{"type": "string"}, "description": "Requirements files for roles, collections and Python packages"},
 		},
 		"definitions": map[string]any{"job": job},
 	}, "", "  ")

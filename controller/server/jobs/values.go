@@ -26,7 +26,7 @@ func (s *Share) UnmarshalText(text []byte) error {
 		*s = Share{Hosts: int(n)}
 		return nil
 	}
-	return fmt.Errorf("%q is neither a part, such as 2%%, nor a number of hosts", text)
+	return fmt.Errorf("%q is not a number of hosts or a percentage, such as 2%%", text)
 }
 
 // byPlace orders mistakes as they stand in the file.

@@ -129,7 +129,7 @@ func (w *Watcher) Watch(ctx context.Context) error {
 			return nil
 		}
 		// The machine has no more inotify, for example. The records are looked at now and then.
-		w.log.Warn("Changes of records cannot be watched, so that pages are late", "error", err)
+		w.log.Warn("Watching the records failed; pages may update with a delay", "error", err)
 		for range listenAgain / catchUpEvery {
 			w.catchUp(ctx)
 			ready()
@@ -166,7 +166,7 @@ func (w *Watcher) listen(ctx context.Context, dir string, ready func()) error {
 				w.changed(ctx, id, e.Op)
 			}
 		case err := <-changes.Errors:
-			w.log.Warn("Some changes of records were missed, so all are looked at", "error", err)
+			w.log.Warn("Some record changes were missed; rescanning all records", "error", err)
 			w.work.Go(func() { w.catchUp(ctx) }) // ends with ctx
 		}
 	}
@@ -180,7 +180,7 @@ func (w *Watcher) catchUp(ctx context.Context) {
 	}
 	stale, err := w.history.Stale(ctx)
 	if err != nil && ctx.Err() == nil {
-		w.log.Error("The records cannot be compared with their index", "error", err)
+		w.log.Error("Comparing the records with the index failed", "error", err)
 		w.behind.Store(true)
 	}
 	for _, id := range stale { // the oldest first: since when a host is so is told by their order
@@ -208,7 +208,7 @@ func (w *Watcher) look(ctx context.Context, id string) {
 	r, err := record.Open(w.history.Records().Path(id))
 	if err != nil {
 		if !errors.Is(err, os.ErrNotExist) {
-			w.log.Warn("A record cannot be read", "run", id, "error", err)
+			w.log.Warn("Reading a record failed", "run", id, "error", err)
 		}
 		return
 	}
@@ -241,7 +241,7 @@ func (w *Watcher) follow(ctx context.Context, run *Run) {
 		going := run.reader.Writing() // before the rest is read: it is complete then
 		if unreadable == nil {
 			if unreadable = run.read(); unreadable != nil { // its end is still awaited
-				w.log.Warn("A record cannot be followed", "run", run.ID, "error", unreadable)
+				w.log.Warn("Following a record failed", "run", run.ID, "error", unreadable)
 			}
 		}
 		if !going {
@@ -280,7 +280,7 @@ func (w *Watcher) add(ctx context.Context, id string) {
 		return
 	}
 	if first {
-		w.log.Warn("A run cannot be put into the index", "run", id, "error", err)
+		w.log.Warn("Indexing a run failed", "run", id, "error", err)
 	}
 	if errors.Is(err, runindex.ErrRecord) {
 		w.waits(id, false)

@@ -65,7 +65,7 @@ func (w *Watcher) copyChanged(dir record.Dir, id string) {
 	}
 	r, err := record.Open(dir.Path(id))
 	if err != nil {
-		w.log.Warn("A record cannot be read", "run", id, "error", err)
+		w.log.Warn("Reading a record failed", "run", id, "error", err)
 		return
 	}
 	run := newRun(dir, id, r)

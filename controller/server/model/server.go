@@ -8,13 +8,13 @@ type Server struct {
 	Name     string    `json:"name"`
 	State    string    `json:"state" enum:"up,draining,drained,down,shut out"`
 	Release  string    `json:"release"`
-	KeyID    string    `json:"seal_key,omitempty" doc:"The same for servers that have the same seal key"`
-	Runs     int       `json:"runs" doc:"Runs that it owns now"`
+	KeyID    string    `json:"seal_key,omitempty" doc:"Equal on servers that have the same encryption key"`
+	Runs     int       `json:"runs" doc:"The number of runs in progress on the server"`
 	Slots    int       `json:"runs_at_once"`
-	Hosts    int       `json:"hosts" doc:"Hosts of these runs, as far as earlier runs tell"`
-	Started  time.Time `json:"started" doc:"When it last joined"`
+	Hosts    int       `json:"hosts" doc:"The number of hosts in these runs, estimated from earlier runs"`
+	Started  time.Time `json:"started" doc:"When the server last joined"`
 	Seen     time.Time `json:"last_seen"`
-	Draining bool      `json:"draining" doc:"It starts no runs"`
+	Draining bool      `json:"draining" doc:"Whether the server is drained and starts no runs"`
 
 	Place   string        `json:"-"` // boot ID and directory, which tell a copy from a restart
 	Lease   int64         `json:"-"` // its fencing number

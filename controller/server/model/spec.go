@@ -61,9 +61,9 @@ type Definition struct {
 
 // EnvVar is an environment variable of a run.
 type EnvVar struct {
-	Value  string `json:"value,omitempty" doc:"Masked where it looks like a secret"`
+	Value  string `json:"value,omitempty" doc:"Masked if it looks like a secret"`
 	Secret string `json:"secret,omitempty" doc:"The name of the secret that has the value"`
-	File   bool   `json:"file,omitempty" doc:"The variable is the path of a temporary file with the value"`
+	File   bool   `json:"file,omitempty" doc:"Write the value to a temporary file and set the variable to its path"`
 	// Text is Value as the run gets it. Like ExtraVars, it is not stored.
 	Text string `json:"-"`
 }
@@ -84,7 +84,7 @@ func (v EnvVar) String() string {
 type PromptValue struct {
 	Value    json.RawMessage `json:"value,omitempty"`
 	Secret   bool            `json:"secret,omitempty" doc:"The value is not shown"`
-	Position int             `json:"position,omitempty" doc:"Its place among the prompts of the job, from 1"`
+	Position int             `json:"position,omitempty" doc:"The position among the job's prompts, starting at 1"`
 }
 
 // Rules is the part of a job that determines whether, when and for how long it may run.
@@ -125,7 +125,7 @@ type Options struct {
 
 	// The launch options. The job must allow each one that is set.
 	Ref       string   `json:"ref,omitempty" doc:"A branch or tag in place of the project's"`
-	Tags      []string `json:"tags,omitempty" doc:"Only tasks with one of these tags"`
+	Tags      []string `json:"tags,omitempty" doc:"Run only tasks with one of these tags"`
 	SkipTags  []string `json:"skip_tags,omitempty" doc:"Tags to skip in addition to the job's"`
 	Verbosity int      `json:"verbosity,omitempty" doc:"The number of -v options"`
 	Inventory string   `json:"inventory,omitempty" doc:"An inventory in place of the job's"`
@@ -165,8 +165,8 @@ type Command struct {
 	Become     bool   `json:"become,omitempty" doc:"Run as another user of the host"`
 	BecomeUser string `json:"become_user,omitempty" doc:"Default: root"`
 	Diff       bool   `json:"diff,omitempty" doc:"Show differences"`
-	Forks      int    `json:"forks,omitempty" minimum:"0" doc:"Hosts at a time"`
-	Timeout    int    `json:"timeout,omitempty" minimum:"0" doc:"Seconds it may take"`
+	Forks      int    `json:"forks,omitempty" minimum:"0" doc:"The number of hosts to run on in parallel"`
+	Timeout    int    `json:"timeout,omitempty" minimum:"0" doc:"The task timeout in seconds"`
 	OneLine    bool   `json:"one_line,omitempty" doc:"Show a line for each host"`
 	// Hidden reports that secrets in Args are masked. The real arguments are in Request.Sealed.
 	Hidden bool `json:"hidden,omitempty" hidden:"true"`

@@ -21,14 +21,14 @@ var weekdays = []string{"sun", "mon", "tue", "wed", "thu", "fri", "sat"}
 // UnmarshalText implements encoding.TextUnmarshaler.
 func (w *Window) UnmarshalText(text []byte) error {
 	wrong := func(why string) error {
-		return fmt.Errorf("%q is no window, such as \"sat,sun 01:00-05:00 Europe/Berlin\": %s", text, why)
+		return fmt.Errorf("%q is not a maintenance window, such as \"sat,sun 01:00-05:00 Europe/Berlin\": %s", text, why)
 	}
 	parts := strings.Fields(string(text))
 	if len(parts) == 2 { // every day
 		parts = append([]string{"sun-sat"}, parts...)
 	}
 	if len(parts) != 3 {
-		return wrong("it has days, hours and a time zone")
+		return wrong("expected days, hours and a time zone")
 	}
 	for part := range strings.SplitSeq(strings.ToLower(parts[0]), ",") {
 		first, last, several := strings.Cut(part, "-")
@@ -37,7 +37,7 @@ func (w *Window) UnmarshalText(text []byte) error {
 			to = from
 		}
 		if from < 0 || to < 0 {
-			return wrong("days are mon, tue, wed, thu, fri, sat and sun")
+			return wrong("days must be mon, tue, wed, thu, fri, sat or sun")
 		}
 		for d := from; ; d = (d + 1) % 7 {
 			w.Days[d] = true
@@ -49,13 +49,13 @@ func (w *Window) UnmarshalText(text []byte) error {
 	from, to, ok := strings.Cut(parts[1], "-")
 	var err error
 	if w.From, err = minute(from); err != nil || !ok {
-		return wrong("hours are written as 01:00-05:00")
+		return wrong("hours must have the form 01:00-05:00")
 	}
 	if w.To, err = minute(to); err != nil || w.From == w.To {
-		return wrong("hours are written as 01:00-05:00")
+		return wrong("hours must have the form 01:00-05:00")
 	}
 	if w.Zone, err = time.LoadLocation(parts[2]); err != nil || parts[2] == "Local" {
-		return wrong("there is no such time zone")
+		return wrong("unknown time zone")
 	}
 	return nil
 }

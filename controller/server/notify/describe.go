@@ -12,8 +12,8 @@ import (
 
 // titles are those of notifications, by outcome.
 var titles = map[string]string{
-	"ok": "%s works again", "changed": "%s has changed hosts", "drifted": "%s: hosts have drifted", "unreachable": "%s did not reach some hosts", "failed": "%s failed",
-	"interrupted": "%s was interrupted", "no hosts": "%s has no hosts", "unknown": "%s: check mode could not judge some hosts",
+	"ok": "%s has recovered", "changed": "%s changed hosts", "drifted": "%s: hosts have drifted", "unreachable": "%s: some hosts were unreachable", "failed": "%s failed",
+	"interrupted": "%s was interrupted", "no hosts": "%s matched no hosts", "unknown": "%s: check mode could not evaluate some hosts",
 }
 
 // Limits of a notification; the run's page has the rest.

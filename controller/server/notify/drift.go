@@ -53,7 +53,7 @@ func (n *Notifier) maskedDrift(ctx context.Context, o store.RequestResult, chang
 func (n *Notifier) drift(ctx context.Context, run string) (drifted []*record.Finding) {
 	findings, _, err := n.History.RunFindings(ctx, run, n.Now())
 	if err != nil {
-		n.Log.Warn("The findings of a run cannot be read", "run", run, "error", err)
+		n.Log.Warn("Reading the findings of a run failed", "run", run, "error", err)
 	}
 	for _, f := range findings {
 		if f.State != model.HostDrifted {
@@ -63,7 +63,7 @@ func (n *Notifier) drift(ctx context.Context, run string) (drifted []*record.Fin
 		for _, by := range f.By {
 			cause := "changed by " + by.Who
 			if by.Guess {
-				cause = "perhaps " + cause
+				cause = "possibly " + cause
 			}
 			if by.Command != "" {
 				cause += " (" + by.Command + ")"

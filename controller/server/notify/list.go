@@ -17,7 +17,7 @@ type Delivery struct {
 	Channel      string              `json:"way" doc:"mail or webhook"`
 	State        model.DeliveryState `json:"state"`
 	At           time.Time           `json:"at"`
-	Next         time.Time           `json:"next,omitzero" doc:"When it is tried again"`
+	Next         time.Time           `json:"next,omitzero" doc:"The time of the next attempt"`
 	Notification Notification        `json:"notice"`
 	Attempts     []Attempt           `json:"tries"`
 }
@@ -25,7 +25,7 @@ type Delivery struct {
 // Attempt is one attempt to send a notification.
 type Attempt struct {
 	At    time.Time `json:"at"`
-	Error string    `json:"error,omitempty" doc:"Why it failed"`
+	Error string    `json:"error,omitempty" doc:"The error of the last attempt"`
 }
 
 // List returns the deliveries before the one with the given ID, newest first. 0 starts at the newest.

@@ -92,7 +92,7 @@ var errSomeRejected = errors.New("sent to the other recipients")
 func (n *Notifier) mail(ctx context.Context, w *pending, to []string, handed func() error) error {
 	s := n.Settings.Current().SMTP
 	if s == nil { // a reload has just removed it
-		return errors.New("the settings have no smtp")
+		return errors.New("smtp is not configured in server.yml")
 	}
 	c, err := connect(ctx, s, n.Roots)
 	if err != nil {
@@ -105,11 +105,11 @@ func (n *Notifier) mail(ctx context.Context, w *pending, to []string, handed fun
 			return err
 		}
 		if err := c.Auth(authOf(c, s, strings.TrimRight(string(source.UTF8(password)), "\r\n"))); err != nil {
-			return fmt.Errorf("logging in at %s: %w", s.Server, err)
+			return fmt.Errorf("authenticating with %s: %w", s.Server, err)
 		}
 	}
 	if err := c.Mail(s.From); err != nil {
-		return fmt.Errorf("%s does not take mail from %s: %w", s.Server, s.From, err)
+		return fmt.Errorf("%s rejected the sender %s: %w", s.Server, s.From, err)
 	}
 	var done, refusals []string
 	accepted, deferred := false, false
@@ -139,7 +139,7 @@ func (n *Notifier) mail(ctx context.Context, w *pending, to []string, handed fun
 	}
 	body, err := c.Data()
 	if err != nil {
-		return fmt.Errorf("%s takes no mail: %w", s.Server, err)
+		return fmt.Errorf("%s did not accept the message: %w", s.Server, err)
 	}
 	if _, err := body.Write(letter(w, s.From, to, n.Now())); err != nil {
 		return fmt.Errorf("sending mail: %w", err)
@@ -151,7 +151,7 @@ func (n *Notifier) mail(ctx context.Context, w *pending, to []string, handed fun
 		if _, answered := errors.AsType[*textproto.Error](err); !answered {
 			return fmt.Errorf("%w: %w", errUnsure, err)
 		}
-		return fmt.Errorf("%s refuses the mail: %w", s.Server, err)
+		return fmt.Errorf("%s rejected the message: %w", s.Server, err)
 	}
 	_ = c.Quit() // it has the mail
 	if deferred {
@@ -186,7 +186,7 @@ func connect(ctx context.Context, s *settings.SMTP, roots *x509.CertPool) (*smtp
 	}
 	c, err := smtp.NewClient(conn, host)
 	if err != nil {
-		return nil, errors.Join(fmt.Errorf("%s does not answer as a server for mail: %w", s.Server, err), conn.Close())
+		return nil, errors.Join(fmt.Errorf("%s did not respond as an SMTP server: %w", s.Server, err), conn.Close())
 	}
 	if name, err := os.Hostname(); err == nil {
 		if err := c.Hello(cmp.Or(name, "localhost")); err != nil {
@@ -195,7 +195,7 @@ func connect(ctx context.Context, s *settings.SMTP, roots *x509.CertPool) (*smtp
 	}
 	if cmp.Or(s.TLS, "starttls") == "starttls" {
 		if err := c.StartTLS(secure); err != nil {
-			return nil, errors.Join(fmt.Errorf("%s does not encrypt (smtp.tls: none would go on without): %w", s.Server, err), c.Close())
+			return nil, errors.Join(fmt.Errorf("STARTTLS with %s failed (set smtp.tls: none to send without encryption): %w", s.Server, err), c.Close())
 		}
 	}
 	return c, nil
@@ -232,5 +232,5 @@ func (a *loginAuth) Next(question []byte, more bool) ([]byte, error) {
 	case strings.HasPrefix(q, "pass"):
 		return []byte(a.password), nil
 	}
-	return nil, errors.New("the server for mail asks for something else than user and password")
+	return nil, errors.New("the mail server sent an unexpected authentication challenge")
 }

@@ -230,7 +230,7 @@ func TestMail(t *testing.T) {
 		t.Errorf("without an answer: %+v", got)
 	}
 	o.tls = nil
-	if got := send("not encrypted"); got.State != model.DeliveryQueued || !strings.Contains(got.Attempts[0].Error, "does not encrypt") {
+	if got := send("not encrypted"); got.State != model.DeliveryQueued || !strings.Contains(got.Attempts[0].Error, "STARTTLS with") {
 		t.Errorf("without encryption: %+v", got)
 	}
 }

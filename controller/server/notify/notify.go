@@ -118,7 +118,7 @@ func (n *Notifier) Run(ctx context.Context) error {
 		err = errors.Join(err, n.evaluateApprovals(ctx), n.evaluate(ctx))
 		next, serr := n.send(ctx)
 		if err = errors.Join(err, serr); err != nil && ctx.Err() == nil {
-			n.Log.Error("Notifications cannot be processed", "error", err)
+			n.Log.Error("Processing notifications failed", "error", err)
 		}
 		wait := pollEvery
 		if !next.IsZero() {
@@ -146,9 +146,9 @@ func (n *Notifier) Targets() []string { return slices.Sorted(maps.Keys(n.Setting
 // Test sends a test notification.
 func (n *Notifier) Test(ctx context.Context, target, who string) error {
 	if _, ok := n.Settings.Current().Notify[target]; !ok {
-		return model.UserError("The server's settings have no such target under notify.")
+		return model.UserError("No such notification target in server.yml.")
 	}
-	test := &Notification{Title: "A test of Volant", Text: cmp.Or(who, "A user") + " sent this test notification to " + target + ".", Outcome: "test", URL: n.Address + "/notices"}
+	test := &Notification{Title: "Volant test notification", Text: cmp.Or(who, "A user") + " sent this test notification to " + target + ".", Outcome: "test", URL: n.Address + "/notices"}
 	if err := n.DB.Update(ctx, func(tx *store.Tx) error {
 		return errors.Join(n.add(ctx, tx, target, test), auth.Audit(ctx, tx, "notice tested", target, ""))
 	}); err != nil {

@@ -133,7 +133,7 @@ func TestChanges(t *testing.T) {
 		{nil, `{"check":true}`, ""},
 		{edited, `{"check":true}`, "infra/site: hosts have drifted|Install <nginx> on web1"},
 		{failed, `{"check":true}`, ""}, // check mode cannot judge
-		{lost, "{}", "infra/site did not reach some hosts|Install <nginx> on web1: no route"},
+		{lost, "{}", "infra/site: some hosts were unreachable|Install <nginx> on web1: no route"},
 		{edited, "{}", "infra/site works again|"},
 		{nil, "{}", ""},
 		{nil, `{"check":true}`, "infra/site works again|"},

@@ -26,7 +26,7 @@ const (
 )
 
 var (
-	errUnsure = errors.New("there was no answer, and it may have arrived")
+	errUnsure = errors.New("no response; the notification may have been delivered")
 	errTaken  = errors.New("another server has taken over")
 )
 
@@ -109,7 +109,7 @@ func (n *Notifier) attempt(ctx context.Context, w *pending) error {
 	case w.Channel == "webhook" && to.Webhook != nil:
 		err = n.post(within, w, to.Webhook, handed)
 	default:
-		return n.update(ctx, w, model.DeliveryFailed, w.Created, &store.NotificationAttempt{At: n.Now(), Error: "The settings do not have this target."})
+		return n.update(ctx, w, model.DeliveryFailed, w.Created, &store.NotificationAttempt{At: n.Now(), Error: "The target is not defined in server.yml."})
 	}
 	if err != nil && ctx.Err() != nil && !errors.Is(err, errUnsure) { // the next server tries again
 		return ctx.Err()
@@ -123,13 +123,13 @@ func (n *Notifier) attempt(ctx context.Context, w *pending) error {
 			log.Warn("The mail server rejected some recipients")
 		case errors.Is(err, errUnsure):
 			state = model.DeliveryUnknown
-			log.Warn("A notification was sent without a response")
+			log.Warn("A notification was sent, but no response was received")
 		case w.Attempts+1 >= maxAttempts || due.Add(pause).Sub(w.Created) > giveUpAfter:
 			state = model.DeliveryFailed
-			log.Error("A notification has failed for the last time")
+			log.Error("Sending a notification failed; giving up")
 		default:
 			state, due = model.DeliveryQueued, due.Add(pause)
-			log.Warn("A notification cannot be sent now", "again_in", pause)
+			log.Warn("Sending a notification failed; retrying later", "again_in", pause)
 		}
 	}
 	return n.update(context.WithoutCancel(ctx), w, state, due, result) // also while the server stops
@@ -167,7 +167,7 @@ func (n *Notifier) update(ctx context.Context, w *pending, state model.DeliveryS
 // resume closes the notifications that a server was sending when it stopped.
 func (n *Notifier) resume(ctx context.Context) error {
 	return n.DB.Update(ctx, func(tx *store.Tx) error {
-		return tx.AbandonNotifications(ctx, n.Now(), "The server stopped while sending; it may have arrived.")
+		return tx.AbandonNotifications(ctx, n.Now(), "The server stopped while sending; the notification may have been delivered.")
 	})
 }
 

@@ -57,16 +57,16 @@ func parse(text string) (*template.Template, error) {
 	if !strings.Contains(text, "{{") {
 		known, ok := examples[cmp.Or(text, "json")]
 		if !ok {
-			return nil, errors.New("is neither json, slack, teams, mattermost or ntfy, nor a text with {{")
+			return nil, errors.New("must be json, slack, teams, mattermost, ntfy or a Go template containing {{")
 		}
 		text = known
 	}
 	t, err := template.New("").Funcs(functions).Parse(text)
 	if err != nil {
-		return nil, errors.New("cannot be read: " + strings.TrimPrefix(err.Error(), "template: "))
+		return nil, errors.New("cannot be parsed: " + strings.TrimPrefix(err.Error(), "template: "))
 	}
 	if err := t.Execute(io.Discard, &Notification{}); err != nil {
-		return nil, errors.New("does not work: " + strings.TrimPrefix(err.Error(), "template: "))
+		return nil, errors.New("cannot be rendered: " + strings.TrimPrefix(err.Error(), "template: "))
 	}
 	return t, nil
 }

@@ -40,7 +40,7 @@ func (n *Notifier) post(ctx context.Context, w *pending, to *settings.Webhook, h
 			return err
 		}
 		if err := settings.CheckWebhook(address); err != nil {
-			return fmt.Errorf("the secret %s is no webhook: %w", to.Secret, err)
+			return fmt.Errorf("the secret %s is not a webhook URL: %w", to.Secret, err)
 		}
 		hidden.Add(partsOf(address)...)
 	}
@@ -50,10 +50,10 @@ func (n *Notifier) post(ctx context.Context, w *pending, to *settings.Webhook, h
 		err = t.Execute(&body, w.content)
 	}
 	if err != nil {
-		return fmt.Errorf("making the text for the webhook: %w", err)
+		return fmt.Errorf("rendering the webhook template: %w", err)
 	}
 	if body.Len() > maxBody {
-		return fmt.Errorf("the template makes more than %d bytes", maxBody)
+		return fmt.Errorf("the template output exceeds %d bytes", maxBody)
 	}
 	var noted error
 	begun := false
@@ -66,7 +66,7 @@ func (n *Notifier) post(ctx context.Context, w *pending, to *settings.Webhook, h
 	}})
 	r, err := http.NewRequestWithContext(ctx, http.MethodPost, address, bytes.NewReader(body.Bytes()))
 	if err != nil {
-		return errors.New("the address of the webhook cannot be read")
+		return errors.New("the webhook URL is invalid")
 	}
 	r.Header.Set("User-Agent", "Volant")
 	r.Header.Set("Content-Type", "text/plain; charset=utf-8")
@@ -97,9 +97,9 @@ func (n *Notifier) post(ctx context.Context, w *pending, to *settings.Webhook, h
 	case resp.StatusCode < 300:
 		return nil
 	case resp.StatusCode < 400:
-		return fmt.Errorf("it answers %s, and redirects are not followed: name the address itself in the settings", resp.Status)
+		return fmt.Errorf("the webhook returned %s; redirects are not followed, so configure the final URL", resp.Status)
 	default:
-		return fmt.Errorf("it answers %s: %s", record.Cell(hidden.Hide(resp.Status)), record.Cell(shortened(hidden.Hide(strings.ToValidUTF8(string(said), "?")))))
+		return fmt.Errorf("the webhook returned %s: %s", record.Cell(hidden.Hide(resp.Status)), record.Cell(shortened(hidden.Hide(strings.ToValidUTF8(string(said), "?")))))
 	}
 }
 

@@ -50,7 +50,7 @@ func (g *Files) Start(cmd *exec.Cmd) (err error) {
 	for _, text := range g.Texts {
 		var f *os.File
 		if err := g.User.Do(func() (err error) { f, err = memoryFile(text); return err }); err != nil {
-			return fmt.Errorf("handing secrets over: %w", err)
+			return fmt.Errorf("passing secrets to the run: %w", err)
 		}
 		cmd.ExtraFiles, g.files = append(cmd.ExtraFiles, f), append(g.files, f)
 	}

@@ -58,11 +58,11 @@ func Find(name string) (*User, error) {
 	u.uid, u.gid = int(uid), int(gid)
 	switch {
 	case u.uid == 0:
-		return nil, errors.New("root may do everything, so that it separates nothing")
+		return nil, errors.New("root cannot be used, because it provides no isolation")
 	case u.uid == os.Geteuid():
 		return nil, fmt.Errorf("%s is the server's own user", name)
 	case slices.Contains(u.groups, uint32(os.Getegid())) || slices.Contains(u.groups, 0):
-		return nil, fmt.Errorf("%s is in a group of the server", name)
+		return nil, fmt.Errorf("%s is in one of the server user's groups", name)
 	}
 	return u, u.Do(func() error { return u.checkHome() })
 }
@@ -71,10 +71,10 @@ func Find(name string) (*User, error) {
 func (u *User) checkHome() error {
 	st, err := os.Stat(u.Home)
 	if err != nil {
-		return fmt.Errorf("%s needs a home: %w", u.Name, err)
+		return fmt.Errorf("%s needs a home directory: %w", u.Name, err)
 	}
 	if owner, ok := st.Sys().(*syscall.Stat_t); !ok || int(owner.Uid) != u.uid || !st.IsDir() || st.Mode().Perm()&0o022 != 0 {
-		return fmt.Errorf("%s, the home of %s, has to be a directory that is its own, and that nobody else can write to", u.Home, u.Name)
+		return fmt.Errorf("%s, the home of %s, must be a directory that only this user owns and can write to", u.Home, u.Name)
 	}
 	return nil
 }
@@ -121,7 +121,7 @@ func (u *User) Signal(pid int, s syscall.Signal) error {
 	cmd.Dir = "/"
 	u.Prepare(cmd)
 	if err := cmd.Run(); err != nil {
-		return fmt.Errorf("the process %d is none of %s, or has ended: %w", pid, u.Name, err)
+		return fmt.Errorf("process %d does not belong to %s or has exited: %w", pid, u.Name, err)
 	}
 	return nil
 }
@@ -139,7 +139,7 @@ func (u *User) Do(do func() error) error {
 }
 
 // errUnchanged says that the kernel did not do what it was asked for.
-var errUnchanged = errors.New("the server cannot work as another user")
+var errUnchanged = errors.New("the server cannot switch to another user")
 
 // Exists tells whether a path is there, for a user.
 func (u *User) Exists(path string) bool {
@@ -147,7 +147,7 @@ func (u *User) Exists(path string) bool {
 }
 
 // ErrUnable says that this process can work as no other user.
-var ErrUnable = errors.New("working as other users takes root, or the capabilities CAP_SETUID and CAP_SETGID")
+var ErrUnable = errors.New("switching users requires root, or the capabilities CAP_SETUID and CAP_SETGID")
 
 // able tells why this process cannot become other users.
 func able() error {

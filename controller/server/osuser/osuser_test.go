@@ -102,7 +102,7 @@ func TestCommand(t *testing.T) {
 // TestFind refuses users that separate nothing.
 func TestFind(t *testing.T) {
 	stranger(t)
-	for name, want := range map[string]string{"root": "root may do everything", "volant-nobody": "has no user", "daemon": "has to be a directory that is its own"} {
+	for name, want := range map[string]string{"root": "root cannot be used", "volant-nobody": "has no user", "daemon": "must be a directory that only this user owns"} {
 		if _, err := Find(name); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: %v, want %q", name, err, want)
 		}

@@ -83,7 +83,7 @@ func Confine(change bool) error {
 	head := unix.CapUserHeader{Version: unix.LINUX_CAPABILITY_VERSION_3}
 	_, _, no := syscall.AllThreadsSyscall(unix.SYS_CAPSET, uintptr(unsafe.Pointer(&head)), uintptr(unsafe.Pointer(&keep[0])), 0)
 	if no != 0 {
-		return fmt.Errorf("giving up capabilities: %w", no)
+		return fmt.Errorf("dropping capabilities: %w", no)
 	}
 	return nil
 }

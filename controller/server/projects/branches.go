@@ -99,7 +99,7 @@ func (m *Manager) RemoteBranches(ctx context.Context, p *Project) (string, error
 
 // branchHead returns the commit of a source, or "" if its version is not a branch.
 func (m *Manager) branchHead(ctx context.Context, s *state, p *Project, g gitSource) (string, error) {
-	ctx, cancel := context.WithTimeoutCause(ctx, lsRemoteTimeout, fmt.Errorf("it takes longer than %s", lsRemoteTimeout))
+	ctx, cancel := context.WithTimeoutCause(ctx, lsRemoteTimeout, fmt.Errorf("timed out after %s", lsRemoteTimeout))
 	defer cancel()
 	ref := g.version
 	if ref != "HEAD" {

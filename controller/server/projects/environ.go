@@ -131,7 +131,7 @@ func (m *Manager) ansibleEnviron(s *state, p *Project, requirements string) (out
 func (m *Manager) Secret(ctx context.Context, project, name string) (string, error) {
 	text, err := m.secrets.Read(ctx, project, name)
 	if errors.Is(err, secrets.ErrUnknown) {
-		return "", userError("The project %s has no secret %s. The server's settings and volant serve secret name secrets with the projects that may use them.", project, name)
+		return "", userError("The project %s has no secret %s. Grant it to the project under secrets in server.yml, or with volant serve secret set.", project, name)
 	}
 	return text, err
 }

@@ -76,7 +76,7 @@ const sshCommand = `f() {
 
 // git runs git in the project's directory, with its key and token, and returns the output.
 func (m *Manager) git(ctx context.Context, s *state, args ...string) (string, error) {
-	ctx, cancel := context.WithTimeoutCause(ctx, gitTimeout, fmt.Errorf("it takes longer than %s", gitTimeout))
+	ctx, cancel := context.WithTimeoutCause(ctx, gitTimeout, fmt.Errorf("timed out after %s", gitTimeout))
 	defer cancel()
 	files := &osuser.Files{User: s.user}
 	credentials, hidden, err := m.credentials(ctx, s, files)

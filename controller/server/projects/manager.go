@@ -125,7 +125,7 @@ func (m *Manager) Run(ctx context.Context) error {
 		m.Log.Warn("Projects are not isolated", "reason", text)
 	}
 	if err := m.secrets.Check(); err != nil {
-		m.Log.Error("Jobs do not get their secrets", "error", err)
+		m.Log.Error("Secrets are unavailable to jobs", "error", err)
 	}
 	var all sync.WaitGroup
 	defer all.Wait()

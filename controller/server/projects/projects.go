@@ -174,10 +174,10 @@ func (m *Manager) setJobs(p *Project, f *jobs.File) {
 func (m *Manager) warnings(list []*jobs.Job) (out []string) {
 	for _, j := range list {
 		if j.Approve != "" && m.Settings.Current().Policy().Teams[j.Approve].Empty() {
-			out = append(out, "Runs of the job "+j.Name+" cannot be approved: the group "+j.Approve+" has no members in the server's settings.")
+			out = append(out, "Runs of the job "+j.Name+" cannot be approved: the group "+j.Approve+" has no members in server.yml.")
 		}
 		if names := m.Settings.Current().NoNotify(j.Notify); names != "" {
-			out = append(out, "The job "+j.Name+" sends notifications to "+names+", which the server's settings do not have under notify.")
+			out = append(out, "The job "+j.Name+" sends notifications to "+names+", which is not defined under notify in server.yml.")
 		}
 	}
 	return out

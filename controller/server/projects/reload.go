@@ -71,9 +71,9 @@ func (m *Manager) newState(name string, p settings.Project) *state {
 	s.source = fmt.Sprintf("%x", sha256.Sum256(source))
 	if p.User != "" {
 		if u, err := osuser.Find(p.User); errors.Is(err, osuser.ErrUnable) && m.states != nil { // see osuser.Confine
-			s.userErr = userError("The project %s needs a restart of the server: %s.", name, err)
+			s.userErr = userError("The project %s requires a server restart: %s.", name, err)
 		} else if err != nil {
-			s.userErr = userError("The project %s cannot work as the user %s: %s.", name, p.User, err)
+			s.userErr = userError("The project %s cannot run as the user %s: %s.", name, p.User, err)
 		} else {
 			s.user = u
 		}

@@ -164,7 +164,7 @@ func (m *Manager) install(ctx context.Context, s *state, p *Project) error {
 func (m *Manager) installInto(ctx context.Context, s *state, p *Project, base, branches string) error {
 	fresh := base + ".new"
 	defer s.remove(fresh) //nolint:errcheck // the next attempt removes it
-	ctx, cancel := context.WithTimeoutCause(ctx, installTimeout, fmt.Errorf("it takes longer than %s", installTimeout))
+	ctx, cancel := context.WithTimeoutCause(ctx, installTimeout, fmt.Errorf("timed out after %s", installTimeout))
 	defer cancel()
 	ctx, stop := context.WithCancelCause(ctx)
 	defer stop(nil)
@@ -173,7 +173,7 @@ func (m *Manager) installInto(ctx context.Context, s *state, p *Project, base, b
 			select {
 			case <-time.After(checkSizeEvery):
 				if s.size(fresh) > maxInstalled {
-					stop(fmt.Errorf("it takes more than %d GB", maxInstalled>>30))
+					stop(fmt.Errorf("the installation is larger than %d GB", maxInstalled>>30))
 				}
 			case <-ctx.Done():
 				return

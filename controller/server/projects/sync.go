@@ -153,7 +153,7 @@ func (m *Manager) sync(ctx context.Context, s *state) error {
 		seen = gitInputs(commit, failures)
 	}
 	if err != nil && ctx.Err() == nil && !errors.Is(err, errMoved) && !errors.Is(err, store.ErrUnavailable) { // an outage is logged once, elsewhere
-		m.Log.Error("A project cannot be synced", "project", s.name, "error", err)
+		m.Log.Error("Syncing a project failed", "project", s.name, "error", err)
 	}
 
 	// The failure of another server is retried here too, in case that server is gone.

@@ -42,16 +42,16 @@ func (m *Manager) Trust() string {
 		return ""
 	}
 	if len(by[""]) == len(projects) {
-		return "All projects are one trust domain: they run as the server's own user, so that whoever can change one can read the secrets of all."
+		return "Projects are not isolated: they all run as the server's user, so anyone who can change one can read the secrets of all."
 	}
 	var out []string
 	for _, user := range slices.Sorted(maps.Keys(by)) {
 		names := strings.Join(by[user], ", ")
 		switch {
 		case user == "":
-			out = append(out, "Some projects run as the server's own user, so that whoever can change them can read the secrets of all: "+names+".")
+			out = append(out, "Some projects run as the server's user, so anyone who can change them can read the secrets of all projects: "+names+".")
 		case len(by[user]) > 1:
-			out = append(out, "These projects are one trust domain, since they have the same user: "+names+".")
+			out = append(out, "These projects run as the same user and are not isolated from each other: "+names+".")
 		}
 	}
 	return strings.Join(out, " ")
@@ -112,7 +112,7 @@ func (m *Manager) Facts(report *record.Report) {
 			err = ours.TakeFacts(f.Facts, strings.NewReader(string(text)))
 		}
 		if err != nil && !os.IsNotExist(err) { // they expire
-			m.Log.Warn("Facts of a run cannot be copied", "run", report.ID, "error", err)
+			m.Log.Warn("Copying the facts of a run failed", "run", report.ID, "error", err)
 			return
 		}
 	}

@@ -11,8 +11,8 @@ import (
 func TestTrust(t *testing.T) {
 	for users, want := range map[string][]string{
 		"a": nil, "": nil, "a b": nil,
-		"- -":     {"All projects are one trust domain"},
-		"a - b":   {"Some projects run as the server's own user", "of all: 1."},
+		"- -":     {"Projects are not isolated: they all run"},
+		"a - b":   {"Some projects run as the server's user", "of all: 1."},
 		"a - b a": {"of all: 1.", "the same user: 0, 3."},
 	} {
 		set := settings.Defaults()

@@ -20,9 +20,9 @@ func (m *Manager) Webhook(ctx context.Context, name string, header http.Header, 
 	s := m.state(name)
 	switch {
 	case s.Git == "":
-		return errors.New("there is no git project of this name")
+		return errors.New("no git project has this name")
 	case s.Webhook == "":
-		return errors.New("the project has no webhook secret in the server's settings")
+		return errors.New("the project has no webhook secret in server.yml")
 	}
 	secret, err := m.Secret(ctx, name, s.Webhook)
 	if err == nil {

@@ -59,17 +59,17 @@ func Admit(q *model.Request, c Conditions) Decision {
 	case changes && slices.ContainsFunc(rules, func(r model.Rules) bool { return r.CheckOnly }):
 		d.Refusal = "The job has been restricted to check mode since this run was requested."
 	case !changes && c.Rules.StrictCheck && !q.Rules.StrictCheck && !Follows(q):
-		d.Refusal = "The job has been given strict_check since this run was requested. Request it again."
+		d.Refusal = "strict_check has been enabled for the job since this run was requested. Request it again."
 	case unreviewed && len(groups) == 0:
 		d.Refusal = "Another ref of a job with windows or check: true requires approval, but the job has no approve key."
 	case q.Approver != "":
 		d.Refusal = c.refuseApproval(q)
 	case d.NeedsApproval && q.State == model.RequestQueued:
-		d.Refusal = "The job requires approval now, and this run has none. Request it again."
+		d.Refusal = "The job now requires approval, and this run was not approved. Request it again."
 	case d.NeedsApproval && c.Policy.Teams[groups[0]].Empty():
-		d.Refusal = fmt.Sprintf("This run cannot be approved: the group %s has no members in the server's settings.", groups[0])
+		d.Refusal = fmt.Sprintf("This run cannot be approved: the group %s has no members in server.yml.", groups[0])
 	case closed && q.State == "" && q.Requester.Kind != model.ByPush: // a push cannot be repeated, so it waits
-		d.Refusal = "Hosts may not be changed now: the windows of this job are closed. Check mode is possible at any time."
+		d.Refusal = "The job is outside its maintenance windows and cannot change hosts now. Check mode is allowed at any time."
 	}
 
 	switch p := c.Pause; {
@@ -77,9 +77,9 @@ func Admit(q *model.Request, c Conditions) Decision {
 		d.Wait = fmt.Sprintf("%s has paused all runs: %s", p.Who, p.Reason)
 	case c.Rules == nil:
 	case closed && c.Rules.InWindow(c.Now):
-		d.Wait = "The windows that the job had when this run was requested are closed. A new request would use the current ones."
+		d.Wait = "The maintenance windows that applied when this run was requested are closed. A new request would use the current ones."
 	case closed:
-		d.Wait = "The windows of the job are closed."
+		d.Wait = "The job is outside its maintenance windows."
 	default:
 		d.Wait = c.overlap(q, !slices.ContainsFunc(rules, func(r model.Rules) bool { return !r.Parallel }))
 	}
@@ -115,7 +115,7 @@ func (c Conditions) refuseRequester(q *model.Request, rules []model.Rules) strin
 	case u.Role.May(model.Administrator):
 		return ""
 	case q.Options.Force:
-		return "Only an administrator may run this outside its windows."
+		return "Only an administrator can run a job outside its maintenance windows."
 	case q.Options.Command == nil:
 		return ""
 	}
@@ -133,7 +133,7 @@ func (c Conditions) refuseApproval(q *model.Request) string {
 	case q.Content != c.Content, q.ApprovedDigest != "" && q.ApprovedDigest != q.Digest():
 		return fmt.Sprintf("The project has changed since %s approved this run. Request it again.", q.Approver)
 	case RefuseApprover(q, c.Approver, c) != "":
-		return fmt.Sprintf("%s approved this run, but may no longer do so. Request it again.", q.Approver)
+		return fmt.Sprintf("%s approved this run, but is no longer allowed to. Request it again.", q.Approver)
 	}
 	return ""
 }
@@ -154,7 +154,7 @@ func RefuseApprover(q *model.Request, u *model.User, c Conditions) string {
 	case denied != "":
 		return denied
 	case q.Requester.Is(u.Name):
-		return "This requires a second person."
+		return "You cannot approve your own request."
 	}
 	for _, g := range ApproverGroups(q, c) {
 		if !c.Policy.Teams[g].Has(u) {

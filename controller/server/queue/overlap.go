@@ -50,9 +50,9 @@ func (c Conditions) overlap(q *model.Request, parallel bool) string {
 		case otherHosts(q, n.Request):
 			return n.FullName() + " is running, possibly on the same hosts."
 		case n.HostsShared:
-			return n.FullName() + " runs on the same hosts."
+			return n.FullName() + " is running on the same hosts."
 		case !n.HostsKnown:
-			return n.FullName() + " is running, possibly on the same hosts. That is known once both jobs have run."
+			return n.FullName() + " is running, possibly on the same hosts. The overlap is known once both jobs have run."
 		}
 	}
 	// Runs that keep joining each other must not hold up an earlier request forever.

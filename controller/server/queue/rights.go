@@ -25,7 +25,7 @@ func RefuseCommand(p model.Policy, u *model.User, project string, groups []strin
 		slices.ContainsFunc(groups, func(g string) bool { return p.Teams[g].Has(u) }) {
 		return ""
 	}
-	return fmt.Sprintf("%s may not run commands on the hosts of %s. Its volant.yml names the groups that may, under adhoc.", u.Name, project)
+	return fmt.Sprintf("%s is not allowed to run commands on the hosts of %s. The allowed groups are listed under adhoc in its volant.yml.", u.Name, project)
 }
 
 // RightToRequest returns the right that a request with these options requires.

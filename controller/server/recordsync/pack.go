@@ -63,7 +63,7 @@ func Unpack(ctx context.Context, export *store.DB, dir record.Dir) error {
 
 func (a *Archive) unpack(ctx context.Context, e store.Record) error {
 	if !validName(e.ID) {
-		return errors.New("this is not the name of a run")
+		return errors.New("invalid run name")
 	}
 	path := a.own.Path(e.ID)
 	if st, err := os.Stat(path); err == nil && st.ModTime().UnixNano() > e.Modified || record.Going(path) {
@@ -92,7 +92,7 @@ func (a *Archive) unpack(ctx context.Context, e store.Record) error {
 func (a *Archive) unpackFacts(name string, used time.Time, body []byte) error {
 	path, ok := a.own.FactsPath(name)
 	if !ok {
-		return fmt.Errorf("%.100q is not the name of facts", name)
+		return fmt.Errorf("invalid facts digest %.100q", name)
 	}
 	if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
 		return err

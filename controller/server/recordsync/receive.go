@@ -14,7 +14,7 @@ import (
 // factsDelay is how long the index waits for each file of facts that the sender is asked for.
 const factsDelay = 20 * time.Millisecond
 
-var errOwn = &record.Refused{Reason: "the server has another record of this name", Size: -1}
+var errOwn = &record.Refused{Reason: "the server has a different record with this name", Size: -1}
 
 // Receive is record.Receiver.Take for several servers: each request of a sender may reach
 // another one. What it confirms is in the database.
@@ -61,9 +61,9 @@ func (a *Archive) storePiece(ctx context.Context, tx *store.Tx, id, from string,
 	case e.Exists() && e.From == "":
 		return errOwn
 	case e.Exists() && e.From != from:
-		return &record.Refused{Reason: "this record was sent by somebody else", Size: -1}
+		return &record.Refused{Reason: "this record was sent by another user", Size: -1}
 	case e.Size != offset:
-		return &record.Refused{Reason: fmt.Sprintf("%d bytes of this record are here, not %d", e.Size, offset), Size: e.Size}
+		return &record.Refused{Reason: fmt.Sprintf("the server has %d bytes of this record, not %d", e.Size, offset), Size: e.Size}
 	}
 	opened := e.State != store.RecordOpen
 	if opened {
@@ -72,7 +72,7 @@ func (a *Archive) storePiece(ctx context.Context, tx *store.Tx, id, from string,
 			return err
 		}
 		if n >= record.MaxReceiving {
-			return fmt.Errorf("%s sends %d records at a time already", from, n)
+			return fmt.Errorf("%s is already uploading %d records", from, n)
 		}
 	}
 	e.State, e.From, e.Digest, e.Modified = store.RecordOpen, from, cmp.Or(e.Digest, piece.Identity), time.Now().UnixNano()

@@ -53,7 +53,7 @@ func (a *Archive) repeat(ctx context.Context, log *slog.Logger, every time.Durat
 		err := do(ctx)
 		if _, down := a.db.Down(); err != nil && !down && ctx.Err() == nil && time.Since(logged) > time.Minute {
 			logged = time.Now()
-			log.Warn("Records cannot be shared with other servers now", "error", err)
+			log.Warn("Sharing records with other servers failed", "error", err)
 		}
 		time.Sleep(minInterval)
 		select {

@@ -57,7 +57,7 @@ func (a *Archive) openOwn(id string) (f *ownFile, err error) {
 func (f *ownFile) stripped() bool { return f.Mode().Perm() == record.StrippedMode }
 
 // errRaced says that another server changed a row after it was read.
-var errRaced = errors.New("another server changed the record meanwhile")
+var errRaced = errors.New("another server changed the record concurrently")
 
 // upload stores what this server's file has and the database has not. current says that the
 // file has all that is stored. The record is locked.
@@ -87,7 +87,7 @@ func (a *Archive) uploadFile(ctx context.Context, e *store.Record, f *ownFile) (
 		return false, a.own.Remove(e.ID)
 	case !e.Exists():
 	case e.Digest != "" && f.digest != "" && e.Digest != f.digest:
-		return false, fmt.Errorf("%w: the database has another record of this name", ErrUnusable)
+		return false, fmt.Errorf("%w: the database has a different record with this name", ErrUnusable)
 	case f.Size() < e.Size, e.Stripped != f.stripped(), e.Stripped && e.Generation > 0:
 		return false, nil // the file is an old copy, or one of the two has lost its results
 	case e.From != "" && f.Size() == e.Size && e.State == store.RecordOpen && f.state == store.RecordClosed:

@@ -30,15 +30,15 @@ func checkEnrollment(e *model.Enrollment) error {
 	invalid := func(format string, args ...any) error { return auth.InputError(fmt.Sprintf(format, args...)) }
 	switch {
 	case e.Hosts < 1 || e.Hosts > MostHosts:
-		return invalid("a token is good for 1 to %d hosts, not %d", MostHosts, e.Hosts)
+		return invalid("the number of hosts must be between 1 and %d, not %d", MostHosts, e.Hosts)
 	case !e.Expires.After(e.Created) || e.Expires.After(e.Created.Add(LongestTime)):
-		return invalid("a token expires within 400 days")
+		return invalid("an enrollment link must expire within 400 days")
 	case len(e.Groups) > mostGroups:
-		return invalid("a host comes into %d groups at most", mostGroups)
+		return invalid("a host can join at most %d groups", mostGroups)
 	}
 	for _, g := range e.Groups {
 		if !groupForm.MatchString(g) || g == "all" || g == "ungrouped" {
-			return invalid("%.120q is no name of a group: letters, digits and _, and no digit at first", g)
+			return invalid("invalid group name %.120q: use letters, digits and _, and do not start with a digit", g)
 		}
 	}
 	return nil

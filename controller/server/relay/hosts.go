@@ -80,7 +80,7 @@ func (h *Hosts) admit(ctx context.Context, key ed25519.PublicKey, from string, h
 			return err
 		}
 		if link == nil {
-			w = outbound.Welcome{Gone: true, Refused: "this host is not known here, and its token is used up or has expired, or was revoked"}
+			w = outbound.Welcome{Gone: true, Refused: "this host is not enrolled, and its token is used up, expired or revoked"}
 			return nil
 		}
 		if host.Name, err = free(ctx, tx, hostName(hello.Name)); err != nil {
@@ -150,7 +150,7 @@ func (h *Hosts) Remove(ctx context.Context, name string) (key ed25519.PublicKey,
 func (h *Hosts) absent(ctx context.Context, key ed25519.PublicKey) string {
 	host, _ := h.DB.EnrolledHost(ctx, key) // nil on an error
 	if host == nil {
-		return "this host does not call this server"
+		return "this host is not enrolled with this server"
 	}
 	return "this host is not connected to the server; it was last seen on " + h.lastSeen(*host).UTC().Format("2006-01-02 15:04 MST")
 }
@@ -200,6 +200,6 @@ func (h *Hosts) flush(ctx context.Context, present []string) {
 		return
 	}
 	if err := h.DB.Update(ctx, func(tx *store.Tx) error { return tx.SetEnrolledHostsSeen(ctx, seen) }); err != nil {
-		h.Log.Warn("It cannot be noted when hosts were last seen", "error", err)
+		h.Log.Warn("Recording when hosts were last seen failed", "error", err)
 	}
 }

@@ -1,6 +1,6 @@
 #!/bin/sh
-# install.sh puts the agent on this host, and has it call the server. It is a function, so that
-# a download that breaks off does nothing.
+# install.sh installs the agent on this host and connects it to the server. The code is in a function,
+# so that an incomplete download does nothing.
 #
 # Replaced before it is sent: ADDRESS, the relay's; TOKEN; PIN, the digest of its key for curl; JOIN,
 # what the agent needs to know.
@@ -10,7 +10,7 @@ main() {
     'Linux x86_64') arch=amd64 ;;
     'Linux aarch64') arch=arm64 ;;
     'Linux armv'[678]l) arch=arm ;;
-    *) echo "There is no agent for $(uname -sm). It runs on Linux, on amd64, arm64 and ARMv6 or newer." >&2; exit 1 ;;
+    *) echo "There is no agent for $(uname -sm). The agent requires Linux on amd64, arm64, or ARMv6 or newer." >&2; exit 1 ;;
   esac
   dir=$(mktemp -d /var/tmp/volant.XXXXXX)
   trap 'rm -rf "$dir"' EXIT

@@ -69,7 +69,7 @@ func (r *Relay) sendKeys(ctx context.Context, a *agent) {
 	}
 	signed := outbound.SignKeys(keys.Signer, g.nonce, list)
 	signed.Vouchers = keys.Vouchers
-	defer time.AfterFunc(outbound.AnswerWithin, func() { _ = a.conn.Close(session.CodeReconnect, "the agent does not read") }).Stop()
+	defer time.AfterFunc(outbound.AnswerWithin, func() { _ = a.conn.Close(session.CodeReconnect, "the agent is not reading from its connection") }).Stop()
 	if json.NewEncoder(g).Encode(signed) == nil {
 		g.sent = list
 	}

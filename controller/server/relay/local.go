@@ -48,7 +48,7 @@ func (r *Relay) acceptRuns(ctx context.Context, l *net.UnixListener) {
 			if errors.Is(err, net.ErrClosed) {
 				return
 			}
-			r.Log.Warn("A run cannot be led to an agent", "error", err)
+			r.Log.Warn("Connecting a run to an agent failed", "error", err)
 			time.Sleep(100 * time.Millisecond)
 			continue
 		}
@@ -100,7 +100,7 @@ func (a *agent) open(ctx context.Context) (io.ReadWriteCloser, outbound.Welcome)
 			return outbound.Channel{Stream: stream}, outbound.Welcome{Streams: a.streams}
 		}
 	}
-	return nil, outbound.Welcome{Refused: "the agent has just left"}
+	return nil, outbound.Welcome{Refused: "the agent has just disconnected"}
 }
 
 // find returns an agent that is connected here, or the peer that has it. It waits for one only

@@ -99,7 +99,7 @@ func (r *Relay) keepPeer(ctx context.Context, address string) {
 		}
 		if !warned && ctx.Err() == nil {
 			warned = true
-			r.Log.Warn("The relay of another server does not answer; its relay.peer_address names where it is", "address", address, "error", err)
+			r.Log.Warn("The relay of another server is not responding; check its relay.peer_address", "address", address, "error", err)
 		}
 	}
 }
@@ -129,7 +129,7 @@ func (r *Relay) dialPeer(ctx context.Context, address string) (session.Conn, err
 	}
 	rw, ok := resp.Body.(io.ReadWriteCloser)
 	if !ok || resp.StatusCode != http.StatusSwitchingProtocols {
-		return nil, errors.Join(fmt.Errorf("it answers %s", resp.Status), resp.Body.Close())
+		return nil, errors.Join(fmt.Errorf("the server returned %s", resp.Status), resp.Body.Close())
 	}
 	return session.NewMux(rw, session.MuxOptions{Window: peerWindow, Buffer: peerBuffer}), nil
 }
@@ -190,7 +190,7 @@ func (p *peer) ask(ctx context.Context, req peerRequest, read func(io.Reader) er
 func (p *peer) open(ctx context.Context, user string, key ed25519.PublicKey) (_ io.ReadWriteCloser, w outbound.Welcome) {
 	s, err := p.ask(ctx, peerRequest{Agent: key, User: user}, func(s io.Reader) error { return outbound.Read(s, &w) })
 	if err != nil {
-		return nil, outbound.Welcome{Refused: "the server that this host calls does not answer"}
+		return nil, outbound.Welcome{Refused: "the server that this host is connected to is not responding"}
 	}
 	if w.Refused != "" {
 		s.Reset()

@@ -30,7 +30,7 @@ func (r *Relay) web(ctx context.Context) http.Handler {
 		case req.URL.Path != peerPath:
 			r.Web.ServeHTTP(w, req)
 		case subtle.ConstantTimeCompare([]byte(req.Header.Get("Authorization")), []byte("Bearer "+r.Peers.Token)) != 1:
-			http.Error(w, "This is for servers with the same seal key.", http.StatusForbidden)
+			http.Error(w, "Only servers with the same encryption key can use this endpoint.", http.StatusForbidden)
 		default:
 			c, _, err := http.NewResponseController(w).Hijack()
 			if err != nil {
@@ -46,7 +46,7 @@ func (r *Relay) web(ctx context.Context) http.Handler {
 func (r *Relay) servePeer(ctx context.Context, conn session.Conn) {
 	var streams sync.WaitGroup
 	defer streams.Wait()
-	defer conn.Close(session.CodeShutdown, "the server ends") //nolint:errcheck // it may have ended
+	defer conn.Close(session.CodeShutdown, "the server is shutting down") //nolint:errcheck // it may have ended
 	for {
 		s, err := conn.AcceptStream(ctx)
 		if err != nil {

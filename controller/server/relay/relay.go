@@ -141,7 +141,7 @@ func (r *Relay) acceptTCP(ctx context.Context, l net.Listener, web *pool) {
 			if errors.Is(err, net.ErrClosed) {
 				return
 			}
-			r.Log.Warn("A connection cannot be accepted", "error", err)
+			r.Log.Warn("Accepting a connection failed", "error", err)
 			time.Sleep(100 * time.Millisecond) // too many open files
 			continue
 		}
@@ -172,13 +172,13 @@ func (r *Relay) keep(ctx context.Context, conn session.Conn) {
 	select {
 	case r.greeted <- struct{}{}:
 	default:
-		_ = conn.Close(session.CodeReconnect, "too many agents call at once")
+		_ = conn.Close(session.CodeReconnect, "too many agents are connecting at once")
 		return
 	}
 	welcome, beats, err := r.greet(ctx, conn)
 	<-r.greeted
 	if err != nil || welcome.Refused != "" {
-		r.Log.Info("An agent was not let in", "from", conn.RemoteAddr(), "key", session.Fingerprint(key), "error", err, "reason", welcome.Refused)
+		r.Log.Info("An agent was rejected", "from", conn.RemoteAddr(), "key", session.Fingerprint(key), "error", err, "reason", welcome.Refused)
 		time.AfterFunc(time.Second, func() { _ = conn.Close(session.CodeRefused, welcome.Refused) }) // it reads the reason first
 		return
 	}
@@ -190,7 +190,7 @@ func (r *Relay) keep(ctx context.Context, conn session.Conn) {
 	r.arrived(key)
 	r.mu.Unlock()
 	if before != nil {
-		_ = before.conn.Close(session.CodeReplaced, "the agent has called again")
+		_ = before.conn.Close(session.CodeReplaced, "the agent has reconnected")
 	}
 	r.sendKeys(ctx, a)
 	for beat := make([]byte, outbound.HeartbeatSize); err == nil; {
@@ -220,8 +220,8 @@ func (r *Relay) greet(ctx context.Context, conn session.Conn) (w outbound.Welcom
 		return w, nil, err
 	}
 	if w, err = r.Hosts.admit(ctx, conn.Peer(), conn.RemoteAddr(), hello); err != nil {
-		r.Log.Error("It cannot be looked up who calls", "error", err)
-		w = outbound.Welcome{Refused: "the server cannot look up who calls"}
+		r.Log.Error("Looking up an agent failed", "error", err)
+		w = outbound.Welcome{Refused: "the server could not look up the agent"}
 	}
 	w.Streams = hello.Streams
 	beats = &greeting{Stream: stream, nonce: hello.Nonce}
@@ -236,7 +236,7 @@ func (r *Relay) endAll() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for _, a := range r.agents {
-		go func() { _ = a.conn.Close(session.CodeShutdown, "the server ends") }() // ends at once, or with the socket
+		go func() { _ = a.conn.Close(session.CodeShutdown, "the server is shutting down") }() // ends at once, or with the socket
 	}
 }
 

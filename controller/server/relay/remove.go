@@ -12,7 +12,7 @@ func (r *Relay) Remove(ctx context.Context, audit *auth.Access, name string) err
 	key, err := r.Hosts.Remove(ctx, name)
 	if err == nil && key != nil {
 		r.Withdraw(key)
-		audit.Log(ctx, "host removed", name, "it calls no longer")
+		audit.Log(ctx, "host removed", name, "the host is no longer enrolled")
 	}
 	return err
 }

@@ -56,8 +56,8 @@ func (w *Web) Handler() http.Handler {
 		case errors.Is(err, errToken):
 			http.Error(out, err.Error(), http.StatusForbidden)
 		case err != nil:
-			w.Log.Error("The program that installs agents cannot be made", "error", err)
-			http.Error(out, "The server cannot do this now.", http.StatusInternalServerError)
+			w.Log.Error("Generating the installation script failed", "error", err)
+			http.Error(out, "Internal server error. See the server log for details.", http.StatusInternalServerError)
 		default:
 			out.Header().Set("Content-Type", "text/x-shellscript; charset=utf-8")
 			_, _ = out.Write([]byte(text)) // the host has gone
@@ -74,8 +74,8 @@ func (w *Web) Handler() http.Handler {
 			return
 		}
 		if err != nil {
-			w.Log.Error("The agent cannot be read", "arch", r.PathValue("arch"), "error", err)
-			http.Error(out, "The server cannot do this now.", http.StatusInternalServerError)
+			w.Log.Error("Reading the agent binary failed", "arch", r.PathValue("arch"), "error", err)
+			http.Error(out, "Internal server error. See the server log for details.", http.StatusInternalServerError)
 			return
 		}
 		out.Header().Set("Content-Type", "application/gzip")
@@ -85,7 +85,7 @@ func (w *Web) Handler() http.Handler {
 	return mux
 }
 
-var errToken = errors.New("this token is used up or has expired, or was revoked; volant agent enrol makes another one")
+var errToken = errors.New("this token is used up, expired or revoked; create another one with volant agent enroll")
 
 // Join is what `volant-agent join` reads.
 type Join struct {

@@ -42,7 +42,7 @@ const maxCauses = 3
 type Omitted struct {
 	State model.HostStatus `json:"state"`
 	Job   string           `json:"job"`
-	Run   string           `json:"run" doc:"The run that has them all"`
+	Run   string           `json:"run" doc:"The run that has all findings"`
 	Tasks int              `json:"tasks"`
 }
 
@@ -133,7 +133,7 @@ func collect(results []store.HostJob, rows []store.Finding, hosts map[int64]stri
 		}
 		row := byID[r.Finding]
 		if r.Answered {
-			row = &findingRow{Finding: store.Finding{Message: "Unreachable in the job's last run, but has answered since."}}
+			row = &findingRow{Finding: store.Finding{Message: "Unreachable in the job's last run, but has responded since."}}
 		} else if row == nil || row.Run != r.Run { // it has expired, or was beyond maxFindings
 			row = &findingRow{}
 		}

@@ -32,11 +32,11 @@ func (h *History) Mark(ctx context.Context, m *model.Mark) error {
 		return model.UserError(fmt.Sprintf("The reason has more than %d characters.", maxReason))
 	case m.Until.IsZero():
 	case m.Reason == "":
-		return model.UserError("A silence needs a reason.")
+		return model.UserError("Enter a reason for the silence.")
 	case !m.Until.After(m.At):
 		return model.UserError("The end of the silence is in the past.")
 	case m.Until.Sub(m.At) > longestSilence:
-		return model.UserError("A silence lasts at most a year.")
+		return model.UserError("A silence can last at most one year.")
 	}
 	fleet, err := h.Fleet(ctx, "")
 	if err != nil {

@@ -88,10 +88,10 @@ func (h *History) Share(ctx context.Context, log *slog.Logger) {
 		_, down := h.db.Down()
 		if down && !wasDown {
 			_, cause := h.db.Now(ctx)
-			log.Error("The database does not answer; records are uploaded when it is back", "error", cause)
+			log.Error("The database is unavailable; records will be uploaded when it is back", "error", cause)
 			h.Changes.count()
 		} else if wasDown && !down {
-			log.Info("The database answers again")
+			log.Info("The database is available again")
 		}
 		wasDown = down
 	}

@@ -41,9 +41,9 @@ func (s *Store) command(ctx context.Context, name string, words []string) (strin
 	err := cmd.Run()
 	switch {
 	case ctx.Err() != nil:
-		return "", fmt.Errorf("%s takes longer than %s", words[0], commandWithin)
+		return "", fmt.Errorf("%s timed out after %s", words[0], commandWithin)
 	case out.over:
-		return "", fmt.Errorf("%s prints more than %d bytes", words[0], Max)
+		return "", fmt.Errorf("%s printed more than %d bytes", words[0], Max)
 	case err != nil:
 		text, _, _ := strings.Cut(strings.TrimSpace(string(errs.text)), "\n")
 		return "", fmt.Errorf("%s: %s (%w)", words[0], text, err)

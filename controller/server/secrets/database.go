@@ -74,7 +74,7 @@ func Unpack(ctx context.Context, export *store.DB, dir string) error {
 	}
 	s := &Sealed{dir: dir, path: filepath.Join(dir, SealedName)}
 	if current, err := s.load(); err == nil && !bytes.Equal(current, body) {
-		return errors.New(s.path + " has other secrets than the export; move it away first")
+		return errors.New(s.path + " contains different secrets than the export; move it elsewhere first")
 	}
 	if err := s.put(s.path, body); err != nil {
 		return err

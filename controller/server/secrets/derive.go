@@ -18,7 +18,7 @@ func (s *Sealed) Derive(purpose string) ([]byte, error) {
 		}
 	}
 	if err != nil {
-		return nil, fmt.Errorf("reading the seal key: %w", err)
+		return nil, fmt.Errorf("reading the encryption key: %w", err)
 	}
 	return hkdf.Key(sha256.New, []byte(key.String()), nil, purpose, sha256.Size)
 }

@@ -27,15 +27,15 @@ func readPrivate(path string) ([]byte, error) {
 	case err != nil:
 		return nil, err
 	case !st.Mode().IsRegular():
-		return nil, fmt.Errorf("%s is no regular file", path)
+		return nil, fmt.Errorf("%s is not a regular file", path)
 	case st.Mode().Perm()&0o077 != 0 && !strings.HasPrefix(path, credentials):
-		return nil, fmt.Errorf("%s can be read by others: chmod 600 %s", path, path)
+		return nil, fmt.Errorf("%s is readable by other users; run chmod 600 %s", path, path)
 	case st.Mode().Perm()&0o100 != 0:
-		return nil, fmt.Errorf("%s is a program: name it as command, not as file", path)
+		return nil, fmt.Errorf("%s is executable; configure it with command instead of file", path)
 	}
 	b, err := io.ReadAll(io.LimitReader(f, Max+1))
 	if err == nil && len(b) > Max {
-		err = errors.New(path + " is too long for a secret")
+		err = errors.New(path + " is too large for a secret")
 	}
 	return b, err
 }

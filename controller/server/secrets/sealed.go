@@ -83,7 +83,7 @@ func (s *Sealed) open() (all map[string]Entry, encrypted []byte, err error) {
 		return map[string]Entry{}, nil, nil
 	}
 	if err != nil {
-		return nil, nil, fmt.Errorf("opening the sealed secrets: %w", err)
+		return nil, nil, fmt.Errorf("decrypting the stored secrets: %w", err)
 	}
 	all, err = s.decrypt(encrypted)
 	return all, encrypted, err
@@ -93,11 +93,11 @@ func (s *Sealed) decrypt(b []byte) (map[string]Entry, error) {
 	out := map[string]Entry{}
 	key, err := s.identity()
 	if err != nil {
-		return nil, fmt.Errorf("opening the sealed secrets: %w", err)
+		return nil, fmt.Errorf("decrypting the stored secrets: %w", err)
 	}
 	r, err := age.Decrypt(bytes.NewReader(b), key)
 	if errors.Is(err, age.ErrIncorrectIdentity) {
-		return nil, fmt.Errorf("the key in %s does not open the sealed secrets", s.key)
+		return nil, fmt.Errorf("the key in %s cannot decrypt the stored secrets", s.key)
 	}
 	if err == nil {
 		b, err = io.ReadAll(io.LimitReader(r, maxSealed))
@@ -106,7 +106,7 @@ func (s *Sealed) decrypt(b []byte) (map[string]Entry, error) {
 		err = json.Unmarshal(b, &out)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("the sealed secrets are damaged: %w", err)
+		return nil, fmt.Errorf("the stored secrets are damaged: %w", err)
 	}
 	return out, nil
 }
@@ -130,7 +130,7 @@ func (s *Sealed) Change(do func(all map[string]Entry) error) error {
 		key, err = s.newKey()
 	}
 	if err != nil {
-		return fmt.Errorf("sealing secrets: %w", err)
+		return fmt.Errorf("encrypting secrets: %w", err)
 	}
 	return s.write(&encrypted, all, key.Recipient())
 }
@@ -149,10 +149,10 @@ func (s *Sealed) Rekey() error {
 	}
 	old, err := s.identity()
 	if errors.Is(err, fs.ErrNotExist) {
-		return errors.New("no secret was sealed yet, so that there is no key")
+		return errors.New("there is no encryption key yet, because no secret has been stored")
 	}
 	if err != nil {
-		return fmt.Errorf("changing the key of secrets: %w", err)
+		return fmt.Errorf("changing the encryption key: %w", err)
 	}
 	if err := unix.Access(filepath.Dir(s.key), unix.W_OK); err != nil {
 		return fmt.Errorf("%s cannot be replaced here: %w", s.key, err)
@@ -165,7 +165,7 @@ func (s *Sealed) Rekey() error {
 		err = s.writeKey(key)
 	}
 	if err != nil {
-		return fmt.Errorf("changing the key of secrets: %w", err)
+		return fmt.Errorf("changing the encryption key: %w", err)
 	}
 	return s.write(&encrypted, all, key.Recipient())
 }
@@ -186,7 +186,7 @@ func (s *Sealed) lock() (unlock func(), err error) {
 func (s *Sealed) write(encrypted *[]byte, all map[string]Entry, to ...age.Recipient) error {
 	text, err := json.Marshal(all)
 	if err == nil && len(text) > maxSealed {
-		err = fmt.Errorf("they are longer than %d MB together", maxSealed>>20)
+		err = fmt.Errorf("their total size exceeds %d MB", maxSealed>>20)
 	}
 	var sealed bytes.Buffer
 	var w io.WriteCloser
@@ -204,7 +204,7 @@ func (s *Sealed) write(encrypted *[]byte, all map[string]Entry, to ...age.Recipi
 		*encrypted = sealed.Bytes()
 	}
 	if err != nil {
-		return fmt.Errorf("sealing secrets: %w", err)
+		return fmt.Errorf("encrypting secrets: %w", err)
 	}
 	return nil
 }
@@ -227,12 +227,12 @@ func (s *Sealed) identity() (*age.X25519Identity, error) {
 		if line = strings.TrimSpace(line); line != "" && line[0] != '#' {
 			key, err := age.ParseX25519Identity(line)
 			if err != nil {
-				return nil, errors.New(s.key + " has no key of age") // its own text may show the line
+				return nil, errors.New(s.key + " contains no age key") // its own text may show the line
 			}
 			return key, nil
 		}
 	}
-	return nil, errors.New(s.key + " has no key")
+	return nil, errors.New(s.key + " contains no key")
 }
 
 func (s *Sealed) newKey() (*age.X25519Identity, error) {

@@ -120,7 +120,7 @@ func (s *Store) text(ctx context.Context, name string, from settings.Secret) (st
 		text, err = s.command(ctx, name, from.Command)
 	default:
 		if text = s.variable(from.Variable); text == "" {
-			err = fmt.Errorf("the environment of the server has no %s", from.Variable)
+			err = fmt.Errorf("%s is not set in the server's environment", from.Variable)
 		}
 	}
 	if asText(text) == "" && err == nil {

@@ -57,8 +57,8 @@ func TestRead(t *testing.T) {
 		t.Errorf("within a minute the command ran %d times, %v", len(b)/2, err)
 	}
 	for name, want := range map[string]string{
-		"open": "can be read by others", "program": "name it as command", "empty": "it is empty", "long": "too long", "gone": "no such file", "directory": "no regular file",
-		"fails": "sh: a reason (exit status 3)", "endless": "prints more than", "unset": "has no UNSET",
+		"open": "is readable by other users", "program": "configure it with command", "empty": "it is empty", "long": "too long", "gone": "no such file", "directory": "not a regular file",
+		"fails": "sh: a reason (exit status 3)", "endless": "printed more than", "unset": "UNSET is not set",
 	} {
 		begun := time.Now()
 		if text, err := s.Read(t.Context(), "infra", name); err == nil || !strings.Contains(err.Error(), want) || text != "" {
@@ -81,7 +81,7 @@ func TestSealed(t *testing.T) {
 	if all, err := s.All(); err != nil || len(all) != 0 {
 		t.Fatalf("at first: %v, %v", all, err)
 	}
-	if err := s.Rekey(); err == nil || !strings.Contains(err.Error(), "there is no key") {
+	if err := s.Rekey(); err == nil || !strings.Contains(err.Error(), "there is no encryption key") {
 		t.Errorf("a new key for nothing: %v", err)
 	}
 	const text = "walnut-cabinet-17"
@@ -116,11 +116,11 @@ func TestSealed(t *testing.T) {
 		t.Errorf("the key is the old one, %v", err)
 	}
 	write(t, s.Key(), string(old), 0o600)
-	if _, err := store.Read(t.Context(), "infra", "deploy"); err == nil || !strings.Contains(err.Error(), "does not open") {
+	if _, err := store.Read(t.Context(), "infra", "deploy"); err == nil || !strings.Contains(err.Error(), "cannot decrypt") {
 		t.Errorf("with the old key: %v", err)
 	}
 	write(t, s.Key(), string(fresh), 0o644)
-	if _, err := store.Read(t.Context(), "infra", "deploy"); err == nil || !strings.Contains(err.Error(), "can be read by others") {
+	if _, err := store.Read(t.Context(), "infra", "deploy"); err == nil || !strings.Contains(err.Error(), "is readable by other users") {
 		t.Errorf("with a key that others can read: %v", err)
 	}
 	if err := os.Remove(s.Key()); err != nil {

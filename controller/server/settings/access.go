@@ -109,11 +109,11 @@ func (s *Settings) NotIsolated(name string) string {
 	}
 	const intro = "Access does not isolate the project "
 	if p.User == "" {
-		return intro + name + ": it has no user of its own, so whoever can commit to it can read and change everything on the server."
+		return intro + name + ": it has no dedicated user, so anyone who can commit to it can read and change everything on the server."
 	}
 	for other, o := range s.Projects {
 		if other != name && (o.User == "" || o.User == p.User) {
-			return intro + name + ": another project runs as the same user or as the server's, so whoever can commit to that one can read this one."
+			return intro + name + ": another project runs as the same user or as the server's user, so anyone who can commit to that project can read this one."
 		}
 	}
 	return ""

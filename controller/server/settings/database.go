@@ -14,15 +14,15 @@ import (
 func (s *Settings) checkDatabase() error {
 	if s.Database == "" {
 		if s.DatabaseSecret != "" {
-			return errors.New("database_secret is the password of PostgreSQL, but database names none")
+			return errors.New("database_secret requires database")
 		}
 		return nil
 	}
 	if !isDatabaseURL(s.Database) {
-		return errors.New("database takes a URL such as postgres://volant@db.example.com/volant; special characters in it must be percent-encoded")
+		return errors.New("database must be a URL such as postgres://volant@db.example.com/volant; special characters in it must be percent-encoded")
 	}
 	if _, ok := s.Secrets[s.DatabaseSecret]; s.DatabaseSecret != "" && !ok {
-		return errors.New("database_secret takes the name of an entry of secrets, not the password itself")
+		return errors.New("database_secret must be the name of an entry under secrets, not the password itself")
 	}
 	return nil
 }

@@ -21,7 +21,7 @@ func TestLDAP(t *testing.T) {
 		"ldap: {url: 'ldaps://a/dc=example'}":                      "expected ldaps://",
 		"ldap: {user_base: people}":                                "not a distinguished name",
 		valid + "  user_filter: uid=a":                             "server.yml:6:",
-		valid + "  user_filter: (uid={name})":                      "takes no placeholder",
+		valid + "  user_filter: (uid={name})":                      "cannot contain a placeholder",
 		valid + "  name_attribute: uid)(a":                         "not the name of an attribute",
 		valid + "  group_filter: (member={dn})":                    "requires ldap.group_base",
 		valid + "  group_base: dc=example\n  group_filter: (cn=*)": "must contain {dn} or {name}",

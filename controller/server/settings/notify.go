@@ -58,29 +58,29 @@ func (s *Settings) checkNotify() error {
 			return fmt.Errorf("notify: %q %s", name, fmt.Sprintf(format, args...))
 		}
 		if len(n.Mail) == 0 && n.Webhook == nil {
-			return wrong("takes mail, webhook or both")
+			return wrong("requires mail, webhook or both")
 		}
 		for _, to := range n.Mail {
 			if a, err := mail.ParseAddress(to); err != nil || a.Address != to {
-				return wrong("has %q, which is no address of mail such as ops@example.com", to)
+				return wrong("has the invalid email address %q; expected one such as ops@example.com", to)
 			}
 			mails = true
 		}
 		for _, o := range n.On {
 			if !slices.Contains(Outcomes, o) {
-				return wrong("is told on %q, which is none of %s", o, strings.Join(Outcomes, ", "))
+				return wrong("has the unknown outcome %q under on; use one of %s", o, strings.Join(Outcomes, ", "))
 			}
 		}
 		if w := n.Webhook; w != nil {
 			if (w.URL == "") == (w.Secret == "") {
-				return wrong("has a webhook that takes either url or secret")
+				return wrong("requires exactly one of webhook.url and webhook.secret")
 			}
 			if err := CheckWebhook(w.URL); w.URL != "" && err != nil {
-				return wrong("has a webhook: %s", err)
+				return wrong("has an invalid webhook: %s", err)
 			}
 			for header := range w.Headers {
 				if !headerForm.MatchString(header) {
-					return wrong("has a webhook with %q, which is no name of a header", header)
+					return wrong("has the invalid webhook header name %q", header)
 				}
 			}
 		}
@@ -89,20 +89,20 @@ func (s *Settings) checkNotify() error {
 		return nil
 	}
 	if s.SMTP == nil {
-		return fmt.Errorf("smtp: no server is named that takes mail")
+		return fmt.Errorf("smtp.server is required to send mail")
 	}
 	host, port, err := net.SplitHostPort(s.SMTP.Server)
 	if err != nil || host == "" || port == "" {
-		return fmt.Errorf("smtp.server: %q is no server with its port, such as mail.example.com:587", s.SMTP.Server)
+		return fmt.Errorf("smtp.server: %q is not a host and port, such as mail.example.com:587", s.SMTP.Server)
 	}
 	if a, err := mail.ParseAddress(s.SMTP.From); err != nil || a.Address != s.SMTP.From {
-		return fmt.Errorf("smtp.from: %q is no address of mail such as volant@example.com", s.SMTP.From)
+		return fmt.Errorf("smtp.from: %q is not an email address, such as volant@example.com", s.SMTP.From)
 	}
 	if !slices.Contains([]string{"", "starttls", "tls", "none"}, s.SMTP.TLS) {
-		return fmt.Errorf("smtp.tls: %q is none of starttls, tls, none", s.SMTP.TLS)
+		return fmt.Errorf("smtp.tls: %q is not one of starttls, tls, none", s.SMTP.TLS)
 	}
 	if (s.SMTP.User == "") != (s.SMTP.PasswordFile == "") {
-		return fmt.Errorf("smtp: user and password_file go together")
+		return fmt.Errorf("smtp.user and smtp.password_file must be set together")
 	}
 	return nil
 }
@@ -111,7 +111,7 @@ func (s *Settings) checkNotify() error {
 func CheckWebhook(address string) error {
 	u, err := url.Parse(address)
 	if err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Host == "" {
-		return fmt.Errorf("its address does not begin with https:// and a server")
+		return fmt.Errorf("the URL must start with https:// and a host name")
 	}
 	return nil
 }

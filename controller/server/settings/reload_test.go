@@ -56,7 +56,7 @@ projects: {p: {path: /p, access: {run: ops}}}
 		t.Errorf("expected a comment to change nothing, got %q, %q, %v", changed, restart, err)
 	}
 	changed, restart, err := parsed(t, text).Reloaded(parsed(t, strings.NewReplacer("ana", "ben", "run:", "view:", "/8", "/9", "viewer", "operator").Replace(text)))
-	if !slices.Equal(changed, []string{"projects", "teams"}) || !slices.Equal(restart, []string{"proxies", "ldap"}) || err != nil {
+	if !slices.Equal(changed, []string{"projects", "teams"}) || !slices.Equal(restart, []string{"trusted_proxies", "ldap"}) || err != nil {
 		t.Errorf("expected all four keys to differ, got %q, %q, %v", changed, restart, err)
 	}
 }

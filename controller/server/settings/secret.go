@@ -27,7 +27,7 @@ var secretForm = lazyregexp.New(`^[A-Za-z0-9_][A-Za-z0-9_.-]{0,99}$`)
 // CheckSecretName refuses a name that no secret can have.
 func CheckSecretName(name string) error {
 	if !secretForm.MatchString(name) {
-		return fmt.Errorf("%q cannot be the name of a secret, which has letters, digits, dots, - and _", name)
+		return fmt.Errorf("invalid secret name %q: use letters, digits, dots, - and _", name)
 	}
 	return nil
 }
@@ -44,7 +44,7 @@ func (s *Settings) checkSecrets() error {
 			}
 		}
 		if sources != 1 || len(secret.Command) > 0 && secret.Command[0] == "" {
-			return fmt.Errorf("secrets: %q takes one of file, command and variable", name)
+			return fmt.Errorf("secrets: %q requires exactly one of file, command and variable", name)
 		}
 		if err := s.CheckProjects(name, secret.Projects); err != nil {
 			return fmt.Errorf("secrets: %w", err)
@@ -57,7 +57,7 @@ func (s *Settings) checkSecrets() error {
 func (s *Settings) CheckProjects(secret string, projects []string) error {
 	for _, project := range projects {
 		if _, ok := s.Projects[project]; !ok {
-			return fmt.Errorf("%q is for a project %q, which there is not", secret, project)
+			return fmt.Errorf("%q refers to the unknown project %q", secret, project)
 		}
 	}
 	return nil

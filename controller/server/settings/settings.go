@@ -139,11 +139,11 @@ func ReadFile(dir string) ([]byte, error) {
 		return nil, nil
 	}
 	if err == nil && (!st.Mode().IsRegular() || st.Size() > maxSize) {
-		return nil, errors.New(path + " is no file of a sensible size")
+		return nil, errors.New(path + " is not a regular file or is too large")
 	}
 	text, err := os.ReadFile(path)
 	if err != nil {
-		return nil, fmt.Errorf("reading the settings of the server: %w", err)
+		return nil, fmt.Errorf("reading the server settings: %w", err)
 	}
 	return text, nil
 }
@@ -195,19 +195,19 @@ func Keys() []string { return yamlfile.Keys(reflect.TypeFor[Settings]()) }
 // Check refuses settings that do not go together.
 func (s *Settings) Check() error {
 	if (s.TLS.Certificate == "") != (s.TLS.Key == "") {
-		return errors.New("TLS takes two files: a certificate and its key")
+		return errors.New("TLS requires both a certificate and a key")
 	}
 	if s.OIDC != nil {
 		if err := s.OIDC.Check(); err != nil {
 			return err
 		}
 		if len(s.OIDC.Groups) == 0 && len(s.Policy().Restricted) == 0 { // with access, teams let members in
-			return errors.New("oidc.groups is missing: without it nobody has a role")
+			return errors.New("oidc.groups is missing, so no user would have a role")
 		}
 	}
 	for name, p := range s.Projects {
 		if (p.Path == "") == (p.Git == "") || strings.ContainsAny(name, "/\\") || name == "" {
-			return fmt.Errorf("projects: %q takes either path or git, and a name without a slash", name)
+			return fmt.Errorf("projects: %q requires exactly one of path and git, and a name without slashes", name)
 		}
 		if err := p.checkRepository(); err != nil {
 			return fmt.Errorf("projects: %q: %w", name, err)
@@ -219,7 +219,7 @@ func (s *Settings) Check() error {
 			return fmt.Errorf("projects: %q: username requires token, and must be one line", name)
 		}
 		if strings.Trim(name, ".") == "" || strings.ContainsFunc(name, unicode.IsControl) || len(name) > 100 { // it is part of addresses and the name of a folder
-			return fmt.Errorf("projects: %q is no name for a project", name)
+			return fmt.Errorf("projects: %q is not a valid project name", name)
 		}
 	}
 	if err := s.checkSecrets(); err != nil {
@@ -232,13 +232,13 @@ func (s *Settings) Check() error {
 		return err
 	}
 	if (s.Relay.Listen == "") != (s.Relay.Address == "") {
-		return errors.New("relay takes both: listen, such as 0.0.0.0:8441, and address, such as relay.example.com:8441")
+		return errors.New("relay requires both listen, such as 0.0.0.0:8441, and address, such as relay.example.com:8441")
 	}
 	if s.Relay.Address != "" && !relayAddress.MatchString(s.Relay.Address) {
-		return fmt.Errorf("relay.address: %q is no host with a port, such as relay.example.com:8441", s.Relay.Address)
+		return fmt.Errorf("relay.address: %q is not a host and port, such as relay.example.com:8441", s.Relay.Address)
 	}
 	if a := s.Relay.PeerAddress; a != "" && (s.Relay.Listen == "" || !relayAddress.MatchString(a)) {
-		return fmt.Errorf("relay.peer_address: %q takes relay.listen, and is a host with a port, such as 10.0.0.5:8441", a)
+		return fmt.Errorf("relay.peer_address: %q requires relay.listen and must be a host and port, such as 10.0.0.5:8441", a)
 	}
 	if s.RunsAtOnce < 1 {
 		return errors.New("max_concurrent_runs must be at least 1")
@@ -248,7 +248,7 @@ func (s *Settings) Check() error {
 	}
 	u, err := url.Parse(s.URL)
 	if err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Host == "" || u.RawQuery != "" {
-		return fmt.Errorf("url: %q is not the address of a server, such as https://volant.example.com", s.URL)
+		return fmt.Errorf("url: %q is not a server URL, such as https://volant.example.com", s.URL)
 	}
 	return s.checkBasePath(u)
 }

@@ -51,7 +51,7 @@ func unavailable(cause error) error {
 		return refusedError(cause.Error())
 	}
 	if answer, ok := errors.AsType[*pgconn.PgError](cause); ok {
-		return refusedError("PostgreSQL says: " + answer.Message)
+		return refusedError("PostgreSQL error: " + answer.Message)
 	}
 	return fmt.Errorf("%w: %s", ErrUnavailable, strings.TrimSpace(cause.Error()))
 }

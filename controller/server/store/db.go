@@ -16,7 +16,7 @@ import (
 )
 
 // ErrUnavailable says that PostgreSQL does not answer. The store reconnects by itself.
-var ErrUnavailable = errors.New("the database does not answer")
+var ErrUnavailable = errors.New("the database is unavailable")
 
 // DB is an open database.
 type DB struct {

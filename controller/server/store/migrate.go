@@ -79,7 +79,7 @@ func migrate(ctx context.Context, db *sql.DB, engine goose.Dialect, words *strin
 		return compatible(ctx, db, have, latest)
 	}
 	if _, err := p.Up(ctx); err != nil {
-		return fmt.Errorf("bringing its tables up to date: %w", err)
+		return fmt.Errorf("migrating its schema: %w", err)
 	}
 	return nil
 }
@@ -91,7 +91,7 @@ func compatible(ctx context.Context, db *sql.DB, have, latest int64) error {
 		return fmt.Errorf("reading its version: %w", err)
 	}
 	if latest < oldest {
-		return fmt.Errorf("it is of a later release: its tables have version %d and need a program that knows version %d, but this one knows %d", have, oldest, latest)
+		return fmt.Errorf("it belongs to a newer release: its schema has version %d and requires support for version %d, but this release supports %d", have, oldest, latest)
 	}
 	return nil
 }

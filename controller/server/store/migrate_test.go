@@ -29,11 +29,11 @@ func TestLaterRelease(t *testing.T) {
 		restarted, err := open()
 		must(t, err)
 		must(t, exec(t, restarted, insert, 3))
-		if err := store.Transfer(t.Context(), running, restarted, nil); err == nil || !strings.Contains(err.Error(), "later release") {
+		if err := store.Transfer(t.Context(), running, restarted, nil); err == nil || !strings.Contains(err.Error(), "newer release") {
 			t.Errorf("an export that would lack a column: %v", err)
 		}
 		must(t, errors.Join(exec(t, running, "UPDATE compatibility SET oldest = 9999"), running.Close(), restarted.Close()))
-		if _, err := open(); err == nil || !strings.Contains(err.Error(), "later release") {
+		if _, err := open(); err == nil || !strings.Contains(err.Error(), "newer release") {
 			t.Errorf("after a migration that is not compatible: %v", err)
 		}
 	}

@@ -30,7 +30,7 @@ func (d *DB) Salvage(ctx context.Context, path string) (saved []Salvaged, err er
 	defer from.Close() //nolint:errcheck // a copy that is only read
 	have, err := versionOf(ctx, from)
 	if err == nil && have > version {
-		return nil, fmt.Errorf("the database is of a later release, which has to repair it: its tables have version %d, not %d", have, version)
+		return nil, fmt.Errorf("the database belongs to a newer release, which must repair it: its schema has version %d, not %d", have, version)
 	}
 	_, listErr := queryStrings(ctx, from, "SELECT name FROM sqlite_schema")
 	older := err == nil && listErr == nil && have < version

@@ -19,7 +19,7 @@ func (d *DB) ReplaceSealedSecrets(ctx context.Context, before, body []byte) erro
 		case err != nil:
 			return err
 		case !bytes.Equal(current, before):
-			return errors.New("they were changed on another server meanwhile; try again")
+			return errors.New("they were changed concurrently on another server; try again")
 		case body == nil:
 			return tx.execute(ctx, "DELETE FROM sealed_secrets")
 		}

@@ -30,7 +30,7 @@ func Transfer(ctx context.Context, from, to *DB, prepare func() error) error {
 		return err
 	}
 	if have != version {
-		return fmt.Errorf("the data is of a later release, so this one would leave some out: its tables have version %d, not %d", have, version)
+		return fmt.Errorf("the data is from a newer release and cannot be copied completely: its schema has version %d, not %d", have, version)
 	}
 	target := to.write
 	if to.pg != nil {

@@ -83,7 +83,7 @@ func (f *File) Read(text []byte, into any) {
 	if err := yaml.Unmarshal(text, &doc); err != nil {
 		var at *yaml.LoadError
 		if line, column := unreadable(text); line > 0 {
-			f.Wrong(line, column, "The file cannot be read: this is no text in UTF-8.")
+			f.Wrong(line, column, "The file cannot be read: it is not valid UTF-8 text.")
 		} else if errors.As(err, &at) && at.Message != "" {
 			f.Wrong(at.Mark.Line, at.Mark.Column, "The file cannot be read: %s", at.Message)
 		} else {
@@ -92,7 +92,7 @@ func (f *File) Read(text []byte, into any) {
 		return
 	}
 	if line := secondDocument(text); line > 0 {
-		f.Wrong(line, 1, "The file has a second document here, which nobody would read.")
+		f.Wrong(line, 1, "The file contains a second YAML document. Only one is allowed.")
 	}
 	if len(doc.Content) > 0 && doc.Content[0].ShortTag() != "!!null" { // not comments alone
 		f.ReadNode(doc.Content[0], into, "")
@@ -161,7 +161,7 @@ func (f *File) read(n *yaml.Node, into reflect.Value, name string) {
 		return
 	case encoding.TextUnmarshaler:
 		if n.Kind != yaml.ScalarNode {
-			f.wrong(n, "%s takes a single value.", name)
+			f.wrong(n, "%s must be a single value.", name)
 		} else if err := v.UnmarshalText([]byte(n.Value)); err != nil {
 			f.wrong(n, "%s: %s.", name, err)
 		}
@@ -188,18 +188,18 @@ func (f *File) read(n *yaml.Node, into reflect.Value, name string) {
 		into.Set(list)
 	default:
 		if n.Decode(into.Addr().Interface()) != nil || into.Kind() == reflect.String && n.Kind != yaml.ScalarNode {
-			f.wrong(n, "%s takes %s.", name, kinds[into.Kind()])
+			f.wrong(n, "%s must be %s.", name, kinds[into.Kind()])
 		}
 	}
 }
 
 // kinds say what a key takes.
-var kinds = map[reflect.Kind]string{reflect.String: "a text", reflect.Bool: "true or false", reflect.Int: "a number", reflect.Float64: "a number", reflect.Interface: "a value"}
+var kinds = map[reflect.Kind]string{reflect.String: "a string", reflect.Bool: "true or false", reflect.Int: "a number", reflect.Float64: "a number", reflect.Interface: "a value"}
 
 // keys gives each key of a mapping once.
 func (f *File) keys(n *yaml.Node, name string, do func(key, v *yaml.Node, full string)) {
 	if n.Kind != yaml.MappingNode {
-		f.wrong(n, "%s takes lines of the form key: value.", cmp.Or(name, "The file"))
+		f.wrong(n, "%s must be a mapping (key: value).", cmp.Or(name, "The file"))
 		return
 	}
 	seen := map[string]bool{}
@@ -207,7 +207,7 @@ func (f *File) keys(n *yaml.Node, name string, do func(key, v *yaml.Node, full s
 		key, v := n.Content[i], n.Content[i+1]
 		full := strings.TrimPrefix(name+"."+key.Value, ".")
 		if seen[key.Value] {
-			f.wrong(key, "%s is there twice.", full)
+			f.wrong(key, "%s is defined twice.", full)
 			continue
 		}
 		seen[key.Value] = true

@@ -22,7 +22,7 @@ func (d *Duration) UnmarshalText(text []byte) error {
 	n, unit, err := Number(string(text))
 	times := map[string]time.Duration{"d": day, "h": time.Hour, "m": time.Minute, "s": time.Second}[unit]
 	if err != nil || times == 0 || n > float64(longest/times) {
-		return fmt.Errorf("%q is not a time span, such as 90d or 36h", text)
+		return fmt.Errorf("%q is not a duration, such as 90d or 36h", text)
 	}
 	*d = Duration(n * float64(times))
 	return nil

@@ -70,7 +70,7 @@ func (c *Config) Check() error {
 	case c.UserBase == "":
 		return errors.New("ldap.user_base is required")
 	case c.UserFilter.hasPlaceholder():
-		return errors.New("ldap.user_filter takes no placeholder: the login name is matched against ldap.name_attribute")
+		return errors.New("ldap.user_filter cannot contain a placeholder: the login name is matched against ldap.name_attribute")
 	case c.GroupFilter != "" && c.GroupBase == "":
 		return errors.New("ldap.group_filter requires ldap.group_base")
 	case c.GroupFilter != "" && !c.GroupFilter.hasPlaceholder():
