@@ -312,7 +312,7 @@ func TestSecondPerson(t *testing.T) {
 	}
 	f.join("ben", link)
 	at, _ := f.post("ana", "/jobs/infra/guarded", url.Values{"what": {"run"}})
-	if _, body := f.post("ana", at+"/approve", nil); !strings.Contains(body, "second person") {
+	if _, body := f.post("ana", at+"/approve", nil); !strings.Contains(body, "approve your own request") {
 		t.Errorf("her own run:\n%s", body)
 	}
 	if _, body := f.get("ana", at); !strings.Contains(body, "waits for a second person") {

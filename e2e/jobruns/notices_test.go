@@ -60,14 +60,14 @@ func TestNotices(t *testing.T) {
 		t.Fatal(err)
 	}
 	run("site")
-	wait("infra/site works again")
+	wait("infra/site has recovered")
 	at := run("slow")
 	f.during(at, "Take a while")
 	f.post("ana", at+"/cancel", nil)
 	f.until(at, "interrupted")
 	run("endless")
 	wait("infra/endless failed: The server ended it: timed out after 1s.")
-	if _, page := f.get("ana", "/notices"); strings.Count(page, "to ops by webhook") != 3 || !strings.Contains(page, "infra/site works again") {
+	if _, page := f.get("ana", "/notices"); strings.Count(page, "to ops by webhook") != 3 || !strings.Contains(page, "infra/site has recovered") {
 		t.Errorf("the page:\n%s", page)
 	}
 }

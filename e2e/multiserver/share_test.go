@@ -65,7 +65,7 @@ func TestShare(t *testing.T) {
 		t.Error("its key or its voucher still opens the host")
 	}
 	s.Ends(b.Ask("site"), "changed")
-	if list := b.Serve("servers"); !regexp.MustCompile(a.id + ` +shut out`).MatchString(list) {
+	if list := b.Serve("servers"); !regexp.MustCompile(a.id + ` +evicted`).MatchString(list) {
 		t.Errorf("the list:\n%s", list)
 	}
 }

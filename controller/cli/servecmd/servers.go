@@ -63,6 +63,8 @@ func (c *serversCommand) list(ctx context.Context) error {
 	for _, s := range list {
 		if !c.db.Shared() && !datadir.InUse(c.dataDir) { // it sends no heartbeats
 			s.State = "down"
+		} else if s.State == "shut out" { // the value of /api/v1
+			s.State = "evicted"
 		}
 		_, _ = fmt.Fprintf(w, "%s\t%s\t%s\t%d/%d\t%d\t%s\t%s\n", s.Name, s.ID, s.State, s.Runs, s.Slots, s.Hosts, s.Release, cmp.Or(s.KeyID, "-"))
 	}

@@ -128,7 +128,7 @@ func TestRefused(t *testing.T) {
 		`{"meta": {}, "templates": {}}`:  "templates is not a list",
 		`{"meta": [], "templates": []}`:  "meta is not an object",
 		`{"meta": {}, "templates": [7]}`: "templates[0] is not an object",
-		`{"meta": {}, "templates": [{"name": ["x"], "playbook": "a.yml"}]}`:                              "templates[0].name is not a text",
+		`{"meta": {}, "templates": [{"name": ["x"], "playbook": "a.yml"}]}`:                              "templates[0].name is not a string",
 		`{"meta": {}, "templates": [{"name": "x", "playbook": "a.yml", "survey_vars": "no"}]}`:           "templates[0].survey_vars is not a list",
 		`{"job_templates": [{"name": "x", "forks": -1, "playbook": "a.yml", "project": {"name": "p"}}]}`: "job_templates[0].forks is not a number",
 		`{"job_templates": [{}` + strings.Repeat(",{}", maxJobs) + "]}":                                  "more than 5000 jobs",

@@ -14,13 +14,13 @@ func TestRules(t *testing.T) {
 	for rule, want := range map[string]string{
 		"FREQ=DAILY;INTERVAL=1":                                   "30 3 * * *",
 		"FREQ=DAILY;INTERVAL=1;BYDAY=MO,TU":                       "30 3 * * mon,tue",
-		"FREQ=DAILY;INTERVAL=3":                                   "!every 3 days",
+		"FREQ=DAILY;INTERVAL=3":                                   "!interval of 3 days",
 		"FREQ=WEEKLY;INTERVAL=1":                                  "30 3 * * mon",
 		"FREQ=WEEKLY;INTERVAL=1;BYDAY=SA,SU;WKST=MO":              "30 3 * * sat,sun",
-		"FREQ=WEEKLY;INTERVAL=2":                                  "!every 2 weeks",
+		"FREQ=WEEKLY;INTERVAL=2":                                  "!interval of 2 weeks",
 		"FREQ=MONTHLY;INTERVAL=1":                                 "30 3 15 * *",
 		"FREQ=MONTHLY;INTERVAL=3;BYMONTHDAY=1":                    "30 3 1 */3 *",
-		"FREQ=MONTHLY;INTERVAL=5;BYMONTHDAY=1":                    "!every 5 months",
+		"FREQ=MONTHLY;INTERVAL=5;BYMONTHDAY=1":                    "!interval of 5 months",
 		"FREQ=MONTHLY;INTERVAL=1;BYMONTHDAY=-1":                   "30 3 L * *",
 		"FREQ=MONTHLY;INTERVAL=1;BYSETPOS=-1;BYDAY=FR":            "30 3 * * fri#L",
 		"FREQ=MONTHLY;INTERVAL=1;BYDAY=2TU":                       "30 3 * * tue#2",
@@ -76,7 +76,7 @@ func TestRules(t *testing.T) {
 		}
 	}
 	for text, want := range map[string]string{
-		"": "cannot be read", "DTSTART:20240101T000000Z": "cannot be read", "RRULE:FREQ=DAILY": "cannot be read", "DTSTART;TZID=Mars/Base:20240101T000000 RRULE:FREQ=DAILY": "time zone",
+		"": "cannot be parsed", "DTSTART:20240101T000000Z": "cannot be parsed", "RRULE:FREQ=DAILY": "cannot be parsed", "DTSTART;TZID=Mars/Base:20240101T000000 RRULE:FREQ=DAILY": "time zone",
 		"DTSTART:20300101T000000Z RRULE:FREQ=DAILY": "does not start until 2030-01-01",
 	} {
 		if _, why := fromRules(text, today); !strings.Contains(why, want) {

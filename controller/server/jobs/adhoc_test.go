@@ -39,7 +39,7 @@ func TestNeeds(t *testing.T) {
 		}
 	}
 	for text, want := range map[string]string{
-		"jobs: {site: {playbook: site.yml}}\nrequirements: [gone.yml]\n":    "volant.yml:2:16: The file gone.yml under requirements does not exist.",
+		"jobs: {site: {playbook: site.yml}}\nrequirements: [gone.yml]\n":    "volant.yml:2:16: The requirements file gone.yml does not exist.",
 		"adhoc: {playbook: site.yml}\n":                                     "volant.yml:1:9: Unknown key adhoc.playbook",
 		"adhoc: {}\njobs: {adhoc: {playbook: site.yml}}\n":                  "The job name adhoc is reserved",
 		"adhoc: {inventory: gone}\n":                                        "The inventory gone of the job adhoc does not exist.",

@@ -44,7 +44,7 @@ func TestEnvErrorsAreReportedOnceWithTheirLine(t *testing.T) {
 		`A: "a\0"`:                     "NUL",
 		"A: !vault $ANSIBLE_VAULT;1.1": "would not be decrypted",
 		"A: {secrt: b}":                "Unknown key defaults.env.A.secrt",
-		"A: [b]":                       "defaults.env.A takes",
+		"A: [b]":                       "defaults.env.A must be a mapping",
 	} {
 		_, errs := parseEnv(t, "defaults:\n  env:\n    "+entry+"\njobs: {a: {playbook: a.yml}, b: {playbook: a.yml}}\n")
 		if len(errs) != 1 || !strings.Contains(Line(errs[0]), want) || !strings.Contains(Line(errs[0]), ":3:") {

@@ -95,7 +95,7 @@ func TestMistakes(t *testing.T) {
 		"jobs:\n  a: {playbook: site.yml, description: caf\xe9}":              "2:43: The file cannot be read: it is not valid UTF-8 text",
 		"jobs:\n  a: {playbook: site.yml}\n\x00":                              "3:1: The file cannot be read",
 		"jobs:\n  a: {playbook: site.yml}\n---\njobs:\n  b: {}":               "4:1: The file contains a second YAML document",
-		job + "schedules: {cron: '30 3 *', zone: UTC}":                        "cannot be read",
+		job + "schedules: {cron: '30 3 *', zone: UTC}":                        "cannot parse the cron expression",
 		job + "schedules: {cron: '0 0 30 2 *', zone: UTC}":                    "never matches",
 		job + "schedules: {cron: '0 0 * * *', zone: Mars}":                    "unknown time zone",
 		job + "schedules: [{every: 1h, cron: '0 0 * * *', zone: UTC}]":        "exactly one of every, cron and at",

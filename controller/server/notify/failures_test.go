@@ -78,7 +78,7 @@ func TestRunWithoutHostsIsAFailure(t *testing.T) {
 	f.put("over", id, "{}", "")
 	f.expect("inventory", "infra/site failed|The inventory has no hosts.")
 	f.run(nil, "{}")
-	f.expect("", "infra/site works again|")
+	f.expect("", "infra/site has recovered|")
 }
 
 func TestRunThatEndsBeforeItHasHostsIsNotified(t *testing.T) {

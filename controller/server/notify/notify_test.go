@@ -134,9 +134,9 @@ func TestChanges(t *testing.T) {
 		{edited, `{"check":true}`, "infra/site: hosts have drifted|Install <nginx> on web1"},
 		{failed, `{"check":true}`, ""}, // check mode cannot judge
 		{lost, "{}", "infra/site: some hosts were unreachable|Install <nginx> on web1: no route"},
-		{edited, "{}", "infra/site works again|"},
+		{edited, "{}", "infra/site has recovered|"},
 		{nil, "{}", ""},
-		{nil, `{"check":true}`, "infra/site works again|"},
+		{nil, `{"check":true}`, "infra/site has recovered|"},
 	} {
 		f.run(c.ends, c.options)
 		if got := strings.Join(f.look(), "; "); got != c.want {
@@ -235,7 +235,7 @@ func TestTries(t *testing.T) {
 	if err != nil || len(list) != 1 || list[0].State != model.DeliveryFailed || tries != maxAttempts || len(list[0].Attempts) != maxAttempts {
 		t.Fatalf("%d tries: %+v, %v", tries, list, err)
 	}
-	if last := list[0].Attempts[maxAttempts-1]; last.At.Sub(begun) > giveUpAfter || last.At.Sub(begun) < 8*time.Hour || last.Error != "it answers 503 Service Unavailable: come back later " {
+	if last := list[0].Attempts[maxAttempts-1]; last.At.Sub(begun) > giveUpAfter || last.At.Sub(begun) < 8*time.Hour || last.Error != "the webhook returned 503 Service Unavailable: come back later " {
 		t.Errorf("the last try: %+v", last)
 	}
 	if n, err := f.Undelivered(t.Context()); n != 0 || err != nil { // it was a day ago
@@ -268,7 +268,7 @@ func TestRepeated(t *testing.T) {
 			t.Errorf("it tells %s: %s", secret, said)
 		}
 	}
-	if !strings.HasPrefix(said, "it answers 404 Not Found: Cannot POST ") {
+	if !strings.HasPrefix(said, "the webhook returned 404 Not Found: Cannot POST ") {
 		t.Error(said)
 	}
 }

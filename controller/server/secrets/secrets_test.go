@@ -57,7 +57,7 @@ func TestRead(t *testing.T) {
 		t.Errorf("within a minute the command ran %d times, %v", len(b)/2, err)
 	}
 	for name, want := range map[string]string{
-		"open": "is readable by other users", "program": "configure it with command", "empty": "it is empty", "long": "too long", "gone": "no such file", "directory": "not a regular file",
+		"open": "is readable by other users", "program": "configure it with command", "empty": "it is empty", "long": "too large", "gone": "no such file", "directory": "not a regular file",
 		"fails": "sh: a reason (exit status 3)", "endless": "printed more than", "unset": "UNSET is not set",
 	} {
 		begun := time.Now()

@@ -14,7 +14,7 @@ func TestAccessErrors(t *testing.T) {
 		shop + "{}": "",
 		shop + "{view: devs, jobs: {deploy: {run: [devs]}}}":                                           "",
 		"teams: {ops: {oidc: ops}}\noidc: {issuer: 'https://a', client_id: b}\n" + shop + "{run: ops}": "",
-		shop:                                     "server.yml:5:12: projects.shop.access takes lines",
+		shop:                                     "server.yml:5:12: projects.shop.access must be a mapping",
 		shop + "{view: }":                        `the team "" is not defined`,
 		shop + "{jobs: {deploy: {run: dev}}}":    `server.yml:5:35: projects.shop.access: the team "dev" is not defined under teams or groups, did you mean "devs"?`,
 		shop + "{jobs: {deploy: {adhoc: devs}}}": "Unknown setting projects.shop.access.jobs.deploy.adhoc",
