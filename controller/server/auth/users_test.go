@@ -179,7 +179,7 @@ func TestRemove(t *testing.T) {
 
 	admin.post("/access/people/ben/remove", "reason", "left the team").want(t, http.StatusSeeOther, "/access/people/ben")
 	ben.get("/runs").want(t, http.StatusSeeOther, "/login")
-	ben.bearer(token, http.MethodGet, "/api/v1/runs").want(t, http.StatusUnauthorized, "removed")
+	ben.bearer(token, http.MethodGet, "/api/v1/runs").want(t, http.StatusUnauthorized, "deleted")
 	s.browser().get(link).want(t, http.StatusNotFound)
 	ben.post("/login", "name", "ben", "password", password).want(t, http.StatusUnprocessableEntity)
 	admin.get("/access/people/ben").want(t, http.StatusOK, "removed", "volant agent keys --revoke "+strings.ReplaceAll(key, "+", "&#43;"), "also used by cora")

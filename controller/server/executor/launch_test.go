@@ -42,8 +42,8 @@ func TestInvalidLaunchesAreRefused(t *testing.T) {
 		"n: it must be at least -1.5":             answer("n", -2),
 		"text: the value cannot be a list":        answer("text", []any{"ab"}),
 		"text: the value must be a string":        answer("text", map[string]any{"__ansible_vault": "x"}),
-		"text: its length must be at most 3":      answer("text", "abcd"),
-		"pin: its length must be at least 4":      answer("pin", 123),
+		"text: the length must be at most 3":      answer("text", "abcd"),
+		"pin: the length must be at least 4":      answer("pin", 123),
 	} {
 		if _, err := e.Submit(ana, "infra", "site", o, ""); !strings.Contains(refusal(err), want) {
 			t.Errorf("expected a refusal with %q, got %v", want, err)
