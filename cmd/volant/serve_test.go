@@ -88,7 +88,7 @@ func TestServeSecret(t *testing.T) {
 	do(0, "encrypted with a new key", "rekey")
 	do(0, "deploy: infra, shop\n", "list")
 	do(1, `no stored secret is named deplo, did you mean "deploy"?`, "rm", "deplo")
-	do(0, "is removed", "rm", "deploy")
+	do(0, "Secret deploy removed", "rm", "deploy")
 }
 
 // TestServeCheck: what is wrong in a volant.yml is said with its place.
@@ -98,7 +98,7 @@ func TestServeCheck(t *testing.T) {
 		text, want string
 		code       int
 	}{
-		{"", "there is no ", 2},
+		{"", "does not exist", 2},
 		{"jobs:\n  site: {playbook: gone.yml}\n", "volant.yml:2:20: The playbook gone.yml of the job site does not exist.", 5},
 		{"jobs:\n  site: {playbook: site.yml}\n", "1 job, no errors", 0},
 	} {

@@ -58,7 +58,7 @@ func TestServeRefusesUnfinishedImport(t *testing.T) {
 	}
 	whole := d.read("a.db")
 	d.write("cut.db", string(whole[:len(whole)-1]))
-	d.do(1, "cut off", "import cut.db --dir b")
+	d.do(1, "truncated", "import cut.db --dir b")
 	d.write("b/"+datadir.Importing, "")
 	d.do(1, "run `volant serve import` again", "--dir b --listen 127.0.0.1:0")
 	d.do(0, "Import complete", "import a.db --dir b")

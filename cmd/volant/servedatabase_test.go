@@ -105,7 +105,7 @@ func TestServeExport(t *testing.T) {
 	d.do(1, "volant.db has data", "--dir a")
 	d.do(0, "Import complete", "import one.db --dir a")
 	d.do(1, "is not empty", "import one.db --dir a")
-	d.do(0, "is removed", "secret rm old --dir a")
+	d.do(0, "Secret old removed", "secret rm old --dir a")
 	d.do(0, "new key", "secret rekey --dir a")
 	d.write("passphrase", "correct horse")
 	d.do(0, "Backup written to", "backup all.age --dir a --passphrase-file passphrase")

@@ -85,7 +85,7 @@ type FindingKey struct {
 // String names the finding in one line.
 func (k FindingKey) String() string {
 	if k.State == HostUnreachable {
-		return "silent hosts"
+		return "unreachable hosts"
 	}
 	return k.Job + ": " + k.Task
 }

@@ -12,8 +12,8 @@ func TestTrust(t *testing.T) {
 	for users, want := range map[string][]string{
 		"a": nil, "": nil, "a b": nil,
 		"- -":     {"Projects are not isolated: they all run"},
-		"a - b":   {"Some projects run as the server's user", "of all: 1."},
-		"a - b a": {"of all: 1.", "the same user: 0, 3."},
+		"a - b":   {"Some projects run as the server's user", "of all projects: 1."},
+		"a - b a": {"of all projects: 1.", "from each other: 0, 3."},
 	} {
 		set := settings.Defaults()
 		set.Projects = map[string]settings.Project{}

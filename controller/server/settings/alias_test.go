@@ -28,3 +28,10 @@ func TestAliasesSetTheSameSettings(t *testing.T) {
 		}
 	}
 }
+
+func TestOutcomeAliases(t *testing.T) {
+	s := parsed(t, "notify: {ops: {webhook: {url: 'https://example.com/hook'}, on: [recovered, no_hosts, failed]}}")
+	if got := strings.Join(s.Notify["ops"].On, ","); got != "ok,no hosts,failed" {
+		t.Errorf("expected the outcomes ok, no hosts and failed, got %q", got)
+	}
+}

@@ -41,6 +41,9 @@ const OnApproval = "approval"
 // Outcomes are those of jobs that there can be notices of.
 var Outcomes = []string{"ok", "changed", "drifted", "unreachable", "failed", "interrupted", "no hosts", "unknown", OnApproval}
 
+// outcomeAliases are other names that the key on accepts.
+var outcomeAliases = map[string]string{"recovered": "ok", "no_hosts": "no hosts"}
+
 // DefaultOutcomes are told where the settings name none.
 var DefaultOutcomes = []string{"ok", "drifted", "unreachable", "failed", "interrupted", "no hosts", OnApproval}
 
@@ -66,8 +69,10 @@ func (s *Settings) checkNotify() error {
 			}
 			mails = true
 		}
-		for _, o := range n.On {
-			if !slices.Contains(Outcomes, o) {
+		for i, o := range n.On {
+			if outcome, ok := outcomeAliases[o]; ok {
+				n.On[i] = outcome
+			} else if !slices.Contains(Outcomes, o) {
 				return wrong("has the unknown outcome %q under on; use one of %s", o, strings.Join(Outcomes, ", "))
 			}
 		}
