@@ -98,6 +98,7 @@ func TestPagesOnTwoServers(t *testing.T) {
 		t.Fatal(err)
 	}
 	p.shows(p.b+"/", http.StatusOK, "infra/site.yml")
+	p.shows(p.b+"/runs/"+id+"/log", http.StatusOK, "Configure")
 	for _, path := range []string{"", "/text", "/tasks/1", "/hosts/web1"} {
 		p.shows(p.b+"/runs/"+id+path, http.StatusOK, "Configure")
 		p.shows(p.b+"/api/v1/runs/"+id+path, http.StatusOK, "")

@@ -87,14 +87,14 @@ func TestApproved(t *testing.T) {
 	}
 
 	// Once more, on a marked host: first there is a preview.
-	s.click("Run again")
-	s.says("Nothing begins yet")
+	s.click("Rerun…")
+	s.says("before anything runs")
 	s.do(chromedp.Click("input[name=on]"))
-	s.click("Go on with the marked hosts")
+	s.click("Rerun on selected hosts")
 	s.says("No check has looked at these hosts")
 	s.click("Show what would change")
-	s.says("Run it now") // as soon as the check has ended
-	s.click("Run it now")
+	s.says("Apply changes") // as soon as the check has ended
+	s.click("Apply changes")
 	s.says("the check of")
 	s.says("has to approve")
 

@@ -24,10 +24,10 @@ func TestPages(t *testing.T) {
 
 	// From a failed run to its cause in three clicks.
 	s.click("Runs")
-	s.says("3 of 75 hosts not done")
+	s.says("3 of 75 hosts failed")
 	s.click("infra/postgres.yml")
-	s.says("What went wrong")
-	s.click("Cause")
+	s.says("Failures")
+	s.click("Details")
 	s.says("The replica is 4 hours behind its primary.")
 	s.says("db7")
 

@@ -119,8 +119,8 @@ func TestAgain(t *testing.T) {
 	f := newFixture(t)
 	f.write(fleetFiles)
 	at, _ := f.post("ana", "/jobs/infra/fleet", url.Values{"what": {"run"}})
-	first := f.until(at, "1 of 3 hosts not done")
-	if _, body := f.get("ana", "/runs/"+first+"/again"); !strings.Contains(body, "1 host on which it failed") || strings.Count(body, `type="checkbox"`) != 3 || strings.Count(body, " checked>") != 1 {
+	first := f.until(at, "1 of 3 hosts failed")
+	if _, body := f.get("ana", "/runs/"+first+"/again"); !strings.Contains(body, "1 failed host") || strings.Count(body, `type="checkbox"`) != 3 || strings.Count(body, " checked>") != 1 {
 		t.Errorf("the choice of hosts:\n%s", body)
 	}
 	f.write(map[string]string{"broken": ""})

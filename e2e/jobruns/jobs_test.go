@@ -133,7 +133,7 @@ func (f *fixture) until(path, text string) (run string) {
 	f.t.Helper()
 	run = f.during(path, "")
 	f.await("/runs/"+run, fmt.Sprintf("an ended run with %q", text), func(_, body string) bool {
-		return strings.Contains(body, text) && !strings.Contains(body, `</h1><span class="state going">`)
+		return strings.Contains(body, text) && !strings.Contains(body, `data-status="running"`)
 	})
 	return run
 }

@@ -71,7 +71,7 @@ func (f *fixture) launch(job string, form url.Values) string {
 	if strings.HasPrefix(at, "/jobs/") {
 		f.t.Fatalf("expected a request for %v:\n%s", form, body)
 	}
-	run := f.until(at, "Slowest tasks")
+	run := f.until(at, "<h2>Results of")
 	f.await("/api/v1/runs", "the end of the run in the index", func(_, body string) bool {
 		return strings.Contains(body, run) && !strings.Contains(body, `"running"`)
 	})

@@ -50,7 +50,7 @@ func (p *Pages) again(w http.ResponseWriter, r *http.Request) {
 		}
 	}
 	slices.SortStableFunc(page.Hosts, func(a, b markedHost) int { return worst(b.HostRecap) - worst(a.HostRecap) })
-	p.Render(w, r, http.StatusOK, "again", &Page{Title: "Run again: " + page.Title, Section: "runs", Data: page})
+	p.Render(w, r, http.StatusOK, "again", &Page{Title: "Rerun " + page.Title, Section: "runs", Data: page})
 }
 
 // marked leads from marked hosts to the preview of a run on them, whose address names them.
@@ -64,14 +64,14 @@ func (p *Pages) marked(w http.ResponseWriter, r *http.Request) {
 	for _, text := range r.PostForm["on"] {
 		i, err := strconv.Atoi(text)
 		if err != nil {
-			p.Error(w, r, http.StatusBadRequest, errors.New("The selection of hosts is malformed.")) //nolint:staticcheck // shown as it is
+			p.Error(w, r, http.StatusBadRequest, errors.New("The host selection is invalid. Reload the page and select the hosts again.")) //nolint:staticcheck // shown as it is
 			return
 		}
 		places = append(places, i)
 	}
 	which := executor.Marked(places, len(executor.Took(report)))
 	if which == "" {
-		p.Error(w, r, http.StatusUnprocessableEntity, errors.New("No host is marked.")) //nolint:staticcheck // shown as it is
+		p.Error(w, r, http.StatusUnprocessableEntity, errors.New("Select at least one host.")) //nolint:staticcheck // shown as it is
 		return
 	}
 	http.Redirect(w, r, againURL(report.Summary, which), http.StatusSeeOther)

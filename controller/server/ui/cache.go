@@ -65,7 +65,7 @@ type mainCache struct {
 }
 
 type mainKey struct {
-	run         string
+	address     string
 	version     uint64
 	part        bool
 	permissions string // their Key
@@ -93,7 +93,7 @@ func (c *mainCache) get(key mainKey) []byte {
 func (c *mainCache) put(key mainKey, body []byte) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.list = slices.DeleteFunc(c.list, func(m keptMain) bool { return m.run == key.run && m.permissions == key.permissions })
+	c.list = slices.DeleteFunc(c.list, func(m keptMain) bool { return m.address == key.address && m.permissions == key.permissions })
 	c.list = append([]keptMain{{key, body}}, c.list...)
 	c.list = c.list[:min(keptMains, len(c.list))]
 }

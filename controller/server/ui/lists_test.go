@@ -25,7 +25,7 @@ func TestLongListsAreCountedBeforeTheyAreCut(t *testing.T) {
 	s := newSite(t)
 	hosts := sample.Names("web", 1001)
 	id := s.add(sample.Run{Hosts: hosts, Groups: map[string][]string{"web": hosts[:900]}, Tasks: []sample.Task{{Name: "Install"}}})
-	s.expect("/runs/"+id, "<span>1001 hosts</span>", "and 1 more host;", "web: 900 hosts", "others: 101 hosts")
+	s.expect("/runs/"+id, "Hosts (1001)", "web: 900 hosts", "others: 101 hosts")
 	if page := s.expect("/hosts?text=web", "1 to 200 of 1001", "/hosts?page=2&amp;text=web"); strings.Contains(page, ">web201<") {
 		t.Error("the first page of hosts has web201, want it on the second")
 	}
@@ -52,5 +52,5 @@ func TestUnfinishedTaskIsNotCountedAsUnchanged(t *testing.T) {
 	if r, err := s.history.Report(t.Context(), run.ID()); err != nil || r.State != record.StateInterrupted || len(r.Tasks) != 4 {
 		t.Fatalf("the run is %+v, %v; want it interrupted in its fourth task", r, err)
 	}
-	s.expect("/runs/"+run.ID(), "3 tasks found nothing to do")
+	s.expect("/runs/"+run.ID(), "3 tasks ok or skipped")
 }

@@ -26,6 +26,7 @@ import (
 	"volant/controller/server/notify"
 	"volant/controller/server/relay"
 	"volant/controller/server/runindex"
+	"volant/controller/server/runlog"
 	"volant/controller/server/scheduler"
 	"volant/controller/server/store"
 )
@@ -54,6 +55,7 @@ type Pages struct {
 	static    map[string]asset // by path, and by name
 	reports   reportCache
 	mains     mainCache
+	logs      runlog.Cache
 }
 
 // New reads the templates.
@@ -100,6 +102,10 @@ func (p *Pages) Register(root *http.ServeMux) {
 	mux.HandleFunc("GET /runs", p.runs)
 	mux.HandleFunc("GET /runs.csv", p.spreadsheet)
 	mux.HandleFunc("GET /runs/{run}", p.run)
+	mux.HandleFunc("GET /runs/{run}/log", p.runLog)
+	mux.HandleFunc("GET /runs/{run}/hosts", p.runHosts)
+	mux.HandleFunc("GET /runs/{run}/timing", p.runTiming)
+	mux.HandleFunc("GET /runs/{run}/parameters", p.runParameters)
 	mux.HandleFunc("GET /runs/{run}/text", p.text)
 	mux.HandleFunc("GET /runs/{run}/tasks/{task}", p.task)
 	mux.HandleFunc("GET /runs/{run}/hosts/{host}", p.hostInRun)

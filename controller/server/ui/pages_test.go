@@ -110,7 +110,7 @@ func TestHostileNames(t *testing.T) {
 			Begun: time.Now().Add(-time.Duration(i) * time.Minute), Who: name, Machine: name, Playbook: name, Limit: name, Hosts: names, Groups: map[string][]string{name: names},
 			Tasks: []sample.Task{{Name: name, Path: name, On: func(string) sample.Outcome { return sample.Outcome{Is: record.Failed, Message: name} }}},
 		})
-		for _, path := range []string{"/", "/runs", "/hosts", "/runs/" + id, "/runs/" + id + "/tasks/1", "/hosts/" + url.PathEscape(name), "/search?q=" + url.QueryEscape(name)} {
+		for _, path := range []string{"/", "/runs", "/hosts", "/runs/" + id, "/runs/" + id + "/tasks/1", "/runs/" + id + "/log?q=" + url.QueryEscape(name[:2]), "/runs/" + id + "/log", "/runs/" + id + "/hosts", "/runs/" + id + "/timing", "/runs/" + id + "/parameters", "/hosts/" + url.PathEscape(name), "/search?q=" + url.QueryEscape(name)} {
 			if path == "/hosts/.." { // which browsers take for a directory
 				continue
 			}
@@ -152,8 +152,8 @@ func TestPages(t *testing.T) {
 	run.Begun = time.Now()
 	id := s.add(run)
 	for path, want := range map[string]string{
-		"/": "needs a look", "/runs": "1 of 6 hosts not done", "/runs/" + id: "What went wrong", "/runs/" + id + "/tasks/3": "no space",
-		"/runs/" + id + "/hosts/web2": "no space", "/runs/" + id + "/hosts/a%2Fb": "Configure", "/runs/" + id + "/hosts/%00..": "Configure", "/runs/" + id + "/compare/" + before: "every task ended alike",
+		"/": "needs a look", "/runs": "1 of 6 hosts failed", "/runs/" + id: "<h2>Failures", "/runs/" + id + "/tasks/3": "no space",
+		"/runs/" + id + "/hosts/web2": "no space", "/runs/" + id + "/hosts/a%2Fb": "Configure", "/runs/" + id + "/hosts/%00..": "Configure", "/runs/" + id + "/compare/" + before: "every task had the same result",
 		"/hosts": "Debian", "/hosts/web1": "openssl", "/hosts/a%2Fb": "a/b", "/search?q=space": "no space", "/search?q=openssl": "3.0.16", "/?group=web": "3 hosts",
 		"/runs?host=web2&state=bad": "failed",
 	} {

@@ -1,138 +1,171 @@
 package ui
 
 import (
-	"bytes"
 	"cmp"
 	"errors"
 	"fmt"
-	"html/template"
 	"io/fs"
 	"net/http"
 	"path/filepath"
-	"slices"
-	"strconv"
-	"strings"
 	"time"
 
 	"volant/controller/record"
-	"volant/controller/server/damage"
 	"volant/controller/server/model"
 	"volant/controller/server/runindex"
+	"volant/controller/server/runlog"
 )
 
-// runPage is what came of a run.
-type runPage struct {
-	ID, Title  string
-	State      record.State
-	Sentence   string
-	Run        *record.Run
-	Asked      *record.Hosts // nil: the run ended before it knew its hosts
-	Source     *record.Source
-	Took       time.Duration
-	Counts     record.Counts
-	Bar        template.HTML
-	Error      string
-	Cut        bool   // see record.Report
-	Incomplete string // see record.End.Incomplete
-
-	Stats *record.Stats // of set_stats
-
-	NotEvaluated     []*record.Finding
-	MoreNotEvaluated int
-
-	Wrong     []*record.Finding
-	Changed   []*record.Finding
-	MoreWrong int // that are not shown
-	MoreDone  int
-	Grid      *grid
-	Rows      []taskRows
-	Tasks     int
-	MoreTasks int
-	Slow      []*record.TaskReport
-	Spent     record.Spent
-	Hosts     []*record.HostRecap
-	Going     *goingRun // nil: it has ended
-	Before    string    // the run before of the same job on the same inventory
-	Inventory string
-	From      string         // who sent the record
-	Request   int64          // that this server ran it for
-	For       *model.Request // the same: who agreed, why, and who cancelled it; nil for none
-	Stopping  []string       // hosts that were at work when it was interrupted, and still are
-	Silent    []string       // those that did not say that they stopped
-	Stopped   int            // those that did
-	May       bool           // the reader may cancel it, or once it has ended, run it again
-	Undone    int            // hosts on which it was not done
+// runHead is what all tabs of a run show.
+type runHead struct {
+	ID, Title, Tab string
+	State          record.State
+	Check          bool
+	Sentence       string
+	Run            *record.Run
+	Asked          *record.Hosts // nil: the run ended before it knew its hosts
+	Commit         model.Commit
+	Dirty          bool
+	Took           time.Duration
+	Counts         record.Counts
+	Paths          runlog.Paths
+	Inventory      string
+	From           string         // who sent the record
+	For            *model.Request // that this server ran it for; nil for none
+	Before         string         // the previous run of the same job on the same inventory
+	May            bool           // the reader may cancel it, or once it has ended, rerun it
+	Going          *goingRun      // nil: it has ended
+	Incomplete     string         // see record.End.Incomplete
+	Cut            bool           // see record.Report
 }
 
-// taskRows are tasks in order: one, or several together that found nothing to do.
-type taskRows struct {
-	Quiet bool
-	Rows  []taskRow
+// Failed returns the number of hosts that failed or were unreachable.
+func (h *runHead) Failed() int { return h.Counts.Failed + h.Counts.Unreachable }
+
+// LogURL returns the address of a task in the log.
+func (h *runHead) LogURL(task int) string {
+	return fmt.Sprintf("/runs/%s/log?at=t%d#t%[2]d", h.ID, task)
 }
 
-type taskRow struct {
-	*record.TaskReport
-	Cells template.HTML
-	Words string // for those who do not see the cells
-}
+func inCheckMode(s *record.Summary) bool { return s.Hosts != nil && s.Check }
 
-const (
-	shownFindings = 100
-	shownSlow     = 5
-	shownRecap    = 1000
-	shownTasks    = 5000
-)
-
-func (p *Pages) run(w http.ResponseWriter, r *http.Request) {
-	id := r.PathValue("run")
-	page := &Page{Section: "runs"}
-	part := r.Header.Get(partOnly) != ""
-	if going := p.Live.Find(r.Context(), id); going != nil {
-		before, expected := p.around(r, id)
-		var number int64
-		going.View(func(report *record.Report, _ uint64) { number = report.Request })
-		request := p.requestOfRun(r, id, number)
-		mayCancel := p.mayCancel(r, number)
-		var err error
-		var body []byte
-		going.View(func(report *record.Report, version uint64) { // one reader makes the page, others get the same
-			page.Live, page.Version = "/live/"+id, version
-			key := mainKey{id, version, part, model.PermissionsFrom(r.Context()).Key(), mayCancel}
-			if body = p.mains.get(key); body != nil && !part {
-				body = nil // the frame has the reader's name
-			}
-			if body == nil {
-				data := p.runPage(report, before)
-				data.For, data.May = request, mayCancel
-				if data.Going != nil { // else its last lines have just come
-					data.Going.Of = expected
-				}
-				page.Title, page.Data = data.Title, data
-				page.Person = personOf(r)
-				if body, err = p.execute("run", page, part); part {
-					p.mains.put(key, body)
-				}
-			}
-		})
+// viewRun gives the head and the report of a run to do, which must not keep the report: that of a
+// run in progress changes. Unless diffs are wanted and affordable, a finished run's has none.
+func (p *Pages) viewRun(r *http.Request, tab string, diffs bool, do func(*Page, *runHead, *record.Report)) error {
+	ctx, id := r.Context(), r.PathValue("run")
+	page, head := &Page{Section: "runs"}, &runHead{ID: id, Tab: tab}
+	var view func(func(*record.Report, uint64))
+	if going := p.Live.Find(ctx, id); going != nil {
+		page.Live, view = "/live/"+id, going.View
+	} else {
+		report, err := p.finishedReport(r, id, diffs)
 		if err != nil {
+			return err
+		}
+		view = func(do func(*record.Report, uint64)) { do(report, 0) }
+	}
+	// Queries stay outside view, which holds up the reading of the record.
+	var source *record.Source
+	view(func(report *record.Report, _ uint64) {
+		head.Run, source = report.Run, report.Source
+		if report.End != nil {
+			source = cmp.Or(report.End.Source, source)
+		}
+	})
+	head.Commit, head.Dirty = p.commitOfRun(ctx, head.Run, source), source != nil && source.Dirty
+	head.Before, _ = p.History.Index.PreviousRun(ctx, id) // without it, there is no link
+	if head.For = p.requestOfRun(r, id, head.Run.Request); head.For != nil && page.Live != "" {
+		head.May = p.mayCancel(r, head.Run.Request)
+	} else if head.For != nil {
+		head.May = p.Executor.MayRun(ctx, head.For.Project, head.For.Job)
+	}
+	expected := 0
+	if page.Live != "" && head.Before != "" {
+		if _, s, err := p.History.Summary(ctx, head.Before); err == nil && s.End != nil {
+			expected = s.End.Tasks
+		}
+	}
+	view(func(report *record.Report, version uint64) {
+		head.fill(report, expected)
+		page.Title, page.Version = head.Title, version
+		do(page, head, report)
+	})
+	return nil
+}
+
+func (p *Pages) finishedReport(r *http.Request, id string, diffs bool) (*record.Report, error) {
+	log, err := p.outline(r, id)
+	switch {
+	case err != nil:
+		return nil, err
+	case log.Damage != nil && diffs:
+		return nil, log.Damage
+	case log.Report == nil || diffs && !log.Large():
+		return p.report(r.Context(), id)
+	}
+	return log.Report, nil
+}
+
+func (p *Pages) outline(r *http.Request, id string) (*runlog.Log, error) {
+	_, s, err := p.History.Summary(r.Context(), id)
+	if err != nil {
+		return nil, err
+	}
+	return p.logs.Open(s)
+}
+
+func (h *runHead) fill(r *record.Report, expectedTasks int) {
+	h.Title, h.State, h.Check, h.Asked, h.Took = runindex.Title(r.Summary), r.State, inCheckMode(r.Summary), r.Hosts, r.Took()
+	h.Counts, h.Paths, h.Cut, h.Incomplete = record.Count(r.Recaps()), runlog.PathsOf(r), r.Cut, r.End.Incomplete()
+	h.Inventory, h.From = h.Paths.Text(runindex.InventoryName(r.Summary)), record.Dir(filepath.Dir(r.Path)).From(r.ID)
+	if user, project := model.SplitSender(h.From); project != "" {
+		h.From = user + " for the project " + project
+	}
+	if h.Sentence = sentence(r.State, h.Counts); h.Sentence == string(r.State) { // the status label says it
+		h.Sentence = ""
+	} else if h.Check && r.State == record.StateChanged {
+		h.Sentence = hostsOf(h.Counts.Changed, h.Counts, "would change")
+	}
+	if r.State == record.StateRunning {
+		if h.Going = goingOf(r); h.Going.Number <= expectedTasks {
+			h.Going.Of = expectedTasks
+		}
+	}
+}
+
+// runTab serves a tab of a run from its report. data returns what the template needs, and may
+// return a list whose parameters must be valid.
+func (p *Pages) runTab(w http.ResponseWriter, r *http.Request, tab string, data func(*runHead, *record.Report) (any, *List)) {
+	var page *Page
+	var list *List
+	var body []byte
+	var key mainKey
+	part := r.Header.Get(partOnly) != ""
+	err := p.viewRun(r, tab, tab == "run", func(p2 *Page, head *runHead, report *record.Report) {
+		page, key = p2, mainKey{r.URL.RequestURI(), p2.Version, part, model.PermissionsFrom(r.Context()).Key(), head.May}
+		if page.Live != "" && part { // many readers want the same after each change
+			body = p.mains.get(key)
+		}
+		if body == nil {
+			page.Data, list = data(head, report)
+		}
+	})
+	switch {
+	case err != nil:
+		p.missing(w, r, err)
+	case body != nil:
+		write(w, http.StatusOK, body)
+	case list != nil && p.badList(w, r, list):
+	case page.Live != "" && part:
+		page.Person = personOf(r)
+		if body, err = p.execute(tab, page, part); err != nil {
 			p.Error(w, r, http.StatusInternalServerError, err)
 			return
 		}
+		p.mains.put(key, body)
 		write(w, http.StatusOK, body)
-		return
+	default:
+		p.Render(w, r, http.StatusOK, tab, page)
 	}
-	report, err := p.report(r.Context(), id)
-	if err != nil {
-		p.missing(w, r, err)
-		return
-	}
-	before, _ := p.around(r, id)
-	data := p.runPage(report, before)
-	if data.For = p.requestOfRun(r, id, data.Request); data.For != nil {
-		data.May = p.Executor.MayRun(r.Context(), data.For.Project, data.For.Job)
-	}
-	page.Title, page.Data = data.Title, data
-	p.Render(w, r, http.StatusOK, "run", page)
 }
 
 // requestOfRun is the request that this server made a run for, nil for none.
@@ -150,62 +183,10 @@ func (p *Pages) requestOfRun(r *http.Request, id string, number int64) *model.Re
 // missing answers for a record that is not there, or cannot be read.
 func (p *Pages) missing(w http.ResponseWriter, r *http.Request, err error) {
 	if errors.Is(err, fs.ErrNotExist) {
-		p.Error(w, r, http.StatusNotFound, errors.New("There is no run of this name on record. Its record may have been too old.")) //nolint:staticcheck // shown as it is
+		p.Error(w, r, http.StatusNotFound, errors.New("This run does not exist, or its record was deleted after the retention period.")) //nolint:staticcheck // shown as it is
 		return
 	}
 	p.Error(w, r, http.StatusInternalServerError, err)
-}
-
-// around is the run before of the same job, and how many tasks to expect.
-func (p *Pages) around(r *http.Request, id string) (before string, tasks int) {
-	before, err := p.History.Index.PreviousRun(r.Context(), id)
-	if err == nil && before != "" {
-		if report, err := p.report(r.Context(), before); err == nil {
-			tasks = len(report.Tasks)
-		}
-	}
-	return before, tasks
-}
-
-func (p *Pages) runPage(r *record.Report, before string) *runPage {
-	page := &runPage{
-		ID: r.ID, Title: runindex.Title(r.Summary), State: r.State, Run: r.Run, Asked: r.Hosts, Source: r.Source, Took: r.Took(),
-		Hosts: slices.Clone(r.Recaps()), Spent: r.Spent, Before: before, Inventory: runindex.InventoryName(r.Summary), From: record.Dir(filepath.Dir(r.Path)).From(r.ID), Tasks: len(r.Tasks), MoreTasks: max(0, len(r.Tasks)-shownTasks), Cut: r.Cut,
-		Incomplete: r.End.Incomplete(),
-	}
-	if user, project := model.SplitSender(page.From); project != "" {
-		page.From = user + " for the project " + project
-	}
-	page.Stopping, page.Silent = slices.Clone(r.Stopping), slices.Clone(r.Silent) // a run that goes on changes its own
-	page.Stopped = r.Interrupted - len(r.Stopping) - len(r.Silent)
-	page.Counts = record.Count(page.Hosts)
-	page.Bar = runBar(page.Counts)
-	if r.End != nil {
-		page.Error, page.Stats = r.Cause(), r.End.Stats
-		page.Source = cmp.Or(r.End.Source, r.Source)
-	}
-	if r.State == record.StateRunning {
-		page.Going = goingOf(r)
-	}
-	page.Sentence = sentence(r.State, page.Counts)
-	page.Wrong, page.MoreWrong = firstFindings(r.Wrong)
-	page.Changed, page.MoreDone = firstFindings(r.Changed)
-	page.NotEvaluated, page.MoreNotEvaluated = firstFindings(r.NotEvaluated)
-	page.Slow = slices.Clone(r.Tasks)
-	slices.SortStableFunc(page.Slow, func(a, b *record.TaskReport) int { return cmp.Compare(b.Wall, a.Wall) })
-	page.Slow = page.Slow[:min(shownSlow, len(page.Slow))]
-	slices.SortStableFunc(page.Hosts, func(a, b *record.HostRecap) int { return cmp.Compare(worst(b), worst(a)) })
-	if page.From == "" {
-		page.Request = r.Request
-	}
-	for _, h := range page.Hosts {
-		if h.Failed+h.Unreachable > 0 {
-			page.Undone++
-		}
-	}
-	page.draw(r)
-	page.Hosts = page.Hosts[:min(shownRecap, len(page.Hosts))]
-	return page
 }
 
 func worst(h *record.HostRecap) int {
@@ -225,220 +206,27 @@ func firstFindings(list []*record.Finding) (shown []*record.Finding, more int) {
 	return list[:n:n], len(list) - n
 }
 
-// sentence says in few words what came of a run.
+// sentence summarizes the result of a run.
 func sentence(s record.State, c record.Counts) string {
-	all := c.Hosts()
-	of := func(n int, what string) string {
-		if n == all {
-			return count(n, "host") + " " + what
-		}
-		return fmt.Sprintf("%d of %s %s", n, count(all, "host"), what)
-	}
-	switch s {
-	case record.StateOK:
-		return count(all, "host") + " ok"
-	case record.StateChanged:
-		return of(c.Changed, "changed")
-	case record.StateSomeFailed, record.StateSomeUnreachable, record.StateFailed:
-		if n := c.Failed + c.Unreachable; n > 0 {
-			return of(n, "not done")
-		}
+	switch {
+	case s == record.StateOK:
+		return count(c.Hosts(), "host") + " ok"
+	case s == record.StateChanged:
+		return hostsOf(c.Changed, c, "changed")
+	case s != record.StateSomeFailed && s != record.StateSomeUnreachable && s != record.StateFailed:
+	case c.Failed > 0 && c.Unreachable > 0:
+		return fmt.Sprintf("%s, %d unreachable", hostsOf(c.Failed, c, "failed"), c.Unreachable)
+	case c.Failed > 0:
+		return hostsOf(c.Failed, c, "failed")
+	case c.Unreachable > 0:
+		return hostsOf(c.Unreachable, c, "unreachable")
 	}
 	return string(s)
 }
 
-// draw makes the lines of tasks.
-func (page *runPage) draw(r *record.Report) {
-	var hosts []string
-	for _, h := range page.Hosts {
-		hosts = append(hosts, h.Host)
+func hostsOf(n int, c record.Counts, what string) string {
+	if n == c.Hosts() {
+		return count(n, "host") + " " + what
 	}
-	groups := map[string][]string{}
-	if r.Hosts != nil {
-		for name := range r.Groups {
-			groups[name] = r.Members(name)
-		}
-	}
-	columns := runindex.Arrange(hosts, groups)
-	page.Grid = newGrid(columns)
-	type place struct{ column, n int }
-	places := map[string]place{}
-	for i, c := range columns {
-		for n, h := range c.Hosts {
-			places[h] = place{i, n}
-		}
-	}
-	var play *record.Play
-	var at []place // of the hosts of the play
-	for _, t := range r.Tasks[:min(shownTasks, len(r.Tasks))] {
-		if t.Play != play {
-			play, at = t.Play, make([]place, len(t.Play.Hosts))
-			for i, h := range play.Hosts {
-				var ok bool
-				if at[i], ok = places[h]; !ok {
-					at[i].column = -1
-				}
-			}
-		}
-		letters := make([][]byte, len(columns))
-		for i, c := range columns {
-			letters[i] = slices.Repeat([]byte{record.None}, len(c.Hosts))
-		}
-		var counts [256]int
-		for i, outcome := range t.Outcomes {
-			counts[outcome]++
-			if p := at[i]; outcome != record.None && p.column >= 0 {
-				letters[p.column][p.n] = outcome
-			}
-		}
-		states := make([]string, len(columns))
-		for i := range letters {
-			states[i] = string(letters[i])
-		}
-		row := taskRow{t, page.Grid.line(states), ""}
-		for _, c := range []byte{record.Failed, record.Unreachable, record.Changed, record.Ignored, record.OK, record.Skipped} {
-			if counts[c] > 0 {
-				row.Words += fmt.Sprintf("%d %s ", counts[c], record.Word(c))
-			}
-		}
-		quiet := counts[record.Failed]+counts[record.Unreachable]+counts[record.Changed]+counts[record.Ignored] == 0 && !unfinished(r, t)
-		if n := len(page.Rows); n > 0 && quiet && page.Rows[n-1].Quiet {
-			page.Rows[n-1].Rows = append(page.Rows[n-1].Rows, row)
-			continue
-		}
-		page.Rows = append(page.Rows, taskRows{quiet, []taskRow{row}})
-	}
-}
-
-// unfinished reports whether some hosts may not have finished a task.
-func unfinished(r *record.Report, t *record.TaskReport) bool {
-	if r.End != nil && r.State != record.StateInterrupted && r.State != record.StateCancelled {
-		return false
-	}
-	lockstep := !strings.HasSuffix(t.Play.Strategy, "free") && !strings.HasSuffix(t.Play.Strategy, "host_pinned")
-	if last := r.Tasks[len(r.Tasks)-1]; lockstep || t.Play != last.Play {
-		return t == last
-	}
-	return len(t.Outcomes)-bytes.Count(t.Outcomes, []byte{record.None}) < len(t.Play.Hosts)
-}
-
-// taskPage is what a task did on which hosts.
-type taskPage struct {
-	ID, Title string
-	Task      *record.TaskReport
-	Details   []*record.Detail
-	Hosts     []outcomeHosts // of those without a detail, too
-	Counts    string
-}
-
-type outcomeHosts struct {
-	Outcome byte
-	Hosts   []string
-}
-
-func (p *Pages) task(w http.ResponseWriter, r *http.Request) {
-	id := r.PathValue("run")
-	number, err := strconv.Atoi(r.PathValue("task"))
-	if err != nil {
-		p.Error(w, r, http.StatusNotFound, nil)
-		return
-	}
-	dir, err := p.History.Record(r.Context(), id)
-	if err != nil {
-		p.missing(w, r, err)
-		return
-	}
-	report, details, err := dir.TaskDetails(id, number)
-	if err != nil {
-		p.missing(w, r, err)
-		return
-	}
-	if number < 1 || number > len(report.Tasks) {
-		p.Error(w, r, http.StatusNotFound, nil)
-		return
-	}
-	page := &taskPage{ID: id, Title: runindex.Title(report.Summary), Task: report.Tasks[number-1], Details: details}
-	byOutcome := map[byte][]string{}
-	for host, c := range page.Task.ByHost {
-		byOutcome[c] = append(byOutcome[c], host)
-	}
-	for _, c := range []byte{record.Failed, record.Unreachable, record.Ignored, record.Changed, record.OK, record.Skipped} {
-		if len(byOutcome[c]) > 0 {
-			page.Hosts = append(page.Hosts, outcomeHosts{c, byOutcome[c]})
-		}
-	}
-	p.Render(w, r, http.StatusOK, "task", &Page{Title: page.Task.Name, Section: "runs", Data: page})
-}
-
-// hostRunPage is what happened on a host in a run.
-type hostRunPage struct {
-	ID, Title, Host string
-	Running         bool
-	Recap           *record.HostRecap
-	Details         []*record.Detail
-	Tasks           []hostTask
-}
-
-type hostTask struct {
-	*record.TaskReport
-	Outcome byte
-}
-
-func (p *Pages) hostInRun(w http.ResponseWriter, r *http.Request) {
-	id, host := r.PathValue("run"), hostOf(r.PathValue("host"))
-	dir, err := p.History.Record(r.Context(), id)
-	if err != nil {
-		p.missing(w, r, err)
-		return
-	}
-	report, details, err := dir.HostDetails(id, host)
-	if err != nil {
-		p.missing(w, r, err)
-		return
-	}
-	page := &hostRunPage{ID: id, Title: runindex.Title(report.Summary), Host: host, Details: details, Running: report.State == record.StateRunning}
-	for _, h := range report.Recaps() {
-		if h.Host == host {
-			page.Recap = h
-		}
-	}
-	for _, t := range report.Tasks {
-		if i := slices.Index(t.Play.Hosts, host); i >= 0 && i < len(t.Outcomes) && t.Outcomes[i] != record.None {
-			page.Tasks = append(page.Tasks, hostTask{t, t.Outcomes[i]})
-		}
-	}
-	if page.Recap == nil && len(page.Tasks) == 0 {
-		p.Error(w, r, http.StatusNotFound, fmt.Errorf("The host %q took no part in this run.", host)) //nolint:staticcheck // shown as it is
-		return
-	}
-	p.Render(w, r, http.StatusOK, "hostrun", &Page{Title: host + " in " + page.Title, Section: "runs", Data: page})
-}
-
-func (p *Pages) compare(w http.ResponseWriter, r *http.Request) {
-	var both [2]*record.Report
-	for i, name := range []string{"other", "run"} {
-		var err error
-		if both[i], err = p.report(r.Context(), r.PathValue(name)); err != nil {
-			p.missing(w, r, err)
-			return
-		}
-	}
-	p.Render(w, r, http.StatusOK, "compare", &Page{Title: "What came out differently", Section: "runs", Data: map[string]any{
-		"Then": both[0], "Now": both[1], "Title": runindex.Title(both[1].Summary), "Differences": record.Compare(both[0], both[1]),
-	}})
-}
-
-// text shows the run as the terminal did.
-func (p *Pages) text(w http.ResponseWriter, r *http.Request) {
-	id := r.PathValue("run")
-	dir, _, err := p.History.Summary(r.Context(), id)
-	if err != nil {
-		p.missing(w, r, err)
-		return
-	}
-	w.Header().Set("Content-Type", "text/plain; charset=utf-8")
-	if err := dir.WriteText(r.Context(), w, id); err != nil && r.Context().Err() == nil {
-		p.Log.Warn("The text of a run is not complete", "run", id, "error", err)
-		_, _ = fmt.Fprintln(w, damage.Unreadable(err))
-	}
+	return fmt.Sprintf("%d of %s %s", n, count(c.Hosts(), "host"), what)
 }

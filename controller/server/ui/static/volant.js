@@ -52,6 +52,7 @@ async function refresh() {
   if (answer.redirected) location.replace(answer.url) // what was waited for has begun
   if (!answer.ok && !answer.headers.has("Volant-Outage") || answer.redirected) return
   const text = await answer.text()
+  if (!main.dispatchEvent(new CustomEvent("refresh", { detail: text, cancelable: true }))) return // the page has updated itself
   const open = new Set([...main.querySelectorAll("details[open][id]")].map(d => d.id))
   const focus = document.activeElement && main.contains(document.activeElement) ? document.activeElement.id : ""
   if (document.activeElement && document.activeElement.matches("main input, main select, main textarea")) return

@@ -1,0 +1,159 @@
+package ui
+
+import (
+	"cmp"
+	"html/template"
+	"net/http"
+	"slices"
+	"strings"
+
+	"volant/controller/record"
+)
+
+// summaryTab is what came of a run.
+type summaryTab struct {
+	*runHead
+	Bar   template.HTML
+	Error string
+	Stats *record.Stats // of set_stats
+
+	Failures, Rescued, Changed, NotEvaluated findingList
+
+	Grid     *taskGrid
+	Tasks    int
+	Stopping []string // hosts that were at work when it was interrupted, and still are
+	Silent   []string // those that did not confirm that they stopped
+	Stopped  int      // those that did
+}
+
+type findingList struct {
+	Shown []*record.Finding
+	More  int
+}
+
+const shownFindings = 100
+
+// listFindings copies the first findings: those of a run in progress change.
+func listFindings(all []*record.Finding) (l findingList) {
+	all, l.More = firstFindings(all)
+	for _, f := range all {
+		own := *f
+		own.By, own.Inputs = nil, nil
+		l.Shown = append(l.Shown, &own)
+	}
+	return l
+}
+
+func (p *Pages) run(w http.ResponseWriter, r *http.Request) {
+	p.runTab(w, r, "run", func(head *runHead, report *record.Report) (any, *List) {
+		tab := &summaryTab{runHead: head, Tasks: len(report.Tasks), Stopping: slices.Clone(report.Stopping), Silent: slices.Clone(report.Silent)}
+		tab.Stopped = report.Interrupted - len(tab.Stopping) - len(tab.Silent)
+		if report.End != nil {
+			tab.Error, tab.Stats = head.Paths.Text(report.Cause()), report.End.Stats
+		}
+		if head.Going == nil {
+			tab.Bar = runBar(head.Counts)
+		}
+		recaps, recovered := report.Recaps(), map[string]bool{}
+		for _, h := range recaps {
+			recovered[h.Host] = h.Rescued > 0 && h.Failed == 0
+		}
+		var failures, rescued []*record.Finding
+		for _, f := range report.Wrong {
+			if f.State == record.StateFailed && !slices.ContainsFunc(f.Hosts, func(h string) bool { return !recovered[h] }) {
+				rescued = append(rescued, f)
+			} else {
+				failures = append(failures, f)
+			}
+		}
+		tab.Failures, tab.Rescued = listFindings(failures), listFindings(rescued)
+		tab.Changed, tab.NotEvaluated = listFindings(report.Changed), listFindings(report.NotEvaluated)
+		tab.Grid = newTaskGrid(report, recaps)
+		return tab, nil
+	})
+}
+
+type hostsTab struct {
+	*runHead
+	List  *List
+	Hosts []*record.HostRecap
+}
+
+func (p *Pages) runHosts(w http.ResponseWriter, r *http.Request) {
+	p.runTab(w, r, "runhosts", func(head *runHead, report *record.Report) (any, *List) {
+		list := newList(r, "", "Filter by name")
+		status := list.choose("status", "Status", "", "All statuses", "failed", "Failed", "unreachable", "Unreachable",
+			"changed", runLabel(record.StateChanged, head.Check).Word, "ok", "OK")
+		hosts := slices.DeleteFunc(slices.Clone(report.Recaps()), func(h *record.HostRecap) bool { return status != "" && string(h.State()) != status })
+		name := func(h *record.HostRecap) string { return h.Host }
+		hosts = pageOf(list, hosts, name, byNumber("-status", worst), byText("host", name),
+			byNumber("-ok", func(h *record.HostRecap) int { return h.OK }),
+			byNumber("-changed", func(h *record.HostRecap) int { return h.Changed }),
+			byNumber("-unreachable", func(h *record.HostRecap) int { return h.Unreachable }),
+			byNumber("-failed", func(h *record.HostRecap) int { return h.Failed }),
+			byNumber("-skipped", func(h *record.HostRecap) int { return h.Skipped }),
+			byNumber("-rescued", func(h *record.HostRecap) int { return h.Rescued }),
+			byNumber("-ignored", func(h *record.HostRecap) int { return h.Ignored }))
+		return &hostsTab{head, list, hosts}, list
+	})
+}
+
+type timingTab struct {
+	*runHead
+	List    *List
+	Tasks   []record.TaskReport
+	Longest int64
+	Spent   record.Spent
+}
+
+func (p *Pages) runTiming(w http.ResponseWriter, r *http.Request) {
+	p.runTab(w, r, "runtiming", func(head *runHead, report *record.Report) (any, *List) {
+		tab := &timingTab{runHead: head, List: newList(r, "", "Filter by task or file"), Spent: report.Spent, Longest: 1}
+		for _, t := range report.Tasks {
+			tab.Longest = max(tab.Longest, t.Wall)
+		}
+		for _, t := range pageOf(tab.List, report.Tasks, func(t *record.TaskReport) string { return t.Name + " " + head.Paths.File(t.Path) },
+			byNumber("-duration", func(t *record.TaskReport) int64 { return t.Wall }),
+			byNumber("start", func(t *record.TaskReport) int { return t.Number }),
+			byText("task", func(t *record.TaskReport) string { return t.Name })) {
+			tab.Tasks = append(tab.Tasks, *t)
+		}
+		return tab, tab.List
+	})
+}
+
+type parametersTab struct {
+	*runHead
+	Rows [][2]string
+}
+
+func (p *Pages) runParameters(w http.ResponseWriter, r *http.Request) {
+	p.runTab(w, r, "runparameters", func(head *runHead, report *record.Report) (any, *List) {
+		tab := &parametersTab{runHead: head}
+		add := func(name string, values ...string) {
+			if text := head.Paths.Text(strings.Join(values, ", ")); text != "" {
+				tab.Rows = append(tab.Rows, [2]string{name, text})
+			}
+		}
+		add("Run ID", head.ID)
+		if head.For == nil { // else the request says it, without the files of the server
+			add("Command", strings.Join(append([]string{"volant", report.Command}, report.Args...), " "))
+			add("Directory", report.Dir)
+		}
+		if h := report.Hosts; h != nil {
+			add("Playbooks", h.Playbooks...)
+			add("Module", h.Module)
+			add("Pattern", h.Pattern)
+			add("Inventory", h.Inventory...)
+			add("Limit", limited(h.Limit))
+			add("Tags", h.Tags...)
+			add("Skipped tags", h.SkipTags...)
+			add("Check mode", map[bool]string{false: "no", true: "yes"}[h.Check])
+			add("Diff mode", map[bool]string{false: "no", true: "yes"}[h.Diff])
+			add("ansible-core version", cmp.Or(h.InstalledCore, h.Core))
+		}
+		add("Volant version", report.Release)
+		add("Controller", report.Machine)
+		return tab, nil
+	})
+}
