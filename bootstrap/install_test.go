@@ -249,11 +249,11 @@ func TestUnfitHosts(t *testing.T) {
 		text    string
 	}{
 		"architecture": {uname("Linux", "s390x"), KindArch, "it runs Linux on s390x. Agents are available for Linux on amd64, arm64 and ARMv6 or newer"},
-		"system":       {uname("FreeBSD", "amd64"), KindArch, "it is FreeBSD on amd64"},
+		"system":       {uname("FreeBSD", "amd64"), KindArch, "it runs FreeBSD on amd64"},
 		"not carried":  {uname("Linux", "aarch64"), KindArch, "this build includes no agent for arm64"},
 		"ARMv5":        {uname("Linux", "armv5tel"), KindArch, "it runs Linux on armv5tel. Agents are available"},
 		"ARMv6":        {uname("Linux", "armv6l"), KindArch, "no agent for arm. Use a release package, or run make build AGENTS="},
-		"ARMv8":        {uname("Linux", "armv8l"), KindArch, "none for arm: "},
+		"ARMv8":        {uname("Linux", "armv8l"), KindArch, "no agent for arm. "},
 		"little room":  {tmpfs("size=1m", 0, false), KindDiskFull, "Not enough disk space for the agent"},
 		"full":         {tmpfs("size=64k", 0, true), KindDiskFull, "No space left on device"},
 		"read-only":    {tmpfs("size=64m", syscall.MS_RDONLY, false), KindHome, "Read-only file system"},

@@ -28,7 +28,7 @@ func TestLastingReasons(t *testing.T) {
 		kind     Kind
 		text     string
 	}{
-		"FreeBSD":             {shell, map[string]string{"uname": `[ "$1" = -s ] && echo FreeBSD || echo ` + runtime.GOARCH}, KindArch, "it is FreeBSD"},
+		"FreeBSD":             {shell, map[string]string{"uname": `[ "$1" = -s ] && echo FreeBSD || echo ` + runtime.GOARCH}, KindArch, "it runs FreeBSD"},
 		"no room":             {shell, map[string]string{"df": "echo tmpfs 100 90 10 90% /"}, KindDiskFull, "10 KiB are free"},
 		"quota":               {shell, map[string]string{"gzip": "echo gzip: Disk quota exceeded >&2; exit 1"}, KindDiskFull, "quota exceeded"},
 		"exec format":         {"\x7fELF\x00\x00\x00\x00", nil, KindExec, "exit status 126"},

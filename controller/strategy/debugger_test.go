@@ -53,7 +53,7 @@ func TestDebuggerRedo(t *testing.T) {
 		`fatal: [h1]: FAILED! => {"changed": true, "msg": "non-zero return code", "rc": 7}`, "changed: [h1]", "ok: [h1] => {",
 		"h1                         : ok=2    changed=1    unreachable=0    failed=0    skipped=0    rescued=0    ignored=0",
 	}
-	if diff := cmp.Diff(want, lines(out, "fatal:", "TASK:", "8", "'", "***t", "***'", "changed:", "ok:", "h1 ")); diff != "" {
+	if diff := cmp.Diff(want, lines(out, "fatal:", "TASK:", "8", "'", "***u", "***'", "changed:", "ok:", "h1 ")); diff != "" {
 		t.Errorf("%s\n%s", diff, out)
 	}
 }

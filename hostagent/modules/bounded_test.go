@@ -46,7 +46,7 @@ func TestLargeFilesAreLeftToPython(t *testing.T) {
 					t.Skipf("needs a program: %s", msg)
 				} else if !errors.As(err, &h) {
 					t.Errorf("%v, %v", value.Repr(res), err)
-				} else if strings.HasPrefix(h.Reason, "there is no ") {
+				} else if strings.Contains(h.Reason, " was not found") {
 					t.Skipf("needs a program: %s", h.Reason)
 				}
 				if n := is.TotalAlloc - was.TotalAlloc; n > size/2 {
