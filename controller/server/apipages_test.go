@@ -60,7 +60,9 @@ var pageOperations = map[string]string{
 	"POST /account/sessions/{id}/end":  "delete-own-session delete-other-sessions",
 	"POST /logout":                     "delete-own-session",
 
-	"GET /access":                            "list-users list-teams list-invitations list-tokens list-controller-keys",
+	"GET /access":                            "list-users list-invitations list-controller-keys",
+	"GET /access/teams":                      "list-teams",
+	"GET /access/tokens":                     "list-tokens",
 	"POST /access/invitations":               "create-invitation",
 	"POST /access/invitations/{id}/withdraw": "delete-invitation",
 	"POST /access/tokens/{id}/remove":        "delete-token",

@@ -31,7 +31,7 @@ type Fleet struct {
 	CleanCheck  string // check mode; nothing would change
 	Failed      string // changes worker_connections in nginx.conf on web1 and web2, and fails on db1
 	Unreachable string // limit web, after web3 was added
-	DriftCheck  string // the latest scheduled check, after nginx.conf was edited on web1
+	DriftCheck  string // the latest scheduled check (limit web), after nginx.conf was edited on web1
 
 	Pending int64 // ben's request for infra/deploy, which ana may approve
 

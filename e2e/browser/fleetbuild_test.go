@@ -79,7 +79,8 @@ func buildFleet(t *testing.T, dir string) *Fleet {
 	if err != nil {
 		t.Fatal(err)
 	}
-	hosts := strings.NewReplacer("\nh1 ", "\nweb1 ", "\nh2 ", "\nweb2 ", "\nh3 ", "\ndb1 ").Replace("\n"+string(inventory)) + "\n[db]\ndb1\n[web]\nweb1\nweb2\n"
+	names := strings.NewReplacer("[lab]", "", "[lab:vars]", "[all:vars]", "\nh1 ", "\nweb1 ", "\nh2 ", "\nweb2 ", "\nh3 ", "\ndb1 ")
+	hosts := names.Replace(string(inventory)) + "\n[db]\ndb1\n[web]\nweb1\nweb2\n"
 	remote := filepath.Join(dir, "infra.git")
 	b.repo.Git("init", "-q", "--bare", "-b", "main", remote)
 	b.repo.Git("remote", "add", "origin", remote)
@@ -104,7 +105,7 @@ func buildFleet(t *testing.T, dir string) *Fleet {
 	f.Unreachable = b.run(`{"limit": "web"}`, record.StateSomeUnreachable)
 
 	lab.MustExec("h1", "useradd -m kim; echo 'kim ALL=(ALL) NOPASSWD: ALL' > /etc/sudoers.d/kim; su - kim -c 'sudo sed -i s/4096/512/ /etc/nginx/nginx.conf'")
-	schedule := fleetJobs + "    schedules: [{name: drift, check: true, zone: UTC, cron: %q}]\n"
+	schedule := fleetJobs + "    schedules: [{name: drift, check: true, limit: web, zone: UTC, cron: %q}]\n"
 	b.commit("Check for drift", map[string]string{"volant.yml": fmt.Sprintf(schedule, "@every 5s")})
 	testwait.Within(t, 5*time.Minute, "two scheduled checks", func() bool { return len(b.runs()) >= 7 })
 	b.commit("Check for drift once a year", map[string]string{"volant.yml": fmt.Sprintf(schedule, "0 3 1 1 *")}) // never during a test

@@ -53,3 +53,6 @@ func (a *Access) Entries(ctx context.Context, q model.AuditQuery) ([]model.Audit
 	a.later.flush(ctx)
 	return a.DB.AuditEntries(ctx, q)
 }
+
+// FlushAudit stores the pending entries of the audit log, for callers that query the database directly.
+func (a *Access) FlushAudit(ctx context.Context) { a.later.flush(ctx) }

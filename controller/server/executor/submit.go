@@ -117,7 +117,7 @@ func (e *Executor) announce(ctx context.Context, q *model.Request) {
 	if q.Requester.Kind != model.ByUser {
 		ctx = auth.With(ctx, &model.User{Name: q.Requester.Name})
 	}
-	e.Access.LogWhole(ctx, "run asked for", q.FullName(), auditDetail(q))
+	e.Access.LogWhole(ctx, model.ActionRequest, q.FullName(), auditDetail(q))
 }
 
 // auditDetail describes a request for the audit log.

@@ -16,8 +16,9 @@ type AuditEntry struct {
 
 // Actions of the audit log that are also looked up.
 const (
-	ActionLogin  = "login"
-	ActionEnroll = "hosts may be enrolled"
+	ActionLogin   = "login"
+	ActionEnroll  = "hosts may be enrolled"
+	ActionRequest = "run asked for"
 )
 
 // AuditQuery filters the audit log. Zero fields do not filter.

@@ -15,7 +15,22 @@ const maxAuditEntries = 1000
 
 // AuditEntries returns entries of the audit log, the latest first.
 func (r Reader) AuditEntries(ctx context.Context, q model.AuditQuery) ([]model.AuditEntry, error) {
-	query := "SELECT id, at, who, token, address, action, target, detail FROM audit WHERE TRUE"
+	where, args := r.auditCondition(q)
+	if q.Most <= 0 || q.Most > maxAuditEntries {
+		q.Most = maxAuditEntries
+	}
+	return selectAll(ctx, r, scanAuditEntry, fmt.Sprintf("%s%s ORDER BY id DESC LIMIT %d", selectAuditEntries, where, q.Most), args...)
+}
+
+const selectAuditEntries = "SELECT id, at, who, token, address, action, target, detail FROM audit WHERE "
+
+func scanAuditEntry(rows *sql.Rows, e *model.AuditEntry) error {
+	return rows.Scan(&e.ID, unixMillis{&e.At}, &e.Who, &e.Token, &e.Address, &e.Action, &e.Target, &e.Detail)
+}
+
+// auditCondition returns the SQL condition of a query and its arguments.
+func (r Reader) auditCondition(q model.AuditQuery) (string, []any) {
+	query := "TRUE"
 	var args []any
 	filter := func(wanted bool, condition string, arg any) {
 		if wanted {
@@ -30,12 +45,7 @@ func (r Reader) AuditEntries(ctx context.Context, q model.AuditQuery) ([]model.A
 	filter(!q.Since.IsZero(), "at >= ?", q.Since.UnixMilli())
 	filter(!q.Until.IsZero(), "at < ?", q.Until.UnixMilli())
 	filter(q.Before > 0, "id < ?", q.Before)
-	if q.Most <= 0 || q.Most > maxAuditEntries {
-		q.Most = maxAuditEntries
-	}
-	return selectAll(ctx, r, func(rows *sql.Rows, e *model.AuditEntry) error {
-		return rows.Scan(&e.ID, unixMillis{&e.At}, &e.Who, &e.Token, &e.Address, &e.Action, &e.Target, &e.Detail)
-	}, fmt.Sprintf("%s ORDER BY id DESC LIMIT %d", query, q.Most), args...)
+	return query, args
 }
 
 // AuditActions returns the distinct actions of the audit log.

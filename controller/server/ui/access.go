@@ -30,6 +30,8 @@ func (p *Pages) registerAccess(mux *http.ServeMux) {
 	mux.HandleFunc("POST /account/tokens/{id}/remove", p.removeToken)
 	mux.HandleFunc("POST /account/sessions/{id}/end", p.endSession)
 	mux.HandleFunc("GET /access", p.people)
+	mux.HandleFunc("GET /access/teams", p.teams)
+	mux.HandleFunc("GET /access/tokens", p.tokens)
 	mux.HandleFunc("POST /access/invitations", p.invite)
 	mux.HandleFunc("POST /access/invitations/{id}/withdraw", p.withdraw)
 	mux.HandleFunc("POST /access/tokens/{id}/remove", p.removeToken)
@@ -72,12 +74,16 @@ func idOf(r *http.Request) int64 {
 
 // done are what pages say after a form did something and sent the reader back.
 var done = map[string]string{
-	"password": "Your password is changed. Your other sessions have ended.",
-	"session":  "The session has ended.", "sessions": "Your other sessions have ended.",
-	"connected": "You can log in both ways now.",
-	"token":     "The token is removed.", "invitation": "The invitation is withdrawn.",
-	"host": "The host is removed, and its connection has ended. The agent stays there until somebody runs: sudo /var/lib/volant-agent/bin/volant-agent uninstall",
-	"role": "The role is changed.", "restored": "This user may log in again.", "confirm": "The name is confirmed.",
+	"password":   "Your password was changed, and your other sessions were ended.",
+	"session":    "The session has ended.",
+	"sessions":   "Your other sessions have ended.",
+	"connected":  "Your account is linked. You can log in with the provider or with your password.",
+	"token":      "The token was revoked.",
+	"invitation": "The invitation was revoked.",
+	"host":       "The host was removed and disconnected. To uninstall its agent, run on the host: sudo /var/lib/volant-agent/bin/volant-agent uninstall",
+	"role":       "The role was changed.",
+	"restored":   "The user can log in again.",
+	"confirm":    "The name is confirmed.",
 	"assigned":   "The host is reassigned. Runs that start from now on use the new project.",
 	"enrollment": "The enrollment link is revoked. Hosts that have used it stay enrolled.",
 }
@@ -201,7 +207,7 @@ func (p *Pages) invited(w http.ResponseWriter, r *http.Request) {
 func (p *Pages) accept(w http.ResponseWriter, r *http.Request) {
 	secret := r.PathValue("secret")
 	name, password := r.PostForm.Get("name"), r.PostForm.Get("password")
-	err := error(auth.InputError("The two passwords are not the same."))
+	err := error(auth.InputError("The passwords do not match."))
 	var who *model.User
 	if password == r.PostForm.Get("again") {
 		who, err = p.Access.Accept(r.Context(), secret, name, password)
@@ -231,7 +237,7 @@ func (p *Pages) accept(w http.ResponseWriter, r *http.Request) {
 // scopes are what a person may make tokens for, with what they mean.
 func scopes(r model.Role, may *model.Permissions) []choice {
 	all := []choice{
-		{string(model.ScopeReport), "send records"}, {string(model.ScopeRead), "see everything"}, {string(model.ScopeAdmin), "do all that I may"},
+		{string(model.ScopeReport), "report: upload runs"}, {string(model.ScopeRead), "read: view only"}, {string(model.ScopeAdmin), "admin: full access"},
 	}
 	return slices.DeleteFunc(all, func(c choice) bool {
 		granted := c.Value == string(model.ScopeAdmin) && may.MayAnywhere(model.AllRights&^model.RightView)
@@ -248,7 +254,7 @@ func lasting(r model.Role) []choice {
 		out = append(out, choice{strconv.Itoa(days), fmt.Sprintf("%d days", days)})
 	}
 	if r.May(model.Administrator) {
-		out = append(out, choice{"0", "for ever"})
+		out = append(out, choice{"0", "No expiry"})
 	}
 	return out
 }

@@ -15,6 +15,7 @@ type accountPage struct {
 	*model.Account
 	Sessions []model.Session
 	Tokens   []model.Token
+	List     *List // of the tokens
 	Scopes   []choice
 	Lasting  []choice
 	Rights   userRights
@@ -53,12 +54,16 @@ func (p *Pages) showAccount(w http.ResponseWriter, r *http.Request, status int, 
 		http.Redirect(w, r, "/login", http.StatusSeeOther)
 		return
 	}
+	page.List = listOn(r, "/account", "", "Filter tokens", "tokens")
+	if page.Tokens = pageOfTokens(page.List, page.Tokens); p.badList(w, r, page.List) {
+		return
+	}
 	p.Render(w, r, status, "account", &Page{Title: "Your account", Section: "account", Data: page})
 }
 
 func (p *Pages) changePassword(w http.ResponseWriter, r *http.Request) {
 	password := r.PostForm.Get("password")
-	err := error(auth.InputError("The two new passwords are not the same."))
+	err := error(auth.InputError("The new passwords do not match."))
 	if password == r.PostForm.Get("again") {
 		err = p.Access.SetPassword(r.Context(), r.PostForm.Get("old"), password)
 	}
@@ -116,7 +121,7 @@ func (p *Pages) removeToken(w http.ResponseWriter, r *http.Request) {
 	}
 	page := "/account"
 	if below := "/access/"; len(r.URL.Path) > len(below) && r.URL.Path[:len(below)] == below {
-		page = "/access"
+		page = "/access/tokens"
 	}
 	back(w, r, page, "token")
 }

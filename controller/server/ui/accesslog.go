@@ -4,24 +4,21 @@ import (
 	"encoding/csv"
 	"net/http"
 	"net/url"
+	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"volant/controller/server/model"
+	"volant/controller/server/store"
 )
 
-// logPage lists who did what.
-type logPage struct {
-	Entries  []model.AuditEntry
-	Query    url.Values
-	Actions  []string
-	People   []model.Account
-	Older    string // address of the next page, "" on the last one
-	CSV      string
-	Filtered bool
+// auditPage lists who did what.
+type auditPage struct {
+	Entries []model.AuditEntry
+	List    *List
+	CSV     string
 }
-
-const entriesOnPage = 100
 
 func logQuery(v url.Values) (model.AuditQuery, error) {
 	q := model.AuditQuery{Who: v.Get("who"), Action: v.Get("action"), Text: v.Get("text")}
@@ -38,28 +35,57 @@ func (p *Pages) log(w http.ResponseWriter, r *http.Request) {
 		p.Error(w, r, http.StatusBadRequest, err)
 		return
 	}
-	q.Most = entriesOnPage + 1
-	page := &logPage{Query: values, CSV: "/access/log.csv?" + values.Encode()}
-	if page.Entries, err = p.Access.Entries(ctx, q); err == nil {
-		page.Actions, err = p.Access.DB.AuditActions(ctx)
+	page := &auditPage{CSV: "/access/log.csv?" + values.Encode()}
+	if page.List, err = p.auditList(r); err != nil {
+		p.Error(w, r, http.StatusInternalServerError, err)
+		return
 	}
+	l := page.List
+	q.Text = l.Text
+	filter := store.AuditFilter{AuditQuery: q, NoScheduledChecks: l.Value("checks") == ""}
+	if p.badList(w, r, l) {
+		return
+	}
+	total, err := p.Access.DB.CountAuditEntries(ctx, filter)
 	if err == nil {
-		page.People, err = p.Access.DB.Accounts(ctx)
+		l.setTotal(total)
+		page.Entries, err = p.Access.DB.AuditPage(ctx, filter, l.Order, l.Descending, l.Offset(), l.Size)
 	}
 	if err != nil {
 		p.Error(w, r, http.StatusInternalServerError, err)
 		return
 	}
-	for name, v := range values {
-		page.Filtered = page.Filtered || name != "before" && v[0] != ""
-	}
-	if len(page.Entries) > entriesOnPage {
-		page.Entries = page.Entries[:entriesOnPage]
-		older := r.URL.Query()
-		older.Set("before", strconv.FormatInt(page.Entries[entriesOnPage-1].ID, 10))
-		page.Older = "/access/log?" + older.Encode()
-	}
 	p.Render(w, r, http.StatusOK, "audit", adminPage("Audit log", page))
+}
+
+// auditList returns the list of the audit log with its filters.
+func (p *Pages) auditList(r *http.Request) (*List, error) {
+	p.Access.FlushAudit(r.Context())
+	actions, err := p.Access.DB.AuditActions(r.Context())
+	if err != nil {
+		return nil, err
+	}
+	accounts, err := p.Access.DB.Accounts(r.Context())
+	if err != nil {
+		return nil, err
+	}
+	var users []string
+	for _, a := range accounts {
+		users = append(users, a.Name)
+	}
+	slices.SortFunc(actions, func(a, b string) int { return strings.Compare(auditAction(a), auditAction(b)) })
+	l := newList(r, "", "Target, detail or address")
+	l.chooseName("who", "User", "All users", users)
+	l.chooseName("action", "Action", "All actions", actions)
+	for i, o := range l.Selects[1].Options {
+		l.Selects[1].Options[i].Label = auditAction(o.Label)
+	}
+	l.choose("checks", "Scheduled checks", "", "Hide scheduled checks", "yes", "Show scheduled checks")
+	for _, name := range []string{"since", "until", "before"} {
+		l.filter(name)
+	}
+	l.sortBy("-time", "user", "action")
+	return l, nil
 }
 
 // logSpreadsheet gives the log as CSV.
@@ -77,8 +103,8 @@ func (p *Pages) logSpreadsheet(w http.ResponseWriter, r *http.Request) {
 	for more := true; more; {
 		list, err := p.Access.Entries(r.Context(), q)
 		if err != nil {
-			p.Log.Warn("A log of access is not complete", "error", err)
-			_ = out.Write([]string{"The rest cannot be read."})
+			p.Log.Warn("The audit log export is incomplete", "error", err)
+			_ = out.Write([]string{"The remaining entries could not be read. See the server log."})
 			break
 		}
 		for _, e := range list {

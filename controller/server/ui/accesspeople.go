@@ -4,28 +4,24 @@ import (
 	"context"
 	"net/http"
 	"net/url"
-	"time"
+	"slices"
+	"strings"
 
 	"volant/controller/server/auth"
 	"volant/controller/server/model"
 )
-
-// soon is how long before its end a token is pointed out.
-const soon = 14 * 24 * time.Hour
 
 // accessPage is who may do what.
 type accessPage struct {
 	form
 	People      []model.Account
 	Invitations []model.Invitation
-	Tokens      []model.Token
-	Expiring    []model.Token
 	Keys        []auth.Key
-	Teams       []teamRow
 	Roles       []model.Role
 	Pending     map[string][]string // by user: groups that wait for the confirmation of the name
 	For         string              // whom the link is for
-	Callers     bool                // hosts may call
+
+	List, InvitationList, KeyList *List
 }
 
 func (p *Pages) people(w http.ResponseWriter, r *http.Request) {
@@ -34,16 +30,10 @@ func (p *Pages) people(w http.ResponseWriter, r *http.Request) {
 
 func (p *Pages) showAccess(w http.ResponseWriter, r *http.Request, status int, page *accessPage) {
 	ctx := r.Context()
-	page.Roles, page.Callers = model.Roles, p.Relay != nil
+	page.Roles = model.Roles
 	var err error
 	if page.People, err = p.Access.DB.Accounts(ctx); err == nil {
 		page.Invitations, err = p.Access.DB.Invitations(ctx)
-	}
-	if err == nil {
-		page.Tokens, err = p.Access.DB.Tokens(ctx)
-	}
-	if err == nil {
-		page.Expiring, err = p.Access.DB.ExpiringTokens(ctx, soon)
 	}
 	if err == nil {
 		page.Keys, err = p.Access.Keys(ctx, "")
@@ -52,7 +42,9 @@ func (p *Pages) showAccess(w http.ResponseWriter, r *http.Request, status int, p
 		p.Error(w, r, http.StatusInternalServerError, err)
 		return
 	}
-	page.Teams = teamRows(p.Access.Policy(), page.People)
+	if page.paginate(r); p.badList(w, r, page.List, page.InvitationList, page.KeyList) {
+		return
+	}
 	page.Pending = map[string][]string{}
 	for _, u := range page.People {
 		if u.Active() {
@@ -60,6 +52,29 @@ func (p *Pages) showAccess(w http.ResponseWriter, r *http.Request, status int, p
 		}
 	}
 	p.Render(w, r, status, "access", adminPage("Users", page))
+}
+
+// paginate reduces the lists to their pages.
+func (page *accessPage) paginate(r *http.Request) {
+	page.List = listOn(r, "/access", "", "Filter by name or role", "")
+	page.People = pageOf(page.List, page.People, func(a model.Account) string { return a.Name + " " + string(a.Role) },
+		byText("name", func(a model.Account) string { return a.Name }),
+		byNumber("-role", func(a model.Account) int { return slices.Index(model.Roles, a.Role) }),
+		byNumber("-login", func(a model.Account) int64 { return a.LastLogin.Unix() }))
+
+	page.InvitationList = listOn(r, "/access", "invitation_", "Filter invitations", "invitations")
+	page.Invitations = pageOf(page.InvitationList, page.Invitations, func(i model.Invitation) string { return i.Name + " " + i.By },
+		byText("name", func(i model.Invitation) string { return i.Name }),
+		byNumber("expires", func(i model.Invitation) int64 { return i.Expires.Unix() }))
+
+	page.KeyList = listOn(r, "/access", "key_", "Filter keys", "keys")
+	page.Keys = pageOf(page.KeyList, page.Keys, func(k auth.Key) string {
+		words := []string{k.Fingerprint}
+		for _, u := range k.Uses {
+			words = append(words, u.Who, u.Machine)
+		}
+		return strings.Join(words, " ")
+	})
 }
 
 func (p *Pages) invite(w http.ResponseWriter, r *http.Request) {
@@ -88,6 +103,7 @@ type personPage struct {
 	*model.Account
 	Sessions []model.Session
 	Tokens   []model.Token
+	List     *List // of the tokens
 	Keys     []auth.Key
 	Log      []model.AuditEntry
 	Roles    []model.Role
@@ -129,6 +145,10 @@ func (p *Pages) showPerson(w http.ResponseWriter, r *http.Request, status int, f
 	}
 	if err != nil {
 		p.Error(w, r, http.StatusInternalServerError, err)
+		return
+	}
+	page.List = listOn(r, "/access/people/"+url.PathEscape(name), "", "Filter tokens", "tokens")
+	if page.Tokens = pageOfTokens(page.List, page.Tokens); p.badList(w, r, page.List) {
 		return
 	}
 	p.Render(w, r, status, "person", &Page{Title: name, Section: "admin", Tab: "Users", Data: page})

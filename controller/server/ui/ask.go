@@ -37,7 +37,7 @@ func (p *Pages) showAsk(w http.ResponseWriter, r *http.Request, status int, page
 		}
 	}
 	page.Forms = ask.Forms
-	p.Render(w, r, status, "ask", &Page{Title: "Ask the hosts", Section: "hosts", Data: page})
+	p.Render(w, r, status, "ask", &Page{Title: "Query hosts", Section: "hosts", Data: page})
 }
 
 func (p *Pages) askHosts(w http.ResponseWriter, r *http.Request) {

@@ -3,6 +3,7 @@ package ui
 import (
 	"errors"
 	"net/http"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -15,11 +16,13 @@ import (
 // callersPage lists the hosts that call the server.
 type callersPage struct {
 	form
-	Hosts     []callerLine
-	Links     []model.Enrollment
-	Projects  []string
-	Connected int
-	Until     time.Time // how long the command is good
+	Hosts          []callerLine
+	Links          []model.Enrollment
+	Projects       []string
+	Connected      int
+	Enrolled       int
+	List, LinkList *List
+	Until          time.Time // how long the command is good
 }
 
 type callerLine struct {
@@ -54,7 +57,33 @@ func (p *Pages) showCallers(w http.ResponseWriter, r *http.Request, status int, 
 		}
 		page.Hosts = append(page.Hosts, callerLine{h, since})
 	}
-	p.Render(w, r, status, "callers", adminPage("Enrolled hosts", page))
+	if page.paginate(r); !p.badList(w, r, page.List, page.LinkList) {
+		p.Render(w, r, status, "callers", adminPage("Enrolled hosts", page))
+	}
+}
+
+// paginate reduces the lists to their pages.
+func (page *callersPage) paginate(r *http.Request) {
+	page.Enrolled, page.List = len(page.Hosts), listOn(r, "/access/callers", "", "Filter by name, group or project", "")
+	if status := page.List.choose("status", "Status", "", "Any status", "connected", "Connected", "disconnected", "Disconnected"); status != "" {
+		page.Hosts = slices.DeleteFunc(page.Hosts, func(h callerLine) bool { return h.Since.IsZero() == (status == "connected") })
+	}
+	page.Hosts = pageOf(page.List, page.Hosts,
+		func(h callerLine) string {
+			return strings.Join(append([]string{h.Name, h.Project, h.Address, h.System, h.Release}, h.Groups...), " ")
+		},
+		byText("name", func(h callerLine) string { return h.Name }),
+		byNumber("status", func(h callerLine) int64 { return h.Since.Unix() }),
+		byText("project", func(h callerLine) string { return h.Project }),
+		byText("agent", func(h callerLine) string { return h.Release }))
+
+	page.LinkList = listOn(r, "/access/callers", "link_", "Filter links", "links")
+	page.Links = pageOf(page.LinkList, page.Links,
+		func(e model.Enrollment) string {
+			return strings.Join(append([]string{e.Who, e.Project}, e.Groups...), " ")
+		},
+		byNumber("-created", func(e model.Enrollment) int64 { return e.Created.UnixMilli() }),
+		byNumber("expires", func(e model.Enrollment) int64 { return e.Expires.Unix() }))
 }
 
 // enroll creates the command that installs the agent on hosts.

@@ -18,6 +18,7 @@ func functions() template.FuncMap {
 	return template.FuncMap{
 		"ago":          func(t time.Time) string { return ago(time.Since(t)) },
 		"at":           at,
+		"auditAction":  auditAction,
 		"class":        class,
 		"count":        count,
 		"dict":         dict,
@@ -140,10 +141,10 @@ func class(state any) string {
 
 // limited is a limit as people read it: a long list of hosts was a file.
 func limited(limit string) string {
-	const chosen = "hosts that were chosen one by one"
+	const chosen = "individually selected hosts"
 	own, _, ok := strings.Cut(limit, "&@")
 	if own = strings.TrimSuffix(own, ","); ok && own != "" {
-		return own + ", of these " + chosen
+		return own + ", narrowed to " + chosen
 	} else if ok {
 		return chosen
 	}
@@ -201,9 +202,9 @@ func oneLine(s string) string {
 func loginHint(message string) string {
 	switch {
 	case strings.Contains(message, "Host key verification failed"):
-		return "The user of the server does not know the keys of these hosts. Log in once as this user with `ssh`, or set `ssh_common_args = -o StrictHostKeyChecking=accept-new` under `[ssh_connection]` in the project's `ansible.cfg`."
+		return "The server's user does not know the SSH host keys of these hosts. Connect once as that user with `ssh`, or set `ssh_common_args = -o StrictHostKeyChecking=accept-new` under `[ssh_connection]` in the project's `ansible.cfg`."
 	case strings.Contains(message, "Permission denied (publickey"):
-		return "The hosts do not accept the key. `ssh_key` in `volant.yml` names the secret with the private key, and `ansible_user` in the inventory who logs in."
+		return "The hosts rejected the SSH key. Check `ssh_key` in `volant.yml`, which names the secret with the private key, and `ansible_user` in the inventory."
 	}
 	return ""
 }

@@ -51,6 +51,7 @@ type listSelect struct {
 
 const (
 	listSize      = 50
+	shortList     = 10
 	maxListText   = 500 // bytes
 	maxPageNumber = 1_000_000
 )
@@ -228,6 +229,9 @@ func (l *List) Value(name string) string { return l.query.Get(l.prefix + name) }
 func (l *List) Filtered() bool {
 	return slices.ContainsFunc(l.filters, func(name string) bool { return l.query.Get(name) != "" })
 }
+
+// Long reports whether a list that is usually short needs its filter form and pager.
+func (l *List) Long() bool { return l.Total > shortList || l.Filtered() }
 
 // Unfiltered returns the address of the list without filters.
 func (l *List) Unfiltered() string {

@@ -10,15 +10,17 @@ import (
 	"volant/controller/server/notify"
 )
 
-// shownNotices is how many a page has.
-const shownNotices = 100
+// shownNotices is how many the list filters and sorts. A link leads to older ones.
+const shownNotices = 1000
 
 // noticesPage lists what people were told.
 type noticesPage struct {
-	List    []*notify.Delivery
-	Older   int64 // than this one there may be more; 0: there are none
-	Targets []string
-	Admin   bool
+	Deliveries []*notify.Delivery
+	List       *List
+	Window     int
+	Older      int64 // than this one there may be more; 0: there are none
+	Targets    []string
+	Admin      bool
 }
 
 func (p *Pages) notices(w http.ResponseWriter, r *http.Request) {
@@ -28,14 +30,24 @@ func (p *Pages) notices(w http.ResponseWriter, r *http.Request) {
 		p.Error(w, r, http.StatusInternalServerError, err)
 		return
 	}
-	page := &noticesPage{List: list, Targets: p.Notifier.Targets()}
+	page := &noticesPage{List: newList(r, "", "Filter by title, target or status"), Window: shownNotices, Targets: p.Notifier.Targets()}
 	if len(list) == shownNotices {
 		page.Older = list[len(list)-1].ID
 	}
 	if who := auth.From(r.Context()); who != nil {
 		page.Admin = who.Role.May(model.Administrator)
 	}
-	p.Render(w, r, http.StatusOK, "notices", adminPage("Notifications", page))
+	status := func(d *notify.Delivery) string { return deliveryLabels[d.State].Word }
+	page.Deliveries = pageOf(page.List, list,
+		func(d *notify.Delivery) string {
+			return d.Notification.Title + " " + d.Target + " " + d.Channel + " " + status(d)
+		},
+		byNumber("-time", func(d *notify.Delivery) int64 { return d.ID }),
+		byText("status", status),
+		byText("title", func(d *notify.Delivery) string { return d.Notification.Title }))
+	if !p.badList(w, r, page.List) {
+		p.Render(w, r, http.StatusOK, "notices", adminPage("Notifications", page))
+	}
 }
 
 // testNotice lets an administrator see whether notices arrive.

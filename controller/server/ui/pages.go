@@ -7,6 +7,7 @@ package ui
 
 import (
 	"bytes"
+	"cmp"
 	"embed"
 	"errors"
 	"fmt"
@@ -168,8 +169,8 @@ func (p *Pages) Render(w http.ResponseWriter, r *http.Request, status int, name 
 	}
 	body, err := p.execute(name, page, r.Header.Get(partOnly) != "")
 	if err != nil {
-		p.Log.Error("A page cannot be made", "page", name, "error", err)
-		http.Error(w, "This page cannot be made; the server's log says why.", http.StatusInternalServerError)
+		p.Log.Error("Rendering a page failed", "page", name, "error", err)
+		http.Error(w, "The page could not be rendered. See the server log for details.", http.StatusInternalServerError)
 		return
 	}
 	write(w, status, body)
@@ -219,23 +220,36 @@ func (p *Pages) Error(w http.ResponseWriter, r *http.Request, status int, err er
 		p.outage(w, r)
 		return
 	}
-	text := map[int]string{http.StatusNotFound: "There is nothing at this address.", http.StatusForbidden: "Your role does not allow this."}[status]
+	text := map[int]string{http.StatusNotFound: "There is no page at this address.", http.StatusForbidden: "Your role does not allow this."}[status]
 	switch {
 	case status >= http.StatusInternalServerError:
-		p.Log.Error("A page cannot be shown", "path", r.URL.Path, "error", err)
-		text = "The server could not do this. Its log says why."
+		p.Log.Error("A request for a page failed", "path", r.URL.Path, "error", err)
+		text = "The server could not complete the request. See the server log for details."
 		if code, message := damage.Explain(err); message != "" {
 			status, text = code, message
 		}
 	case err != nil:
 		text = err.Error()
 	}
-	p.Render(w, r, status, "error", &Page{Title: http.StatusText(status), Data: text})
+	p.Render(w, r, status, "error", errorPage(cmp.Or(errorTitles[status], http.StatusText(status)), text))
+}
+
+var errorTitles = map[int]string{
+	http.StatusBadRequest:            "Invalid request",
+	http.StatusUnprocessableEntity:   "Invalid request",
+	http.StatusInternalServerError:   "Server error",
+	http.StatusForbidden:             "Access denied",
+	http.StatusNotFound:              "Not found",
+	http.StatusRequestEntityTooLarge: "Request too large",
+}
+
+func errorPage(title, text string) *Page {
+	return &Page{Title: title, Data: struct{ Title, Text string }{title, text}}
 }
 
 // outage answers for a page that needs the database. It loads again when that is back.
 func (p *Pages) outage(w http.ResponseWriter, r *http.Request) {
-	page := &Page{Title: "No database", Data: "This needs the database. Try again when it is back."}
+	page := errorPage("Database unavailable", "This page requires the database. Try again when it is available.")
 	if r.Method == http.MethodGet && auth.From(r.Context()) != nil {
 		page.Live = "/live"
 		page.Version, _ = p.History.Changes.Value()

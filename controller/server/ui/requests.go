@@ -20,7 +20,7 @@ import (
 func (p *Pages) requestError(w http.ResponseWriter, r *http.Request, err error) {
 	switch {
 	case errors.As(err, new(projects.NotReadyError)):
-		p.Render(w, r, http.StatusServiceUnavailable, "error", &Page{Title: "Not ready", Data: err.Error()})
+		p.Render(w, r, http.StatusServiceUnavailable, "error", errorPage("Project not ready", err.Error()))
 	case errors.As(err, new(model.NotFoundError)):
 		p.Error(w, r, http.StatusNotFound, err)
 	case errors.As(err, new(model.ForbiddenError)):
@@ -36,7 +36,7 @@ func (p *Pages) requestError(w http.ResponseWriter, r *http.Request, err error) 
 func (p *Pages) submit(w http.ResponseWriter, r *http.Request) {
 	form, project, job := r.PostForm, r.PathValue("project"), r.PathValue("job")
 	if what := form.Get("what"); what != "run" && what != "check" { // a partial form starts nothing
-		p.Error(w, r, http.StatusBadRequest, model.UserError("The form is not complete. Send it again."))
+		p.Error(w, r, http.StatusBadRequest, model.UserError("The form is incomplete. Reload the page and submit it again."))
 		return
 	}
 	page := &jobPage{
@@ -148,7 +148,7 @@ func (p *Pages) decide(w http.ResponseWriter, r *http.Request) {
 	case "cancel":
 		err = p.Executor.Cancel(r.Context(), id)
 	default:
-		err = model.NotFoundError("There is nothing at this address.")
+		err = model.NotFoundError("There is no page at this address.")
 	}
 	switch {
 	case errors.As(err, new(model.UserError)):
@@ -203,7 +203,7 @@ func specRows(s model.RunSpec) (rows [][2]string) {
 	add("Requested tags", o.Tags...)
 	add("Also skipped tags", o.SkipTags...)
 	addIf(o.Verbosity > 0, "Verbosity", o.Verbosity)
-	addIf(o.Force, "Overrides", "windows and pause")
+	addIf(o.Force, "Overrides", "maintenance windows and pause")
 	d := s.Definition
 	if d == nil {
 		return rows
@@ -211,7 +211,7 @@ func specRows(s model.RunSpec) (rows [][2]string) {
 	add("Playbooks", d.Playbooks...)
 	add("Behaves like ansible-core", d.CoreBehavior)
 	addIf(o.Inventory == "", "Inventories", strings.Join(d.Inventories, ", "))
-	add("Limit of the job", d.Limit)
+	add("Job limit", d.Limit)
 	addIf(o.Tags == nil, "Tags", strings.Join(d.Tags, ", "))
 	add("Skipped tags", d.SkipTags...)
 	addIf(d.Diff, "Diff", "yes")
@@ -229,15 +229,15 @@ func specRows(s model.RunSpec) (rows [][2]string) {
 	add("Vault passwords", d.Vault...)
 	add("Approving group", r.Approve)
 	for _, w := range r.Windows {
-		add("Window", w.String())
+		add("Maintenance window", w.String())
 	}
 	addIf(r.StrictCheck, "Strict check", "yes")
 	addIf(r.Parallel, "Parallel", "yes")
 	addIf(r.Concurrent, "Concurrent", "yes")
 	addIf(r.Retry, "Retry", "yes")
 	addIf(r.Timeout > 0, "Timeout", r.Timeout)
-	addIf(r.StopAboveHosts > 0, "Stop above failed hosts", r.StopAboveHosts)
-	addIf(r.StopAbovePercent > 0, "Stop above percent of failed hosts", r.StopAbovePercent)
+	addIf(r.StopAboveHosts > 0, "Maximum failed hosts", r.StopAboveHosts)
+	addIf(r.StopAbovePercent > 0, "Maximum percentage of failed hosts", r.StopAbovePercent)
 	return rows
 }
 

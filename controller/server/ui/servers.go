@@ -12,6 +12,7 @@ import (
 // serversPage lists the servers that share the database.
 type serversPage struct {
 	Servers    []model.Server
+	List       *List
 	Self       string // the id of the one that answers
 	KeysDiffer bool
 	Admin      bool
@@ -24,9 +25,17 @@ func (p *Pages) servers(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	self, who := p.Executor.Cluster, auth.From(r.Context())
-	page := &serversPage{Servers: list, Self: self.ID, Admin: who != nil && who.Role.May(model.Administrator)}
+	page := &serversPage{Self: self.ID, Admin: who != nil && who.Role.May(model.Administrator)}
 	page.KeysDiffer = slices.ContainsFunc(list, func(s model.Server) bool { return s.Up() && s.KeyID != self.Sealer.ID() })
-	p.Render(w, r, http.StatusOK, "servers", adminPage("Servers", page))
+	page.List = newList(r, "", "Filter servers")
+	page.Servers = pageOf(page.List, list, func(s model.Server) string { return s.Name + " " + s.ID + " " + serverLabel(s).Word },
+		byText("name", func(s model.Server) string { return s.Name }),
+		byText("status", func(s model.Server) string { return serverLabel(s).Word }),
+		byNumber("-runs", func(s model.Server) int { return s.Runs }),
+		byNumber("-started", func(s model.Server) int64 { return s.Started.Unix() }))
+	if !p.badList(w, r, page.List) {
+		p.Render(w, r, http.StatusOK, "servers", adminPage("Servers", page))
+	}
 }
 
 func (p *Pages) drain(drain bool) http.HandlerFunc {

@@ -1,6 +1,7 @@
 package ui
 
 import (
+	"cmp"
 	"fmt"
 
 	"volant/controller/record"
@@ -37,7 +38,16 @@ var runLabels = map[record.State]statusLabel{
 	record.StateNotEvaluated:    {"none", "Not evaluated"},
 }
 
-// statusOf returns the label of a host status, a run or a request.
+var deliveryLabels = map[model.DeliveryState]statusLabel{
+	model.DeliveryQueued:  {"waits", "Queued"},
+	model.DeliverySending: {"going", "Sending"},
+	model.DeliverySent:    {"ok", "Sent"},
+	model.DeliveryFailed:  {"failed", "Failed"},
+	model.DeliveryUnknown: {"lost", "Unconfirmed"},
+	model.DeliveryDropped: {"failed", "Dropped"},
+}
+
+// statusOf returns the label of a host status, run, request, server or notification.
 func statusOf(v any) (statusLabel, error) {
 	switch v := v.(type) {
 	case model.HostStatus:
@@ -46,6 +56,10 @@ func statusOf(v any) (statusLabel, error) {
 		return runLabel(v.State, v.Check), nil
 	case *model.Run:
 		return runLabel(v.State, v.Check), nil
+	case model.DeliveryState:
+		return cmp.Or(deliveryLabels[v], statusLabel{"none", string(v)}), nil
+	case model.Server:
+		return serverLabel(v), nil
 	case *model.Request:
 		return requestStatus(v), nil
 	}
@@ -103,4 +117,17 @@ func requestStatus(q *model.Request) statusLabel {
 		return runLabels[record.StateCancelled]
 	}
 	return statusLabel{"failed", "Error"}
+}
+
+func serverLabel(s model.Server) statusLabel {
+	switch state := string(s.State); state {
+	case "up":
+		return statusLabel{"ok", "Up"}
+	case "down":
+		return statusLabel{"lost", "Down"}
+	case "shut out":
+		return statusLabel{"none", "Evicted"}
+	default:
+		return statusLabel{"none", capitalized(state)}
+	}
 }

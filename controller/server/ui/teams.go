@@ -2,7 +2,9 @@ package ui
 
 import (
 	"maps"
+	"net/http"
 	"slices"
+	"strings"
 
 	"volant/controller/server/model"
 )
@@ -56,4 +58,26 @@ func teamRows(policy model.Policy, accounts []model.Account) (rows []teamRow) {
 		rows = append(rows, row)
 	}
 	return rows
+}
+
+// teamsPage lists the teams of server.yml.
+type teamsPage struct {
+	Teams []teamRow
+	List  *List
+}
+
+func (p *Pages) teams(w http.ResponseWriter, r *http.Request) {
+	accounts, err := p.Access.DB.Accounts(r.Context())
+	if err != nil {
+		p.Error(w, r, http.StatusInternalServerError, err)
+		return
+	}
+	page := &teamsPage{List: newList(r, "", "Filter by team or member")}
+	page.Teams = pageOf(page.List, teamRows(p.Access.Policy(), accounts),
+		func(t teamRow) string { return t.Name + " " + strings.Join(t.Members, " ") },
+		byText("name", func(t teamRow) string { return t.Name }),
+		byNumber("-members", func(t teamRow) int { return len(t.Members) }))
+	if !p.badList(w, r, page.List) {
+		p.Render(w, r, http.StatusOK, "teams", adminPage("Teams", page))
+	}
 }
