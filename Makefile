@@ -73,6 +73,7 @@ test-needs: reference
 system-needs: test-needs
 	@test "$$(id -u)" = 0 || { echo "volant: systemd hosts need root; make test does not" >&2; exit 1; }
 	@scripts/packages.sh system
+	@scripts/axe.sh $(CACHE)/axe
 	@scripts/reference.sh $(CACHE)/newest latest
 
 diff: build reference ## compare results, output and host state with ansible-core on two systemd hosts (root, half an hour; VOLANT_DIFF_ONLY=^copy selects tests)

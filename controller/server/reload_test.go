@@ -36,7 +36,7 @@ func TestReload(t *testing.T) {
 	write("listen: 127.0.0.1:1\nsessions: 1d\nruns_at_once: 3\nprojects: {infra: {git: " + g.Dir + "}}\n")
 	shows("/jobs", "nightly")
 	shows("/servers", "0 of 3")
-	shows("/jobs", "server.yml</code>: sessions<")
+	shows("/jobs", "server.yml</code>: session_lifetime<")
 	shows("/metrics", "volant_server_config_restart_required 1")
 	shows("/api/v1/access/log", "changed: projects, max_concurrent_runs; restart required: session_lifetime")
 

@@ -92,7 +92,8 @@ func TestTeamRights(t *testing.T) {
 		want("oscar", list, "", 200, "open", "!shop", "!vault")
 	}
 	want("ana", "GET /jobs", "", 200, "does not isolate the project shop", "gone&#34;, which does not exist")
-	want("ana", "GET /access", "", 200, "shop/staging: view, run", "<option selected>viewer")
+	want("ana", "GET /access", "", 200, "<option selected>viewer")
+	want("ana", "GET /access/teams", "", 200, "shop/staging: view, run")
 	want("dev", "GET /account", "", 200, "Teams: devs", "staging", "!vault")
 	want("lead", "GET /jobs/shop/production", "", 200, "!<h2>Run it")
 	want("otto", "GET /jobs/shop/production", "", 200, "<h2>Run it", "approve: lead.")

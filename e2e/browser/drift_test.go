@@ -111,7 +111,7 @@ func TestDriftMended(t *testing.T) {
 		}
 		defer func(parent *testing.T) { s.t = parent }(s.t)
 		s.t = t
-		s.says("mallory changed it")
+		s.says("Changed by mallory")
 		s.says("sudo sed -i s/hello/bye/")
 	})
 	s.click("Remediate on this host")
@@ -136,7 +136,7 @@ func TestDriftMended(t *testing.T) {
 
 	s.Open("/ask")
 	s.do(chromedp.SendKeys("input[name=question]", "file "+greeting+"-h1 contains hello"))
-	s.click("Ask")
+	s.click("Query")
 	s.says("of 2 hosts match")
 
 	s.mu.Lock()

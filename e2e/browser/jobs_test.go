@@ -62,9 +62,9 @@ func TestApproved(t *testing.T) {
 	s.click("payment")
 	s.says("has to approve")
 	s.click("Run")
-	s.says("waits for a second person")
+	s.says("Awaiting approval")
 	s.says("Playbooks\tsite.yml")
-	s.says("Limit of the job\tpayment")
+	s.says("Job limit\tpayment")
 	request, err := chromedp.Run(s.Ctx, chromedp.Evaluate[string]("location.pathname"))
 	if err != nil {
 		t.Fatal(err)

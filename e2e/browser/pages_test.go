@@ -118,35 +118,6 @@ func (s *Site) behind() {
 	s.address = direct
 }
 
-// shapes looks at each page on a phone and in the dark.
-func (s *Site) shapes() {
-	s.t.Helper()
-	patch := s.runs[len(s.runs)-4]
-	paths := []string{"/", "/runs", "/runs/" + patch, "/runs/" + patch + "/tasks/5", "/runs/" + patch + "/hosts/db3", "/hosts", "/hosts/db3", "/search?q=nginx", "/account", "/access", "/access/log"}
-	for _, path := range paths {
-		s.look(360, "dark")
-		s.Open(path)
-		wide, err := chromedp.Run(s.Ctx, chromedp.Evaluate[int]("document.scrollingElement.scrollWidth"))
-		if err != nil || wide > 360 {
-			s.t.Errorf("%s is %d wide on a phone of 360: %v", path, wide, err)
-		}
-		back, err := chromedp.Run(s.Ctx, chromedp.Evaluate[string]("getComputedStyle(document.body).backgroundColor"))
-		if err != nil || back != "rgb(21, 23, 26)" {
-			s.t.Errorf("%s in the dark has the background %s: %v", path, back, err)
-		}
-		// What people who do not see the page need.
-		missing, err := chromedp.Run(s.Ctx, chromedp.Evaluate[string](`[...document.querySelectorAll("input:not([type=hidden]), select, textarea, button")]
-			.filter(e => !(e.labels && e.labels.length) && !e.getAttribute("aria-label") && !e.textContent.trim()).map(e => e.outerHTML).join("\n")`))
-		if err != nil || missing != "" {
-			s.t.Errorf("%s has fields without a name: %s, %v", path, missing, err)
-		}
-		if heads, err := chromedp.Run(s.Ctx, chromedp.Evaluate[int](`document.querySelectorAll("h1").length`)); err != nil || heads != 1 {
-			s.t.Errorf("%s has %d main headings: %v", path, heads, err)
-		}
-	}
-	s.look(1280, "light")
-}
-
 // plain looks at pages without scripts.
 func (s *Site) plain() {
 	s.t.Helper()

@@ -92,7 +92,7 @@ func (s *Site) browse(program string) {
 	t.Cleanup(stop)
 	browser, end := chromedp.NewContext(browser)
 	t.Cleanup(end)
-	browser, late := context.WithTimeout(browser, 5*time.Minute)
+	browser, late := context.WithTimeout(browser, 15*time.Minute)
 	t.Cleanup(late)
 	s.Ctx = browser
 	if err := chromedp.Listen(browser, s.heard); err != nil {

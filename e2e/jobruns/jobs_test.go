@@ -216,7 +216,7 @@ func TestRun(t *testing.T) {
 	if err != nil {
 		t.Error(err)
 	}
-	if _, body := f.get("ana", "/access/log"); !strings.Contains(body, "run asked for") {
+	if _, body := f.get("ana", "/access/log"); !strings.Contains(body, "Run requested: ") {
 		t.Error("the log does not say who asked for the run")
 	}
 }
@@ -315,7 +315,7 @@ func TestSecondPerson(t *testing.T) {
 	if _, body := f.post("ana", at+"/approve", nil); !strings.Contains(body, "approve your own request") {
 		t.Errorf("her own run:\n%s", body)
 	}
-	if _, body := f.get("ana", at); !strings.Contains(body, "waits for a second person") {
+	if _, body := f.get("ana", at); !strings.Contains(body, "Awaiting approval") {
 		t.Errorf("before somebody agrees:\n%s", body)
 	}
 	for _, page := range []string{"/", "/jobs/infra/guarded"} {

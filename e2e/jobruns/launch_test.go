@@ -145,7 +145,7 @@ func TestPromptsAndStats(t *testing.T) {
 	expectVariables(`[["api", "worker"], "undefined", "a\n{{ 1 + 1 }}", false]`)
 	page := f.says(run, "Custom stats", "&lt;b&gt;7&lt;/b&gt;", "[80,443]")
 	report := f.says("/api/v1"+run, `"hosts":{"web1":{"ports":[80,443]}}`, `"services":"[\"api\",\"worker\"]"`)
-	_, log := f.await("/access/log", "the stats in the audit log", func(_, body string) bool { return strings.Contains(body, "run set stats") })
+	_, log := f.await("/access/log", "the stats in the audit log", func(_, body string) bool { return strings.Contains(body, "Run set stats: ") })
 	expectTexts(t, "the audit log", html.UnescapeString(log), `release="<b>7</b>" web1:ports="[80,443]"`, `zone="eu" services=`)
 	expectNoTexts(t, "the run", page+report+log+f.says(run+"/text", "echo"), "opensesame", "q7x9z", "hunter22", "unlisted")
 

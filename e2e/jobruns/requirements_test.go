@@ -72,7 +72,7 @@ func TestRequirements(t *testing.T) {
 
 	f.write(map[string]string{"requirements.yml": "roles:\n  - {src: 'git+file://" + elsewhere + "/gone', name: greeter}\n"})
 	at, _ = f.post("ana", "/jobs/infra/greet", url.Values{"what": {"run"}, "reason": {"third"}})
-	f.says(at, "did not run", "requirements are not installed. requirements.yml: ", "/gone")
+	f.says(at, ">Error<", "requirements are not installed. requirements.yml: ", "/gone")
 	if _, body := f.get("ana", "/jobs"); !strings.Contains(body, "requirements.yml: ") {
 		t.Errorf("the list of jobs does not say so:\n%s", body)
 	}

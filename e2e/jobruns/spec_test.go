@@ -68,13 +68,13 @@ func TestApproverSeesTheSpec(t *testing.T) {
 	}
 	f.post("ana", "/access/people/ben/role", url.Values{"role": {"operator"}})
 	_, body = f.get("ben", at)
-	expectTexts(t, "the approver's page", body, at+"/approve", "outside its maintenance windows", "Directory digest", "quick.yml", ">web<", ">motd<", ">8443<")
+	expectTexts(t, "the approver's page", body, at+"/approve", "ignores maintenance windows", "Directory digest", "quick.yml", ">web<", ">motd<", ">8443<")
 
 	f.write(map[string]string{"quick.yml": "[]\n"})
 	_, body = f.post("ben", at+"/approve", nil)
 	expectTexts(t, "a late approval", body, "The project has changed")
 	_, body = f.post("ben", at+"/reject", url.Values{"reason": {"outdated"}})
-	expectTexts(t, "the rejected request", body, "was rejected", "Rejected by ben. outdated")
+	expectTexts(t, "the rejected request", body, ">Rejected<", "Rejected by ben. outdated")
 	_, body = f.get("ana", "/api/v1"+at)
 	expectTexts(t, "its JSON", body, `"state":"withdrawn"`, `"cause":"rejected"`)
 }

@@ -152,7 +152,7 @@ func TestSessions(t *testing.T) {
 	for _, b := range []*browser{there, third} {
 		b.post("/login", "name", "ana", "password", password).want(t, http.StatusSeeOther)
 	}
-	page := here.get("/account").want(t, http.StatusOK, "Firefox on Linux", "127.0.0.1", "now, here")
+	page := here.get("/account").want(t, http.StatusOK, "Firefox on Linux", "127.0.0.1", "Current session")
 	one := regexp.MustCompile(`/account/sessions/([1-9]\d*)/end`).FindString(page.Body)
 	here.post(one).want(t, http.StatusSeeOther)
 	if a, b := there.get("/").StatusCode, third.get("/").StatusCode; a+b != http.StatusOK+http.StatusSeeOther {

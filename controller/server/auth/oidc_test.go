@@ -170,7 +170,7 @@ func TestOIDC(t *testing.T) {
 	cora.post("/access/people/ben/remove").want(t, http.StatusSeeOther)
 	as("1", "ben", "ops")
 	p.login(s.browser(), "/").want(t, http.StatusForbidden, "removed your access")
-	admin.get("/access/people/ben").want(t, http.StatusOK, "Let in again")
+	admin.get("/access/people/ben").want(t, http.StatusOK, "Restore user")
 	admin.post("/access/people/ben/restored").want(t, http.StatusSeeOther)
 	p.login(s.browser(), "/").want(t, http.StatusSeeOther)
 
@@ -226,7 +226,7 @@ func TestOIDCRefused(t *testing.T) {
 	p.server.Close()
 	gone := newSite(t, auth.Options{OIDC: o})
 	gone.first()
-	gone.browser().get("/oidc/login").want(t, http.StatusBadGateway, wrong, "<label>Name")
+	gone.browser().get("/oidc/login").want(t, http.StatusBadGateway, wrong, "Username")
 	gone.browser().post("/login", "name", "ana", "password", password).want(t, http.StatusSeeOther)
 	newSite(t, auth.Options{}).browser().get("/oidc/login").want(t, http.StatusNotFound)
 }
@@ -245,7 +245,7 @@ func TestConnect(t *testing.T) {
 	p.claims = map[string]any{"sub": "1", "preferred_username": "ana", "groups": []string{"all"}}
 	connect := func(b *browser) string {
 		t.Helper()
-		_, to, _ := strings.Cut(b.post("/account/oidc").want(t, http.StatusOK, "Continue there").Header.Get("Refresh"), "url=")
+		_, to, _ := strings.Cut(b.post("/account/oidc").want(t, http.StatusOK, ">Continue<").Header.Get("Refresh"), "url=")
 		return p.sent(b, to)
 	}
 	s.browser().get(connect(ana)).want(t, http.StatusForbidden) // in another browser
@@ -254,7 +254,7 @@ func TestConnect(t *testing.T) {
 	ben.post("/login", "name", "ana", "password", password).want(t, http.StatusSeeOther)
 	ben.get(back).want(t, http.StatusForbidden, "session has expired") // it was for ben
 	ana.get(connect(ana)).want(t, http.StatusSeeOther, "/account?done=connected")
-	ana.get("/account?done=connected").want(t, http.StatusOK, "both ways")
+	ana.get("/account?done=connected").want(t, http.StatusOK, "account is linked")
 	b := s.browser()
 	p.login(b, "/access").want(t, http.StatusSeeOther)
 	b.get("/access").want(t, http.StatusOK)

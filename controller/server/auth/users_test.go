@@ -35,7 +35,7 @@ func TestFirstStart(t *testing.T) {
 		s.browser().get(old).want(t, http.StatusNotFound, "no longer valid")
 	}
 	s.browser().get(path).want(t, http.StatusOK, "first administrator")
-	s.browser().post(path, "name", "ana", "password", password, "again", "another").want(t, http.StatusUnprocessableEntity, "not the same")
+	s.browser().post(path, "name", "ana", "password", password, "again", "another").want(t, http.StatusUnprocessableEntity, "do not match")
 	s.browser().post(path, "name", "ana", "password", "short", "again", "short").want(t, http.StatusUnprocessableEntity, "at least 12", `value="ana"`)
 
 	var wg sync.WaitGroup
@@ -68,7 +68,7 @@ func TestLogin(t *testing.T) {
 	s.first()
 	b := s.browser()
 	b.get("/runs?state=bad").want(t, http.StatusSeeOther, "/login?next=%2Fruns%3Fstate%3Dbad")
-	b.get("/login?next=/runs").want(t, http.StatusOK, `value="/runs"`, "<label>Name")
+	b.get("/login?next=/runs").want(t, http.StatusOK, `value="/runs"`, "Username")
 	wrong := b.post("/login", "name", "ana", "password", "four blue kettles").want(t, http.StatusUnprocessableEntity, "Incorrect username or password", `value="ana"`)
 	unknown := b.post("/login", "name", "ben", "password", password).want(t, http.StatusUnprocessableEntity)
 	if strings.ReplaceAll(unknown.Body, "ben", "ana") != wrong.Body {
@@ -143,7 +143,7 @@ func TestPasswords(t *testing.T) {
 	const changed = "four green kettles"
 	here.post("/account/password", "old", "wrong password", "password", changed, "again", changed).want(t, http.StatusUnprocessableEntity, "current password is incorrect")
 	here.post("/account/password", "old", password, "password", changed, "again", changed).want(t, http.StatusSeeOther)
-	here.get("/account?done=password").want(t, http.StatusOK, "is changed")
+	here.get("/account?done=password").want(t, http.StatusOK, "was changed")
 	other.get("/account").want(t, http.StatusSeeOther, "/login")
 	other.post("/login", "name", "ana", "password", password).want(t, http.StatusUnprocessableEntity)
 	other.post("/login", "name", "ana", "password", changed).want(t, http.StatusSeeOther)
@@ -204,7 +204,7 @@ func TestForgottenPassword(t *testing.T) {
 	ben.get("/runs").want(t, http.StatusOK)
 	const changed = "four green kettles"
 	again := s.browser()
-	again.get(link).want(t, http.StatusOK, "A new password for ben")
+	again.get(link).want(t, http.StatusOK, "Reset the password of ben")
 	again.post(link, "password", changed, "again", changed).want(t, http.StatusSeeOther)
 	again.get("/account").want(t, http.StatusOK, "operator")
 	ben.get("/runs").want(t, http.StatusSeeOther, "/login")

@@ -57,7 +57,7 @@ func TestLate(t *testing.T) {
 	now := time.Now()
 	s.executor.Now = func() time.Time { return now }
 	s.executor.Awaited()
-	const text = "Planned runs have not begun for 2 min"
+	const text = "Scheduled runs are delayed by 2 min"
 	if page := s.get("/runs", http.StatusOK); strings.Contains(page, text) {
 		t.Error("at first they are late")
 	}

@@ -120,7 +120,7 @@ func requestStatus(q *model.Request) statusLabel {
 }
 
 func serverLabel(s model.Server) statusLabel {
-	switch state := string(s.State); state {
+	switch s.State {
 	case "up":
 		return statusLabel{"ok", "Up"}
 	case "down":
@@ -128,6 +128,6 @@ func serverLabel(s model.Server) statusLabel {
 	case "shut out":
 		return statusLabel{"none", "Evicted"}
 	default:
-		return statusLabel{"none", capitalized(state)}
+		return statusLabel{"none", capitalized(s.State)}
 	}
 }

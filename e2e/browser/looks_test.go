@@ -1,0 +1,146 @@
+package browser
+
+import (
+	_ "embed"
+	"flag"
+	"fmt"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/chromedp/chromedp"
+
+	"volant/e2e/harness"
+)
+
+var (
+	screenshots = flag.String("screenshots", "", "TestEveryPage writes screenshots into this directory")
+	onlyPages   = flag.String("pages", "", "TestEveryPage checks only the addresses that match this regular expression")
+)
+
+//go:embed testdata/layout.js
+var layoutScript string
+
+const axeScript = `axe.run({ resultTypes: ["violations"], preload: false }).then(r => r.violations
+	.filter(v => v.impact === "serious" || v.impact === "critical")
+	.map(v => "axe " + v.id + " (" + v.nodes.length + "): " + v.nodes[0].html.slice(0, 200) + " " + v.nodes[0].failureSummary.replaceAll("\n", " "))
+	.join("\n"))`
+
+const unfoldScript = `document.querySelectorAll("details").forEach(d => { d.open = true }), ""`
+
+// notPages are the GET routes to which no page links, with the reason.
+var notPages = map[string]string{
+	"/static/":        "static files",
+	"/live":           "an event stream",
+	"/live/{run}":     "an event stream",
+	"/oidc/login":     "a redirect",
+	"/oidc/callback":  "a redirect",
+	"/first/{secret}": "the same page as /invite/{secret}",
+}
+
+// TestEveryPage expects every page, with real runs, to have no serious accessibility finding and no
+// layout fault, on a desktop and a phone, light and dark. A new route must be reachable by links.
+func TestEveryPage(t *testing.T) {
+	harness.SystemTier(t)
+	axe, err := os.ReadFile(filepath.Join(harness.Root(t), ".cache", "axe", "axe.min.js"))
+	if err != nil {
+		t.Skipf("axe-core is missing (scripts/axe.sh .cache/axe): %v", err)
+	}
+	s, fleet := NewFleetSite(t)
+	only := regexp.MustCompile(*onlyPages)
+	check := func(name string) {
+		if only.MatchString(name) {
+			s.checkPage(name, string(axe))
+		}
+	}
+
+	s.Open("/access")
+	s.do(chromedp.SendKeys("form[method=post] input[name=name]", "dee\r"))
+	s.says("/invite/")
+	invitation := harness.ServerInvitation(s.evaluate(`document.querySelector("input[readonly]").value`))
+	check("/access/invitations")
+
+	pages, reached := s.crawl(2, "/runs/"+fleet.Failed, "/runs/"+fleet.DriftCheck, "/", "/hosts/web1", "/hosts/db1", "/search?q=nginx", invitation)
+	for _, path := range append(pages, "/no-such-page") {
+		if only.MatchString(path) {
+			s.Open(path)
+			check(path)
+		}
+	}
+	s.logOut()
+	check("/login")
+	reached["/login"] = true
+
+	for _, route := range s.pageRoutes() {
+		if !reached[route] && notPages[route] == "" {
+			t.Errorf("expected a link to the route %s; add a seed to the crawl, or the route to notPages", route)
+		}
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, p := range s.problems {
+		t.Error(p)
+	}
+}
+
+// checkPage checks the open page in both sizes and color schemes, as loaded and with everything unfolded.
+func (s *Site) checkPage(name, axe string) {
+	s.t.Helper()
+	s.evaluate(axe + `;""`)
+	found := map[string][]string{} // the views in which each fault occurs
+	for _, unfolded := range []bool{false, true} {
+		if unfolded {
+			s.evaluate(unfoldScript)
+		}
+		for _, width := range []int64{1400, 390} {
+			for _, scheme := range []string{"light", "dark"} {
+				s.look(width, scheme)
+				view, faults := fmt.Sprint(width, "-", scheme), s.evaluate(layoutScript)
+				if unfolded {
+					faults += "\n" + s.await(axeScript)
+				} else if *screenshots != "" {
+					s.screenshot(filepath.Join(*screenshots, regexp.MustCompile(`\W+`).ReplaceAllString(name, "_")+"."+view+".png"))
+				}
+				for fault := range strings.FieldsFuncSeq(faults, func(r rune) bool { return r == '\n' }) {
+					if !slices.Contains(found[fault], view) {
+						found[fault] = append(found[fault], view)
+					}
+				}
+			}
+		}
+	}
+	for fault, views := range found {
+		s.t.Errorf("%s %v: %s", name, views, fault)
+	}
+}
+
+// shapes checks the layout of one page of each kind on a small phone, in the dark.
+func (s *Site) shapes() {
+	s.t.Helper()
+	s.look(360, "dark")
+	s.Open("/")
+	pages, _ := s.crawl(1, "/runs/"+s.runs[len(s.runs)-4], "/hosts/db3", "/")
+	pages = slices.DeleteFunc(pages, func(path string) bool { return strings.Contains(path, "?") })
+	for _, path := range append(pages, "/search?q=nginx") {
+		s.Open(path)
+		if faults := s.evaluate(layoutScript); faults != "" {
+			s.t.Errorf("%s: expected no layout fault, got:\n%s", path, faults)
+		}
+	}
+
+	// The check finds each kind of fault.
+	for style, want := range map[string]string{
+		"width: 20px; overflow: hidden; white-space: nowrap": "clipped: h1",
+		"margin-left: 340px; white-space: nowrap":            "outside the viewport: h1",
+		"position: absolute; top: 10px; left: 16px":          "overlap:",
+	} {
+		s.evaluate(fmt.Sprintf(`document.querySelector("h1").style.cssText = %q`, style))
+		if faults := s.evaluate(layoutScript); !strings.Contains(faults, want) {
+			s.t.Errorf("with %q: expected the fault %q, got %q", style, want, faults)
+		}
+	}
+	s.look(1280, "light")
+}
