@@ -99,7 +99,7 @@ func TestServeExport(t *testing.T) {
 	want := d.content("a")
 	d.do(0, "Export written to", "export one.db --dir a")
 	d.do(1, "already exists", "export one.db --dir a")
-	d.do(1, "volant.db away", "import one.db --dir a")
+	d.do(1, "volant.db elsewhere", "import one.db --dir a")
 
 	d.usePostgres("a")
 	d.do(1, "volant.db has data", "--dir a")

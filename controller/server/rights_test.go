@@ -106,7 +106,7 @@ func TestTeamRights(t *testing.T) {
 		want(who, "POST /api/v1/jobs/shop/adhoc/runs", command, status)
 	}
 	want("dev", "GET /jobs/shop/production", "", 404, "There is no job shop/production.")
-	digest := "{" + regexp.MustCompile(`"digest":"[^"]+"`).FindString(want("admin", production, "{}", 202, "approve: lead.")) + "}"
+	digest := "{" + regexp.MustCompile(`"digest":"[^"]+"`).FindString(want("admin", production, "{}", 202, "Approval is required", ": lead.")) + "}"
 	want("admin", "POST /api/v1/jobs/shop/adhoc/runs", command, 202)
 	want("otto", "POST /api/v1/requests/2/cancel", "", 204)
 	for who, status := range map[string]int{"dev": 404, "oscar": 404, "otto": 403} {

@@ -66,7 +66,7 @@ func TestNotices(t *testing.T) {
 	f.post("ana", at+"/cancel", nil)
 	f.until(at, "interrupted")
 	run("endless")
-	wait("infra/endless failed: The server ended it: timed out after 1s.")
+	wait("infra/endless failed: The server ended it: it exceeded the timeout of 1s.")
 	if _, page := f.get("ana", "/notices"); strings.Count(page, "to ops by webhook") != 3 || !strings.Contains(page, "infra/site has recovered") {
 		t.Errorf("the page:\n%s", page)
 	}

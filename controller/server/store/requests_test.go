@@ -38,7 +38,7 @@ func TestCausesOfTheEarlierRelease(t *testing.T) {
 	}{
 		{model.RequestFinished, "Its server stopped answering during the run.", "", model.CauseServerLost},
 		{model.RequestFailed, "Its server stopped answering before a record arrived.", "", model.CauseServerLost},
-		{model.RequestFinished, "The server ended it: timed out after 1s.", "", model.CauseStopped},
+		{model.RequestFinished, "The server ended it: it exceeded the timeout of 1s.", "", model.CauseStopped},
 		{model.RequestFinished, "Cancelled by ana.", "", model.CauseCanceled},
 		{model.RequestFailed, "There is no job infra/site.", "", model.CauseStartFailed},
 		{model.RequestRunning, "", model.CauseStartFailed, ""},
