@@ -11,12 +11,12 @@ import (
 
 // pageOperations has the operations of /api/v2 that do what each route of the pages does.
 var pageOperations = map[string]string{
-	"GET /{$}":                  "get-fleet list-findings list-changes list-groups list-marks list-queue",
+	"GET /{$}":                  "get-fleet get-fleet-history list-findings list-changes list-groups list-marks list-queue",
 	"GET /live":                 "follow-updates",
 	"GET /live/{run}":           "follow-run",
 	"GET /search":               "search",
 	"GET /hosts":                "list-hosts",
-	"GET /hosts/{host}":         "get-host get-facts list-packages list-runs",
+	"GET /hosts/{host}":         "get-host list-host-history get-facts list-packages list-runs",
 	"POST /findings":            "acknowledge-finding silence-finding",
 	"POST /findings/{mark}/end": "delete-mark",
 

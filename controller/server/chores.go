@@ -21,6 +21,7 @@ func (s *Server) chores() []chore {
 	chores := []chore{
 		{"recording daily host status", time.Hour, s.history.NoteDay},
 		{"assigning runs to projects", time.Hour, s.history.AssignOwners},
+		{"deriving the history of hosts", time.Hour, s.history.BackfillStatusChanges},
 		{"deleting old records", day, func(ctx context.Context, now time.Time) error {
 			return s.history.Clean(ctx, s.Settings.Current().Keep.Records(), now)
 		}},

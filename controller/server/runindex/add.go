@@ -10,7 +10,6 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
-	"time"
 
 	"volant/controller/record"
 	"volant/controller/server/model"
@@ -101,7 +100,7 @@ func (h *History) index(ctx context.Context, tx *store.Tx, dir record.Dir, r *re
 		return err
 	}
 	for _, step := range []func(context.Context) error{
-		x.saveInventory, x.saveHostSet, x.saveJob, x.saveRun, x.evaluate, x.saveFindings, x.saveLastSeen, x.saveResults,
+		x.saveInventory, x.saveHostSet, x.saveJob, x.saveRun, x.evaluate, x.saveFindings, x.saveStatuses,
 	} {
 		if err := step(ctx); err != nil {
 			return err
@@ -256,15 +255,15 @@ func (x *indexer) saveLastSeen(ctx context.Context) error {
 	if err := x.tx.AddHostOwners(ctx, x.run); err != nil || x.run.State == record.StateRunning {
 		return err
 	}
-	at := x.run.Finished
-	if at.IsZero() || at.After(time.Now().Add(time.Hour)) { // the sender's clock may be wrong
-		at = x.run.Started
-	}
-	var unreachable []int64
+	return x.tx.SetHostsSeen(ctx, x.run, x.unreachable(), finishedAt(x.run))
+}
+
+// unreachable returns the hosts that never answered during the run.
+func (x *indexer) unreachable() (ids []int64) {
 	for _, host := range x.recaps {
 		if host.Unreachable > 0 && host.OK+host.Failed == 0 {
-			unreachable = append(unreachable, x.hosts[host.Host])
+			ids = append(ids, x.hosts[host.Host])
 		}
 	}
-	return x.tx.SetHostsSeen(ctx, x.run, unreachable, at)
+	return ids
 }

@@ -20,6 +20,9 @@ func (h *History) Clean(ctx context.Context, keep record.Keep, now time.Time) er
 			if more, err = tx.DeleteRunsBefore(ctx, now.Add(-keep.Runs)); more || err != nil {
 				return err
 			}
+			if more, err = tx.DeleteStatusChangesBefore(ctx, now.Add(-min(keep.Runs, keepStatusChanges))); more || err != nil {
+				return err
+			}
 			if more, err = tx.DeleteFindingsBefore(ctx, now.Add(-keep.Results)); more || err != nil {
 				return err
 			}

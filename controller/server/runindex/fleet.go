@@ -30,6 +30,7 @@ type Fleet struct {
 	hosts     map[int64]string
 	byHost    map[int64]model.HostStatus
 	outOfSync snapshot
+	trends    *trendCache
 }
 
 // fleetScope keeps one new host from filling the page.
@@ -155,6 +156,7 @@ func (h *History) loadFleet(ctx context.Context, group string) (*Fleet, error) {
 		return nil, err
 	}
 	f := summarize(s, inSync, hosts, withoutJobs, memberships)
+	f.trends = &trendCache{byPeriod: map[Period]*Trend{}}
 	if group == "" {
 		f.Yesterday, err = h.db.HostCountsOn(ctx, time.Now().AddDate(0, 0, -1))
 	}

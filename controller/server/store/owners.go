@@ -67,6 +67,6 @@ func (d *DB) DeleteStaleOwners(ctx context.Context) error {
 		return err
 	}
 	return d.Update(ctx, func(tx *Tx) error {
-		return errors.Join(tx.execute(ctx, "DELETE FROM host_owners"), tx.execute(ctx, "DELETE FROM inventory_owners"))
+		return errors.Join(tx.execute(ctx, "DELETE FROM host_owners"), tx.execute(ctx, "DELETE FROM inventory_owners"), tx.restartBackfill(ctx))
 	})
 }

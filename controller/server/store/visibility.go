@@ -73,6 +73,8 @@ func (v view) of(table string) string {
 		where = v.visible("CASE WHEN project = '' THEN '' ELSE project || '/' END")
 	case "findings":
 		where = "EXISTS (SELECT 1" + from("runs") + " AND o.id = t.run)"
+	case "status_changes":
+		where = "EXISTS (SELECT 1" + from("runs") + " AND o.id = t.run) AND (job IS NULL OR job IN (SELECT id" + from("jobs") + "))"
 	case "notice_tries":
 		where = "EXISTS (SELECT 1" + from("notices") + " AND o.id = t.notice)"
 	case "host_jobs", "job_tasks", "job_inventories":

@@ -1,0 +1,116 @@
+package store
+
+import (
+	"context"
+	"database/sql"
+	"time"
+
+	"volant/controller/server/model"
+)
+
+// Answered is the Status of a StatusChange whose hosts answered a run after some job could not reach them.
+const Answered model.HostStatus = "answered"
+
+// StatusChange says that a run changed the status of a job on some hosts. An empty status means
+// that the job does not include them.
+type StatusChange struct {
+	At               time.Time
+	Run              string
+	Job              int64 // 0 for Answered
+	Previous, Status model.HostStatus
+	Members          string // ranges of host ids
+}
+
+// StatusChanges returns the changes since a time, the oldest first, and all earlier ones that
+// decide whether a host counts as unreachable.
+func (r Reader) StatusChanges(ctx context.Context, since time.Time) ([]StatusChange, error) {
+	return selectAll(ctx, r, func(rows *sql.Rows, c *StatusChange) error {
+		return rows.Scan(unixMillis{&c.At}, &c.Run, &c.Job, &c.Previous, &c.Status, &c.Members)
+	}, `SELECT at, run, coalesce(job, 0), previous, state, members FROM status_changes
+		WHERE (at >= $1 OR state IN ('silent', 'answered')) AND state <> 'backfill' ORDER BY at, id`, since.UnixMilli())
+}
+
+// FirstRunStarted returns when the oldest run started, or the zero time.
+func (r Reader) FirstRunStarted(ctx context.Context) (time.Time, error) {
+	ms, err := selectValue[int64](ctx, r, "SELECT begun FROM runs ORDER BY id LIMIT 1")
+	if ms == 0 {
+		return time.Time{}, err
+	}
+	return time.UnixMilli(ms), err
+}
+
+// RemovedHosts returns the hosts that have a result of a job, but that it does not include any more.
+func (r Reader) RemovedHosts(ctx context.Context, job int64) (map[int64]bool, error) {
+	return selectMap[int64, bool](ctx, r, `SELECT h.host, true FROM job_inventories i
+		JOIN host_jobs h ON h.job = i.job AND h.inventory = i.inventory AND h.at < i.whole WHERE i.job = $1`, job)
+}
+
+// failedToReach is when the run of a row h of host_jobs ended.
+const failedToReach = "coalesce((SELECT ended FROM runs WHERE id = h.run), h.at)"
+
+// HostsAnsweredSince returns the hosts that a job's last run could not reach, and that have answered since.
+func (r Reader) HostsAnsweredSince(ctx context.Context, job int64) (map[int64]bool, error) {
+	return selectMap[int64, bool](ctx, r, `SELECT h.host, true FROM host_jobs h
+		WHERE h.state = 'silent' AND h.job = $1 AND (SELECT last_seen FROM hosts WHERE id = h.host) > `+failedToReach, job)
+}
+
+// HostsAnsweringAgain returns the hosts of a run, with some exceptions, that a job could not reach
+// before a time and that have not answered the run's owner since.
+func (r Reader) HostsAnsweringAgain(ctx context.Context, run *IndexedRun, except []int64, at time.Time) ([]int, error) {
+	return selectAll(ctx, r, scanValue[int], `SELECT DISTINCT h.host FROM host_jobs h
+		WHERE h.state = 'silent' AND h.host NOT IN `+idList(except)+` AND EXISTS (SELECT 1 FROM set_hosts WHERE host = h.host AND host_set = $1)
+		AND `+failedToReach+` BETWEEN coalesce((SELECT last_seen FROM host_owners WHERE host = h.host AND owner = $2), 0) AND $3`,
+		run.HostSet, string(run.Owner), at.UnixMilli()-1)
+}
+
+// AddStatusChanges records changes.
+func (tx *Tx) AddStatusChanges(ctx context.Context, changes []StatusChange) error {
+	for _, c := range changes {
+		if err := tx.execute(ctx, "INSERT INTO status_changes (at, run, job, previous, state, members) VALUES ($1, $2, $3, $4, $5, $6)",
+			c.At.UnixMilli(), c.Run, nullID(c.Job), string(c.Previous), string(c.Status), c.Members); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// DeleteStatusChangesBefore removes a batch of older changes, and reports whether there were any.
+func (tx *Tx) DeleteStatusChangesBefore(ctx context.Context, t time.Time) (bool, error) {
+	return tx.modifies(ctx, "DELETE FROM status_changes WHERE id IN (SELECT id FROM status_changes WHERE at < $1 AND state <> 'backfill' LIMIT 1000)", t.UnixMilli())
+}
+
+// RunsToBackfill returns the finished runs with hosts that an earlier release indexed without their
+// status changes, the oldest first: those since a time, and the last earlier ones of each job.
+// pending is false once FinishBackfill has been called.
+func (r Reader) RunsToBackfill(ctx context.Context, since time.Time) (runs []IndexedRun, pending bool, err error) {
+	last, err := selectOne(ctx, r, func(rows *sql.Rows, c *StatusChange) error { return rows.Scan(unixMillis{&c.At}, &c.Run) },
+		"SELECT at, run FROM status_changes WHERE state = 'backfill'")
+	if last == nil {
+		return nil, false, err
+	}
+	runs, err = selectAll(ctx, r, func(rows *sql.Rows, run *IndexedRun) error {
+		return rows.Scan(&run.ID, &run.JobID, &run.State, unixMillis{&run.Started}, unixMillis{&run.Finished}, &run.Check, &run.Limit, &run.HostSet,
+			&run.Outcomes, &run.Inventory, &run.Owner, &run.Commit, &run.Variables, &run.Files, &run.HostVariables)
+	}, `SELECT id, coalesce(job, 0), state, begun, ended, checked, limited, host_set, states, inventory, coalesce(owner, ''),
+		commit_id, variables, files, host_variables FROM runs WHERE host_set > 0 AND ended BETWEEN 1 AND $1 AND id <= $2 AND (ended >= $3 OR id IN
+		(SELECT max(id) FROM runs WHERE ended BETWEEN 1 AND $3 AND host_set > 0 GROUP BY job, inventory, checked, limited = '')) ORDER BY ended, id`,
+		last.At.UnixMilli(), last.Run, since.UnixMilli())
+	return runs, true, err
+}
+
+// FinishBackfill records the changes of RunsToBackfill, unless another server has done so.
+func (tx *Tx) FinishBackfill(ctx context.Context, changes []StatusChange) error {
+	if pending, err := tx.modifies(ctx, "DELETE FROM status_changes WHERE state = 'backfill'"); !pending || err != nil {
+		return err
+	}
+	return tx.AddStatusChanges(ctx, changes)
+}
+
+// restartBackfill replaces all changes with the request to derive them from the runs.
+func (tx *Tx) restartBackfill(ctx context.Context) error {
+	if err := tx.execute(ctx, "DELETE FROM status_changes"); err != nil {
+		return err
+	}
+	return tx.execute(ctx, `INSERT INTO status_changes (at, run, previous, state, members)
+		SELECT (SELECT max(ended) FROM runs), id, '', 'backfill', '' FROM runs ORDER BY id DESC LIMIT 1`)
+}
