@@ -35,10 +35,11 @@ var pageOperations = map[string]string{
 	"POST /runs/{run}/again":          "rerun",
 	"GET /runs/{run}/again/{which}":   "rerun",
 
-	"GET /jobs":                  "list-projects list-jobs list-queue get-pause get-configuration",
-	"POST /jobs/{project}":       "sync-project",
-	"GET /jobs/{project}/{job}":  "get-job list-job-findings scan-job list-skipped-times list-requests",
-	"POST /jobs/{project}/{job}": "launch-job run-adhoc-command rerun remediate-finding",
+	"GET /jobs":                                              "list-projects list-jobs list-queue get-pause get-configuration",
+	"POST /jobs/{project}":                                   "sync-project",
+	"GET /jobs/{project}/{job}":                              "get-job list-job-findings scan-job list-skipped-times list-requests",
+	"POST /jobs/{project}/{job}":                             "launch-job run-adhoc-command rerun remediate-finding",
+	"GET /jobs/{project}/{job}/remediate":                    "list-job-findings",
 	"POST /jobs/{project}/{job}/schedules/{schedule}/pause":  "pause-schedule",
 	"POST /jobs/{project}/{job}/schedules/{schedule}/resume": "resume-schedule",
 

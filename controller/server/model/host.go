@@ -1,6 +1,7 @@
 package model
 
 import (
+	"cmp"
 	"slices"
 	"time"
 )
@@ -30,10 +31,9 @@ func (s HostStatus) Differs() bool { return s == HostDrifted || s == HostPending
 
 // Label returns the status as the pages and the manual name it.
 func (s HostStatus) Label() string {
-	if s == HostPending {
-		return "not rolled out"
-	}
-	return string(s)
+	return cmp.Or(map[HostStatus]string{
+		HostInSync: "In sync", HostPending: "Pending changes", HostNew: "New", HostUnreachable: "Unreachable", HostDrifted: "Drifted", HostFailed: "Failed",
+	}[s], "Unknown")
 }
 
 // States counts hosts by their most severe status.

@@ -14,6 +14,7 @@ import (
 	"volant/controller/server/model"
 	"volant/controller/server/runindex"
 	"volant/controller/server/sample"
+	"volant/controller/server/store"
 	"volant/controller/server/store/storetest"
 	"volant/internal/testwait"
 )
@@ -21,12 +22,13 @@ import (
 // fixture is an index, and a way to run things an hour ago, one a minute.
 type fixture struct {
 	*runindex.History
-	t    *testing.T
+	t    testing.TB
+	db   *store.DB
 	next time.Time
 	own  string // the job that the server runs
 }
 
-func newFixture(t *testing.T) *fixture {
+func newFixture(t testing.TB) *fixture {
 	t.Helper()
 	dir := t.TempDir()
 	db, err := storetest.Open(t, filepath.Join(dir, "volant.db"))
@@ -38,7 +40,7 @@ func newFixture(t *testing.T) *fixture {
 			t.Error(err)
 		}
 	})
-	f := &fixture{t: t, next: time.Now().Add(-time.Hour).Truncate(time.Second)}
+	f := &fixture{t: t, db: db, next: time.Now().Add(-time.Hour).Truncate(time.Second)}
 	f.History = runindex.NewWithProjects(db, record.Dir(filepath.Join(dir, "records")), runindex.Projects{Own: func(name string) bool { return name != "" && name == f.own }})
 	return f
 }

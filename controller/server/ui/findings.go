@@ -19,7 +19,7 @@ func (p *Pages) mark(w http.ResponseWriter, r *http.Request) {
 	if r.PostForm.Get("what") == "silence" {
 		day, err := time.ParseInLocation(time.DateOnly, r.PostForm.Get("until"), time.Local)
 		if err != nil {
-			p.Error(w, r, http.StatusUnprocessableEntity, errors.New("Choose the day until which this needs no look.")) //nolint:staticcheck // shown as it is
+			p.Error(w, r, http.StatusUnprocessableEntity, errors.New("Choose the last day of the silence.")) //nolint:staticcheck // shown as it is
 			return
 		}
 		m.Until = day.AddDate(0, 0, 1) // the day counts

@@ -1,11 +1,10 @@
 package ui
 
 import (
+	"cmp"
 	"context"
 	"html/template"
 	"net/http"
-	"net/url"
-	"strings"
 	"time"
 
 	"volant/controller/record"
@@ -18,7 +17,9 @@ type fleetPage struct {
 	*runindex.Fleet
 	Group       string
 	Groups      []string
-	Bar         template.HTML
+	Tiles       []tile
+	Trend       *trendChart
+	Shown       []fleetFinding // the first of Findings
 	Running     []*goingRun
 	Changes     []model.Change
 	MoreChanges int
@@ -27,8 +28,17 @@ type fleetPage struct {
 	Lines       []jobLine
 	may         *model.Permissions
 	Failures    []model.Failure
-	// Remediate has the address of the job for each of Findings, "" where there is none.
-	Remediate []string
+}
+
+// tile counts the hosts that have a status.
+type tile struct {
+	Status           model.HostStatus
+	Hosts, Yesterday int
+}
+
+type fleetFinding struct {
+	*runindex.Finding
+	Remediate string // see Pages.remediation
 }
 
 // May reports whether the reader may acknowledge and silence a finding.
@@ -36,11 +46,18 @@ func (f *fleetPage) May(l *runindex.Finding) bool {
 	return f.may.MayOn(model.RightRun, l.Owner)
 }
 
-const shownChanges = 20
+// The lengths of the lists on the page.
+const (
+	shownChanges       = 20
+	shownFleetJobs     = 25
+	shownFleetFindings = 100
+)
 
 type jobLine struct {
 	*runindex.JobLine
 	Cells template.HTML
+	Last  *model.Run // nil if its runs were deleted
+	Strip *strip
 }
 
 // goingRun is a run that goes on, in one line.
@@ -56,22 +73,28 @@ type goingRun struct {
 func (p *Pages) fleet(w http.ResponseWriter, r *http.Request) {
 	ctx := r.Context()
 	version, _ := p.History.Changes.Value()
-	group := r.URL.Query().Get("group")
+	query := r.URL.Query()
+	group := query.Get("group")
+	period, err := runindex.PeriodNamed(query.Get("period"))
+	if err != nil {
+		p.Error(w, r, http.StatusBadRequest, err)
+		return
+	}
 	f, err := p.History.Fleet(ctx, group)
 	if err != nil {
 		p.Error(w, r, http.StatusInternalServerError, err)
 		return
 	}
-	page := &fleetPage{Fleet: f, Group: group, Grid: newGrid(f.Columns), Running: p.running(ctx)}
-	page.Bar = bar(share{"ok", "as they should be", f.InSync}, share{"changed", "drifted", f.Drifted}, share{"failed", "failing", f.Failed},
-		share{"lost", "silent", f.Unreachable}, share{"waits", "not rolled out", f.Pending + f.New}, share{"none", "unknown", f.Unknown})
-	for _, l := range f.Findings {
-		page.Remediate = append(page.Remediate, p.remediation(ctx, l))
+	page := &fleetPage{Fleet: f, Group: group, Tiles: tiles(f), Grid: newGrid(f.Columns), Running: p.running(ctx)}
+	for i, finding := range f.Findings {
+		if i < shownFleetFindings || query.Has("all") {
+			page.Shown = append(page.Shown, fleetFinding{finding, p.remediation(ctx, finding, group)})
+		}
 	}
-	for _, j := range f.Jobs {
-		page.Lines = append(page.Lines, jobLine{j, page.Grid.line(j.States)})
+	if err = p.addHistory(ctx, page, period); err == nil {
+		page.Groups, err = p.History.Index.GroupNames(ctx)
 	}
-	if page.Groups, err = p.History.Index.GroupNames(ctx); err == nil {
+	if err == nil {
 		page.Changes, page.MoreChanges, err = p.History.Index.RecentChanges(ctx, time.Now().Add(-24*time.Hour), group, shownChanges)
 		page.MoreChanges -= len(page.Changes)
 	}
@@ -89,36 +112,36 @@ func (p *Pages) fleet(w http.ResponseWriter, r *http.Request) {
 	p.Render(w, r, http.StatusOK, "fleet", &Page{Title: "Fleet", Section: "fleet", Live: "/live", Version: version, Data: page})
 }
 
-// longestLimit is how long a list of hosts in an address may be: proxies cut longer ones.
-const longestLimit = 4000
-
-// remediation returns the address of a finding's job, limited to its hosts. It is "" if no job of
-// this server can remediate it, or if the reader may not run that job.
-func (p *Pages) remediation(ctx context.Context, l *runindex.Finding) string {
-	if p.Executor == nil || !p.Executor.Remediates(l) {
-		return ""
+// tiles returns the four main statuses, and the others if some host has them.
+func tiles(f *runindex.Fleet) (out []tile) {
+	yesterday := cmp.Or(f.Yesterday, &model.States{})
+	for i, status := range []model.HostStatus{
+		model.HostInSync, model.HostDrifted, model.HostFailed, model.HostUnreachable, model.HostPending, model.HostNew, model.HostUnknown,
+	} {
+		if n := *f.Of(status); n > 0 || i < 4 {
+			out = append(out, tile{status, n, *yesterday.Of(status)})
+		}
 	}
-	project, name, _ := strings.Cut(l.Job, "/")
-	if !p.Executor.MayRun(ctx, project, name) {
-		return ""
-	}
-	to := "/jobs/" + url.PathEscape(project) + "/" + url.PathEscape(name)
-	if limit := strings.Join(l.Hosts, ","); len(limit) <= longestLimit {
-		return to + "?limit=" + url.QueryEscape(limit)
-	}
-	return to + "?finding=" + l.ID()
+	return out
 }
 
-// limitOf are the hosts that an address of a job asks for.
-func (p *Pages) limitOf(r *http.Request) string {
-	v := r.URL.Query()
-	if name := v.Get("finding"); name != "" {
-		if f, err := p.History.Finding(r.Context(), name); err == nil { // else all hosts would be meant
-			return strings.Join(f.Hosts, ",")
-		}
-		return "!all" // nothing is like this any more
+// addHistory adds the chart and the jobs with their recent runs.
+func (p *Pages) addHistory(ctx context.Context, page *fleetPage, period runindex.Period) error {
+	trend, err := p.History.Trend(ctx, page.Group, period, time.Now())
+	if err != nil {
+		return err
 	}
-	return v.Get("limit")
+	page.Trend = newTrendChart(trend, page.Group)
+	jobs := page.Jobs[:min(len(page.Jobs), shownFleetJobs)]
+	var names []string
+	for _, j := range jobs {
+		names = append(names, j.Name)
+	}
+	runs, err := p.History.Index.RecentRuns(ctx, names, stripRuns)
+	for _, j := range jobs {
+		page.Lines = append(page.Lines, jobLine{j, page.Grid.line(j.States), cmp.Or(runs[j.Name]...), newStrip(runs[j.Name])})
+	}
+	return err
 }
 
 // running are the runs that go on.

@@ -70,6 +70,8 @@ type hostPage struct {
 	Runs      []*model.Run
 	FactRows  []factRow
 	FactCount int
+	Timeline  *timeline
+	Remediate map[string]string // addresses by job
 }
 
 type factRow struct{ Name, Value string }
@@ -88,7 +90,11 @@ func (p *Pages) host(w http.ResponseWriter, r *http.Request) {
 		p.Error(w, r, http.StatusNotFound, fmt.Errorf("No run has met a host %q.", name)) //nolint:staticcheck // shown as it is
 		return
 	}
-	page := &hostPage{Host: h}
+	page := &hostPage{Host: h, Remediate: p.hostRemediations(r.Context(), h)}
+	if page.Timeline, err = p.timelineOf(r, name); err != nil {
+		p.requestError(w, r, err)
+		return
+	}
 	if page.Runs, err = p.History.Index.Runs(r.Context(), model.RunQuery{Host: name, Limit: shownHostRuns}); err != nil {
 		p.Error(w, r, http.StatusInternalServerError, err)
 		return

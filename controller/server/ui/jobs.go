@@ -28,6 +28,7 @@ func (p *Pages) registerJobs(mux *http.ServeMux) {
 	mux.HandleFunc("GET /runs/{run}/again/{which}", p.againOn)
 	mux.HandleFunc("GET /jobs/{project}/{job}", p.job)
 	mux.HandleFunc("POST /jobs/{project}/{job}", p.submit)
+	mux.HandleFunc("GET /jobs/{project}/{job}/remediate", p.remediate)
 	mux.HandleFunc("POST /jobs/{project}/{job}/schedules/{schedule}/pause", p.pauseSchedule)
 	mux.HandleFunc("POST /jobs/{project}/{job}/schedules/{schedule}/resume", p.resumeSchedule)
 	mux.HandleFunc("POST /jobs/{project}", p.syncProject)

@@ -1,12 +1,10 @@
 package ui
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 	"time"
 
-	"volant/controller/record"
 	"volant/controller/server/model"
 )
 
@@ -28,7 +26,8 @@ type runMark struct {
 }
 
 func newRunMark(r *model.Run) runMark {
-	title := runStatus(r)
+	label := runLabel(r.State, r.Check)
+	title := label.Word
 	if r.Check {
 		title += " (check mode)"
 	}
@@ -36,18 +35,7 @@ func newRunMark(r *model.Run) runMark {
 	if d := r.Duration(); d > 0 {
 		title += ", " + took(d)
 	}
-	return runMark{Run: r.ID, Class: class(r.State), Title: title, Check: r.Check}
-}
-
-// runStatus names the result of a run.
-func runStatus(r *model.Run) string {
-	if r.State == record.StateChanged && r.Check {
-		return "Would change"
-	}
-	return cmp.Or(map[record.State]string{
-		record.StateRunning: "Running", record.StateOK: "Succeeded", record.StateChanged: "Changed",
-		record.StateInterrupted: "Interrupted", record.StateCancelled: "Canceled",
-	}[r.State], "Failed")
+	return runMark{Run: r.ID, Class: label.Class, Title: title, Check: r.Check}
 }
 
 // strip is the data of the template "strip": a job's recent runs, the oldest first.
@@ -69,7 +57,7 @@ func newStrip(runs []*model.Run) *strip {
 	for _, r := range runs {
 		if left[r.Check]--; left[r.Check] >= 0 {
 			shown, longest = append(shown, r), max(longest, r.Duration())
-			if runStatus(r) == "Failed" {
+			if c := runLabel(r.State, r.Check).Class; c == "failed" || c == "lost" {
 				failed++
 			}
 		}

@@ -1,0 +1,117 @@
+package ui
+
+import (
+	"context"
+	"net/http"
+	"net/url"
+	"slices"
+	"strings"
+
+	"volant/controller/server/auth"
+	"volant/controller/server/executor"
+	"volant/controller/server/model"
+	"volant/controller/server/runindex"
+)
+
+// longestLimit is how long a list of hosts in an address may be: proxies cut longer ones.
+const longestLimit = 4000
+
+// remediation returns the address of the preview of a finding's job on its hosts, which are those of
+// a group unless it is "". It is "" if no job of this server can remediate the finding, or if the
+// reader may not run that job.
+func (p *Pages) remediation(ctx context.Context, f *runindex.Finding, group string) string {
+	if p.Executor == nil || !p.Executor.Remediates(f) {
+		return ""
+	}
+	project, name, _ := strings.Cut(f.Job, "/")
+	if !p.Executor.MayRun(ctx, project, name) {
+		return ""
+	}
+	to := "/jobs/" + url.PathEscape(project) + "/" + url.PathEscape(name) + "/remediate?"
+	if limit := strings.Join(f.Hosts, ","); len(limit) <= longestLimit {
+		return to + "limit=" + url.QueryEscape(limit)
+	}
+	return to + url.Values{"finding": {f.ID()}, "group": {group}}.Encode()
+}
+
+// hostRemediations returns the addresses of the previews for a host, by job.
+func (p *Pages) hostRemediations(ctx context.Context, h *runindex.Host) map[string]string {
+	byJob := map[string]string{}
+	for _, j := range h.Jobs {
+		if !j.Removed && j.State.Differs() && len(j.Findings) > 0 {
+			byJob[j.Job] = p.remediation(ctx, j.Findings[0], "")
+		}
+	}
+	return byJob
+}
+
+// limitOf returns the hosts that an address of a job asks for.
+func (p *Pages) limitOf(r *http.Request) string {
+	v := r.URL.Query()
+	id := v.Get("finding")
+	if id == "" {
+		return v.Get("limit")
+	}
+	if fleet, err := p.History.Fleet(r.Context(), v.Get("group")); err == nil {
+		for _, f := range fleet.Findings {
+			if f.ID() == id {
+				return strings.Join(f.Hosts, ",")
+			}
+		}
+	}
+	return "!all" // an empty limit would mean all hosts
+}
+
+// remediatePage previews a run of a job on hosts that are out of sync. Its form is sent to the job.
+type remediatePage struct {
+	*jobPage
+	Names []string // of the hosts; none if the job has no findings on them
+	Verb  string
+}
+
+func (p *Pages) remediate(w http.ResponseWriter, r *http.Request) {
+	ctx, project, name := r.Context(), r.PathValue("project"), r.PathValue("job")
+	job, err := p.Executor.Projects.VisibleJob(ctx, project, name)
+	if err != nil {
+		p.requestError(w, r, err)
+		return
+	}
+	page := &remediatePage{jobPage: &jobPage{Project: project, Job: job, May: p.Executor.MayRun(ctx, project, name)}, Verb: "Apply"}
+	wanted := strings.Split(p.limitOf(r), ",")
+	page.Findings, page.Omitted, err = p.History.JobFindings(ctx, project+"/"+name, wanted)
+	if err == nil {
+		page.Paused, err = p.Executor.DB.Pause(ctx)
+	}
+	if err != nil {
+		p.Error(w, r, http.StatusInternalServerError, err)
+		return
+	}
+	page.selectHosts(wanted)
+	page.FoundBy = p.otherPromptValues(r, job, page.Findings)
+	page.Open = executor.RulesOf(job).InWindow(p.Executor.Now())
+	if user := auth.From(ctx); user != nil {
+		page.Admin = user.Role.May(model.Administrator)
+	}
+	p.Render(w, r, http.StatusOK, "remediate", &Page{Title: "Remediate: " + name, Section: "fleet", Data: page})
+}
+
+// selectHosts restricts the page to those of the wanted hosts that have findings.
+func (page *remediatePage) selectHosts(wanted []string) {
+	found := make(map[string]bool, len(wanted))
+	for _, host := range wanted {
+		found[host] = false
+	}
+	page.Findings = slices.DeleteFunc(page.Findings, func(f *runindex.Finding) bool {
+		f.Hosts = slices.DeleteFunc(f.Hosts, func(host string) bool { _, ok := found[host]; return !ok })
+		for _, host := range f.Hosts {
+			if !found[host] {
+				found[host], page.Names = true, append(page.Names, host)
+			}
+		}
+		if f.State == model.HostDrifted && len(f.Hosts) > 0 {
+			page.Verb = "Remediate"
+		}
+		return len(f.Hosts) == 0
+	})
+	page.Limit = strings.Join(page.Names, ",")
+}
