@@ -89,8 +89,9 @@ func TestDriftMended(t *testing.T) {
 	job("Run", "2 changed")
 	job("Show what would change", "2 ok")
 	s.Open("/")
-	s.says("2 as they should be")
-	s.says("All hosts are as they should be")
+	s.shows(".tiles a", "In sync 2", "Drifted 0", "Failed 0", "Unreachable 0")
+	s.says("All hosts are in sync")
+	s.says("No host was drifted, failed or unreachable in this period.")
 
 	change := "sed -i s/hello/bye/ " + greeting + "-h1"
 	if systemd {
@@ -100,7 +101,7 @@ func TestDriftMended(t *testing.T) {
 	on("h1", change)
 	job("Show what would change", "1 changed")
 	s.Open("/")
-	s.says("1 drifted")
+	s.shows(".tiles a", "In sync 1", "Drifted 1", "Failed 0", "Unreachable 0")
 	s.says("-bye world")
 	t.Run("who changed it", func(t *testing.T) {
 		if os.Getenv("VOLANT_SYSTEMD_LAB") != "1" && !systemd {
@@ -114,16 +115,22 @@ func TestDriftMended(t *testing.T) {
 		s.says("Changed by mallory")
 		s.says("sudo sed -i s/hello/bye/")
 	})
-	s.click("Remediate on this host")
-	s.says("Run it")
+	s.click("Remediate on this host…")
+	s.says("Remediate on h1")
+	s.says("-bye world")
 	limit, err := chromedp.Run(s.Ctx, chromedp.Evaluate[string]("document.querySelector('[name=limit]').value"))
 	if err != nil || limit != "h1" {
 		t.Errorf("the run that mends is on %q, %v", limit, err)
 	}
-	s.click("Run on these hosts")
+	s.click("Run on 1 host")
 	s.says("1 changed")
 	s.Open("/")
-	s.says("2 as they should be")
+	s.shows(".tiles a", "In sync 2", "Drifted 0", "Failed 0", "Unreachable 0")
+	s.says("Highest counts: 1 drifted, 0 failed, 0 unreachable.")
+	s.Open("/hosts/h1")
+	s.shows("#status-changes .state", "In sync", "Drifted", "In sync")
+	s.Open("/hosts/h2")
+	s.shows("#status-changes .state", "In sync")
 
 	// What changes in the project is no drift.
 	if err := os.WriteFile(filepath.Join(project, "greeting.j2"), []byte("good morning\n"), 0o600); err != nil {
@@ -131,8 +138,8 @@ func TestDriftMended(t *testing.T) {
 	}
 	job("Show what would change", "2 changed")
 	s.Open("/")
-	s.says("2 not rolled out")
-	s.says("Roll out on these 2 hosts")
+	s.shows(".tiles a", "In sync 0", "Drifted 0", "Failed 0", "Unreachable 0", "Pending changes 2")
+	s.says("Apply on these 2 hosts")
 
 	s.Open("/ask")
 	s.do(chromedp.SendKeys("input[name=question]", "file "+greeting+"-h1 contains hello"))

@@ -48,7 +48,7 @@ func TestApproved(t *testing.T) {
 	s := serve(t, fmt.Sprintf("projects: {infra: {path: %q}}\ngroups: {leads: [ana, ben]}\n", project))
 	s.look(1280, "light")
 	s.Login()
-	s.says("No run is on record yet")
+	s.says("There are no runs yet")
 	s.Open("/access")
 	s.do(chromedp.SendKeys("form[action='/access/invitations'] input[name=name]", "ben"), chromedp.SetValue("form[action='/access/invitations'] select[name=role]", "operator"))
 	s.do(chromedp.Submit("form[action='/access/invitations'] input[name=name]"))
@@ -76,7 +76,7 @@ func TestApproved(t *testing.T) {
 	s.Open(link) // Ben's first login
 	s.do(chromedp.SendKeys("input[name=password]", "four green kettles"), chromedp.SendKeys("input[name=again]", "four green kettles"))
 	s.click("Save and log in")
-	s.says("No run is on record yet")
+	s.says("There are no runs yet")
 	s.Open(request)
 	s.click("Approve")
 	s.says("1 host changed")

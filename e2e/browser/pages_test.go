@@ -122,7 +122,7 @@ func (s *Site) behind() {
 func (s *Site) plain() {
 	s.t.Helper()
 	s.do(command(emulation.SetScriptExecutionDisabled, emulation.SetScriptExecutionDisabledParams{Value: true}))
-	for path, text := range map[string]string{"/": "Needs a look", "/runs": "infra/patch.yml", "/hosts/db3": "Last result of each playbook"} {
+	for path, text := range map[string]string{"/": "Needs attention", "/runs": "infra/patch.yml", "/hosts/db3": "Status by job"} {
 		s.Open(path)
 		body, err := chromedp.Run(s.Ctx, chromedp.Text("main"))
 		if err != nil || !strings.Contains(body, text) {

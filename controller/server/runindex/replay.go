@@ -33,6 +33,7 @@ type jobResult struct {
 	stored   model.HostStatus
 	run      string // that found it; "" if unknown
 	answered bool
+	replayed bool // a change has set it
 }
 
 func (r *jobResult) status() model.HostStatus {
@@ -74,6 +75,13 @@ func (p *replay) addMissingChanges(ctx context.Context, db store.Reader) error {
 	today := p.results
 	p.rewind()
 	p.play(func(*statusChange, int) {})
+	for _, r := range p.current {
+		untouched := func(now jobResult) bool { return now.job == r.Job && !now.replayed }
+		if host := int(r.Host); r.Since.After(p.start) && host < len(today) && slices.ContainsFunc(p.results[host], untouched) {
+			c := store.StatusChange{At: r.Since, Run: r.Run, Job: r.Job, Status: r.Status}
+			p.changes = append(p.changes, statusChange{c, ranges{{host, host}}})
+		}
+	}
 	differing := map[int64][]int{} // hosts by job
 	for host := p.first; host < len(today); host++ {
 		for _, r := range slices.Concat(today[host], p.results[host]) {
@@ -124,7 +132,7 @@ func (p *replay) reset() {
 	p.results = make([][]jobResult, len(p.wanted))
 	for _, r := range p.current {
 		if int(r.Host) < len(p.wanted) && p.wanted[r.Host] && !r.Removed && p.follows(r.Status) {
-			p.results[r.Host] = append(p.results[r.Host], jobResult{r.Job, r.Status, r.Run, r.Answered})
+			p.results[r.Host] = append(p.results[r.Host], jobResult{job: r.Job, stored: r.Status, run: r.Run, answered: r.Answered})
 		}
 	}
 }
@@ -159,7 +167,7 @@ func (p *replay) play(visit func(c *statusChange, host int)) {
 			if c.Status == store.Answered {
 				p.setAnswered(host, 0, true)
 			} else {
-				p.set(host, jobResult{job: c.Job, stored: c.Status, run: c.Run})
+				p.set(host, jobResult{job: c.Job, stored: c.Status, run: c.Run, replayed: true})
 			}
 			visit(c, host)
 		})

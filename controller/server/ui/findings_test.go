@@ -39,16 +39,16 @@ func TestSilence(t *testing.T) {
 	}
 	form := url.Values{"state": {"failing"}, "job": {fleet.Findings[0].Job}, "task": {"Install <nginx>"}, "reason": {"disk <ordered>"}, "what": {"take"}}
 	post("/findings", form, http.StatusSeeOther)
-	look("ana looks after it")
+	look("Acknowledged by ana")
 	form.Set("what", "silence")
 	post("/findings", form, http.StatusUnprocessableEntity)
 	form.Set("until", time.Now().AddDate(0, 0, 7).Format(time.DateOnly))
 	post("/findings", form, http.StatusSeeOther)
 	look("1 finding silenced")
 	look("disk &lt;ordered&gt;")
-	look("Nothing else.")
+	look("All findings are silenced.")
 	post("/findings/2/end", nil, http.StatusSeeOther)
-	look("ana looks after it")
+	look("Acknowledged by ana")
 }
 
 // TestLate: every page says that schedules are late.
@@ -69,7 +69,7 @@ func TestLate(t *testing.T) {
 	}
 }
 
-func TestPendingChangesAreLabeledNotRolledOut(t *testing.T) {
+func TestPendingChangesAreLabeled(t *testing.T) {
 	s := newSite(t)
 	applied := sample.Run{
 		Begun: time.Now().Add(-time.Hour), Job: "infra/site", Hosts: []string{"web1"}, Commit: "1", Files: map[string]string{"site.yml": "1"},
@@ -81,8 +81,8 @@ func TestPendingChangesAreLabeledNotRolledOut(t *testing.T) {
 	check.Tasks = []sample.Task{{Name: "Configure", On: func(string) sample.Outcome { return sample.Outcome{Is: record.Changed} }}}
 	s.add(check)
 	for _, path := range []string{"/", "/hosts", "/hosts/web1"} {
-		if page := s.get(path, http.StatusOK); !strings.Contains(page, ">not rolled out</span>") || strings.Contains(page, ">intended<") {
-			t.Errorf("%s: want the label \"not rolled out\" in place of \"intended\":\n%s", path, page)
+		if page := s.get(path, http.StatusOK); !strings.Contains(page, ">Pending changes</span>") || strings.Contains(page, ">intended<") {
+			t.Errorf("%s: want the label \"Pending changes\" in place of \"intended\":\n%s", path, page)
 		}
 	}
 }
