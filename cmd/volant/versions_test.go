@@ -48,10 +48,15 @@ func TestVersionsDocument(t *testing.T) {
 	for _, b := range compat.All() {
 		row(&supported, b.String(), b.Release(), strings.Join(b.Pythons(), ", "))
 		if len(rows[b.String()]) > 0 {
-			table(&switches, "From "+b.String(), "Area", "Behavior")
+			fmt.Fprintf(&switches, "\n### From %s\n", b)
 		}
+		area := ""
 		for _, cells := range rows[b.String()] {
-			row(&switches, cells...)
+			if cells[0] != area {
+				area = cells[0]
+				fmt.Fprintf(&switches, "\n**%s**\n\n", area)
+			}
+			fmt.Fprintf(&switches, "- %s\n", cells[1])
 		}
 		delete(rows, b.String())
 	}

@@ -23,13 +23,11 @@ var firstWeek = []string{
 // notRun are commands of these pages that TestManual does not run, by what they begin with,
 // and why. A longer beginning counts before a shorter one.
 var notRun = map[string]string{
-	"VOLANT_ANSIBLE_CORE=$PWD/.cache":      "rewrites test data with a build of a released commit",
 	"apt install --allow-downgrades":       "needs root: make dist-test",
 	"export PATH=$HOME/.local/bin":         "the program under test is on PATH",
 	"go build ./cmd/volant":                "takes a minute: TestOneProgram",
 	"make demo":                            "builds, and starts hosts of its own",
 	"make dist":                            "builds for two architectures",
-	"make e2e-servers":                     "builds a released commit: make test-release runs it",
 	"make install":                         "builds: TestInstall has what comes after that",
 	"make test":                            "this test is a part of it",
 	"pip install":                          "TestWheel installs the package",
