@@ -113,7 +113,7 @@ def compare(name, lab, playbook, *args):
         argv += ['--mitogen', MITOGEN]
     _wall, _cpu, done = run(argv + [playbook], check=False)
     print('\n== %s: %s\n%s%s' % (name, os.path.basename(playbook), done.stdout, ''.join(
-        line + '\n' for line in done.stderr.splitlines() if 'not compared' in line or 'differ' in line)))
+        line + '\n' for line in done.stderr.splitlines() if 'skipping' in line or 'differ' in line)))
     if not os.path.exists(out):
         sys.exit(done.stderr)
     RESULTS[name] = json.load(open(out))['results']

@@ -60,7 +60,7 @@ func (c *enrolCmd) enrol(ctx context.Context, req enrol.Request) (enrol.Reply, e
 	}
 	exe, err := proc.Executable()
 	if err != nil {
-		return enrol.Reply{}, fmt.Errorf("finding this executable: %w", err)
+		return enrol.Reply{}, fmt.Errorf("locating the executable: %w", err)
 	}
 	calls, err := addCall(h, &req)
 	if err != nil {
@@ -96,7 +96,7 @@ func (c *enrolCmd) transient(h home.Home, req enrol.Request) error {
 	log := slog.New(slog.DiscardHandler)
 	exe, err := proc.Executable()
 	if err != nil {
-		return fmt.Errorf("finding this executable: %w", err)
+		return fmt.Errorf("locating the executable: %w", err)
 	}
 	in, out, err := stdio.Take()
 	if err != nil {
@@ -127,8 +127,8 @@ func (c channel) Close() error                { return errors.Join(c.in.Close(),
 
 type installCmd struct {
 	homeFlag
-	Controller string `required:"" help:"The controller's public key, base64." placeholder:"KEY"`
-	Name       string `help:"Who that is." placeholder:"NAME"`
+	Controller string `required:"" help:"The controller's public key, in base64." placeholder:"KEY"`
+	Name       string `help:"Name of the controller." placeholder:"NAME"`
 	Port       int    `help:"UDP port to bind." placeholder:"N"`
 	Listen     string `help:"Address to bind." placeholder:"ADDR"`
 	Restart    bool   `hidden:"" help:"Replace the agent that serves, whatever it is."`
@@ -165,7 +165,7 @@ func (c *installCmd) copySelf(h home.Home) (string, error) {
 	}
 	exe, err := proc.Executable()
 	if err != nil {
-		return "", fmt.Errorf("finding this executable: %w", err)
+		return "", fmt.Errorf("locating the executable: %w", err)
 	}
 	bin := filepath.Join(string(h), "bin")
 	to := filepath.Join(bin, "volant-agent")

@@ -28,11 +28,11 @@ const (
 func (c *joinCmd) Run() error {
 	text, err := io.ReadAll(io.LimitReader(os.Stdin, maxJoin))
 	if err != nil {
-		return fmt.Errorf("reading what to call: %w", err)
+		return fmt.Errorf("reading the server's enrollment data: %w", err)
 	}
 	var call home.Call
 	if err := json.Unmarshal(text, &call); err != nil {
-		return fmt.Errorf("reading what to call: %w", err)
+		return fmt.Errorf("reading the server's enrollment data: %w", err)
 	}
 	if err := call.Check(); err != nil {
 		return err
@@ -68,13 +68,13 @@ func (c *joinCmd) Run() error {
 	for end := time.Now().Add(joinWithin); time.Now().Before(end); time.Sleep(50 * time.Millisecond) {
 		if j := h.Joined(call.Relay); j != nil {
 			if j.Refused != "" {
-				return errors.New("the server refuses this host: " + j.Refused)
+				return errors.New("the server rejected this host: " + j.Refused)
 			}
-			fmt.Printf("This host is %s at %s.\n", j.Name, call.Addresses[0])
+			fmt.Printf("This host is enrolled as %s at %s.\n", j.Name, call.Addresses[0])
 			return nil
 		}
 	}
-	return fmt.Errorf("the agent runs, but %s has not answered it yet; it goes on trying, and %s says why", call.Addresses[0], h.Path("log"))
+	return fmt.Errorf("the agent is running, but %s has not responded yet; the agent keeps retrying, see %s for details", call.Addresses[0], h.Path("log"))
 }
 
 // addCall has the agent call the server of a controller that came over SSH. It reports
@@ -85,7 +85,7 @@ func addCall(h home.Home, req *enrol.Request) (again bool, err error) {
 	}
 	var call home.Call
 	if err := json.Unmarshal(req.Call, &call); err != nil {
-		return false, fmt.Errorf("reading what to call: %w", err)
+		return false, fmt.Errorf("reading the server's enrollment data: %w", err)
 	}
 	call.OverSSH = true
 	call.Controllers = []home.Called{{Key: req.Controller, Name: req.Name}}

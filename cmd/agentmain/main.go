@@ -31,20 +31,20 @@ import (
 )
 
 type cli struct {
-	Status    statusCmd    `cmd:"" help:"Show what serves a home."`
-	Keys      keysCmd      `cmd:"" help:"List or revoke the controllers that an agent serves."`
-	Install   installCmd   `cmd:"" help:"Put this binary into a home and start it."`
-	Uninstall uninstallCmd `cmd:"" help:"End the agent with whatever it runs, and remove everything it keeps."`
-	Version   versionCmd   `cmd:"" help:"Show the release and the protocol."`
-	Enrol     enrolCmd     `cmd:"" name:"enroll" aliases:"enrol" help:"Enroll the controller described on standard input; for the bootstrap over SSH."`
-	Join      joinCmd      `cmd:"" hidden:"" help:"Put this binary into a home, start it, and have it call the server that standard input describes."`
-	Serve     serveCmd     `cmd:"" help:"Serve links until SIGTERM."`
+	Status    statusCmd    `cmd:"" help:"Show the status of the agent."`
+	Keys      keysCmd      `cmd:"" help:"List or revoke authorized controllers."`
+	Install   installCmd   `cmd:"" help:"Install this binary as the agent and start it."`
+	Uninstall uninstallCmd `cmd:"" help:"Stop the agent and its tasks, and remove all its files."`
+	Version   versionCmd   `cmd:"" help:"Show the version and the protocol version."`
+	Enrol     enrolCmd     `cmd:"" name:"enroll" aliases:"enrol" help:"Authorize the controller described on standard input. Controllers run this over SSH, by its alias enrol."`
+	Join      joinCmd      `cmd:"" hidden:"" help:"Install and start an outbound agent for the server described on standard input."`
+	Serve     serveCmd     `cmd:"" help:"Accept connections until SIGTERM."`
 	Worker    workerCmd    `cmd:"" help:"Run sub-tasks for an agent over standard input and output."`
-	Bridge    bridgeCmd    `cmd:"" hidden:"" help:"Pass datagrams between standard input and output and the agent of a home."`
-	Job       jobCmd       `cmd:"" hidden:"" help:"Run a background job that standard input describes."`
-	Release   releaseCmd   `cmd:"" hidden:"" help:"End idle processes of the agent that would be in the way of a command."`
-	Sweep     sweepCmd     `cmd:"" hidden:"" help:"Remove the directories of transient agents that have ended."`
-	Manual    manualCmd    `cmd:"" hidden:"" help:"Write the manual."`
+	Bridge    bridgeCmd    `cmd:"" hidden:"" help:"Forward datagrams between standard input and output and the agent."`
+	Job       jobCmd       `cmd:"" hidden:"" help:"Run the background job described on standard input."`
+	Release   releaseCmd   `cmd:"" hidden:"" help:"Stop idle agent processes that would block a command."`
+	Sweep     sweepCmd     `cmd:"" hidden:"" help:"Remove the directories of transient agents that have exited."`
+	Manual    manualCmd    `cmd:"" hidden:"" help:"Generate the man pages."`
 }
 
 // Name is the program's name.

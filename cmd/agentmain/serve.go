@@ -44,18 +44,18 @@ func (h homeFlag) home() (home.Home, error) {
 	}
 	dir, err := os.UserHomeDir()
 	if err != nil && os.Getuid() != 0 {
-		return "", fmt.Errorf("finding the agent's home: %w", err)
+		return "", fmt.Errorf("locating the agent's directory: %w", err)
 	}
 	return home.Locate(dir)
 }
 
 type serveCmd struct {
 	homeFlag
-	Port    int    `help:"UDP port; 0 keeps the one in use or chooses one." placeholder:"N"`
-	Listen  string `help:"Address to bind; none for no socket." placeholder:"ADDR"`
-	Unit    string `enum:"system,user," default:"" help:"The systemd unit it runs in: system or user."`
-	ReadyFD int    `name:"ready-fd" hidden:"" help:"Descriptor to say ready on."`
-	Debug   bool   `help:"Log more."`
+	Port    int    `help:"UDP port. 0 keeps the current port or selects a free one." placeholder:"N"`
+	Listen  string `help:"Address to bind, or none to disable the socket." placeholder:"ADDR"`
+	Unit    string `enum:"system,user," default:"" help:"Type of systemd unit that runs the agent: system or user."`
+	ReadyFD int    `name:"ready-fd" hidden:"" help:"File descriptor on which to report readiness."`
+	Debug   bool   `help:"Enable debug logging."`
 }
 
 // Run implements the command.
@@ -100,7 +100,7 @@ func (c *serveCmd) serve(ctx context.Context, say func(string)) error {
 	}
 	exe, err := proc.Executable()
 	if err != nil {
-		return fmt.Errorf("finding this executable: %w", err)
+		return fmt.Errorf("locating the executable: %w", err)
 	}
 	level := slog.LevelInfo
 	if c.Debug {
@@ -131,7 +131,7 @@ func succeed(h home.Home, unit string) error {
 	cmd.Stdout, cmd.Stderr = os.Stdout, os.Stderr
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true}
 	if err := cmd.Start(); err != nil {
-		return fmt.Errorf("starting the successor: %w", err)
+		return fmt.Errorf("starting the new agent: %w", err)
 	}
 	// Before we end: an ending main process is a service that failed.
 	home.Notify("MAINPID=" + strconv.Itoa(cmd.Process.Pid))
@@ -165,7 +165,7 @@ func (b boundedLog) Write(p []byte) (int, error) {
 type workerCmd struct {
 	Ends   bool `name:"ends-on-usr1" hidden:"" help:"Tells other processes that SIGUSR1 ends this worker when it is idle."`
 	OneRun bool `hidden:"" help:"Has no effect. Agents of earlier releases pass it."`
-	Purge  bool `hidden:"" help:"Remove what workers of this user cached."`
+	Purge  bool `hidden:"" help:"Remove the worker cache of this user."`
 
 	AgentHome string `hidden:"" help:"The directory of a transient agent, or of root's agent if it is not the usual one."`
 }

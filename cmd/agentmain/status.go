@@ -41,7 +41,7 @@ func (c *statusCmd) Run() error {
 		printKeys(list)
 	}
 	if s == nil {
-		return errors.Join(fmt.Errorf("no agent serves %s", h), kerr)
+		return errors.Join(fmt.Errorf("no agent is running in %s", h), kerr)
 	}
 	return kerr
 }
@@ -54,7 +54,7 @@ func printKeys(list []home.Controller) {
 
 type keysCmd struct {
 	homeFlag
-	Revoke string `help:"Stop serving the controller of that fingerprint or name; all for every one." placeholder:"KEY"`
+	Revoke string `help:"Revoke the controller with this fingerprint or name, or all." placeholder:"KEY"`
 }
 
 // Run implements the command.
@@ -76,7 +76,7 @@ func (c *keysCmd) Run() error {
 			return err
 		}
 		if n == 0 {
-			return fmt.Errorf("no controller %q is served", c.Revoke)
+			return fmt.Errorf("controller %q is not authorized; volant-agent keys lists the controllers", c.Revoke)
 		}
 	}
 	list, err := h.Controllers()
@@ -85,8 +85,8 @@ func (c *keysCmd) Run() error {
 }
 
 type versionCmd struct {
-	Short  bool `help:"Only the release."`
-	Digest bool `help:"SHA-256 of this executable."`
+	Short  bool `help:"Print only the version number."`
+	Digest bool `help:"Print the SHA-256 digest of this executable."`
 }
 
 // Run implements the command.
@@ -95,7 +95,7 @@ func (c *versionCmd) Run() error {
 	case c.Digest:
 		exe, err := proc.Executable()
 		if err != nil {
-			return fmt.Errorf("finding this executable: %w", err)
+			return fmt.Errorf("locating the executable: %w", err)
 		}
 		f, err := os.Open(exe)
 		if err != nil {

@@ -39,7 +39,7 @@ type testCase struct {
 func (c *testCase) check(base, dir string) (problem string, err error) {
 	c.dir = dir
 	if err := os.Mkdir(dir, 0o755); err != nil {
-		return "", fmt.Errorf("making a directory: %w", err)
+		return "", fmt.Errorf("creating a directory: %w", err)
 	}
 	defer os.RemoveAll(dir)
 	if err := os.Chdir(dir); err != nil {
@@ -93,7 +93,7 @@ func (c *testCase) writeFiles(v any) error {
 	for k, content := range files.All() {
 		path := filepath.Join(c.dir, value.Str(k))
 		if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
-			return fmt.Errorf("making a directory: %w", err)
+			return fmt.Errorf("creating a directory: %w", err)
 		}
 		var err error
 		switch content := content.(type) {
@@ -257,7 +257,7 @@ func (c *testCase) render(base, in *value.Dict) (any, error) {
 	if opts.Len() > 0 {
 		t, ok := tmpl.(*value.Template)
 		if !ok {
-			return nil, errors.New("options for what is no text")
+			return nil, errors.New("template options require a string")
 		}
 		out, _, err := s.RenderOptions(t, overrides(opts))
 		return out, err
@@ -311,7 +311,7 @@ func (c *testCase) file(s *template.Scope, text string, opts *value.Dict) (any, 
 	}
 	path := filepath.Join(c.dir, "templates", "main.j2")
 	if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
-		return nil, fmt.Errorf("making a directory: %w", err)
+		return nil, fmt.Errorf("creating a directory: %w", err)
 	}
 	if err := os.WriteFile(path, []byte(text), 0o644); err != nil {
 		return nil, fmt.Errorf("writing the template: %w", err)

@@ -14,7 +14,7 @@ import (
 
 type cli struct {
 	Templating templatingCmd `cmd:"" help:"Render recorded templates and compare the results."`
-	Manual     manual.Cmd    `cmd:"" hidden:"" help:"Write the manual."`
+	Manual     manual.Cmd    `cmd:"" hidden:"" help:"Generate the man pages."`
 }
 
 func main() {

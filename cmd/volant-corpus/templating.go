@@ -18,12 +18,12 @@ import (
 const maxCase = 16 << 20
 
 type templatingCmd struct {
-	Base    string   `required:"" help:"JSON file of the variables every case starts from." type:"existingfile"`
-	Files   []string `arg:"" help:"Files of cases, one JSON object a line." type:"existingfile"`
-	Verbose bool     `short:"v" help:"Show every failing case with what was wanted and got."`
-	Only    string   `help:"Run only categories or ids that begin so."`
+	Base    string   `required:"" help:"JSON file with the variables shared by all cases." type:"existingfile"`
+	Files   []string `arg:"" help:"Case files, with one JSON object per line." type:"existingfile"`
+	Verbose bool     `short:"v" help:"Show the expected and actual result of each failed case."`
+	Only    string   `help:"Run only categories or IDs with this prefix."`
 	Warn    bool     `help:"Compare warnings and deprecations as well."`
-	Skip    []string `help:"Ids to leave out."`
+	Skip    []string `help:"IDs to skip."`
 }
 
 // tally counts cases of one category.
@@ -36,7 +36,7 @@ func (t *templatingCmd) run(out io.Writer) (failed int, err error) {
 	}
 	tmp, err := os.MkdirTemp("", "volant-corpus-")
 	if err != nil {
-		return 0, fmt.Errorf("making a directory: %w", err)
+		return 0, fmt.Errorf("creating a directory: %w", err)
 	}
 	defer os.RemoveAll(tmp)
 	if tmp, err = filepath.EvalSymlinks(tmp); err != nil {
@@ -61,7 +61,7 @@ func (t *templatingCmd) run(out io.Writer) (failed int, err error) {
 			d, ok := v.(*value.Dict)
 			if err != nil || !ok {
 				_ = f.Close()
-				return 0, fmt.Errorf("%s:%d: not a case: %w", name, n, err)
+				return 0, fmt.Errorf("%s:%d: invalid case: %w", name, n, err)
 			}
 			id, _ := d.Str("id")
 			cat, _ := d.Str("cat")

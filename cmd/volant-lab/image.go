@@ -33,7 +33,7 @@ func cacheDir() (string, error) {
 // needTools makes sure of the programs a systemd lab uses, installing what is missing.
 func needTools(ctx context.Context) error {
 	if os.Geteuid() != 0 {
-		return errors.New("a systemd lab needs root: run this with sudo, or use `volant-lab process up`, which does not")
+		return errors.New("a systemd lab requires root; run this with sudo, or use `volant-lab process up`")
 	}
 	packages := map[string]string{
 		"debootstrap": "debootstrap", "systemd-nspawn": "systemd-container", "ip": "iproute2",
@@ -55,14 +55,14 @@ func needTools(ctx context.Context) error {
 	}
 	lacks := "this machine lacks " + strings.Join(progs, ", ")
 	if _, err := exec.LookPath("apt-get"); err != nil {
-		return fmt.Errorf("%s, and has no apt-get to install it with: install %s (names as in Debian)", lacks, strings.Join(names, " "))
+		return fmt.Errorf("%s, and apt-get is not available; install the equivalents of these Debian packages: %s", lacks, strings.Join(names, " "))
 	}
 	say("installing %s", strings.Join(names, " "))
 	_, _ = command(ctx, "apt-get", "update", "-qq").CombinedOutput()
 	install := command(ctx, "apt-get", append([]string{"install", "-y", "-qq", "--no-install-recommends"}, names...)...)
 	install.Env = append(os.Environ(), "DEBIAN_FRONTEND=noninteractive")
 	if out, err := install.CombinedOutput(); err != nil {
-		return fmt.Errorf("%s, and installing %s did not work: %w\n%s", lacks, strings.Join(names, " "), err, lastLines(out, 5))
+		return fmt.Errorf("%s, and installing %s failed: %w\n%s", lacks, strings.Join(names, " "), err, lastLines(out, 5))
 	}
 	return nil
 }
@@ -88,7 +88,7 @@ func image(ctx context.Context, mirror string) (string, error) {
 	}
 	raw := filepath.Join(cache, suite+".raw")
 	if !exists(filepath.Join(raw, "etc/debian_version")) {
-		say("fetching Debian %s from %s (once, some minutes)", suite, mirror)
+		say("fetching Debian %s from %s (first use only; takes a few minutes)", suite, mirror)
 		part := raw + ".part"
 		if err := os.RemoveAll(part); err != nil {
 			return "", err

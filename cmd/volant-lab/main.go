@@ -18,22 +18,22 @@ import (
 )
 
 type cli struct {
-	Process processCmd `cmd:"" help:"SSH servers on loopback; no root needed."`
-	Systemd systemdCmd `cmd:"" help:"Debian hosts with systemd; needs root."`
-	Status  statusCmd  `cmd:"" help:"Say what is up."`
-	Exec    execCmd    `cmd:"" help:"Run a command on a host, as root where the lab has root, without SSH (except on the virtual machine)."`
-	Shape   shapeCmd   `cmd:"" help:"Make a host's network slow or lossy, or cut it; systemd labs."`
-	Reboot  rebootCmd  `cmd:"" help:"Reboot a host; its address and files stay."`
-	Sshd    sshdCmd    `cmd:"" help:"Stop, start or restart the SSH servers; logins that are open stay or go as with a real one."`
+	Process processCmd `cmd:"" help:"Manage a lab of SSH servers on loopback. Does not require root."`
+	Systemd systemdCmd `cmd:"" help:"Manage a lab of Debian hosts with systemd. Requires root."`
+	Status  statusCmd  `cmd:"" help:"Show the status of the hosts."`
+	Exec    execCmd    `cmd:"" help:"Run a command on a host, as root in a systemd lab. Uses SSH only for the virtual machine."`
+	Shape   shapeCmd   `cmd:"" help:"Add latency or packet loss to a host of a systemd lab, or disconnect it."`
+	Reboot  rebootCmd  `cmd:"" help:"Reboot a host, keeping its address and files."`
+	Sshd    sshdCmd    `cmd:"" help:"Stop, start or restart the SSH servers. Open sessions behave as with a real server."`
 	Down    downCmd    `cmd:"" help:"Stop everything the lab started and remove its hosts."`
 
-	Simulate simulateCmd `cmd:"" help:"Many agents on loopback that answer every module as ping does, to measure the controller."`
+	Simulate simulateCmd `cmd:"" help:"Simulate many agents on loopback to measure the controller."`
 
 	ServeProcess serveProcessCmd `cmd:"" hidden:""`
 	SuperviseOne superviseCmd    `cmd:"" hidden:""`
 	ServePackage servePackageCmd `cmd:"" hidden:""`
 	RelayFrames  relayCmd        `cmd:"" hidden:""`
-	Manual       manualCmd       `cmd:"" hidden:"" help:"Write the manual."`
+	Manual       manualCmd       `cmd:"" hidden:"" help:"Generate the man pages."`
 }
 
 // dirFlag is the flag every command has.

@@ -18,7 +18,7 @@ import (
 
 type downCmd struct {
 	dirFlag
-	Keep bool `help:"Keep the hosts' files, for another up."`
+	Keep bool `help:"Keep the hosts' files for the next up."`
 }
 
 // Run ends what lab.json names, each process only if it is still that very one.
@@ -121,7 +121,7 @@ func removeGroups(dir string) {
 
 type statusCmd struct {
 	dirFlag
-	JSON bool `help:"As JSON." name:"json"`
+	JSON bool `help:"Print JSON." name:"json"`
 }
 
 type hostStatus struct {
@@ -176,8 +176,8 @@ func (c *statusCmd) Run(ctx context.Context) error {
 
 type execCmd struct {
 	dirFlag
-	Host    string   `arg:"" help:"Which host, such as h1."`
-	Command []string `arg:"" passthrough:"" help:"A command and its arguments; a single one goes through sh -c."`
+	Host    string   `arg:"" help:"Host name, such as h1."`
+	Command []string `arg:"" passthrough:"" help:"Command and arguments. A single argument is run with sh -c."`
 }
 
 // Run runs the command and ends with its status.
@@ -218,8 +218,8 @@ func (c *execCmd) Run(ctx context.Context) error {
 
 type rebootCmd struct {
 	dirFlag
-	Host string `arg:"" help:"Which host, such as h1."`
-	Wait bool   `help:"Return when it is up again." default:"true" negatable:""`
+	Host string `arg:"" help:"Host name, such as h1."`
+	Wait bool   `help:"Wait until the host is up again." default:"true" negatable:""`
 }
 
 // Run reboots the host as its own root would.
@@ -233,7 +233,7 @@ func (c *rebootCmd) Run(ctx context.Context) error {
 		return err
 	}
 	if l.Kind != "systemd" {
-		return errors.New("hosts of a process lab are this machine: they cannot be rebooted")
+		return errors.New("hosts of a process lab cannot be rebooted; use a systemd lab")
 	}
 	if h.VM {
 		return l.rebootVM(ctx, h, c.Wait)
@@ -252,7 +252,7 @@ func (c *rebootCmd) Run(ctx context.Context) error {
 			return l.waitHost(ctx, h)
 		}
 		if !h.Keeper.alive() {
-			return fmt.Errorf("%s ended instead of rebooting; see %s", h.Name, l.path("run", h.Name+".log"))
+			return fmt.Errorf("%s exited instead of rebooting; see %s", h.Name, l.path("run", h.Name+".log"))
 		}
 		time.Sleep(50 * time.Millisecond)
 	}

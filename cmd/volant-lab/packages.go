@@ -162,7 +162,7 @@ func (l *lab) startProxy() error {
 		}
 		time.Sleep(30 * time.Millisecond)
 	}
-	return fmt.Errorf("the package proxy does not answer on %s; see %s", addr, l.path("run", "packages.log"))
+	return fmt.Errorf("the package proxy is not responding on %s; see %s", addr, l.path("run", "packages.log"))
 }
 
 // plainHTTP is the mirror as hosts are told it: the proxy does TLS for them.

@@ -17,22 +17,22 @@ import (
 )
 
 type processCmd struct {
-	Up processUpCmd `cmd:"" help:"Start hosts h1..hN; those already up are left alone."`
+	Up processUpCmd `cmd:"" help:"Start hosts h1 to hN, except those already running."`
 }
 
 type processUpCmd struct {
 	dirFlag
-	Hosts int      `help:"How many hosts." default:"2"`
-	Env   []string `help:"A variable of the hosts' logins, as NAME=VALUE. May be given more than once; stays until the lab is down." sep:"none" placeholder:"NAME=VALUE"`
+	Hosts int      `help:"Number of hosts." default:"2"`
+	Env   []string `help:"Set an environment variable for SSH sessions until the lab is stopped. Can be repeated." sep:"none" placeholder:"NAME=VALUE"`
 }
 
 // Help explains what these hosts are and are not.
 func (processUpCmd) Help() string {
 	return `Each host is an SSH server on a port of 127.0.0.1 with its own HOME under DIR/hosts.
-Commands run on this machine as the user who starts the lab: good for the agent,
-for files and for commands; use a systemd lab for packages, services and become.
-A host lets in the key DIR/keys/id, or those of HOME/.ssh/authorized_keys once there is such a file.
-All servers are one background process; agents that a host was given are ended by down.`
+Commands run on this machine as the user who starts the lab. This suits tests of the agent,
+files and commands; use a systemd lab for packages, services and become.
+A host accepts the key DIR/keys/id, or the keys in HOME/.ssh/authorized_keys if that file exists.
+One background process runs all servers. down also stops the agents on the hosts.`
 }
 
 // Run starts the servers and waits for them.
@@ -55,7 +55,7 @@ func (c *processUpCmd) Run(ctx context.Context) error {
 	}
 	for _, v := range c.Env {
 		if name, _, ok := strings.Cut(v, "="); !ok || name == "" {
-			return fmt.Errorf("--env is NAME=VALUE, not %q", v)
+			return fmt.Errorf("--env must be NAME=VALUE, not %q", v)
 		}
 	}
 	more := len(l.Hosts) < c.Hosts || len(c.Env) > 0
@@ -199,7 +199,7 @@ func marked(want string) []*process {
 type sshdCmd struct {
 	dirFlag
 	Do   string `arg:"" enum:"stop,start,restart" help:"stop, start or restart."`
-	Host string `arg:"" optional:"" help:"Which host of a systemd lab; all when left out, and always in a process lab."`
+	Host string `arg:"" optional:"" help:"Host of a systemd lab. Default: all. A process lab always uses all hosts."`
 }
 
 // Run stops or starts the SSH servers. Agents live on.

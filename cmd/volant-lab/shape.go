@@ -13,24 +13,24 @@ import (
 
 type shapeCmd struct {
 	dirFlag
-	Host  string  `arg:"" help:"Which host, such as h1."`
-	Delay int     `help:"Milliseconds each packet to the host waits." placeholder:"MS"`
-	Loss  float64 `help:"Percentage of packets to the host that get lost." placeholder:"PCT"`
-	Down  bool    `help:"Cut the cable." xor:"link"`
-	Up    bool    `help:"Mend the cable." xor:"link"`
+	Host  string  `arg:"" help:"Host name, such as h1."`
+	Delay int     `help:"Delay of each packet to the host, in milliseconds." placeholder:"MS"`
+	Loss  float64 `help:"Percentage of packets to the host to drop." placeholder:"PCT"`
+	Down  bool    `help:"Disconnect the host." xor:"link"`
+	Up    bool    `help:"Reconnect the host." xor:"link"`
 }
 
 // Help says what it does to what.
 func (shapeCmd) Help() string {
-	return `Shapes the packets on their way to the host; without --delay and --loss they travel as before.
-tc's netem does it where the kernel has it, else a process of the lab.
---down and --up cut and mend the cable and leave delay and loss as they are.`
+	return `Shapes traffic to the host. Without --delay and --loss, shaping is removed.
+Uses netem if the kernel supports it, and a relay process otherwise.
+--down and --up disconnect and reconnect the host without changing delay or loss.`
 }
 
 // Run shapes the traffic towards the host.
 func (c *shapeCmd) Run(ctx context.Context) error {
 	if c.Delay < 0 || c.Delay > 60_000 || c.Loss < 0 || c.Loss > 100 {
-		return errors.New("--delay is 0 to 60000 milliseconds, --loss 0 to 100 percent")
+		return errors.New("--delay must be 0 to 60000 milliseconds, and --loss 0 to 100 percent")
 	}
 	unlock, err := lock(filepath.Join(c.Dir, ".lock"))
 	if err != nil {
@@ -46,7 +46,7 @@ func (c *shapeCmd) Run(ctx context.Context) error {
 		return err
 	}
 	if l.Kind != "systemd" {
-		return errors.New("hosts of a process lab share the loopback: only a systemd lab can shape one")
+		return errors.New("traffic shaping requires a systemd lab, because the hosts of a process lab share the loopback interface")
 	}
 	switch {
 	case c.Down:

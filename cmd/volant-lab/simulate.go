@@ -30,19 +30,19 @@ const (
 
 type simulateCmd struct {
 	dirFlag
-	Agents  int    `help:"How many." default:"100"`
+	Agents  int    `help:"Number of agents." default:"100"`
 	Memory  bool   `help:"Keep no journal on disk."`
-	Modules bool   `help:"Answer as this machine does, with the modules that are built in. Default: as ping does, whatever is asked."`
-	Call    string `help:"A JSON file that names a server which they call besides." hidden:""`
-	First   int    `help:"Number of the first; the process is one of several then: it prints its hosts and ends with its standard input." hidden:""`
+	Modules bool   `help:"Run native modules on this machine. By default, every module returns the result of ping."`
+	Call    string `help:"JSON file that describes a server to which the agents also connect." hidden:""`
+	First   int    `help:"Index of the first agent, for a child process. It prints its hosts and exits when standard input closes." hidden:""`
 }
 
 // Help is shown by --help.
 func (simulateCmd) Help() string {
-	return `Runs until it is interrupted. DIR gets inventory.ini and, in state, the agents' pins:
+	return `Runs until interrupted. Writes DIR/inventory.ini, and the agents' pinned keys to DIR/state:
   VOLANT_STATE_DIR=DIR/state volant playbook -i DIR/inventory.ini pings.yml
-The agents serve every controller and listen on loopback only. Where one process
-may not have the descriptors for all of them, further ones have the rest.`
+The agents accept any controller and listen on loopback only. If they exceed the
+file descriptor limit of one process, they are spread over several.`
 }
 
 // Run implements the command. Agents that this process has no room for are those
@@ -165,7 +165,7 @@ func (c *simulateCmd) startRest(first, n int) (*simRest, error) {
 	return &simRest{cmd: cmd, in: in, out: bufio.NewReader(out)}, nil
 }
 
-var errRestEnded = errors.New("a process that simulates a part of the agents ended")
+var errRestEnded = errors.New("one of the simulation processes exited")
 
 // hosts appends the inventory lines of the child's agents once they run.
 func (r *simRest) hosts(to *strings.Builder) error {

@@ -17,13 +17,13 @@ import (
 )
 
 type systemdCmd struct {
-	Up systemdUpCmd `cmd:"" help:"Start hosts h1..hN; those already up are left alone."`
+	Up systemdUpCmd `cmd:"" help:"Start hosts h1 to hN, except those already running."`
 }
 
 type systemdUpCmd struct {
 	dirFlag
-	Hosts  int    `help:"How many hosts." default:"2"`
-	Mirror string `help:"Debian mirror; else the one this machine's apt uses." env:"DEBIAN_MIRROR" placeholder:"URL"`
+	Hosts  int    `help:"Number of hosts." default:"2"`
+	Mirror string `help:"Debian mirror. Default: the one that apt uses on this machine." env:"DEBIAN_MIRROR" placeholder:"URL"`
 
 	VM         bool     `name:"vm" help:"Also start the host vm, an emulated machine with SELinux enforcing. --hosts may then be 0."`
 	NoSELinux  bool     `name:"no-selinux" help:"Boot the virtual machine with SELinux disabled."`
@@ -37,7 +37,7 @@ func (systemdUpCmd) Help() string {
   ops      sudo with the password in DIR/ops.password (inventory-ops.ini)
   root     (inventory-root.ini)
 
-Hosts have no way out of the machine. Packages come through a caching proxy on
+Hosts have no external network access. Packages come through a caching proxy on
 the bridge's own address that fetches from the Debian mirror and nothing else.
 The Debian image and the packages are kept under ~/.cache/volant-lab.`
 }
@@ -178,10 +178,10 @@ func (l *lab) waitHost(ctx context.Context, h *host) error {
 	if h.VM {
 		return l.waitVM(ctx, h, "")
 	}
-	state := "no answer"
+	state := "no response"
 	for deadline := time.Now().Add(time.Minute); time.Now().Before(deadline); {
 		if !h.Keeper.alive() {
-			return fmt.Errorf("%s ended while it started; see %s", h.Name, l.path("run", h.Name+".log"))
+			return fmt.Errorf("%s exited during startup; see %s", h.Name, l.path("run", h.Name+".log"))
 		}
 		if sshAnswers(h) {
 			out, _ := l.inside(ctx, h, "systemctl", "is-system-running").Output()

@@ -50,7 +50,7 @@ func (l *lab) vmImage(ctx context.Context) (string, error) {
 	if exists(done) {
 		return done, nil
 	}
-	say("building the image of the virtual machine (once, some minutes)")
+	say("building the image of the virtual machine (first use only; takes a few minutes)")
 	part := done + ".part"
 	if err := os.RemoveAll(part); err != nil {
 		return "", err

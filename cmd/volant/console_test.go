@@ -17,7 +17,7 @@ func TestConsole(t *testing.T) {
 		{"echo a | tr a b", "two | CHANGED | rc=0 >>\nb\n"},
 		{"check yes", "check mode changed to True\n"},
 		{"command true", "two | SKIPPED\n"},
-		{"forks 0", "Usage: forks NUMBER, from 1 on\n"},
+		{"forks 0", "Usage: forks NUMBER (at least 1)\n"},
 		{"forks 7", ""},
 		{"become yes", ""},
 		{"# a comment", ""},

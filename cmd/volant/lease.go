@@ -19,7 +19,7 @@ func inheritedLease(ctx context.Context, stop func()) (*lease.Lease, error) {
 	_ = os.Unsetenv(lease.Variable) // cannot fail with this name
 	var g lease.Grant
 	if err := json.Unmarshal([]byte(text), &g); err != nil || g.File < 3 {
-		return nil, errors.New(lease.Variable + " holds no lease; only volant serve sets this variable")
+		return nil, errors.New(lease.Variable + " does not contain a valid lease; only volant serve sets this variable")
 	}
 	l := lease.New(g.Fence, os.NewFile(uintptr(g.File), "lease"), stop)
 	go l.Watch(ctx) // ends with ctx

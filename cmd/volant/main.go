@@ -157,7 +157,7 @@ func start(argv []string) int {
 	do := commands[sub]
 	if do == nil {
 		helpcmd.Usage(p.Stderr, p.App.Commands)
-		fmt.Fprintf(p.Stderr, "\nvolant: there is no command %q%s\n", sub, suggest.Meant(sub, commandNames()))
+		fmt.Fprintf(p.Stderr, "\nvolant: unknown command %q%s\n", sub, suggest.Meant(sub, commandNames()))
 		return run.CodeUsage
 	}
 	return p.Finish(ctx, cli.Guarded(func() error { return do.Run(ctx, p, args) }))

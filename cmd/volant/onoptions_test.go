@@ -111,7 +111,7 @@ func TestEveryOptionWithOn(t *testing.T) {
 					}
 				case !slices.Contains(strings.Fields(table.refused), long):
 					t.Errorf("%s %s: want it listed as forwarded or as refused", command, long)
-				case body != "" || !isUsageError(err) || !strings.Contains(err.Error(), long+" does not go with --on"):
+				case body != "" || !isUsageError(err) || !strings.Contains(err.Error(), long+" cannot be used with --on"):
 					t.Errorf("%s %s: want it refused, got the request %q and %v", command, name, body, err)
 				}
 			}

@@ -21,7 +21,7 @@ const maxPoolConfig = 64 << 10
 // controller's key on standard input.
 func poolMain(ctx context.Context, p *cli.Process, args []string) error {
 	if len(args) > 0 {
-		return &cli.Exit{Code: run.CodeUsage, Err: errors.New("volant pool keeps connections between runs, and only a run starts it; see the setting keep_connections")}
+		return &cli.Exit{Code: run.CodeUsage, Err: errors.New("volant pool is an internal command that keeps connections open between runs; to configure it, use the keep_connections setting")}
 	}
 	var cfg pool.Config
 	if err := json.NewDecoder(io.LimitReader(p.Stdin, maxPoolConfig)).Decode(&cfg); err != nil {

@@ -43,8 +43,8 @@ func TestServeActions(t *testing.T) {
 	if _, err := os.Stat(filepath.Join(home, "new", "records", id+".jsonl.zst")); err != nil {
 		t.Error(err)
 	}
-	do(1, "on record already", "import", filepath.Join(data, "records", id+".jsonl.zst"), "--dir", "new")
-	do(0, "is on record", "import", filepath.Join(data, "records", id+".jsonl.zst"), "--dir", "other")
+	do(1, "already exists", "import", filepath.Join(data, "records", id+".jsonl.zst"), "--dir", "new")
+	do(0, "Imported run", "import", filepath.Join(data, "records", id+".jsonl.zst"), "--dir", "other")
 	do(2, "wrong number of arguments (0)", "backup", "--dir", data)
 	do(5, "TLS requires both", "--dir", data, "--certificate", "x")
 	if err := os.WriteFile(filepath.Join(data, "server.yml"), []byte("listn: x\n"), 0o600); err != nil {

@@ -26,7 +26,7 @@ func settingsText(w io.Writer) {
 		}
 	}
 	names := slices.DeleteFunc(slices.Sorted(maps.Keys(sections)), func(s string) bool { return s == "volant" || s == "" })
-	fmt.Fprint(w, "## Settings of Volant alone\n\nIn the section `[volant]`. Those with a variable may differ between groups and hosts.\n\n"+
+	fmt.Fprint(w, "## Volant settings\n\nThese are in the `[volant]` section. Settings with a variable can be set per group or host.\n\n"+
 		"| key | default | example | meaning |\n| --- | --- | --- | --- |\n")
 	for _, s := range sections["volant"] {
 		settingRow(w, s)
@@ -42,7 +42,7 @@ func settingsText(w io.Writer) {
 	for _, s := range sections[""] {
 		settingRow(w, s)
 	}
-	fmt.Fprint(w, "\n## Settings without effect\n\nThey are checked and shown by `volant config`. Setting one of the first kind gives a warning.\n\n| setting | why | a warning |\n| --- | --- | --- |\n")
+	fmt.Fprint(w, "\n## Settings without effect\n\n`volant config` validates and shows these settings, but runs ignore them. Those marked *yes* cause a warning when set.\n\n| setting | reason | warning |\n| --- | --- | --- |\n")
 	for _, warned := range []bool{true, false} {
 		for _, s := range ignored {
 			if _, why, warns := config.Standing(s.Name); warns == warned {
@@ -57,9 +57,9 @@ func settingsText(w io.Writer) {
 func inertText(w io.Writer) {
 	fmt.Fprint(w, "\n## Variables and plugin options without effect\n\nVolant honors every other variable of ansible-core's settings and of its shell, connection and "+
 		"become plugins.\nThose marked *yes* give a warning once per run and in `volant check`, unless the value is the default.\n\n"+
-		"| of | variables, environment and keys | why | a warning |\n| --- | --- | --- | --- |\n")
+		"| plugin or setting | variables, environment and keys | reason | warning |\n| --- | --- | --- | --- |\n")
 	for _, in := range config.InertOptions {
-		names := "all of its own"
+		names := "all options"
 		if in.Options != nil {
 			var all []string
 			for _, s := range in.Settings() {

@@ -55,10 +55,10 @@ func TestOwnRefusals(t *testing.T) {
 		{"playbook --frobnicate p.yml", "error: unrecognized arguments: --frobnicate\n"},
 		{"playbook --unsupported= p.yml", "error: argument --unsupported: invalid choice: '' (choose from 'refuse', 'warn')"},
 		{"playbook --unsupported=x p.yml", "error: argument --unsupported: invalid choice: 'x' (choose from 'refuse', 'warn')"},
-		{"playbook --resume last -i x other.yml --check", "--resume goes on with the playbooks of the run; none can be given."},
-		{"playbook --resume=last other.yml", "--resume goes on with the playbooks of the run; none can be given."},
+		{"playbook --resume last -i x other.yml --check", "--resume uses the playbooks of the original run; do not specify a playbook."},
+		{"playbook --resume=last other.yml", "--resume uses the playbooks of the original run; do not specify a playbook."},
 		{"playbook --resume last --chek", `error: unrecognized arguments: --chek, did you mean "--check"?`},
-		{"playbook --resume last --check", "There is no run that was broken off."},
+		{"playbook --resume last --check", "There is no interrupted run to resume."},
 	} {
 		words := strings.Fields(c.line)
 		if _, got, code := own(t, t.TempDir(), words[0], words[1:]...); !strings.Contains(got, c.want) || code == 0 {

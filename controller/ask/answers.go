@@ -51,10 +51,10 @@ func (a *Answers) Event(e events.Event) {
 			out.Error = record.Cell(r.Err.Error())
 		}
 		if r.Status == events.Unreachable { // what stands before the cause has the host's address
-			out.Error = "does not answer: " + out.Error[strings.LastIndex(out.Error, ": ")+1:]
+			out.Error = "unreachable: " + out.Error[strings.LastIndex(out.Error, ": ")+1:]
 			out.Error = strings.ReplaceAll(strings.TrimSuffix(out.Error, ": "), ":  ", ": ")
 		}
-		out.Error = cmp.Or(out.Error, "does not answer")
+		out.Error = cmp.Or(out.Error, "unreachable")
 	}
 	a.List = append(a.List, out)
 }

@@ -32,15 +32,15 @@ type Term struct {
 
 // Forms is the grammar, for the manual and for mistakes.
 var Forms = []struct{ Form, Example, Asks string }{
-	{"`NAME`, `package NAME`", "openssl", "the installed version of a package. `*` stands for any text"},
-	{"`kernel`, `runs kernel V`", "runs kernel 6.1", "the kernel that runs"},
-	{"`fact NAME`", "fact default_ipv4.address", "a fact, as `setup` gathers them"},
-	{"`unit NAME`", "unit nginx is active", "a unit of systemd: active, inactive, failed, enabled, disabled, masked"},
+	{"`NAME`, `package NAME`", "openssl", "the installed version of a package; `*` is a wildcard"},
+	{"`kernel`, `runs kernel V`", "runs kernel 6.1", "the running kernel"},
+	{"`fact NAME`", "fact default_ipv4.address", "a fact gathered by `setup`"},
+	{"`unit NAME`", "unit nginx is active", "the state of a systemd unit: active, inactive, failed, enabled, disabled, masked"},
 	{"`file PATH`", "file /etc/motd contains hello", "a file: its owner, mode, size and digest"},
-	{"... `older than`, `newer than`, `at least`, `at most` V", "openssl older than 3.0.16", "versions, as the host's own package manager compares them; of a file its age, such as `30 days`"},
-	{"... `is`, `is not` V", "fact distribution is Debian", "equal. `is 6.1` is true of 6.1.9, too"},
-	{"... `is missing`, `is there`", "package telnet is there", "whether there is one"},
-	{"... `contains` TEXT", "kernel contains cloud", "a part of the answer, or of the file"},
+	{"... `older than`, `newer than`, `at least`, `at most` V", "openssl older than 3.0.16", "compares versions as the host's package manager does, or the age of a file, such as `30 days`"},
+	{"... `is`, `is not` V", "fact distribution is Debian", "equality; `is 6.1` also matches 6.1.9"},
+	{"... `is missing`, `is there`", "package telnet is there", "whether it exists"},
+	{"... `contains` TEXT", "kernel contains cloud", "a substring of the value or of the file's content"},
 	{"... `and` ...", "nginx and unit nginx is failed", "both"},
 }
 
@@ -52,7 +52,7 @@ const (
 // Parse reads a question. Its errors say what was expected.
 func Parse(text string) (*Question, error) {
 	if len(text) > maxQuestion {
-		return nil, fmt.Errorf("the question has more than %d characters", maxQuestion)
+		return nil, fmt.Errorf("the question is longer than %d characters", maxQuestion)
 	}
 	words, err := split(text)
 	if err != nil {
@@ -70,7 +70,7 @@ func Parse(text string) (*Question, error) {
 			return nil, err
 		}
 		if q.Terms = append(q.Terms, t); len(q.Terms) > maxTerms {
-			return nil, fmt.Errorf("a question has %d parts at most", maxTerms)
+			return nil, fmt.Errorf("a question can have at most %d conditions", maxTerms)
 		}
 		if end < 0 {
 			return q, nil
@@ -98,7 +98,7 @@ func split(text string) ([]word, error) {
 		case c == '"' || c == '\'':
 			end := slices.Index(r[i+1:], c)
 			if end < 0 {
-				return nil, fmt.Errorf("the quote before %s has no end", short(string(r[i+1:])))
+				return nil, fmt.Errorf("unclosed quote before %s", short(string(r[i+1:])))
 			}
 			out = append(out, word{string(r[i+1 : i+1+end]), true})
 			i += end + 2
@@ -110,7 +110,7 @@ func split(text string) ([]word, error) {
 			out = append(out, word{text: string(r[i:n])})
 			i = n
 		case unicode.IsControl(c):
-			return nil, fmt.Errorf("the question has a character that cannot be shown")
+			return nil, fmt.Errorf("the question contains a non-printable character")
 		default:
 			n := i
 			for n < len(r) && !unicode.IsSpace(r[n]) && (c == '/' || !strings.ContainsRune("<>=!", r[n])) {
@@ -139,7 +139,7 @@ func term(words []word) (Term, error) {
 		words = words[1:]
 	}
 	if len(words) == 0 {
-		return t, fmt.Errorf("a question begins with the name of a package, or with kernel, fact, unit or file")
+		return t, fmt.Errorf("a question must start with a package name, or with kernel, fact, unit or file")
 	}
 	first := strings.ToLower(words[0].text)
 	switch kind := kinds[first]; {
@@ -150,7 +150,7 @@ func term(words []word) (Term, error) {
 		}
 	case kind != "" && !words[0].quoted:
 		if len(words) < 2 {
-			return t, fmt.Errorf("%s takes a name, such as %s", first, map[string]string{"package": "openssl", "fact": "distribution", "unit": "nginx", "file": "/etc/motd"}[kind])
+			return t, fmt.Errorf("%s requires a name, such as %s", first, map[string]string{"package": "openssl", "fact": "distribution", "unit": "nginx", "file": "/etc/motd"}[kind])
 		}
 		t.Kind, t.Name, words = kind, words[1].text, words[2:]
 	case strings.HasPrefix(first, "/"):
@@ -172,7 +172,7 @@ func named(t Term) error {
 	switch t.Kind {
 	case "file":
 		if !strings.HasPrefix(t.Name, "/") {
-			return fmt.Errorf("%s is no path that begins with /", short(t.Name))
+			return fmt.Errorf("%s is not an absolute path", short(t.Name))
 		}
 	case "package", "unit", "fact":
 		const letters = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789"
@@ -181,7 +181,7 @@ func named(t Term) error {
 			known += "*"
 		}
 		if strings.Trim(t.Name, known) != "" || t.Name == "" || t.Name[0] == '-' {
-			return fmt.Errorf("%s is no name of a %s", short(t.Name), t.Kind)
+			return fmt.Errorf("%s is not a valid %s name", short(t.Name), t.Kind)
 		}
 	}
 	return nil
@@ -228,12 +228,12 @@ func compared(t Term, words []word) (Term, error) {
 		said := strings.Join(c.words, " ")
 		if c.op == "there" || c.op == "missing" {
 			if len(rest) > 0 {
-				return t, fmt.Errorf("%s stands behind %q: expected `and`, or the end", short(t.Value), said)
+				return t, fmt.Errorf("unexpected %s after %q: expected `and` or the end of the question", short(t.Value), said)
 			}
 			return t, nil
 		}
 		if len(rest) == 0 {
-			return t, fmt.Errorf("%q takes a value behind it", said)
+			return t, fmt.Errorf("%q must be followed by a value", said)
 		}
 		return t, t.check(len(rest))
 	}
@@ -241,7 +241,7 @@ func compared(t Term, words []word) (Term, error) {
 	for _, c := range comparisons {
 		known = append(known, c.words[0])
 	}
-	return t, fmt.Errorf("%s stands behind %s: expected older than, newer than, at least, at most, is, is not, contains, or `and`%s",
+	return t, fmt.Errorf("unexpected %s after %s: expected older than, newer than, at least, at most, is, is not, contains, or `and`%s",
 		short(words[0].text), about, suggest.Meant(words[0].text, known))
 }
 
@@ -256,9 +256,9 @@ func (t *Term) check(words int) error {
 	order := strings.ContainsAny(t.Op, "<>")
 	switch {
 	case t.Kind == "unit" && order:
-		return fmt.Errorf("a unit has no age and no version: expected is or is not")
+		return fmt.Errorf("a unit cannot be compared by age or version: expected is or is not")
 	case t.Kind == "unit" && t.Op != "contains" && !slices.Contains(unitStates, t.Value):
-		return fmt.Errorf("a unit is never %s: expected %s", short(t.Value), strings.Join(unitStates, ", "))
+		return fmt.Errorf("invalid unit state %s: expected %s", short(t.Value), strings.Join(unitStates, ", "))
 	case t.Kind == "file" && order:
 		d, err := age(t.Value)
 		if err != nil {
@@ -266,9 +266,9 @@ func (t *Term) check(words int) error {
 		}
 		t.Value = fmt.Sprint(int64(d.Seconds()))
 	case t.Kind == "file" && t.Op != "contains" && !slices.Contains(fileKinds, t.Value):
-		return fmt.Errorf("a file is never %s: expected %s", short(t.Value), strings.Join(fileKinds, ", "))
+		return fmt.Errorf("invalid file type %s: expected %s", short(t.Value), strings.Join(fileKinds, ", "))
 	case (t.Kind == "package" || t.Kind == "kernel") && words > 1:
-		return fmt.Errorf("a version is one word, and this is %s", short(t.Value))
+		return fmt.Errorf("invalid version %s: expected a single word", short(t.Value))
 	}
 	return nil
 }
@@ -284,7 +284,7 @@ func age(text string) (time.Duration, error) {
 			}
 		}
 	}
-	return 0, fmt.Errorf("%s is no age: expected one such as 30 days, 2 hours or 10 minutes", short(text))
+	return 0, fmt.Errorf("invalid age %s: expected a value such as 30 days, 2 hours or 10 minutes", short(text))
 }
 
 // Args are the arguments of the module. They have no braces, so that nothing in a question

@@ -33,18 +33,18 @@ func TestParse(t *testing.T) {
 		}
 	}
 	for text, want := range map[string]string{
-		"":                              "begins with the name of a package",
+		"":                              "must start with a package name",
 		"openssl olde than 3":           "expected older than",
-		"openssl older than":            "takes a value",
-		"openssl older than 3 0":        "a version is one word",
-		"openssl and":                   "begins with the name of a package",
-		"file etc/motd":                 "no path that begins with /",
-		"file":                          "takes a name, such as /etc/motd",
+		"openssl older than":            "must be followed by a value",
+		"openssl older than 3 0":        "expected a single word",
+		"openssl and":                   "must start with a package name",
+		"file etc/motd":                 "is not an absolute path",
+		"file":                          "requires a name, such as /etc/motd",
 		"unit nginx is great":           "expected active, inactive",
 		"unit nginx older than 3":       "expected is or is not",
-		"file /etc older than tomorrow": "no age: expected one such as",
-		"nginx contains 'x":             "has no end",
-		"--root=/tmp":                   "no name of a package",
+		"file /etc older than tomorrow": "invalid age",
+		"nginx contains 'x":             "unclosed quote",
+		"--root=/tmp":                   "not a valid package name",
 		"openssl is missing now":        "expected `and`, or the end",
 	} {
 		if _, err := Parse(text); err == nil || !strings.Contains(err.Error(), want) {

@@ -62,7 +62,7 @@ func (c *checker) callbacksLoad(ctx context.Context, loader *callbacks.Loader) e
 func (c *checker) configuredPlugins() {
 	missing := func(kind, name string) {
 		if _, known := c.support.Plugin(kind, name, nil); name != "" && !known {
-			c.warn("No "+kind+" plugin named '"+name+"' is installed; the run goes on without it.", value.Pos{})
+			c.warn("No "+kind+" plugin named '"+name+"' is installed; the run continues without it.", value.Pos{})
 		}
 	}
 	missing("cache", c.Config.String("CACHE_PLUGIN"))

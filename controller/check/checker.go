@@ -127,7 +127,7 @@ func (c *checker) prepare(ctx context.Context, in Input) error {
 		return err
 	}
 	if u == nil {
-		c.warn("There is no ansible-core here: names of modules are taken as they are, and only native modules can run. `volant setup` installs one.", value.Pos{})
+		c.warn("ansible-core is not installed, so module names are not verified and only native modules can run. Run `volant setup` to install it.", value.Pos{})
 	} else {
 		for _, text := range c.CoreAdvice(u.Core().Version) {
 			c.warn(text, value.Pos{})
@@ -181,7 +181,7 @@ func (c *checker) path(path string) error {
 		c.load(f, role)
 	}
 	if _, err := os.Stat(filepath.Join(path, "tasks")); err != nil && len(found) == 0 {
-		return usererr.New(usererr.Options, value.Pos{}, "there is no playbook and no role in %s", path)
+		return usererr.New(usererr.Options, value.Pos{}, "no playbook or role found in %s", path)
 	}
 	used := slices.ContainsFunc(c.plays, func(p *playbook.Play) bool {
 		return slices.ContainsFunc(p.Roles, func(r *playbook.Role) bool { return r.Path == path })

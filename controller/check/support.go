@@ -95,7 +95,7 @@ func (w *watching) byCollection(list []compile.Refusal) (out []compile.Refusal) 
 		text := w.text(*r) + " The collection " + collection + " is not installed."
 		if used := names[collection]; len(used) > 1 {
 			slices.Sort(used)
-			text += " The project uses these of its plugins: " + strings.Join(slices.Compact(used), ", ") + "."
+			text += " The project uses these plugins from it: " + strings.Join(slices.Compact(used), ", ") + "."
 		}
 		r.Note = text
 	}
@@ -104,7 +104,7 @@ func (w *watching) byCollection(list []compile.Refusal) (out []compile.Refusal) 
 
 // Unfollowed implements compile.Watcher.
 func (w *watching) Unfollowed(t *playbook.Task) {
-	if f := w.c.fault("The name of what this includes is known only in a run.", t.Pos); !w.c.twice(f) {
+	if f := w.c.fault("The target of this dynamic include is known only during a run.", t.Pos); !w.c.twice(f) {
 		w.c.report.Unfollowed = append(w.c.report.Unfollowed, f)
 	}
 }

@@ -52,7 +52,7 @@ func (p *Process) referenceHelp(w io.Writer, c *manual.Command) {
 		}
 	}
 	g.WriteUsage(w, p.columns())
-	summary, _, _ := strings.Cut(c.Summary, ", as ansible")
+	summary, _, _ := strings.Cut(c.Summary, ", like ansible")
 	fmt.Fprintf(w, "\n%s.\n", manual.UpperFirst(summary))
 	var arguments, options []manual.Item
 	for _, a := range g.Arguments {
@@ -82,7 +82,7 @@ func (p *Process) referenceHelp(w io.Writer, c *manual.Command) {
 	}
 	manual.List(w, "positional arguments", arguments, p.columns())
 	manual.List(w, "options", options, p.columns())
-	fmt.Fprintf(w, "\nThis is Volant, which has a few options more: volant %s --help-all\n", p.Command)
+	fmt.Fprintf(w, "\nThis command is provided by Volant. For its additional options, run: volant %s --help-all\n", p.Command)
 }
 
 // help prints what --help shows, or the usage line alone for an error.

@@ -53,6 +53,6 @@ func openLog(p *Process, path string, filtered []string) events.Log {
 		return nil
 	}
 	return &logLines{w: f, user: run.UserName(), now: time.Now, failed: func(err error) {
-		fmt.Fprintf(p.Stderr, "[WARNING]: Lines of the log are missing: %s\n", err)
+		fmt.Fprintf(p.Stderr, "[WARNING]: The log file is incomplete: %s\n", err)
 	}}
 }

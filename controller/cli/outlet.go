@@ -133,7 +133,7 @@ func (o *bufferedStdout) failed() error {
 	if path, ok := errors.AsType[*os.PathError](err); ok {
 		err = path.Err
 	}
-	return fmt.Errorf("standard output cannot be written: %w", err)
+	return fmt.Errorf("cannot write to standard output: %w", err)
 }
 
 // Direct is standard output for a program that is run and may want a terminal.

@@ -6,31 +6,31 @@ import "volant/internal/manual"
 var (
 	ConfigEnvironment = []manual.Item{
 		{Term: "ANSIBLE_CONFIG", Text: "The configuration file to read."},
-		{Term: "ANSIBLE_*", Text: "Settings, as in ansible-core; docs/settings.md lists them."},
-		{Term: "VOLANT_*", Text: "Volant's own settings; docs/settings.md lists them."},
-		{Term: "VOLANT_JSONL_FILE", Text: "The file that the callback volant.jsonl writes to, one JSON object for each event."},
+		{Term: "ANSIBLE_*", Text: "ansible-core settings. See docs/settings.md."},
+		{Term: "VOLANT_*", Text: "Volant-specific settings. See docs/settings.md."},
+		{Term: "VOLANT_JSONL_FILE", Text: "Output file of the volant.jsonl callback, which writes one JSON object per event."},
 	}
 	ConfigFiles = []manual.Item{
-		{Term: "ansible.cfg", Text: "Configuration: the file ANSIBLE_CONFIG names, else that of the current directory (not when everyone may write there), else ~/.ansible.cfg, else /etc/ansible/ansible.cfg. Volant's own settings are in the section [volant]."},
+		{Term: "ansible.cfg", Text: "Configuration file. Volant uses the first that exists: ANSIBLE_CONFIG, ./ansible.cfg (unless the directory is world-writable), ~/.ansible.cfg, /etc/ansible/ansible.cfg. Volant-specific settings are in the [volant] section."},
 	}
 	RunFiles = append(append([]manual.Item{}, ConfigFiles...),
-		manual.Item{Term: "~/.local/state/volant/", Text: "The controller's key and the keys of the agents it knows. XDG_STATE_HOME and state_dir in the section [volant] move it."},
-		manual.Item{Term: "~/.cache/volant/", Text: "What is known of module files; may be removed at any time. XDG_CACHE_HOME and cache_dir in the section [volant] move it."},
-		manual.Item{Term: "~/.ssh/config, ~/.ssh/known_hosts", Text: "How hosts are reached for the SSH logins that install the agent and renew its lease, and which host keys are right."},
+		manual.Item{Term: "~/.local/state/volant/", Text: "The controller's key and the keys of known agents. To change the location, set XDG_STATE_HOME, or state_dir in the [volant] section."},
+		manual.Item{Term: "~/.cache/volant/", Text: "Cached analysis of module files; safe to delete. To change the location, set XDG_CACHE_HOME, or cache_dir in the [volant] section."},
+		manual.Item{Term: "~/.ssh/config, ~/.ssh/known_hosts", Text: "SSH options and host keys for the logins that install the agent and renew its lease."},
 	)
 	RunExit = []manual.Item{
-		{Term: "0", Text: "All is well; or no host matched."},
-		{Term: "1", Text: "An error that ended the run: a playbook or role is missing, a handler is unknown, a template of a play failed."},
-		{Term: "2", Text: "A task failed on a host; or the command line is wrong."},
-		{Term: "4", Text: "A host was unreachable; a file could not be parsed; or something cannot run here, named before the first connection."},
-		{Term: "5", Text: "An option or a setting has a wrong value."},
+		{Term: "0", Text: "Success, or no hosts matched."},
+		{Term: "1", Text: "A fatal error, such as a missing playbook, role or handler, or a template error in a play."},
+		{Term: "2", Text: "A task failed on a host, or the command line is invalid."},
+		{Term: "4", Text: "A host was unreachable, a file could not be parsed, or the playbook uses an unsupported feature (reported before connecting)."},
+		{Term: "5", Text: "An option or setting has an invalid value."},
 		{Term: "99", Text: "Interrupted."},
-		{Term: "250", Text: "An error that nobody expected."},
+		{Term: "250", Text: "Unexpected internal error."},
 	}
 	PlainExit = []manual.Item{
-		{Term: "0", Text: "All is well."},
-		{Term: "1", Text: "It could not be done."},
-		{Term: "2", Text: "The command line is wrong."},
-		{Term: "5", Text: "An option or a setting has a wrong value."},
+		{Term: "0", Text: "Success."},
+		{Term: "1", Text: "The command failed."},
+		{Term: "2", Text: "Invalid command line."},
+		{Term: "5", Text: "An option or setting has an invalid value."},
 	}
 )

@@ -89,12 +89,12 @@ func unseen(ctx context.Context, tty *os.File, out io.Writer, text string) (stri
 	fd := int(tty.Fd())
 	before, err := unix.IoctlGetTermios(fd, platform.GetTermios)
 	if err != nil {
-		return "", fmt.Errorf("asking on the terminal: %w", err)
+		return "", fmt.Errorf("prompting on the terminal: %w", err)
 	}
 	quiet := *before
 	quiet.Lflag &^= unix.ECHO
 	if err := unix.IoctlSetTermios(fd, platform.SetTermiosFlush, &quiet); err != nil {
-		return "", fmt.Errorf("asking on the terminal: %w", err)
+		return "", fmt.Errorf("prompting on the terminal: %w", err)
 	}
 	defer func() { _ = unix.IoctlSetTermios(fd, platform.SetTermios, before) }()
 	fmt.Fprint(out, text)

@@ -21,7 +21,7 @@ type Inert struct {
 // no effect on hosts with an agent. All others are honored.
 var InertOptions = []Inert{
 	{"connection", "ssh", []string{"verbosity"}, "the debug output of ssh is not shown", true},
-	{"connection", "paramiko_ssh", []string{"use_rsa_sha2_algorithms", "host_key_auto_add", "look_for_keys", "record_host_keys", "banner_timeout"}, "paramiko is not used, and ssh_config decides", true},
+	{"connection", "paramiko_ssh", []string{"use_rsa_sha2_algorithms", "host_key_auto_add", "look_for_keys", "record_host_keys", "banner_timeout"}, "Volant uses ssh_config instead of paramiko", true},
 	{"connection", "paramiko_ssh", []string{"pty"}, noSession, false},
 	{"connection", "paramiko_ssh", []string{"use_persistent_connections"}, "every connection is persistent", false},
 	{"connection", "ssh", []string{"pipelining", "use_tty"}, noSession, false},

@@ -6,33 +6,33 @@ var ignored = map[string]string{
 	"ANSIBLE_COW_ACCEPTLIST":                  noCows,
 	"ANSIBLE_COW_PATH":                        noCows,
 	"ANSIBLE_COW_SELECTION":                   noCows,
-	"COLLECTIONS_ON_ANSIBLE_VERSION_MISMATCH": "collections' requires_ansible is not looked at",
-	"DEFAULT_JINJA2_EXTENSIONS":               "templates have no extensions",
+	"COLLECTIONS_ON_ANSIBLE_VERSION_MISMATCH": "the requires_ansible key of collections is not checked",
+	"DEFAULT_JINJA2_EXTENSIONS":               "Jinja2 extensions are not supported",
 	"MODULE_IGNORE_EXTS":                      "the default is built in",
-	"PARAMIKO_HOST_KEY_AUTO_ADD":              "SSH is Volant's own",
-	"PARAMIKO_LOOK_FOR_KEYS":                  "SSH is Volant's own",
-	"PLAYBOOK_VARS_ROOT":                      "group_vars and host_vars are those beside the playbook",
-	"_TEMPLAR_SANDBOX_MODE":                   "templates reach no Python objects",
-	"_TEMPLAR_UNKNOWN_TYPE_CONVERSION":        "templates reach no Python objects",
-	"_TEMPLAR_UNKNOWN_TYPE_ENCOUNTERED":       "templates reach no Python objects",
+	"PARAMIKO_HOST_KEY_AUTO_ADD":              "Volant does not use paramiko",
+	"PARAMIKO_LOOK_FOR_KEYS":                  "Volant does not use paramiko",
+	"PLAYBOOK_VARS_ROOT":                      "group_vars and host_vars are always read from the playbook's directory",
+	"_TEMPLAR_SANDBOX_MODE":                   "templates cannot access Python objects",
+	"_TEMPLAR_UNKNOWN_TYPE_CONVERSION":        "templates cannot access Python objects",
+	"_TEMPLAR_UNKNOWN_TYPE_ENCOUNTERED":       "templates cannot access Python objects",
 }
 
 // withoutEffect are settings that nothing here acts on and nobody misses: they concern
 // other commands, ansible-core's own workings, or nothing any more.
 var withoutEffect = map[string]string{
-	"ACTION_WARNINGS":                              "the reference does not read it either",
-	"COLOR_CONSOLE_PROMPT":                         "the prompt has the colour of highlights",
+	"ACTION_WARNINGS":                              "ansible-core also ignores it",
+	"COLOR_CONSOLE_PROMPT":                         "the prompt uses the highlight color",
 	"COVERAGE_REMOTE_OUTPUT":                       forTests,
 	"COVERAGE_REMOTE_PATHS":                        forTests,
-	"DEFAULT_ALLOW_UNSAFE_LOOKUPS":                 "the reference does not read it either",
-	"DEFAULT_INTERNAL_POLL_INTERVAL":               "nothing polls",
-	"DEFAULT_JINJA2_NATIVE":                        "the reference does not read it either",
-	"DEFAULT_LIBVIRT_LXC_NOSECLABEL":               "there is no such connection",
-	"DEFAULT_MODULE_COMPRESSION":                   "files travel by content, compressed when it pays",
-	"DEFAULT_NULL_REPRESENTATION":                  "the reference does not read it either",
-	"DEFAULT_SU":                                   "the reference does not read it either",
-	"DEFAULT_UNDEFINED_VAR_BEHAVIOR":               "the reference does not read it either",
-	"DEVEL_WARNING":                                "the reference is a release",
+	"DEFAULT_ALLOW_UNSAFE_LOOKUPS":                 "ansible-core also ignores it",
+	"DEFAULT_INTERNAL_POLL_INTERVAL":               "Volant does not poll for results",
+	"DEFAULT_JINJA2_NATIVE":                        "ansible-core also ignores it",
+	"DEFAULT_LIBVIRT_LXC_NOSECLABEL":               "the libvirt_lxc connection is not built in",
+	"DEFAULT_MODULE_COMPRESSION":                   "files are compressed automatically",
+	"DEFAULT_NULL_REPRESENTATION":                  "ansible-core also ignores it",
+	"DEFAULT_SU":                                   "ansible-core also ignores it",
+	"DEFAULT_UNDEFINED_VAR_BEHAVIOR":               "ansible-core also ignores it",
+	"DEVEL_WARNING":                                "applies only to development versions of ansible-core",
 	"GALAXY_CACHE_DIR":                             noGalaxy,
 	"GALAXY_COLLECTIONS_PATH_WARNING":              noGalaxy,
 	"GALAXY_COLLECTION_IMPORT_POLL_FACTOR":         noGalaxy,
@@ -49,10 +49,10 @@ var withoutEffect = map[string]string{
 	"GALAXY_ROLE_SKELETON_IGNORE":                  noGalaxy,
 	"GALAXY_SERVER":                                noGalaxy,
 	"GALAXY_TOKEN_PATH":                            noGalaxy,
-	"OLD_PLUGIN_CACHE_CLEARING":                    "there is no such cache",
-	"STRING_TYPE_FILTERS":                          "the reference does not read it either",
-	"SYSTEM_WARNINGS":                              "there are no such warnings",
-	"USE_PERSISTENT_CONNECTIONS":                   "every link is persistent",
+	"OLD_PLUGIN_CACHE_CLEARING":                    "Volant has no such plugin cache",
+	"STRING_TYPE_FILTERS":                          "ansible-core also ignores it",
+	"SYSTEM_WARNINGS":                              "Volant has no system warnings",
+	"USE_PERSISTENT_CONNECTIONS":                   "every connection is persistent",
 	"WORKER_SHUTDOWN_POLL_COUNT":                   noWorkers,
 	"WORKER_SHUTDOWN_POLL_DELAY":                   noWorkers,
 	"_ANSIBALLZ_COVERAGE_CONFIG":                   forTests,
@@ -76,10 +76,10 @@ var withoutEffect = map[string]string{
 }
 
 const (
-	noGalaxy  = "read by ansible-galaxy, which is ansible-core's own"
-	agentless = "read by ansible-core, for hosts without an agent"
-	noCows    = "there are no cows"
-	noWorkers = "there are no worker processes"
+	noGalaxy  = "used only by ansible-galaxy"
+	agentless = "used only by ansible-core, for hosts without an agent"
+	noCows    = "cowsay is not supported"
+	noWorkers = "the controller has no worker processes"
 	forTests  = "for ansible-core's own tests"
 )
 

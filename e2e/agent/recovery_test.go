@@ -288,7 +288,7 @@ func TestResume(t *testing.T) {
 			t.Errorf("killed after %d: %v", lines, seen)
 		}
 		out, code = l.Run(time.Minute, "volant", "playbook", "--resume", "last")
-		l.Want(out, code, 1, "There is no run that was broken off.")
+		l.Want(out, code, 1, "There is no interrupted run to resume.")
 	}
 	found, err := filepath.Glob(filepath.Join(l.Home, "state", "runs", "*"))
 	if err != nil || len(found) != 5 {

@@ -80,7 +80,7 @@ func (r *chaosRun) cli() {
 	c.judge(out, code, before)
 }
 
-const nothingLeft = "There is no run that was broken off."
+const nothingLeft = "There is no interrupted run to resume."
 
 // playbook is what runs: tasks that say in files of their own that they ran, and
 // whose results have to arrive.

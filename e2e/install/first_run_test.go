@@ -94,7 +94,7 @@ func TestFirstRunOffersSetup(t *testing.T) {
 		if shown += string(b[:n]); err != nil {
 			break
 		}
-		if !answered && strings.Contains(shown, "as `volant setup` does? [Y/n]:") {
+		if !answered && strings.Contains(shown, "a private copy of ansible-core 2.19? [Y/n]:") {
 			answered = true
 			if _, err := user.WriteString("no\n"); err != nil {
 				t.Fatal(err)

@@ -84,7 +84,7 @@ func TestCommands(t *testing.T) {
 		{"infra/web1 -m copy -a src=/etc/passwd§dest=/tmp/x", 1, []string{"The module copy is not allowed by default"}},
 		{"infra/{{web1}} -m ping", 1, []string{"cannot contain a template"}},
 		{"web1 -m ping", 2, []string{"such as infra/web"}},
-		{"infra/web1 -m ping -e x=1", 2, []string{"--extra-vars does not go with --on"}},
+		{"infra/web1 -m ping -e x=1", 2, []string{"--extra-vars cannot be used with --on"}},
 	} {
 		words := strings.Fields(c.args)
 		for i := range words {
@@ -189,7 +189,7 @@ func TestStopped(t *testing.T) {
 	}
 	_ = cmd.Wait() // its code is looked at
 	text := shown()
-	if code := cmd.ProcessState.ExitCode(); code != 99 || !strings.Contains(text, "Interrupted. 3 hosts are still at work: web1, web2, web3\n") || !strings.Contains(text, "All hosts have stopped.\n") {
+	if code := cmd.ProcessState.ExitCode(); code != 99 || !strings.Contains(text, "Interrupted. 3 hosts are still running: web1, web2, web3\n") || !strings.Contains(text, "All hosts have stopped.\n") {
 		t.Errorf("after Ctrl-C: exit %d\n%s", code, text)
 	}
 	f.until("/requests/1", "All hosts have stopped.")

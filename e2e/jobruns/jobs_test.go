@@ -287,7 +287,7 @@ func TestPause(t *testing.T) {
 		t.Errorf("paused:\n%s", body)
 	}
 	cmd := f.laptop()("playbook", "infra/slow", "--reason", "a test")
-	shown := startShowing(t, cmd, "It waits: ")
+	shown := startShowing(t, cmd, "Waiting: ")
 	at := "/requests/1"
 	if _, body := f.get("ana", at); !strings.Contains(body, "ana has paused all runs: the network is being mended") || !strings.Contains(body, "a test") {
 		t.Errorf("while paused:\n%s", body)
@@ -297,7 +297,7 @@ func TestPause(t *testing.T) {
 	f.post("ana", at+"/cancel", nil)
 	f.until(at, "interrupted")
 	_ = cmd.Wait() // its code is looked at
-	if code := cmd.ProcessState.ExitCode(); code != 99 || !strings.Contains(shown(), "It waits: ana has paused all runs: the network is being mended") {
+	if code := cmd.ProcessState.ExitCode(); code != 99 || !strings.Contains(shown(), "Waiting: ana has paused all runs: the network is being mended") {
 		t.Errorf("the terminal ends with %d:\n%s", code, shown())
 	}
 }

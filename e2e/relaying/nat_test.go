@@ -155,7 +155,7 @@ func TestBehindNAT(t *testing.T) {
 			printed := n.must(n.server, volant()+" agent enrol --server-dir "+data+" --group branch 2> /dev/null")
 			line := strings.Replace(strings.TrimSpace(printed), "| sudo sh", "| sh", 1)
 			out := n.boot("{ " + line + "; } || { cat /var/lib/volant-agent/log; exit 1; }; cat /var/lib/volant-agent/agent.json")
-			if !strings.Contains(out, "This host is laptop at "+serverAddress) || !strings.Contains(out, `"port": 0`) {
+			if !strings.Contains(out, "This host is enrolled as laptop at "+serverAddress) || !strings.Contains(out, `"port": 0`) {
 				t.Fatal(out)
 			}
 			t.Cleanup(func() { endAgent(t, out) })

@@ -218,7 +218,7 @@ func TestManualUpgrade(t *testing.T) {
 		c.Want(out, code, 0, "ok=1")
 	}
 	out, code := after.Run(time.Minute, "volant", "agent", "status", "-i", l.Inventory())
-	after.Want(out, code, 0, " 1.0.0, ", "older than this volant's 2.0.0", " 2.0.0, ")
+	after.Want(out, code, 0, " 1.0.0, ", "older than the controller's 2.0.0", " 2.0.0, ")
 	out, code = after.Run(time.Minute, "volant", "agent", "upgrade", "-i", l.Inventory(), "h1")
 	after.Want(out, code, 0, " 2.0.0, ", "(was 1.0.0)")
 }

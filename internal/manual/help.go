@@ -25,7 +25,7 @@ func (c *Command) Help(w io.Writer, width int) {
 	if len(c.Children) > 0 {
 		fmt.Fprint(w, "\nCommands:\n")
 		c.tree(w, width, c.Name)
-		fmt.Fprintf(w, "\n%q shows the options of one.\n", c.Name+" COMMAND --help")
+		fmt.Fprintf(w, "\nRun %q to see the options of a command.\n", c.Name+" COMMAND --help")
 	}
 	items(w, "Arguments", c.Args, width)
 	for _, g := range c.Groups {

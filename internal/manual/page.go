@@ -165,7 +165,7 @@ func kind(v *kong.Value) reflect.Kind {
 func describe(f *kong.Flag) string {
 	text := f.Help
 	if f.Name == "help" {
-		return "Show this."
+		return "Show this help."
 	}
 	if f.Default != "" && !f.IsBool() && !strings.Contains(text, "efault") {
 		text += fmt.Sprintf(" Default: %s.", f.Default)

@@ -36,13 +36,13 @@ type agentOptions struct {
 	cli.ConnectOptions `group:"Connection options"`
 	cli.BecomeOptions  `group:"Privilege escalation options"`
 
-	ExtraVars []string `short:"e" sep:"none" help:"Variables as key=value, YAML, JSON or @FILE. May be given more than once."`
-	Forks     int      `short:"f" default:"16" help:"How many hosts are worked on at once."`
+	ExtraVars []string `short:"e" sep:"none" help:"Set variables as key=value, YAML, JSON or @FILE. Can be repeated."`
+	Forks     int      `short:"f" default:"16" help:"Number of hosts to process in parallel."`
 	JSON      bool     `help:"Print JSON."`
-	Revoke    string   `placeholder:"KEY" help:"With keys: no longer serve the controller of this fingerprint or name; all for every one."`
-	Rotate    bool     `help:"With keys: make this controller a new key, and have every host serve that instead of the old one."`
-	Action    string   `arg:"" enum:"status,upgrade,keys,uninstall,enroll,enrol" help:"status, upgrade, keys, uninstall, or enroll, which prints the command for a host that nobody can reach."`
-	Pattern   string   `arg:"" optional:"" help:"Hosts to look after, all unless given."`
+	Revoke    string   `placeholder:"KEY" help:"With keys: revoke the controller with this fingerprint or name, or all."`
+	Rotate    bool     `help:"With keys: generate a new controller key and replace the old one on every host."`
+	Action    string   `arg:"" enum:"status,upgrade,keys,uninstall,enroll,enrol" help:"status, upgrade, keys, uninstall or enroll."`
+	Pattern   string   `arg:"" optional:"" help:"Host pattern. Default: all."`
 
 	enrolOptions `group:"Enrollment options"`
 }
@@ -75,11 +75,11 @@ type controller struct {
 
 func agentMain(ctx context.Context, p *cli.Process, args []string) error {
 	var opt agentOptions
-	if err := cli.Parse(p, &opt, "Look after the agents of an inventory.", args); err != nil {
+	if err := cli.Parse(p, &opt, "Manage the agents of an inventory.", args); err != nil {
 		return err
 	}
 	if (opt.Revoke != "" || opt.Rotate) && opt.Action != "keys" {
-		return &cli.Exit{Code: run.CodeUsage, Err: errors.New("--revoke and --rotate go with: volant agent keys")}
+		return &cli.Exit{Code: run.CodeUsage, Err: errors.New("--revoke and --rotate can only be used with volant agent keys")}
 	}
 	j, err := cli.Configure(p, opt.Verbose)
 	if err != nil {
@@ -312,7 +312,7 @@ func (w *agentWork) look(ctx context.Context, c *bootstrap.Client, s *agentState
 		}
 	}
 	if err := json.Unmarshal(out.Stdout, &said); err != nil {
-		return fmt.Errorf("reading the agent's answer: %w", err)
+		return fmt.Errorf("parsing the agent's status: %w", err)
 	}
 	*s = agentState{Host: s.Host, State: "stopped", Home: said.Home}
 	if a := said.Serving; a != nil {
@@ -462,7 +462,7 @@ func (s *agentState) print(out io.Writer, keys bool) {
 		}
 	}
 	if s.Older {
-		line += ", older than this volant's " + wire.Release()
+		line += ", older than the controller's " + wire.Release()
 	}
 	if s.Was != "" && s.Was != s.Version {
 		line += " (was " + s.Was + ")"

@@ -31,7 +31,7 @@ const throughServer = "server"
 // there is no SSH, and all goes through the agent itself.
 func (w *agentWork) calling(ctx context.Context, t fleet.Target, s *agentState) error {
 	if w.opt.Action == "keys" || w.opt.Action == "uninstall" {
-		return fmt.Errorf("this host calls the server: run volant-agent %s there", w.opt.Action)
+		return fmt.Errorf("this host has an outbound agent; run volant-agent %s on the host", w.opt.Action)
 	}
 	ctx, cancel := context.WithTimeout(ctx, askWithin)
 	defer cancel()
@@ -90,7 +90,7 @@ func shell(ctx context.Context, l fleet.Link, host, line string, files ...stage.
 	if rc := a.Result.Lookup("rc"); fmt.Sprint(rc) != "0" {
 		out, _ := a.Result.Str("stdout")
 		text, _ := a.Result.Str("stderr")
-		return fmt.Errorf("the host answers with code %v: %s", rc, strings.TrimSpace(text+out))
+		return fmt.Errorf("the command failed on the host with exit code %v: %s", rc, strings.TrimSpace(text+out))
 	}
 	return nil
 }

@@ -10,23 +10,27 @@ import (
 var Command = &cli.Command{
 	Run: agentMain,
 	Page: manual.Page{
-		Summary: "look after the agents of an inventory",
+		Summary: "manage the agents of an inventory",
 		Text: []string{
-			"Logs in to the hosts over SSH, as a play would, and asks or changes the agent of the login account.",
-			"status says whether an agent runs, of which release, where it listens and what keeps it alive; a host whose tasks ansible-core runs is agentless. upgrade installs the agent of this volant where there is none or another, unless that is newer; what runs is finished by the old one. Runs do so by themselves where the agent is older, or was installed by this controller; the agent of another controller's build, of which nothing tells whether it is older, they work with and leave alone (-v says so). keys lists the controllers that an agent serves, with their leases; --revoke ends one at once, --rotate makes this controller a new key. uninstall ends the agent with whatever it runs, and removes everything it keeps; without hosts it takes the whole inventory's, and asks first on a terminal.",
+			"Logs in to each host over SSH with the same settings as a play, and inspects or changes the agent of the login account.",
+			"status shows whether the agent is running, its version, its listen address and its systemd unit. A host whose tasks run through ansible-core is shown as agentless.",
+			"upgrade installs this controller's version of the agent, unless the host has a newer one. Running tasks finish on the old agent. Runs upgrade an agent automatically if it is older or was installed by this controller. If another controller installed it and the two builds cannot be ordered, runs use it as it is and report this with -v.",
+			"keys lists the authorized controllers and when their leases expire. --revoke removes one immediately, and --rotate replaces this controller's key.",
+			"uninstall stops the agent and its tasks and removes all its files. Without a host pattern, it applies to the whole inventory and asks for confirmation on a terminal.",
+			"enroll prints a command that installs an outbound agent, for hosts that accept no inbound connections. Run enroll on the server. enrol is an alias.",
 		},
 		Environment: cli.ConfigEnvironment, Files: cli.RunFiles,
 		Exit: []manual.Item{
-			{Term: "0", Text: "All is well."},
-			{Term: "1", Text: "It could not be begun."},
-			{Term: "2", Text: "It could not be done on a host; or the command line is wrong."},
+			{Term: "0", Text: "Success."},
+			{Term: "1", Text: "The command failed before it connected to any host."},
+			{Term: "2", Text: "The command failed on a host, or the command line is invalid."},
 			{Term: "4", Text: "A host was unreachable."},
 		},
 		Examples: []manual.Item{
-			{Term: "volant agent status -i inventory", Text: "which agents run"},
-			{Term: "volant agent upgrade -i inventory web", Text: "bring the agents of a group up to this release"},
-			{Term: "volant agent keys -i inventory --revoke ci@runner7", Text: "no longer serve a controller"},
-			{Term: "volant agent uninstall -i inventory --json", Text: "leave nothing behind"},
+			{Term: "volant agent status -i inventory", Text: "show the status of all agents"},
+			{Term: "volant agent upgrade -i inventory web", Text: "upgrade the agents of a group"},
+			{Term: "volant agent keys -i inventory --revoke ci@runner7", Text: "revoke a controller's key"},
+			{Term: "volant agent uninstall -i inventory --json", Text: "remove all agents and their files"},
 		},
 	},
 	Common: map[string][]string{

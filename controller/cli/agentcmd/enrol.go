@@ -22,7 +22,7 @@ import (
 // enrolHosts prints the command that installs the agent on a host that nobody can reach.
 func enrolHosts(ctx context.Context, p *cli.Session, opt *agentOptions) (err error) {
 	if opt.Pattern != "" {
-		return &cli.Exit{Code: run.CodeUsage, Err: errors.New("volant agent enroll takes no hosts: it prints a command to run on them")}
+		return &cli.Exit{Code: run.CodeUsage, Err: errors.New("volant agent enroll does not accept a host pattern; it prints a command to run on each host")}
 	}
 	dir, err := servecmd.ServerDir(p, opt.ServerDir)
 	if err != nil {
@@ -33,7 +33,7 @@ func enrolHosts(ctx context.Context, p *cli.Session, opt *agentOptions) (err err
 		return err
 	}
 	if set.Relay.Address == "" {
-		return fmt.Errorf("the server has no relay that hosts could call: set relay in %s", filepath.Join(dir, settings.Name))
+		return fmt.Errorf("the server has no relay for outbound agents; set relay in %s", filepath.Join(dir, settings.Name))
 	}
 	db, err := servecmd.ServerDatabase(ctx, dir, set, "--server-dir")
 	if err != nil {
@@ -60,6 +60,6 @@ func enrolHosts(ctx context.Context, p *cli.Session, opt *agentOptions) (err err
 	if opt.Hosts != 1 {
 		hosts = fmt.Sprintf("%d hosts", opt.Hosts)
 	}
-	_, err = fmt.Fprintf(p.Stderr, "Run this on the host. It is good for %s until %s.\n", hosts, until.Format("2 January 2006 15:04"))
+	_, err = fmt.Fprintf(p.Stderr, "Run this command on the host. It is valid for %s until %s.\n", hosts, until.Format("2 January 2006 15:04"))
 	return err
 }

@@ -4,9 +4,9 @@ import "time"
 
 // enrolOptions are those of volant agent enrol.
 type enrolOptions struct {
-	ServerDir string        `placeholder:"DIR" help:"The data directory of the server. Default: as volant serve has it."`
-	Hosts     int           `name:"max-hosts" aliases:"hosts" default:"1" placeholder:"N" help:"How many hosts the command is good for."`
-	Within    time.Duration `name:"expires-in" aliases:"within" default:"24h" placeholder:"TIME" help:"How long it is good, such as 1h or 720h."`
-	Group     []string      `placeholder:"GROUP" help:"Groups of the inventory that the hosts come into. May be given more than once."`
-	Project   string        `placeholder:"NAME" help:"The project that the hosts belong to. Default: none."`
+	ServerDir string        `placeholder:"DIR" help:"Data directory of the server. Default: the same as for volant serve."`
+	Hosts     int           `name:"max-hosts" aliases:"hosts" default:"1" placeholder:"N" help:"Maximum number of hosts that can enroll with the command."`
+	Within    time.Duration `name:"expires-in" aliases:"within" default:"24h" placeholder:"TIME" help:"Time until the command expires, such as 1h or 720h."`
+	Group     []string      `placeholder:"GROUP" help:"Add the hosts to this inventory group. Can be repeated."`
+	Project   string        `placeholder:"NAME" help:"Assign the hosts to this project. Default: none."`
 }

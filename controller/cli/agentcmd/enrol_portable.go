@@ -11,5 +11,5 @@ import (
 )
 
 func enrolHosts(context.Context, *cli.Session, *agentOptions) error {
-	return &cli.Exit{Code: run.CodeUsage, Err: errors.New("volant agent enroll requires Linux; run it on the machine of the server")}
+	return &cli.Exit{Code: run.CodeUsage, Err: errors.New("volant agent enroll requires Linux; run it on the server")}
 }

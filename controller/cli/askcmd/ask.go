@@ -20,21 +20,21 @@ import (
 // askOptions are the options of `volant ask`.
 type askOptions struct {
 	cli.VerbosityOptions
-	Inventory          []string `short:"i" sep:"none" help:"Inventory file, directory or comma separated hosts. May be given more than once."`
-	Limit              string   `short:"l" help:"Ask only these hosts: a pattern, or @FILE."`
-	Hosts              bool     `help:"Only the hosts that match, one a line: a list that --limit @FILE takes."`
-	JSON               bool     `help:"As JSON: hosts by answer."`
-	ExtraVars          []string `short:"e" sep:"none" help:"Variables as key=value, YAML, JSON or @FILE. May be given more than once."`
-	Forks              *int     `short:"f" help:"How many hosts are asked at once."`
+	Inventory          []string `short:"i" sep:"none" help:"Inventory file, directory or comma-separated host list. Can be repeated."`
+	Limit              string   `short:"l" help:"Query only the hosts that match this pattern or @FILE."`
+	Hosts              bool     `help:"Print only the matching hosts, one per line, for use with --limit @FILE."`
+	JSON               bool     `help:"Print JSON, with hosts grouped by result."`
+	ExtraVars          []string `short:"e" sep:"none" help:"Set variables as key=value, YAML, JSON or @FILE. Can be repeated."`
+	Forks              *int     `short:"f" help:"Number of hosts to query in parallel."`
 	cli.VaultOptions   `group:"Vault options"`
 	cli.ConnectOptions `group:"Connection options"`
 	cli.BecomeOptions  `group:"Privilege escalation options"`
-	Question           []string `arg:"" sep:"none" help:"What to ask, such as openssl older than 3.0.16."`
+	Question           []string `arg:"" sep:"none" help:"The question, such as openssl older than 3.0.16."`
 }
 
 func askMain(ctx context.Context, p *cli.Process, args []string) error {
 	var opt askOptions
-	if err := cli.Parse(p, &opt, "Ask all hosts at once.", args); err != nil {
+	if err := cli.Parse(p, &opt, "Query all hosts.", args); err != nil {
 		return err
 	}
 	listed := false
@@ -45,10 +45,10 @@ func askMain(ctx context.Context, p *cli.Process, args []string) error {
 	}()
 	q, err := ask.Parse(strings.Join(opt.Question, " "))
 	if err != nil {
-		return &cli.Exit{Code: run.CodeUsage, Err: fmt.Errorf("the question cannot be read: %w", err)}
+		return &cli.Exit{Code: run.CodeUsage, Err: fmt.Errorf("invalid question: %w", err)}
 	}
 	if opt.Forks != nil && *opt.Forks < 1 {
-		return &cli.Exit{Code: run.CodeUsage, Err: fmt.Errorf("--forks takes a number from 1 on")}
+		return &cli.Exit{Code: run.CodeUsage, Err: fmt.Errorf("--forks must be at least 1")}
 	}
 	j, err := cli.Configure(p, opt.Verbose)
 	if err != nil {
@@ -88,7 +88,7 @@ func askHosts(ctx context.Context, p *cli.Session, opt *askOptions, q *ask.Quest
 		return nil, err
 	}
 	if hosts, err := p.Inventory.Select("all"); err != nil || len(hosts) == 0 {
-		return nil, usererr.New(usererr.Options, value.Pos{}, "There is no host to ask. Name an inventory with -i.")
+		return nil, usererr.New(usererr.Options, value.Pos{}, "No hosts to query. Specify an inventory with -i.")
 	}
 	prepared, err := p.PrepareTask(ctx, nil, r) // the agents need no ansible-core for this
 	if err != nil {
@@ -125,11 +125,11 @@ func answered(p *cli.Session, opt *askOptions, q *ask.Question, answers *ask.Ans
 			fmt.Fprintln(p.Stdout, h)
 		}
 		if without > 0 {
-			fmt.Fprintf(p.Stderr, "%d of %d hosts gave no answer\n", without, len(answers.List))
+			fmt.Fprintf(p.Stderr, "%d of %d hosts returned no result\n", without, len(answers.List))
 		}
 	default:
 		printAnswers(p, opt, groups)
-		fmt.Fprintf(p.Stdout, "\n%d of %d hosts match, after %.1f s\n", len(matching), len(answers.List), took.Seconds())
+		fmt.Fprintf(p.Stdout, "\n%d of %d hosts match (%.1f s)\n", len(matching), len(answers.List), took.Seconds())
 	}
 	if without > 0 {
 		return &cli.Exit{Code: run.CodeParser} // as for unreachable hosts

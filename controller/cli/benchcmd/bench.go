@@ -26,16 +26,16 @@ import (
 
 // benchOptions are the options of `volant bench`.
 type benchOptions struct {
-	Playbook    string        `arg:"" help:"Playbook to run; its hosts should be converged, so that every run does the same."`
+	Playbook    string        `arg:"" help:"Playbook to run. Converge the hosts first, so that every run does the same work."`
 	Inventory   []string      `short:"i" sep:"none" required:"" help:"Inventory, as for volant playbook."`
-	Runs        int           `default:"3" help:"Timed runs of each contender, after one that is not timed."`
-	Ansible     string        `help:"ansible-playbook to compare with; default: the one on PATH."`
-	Mitogen     string        `help:"ansible-playbook of an installation that has Mitogen; default: --ansible's, where it has."`
-	Only        []string      `help:"Contenders to run: volant, pipelining, plain, mitogen."`
-	Extra       []string      `name:"arg" sep:"none" help:"Further argument for every contender, such as --arg=--limit=web."`
-	JSON        string        `help:"Write every time and the ratios as JSON to this file."`
-	MetricsFile string        `help:"Write medians and ratios as Prometheus text to this file."`
-	Timeout     time.Duration `default:"30m" help:"Bound of one run."`
+	Runs        int           `default:"3" help:"Number of timed runs per configuration, after one warm-up run."`
+	Ansible     string        `help:"Path of the ansible-playbook to compare with. Default: the one on PATH."`
+	Mitogen     string        `help:"Path of an ansible-playbook that has Mitogen installed. Default: the value of --ansible."`
+	Only        []string      `help:"Configurations to run: volant, pipelining, plain, mitogen."`
+	Extra       []string      `name:"arg" sep:"none" help:"Additional argument for every run, such as --arg=--limit=web."`
+	JSON        string        `help:"Write all timings and ratios to this file as JSON."`
+	MetricsFile string        `help:"Write medians and ratios to this file in Prometheus text format."`
+	Timeout     time.Duration `default:"30m" help:"Timeout for each run."`
 }
 
 // contender is one way to run the playbook.
@@ -78,7 +78,7 @@ func benchMain(ctx context.Context, p *cli.Process, args []string) error {
 	for _, c := range contenders {
 		r, err := benchOne(ctx, p, &opt, c)
 		if err != nil && c.optional {
-			fmt.Fprintf(p.Stderr, "volant bench: %s is not compared: %v\n", c.Name, err)
+			fmt.Fprintf(p.Stderr, "volant bench: skipping %s: %v\n", c.Name, err)
 			continue
 		}
 		if err != nil {
@@ -108,7 +108,7 @@ func benchMain(ctx context.Context, p *cli.Process, args []string) error {
 		}
 	}
 	if !same {
-		return &cli.Exit{Code: run.CodeError, Err: errors.New("the recaps differ: the times compare different work")}
+		return &cli.Exit{Code: run.CodeError, Err: errors.New("the recaps differ, so the timings are not comparable")}
 	}
 	return nil
 }
@@ -116,7 +116,7 @@ func benchMain(ctx context.Context, p *cli.Process, args []string) error {
 func findContenders(ctx context.Context, opt *benchOptions) (list []contender, skipped []string, err error) {
 	self, err := os.Executable()
 	if err != nil {
-		return nil, nil, fmt.Errorf("finding this program: %w", err)
+		return nil, nil, fmt.Errorf("locating the executable: %w", err)
 	}
 	wanted := func(name string) bool { return len(opt.Only) == 0 || slices.Contains(opt.Only, name) }
 	common := []string{}
@@ -133,11 +133,11 @@ func findContenders(ctx context.Context, opt *benchOptions) (list []contender, s
 		if err == nil {
 			// A link of ours would compare volant with itself.
 			if real, e := filepath.EvalSymlinks(ansible); e == nil && real == self {
-				err = errors.New("ansible-playbook on PATH is volant's")
+				err = errors.New("ansible-playbook on PATH is a link to volant")
 			}
 		}
 		if err != nil {
-			return list, []string{"no ansible-playbook to compare with: " + err.Error() + "; name one with --ansible"}, nil
+			return list, []string{"no ansible-playbook to compare with: " + err.Error() + "; specify one with --ansible"}, nil
 		}
 	}
 	argv := append([]string{ansible}, common...)
@@ -154,7 +154,7 @@ func findContenders(ctx context.Context, opt *benchOptions) (list []contender, s
 		}
 		dir, err := mitogen(ctx, with)
 		if err != nil {
-			skipped = append(skipped, "Mitogen is not compared: "+err.Error())
+			skipped = append(skipped, "skipping Mitogen: "+err.Error())
 		} else {
 			list = append(list, contender{
 				Name: "ansible-core, Mitogen", argv: append([]string{with}, common...),
@@ -174,7 +174,7 @@ func mitogen(ctx context.Context, ansible string) (string, error) {
 	}
 	out, err := exec.CommandContext(ctx, python, "-c", "import ansible_mitogen, os; print(os.path.dirname(ansible_mitogen.__file__))").Output()
 	if err != nil {
-		return "", errors.New("it is not installed beside " + ansible)
+		return "", errors.New("it is not installed in the environment of " + ansible)
 	}
 	return filepath.Join(strings.TrimSpace(string(out)), "plugins", "strategy"), nil
 }
@@ -208,7 +208,7 @@ func benchOne(ctx context.Context, p *cli.Process, opt *benchOptions, c contende
 		}
 		slices.Sort(r.Recap)
 		if len(r.Recap) == 0 {
-			return r, fmt.Errorf("no recap; it printed:\n%s", tail(out.String(), 20))
+			return r, fmt.Errorf("the run printed no recap; its output ends with:\n%s", tail(out.String(), 20))
 		}
 		if i > 0 {
 			r.Seconds = append(r.Seconds, took.Seconds())
@@ -261,7 +261,7 @@ func compareBench(results []benchResult) (same bool) {
 
 func printBench(w io.Writer, results []benchResult) error {
 	t := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
-	fmt.Fprintln(t, "contender\tmedian\tfastest\tslowest\tcontroller CPU\tvolant is\trecap")
+	fmt.Fprintln(t, "configuration\tmedian\tfastest\tslowest\tcontroller CPU\tvolant is\trecap")
 	for i, r := range results {
 		ratio := fmt.Sprintf("%.1f times faster", r.Ratio)
 		if i == 0 {
@@ -290,8 +290,8 @@ func printBench(w io.Writer, results []benchResult) error {
 
 func benchMetrics(p *cli.Process, opt *benchOptions, results []benchResult) error {
 	reg := prometheus.NewRegistry()
-	seconds := prometheus.NewGaugeVec(prometheus.GaugeOpts{Name: "volant_bench_median_seconds", Help: "Median wall time of a contender of volant bench."}, []string{"contender"})
-	ratio := prometheus.NewGaugeVec(prometheus.GaugeOpts{Name: "volant_bench_ratio", Help: "Median of a contender over volant's."}, []string{"contender"})
+	seconds := prometheus.NewGaugeVec(prometheus.GaugeOpts{Name: "volant_bench_median_seconds", Help: "Median wall time of each configuration that volant bench compares."}, []string{"contender"})
+	ratio := prometheus.NewGaugeVec(prometheus.GaugeOpts{Name: "volant_bench_ratio", Help: "Median wall time of each configuration divided by that of Volant."}, []string{"contender"})
 	reg.MustRegister(seconds, ratio)
 	for _, r := range results {
 		seconds.WithLabelValues(r.Name).Set(r.Median)

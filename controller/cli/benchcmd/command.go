@@ -10,20 +10,20 @@ import (
 var Command = &cli.Command{
 	Run: benchMain,
 	Page: manual.Page{
-		Summary: "compare with ansible-core",
+		Summary: "compare run times with ansible-core",
 		Text: []string{
-			"Runs one playbook on one inventory with Volant and with ansible-core (pipelining on and off; Mitogen where it is installed), each once untimed and then --runs times, compares the recaps, and prints medians and ratios.",
-			"The hosts should be converged before, so that every run does the same.",
+			"Runs a playbook with Volant and with ansible-core: with pipelining, without it, and with Mitogen if it is installed. Each configuration has one warm-up run, followed by --runs timed runs. The command compares the recaps and prints median times and ratios.",
+			"Converge the hosts first, so that every run does the same work.",
 		},
 		Environment: cli.ConfigEnvironment,
 		Exit: []manual.Item{
 			{Term: "0", Text: "All runs ended with the same recap."},
-			{Term: "1", Text: "A run could not be made, or the recaps differ."},
-			{Term: "2", Text: "The command line is wrong."},
+			{Term: "1", Text: "A run failed, or the recaps differ."},
+			{Term: "2", Text: "Invalid command line."},
 		},
 		Examples: []manual.Item{
-			{Term: "volant bench -i inventory site.yml --runs 5 --json bench.json", Text: "five timed runs of each, kept as JSON"},
-			{Term: "volant bench -i inventory site.yml --only volant,pipelining --arg=--limit=web", Text: "two contenders, some hosts"},
+			{Term: "volant bench -i inventory site.yml --runs 5 --json bench.json", Text: "time five runs of each configuration and save the results"},
+			{Term: "volant bench -i inventory site.yml --only volant,pipelining --arg=--limit=web", Text: "compare two configurations on one group"},
 		},
 	},
 	Common: map[string][]string{

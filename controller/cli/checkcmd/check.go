@@ -16,15 +16,15 @@ import (
 type checkOptions struct {
 	cli.VerbosityOptions
 	cli.VaultOptions
-	ExtraVars  []string `short:"e" sep:"none" help:"Variables as key=value, YAML, JSON or @FILE, where names of files or roles need them. May be given more than once."`
-	ModulePath []string `short:"M" sep:"none" help:"Directories of modules, before the others."`
-	JSON       bool     `help:"As JSON: playbooks, problems, warnings and modules."`
-	Path       []string `arg:"" optional:"" help:"Directory of a project or a role, or playbooks. Default: the current directory."`
+	ExtraVars  []string `short:"e" sep:"none" help:"Set variables that file or role names need, as key=value, YAML, JSON or @FILE. Can be repeated."`
+	ModulePath []string `short:"M" sep:"none" help:"Search these directories for modules first."`
+	JSON       bool     `help:"Print playbooks, problems, warnings and modules as JSON."`
+	Path       []string `arg:"" optional:"" help:"Project directory, role directory or playbooks. Default: the current directory."`
 }
 
 func checkMain(ctx context.Context, p *cli.Process, args []string) error {
 	var opt checkOptions
-	if err := cli.Parse(p, &opt, "Say whether a project will run here.", args); err != nil {
+	if err := cli.Parse(p, &opt, "Check whether Volant can run a project.", args); err != nil {
 		return err
 	}
 	if len(opt.Path) == 0 {
@@ -86,15 +86,15 @@ func checkText(p *cli.Process, r *check.Report) {
 	}
 	list("Cannot run", r.Problems)
 	list("Warnings", r.Warnings)
-	list("Check mode cannot tell what these tasks would do", r.Unjudged)
+	list("Tasks that check mode cannot evaluate", r.Unjudged)
 	list("Includes that were not checked", r.Unfollowed)
 	path := ""
 	total := 0
 	for _, m := range r.Modules {
 		if m.Path != path {
 			fmt.Fprintf(p.Stdout, "%s:\n", map[string]string{
-				"controller": "Run on the controller", "native": "Run natively (a case that is not covered goes to Python)",
-				"host":   "Run by the module that fits the host, natively or in Python",
+				"controller": "Run on the controller", "native": "Run natively (unsupported cases fall back to Python)",
+				"host":   "Run by a host-specific module, natively or in Python",
 				"python": "Run in Python on the host", "nothing": "Cannot run",
 			}[m.Path])
 			path = m.Path

@@ -10,22 +10,22 @@ import (
 var Command = &cli.Command{
 	Run: checkMain,
 	Page: manual.Page{
-		Summary: "say whether a project will run here",
+		Summary: "check whether Volant can run a project",
 		Text: []string{
-			"Loads every playbook of a directory (or the playbooks named) with its roles and includes, without connecting to anything, and reports what would keep it from running: files that do not load, names that stand for nothing, missing roles and collections, Python plugins of kinds that Volant does not load, conditions that are no booleans, and, per module, how it will run: by native code, by Python, or on the controller.",
-			"The inventory is not needed. What depends on values known at run time only is not judged.",
+			"Loads the given playbooks, or all playbooks in a directory, with their roles and includes. It does not connect to any host. It reports files that fail to load, unresolved names, missing roles and collections, unsupported types of Python plugins, and conditions that are not boolean. For each module, it shows whether it runs natively, in Python or on the controller.",
+			"No inventory is needed. Anything that depends on run-time values is not checked.",
 		},
 		Environment: cli.ConfigEnvironment, Files: cli.ConfigFiles,
 		Exit: []manual.Item{
-			{Term: "0", Text: "Everything will run, warnings aside."},
-			{Term: "2", Text: "The command line is wrong."},
-			{Term: "4", Text: "Something cannot run, or does not load."},
-			{Term: "5", Text: "The directory has no playbook and no role, or the configuration is invalid."},
+			{Term: "0", Text: "No problems were found. There may be warnings."},
+			{Term: "2", Text: "Invalid command line."},
+			{Term: "4", Text: "The project uses an unsupported feature, or a file failed to load."},
+			{Term: "5", Text: "The directory contains no playbook or role, or the configuration is invalid."},
 		},
 		Examples: []manual.Item{
-			{Term: "volant check .", Text: "the project of the current directory"},
-			{Term: "volant check --json ~/infra | jq .problems", Text: "for a program"},
-			{Term: "volant check site.yml upgrade.yml", Text: "some playbooks only"},
+			{Term: "volant check .", Text: "check the project in the current directory"},
+			{Term: "volant check --json ~/infra | jq .problems", Text: "list the problems as JSON"},
+			{Term: "volant check site.yml upgrade.yml", Text: "check specific playbooks"},
 		},
 		See: []string{"volant playbook", "volant setup"},
 	},

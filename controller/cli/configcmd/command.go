@@ -13,16 +13,16 @@ import (
 var Command = &cli.Command{
 	Run: configMain,
 	Page: manual.Page{
-		Summary: "show the configuration, as ansible-config does",
+		Summary: "show the configuration, like ansible-config",
 		Text: []string{
-			"dump shows every setting with its value and where it came from; validate finds entries of the file or variables of the environment that no setting has.",
+			"dump shows the value and origin of every setting. validate reports unknown keys in the configuration file, or unknown environment variables.",
 		},
-		Environment: append([]manual.Item{{Term: "PAGER", Text: "What long output is shown with on a terminal."}}, cli.ConfigEnvironment...),
+		Environment: append([]manual.Item{{Term: "PAGER", Text: "Pager for long output on a terminal."}}, cli.ConfigEnvironment...),
 		Files:       cli.ConfigFiles, Exit: cli.PlainExit,
 		Examples: []manual.Item{
-			{Term: "volant config dump --only-changed", Text: "what this project sets"},
-			{Term: "volant config dump --type become sudo", Text: "the options of one plugin"},
-			{Term: "volant config init --disabled > ansible.cfg", Text: "start a file, everything commented out"},
+			{Term: "volant config dump --only-changed", Text: "show the settings that differ from the defaults"},
+			{Term: "volant config dump --type become sudo", Text: "show the options of one plugin"},
+			{Term: "volant config init --disabled > ansible.cfg", Text: "create a file with all settings commented out"},
 		},
 	},
 	Common: map[string][]string{

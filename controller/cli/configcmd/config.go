@@ -27,9 +27,9 @@ import (
 
 type configCommon struct {
 	cli.VerbosityOptions
-	Config string   `short:"c" help:"Configuration file; the first one found otherwise."`
-	Type   string   `short:"t" help:"Defaults to 'all' from core_behavior 2.22, and to 'base' before. A kind of plugin selects the options of those plugins."`
-	Args   []string `arg:"" optional:"" help:"Plugins, with --type."`
+	Config string   `short:"c" help:"Configuration file. Default: the first one found."`
+	Type   string   `short:"t" help:"Show the options of this plugin type. The default is 'all' from core_behavior 2.22, and 'base' before."`
+	Args   []string `arg:"" optional:"" help:"Plugin names, with --type."`
 }
 
 // configMain shows and checks the configuration.
@@ -38,10 +38,10 @@ func configMain(ctx context.Context, p *cli.Process, args []string) error {
 		List struct {
 			configCommon
 			Format string `short:"f" enum:"json,yaml" default:"yaml" help:"Format: json or yaml."`
-		} `cmd:"" help:"Print all settings there are."`
+		} `cmd:"" help:"List all available settings."`
 		Dump struct {
 			configCommon
-			OnlyChanged bool   `aliases:"changed-only" help:"Only those that are not at their default."`
+			OnlyChanged bool   `aliases:"changed-only" help:"Show only settings that differ from the default."`
 			Format      string `short:"f" enum:"json,yaml,display" default:"display" help:"Format: json, yaml or display."`
 		} `cmd:"" help:"Show the current settings."`
 		View struct {
@@ -50,8 +50,8 @@ func configMain(ctx context.Context, p *cli.Process, args []string) error {
 		Init struct {
 			configCommon
 			Format   string `short:"f" enum:"ini,env,vars" default:"ini" help:"Format: ini, env or vars."`
-			Disabled bool   `help:"Put a comment mark before each entry."`
-		} `cmd:"" help:"Write a first configuration."`
+			Disabled bool   `help:"Comment out every entry."`
+		} `cmd:"" help:"Print an initial configuration."`
 		Validate struct {
 			configCommon
 			Format string `short:"f" enum:"ini,env" default:"ini" help:"What to check: ini or env."`
@@ -78,7 +78,7 @@ func configMain(ctx context.Context, p *cli.Process, args []string) error {
 	c, d := j.Config, j.Display
 	lib, err := doccmd.Library(j, "")
 	if err != nil {
-		d.Note("Without the descriptions of ansible-core: %s", err) // the settings can be shown without them
+		d.Note("Cannot load the descriptions of ansible-core's settings: %s", err) // the settings can be shown without them
 	}
 	if c.IsSet("DEFAULT_LOCAL_TMP") {
 		_ = os.MkdirAll(c.String("DEFAULT_LOCAL_TMP"), 0o700) // as ansible-config does; nothing here needs it

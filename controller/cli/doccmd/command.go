@@ -11,17 +11,17 @@ import (
 var Command = &cli.Command{
 	Run: docMain,
 	Page: manual.Page{
-		Summary: "show the documentation of modules and plugins, as ansible-doc does",
+		Summary: "show module and plugin documentation, like ansible-doc",
 		Text: []string{
-			"Reads the documentation of the installed ansible-core and collections and of library directories, with its fragments. A module beside the playbook (library/) is found with --playbook-dir.",
+			"Reads documentation, including fragments, from the installed ansible-core, collections and library directories. Use --playbook-dir to find modules in a playbook's library/ directory.",
 		},
 		Environment: cli.ConfigEnvironment, Files: cli.ConfigFiles, Exit: cli.PlainExit,
 		Examples: []manual.Item{
-			{Term: "volant doc copy", Text: "a module"},
-			{Term: "volant doc -s lineinfile", Text: "a task to fill in"},
-			{Term: "volant doc -t lookup file", Text: "a plugin of another type"},
-			{Term: "volant doc -l ansible.builtin", Text: "the modules of a collection"},
-			{Term: "volant doc -t filter combine --json", Text: "for a program"},
+			{Term: "volant doc copy", Text: "show a module's documentation"},
+			{Term: "volant doc -s lineinfile", Text: "print a task snippet"},
+			{Term: "volant doc -t lookup file", Text: "show a lookup plugin"},
+			{Term: "volant doc -l ansible.builtin", Text: "list the modules of a collection"},
+			{Term: "volant doc -t filter combine --json", Text: "print JSON"},
 		},
 		See: []string{"volant adhoc", "volant check"},
 	},

@@ -22,16 +22,16 @@ import (
 // docOptions are those of ansible-doc.
 type docOptions struct {
 	cli.VerbosityOptions
-	ModulePath     []string `short:"M" sep:"none" help:"Directories of modules, before the others."`
-	PlaybookDir    string   `help:"Directory that stands for the playbook's: its library, filter_plugins and so on are looked at, too."`
-	Type           string   `short:"t" default:"module" help:"Type of the plugin; also role and keyword."`
-	JSON           bool     `short:"j" help:"As JSON."`
+	ModulePath     []string `short:"M" sep:"none" help:"Search these directories for modules first."`
+	PlaybookDir    string   `help:"Use this directory as the playbook directory, and search its library, filter_plugins and other plugin directories."`
+	Type           string   `short:"t" default:"module" help:"Plugin type, or role or keyword."`
+	JSON           bool     `short:"j" help:"Print JSON."`
 	Snippet        bool     `short:"s" help:"Show a snippet for a playbook (inventory, lookup, module)."`
-	RolesPath      []string `short:"r" sep:"none" help:"Directories of roles, before the configured ones."`
-	EntryPoint     string   `short:"e" help:"Only that entry point of roles."`
-	MetadataDump   bool     `help:"Everything of every type as JSON."`
-	NoFailOnErrors bool     `name:"no-fail-on-errors" help:"With --metadata-dump: errors stand in the JSON and do not end it."`
-	List           bool     `short:"l" help:"List plugins with what they do; arguments are collections."`
+	RolesPath      []string `short:"r" sep:"none" help:"Search these directories for roles first."`
+	EntryPoint     string   `short:"e" help:"Show only this role entry point."`
+	MetadataDump   bool     `help:"Print the documentation of all plugin types as JSON."`
+	NoFailOnErrors bool     `name:"no-fail-on-errors" help:"With --metadata-dump: report errors in the JSON instead of failing."`
+	List           bool     `short:"l" help:"List plugins with short descriptions. Arguments select collections."`
 	ListFiles      bool     `short:"F" name:"list_files" aliases:"list-files" help:"List plugins with their files."`
 	Version        bool     `help:"Show the version."`
 	Plugin         []string `arg:"" optional:"" help:"Modules or plugins."`
@@ -52,7 +52,7 @@ func docMain(ctx context.Context, p *cli.Process, args []string) error {
 	case err != nil:
 		return err
 	case lib == nil:
-		return cli.PlainError("There is no ansible-core here, and so no documentation. `volant setup` installs one.")
+		return cli.PlainError("No documentation is available because ansible-core is not installed. Run `volant setup` to install it.")
 	}
 	lib.Warn = func(text string) { j.Display.Note("%s", text) }
 	lib.Deprecated = func(collection, text, version, date string) {

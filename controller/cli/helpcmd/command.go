@@ -9,8 +9,8 @@ import (
 var programPage = manual.Page{
 	Summary: "run Ansible playbooks through resident agents",
 	Text: []string{
-		"Volant runs the Ansible playbooks, roles and inventories people already have, unchanged. SSH installs an agent and renews its lease now and then; otherwise the controller talks to it over one QUIC connection, and the agent runs modules natively or in a warm Python.",
-		"A link named as one of ansible-core's commands, such as ansible-playbook, does as that command; volant shims writes these links.",
+		"Volant runs existing Ansible playbooks, roles and inventories unchanged. It uses SSH to install an agent on each host and to renew the agent's lease. All other traffic uses one QUIC connection to the agent, which runs modules natively or in a persistent Python process.",
+		"When invoked through a symbolic link with the name of an ansible-core command, such as ansible-playbook, Volant behaves like that command. volant shims creates these links.",
 	},
 	Environment: cli.ConfigEnvironment, Files: cli.RunFiles, Exit: cli.RunExit,
 }
@@ -19,13 +19,13 @@ var programPage = manual.Page{
 var CompletionCommand = &cli.Command{
 	Run: completionMain,
 	Page: manual.Page{
-		Summary: "write completions for a shell",
-		Text:    []string{"Writes a script that teaches bash, zsh or fish the commands and options of volant and of the links that volant shims writes."},
+		Summary: "generate a shell completion script",
+		Text:    []string{"Prints a bash, zsh or fish completion script for volant and for the links that volant shims creates."},
 		Exit:    cli.PlainExit[:3],
 		Examples: []manual.Item{
-			{Term: `source <(volant completion bash)`, Text: "bash, for this session; in ~/.bashrc for all"},
-			{Term: `volant completion zsh > "${fpath[1]}/_volant"`, Text: "zsh"},
-			{Term: `volant completion fish > ~/.config/fish/completions/volant.fish`, Text: "fish"},
+			{Term: `source <(volant completion bash)`, Text: "enable completion in bash; add to ~/.bashrc to make it permanent"},
+			{Term: `volant completion zsh > "${fpath[1]}/_volant"`, Text: "install completion for zsh"},
+			{Term: `volant completion fish > ~/.config/fish/completions/volant.fish`, Text: "install completion for fish"},
 		},
 	},
 }

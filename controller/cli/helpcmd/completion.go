@@ -17,7 +17,7 @@ func completionMain(_ context.Context, p *cli.Process, args []string) error {
 	var opt struct {
 		Shell string `arg:"" enum:"bash,zsh,fish" help:"bash, zsh or fish."`
 	}
-	if err := cli.Parse(p, &opt, "Write completions for a shell.", args); err != nil {
+	if err := cli.Parse(p, &opt, "Generate a shell completion script.", args); err != nil {
 		return err
 	}
 	var list []*manual.Command

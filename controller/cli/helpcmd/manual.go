@@ -32,7 +32,7 @@ var errDescribed = errors.New("described")
 func CommandPage(p *cli.Process, sub, name string) (*manual.Command, error) {
 	do := p.App.Commands[sub]
 	if do == nil || do.Hidden {
-		return nil, fmt.Errorf("there is no command %q", sub)
+		return nil, fmt.Errorf("unknown command %q", sub)
 	}
 	var c *manual.Command
 	q := &cli.Process{App: p.App, Name: name, Describe: func(options any) error {
@@ -54,7 +54,7 @@ func manualMain(_ context.Context, p *cli.Process, args []string) error {
 	var opt struct {
 		Man string `required:"" help:"Write man pages into this directory."`
 	}
-	if err := cli.Parse(p, &opt, "Write the manual.", args); err != nil {
+	if err := cli.Parse(p, &opt, "Generate the man pages.", args); err != nil {
 		return err
 	}
 	if err := TopPage(p.App.Commands).WriteMan(opt.Man, p.App.Release); err != nil {

@@ -22,7 +22,7 @@ Runs Ansible playbooks through resident agents.
 
   volant playbook -i inventory site.yml       run a playbook
   volant adhoc all -i inventory -m ping       run one module on every host
-  volant check .                              what of a project cannot run here?
+  volant check .                              check a project for compatibility
 
 Commands:
 `)
@@ -40,9 +40,9 @@ Commands:
 		}
 		fmt.Fprintln(w)
 	}
-	fmt.Fprint(w, `"volant COMMAND --help" shows what a command is used for most, --help-all and its
-man page everything. Links named as ansible-core's commands, such as
-ansible-playbook, do as those (volant shims DIR).
+	fmt.Fprint(w, `Run "volant COMMAND --help" for common options. For all options, use --help-all
+or the man page. To run Volant as ansible-playbook and the other ansible-core
+commands, create links with "volant shims DIR".
 `)
 }
 
@@ -58,14 +58,14 @@ func Help(_ context.Context, p *cli.Process, args []string) error {
 	}
 	c, err := CommandPage(p, sub, "volant "+sub)
 	if err != nil {
-		fmt.Fprintf(p.Stderr, "volant: there is no command %q\n", args[0])
+		fmt.Fprintf(p.Stderr, "volant: unknown command %q\n", args[0])
 		Usage(p.Stderr, p.App.Commands)
 		return &cli.Exit{Code: run.CodeUsage}
 	}
 	for _, word := range args[1:] {
 		i := slices.IndexFunc(c.Children, func(ch *manual.Command) bool { return ch.Name == c.Name+" "+word })
 		if i < 0 {
-			fmt.Fprintf(p.Stderr, "volant: there is no command %q\n", strings.Join(args, " "))
+			fmt.Fprintf(p.Stderr, "volant: unknown command %q\n", strings.Join(args, " "))
 			return &cli.Exit{Code: run.CodeUsage}
 		}
 		c = c.Children[i]

@@ -11,16 +11,16 @@ import (
 var Command = &cli.Command{
 	Run: inventoryMain,
 	Page: manual.Page{
-		Summary: "show the inventory, as ansible-inventory does",
+		Summary: "show the inventory, like ansible-inventory",
 		Text: []string{
-			"Shows hosts, groups and variables as the other commands see them, from inventory files, directories, scripts and plugins with group_vars and host_vars.",
+			"Shows the hosts, groups and variables that the other commands load from inventory files, directories, scripts, plugins, group_vars and host_vars.",
 		},
 		Environment: cli.ConfigEnvironment, Files: cli.ConfigFiles,
 		Exit: append(append([]manual.Item{}, cli.PlainExit[:3]...), manual.Item{Term: "4", Text: "The inventory could not be parsed."}, cli.PlainExit[3]),
 		Examples: []manual.Item{
-			{Term: "volant inventory -i inventory --graph --vars", Text: "the tree of groups, with variables"},
-			{Term: "volant inventory -i inventory --host web1 -y", Text: "the variables of one host, as YAML"},
-			{Term: "volant inventory -i inventory --list --export --output all.json", Text: "everything, to be used as an inventory elsewhere"},
+			{Term: "volant inventory -i inventory --graph --vars", Text: "show the group tree with variables"},
+			{Term: "volant inventory -i inventory --host web1 -y", Text: "show one host's variables as YAML"},
+			{Term: "volant inventory -i inventory --list --export --output all.json", Text: "export the whole inventory to a file"},
 		},
 		See: []string{"volant playbook"},
 	},

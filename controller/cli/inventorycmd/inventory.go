@@ -22,19 +22,19 @@ func inventoryMain(ctx context.Context, p *cli.Process, args []string) error {
 	var opt struct {
 		cli.VerbosityOptions
 		cli.VaultOptions
-		Inventory   []string `short:"i" sep:"none" aliases:"inventory-file" help:"Inventory file, directory or comma separated hosts. May be given more than once."`
+		Inventory   []string `short:"i" sep:"none" aliases:"inventory-file" help:"Inventory file, directory or comma-separated host list. Can be repeated."`
 		Limit       string   `short:"l" help:"Further limit the hosts to a pattern."`
-		FlushCache  bool     `help:"Forget the cached facts of every host."`
-		PlaybookDir string   `help:"Directory that stands for the playbook's."`
-		ExtraVars   []string `short:"e" sep:"none" help:"Variables as key=value, YAML, JSON or @FILE. May be given more than once."`
+		FlushCache  bool     `help:"Clear the fact cache of every host in the inventory."`
+		PlaybookDir string   `help:"Use this directory as the playbook directory."`
+		ExtraVars   []string `short:"e" sep:"none" help:"Set variables as key=value, YAML, JSON or @FILE. Can be repeated."`
 		List        bool     `help:"Show all hosts."`
 		Host        string   `help:"Show one host."`
 		Graph       bool     `help:"Show the tree of groups."`
-		Yaml        bool     `short:"y" help:"As YAML instead of JSON."`
-		Toml        bool     `help:"As TOML instead of JSON."`
-		Vars        bool     `help:"With --graph, show variables, too."`
-		Export      bool     `help:"With --list, as an inventory to be used elsewhere."`
-		Output      string   `help:"With --list, write to a file."`
+		Yaml        bool     `short:"y" help:"Print YAML instead of JSON."`
+		Toml        bool     `help:"Print TOML instead of JSON."`
+		Vars        bool     `help:"With --graph: also show variables."`
+		Export      bool     `help:"With --list: format the output for reuse as an inventory."`
+		Output      string   `help:"With --list: write to this file."`
 		Version     bool     `help:"Show the version."`
 		Group       string   `arg:"" optional:"" help:"The group to show with --graph."`
 	}

@@ -28,19 +28,19 @@ type adhocOptions struct {
 	cli.VaultOptions   `group:"Vault options"`
 	cli.ConnectOptions `group:"Connection options"`
 	cli.BecomeOptions  `group:"Privilege escalation options"`
-	ownOptions         `group:"Options of Volant alone"`
-	onOptions          `group:"Options of Volant alone"`
+	ownOptions         `group:"Volant-specific options"`
+	onOptions          `group:"Volant-specific options"`
 
-	Module      string `short:"m" name:"module-name" default:"" help:"Action to run."`
-	Args        string `short:"a" help:"The action's arguments, as k=v or JSON."`
+	Module      string `short:"m" name:"module-name" default:"" help:"Module or action to run."`
+	Args        string `short:"a" help:"Module arguments, as key=value or JSON."`
 	Background  int    `short:"B" help:"Run in the background, failing after this many seconds."`
-	Poll        *int   `short:"P" help:"Poll a background job every so many seconds."`
-	OneLine     bool   `short:"o" help:"One line of output a host."`
+	Poll        *int   `short:"P" help:"Polling interval for a background task, in seconds."`
+	OneLine     bool   `short:"o" help:"Print one line of output per host."`
 	Tree        string `short:"t" help:"Write results to files in this directory."`
-	PlaybookDir string `help:"Directory that stands for the playbook's."`
-	TaskTimeout int    `help:"Seconds the task may take."`
-	ArgsFile    string `placeholder:"FILE" help:"Take the action's arguments from this file. Nothing in them is a template."`
-	On          string `placeholder:"URL" help:"Let this server run the command on hosts of a project, such as infra/web in place of the hosts, and show it as if it ran here. Options that cannot be sent are refused."`
+	PlaybookDir string `help:"Use this directory as the playbook directory."`
+	TaskTimeout int    `help:"Task timeout in seconds."`
+	ArgsFile    string `placeholder:"FILE" help:"Read the module arguments from this file. Templates in them are not rendered."`
+	On          string `placeholder:"URL" help:"Run the command on this server and show its output locally. Specify the hosts as PROJECT/PATTERN, such as infra/web. Options that the server does not support are rejected."`
 	Version     bool   `help:"Show the version."`
 	Pattern     string `arg:"" optional:"" help:"Hosts to run on."`
 }
@@ -142,7 +142,7 @@ func (p *runner) argumentsFrom(opt *adhocOptions) error {
 	defer f.Close() //nolint:errcheck // only read
 	text, err := io.ReadAll(io.LimitReader(f, maxArgsFile+1))
 	if err == nil && len(text) > maxArgsFile {
-		err = errors.New("the file is too long")
+		err = errors.New("the file is too large")
 	}
 	if err != nil {
 		return usererr.New(usererr.Options, value.Pos{}, "--args-file: %s", err)

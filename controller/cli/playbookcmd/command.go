@@ -12,21 +12,21 @@ import (
 var Command = &cli.Command{
 	Run: playbookMain,
 	Page: manual.Page{
-		Summary: "run playbooks, as ansible-playbook does",
+		Summary: "run playbooks, like ansible-playbook",
 		Text: []string{
-			"Runs the plays of the playbooks on the hosts of an inventory. Options, output, recap and exit codes are those of ansible-playbook.",
-			"Before the first connection every statement that cannot run here is named and the run is refused, so that nothing is left half-done; --unsupported=warn lets it go on. --syntax-check and the listings do not look for that.",
-			"A host that has no agent gets one over SSH; a host whose agent lives is not logged in to. VOLANT_AGENT=transient ends the agent with the run, and VOLANT_AGENT=none puts none on hosts: ansible-core runs the tasks, as it does for a host that cannot run an agent. The first interrupt cancels what runs and ends with code 99, the second ends at once.",
-			"A run is written down as it goes, sealed with the controller's key. One whose controller was killed, interrupted or switched off goes on with --resume RUN where it stood, with its variables, loops, handlers and counts: what was done is not done again, what was running on the hosts is collected, and what may or may not have completed is reported as such. Ctrl-C, and a signal such as timeout sends, end the tasks that run; --resume runs these again. It is refused when a file it read or the hosts of a play are not what they were; passwords are asked for again.",
+			"Runs playbooks on the hosts of an inventory. Options, output, recap and exit codes match ansible-playbook.",
+			"Before connecting, Volant lists any unsupported features that the playbooks use and refuses to run, so that hosts are not left partly configured. Use --unsupported=warn to run with a warning instead. --syntax-check and the --list options skip this check.",
+			"Volant installs the agent over SSH where it is missing, and connects directly where it is running. With VOLANT_AGENT=transient, the agent exits at the end of the run. With VOLANT_AGENT=none, or on a host that cannot run an agent, ansible-core runs the tasks. The first interrupt cancels running tasks and exits with code 99; a second interrupt exits immediately.",
+			"Each run writes a journal, encrypted with the controller's key. If the controller is killed, interrupted or powered off, --resume RUN continues the run with its variables, loops, handlers and counts. Completed tasks are not repeated, results of tasks that were still running are collected, and tasks with an unknown outcome are reported. Ctrl-C and signals such as SIGTERM cancel running tasks, and --resume runs those again. A run cannot be resumed if a file that it read or the hosts of a play have changed. Passwords must be entered again.",
 		},
 		Environment: cli.ConfigEnvironment, Files: cli.RunFiles, Exit: cli.RunExit,
 		Examples: []manual.Item{
 			{Term: "volant playbook -i inventory site.yml", Text: "run a playbook"},
-			{Term: "volant playbook --resume last", Text: "go on with the run that was broken off last"},
-			{Term: "volant playbook -i inventory site.yml --check --diff --limit 'web:!web3'", Text: "show what would change on some hosts"},
-			{Term: "volant playbook -i inventory site.yml --tags config -e version=1.4 -e @secrets.yml", Text: "some tasks only, with variables"},
-			{Term: "volant playbook -i inventory site.yml --list-tasks", Text: "what would run"},
-			{Term: "volant playbook -i inventory site.yml --metrics-file /var/lib/node_exporter/volant.prom", Text: "leave metrics for a collector"},
+			{Term: "volant playbook --resume last", Text: "resume the last interrupted run"},
+			{Term: "volant playbook -i inventory site.yml --check --diff --limit 'web:!web3'", Text: "preview changes on some hosts"},
+			{Term: "volant playbook -i inventory site.yml --tags config -e version=1.4 -e @secrets.yml", Text: "run tagged tasks with extra variables"},
+			{Term: "volant playbook -i inventory site.yml --list-tasks", Text: "list the tasks"},
+			{Term: "volant playbook -i inventory site.yml --metrics-file /var/lib/node_exporter/volant.prom", Text: "write metrics for a textfile collector"},
 		},
 		See: []string{"volant adhoc", "volant check", "volant inventory", "volant vault"},
 	},
@@ -59,15 +59,15 @@ var Command = &cli.Command{
 var AdhocCommand = &cli.Command{
 	Run: adhocMain,
 	Page: manual.Page{
-		Summary: "run one task, as ansible does",
+		Summary: "run one task, like ansible",
 		Text: []string{
-			"Runs one module or action on the hosts that a pattern matches, and shows each host's result.",
+			"Runs one module or action on the hosts that match a pattern, and shows each host's result.",
 		},
 		Environment: cli.ConfigEnvironment, Files: cli.RunFiles, Exit: cli.RunExit,
 		Examples: []manual.Item{
-			{Term: "volant adhoc all -i inventory -m ping", Text: "is every host there?"},
+			{Term: "volant adhoc all -i inventory -m ping", Text: "check that all hosts are reachable"},
 			{Term: "volant adhoc web -i inventory -b -m service -a 'name=nginx state=restarted'", Text: "restart a service as root"},
-			{Term: "volant adhoc all -i inventory -a 'uptime' -o", Text: "a command, one line of output a host"},
+			{Term: "volant adhoc all -i inventory -a 'uptime' -o", Text: "run a command, with one line of output per host"},
 			{Term: "volant adhoc localhost -m debug -a 'msg={{ 6 * 7 }}'", Text: "try a template"},
 		},
 		See: []string{"volant playbook", "volant doc"},
@@ -104,15 +104,15 @@ var AdhocCommand = &cli.Command{
 var ConsoleCommand = &cli.Command{
 	Run: consoleMain,
 	Page: manual.Page{
-		Summary: "run one task after another, as ansible-console does",
+		Summary: "run tasks interactively, like ansible-console",
 		Text: []string{
-			"Reads commands from the terminal or from standard input, and runs each on the hosts that the last cd chose: a module with its arguments, or a command line for the hosts' shell. The inventory is read and passwords are asked for once. help lists the commands of the console, such as cd, list, become, check and forks.",
-			"The first interrupt ends the task that runs and not the console. Each task is on record as one of volant adhoc.",
+			"Reads commands from the terminal or standard input, and runs each one on the hosts selected with cd. A command is a module with its arguments, or a shell command line. The inventory is loaded and passwords are requested once. Type help to list the built-in commands, such as cd, list, become, check and forks.",
+			"The first interrupt cancels the running task without exiting the console. Each task is recorded as an ad hoc command.",
 		},
-		Environment: cli.ConfigEnvironment, Files: cli.RunFiles, Exit: []manual.Item{{Term: "0", Text: "The console was left, however its tasks ended."}, cli.RunExit[1], cli.PlainExit[2], cli.RunExit[3], cli.RunExit[4]},
+		Environment: cli.ConfigEnvironment, Files: cli.RunFiles, Exit: []manual.Item{{Term: "0", Text: "The console exited, regardless of task results."}, cli.RunExit[1], cli.PlainExit[2], cli.RunExit[3], cli.RunExit[4]},
 		Examples: []manual.Item{
-			{Term: "volant console -i inventory web", Text: "begin with a group"},
-			{Term: "echo 'service name=nginx state=restarted' | volant console -i inventory -b web", Text: "from a pipe"},
+			{Term: "volant console -i inventory web", Text: "start with a group selected"},
+			{Term: "echo 'service name=nginx state=restarted' | volant console -i inventory -b web", Text: "read commands from a pipe"},
 		},
 		See: []string{"volant adhoc"},
 	},

@@ -24,11 +24,11 @@ type consoleOptions struct {
 	cli.ConnectOptions `group:"Connection options"`
 	cli.BecomeOptions  `group:"Privilege escalation options"`
 
-	PlaybookDir string `help:"Directory that stands for the playbook's."`
-	TaskTimeout int    `help:"Seconds a task may take."`
-	Step        bool   `help:"Taken, and without effect as in ansible-console."`
+	PlaybookDir string `help:"Use this directory as the playbook directory."`
+	TaskTimeout int    `help:"Task timeout in seconds."`
+	Step        bool   `help:"Ignored, as in ansible-console."`
 	Version     bool   `help:"Show the version."`
-	Pattern     string `arg:"" optional:"" help:"Hosts to begin with. Default: all."`
+	Pattern     string `arg:"" optional:"" help:"Initial host pattern. Default: all."`
 }
 
 // console runs one ad-hoc task after another.
@@ -42,7 +42,7 @@ type console struct {
 // consoleMain reads commands and runs them until there are no more.
 func consoleMain(ctx context.Context, p *cli.Process, args []string) error {
 	var opt consoleOptions
-	if err := cli.Parse(p, &opt, "Run one task after another.", args); err != nil {
+	if err := cli.Parse(p, &opt, "Run tasks interactively.", args); err != nil {
 		return err
 	}
 	t := &tracker{}
@@ -244,7 +244,7 @@ func forksCommand(c *console, arg string) string {
 func number(arg string, least int, name string, set func(int)) string {
 	n, err := strconv.Atoi(arg)
 	if err != nil || n < least {
-		return "Usage: " + name + " NUMBER, from " + strconv.Itoa(least) + " on"
+		return "Usage: " + name + " NUMBER (at least " + strconv.Itoa(least) + ")"
 	}
 	set(n)
 	return ""
@@ -253,7 +253,7 @@ func number(arg string, least int, name string, set func(int)) string {
 func text(name string, of func(*console) *string) func(*console, string) string {
 	return func(c *console, arg string) string {
 		if arg == "" {
-			return "Usage: " + name + " NAME. Now: " + cmp.Or(*of(c), "as configured")
+			return "Usage: " + name + " NAME. Current value: " + cmp.Or(*of(c), "as configured")
 		}
 		*of(c) = arg
 		return ""

@@ -92,21 +92,21 @@ func (in *consoleInput) complete(line string, pos int, key rune) (string, int, b
 
 // consoleHelp is what help says of each command.
 var consoleHelp = map[string]string{
-	"cd":            "cd PATTERN: work on these hosts; alone: on all.",
-	"list":          "list: the hosts worked on. list groups: the groups there are.",
-	"shell":         "shell COMMAND, or !COMMAND: run a command line, also one that is named as a module.",
-	"forks":         "forks NUMBER: how many hosts are worked on at once.",
-	"serial":        "serial NUMBER: as forks.",
-	"verbosity":     "verbosity NUMBER: as that many -v.",
-	"timeout":       "timeout SECONDS: how long a task may take; 0 for any time.",
+	"cd":            "cd PATTERN: select hosts. Without a pattern, select all hosts.",
+	"list":          "list: show the selected hosts. list groups: show all groups.",
+	"shell":         "shell COMMAND, or !COMMAND: run a shell command, even if a module has the same name.",
+	"forks":         "forks NUMBER: set the number of hosts to process in parallel.",
+	"serial":        "serial NUMBER: same as forks.",
+	"verbosity":     "verbosity NUMBER: set the verbosity level.",
+	"timeout":       "timeout SECONDS: set the task timeout. 0 disables it.",
 	"remote_user":   "remote_user NAME: log in as this user.",
 	"become":        "become yes|no: run tasks as another user.",
-	"become_user":   "become_user NAME: which one.",
-	"become_method": "become_method NAME: by sudo, su or another method.",
-	"check":         "check yes|no: change nothing; say what would change.",
-	"diff":          "diff yes|no: show differences of changed files.",
-	"help":          "help COMMAND: what a command of the console does. help MODULE: the arguments of a module.",
-	"exit":          "exit: leave, as Ctrl-D does.",
+	"become_user":   "become_user NAME: set the user to become.",
+	"become_method": "become_method NAME: set the privilege escalation method, such as sudo or su.",
+	"check":         "check yes|no: preview changes without making them.",
+	"diff":          "diff yes|no: show the differences in changed files.",
+	"help":          "help COMMAND: describe a console command. help MODULE: list a module's arguments.",
+	"exit":          "exit: exit the console, like Ctrl-D.",
 }
 
 // help explains a command or a module.
@@ -116,7 +116,7 @@ func (c *console) help(ctx context.Context, name string) {
 		for _, n := range slices.Sorted(maps.Keys(consoleHelp)) {
 			c.Display.Print(consoleHelp[n], "")
 		}
-		c.Display.Print("MODULE ARGUMENTS: run a module. Anything else is a command line for the hosts' shell.", "")
+		c.Display.Print("MODULE ARGUMENTS: run a module. Any other input runs as a shell command on the hosts.", "")
 	case consoleHelp[name] != "":
 		c.Display.Print(consoleHelp[name], "")
 	default:

@@ -23,13 +23,13 @@ func TestFullDisk(t *testing.T) {
 	}{
 		"to the end": {false, []string{
 			"The journal needed to resume this run is incomplete: writing the run journal: ",
-			"[WARNING]: Lines of the log are missing: ",
+			"[WARNING]: The log file is incomplete: ",
 			"Could not create retry file '",
 			"error in 'jsonfile' cache plugin while trying to write to '",
 		}},
 		"for a while": {true, []string{
 			"The journal needed to resume this run is incomplete: writing the run journal: ",
-			"[WARNING]: Lines of the log are missing: ",
+			"[WARNING]: The log file is incomplete: ",
 			"error in 'jsonfile' cache plugin while trying to write to '",
 		}},
 	} {

@@ -37,7 +37,7 @@ func (p *runner) launchOptions(ctx context.Context, c *client.Client, l *client.
 	}
 	for _, o := range options {
 		if !slices.Contains(job.Launch, o[1]) {
-			return cli.UsageError("%s does not go with --on for this job: it does not list %s under launch, or the server is too old", o[0], o[1])
+			return cli.UsageError("%s cannot be used with --on for this job: the job does not list %s under launch, or the server is too old", o[0], o[1])
 		}
 	}
 	if slices.Contains(job.Launch, "verbosity") {

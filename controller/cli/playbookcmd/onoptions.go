@@ -40,7 +40,7 @@ var runSettings = []string{
 // alone refuses options that need --on.
 func (o *onOptions) alone() error {
 	if o.Reason != "" || o.Anyway {
-		return &cli.Exit{Code: run.CodeUsage, Err: errors.New("--reason and --ignore-windows go with --on")}
+		return &cli.Exit{Code: run.CodeUsage, Err: errors.New("--reason and --ignore-windows require --on")}
 	}
 	return nil
 }
@@ -52,13 +52,13 @@ func (p *runner) playbookLaunch(ctx context.Context, c *client.Client, opt *play
 		return nil, err
 	}
 	if opt.Diff && !opt.Check { // the server runs every check with --diff
-		return nil, cli.UsageError("--diff does not go with --on, except with --check: set diff in the job")
+		return nil, cli.UsageError("--diff cannot be used with --on unless --check is given; set diff in the job instead")
 	}
 	if len(opt.Playbook) == 1 {
 		l.Project, l.Job, _ = strings.Cut(opt.Playbook[0], "/")
 	}
 	if !pathElement(l.Project) || !pathElement(l.Job) {
-		return nil, cli.UsageError("with --on, name one job of the server, such as infra/site")
+		return nil, cli.UsageError("with --on, specify one job as PROJECT/JOB, such as infra/site")
 	}
 	if err := p.launchOptions(ctx, c, l, opt); err != nil {
 		return nil, err
@@ -80,7 +80,7 @@ func (p *runner) adhocLaunch(opt *adhocOptions) (*client.Launch, error) {
 	l.Project, command.Pattern, _ = strings.Cut(opt.Pattern, "/")
 	switch {
 	case !pathElement(l.Project) || len(inventory.SplitPatterns(command.Pattern)) == 0:
-		return nil, cli.UsageError("with --on, name a project of the server with its hosts, such as infra/web")
+		return nil, cli.UsageError("with --on, specify the hosts as PROJECT/PATTERN, such as infra/web")
 	case opt.TaskTimeout < 0:
 		return nil, cli.UsageError("--task-timeout must not be negative")
 	case !utf8.ValidString(command.Args): // JSON would change it
@@ -101,7 +101,7 @@ func pathElement(name string) bool {
 func (p *runner) launch(hosts cli.InventoryOptions, how cli.RunOptions, on onOptions) (*client.Launch, error) {
 	for _, option := range p.LongOptions {
 		if !slices.Contains(withOn[p.Command], option) {
-			return nil, cli.UsageError("%s does not go with --on: the project on the server decides how it runs. The server accepts %s",
+			return nil, cli.UsageError("%s cannot be used with --on, because the project on the server controls it. Supported options: %s",
 				option, strings.Join(withOn[p.Command][1:], ", "))
 		}
 	}
@@ -110,11 +110,11 @@ func (p *runner) launch(hosts cli.InventoryOptions, how cli.RunOptions, on onOpt
 	}
 	patterns := inventory.SplitPatterns(hosts.Limit)
 	if p.Gave("--limit") && (len(patterns) == 0 || strings.TrimSpace(hosts.Limit) == "") {
-		return nil, cli.UsageError("--limit names no host; omit it to run on all hosts")
+		return nil, cli.UsageError("--limit is empty; omit it to run on all hosts")
 	}
 	for pattern := range strings.FieldsSeq(strings.Join(patterns, " ")) {
 		if strings.HasPrefix(strings.TrimLeft(pattern, "!&"), "@") {
-			return nil, cli.UsageError("--limit @FILE does not go with --on: name the hosts")
+			return nil, cli.UsageError("--limit @FILE cannot be used with --on; list the hosts instead")
 		}
 	}
 	return &client.Launch{Limit: hosts.Limit, Check: how.Check, Reason: on.Reason, Anyway: on.Anyway}, p.localSettings()
@@ -123,7 +123,7 @@ func (p *runner) launch(hosts cli.InventoryOptions, how cli.RunOptions, on onOpt
 // localSettings refuses settings that would narrow a local run, since the server does not get them.
 func (p *runner) localSettings() error {
 	refuse := func(name string) error {
-		return cli.UsageError("the setting %s (%s) does not go with --on: the server would run without it", name, p.Config.Lookup(name).Origin)
+		return cli.UsageError("the setting %s (%s) cannot be used with --on, because the server would ignore it", name, p.Config.Lookup(name).Origin)
 	}
 	if slices.ContainsFunc(p.Config.Strings("TAGS_RUN"), func(tag string) bool { return tag != "all" && tag != "" }) {
 		return refuse("TAGS_RUN")
@@ -192,7 +192,7 @@ func (p *runner) promptValues(ctx context.Context, c *client.Client, l *client.L
 		switch kind, ok := job.PromptTypes[name]; {
 		case jobs.Kind(kind) == typed[name]:
 		case typed[name] == jobs.Multiselect:
-			return cli.UsageError("-e %s is a list, but the job has no such prompt of the type multiselect", name)
+			return cli.UsageError("-e %s is a list, but the job has no multiselect prompt with that name", name)
 		case ok:
 			return cli.UsageError("-e %s is a %s, but the job's prompt has the type %s; write it as %s=VALUE", name, typed[name], kind, name)
 		}

@@ -44,7 +44,7 @@ func (p *runner) onServer(ctx context.Context, address string, launch func(*clie
 	}
 	defer context.AfterFunc(ctx, func() {
 		if err := c.Cancel(own, r.ID); err != nil {
-			p.Display.Note("The run could not be interrupted: %s", err)
+			p.Display.Note("Cannot cancel the run: %s", err)
 		}
 	})()
 	id, err := p.awaitRun(own, c, r)
@@ -65,14 +65,14 @@ func (p *runner) awaitRun(ctx context.Context, c *client.Client, r *client.Reque
 	printed, reason, since := "", "", time.Now()
 	for r.Run == "" {
 		if r.Ended() {
-			return "", &usererr.Error{Msg: "The server did not run this. " + r.Error}
+			return "", &usererr.Error{Msg: "The server did not start the run. " + r.Error}
 		}
 		if r.Waits != reason {
 			reason, since = r.Waits, time.Now()
 		}
 		if reason != "" && reason != printed && time.Since(since) >= reportAfter {
 			printed = reason
-			p.tellOf("It waits: %s %s/requests/%d", record.Printable(reason), c.URL, r.ID)
+			p.tellOf("Waiting: %s %s/requests/%d", record.Printable(reason), c.URL, r.ID)
 		}
 		time.Sleep(pollEvery)
 		if r, err = c.Request(ctx, r.ID); err != nil {
@@ -102,7 +102,7 @@ func (s *stopping) line(l record.Line) {
 	switch l := l.(type) {
 	case *record.Stopping:
 		s.hosts, s.told = slices.Clone(l.Hosts), time.Now()
-		s.tell("Interrupted. %s at work: %s", hostsAre(len(s.hosts), "still"), someNames(s.hosts))
+		s.tell("Interrupted. %s running: %s", hostsAre(len(s.hosts), "still"), someNames(s.hosts))
 	case *record.Stopped:
 		i := slices.Index(s.hosts, l.Host)
 		if i < 0 {
@@ -110,14 +110,14 @@ func (s *stopping) line(l record.Line) {
 		}
 		s.hosts = slices.Delete(s.hosts, i, i+1)
 		if l.Silent {
-			s.tell("%s did not say whether it has stopped.", record.Printable(l.Host))
+			s.tell("%s did not confirm that it has stopped.", record.Printable(l.Host))
 		}
 		switch {
 		case len(s.hosts) == 0 && !l.Silent:
 			s.tell("All hosts have stopped.")
 		case len(s.hosts) > 0 && time.Since(s.told) > stoppingEvery:
 			s.told = time.Now()
-			s.tell("%s at work: %s", hostsAre(len(s.hosts), "still"), someNames(s.hosts))
+			s.tell("%s running: %s", hostsAre(len(s.hosts), "still"), someNames(s.hosts))
 		}
 	}
 }

@@ -33,14 +33,14 @@ func (f *profileForm) Decode(ctx *kong.DecodeContext) error {
 type (
 	// onOptions go with --on.
 	onOptions struct {
-		Reason string `placeholder:"TEXT" help:"With --on: why this is run. Others read it in the log."`
-		Anyway bool   `name:"ignore-windows" aliases:"anyway" help:"With --on: also outside the windows of the job, and while runs are paused. This takes an administrator and --reason."`
+		Reason string `placeholder:"TEXT" help:"With --on: reason for the run, recorded in the audit log."`
+		Anyway bool   `name:"ignore-windows" aliases:"anyway" help:"With --on: run outside the job's maintenance windows, or while runs are paused. Requires an administrator and --reason."`
 	}
 	// ownOptions are Volant's own.
 	ownOptions struct {
-		MetricsFile string      `help:"Write metrics of the run to this file (Prometheus text)."`
-		Report      string      `placeholder:"URL" help:"Send the record of the run to this server, while it goes on and afterwards."`
-		Profile     profileForm `help:"Show on standard error where the time went, as a table or with --profile=json."`
-		Unsupported string      `enum:"refuse,warn," default:"" help:"What to do about statements that cannot run: refuse or warn."`
+		MetricsFile string      `help:"Write the run's metrics to this file in Prometheus text format."`
+		Report      string      `placeholder:"URL" help:"Send the run's record to this server, during and after the run."`
+		Profile     profileForm `help:"Print a timing breakdown to standard error, as a table or with --profile=json."`
+		Unsupported string      `enum:"refuse,warn," default:"" help:"How to handle unsupported features: refuse or warn."`
 	}
 )

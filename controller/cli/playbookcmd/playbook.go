@@ -28,22 +28,22 @@ type playbookOptions struct {
 	cli.VaultOptions   `group:"Vault options"`
 	cli.ConnectOptions `group:"Connection options"`
 	cli.BecomeOptions  `group:"Privilege escalation options"`
-	ownOptions         `group:"Options of Volant alone"`
-	onOptions          `group:"Options of Volant alone"`
+	ownOptions         `group:"Volant-specific options"`
+	onOptions          `group:"Volant-specific options"`
 
 	Tags          []string `short:"t" sep:"none" help:"Only run plays and tasks with these tags."`
 	SkipTags      []string `sep:"none" help:"Only run plays and tasks without these tags."`
 	ForceHandlers bool     `help:"Run handlers even if a task fails."`
-	SyntaxCheck   bool     `help:"Check the syntax of the playbooks and do nothing else."`
-	ListTasks     bool     `help:"List the tasks that would run and do nothing else."`
-	ListTags      bool     `help:"List the tags there are and do nothing else."`
+	SyntaxCheck   bool     `help:"Check the syntax of the playbooks and exit."`
+	ListTasks     bool     `help:"List the tasks that would run and exit."`
+	ListTags      bool     `help:"List all tags and exit."`
 	Step          bool     `help:"Confirm each task before it runs."`
-	StartAtTask   string   `help:"Start at the task of this name."`
-	Resume        string   `placeholder:"RUN" help:"Go on with a run that was broken off: --resume RUN, or --resume last. Without a name: list the runs."`
-	On            string   `placeholder:"URL" help:"Let this server run a job, such as infra/site in place of the playbook, and show it as if it ran here. --limit, --check, -e and the launch options that the job allows are sent; other options are refused."`
+	StartAtTask   string   `help:"Start at the task with this name."`
+	Resume        string   `placeholder:"RUN" help:"Resume an interrupted run, given its ID or last. Without a value, list the runs."`
+	On            string   `placeholder:"URL" help:"Run a job on this server and show its output locally. Specify PROJECT/JOB, such as infra/site, instead of a playbook. --limit, --check, -e and the launch options that the job allows are sent; other options are rejected."`
 	Ref           string   `placeholder:"REF" help:"With --on: run this branch or tag of the project, if the job allows it."`
 	Version       bool     `help:"Show the version."`
-	Playbook      []string `arg:"" optional:"" help:"Playbooks to run, one after the other."`
+	Playbook      []string `arg:"" optional:"" help:"Playbooks to run, in order."`
 }
 
 // listing says that nothing is run.
@@ -72,7 +72,7 @@ func playbookMain(ctx context.Context, p *cli.Process, args []string) error {
 		return j.onServer(ctx, opt.On, func(c *client.Client) (*client.Launch, error) { return j.playbookLaunch(ctx, c, &opt) })
 	}
 	if p.Gave("--ref") {
-		return cli.UsageError("--ref goes with --on")
+		return cli.UsageError("--ref requires --on")
 	}
 	if err := opt.alone(); err != nil {
 		return err

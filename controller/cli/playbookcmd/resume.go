@@ -46,10 +46,10 @@ func resumeMain(ctx context.Context, p *cli.Process, t *tracker, name string, ar
 		return err
 	}
 	if now.Gave("--on") {
-		return cli.UsageError("--resume does not go with --on: it continues a local run")
+		return cli.UsageError("--resume cannot be used with --on, because it continues a local run")
 	}
 	if len(given.Playbook) > 0 {
-		return &usererr.Error{Kind: usererr.Options, Msg: "--resume goes on with the playbooks of the run; none can be given."}
+		return &usererr.Error{Kind: usererr.Options, Msg: "--resume uses the playbooks of the original run; do not specify a playbook."}
 	}
 	j, err := cli.Configure(p, 0)
 	if err != nil {
@@ -70,11 +70,11 @@ func resumeMain(ctx context.Context, p *cli.Process, t *tracker, name string, ar
 	log, past, err := j.ResumeJournal(id, key)
 	switch {
 	case errors.Is(err, resumelog.ErrBusy):
-		return &usererr.Error{Msg: fmt.Sprintf("The run %s is going on in another process.", id)}
+		return &usererr.Error{Msg: fmt.Sprintf("Run %s is still in progress in another process.", id)}
 	case err != nil:
 		return err
 	case log == nil:
-		j.Display.Print(fmt.Sprintf("The run %s came to its end on %s with code %d; there is nothing to resume.",
+		j.Display.Print(fmt.Sprintf("Run %s finished at %s with exit code %d; there is nothing to resume.",
 			id, runscmd.LocalTime(past.End.Time), past.End.Code), "")
 		if past.End.Code != 0 {
 			return &cli.Exit{Code: int(past.End.Code)}
@@ -100,7 +100,7 @@ func resumeMain(ctx context.Context, p *cli.Process, t *tracker, name string, ar
 		return errors.Join(err, log.Close())
 	}
 	k.Greet()
-	k.Display.Print(fmt.Sprintf("Resuming the run %s of %s, begun on %s: %d tasks are done.",
+	k.Display.Print(fmt.Sprintf("Resuming run %s of %s, started at %s: %d tasks are done.",
 		id, strings.Join(h.Playbooks, ", "), runscmd.LocalTime(h.Created), past.Results()), "")
 	return k.playbooks(ctx, &all, log)
 }

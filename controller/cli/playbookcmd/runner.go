@@ -46,7 +46,7 @@ func (t *tracker) Configured(p *run.Project) {
 // End implements cli.Observer.
 func (t *tracker) End(p *cli.Process, code int, err error) {
 	if err := t.meter.End(p.Environment(), code, p); err != nil {
-		p.Warn("The metrics of this run could not be written: " + err.Error())
+		p.Warn("Cannot write the metrics of this run: " + err.Error())
 	}
 	if e, ok := errors.AsType[*cli.Exit](err); ok {
 		err = e.Err
@@ -97,7 +97,7 @@ func (p *runner) finish(log *run.Journal, form profileForm, do func(more func(*e
 	})
 	if s != nil {
 		if f := cli.FileOf(p.Stderr); f != nil && s.Resumable && cli.IsTerminal(f) {
-			fmt.Fprintf(f, "\nGo on with: volant playbook --resume %s\n", log.Name())
+			fmt.Fprintf(f, "\nTo resume: volant playbook --resume %s\n", log.Name())
 		}
 		p.meter.Recap(s.Stats)
 		p.recording.Ended(s.Stats)

@@ -16,16 +16,16 @@ func Command(fullName func(node string) (string, bool)) *cli.Command {
 			return pullMain(ctx, p, args, fullName)
 		},
 		Page: manual.Page{
-			Summary: "fetch a repository and run its playbook on this machine, as ansible-pull does",
+			Summary: "run a playbook from a repository locally, like ansible-pull",
 			Text: []string{
-				"Fetches the repository with git, then runs a playbook of it on this machine, in the directory of the repository: its ansible.cfg counts. Options, texts and exit codes are those of ansible-pull. Fetching takes the program git, and no Python.",
-				"The playbook is the one that is named, else HOST.yml with the full name of this host, HOST.yml with its short name, or local.yml.",
+				"Fetches a repository and runs one of its playbooks on this machine. The playbook runs in the checkout, so the repository's ansible.cfg applies. Options, messages and exit codes match ansible-pull. Fetching requires git, but not Python.",
+				"If no playbook is given, Volant uses the first that exists: HOST.yml with this host's fully qualified name, HOST.yml with its short name, or local.yml.",
 			},
-			Environment: cli.ConfigEnvironment, Files: append([]manual.Item{{Term: "~/.ansible/pull/HOST/", Text: "Where the repository is checked out, unless --directory names another place."}}, cli.RunFiles...), Exit: cli.RunExit,
+			Environment: cli.ConfigEnvironment, Files: append([]manual.Item{{Term: "~/.ansible/pull/HOST/", Text: "Default checkout directory. See --directory."}}, cli.RunFiles...), Exit: cli.RunExit,
 			Examples: []manual.Item{
-				{Term: "volant pull -U https://git.example.com/infra.git", Text: "from cron or a timer"},
-				{Term: "volant pull -U https://git.example.com/infra.git -C stable -o -s 300", Text: "only when the branch has moved, spread over five minutes"},
-				{Term: "volant pull -U https://git.example.com/infra.git --report https://volant.example.com", Text: "and show the run on a server"},
+				{Term: "volant pull -U https://git.example.com/infra.git", Text: "fetch and run, for example from cron"},
+				{Term: "volant pull -U https://git.example.com/infra.git -C stable -o -s 300", Text: "run only if the branch has changed, after a random delay of up to five minutes"},
+				{Term: "volant pull -U https://git.example.com/infra.git --report https://volant.example.com", Text: "report the run to a server"},
 			},
 			See: []string{"volant playbook"},
 		},

@@ -32,31 +32,31 @@ type pullOptions struct {
 	cli.VaultOptions   `group:"Vault options"`
 	cli.ConnectOptions `group:"Connection options"`
 
-	URL                string   `short:"U" help:"Repository with the playbooks."`
-	Directory          string   `short:"d" help:"Directory to check the repository out into. Default: one named after the host in ~/.ansible/pull."`
+	URL                string   `short:"U" help:"URL of the playbook repository."`
+	Directory          string   `short:"d" help:"Checkout directory. Default: ~/.ansible/pull/HOST."`
 	Checkout           string   `short:"C" help:"Branch, tag or commit to check out."`
-	Full               bool     `help:"Fetch the whole history, not the last commit alone."`
+	Full               bool     `help:"Fetch the full history instead of only the latest commit."`
 	OnlyIfChanged      bool     `short:"o" help:"Run the playbook only if the repository has changed."`
 	Force              bool     `short:"f" help:"Run the playbook even if the repository could not be updated."`
-	Clean              bool     `help:"Discard what was changed in the directory."`
+	Clean              bool     `help:"Discard local changes in the checkout."`
 	Purge              bool     `help:"Remove the directory after the run."`
-	Sleep              string   `short:"s" help:"Wait for a random time below this number of seconds first."`
+	Sleep              string   `short:"s" help:"Wait for a random time of up to this many seconds before starting."`
 	AcceptHostKey      bool     `help:"Accept the key of the repository's host if it is not known yet."`
-	VerifyCommit       bool     `help:"Run nothing unless the commit has a valid signature."`
-	TrackSubs          bool     `help:"Take the latest commits of submodules."`
-	ModuleName         string   `short:"m" default:"git" help:"Module that fetches: git, subversion, hg or bzr."`
-	ExtraVars          []string `short:"e" sep:"none" help:"Variables as key=value, YAML, JSON or @FILE. May be given more than once."`
+	VerifyCommit       bool     `help:"Require a valid signature on the commit."`
+	TrackSubs          bool     `help:"Update submodules to their latest commits."`
+	ModuleName         string   `short:"m" default:"git" help:"Module that fetches the repository: git, subversion, hg or bzr."`
+	ExtraVars          []string `short:"e" sep:"none" help:"Set variables as key=value, YAML, JSON or @FILE. Can be repeated."`
 	Tags               []string `short:"t" sep:"none" help:"Only run plays and tasks with these tags."`
 	SkipTags           []string `sep:"none" help:"Only run plays and tasks without these tags."`
-	Check              bool     `help:"Change nothing; say what would change."`
-	Diff               bool     `help:"Show differences of changed files."`
-	ModulePath         []string `short:"M" sep:"none" help:"Directories of modules, before the others."`
-	AskBecomePass      bool     `short:"K" help:"Ask for the become password."`
-	BecomePasswordFile string   `aliases:"become-pass-file" help:"File with the become password."`
-	MetricsFile        string   `help:"Write metrics of the run to this file (Prometheus text)."`
-	Report             string   `placeholder:"URL" help:"Send the record of the run to this server."`
+	Check              bool     `help:"Preview changes without making them."`
+	Diff               bool     `help:"Show the differences in changed files."`
+	ModulePath         []string `short:"M" sep:"none" help:"Search these directories for modules first."`
+	AskBecomePass      bool     `short:"K" help:"Prompt for the become password."`
+	BecomePasswordFile string   `aliases:"become-pass-file" help:"Read the become password from this file."`
+	MetricsFile        string   `help:"Write the run's metrics to this file in Prometheus text format."`
+	Report             string   `placeholder:"URL" help:"Send the run's record to this server."`
 	Version            bool     `help:"Show the version."`
-	Playbook           []string `arg:"" optional:"" name:"playbook.yml" help:"Playbooks of the repository. Default: HOST.yml, with and without the host's domain, else local.yml."`
+	Playbook           []string `arg:"" optional:"" name:"playbook.yml" help:"Playbooks in the repository. Default: HOST.yml with or without the domain, or local.yml."`
 }
 
 // fetchers are the modules that may fetch.

@@ -33,7 +33,7 @@ func FindRun(p *cli.Session, name string) (string, error) {
 	if len(names) == 1 {
 		return names[0], nil
 	}
-	return "", &usererr.Error{Msg: fmt.Sprintf("There is no run %q that could be resumed.", name), Help: "Without a name, --resume lists the runs."}
+	return "", &usererr.Error{Msg: fmt.Sprintf("No resumable run matches %q.", name), Help: "Use --resume without a value to list the runs."}
 }
 
 // lastBroken is the name of the last run that was broken off.
@@ -51,13 +51,13 @@ func lastBroken(p *cli.Session) (string, error) {
 			return r.Name, nil
 		}
 	}
-	return "", &usererr.Error{Msg: "There is no run that was broken off."}
+	return "", &usererr.Error{Msg: "There is no interrupted run to resume."}
 }
 
 func removeJournal(j *cli.Session, run string) error {
 	err := resumelog.Remove(j.JournalFile(run))
 	if errors.Is(err, resumelog.ErrBusy) {
-		return &usererr.Error{Msg: fmt.Sprintf("The run %s cannot be removed: it goes on.", run)}
+		return &usererr.Error{Msg: fmt.Sprintf("Cannot delete run %s: it is still in progress.", run)}
 	}
 	return err
 }

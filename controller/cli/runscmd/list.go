@@ -31,7 +31,7 @@ func (o *runsOptions) query(now time.Time) (q record.Query, err error) {
 		q.Until, err = timeGiven("--until", o.Until, now)
 	}
 	if q.Most < 0 {
-		err = usererr.New(usererr.Options, value.Pos{}, "-n takes a number of runs, not %d", q.Most)
+		err = usererr.New(usererr.Options, value.Pos{}, "--max-count must not be negative, got %d", q.Most)
 	}
 	return q, err
 }
@@ -53,7 +53,7 @@ func timeGiven(option, text string, now time.Time) (time.Time, error) {
 	if d, err := time.ParseDuration(text); err == nil && d >= 0 {
 		return now.Add(-d), nil
 	}
-	return time.Time{}, usererr.New(usererr.Options, value.Pos{}, "%s takes a date (2026-01-31), a time (\"2026-01-31 14:00\") or a time ago (36h, 7d), not %q", option, text)
+	return time.Time{}, usererr.New(usererr.Options, value.Pos{}, "%s must be a date (2026-01-31), a time (\"2026-01-31 14:00\") or an age (36h, 7d), not %q", option, text)
 }
 
 // listRecorded lists runs.
@@ -67,7 +67,7 @@ func listRecorded(p *cli.Session, opt *runsOptions) error {
 		q.Most = shownRuns + 1
 	}
 	list, err := records(p).List(q, func(id string, err error) {
-		p.Display.Note("The record of the run %s cannot be read: %s", record.Cell(id), err)
+		p.Display.Note("Cannot read the record of run %s: %s", record.Cell(id), err)
 	})
 	if err != nil {
 		return err
@@ -90,11 +90,11 @@ func listRecorded(p *cli.Session, opt *runsOptions) error {
 	case opt.CSV:
 		return spreadsheet(p, reports)
 	case len(reports) == 0:
-		_, err := fmt.Fprintln(p.Stdout, "There are no runs.")
+		_, err := fmt.Fprintln(p.Stdout, "No runs found.")
 		return err
 	}
 	t := tabwriter.NewWriter(p.Stdout, 0, 8, 2, ' ', 0)
-	_, _ = fmt.Fprintln(t, "RUN\tBEGUN\tSTATE\tTASKS DONE\tPLAYBOOKS\tTOOK\tBY\tWHERE")
+	_, _ = fmt.Fprintln(t, "RUN\tSTARTED\tSTATE\tTASKS DONE\tPLAYBOOKS\tDURATION\tUSER\tDIRECTORY")
 	for _, r := range reports {
 		if r.Error != "" && r.Begun == nil {
 			_, _ = fmt.Fprintf(t, "%s\t\tcannot be read: %s\t\t\t\t\t\n", record.Cell(r.Run), record.Cell(r.Error))
@@ -110,7 +110,7 @@ func listRecorded(p *cli.Session, opt *runsOptions) error {
 	if err := t.Flush(); err != nil || !more {
 		return err
 	}
-	_, err = fmt.Fprintf(p.Stdout, "Older runs: volant runs -n 100, or --since, --host and others (volant runs --help).\n")
+	_, err = fmt.Fprintf(p.Stdout, "To see older runs, use -n 100 or a filter such as --since or --host (see volant runs --help).\n")
 	return err
 }
 

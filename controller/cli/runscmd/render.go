@@ -220,15 +220,15 @@ func ImportInto(j *cli.Session, dir record.Dir, names []string, own func(path st
 	for _, name := range names {
 		id, whole, err := dir.Import(j.Absolute(name), own)
 		if errors.Is(err, record.ErrExists) {
-			err = fmt.Errorf("the run %s is on record already", id)
+			err = fmt.Errorf("run %s already exists", id)
 		}
 		if err != nil {
-			return &usererr.Error{Msg: fmt.Sprintf("%s cannot be imported: %s.", name, strings.TrimSuffix(err.Error(), "."))}
+			return &usererr.Error{Msg: fmt.Sprintf("Cannot import %s: %s.", name, strings.TrimSuffix(err.Error(), "."))}
 		}
 		if !whole {
-			j.Display.Note("%s has no end: the file is cut off, or its run was interrupted or still in progress. Import the complete file to replace it.", name)
+			j.Display.Note("%s is incomplete: the file is truncated, or its run was interrupted or still in progress. Import the complete file to replace it.", name)
 		}
-		j.Display.Print("The run "+id+" is on record.", "")
+		j.Display.Print("Imported run "+id+".", "")
 	}
 	return nil
 }

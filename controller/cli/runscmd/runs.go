@@ -45,22 +45,22 @@ type runReport struct {
 // runsOptions are those of volant runs.
 type runsOptions struct {
 	cli.VerbosityOptions
-	Host     string `placeholder:"HOST" help:"Runs that this host took part in."`
-	Group    string `placeholder:"GROUP" help:"Runs that a host of this group took part in."`
-	Who      string `name:"user" aliases:"who" placeholder:"USER" help:"Runs that this user started."`
-	Playbook string `placeholder:"FILE" help:"Runs of this playbook."`
-	Failed   bool   `help:"Runs in which something failed or was unreachable, or that were interrupted."`
-	Changed  bool   `help:"Runs that changed something."`
-	Since    string `placeholder:"TIME" help:"Runs from then on: 2026-01-31, \"2026-01-31 14:00\" or a time ago, such as 36h or 7d."`
-	Until    string `placeholder:"TIME" help:"Runs up to then."`
-	Most     int    `short:"n" name:"max-count" aliases:"most" placeholder:"N" help:"At most so many runs, the latest. Default: 20 in a table, else all."`
+	Host     string `placeholder:"HOST" help:"List only runs that included this host."`
+	Group    string `placeholder:"GROUP" help:"List only runs that included a host of this group."`
+	Who      string `name:"user" aliases:"who" placeholder:"USER" help:"List only runs started by this user."`
+	Playbook string `placeholder:"FILE" help:"List only runs of this playbook."`
+	Failed   bool   `help:"List only runs that failed, had unreachable hosts or were interrupted."`
+	Changed  bool   `help:"List only runs that made changes."`
+	Since    string `placeholder:"TIME" help:"List only runs since this time: 2026-01-31, \"2026-01-31 14:00\", or an age such as 36h or 7d."`
+	Until    string `placeholder:"TIME" help:"List only runs up to this time."`
+	Most     int    `short:"n" name:"max-count" aliases:"most" placeholder:"N" help:"List at most N runs, newest first. Default: 20 in a table, otherwise all."`
 	JSON     bool   `help:"Print JSON."`
-	CSV      bool   `help:"Print a table for spreadsheets."`
-	Format   string `default:"jsonl" enum:"jsonl,junit,runner,record" help:"With events: jsonl (as the callback volant.jsonl), junit, runner (as ansible-runner), or record (the lines as they are kept)."`
+	CSV      bool   `help:"Print CSV."`
+	Format   string `default:"jsonl" enum:"jsonl,junit,runner,record" help:"Format for events: jsonl (like the volant.jsonl callback), junit, runner (like ansible-runner) or record (the stored format)."`
 
-	Remove []string `sep:"none" placeholder:"RUN" help:"Remove what is kept of a run, as rm does. May be given more than once."`
+	Remove []string `sep:"none" placeholder:"RUN" help:"Delete a run, like rm. Can be repeated."`
 	Action string   `arg:"" optional:"" help:"show, log, follow, diff, host, events, rm, export or import; or a RUN to show."`
-	Names  []string `arg:"" optional:"" sep:"none" help:"Runs by their names or what these begin with, last for the latest; a host; or files."`
+	Names  []string `arg:"" optional:"" sep:"none" help:"Arguments of the action: runs (an ID, a prefix or last), a host or files."`
 }
 
 // runsActions are what volant runs can do besides listing, with the names that each
@@ -84,7 +84,7 @@ var runsActions = map[string]struct {
 // runsMain answers questions about runs on record.
 func runsMain(ctx context.Context, p *cli.Process, args []string) error {
 	var opt runsOptions
-	if err := cli.Parse(p, &opt, "What was run, on which hosts, and what came of it.", args); err != nil {
+	if err := cli.Parse(p, &opt, "List and inspect recorded runs.", args); err != nil {
 		return err
 	}
 	j, err := cli.Configure(p, opt.Verbose)
@@ -105,7 +105,7 @@ func runsMain(ctx context.Context, p *cli.Process, args []string) error {
 		action = runsActions["show"]
 	}
 	if len(opt.Names) < action.least || len(opt.Names) > action.most {
-		return &cli.Exit{Code: run.CodeUsage, Err: fmt.Errorf("volant runs %s: %d names were given; see volant runs --help", opt.Action, len(opt.Names))}
+		return &cli.Exit{Code: run.CodeUsage, Err: fmt.Errorf("volant runs %s: wrong number of arguments (%d); see volant runs --help", opt.Action, len(opt.Names))}
 	}
 	return action.do(ctx, j, &opt)
 }
@@ -182,11 +182,11 @@ func ListRuns(p *cli.Session) error {
 // tableOfRuns lists runs that can be resumed.
 func tableOfRuns(p *cli.Session, reports []*runReport) error {
 	if len(reports) == 0 {
-		_, err := fmt.Fprintln(p.Stdout, "There are no runs.")
+		_, err := fmt.Fprintln(p.Stdout, "No runs found.")
 		return err
 	}
 	t := tabwriter.NewWriter(p.Stdout, 0, 8, 2, ' ', 0)
-	_, _ = fmt.Fprintln(t, "RUN\tBEGUN\tSTATE\tTASKS DONE\tPLAYBOOKS")
+	_, _ = fmt.Fprintln(t, "RUN\tSTARTED\tSTATE\tTASKS DONE\tPLAYBOOKS")
 	for _, r := range reports {
 		if r.Error != "" {
 			_, _ = fmt.Fprintf(t, "%s\t\tcannot be read: %s\t\t\n", r.Run, r.Error)
@@ -209,12 +209,12 @@ func (r *runReport) print(w io.Writer) error {
 		_, _ = fmt.Fprintf(t, "error\t%s\n", r.Error)
 		return t.Flush()
 	}
-	_, _ = fmt.Fprintf(t, "playbooks\t%s\ninventory\t%s\ndirectory\t%s\nbegun\t%s\n", r.what(), strings.Join(r.Inventory, ", "), r.Directory, LocalTime(r.Begun.UnixNano()))
+	_, _ = fmt.Fprintf(t, "playbooks\t%s\ninventory\t%s\ndirectory\t%s\nstarted\t%s\n", r.what(), strings.Join(r.Inventory, ", "), r.Directory, LocalTime(r.Begun.UnixNano()))
 	if r.Ended != nil {
-		_, _ = fmt.Fprintf(t, "ended\t%s, after %s\n", LocalTime(r.Ended.UnixNano()), r.Ended.Sub(*r.Begun).Round(100*time.Millisecond))
+		_, _ = fmt.Fprintf(t, "finished\t%s, after %s\n", LocalTime(r.Ended.UnixNano()), r.Ended.Sub(*r.Begun).Round(100*time.Millisecond))
 	}
 	if r.Resumable {
-		_, _ = fmt.Fprintf(t, "go on with\tvolant playbook --resume %s\n", r.Run)
+		_, _ = fmt.Fprintf(t, "resume with\tvolant playbook --resume %s\n", r.Run)
 	}
 	if err := t.Flush(); err != nil {
 		return err
@@ -226,7 +226,7 @@ func (r *runReport) print(w io.Writer) error {
 		}
 	}
 	if len(r.Failures) > 0 {
-		_, _ = fmt.Fprintln(t, "\nFAILED ON\tTASK\tAT")
+		_, _ = fmt.Fprintln(t, "\nFAILED ON\tTASK\tLOCATION")
 		for _, f := range r.Failures {
 			_, _ = fmt.Fprintf(t, "%s\t%s\t%s\n", f.Host, f.Task, f.Path)
 		}

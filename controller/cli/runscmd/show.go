@@ -22,7 +22,7 @@ import (
 func findRecord(p *cli.Session, name string) (string, error) {
 	id, err := records(p).Find(name)
 	if err != nil {
-		return "", &usererr.Error{Msg: strings.ToUpper(err.Error()[:1]) + err.Error()[1:] + ".", Help: "`volant runs` lists them."}
+		return "", &usererr.Error{Msg: strings.ToUpper(err.Error()[:1]) + err.Error()[1:] + ".", Help: "Use `volant runs` to list the runs."}
 	}
 	return id, nil
 }
@@ -105,18 +105,18 @@ func (r *runReport) printHead(w io.Writer, source *record.Source) error {
 	if source != nil && source.Commit != "" {
 		where += ", commit " + source.Commit[:min(12, len(source.Commit))]
 		if source.Dirty {
-			where += " with changes"
+			where += " with uncommitted changes"
 		}
 	}
-	_, _ = fmt.Fprintf(t, "directory\t%s\nstarted by\t%s on %s\nbegun\t%s\n", record.Cell(where), record.Cell(r.Who), record.Cell(r.Machine), LocalTime(r.Begun.UnixNano()))
+	_, _ = fmt.Fprintf(t, "directory\t%s\nstarted by\t%s on %s\nstarted\t%s\n", record.Cell(where), record.Cell(r.Who), record.Cell(r.Machine), LocalTime(r.Begun.UnixNano()))
 	if r.Ended != nil {
-		_, _ = fmt.Fprintf(t, "ended\t%s, after %s\n", LocalTime(r.Ended.UnixNano()), r.took())
+		_, _ = fmt.Fprintf(t, "finished\t%s, after %s\n", LocalTime(r.Ended.UnixNano()), r.took())
 	}
 	if r.Error != "" {
 		_, _ = fmt.Fprintf(t, "error\t%s\n", record.Printable(r.Error))
 	}
 	if r.Resumable {
-		_, _ = fmt.Fprintf(t, "go on with\tvolant playbook --resume %s\n", r.Run)
+		_, _ = fmt.Fprintf(t, "resume with\tvolant playbook --resume %s\n", r.Run)
 	}
 	return t.Flush()
 }
@@ -153,7 +153,7 @@ func printReport(w io.Writer, r *record.Report, report *runReport) error {
 		fmt.Fprintf(b, "\n%s\n", record.Cell(text))
 	}
 	if r.Cut {
-		b.WriteString("\nThis run is too long for a report: what follows is of its beginning. volant runs text has all of it.\n")
+		b.WriteString("\nThis summary covers only the first part of the run, which is too large. Use volant runs log for the full output.\n")
 	}
 	findings("FAILED", r.Wrong)
 	findings("CHANGED", r.Changed)
@@ -176,7 +176,7 @@ func printReport(w io.Writer, r *record.Report, report *runReport) error {
 	}
 	if s := r.Spent; s != (record.Spent{}) {
 		ms := func(n int64) string { return duration(time.Duration(n) * time.Millisecond) }
-		fmt.Fprintf(b, "\nTIME OF ALL HOSTS TOGETHER\n  modules %s, templates %s, logins %s, network %s, waiting for other hosts %s\n",
+		fmt.Fprintf(b, "\nTOTAL TIME ACROSS HOSTS\n  modules %s, templates %s, logins %s, network %s, waiting for other hosts %s\n",
 			ms(s.Host), ms(s.Render), ms(s.Connect), ms(s.Wire), ms(s.Wait))
 	}
 	_, err := io.WriteString(w, b.String())
@@ -210,7 +210,7 @@ func diffRuns(_ context.Context, j *cli.Session, opt *runsOptions) error {
 		return enc.Encode(orEmpty(list))
 	}
 	if len(list) == 0 {
-		_, err := fmt.Fprintln(j.Stdout, "Every task ended alike on every host.")
+		_, err := fmt.Fprintln(j.Stdout, "All tasks had the same result on every host.")
 		return err
 	}
 	t := tabwriter.NewWriter(j.Stdout, 0, 8, 2, ' ', 0)
@@ -229,7 +229,7 @@ func hostRuns(_ context.Context, j *cli.Session, opt *runsOptions) error {
 	}
 	q.Host = opt.Names[0]
 	list, err := records(j).List(q, func(id string, err error) {
-		j.Display.Note("The record of the run %s cannot be read: %s", record.Cell(id), err)
+		j.Display.Note("Cannot read the record of run %s: %s", record.Cell(id), err)
 	})
 	if err != nil {
 		return err
@@ -268,7 +268,7 @@ func hostRuns(_ context.Context, j *cli.Session, opt *runsOptions) error {
 		return enc.Encode(out)
 	}
 	if len(out) == 0 {
-		_, err := fmt.Fprintf(j.Stdout, "No run on record reached %s.\n", q.Host)
+		_, err := fmt.Fprintf(j.Stdout, "No recorded run included %s.\n", q.Host)
 		return err
 	}
 	t := tabwriter.NewWriter(j.Stdout, 0, 8, 2, ' ', 0)
@@ -285,7 +285,7 @@ func removeRuns(_ context.Context, j *cli.Session, opt *runsOptions) error {
 		id, missing := findRecord(j, name)
 		if missing == nil {
 			if err := records(j).Remove(id); err != nil && !errors.Is(err, fs.ErrNotExist) {
-				return &usererr.Error{Msg: fmt.Sprintf("The run %s cannot be removed: %s.", id, err)}
+				return &usererr.Error{Msg: fmt.Sprintf("Cannot delete run %s: %s.", id, err)}
 			}
 			name = id
 		}

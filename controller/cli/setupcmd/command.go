@@ -10,23 +10,24 @@ import (
 var Command = &cli.Command{
 	Run: setupMain,
 	Page: manual.Page{
-		Summary: "install ansible-core for Volant alone",
+		Summary: "install a private copy of ansible-core",
 		Text: []string{
-			"Makes a Python virtual environment and installs there, with pip, the ansible-core whose modules Volant uses for what it does not do natively. Without one, runs begin with a warning, or on a terminal with the offer to install it; what only a Python module does is refused or fails. Not needed where ansible-core is installed: VOLANT_ANSIBLE_CORE, ansible_core in the section [volant] of ansible.cfg, the ansible on PATH and python3's packages are looked at before.",
+			"Creates a Python virtual environment and installs ansible-core in it with pip. Volant uses ansible-core's modules for everything that it does not implement natively. Without ansible-core, tasks that need a Python module are refused or fail, and each run prints a warning or, on a terminal, offers to install it.",
+			"You do not need this command if ansible-core is already installed. Volant first checks VOLANT_ANSIBLE_CORE, ansible_core in the [volant] section of ansible.cfg, the ansible on PATH and the packages of python3.",
 			"It installs the newest patch release of 2.19, or of the series that --core names. 2.19 needs Python 3.11 or newer, 2.20 and 2.21 need 3.12, and 2.22 needs 3.13. A suitable Python is searched for on PATH and in pyenv. An existing environment is replaced only after the new one is complete. Its collections are copied, and Python packages that were added to it are installed again.",
-			"For machines without internet, --bundle writes one archive with volant, the wheels of ansible-core for each Python that it supports and the collections that a requirements file names. Unpacked there, --wheels installs all of it, in the archive's version, and fetches nothing. The machines need the same architecture.",
+			"For offline machines, --bundle creates an archive that contains volant, the ansible-core wheels for each supported Python version, and the collections in a requirements file. Unpack it on a machine with the same architecture and use --wheels, which installs the archived versions without network access.",
 		},
 		Environment: cli.ConfigEnvironment,
 		Files: []manual.Item{
-			{Term: "~/.local/share/volant/ansible-core/", Text: "The environment of one user. XDG_DATA_HOME moves it."},
-			{Term: "/var/lib/volant/ansible-core/", Text: "The environment root makes, for every user."},
+			{Term: "~/.local/share/volant/ansible-core/", Text: "A user's environment. Set XDG_DATA_HOME to change the location."},
+			{Term: "/var/lib/volant/ansible-core/", Text: "The environment that root installs for all users."},
 		},
 		Exit: cli.PlainExit[:3],
 		Examples: []manual.Item{
-			{Term: "volant setup", Text: "from the package index that pip uses"},
+			{Term: "volant setup", Text: "install from pip's package index"},
 			{Term: "volant setup --core latest", Text: "switch to the newest version that Volant supports"},
-			{Term: "volant setup --bundle site.tar.gz -r requirements.yml", Text: "pack all that a machine without internet needs"},
-			{Term: "volant setup --wheels site", Text: "install there, from the unpacked archive"},
+			{Term: "volant setup --bundle site.tar.gz -r requirements.yml", Text: "create an archive for offline installation"},
+			{Term: "volant setup --wheels site", Text: "install from the unpacked archive"},
 		},
 	},
 }
@@ -35,11 +36,11 @@ var Command = &cli.Command{
 var ShimsCommand = &cli.Command{
 	Run: shimsMain,
 	Page: manual.Page{
-		Summary: "write links named as ansible-core's commands",
+		Summary: "create links with the names of ansible-core's commands",
 		Text: []string{
-			"Writes links named as ansible-core's commands into a directory. They run Volant, but for ansible-galaxy and ansible-test, which start those of the ansible-core that Volant found. Whoever has it first on PATH runs Volant by the old names. Links are replaced; a file that is no link is left alone and ends the command.",
+			"Creates symbolic links with the names of ansible-core's commands in a directory. Put the directory first on PATH to run Volant under those names. ansible-galaxy and ansible-test run the programs of the installed ansible-core instead. Existing links are replaced. If any other file has one of the names, the command fails and leaves that file unchanged.",
 		},
 		Exit:     cli.PlainExit[:3],
-		Examples: []manual.Item{{Term: "volant shims ~/volant-bin && PATH=~/volant-bin:$PATH ansible-playbook site.yml", Text: "use them"}},
+		Examples: []manual.Item{{Term: "volant shims ~/volant-bin && PATH=~/volant-bin:$PATH ansible-playbook site.yml", Text: "create the links and run a playbook through them"}},
 	},
 }

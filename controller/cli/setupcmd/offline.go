@@ -18,7 +18,7 @@ func installOffline(ctx context.Context, p *cli.Session, s *union.Setup, dir str
 	if err != nil {
 		return err
 	}
-	_, _ = fmt.Fprintf(p.Stdout, "ansible-core %s is in %s, with %d collections\n", core.Version, core.Path, len(collections))
+	_, _ = fmt.Fprintf(p.Stdout, "ansible-core %s is installed in %s, with %d collections\n", core.Version, core.Path, len(collections))
 	advise(p, core)
 	return nil
 }
@@ -49,7 +49,7 @@ func bundle(ctx context.Context, p *cli.Session, s *union.Setup, file, requireme
 	if err != nil {
 		return err
 	}
-	_, _ = fmt.Fprintf(p.Stdout, "%s has volant, ansible-core %s and %d collections. On a machine without internet, with Python %s:\n"+
+	_, _ = fmt.Fprintf(p.Stdout, "%s contains volant, ansible-core %s and %d collections. To install on an offline machine with Python %s:\n"+
 		"  tar -xzf %s && sudo install %s/volant /usr/local/bin/ && volant setup --wheels %s\n",
 		file, b.Version, len(collections), pythonRange(compat.Of(b.Version)), filepath.Base(file), name, name)
 	return nil

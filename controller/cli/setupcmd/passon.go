@@ -26,12 +26,12 @@ func PassOn(p *cli.Process, args []string) error {
 		return err
 	}
 	if u == nil {
-		return fmt.Errorf("%s is ansible-core's, of which there is none here: `volant setup` installs it", p.Name)
+		return fmt.Errorf("%s requires ansible-core, which is not installed; run `volant setup` to install it", p.Name)
 	}
 	command, environ := u.Core().Command(p.Name, args...)
 	program, err := exec.LookPath(command[0])
 	if err == nil {
 		err = unix.Exec(program, command, append(os.Environ(), environ...)) // returns only if it fails
 	}
-	return errors.Join(fmt.Errorf("%s of the ansible-core in %s does not start", p.Name, u.Core().Path), err)
+	return errors.Join(fmt.Errorf("cannot start %s from the ansible-core in %s", p.Name, u.Core().Path), err)
 }

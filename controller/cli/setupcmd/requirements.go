@@ -19,14 +19,14 @@ import (
 // ansible-core.
 func installRequirements(ctx context.Context, p *cli.Session, file, into, installed string) error {
 	if file == "" {
-		return &cli.Exit{Code: run.CodeUsage, Err: errors.New("--into goes with --requirements")}
+		return &cli.Exit{Code: run.CodeUsage, Err: errors.New("--into requires --requirements")}
 	}
 	u, err := p.Modules(nil)
 	if err != nil {
 		return err
 	}
 	if u == nil {
-		return errors.New("there is no ansible-core, whose ansible-galaxy would install this; `volant setup` installs one")
+		return errors.New("installing requirements needs ansible-galaxy, but ansible-core is not installed; run `volant setup` to install it")
 	}
 	into = p.Absolute(into)
 	command, environ := u.Core().Command("ansible-galaxy", "install", "--role-file", p.Absolute(file))
@@ -42,7 +42,7 @@ func installRequirements(ctx context.Context, p *cli.Session, file, into, instal
 	cmd := exec.CommandContext(ctx, command[0], command[1:]...)
 	cmd.Dir, cmd.Env, cmd.Stdout, cmd.Stderr = p.Dir, environ, p.Stdout, p.Stderr
 	if err := cmd.Run(); err != nil {
-		return fmt.Errorf("what %s names cannot be installed: %w", file, err)
+		return fmt.Errorf("cannot install the requirements in %s: %w", file, err)
 	}
 	// Many files name ansible, too. The one that Volant follows is the one it found.
 	return os.RemoveAll(filepath.Join(packages, "ansible"))

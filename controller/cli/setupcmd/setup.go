@@ -21,25 +21,25 @@ import (
 func setupMain(ctx context.Context, p *cli.Process, args []string) error {
 	var opt struct {
 		Core         string `placeholder:"VERSION" help:"The version of ansible-core: a series such as 2.22, a release, or latest for the newest that Volant supports. Default: 2.19."`
-		Python       string `help:"Python to make the environment with. Default: python3, or another that this ansible-core supports."`
-		Wheels       string `placeholder:"DIR" help:"Install from the files of this directory, without internet: wheels, and collections as Galaxy has them."`
-		Bundle       string `placeholder:"FILE" help:"Write an archive (.tar.gz) for machines without internet: volant, ansible-core, and collections."`
-		Into         string `placeholder:"DIR" help:"Install what --requirements names into this directory: roles, collections, or Python packages."`
-		Installed    string `placeholder:"PATH" help:"With --into: directories, separated by colons, whose collections are not installed again."`
-		Requirements string `short:"r" placeholder:"FILE" help:"With --bundle and --into: the requirements.yml, or with --into the requirements.txt."`
+		Python       string `help:"Python interpreter for the environment. Default: python3, or another one that this ansible-core supports."`
+		Wheels       string `placeholder:"DIR" help:"Install offline from the wheels and collection archives in this directory."`
+		Bundle       string `placeholder:"FILE" help:"Create an archive (.tar.gz) of volant, ansible-core and collections for offline installation."`
+		Into         string `placeholder:"DIR" help:"Install the roles, collections or Python packages of --requirements into this directory."`
+		Installed    string `placeholder:"PATH" help:"With --into: skip collections that are already in these colon-separated directories."`
+		Requirements string `short:"r" placeholder:"FILE" help:"Requirements file for --bundle or --into: a requirements.yml, or for --into also a requirements.txt."`
 	}
-	if err := cli.Parse(p, &opt, "Install ansible-core for Volant alone, where it finds it by itself.", args); err != nil {
+	if err := cli.Parse(p, &opt, "Install a private copy of ansible-core.", args); err != nil {
 		return err
 	}
 	switch {
 	case opt.Requirements != "" && opt.Bundle == "" && opt.Into == "":
-		return &cli.Exit{Code: run.CodeUsage, Err: errors.New("--requirements goes with --bundle or --into")}
+		return &cli.Exit{Code: run.CodeUsage, Err: errors.New("--requirements requires --bundle or --into")}
 	case opt.Installed != "" && opt.Into == "":
-		return &cli.Exit{Code: run.CodeUsage, Err: errors.New("--installed goes with --into")}
+		return &cli.Exit{Code: run.CodeUsage, Err: errors.New("--installed requires --into")}
 	case opt.Core != "" && opt.Into != "":
-		return &cli.Exit{Code: run.CodeUsage, Err: errors.New("--core and --into do not go together")}
+		return &cli.Exit{Code: run.CodeUsage, Err: errors.New("--core and --into cannot be used together")}
 	case opt.Wheels != "" && opt.Bundle != "":
-		return &cli.Exit{Code: run.CodeUsage, Err: errors.New("--wheels and --bundle do not go together")}
+		return &cli.Exit{Code: run.CodeUsage, Err: errors.New("--wheels and --bundle cannot be used together")}
 	}
 	version, err := coreVersion(opt.Core)
 	if err != nil {
@@ -106,7 +106,7 @@ func installCore(ctx context.Context, p *cli.Session, s *union.Setup) error {
 	if err != nil {
 		return err
 	}
-	_, _ = fmt.Fprintf(p.Stdout, "ansible-core %s is in %s\n", core.Version, core.Path)
+	_, _ = fmt.Fprintf(p.Stdout, "ansible-core %s is installed in %s\n", core.Version, core.Path)
 	advise(p, core)
 	return nil
 }
@@ -137,12 +137,12 @@ func FindModules(ctx context.Context, p *cli.Session, runs bool, modulePath []st
 	if err != nil || u != nil || !runs {
 		return u, err
 	}
-	const missing = "There is no ansible-core on this machine: only modules that are native to Volant can run."
+	const missing = "ansible-core is not installed, so only Volant's native modules can run."
 	if p.Prompt == nil || !p.Color { // nobody would see the question
-		p.Display.Note("%s `volant setup` installs ansible-core %s for Volant alone.", missing, compat.Behavior{})
+		p.Display.Note("%s Run `volant setup` to install a private copy of ansible-core %s.", missing, compat.Behavior{})
 		return nil, nil
 	}
-	question := fmt.Sprintf("%s\nInstall ansible-core %s for Volant alone, as `volant setup` does? [Y/n]: ", missing, compat.Behavior{})
+	question := fmt.Sprintf("%s\nRun `volant setup` now to install a private copy of ansible-core %s? [Y/n]: ", missing, compat.Behavior{})
 	within, stop := context.WithTimeout(ctx, offered)
 	defer stop()
 	answer, err := p.Prompt.Ask(within, question, true, 0)

@@ -15,14 +15,14 @@ import (
 // that whoever calls those runs Volant. Those that Volant leaves to ansible-core start its own.
 func shimsMain(_ context.Context, p *cli.Process, args []string) error {
 	var opt struct {
-		Dir string `arg:"" help:"Directory to write the links into; it is made when missing."`
+		Dir string `arg:"" help:"Directory for the links. It is created if necessary."`
 	}
-	if err := cli.Parse(p, &opt, "Write links named as ansible-core's commands that run Volant.", args); err != nil {
+	if err := cli.Parse(p, &opt, "Create links to Volant with the names of ansible-core's commands.", args); err != nil {
 		return err
 	}
 	self, err := os.Executable()
 	if err != nil {
-		return fmt.Errorf("finding this program: %w", err)
+		return fmt.Errorf("locating the executable: %w", err)
 	}
 	if err := os.MkdirAll(opt.Dir, 0o755); err != nil {
 		return err
@@ -33,7 +33,7 @@ func shimsMain(_ context.Context, p *cli.Process, args []string) error {
 		path := filepath.Join(opt.Dir, name)
 		if st, err := os.Lstat(path); err == nil {
 			if st.Mode()&os.ModeSymlink == 0 {
-				return fmt.Errorf("%s is in the way: it is no link", path)
+				return fmt.Errorf("%s already exists and is not a symbolic link; remove it or choose another directory", path)
 			}
 			if err := os.Remove(path); err != nil {
 				return err

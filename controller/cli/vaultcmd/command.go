@@ -11,21 +11,21 @@ import (
 var Command = &cli.Command{
 	Run: vaultMain,
 	Page: manual.Page{
-		Summary: "encrypt and decrypt, as ansible-vault does",
+		Summary: "encrypt and decrypt files and strings, like ansible-vault",
 		Text: []string{
-			"Works on files and strings in the format $ANSIBLE_VAULT;1.1 and 1.2 (AES256). Passwords come from --vault-password-file, --vault-id LABEL@FILE (a file that can be executed is run), the configuration, or a question.",
-			"What stands in an option is seen by whoever may list processes: leave strings to standard input or --prompt.",
+			"Encrypts and decrypts files and strings in the formats $ANSIBLE_VAULT;1.1 and 1.2 (AES256). Passwords come from --vault-password-file, --vault-id LABEL@FILE, the configuration or a prompt. An executable password file is run.",
+			"Other users can see command-line arguments in the process list. Pass secret strings on standard input or with --prompt.",
 		},
 		Environment: append([]manual.Item{
-			{Term: "EDITOR", Text: "The editor of create and edit, unless the setting EDITOR of the configuration says otherwise. Default: vi."},
+			{Term: "EDITOR", Text: "Editor for create and edit, unless the configuration sets EDITOR. Default: vi."},
 			{Term: "ANSIBLE_VAULT_PASSWORD_FILE", Text: "A password file."},
-			{Term: "ANSIBLE_VAULT_IDENTITY_LIST", Text: "Vault identities, as several --vault-id."},
+			{Term: "ANSIBLE_VAULT_IDENTITY_LIST", Text: "A list of vault identities, like repeated --vault-id options."},
 		}, cli.ConfigEnvironment...),
 		Files: cli.ConfigFiles, Exit: cli.PlainExit,
 		Examples: []manual.Item{
-			{Term: "volant vault encrypt --vault-id prod@~/.vault-prod group_vars/prod/secrets.yml", Text: "encrypt a file where it is"},
-			{Term: "volant vault encrypt_string --vault-password-file ~/.vault --stdin-name db_password", Text: "a value to paste into a variables file"},
-			{Term: "volant vault view secrets.yml", Text: "read it"},
+			{Term: "volant vault encrypt --vault-id prod@~/.vault-prod group_vars/prod/secrets.yml", Text: "encrypt a file in place"},
+			{Term: "volant vault encrypt_string --vault-password-file ~/.vault --stdin-name db_password", Text: "encrypt a value for a variables file"},
+			{Term: "volant vault view secrets.yml", Text: "show an encrypted file"},
 			{Term: "volant vault rekey --new-vault-password-file ~/.vault-new secrets.yml", Text: "change the password"},
 		},
 		See: []string{"volant playbook"},

@@ -89,11 +89,11 @@ func (r *vaultRun) put(data []byte, path string, opt atomicfile.Options) error {
 func (r *vaultRun) withEditor(ctx context.Context, name string, text []byte) (edited []byte, err error) {
 	base := r.c.String("DEFAULT_LOCAL_TMP")
 	if err := os.MkdirAll(base, 0o700); err != nil {
-		return nil, fmt.Errorf("making a place to edit in: %w", err)
+		return nil, fmt.Errorf("creating a temporary directory for editing: %w", err)
 	}
 	dir, err := os.MkdirTemp(base, fmt.Sprintf("ansible-local-%d", os.Getpid()))
 	if err != nil {
-		return nil, fmt.Errorf("making a place to edit in: %w", err)
+		return nil, fmt.Errorf("creating a temporary directory for editing: %w", err)
 	}
 	defer os.RemoveAll(dir) //nolint:errcheck // the file in it is shredded first
 	n, err := rand.Int(rand.Reader, big.NewInt(1<<40))

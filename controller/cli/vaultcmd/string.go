@@ -113,5 +113,5 @@ func unasked(err error) error {
 	if errors.Is(err, io.EOF) {
 		return run.ErrNoLine
 	}
-	return fmt.Errorf("asking for the string: %w", err)
+	return fmt.Errorf("prompting for the string: %w", err)
 }

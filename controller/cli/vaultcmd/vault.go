@@ -24,10 +24,10 @@ type (
 		Args []string `arg:"" optional:"" help:"Files, or - for standard input."`
 	}
 	vaultOutput struct {
-		Output string `help:"Where to write; - is standard output."`
+		Output string `help:"Output file, or - for standard output."`
 	}
 	vaultEncryptID struct {
-		EncryptVaultID string `name:"encrypt-vault-id" help:"The vault id to encrypt with, where there are several."`
+		EncryptVaultID string `name:"encrypt-vault-id" help:"Vault ID to encrypt with, if there are several."`
 	}
 )
 
@@ -36,7 +36,7 @@ type vaultArgs struct {
 	Create struct {
 		vaultCommon
 		vaultEncryptID
-		SkipTTYCheck bool `name:"skip-tty-check" help:"Open the editor without a terminal, too."`
+		SkipTTYCheck bool `name:"skip-tty-check" help:"Open the editor even without a terminal."`
 	} `cmd:"" help:"Create an encrypted file with an editor."`
 	Decrypt struct {
 		vaultCommon
@@ -58,9 +58,9 @@ type vaultArgs struct {
 		vaultCommon
 		vaultOutput
 		vaultEncryptID
-		Prompt    bool     `short:"p" help:"Ask for the string."`
-		ShowInput bool     `help:"Show what is typed when asked for the string."`
-		Name      []string `short:"n" sep:"none" help:"Variable name for the string. May be given more than once."`
+		Prompt    bool     `short:"p" help:"Prompt for the string."`
+		ShowInput bool     `help:"Echo the input when prompting for the string."`
+		Name      []string `short:"n" sep:"none" help:"Variable name for the string. Can be repeated."`
 		StdinName string   `help:"Variable name for standard input."`
 	} `cmd:"" name:"encrypt_string" help:"Encrypt strings."`
 	Rekey struct {

@@ -60,12 +60,12 @@ func (s *Shared) Markdown(w io.Writer) {
 	for _, table := range []struct {
 		title, kind string
 		items       []sharedItem
-	}{{"Exit codes", "exit code", s.exit}, {"Variables of the environment", "variable", s.environment}, {"Files", "file", s.files}} {
+	}{{"Exit codes", "exit code", s.exit}, {"Environment variables", "variable", s.environment}, {"Files", "file", s.files}} {
 		fmt.Fprintf(w, "### %s\n\n| %s | | commands |\n| --- | --- | --- |\n", table.title, table.kind)
 		for _, it := range table.items {
 			of := strings.TrimPrefix(strings.Join(it.of, ", "), ", ")
 			if len(it.of) > many {
-				of = "most"
+				of = "most commands"
 			}
 			fmt.Fprintf(w, "| `%s` | %s | %s |\n", it.Term, escapeCell(it.Text), of)
 		}
