@@ -45,7 +45,7 @@ func TestParse(t *testing.T) {
 		"file /etc older than tomorrow": "invalid age",
 		"nginx contains 'x":             "unclosed quote",
 		"--root=/tmp":                   "not a valid package name",
-		"openssl is missing now":        "expected `and`, or the end",
+		"openssl is missing now":        "expected `and` or the end",
 	} {
 		if _, err := Parse(text); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%q: %v, want %q", text, err, want)
