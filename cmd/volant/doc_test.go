@@ -34,7 +34,7 @@ func runDoc(t *testing.T, env map[string]string, args ...string) (string, int) {
 // TestDocSaysWhyThereIsNoCore: an ansible-core that is named and is none is not
 // the same as none at all.
 func TestDocSaysWhyThereIsNoCore(t *testing.T) {
-	if got, code := runDoc(t, map[string]string{"VOLANT_ANSIBLE_CORE": "/nosuch"}, "copy"); code != run.CodeError || !strings.Contains(got, "VOLANT_ANSIBLE_CORE names /nosuch") {
+	if got, code := runDoc(t, map[string]string{"VOLANT_ANSIBLE_CORE": "/nosuch"}, "copy"); code != run.CodeError || !strings.Contains(got, "VOLANT_ANSIBLE_CORE is set to /nosuch") {
 		t.Errorf("%d %q", code, got)
 	}
 }

@@ -64,7 +64,7 @@ func TestNamedBeforeConnecting(t *testing.T) {
 				if note := "The strategy 'mild' runs as 'free', from which it derives"; strings.HasPrefix(tt.name, "a strategy") && strings.Count(said, note) != 1 {
 					t.Errorf("%s does not say once what the strategy runs as: %s", command, said)
 				}
-				if note := "The strategy 'mitogen_free' means 'free' here"; tt.name == "Mitogen" && strings.Count(said, note) != 1 {
+				if note := "The strategy 'mitogen_free' runs as 'free'"; tt.name == "Mitogen" && strings.Count(said, note) != 1 {
 					t.Errorf("%s does not say once what the strategy means: %s", command, said)
 				}
 			}

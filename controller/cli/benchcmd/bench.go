@@ -290,8 +290,8 @@ func printBench(w io.Writer, results []benchResult) error {
 
 func benchMetrics(p *cli.Process, opt *benchOptions, results []benchResult) error {
 	reg := prometheus.NewRegistry()
-	seconds := prometheus.NewGaugeVec(prometheus.GaugeOpts{Name: "volant_bench_median_seconds", Help: "Median wall time of each configuration that volant bench compares."}, []string{"contender"})
-	ratio := prometheus.NewGaugeVec(prometheus.GaugeOpts{Name: "volant_bench_ratio", Help: "Median wall time of each configuration divided by that of Volant."}, []string{"contender"})
+	seconds := prometheus.NewGaugeVec(prometheus.GaugeOpts{Name: "volant_bench_median_seconds", Help: "Median wall time of a contender of volant bench."}, []string{"contender"})
+	ratio := prometheus.NewGaugeVec(prometheus.GaugeOpts{Name: "volant_bench_ratio", Help: "Median of a contender over volant's."}, []string{"contender"})
 	reg.MustRegister(seconds, ratio)
 	for _, r := range results {
 		seconds.WithLabelValues(r.Name).Set(r.Median)
