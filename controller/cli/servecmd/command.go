@@ -36,6 +36,7 @@ var Command = &cli.Command{
 		},
 		See: []string{"volant runs"},
 	},
+	Common: map[string][]string{"": {"--dir", "--listen", "--certificate", "--key", "--plain-http"}},
 }
 
 // ScanCommand is volant scan, which the server calls.
