@@ -98,7 +98,9 @@ func (j *Journal) Name() string {
 }
 
 // kept reports whether the run is written down, or will be.
-func (j *Journal) kept(p *Project) bool { return j.w != nil || p.Config.Int("VOLANT_KEEP_JOURNALS") > 0 }
+func (j *Journal) kept(p *Project) bool {
+	return j.w != nil || p.Config.Int("VOLANT_KEEP_JOURNALS") > 0
+}
 
 // seen notes a file that the run read.
 func (j *Journal) seen(path string, data []byte) {
