@@ -54,7 +54,7 @@ func TestReload(t *testing.T) {
 
 	write("{}\n")
 	reload <- syscall.SIGHUP
-	shows("/jobs", "runs no jobs")
+	shows("/jobs", "There are no jobs yet")
 	shows("/metrics", "volant_server_config_last_reload_successful 1")
 	shows("/metrics", "volant_server_config_restart_required 0")
 }

@@ -95,8 +95,8 @@ func TestTeamRights(t *testing.T) {
 	want("ana", "GET /access", "", 200, "<option selected>viewer")
 	want("ana", "GET /access/teams", "", 200, "shop/staging: view, run")
 	want("dev", "GET /account", "", 200, "Teams: devs", "staging", "!vault")
-	want("lead", "GET /jobs/shop/production", "", 200, "!<h2>Run it")
-	want("otto", "GET /jobs/shop/production", "", 200, "<h2>Run it", "approve: lead.")
+	want("lead", "GET /jobs/shop/production", "", 200, `!id="launch"`)
+	want("otto", "GET /jobs/shop/production", "", 200, `id="launch"`, "approve the run: lead.")
 	want("ana", "POST /pause", "hold=yes&reason=test", 200)
 
 	const production, command = "POST /api/v1/jobs/shop/production/runs", `{"command": {"pattern": "all", "module": "ping"}}`

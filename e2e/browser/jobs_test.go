@@ -91,8 +91,8 @@ func TestApproved(t *testing.T) {
 	s.says("before anything runs")
 	s.do(chromedp.Click("input[name=on]"))
 	s.click("Rerun on selected hosts")
-	s.says("No check has looked at these hosts")
-	s.click("Show what would change")
+	s.says("Choose Preview to run one")
+	s.click("Preview")
 	s.says("Apply changes") // as soon as the check has ended
 	s.click("Apply changes")
 	s.says("the check of")

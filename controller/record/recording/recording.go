@@ -14,10 +14,8 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strconv"
-	"strings"
 	"time"
 
 	"volant/controller/config"
@@ -212,46 +210,6 @@ func (c *Recording) configure(p *run.Project) {
 	}
 }
 
-// source notes the commit of the project, where it is in a git repository. ref names it if no
-// branch is checked out.
-func (c *Recording) source(dir, ref string) {
-	root := dir
-	for ; ; root = filepath.Dir(root) {
-		if _, err := os.Stat(filepath.Join(root, ".git")); err == nil {
-			break
-		}
-		if root == filepath.Dir(root) {
-			return
-		}
-	}
-	if ref != "" {
-		c.content.checkout = root
-	}
-	ctx, cancel := context.WithCancel(context.Background())
-	c.git, c.gitDone = cancel, make(chan struct{})
-	go func() { // ends with git, which end ends
-		defer close(c.gitDone)
-		cmd := exec.CommandContext(ctx, "git", "-c", "core.fsmonitor=false", "-C", dir, "status", "--porcelain=v2", "--branch", "--untracked-files=no", "--ignore-submodules")
-		cmd.Env = append(os.Environ(), "GIT_OPTIONAL_LOCKS=0")
-		out, err := cmd.Output()
-		if err != nil {
-			return
-		}
-		s := record.Source{Branch: ref}
-		for line := range strings.Lines(string(out)) {
-			line = strings.TrimSpace(line)
-			if oid, ok := strings.CutPrefix(line, "# branch.oid "); ok {
-				s.Commit = oid
-			} else if name, ok := strings.CutPrefix(line, "# branch.head "); ok && name != "(detached)" {
-				s.Branch = name
-			} else if !strings.HasPrefix(line, "#") {
-				s.Dirty = true
-			}
-		}
-		c.r.Line(&s)
-	}()
-}
-
 // Hosts notes what is to be run where, once both are known, and which callback shows it.
 // u is nil without ansible-core.
 func (c *Recording) Hosts(j *run.Project, u *union.Union, r *run.Request, callback string) {
@@ -369,7 +327,6 @@ func (c *Recording) End(env run.Surroundings, code int, err error) string {
 		case <-time.After(gitWithin):
 		}
 		c.git()
-		<-c.gitDone
 	}
 	if c.early != nil && err != nil { // warnings have the cause of an inventory error
 		for _, m := range c.early() {

@@ -15,19 +15,18 @@ import (
 
 // runsInput says which runs are wanted.
 type runsInput struct {
-	Job    string         `query:"job" doc:"Filter by job"`
-	Host   string         `query:"host" doc:"Filter by host"`
-	Group  string         `query:"group" doc:"Filter by inventory group"`
-	User   string         `query:"who" doc:"Filter by the user who started the run"`
-	State  string         `query:"state" doc:"Filter by outcome; bad selects all unsuccessful runs, and changed selects runs with changes"`
-	Commit string         `query:"commit" pattern:"^[0-9a-f]*$" doc:"Filter by commit or commit prefix"`
-	Text   string         `query:"text" doc:"Filter by text in the title"`
-	Check  string         `query:"check" enum:"yes,no" doc:"Filter by check mode"`
-	Since  time.Time      `query:"since" doc:"Only runs started at or after this time"`
-	Until  time.Time      `query:"until" doc:"Only runs started before this time"`
-	Before string         `query:"before" doc:"Only runs older than this one, for paging"`
-	Limit  int            `query:"most" minimum:"1" maximum:"1000" default:"100" doc:"The maximum number of runs"`
-	States []record.State // only in /api/v2
+	Job    string    `query:"job" doc:"Filter by job"`
+	Host   string    `query:"host" doc:"Filter by host"`
+	Group  string    `query:"group" doc:"Filter by inventory group"`
+	User   string    `query:"who" doc:"Filter by the user who started the run"`
+	State  string    `query:"state" doc:"Filter by outcome; bad selects all unsuccessful runs, and changed selects runs with changes"`
+	Commit string    `query:"commit" pattern:"^[0-9a-f]*$" doc:"Filter by commit or commit prefix"`
+	Text   string    `query:"text" doc:"Filter by text in the title"`
+	Check  string    `query:"check" enum:"yes,no" doc:"Filter by check mode"`
+	Since  time.Time `query:"since" doc:"Only runs started at or after this time"`
+	Until  time.Time `query:"until" doc:"Only runs started before this time"`
+	Before string    `query:"before" doc:"Only runs older than this one, for paging"`
+	Limit  int       `query:"most" minimum:"1" maximum:"1000" default:"100" doc:"The maximum number of runs"`
 }
 
 // RunInput names a run.
@@ -87,7 +86,10 @@ type runReport struct {
 func (a *API) runs() {
 	huma.Register(a.huma, operation("list-runs", "/runs", "List runs, newest first"),
 		func(ctx context.Context, in *runsInput) (*answer[[]*model.Run], error) {
-			list, err := a.History.Index.Runs(ctx, model.RunQuery(*in))
+			list, err := a.History.Index.Runs(ctx, model.RunQuery{
+				Job: in.Job, Host: in.Host, Group: in.Group, User: in.User, State: in.State, Commit: in.Commit, Text: in.Text, Check: in.Check,
+				Since: in.Since, Until: in.Until, Before: in.Before, Limit: in.Limit,
+			})
 			if err != nil {
 				return nil, a.failed(err)
 			}

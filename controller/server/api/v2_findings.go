@@ -102,10 +102,10 @@ func (v *v2) findings() {
 	respond(v, op("GET /findings", "list-findings", "List findings, the most severe first"), func(ctx context.Context, in *struct {
 		Paging
 		InGroup
-		Status   HostStatus `query:"status"`
-		Job      string     `query:"job" doc:"PROJECT/JOB"`
-		Host     string     `query:"host"`
-		Silenced bool       `query:"silenced" doc:"List the silenced findings instead of the open ones"`
+		Status HostStatus `query:"status"`
+		OfJob
+		Host     string `query:"host"`
+		Silenced bool   `query:"silenced" doc:"List the silenced findings instead of the open ones"`
 	},
 	) (Page[Finding], error) {
 		fleet, err := v.History.Fleet(ctx, in.Group)
@@ -117,7 +117,7 @@ func (v *v2) findings() {
 			list = fleet.Silenced
 		}
 		return pageByKey(in.Paging, slices.DeleteFunc(each(list, v.findingOf), func(f Finding) bool {
-			return differs(in.Status, f.Status) || differs(in.Job, f.Job) || in.Host != "" && !slices.Contains(f.Hosts, in.Host)
+			return differs(in.Status, f.Status) || !in.has(f.Job) || in.Host != "" && !slices.Contains(f.Hosts, in.Host)
 		}), findingKey)
 	})
 	respond(v, op("GET /findings/{id}", "get-finding", "Get an open finding"), func(ctx context.Context, in *ByID[string]) (out Finding, err error) {

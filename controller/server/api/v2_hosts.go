@@ -49,15 +49,19 @@ func hostOf(h *runindex.HostLine) Host {
 }
 
 func (v *v2) hosts() {
-	respond(v, op("GET /hosts", "list-hosts", "List hosts by name"), func(ctx context.Context, in *struct {
+	respond(v, op("GET /hosts", "list-hosts", "List hosts, by default by name"), func(ctx context.Context, in *struct {
 		Paging
 		InGroup
 		Status HostStatus `query:"status"`
 		Text   string     `query:"q" maxLength:"500" doc:"Text in the name"`
+		Sort   string     `query:"sort" default:"name" enum:"name,-name,status,-status,last_seen,-last_seen,system,-system,kernel,-kernel" doc:"A minus sign sorts in descending order. Statuses sort by severity"`
 	},
 	) (Page[Host], error) {
 		return pageFrom(in.Paging, func(h Host) string { return h.Name }, func(after string, n int) ([]Host, error) {
-			list, _, err := v.History.Hosts(ctx, runindex.HostQuery{Group: in.Group, State: in.Status.stored(), Text: in.Text, After: after, Limit: n})
+			order, ascending := sortOrder(in.Sort)
+			list, _, err := v.History.Hosts(ctx, runindex.HostQuery{
+				Group: in.Group, State: in.Status.stored(), Text: in.Text, After: after, Limit: n, Order: order, Descending: !ascending,
+			})
 			return each(list, hostOf), err
 		})
 	})

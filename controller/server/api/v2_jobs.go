@@ -106,20 +106,8 @@ type JobInput struct {
 func (in JobInput) fullName() string { return in.Project + "/" + in.Job }
 
 func (v *v2) jobs() {
-	respond(v, op("GET /jobs", "list-jobs", "List jobs"), func(ctx context.Context, in *struct {
-		Paging
-		Project string `query:"project"`
-	},
-	) (Page[Job], error) {
-		var list []Job
-		for _, p := range v.Executor.Projects.Visible(ctx) {
-			if !differs(in.Project, p.Name) {
-				list = append(list, each(p.Jobs, func(j *jobs.Job) Job { return definitionOf(p.Name, j) })...)
-			}
-		}
-		page, err := pageByKey(in.Paging, list, func(j Job) string { return j.Project + "/" + j.Name })
-		return page, cmp.Or(err, v.addJobState(ctx, page.Items))
-	})
+	respond(v, op("GET /jobs", "list-jobs", "List jobs"), v.listJobs)
+	respond(v, op("GET /jobs/{project}/{job}/inventory", "list-job-inventory", "List the hosts of a job with their groups"), v.jobInventory)
 	respond(v, op("GET /jobs/{project}/{job}", "get-job", "Get a job"), func(ctx context.Context, in *JobInput) (*Job, error) {
 		j, err := v.job(ctx, *in)
 		if err != nil {
@@ -172,6 +160,7 @@ func (v *v2) addJobState(ctx context.Context, list []Job) error {
 		j.Failures = model.FailuresOf(failures, j.Project, j.Name)
 		j.Rights = rightNames(func(r model.Rights) bool { return model.PermissionsFrom(ctx).May(r, j.Project, j.Name) })
 		if last := latest[name]; last != nil {
+			v.describeRuns(ctx, last)
 			j.LastRun = new(runOf(last))
 		}
 		schedules, err := v.Scheduler.Schedules(ctx, j.Project, j.job, upcomingTimes)

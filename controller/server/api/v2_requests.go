@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
+	"slices"
 	"time"
 
 	"volant/controller/record"
@@ -119,13 +120,19 @@ func answersOf(s model.RunSpec) map[string]json.RawMessage {
 }
 
 func (v *v2) requests() {
-	respond(v, op("GET /requests", "list-requests", "List requests, newest first"), v.listRequests)
-	respond(v, op("GET /queue", "list-queue", "List the requests that are pending or running, oldest first"), func(ctx context.Context, in *Paging) (Page[Request], error) {
+	respond(v, op("GET /requests", "list-requests", "List requests, by default the newest first"), v.listRequests)
+	respond(v, op("GET /queue", "list-queue", "List the requests that are pending or running, oldest first"), func(ctx context.Context, in *struct {
+		Paging
+		OfJob
+		Status RequestStatus `query:"status"`
+	},
+	) (Page[Request], error) {
 		open, err := v.Executor.DB.OpenRequests(ctx)
+		open = slices.DeleteFunc(open, func(q *model.Request) bool { return !in.has(q.FullName()) || differs(in.Status, requestStatusOf(q)) })
 		if err != nil {
 			return Page[Request]{}, err
 		}
-		return pageByKey(*in, each(open, func(q *model.Request) Request { return v.listedRequest(ctx, q) }), func(q Request) int64 { return q.ID })
+		return pageByKey(in.Paging, each(open, func(q *model.Request) Request { return v.listedRequest(ctx, q) }), func(q Request) int64 { return q.ID })
 	})
 	respond(v, op("GET /requests/{id}", "get-request", "Get a request"), func(ctx context.Context, in *ByID[int64]) (Request, error) {
 		q, err := v.Executor.Request(ctx, in.ID)
@@ -166,21 +173,23 @@ func (v *v2) requests() {
 
 func (v *v2) listRequests(ctx context.Context, in *struct {
 	Paging
-	Project string        `query:"project"`
-	Job     string        `query:"job" doc:"PROJECT/JOB"`
-	User    string        `query:"requested_by"`
-	Status  RequestStatus `query:"status"`
+	OfJob
+	Text   string        `query:"q" maxLength:"500" doc:"Text in the job, the requester or the reason"`
+	Sort   string        `query:"sort" default:"-requested" enum:"requested,-requested,job,-job,status,-status,user,-user" doc:"A minus sign sorts in descending order"`
+	User   string        `query:"requested_by"`
+	Status RequestStatus `query:"status"`
 },
 ) (Page[Request], error) {
-	q := model.RequestQuery{Project: in.Project, Job: in.Job, Requester: in.User, State: append(keysOf(requestStatuses, in.Status), "")[0]}
+	q := model.RequestQuery{Project: in.Project, Job: in.Job, Requester: in.User, Text: in.Text, State: append(keysOf(requestStatuses, in.Status), "")[0]}
+	q.Order, q.Ascending = sortOrder(in.Sort)
 	if keysOf(canceledStatuses, in.Status) != nil {
 		q.State = model.RequestCanceled
 	}
 	return pageFrom(in.Paging, func(q Request) int64 { return q.ID }, func(after int64, n int) (out []Request, err error) {
-		for q.Before, q.Limit = after, n; len(out) < n; {
+		for q.After, q.Limit = after, n; len(out) < n; {
 			list, err := v.Executor.DB.Requests(ctx, q)
 			for _, r := range list {
-				if q.Before = r.ID; !differs(in.Status, requestStatusOf(r)) { // several statuses share a stored state
+				if q.After = r.ID; !differs(in.Status, requestStatusOf(r)) { // several statuses share a stored state
 					out = append(out, v.listedRequest(ctx, r))
 				}
 			}

@@ -12,13 +12,15 @@ import (
 
 	"volant/controller/record"
 	"volant/controller/server/model"
+	"volant/controller/server/projects"
 	"volant/controller/server/runindex"
 )
 
 // Run is a run as lists show it.
 type Run struct {
 	ID          string        `json:"id"`
-	Job         string        `json:"job,omitempty"`
+	Job         string        `json:"job,omitempty" doc:"PROJECT/JOB. The job of ad hoc commands is adhoc"`
+	Reason      string        `json:"reason,omitempty" doc:"Of its request"`
 	Title       string        `json:"title"`
 	Status      RunStatus     `json:"status"`
 	ExitCode    *int          `json:"exit_code,omitempty"`
@@ -30,6 +32,9 @@ type Run struct {
 	Directory   string        `json:"directory"`
 	ReportedBy  string        `json:"reported_by,omitempty" doc:"The user who uploaded the record from another machine"`
 	Commit      string        `json:"commit,omitempty"`
+	Subject     string        `json:"commit_subject,omitempty"`
+	Author      string        `json:"commit_author,omitempty"`
+	CommitURL   string        `json:"commit_url,omitempty" doc:"The page of the commit on its forge"`
 	Branch      string        `json:"branch,omitempty"`
 	Dirty       bool          `json:"dirty" doc:"The checkout had uncommitted changes"`
 	Check       bool          `json:"check"`
@@ -68,9 +73,10 @@ type Finished struct {
 
 func runOf(r *model.Run) Run {
 	out := Run{
-		ID: r.ID, Job: r.Job, Title: r.Title, Status: runStatusOf(r.State, r.Check), StartedAt: r.Started, FinishedAt: r.Finished, User: r.User,
+		ID: r.ID, Job: r.JobOrAdhoc(), Title: r.Title, Status: runStatusOf(r.State, r.Check), StartedAt: r.Started, FinishedAt: r.Finished, User: r.User,
 		Machine: r.Machine, Directory: r.Directory, ReportedBy: r.Sender, Commit: r.Commit, Branch: r.Branch, Dirty: r.Dirty, Check: r.Check,
 		Limit: r.Limit, Tasks: r.Tasks, Error: r.Error, Hosts: r.Counts, HostOutcome: outcomes[r.Host],
+		Reason: r.Reason, Subject: r.Subject, Author: r.Author, CommitURL: r.CommitURL,
 	}
 	if !r.Finished.IsZero() {
 		out.ExitCode, out.Duration = &r.Code, new(seconds(r.Duration().Milliseconds()))
@@ -83,20 +89,22 @@ func runOf(r *model.Run) Run {
 
 type runFilter struct {
 	Paging
-	Job    string    `query:"job" doc:"PROJECT/JOB"`
+	OfJob
 	Host   string    `query:"host"`
 	Group  string    `query:"group" doc:"An inventory group"`
 	User   string    `query:"user"`
 	Status RunStatus `query:"status"`
 	Commit string    `query:"commit" pattern:"^[0-9a-f]+$" doc:"A commit or its prefix"`
-	Text   string    `query:"q" maxLength:"500" doc:"Text in the title"`
+	Text   string    `query:"q" maxLength:"500" doc:"Text in the title, the reason or the recorded subject of the commit"`
 	Check  string    `query:"check" enum:"true,false" doc:"Only runs in check mode, or only others"`
+	Drift  string    `query:"drift_check" enum:"true,false" doc:"Only scheduled runs in check mode, or only others"`
+	Sort   string    `query:"sort" default:"-started" enum:"started,-started,duration,-duration,title,-title,status,-status,user,-user" doc:"A minus sign sorts in descending order"`
 	Since  time.Time `query:"since" doc:"Started at or after this time"`
 	Until  time.Time `query:"until" doc:"Started before this time"`
 }
 
 func (v *v2) runs() {
-	respond(v, op("GET /runs", "list-runs", "List runs, newest first"), v.listRuns)
+	respond(v, op("GET /runs", "list-runs", "List runs, by default the newest first"), v.listRuns)
 	respond(v, op("GET /runs/{run}", "get-run", "Get a run"), v.getRun)
 	act(v, op("DELETE /runs/{run}", "delete-run", "Delete the record of a run"), v.deleteRun)
 	output := op("GET /runs/{run}/output", "get-run-output", "Get the output of a run as text")
@@ -131,8 +139,10 @@ func (v *v2) requireRun(ctx huma.Context, next func(huma.Context)) {
 }
 
 func (v *v2) listRuns(ctx context.Context, in *runFilter) (Page[Run], error) {
-	q := model.RunQuery{Job: in.Job, Host: in.Host, Group: in.Group, User: in.User, Commit: in.Commit, Text: in.Text, Since: in.Since, Until: in.Until}
-	q.Check, q.States = map[string]string{"true": "yes", "false": "no"}[in.Check], keysOf(runStatuses, in.Status)
+	q, yesNo := in.runQuery(), map[string]string{"true": "yes", "false": "no"}
+	q.Host, q.Group, q.User, q.Commit, q.Search, q.Since, q.Until = in.Host, in.Group, in.User, in.Commit, in.Text, in.Since, in.Until
+	q.Check, q.Drift, q.States = yesNo[in.Check], yesNo[in.Drift], keysOf(runStatuses, in.Status)
+	q.Order, q.Ascending = sortOrder(in.Sort)
 	if check, ok := map[RunStatus]string{runChanged: "no", runWouldChange: "yes"}[in.Status]; ok {
 		if differs(q.Check, check) {
 			return Page[Run]{}, nil
@@ -140,10 +150,19 @@ func (v *v2) listRuns(ctx context.Context, in *runFilter) (Page[Run], error) {
 		q.Check, q.States = check, []record.State{record.StateChanged}
 	}
 	return pageFrom(in.Paging, func(r Run) string { return r.ID }, func(after string, n int) ([]Run, error) {
-		q.Before, q.Limit = after, n
+		q.After, q.Limit = after, n
 		list, err := v.History.Index.Runs(ctx, q)
+		v.describeRuns(ctx, list...)
 		return each(list, runOf), err
 	})
+}
+
+func (v *v2) describeRuns(ctx context.Context, runs ...*model.Run) {
+	var m *projects.Manager
+	if v.Executor != nil {
+		m = v.Executor.Projects
+	}
+	m.DescribeRuns(ctx, runs...)
 }
 
 func (v *v2) getRun(ctx context.Context, in *RunInput) (*RunDetail, error) {
@@ -153,11 +172,13 @@ func (v *v2) getRun(ctx context.Context, in *RunInput) (*RunDetail, error) {
 	}
 	out.Previous, _ = v.History.Index.PreviousRun(ctx, in.Run) // a run is also shown without the database
 	if indexed, _ := v.History.Index.RunsByIDPrefix(ctx, in.Run, 1); len(indexed) > 0 && indexed[0].ID == in.Run {
-		out.Job = indexed[0].Job
+		r := indexed[0]
+		v.describeRuns(ctx, r)
+		out.Job, out.Subject, out.Author, out.CommitURL = r.JobOrAdhoc(), r.Subject, r.Author, r.CommitURL
 	}
 	q := v.requestOfRun(ctx, out.Request, out.ID, out.StartedAt)
 	if out.Request = 0; q != nil {
-		out.Request, out.Answers = q.ID, answersOf(q.RunSpec)
+		out.Request, out.Reason, out.Answers = q.ID, q.Reason, answersOf(q.RunSpec)
 	}
 	return out, nil
 }

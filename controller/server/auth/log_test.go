@@ -29,7 +29,7 @@ func TestLog(t *testing.T) {
 	}
 	admin.get("/access/log?action=record+removed&text=run-14&who=vera").want(t, http.StatusOK, "run-14<", "run-149<")
 	admin.get("/access/log?text=100%25").want(t, http.StatusOK, "Nothing matches the filter")
-	admin.get("/access/log?since=2026-13-45").want(t, http.StatusBadRequest, "is not a day")
+	admin.get("/access/log?since=2026-13-45").want(t, http.StatusBadRequest, "is not a date")
 	admin.get("/access/log?until=2001-01-01").want(t, http.StatusOK, "Nothing matches the filter")
 
 	table, err := csv.NewReader(strings.NewReader(admin.get("/access/log.csv").want(t, http.StatusOK).Body)).ReadAll()

@@ -52,6 +52,7 @@ type Executor struct {
 	behindSince atomic.Pointer[time.Time] // the start of the oldest pass that has not succeeded
 	questions   atomic.Int32              // calls of AskHosts in progress
 	listings    atomic.Int32              // requests whose hosts are being listed
+	inventories inventoryCache
 
 	mu    sync.Mutex
 	local map[int64]*local // by open request
@@ -63,6 +64,7 @@ func New(c Config) (_ *Executor, err error) {
 		Config: c, sealer: c.Cluster.Sealer, local: map[int64]*local{},
 		wakeups: make(chan struct{}, 1), revocations: make(chan struct{}, 1), done: make(chan struct{}),
 	}
+	e.inventories.entries, e.inventories.wanted = map[string]*cachedInventory{}, make(chan inventoryRequest, maxInventories)
 	if e.sealer == nil { // a single server: the key exists only in this process
 		e.sealer, err = cluster.NewSealer([]byte(rand.Text()))
 	}
@@ -110,6 +112,9 @@ func (e *Executor) Run(ctx context.Context) error {
 	defer stopQueue()
 	servers, stopServers := e.DB.Listen(cluster.Topic)
 	defer stopServers()
+	for range maxListings {
+		e.work.Go(func() { e.listInventories(ctx) }) // ends with ctx
+	}
 	for {
 		_, changed := e.History.Changes.Value() // before the pass, so that nothing is missed
 		e.Awaited()

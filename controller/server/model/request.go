@@ -108,9 +108,14 @@ type Pause struct {
 // RequestQuery selects requests. Zero fields do not filter.
 type RequestQuery struct {
 	Project   string
-	Job       string // PROJECT/JOB
+	Job       string // PROJECT/JOB or JOB
 	Requester string
 	State     RequestState
-	Before    int64 // requests older than the one with this ID
-	Limit     int   // required
+	Text      string // in the job, the requester or the reason
+
+	Order     string // "job", "user" or "status"; otherwise by ID
+	Ascending bool
+	After     int64 // requests that follow the one with this ID in the order
+	Offset    int
+	Limit     int // required
 }

@@ -1,6 +1,7 @@
 package model
 
 import (
+	"strings"
 	"time"
 
 	"volant/controller/record"
@@ -31,6 +32,8 @@ type Run struct {
 	Subject, Author string `json:"-"` // of Commit
 	Repository      string `json:"-"` // see record.Source
 	CommitURL       string `json:"-"` // set by projects.Manager.DescribeRuns
+	Reason          string `json:"-"` // of its request
+	OwnedBy         Owner  `json:"-"`
 	// Host is the outcome on the host that the query named.
 	Host record.State `json:"host,omitempty"`
 }
@@ -41,6 +44,14 @@ func (r *Run) Duration() time.Duration {
 		return 0
 	}
 	return r.Finished.Sub(r.Started)
+}
+
+// JobOrAdhoc returns Job, or PROJECT/adhoc for an ad hoc command that the server started.
+func (r *Run) JobOrAdhoc() string {
+	if _, job, _ := strings.Cut(string(r.OwnedBy), "/"); r.Job == "" && job != "" {
+		return string(r.OwnedBy)
+	}
+	return r.Job
 }
 
 // CommitInfo returns what is known about the commit of the run.
@@ -61,6 +72,17 @@ type RunQuery struct {
 	Before string // runs older than this one
 	Limit  int
 	States []record.State // any of these
+
+	Project string
+	JobName string // Job without its project
+	Adhoc   bool   // Job, with or without its project, is that of ad hoc commands
+	Search  string // in the title, the reason or the recorded subject of the commit
+	Drift   string // "yes" for only scheduled runs in check mode, or "no" for all others
+
+	Order     string // "title", "user", "status" or "duration"; otherwise by start
+	Ascending bool
+	After     string // runs that follow this one in the order
+	Offset    int
 }
 
 // Change is a task that changed hosts, summed over runs.

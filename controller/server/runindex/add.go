@@ -14,6 +14,7 @@ import (
 	"volant/controller/record"
 	"volant/controller/server/model"
 	"volant/controller/server/store"
+	"volant/internal/forge"
 	"volant/internal/lazyregexp"
 )
 
@@ -121,6 +122,7 @@ func indexedRun(r *record.Report, recaps []*record.HostRecap) *store.IndexedRun 
 			ID: r.ID, Job: JobName(r.Summary), Title: Title(r.Summary), State: r.State, Code: end.Code, Started: r.Begun, Finished: end.Ended,
 			User: clipped(r.User, maxTitle), Machine: clipped(r.Machine, maxTitle), Directory: clipped(r.Dir, maxTitle),
 			Commit: clipped(source.Commit, maxTitle), Branch: clipped(source.Branch, maxTitle), Dirty: source.Dirty,
+			Subject: clipped(source.Subject, 2*maxTitle), Author: clipped(source.Author, maxTitle), Repository: forge.Repository(source.Repository),
 			Tasks: max(end.Tasks, len(r.Tasks)), Error: clipped(record.Headline(r.Cause()), 4*maxTitle), Counts: record.Count(recaps),
 		},
 		Command: r.Command, Inventory: InventoryName(r.Summary), Request: r.Request, File: store.FileVersion{Size: r.Size},

@@ -119,9 +119,11 @@ type HostQuery struct {
 	Text          string // in the name
 	After         string // hosts that sort after this name
 	Offset, Limit int
+	Order         string // "status", "last_seen", "system" or "kernel"; otherwise, and then, by name
+	Descending    bool
 }
 
-// Hosts returns a page of hosts, sorted by name, and the number of hosts on all pages.
+// Hosts returns a page of hosts, in the order of q, and the number of hosts on all pages.
 func (h *History) Hosts(ctx context.Context, q HostQuery) (page []*HostLine, total int, err error) {
 	fleet, err := h.cachedFleet(ctx, q.Group)
 	if err != nil {
@@ -132,10 +134,34 @@ func (h *History) Hosts(ctx context.Context, q HostQuery) (page []*HostLine, tot
 		return nil, 0, err
 	}
 	status := func(host store.Host) model.HostStatus { return cmp.Or(fleet.byHost[host.ID], model.HostInSync) }
+	compare := func(a, b store.Host) (c int) {
+		switch q.Order {
+		case "status":
+			c = status(a).Severity() - status(b).Severity()
+		case "last_seen":
+			c = a.LastSeen.Compare(b.LastSeen)
+		case "system":
+			c = compareNames(a.System, b.System)
+		case "kernel":
+			c = compareNames(a.Kernel, b.Kernel)
+		default:
+			c = compareNames(a.Name, b.Name)
+		}
+		if c == 0 {
+			return compareNames(a.Name, b.Name)
+		} else if q.Descending {
+			return -c
+		}
+		return c
+	}
+	after := store.Host{Name: q.After}
+	if i := slices.IndexFunc(hosts, func(host store.Host) bool { return host.Name == q.After }); i >= 0 {
+		after = hosts[i]
+	}
 	hosts = slices.DeleteFunc(hosts, func(host store.Host) bool {
-		return q.State != "" && status(host) != q.State || q.After != "" && compareNames(host.Name, q.After) <= 0
+		return q.State != "" && status(host) != q.State || q.After != "" && compare(host, after) <= 0
 	})
-	slices.SortFunc(hosts, func(a, b store.Host) int { return compareNames(a.Name, b.Name) })
+	slices.SortFunc(hosts, compare)
 	total, hosts = len(hosts), hosts[min(q.Offset, len(hosts)):]
 	if q.Limit > 0 {
 		hosts = hosts[:min(q.Limit, len(hosts))]

@@ -37,6 +37,8 @@ func RunOf(r *record.Report) *model.Run {
 	run := &indexedRun(r, r.Recaps()).Run
 	if run.Sender, _ = model.SplitSender(record.Dir(filepath.Dir(r.Path)).From(r.ID)); run.Sender != "" {
 		run.Job = ""
+	} else {
+		run.OwnedBy = model.Owner(r.Job)
 	}
 	return run
 }

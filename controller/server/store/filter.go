@@ -34,8 +34,10 @@ func (f *filter) where() string {
 	if len(f.conditions) == 0 {
 		return ""
 	}
-	return " WHERE " + strings.Join(f.conditions, " AND ")
+	return " WHERE " + f.and()
 }
+
+func (f *filter) and() string { return strings.Join(f.conditions, " AND ") }
 
 // matches is the condition that column matches the LIKE pattern arg, ignoring ASCII case.
 func (r Reader) matches(column, arg string) string {

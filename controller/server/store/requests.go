@@ -1,13 +1,10 @@
 package store
 
 import (
-	"cmp"
 	"context"
 	"database/sql"
 	"encoding/json"
 	"errors"
-	"math"
-	"strconv"
 	"strings"
 	"time"
 
@@ -78,17 +75,6 @@ func (r Reader) LastPushRequest(ctx context.Context, project, job string) (*mode
 // OpenRequests returns the pending and running requests, oldest first.
 func (r Reader) OpenRequests(ctx context.Context) ([]*model.Request, error) {
 	return selectAll(ctx, r, scanRequest, selectRequests+requestIsOpen+" ORDER BY id")
-}
-
-// Requests lists requests, newest first.
-func (r Reader) Requests(ctx context.Context, q model.RequestQuery) ([]*model.Request, error) {
-	var f filter
-	f.add("id < ?", cmp.Or(q.Before, math.MaxInt64))
-	f.addIf("project = ?", q.Project)
-	f.addIf("project || '/' || job = ?", q.Job)
-	f.addIf("who = ?", q.Requester)
-	f.addIf("state = ?", string(q.State))
-	return selectAll(ctx, r, scanRequest, selectRequests+strings.Join(f.conditions, " AND ")+" ORDER BY id DESC LIMIT "+strconv.Itoa(q.Limit), f.args...)
 }
 
 // RunningRequests returns the running requests, oldest first.

@@ -7,7 +7,6 @@ import (
 	"strings"
 	"time"
 
-	"volant/controller/record"
 	"volant/controller/server/model"
 )
 
@@ -38,7 +37,8 @@ type RunContent struct {
 type FileVersion struct{ Size, Modified int64 }
 
 const runColumns = `r.id, coalesce(j.name, ''), r.title, r.state, r.code, r.begun, r.ended, r.who, r.machine, r.directory, r.origin,
-	r.commit_id, r.branch, r.dirty, r.checked, r.limited, r.tasks, r.error, r.ok, r.changed, r.failed, r.unreachable`
+	r.commit_id, r.branch, r.dirty, r.checked, r.limited, r.tasks, r.error, r.ok, r.changed, r.failed, r.unreachable,
+	r.commit_subject, r.commit_author, r.repository, coalesce(r.owner, ''), ` + runReason
 
 const runsWithJobs = " FROM runs r LEFT JOIN jobs j ON j.id = r.job"
 
@@ -51,6 +51,7 @@ func scanRun(rows *sql.Rows, run **model.Run, more ...any) error {
 		unixMillis{&r.Finished},
 		&r.User, &r.Machine, &r.Directory, &r.Sender,
 		&r.Commit, &r.Branch, &r.Dirty, &r.Check, &r.Limit, &r.Tasks, &r.Error, &r.OK, &r.Changed, &r.Failed, &r.Unreachable,
+		&r.Subject, &r.Author, &r.Repository, &r.OwnedBy, &r.Reason,
 	}
 	return rows.Scan(append(columns, more...)...)
 }
@@ -59,61 +60,6 @@ func (r Reader) selectRuns(ctx context.Context, clauses string, args ...any) ([]
 	scan := func(rows *sql.Rows, run **model.Run) error { return scanRun(rows, run) }
 	return selectAll(ctx, r, scan, "SELECT "+runColumns+runsWithJobs+clauses, args...)
 }
-
-// Runs lists runs, the latest first. The result is never nil.
-func (r Reader) Runs(ctx context.Context, q model.RunQuery) ([]*model.Run, error) {
-	var f filter
-	from := ", '', 0" + runsWithJobs
-	if q.Host != "" {
-		from = ", r.states, s.place" + runsWithJobs + " JOIN set_hosts s ON s.host_set = r.host_set"
-		f.add("s.host = (SELECT id FROM hosts WHERE name = ?)", q.Host)
-	}
-	f.addIf("r.job = (SELECT id FROM jobs WHERE name = ?)", q.Job)
-	f.addIf(runInGroup, q.Group)
-	f.addIf("r.who = ?", q.User)
-	f.addIf(r.matches("r.title", "?"), containing(q.Text))
-	f.addIf("r.id < ?", q.Before)
-	switch q.State {
-	case "bad":
-		f.add("r.state IN ('some failed', 'some unreachable', 'failed', 'interrupted', 'cancelled', 'no hosts')")
-	case "changed":
-		f.add("r.changed > 0")
-	default:
-		f.addIf("r.state = ?", q.State)
-	}
-	if len(q.States) > 0 {
-		states := make([]any, len(q.States))
-		for i, s := range q.States {
-			states[i] = string(s)
-		}
-		f.add("r.state IN (?"+strings.Repeat(", ?", len(states)-1)+")", states...)
-	}
-	if q.Commit != "" {
-		f.add("r.commit_id >= ? AND r.commit_id < ?", q.Commit, q.Commit+"g") // g follows the hexadecimal digits
-	}
-	if q.Check != "" {
-		f.add("r.checked = ?", q.Check == "yes")
-	}
-	if !q.Since.IsZero() {
-		f.add("r.begun >= ?", q.Since.UnixMilli())
-	}
-	if !q.Until.IsZero() {
-		f.add("r.begun < ?", q.Until.UnixMilli())
-	}
-	if q.Limit <= 0 || q.Limit > maxRuns {
-		q.Limit = maxRuns
-	}
-	runs, err := selectAll(ctx, r, func(rows *sql.Rows, run **model.Run) error {
-		var outcomes Outcomes
-		var place int
-		err := scanRun(rows, run, &outcomes, &place)
-		(*run).Host = record.State(record.Word(outcomes.at(place)))
-		return err
-	}, fmt.Sprintf("SELECT %s%s%s ORDER BY r.id DESC LIMIT %d", runColumns, from, f.where(), q.Limit), f.args...)
-	return append([]*model.Run{}, runs...), err
-}
-
-const runInGroup = "r.host_set IN (SELECT s.host_set FROM host_groups g JOIN set_hosts s ON s.host = g.host WHERE g.name = ?)"
 
 // LatestRuns returns the last run of each job, by the job's name.
 func (r Reader) LatestRuns(ctx context.Context) (map[string]*model.Run, error) {
@@ -183,7 +129,7 @@ func (r Reader) RunFileVersions(ctx context.Context) (map[string]FileVersion, er
 
 var saveRun = upsert("runs", "id", `job, title, command, state, code, begun, ended, who, machine, directory, origin, commit_id, branch, dirty,
 	checked, limited, variables, tasks, ok, changed, failed, unreachable, host_set, states, size, modified, request, error,
-	controller, inventory, files, host_variables, inputs, owner`)
+	controller, inventory, files, host_variables, inputs, owner, commit_subject, commit_author, repository`)
 
 // upsert is the statement that inserts or replaces a row. Its arguments are key and columns.
 func upsert(table, key, columns string) string {
@@ -204,7 +150,7 @@ func (tx *Tx) SaveRun(ctx context.Context, r *IndexedRun) error {
 	return tx.execute(ctx, saveRun, r.ID, nullID(r.JobID), r.Title, r.Command, string(r.State), r.Code, r.Started.UnixMilli(), finished,
 		r.User, r.Machine, r.Directory, r.Sender, r.Commit, r.Branch, r.Dirty, r.Check, r.Limit, r.Variables, r.Tasks,
 		r.OK, r.Changed, r.Failed, r.Unreachable, nullID(r.HostSet), string(r.Outcomes), r.File.Size, r.File.Modified, r.Request, r.Error,
-		r.Controller, r.Inventory, r.Files, r.HostVariables, r.Inputs, string(r.Owner))
+		r.Controller, r.Inventory, r.Files, r.HostVariables, r.Inputs, string(r.Owner), r.Subject, r.Author, r.Repository)
 }
 
 // DeleteRun removes a run and its findings.

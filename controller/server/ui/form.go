@@ -7,6 +7,7 @@ import (
 	"mime"
 	"net/http"
 	"net/url"
+	"slices"
 	"strings"
 )
 
@@ -15,6 +16,9 @@ const (
 	maxForm      = 64 << 10
 	maxHostsForm = 4 << 20 // one field for each selected host of a run
 )
+
+// hostForms are the routes whose forms name hosts.
+var hostForms = []string{"POST /runs/{run}/again", "POST /jobs", "POST /jobs/{project}/{job}/hosts"}
 
 // withForm fills r.PostForm before the handler of mux runs. A body that is too long or
 // malformed reaches no handler, so none can take it for an empty form.
@@ -25,7 +29,7 @@ func (p *Pages) withForm(mux *http.ServeMux) http.Handler {
 			return
 		}
 		limit := int64(maxForm)
-		if _, pattern := mux.Handler(r); pattern == "POST /runs/{run}/again" {
+		if _, pattern := mux.Handler(r); slices.Contains(hostForms, pattern) {
 			limit = maxHostsForm
 		}
 		fields, err := readForm(r.Header, http.MaxBytesReader(w, r.Body, limit))

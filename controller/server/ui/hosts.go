@@ -1,12 +1,9 @@
 package ui
 
 import (
-	"cmp"
 	"fmt"
-	"math"
 	"net/http"
 	"slices"
-	"strconv"
 	"strings"
 
 	"volant/controller/record"
@@ -14,55 +11,6 @@ import (
 	"volant/controller/server/runindex"
 	"volant/internal/py/value"
 )
-
-// hostsPage lists hosts.
-type hostsPage struct {
-	Hosts          []*runindex.HostLine
-	All            int
-	First, Last    int    // the numbers of the hosts on this page
-	Previous, Next string // addresses of other pages; "" for none
-	Groups         []string
-	Group          string
-	State          string
-	Text           string
-	Ask            bool // they can be asked
-}
-
-const hostsPerPage = 200
-
-func (p *Pages) hosts(w http.ResponseWriter, r *http.Request) {
-	v := r.URL.Query()
-	page := &hostsPage{Group: v.Get("group"), State: v.Get("state"), Text: v.Get("text"), Ask: p.Executor != nil}
-	version, _ := p.History.Changes.Value()
-	number, err := strconv.Atoi(cmp.Or(v.Get("page"), "1"))
-	if err != nil || number < 1 || number > math.MaxInt32/hostsPerPage {
-		p.Error(w, r, http.StatusBadRequest, model.UserError("The page must be a number from 1."))
-		return
-	}
-	offset := (number - 1) * hostsPerPage
-	page.Hosts, page.All, err = p.History.Hosts(r.Context(), runindex.HostQuery{
-		Group: page.Group, State: model.HostStatus(page.State), Text: page.Text, Offset: offset, Limit: hostsPerPage,
-	})
-	if err == nil {
-		page.Groups, err = p.History.Index.GroupNames(r.Context())
-	}
-	if err != nil {
-		p.Error(w, r, http.StatusInternalServerError, err)
-		return
-	}
-	page.First, page.Last = offset+1, offset+len(page.Hosts)
-	address := func(number int) string {
-		v.Set("page", strconv.Itoa(number))
-		return "/hosts?" + v.Encode()
-	}
-	if number > 1 && page.All > 0 {
-		page.Previous = address(min(number-1, (page.All-1)/hostsPerPage+1))
-	}
-	if page.Last < page.All {
-		page.Next = address(number + 1)
-	}
-	p.Render(w, r, http.StatusOK, "hosts", &Page{Title: "Hosts", Section: "hosts", Live: "/live", Version: version, Data: page})
-}
 
 // hostPage is what is known of a host.
 type hostPage struct {
@@ -146,18 +94,4 @@ func plain(l *value.List) bool {
 		}
 		return false
 	})
-}
-
-func (p *Pages) search(w http.ResponseWriter, r *http.Request) {
-	text := strings.TrimSpace(r.URL.Query().Get("q"))
-	if len(text) > maxFact {
-		p.Error(w, r, http.StatusBadRequest, fmt.Errorf("A search takes at most %d characters.", maxFact)) //nolint:staticcheck // shown as it is
-		return
-	}
-	found, err := p.History.Search(r.Context(), text)
-	if err != nil {
-		p.Error(w, r, http.StatusInternalServerError, err)
-		return
-	}
-	p.Render(w, r, http.StatusOK, "search", &Page{Title: "Search", Query: text, Data: found})
 }

@@ -23,9 +23,8 @@ func TestJobPages(t *testing.T) {
 	}
 	s := newSite(t, dir)
 	for path, want := range map[string]string{
-		"/jobs":                         ", next <time",
-		"/jobs?":                        "<span></span>\n<span><a href=\"/jobs/infra/adhoc\">", // an empty status keeps the columns aligned
-		"/jobs/infra/leap":              " 29 Feb 20",                                          // with its year
+		"/jobs":                         `next"><time`,
+		"/jobs/infra/leap":              " 29 Feb 20", // with its year
 		"/jobs/infra/site":              "every 10 min</span>",
 		"/jobs/infra/adhoc?limit=h2,h3": `name="pattern" value="h2,h3"`,
 		"/ask":                          "as <code>setup</code> gathers them",

@@ -2,27 +2,25 @@ package ui
 
 import (
 	"context"
-	"errors"
 	"net/http"
-	"path/filepath"
 	"slices"
 	"strings"
-	"time"
 
 	"volant/controller/server/auth"
 	"volant/controller/server/executor"
 	"volant/controller/server/jobs"
 	"volant/controller/server/model"
-	"volant/controller/server/projects"
 	"volant/controller/server/runindex"
 	"volant/controller/server/scheduler"
-	"volant/controller/server/settings"
 )
 
 func (p *Pages) registerJobs(mux *http.ServeMux) {
 	mux.HandleFunc("GET /ask", p.askForm)
 	mux.HandleFunc("POST /ask", p.askHosts)
 	mux.HandleFunc("GET /jobs", p.jobs)
+	mux.HandleFunc("POST /jobs", p.previewSelection)
+	mux.HandleFunc("POST /jobs/{project}/{job}/hosts", p.submitSelection)
+	mux.HandleFunc("GET /requests", p.requests)
 	mux.HandleFunc("GET /runs/{run}/again", p.again)
 	mux.HandleFunc("POST /runs/{run}/again", p.marked)
 	mux.HandleFunc("GET /runs/{run}/again/{which}", p.againOn)
@@ -39,67 +37,6 @@ func (p *Pages) registerJobs(mux *http.ServeMux) {
 	mux.HandleFunc("POST /hooks/{project}", p.webhook)
 	mux.HandleFunc("GET /requests/{request}", p.request)
 	mux.HandleFunc("POST /requests/{request}/{action}", p.decide)
-}
-
-// jobsPage lists the jobs of all projects.
-type jobsPage struct {
-	Projects []projectJobs
-	Open     []*model.Request
-	Paused   *model.Pause
-	Settings string // the file that names projects
-	Trust    string // which projects are not apart; "" for none
-	Shared   bool   // the database is PostgreSQL
-	Admin    bool
-	SeesAll  bool
-	Viewer   bool // the reader has a server-wide role
-}
-
-type projectJobs struct {
-	*projects.Project
-	Lines    []jobLast
-	Failures []model.Failure
-	Git      bool
-	MaySync  bool
-}
-
-// jobLast is a job with its last run.
-type jobLast struct {
-	*jobs.Job
-	Last   *model.Run // nil for none
-	Next   time.Time  // by its schedules, zero for none
-	MayRun bool
-}
-
-func (p *Pages) jobs(w http.ResponseWriter, r *http.Request) {
-	version, _ := p.History.Changes.Value()
-	page := &jobsPage{Settings: filepath.Join(p.Executor.Dir, settings.Name), Shared: p.Executor.DB.Shared()}
-	may := model.PermissionsFrom(r.Context())
-	if page.SeesAll = may.SeesAll(); page.SeesAll {
-		page.Trust = p.Executor.Projects.Trust()
-	}
-	last, err := p.History.Index.LatestRuns(r.Context())
-	next, nerr := p.Scheduler.NextTimes(r.Context())
-	failures, ferr := p.Executor.Projects.Failures(r.Context())
-	for _, project := range p.Executor.Projects.Visible(r.Context()) {
-		of := projectJobs{Project: project, Git: p.Executor.Settings.Current().Projects[project.Name].Git != ""}
-		of.MaySync = may.May(model.RightRun, project.Name, "")
-		of.Failures = slices.DeleteFunc(slices.Clone(failures), func(f model.Failure) bool { return f.Project != project.Name })
-		for _, j := range project.Jobs {
-			of.Lines = append(of.Lines, jobLast{Job: j, MayRun: p.Executor.MayRun(r.Context(), project.Name, j.Name), Last: last[project.Name+"/"+j.Name], Next: next[project.Name+"/"+j.Name]})
-		}
-		page.Projects = append(page.Projects, of)
-	}
-	open, oerr := p.Executor.DB.OpenRequests(r.Context())
-	paused, perr := p.Executor.DB.Pause(r.Context())
-	if err = errors.Join(err, nerr, ferr, oerr, perr); err != nil {
-		p.Error(w, r, http.StatusInternalServerError, err)
-		return
-	}
-	page.Open, page.Paused = open, paused
-	if who := auth.From(r.Context()); who != nil {
-		page.Admin, page.Viewer = who.Role.May(model.Administrator), who.Role.May(model.Viewer)
-	}
-	p.Render(w, r, http.StatusOK, "jobs", &Page{Title: "Jobs", Section: "jobs", Live: "/live", Version: version, Data: page})
 }
 
 // jobPage is a job before it is started: what it would do where.
@@ -133,11 +70,29 @@ type jobPage struct {
 	Restricted bool // the project has access
 	May        bool // the reader may run it
 	Admin      bool
+
+	Selection *selection   // nil unless the hosts were selected in their list
+	Last      *model.Run   // nil for none
+	Commit    model.Commit // of the project
+	Strip     *strip
+	Durations *durationChart
+	Inventory *inventoryView // nil if the hosts of the run are given
 }
 
 func (p *Pages) job(w http.ResponseWriter, r *http.Request) {
 	q := r.URL.Query()
-	p.showJob(w, r, http.StatusOK, &jobPage{Limit: p.limitOf(r), Again: q.Get("again"), On: executor.Which(q.Get("on"))})
+	page := &jobPage{Limit: p.limitOf(r), Again: q.Get("again"), On: executor.Which(q.Get("on"))}
+	if page.Limit != "" || page.Again != "" { // it is about certain hosts
+		p.showJob(w, r, http.StatusOK, page)
+		return
+	}
+	inventory, err := p.inventoryView(r)
+	if err != nil {
+		p.requestError(w, r, err)
+	} else if !p.badList(w, r, inventory.List) {
+		page.Inventory = inventory
+		p.showJob(w, r, http.StatusOK, page)
+	}
 }
 
 // repeats fills in what a run that is asked for once more has from the one before.
@@ -163,7 +118,7 @@ func (p *Pages) repeats(ctx context.Context, page *jobPage) error {
 func (p *Pages) rerunOptions(ctx context.Context, project, job string, page *jobPage) (model.Options, error) {
 	before, o, err := p.Executor.Rerun(ctx, page.Again, page.On, nil)
 	if err == nil && (before.Project != project || before.Job != job) {
-		err = model.UserError("That was a run of another job.")
+		err = model.UserError("That run belongs to another job.")
 	}
 	return o, err
 }
@@ -180,10 +135,16 @@ func (p *Pages) showJob(w http.ResponseWriter, r *http.Request, status int, page
 		p.requestError(w, r, err)
 		return
 	}
+	if page.Selection != nil {
+		page.Chosen.Hosts = page.Selection.Hosts
+	}
 	if page.Job.Adhoc != nil {
 		page.Modules = slices.Concat(page.Job.Adhoc.Modules, jobs.OnHosts())
 		if page.Command == nil {
 			page.Command = &model.Command{Module: "command", Pattern: page.Limit}
+			if page.Selection != nil {
+				page.Command.Pattern = "all"
+			}
 		}
 	}
 	page.Open, page.Restricted = executor.RulesOf(page.Job).InWindow(p.Executor.Now()), p.Executor.Settings.Current().Policy().Restricts(project)
@@ -194,7 +155,7 @@ func (p *Pages) showJob(w http.ResponseWriter, r *http.Request, status int, page
 		page.Scan = p.Executor.Projects.Scan(r.Context(), project, page.Job)
 	}
 	full := project + "/" + name
-	if page.Runs, err = p.History.Index.Runs(r.Context(), model.RunQuery{Job: full, Limit: 10}); err == nil {
+	if err = p.addJobHistory(r.Context(), page); err == nil {
 		page.Asked, err = p.Executor.DB.RequestsWithoutRun(r.Context(), project, name)
 	}
 	if err == nil {
@@ -213,10 +174,10 @@ func (p *Pages) showJob(w http.ResponseWriter, r *http.Request, status int, page
 	if err == nil {
 		page.Paused, err = p.Executor.DB.Pause(r.Context())
 	}
-	if err == nil && page.Again != "" && page.Job.Adhoc == nil {
+	if err == nil && page.Preselected() && page.Job.Adhoc == nil {
 		page.Expected, err = p.expect(r.Context(), full, page.Chosen.Hosts, executor.VariantOf(page.Launch))
 	}
-	if err == nil && page.Again == "" {
+	if err == nil && !page.Preselected() {
 		page.Findings, page.Omitted, err = p.History.JobFindings(r.Context(), full, strings.Split(page.Limit, ","))
 		page.FoundBy = p.otherPromptValues(r, page.Job, page.Findings)
 	}
@@ -224,10 +185,41 @@ func (p *Pages) showJob(w http.ResponseWriter, r *http.Request, status int, page
 		p.Error(w, r, http.StatusInternalServerError, err)
 		return
 	}
-	for _, run := range page.Runs {
+	p.Render(w, r, status, "job", &Page{Title: name, Section: "jobs", Data: page})
+}
+
+// addJobHistory adds the runs of a job to its page.
+func (p *Pages) addJobHistory(ctx context.Context, page *jobPage) (err error) {
+	full := page.Project + "/" + page.Job.Name
+	if page.Runs, err = p.History.Index.Runs(ctx, model.RunQuery{Job: full, Adhoc: page.Job.Adhoc != nil, Drift: "no", Limit: 10}); err != nil {
+		return err
+	}
+	byJob, err := p.History.Index.RecentRuns(ctx, []string{full}, durationRuns)
+	recent := byJob[full]
+	if page.Job.Adhoc != nil {
+		recent = page.Runs
+	}
+	if len(recent) > 0 {
+		page.Last, page.Strip, page.Durations = recent[0], newStrip(recent), newDurationChart(recent)
+	}
+	for _, run := range recent[:min(len(recent), 10)] {
 		if len(page.Job.Launch.Inventories) == 0 { // else the number depends on the choice
 			page.Hosts = max(page.Hosts, run.Hosts())
 		}
 	}
-	p.Render(w, r, status, "job", &Page{Title: name, Section: "jobs", Data: page})
+	p.describeRuns(ctx, page.Runs...)
+	page.Commit = p.commitOf(ctx, page.Project, p.Executor.Projects.Commit(page.Project))
+	return err
+}
+
+// Preselected reports whether the hosts come from an earlier run or from their list, not from the form.
+func (page *jobPage) Preselected() bool { return page.Again != "" || page.Selection != nil }
+
+// Definition returns how the job is defined, as label and value.
+func (page *jobPage) Definition() ([][2]string, error) {
+	rows, err := jobRows(page.Job)
+	if names := page.Job.PromptNames(); len(names) > 0 {
+		rows = append(rows, [2]string{"Prompts", strings.Join(names, ", ")})
+	}
+	return rows, err
 }

@@ -92,8 +92,8 @@ func (l *List) parameter(name string) string {
 	if len(values) == 0 {
 		return ""
 	}
-	if v := values[0]; len(values) > 1 || len(v) > maxListText || strings.ToValidUTF8(v, "") != v || strings.Contains(v, "\x00") {
-		l.fail("The parameter %s must be given once, as text of at most %d bytes.", l.prefix+name, maxListText)
+	if len(values) > 1 || len(values[0]) > maxListText {
+		l.fail("The parameter %s must be given once, with at most %d bytes.", l.prefix+name, maxListText)
 		return ""
 	}
 	return values[0]
@@ -141,7 +141,7 @@ func (l *List) chooseName(name, label, all string, names []string) string {
 func (l *List) sortBy(keys ...string) {
 	l.keys = keys
 	l.Order, l.Descending = strings.CutPrefix(cmp.Or(l.parameter("sort"), keys[0]), "-")
-	if !slices.Contains(keys, l.Order) && !slices.Contains(keys, "-"+l.Order) {
+	if strings.HasPrefix(l.Order, "-") || !slices.Contains(keys, l.Order) && !slices.Contains(keys, "-"+l.Order) {
 		l.fail("The parameter %ssort must be one of: %s.", l.prefix, strings.ReplaceAll(" "+strings.Join(keys, ", "), " -", " ")[1:])
 		l.Order, l.Descending = strings.CutPrefix(keys[0], "-")
 	}

@@ -26,15 +26,15 @@ func TestLongListsAreCountedBeforeTheyAreCut(t *testing.T) {
 	hosts := sample.Names("web", 1001)
 	id := s.add(sample.Run{Hosts: hosts, Groups: map[string][]string{"web": hosts[:900]}, Tasks: []sample.Task{{Name: "Install"}}})
 	s.expect("/runs/"+id, "Hosts (1001)", "web: 900 hosts", "others: 101 hosts")
-	if page := s.expect("/hosts?text=web", "1 to 200 of 1001", "/hosts?page=2&amp;text=web"); strings.Contains(page, ">web201<") {
-		t.Error("the first page of hosts has web201, want it on the second")
+	if page := s.expect("/hosts?text=web", "1 to 100 of 1001", "/hosts?page=2&amp;text=web"); strings.Contains(page, ">web101<") {
+		t.Error("the first page of hosts has web101, want it on the second")
 	}
-	s.expect("/hosts?page=6", ">web1001<", "1001 to 1001 of 1001")
-	s.expect("/hosts?page=99", "/hosts?page=6")
+	s.expect("/hosts?page=11", ">web1001<", "1001 to 1001 of 1001")
+	s.expect("/hosts?page=99", "1001 to 1001 of 1001")
 	for _, page := range []string{"0", "-1", "x", "9223372036854775807"} {
 		s.get("/hosts?page="+page, http.StatusBadRequest)
 	}
-	s.expect("/search?q=web", "more matches than this page shows, among hosts")
+	s.expect("/search?q=web", "1 to 20 of 200", "Only the first 200 matches are listed", `href="/hosts?text=web"`)
 }
 
 func TestUnfinishedTaskIsNotCountedAsUnchanged(t *testing.T) {

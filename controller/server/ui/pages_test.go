@@ -152,7 +152,7 @@ func TestPages(t *testing.T) {
 	run.Begun = time.Now()
 	id := s.add(run)
 	for path, want := range map[string]string{
-		"/": "needs attention", "/runs": "1 of 6 hosts failed", "/runs/" + id: "<h2>Failures", "/runs/" + id + "/tasks/3": "no space",
+		"/": "needs attention", "/runs": "6 hosts, 5 changed, 1 failed", "/runs/" + id: "<h2>Failures", "/runs/" + id + "/tasks/3": "no space",
 		"/runs/" + id + "/hosts/web2": "no space", "/runs/" + id + "/hosts/a%2Fb": "Configure", "/runs/" + id + "/hosts/%00..": "Configure", "/runs/" + id + "/compare/" + before: "every task had the same result",
 		"/hosts": "Debian", "/hosts/web1": "openssl", "/hosts/a%2Fb": "a/b", "/search?q=space": "no space", "/search?q=openssl": "3.0.16", "/?group=web": "3 hosts",
 		"/runs?host=web2&state=bad": "failed",

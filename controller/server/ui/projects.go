@@ -33,5 +33,5 @@ func (p *Pages) webhook(w http.ResponseWriter, r *http.Request) {
 		status, err = http.StatusRequestEntityTooLarge, fmt.Errorf("the body is larger than %d MB", maxWebhook>>20)
 	}
 	p.Log.Warn("A webhook was refused", "project", fmt.Sprintf("%.100s", r.PathValue("project")), "error", err)
-	http.Error(w, "This webhook is refused; the log of the server says why.", status)
+	http.Error(w, "The webhook was rejected. See the server log for the reason.", status)
 }

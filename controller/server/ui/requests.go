@@ -33,7 +33,10 @@ func (p *Pages) requestError(w http.ResponseWriter, r *http.Request, err error) 
 }
 
 // submit requests a run from the form on a job's page.
-func (p *Pages) submit(w http.ResponseWriter, r *http.Request) {
+func (p *Pages) submit(w http.ResponseWriter, r *http.Request) { p.submitOn(w, r, nil) }
+
+// submitOn is submit, limited to a selection of hosts unless that is nil.
+func (p *Pages) submitOn(w http.ResponseWriter, r *http.Request, selected *selection) {
 	form, project, job := r.PostForm, r.PathValue("project"), r.PathValue("job")
 	if what := form.Get("what"); what != "run" && what != "check" { // a partial form starts nothing
 		p.Error(w, r, http.StatusBadRequest, model.UserError("The form is incomplete. Reload the page and submit it again."))
@@ -50,6 +53,9 @@ func (p *Pages) submit(w http.ResponseWriter, r *http.Request) {
 			p.requestError(w, r, err)
 			return
 		}
+	}
+	if page.Selection = selected; selected != nil {
+		o.Hosts = selected.Hosts
 	}
 	if form.Has("module") {
 		c := model.Command{}

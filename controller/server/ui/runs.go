@@ -2,6 +2,7 @@ package ui
 
 import (
 	"encoding/csv"
+	"errors"
 	"fmt"
 	"html/template"
 	"net/http"
@@ -9,34 +10,63 @@ import (
 	"strings"
 	"time"
 
+	"volant/controller/record"
+	"volant/controller/server/jobs"
 	"volant/controller/server/model"
 )
 
 // runsPage lists runs.
 type runsPage struct {
-	Runs                 []runLine
-	Query                url.Values // as it was asked for
-	Jobs, People, Groups []string
-	Older                string // address of the next page, "" on the last one
+	List *List
+	Runs []runLine
+	// Hidden counts the scheduled drift checks that match but are not listed, and HiddenFailed those that did not succeed.
+	Hidden, HiddenFailed int
 	CSV                  string
-	Filtered             bool
 }
 
 type runLine struct {
 	*model.Run
-	Sentence string
-	Bar      template.HTML
+	Bar template.HTML
 }
 
-const runsOnPage = 50
+// withoutDriftChecks is the default of the parameter check on the page. That of /runs.csv is all runs.
+const withoutDriftChecks = "nodrift"
 
-// queryOf reads what a list of runs was asked for. Times are dates or times in the
-// server's zone.
-func queryOf(v url.Values) (model.RunQuery, error) {
-	q := model.RunQuery{
-		Job: v.Get("job"), Host: v.Get("host"), Group: v.Get("group"), User: v.Get("who"), State: v.Get("state"), Commit: strings.ToLower(v.Get("commit")),
-		Text: v.Get("text"), Check: v.Get("check"), Before: v.Get("before"),
+// runNames are the choices of the filters.
+type runNames struct{ jobs, groups, users []string }
+
+// runsQuery reads the filters and the order of a list of runs. modes are the first options of the parameter check.
+func runsQuery(l *List, names runNames, modes ...string) model.RunQuery {
+	q, err := queryOf(url.Values{"since": {l.filter("since")}, "until": {l.filter("until")}})
+	if err != nil {
+		l.fail("%s", err)
 	}
+	q.Search, q.Host, q.Commit, q.Before = l.Text, strings.TrimSpace(l.filter("host")), strings.ToLower(l.filter("commit")), l.filter("before")
+	switch mode := l.choose("check", "Mode", append(modes, "all", "All runs", "no", "Real runs", "yes", "Check mode", "drift", "Drift checks")...); mode {
+	case "yes", "no":
+		q.Check = mode
+	case "drift":
+		q.Drift = "yes"
+	case withoutDriftChecks:
+		q.Drift = "no"
+	}
+	q.Job = l.chooseName("job", "Job or playbook", "All jobs", names.jobs)
+	q.Adhoc = strings.HasSuffix(q.Job, "/"+jobs.AdhocName)
+	q.State = l.choose("state", "Status", "", "All statuses", "bad", "Unsuccessful", "changed", "With changes", "ok", "Succeeded", "running", "Running",
+		"failed", "Failed", "some failed", "Failed on some hosts", "some unreachable", "Unreachable", "no hosts", "No hosts matched",
+		"interrupted", "Interrupted", "cancelled", "Canceled")
+	if q.State == string(record.StateFailed) {
+		q.State, q.States = "", []record.State{record.StateFailed, record.StateSomeFailed}
+	}
+	q.Group = l.chooseName("group", "Group", "All groups", names.groups)
+	q.User = l.chooseName("who", "Started by", "All users", names.users)
+	l.sortBy("-started", "-duration", "title", "status", "user")
+	q.Order, q.Ascending = l.Order, !l.Descending
+	return q
+}
+
+// queryOf reads the parameters since and until. They are dates or times in the server's zone.
+func queryOf(v url.Values) (q model.RunQuery, _ error) {
 	for name, to := range map[string]*time.Time{"since": &q.Since, "until": &q.Until} {
 		text := v.Get(name)
 		if text == "" {
@@ -49,7 +79,7 @@ func queryOf(v url.Values) (model.RunQuery, error) {
 			}
 		}
 		if err != nil {
-			return q, fmt.Errorf("%q is not a day, such as 2026-01-31.", text) //nolint:staticcheck // shown as it is
+			return q, fmt.Errorf("%q is not a date. Use the form 2026-01-31.", text) //nolint:staticcheck // shown as it is
 		}
 		if name == "until" && len(text) == len("2006-01-02") { // that day is part of it
 			*to = to.AddDate(0, 0, 1)
@@ -59,55 +89,52 @@ func queryOf(v url.Values) (model.RunQuery, error) {
 }
 
 func (p *Pages) runs(w http.ResponseWriter, r *http.Request) {
-	ctx := r.Context()
+	ctx, index := r.Context(), p.History.Index
 	version, _ := p.History.Changes.Value()
-	values := r.URL.Query()
-	q, err := queryOf(values)
-	if err != nil {
-		p.Error(w, r, http.StatusBadRequest, err)
+	var names runNames
+	var errs [5]error
+	names.jobs, errs[0] = index.JobNames(ctx)
+	names.groups, errs[1] = index.GroupNames(ctx)
+	names.users, errs[2] = index.RunUsers(ctx)
+	l := newList(r, "", "Filter by title or reason")
+	q := runsQuery(l, names, "", "Without drift checks")
+	if p.badList(w, r, l) {
 		return
 	}
-	q.Limit = runsOnPage + 1
-	list, err := p.History.Index.Runs(ctx, q)
-	page := &runsPage{Query: values}
-	if err == nil {
-		page.Jobs, err = p.History.Index.JobNames(ctx)
+	page := &runsPage{List: l, CSV: l.With()}
+	if l.Value("check") == "" && q.User != string(model.BySchedule) {
+		hidden := q
+		hidden.Drift, q.Drift, page.CSV = "yes", "no", l.With("check", withoutDriftChecks)
+		if page.Hidden, errs[3] = index.CountRuns(ctx, hidden); page.Hidden > 0 && q.State == "" && q.States == nil {
+			hidden.State = "bad"
+			page.HiddenFailed, errs[4] = index.CountRuns(ctx, hidden)
+		}
 	}
-	if err == nil {
-		page.People, err = p.History.Index.RunUsers(ctx)
-	}
-	if err == nil {
-		page.Groups, err = p.History.Index.GroupNames(ctx)
-	}
-	if err != nil {
+	page.CSV = "/runs.csv" + strings.TrimPrefix(page.CSV, "/runs")
+	total, countErr := index.CountRuns(ctx, q)
+	l.setTotal(total)
+	q.Offset, q.Limit = l.Offset(), l.Size
+	list, err := index.Runs(ctx, q)
+	if err = errors.Join(err, countErr, errors.Join(errs[:]...)); err != nil {
 		p.Error(w, r, http.StatusInternalServerError, err)
 		return
 	}
-	for name, v := range values {
-		page.Filtered = page.Filtered || name != "before" && v[0] != ""
-	}
-	page.CSV = "/runs.csv?" + values.Encode()
-	if len(list) > runsOnPage {
-		list = list[:runsOnPage]
-		older := r.URL.Query()
-		older.Set("before", list[runsOnPage-1].ID)
-		page.Older = "/runs?" + older.Encode()
-	}
+	p.describeRuns(ctx, list...)
 	for _, run := range list {
-		page.Runs = append(page.Runs, runLine{run, sentence(run.State, run.Counts), runBar(run.Counts)})
+		page.Runs = append(page.Runs, runLine{run, runBar(run.Counts)})
 	}
 	live := "/live"
-	if q.Before != "" { // older ones do not change
+	if q.Before != "" || q.Offset > 0 { // new runs would shift the rows
 		live = ""
 	}
 	p.Render(w, r, http.StatusOK, "runs", &Page{Title: "Runs", Section: "runs", Live: live, Version: version, Data: page})
 }
 
-// spreadsheet gives the list as CSV.
+// spreadsheet writes all runs that match as CSV.
 func (p *Pages) spreadsheet(w http.ResponseWriter, r *http.Request) {
-	q, err := queryOf(r.URL.Query())
-	if err != nil {
-		p.Error(w, r, http.StatusBadRequest, err)
+	l := newList(r, "", "")
+	q := runsQuery(l, runNames{}, "", "", withoutDriftChecks, "")
+	if p.badList(w, r, l) {
 		return
 	}
 	w.Header().Set("Content-Type", "text/csv; charset=utf-8")
@@ -117,7 +144,7 @@ func (p *Pages) spreadsheet(w http.ResponseWriter, r *http.Request) {
 	for more := true; more; {
 		list, err := p.History.Index.Runs(r.Context(), q)
 		if err != nil {
-			p.Log.Warn("A list of runs is not complete", "error", err)
+			p.Log.Warn("Exporting runs failed", "error", err)
 			_ = out.Write([]string{"The rest cannot be read."})
 			break
 		}
@@ -129,7 +156,7 @@ func (p *Pages) spreadsheet(w http.ResponseWriter, r *http.Request) {
 			n := func(n int) string { return fmt.Sprint(n) }
 			_ = out.Write(safeCells(run.ID, run.Started.Format(time.RFC3339), seconds, string(run.State), run.Title, run.User, run.Machine, run.Commit,
 				fmt.Sprint(run.Check), n(run.OK), n(run.Changed), n(run.Failed), n(run.Unreachable), run.Error))
-			q.Before = run.ID
+			q.After = run.ID
 		}
 		out.Flush()
 		more = len(list) > 0 && out.Error() == nil

@@ -56,6 +56,7 @@ async function refresh() {
   const open = new Set([...main.querySelectorAll("details[open][id]")].map(d => d.id))
   const focus = document.activeElement && main.contains(document.activeElement) ? document.activeElement.id : ""
   if (document.activeElement && document.activeElement.matches("main input, main select, main textarea")) return
+  if (main.querySelector("#selection input:checked")) return // selected hosts stay where they are
   main.innerHTML = text // made by the server as this page was, with all texts escaped
   for (const d of main.querySelectorAll("details[id]")) if (open.has(d.id)) d.open = true
   if (focus) document.getElementById(focus)?.focus()

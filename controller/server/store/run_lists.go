@@ -1,0 +1,121 @@
+package store
+
+import (
+	"cmp"
+	"context"
+	"database/sql"
+	"fmt"
+	"strings"
+	"unicode/utf8"
+
+	"volant/controller/record"
+	"volant/controller/server/model"
+)
+
+const (
+	// runIsDriftCheck is the condition of the index runs_drift_checks.
+	runIsDriftCheck = "(r.checked AND r.who = 'schedule')"
+	runReason       = "coalesce((SELECT q.reason FROM requests q WHERE q.id = r.request AND q.run = r.id), '')"
+	runInGroup      = "r.host_set IN (SELECT s.host_set FROM host_groups g JOIN set_hosts s ON s.host = g.host WHERE g.name = ?)"
+	runsWithHosts   = " JOIN set_hosts s ON s.host_set = r.host_set"
+)
+
+// runOrders has what the values of RunQuery.Order sort by, before the ID.
+var runOrders = map[string]string{
+	"title": "r.title", "user": "r.who", "status": "r.state", "duration": "CASE WHEN r.ended > 0 THEN r.ended - r.begun ELSE 0 END",
+}
+
+// Runs lists runs, by default the latest first. The result is never nil.
+func (r Reader) Runs(ctx context.Context, q model.RunQuery) ([]*model.Run, error) {
+	f, from := r.runFilter(q), ", '', 0"+runsWithJobs
+	if q.Host != "" {
+		from = ", r.states, s.place" + runsWithJobs + runsWithHosts
+	}
+	direction, follows := " DESC", " < "
+	if q.Ascending {
+		direction, follows = "", " > "
+	}
+	order := "r.id" + direction
+	if key := runOrders[q.Order]; key != "" {
+		order = key + direction + ", " + order
+		f.addIf("("+key+", r.id)"+follows+"(SELECT "+key+", r.id FROM runs r WHERE r.id = ?)", q.After)
+	} else {
+		f.addIf("r.id"+follows+"?", q.After)
+	}
+	if q.Limit <= 0 || q.Limit > maxRuns {
+		q.Limit = maxRuns
+	}
+	runs, err := selectAll(ctx, r, func(rows *sql.Rows, run **model.Run) error {
+		var outcomes Outcomes
+		var place int
+		err := scanRun(rows, run, &outcomes, &place)
+		(*run).Host = record.State(record.Word(outcomes.at(place)))
+		return err
+	}, fmt.Sprintf("SELECT %s%s%s ORDER BY %s LIMIT %d OFFSET %d", runColumns, from, f.where(), order, q.Limit, max(0, q.Offset)), f.args...)
+	return append([]*model.Run{}, runs...), err
+}
+
+// CountRuns returns the number of runs that match the filters of q.
+func (r Reader) CountRuns(ctx context.Context, q model.RunQuery) (int, error) {
+	f, from := r.runFilter(q), "runs r"
+	if q.Host != "" {
+		from += runsWithHosts
+	}
+	return selectValue[int](ctx, r, "SELECT count(*) FROM "+from+f.where(), f.args...)
+}
+
+func (r Reader) runFilter(q model.RunQuery) (f filter) {
+	f.addIf("s.host = (SELECT id FROM hosts WHERE name = ?)", q.Host)
+	if q.Adhoc {
+		f.addIf("r.job IS NULL AND r.origin = '' AND "+endsWith("'/' || r.owner", "/"+q.Job), "/"+q.Job)
+	} else {
+		f.addIf("r.job = (SELECT id FROM jobs WHERE name = ?)", q.Job)
+	}
+	if name := "/" + q.JobName; q.JobName != "" {
+		f.add("r.job IN (SELECT id FROM jobs WHERE "+endsWith("'/' || name", name)+")", name)
+	}
+	if q.Project != "" {
+		f.add("r.owner >= ? AND r.owner < ?", q.Project+"/", q.Project+"0") // 0 follows the slash
+	}
+	f.addIf(runInGroup, q.Group)
+	f.addIf("r.who = ?", q.User)
+	f.addIf(r.matches("r.title", "?"), containing(q.Text))
+	f.addIf(r.matches("r.title || ' ' || r.commit_subject || ' ' || "+runReason, "?"), containing(q.Search))
+	f.addIf("r.id < ?", q.Before)
+	switch q.State {
+	case "bad":
+		f.add("r.state IN ('some failed', 'some unreachable', 'failed', 'interrupted', 'cancelled', 'no hosts')")
+	case "changed":
+		f.add("r.changed > 0")
+	default:
+		f.addIf("r.state = ?", q.State)
+	}
+	if len(q.States) > 0 {
+		states := make([]any, len(q.States))
+		for i, s := range q.States {
+			states[i] = string(s)
+		}
+		f.add("r.state IN (?"+strings.Repeat(", ?", len(states)-1)+")", states...)
+	}
+	if q.Commit != "" {
+		f.add("r.commit_id >= ? AND r.commit_id < ?", q.Commit, q.Commit+"g") // g follows the hexadecimal digits
+	}
+	if q.Check != "" {
+		f.add("r.checked = ?", q.Check == "yes")
+	}
+	if q.Drift != "" {
+		f.add(cmp.Or(map[string]string{"yes": runIsDriftCheck}[q.Drift], "NOT "+runIsDriftCheck))
+	}
+	if !q.Since.IsZero() {
+		f.add("r.begun >= ?", q.Since.UnixMilli())
+	}
+	if !q.Until.IsZero() {
+		f.add("r.begun < ?", q.Until.UnixMilli())
+	}
+	return f
+}
+
+// endsWith is the condition that a text ends with the next argument, which is suffix.
+func endsWith(text, suffix string) string {
+	return fmt.Sprintf("substr(%s, length(%[1]s) - %d) = ?", text, utf8.RuneCountInString(suffix)-1)
+}

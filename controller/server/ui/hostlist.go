@@ -1,0 +1,81 @@
+package ui
+
+import (
+	"context"
+	"errors"
+	"net/http"
+	"net/url"
+
+	"volant/controller/server/model"
+	"volant/controller/server/runindex"
+)
+
+// hostsPage lists hosts.
+type hostsPage struct {
+	List  *List
+	Hosts []*runindex.HostLine
+	Ask   bool // the server has jobs, through which hosts can be queried
+	// Jobs are the first that the reader may run, as PROJECT/JOB. MoreJobs is set if there are others.
+	Jobs     []string
+	MoreJobs bool
+	Filter   string // the query string of the filters
+}
+
+const hostsPerPage = 100
+
+// hostsQuery reads the filters and the order of a list of hosts.
+func hostsQuery(l *List, groups []string) runindex.HostQuery {
+	statuses := []string{"", "All statuses"}
+	for _, s := range model.HostStatuses {
+		statuses = append(statuses, string(s), hostStatus(s).Word)
+	}
+	q := runindex.HostQuery{Text: l.Text, State: model.HostStatus(l.choose("state", "Status", statuses...))}
+	q.Group = l.chooseName("group", "Group", "All groups", groups)
+	l.sortBy("name", "-status", "-last_seen", "system", "kernel")
+	q.Order, q.Descending = l.Order, l.Descending
+	return q
+}
+
+func (p *Pages) hosts(w http.ResponseWriter, r *http.Request) {
+	ctx := r.Context()
+	version, _ := p.History.Changes.Value()
+	groups, groupsErr := p.History.Index.GroupNames(ctx)
+	l := newList(r, "", "Filter by name")
+	q := hostsQuery(l, groups)
+	if p.badList(w, r, l) {
+		return
+	}
+	l.Size = hostsPerPage
+	q.Offset, q.Limit = l.Offset(), l.Size
+	hosts, total, err := p.History.Hosts(ctx, q)
+	if l.setTotal(total); err == nil && l.Offset() != q.Offset { // the page was past the end
+		q.Offset = l.Offset()
+		hosts, _, err = p.History.Hosts(ctx, q)
+	}
+	if err = errors.Join(err, groupsErr); err != nil {
+		p.Error(w, r, http.StatusInternalServerError, err)
+		return
+	}
+	page := &hostsPage{List: l, Hosts: hosts, Ask: p.Executor != nil, Filter: url.Values{"text": {q.Text}, "state": {string(q.State)}, "group": {q.Group}}.Encode()}
+	if p.Executor != nil {
+		page.Jobs, page.MoreJobs = p.runnableJobs(ctx)
+	}
+	p.Render(w, r, http.StatusOK, "hosts", &Page{Title: "Hosts", Section: "hosts", Live: "/live", Version: version, Data: page})
+}
+
+// runnableJobs returns up to maxOptions jobs that the caller may run, and whether there are more.
+func (p *Pages) runnableJobs(ctx context.Context) (names []string, more bool) {
+	may := model.PermissionsFrom(ctx)
+	for _, project := range p.Executor.Projects.Visible(ctx) {
+		for _, j := range project.Jobs {
+			if j.Adhoc == nil && !may.May(model.RightRun, project.Name, j.Name) || !p.Executor.MayRun(ctx, project.Name, j.Name) { // the first is cheaper
+				continue
+			}
+			if len(names) == maxOptions {
+				return names, true
+			}
+			names = append(names, project.Name+"/"+j.Name)
+		}
+	}
+	return names, false
+}

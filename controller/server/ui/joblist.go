@@ -1,0 +1,179 @@
+package ui
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"math"
+	"net/http"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"volant/controller/server/auth"
+	"volant/controller/server/jobs"
+	"volant/controller/server/model"
+	"volant/controller/server/projects"
+	"volant/controller/server/settings"
+)
+
+// jobsPage lists the queue, the jobs of all projects, and the projects.
+type jobsPage struct {
+	List, QueueList, ProjectList *List
+
+	Jobs     []*listedJob
+	Queue    []*model.Request
+	Projects []*projectLine
+	Problems []*projectLine // projects with failures, errors or warnings
+
+	AllJobs, AllQueued int
+
+	Paused   *model.Pause
+	Settings string // the file that names projects
+	Trust    string // which projects are not apart; "" for none
+	Shared   bool   // the database is PostgreSQL
+	Admin    bool
+	SeesAll  bool
+}
+
+type projectLine struct {
+	*projects.Project
+	Failures []model.Failure
+	Head     model.Commit
+	MaySync  bool
+}
+
+type listedJob struct {
+	*jobs.Job
+	Project, FullName string
+	Last              *model.Run // nil for none
+	Next              time.Time  // by its schedules, zero for none
+	Strip             *strip
+	MayRun            bool
+}
+
+// Playbooks returns the playbooks of the job, separated by commas.
+func (j *listedJob) Playbooks() string {
+	var names []string
+	for _, at := range j.Playbook {
+		names = append(names, at.Value)
+	}
+	return strings.Join(names, ", ")
+}
+
+// jobStatuses are the classes of the statuses of a last run, the most severe first.
+var jobStatuses = []string{"failed", "lost", "none", "changed", "going", "ok", "never"}
+
+func (j *listedJob) status() string {
+	if j.Last == nil {
+		return "never"
+	}
+	return runLabel(j.Last.State, j.Last.Check).Class
+}
+
+const projectsPerPage = 20
+
+func (p *Pages) jobs(w http.ResponseWriter, r *http.Request) {
+	ctx := r.Context()
+	version, _ := p.History.Changes.Value()
+	page := &jobsPage{Settings: filepath.Join(p.Executor.Dir, settings.Name), Shared: p.Executor.DB.Shared()}
+	if page.SeesAll = model.PermissionsFrom(ctx).SeesAll(); page.SeesAll {
+		page.Trust = p.Executor.Projects.Trust()
+	}
+	if who := auth.From(ctx); who != nil {
+		page.Admin = who.Role.May(model.Administrator)
+	}
+	visible := p.Executor.Projects.Visible(ctx)
+	page.List, page.QueueList, page.ProjectList = newList(r, "", "Filter jobs"), newList(r, "queue.", "Filter the queue"), newList(r, "projects.", "Filter projects")
+	var err error
+	page.Paused, err = p.Executor.DB.Pause(ctx)
+	if err = errors.Join(err, p.listJobs(ctx, page, visible), p.listQueue(ctx, page), p.listProjects(ctx, page, visible)); err != nil {
+		p.Error(w, r, http.StatusInternalServerError, err)
+	} else if !p.badList(w, r, page.List, page.QueueList, page.ProjectList) {
+		p.Render(w, r, http.StatusOK, "jobs", &Page{Title: "Jobs", Section: "jobs", Live: "/live", Version: version, Data: page})
+	}
+}
+
+func (p *Pages) listJobs(ctx context.Context, page *jobsPage, visible []*projects.Project) error {
+	last, lastErr := p.History.Index.LatestRuns(ctx)
+	next, nextErr := p.Scheduler.NextTimes(ctx)
+	var names []string
+	for _, project := range visible {
+		names, page.AllJobs = append(names, project.Name), page.AllJobs+len(project.Jobs)
+	}
+	l := page.List
+	only := l.chooseName("project", "Project", "All projects", names)
+	status := l.choose("status", "Status of the last run", "", "All statuses", "succeeded", "Succeeded", "changed", "Changed or would change", "failed", "Failed",
+		"unreachable", "Unreachable", "running", "Running", "canceled", "Canceled or interrupted", "never", "Never run")
+	status = cmp.Or(map[string]string{"succeeded": "ok", "unreachable": "lost", "running": "going", "canceled": "none"}[status], status)
+	var lines []*listedJob
+	for _, project := range visible {
+		for _, j := range project.Jobs {
+			name := project.Name + "/" + j.Name
+			line := &listedJob{Job: j, Project: project.Name, FullName: name, Last: last[name], Next: next[name]}
+			if (only == "" || only == project.Name) && (status == "" || status == line.status() && j.Adhoc == nil) {
+				lines = append(lines, line)
+			}
+		}
+	}
+	page.Jobs = pageOf(l, lines, func(j *listedJob) string { return j.FullName + " " + j.Description + " " + j.Playbooks() },
+		byText("name", func(j *listedJob) string { return j.FullName }),
+		byNumber("status", func(j *listedJob) int { return slices.Index(jobStatuses, j.status()) }),
+		byNumber("-last_run", func(j *listedJob) string {
+			if j.Last == nil {
+				return ""
+			}
+			return j.Last.ID
+		}),
+		byNumber("next_run", func(j *listedJob) int64 {
+			if j.Next.IsZero() {
+				return math.MaxInt64
+			}
+			return j.Next.Unix()
+		}))
+	names = nil
+	for _, j := range page.Jobs {
+		names = append(names, j.FullName)
+	}
+	recent, err := p.History.Index.RecentRuns(ctx, names, stripRuns)
+	for _, j := range page.Jobs {
+		j.Strip, j.MayRun = newStrip(recent[j.FullName]), p.Executor.MayRun(ctx, j.Project, j.Name)
+	}
+	return errors.Join(lastErr, nextErr, err)
+}
+
+func (p *Pages) listQueue(ctx context.Context, page *jobsPage) error {
+	open, err := p.Executor.DB.OpenRequests(ctx)
+	l := page.QueueList
+	page.AllQueued, l.Size, l.Anchor = len(open), 10, "queue"
+	if state := model.RequestState(l.choose("state", "Status", requestStates[:8]...)); state != "" {
+		open = slices.DeleteFunc(open, func(q *model.Request) bool { return q.State != state })
+	}
+	page.Queue = pageOf(l, open, func(q *model.Request) string { return q.FullName() + " " + q.Requester.Name + " " + q.Reason },
+		byNumber("requested", func(q *model.Request) int64 { return q.ID }),
+		byText("job", func(q *model.Request) string { return q.FullName() }),
+		byText("status", func(q *model.Request) string { return requestStatus(q).Word }),
+		byText("user", func(q *model.Request) string { return q.Requester.Name }))
+	return err
+}
+
+func (p *Pages) listProjects(ctx context.Context, page *jobsPage, visible []*projects.Project) error {
+	failures, err := p.Executor.Projects.Failures(ctx)
+	var lines []*projectLine
+	for _, project := range visible {
+		line := &projectLine{Project: project}
+		line.Failures = slices.DeleteFunc(slices.Clone(failures), func(f model.Failure) bool { return f.Project != project.Name })
+		if lines = append(lines, line); len(line.Failures)+len(project.Errors)+len(project.Warnings) > 0 {
+			page.Problems = append(page.Problems, line)
+		}
+	}
+	page.ProjectList.Size, page.ProjectList.Anchor = projectsPerPage, "projects"
+	name := func(l *projectLine) string { return l.Name }
+	page.Projects = pageOf(page.ProjectList, lines, name, byText("name", name), byNumber("-jobs", func(l *projectLine) int { return len(l.Jobs) }))
+	for _, line := range page.Projects {
+		line.Head = p.commitOf(ctx, line.Name, line.Commit)
+		line.MaySync = p.Executor.Settings.Current().Projects[line.Name].Git != "" && model.PermissionsFrom(ctx).May(model.RightRun, line.Name, "")
+	}
+	return err
+}

@@ -1,0 +1,44 @@
+package ui
+
+import (
+	"errors"
+	"net/http"
+
+	"volant/controller/server/model"
+)
+
+// requestStates are the options of a filter by state. The first four are for the queue.
+var requestStates = []string{
+	"", "All statuses", string(model.RequestAwaitingApproval), "Awaiting approval", string(model.RequestQueued), "Queued", string(model.RequestRunning), "Running",
+	string(model.RequestFinished), "Finished", string(model.RequestCanceled), "Canceled or rejected", string(model.RequestFailed), "Error",
+}
+
+// requestsPage lists all requests, also those that never got a run.
+type requestsPage struct {
+	List     *List
+	Requests []*model.Request
+}
+
+func (p *Pages) requests(w http.ResponseWriter, r *http.Request) {
+	ctx := r.Context()
+	version, _ := p.History.Changes.Value()
+	var names []string
+	for _, project := range p.Executor.Projects.Visible(ctx) {
+		names = append(names, project.Name)
+	}
+	l := newList(r, "", "Filter by job, user or reason")
+	q := model.RequestQuery{Text: l.Text, Project: l.chooseName("project", "Project", "All projects", names)}
+	q.State = model.RequestState(l.choose("state", "Status", requestStates...))
+	if l.sortBy("-requested", "job", "status", "user"); p.badList(w, r, l) {
+		return
+	}
+	total, countErr := p.Executor.DB.CountRequests(ctx, q)
+	l.setTotal(total)
+	q.Order, q.Ascending, q.Offset, q.Limit = l.Order, !l.Descending, l.Offset(), l.Size
+	list, err := p.Executor.DB.Requests(ctx, q)
+	if err = errors.Join(err, countErr); err != nil {
+		p.Error(w, r, http.StatusInternalServerError, err)
+		return
+	}
+	p.Render(w, r, http.StatusOK, "requests", &Page{Title: "Requests", Section: "jobs", Live: "/live", Version: version, Data: &requestsPage{l, list}})
+}

@@ -1,0 +1,78 @@
+package ui
+
+import (
+	"net/http"
+	"slices"
+	"strings"
+
+	"volant/controller/server/model"
+	"volant/controller/server/runindex"
+)
+
+// searchPage has a page of each kind of match.
+type searchPage struct {
+	*runindex.Found
+	Form  *List
+	Query string
+	Lists map[string]*List // by the keys of Found.Truncated
+	Limit int
+	Empty bool
+}
+
+const (
+	maxMatches     = 200 // of each kind
+	matchesPerPage = 20
+)
+
+func (p *Pages) search(w http.ResponseWriter, r *http.Request) {
+	page := &searchPage{Form: newList(r, "", ""), Lists: map[string]*List{}, Limit: maxMatches}
+	page.Query = strings.TrimSpace(page.Form.filter("q"))
+	kinds := []string{"hosts", "Hosts", "findings", "Results", "tasks", "Tasks", "runs", "Runs", "packages", "Packages"}
+	only := page.Form.choose("kind", "Kind", append([]string{"", "Everything"}, kinds...)...)
+	if p.badList(w, r, page.Form) {
+		return
+	}
+	f, err := p.History.SearchUpTo(r.Context(), page.Query, maxMatches)
+	if err != nil {
+		p.Error(w, r, http.StatusInternalServerError, err)
+		return
+	}
+	for kind := range slices.Chunk(kinds, 2) {
+		l := newList(r, kind[0]+".", "")
+		l.Size, l.Anchor, page.Lists[kind[0]] = matchesPerPage, kind[0], l
+	}
+	page.Found, page.Empty = f, true
+	pageMatches(f, page.Lists)
+	for kind, l := range page.Lists {
+		if p.badList(w, r, l) {
+			return
+		}
+		if only != "" && only != kind {
+			l.Total = 0 // the template omits it
+		}
+		page.Empty = page.Empty && l.Total == 0
+	}
+	p.describeRuns(r.Context(), f.Runs...)
+	p.Render(w, r, http.StatusOK, "search", &Page{Title: "Search", Query: page.Query, Data: page})
+}
+
+// pageMatches replaces each list of f with a page of it.
+func pageMatches(f *runindex.Found, lists map[string]*List) {
+	f.Hosts = pageOf(lists["hosts"], f.Hosts, nil, byNumber("relevance", func(string) int { return 0 }), byText("name", func(name string) string { return name }))
+	f.Findings = pageOf(lists["findings"], f.Findings, nil,
+		byNumber("-time", func(m model.FoundFinding) int64 { return m.At.UnixMilli() }),
+		byText("task", func(m model.FoundFinding) string { return m.Task }),
+		byText("result", func(m model.FoundFinding) string { return string(m.State) }),
+		byNumber("-hosts", func(m model.FoundFinding) int { return m.Hosts }))
+	f.Tasks = pageOf(lists["tasks"], f.Tasks, nil,
+		byText("job", func(m model.FoundTask) string { return m.Job }),
+		byText("task", func(m model.FoundTask) string { return m.Task }))
+	f.Runs = pageOf(lists["runs"], f.Runs, nil,
+		byNumber("-started", func(r *model.Run) string { return r.ID }),
+		byText("title", func(r *model.Run) string { return r.Title }),
+		byText("status", func(r *model.Run) string { return runLabel(r.State, r.Check).Word }))
+	f.Packages = pageOf(lists["packages"], f.Packages, nil,
+		byText("name", func(m model.FoundPackage) string { return m.Name }),
+		byText("version", func(m model.FoundPackage) string { return m.Version }),
+		byNumber("-hosts", func(m model.FoundPackage) int { return len(m.Hosts) }))
+}
