@@ -101,7 +101,11 @@ func (g *grid) line(states []string) template.HTML {
 					b = &strings.Builder{}
 					paths[worst] = b
 				}
-				fmt.Fprintf(b, "M%d 0h%dv9h-%dz", x+cell, end-cell, end-cell)
+				top, height := 0, 9
+				if worst == record.OK { // the shape tells it from the others, as in a timeline
+					top, height = 3, 3
+				}
+				fmt.Fprintf(b, "M%d %dh%dv%dh-%dz", x+cell, top, end-cell, height, end-cell)
 			}
 			cell = end
 		}
@@ -131,7 +135,11 @@ func (g *grid) cell(letters string, cell, cells int) byte {
 func (g *grid) Heads() []head {
 	var out []head
 	for i, c := range g.columns {
-		out = append(out, head{c.Name, len(c.Hosts), fmt.Sprintf("%.1f%%", 100*float64(g.buckets[i]+gap)/float64(g.width+gap))})
+		cells := g.buckets[i]
+		if i < len(g.columns)-1 {
+			cells += gap
+		}
+		out = append(out, head{c.Name, len(c.Hosts), percent(float64(cells) / float64(g.width))})
 	}
 	return out
 }

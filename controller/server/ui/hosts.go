@@ -1,6 +1,7 @@
 package ui
 
 import (
+	"context"
 	"fmt"
 	"net/http"
 	"slices"
@@ -24,7 +25,16 @@ type hostPage struct {
 
 type factRow struct{ Name, Value string }
 
-const shownHostRuns = 30
+// hostRuns returns a host's last runs, the latest first. Frequent checks do not displace the others.
+func (p *Pages) hostRuns(ctx context.Context, host string) ([]*model.Run, error) {
+	const shown = 15
+	last, err := p.History.Index.Runs(ctx, model.RunQuery{Host: host, Limit: shown})
+	if err != nil || len(last) < shown {
+		return last, err
+	}
+	earlier, err := p.History.Index.Runs(ctx, model.RunQuery{Host: host, Check: "no", Before: last[shown-1].ID, Limit: shown})
+	return append(last, earlier...), err
+}
 
 func (p *Pages) host(w http.ResponseWriter, r *http.Request) {
 	name := hostOf(r.PathValue("host"))
@@ -35,7 +45,7 @@ func (p *Pages) host(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	if h == nil {
-		p.Error(w, r, http.StatusNotFound, fmt.Errorf("No run has met a host %q.", name)) //nolint:staticcheck // shown as it is
+		p.Error(w, r, http.StatusNotFound, fmt.Errorf("No run or inventory includes a host named %q.", name)) //nolint:staticcheck // shown as it is
 		return
 	}
 	page := &hostPage{Host: h, Remediate: p.hostRemediations(r.Context(), h)}
@@ -43,7 +53,7 @@ func (p *Pages) host(w http.ResponseWriter, r *http.Request) {
 		p.requestError(w, r, err)
 		return
 	}
-	if page.Runs, err = p.History.Index.Runs(r.Context(), model.RunQuery{Host: name, Limit: shownHostRuns}); err != nil {
+	if page.Runs, err = p.hostRuns(r.Context(), name); err != nil {
 		p.Error(w, r, http.StatusInternalServerError, err)
 		return
 	}
