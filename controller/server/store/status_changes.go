@@ -27,7 +27,7 @@ func (r Reader) StatusChanges(ctx context.Context, since time.Time) ([]StatusCha
 	return selectAll(ctx, r, func(rows *sql.Rows, c *StatusChange) error {
 		return rows.Scan(unixMillis{&c.At}, &c.Run, &c.Job, &c.Previous, &c.Status, &c.Members)
 	}, `SELECT at, run, coalesce(job, 0), previous, state, members FROM status_changes
-		WHERE (at >= $1 OR state IN ('silent', 'answered')) AND state <> 'backfill' ORDER BY at, id`, since.UnixMilli())
+		WHERE at >= $1 OR state IN ('silent', 'answered') ORDER BY at, id`, since.UnixMilli())
 }
 
 // FirstRunStarted returns when the oldest run started, or the zero time.
@@ -76,31 +76,30 @@ func (tx *Tx) AddStatusChanges(ctx context.Context, changes []StatusChange) erro
 
 // DeleteStatusChangesBefore removes a batch of older changes, and reports whether there were any.
 func (tx *Tx) DeleteStatusChangesBefore(ctx context.Context, t time.Time) (bool, error) {
-	return tx.modifies(ctx, "DELETE FROM status_changes WHERE id IN (SELECT id FROM status_changes WHERE at < $1 AND state <> 'backfill' LIMIT 1000)", t.UnixMilli())
+	return tx.modifies(ctx, "DELETE FROM status_changes WHERE id IN (SELECT id FROM status_changes WHERE at < $1 LIMIT 1000)", t.UnixMilli())
 }
 
 // RunsToBackfill returns the finished runs with hosts that an earlier release indexed without their
 // status changes, the oldest first: those since a time, and the last earlier ones of each job.
 // pending is false once FinishBackfill has been called.
 func (r Reader) RunsToBackfill(ctx context.Context, since time.Time) (runs []IndexedRun, pending bool, err error) {
-	last, err := selectOne(ctx, r, func(rows *sql.Rows, c *StatusChange) error { return rows.Scan(unixMillis{&c.At}, &c.Run) },
-		"SELECT at, run FROM status_changes WHERE state = 'backfill'")
-	if last == nil {
+	last, err := selectValue[string](ctx, r, "SELECT id FROM runs WHERE backfill ORDER BY id DESC LIMIT 1")
+	if last == "" {
 		return nil, false, err
 	}
 	runs, err = selectAll(ctx, r, func(rows *sql.Rows, run *IndexedRun) error {
 		return rows.Scan(&run.ID, &run.JobID, &run.State, unixMillis{&run.Started}, unixMillis{&run.Finished}, &run.Check, &run.Limit, &run.HostSet,
 			&run.Outcomes, &run.Inventory, &run.Owner, &run.Commit, &run.Variables, &run.Files, &run.HostVariables)
 	}, `SELECT id, coalesce(job, 0), state, begun, ended, checked, limited, host_set, states, inventory, coalesce(owner, ''),
-		commit_id, variables, files, host_variables FROM runs WHERE host_set > 0 AND ended BETWEEN 1 AND $1 AND id <= $2 AND (ended >= $3 OR id IN
-		(SELECT max(id) FROM runs WHERE ended BETWEEN 1 AND $3 AND host_set > 0 GROUP BY job, inventory, checked, limited = '')) ORDER BY ended, id`,
-		last.At.UnixMilli(), last.Run, since.UnixMilli())
+		commit_id, variables, files, host_variables FROM runs WHERE host_set > 0 AND ended > 0 AND id <= $1 AND (ended >= $2 OR id IN
+		(SELECT max(id) FROM runs WHERE ended BETWEEN 1 AND $2 AND host_set > 0 GROUP BY job, inventory, checked, limited = '')) ORDER BY ended, id`,
+		last, since.UnixMilli())
 	return runs, true, err
 }
 
 // FinishBackfill records the changes of RunsToBackfill, unless another server has done so.
 func (tx *Tx) FinishBackfill(ctx context.Context, changes []StatusChange) error {
-	if pending, err := tx.modifies(ctx, "DELETE FROM status_changes WHERE state = 'backfill'"); !pending || err != nil {
+	if pending, err := tx.modifies(ctx, "UPDATE runs SET backfill = FALSE WHERE backfill"); !pending || err != nil {
 		return err
 	}
 	return tx.AddStatusChanges(ctx, changes)
@@ -111,6 +110,5 @@ func (tx *Tx) restartBackfill(ctx context.Context) error {
 	if err := tx.execute(ctx, "DELETE FROM status_changes"); err != nil {
 		return err
 	}
-	return tx.execute(ctx, `INSERT INTO status_changes (at, run, previous, state, members)
-		SELECT (SELECT max(ended) FROM runs), id, '', 'backfill', '' FROM runs ORDER BY id DESC LIMIT 1`)
+	return tx.execute(ctx, "UPDATE runs SET backfill = TRUE WHERE id = (SELECT max(id) FROM runs WHERE ended > 0)")
 }
