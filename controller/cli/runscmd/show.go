@@ -107,6 +107,9 @@ func (r *runReport) printHead(w io.Writer, source *record.Source) error {
 		if source.Dirty {
 			where += " with uncommitted changes"
 		}
+		if source.Author != "" {
+			where += fmt.Sprintf(" (%s, by %s)", source.Subject, source.Author)
+		}
 	}
 	_, _ = fmt.Fprintf(t, "directory\t%s\nstarted by\t%s on %s\nstarted\t%s\n", record.Cell(where), record.Cell(r.Who), record.Cell(r.Machine), LocalTime(r.Begun.UnixNano()))
 	if r.Ended != nil {

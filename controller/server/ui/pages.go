@@ -7,6 +7,7 @@ package ui
 
 import (
 	"bytes"
+	"context"
 	"cmp"
 	"embed"
 	"errors"
@@ -67,6 +68,7 @@ func New(o Options) (*Pages, error) {
 		return nil, err
 	}
 	funcs := functions()
+	funcs["commitOf"] = func(project, hash string) model.Commit { return p.commitOf(context.Background(), project, hash) }
 	funcs["static"] = func(name string) string { return hashed[name] }
 	layout, err := template.New("").Funcs(funcs).ParseFS(files, "templates/layout.html", "templates/*parts.html")
 	if err != nil {
