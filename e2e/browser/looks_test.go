@@ -74,6 +74,11 @@ func TestEveryPage(t *testing.T) {
 	check("/login")
 	reached["/login"] = true
 
+	s.evaluate(string(axe) + `;document.querySelector("h1").style.color = getComputedStyle(document.querySelector("header")).borderBottomColor`)
+	if found := s.await(axeScript); !strings.Contains(found, "color-contrast") {
+		t.Errorf("expected axe-core to find a heading without contrast, got %q", found)
+	}
+
 	for _, route := range s.pageRoutes() {
 		if !reached[route] && notPages[route] == "" {
 			t.Errorf("expected a link to the route %s; add a seed to the crawl, or the route to notPages", route)
