@@ -65,11 +65,12 @@ func (s *Site) crawl(perRoute int, seeds ...string) (pages []string, reached map
 			limit = perRoute
 		}
 		path := u.RequestURI()
-		if route == "" || seen[path] || counts[kind] >= limit || query.Has("sort") || len(query) > 2 {
+		if route == "" || seen[path] || counts[kind] >= limit || strings.Contains(kind, "sort") || len(query) > 2 && counts[route] > 0 {
 			continue
 		}
 		seen[path], reached[route] = true, true
 		counts[kind]++
+		counts[route]++
 		links, html := s.links(path)
 		if html {
 			pages, queue = append(pages, path), append(queue, links...)
@@ -89,7 +90,7 @@ func (s *Site) links(path string) (links []string, html bool) {
 	}
 	text := s.await(`fetch(` + string(address) + `).then(async r => {
 		const html = r.headers.get("Content-Type").startsWith("text/html")
-		const page = new DOMParser().parseFromString(html ? await r.text() : "", "text/html")
+		const page = new DOMParser().parseFromString(await r.text().then(text => html ? text : ""), "text/html")
 		const links = [...page.querySelectorAll("a[href]")].map(a => new URL(a.getAttribute("href"), r.url))
 		return JSON.stringify({ status: r.status, html, links: links.filter(u => u.origin === location.origin).map(u => u.pathname + u.search) })
 	})`)

@@ -4,8 +4,11 @@ import (
 	"encoding/json"
 	"flag"
 	"log/slog"
+	"net/http"
+	"net/http/httptest"
 	"os"
 	"path/filepath"
+	"regexp"
 	"testing"
 
 	"github.com/chromedp/chromedp"
@@ -108,13 +111,16 @@ func loadFleet(t *testing.T) *Fleet {
 	return fleet
 }
 
-// serveFleet starts a server with the server.yml of a data directory, on free ports.
+// serveFleet starts a server with the server.yml of a data directory, on free ports and with its own webhook receiver.
 func serveFleet(t *testing.T, dir string) inprocess.Server {
 	t.Helper()
 	text, err := settings.ReadFile(dir)
 	if err != nil {
 		t.Fatal(err)
 	}
+	chat := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))
+	t.Cleanup(chat.Close)
+	text = regexp.MustCompile(`url: "[^"]*"`).ReplaceAll(text, []byte(`url: "`+chat.URL+`"`))
 	relay := freeport.Address(t).String()
 	set, err := settings.Parse(dir, append(text, "listen: 127.0.0.1:0\nrelay: {listen: '"+relay+"', address: '"+relay+"'}\n"...))
 	if err != nil {

@@ -3,7 +3,6 @@ package browser
 import (
 	"fmt"
 	"net/http"
-	"net/http/httptest"
 	"net/url"
 	"os"
 	"os/exec"
@@ -58,7 +57,7 @@ jobs:
 const fleetSettings = `projects: {infra: {git: %q}}
 groups: {leads: [ana, ben]}
 teams: {platform: {users: [ana, ben]}}
-notify: {ops: {webhook: {url: %q}}}
+notify: {ops: {webhook: {url: "CHAT"}}}
 `
 
 // fleetBuilder makes the history of a Fleet.
@@ -87,9 +86,7 @@ func buildFleet(t *testing.T, dir string) *Fleet {
 	b.commit("Configure web and database servers", map[string]string{
 		"inventory/hosts.ini": hosts, "inventory/group_vars/all.yml": fmt.Sprintf(fleetVars, 1024, "git"), "volant.yml": fleetJobs,
 	})
-	chat := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))
-	t.Cleanup(chat.Close)
-	writeFiles(t, dir, map[string]string{"server/server.yml": fmt.Sprintf(fleetSettings, remote, chat.URL)})
+	writeFiles(t, dir, map[string]string{"server/server.yml": fmt.Sprintf(fleetSettings, remote)})
 	served := serveFleet(t, filepath.Join(dir, "server"))
 	b.url = served.URL
 	b.ana = harness.ServerLogin(t, &http.Client{}, b.url+served.FirstLink, "ana")

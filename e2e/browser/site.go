@@ -115,6 +115,9 @@ func (s *Site) heard(event any) {
 	switch e := event.(type) {
 	case *runtime.EventExceptionThrown:
 		text = "a script failed: " + e.ExceptionDetails.Text
+		if thrown := e.ExceptionDetails.Exception; thrown != nil {
+			text += " " + thrown.Description
+		}
 	case *weblog.EventEntryAdded:
 		if e.Entry.Level == "error" && !strings.Contains(e.Entry.Text, "status of 4") { // asked for by a test
 			text = "the browser complains: " + e.Entry.Text + " " + e.Entry.URL

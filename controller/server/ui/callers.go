@@ -64,7 +64,7 @@ func (p *Pages) showCallers(w http.ResponseWriter, r *http.Request, status int, 
 
 // paginate reduces the lists to their pages.
 func (page *callersPage) paginate(r *http.Request) {
-	page.Enrolled, page.List = len(page.Hosts), listOn(r, "/access/callers", "", "Filter by name, group or project", "")
+	page.Enrolled, page.List = len(page.Hosts), listOn(r, "/access/callers", "", "Filter hosts", "")
 	if status := page.List.choose("status", "Status", "", "Any status", "connected", "Connected", "disconnected", "Disconnected"); status != "" {
 		page.Hosts = slices.DeleteFunc(page.Hosts, func(h callerLine) bool { return h.Since.IsZero() == (status == "connected") })
 	}

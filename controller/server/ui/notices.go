@@ -30,7 +30,7 @@ func (p *Pages) notices(w http.ResponseWriter, r *http.Request) {
 		p.Error(w, r, http.StatusInternalServerError, err)
 		return
 	}
-	page := &noticesPage{List: newList(r, "", "Filter by title, target or status"), Window: shownNotices, Targets: p.Notifier.Targets()}
+	page := &noticesPage{List: newList(r, "", "Filter notifications"), Window: shownNotices, Targets: p.Notifier.Targets()}
 	if len(list) == shownNotices {
 		page.Older = list[len(list)-1].ID
 	}

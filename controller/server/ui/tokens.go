@@ -30,7 +30,7 @@ func (p *Pages) tokens(w http.ResponseWriter, r *http.Request) {
 		p.Error(w, r, http.StatusInternalServerError, err)
 		return
 	}
-	page := &tokensPage{Done: doneIn(r), List: listOn(r, "/access/tokens", "", "Filter by user, name or scope", ""), Expiring: len(expiring)}
+	page := &tokensPage{Done: doneIn(r), List: listOn(r, "/access/tokens", "", "Filter tokens", ""), Expiring: len(expiring)}
 	if page.List.choose("expires", "Expiry", "", "Any expiry", "soon", "Expiring soon") != "" {
 		all = expiring
 	}
