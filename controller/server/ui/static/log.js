@@ -1,7 +1,7 @@
 // The log works without this. It loads folds on demand, and updates a running log in place.
 "use strict"
 
-{
+if (document.getElementById("log")) {
   const log = document.getElementById("log")
   const clock = new Intl.DateTimeFormat(undefined, { hour: "2-digit", minute: "2-digit", second: "2-digit", hourCycle: "h23" })
   const rowsOf = fold => fold.querySelector(":scope > .log-rows")
