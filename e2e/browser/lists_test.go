@@ -53,7 +53,7 @@ func TestHostsArePagedSortedAndSelected(t *testing.T) {
 	s.Open("/jobs/infra/site")
 	s.do(chromedp.SendKeys("input[name=reason]", "First rollout"))
 	s.says("121 hosts in 2 groups") // without a reload, which would empty the field
-	s.do(chromedp.Click("button[value=run]"))
+	s.follow("Run", "Succeeded")
 	s.reloadUntil("/runs", "121 hosts")
 	s.says("First rollout")
 

@@ -1,5 +1,4 @@
 // Conveniences of lists. The pages work without them.
-"use strict"
 
 // The checkbox in the header of the hosts selects those of the page.
 document.addEventListener("change", e => {

@@ -103,7 +103,7 @@ document.addEventListener("keydown", e => {
     document.querySelector("header input[name=q]")?.focus()
   }
 })
-// The button that runs a job says on how many hosts, until somebody names others.
+// The button that runs a job says whether a limit applies.
 document.addEventListener("input", e => {
   const run = e.target.name === "limit" && e.target.form.querySelector("button[value=run]")
   if (run) run.textContent = e.target.value.trim() ? "Run on these hosts" : "Run"
