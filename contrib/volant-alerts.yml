@@ -1,4 +1,4 @@
-# Alert rules for Prometheus over the metrics that runs leave (docs/metrics.md). Name them in rule_files of prometheus.yml.
+# Prometheus alerting rules for Volant's metrics (docs/metrics.md). Add this file to rule_files in prometheus.yml.
 groups:
   - name: volant
     rules:
@@ -6,7 +6,7 @@ groups:
         expr: volant_run_success{check="false", playbook!="ad hoc"} == 0
         annotations:
           summary: "The last run of {{ $labels.playbook }} failed. For details, run on the controller: volant runs show last"
-      # Name the runs that are scheduled.
+      # List your scheduled playbooks here.
       - alert: VolantNoSuccess
         expr: time() - volant_run_last_success_timestamp_seconds{check="false", playbook=~"site.yml|backup.yml"} > 26 * 3600
         annotations:
@@ -31,7 +31,7 @@ groups:
         expr: node_textfile_scrape_error == 1
         annotations:
           summary: "node_exporter cannot read a file in its textfile directory."
-  # Of volant serve, where Prometheus reads its /metrics.
+  # These rules require Prometheus to scrape /metrics of volant serve.
   - name: volant-server
     rules:
       - alert: VolantServerExpires
@@ -60,12 +60,12 @@ groups:
         for: 12h
         annotations:
           summary: "All runs are paused. The Jobs page shows who paused them and why."
-      # With a token of the role viewer, since it names jobs.
+      # Requires a token with the viewer role, because the metric contains job names.
       - alert: VolantJobNotSucceeded
         expr: volant_server_job_missed_times >= 3
         annotations:
           summary: "{{ $labels.volant_job }} has not succeeded in its last {{ $value }} scheduled runs."
-      # Silenced findings are left out.
+      # Silenced findings are excluded.
       - alert: VolantHostsDrifted
         expr: volant_server_finding_hosts{state="drifted"} > 0
         for: 30m

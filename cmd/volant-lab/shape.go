@@ -87,7 +87,7 @@ func (l *lab) relay(ctx context.Context, h *host, delay int, loss float64) error
 	// Off the bridge this end is this machine's own, which must not answer there in the bridge's place.
 	conf := filepath.Join("/proc/sys/net/ipv4/conf", h.Link)
 	if err := os.WriteFile(filepath.Join(conf, "arp_ignore"), []byte("8"), 0); err != nil {
-		return fmt.Errorf("this kernel has no netem, and the lab's own relay cannot be set up: %w", err)
+		return fmt.Errorf("this kernel has no netem, and the fallback relay cannot be set up: %w", err)
 	}
 	_ = os.WriteFile(filepath.Join("/proc/sys/net/ipv6/conf", h.Link, "disable_ipv6"), []byte("1"), 0) // absent without IPv6
 	log := "relay-" + h.Name + ".log"
@@ -110,5 +110,5 @@ func (l *lab) relay(ctx context.Context, h *host, delay int, loss float64) error
 		time.Sleep(20 * time.Millisecond)
 	}
 	b, _ := os.ReadFile(l.path("run", log))
-	return errors.Join(fmt.Errorf("this kernel has no netem, and the lab's own relay did not start: %s", lastLines(b, 2)), l.unshape(ctx, h))
+	return errors.Join(fmt.Errorf("this kernel has no netem, and the fallback relay did not start: %s", lastLines(b, 2)), l.unshape(ctx, h))
 }

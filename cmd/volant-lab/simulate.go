@@ -66,7 +66,7 @@ func (c *simulateCmd) Run(ctx context.Context) error {
 	}
 	here := min(c.Agents, (limit-simSpare)/each)
 	if c.Agents < 1 || here < 1 {
-		return fmt.Errorf("%d agents cannot be simulated with %d descriptors", c.Agents, limit)
+		return fmt.Errorf("cannot simulate %d agents with a limit of %d open files", c.Agents, limit)
 	}
 	if err := os.MkdirAll(c.Dir, 0o755); err != nil {
 		return err

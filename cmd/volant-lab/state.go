@@ -94,11 +94,11 @@ func startTime(pid int) (start uint64, state byte, err error) {
 	}
 	i := strings.LastIndexByte(string(b), ')')
 	if i < 0 {
-		return 0, 0, errors.New("reading stat: no name")
+		return 0, 0, errors.New("parsing /proc/PID/stat: missing process name")
 	}
 	f := strings.Fields(string(b[i+1:]))
 	if len(f) < 20 {
-		return 0, 0, errors.New("reading stat: too short")
+		return 0, 0, errors.New("parsing /proc/PID/stat: too few fields")
 	}
 	start, err = strconv.ParseUint(f[19], 10, 64)
 	return start, f[0][0], err

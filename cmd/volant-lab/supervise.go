@@ -36,7 +36,7 @@ func (c *superviseCmd) Run(ctx context.Context) error {
 	for _, cg := range cgroupRoots() {
 		dir := filepath.Join(cg, "volant-lab", machine)
 		if err := os.MkdirAll(dir, 0o755); err != nil {
-			return fmt.Errorf("making control group: %w", err)
+			return fmt.Errorf("creating control group: %w", err)
 		}
 		if err := os.WriteFile(filepath.Join(dir, "cgroup.procs"), []byte(strconv.Itoa(os.Getpid())), 0); err != nil {
 			return fmt.Errorf("entering control group: %w", err)

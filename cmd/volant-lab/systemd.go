@@ -245,7 +245,7 @@ func (l *lab) hostInit(h *host) (int, error) {
 			}
 		}
 	}
-	return 0, fmt.Errorf("%s is not up", h.Name)
+	return 0, fmt.Errorf("%s is not running", h.Name)
 }
 
 // children returns the direct children of pid. It reads every process's parent:
