@@ -28,10 +28,7 @@ func TestMatrixDocument(t *testing.T) {
 		}
 		note := ""
 		if s.native {
-			note = " (our own client)"
-		}
-		if s.elsewhere != "" {
-			note = " (" + s.elsewhere + ")"
+			note = " (built-in client only)"
 		}
 		fmt.Fprintf(&b, "| %s | %s | %s%s |\n", group, s.name, s.outcome, note)
 	}
@@ -54,6 +51,6 @@ func TestMatrixDocument(t *testing.T) {
 		return
 	}
 	if want != string(text) {
-		t.Errorf("%s does not have the situations as they are tried: go test ./bootstrap -run Document -update", file)
+		t.Errorf("%s is outdated; run go test ./bootstrap -run Document -update", file)
 	}
 }

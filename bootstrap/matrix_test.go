@@ -89,7 +89,7 @@ var situations = []situation{
 		setup: func(b *bench) string { return b.user("m-password", "/bin/bash", "") }, options: as("m-password", byPassword),
 	},
 	{
-		group: "login", name: "wrong password", outcome: "unreachable, ssh's words; asked once",
+		group: "login", name: "wrong password", outcome: "unreachable, with ssh's message; one attempt",
 		setup:   func(b *bench) string { return b.user("m-wrong", "/bin/bash", "") },
 		options: as("m-wrong", byPassword, func(_ *testing.T, _ *bench, o *Options) { o.Password = "guess" }), kind: KindAuth, text: "Permission denied",
 	},
@@ -100,7 +100,7 @@ var situations = []situation{
 		}, options: as("m-kbd", byPassword),
 	},
 	{
-		group: "login", name: "keyboard-interactive, a second question", outcome: "the password where it is asked for; the user is asked the rest on the terminal or by `SSH_ASKPASS`",
+		group: "login", name: "keyboard-interactive with a second prompt", outcome: "the password answers its prompt; other prompts go to the terminal or `SSH_ASKPASS`",
 		setup: func(b *bench) string {
 			return b.user("m-two", "/bin/bash", sshd("m-two", "KbdInteractiveAuthentication yes\nPasswordAuthentication no")+
 				`DEBIAN_FRONTEND=noninteractive apt-get install -y -qq libpam-google-authenticator >/dev/null 2>&1; su m-two -c 'google-authenticator -t -f -d -w 3 -r 3 -R 30 -q -C' >/dev/null; `+
@@ -118,7 +118,7 @@ var situations = []situation{
 		}),
 	},
 	{
-		group: "login", name: "key and password both (`AuthenticationMethods`)", outcome: installed,
+		group: "login", name: "both key and password (`AuthenticationMethods`)", outcome: installed,
 		setup: func(b *bench) string {
 			return b.user("m-both", "/bin/bash", sshd("m-both", "AuthenticationMethods publickey,password"))
 		}, options: as("m-both", func(_ *testing.T, b *bench, o *Options) { o.Password = b.secret }),
@@ -129,7 +129,7 @@ var situations = []situation{
 		options: as("m-pass", func(_ *testing.T, b *bench, o *Options) { o.PrivateKeyFile, o.Passphrase = b.locked, "open sesame" }),
 	},
 	{
-		group: "login", name: "encrypted key, somebody to ask", outcome: "asked once a run, on the terminal or by `SSH_ASKPASS`",
+		group: "login", name: "encrypted key, interactive", outcome: "one prompt per run, on the terminal or through `SSH_ASKPASS`",
 		setup: func(b *bench) string { return b.user("m-ask", "/bin/bash", "") },
 		options: as("m-ask", func(_ *testing.T, b *bench, o *Options) {
 			o.PrivateKeyFile = b.locked
@@ -137,7 +137,7 @@ var situations = []situation{
 		}),
 	},
 	{
-		group: "login", name: "encrypted key, nobody to ask", outcome: "unreachable; says that the key needs a passphrase", native: true,
+		group: "login", name: "encrypted key, non-interactive", outcome: "unreachable; reports that the key needs a passphrase", native: true,
 		setup:   func(b *bench) string { return b.user("m-nobody", "/bin/bash", "") },
 		options: as("m-nobody", func(_ *testing.T, b *bench, o *Options) { o.PrivateKeyFile = b.locked }), kind: KindAuth, text: "needs a passphrase",
 	},
@@ -173,7 +173,7 @@ var situations = []situation{
 		}),
 	},
 	{
-		group: "login", name: "user certificate by `CertificateFile`", outcome: installed,
+		group: "login", name: "user certificate in `CertificateFile`", outcome: installed,
 		setup: func(b *bench) string { return "true" },
 		options: as("m-cert", func(t *testing.T, b *bench, o *Options) {
 			dir := t.TempDir()
@@ -203,23 +203,23 @@ var situations = []situation{
 		}), kind: KindHostKey, text: "Host key verification failed.",
 	},
 	{
-		group: "host key", name: "unknown, checking on", outcome: "unreachable, `Host key verification failed.`",
+		group: "host key", name: "unknown, checking enabled", outcome: "unreachable, `Host key verification failed.`",
 		options: as("deploy", func(t *testing.T, _ *bench, o *Options) { knownHosts(t, o, "") }), kind: KindHostKey, text: "Host key verification failed.",
 	},
 	{
-		group: "host key", name: "unknown, `accept-new`", outcome: "installed, key noted",
+		group: "host key", name: "unknown, `accept-new`", outcome: "agent installed, key saved",
 		options: as("deploy", func(t *testing.T, _ *bench, o *Options) {
 			knownHosts(t, o, "")
 			o.CommonArgs = strings.Replace(o.CommonArgs, "StrictHostKeyChecking=yes", "StrictHostKeyChecking=accept-new", 1)
 		}),
 	},
 	{
-		group: "host key", name: "changed", outcome: "unreachable, ssh's warning in full",
+		group: "host key", name: "changed", outcome: "unreachable, with ssh's full warning",
 		options: as("deploy", func(t *testing.T, b *bench, o *Options) { knownHosts(t, o, o.Host+" "+otherKey(t)+"\n") }),
 		kind:    KindHostKey, text: "WARNING: REMOTE HOST IDENTIFICATION HAS CHANGED!",
 	},
 	{
-		group: "host key", name: "changed, `host_key_checking = False`", outcome: "installed, with a warning",
+		group: "host key", name: "changed, `host_key_checking = False`", outcome: "agent installed, with a warning",
 		options: as("deploy", func(t *testing.T, b *bench, o *Options) {
 			knownHosts(t, o, o.Host+" "+otherKey(t)+"\n")
 			o.CommonArgs, o.NoHostKeyCheck = strings.Replace(o.CommonArgs, "-o StrictHostKeyChecking=yes", "", 1), true
@@ -229,24 +229,24 @@ var situations = []situation{
 	{group: "shell", name: "csh", outcome: installed, setup: func(b *bench) string { return b.user("m-csh", "/bin/tcsh", "") }, options: as("m-csh")},
 	{group: "shell", name: "zsh", outcome: installed, setup: func(b *bench) string { return b.user("m-zsh", "/bin/zsh", "") }, options: as("m-zsh")},
 	{
-		group: "shell", name: "nologin", outcome: "refused, what it printed", setup: func(b *bench) string { return b.user("m-nologin", "/usr/sbin/nologin", "") },
+		group: "shell", name: "nologin", outcome: "fails and shows the shell's output", setup: func(b *bench) string { return b.user("m-nologin", "/usr/sbin/nologin", "") },
 		options: as("m-nologin"), kind: KindNoise, text: "This account is currently not available.",
 	},
-	{group: "shell", name: "/bin/false", outcome: "refused", setup: func(b *bench) string { return b.user("m-false", "/bin/false", "") }, options: as("m-false"), kind: KindNoise, text: "does not run commands"},
+	{group: "shell", name: "/bin/false", outcome: "fails", setup: func(b *bench) string { return b.user("m-false", "/bin/false", "") }, options: as("m-false"), kind: KindNoise, text: "does not run commands"},
 	{
-		group: "shell", name: "rc files and banners that print", outcome: installed,
+		group: "shell", name: "output from rc files and banners", outcome: installed,
 		setup: func(b *bench) string {
 			return b.user("m-noisy", "/bin/bash", `printf 'echo "Welcome, $USER"; printf "home /evil no newline"; cat /etc/motd; echo VOLANT-PROBE >&2\n' > $H/.bashrc; `+
 				`yes "some banner" | head -200 > /etc/banner; `+sshd("m-noisy", "Banner /etc/banner"))
 		}, options: as("m-noisy"),
 	},
 	{
-		group: "shell", name: "rc file without end", outcome: "refused after 1 MiB",
+		group: "shell", name: "endless output from an rc file", outcome: "fails after 1 MiB",
 		setup:   func(b *bench) string { return b.user("m-endless", "/bin/bash", `echo 'yes' > $H/.bashrc`) },
 		options: as("m-endless"), kind: KindNoise, text: "printed more than",
 	},
 	{
-		group: "home", name: "noexec", outcome: "agent in /var/tmp, a directory of its own, 0700",
+		group: "home", name: "noexec", outcome: "agent in a private directory (0700) in /var/tmp",
 		setup: func(b *bench) string {
 			return b.user("m-noexec", "/bin/bash", `mountpoint -q $H || mount -t tmpfs -o noexec,mode=755 tmpfs $H; mkdir -p $H/.ssh; cp /home/deploy/.ssh/authorized_keys $H/.ssh/; chown -R $U $H`)
 		}, options: as("m-noexec"), text: "/var/tmp/volant-agent-",
@@ -271,7 +271,7 @@ var situations = []situation{
 		}, options: as("m-nohome"), text: "/var/tmp/volant-agent-",
 	},
 	{
-		group: "home", name: "nothing writable lets programs run", outcome: "refused; says of each directory why not",
+		group: "home", name: "all writable directories are noexec", outcome: "fails and gives the reason for each directory",
 		setup: func(b *bench) string {
 			return b.user("m-nowhere", "/bin/bash", `mountpoint -q $H || { mount --bind $H $H; mount -o remount,bind,noexec $H; }; `+
 				`for d in /var/tmp /tmp /dev/shm; do mountpoint -q $d || mount --bind $d $d; mount -o remount,bind,noexec $d; done`)
@@ -302,7 +302,7 @@ var situations = []situation{
 		}),
 	},
 	{
-		group: "host", name: "`KexAlgorithms mlkem768x25519-sha256` only", outcome: "agent installed, whichever version the controller's `ssh` has",
+		group: "host", name: "`KexAlgorithms mlkem768x25519-sha256` only", outcome: "agent installed, with any version of `ssh` on the controller",
 		setup: func(*bench) string {
 			return `echo 'KexAlgorithms mlkem768x25519-sha256' > /etc/ssh/sshd_config.d/b-kex.conf && ` + restartSSHD
 		},
@@ -317,7 +317,7 @@ var situations = []situation{
 		setup: func(b *bench) string { return b.user("m-one", "/bin/bash", sshd("m-one", "MaxSessions 1")) }, options: as("m-one"),
 	},
 	{
-		group: "host", name: "`MaxStartups 2:50:4`, 24 logins at once", outcome: "all get in: tried again with growing, random pauses",
+		group: "host", name: "`MaxStartups 2:50:4`, 24 logins at once", outcome: "all succeed, after retries with randomized backoff",
 		setup: func(b *bench) string {
 			return `echo 'MaxStartups 2:50:4' > /etc/ssh/sshd_config.d/b-startups.conf; ` + restartSSHD
 		},
@@ -339,7 +339,7 @@ var situations = []situation{
 		},
 	},
 	{
-		group: "host", name: "no Python", outcome: "agent installed; native modules run, others say that there is no interpreter",
+		group: "host", name: "no Python", outcome: "agent installed; native modules run, others report the missing interpreter",
 		setup: func(b *bench) string {
 			return b.user("m-nopython", "/bin/bash", `mkdir -p /opt/few; for p in sh cat mkdir rm mv ln chmod df id uname ls gzip sha256sum rmdir; do ln -sf $(command -v $p) /opt/few/; done; `+sshd("m-nopython", "SetEnv PATH=/opt/few"))
 		}, options: as("m-nopython"),
@@ -357,29 +357,29 @@ var situations = []situation{
 			return b.user("m-bare", "/bin/bash", `mkdir -p /opt/bare; for p in sh cat mkdir rm mv ln chmod df id uname ls rmdir; do ln -sf $(command -v $p) /opt/bare/; done; `+sshd("m-bare", "SetEnv PATH=/opt/bare"))
 		}, options: as("m-bare"),
 	},
-	{group: "way in", name: "a key that an ssh-agent has", outcome: installed, elsewhere: "bootstrap TestKeys"},
-	{group: "way in", name: "`ProxyJump` through other hosts", outcome: installed, elsewhere: "bootstrap TestJumpHosts, TestOpenSSH"},
-	{group: "way in", name: "`Match exec`", outcome: installed, elsewhere: "bootstrap TestMatchExec"},
-	{group: "way in", name: "a connection that the user shares (`ControlPath`)", outcome: "used, and left as it is", elsewhere: "bootstrap TestSharedConnection"},
-	{group: "way in", name: "GSSAPI, a ticket at hand", outcome: "left to the system's `ssh`", elsewhere: "bootstrap TestAuto"},
-	{group: "way in", name: "UDP blocked, to the host or from it", outcome: "the agent is met through SSH, which is remembered", elsewhere: "e2e/link TestWays"},
-	{group: "way in", name: "`chroot` (without `/proc`), `systemd-nspawn`", outcome: "agent for the run, through their programs", elsewhere: "e2e/ssh TestPipeTargets"},
-	{group: "way in", name: "`docker`, `podman`", outcome: "their command lines", elsewhere: "controller/strategy TestPipes"},
-	{group: "circumstances", name: "ten names of one machine in an inventory", outcome: "one agent; each runs its tasks", elsewhere: "e2e/ssh TestAliases"},
-	{group: "circumstances", name: "Ctrl-C at a question, while SSH is dialled, in the middle of the upload", outcome: "exit code 99 at once, the terminal as it was, nothing left on the host", elsewhere: "e2e/ssh TestInterruptedBootstrap"},
-	{group: "circumstances", name: "the host's clock decades off", outcome: "agent installed, tasks run once", elsewhere: "make chaos"},
-	{group: "circumstances", name: "another user of the host plants links and directories, and races", outcome: "installed elsewhere, nothing read or changed", elsewhere: "e2e/agent TestNeighbours"},
-	{group: "circumstances", name: "`KillUserProcesses`", outcome: "the login is kept for the run", elsewhere: "e2e/agent TestLogout"},
-	{group: "circumstances", name: "logind, sshd or dbus restarts; `daemon-reexec`", outcome: "tasks continue; without lingering, a restart of logind needs a new SSH login within `UserStopDelaySec`", elsewhere: "e2e/agent TestServiceRestarts"},
-	{group: "circumstances", name: "`/proc` with `hidepid=2`", outcome: "the agent is found again", elsewhere: "e2e/agent TestHiddenProcesses"},
-	{group: "circumstances", name: "an agent of an older release or protocol", outcome: "replaced; worked with where SSH is shut", elsewhere: "e2e/upgrade TestProtocols, TestUpgradeWhileRunning"},
-	{group: "circumstances", name: "an agent of a newer release", outcome: "worked with and left alone", elsewhere: "e2e/upgrade TestProtocols"},
-	{group: "circumstances", name: "an agent of another controller's build, neither older nor newer as far as is known", outcome: "worked with and left alone, which `-v` says", elsewhere: "bootstrap TestEnsureAgentOfAnotherBuild"},
-	{group: "circumstances", name: "`ForwardAgent`, `-A`", outcome: "tasks have the user's ssh-agent, except those that become another user", elsewhere: "e2e/ssh TestForwardAgent"},
-	{group: "circumstances", name: "`Defaults requiretty` in sudoers, with and without a password", outcome: "sudo gets a terminal", elsewhere: "hostagent/become TestSystemdLab"},
-	{group: "circumstances", name: "the host's disk full during the run", outcome: "what cannot be staged or written down is refused before it starts, and says so; the agent goes on", elsewhere: "e2e/link TestFullDisk"},
-	{group: "circumstances", name: "the controller's disk full during the run", outcome: "the run goes on; each thing that is not kept is said once", elsewhere: "controller/cli/playbookcmd TestFullDisk"},
-	{group: "circumstances", name: "`ulimit -n 256`, 320 hosts", outcome: "all are reached", elsewhere: "e2e/ssh TestFewDescriptors"},
+	{group: "connection", name: "key in an ssh-agent", outcome: installed, elsewhere: "bootstrap TestKeys"},
+	{group: "connection", name: "`ProxyJump` through other hosts", outcome: installed, elsewhere: "bootstrap TestJumpHosts, TestOpenSSH"},
+	{group: "connection", name: "`Match exec`", outcome: installed, elsewhere: "bootstrap TestMatchExec"},
+	{group: "connection", name: "existing shared connection (`ControlPath`)", outcome: "used and left open", elsewhere: "bootstrap TestSharedConnection"},
+	{group: "connection", name: "GSSAPI with a ticket", outcome: "uses the system's `ssh`", elsewhere: "bootstrap TestAuto"},
+	{group: "connection", name: "UDP blocked in either direction", outcome: "connects to the agent through SSH, and remembers that route", elsewhere: "e2e/link TestWays"},
+	{group: "connection", name: "`chroot` (without `/proc`), `systemd-nspawn`", outcome: "temporary agent, started with these programs", elsewhere: "e2e/ssh TestPipeTargets"},
+	{group: "connection", name: "`docker`, `podman`", outcome: "uses their command-line clients", elsewhere: "controller/strategy TestPipes"},
+	{group: "other", name: "ten inventory names for one machine", outcome: "one agent runs the tasks of all names", elsewhere: "e2e/ssh TestAliases"},
+	{group: "other", name: "Ctrl-C at a prompt, while connecting or during the upload", outcome: "exits immediately with code 99, restores the terminal and leaves nothing on the host", elsewhere: "e2e/ssh TestInterruptedBootstrap"},
+	{group: "other", name: "host's clock wrong by decades", outcome: "agent installed, tasks run once", elsewhere: "make chaos"},
+	{group: "other", name: "symbolic link, directory and race attacks by another user of the host", outcome: "agent installed elsewhere; nothing is read or changed", elsewhere: "e2e/agent TestNeighbours"},
+	{group: "other", name: "`KillUserProcesses`", outcome: "the login stays open during the run", elsewhere: "e2e/agent TestLogout"},
+	{group: "other", name: "logind, sshd or dbus restarts; `daemon-reexec`", outcome: "tasks continue; without lingering, a restart of logind needs a new SSH login within `UserStopDelaySec`", elsewhere: "e2e/agent TestServiceRestarts"},
+	{group: "other", name: "`/proc` with `hidepid=2`", outcome: "the running agent is found", elsewhere: "e2e/agent TestHiddenProcesses"},
+	{group: "other", name: "agent of an older release or protocol", outcome: "replaced, or used as is if SSH is unavailable", elsewhere: "e2e/upgrade TestProtocols, TestUpgradeWhileRunning"},
+	{group: "other", name: "agent of a newer release", outcome: "used as is", elsewhere: "e2e/upgrade TestProtocols"},
+	{group: "other", name: "agent of another build that is not known to be older or newer", outcome: "used as is; `-v` reports it", elsewhere: "bootstrap TestEnsureAgentOfAnotherBuild"},
+	{group: "other", name: "`ForwardAgent`, `-A`", outcome: "tasks can use the user's ssh-agent, unless they become another user", elsewhere: "e2e/ssh TestForwardAgent"},
+	{group: "other", name: "`Defaults requiretty` in sudoers, with and without a password", outcome: "sudo gets a terminal", elsewhere: "hostagent/become TestSystemdLab"},
+	{group: "other", name: "host's disk fills up during the run", outcome: "a task that cannot be staged or journaled fails before it starts, with the reason; the agent keeps running", elsewhere: "e2e/link TestFullDisk"},
+	{group: "other", name: "controller's disk fills up during the run", outcome: "the run continues, with one warning for each thing that cannot be saved", elsewhere: "controller/cli/playbookcmd TestFullDisk"},
+	{group: "other", name: "`ulimit -n 256`, 320 hosts", outcome: "all hosts are reached", elsewhere: "e2e/ssh TestFewDescriptors"},
 }
 
 // otherKey is the text of a key that is not the host's.

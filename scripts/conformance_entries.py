@@ -48,7 +48,7 @@ ENTRIES: list[Entry] = [
     internals("gather_facts-errors", "Checks the Python tracebacks of the `gather_facts` action plugin."),
     core_fails("get_url", WEB_SERVER),
     core_fails("git", GITHUB),
-    core_fails("hardware_facts", "Installs LVM and creates volumes. Those belong to the kernel, so the throw-away system has no LVM."),
+    core_fails("hardware_facts", "Installs LVM and creates volumes. The sandbox has no LVM, because it shares the kernel."),
     core_fails("incidental_ios_file", "Requires a Cisco IOS device.", only="2.19"),
     core_fails("infra", "Runs `hacking/test-module.py`, which the source distribution does not contain."),
     differs(
@@ -59,10 +59,10 @@ ENTRIES: list[Entry] = [
     ),
     core_fails("lookup_url", WEB_SERVER),
     core_fails("module_utils_urls", WEB_SERVER),
-    core_fails("mount_facts", "Installs and starts an NFS server. That runs in the kernel, so the throw-away system has none."),
+    core_fails("mount_facts", "Installs and starts an NFS server. The sandbox has none, because it shares the kernel."),
     differs(
         "old_style_vars_plugins",
-        "Counts in the debug log how often vars plugins are loaded. Volant asks them once for each host and batch,"
+        "Counts in the debug log how often vars plugins are loaded. Volant calls them once for each host and batch,"
         " not for each task.",
         r"\n\+ '\[' \d+ -eq 22 '\]'\n\+ rm -rf -- out\.txt",
     ),
@@ -76,7 +76,7 @@ ENTRIES: list[Entry] = [
         "Expects the running module's AnsiballZ file in `remote_tmp`. Volant keeps modules in the agent's cache.",
         task_failed('"assertion": "result.files|length == 1"'),
     ),
-    internals("result_pickle_error", "expects the error of pickling an action's result for the queue between worker processes."),
+    internals("result_pickle_error", "Expects the error from pickling an action's result for the queue between worker processes."),
     differs(
         "secret_masking_display",
         "Also expects a Python traceback of the controller with `DISPLAY_TRACEBACK=always`. Volant has none.",

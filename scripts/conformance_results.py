@@ -44,7 +44,7 @@ def internals(name: str, reason: str, only: str = "") -> Entry:
 
 def core_fails(name: str, reason: str, only: str = "") -> Entry:
     """Returns the entry for a target that ansible-core fails in the same system."""
-    return Entry(name, "n/a", "ansible-core fails it here: " + reason, only=only, core_fails=True)
+    return Entry(name, "n/a", "Also fails with ansible-core: " + reason, only=only, core_fails=True)
 
 
 def for_version(entries: Iterable[Entry], version: str) -> dict[str, Entry]:
@@ -128,14 +128,14 @@ def summary(results: Iterable[Result]) -> str:
     share = f" ({1000 * count['passed'] // applicable / 10}%)" if applicable else ""
     return (
         f"{count['passed']} of {applicable} applicable targets passed{share}; "
-        f"{count['failed']} failed, {count['differs']} differ on purpose, {count['n/a']} do not apply"
+        f"{count['failed']} failed, {count['differs']} differ intentionally, {count['n/a']} do not apply"
     )
 
 
 HEADING = "\n## ansible-core "
 TABLES: Mapping[Outcome, str] = {
     "failed": "Failed",
-    "differs": "Different on purpose",
+    "differs": "Intentional difference",
     "passed": "Passed with a remark",
     "n/a": "Not applicable",
 }

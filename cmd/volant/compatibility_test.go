@@ -17,7 +17,7 @@ import (
 
 // compatibilityText is written from the tables that the engine itself uses.
 func compatibilityText(w io.Writer) {
-	fmt.Fprint(w, "## Tables\n\nWritten from the tables the engine itself uses.\n")
+	fmt.Fprint(w, "## Supported features\n\nThis section is generated from the source code.\n")
 	playbookTable(w)
 	actionTable(w)
 	nativeTable(w)
@@ -39,55 +39,64 @@ func row(w io.Writer, cells ...string) {
 func code(s string) string { return "`" + s + "`" }
 
 func playbookTable(w io.Writer) {
-	table(w, "Keywords of playbooks", "keyword", "on", "differs")
+	var same []string
+	table(w, "Playbook keywords", "keyword", "difference")
 	for _, r := range playbook.Rows() {
-		row(w, code(r.Name), strings.Join(r.On, ", "), r.Differs)
+		if r.Differs == "" {
+			same = append(same, r.Name)
+		} else {
+			row(w, code(r.Name), r.Differs)
+		}
 	}
-	row(w, "`with_LOOKUP`", "task, handler", "any lookup of the table below")
-	row(w, "`local_action`", "task, handler", "")
+	same = append(same, "local_action", "with_LOOKUP")
+	slices.Sort(same)
+	fmt.Fprintf(w, "\nThese keywords behave as in ansible-core: %s.\n", codes(same))
 }
 
 func actionTable(w io.Writer) {
-	table(w, "Actions", "action", "runs on", "")
+	var host, controller, once []string
 	for _, name := range actions.Names() {
 		spec, _ := actions.Lookup(name)
-		where, note := "host", ""
 		if spec.Controller {
-			where = "controller"
+			controller = append(controller, name)
+		} else {
+			host = append(host, name)
 		}
 		if spec.Once {
-			note = "once for all hosts"
+			once = append(once, name)
 		}
-		row(w, code(name), where, note)
 	}
-	for _, name := range []string{"import_playbook", "import_role", "import_tasks", "include_role", "include_tasks", "meta"} {
-		row(w, code(name), "controller", "statement of the language")
-	}
-	fmt.Fprint(w, "\nEvery other module of ansible-core, of an installed collection, of a role or of the project runs through the same\n"+
-		"action the reference has for it (`normal`), natively where the next table says so, else as the Python file it is.\n")
+	statements := []string{"import_playbook", "import_role", "import_tasks", "include_role", "include_tasks", "meta"}
+	fmt.Fprintf(w, "\n### Actions\n\n- Run on the host: %s.\n- Run on the controller: %s.\n- Run once for all hosts: %s.\n- Part of the playbook language: %s.\n",
+		codes(host), codes(controller), codes(once), codes(statements))
+	fmt.Fprint(w, "\nAs in ansible-core, other modules use the `normal` action, whether they come from ansible-core, a collection, a role or the project.\n"+
+		"They run natively if the next table lists them, and otherwise in Python, unmodified.\n")
 }
 
 func nativeTable(w io.Writer) {
-	table(w, "Native modules", "module", "natively", "handed back to the Python module")
+	table(w, "Native modules", "module", "runs natively", "falls back to the Python module for")
 	for _, name := range slices.Sorted(maps.Keys(modules.Table)) {
 		c := modules.Coverage[name]
 		row(w, code(name), c.Native, c.Back)
 	}
-	fmt.Fprint(w, "\nA native module stands in only for ansible-core's own file: a module of that name in `library/`, in a role or in a\n"+
-		"collection always runs in Python. Handing back happens before anything is changed; the result is the Python module's.\n")
+	fmt.Fprint(w, "\nA native module replaces only the original module. One with the same name in `library/`, a role or another collection always runs in Python.\n"+
+		"The fallback happens before anything is changed, and the task returns the Python module's result.\n")
 }
 
 func pluginTables(w io.Writer) {
-	table(w, "Plugins of other kinds", "kind", "there are", "of the reference not")
-	row(w, "callback", codes(callbacks.ForStdout)+"; beside one of them "+codes(callbacks.Notifiers)+"; all others are Python plugins", "")
-	row(w, "connection", codes(run.Connections)+"; `chroot`, `docker`, `podman` and `volant.command` (whose `volant_command` is any program that runs a command line there) run the agent in a pipe; `volant.relay` is for [hosts that nobody can reach](../outbound-agents.md); those between are reached through SSH and the agent; all others, of ansible-core, collections and projects, run in ansible-core itself on the controller, which is slower", "")
-	row(w, "become", codes(run.Becomes)+"; all others are [Python plugins](plugins.md#become-plugins)", "")
-	row(w, "strategy", codes(run.Strategies)+"; Mitogen's `mitogen`, `mitogen_linear`, `mitogen_free` and `mitogen_host_pinned` mean these, and one in Python that derives from one of them runs as that one", "")
-	row(w, "cache", codes(run.Caches)+"; all others are Python plugins", "")
+	table(w, "Other plugins", "type", "built in", "notes")
+	row(w, "callback", "stdout: "+codes(callbacks.ForStdout)+"; additional: "+codes(callbacks.Notifiers), "Others run as Python plugins.")
+	row(w, "connection", codes(run.Connections), "The SSH types and `volant` use SSH and the agent. `chroot`, `docker`, `podman` and `volant.command` run the agent over a pipe; "+
+		"`volant_command` is any program that runs a command on the target. `volant.relay` is for [outbound agents](../outbound-agents.md). "+
+		"Other connection plugins run in ansible-core on the controller, which is slower.")
+	row(w, "become", codes(run.Becomes), "Others run as [Python plugins](plugins.md#become-plugins).")
+	row(w, "strategy", codes(run.Strategies), "Mitogen's `mitogen`, `mitogen_linear`, `mitogen_free` and `mitogen_host_pinned` are aliases of these. "+
+		"A Python strategy that derives from a built-in one runs as that one.")
+	row(w, "cache", codes(run.Caches), "Others run as Python plugins.")
 	row(w, "inventory", codes([]string{"advanced_host_list", "auto", "constructed", "generator", "host_list", "ini", "script", "toml", "yaml"}), "")
 	row(w, "vars", code("host_group_vars"), "")
-	row(w, "shell", codes(run.Shells)+"; a host with another shell [gets no agent](plugins.md#hosts-without-an-agent)", "")
-	fmt.Fprint(w, "\n[Plugins in Python](plugins.md) tells how those of projects, roles and collections run.\n")
+	row(w, "shell", codes(run.Shells), "A host with another shell [gets no agent](plugins.md#hosts-without-an-agent).")
+	fmt.Fprint(w, "\n[Python plugins](plugins.md) describes how the plugins of projects, roles and collections run.\n")
 }
 
 func codes(list []string) string {
@@ -99,31 +108,29 @@ func codes(list []string) string {
 }
 
 func templateTables(w io.Writer) {
-	titles := map[string]string{"filter": "Filters", "lookup": "Lookups", "test": "Tests"}
-	kind := ""
-	var same []string
-	flush := func() {
-		if len(same) > 0 {
-			fmt.Fprintf(w, "\nAs in the reference: %s.\n", codes(same))
+	rows := template.Compatibility(template.Reference())
+	for _, kind := range []struct{ name, title string }{{"filter", "Filters"}, {"lookup", "Lookups"}, {"test", "Tests"}} {
+		var same []string
+		var different strings.Builder
+		for _, r := range rows {
+			switch {
+			case r.Kind != kind.name:
+			case !r.Ours:
+				row(&different, code(r.Name), strings.TrimSuffix("not supported; "+r.Differs, "; "))
+			case r.Differs != "":
+				row(&different, code(r.Name), r.Differs)
+			default:
+				same = append(same, r.Name)
+			}
 		}
-		same = nil
+		if different.Len() > 0 {
+			table(w, kind.title, kind.name, "difference")
+			fmt.Fprint(w, different.String())
+		} else {
+			fmt.Fprintf(w, "\n### %s\n", kind.title)
+		}
+		fmt.Fprintf(w, "\nThese %ss behave as in ansible-core: %s.\n", kind.name, codes(same))
 	}
-	for _, r := range template.Compatibility(template.Reference()) {
-		if r.Kind != kind {
-			flush()
-			kind = r.Kind
-			table(w, titles[kind], kind, "here", "differs")
-		}
-		switch {
-		case !r.Ours:
-			row(w, code(r.Name), "no", r.Differs)
-		case r.Differs != "":
-			row(w, code(r.Name), "yes", r.Differs)
-		default:
-			same = append(same, r.Name)
-		}
-	}
-	flush()
 }
 
 func yes(b bool) string {
