@@ -84,16 +84,20 @@ func (l *Log) Page(ctx context.Context, q Query) (*Page, error) {
 	case q.Only:
 		p.From, end = max(p.target, 0), p.target+1
 	case p.target >= 0 && p.filter.narrow():
-		p.From = p.target
+		p.From = min(p.From, p.target)
 	case p.target >= 0:
 		p.From = p.target - p.target%pageFolds
 	case q.Last && !p.filter.narrow():
 		p.From = (end - 1) - (end-1)%pageFolds
 	}
+	views, err := p.choose(ctx, end)
+	if err == nil && p.Next > 0 && p.Next <= p.target { // the page was full before it
+		p.From, p.Next, p.parsed, p.size = p.target, 0, 0, 0
+		views, err = p.choose(ctx, end)
+	}
 	if p.Previous = max(0, p.From-pageFolds); p.From == 0 {
 		p.Previous = -1
 	}
-	views, err := p.choose(ctx, end)
 	if err == nil {
 		err = p.load(ctx, views)
 	}

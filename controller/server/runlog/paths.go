@@ -60,7 +60,8 @@ func (p Paths) Text(s string) string {
 			if !found {
 				break
 			}
-			if before != "" && !strings.ContainsAny(before[len(before)-1:], " \t\n'\"`([=,") { // inside another path
+			escaped := strings.HasSuffix(before, `\t`) || strings.HasSuffix(before, `\n`)                  // in JSON
+			if before != "" && !escaped && !strings.ContainsAny(before[len(before)-1:], " \t\n'\"`([=,") { // inside another path
 				b.WriteString(root)
 			}
 			s = after
@@ -76,6 +77,9 @@ func (p Paths) Diff(diff string) string {
 	for line := range strings.Lines(diff) {
 		if strings.HasPrefix(line, "+++ after: ") {
 			line = p.Text(line)
+			if strings.Contains(line, "/ansible-local-") { // a rendered template, in another directory for each host
+				line = "+++ after: " + path.Base(line)
+			}
 		}
 		b.WriteString(line)
 	}

@@ -160,8 +160,6 @@ func (g *grouping) line(raw []byte, at span) error {
 		for _, host := range l.Hosts {
 			g.add(e, at, g.fold.At, afterItems, host)
 		}
-	case *record.Notify:
-		g.add(e, at, g.fold.At, afterItems, l.Host)
 	case *record.Message:
 		g.add(e, at, g.fold.At, afterItems, l.Host)
 	case *record.Recap:

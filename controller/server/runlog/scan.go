@@ -85,11 +85,12 @@ func (sc *scanner) line(r *record.Reader, raw []byte, at span) error {
 	if h, ok := record.Skim(raw); ok {
 		return sc.result(r, h, raw, at)
 	}
-	for _, frequent := range []string{`{"type":"notify"`, `{"type":"message","kind":"verbose"`} {
-		if bytes.HasPrefix(raw, []byte(frequent)) {
-			sc.add(sc.current, at)
-			return nil
-		}
+	switch { // these can be as many as results
+	case bytes.HasPrefix(raw, []byte(`{"type":"notify"`)):
+		return nil
+	case bytes.HasPrefix(raw, []byte(`{"type":"message","kind":"verbose"`)):
+		sc.add(sc.current, at)
+		return nil
 	}
 	line, err := r.ParseAt(at.segment, raw)
 	if line == nil || err != nil {
@@ -199,7 +200,18 @@ func (sc *scanner) snapshot(s *record.Summary) *Log {
 		}
 		return l
 	}
-	l.markRescued()
+	rescues, number := RescuesOf(report), 0
+	for _, f := range l.Folds {
+		if f.Kind != Task {
+			continue
+		}
+		number++
+		for i, c := range f.outcomes {
+			if c == record.Failed && rescues[Failure{number, f.hosts[i]}] {
+				f.outcomes[i] = Rescued
+			}
+		}
+	}
 	l.Report, report.Summary, report.Cut = report, s, report.Cut || l.Cut
 	for _, t := range report.Tasks {
 		if n := bytes.Count(t.Outcomes, []byte{record.Changed}); n > 0 {
@@ -215,25 +227,29 @@ func (sc *scanner) snapshot(s *record.Summary) *Log {
 	return l
 }
 
-// markRescued finds the failures that were rescued. A record has only their number for each
-// host. They are its first ones, because a host leaves the run after any other.
-func (l *Log) markRescued() {
-	if l.End == nil {
-		return
+// Failure names the result of a task, by its number, on a host.
+type Failure struct {
+	Task int
+	Host string
+}
+
+// RescuesOf finds the failures that were rescued, once the run has ended. A record has only their
+// number for each host. They are its first ones, because a host leaves the run after any other.
+func RescuesOf(r *record.Report) map[Failure]bool {
+	if r.End == nil {
+		return nil
 	}
-	left := map[string]int{}
-	for _, h := range l.End.Hosts {
-		if h.Rescued > 0 {
-			left[h.Host] = h.Rescued
-		}
+	left, rescues := map[string]int{}, map[Failure]bool{}
+	for _, h := range r.End.Hosts {
+		left[h.Host] = h.Rescued
 	}
-	for i := 0; i < len(l.Folds) && len(left) > 0; i++ {
-		f := &l.Folds[i]
-		for n, c := range f.outcomes {
-			if c == record.Failed && left[f.hosts[n]] > 0 {
-				left[f.hosts[n]]--
-				f.outcomes[n] = Rescued
+	for _, t := range r.Tasks {
+		for host, c := range t.ByHost {
+			if c == record.Failed && left[host] > 0 {
+				left[host]--
+				rescues[Failure{t.Number, host}] = true
 			}
 		}
 	}
+	return rescues
 }

@@ -86,9 +86,6 @@ func (l *Log) describe(f *Fold, line record.Line) (e entry) {
 			e.item = l.label(decode(line.Label))
 		}
 		e.add(note, l.Paths.File(line.File))
-	case *record.Notify:
-		e.label = "notified"
-		e.add(note, line.Handler)
 	case *record.NoHosts:
 		if e.label = "No hosts matched"; line.Left {
 			e.label = "No hosts left"

@@ -7,6 +7,8 @@ import (
 	"net/http"
 	"strconv"
 	"time"
+
+	"volant/controller/record"
 )
 
 const (
@@ -45,10 +47,19 @@ func (p *Pages) liveFleet(w http.ResponseWriter, r *http.Request) {
 
 // liveRun tells of changes of a run that goes on.
 func (p *Pages) liveRun(w http.ResponseWriter, r *http.Request) {
-	run := p.Live.Find(r.Context(), r.PathValue("run"))
+	id := r.PathValue("run")
+	run := p.Live.Find(r.Context(), id)
 	p.tell(w, r, func(ctx context.Context, known uint64) (news, error) {
-		if run == nil { // it has ended since the page was made
-			return news{Version: known + 1, Ended: true}, nil
+		for run == nil {
+			if _, s, err := p.History.Summary(r.Context(), id); err != nil || s.State != record.StateRunning {
+				return news{Version: known + 1, Ended: true}, nil //nolint:nilerr // the page shows what became of it
+			}
+			select { // the watcher has yet to notice it
+			case <-time.After(tellEvery):
+			case <-ctx.Done():
+				return news{Version: known}, ctx.Err()
+			}
+			run = p.Live.Find(r.Context(), id)
 		}
 		version, ended, err := run.Wait(ctx, known)
 		return news{version, ended}, err

@@ -61,6 +61,9 @@ func (p *Pages) viewRun(r *http.Request, tab string, diffs bool, do func(*Page, 
 		if err != nil {
 			return err
 		}
+		if report.State == record.StateRunning { // it has only just started
+			page.Live = "/live/" + id
+		}
 		view = func(do func(*record.Report, uint64)) { do(report, 0) }
 	}
 	// Queries stay outside view, which holds up the reading of the record.

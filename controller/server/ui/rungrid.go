@@ -7,6 +7,7 @@ import (
 
 	"volant/controller/record"
 	"volant/controller/server/runindex"
+	"volant/controller/server/runlog"
 )
 
 // taskGrid is a table of results with a row for each task. A column is a host, or in larger runs a group.
@@ -35,9 +36,9 @@ const (
 	gridOrder = ".cifus"
 )
 
-func newTaskGrid(r *record.Report, recaps []*record.HostRecap) *taskGrid {
+func newTaskGrid(r *record.Report, rescues map[runlog.Failure]bool) *taskGrid {
 	var hosts []string
-	for _, h := range recaps {
+	for _, h := range r.Recaps() {
 		hosts = append(hosts, h.Host)
 	}
 	g := &taskGrid{ByHost: len(hosts) <= gridHosts}
@@ -63,6 +64,7 @@ func newTaskGrid(r *record.Report, recaps []*record.HostRecap) *taskGrid {
 	for _, c := range []byte(gridOrder) {
 		g.Legend = append(g.Legend, outcomeLabel(c, inCheckMode(r.Summary)))
 	}
+	g.Legend[strings.IndexByte(gridOrder, record.Ignored)].Word = "Ignored or rescued"
 	for _, t := range r.Tasks {
 		rows := &g.Quiet
 		if bytes.ContainsAny(t.Outcomes, "cifu") || unfinished(r, t) {
@@ -71,15 +73,18 @@ func newTaskGrid(r *record.Report, recaps []*record.HostRecap) *taskGrid {
 		if len(*rows) == gridRows {
 			g.More++
 		} else {
-			*rows = append(*rows, g.row(t, columns))
+			*rows = append(*rows, g.row(t, columns, rescues))
 		}
 	}
 	return g
 }
 
-func (g *taskGrid) row(t *record.TaskReport, columns map[string]int) taskRow {
+func (g *taskGrid) row(t *record.TaskReport, columns map[string]int, rescues map[runlog.Failure]bool) taskRow {
 	counts := make([][len(gridOrder)]int, len(g.Columns)+1)
 	for host, c := range t.ByHost {
+		if c == record.Failed && rescues[runlog.Failure{Task: t.Number, Host: host}] {
+			c = record.Ignored
+		}
 		if i := strings.IndexByte(gridOrder, c); i >= 0 {
 			counts[columns[host]][i]++
 		}

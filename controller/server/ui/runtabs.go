@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"volant/controller/record"
+	"volant/controller/server/runlog"
 )
 
 // summaryTab is what came of a run.
@@ -54,13 +55,10 @@ func (p *Pages) run(w http.ResponseWriter, r *http.Request) {
 		if head.Going == nil {
 			tab.Bar = runBar(head.Counts)
 		}
-		recaps, recovered := report.Recaps(), map[string]bool{}
-		for _, h := range recaps {
-			recovered[h.Host] = h.Rescued > 0 && h.Failed == 0
-		}
+		rescues := runlog.RescuesOf(report)
 		var failures, rescued []*record.Finding
 		for _, f := range report.Wrong {
-			if f.State == record.StateFailed && !slices.ContainsFunc(f.Hosts, func(h string) bool { return !recovered[h] }) {
+			if f.State == record.StateFailed && !slices.ContainsFunc(f.Hosts, func(h string) bool { return !rescues[runlog.Failure{Task: f.Number, Host: h}] }) {
 				rescued = append(rescued, f)
 			} else {
 				failures = append(failures, f)
@@ -68,7 +66,7 @@ func (p *Pages) run(w http.ResponseWriter, r *http.Request) {
 		}
 		tab.Failures, tab.Rescued = listFindings(failures), listFindings(rescued)
 		tab.Changed, tab.NotEvaluated = listFindings(report.Changed), listFindings(report.NotEvaluated)
-		tab.Grid = newTaskGrid(report, recaps)
+		tab.Grid = newTaskGrid(report, rescues)
 		return tab, nil
 	})
 }

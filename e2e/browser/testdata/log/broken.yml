@@ -1,0 +1,2 @@
+- hosts: all
+  roles: [no_such_role]

@@ -1,0 +1,4 @@
+- name: Deploy
+  hosts: all
+  gather_facts: false
+  roles: [app]

@@ -1,0 +1,3 @@
+jobs:
+  site: {playbook: site.yml, inventory: hosts}
+  broken: {playbook: broken.yml, inventory: hosts}
