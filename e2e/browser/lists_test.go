@@ -145,7 +145,7 @@ func TestLongListsOpenInASecond(t *testing.T) {
 	s.browse(browserProgram(t)) // the first one may have timed out
 	s.Login()
 	for _, path := range []string{
-		"/hosts", "/hosts?sort=-last_seen&page=50", "/hosts?text=web&group=web&state=ok", "/jobs", "/jobs?sort=-last_run&page=100", "/jobs?text=number&status=succeeded",
+		"/hosts", "/hosts?sort=-last_seen&page=50", "/hosts?text=web&group=web&sort=-status", "/jobs", "/jobs?sort=-last_run&page=100", "/jobs?text=number&status=succeeded",
 		"/runs", "/runs?sort=-duration&page=100", "/runs?text=job", "/jobs/infra/job0",
 	} {
 		s.Open(path)
