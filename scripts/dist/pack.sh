@@ -31,7 +31,7 @@ tree=$(mktemp -d)
 trap 'rm -rf "$tree"' EXIT
 scripts/install.sh "$program" "$tree/usr"
 install -m 644 README.md CHANGELOG.md CONTRIBUTING.md SECURITY.md LICENSE "$tree/usr/share/doc/volant/"
-find docs -name '*.md' -exec install -D -m 644 {} "$tree/usr/share/doc/volant/{}" ';'
+find docs '(' -name '*.md' -o -name '*.svg' ')' -exec install -D -m 644 {} "$tree/usr/share/doc/volant/{}" ';'
 ln -s examples "$tree/usr/share/doc/volant/contrib" # as pages link to them
 copyright > "$tree/usr/share/doc/volant/copyright"
 if [ "$system" = linux ]; then
