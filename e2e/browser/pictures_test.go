@@ -22,17 +22,25 @@ func TestPictures(t *testing.T) {
 	if !fleet.PublicRoles {
 		t.Fatal("expected the public roles in .cache/roles")
 	}
-	s.look(1280, "light")
-	for name, path := range map[string]string{"fleet": "/", "run": "/runs/" + fleet.Failed + "/log"} {
-		s.Open(path)
-		s.screenshot(filepath.Join(harness.Root(t), "docs", "images", name+".png"))
-	}
+	images := filepath.Join(harness.Root(t), "docs", "images")
+	s.do(chromedp.EmulateViewport(1280, 1040))
+	s.Open("/")
+	s.save(filepath.Join(images, "fleet.png"), chromedp.CaptureScreenshot())
+	s.do(chromedp.EmulateViewport(1280, 1240))
+	s.Open("/runs/" + fleet.Failed + "/log")
+	s.click("Play: Base system") // folds it
+	s.save(filepath.Join(images, "run.png"), chromedp.CaptureScreenshot())
 }
 
 // screenshot writes the whole page to a PNG file.
 func (s *Site) screenshot(file string) {
 	s.t.Helper()
-	png, err := chromedp.Run(s.Ctx, chromedp.FullScreenshot(100))
+	s.save(file, chromedp.FullScreenshot(100))
+}
+
+func (s *Site) save(file string, capture chromedp.Action[[]byte]) {
+	s.t.Helper()
+	png, err := chromedp.Run(s.Ctx, capture)
 	if err == nil {
 		err = os.MkdirAll(filepath.Dir(file), 0o755)
 	}
