@@ -7,8 +7,8 @@ package ui
 
 import (
 	"bytes"
-	"context"
 	"cmp"
+	"context"
 	"embed"
 	"errors"
 	"fmt"
