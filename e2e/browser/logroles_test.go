@@ -18,9 +18,10 @@ func TestLogOfRoles(t *testing.T) {
 	s.holds("the failed task, open and linked", failed+`.open && `+failed+`.matches(":target")`)
 	s.says(fleet.FailedMessage)
 	s.holds("the change to be open", config+`.open`)
-	s.holds("facts to be closed", `!fold("Gathering Facts").open`)
-	s.click("Gathering Facts")
-	s.holds("hosts with the same result in one row", `fold("Gathering Facts").open && fold("Gathering Facts").querySelectorAll(".log-row").length === 1`)
+	s.holds("an unchanged task to be closed", `window.quiet = [...document.querySelectorAll(".log-task:not([open])")]
+		.find(f => f.querySelector(".log-counts").textContent.trim().startsWith("3 ok"))`)
+	s.script(`quiet.firstElementChild.click()`)
+	s.holds("hosts with the same result in one row", `quiet.open && quiet.querySelector(".log-who").querySelectorAll("a").length === 3`)
 	s.holds("relative paths", `[...document.querySelectorAll(".log-source")].every(p => !p.textContent.startsWith("/"))`)
 
 	s.Open(run + "/log?result=failed")
@@ -31,8 +32,9 @@ func TestLogOfRoles(t *testing.T) {
 		t.Errorf("expected the whole log as a file:\n%s", file)
 	}
 
-	s.Open("/runs/" + fleet.DriftCheck + "/log")
+	s.Open("/runs/" + fleet.DriftCheck)
 	s.says("Would change")
+	s.click("Log")
 	s.says("would change: web1")
 	s.says("unreachable: web3")
 	s.holds("the change with its diff", config+`.open && `+config+`.querySelector(".add").textContent.includes("worker_connections")`)

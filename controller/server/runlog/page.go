@@ -61,7 +61,7 @@ const (
 	pageFolds    = 500
 	firstRows    = 20  // of a fold
 	RowsPerPage  = 200 // of the fold that Query.At names
-	parseBudget  = 6 << 20
+	parseBudget  = 3 << 20
 	searchBudget = 48 << 20
 	sizeBudget   = 400 << 10
 )
