@@ -1,6 +1,7 @@
 package runindex
 
 import (
+	"cmp"
 	"context"
 	"maps"
 	"path/filepath"
@@ -165,7 +166,7 @@ func parseRanges(text string) (r ranges) {
 	for part := range strings.SplitSeq(text, ",") {
 		first, last, _ := strings.Cut(part, "-")
 		if from, err := strconv.Atoi(first); err == nil {
-			to, _ := strconv.Atoi(last) // 0 for a single number
+			to, _ := strconv.Atoi(cmp.Or(last, first)) // an error would be allocated for each single number
 			r = append(r, [2]int{from, max(from, to)})
 		}
 	}
