@@ -24,7 +24,7 @@ func TestPages(t *testing.T) {
 
 	// From a failed run to its cause in three clicks.
 	s.click("Runs")
-	s.says("3 of 75 hosts failed")
+	s.says("75 hosts, 3 failed")
 	s.click("infra/postgres.yml")
 	s.says("Failures")
 	s.click("Details")
