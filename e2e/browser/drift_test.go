@@ -99,7 +99,7 @@ func TestDriftMended(t *testing.T) {
 		change = "useradd -m mallory; echo 'mallory ALL=(ALL) NOPASSWD: ALL' > /etc/sudoers.d/mallory; su - mallory -c 'sudo " + change + "'"
 	}
 	on("h1", change)
-	job("Preview", "1 changed")
+	job("Preview", "1 would change")
 	s.Open("/")
 	s.shows(".tiles a", "In sync 1", "Drifted 1", "Failed 0", "Unreachable 0")
 	s.says("-bye world")
@@ -136,7 +136,7 @@ func TestDriftMended(t *testing.T) {
 	if err := os.WriteFile(filepath.Join(project, "greeting.j2"), []byte("good morning\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	job("Preview", "2 changed")
+	job("Preview", "2 would change")
 	s.Open("/")
 	s.shows(".tiles a", "In sync 0", "Drifted 0", "Failed 0", "Unreachable 0", "Pending changes 2")
 	s.says("Apply on these 2 hosts")
