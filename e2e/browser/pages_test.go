@@ -61,7 +61,7 @@ func (s *Site) watch() {
 	run.Step()
 	s.Open("/")
 	s.says("Running now")
-	s.click("Watch")
+	s.click("View")
 	s.says("First step")
 	if _, err := chromedp.Run(s.Ctx, chromedp.Evaluate[bool]("window.here = true")); err != nil {
 		s.t.Fatal(err)

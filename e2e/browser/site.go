@@ -164,7 +164,7 @@ func (s *Site) says(text string) {
 func (s *Site) click(text string) {
 	s.t.Helper()
 	found, err := chromedp.Run(s.Ctx, chromedp.Evaluate[bool](fmt.Sprintf(
-		`(() => { const all = [...document.querySelectorAll("a, button, summary")].filter(e => e.checkVisibility()), text = %q
+		`(() => { const all = [...document.querySelectorAll("a, button, summary")].filter(e => e instanceof HTMLElement && e.checkVisibility()), text = %q
 			const e = all.find(e => e.innerText.trim() === text) || all.find(e => e.innerText.trim().startsWith(text)); if (e) e.click(); return Boolean(e) })()`, text)))
 	if err != nil || !found {
 		s.t.Fatalf("there is nothing to click on with %q: %v", text, err)
