@@ -4,6 +4,7 @@ set -euo pipefail
 dir=$1 version=4.14.1
 sha256=e6b0ce02b84d892e2e33e403485e7f3d6c29e2be6df65daf44d89ba564139745
 [ "$(cat "$dir/version" 2>/dev/null)" != $version ] || exit 0
+command -v npm >/dev/null || "$(dirname "$0")/packages.sh" npm
 if ! command -v npm >/dev/null; then
   echo "axe: npm is missing, so the accessibility test is skipped (Debian: apt-get install npm)" >&2
   exit 0

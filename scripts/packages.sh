@@ -11,6 +11,7 @@ declare -A sets=(
     systemd-container"
   [arm]="cpio debian-archive-keyring openssh-client qemu-system-arm qemu-user-static xz-utils"
   [release]="pgbouncer"
+  [npm]="npm"
   [vm]="e2fsprogs qemu-system-x86"
 )
 wanted=()
