@@ -42,7 +42,7 @@ func (s *Server) Refusal(resp *http.Response, detail string) string {
 	if resp.StatusCode == http.StatusUnauthorized && s.TokenFile == "" {
 		return fmt.Sprintf("a token is required. Create one at %s/account, save it to a file, and set VOLANT_REPORT_TOKEN_FILE or report_token_file to that file", s.URL)
 	}
-	return strings.TrimSpace(Printable("it responded with " + resp.Status + " " + detail))
+	return strings.TrimSuffix(strings.TrimSpace(Printable("it responded with "+resp.Status+": "+detail)), ":")
 }
 
 const (

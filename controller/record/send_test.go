@@ -185,7 +185,7 @@ func TestRefusal(t *testing.T) {
 	if got := without.Refusal(asks, "Log in"); !strings.Contains(got, "https://runs.example.com/account") || !strings.Contains(got, "VOLANT_REPORT_TOKEN_FILE") {
 		t.Errorf("without a token: %s", got)
 	}
-	if got := with.Refusal(asks, "It has expired."); got != "it responded with 401 Unauthorized It has expired." {
+	if got := with.Refusal(asks, "It has expired."); got != "it responded with 401 Unauthorized: It has expired." {
 		t.Errorf("with a token: %s", got)
 	}
 }

@@ -43,7 +43,7 @@ func agentlessResults(t *testing.T, core string) {
 	}
 
 	out, code = volant("runs", "show", "last")
-	l.Want(out, code, 0, "state       failed\n", "behavior    2.19\n", "core        2.")
+	l.Want(out, code, 0, "state        failed\n", "behavior     2.19\n", "core         2.")
 	out, _ = volant("runs", "show", "last", "--json")
 	var runs []struct {
 		Spent struct{ Host int } `json:"spent_milliseconds"`

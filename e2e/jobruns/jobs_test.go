@@ -283,7 +283,7 @@ func TestOn(t *testing.T) {
 // TestPause holds what has not begun.
 func TestPause(t *testing.T) {
 	f := newFixture(t)
-	if _, body := f.post("ana", "/pause", url.Values{"hold": {"yes"}, "reason": {"the network is being mended"}}); !strings.Contains(body, "ana has paused all runs") {
+	if _, body := f.post("ana", "/pause", url.Values{"hold": {"yes"}, "reason": {"the network is being mended"}}); !strings.Contains(body, "ana paused all runs") {
 		t.Errorf("paused:\n%s", body)
 	}
 	cmd := f.laptop()("playbook", "infra/slow", "--reason", "a test")

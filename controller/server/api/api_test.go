@@ -282,7 +282,7 @@ func TestReport(t *testing.T) {
 	if err == nil {
 		err = other.More(t.Context())
 	}
-	if err == nil || !strings.Contains(err.Error(), "refuses") {
+	if err == nil || !strings.Contains(err.Error(), "sent by another user") {
 		t.Errorf("sent by somebody else: %v", err)
 	}
 }

@@ -27,7 +27,7 @@ func TestJobPages(t *testing.T) {
 		"/jobs/infra/leap":              " 29 Feb 20", // with its year
 		"/jobs/infra/site":              "every 10 min</span>",
 		"/jobs/infra/adhoc?limit=h2,h3": `name="pattern" value="h2,h3"`,
-		"/ask":                          "as <code>setup</code> gathers them",
+		"/ask":                          "a fact gathered by <code>setup</code>",
 	} {
 		if page := s.get(path, http.StatusOK); !strings.Contains(page, want) {
 			t.Errorf("%s does not have %q:\n%s", path, want, page)
