@@ -118,7 +118,7 @@ func TestDriftMended(t *testing.T) {
 	s.click("Remediate on this host…")
 	s.says("Remediate on h1")
 	s.says("-bye world")
-	limit, err := chromedp.Run(s.Ctx, chromedp.Evaluate[string]("document.querySelector('[name=limit]').value"))
+	limit, err := chromedp.Run(s.Ctx, chromedp.Evaluate[string]("document.querySelector('[name=selected]').value"))
 	if err != nil || limit != "h1" {
 		t.Errorf("the run that mends is on %q, %v", limit, err)
 	}

@@ -96,7 +96,7 @@ func (l *List) parameter(name string) string {
 		l.fail("The parameter %s must be given once, with at most %d bytes.", l.prefix+name, maxListText)
 		return ""
 	}
-	return values[0]
+	return strings.ToValidUTF8(values[0], "\uFFFD")
 }
 
 // filter returns a parameter for which the page's template has its own field.

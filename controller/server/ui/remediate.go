@@ -29,6 +29,9 @@ func (p *Pages) remediation(ctx context.Context, f *runindex.Finding, group stri
 	}
 	to := "/jobs/" + url.PathEscape(project) + "/" + url.PathEscape(name) + "/remediate?"
 	if limit := strings.Join(f.Hosts, ","); len(limit) <= longestLimit {
+		if strings.Count(limit, ",") >= len(f.Hosts) { // a name has a comma
+			return to + url.Values{"host": f.Hosts}.Encode()
+		}
 		return to + "limit=" + url.QueryEscape(limit)
 	}
 	return to + url.Values{"finding": {f.ID()}, "group": {group}}.Encode()
@@ -45,21 +48,24 @@ func (p *Pages) hostRemediations(ctx context.Context, h *runindex.Host) map[stri
 	return byJob
 }
 
-// limitOf returns the hosts that an address of a job asks for.
-func (p *Pages) limitOf(r *http.Request) string {
+// limitOf returns the limit that an address of a job asks for.
+func (p *Pages) limitOf(r *http.Request) string { return strings.Join(p.wantedHosts(r), ",") }
+
+// wantedHosts returns the hosts that an address of a job asks for.
+func (p *Pages) wantedHosts(r *http.Request) []string {
 	v := r.URL.Query()
 	id := v.Get("finding")
 	if id == "" {
-		return v.Get("limit")
+		return strings.Split(v.Get("limit"), ",")
 	}
 	if fleet, err := p.History.Fleet(r.Context(), v.Get("group")); err == nil {
 		for _, f := range fleet.Findings {
 			if f.ID() == id {
-				return strings.Join(f.Hosts, ",")
+				return f.Hosts
 			}
 		}
 	}
-	return "!all" // an empty limit would mean all hosts
+	return []string{"!all"} // an empty limit would mean all hosts
 }
 
 // remediatePage previews a run of a job on hosts that are out of sync. Its form is sent to the job.
@@ -77,7 +83,10 @@ func (p *Pages) remediate(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	page := &remediatePage{jobPage: &jobPage{Project: project, Job: job, May: p.Executor.MayRun(ctx, project, name)}, Verb: "Apply"}
-	wanted := strings.Split(p.limitOf(r), ",")
+	wanted := r.URL.Query()["host"]
+	if wanted == nil {
+		wanted = p.wantedHosts(r)
+	}
 	page.Findings, page.Omitted, err = p.History.JobFindings(ctx, project+"/"+name, wanted)
 	if err == nil {
 		page.Paused, err = p.Executor.DB.Pause(ctx)
@@ -113,5 +122,5 @@ func (page *remediatePage) selectHosts(wanted []string) {
 		}
 		return len(f.Hosts) == 0
 	})
-	page.Limit = strings.Join(page.Names, ",")
+	page.Selection = &selection{Hosts: page.Names} // as a limit, a name could match other hosts
 }
