@@ -59,8 +59,17 @@ func (p *Pages) askHosts(w http.ResponseWriter, r *http.Request) {
 			page.Matching = append(page.Matching, g.Hosts...)
 		}
 	}
-	if limit := strings.Join(page.Matching, ","); limit != "" && len(limit) <= longestLimit {
+	if limit := limitFor(page.Matching); limit != "" {
 		page.Run = "/jobs/" + url.PathEscape(project) + "/" + url.PathEscape(name) + "?limit=" + url.QueryEscape(limit)
 	}
 	p.showAsk(w, r, http.StatusOK, page)
+}
+
+// limitFor returns a limit for an address, or "" if it is too long or a name would be read as a pattern.
+func limitFor(hosts []string) string {
+	limit := strings.Join(hosts, ",")
+	if len(limit) > longestLimit || strings.ContainsAny(strings.Join(hosts, ""), "!&~@*?[,") {
+		return ""
+	}
+	return limit
 }
