@@ -53,6 +53,7 @@ func (a *API) fleet() {
 			if err != nil {
 				return nil, a.failed(err)
 			}
+			out.Jobs = out.JobsWithStates(len(out.Jobs))
 			return &answer[fleetStatus]{out}, nil
 		})
 	huma.Register(a.huma, operation("list-changes", "/changes", "List recent changes"),

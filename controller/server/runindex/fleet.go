@@ -29,6 +29,7 @@ type Fleet struct {
 
 	hosts     map[int64]string
 	byHost    map[int64]model.HostStatus
+	cells     map[string][]packedCell // by job
 	outOfSync snapshot
 	trends    *trendCache
 }
@@ -42,7 +43,7 @@ type JobLine struct {
 	Run  string    `json:"run"`
 	At   time.Time `json:"at"`
 	// States has a string for each column, with a letter for each of its hosts. A blank means
-	// that the job does not run there.
+	// that the job does not run there. Only JobsWithStates sets it.
 	States []string     `json:"states"`
 	Counts model.States `json:"-"`
 }
@@ -169,6 +170,9 @@ type cell struct {
 	status    model.HostStatus
 }
 
+// packedCell has a host's id above the letter of its status, which is the lowest byte.
+type packedCell int64
+
 // summarize aggregates the results on some hosts.
 func summarize(s snapshot, inSync map[int64][]int64, hosts map[int64]string, withoutJobs []int64, memberships []store.Membership) *Fleet {
 	f := &Fleet{hosts: hosts, byHost: make(map[int64]model.HostStatus, len(hosts)), outOfSync: s}
@@ -207,7 +211,7 @@ func summarize(s snapshot, inSync map[int64][]int64, hosts map[int64]string, wit
 		groups[m.Group] = append(groups[m.Group], hosts[m.Host])
 	}
 	f.Columns = Arrange(names, groups)
-	f.Jobs = jobLines(statuses, s.jobs, hosts, f.Columns)
+	f.Jobs, f.cells = jobLines(statuses, s.jobs)
 	for _, j := range f.Jobs {
 		if j.At.After(f.Checked) {
 			f.Checked = j.At
@@ -216,36 +220,49 @@ func summarize(s snapshot, inSync map[int64][]int64, hosts map[int64]string, wit
 	return f
 }
 
-// jobLines returns a line for each job, those with the most hosts out of sync first.
-func jobLines(statuses iter.Seq[cell], jobs map[int64]store.IndexedJob, hosts map[int64]string, columns []*Column) []*JobLine {
-	places := make(map[string]int, len(hosts)) // in all columns together
-	for _, c := range columns {
-		for _, host := range c.Hosts {
-			places[host] = len(places)
-		}
-	}
-	byJob, cells := map[int64]*JobLine{}, map[int64][]byte{}
+// jobLines returns a line for each job, those with the most hosts out of sync first, and the cells of each job by its name.
+func jobLines(statuses iter.Seq[cell], jobs map[int64]store.IndexedJob) ([]*JobLine, map[string][]packedCell) {
+	lines, byJob, cells := []*JobLine{}, map[int64]*JobLine{}, map[string][]packedCell{}
 	for c := range statuses {
-		if job := jobs[c.job]; job.ID == 0 { // it was added between two queries
+		job := jobs[c.job]
+		if job.ID == 0 { // it was added between two queries
 			continue
-		} else if byJob[c.job] == nil {
-			byJob[c.job], cells[c.job] = &JobLine{Name: job.Name, Run: job.Run, At: job.Started}, slices.Repeat([]byte{record.None}, len(places))
 		}
-		cells[c.job][places[hosts[c.host]]] = letters[c.status]
+		if byJob[c.job] == nil {
+			byJob[c.job] = &JobLine{Name: job.Name, Run: job.Run, At: job.Started}
+			lines = append(lines, byJob[c.job])
+		}
+		cells[job.Name] = append(cells[job.Name], packedCell(c.host<<8|int64(letters[c.status])))
 		counts := &byJob[c.job].Counts
 		counts.Hosts++
 		*counts.Of(c.status)++
 	}
-	lines := []*JobLine{}
-	for id, line := range byJob {
-		rest := string(cells[id])
-		for _, c := range columns {
-			line.States, rest = append(line.States, rest[:len(c.Hosts)]), rest[len(c.Hosts):]
-		}
-		lines = append(lines, line)
-	}
 	slices.SortFunc(lines, func(a, b *JobLine) int {
 		return cmp.Or((b.Counts.Hosts-b.Counts.InSync)-(a.Counts.Hosts-a.Counts.InSync), strings.Compare(a.Name, b.Name))
 	})
+	return lines, cells
+}
+
+// JobsWithStates returns copies of the first n jobs, with States. Each takes a byte per host of the fleet.
+func (f *Fleet) JobsWithStates(n int) []*JobLine {
+	places := make(map[string]int, len(f.byHost)) // in all columns together
+	for _, c := range f.Columns {
+		for _, host := range c.Hosts {
+			places[host] = len(places)
+		}
+	}
+	lines := []*JobLine{}
+	for _, j := range f.Jobs[:min(n, len(f.Jobs))] {
+		row := slices.Repeat([]byte{record.None}, len(places))
+		for _, c := range f.cells[j.Name] {
+			row[places[f.hosts[int64(c>>8)]]] = byte(c & 0xff)
+		}
+		line, rest := *j, string(row)
+		line.States = nil
+		for _, c := range f.Columns {
+			line.States, rest = append(line.States, rest[:len(c.Hosts)]), rest[len(c.Hosts):]
+		}
+		lines = append(lines, &line)
+	}
 	return lines
 }

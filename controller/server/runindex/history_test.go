@@ -122,7 +122,7 @@ func TestFleet(t *testing.T) {
 	if diff := cmp.Diff(wantColumns, fleet.Columns); diff != "" {
 		t.Errorf("columns: %s", diff)
 	}
-	if got := fleet.Jobs[0].States; !slices.Equal(got, []string{"cc.", "u"}) {
+	if got := fleet.JobsWithStates(1)[0].States; !slices.Equal(got, []string{"cc.", "u"}) {
 		t.Errorf("cells: %q", got)
 	}
 

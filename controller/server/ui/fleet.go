@@ -132,7 +132,7 @@ func (p *Pages) addHistory(ctx context.Context, page *fleetPage, period runindex
 		return err
 	}
 	page.Trend = newTrendChart(trend, page.Group)
-	jobs := page.Jobs[:min(len(page.Jobs), shownFleetJobs)]
+	jobs := page.JobsWithStates(shownFleetJobs)
 	var names []string
 	for _, j := range jobs {
 		names = append(names, j.Name)
