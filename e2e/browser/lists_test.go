@@ -1,9 +1,11 @@
 package browser
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"net/http"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -123,17 +125,21 @@ func TestLongListsOpenInASecond(t *testing.T) {
 		fmt.Fprintf(&jobs, "  job%d: {playbook: site.yml, inventory: hosts, description: Job number %[1]d, schedules: [{cron: 0 3 29 2 *, zone: UTC}]}\n", i)
 	}
 	writeFiles(t, project, map[string]string{"site.yml": "- hosts: all\n", "hosts": fmt.Sprintf("[web]\nweb[1:%d]\n", n), "volant.yml": "jobs:\n" + jobs.String()})
-	s := newSiteWith(t, 0, func(set *settings.Settings) { set.Projects = map[string]settings.Project{"infra": {Path: project}} })
+	dir, started := t.TempDir(), time.Now()
 	for i := range n {
 		r := sample.Run{Job: fmt.Sprint("infra/job", i), Begun: time.Now().Add(time.Duration(i-n) * time.Minute), Hosts: hosts[i : i+1], Tasks: []sample.Task{{Name: "Install"}}}
 		if i == 0 {
-			r.Hosts, r.Groups = hosts, map[string][]string{"web": hosts}
+			r.Hosts = hosts
 		}
-		if _, err := sample.Write(s.Records, r); err != nil {
+		// A run replaces the groups that its hosts have in its inventory, so every record lists them.
+		r.Inventory, r.Groups = fmt.Sprint("hosts", i), map[string][]string{"web": r.Hosts}
+		if _, err := sample.Write(filepath.Join(dir, "records"), r); err != nil {
 			t.Fatal(err)
 		}
 	}
-	testwait.Within(t, 30*time.Minute, "all runs to be indexed", func() bool {
+	t.Logf("records written after %v", time.Since(started).Round(time.Second))
+	s := newSiteIn(t, dir, 0, func(set *settings.Settings) { set.Projects = map[string]settings.Project{"infra": {Path: project}} })
+	testwait.Within(t, 10*time.Minute, "all runs to be indexed", func() bool {
 		answer, err := http.Get(s.address + "/metrics") //nolint:noctx // the test's own server
 		if err != nil {
 			t.Fatal(err)
@@ -142,14 +148,16 @@ func TestLongListsOpenInASecond(t *testing.T) {
 		text, err := io.ReadAll(answer.Body)
 		return err == nil && strings.Contains(string(text), fmt.Sprintf(`volant_server_runs{state="ok"} %d`, n))
 	})
-	s.browse(browserProgram(t)) // the first one may have timed out
+	t.Logf("runs indexed after %v", time.Since(started).Round(time.Second))
 	s.Login()
+	texts := map[string]string{"/": "All jobs (9975 more)", "/search?q=web": "Show all matching hosts", "/search?q=job": "Only the first 200", "/search?q=install": "Only the first 200"}
 	for _, path := range []string{
-		"/hosts", "/hosts?sort=-last_seen&page=50", "/hosts?text=web&group=web&sort=-status", "/jobs", "/jobs?sort=-last_run&page=100", "/jobs?text=number&status=succeeded",
+		"/", "/search?q=web", "/search?q=job", "/search?q=install",
+		"/hosts", "/hosts?sort=-last_seen&page=50", "/hosts?state=ok", "/hosts?text=web&group=web&state=ok&sort=-status",
+		"/jobs", "/jobs?sort=-last_run&page=100", "/jobs?text=number&status=succeeded",
 		"/runs", "/runs?sort=-duration&page=100", "/runs?text=job", "/jobs/infra/job0",
 	} {
-		s.Open(path)
-		s.says(fmt.Sprint(" of ", n))
+		s.reloadUntil(path, cmp.Or(texts[path], fmt.Sprint(" of ", n))) // statuses are cached briefly
 		var all []float64
 		for range 7 {
 			s.Open(path)

@@ -52,11 +52,16 @@ func NewSite(t *testing.T) *Site {
 // newSiteWith is a site with the history of some days, 0 for none.
 func newSiteWith(t *testing.T, days int, change func(*settings.Settings)) *Site {
 	t.Helper()
+	return newSiteIn(t, t.TempDir(), days, change)
+}
+
+// newSiteIn is newSiteWith for a data directory that may already have records.
+func newSiteIn(t *testing.T, dir string, days int, change func(*settings.Settings)) *Site {
+	t.Helper()
 	program := browserProgram(t)
 	set := settings.Defaults()
 	set.Listen = "127.0.0.1:0"
 	change(set)
-	dir := t.TempDir()
 	s := &Site{t: t, Records: filepath.Join(dir, "records")}
 	var err error
 	if days > 0 {
