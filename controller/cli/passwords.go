@@ -57,7 +57,7 @@ func (a *Passwords) Ask(ctx context.Context, text string) (answer string, err er
 	a.p.Flush()
 	if a.p.TTY != nil {
 		if tty, err := a.p.TTY(); err == nil {
-			defer tty.Close()
+			defer tty.Close() //nolint:errcheck // nothing is buffered
 			return unseen(ctx, tty, tty, text)
 		}
 	}

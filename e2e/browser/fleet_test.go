@@ -83,7 +83,7 @@ func loadFleet(t *testing.T) *Fleet {
 	var err error
 	if fleetDir == "" {
 		if fleetDir = *keptFleet; fleetDir == "" {
-			fleetDir, err = os.MkdirTemp("", "volant-fleet-")
+			fleetDir, err = os.MkdirTemp("", "volant-fleet-") //nolint:usetesting // shared by all tests, and removed after the last
 		}
 	}
 	if err != nil {

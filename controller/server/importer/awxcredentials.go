@@ -30,7 +30,8 @@ var builtinEnv = map[string]string{
 	"VMware vCenter":                           "VMWARE_HOST=host VMWARE_USER=username VMWARE_PASSWORD=password",
 	"OpenStack":                                "",
 	"OpenShift or Kubernetes API Bearer Token": "K8S_AUTH_HOST=host K8S_AUTH_API_KEY=bearer_token ?<K8S_AUTH_SSL_CA_CERT=ssl_ca_cert",
-	"Network":                                  "ANSIBLE_NET_USERNAME=username ?ANSIBLE_NET_PASSWORD=password ?<ANSIBLE_NET_SSH_KEYFILE=ssh_key_data ?ANSIBLE_NET_AUTHORIZE=authorize ?ANSIBLE_NET_AUTH_PASS=authorize_password",
+
+	"Network": "ANSIBLE_NET_USERNAME=username ?ANSIBLE_NET_PASSWORD=password ?<ANSIBLE_NET_SSH_KEYFILE=ssh_key_data ?ANSIBLE_NET_AUTHORIZE=authorize ?ANSIBLE_NET_AUTH_PASS=authorize_password",
 }
 
 // login gives a job the credential that k names. source says that it is one of an inventory source.

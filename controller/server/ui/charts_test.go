@@ -24,7 +24,7 @@ func TestChecksDoNotHideRunsInCharts(t *testing.T) {
 		wantLabel                                string
 	}{
 		{0, 0, 0, 0, ""},
-		{1, 0, 1, 0, "Duration of the only check: 1.0 s"},
+		{1, 0, 1, 0, "Duration of the last check: 1.0 s"},
 		{30, 3, 27, 3, "Duration of the last 3 runs: median 32.0 s, longest 33.0 s"},
 		{30, 30, 1, 29, "Duration of the last 30 runs: median 45.5 s, longest 1 min"},
 		{0, 30, 0, 30, "Duration of the last 30 runs: median 15.5 s, longest 30.0 s"},

@@ -142,7 +142,11 @@ func TestHostsSortAndSelection(t *testing.T) {
 	})
 	job := []string{"infra/site"}
 	for _, form := range []url.Values{
-		{"job": job}, {"job": job, "host": {""}}, {"host": {"db1"}}, {"job": job, "matching": {""}}, {"job": job, "matching": {"txet=web&state=&group="}},
+		{"job": job},
+		{"job": job, "host": {""}},
+		{"host": {"db1"}},
+		{"job": job, "matching": {""}},
+		{"job": job, "matching": {"txet=web&state=&group="}},
 		{"job": job, "matching": {"text=nothing&state=&group="}},
 	} {
 		s.postForm("/jobs", form, http.StatusUnprocessableEntity)

@@ -157,7 +157,7 @@ func newDurationChart(runs []*model.Run) *durationChart {
 		Time:   []tick{{At: "0", Text: runs[0].Started.Format(chartTime), Anchor: "start"}},
 	}
 	if n == 1 {
-		c.Label = fmt.Sprintf("Duration of the only %s: %s", noun, took(longest))
+		c.Label = fmt.Sprintf("Duration of the last %s: %s", noun, took(longest))
 	}
 	if end := float64(n) * slot; end > 0.3 {
 		c.Time = append(c.Time, tick{At: percent(end), Text: runs[n-1].Started.Format(chartTime), Anchor: "end", Minor: end < 0.9})
