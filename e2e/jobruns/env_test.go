@@ -34,7 +34,7 @@ const envSite = `- hosts: all
           - tower_inventory_name == 'own' and hostvars[inventory_hostname].awx_job_id == awx_job_id and 'awx_job_id' in q('varnames', '^awx_')
           - awx_inventory_name == 'hosts.sh' and volant_run_url.endswith('/requests/' ~ awx_job_id)
     - debug: {msg: "job {{ awx_job_template_name }} has {{ lookup('env', 'KUBECONFIG') }} of {{ lookup('pipe', 'echo $PPID') }}."}
-    - {name: Wait for the server, shell: 'while [ ! -e started ]; do sleep 0.05; done; sh -c "cat $KUBECONFIG"; echo $CLOUD $ftp_proxy', register: out}
+    - {name: Wait for the server, shell: 'while [ -e volant.yml ] && [ ! -e started ]; do sleep 0.05; done; sh -c "cat $KUBECONFIG"; echo $CLOUD $ftp_proxy', register: out}
     - debug: {msg: "{{ out.stdout }} {{ (lookup('file', lookup('env', 'KUBECONFIG')) | from_yaml).user.token }} {{ out.stdout | urldecode | split('@l') | first | split(':') | last }}"}
     - assert: {that: "out.stdout_lines[0] == 'user:' and out.stdout_lines[2] | split | first == lookup('env', 'CLOUD')"}
 `
