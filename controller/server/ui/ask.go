@@ -3,7 +3,6 @@ package ui
 import (
 	"errors"
 	"net/http"
-	"net/url"
 	"strings"
 
 	"volant/controller/ask"
@@ -18,10 +17,12 @@ type askPage struct {
 	Mistake  string
 	Result   *ask.Result
 	Matching []string
-	Run      string // address of the job on the hosts that match
 	Forms    any
 	HasJobs  bool // even if the reader may ask none
 }
+
+// Selection returns the matching hosts for a run. As a limit, a name could match a group or other hosts.
+func (page *askPage) Selection() *selection { return &selection{Hosts: page.Matching} }
 
 func (p *Pages) askForm(w http.ResponseWriter, r *http.Request) {
 	p.showAsk(w, r, http.StatusOK, &askPage{Job: r.URL.Query().Get("job"), Question: r.URL.Query().Get("question")})
@@ -59,17 +60,5 @@ func (p *Pages) askHosts(w http.ResponseWriter, r *http.Request) {
 			page.Matching = append(page.Matching, g.Hosts...)
 		}
 	}
-	if limit := limitFor(page.Matching); limit != "" {
-		page.Run = "/jobs/" + url.PathEscape(project) + "/" + url.PathEscape(name) + "?limit=" + url.QueryEscape(limit)
-	}
 	p.showAsk(w, r, http.StatusOK, page)
-}
-
-// limitFor returns a limit for an address, or "" if it is too long or a name would be read as a pattern.
-func limitFor(hosts []string) string {
-	limit := strings.Join(hosts, ",")
-	if len(limit) > longestLimit || strings.ContainsAny(strings.Join(hosts, ""), "!&~@*?[,") {
-		return ""
-	}
-	return limit
 }

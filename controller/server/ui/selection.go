@@ -30,12 +30,12 @@ func (s *selection) Field() string {
 
 const errNoSelection = model.UserError("No hosts are selected. Go back and select at least one host.")
 
-// decodeSelection reads URL-encoded names.
-func decodeSelection(encoded []string) (*selection, error) {
+// decodeSelection reads form fields, each with URL-encoded names between commas.
+func decodeSelection(fields []string) (*selection, error) {
 	s := &selection{}
-	for _, text := range encoded {
+	for _, text := range strings.FieldsFunc(strings.Join(fields, ","), func(c rune) bool { return c == ',' }) {
 		name, err := url.QueryUnescape(text)
-		if err != nil || name == "" {
+		if err != nil {
 			return nil, model.UserError("The selection of hosts is malformed. Go back and select them again.")
 		}
 		s.Hosts = append(s.Hosts, name)
@@ -123,7 +123,7 @@ func (p *Pages) outsideJob(ctx context.Context, project, job string, hosts []str
 // submitSelection requests a run on selected hosts. It has its own route so that a form without
 // them cannot run on all hosts.
 func (p *Pages) submitSelection(w http.ResponseWriter, r *http.Request) {
-	s, err := decodeSelection(strings.FieldsFunc(strings.Join(r.PostForm["selected"], ","), func(c rune) bool { return c == ',' }))
+	s, err := decodeSelection(r.PostForm["selected"])
 	if err != nil {
 		p.requestError(w, r, err)
 		return
