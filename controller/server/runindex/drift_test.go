@@ -4,6 +4,7 @@ import (
 	"maps"
 	"testing"
 
+	"volant/controller/record"
 	"volant/controller/server/model"
 	"volant/controller/server/sample"
 )
@@ -89,4 +90,31 @@ func TestNew(t *testing.T) {
 	check.Others = nil
 	f.run(check)
 	f.states("without that host in the inventory", model.States{Hosts: 2, InSync: 1, New: 1})
+}
+
+func TestCheckThatFailsOnTheSameTaskKeepsFailed(t *testing.T) {
+	f := newFixture(t)
+	failing := func(check bool, tasks map[string]string) {
+		run := sample.Run{Playbook: "site.yml", Hosts: four, Check: check}
+		for _, name := range []string{"Install", "Start"} {
+			run.Tasks = append(run.Tasks, sample.Task{Name: name, On: func(host string) sample.Outcome {
+				if tasks[host] == name {
+					return sample.Outcome{Is: record.Failed, Message: "no space"}
+				}
+				return sample.Outcome{}
+			}})
+		}
+		f.run(run)
+	}
+	failing(false, map[string]string{"web1": "Start", "web2": "Start"})
+	for range 2 {
+		failing(true, map[string]string{"web1": "Start", "web2": "Install", "web3": "Start"})
+		for name, want := range map[string]model.HostStatus{"web1": model.HostFailed, "web2": model.HostUnknown, "web3": model.HostUnknown} {
+			if h, err := f.Host(t.Context(), name); err != nil || h.State != want || h.Jobs[0].Message != "no space" {
+				t.Fatalf("%s is %+v, %v; want it %s with the message of the failure", name, h, err, want)
+			}
+		}
+	}
+	failing(true, nil)
+	f.states("after a check that succeeded", model.States{Hosts: 4, InSync: 4})
 }

@@ -46,9 +46,43 @@ func (x *indexer) evaluate(ctx context.Context) (err error) {
 		}
 		x.results[host.Host] = &store.HostJob{Job: run.JobID, Host: id, Status: status, Started: run.Started, Run: run.ID}
 	}
-	err = x.detectDrift(ctx, differing)
+	if err = x.detectDrift(ctx, differing); err == nil {
+		err = x.keepFailed(ctx)
+	}
 	if !x.report.Variant.IsZero() {
 		x.keepWorsened()
+	}
+	return err
+}
+
+// keepFailed leaves a host failed if a check fails there on the same task as the run before it.
+func (x *indexer) keepFailed(ctx context.Context) error {
+	failedOn := map[int64][]*record.Finding{}
+	results := map[int64]*store.HostJob{}
+	for _, f := range x.report.Wrong {
+		for _, host := range f.Hosts {
+			if r := x.results[host]; r != nil && r.Status == model.HostUnknown && x.before[r.Host].Status == model.HostFailed {
+				failedOn[r.Host], results[r.Host] = append(failedOn[r.Host], f), r
+			}
+		}
+	}
+	if len(results) == 0 {
+		return nil
+	}
+	before, err := x.tx.HostJobs(ctx, store.HostJobQuery{Job: x.run.JobID, OutOfSync: true})
+	if err != nil {
+		return err
+	}
+	rows, err := x.tx.FindingsBehind(ctx, before)
+	tasks := map[int64]string{}
+	for _, row := range rows {
+		tasks[row.ID] = row.Task
+	}
+	for _, b := range before {
+		task, known := tasks[b.Finding]
+		if known && slices.ContainsFunc(failedOn[b.Host], func(f *record.Finding) bool { return f.Task == task }) {
+			results[b.Host].Status = model.HostFailed
+		}
 	}
 	return err
 }
