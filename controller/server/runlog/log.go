@@ -31,7 +31,7 @@ const (
 
 // Fold is a part of a log.
 type Fold struct {
-	ID       string // stays the same while the run goes on; "t7" for task 7 of the report
+	ID       string // stays the same while the run goes on; "t7" for task 7 of the report, "t7r1" if that handler runs again
 	Kind     Kind
 	Name     string
 	Path     string // FILE:LINE, as recorded
@@ -42,6 +42,8 @@ type Fold struct {
 	Warnings bool
 
 	play     int // index of the fold of its play, or -1
+	number   int // of its task in the report
+	repeats  int // earlier runs of the handler in its play
 	task     *record.Task
 	hosts    []string
 	outcomes []byte    // by hosts

@@ -22,6 +22,7 @@ type scanner struct {
 	places  map[string]int // of its hosts
 	tasks   map[uint64]int // its folds
 	current int            // the fold that messages belong to
+	include int            // that of the latest task that includes a file, or 0
 	report  *record.Builder
 	adhoc   bool
 	weight  int
@@ -37,12 +38,18 @@ func newScanner(s *record.Summary) *scanner {
 }
 
 func (sc *scanner) begin(f Fold) {
-	sc.count[f.Kind]++
+	if f.repeats == 0 {
+		sc.count[f.Kind]++
+		f.number = sc.count[f.Kind]
+	}
 	prefix := string(f.Kind)
 	if f.Kind == Task {
 		prefix = "t"
 	}
-	f.ID, f.play = prefix+strconv.Itoa(sc.count[f.Kind]), sc.play
+	f.ID, f.play = prefix+strconv.Itoa(f.number), sc.play
+	if f.repeats > 0 {
+		f.ID += "r" + strconv.Itoa(f.repeats)
+	}
 	sc.current, sc.folds = len(sc.folds), append(sc.folds, f)
 	sc.weight += 600 + len(f.Name) + len(f.Path) + len(f.outcomes)
 }
@@ -106,23 +113,16 @@ func (sc *scanner) line(r *record.Reader, raw []byte, at span) error {
 		}
 		sc.begin(Fold{Kind: Play, Name: cmp.Or(l.Name, l.Pattern), At: l.At, Check: l.Check, hosts: l.Hosts, output: true})
 	case *record.Task:
-		if i, known := sc.tasks[l.ID]; known { // meta tasks begin once for each host
-			sc.current = i
-		} else if sc.play >= 0 {
-			hosts := sc.folds[sc.play].hosts
-			sc.tasks[l.ID] = len(sc.folds)
-			sc.begin(Fold{
-				Kind: Task, Name: l.Name, Path: l.Path, Handler: l.Handler, Check: l.Check, At: l.At,
-				task: l, hosts: hosts, outcomes: bytes.Repeat([]byte{record.None}, len(hosts)),
-			})
-		}
+		sc.task(l)
 	case *record.Outcomes:
 		sc.outcomes(l, at)
 	case *record.Message:
 		f := sc.add(sc.current, at)
 		f.Warnings = f.Warnings || l.Kind == "warning" || l.Kind == "deprecation"
 		f.output = f.output || l.Kind != "debug"
-	case *record.Include, *record.NoHosts:
+	case *record.Include: // with the free strategy, other tasks may have started since
+		sc.add(cmp.Or(sc.include, sc.current), at)
+	case *record.NoHosts:
 		sc.add(sc.current, at)
 	case *record.Recap:
 		sc.play, sc.tasks = -1, nil
@@ -138,6 +138,24 @@ func (sc *scanner) line(r *record.Reader, raw []byte, at span) error {
 	return nil
 }
 
+func (sc *scanner) task(l *record.Task) {
+	if sc.play < 0 {
+		return
+	}
+	hosts := sc.folds[sc.play].hosts
+	f := Fold{Kind: Task, Name: l.Name, Path: l.Path, Handler: l.Handler, Check: l.Check, At: l.At, task: l, hosts: hosts}
+	sc.include = 0
+	if i, known := sc.tasks[l.ID]; known {
+		if !l.Handler || playbook.Is(l.Action, "meta") { // meta tasks begin once for each host
+			sc.current = i
+			return
+		}
+		f.number, f.repeats = sc.folds[i].number, sc.folds[i].repeats+1
+	}
+	f.outcomes, sc.tasks[l.ID] = bytes.Repeat([]byte{record.None}, len(hosts)), len(sc.folds)
+	sc.begin(f)
+}
+
 func (sc *scanner) outcomes(l *record.Outcomes, at span) {
 	i, ok := sc.tasks[l.Task]
 	if !ok {
@@ -145,6 +163,9 @@ func (sc *scanner) outcomes(l *record.Outcomes, at span) {
 	}
 	f := sc.add(i, at)
 	f.Wall += l.Wall
+	if f.task.Include {
+		sc.include = i
+	}
 	for i := range min(len(l.Outcomes), len(f.outcomes)) {
 		if c := l.Outcomes[i]; c != record.None {
 			f.outcomes[i] = c
@@ -200,14 +221,10 @@ func (sc *scanner) snapshot(s *record.Summary) *Log {
 		}
 		return l
 	}
-	rescues, number := RescuesOf(report), 0
+	rescues := RescuesOf(report)
 	for _, f := range l.Folds {
-		if f.Kind != Task {
-			continue
-		}
-		number++
 		for i, c := range f.outcomes {
-			if c == record.Failed && rescues[Failure{number, f.hosts[i]}] {
+			if c == record.Failed && rescues[Failure{f.number, f.hosts[i]}] {
 				f.outcomes[i] = Rescued
 			}
 		}

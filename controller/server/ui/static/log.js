@@ -186,7 +186,7 @@ if (document.getElementById("log")) {
     if (target && log.contains(target)) {
       for (let fold = target.closest("details"); fold; fold = fold.parentElement.closest("details")) fold.open = true
       target.scrollIntoView()
-    } else if (/^(t|play|recap|start|error)\d+(-|$)/.test(id) && new URLSearchParams(location.search).get("at") !== id) {
+    } else if (/^(t|play|recap|start|error)\d+(r\d+)?(-|$)/.test(id) && new URLSearchParams(location.search).get("at") !== id) {
       location.replace(`?at=${encodeURIComponent(id)}#${id}`)
     }
   }
