@@ -152,7 +152,7 @@ func TestOutdatedRequestDoesNotClaimToAwaitAnApprover(t *testing.T) {
 	e, ana, _ := inDirectory(t, "jobs:\n  site: {playbook: site.yml, approve: leads}\n")
 	e.Settings.Groups["leads"] = []string{"ana", "ben"}
 	q := ask(ana, t, e, model.Options{})
-	for _, want := range []string{"another member of the group leads: ben", "Request it again"} {
+	for _, want := range []string{"another member of the team leads: ben", "Request it again"} {
 		if why, err := e.Waits(ana, e.stateOf(t, q.ID)); err != nil || !strings.Contains(why, want) {
 			t.Errorf("Waits returned %q, %v; want %q", why, err, want)
 		}

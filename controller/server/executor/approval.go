@@ -133,9 +133,9 @@ func (e *Executor) approvers(ctx context.Context, q *model.Request) (string, err
 	}
 	names, err := e.ApproverNames(ctx, q)
 	if len(names) == 0 {
-		return "Approval is required from another member of the group " + groups[0] + ", but no other member can approve.", err
+		return "Approval is required from another member of the team " + groups[0] + ", but no other member can approve.", err
 	}
-	return "Approval is required from another member of the group " + groups[0] + ": " + strings.Join(names, ", ") + ".", err
+	return "Approval is required from another member of the team " + groups[0] + ": " + strings.Join(names, ", ") + ".", err
 }
 
 // bind gives a request that a5dd2967 wrote its spec, if it needs approval: from then on, a change

@@ -158,7 +158,7 @@ func RefuseApprover(q *model.Request, u *model.User, c Conditions) string {
 	}
 	for _, g := range ApproverGroups(q, c) {
 		if !c.Policy.Teams[g].Has(u) {
-			return fmt.Sprintf("This requires a member of the group %s.", g)
+			return fmt.Sprintf("This requires a member of the team %s.", g)
 		}
 	}
 	return ""

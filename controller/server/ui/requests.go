@@ -233,7 +233,7 @@ func specRows(s model.RunSpec) (rows [][2]string) {
 	}
 	add("SSH key", d.SSHKey)
 	add("Vault passwords", d.Vault...)
-	add("Approving group", r.Approve)
+	add("Approving team", r.Approve)
 	for _, w := range r.Windows {
 		add("Maintenance window", w.String())
 	}

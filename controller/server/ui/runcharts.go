@@ -15,7 +15,7 @@ const (
 )
 
 // chartTime formats the times in the tooltips of charts, which no script converts to the reader's zone.
-const chartTime = "Jan 2 15:04 MST"
+const chartTime = "2 Jan 15:04 MST"
 
 // runMark is the bar of a run in a chart.
 type runMark struct {

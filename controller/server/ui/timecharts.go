@@ -31,7 +31,7 @@ func periodLinks(path, group string, current runindex.Period) (links []periodLin
 
 // timeAxis returns ticks at round local times of a period.
 func timeAxis(start time.Time, length time.Duration) (ticks []tick) {
-	hours, layout := 24*max(1, int(length/(6*24*time.Hour))), "Jan 2"
+	hours, layout := 24*max(1, int(length/(6*24*time.Hour))), "2 Jan"
 	if length <= 24*time.Hour {
 		hours, layout = 3, "15:04"
 	}
@@ -104,7 +104,7 @@ func newTrendChart(t *runindex.Trend, group string) *trendChart {
 			}
 		}
 		if len(bar.Parts) > 0 {
-			bar.Title = fmt.Sprintf("%s to %s: %s", p.Start.Format("Jan 2 15:04"), p.Start.Add(t.Step).Format("15:04 MST"), counts(p))
+			bar.Title = fmt.Sprintf("%s to %s: %s", p.Start.Format("2 Jan 15:04"), p.Start.Add(t.Step).Format("15:04 MST"), counts(p))
 			c.Bars = append(c.Bars, bar)
 		}
 	}

@@ -4,8 +4,8 @@
 const main = document.getElementById("main")
 
 // Creating a formatter costs far more than using one, and toLocaleString creates one for each call.
-const thisYear = new Intl.DateTimeFormat(undefined, { day: "numeric", month: "short", hour: "2-digit", minute: "2-digit" })
-const otherYear = new Intl.DateTimeFormat(undefined, { day: "numeric", month: "short", year: "numeric" })
+const month = new Intl.DateTimeFormat("en-US", { month: "short" })
+const clock = new Intl.DateTimeFormat("en-US", { hour: "2-digit", minute: "2-digit", hourCycle: "h23" })
 const fullTime = new Intl.DateTimeFormat(undefined, { dateStyle: "full", timeStyle: "long" })
 
 function localTimes(root) {
@@ -13,7 +13,8 @@ function localTimes(root) {
   for (const t of root.querySelectorAll("time[datetime]")) {
     const at = new Date(t.dateTime)
     if (isNaN(at)) continue
-    t.textContent = (at.getFullYear() === year ? thisYear : otherYear).format(at)
+    // The same format as the times that the server writes, for example in charts.
+    t.textContent = `${at.getDate()} ${month.format(at)} ${at.getFullYear() === year ? clock.format(at) : at.getFullYear()}`
     t.title = fullTime.format(at)
   }
 }
