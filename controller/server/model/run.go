@@ -105,6 +105,7 @@ type FoundFinding struct {
 	Number  int          `json:"task_number"`
 	At      time.Time    `json:"at"`
 	Hosts   int          `json:"hosts"`
+	Check   bool         `json:"-"` // the run was in check mode
 }
 
 // FoundTask is a task of a job whose name matches a search.

@@ -71,8 +71,9 @@ func (r Reader) RecentChanges(ctx context.Context, since time.Time, group string
 func (r Reader) SearchFindings(ctx context.Context, text string, limit int) ([]model.FoundFinding, error) {
 	texts, arg := r.textsContaining(ctx, text)
 	return selectAll(ctx, r, func(rows *sql.Rows, f *model.FoundFinding) error {
-		return rows.Scan(&f.State, &f.Task, &f.Message, &f.Run, &f.Number, unixMillis{&f.At}, &f.Hosts)
-	}, `SELECT f.state, t.body, m.body, f.run, f.number, f.at, f.hosts FROM findings f JOIN texts t ON t.id = f.task JOIN texts m ON m.id = f.message
+		return rows.Scan(&f.State, &f.Task, &f.Message, &f.Run, &f.Number, unixMillis{&f.At}, &f.Hosts, &f.Check)
+	}, `SELECT f.state, t.body, m.body, f.run, f.number, f.at, f.hosts, COALESCE((SELECT r.checked FROM runs r WHERE r.id = f.run), FALSE)
+		FROM findings f JOIN texts t ON t.id = f.task JOIN texts m ON m.id = f.message
 		WHERE f.id IN (SELECT max(id) FROM findings WHERE message IN (`+texts+`) GROUP BY message, task
 		UNION SELECT max(id) FROM findings WHERE task IN (`+texts+`) GROUP BY task, message)
 		ORDER BY f.id DESC LIMIT $2`, arg, limit)

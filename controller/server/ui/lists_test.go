@@ -54,3 +54,11 @@ func TestUnfinishedTaskIsNotCountedAsUnchanged(t *testing.T) {
 	}
 	s.expect("/runs/"+run.ID(), "3 tasks ok or skipped")
 }
+
+func TestSearchShowsFindingsOfChecksAsWouldChange(t *testing.T) {
+	s := newSite(t)
+	s.add(sample.Run{Check: true, Hosts: []string{"web1"}, Tasks: []sample.Task{{Name: "Configure", On: func(string) sample.Outcome {
+		return sample.Outcome{Is: record.Changed}
+	}}}})
+	s.expect("/search?q=configure", "Would change")
+}
