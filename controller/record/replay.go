@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"io"
+	"slices"
 	"strings"
 	"time"
 
@@ -205,6 +206,7 @@ func itemOf(o *events.Outcome) *value.Dict {
 // or the end, with the attempts in front of it and the handlers that it notified.
 func (p *Replay) next(host, kind string, item int) (o *events.Outcome, kept bool) {
 	for len(p.waiting) > 0 && !kept {
+		p.polls(host, item)
 		r := p.waiting[0]
 		switch {
 		case r.Host != host || r.Item != item:
@@ -222,6 +224,18 @@ func (p *Replay) next(host, kind string, item int) (o *events.Outcome, kept bool
 		p.waiting = p.waiting[1:]
 	}
 	return o, kept
+}
+
+// polls replays the progress of async jobs, of any hosts, that precedes the host's next result.
+func (p *Replay) polls(host string, item int) {
+	n := slices.IndexFunc(p.waiting, func(r *Result) bool { return r.Kind != kindPoll && r.Kind != kindAsyncOK && r.Kind != kindAsyncFailed })
+	if n < 0 || p.waiting[n].Host != host || p.waiting[n].Item != item {
+		return
+	}
+	for _, r := range p.waiting[:n] {
+		p.result(r)
+	}
+	p.waiting = p.waiting[n:]
 }
 
 // result tells of a result that was kept.
