@@ -19,6 +19,8 @@ type Hello struct {
 	Digest     string `cbor:"15,keyasint,omitempty"` // the first 16 hex digits of the SHA-256 of its program; empty where not known
 	Transient  bool   `cbor:"16,keyasint,omitempty"` // it ends with the run
 	Pooling    bool   `cbor:"17,keyasint,omitempty"` // it accepts pooled connections
+
+	Features Feature `cbor:"18,keyasint,omitempty"`
 }
 
 // MaxKeepBecome bounds Welcome.KeepBecome, in seconds.

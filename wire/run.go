@@ -43,6 +43,10 @@ type Task struct {
 	Session Session `cbor:"22,keyasint,omitempty"`
 	// Registered are the registered secrets in the arguments, for ansible.module_utils.secrets.
 	Registered []string `cbor:"23,keyasint,omitempty"`
+	// Undo asks for Outcome.Changes, and for the old state to be kept.
+	Undo *UndoScope `cbor:"24,keyasint,omitempty"`
+	// UndoRequest is the argument of UndoModule.
+	UndoRequest *UndoRequest `cbor:"25,keyasint,omitempty"`
 }
 
 // Session says whether the programs that a native module starts have the agent's terminal.
@@ -265,6 +269,10 @@ type Outcome struct {
 	// Files are the modes of the files that the result's diff shows. Agents of earlier releases
 	// never report them.
 	Files *FileModes `cbor:"9,keyasint,omitempty"`
+	// Changes answers Task.Undo, also with a Fault. It is nil if nothing changed.
+	Changes *Changes `cbor:"10,keyasint,omitempty"`
+	// UndoReply is the result of UndoModule.
+	UndoReply *UndoReply `cbor:"11,keyasint,omitempty"`
 }
 
 // FileModes are the modes of the files that a module worked on.

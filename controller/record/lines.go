@@ -411,6 +411,12 @@ func newLine(kind string) Line {
 		return new(Stopping)
 	case typeStopped:
 		return new(Stopped)
+	case typeChanges:
+		return new(Changes)
+	case typeUndone:
+		return new(Undone)
+	case typeLockout:
+		return new(Lockout)
 	case typeEnd:
 		return new(End)
 	}

@@ -8,6 +8,7 @@ import (
 	"context"
 	"log/slog"
 
+	"volant/hostagent/undo/resource"
 	"volant/stage"
 	"volant/wire"
 )
@@ -70,6 +71,8 @@ type Env struct {
 	Abandoned func() bool
 	// Logged, if set, is called when a built-in module has left its line in the host's log.
 	Logged func(Relog)
+	// Describe, if set, must be called before each change of the host. It saves the old state.
+	Describe func(resource.Change)
 }
 
 // Relog writes a module's line to the host's log again. pairs are the names and values of

@@ -4,6 +4,7 @@ import (
 	"errors"
 
 	"volant/hostagent/subtask"
+	"volant/hostagent/undo/resource"
 )
 
 // ErrWouldAct ends a module that is to read only, before it changes anything.
@@ -14,7 +15,7 @@ var ErrWouldAct = errors.New("the module would change the host")
 // breaks reading ahead: its answer would count for one that changed nothing. The error
 // ends the module; a module that goes on all the same gives no result. Call it again
 // after reading that may have blocked: it also stops a module that was abandoned meanwhile.
-func (e *Env) Act() error {
+func (e *Env) Act(changes ...resource.Change) error {
 	if e.Abandoned != nil && e.Abandoned() {
 		return subtask.ErrAbandoned
 	}
@@ -23,5 +24,10 @@ func (e *Env) Act() error {
 		return ErrWouldAct
 	}
 	e.Acted = true
+	if e.Describe != nil {
+		for _, c := range changes {
+			e.Describe(c)
+		}
+	}
 	return nil
 }

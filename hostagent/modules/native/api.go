@@ -15,6 +15,7 @@ import (
 	"volant/hostagent/hostenv"
 	"volant/hostagent/proc"
 	"volant/hostagent/subtask"
+	"volant/hostagent/undo/resource"
 	"volant/internal/argspec"
 	"volant/internal/py/value"
 )
@@ -64,6 +65,8 @@ type Env struct {
 	Censor  bool     // remove no_log values from the result although Version registers them
 
 	OwnSession, SharesTerminal bool // see wire.Session
+
+	Describe func(resource.Change) // see Act; nil: nobody asks
 
 	Environ         []string      // the sub-task's environment, KEY=VALUE: login's plus the task's
 	Cwd             string        // working directory; empty: the process's

@@ -171,7 +171,7 @@ func (r *runner) env(henv *subtask.Env, t *wire.Task, environ []string) *native.
 	e := &native.Env{
 		Name: builtin(t.Module), Check: t.Check, Diff: t.Diff, Environ: environ, Cwd: henv.Cwd, Umask: henv.Umask, Tmpdir: henv.Staging,
 		Forked: henv.Forked, Cache: henv.Cache, ReadOnly: t.Mode == wire.ModeRead, LogOnly: t.Mode == wire.ModeLog, Brief: henv.Brief,
-		OnLog: henv.Logged, Abandoned: henv.Abandoned, NoFastPaths: t.NoFastPaths, NoPython: t.Python == nil || t.Python.File == "",
+		Describe: henv.Describe, OnLog: henv.Logged, Abandoned: henv.Abandoned, NoFastPaths: t.NoFastPaths, NoPython: t.Python == nil || t.Python.File == "",
 	}
 	if henv.Output != nil {
 		e.Output = func(stream int, p []byte) { henv.Output(uint8(stream), p) }

@@ -1,0 +1,69 @@
+package record
+
+import "volant/wire"
+
+// The types of the lines about changes and their reversal.
+const (
+	typeChanges = "changes"
+	typeUndone  = "undone"
+	typeLockout = "lockout"
+)
+
+// UndoState is the result of undoing a run on one host.
+type UndoState string
+
+// Results of undoing a run on one host. Only the first is a success.
+const (
+	HostUndone       UndoState = "undone"
+	HostPartlyUndone UndoState = "partly_undone"
+	HostConflict     UndoState = "conflict"
+	HostNotUndoable  UndoState = "not_undoable" // it has no undo data of the run
+	HostUndoFailed   UndoState = "failed"       // including unreachable
+)
+
+// LockoutState is the state of a host's timer for --revert-on-lockout.
+type LockoutState string
+
+// States of a host's timer. A host whose last state is not LockoutDisarmed has not succeeded.
+const (
+	LockoutArmed       LockoutState = "armed"
+	LockoutDisarmed    LockoutState = "disarmed"
+	LockoutUnconfirmed LockoutState = "unconfirmed" // no new login succeeded, so the host will revert
+	LockoutReverted    LockoutState = "reverted"    // the host has reported it
+)
+
+type (
+	// Changes are what a task changed on a host.
+	Changes struct {
+		Task uint64 `json:"task"`
+		// Host is the host that was changed, which with delegate_to is not the task's.
+		Host string `json:"host"`
+		// User is whose undo store has the old state: the become user, or empty for the login user.
+		User    string        `json:"user,omitempty"`
+		Changes []wire.Change `json:"changes,omitempty"`
+		Omitted int           `json:"omitted,omitempty"`
+		// NotUndoable says why a task that changed the host, or may have, left no undo data.
+		NotUndoable string `json:"not_undoable,omitempty"`
+	}
+	// Undone is the result of volant undo on one host.
+	Undone struct {
+		Run     string          `json:"run"` // that was undone
+		Host    string          `json:"host"`
+		State   UndoState       `json:"state"`
+		Reason  string          `json:"reason,omitempty"`
+		Items   []wire.UndoItem `json:"items,omitempty"`
+		Omitted int             `json:"omitted,omitempty"`
+	}
+	// Lockout is a new state of a host's timer.
+	Lockout struct {
+		Run    string          `json:"run"` // that armed it; a later run reports the verdict of an earlier one
+		Host   string          `json:"host"`
+		State  LockoutState    `json:"state"`
+		Reason string          `json:"reason,omitempty"`
+		Items  []wire.UndoItem `json:"items,omitempty"` // of the revert
+	}
+)
+
+func (*Changes) kind() string { return typeChanges }
+func (*Undone) kind() string  { return typeUndone }
+func (*Lockout) kind() string { return typeLockout }

@@ -1,0 +1,100 @@
+// Package resource has the types with which modules describe their changes, and with which the
+// undo store reads and restores the things that they change.
+package resource
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"io"
+
+	"volant/wire"
+)
+
+// Change is what a module is about to change. The zero value is Scratch.
+type Change struct {
+	Kind wire.ChangeKind
+	Name string // see wire.ChangeKind
+	// Tree extends the change of a file to everything below it.
+	Tree bool
+	// Source is a file whose content Name is about to get. With it, the change can be undone even
+	// if the agent dies before it has read the new state.
+	Source string
+	// Described says of a program that the module has described all its effects. It is
+	// still observed, but not reported as unknown.
+	Described bool
+}
+
+// Scratch is a change that does not outlast the sub-task, such as a temporary file.
+func Scratch() Change { return Change{} }
+
+// File is the creation, removal or change of one file, directory or link. A final link is not followed.
+func File(path string) Change { return Change{Kind: wire.ChangeFile, Name: path} }
+
+// Replace is File for a path that gets the content of source.
+func Replace(path, source string) Change {
+	return Change{Kind: wire.ChangeFile, Name: path, Source: source}
+}
+
+// Tree is File for a path and everything that is below it before or after the sub-task.
+func Tree(path string) Change { return Change{Kind: wire.ChangeFile, Name: path, Tree: true} }
+
+// Program is a command or Python module that may change anything.
+func Program(name string) Change { return Change{Kind: wire.ChangeProgram, Name: name} }
+
+// Tool is a program, such as systemctl, whose effects the module has described.
+func Tool(name string) Change { return Change{Kind: wire.ChangeProgram, Name: name, Described: true} }
+
+// Named is a change of another kind.
+func Named(kind wire.ChangeKind, name string) Change { return Change{Kind: kind, Name: name} }
+
+// State is the state of a resource, without its content. The zero value means absent.
+type State struct {
+	// Data is what must be equal for two states to be the same, with a digest of any content.
+	Data []byte `cbor:"1,keyasint,omitempty"`
+	// Extra is restored but not compared, such as a modification time.
+	Extra []byte `cbor:"2,keyasint,omitempty"`
+	// Summary is for people, see wire.Change.Before. It has no secret.
+	Summary string `cbor:"3,keyasint,omitempty"`
+}
+
+// Exists reports whether the resource was there.
+func (s State) Exists() bool { return len(s.Data) > 0 }
+
+// Equal reports whether two states are the same.
+func (s State) Equal(other State) bool { return bytes.Equal(s.Data, other.Data) }
+
+// Restoration asks for a resource, which was just read as From, to be put into the state To.
+type Restoration struct {
+	Name     string
+	From, To State
+	Content  io.Reader // what Read wrote when it returned To
+	// Check changes nothing, and returns the error that can be foreseen.
+	Check bool
+	// Credentials allows revoked passwords and SSH keys to come back.
+	Credentials bool
+}
+
+// Errors of Kind.Restore, wrapped with the reason. Any other error is a failure.
+var (
+	ErrConflict    = errors.New("conflict")
+	ErrNotReversed = errors.New("not reversed")
+)
+
+// Kind reads and restores the resources of one wire.ChangeKind.
+type Kind interface {
+	// Read returns the present state. If content is not nil, it gets what Restore needs besides the state.
+	Read(ctx context.Context, name string, content io.Writer) (State, error)
+	Restore(ctx context.Context, r Restoration) error
+	Reversal() wire.Reversal
+}
+
+// Observation is a change that was found by comparing the host before and after a program.
+type Observation struct {
+	Kind          wire.ChangeKind
+	Name          string
+	Before, After State
+	Content       []byte // of Before
+	// Unrestorable says why the change is only reported. It is empty for one that can be reversed.
+	Unrestorable string
+}

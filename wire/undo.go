@@ -1,0 +1,126 @@
+package wire
+
+// Feature is a set of optional parts of the protocol. Agents ignore keys that they do not know, so a
+// controller that depends on one checks Hello.Features first.
+type Feature uint64
+
+// Optional parts of the protocol.
+const (
+	FeatureUndo    Feature = 1 << iota // Task.Undo and UndoModule
+	FeatureLockout                     // LockoutModule
+)
+
+// UndoScope asks the agent to describe what a sub-task changes, and to keep the old state.
+type UndoScope struct {
+	Run  string `cbor:"1,keyasint"` // the ID of the run's record
+	Host string `cbor:"2,keyasint"` // the inventory name of the host that the sub-task runs on
+	// Recipients are the age recipients that can decrypt the old state.
+	Recipients []string `cbor:"3,keyasint,omitempty"`
+	Tracked    []string `cbor:"4,keyasint,omitempty"` // directories in which programs are observed
+	MaxAge     int64    `cbor:"5,keyasint,omitempty"` // seconds
+	MaxBytes   int64    `cbor:"6,keyasint,omitempty"`
+	// User, Commit, Task and Path tell who made a change: who started the run, the project's commit, the task's
+	// name without secrets, and its FILE:LINE in the project.
+	User   string `cbor:"7,keyasint,omitempty"`
+	Commit string `cbor:"8,keyasint,omitempty"`
+	Task   string `cbor:"9,keyasint,omitempty"`
+	Path   string `cbor:"10,keyasint,omitempty"`
+	// Handler says that the task is a handler. If it is a command, the store keeps it for UndoRequest.Handlers.
+	Handler bool `cbor:"11,keyasint,omitempty"`
+	// Armed says that the host may have to undo the run by itself, also after a crash.
+	Armed bool `cbor:"12,keyasint,omitempty"`
+	// Private says that the task has no_log: undo shows no difference of its changes.
+	Private bool `cbor:"13,keyasint,omitempty"`
+}
+
+// UndoKey is the plain text, in CBOR, of an age file in UndoReply.Keys. A controller returns Key only
+// if Run and Host are those that it asked for, so that a host cannot have another's key decrypted.
+type UndoKey struct {
+	Run  string `cbor:"1,keyasint"`
+	Host string `cbor:"2,keyasint"`
+	Key  []byte `cbor:"3,keyasint"`
+}
+
+// UndoModule serves Task.UndoRequest from the undo store of the user that the sub-task runs as, and
+// answers in Outcome.UndoReply. It obeys Task.Check and Task.Diff, and with Task.Undo its own changes can be undone.
+const UndoModule = "volant.undo"
+
+// UndoOp is an operation of UndoModule.
+type UndoOp uint8
+
+// Operations of UndoModule. To undo a run, a controller lists each user's store, merges the times, restores
+// from the latest change to the earliest with one request for each stretch of one user, and then finishes each.
+const (
+	UndoList    UndoOp = 1 // Run, Host: Keys and Times
+	UndoRestore UndoOp = 2 // Run, Host, Keys, From, To, Credentials: Items
+	UndoFinish  UndoOp = 3 // Run, Host, Keys, Handlers: Items of the repeated restarts, reloads and handlers
+	UndoBlame   UndoOp = 4 // Path: Blame
+)
+
+// UndoRequest is the argument of UndoModule.
+type UndoRequest struct {
+	Op   UndoOp   `cbor:"1,keyasint"`
+	Run  string   `cbor:"2,keyasint,omitempty"`
+	Host string   `cbor:"3,keyasint,omitempty"`
+	Keys [][]byte `cbor:"4,keyasint,omitempty"` // UndoKey.Key for each of UndoReply.Keys
+	// From and To select changes by their time, both included. Zero is no bound.
+	From int64 `cbor:"5,keyasint,omitempty"`
+	To   int64 `cbor:"6,keyasint,omitempty"`
+	// Credentials also restores the passwords and SSH keys that the run revoked.
+	Credentials bool `cbor:"7,keyasint,omitempty"`
+	// Handlers also repeats the handlers that are commands.
+	Handlers bool   `cbor:"8,keyasint,omitempty"`
+	Path     string `cbor:"9,keyasint,omitempty"`
+}
+
+// UndoReply is the result of UndoModule.
+type UndoReply struct {
+	UID int64 `cbor:"1,keyasint"` // the store's owner; two ways to become one user reach one store
+	// Keys are age files with an UndoKey each. There are none if the store has nothing of the run.
+	Keys [][]byte `cbor:"2,keyasint,omitempty"`
+	// Times has the time of each sub-task that changed something, in ascending Unix nanoseconds.
+	Times []int64    `cbor:"3,keyasint,omitempty"`
+	Items []UndoItem `cbor:"4,keyasint,omitempty"` // beyond MaxChanges, those that succeeded are left out first
+	// Omitted counts the items that Items has no room for.
+	Omitted int    `cbor:"5,keyasint,omitempty"`
+	Blame   *Blame `cbor:"6,keyasint,omitempty"` // nil: the store knows no change of the path
+	// Incomplete says why the store may lack changes of the run, such as a full disk or damage.
+	Incomplete string `cbor:"7,keyasint,omitempty"`
+}
+
+// UndoStatus is what became of one change when it was undone, or what would in check mode.
+type UndoStatus string
+
+// Results of undoing one change. The first two are successes.
+const (
+	UndoRestored    UndoStatus = "restored"     // or repeated, for a restart, a reload or a handler
+	UndoUnchanged   UndoStatus = "unchanged"    // it is already as it was before the run
+	UndoConflict    UndoStatus = "conflict"     // it changed after the run, and stays
+	UndoNotReversed UndoStatus = "not_reversed" // it cannot be reversed, or only on request
+	UndoFailed      UndoStatus = "failed"
+)
+
+// UndoItem is the result of undoing one change.
+type UndoItem struct {
+	Change Change     `cbor:"1,keyasint" json:"change"`
+	Task   string     `cbor:"2,keyasint,omitempty" json:"task,omitempty"` // that made the change
+	Status UndoStatus `cbor:"3,keyasint" json:"status"`
+	Reason string     `cbor:"4,keyasint,omitempty" json:"reason,omitempty"` // unless it succeeded
+	// Diff is, with Task.Diff, a mapping like the diff of a module's result.
+	Diff Dict `cbor:"5,keyasint,omitzero" json:"-"`
+	// Mode is the st_mode of the file that Diff shows, so that records can leave out private files.
+	Mode uint32 `cbor:"6,keyasint,omitempty" json:"-"`
+}
+
+// Blame is the last change of a file that a store knows.
+type Blame struct {
+	Run      string `cbor:"1,keyasint" json:"run"`
+	Time     int64  `cbor:"2,keyasint" json:"-"` // Unix nanoseconds
+	User     string `cbor:"3,keyasint,omitempty" json:"user,omitempty"`
+	Commit   string `cbor:"4,keyasint,omitempty" json:"commit,omitempty"`
+	Task     string `cbor:"5,keyasint,omitempty" json:"task,omitempty"`
+	TaskPath string `cbor:"6,keyasint,omitempty" json:"task_path,omitempty"`
+	Change   Change `cbor:"7,keyasint" json:"change"`
+	// ChangedSince says that the file is not as that change left it.
+	ChangedSince bool `cbor:"8,keyasint,omitempty" json:"changed_since"`
+}
