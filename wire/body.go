@@ -140,6 +140,14 @@ func (m *Task) AppendBody(b []byte) ([]byte, error) {
 	f.texts(20, m.Secrets)
 	f.Int(22, int64(m.Session))
 	f.texts(23, m.Registered)
+	if m.Undo != nil {
+		f.key(24)
+		f.B = m.Undo.append(f.B)
+	}
+	if m.UndoRequest != nil {
+		f.key(25)
+		f.B = m.UndoRequest.append(f.B)
+	}
 	return f.B, nil
 }
 
@@ -212,6 +220,18 @@ func (m *Task) ParseBody(b []byte) error {
 			session, err := p.uint8()
 			m.Session = Session(session)
 			return err
+		case 24:
+			if p.null() {
+				return nil
+			}
+			m.Undo = new(UndoScope)
+			return m.Undo.parse(p)
+		case 25:
+			if p.null() {
+				return nil
+			}
+			m.UndoRequest = new(UndoRequest)
+			return m.UndoRequest.parse(p)
 		}
 		return p.Skip()
 	})
@@ -425,6 +445,14 @@ func (m *Outcome) AppendBody(b []byte) ([]byte, error) {
 		f.key(9)
 		f.B = m.Files.append(f.B)
 	}
+	if m.Changes != nil {
+		f.key(10)
+		f.B = m.Changes.append(f.B)
+	}
+	if m.UndoReply != nil {
+		f.key(11)
+		return m.UndoReply.append(f.B)
+	}
 	return f.B, nil
 }
 
@@ -460,7 +488,13 @@ func (m *Outcome) parse(b []byte, whole bool) error {
 		case key == 9 && !p.null():
 			m.Files = new(FileModes)
 			return m.Files.parse(p)
-		case key == 9:
+		case key == 10 && !p.null():
+			m.Changes = new(Changes)
+			return m.Changes.parse(p)
+		case key == 11 && !p.null():
+			m.UndoReply = new(UndoReply)
+			return m.UndoReply.parse(p)
+		case key == 9, key == 10, key == 11:
 			return nil
 		}
 		return p.Skip()

@@ -286,5 +286,14 @@ func (a *Agent) hello() *wire.Hello {
 		Hostname: host, User: a.user, UID: int64(uint32(os.Getuid())),
 		System: runtime.GOOS, Arch: runtime.GOARCH, PID: int64(os.Getpid()),
 		Slots: wire.MaxSlots, Memory: m.Sys - m.HeapReleased, Digest: a.cfg.Digest, Transient: a.cfg.Transient, Pooling: true,
+		Features: a.features(),
 	}
+}
+
+// features are the optional parts of the protocol that this agent serves.
+func (a *Agent) features() wire.Feature {
+	if a.cfg.JournalDir == "" || a.cfg.Transient {
+		return 0
+	}
+	return wire.FeatureUndo
 }
