@@ -5,6 +5,7 @@ import (
 	"errors"
 	"path/filepath"
 	"sync"
+	"time"
 
 	"volant/controller/events"
 	"volant/controller/lang/compile"
@@ -41,6 +42,9 @@ type Request struct {
 	Explain       bool    // ask hosts who changed what check mode would change back
 	Inputs        *Inputs // nil: outcomes carry no digest of their input
 	Unsupported   string  // what to do about statements that cannot run: refuse, warn or "" as configured
+
+	// RevertOnLockout is how long a changed host waits for a new login before it undoes the run; 0: it does not.
+	RevertOnLockout time.Duration
 }
 
 // Summary is how a run ended.

@@ -8,6 +8,7 @@ import (
 	"io"
 	"os"
 	"strings"
+	"time"
 
 	"volant/controller/callbacks"
 	"volant/controller/cli"
@@ -80,7 +81,7 @@ func (p *runner) adhoc(ctx context.Context, opt *adhocOptions) error {
 	if opt.Args == "" {
 		opt.Args = p.Config.String("DEFAULT_MODULE_ARGS")
 	}
-	r := run.Request{Login: cli.Login(opt.ConnectOptions, opt.BecomeOptions), Unsupported: opt.Unsupported}
+	r := run.Request{Login: cli.Login(opt.ConnectOptions, opt.BecomeOptions), Unsupported: opt.Unsupported, RevertOnLockout: time.Duration(opt.RevertOnLockout)}
 	opt.InventoryOptions.Into(&r)
 	opt.RunOptions.Into(&r)
 	if err := p.AskPasswords(ctx, &r.Login, opt.ConnectOptions, opt.BecomeOptions); err != nil {

@@ -2,8 +2,11 @@ package playbookcmd
 
 import (
 	"fmt"
+	"time"
 
 	"github.com/alecthomas/kong"
+
+	"volant/wire"
 )
 
 // profileForm is the option --profile: "" (not given), "text" or "json".
@@ -29,6 +32,23 @@ func (f *profileForm) Decode(ctx *kong.DecodeContext) error {
 	return nil
 }
 
+// lockoutDuration is the option --revert-on-lockout; 0 if it is not given.
+type lockoutDuration time.Duration
+
+// Decode implements kong.MapperValue.
+func (d *lockoutDuration) Decode(ctx *kong.DecodeContext) error {
+	var text string
+	if err := ctx.Scan.PopValueInto("duration", &text); err != nil {
+		return err
+	}
+	v, err := time.ParseDuration(text)
+	if err != nil || v < wire.MinLockout || v > wire.MaxLockout {
+		return fmt.Errorf("must be a duration from %s to %.0fh, such as 90s, but got %q", wire.MinLockout, wire.MaxLockout.Hours(), text)
+	}
+	*d = lockoutDuration(v)
+	return nil
+}
+
 // Option groups of playbook and adhoc.
 type (
 	// onOptions go with --on.
@@ -42,5 +62,7 @@ type (
 		Report      string      `placeholder:"URL" help:"Send the run's record to this server, during and after the run."`
 		Profile     profileForm `help:"Print a timing breakdown to standard error, as a table or with --profile=json."`
 		Unsupported string      `enum:"refuse,warn," default:"" help:"How to handle unsupported features: refuse or warn."`
+
+		RevertOnLockout lockoutDuration `placeholder:"DURATION" help:"Make each host undo the run if no new login with become succeeds for this long, such as 90s."`
 	}
 )

@@ -7,6 +7,7 @@ import (
 	"io/fs"
 	"os"
 	"strings"
+	"time"
 
 	"volant/controller/callbacks"
 	"volant/controller/cli"
@@ -112,7 +113,7 @@ func collectionName(s string) bool {
 func (o *playbookOptions) request() run.Request {
 	r := run.Request{
 		Playbooks: o.Playbook, Tags: o.Tags, SkipTags: o.SkipTags, ForceHandlers: o.ForceHandlers, StartAt: o.StartAtTask, Step: o.Step,
-		Unsupported: o.Unsupported, Login: cli.Login(o.ConnectOptions, o.BecomeOptions),
+		Unsupported: o.Unsupported, Login: cli.Login(o.ConnectOptions, o.BecomeOptions), RevertOnLockout: time.Duration(o.RevertOnLockout),
 	}
 	o.InventoryOptions.Into(&r)
 	o.RunOptions.Into(&r)
