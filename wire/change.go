@@ -14,6 +14,7 @@ const (
 	ChangeHostname ChangeKind = "hostname" // empty
 	ChangeCrontab  ChangeKind = "crontab"  // the user
 	ChangeUser     ChangeKind = "user"     // the user
+	ChangePassword ChangeKind = "password" // the user whose password, lock or expiry date it is
 	ChangeGroup    ChangeKind = "group"    // the group
 	ChangePackage  ChangeKind = "package"  // the package
 	ChangeProgram  ChangeKind = "program"  // a command or Python module whose effects are not all known

@@ -69,6 +69,9 @@ type Restoration struct {
 	Name     string
 	From, To State
 	Content  io.Reader // what Read wrote when it returned To
+	// Left is the state that the run left. It equals From, but has the Extra of that time. For a restart or
+	// reload, To is what Read returned before the run's first one, and Left what it returned after the last.
+	Left State
 	// Check changes nothing, and returns the error that can be foreseen.
 	Check bool
 	// Credentials allows revoked passwords and SSH keys to come back.
@@ -87,6 +90,13 @@ type Kind interface {
 	Read(ctx context.Context, name string, content io.Writer) (State, error)
 	Restore(ctx context.Context, r Restoration) error
 	Reversal() wire.Reversal
+}
+
+// Batch is a Kind whose resources depend on each other, as packages do. Those that one sub-task changed
+// are restored in one call instead of by Restore.
+type Batch interface {
+	// RestoreAll returns what Restore would for each element of list.
+	RestoreAll(ctx context.Context, list []Restoration) []error
 }
 
 // Observation is a change that was found by comparing the host before and after a program.
