@@ -33,6 +33,7 @@ type Report struct {
 	Cut bool
 	// Weight is about how many bytes of memory the report takes.
 	Weight int
+	reversals
 
 	warnings []string // before the first task
 	patterns []string // of plays that matched no host
@@ -210,6 +211,8 @@ func (b *Builder) Line(l Line) {
 		}
 	case *Message:
 		b.warning(l)
+	case *Undone, *Lockout:
+		b.reversal(l)
 	case *NoHosts:
 		if !l.Left && b.play != nil && b.play.Pattern != "" && len(b.out.patterns) < maxEarlyWarnings {
 			b.out.patterns = append(b.out.patterns, clip(b.play.Pattern))
@@ -412,8 +415,7 @@ func Word(c byte) string {
 	return ""
 }
 
-// Recaps are how the hosts did: as the end of the run says, or as far as it went.
-func (r *Report) Recaps() []*HostRecap {
+func (r *Report) recaps() []*HostRecap {
 	if r.End != nil {
 		return r.End.Hosts
 	}

@@ -248,6 +248,9 @@ func (p *Project) Limit(subset, pattern string) error {
 	if none && p.Config.Bool("LOCALHOST_WARNING") && !slices.Contains([]string{"localhost", "127.0.0.1", "::1"}, pattern) {
 		p.tell().Note("provided hosts list is empty, only localhost is available. Note that the implicit localhost does not match 'all'")
 	}
+	if held, _ := p.Getenv(jobenv.HeldHosts); held != "" {
+		p.tell().Note("%s", held)
+	}
 	if subset != "" {
 		if err := p.Inventory.Limit(subset); err != nil {
 			return err

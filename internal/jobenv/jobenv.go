@@ -60,3 +60,10 @@ const PublicVariables = "VOLANT_PUBLIC_VARIABLES"
 // ConfinedLimit is the environment variable that repeats --limit if the server has added a file of
 // hosts to the requested pattern, only to keep concurrent runs apart.
 const ConfinedLimit = "VOLANT_CONFINED_LIMIT"
+
+// UndoRecord is the environment variable with the path of the record that volant undo reverses. The
+// run may be of another server, so the undo uses its own directory and options in place of the recorded ones.
+const UndoRecord = "VOLANT_UNDO_RECORD"
+
+// HeldHosts is the environment variable with a warning about the hosts that a server leaves out of a run.
+const HeldHosts = "VOLANT_HELD_HOSTS"
