@@ -4,6 +4,7 @@ import (
 	"context"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"slices"
 	"strings"
 	"syscall"
@@ -13,6 +14,7 @@ import (
 	"volant/hostagent/hostenv"
 	"volant/hostagent/idle"
 	"volant/hostagent/proc"
+	"volant/hostagent/undo/resource"
 	"volant/internal/lazyregexp"
 	"volant/internal/py"
 	"volant/internal/py/shlex"
@@ -29,6 +31,9 @@ type Command struct {
 	Apart bool     // in a session of its own, as a daemon is started
 	Bare  bool     // env is the whole environment
 	Reads bool     // it changes nothing on the host
+	// Changes are all that the program changes; resource.Scratch says that nothing lasts. Without
+	// them, undo reports the program's effects as unknown.
+	Changes []resource.Change
 }
 
 // Ran is the outcome of a command.
@@ -56,7 +61,7 @@ func (e *Env) Run(ctx context.Context, c *Command) (*Ran, error) {
 		return nil, err
 	}
 	if !c.Reads {
-		if err := e.Act(); err != nil {
+		if err := e.actProgram(c); err != nil {
 			return nil, err
 		}
 	}
@@ -73,7 +78,7 @@ func (e *Env) Run(ctx context.Context, c *Command) (*Ran, error) {
 		return nil, AsOSError(err, c.Argv[0], true)
 	}
 	if c.Reads && !hostenv.SystemProgram(file) && file != e.Python { // a wrapper may do anything
-		if err := e.Act(); err != nil {
+		if err := e.Act(resource.Tool(filepath.Base(file))); err != nil {
 			return nil, err
 		}
 	}
@@ -92,6 +97,18 @@ func (e *Env) Run(ctx context.Context, c *Command) (*Ran, error) {
 		file = "/bin/sh"
 	}
 	return e.start(ctx, c, &exec.Cmd{Path: file, Args: argv, Env: environ, Dir: dir})
+}
+
+// actProgram describes the changes of a command. Its arguments may be secret, so it is named without them.
+func (e *Env) actProgram(c *Command) error {
+	program := resource.Program(filepath.Base(c.Argv[0]))
+	program.Described = len(c.Changes) > 0
+	for _, change := range c.Changes {
+		if err := e.Act(change); err != nil {
+			return err
+		}
+	}
+	return e.Act(program)
 }
 
 func at(dir, file string) string {
