@@ -23,6 +23,11 @@ type Change struct {
 	// Described says of a program that the module has described all its effects. It is
 	// still observed, but not reported as unknown.
 	Described bool
+	// Metadata says that the content of a file stays, so that it need not be saved. If the same
+	// sub-task then describes the file without it, that is a second change.
+	Metadata bool
+	// Keys says that a file lists authorized SSH keys, whatever its name.
+	Keys bool
 }
 
 // Scratch is a change that does not outlast the sub-task, such as a temporary file.
@@ -30,6 +35,9 @@ func Scratch() Change { return Change{} }
 
 // File is the creation, removal or change of one file, directory or link. A final link is not followed.
 func File(path string) Change { return Change{Kind: wire.ChangeFile, Name: path} }
+
+// Attributes is File for a change of the owner, mode, label, flags or times alone.
+func Attributes(path string) Change { return Change{Kind: wire.ChangeFile, Name: path, Metadata: true} }
 
 // Replace is File for a path that gets the content of source.
 func Replace(path, source string) Change {
@@ -56,13 +64,22 @@ type State struct {
 	Extra []byte `cbor:"2,keyasint,omitempty"`
 	// Summary is for people, see wire.Change.Before. It has no secret.
 	Summary string `cbor:"3,keyasint,omitempty"`
+	// Outline stands for Data, with the modification time instead of the content. It is compared if
+	// either state is Shallow, which means that the content was not read.
+	Outline []byte `cbor:"4,keyasint,omitempty"`
+	Shallow bool   `cbor:"5,keyasint,omitempty"`
 }
 
 // Exists reports whether the resource was there.
 func (s State) Exists() bool { return len(s.Data) > 0 }
 
 // Equal reports whether two states are the same.
-func (s State) Equal(other State) bool { return bytes.Equal(s.Data, other.Data) }
+func (s State) Equal(other State) bool {
+	if s.Shallow || other.Shallow {
+		return bytes.Equal(s.Outline, other.Outline)
+	}
+	return bytes.Equal(s.Data, other.Data)
+}
 
 // Restoration asks for a resource, which was just read as From, to be put into the state To.
 type Restoration struct {
@@ -76,6 +93,9 @@ type Restoration struct {
 	Check bool
 	// Credentials allows revoked passwords and SSH keys to come back.
 	Credentials bool
+	// Gone reports, with Check, whether the preview has already removed or replaced the file at
+	// a path. Without it, the conflicts of directories are not foreseen.
+	Gone func(path string) bool
 }
 
 // Errors of Kind.Restore, wrapped with the reason. Any other error is a failure.

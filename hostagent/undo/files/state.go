@@ -1,0 +1,176 @@
+// Package files reads and restores files, directories, links, FIFOs and devices for undo, with
+// their content, owner, mode, extended attributes, inode flags and times.
+//
+// A state records the directory that held the file, with links resolved. Restore opens that
+// directory without following links, so a link that was put in its path later is a conflict.
+package files
+
+import (
+	"bytes"
+	"crypto/sha256"
+	"fmt"
+	"os/user"
+	"strconv"
+
+	"github.com/fxamacker/cbor/v2"
+	"golang.org/x/sys/unix"
+
+	"volant/hostagent/undo/resource"
+	"volant/wire"
+)
+
+// Kind is the resource.Kind of wire.ChangeFile. The fields only affect Read: every Kind
+// restores every state.
+type Kind struct {
+	// Metadata saves no content, and does not read that of a large file. See resource.Change.
+	Metadata bool
+	// Keys marks the file as a list of authorized SSH keys, whatever its name.
+	Keys bool
+}
+
+// For returns the Kind that reads the states before and after a change.
+func For(c resource.Change) Kind { return Kind{Metadata: c.Metadata, Keys: c.Keys} }
+
+// Reversal returns wire.ReversalExact.
+func (Kind) Reversal() wire.Reversal { return wire.ReversalExact }
+
+// node is resource.State.Data. It has nothing that a reboot changes. Paths are bytes because
+// they need not be UTF-8.
+type node struct {
+	Mode   uint32  `cbor:"1,keyasint"` // with the type
+	UID    uint32  `cbor:"2,keyasint,omitempty"`
+	GID    uint32  `cbor:"3,keyasint,omitempty"`
+	Size   int64   `cbor:"4,keyasint,omitempty"`
+	Digest []byte  `cbor:"5,keyasint,omitempty"` // SHA-256; none in a shallow state
+	Target []byte  `cbor:"6,keyasint,omitempty"`
+	Device uint64  `cbor:"7,keyasint,omitempty"`
+	Xattrs []xattr `cbor:"8,keyasint,omitempty"` // sorted by name
+	Flags  uint32  `cbor:"9,keyasint,omitempty"`
+	Parent []byte  `cbor:"10,keyasint,omitempty"` // the resolved directory, if the name leads through a link
+}
+
+type xattr struct {
+	_           struct{} `cbor:",toarray"`
+	Name, Value []byte
+}
+
+// extra is resource.State.Extra.
+type extra struct {
+	Atime [2]int64 `cbor:"1,keyasint"` // seconds and nanoseconds
+	Mtime [2]int64 `cbor:"2,keyasint"`
+	Ctime [2]int64 `cbor:"3,keyasint"`
+	Inode uint64   `cbor:"4,keyasint,omitempty"`
+	Links uint64   `cbor:"5,keyasint,omitempty"`
+	// Unsaved says that Kind.Metadata left the content out.
+	Unsaved bool `cbor:"6,keyasint,omitempty"`
+	Keys    bool `cbor:"7,keyasint,omitempty"` // see Kind.Keys
+}
+
+// file is a decoded state. The zero value is absent.
+type file struct {
+	node
+	extra
+}
+
+func (f *file) kind() uint32  { return f.Mode & unix.S_IFMT }
+func (f *file) exists() bool  { return f.Mode != 0 }
+func (f *file) regular() bool { return f.kind() == unix.S_IFREG }
+
+// sameContent reports whether two files differ in their metadata at most.
+func (f *file) sameContent(o *file) bool {
+	return f.kind() == o.kind() && f.Size == o.Size && f.Device == o.Device && bytes.Equal(f.Target, o.Target) &&
+		(f.Digest == nil || o.Digest == nil || bytes.Equal(f.Digest, o.Digest))
+}
+
+func encode(v any) []byte {
+	b, _ := cbor.Marshal(v) // these types always encode
+	return b
+}
+
+func (f *file) state() resource.State {
+	if !f.exists() {
+		return resource.State{}
+	}
+	s := resource.State{Data: encode(f.node), Extra: encode(f.extra), Summary: f.summary()}
+	if f.regular() {
+		outline := f.node
+		outline.Digest = encode(f.Mtime)
+		sum := sha256.Sum256(encode(outline))
+		s.Outline, s.Shallow = sum[:16], f.Digest == nil
+	}
+	return s
+}
+
+func decode(s resource.State) (*file, error) {
+	f := new(file)
+	if !s.Exists() {
+		return f, nil
+	}
+	err := cbor.Unmarshal(s.Data, &f.node)
+	if err == nil && len(s.Extra) > 0 {
+		err = cbor.Unmarshal(s.Extra, &f.extra)
+	}
+	if err != nil {
+		return new(file), fmt.Errorf("decoding the saved state: %w", err)
+	}
+	return f, nil
+}
+
+// Mode returns the st_mode of a state, or 0 if the file is absent.
+func Mode(s resource.State) uint32 {
+	f, _ := decode(s)
+	return f.Mode
+}
+
+// Size returns the length of the content of a state.
+func Size(s resource.State) int64 {
+	f, _ := decode(s)
+	return f.Size
+}
+
+// SameContent reports whether two states are of regular files with the same content.
+func SameContent(a, b resource.State) bool {
+	x, _ := decode(a)
+	y, _ := decode(b)
+	return x.Digest != nil && bytes.Equal(x.Digest, y.Digest)
+}
+
+var typeNames = map[uint32]string{
+	0: "absent", unix.S_IFREG: "file", unix.S_IFDIR: "directory", unix.S_IFLNK: "link", unix.S_IFIFO: "FIFO",
+	unix.S_IFCHR: "character device", unix.S_IFBLK: "block device", unix.S_IFSOCK: "socket",
+}
+
+func (f *file) summary() string {
+	s := fmt.Sprintf("%04o %s, ", f.Mode&0o7777, f.owner())
+	switch {
+	case f.kind() == unix.S_IFLNK:
+		return f.owner() + ", link to " + strconv.Quote(string(f.Target))
+	case !f.regular():
+		s += typeNames[f.kind()]
+	case f.Size == 1:
+		s += "1 byte"
+	default:
+		s += strconv.FormatInt(f.Size, 10) + " bytes"
+	}
+	if f.Flags != 0 {
+		s += ", attributes " + flagLetters(f.Flags)
+	}
+	return s
+}
+
+func (f *file) owner() string {
+	name, group := "root", "root"
+	if f.UID != 0 {
+		name = strconv.FormatUint(uint64(f.UID), 10)
+		if u, err := user.LookupId(name); err == nil {
+			name = u.Username
+		}
+	}
+	if f.GID != 0 {
+		group = strconv.FormatUint(uint64(f.GID), 10)
+		if g, err := user.LookupGroupId(group); err == nil {
+			group = g.Name
+		}
+	}
+	return name + ":" + group
+}
