@@ -40,6 +40,12 @@ var wordsOf = map[string]settingWords{
 	"VOLANT_REPORT_TOKEN_FILE": {"/etc/volant/report-token", ""},
 	"VOLANT_SSH":               {"openssh", ""},
 	"VOLANT_STATE_DIR":         {"/var/lib/deploy/volant", ""},
+	"VOLANT_UNDO":              {"off", ""},
+	"VOLANT_UNDO_IDENTITY":     {"/etc/volant/undo.key", ""},
+	"VOLANT_UNDO_MAX_AGE":      {"30d", ""},
+	"VOLANT_UNDO_MAX_SIZE":     {"1GiB", ""},
+	"VOLANT_UNDO_RECIPIENTS":   {"age1ql3z7hjy54pw3hyww5ayyfg7zqgvc7w3j2elw8zmrj2kg5sfn9aqmcac8p", ""},
+	"VOLANT_UNDO_TRACKED":      {"/etc, /usr/local/etc", ""},
 	"VOLANT_UNSUPPORTED":       {"warn", ""},
 
 	// How hosts are reached and worked on.

@@ -142,7 +142,7 @@ func (r *Run) Note(req *fleet.Request, ans *fleet.Answer, err error) {
 func (h *Host) request(req *fleet.Request, password bool) *request {
 	req.Complete()
 	task := req.Task
-	task.ID = wire.TaskID{}
+	task.ID, task.Undo = wire.TaskID{}, nil // they differ by run and host, and what is read ahead changes nothing
 	if password {
 		plain := *task.Become
 		plain.Password = ""

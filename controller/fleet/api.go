@@ -61,10 +61,13 @@ type Request struct {
 	// Sending, when set, is called before the sub-task is sent, each time it is,
 	// with the agent it goes to. mortal: that agent ends with this process.
 	Sending func(agent *wire.Hello, mortal bool)
+	// SentTo is set by Run: the agent that the sub-task was last sent to or asked of; nil if there was none.
+	SentTo *wire.Hello
 	// Hold leaves it to the caller to say Answer.Acknowledge: until then the
 	// agent keeps the result for whoever asks again. Where that is a fault, or lost,
 	// Run returns the answer along with the error, and so it does with the context's
-	// error where the agent said how the cancelled sub-task ended.
+	// error where the agent said how the cancelled sub-task ended. It does the same for a
+	// sub-task with Task.Undo, whose Outcome.Changes count also after a fault.
 	Hold bool
 	// Ahead, when set, has the agent read ahead after the sub-task.
 	Ahead *Reading

@@ -77,7 +77,7 @@ func (l *hostLink) Run(ctx context.Context, r *Request) (*Answer, error) {
 		if f.Code == wire.FaultLost {
 			err = ErrLost
 		}
-		if !r.Hold {
+		if !r.Hold && r.Task.Undo == nil {
 			return nil, err
 		}
 		x.ans.Total = time.Since(begin)
@@ -281,6 +281,7 @@ func (x *exchange) onSlot(ctx context.Context, c *conn, s *slot) (body []byte, a
 			err = context.Cause(ctx)
 		}
 	}()
+	x.r.SentTo = c.hello
 	if !asking {
 		x.sent = c.hello
 		x.ans.Collected = false
@@ -456,10 +457,10 @@ func (x *exchange) cancel(c *conn) (stopped bool) {
 }
 
 // settle asks the agent for the outcome of a cancelled sub-task: it may have been done
-// before the agent heard of that. Only runs that can be resumed need this. A sub-task
+// before the agent heard of that. Only undo and runs that can be resumed need this. A sub-task
 // that sends a file is left out, since the file cannot be kept.
 func (x *exchange) settle(ctx context.Context, c *conn) {
-	if !x.r.Hold || x.r.Sink != nil || !c.alive() {
+	if !x.r.Hold && x.r.Task.Undo == nil || x.r.Sink != nil || !c.alive() {
 		return
 	}
 	ctx, stop := context.WithTimeout(context.WithoutCancel(ctx), settleTimeout)
@@ -476,7 +477,11 @@ func (x *exchange) settle(ctx context.Context, c *conn) {
 	c.put(s)
 	id := x.r.Task.ID
 	x.ans.Outcome, x.ans.Body = readable(body)
-	x.ans.Acknowledge = func() { c.ack(id) }
+	if x.r.Hold {
+		x.ans.Acknowledge = func() { c.ack(id) }
+	} else {
+		c.ack(id)
+	}
 }
 
 // cancelLater cancels the sub-task when the agent is connected again.

@@ -78,6 +78,8 @@ type (
 		InstalledCore string `json:"installed_core,omitempty"`
 		// UnreadInventory are the inventory sources that could not be parsed.
 		UnreadInventory []string `json:"unread_inventory,omitempty"`
+		// Undo is "on" or "off". It is empty if the release did not record changes.
+		Undo string `json:"undo,omitempty"`
 		// Shown is how the terminal showed the run.
 		Shown Shown `json:"shown"`
 		// Variables is a digest of those given by -e, made with a key of this controller.
@@ -411,6 +413,8 @@ func newLine(kind string) Line {
 		return new(Stopping)
 	case typeStopped:
 		return new(Stopped)
+	case typeLogins:
+		return new(Logins)
 	case typeChanges:
 		return new(Changes)
 	case typeUndone:

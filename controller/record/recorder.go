@@ -44,6 +44,9 @@ type Recorder struct {
 	early  [][]byte
 	failed error
 
+	sets   changeSets
+	logins logins
+
 	// What follows belongs to the goroutine of the events.
 	step  *step
 	play  *events.Play

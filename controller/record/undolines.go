@@ -41,7 +41,13 @@ type (
 		// User is whose undo store has the old state: the become user, or empty for the login user.
 		User    string        `json:"user,omitempty"`
 		Changes []wire.Change `json:"changes,omitempty"`
-		Omitted int           `json:"omitted,omitempty"`
+		// Set numbers the list of changes. A line with Set and no Changes has those of the last line with that number.
+		Set int `json:"set,omitempty"`
+		// Private says that the task has no_log: its changes have only their kind and reversal.
+		Private bool `json:"no_log,omitempty"`
+		// StoreBytes is wire.Changes.StoreBytes, for metrics.
+		StoreBytes int64 `json:"-"`
+		Omitted    int   `json:"omitted,omitempty"`
 		// NotUndoable says why a task that changed the host, or may have, left no undo data.
 		NotUndoable string `json:"not_undoable,omitempty"`
 	}

@@ -32,8 +32,8 @@ type loss struct {
 	cause string
 }
 
-// writer writes lines to a file. A run never waits for it: lines are put into a
-// buffer, which a goroutine compresses and writes.
+// writer writes lines to a file. Lines are put into a buffer, which a goroutine
+// compresses and writes. A run waits for it only through written.
 type writer struct {
 	output // belongs to the goroutine
 
@@ -42,6 +42,8 @@ type writer struct {
 	lost    loss
 	failure error // of the last flush
 	closed  bool
+	late    bool     // a flush has taken longer than writtenWithin
+	waiting []func() // called after the next flush
 
 	wake chan struct{}          // enough is buffered
 	last chan func(loss) []byte // see close
@@ -122,6 +124,33 @@ func (w *writer) soon() {
 	}
 }
 
+// writtenWithin is how long a run waits for lines that it needs in the file.
+const writtenWithin = time.Second
+
+// written flushes the buffer. The result is closed after that, or after writtenWithin. It is nil
+// if the disk is already behind.
+func (w *writer) written() <-chan struct{} {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if w.closed || w.failure != nil || w.late {
+		return nil
+	}
+	done := make(chan struct{})
+	timer := time.AfterFunc(writtenWithin, func() {
+		w.mu.Lock()
+		defer w.mu.Unlock()
+		w.late = true
+		close(done)
+	})
+	w.waiting = append(w.waiting, func() {
+		if timer.Stop() {
+			close(done)
+		}
+	})
+	w.soon()
+	return done
+}
+
 func (w *writer) run() {
 	tick := time.NewTicker(flushEvery)
 	defer tick.Stop()
@@ -133,13 +162,20 @@ func (w *writer) run() {
 		case <-w.wake:
 		case <-tick.C:
 		}
+		w.mu.Lock()
+		waiting := w.waiting
+		w.waiting = nil
+		w.mu.Unlock()
 		if w.size < maxBacklog {
 			w.compress()
 		}
 		err := w.flush(endReserve)
 		w.mu.Lock()
-		w.failure = err
+		w.failure, w.late = err, false
 		w.mu.Unlock()
+		for _, release := range waiting {
+			release()
+		}
 	}
 }
 

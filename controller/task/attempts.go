@@ -319,7 +319,7 @@ func (it *item) act(ctx context.Context) (*value.Dict, error) {
 	run := it.actionRun(tctx)
 	if it.runner.opt.Actions != nil {
 		if spec, ok := it.runner.opt.Actions(it.resolved); ok {
-			run.Spec = &spec
+			run.Spec, it.foreign = &spec, true
 		}
 	}
 	it.warnDeprecatedConnection(tctx)

@@ -55,8 +55,12 @@ func (it *item) inExecutor(ctx context.Context, task actions.Run, e *actions.Els
 		if e.Keywords, err = it.reach.PluginKeywords(ctx); err != nil {
 			return nil, err
 		}
+		if !e.Reset {
+			it.noteExecutor(ctx)
+		}
 		start := time.Now()
 		res, err := run(ctx, r)
+		it.changes.lost = it.changes.lost || ctx.Err() != nil
 		took := time.Since(start) // with the login, which the executor does not report apart
 		it.timing.Host += took
 		if !e.Reset {

@@ -40,6 +40,8 @@ type item struct {
 	untrusted bool
 	reach     *reach.Host // how the host is reached; see reached
 	used      inputFiles
+	changes   itemChanges
+	foreign   bool // the action is a plugin in Python
 }
 
 // runItem runs one item of the task's loop, or the task itself if it has none. It
@@ -75,6 +77,7 @@ func (x *HostTask) runItem(ctx context.Context, v *vars.Context, at *loopItem) *
 	x.noLog(ctx, it)
 	x.putWarnings(o)
 	o.Status = x.statusOf(res)
+	it.recordChanges(res, o.Status)
 	o.UntrustedArgs = it.args.Marked
 	o.Untrusted, o.UntrustedAnswer = it.marked(), it.untrustedAnswer
 	if in := x.runner.opt.Inputs; in != nil && o.Status == events.OK {

@@ -7,6 +7,7 @@ import (
 
 	"volant/actions"
 	"volant/controller/ahead"
+	"volant/controller/change"
 	"volant/controller/compat"
 	"volant/controller/config"
 	"volant/controller/events"
@@ -62,6 +63,8 @@ type Shared struct {
 	Explain bool
 	// Inputs, unless nil, has outcomes carry their Input.
 	Inputs *Inputs
+	// Changes, unless nil, asks agents for undo data and records what tasks change.
+	Changes *change.Tracker
 	// Read is told of the controller's files that actions read; may be nil.
 	Read func(path string, digest func() [32]byte)
 

@@ -30,6 +30,7 @@ func (h *managedHost) send(ctx context.Context, req *fleet.Request) (*value.Dict
 	if h.agentless || h.lacksWorker(ctx, err) {
 		return nil, actions.ErrAgentless
 	}
+	h.noteChanges(req, ans, err)
 	h.started = h.started || ans != nil
 	wall := time.Since(begin)
 	h.Silent = h.Silent || errors.Is(err, fleet.ErrNotStopped)
@@ -87,9 +88,12 @@ func (h *managedHost) deliver(ctx context.Context, req *fleet.Request) (*fleet.A
 // exchange connects to the host and runs a sub-task there, unless its answer was read ahead.
 func (h *managedHost) exchange(ctx context.Context, req *fleet.Request) (*fleet.Answer, error) {
 	h.started = h.started || req.Before != nil
+	login := h.noteLogin(ctx, &req.Task)
 	if err := h.connect(ctx); err != nil {
 		return nil, err
 	}
+	login.Wait(ctx)
+	h.askForUndo(&req.Task)
 	if req.Task.Become == nil {
 		req.Task.Become = h.target.Become
 	}

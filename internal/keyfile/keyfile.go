@@ -57,7 +57,7 @@ func encode(key ed25519.PrivateKey) ([]byte, error) {
 	return pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: der}), err
 }
 
-// create writes a new key, unless another process was faster. The file appears whole.
+// create writes a new key, unless another process was faster.
 func create(path string) error {
 	_, key, err := ed25519.GenerateKey(rand.Reader)
 	if err != nil {
@@ -67,6 +67,11 @@ func create(path string) error {
 	if err != nil {
 		return err
 	}
+	return Create(path, text)
+}
+
+// Create writes a file with mode 0600, unless it exists. The file appears whole.
+func Create(path string, text []byte) error {
 	if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
 		return err
 	}

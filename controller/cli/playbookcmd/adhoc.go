@@ -174,6 +174,9 @@ func (p *runner) adhocRun(ctx context.Context, opt *adhocOptions, r run.Request)
 	if err != nil {
 		return err
 	}
+	if r.Changes, err = p.recording.Changes(p.Project); err != nil {
+		return err
+	}
 	prepared, err := p.PrepareTask(ctx, u, r)
 	if err != nil {
 		return err

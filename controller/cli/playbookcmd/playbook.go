@@ -144,6 +144,9 @@ func (p *runner) playbooks(ctx context.Context, opt *playbookOptions, log *run.J
 	if err := p.LoadSecrets(ctx, opt.VaultOptions); err != nil {
 		return err
 	}
+	if r.Changes, err = p.recording.Changes(p.Project); err != nil {
+		return err
+	}
 	prepared, err := p.Prepare(ctx, u, r, log)
 	if p.Inventory != nil { // also after an error, so that the record has the run's mode and limit
 		p.recording.Hosts(p.Project, u, &r, callbacks.ShortName(p.Config.String("DEFAULT_STDOUT_CALLBACK")))

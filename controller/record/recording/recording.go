@@ -16,6 +16,7 @@ import (
 	"os"
 	"path/filepath"
 	"strconv"
+	"sync/atomic"
 	"time"
 
 	"volant/controller/config"
@@ -47,7 +48,9 @@ type Recording struct {
 	recap   *events.Stats
 	git     context.CancelFunc // ends the look at the project's repository
 	gitDone chan struct{}
-	sending *sending // nil: to nobody
+	head    atomic.Pointer[string] // the project's commit
+	user    string                 // who started the run
+	sending *sending               // nil: to nobody
 	content content
 	key     []byte   // of digests; nil before the inventory is known
 	sources []string // of the inventory
@@ -100,8 +103,9 @@ func (c *Recording) start(env run.Surroundings, command string, args []string, i
 		_ = json.Unmarshal([]byte(text), &variant) // a server wrote it
 	}
 	host, _ := os.Hostname()
+	c.user = cmp.Or(user, run.UserName())
 	c.r = record.New(record.Run{
-		ID: id, Begun: c.Begun, Command: command, Args: record.Arguments(args), User: cmp.Or(user, run.UserName()), Machine: host, Dir: env.Dir, Release: env.Release, Resumed: resumed, Job: job, Request: ServerRequest(env),
+		ID: id, Begun: c.Begun, Command: command, Args: record.Arguments(args), User: c.user, Machine: host, Dir: env.Dir, Release: env.Release, Resumed: resumed, Job: job, Request: ServerRequest(env),
 		Variant: variant,
 	}, c.secrets)
 }
@@ -140,7 +144,7 @@ func (c *Recording) Open(j *run.Project) {
 	}
 	if err := c.make(); err != nil {
 		c.off = true
-		j.Display.Note("This run is not recorded: %s", err)
+		j.Display.Note("This run is not recorded and cannot be undone: %s", err)
 		return
 	}
 	ref, _ := j.Getenv(record.RefVariable)
@@ -220,6 +224,9 @@ func (c *Recording) Hosts(j *run.Project, u *union.Union, r *run.Request, callba
 		Playbooks: r.Playbooks, Inventory: r.Inventory, Limit: j.RequestedLimit(r.Limit), Tags: run.TagList(j.Config.Strings("TAGS_RUN"), r.Tags),
 		SkipTags: run.TagList(j.Config.Strings("TAGS_SKIP"), r.SkipTags), Check: r.Check, Diff: r.Diff || j.Config.Bool("DIFF_ALWAYS"), Core: j.Config.Behavior.Release(),
 		Shown: record.Shown{Callback: callback, Verbosity: j.Display.Verbosity, Columns: j.Display.Columns},
+	}
+	if l.Undo = "off"; r.Changes != nil && r.Changes.Off == "" {
+		l.Undo = "on"
 	}
 	if u != nil {
 		l.InstalledCore = u.Core().Version

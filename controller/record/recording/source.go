@@ -49,6 +49,9 @@ func (c *Recording) source(dir, ref string) {
 		}
 		s := parseStatus(out, ref)
 		c.r.Line(new(s))
+		if forge.IsHash(s.Commit) {
+			c.head.Store(new(s.Commit))
+		}
 		if noted(); !forge.IsHash(s.Commit) { // the end of a run does not wait for the rest
 			return
 		}

@@ -1,0 +1,81 @@
+package change
+
+import (
+	"slices"
+
+	"volant/controller/record"
+	"volant/wire"
+)
+
+// Collector gathers what the sub-tasks of one task, or of one item of its loop, report from a host.
+type Collector struct {
+	line      record.Changes
+	uncovered string // why a sub-task that may have acted left no undo data
+	certain   bool   // and it did act, whatever changed_when says
+}
+
+// Add notes what an agent reported for a sub-task that ran as user.
+func (c *Collector) Add(user string, reported *wire.Changes) {
+	c.line.User = user
+	c.line.Changes = append(c.line.Changes, reported.List...)
+	c.line.Omitted += min(max(reported.Omitted, 0), 1<<20)
+	c.line.StoreBytes = max(c.line.StoreBytes, reported.StoreBytes)
+	if len(c.line.Changes) > 2*wire.MaxChanges { // a task with many retries
+		c.line.Bound()
+	}
+}
+
+// Uncovered notes that something ran without undo data. It counts if the task ends as changed or
+// lost, or if certain is set.
+func (c *Collector) Uncovered(reason string, certain bool) {
+	c.uncovered, c.certain = reason, c.certain || certain
+}
+
+// Lost notes that the result of a sub-task did not arrive from an agent that keeps undo data.
+func (c *Collector) Lost(user, module string) {
+	c.Add(user, &wire.Changes{List: []wire.Change{{
+		Kind: wire.ChangeProgram, Name: module, Reversal: wire.ReversalNone,
+		Note: "its result did not arrive, so its effects are unknown; the host may have undo data for some of them",
+	}}})
+}
+
+// Rebooted replaces the commands of a reboot by one change.
+func (c *Collector) Rebooted() {
+	if c.uncovered == "" {
+		c.dropPrograms()
+		c.line.Changes = append(c.line.Changes, wire.Change{Kind: wire.ChangeExternal, Name: "reboot", Reversal: wire.ReversalNone, Note: "a reboot cannot be reversed"})
+	}
+}
+
+func (c *Collector) dropPrograms() {
+	c.line.Changes = slices.DeleteFunc(c.line.Changes, func(ch wire.Change) bool { return ch.Kind == wire.ChangeProgram })
+}
+
+// Ending is how a task ended on a host.
+type Ending struct {
+	Changed bool
+	Failed  bool
+	Lost    bool // it ended without the result of a sub-task that may have acted
+}
+
+// Empty reports whether there is nothing to record, however the task ends.
+func (c *Collector) Empty() bool {
+	return len(c.line.Changes) == 0 && c.line.Omitted == 0 && c.uncovered == ""
+}
+
+// Record writes what a task changed on host to the record. owner is the task's own host, which
+// differs under delegate_to.
+func (t *Tracker) Record(host, owner string, task Task, c *Collector, end Ending) {
+	if end == (Ending{}) {
+		c.dropPrograms()
+	}
+	l := &c.line
+	if c.certain || end.Changed || end.Lost {
+		l.NotUndoable = c.uncovered
+	}
+	if len(l.Changes) == 0 && l.Omitted == 0 && l.NotUndoable == "" {
+		return
+	}
+	l.Task, l.Host, l.Private = task.ID, host, task.Private
+	t.opt.Record.Changes(l, owner)
+}

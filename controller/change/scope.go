@@ -1,0 +1,125 @@
+// Package change is the controller's side of undo. During a run, a Tracker asks agents to keep
+// what sub-tasks replace and records what they report. List reads that from a record, and Keys
+// decrypt the data on the hosts.
+package change
+
+import (
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"volant/controller/config"
+	"volant/controller/record"
+	"volant/metrics"
+	"volant/wire"
+)
+
+// Reasons why a change has no undo data.
+const (
+	ReasonOff       = "undo was off"
+	ReasonOldAgent  = "the agent is too old to keep undo data"
+	ReasonTransient = "a transient agent keeps no undo data"
+	ReasonAgentless = "the task ran without an agent"
+	ReasonLocal     = "the task ran on the controller"
+	ReasonPlugin    = "an action plugin made the change without the agent"
+	reasonNoKey     = "the controller had no undo identity"
+)
+
+// Unsupported returns why an agent keeps no undo data, or "" if it does.
+func Unsupported(agent *wire.Hello) string {
+	switch {
+	case agent.Transient:
+		return ReasonTransient
+	case agent.Features&wire.FeatureUndo == 0:
+		return ReasonOldAgent
+	}
+	return ""
+}
+
+// Options describe the run of a Tracker.
+type Options struct {
+	Config   *config.Config
+	StateDir string
+	Record   *record.Recorder
+	User     string        // who started the run
+	Dir      string        // of the project
+	Commit   func() string // of the project; it returns "" outside a repository
+	Metrics  *metrics.Controller
+	Warn     func(format string, args ...any)
+}
+
+// Tracker tracks the changes of one recorded run. It is safe for concurrent use.
+type Tracker struct {
+	// Off says why the run keeps no undo data; "" if it does. Its changes are still recorded, as not undoable.
+	Off string
+
+	opt   Options
+	scope wire.UndoScope // the fields that all sub-tasks share
+}
+
+// NewTracker validates the settings and loads the undo identity. Its errors are configuration
+// errors. If the default identity is unusable, it warns instead.
+func NewTracker(opt Options) (*Tracker, error) {
+	t := &Tracker{opt: opt}
+	if !opt.Config.Bool("VOLANT_UNDO") {
+		t.Off = ReasonOff
+		return t, nil
+	}
+	s, err := ReadSettings(opt.Config)
+	if err != nil {
+		return nil, err
+	}
+	var keys *Keys
+	if file := opt.Config.String("VOLANT_UNDO_IDENTITY"); file != "" {
+		if keys, err = ReadKeys(file); err != nil {
+			return nil, invalid("Invalid undo_identity: %s", err)
+		}
+	} else if keys, err = DefaultKeys(opt.StateDir); err != nil {
+		if len(s.Recipients) == 0 {
+			opt.Warn("This run cannot be undone: %s", err)
+			t.Off = reasonNoKey
+			return t, nil
+		}
+		opt.Warn("Only the identities of undo_recipients can undo this run: %s", err)
+		keys = &Keys{}
+	}
+	recipients := append(keys.Recipients(), s.Recipients...)
+	slices.Sort(recipients)
+	t.scope = wire.UndoScope{
+		Run: opt.Record.ID(), User: opt.User, Recipients: slices.Clip(slices.Compact(recipients)),
+		Tracked: s.Tracked, MaxAge: int64(s.MaxAge / time.Second), MaxBytes: s.MaxBytes,
+	}
+	return t, nil
+}
+
+// Task describes the task that a sub-task belongs to.
+type Task struct {
+	ID      uint64 // as in the record
+	Name    string // as written: a rendered name may contain the data of another host
+	Path    string // FILE:LINE
+	Handler bool
+	Private bool // no_log
+}
+
+// Scope returns Task.Undo for a sub-task on a host, or nil if the run keeps no undo data. The
+// caller may set its fields and append to its slices.
+func (t *Tracker) Scope(host string, task Task) *wire.UndoScope {
+	if t == nil || t.Off != "" {
+		return nil
+	}
+	const maxName = 500
+	s := t.scope
+	s.Host, s.Handler, s.Private, s.Commit = host, task.Handler, task.Private, t.opt.Commit()
+	s.Task = t.opt.Record.Secrets.Hide(task.Name)
+	s.Task = strings.ToValidUTF8(s.Task[:min(len(s.Task), maxName)], "")
+	s.Path = task.Path
+	if rest, ok := strings.CutPrefix(task.Path, t.opt.Dir); ok && rest != "" && rest[0] == filepath.Separator {
+		s.Path = rest[1:]
+	}
+	s.Path = strings.ToValidUTF8(s.Path, "?")
+	return &s
+}
+
+// Recorder returns the record of the run.
+func (t *Tracker) Recorder() *record.Recorder { return t.opt.Record }

@@ -1,0 +1,105 @@
+package change
+
+import (
+	"path"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"filippo.io/age"
+
+	"volant/controller/config"
+	"volant/controller/usererr"
+	"volant/internal/py/value"
+)
+
+// maxListed bounds the tracked directories and the recipients, which every sub-task carries.
+const maxListed = 32
+
+// Settings are the validated settings undo_*.
+type Settings struct {
+	MaxAge     time.Duration
+	MaxBytes   int64
+	Tracked    []string
+	Recipients []string // of undo_recipients
+}
+
+// ReadSettings validates the settings. Its errors are configuration errors.
+func ReadSettings(c *config.Config) (*Settings, error) {
+	s := &Settings{}
+	var ok bool
+	text := c.String("VOLANT_UNDO_MAX_AGE")
+	if s.MaxAge, ok = parseAge(text); !ok {
+		return nil, invalid("undo_max_age is %q. It must be a duration from 1s to 3650d, such as 14d or 36h.", text)
+	}
+	text = c.String("VOLANT_UNDO_MAX_SIZE")
+	if s.MaxBytes, ok = parseSize(text); !ok {
+		return nil, invalid("undo_max_size is %q. It must be a number of bytes or a size such as 256MiB or 1GB.", text)
+	}
+	for _, dir := range c.Strings("VOLANT_UNDO_TRACKED") {
+		if dir == "" {
+			continue
+		}
+		if !path.IsAbs(dir) || path.Clean(dir) == "/" {
+			return nil, invalid("undo_tracked has %q. It must list absolute paths of directories other than /, separated by commas.", dir)
+		}
+		if dir = path.Clean(dir); !slices.Contains(s.Tracked, dir) {
+			s.Tracked = append(s.Tracked, dir)
+		}
+	}
+	for i, text := range c.Strings("VOLANT_UNDO_RECIPIENTS") {
+		if text == "" {
+			continue
+		}
+		if _, err := age.ParseX25519Recipient(text); err != nil { // it may be a private key, so it is not quoted
+			return nil, invalid("Entry %d of undo_recipients is not an age public key (age1...).", i+1)
+		}
+		s.Recipients = append(s.Recipients, text)
+	}
+	if len(s.Tracked) > maxListed || len(s.Recipients) > maxListed {
+		return nil, invalid("undo_tracked and undo_recipients can each have at most %d entries.", maxListed)
+	}
+	return s, nil
+}
+
+// ConfiguredKeys reads the identities of undo_identity, or else the default one. It creates none.
+func ConfiguredKeys(c *config.Config, stateDir string) (*Keys, error) {
+	if file := c.String("VOLANT_UNDO_IDENTITY"); file != "" {
+		return ReadKeys(file)
+	}
+	return ReadKeys(filepath.Join(stateDir, IdentityFile))
+}
+
+func invalid(format string, args ...any) error {
+	return usererr.New(usererr.Options, value.Pos{}, format, args...)
+}
+
+// parseAge reads days such as 14d, or a duration. A bare number is refused: it could mean days or seconds.
+func parseAge(text string) (time.Duration, bool) {
+	const day = 24 * time.Hour
+	d, err := time.ParseDuration(text)
+	if days, ok := strings.CutSuffix(text, "d"); ok {
+		var n uint64
+		n, err = strconv.ParseUint(days, 10, 16)
+		d = time.Duration(n) * day
+	}
+	return d, err == nil && d >= time.Second && d <= 3650*day
+}
+
+var sizeUnits = map[string]int64{
+	"": 1, "b": 1, "kb": 1e3, "mb": 1e6, "gb": 1e9,
+	"k": 1 << 10, "m": 1 << 20, "g": 1 << 30, "kib": 1 << 10, "mib": 1 << 20, "gib": 1 << 30,
+}
+
+// parseSize reads a positive size of at most 1 TiB.
+func parseSize(text string) (int64, bool) {
+	unit := strings.TrimLeft(text, "0123456789")
+	n, err := strconv.ParseInt(strings.TrimSuffix(text, unit), 10, 64)
+	factor := sizeUnits[strings.ToLower(strings.TrimSpace(unit))]
+	if err != nil || factor == 0 || n < 1 || n > (1<<40)/factor {
+		return 0, false
+	}
+	return n * factor, true
+}

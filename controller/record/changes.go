@@ -1,0 +1,134 @@
+package record
+
+import (
+	"bytes"
+	"encoding/json"
+	"slices"
+	"strings"
+	"sync"
+
+	"lukechampine.com/blake3"
+
+	"volant/wire"
+)
+
+const (
+	maxChangeName = 4096 // PATH_MAX
+	maxChangeText = 500
+	// maxChangeBytes bounds the texts of one Changes line.
+	maxChangeBytes = 1 << 20
+	// maxSets bounds the lists of changes that a recorder remembers.
+	maxSets = 50_000
+)
+
+var changeKinds = map[wire.ChangeKind]bool{
+	wire.ChangeFile: true, wire.ChangeUnit: true, wire.ChangeRestart: true, wire.ChangeReload: true, wire.ChangeSysctl: true,
+	wire.ChangeMount: true, wire.ChangeHostname: true, wire.ChangeCrontab: true, wire.ChangeUser: true, wire.ChangeGroup: true,
+	wire.ChangePackage: true, wire.ChangeProgram: true, wire.ChangeExternal: true,
+}
+
+// validChange replaces an unknown kind or reversal by one that promises nothing.
+func validChange(c wire.Change) wire.Change {
+	if !changeKinds[c.Kind] {
+		c.Kind, c.Reversal, c.Note = wire.ChangeExternal, wire.ReversalNone, "the agent reported an unknown kind of change"
+	}
+	if c.Reversal != wire.ReversalExact && c.Reversal != wire.ReversalCounter || c.Kind == wire.ChangeProgram || c.Kind == wire.ChangeExternal {
+		c.Reversal = wire.ReversalNone
+	}
+	return c
+}
+
+// Change returns a change that hosts reported as a record may keep it: valid, bounded and without secrets.
+func (s *Secrets) Change(c wire.Change, hosts ...string) wire.Change {
+	s, c = s.of(hosts...), validChange(c)
+	c.Name = s.keptTo(c.Name, maxChangeName)
+	c.Before, c.After, c.Note = s.keptTo(c.Before, maxChangeText), s.keptTo(c.After, maxChangeText), s.keptTo(c.Note, maxChangeText)
+	return c
+}
+
+// Bound validates the changes and limits their number and size. Reversible ones are omitted first,
+// since the host's store has them.
+func (l *Changes) Bound() {
+	count, size := 0, 0
+	keep := make([]bool, len(l.Changes))
+	for _, reversible := range []bool{false, true} {
+		for i := range l.Changes {
+			c := &l.Changes[i]
+			if *c = validChange(*c); (c.Reversal != wire.ReversalNone) != reversible {
+				continue
+			}
+			n := min(len(c.Name), maxChangeName) + min(len(c.Before)+len(c.After)+len(c.Note), 3*maxChangeText)
+			if keep[i] = count < wire.MaxChanges && size+n <= maxChangeBytes; keep[i] {
+				count, size = count+1, size+n
+			}
+		}
+	}
+	l.Omitted = min(max(l.Omitted, 0), 1<<30)
+	if count == len(l.Changes) {
+		return
+	}
+	kept := make([]wire.Change, 0, count)
+	for i, c := range l.Changes {
+		if keep[i] {
+			kept = append(kept, c)
+		}
+	}
+	l.Changes, l.Omitted = kept, l.Omitted+len(l.Changes)-count
+}
+
+// changeSets numbers the lists of changes that a record has.
+type changeSets struct {
+	mu      sync.Mutex // held until the line is written, so that a list precedes references to it
+	numbers map[[32]byte]int
+	last    int
+}
+
+// Changes sanitizes l in place and writes it. owner is the host of the task.
+func (r *Recorder) Changes(l *Changes, owner string) {
+	l.Bound()
+	secrets := r.Secrets.of(l.Host, owner)
+	l.User = secrets.keptTo(l.User, maxChangeText)
+	for i, c := range l.Changes {
+		if l.Private {
+			c = wire.Change{Kind: c.Kind, Reversal: c.Reversal, Observed: c.Observed}
+		}
+		l.Changes[i] = secrets.Change(c)
+	}
+	line := *l
+	if len(l.Changes) > 0 {
+		text, _ := json.Marshal(l.Changes) // strings and booleans
+		sum := blake3.Sum256(text)
+		sets := &r.sets
+		sets.mu.Lock()
+		defer sets.mu.Unlock()
+		if line.Set = sets.numbers[sum]; line.Set != 0 {
+			line.Changes = nil
+		} else {
+			if sets.numbers == nil || len(sets.numbers) >= maxSets {
+				sets.numbers = map[[32]byte]int{}
+			}
+			sets.last++
+			line.Set, sets.numbers[sum] = sets.last, sets.last
+		}
+	}
+	r.Line(&line)
+}
+
+// NextChange is Next for readers of changes: it skips the other lines without parsing them.
+func (r *Reader) NextChange() (Line, error) {
+	wanted := []string{typeRun, typeHosts, typeTask, typeLogins, typeChanges, typeUndone, typeLockout, typeEnd}
+	for {
+		raw, err := r.Raw()
+		if raw == nil || err != nil {
+			return nil, err
+		}
+		if rest, ok := bytes.CutPrefix(raw, []byte(`{"type":"`)); ok {
+			if kind, _, _ := strings.Cut(string(rest[:min(len(rest), 16)]), `"`); !slices.Contains(wanted, kind) {
+				continue
+			}
+		}
+		if line, err := r.ParseAt(r.start, raw); line != nil || err != nil {
+			return line, err
+		}
+	}
+}

@@ -1,0 +1,189 @@
+package task
+
+import (
+	"context"
+	"errors"
+	"strings"
+
+	"volant/actions"
+	"volant/controller/change"
+	"volant/controller/events"
+	"volant/controller/fleet"
+	"volant/controller/lang/playbook"
+	"volant/controller/reach"
+	"volant/controller/record"
+	"volant/internal/py/value"
+	"volant/wire"
+)
+
+// itemChanges is what an item has changed so far.
+type itemChanges struct {
+	change.Collector
+	ran  bool // a sub-task or ansible-core's executor was started
+	lost bool // the result of something that may have acted did not arrive
+}
+
+// inspecting are the modules and actions that never change a host.
+var inspecting = map[string]bool{
+	"stat": true, "setup": true, "gather_facts": true, "ping": true, "slurp": true, "find": true, "getent": true, "fetch": true, "async_status": true,
+	"service_facts": true, "package_facts": true, "mount_facts": true, "wait_for": true, "wait_for_connection": true, wire.GetModule: true,
+}
+
+// alwaysChanged are the modules whose result says "changed" whatever they did.
+var alwaysChanged = map[string]bool{"command": true, "shell": true, "raw": true, "script": true, "expect": true}
+
+func inspects(t *wire.Task) bool {
+	return t.Check || t.Then == nil && inspecting[actions.Short(t.Module)]
+}
+
+// trackedTask describes the item's task for undo.
+func (it *item) trackedTask() change.Task {
+	t := change.Task{ID: it.Shown.ID, Name: it.Shown.Name, Path: it.Shown.Path, Handler: it.Shown.Handler, Private: it.keywords.noLog}
+	if it.Shown.Templated {
+		t.Name = it.Task.Title(it.Task.RawName(), true)
+	}
+	return t
+}
+
+// noUndoData returns why sub-tasks for a target keep no undo data, as far as that is known before connecting.
+func (it *item) noUndoData(t *reach.Target) string {
+	if t.Local {
+		return change.ReasonLocal
+	}
+	return it.runner.opt.Changes.Off
+}
+
+// noteLogin tells the record how a sub-task is about to reach its host. The caller waits for the
+// result after it has connected, so that hosts that connect together share a write.
+func (h *managedHost) noteLogin(ctx context.Context, task *wire.Task) *record.LoginBatch {
+	if h.runner.opt.Changes == nil || inspects(task) {
+		return nil
+	}
+	t, err := h.resolveTarget(ctx)
+	if err != nil { // connect reports it
+		return nil
+	}
+	key := record.LoginKey{Host: h.targetName()}
+	if key.NotUndoable = h.noUndoData(t); key.NotUndoable != "" {
+		return h.runner.opt.Changes.Recorder().Login(key, func(*record.LoginKey) {})
+	}
+	ssh := &t.Fleet.SSH
+	key.Connection, _ = h.reach.Connection(ctx) // it gave the target
+	key.User, key.Port, key.KeyFile = ssh.User, ssh.Port, ssh.PrivateKeyFile
+	if ssh.Host != key.Host {
+		key.Address = ssh.Host
+	}
+	if b := t.Become; b != nil {
+		key.BecomeMethod, key.BecomeUser, key.BecomeExe = b.Method, b.User, b.Exe
+		if b.Plugin != nil {
+			key.BecomeMethod, _ = h.reach.BecomeMethod(ctx) // as above
+		}
+		if b.Flags != nil {
+			key.BecomeFlags = *b.Flags
+		}
+	}
+	return h.runner.opt.Changes.Recorder().Login(key, func(l *record.LoginKey) {
+		login, command := h.reach.Chosen(ctx)
+		if login || h.loginChosen(ctx) {
+			l.Untrusted, l.Address, l.Connection, l.User, l.Port, l.KeyFile = true, "", "", "", 0, ""
+		}
+		if command {
+			l.BecomeExe, l.BecomeFlags = "", ""
+		}
+	})
+}
+
+// loginChosen reports whether data from a managed host is in a keyword that chooses the login.
+func (it *item) loginChosen(ctx context.Context) bool {
+	for _, key := range [...]playbook.Keyword{playbook.Connection, playbook.RemoteUser, playbook.Port} {
+		if v := it.Step.Keywords.Value(key); v != nil {
+			if _, marked, _ := it.Scope(ctx, it.vars).Render(v); marked {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// askForUndo sets Task.Undo, unless the sub-task cannot have undo data. h is connected.
+func (h *managedHost) askForUndo(task *wire.Task) {
+	if h.runner.opt.Changes == nil || task.Check {
+		return
+	}
+	h.noUndo = h.noUndoData(h.target)
+	if link, ok := h.transport.(interface{ Info() wire.Hello }); ok && h.noUndo == "" {
+		if agent := link.Info(); agent.BootID != "" {
+			h.noUndo = change.Unsupported(&agent)
+		}
+	}
+	if h.noUndo == "" {
+		task.Undo = h.runner.opt.Changes.Scope(h.targetName(), h.trackedTask())
+	}
+}
+
+// noteChanges collects what became of a sub-task.
+func (h *managedHost) noteChanges(req *fleet.Request, ans *fleet.Answer, err error) {
+	task, c := &req.Task, &h.changes
+	if h.runner.opt.Changes == nil {
+		return
+	}
+	c.ran = true
+	user := ""
+	if h.target != nil && h.target.Become != nil {
+		user = h.target.Become.User
+	}
+	answered := ans != nil && ans.Outcome != nil
+	if answered && ans.Changes != nil && !task.Check {
+		c.Add(user, ans.Changes)
+	}
+	if inspects(task) || answered && ans.ReadOnly || req.SentTo == nil {
+		return
+	}
+	fault, refused := errors.AsType[*wire.Fault](err)
+	if refused && !fault.Started && fault.Code != wire.FaultCancelled {
+		return
+	}
+	lost := !answered || ans.Fault != nil
+	c.lost = c.lost || lost
+	reason := h.noUndo
+	if reason == "" { // after a lost connection, another agent may have answered
+		reason = change.Unsupported(req.SentTo)
+	}
+	switch {
+	case reason != "":
+		changed := !lost && (ans.Result.Dict != nil && IsChanged(ans.Result.Dict) || ans.Then.Dict != nil && IsChanged(ans.Then.Dict))
+		c.Uncovered(reason, changed && task.Async == 0 && !alwaysChanged[actions.Short(task.Module)])
+	case lost && (!answered || ans.Changes == nil) && (!refused || fault.Code != wire.FaultCancelled || fault.Started):
+		c.Lost(user, strings.TrimPrefix(actions.Short(task.Module), "volant."))
+	}
+}
+
+// noteExecutor notes that ansible-core's executor is about to run the item.
+func (it *item) noteExecutor(ctx context.Context) {
+	tracker := it.runner.opt.Changes
+	if it.changes.ran = true; tracker == nil || it.keywords.check || inspecting[actions.Short(it.resolved)] {
+		return
+	}
+	it.changes.Uncovered(change.ReasonAgentless, false)
+	key := record.LoginKey{Host: it.targetName(), Login: record.Login{NotUndoable: change.ReasonAgentless}}
+	tracker.Recorder().Login(key, func(*record.LoginKey) {}).Wait(ctx)
+}
+
+// recordChanges writes what the item changed to the record. res is its result.
+func (it *item) recordChanges(res *value.Dict, status events.Status) {
+	tracker, c := it.runner.opt.Changes, &it.changes
+	if tracker == nil || it.host == nil {
+		return
+	}
+	end := change.Ending{Changed: IsChanged(res), Failed: status == events.Failed || status == events.Unreachable, Lost: c.lost}
+	switch {
+	case !end.Changed || it.keywords.check:
+	case it.foreign && !c.ran:
+		c.Uncovered(change.ReasonPlugin, false)
+	case actions.Short(it.resolved) == "reboot" && c.ran:
+		c.Rebooted()
+	}
+	if !c.Empty() {
+		tracker.Record(it.targetName(), it.Host, it.trackedTask(), &c.Collector, end)
+	}
+}
