@@ -1,0 +1,211 @@
+package observe
+
+import (
+	"context"
+	"maps"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"volant/hostagent/undo/resource"
+	"volant/internal/fileid"
+	"volant/internal/mounts"
+	"volant/internal/procs"
+)
+
+// rescanAfter is how long the kernel's reports are trusted between sub-tasks. It reports nothing of a
+// file that is written through a new hard link in another directory, or through a memory mapping.
+const rescanAfter = 5 * time.Second
+
+// tree is the baseline of one tracked directory.
+type tree struct {
+	dir string // as configured
+	o   *Observer
+
+	busy      chan struct{} // full while someone uses the fields after the atomic ones
+	busySince atomic.Int64  // nanoseconds since boot, or 0
+	scanned   atomic.Int64  // likewise, of the last full scan
+
+	root    string // dir without symbolic links
+	rootID  fileid.ID
+	entries map[string]*entry
+	blind   map[string]bool // entries of which the kernel may not report a change
+	bytes   int             // of all contents
+	watch   *watch          // nil: everything is scanned
+	table   []mounts.Mount  // of the process
+	mounts  []string        // the mount points in and above root
+	spans   []*span
+	closed  bool
+}
+
+// span is what a Window knows of one tree. Only the holder of the tree uses the fields after ended.
+type span struct {
+	tree   *tree
+	window *Window
+	visit  *visit
+	begun  bool
+	ended  atomic.Bool
+
+	before    map[string]*entry // of the paths that were read again; nil for one that was absent
+	news      bool
+	remounted []string // directories whose files may have been exchanged without being changed
+}
+
+func newTree(dir string, o *Observer) *tree {
+	return &tree{dir: dir, o: o, busy: make(chan struct{}, 1), entries: map[string]*entry{}, blind: map[string]bool{}}
+}
+
+// run calls f with the tree to itself, and reports whether f has returned. It gives up on a file
+// system that is slow or does not answer, and then waits no more until that call is over.
+func (t *tree) run(ctx context.Context, f func()) bool {
+	wait := t.o.limits.wait
+	if since := t.busySince.Load(); since != 0 && time.Duration(sinceBoot()-since) > wait {
+		return false
+	}
+	ctx, cancel := context.WithTimeout(ctx, wait)
+	defer cancel()
+	select {
+	case t.busy <- struct{}{}:
+	case <-ctx.Done():
+		return false
+	}
+	select {
+	case <-t.start(f):
+		return true
+	case <-ctx.Done():
+		return false
+	}
+}
+
+// start calls f in a goroutine, and then frees the tree, which the caller has taken.
+func (t *tree) start(f func()) <-chan struct{} {
+	done := make(chan struct{})
+	t.busySince.Store(sinceBoot())
+	go func() {
+		f()
+		t.busySince.Store(0)
+		<-t.busy
+		close(done)
+	}()
+	return done
+}
+
+func (t *tree) stale() bool {
+	at := t.scanned.Load()
+	return at == 0 || time.Duration(sinceBoot()-at) > rescanAfter
+}
+
+func (t *tree) warm() {
+	if !t.stale() {
+		return
+	}
+	select {
+	case t.busy <- struct{}{}:
+		t.start(func() {
+			defer procs.All()() // beside the sub-task, not in turns with it
+			t.refresh(true)
+		})
+	default:
+	}
+}
+
+func (t *tree) close() {
+	go func() { // ends when the tree is free; closing a watch takes milliseconds
+		t.busy <- struct{}{}
+		t.watch.close()
+		t.watch, t.closed = nil, true
+		<-t.busy
+	}()
+}
+
+func (t *tree) begin(s *span) {
+	s.visit.check()
+	t.refresh(s.window.task.NoFastPaths || t.stale())
+	t.spans = append(t.spans, s)
+	t.watch.attend(s)
+}
+
+// collect returns the changes of a span so far, and whether anything was read since the last call.
+func (t *tree) collect(s *span, last bool) ([]resource.Observation, bool) {
+	t.refresh(last && s.window.task.NoFastPaths)
+	overlap, news := s.visit.check(), s.news
+	s.news = false
+	if len(s.before) == 0 || !last && !news {
+		return nil, false
+	}
+	return t.difference(s, overlap, t.watch.foreigners()), news
+}
+
+// refresh brings the baseline up to date, by scanning everything if all is set or the kernel's reports do not suffice.
+func (t *tree) refresh(all bool) {
+	t.spans = slices.DeleteFunc(t.spans, func(s *span) bool { return s.ended.Load() })
+	moved := t.locate()
+	if t.watch == nil && !t.closed && t.stale() {
+		t.watch = newWatch(t.root, t.o.presence)
+		moved = moved || t.watch != nil
+	}
+	dirty, lost := t.watch.take()
+	if all || moved || lost || t.watch == nil {
+		t.update(t.root, how{deep: true, rewatch: moved || lost})
+		if all || t.stale() {
+			t.scanned.Store(sinceBoot())
+		}
+	}
+	// A directory comes before its entries, so that no path is reached through a new symbolic link.
+	for _, path := range slices.Sorted(maps.Keys(dirty)) {
+		if t.entries[path] != nil {
+			t.update(path, how{force: true, deep: dirty[path], rewatch: dirty[path]})
+		}
+	}
+	for _, path := range slices.Sorted(maps.Keys(t.blind)) {
+		if t.entries[path] != nil {
+			t.update(path, how{})
+		}
+	}
+}
+
+// locate notices that the tracked directory was replaced, or that a file system was mounted or unmounted in or above it.
+func (t *tree) locate() (moved bool) {
+	table, id := mounts.All(), fileid.Stat(t.dir)
+	sameTable := len(table) == len(t.table) && (len(table) == 0 || &table[0] == &t.table[0])
+	if t.root != "" && sameTable && id.Dev == t.rootID.Dev && id.Ino == t.rootID.Ino {
+		return false
+	}
+	root, err := filepath.EvalSymlinks(t.dir)
+	if err != nil {
+		root = t.dir
+		if t.root != "" {
+			root = t.root
+		}
+	}
+	var points, exchanged []string
+	unescape := strings.NewReplacer(`\040`, " ", `\011`, "\t", `\012`, "\n", `\134`, `\`)
+	for _, m := range table {
+		if point := unescape.Replace(m.Point); within(point, root) || within(root, point) {
+			points = append(points, point)
+		}
+	}
+	count := map[string]int{}
+	for _, point := range points {
+		count[point]++
+	}
+	for _, point := range t.mounts {
+		count[point]--
+	}
+	for point, n := range count {
+		if n != 0 {
+			exchanged = append(exchanged, point)
+		}
+	}
+	if t.root != "" && root != t.root {
+		t.remove(t.root)
+		exchanged = append(exchanged, t.root, root)
+	}
+	for _, s := range t.spans {
+		s.remounted = append(s.remounted, exchanged...)
+	}
+	t.root, t.rootID, t.table, t.mounts = root, id, table, points
+	return true
+}

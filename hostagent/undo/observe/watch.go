@@ -1,0 +1,282 @@
+package observe
+
+import (
+	"errors"
+	"maps"
+	"os"
+	"slices"
+	"sync"
+
+	"golang.org/x/sys/unix"
+)
+
+// maxDirty bounds the paths that wait for the next refresh, and those that other processes changed.
+const maxDirty = 1 << 16
+
+// event is a change of the entry name in a directory, or of the directory itself if name is empty.
+type event struct {
+	dir     string // see notifier.add
+	name    string
+	entries bool // the entry was created, removed or renamed
+	lost    bool // the kernel dropped events
+	// pid is the writer's, 0 for one outside our PID namespace, or -1 if it is not reported. pidfd is -1 or open.
+	pid, pidfd int
+}
+
+// notifier is inotify(7) or fanotify(7). Both queue an event before the system call that caused it
+// returns, so an empty queue means that nothing changed.
+type notifier interface {
+	// add watches a directory, and returns the name that its events have for it.
+	add(fd int, dir string, fs *unix.Statfs_t) (key string, err error)
+	// parse decodes the first event in b and returns its length, or 0 if there is none.
+	parse(b []byte) (event, int)
+}
+
+// watch collects the kernel's reports on one tree. A nil watch watches nothing.
+type watch struct {
+	file    *os.File
+	source  notifier
+	release func()
+	wake    chan struct{} // has a value after a window began
+
+	mu      sync.Mutex // guards what follows
+	fd      int        // -1 after close
+	buf     []byte
+	paths   map[string]string // by key
+	keys    map[string]string // by path
+	dirty   map[string]bool   // true: a directory there may be another one
+	lost    bool
+	spans   []*span
+	writers writers
+	foreign map[string]string // by path, see writers.foreign; "/" stands for all
+}
+
+// newWatch returns nil if the user may have no more watches.
+func newWatch(root string, p *presence) *watch {
+	var fs unix.Statfs_t
+	if unix.Statfs(root, &fs) != nil || !reportsChanges(&fs) {
+		return nil
+	}
+	w := &watch{
+		release: func() {}, wake: make(chan struct{}, 1), buf: make([]byte, 4096),
+		paths: map[string]string{}, keys: map[string]string{}, dirty: map[string]bool{}, foreign: map[string]string{},
+	}
+	var err error
+	if w.fd, err = openFanotify(root, &fs); err == nil {
+		w.source = fanotify{}
+	} else {
+		var ok bool
+		if w.release, ok = p.claim(inotifyShare()); !ok {
+			return nil
+		}
+		if w.fd, err = unix.InotifyInit1(unix.IN_CLOEXEC | unix.IN_NONBLOCK); err != nil {
+			w.release()
+			return nil
+		}
+		w.source = inotify{}
+	}
+	w.file = os.NewFile(uintptr(w.fd), "watch") //nolint:gosec // a descriptor is not negative
+	go w.listen()                               // ends with close
+	return w
+}
+
+// reportsChanges reports whether every change of a file system passes through this kernel.
+func reportsChanges(fs *unix.Statfs_t) bool {
+	const zfs = 0x2fc12fc1
+	switch uint32(fs.Type) { //nolint:gosec // the numbers have 32 bits
+	case unix.EXT4_SUPER_MAGIC, unix.XFS_SUPER_MAGIC, unix.BTRFS_SUPER_MAGIC, unix.TMPFS_MAGIC, unix.RAMFS_MAGIC, unix.OVERLAYFS_SUPER_MAGIC,
+		unix.F2FS_SUPER_MAGIC, unix.BCACHEFS_SUPER_MAGIC, unix.SQUASHFS_MAGIC, unix.EROFS_SUPER_MAGIC_V1, zfs:
+		return true
+	}
+	return false
+}
+
+func (w *watch) close() {
+	if w == nil {
+		return
+	}
+	w.mu.Lock()
+	w.fd = -1
+	w.mu.Unlock()
+	close(w.wake)
+	_ = w.file.Close()
+	w.release()
+}
+
+// listen reads events at once while a window is open, because a writer is best identified while it
+// runs. Otherwise they wait in the kernel.
+func (w *watch) listen() {
+	conn, err := w.file.SyscallConn()
+	if err != nil {
+		return
+	}
+	for range w.wake {
+		if conn.Read(func(uintptr) bool { return !w.hear() }) != nil {
+			return
+		}
+	}
+}
+
+// hear reads the events if a window is open, and reports whether one is.
+func (w *watch) hear() bool {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if !w.attended() {
+		return false
+	}
+	if w.drain() {
+		for _, s := range w.spans {
+			s.visit.check()
+			s.window.hurry()
+		}
+	}
+	return true
+}
+
+func (w *watch) attended() bool {
+	w.spans = slices.DeleteFunc(w.spans, func(s *span) bool { return s.ended.Load() })
+	return len(w.spans) > 0
+}
+
+// attend identifies the writers of events until the span ends.
+func (w *watch) attend(s *span) {
+	if w == nil {
+		return
+	}
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if !w.attended() {
+		w.writers = writers{since: sinceBoot()}
+		clear(w.foreign)
+	}
+	w.spans = append(w.spans, s)
+	select {
+	case w.wake <- struct{}{}:
+	default:
+	}
+}
+
+// drain reads the queued events and reports whether there were any.
+func (w *watch) drain() (some bool) {
+	identify := w.attended()
+	for range maxDirty / 32 { // a writer may be faster than we are
+		n, err := unix.Read(w.fd, w.buf)
+		if errors.Is(err, unix.EINTR) {
+			continue
+		}
+		if n <= 0 {
+			w.lost = w.lost || !errors.Is(err, unix.EAGAIN)
+			return some
+		}
+		some = true
+		for b := w.buf[:n]; ; {
+			ev, size := w.source.parse(b)
+			if size == 0 {
+				break
+			}
+			w.note(ev, identify)
+			if b = b[size:]; ev.pidfd >= 0 {
+				_ = unix.Close(ev.pidfd)
+			}
+		}
+	}
+	w.lost = true
+	return true
+}
+
+func (w *watch) note(ev event, identify bool) {
+	dir, known := w.paths[ev.dir]
+	if ev.lost || !known || len(w.dirty) >= maxDirty {
+		w.lost = true
+	}
+	if !known {
+		return
+	}
+	path := dir
+	if ev.name != "" {
+		path = join(dir, ev.name)
+	}
+	if len(w.dirty) < maxDirty {
+		w.dirty[path] = w.dirty[path] || ev.entries
+		if ev.entries && !w.dirty[dir] {
+			w.dirty[dir] = false
+		}
+	}
+	if !identify || ev.pid < 0 {
+		return
+	}
+	if who, ok := w.writers.foreign(ev.pid, ev.pidfd); ok {
+		if len(w.foreign) >= maxDirty {
+			path = "/"
+		}
+		w.foreign[path] = who
+	}
+}
+
+// take returns the paths that changed since the last call, and whether there may be more.
+func (w *watch) take() (dirty map[string]bool, lost bool) {
+	if w == nil {
+		return nil, false
+	}
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.drain()
+	if lost, w.lost = w.lost, false; len(w.dirty) > 0 {
+		dirty, w.dirty = w.dirty, map[string]bool{}
+	}
+	return dirty, lost
+}
+
+// foreigners returns the paths that other processes changed since the first open window began.
+func (w *watch) foreigners() map[string]string {
+	if w == nil {
+		return nil
+	}
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.drain()
+	return maps.Clone(w.foreign)
+}
+
+// add watches a directory, unless limit others are watched, and reports whether its changes are reported.
+func (w *watch) add(dir string, limit int) bool {
+	var fs unix.Statfs_t
+	if w == nil || unix.Statfs(dir, &fs) != nil || !reportsChanges(&fs) {
+		return false
+	}
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if w.keys[dir] == "" && len(w.keys) >= limit {
+		return false
+	}
+	key, err := w.source.add(w.fd, dir, &fs)
+	if err != nil {
+		return false
+	}
+	if other, ok := w.paths[key]; ok && other != dir && sameFile(other, dir) { // a bind mount
+		return false
+	}
+	w.drop(dir)
+	w.keys[dir], w.paths[key] = key, dir
+	return true
+}
+
+func sameFile(a, b string) bool {
+	var x, y unix.Stat_t
+	return unix.Lstat(a, &x) == nil && unix.Lstat(b, &y) == nil && x.Dev == y.Dev && x.Ino == y.Ino
+}
+
+func (w *watch) forget(dir string) {
+	if w != nil {
+		w.mu.Lock()
+		defer w.mu.Unlock()
+		w.drop(dir)
+	}
+}
+
+func (w *watch) drop(dir string) {
+	if key := w.keys[dir]; w.paths[key] == dir { // else it was renamed
+		delete(w.paths, key)
+	}
+	delete(w.keys, dir)
+}

@@ -1,0 +1,123 @@
+package observe
+
+import (
+	"bytes"
+	"fmt"
+	"os"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"golang.org/x/sys/unix"
+)
+
+// helpers are the daemons that change files when a program asks them to, by the name that the kernel has for them.
+var helpers = []string{"systemd-hostnam", "systemd-localed", "systemd-timedat", "firewalld", "NetworkManager"}
+
+// writers tells the processes of a sub-task from others.
+type writers struct {
+	since   int64 // when the sub-task began, in nanoseconds since boot
+	verdict map[int]verdict
+}
+
+type verdict struct {
+	foreign bool
+	who     string // " (NAME)", if it is known
+}
+
+// foreign reports whether there is evidence that a process does not act for the sub-task.
+func (w *writers) foreign(pid, pidfd int) (who string, ok bool) {
+	v, known := w.verdict[pid]
+	if !known {
+		if v = w.judge(pid, pidfd); w.verdict == nil || len(w.verdict) >= maxDirty {
+			w.verdict = map[int]verdict{}
+		}
+		w.verdict[pid] = v
+	}
+	return v.who, v.foreign
+}
+
+func (w *writers) judge(pid, pidfd int) verdict {
+	self := os.Getpid()
+	if pid == 0 {
+		return verdict{true, " (outside the container)"}
+	}
+	if pid == self || pid == 1 {
+		return verdict{}
+	}
+	writer, ok := readProcess(pid)
+	if !ok {
+		return verdict{foreign: inOtherCgroup(pidfd)}
+	}
+	if writer.parent == 1 && slices.Contains(helpers, writer.name) {
+		return verdict{}
+	}
+	other := verdict{true, fmt.Sprintf(" (%q)", writer.name)}
+	top := writer
+	for range 256 { // reused IDs could form a cycle
+		if top.parent == self {
+			return verdict{}
+		}
+		if top.parent <= 1 {
+			break
+		}
+		if top, ok = readProcess(top.parent); !ok {
+			other.foreign = inOtherCgroup(pidfd)
+			return other
+		}
+	}
+	// A process that the sub-task left behind has init for its parent, and is still in our cgroup.
+	if top.parent == 1 && top.start >= w.since/int64(clockTick) {
+		theirs, err := os.ReadFile("/proc/" + strconv.Itoa(top.pid) + "/cgroup")
+		ours, _ := os.ReadFile("/proc/self/cgroup")
+		other.foreign = err == nil && !bytes.Equal(theirs, ours) || inOtherCgroup(pidfd)
+	}
+	return other
+}
+
+// inOtherCgroup reports whether the kernel says so of a process, which recent ones do even after its exit.
+func inOtherCgroup(pidfd int) bool {
+	cgroup := func(fd int) uint64 {
+		info := unix.PidfdInfo{Mask: unix.PIDFD_INFO_CGROUPID | unix.PIDFD_INFO_EXIT}
+		if fd < 0 || unix.IoctlPidfdInfo(fd, &info) != nil || info.Mask&unix.PIDFD_INFO_CGROUPID == 0 {
+			return 0
+		}
+		return info.Cgroupid
+	}
+	theirs := cgroup(pidfd)
+	if theirs == 0 {
+		return false
+	}
+	self, err := unix.PidfdOpen(os.Getpid(), 0)
+	if err != nil {
+		return false
+	}
+	defer func() { _ = unix.Close(self) }()
+	return theirs != cgroup(self)
+}
+
+// clockTick is the unit of times in /proc.
+const clockTick = 10 * time.Millisecond
+
+type process struct {
+	pid, parent int
+	name        string
+	start       int64 // clock ticks since boot
+}
+
+func readProcess(pid int) (process, bool) {
+	b, _ := os.ReadFile("/proc/" + strconv.Itoa(pid) + "/stat")
+	open, end := bytes.IndexByte(b, '('), bytes.LastIndexByte(b, ')')
+	if open < 0 || end < open {
+		return process{}, false
+	}
+	fields := strings.Fields(string(b[end+1:]))
+	if len(fields) < 20 || fields[0] == "X" { // X: it is being reaped, and has no parent
+		return process{}, false
+	}
+	p := process{pid: pid, name: string(b[open+1 : end])}
+	p.parent, _ = strconv.Atoi(fields[1])
+	p.start, _ = strconv.ParseInt(fields[19], 10, 64)
+	return p, p.parent != 0 || fields[2] != "-1"
+}
