@@ -38,7 +38,7 @@ var may = map[string]string{
 var mayInside = map[string]string{
 	"hostagent/dedup":    "",
 	"hostagent/home":     "access become dbus hostenv idle proc",
-	"hostagent/subtask":  "home proc selinux undo undo/resource",
+	"hostagent/subtask":  "home proc selinux undo undo/files undo/resource",
 	"hostagent/selinux":  "",
 	"hostagent/workers":  "become home hostenv idle subtask",
 	"hostagent/callhome": "home",

@@ -56,14 +56,10 @@ var unguarded = map[string]string{
 	"(r *runner) startJob":  "jobs are never read ahead",
 }
 
-// notReadAhead are files of modules that are not in ReadsFirst.
-var notReadAhead = set("async_status.go git.go gitclone.go raw.go tempfile.go uri.go wait_for.go " +
-	"fleetquery/ask.go fleetquery/who.go runner/job.go runner/jobrun.go")
-
-// sources lists the Go files of this package and of all below it, without tests and their sandbox.
+// sources lists the Go files of this package, of all below it and of package subtask, without tests and their sandbox.
 func sources(t *testing.T) (files []string) {
 	t.Helper()
-	must(t, filepath.WalkDir(".", func(name string, _ fs.DirEntry, err error) error {
+	visit := func(name string, _ fs.DirEntry, err error) error {
 		if name == "sandbox" {
 			return fs.SkipDir
 		}
@@ -71,18 +67,16 @@ func sources(t *testing.T) (files []string) {
 			files = append(files, name)
 		}
 		return err
-	}))
+	}
+	must(t, errors.Join(filepath.WalkDir(".", visit), filepath.WalkDir("../subtask", visit)))
 	return files
 }
 
-// TestChangesAreGuarded: where a module that may be read ahead changes something, Env.Act was
+// TestChangesAreGuarded: where a module or a sub-task changes something, Env.Act was
 // called before, in the same block or one around it.
 func TestChangesAreGuarded(t *testing.T) {
 	found := 0
 	for _, name := range sources(t) {
-		if notReadAhead[name] {
-			continue
-		}
 		fset := token.NewFileSet()
 		f, err := parser.ParseFile(fset, name, nil, 0)
 		must(t, err)
@@ -147,7 +141,7 @@ func callsAct(s ast.Stmt) bool {
 		return false
 	}
 	sel, ok := call.Fun.(*ast.SelectorExpr)
-	return ok && sel.Sel.Name == "Act"
+	return ok && (sel.Sel.Name == "Act" || sel.Sel.Name == "ActAll" || sel.Sel.Name == "act")
 }
 
 func (g *guard) node(n ast.Node, acted bool) {

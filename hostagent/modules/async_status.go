@@ -5,6 +5,7 @@ import (
 	"syscall"
 
 	"volant/hostagent/modules/native"
+	"volant/hostagent/undo/resource"
 	"volant/internal/py"
 	"volant/internal/py/pyjson"
 	"volant/internal/py/value"
@@ -23,6 +24,9 @@ func asyncStatus(_ context.Context, c *native.Call, a *asyncStatusArgs) (native.
 		return nil, native.Fail("could not find job", "ansible_job_id", a.JID, "started", true, "finished", true)
 	}
 	if a.Mode == "cleanup" {
+		if err := c.Act(resource.Scratch()); err != nil { // the agent's own file
+			return nil, err
+		}
 		if err := syscall.Unlink(c.AbsPath(path)); err != nil {
 			return nil, native.Raise(native.AsOSError(err, path, false).Error())
 		}

@@ -77,7 +77,9 @@ func (r *caseRun) phase(t *testing.T, i int, inGo bool) {
 	out = &r.native
 	before := r.state(t)
 	compare := r.ahead(t, what, r.module, r.args, check, before)
+	audit := r.audited(t)
 	res := r.run(t, true, r.module, r.args, check)
+	audit()
 	compare(res)
 	out.states[i] = r.state(t)
 	unchanged := cmp.Diff(before, out.states[i])

@@ -11,6 +11,7 @@ import (
 	"syscall"
 
 	"volant/hostagent/modules/native"
+	"volant/hostagent/undo/resource"
 	"volant/internal/fileio"
 	"volant/internal/py"
 	"volant/internal/py/value"
@@ -287,7 +288,7 @@ func (r *copyRun) lookAtDest(ctx context.Context) (any, *value.Dict, error) {
 
 // install puts src in the place of dest.
 func (r *copyRun) install(ctx context.Context) error {
-	if err := r.Act(); err != nil {
+	if err := r.Act(resource.Scratch()); err != nil {
 		return err
 	}
 	a, dest := r.a, r.AbsPath(r.dest)
@@ -299,6 +300,9 @@ func (r *copyRun) install(ctx context.Context) error {
 		r.backup = name
 	}
 	if native.IsLink(dest) { // a link becomes a file
+		if err := r.Act(resource.Replace(dest, r.src)); err != nil {
+			return err
+		}
 		err := syscall.Unlink(dest)
 		if err == nil {
 			err = createFile(r.Env, dest)
@@ -329,21 +333,32 @@ func (r *copyRun) failedCopy(err error, path string) error {
 	return native.Raise("Failed to copy "+value.Repr(r.src)+" to "+value.Repr(r.dest)+".", native.AsOSError(err, path, true).Error())
 }
 
-func (r *copyRun) validate(ctx context.Context) error {
+// prepareSource gives src the attributes that the validator is to see.
+func (r *copyRun) prepareSource() error {
 	a := r.a
+	if describe := r.Describe; !a.RemoteSrc { // it is staged
+		r.Describe = nil
+		defer func() { r.Describe = describe }()
+	}
 	if _, err := r.SetMode(r.src, a.Mode, false, nil); err != nil {
 		return err
 	}
 	if _, err := r.SetOwner(r.src, a.Owner, false, nil); err != nil {
 		return err
 	}
-	if _, err := r.SetGroup(r.src, a.Group, false, nil); err != nil {
+	_, err := r.SetGroup(r.src, a.Group, false, nil)
+	return err
+}
+
+func (r *copyRun) validate(ctx context.Context) error {
+	a := r.a
+	if err := r.prepareSource(); err != nil {
 		return err
 	}
 	if r.validateFormat == nil {
 		return native.Fail("validate must contain %s: " + *a.Validate)
 	}
-	got, err := r.RunLine(ctx, r.validateFormat(r.src))
+	got, err := r.RunValidator(ctx, r.validateFormat(r.src))
 	if err != nil {
 		return err
 	}

@@ -21,6 +21,7 @@ import (
 	"volant/hostagent/modules/sandbox"
 	"volant/hostagent/python"
 	"volant/hostagent/python/coretest"
+	"volant/hostagent/undo/resource"
 	"volant/internal/py/value"
 )
 
@@ -61,6 +62,7 @@ type differ struct {
 	// unordered is for what a program of the host lists in another order each time.
 	unordered bool
 	specialFS *value.List                                               // selinux_special_filesystems; nil: the default
+	describe  func(resource.Change)                                     // of the native that runs next
 	acted     bool                                                      // the native that ran last may have changed something
 	source    func(t testing.TB, dir, module string) (file, fqn string) // of the Python module; nil: the core's
 }
@@ -120,6 +122,7 @@ func (d *differ) run(t *testing.T, native bool, module string, args *value.Dict,
 	tmp := t.TempDir()
 	if native {
 		env := d.environment(module, check, tmp)
+		env.Describe = d.describe
 		res, err := Table[module](ctx, env, args)
 		d.acted = env.Acted
 		if err != nil {

@@ -13,6 +13,7 @@ import (
 	"volant/controller/compat"
 	"volant/hostagent/modules/native"
 	"volant/hostagent/proc"
+	"volant/hostagent/undo/resource"
 	"volant/internal/py"
 	"volant/internal/py/value"
 )
@@ -289,7 +290,7 @@ func (f *fileRun) absent() (*value.Dict, error) {
 	}
 	diff := f.initialDiff(p, "absent", prev)
 	if !f.Check {
-		if err := f.Act(); err != nil {
+		if err := f.Act(removal(p, prev)); err != nil {
 			return nil, err
 		}
 		if prev == "directory" {
@@ -301,6 +302,14 @@ func (f *fileRun) absent() (*value.Dict, error) {
 		}
 	}
 	return value.DictOf("path", p, "changed", true, "diff", diff, "state", "absent"), nil
+}
+
+// removal is the change of removing p, whose pathState is state.
+func removal(p, state string) resource.Change {
+	if state == "directory" {
+		return resource.Tree(p)
+	}
+	return resource.File(p)
 }
 
 // pyPathError is an error of package os with the text that Python has for it.
@@ -366,7 +375,7 @@ func (f *fileRun) touch(ctx context.Context) (*value.Dict, error) {
 
 // createFile makes an empty file. Its mode follows the umask of the sub-task.
 func createFile(e *native.Env, p string) error {
-	if err := e.Act(); err != nil {
+	if err := e.Act(resource.File(p)); err != nil {
 		return err
 	}
 	fd, err := syscall.Open(p, syscall.O_WRONLY|syscall.O_CREAT|syscall.O_TRUNC|syscall.O_CLOEXEC, 0o666)
@@ -382,7 +391,7 @@ func createFile(e *native.Env, p string) error {
 
 // makeDir makes a directory. Its mode follows the umask of the sub-task.
 func makeDir(e *native.Env, p string) error {
-	if err := e.Act(); err != nil {
+	if err := e.Act(resource.File(p)); err != nil {
 		return err
 	}
 	if err := syscall.Mkdir(p, 0o777); err != nil {

@@ -7,6 +7,7 @@ import (
 	"syscall"
 
 	"volant/hostagent/modules/native"
+	"volant/hostagent/undo/resource"
 	"volant/internal/py"
 	"volant/internal/py/value"
 )
@@ -47,7 +48,7 @@ func (f *fileRun) link(ctx context.Context) (*value.Dict, error) {
 		}
 	}
 	if changed && !f.Check {
-		if err := f.Act(); err != nil {
+		if err := f.Act(resource.File(p)); err != nil {
 			return nil, err
 		}
 		if err := f.place(p, prev, *src, prev == "directory", func(to string) error { return syscall.Symlink(*src, to) }, syscall.Rmdir); err != nil {
@@ -95,7 +96,7 @@ func (f *fileRun) mayLink(p string, src *string, rel, prev string) error {
 // place puts what create makes at p: through a temporary name and a rename
 // when something is there, which clear takes away first if it must.
 func (f *fileRun) place(p, prev, src string, first bool, create func(to string) error, clear func(string) error) error {
-	if err := f.Act(); err != nil {
+	if err := f.Act(resource.File(p)); err != nil {
 		return err
 	}
 	if prev == "absent" {
@@ -107,6 +108,9 @@ func (f *fileRun) place(p, prev, src string, first bool, create func(to string) 
 	tmp := py.Dirname(p) + "/" + fmt.Sprintf(".%d.%s.tmp", os.Getpid(), value.Str(float64(f.LocalNow().UnixNano())/1e9))
 	if py.Dirname(p) == "" {
 		tmp = tmp[1:]
+	}
+	if err := f.Act(resource.File(tmp)); err != nil {
+		return err
 	}
 	err := error(nil)
 	if first {
@@ -154,14 +158,14 @@ func (f *fileRun) hard(ctx context.Context) (*value.Dict, error) {
 		return res, err
 	}
 	if changed && !f.Check {
-		if err := f.Act(); err != nil {
-			return nil, err
-		}
 		from := *src
 		if prev == "absent" && f.a.Follow && native.IsLink(f.AbsPath(from)) {
 			if from, err = os.Readlink(f.AbsPath(from)); err != nil {
 				return nil, native.Raise(native.AsOSError(err, *src, true).Error())
 			}
+		}
+		if err := f.Act(resource.Attributes(from)); err != nil { // it shares those that the link gets
+			return nil, err
 		}
 		create := func(to string) error { return syscall.Link(f.AbsPath(from), to) }
 		clear := func(at string) error {

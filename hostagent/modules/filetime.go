@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"volant/hostagent/modules/native"
+	"volant/hostagent/undo/resource"
 	"volant/internal/py/value"
 )
 
@@ -108,7 +109,7 @@ func (f *fileRun) setTimes(p string, diff *value.Dict) (bool, error) {
 	}
 	if !f.Check {
 		unchanged := !f.MustGoOn()
-		if err := f.Act(); err != nil {
+		if err := f.Act(resource.Attributes(native.Realpath(f.AbsPath(p)))); err != nil {
 			return false, err
 		}
 		var err error

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"volant/hostagent/modules/native"
+	"volant/hostagent/undo/resource"
 	"volant/internal/lazyregexp"
 	"volant/internal/py"
 	"volant/internal/py/value"
@@ -174,7 +175,7 @@ func (d *download) request(w *web) (*http.Response, error) {
 }
 
 func (d *download) fetch(w *web) (native.Result, error) {
-	if err := d.Act(); err != nil {
+	if err := d.Act(resource.Scratch()); err != nil {
 		return nil, err
 	}
 	started := time.Now()

@@ -128,7 +128,7 @@ func (g *gitTask) covered() error {
 	case (g.fresh || g.depth() != "") && !plainURL.MatchString(g.repo):
 		return native.HandBack("the repository needs quoting")
 	}
-	r, err := g.Run(g.ctx, &native.Command{Argv: []string{g.bin, "--version"}})
+	r, err := g.Run(g.ctx, &native.Command{Argv: []string{g.bin, "--version"}, Changes: native.NoLastingChange})
 	if err != nil {
 		return native.HandBack("cannot run git: %v", err)
 	}
@@ -189,7 +189,7 @@ func (g *gitTask) ask(words ...string) (*native.Ran, error) {
 	if g.fresh && !native.IsDir(dir) {
 		dir = "" // as run_command does
 	}
-	r, err := g.Run(g.ctx, &native.Command{Argv: argv, Dir: dir, Env: g.env})
+	r, err := g.Run(g.ctx, &native.Command{Argv: argv, Dir: dir, Env: g.env, Changes: g.changes()})
 	if err != nil {
 		return nil, native.CommandFailed(err, argv)
 	}

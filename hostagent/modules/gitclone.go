@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"volant/hostagent/modules/native"
+	"volant/hostagent/undo/resource"
 	"volant/internal/py/value"
 )
 
@@ -19,10 +20,19 @@ func (g *gitTask) depth() string {
 	return strconv.FormatInt(*g.a.Depth, 10)
 }
 
+// changes is Command.Changes for git. A clone has described its directory. An update is not
+// described, since that would save the working copy in every run.
+func (g *gitTask) changes() []resource.Change {
+	if g.fresh && !g.a.AcceptKey {
+		return native.NoLastingChange
+	}
+	return nil
+}
+
 // clone makes the working copy.
 func (g *gitTask) clone() (native.Result, error) {
 	a, parent := g.a, filepath.Dir(g.dest)
-	if err := g.Act(); err != nil {
+	if err := g.ActAll(append(g.NewParents(g.dest), resource.Tree(native.Realpath(g.dest)))); err != nil {
 		return nil, err
 	}
 	_ = os.MkdirAll(parent, 0o777) // git says it better
@@ -50,7 +60,7 @@ func (g *gitTask) clone() (native.Result, error) {
 		}
 	}
 	argv := append(append([]string{g.bin}, words...), g.repo, g.dest)
-	r, err := g.Run(g.ctx, &native.Command{Argv: argv, Dir: parent, Env: g.env})
+	r, err := g.Run(g.ctx, &native.Command{Argv: argv, Dir: parent, Env: g.env, Changes: g.changes()})
 	switch {
 	case err != nil:
 		return nil, native.CommandFailed(err, argv)

@@ -16,6 +16,7 @@ import (
 
 	"volant/controller/compat"
 	"volant/hostagent/modules/native"
+	"volant/hostagent/undo/resource"
 	"volant/internal/lazyregexp"
 	"volant/internal/py"
 	"volant/internal/py/value"
@@ -247,13 +248,13 @@ func (k *knownHost) diff(before string, there bool) *value.Dict {
 }
 
 func (k *knownHost) write() error {
-	if err := k.Act(); err != nil {
+	if err := k.Act(resource.Scratch()); err != nil {
 		return err
 	}
 	path := k.AbsPath(k.a.Path)
 	if k.found && k.key == "" && k.a.State == "absent" {
 		argv := []string{k.keygen, "-R", k.host, "-f", k.a.Path}
-		r, err := k.Run(k.ctx, &native.Command{Argv: argv})
+		r, err := k.Run(k.ctx, &native.Command{Argv: argv, Changes: []resource.Change{resource.File(path), resource.File(path + ".old")}})
 		if err != nil {
 			return native.CommandFailed(err, argv)
 		}
@@ -286,7 +287,7 @@ func (k *knownHost) write() error {
 	return k.Put(&native.Placement{
 		Content: []byte(out.String()), Dest: k.a.Path,
 		Temp: func() (*os.File, error) {
-			f, err := native.TempFileIn(py.Dirname(path), "tmp", "")
+			f, err := k.TempBeside(py.Dirname(path), "tmp", "")
 			if err != nil {
 				return nil, failed(err, py.Join(py.Dirname(path), "tmp"+native.RandomName()))
 			}

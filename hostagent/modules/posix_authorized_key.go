@@ -13,6 +13,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"volant/hostagent/modules/native"
+	"volant/hostagent/undo/resource"
 	"volant/internal/lazyregexp"
 	"volant/internal/py"
 	"volant/internal/py/value"
@@ -232,9 +233,23 @@ func (f *keyFile) place(write bool) error {
 	return f.prepare(o, dir)
 }
 
+// changes are those of prepare and write. The first follows links, and the second replaces one.
+func (f *keyFile) changes(dir string) []resource.Change {
+	changes := f.NewParents(f.path)
+	if f.a.ManageDir {
+		changes = append(changes, resource.File(native.Realpath(f.AbsPath(dir))))
+	}
+	for _, path := range []string{native.Realpath(f.AbsPath(f.path)), f.path} {
+		c := resource.File(path)
+		c.Keys = true
+		changes = append(changes, c)
+	}
+	return changes
+}
+
 // prepare makes the directory and the file, and gives them to the user.
 func (f *keyFile) prepare(o *keyOwner, dir string) error {
-	if err := f.Act(); err != nil {
+	if err := f.ActAll(f.changes(dir)); err != nil {
 		return err
 	}
 	if f.a.ManageDir {

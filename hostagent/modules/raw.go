@@ -10,6 +10,7 @@ import (
 
 	"volant/hostagent/modules/native"
 	"volant/hostagent/proc"
+	"volant/hostagent/undo/resource"
 	"volant/internal/lazyregexp"
 	"volant/internal/py/value"
 )
@@ -35,7 +36,7 @@ func RunRaw(ctx context.Context, env *native.Env, args *value.Dict, launch proc.
 		if ok && name != "" && name != "_raw_params" && name != "executable" {
 			line = strings.ReplaceAll(line, name, path)
 			if dir := env.StagingDir(); dir != "" && strings.HasPrefix(path, dir+"/") { // staged: a script to run
-				if err := makeExecutable(path); err != nil {
+				if err := makeExecutable(env, path); err != nil {
 					return nil, fmt.Errorf("making a staged file executable: %w", err)
 				}
 			}
@@ -71,7 +72,10 @@ func shellWords(e *native.OSError) string {
 // makeExecutable replaces a staged file with an executable copy. A process that was forked
 // during staging may still have the original open for writing, and running that would fail
 // with ETXTBSY.
-func makeExecutable(path string) error {
+func makeExecutable(env *native.Env, path string) error {
+	if err := env.Act(resource.Scratch()); err != nil {
+		return err
+	}
 	staged, err := os.Open(path)
 	if err != nil {
 		return err

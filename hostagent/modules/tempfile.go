@@ -10,6 +10,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"volant/hostagent/modules/native"
+	"volant/hostagent/undo/resource"
 	"volant/internal/py"
 	"volant/internal/py/value"
 )
@@ -39,11 +40,11 @@ func tempfile(_ context.Context, c *native.Call, a *tempfileArgs) (native.Result
 	case !native.IsDir(dir) || unix.Access(dir, unix.W_OK|unix.X_OK) != nil:
 		return nil, native.HandBack("the directory is not writable")
 	}
-	if err := c.Act(); err != nil {
-		return nil, err
-	}
 	for range 100 {
 		path := py.Join(dir, a.Prefix+native.RandomName()+a.Suffix)
+		if err := c.Act(resource.File(path)); err != nil {
+			return nil, err
+		}
 		var err error
 		if a.State == "file" {
 			var f *os.File

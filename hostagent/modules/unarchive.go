@@ -83,7 +83,7 @@ func unarchive(ctx context.Context, c *native.Call, a *unarchiveArgs) (native.Re
 	}
 	res := value.DictOf("handler", t.kind.handler, "dest", a.Dest, "src", t.src, "changed", !same)
 	if !same {
-		if err := t.unpack(res); err != nil {
+		if err := t.unpack(res, files); err != nil {
 			return nil, err
 		}
 	}
@@ -198,7 +198,9 @@ func (t *tarball) dest() string { return filepath.Clean(t.a.Dest) }
 
 func (t *tarball) tar(op string) (*native.Ran, []string, error) {
 	argv := t.words(op)
-	r, err := t.Run(t.ctx, &native.Command{Argv: argv, Dir: t.dest(), Env: t.env, Reads: op != "--extract" && len(t.a.ExtraOpts) == 0})
+	r, err := t.Run(t.ctx, &native.Command{
+		Argv: argv, Dir: t.dest(), Env: t.env, Reads: op != "--extract" && len(t.a.ExtraOpts) == 0, Changes: t.otherChanges(),
+	})
 	if err != nil {
 		return nil, nil, native.CommandFailed(err, argv)
 	}
@@ -252,7 +254,10 @@ func (t *tarball) same() (bool, error) {
 	return true, nil
 }
 
-func (t *tarball) unpack(res native.Result) error {
+func (t *tarball) unpack(res native.Result, files []string) error {
+	if err := t.describe(files); err != nil {
+		return err
+	}
 	r, argv, err := t.tar("--extract")
 	if err != nil {
 		return err

@@ -8,6 +8,7 @@ import (
 	"mime"
 	"net"
 	"net/http"
+	"net/url"
 	"slices"
 	"strconv"
 	"strings"
@@ -17,10 +18,12 @@ import (
 
 	"volant/controller/compat"
 	"volant/hostagent/modules/native"
+	"volant/hostagent/undo/resource"
 	"volant/internal/argspec"
 	"volant/internal/lazyregexp"
 	"volant/internal/py/pyjson"
 	"volant/internal/py/value"
+	"volant/wire"
 )
 
 type uriArgs struct {
@@ -67,6 +70,7 @@ func uri(ctx context.Context, c *native.Call, a *uriArgs) (native.Result, error)
 	if !methodWord.MatchString(method) {
 		return nil, native.Fail("Parameter 'method' needs to be a single word in uppercase, like GET or POST.")
 	}
+	describeRequest(c, a, method)
 	switch {
 	case method != http.MethodGet && method != http.MethodHead || a.Body != nil || a.Src != nil || a.BodyFormat != "raw":
 		return nil, native.HandBack("the request may change something")
@@ -87,6 +91,21 @@ func uri(ctx context.Context, c *native.Call, a *uriArgs) (native.Result, error)
 	}
 	q := &question{a: a, res: value.DictOf("redirected", false, "url", a.URL)}
 	return q.ask(ctx, w, method)
+}
+
+// describeRequest announces a request that writes, which the Python module then makes. The path
+// and query of its URL may be secret.
+func describeRequest(c *native.Call, a *uriArgs, method string) {
+	switch {
+	case c.Describe == nil || method == http.MethodGet || method == http.MethodHead || method == http.MethodOptions:
+	case a.Creates != nil && native.Exists(c.AbsPath(*a.Creates)), a.Removes != nil && !native.Exists(c.AbsPath(*a.Removes)):
+	default:
+		name := method + " request"
+		if u, err := url.Parse(a.URL); err == nil && u.Host != "" && !c.NoLog {
+			name += " to " + u.Host
+		}
+		c.Describe(resource.Named(wire.ChangeExternal, name))
+	}
 }
 
 // question is one run of uri.

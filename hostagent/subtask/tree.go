@@ -200,7 +200,7 @@ func (t *tree) run(ctx context.Context, runner Runner, env *Env, task *wire.Task
 			return nil, context.Cause(ctx)
 		}
 		e := &t.entries[i]
-		if t.followPrecedent(e) {
+		if t.followPrecedent(env, e) {
 			done++
 			continue
 		}

@@ -7,6 +7,8 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"volant/hostagent/undo/files"
+	"volant/hostagent/undo/resource"
 	"volant/internal/py/value"
 	"volant/wire"
 )
@@ -93,13 +95,13 @@ func (t *tree) runModule(ctx context.Context, runner Runner, env Env, task *wire
 }
 
 // followPrecedent does an entry without a module if it can, and reports whether it did.
-func (t *tree) followPrecedent(e *treeEntry) bool {
+func (t *tree) followPrecedent(env *Env, e *treeEntry) bool {
 	if e.other != nil {
 		return false
 	}
 	if e.absent && e.staged != "" {
 		c, ok := t.precedents.created[e.asNew()]
-		if !ok || c.repeat(e.staged, t.path(e)) != nil {
+		if !ok || c.repeat(env, e.staged, t.path(e)) != nil {
 			return false // the module tries it, and reports the error
 		}
 		c.log("src", e.staged, "_original_basename", e.name, "checksum", e.sha1)
@@ -115,7 +117,10 @@ func (t *tree) followPrecedent(e *treeEntry) bool {
 }
 
 // repeat makes another new file in the same way. It fails if dest exists.
-func (c creation) repeat(staged, dest string) error {
+func (c creation) repeat(env *Env, staged, dest string) error {
+	if err := env.act(resource.Replace(dest, staged)); err != nil {
+		return err
+	}
 	if c.final.uid != c.staged.uid || c.final.gid != c.staged.gid {
 		if err := syscall.Chown(staged, int(c.final.uid), int(c.final.gid)); err != nil {
 			return err
@@ -129,4 +134,16 @@ func (c creation) repeat(staged, dest string) error {
 		_ = syscall.Chmod(staged, c.staged.mode&0o7777) // the module has to read it
 	}
 	return err
+}
+
+// act is native.Env.Act for a file that is changed without a module.
+func (env *Env) act(c resource.Change) error {
+	if env.Describe != nil {
+		c.Name = files.Resolve(c.Name)
+		env.Describe(c)
+	}
+	if env.Abandoned != nil && env.Abandoned() {
+		return ErrAbandoned
+	}
+	return nil
 }

@@ -2,19 +2,25 @@ package native
 
 import (
 	"errors"
+	"path/filepath"
+	"strings"
 
 	"volant/hostagent/subtask"
+	"volant/hostagent/undo/files"
 	"volant/hostagent/undo/resource"
+	"volant/wire"
 )
 
 // ErrWouldAct ends a module that is to read only, before it changes anything.
 var ErrWouldAct = errors.New("the module would change the host")
 
-// Act is called before a module changes anything on the host, and before it runs a
-// command that is not known to only read. A module of modules.ReadsFirst that does not call it
-// breaks reading ahead: its answer would count for one that changed nothing. The error
-// ends the module; a module that goes on all the same gives no result. Call it again
-// after reading that may have blocked: it also stops a module that was abandoned meanwhile.
+// Act must be called before anything that changes the host, or may: a file written, a
+// program run that does more than read. It describes the change, so that undo can save the old
+// state first; the path of a file may be relative to the sub-task's working directory.
+// A module that changes something without it also breaks reading ahead: its answer would count
+// for one that changed nothing. The error ends the module; a module that goes on all the same
+// gives no result. Call it again with resource.Scratch after reading that may have blocked: it
+// also stops a module that was abandoned meanwhile.
 func (e *Env) Act(changes ...resource.Change) error {
 	if e.Abandoned != nil && e.Abandoned() {
 		return subtask.ErrAbandoned
@@ -24,10 +30,62 @@ func (e *Env) Act(changes ...resource.Change) error {
 		return ErrWouldAct
 	}
 	e.Acted = true
-	if e.Describe != nil {
-		for _, c := range changes {
-			e.Describe(c)
+	for _, c := range changes {
+		if e.Describe == nil || c.Kind == "" {
+			continue
+		}
+		e.describe(c)
+		if e.Abandoned != nil && e.Abandoned() { // saving the old state may have blocked
+			return subtask.ErrAbandoned
 		}
 	}
 	return nil
+}
+
+// describe passes a change on. A file gets its resolved path, and is left out if an earlier
+// description covers it.
+func (e *Env) describe(c resource.Change) {
+	if c.Kind != wire.ChangeFile {
+		e.Describe(c)
+		return
+	}
+	path := e.AbsPath(c.Name)
+	if c.Name = files.Resolve(path); strings.HasSuffix(path, "/") && IsLink(c.Name) { // most calls follow such a link
+		target := c
+		target.Name = Realpath(c.Name)
+		e.describe(target)
+	}
+	if c.Source != "" {
+		c.Source = e.AbsPath(c.Source)
+	}
+	for dir := c.Name; len(e.trees) > 0 && dir != "/"; dir = filepath.Dir(dir) {
+		if e.trees[dir] {
+			return
+		}
+	}
+	if c.Tree {
+		if e.trees == nil {
+			e.trees = map[string]bool{}
+		}
+		e.trees[c.Name] = true
+	}
+	e.Describe(c)
+}
+
+// NewParents are the changes of making the missing directories above path, outermost first.
+func (e *Env) NewParents(path string) (changes []resource.Change) {
+	for dir := filepath.Dir(files.Resolve(e.AbsPath(path))); !Exists(dir) && dir != "/"; dir = filepath.Dir(dir) {
+		changes = append([]resource.Change{resource.File(dir)}, changes...)
+	}
+	return changes
+}
+
+// ActAll is Act for each of the changes.
+func (e *Env) ActAll(changes []resource.Change) error {
+	for _, c := range changes {
+		if err := e.Act(c); err != nil {
+			return err
+		}
+	}
+	return e.Act(resource.Scratch())
 }

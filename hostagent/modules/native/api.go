@@ -67,6 +67,7 @@ type Env struct {
 	OwnSession, SharesTerminal bool // see wire.Session
 
 	Describe func(resource.Change) // see Act; nil: nobody asks
+	trees    map[string]bool       // that were described
 
 	Environ         []string      // the sub-task's environment, KEY=VALUE: login's plus the task's
 	Cwd             string        // working directory; empty: the process's

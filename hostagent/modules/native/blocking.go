@@ -7,6 +7,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"volant/hostagent/undo/resource"
 	"volant/internal/argspec"
 	"volant/internal/fileio"
 	"volant/internal/mounts"
@@ -68,8 +69,11 @@ func (c *Call) onlyLocalArgs(spec *argspec.Spec) error {
 
 // RemoveAll is os.RemoveAll that stops when the sub-task is abandoned.
 func (e *Env) RemoveAll(dir string) error {
+	if err := e.Act(resource.Tree(dir)); err != nil {
+		return err
+	}
 	e.empty(unix.AT_FDCWD, strings.TrimRight(dir, "/"))
-	if err := e.Act(); err != nil {
+	if err := e.Act(resource.Scratch()); err != nil {
 		return err
 	}
 	return os.RemoveAll(dir) // reports what could not be removed
@@ -85,11 +89,11 @@ func (e *Env) empty(parent int, name string) {
 	defer dir.Close() //nolint:errcheck // only read
 	names, _ := dir.Readdirnames(-1)
 	for _, entry := range names {
-		if err := e.Act(); err != nil {
+		if err := e.Act(resource.Scratch()); err != nil {
 			return
 		}
 		if unix.Unlinkat(fd, entry, 0) == unix.EISDIR {
-			if e.empty(fd, entry); e.Act() == nil {
+			if e.empty(fd, entry); e.Act(resource.Scratch()) == nil {
 				_ = unix.Unlinkat(fd, entry, unix.AT_REMOVEDIR)
 			}
 		}

@@ -9,6 +9,7 @@ import (
 	"os"
 	"unicode/utf8"
 
+	"volant/hostagent/undo/resource"
 	"volant/internal/py/value"
 )
 
@@ -57,7 +58,7 @@ type Edited struct {
 // Install puts the content in the place of the file, once `validate` had no
 // objection.
 func (c *Call) Install(ctx context.Context, e *Edited) error {
-	if err := c.Act(); err != nil {
+	if err := c.Act(resource.Scratch()); err != nil {
 		return err
 	}
 	return c.Put(&Placement{
@@ -79,7 +80,7 @@ func (c *Call) Install(ctx context.Context, e *Edited) error {
 			if e.Format == nil {
 				return Fail("validate must contain %s: " + *v)
 			}
-			got, err := c.RunLine(ctx, e.Format(tmp))
+			got, err := c.RunValidator(ctx, e.Format(tmp))
 			if err != nil {
 				return err
 			}
@@ -104,7 +105,7 @@ type Placement struct {
 
 // Put writes the content to a temporary file, checks it, and moves it to its destination.
 func (c *Call) Put(r *Placement) error {
-	if err := c.Act(); err != nil {
+	if err := c.Act(resource.Scratch()); err != nil {
 		return err
 	}
 	f, err := r.Temp()

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"syscall"
 
+	"volant/hostagent/undo/resource"
 	"volant/internal/argspec"
 	"volant/internal/filemode"
 	"volant/internal/py"
@@ -150,7 +151,7 @@ func (c *Call) setID(path string, want *string, f fileID, changed bool, diff *va
 	if c.Check {
 		return true, nil
 	}
-	if err := c.Act(); err != nil {
+	if err := c.Act(resource.Attributes(path)); err != nil {
 		return changed, err
 	}
 	switch err := f.change(c.AbsPath(path), int(id)); {
@@ -255,7 +256,7 @@ func Octal(s string) (int64, bool) {
 
 // chmod never changes a link's target.
 func (c *Call) chmod(path string, mode int64) error {
-	if err := c.Act(); err != nil {
+	if err := c.Act(resource.Attributes(Realpath(c.AbsPath(path)))); err != nil {
 		return err
 	}
 	p := c.AbsPath(path)
@@ -311,7 +312,7 @@ func (c *Call) setAttributes(ctx context.Context, path string, want *string, cha
 	if c.Check {
 		return true, nil
 	}
-	r, err := c.Run(ctx, &Command{Argv: []string{chattr, op + flags, path}})
+	r, err := c.Run(ctx, &Command{Argv: []string{chattr, op + flags, path}, Changes: []resource.Change{resource.Attributes(Realpath(c.AbsPath(path)))}})
 	switch {
 	case err != nil:
 		return true, Fail("chattr failed", "path", path, "details", err.Error())

@@ -7,6 +7,7 @@ import (
 	"syscall"
 
 	"volant/hostagent/selinux"
+	"volant/hostagent/undo/resource"
 	"volant/internal/argspec"
 	"volant/internal/mounts"
 	"volant/internal/py/value"
@@ -177,7 +178,7 @@ func (c *Call) setLabel(path string, want label, changed bool, diff *value.Dict)
 	if c.Check {
 		return true, nil
 	}
-	if err := c.Act(); err != nil {
+	if err := c.Act(resource.Attributes(path)); err != nil {
 		return changed, err
 	}
 	if err := selinux.SetLabel(c.AbsPath(path), next.String()); err != nil {

@@ -11,16 +11,17 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"volant/hostagent/undo/resource"
 	"volant/internal/py"
 	"volant/internal/py/value"
 )
 
 // TemporaryCopy copies a file and what it is like into dir, for a rename.
 func (c *Call) TemporaryCopy(from, dir string) (string, error) {
-	if err := c.Act(); err != nil {
+	if err := c.Act(resource.Scratch()); err != nil {
 		return "", err
 	}
-	tmp, err := os.CreateTemp(dir, "tmp")
+	tmp, err := c.TempBeside(dir, "tmp", "")
 	if err != nil {
 		return "", err
 	}
@@ -114,9 +115,6 @@ func touchNow(path string) error {
 
 // BackupLocal copies a file within its directory, to a name with process and time.
 func (c *Call) BackupLocal(ctx context.Context, fn string) (string, error) {
-	if err := c.Act(); err != nil {
-		return "", err
-	}
 	name, stamp := "", c.LocalNow().Format("2006-01-02@15:04:05~")
 	for n := os.Getpid(); ; n++ { // every module is a process to ansible-core: no two write one file
 		name = fmt.Sprintf("%s.%d.%s", fn, n, stamp)
@@ -125,6 +123,9 @@ func (c *Call) BackupLocal(ctx context.Context, fn string) (string, error) {
 		}
 	}
 	from, to := c.AbsPath(fn), c.AbsPath(name)
+	if err := c.Act(resource.Replace(to, Realpath(from))); err != nil {
+		return "", err
+	}
 	err := CopyContent(from, to, 0o666)
 	if err == nil {
 		err = CopyStat(from, to)
@@ -174,7 +175,7 @@ type Mover struct {
 // owner, mode, label and attributes on; a new file gets what the umask leaves, and the
 // default label. shown is the name of the source in messages.
 func (r *Mover) AtomicMove(from, shown, dest string, keep bool) error {
-	if err := r.Act(); err != nil {
+	if err := r.Act(resource.Replace(dest, from)); err != nil {
 		return err
 	}
 	to := r.AbsPath(dest)
@@ -204,7 +205,7 @@ func (r *Mover) AtomicMove(from, shown, dest string, keep bool) error {
 			return r.Raised(err, shown)
 		}
 	}
-	if err := r.Act(); err != nil {
+	if err := r.Act(resource.Scratch()); err != nil {
 		return err
 	}
 	if err := syscall.Rename(from, to); err != nil {
@@ -244,12 +245,15 @@ func (r *Mover) newFile(to, dest string) error {
 func (r *Mover) moveAcross(from, shown, dest string, was *syscall.Stat_t, keep bool, want label) error {
 	to := r.AbsPath(dest)
 	unsafe := func() error {
+		if err := r.Act(resource.Replace(Realpath(to), from)); err != nil {
+			return err
+		}
 		if err := CopyContent(from, to, 0o666); err != nil {
 			return Raise("Could not write data to file "+value.Repr(dest)+" from "+value.Repr([]byte(shown))+".", AsOSError(err, dest, false).Error())
 		}
 		return nil
 	}
-	tmp, err := os.CreateTemp(filepath.Dir(to), ".ansible_tmp*"+filepath.Base(to))
+	tmp, err := r.TempBeside(filepath.Dir(to), ".ansible_tmp", filepath.Base(to))
 	if err != nil {
 		if r.Unsafe {
 			return unsafe()
@@ -288,7 +292,7 @@ func (r *Mover) moveAcross(from, shown, dest string, was *syscall.Stat_t, keep b
 		}
 		return Raise("Failed to replace "+value.Repr(dest)+" with "+value.Repr([]byte(shown))+".", AsOSError(err, shown, true).Error())
 	}
-	if err := r.Act(); err != nil {
+	if err := r.Act(resource.Scratch()); err != nil {
 		return err
 	}
 	if err := syscall.Rename(tmp.Name(), to); err != nil {

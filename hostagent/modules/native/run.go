@@ -36,6 +36,9 @@ type Command struct {
 	Changes []resource.Change
 }
 
+// NoLastingChange is Command.Changes of a program that is expected to leave the host as it is.
+var NoLastingChange = []resource.Change{resource.Scratch()}
+
 // Ran is the outcome of a command.
 type Ran struct {
 	RC             int
@@ -103,10 +106,8 @@ func (e *Env) Run(ctx context.Context, c *Command) (*Ran, error) {
 func (e *Env) actProgram(c *Command) error {
 	program := resource.Program(filepath.Base(c.Argv[0]))
 	program.Described = len(c.Changes) > 0
-	for _, change := range c.Changes {
-		if err := e.Act(change); err != nil {
-			return err
-		}
+	if err := e.ActAll(c.Changes); err != nil {
+		return err
 	}
 	return e.Act(program)
 }
@@ -200,8 +201,8 @@ func (e *Env) start(ctx context.Context, c *Command, cmd *exec.Cmd) (*Ran, error
 	return r, ctx.Err()
 }
 
-// RunLine is run_command of a line of words.
-func (c *Call) RunLine(ctx context.Context, line string) (*Ran, error) {
+// RunValidator is run_command of the line of a validate option, which is expected to change nothing.
+func (c *Call) RunValidator(ctx context.Context, line string) (*Ran, error) {
 	words, err := shlex.Split(line)
 	if err != nil && c.Has(compat.CommandSyntaxMessage) {
 		return nil, FailBecause(err, "Invalid command syntax in run_command")
@@ -215,13 +216,13 @@ func (c *Call) RunLine(ctx context.Context, line string) (*Ran, error) {
 	if len(words) == 0 {
 		return nil, Raise("list index out of range")
 	}
-	got, err := c.Run(ctx, &Command{Argv: words})
+	got, err := c.Run(ctx, &Command{Argv: words, Changes: NoLastingChange})
 	return got, CommandFailed(err, words)
 }
 
 // FactScript runs a script of local facts, which may do anything.
 func (c *Call) FactScript(ctx context.Context, path string) (rc int, stdout, stderr []byte, err error) {
-	r, err := c.Run(ctx, &Command{Argv: []string{path}})
+	r, err := c.Run(ctx, &Command{Argv: []string{path}, Changes: NoLastingChange})
 	if err != nil {
 		return 0, nil, nil, err
 	}

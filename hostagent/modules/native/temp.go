@@ -9,6 +9,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"volant/hostagent/undo/resource"
 	"volant/internal/py"
 )
 
@@ -37,10 +38,26 @@ func (e *Env) TempDir() string {
 
 // TempFile makes a file as tempfile.mkstemp does.
 func (e *Env) TempFile(prefix string) (*os.File, error) {
-	if err := e.Act(); err != nil {
+	if err := e.Act(resource.Scratch()); err != nil {
 		return nil, err
 	}
 	return TempFileIn(e.TempDir(), prefix, "")
+}
+
+// TempBeside is TempFileIn for a directory that nobody cleans up. It describes the file, which
+// stays if the agent is killed.
+func (e *Env) TempBeside(dir, prefix, suffix string) (*os.File, error) {
+	for range 100 {
+		name := py.Join(dir, prefix+RandomName()+suffix)
+		if err := e.Act(resource.File(name)); err != nil {
+			return nil, err
+		}
+		f, err := os.OpenFile(name, os.O_RDWR|os.O_CREATE|os.O_EXCL|syscall.O_NOFOLLOW, 0o600)
+		if !errors.Is(err, os.ErrExist) {
+			return f, err
+		}
+	}
+	return nil, syscall.EEXIST
 }
 
 // TempFileIn creates a file with a random name in dir. The caller must call Env.Act first.

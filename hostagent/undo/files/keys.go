@@ -8,28 +8,29 @@ import (
 	"path/filepath"
 	"strings"
 
-	"golang.org/x/crypto/ssh"
 	"golang.org/x/sys/unix"
 
 	"volant/hostagent/undo/resource"
+	"volant/internal/lazyregexp"
 )
 
 // maxKeyFile bounds the files that are parsed as authorized keys.
 const maxKeyFile = 16 << 20
+
+var keyType = lazyregexp.New(`^(ssh|ecdsa|rsa|sk|webauthn)-[a-z0-9@.-]+$`)
 
 // keyOf returns the public key of a line of an authorized_keys file, or "".
 func keyOf(line string) string {
 	if line = strings.TrimSpace(line); line == "" || line[0] == '#' {
 		return ""
 	}
-	if key, _, _, _, err := ssh.ParseAuthorizedKey([]byte(line)); err == nil {
-		return string(key.Marshal())
-	}
-	// sshd knows more types of keys than the library. All start with a length of less than 256.
+	quoted, typed := false, false
 	for _, word := range strings.Fields(line) {
-		if strings.HasPrefix(word, "AAAA") {
+		if typed {
 			return word
 		}
+		typed = !quoted && keyType.MatchString(word)
+		quoted = quoted != (strings.Count(strings.ReplaceAll(word, `\"`, ""), `"`)%2 == 1)
 	}
 	return ""
 }
