@@ -38,6 +38,8 @@ func set(words string) map[string]bool {
 	return m
 }
 
+const jobFiles = "the files and the process of a background job, whose module calls Act itself"
+
 // unguarded are functions that change something without a call of Env.Act in front of it.
 var unguarded = map[string]string{
 	"(e *Env) start":        "Run calls Act",
@@ -50,10 +52,20 @@ var unguarded = map[string]string{
 	"(r *Mover) moveAcross": "AtomicMove calls Act",
 	"(r *Mover) keepOwner":  "AtomicMove calls Act",
 	"(o *keyOwner) give":    "prepare calls Act",
-	"(s *jobSpec) start":    "jobs are never read ahead",
-	"(s *jobSpec) launch":   "jobs are never read ahead",
-	"(s *jobSpec) scope":    "jobs are never read ahead",
-	"(r *runner) startJob":  "jobs are never read ahead",
+	"(s *jobSpec) start":    jobFiles,
+	"(s *jobSpec) launch":   jobFiles,
+	"(s *jobSpec) scope":    jobFiles,
+	"(r *runner) startJob":  jobFiles,
+	"(r *runner) asyncDir":  jobFiles,
+	"(s *jobSpec) run":      "ends the job's own process",
+	"moveFile":              jobFiles,
+	"writeStatus":           jobFiles,
+	"RunJob":                jobFiles,
+	"lockJob":               jobFiles,
+	"sweepJobs":             jobFiles,
+	"askFile":               "opens a file for reading",
+	"labelStaging":          "the agent's own directory",
+	"(r *tether) await":     "ends the sub-task's own processes",
 }
 
 // sources lists the Go files of this package, of all below it and of package subtask, without tests and their sandbox.
