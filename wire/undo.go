@@ -71,6 +71,8 @@ type UndoRequest struct {
 	// Handlers also repeats the handlers that are commands.
 	Handlers bool   `cbor:"8,keyasint,omitempty"`
 	Path     string `cbor:"9,keyasint,omitempty"`
+	// Finish has UndoRestore go on with UndoFinish, since it may revoke the access that another request needs.
+	Finish bool `cbor:"10,keyasint,omitempty"`
 }
 
 // UndoReply is the result of UndoModule.

@@ -120,6 +120,7 @@ func (r *UndoRequest) append(b []byte) []byte {
 	f.Bool(7, r.Credentials)
 	f.Bool(8, r.Handlers)
 	f.Text(9, r.Path)
+	f.Bool(10, r.Finish)
 	return f.B
 }
 
@@ -146,6 +147,8 @@ func (r *UndoRequest) parse(p *Parser) error {
 			return p.Bool(&r.Handlers)
 		case 9:
 			return p.Text(&r.Path)
+		case 10:
+			return p.Bool(&r.Finish)
 		}
 		return p.Skip()
 	})

@@ -33,6 +33,7 @@ import (
 	"volant/controller/cli/runscmd"
 	"volant/controller/cli/servecmd"
 	"volant/controller/cli/setupcmd"
+	"volant/controller/cli/undocmd"
 	"volant/controller/cli/vaultcmd"
 	"volant/controller/run"
 	"volant/internal/heap"
@@ -53,6 +54,8 @@ var commands = map[string]*cli.Command{
 	"ask":        askcmd.Command,
 	"check":      checkcmd.Command,
 	"runs":       runscmd.Command,
+	"undo":       undocmd.Command,
+	"blame":      undocmd.BlameCommand,
 	"agent":      agentcmd.Command,
 	"serve":      servecmd.Command,
 	"inventory":  inventorycmd.Command,
@@ -76,7 +79,7 @@ func newApp() *cli.App {
 }
 
 // drives are the commands that work on hosts.
-var drives = map[string]bool{"playbook": true, "adhoc": true, "ask": true, "console": true}
+var drives = map[string]bool{"playbook": true, "adhoc": true, "ask": true, "console": true, "undo": true, "blame": true}
 
 func main() {
 	if !ranAsAgent() {

@@ -156,6 +156,13 @@ func (d *Display) printable(text string) string {
 // printPainted is Print for a text whose parts are filtered and colored already.
 func (d *Display) printPainted(msg string) { d.showFiltered(Line{Text: msg, Level: levelInfo}) }
 
+// PrintPainted is printPainted for other packages. It prints nothing for an empty text.
+func (d *Display) PrintPainted(msg string) {
+	if msg != "" {
+		d.printPainted(msg)
+	}
+}
+
 func (d *Display) show(l Line) {
 	l.Text = d.filter(l.Text)
 	d.showFiltered(l)

@@ -111,6 +111,9 @@ func indentText(s, prefix string) string {
 // DiffText is the text of a result's diff value, as the terminal shows it without colours.
 func DiffText(v any) string { return (&Format{DiffContext: 3}).diff(&Display{}, v) }
 
+// Diff is DiffText with the display's colors and filter, for PrintPainted.
+func (d *Display) Diff(v any) string { return (&Format{DiffContext: 3}).diff(d, v) }
+
 // diff is the text of a result's diff value, one or a list.
 func (f *Format) diff(d *Display, v any) string {
 	items := []any{v}

@@ -106,6 +106,11 @@ func (inv *Inventory) Only(names []string) {
 	}
 }
 
+// EmptyLimit reports whether the limit names nothing, and so excludes no host.
+func (inv *Inventory) EmptyLimit() bool {
+	return inv.only == nil && !slices.ContainsFunc(inv.limit, func(p string) bool { return p != "" })
+}
+
 // Limited reports whether Limit is in force.
 func (inv *Inventory) Limited() bool { return len(inv.limit) > 0 || inv.only != nil }
 

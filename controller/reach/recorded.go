@@ -1,11 +1,18 @@
 package reach
 
-import "context"
+import (
+	"context"
+	"maps"
+	"slices"
+)
 
-// steering are the variables that choose where and as whom the controller logs in.
-var steering = []string{
-	"ansible_connection", "ansible_host", "ansible_ssh_host", "ansible_paramiko_host", "ansible_port", "ansible_ssh_port", "ansible_paramiko_port",
-	"ansible_user", "ansible_ssh_user", "ansible_paramiko_user", "ansible_private_key_file", "ansible_ssh_private_key_file", "ansible_paramiko_private_key_file",
+// LoginVariables choose where and as whom the controller logs in, by the field of a recorded login.
+var LoginVariables = map[string][]string{
+	"connection":       {"ansible_connection"},
+	"address":          {"ansible_host", "ansible_ssh_host", "ansible_paramiko_host"},
+	"port":             {"ansible_port", "ansible_ssh_port", "ansible_paramiko_port"},
+	"user":             {"ansible_user", "ansible_ssh_user", "ansible_paramiko_user"},
+	"private_key_file": {"ansible_private_key_file", "ansible_ssh_private_key_file", "ansible_paramiko_private_key_file"},
 }
 
 // becomeCommand are the variables that choose the program of a become method.
@@ -25,5 +32,5 @@ func (h *Host) Chosen(ctx context.Context) (login, command bool) {
 		}
 		return h.untrusted
 	}
-	return chosen(steering), h.keywords.BecomeChosen || chosen(becomeCommand)
+	return chosen(slices.Concat(slices.Collect(maps.Values(LoginVariables))...)), h.keywords.BecomeChosen || chosen(becomeCommand)
 }

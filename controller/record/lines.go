@@ -45,7 +45,7 @@ type (
 		Version int       `json:"version"`
 		ID      string    `json:"run"` // also the name of the file, and what --resume takes
 		Begun   time.Time `json:"begun"`
-		Command string    `json:"command"` // "playbook" or "adhoc"
+		Command string    `json:"command"` // "playbook", "adhoc" or "undo"
 		Args    []string  `json:"args"`    // of the command line, without secrets
 		User    string    `json:"user"`    // who started it
 		Machine string    `json:"machine"` // where
@@ -78,6 +78,9 @@ type (
 		InstalledCore string `json:"installed_core,omitempty"`
 		// UnreadInventory are the inventory sources that could not be parsed.
 		UnreadInventory []string `json:"unread_inventory,omitempty"`
+		// Config is the configuration file. PlaybookDir is the directory of the first playbook, or what stands for it.
+		Config      string `json:"config,omitempty"`
+		PlaybookDir string `json:"playbook_dir,omitempty"`
 		// Undo is "on" or "off". It is empty if the release did not record changes.
 		Undo string `json:"undo,omitempty"`
 		// Shown is how the terminal showed the run.

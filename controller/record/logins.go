@@ -15,6 +15,9 @@ type Login struct {
 	User       string `json:"user,omitempty"`
 	Port       int    `json:"port,omitempty"`
 	KeyFile    string `json:"private_key_file,omitempty"`
+	// Overridden names, separated by spaces, the fields above and "address" if a variable that is not the
+	// inventory's set them, such as one of the play or of -e.
+	Overridden string `json:"overridden,omitempty"`
 	// Untrusted says that data from a managed host chose the address or one of the fields above. They are
 	// left out, and only a host of the inventory may be reached, as the inventory says.
 	Untrusted bool `json:"untrusted,omitempty"`

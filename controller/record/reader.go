@@ -240,5 +240,8 @@ func (r *Reader) Follow(ctx context.Context, do func(Line) error) error {
 // factsForm is what facts are called.
 var factsForm = lazyregexp.New(`^[0-9a-f]{32}$`)
 
+// IsID reports whether a name has the form of a run's ID.
+func IsID(name string) bool { return idForm.MatchString(name) }
+
 // idForm is what names of runs look like.
 var idForm = lazyregexp.New(`^[0-9]{8}-[0-9]{6}-[0-9a-f]{4,32}$`)

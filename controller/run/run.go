@@ -205,7 +205,7 @@ func (r *Prepared) drive(ctx context.Context, bus *events.Bus, dir string, load 
 	have.Dirs = append(have.Dirs, dir)
 	opt.StrategyBase = have.StrategyBase
 	if r.task != nil {
-		opt.Excerpt = r.task.shown
+		opt.Excerpt, opt.Internal = r.task.shown, q.Task.Action
 	}
 	saveRequests := r.readAhead(&opt)
 	runner := strategy.New(opt)

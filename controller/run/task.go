@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"strings"
 
+	"volant/actions"
 	"volant/controller/events"
 	"volant/controller/lang/playbook"
 	"volant/controller/lang/trust"
@@ -25,6 +26,9 @@ type Task struct {
 	Poll         *int   // seconds between looks at a background job; nil: as configured
 	Timeout      int    // seconds the task may take; 0: no limit
 	Dir          string // stands for the playbook's; "": the working directory
+
+	// Action, unless nil, runs in the place of Module, which then only names the task.
+	Action actions.Action
 }
 
 // taskPlay is the play that a task is run in.

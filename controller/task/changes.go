@@ -83,6 +83,7 @@ func (h *managedHost) noteLogin(ctx context.Context, task *wire.Task) *record.Lo
 		}
 	}
 	return h.runner.opt.Changes.Recorder().Login(key, func(l *record.LoginKey) {
+		l.Overridden = h.overriddenLogin()
 		login, command := h.reach.Chosen(ctx)
 		if login || h.loginChosen(ctx) {
 			l.Untrusted, l.Address, l.Connection, l.User, l.Port, l.KeyFile = true, "", "", "", 0, ""

@@ -32,9 +32,10 @@ type managedHost struct {
 	interpreterFound *wire.Interpreter
 	// thenResult is the result of what followed in the last sub-task, nil when nothing did.
 	thenResult *value.Dict
-	readAhead  bool   // the last answer was read ahead
-	noUndo     string // why the sub-tasks keep no undo data; "" if they do
-	noTree     bool   // directories are copied entry by entry
+	undoReply  *wire.UndoReply // of the last sub-task
+	readAhead  bool            // the last answer was read ahead
+	noUndo     string          // why the sub-tasks keep no undo data; "" if they do
+	noTree     bool            // directories are copied entry by entry
 	// resolving is the time that finding the modules of the next sub-task took.
 	resolving time.Duration
 	// connecting is the time that the sub-task waited for the first link to its host.

@@ -14,6 +14,10 @@ import (
 // agent takes over the tasks that the executor cannot start. The executor takes over if the first
 // connection shows that the host cannot run an agent.
 func (it *item) start(ctx context.Context, run *actions.Run) (res actions.Result, onAgent bool, err error) {
+	if internal := it.runner.opt.Internal; internal != nil {
+		res, err = internal(ctx, run)
+		return res, true, err
+	}
 	if e, optional := it.elsewhere(ctx); e != nil {
 		builtIn, untrusted := run.Spec == nil, it.untrustedAnswer
 		e.Direct = !optional && builtIn && run.Local

@@ -45,6 +45,8 @@ type Shared struct {
 	Lease     *lease.Lease // nil: the run needs none
 	// Actions finds an action that is not ours by its full name. May be nil.
 	Actions func(resolved string) (actions.Spec, bool)
+	// Internal, unless nil, is the action of every task, whatever its name. It never runs in ansible-core.
+	Internal actions.Action
 	// Elsewhere runs tasks on hosts whose connection plugin is not ours. May be nil.
 	Elsewhere func(e *actions.Elsewhere) actions.Spec
 	Modules   Modules // nil: no Python modules and no natives of ansible.builtin

@@ -72,7 +72,7 @@ func (h *managedHost) send(ctx context.Context, req *fleet.Request) (*value.Dict
 	if d == nil {
 		d = value.NewDict(0)
 	}
-	h.interpreterFound, h.thenResult = ans.Found, ans.Then.Dict
+	h.interpreterFound, h.thenResult, h.undoReply = ans.Found, ans.Then.Dict, ans.UndoReply
 	return d, nil
 }
 

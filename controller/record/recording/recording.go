@@ -238,8 +238,11 @@ func (c *Recording) Hosts(j *run.Project, u *union.Union, r *run.Request, callba
 		l.UnreadInventory = append(l.UnreadInventory, c.secrets.Hide(source))
 	}
 	if r.Task != nil {
-		l.Module, l.Pattern = r.Task.Module, r.Task.Pattern
+		l.Module, l.Pattern, l.PlaybookDir = r.Task.Module, r.Task.Pattern, r.Task.Dir
+	} else if len(r.Playbooks) > 0 {
+		l.PlaybookDir = filepath.Dir(j.Absolute(r.Playbooks[0]))
 	}
+	l.Config = j.Config.File
 	c.r.KeepAll = l.Shown.Verbosity > 0 || j.Config.String("VOLANT_RECORD_RESULTS") == "all" ||
 		l.Shown.Callback != "default" && l.Shown.Callback != "yaml" && l.Shown.Callback != "debug"
 	c.r.Args = j.Config.Bool("DISPLAY_ARGS_TO_STDOUT")

@@ -1,0 +1,38 @@
+package actions
+
+import (
+	"context"
+
+	"volant/wire"
+)
+
+// UndoHost is a Host whose undo stores can be asked. No action of the table uses it, so playbooks cannot.
+type UndoHost interface {
+	Host
+	// Undo sends a request to the store of the user that modules run as when the host has the
+	// given variables. Its error is a NoStore if the host has no agent that keeps undo data.
+	Undo(ctx context.Context, login []LoginVariable, req *wire.UndoRequest) (*wire.UndoReply, error)
+}
+
+// NoStore says why a host has no undo store.
+type NoStore string
+
+// Error returns the reason.
+func (e NoStore) Error() string { return string(e) }
+
+// LoginVariable is a connection or become variable for one request.
+type LoginVariable struct {
+	Names []string // all its aliases
+	Value any      // never a template
+	Rank  Rank
+}
+
+// Rank is the precedence of a LoginVariable.
+type Rank int
+
+// Precedences of a LoginVariable.
+const (
+	BelowInventory Rank = iota
+	BelowExtraVars
+	AboveAll
+)

@@ -1,0 +1,220 @@
+// Package undo reverses a recorded run, and finds the run that last changed a file. It reads from
+// the record which stores to ask (plan.go, login.go), and runs a play with one action (run.go) that
+// restores each host (restore.go) and grades the result (result.go).
+package undo
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"volant/actions"
+	"volant/controller/change"
+	"volant/controller/record"
+	"volant/controller/run"
+	"volant/controller/usererr"
+	"volant/internal/py/value"
+	"volant/wire"
+)
+
+// Command is record.Run.Command of an undo.
+const Command = "undo"
+
+// Plan is what a record says about undoing its run.
+type Plan struct {
+	*record.Summary
+	// Incomplete says why the record may lack changes; "" if it has all.
+	Incomplete string
+
+	hosts     map[string]*hostPlan // that the run reached or changed
+	dir, home string               // of the project and the user now
+}
+
+// hostPlan is what a record says about one host.
+type hostPlan struct {
+	name   string
+	steps  []change.Step
+	logins []change.Login
+	unsure bool // its stores may have changes that steps lacks
+	listed bool // the run's inventory had it
+}
+
+func (h *hostPlan) changed() bool { return len(h.steps) > 0 || h.unsure && len(h.logins) > 0 }
+
+// Find loads the run with an ID, a unique prefix or the path of a record. "last" is the latest
+// run other than check runs and undos that changed nothing, so that a failed undo can be repeated.
+func Find(dir record.Dir, name string) (*Plan, error) {
+	switch {
+	case name == "":
+		return nil, errors.New("the run's name is empty")
+	case strings.ContainsRune(name, filepath.Separator):
+		s, err := record.Summarize(name)
+		if err != nil {
+			return nil, fmt.Errorf("%s: %w", name, err)
+		}
+		return load(s)
+	case name == "last":
+		return last(dir)
+	}
+	id, err := dir.Find(name)
+	if err != nil {
+		return nil, err
+	}
+	s, err := dir.Summary(id)
+	if err != nil {
+		return nil, fmt.Errorf("run %s: %w", id, err)
+	}
+	return load(s)
+}
+
+func last(dir record.Dir) (*Plan, error) {
+	ids, err := dir.IDs()
+	if err != nil {
+		return nil, err
+	}
+	for _, id := range slices.DeleteFunc(ids, func(id string) bool { return !record.IsID(id) }) {
+		s, err := dir.Summary(id)
+		if err != nil {
+			return nil, fmt.Errorf("run %s: %w", id, err)
+		}
+		if s.Hosts != nil && s.Check {
+			continue
+		}
+		if p, err := load(s); err != nil || s.Command != Command || p.Changed() {
+			return p, err
+		}
+	}
+	return nil, errors.New("no run that can have made changes was found")
+}
+
+func load(s *record.Summary) (*Plan, error) {
+	if s.State == record.StateRunning || record.Going(s.Path) {
+		return nil, fmt.Errorf("run %s is still in progress", s.ID)
+	}
+	list, err := change.List(s.Path)
+	if err != nil {
+		return nil, fmt.Errorf("run %s: %w", s.ID, err)
+	}
+	p := &Plan{Summary: s, Incomplete: list.Incomplete, hosts: map[string]*hostPlan{}, dir: s.Dir}
+	for _, h := range list.Hosts {
+		p.hosts[h.Name] = &hostPlan{name: h.Name, steps: h.Steps, logins: h.Logins, unsure: list.Incomplete != ""}
+	}
+	if !list.Tracked || list.Incomplete != "" {
+		if err := p.addUntracked(list.Tracked); err != nil {
+			return nil, fmt.Errorf("run %s: %w", s.ID, err)
+		}
+	}
+	if s.Hosts != nil {
+		for _, name := range s.Hosts.Hosts {
+			if h := p.hosts[name]; h != nil {
+				h.listed = true
+			}
+		}
+	}
+	return p, nil
+}
+
+var commands = map[string]bool{"command": true, "shell": true, "raw": true, "script": true}
+
+// addUntracked adds the effects that only the outcomes of tasks show: all of a release that did
+// not record changes, or else those of a command that was running when the controller was killed.
+func (p *Plan) addUntracked(tracked bool) error {
+	report, err := readReport(p.Summary)
+	if err != nil {
+		return err
+	}
+	add := func(host string, step change.Step) {
+		if p.hosts[host] == nil {
+			p.hosts[host] = &hostPlan{name: host}
+		}
+		p.hosts[host].steps = append(p.hosts[host].steps, step)
+	}
+	for i, t := range report.Tasks {
+		for n, host := range t.Play.Hosts {
+			outcome := byte(record.None)
+			if n < len(t.Outcomes) {
+				outcome = t.Outcomes[n]
+			}
+			switch {
+			case !tracked && outcome == record.Changed && !t.Play.Check:
+				add(host, change.Step{Task: t.Name, NotUndoable: "the run's release kept no undo data"})
+			case tracked && outcome == record.None && i == len(report.Tasks)-1 && commands[actions.Short(t.Action)] && p.hosts[host] != nil:
+				add(host, change.Step{Task: t.Name, Changes: []wire.Change{{
+					Kind: wire.ChangeProgram, Name: t.Action, Reversal: wire.ReversalNone, Note: "its result was not recorded, so its effects are unknown",
+				}}})
+			}
+		}
+	}
+	return nil
+}
+
+func readReport(s *record.Summary) (*record.Report, error) {
+	r, err := record.Open(s.Path)
+	if err != nil {
+		return nil, err
+	}
+	defer r.Close() //nolint:errcheck // only read
+	b := record.NewBuilder(s)
+	for {
+		line, err := r.Next()
+		if line == nil || err != nil {
+			return b.Report(), err
+		}
+		b.Line(line)
+	}
+}
+
+// Changed reports whether the run changed a host, or may have.
+func (p *Plan) Changed() bool {
+	for _, h := range p.hosts {
+		if h.changed() {
+			return true
+		}
+	}
+	return false
+}
+
+// Keys reads the identities that decrypt the run's undo data. It never creates one, and a missing
+// one is an error only if the record has changes that need it.
+func (p *Plan) Keys(project *run.Project) (*change.Keys, error) {
+	keys, err := change.ReadKeys(cmp.Or(project.Config.String("VOLANT_UNDO_IDENTITY"), filepath.Join(project.StateDir(), change.IdentityFile)))
+	if err == nil {
+		return keys, nil
+	}
+	for _, h := range p.hosts {
+		if n := (&change.Host{Steps: h.steps}).Count(); n.Exact+n.Counter+n.Omitted > 0 || h.unsure && p.Hosts != nil && p.Undo == "on" {
+			return nil, usererr.New(usererr.Options, value.Pos{}, "Run %s cannot be undone without its undo identity: %s", p.ID, err).
+				WithHelp("Restore that file, or set undo_identity to the identity that the run used.")
+		}
+	}
+	return &change.Keys{}, nil
+}
+
+// MoveTo says where the run's project and the user's home directory are now.
+func (p *Plan) MoveTo(dir, home string) { p.dir, p.home = dir, home }
+
+// Locate returns the absolute path that a file name of the record has now.
+func (p *Plan) Locate(name string) string {
+	if rest, ok := strings.CutPrefix(name, "~/"); ok {
+		return filepath.Join(p.home, rest)
+	}
+	if !filepath.IsAbs(name) {
+		return filepath.Join(p.dir, name)
+	}
+	if rel, err := filepath.Rel(p.Dir, name); err == nil && filepath.IsLocal(rel) {
+		return filepath.Join(p.dir, rel)
+	}
+	return name
+}
+
+// PlaybookDir is the directory of the run's first playbook, which may have group_vars and
+// host_vars; "" without one.
+func (p *Plan) PlaybookDir() string {
+	if p.Hosts == nil || p.Hosts.PlaybookDir == "" {
+		return ""
+	}
+	return p.Locate(p.Hosts.PlaybookDir)
+}

@@ -1,0 +1,163 @@
+package undocmd
+
+import (
+	"cmp"
+	"encoding/json"
+	"fmt"
+	"slices"
+	"strings"
+
+	"volant/controller/change"
+	"volant/controller/change/undo"
+	"volant/controller/cli"
+	"volant/controller/events"
+	"volant/controller/record"
+	"volant/wire"
+)
+
+// states are the results of hosts in the order of the report, with their colors.
+var states = []struct {
+	state record.UndoState
+	color string
+}{
+	{record.HostUndone, "ok"},
+	{record.HostPartlyUndone, "changed"},
+	{record.HostConflict, "error"},
+	{record.HostNotUndoable, "error"},
+	{record.HostUndoFailed, "error"},
+}
+
+// maxRestored is how many restored items of a host are listed without -v. Observed ones and
+// those with a diff are always listed.
+const maxRestored = 20
+
+func words[T ~string](name T) string { return strings.ReplaceAll(string(name), "_", " ") }
+
+// printReport shows the results. Hosts with equal ones are grouped.
+func printReport(j *cli.Session, results []*record.Undone, check bool) {
+	var counts []string
+	for _, s := range states {
+		var texts []string
+		hosts, n := map[string][]string{}, 0
+		for _, r := range results {
+			if r.State != s.state {
+				continue
+			}
+			text := details(j.Display, r, check)
+			if hosts[text] == nil {
+				texts = append(texts, text)
+			}
+			hosts[text] = append(hosts[text], record.Cell(r.Host))
+			n++
+		}
+		for _, text := range texts {
+			j.Display.Print("\n"+words(s.state)+": "+strings.Join(hosts[text], ", "), s.color)
+			j.Display.PrintPainted(text)
+		}
+		if n > 0 {
+			counts = append(counts, fmt.Sprintf("%d %s", n, words(s.state)))
+		}
+	}
+	summary := "\nHosts: " + strings.Join(counts, ", ") + "."
+	if check {
+		summary += " This was a preview; nothing was changed."
+	}
+	j.Display.Print(summary, "")
+}
+
+func details(d *events.Display, r *record.Undone, check bool) string {
+	var b strings.Builder
+	if r.Reason != "" {
+		fmt.Fprintf(&b, "  %s\n", d.Masker.Mask(record.Cell(r.Reason)))
+	}
+	plain, hidden := 0, r.Omitted
+	for _, it := range r.Items {
+		if undo.Succeeded(it) && !it.Change.Observed && it.Diff.Dict == nil && d.Verbosity == 0 {
+			if plain++; plain > maxRestored {
+				hidden++
+				continue
+			}
+		}
+		fmt.Fprintf(&b, "  %-13s %s\n", statusText(it, check), d.Masker.Mask(record.Cell(itemText(it))))
+		if it.Diff.Dict != nil {
+			b.WriteString(d.Diff(it.Diff.Dict))
+		}
+	}
+	if hidden > 0 {
+		fmt.Fprintf(&b, "  and %d more\n", hidden)
+	}
+	return b.String()
+}
+
+func statusText(it wire.UndoItem, check bool) string {
+	repeated := slices.Contains([]wire.ChangeKind{wire.ChangeRestart, wire.ChangeReload, wire.ChangeProgram}, it.Change.Kind)
+	switch {
+	case it.Status != wire.UndoRestored:
+		return words(it.Status)
+	case repeated && check:
+		return "would repeat"
+	case repeated:
+		return "repeated"
+	case check:
+		return "would restore"
+	}
+	return "restored"
+}
+
+func itemText(it wire.UndoItem) string {
+	text := strings.TrimSpace(string(it.Change.Kind) + " " + it.Change.Name)
+	if it.Change.Observed {
+		text += " (observed)"
+	}
+	if undo.Succeeded(it) {
+		return text
+	}
+	if reason := cmp.Or(it.Reason, it.Change.Note); reason != "" {
+		text += ": " + reason
+	}
+	if it.Task != "" {
+		text += " [task: " + it.Task + "]"
+	}
+	return text
+}
+
+// printJSON shows the results for programs. id is the run that was undone.
+func printJSON(j *cli.Session, id string, own *change.Tracker, results []*record.Undone, check bool) error {
+	type item struct {
+		wire.UndoItem
+		Diff string `json:"diff,omitempty"`
+	}
+	type host struct {
+		*record.Undone
+		Items []item `json:"items,omitempty"`
+	}
+	out := struct {
+		Run   string `json:"run"`
+		Undo  string `json:"undo_run,omitempty"`
+		Check bool   `json:"check"`
+		Hosts []host `json:"hosts"`
+	}{Run: id, Check: check, Hosts: []host{}}
+	if own != nil {
+		out.Undo = own.Recorder().ID()
+	}
+	for _, r := range results {
+		h := host{Undone: r}
+		for _, it := range r.Items {
+			shown := item{UndoItem: it}
+			if it.Diff.Dict != nil {
+				shown.Diff = j.Masker.Mask(events.DiffText(it.Diff.Dict))
+			}
+			h.Items = append(h.Items, shown)
+		}
+		out.Hosts = append(out.Hosts, h)
+	}
+	return writeJSON(j, out)
+}
+
+func writeJSON(j *cli.Session, v any) error {
+	text, err := json.MarshalIndent(v, "", "  ")
+	if err == nil {
+		_, err = fmt.Fprintf(j.Stdout, "%s\n", text)
+	}
+	return err
+}

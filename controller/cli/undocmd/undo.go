@@ -1,0 +1,236 @@
+package undocmd
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"volant/controller/change/undo"
+	"volant/controller/cli"
+	"volant/controller/cli/runscmd"
+	"volant/controller/inventory"
+	"volant/controller/record"
+	"volant/controller/record/recording"
+	"volant/controller/run"
+	"volant/wire"
+)
+
+// undoOptions are those of volant undo.
+type undoOptions struct {
+	Limit              *string `short:"l" help:"Undo only the hosts that match this pattern or @FILE."`
+	Check              bool    `short:"C" help:"Preview the undo without making changes."`
+	Diff               bool    `short:"D" help:"Show the differences in restored files."`
+	RestoreCredentials bool    `help:"Also restore the passwords and SSH keys that the run revoked."`
+	RunHandlers        bool    `help:"Also repeat the run's handlers that are commands."`
+	Directory          string  `placeholder:"DIR" help:"Directory of the project, instead of the recorded one."`
+	Forks              *int    `short:"f" help:"Number of hosts to process in parallel."`
+	hostOptions
+	Run string `arg:"" help:"The run: an ID, a prefix of one, or last."`
+}
+
+// observer records the undo.
+type observer struct{ recording *recording.Recording }
+
+// Configured implements cli.Observer.
+func (o *observer) Configured(p *run.Project) {
+	o.recording.Watch(p)
+	o.recording.Open(p)
+}
+
+// End implements cli.Observer.
+func (o *observer) End(p *cli.Process, code int, err error) {
+	if e, ok := errors.AsType[*cli.Exit](err); ok {
+		err = e.Err
+	}
+	if warning := o.recording.End(p.Environment(), code, err); warning != "" {
+		p.Warn(warning)
+	}
+}
+
+func undoMain(ctx context.Context, p *cli.Process, args []string) error {
+	var opt undoOptions
+	if err := cli.Parse(p, &opt, "Reverse the changes of a recorded run.", args); err != nil {
+		return err
+	}
+	switch {
+	case opt.Forks != nil && *opt.Forks < 1:
+		return cli.UsageError("--forks must be at least 1")
+	case opt.Limit != nil && strings.TrimSpace(*opt.Limit) == "":
+		return cli.UsageError("--limit is empty")
+	}
+	o := &observer{}
+	onServer := recording.ServerRequest(p.Environment()) != 0
+	if onServer { // which expects a record whatever happens, and has checked out the project here
+		o.recording, p.Observer = recording.New(p.Environment(), undo.Command, args, true), o
+		opt.Directory = cmp.Or(opt.Directory, p.Dir)
+	}
+	j, err := cli.Configure(p, opt.Verbose)
+	if err != nil {
+		return err
+	}
+	plan, err := undo.Find(records(j), opt.Run)
+	if err != nil {
+		return err
+	}
+	if !plan.Changed() && !onServer {
+		j.Printable(opt.JSON)
+		return nothingToUndo(j, plan, &opt)
+	}
+	var given hostOptions
+	opt.resolveLimit(j)
+	missing, err := enter(j, plan, opt.Directory, &opt.hostOptions, &given)
+	if err != nil {
+		return err
+	}
+	if !onServer {
+		o.recording, p.Observer = recording.New(p.Environment(), undo.Command, opt.recorded(plan.ID), true), o
+	}
+	if j, err = cli.Configure(p, opt.Verbose); err != nil {
+		return err
+	}
+	j.Printable(opt.JSON)
+	failed, err := undoRun(ctx, j, o.recording, plan, &opt, &given)
+	if failed && ctx.Err() == nil {
+		warnMissing(j, plan.ID, missing)
+	}
+	return err
+}
+
+// resolveLimit makes the files of the limit independent of the working directory.
+func (o *undoOptions) resolveLimit(j *cli.Session) {
+	if o.Limit == nil || !strings.Contains(*o.Limit, "@") {
+		return
+	}
+	patterns := inventory.SplitPatterns(*o.Limit)
+	for i, pattern := range patterns {
+		if mark, file, ok := strings.Cut(pattern, "@"); ok && (mark == "" || mark == "&") && !filepath.IsAbs(file) {
+			patterns[i] = mark + "@" + j.Absolute(file)
+		}
+	}
+	o.Limit = new(strings.Join(patterns, ","))
+}
+
+// recorded is the command line with the inherited options, so that the undo can itself be undone.
+func (o *undoOptions) recorded(id string) []string {
+	var args []string
+	for name, on := range map[string]bool{"--check": o.Check, "--diff": o.Diff, "--restore-credentials": o.RestoreCredentials, "--run-handlers": o.RunHandlers} {
+		if on {
+			args = append(args, name)
+		}
+	}
+	if o.Limit != nil {
+		args = append(args, "--limit="+*o.Limit)
+	}
+	slices.Sort(args)
+	return slices.Concat([]string{id}, args, o.args())
+}
+
+// undoRun undoes the run and shows the results. failed says that a missing secret may be the cause of err.
+func undoRun(ctx context.Context, j *cli.Session, rec *recording.Recording, plan *undo.Plan, opt *undoOptions, given *hostOptions) (failed bool, err error) {
+	if err := rec.Report(j.Project, ""); err != nil {
+		return false, err
+	}
+	if plan.Changed() {
+		say(j, opt, "%s run %s: %s.", map[bool]string{false: "Undoing", true: "Previewing the undo of"}[opt.Check], plan.ID, describe(plan))
+	}
+	if plan.Incomplete != "" {
+		j.Display.Note("The record of run %s is incomplete: %s. The undo uses the data on the hosts, but cannot list what the last commands did outside the tracked directories.", plan.ID, plan.Incomplete)
+	}
+	r, err := gather(ctx, j, &opt.hostOptions, plan.PlaybookDir())
+	if err != nil {
+		return true, err
+	}
+	r.Check, r.Diff = opt.Check, opt.Diff
+	if opt.Limit != nil {
+		r.Limit = *opt.Limit
+	}
+	if opt.Forks != nil {
+		r.Forks = *opt.Forks
+	}
+	keys, err := plan.Keys(j.Project) // before the tracker creates an identity
+	if err != nil {
+		return false, err
+	}
+	if r.Changes, err = rec.Changes(j.Project); err != nil {
+		return false, err
+	}
+	r.Task = &run.Task{Module: wire.UndoModule, Pattern: plan.ID, Dir: plan.PlaybookDir()}
+	rec.Hosts(j.Project, nil, &r, "default")
+	report, err := undo.Run(ctx, j.Project, plan, &undo.Options{
+		Request: r, Keys: keys, Given: cli.Login(given.ConnectOptions, given.BecomeOptions), Credentials: opt.RestoreCredentials, Handlers: opt.RunHandlers,
+		// The run's secrets may be in files that everybody can read, and this process does not know them.
+		RecordDiffs: plan.Hosts != nil && plan.Variables == "" && plan.Command != undo.Command && len(j.Vault.Secrets()) == 0 && !recordedOptions(j.App, plan.Summary).hasVault(),
+		Listen:      rec.Listen,
+	})
+	if len(report.Hosts) == 0 {
+		if err != nil {
+			return false, err
+		}
+		return false, nothingToUndo(j, plan, opt)
+	}
+	code := 0
+	if report.Summary != nil {
+		rec.Ended(report.Stats)
+		code = report.Code
+	}
+	for _, h := range report.Hosts {
+		failed = failed || h.State == record.HostUndoFailed
+		if h.State != record.HostUndone {
+			code = cmp.Or(code, codeNotUndone)
+		}
+	}
+	if !opt.JSON {
+		printReport(j, report.Hosts, opt.Check)
+	} else if err := printJSON(j, plan.ID, r.Changes, report.Hosts, opt.Check); err != nil {
+		return false, err
+	}
+	if err == nil && code != 0 {
+		err = &cli.Exit{Code: code}
+	}
+	return failed, err
+}
+
+// codeNotUndone is the exit code of a run with failed hosts.
+const codeNotUndone = 2
+
+// say prints a line for people, on standard error if the output is JSON.
+func say(j *cli.Session, opt *undoOptions, format string, args ...any) {
+	if text := record.Cell(fmt.Sprintf(format, args...)); opt.JSON {
+		j.Display.PrintErr(text, "")
+	} else {
+		j.Display.Print(text, "")
+	}
+}
+
+func describe(plan *undo.Plan) string {
+	what := plan.Command
+	switch {
+	case plan.Hosts == nil:
+	case plan.Command == undo.Command:
+		what = "undo of " + plan.Pattern
+	case plan.Module != "":
+		what = plan.Pattern + " -m " + plan.Module
+	default:
+		what = strings.Join(plan.Playbooks, ", ")
+	}
+	return fmt.Sprintf("%s, started %s by %s", what, runscmd.LocalTime(plan.Begun.UnixNano()), plan.User)
+}
+
+func nothingToUndo(j *cli.Session, plan *undo.Plan, opt *undoOptions) error {
+	why := "changed nothing"
+	switch {
+	case plan.Changed():
+		why = "changed nothing on the selected hosts"
+	case plan.Hosts != nil && plan.Check:
+		why = "was a check run and changed nothing"
+	}
+	say(j, opt, "Run %s (%s) %s, so there is nothing to undo.", plan.ID, describe(plan), why)
+	if opt.JSON {
+		return printJSON(j, plan.ID, nil, nil, opt.Check)
+	}
+	return nil
+}

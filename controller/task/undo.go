@@ -1,0 +1,106 @@
+package task
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"strings"
+
+	"volant/actions"
+	"volant/controller/change"
+	"volant/controller/fleet"
+	"volant/controller/reach"
+	"volant/internal/py/value"
+	"volant/wire"
+)
+
+var _ actions.UndoHost = (*managedHost)(nil)
+
+// Undo implements actions.UndoHost.
+func (h *managedHost) Undo(ctx context.Context, login []actions.LoginVariable, r *wire.UndoRequest) (*wire.UndoReply, error) {
+	h.useLogin(login)
+	if err := h.connectStore(ctx); err != nil {
+		return nil, err
+	}
+	req := &fleet.Request{}
+	t := &req.Task
+	t.Module, t.Native, t.UndoRequest = wire.UndoModule, true, r
+	t.Args, t.Options = wire.Dict{Dict: value.NewDict(0)}, wire.Dict{Dict: h.options(ctx, wire.UndoModule)}
+	t.Check, t.Diff = h.keywords.check || r.Op == wire.UndoList || r.Op == wire.UndoBlame, h.keywords.diff
+	res, err := h.send(ctx, req)
+	switch {
+	case err != nil:
+		return nil, err
+	case value.Truth(res.Lookup("failed")):
+		return nil, errors.New(value.Str(res.Lookup("msg")))
+	case h.undoReply == nil:
+		return nil, errors.New("the agent did not answer the undo request")
+	}
+	return h.undoReply, nil
+}
+
+// useLogin decides again how the host is reached, with more variables.
+func (h *managedHost) useLogin(login []actions.LoginVariable) {
+	h.connVars = h.vars.Clone()
+	defined := func(name string) bool {
+		v, _, _ := h.vars.Own(name)
+		return v != nil
+	}
+	extra := func(name string) bool { return h.runner.opt.Store.Extra().Lookup(name) != nil }
+	for _, v := range login {
+		if v.Rank == actions.BelowInventory && slices.ContainsFunc(v.Names, defined) || v.Rank == actions.BelowExtraVars && slices.ContainsFunc(v.Names, extra) {
+			continue
+		}
+		for _, name := range v.Names {
+			h.connVars.Set(name, v.Value, false)
+		}
+	}
+	h.reach, h.target, h.transport, h.agentless, h.started = nil, nil, nil, false, false
+	h.useKeywords()
+}
+
+// connectStore connects to an agent that keeps undo data.
+func (h *managedHost) connectStore(ctx context.Context) error {
+	const noAgent = actions.NoStore("the host has no agent")
+	t, err := h.resolveTarget(ctx)
+	switch {
+	case errors.As(err, new(*reach.NotBuiltIn)), err == nil && h.fellBack(ctx):
+		return noAgent
+	case err != nil:
+		return err
+	case t.Local:
+		return actions.NoStore("the controller keeps no undo data")
+	}
+	if err := h.connect(ctx); errors.Is(err, actions.ErrAgentless) {
+		return noAgent
+	} else if err != nil {
+		return err
+	}
+	if link, ok := h.transport.(fleet.Link); ok {
+		if reason := change.Unsupported(new(link.Info())); reason != "" {
+			return actions.NoStore(reason)
+		}
+	}
+	return nil
+}
+
+// overriddenLogin returns record.Login.Overridden.
+func (it *item) overriddenLogin() string {
+	overridden := func(name string) bool {
+		v, _, _ := it.connVars.Own(name)
+		for _, layer := range it.connVars.InventoryLayers() {
+			if listed, ok := layer.GetText(name); ok {
+				return !value.Equal(v, listed)
+			}
+		}
+		return v != nil
+	}
+	var fields []string
+	for field, names := range reach.LoginVariables {
+		if slices.ContainsFunc(names, overridden) {
+			fields = append(fields, field)
+		}
+	}
+	slices.Sort(fields)
+	return strings.Join(fields, " ")
+}
