@@ -73,6 +73,7 @@ func (r *runner) startJob(ctx context.Context, henv *subtask.Env, t *wire.Task) 
 		}
 	}
 	sweepJobs(dir)
+	describeJob(henv, t)
 	if err := spec.start(henv, t); err != nil {
 		_ = os.RemoveAll(spec.Dir)
 		_ = os.Remove(spec.Status)

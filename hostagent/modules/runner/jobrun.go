@@ -16,6 +16,7 @@ import (
 
 	"volant/hostagent/home"
 	"volant/hostagent/subtask"
+	"volant/hostagent/undo/observe"
 	"volant/internal/py/value"
 	"volant/internal/source"
 	"volant/stage"
@@ -54,6 +55,9 @@ func RunJob(ctx context.Context, in io.Reader, out io.WriteCloser, log *slog.Log
 	t := new(wire.Task)
 	if err := frame.Unmarshal(s.Task, t); err != nil {
 		return fmt.Errorf("reading the job's task: %w", err)
+	}
+	if mayChange(t) { // before the sub-task that starts the job ends
+		defer observe.New(observe.Options{}).Announce(trackedBy(t))()
 	}
 	_, err = out.Write([]byte("."))
 	if cerr := out.Close(); err == nil {

@@ -200,7 +200,9 @@ func (r *runner) raw(ctx context.Context, henv *subtask.Env, t *wire.Task, args 
 	if taskOption(t, "login_shell") == true {
 		launch.Shell, _ = proc.Getenv(launch.Login, "SHELL")
 	}
-	res, err := modules.RunRaw(ctx, r.env(henv, t, launch.Login), args, launch)
+	env := r.env(henv, t, launch.Login)
+	env.Describe = rawDescriber(env.Describe, t, args)
+	res, err := modules.RunRaw(ctx, env, args, launch)
 	if err != nil {
 		return nil, err
 	}

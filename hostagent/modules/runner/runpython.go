@@ -53,6 +53,9 @@ func (r *runner) runPython(ctx context.Context, henv *subtask.Env, t *wire.Task,
 			return nil, err
 		}
 	}
+	if err := describeModule(r.env(henv, t, environ), t, args); err != nil {
+		return nil, err
+	}
 	interp := interpreter(t.Python, found.Path)
 	req := &python.Request{
 		Name: builtin(t.Module), FQN: t.Python.FQN, File: t.Python.File, Style: int(t.Python.Style), Args: internalArgs(henv, t, args),
