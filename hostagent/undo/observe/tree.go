@@ -143,7 +143,7 @@ func (t *tree) refresh(all bool) {
 	t.spans = slices.DeleteFunc(t.spans, func(s *span) bool { return s.ended.Load() })
 	moved := t.locate()
 	if t.watch == nil && !t.closed && t.stale() {
-		t.watch = newWatch(t.root, t.o.presence)
+		t.watch = newWatch(t.root, t.o.presence, true)
 		moved = moved || t.watch != nil
 	}
 	dirty, lost := t.watch.take()

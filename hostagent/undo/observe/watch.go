@@ -51,8 +51,8 @@ type watch struct {
 	foreign map[string]string // by path, see writers.foreign; "/" stands for all
 }
 
-// newWatch returns nil if the user may have no more watches.
-func newWatch(root string, p *presence) *watch {
+// newWatch returns nil if the user may have no more watches. With identify it prefers fanotify.
+func newWatch(root string, p *presence, identify bool) *watch {
 	var fs unix.Statfs_t
 	if unix.Statfs(root, &fs) != nil || !reportsChanges(&fs) {
 		return nil
@@ -61,8 +61,11 @@ func newWatch(root string, p *presence) *watch {
 		release: func() {}, wake: make(chan struct{}, 1), buf: make([]byte, 4096),
 		paths: map[string]string{}, keys: map[string]string{}, dirty: map[string]bool{}, foreign: map[string]string{},
 	}
-	var err error
-	if w.fd, err = openFanotify(root, &fs); err == nil {
+	err := errors.ErrUnsupported
+	if identify {
+		w.fd, err = openFanotify(root, &fs)
+	}
+	if err == nil {
 		w.source = fanotify{}
 	} else {
 		var ok bool
