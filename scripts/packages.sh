@@ -5,7 +5,7 @@ set -euo pipefail
 declare -A sets=(
   [python]="python3 python3-venv"
   [lint]="git shellcheck"
-  [test]="acl bzip2 chromium cron curl debconf dpkg-dev fonts-dejavu-core git gnupg iproute2 jq nftables openssh-client postgresql procps
+  [test]="acl bzip2 chromium cron curl debconf dpkg-dev e2fsprogs fonts-dejavu-core git gnupg iproute2 jq libcap2-bin nftables openssh-client postgresql procps
     python3-apt python3-packaging rsync slapd sudo tzdata unzip xz-utils zstd"
   [system]="createrepo-c debian-archive-keyring debootstrap gcc libc6-dev prometheus prometheus-node-exporter python3-dnf rpm
     systemd-container"
