@@ -48,6 +48,7 @@ type Controller struct {
 	dropped                       *prometheus.CounterVec
 	skew                          prometheus.Histogram
 	bufferMissing                 prometheus.Gauge
+	undo                          changeMetrics
 }
 
 // NewController returns the metrics of a controller of the given version.
@@ -101,6 +102,7 @@ func NewController(version string, protocol int) *Controller {
 	c.dropped = counter("volant_dropped_total", "Things thrown away because a bound was reached, by what.", "what")
 	c.skew = histogram("volant_clock_skew_seconds", "Absolute difference between a host's clock and the controller's.").WithLabelValues().(prometheus.Histogram)
 	c.bufferMissing = gauge("volant_udp_buffer_missing_bytes", "Bytes of UDP receive buffer that the kernel refused.").WithLabelValues()
+	c.undo.register(gauge)
 	info := gauge("volant_build_info", "Version and protocol of this binary; the value is 1.", "version", "protocol")
 	info.WithLabelValues(version, fmt.Sprint(protocol)).Set(1)
 	return c

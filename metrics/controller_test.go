@@ -37,6 +37,11 @@ func sample() *Controller {
 	c.Union("spared", 100, 50000)
 	c.Staged("sent", 42)
 	c.Dropped("output")
+	c.Changed("exact", 2)
+	c.UndoStore(900)
+	c.UndoStore(100)
+	c.HostUndone("conflict")
+	c.Lockout("reverted")
 	c.Skew(-time.Second)
 	c.HostEnded("h1", map[string]int{"changed": 3})
 	c.RunEnded(time.Unix(1002, 0), 2*time.Second, 2, map[string]int{"ok": 3, "failed": 1}, 3)
@@ -60,6 +65,10 @@ func TestWriteFile(t *testing.T) {
 		`volant_run_start_timestamp_seconds{} 1000`,
 		`volant_run_end_timestamp_seconds{} 1002`,
 		`volant_run_changed_tasks{} 3`,
+		`volant_run_changes{reversal="exact",} 2`,
+		`volant_run_undo_store_bytes{} 900`,
+		`volant_run_undo_hosts{state="conflict",} 1`,
+		`volant_run_lockouts{state="reverted",} 1`,
 		`volant_run_hosts{status="failed",} 1`,
 		`volant_host_tasks{host="h1",status="changed",} 3`,
 		`volant_tasks_total{action="copy",status="changed",} 1`,

@@ -9,17 +9,26 @@ import (
 
 // Collector gathers what the sub-tasks of one task, or of one item of its loop, report from a host.
 type Collector struct {
-	line      record.Changes
-	uncovered string // why a sub-task that may have acted left no undo data
-	certain   bool   // and it did act, whatever changed_when says
+	line       record.Changes
+	storeBytes int64
+	program    wire.Change // the last one
+	uncovered  string      // why a sub-task that may have acted left no undo data
+	certain    bool        // and it did act, whatever changed_when says
 }
 
 // Add notes what an agent reported for a sub-task that ran as user.
 func (c *Collector) Add(user string, reported *wire.Changes) {
 	c.line.User = user
-	c.line.Changes = append(c.line.Changes, reported.List...)
+	for _, ch := range reported.List {
+		if ch.Kind != wire.ChangeProgram || ch != c.program { // retries repeat it
+			c.line.Changes = append(c.line.Changes, ch)
+		}
+		if ch.Kind == wire.ChangeProgram {
+			c.program = ch
+		}
+	}
 	c.line.Omitted += min(max(reported.Omitted, 0), 1<<20)
-	c.line.StoreBytes = max(c.line.StoreBytes, reported.StoreBytes)
+	c.storeBytes = max(c.storeBytes, reported.StoreBytes)
 	if len(c.line.Changes) > 2*wire.MaxChanges { // a task with many retries
 		c.line.Bound()
 	}
@@ -78,4 +87,12 @@ func (t *Tracker) Record(host, owner string, task Task, c *Collector, end Ending
 	}
 	l.Task, l.Host, l.Private = task.ID, host, task.Private
 	t.opt.Record.Changes(l, owner)
+	if m := t.opt.Metrics; m != nil {
+		n := (&Host{Steps: []Step{{Changes: l.Changes, NotUndoable: l.NotUndoable}}}).Count()
+		m.Changed(string(wire.ReversalExact), n.Exact)
+		m.Changed(string(wire.ReversalCounter), n.Counter)
+		m.Changed(string(wire.ReversalNone), n.None)
+		m.Changed("unlisted", l.Omitted)
+		m.UndoStore(c.storeBytes)
+	}
 }

@@ -10,8 +10,9 @@ import (
 	"volant/wire"
 )
 
-// maxListedSteps bounds the memory of a Listing, since a record may come from elsewhere.
-const maxListedSteps = 5_000_000
+// maxWeight bounds the bytes of a Listing, since a record may come from elsewhere. Steps may use
+// three quarters, so that the hosts and logins of a very large run are still complete.
+const maxWeight = 512 << 20
 
 // Listing is what a run changed.
 type Listing struct {
@@ -92,7 +93,7 @@ func List(path string) (*Listing, error) {
 	}
 	defer r.Close() //nolint:errcheck // only read
 	running := r.Writing()
-	l := &lister{hosts: map[string]*Host{}, tasks: map[taskKey]*record.Task{}, sets: map[int][]wire.Change{}, process: -1, ended: true}
+	l := &lister{hosts: map[string]*Host{}, tasks: map[taskKey][2]string{}, sets: map[int][]wire.Change{}, process: -1, ended: true}
 	for {
 		line, err := r.NextChange()
 		if err != nil {
@@ -101,8 +102,8 @@ func List(path string) (*Listing, error) {
 		if line == nil {
 			return l.finish(running), nil
 		}
-		if l.add(line); l.size > maxListedSteps {
-			return nil, errors.New("the run has too many changes to list")
+		if l.add(line); l.weight > maxWeight {
+			return nil, errors.New("the run has too many hosts and tasks to list its changes")
 		}
 	}
 }
@@ -116,12 +117,12 @@ type taskKey struct {
 type lister struct {
 	Listing
 	hosts   map[string]*Host
-	tasks   map[taskKey]*record.Task
+	tasks   map[taskKey][2]string // name and path
 	sets    map[int][]wire.Change
 	process int
 	ended   bool // the current process wrote its End
 	started bool // the run got as far as its inventory
-	size    int
+	weight  int
 }
 
 const killed = "the controller stopped before the run ended, so its last changes may be missing"
@@ -129,8 +130,8 @@ const killed = "the controller stopped before the run ended, so its last changes
 func (l *lister) host(name string) *Host {
 	if l.hosts[name] == nil {
 		l.hosts[name] = &Host{Name: name}
+		l.weight += 150 + len(name)
 	}
-	l.size++
 	return l.hosts[name]
 }
 
@@ -147,17 +148,19 @@ func (l *lister) add(line record.Line) {
 		}
 		l.started, l.Tracked = true, l.Tracked || line.Undo != ""
 	case *record.Task:
-		l.size++
-		l.tasks[taskKey{l.process, line.ID}] = &record.Task{Name: line.Name, Path: line.Path}
+		l.weight += 100 + len(line.Name) + len(line.Path)
+		l.tasks[taskKey{l.process, line.ID}] = [2]string{line.Name, line.Path}
 	case *record.Logins:
 		l.Tracked = true
+		l.weight += len(line.Connection + line.User + line.KeyFile + line.BecomeMethod + line.BecomeUser + line.BecomeExe + line.BecomeFlags + line.NotUndoable)
 		for i, name := range line.Hosts {
 			login := Login{Login: line.Login}
 			if i < len(line.Addresses) {
 				login.Address = line.Addresses[i]
 			}
-			if h := l.host(name); l.process == 0 || !slices.Contains(h.Logins, login) {
+			if h := l.host(name); !slices.Contains(h.Logins[:min(len(h.Logins), 100)], login) { // a resumed run repeats them
 				h.Logins = append(h.Logins, login)
+				l.weight += 200 + len(login.Address)
 			}
 		}
 	case *record.Changes:
@@ -171,8 +174,15 @@ func (l *lister) add(line record.Line) {
 }
 
 func (l *lister) step(line *record.Changes) {
-	line.Bound()
-	l.size += len(line.Changes)
+	h := l.host(line.Host)
+	if l.weight > maxWeight/4*3 {
+		l.Incomplete = "the run has too many changes to list them all"
+		return
+	}
+	l.weight += 150 + len(line.User) + len(line.NotUndoable)
+	for _, c := range line.Changes {
+		l.weight += 120 + len(c.Name) + len(c.Before) + len(c.After) + len(c.Note)
+	}
 	switch {
 	case line.Set == 0:
 	case len(line.Changes) > 0:
@@ -182,7 +192,6 @@ func (l *lister) step(line *record.Changes) {
 			l.Incomplete = "a part of the record is missing"
 		}
 	}
-	h := l.host(line.Host)
 	h.Steps = append(h.Steps, Step{
 		User: line.User, Changes: line.Changes, Omitted: line.Omitted, NotUndoable: line.NotUndoable, Private: line.Private,
 		id: line.Task, process: l.process,
@@ -201,10 +210,13 @@ func (l *lister) finish(running bool) *Listing {
 	for _, h := range l.Hosts {
 		for i := range h.Steps {
 			s := &h.Steps[i]
-			if t := l.tasks[taskKey{s.process, s.id}]; t != nil {
-				s.Task, s.Path = t.Name, t.Path
-			}
+			t := l.tasks[taskKey{s.process, s.id}]
+			s.Task, s.Path = t[0], t[1]
 		}
+		// A resumed run reports the item that was in progress again, from its journal.
+		h.Steps = slices.CompactFunc(h.Steps, func(a, b Step) bool {
+			return a.process != b.process && a.Path == b.Path && a.User == b.User && a.NotUndoable == b.NotUndoable && slices.Equal(a.Changes, b.Changes)
+		})
 	}
 	return &l.Listing
 }

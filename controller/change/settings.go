@@ -2,7 +2,6 @@ package change
 
 import (
 	"path"
-	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
@@ -62,14 +61,6 @@ func ReadSettings(c *config.Config) (*Settings, error) {
 		return nil, invalid("undo_tracked and undo_recipients can each have at most %d entries.", maxListed)
 	}
 	return s, nil
-}
-
-// ConfiguredKeys reads the identities of undo_identity, or else the default one. It creates none.
-func ConfiguredKeys(c *config.Config, stateDir string) (*Keys, error) {
-	if file := c.String("VOLANT_UNDO_IDENTITY"); file != "" {
-		return ReadKeys(file)
-	}
-	return ReadKeys(filepath.Join(stateDir, IdentityFile))
 }
 
 func invalid(format string, args ...any) error {

@@ -76,6 +76,18 @@ func (l *Changes) Bound() {
 	l.Changes, l.Omitted = kept, l.Omitted+len(l.Changes)-count
 }
 
+// clip bounds a line that may come from elsewhere. It leaves one of Recorder.Changes as it is.
+func (l *Changes) clip() {
+	const mark = 32 // that the recorder appends to a text that it clipped
+	l.Bound()
+	l.User, l.NotUndoable = clipTo(l.User, maxChangeText+mark), clipTo(l.NotUndoable, maxChangeText)
+	for i := range l.Changes {
+		c := &l.Changes[i]
+		c.Name = clipTo(c.Name, maxChangeName+mark)
+		c.Before, c.After, c.Note = clipTo(c.Before, maxChangeText+mark), clipTo(c.After, maxChangeText+mark), clipTo(c.Note, maxChangeText+mark)
+	}
+}
+
 // changeSets numbers the lists of changes that a record has.
 type changeSets struct {
 	mu      sync.Mutex // held until the line is written, so that a list precedes references to it
@@ -139,7 +151,8 @@ func (r *Recorder) Undone(l *Undone) {
 	r.Line(&line)
 }
 
-// NextChange is Next for readers of changes: it skips the other lines without parsing them.
+// NextChange is Next for readers of changes: it skips the other lines without parsing them, and
+// validates and bounds those of type Changes.
 func (r *Reader) NextChange() (Line, error) {
 	wanted := []string{typeRun, typeHosts, typeTask, typeLogins, typeChanges, typeUndone, typeLockout, typeEnd}
 	for {
@@ -152,7 +165,11 @@ func (r *Reader) NextChange() (Line, error) {
 				continue
 			}
 		}
-		if line, err := r.ParseAt(r.start, raw); line != nil || err != nil {
+		line, err := r.ParseAt(r.start, raw)
+		if l, ok := line.(*Changes); ok {
+			l.clip()
+		}
+		if line != nil || err != nil {
 			return line, err
 		}
 	}

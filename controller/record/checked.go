@@ -143,6 +143,10 @@ func plausible(l Line) error {
 		hosts = l.Hosts
 	case *Result:
 		hosts = []string{l.Host}
+	case *Changes:
+		hosts = []string{l.Host}
+	case *Logins:
+		hosts = l.Hosts
 	case *End:
 		for _, h := range l.Hosts {
 			hosts = append(hosts, h.Host)

@@ -11,6 +11,7 @@ import (
 
 	"volant/controller/events"
 	"volant/internal/py/value"
+	"volant/metrics"
 )
 
 // Recorder writes the record of a run. It is an events.Callback; its other methods
@@ -32,17 +33,20 @@ type Recorder struct {
 	// Controller is that of the first line, for who learns it after New. It is set before
 	// Open.
 	Controller string
+	// Metrics counts the results of undo and of lockout timers. It may be nil, and is set before the first event.
+	Metrics *metrics.Controller
 
 	run   Run
 	id    string
 	begun time.Time
 
-	mu     sync.Mutex // guards what follows, up to failed
-	w      *writer    // nil before Open, and where nothing can be written
-	dir    string     // of the record; "" while there is none
-	source *Source
-	early  [][]byte
-	failed error
+	mu      sync.Mutex // guards what follows, up to failed
+	w       *writer    // nil before Open, and where nothing can be written
+	dir     string     // of the record; "" while there is none
+	source  *Source
+	early   [][]byte
+	changed bool // there is a Changes line after the last Task line
+	failed  error
 
 	sets   changeSets
 	logins logins
@@ -102,6 +106,8 @@ func (r *Recorder) open(dir string, create func() (*writer, error)) error {
 	return nil
 }
 
+var commandActions = map[string]bool{"command": true, "shell": true, "raw": true, "script": true}
+
 // maxEarly bounds the lines that wait for Open.
 const maxEarly = 10_000
 
@@ -113,15 +119,29 @@ func (r *Recorder) Line(l Line) {
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if s, ok := l.(*Source); ok {
-		r.source = s
+	switch l := l.(type) {
+	case *Source:
+		r.source = l
+	case *Changes:
+		r.changed = true
+	case *Undone:
+		r.Metrics.HostUndone(string(l.State))
+	case *Lockout:
+		if l.State == LockoutUnconfirmed || l.State == LockoutReverted {
+			r.Metrics.Lockout(string(l.State))
+		}
 	}
 	switch {
 	case r.w != nil:
 		r.w.put(line)
-		switch l.(type) {
+		switch l := l.(type) {
 		case *Hosts, *Stopping, *Stopped: // others see at once what runs where
 			r.w.soon()
+		case *Task: // a run that is killed in a task has the earlier changes, and names a command that was running
+			if r.changed || !l.Check && commandActions[l.Action[strings.LastIndexByte(l.Action, '.')+1:]] {
+				r.changed = false
+				r.w.soon()
+			}
 		}
 	case r.failed == nil && len(r.early) < maxEarly:
 		r.early = append(r.early, line)

@@ -45,9 +45,7 @@ type (
 		Set int `json:"set,omitempty"`
 		// Private says that the task has no_log: its changes have only their kind and reversal.
 		Private bool `json:"no_log,omitempty"`
-		// StoreBytes is wire.Changes.StoreBytes, for metrics.
-		StoreBytes int64 `json:"-"`
-		Omitted    int   `json:"omitted,omitempty"`
+		Omitted int  `json:"omitted,omitempty"`
 		// NotUndoable says why a task that changed the host, or may have, left no undo data.
 		NotUndoable string `json:"not_undoable,omitempty"`
 	}

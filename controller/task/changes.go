@@ -3,7 +3,6 @@ package task
 import (
 	"context"
 	"errors"
-	"strings"
 
 	"volant/actions"
 	"volant/controller/change"
@@ -94,8 +93,12 @@ func (h *managedHost) noteLogin(ctx context.Context, task *wire.Task) *record.Lo
 	})
 }
 
-// loginChosen reports whether data from a managed host is in a keyword that chooses the login.
+// loginChosen reports whether data from a managed host is in a keyword that chooses the login, or in the
+// name of a host that is not from the inventory sources.
 func (it *item) loginChosen(ctx context.Context) bool {
+	if it.delegateChosen || it.runner.opt.Store.NameMarked(it.targetName()) {
+		return true
+	}
 	for _, key := range [...]playbook.Keyword{playbook.Connection, playbook.RemoteUser, playbook.Port} {
 		if v := it.Step.Keywords.Value(key); v != nil {
 			if _, marked, _ := it.Scope(ctx, it.vars).Render(v); marked {
@@ -123,40 +126,49 @@ func (h *managedHost) askForUndo(task *wire.Task) {
 }
 
 // noteChanges collects what became of a sub-task.
-func (h *managedHost) noteChanges(req *fleet.Request, ans *fleet.Answer, err error) {
-	task, c := &req.Task, &h.changes
+func (h *managedHost) noteChanges(ctx context.Context, req *fleet.Request, ans *fleet.Answer, err error) {
 	if h.runner.opt.Changes == nil {
 		return
 	}
+	task, c := &req.Task, &h.changes
 	c.ran = true
-	user := ""
-	if h.target != nil && h.target.Become != nil {
-		user = h.target.Become.User
+	var out wire.Outcome
+	if ans != nil && ans.Outcome != nil {
+		out = *ans.Outcome
+	} else if out.Fault, _ = errors.AsType[*wire.Fault](err); out.Fault == nil {
+		out.Fault = unanswered
 	}
-	answered := ans != nil && ans.Outcome != nil
-	if answered && ans.Changes != nil && !task.Check {
-		c.Add(user, ans.Changes)
+	if out.Changes != nil && !task.Check {
+		c.Add(h.becomeUser(ctx), out.Changes)
 	}
-	if inspects(task) || answered && ans.ReadOnly || req.SentTo == nil {
+	fault := out.Fault
+	if req.SentTo == nil || inspects(task) || out.ReadOnly ||
+		fault != nil && !fault.Started && fault.Code != wire.FaultLost && fault.Code != wire.FaultSilent {
 		return
 	}
-	fault, refused := errors.AsType[*wire.Fault](err)
-	if refused && !fault.Started && fault.Code != wire.FaultCancelled {
-		return
-	}
-	lost := !answered || ans.Fault != nil
-	c.lost = c.lost || lost
+	c.lost = c.lost || fault != nil
 	reason := h.noUndo
 	if reason == "" { // after a lost connection, another agent may have answered
 		reason = change.Unsupported(req.SentTo)
 	}
 	switch {
 	case reason != "":
-		changed := !lost && (ans.Result.Dict != nil && IsChanged(ans.Result.Dict) || ans.Then.Dict != nil && IsChanged(ans.Then.Dict))
+		changed := out.Result.Dict != nil && IsChanged(out.Result.Dict) || out.Then.Dict != nil && IsChanged(out.Then.Dict)
 		c.Uncovered(reason, changed && task.Async == 0 && !alwaysChanged[actions.Short(task.Module)])
-	case lost && (!answered || ans.Changes == nil) && (!refused || fault.Code != wire.FaultCancelled || fault.Started):
-		c.Lost(user, strings.TrimPrefix(actions.Short(task.Module), "volant."))
+	case fault != nil && out.Changes == nil:
+		c.Lost(h.becomeUser(ctx), actions.Short(task.Module))
 	}
+}
+
+// unanswered stands for the fault of a sub-task without an outcome.
+var unanswered = &wire.Fault{Code: wire.FaultLost, Started: true}
+
+// becomeUser is whose store has the undo data of the sub-tasks; "" for the login user.
+func (h *managedHost) becomeUser(ctx context.Context) string {
+	if t, err := h.resolveTarget(ctx); err == nil && t.Become != nil {
+		return t.Become.User
+	}
+	return ""
 }
 
 // noteExecutor notes that ansible-core's executor is about to run the item.

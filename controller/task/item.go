@@ -36,6 +36,8 @@ type item struct {
 	// connUntrusted: user, connection or become options were made of text that a
 	// managed host sent.
 	connUntrusted bool
+	// delegateChosen: a managed host named the delegate, which is not in the inventory.
+	delegateChosen bool
 	// untrusted: the loop's item holds text that a managed host sent.
 	untrusted bool
 	reach     *reach.Host // how the host is reached; see reached
@@ -236,7 +238,7 @@ func (it *item) delegation(ctx context.Context) error {
 	if k == nil || k.Value == nil || !value.Truth(k.Value) && !it.has(compat.EmptyDelegateFails) {
 		return nil
 	}
-	v, _, err := it.Scope(ctx, it.vars).Render(k.Value)
+	v, marked, err := it.Scope(ctx, it.vars).Render(k.Value)
 	if err != nil {
 		return err
 	}
@@ -256,6 +258,8 @@ func (it *item) delegation(ctx context.Context) error {
 	it.delegate = name
 	if known, ok := it.vars.Named(name); ok {
 		name = known
+	} else {
+		it.delegateChosen = marked
 	}
 	cv, err := it.playVars.For(ctx, name, it.Task, it.Step.Keywords.Value(playbook.Environment))
 	if err != nil {

@@ -30,7 +30,7 @@ func (h *managedHost) send(ctx context.Context, req *fleet.Request) (*value.Dict
 	if h.agentless || h.lacksWorker(ctx, err) {
 		return nil, actions.ErrAgentless
 	}
-	h.noteChanges(req, ans, err)
+	h.noteChanges(ctx, req, ans, err)
 	h.started = h.started || ans != nil
 	wall := time.Since(begin)
 	h.Silent = h.Silent || errors.Is(err, fleet.ErrNotStopped)

@@ -248,3 +248,6 @@ func short(name string) string {
 	}
 	return name
 }
+
+// NameMarked reports whether a managed host influenced the name that add_host gave to a host.
+func (s *Store) NameMarked(host string) bool { return s.host(host).marked("inventory_hostname") }

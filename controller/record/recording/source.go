@@ -24,6 +24,7 @@ func (c *Recording) source(dir, ref string) {
 			return
 		}
 	}
+	c.head.Store(new(readHead(root)))
 	if ref != "" {
 		c.content.checkout = root
 	}
