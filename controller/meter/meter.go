@@ -23,7 +23,7 @@ import (
 // command that fails before its first playbook has metrics, too. Without a metrics file
 // it measures nothing. It is nil for other commands.
 type Meter struct {
-	command string // playbook or adhoc
+	command string // playbook, adhoc or undo
 	begin   time.Time
 	line    *argparse.Result // nil before the command line was looked at
 	loaded  bool             // configure was called
@@ -93,6 +93,10 @@ func runNames(command, dir string, cfg *config.Config, line *argparse.Result) me
 			}
 		}
 		r.Inventory = strings.Join(sources, ",")
+	}
+	if command == "undo" { // the ID of the run would make a new series each time
+		r.Playbook = command
+		return r
 	}
 	if command == "adhoc" {
 		pattern := r.Playbook

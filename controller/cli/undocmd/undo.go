@@ -13,6 +13,7 @@ import (
 	"volant/controller/cli"
 	"volant/controller/cli/runscmd"
 	"volant/controller/inventory"
+	"volant/controller/meter"
 	"volant/controller/record"
 	"volant/controller/record/recording"
 	"volant/controller/run"
@@ -28,21 +29,30 @@ type undoOptions struct {
 	RunHandlers        bool    `help:"Also repeat the run's handlers that are commands."`
 	Directory          string  `placeholder:"DIR" help:"Directory of the project, instead of the recorded one."`
 	Forks              *int    `short:"f" help:"Number of hosts to process in parallel."`
+	MetricsFile        string  `help:"Write the metrics of the undo to this file in Prometheus text format."`
 	hostOptions
 	Run string `arg:"" help:"The run: an ID, a prefix of one, or last."`
 }
 
-// observer records the undo.
-type observer struct{ recording *recording.Recording }
+// observer records and measures the undo.
+type observer struct {
+	recording *recording.Recording
+	meter     *meter.Meter // nil on a server, which has its own metrics
+}
 
 // Configured implements cli.Observer.
 func (o *observer) Configured(p *run.Project) {
+	o.meter.Configure(p.Surroundings, p.Config)
+	p.Metrics = o.meter.Controller()
 	o.recording.Watch(p)
 	o.recording.Open(p)
 }
 
 // End implements cli.Observer.
 func (o *observer) End(p *cli.Process, code int, err error) {
+	if err := o.meter.End(p.Environment(), code, p); err != nil {
+		p.Warn("Cannot write the metrics of this run: " + err.Error())
+	}
 	if e, ok := errors.AsType[*cli.Exit](err); ok {
 		err = e.Err
 	}
@@ -82,12 +92,17 @@ func undoMain(ctx context.Context, p *cli.Process, args []string) error {
 	}
 	var given hostOptions
 	opt.resolveLimit(j)
+	if opt.MetricsFile != "" {
+		opt.MetricsFile = j.Absolute(opt.MetricsFile)
+	}
 	missing, err := enter(j, plan, opt.Directory, &opt.hostOptions, &given)
 	if err != nil {
 		return err
 	}
 	if !onServer {
 		o.recording, p.Observer = recording.New(p.Environment(), undo.Command, opt.recorded(plan.ID), true), o
+		o.meter = meter.New(undo.Command)
+		o.meter.Look(p.Grammar, append(opt.recorded(plan.ID), "--metrics-file="+opt.MetricsFile))
 	}
 	if j, err = cli.Configure(p, opt.Verbose); err != nil {
 		return err
