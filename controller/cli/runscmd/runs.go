@@ -23,6 +23,8 @@ type runReport struct {
 	Machine   string               `json:"machine,omitempty"`
 	Module    string               `json:"module,omitempty"` // of an ad-hoc command
 	Pattern   string               `json:"pattern,omitempty"`
+	Undoes    string               `json:"undoes,omitempty"`    // the run that this one undid
+	UndoneBy  []laterUndo          `json:"undone_by,omitempty"` // only show has it
 	Resumable bool                 `json:"resumable"`
 	Error     string               `json:"error,omitempty"` // why nothing more is known
 	Begun     *time.Time           `json:"begun,omitempty"`
@@ -45,8 +47,8 @@ type runReport struct {
 // runsOptions are those of volant runs.
 type runsOptions struct {
 	cli.VerbosityOptions
-	Host     string `placeholder:"HOST" help:"List only runs that included this host."`
-	Group    string `placeholder:"GROUP" help:"List only runs that included a host of this group."`
+	Host     string `placeholder:"HOST" help:"List only runs that included this host. With changes: show only this host."`
+	Group    string `placeholder:"GROUP" help:"List only runs that included a host of this group. With changes: show only its hosts."`
 	Who      string `name:"user" aliases:"who" placeholder:"USER" help:"List only runs started by this user."`
 	Playbook string `placeholder:"FILE" help:"List only runs of this playbook."`
 	Failed   bool   `help:"List only runs that failed, had unreachable hosts or were interrupted."`
@@ -59,7 +61,7 @@ type runsOptions struct {
 	Format   string `default:"jsonl" enum:"jsonl,junit,runner,record" help:"Format for events: jsonl (like the volant.jsonl callback), junit, runner (like ansible-runner) or record (the stored format)."`
 
 	Remove []string `sep:"none" placeholder:"RUN" help:"Delete a run, like rm. Can be repeated."`
-	Action string   `arg:"" optional:"" help:"show, log, follow, diff, host, events, rm, export or import; or a RUN to show."`
+	Action string   `arg:"" optional:"" help:"show, changes, log, follow, diff, host, events, rm, export or import; or a RUN to show."`
 	Names  []string `arg:"" optional:"" sep:"none" help:"Arguments of the action: runs (an ID, a prefix or last), a host or files."`
 }
 
@@ -69,16 +71,17 @@ var runsActions = map[string]struct {
 	least, most int
 	do          func(ctx context.Context, j *cli.Session, opt *runsOptions) error
 }{
-	"show":   {1, 1, showRun},
-	"log":    {1, 1, textOfRun},
-	"text":   {1, 1, textOfRun}, // released name of log
-	"follow": {0, 1, followRun},
-	"diff":   {2, 2, diffRuns},
-	"host":   {1, 1, hostRuns},
-	"events": {1, 1, eventsOfRun},
-	"rm":     {1, 1 << 20, removeRuns},
-	"export": {2, 2, exportRun},
-	"import": {1, 1 << 20, importRuns},
+	"show":    {1, 1, showRun},
+	"changes": {1, 1, changesOfRun},
+	"log":     {1, 1, textOfRun},
+	"text":    {1, 1, textOfRun}, // released name of log
+	"follow":  {0, 1, followRun},
+	"diff":    {2, 2, diffRuns},
+	"host":    {1, 1, hostRuns},
+	"events":  {1, 1, eventsOfRun},
+	"rm":      {1, 1 << 20, removeRuns},
+	"export":  {2, 2, exportRun},
+	"import":  {1, 1 << 20, importRuns},
 }
 
 // runsMain answers questions about runs on record.
@@ -157,6 +160,9 @@ func (r *runReport) what() string {
 	text := strings.Join(r.Playbooks, ", ")
 	if r.Module != "" {
 		text = r.Pattern + " -m " + r.Module
+	}
+	if r.Undoes != "" {
+		text = "undo " + r.Undoes
 	}
 	if r.Check {
 		text += " --check"

@@ -48,6 +48,7 @@ func showRun(_ context.Context, j *cli.Session, opt *runsOptions) error {
 		}
 	}
 	report := recorded(r.Summary, own)
+	report.UndoneBy = undosOf(records(j), id)
 	if opt.JSON {
 		enc := json.NewEncoder(j.Stdout)
 		enc.SetIndent("", "  ")
@@ -58,7 +59,8 @@ func showRun(_ context.Context, j *cli.Session, opt *runsOptions) error {
 			NotEvaluated []*record.Finding    `json:"not_evaluated,omitempty"`
 			Tasks        []*record.TaskReport `json:"tasks"`
 			Spent        record.Spent         `json:"spent_milliseconds"`
-		}{report, orEmpty(r.Wrong), orEmpty(r.Changed), r.NotEvaluated, orEmpty(r.Tasks), r.Spent}})
+			Undone       []*record.Undone     `json:"undone,omitempty"`
+		}{report, orEmpty(r.Wrong), orEmpty(r.Changed), r.NotEvaluated, orEmpty(r.Tasks), r.Spent, r.Undone}})
 	}
 	return errors.Join(report.printHead(j.Stdout, r.Source), printReport(j.Stdout, r, report))
 }
@@ -118,6 +120,9 @@ func (r *runReport) printHead(w io.Writer, source *record.Source) error {
 	if r.Error != "" {
 		_, _ = fmt.Fprintf(t, "error\t%s\n", record.Printable(r.Error))
 	}
+	for _, u := range r.UndoneBy {
+		_, _ = fmt.Fprintf(t, "undone by\t%s\n", u)
+	}
 	if r.Resumable {
 		_, _ = fmt.Fprintf(t, "resume with\tvolant playbook --resume %s\n", r.Run)
 	}
@@ -158,6 +163,7 @@ func printReport(w io.Writer, r *record.Report, report *runReport) error {
 	if r.Cut {
 		b.WriteString("\nThis summary covers only the first part of the run, which is too large. Use volant runs log for the full output.\n")
 	}
+	printUndone(b, r.Undone)
 	findings("FAILED", r.Wrong)
 	findings("CHANGED", r.Changed)
 	findings("NOT EVALUATED", r.NotEvaluated)

@@ -1,0 +1,115 @@
+package runscmd
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"volant/controller/record"
+)
+
+// undoCommand is record.Run.Command of volant undo.
+const undoCommand = "undo"
+
+// maxLaterRuns bounds the records that are searched for the undos of a run.
+const maxLaterRuns = 2000
+
+// laterUndo is an undo of a run, with its hosts counted by result.
+type laterUndo struct {
+	Run   string                   `json:"run"`
+	Hosts map[record.UndoState]int `json:"hosts"`
+}
+
+func stateText(s record.UndoState) string {
+	return record.Cell(strings.ReplaceAll(string(s), "_", " "))
+}
+
+func (u laterUndo) String() string {
+	var counts []string
+	for _, state := range slices.Sorted(maps.Keys(u.Hosts)) {
+		counts = append(counts, fmt.Sprintf("%d %s", u.Hosts[state], stateText(state)))
+	}
+	return fmt.Sprintf("%s (%s)", record.Cell(u.Run), strings.Join(counts, ", "))
+}
+
+// undosOf finds the undos of a run, oldest first, without previews.
+func undosOf(dir record.Dir, id string) (undos []laterUndo) {
+	ids, _ := dir.IDs() // the caller has just read the directory
+	// IDs of the same second are in no order.
+	second := id[:max(0, strings.LastIndexByte(id, '-'))]
+	ids = slices.DeleteFunc(ids, func(other string) bool { return other < second })
+	slices.Reverse(ids)
+	for _, other := range ids[:min(len(ids), maxLaterRuns)] {
+		if hosts := undoneHosts(dir.Path(other), id); len(hosts) > 0 {
+			undos = append(undos, laterUndo{other, hosts})
+		}
+	}
+	return undos
+}
+
+// undoneHosts counts the results of undoing run id in a record. Of other commands it reads only the
+// first line, and it ignores damage.
+func undoneHosts(path, id string) map[record.UndoState]int {
+	r, err := record.Open(path)
+	if err != nil {
+		return nil
+	}
+	defer r.Close() //nolint:errcheck // only read
+	hosts := map[record.UndoState]int{}
+	for line, err := r.NextChange(); line != nil && err == nil; line, err = r.NextChange() {
+		switch l := line.(type) {
+		case *record.Run:
+			if l.Command != undoCommand {
+				return nil
+			}
+		case *record.Hosts:
+			if l.Check {
+				return nil
+			}
+		case *record.Undone:
+			if l.Run != id {
+				return nil
+			}
+			hosts[l.State]++
+		}
+	}
+	return hosts
+}
+
+// printUndone writes the results of an undo: hosts with the same result together.
+func printUndone(b *strings.Builder, results []*record.Undone) {
+	type result struct {
+		state   record.UndoState
+		details string
+	}
+	var order []result
+	hosts := map[result][]string{}
+	for _, u := range results {
+		var details strings.Builder
+		if u.Reason != "" {
+			fmt.Fprintf(&details, "      %s\n", record.Cell(u.Reason))
+		}
+		for _, it := range u.Items {
+			text := fmt.Sprintf("%s: %s %s", strings.ReplaceAll(string(it.Status), "_", " "), it.Change.Kind, it.Change.Name)
+			if it.Reason != "" {
+				text += " (" + it.Reason + ")"
+			}
+			fmt.Fprintf(&details, "      %s\n", record.Cell(text))
+		}
+		if u.Omitted > 0 {
+			fmt.Fprintf(&details, "      and %d more\n", u.Omitted)
+		}
+		key := result{u.State, details.String()}
+		if hosts[key] == nil {
+			order = append(order, key)
+		}
+		hosts[key] = append(hosts[key], u.Host)
+	}
+	if len(order) > 0 {
+		fmt.Fprintf(b, "\nUNDO OF %s\n", record.Cell(results[0].Run))
+	}
+	for _, key := range order {
+		fmt.Fprintf(b, "  %s on %s\n%s", stateText(key.state), someHosts(hosts[key]), key.details)
+	}
+}
