@@ -9,9 +9,9 @@ import (
 // UndoHost is a Host whose undo stores can be asked. No action of the table uses it, so playbooks cannot.
 type UndoHost interface {
 	Host
-	// Undo sends a request to the store of the user that modules run as when the host has the
-	// given variables. Its error is a NoStore if the host has no agent that keeps undo data.
-	Undo(ctx context.Context, login []LoginVariable, req *wire.UndoRequest) (*wire.UndoReply, error)
+	// Undo sends a request to the store of the user that modules run as with a login.
+	// Its error is a NoStore if the host has no agent that keeps undo data.
+	Undo(ctx context.Context, login Login, req *wire.UndoRequest) (*wire.UndoReply, error)
 }
 
 // NoStore says why a host has no undo store.
@@ -19,6 +19,13 @@ type NoStore string
 
 // Error returns the reason.
 func (e NoStore) Error() string { return string(e) }
+
+// Login is a recorded way to reach a host.
+type Login struct {
+	Variables []LoginVariable // later ones replace earlier ones
+	// PlayFile, PlayDir and PlayKey name the play that it came from, for the record of the undo.
+	PlayFile, PlayDir, PlayKey string
+}
 
 // LoginVariable is a connection or become variable for one request.
 type LoginVariable struct {

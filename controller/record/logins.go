@@ -18,6 +18,8 @@ type Login struct {
 	// Overridden names, separated by spaces, the fields above and "address" if a variable that is not the
 	// inventory's set them, such as one of the play or of -e.
 	Overridden string `json:"overridden,omitempty"`
+	// Play is the first play with this login. Its variables may have the passwords.
+	Play PlayRef `json:"play,omitzero"`
 	// Untrusted says that data from a managed host chose the address or one of the fields above. They are
 	// left out, and only a host of the inventory may be reached, as the inventory says.
 	Untrusted bool `json:"untrusted,omitempty"`
@@ -28,6 +30,13 @@ type Login struct {
 	BecomeFlags  string `json:"become_flags,omitempty"`
 	// NotUndoable says why sub-tasks of this login keep no undo data, if that is known before connecting.
 	NotUndoable string `json:"not_undoable,omitempty"`
+}
+
+// PlayRef names a play of a playbook file.
+type PlayRef struct {
+	File string `json:"file"`
+	Dir  string `json:"directory"`
+	Key  string `json:"key"` // see playbook.PlayKey
 }
 
 // Logins says that the run may change hosts through a login. It is in the file before the first such
@@ -76,7 +85,7 @@ func (r *Recorder) Login(key LoginKey, complete func(*LoginKey)) *LoginBatch {
 	l := key
 	complete(&l)
 	secrets := r.Secrets.of(l.Host)
-	for _, text := range []*string{&l.Address, &l.User, &l.KeyFile, &l.BecomeUser, &l.BecomeExe, &l.BecomeFlags} {
+	for _, text := range []*string{&l.Address, &l.User, &l.KeyFile, &l.BecomeUser, &l.BecomeExe, &l.BecomeFlags, &l.Play.Key} {
 		*text = secrets.keptTo(*text, maxChangeName)
 	}
 	s.mu.Lock()

@@ -82,7 +82,7 @@ func (h *managedHost) noteLogin(ctx context.Context, task *wire.Task) *record.Lo
 		}
 	}
 	return h.runner.opt.Changes.Recorder().Login(key, func(l *record.LoginKey) {
-		l.Overridden = h.overriddenLogin()
+		l.Overridden, l.Play = h.overriddenLogin(), h.playRef()
 		login, command := h.reach.Chosen(ctx)
 		if login || h.loginChosen(ctx) {
 			l.Untrusted, l.Address, l.Connection, l.User, l.Port, l.KeyFile = true, "", "", "", 0, ""

@@ -12,6 +12,7 @@ import (
 	"volant/controller/fleet"
 	"volant/controller/lang/playbook"
 	"volant/controller/reach"
+	"volant/controller/record"
 	"volant/controller/union"
 	"volant/internal/py/value"
 	"volant/stage"
@@ -33,6 +34,7 @@ type managedHost struct {
 	// thenResult is the result of what followed in the last sub-task, nil when nothing did.
 	thenResult *value.Dict
 	undoReply  *wire.UndoReply // of the last sub-task
+	undoPlay   record.PlayRef  // of the login that an undo repeats
 	readAhead  bool            // the last answer was read ahead
 	noUndo     string          // why the sub-tasks keep no undo data; "" if they do
 	noTree     bool            // directories are copied entry by entry

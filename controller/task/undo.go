@@ -9,7 +9,9 @@ import (
 	"volant/actions"
 	"volant/controller/change"
 	"volant/controller/fleet"
+	"volant/controller/lang/playbook"
 	"volant/controller/reach"
+	"volant/controller/record"
 	"volant/internal/py/value"
 	"volant/wire"
 )
@@ -17,8 +19,9 @@ import (
 var _ actions.UndoHost = (*managedHost)(nil)
 
 // Undo implements actions.UndoHost.
-func (h *managedHost) Undo(ctx context.Context, login []actions.LoginVariable, r *wire.UndoRequest) (*wire.UndoReply, error) {
-	h.useLogin(login)
+func (h *managedHost) Undo(ctx context.Context, login actions.Login, r *wire.UndoRequest) (*wire.UndoReply, error) {
+	h.useLogin(login.Variables)
+	h.undoPlay = record.PlayRef{File: login.PlayFile, Dir: login.PlayDir, Key: login.PlayKey}
 	if err := h.connectStore(ctx); err != nil {
 		return nil, err
 	}
@@ -103,4 +106,13 @@ func (it *item) overriddenLogin() string {
 	}
 	slices.Sort(fields)
 	return strings.Join(fields, " ")
+}
+
+// playRef returns record.Login.Play.
+func (h *managedHost) playRef() record.PlayRef {
+	p := h.play
+	if !strings.HasPrefix(p.Pos.File, "/") {
+		return h.undoPlay
+	}
+	return record.PlayRef{File: p.Pos.File, Dir: p.Dir, Key: playbook.PlayKey(p.Keywords.Value(playbook.Name), p.Keywords.Value(playbook.Hosts))}
 }

@@ -89,9 +89,9 @@ func Blame(ctx context.Context, p *run.Project, r run.Request, given reach.Login
 		}
 	}
 	p.Inventory.Only([]string{h.Host})
-	f := &Finding{}
+	f, source := &Finding{}, &plays{}
 	r.Task = &run.Task{Module: wire.UndoModule, Pattern: "all", Dir: playbookDir, Action: func(ctx context.Context, r *actions.Run) (actions.Result, error) {
-		f.search(ctx, asker(r), h.candidates(via, r), path)
+		f.search(ctx, asker(r, source), h.candidates(via, r), path)
 		return value.NewDict(0), nil
 	}}
 	prepared, err := p.PrepareTask(ctx, nil, r)
@@ -99,6 +99,7 @@ func Blame(ctx context.Context, p *run.Project, r run.Request, given reach.Login
 		return nil, err
 	}
 	defer prepared.Close()
+	source.prepared = prepared
 	_, err = prepared.RunTask(ctx, func(bus *events.Bus) error {
 		bus.Add(f)
 		return nil

@@ -20,9 +20,11 @@ import (
 type login struct {
 	change.Login
 	variables []actions.LoginVariable
-	err       error // why it cannot be used
-	used      bool  // the record has changes of its user
-	repeats   bool  // among them may be restarts, reloads or handlers
+	err       error  // why it cannot be used
+	hint      string // added to its errors
+	completed bool   // see plays.complete
+	used      bool   // the record has changes of its user
+	repeats   bool   // among them may be restarts, reloads or handlers
 }
 
 // owner is the user whose store the login reaches; "" if that is left to ssh or the become method.
@@ -35,6 +37,9 @@ func (l *login) owner() string {
 
 // explain adds to an error whose store it is about.
 func (l *login) explain(err error) error {
+	if l.hint != "" {
+		err = fmt.Errorf("%w%s", err, l.hint)
+	}
 	if l.BecomeMethod == "" || errors.As(err, new(*actions.Unreachable)) {
 		return err
 	}
@@ -57,6 +62,9 @@ type route struct {
 // login turns a recorded login into variables. A value has the precedence that it had in the run.
 func (r route) login(l change.Login) *login {
 	out := &login{Login: l}
+	if l.Play.File != "" {
+		out.Play.File, out.Play.Dir = r.locate(l.Play.File), r.locate(l.Play.Dir)
+	}
 	set := func(v string, rank actions.Rank, names ...string) {
 		if v != "" && !strings.Contains(v, record.Hidden) {
 			out.variables = append(out.variables, actions.LoginVariable{Names: names, Value: v, Rank: rank})

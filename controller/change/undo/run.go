@@ -46,6 +46,7 @@ type undoing struct {
 	plan    *Plan
 	opt     *Options
 	project *run.Project
+	plays   plays
 	added   map[string]bool // hosts that the inventory lacks
 
 	mu      sync.Mutex // guards results
@@ -67,6 +68,7 @@ func Run(ctx context.Context, p *run.Project, plan *Plan, opt *Options) (*Report
 		return &Report{}, err
 	}
 	defer prepared.Close()
+	u.plays.prepared = prepared
 	report := &Report{}
 	report.Summary, err = prepared.RunTask(ctx, func(bus *events.Bus) error {
 		bus.Add(u)
@@ -129,7 +131,7 @@ func (u *undoing) selectHosts(inv *inventory.Inventory) (names []string, err err
 // action undoes the run on one host. It implements actions.Action.
 func (u *undoing) action(ctx context.Context, r *actions.Run) (actions.Result, error) {
 	plan := u.plan.hosts[r.Hostname]
-	h := &hostUndo{hostPlan: plan, run: u.plan.ID, opt: u.opt, ask: asker(r)}
+	h := &hostUndo{hostPlan: plan, run: u.plan.ID, opt: u.opt, ask: asker(r, &u.plays)}
 	h.logins = route{given: u.opt.Given, locate: u.plan.Locate, added: u.added[plan.name]}.logins(plan)
 	h.unwrap = func(file []byte) ([]byte, error) { return u.opt.Keys.Unwrap(file, u.plan.ID, plan.name) }
 	var err error
@@ -146,13 +148,17 @@ func (u *undoing) action(ctx context.Context, r *actions.Run) (actions.Result, e
 	return u.taskResult(done), nil
 }
 
-func asker(r *actions.Run) ask {
+func asker(r *actions.Run, p *plays) ask {
 	return func(ctx context.Context, via *login, req wire.UndoRequest) (*wire.UndoReply, error) {
 		host, ok := r.Host.(actions.UndoHost)
 		if !ok || via.err != nil {
 			return nil, cmp.Or(via.err, errors.ErrUnsupported)
 		}
-		return host.Undo(ctx, via.variables, &req)
+		if !via.completed {
+			via.completed = true
+			p.complete(ctx, r.Hostname, via)
+		}
+		return host.Undo(ctx, actions.Login{Variables: via.variables, PlayFile: via.Play.File, PlayDir: via.Play.Dir, PlayKey: via.Play.Key}, &req)
 	}
 }
 

@@ -17,6 +17,7 @@ import (
 	"volant/controller/record"
 	"volant/controller/record/recording"
 	"volant/controller/run"
+	"volant/internal/jobenv"
 	"volant/wire"
 )
 
@@ -82,7 +83,8 @@ func undoMain(ctx context.Context, p *cli.Process, args []string) error {
 	if err != nil {
 		return err
 	}
-	plan, err := undo.Find(records(j), opt.Run)
+	file, _ := p.Getenv(jobenv.UndoRecord)
+	plan, err := undo.Find(records(j), cmp.Or(file, opt.Run))
 	if err != nil {
 		return err
 	}

@@ -43,6 +43,17 @@ type Play struct {
 	groups      map[string][]string // group -> actions
 }
 
+// PlayKey tells a play from the others of its file, by its name and hosts as they are written.
+func PlayKey(name, hosts any) string {
+	if l, ok := hosts.(*value.List); ok && len(l.Items) == 1 {
+		hosts = l.Items[0]
+	}
+	if name == nil {
+		name = ""
+	}
+	return value.Str(Plain(hosts)) + ": " + value.Str(Plain(name))
+}
+
 // ActionGroups are the module_defaults groups that a resolved action name is
 // in, among the groups the play names.
 func (p *Play) ActionGroups(resolved string) []string { return p.actionGroup[resolved] }
