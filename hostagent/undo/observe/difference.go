@@ -3,7 +3,6 @@ package observe
 import (
 	"cmp"
 	"maps"
-	"os"
 	"path/filepath"
 	"slices"
 
@@ -133,7 +132,7 @@ func (s *span) obstacle(path string, before, after *entry, foreign map[string]st
 	if after == nil {
 		return ""
 	}
-	if user := int64(os.Geteuid()); user != 0 && int64(after.uid) != user && (before == nil || before.id.Ino != after.id.Ino) {
+	if user := s.tree.user; user != 0 && int64(after.uid) != user && (before == nil || before.id.Ino != after.id.Ino) {
 		return "changed by another process (of another user)"
 	}
 	return after.unread

@@ -53,10 +53,10 @@ func (t *tree) update(path string, h how) {
 		return
 	}
 	old, id := t.entries[path], fileid.OfStat(&st)
-	e := old
-	if old == nil || h.force || !old.settled || old.id != id {
-		e = &entry{id: id, settled: id.Settled(), uid: st.Uid, dir: st.Mode&syscall.S_IFMT == syscall.S_IFDIR}
-		if old == nil || old.id.Ino != id.Ino || old.id.Dev != id.Dev {
+	e, mutable := old, t.mutable(path, &st)
+	if old == nil || h.force || !old.settled || old.id != id || old.mutable != mutable {
+		e = &entry{id: id, settled: id.Settled(), uid: st.Uid, dir: st.Mode&syscall.S_IFMT == syscall.S_IFDIR, mutable: mutable}
+		if old == nil || old.id.Ino != id.Ino || old.id.Dev != id.Dev || old.mutable != mutable {
 			h.deep, h.rewatch = true, true
 		}
 	}
@@ -75,6 +75,18 @@ func (t *tree) update(path string, h how) {
 			t.update(child, how{deep: true, rewatch: h.rewatch})
 		}
 	}
+}
+
+// mutable reports whether this process may be able to change a file. Others are not read.
+func (t *tree) mutable(path string, st *syscall.Stat_t) bool {
+	if t.frozen && !slices.ContainsFunc(t.mounts, func(point string) bool { return len(point) > len(t.root) && within(path, point) }) {
+		return false
+	}
+	if t.user == 0 || int64(st.Uid) == t.user || st.Mode&0o022 != 0 && st.Mode&syscall.S_IFMT != syscall.S_IFLNK {
+		return true
+	}
+	parent := t.entries[filepath.Dir(path)]
+	return parent != nil && parent.mutable
 }
 
 func join(dir, name string) string {
@@ -139,9 +151,7 @@ func (t *tree) remove(path string) {
 
 // read fills in the state, the content and the names of an entry. err is that of lstat.
 func (t *tree) read(path string, e *entry, st *syscall.Stat_t, err error) {
-	user, parent, limit := os.Geteuid(), t.entries[filepath.Dir(path)], t.o.limits
-	regular := st.Mode&syscall.S_IFMT == syscall.S_IFREG
-	e.mutable = user == 0 || int64(st.Uid) == int64(user) || st.Mode&0o022 != 0 || parent != nil && parent.mutable
+	limit, regular := t.o.limits, st.Mode&syscall.S_IFMT == syscall.S_IFREG
 	if err == nil && e.dir {
 		err = t.list(path, e)
 	}
@@ -149,8 +159,8 @@ func (t *tree) read(path string, e *entry, st *syscall.Stat_t, err error) {
 	case err != nil:
 	case e.truncated:
 		e.unread = fmt.Sprintf("the tracked directory has more than %d entries, so changes in this one are unknown", limit.entries)
-	case regular && !e.mutable:
-		e.unread = "the task's user cannot change this file"
+	case !e.dir && !e.mutable:
+		e.unread = "it was read-only for the task's user"
 	case regular && st.Size > limit.file:
 		e.unread = fmt.Sprintf("the file is larger than %d KiB", limit.file>>10)
 	default:

@@ -3,9 +3,8 @@ package observe
 import (
 	"context"
 	"maps"
-	"path/filepath"
+	"os"
 	"slices"
-	"strings"
 	"sync/atomic"
 	"time"
 
@@ -17,16 +16,18 @@ import (
 
 // rescanAfter is how long the kernel's reports are trusted between sub-tasks. It reports nothing of a
 // file that is written through a new hard link in another directory, or through a memory mapping.
-const rescanAfter = 5 * time.Second
+const rescanAfter = time.Minute
 
 // tree is the baseline of one tracked directory.
 type tree struct {
-	dir string // as configured
-	o   *Observer
+	dir  string // as configured
+	o    *Observer
+	user int64
 
 	busy      chan struct{} // full while someone uses the fields after the atomic ones
 	busySince atomic.Int64  // nanoseconds since boot, or 0
 	scanned   atomic.Int64  // likewise, of the last full scan
+	tried     atomic.Int64  // likewise, of the last attempt to watch
 
 	root    string // dir without symbolic links
 	rootID  fileid.ID
@@ -38,6 +39,9 @@ type tree struct {
 	mounts  []string        // the mount points in and above root
 	spans   []*span
 	closed  bool
+	crowded bool // hundreds of agents share this machine, as in a lab
+	frozen  bool // root is on a read-only mount
+	moved   bool // since the last scan, see locate
 }
 
 // span is what a Window knows of one tree. Only the holder of the tree uses the fields after ended.
@@ -50,11 +54,12 @@ type span struct {
 
 	before    map[string]*entry // of the paths that were read again; nil for one that was absent
 	news      bool
+	skipped   bool
 	remounted []string // directories whose files may have been exchanged without being changed
 }
 
 func newTree(dir string, o *Observer) *tree {
-	return &tree{dir: dir, o: o, busy: make(chan struct{}, 1), entries: map[string]*entry{}, blind: map[string]bool{}}
+	return &tree{dir: dir, o: o, user: int64(os.Geteuid()), busy: make(chan struct{}, 1), entries: map[string]*entry{}, blind: map[string]bool{}}
 }
 
 // run calls f with the tree to itself, and reports whether f has returned. It gives up on a file
@@ -92,20 +97,21 @@ func (t *tree) start(f func()) <-chan struct{} {
 	return done
 }
 
-func (t *tree) stale() bool {
-	at := t.scanned.Load()
-	return at == 0 || time.Duration(sinceBoot()-at) > rescanAfter
-}
+func recent(at int64) bool { return at != 0 && time.Duration(sinceBoot()-at) < rescanAfter }
+
+func (t *tree) stale() bool { return !recent(t.scanned.Load()) }
 
 func (t *tree) warm() {
-	if !t.stale() {
+	if !t.stale() || recent(t.tried.Load()) {
 		return
 	}
 	select {
 	case t.busy <- struct{}{}:
 		t.start(func() {
-			defer procs.All()() // beside the sub-task, not in turns with it
-			t.refresh(true)
+			if t.prepare(); !t.crowded {
+				defer procs.All()() // beside the sub-task, not in turns with it
+				t.refresh(true)
+			}
 		})
 	default:
 	}
@@ -121,14 +127,29 @@ func (t *tree) close() {
 }
 
 func (t *tree) begin(s *span) {
-	s.visit.check()
+	alone := s.visit.check() == ""
+	// All those agents would scan the same directory, only to report the others' changes.
+	if t.prepare(); t.crowded && !alone {
+		s.skipped = true
+		return
+	}
 	t.refresh(s.window.task.NoFastPaths || t.stale())
 	t.spans = append(t.spans, s)
-	t.watch.attend(s)
+	t.watch.attend(s, alone)
 }
 
 // collect returns the changes of a span so far, and whether anything was read since the last call.
 func (t *tree) collect(s *span, last bool) ([]resource.Observation, bool) {
+	if s.skipped {
+		return nil, false
+	}
+	if last {
+		defer func() {
+			s.ended.Store(true)
+			t.watch.leave()
+		}()
+	}
+	t.prepare()
 	t.refresh(last && s.window.task.NoFastPaths)
 	overlap, news := s.visit.check(), s.news
 	s.news = false
@@ -138,20 +159,26 @@ func (t *tree) collect(s *span, last bool) ([]resource.Observation, bool) {
 	return t.difference(s, overlap, t.watch.foreigners()), news
 }
 
-// refresh brings the baseline up to date, by scanning everything if all is set or the kernel's reports do not suffice.
-func (t *tree) refresh(all bool) {
+// prepare comes before refresh. It finds the tracked directory, and starts to watch it.
+func (t *tree) prepare() {
 	t.spans = slices.DeleteFunc(t.spans, func(s *span) bool { return s.ended.Load() })
 	moved := t.locate()
-	if t.watch == nil && !t.closed && t.stale() {
-		t.watch = newWatch(t.root, t.o.presence, true)
+	if t.watch == nil && !t.closed && len(t.spans) == 0 && (moved || !recent(t.tried.Load())) {
+		t.tried.Store(sinceBoot())
+		t.watch, t.crowded = newWatch(t.root, t.o.presence, true)
 		moved = moved || t.watch != nil
 	}
+	t.moved = t.moved || moved
+}
+
+// refresh brings the baseline up to date, by scanning everything if all is set or the kernel's reports do not suffice.
+func (t *tree) refresh(all bool) {
+	moved := t.moved
+	t.moved = false
 	dirty, lost := t.watch.take()
 	if all || moved || lost || t.watch == nil {
 		t.update(t.root, how{deep: true, rewatch: moved || lost})
-		if all || t.stale() {
-			t.scanned.Store(sinceBoot())
-		}
+		t.scanned.Store(sinceBoot())
 	}
 	// A directory comes before its entries, so that no path is reached through a new symbolic link.
 	for _, path := range slices.Sorted(maps.Keys(dirty)) {
@@ -164,48 +191,4 @@ func (t *tree) refresh(all bool) {
 			t.update(path, how{})
 		}
 	}
-}
-
-// locate notices that the tracked directory was replaced, or that a file system was mounted or unmounted in or above it.
-func (t *tree) locate() (moved bool) {
-	table, id := mounts.All(), fileid.Stat(t.dir)
-	sameTable := len(table) == len(t.table) && (len(table) == 0 || &table[0] == &t.table[0])
-	if t.root != "" && sameTable && id.Dev == t.rootID.Dev && id.Ino == t.rootID.Ino {
-		return false
-	}
-	root, err := filepath.EvalSymlinks(t.dir)
-	if err != nil {
-		root = t.dir
-		if t.root != "" {
-			root = t.root
-		}
-	}
-	var points, exchanged []string
-	unescape := strings.NewReplacer(`\040`, " ", `\011`, "\t", `\012`, "\n", `\134`, `\`)
-	for _, m := range table {
-		if point := unescape.Replace(m.Point); within(point, root) || within(root, point) {
-			points = append(points, point)
-		}
-	}
-	count := map[string]int{}
-	for _, point := range points {
-		count[point]++
-	}
-	for _, point := range t.mounts {
-		count[point]--
-	}
-	for point, n := range count {
-		if n != 0 {
-			exchanged = append(exchanged, point)
-		}
-	}
-	if t.root != "" && root != t.root {
-		t.remove(t.root)
-		exchanged = append(exchanged, t.root, root)
-	}
-	for _, s := range t.spans {
-		s.remounted = append(s.remounted, exchanged...)
-	}
-	t.root, t.rootID, t.table, t.mounts = root, id, table, points
-	return true
 }

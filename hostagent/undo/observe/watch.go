@@ -51,13 +51,14 @@ type watch struct {
 	foreign map[string]string // by path, see writers.foreign; "/" stands for all
 }
 
-// newWatch returns nil if the user may have no more watches. With identify it prefers fanotify.
-func newWatch(root string, p *presence, identify bool) *watch {
+// newWatch returns nil if root cannot be watched. crowded says that other observers have taken
+// the user's share of watches. With identify it prefers fanotify.
+func newWatch(root string, p *presence, identify bool) (w *watch, crowded bool) {
 	var fs unix.Statfs_t
 	if unix.Statfs(root, &fs) != nil || !reportsChanges(&fs) {
-		return nil
+		return nil, false
 	}
-	w := &watch{
+	w = &watch{
 		release: func() {}, wake: make(chan struct{}, 1), buf: make([]byte, 4096),
 		paths: map[string]string{}, keys: map[string]string{}, dirty: map[string]bool{}, foreign: map[string]string{},
 	}
@@ -70,28 +71,17 @@ func newWatch(root string, p *presence, identify bool) *watch {
 	} else {
 		var ok bool
 		if w.release, ok = p.claim(inotifyShare()); !ok {
-			return nil
+			return nil, true
 		}
 		if w.fd, err = unix.InotifyInit1(unix.IN_CLOEXEC | unix.IN_NONBLOCK); err != nil {
 			w.release()
-			return nil
+			return nil, false
 		}
 		w.source = inotify{}
 	}
 	w.file = os.NewFile(uintptr(w.fd), "watch") //nolint:gosec // a descriptor is not negative
 	go w.listen()                               // ends with close
-	return w
-}
-
-// reportsChanges reports whether every change of a file system passes through this kernel.
-func reportsChanges(fs *unix.Statfs_t) bool {
-	const zfs = 0x2fc12fc1
-	switch uint32(fs.Type) { //nolint:gosec // the numbers have 32 bits
-	case unix.EXT4_SUPER_MAGIC, unix.XFS_SUPER_MAGIC, unix.BTRFS_SUPER_MAGIC, unix.TMPFS_MAGIC, unix.RAMFS_MAGIC, unix.OVERLAYFS_SUPER_MAGIC,
-		unix.F2FS_SUPER_MAGIC, unix.BCACHEFS_SUPER_MAGIC, unix.SQUASHFS_MAGIC, unix.EROFS_SUPER_MAGIC_V1, zfs:
-		return true
-	}
-	return false
+	return w, false
 }
 
 func (w *watch) close() {
@@ -100,6 +90,8 @@ func (w *watch) close() {
 	}
 	w.mu.Lock()
 	w.fd = -1
+	w.writers.lineage.close()
+	w.writers.lineage = nil
 	w.mu.Unlock()
 	close(w.wake)
 	_ = w.file.Close()
@@ -141,21 +133,39 @@ func (w *watch) attended() bool {
 	return len(w.spans) > 0
 }
 
-// attend identifies the writers of events until the span ends.
-func (w *watch) attend(s *span) {
+// attend identifies the writers of events until the span ends. Unless it is alone, its changes are
+// unrestorable whoever made them.
+func (w *watch) attend(s *span, alone bool) {
 	if w == nil {
 		return
 	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if !w.attended() {
+		w.writers.lineage.close()
 		w.writers = writers{since: sinceBoot()}
 		clear(w.foreign)
+		if w.source == (fanotify{}) && alone {
+			w.writers.lineage = openLineage()
+		}
 	}
 	w.spans = append(w.spans, s)
 	select {
 	case w.wake <- struct{}{}:
 	default:
+	}
+}
+
+// leave is called after a span has ended.
+func (w *watch) leave() {
+	if w == nil {
+		return
+	}
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if !w.attended() {
+		w.writers.lineage.close()
+		w.writers.lineage = nil
 	}
 }
 
@@ -239,47 +249,4 @@ func (w *watch) foreigners() map[string]string {
 	defer w.mu.Unlock()
 	w.drain()
 	return maps.Clone(w.foreign)
-}
-
-// add watches a directory, unless limit others are watched, and reports whether its changes are reported.
-func (w *watch) add(dir string, limit int) bool {
-	var fs unix.Statfs_t
-	if w == nil || unix.Statfs(dir, &fs) != nil || !reportsChanges(&fs) {
-		return false
-	}
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	if w.keys[dir] == "" && len(w.keys) >= limit {
-		return false
-	}
-	key, err := w.source.add(w.fd, dir, &fs)
-	if err != nil {
-		return false
-	}
-	if other, ok := w.paths[key]; ok && other != dir && sameFile(other, dir) { // a bind mount
-		return false
-	}
-	w.drop(dir)
-	w.keys[dir], w.paths[key] = key, dir
-	return true
-}
-
-func sameFile(a, b string) bool {
-	var x, y unix.Stat_t
-	return unix.Lstat(a, &x) == nil && unix.Lstat(b, &y) == nil && x.Dev == y.Dev && x.Ino == y.Ino
-}
-
-func (w *watch) forget(dir string) {
-	if w != nil {
-		w.mu.Lock()
-		defer w.mu.Unlock()
-		w.drop(dir)
-	}
-}
-
-func (w *watch) drop(dir string) {
-	if key := w.keys[dir]; w.paths[key] == dir { // else it was renamed
-		delete(w.paths, key)
-	}
-	delete(w.keys, dir)
 }

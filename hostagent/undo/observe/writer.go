@@ -18,6 +18,7 @@ var helpers = []string{"systemd-hostnam", "systemd-localed", "systemd-timedat", 
 // writers tells the processes of a sub-task from others.
 type writers struct {
 	since   int64 // when the sub-task began, in nanoseconds since boot
+	lineage *lineage
 	verdict map[int]verdict
 }
 
@@ -46,14 +47,17 @@ func (w *writers) judge(pid, pidfd int) verdict {
 	if pid == self || pid == 1 {
 		return verdict{}
 	}
-	writer, ok := readProcess(pid)
+	writer, ok := w.process(pid)
 	if !ok {
 		return verdict{foreign: inOtherCgroup(pidfd)}
 	}
 	if writer.parent == 1 && slices.Contains(helpers, writer.name) {
 		return verdict{}
 	}
-	other := verdict{true, fmt.Sprintf(" (%q)", writer.name)}
+	other := verdict{foreign: true}
+	if writer.name != "" {
+		other.who = fmt.Sprintf(" (%q)", writer.name)
+	}
 	top := writer
 	for range 256 { // reused IDs could form a cycle
 		if top.parent == self {
@@ -62,7 +66,7 @@ func (w *writers) judge(pid, pidfd int) verdict {
 		if top.parent <= 1 {
 			break
 		}
-		if top, ok = readProcess(top.parent); !ok {
+		if top, ok = w.process(top.parent); !ok {
 			other.foreign = inOtherCgroup(pidfd)
 			return other
 		}
@@ -74,6 +78,16 @@ func (w *writers) judge(pid, pidfd int) verdict {
 		other.foreign = err == nil && !bytes.Equal(theirs, ours) || inOtherCgroup(pidfd)
 	}
 	return other
+}
+
+// process describes a process with its first parent, or with that alone after its exit.
+func (w *writers) process(pid int) (process, bool) {
+	p, running := readProcess(pid)
+	parent, known := w.lineage.parent(pid)
+	if known {
+		p.pid, p.parent = pid, parent
+	}
+	return p, running || known
 }
 
 // inOtherCgroup reports whether the kernel says so of a process, which recent ones do even after its exit.

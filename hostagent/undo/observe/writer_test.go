@@ -1,0 +1,105 @@
+package observe
+
+import (
+	"bufio"
+	"os"
+	"os/exec"
+	"strings"
+	"testing"
+
+	"golang.org/x/sys/unix"
+)
+
+// stranger starts a shell that does not descend from this process. The result runs a line in it.
+func (r *rig) stranger() func(line string) {
+	commands, in, err := os.Pipe()
+	r.must(err)
+	answers, out, err := os.Pipe()
+	r.must(err)
+	cmd := exec.CommandContext(r.t.Context(), "sh", "-c", "sh <&3 &")
+	cmd.Dir, cmd.Stdout, cmd.ExtraFiles = r.dir, out, []*os.File{commands}
+	r.must(cmd.Run())
+	r.t.Cleanup(func() { // the shell ends with its input
+		for _, f := range []*os.File{commands, in, answers, out} {
+			_ = f.Close()
+		}
+	})
+	lines := bufio.NewReader(answers)
+	run := func(line string) {
+		_, err := in.WriteString(line + "; echo\n")
+		r.must(err)
+		_, err = lines.ReadString('\n')
+		r.must(err)
+	}
+	run("sleep 0.02") // it is older than the window by a clock tick
+	return run
+}
+
+// beginIdentifying opens a window that is told who writes.
+func (r *rig) beginIdentifying() (*Window, *watch) {
+	w := r.begin()
+	watch := w.spans[0].tree.watch
+	if watch == nil || watch.source != (fanotify{}) {
+		w.End()
+		r.t.Skip("needs root and fanotify")
+	}
+	return w, watch
+}
+
+func TestChangesOfOtherProcessesAreUnrestorable(t *testing.T) {
+	r := newRig(t, "echo 1 > ours; echo 1 > theirs; echo 1 > both")
+	stranger := r.stranger()
+	w, _ := r.beginIdentifying()
+	r.sh("sed -i s/1/2/ ours both")
+	stranger("echo 2 > theirs; echo 3 >> both")
+	r.sh("mkfifo ../out/done; ( (sleep 0.02; echo 2 > orphan; echo > ../out/done) & ); cat ../out/done")
+	const other = `changed by another process ("sh")`
+	r.expect(w.End(), map[string]string{"ours": "", "orphan": "", "theirs": other, "both": other})
+	r.expect(r.observe("echo 3 > theirs"), map[string]string{"theirs": ""})
+}
+
+func TestWritersAreIdentifiedAfterTheirExit(t *testing.T) {
+	r := newRig(t, "echo 1 > ours; echo 1 > theirs")
+	stranger := r.stranger()
+	w, watch := r.beginIdentifying()
+	watch.mu.Lock() // no event is read before the writers are gone
+	known := watch.writers.lineage != nil
+	r.sh("sed -i s/1/2/ ours; true")
+	stranger("sh -c 'sed -i s/1/2/ theirs; mkdir d; touch d/e'")
+	watch.mu.Unlock()
+	found := w.End()
+	if !known {
+		t.Skip("needs root and the host's namespaces")
+	}
+	const other = "changed by another process"
+	r.expect(found, map[string]string{"ours": "", "theirs": other, "d": other, "d/e": other})
+}
+
+// TestMountedFilesAreNotTakenForChanges runs itself in a mount namespace.
+func TestMountedFilesAreNotTakenForChanges(t *testing.T) {
+	if os.Getenv("VOLANT_TEST_IN_NAMESPACE") == "" {
+		if os.Geteuid() != 0 {
+			t.Skip("needs root")
+		}
+		cmd := exec.CommandContext(t.Context(), os.Args[0], "-test.v", "-test.run=^"+t.Name()+"$")
+		cmd.Env, cmd.SysProcAttr = append(os.Environ(), "VOLANT_TEST_IN_NAMESPACE=1"), &unix.SysProcAttr{Unshareflags: unix.CLONE_NEWNS}
+		if out, err := cmd.CombinedOutput(); err != nil || !strings.Contains(string(out), "--- PASS") {
+			t.Fatalf("%v: %s", err, out)
+		}
+		return
+	}
+	r := newRig(t, "mkdir d ../out/d; touch d/hidden ../out/d/data file ../out/file")
+	defer r.sh("umount d file")
+	const mounted = "mounted or unmounted"
+	r.expect(r.observe("mount --bind ../out/d d; mount --bind ../out/file file"), map[string]string{"d/hidden": mounted, "d/data": mounted})
+	r.expect(r.observe("echo 1 > ../out/file; echo 1 > ../out/d/data"), map[string]string{"file": "", "d/data": ""})
+
+	r = newRig(t, "echo 1 > a; mount --bind . .; mount -o remount,bind,ro $PWD")
+	defer func() { r.must(unix.Unmount(r.dir, 0)) }()
+	r.expect(r.observe("true"), nil)
+	if kept := r.trees[r.dir].bytes; kept != 0 {
+		t.Errorf("read-only directory: expected no content, got %d bytes", kept)
+	}
+	r.expect(r.observe("mount -o remount,bind,rw $PWD"), nil)
+	r.expect(r.observe("echo 2 > a"), map[string]string{"a": ""})
+}
