@@ -237,7 +237,21 @@ func (p *Pool) put(w *worker) {
 
 // retire ends an idle worker.
 func (p *Pool) retire(w *worker) {
+	p.forget(w)
+	_ = w.proc.Close()
+}
+
+// dismiss is retire, but waits only until the worker has cleaned up. The kernel takes about
+// 10 ms more to end a process that has watched files.
+func (p *Pool) dismiss(w *worker) {
+	p.forget(w)
+	go w.proc.Close() //nolint:errcheck // ends with the process, which is bounded
+	_, _ = w.r.Read() // its Goodbye, or the end of its output
+}
+
+func (p *Pool) forget(w *worker) {
 	p.mu.Lock()
+	defer p.mu.Unlock()
 	list := p.warm[w.key]
 	for i, o := range list {
 		if o == w {
@@ -248,8 +262,6 @@ func (p *Pool) retire(w *worker) {
 		delete(p.warm, w.key)
 	}
 	p.count--
-	p.mu.Unlock()
-	_ = w.proc.Close()
 }
 
 func (p *Pool) drop(w *worker) {
@@ -261,23 +273,23 @@ func (p *Pool) drop(w *worker) {
 
 // CloseSession ends the idle workers that serve only this session.
 func (p *Pool) CloseSession(name string) {
-	p.closeIf(func(k workerKey) bool { return k.session == name })
+	p.closeIf(func(k workerKey) bool { return k.session == name }, p.dismiss)
 }
 
 // CloseController ends the idle workers of a controller, of every run.
 func (p *Pool) CloseController(key string) {
-	p.closeIf(func(k workerKey) bool { return k.controller == key })
+	p.closeIf(func(k workerKey) bool { return k.controller == key }, p.retire)
 }
 
 // CloseAll ends the idle workers. An agent without a home also removes its program's copy.
 func (p *Pool) CloseAll() {
-	p.closeIf(func(workerKey) bool { return true })
+	p.closeIf(func(workerKey) bool { return true }, p.retire)
 	if p.cfg.Become.Dir == "" {
 		_ = become.RemoveCopy(p.cfg.Become) // it is in a temporary directory
 	}
 }
 
-func (p *Pool) closeIf(match func(workerKey) bool) {
+func (p *Pool) closeIf(match func(workerKey) bool, end func(*worker)) {
 	p.mu.Lock()
 	var ending []*worker
 	for k, list := range p.warm {
@@ -288,7 +300,7 @@ func (p *Pool) closeIf(match func(workerKey) bool) {
 	p.mu.Unlock()
 	for _, w := range ending {
 		if w.idle.Stop() {
-			p.retire(w)
+			end(w)
 		}
 	}
 }

@@ -31,7 +31,12 @@ func Run(ctx context.Context, agent home.Home, runner subtask.Runner, log *slog.
 	if err != nil {
 		return err
 	}
-	defer dirs.Release()
+	dismissed := false
+	defer func() {
+		if dirs.Release(); dismissed {
+			_ = frame.NewWriter(w).Send(&wire.Goodbye{}) // see Pool.dismiss
+		}
+	}()
 	current := func() home.Login {
 		l := login
 		l.Cwd = home.WorkingDir(startDir, l.Home) // the directories or their modes may have changed
@@ -65,7 +70,7 @@ func Run(ctx context.Context, agent home.Home, runner subtask.Runner, log *slog.
 		}
 		if !ok {
 			err := in.failure()
-			if errors.Is(err, io.EOF) {
+			if dismissed = errors.Is(err, io.EOF); dismissed {
 				return nil
 			}
 			return err
