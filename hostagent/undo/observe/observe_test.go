@@ -107,6 +107,7 @@ func (r *rig) useWatch(kind string) {
 	case "scan":
 		t.closed = true
 	case "inotify":
+		t.identify = true // keeps the watch
 		if t.watch, _ = newWatch(r.dir, r.presence, false); t.watch == nil {
 			r.t.Fatal("expected an inotify instance")
 		}

@@ -29,19 +29,20 @@ type tree struct {
 	scanned   atomic.Int64  // likewise, of the last full scan
 	tried     atomic.Int64  // likewise, of the last attempt to watch
 
-	root    string // dir without symbolic links
-	rootID  fileid.ID
-	entries map[string]*entry
-	blind   map[string]bool // entries of which the kernel may not report a change
-	bytes   int             // of all contents
-	watch   *watch          // nil: everything is scanned
-	table   []mounts.Mount  // of the process
-	mounts  []string        // the mount points in and above root
-	spans   []*span
-	closed  bool
-	crowded bool // hundreds of agents share this machine, as in a lab
-	frozen  bool // root is on a read-only mount
-	moved   bool // since the last scan, see locate
+	root     string // dir without symbolic links
+	rootID   fileid.ID
+	entries  map[string]*entry
+	blind    map[string]bool // entries of which the kernel may not report a change
+	bytes    int             // of all contents
+	watch    *watch          // nil: everything is scanned
+	table    []mounts.Mount  // of the process
+	mounts   []string        // the mount points in and above root
+	spans    []*span
+	closed   bool
+	crowded  bool // hundreds of agents share this machine, as in a lab
+	frozen   bool // root is on a read-only mount
+	identify bool // watch was asked to identify writers
+	moved    bool // since the last scan, see locate
 }
 
 // span is what a Window knows of one tree. Only the holder of the tree uses the fields after ended.
@@ -163,9 +164,14 @@ func (t *tree) collect(s *span, last bool) ([]resource.Observation, bool) {
 func (t *tree) prepare() {
 	t.spans = slices.DeleteFunc(t.spans, func(s *span) bool { return s.ended.Load() })
 	moved := t.locate()
+	if t.watch != nil && !t.identify && !t.frozen && len(t.spans) == 0 {
+		go t.watch.close() // ends within milliseconds
+		t.watch, moved = nil, true
+	}
 	if t.watch == nil && !t.closed && len(t.spans) == 0 && (moved || !recent(t.tried.Load())) {
 		t.tried.Store(sinceBoot())
-		t.watch, t.crowded = newWatch(t.root, t.o.presence, true)
+		t.identify = !t.frozen // a user may have only 128 fanotify groups
+		t.watch, t.crowded = newWatch(t.root, t.o.presence, t.identify)
 		moved = moved || t.watch != nil
 	}
 	t.moved = t.moved || moved
