@@ -11,6 +11,8 @@ import (
 	"unicode/utf8"
 
 	"volant/hostagent/modules/native"
+	"volant/hostagent/undo/resource"
+	"volant/hostagent/undo/system"
 	"volant/internal/lazyregexp"
 	"volant/internal/py"
 	"volant/internal/py/value"
@@ -181,7 +183,7 @@ func (t *crontab) run() (native.Result, error) {
 	a := t.a
 	var backup string
 	if a.Backup && !t.Check {
-		f, err := t.TempFile("crontab")
+		f, err := t.TempBeside(t.TempDir(), "crontab", "")
 		if err != nil {
 			return nil, native.Raise(native.AsOSError(err, t.TempDir(), false).Error())
 		}
@@ -220,7 +222,7 @@ func (t *crontab) run() (native.Result, error) {
 		}
 	}
 	if backup != "" {
-		if err := t.Act(); err != nil {
+		if err := t.Act(resource.Scratch()); err != nil {
 			return nil, err
 		}
 		if changed {
@@ -245,7 +247,7 @@ func (t *crontab) removeFile() (native.Result, error) {
 	if t.Check {
 		changed = native.IsFile(t.file)
 	} else {
-		if err := t.Act(); err != nil {
+		if err := t.Act(resource.File(t.file)); err != nil {
 			return nil, err
 		}
 		changed = syscall.Unlink(t.file) == nil
@@ -266,7 +268,11 @@ func (t *crontab) render() string {
 }
 
 func (t *crontab) write() error {
-	if err := t.Act(); err != nil {
+	change := resource.Scratch()
+	if t.file != "" {
+		change = resource.File(native.Realpath(t.file))
+	}
+	if err := t.Act(change); err != nil {
 		return err
 	}
 	if t.file != "" {
@@ -300,7 +306,7 @@ func (t *crontab) write() error {
 	if err != nil {
 		return native.Raise(native.AsOSError(err, "", false).Error())
 	}
-	r, err := t.Run(t.ctx, &native.Command{Argv: append(t.command(), f.Name())})
+	r, err := t.Run(t.ctx, &native.Command{Argv: append(t.command(), f.Name()), Changes: system.Crontab(native.Deref(t.a.User))})
 	if err != nil {
 		return native.CommandFailed(err, t.command())
 	}

@@ -5,6 +5,7 @@ import (
 	"strconv"
 
 	"volant/hostagent/modules/native"
+	"volant/hostagent/undo/system"
 	"volant/internal/argspec"
 	"volant/internal/py/value"
 )
@@ -48,7 +49,7 @@ func group(ctx context.Context, c *native.Call, a *groupArgs) (native.Result, er
 	if len(argv) > 0 {
 		res.Set("changed", true)
 		if !c.Check {
-			if err := runAccountTool(ctx, c, res, argv, "name", a.Name); err != nil {
+			if err := runAccountTool(ctx, c, res, &native.Command{Argv: argv, Changes: system.Group(a.Name)}, "name", a.Name); err != nil {
 				return nil, err
 			}
 		}
@@ -113,10 +114,10 @@ func keyed(argv []string, key string, n *int64) []string {
 
 // runAccountTool runs a tool that changes users or groups; what it says is the
 // result's, and the module fails where it does, with further keys.
-func runAccountTool(ctx context.Context, c *native.Call, res native.Result, argv []string, kv ...any) error {
-	r, err := c.Run(ctx, &native.Command{Argv: argv})
+func runAccountTool(ctx context.Context, c *native.Call, res native.Result, cmd *native.Command, kv ...any) error {
+	r, err := c.Run(ctx, cmd)
 	if err != nil {
-		return native.CommandFailed(err, argv)
+		return native.CommandFailed(err, cmd.Argv)
 	}
 	if r.RC != 0 {
 		return native.Fail(string(r.Stderr), kv...)

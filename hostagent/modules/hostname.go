@@ -9,6 +9,7 @@ import (
 	"volant/hostagent/facts"
 	"volant/hostagent/modules/native"
 	"volant/hostagent/modules/services"
+	"volant/hostagent/undo/system"
 	"volant/internal/py"
 	"volant/internal/py/value"
 )
@@ -83,7 +84,7 @@ func hostname(ctx context.Context, c *native.Call, a *hostnameArgs) (native.Resu
 
 func (n *namer) ctl(words ...string) (string, error) {
 	argv := append([]string{n.bin}, words...)
-	r, err := n.Run(n.ctx, &native.Command{Argv: argv, Reads: words[len(words)-1] == "status"})
+	r, err := n.Run(n.ctx, &native.Command{Argv: argv, Reads: words[len(words)-1] == "status", Changes: system.Hostname()})
 	if err != nil {
 		return "", native.CommandFailed(err, argv)
 	}

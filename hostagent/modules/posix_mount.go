@@ -8,6 +8,7 @@ import (
 
 	"volant/controller/compat"
 	"volant/hostagent/modules/native"
+	"volant/hostagent/undo/resource"
 	"volant/internal/argspec"
 	"volant/internal/py"
 	"volant/internal/py/value"
@@ -115,7 +116,7 @@ func posixMount(ctx context.Context, c *native.Call, a *mountArgs) (native.Resul
 	if !changed || c.Check {
 		return res, nil
 	}
-	if err := c.Act(); err != nil {
+	if err := c.Act(resource.File(native.Realpath(c.AbsPath(m.file)))); err != nil {
 		return nil, err
 	}
 	if a.Backup {

@@ -8,6 +8,8 @@ import (
 
 	"volant/hostagent/hostenv"
 	"volant/hostagent/modules/native"
+	"volant/hostagent/undo/resource"
+	"volant/hostagent/undo/system"
 	"volant/internal/argspec"
 	"volant/internal/lazyregexp"
 	"volant/internal/py"
@@ -172,7 +174,7 @@ func (s *sysctlRun) act(changed, write, set bool) error {
 		if s.a.Ignore {
 			words = append(words, "-e")
 		}
-		r, err := s.Run(s.ctx, &native.Command{Argv: append(words, "-w", s.a.Name+"="+v), Env: sysctlC})
+		r, err := s.Run(s.ctx, &native.Command{Argv: append(words, "-w", s.a.Name+"="+v), Env: sysctlC, Changes: system.Sysctl(s.a.Name, v)})
 		if err != nil {
 			return native.CommandFailed(err, words)
 		}
@@ -192,7 +194,7 @@ func (s *sysctlRun) act(changed, write, set bool) error {
 	if s.a.Ignore {
 		words = []string{s.bin, "-e", "-p", s.a.File}
 	}
-	r, err := s.Run(s.ctx, &native.Command{Argv: words, Env: sysctlC})
+	r, err := s.Run(s.ctx, &native.Command{Argv: words, Env: sysctlC, Changes: system.SysctlFile(s.AbsPath(s.a.File))})
 	if err != nil {
 		return native.CommandFailed(err, words)
 	}
@@ -206,7 +208,7 @@ var sysctlError = lazyregexp.New(`(?m)^sysctl: setting key "[^"]+": (Invalid arg
 
 // write puts the settings, each once, in the place of the file.
 func (s *sysctlRun) write() error {
-	if err := s.Act(); err != nil {
+	if err := s.Act(resource.Scratch()); err != nil {
 		return err
 	}
 	var out strings.Builder

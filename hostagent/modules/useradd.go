@@ -14,6 +14,8 @@ import (
 	"volant/controller/compat"
 	"volant/hostagent/modules/native"
 	"volant/hostagent/selinux"
+	"volant/hostagent/undo/resource"
+	"volant/hostagent/undo/system"
 	"volant/internal/lazyregexp"
 	"volant/internal/py"
 	"volant/internal/py/value"
@@ -27,14 +29,14 @@ func groupsInFiles() bool {
 
 // tool runs useradd, usermod or the like, with the user's name as the last argument. In
 // check mode it only notes that the command would run.
-func (u *account) tool(name string, words []string) error {
+func (u *account) tool(name string, words []string, changes []resource.Change) error {
 	u.res.Set("changed", true)
 	if u.Check {
 		return nil
 	}
 	bin, _ := u.BinPath(name)
 	argv := append(append([]string{bin}, words...), u.a.Name)
-	r, err := u.Run(u.ctx, &native.Command{Argv: argv})
+	r, err := u.Run(u.ctx, &native.Command{Argv: argv, Changes: changes})
 	if err != nil {
 		return native.CommandFailed(err, argv)
 	}
@@ -55,7 +57,7 @@ func (u *account) remove() error {
 	if u.a.Remove {
 		words = append(words, "-r")
 	}
-	if err := u.tool("userdel", words); err != nil {
+	if err := u.tool("userdel", words, system.RemovedUser(u.a.Name, u.a.Remove)); err != nil {
 		return err
 	}
 	u.res.Set("force", u.a.Force)
@@ -153,7 +155,7 @@ func (u *account) create() error {
 	}
 	words = keyed(words, "UID_MIN", a.UIDMin)
 	words = keyed(words, "UID_MAX", a.UIDMax)
-	if err := u.tool("useradd", words); err != nil {
+	if err := u.tool("useradd", words, system.NewUser(a.Name, native.Deref(a.Home), a.CreateHome)); err != nil {
 		return err
 	}
 	if err := u.look(); err != nil {
@@ -229,7 +231,7 @@ func (u *account) modify() error {
 		words = append(words, "-f", strconv.FormatInt(*a.Inactive, 10))
 	}
 	if words = u.secret(words); len(words) > 0 {
-		if err := u.tool("usermod", words); err != nil {
+		if err := u.tool("usermod", words, system.User(a.Name)); err != nil {
 			return err
 		}
 		if !u.Check {
@@ -331,7 +333,7 @@ func (u *account) age() error {
 	if len(words) == 0 {
 		return nil
 	}
-	return u.tool("chage", words)
+	return u.tool("chage", words, system.User(u.a.Name))
 }
 
 var (
@@ -349,7 +351,7 @@ func (u *account) makeHome(path string) error {
 	if native.Exists(u.AbsPath(path)) {
 		return nil
 	}
-	if err := u.Act(); err != nil {
+	if err := u.ActAll(append(u.NewParents(path), resource.Tree(path))); err != nil {
 		return err
 	}
 	skeleton := "/etc/skel"
@@ -422,7 +424,7 @@ func copyTree(from, to string) error {
 // ownHome makes the user the owner of a home directory and of all in it but symbolic
 // links.
 func (u *account) ownHome(path string) error {
-	if err := u.Act(); err != nil {
+	if err := u.Act(resource.Tree(path)); err != nil {
 		return err
 	}
 	uid, _ := py.Int(u.entry[2], 10)
@@ -431,7 +433,7 @@ func (u *account) ownHome(path string) error {
 		if err != nil || e.Type()&os.ModeSymlink != 0 {
 			return err
 		}
-		if err := u.Act(); err != nil {
+		if err := u.Act(resource.Scratch()); err != nil {
 			return err
 		}
 		return os.Lchown(p, int(uid), int(gid))
@@ -495,7 +497,7 @@ func (u *account) makeKey(file string) error {
 			u.res.Set("changed", true)
 			return nil
 		}
-		if err := u.Act(); err != nil {
+		if err := u.Act(resource.File(dir)); err != nil {
 			return err
 		}
 		err := syscall.Mkdir(dir, 0o700)
@@ -519,7 +521,7 @@ func (u *account) makeKey(file string) error {
 			u.Warn(`Found existing ssh key %s file "%s", no force, so skipping ssh-keygen generation`, f.what, f.path)
 			return nil
 		}
-		if err := u.Act(); err != nil {
+		if err := u.Act(resource.File(f.path)); err != nil {
 			return err
 		}
 		u.Warn(`Overwriting existing ssh key %s file "%s"`, f.what, f.path)
@@ -537,7 +539,8 @@ func (u *account) makeKey(file string) error {
 	if u.Check {
 		return nil
 	}
-	if err := u.Act(); err != nil {
+	pair := []resource.Change{resource.File(file), resource.File(file + ".pub")}
+	if err := u.ActAll(pair); err != nil {
 		return err
 	}
 	bin, err := u.NeedBin("ssh-keygen")
@@ -549,7 +552,7 @@ func (u *account) makeKey(file string) error {
 		argv = append(argv, "-b", strconv.FormatInt(a.KeyBits, 10))
 	}
 	argv = append(argv, "-C", value.Str(native.Opt(a.KeyComment)), "-f", file, "-N", "")
-	r, err := u.Run(u.ctx, &native.Command{Argv: argv, Stdin: answer})
+	r, err := u.Run(u.ctx, &native.Command{Argv: argv, Stdin: answer, Changes: pair})
 	if err != nil {
 		return native.CommandFailed(err, argv)
 	}

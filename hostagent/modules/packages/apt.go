@@ -291,7 +291,7 @@ func (m *aptTask) update(before time.Time) (bool, time.Time, error) {
 	for i := range m.a.UpdateCacheRetries {
 		// The Python module reports the audit messages of apt 3's library, but not apt-get's own.
 		argv := []string{m.aptGet, "update", "-o", "quiet=0", "-o", "APT::Audit=true", "-o", "APT::Get::Update::SourceListWarnings=false"}
-		r, err := m.Run(m.ctx, &native.Command{Argv: argv, Env: []string{"LC_ALL=" + m.locale}})
+		r, err := m.Run(m.ctx, &native.Command{Argv: argv, Env: []string{"LC_ALL=" + m.locale}, Changes: m.cacheChanges()})
 		if err != nil {
 			return false, before, err
 		}

@@ -8,6 +8,7 @@ import (
 
 	"volant/controller/compat"
 	"volant/hostagent/modules/native"
+	"volant/hostagent/undo/resource"
 	"volant/internal/lazyregexp"
 	"volant/internal/py"
 	"volant/internal/py/shlex"
@@ -16,6 +17,9 @@ import (
 
 // aptNothing is in what apt-get says when an upgrade has nothing to do.
 const aptNothing = "\n0 upgraded, 0 newly installed, 0 to remove"
+
+// byDatabase describes a command that changes packages: undo finds them by comparing the package database.
+var byDatabase = native.NoLastingChange
 
 // install is the module for the states other than absent.
 func (m *aptTask) install() (native.Result, error) {
@@ -92,7 +96,7 @@ func (m *aptTask) get(line string) (*native.Ran, error) {
 	if err != nil {
 		return nil, err
 	}
-	r, err := m.Run(m.ctx, &native.Command{Argv: argv, Env: m.env})
+	r, err := m.Run(m.ctx, &native.Command{Argv: argv, Env: m.env, Changes: byDatabase})
 	if err2 := restore(); err2 != nil && err == nil {
 		err = err2
 	}
@@ -122,7 +126,7 @@ func (m *aptTask) policy() (restore func() error, err error) {
 	if m.a.PolicyRcD == nil || m.Check && os.Geteuid() == 0 {
 		return none, nil
 	}
-	if err := m.Act(); err != nil {
+	if err := m.Act(resource.Scratch()); err != nil {
 		return nil, err
 	}
 	kept := ""
@@ -230,10 +234,18 @@ func (m *aptTask) cleanup(operation, changed string) (native.Result, error) {
 	return value.DictOf("changed", strings.Contains(out, changed), "stdout", out, "stderr", string(r.Stderr), "diff", m.diff(out)), nil
 }
 
+// cacheChanges describes updating or cleaning apt's cache. Undo reports that only if it is all that the task does.
+func (m *aptTask) cacheChanges() []resource.Change {
+	if m.nothingMore() {
+		return nil
+	}
+	return native.NoLastingChange
+}
+
 // clean empties the archive of packages, in check mode too, as the module does.
 func (m *aptTask) clean() (native.Result, error) {
 	argv := []string{"apt-get", "clean"}
-	r, err := m.Run(m.ctx, &native.Command{Argv: argv, Env: m.env})
+	r, err := m.Run(m.ctx, &native.Command{Argv: argv, Env: m.env, Changes: m.cacheChanges()})
 	if err != nil {
 		return nil, native.CommandFailed(err, argv)
 	}

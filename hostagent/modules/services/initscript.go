@@ -8,6 +8,8 @@ import (
 	"unicode/utf8"
 
 	"volant/hostagent/modules/native"
+	"volant/hostagent/undo/resource"
+	"volant/hostagent/undo/system"
 	"volant/internal/py"
 	"volant/internal/py/shlex"
 )
@@ -72,6 +74,19 @@ func processes(ctx context.Context, c *native.Call, text string, env []string) (
 		}
 	}
 	return lines, true, nil
+}
+
+// serviceChanges describes applying a verb to a service. custom says that the task has its own pattern or
+// arguments, which undo does not use.
+func serviceChanges(verb, name string, running, custom bool) []resource.Change {
+	if !running {
+		verb = "start"
+	}
+	changes := system.Service(verb, name, "")
+	if custom {
+		changes = append(changes, resource.Program(name))
+	}
+	return changes
 }
 
 // lsbDown are the codes by which a script's status says that it does not run.

@@ -10,6 +10,8 @@ import (
 	"syscall"
 
 	"volant/hostagent/modules/native"
+	"volant/hostagent/undo/resource"
+	"volant/hostagent/undo/system"
 	"volant/internal/argspec"
 	"volant/internal/py"
 	"volant/internal/py/value"
@@ -57,6 +59,7 @@ type serviceTask struct {
 	crashed bool
 	changed bool
 	result  native.Result
+	changes []resource.Change // of the commands that run next
 }
 
 // Service is the service module, which the action runs where the host's init
@@ -81,6 +84,7 @@ func Service(ctx context.Context, c *native.Call, a *serviceArgs) (native.Result
 	l := c.Parsable(ctx)
 	s.locale = []string{"LANG=" + l, "LC_ALL=" + l, "LC_MESSAGES=" + l}
 	if a.Enabled != nil {
+		s.changes = system.ServiceLinks(a.Name, "")
 		done, err := s.enable(*a.Enabled)
 		if err != nil || done != nil {
 			return done, err
@@ -133,7 +137,7 @@ func (s *serviceTask) tools() error {
 
 // ask runs a tool and waits for it.
 func (s *serviceTask) ask(argv ...string) (*native.Ran, error) {
-	r, err := s.Run(s.ctx, &native.Command{Argv: argv, Env: s.locale, Reads: s.kind == underSystemd && systemctlReads[argv[1]]})
+	r, err := s.Run(s.ctx, &native.Command{Argv: argv, Env: s.locale, Reads: s.kind == underSystemd && systemctlReads[argv[1]], Changes: s.changes})
 	if err != nil {
 		return nil, native.CommandFailed(err, argv)
 	}
@@ -158,7 +162,7 @@ func (s *serviceTask) verb(verb string) (r *native.Ran, err error) {
 }
 
 func (s *serviceTask) daemon(argv []string) (*native.Ran, error) {
-	r, err := s.Run(s.ctx, &native.Command{Argv: argv, Env: s.locale, Bare: true, Apart: true, Dir: "/"})
+	r, err := s.Run(s.ctx, &native.Command{Argv: argv, Env: s.locale, Bare: true, Apart: true, Dir: "/", Changes: s.changes})
 	if err != nil {
 		return nil, native.CommandFailed(err, argv)
 	}
@@ -167,6 +171,7 @@ func (s *serviceTask) daemon(argv []string) (*native.Ran, error) {
 
 // bring starts, stops, restarts or reloads the service.
 func (s *serviceTask) bring(want string) (native.Result, error) {
+	s.changes = native.NoLastingChange
 	if err := s.look(); err != nil {
 		return nil, err
 	}
@@ -197,6 +202,7 @@ func (s *serviceTask) act(verb string, running bool) error {
 	if verb == "reload" && !running {
 		verb = "start"
 	}
+	s.changes = serviceChanges(verb, s.args.Name, running, s.args.Pattern != nil || len(s.words) > 0)
 	if s.kind == underOpenRC && verb == "start" && s.crashed {
 		if _, err := s.daemon([]string{s.control[0], s.args.Name, "zap"}); err != nil {
 			return err

@@ -10,6 +10,8 @@ import (
 	"syscall"
 
 	"volant/hostagent/modules/native"
+	"volant/hostagent/undo/resource"
+	"volant/hostagent/undo/system"
 	"volant/internal/argspec"
 	"volant/internal/py/value"
 )
@@ -101,10 +103,32 @@ func Systemd(ctx context.Context, c *native.Call, a *systemdArgs) (native.Result
 // ctl runs systemctl with further words.
 func (u *unit) ctl(words ...string) (*native.Ran, error) {
 	c := &native.Command{Argv: append(slices.Clip(u.systemctl), words...), Reads: len(words) == 0 || systemctlReads[words[0]]}
+	if !c.Reads {
+		c.Changes = u.changes(words[0])
+	}
 	if u.Getenv("XDG_RUNTIME_DIR") == "" {
 		c.Env = []string{fmt.Sprintf("XDG_RUNTIME_DIR=/run/user/%d", uint32(os.Geteuid()))}
 	}
 	return u.Run(u.ctx, c)
+}
+
+// changes describes a verb of systemctl for undo.
+func (u *unit) changes(verb string) []resource.Change {
+	scope := u.args.Scope
+	switch verb {
+	case "daemon-reload", "daemon-reexec":
+		return system.DaemonReload(scope)
+	case "enable", "disable", "mask", "unmask":
+		if native.Deref(u.args.State) == "stopped" { // so that undo unmasks it before it starts it
+			return append(system.Service("stop", u.name, scope), system.ServiceLinks(u.name, scope)...)
+		}
+		return system.ServiceLinks(u.name, scope)
+	}
+	changes := system.Service(verb, u.name, scope)
+	if u.args.NoBlock && (verb == "start" || verb == "stop") { // the task may end before the state changes
+		changes = append(changes, resource.Program("systemctl"))
+	}
+	return changes
 }
 
 func (u *unit) daemon(verb string) error {

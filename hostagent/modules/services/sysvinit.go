@@ -8,6 +8,8 @@ import (
 	"syscall"
 
 	"volant/hostagent/modules/native"
+	"volant/hostagent/undo/resource"
+	"volant/hostagent/undo/system"
 	"volant/internal/py/value"
 )
 
@@ -78,8 +80,8 @@ func Sysvinit(ctx context.Context, c *native.Call, a *sysvinitArgs) (native.Resu
 }
 
 // do runs a program; a Python module ends where it cannot be started.
-func (s *initScript) do(argv ...string) error {
-	r, err := s.Run(s.ctx, &native.Command{Argv: argv})
+func (s *initScript) do(changes []resource.Change, argv ...string) error {
+	r, err := s.Run(s.ctx, &native.Command{Argv: argv, Changes: changes})
 	if err != nil {
 		return native.CommandFailed(err, argv)
 	}
@@ -100,7 +102,7 @@ func (s *initScript) runs() (bool, error) {
 	if tool := initTool(s.Env, "service"); tool != "" {
 		argv = []string{tool, s.args.Name, "status"}
 	}
-	if err := s.do(argv...); err != nil {
+	if err := s.do(native.NoLastingChange, argv...); err != nil {
 		return false, err
 	}
 	if running, known := sysvStatus(s.args.Name, s.last); known {
@@ -179,7 +181,7 @@ func (s *initScript) enable() error {
 		return nil
 	}
 	if argv := s.enabler(want); argv != nil {
-		if err := s.do(argv...); err != nil {
+		if err := s.do(system.ServiceLinks(s.args.Name, ""), argv...); err != nil {
 			return err
 		}
 	}
@@ -243,8 +245,9 @@ func (s *initScript) bring(running bool) error {
 	if verb == "restart" {
 		verbs = []string{"stop", "start"}
 	}
+	changes := serviceChanges(verb, s.script, running, s.args.Pattern != nil || len(s.words) > 0)
 	for _, v := range verbs {
-		if err := s.act(v, verb); err != nil {
+		if err := s.act(v, verb, changes); err != nil {
 			return err
 		}
 		if verb == "restart" {
@@ -258,8 +261,8 @@ func (s *initScript) bring(running bool) error {
 }
 
 // act has the script do something, as part of what is asked.
-func (s *initScript) act(verb, asked string) error {
-	c := &native.Command{Argv: append([]string{s.script, verb}, s.words...)}
+func (s *initScript) act(verb, asked string, changes []resource.Change) error {
+	c := &native.Command{Argv: append([]string{s.script, verb}, s.words...), Changes: changes}
 	if s.args.Daemonize {
 		c.Apart, c.Dir = true, "/"
 	}

@@ -1,0 +1,221 @@
+package system
+
+import (
+	"context"
+	"crypto/md5" //nolint:gosec // the digest in dpkg's database
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"volant/hostagent/undo/resource"
+)
+
+// packageKind removes the packages that a run installed. It uses dpkg and rpm themselves, which
+// never remove or install anything but what they are given.
+type packageKind struct {
+	byCounterAction
+	checked map[string]bool // packages that check mode would have removed, and whether rpm has them
+}
+
+var _ resource.Batch = packageKind{}
+
+func (packageKind) Read(ctx context.Context, name string, _ io.Writer) (resource.State, error) {
+	if name == "*" {
+		return resource.State{Data: []byte("?"), Summary: "unknown"}, nil
+	}
+	list, err := readDpkg()
+	if _, ok := list[name]; !ok && err == nil {
+		list, err = readRPM(ctx)
+	}
+	return list.state(name), err
+}
+
+func (k packageKind) Restore(ctx context.Context, r resource.Restoration) error {
+	return k.RestoreAll(ctx, []resource.Restoration{r})[0]
+}
+
+// digests returns those of the configuration files as they are now. It is empty for a missing one.
+func (p packageState) digests() map[string]string {
+	digests := map[string]string{}
+	for name := range p.conffiles {
+		if f, err := readSmall(name); err == nil && f.Exists {
+			digests[name] = fmt.Sprintf("%x", md5.Sum(f.Data)) //nolint:gosec // see the import
+		}
+	}
+	return digests
+}
+
+// removal is a set of packages to remove in one transaction.
+type removal struct {
+	names []string
+	// keep are the packages that had configuration files before the run.
+	keep map[string]bool
+	// foreign are configuration files that were there before their package.
+	foreign []string
+}
+
+func (k packageKind) RestoreAll(ctx context.Context, list []resource.Restoration) []error {
+	errs := make([]error, len(list))
+	debs, err := readDpkg()
+	failures, check := map[string]error{}, len(list) > 0 && list[0].Check
+	removals := map[bool]*removal{false: {keep: map[string]bool{}}, true: {}} // by whether rpm has them
+	for _, r := range list {
+		from, err1 := decode[packageState](r.From.Data)
+		to, err2 := decode[packageState](r.To.Data)
+		switch err := errors.Join(err, err1, err2); {
+		case err != nil:
+			failures[r.Name] = err
+		case irreversible(from, to) != "":
+			failures[r.Name] = notReversed("%s", irreversible(from, to))
+		case !onlyHold(from, to):
+			failures[r.Name] = removals[from.RPM].add(r, debs[r.Name], to)
+		case !check:
+			_, failures[r.Name] = run(ctx, []byte(r.Name+map[bool]string{true: " hold\n", false: " install\n"}[to.Held]), "dpkg", "--set-selections")
+		}
+	}
+	for rpm, set := range removals {
+		k.exclude(ctx, set, rpm, failures)
+		var err error
+		switch {
+		case len(set.names) == 0:
+		case check:
+			for _, name := range set.names {
+				k.checked[name] = rpm
+			}
+		case rpm:
+			err = act(ctx, append([]string{"rpm", "-e", "--allmatches", "--"}, set.names...)...)
+		default:
+			err = set.purge(ctx)
+		}
+		for _, name := range set.names {
+			failures[name] = err
+		}
+	}
+	for i, r := range list {
+		errs[i] = failures[r.Name]
+	}
+	return errs
+}
+
+// add includes a package, unless purging it would delete a later edit of its configuration.
+func (s *removal) add(r resource.Restoration, now, to packageState) error {
+	if to.Status == statusConfig {
+		s.names, s.keep[r.Name] = append(s.names, r.Name), true
+		return nil
+	}
+	left, err := decode[map[string]string](r.Left.Extra)
+	if err != nil {
+		return err
+	}
+	digests := now.digests()
+	for _, file := range slices.Sorted(maps.Keys(digests)) {
+		switch digest := digests[file]; {
+		case digest == now.conffiles[file]:
+		case digest == left[file]:
+			s.foreign = append(s.foreign, file)
+		case !r.Check: // in check mode, the edits of later tasks are still there
+			return conflict("purging it would delete %s, which has changed", file)
+		}
+	}
+	s.names = append(s.names, r.Name)
+	return nil
+}
+
+// exclude takes out of the set the packages that others need, and notes why.
+func (k packageKind) exclude(ctx context.Context, s *removal, rpm bool, failures map[string]error) {
+	for len(s.names) > 0 {
+		argv := []string{"dpkg", "--simulate", "--log=/dev/null", "--purge", "--"}
+		if rpm {
+			argv = []string{"rpm", "-e", "--allmatches", "--test", "--"}
+		}
+		for name, ofRPM := range k.checked {
+			if ofRPM == rpm && !slices.Contains(s.names, name) {
+				argv = append(argv, name)
+			}
+		}
+		err := act(ctx, append(argv, s.names...)...)
+		if err == nil {
+			return
+		}
+		var refused []string
+		if exit, ok := errors.AsType[*exitError](err); ok {
+			_, names, _ := strings.Cut(exit.stderr, "Errors were encountered while processing:")
+			for name := range strings.FieldsSeq(names) {
+				if !slices.Contains(s.names, name) {
+					name, _, _ = strings.Cut(name, ":")
+				}
+				if slices.Contains(s.names, name) {
+					refused = append(refused, name)
+				}
+			}
+			if refused != nil || strings.Contains(exit.stderr, "is needed by") {
+				err = notReversed("other packages need it or one that was installed with it: %s", dependents(exit.stderr))
+			}
+		}
+		if refused == nil {
+			refused = slices.Clone(s.names)
+		}
+		for _, name := range refused {
+			failures[name] = err
+		}
+		s.names = slices.DeleteFunc(s.names, func(name string) bool { return slices.Contains(refused, name) })
+	}
+}
+
+// dependents returns the lines of dpkg or rpm that say why packages must stay.
+func dependents(stderr string) string {
+	var lines []string
+	for line := range strings.Lines(stderr) {
+		if strings.Contains(line, "depends on") || strings.Contains(line, "is needed by") || strings.Contains(line, "should not be removed") {
+			lines = append(lines, strings.Trim(line, " \t\n."))
+		}
+	}
+	return strings.Join(lines[:min(len(lines), 3)], "; ")
+}
+
+// dpkgPatience is how long another package manager may hold the lock, as in the apt module.
+const dpkgPatience = time.Minute
+
+func dpkg(ctx context.Context, action string, names []string) error {
+	for deadline := time.Now().Add(dpkgPatience); len(names) > 0; {
+		err := act(ctx, append([]string{"dpkg", action, "--"}, names...)...)
+		exit, ok := errors.AsType[*exitError](err)
+		if !ok || exit.code != 2 || !strings.Contains(exit.stderr, "locked by") || time.Now().After(deadline) {
+			return err
+		}
+		select {
+		case <-ctx.Done():
+			return ctx.Err()
+		case <-time.After(time.Second):
+		}
+	}
+	return nil
+}
+
+func (s *removal) purge(ctx context.Context) error {
+	saved := map[string]smallFile{}
+	for _, file := range s.foreign {
+		f, err := readSmall(file)
+		if err != nil {
+			return err
+		}
+		saved[file] = f
+	}
+	var err error
+	if len(s.keep) > 0 {
+		err = dpkg(ctx, "--remove", s.names)
+	}
+	if err == nil {
+		err = dpkg(ctx, "--purge", slices.DeleteFunc(slices.Clone(s.names), func(name string) bool { return s.keep[name] }))
+	}
+	for file, f := range saved {
+		err = errors.Join(err, os.MkdirAll(filepath.Dir(file), 0o755), f.write(file)) //nolint:gosec // as dpkg creates them
+	}
+	return err
+}

@@ -1,0 +1,189 @@
+package system
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"slices"
+	"strings"
+
+	"volant/hostagent/undo/resource"
+)
+
+// The name of a service is that of a systemd unit, with userScope in front for a user's manager, or
+// the path of an init script. Without systemd, a plain name is that of an OpenRC service or init script.
+const (
+	userScope = "user/"
+	manager   = "systemd" // as the name of a reload
+)
+
+// States of a service. Only running is told from the others.
+const (
+	running = "running"
+	stopped = "stopped"
+	failed  = "failed"
+	missing = "not installed"
+	masked  = "masked"
+)
+
+func systemdRuns() bool {
+	_, err := os.Stat("/run/systemd/system")
+	return err == nil
+}
+
+// control returns the command line that applies a verb to a service.
+func control(name, verb string) []string {
+	if unit, ok := strings.CutPrefix(name, userScope); ok {
+		return []string{"systemctl", "--user", verb, "--", unit}
+	}
+	switch {
+	case strings.HasPrefix(name, "/"):
+		return []string{name, verb}
+	case systemdRuns():
+		return []string{"systemctl", verb, "--", name}
+	case installed("rc-service"):
+		return []string{"rc-service", name, verb}
+	}
+	return []string{"/etc/init.d/" + name, verb}
+}
+
+func reloadManager(ctx context.Context, name string) error {
+	if strings.HasPrefix(name, userScope) {
+		return act(ctx, "systemctl", "--user", "daemon-reload")
+	}
+	if !systemdRuns() {
+		return nil
+	}
+	return act(ctx, "systemctl", "daemon-reload")
+}
+
+// serviceState returns one of the states of a service, and whether systemd's copy of its unit may be outdated.
+func serviceState(ctx context.Context, name string) (state string, outdated bool, err error) {
+	argv := control(name, "show")
+	if argv[0] != "systemctl" {
+		state, err = scriptState(ctx, name)
+		return state, false, err
+	}
+	out, err := query(ctx, slices.Insert(argv, 1, "--property=ActiveState,LoadState,NeedDaemonReload")...)
+	if err != nil {
+		return "", false, err
+	}
+	has := func(lines ...string) bool {
+		return slices.ContainsFunc(strings.Fields(out), func(l string) bool { return slices.Contains(lines, l) })
+	}
+	outdated = has("NeedDaemonReload=yes") || !has("LoadState=loaded")
+	switch {
+	case has("ActiveState=active", "ActiveState=activating", "ActiveState=reloading", "ActiveState=refreshing"):
+		return running, outdated, nil
+	case has("LoadState=not-found"):
+		return missing, outdated, nil
+	case has("LoadState=masked"):
+		return masked, outdated, nil
+	case has("ActiveState=failed"):
+		return failed, outdated, nil
+	case strings.Contains(out, "ActiveState="):
+		return stopped, outdated, nil
+	}
+	return "", false, fmt.Errorf("systemd does not report the state of %s", name)
+}
+
+func scriptState(ctx context.Context, name string) (string, error) {
+	argv := control(name, "status")
+	if _, err := os.Stat(argv[0]); argv[0][0] == '/' && errors.Is(err, os.ErrNotExist) {
+		return missing, nil
+	}
+	out, err := query(ctx, argv...)
+	exit, exited := errors.AsType[*exitError](err)
+	if exited {
+		out += exit.stderr
+	}
+	switch out = strings.ToLower(out); {
+	case err != nil && !exited:
+		return "", err
+	case strings.Contains(out, "usage:"):
+		return "", fmt.Errorf("the init script of %s does not report its status", name)
+	case exited, strings.Contains(out, "not running"), strings.Contains(out, "is stopped"):
+		return stopped, nil
+	}
+	return running, nil
+}
+
+// unitKind is whether a service runs.
+type unitKind struct{ byCounterAction }
+
+func (unitKind) Read(ctx context.Context, name string, _ io.Writer) (resource.State, error) {
+	state, _, err := serviceState(ctx, name)
+	if state == running {
+		return resource.State{Data: []byte(running), Summary: state}, err
+	}
+	return resource.State{Data: []byte(stopped), Summary: state}, err
+}
+
+func runs(s resource.State) bool { return string(s.Data) == running }
+
+func (unitKind) Restore(ctx context.Context, r resource.Restoration) error {
+	switch {
+	case r.Check:
+		return nil
+	case runs(r.To):
+		return start(ctx, r.Name, "start")
+	}
+	return act(ctx, control(r.Name, "stop")...)
+}
+
+// start starts, restarts or reloads a service with its present unit files.
+func start(ctx context.Context, name, verb string) error {
+	_, outdated, err := serviceState(ctx, name)
+	if err == nil && outdated {
+		err = reloadManager(ctx, name)
+	}
+	if err != nil {
+		return err
+	}
+	if reset := control(name, "reset-failed"); reset[0] == "systemctl" {
+		_ = act(ctx, reset...) // lifts the limit on starts; it fails for a unit that is not loaded
+	} else if verb == "restart" { // not every script can restart
+		_ = act(ctx, control(name, "stop")...) // the start decides
+		verb = "start"
+	}
+	return act(ctx, control(name, verb)...)
+}
+
+// repeatKind is a restart or reload.
+type repeatKind struct {
+	byCounterAction
+	verb string
+}
+
+func (k repeatKind) ofManager(name string) bool {
+	return k.verb == "reload" && strings.TrimPrefix(name, userScope) == manager
+}
+
+func (k repeatKind) Read(ctx context.Context, name string, _ io.Writer) (resource.State, error) {
+	if k.ofManager(name) {
+		return resource.State{}, nil
+	}
+	return unitKind{}.Read(ctx, name, nil)
+}
+
+// Restore repeats the action if the service runs. It starts one that the run's action brought down,
+// and leaves alone one that was stopped on purpose.
+func (k repeatKind) Restore(ctx context.Context, r resource.Restoration) error {
+	if r.Check {
+		return nil
+	}
+	if k.ofManager(r.Name) {
+		return reloadManager(ctx, r.Name)
+	}
+	switch state, _, err := serviceState(ctx, r.Name); {
+	case err != nil:
+		return err
+	case state == running:
+		return start(ctx, r.Name, k.verb)
+	case runs(r.To) && (state == failed || state == stopped && !runs(r.Left)):
+		return start(ctx, r.Name, "start")
+	}
+	return nil
+}
