@@ -47,40 +47,14 @@ func (p *runner) onServer(ctx context.Context, address string, launch func(*clie
 			p.Display.Note("Cannot cancel the run: %s", err)
 		}
 	})()
-	id, err := p.awaitRun(own, c, r)
+	id, err := c.Await(own, r, func(text string) { p.tellOf("%s", text) })
 	if err != nil {
 		return err
 	}
 	return p.showRemote(own, c, id)
 }
 
-const (
-	pollEvery = 100 * time.Millisecond
-	// reportAfter is how long a request waits before the reason is printed.
-	reportAfter = 500 * time.Millisecond
-)
-
-// awaitRun waits until a request has started, and returns the ID of its run.
-func (p *runner) awaitRun(ctx context.Context, c *client.Client, r *client.Request) (id string, err error) {
-	printed, reason, since := "", "", time.Now()
-	for r.Run == "" {
-		if r.Ended() {
-			return "", &usererr.Error{Msg: "The server did not start the run. " + r.Error}
-		}
-		if r.Waits != reason {
-			reason, since = r.Waits, time.Now()
-		}
-		if reason != "" && reason != printed && time.Since(since) >= reportAfter {
-			printed = reason
-			p.tellOf("Waiting: %s %s/requests/%d", record.Printable(reason), c.URL, r.ID)
-		}
-		time.Sleep(pollEvery)
-		if r, err = c.Request(ctx, r.ID); err != nil {
-			return "", err
-		}
-	}
-	return r.Run, nil
-}
+const pollEvery = 100 * time.Millisecond
 
 // tellOf says on standard error how a run of a server stands.
 func (p *runner) tellOf(format string, args ...any) {

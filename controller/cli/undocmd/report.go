@@ -7,9 +7,9 @@ import (
 	"slices"
 	"strings"
 
-	"volant/controller/change"
 	"volant/controller/change/undo"
 	"volant/controller/cli"
+	"volant/controller/cli/runscmd"
 	"volant/controller/events"
 	"volant/controller/record"
 	"volant/wire"
@@ -32,6 +32,15 @@ var states = []struct {
 const maxRestored = 20
 
 func words[T ~string](name T) string { return strings.ReplaceAll(string(name), "_", " ") }
+
+// show prints the results of undoing the run id. own is the ID of the undo; "" if it is not recorded.
+func show(j *cli.Session, opt *undoOptions, id, own string, results []*record.Undone) error {
+	if opt.JSON {
+		return printJSON(j, id, own, results, opt.Check)
+	}
+	printReport(j, results, opt.Check)
+	return nil
+}
 
 // printReport shows the results. Hosts with equal ones are grouped.
 func printReport(j *cli.Session, results []*record.Undone, check bool) {
@@ -121,8 +130,8 @@ func itemText(it wire.UndoItem) string {
 	return text
 }
 
-// printJSON shows the results for programs. id is the run that was undone.
-func printJSON(j *cli.Session, id string, own *change.Tracker, results []*record.Undone, check bool) error {
+// printJSON shows the results for programs.
+func printJSON(j *cli.Session, id, own string, results []*record.Undone, check bool) error {
 	type item struct {
 		wire.UndoItem
 		Diff string `json:"diff,omitempty"`
@@ -136,10 +145,7 @@ func printJSON(j *cli.Session, id string, own *change.Tracker, results []*record
 		Undo  string `json:"undo_run,omitempty"`
 		Check bool   `json:"check"`
 		Hosts []host `json:"hosts"`
-	}{Run: id, Check: check, Hosts: []host{}}
-	if own != nil {
-		out.Undo = own.Recorder().ID()
-	}
+	}{Run: id, Undo: own, Check: check, Hosts: []host{}}
 	for _, r := range results {
 		h := host{Undone: r}
 		for _, it := range r.Items {
@@ -160,4 +166,49 @@ func writeJSON(j *cli.Session, v any) error {
 		_, err = fmt.Fprintf(j.Stdout, "%s\n", text)
 	}
 	return err
+}
+
+func (o *undoOptions) verb() string {
+	if o.Check {
+		return "Previewing the undo of"
+	}
+	return "Undoing"
+}
+
+// say prints a line for people, on standard error if the output is JSON.
+func say(j *cli.Session, opt *undoOptions, format string, args ...any) {
+	if text := record.Cell(fmt.Sprintf(format, args...)); opt.JSON {
+		j.Display.PrintErr(text, "")
+	} else {
+		j.Display.Print(text, "")
+	}
+}
+
+func describe(plan *undo.Plan) string {
+	what := plan.Command
+	switch {
+	case plan.Hosts == nil:
+	case plan.Command == undo.Command:
+		what = "undo of " + plan.Pattern
+	case plan.Module != "":
+		what = plan.Pattern + " -m " + plan.Module
+	default:
+		what = strings.Join(plan.Playbooks, ", ")
+	}
+	return fmt.Sprintf("%s, started %s by %s", what, runscmd.LocalTime(plan.Begun.UnixNano()), plan.User)
+}
+
+func nothingToUndo(j *cli.Session, plan *undo.Plan, opt *undoOptions) error {
+	why := "changed nothing"
+	switch {
+	case plan.Changed():
+		why = "changed nothing on the selected hosts"
+	case plan.Hosts != nil && plan.Check:
+		why = "was a check run and changed nothing"
+	}
+	say(j, opt, "Run %s (%s) %s, so there is nothing to undo.", plan.ID, describe(plan), why)
+	if opt.JSON {
+		return printJSON(j, plan.ID, "", nil, opt.Check)
+	}
+	return nil
 }

@@ -4,14 +4,12 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"path/filepath"
 	"slices"
 	"strings"
 
 	"volant/controller/change/undo"
 	"volant/controller/cli"
-	"volant/controller/cli/runscmd"
 	"volant/controller/inventory"
 	"volant/controller/meter"
 	"volant/controller/record"
@@ -31,6 +29,8 @@ type undoOptions struct {
 	Directory          string  `placeholder:"DIR" help:"Directory of the project, instead of the recorded one."`
 	Forks              *int    `short:"f" help:"Number of hosts to process in parallel."`
 	MetricsFile        string  `help:"Write the metrics of the undo to this file in Prometheus text format."`
+	On                 *string `placeholder:"URL" help:"Have this server undo one of its runs."`
+	Reason             string  `placeholder:"TEXT" help:"With --on: reason for the undo, recorded in the audit log."`
 	hostOptions
 	Run string `arg:"" help:"The run: an ID, a prefix of one, or last."`
 }
@@ -72,6 +72,10 @@ func undoMain(ctx context.Context, p *cli.Process, args []string) error {
 		return cli.UsageError("--forks must be at least 1")
 	case opt.Limit != nil && strings.TrimSpace(*opt.Limit) == "":
 		return cli.UsageError("--limit is empty")
+	case opt.On != nil:
+		return undoOnServer(ctx, p, &opt)
+	case opt.Reason != "":
+		return cli.UsageError("--reason requires --on")
 	}
 	o := &observer{}
 	onServer := recording.ServerRequest(p.Environment()) != 0
@@ -152,7 +156,7 @@ func undoRun(ctx context.Context, j *cli.Session, rec *recording.Recording, plan
 		return false, err
 	}
 	if plan.Changed() {
-		say(j, opt, "%s run %s: %s.", map[bool]string{false: "Undoing", true: "Previewing the undo of"}[opt.Check], plan.ID, describe(plan))
+		say(j, opt, "%s run %s: %s.", opt.verb(), plan.ID, describe(plan))
 	}
 	if plan.Incomplete != "" {
 		j.Display.Note("The record of run %s is incomplete: %s. The undo uses the data on the hosts, but cannot list what the last commands did outside the tracked directories.", plan.ID, plan.Incomplete)
@@ -200,9 +204,11 @@ func undoRun(ctx context.Context, j *cli.Session, rec *recording.Recording, plan
 			code = cmp.Or(code, codeNotUndone)
 		}
 	}
-	if !opt.JSON {
-		printReport(j, report.Hosts, opt.Check)
-	} else if err := printJSON(j, plan.ID, r.Changes, report.Hosts, opt.Check); err != nil {
+	own := ""
+	if r.Changes != nil {
+		own = r.Changes.Recorder().ID()
+	}
+	if err := show(j, opt, plan.ID, own, report.Hosts); err != nil {
 		return false, err
 	}
 	if err == nil && code != 0 {
@@ -213,41 +219,3 @@ func undoRun(ctx context.Context, j *cli.Session, rec *recording.Recording, plan
 
 // codeNotUndone is the exit code of a run with failed hosts.
 const codeNotUndone = 2
-
-// say prints a line for people, on standard error if the output is JSON.
-func say(j *cli.Session, opt *undoOptions, format string, args ...any) {
-	if text := record.Cell(fmt.Sprintf(format, args...)); opt.JSON {
-		j.Display.PrintErr(text, "")
-	} else {
-		j.Display.Print(text, "")
-	}
-}
-
-func describe(plan *undo.Plan) string {
-	what := plan.Command
-	switch {
-	case plan.Hosts == nil:
-	case plan.Command == undo.Command:
-		what = "undo of " + plan.Pattern
-	case plan.Module != "":
-		what = plan.Pattern + " -m " + plan.Module
-	default:
-		what = strings.Join(plan.Playbooks, ", ")
-	}
-	return fmt.Sprintf("%s, started %s by %s", what, runscmd.LocalTime(plan.Begun.UnixNano()), plan.User)
-}
-
-func nothingToUndo(j *cli.Session, plan *undo.Plan, opt *undoOptions) error {
-	why := "changed nothing"
-	switch {
-	case plan.Changed():
-		why = "changed nothing on the selected hosts"
-	case plan.Hosts != nil && plan.Check:
-		why = "was a check run and changed nothing"
-	}
-	say(j, opt, "Run %s (%s) %s, so there is nothing to undo.", plan.ID, describe(plan), why)
-	if opt.JSON {
-		return printJSON(j, plan.ID, nil, nil, opt.Check)
-	}
-	return nil
-}

@@ -19,6 +19,7 @@ import (
 const (
 	timeout     = 30 * time.Second // of one call
 	maxResponse = 8 << 20
+	v1          = "/api/v1"
 )
 
 // Client calls one server.
@@ -108,7 +109,7 @@ func (c *Client) Job(ctx context.Context, project, name string) (*Job, error) {
 
 // Follow copies the record of a run to w as it grows, until the run ends.
 func (c *Client) Follow(ctx context.Context, run string, w io.Writer) error {
-	resp, err := c.send(ctx, http.MethodGet, "/runs/"+url.PathEscape(run)+"/record?follow=true", nil)
+	resp, err := c.send(ctx, http.MethodGet, v1+"/runs/"+url.PathEscape(run)+"/record?follow=true", nil)
 	if err != nil {
 		return err
 	}
@@ -119,8 +120,13 @@ func (c *Client) Follow(ctx context.Context, run string, w io.Writer) error {
 	return nil
 }
 
-// call sends a request and decodes the response into out, unless that is nil.
+// call is callPath for version 1 of the API, which released servers have.
 func (c *Client) call(ctx context.Context, method, path string, body, out any) error {
+	return c.callPath(ctx, method, v1+path, body, out)
+}
+
+// callPath sends a request and decodes the response into out, unless that is nil.
+func (c *Client) callPath(ctx context.Context, method, path string, body, out any) error {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	resp, err := c.send(ctx, method, path, body)
@@ -147,7 +153,7 @@ func (c *Client) send(ctx context.Context, method, path string, body any) (*http
 		}
 		content = bytes.NewReader(b)
 	}
-	req, err := c.Server.Request(ctx, method, "/api/v1"+path, "application/json", content)
+	req, err := c.Server.Request(ctx, method, path, "application/json", content)
 	if err != nil {
 		return nil, err
 	}

@@ -1,0 +1,39 @@
+package client
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"volant/controller/record"
+	"volant/controller/usererr"
+)
+
+const (
+	pollEvery = 100 * time.Millisecond
+	// reportAfter is how long a request waits before the reason is reported.
+	reportAfter = 500 * time.Millisecond
+)
+
+// Await waits until a request has started, and returns the ID of its run. waiting gets a line for
+// the user whenever the request waits for another reason.
+func (c *Client) Await(ctx context.Context, r *Request, waiting func(text string)) (id string, err error) {
+	reported, reason, since := "", "", time.Now()
+	for r.Run == "" {
+		if r.Ended() {
+			return "", &usererr.Error{Msg: "The server did not start the run. " + r.Error}
+		}
+		if r.Waits != reason {
+			reason, since = r.Waits, time.Now()
+		}
+		if reason != "" && reason != reported && time.Since(since) >= reportAfter {
+			reported = reason
+			waiting(fmt.Sprintf("Waiting: %s %s/requests/%d", record.Printable(reason), c.URL, r.ID))
+		}
+		time.Sleep(pollEvery)
+		if r, err = c.Request(ctx, r.ID); err != nil {
+			return "", err
+		}
+	}
+	return r.Run, nil
+}
