@@ -30,7 +30,7 @@ func (c *Client) Await(ctx context.Context, r *Request, waiting func(text string
 			reported = reason
 			waiting(fmt.Sprintf("Waiting: %s %s/requests/%d", record.Printable(reason), c.URL, r.ID))
 		}
-		time.Sleep(pollEvery)
+		time.Sleep(pollEvery) // the API does not announce changes of a request
 		if r, err = c.Request(ctx, r.ID); err != nil {
 			return "", err
 		}
