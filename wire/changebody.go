@@ -42,15 +42,21 @@ func (c *Change) parse(p *Parser) error {
 	})
 }
 
+// changes writes a list unless it is empty.
+func (f *Fields) changes(k byte, list []Change) {
+	if len(list) == 0 {
+		return
+	}
+	f.key(k)
+	f.B = appendHead(f.B, 4, uint64(len(list)))
+	for i := range list {
+		f.B = list[i].append(f.B)
+	}
+}
+
 func (c *Changes) append(b []byte) []byte {
 	f := NewFields(b)
-	if len(c.List) > 0 {
-		f.key(1)
-		f.B = appendHead(f.B, 4, uint64(len(c.List)))
-		for i := range c.List {
-			f.B = c.List[i].append(f.B)
-		}
-	}
+	f.changes(1, c.List)
 	f.Int(2, int64(c.Omitted))
 	f.Int(3, c.StoreBytes)
 	return f.B

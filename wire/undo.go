@@ -54,7 +54,7 @@ const (
 	UndoList    UndoOp = 1 // Run, Host: Keys and Times
 	UndoRestore UndoOp = 2 // Run, Host, Keys, From, To, Credentials: Items
 	UndoFinish  UndoOp = 3 // Run, Host, Keys, Handlers: Items of the repeated restarts, reloads and handlers
-	UndoBlame   UndoOp = 4 // Path: Blame
+	UndoBlame   UndoOp = 4 // Path, Keys: Blame, and without Keys those that would make ChangedSince exact
 )
 
 // UndoRequest is the argument of UndoModule.
@@ -73,11 +73,13 @@ type UndoRequest struct {
 	Path     string `cbor:"9,keyasint,omitempty"`
 	// Finish has UndoRestore go on with UndoFinish, since it may revoke the access that another request needs.
 	Finish bool `cbor:"10,keyasint,omitempty"`
+	// Previewed are, in check mode, up to MaxChanges changes that the host's other stores would have restored by now.
+	Previewed []Change `cbor:"11,keyasint,omitempty"`
 }
 
 // UndoReply is the result of UndoModule.
 type UndoReply struct {
-	UID int64 `cbor:"1,keyasint"` // the store's owner; two ways to become one user reach one store
+	UID int64 `cbor:"1,keyasint"` // the store's owner
 	// Keys are age files with an UndoKey each. There are none if the store has nothing of the run.
 	Keys [][]byte `cbor:"2,keyasint,omitempty"`
 	// Times has the time of each sub-task that changed something, in ascending Unix nanoseconds.
@@ -88,6 +90,8 @@ type UndoReply struct {
 	Blame   *Blame `cbor:"6,keyasint,omitempty"` // nil: the store knows no change of the path
 	// Incomplete says why the store may lack changes of the run, such as a full disk or damage.
 	Incomplete string `cbor:"7,keyasint,omitempty"`
+	// Store is the store's directory. A user who has an agent and is also a become user has two.
+	Store string `cbor:"8,keyasint,omitempty"`
 }
 
 // UndoStatus is what became of one change when it was undone, or what would in check mode.

@@ -121,6 +121,7 @@ func (r *UndoRequest) append(b []byte) []byte {
 	f.Bool(8, r.Handlers)
 	f.Text(9, r.Path)
 	f.Bool(10, r.Finish)
+	f.changes(11, r.Previewed)
 	return f.B
 }
 
@@ -149,6 +150,8 @@ func (r *UndoRequest) parse(p *Parser) error {
 			return p.Text(&r.Path)
 		case 10:
 			return p.Bool(&r.Finish)
+		case 11:
+			return listOf(p, &r.Previewed, MaxChanges, (*Change).parse)
 		}
 		return p.Skip()
 	})
@@ -181,6 +184,7 @@ func (r *UndoReply) append(b []byte) ([]byte, error) {
 		f.B = r.Blame.append(f.B)
 	}
 	f.Text(7, r.Incomplete)
+	f.Text(8, r.Store)
 	return f.B, nil
 }
 
@@ -205,6 +209,8 @@ func (r *UndoReply) parse(p *Parser) error {
 			return r.Blame.parse(p)
 		case 7:
 			return shortText(p, &r.Incomplete)
+		case 8:
+			return shortText(p, &r.Store)
 		}
 		return p.Skip()
 	})

@@ -40,6 +40,7 @@ type Config struct {
 	CacheDir   string // union files and their layouts, shared by all runs
 	StagingDir string // of this process, and what earlier processes left
 	JournalDir string // empty: the journal is in memory only, as for connection: local
+	UndoDir    string // the undo store; empty for an agent that does not outlive the run
 	Login      func() home.Login
 	// Start starts workers as other users; nil: become is not possible.
 	Start  become.Starter
@@ -103,7 +104,7 @@ func New(cfg Config) (*Agent, error) {
 	}
 	a.shell = home.NewShell(cfg.Login)
 	cfg.Login = a.shell.Login
-	x, err := subtask.NewExecutor(subtask.Config{Runner: cfg.Runner, CacheDir: cfg.CacheDir, StagingDir: cfg.StagingDir, Login: cfg.Login, Log: a.log})
+	x, err := subtask.NewExecutor(subtask.Config{Runner: cfg.Runner, CacheDir: cfg.CacheDir, StagingDir: cfg.StagingDir, UndoDir: cfg.UndoDir, Login: cfg.Login, Log: a.log})
 	if err != nil {
 		return nil, err
 	}

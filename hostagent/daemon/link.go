@@ -292,7 +292,7 @@ func (a *Agent) hello() *wire.Hello {
 
 // features are the optional parts of the protocol that this agent serves.
 func (a *Agent) features() wire.Feature {
-	if a.cfg.JournalDir == "" || a.cfg.Transient {
+	if a.cfg.UndoDir == "" {
 		return 0
 	}
 	return wire.FeatureUndo

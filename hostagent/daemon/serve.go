@@ -68,7 +68,7 @@ func Serve(ctx context.Context, h home.Home, cfg Config, opt ServeOptions) error
 		return err
 	}
 	cfg.CacheDir, cfg.StagingDir, cfg.JournalDir = h.Path("cache"), h.Path("staging"), h.Path("journal")
-	cfg.Login = h.LoginSource()
+	cfg.UndoDir, cfg.Login = h.Undo(), h.LoginSource()
 	if _, err := dedup.Sweep(cfg.JournalDir, nil); err != nil {
 		return err
 	}

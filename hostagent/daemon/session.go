@@ -143,6 +143,7 @@ func (s *agentSession) close(goodbye bool) {
 	}
 	s.agent.workers.CloseSession(s.key.String())
 	s.journal.Close(goodbye)
+	s.exec.ReleaseUndo()
 }
 
 // errSeenBefore refuses a sub-task whose id came before: it must not run again.
@@ -255,7 +256,7 @@ func (s *agentSession) encode(out *wire.Outcome, body []byte) (_ []byte, err err
 	}
 	limit := s.agent.maxResult(s)
 	if uint64(len(body)) > limit {
-		out = subtask.Fault(wire.FaultTooLarge, true, fmt.Errorf("the result has %d bytes, more than max_result (%d) allows", len(body), limit))
+		out = subtask.TooLarge(out, fmt.Errorf("the result has %d bytes, more than max_result (%d) allows", len(body), limit))
 		return frame.Marshal(out)
 	}
 	return body, nil

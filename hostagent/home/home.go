@@ -37,6 +37,7 @@ import (
 //	journal/       one file per session, and the journal's id
 //	cache/         union files and their layouts
 //	staging/       one area per process
+//	undo/          the undo store
 type Home string
 
 // Path is the path of a file in the home.

@@ -100,7 +100,7 @@ func (h Home) purgeWorkers(ctx context.Context, credential agenthome.Credential)
 			}
 		}
 		if err != nil {
-			errs = append(errs, fmt.Errorf("cannot remove the cache of user %s: %w", b.User, err))
+			errs = append(errs, fmt.Errorf("cannot remove the cache and undo data of user %s: %w", b.User, err))
 		}
 	}
 	return errors.Join(errs...)
@@ -139,10 +139,11 @@ func PurgeWorker(agentHome Home) error {
 	for end := time.Now().Add(workerExitWait); cache.inUse() && time.Now().Before(end); time.Sleep(20 * time.Millisecond) {
 		continue // the last worker may still be ending
 	}
+	undoErr := purgeUndo()
 	if err == nil || os.Getuid() == 0 {
 		err = DefaultHome(os.Getuid(), dir).purge()
 	} else {
 		err = nil // without a home directory nothing was cached there
 	}
-	return errors.Join(err, cache.purge())
+	return errors.Join(err, undoErr, cache.purge())
 }

@@ -52,6 +52,7 @@ func freeUsers(ctx context.Context, n need, list []process) {
 		endManager(ctx, uid, name)
 		if n.removes {
 			_ = os.RemoveAll(CacheOf(uid))
+			_ = os.RemoveAll(UndoOf(uid))
 		}
 	}
 }
@@ -158,6 +159,9 @@ func runsOutside(uid int, unit string) bool {
 	}
 	return false
 }
+
+// UndoOf is the undo store of a become user other than root.
+func UndoOf(uid int) string { return "/var/tmp/volant-undo-" + strconv.Itoa(uid) }
 
 // CacheOf is the directory in which workers of a user without an agent cache the Python
 // files of modules. It is outside the user's home, which may be listed or archived.

@@ -88,7 +88,7 @@ func (s *Sim) start(ctx context.Context, i int, opt Options) error {
 		Log: opt.Log,
 	}
 	if !opt.Memory {
-		cfg.JournalDir = filepath.Join(dir, "journal")
+		cfg.JournalDir, cfg.UndoDir = filepath.Join(dir, "journal"), filepath.Join(dir, "undo")
 	}
 	a, err := daemon.New(cfg)
 	if err != nil {

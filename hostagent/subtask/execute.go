@@ -15,6 +15,8 @@ import (
 	"time"
 
 	"volant/hostagent/home"
+	"volant/hostagent/undo"
+	"volant/hostagent/undo/resource"
 	"volant/internal/procs"
 	"volant/internal/py/value"
 	"volant/stage"
@@ -35,6 +37,7 @@ type Executor struct {
 	runner  Runner
 	area    *stage.Area
 	store   *stage.Store
+	undo    *undo.Store // nil: no undo data is kept
 	cache   string
 	login   func() home.Login
 	session string
@@ -50,6 +53,7 @@ type Config struct {
 	Runner     Runner
 	CacheDir   string            // union files and their layouts, shared by all runs
 	StagingDir string            // of this process, and what earlier processes left
+	UndoDir    string            // the undo store; empty: none
 	Login      func() home.Login // nil: the environment of this process
 	Log        *slog.Logger
 	Become     bool // the process is a become user's
@@ -77,7 +81,11 @@ func NewExecutor(cfg Config) (*Executor, error) {
 	if log == nil {
 		log = slog.New(slog.DiscardHandler)
 	}
-	return &Executor{runner: cfg.Runner, area: area, store: store, cache: cfg.CacheDir, login: login, become: cfg.Become, log: log, abandoned: new(atomic.Int64)}, nil
+	x := &Executor{runner: cfg.Runner, area: area, store: store, cache: cfg.CacheDir, login: login, become: cfg.Become, log: log, abandoned: new(atomic.Int64)}
+	if cfg.UndoDir != "" {
+		x.undo = undo.Open(cfg.UndoDir, filepath.Dir(cfg.CacheDir))
+	}
+	return x, nil
 }
 
 // ForSession returns an Executor for the sub-tasks of one session.
@@ -94,7 +102,10 @@ func (x *Executor) LimitFiles(n int64) { x.maxFile = n }
 func (x *Executor) Prune() { x.store.Prune(stage.MaxStoreBytes, stage.MaxStoreAge) }
 
 // Close ends the idle processes of the runner and removes the staging area.
-func (x *Executor) Close() error { return errors.Join(x.runner.Close(), x.area.Close()) }
+func (x *Executor) Close() error {
+	x.undo.Close()
+	return errors.Join(x.runner.Close(), x.area.Close())
+}
 
 // Hooks are called while a sub-task runs.
 type Hooks struct {
@@ -116,11 +127,15 @@ func (x *Executor) Execute(ctx context.Context, t *Conversation, task *wire.Task
 	}
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
-	r := &tether{t: t, hooks: h}
+	r := &tether{t: t, hooks: h, recorder: x.undo.Record(x.session, task)}
 	done := make(chan *wire.Outcome, 1)
 	go func() { // ends with the module, or with the process
 		growStack()
-		done <- x.execute(ctx, cancel, r, task, output)
+		out := x.execute(ctx, cancel, r, task, output)
+		if r.recorder != nil {
+			out.Changes = r.recorder.End(ctx)
+		}
+		done <- out
 	}()
 	select {
 	case out := <-done:
@@ -136,7 +151,9 @@ func (x *Executor) Execute(ctx context.Context, t *Conversation, task *wire.Task
 		<-done
 		x.abandoned.Add(-1)
 	}()
-	return x.failure(ctx, ErrAbandoned, wire.FaultInternal, r.started)
+	out := x.failure(ctx, ErrAbandoned, wire.FaultInternal, r.started)
+	out.Changes = r.recorder.Abandon()
+	return out
 }
 
 // Blocked reports whether an abandoned sub-task is still blocked. Only the end of the process
@@ -151,7 +168,7 @@ func (x *Executor) execute(ctx context.Context, cancel context.CancelCauseFunc, 
 			out = Fault(wire.FaultInternal, true, fmt.Errorf("module %s: internal error: %v", task.Module, p))
 		}
 	}()
-	if task.Mode != wire.ModeRun && (len(task.Files) > 0 || task.Module == wire.GetModule || task.Module == wire.TreeModule) {
+	if task.Mode != wire.ModeRun && (len(task.Files) > 0 || task.Module == wire.GetModule || task.Module == wire.TreeModule || task.Module == wire.UndoModule) {
 		return Fault(wire.FaultWouldAct, false, errWouldAct)
 	}
 	dir, err := x.area.Get()
@@ -210,6 +227,12 @@ func (x *Executor) run(ctx context.Context, t *tether, task *wire.Task, dir *sta
 			return x.store.Layout(ctx, m, t.fetch)
 		},
 		Forked: t.forked, Output: output, Send: t.sendFile, Abandoned: t.cut.Load,
+	}
+	if t.recorder != nil {
+		env.Describe = func(c resource.Change) { t.recorder.Describe(ctx, c) }
+	}
+	if task.Module == wire.UndoModule {
+		return x.serveUndo(ctx, env, task)
 	}
 	if task.Module == wire.GetModule {
 		return get(ctx, env, task)

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"volant/hostagent/proc"
+	"volant/hostagent/undo"
 	"volant/stage"
 	"volant/wire"
 )
@@ -32,9 +33,10 @@ var ErrAbandoned = errors.New("the sub-task was abandoned")
 // system call cannot be interrupted, so a canceled sub-task that does not end is abandoned: its
 // tether is cut, and the conversation goes on with the next sub-task.
 type tether struct {
-	t     *Conversation
-	hooks Hooks
-	group atomic.Int64 // the latest process group
+	t        *Conversation
+	hooks    Hooks
+	recorder *undo.Recorder // nil: the sub-task keeps no undo data
+	group    atomic.Int64   // the latest process group
 
 	mu      sync.Mutex // held while t or hooks are used, and to set what follows
 	cut     atomic.Bool
@@ -94,7 +96,7 @@ func (r *tether) await(done <-chan *wire.Outcome) *wire.Outcome {
 			return out
 		case <-time.After(abandonAfter):
 		}
-		if last {
+		if last && (!r.recorder.Ending() || time.Since(begin) > killedWithin) {
 			r.mu.Lock()
 			r.cut.Store(true)
 			r.mu.Unlock()

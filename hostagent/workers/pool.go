@@ -55,6 +55,8 @@ type worker struct {
 	hidden  bool
 	digest  []byte
 	checked checkpoint
+
+	undoSessions map[string]bool // see noteUndo; guarded by Pool.mu
 }
 
 // idleFor is how long the worker may wait for work from now on.
@@ -88,15 +90,16 @@ type Pool struct {
 	becomeMu sync.Mutex    // guards the record in the home
 	changes  atomic.Uint64 // counts sub-tasks that may have changed the host
 
-	mu    sync.Mutex // guards what follows
-	warm  map[workerKey][]*worker
-	count int
+	mu           sync.Mutex // guards what follows
+	warm         map[workerKey][]*worker
+	count        int
+	undoSessions map[string]bool // those that have not ended
 }
 
 // NewPool makes an empty pool. CloseAll ends its workers.
 func NewPool(cfg Config) *Pool {
 	cfg.Become.Copy = new(string)
-	return &Pool{cfg: cfg, salt: rand.Text(), rules: newRules(sessionRules), warm: map[workerKey][]*worker{}}
+	return &Pool{cfg: cfg, salt: rand.Text(), rules: newRules(sessionRules), warm: map[workerKey][]*worker{}, undoSessions: map[string]bool{}}
 }
 
 // takeIdle returns an idle worker whose known inputs are unchanged, or nil.
@@ -233,6 +236,7 @@ func (p *Pool) put(w *worker) {
 	defer p.mu.Unlock()
 	w.idle = time.AfterFunc(w.idleFor(), func() { p.retire(w) })
 	p.warm[w.key] = append(p.warm[w.key], w)
+	p.releaseUndo(w)
 }
 
 // retire ends an idle worker.
@@ -274,6 +278,7 @@ func (p *Pool) drop(w *worker) {
 // CloseSession ends the idle workers that serve only this session.
 func (p *Pool) CloseSession(name string) {
 	p.closeIf(func(k workerKey) bool { return k.session == name }, p.dismiss)
+	p.endUndo(name)
 }
 
 // CloseController ends the idle workers of a controller, of every run.
@@ -336,6 +341,7 @@ func (p *Pool) Execute(ctx context.Context, o Client, t *subtask.Conversation, t
 			w.checked.changes++
 		}
 		if healthy {
+			p.noteUndo(w, o.Session, out)
 			p.release(w, o, task)
 			break
 		}

@@ -42,12 +42,12 @@ func Run(ctx context.Context, agent home.Home, runner subtask.Runner, log *slog.
 		l.Cwd = home.WorkingDir(startDir, l.Home) // the directories or their modes may have changed
 		return l
 	}
-	x, err := subtask.NewExecutor(subtask.Config{Become: true, Runner: runner, CacheDir: dirs.Cache, StagingDir: dirs.Staging, Login: current, Log: log})
+	x, err := subtask.NewExecutor(subtask.Config{Become: true, Runner: runner, CacheDir: dirs.Cache, StagingDir: dirs.Staging, UndoDir: home.WorkerUndo(agent), Login: current, Log: log})
 	if err != nil {
 		return err
 	}
 	defer x.Close() //nolint:errcheck // what is left is removed by the next worker
-	in := &workerInput{r: frame.NewReader(bufio.NewReaderSize(r, 64<<10)), ch: make(chan wire.Message)}
+	in := &workerInput{r: frame.NewReader(bufio.NewReaderSize(r, 64<<10)), ch: make(chan wire.Message), release: x.ReleaseUndo}
 	t := subtask.NewConversation(in.next, frame.NewWriter(w))
 	hello := &wire.Worker{Version: wire.Version, UID: int64(uint32(os.Getuid())), PID: int64(os.Getpid()), Session: sessionDigest(login)}
 	if u, err := user.Current(); err == nil {
@@ -106,7 +106,7 @@ func runTask(ctx context.Context, x *subtask.Executor, in *workerInput, t *subta
 		err = errors.New("the result is too large")
 	}
 	if err != nil {
-		if body, err = frame.Marshal(subtask.Fault(wire.FaultTooLarge, true, err)); err != nil {
+		if body, err = frame.Marshal(subtask.TooLarge(out, err)); err != nil {
 			return err
 		}
 	}
@@ -118,8 +118,9 @@ func runTask(ctx context.Context, x *subtask.Executor, in *workerInput, t *subta
 
 // workerInput passes messages to the running sub-task, and acts on Cancel.
 type workerInput struct {
-	r  *frame.Reader
-	ch chan wire.Message
+	r       *frame.Reader
+	ch      chan wire.Message
+	release func() // acts on Goodbye
 
 	mu     sync.Mutex // guards what follows
 	id     wire.TaskID
@@ -146,6 +147,10 @@ func (in *workerInput) read() {
 			in.err = err
 			in.mu.Unlock()
 			return
+		}
+		if _, ok := m.(*wire.Goodbye); ok {
+			go in.release() // ends when the disk has the undo data
+			continue
 		}
 		if c, ok := m.(*wire.Cancel); ok {
 			in.mu.Lock()

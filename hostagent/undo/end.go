@@ -1,0 +1,142 @@
+package undo
+
+import (
+	"context"
+	"os"
+	"slices"
+	"time"
+
+	"golang.org/x/sys/unix"
+
+	"volant/hostagent/undo/files"
+	"volant/hostagent/undo/resource"
+	"volant/internal/fileid"
+	"volant/wire"
+)
+
+// endWithin bounds the programs that read the new states.
+const endWithin = 10 * time.Minute
+
+// End reads the new states and returns what changed, or nil. It does so even if ctx has ended. r may be nil.
+func (r *Recorder) End(ctx context.Context) *wire.Changes {
+	if r == nil {
+		return nil
+	}
+	r.ending.Store(true)
+	r.mu.Lock()
+	r.ended = true
+	r.mu.Unlock()
+	seen := r.watch.end()
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	defer func() {
+		if r.watch.announced != nil {
+			r.watch.announced()
+		}
+		if r.out.log != nil {
+			r.store.done(r.out.log)
+		}
+	}()
+	if r.abandoned.Load() {
+		return nil
+	}
+	if len(r.entries) == 0 && len(seen) == 0 && r.out.log == nil {
+		return changesOf(r.reported, 0)
+	}
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), endWithin)
+	defer cancel()
+	r.addNewPaths(ctx)
+	for _, e := range r.entries {
+		r.settle(ctx, e)
+	}
+	r.out.incoming = 0
+	// They come first, so that they are undone last: disabling a unit also removes its links.
+	r.entries = append(r.observed(seen), r.entries...)
+	r.flush(false)
+	r.entries = slices.DeleteFunc(r.entries, func(e *entry) bool { return !e.Unknown && !e.repeated() && e.Before.Equal(e.After) })
+	if len(r.entries) == 0 && r.out.log == nil {
+		return changesOf(r.reported, 0)
+	}
+	if err := r.commit(); err != nil && len(r.entries) > 0 {
+		r.out.log.incomplete()
+		for _, e := range r.entries {
+			e.giveUp(notSaved(err))
+		}
+	}
+	list := make([]wire.Change, 0, len(r.entries)+len(r.reported))
+	for _, e := range r.entries {
+		list = append(list, e.change())
+	}
+	return changesOf(append(list, r.reported...), r.out.log.storeBytes())
+}
+
+// settle reads the new state of an entry.
+func (r *Recorder) settle(ctx context.Context, e *entry) {
+	if e.settled {
+		return
+	}
+	e.settled, e.Expected = true, resource.State{}
+	var err error
+	switch e.After, err = r.kinds.of(e).Read(ctx, e.Name, nil); {
+	case err != nil && e.repeated():
+		e.After = e.Before
+	case err != nil:
+		e.Unknown = true
+		e.giveUp("the new state is unknown: " + err.Error())
+	case e.inTree && e.After.Exists() && files.Resolve(e.Name) != e.Name: // a link has replaced its directory
+		e.After = resource.State{}
+	}
+}
+
+// addNewPaths adds what has appeared in the described trees.
+func (r *Recorder) addNewPaths(ctx context.Context) {
+	for _, root := range r.trees {
+		paths, complete := files.Walk(root, maxTree)
+		if !complete {
+			r.opaque(ctx, root, "the directory cannot be read or has too many entries")
+			continue
+		}
+		at := slices.Index(r.entries, r.latest[subject{wire.ChangeFile, root}]) + 1
+		known := len(r.entries)
+		for _, path := range paths {
+			if r.latest[subject{wire.ChangeFile, path}] == nil {
+				r.add(&entry{Kind: wire.ChangeFile, Name: path, Reversal: wire.ReversalExact})
+			}
+		}
+		r.entries = slices.Concat(r.entries[:at], r.entries[known:], r.entries[at:known])
+	}
+}
+
+// commit writes the end frame.
+func (r *Recorder) commit() error {
+	if err := r.begin(); err != nil {
+		return err
+	}
+	o, s := &r.out, r.scope
+	h := head{Kind: frameEnd, Key: o.key.id, Time: o.time, Empty: len(r.entries) == 0}
+	for _, e := range r.entries {
+		if e.Kind == wire.ChangeFile {
+			h.Files = append(h.Files, blamed{Change: e.change(), Stamp: stampNow(e.Name)})
+		}
+	}
+	if len(h.Files) > 0 {
+		h.Author = &author{Run: s.Run, User: s.User, Commit: s.Commit, Task: s.Task, Path: s.Path}
+	}
+	err := o.log.append(appendFrame(o.buf[:0], &h, o.key, encode(r.entries)), margin{})
+	if err == nil && s.Armed {
+		err = o.log.sync()
+	}
+	return err
+}
+
+func stampNow(path string) [3]int64 {
+	st, err := os.Lstat(path)
+	if err != nil {
+		return [3]int64{}
+	}
+	return stampOf(fileid.Of(st))
+}
+
+func fileType(s resource.State) uint32 { return files.Mode(s) & unix.S_IFMT }
+func isRegular(s resource.State) bool  { return fileType(s) == unix.S_IFREG }
+func isDir(s resource.State) bool      { return fileType(s) == unix.S_IFDIR }

@@ -1,0 +1,109 @@
+package undo
+
+import (
+	"slices"
+	"strings"
+
+	"volant/hostagent/undo/files"
+	"volant/hostagent/undo/resource"
+	"volant/hostagent/undo/system"
+	"volant/wire"
+)
+
+// entry is one change of one resource, as a log keeps it.
+type entry struct {
+	N        int             `cbor:"1,keyasint"` // identifies its content within the sub-task
+	Kind     wire.ChangeKind `cbor:"2,keyasint"`
+	Name     string          `cbor:"3,keyasint,omitempty"`
+	Before   resource.State  `cbor:"4,keyasint,omitempty"`
+	After    resource.State  `cbor:"5,keyasint,omitempty"`
+	Parts    int             `cbor:"6,keyasint,omitempty"` // frames of content
+	Reversal wire.Reversal   `cbor:"7,keyasint"`
+	Note     string          `cbor:"8,keyasint,omitempty"` // why it is not reversed
+	Observed bool            `cbor:"9,keyasint,omitempty"`
+	// Metadata and Keys are those of resource.Change.
+	Metadata bool `cbor:"10,keyasint,omitempty"`
+	Keys     bool `cbor:"11,keyasint,omitempty"`
+	// Expected is the state of resource.Change.Source.
+	Expected resource.State `cbor:"12,keyasint,omitempty"`
+	Task     string         `cbor:"13,keyasint,omitempty"`
+	Private  bool           `cbor:"14,keyasint,omitempty"`
+	Command  []byte         `cbor:"15,keyasint,omitempty"` // the encoded wire.Task of a handler
+	// Unknown says that a state could not be read, so that equal states mean nothing.
+	Unknown bool `cbor:"16,keyasint,omitempty"`
+	// Packaged says that it was observed while packages changed.
+	Packaged bool `cbor:"17,keyasint,omitempty"`
+
+	settled bool // After is known
+	inTree  bool
+	late    bool  // it was described after a program had started
+	step    *step // when it was read from a log
+}
+
+// subject identifies a resource.
+type subject struct {
+	kind wire.ChangeKind
+	name string
+}
+
+func (e *entry) subject() subject { return subject{e.Kind, e.Name} }
+
+// giveUp makes e a change that is only reported. The first reason stays.
+func (e *entry) giveUp(why string) {
+	if e.Reversal != wire.ReversalNone {
+		e.Reversal, e.Note = wire.ReversalNone, why
+	}
+}
+
+// repeated reports whether undo repeats the change instead of reversing it.
+func (e *entry) repeated() bool {
+	return e.Kind == wire.ChangeRestart || e.Kind == wire.ChangeReload || e.Kind == wire.ChangeProgram
+}
+
+func (e *entry) change() wire.Change {
+	return wire.Change{
+		Kind: e.Kind, Name: clip(e.Name), Before: clip(e.Before.Summary), After: clip(e.After.Summary),
+		Reversal: e.Reversal, Observed: e.Observed, Note: clip(e.Note),
+	}
+}
+
+// clip shortens a text to what the protocol allows.
+func clip(s string) string {
+	if len(s) <= wire.MaxText {
+		return s
+	}
+	return strings.ToValidUTF8(s[:wire.MaxText], "")
+}
+
+// trim removes elements beyond wire.MaxChanges, minor ones first, and returns how many.
+func trim[T any](list *[]T, minor func(T) bool) int {
+	excess := max(len(*list)-wire.MaxChanges, 0)
+	left := excess
+	*list = slices.DeleteFunc(*list, func(e T) bool {
+		if left == 0 || !minor(e) {
+			return false
+		}
+		left--
+		return true
+	})
+	*list = (*list)[:len(*list)-left]
+	return excess
+}
+
+func reversible(c wire.Change) bool { return c.Reversal != wire.ReversalNone }
+
+// kinds finds the resource.Kind of entries. One goroutine at a time may use it.
+type kinds struct {
+	system map[wire.ChangeKind]resource.Kind
+}
+
+// of returns nil for a kind that this release does not know.
+func (k *kinds) of(e *entry) resource.Kind {
+	if e.Kind == wire.ChangeFile {
+		return system.Files(files.For(resource.Change{Metadata: e.Metadata, Keys: e.Keys}))
+	}
+	if k.system == nil {
+		k.system = system.Kinds()
+	}
+	return k.system[e.Kind]
+}

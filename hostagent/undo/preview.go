@@ -1,0 +1,125 @@
+package undo
+
+import (
+	"context"
+	"io"
+	"path/filepath"
+	"slices"
+
+	"volant/hostagent/undo/files"
+	"volant/hostagent/undo/resource"
+	"volant/wire"
+)
+
+// maxDiffBytes bounds the content in the differences of one reply.
+const maxDiffBytes = 8 << 20
+
+// preview is what check mode would have changed so far. It is empty in a real undo.
+type preview struct {
+	states map[subject]*entry   // the resource would be as it was before this entry
+	gone   map[string]bool      // see resource.Restoration.Gone
+	others map[subject][]string // summaries of the states that other stores would restore
+}
+
+func newPreview(others []wire.Change) preview {
+	p := preview{states: map[subject]*entry{}, gone: map[string]bool{}, others: map[subject][]string{}}
+	for _, c := range others {
+		s := subject{c.Kind, c.Name}
+		p.others[s] = append(p.others[s], c.Before)
+		if c.Kind == wire.ChangeFile && (c.Before == "" || c.After == "") {
+			p.gone[c.Name] = true
+		}
+	}
+	return p
+}
+
+func (p *preview) restored(e *entry, from resource.State) {
+	if p.states == nil {
+		return
+	}
+	p.states[e.subject()] = e
+	if e.Kind == wire.ChangeFile && fileType(from) != fileType(e.Before) {
+		p.gone[e.Name] = true
+	}
+}
+
+func (p *preview) isGone(path string) bool { return p.gone[path] }
+
+// belowGone reports whether a directory above a file would have been removed or created.
+func (p *preview) belowGone(e *entry) bool {
+	for dir := filepath.Dir(e.Name); e.Kind == wire.ChangeFile && len(p.gone) > 0 && dir != filepath.Dir(dir); dir = filepath.Dir(dir) {
+		if p.gone[dir] {
+			return true
+		}
+	}
+	return false
+}
+
+// current returns the state of an entry's resource, or in check mode the one that it would have by now.
+func (u *undoer) current(ctx context.Context, e *entry) (resource.State, error) {
+	p := &u.preview
+	switch later := p.states[e.subject()]; {
+	case e.settled && slices.Contains(p.others[e.subject()], e.After.Summary) && later != e:
+		return e.After, nil
+	case later != nil:
+		return later.Before, nil
+	case p.belowGone(e):
+		return resource.State{}, nil
+	}
+	return u.kinds.of(e).Read(ctx, e.Name, nil)
+}
+
+// private reports whether any task with no_log changed the resource of e.
+func (u *undoer) private(e *entry) bool {
+	return slices.ContainsFunc(u.chains[e.subject()], func(e *entry) bool { return e.Private })
+}
+
+// diff returns the difference that restoring a file makes, and the stricter of its two modes.
+func (u *undoer) diff(ctx context.Context, e *entry, now resource.State) (wire.Dict, uint32) {
+	if !u.opt.Diff || e.Kind != wire.ChangeFile || u.private(e) || u.diffBytes > maxDiffBytes {
+		return wire.Dict{}, 0
+	}
+	var from, to limitedBuffer
+	if !e.Metadata && files.Size(now) <= files.MaxDiff && files.Size(e.Before) <= files.MaxDiff {
+		_, err := io.Copy(&to, u.h.content(e))
+		if later := u.preview.contentOf(u.chains[e.subject()], e); later != nil && err == nil {
+			_, err = io.Copy(&from, u.h.content(later))
+		} else if err == nil && now.Exists() {
+			_, err = u.kinds.of(e).Read(ctx, e.Name, &from)
+		}
+		if err != nil {
+			return wire.Dict{}, 0
+		}
+	}
+	u.diffBytes += len(from) + len(to)
+	mode := files.Mode(now)
+	if old := files.Mode(e.Before); mode == 0 || isRegular(e.Before) && !isRegular(now) {
+		mode = old
+	} else if isRegular(e.Before) {
+		mode &= old
+	}
+	return files.Diff(e.Name, now, e.Before, from, to), mode
+}
+
+// contentOf returns the entry after e whose old content the file would have by now, or nil.
+func (p *preview) contentOf(chain []*entry, e *entry) *entry {
+	if p.states[e.subject()] != nil {
+		for _, later := range chain[slices.Index(chain, e)+1:] {
+			if !later.Metadata {
+				return later
+			}
+		}
+	}
+	return nil
+}
+
+// limitedBuffer holds what a difference can show.
+type limitedBuffer []byte
+
+func (b *limitedBuffer) Write(p []byte) (int, error) {
+	if len(*b)+len(p) > files.MaxDiff {
+		return 0, io.ErrShortBuffer
+	}
+	*b = append(*b, p...)
+	return len(p), nil
+}

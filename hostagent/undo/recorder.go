@@ -1,0 +1,274 @@
+package undo
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+
+	"volant/hostagent/undo/files"
+	"volant/hostagent/undo/resource"
+	"volant/hostagent/undo/system"
+	"volant/wire"
+)
+
+const (
+	// maxTree bounds the entries of a tree that are saved.
+	maxTree = 100000
+	// maxExpected is the size up to which the new content of a run that is not armed is hashed beforehand.
+	maxExpected = 1 << 20
+)
+
+// Recorder records the changes of one sub-task. Until the first one it does nothing.
+type Recorder struct {
+	store       *Store
+	session     string
+	scope       *wire.UndoScope
+	module      string
+	noFastPaths bool
+	handler     bool   // the sub-task is a command that runs as a handler
+	command     []byte // see entry.Command
+
+	abandoned, ending atomic.Bool
+
+	namesMu sync.Mutex // guards names; unlike mu, it is never held during I/O
+	names   []subject
+
+	mu       sync.Mutex // guards what follows
+	ended    bool
+	entries  []*entry
+	latest   map[subject]*entry
+	saved    map[subject]*entry // observed entries whose content is in the log
+	trees    []string
+	reported []wire.Change // those that no log needs
+	kinds    kinds
+	watch    watch
+	out      output
+}
+
+// Record returns the recorder of a sub-task of a session, or nil if it needs none. s may be nil.
+func (s *Store) Record(session string, task *wire.Task) *Recorder {
+	if s == nil || task.Undo == nil || task.Check || task.Mode != wire.ModeRun || task.Module == wire.UndoModule {
+		return nil
+	}
+	r := &Recorder{store: s, session: session, scope: task.Undo, module: task.Module, noFastPaths: task.NoFastPaths}
+	if task.Undo.Handler {
+		r.keepCommand(task)
+	}
+	return r
+}
+
+// keepCommand keeps what is needed to run a handler again, if it is a command.
+func (r *Recorder) keepCommand(task *wire.Task) {
+	name := strings.TrimPrefix(strings.TrimPrefix(task.Module, "ansible.builtin."), "ansible.legacy.")
+	if r.handler = name == "command" || name == "shell" || name == "raw"; r.handler && len(task.Files) == 0 {
+		again := wire.Task{
+			Module: task.Module, Args: task.Args, Options: task.Options, Native: true,
+			Environment: task.Environment, Timeout: task.Timeout, Secrets: task.Secrets,
+		}
+		r.command, _ = again.AppendBody(nil) // it was decoded from the same encoding
+	}
+}
+
+// Describe saves the old state of what is about to change. If it cannot, the change is reported as irreversible.
+func (r *Recorder) Describe(ctx context.Context, c resource.Change) {
+	if c.Kind == "" {
+		return
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.ended || r.abandoned.Load() {
+		return
+	}
+	if c.Kind == wire.ChangeProgram && r.scope.Private {
+		c.Name = r.module
+	}
+	if !c.Described {
+		r.namesMu.Lock()
+		r.names = append(r.names, subject{c.Kind, c.Name})
+		r.namesMu.Unlock()
+	}
+	switch {
+	case c.Kind == wire.ChangeProgram:
+		r.program(ctx, c)
+	case c.Kind == wire.ChangeExternal:
+		r.report(c, "it is never reversed")
+	case c.Kind != wire.ChangeFile:
+		r.save(ctx, c)
+	case c.Tree:
+		r.saveTree(ctx, c)
+	default:
+		c.Name = files.Resolve(c.Name)
+		r.save(ctx, c)
+	}
+	r.flush(true)
+}
+
+func (r *Recorder) program(ctx context.Context, c resource.Change) {
+	r.observeProgram(ctx, c)
+	if c.Described {
+		return
+	}
+	const why = "effects outside tracked directories are unknown"
+	if !r.handler {
+		r.report(c, why)
+	} else if r.latest[subject{c.Kind, c.Name}] == nil {
+		r.put(r.add(&entry{Kind: c.Kind, Name: c.Name, Reversal: wire.ReversalNone, Note: why, Command: r.command, settled: true}))
+	}
+}
+
+// report adds a change that is not written to the log. The controller knows whether it counts.
+func (r *Recorder) report(c resource.Change, why string) {
+	change := wire.Change{Kind: c.Kind, Name: clip(c.Name), Reversal: wire.ReversalNone, Note: why}
+	if len(r.reported) < wire.MaxChanges && !slices.Contains(r.reported, change) {
+		r.reported = append(r.reported, change)
+	}
+}
+
+func (r *Recorder) add(e *entry) *entry {
+	if r.latest == nil {
+		r.latest = map[subject]*entry{}
+	}
+	r.entries, r.latest[e.subject()] = append(r.entries, e), e
+	return r.number(e)
+}
+
+func (r *Recorder) number(e *entry) *entry {
+	r.out.entries++
+	e.N, e.Task, e.Private = r.out.entries, r.scope.Task, r.scope.Private
+	return e
+}
+
+// save reads the old state of one resource, unless the sub-task has already described it.
+func (r *Recorder) save(ctx context.Context, c resource.Change) *entry {
+	if e := r.latest[subject{c.Kind, c.Name}]; e != nil {
+		if !e.Metadata || c.Metadata {
+			return e
+		}
+		if !isRegular(e.Before) { // it had no content to leave out
+			e.Metadata = false
+			return e
+		}
+		r.settle(ctx, e)
+	}
+	if c.Kind == wire.ChangeFile && system.Owns(c.Name) {
+		r.survey(ctx)
+	}
+	r.announce(c)
+	e := r.add(&entry{Kind: c.Kind, Name: c.Name, Metadata: c.Metadata, Keys: c.Keys, late: r.watch.window != nil})
+	kind := r.kinds.of(e)
+	if kind == nil {
+		e.Unknown, e.settled = true, true
+		e.giveUp("the agent cannot read its state")
+		return e
+	}
+	e.Reversal = kind.Reversal()
+	var err error
+	if r.out.incoming = 0; c.Source != "" {
+		r.expect(ctx, e, c.Source)
+	}
+	content := &contentWriter{r: r, e: e}
+	if e.Before, err = kind.Read(ctx, e.Name, content); err == nil {
+		content.emit()
+	} else {
+		e.giveUp(notSaved(err))
+		e.Metadata = e.Kind == wire.ChangeFile // enough to tell whether it changes
+		e.Before, err = r.kinds.of(e).Read(ctx, e.Name, nil)
+		e.Unknown = err != nil
+	}
+	r.put(e)
+	return e
+}
+
+func notSaved(err error) string { return "the old state was not saved: " + err.Error() }
+
+// expect notes the content that a file is about to get.
+func (r *Recorder) expect(ctx context.Context, e *entry, source string) {
+	st, err := os.Stat(source)
+	if err != nil || !st.Mode().IsRegular() {
+		return
+	}
+	if r.out.incoming = st.Size(); st.Size() <= maxExpected || r.scope.Armed {
+		state, _ := files.Kind{}.Read(ctx, source, nil) // without it, a crash leaves a conflict
+		e.Expected.Data = state.Data
+	}
+}
+
+// saveTree saves a path and what is below it, or nothing of it.
+func (r *Recorder) saveTree(ctx context.Context, c resource.Change) {
+	root := files.Resolve(c.Name)
+	c.Name = root
+	r.announce(c)
+	paths, complete := files.Walk(root, maxTree)
+	var err error
+	if !complete {
+		err = fmt.Errorf("the directory cannot be read or has more than %d entries", maxTree)
+	} else if len(paths) > 1 {
+		err = r.reserveTree(paths, c.Metadata)
+	}
+	if err != nil {
+		r.opaque(ctx, root, notSaved(err))
+		return
+	}
+	r.trees = append(r.trees, root)
+	if len(paths) == 0 {
+		paths = []string{root}
+	}
+	for _, path := range paths {
+		r.save(ctx, resource.Change{Kind: c.Kind, Name: path, Metadata: c.Metadata, Keys: c.Keys}).inTree = true
+	}
+}
+
+// opaque adds the change of a tree whose entries are not known.
+func (r *Recorder) opaque(ctx context.Context, root, why string) {
+	e := r.add(&entry{Kind: wire.ChangeFile, Name: root, Metadata: true, Unknown: true, Reversal: wire.ReversalNone, Note: why})
+	e.Before, _ = r.kinds.of(e).Read(ctx, root, nil) // only for its summary
+	r.put(e)
+}
+
+func (r *Recorder) reserveTree(paths []string, metadata bool) error {
+	const perEntry = 700 // bytes of frames, besides the path
+	var size int64
+	for _, path := range paths {
+		size += perEntry + 3*int64(len(path))
+		if st, err := os.Lstat(path); err == nil && st.Mode().IsRegular() && !metadata {
+			size += st.Size()
+		}
+	}
+	return r.reserve(size)
+}
+
+// Ending reports whether the module has returned, and the new states are being read. r may be nil.
+func (r *Recorder) Ending() bool { return r != nil && r.ending.Load() }
+
+// Abandon returns what a module that is still blocked may have changed. Its new states are never
+// read, because others may have changed them by the time it returns. r may be nil.
+func (r *Recorder) Abandon() *wire.Changes {
+	if r == nil {
+		return nil
+	}
+	r.abandoned.Store(true)
+	r.namesMu.Lock()
+	defer r.namesMu.Unlock()
+	var list []wire.Change
+	seen := map[subject]bool{}
+	for _, s := range r.names {
+		if !seen[s] {
+			seen[s] = true
+			list = append(list, wire.Change{Kind: s.kind, Name: clip(s.name), Reversal: wire.ReversalNone, Note: "the module did not end, so the new state is unknown"})
+		}
+	}
+	return changesOf(list, 0)
+}
+
+func changesOf(list []wire.Change, storeBytes int64) *wire.Changes {
+	if len(list) == 0 && storeBytes == 0 {
+		return nil
+	}
+	c := &wire.Changes{List: list, StoreBytes: storeBytes}
+	c.Omitted = trim(&c.List, reversible)
+	return c
+}

@@ -1,0 +1,124 @@
+package undo
+
+import (
+	"context"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"volant/hostagent/undo/files"
+	"volant/hostagent/undo/observe"
+	"volant/hostagent/undo/resource"
+	"volant/hostagent/undo/system"
+	"volant/wire"
+)
+
+// watch finds the changes of a sub-task that its module does not describe.
+type watch struct {
+	survey    func() []resource.Observation
+	window    *observe.Window
+	announced func()
+	tracked   []string // with and without links resolved
+}
+
+// observeProgram starts the survey and the observation. The caller holds mu.
+func (r *Recorder) observeProgram(ctx context.Context, c resource.Change) {
+	w := &r.watch
+	if w.window != nil {
+		return
+	}
+	if w.announced != nil {
+		w.announced()
+	}
+	r.survey(ctx)
+	task := observe.Task{NoFastPaths: r.noFastPaths}
+	if r.scope.Armed && !c.Described {
+		task.Progress = r.progress
+	}
+	w.window = r.store.observer.Begin(ctx, r.scope.Tracked, task)
+}
+
+func (r *Recorder) survey(ctx context.Context) {
+	if r.watch.survey == nil {
+		r.watch.survey = system.Survey(context.WithoutCancel(ctx))
+	}
+}
+
+// announce keeps other sub-tasks from taking a described change for their own.
+func (r *Recorder) announce(c resource.Change) {
+	w := &r.watch
+	if w.window != nil || w.announced != nil {
+		return
+	}
+	if w.tracked == nil {
+		for _, dir := range r.scope.Tracked {
+			w.tracked = append(w.tracked, filepath.Clean(dir), filepath.Dir(files.Resolve(dir+"/x")))
+		}
+	}
+	within := func(path, dir string) bool { return strings.HasPrefix(path+"/", strings.TrimSuffix(dir, "/")+"/") }
+	if c.Kind != wire.ChangeFile || slices.ContainsFunc(w.tracked, func(dir string) bool { return within(c.Name, dir) || c.Tree && within(dir, c.Name) }) {
+		w.announced = r.store.observer.Announce(r.scope.Tracked)
+	}
+}
+
+// end returns what was observed. The caller does not hold mu, which progress needs.
+func (w *watch) end() (seen []resource.Observation) {
+	if w.survey != nil {
+		seen = w.survey()
+	}
+	if w.window != nil {
+		seen = append(seen, w.window.End()...)
+	}
+	return seen
+}
+
+// progress saves what a program of an armed run has changed so far, since it may end this process.
+func (r *Recorder) progress(seen []resource.Observation) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.ended || r.abandoned.Load() || r.begin() != nil {
+		return
+	}
+	entries := r.observed(append(r.watch.survey(), seen...))
+	r.flush(false)
+	r.buffer(new(entry), head{Kind: frameProgress}, encode(entries))
+	r.flush(true)
+}
+
+// observed returns the entries for the observations of what was not described, after saving their content.
+func (r *Recorder) observed(seen []resource.Observation) (entries []*entry) {
+	packaged := slices.ContainsFunc(seen, func(o resource.Observation) bool { return o.Kind == wire.ChangePackage })
+	for _, o := range seen {
+		s := subject{o.Kind, o.Name}
+		if described := r.latest[s]; described != nil {
+			if described.Unknown || !described.late || described.Before.Equal(o.Before) {
+				continue
+			}
+			o.After = described.Before // a program changed it first
+		}
+		e := r.number(&entry{Kind: o.Kind, Name: o.Name, Before: o.Before, After: o.After, Observed: true, settled: true})
+		e.Packaged = packaged && o.Kind != wire.ChangePackage
+		switch kind, saved := r.kinds.of(e), r.saved[s]; {
+		case o.Unrestorable != "":
+			e.giveUp(o.Unrestorable)
+			e.Unknown = o.Before.Equal(o.After)
+		case e.Packaged:
+			e.giveUp("packages changed during the task")
+		case kind == nil:
+			e.giveUp("the agent cannot restore it")
+		case saved != nil && saved.Reversal != wire.ReversalNone && saved.Before.Equal(e.Before):
+			e.Reversal, e.N, e.Parts = saved.Reversal, saved.N, saved.Parts
+		default:
+			e.Reversal = kind.Reversal()
+			content := &contentWriter{r: r, e: e}
+			_, _ = content.Write(o.Content) // the entry has the error
+			content.emit()
+			if r.saved == nil {
+				r.saved = map[subject]*entry{}
+			}
+			r.saved[s] = e
+		}
+		entries = append(entries, e)
+	}
+	return entries
+}

@@ -1,0 +1,46 @@
+package workers
+
+import "volant/wire"
+
+// A worker serves many sessions and does not know when one ends. The agent sends it Goodbye when
+// all those have ended for which it has used its undo store. It then forgets its keys.
+
+// noteUndo records that a worker has used its undo store for a session.
+func (p *Pool) noteUndo(w *worker, session string, out *wire.Outcome) {
+	if out.UndoReply == nil && (out.Changes == nil || out.Changes.StoreBytes == 0) {
+		return
+	}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if w.undoSessions == nil {
+		w.undoSessions = map[string]bool{}
+	}
+	w.undoSessions[session], p.undoSessions[session] = true, true
+}
+
+// endUndo is called when a session has ended.
+func (p *Pool) endUndo(session string) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	delete(p.undoSessions, session)
+	for _, list := range p.warm {
+		for _, w := range list {
+			p.releaseUndo(w)
+		}
+	}
+}
+
+// releaseUndo sends Goodbye to an idle worker if it is due. mu is held.
+func (p *Pool) releaseUndo(w *worker) {
+	if len(w.undoSessions) == 0 {
+		return
+	}
+	for session := range w.undoSessions {
+		if !p.undoSessions[session] {
+			delete(w.undoSessions, session)
+		}
+	}
+	if len(w.undoSessions) == 0 {
+		go w.send(&wire.Goodbye{}) //nolint:errcheck // ends when the worker reads or exits
+	}
+}
