@@ -91,7 +91,7 @@ func Blame(ctx context.Context, p *run.Project, r run.Request, given reach.Login
 	p.Inventory.Only([]string{h.Host})
 	f, source := &Finding{}, &plays{}
 	r.Task = &run.Task{Module: wire.UndoModule, Pattern: "all", Dir: playbookDir, Action: func(ctx context.Context, r *actions.Run) (actions.Result, error) {
-		f.search(ctx, asker(r, source), h.candidates(via, r), path)
+		f.search(ctx, exact(asker(r, source), p, h.Host), h.candidates(via, r), path)
 		return value.NewDict(0), nil
 	}}
 	prepared, err := p.PrepareTask(ctx, nil, r)
@@ -126,6 +126,28 @@ func (h *History) candidates(via route, r *actions.Run) (out []*login) {
 		out = append(out, via.login(l))
 	}
 	return out
+}
+
+// exact repeats a request with the run's keys where the host needs them to compare the file. Without
+// them, any change of the inode counts.
+func exact(next ask, p *run.Project, host string) ask {
+	return func(ctx context.Context, via *login, req wire.UndoRequest) (*wire.UndoReply, error) {
+		reply, err := next(ctx, via, req)
+		if err != nil || reply.Blame == nil || len(reply.Keys) == 0 {
+			return reply, err
+		}
+		if keys, err := readKeys(p); err == nil {
+			for _, file := range reply.Keys {
+				if key, err := keys.Unwrap(file, reply.Blame.Run, host); err == nil { // else another controller made the run
+					req.Keys = append(req.Keys, key)
+				}
+			}
+		}
+		if len(req.Keys) == 0 {
+			return reply, nil
+		}
+		return next(ctx, via, req)
+	}
 }
 
 func (f *Finding) search(ctx context.Context, ask ask, logins []*login, path string) {

@@ -180,7 +180,7 @@ func (p *Plan) Changed() bool {
 // Keys reads the identities that decrypt the run's undo data. It never creates one, and a missing
 // one is an error only if the record has changes that need it.
 func (p *Plan) Keys(project *run.Project) (*change.Keys, error) {
-	keys, err := change.ReadKeys(cmp.Or(project.Config.String("VOLANT_UNDO_IDENTITY"), filepath.Join(project.StateDir(), change.IdentityFile)))
+	keys, err := readKeys(project)
 	if err == nil {
 		return keys, nil
 	}
@@ -191,6 +191,10 @@ func (p *Plan) Keys(project *run.Project) (*change.Keys, error) {
 		}
 	}
 	return &change.Keys{}, nil
+}
+
+func readKeys(project *run.Project) (*change.Keys, error) {
+	return change.ReadKeys(cmp.Or(project.Config.String("VOLANT_UNDO_IDENTITY"), filepath.Join(project.StateDir(), change.IdentityFile)))
 }
 
 // MoveTo says where the run's project and the user's home directory are now.

@@ -14,10 +14,12 @@ type ask func(ctx context.Context, via *login, req wire.UndoRequest) (*wire.Undo
 
 // store is one user's undo store on a host.
 type store struct {
-	logins []*login // that reach it
-	uid    int64
-	keys   [][]byte
-	times  []int64
+	logins    []*login // that reach it
+	uid       int64
+	dir       string
+	keys      [][]byte
+	times     []int64
+	previewed []wire.Change // what the other stores would have restored so far, in check mode
 }
 
 // stretch is a sequence of changes of one store with none of another in between.
@@ -98,7 +100,7 @@ func (u *hostUndo) list(ctx context.Context) error {
 }
 
 func (u *hostUndo) add(via *login, reply *wire.UndoReply) error {
-	if i := slices.IndexFunc(u.stores, func(s *store) bool { return s.uid == reply.UID }); i >= 0 {
+	if i := slices.IndexFunc(u.stores, func(s *store) bool { return s.uid == reply.UID && s.dir == reply.Store }); i >= 0 {
 		u.stores[i].logins = append(u.stores[i].logins, via)
 		return nil
 	}
@@ -106,7 +108,7 @@ func (u *hostUndo) add(via *login, reply *wire.UndoReply) error {
 	if len(reply.Keys) == 0 {
 		return nil
 	}
-	s := &store{logins: []*login{via}, uid: reply.UID, times: reply.Times}
+	s := &store{logins: []*login{via}, uid: reply.UID, dir: reply.Store, times: reply.Times}
 	for _, file := range reply.Keys {
 		key, err := u.unwrap(file)
 		if err != nil {
@@ -127,17 +129,30 @@ func (u *hostUndo) note(gap string) {
 // send tries each login of a store, since the undo itself may have revoked one. Restoring twice is harmless.
 func (u *hostUndo) send(ctx context.Context, s *store, req wire.UndoRequest) (err error) {
 	req.Run, req.Host, req.Keys = u.run, u.name, s.keys
+	req.Previewed = s.previewed[max(0, len(s.previewed)-wire.MaxChanges):]
 	req.Credentials, req.Handlers = u.opt.Credentials, u.opt.Handlers
 	for _, via := range s.logins {
 		reply, failure := u.ask(ctx, via, req)
 		if failure == nil {
 			u.items, u.omitted = append(u.items, reply.Items...), u.omitted+reply.Omitted
 			u.note(reply.Incomplete)
+			u.preview(s, reply.Items)
 			return nil
 		}
 		err = cmp.Or(err, via.explain(failure))
 	}
 	return err
+}
+
+// preview tells the other stores what one would restore, since their earlier changes depend on it.
+func (u *hostUndo) preview(from *store, items []wire.UndoItem) {
+	for _, s := range u.stores {
+		for _, it := range items {
+			if u.opt.Request.Check && s != from && it.Status == wire.UndoRestored {
+				s.previewed = append(s.previewed, it.Change)
+			}
+		}
+	}
 }
 
 // repeats reports whether a store may have restarts, reloads or handlers. Others need no
