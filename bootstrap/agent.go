@@ -55,14 +55,14 @@ func (c *Client) Uninstall(ctx context.Context, become *wire.Become) error {
 	return err
 }
 
-// RemoveRootCache removes what workers cached as root, for a login that has no agent to do so.
+// RemoveRootCache removes what workers cached and saved for undo as root, for a login that has no agent to do so.
 // It leaves root's own agent, and a cache that is in use.
 func (c *Client) RemoveRootCache(ctx context.Context, e Enrolment) error {
 	const dir = "/var/lib/volant-agent"
 	if out, err := c.script(ctx, probeWithin, "[ -d "+dir+" ]", nil); err != nil || out.Code != 0 {
 		return err
 	}
-	_, err := c.asRoot(ctx, e, "cd "+dir+` && [ ! -e bin ] && [ -z "$(ls -A staging 2> /dev/null)" ] && rm -rf cache staging since && rmdir `+dir+"\n", nil)
+	_, err := c.asRoot(ctx, e, "cd "+dir+` && [ ! -e bin ] && [ -z "$(ls -A staging 2> /dev/null)" ] && rm -rf cache staging since undo && rmdir `+dir+"\n", nil)
 	if err != nil {
 		return fmt.Errorf("cannot remove root's cache in %s: %w", dir, err)
 	}

@@ -12,9 +12,10 @@ var pages = map[string]manual.Page{
 			"With systemd, the agent runs as a system unit for root and as a lingering user unit for other users. Without systemd, it runs as a background process. It uses no CPU while idle.",
 		},
 		Files: []manual.Item{
-			{Term: "/var/lib/volant-agent/", Text: "Directory of root's agent: binary, key, authorized controllers, journal and caches."},
+			{Term: "/var/lib/volant-agent/", Text: "Directory of root's agent: binary, key, authorized controllers, journal, caches and undo store."},
 			{Term: "~/.local/share/volant-agent/", Text: "Directory of any other user's agent."},
 			{Term: "/var/tmp/volant-worker-cache-UID/", Text: "Cached Python module files for tasks that use become with that user."},
+			{Term: "/var/tmp/volant-undo-UID/", Text: "Undo store of a become user other than root."},
 		},
 		Exit: []manual.Item{
 			{Term: "0", Text: "Success."},

@@ -21,6 +21,7 @@ import (
 	"volant/hostagent/home"
 	"volant/hostagent/idle"
 	"volant/hostagent/proc"
+	"volant/hostagent/undo"
 	"volant/hostagent/workers"
 	"volant/wire"
 )
@@ -163,17 +164,25 @@ func (b boundedLog) Write(p []byte) (int, error) {
 }
 
 type workerCmd struct {
-	Ends   bool `name:"ends-on-usr1" hidden:"" help:"Tells other processes that SIGUSR1 ends this worker when it is idle."`
-	OneRun bool `hidden:"" help:"Has no effect. Agents of earlier releases pass it."`
-	Purge  bool `hidden:"" help:"Remove the worker cache of this user."`
+	Ends     bool `name:"ends-on-usr1" hidden:"" help:"Tells other processes that SIGUSR1 ends this worker when it is idle."`
+	OneRun   bool `hidden:"" help:"Has no effect. Agents of earlier releases pass it."`
+	Purge    bool `hidden:"" help:"Remove the worker cache of this user."`
+	KeepUndo bool `hidden:"" help:"With --purge, keep the undo store of this user."`
+	Expire   bool `hidden:"" help:"Remove expired runs from the undo store of this user, and print the time until the next expires."`
 
 	AgentHome string `hidden:"" help:"The directory of a transient agent, or of root's agent if it is not the usual one."`
 }
 
 // Run implements the command.
 func (c workerCmd) Run() error {
+	if c.Expire {
+		if next, more := undo.Open(home.WorkerUndo(home.Home(c.AgentHome))).Expire(); more {
+			fmt.Println(next)
+		}
+		return nil
+	}
 	if c.Purge {
-		err := home.PurgeWorker(home.Home(c.AgentHome))
+		err := home.PurgeWorker(home.Home(c.AgentHome), c.KeepUndo)
 		if err != nil {
 			fmt.Println(err) // the agent reads it there
 		}
@@ -203,6 +212,7 @@ func (c *releaseCmd) Run() error {
 
 type uninstallCmd struct {
 	homeFlag
+	KeepUndo bool `hidden:"" help:"Keep the undo stores of become users."`
 }
 
 // Run implements the command.
@@ -217,7 +227,7 @@ func (c *uninstallCmd) Run() error {
 	if err != nil {
 		return err
 	}
-	return h.Uninstall(ctx, credential)
+	return h.Uninstall(ctx, credential, c.KeepUndo)
 }
 
 type sweepCmd struct {

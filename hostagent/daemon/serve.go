@@ -115,6 +115,7 @@ func Serve(ctx context.Context, h home.Home, cfg Config, opt ServeOptions) error
 		case <-ctx.Done():
 		}
 	}()
+	go a.workers.ExpireUndo(ctx) // ends with ctx
 	if s.Scope != nil {
 		go a.guardScope(ctx, s.Scope) // ends with ctx
 	}

@@ -40,6 +40,8 @@ type BecomeRecord struct {
 	Password bool    `json:"password,omitempty"` // a password is needed
 
 	Plugin *wire.BecomePlugin `json:"plugin,omitempty"`
+	// Expiry is when the next run expires from the user's undo store, in Unix seconds; 0 if none does.
+	Expiry int64 `json:"expiry,omitempty"`
 }
 
 func (b BecomeRecord) same(o BecomeRecord) bool {
@@ -61,7 +63,11 @@ func (h Home) RecordBecome(b BecomeRecord) {
 	if len(list) >= maxBecame || slices.ContainsFunc(list, b.same) {
 		return
 	}
-	if raw, err := json.Marshal(append(list, b)); err == nil {
+	h.saveBecomeRecords(append(list, b))
+}
+
+func (h Home) saveBecomeRecords(list []BecomeRecord) {
+	if raw, err := json.Marshal(list); err == nil {
 		_ = writeFile(h.Path("became.json"), raw)
 	}
 }
@@ -83,12 +89,14 @@ func (b BecomeRecord) accepts(c agenthome.Credential) bool {
 
 // purgeWorkers removes what workers cached as other users, by a process of each user. The
 // error names the users for whom that needs a password other than credential.
-func (h Home) purgeWorkers(ctx context.Context, credential agenthome.Credential) error {
-	exe, err := proc.Executable()
+func (h Home) purgeWorkers(ctx context.Context, credential agenthome.Credential, keepUndo bool) error {
+	cfg, err := h.workerCommand("--purge")
 	if err != nil {
-		return fmt.Errorf("finding this executable: %w", err)
+		return err
 	}
-	cfg := become.Config{Binary: exe, Args: append([]string{"worker", "--purge"}, h.WorkerArgs()...), Dir: string(h), Env: h.loadLogin().Environ}
+	if keepUndo {
+		cfg.Args = append(cfg.Args, idle.KeepUndoFlag)
+	}
 	var errs []error
 	for _, b := range h.becomeRecords() {
 		err := errors.New("a password is needed to become that user")
@@ -106,26 +114,40 @@ func (h Home) purgeWorkers(ctx context.Context, credential agenthome.Credential)
 	return errors.Join(errs...)
 }
 
-func purge(ctx context.Context, cfg become.Config, b BecomeRecord, password string) error {
-	ctx, cancel := context.WithTimeout(ctx, purgeTimeout)
-	defer cancel()
-	w, err := become.Start(ctx, cfg, become.Params{Method: b.Method, User: b.User, Exe: b.Exe, Flags: b.Flags, Plugin: b.Plugin, Password: password})
+func (h Home) workerCommand(flag string) (become.Config, error) {
+	exe, err := proc.Executable()
 	if err != nil {
-		return err
+		return become.Config{}, fmt.Errorf("finding this executable: %w", err)
 	}
-	defer w.Close() //nolint:errcheck // nothing was written
-	defer context.AfterFunc(ctx, func() { _ = w.Close() })()
-	said, err := io.ReadAll(io.LimitReader(w, 4096))
-	if len(said) > 0 {
-		return errors.New(string(said))
+	return become.Config{Binary: exe, Args: append([]string{"worker", flag}, h.WorkerArgs()...), Dir: string(h), Env: h.loadLogin().Environ}, nil
+}
+
+func purge(ctx context.Context, cfg become.Config, b BecomeRecord, password string) error {
+	said, err := runWorker(ctx, cfg, b, password)
+	if said != "" {
+		return errors.New(said)
 	}
 	return err
 }
 
+// runWorker runs a worker that takes no sub-task, and returns its output.
+func runWorker(ctx context.Context, cfg become.Config, b BecomeRecord, password string) (string, error) {
+	ctx, cancel := context.WithTimeout(ctx, purgeTimeout)
+	defer cancel()
+	w, err := become.Start(ctx, cfg, become.Params{Method: b.Method, User: b.User, Exe: b.Exe, Flags: b.Flags, Plugin: b.Plugin, Password: password})
+	if err != nil {
+		return "", err
+	}
+	defer w.Close() //nolint:errcheck // nothing was written
+	defer context.AfterFunc(ctx, func() { _ = w.Close() })()
+	said, err := io.ReadAll(io.LimitReader(w, 4096))
+	return string(said), err
+}
+
 // PurgeWorker runs as another user while an agent is uninstalled. It ends the user's
-// background jobs of that agent and removes what workers cached, unless the user has an
+// background jobs of that agent and removes what workers cached and saved for undo, unless the user has an
 // agent of his own. agentHome is as for NewWorkerDirs.
-func PurgeWorker(agentHome Home) error {
+func PurgeWorker(agentHome Home, keepUndo bool) error {
 	if exe, err := proc.Executable(); err == nil {
 		agent := Home(filepath.Dir(filepath.Dir(exe)))
 		jobs := slices.DeleteFunc(agent.processes(), func(p process) bool { return !p.job })
@@ -139,7 +161,10 @@ func PurgeWorker(agentHome Home) error {
 	for end := time.Now().Add(workerExitWait); cache.inUse() && time.Now().Before(end); time.Sleep(20 * time.Millisecond) {
 		continue // the last worker may still be ending
 	}
-	undoErr := purgeUndo()
+	var undoErr error
+	if !keepUndo {
+		undoErr = purgeUndo()
+	}
 	if err == nil || os.Getuid() == 0 {
 		err = DefaultHome(os.Getuid(), dir).purge()
 	} else {

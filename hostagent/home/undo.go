@@ -2,10 +2,14 @@ package home
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"io/fs"
 	"os"
+	"slices"
+	"strings"
+	"time"
 
 	"golang.org/x/sys/unix"
 
@@ -54,4 +58,45 @@ func removeUndo(dir string, uid int) error {
 		}
 	}
 	return nil
+}
+
+// SetExpiry sets BecomeRecord.Expiry, best effort. Unless replace is set, an earlier time stays.
+// It must not overlap another call, or one of RecordBecome.
+func (h Home) SetExpiry(b BecomeRecord, at int64, replace bool) {
+	list := h.becomeRecords()
+	if i := slices.IndexFunc(list, b.same); i >= 0 && (replace || list[i].Expiry == 0 || list[i].Expiry > at) {
+		list[i].Expiry = at
+		h.saveBecomeRecords(list)
+	}
+}
+
+// NextExpiry returns the record with the earliest Expiry.
+func (h Home) NextExpiry() (next BecomeRecord, ok bool) {
+	for _, b := range h.becomeRecords() {
+		if b.Expiry != 0 && (!ok || b.Expiry < next.Expiry) {
+			next, ok = b, true
+		}
+	}
+	return next, ok
+}
+
+// ExpireUndo has a process of b's user remove the expired runs from its store. It returns the new
+// BecomeRecord.Expiry, which leaves up to a day for more runs to expire.
+func (h Home) ExpireUndo(ctx context.Context, b BecomeRecord) (next int64, err error) {
+	cfg, err := h.workerCommand("--expire")
+	if err != nil {
+		return 0, err
+	}
+	said, err := runWorker(ctx, cfg, b, "")
+	if err != nil || said == "" {
+		return 0, err
+	}
+	wait, err := time.ParseDuration(strings.TrimSpace(said))
+	if err != nil {
+		return 0, fmt.Errorf("unexpected output %q", said)
+	}
+	if wait > time.Minute { // else it is the run that was due, which went on after its first change
+		wait = max(wait, 24*time.Hour)
+	}
+	return time.Now().Add(max(wait, 0)).Unix() + 1, nil
 }

@@ -36,7 +36,8 @@ var ErrUninstalled = errors.New("the agent is being uninstalled")
 // agent can start there meanwhile.
 //
 // Where the agent itself runs the uninstall, in a sub-task, that sub-task may finish.
-func (h Home) Uninstall(ctx context.Context, credential agenthome.Credential) error {
+// keepUndo leaves the undo stores of become users, which other logins share.
+func (h Home) Uninstall(ctx context.Context, credential agenthome.Credential, keepUndo bool) error {
 	if err := h.CheckHost(); err != nil {
 		return err
 	}
@@ -70,7 +71,7 @@ func (h Home) Uninstall(ctx context.Context, credential agenthome.Credential) er
 	} else {
 		end(ctx, agents, started)
 	}
-	errs = append(errs, h.purgeWorkers(ctx, credential), h.removeOpen(lock))
+	errs = append(errs, h.purgeWorkers(ctx, credential, keepUndo), h.removeOpen(lock))
 	if os.Getuid() == 0 {
 		_ = os.Remove(idle.ReleasedFile)
 	}

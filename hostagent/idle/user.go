@@ -103,8 +103,15 @@ func uninstall(ctx context.Context, p process) {
 	}
 	_ = os.Remove(ReleasedFile)
 	_ = os.WriteFile(ReleasedFile, nil, 0o644) //nolint:gosec // for every login to see
-	_ = p.as(ctx, p.argv[0], "uninstall", "--home", home)
+	if p.as(ctx, p.argv[0], "uninstall", "--home", home, KeepUndoFlag) != nil {
+		if _, err := os.Lstat(home); err == nil { // earlier releases reject the flag
+			_ = p.as(ctx, p.argv[0], "uninstall", "--home", home)
+		}
+	}
 }
+
+// KeepUndoFlag makes an uninstall leave the undo stores of become users. The run that has the agent make way may be using one.
+const KeepUndoFlag = "--keep-undo"
 
 // as runs a program as the user of p, with nothing of this process's environment.
 func (p process) as(ctx context.Context, name string, args ...string) error {

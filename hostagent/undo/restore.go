@@ -4,14 +4,11 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
-	"io"
-	"path/filepath"
 	"slices"
 	"strings"
 
-	"volant/hostagent/undo/files"
 	"volant/hostagent/undo/resource"
+	"volant/hostagent/undo/system"
 	"volant/wire"
 )
 
@@ -25,11 +22,11 @@ type undoer struct {
 	chains  map[subject][]*entry // the changes of each resource, in order
 	preview preview
 
-	recorder     *Recorder // of the step that is being undone
-	unitsChanged bool      // systemd has not read the restored unit files
-	diffBytes    int
-	items        []wire.UndoItem
-	changes      wire.Changes
+	recorder  *Recorder // of the step that is being undone
+	starts    []*entry  // services to start once their files are restored
+	diffBytes int
+	items     []wire.UndoItem
+	changes   wire.Changes
 }
 
 func newUndoer(s *Store, h *history, req *wire.UndoRequest, opt Options) *undoer {
@@ -56,7 +53,12 @@ func (u *undoer) restore(ctx context.Context) {
 		reported, diffBytes := len(u.items), u.diffBytes
 		u.recorded(ctx, slices.ContainsFunc(s.entries, u.private), func() { u.restoreStep(ctx, s) })
 		if later {
-			u.items, u.diffBytes = u.items[:reported], diffBytes
+			u.items, u.diffBytes, u.starts = u.items[:reported], diffBytes, nil
+		}
+	}
+	for _, e := range u.starts {
+		if ctx.Err() == nil {
+			u.recorded(ctx, false, func() { u.restoreEntries(ctx, []*entry{e}) })
 		}
 	}
 }
@@ -92,7 +94,11 @@ func (u *undoer) restoreStep(ctx context.Context, s *step) {
 				n++
 			}
 		}
-		u.restoreEntries(ctx, list[:n])
+		if e := list[0]; e.Kind == wire.ChangeUnit && system.Runs(e.Before) {
+			u.starts = append(u.starts, e)
+		} else {
+			u.restoreEntries(ctx, list[:n])
+		}
 		list = list[n:]
 	}
 }
@@ -168,7 +174,6 @@ func (u *undoer) restoreEntries(ctx context.Context, list []*entry) {
 	for i, e := range due {
 		if item := u.report(e, errs[i]); errs[i] == nil {
 			item.Diff, item.Mode = diff, mode
-			u.unitsChanged = u.unitsChanged || isUnitFile(e)
 			u.preview.restored(e, todo[i].From)
 		}
 	}
@@ -182,87 +187,10 @@ func (u *undoer) prepare(ctx context.Context, e *entry, now resource.State) {
 	case e.Kind == wire.ChangePackage: // observation finds the packages and their files
 		u.describe(ctx, resource.Tool(wire.UndoModule))
 		return
-	case e.Kind == wire.ChangeUnit && u.unitsChanged:
-		reload := daemonReload()
-		_ = u.kinds.of(reload).Restore(ctx, resource.Restoration{Name: reload.Name}) // finish repeats and reports it
-		u.unitsChanged = false
 	}
 	c := resource.Change{Kind: e.Kind, Name: e.Name, Keys: e.Keys}
 	c.Metadata = e.Metadata && isRegular(e.Before) && isRegular(now)
 	u.describe(ctx, c)
-}
-
-// errUnchanged is the result for a change that needs no undoing.
-var errUnchanged = errors.New("unchanged")
-
-func conflict(why string) error    { return fmt.Errorf("%w: %s", resource.ErrConflict, why) }
-func notReversed(why string) error { return fmt.Errorf("%w: %s", resource.ErrNotReversed, why) }
-
-// judge returns the present state of an entry that is to be restored, or else why it is not.
-func (u *undoer) judge(ctx context.Context, e *entry) (now resource.State, err error) {
-	if u.kinds.of(e) == nil {
-		return now, notReversed(cmp.Or(e.Note, "the agent cannot restore it"))
-	}
-	if e.Reversal == wire.ReversalNone {
-		if e.Packaged && u.purged(ctx, e) {
-			return now, errUnchanged
-		}
-		return now, notReversed(e.Note)
-	}
-	if now, err = u.current(ctx, e); err != nil {
-		return now, err
-	}
-	left := e.settled && now.Equal(e.After) || !e.settled && files.SameContent(now, e.Expected)
-	// A service that the run stopped and started again has to read its restored files.
-	stepwise := e.Kind == wire.ChangeUnit || e.Kind == wire.ChangeMount
-	switch earlier := u.earlier(e); {
-	case now.Equal(earlier[len(earlier)-1]) && (!left || !stepwise), now.Equal(e.Before):
-		return now, errUnchanged
-	case !now.Exists() && u.inNewDirectory(ctx, e):
-		return now, errUnchanged
-	case left:
-	case slices.ContainsFunc(earlier, now.Equal): // an undo was interrupted there
-		return now, errUnchanged
-	case !e.settled:
-		return now, conflict("the task did not end, so the state that it left is unknown")
-	default:
-		return now, conflict("it changed after the task; it is now " + cmp.Or(now.Summary, "absent"))
-	}
-	if e.Kind == wire.ChangePackage {
-		if err := u.checkPackageFiles(ctx, e.step); err != nil {
-			return now, err
-		}
-	}
-	if _, err := io.Copy(io.Discard, u.h.content(e)); err != nil {
-		u.h.gap(err.Error())
-		return now, err
-	}
-	return now, nil
-}
-
-// earlier returns the states that the run took a resource through until e, backward, as far as nobody else intervened.
-func (u *undoer) earlier(e *entry) []resource.State {
-	chain, states := u.chains[e.subject()], []resource.State{e.Before}
-	for _, prev := range slices.Backward(chain[:slices.Index(chain, e)]) {
-		if prev.Unknown || prev.settled && !prev.After.Equal(states[len(states)-1]) {
-			break
-		}
-		states = append(states, prev.Before)
-	}
-	return states
-}
-
-// inNewDirectory reports whether a file was in a directory that the run created and that is gone again.
-func (u *undoer) inNewDirectory(ctx context.Context, e *entry) bool {
-	for dir := filepath.Dir(e.Name); e.Kind == wire.ChangeFile && dir != filepath.Dir(dir); dir = filepath.Dir(dir) {
-		if chain := u.chains[subject{e.Kind, dir}]; len(chain) > 0 {
-			if first := chain[0]; first.step.time <= e.step.time && !first.Unknown && !first.Before.Exists() {
-				now, err := u.current(ctx, first)
-				return err == nil && !now.Exists()
-			}
-		}
-	}
-	return false
 }
 
 // report adds the item of an entry.

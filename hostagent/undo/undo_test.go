@@ -20,7 +20,7 @@ import (
 
 // host is a store and a directory that its runs change.
 type host struct {
-	*testing.T
+	testing.TB
 	store    *Store
 	root     string
 	identity *age.X25519Identity
@@ -34,8 +34,8 @@ func must[T any](v T, err error) T {
 	return v
 }
 
-func newHost(t *testing.T) *host {
-	h := &host{T: t, root: must(filepath.EvalSymlinks(t.TempDir())), identity: must(age.GenerateX25519Identity())}
+func newHost(t testing.TB) *host {
+	h := &host{TB: t, root: must(filepath.EvalSymlinks(t.TempDir())), identity: must(age.GenerateX25519Identity())}
 	h.store = Open(filepath.Join(t.TempDir(), "undo"))
 	t.Cleanup(func() { h.store.Close() })
 	h.scope = wire.UndoScope{Run: "run", Host: "web", Recipients: []string{h.identity.Recipient().String()}, Task: "task", User: "ann"}

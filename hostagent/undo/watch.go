@@ -17,6 +17,8 @@ import (
 type watch struct {
 	survey    func() []resource.Observation
 	window    *observe.Window
+	probe     func() []resource.Observation // a survey since the last progress
+	packaged  bool                          // packages have changed
 	announced func()
 	tracked   []string // with and without links resolved
 }
@@ -33,7 +35,7 @@ func (r *Recorder) observeProgram(ctx context.Context, c resource.Change) {
 	r.survey(ctx)
 	task := observe.Task{NoFastPaths: r.noFastPaths}
 	if r.scope.Armed && !c.Described {
-		task.Progress = r.progress
+		task.Progress, w.probe = r.progress, system.Survey(ctx)
 	}
 	w.window = r.store.observer.Begin(ctx, r.scope.Tracked, task)
 }
@@ -66,6 +68,9 @@ func (w *watch) end() (seen []resource.Observation) {
 	if w.survey != nil {
 		seen = w.survey()
 	}
+	if w.probe != nil {
+		w.probe()
+	}
 	if w.window != nil {
 		seen = append(seen, w.window.End()...)
 	}
@@ -79,15 +84,21 @@ func (r *Recorder) progress(seen []resource.Observation) {
 	if r.ended || r.abandoned.Load() || r.begin() != nil {
 		return
 	}
-	entries := r.observed(append(r.watch.survey(), seen...))
+	w := &r.watch
+	ended := w.probe
+	w.probe = system.Survey(context.Background())
+	w.packaged = slices.ContainsFunc(ended(), ofPackage) || w.packaged
+	entries := r.observed(seen)
 	r.flush(false)
 	r.buffer(new(entry), head{Kind: frameProgress}, encode(entries))
 	r.flush(true)
 }
 
+func ofPackage(o resource.Observation) bool { return o.Kind == wire.ChangePackage }
+
 // observed returns the entries for the observations of what was not described, after saving their content.
 func (r *Recorder) observed(seen []resource.Observation) (entries []*entry) {
-	packaged := slices.ContainsFunc(seen, func(o resource.Observation) bool { return o.Kind == wire.ChangePackage })
+	packaged := r.watch.packaged || slices.ContainsFunc(seen, ofPackage)
 	for _, o := range seen {
 		s := subject{o.Kind, o.Name}
 		if described := r.latest[s]; described != nil {

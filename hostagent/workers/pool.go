@@ -5,6 +5,7 @@
 package workers
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"errors"
@@ -90,6 +91,8 @@ type Pool struct {
 	becomeMu sync.Mutex    // guards the record in the home
 	changes  atomic.Uint64 // counts sub-tasks that may have changed the host
 
+	expiryChanged chan struct{} // see ExpireUndo
+
 	mu           sync.Mutex // guards what follows
 	warm         map[workerKey][]*worker
 	count        int
@@ -99,7 +102,7 @@ type Pool struct {
 // NewPool makes an empty pool. CloseAll ends its workers.
 func NewPool(cfg Config) *Pool {
 	cfg.Become.Copy = new(string)
-	return &Pool{cfg: cfg, salt: rand.Text(), rules: newRules(sessionRules), warm: map[workerKey][]*worker{}, undoSessions: map[string]bool{}}
+	return &Pool{cfg: cfg, salt: rand.Text(), rules: newRules(sessionRules), warm: map[workerKey][]*worker{}, undoSessions: map[string]bool{}, expiryChanged: make(chan struct{}, 1)}
 }
 
 // takeIdle returns an idle worker whose known inputs are unchanged, or nil.
@@ -211,11 +214,11 @@ func (p *Pool) recordBecome(b *wire.Become) {
 	}
 	p.becomeMu.Lock()
 	defer p.becomeMu.Unlock()
-	user := b.User
-	if user == "" {
-		user = "root"
-	}
-	home.Home(dir).RecordBecome(home.BecomeRecord{Method: b.Method, User: user, Exe: b.Exe, Flags: b.Flags, Password: b.Password != "", Plugin: b.Plugin})
+	home.Home(dir).RecordBecome(becomeRecord(b))
+}
+
+func becomeRecord(b *wire.Become) home.BecomeRecord {
+	return home.BecomeRecord{Method: b.Method, User: cmp.Or(b.User, "root"), Exe: b.Exe, Flags: b.Flags, Password: b.Password != "", Plugin: b.Plugin}
 }
 
 // exitMessage is the end of a worker's standard error, or else err.
@@ -341,7 +344,9 @@ func (p *Pool) Execute(ctx context.Context, o Client, t *subtask.Conversation, t
 			w.checked.changes++
 		}
 		if healthy {
-			p.noteUndo(w, o.Session, out)
+			if p.noteUndo(w, o.Session, out) {
+				p.noteExpiry(task)
+			}
 			p.release(w, o, task)
 			break
 		}

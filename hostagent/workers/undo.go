@@ -5,17 +5,20 @@ import "volant/wire"
 // A worker serves many sessions and does not know when one ends. The agent sends it Goodbye when
 // all those have ended for which it has used its undo store. It then forgets its keys.
 
-// noteUndo records that a worker has used its undo store for a session.
-func (p *Pool) noteUndo(w *worker, session string, out *wire.Outcome) {
+// noteUndo records that a worker has used its undo store for a session, and reports whether
+// out has its first changes.
+func (p *Pool) noteUndo(w *worker, session string, out *wire.Outcome) (first bool) {
 	if out.UndoReply == nil && (out.Changes == nil || out.Changes.StoreBytes == 0) {
-		return
+		return false
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if w.undoSessions == nil {
 		w.undoSessions = map[string]bool{}
 	}
-	w.undoSessions[session], p.undoSessions[session] = true, true
+	first = !w.undoSessions[session] && out.Changes != nil
+	w.undoSessions[session], p.undoSessions[session] = first || w.undoSessions[session], true
+	return first
 }
 
 // endUndo is called when a session has ended.

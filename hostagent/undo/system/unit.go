@@ -123,6 +123,12 @@ func (unitKind) Read(ctx context.Context, name string, _ io.Writer) (resource.St
 
 func runs(s resource.State) bool { return string(s.Data) == running }
 
+// Runs reports whether the state of a service is running.
+func Runs(s resource.State) bool { return runs(s) }
+
+// Missing reports whether the state of a service is that of one that is not installed.
+func Missing(s resource.State) bool { return s.Summary == missing }
+
 func (unitKind) Restore(ctx context.Context, r resource.Restoration) error {
 	switch {
 	case r.Check:

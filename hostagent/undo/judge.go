@@ -1,0 +1,92 @@
+package undo
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"path/filepath"
+	"slices"
+
+	"volant/hostagent/undo/files"
+	"volant/hostagent/undo/resource"
+	"volant/wire"
+)
+
+// errUnchanged is the result for a change that needs no undoing.
+var errUnchanged = errors.New("unchanged")
+
+var errUnknown = fmt.Errorf("%w: the task did not end, so the state that it left is unknown", resource.ErrConflict)
+
+func conflict(why string) error    { return fmt.Errorf("%w: %s", resource.ErrConflict, why) }
+func notReversed(why string) error { return fmt.Errorf("%w: %s", resource.ErrNotReversed, why) }
+
+// judge returns the present state of an entry that is to be restored, or else why it is not.
+func (u *undoer) judge(ctx context.Context, e *entry) (now resource.State, err error) {
+	if u.kinds.of(e) == nil {
+		return now, notReversed(cmp.Or(e.Note, "the agent cannot restore it"))
+	}
+	if e.Reversal == wire.ReversalNone {
+		if e.Packaged && u.purged(ctx, e) {
+			return now, errUnchanged
+		}
+		return now, notReversed(e.Note)
+	}
+	if now, err = u.current(ctx, e); err != nil {
+		return now, err
+	}
+	if e.Kind == wire.ChangeUnit {
+		return now, u.judgeService(e, now)
+	}
+	left := e.settled && now.Equal(e.After) || !e.settled && files.SameContent(now, e.Expected)
+	stepwise := e.Kind == wire.ChangeMount // files may have changed while it was unmounted or writable
+	switch earlier := u.earlier(e); {
+	case now.Equal(earlier[len(earlier)-1]) && (!left || !stepwise), now.Equal(e.Before):
+		return now, errUnchanged
+	case !now.Exists() && u.inNewDirectory(ctx, e):
+		return now, errUnchanged
+	case left:
+	case slices.ContainsFunc(earlier, now.Equal): // an undo was interrupted there
+		return now, errUnchanged
+	case !e.settled:
+		return now, errUnknown
+	default:
+		return now, conflict("it changed after the task; it is now " + cmp.Or(now.Summary, "absent"))
+	}
+	if e.Kind == wire.ChangePackage {
+		if err := u.checkPackageFiles(ctx, e.step); err != nil {
+			return now, err
+		}
+	}
+	if _, err := io.Copy(io.Discard, u.h.content(e)); err != nil {
+		u.h.gap(err.Error())
+		return now, err
+	}
+	return now, nil
+}
+
+// earlier returns the states that the run took a resource through until e, backward, as far as nobody else intervened.
+func (u *undoer) earlier(e *entry) []resource.State {
+	chain, states := u.chains[e.subject()], []resource.State{e.Before}
+	for _, prev := range slices.Backward(chain[:slices.Index(chain, e)]) {
+		if prev.Unknown || prev.settled && !prev.After.Equal(states[len(states)-1]) {
+			break
+		}
+		states = append(states, prev.Before)
+	}
+	return states
+}
+
+// inNewDirectory reports whether a file was in a directory that the run created and that is gone again.
+func (u *undoer) inNewDirectory(ctx context.Context, e *entry) bool {
+	for dir := filepath.Dir(e.Name); e.Kind == wire.ChangeFile && dir != filepath.Dir(dir); dir = filepath.Dir(dir) {
+		if chain := u.chains[subject{e.Kind, dir}]; len(chain) > 0 {
+			if first := chain[0]; first.step.time <= e.step.time && !first.Unknown && !first.Before.Exists() {
+				now, err := u.current(ctx, first)
+				return err == nil && !now.Exists()
+			}
+		}
+	}
+	return false
+}
