@@ -92,7 +92,8 @@ func (a *audit) findings(module, staged string, system []string) (found []string
 		case c.Kind == wire.ChangeFile && !filepath.IsAbs(c.Name):
 			found = append(found, "described the relative path "+c.Name)
 		}
-		owned = owned || slices.Contains(ownsFiles, c.Kind)
+		// The stand-ins for init systems keep in other files what the real ones keep in links. e2e/undo covers those.
+		owned = owned || slices.Contains(ownsFiles, c.Kind) || c.Tree && strings.HasPrefix(c.Name, "/etc/systemd/")
 	}
 	if owned {
 		return found

@@ -14,6 +14,7 @@ import (
 	"volant/hostagent/undo/system"
 	"volant/internal/argspec"
 	"volant/internal/py/value"
+	"volant/wire"
 )
 
 type systemdArgs struct {
@@ -126,7 +127,7 @@ func (u *unit) changes(verb string) []resource.Change {
 	}
 	changes := system.Service(verb, u.name, scope)
 	if u.args.NoBlock && (verb == "start" || verb == "stop") { // the task may end before the state changes
-		changes = append(changes, resource.Program("systemctl"))
+		changes = append(changes, resource.Named(wire.ChangeExternal, "queued "+verb+" of "+u.name))
 	}
 	return changes
 }
