@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"volant/hostagent/undo/resource"
+	"volant/hostagent/undo/system"
 	"volant/wire"
 )
 
@@ -27,7 +28,8 @@ func isUnitFile(e *entry) bool {
 	return err == nil
 }
 
-// finish reloads systemd, and then repeats each restart, reload and command handler once, in the run's order.
+// finish reloads systemd, and then starts each stopped service and repeats each restart, reload and command handler once,
+// in the run's order.
 func (u *undoer) finish(ctx context.Context) {
 	var todo []*entry
 	reload, reloadDue := daemonReload(), false
@@ -41,7 +43,7 @@ func (u *undoer) finish(ctx context.Context) {
 				if id := e.Name + "\x00" + string(e.Command); !commands[id] {
 					commands[id], todo = true, append(todo, e)
 				}
-			case e.repeated() && u.chains[e.subject()][0] == e:
+			case (e.repeated() || e.stopsService()) && u.chains[e.subject()][0] == e:
 				todo = append(todo, e)
 			case isUnitFile(e):
 				reloadDue = true
@@ -58,11 +60,33 @@ func (u *undoer) finish(ctx context.Context) {
 		u.recorded(ctx, e.Private, func() {
 			if e.Kind == wire.ChangeProgram {
 				u.report(e, u.runHandler(ctx, e))
+			} else if e.stopsService() {
+				u.report(e, u.start(ctx, e))
 			} else {
 				u.report(e, u.repeat(ctx, e))
 			}
 		})
 	}
+}
+
+// stopsService reports whether e is undone by a start. That waits for finish, because the service needs
+// its earlier files, and may be masked until they are back.
+func (e *entry) stopsService() bool {
+	return e.Kind == wire.ChangeUnit && e.Reversal != wire.ReversalNone && system.Runs(e.Before)
+}
+
+// start starts a service that ran before the run.
+func (u *undoer) start(ctx context.Context, first *entry) error {
+	kind := u.kinds.of(first)
+	now, err := kind.Read(ctx, first.Name, nil)
+	switch {
+	case err != nil:
+		return err
+	case now.Equal(first.Before):
+		return errUnchanged
+	}
+	u.describe(ctx, resource.Named(first.Kind, first.Name))
+	return kind.Restore(ctx, resource.Restoration{Name: first.Name, From: now, To: first.Before, Check: u.opt.Check})
 }
 
 // repeat restarts or reloads a service. Its kind skips one that the undo has stopped or removed.
@@ -74,6 +98,9 @@ func (u *undoer) repeat(ctx context.Context, first *entry) error {
 	r := resource.Restoration{Name: first.Name, To: first.Before, Left: first.Before, Check: u.opt.Check}
 	if chain := u.chains[first.subject()]; len(chain) > 0 && chain[len(chain)-1].settled {
 		r.Left = chain[len(chain)-1].After
+	}
+	if chain := u.chains[subject{wire.ChangeUnit, first.Name}]; len(chain) > 0 && chain[0].step.time <= first.step.time {
+		r.To = chain[0].Before // the run itself may have started it
 	}
 	var err error
 	if r.From, err = kind.Read(ctx, first.Name, nil); err != nil {

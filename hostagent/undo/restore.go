@@ -111,7 +111,7 @@ func undoOrder(entries []*entry) []*entry {
 	for _, e := range slices.Backward(entries) {
 		if e.Packaged {
 			packaged = append(packaged, e)
-		} else if !e.repeated() {
+		} else if !e.repeated() && !e.stopsService() {
 			list = append(list, e)
 		}
 	}

@@ -120,9 +120,6 @@ func (u *unit) changes(verb string) []resource.Change {
 	case "daemon-reload", "daemon-reexec":
 		return system.DaemonReload(scope)
 	case "enable", "disable", "mask", "unmask":
-		if native.Deref(u.args.State) == "stopped" { // so that undo unmasks it before it starts it
-			return append(system.Service("stop", u.name, scope), system.ServiceLinks(u.name, scope)...)
-		}
 		return system.ServiceLinks(u.name, scope)
 	}
 	changes := system.Service(verb, u.name, scope)

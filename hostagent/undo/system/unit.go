@@ -121,7 +121,8 @@ func (unitKind) Read(ctx context.Context, name string, _ io.Writer) (resource.St
 	return resource.State{Data: []byte(stopped), Summary: state}, err
 }
 
-func runs(s resource.State) bool { return string(s.Data) == running }
+// Runs reports whether a state is that of a running service.
+func Runs(s resource.State) bool { return string(s.Data) == running }
 
 // Runs reports whether the state of a service is running.
 func Runs(s resource.State) bool { return runs(s) }
@@ -133,7 +134,7 @@ func (unitKind) Restore(ctx context.Context, r resource.Restoration) error {
 	switch {
 	case r.Check:
 		return nil
-	case runs(r.To):
+	case Runs(r.To):
 		return start(ctx, r.Name, "start")
 	}
 	return act(ctx, control(r.Name, "stop")...)
@@ -188,7 +189,7 @@ func (k repeatKind) Restore(ctx context.Context, r resource.Restoration) error {
 		return err
 	case state == running:
 		return start(ctx, r.Name, k.verb)
-	case runs(r.To) && (state == failed || state == stopped && !runs(r.Left)):
+	case Runs(r.To) && (state == failed || state == stopped && !Runs(r.Left)):
 		return start(ctx, r.Name, "start")
 	}
 	return nil
