@@ -75,7 +75,7 @@ func (r *Recorder) settle(ctx context.Context, e *entry) {
 	if e.settled {
 		return
 	}
-	e.settled, e.Expected = true, resource.State{}
+	e.settled, e.Expected = true, nil
 	var err error
 	switch e.After, err = r.kinds.of(e).Read(ctx, e.Name, nil); {
 	case err != nil && e.repeated():

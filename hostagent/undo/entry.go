@@ -24,8 +24,8 @@ type entry struct {
 	// Metadata and Keys are those of resource.Change.
 	Metadata bool `cbor:"10,keyasint,omitempty"`
 	Keys     bool `cbor:"11,keyasint,omitempty"`
-	// Expected is the state of resource.Change.Source.
-	Expected resource.State `cbor:"12,keyasint,omitempty"`
+	// Expected is the SHA-256 of resource.Change.Source.
+	Expected []byte `cbor:"12,keyasint,omitempty"`
 	Task     string         `cbor:"13,keyasint,omitempty"`
 	Private  bool           `cbor:"14,keyasint,omitempty"`
 	Command  []byte         `cbor:"15,keyasint,omitempty"` // the encoded wire.Task of a handler

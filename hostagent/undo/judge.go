@@ -39,7 +39,7 @@ func (u *undoer) judge(ctx context.Context, e *entry) (now resource.State, err e
 	if e.Kind == wire.ChangeUnit {
 		return now, u.judgeService(e, now)
 	}
-	left := e.settled && now.Equal(e.After) || !e.settled && files.SameContent(now, e.Expected)
+	left := e.settled && now.Equal(e.After) || !e.settled && files.HasContent(now, e.Expected)
 	stepwise := e.Kind == wire.ChangeMount // files may have changed while it was unmounted or writable
 	switch earlier := u.earlier(e); {
 	case now.Equal(earlier[len(earlier)-1]) && (!left || !stepwise), now.Equal(e.Before):

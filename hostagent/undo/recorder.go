@@ -2,6 +2,7 @@ package undo
 
 import (
 	"context"
+	"crypto/sha256"
 	"fmt"
 	"os"
 	"slices"
@@ -12,6 +13,7 @@ import (
 	"volant/hostagent/undo/files"
 	"volant/hostagent/undo/resource"
 	"volant/hostagent/undo/system"
+	"volant/internal/fileio"
 	"volant/wire"
 )
 
@@ -168,7 +170,7 @@ func (r *Recorder) save(ctx context.Context, c resource.Change) *entry {
 	e.Reversal = kind.Reversal()
 	var err error
 	if r.out.incoming = 0; c.Source != "" {
-		r.expect(ctx, e, c.Source)
+		r.expect(e, c.Source)
 	}
 	content := &contentWriter{r: r, e: e}
 	if e.Before, err = kind.Read(ctx, e.Name, content); err == nil {
@@ -185,15 +187,16 @@ func (r *Recorder) save(ctx context.Context, c resource.Change) *entry {
 
 func notSaved(err error) string { return "the old state was not saved: " + err.Error() }
 
-// expect notes the content that a file is about to get.
-func (r *Recorder) expect(ctx context.Context, e *entry, source string) {
+// expect notes the content that a file is about to get. Without it, a crash leaves a conflict.
+func (r *Recorder) expect(e *entry, source string) {
 	st, err := os.Stat(source)
 	if err != nil || !st.Mode().IsRegular() {
 		return
 	}
 	if r.out.incoming = st.Size(); st.Size() <= maxExpected || r.scope.Armed {
-		state, _ := files.Kind{}.Read(ctx, source, nil) // without it, a crash leaves a conflict
-		e.Expected.Data = state.Data
+		if sum := sha256.New(); fileio.CopyFile(sum, source, st.Size()+1) == nil {
+			e.Expected = sum.Sum(nil)
+		}
 	}
 }
 

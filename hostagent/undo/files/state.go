@@ -128,6 +128,12 @@ func Size(s resource.State) int64 {
 	return f.Size
 }
 
+// HasContent reports whether a state is of a regular file whose content has a SHA-256 digest.
+func HasContent(s resource.State, digest []byte) bool {
+	f, _ := decode(s)
+	return f.Digest != nil && bytes.Equal(f.Digest, digest)
+}
+
 // SameContent reports whether two states are of regular files with the same content.
 func SameContent(a, b resource.State) bool {
 	x, _ := decode(a)
