@@ -24,6 +24,10 @@ bench-selinux: native reference ## the four public roles on two virtual machines
 bench-links: build ## connects, memory a link, reconnect storm with 1,000 and 10,000 simulated agents; 100 hosts bootstrapped (SIZES="1000" COLD=0 for less)
 	@bench/links.sh
 
+.PHONY: bench-undo
+bench-undo: build reference ## a converged and a changing run with and without undo data, on a systemd host (root; RUNS=n)
+	@VOLANT_ANSIBLE_CORE=$(REFERENCE) bench/undo.sh
+
 bench-pages: build ## pages of `volant serve` with a year of runs, in time and memory (RUNS=n of 500 hosts each, POSTGRES=1)
 	@VOLANT_TEST_POSTGRES=$(POSTGRES) VOLANT_BIN=$(CURDIR)/bin $(GO) test ./bench/pages -run 'TestMeasure|TestDrawn' -count=1 -timeout 60m -v -measure -runs $(or $(RUNS),2000)
 
