@@ -26,9 +26,9 @@ type entry struct {
 	Keys     bool `cbor:"11,keyasint,omitempty"`
 	// Expected is the SHA-256 of resource.Change.Source.
 	Expected []byte `cbor:"12,keyasint,omitempty"`
-	Task     string         `cbor:"13,keyasint,omitempty"`
-	Private  bool           `cbor:"14,keyasint,omitempty"`
-	Command  []byte         `cbor:"15,keyasint,omitempty"` // the encoded wire.Task of a handler
+	Task     string `cbor:"13,keyasint,omitempty"`
+	Private  bool   `cbor:"14,keyasint,omitempty"`
+	Command  []byte `cbor:"15,keyasint,omitempty"` // the encoded wire.Task of a handler
 	// Unknown says that a state could not be read, so that equal states mean nothing.
 	Unknown bool `cbor:"16,keyasint,omitempty"`
 	// Packaged says that it was observed while packages changed.

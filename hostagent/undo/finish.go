@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"path"
 	"slices"
 	"strings"
 
@@ -78,11 +79,11 @@ func (e *entry) stopsService() bool {
 // start starts a service that ran before the run.
 func (u *undoer) start(ctx context.Context, first *entry) error {
 	kind := u.kinds.of(first)
-	now, err := kind.Read(ctx, first.Name, nil)
+	now, err := u.current(ctx, first)
 	switch {
 	case err != nil:
 		return err
-	case now.Equal(first.Before):
+	case now.Equal(first.Before), system.Missing(now) && u.installedByRun(first):
 		return errUnchanged
 	}
 	u.describe(ctx, resource.Named(first.Kind, first.Name))
@@ -137,4 +138,18 @@ func (u *undoer) runHandler(ctx context.Context, e *entry) error {
 		return errors.New("the handler failed")
 	}
 	return nil
+}
+
+// installedByRun reports whether the run created a unit file, link or script of a service before e.
+func (u *undoer) installedByRun(e *entry) bool {
+	name := path.Base(e.Name)
+	for _, s := range u.h.steps {
+		if s.time <= e.step.time && slices.ContainsFunc(s.entries, func(f *entry) bool {
+			return f.Kind == wire.ChangeFile && !f.Before.Exists() && strings.TrimSuffix(path.Base(f.Name), ".service") == name &&
+				(strings.Contains(f.Name, "/systemd/") || strings.Contains(f.Name, "/init.d/"))
+		}) {
+			return true
+		}
+	}
+	return false
 }

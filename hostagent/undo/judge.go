@@ -36,11 +36,9 @@ func (u *undoer) judge(ctx context.Context, e *entry) (now resource.State, err e
 	if now, err = u.current(ctx, e); err != nil {
 		return now, err
 	}
-	if e.Kind == wire.ChangeUnit {
-		return now, u.judgeService(e, now)
-	}
 	left := e.settled && now.Equal(e.After) || !e.settled && files.HasContent(now, e.Expected)
-	stepwise := e.Kind == wire.ChangeMount // files may have changed while it was unmounted or writable
+	// A service or mount that the run took down for a time has to be down while its files are restored.
+	stepwise := e.Kind == wire.ChangeUnit || e.Kind == wire.ChangeMount
 	switch earlier := u.earlier(e); {
 	case now.Equal(earlier[len(earlier)-1]) && (!left || !stepwise), now.Equal(e.Before):
 		return now, errUnchanged

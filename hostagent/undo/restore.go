@@ -8,7 +8,6 @@ import (
 	"strings"
 
 	"volant/hostagent/undo/resource"
-	"volant/hostagent/undo/system"
 	"volant/wire"
 )
 
@@ -23,7 +22,6 @@ type undoer struct {
 	preview preview
 
 	recorder  *Recorder // of the step that is being undone
-	starts    []*entry  // services to start once their files are restored
 	diffBytes int
 	items     []wire.UndoItem
 	changes   wire.Changes
@@ -53,12 +51,7 @@ func (u *undoer) restore(ctx context.Context) {
 		reported, diffBytes := len(u.items), u.diffBytes
 		u.recorded(ctx, slices.ContainsFunc(s.entries, u.private), func() { u.restoreStep(ctx, s) })
 		if later {
-			u.items, u.diffBytes, u.starts = u.items[:reported], diffBytes, nil
-		}
-	}
-	for _, e := range u.starts {
-		if ctx.Err() == nil {
-			u.recorded(ctx, false, func() { u.restoreEntries(ctx, []*entry{e}) })
+			u.items, u.diffBytes = u.items[:reported], diffBytes
 		}
 	}
 }
@@ -94,11 +87,7 @@ func (u *undoer) restoreStep(ctx context.Context, s *step) {
 				n++
 			}
 		}
-		if e := list[0]; e.Kind == wire.ChangeUnit && system.Runs(e.Before) {
-			u.starts = append(u.starts, e)
-		} else {
-			u.restoreEntries(ctx, list[:n])
-		}
+		u.restoreEntries(ctx, list[:n])
 		list = list[n:]
 	}
 }

@@ -124,9 +124,6 @@ func (unitKind) Read(ctx context.Context, name string, _ io.Writer) (resource.St
 // Runs reports whether a state is that of a running service.
 func Runs(s resource.State) bool { return string(s.Data) == running }
 
-// Runs reports whether the state of a service is running.
-func Runs(s resource.State) bool { return runs(s) }
-
 // Missing reports whether the state of a service is that of one that is not installed.
 func Missing(s resource.State) bool { return s.Summary == missing }
 
