@@ -74,8 +74,8 @@ func TestRunsChanges(t *testing.T) {
 		"h1 [loop] file /h1/"+record.Hidden+" exact",
 		"h1 [retried] program none",
 		"h1 [hidden] file  exact",
-		"h1 [handler] program none",
 		"h1 [handler] file /h1/conf exact observed",
+		"h1 [handler] program none",
 		"h2 [delegated] file /h1/a exact",
 		"localhost [local] "+change.ReasonLocal,
 	)
@@ -105,7 +105,7 @@ func wantMetric(t *testing.T, file, name, label string, want int) {
 			return
 		}
 	}
-	t.Errorf("expected %s{%s} to be %d (%v):\n%s", name, label, want, err, text)
+	t.Errorf("expected %s{%s} to be %d (%v)", name, label, want, err)
 }
 
 func TestChangesOfOtherRuns(t *testing.T) {
@@ -136,7 +136,7 @@ func TestChangesOfOtherRuns(t *testing.T) {
 		out, code := volant(l, "adhoc", "h1", "-i", l.Inventory(), "--task-timeout", "2", "-m", "shell", "-a", "echo new > "+root+"/h1/conf; sleep 60")
 		l.Want(out, code, 2)
 	})
-	wantChanges(l, root, timedOut, "h1 [shell] program none", "h1 [shell] file /h1/conf exact observed")
+	wantChanges(l, root, timedOut, "h1 [shell] file /h1/conf exact observed", "h1 [shell] program none")
 
 	l.File("action_plugins/api.py", "from ansible.plugins.action import ActionBase\n\n\nclass ActionModule(ActionBase):\n"+
 		"    def run(self, tmp=None, task_vars=None):\n        return {'changed': True}\n")

@@ -108,7 +108,7 @@ func undoMain(ctx context.Context, p *cli.Process, args []string) error {
 	if !onServer {
 		o.recording, p.Observer = recording.New(p.Environment(), undo.Command, opt.recorded(plan.ID), true), o
 		o.meter = meter.New(undo.Command)
-		o.meter.Look(p.Grammar, append(opt.recorded(plan.ID), "--metrics-file="+opt.MetricsFile))
+		o.meter.Look(p.App.Commands["playbook"].Grammar, append(opt.recorded(plan.ID), "--metrics-file="+opt.MetricsFile))
 	}
 	if j, err = cli.Configure(p, opt.Verbose); err != nil {
 		return err
