@@ -36,9 +36,7 @@ func (u laterUndo) String() string {
 // undosOf finds the undos of a run, oldest first, without previews.
 func undosOf(dir record.Dir, id string) (undos []laterUndo) {
 	ids, _ := dir.IDs() // the caller has just read the directory
-	// IDs of the same second are in no order.
-	second := id[:max(0, strings.LastIndexByte(id, '-'))]
-	ids = slices.DeleteFunc(ids, func(other string) bool { return other < second })
+	ids = slices.DeleteFunc(ids, func(other string) bool { return other <= id })
 	slices.Reverse(ids)
 	for _, other := range ids[:min(len(ids), maxLaterRuns)] {
 		if hosts := undoneHosts(dir.Path(other), id); len(hosts) > 0 {

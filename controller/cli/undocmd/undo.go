@@ -16,6 +16,7 @@ import (
 	"volant/controller/record/recording"
 	"volant/controller/run"
 	"volant/internal/jobenv"
+	"volant/internal/py/argparse"
 	"volant/wire"
 )
 
@@ -34,6 +35,11 @@ type undoOptions struct {
 	hostOptions
 	Run string `arg:"" help:"The run: an ID, a prefix of one, or last."`
 }
+
+// meteredOptions are the options that name the metrics file and label its series.
+var meteredOptions = argparse.Parser{Options: []argparse.Option{
+	{Names: []string{"--metrics-file"}, Kind: argparse.Value}, {Names: []string{"--check"}, Kind: argparse.Flag}, cli.InventoryOption, cli.LimitOption,
+}}
 
 // observer records and measures the undo.
 type observer struct {
@@ -108,7 +114,7 @@ func undoMain(ctx context.Context, p *cli.Process, args []string) error {
 	if !onServer {
 		o.recording, p.Observer = recording.New(p.Environment(), undo.Command, opt.recorded(plan.ID), true), o
 		o.meter = meter.New(undo.Command)
-		o.meter.Look(p.App.Commands["playbook"].Grammar, append(opt.recorded(plan.ID), "--metrics-file="+opt.MetricsFile))
+		o.meter.Look(&meteredOptions, append(opt.recorded(plan.ID), "--metrics-file="+opt.MetricsFile))
 	}
 	if j, err = cli.Configure(p, opt.Verbose); err != nil {
 		return err
