@@ -51,7 +51,7 @@ func TestBecomeUsers(t *testing.T) {
 	onHost("ls -d /srv/app /home/ops/login 2>/dev/null", "")
 
 	// The undo needs no password only until it has removed this file.
-	started := "systemctl show -P InvocationID cron"
+	started := "systemctl show -P InvocationID ssh"
 	run = applyPlay(l, `
 - hosts: all
   gather_facts: false
@@ -59,7 +59,7 @@ func TestBecomeUsers(t *testing.T) {
   become: true
   tasks:
     - copy: {dest: /etc/sudoers.d/zz, content: "ops ALL=(ALL) NOPASSWD: ALL\n", mode: "0440"}
-    - service: {name: cron, state: restarted}
+    - service: {name: ssh, state: restarted}
 `, "--become-password-file", l.File("password", string(password)))
 	before, _ := l.Exec("h1", started)
 	if err := os.Remove(l.Home + "/password"); err != nil {
@@ -68,6 +68,6 @@ func TestBecomeUsers(t *testing.T) {
 	wantVolant(l, "undo "+run, 0, "repeated")
 	onHost("ls /etc/sudoers.d/zz 2>/dev/null", "")
 	if after, _ := l.Exec("h1", started); after == before {
-		t.Error("expected the undo to restart cron")
+		t.Error("expected the undo to restart sshd")
 	}
 }
