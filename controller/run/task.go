@@ -27,6 +27,7 @@ type Task struct {
 	Timeout      int    // seconds the task may take; 0: no limit
 	Dir          string // stands for the playbook's; "": the working directory
 
+	Name string // of the play and the task; "" as in ansible-core
 	// Action, unless nil, runs in the place of Module, which then only names the task.
 	Action actions.Action
 }
@@ -112,6 +113,10 @@ func (p *Project) taskPlay(loader *playbook.Loader, t *Task, dir string) (*taskP
 	task.Set("action", value.NewTemplate(t.Module, value.Pos{File: "<CLI option '-m'>"}))
 	task.Places = &value.Places{File: fmt.Sprintf("<adhoc %s task>", value.Repr(t.Module))}
 	data := value.DictOf("name", "Ansible Ad-Hoc", "hosts", value.NewTemplate(t.Pattern, value.Pos{}), "gather_facts", false, "tasks", value.ListOf(task))
+	if t.Name != "" {
+		data.Set("name", t.Name)
+		task.Set("name", t.Name)
+	}
 	late := &lateNames{Plugins: loader.Plugins, loading: true}
 	loader.Plugins = late
 	out.play, err = loader.Make(data, dir)

@@ -1,6 +1,7 @@
 package task
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -8,6 +9,7 @@ import (
 
 	"volant/actions"
 	"volant/controller/change"
+	"volant/controller/events"
 	"volant/controller/fleet"
 	"volant/controller/lang/playbook"
 	"volant/controller/reach"
@@ -31,15 +33,28 @@ func (h *managedHost) Undo(ctx context.Context, login actions.Login, r *wire.Und
 	t.Args, t.Options = wire.Dict{Dict: value.NewDict(0)}, wire.Dict{Dict: h.options(ctx, wire.UndoModule)}
 	t.Check, t.Diff = h.keywords.check || r.Op == wire.UndoList || r.Op == wire.UndoBlame, h.keywords.diff
 	res, err := h.send(ctx, req)
+	h.recordUndo(err)
 	switch {
 	case err != nil:
 		return nil, err
 	case value.Truth(res.Lookup("failed")):
-		return nil, errors.New(value.Str(res.Lookup("msg")))
+		stderr, _ := res.Str("module_stderr") // of the become method
+		return nil, errors.New(cmp.Or(strings.TrimSpace(stderr), value.Str(res.Lookup("msg"))))
 	case h.undoReply == nil:
 		return nil, errors.New("the agent did not answer the undo request")
 	}
 	return h.undoReply, nil
+}
+
+// recordUndo records the changes of one request, since the next may be another user's.
+func (h *managedHost) recordUndo(err error) {
+	restored := func(it wire.UndoItem) bool { return it.Status == wire.UndoRestored }
+	changed, status := err == nil && h.undoReply != nil && slices.ContainsFunc(h.undoReply.Items, restored), events.OK
+	if err != nil {
+		status = events.Failed
+	}
+	h.recordChanges(value.DictOf("changed", changed), status)
+	h.changes = itemChanges{}
 }
 
 // useLogin decides again how the host is reached, with more variables.

@@ -49,6 +49,11 @@ func (l *login) explain(err error) error {
 	return fmt.Errorf("as %s: %w", l.BecomeUser, err)
 }
 
+// lacksUser reports whether err is how sudo, su or doas say that the become user does not exist.
+func (l *login) lacksUser(err error) bool {
+	return l.BecomeMethod != "" && (strings.Contains(err.Error(), "unknown user") || strings.Contains(err.Error(), "user "+l.BecomeUser+" does not exist"))
+}
+
 func lacksStore(err error) bool { return errors.As(err, new(actions.NoStore)) }
 
 // route is what decides how a recorded login is repeated, besides the login itself.
@@ -145,15 +150,3 @@ func (r route) logins(h *hostPlan) []*login {
 }
 
 func mayRepeat(c wire.Change) bool { return c.Kind != wire.ChangeFile }
-
-// removed reports whether the run removed a user, whose store then cannot be read.
-func (h *hostPlan) removed(user string) (gone bool) {
-	for _, s := range h.steps {
-		for _, c := range s.Changes {
-			if c.Kind == wire.ChangeUser && c.Name == user {
-				gone = c.After == ""
-			}
-		}
-	}
-	return gone
-}

@@ -54,12 +54,12 @@ func TestOrderAndResult(t *testing.T) {
 		"an unreadable store stops everything": {
 			[]change.Step{step("root", file), step("app", file)}, root(wire.UndoRestored, 1), scriptedStore{listErr: errors.New("denied")}, record.HostUndoFailed, nil,
 		},
-		"unless the run removed its user": {
+		"unless its user is missing": {
 			[]change.Step{step("app", file), step("root", removal)},
 			root(wire.UndoRestored, 1),
 			scriptedStore{listErr: errors.New("unknown user")},
 			record.HostPartlyUndone,
-			[]string{"root 1-1 finish"},
+			[]string{"root 1-1", "root finish"},
 		},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -62,7 +62,7 @@ func Run(ctx context.Context, p *run.Project, plan *Plan, opt *Options) (*Report
 		return &Report{}, err
 	}
 	r := opt.Request
-	r.Task = &run.Task{Module: wire.UndoModule, Pattern: "all", Dir: plan.PlaybookDir(), Action: u.action}
+	r.Task = &run.Task{Name: "Undo run " + plan.ID, Module: wire.UndoModule, Pattern: "all", Dir: plan.PlaybookDir(), Action: u.action}
 	prepared, err := p.PrepareTask(ctx, nil, r) // the agents need no ansible-core for this
 	if err != nil {
 		return &Report{}, err
@@ -149,16 +149,26 @@ func (u *undoing) action(ctx context.Context, r *actions.Run) (actions.Result, e
 }
 
 func asker(r *actions.Run, p *plays) ask {
+	type sshLogin struct {
+		address, user, key string
+		port               int
+	}
+	unreachable := map[sshLogin]error{} // so that each become user does not wait for the same timeout
 	return func(ctx context.Context, via *login, req wire.UndoRequest) (*wire.UndoReply, error) {
 		host, ok := r.Host.(actions.UndoHost)
-		if !ok || via.err != nil {
-			return nil, cmp.Or(via.err, errors.ErrUnsupported)
+		ssh := sshLogin{via.Address, via.User, via.KeyFile, via.Port}
+		if err := cmp.Or(via.err, unreachable[ssh]); !ok || err != nil {
+			return nil, cmp.Or(err, errors.ErrUnsupported)
 		}
 		if !via.completed {
 			via.completed = true
 			p.complete(ctx, r.Hostname, via)
 		}
-		return host.Undo(ctx, actions.Login{Variables: via.variables, PlayFile: via.Play.File, PlayDir: via.Play.Dir, PlayKey: via.Play.Key}, &req)
+		reply, err := host.Undo(ctx, actions.Login{Variables: via.variables, PlayFile: via.Play.File, PlayDir: via.Play.Dir, PlayKey: via.Play.Key}, &req)
+		if errors.As(err, new(*actions.Unreachable)) {
+			unreachable[ssh] = err
+		}
+		return reply, err
 	}
 }
 

@@ -101,7 +101,7 @@ func showFinding(j *cli.Session, opt *blameOptions, f *undo.Finding) error {
 	}
 	b := f.Blame
 	task, what, since := b.Task, cmp.Or(b.Change.Before, "absent")+" -> "+cmp.Or(b.Change.After, "absent"), "no"
-	if b.TaskPath != "" {
+	if b.TaskPath != "" && b.TaskPath[0] != '<' { // an ad hoc task has no file
 		task += " (" + b.TaskPath + ")"
 	}
 	if b.Change.Observed {
