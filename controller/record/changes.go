@@ -24,7 +24,7 @@ const (
 var changeKinds = map[wire.ChangeKind]bool{
 	wire.ChangeFile: true, wire.ChangeUnit: true, wire.ChangeRestart: true, wire.ChangeReload: true, wire.ChangeSysctl: true,
 	wire.ChangeMount: true, wire.ChangeHostname: true, wire.ChangeCrontab: true, wire.ChangeUser: true, wire.ChangeGroup: true,
-	wire.ChangePackage: true, wire.ChangeProgram: true, wire.ChangeExternal: true,
+	wire.ChangePassword: true, wire.ChangePackage: true, wire.ChangeProgram: true, wire.ChangeExternal: true,
 }
 
 // validChange replaces an unknown kind or reversal by one that promises nothing.
