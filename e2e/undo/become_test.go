@@ -50,19 +50,20 @@ func TestBecomeUsers(t *testing.T) {
 	wantVolant(l, "undo last -e @moved.yml", 0, run, "undone: h1")
 	onHost("ls -d /srv/app /home/ops/login 2>/dev/null", "")
 
-	// The store of a removed user can be read only after that user is restored.
-	onHost("useradd -m app", "")
+	// The undo removes a user, and with it the store that could undo a part of the undo.
 	applyPlay(l, `
 - hosts: all
   gather_facts: false
   become: true
   tasks:
+    - user: {name: app}
     - copy: {dest: /home/app/conf, content: "one\n"}
       become_user: app
-    - user: {name: app, state: absent}
 `)
-	wantVolant(l, "undo last --restore-credentials", 0)
-	onHost("id -un app; ls /home/app", "app")
+	wantVolant(l, "undo last", 0)
+	onHost("getent passwd app; ls /home/app 2>/dev/null", "")
+	wantVolant(l, "undo last", 2, "partly undone: h1", "user app does not exist", "not reversed  file /home/app/conf")
+	onHost("id -un app", "app")
 
 	// The undo needs no password only until it has removed this file.
 	started := "systemctl show -P InvocationID ssh"

@@ -45,25 +45,19 @@ type hostUndo struct {
 
 // undo restores the host's changes, the latest first. After an error, items has what was done.
 func (u *hostUndo) undo(ctx context.Context) error {
-	late, err := u.list(ctx, u.logins)
-	if err != nil {
+	if err := u.list(ctx); err != nil {
 		return err
 	}
-	finished, err := u.restore(ctx, u.stores, len(late) == 0)
-	if err != nil {
-		return err
-	}
-	if len(late) > 0 { // their users may be back now
-		n := len(u.stores)
-		if late, err = u.list(ctx, late); err != nil {
+	var finished *store
+	parts := stretches(u.stores)
+	for i, s := range parts {
+		// The last request also finishes, because it may restore the sudoers file or the
+		// authorized key that another request would need.
+		req := wire.UndoRequest{Op: wire.UndoRestore, From: s.from, To: s.to, Finish: i == len(parts)-1}
+		if err := u.send(ctx, s.store, req); err != nil {
 			return err
 		}
-		for _, via := range late {
-			u.note(fmt.Sprintf("the undo data of %s cannot be read while that user does not exist", via.owner()))
-		}
-		if finished, err = u.restore(ctx, u.stores[n:], true); err != nil {
-			return err
-		}
+		finished = s.store
 	}
 	for _, s := range u.stores {
 		if s == finished || !u.repeats(s) {
@@ -76,28 +70,11 @@ func (u *hostUndo) undo(ctx context.Context) error {
 	return nil
 }
 
-// restore undoes the changes of some stores. With finish, the last request also finishes its store,
-// because it may restore the sudoers file or the authorized key that another request would need.
-func (u *hostUndo) restore(ctx context.Context, stores []*store, finish bool) (finished *store, err error) {
-	parts := stretches(stores)
-	for i, s := range parts {
-		req := wire.UndoRequest{Op: wire.UndoRestore, From: s.from, To: s.to, Finish: finish && i == len(parts)-1}
-		if err := u.send(ctx, s.store, req); err != nil {
-			return nil, err
-		}
-		if req.Finish {
-			finished = s.store
-		}
-	}
-	return finished, nil
-}
-
 // list finds the stores that have changes of the run, and decrypts their keys. It fails if one that
-// is known to have changes cannot be read, because the others may depend on those. late are the
-// logins whose become user does not exist.
-func (u *hostUndo) list(ctx context.Context, logins []*login) (late []*login, err error) {
+// is known to have changes cannot be read, because the others may depend on those.
+func (u *hostUndo) list(ctx context.Context) error {
 	read, unread := map[string]bool{}, map[*login]error{}
-	for _, via := range logins {
+	for _, via := range u.logins {
 		reply, err := u.ask(ctx, via, wire.UndoRequest{Op: wire.UndoList, Run: u.run, Host: u.name})
 		if err != nil {
 			unread[via] = err
@@ -105,23 +82,23 @@ func (u *hostUndo) list(ctx context.Context, logins []*login) (late []*login, er
 		}
 		read[via.owner()] = true
 		if err := u.add(via, reply); err != nil {
-			return nil, err
+			return err
 		}
 	}
-	for _, via := range logins {
+	for _, via := range u.logins {
 		switch err := unread[via]; {
 		case err == nil, read[via.owner()]:
 		case lacksStore(err):
 			u.note(err.Error())
 		case via.lacksUser(err):
-			late = append(late, via)
+			u.note(fmt.Sprintf("the user %s does not exist, and a user's undo data is removed with the user", via.owner()))
 		case via.used || len(read) == 0:
-			return nil, via.explain(err)
+			return via.explain(err)
 		default:
 			u.note(via.explain(err).Error())
 		}
 	}
-	return late, ctx.Err()
+	return ctx.Err()
 }
 
 func (u *hostUndo) add(via *login, reply *wire.UndoReply) error {

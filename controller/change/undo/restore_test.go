@@ -59,7 +59,7 @@ func TestOrderAndResult(t *testing.T) {
 			root(wire.UndoRestored, 1),
 			scriptedStore{listErr: errors.New("unknown user")},
 			record.HostPartlyUndone,
-			[]string{"root 1-1", "root finish"},
+			[]string{"root 1-1 finish"},
 		},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -10,7 +10,7 @@ import (
 	"volant/wire"
 )
 
-const noData = "the host has no undo data of this change: it has expired, was removed or cannot be read, or this is another machine"
+const noData = "the host has no undo data of this change: it has expired or was removed, or this is another machine"
 
 // Succeeded reports whether a change is as it was before the run.
 func Succeeded(it wire.UndoItem) bool {
