@@ -38,11 +38,11 @@ var may = map[string]string{
 var mayInside = map[string]string{
 	"hostagent/dedup":    "",
 	"hostagent/home":     "access become dbus hostenv idle proc",
-	"hostagent/subtask":  "home proc selinux undo undo/files undo/resource",
+	"hostagent/subtask":  "home lockout/gate proc selinux undo undo/files undo/resource",
 	"hostagent/selinux":  "",
 	"hostagent/workers":  "become home hostenv idle subtask",
 	"hostagent/callhome": "home",
-	"hostagent/daemon":   "become callhome dedup home idle proc subtask workers",
+	"hostagent/daemon":   "become callhome dedup home idle lockout proc subtask workers",
 }
 
 // only lists packages that few may import: a task does not know its strategy, nor the

@@ -37,6 +37,12 @@ var shutdownLines = map[string]shutdownLine{
 
 var defaultShutdown = shutdownLine{"shutdown", inMinutes("")}
 
+// GuardedHost is a Host that may revert the run if it cannot be reached for a while.
+type GuardedHost interface {
+	// ExpectDowntime allows d more of that, until the caller calls end.
+	ExpectDowntime(ctx context.Context, d time.Duration) (end func())
+}
+
 // rebooter is one reboot task at work.
 type rebooter struct {
 	*Run
@@ -79,6 +85,10 @@ func reboot(ctx context.Context, r *Run) (Result, error) {
 	if given, ok := r.Args.Str("reboot_command"); ok {
 		_, args, _ = strings.Cut(given, " ")
 	}
+	post, _ := b.delay("post_reboot_delay")
+	if h, ok := r.Host.(GuardedHost); ok {
+		defer h.ExpectDowntime(ctx, seconds(pre+post+b.limit))()
+	}
 	res, err := r.Host.Raw(ctx, program+" "+args, "")
 	start := time.Now()
 	elapsed := func(res Result) (Result, error) {
@@ -95,7 +105,6 @@ func reboot(ctx context.Context, r *Run) (Result, error) {
 		return elapsed(value.DictOf("failed", true, "rebooted", false, "start", start.UTC().Format("2006-01-02T15:04:05.000000-07:00"), "msg",
 			fmt.Sprintf("Reboot command failed. Error was: '%s, %s'", strings.TrimSpace(out), strings.TrimSpace(errText))))
 	}
-	post, _ := b.delay("post_reboot_delay")
 	if err := sleep(ctx, seconds(post)); err != nil {
 		return nil, err
 	}

@@ -42,6 +42,7 @@ type Options struct {
 	SSH            string        // SSHNative, SSHOpen or SSHAuto, which is the same as ""
 	Executable     string        // ansible_ssh_executable; "": ssh
 	ControlPath    string        // ansible_control_path: of a connection that is shared
+	Unshared       bool          // make a new connection even if a shared one is open
 
 	// The controller's surroundings, filled by cmd: nothing below it reads the environment.
 	HomeDir   string // of the account that runs the controller: ~/.ssh, ~ in paths

@@ -67,7 +67,7 @@ func beyond(o Options, a *sshconfig.Answer, s *settings) string {
 	if k := s.offer.missing(); k != "" {
 		return k
 	}
-	if s.sharedLive() {
+	if !o.Unshared && s.sharedLive() {
 		return "a shared connection (ControlPath)"
 	}
 	return o.Shared.keysBeyond(s)

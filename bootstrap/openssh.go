@@ -46,7 +46,7 @@ func dialOpen(ctx context.Context, r *route) (*Client, error) {
 		}
 		p.env = p.secrets.environ(p.env, o.Askpass)
 	}
-	program, control, shared := o.program(), filepath.Join(p.dir, "c"), s.sharedLive()
+	program, control, shared := o.program(), filepath.Join(p.dir, "c"), !o.Unshared && s.sharedLive()
 	if shared {
 		control = ""
 	} else {

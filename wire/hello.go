@@ -21,6 +21,7 @@ type Hello struct {
 	Pooling    bool   `cbor:"17,keyasint,omitempty"` // it accepts pooled connections
 
 	Features Feature `cbor:"18,keyasint,omitempty"`
+	Verdicts bool    `cbor:"19,keyasint,omitempty"` // LockoutCollect may return something
 }
 
 // MaxKeepBecome bounds Welcome.KeepBecome, in seconds.

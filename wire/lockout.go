@@ -7,3 +7,74 @@ const (
 	MinLockout = 10 * time.Second
 	MaxLockout = 24 * time.Hour
 )
+
+// LockoutModule serves the LockoutRequest in its argument "request", and answers with a LockoutReply in
+// "reply". Both are JSON. Except for LockoutCollect, the agent first opens a new connection to its server.
+// Over SSH, `volant-agent lockout call` serves the same requests on its standard input and output.
+const LockoutModule = "volant.lockout"
+
+// MaxLockoutMessage bounds the bytes of a LockoutRequest or LockoutReply.
+const MaxLockoutMessage = 1 << 20
+
+// LockoutOp is an operation on the guard that undoes a run unless a new login confirms it.
+type LockoutOp string
+
+// Operations of a LockoutRequest.
+const (
+	LockoutArm     LockoutOp = "arm"
+	LockoutRenew   LockoutOp = "renew"
+	LockoutDisarm  LockoutOp = "disarm"
+	LockoutCollect LockoutOp = "collect" // returns and removes the verdicts of runs other than Run
+)
+
+// LockoutRequest is sent to the login user, who becomes root anew to serve it.
+type LockoutRequest struct {
+	Op LockoutOp `json:"op"`
+	// Guard is 16 random hex digits that name the guard.
+	Guard string `json:"guard,omitempty"`
+	Run   string `json:"run,omitempty"`
+	Host  string `json:"host,omitempty"`
+	// Within is the time from now to the new deadline.
+	Within time.Duration `json:"within,omitempty"`
+	Become *Become       `json:"become,omitempty"`
+	// UID is that of the login user, who gets the verdict, and Home the directory of its agent. The host sets them.
+	UID  int    `json:"uid,omitempty"`
+	Home string `json:"home,omitempty"`
+}
+
+// LockoutState is the state of a guard after a request.
+type LockoutState string
+
+// States of a guard.
+const (
+	LockoutArmed    LockoutState = "armed"
+	LockoutDisarmed LockoutState = "disarmed"
+	LockoutReverted LockoutState = "reverted" // the revert may still be in progress
+	LockoutUnknown  LockoutState = "unknown"  // the host has no such guard
+)
+
+// LockoutReply answers a LockoutRequest.
+type LockoutReply struct {
+	State LockoutState `json:"state,omitempty"`
+	Error string       `json:"error,omitempty"`
+	// Rejected says that Error is a refused password. Repeating the request may lock the account.
+	Rejected bool `json:"rejected,omitempty"`
+	// Recipient, Tracked and Program answer LockoutArm. The first two are to be added to UndoScope.
+	// Program is the guard's copy of the agent, which every user can run.
+	Recipient string           `json:"recipient,omitempty"`
+	Tracked   []string         `json:"tracked,omitempty"`
+	Program   string           `json:"program,omitempty"`
+	Verdicts  []LockoutVerdict `json:"verdicts,omitempty"`
+}
+
+// LockoutVerdict says that a host reverted a run.
+type LockoutVerdict struct {
+	Run  string    `json:"run"`
+	Host string    `json:"host"`
+	Time time.Time `json:"time"`
+	// Items has the changes that remain first. Omitted counts those that it has no room for.
+	Items   []UndoItem `json:"items,omitempty"`
+	Omitted int        `json:"omitted,omitempty"`
+	// Remaining counts the changes that were not undone.
+	Remaining int `json:"remaining,omitempty"`
+}

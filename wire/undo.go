@@ -31,6 +31,8 @@ type UndoScope struct {
 	Armed bool `cbor:"12,keyasint,omitempty"`
 	// Private says that the task has no_log: undo shows no difference of its changes.
 	Private bool `cbor:"13,keyasint,omitempty"`
+	// Guard is LockoutRequest.Guard. The sub-task runs only while that guard is armed.
+	Guard string `cbor:"20,keyasint,omitempty"`
 }
 
 // UndoKey is the plain text, in CBOR, of an age file in UndoReply.Keys. A controller returns Key only

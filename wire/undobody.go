@@ -72,6 +72,7 @@ func (s *UndoScope) append(b []byte) []byte {
 	f.Bool(11, s.Handler)
 	f.Bool(12, s.Armed)
 	f.Bool(13, s.Private)
+	f.Text(20, s.Guard)
 	return f.B
 }
 
@@ -104,6 +105,8 @@ func (s *UndoScope) parse(p *Parser) error {
 			return p.Bool(&s.Armed)
 		case 13:
 			return p.Bool(&s.Private)
+		case 20:
+			return p.Text(&s.Guard)
 		}
 		return p.Skip()
 	})

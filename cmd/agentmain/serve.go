@@ -182,7 +182,7 @@ func (c workerCmd) Run() error {
 		return nil
 	}
 	if c.Purge {
-		err := home.PurgeWorker(home.Home(c.AgentHome), c.KeepUndo)
+		err := errors.Join(purgeGuards(c.KeepUndo), home.PurgeWorker(home.Home(c.AgentHome), c.KeepUndo))
 		if err != nil {
 			fmt.Println(err) // the agent reads it there
 		}
@@ -227,7 +227,10 @@ func (c *uninstallCmd) Run() error {
 	if err != nil {
 		return err
 	}
-	return h.Uninstall(ctx, credential, c.KeepUndo)
+	if err := h.CheckHost(); err != nil {
+		return err
+	}
+	return errors.Join(purgeGuards(c.KeepUndo), h.Uninstall(ctx, credential, c.KeepUndo))
 }
 
 type sweepCmd struct {

@@ -8,7 +8,9 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"os"
+	"slices"
 
 	"github.com/klauspost/compress/s2"
 	"github.com/klauspost/compress/zstd"
@@ -38,6 +40,7 @@ type Past struct {
 	sent     map[wire.TaskID]*Sent
 	answers  map[wire.TaskID][]byte
 	last     map[string]*Sent // of each host
+	armed    map[string]bool
 }
 
 // step names a task on a host.
@@ -48,6 +51,9 @@ type step struct {
 
 // Results is how many tasks are known to be done.
 func (p *Past) Results() int { return len(p.outcomes) }
+
+// Unconfirmed returns the hosts that revert the run, in order.
+func (p *Past) Unconfirmed() []string { return slices.Sorted(maps.Keys(p.armed)) }
 
 // reader reads the frames of a file.
 type reader struct {
@@ -149,7 +155,7 @@ func load(f io.Reader, key ed25519.PrivateKey) (*Past, *reader, error) {
 	p := &Past{
 		Plays: map[uint32]*Play{}, outcomes: map[step]*Outcome{}, items: map[step][]*Outcome{}, metas: map[step]*Meta{},
 		used: map[step]bool{}, redone: map[step]bool{}, sent: map[wire.TaskID]*Sent{}, answers: map[wire.TaskID][]byte{},
-		last: map[string]*Sent{},
+		last: map[string]*Sent{}, armed: map[string]bool{},
 	}
 	for {
 		body, err := r.frame()
@@ -176,6 +182,10 @@ func (p *Past) add(r Record) error {
 			return errors.New("the journal has two headers")
 		}
 		p.Header, p.bootID = r, r.BootID
+	case *Armed:
+		if p.armed[r.Host] = true; r.Confirmed {
+			delete(p.armed, r.Host)
+		}
 	case *File:
 		p.Files = append(p.Files, r)
 	case *Play:

@@ -22,6 +22,7 @@ const (
 	kindRedo    kind = 8
 	kindResumed kind = 9
 	kindEnd     kind = 10
+	kindArmed   kind = 11
 )
 
 // Record is one of the types of this file.
@@ -163,6 +164,12 @@ type Resumed struct {
 	BootID string `cbor:"2,keyasint"`
 }
 
+// Armed says that a host reverts the run (--revert-on-lockout), or with Confirmed that it does not any more.
+type Armed struct {
+	Host      string `cbor:"1,keyasint"`
+	Confirmed bool   `cbor:"2,keyasint,omitempty"`
+}
+
 // End says that the run is over, or, interrupted, that it ended in good order
 // before it was.
 type End struct {
@@ -203,6 +210,7 @@ func (*Meta) kind() kind    { return kindMeta }
 func (*Redo) kind() kind    { return kindRedo }
 func (*Resumed) kind() kind { return kindResumed }
 func (*End) kind() kind     { return kindEnd }
+func (*Armed) kind() kind   { return kindArmed }
 
 // records makes an empty record of each kind.
 var records = map[kind]func() Record{
@@ -211,6 +219,7 @@ var records = map[kind]func() Record{
 	kindAnswer: func() Record { return new(Answer) }, kindOutcome: func() Record { return new(Outcome) },
 	kindMeta: func() Record { return new(Meta) }, kindRedo: func() Record { return new(Redo) },
 	kindResumed: func() Record { return new(Resumed) }, kindEnd: func() Record { return new(End) },
+	kindArmed: func() Record { return new(Armed) },
 }
 
 // encode is the body of a record; its kind and length stand before it in a frame.

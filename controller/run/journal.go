@@ -1,6 +1,7 @@
 package run
 
 import (
+	"cmp"
 	"context"
 	"crypto/ed25519"
 	"crypto/rand"
@@ -80,7 +81,7 @@ func (p *Project) ResumeJournal(name string, key ed25519.PrivateKey) (*Journal, 
 	if err != nil || w == nil {
 		return nil, past, err
 	}
-	if err := changed(past.Files); err != nil {
+	if err := cmp.Or(unconfirmed(past), changed(past.Files)); err != nil {
 		return nil, past, errors.Join(err, w.Close())
 	}
 	return &Journal{Args: past.Header.Args, Command: past.Header.Command, header: past.Header, w: w, past: past}, past, nil

@@ -82,6 +82,9 @@ type Prepared struct {
 // Call Secrets before. u finds modules, nil if there is no ansible-core. j is the
 // journal to write, nil for none. The caller closes the result.
 func (p *Project) Prepare(ctx context.Context, u *union.Union, r Request, j *Journal) (*Prepared, error) {
+	if err := r.checkLockout(); err != nil {
+		return nil, err
+	}
 	dirs := p.PlaybookDirs(r.Playbooks)
 	out := &Prepared{project: p, request: r, login: p.Login(r.Login), modules: u, journal: j}
 	if err := out.openSSHAgent(ctx); err != nil {
@@ -207,6 +210,7 @@ func (r *Prepared) drive(ctx context.Context, bus *events.Bus, dir string, load 
 	if r.task != nil {
 		opt.Excerpt, opt.Internal = r.task.shown, q.Task.Action
 	}
+	opt.Lockout = r.keeper(tr.fleet)
 	saveRequests := r.readAhead(&opt)
 	runner := strategy.New(opt)
 	code, err := runner.Run(ctx, load, n)

@@ -43,6 +43,9 @@ type taskPlay struct {
 // u are the modules, nil where there is no ansible-core. The caller closes what it
 // gets.
 func (p *Project) PrepareTask(ctx context.Context, u *union.Union, r Request) (*Prepared, error) {
+	if err := r.checkLockout(); err != nil {
+		return nil, err
+	}
 	base := cmp.Or(r.Task.Dir, p.Dir)
 	so := p.StoreOptions(ctx, filepath.Clean(base), p.RunVars(&r))
 	if r.Task.Dir == "" {

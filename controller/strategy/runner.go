@@ -59,6 +59,7 @@ func (r *Runner) Stats() *events.Stats { return r.stats }
 // exit code of the command, unless err is set.
 func (r *Runner) Run(ctx context.Context, load func(i int) (*playbook.Playbook, error), n int) (code int, err error) {
 	defer r.resume.Start()()
+	defer func() { code, _ = r.confirmLogins(ctx, code) }() // after an error or an interruption
 	for i := range n {
 		book, err := load(i)
 		if err != nil {
@@ -91,6 +92,7 @@ func (r *Runner) playbook(ctx context.Context, book *playbook.Playbook) (code in
 			break
 		}
 	}
+	code, _ = r.confirmLogins(ctx, code)
 	r.resume.PlaybookEnded()
 	r.retryFile(book)
 	r.opt.Bus.Event(events.StatsReady{Stats: r.stats})
@@ -136,6 +138,13 @@ func (r *Runner) play(ctx context.Context, p *playbook.Play, last int) (stop boo
 		code, ended, err = r.batch(ctx, p, v, hosts)
 		if err != nil {
 			return true, code, err
+		}
+		if len(v.Serial) > 0 {
+			confirmed, lockedOut := r.confirmLogins(ctx, code)
+			if lockedOut {
+				return true, confirmed, nil
+			}
+			code = cmp.Or(code, confirmed)
 		}
 		if ended {
 			break
@@ -290,6 +299,7 @@ func (r *Runner) batch(ctx context.Context, p *playbook.Play, v *playbook.Values
 		b.removed[name]++
 	}
 	clear(r.failed)
+	defer b.updateLogins(ctx)
 	if code, err = b.run(ctx, run); err != nil {
 		return code, false, err
 	}

@@ -19,6 +19,7 @@ import (
 	"volant/controller/lang/vars"
 	"volant/controller/lang/yaml"
 	"volant/controller/lease"
+	"volant/controller/lockout"
 	"volant/controller/reach"
 	"volant/controller/union"
 	"volant/internal/masking"
@@ -67,6 +68,8 @@ type Shared struct {
 	Inputs *Inputs
 	// Changes, unless nil, asks agents for undo data and records what tasks change.
 	Changes *change.Tracker
+	// Lockout arms hosts for --revert-on-lockout and reports earlier reverts; may be nil.
+	Lockout *lockout.Keeper
 	// Read is told of the controller's files that actions read; may be nil.
 	Read func(path string, digest func() [32]byte)
 
@@ -127,6 +130,7 @@ type Runner struct {
 	moduleOptions moduleOptionsCache
 	hashes        fileHashes // of controller files
 	registered    sync.Map   // names of registered variables -> *playbook.Task that set them last
+	loginKeywords sync.Map   // names of armed hosts -> reach.Keywords of their last sub-task
 	noFastPaths   bool
 	strictCheck   bool
 }

@@ -94,6 +94,9 @@ func (h *managedHost) exchange(ctx context.Context, req *fleet.Request) (*fleet.
 	}
 	login.Wait(ctx)
 	h.askForUndo(&req.Task)
+	if err := h.admit(ctx, &req.Task); err != nil {
+		return nil, err
+	}
 	if req.Task.Become == nil {
 		req.Task.Become = h.target.Become
 	}

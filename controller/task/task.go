@@ -112,6 +112,7 @@ func (x *HostTask) safely(ctx context.Context, begin time.Time) (o *Outcome) {
 		ctx, end = begin(ctx)
 		defer end()
 	}
+	x.UpdateLogin(ctx)
 	start := time.Now()
 	o = x.run(ctx)
 	x.project(ctx, o)

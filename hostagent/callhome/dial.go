@@ -96,3 +96,19 @@ func (c *Caller) dialUDP(ctx context.Context, address string, s home.Call) (sess
 	}
 	return nil, errors.Join(all, e.Close())
 }
+
+// Redial opens a new connection to one of the home's servers, and closes it again.
+func (c *Caller) Redial(ctx context.Context) error {
+	calls, err := c.Home.Calls()
+	if err == nil && len(calls) == 0 {
+		return errors.New("the agent has no server")
+	}
+	for _, s := range calls {
+		var conn session.Conn
+		if conn, err = c.dial(ctx, s, true); err == nil {
+			_ = conn.Close(session.CodeDone, "") // the handshake was the test
+			return nil
+		}
+	}
+	return err
+}

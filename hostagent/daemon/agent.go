@@ -62,6 +62,8 @@ type Agent struct {
 	close           func() error  // closeAll, once
 	workers         *workers.Pool
 	shell           *home.Shell
+	// redial opens a new connection to the agent's server; nil unless the agent serves a home.
+	redial func(context.Context) error
 	// allow reports an error when a controller may no longer use its link, which was
 	// accepted at up. nil: every link may be used.
 	allow func(key ed25519.PublicKey, up time.Time) error

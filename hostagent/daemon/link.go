@@ -10,6 +10,7 @@ import (
 	"sync"
 	"time"
 
+	"volant/hostagent/lockout"
 	"volant/wire"
 	"volant/wire/frame"
 	"volant/wire/session"
@@ -286,7 +287,7 @@ func (a *Agent) hello() *wire.Hello {
 		Hostname: host, User: a.user, UID: int64(uint32(os.Getuid())),
 		System: runtime.GOOS, Arch: runtime.GOARCH, PID: int64(os.Getpid()),
 		Slots: wire.MaxSlots, Memory: m.Sys - m.HeapReleased, Digest: a.cfg.Digest, Transient: a.cfg.Transient, Pooling: true,
-		Features: a.features(),
+		Features: a.features(), Verdicts: a.resident() && lockout.HasVerdicts(),
 	}
 }
 
@@ -294,6 +295,9 @@ func (a *Agent) hello() *wire.Hello {
 func (a *Agent) features() wire.Feature {
 	if a.cfg.UndoDir == "" {
 		return 0
+	}
+	if a.resident() {
+		return wire.FeatureUndo | wire.FeatureLockout
 	}
 	return wire.FeatureUndo
 }

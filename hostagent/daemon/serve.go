@@ -91,6 +91,7 @@ func Serve(ctx context.Context, h home.Home, cfg Config, opt ServeOptions) error
 	g.Scope = s.Scope
 	a.allow, a.shutOut, a.fences.path = g.Serves, h.ShutOut, h.Path("fences.json")
 	id.AcceptVouchers(g.Redeem)
+	a.redial = (&callhome.Caller{Home: h, Identity: id}).Redial
 	in, err := openSockets(h, a, id, g, opt)
 	if err != nil {
 		return err

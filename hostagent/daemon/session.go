@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"volant/hostagent/dedup"
+	"volant/hostagent/lockout"
 	"volant/hostagent/subtask"
 	"volant/hostagent/workers"
 	"volant/internal/procs"
@@ -237,6 +238,13 @@ func (s *agentSession) run(t *subtask.Conversation, task *wire.Task, sshConnecti
 // encoded it, nil where none did; out then lacks the result.
 func (s *agentSession) execute(ctx context.Context, t *subtask.Conversation, task *wire.Task, sshConnection string, h subtask.Hooks) (out *wire.Outcome, body []byte) {
 	s.agent.refreshLogin(ctx, s.client.Session, task)
+	if task.Module == wire.LockoutModule {
+		return s.agent.lockout(ctx, t, task, h), nil
+	}
+	if task.Undo != nil && task.Undo.Guard != "" && task.Mode == wire.ModeRun {
+		end := lockout.NoteTask(task)
+		defer func() { end(decoded(out, body)) }()
+	}
 	if task.Become != nil {
 		return s.agent.workers.Execute(ctx, s.client, t, task, h)
 	}

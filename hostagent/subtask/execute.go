@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"volant/hostagent/home"
+	"volant/hostagent/lockout/gate"
 	"volant/hostagent/undo"
 	"volant/hostagent/undo/resource"
 	"volant/internal/procs"
@@ -131,10 +132,16 @@ func (x *Executor) Execute(ctx context.Context, t *Conversation, task *wire.Task
 	done := make(chan *wire.Outcome, 1)
 	go func() { // ends with the module, or with the process
 		growStack()
+		ctx, leave, err := gate.Enter(ctx, task)
+		if err != nil {
+			done <- Fault(wire.FaultInternal, false, err)
+			return
+		}
 		out := x.execute(ctx, cancel, r, task, output)
 		if r.recorder != nil {
 			out.Changes = r.recorder.End(ctx)
 		}
+		leave()
 		done <- out
 	}()
 	select {
@@ -336,6 +343,8 @@ func (x *Executor) failure(ctx context.Context, err error, code wire.FaultCode, 
 		return Fault(wire.FaultWithdrawn, false, err)
 	case errors.Is(err, errNoBlob):
 		return Fault(wire.FaultStage, false, err)
+	case errors.Is(cause, gate.ErrClosed):
+		return Fault(wire.FaultInternal, started, cause)
 	case errors.Is(cause, errTimeout):
 		return Fault(wire.FaultTimeout, started, errTimeout)
 	case errors.Is(cause, ErrCancelled):

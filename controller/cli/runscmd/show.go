@@ -49,6 +49,10 @@ func showRun(_ context.Context, j *cli.Session, opt *runsOptions) error {
 	}
 	report := recorded(r.Summary, own)
 	report.UndoneBy = undosOf(records(j), id)
+	lockouts := r.Lockouts()
+	if slices.ContainsFunc(lockouts, func(l *record.Lockout) bool { return l.Run == id }) {
+		report.Resumable = false
+	}
 	if opt.JSON {
 		enc := json.NewEncoder(j.Stdout)
 		enc.SetIndent("", "  ")
@@ -60,7 +64,8 @@ func showRun(_ context.Context, j *cli.Session, opt *runsOptions) error {
 			Tasks        []*record.TaskReport `json:"tasks"`
 			Spent        record.Spent         `json:"spent_milliseconds"`
 			Undone       []*record.Undone     `json:"undone,omitempty"`
-		}{report, orEmpty(r.Wrong), orEmpty(r.Changed), r.NotEvaluated, orEmpty(r.Tasks), r.Spent, r.Undone}})
+			Lockouts     []*record.Lockout    `json:"lockouts,omitempty"`
+		}{report, orEmpty(r.Wrong), orEmpty(r.Changed), r.NotEvaluated, orEmpty(r.Tasks), r.Spent, r.Undone, lockouts}})
 	}
 	return errors.Join(report.printHead(j.Stdout, r.Source), printReport(j.Stdout, r, report))
 }
@@ -165,6 +170,12 @@ func printReport(w io.Writer, r *record.Report, report *runReport) error {
 	}
 	printUndone(b, r.Undone)
 	findings("FAILED", r.Wrong)
+	for i, l := range r.Lockouts() {
+		if i == 0 {
+			b.WriteString("\nREVERTED ON LOCKOUT\n")
+		}
+		fmt.Fprintf(b, "  %s: %s\n", record.Cell(l.Host), record.Cell(cmp.Or(l.Reason, "The run was not confirmed, so the host reverts it.")))
+	}
 	findings("CHANGED", r.Changed)
 	findings("NOT EVALUATED", r.NotEvaluated)
 	if len(report.Hosts) > 0 {

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"volant/hostagent/home"
+	"volant/hostagent/lockout/gate"
 	"volant/hostagent/subtask"
 	"volant/hostagent/undo/observe"
 	"volant/internal/py/value"
@@ -66,7 +67,11 @@ func RunJob(ctx context.Context, in io.Reader, out io.WriteCloser, log *slog.Log
 	if err != nil {
 		return fmt.Errorf("reporting the start of the job: %w", err)
 	}
-	err = s.run(ctx, t, log)
+	admitted, leave, err := gate.Enter(ctx, t)
+	if err == nil {
+		err = s.run(admitted, t, log)
+		leave()
+	}
 	if errors.Is(context.Cause(ctx), home.ErrUninstalled) { // nobody will ask what became of it
 		_ = os.RemoveAll(s.Dir)
 		_ = os.Remove(s.Status)

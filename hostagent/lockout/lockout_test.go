@@ -1,0 +1,71 @@
+package lockout
+
+import (
+	"errors"
+	"os"
+	"testing"
+	"time"
+
+	"github.com/google/go-cmp/cmp"
+
+	"volant/wire"
+)
+
+func TestStoredStateKeepsItsTimeAcrossBoots(t *testing.T) {
+	var g guard
+	if err := readJSON("testdata/state.json", &g); err != nil {
+		t.Fatal(err)
+	}
+	if got := g.leftAt("first", 130*time.Second); got != 60*time.Second {
+		t.Errorf("30 s later: %s left, want 1m", got)
+	}
+	if got := g.leftAt("second", time.Hour); got != 90*time.Second {
+		t.Errorf("after a reboot: %s left, want 1m30s", got)
+	}
+}
+
+func TestVerdictListsRemainingChangesFirst(t *testing.T) {
+	f, err := os.Open("testdata/tasks")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer f.Close() //nolint:errcheck // only read
+	var items []wire.UndoItem
+	for range maxItems {
+		items = append(items, result(wire.ChangeFile, "/etc/a", nil))
+	}
+	items = append(append(items, result(wire.ChangeUnit, "ssh", errors.New("no"))), irreversible(f)...)
+	v := newVerdict(&guard{}, items)
+	var names []string
+	for _, it := range v.Items[:4] {
+		names = append(names, it.Change.Name)
+	}
+	if diff := cmp.Diff([]string{"ssh", "rm", "shell", "/etc/a"}, names); diff != "" || v.Remaining != 3 || v.Omitted != 3 {
+		t.Errorf("remaining %d and omitted %d, want 3 each; items (-want +got):\n%s", v.Remaining, v.Omitted, diff)
+	}
+}
+
+func TestTablesIgnoreCountersAndComments(t *testing.T) {
+	got := splitTables("# Generated\n*filter\n:INPUT DROP [5:90]\n:mine - [0:0]\n-A INPUT -j mine\nCOMMIT\ntable inet t {\n\tchain c {\n\t}\n}\n")
+	want := map[string]string{"filter": "*filter\n:INPUT DROP [0:0]\n:mine - [0:0]\n-A INPUT -j mine\nCOMMIT\n", "inet t": "table inet t {\n\tchain c {\n\t}\n}\n"}
+	if diff := cmp.Diff(want, got); diff != "" {
+		t.Errorf("tables (-want +got):\n%s", diff)
+	}
+	if got, want := emptyTable(got["filter"]), "*filter\n:INPUT ACCEPT [0:0]\nCOMMIT\n"; got != want {
+		t.Errorf("empty table = %q, want %q", got, want)
+	}
+}
+
+func TestNetworkSettings(t *testing.T) {
+	got := append(parseAddresses("2: eth0    inet 192.0.2.7/24 metric 100 brd 192.0.2.255 scope global dynamic eth0\\  valid_lft 9sec\n"+
+		"2: eth0    inet6 2001:db8::7/64 scope global dynamic mngtmpaddr \\  valid_lft 9sec\n"),
+		parseRoutes("default via 192.0.2.1 dev eth0 linkdown \n192.0.2.1 dev eth0 scope link \n", "-4", "static")...)
+	want := []setting{
+		{Add: "address add 192.0.2.7/24 brd 192.0.2.255 dev eth0"},
+		{"-4 route add 192.0.2.1 dev eth0 scope link proto static", "-4 route del 192.0.2.1 dev eth0 scope link proto static"},
+		{"-4 route add default via 192.0.2.1 dev eth0 proto static", "-4 route del default via 192.0.2.1 dev eth0 proto static"},
+	}
+	if diff := cmp.Diff(want, got); diff != "" {
+		t.Errorf("settings (-want +got):\n%s", diff)
+	}
+}

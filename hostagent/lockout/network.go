@@ -1,0 +1,142 @@
+package lockout
+
+import (
+	"context"
+	"errors"
+	"net"
+	"slices"
+	"strconv"
+	"strings"
+
+	"volant/wire"
+)
+
+// setting is one piece of live network state, as arguments of the program ip.
+type setting struct {
+	Add    string `json:"add"`
+	Delete string `json:"delete,omitempty"` // empty if it is never removed
+}
+
+// ownProtocols are those of routes that an administrator or a network manager added. Routing daemons restore their own.
+var ownProtocols = []string{"boot", "static", "dhcp"}
+
+// readNetwork returns links, addresses, routes and rules, in the order in which they can be added.
+func readNetwork(ctx context.Context) ([]setting, error) {
+	links, err := net.Interfaces()
+	if err != nil {
+		return nil, err
+	}
+	list := []setting{}
+	for _, l := range links {
+		list = append(list, setting{Add: "link set dev " + l.Name + " mtu " + strconv.Itoa(l.MTU)})
+		if l.Flags&net.FlagUp != 0 {
+			list = append(list, setting{Add: "link set dev " + l.Name + " up"})
+		}
+	}
+	out, err := run(ctx, "", "ip", "-o", "address", "show", "scope", "global")
+	if err != nil {
+		return nil, err
+	}
+	list = append(list, parseAddresses(out)...)
+	for _, family := range []string{"-4", "-6"} { // either may be disabled
+		for _, protocol := range ownProtocols {
+			out, _ = run(ctx, "", "ip", family, "-o", "route", "show", "table", "all", "proto", protocol)
+			list = append(list, parseRoutes(out, family, protocol)...)
+		}
+		out, _ = run(ctx, "", "ip", family, "rule", "show")
+		for line := range strings.Lines(out) {
+			rule := "pref " + strings.Join(strings.Fields(strings.Replace(line, ":", " ", 1)), " ")
+			list = append(list, setting{family + " rule add " + rule, family + " rule del " + rule})
+		}
+	}
+	return list, nil
+}
+
+func parseAddresses(text string) (list []setting) {
+	for line := range strings.Lines(text) {
+		words := strings.Fields(line) // 2: eth0 inet 192.0.2.1/24 brd 192.0.2.255 scope global eth0
+		leased := slices.Contains(words, "dynamic")
+		if len(words) < 6 || leased && words[2] == "inet6" { // router advertisements bring those back
+			continue
+		}
+		address := words[3]
+		for _, key := range []string{"peer", "brd"} {
+			if i := slices.Index(words[:len(words)-1], key); i > 0 {
+				address += " " + key + " " + words[i+1]
+			}
+		}
+		s := setting{Add: "address add " + address + " dev " + words[1]}
+		if !leased {
+			s.Delete = "address del " + address + " dev " + words[1]
+		}
+		list = append(list, s)
+	}
+	return list
+}
+
+// parseRoutes returns the routes without a gateway first, since the others need them.
+func parseRoutes(text, family, protocol string) []setting {
+	var direct, indirect []setting
+	for line := range strings.Lines(text) {
+		words := slices.DeleteFunc(strings.Fields(line), func(w string) bool { return w == `\` || w == "linkdown" || w == "dead" || w == "offload" })
+		if len(words) == 0 || slices.Contains(words, "expires") {
+			continue
+		}
+		at := slices.Index(words, "nexthop")
+		if at < 0 {
+			at = len(words)
+		}
+		route := strings.Join(slices.Insert(words, at, "proto", protocol), " ")
+		s := setting{family + " route add " + route, family + " route del " + route}
+		if strings.Contains(route, " via ") {
+			indirect = append(indirect, s)
+		} else {
+			direct = append(direct, s)
+		}
+	}
+	return append(direct, indirect...)
+}
+
+// restoreNetwork removes the addresses, routes and rules that are new, and adds back what is missing.
+func (l *live) restoreNetwork(ctx context.Context) (items []wire.UndoItem) {
+	now, err := readNetwork(ctx)
+	if err == nil && l.Network == nil {
+		err = errors.New("it could not be read before the run")
+	}
+	if err != nil {
+		return []wire.UndoItem{result(wire.ChangeExternal, "network state", err)}
+	}
+	has := func(list []setting, s setting) bool {
+		return slices.ContainsFunc(list, func(o setting) bool { return o.Add == s.Add })
+	}
+	apply := func(args string, s setting, wanted bool) {
+		_, err := run(ctx, "", "ip", strings.Fields(args)...)
+		if err != nil { // a network manager or an earlier step may have done it
+			if current, _ := readNetwork(ctx); current != nil && has(current, s) == wanted {
+				return
+			}
+		}
+		items = append(items, result(wire.ChangeExternal, "ip "+args, err))
+	}
+	for _, s := range slices.Backward(now) {
+		if s.Delete != "" && !has(l.Network, s) && !onNewLink(l.Network, s) {
+			apply(s.Delete, s, false)
+		}
+	}
+	if len(items) > 0 { // removing an address also removes routes
+		now, _ = readNetwork(ctx)
+	}
+	for _, s := range l.Network {
+		if !has(now, s) && !onNewLink(now, s) {
+			apply(s.Add, s, true)
+		}
+	}
+	return items
+}
+
+// onNewLink reports whether s is of a link that state does not have, such as that of a container.
+func onNewLink(state []setting, s setting) bool {
+	_, rest, found := strings.Cut(s.Add, " dev ")
+	name, _, _ := strings.Cut(rest, " ")
+	return found && !slices.ContainsFunc(state, func(o setting) bool { return strings.HasPrefix(o.Add, "link set dev "+name+" ") })
+}

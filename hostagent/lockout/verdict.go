@@ -1,0 +1,116 @@
+package lockout
+
+import (
+	"context"
+	"encoding/json"
+	"os"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"volant/hostagent/lockout/gate"
+	"volant/internal/source"
+	"volant/wire"
+)
+
+// A verdict is the file gate.Root/verdicts-UID/GUARD.json. It belongs to the login user, whose agent
+// removes it when it reports it. GUARD.pending is there while the revert is in progress.
+const (
+	verdictPrefix = "verdicts-"
+	verdictSuffix = ".json"
+	pendingSuffix = ".pending"
+)
+
+const (
+	maxItems      = 100 // of a verdict
+	maxText       = 300 // bytes of each text of an item
+	maxVerdicts   = 4   // of one reply; the next run gets the rest
+	pendingWithin = 30 * time.Second
+)
+
+func verdictDir(uid int) string { return filepath.Join(gate.Root, verdictPrefix+strconv.Itoa(uid)) }
+
+func (g *guard) verdictPath(suffix string) string {
+	return filepath.Join(verdictDir(g.UID), g.ID+suffix)
+}
+
+func newVerdict(g *guard, items []wire.UndoItem) *wire.LockoutVerdict {
+	remaining := slices.DeleteFunc(slices.Clone(items), succeeded)
+	all := append(remaining, slices.DeleteFunc(items, func(it wire.UndoItem) bool { return !succeeded(it) })...)
+	v := &wire.LockoutVerdict{Run: g.Run, Host: g.Host, Time: time.Now().UTC(), Remaining: len(remaining), Items: all[:min(len(all), maxItems)]}
+	v.Omitted = len(all) - len(v.Items)
+	for i := range v.Items {
+		it := &v.Items[i]
+		for _, text := range []*string{&it.Reason, &it.Task, &it.Change.Name, &it.Change.Note} {
+			*text = (*text)[:min(len(*text), maxText)]
+		}
+	}
+	return v
+}
+
+// deliver gives a file to the login user. It is only renamed into that user's directory, so root
+// follows no link there.
+func (g *guard) deliver(suffix string, v *wire.LockoutVerdict) error {
+	dir, file := verdictDir(g.UID), g.path("verdict")
+	if err := os.Mkdir(dir, 0o700); err != nil && !os.IsExist(err) {
+		return err
+	}
+	if err := writeJSON(file, v); err != nil {
+		return err
+	}
+	for _, path := range []string{dir, file} {
+		if err := os.Lchown(path, g.UID, -1); err != nil {
+			return err
+		}
+	}
+	if err := os.Rename(file, g.verdictPath(suffix)); err != nil {
+		return err
+	}
+	return syncDir(dir)
+}
+
+// verdictFiles lists what this user may collect. Root may collect those of all users.
+func verdictFiles() []string {
+	dir := verdictDir(os.Getuid())
+	if os.Getuid() == 0 {
+		dir = filepath.Join(gate.Root, verdictPrefix+"*")
+	}
+	files, _ := filepath.Glob(filepath.Join(dir, "*")) // the pattern is valid
+	return files
+}
+
+// HasVerdicts reports whether Collect may return something.
+func HasVerdicts() bool { return exists(gate.Root) && len(verdictFiles()) > 0 }
+
+// Collect returns and removes the verdicts of runs other than run. It waits for a revert in progress.
+func Collect(ctx context.Context, run string) (list []wire.LockoutVerdict) {
+	ctx, cancel := context.WithTimeout(ctx, pendingWithin)
+	defer cancel()
+	pending := func(path string) bool {
+		id, ok := strings.CutSuffix(filepath.Base(path), pendingSuffix)
+		return ok && exists(gate.Dir(id))
+	}
+	for ctx.Err() == nil && slices.ContainsFunc(verdictFiles(), pending) {
+		time.Sleep(pollEvery) // the guard is another process
+	}
+	for _, path := range verdictFiles() {
+		if st, err := os.Lstat(path); err != nil || !st.Mode().IsRegular() || !strings.HasSuffix(path, verdictSuffix) || len(list) == maxVerdicts {
+			continue
+		}
+		var v wire.LockoutVerdict
+		b, err := source.Read(nil, path, wire.MaxLockoutMessage)
+		valid := err == nil && json.Unmarshal(b, &v) == nil
+		if valid && v.Run == run {
+			continue
+		}
+		if os.Remove(path) == nil && valid { // of two controllers, one gets it
+			list = append(list, v)
+		}
+		if os.Remove(filepath.Dir(path)) == nil { // only root can
+			_ = os.Remove(gate.Root)
+		}
+	}
+	return list
+}
