@@ -23,7 +23,7 @@ cat >"$work/site.yml" <<'END'
     - shell: "grep -qsx {{ version }} /etc/bench/shell{{ item }} || echo {{ version }} >/etc/bench/shell{{ item }}"
       changed_when: false
       loop: "{{ range(10) | list }}"
-    - service: {name: cron, state: started}
+    - service: {name: systemd-journald, state: started}
 END
 
 # run UNDO VERSION: prints the microseconds that a run takes.
