@@ -1,12 +1,15 @@
 package change
 
 import (
+	"bytes"
 	"fmt"
 	"os"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/google/go-cmp/cmp"
+	"github.com/google/go-cmp/cmp/cmpopts"
 
 	"volant/controller/record"
 	"volant/wire"
@@ -166,5 +169,39 @@ func TestEarlierReleaseHasNoChanges(t *testing.T) {
 	list, err := List("../record/testdata/20261224-150600-0001" + record.Suffix)
 	if err != nil || list.Tracked || len(list.Hosts) > 0 {
 		t.Errorf("List = %+v, %v; want a run that is not tracked", list, err)
+	}
+}
+
+func TestStoredChangesSurviveReportingAndCleaning(t *testing.T) {
+	data, err := os.ReadFile(record.Dir("testdata").Path(testRun))
+	if err != nil {
+		t.Fatal(err)
+	}
+	dir := record.Dir(t.TempDir())
+	receiver := record.NewReceiver(dir)
+	defer receiver.Close()
+	if _, _, err := receiver.Take(testRun, "ann", 0, bytes.NewReader(data)); err != nil {
+		t.Fatal(err)
+	}
+	if err := dir.Clean(record.Keep{Runs: time.Hour}, time.Now()); err != nil {
+		t.Fatal(err)
+	}
+	if cleaned, err := os.ReadFile(dir.Path(testRun)); err != nil || bytes.Equal(cleaned, data) {
+		t.Fatalf("expected Clean to remove the results (%v)", err)
+	}
+	list, err := List(dir.Path(testRun))
+	if err != nil {
+		t.Fatal(err)
+	}
+	const path = "/srv/site/site.yml:3"
+	want := []*Group{
+		{Hosts: []string{"web1", "web2"}, Count: Count{Exact: 1}, Steps: []Step{{Task: "motd", Path: path, User: "root", Changes: []wire.Change{motd}}}},
+		{Hosts: []string{"web3"}, Count: Count{None: 1}, Steps: []Step{{Task: "motd", Path: path, NotUndoable: "the agent is too old to keep undo data"}}},
+	}
+	if diff := cmp.Diff(want, list.Groups(), cmpopts.IgnoreUnexported(Step{})); diff != "" || list.Incomplete != "" {
+		t.Errorf("incomplete %q; groups (-want +got):\n%s", list.Incomplete, diff)
+	}
+	if got := list.Hosts[1].Logins; len(got) != 1 || got[0].User != "deploy" || got[0].BecomeUser != "root" {
+		t.Errorf("logins %+v, want deploy becoming root", got)
 	}
 }
