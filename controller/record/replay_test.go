@@ -34,3 +34,18 @@ func TestReplayShowsOneResultPerHostAfterAlternatingPolls(t *testing.T) {
 		t.Errorf("got %q, want %q", got, want)
 	}
 }
+
+func TestReplayIgnoresChangesAmongResults(t *testing.T) {
+	for _, between := range []Line{&Logins{}, &Changes{}, &Undone{}, &Lockout{}} {
+		var seen progress
+		p := &Replay{Bus: events.NewBus(&seen)}
+		for _, l := range []Line{
+			&Play{Hosts: []string{"a"}}, &Task{ID: 1}, &Result{Task: 1, Host: "a", Outcome: "c"}, between, &Outcomes{Task: 1, Outcomes: "c", Wall: 1},
+		} {
+			p.Line(l)
+		}
+		if got, want := strings.Join(seen, ", "), "result a"; got != want {
+			t.Errorf("with a %s line: got %q, want %q", between.kind(), got, want)
+		}
+	}
+}

@@ -93,7 +93,7 @@ func (sc *scanner) line(r *record.Reader, raw []byte, at span) error {
 		return sc.result(r, h, raw, at)
 	}
 	switch { // these can be as many as results
-	case bytes.HasPrefix(raw, []byte(`{"type":"notify"`)):
+	case bytes.HasPrefix(raw, []byte(`{"type":"notify"`)), bytes.HasPrefix(raw, []byte(`{"type":"changes"`)):
 		return nil
 	case bytes.HasPrefix(raw, []byte(`{"type":"message","kind":"verbose"`)):
 		sc.add(sc.current, at)
