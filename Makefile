@@ -119,6 +119,11 @@ chaos-servers: build ## three servers on PostgreSQL, killed, frozen and cut off 
 	@$(GO) test -c -o bin/servers.test ./e2e/multiserver
 	@VOLANT_BIN=$(CURDIR)/bin bin/servers.test -test.run TestChaos -servers.seed $(or $(SEED),1) -servers.runs $(or $(RUNS),100)
 
+.PHONY: undo-property
+undo-property: native reference ## run and undo random plays, with edits, kills and full disks in between (SEED=n RUNS=n TASKS=n)
+	@VOLANT_BIN=$(CURDIR)/bin VOLANT_ANSIBLE_CORE=$(REFERENCE) VOLANT_TEST_COLLECTIONS=$(CACHE)/collections scripts/isolate.sh $(GO) test -trimpath ./e2e/undo/property -count=1 -timeout 0 -v \
+		-property.seed $(or $(SEED),1) -property.runs $(or $(RUNS),120) -property.tasks $(or $(TASKS),20)
+
 .PHONY: sequences
 sequences: native ## random requests, approvals, pushes and restarts, compared with a model of the manual (SEED=n RUNS=n LENGTH=n)
 	@VOLANT_BIN=$(CURDIR)/bin scripts/isolate.sh $(GO) test -trimpath ./e2e/sequences -count=1 -timeout 0 -v \

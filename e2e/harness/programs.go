@@ -37,10 +37,15 @@ var Binaries = sync.OnceValues(func() (string, error) {
 // Main is a TestMain that removes the programs if the tests built them.
 func Main(m *testing.M) {
 	code := m.Run()
+	RemoveBuilt()
+	os.Exit(code)
+}
+
+// RemoveBuilt is the cleanup of Main, for another TestMain.
+func RemoveBuilt() {
 	if builtDir != "" {
 		_ = os.RemoveAll(builtDir)
 	}
-	os.Exit(code)
 }
 
 // Reference is the virtual environment of ansible-core; tests that run Python
