@@ -70,9 +70,21 @@ func (t *tree) update(path string, h how) {
 	if e != old || h.rewatch {
 		t.setBlind(path, e, &st)
 	}
+	if !e.dir && st.Nlink > 1 && (old == nil || old.id.Ino != id.Ino) && t.scanned.Load() != 0 {
+		t.updateLinks(e)
+	}
 	for _, name := range e.names {
 		if child := join(path, name); h.deep || e != old && t.entries[child] == nil {
 			t.update(child, how{deep: true, rewatch: h.rewatch})
+		}
+	}
+}
+
+// updateLinks updates the other names of a new hard link. The kernel does not tell their directories.
+func (t *tree) updateLinks(link *entry) {
+	for path, e := range t.entries {
+		if e.id.Ino == link.id.Ino && e.id.Dev == link.id.Dev && !e.dir && !t.blind[path] && e != link {
+			t.update(path, how{force: true})
 		}
 	}
 }
