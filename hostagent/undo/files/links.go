@@ -1,11 +1,13 @@
 package files
 
 import (
+	"bytes"
 	"context"
 	"io/fs"
 	"path/filepath"
 	"sync"
 	"syscall"
+	"time"
 
 	"golang.org/x/sys/unix"
 )
@@ -13,11 +15,15 @@ import (
 // Hard links. A state has the file's inode number and link count, but not its other names. They
 // are looked for when the file is restored.
 
-// maxSearched bounds the entries that are examined for another name of a file.
-const maxSearched = 20000
-
-// maxRemembered bounds successors.
-const maxRemembered = 100000
+const (
+	// maxSearched bounds the entries that are examined for one file, and maxSearchedPerMinute those
+	// for all. Beyond that, only the nearest minSearched are.
+	maxSearched, maxSearchedPerMinute, minSearched = 20000, 500000, 100
+	// maxRemembered bounds searches.restored.
+	maxRemembered = 100000
+	// recently is how long ago another process may have restored another name.
+	recently = 10 * time.Minute
+)
 
 // origin identifies a file as it was saved. The time tells reused inode numbers apart.
 type origin struct {
@@ -25,65 +31,80 @@ type origin struct {
 	mtime [2]int64
 }
 
-// successors has the paths of the files that this process has restored, which may have got new inodes.
-var successors struct {
+var searches struct {
 	sync.Mutex
-	paths map[origin]string
+	restored map[origin]string // the paths of the files that this process has restored
+	since    time.Time
+	examined int // since then
 }
 
 func (x *restorer) remember() {
-	successors.Lock()
-	defer successors.Unlock()
-	if successors.paths == nil || len(successors.paths) >= maxRemembered {
-		successors.paths = map[origin]string{}
+	searches.Lock()
+	defer searches.Unlock()
+	if searches.restored == nil || len(searches.restored) >= maxRemembered {
+		searches.restored = map[origin]string{}
 	}
-	successors.paths[origin{x.to.Inode, x.to.Mtime}] = filepath.Join(x.to.parent(x.name), x.base)
+	searches.restored[origin{x.to.Inode, x.to.Mtime}] = filepath.Join(x.to.parent(x.name), x.base)
 }
 
-// sameInode reports whether the present file is the one that was saved, or was restored in its
-// place. Other links of it then had the saved state too.
+// sameInode reports whether the file was changed in place, so that its other links had the saved state too.
 func (x *restorer) sameInode() bool {
-	if x.from.Inode == x.to.Inode {
-		return x.from.Links == 1 == (x.to.Links == 1)
-	}
-	successors.Lock()
-	defer successors.Unlock()
-	for o, path := range successors.paths {
-		var st unix.Stat_t
-		if x.from.Links > 1 && x.to.Links > 1 && o.inode == x.to.Inode && unix.Lstat(path, &st) == nil && st.Ino == x.from.Inode && st.Dev == x.held.st.Dev {
-			return true
-		}
-	}
-	return false
+	return x.left.Inode == x.to.Inode && (x.from.Links == 1) == (x.to.Links == 1)
 }
 
-// otherName returns another hard link of the saved file if it still has the saved state, or nil.
-// The search starts in the file's directory and widens.
+// otherName returns another hard link of the saved file if it has the saved state, or nil. That is
+// the saved inode, or else a file that was just restored from it, and so has its time.
 func (x *restorer) otherName(ctx context.Context) *handle {
 	if x.to.Links < 2 || x.to.kind() == unix.S_IFDIR {
 		return nil
 	}
-	successors.Lock()
-	path := successors.paths[origin{x.to.Inode, x.to.Mtime}]
-	successors.Unlock()
-	found, left := x.twin(ctx, path), maxSearched
-	for dir, done := x.to.parent(x.name), ""; found == nil && left > 0 && dir != done; dir, done = filepath.Dir(dir), dir {
+	searches.Lock()
+	defer searches.Unlock()
+	if h := x.twin(ctx, searches.restored[origin{x.to.Inode, x.to.Mtime}]); h != nil {
+		return h
+	}
+	if time.Since(searches.since) > time.Minute {
+		searches.since, searches.examined = time.Now(), 0
+	}
+	var found *handle
+	restored := map[uint64]string{}
+	x.search(func(path string, st *syscall.Stat_t) bool {
+		sec, nsec := st.Mtim.Unix()
+		if st.Ino == x.to.Inode {
+			found = x.twin(ctx, path)
+		} else if [2]int64{sec, nsec} == x.to.Mtime && nsec != 0 && time.Since(time.Unix(st.Ctim.Unix())) < recently {
+			restored[st.Ino] = path
+		}
+		return found != nil
+	})
+	for _, path := range restored {
+		if found == nil && len(restored) == 1 {
+			found = x.twin(ctx, path)
+		}
+	}
+	return found
+}
+
+// search visits the files around the saved one until visit returns true. It starts in the file's
+// directory and widens. The caller holds searches.
+func (x *restorer) search(visit func(path string, st *syscall.Stat_t) bool) {
+	left := min(maxSearched, max(maxSearchedPerMinute-searches.examined, minSearched))
+	for dir, done := x.to.parent(x.name), ""; left > 0 && dir != done; dir, done = filepath.Dir(dir), dir {
 		_ = filepath.WalkDir(dir, func(path string, d fs.DirEntry, err error) error {
 			var st syscall.Stat_t
-			if left--; left < 0 || found != nil {
+			searches.examined++
+			switch left--; {
+			case left < 0:
 				return fs.SkipAll
-			}
-			switch {
 			case err != nil || syscall.Lstat(path, &st) != nil:
 			case d.IsDir() && (path == done || st.Dev != x.dir.st.Dev):
 				return fs.SkipDir
-			case st.Ino == x.to.Inode:
-				found = x.twin(ctx, path)
+			case !d.IsDir() && visit(path, &st):
+				left = 0
 			}
 			return nil
 		})
 	}
-	return found
 }
 
 // twin returns a handle of the file at path if it has the saved state and is not the present file.
@@ -93,7 +114,7 @@ func (x *restorer) twin(ctx context.Context, path string) *handle {
 		return nil
 	}
 	if f, err := (Kind{}).read(ctx, h, path, nil); err == nil && f.Inode != x.from.Inode {
-		if f.Parent = x.to.Parent; string(encode(f.node)) == string(encode(x.to.node)) {
+		if f.Parent = x.to.Parent; bytes.Equal(encode(f.node), encode(x.to.node)) {
 			return h
 		}
 	}

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"os"
 	"path/filepath"
 
 	"golang.org/x/sys/unix"
@@ -21,6 +22,7 @@ type restorer struct {
 	dir        *handle
 	held       *handle // the present file; nil if there is none
 	from, to   *file
+	left       *file // by the change; from has its state, but perhaps another inode
 	content    io.Reader
 }
 
@@ -34,12 +36,18 @@ func (Kind) Restore(ctx context.Context, r resource.Restoration) error {
 		return err
 	}
 	x := &restorer{name: r.Name, base: filepath.Base(r.Name), from: from, to: to, content: r.Content}
+	if x.left, _ = decode(r.Left); !x.left.exists() {
+		x.left = from
+	}
 	if x.content == nil {
 		x.content = bytes.NewReader(nil)
 	}
 	defer x.close()
 	if err := x.open(ctx, r); err != nil {
 		return err
+	}
+	if uid := os.Geteuid(); uid != 0 && to.exists() && int(to.UID) != uid && to.Links < 2 && (!from.exists() || from.UID != to.UID) {
+		return fmt.Errorf("%w: it belonged to %s, and the task's user cannot give files away", resource.ErrNotReversed, to.owner())
 	}
 	withheld, err := x.withholdKeys(r)
 	switch {
