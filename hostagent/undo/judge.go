@@ -39,13 +39,14 @@ func (u *undoer) judge(ctx context.Context, e *entry) (now resource.State, err e
 	left := e.settled && now.Equal(e.After) || !e.settled && files.HasContent(now, e.Expected)
 	// A service or mount that the run took down for a time has to be down while its files are restored.
 	stepwise := e.Kind == wire.ChangeUnit || e.Kind == wire.ChangeMount
+	withheld, withheldEarlier := u.withheld(e, now)
 	switch earlier := u.earlier(e); {
 	case now.Equal(earlier[len(earlier)-1]) && (!left || !stepwise), now.Equal(e.Before):
 		return now, errUnchanged
 	case !now.Exists() && u.inNewDirectory(ctx, e):
 		return now, errUnchanged
-	case left:
-	case slices.ContainsFunc(earlier, now.Equal): // an undo was interrupted there
+	case left, withheld:
+	case withheldEarlier, slices.ContainsFunc(earlier, now.Equal): // an undo was interrupted there
 		return now, errUnchanged
 	case !e.settled:
 		return now, errUnknown

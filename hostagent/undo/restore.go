@@ -138,7 +138,7 @@ func (u *undoer) restoreEntries(ctx context.Context, list []*entry) {
 			continue
 		}
 		r := resource.Restoration{
-			Name: e.Name, From: now, To: e.Before, Left: e.After, Content: u.h.content(e), Check: u.opt.Check, Credentials: u.req.Credentials,
+			Name: e.Name, From: now, To: e.Before, Left: e.After, Content: u.h.content(e), Check: u.opt.Check, Credentials: u.credentials(e, now),
 		}
 		if !e.settled {
 			r.Left = now
@@ -164,6 +164,8 @@ func (u *undoer) restoreEntries(ctx context.Context, list []*entry) {
 		if item := u.report(e, errs[i]); errs[i] == nil {
 			item.Diff, item.Mode = diff, mode
 			u.preview.restored(e, todo[i].From)
+		} else if errors.Is(errs[i], resource.ErrNotReversed) && e.Kind == wire.ChangeFile && isRegular(todo[i].From) {
+			u.preview.restored(e, todo[i].From) // except for revoked keys
 		}
 	}
 }

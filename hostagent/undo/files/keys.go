@@ -15,7 +15,7 @@ import (
 )
 
 // maxKeyFile bounds the files that are parsed as authorized keys.
-const maxKeyFile = 16 << 20
+const maxKeyFile = 1 << 20
 
 var keyType = lazyregexp.New(`^(ssh|ecdsa|rsa|sk|webauthn)-[a-z0-9@.-]+$`)
 
@@ -44,7 +44,7 @@ func listsKeys(name string) bool {
 // withholdKeys takes the keys that the present file lacks out of the content to restore, unless
 // credentials were asked for. It returns ErrNotReversed as withheld if there were any.
 func (x *restorer) withholdKeys(r resource.Restoration) (withheld, err error) {
-	if r.Credentials || !x.to.regular() || x.to.Unsaved || x.from.sameContent(x.to) || !x.to.Keys && !x.from.Keys && !listsKeys(x.name) {
+	if r.Credentials || !x.to.regular() || x.to.Unsaved || x.from.sameContent(x.to) || !x.to.Keys && !x.from.Keys {
 		return nil, nil
 	}
 	if x.to.Size > maxKeyFile || x.from.Size > maxKeyFile {

@@ -1,6 +1,8 @@
 package files
 
 import (
+	"bytes"
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"errors"
@@ -44,7 +46,6 @@ func (k Kind) Read(ctx context.Context, name string, content io.Writer) (resourc
 
 func (k Kind) read(ctx context.Context, h *handle, name string, content io.Writer) (*file, error) {
 	f := h.status()
-	f.Keys = k.Keys
 	at, err := os.Readlink(h.path())
 	if err != nil {
 		return nil, err
@@ -65,6 +66,13 @@ func (k Kind) read(ctx context.Context, h *handle, name string, content io.Write
 		}
 		f.Target = b[:n]
 	case unix.S_IFREG:
+		f.Keys = k.Keys || listsKeys(name)
+		if f.Keys && f.Size <= maxKeyFile {
+			var b bytes.Buffer
+			err := f.hash(ctx, h, io.MultiWriter(&b, cmp.Or(content, io.Discard)))
+			f.Lines = keyLines(b.Bytes())
+			return f, err
+		}
 		if k.Metadata {
 			f.Unsaved, content = true, nil
 			if f.Size > maxHashed {

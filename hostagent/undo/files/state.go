@@ -62,8 +62,9 @@ type extra struct {
 	Inode uint64   `cbor:"4,keyasint,omitempty"`
 	Links uint64   `cbor:"5,keyasint,omitempty"`
 	// Unsaved says that Kind.Metadata left the content out.
-	Unsaved bool `cbor:"6,keyasint,omitempty"`
-	Keys    bool `cbor:"7,keyasint,omitempty"` // see Kind.Keys
+	Unsaved bool      `cbor:"6,keyasint,omitempty"`
+	Keys    bool      `cbor:"7,keyasint,omitempty"` // it lists authorized SSH keys
+	Lines   []keyLine `cbor:"8,keyasint,omitempty"` // of such a file
 }
 
 // file is a decoded state. The zero value is absent.
