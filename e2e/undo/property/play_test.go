@@ -116,7 +116,15 @@ func (g *generator) native() (string, args) {
 			return "file", args{"path": g.in("a d/f c.ini"), "attributes": g.one("+i -i +d")}
 		}
 	}
-	return "copy", args{"dest": g.in("big new"), "content": "{{ '" + g.text() + "\\n' * 4000 }}"}
+	return "copy", args{"dest": g.in("big new"), "content": "{{ '" + g.text() + ",' * 4000 }}"}
+}
+
+// keepingOwner is a task of root in the second user's area, who could not restore a file of root.
+func (g *generator) keepingOwner() (string, args) {
+	if g.maybe() {
+		return "file", args{"path": g.anything(), "state": "absent"}
+	}
+	return "lineinfile", g.attributes(args{"path": g.file(), "line": g.text(), "backup": g.maybe()})
 }
 
 func (g *generator) program() (string, args) {
@@ -136,6 +144,9 @@ func (g *generator) task() args {
 	g.area = g.one(tracked + " " + tracked + " " + untracked + " " + owned)
 	g.become = g.asRoot && g.area == owned && !g.maybe()
 	pick := g.native
+	if g.asRoot && g.area == owned && !g.become {
+		pick = g.keepingOwner
+	}
 	if g.programs && g.area == tracked && g.IntN(2) == 0 {
 		pick = g.program
 	}
