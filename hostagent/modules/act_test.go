@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"volant/hostagent/modules/native"
+	"volant/hostagent/undo/resource"
 	"volant/internal/py/value"
 )
 
@@ -238,11 +239,11 @@ func readAhead(t *testing.T, env *native.Env, module string, args *value.Dict) (
 // TestSwallowedRefusal: a module that goes on after Act refused gives no result.
 func TestSwallowedRefusal(t *testing.T) {
 	env := &native.Env{Name: "x", ReadOnly: true}
-	if err := env.Act(); err == nil || !env.Refused || env.Acted {
+	if err := env.Act(resource.Scratch()); err == nil || !env.Refused || env.Acted {
 		t.Errorf("%v, %+v", err, env)
 	}
 	env = &native.Env{Name: "x"}
-	if err := env.Act(); err != nil || env.Refused || !env.Acted {
+	if err := env.Act(resource.Scratch()); err != nil || env.Refused || !env.Acted {
 		t.Errorf("%v, %+v", err, env)
 	}
 	dir := t.TempDir()

@@ -21,7 +21,7 @@ var ErrWouldAct = errors.New("the module would change the host")
 // for one that changed nothing. The error ends the module; a module that goes on all the same
 // gives no result. Call it again with resource.Scratch after reading that may have blocked: it
 // also stops a module that was abandoned meanwhile.
-func (e *Env) Act(changes ...resource.Change) error {
+func (e *Env) Act(c resource.Change) error {
 	if e.Abandoned != nil && e.Abandoned() {
 		return subtask.ErrAbandoned
 	}
@@ -30,16 +30,11 @@ func (e *Env) Act(changes ...resource.Change) error {
 		return ErrWouldAct
 	}
 	e.Acted = true
-	for _, c := range changes {
-		if e.Describe == nil || c.Kind == "" {
-			continue
-		}
-		e.describe(c)
-		if e.Abandoned != nil && e.Abandoned() { // saving the old state may have blocked
-			return subtask.ErrAbandoned
-		}
+	if e.Describe == nil || c.Kind == "" {
+		return nil
 	}
-	return nil
+	e.describe(c)
+	return e.Act(resource.Scratch()) // saving the old state may have blocked
 }
 
 // describe passes a change on. A file gets its resolved path, and is left out if an earlier

@@ -54,7 +54,7 @@ func describeModule(env *native.Env, t *wire.Task, args *value.Dict) error {
 	} else if name != "" {
 		changes, program.Described = system.Expected(name, args)
 	}
-	return env.Act(append(changes, program)...)
+	return env.ActAll(append(changes, program))
 }
 
 // describeJob tells undo that a background job starts. Its changes come after the sub-task, so none is known.
