@@ -46,3 +46,23 @@ func TestStoresOfAllUsers(t *testing.T) {
 		t.Errorf("expected the uninstall to remove every store, got %s", left)
 	}
 }
+
+func TestCommandHandlerRunsAgainOnRequest(t *testing.T) {
+	l, root := trackedLab(t, "1")
+	putFile(t, root+"/conf", "old\n")
+	loaded := t.TempDir() + "/loaded"
+	run := applyPlay(l, `
+- hosts: all
+  tasks:
+    - copy: {dest: `+root+`/conf, content: "new\n"}
+      notify: load
+  handlers:
+    - name: load
+      shell: cat $CONF >>`+loaded+`
+      environment: {CONF: `+root+`/conf}
+`)
+	wantVolant(l, "undo "+run, 2, "--run-handlers")
+	wantFile(t, loaded, "new\n")
+	volant(l, "undo", run, "--run-handlers")
+	wantFile(t, loaded, "new\nold\n")
+}

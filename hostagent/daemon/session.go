@@ -144,7 +144,7 @@ func (s *agentSession) close(goodbye bool) {
 	}
 	s.agent.workers.CloseSession(s.key.String())
 	s.journal.Close(goodbye)
-	s.exec.ReleaseUndo()
+	go s.exec.ReleaseUndo() // ends when the disk has the undo data
 }
 
 // errSeenBefore refuses a sub-task whose id came before: it must not run again.

@@ -53,7 +53,7 @@ func (r *Recorder) End(ctx context.Context) *wire.Changes {
 	// They come first, so that they are undone last: disabling a unit also removes its links.
 	r.entries = append(r.observed(seen), r.entries...)
 	r.flush(false)
-	r.entries = slices.DeleteFunc(r.entries, func(e *entry) bool { return !e.Unknown && !e.repeated() && e.Before.Equal(e.After) })
+	r.entries = slices.DeleteFunc(r.entries, (*entry).unchanged)
 	if len(r.entries) == 0 && r.out.log == nil {
 		return changesOf(r.reported, 0)
 	}
@@ -85,25 +85,6 @@ func (r *Recorder) settle(ctx context.Context, e *entry) {
 		e.giveUp("the new state is unknown: " + err.Error())
 	case e.inTree && e.After.Exists() && files.Resolve(e.Name) != e.Name: // a link has replaced its directory
 		e.After = resource.State{}
-	}
-}
-
-// addNewPaths adds what has appeared in the described trees.
-func (r *Recorder) addNewPaths(ctx context.Context) {
-	for _, root := range r.trees {
-		paths, complete := files.Walk(root, maxTree)
-		if !complete {
-			r.opaque(ctx, root, "the directory cannot be read or has too many entries")
-			continue
-		}
-		at := slices.Index(r.entries, r.latest[subject{wire.ChangeFile, root}]) + 1
-		known := len(r.entries)
-		for _, path := range paths {
-			if r.latest[subject{wire.ChangeFile, path}] == nil {
-				r.add(&entry{Kind: wire.ChangeFile, Name: path, Reversal: wire.ReversalExact})
-			}
-		}
-		r.entries = slices.Concat(r.entries[:at], r.entries[known:], r.entries[at:known])
 	}
 }
 

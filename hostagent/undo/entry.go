@@ -1,6 +1,7 @@
 package undo
 
 import (
+	"bytes"
 	"slices"
 	"strings"
 
@@ -58,6 +59,14 @@ func (e *entry) giveUp(why string) {
 // repeated reports whether undo repeats the change instead of reversing it.
 func (e *entry) repeated() bool {
 	return e.Kind == wire.ChangeRestart || e.Kind == wire.ChangeReload || e.Kind == wire.ChangeProgram
+}
+
+// unchanged reports whether the sub-task left the resource as it was.
+func (e *entry) unchanged() bool {
+	if e.Reversal == wire.ReversalNone && e.Before.Shallow && !bytes.Equal(e.Before.Extra, e.After.Extra) {
+		return false // new content can have the old size and modification time
+	}
+	return !e.Unknown && !e.repeated() && e.Before.Equal(e.After)
 }
 
 func (e *entry) change() wire.Change {

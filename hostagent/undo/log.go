@@ -231,6 +231,9 @@ func (l *runLog) storeBytes() int64 {
 func (l *runLog) close() {
 	l.mu.Lock()
 	dirty := l.syncing != nil
+	if l.file != nil { // the next run may need the room before the disk is done
+		_ = unix.Flock(int(l.file.Fd()), unix.LOCK_UN)
+	}
 	l.mu.Unlock()
 	failed := dirty && l.sync() != nil
 	l.mu.Lock()

@@ -3,7 +3,6 @@ package undo
 import (
 	"context"
 	"crypto/sha256"
-	"fmt"
 	"os"
 	"slices"
 	"strings"
@@ -17,12 +16,8 @@ import (
 	"volant/wire"
 )
 
-const (
-	// maxTree bounds the entries of a tree that are saved.
-	maxTree = 100000
-	// maxExpected is the size up to which the new content of a run that is not armed is hashed beforehand.
-	maxExpected = 1 << 20
-)
+// maxExpected is the size up to which the new content of a run that is not armed is hashed beforehand.
+const maxExpected = 1 << 20
 
 // Recorder records the changes of one sub-task. Until the first one it does nothing.
 type Recorder struct {
@@ -160,6 +155,7 @@ func (r *Recorder) save(ctx context.Context, c resource.Change) *entry {
 		r.survey(ctx)
 	}
 	r.announce(c)
+	first := r.latest[subject{c.Kind, c.Name}] == nil
 	e := r.add(&entry{Kind: c.Kind, Name: c.Name, Metadata: c.Metadata, Keys: c.Keys, late: r.watch.window != nil})
 	kind := r.kinds.of(e)
 	if kind == nil {
@@ -171,6 +167,10 @@ func (r *Recorder) save(ctx context.Context, c resource.Change) *entry {
 	var err error
 	if r.out.incoming = 0; c.Source != "" {
 		r.expect(e, c.Source)
+	}
+	if e.Kind == wire.ChangeFile && first && r.inSavedTree(e.Name) { // it is new, even if it exists by now
+		r.put(e)
+		return e
 	}
 	content := &contentWriter{r: r, e: e}
 	if e.Before, err = kind.Read(ctx, e.Name, content); err == nil {
@@ -198,50 +198,6 @@ func (r *Recorder) expect(e *entry, source string) {
 			e.Expected = sum.Sum(nil)
 		}
 	}
-}
-
-// saveTree saves a path and what is below it, or nothing of it.
-func (r *Recorder) saveTree(ctx context.Context, c resource.Change) {
-	root := files.Resolve(c.Name)
-	c.Name = root
-	r.announce(c)
-	paths, complete := files.Walk(root, maxTree)
-	var err error
-	if !complete {
-		err = fmt.Errorf("the directory cannot be read or has more than %d entries", maxTree)
-	} else if len(paths) > 1 {
-		err = r.reserveTree(paths, c.Metadata)
-	}
-	if err != nil {
-		r.opaque(ctx, root, notSaved(err))
-		return
-	}
-	r.trees = append(r.trees, root)
-	if len(paths) == 0 {
-		paths = []string{root}
-	}
-	for _, path := range paths {
-		r.save(ctx, resource.Change{Kind: c.Kind, Name: path, Metadata: c.Metadata, Keys: c.Keys}).inTree = true
-	}
-}
-
-// opaque adds the change of a tree whose entries are not known.
-func (r *Recorder) opaque(ctx context.Context, root, why string) {
-	e := r.add(&entry{Kind: wire.ChangeFile, Name: root, Metadata: true, Unknown: true, Reversal: wire.ReversalNone, Note: why})
-	e.Before, _ = r.kinds.of(e).Read(ctx, root, nil) // only for its summary
-	r.put(e)
-}
-
-func (r *Recorder) reserveTree(paths []string, metadata bool) error {
-	const perEntry = 700 // bytes of frames, besides the path
-	var size int64
-	for _, path := range paths {
-		size += perEntry + 3*int64(len(path))
-		if st, err := os.Lstat(path); err == nil && st.Mode().IsRegular() && !metadata {
-			size += st.Size()
-		}
-	}
-	return r.reserve(size)
 }
 
 // Ending reports whether the module has returned, and the new states are being read. r may be nil.

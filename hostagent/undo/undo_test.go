@@ -1,160 +1,16 @@
 package undo
 
 import (
-	"bytes"
 	"fmt"
-	"io"
 	"os"
-	"path/filepath"
 	"strings"
 	"testing"
 
-	"filippo.io/age"
-	"github.com/fxamacker/cbor/v2"
 	"github.com/google/go-cmp/cmp"
 
-	"volant/hostagent/undo/files"
 	"volant/hostagent/undo/resource"
 	"volant/wire"
 )
-
-// host is a store and a directory that its runs change.
-type host struct {
-	testing.TB
-	store    *Store
-	root     string
-	identity *age.X25519Identity
-	scope    wire.UndoScope
-}
-
-func must[T any](v T, err error) T {
-	if err != nil {
-		panic(err)
-	}
-	return v
-}
-
-func newHost(t testing.TB) *host {
-	h := &host{TB: t, root: must(filepath.EvalSymlinks(t.TempDir())), identity: must(age.GenerateX25519Identity())}
-	h.store = Open(filepath.Join(t.TempDir(), "undo"))
-	t.Cleanup(func() { h.store.Close() })
-	h.scope = wire.UndoScope{Run: "run", Host: "web", Recipients: []string{h.identity.Recipient().String()}, Task: "task", User: "ann"}
-	return h
-}
-
-func (h *host) check(err error) {
-	h.Helper()
-	if err != nil {
-		h.Fatal(err)
-	}
-}
-
-func (h *host) path(name string) string { return filepath.Join(h.root, name) }
-
-func (h *host) put(name, content string) {
-	h.check(os.MkdirAll(filepath.Dir(h.path(name)), 0o755))
-	h.check(os.WriteFile(h.path(name), []byte(content), 0o644))
-}
-
-func (h *host) recorder() *Recorder {
-	scope := h.scope
-	return h.store.Record("session", &wire.Task{Module: "test", Undo: &scope})
-}
-
-// task runs change as a sub-task that describes c.
-func (h *host) task(c resource.Change, change func()) *wire.Changes {
-	r := h.recorder()
-	r.Describe(h.Context(), c)
-	change()
-	return r.End(h.Context())
-}
-
-func (h *host) write(name, content string) *wire.Changes {
-	return h.task(resource.File(h.path(name)), func() { h.put(name, content) })
-}
-
-func (h *host) mkdir(name string) {
-	h.task(resource.File(h.path(name)), func() { h.check(os.Mkdir(h.path(name), 0o755)) })
-}
-
-func (h *host) remove(name string) *wire.Changes {
-	return h.task(resource.Tree(h.path(name)), func() { h.check(os.RemoveAll(h.path(name))) })
-}
-
-// next ends the run and starts another.
-func (h *host) next(run string) {
-	h.store.Release("session")
-	h.scope.Run = run
-}
-
-func (h *host) log(run string) string {
-	return filepath.Join(h.store.path, logName(run, h.scope.Host)+logSuffix)
-}
-
-func (h *host) serve(req wire.UndoRequest, opt Options) *wire.UndoReply {
-	h.Helper()
-	req.Host, opt.Session = h.scope.Host, "session"
-	reply, _, err := h.store.Serve(h.Context(), &req, opt)
-	h.check(err)
-	return reply
-}
-
-func (h *host) unwrap(wrapped [][]byte) (keys [][]byte) {
-	for _, file := range wrapped {
-		var key wire.UndoKey
-		h.check(cbor.Unmarshal(must(io.ReadAll(must(age.Decrypt(bytes.NewReader(file), h.identity)))), &key))
-		keys = append(keys, key.Key)
-	}
-	return keys
-}
-
-// request is the request that undoes a whole run.
-func (h *host) request(run string) wire.UndoRequest {
-	keys := h.unwrap(h.serve(wire.UndoRequest{Op: wire.UndoList, Run: run}, Options{}).Keys)
-	return wire.UndoRequest{Op: wire.UndoRestore, Run: run, Keys: keys, Finish: true}
-}
-
-func (h *host) summary(reply *wire.UndoReply) string {
-	var items []string
-	for _, it := range reply.Items {
-		items = append(items, strings.TrimPrefix(it.Change.Name, h.root+"/")+" "+string(it.Status))
-	}
-	return strings.Join(items, ", ")
-}
-
-// undo undoes a run, after a preview that must change nothing and predict the same.
-func (h *host) undo(run, want string) *wire.UndoReply {
-	h.Helper()
-	req, before := h.request(run), h.snapshot()
-	if got := h.summary(h.serve(req, Options{Check: true})); got != want {
-		h.Errorf("got the preview %q, want %q", got, want)
-	}
-	h.expect(before)
-	scope := h.scope
-	scope.Run = "undo of " + run
-	reply := h.serve(req, Options{Scope: &scope})
-	if got := h.summary(reply); got != want {
-		h.Errorf("got %q, want %q: %+v", got, want, reply.Items)
-	}
-	return reply
-}
-
-func (h *host) snapshot() map[string]string {
-	all := map[string]string{}
-	paths, _ := files.Walk(h.root, 10000)
-	for _, path := range paths {
-		state := must(files.Kind{}.Read(h.Context(), path, nil))
-		all[path] = fmt.Sprintf("%s %x", state.Summary, state.Data)
-	}
-	return all
-}
-
-func (h *host) expect(want map[string]string) {
-	h.Helper()
-	if d := cmp.Diff(want, h.snapshot()); d != "" {
-		h.Errorf("files differ (-want +got):\n%s", d)
-	}
-}
 
 func TestUndoRepeatAndRedo(t *testing.T) {
 	h := newHost(t)
@@ -227,6 +83,18 @@ func TestAttributesThenContentInOneTask(t *testing.T) {
 	h.put("file", "b")
 	r.End(t.Context())
 	h.undo("run", "file restored, file restored")
+	h.expect(before)
+}
+
+func TestNewFileOfATreeIsDescribedLate(t *testing.T) {
+	h := newHost(t)
+	before, r := h.snapshot(), h.recorder()
+	r.Describe(t.Context(), resource.Tree(h.path("dir")))
+	h.put("dir/file", "a")
+	r.Describe(t.Context(), resource.Attributes(h.path("dir/file")))
+	r.Describe(t.Context(), resource.Tree(h.path("dir")))
+	r.End(t.Context())
+	h.undo("run", "dir/file restored, dir restored")
 	h.expect(before)
 }
 

@@ -20,7 +20,7 @@ type watch struct {
 	probe     func() []resource.Observation // a survey since the last progress
 	packaged  bool                          // packages have changed
 	announced func()
-	tracked   []string // with and without links resolved
+	tracked   []string // with links resolved
 }
 
 // observeProgram starts the survey and the observation. The caller holds mu.
@@ -52,15 +52,24 @@ func (r *Recorder) announce(c resource.Change) {
 	if w.window != nil || w.announced != nil {
 		return
 	}
-	if w.tracked == nil {
-		for _, dir := range r.scope.Tracked {
-			w.tracked = append(w.tracked, filepath.Clean(dir), filepath.Dir(files.Resolve(dir+"/x")))
+	overlaps := func(dir string) bool { return within(c.Name, dir) || c.Tree && within(dir, c.Name) }
+	if c.Kind == wire.ChangeFile && !slices.ContainsFunc(r.scope.Tracked, overlaps) {
+		if w.tracked == nil {
+			for _, dir := range r.scope.Tracked {
+				w.tracked = append(w.tracked, filepath.Dir(files.Resolve(dir+"/x")))
+			}
+		}
+		if !slices.ContainsFunc(w.tracked, overlaps) {
+			return
 		}
 	}
-	within := func(path, dir string) bool { return strings.HasPrefix(path+"/", strings.TrimSuffix(dir, "/")+"/") }
-	if c.Kind != wire.ChangeFile || slices.ContainsFunc(w.tracked, func(dir string) bool { return within(c.Name, dir) || c.Tree && within(dir, c.Name) }) {
-		w.announced = r.store.observer.Announce(r.scope.Tracked)
-	}
+	w.announced = r.store.observer.Announce(r.scope.Tracked)
+}
+
+// within reports whether path is dir or below it.
+func within(path, dir string) bool {
+	rest, ok := strings.CutPrefix(path, strings.TrimSuffix(dir, "/"))
+	return ok && (rest == "" || rest[0] == '/')
 }
 
 // end returns what was observed. The caller does not hold mu, which progress needs.
