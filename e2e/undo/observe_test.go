@@ -1,0 +1,167 @@
+package undo
+
+import (
+	"fmt"
+	"os"
+	"strings"
+	"testing"
+
+	"volant/e2e/harness"
+	"volant/internal/testwait"
+)
+
+// wantLine fails unless one line of out has all texts.
+func wantLine(t *testing.T, out string, texts ...string) {
+	t.Helper()
+	for line := range strings.Lines(out) {
+		found := true
+		for _, text := range texts {
+			found = found && strings.Contains(line, text)
+		}
+		if found {
+			return
+		}
+	}
+	t.Errorf("expected a line with %q in:\n%s", texts, out)
+}
+
+// gate is a directory through which a test holds a command in the middle of its work.
+type gate string
+
+// wait is the shell code that waits at the gate.
+func (g gate) wait() string {
+	return fmt.Sprintf("touch %s/reached; while [ -d %[1]s ] && [ ! -e %[1]s/open ]; do sleep 0.02; done", g)
+}
+
+func (g gate) reached(t *testing.T) {
+	t.Helper()
+	testwait.Until(t, "the command to reach the gate", func() bool {
+		_, err := os.Stat(string(g) + "/reached")
+		return err == nil
+	})
+}
+
+func (g gate) open(t *testing.T) { putFile(t, string(g)+"/open", "") }
+
+func TestCommandsAndPythonModulesAreUndone(t *testing.T) {
+	t.Parallel()
+	l, root := trackedLab(t, "1")
+	outside := t.TempDir()
+	putFile(t, root+"/conf", "port 1\n")
+	putFile(t, root+"/old/kept", "kept\n")
+	putFile(t, outside+"/a.ini", "[s]\nk = 1\n")
+	collections := "ANSIBLE_COLLECTIONS_PATH=" + os.Getenv("VOLANT_TEST_COLLECTIONS")
+	l.Env = append(l.Env, collections)
+	edit := fmt.Sprintf(`
+- hosts: all
+  tasks:
+    - community.general.ini_file: {path: %[1]s/a.ini, section: s, option: k, value: "2"}
+    - community.general.ini_file: {path: %[1]s/new/b.ini, section: s, option: k, value: "2"}
+`, outside)
+	run := applyPlay(l, edit)
+	wantFile(t, outside+"/a.ini", "[s]\nk = 2\n")
+	wantVolant(l, "undo "+run, 0, "undone: h1")
+	wantFile(t, outside+"/a.ini", "[s]\nk = 1\n")
+	wantFile(t, outside+"/new", absent)
+
+	run = applyPlay(l, fmt.Sprintf(`
+- hosts: all
+  tasks:
+    - shell: cd %[1]s; sed -i s/1/2/ conf; mv old new; echo more >> new/kept; echo ns > resolv.conf
+    - raw: echo raw > %[1]s/raw
+`, root))
+	wantLine(t, wantVolant(l, "undo --check --diff "+run, 2, "-port 2", "+port 1"), root+"/conf", "observed")
+	wantVolant(l, "undo "+run, 2, "partly undone: h1", "outside tracked directories")
+	for name, want := range map[string]string{"conf": "port 1\n", "old/kept": "kept\n", "new": absent, "raw": absent, "resolv.conf": "ns\n"} {
+		wantFile(t, root+"/"+name, want)
+	}
+}
+
+func TestOverlappingChangesStay(t *testing.T) {
+	t.Parallel()
+	l, root := trackedLab(t, "1")
+	task := func(text string) string { return "- hosts: all\n  tasks:\n    - " + text + "\n" }
+
+	g, before := gate(t.TempDir()), runIDs(l)
+	other := l.File("other.yml", task("copy: {dest: "+root+"/second, content: second}"))
+	var second string
+	l.PlaybookBackground(t, task("shell: echo first > "+root+"/first; "+g.wait()), func() {
+		g.reached(t)
+		first := runIDs(l)
+		wantVolant(l, "playbook -i "+l.Inventory()+" "+other, 0)
+		second = newRun(l, first)
+		g.open(t)
+	}, func(out string, code int) { l.Want(out, code, 0) })
+	wantLine(t, wantVolant(l, "undo "+newRun(l, append(before, second)), 2), root+"/second", "at the same time")
+	wantFile(t, root+"/first", "first\n")
+	wantFile(t, root+"/second", "second")
+	wantVolant(l, "undo "+second, 0)
+	wantFile(t, root+"/second", absent)
+
+	job := gate(t.TempDir())
+	run := applyPlay(l, fmt.Sprintf(`
+- hosts: all
+  tasks:
+    - shell: %[2]s; echo job > %[1]s/job; touch %[3]s/written
+      async: 60
+      poll: 0
+    - shell: touch %[3]s/open; until [ -e %[3]s/written ]; do sleep 0.02; done
+`, root, job.wait(), job))
+	wantLine(t, wantVolant(l, "undo "+run, 2, "background job"), root+"/job", "at the same time")
+	wantFile(t, root+"/job", "job\n")
+}
+
+func TestParallelTasksOnOneHostStay(t *testing.T) {
+	harness.ReleaseTier(t)
+	t.Parallel()
+	l, root := trackedLab(t, "2")
+	run := applyPlay(l, fmt.Sprintf(`
+- hosts: all
+  tasks:
+    - shell: cd %s; echo x > {{ inventory_hostname }}; until [ -e h1 ] && [ -e h2 ]; do sleep 0.02; done
+      delegate_to: h1
+`, root))
+	wantVolant(l, "undo "+run, 2, "at the same time")
+	wantFile(t, root+"/h1", "x\n")
+	wantFile(t, root+"/h2", "x\n")
+}
+
+// The old state is saved while the program runs.
+func TestProgramThatKillsTheAgentIsUndone(t *testing.T) {
+	harness.ReleaseTier(t)
+	t.Parallel()
+	l, root := trackedLab(t, "1")
+	putFile(t, root+"/conf", "port 1\n")
+	before := runIDs(l)
+	out, code := l.Playbook("- hosts: all\n  tasks:\n    - shell: sed -i s/1/2/ " + root + "/conf; sleep 1; kill -9 $PPID\n")
+	l.Want(out, code, 2, "The agent on this host stopped")
+	wantVolant(l, "undo "+newRun(l, before), 2, "partly undone: h1")
+	wantFile(t, root+"/conf", "port 1\n")
+}
+
+func TestChangeOfAnotherProcessStays(t *testing.T) {
+	l := harness.ParallelHost(t)
+	sh := func(line string) string {
+		out, code := l.Exec("h1", line)
+		l.Want(out, code, 0)
+		return out
+	}
+	sh("mkdir /run/gate; echo 1 > /etc/ours; echo 1 > /etc/theirs")
+	before, g := runIDs(l), gate("/run/gate")
+	l.PlaybookBackground(t, `
+- hosts: all
+  become: true
+  gather_facts: false
+  tasks:
+    - shell: sed -i s/1/2/ /etc/ours; systemctl mask spare.service; `+g.wait()+"\n", func() {
+		sh("until [ -e /run/gate/reached ]; do sleep 0.02; done; sed -i s/1/2/ /etc/theirs; sleep 0.1")
+		sh("systemd-run --wait --quiet cp /etc/theirs /etc/service; echo 2 > /etc/shell; sleep 0.1; touch /run/gate/open")
+	}, func(out string, code int) { l.Want(out, code, 0) })
+	out := wantVolant(l, "undo "+newRun(l, before), 2)
+	for _, name := range []string{"/etc/theirs", "/etc/service", "/etc/shell"} {
+		wantLine(t, out, name, "changed by another process")
+	}
+	if got := sh("cd /etc; cat ours theirs service shell; find systemd -name spare.service"); got != "1\n2\n2\n2\n" {
+		t.Errorf("expected only the task's changes to be undone, got %q", got)
+	}
+}
