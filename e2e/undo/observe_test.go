@@ -58,7 +58,15 @@ func TestCommandsAndPythonModulesAreUndone(t *testing.T) {
     - community.general.ini_file: {path: %[1]s/a.ini, section: s, option: k, value: "2"}
     - community.general.ini_file: {path: %[1]s/new/b.ini, section: s, option: k, value: "2"}
 `, outside)
+	putFile(t, outside+"/same.ini", "[s]\nk = 2\n")
+	applyPlay(l, "- hosts: all\n  tasks:\n    - community.general.ini_file: {path: "+outside+"/same.ini, section: s, option: k, value: '2'}\n    - {command: 'true', changed_when: false}\n")
+	if logs, _ := l.Exec("h1", "find "+l.Dir+" -path '*/undo/*'"); logs != "" {
+		t.Errorf("converged run: expected an empty store, got %s", logs)
+	}
 	run := applyPlay(l, edit)
+	if logs, _ := l.Exec("h1", "find "+l.Dir+" -path '*/undo/*'"); !strings.Contains(logs, "/undo/") {
+		t.Errorf("expected a log in the store, got %q", logs)
+	}
 	wantFile(t, outside+"/a.ini", "[s]\nk = 2\n")
 	wantVolant(l, "undo "+run, 0, "undone: h1")
 	wantFile(t, outside+"/a.ini", "[s]\nk = 1\n")

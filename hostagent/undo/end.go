@@ -54,6 +54,12 @@ func (r *Recorder) End(ctx context.Context) *wire.Changes {
 	r.entries = append(r.observed(seen), r.entries...)
 	r.flush(false)
 	r.entries = slices.DeleteFunc(r.entries, (*entry).unchanged)
+	for _, e := range r.entries {
+		content := &contentWriter{r: r, e: e}
+		_, _ = content.Write(e.held) // the entry has the error
+		content.emit()
+	}
+	r.flush(false)
 	if len(r.entries) == 0 && r.out.log == nil {
 		return changesOf(r.reported, 0)
 	}

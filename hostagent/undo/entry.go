@@ -37,8 +37,9 @@ type entry struct {
 
 	settled bool // After is known
 	inTree  bool
-	late    bool  // it was described after a program had started
-	step    *step // when it was read from a log
+	held    []byte // the content of a tentative change, which is not in the log yet
+	late    bool   // it was described after a program had started
+	step    *step  // when it was read from a log
 }
 
 // subject identifies a resource.

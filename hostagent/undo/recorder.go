@@ -1,6 +1,7 @@
 package undo
 
 import (
+	"bytes"
 	"context"
 	"crypto/sha256"
 	"os"
@@ -18,6 +19,9 @@ import (
 
 // maxExpected is the size up to which the new content of a run that is not armed is hashed beforehand.
 const maxExpected = 1 << 20
+
+// maxHeld is the size up to which the old content of a tentative change waits in memory.
+const maxHeld = 4 << 20
 
 // Recorder records the changes of one sub-task. Until the first one it does nothing.
 type Recorder struct {
@@ -48,7 +52,10 @@ type Recorder struct {
 
 // Record returns the recorder of a sub-task of a session, or nil if it needs none. s may be nil.
 func (s *Store) Record(session string, task *wire.Task) *Recorder {
-	if s == nil || task.Undo == nil || task.Check || task.Mode != wire.ModeRun || task.Module == wire.UndoModule {
+	if s == nil || task.Undo == nil || task.Check || task.Module == wire.UndoModule {
+		return nil
+	}
+	if s.observer.Warm(task.Undo.Tracked); task.Mode != wire.ModeRun {
 		return nil
 	}
 	r := &Recorder{store: s, session: session, scope: task.Undo, module: task.Module, noFastPaths: task.NoFastPaths}
@@ -172,6 +179,13 @@ func (r *Recorder) save(ctx context.Context, c resource.Change) *entry {
 		r.put(e)
 		return e
 	}
+	if r.holds(c) {
+		var held bytes.Buffer
+		if e.Before, err = kind.Read(ctx, e.Name, &held); err == nil {
+			e.held = held.Bytes()
+			return e
+		}
+	}
 	content := &contentWriter{r: r, e: e}
 	if e.Before, err = kind.Read(ctx, e.Name, content); err == nil {
 		content.emit()
@@ -183,6 +197,19 @@ func (r *Recorder) save(ctx context.Context, c resource.Change) *entry {
 	}
 	r.put(e)
 	return e
+}
+
+// holds reports whether the old state of a change stays in memory until the resource has changed,
+// so that a converged task writes nothing.
+func (r *Recorder) holds(c resource.Change) bool {
+	if !c.Tentative || r.scope.Armed {
+		return false
+	}
+	if c.Kind != wire.ChangeFile || c.Metadata {
+		return true
+	}
+	st, err := os.Lstat(c.Name)
+	return err != nil || !c.Tree && st.Size() <= maxHeld
 }
 
 func notSaved(err error) string { return "the old state was not saved: " + err.Error() }

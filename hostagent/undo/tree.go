@@ -20,10 +20,11 @@ func (r *Recorder) saveTree(ctx context.Context, c resource.Change) {
 	c.Name = root
 	r.announce(c)
 	paths, complete := files.Walk(root, maxTree)
+	held := r.holds(c)
 	var err error
 	if !complete {
 		err = fmt.Errorf("the directory cannot be read or has more than %d entries", maxTree)
-	} else if len(paths) > 1 {
+	} else if len(paths) > 1 && !held {
 		err = r.reserveTree(paths, c.Metadata)
 	}
 	if err != nil {
@@ -34,7 +35,7 @@ func (r *Recorder) saveTree(ctx context.Context, c resource.Change) {
 		paths = []string{root}
 	}
 	for _, path := range paths {
-		r.save(ctx, resource.Change{Kind: c.Kind, Name: path, Metadata: c.Metadata, Keys: c.Keys}).inTree = true
+		r.save(ctx, resource.Change{Kind: c.Kind, Name: path, Metadata: c.Metadata, Keys: c.Keys, Tentative: held}).inTree = true
 	}
 	if !r.inSavedTree(root) {
 		r.trees = append(r.trees, root)

@@ -34,7 +34,7 @@ func (r *Recorder) observeProgram(ctx context.Context, c resource.Change) {
 	}
 	r.survey(ctx)
 	task := observe.Task{NoFastPaths: r.noFastPaths}
-	if r.scope.Armed && !c.Described {
+	if !c.Described {
 		task.Progress, w.probe = r.progress, system.Survey(ctx)
 	}
 	w.window = r.store.observer.Begin(ctx, r.scope.Tracked, task)
@@ -86,7 +86,7 @@ func (w *watch) end() (seen []resource.Observation) {
 	return seen
 }
 
-// progress saves what a program of an armed run has changed so far, since it may end this process.
+// progress saves what a program has changed so far, since it may end this process.
 func (r *Recorder) progress(seen []resource.Observation) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -111,6 +111,9 @@ func (r *Recorder) observed(seen []resource.Observation) (entries []*entry) {
 	for _, o := range seen {
 		s := subject{o.Kind, o.Name}
 		if described := r.latest[s]; described != nil {
+			if o.Foreign {
+				described.giveUp(o.Unrestorable)
+			}
 			if described.Unknown || !described.late || described.Before.Equal(o.Before) {
 				continue
 			}

@@ -54,6 +54,9 @@ func describeModule(env *native.Env, t *wire.Task, args *value.Dict) error {
 	} else if name != "" {
 		changes, program.Described = system.Expected(name, args)
 	}
+	for i := range changes {
+		changes[i].Tentative = true
+	}
 	return env.ActAll(append(changes, program))
 }
 

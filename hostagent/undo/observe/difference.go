@@ -11,6 +11,8 @@ import (
 	"volant/wire"
 )
 
+const byOther = "changed by another process"
+
 func differ(a, b *entry) bool {
 	switch {
 	case a == nil || b == nil:
@@ -40,6 +42,9 @@ func (t *tree) difference(s *span, overlap string, foreign map[string]string) []
 			continue
 		}
 		o := resource.Observation{Kind: wire.ChangeFile, Name: path, Unrestorable: cmp.Or(overlap, s.obstacle(path, before, after, foreign))}
+		if who, ok := foreign[path]; ok {
+			o.Foreign, o.Unrestorable = true, byOther+who
+		}
 		if after != nil {
 			o.After = after.state
 		}
@@ -123,7 +128,7 @@ func (s *span) obstacle(path string, before, after *entry, foreign map[string]st
 	}
 	for at, below := path, ""; at != below; at, below = filepath.Dir(at), at {
 		if who, ok := foreign[at]; ok {
-			return "changed by another process" + who
+			return byOther + who
 		}
 	}
 	if before != nil && cmp.Or(before.unread, before.unkept) != "" {
@@ -133,7 +138,7 @@ func (s *span) obstacle(path string, before, after *entry, foreign map[string]st
 		return ""
 	}
 	if user := s.tree.user; user != 0 && int64(after.uid) != user && (before == nil || before.id.Ino != after.id.Ino) {
-		return "changed by another process (of another user)"
+		return byOther + " (of another user)"
 	}
 	return after.unread
 }

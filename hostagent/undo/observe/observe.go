@@ -96,11 +96,12 @@ type Window struct {
 	task  Task
 	spans []*span
 
-	mu      sync.Mutex // guards what follows, and is held during Task.Progress
-	ended   bool
-	pending bool // timer is set to an early report
-	timer   *time.Timer
-	rest    time.Duration // the least time until the next report
+	mu       sync.Mutex // guards what follows, and is held during Task.Progress
+	ended    bool
+	reported bool // Task.Progress was called
+	pending  bool // timer is set to an early report
+	timer    *time.Timer
+	rest     time.Duration // the least time until the next report
 }
 
 // How long after a change Task.Progress is called, and how often changes are looked for without a report of the kernel.
@@ -176,7 +177,8 @@ func (w *Window) report() {
 		return
 	}
 	start := time.Now()
-	if found, news := w.collect(false); news && w.task.Progress != nil {
+	if found, news := w.collect(false); news && w.task.Progress != nil && (len(found) > 0 || w.reported) {
+		w.reported = true
 		w.task.Progress(found)
 	}
 	w.pending, w.rest = false, 20*time.Since(start) // at most 5% of a processor

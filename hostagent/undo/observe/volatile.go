@@ -18,11 +18,16 @@ var volatileNames = []string{
 // volatilePatterns match the names of editors' swap and lock files, of NFS's placeholders, and of the agent's units.
 var volatilePatterns = []string{".*.sw[a-p]", ".*.swx", ".#*", "#*#", ".~lock.*#", ".nfs[0-9a-f]*", "volant-agent*.service"}
 
+// agentDirs are parts of the paths in which agents and workers of any user keep their files.
+var agentDirs = []string{"/var/lib/volant-agent", "/.local/share/volant-agent", "/volant-worker-files-"}
+
 // maxLockFile is the size up to which a file named like a lock is one. flake.lock and its like are larger.
 const maxLockFile = 32
 
 // ignores reports whether a path is not even read.
-func (t *tree) ignores(path string) bool { return withinAny(path, t.o.exclude) }
+func (t *tree) ignores(path string) bool {
+	return withinAny(path, t.o.exclude) || slices.ContainsFunc(agentDirs, func(dir string) bool { return strings.Contains(path, dir) })
+}
 
 // volatile reports whether a change is left out.
 func (t *tree) volatile(path string, before, after *entry) bool {

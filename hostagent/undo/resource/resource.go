@@ -28,6 +28,8 @@ type Change struct {
 	Metadata bool
 	// Keys says that a file lists authorized SSH keys, whatever its name.
 	Keys bool
+	// Tentative says that the module may well change nothing, so the old state can wait in memory.
+	Tentative bool
 }
 
 // Scratch is a change that does not outlast the sub-task, such as a temporary file.
@@ -127,4 +129,6 @@ type Observation struct {
 	Content       []byte // of Before
 	// Unrestorable says why the change is only reported. It is empty for one that can be reversed.
 	Unrestorable string
+	// Foreign says that another process wrote the file, so that even a described change of it must stay.
+	Foreign bool
 }
