@@ -30,7 +30,7 @@ type gate string
 
 // wait is the shell code that waits at the gate.
 func (g gate) wait() string {
-	return fmt.Sprintf("touch %s/reached; while [ -d %[1]s ] && [ ! -e %[1]s/open ]; do sleep 0.02; done", g)
+	return fmt.Sprintf("touch %s/reached; while [ -d %[1]s ] && [ ! -e %[1]s/open ]; do sleep 0.05; done", g)
 }
 
 func (g gate) reached(t *testing.T) {
@@ -162,8 +162,9 @@ func TestChangeOfAnotherProcessStays(t *testing.T) {
   gather_facts: false
   tasks:
     - shell: sed -i s/1/2/ /etc/ours; systemctl mask spare.service; `+g.wait()+"\n", func() {
-		sh("until [ -e /run/gate/reached ]; do sleep 0.02; done; sed -i s/1/2/ /etc/theirs; sleep 0.1")
-		sh("systemd-run --wait --quiet cp /etc/theirs /etc/service; echo 2 > /etc/shell; sleep 0.1; touch /run/gate/open")
+		// The hosts have no fanotify, so the agent needs a sample of the waiting task before and after.
+		sh("until [ -e /run/gate/reached ]; do sleep 0.02; done; sleep 0.5; sed -i s/1/2/ /etc/theirs")
+		sh("systemd-run --wait --quiet cp /etc/theirs /etc/service; echo 2 > /etc/shell; sleep 0.5; touch /run/gate/open")
 	}, func(out string, code int) { l.Want(out, code, 0) })
 	out := wantVolant(l, "undo "+newRun(l, before), 2)
 	for _, name := range []string{"/etc/theirs", "/etc/service", "/etc/shell"} {

@@ -42,7 +42,7 @@ func (t *tree) difference(s *span, overlap string, foreign map[string]string) []
 			continue
 		}
 		o := resource.Observation{Kind: wire.ChangeFile, Name: path, Unrestorable: cmp.Or(overlap, s.obstacle(path, before, after, foreign))}
-		if who, ok := foreign[path]; ok {
+		if who, ok := foreign[path]; ok && who != inferred { // this process's own writes have no alibi
 			o.Foreign, o.Unrestorable = true, byOther+who
 		}
 		if after != nil {

@@ -50,7 +50,7 @@ func (inotify) parse(b []byte) (event, int) {
 	mask, size := int32At(b, 4), head+int32At(b, 12)
 	return event{
 		dir: strconv.Itoa(int32At(b, 0)), name: cString(b[head:size]),
-		entries: mask&entryEvents != 0, lost: mask&unix.IN_Q_OVERFLOW != 0, pid: -1, pidfd: -1,
+		mask: mask, pid: -1, pidfd: -1,
 	}, size
 }
 
@@ -98,8 +98,8 @@ func (fanotify) parse(b []byte) (event, int) {
 	if len(b) < head || int32At(b, 0) < head || int32At(b, 0) > len(b) {
 		return event{}, 0
 	}
-	size, mask := int32At(b, 0), binary.NativeEndian.Uint64(b[8:])
-	ev := event{entries: mask&entryEvents != 0, lost: mask&unix.FAN_Q_OVERFLOW != 0, pid: int32At(b, 20), pidfd: -1}
+	size := int32At(b, 0)
+	ev := event{mask: int(uint16(binary.NativeEndian.Uint64(b[8:]))), pid: int32At(b, 20), pidfd: -1} //nolint:gosec // the bits that both share
 	for info := b[head:size]; len(info) >= 8; {
 		n := int(binary.NativeEndian.Uint16(info[2:]))
 		if n < 8 || n > len(info) {

@@ -136,7 +136,7 @@ func (t *tree) begin(s *span) {
 	}
 	t.refresh(s.window.task.NoFastPaths || t.stale())
 	t.spans = append(t.spans, s)
-	t.watch.attend(s, alone)
+	t.watch.attend(s, alone && (t.bytes > 0 || t.entries[t.root] != nil && t.entries[t.root].mutable))
 }
 
 // collect returns the changes of a span so far, and whether anything was read since the last call.

@@ -2,9 +2,7 @@ package observe
 
 import (
 	"errors"
-	"maps"
 	"os"
-	"slices"
 	"sync"
 
 	"golang.org/x/sys/unix"
@@ -15,10 +13,9 @@ const maxDirty = 1 << 16
 
 // event is a change of the entry name in a directory, or of the directory itself if name is empty.
 type event struct {
-	dir     string // see notifier.add
-	name    string
-	entries bool // the entry was created, removed or renamed
-	lost    bool // the kernel dropped events
+	dir  string // see notifier.add
+	name string
+	mask int // as inotify has it
 	// pid is the writer's, 0 for one outside our PID namespace, or -1 if it is not reported. pidfd is -1 or open.
 	pid, pidfd int
 }
@@ -48,6 +45,7 @@ type watch struct {
 	lost    bool
 	spans   []*span
 	writers writers
+	alibi   *alibi            // nil if events name their writers
 	foreign map[string]string // by path, see writers.foreign; "/" stands for all
 }
 
@@ -90,83 +88,11 @@ func (w *watch) close() {
 	}
 	w.mu.Lock()
 	w.fd = -1
-	w.writers.lineage.close()
-	w.writers.lineage = nil
+	w.stopIdentifying()
 	w.mu.Unlock()
 	close(w.wake)
 	_ = w.file.Close()
 	w.release()
-}
-
-// listen reads events at once while a window is open, because a writer is best identified while it
-// runs. Otherwise they wait in the kernel.
-func (w *watch) listen() {
-	conn, err := w.file.SyscallConn()
-	if err != nil {
-		return
-	}
-	for range w.wake {
-		if conn.Read(func(uintptr) bool { return !w.hear() }) != nil {
-			return
-		}
-	}
-}
-
-// hear reads the events if a window is open, and reports whether one is.
-func (w *watch) hear() bool {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	if !w.attended() {
-		return false
-	}
-	if w.drain() {
-		for _, s := range w.spans {
-			s.visit.check()
-			s.window.hurry()
-		}
-	}
-	return true
-}
-
-func (w *watch) attended() bool {
-	w.spans = slices.DeleteFunc(w.spans, func(s *span) bool { return s.ended.Load() })
-	return len(w.spans) > 0
-}
-
-// attend identifies the writers of events until the span ends. Unless it is alone, its changes are
-// unrestorable whoever made them.
-func (w *watch) attend(s *span, alone bool) {
-	if w == nil {
-		return
-	}
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	if !w.attended() {
-		w.writers.lineage.close()
-		w.writers = writers{since: sinceBoot()}
-		clear(w.foreign)
-		if w.source == (fanotify{}) && alone {
-			w.writers.lineage = openLineage()
-		}
-	}
-	w.spans = append(w.spans, s)
-	select {
-	case w.wake <- struct{}{}:
-	default:
-	}
-}
-
-// leave is called after a span has ended.
-func (w *watch) leave() {
-	if w == nil {
-		return
-	}
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	if !w.attended() {
-		w.writers.lineage.close()
-		w.writers.lineage = nil
-	}
 }
 
 // drain reads the queued events and reports whether there were any.
@@ -199,7 +125,7 @@ func (w *watch) drain() (some bool) {
 
 func (w *watch) note(ev event, identify bool) {
 	dir, known := w.paths[ev.dir]
-	if ev.lost || !known || len(w.dirty) >= maxDirty {
+	if ev.mask&unix.IN_Q_OVERFLOW != 0 || !known || len(w.dirty) >= maxDirty {
 		w.lost = true
 	}
 	if !known {
@@ -209,21 +135,28 @@ func (w *watch) note(ev event, identify bool) {
 	if ev.name != "" {
 		path = join(dir, ev.name)
 	}
-	if len(w.dirty) < maxDirty {
-		w.dirty[path] = w.dirty[path] || ev.entries
-		if ev.entries && !w.dirty[dir] {
+	if entries := ev.mask&entryEvents != 0; len(w.dirty) < maxDirty {
+		w.dirty[path] = w.dirty[path] || entries
+		if entries && !w.dirty[dir] {
 			w.dirty[dir] = false
 		}
 	}
-	if !identify || ev.pid < 0 {
-		return
-	}
-	if who, ok := w.writers.foreign(ev.pid, ev.pidfd); ok {
-		if len(w.foreign) >= maxDirty {
-			path = "/"
+	switch {
+	case !identify:
+	case w.alibi != nil:
+		w.alibi.note(path, ev, w.foreign)
+	case ev.pid >= 0:
+		if who, ok := w.writers.foreign(ev.pid, ev.pidfd); ok {
+			w.blame(path, who)
 		}
-		w.foreign[path] = who
 	}
+}
+
+func (w *watch) blame(path, who string) {
+	if len(w.foreign) >= maxDirty {
+		path = "/"
+	}
+	w.foreign[path] = who
 }
 
 // take returns the paths that changed since the last call, and whether there may be more.
@@ -238,15 +171,4 @@ func (w *watch) take() (dirty map[string]bool, lost bool) {
 		dirty, w.dirty = w.dirty, map[string]bool{}
 	}
 	return dirty, lost
-}
-
-// foreigners returns the paths that other processes changed since the first open window began.
-func (w *watch) foreigners() map[string]string {
-	if w == nil {
-		return nil
-	}
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	w.drain()
-	return maps.Clone(w.foreign)
 }

@@ -82,10 +82,11 @@ func (w *writers) judge(pid, pidfd int) verdict {
 
 // process describes a process with its first parent, or with that alone after its exit.
 func (w *writers) process(pid int) (process, bool) {
-	p, running := readProcess(pid)
+	p, running := readProcess("/proc/" + strconv.Itoa(pid))
+	p.pid = pid
 	parent, known := w.lineage.parent(pid)
 	if known {
-		p.pid, p.parent = pid, parent
+		p.parent = parent
 	}
 	return p, running || known
 }
@@ -116,12 +117,13 @@ const clockTick = 10 * time.Millisecond
 
 type process struct {
 	pid, parent int
-	name        string
+	name, state string
 	start       int64 // clock ticks since boot
 }
 
-func readProcess(pid int) (process, bool) {
-	b, _ := os.ReadFile("/proc/" + strconv.Itoa(pid) + "/stat")
+// readProcess reads a process or thread from its directory in /proc.
+func readProcess(dir string) (process, bool) {
+	b, _ := os.ReadFile(dir + "/stat")
 	open, end := bytes.IndexByte(b, '('), bytes.LastIndexByte(b, ')')
 	if open < 0 || end < open {
 		return process{}, false
@@ -130,7 +132,7 @@ func readProcess(pid int) (process, bool) {
 	if len(fields) < 20 || fields[0] == "X" { // X: it is being reaped, and has no parent
 		return process{}, false
 	}
-	p := process{pid: pid, name: string(b[open+1 : end])}
+	p := process{name: string(b[open+1 : end]), state: fields[0]}
 	p.parent, _ = strconv.Atoi(fields[1])
 	p.start, _ = strconv.ParseInt(fields[19], 10, 64)
 	return p, p.parent != 0 || fields[2] != "-1"

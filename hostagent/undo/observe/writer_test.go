@@ -8,6 +8,8 @@ import (
 	"testing"
 
 	"golang.org/x/sys/unix"
+
+	"volant/internal/testwait"
 )
 
 // stranger starts a shell that does not descend from this process. The result runs a line in it.
@@ -73,6 +75,45 @@ func TestWritersAreIdentifiedAfterTheirExit(t *testing.T) {
 	}
 	const other = "changed by another process"
 	r.expect(found, map[string]string{"ours": "", "theirs": other, "d": other, "d/e": other})
+}
+
+func TestChangesWhileTheTaskWritesNothingAreUnrestorable(t *testing.T) {
+	for wait, want := range map[string]map[string]string{
+		"read line < ../out/fifo":                       {"ours": "", "late": "", "theirs": inferred, "new": inferred, "gone": inferred},
+		"until [ -e ../out/open ]; do sleep 0.03; done": {"ours": "", "late": "", "theirs": inferred, "new": inferred},
+	} {
+		r := newRig(t, "echo 1 | tee ours theirs gone; mkfifo ../out/fifo")
+		r.useWatch("inotify")
+		stranger, w := r.stranger(), r.begin()
+		watch := w.spans[0].tree.watch
+		task := exec.CommandContext(t.Context(), "sh", "-c", "sed -i s/1/2/ ours; touch ../out/waits; "+wait+"; cp ours late")
+		task.Dir = r.dir
+		r.must(task.Start())
+		sampled := func() bool {
+			_, err := os.Stat(r.dir + "/../out/waits")
+			watch.mu.Lock()
+			defer watch.mu.Unlock()
+			now, ok := sampleActivity(watch.alibi.since)
+			return err == nil && ok && now.writes == watch.alibi.last.writes && len(watch.alibi.changed) == 0 && (want["gone"] == "" || now == watch.alibi.last)
+		}
+		testwait.Until(t, "a sample of the waiting task", sampled)
+		if stranger("sed -i s/1/2/ theirs; echo 2 > new"); want["gone"] != "" {
+			stranger("rm gone")
+		}
+		watch.foreigners() // reads the events
+		testwait.Until(t, "the changes to be attributed", sampled)
+		stranger("touch ../out/open; echo 1<> ../out/fifo")
+		r.must(task.Wait())
+		r.expect(w.End(), want)
+	}
+}
+
+func TestSlowTaskKeepsItsOwnChanges(t *testing.T) {
+	r := newRig(t, "echo 1 | tee a b c d")
+	r.useWatch("inotify")
+	const pause = "; sleep 0.05; "
+	steps := []string{"true", "sed -i s/1/2/ a", ": > b", "rm c", "chmod 600 d", "cp a e", "(sleep 0.05; echo 2) > f", "mv e g", "true"}
+	r.expect(r.observe(strings.Join(steps, pause)), map[string]string{"a": "", "b": "", "c": "", "d": "", "f": "", "g": ""})
 }
 
 // TestMountedFilesAreNotTakenForChanges runs itself in a mount namespace.
