@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"volant/hostagent/undo/resource"
@@ -93,8 +94,9 @@ type Task struct {
 
 // Window is the time in which a sub-task runs programs.
 type Window struct {
-	task  Task
-	spans []*span
+	task   Task
+	spans  []*span
+	missed atomic.Bool // something changed during a report
 
 	mu       sync.Mutex // guards what follows, and is held during Task.Progress
 	ended    bool
@@ -158,7 +160,8 @@ func (w *Window) collect(last bool) (found []resource.Observation, news bool) {
 
 // hurry makes the next report early, because something changed.
 func (w *Window) hurry() {
-	if !w.mu.TryLock() { // the poll follows
+	if !w.mu.TryLock() {
+		w.missed.Store(true)
 		return
 	}
 	defer w.mu.Unlock()
@@ -182,7 +185,11 @@ func (w *Window) report() {
 		w.task.Progress(found)
 	}
 	w.pending, w.rest = false, 20*time.Since(start) // at most 5% of a processor
-	w.timer.Reset(max(pollInterval, w.rest))
+	wait := pollInterval
+	if w.missed.Swap(false) {
+		wait, w.pending = progressDelay, true
+	}
+	w.timer.Reset(max(wait, w.rest))
 }
 
 func (o *Observer) treesOf(tracked []string) []*tree {
