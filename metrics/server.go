@@ -71,13 +71,17 @@ type ServerState struct {
 	OwnRuns       int                  // that this server owns now
 	Expires       map[string]time.Time // what stops working then: a certificate, a token
 
+	Held             int            // pairs of a job and a host on which it is held
+	Undone, Lockouts map[string]int // hosts of recorded runs, by state
+
 	ReloadFailed    bool // server.yml is not in effect
 	RestartRequired bool // it has changes that need a restart
 
 	// What has names of jobs and hosts, nil for who may not know them.
-	Jobs     []JobState
-	Failures []Failure
-	LastSeen map[string]time.Time // by host; the zero time for one that never answered
+	Jobs      []JobState
+	Failures  []Failure
+	HeldByJob map[string]int
+	LastSeen  map[string]time.Time // by host; the zero time for one that never answered
 }
 
 // Failure is a current failure. Job is PROJECT/JOB, or "" for the whole project.
@@ -190,6 +194,19 @@ func (s *Server) Write(w io.Writer, now *ServerState) error {
 		for is, n := range j.Hosts {
 			jobHosts(j.Name, is).Set(float64(n))
 		}
+	}
+	gauge("volant_server_held_hosts", "Hosts on which a job is held after an undo, counted for each job.").WithLabelValues().Set(float64(now.Held))
+	held := jobGauge("volant_server_job_held_hosts", "Hosts on which a job is held after an undo.")
+	for job, n := range now.HeldByJob {
+		held(job).Set(float64(n))
+	}
+	undone := gauge("volant_server_undo_hosts", "Hosts of recorded undos by result, excluding previews.", "state")
+	for _, is := range []string{"undone", "partly_undone", "conflict", "not_undoable", "failed"} {
+		undone.WithLabelValues(is).Set(float64(now.Undone[is]))
+	}
+	lockouts := gauge("volant_server_lockout_hosts", "Hosts of recorded runs whose lockout timer was left armed, was not confirmed, or reverted a run.", "state")
+	for _, is := range []string{"armed", "unconfirmed", "reverted"} {
+		lockouts.WithLabelValues(is).Set(float64(now.Lockouts[is]))
 	}
 	seen := gauge("volant_server_host_last_seen_timestamp_seconds", "Time at which a host last responded in a run; 0 if it never has.", "host")
 	for host, at := range now.LastSeen {

@@ -122,12 +122,19 @@ func (s *Server) state(ctx context.Context) (metrics.ServerState, error) {
 	undelivered, nerr := s.notifier.Undelivered(ctx)
 	servers, ownRuns, serr := s.serversByState(ctx)
 	failures, flerr := s.projects.Failures(ctx)
-	if err = errors.Join(err, flerr, ferr, terr, perr, nerr, serr); err != nil {
+	holds, herr := s.db.Holds(ctx, "", "")
+	undone, uerr := s.db.ReversalCounts(ctx, false)
+	lockouts, lerr := s.db.ReversalCounts(ctx, true)
+	if err = errors.Join(err, herr, uerr, lerr, flerr, ferr, terr, perr, nerr, serr); err != nil {
 		return metrics.ServerState{}, err
 	}
 	s.sums.state = metrics.ServerState{
 		Runs: runs, Hosts: fleet.ByState(), IndexDelay: s.live.Delay(now), ScheduleDelay: s.scheduleDelay(), DatabaseBytes: s.db.Size(ctx), Expires: map[string]time.Time{},
 		Findings: fleet.Open(), Paused: paused != nil, Undelivered: undelivered, Servers: servers, OwnRuns: ownRuns,
+		Undone: undone, Lockouts: lockouts,
+	}
+	for _, h := range holds {
+		s.sums.state.Held += len(h.Hosts)
 	}
 	s.sums.state.FailureCounts = map[string]int{}
 	for _, kind := range model.FailureKinds {
@@ -200,6 +207,14 @@ func (s *Server) named(ctx context.Context, state *metrics.ServerState) error {
 			f.Job = f.Project + "/" + f.Job
 		}
 		state.Failures = append(state.Failures, metrics.Failure{Project: f.Project, Job: f.Job, Kind: string(f.Kind)})
+	}
+	holds, err := s.db.Holds(ctx, "", "")
+	if err != nil {
+		return err
+	}
+	state.HeldByJob = map[string]int{}
+	for _, h := range holds {
+		state.HeldByJob[h.FullName()] += len(h.Hosts)
 	}
 	state.LastSeen, err = s.db.HostsLastSeen(ctx)
 	return err

@@ -142,7 +142,7 @@ func Open(ctx context.Context, o Options) (*Server, error) {
 		return nil, errors.Join(err, s.Close())
 	}
 	s.scheduler = scheduler.New(scheduler.Config{
-		DB: s.db, Log: o.Log, Now: o.Now, CheckClock: s.cluster.CheckClock, Connected: s.connected, Unreachable: s.db.UnreachableHosts,
+		DB: s.db, Log: o.Log, Now: o.Now, CheckClock: s.cluster.CheckClock, Connected: s.connected, Unreachable: s.executor.Unreachable,
 		Jobs:   s.executor.AllJobs,
 		Submit: s.executor.SubmitScheduled,
 	})

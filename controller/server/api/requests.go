@@ -24,7 +24,7 @@ type request struct {
 	Asked    time.Time          `json:"asked"`
 	Approver string             `json:"approver,omitempty"`
 	Run      string             `json:"run,omitempty" doc:"The name of the run, once it has started"`
-	Cause    model.Cause        `json:"cause,omitempty" enum:"canceled,rejected,expired,superseded,not_admitted,start_failed,stopped,server_lost" doc:"Why the run did not complete"`
+	Cause    model.Cause        `json:"cause,omitempty" enum:"canceled,rejected,expired,superseded,not_admitted,start_failed,stopped,server_lost,held" doc:"Why the run did not complete"`
 	Error    string             `json:"error,omitempty"`
 	Waits    string             `json:"waits,omitempty" doc:"Why the request is waiting"`
 	Server   string             `json:"server,omitempty" doc:"The ID of the server that runs the request or, before it starts, of the server that received it"`
@@ -189,7 +189,7 @@ func (a *API) rerun(ctx context.Context, run string, in againInput, values map[s
 		return nil, err
 	}
 	for _, name := range o.SecretAnswers {
-		if _, given := in.Answers[name]; !given && values[name] == nil {
+		if _, given := in.Answers[name]; !given && values[name] == nil && o.Undo == nil {
 			return nil, model.UserError("The value of the secret prompt " + name + " is not stored. Send it again under answers.")
 		}
 	}

@@ -46,7 +46,7 @@ type Review struct {
 	HostsError string       `json:"hosts_error,omitempty" doc:"Why the hosts are unknown"`
 	Subject    string       `json:"commit_subject,omitempty"`
 	Author     string       `json:"commit_author,omitempty"`
-	LastCheck  *Run         `json:"last_check,omitempty" doc:"The job's latest run in check mode"`
+	LastCheck  *Run         `json:"last_check,omitempty" doc:"The job's latest run in check mode, or the latest preview of an undo"`
 }
 
 // ChosenOptions are the choices of the requester.
@@ -62,6 +62,7 @@ type ChosenOptions struct {
 	Inventory string       `json:"inventory,omitempty"`
 	Schedule  string       `json:"schedule_id,omitempty" doc:"The schedule that supplies the variables"`
 	Command   *Command     `json:"command,omitempty"`
+	Undo      *ChosenUndo  `json:"undo,omitempty" doc:"The request reverses a run in place of running the job"`
 }
 
 // Approval is the input of approve-request.
@@ -83,7 +84,7 @@ func (v *v2) listedRequest(ctx context.Context, q *model.Request) Request {
 		RequestedAt: q.Requested, StartedAt: q.Started, ApprovedBy: q.Approver, Run: q.Run, Server: q.Server, Retry: q.Retry,
 		MayApprove: q.State == model.RequestAwaitingApproval && v.Executor.MayDecide(ctx, q),
 		Content:    q.Content, Definition: q.Definition, Rules: rulesOf(q.Rules), Answers: answersOf(q.RunSpec), Digest: q.Digest(),
-		Options: ChosenOptions{o.Check, o.Force, o.Limit, o.Hosts, o.Ref, o.Tags, o.SkipTags, o.Verbosity, o.Inventory, o.Schedule, (*Command)(o.Command)},
+		Options: ChosenOptions{o.Check, o.Force, o.Limit, o.Hosts, o.Ref, o.Tags, o.SkipTags, o.Verbosity, o.Inventory, o.Schedule, (*Command)(o.Command), (*ChosenUndo)(o.Undo)},
 	}
 }
 

@@ -38,6 +38,7 @@ type Run struct {
 	Branch      string        `json:"branch,omitempty"`
 	Dirty       bool          `json:"dirty" doc:"The checkout had uncommitted changes"`
 	Check       bool          `json:"check"`
+	Undo        bool          `json:"undo,omitempty" doc:"It undoes another run"`
 	Limit       string        `json:"limit,omitempty"`
 	Tasks       int           `json:"task_count"`
 	Error       string        `json:"error,omitempty"`
@@ -74,7 +75,7 @@ type Finished struct {
 func runOf(r *model.Run) Run {
 	out := Run{
 		ID: r.ID, Job: r.JobOrAdhoc(), Title: r.Title, Status: runStatusOf(r.State, r.Check), StartedAt: r.Started, FinishedAt: r.Finished, User: r.User,
-		Machine: r.Machine, Directory: r.Directory, ReportedBy: r.Sender, Commit: r.Commit, Branch: r.Branch, Dirty: r.Dirty, Check: r.Check,
+		Machine: r.Machine, Directory: r.Directory, ReportedBy: r.Sender, Commit: r.Commit, Branch: r.Branch, Dirty: r.Dirty, Check: r.Check, Undo: r.Undo,
 		Limit: r.Limit, Tasks: r.Tasks, Error: r.Error, Hosts: r.Counts, HostOutcome: outcomes[r.Host],
 		Reason: r.Reason, Subject: r.Subject, Author: r.Author, CommitURL: r.CommitURL,
 	}

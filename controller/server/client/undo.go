@@ -8,7 +8,7 @@ import (
 
 // Undo is a request to undo a run.
 type Undo struct {
-	Hosts       []string `json:"hosts,omitempty"`
+	Hosts       []string `json:"hosts,omitzero"` // nil for all that the run changed
 	Check       bool     `json:"check,omitempty"`
 	Reason      string   `json:"reason,omitempty"`
 	Credentials bool     `json:"restore_credentials,omitempty"`

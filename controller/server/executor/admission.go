@@ -113,12 +113,17 @@ func (e *Executor) admit(ctx context.Context, q *model.Request) (spec model.RunS
 		}
 		return spec, nil, model.UserError(text)
 	}
-	if err := validate(q.RunSpec, j); err != nil { // the current list of ad hoc modules applies too
+	if pinnedUndo(q) {
+		err = e.Projects.Restore(ctx, p, baseCommit(q))
+	} else {
+		err = validate(q.RunSpec, j) // the current list of ad hoc modules applies too
+	}
+	if err != nil {
 		return spec, nil, err
 	}
 	at, err := e.requestedProject(q, p)
 	if err == nil && at != p {
-		if content = q.Content; q.Options.Ref == "" {
+		if content = q.Content; q.Options.Ref == "" && q.Options.Undo == nil {
 			content.Branches = e.Projects.Branches(at)
 		}
 		j, err = at.Job(q.Job)
@@ -128,6 +133,9 @@ func (e *Executor) admit(ctx context.Context, q *model.Request) (spec model.RunS
 	}
 	if err != nil {
 		return spec, nil, err
+	}
+	if q.Options.Undo != nil { // Admit has applied the current ones too
+		spec.Rules = q.Rules
 	}
 	if text := queue.Revise(q, spec); text != "" {
 		return spec, nil, model.UserError(text)

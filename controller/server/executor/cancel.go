@@ -114,7 +114,7 @@ func (e *Executor) exceeded(q *model.Request, r model.Rules) (why string) {
 	if r.Timeout > 0 && e.Now().Sub(started) > r.Timeout {
 		return "it exceeded the timeout of " + r.Timeout.String()
 	}
-	if run := e.Live.Get(q.Run); run != nil && (r.StopAboveHosts > 0 || r.StopAbovePercent > 0) {
+	if run := e.Live.Get(q.Run); run != nil && q.Options.Undo == nil && (r.StopAboveHosts > 0 || r.StopAbovePercent > 0) {
 		run.View(func(report *record.Report, _ uint64) {
 			c, all := record.Count(report.Recaps()), 0
 			if len(report.Tasks) > 0 {

@@ -26,6 +26,9 @@ import (
 func (e *Executor) command(ctx context.Context, s model.RunSpec, p *projects.Project, secrets map[string]string) (*exec.Cmd, *osuser.Files, error) {
 	u, userErr := e.Projects.User(s.Project)
 	env, err := e.Projects.RunEnviron(p.WithBranches(s.Content.Branches))
+	if err != nil && s.Options.Undo != nil { // the requirements of an earlier commit may be gone
+		env, err = e.Projects.RunEnviron(e.Projects.Get(s.Project))
+	}
 	if err := cmp.Or(userErr, err); err != nil {
 		return nil, nil, err
 	}
@@ -33,6 +36,9 @@ func (e *Executor) command(ctx context.Context, s model.RunSpec, p *projects.Pro
 	args := append([]string{"playbook"}, d.Playbooks...)
 	if c != nil { // a limit also keeps the command off the server itself
 		args, d.Limit, d.Diff, d.Forks = []string{"adhoc"}, cmp.Or(d.Limit, "all"), c.Diff, cmp.Or(c.Forks, d.Forks)
+	}
+	if s.Options.Undo != nil {
+		args = undoArgs(s.Options.Undo)
 	}
 	add := func(name, value string) {
 		if value != "" {
@@ -48,6 +54,9 @@ func (e *Executor) command(ctx context.Context, s model.RunSpec, p *projects.Pro
 		env = append(env, inventory.HostNamesVariable+"="+limit)
 	}
 	env = append(env, jobenv.PublicVariables+"="+strings.Join(publicVariables(&d), "\n"))
+	if len(s.Options.Held) > 0 {
+		env = append(env, jobenv.HeldHosts+"=After an undo, the job is held on these hosts, so this run leaves them out: "+record.Cell(hostList(s.Options.Held)))
+	}
 	if s.Rules.StrictCheck {
 		env = append(env, "VOLANT_STRICT_CHECK=true")
 	}
@@ -63,6 +72,8 @@ func (e *Executor) command(ctx context.Context, s model.RunSpec, p *projects.Pro
 	}
 	if s.Options.Check {
 		args = append(args, "--check")
+	} else if d.RevertOnLockout > 0 {
+		add("--revert-on-lockout", d.RevertOnLockout.String())
 	}
 	if s.Options.Check || d.Diff {
 		args = append(args, "--diff")

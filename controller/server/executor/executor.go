@@ -53,6 +53,7 @@ type Executor struct {
 	questions   atomic.Int32              // calls of AskHosts in progress
 	listings    atomic.Int32              // requests whose hosts are being listed
 	inventories inventoryCache
+	holdChecks  map[int64]holdCheck // by hold
 
 	mu    sync.Mutex
 	local map[int64]*local // by open request
@@ -61,7 +62,7 @@ type Executor struct {
 // New returns an Executor, which starts nothing until Run is called.
 func New(c Config) (_ *Executor, err error) {
 	e := &Executor{
-		Config: c, sealer: c.Cluster.Sealer, local: map[int64]*local{},
+		Config: c, sealer: c.Cluster.Sealer, local: map[int64]*local{}, holdChecks: map[int64]holdCheck{},
 		wakeups: make(chan struct{}, 1), revocations: make(chan struct{}, 1), done: make(chan struct{}),
 	}
 	e.inventories.entries, e.inventories.wanted = map[string]*cachedInventory{}, make(chan inventoryRequest, maxInventories)
@@ -182,6 +183,11 @@ func (e *Executor) pass(ctx context.Context) (next time.Duration, err error) {
 		} else if q.State == model.RequestRunning && !exited {
 			running = append(running, q)
 		}
+		next = pollInterval
+	}
+	if holds, err := e.releaseChanged(ctx, "", ""); err != nil {
+		return 0, err
+	} else if holds { // the files of a directory change unannounced
 		next = pollInterval
 	}
 	yielded, err := e.startQueued(ctx, queued, running)

@@ -61,14 +61,18 @@ func plainHost(name string) bool {
 	return name != "" && !strings.ContainsAny(name[:1], "!&~@-") && !strings.ContainsAny(name, "*?[]:, \t\r\n\\")
 }
 
-// limitOf returns --limit for a run: the job's own limit, narrowed by the requested limit and hosts.
+// limitOf returns --limit for a run: the job's own limit, narrowed by the requested limit and hosts,
+// without the held hosts.
 // If names is set, the result is a list of hosts that must not match groups.
 func limitOf(own string, o model.Options, files *osuser.Files) (limit string, names bool, err error) {
 	pattern, err := within(own, o.Limit)
 	if err != nil || len(o.Hosts) == 0 {
-		return pattern, false, err
+		return withoutHeld(pattern, o.Held, files), false, err
 	}
-	hosts := slices.Sorted(slices.Values(o.Hosts))
+	hosts := slices.Sorted(slices.Values(without(o.Hosts, o.Held)))
+	if len(hosts) == 0 {
+		return "", false, userError("The job is held on all hosts of this run.")
+	}
 	if text := strings.Join(hosts, ","); pattern == "" && len(text) <= maxLimit && !slices.ContainsFunc(hosts, func(h string) bool { return !plainHost(h) }) {
 		return text, true, nil
 	}

@@ -40,12 +40,20 @@ func (e *Executor) listForApprover(ctx context.Context, q *model.Request) {
 }
 
 // awaitsListing reports whether a queued request needs a listing before it starts, and starts that.
-// Only limited runs of concurrent jobs do. A listing from before a wait shows what to wait for, but a
+// Limited runs of concurrent jobs do, and those that may have only held hosts.
+// A listing from before a wait shows what to wait for, but a
 // run starts only with a fresh one: a dynamic inventory may have changed.
 func (e *Executor) awaitsListing(ctx context.Context, q *model.Request, pause *model.Pause, waits, fresh bool) bool {
 	c := e.conditions(q)
-	if c.Pause = pause; fresh || q.Unsupported || !q.Options.Limited() || !queue.Concurrent(q, c) {
+	if c.Pause = pause; fresh || q.Unsupported {
 		return false
+	}
+	if !e.confinable(q) {
+		needs := len(q.Options.Held) > 0 && q.Options.Hosts == nil
+		if needs && !waits {
+			e.startListing(ctx, q)
+		}
+		return needs
 	}
 	if !waits || (q.Listing == nil || !q.Listing.Complete) && queue.Admit(q, c).Wait == "" {
 		e.startListing(ctx, q)
@@ -53,9 +61,15 @@ func (e *Executor) awaitsListing(ctx context.Context, q *model.Request, pause *m
 	return true
 }
 
+// confinable reports whether a run may start beside others of its job, on its listed hosts.
+func (e *Executor) confinable(q *model.Request) bool {
+	return q.Options.Limited() && queue.Concurrent(q, e.conditions(q))
+}
+
 // startListing lists the hosts of a request in the background. If it cannot do so yet, a later pass calls it again.
 func (e *Executor) startListing(ctx context.Context, request *model.Request) {
 	q := *request
+	q.Options.Held = nil // they are listed too
 	p, _, err := e.currentJob(&q)
 	if e.localOf(&q).listing || e.listings.Load() >= maxListings || errors.As(err, new(projects.NotReadyError)) {
 		return
@@ -66,7 +80,8 @@ func (e *Executor) startListing(ctx context.Context, request *model.Request) {
 	e.listings.Add(1)
 	e.update(&q, func(l *local) { l.listing = true })
 	e.work.Go(func() { // ends with ctx or listingTimeout
-		listing := &model.Listing{Complete: q.State == model.RequestQueued}
+		queued := q.State == model.RequestQueued
+		listing := &model.Listing{Complete: queued && e.confinable(&q)}
 		var err error
 		if listing.Hosts, err = e.listHosts(ctx, &q, listing.Complete); err != nil {
 			listing.Error = err.Error()
@@ -77,7 +92,7 @@ func (e *Executor) startListing(ctx context.Context, request *model.Request) {
 			e.Log.Warn("Storing the hosts of a request failed", "request", q.ID, "error", err)
 		}
 		e.update(&q, func(l *local) {
-			if l.listing = false; listing.Complete {
+			if l.listing = false; queued {
 				l.fresh = listing
 			}
 		})
@@ -108,11 +123,14 @@ func (e *Executor) listable(ctx context.Context, q *model.Request) (spec model.R
 
 // listHosts runs the command of a request with --list-hosts. complete is as in model.Listing.
 func (e *Executor) listHosts(ctx context.Context, q *model.Request, complete bool) ([]string, error) {
+	if q.Options.Undo != nil {
+		return e.hostsOfUndo(ctx, q.Options)
+	}
 	spec, p, err := e.listable(ctx, q)
 	if err != nil {
 		return nil, err
 	}
-	spec.Options.Verbosity = 0
+	spec.Options.Verbosity, spec.Definition.RevertOnLockout = 0, 0
 	cmd, files, err := e.command(ctx, spec, p, e.unseal(q))
 	if err != nil {
 		return nil, err

@@ -38,9 +38,14 @@ func (e *Executor) startQueued(ctx context.Context, queued, running []*model.Req
 		if e.owned(running) >= e.Settings.Current().RunsAtOnce {
 			continue
 		}
-		if wait, err := e.waitReason(ctx, q, pause, running); err != nil {
+		wait, err := e.waitReason(ctx, q, pause, running)
+		if err == nil && wait == "" {
+			q.Options.Held, err = e.heldHosts(ctx, q)
+		}
+		if err != nil {
 			return false, err
-		} else if e.forOthers(q, servers) || e.awaitsListing(ctx, q, pause, wait != "", fresh != nil) || wait != "" {
+		}
+		if e.forOthers(q, servers) || e.awaitsListing(ctx, q, pause, wait != "", fresh != nil) || wait != "" {
 			continue
 		}
 		if q.Load = len(q.Options.Hosts); q.Load == 0 {

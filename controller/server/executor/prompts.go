@@ -46,7 +46,7 @@ func addPrompts(d *model.Definition, o model.Options, j *jobs.Job) error {
 	for i, name := range j.PromptNames() {
 		prompt := j.Prompts[name]
 		if prompt.Type == jobs.Secret {
-			if prompt.Needed && !slices.Contains(o.SecretAnswers, name) {
+			if prompt.Needed && o.Undo == nil && !slices.Contains(o.SecretAnswers, name) {
 				return userError("%s: a value is required.", name)
 			}
 			d.Prompts[name] = model.PromptValue{Secret: true, Position: i + 1}

@@ -39,6 +39,9 @@ func (e *Executor) pinRef(ctx context.Context, q *model.Request) error {
 // contentFor returns the content that a request would have if it were made now. The commit of
 // another ref stays pinned. newest is as in projects.Manager.Content.
 func (e *Executor) contentFor(q *model.Request, p *projects.Project) (c model.Content, newest string, err error) {
+	if pinnedUndo(q) {
+		return q.Content, "", nil
+	}
 	if c, newest, err = e.Projects.Content(p); q.Options.Ref != "" {
 		c.Commit, c.Branches, c.Base = q.Content.Commit, q.Content.Branches, c.Commit
 	}

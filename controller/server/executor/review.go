@@ -24,7 +24,12 @@ func (e *Executor) Review(ctx context.Context, q *model.Request) (*model.Review,
 	if q.Listing != nil {
 		r.Hosts, r.HostsError = q.Listing.Hosts, q.Listing.Error
 	}
-	checks, err := e.History.Index.Runs(ctx, model.RunQuery{Job: q.FullName(), Check: "yes", Limit: 1})
+	if q.Options.Undo != nil {
+		var err error
+		r.LastCheck, err = e.lastPreview(ctx, q.Options.Undo.Run)
+		return r, err
+	}
+	checks, err := e.History.Index.Runs(ctx, model.RunQuery{Job: q.FullName(), Check: "yes", NoUndo: true, Limit: 1})
 	if len(checks) > 0 && q.Options.Command == nil {
 		r.LastCheck = checks[0]
 	}

@@ -67,6 +67,7 @@ func resolveOverlap(ctx context.Context, tx *store.Tx, run model.ScheduledRun, q
 		case same || old.State.Pending() && run.CatchUp:
 			err = model.UserError("The previous run is still queued.")
 		case old.State.Pending(): // a different run
+		case run.Overlap == "cancel" && old.Options.Undo != nil: // an undo is never cut short
 		case run.Overlap == "cancel":
 			replaced = append(replaced, old)
 		case run.Overlap != "queue":

@@ -46,7 +46,9 @@ func (e *Executor) buildSpec(s model.RunSpec, p *projects.Project, j *jobs.Job, 
 	if err := addPrompts(d, s.Options, j); err != nil {
 		return s, err
 	}
-	s.Definition = d
+	if s.Definition = d; s.Options.Undo != nil {
+		return e.asUndo(s)
+	}
 	return s, nil
 }
 
@@ -54,7 +56,7 @@ func (e *Executor) buildSpec(s model.RunSpec, p *projects.Project, j *jobs.Job, 
 func DefinitionOf(j *jobs.Job) (d *model.Definition, err error) {
 	d = &model.Definition{
 		Playbooks: values(j.Playbook), Inventories: values(j.Inventory), Limit: j.Limit, Tags: j.Tags, SkipTags: j.SkipTags, Diff: j.Diff, Forks: j.Forks,
-		SSHKey: j.SSHKey, Vault: j.Vault, Secrets: j.Secrets, Env: EnvOf(j),
+		SSHKey: j.SSHKey, Vault: j.Vault, Secrets: j.Secrets, Env: EnvOf(j), RevertOnLockout: time.Duration(j.RevertOnLockout),
 		Vars: map[string]json.RawMessage{}, Prompts: map[string]model.PromptValue{}, ExtraVars: map[string]any{},
 	}
 	for name, v := range j.Vars {
@@ -128,7 +130,7 @@ func validate(s model.RunSpec, j *jobs.Job) error {
 		pattern, texts = pattern+o.Command.Pattern, append(texts, o.Command.Args)
 	}
 	switch {
-	case (j.Adhoc == nil) != (o.Command == nil):
+	case (j.Adhoc != nil) != o.Adhoc():
 		return userError("A command is required for the job %s, and is not allowed for other jobs.", jobs.AdhocName)
 	case len(pattern) > maxPattern:
 		return userError("The host pattern has %d characters; the maximum is %d. List the hosts, or name groups.", len(pattern), maxPattern)

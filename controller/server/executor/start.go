@@ -37,6 +37,7 @@ func (e *Executor) start(ctx context.Context, q *model.Request, running []*model
 		e.Access.Log(ctx, "run not started", q.FullName(), "requested by "+q.Requester.Name+": "+q.Error)
 		return nil
 	}
+	held := q.Options.Held
 	if err := e.bind(ctx, q); err != nil { // its project may have been fetched during this pass
 		return err
 	}
@@ -50,10 +51,20 @@ func (e *Executor) start(ctx context.Context, q *model.Request, running []*model
 	if err != nil {
 		return err
 	}
-	if datadir.Full(e.Dir) {
+	if skipped, err := e.skipIfHeld(ctx, q, held); skipped {
+		return err
+	}
+	if spec.Options.Held = held; datadir.Full(e.Dir) {
 		return fail(queue.Refuse, model.CauseStartFailed, userError("The run was not started because the server's disk is full."))
 	}
 	cmd, files, err := e.command(ctx, e.confine(q, spec), p, e.unseal(q))
+	if err == nil {
+		err = e.passUndoData(ctx, spec, cmd, files)
+	}
+	var holds func(*store.Tx) error
+	if err == nil {
+		holds, err = e.holdStep(ctx, q, held)
+	}
 	if errors.Is(err, store.ErrUnavailable) {
 		return err
 	}
@@ -64,7 +75,7 @@ func (e *Executor) start(ctx context.Context, q *model.Request, running []*model
 	if i := slices.Index(cmd.Args, "--limit"); i > 0 && len(spec.Options.Hosts) == 0 { // any file of hosts in it is from confine
 		cmd.Env = append(cmd.Env, jobenv.ConfinedLimit+"="+cmd.Args[i+1])
 	}
-	fence, err := e.claim(ctx, q, spec, running)
+	fence, err := e.claim(ctx, q, spec, running, holds)
 	if err != nil {
 		return err
 	}
@@ -78,8 +89,8 @@ func (e *Executor) start(ctx context.Context, q *model.Request, running []*model
 }
 
 // claim makes this server the owner of a request, with the spec that it runs. It comes before the
-// process starts, so that a crash in between cannot start the run twice.
-func (e *Executor) claim(ctx context.Context, q *model.Request, spec model.RunSpec, known []*model.Request) (fence *wire.Fence, err error) {
+// process starts, so that a crash in between cannot start the run twice. steps are part of its transaction.
+func (e *Executor) claim(ctx context.Context, q *model.Request, spec model.RunSpec, known []*model.Request, steps ...func(*store.Tx) error) (fence *wire.Fence, err error) {
 	c := e.conditions(q)
 	err = e.commit(ctx, q, func(tx *store.Tx) (_ *model.Request, err error) {
 		running, err := tx.RunningRequests(ctx)
@@ -100,6 +111,11 @@ func (e *Executor) claim(ctx context.Context, q *model.Request, spec model.RunSp
 		}
 		if err != nil || fence == nil || unknown || queue.Admit(q, c).Wait != "" {
 			return nil, cmp.Or(err, store.ErrRequestChanged)
+		}
+		for _, step := range steps {
+			if err := step(tx); err != nil {
+				return nil, err
+			}
 		}
 		if q.Requester.Kind == model.ByPush { // an older commit must not run after this one
 			if err := supersedePushes(ctx, tx, q, func(*model.Request) bool { return true }); err != nil {

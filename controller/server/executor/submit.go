@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"volant/controller/server/auth"
+	"volant/controller/server/jobs"
 	"volant/controller/server/model"
 	"volant/controller/server/queue"
 	"volant/controller/server/store"
@@ -50,6 +51,9 @@ func (e *Executor) submit(ctx context.Context, project, job string, o model.Opti
 	if user == nil {
 		return nil, userError("This requires a user.")
 	}
+	if o.Undo != nil {
+		o.Undo = &model.Undo{Run: o.Undo.Run, Credentials: o.Undo.Credentials, Handlers: o.Undo.Handlers, Adhoc: job == jobs.AdhocName}
+	}
 	if err := e.requireOnJob(ctx, queue.RightToRequest(o), project, job); err != nil {
 		return nil, err
 	}
@@ -57,8 +61,14 @@ func (e *Executor) submit(ctx context.Context, project, job string, o model.Opti
 	if err != nil {
 		return nil, err
 	}
-	q, err := e.newRequest(model.RunSpec{Project: project, Job: job, Options: o, Requester: model.Requester{Kind: model.ByUser, Name: user.Name}, Reason: reason}, user)
-	if err == nil {
+	s := model.RunSpec{Project: project, Job: job, Options: o, Requester: model.Requester{Kind: model.ByUser, Name: user.Name}, Reason: reason}
+	if o.Undo != nil {
+		if s, err = e.completeUndo(ctx, s); err != nil {
+			return nil, err
+		}
+	}
+	q, err := e.newRequest(s, user)
+	if err == nil && o.Undo == nil {
 		err = e.pinRef(ctx, q)
 	}
 	if err != nil {
@@ -82,14 +92,23 @@ func (e *Executor) newRequest(s model.RunSpec, user *model.User) (*model.Request
 	if err != nil {
 		return q, err
 	}
+	content, _, contentErr := e.Projects.Content(p)
+	if pinnedUndo(q) {
+		if p, err = e.Projects.At(p, baseCommit(q)); err == nil {
+			content = q.Content
+			j, err = p.Job(q.Job)
+		}
+		if err != nil {
+			return q, err
+		}
+	}
 	var secrets map[string]string
 	if s.Options, secrets, err = splitSecrets(s.Options, j); err != nil {
 		return q, err
 	}
-	if j.Launch.Ref && s.Options.Ref == p.Ref {
+	if j.Launch.Ref && s.Options.Ref == p.Ref && s.Options.Undo == nil {
 		s.Options.Ref = ""
 	}
-	content, _, contentErr := e.Projects.Content(p)
 	if q.RunSpec, err = e.buildSpec(s, p, j, content); err != nil {
 		return q, err
 	}

@@ -69,6 +69,7 @@ type Job struct {
 
 	Concurrent      bool              `yaml:"concurrent" doc:"Runs of this job whose limits select no common host may run at the same time"`
 	ApprovalTimeout yamlfile.Duration `yaml:"approval_timeout" doc:"A request expires if it is not approved within this time; default: 7d"`
+	RevertOnLockout Lockout           `yaml:"revert_on_lockout" doc:"Each host undoes a run if no new login succeeds for this long, such as 90s"`
 }
 
 // file is all that volant.yml may have.

@@ -33,6 +33,7 @@ func Schema() ([]byte, error) {
 // patterns are those of types that are written as text.
 var patterns = map[string]map[string]any{
 	"Duration": {"type": "string", "pattern": "^[0-9.]+ *[dhms]$"},
+	"Lockout":  {"type": "string", "pattern": "^([0-9.]+[hms])+$"},
 	"Share":    {"type": []string{"string", "integer"}, "pattern": "^[0-9.]+%?$"},
 	"Window":   {"type": "string", "pattern": "^([a-zA-Z,-]+ +)?[0-9]{1,2}:[0-9]{2}-[0-9]{1,2}:[0-9]{2} +[^ ]+$"},
 	"Kind":     {"enum": kinds},

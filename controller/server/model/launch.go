@@ -7,7 +7,7 @@ import (
 
 // Partial reports whether the run has other tasks, hosts or content than a plain run of its job,
 // so that its outcome does not stand for the job.
-func (o Options) Partial() bool { return o.Limited() || o.Variant() }
+func (o Options) Partial() bool { return o.Limited() || o.Variant() || o.Undo != nil }
 
 // Variant reports whether the run may do something else on a host than a plain run of its job.
 func (o Options) Variant() bool { return o.OtherHosts() || len(o.Tags) > 0 || len(o.SkipTags) > 0 }
@@ -20,6 +20,15 @@ func (o Options) Launch() (parts []string) {
 	add := func(name, value string) {
 		if value != "" {
 			parts = append(parts, name+" "+value)
+		}
+	}
+	if u := o.Undo; u != nil {
+		add("undo of run", u.Run)
+		if u.Credentials {
+			parts = append(parts, "restores revoked credentials")
+		}
+		if u.Handlers {
+			parts = append(parts, "repeats command handlers")
 		}
 	}
 	add("ref", o.Ref)

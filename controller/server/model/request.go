@@ -34,6 +34,7 @@ const (
 	CauseStartFailed Cause = "start_failed" // the process did not start or left no record
 	CauseStopped     Cause = "stopped"      // by the job's timeout or stop_above
 	CauseServerLost  Cause = "server_lost"  // its server lost its lease
+	CauseHeld        Cause = "held"         // the job is held on all its hosts
 )
 
 // Request is a RunSpec and its progress.
@@ -90,7 +91,7 @@ type Review struct {
 	// Subject and Author are those of the commit, if they are known.
 	Subject, Author string
 	Prompts         map[string]string // secrets are masked
-	LastCheck       *Run              // the job's latest check run, or nil
+	LastCheck       *Run              // the job's latest check run, or the latest preview of an undo, or nil
 }
 
 // HasRun reports whether a record that names this request belongs to it. An imported record may

@@ -34,6 +34,7 @@ type Run struct {
 	CommitURL       string `json:"-"` // set by projects.Manager.DescribeRuns
 	Reason          string `json:"-"` // of its request
 	OwnedBy         Owner  `json:"-"`
+	Undo            bool   `json:"-"` // it undoes another run
 	// Host is the outcome on the host that the query named.
 	Host record.State `json:"host,omitempty"`
 }
@@ -77,6 +78,7 @@ type RunQuery struct {
 	JobName string // Job without its project
 	Adhoc   bool   // Job, with or without its project, is that of ad hoc commands
 	Search  string // in the title, the reason or the recorded subject of the commit
+	NoUndo  bool   // leave out undos and their previews
 	Drift   string // "yes" for only scheduled runs in check mode, or "no" for all others
 
 	Order     string // "title", "user", "status" or "duration"; otherwise by start

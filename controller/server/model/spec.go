@@ -53,7 +53,8 @@ type Definition struct {
 	Secrets     map[string]string          `json:"secrets,omitempty" doc:"Names of secrets, by variable"`
 	Env         map[string]EnvVar          `json:"env,omitempty" doc:"Environment variables"`
 	// CoreBehavior is empty for the default, so that earlier approvals keep their digest.
-	CoreBehavior string `json:"core_behavior,omitempty" doc:"The ansible-core version that the run behaves like. Default: 2.19"`
+	CoreBehavior    string        `json:"core_behavior,omitempty" doc:"The ansible-core version that the run behaves like. Default: 2.19"`
+	RevertOnLockout time.Duration `json:"revert_on_lockout,omitempty" doc:"In nanoseconds. It does not apply in check mode"`
 	// ExtraVars are Vars and Prompts as the run gets them. They are not stored: in those two, values
 	// whose names suggest a secret are masked. Content and Options determine them.
 	ExtraVars map[string]any `json:"-"`
@@ -122,6 +123,7 @@ type Options struct {
 	// Force overrides maintenance windows and an earlier pause.
 	Force   bool     `json:"anyway,omitempty"`
 	Command *Command `json:"command,omitempty"`
+	Undo    *Undo    `json:"undo,omitempty"`
 
 	// The launch options. The job must allow each one that is set.
 	Ref       string   `json:"ref,omitempty" doc:"A branch or tag in place of the project's"`
@@ -133,6 +135,8 @@ type Options struct {
 	// Values are answers as JSON values: strings, numbers, booleans, lists or nil. They take
 	// precedence over Answers, and become part of them when the run is requested.
 	Values map[string]any `json:"-"`
+	// Held are the sorted hosts on which the job is held. They are set when the run starts.
+	Held []string `json:"-"`
 }
 
 // Limited reports whether the run covers only some of the job's hosts.

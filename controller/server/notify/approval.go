@@ -69,6 +69,9 @@ func (n *Notifier) describeApproval(q *model.Request, r *model.Review, outcome s
 	out.Title = fmt.Sprintf("%s: request %d %s", out.Job, q.ID, map[string]string{
 		settings.OnApproval: "is awaiting approval", "approved": "was approved by " + line(q.Approver), "rejected": "was rejected", "expired": "has expired",
 	}[outcome])
+	if q.Options.Undo != nil {
+		out.Title = strings.Replace(out.Title, ": request ", ": undo request ", 1)
+	}
 	var lines []string
 	add := func(label, text string) {
 		if text = line(text); text != "" {

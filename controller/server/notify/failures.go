@@ -94,7 +94,7 @@ func recordFailures(ctx context.Context, tx *store.Tx, o store.RequestResult, in
 			changed = append(changed, f)
 		}
 	}
-	if inventory != "" && !o.Options.Partial() || inventory == "" && o.Hosts > 0 {
+	if inventory != "" && !o.Options.Partial() || inventory == "" && o.Hosts > 0 && o.Options.Undo == nil {
 		update(model.FailureInventory, inventory)
 	}
 	if rejectedPush(o) {

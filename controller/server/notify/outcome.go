@@ -107,7 +107,7 @@ func outcomeOf(o store.RequestResult) string {
 // inventoryError returns why a run had no hosts or lacked a part of its inventory, or "".
 func (n *Notifier) inventoryError(ctx context.Context, o store.RequestResult) string {
 	noHosts := record.State(o.RunState) == record.StateNoHosts
-	if o.Options.Command != nil || o.RunError == "" && !noHosts {
+	if o.Options.Command != nil || o.Options.Undo != nil || o.RunError == "" && !noHosts {
 		return ""
 	}
 	r, err := n.History.Report(ctx, o.Run)
@@ -201,6 +201,10 @@ func (n *Notifier) evaluateRequest(ctx context.Context, o store.RequestResult) e
 		return err
 	}
 	changes = append(changes, drift...)
+	events, err := n.undoEvents(ctx, o)
+	if err != nil {
+		return err
+	}
 	var failures []model.Failure
 	err = n.DB.Update(ctx, func(tx *store.Tx) error {
 		first, err := tx.SetEvaluated(ctx, o.ID)
@@ -208,7 +212,7 @@ func (n *Notifier) evaluateRequest(ctx context.Context, o store.RequestResult) e
 			return err
 		}
 		failures, err = recordFailures(ctx, tx, o, inventory)
-		return cmp.Or(err, n.apply(ctx, tx, changes))
+		return cmp.Or(err, n.apply(ctx, tx, changes), n.addEvents(ctx, tx, events))
 	})
 	if err != nil {
 		return err

@@ -116,7 +116,7 @@ func (c Conditions) refuseRequester(q *model.Request, rules []model.Rules) strin
 		return ""
 	case q.Options.Force:
 		return "Only an administrator can run a job outside its maintenance windows."
-	case q.Options.Command == nil:
+	case !q.Options.Adhoc():
 		return ""
 	}
 	for _, r := range rules {

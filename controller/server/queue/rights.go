@@ -30,7 +30,7 @@ func RefuseCommand(p model.Policy, u *model.User, project string, groups []strin
 
 // RightToRequest returns the right that a request with these options requires.
 func RightToRequest(o model.Options) model.Rights {
-	if o.Command != nil {
+	if o.Adhoc() {
 		return model.RightAdhoc
 	}
 	return model.RightRun

@@ -101,7 +101,7 @@ func (h *History) index(ctx context.Context, tx *store.Tx, dir record.Dir, r *re
 		return err
 	}
 	for _, step := range []func(context.Context) error{
-		x.saveInventory, x.saveHostSet, x.saveJob, x.saveRun, x.evaluate, x.saveFindings, x.saveStatuses,
+		x.saveInventory, x.saveHostSet, x.saveJob, x.saveRun, x.evaluate, x.saveFindings, x.saveStatuses, x.saveReversals,
 	} {
 		if err := step(ctx); err != nil {
 			return err
@@ -119,11 +119,12 @@ func indexedRun(r *record.Report, recaps []*record.HostRecap) *store.IndexedRun 
 	source := cmp.Or(end.Source, r.Source, &record.Source{})
 	run := &store.IndexedRun{
 		Run: model.Run{
-			ID: r.ID, Job: JobName(r.Summary), Title: Title(r.Summary), State: r.State, Code: end.Code, Started: r.Begun, Finished: end.Ended,
+			ID: r.ID, Job: JobName(r.Summary), Title: Title(r.Summary), State: StateOf(r), Code: end.Code, Started: r.Begun, Finished: end.Ended,
 			User: clipped(r.User, maxTitle), Machine: clipped(r.Machine, maxTitle), Directory: clipped(r.Dir, maxTitle),
 			Commit: clipped(source.Commit, maxTitle), Branch: clipped(source.Branch, maxTitle), Dirty: source.Dirty,
 			Subject: clipped(source.Subject, 2*maxTitle), Author: clipped(source.Author, maxTitle), Repository: forge.Repository(source.Repository),
 			Tasks: max(end.Tasks, len(r.Tasks)), Error: clipped(record.Headline(r.Cause()), 4*maxTitle), Counts: record.Count(recaps),
+			Undo: r.Command == undoCommand,
 		},
 		Command: r.Command, Inventory: InventoryName(r.Summary), Request: r.Request, File: store.FileVersion{Size: r.Size},
 	}
@@ -164,7 +165,7 @@ func (x *indexer) hostIDs(ctx context.Context, names []string) (ids []int64, err
 // saveInventory records the groups of hosts if they differ from the last run with this inventory.
 func (x *indexer) saveInventory(ctx context.Context) error {
 	inventory := x.report.Hosts
-	if inventory == nil || len(inventory.Hosts) == 0 || len(inventory.UnreadInventory) > 0 || x.report.Variant.Ref != "" {
+	if inventory == nil || len(inventory.Hosts) == 0 || len(inventory.UnreadInventory) > 0 || x.report.Variant.Ref != "" || x.run.Command == undoCommand {
 		return nil
 	}
 	project := x.report.Dir
@@ -230,7 +231,7 @@ func (x *indexer) saveJob(ctx context.Context) (err error) {
 	if x.run.Job == "" {
 		return nil
 	}
-	if x.run.JobID, err = x.tx.SaveJobRun(ctx, x.run); err != nil || len(x.report.Tasks) == 0 {
+	if x.run.JobID, err = x.tx.SaveJobRun(ctx, x.run); err != nil || len(x.report.Tasks) == 0 || x.run.Command == undoCommand {
 		return err
 	}
 	var names []string

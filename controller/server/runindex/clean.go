@@ -26,7 +26,7 @@ func (h *History) Clean(ctx context.Context, keep record.Keep, now time.Time) er
 			if more, err = tx.DeleteFindingsBefore(ctx, now.Add(-keep.Results)); more || err != nil {
 				return err
 			}
-			return tx.DeleteContentsBefore(ctx, now.Add(-keep.Results))
+			return errors.Join(tx.DeleteOrphanedReversals(ctx), tx.DeleteContentsBefore(ctx, now.Add(-keep.Results)))
 		})
 		if err != nil {
 			return err

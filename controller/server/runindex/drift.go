@@ -16,6 +16,7 @@ import (
 //
 //	no baseline                                    new
 //	the project changed what this task would do    pending
+//	a run was undone since                         pending
 //	otherwise                                      drifted
 
 // detectDrift sets the status of the hosts that a check run would change. One on which the
@@ -39,6 +40,10 @@ func (x *indexer) detectDrift(ctx context.Context, hosts []string) error {
 		return err
 	}
 	driftedBefore, err := x.driftedBefore(ctx, hosts)
+	if err != nil {
+		return err
+	}
+	undone, err := x.tx.UndoneHosts(ctx, x.run.JobID, x.run.ID)
 	if err != nil {
 		return err
 	}
@@ -70,7 +75,7 @@ func (x *indexer) detectDrift(ctx context.Context, hosts []string) error {
 			result.Status = model.HostPending
 		}
 		for _, f := range findings {
-			if comparisons[baseline].pending(host, groups[host], f) && !driftedBefore(result.Host, f) {
+			if (undone[host] > baseline.ID || comparisons[baseline].pending(host, groups[host], f)) && !driftedBefore(result.Host, f) {
 				x.pending[hostFinding{host, f}] = true
 			} else {
 				result.Status = model.HostDrifted

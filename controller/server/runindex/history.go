@@ -22,6 +22,7 @@ type History struct {
 	archive  *recordsync.Archive // nil with SQLite
 	projects Projects
 	fleet    fleetCache
+	changes  changeCache
 }
 
 // Projects is what the index needs from the projects of a server.

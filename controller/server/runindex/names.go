@@ -21,7 +21,7 @@ const (
 // JobName is what a run counts as a run of: a playbook of a project, with tags where
 // only a part of it is run. It is "" for what is run once, such as ad-hoc commands.
 func JobName(s *record.Summary) string {
-	if s.Command == "adhoc" {
+	if s.Command == "adhoc" || s.Command == undoCommand && (s.Job == "" || strings.HasSuffix(s.Job, "/adhoc")) {
 		return ""
 	}
 	if s.Job != "" {
@@ -75,7 +75,9 @@ func InventoryName(s *record.Summary) string {
 // Title says what a run ran.
 func Title(s *record.Summary) string {
 	name := JobName(s)
-	if name == "" && s.Hosts != nil && s.Module != "" {
+	if s.Command == undoCommand && s.Job != "" {
+		name = "Undo of " + s.Job
+	} else if name == "" && s.Command != undoCommand && s.Hosts != nil && s.Module != "" {
 		name = s.Pattern + " -m " + s.Module
 	}
 	return clipped(cmp.Or(name, strings.Join(append([]string{"volant", s.Command}, s.Args...), " ")), maxTitle)

@@ -18,7 +18,7 @@ const maxFindings = 2000
 // evaluate determines the status of each host after the run.
 func (x *indexer) evaluate(ctx context.Context) (err error) {
 	run := x.run
-	if run.JobID == 0 || run.HostSet == 0 || run.State == record.StateRunning || x.report.End == nil || x.report.Variant.OtherHosts() {
+	if run.JobID == 0 || run.HostSet == 0 || run.State == record.StateRunning || x.report.End == nil || x.report.Variant.OtherHosts() || run.Undo {
 		return nil
 	}
 	if x.before, err = x.tx.HostJobsToReplace(ctx, run.JobID); err != nil {
@@ -92,7 +92,7 @@ func incidental(f *record.Finding) bool { return f.Unjudged != "" || f.Triggered
 
 // saveFindings records what failed, was unreachable or changed.
 func (x *indexer) saveFindings(ctx context.Context) error {
-	if err := x.tx.DeleteFindings(ctx, x.run.ID); err != nil {
+	if err := x.tx.DeleteFindings(ctx, x.run.ID); err != nil || x.run.Undo { // saveReversals adds those of an undo
 		return err
 	}
 	// A host's first finding explains its status.

@@ -18,6 +18,9 @@ func (x *indexer) variantRun() *store.IndexedRun {
 	if v := x.report.Variant; !v.IsZero() {
 		run.Inventory += " " + store.Digest(fmt.Sprintf("%q", v))
 	}
+	if run.Undo {
+		run.Inventory += " " + undoCommand + " " + run.ID
+	}
 	return &run
 }
 

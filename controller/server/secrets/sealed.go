@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -73,6 +74,7 @@ func (s *Sealed) read(project, name string) (string, error) {
 // All opens the sealed secrets.
 func (s *Sealed) All() (map[string]Entry, error) {
 	all, _, err := s.open()
+	takeIdentities(all)
 	return all, err
 }
 
@@ -113,6 +115,13 @@ func (s *Sealed) decrypt(b []byte) (map[string]Entry, error) {
 
 // Change lets do change the sealed secrets. The first change makes the key.
 func (s *Sealed) Change(do func(all map[string]Entry) error) error {
+	return s.change(func(all map[string]Entry) error {
+		defer maps.Copy(all, takeIdentities(all))
+		return do(all)
+	})
+}
+
+func (s *Sealed) change(do func(all map[string]Entry) error) error {
 	unlock, err := s.lock()
 	if err != nil {
 		return err

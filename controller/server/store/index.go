@@ -5,7 +5,7 @@ import "context"
 // indexTables are derived from the records. The table days is not.
 var indexTables = []string{
 	"findings", "contents", "host_jobs", "job_inventories", "job_tasks", "jobs", "runs", "texts", "set_hosts", "host_sets",
-	"host_groups", "inventories", "package_sets", "packages", "hosts", "host_owners", "inventory_owners", "status_changes",
+	"host_groups", "inventories", "package_sets", "packages", "hosts", "host_owners", "inventory_owners", "status_changes", "reversals",
 }
 
 // ClearIndex removes all that is derived from records.

@@ -103,6 +103,9 @@ func (r Reader) runFilter(q model.RunQuery) (f filter) {
 	if q.Check != "" {
 		f.add("r.checked = ?", q.Check == "yes")
 	}
+	if q.NoUndo {
+		f.add("r.command <> 'undo'")
+	}
 	if q.Drift != "" {
 		f.add(cmp.Or(map[string]string{"yes": runIsDriftCheck}[q.Drift], "NOT "+runIsDriftCheck))
 	}

@@ -38,7 +38,7 @@ type FileVersion struct{ Size, Modified int64 }
 
 const runColumns = `r.id, coalesce(j.name, ''), r.title, r.state, r.code, r.begun, r.ended, r.who, r.machine, r.directory, r.origin,
 	r.commit_id, r.branch, r.dirty, r.checked, r.limited, r.tasks, r.error, r.ok, r.changed, r.failed, r.unreachable,
-	r.commit_subject, r.commit_author, r.repository, coalesce(r.owner, ''), ` + runReason
+	r.commit_subject, r.commit_author, r.repository, coalesce(r.owner, ''), r.command = 'undo', ` + runReason
 
 const runsWithJobs = " FROM runs r LEFT JOIN jobs j ON j.id = r.job"
 
@@ -51,7 +51,7 @@ func scanRun(rows *sql.Rows, run **model.Run, more ...any) error {
 		unixMillis{&r.Finished},
 		&r.User, &r.Machine, &r.Directory, &r.Sender,
 		&r.Commit, &r.Branch, &r.Dirty, &r.Check, &r.Limit, &r.Tasks, &r.Error, &r.OK, &r.Changed, &r.Failed, &r.Unreachable,
-		&r.Subject, &r.Author, &r.Repository, &r.OwnedBy, &r.Reason,
+		&r.Subject, &r.Author, &r.Repository, &r.OwnedBy, &r.Undo, &r.Reason,
 	}
 	return rows.Scan(append(columns, more...)...)
 }
@@ -156,6 +156,9 @@ func (tx *Tx) SaveRun(ctx context.Context, r *IndexedRun) error {
 // DeleteRun removes a run and its findings.
 func (tx *Tx) DeleteRun(ctx context.Context, id string) error {
 	if err := tx.DeleteFindings(ctx, id); err != nil {
+		return err
+	}
+	if err := tx.execute(ctx, "DELETE FROM reversals WHERE run = $1", id); err != nil {
 		return err
 	}
 	return tx.execute(ctx, "DELETE FROM runs WHERE id = $1", id)

@@ -131,7 +131,7 @@ func (r Reader) JobProgress(ctx context.Context, limits map[string]string) (map[
 		}
 		err := eachRow(ctx, r.q, scan, `WITH wanted (name, limited) AS (VALUES `+strings.Join(values, ", ")+`)
 			SELECT j.name, (SELECT r.begun FROM runs r WHERE r.job = j.id ORDER BY r.id LIMIT 1),
-				(SELECT r.ended FROM runs r WHERE r.job = j.id AND r.state IN ('ok', 'changed') AND NOT r.checked AND r.limited = w.limited ORDER BY r.id DESC LIMIT 1)
+				(SELECT r.ended FROM runs r WHERE r.job = j.id AND r.state IN ('ok', 'changed') AND NOT r.checked AND r.command <> 'undo' AND r.limited = w.limited ORDER BY r.id DESC LIMIT 1)
 			FROM wanted w JOIN jobs j ON j.name = w.name`, args...)
 		if err != nil {
 			return nil, fmt.Errorf("reading the last success of jobs: %w", err)

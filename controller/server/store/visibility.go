@@ -67,12 +67,14 @@ func (v view) of(table string) string {
 	switch table {
 	case "runs", "jobs", "notices", "host_owners", "inventory_owners":
 		where = v.visible("owner")
-	case "requests", "failures", "schedule_pauses":
+	case "requests", "failures", "schedule_pauses", "holds":
 		where = v.visible("project || '/' || job")
 	case "callers", "enrolments":
 		where = v.visible("CASE WHEN project = '' THEN '' ELSE project || '/' END")
 	case "findings":
 		where = "EXISTS (SELECT 1" + from("runs") + " AND o.id = t.run)"
+	case "reversals":
+		where = "EXISTS (SELECT 1" + from("runs") + " AND o.id = t.target)"
 	case "status_changes":
 		where = "EXISTS (SELECT 1" + from("runs") + " AND o.id = t.run) AND (job IS NULL OR job IN (SELECT id" + from("jobs") + "))"
 	case "notice_tries":

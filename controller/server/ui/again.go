@@ -105,7 +105,7 @@ type expected struct {
 // expect finds what the last check of a job found on some hosts; nil hosts are all. It is
 // nil where there was no check, or the last one had other launch options.
 func (p *Pages) expect(ctx context.Context, job string, hosts []string, variant record.Variant) (*expected, error) {
-	checks, err := p.History.Index.Runs(ctx, model.RunQuery{Job: job, Check: "yes", Limit: 1})
+	checks, err := p.History.Index.Runs(ctx, model.RunQuery{Job: job, Check: "yes", NoUndo: true, Limit: 1})
 	if err != nil || len(checks) == 0 || checks[0].Finished.IsZero() {
 		return nil, err
 	}

@@ -28,6 +28,7 @@ type fleetPage struct {
 	Lines       []jobLine
 	may         *model.Permissions
 	Failures    []model.Failure
+	Holds       []holdView
 }
 
 // tile counts the hosts that have a status.
@@ -97,6 +98,9 @@ func (p *Pages) fleet(w http.ResponseWriter, r *http.Request) {
 	if err == nil {
 		page.Changes, page.MoreChanges, err = p.History.Index.RecentChanges(ctx, time.Now().Add(-24*time.Hour), group, shownChanges)
 		page.MoreChanges -= len(page.Changes)
+	}
+	if err == nil {
+		page.Holds, err = p.holds(ctx, "", "", "", "/")
 	}
 	if err == nil && p.Executor != nil {
 		page.ForMe, err = p.Executor.AwaitingUser(ctx)

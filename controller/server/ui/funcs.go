@@ -19,6 +19,7 @@ func functions() template.FuncMap {
 		"ago":          func(t time.Time) string { return ago(time.Since(t)) },
 		"at":           at,
 		"auditAction":  auditAction,
+		"changeLabel":  changeLabel,
 		"class":        class,
 		"count":        count,
 		"dict":         dict,
@@ -142,6 +143,9 @@ func class(state any) string {
 // limited is a limit as people read it: a long list of hosts was a file.
 func limited(limit string) string {
 	const chosen = "individually selected hosts"
+	if own, _, ok := strings.Cut(limit, ",@/proc/self/fd/"); ok {
+		return own + ", without held hosts"
+	}
 	own, _, ok := strings.Cut(limit, "&@")
 	if own = strings.TrimSuffix(own, ","); ok && own != "" {
 		return own + ", narrowed to " + chosen

@@ -20,6 +20,7 @@ type hostPage struct {
 	FactRows  []factRow
 	FactCount int
 	Timeline  *timeline
+	Holds     []holdView
 	Remediate map[string]string // addresses by job
 }
 
@@ -53,7 +54,10 @@ func (p *Pages) host(w http.ResponseWriter, r *http.Request) {
 		p.requestError(w, r, err)
 		return
 	}
-	if page.Runs, err = p.hostRuns(r.Context(), name); err != nil {
+	if page.Runs, err = p.hostRuns(r.Context(), name); err == nil {
+		page.Holds, err = p.holds(r.Context(), "", "", name, hostURL(name))
+	}
+	if err != nil {
 		p.Error(w, r, http.StatusInternalServerError, err)
 		return
 	}

@@ -3,6 +3,7 @@ package ui
 import (
 	"context"
 	"net/http"
+	"net/url"
 	"slices"
 	"strings"
 
@@ -24,6 +25,9 @@ func (p *Pages) registerJobs(mux *http.ServeMux) {
 	mux.HandleFunc("GET /runs/{run}/again", p.again)
 	mux.HandleFunc("POST /runs/{run}/again", p.marked)
 	mux.HandleFunc("GET /runs/{run}/again/{which}", p.againOn)
+	mux.HandleFunc("GET /runs/{run}/undo", p.undoForm)
+	mux.HandleFunc("POST /runs/{run}/undo", p.undo)
+	mux.HandleFunc("POST /holds/{hold}/release", p.release)
 	mux.HandleFunc("GET /jobs/{project}/{job}", p.job)
 	mux.HandleFunc("POST /jobs/{project}/{job}", p.submit)
 	mux.HandleFunc("GET /jobs/{project}/{job}/remediate", p.remediate)
@@ -65,6 +69,7 @@ type jobPage struct {
 	Asked      []*model.Request  // the last that had no run, and those that wait for one
 	Coming     []scheduler.Times // by its schedules
 	Skipped    []model.Firing
+	Holds      []holdView
 	Scan       *jobs.ScanResult // nil unless the job is guarded
 	Approves   []string
 	Restricted bool // the project has access
@@ -119,6 +124,8 @@ func (p *Pages) rerunOptions(ctx context.Context, project, job string, page *job
 	before, o, err := p.Executor.Rerun(ctx, page.Again, page.On, nil)
 	if err == nil && (before.Project != project || before.Job != job) {
 		err = model.UserError("That run belongs to another job.")
+	} else if err == nil && o.Undo != nil {
+		err = model.UserError("That run is an undo. Repeat it from its own page.")
 	}
 	return o, err
 }
@@ -173,6 +180,9 @@ func (p *Pages) showJob(w http.ResponseWriter, r *http.Request, status int, page
 	}
 	if err == nil {
 		page.Paused, err = p.Executor.DB.Pause(r.Context())
+	}
+	if err == nil {
+		page.Holds, err = p.holds(r.Context(), project, name, "", "/jobs/"+url.PathEscape(project)+"/"+url.PathEscape(name))
 	}
 	if err == nil && page.Preselected() && page.Job.Adhoc == nil {
 		page.Expected, err = p.expect(r.Context(), full, page.Chosen.Hosts, executor.VariantOf(page.Launch))

@@ -91,6 +91,9 @@ func (p *Pages) remediate(w http.ResponseWriter, r *http.Request) {
 	if err == nil {
 		page.Paused, err = p.Executor.DB.Pause(ctx)
 	}
+	if err == nil {
+		page.Holds, err = p.holds(ctx, project, name, "", r.URL.RequestURI())
+	}
 	if err != nil {
 		p.Error(w, r, http.StatusInternalServerError, err)
 		return

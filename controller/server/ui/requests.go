@@ -182,6 +182,12 @@ func specRows(s model.RunSpec) (rows [][2]string) {
 		}
 	}
 	o, r := s.Options, s.Rules
+	if u := o.Undo; u != nil {
+		yesNo := map[bool]string{false: "no", true: "yes"}
+		add("Undo of run", u.Run)
+		add("Restores revoked credentials", yesNo[u.Credentials])
+		add("Repeats command handlers", yesNo[u.Handlers])
+	}
 	add("Commit", s.Content.Commit)
 	add("Job defined by commit", s.Content.Base)
 	add("Directory in the repository", s.Content.Path)
@@ -231,6 +237,7 @@ func specRows(s model.RunSpec) (rows [][2]string) {
 	for _, name := range slices.Sorted(maps.Keys(d.Env)) {
 		add("Environment variable "+name, d.Env[name].String())
 	}
+	addIf(d.RevertOnLockout > 0, "Revert on lockout", d.RevertOnLockout)
 	add("SSH key", d.SSHKey)
 	add("Vault passwords", d.Vault...)
 	add("Approving team", r.Approve)

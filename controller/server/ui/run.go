@@ -36,6 +36,11 @@ type runHead struct {
 	Going          *goingRun      // nil: it has ended
 	Incomplete     string         // see record.End.Incomplete
 	Cut            bool           // see record.Report
+
+	UndoOf    string           // the run that it undoes
+	Reversals []model.Reversal // that it reports
+	Later     []model.Reversal // that later runs report about it
+	Undoing   []*model.Request // open requests to undo it
 }
 
 // Failed returns the number of hosts that failed or were unreachable.
@@ -81,6 +86,12 @@ func (p *Pages) viewRun(r *http.Request, tab string, diffs bool, do func(*Page, 
 	} else if head.For != nil {
 		head.May = p.Executor.MayRun(ctx, head.For.Project, head.For.Job)
 	}
+	if head.For != nil && head.For.Options.Undo != nil {
+		head.UndoOf = head.For.Options.Undo.Run
+	}
+	if tab == "run" {
+		head.Later, head.Undoing = p.laterReversals(ctx, id, head.For)
+	}
 	expected := 0
 	if page.Live != "" && head.Before != "" {
 		if _, s, err := p.History.Summary(ctx, head.Before); err == nil && s.End != nil {
@@ -117,16 +128,19 @@ func (p *Pages) outline(r *http.Request, id string) (*runlog.Log, error) {
 }
 
 func (h *runHead) fill(r *record.Report, expectedTasks int) {
-	h.Title, h.State, h.Check, h.Asked, h.Took = runindex.Title(r.Summary), r.State, inCheckMode(r.Summary), r.Hosts, r.Took()
+	h.Title, h.State, h.Check, h.Asked, h.Took = runindex.Title(r.Summary), runindex.StateOf(r), inCheckMode(r.Summary), r.Hosts, r.Took()
 	h.Counts, h.Paths, h.Cut, h.Incomplete = record.Count(r.Recaps()), runlog.PathsOf(r), r.Cut, r.End.Incomplete()
 	h.Inventory, h.From = h.Paths.Text(runindex.InventoryName(r.Summary)), record.Dir(filepath.Dir(r.Path)).From(r.ID)
 	if user, project := model.SplitSender(h.From); project != "" {
 		h.From = user + " for the project " + project
 	}
-	if h.Sentence = sentence(r.State, h.Counts); h.Sentence == string(r.State) { // the status label says it
+	if h.Sentence = sentence(h.State, h.Counts); h.Sentence == string(h.State) { // the status label says it
 		h.Sentence = ""
 	} else if h.Check && r.State == record.StateChanged {
 		h.Sentence = hostsOf(h.Counts.Changed, h.Counts, "would change")
+	}
+	if h.Reversals = runindex.ReversalsOf(r); len(r.Undone) > 0 {
+		h.UndoOf, h.Sentence = r.Undone[0].Run, undoSentence(h.Reversals)
 	}
 	if r.State == record.StateRunning {
 		if h.Going = goingOf(r); h.Going.Number <= expectedTasks {

@@ -20,6 +20,8 @@ type summaryTab struct {
 
 	Failures, Rescued, Changed, NotEvaluated findingList
 
+	Undone *undoResults
+
 	Grid     *taskGrid
 	Tasks    int
 	Stopping []string // hosts that were at work when it was interrupted, and still are
@@ -67,6 +69,9 @@ func (p *Pages) run(w http.ResponseWriter, r *http.Request) {
 		tab.Failures, tab.Rescued = listFindings(failures), listFindings(rescued)
 		tab.Changed, tab.NotEvaluated = listFindings(report.Changed), listFindings(report.NotEvaluated)
 		tab.Grid = newTaskGrid(report, rescues)
+		if tab.Undone = undoResultsOf(r, report); tab.Undone != nil {
+			return tab, tab.Undone.List
+		}
 		return tab, nil
 	})
 }

@@ -113,6 +113,8 @@ func requestStatus(q *model.Request) statusLabel {
 		return statusLabel{"none", "Finished"}
 	case q.Cause == model.CauseRejected, q.Cause == model.CauseNotAdmitted:
 		return statusLabel{"none", "Rejected"}
+	case q.Cause == model.CauseHeld:
+		return statusLabel{"none", "Skipped"}
 	case q.State == model.RequestCanceled:
 		return runLabels[record.StateCancelled]
 	}

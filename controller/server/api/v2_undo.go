@@ -1,0 +1,158 @@
+package api
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"volant/controller/record"
+	"volant/controller/server/model"
+	"volant/controller/server/runindex"
+	"volant/wire"
+)
+
+// Undo is the input of undo-run.
+type Undo struct {
+	Answered
+	Credentials bool `json:"restore_credentials,omitempty" doc:"Also restore the passwords and SSH keys that the run revoked"`
+	Handlers    bool `json:"run_handlers,omitempty" doc:"Also repeat the handlers that are commands"`
+}
+
+// ChosenUndo is the undo of a request.
+type ChosenUndo struct {
+	Run         string `json:"run_id" doc:"The run to undo"`
+	Credentials bool   `json:"restore_credentials"`
+	Handlers    bool   `json:"run_handlers"`
+	Adhoc       bool   `json:"-"`
+}
+
+// RunChange is a change that a task made on some hosts.
+type RunChange struct {
+	Task     string       `json:"task,omitempty"`
+	Path     string       `json:"path,omitempty" doc:"FILE:LINE"`
+	Kind     string       `json:"kind,omitempty" doc:"Such as file, unit or package. Absent if the changes are not listed; note says why"`
+	Name     string       `json:"name,omitempty"`
+	Before   string       `json:"before,omitempty" doc:"On the first host; omitted if it did not exist"`
+	After    string       `json:"after,omitempty"`
+	Varied   bool         `json:"varied" doc:"Other hosts have other states"`
+	Observed bool         `json:"observed" doc:"No module described it: it happened while the task ran"`
+	Reversal string       `json:"reversal,omitempty" enum:"exact,counter-action,none"`
+	Result   string       `json:"result,omitempty" enum:"restored,unchanged,conflict,not_reversed,failed" doc:"Only in the items of an undo"`
+	Note     string       `json:"note,omitempty"`
+	Hosts    List[string] `json:"hosts"`
+}
+
+// RunChanges is a page of the changes of a run.
+type RunChanges struct {
+	Page[RunChange]
+	Recorded   bool   `json:"recorded" doc:"False for a run that did not record its changes"`
+	Incomplete string `json:"incomplete,omitempty" doc:"Why changes may be missing"`
+}
+
+// Reversal is the result of an undo or of a lockout timer on some hosts.
+type Reversal struct {
+	Run      string       `json:"run_id" doc:"The run that was reversed"`
+	Reporter string       `json:"reported_by_run_id,omitempty" doc:"The undo, or the run that learned the result of the timer"`
+	Kind     string       `json:"kind" enum:"undo,lockout"`
+	Result   string       `json:"result" enum:"undone,partly_undone,conflict,not_undoable,failed,armed,disarmed,unconfirmed,reverted"`
+	Check    bool         `json:"check" doc:"It is only a preview"`
+	Hosts    List[string] `json:"hosts"`
+}
+
+// Hold keeps a job from changing hosts after an undo.
+type Hold struct {
+	ID      int64        `json:"id"`
+	Project string       `json:"project"`
+	Job     string       `json:"job"`
+	Hosts   List[string] `json:"hosts"`
+	Run     string       `json:"run_id" doc:"The run that was undone"`
+	Request int64        `json:"request_id,omitempty" doc:"The undo"`
+	User    string       `json:"held_by"`
+	Since   time.Time    `json:"held_at"`
+}
+
+// Release is the input of release-hold.
+type Release struct {
+	Hosts List[string] `json:"hosts,omitempty" minItems:"1" maxItems:"100000" doc:"Only these hosts; default: all of the hold"`
+}
+
+func runChangeOf(g *runindex.ChangeGroup) RunChange {
+	return RunChange{g.Task, g.Path, string(g.Kind), g.Name, g.Before, g.After, g.Varied, g.Observed, string(g.Reversal), string(g.Status), g.Note, g.Hosts}
+}
+
+func reversalOf(v model.Reversal) Reversal {
+	return Reversal{v.Target, v.Run, map[bool]string{false: "undo", true: "lockout"}[v.Lockout], v.State, v.Check, v.Hosts}
+}
+
+func (v *v2) undo() {
+	submit(v, "POST /runs/{run}/undo", "undo-run", "Request an undo of a run or, with check, its preview", func(ctx context.Context, in *struct {
+		RunInput
+		Body Undo
+	},
+	) (*model.Request, error) {
+		o := in.Body.options()
+		o.Undo = &model.Undo{Run: in.Run, Credentials: in.Body.Credentials, Handlers: in.Body.Handlers}
+		return v.Executor.Undo(ctx, o, in.Body.Reason)
+	})
+	respond(v, op("GET /runs/{run}/changes", "list-run-changes", "List what a run changed, and what can be reversed"), v.runChanges)
+	respond(v, op("GET /runs/{run}/undo-items", "list-undo-items", "List what an undo did with each change"), func(ctx context.Context, in *RunPage) (Page[RunChange], error) {
+		var list []RunChange
+		if err := v.report(ctx, in.Run, func(r *record.Report) { list = each(runindex.UndoItems(r), runChangeOf) }); err != nil {
+			return Page[RunChange]{}, err
+		}
+		return pageInOrder(in.Paging, list)
+	})
+	respond(v, op("GET /runs/{run}/reversals", "list-run-reversals", "List the undo and lockout results that a run reports, and those of the run itself"), v.reversals)
+	respond(v, op("GET /holds", "list-holds", "List the holds of jobs"), func(ctx context.Context, in *struct {
+		Paging
+		OfJob
+		Host string `query:"host"`
+	},
+	) (Page[Hold], error) {
+		list, err := v.Executor.DB.Holds(ctx, "", "")
+		if err != nil {
+			return Page[Hold]{}, err
+		}
+		list = slices.DeleteFunc(list, func(h model.Hold) bool {
+			return !in.has(h.FullName()) || in.Host != "" && !slices.Contains(h.Hosts, in.Host)
+		})
+		return pageByKey(in.Paging, each(list, func(h model.Hold) Hold {
+			return Hold{h.ID, h.Project, h.Job, h.Hosts, h.Run, h.Request, h.User, h.Since}
+		}), func(h Hold) int64 { return h.ID })
+	})
+	act(v, op("POST /holds/{id}/release", "release-hold", "Release a hold"), func(ctx context.Context, in *struct {
+		ByID[int64]
+		Body Release
+	},
+	) error {
+		return v.Executor.Release(ctx, in.ID, in.Body.Hosts)
+	})
+}
+
+func (v *v2) runChanges(ctx context.Context, in *struct {
+	RunPage
+	Host     string `query:"host"`
+	Reversal string `query:"reversal" enum:"exact,counter-action,none"`
+},
+) (out RunChanges, err error) {
+	c, err := v.History.ChangesOf(ctx, in.Run)
+	if err != nil {
+		return out, err
+	}
+	groups := slices.DeleteFunc(slices.Clone(c.On(in.Host)), func(g *runindex.ChangeGroup) bool { return differs(wire.Reversal(in.Reversal), g.Reversal) })
+	out.Recorded, out.Incomplete = c.Tracked, c.Incomplete
+	out.Page, err = pageInOrder(in.Paging, each(groups, runChangeOf))
+	return out, err
+}
+
+func (v *v2) reversals(ctx context.Context, in *RunPage) (page Page[Reversal], err error) {
+	var own []model.Reversal
+	if err := v.report(ctx, in.Run, func(r *record.Report) { own = runindex.ReversalsOf(r) }); err != nil {
+		return page, err
+	}
+	later, err := v.History.Index.ReversalsOf(ctx, in.Run)
+	if err != nil {
+		return page, err
+	}
+	return pageInOrder(in.Paging, each(append(own, later...), reversalOf))
+}

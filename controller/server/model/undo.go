@@ -1,0 +1,41 @@
+package model
+
+import "time"
+
+// Undo makes a request reverse an earlier run of its job, in place of running the job.
+type Undo struct {
+	Run         string `json:"run" doc:"The ID of the run to undo"`
+	Credentials bool   `json:"restore_credentials,omitempty" doc:"Also restore the passwords and SSH keys that the run revoked"`
+	Handlers    bool   `json:"run_handlers,omitempty" doc:"Also repeat the handlers that are commands"`
+	Adhoc       bool   `json:"adhoc,omitempty" doc:"The run is an ad hoc command"`
+}
+
+// Adhoc reports whether a request is an ad hoc command, or undoes one.
+func (o Options) Adhoc() bool { return o.Command != nil || o.Undo != nil && o.Undo.Adhoc }
+
+// Hold keeps a job from changing hosts on which one of its runs was undone.
+type Hold struct {
+	ID           int64
+	Project, Job string
+	Hosts        []string // sorted, never empty
+	Run          string   // that was undone
+	Request      int64    // of the undo; 0 for none
+	User         string
+	Since        time.Time
+	// Digest covers the job's definition and the files that it reads, as they were at Since.
+	Digest string
+}
+
+// FullName returns PROJECT/JOB.
+func (h Hold) FullName() string { return h.Project + "/" + h.Job }
+
+// Reversal is what one run reports about the reversal of a run on some hosts.
+type Reversal struct {
+	Run     string // that reports it; "" if the reader may not view it
+	Target  string // the run that was reversed
+	Owner   Owner  // of Target
+	Lockout bool   // State is a record.LockoutState, and otherwise a record.UndoState
+	State   string
+	Check   bool // it is only a preview
+	Hosts   []string
+}

@@ -1,0 +1,176 @@
+package runindex
+
+import (
+	"context"
+	"slices"
+	"sync"
+
+	"volant/controller/change"
+	"volant/controller/record"
+	"volant/controller/server/model"
+	"volant/wire"
+)
+
+// RunChanges is what a run changed. It is shared and must not be modified.
+type RunChanges struct {
+	*change.Listing
+	Groups []*ChangeGroup
+	// Affected are the sorted hosts that the run has changed or may have changed.
+	Affected []string
+
+	id    string
+	size  int64
+	state record.State
+}
+
+// ChangeGroup is a change that one task made on some hosts. Without a Kind, it stands for a task
+// whose changes are not listed, and Note says why.
+type ChangeGroup struct {
+	wire.Change
+	Task, Path string
+	Status     wire.UndoStatus // only for the items of an undo, whose reason is in Note
+	Varied     bool            // Before and After are those of the first host, and others differ
+	Hosts      []string
+}
+
+// changeCache keeps the changes that were read last.
+type changeCache struct {
+	mu   sync.Mutex
+	list []*RunChanges // the latest first
+}
+
+const keptChanges = 3
+
+// ChangesOf returns the changes of a run that the caller may view.
+func (h *History) ChangesOf(ctx context.Context, id string) (*RunChanges, error) {
+	_, s, err := h.Summary(ctx, id)
+	if err != nil {
+		return nil, err
+	}
+	h.changes.mu.Lock()
+	cached := slices.Clone(h.changes.list)
+	h.changes.mu.Unlock()
+	for _, c := range cached {
+		if c.id == id && c.size == s.Size && c.state == s.State {
+			return c, nil
+		}
+	}
+	listing, err := change.List(s.Path)
+	if err != nil {
+		return nil, err
+	}
+	c := &RunChanges{Listing: listing, Groups: groupChanges(listing.Hosts), Affected: affected(listing, s.End), id: id, size: s.Size, state: s.State}
+	h.changes.mu.Lock()
+	defer h.changes.mu.Unlock()
+	cached = slices.DeleteFunc(h.changes.list, func(old *RunChanges) bool { return old.id == id })
+	h.changes.list = append([]*RunChanges{c}, cached[:min(len(cached), keptChanges-1)]...)
+	return c, nil
+}
+
+// affected also has the hosts whose tasks changed another one, by delegate_to.
+func affected(l *change.Listing, end *record.End) (hosts []string) {
+	for _, h := range l.Hosts {
+		if len(h.Steps) > 0 || l.Incomplete != "" {
+			hosts = append(hosts, h.Name)
+		}
+	}
+	if end != nil {
+		for _, h := range end.Hosts {
+			if h.Changed > 0 {
+				hosts = append(hosts, h.Host)
+			}
+		}
+	}
+	slices.Sort(hosts)
+	return slices.Compact(hosts)
+}
+
+// On returns the groups of one host or, for "", of all.
+func (c *RunChanges) On(host string) []*ChangeGroup {
+	if host == "" {
+		return c.Groups
+	}
+	return groupChanges(slices.DeleteFunc(slices.Clone(c.Hosts), func(h *change.Host) bool { return h.Name != host }))
+}
+
+// grouper merges changes that differ only in their host and their states.
+type grouper struct {
+	byKey map[groupKey]*ChangeGroup
+	list  []*ChangeGroup
+}
+
+type groupKey struct {
+	wire.Change
+	task, path string
+	status     wire.UndoStatus
+}
+
+func (g *grouper) add(host string, k groupKey) {
+	c := k.Change
+	k.Before, k.After = "", ""
+	group := g.byKey[k]
+	if group == nil {
+		group = &ChangeGroup{Change: c, Task: k.task, Path: k.path, Status: k.status}
+		g.byKey[k], g.list = group, append(g.list, group)
+	}
+	if n := len(group.Hosts); n > 0 && group.Hosts[n-1] == host { // a loop has changed it again
+		if n == 1 {
+			group.After = c.After
+		}
+		return
+	}
+	group.Varied, group.Hosts = group.Varied || group.Change != c, append(group.Hosts, host)
+}
+
+func groupChanges(hosts []*change.Host) []*ChangeGroup {
+	g := &grouper{byKey: map[groupKey]*ChangeGroup{}}
+	for _, h := range hosts {
+		for _, s := range h.Steps {
+			add := func(c wire.Change) { g.add(h.Name, groupKey{Change: c, task: s.Task, path: s.Path}) }
+			for _, c := range s.Changes {
+				add(c)
+			}
+			if s.NotUndoable != "" {
+				add(wire.Change{Reversal: wire.ReversalNone, Note: s.NotUndoable})
+			}
+			if s.Omitted > 0 {
+				add(wire.Change{Note: "more changes than a record lists; the host's store has them"})
+			}
+		}
+	}
+	return g.list
+}
+
+// UndoItems groups the items of an undo, and of the lockout reverts that a run reports.
+func UndoItems(r *record.Report) []*ChangeGroup {
+	g := &grouper{byKey: map[groupKey]*ChangeGroup{}}
+	add := func(host, reason string, items []wire.UndoItem) {
+		if reason != "" {
+			g.add(host, groupKey{Change: wire.Change{Note: reason}, status: wire.UndoNotReversed})
+		}
+		for _, it := range items {
+			it.Change.Note = it.Reason
+			g.add(host, groupKey{Change: it.Change, task: it.Task, status: it.Status})
+		}
+	}
+	for _, u := range r.Undone {
+		add(u.Host, u.Reason, u.Items)
+		if u.Omitted > 0 {
+			g.add(u.Host, groupKey{Change: wire.Change{Note: "more items than a record lists"}})
+		}
+	}
+	for _, l := range r.Lockouts() {
+		add(l.Host, "", l.Items)
+	}
+	return g.list
+}
+
+// StateOf returns the state of a run. One with a host that was reverted or not fully undone has not succeeded.
+func StateOf(r *record.Report) record.State {
+	if (r.State == record.StateOK || r.State == record.StateChanged) && slices.ContainsFunc(ReversalsOf(r), func(v model.Reversal) bool {
+		return v.Lockout && v.Target == r.ID || !v.Lockout && v.State != string(record.HostUndone)
+	}) {
+		return record.StateSomeFailed
+	}
+	return r.State
+}

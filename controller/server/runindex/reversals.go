@@ -1,0 +1,156 @@
+package runindex
+
+import (
+	"context"
+	"slices"
+
+	"volant/controller/record"
+	"volant/controller/server/model"
+	"volant/controller/server/store"
+)
+
+// undoCommand is the record.Run.Command of an undo. Such a run does not stand for its job: it
+// never marks a host as in sync, and is no baseline for drift.
+const undoCommand = "undo"
+
+// reversalEffects has the status of a host after a reversal, and the finding that explains it.
+var reversalEffects = map[string]struct {
+	status model.HostStatus
+	text   string
+}{
+	string(record.HostUndone):         {model.HostPending, "was undone"},
+	string(record.HostPartlyUndone):   {model.HostFailed, "was partly undone"},
+	string(record.HostConflict):       {model.HostFailed, "was undone with conflicts"},
+	string(record.HostNotUndoable):    {model.HostFailed, "could not be undone"},
+	string(record.HostUndoFailed):     {model.HostFailed, "could not be undone"},
+	string(record.LockoutArmed):       {model.HostFailed, "did not disarm its lockout timer"},
+	string(record.LockoutUnconfirmed): {model.HostFailed, "was not confirmed by a new login"},
+	string(record.LockoutReverted):    {model.HostFailed, "was reverted after a lockout"},
+	string(record.LockoutDisarmed):    {},
+}
+
+// ReversalsOf groups what a report says about undo and lockout timers by run and state.
+func ReversalsOf(r *record.Report) (list []model.Reversal) {
+	type key struct {
+		target, state string
+		lockout       bool
+	}
+	places := map[key]int{}
+	add := func(k key, host string) {
+		if _, known := reversalEffects[k.state]; !known || len(places) > maxFindings { // a record may come from elsewhere
+			return
+		}
+		if _, ok := places[k]; !ok {
+			places[k] = len(list)
+			list = append(list, model.Reversal{
+				Run: r.ID, Target: clipped(k.target, maxTitle), Lockout: k.lockout, State: k.state, Check: !k.lockout && r.Hosts != nil && r.Check,
+			})
+		}
+		list[places[k]].Hosts = append(list[places[k]].Hosts, host)
+	}
+	for _, u := range r.Undone {
+		add(key{u.Run, string(u.State), false}, u.Host)
+	}
+	for _, l := range r.Lockouts() {
+		add(key{l.Run, string(l.State), true}, l.Host)
+	}
+	for _, v := range list {
+		slices.SortFunc(v.Hosts, compareNames)
+	}
+	return list
+}
+
+// saveReversals records the undos and lockouts that a finished run reports, and their effect on hosts.
+func (x *indexer) saveReversals(ctx context.Context) error {
+	if x.run.State == record.StateRunning {
+		return nil
+	}
+	for _, v := range ReversalsOf(x.report) {
+		target, err := x.tx.RunOwner(ctx, v.Target)
+		if err != nil {
+			return err
+		}
+		// A host reports its verdict to whichever job comes next. Nothing else may concern the runs of others.
+		if target == nil || target.Owner != x.run.Owner && (!v.Lockout || x.run.Sender != "") {
+			continue
+		}
+		if err := x.tx.SaveReversal(ctx, v); err != nil {
+			return err
+		}
+		explaining, effect := *x.run, reversalEffects[v.State]
+		if explaining.JobID = target.JobID; v.Lockout {
+			explaining = *target
+		}
+		if effect.status != "" && !v.Check {
+			if err := x.setStatus(ctx, &explaining, v.Hosts, effect.status, "Run "+v.Target+" "+effect.text); err != nil {
+				return err
+			}
+		}
+	}
+	return x.saveUnfinishedUndo(ctx)
+}
+
+// saveUnfinishedUndo covers the hosts for which an interrupted undo has no result.
+func (x *indexer) saveUnfinishedUndo(ctx context.Context) error {
+	if x.run.Command != undoCommand || x.run.Check {
+		return nil
+	}
+	left := map[string]bool{}
+	for _, t := range x.report.Tasks {
+		for _, host := range t.Play.Hosts {
+			left[host] = true
+		}
+	}
+	for _, u := range x.report.Undone {
+		left[u.Host] = false
+	}
+	var hosts []string
+	for host, unfinished := range left {
+		if unfinished {
+			hosts = append(hosts, host)
+		}
+	}
+	return x.setStatus(ctx, x.run, hosts, model.HostFailed, "An undo did not finish")
+}
+
+// setStatus gives the job of a run a status on the hosts where no later run has replaced that run.
+func (x *indexer) setStatus(ctx context.Context, run *store.IndexedRun, hosts []string, status model.HostStatus, text string) error {
+	if run.JobID == 0 || len(hosts) == 0 {
+		return nil
+	}
+	before, err := x.tx.HostJobsToReplace(ctx, run.JobID)
+	if err != nil {
+		return err
+	}
+	ids, err := x.hostIDs(ctx, hosts)
+	if err != nil {
+		return err
+	}
+	changes, members := transitions{}, []int{}
+	ids = slices.DeleteFunc(ids, func(id int64) bool {
+		b, ok := before[id]
+		explained := b.Run == run.ID && b.Status == model.HostFailed && run.Command != undoCommand // by a failed task
+		return !ok || b.Run > run.ID || explained
+	})
+	for _, id := range ids {
+		if members = append(members, int(id)); before[id].Status != status {
+			changes.add(id, before[id].Status, status)
+		}
+	}
+	if len(ids) == 0 {
+		return nil
+	}
+	row := &store.Finding{Task: text, State: record.StateFailed, Members: record.Ranges(members)}
+	if status.Differs() {
+		row.State = record.StateChanged
+	}
+	if err := x.tx.AddFinding(ctx, run, row, len(ids)); err != nil {
+		return err
+	}
+	if err := x.tx.SetHostStatuses(ctx, run, ids, status, row.ID, finishedAt(x.run)); err != nil {
+		return err
+	}
+	at := *x.run
+	at.ID, at.JobID = run.ID, run.JobID
+	return x.tx.AddStatusChanges(ctx, changes.rows(&at, nil))
+}

@@ -1,0 +1,95 @@
+package store
+
+import (
+	"context"
+	"database/sql"
+	"encoding/json"
+	"slices"
+
+	"volant/controller/server/model"
+)
+
+// jsonList scans a JSON array of strings.
+type jsonList struct{ list *[]string }
+
+// Scan implements sql.Scanner.
+func (l jsonList) Scan(value any) error {
+	var text sql.NullString
+	if err := text.Scan(value); err != nil {
+		return err
+	}
+	return json.Unmarshal([]byte(text.String), l.list)
+}
+
+func encodeList(list []string) string {
+	text, _ := json.Marshal(append([]string{}, list...)) // strings always encode
+	return string(text)
+}
+
+// Holds returns the holds of a job or, if project is "", of all jobs. The oldest comes first.
+func (r Reader) Holds(ctx context.Context, project, job string) ([]model.Hold, error) {
+	var f filter
+	if f.add("names <> '[]'"); project != "" {
+		f.add("project = ? AND job = ?", project, job)
+	}
+	return selectAll(ctx, r, func(rows *sql.Rows, h *model.Hold) error {
+		return rows.Scan(&h.ID, &h.Project, &h.Job, jsonList{&h.Hosts}, &h.Run, &h.Request, &h.User, unixMillis{&h.Since}, &h.Digest)
+	}, "SELECT id, project, job, names, run, request, who, since, digest FROM holds"+f.where()+" ORDER BY id", f.args...)
+}
+
+// HeldHosts returns the sorted hosts on which a job is held.
+func (r Reader) HeldHosts(ctx context.Context, project, job string) (hosts []string, err error) {
+	holds, err := r.Holds(ctx, project, job)
+	for _, h := range holds {
+		hosts = append(hosts, h.Hosts...)
+	}
+	slices.Sort(hosts)
+	return hosts, err
+}
+
+// HoldFiles returns the files that the digest of a hold covers.
+func (r Reader) HoldFiles(ctx context.Context, id int64) (files []string, err error) {
+	_, err = selectOne(ctx, r, func(rows *sql.Rows, _ *struct{}) error { return rows.Scan(jsonList{&files}) }, "SELECT files FROM holds WHERE id = $1", id)
+	return files, err
+}
+
+// AddHold stores a hold in place of earlier ones of its job on the same hosts, and sets its ID.
+func (tx *Tx) AddHold(ctx context.Context, h *model.Hold, files []string) error {
+	earlier, err := tx.Holds(ctx, h.Project, h.Job)
+	for i := 0; i < len(earlier) && err == nil; i++ {
+		_, err = tx.ReleaseHosts(ctx, earlier[i], h.Hosts)
+	}
+	if err != nil {
+		return err
+	}
+	h.ID, err = selectValue[int64](ctx, tx.Reader, `INSERT INTO holds (project, job, names, run, request, who, since, digest, files)
+		VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9) RETURNING id`,
+		h.Project, h.Job, encodeList(h.Hosts), h.Run, h.Request, h.User, h.Since.UnixMilli(), h.Digest, encodeList(files))
+	return err
+}
+
+// ReleaseHosts removes sorted hosts from a hold that this transaction has read, and returns those
+// that it had. The row stays, so that an open page cannot release a later hold with the same ID.
+func (tx *Tx) ReleaseHosts(ctx context.Context, h model.Hold, hosts []string) (released []string, err error) {
+	left := slices.DeleteFunc(slices.Clone(h.Hosts), func(host string) bool {
+		_, found := slices.BinarySearch(hosts, host)
+		if found {
+			released = append(released, host)
+		}
+		return found
+	})
+	if len(left) == 0 {
+		return released, tx.execute(ctx, "UPDATE holds SET names = '[]', files = '[]' WHERE id = $1", h.ID)
+	}
+	return released, tx.execute(ctx, "UPDATE holds SET names = $1 WHERE id = $2", encodeList(left), h.ID)
+}
+
+// LastFiles returns the digests of the files that the last complete run of PROJECT/JOB read, by name.
+func (r Reader) LastFiles(ctx context.Context, job string) (map[string]string, error) {
+	key, err := selectValue[string](ctx, r, `SELECT files FROM runs WHERE job = (SELECT id FROM jobs WHERE name = $1)
+		AND files <> '' AND command <> 'undo' AND state IN ('ok', 'changed') ORDER BY id DESC LIMIT 1`, job)
+	if err != nil {
+		return nil, err
+	}
+	return r.Content(ctx, key)
+}

@@ -1,0 +1,68 @@
+package store
+
+import (
+	"context"
+	"database/sql"
+	"time"
+
+	"volant/controller/server/model"
+)
+
+func (r Reader) selectReversals(ctx context.Context, where string, args ...any) ([]model.Reversal, error) {
+	return selectAll(ctx, r, func(rows *sql.Rows, v *model.Reversal) error {
+		return rows.Scan(&v.Run, &v.Target, &v.Owner, &v.Lockout, &v.State, &v.Check, jsonList{&v.Hosts})
+	}, `SELECT coalesce((SELECT id FROM runs WHERE id = v.run), ''), v.target, coalesce(t.owner, ''), v.lockout, v.state, v.checked, v.names
+		FROM reversals v JOIN runs t ON t.id = v.target WHERE `+where+" ORDER BY v.run, v.target, v.state", args...)
+}
+
+// ReversalsOf returns what later runs report about the reversal of a run, the oldest first.
+func (r Reader) ReversalsOf(ctx context.Context, target string) ([]model.Reversal, error) {
+	return r.selectReversals(ctx, "v.target = $1 AND v.run <> v.target", target)
+}
+
+// ReversalsBy returns what a run reports about the reversal of runs, including itself.
+func (r Reader) ReversalsBy(ctx context.Context, run string) ([]model.Reversal, error) {
+	return r.selectReversals(ctx, "v.run = $1", run)
+}
+
+// UndoneHosts returns, by host name, the last run before another that reported a reversal of a run of a job.
+func (r Reader) UndoneHosts(ctx context.Context, job int64, before string) (map[string]string, error) {
+	list, err := r.selectReversals(ctx, "t.job = $1 AND v.run <= $2 AND NOT v.checked AND v.state IN ('undone', 'partly_undone', 'conflict', 'reverted')", job, before)
+	last := map[string]string{}
+	for _, v := range list {
+		for _, host := range v.Hosts {
+			last[host] = v.Run
+		}
+	}
+	return last, err
+}
+
+// ReversalCounts counts the hosts of recorded undos or lockout timers by state. Previews do not count.
+func (r Reader) ReversalCounts(ctx context.Context, lockout bool) (map[string]int, error) {
+	return selectMap[string, int](ctx, r, "SELECT state, CAST(sum(total) AS BIGINT) FROM reversals WHERE lockout = $1 AND NOT checked GROUP BY state", lockout)
+}
+
+// RunOwner returns a run with only its JobID and Owner, or nil.
+func (tx *Tx) RunOwner(ctx context.Context, id string) (*IndexedRun, error) {
+	return selectOne(ctx, tx.Reader, func(rows *sql.Rows, r *IndexedRun) error {
+		return rows.Scan(&r.ID, &r.JobID, &r.Owner, unixMillis{&r.Started})
+	}, "SELECT id, coalesce(job, 0), coalesce(owner, ''), begun FROM runs WHERE id = $1", id)
+}
+
+// SaveReversal adds or replaces a reversal.
+func (tx *Tx) SaveReversal(ctx context.Context, v model.Reversal) error {
+	return tx.execute(ctx, `INSERT INTO reversals (run, target, lockout, state, checked, total, names) VALUES ($1, $2, $3, $4, $5, $6, $7)
+		ON CONFLICT (run, target, lockout, state) DO UPDATE SET total = excluded.total, names = excluded.names`,
+		v.Run, v.Target, v.Lockout, v.State, v.Check, len(v.Hosts), encodeList(v.Hosts))
+}
+
+// DeleteOrphanedReversals removes the reversals whose run is not in the index.
+func (tx *Tx) DeleteOrphanedReversals(ctx context.Context) error {
+	return tx.execute(ctx, "DELETE FROM reversals WHERE NOT EXISTS (SELECT 1 FROM runs WHERE id = reversals.run)")
+}
+
+// SetHostStatuses gives the existing results of a job on some hosts a status, and the run and finding that explain it.
+func (tx *Tx) SetHostStatuses(ctx context.Context, run *IndexedRun, hosts []int64, status model.HostStatus, finding int64, at time.Time) error {
+	return tx.execute(ctx, `UPDATE host_jobs SET since = CASE WHEN state = $1 THEN since ELSE $2 END, state = $1, run = $3, finding = $4, changed_by = ''
+		WHERE job = $5 AND host IN `+idList(hosts), string(status), at.UnixMilli(), run.ID, finding, run.JobID)
+}

@@ -1,0 +1,174 @@
+package ui
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"net/url"
+	"slices"
+	"strconv"
+
+	"volant/controller/server/auth"
+	"volant/controller/server/executor"
+	"volant/controller/server/model"
+	"volant/controller/server/runindex"
+)
+
+// undoPage requests the preview of an undo or, coming from one, the undo itself.
+type undoPage struct {
+	ID, Title string
+	Of        *model.Request // of the run; nil if it cannot be undone
+	Hosts     []string       // that it has changed
+	From      string         // an earlier undo or preview, whose options are fixed
+	Options   model.Options
+	Rules     model.Rules
+	Reason    string
+	Mistake   string
+	Paused    *model.Pause
+
+	May, Open, Admin bool
+}
+
+// undoPageOf reads the run and the earlier undo that an address names.
+func (p *Pages) undoPageOf(r *http.Request, from string) (*undoPage, error) {
+	ctx, id := r.Context(), r.PathValue("run")
+	_, s, err := p.History.Summary(ctx, id)
+	if err != nil {
+		return nil, err
+	}
+	page := &undoPage{ID: id, Title: runindex.Title(s), From: from, Options: model.Options{Undo: &model.Undo{Run: id}}}
+	of, err := p.Executor.Undoable(ctx, id)
+	if errors.As(err, new(model.UserError)) {
+		page.Mistake = err.Error()
+		return page, nil
+	} else if err != nil {
+		return nil, err
+	}
+	if page.Hosts, err = p.Executor.UndoHosts(ctx, id); err != nil {
+		return nil, err
+	} else if len(page.Hosts) == 0 {
+		page.Mistake = "The run changed no host, so there is nothing to undo."
+		return page, nil
+	}
+	if from != "" {
+		if _, page.Options, err = p.Executor.Rerun(ctx, from, executor.All, nil); err != nil {
+			return nil, err
+		}
+		if page.Options.Undo == nil || page.Options.Undo.Run != id {
+			return nil, model.UserError("That run is not an undo of this one.")
+		}
+	}
+	j, err := p.Executor.Projects.VisibleJob(ctx, of.Project, of.Job)
+	if err != nil {
+		return nil, err
+	}
+	page.Of, page.Rules, page.May = of, executor.RulesOf(j), p.Executor.MayRun(ctx, of.Project, of.Job)
+	page.Open, page.Admin = page.Rules.InWindow(p.Executor.Now()), page.May && auth.From(ctx).Role.May(model.Administrator)
+	page.Paused, err = p.Executor.DB.Pause(ctx)
+	return page, err
+}
+
+func (p *Pages) undoForm(w http.ResponseWriter, r *http.Request) {
+	page, err := p.undoPageOf(r, r.URL.Query().Get("from"))
+	if err != nil {
+		p.requestError(w, r, err)
+		return
+	}
+	p.Render(w, r, http.StatusOK, "undo", &Page{Title: "Undo " + page.Title, Section: "runs", Data: page})
+}
+
+func (p *Pages) undo(w http.ResponseWriter, r *http.Request) {
+	page, err := p.undoPageOf(r, r.PostForm.Get("from"))
+	if err != nil {
+		p.requestError(w, r, err)
+		return
+	}
+	var q *model.Request
+	if page.Of == nil {
+		err = model.UserError(page.Mistake)
+	} else if err = page.read(r.PostForm); err == nil {
+		q, err = p.Executor.SubmitOnce(r.Context(), page.Of.Project, page.Of.Job, page.Options, page.Reason)
+	}
+	switch {
+	case errors.As(err, new(model.UserError)):
+		page.Mistake = err.Error()
+		p.Render(w, r, http.StatusUnprocessableEntity, "undo", &Page{Title: "Undo " + page.Title, Section: "runs", Data: page})
+	case err != nil:
+		p.requestError(w, r, err)
+	default:
+		http.Redirect(w, r, fmt.Sprintf("/requests/%d", q.ID), http.StatusSeeOther)
+	}
+}
+
+// read sets the options from the form. A partial form starts nothing.
+func (page *undoPage) read(form url.Values) error {
+	o, what, scope := &page.Options, form.Get("what"), form.Get("scope")
+	o.Check, o.Force, page.Reason = what == "check", form.Get("anyway") != "", form.Get("reason")
+	readLaunch(form, o)
+	if page.From != "" && (what == "check" || what == "run") {
+		return nil
+	}
+	o.Undo.Credentials, o.Undo.Handlers = form.Get("credentials") != "", form.Get("handlers") != ""
+	s, err := decodeSelection(form["host"])
+	if err == nil {
+		o.Hosts = s.Hosts
+	}
+	switch {
+	case what != "check" || scope != "all" && scope != "selected":
+		return model.UserError("The form is incomplete. Reload the page and submit it again.")
+	case scope == "selected":
+		return err
+	case form.Has("host"):
+		return model.UserError("Some hosts are selected, but so is All hosts. Choose one or the other.")
+	}
+	return nil
+}
+
+// Selected returns the selected hosts as a set.
+func (page *undoPage) Selected() map[string]bool {
+	set := map[string]bool{}
+	for _, host := range page.Options.Hosts {
+		set[host] = true
+	}
+	return set
+}
+
+// holdView is a hold on a page.
+type holdView struct {
+	model.Hold
+	Host string // the page is about this one, and releases only it
+	Back string // the page's address
+	May  bool
+}
+
+// holds returns the holds of a job, of a host or, without either, all that the reader may view.
+func (p *Pages) holds(ctx context.Context, project, job, host, back string) (views []holdView, err error) {
+	if p.Executor == nil {
+		return nil, nil
+	}
+	list, err := p.History.Index.Holds(ctx, project, job)
+	for _, h := range list {
+		if host == "" || slices.Contains(h.Hosts, host) {
+			views = append(views, holdView{h, host, back, p.Executor.MayRelease(ctx, h)})
+		}
+	}
+	return views, err
+}
+
+// release ends a hold. The form says on which hosts: "all", or a selection.
+func (p *Pages) release(w http.ResponseWriter, r *http.Request) {
+	id, _ := strconv.ParseInt(r.PathValue("hold"), 10, 64) // no hold has the ID 0
+	s, err := decodeSelection(r.PostForm["host"])
+	if r.PostForm.Get("scope") == "all" && !r.PostForm.Has("host") {
+		s, err = &selection{}, nil
+	}
+	if err == nil {
+		err = p.Executor.Release(r.Context(), id, s.Hosts)
+	}
+	if err != nil {
+		p.requestError(w, r, err)
+		return
+	}
+	http.Redirect(w, r, auth.Local(r.PostForm.Get("back")), http.StatusSeeOther)
+}
