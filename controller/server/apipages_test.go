@@ -28,7 +28,7 @@ var pageOperations = map[string]string{
 	"GET /runs/{run}/changes":         "list-run-changes",
 	"GET /runs/{run}/undo":            "list-run-changes list-run-reversals list-undo-items",
 	"POST /runs/{run}/undo":           "undo-run",
-	"POST /holds/{hold}/release":      "list-holds release-hold",
+	"POST /jobs/holds/{hold}/release": "list-holds release-hold",
 	"GET /runs/{run}/timing":          "list-run-tasks",
 	"GET /runs/{run}/parameters":      "get-run get-request",
 	"GET /runs/{run}/text":            "get-run-output",

@@ -185,7 +185,7 @@ func TestOtherTeamsSeeNothing(t *testing.T) {
 	s.fill()
 	check(t, s.db.Update(t.Context(), func(tx *store.Tx) error {
 		return cmp.Or(
-			tx.AddHold(t.Context(), &model.Hold{Project: hidden, Job: hidden + "-job", Hosts: []string{"shared"}, Run: s.finished, User: hidden + "-holder"}, nil),
+			tx.AddHold(t.Context(), &model.Hold{Project: hidden, Job: hidden + "-removed", Hosts: []string{"shared"}, Run: s.finished, User: hidden + "-holder"}, nil),
 			tx.SaveReversal(t.Context(), model.Reversal{Run: s.reported, Target: s.finished, State: "undone", Hosts: []string{hidden + "-host"}}))
 	}))
 	probes := s.probes()

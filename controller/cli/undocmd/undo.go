@@ -190,7 +190,7 @@ func undoRun(ctx context.Context, j *cli.Session, rec *recording.Recording, plan
 	report, err := undo.Run(ctx, j.Project, plan, &undo.Options{
 		Request: r, Keys: keys, Given: cli.Login(given.ConnectOptions, given.BecomeOptions), Credentials: opt.RestoreCredentials, Handlers: opt.RunHandlers,
 		// The run's secrets may be in files that everybody can read, and this process does not know them.
-		RecordDiffs: plan.Hosts != nil && plan.Variables == "" && plan.Command != undo.Command && len(j.Vault.Secrets()) == 0 && !recordedOptions(j.App, plan.Summary).hasVault(),
+		RecordDiffs: plan.Hosts != nil && (plan.Variables == "" || plan.Variables == recording.Variables(j.Project)) && plan.Command != undo.Command && len(j.Vault.Secrets()) == 0 && !recordedOptions(j.App, plan.Summary).hasVault(),
 		Listen:      rec.Listen,
 	})
 	if len(report.Hosts) == 0 {

@@ -248,11 +248,7 @@ func (c *Recording) Hosts(j *run.Project, u *union.Union, r *run.Request, callba
 	c.r.Args = j.Config.Bool("DISPLAY_ARGS_TO_STDOUT")
 	c.r.Verbosity, c.r.Debugging = j.Display.Verbosity, j.Display.Debugging
 	c.key, c.sources = digestKey(j), j.Inventory.Sources
-	if c.key != nil && j.Extra != nil && j.Extra.Len() > 0 {
-		mac := hmac.New(sha256.New, c.key)
-		mac.Write([]byte(events.Dump(j.Extra, -1, true)))
-		l.Variables = hex.EncodeToString(mac.Sum(nil)[:16])
-	}
+	l.Variables = Variables(j)
 	l.HostVariables = hostVariables(c.key, j.Inventory, "")
 	index := map[string]int{}
 	for i, h := range j.Inventory.Hosts() {
@@ -295,6 +291,20 @@ func digestKey(j *run.Project) []byte {
 		return nil
 	}
 	return k
+}
+
+// Variables returns record.Hosts.Variables for the extra variables of a project.
+func Variables(j *run.Project) string {
+	if j.Extra == nil || j.Extra.Len() == 0 {
+		return ""
+	}
+	key := digestKey(j)
+	if key == nil {
+		return ""
+	}
+	mac := hmac.New(sha256.New, key)
+	mac.Write([]byte(events.Dump(j.Extra, -1, true)))
+	return hex.EncodeToString(mac.Sum(nil)[:16])
 }
 
 // Listen records the events of a bus.

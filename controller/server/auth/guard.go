@@ -83,7 +83,6 @@ var rules = []rule{
 	{"/servers", model.Viewer, model.Administrator, tokensWrite},
 	{"/ask", model.Member, granted, tokensWrite},
 	{"/findings", model.Member, granted, tokensWrite},
-	{"/holds", model.Member, granted, tokensWrite},
 	{"/jobs", model.Member, granted, tokensWrite},
 	{"/notices", model.Viewer, model.Operator, tokensWrite},
 	{"/pause", model.Viewer, model.Operator, tokensWrite},

@@ -21,6 +21,7 @@ type Run struct {
 	Begun     time.Time
 	Playbook  string // site.yml
 	Inventory string // inventory
+	Command   string // playbook
 	Job       string
 	Request   int64
 	Variant   record.Variant
@@ -43,6 +44,7 @@ type Run struct {
 	Variables map[string]string
 	// Inputs is record.Files.Inputs. With it, Variables are portable too.
 	Inputs map[string]string
+	Lines  []record.Line // further ones, before the end
 }
 
 // Task is a task of the run's only play.
@@ -95,7 +97,7 @@ func Begin(dir string, run Run) (*Going, error) {
 	defaults(&run)
 	g := &Going{run: run, stats: events.NewStats(), gone: map[string]bool{}}
 	g.r = record.New(record.Run{
-		ID: run.ID, Begun: run.Begun, Command: "playbook", Args: []string{run.Playbook}, User: run.Who, Machine: run.Machine, Dir: run.Directory,
+		ID: run.ID, Begun: run.Begun, Command: cmp.Or(run.Command, "playbook"), Args: []string{run.Playbook}, User: run.Who, Machine: run.Machine, Dir: run.Directory,
 		Release: "sample", Job: run.Job, Request: run.Request, Variant: run.Variant, Controller: run.Key,
 	}, &record.Secrets{})
 	g.r.Elapsed = func() time.Duration { return g.took }
@@ -272,6 +274,9 @@ func (g *Going) ID() string { return g.r.ID() }
 func (g *Going) End() error {
 	if g.run.Files != nil {
 		g.r.Line(&record.Files{Files: g.run.Files, Inputs: g.run.Inputs})
+	}
+	for _, l := range g.run.Lines {
+		g.r.Line(l)
 	}
 	g.bus.Event(events.StatsReady{Stats: g.stats})
 	code := 0

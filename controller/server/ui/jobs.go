@@ -27,7 +27,7 @@ func (p *Pages) registerJobs(mux *http.ServeMux) {
 	mux.HandleFunc("GET /runs/{run}/again/{which}", p.againOn)
 	mux.HandleFunc("GET /runs/{run}/undo", p.undoForm)
 	mux.HandleFunc("POST /runs/{run}/undo", p.undo)
-	mux.HandleFunc("POST /holds/{hold}/release", p.release)
+	mux.HandleFunc("POST /jobs/holds/{hold}/release", p.release)
 	mux.HandleFunc("GET /jobs/{project}/{job}", p.job)
 	mux.HandleFunc("POST /jobs/{project}/{job}", p.submit)
 	mux.HandleFunc("GET /jobs/{project}/{job}/remediate", p.remediate)

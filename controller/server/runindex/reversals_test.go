@@ -1,0 +1,55 @@
+package runindex_test
+
+import (
+	"testing"
+
+	"volant/controller/record"
+	"volant/controller/server/model"
+	"volant/controller/server/sample"
+)
+
+func TestUndoneHostsAreNotInSync(t *testing.T) {
+	f := newFixture(t)
+	applied := site(four, map[string]sample.Outcome{"web1": changed, "web2": changed})
+	applied.Job, applied.Key, applied.Files = "infra/site", key, map[string]string{"site.yml": "1"}
+	run := f.run(applied)
+
+	undo := site([]string{"web1", "web2"}, nil)
+	undo.Job, undo.Command, undo.Check = applied.Job, "undo", true
+	undo.Lines = []record.Line{&record.Undone{Run: run, Host: "web1", State: record.HostUndone}, &record.Undone{Run: run, Host: "web2", State: record.HostConflict}}
+	f.run(undo)
+	f.states("after a preview", model.States{Hosts: 4, InSync: 4})
+	undo.Check = false
+	id := f.run(undo)
+	f.states("after the undo", model.States{Hosts: 4, InSync: 2, Pending: 1, Failed: 1})
+	if runs, err := f.Index.RunsByIDPrefix(t.Context(), id, 1); err != nil || runs[0].State != record.StateSomeFailed || runs[0].Title != "Undo of infra/site" {
+		t.Errorf("expected a failed undo with its title, got %+v, %v", runs[0], err)
+	}
+
+	applied.Check = true
+	f.run(applied)
+	f.states("after a check", model.States{Hosts: 4, InSync: 2, Pending: 2})
+}
+
+func TestLockoutIsNoSuccessAndItsVerdictReachesTheEarlierRun(t *testing.T) {
+	f := newFixture(t)
+	locked := site(four, nil)
+	locked.Job, locked.ID = "infra/site", "20200101-000000-abcd"
+	for host, state := range map[string]record.LockoutState{"web1": record.LockoutUnconfirmed, "web2": record.LockoutArmed, "web3": record.LockoutDisarmed} {
+		locked.Lines = append(locked.Lines, &record.Lockout{Run: locked.ID, Host: host, State: record.LockoutArmed}, &record.Lockout{Run: locked.ID, Host: host, State: state})
+	}
+	f.run(locked)
+	f.states("after the run", model.States{Hosts: 4, InSync: 2, Failed: 2})
+
+	later := site([]string{"web1", "db1"}, nil)
+	later.Job = "shop/deploy"
+	later.Lines = []record.Line{&record.Lockout{Run: locked.ID, Host: "db1", State: record.LockoutReverted}}
+	id := f.run(later)
+	f.states("after the verdict", model.States{Hosts: 4, InSync: 1, Failed: 3})
+	infra := model.WithPermissions(t.Context(), &model.Permissions{Projects: map[string]model.ProjectRights{"infra": {Project: model.RightView}}})
+	all, allErr := f.Index.ReversalsOf(t.Context(), locked.ID)
+	own, err := f.Index.ReversalsOf(infra, locked.ID)
+	if len(all) != 1 || all[0].Run != id || len(own) != 1 || own[0].Run != "" || own[0].State != "reverted" {
+		t.Errorf("expected the verdict, and its run only for those who may view it; got %+v, %v and %+v, %v", all, allErr, own, err)
+	}
+}
