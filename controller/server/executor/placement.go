@@ -105,7 +105,7 @@ func (e *Executor) forOthers(q *model.Request, servers []model.Server) bool {
 	if !e.Projects.Runnable()[q.Project] {
 		return slices.ContainsFunc(others, func(s model.Server) bool { return !e.Cluster.LacksProject(s.ID, q.Project) })
 	}
-	if q.Sealed != "" && e.unseal(q) == nil {
+	if q.Sealed != "" && e.unseal(q) == nil || e.lacksIdentity(q.RunSpec) {
 		return slices.ContainsFunc(others, func(s model.Server) bool { return s.KeyID != e.sealer.ID() })
 	}
 	p, _, err := e.currentJob(q)

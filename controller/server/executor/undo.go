@@ -171,6 +171,20 @@ func undoArgs(u *model.Undo) []string {
 	return args
 }
 
+// needsIdentity reports whether a run depends on undo data.
+func needsIdentity(s model.RunSpec) bool {
+	return s.Options.Undo != nil || s.Definition != nil && s.Definition.RevertOnLockout > 0 && !s.Options.Check
+}
+
+// lacksIdentity reports whether a run needs an identity that this server cannot decrypt.
+func (e *Executor) lacksIdentity(s model.RunSpec) bool {
+	if !needsIdentity(s) {
+		return false
+	}
+	_, err := e.Projects.UndoIdentity(s.Project)
+	return err != nil
+}
+
 // passUndoData gives a run its project's identity, and an undo the record of its run. Without the
 // identity, a run that does not depend on undo data keeps none.
 func (e *Executor) passUndoData(ctx context.Context, s model.RunSpec, cmd *exec.Cmd, files *osuser.Files) error {
@@ -180,7 +194,7 @@ func (e *Executor) passUndoData(ctx context.Context, s model.RunSpec, cmd *exec.
 		cmd.Env = append(cmd.Env, "VOLANT_UNDO_IDENTITY="+files.Add(identity))
 	case errors.Is(err, store.ErrUnavailable):
 		return err
-	case s.Options.Undo != nil || s.Definition.RevertOnLockout > 0 && !s.Options.Check:
+	case needsIdentity(s):
 		return userError("The project's key for undo data is unavailable: %s.", err)
 	default:
 		e.Log.Error("A run keeps no undo data because the project's key is unavailable", "project", s.Project, "job", s.Job, "error", err)
