@@ -35,6 +35,9 @@ func newUndoSite(t *testing.T, database, keys string) *undoSite {
 		t.Fatal(err)
 	}
 	writeTree(t, s.root, map[string]string{"h1": "old\n", "h2": "old\n"})
+	if err := os.Chmod(filepath.Join(s.root, "h1"), 0o644); err != nil { // records have no diffs of private files
+		t.Fatal(err)
+	}
 	s.commit(keys, map[string]string{
 		"hosts": string(inventory), "site.yml": undoPlaybook, "motd.j2": "bad\n", "ansible.cfg": "[volant]\nundo_tracked = " + s.root + "\n",
 	})
