@@ -10,10 +10,14 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/chromedp/chromedp"
 
+	"volant/controller/record"
+	"volant/controller/server/sample"
 	"volant/e2e/harness"
+	"volant/wire"
 )
 
 var (
@@ -63,7 +67,7 @@ func TestEveryPage(t *testing.T) {
 	invitation := harness.ServerInvitation(s.evaluate(`document.querySelector("input[readonly]").value`))
 	check("/access/invitations")
 
-	pages, reached := s.crawl(2, "/runs/"+fleet.Failed, "/runs/"+fleet.DriftCheck, "/", "/hosts/web1", "/hosts/db1", "/search?q=nginx", invitation)
+	pages, reached := s.crawl(2, "/runs/"+fleet.Failed, "/runs/"+s.addUndo(fleet.Failed), "/runs/"+fleet.DriftCheck, "/", "/hosts/web1", "/hosts/db1", "/search?q=nginx", invitation)
 	for _, path := range append(pages, "/no-such-page") {
 		if only.MatchString(path) {
 			s.Open(path)
@@ -89,6 +93,25 @@ func TestEveryPage(t *testing.T) {
 	for _, p := range s.problems {
 		t.Error(p)
 	}
+}
+
+// addUndo adds the record of an undo of a run, since the hosts are gone, and returns its ID.
+func (s *Site) addUndo(run string) string {
+	s.t.Helper()
+	item := wire.UndoItem{Task: "Write nginx.conf", Change: wire.Change{Kind: wire.ChangeFile, Name: "/etc/nginx/nginx.conf"}, Status: wire.UndoRestored}
+	conflict := item
+	conflict.Status, conflict.Reason = wire.UndoConflict, "it changed after the run"
+	id, err := sample.Write(s.Records, sample.Run{
+		Begun: time.Now(), Command: "undo", Job: "infra/site", Hosts: []string{"web1", "web2"}, Tasks: []sample.Task{{Name: "Undo run " + run}},
+		Lines: []record.Line{
+			&record.Undone{Run: run, Host: "web1", State: record.HostConflict, Items: []wire.UndoItem{conflict}},
+			&record.Undone{Run: run, Host: "web2", State: record.HostUndone, Items: []wire.UndoItem{item}},
+		},
+	})
+	if err != nil {
+		s.t.Fatal(err)
+	}
+	return id
 }
 
 // checkPage checks the open page in both sizes and color schemes, as loaded and with everything unfolded.

@@ -31,7 +31,7 @@ func (e *Executor) buildSpec(s model.RunSpec, p *projects.Project, j *jobs.Job, 
 		return s, scheduleErr
 	}
 	s.Content, s.Rules = content, RulesOf(j)
-	s.Options.Check = s.Options.Check || j.Check
+	s.Options.Check = s.Options.Check || j.Check && s.Options.Undo == nil // an undo is refused instead
 	if err := validate(s, j); err != nil {
 		return s, err
 	}
