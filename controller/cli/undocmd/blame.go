@@ -9,7 +9,7 @@ import (
 	"text/tabwriter"
 	"time"
 
-	"volant/controller/change/undo"
+	"volant/controller/change/reversal"
 	"volant/controller/cli"
 	"volant/controller/record"
 	"volant/controller/run"
@@ -38,7 +38,7 @@ func blameMain(ctx context.Context, p *cli.Process, args []string) error {
 	if err != nil {
 		return err
 	}
-	history, err := undo.HistoryOf(records(j), opt.Host)
+	history, err := reversal.HistoryOf(records(j), opt.Host)
 	if err != nil {
 		return err
 	}
@@ -54,10 +54,10 @@ func blameMain(ctx context.Context, p *cli.Process, args []string) error {
 		dir = history.Last.PlaybookDir()
 	}
 	j.Printable(opt.JSON)
-	var found *undo.Finding
+	var found *reversal.Finding
 	r, err := gather(ctx, j, &opt.hostOptions, dir)
 	if err == nil {
-		found, err = undo.Blame(ctx, j.Project, r, cli.Login(given.ConnectOptions, given.BecomeOptions), history, dir, opt.Path)
+		found, err = reversal.Blame(ctx, j.Project, r, cli.Login(given.ConnectOptions, given.BecomeOptions), history, dir, opt.Path)
 	}
 	if len(missing) > 0 && (err != nil || len(found.Unread) > 0) {
 		warnMissing(j, history.Last.ID, missing)
@@ -68,7 +68,7 @@ func blameMain(ctx context.Context, p *cli.Process, args []string) error {
 	return showFinding(j, &opt, found)
 }
 
-func showFinding(j *cli.Session, opt *blameOptions, f *undo.Finding) error {
+func showFinding(j *cli.Session, opt *blameOptions, f *reversal.Finding) error {
 	for _, text := range f.Unread {
 		j.Display.Note("Cannot read the undo store of %s", record.Cell(text))
 	}

@@ -6,10 +6,10 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
-	"volant/controller/change/undo"
+	"volant/controller/change/reversal"
 	"volant/controller/cli"
-	"volant/controller/cli/runscmd"
 	"volant/controller/events"
 	"volant/controller/record"
 	"volant/wire"
@@ -81,7 +81,7 @@ func details(d *events.Display, r *record.Undone, check bool) string {
 	}
 	plain, hidden := 0, r.Omitted
 	for _, it := range r.Items {
-		if undo.Succeeded(it) && !it.Change.Observed && it.Diff.Dict == nil && d.Verbosity == 0 {
+		if reversal.Succeeded(it) && !it.Change.Observed && it.Diff.Dict == nil && d.Verbosity == 0 {
 			if plain++; plain > maxRestored {
 				hidden++
 				continue
@@ -118,7 +118,7 @@ func itemText(it wire.UndoItem) string {
 	if it.Change.Observed {
 		text += " (observed)"
 	}
-	if undo.Succeeded(it) {
+	if reversal.Succeeded(it) {
 		return text
 	}
 	if reason := cmp.Or(it.Reason, it.Change.Note); reason != "" {
@@ -184,21 +184,21 @@ func say(j *cli.Session, opt *undoOptions, format string, args ...any) {
 	}
 }
 
-func describe(plan *undo.Plan) string {
+func describe(plan *reversal.Plan) string {
 	what := plan.Command
 	switch {
 	case plan.Hosts == nil:
-	case plan.Command == undo.Command:
+	case plan.Command == reversal.Command:
 		what = "undo of " + plan.Pattern
 	case plan.Module != "":
 		what = plan.Pattern + " -m " + plan.Module
 	default:
 		what = strings.Join(plan.Playbooks, ", ")
 	}
-	return fmt.Sprintf("%s, started %s by %s", what, runscmd.LocalTime(plan.Begun.UnixNano()), plan.User)
+	return fmt.Sprintf("%s, started %s by %s", what, plan.Begun.Local().Format(time.DateTime), plan.User)
 }
 
-func nothingToUndo(j *cli.Session, plan *undo.Plan, opt *undoOptions) error {
+func nothingToUndo(j *cli.Session, plan *reversal.Plan, opt *undoOptions) error {
 	why := "changed nothing"
 	switch {
 	case plan.Changed():

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"volant/controller/change/undo"
+	undo "volant/controller/change/reversal"
 	"volant/controller/cli"
 	"volant/controller/inventory"
 	"volant/controller/meter"

@@ -1,7 +1,7 @@
-// Package undo reverses a recorded run, and finds the run that last changed a file. It reads from
+// Package reversal undoes a recorded run, and finds the run that last changed a file. It reads from
 // the record which stores to ask (plan.go, login.go), and runs a play with one action (run.go) that
 // restores each host (restore.go) and grades the result (result.go).
-package undo
+package reversal
 
 import (
 	"cmp"
