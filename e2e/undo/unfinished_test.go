@@ -85,3 +85,21 @@ func TestHostsWithoutUndoData(t *testing.T) {
 		wantFile(t, root+"/h1/conf", "port 2\n")
 	})
 }
+
+func TestInterruptedUndo(t *testing.T) {
+	harness.ReleaseTier(t)
+	l, root := trackedLab(t, "1")
+	putFile(t, root+"/h1/conf", "port 1\n")
+	signals := t.TempDir()
+	run := applyPlay(l, editPlay+`      notify: Wait
+  handlers:
+    - name: Wait
+      shell: cd `+signals+` && if [ -e slow ]; then rm slow; sleep 120; fi
+`)
+	putFile(t, signals+"/slow", "")
+	out, code := l.Interrupted(func() bool { return !harness.Exists(signals + "/slow") }, "undo", run, "--run-handlers")
+	l.Want(out, code, 99, "failed: h1", "interrupted")
+	wantVolant(l, "undo "+run, 2, "partly undone: h1", "--run-handlers")
+	wantVolant(l, "undo "+run+" --run-handlers", 0, "unchanged", "repeated")
+	wantFile(t, root+"/h1/conf", "port 1\n")
+}

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	undo "volant/controller/change/reversal"
+	"volant/controller/change/reversal"
 	"volant/controller/cli"
 	"volant/controller/inventory"
 	"volant/controller/meter"
@@ -86,7 +86,7 @@ func undoMain(ctx context.Context, p *cli.Process, args []string) error {
 	o := &observer{}
 	onServer := recording.ServerRequest(p.Environment()) != 0
 	if onServer { // which expects a record whatever happens, and has checked out the project here
-		o.recording, p.Observer = recording.New(p.Environment(), undo.Command, args, true), o
+		o.recording, p.Observer = recording.New(p.Environment(), reversal.Command, args, true), o
 		opt.Directory = cmp.Or(opt.Directory, p.Dir)
 	}
 	j, err := cli.Configure(p, opt.Verbose)
@@ -94,7 +94,7 @@ func undoMain(ctx context.Context, p *cli.Process, args []string) error {
 		return err
 	}
 	file, _ := p.Getenv(jobenv.UndoRecord)
-	plan, err := undo.Find(records(j), cmp.Or(file, opt.Run))
+	plan, err := reversal.Find(records(j), cmp.Or(file, opt.Run))
 	if err != nil {
 		return err
 	}
@@ -112,8 +112,8 @@ func undoMain(ctx context.Context, p *cli.Process, args []string) error {
 		return err
 	}
 	if !onServer {
-		o.recording, p.Observer = recording.New(p.Environment(), undo.Command, opt.recorded(plan.ID), true), o
-		o.meter = meter.New(undo.Command)
+		o.recording, p.Observer = recording.New(p.Environment(), reversal.Command, opt.recorded(plan.ID), true), o
+		o.meter = meter.New(reversal.Command)
 		o.meter.Look(&meteredOptions, append(opt.recorded(plan.ID), "--metrics-file="+opt.MetricsFile))
 	}
 	if j, err = cli.Configure(p, opt.Verbose); err != nil {
@@ -157,7 +157,7 @@ func (o *undoOptions) recorded(id string) []string {
 }
 
 // undoRun undoes the run and shows the results. failed says that a missing secret may be the cause of err.
-func undoRun(ctx context.Context, j *cli.Session, rec *recording.Recording, plan *undo.Plan, opt *undoOptions, given *hostOptions) (failed bool, err error) {
+func undoRun(ctx context.Context, j *cli.Session, rec *recording.Recording, plan *reversal.Plan, opt *undoOptions, given *hostOptions) (failed bool, err error) {
 	if err := rec.Report(j.Project, ""); err != nil {
 		return false, err
 	}
@@ -187,10 +187,10 @@ func undoRun(ctx context.Context, j *cli.Session, rec *recording.Recording, plan
 	}
 	r.Task = &run.Task{Module: wire.UndoModule, Pattern: plan.ID, Dir: plan.PlaybookDir()}
 	rec.Hosts(j.Project, nil, &r, "default")
-	report, err := undo.Run(ctx, j.Project, plan, &undo.Options{
+	report, err := reversal.Run(ctx, j.Project, plan, &reversal.Options{
 		Request: r, Keys: keys, Given: cli.Login(given.ConnectOptions, given.BecomeOptions), Credentials: opt.RestoreCredentials, Handlers: opt.RunHandlers,
 		// The run's secrets may be in files that everybody can read, and this process does not know them.
-		RecordDiffs: plan.Hosts != nil && (plan.Variables == "" || plan.Variables == recording.Variables(j.Project)) && plan.Command != undo.Command && len(j.Vault.Secrets()) == 0 && !recordedOptions(j.App, plan.Summary).hasVault(),
+		RecordDiffs: plan.Hosts != nil && (plan.Variables == "" || plan.Variables == recording.Variables(j.Project)) && plan.Command != reversal.Command && len(j.Vault.Secrets()) == 0 && !recordedOptions(j.App, plan.Summary).hasVault(),
 		Listen:      rec.Listen,
 	})
 	if len(report.Hosts) == 0 {
