@@ -92,15 +92,15 @@ func (g *guarded) ping() string {
 func (g *guarded) wantReverted(since time.Time) string {
 	g.T.Helper()
 	g.waitFor("ls /var/lib/volant-lockout/verdicts-*/*.json")
-	out := strings.Join(strings.Fields(g.ping()), " ")
-	took := time.Since(since)
-	g.T.Logf("reachable again after %.1f s with a duration of %s: %s", took.Seconds(), g.within, out)
-	if took > g.within+30*time.Second {
-		g.T.Errorf("reachable again after %s, want at most the duration plus 30 s", took)
-	}
-	g.Want(out, 0, 0, g.host+" reverted run ")
+	out, code := g.Run(time.Minute, "volant", "adhoc", "-i", g.inventory, "-m", "ping", g.host)
+	g.Want(out, code, 0, g.host+" reverted run ")
 	if again := g.ping(); strings.Contains(again, "reverted") {
 		g.T.Errorf("expected the verdict only once, got:\n%s", again)
+	}
+	took := time.Since(since)
+	g.T.Logf("reachable again after %.1f s with a duration of %s", took.Seconds(), g.within)
+	if took > g.within+30*time.Second {
+		g.T.Errorf("reachable again after %s, want at most the duration plus 30 s", took)
 	}
 	g.wantOutput("ls /etc/marker 2>/dev/null; "+guardFiles, "")
 	return out
@@ -215,6 +215,35 @@ func TestLockoutsWithFaults(t *testing.T) {
 			before := g.sh("ip route")
 			g.lockOut("- command: systemctl stop ssh\n- shell: (sleep 1; ip address flush dev host0; ip link set host0 down) >/dev/null 2>&1 &\n- pause: {seconds: 2}\n")
 			g.wantOutput("ip route", before)
+		},
+		"crash during the revert, with undo data that looks expired": func(g *guarded) {
+			g.sh(`mkdir /etc/systemd/system/ssh.service.d; printf '[Service]\nExecStartPre=touch /run/restarted\nExecStartPre=sleep 3\n' > /etc/systemd/system/ssh.service.d/slow.conf`)
+			g.kill(markTask + denySSH)
+			start := time.Now()
+			g.sh("systemctl kill -s KILL user-$(id -u deploy).slice; touch -d '1 year ago' /var/lib/volant-agent/undo/*")
+			g.waitFor("test -e /run/restarted")
+			g.sh("systemctl kill -s KILL 'volant-agent-lockout-*'")
+			if verdict := g.wantReverted(start); strings.Contains(verdict, "conflict") {
+				g.T.Errorf("expected no conflict, got:\n%s", verdict)
+			}
+		},
+		"confirmed batch, another user and a conflict": func(g *guarded) {
+			g.sh("install -d -o nobody /srv/own")
+			first := g.File("first.yml", "- {hosts: all, serial: 1, gather_facts: false, become: true, tasks: [{copy: {dest: /etc/kept, content: kept}}]}\n")
+			args := g.args(markTask + "- {copy: {dest: /srv/own/a, content: a}, become_user: nobody}\n- copy: {dest: /etc/edited, content: run}\n" +
+				"- service: {name: ssh, state: stopped}\n")
+			both := g.File("both.yml", "- import_playbook: "+first+"\n- import_playbook: site.yml\n")
+			ended := make(chan int)
+			go func() { // ends with the run
+				_, code := g.Run(2*time.Minute, "volant", append(args[:len(args)-1], both)...)
+				ended <- code
+			}()
+			g.waitFor("test -e /etc/edited && ! systemctl is-active ssh")
+			start := time.Now()
+			g.sh("echo manual > /etc/edited")
+			g.Want("", <-ended, 2)
+			g.Want(g.wantReverted(start), 0, 0, "partly undone: file /etc/edited (conflict")
+			g.wantOutput("ls /srv/own; cat /etc/edited /etc/kept", "manual\nkept")
 		},
 		"uninstall": func(g *guarded) {
 			g.within = time.Hour

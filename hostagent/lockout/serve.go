@@ -16,7 +16,7 @@ import (
 )
 
 const (
-	unitDir    = "/etc/systemd/system"
+	unitDir    = gate.UnitDir
 	wantsDir   = unitDir + "/multi-user.target.wants"
 	programDir = "/usr/local/sbin" // rarely mounted noexec, and SELinux lets systemd start what is in it
 )
@@ -113,8 +113,7 @@ func makeRoot(dir string) (err error) {
 	return err
 }
 
-// unit has a name that the observation of tracked directories leaves out.
-func (g *guard) unit() string { return "volant-agent-lockout-" + g.ID + ".service" }
+func (g *guard) unit() string { return gate.UnitPrefix + g.ID + ".service" }
 
 // programs are the places for the guard's program, in order of preference.
 func (g *guard) programs() []string {

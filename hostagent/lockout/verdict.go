@@ -86,21 +86,22 @@ func HasVerdicts() bool { return exists(gate.Root) && len(verdictFiles()) > 0 }
 
 // Collect returns and removes the verdicts of runs other than run. It waits for a revert in progress.
 func Collect(ctx context.Context, run string) (list []wire.LockoutVerdict) {
-	ctx, cancel := context.WithTimeout(ctx, pendingWithin)
-	defer cancel()
 	pending := func(path string) bool {
 		id, ok := strings.CutSuffix(filepath.Base(path), pendingSuffix)
 		return ok && exists(gate.Dir(id))
 	}
-	for ctx.Err() == nil && slices.ContainsFunc(verdictFiles(), pending) {
+	for start := time.Now(); ctx.Err() == nil && time.Since(start) < pendingWithin && slices.ContainsFunc(verdictFiles(), pending); {
 		time.Sleep(pollEvery) // the guard is another process
 	}
 	for _, path := range verdictFiles() {
+		if ctx.Err() != nil {
+			break
+		}
 		if st, err := os.Lstat(path); err != nil || !st.Mode().IsRegular() || !strings.HasSuffix(path, verdictSuffix) || len(list) == maxVerdicts {
 			continue
 		}
 		var v wire.LockoutVerdict
-		b, err := source.Read(nil, path, wire.MaxLockoutMessage)
+		b, err := source.Read(ctx.Done(), path, wire.MaxLockoutMessage)
 		valid := err == nil && json.Unmarshal(b, &v) == nil
 		if valid && v.Run == run {
 			continue

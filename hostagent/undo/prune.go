@@ -10,6 +10,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"volant/hostagent/lockout/gate"
 	"volant/wire"
 )
 
@@ -114,7 +115,7 @@ func (d *directory) list(suffix string) (files []listed) {
 
 // expire removes a log unless its run is in progress or armed. The caller holds the lock.
 func (d *directory) expire(log listed) bool {
-	if time.Since(log.modified) < armedFor && d.has(log.name+armedSuffix) {
+	if d.has(log.name+armedSuffix) && (time.Since(log.modified) < armedFor || gate.AnyArmed()) { // the clock may have been set
 		return false
 	}
 	if f, err := d.open(log.name+logSuffix, unix.O_RDWR); err == nil {

@@ -42,6 +42,18 @@ func Dir(id string) string {
 	return filepath.Join(Root, id)
 }
 
+// UnitDir has the guards' units. The observation of tracked directories leaves out names with UnitPrefix.
+const (
+	UnitDir    = "/etc/systemd/system"
+	UnitPrefix = "volant-agent-lockout-"
+)
+
+// AnyArmed reports whether the host has a guard. Every user can tell.
+func AnyArmed() bool {
+	units, _ := filepath.Glob(filepath.Join(UnitDir, UnitPrefix+"*")) // the pattern is valid
+	return len(units) > 0
+}
+
 // Enter admits a sub-task. The returned context ends with ErrClosed when the host decides to revert.
 // The caller calls leave once the sub-task has ended and its changes are saved.
 func Enter(ctx context.Context, t *wire.Task) (_ context.Context, leave func(), err error) {

@@ -1,0 +1,42 @@
+package undo
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"volant/e2e/harness"
+	"volant/internal/freeport"
+)
+
+func TestLockoutOfOutboundAgent(t *testing.T) {
+	harness.ReleaseTier(t)
+	g := &guarded{Lab: harness.NewLab(t, "systemd", "1"), host: "h1", within: lockoutAfter}
+	g.install("nftables curl")
+	g.sh("nft 'add table inet t; add chain inet t out { type filter hook output priority 0; }; add rule inet t out ct state established accept'")
+	relay := fmt.Sprintf("%s:%d", strings.Fields(g.sh("getent hosts controller"))[0], freeport.Address(t).Port)
+	data := filepath.Dir(g.File("data/server.yml", fmt.Sprintf("listen: 127.0.0.1:0\nrelay: {listen: '%s', address: '%[1]s'}\n", relay)))
+	if err := os.Chmod(data, 0o700); err != nil {
+		t.Fatal(err)
+	}
+	server := harness.ServerCommand(data)
+	server.Env = harness.ServerEnviron(g.Home)
+	harness.StartServer(t, server)
+	out, code := g.Run(time.Minute, "volant", "agent", "enroll", "--server-dir", data)
+	g.Want(out, code, 0, "| sudo sh")
+	for line := range strings.Lines(out) {
+		if strings.Contains(line, "| sudo sh") {
+			g.sh("systemctl stop ssh; " + line)
+		}
+	}
+	g.inventory, g.Env = filepath.Join(data, "enrolled.yml"), append(g.Env, "VOLANT_STATE_DIR="+data)
+
+	out, code = g.play(markTask)
+	g.wantKept(out, code, 0)
+	g.sh("rm /etc/marker")
+	g.lockOut("- command: nft add rule inet t out ct state new drop\n")
+	g.wantOutput("nft list ruleset | grep -c drop; true", "0")
+}
