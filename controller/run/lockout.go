@@ -5,8 +5,8 @@ import (
 	"fmt"
 
 	"volant/controller/change"
+	"volant/controller/confirmation"
 	"volant/controller/fleet"
-	"volant/controller/lockout"
 	"volant/controller/record"
 	"volant/controller/resumelog"
 	"volant/controller/usererr"
@@ -27,16 +27,16 @@ func (q *Request) checkLockout() error {
 	return &usererr.Error{Kind: usererr.Options, Msg: "--revert-on-lockout requires undo data, but " + reason + "."}
 }
 
-func (r *Prepared) keeper(f *fleet.Fleet) *lockout.Keeper {
+func (r *Prepared) keeper(f *fleet.Fleet) *confirmation.Keeper {
 	p := r.project
-	opt := lockout.Options{
+	opt := confirmation.Options{
 		Within: r.request.RevertOnLockout, Logins: f, Journal: r.journal.w,
 		Record: func(*record.Lockout) {}, Warn: func(text string) { p.tell().Warning(errors.New(text)) },
 	}
 	if t := r.request.Changes; t != nil {
 		opt.Run, opt.Record = t.Recorder().ID(), t.Recorder().Lockout
 	}
-	return lockout.New(opt)
+	return confirmation.New(opt)
 }
 
 // unconfirmed refuses to resume a run that a host has reverted, or is about to.

@@ -5,10 +5,10 @@ import (
 	"math"
 	"slices"
 
+	"volant/controller/confirmation"
 	"volant/controller/events"
 	"volant/controller/lang/compile"
 	"volant/controller/lang/playbook"
-	"volant/controller/lockout"
 	"volant/internal/py/value"
 )
 
@@ -34,7 +34,7 @@ func (b *batch) updateLogins(ctx context.Context) {
 // confirmLogins disarms the hosts of --revert-on-lockout. Those that it cannot confirm fail in a task of
 // their own. It returns the run's new code, and whether a host is locked out.
 func (r *Runner) confirmLogins(ctx context.Context, code int) (_ int, lockedOut bool) {
-	failures := slices.DeleteFunc(r.opt.Lockout.Confirm(ctx), func(f lockout.Failure) bool {
+	failures := slices.DeleteFunc(r.opt.Lockout.Confirm(ctx), func(f confirmation.Failure) bool {
 		return f.Refused && (r.failed[f.Host] || r.unreachable[f.Host])
 	})
 	if len(failures) == 0 {

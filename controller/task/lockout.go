@@ -6,9 +6,9 @@ import (
 	"time"
 
 	"volant/controller/change"
+	"volant/controller/confirmation"
 	"volant/controller/fleet"
 	"volant/controller/lang/playbook"
-	"volant/controller/lockout"
 	"volant/controller/reach"
 	"volant/wire"
 )
@@ -45,7 +45,7 @@ func (h *managedHost) admit(ctx context.Context, task *wire.Task) error {
 		return keeper.Refuse(h.targetName(), err.Error())
 	}
 	h.runner.loginKeywords.Store(h.targetName(), h.keywords.Keywords)
-	return keeper.Admit(ctx, &lockout.Login{Target: t.Fleet, Become: t.Become}, task.Undo)
+	return keeper.Admit(ctx, &confirmation.Login{Target: t.Fleet, Become: t.Become}, task.Undo)
 }
 
 // UpdateLogin tells --revert-on-lockout how to log in to the host with its present variables, which
@@ -61,7 +61,7 @@ func (x *HostTask) UpdateLogin(ctx context.Context) {
 	}
 	it := &item{HostTask: x, vars: x.Vars, connVars: x.Vars}
 	if t, err := x.runner.reach.Host(x.Host, &keywords, (*connVars)(it)).RootTarget(ctx); err == nil && !t.Local {
-		x.runner.opt.Lockout.Update(x.Host, &lockout.Login{Target: t.Fleet, Become: t.Become})
+		x.runner.opt.Lockout.Update(x.Host, &confirmation.Login{Target: t.Fleet, Become: t.Become})
 	}
 }
 

@@ -10,6 +10,7 @@ import (
 	"volant/controller/change"
 	"volant/controller/compat"
 	"volant/controller/config"
+	"volant/controller/confirmation"
 	"volant/controller/events"
 	"volant/controller/fleet"
 	"volant/controller/inventory"
@@ -19,7 +20,6 @@ import (
 	"volant/controller/lang/vars"
 	"volant/controller/lang/yaml"
 	"volant/controller/lease"
-	"volant/controller/lockout"
 	"volant/controller/reach"
 	"volant/controller/union"
 	"volant/internal/masking"
@@ -69,7 +69,7 @@ type Shared struct {
 	// Changes, unless nil, asks agents for undo data and records what tasks change.
 	Changes *change.Tracker
 	// Lockout arms hosts for --revert-on-lockout and reports earlier reverts; may be nil.
-	Lockout *lockout.Keeper
+	Lockout *confirmation.Keeper
 	// Read is told of the controller's files that actions read; may be nil.
 	Read func(path string, digest func() [32]byte)
 

@@ -1,7 +1,7 @@
-// Package lockout is the controller's side of --revert-on-lockout. A Keeper arms each host before its
+// Package confirmation is the controller's side of --revert-on-lockout. A Keeper arms each host before its
 // first sub-task, renews the deadline while the run goes on, and disarms the host at the end. All three
 // go through a new login. In every run, it also reports the verdicts of hosts that reverted an earlier one.
-package lockout
+package confirmation
 
 import (
 	"context"
