@@ -189,10 +189,14 @@ func TestHardeningRoles(t *testing.T) {
 	l := harness.ParallelHost(t)
 	l.Env = append(l.Env, "ANSIBLE_COLLECTIONS_PATH="+collections+":"+os.Getenv("VOLANT_TEST_COLLECTIONS"))
 	applyPlay(l, "[{hosts: all, gather_facts: false, become: true, tasks: [apt: {name: procps, update_cache: true}]}]")
+	onSystemdHost(l, "ssh-keygen -A") // the role expects every type of host key
 	before := onSystemdHost(l, hostState)
 	run := applyPlay(l, `
 - hosts: all
   become: true
+  vars:
+    # A container can set only the parameters of its network.
+    sysctl_unsupported_entries: "{{ sysctl_config | combine(sysctl_custom_config) | reject('match', 'net[.]ipv') }}"
   roles: [devsec.hardening.os_hardening, devsec.hardening.ssh_hardening]
 `)
 	if changed := changedSince(l, before); !slices.Contains(changed, "/etc/ssh/sshd_config") || !slices.Contains(changed, "/etc/login.defs") {

@@ -105,11 +105,24 @@ func (r *Recorder) progress(seen []resource.Observation) {
 
 func ofPackage(o resource.Observation) bool { return o.Kind == wire.ChangePackage }
 
+// belowMount reports whether a file is hidden or shown by a mount that the sub-task described.
+func (r *Recorder) belowMount(path string) bool {
+	for ; path != filepath.Dir(path); path = filepath.Dir(path) {
+		if r.latest[subject{wire.ChangeMount, path}] != nil {
+			return true
+		}
+	}
+	return false
+}
+
 // observed returns the entries for the observations of what was not described, after saving their content.
 func (r *Recorder) observed(seen []resource.Observation) (entries []*entry) {
 	packaged := r.watch.packaged || slices.ContainsFunc(seen, ofPackage)
 	for _, o := range seen {
 		s := subject{o.Kind, o.Name}
+		if o.Kind == wire.ChangeFile && o.Unrestorable != "" && r.belowMount(o.Name) {
+			continue
+		}
 		if described := r.latest[s]; described != nil {
 			if o.Foreign {
 				described.giveUp(o.Unrestorable)
