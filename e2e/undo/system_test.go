@@ -113,6 +113,22 @@ func TestAccountsAndServices(t *testing.T) {
 	}
 }
 
+func TestAccountOfAnotherProcessStays(t *testing.T) {
+	harness.ReleaseTier(t)
+	l := harness.ParallelHost(t)
+	onSystemdHost(l, `systemd-run sh -c 'until [ -e /run/started ]; do sleep 0.1; done; useradd other; touch /run/added; sleep 60'`)
+	run := applyPlay(l, `
+- hosts: all
+  gather_facts: false
+  become: true
+  tasks:
+    - shell: useradd own
+    - shell: touch /run/started; until [ -e /run/added ]; do sleep 0.1; done
+`)
+	t.Log(wantVolant(l, "undo "+run, 2, "another process"))
+	onSystemdHost(l, "id other && ! id own")
+}
+
 // TestSystemModules covers the remaining kinds, with native modules and with Python ones.
 func TestSystemModules(t *testing.T) {
 	harness.ReleaseTier(t)
@@ -150,7 +166,7 @@ func TestSystemModules(t *testing.T) {
       loop: [lab, spare]
 `)
 	l.Want(out, code, 2)
-	wantOnlyReported(l, before, 2, "last")
+	wantOnlyReported(l, before, 0, "last")
 }
 
 func TestInstallUndoInstall(t *testing.T) {
@@ -164,7 +180,7 @@ func TestInstallUndoInstall(t *testing.T) {
   gather_facts: false
   become: true
   tasks:
-    - apt: {name: nginx, update_cache: true}
+    - apt: {name: [nginx, unattended-upgrades], update_cache: true}
     - lineinfile: {path: /etc/nginx/nginx.conf, regexp: ^worker_processes, line: worker_processes 1;}
     - copy: {dest: /etc/nginx/conf.d/lab.conf, content: "server { listen 127.0.0.1:8080; return 200 served; }"}
       notify: Restart nginx
@@ -195,7 +211,8 @@ func TestHardeningRoles(t *testing.T) {
 - hosts: all
   become: true
   vars:
-    # A container can set only the parameters of its network.
+    # A container cannot run auditd, and can set only the kernel parameters of its network.
+    os_auditd_enabled: false
     sysctl_unsupported_entries: "{{ sysctl_config | combine(sysctl_custom_config) | reject('match', 'net[.]ipv') }}"
   roles: [devsec.hardening.os_hardening, devsec.hardening.ssh_hardening]
 `)

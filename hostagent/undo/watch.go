@@ -1,6 +1,7 @@
 package undo
 
 import (
+	"cmp"
 	"context"
 	"path/filepath"
 	"slices"
@@ -81,7 +82,16 @@ func (w *watch) end() (seen []resource.Observation) {
 		w.probe()
 	}
 	if w.window != nil {
-		seen = append(seen, w.window.End()...)
+		found := w.window.End()
+		doubts := w.window.Doubts()
+		for i, o := range seen {
+			if ofPackage(o) {
+				seen[i].Unrestorable = cmp.Or(o.Unrestorable, doubts.Packages)
+			} else {
+				seen[i].Unrestorable = cmp.Or(o.Unrestorable, doubts.Accounts)
+			}
+		}
+		seen = append(seen, found...)
 	}
 	return seen
 }

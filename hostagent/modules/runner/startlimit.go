@@ -37,7 +37,7 @@ func (r *runner) pythonWhenAllowed(ctx context.Context, henv *subtask.Env, t *wi
 		if scope == "user" {
 			words = append([]string{"--user"}, words...)
 		}
-		return env.Run(ctx, &native.Command{Argv: append([]string{bin}, words...)})
+		return env.Run(ctx, &native.Command{Argv: append([]string{bin}, words...), Changes: native.NoLastingChange})
 	}, func() (failed bool, err error) {
 		out, err = run()
 		return err == nil && out.Result.Dict != nil && out.Result.Bool("failed"), err

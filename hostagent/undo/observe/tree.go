@@ -47,6 +47,8 @@ type tree struct {
 
 // span is what a Window knows of one tree. Only the holder of the tree uses the fields after ended.
 type span struct {
+	doubts atomic.Pointer[Doubts]
+
 	tree   *tree
 	window *Window
 	visit  *visit
@@ -154,6 +156,9 @@ func (t *tree) collect(s *span, last bool) ([]resource.Observation, bool) {
 	t.refresh(last && s.window.task.NoFastPaths)
 	overlap, news := s.visit.check(), s.news
 	s.news = false
+	if last {
+		s.doubts.Store(doubtsOf(overlap, t.watch.foreigners()))
+	}
 	if len(s.before) == 0 || !last && !news {
 		return nil, false
 	}

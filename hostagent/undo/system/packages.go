@@ -198,6 +198,26 @@ func dpkg(ctx context.Context, action string, names []string) error {
 	return nil
 }
 
+// servicesOf returns the systemd services that Debian packages contain.
+func servicesOf(packages []string) (units []string) {
+	if !systemdRuns() {
+		return nil
+	}
+	for _, name := range packages {
+		list, _ := readSmall("/var/lib/dpkg/info/" + name + ".list") // libraries have other names, and no services
+		for file := range strings.FieldsSeq(string(list.Data)) {
+			dir, unit := filepath.Split(file)
+			if !strings.HasSuffix(dir, "/lib/systemd/system/") || !strings.HasSuffix(unit, ".service") || strings.Contains(unit, "@") {
+				continue
+			}
+			if info, err := os.Lstat(file); err == nil && info.Mode().IsRegular() { // a link may be an alias of another package's
+				units = append(units, unit)
+			}
+		}
+	}
+	return units
+}
+
 func (s *removal) purge(ctx context.Context) error {
 	saved := map[string]smallFile{}
 	for _, file := range s.foreign {
@@ -207,12 +227,20 @@ func (s *removal) purge(ctx context.Context) error {
 		}
 		saved[file] = f
 	}
+	services := servicesOf(s.names)
 	var err error
 	if len(s.keep) > 0 {
 		err = dpkg(ctx, "--remove", s.names)
 	}
 	if err == nil {
 		err = dpkg(ctx, "--purge", slices.DeleteFunc(slices.Clone(s.names), func(name string) bool { return s.keep[name] }))
+	}
+	for _, unit := range services { // some packages leave theirs running
+		if err == nil {
+			if state, _, _ := serviceState(ctx, unit); state == running {
+				err = act(ctx, control(unit, "stop")...)
+			}
+		}
 	}
 	for file, f := range saved {
 		err = errors.Join(err, os.MkdirAll(filepath.Dir(file), 0o755), f.write(file)) //nolint:gosec // as dpkg creates them

@@ -1,7 +1,8 @@
 // Package system reads and restores what is not a plain file: services, kernel parameters, mounts,
 // the host name, crontabs, accounts and packages.
 //
-// The links that enable or mask a service are files, see Service.
+// The links that enable or mask a service are files, see ServiceLinks. States are stored as CBOR with the
+// names of their fields as keys, so those names and their order must not change.
 package system
 
 import (
@@ -53,9 +54,11 @@ func Survey(ctx context.Context) (end func() []resource.Observation) {
 	endPackages, endAccounts := surveyPackages(ctx), surveyAccounts()
 	return func() []resource.Observation {
 		packages, accounts := endPackages(), endAccounts()
-		if len(packages) > 0 {
-			for i := range accounts {
+		for i := range accounts {
+			if len(packages) > 0 {
 				accounts[i].Unrestorable = "a package's scripts changed it"
+			} else if os.Geteuid() != 0 {
+				accounts[i].Unrestorable = "the task did not run as root"
 			}
 		}
 		return append(accounts, packages...)
