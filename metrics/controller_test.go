@@ -106,7 +106,8 @@ func served(t *testing.T) string {
 	s.Received()
 	var b strings.Builder
 	err := s.Write(&b, &ServerState{
-		Runs: map[string]int{"ok": 7}, Hosts: map[string]int{"failing": 2}, IndexDelay: 3 * time.Second, DatabaseBytes: 4096,
+		HeldByJob: map[string]int{"infra/site": 1},
+		Runs:      map[string]int{"ok": 7}, Hosts: map[string]int{"failing": 2}, IndexDelay: 3 * time.Second, DatabaseBytes: 4096,
 		Expires: map[string]time.Time{"certificate": time.Unix(2000, 0)}, ScheduleDelay: 2 * time.Minute, Servers: map[string]int{"up": 1}, Findings: map[string]int{"drifted": 3, "silent": 1, "failing": 2}, Paused: true, Undelivered: 1,
 		Jobs:          []JobState{{"infra/site", time.Unix(1000, 0), map[string]int{"ok": 5, "drifted": 1}, "no hosts", true, time.Unix(900, 0), 4}},
 		FailureCounts: map[string]int{"push": 1, "fetch": 0}, Failures: []Failure{{"infra", "infra/site", "push"}},

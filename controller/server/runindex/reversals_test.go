@@ -1,11 +1,13 @@
 package runindex_test
 
 import (
+	"strconv"
 	"testing"
 
 	"volant/controller/record"
 	"volant/controller/server/model"
 	"volant/controller/server/sample"
+	"volant/wire"
 )
 
 func TestUndoneHostsAreNotInSync(t *testing.T) {
@@ -24,6 +26,10 @@ func TestUndoneHostsAreNotInSync(t *testing.T) {
 	f.states("after the undo", model.States{Hosts: 4, InSync: 2, Pending: 1, Failed: 1})
 	if runs, err := f.Index.RunsByIDPrefix(t.Context(), id, 1); err != nil || runs[0].State != record.StateSomeFailed || runs[0].Title != "Undo of infra/site" {
 		t.Errorf("expected a failed undo with its title, got %+v, %v", runs[0], err)
+	}
+
+	if n, err := f.Index.ReversalCounts(t.Context(), false); n["undone"] != 1 || n["conflict"] != 1 {
+		t.Errorf("expected the hosts of the undo without those of its preview, got %v, %v", n, err)
 	}
 
 	applied.Check = true
@@ -51,5 +57,25 @@ func TestLockoutIsNoSuccessAndItsVerdictReachesTheEarlierRun(t *testing.T) {
 	own, err := f.Index.ReversalsOf(infra, locked.ID)
 	if len(all) != 1 || all[0].Run != id || len(own) != 1 || own[0].Run != "" || own[0].State != "reverted" {
 		t.Errorf("expected the verdict, and its run only for those who may view it; got %+v, %v and %+v, %v", all, allErr, own, err)
+	}
+}
+
+func TestChangesOfManyHostsAreGrouped(t *testing.T) {
+	f := newFixture(t)
+	run := sample.Run{Begun: f.next, Hosts: sample.Names("web", 10_000)}
+	for i, host := range run.Hosts {
+		c := wire.Change{Kind: wire.ChangeFile, Name: "/etc/motd", After: strconv.Itoa(i), Reversal: wire.ReversalExact}
+		run.Lines = append(run.Lines, &record.Changes{Task: 1, Host: host, Changes: []wire.Change{c}})
+	}
+	id, err := sample.Write(string(f.Records()), run)
+	if err != nil {
+		t.Fatal(err)
+	}
+	c, err := f.ChangesOf(t.Context(), id)
+	if err != nil || len(c.Groups) != 1 || len(c.Groups[0].Hosts) != len(run.Hosts) || !c.Groups[0].Varied {
+		t.Fatalf("expected one group with all hosts and varied states, got error %v or other groups", err)
+	}
+	if own := c.On(run.Hosts[7]); len(own) != 1 || own[0].After != "7" || own[0].Varied {
+		t.Errorf("expected the state of one host, got %+v", own)
 	}
 }
