@@ -41,6 +41,8 @@ type hostUndo struct {
 	items   []wire.UndoItem
 	omitted int      // items that the host left out
 	gaps    []string // why the stores may lack changes
+
+	conflicts map[string]map[int]*store // by file and index in items
 }
 
 // undo restores the host's changes, the latest first. After an error, items has what was done.
@@ -136,7 +138,8 @@ func (u *hostUndo) send(ctx context.Context, s *store, req wire.UndoRequest) (er
 	for _, via := range s.logins {
 		reply, failure := u.ask(ctx, via, req)
 		if failure == nil {
-			u.items, u.omitted = append(u.items, reply.Items...), u.omitted+reply.Omitted
+			u.addItems(s, reply.Items)
+			u.omitted += reply.Omitted
 			u.note(reply.Incomplete)
 			u.preview(s, reply.Items)
 			return nil
@@ -144,6 +147,31 @@ func (u *hostUndo) send(ctx context.Context, s *store, req wire.UndoRequest) (er
 		err = cmp.Or(err, via.explain(failure))
 	}
 	return err
+}
+
+// addItems adds the results of a store. One store does not know the earlier states that another
+// has of a file, so when an undo is repeated it takes them for conflicts.
+func (u *hostUndo) addItems(from *store, items []wire.UndoItem) {
+	if u.conflicts == nil {
+		u.conflicts = map[string]map[int]*store{}
+	}
+	for _, it := range items {
+		switch name := it.Change.Name; {
+		case it.Change.Kind != wire.ChangeFile:
+		case it.Status == wire.UndoConflict:
+			if u.conflicts[name] == nil {
+				u.conflicts[name] = map[int]*store{}
+			}
+			u.conflicts[name][len(u.items)] = from
+		case Succeeded(it):
+			for i, s := range u.conflicts[name] {
+				if s != from {
+					u.items[i].Status, u.items[i].Reason = wire.UndoUnchanged, ""
+				}
+			}
+		}
+		u.items = append(u.items, it)
+	}
 }
 
 // preview tells the other stores what one would restore, since their earlier changes depend on it.
