@@ -4,9 +4,11 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"math"
 	"slices"
 	"strings"
 
+	"volant/hostagent/undo/files"
 	"volant/hostagent/undo/resource"
 	"volant/wire"
 )
@@ -111,6 +113,8 @@ func undoOrder(entries []*entry) []*entry {
 			e := list[end]
 			if rank[e] = strings.Count(e.Name, "/"); !e.Before.Exists() || isDir(e.After) && !isDir(e.Before) {
 				rank[e] = -rank[e]
+			} else if !e.Metadata && files.Linked(e.Before) {
+				rank[e] = math.MaxInt // its other names must have their old state
 			}
 		}
 		// Two changes of one path keep their order.

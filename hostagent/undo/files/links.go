@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"volant/hostagent/undo/resource"
 )
 
 // Hard links. A state has the file's inode number and link count, but not its other names. They
@@ -70,10 +72,15 @@ func (x *restorer) otherName(ctx context.Context) *handle {
 	restored := map[uint64]string{}
 	x.search(func(path string, st *syscall.Stat_t) bool {
 		sec, nsec := st.Mtim.Unix()
+		changed := time.Unix(st.Ctim.Unix())
 		if st.Ino == x.to.Inode {
 			found = x.twin(ctx, path)
-		} else if [2]int64{sec, nsec} == x.to.Mtime && nsec != 0 && time.Since(time.Unix(st.Ctim.Unix())) < recently {
-			restored[st.Ino] = path
+		} else if [2]int64{sec, nsec} == x.to.Mtime && nsec != 0 && st.Size == x.to.Size &&
+			time.Since(changed) < recently && changed.After(time.Unix(x.to.Ctime[0], x.to.Ctime[1])) {
+			if h := x.twin(ctx, path); h != nil {
+				h.close()
+				restored[st.Ino] = path
+			}
 		}
 		return found != nil
 	})
@@ -83,6 +90,12 @@ func (x *restorer) otherName(ctx context.Context) *handle {
 		}
 	}
 	return found
+}
+
+// Linked reports whether a state is that of a file with other hard links.
+func Linked(s resource.State) bool {
+	f, _ := decode(s)
+	return f.Links > 1 && f.kind() != unix.S_IFDIR
 }
 
 // search visits the files around the saved one until visit returns true. It starts in the file's
