@@ -43,10 +43,12 @@ func (u *undoer) judge(ctx context.Context, e *entry) (now resource.State, err e
 	switch earlier := u.earlier(e); {
 	case now.Equal(earlier[len(earlier)-1]) && (!left || !stepwise), now.Equal(e.Before):
 		return now, errUnchanged
-	case !now.Exists() && u.inNewDirectory(ctx, e):
+	case (!now.Exists() || e.Kind == wire.ChangeFile && files.Resolve(e.Name) != e.Name) && u.inNewDirectory(ctx, e):
 		return now, errUnchanged
 	case left, withheld:
 	case withheldEarlier, slices.ContainsFunc(earlier, now.Equal): // an undo was interrupted there
+		return now, errUnchanged
+	case u.restoredByLink(e, now):
 		return now, errUnchanged
 	case !e.settled:
 		return now, errUnknown
@@ -81,11 +83,20 @@ func (u *undoer) earlier(e *entry) []resource.State {
 func (u *undoer) inNewDirectory(ctx context.Context, e *entry) bool {
 	for dir := filepath.Dir(e.Name); e.Kind == wire.ChangeFile && dir != filepath.Dir(dir); dir = filepath.Dir(dir) {
 		if chain := u.chains[subject{e.Kind, dir}]; len(chain) > 0 {
-			if first := chain[0]; first.step.time <= e.step.time && !first.Unknown && !first.Before.Exists() {
+			if first := chain[0]; first.step.time <= e.step.time && !first.Unknown && !isDir(first.Before) {
 				now, err := u.current(ctx, first)
-				return err == nil && !now.Exists()
+				return err == nil && now.Equal(first.Before)
 			}
 		}
 	}
 	return false
+}
+
+// restoredByLink reports whether a file is as it was before the run changed it through another hard link.
+func (u *undoer) restoredByLink(e *entry, now resource.State) bool {
+	return e.Kind == wire.ChangeFile && now.Exists() && files.Linked(e.Before) && slices.ContainsFunc(u.h.steps, func(s *step) bool {
+		return s.time < e.step.time && slices.ContainsFunc(s.entries, func(o *entry) bool {
+			return o.Kind == e.Kind && o.Metadata && files.Linked(o.Before) && o.After.Equal(e.Before) && o.Before.Equal(now)
+		})
+	})
 }
