@@ -57,7 +57,8 @@ func wantOnlyReported(l *harness.Lab, before string, code int, args ...string) {
 			continue
 		}
 		text := fmt.Sprintf("%s: %s %s (%s): %s", item.Status, item.Change.Kind, item.Change.Name, item.Task, item.Reason)
-		if l.T.Log(text); item.Status != wire.UndoNotReversed {
+		// os_hardening creates this directory, and the next login puts a file into it.
+		if l.T.Log(text); item.Status != wire.UndoNotReversed && item.Change.Name != "/run/faillock" {
 			l.T.Errorf("expected no conflict or failure, got %s", text)
 		}
 		named[item.Change.Name] = true
@@ -220,7 +221,8 @@ func TestHardeningRoles(t *testing.T) {
 		t.Fatalf("expected the roles to configure sshd and logins, got changes of %q", changed)
 	}
 	wantOnlyReported(l, before, 2, run)
+	onSystemdHost(l, "! grep -r passwdqc /etc/pam.d") // the module is purged
 	out, code := l.Run(time.Minute, filepath.Join(harness.Reference(t), "bin/ansible"), "all", "-i", l.Inventory(), "-b", "-m", "ping",
-		"--ssh-extra-args", "-o ControlPath=none")
+		"--ssh-extra-args=-o ControlPath=none")
 	l.Want(out, code, 0, "pong")
 }

@@ -3,9 +3,11 @@ package undo
 import (
 	"cmp"
 	"context"
+	"os"
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 
 	"volant/hostagent/undo/files"
 	"volant/hostagent/undo/observe"
@@ -38,7 +40,23 @@ func (r *Recorder) observeProgram(ctx context.Context, c resource.Change) {
 	if !c.Described {
 		task.Progress, w.probe = r.progress, system.Survey(ctx)
 	}
-	w.window = r.store.observer.Begin(ctx, r.scope.Tracked, task)
+	w.window = r.store.observer.Begin(ctx, withPAMState(r.scope.Tracked), task)
+}
+
+// pamState is where Debian's pam-auth-update keeps what it wrote to /etc/pam.d. If undo restored only
+// the latter, it would refuse to take a purged module out of the configuration.
+const pamState = "/var/lib/pam"
+
+var hasPAMState = sync.OnceValue(func() bool {
+	_, err := os.Stat(pamState)
+	return err == nil && os.Geteuid() == 0
+})
+
+func withPAMState(tracked []string) []string {
+	if !slices.Contains(tracked, "/etc") || !hasPAMState() || slices.ContainsFunc(tracked, func(dir string) bool { return within(pamState, dir) }) {
+		return tracked
+	}
+	return append(slices.Clip(tracked), pamState)
 }
 
 func (r *Recorder) survey(ctx context.Context) {

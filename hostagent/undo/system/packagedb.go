@@ -74,8 +74,8 @@ func parseDpkg(status string) packageList {
 		field := ""
 		for line := range strings.SplitSeq(paragraph, "\n") {
 			if strings.HasPrefix(line, " ") {
-				if field == "Conffiles" {
-					line = strings.TrimSuffix(strings.TrimSuffix(line[1:], " remove-on-upgrade"), " obsolete")
+				if field == "Conffiles" && !strings.HasSuffix(line, " remove-on-upgrade") { // such a file may be another package's
+					line = strings.TrimSuffix(line[1:], " obsolete")
 					if i := strings.LastIndexByte(line, ' '); i > 0 {
 						e.conffiles[line[:i]] = line[i+1:]
 					}

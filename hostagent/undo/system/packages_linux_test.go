@@ -11,10 +11,11 @@ build() { # NAME VERSION DEPENDS POSTINST
 	rm -rf p; mkdir -p p/DEBIAN p/etc/$1
 	printf 'Package: %s\nVersion: %s\nArchitecture: all\nMaintainer: x\nDepends: %s\nDescription: x\n' $1 $2 "$3" >p/DEBIAN/control
 	echo packaged >p/etc/$1/conf; echo /etc/$1/conf >p/DEBIAN/conffiles
+	test $1 != stale || echo remove-on-upgrade /etc/app/conf >>p/DEBIAN/conffiles
 	printf '#!/bin/sh\n%s\n' "$4" >p/DEBIAN/postinst; chmod 755 p/DEBIAN/postinst
 	dpkg-deb -Znone -b p $1$2.deb
 }
-build lib 1 tar; build lib 2 tar; build app 1 lib; build other 1 lib; build daemon 1 tar 'groupadd -r lab'
+build lib 1 tar; build lib 2 tar; build app 1 lib; build other 1 lib; build stale 1 tar; build daemon 1 tar 'groupadd -r lab'
 `
 
 func TestDebianPackages(t *testing.T) {
@@ -33,6 +34,7 @@ func TestDebianPackages(t *testing.T) {
 		},
 		{name: "configuration left over", setup: both + "; echo mine >/etc/app/conf; dpkg -r app; dpkg -r lib", change: both},
 		{name: "configured first", setup: "mkdir /etc/app; echo mine >/etc/app/conf", change: both},
+		{name: "file of another package", change: "dpkg -i /srv/stale1.deb; " + both},
 		{name: "held", setup: both, change: "echo app hold | dpkg --set-selections"},
 		{
 			name: "upgraded and removed", setup: both, change: "dpkg -i /srv/lib2.deb; dpkg -P app",
