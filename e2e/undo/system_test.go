@@ -103,6 +103,10 @@ func TestAccountsAndServices(t *testing.T) {
 	applyPlay(l, "[{hosts: all, gather_facts: false, become: true, tasks: [ping: ]}]") // installs the agent
 	before := onSystemdHost(l, hostState)
 	run := applyPlay(l, systemPlay)
+	wantVolant(l, "blame h1 /etc/passwd", 0, run, "entries of users or groups", "changed since  no")
+	if out := wantVolant(l, "blame h1 /etc/fstab", 1, "no change of"); strings.Contains(out, "--become") {
+		t.Errorf("expected no advice to read root's store, which was read:\n%s", out)
+	}
 	const invocation = "systemctl show -P InvocationID lab"
 	started := onSystemdHost(l, invocation)
 	if got := undoResults(l, 0, run, "--check")["h1"]; got.State != record.HostUndone {

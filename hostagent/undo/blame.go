@@ -11,6 +11,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"volant/hostagent/undo/files"
+	"volant/hostagent/undo/system"
 	"volant/internal/fileid"
 	"volant/wire"
 )
@@ -96,4 +97,35 @@ func lastChange(ctx context.Context, d *directory, names []string) (last *culpri
 		_ = f.Close()
 	}
 	return last, context.Cause(ctx)
+}
+
+// accountStamps are the stamps of the account files before a sub-task. Their changes are recorded
+// as those of users and groups, so no entry names the files.
+type accountStamps map[string][3]int64
+
+func ofAccount(kind wire.ChangeKind) bool {
+	return kind == wire.ChangeUser || kind == wire.ChangeGroup || kind == wire.ChangePassword
+}
+
+func stampAccounts() accountStamps {
+	stamps := accountStamps{}
+	for _, name := range system.AccountFiles() {
+		stamps[name] = stampNow(name)
+	}
+	return stamps
+}
+
+// written returns the files that were written for the changed accounts among entries.
+func (s accountStamps) written(entries []*entry) (list []blamed) {
+	i := slices.IndexFunc(entries, func(e *entry) bool { return ofAccount(e.Kind) })
+	if i < 0 {
+		return nil
+	}
+	for name, before := range s {
+		if now := stampNow(name); now != before {
+			c := wire.Change{Kind: wire.ChangeFile, Name: name, Reversal: entries[i].Reversal, Observed: entries[i].Observed, Note: "entries of users or groups"}
+			list = append(list, blamed{Change: c, Stamp: now})
+		}
+	}
+	return list
 }

@@ -100,7 +100,7 @@ func (r *Recorder) commit() error {
 		return err
 	}
 	o, s := &r.out, r.scope
-	h := head{Kind: frameEnd, Key: o.key.id, Time: o.time, Empty: len(r.entries) == 0}
+	h := head{Kind: frameEnd, Key: o.key.id, Time: o.time, Empty: len(r.entries) == 0, Files: r.accounts.written(r.entries)}
 	for _, e := range r.entries {
 		if e.Kind == wire.ChangeFile {
 			h.Files = append(h.Files, blamed{Change: e.change(), Stamp: stampNow(e.Name)})

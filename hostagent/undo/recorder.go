@@ -45,6 +45,7 @@ type Recorder struct {
 	saved    map[subject]*entry // observed entries whose content is in the log
 	trees    []string
 	reported []wire.Change // those that no log needs
+	accounts accountStamps
 	kinds    kinds
 	watch    watch
 	out      output
@@ -94,6 +95,9 @@ func (r *Recorder) Describe(ctx context.Context, c resource.Change) {
 		r.namesMu.Lock()
 		r.names = append(r.names, subject{c.Kind, c.Name})
 		r.namesMu.Unlock()
+	}
+	if r.accounts == nil && (c.Kind == wire.ChangeProgram || ofAccount(c.Kind)) {
+		r.accounts = stampAccounts()
 	}
 	switch {
 	case c.Kind == wire.ChangeProgram:

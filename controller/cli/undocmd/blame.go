@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"path"
+	"slices"
 	"strings"
 	"text/tabwriter"
 	"time"
@@ -95,7 +96,13 @@ func showFinding(j *cli.Session, opt *blameOptions, f *reversal.Finding) error {
 	case len(f.Read) == 0:
 		return fmt.Errorf("no undo store of %s could be read", opt.Host)
 	case f.Blame == nil:
-		return fmt.Errorf("no change of %s on %s is known to the undo stores of %s; use --become or --become-user to read that of another user", opt.Path, opt.Host, strings.Join(f.Read, ", "))
+		hint := ""
+		if len(f.Unread) > 0 {
+			hint = "; a store that could not be read may have one"
+		} else if !slices.Contains(f.Read, "root") {
+			hint = "; use --become or --become-user to read that of another user"
+		}
+		return fmt.Errorf("no change of %s on %s is known to the undo stores of %s%s", opt.Path, opt.Host, strings.Join(f.Read, ", "), hint)
 	case opt.JSON:
 		return nil
 	}
@@ -103,6 +110,9 @@ func showFinding(j *cli.Session, opt *blameOptions, f *reversal.Finding) error {
 	task, what, since := b.Task, cmp.Or(b.Change.Before, "absent")+" -> "+cmp.Or(b.Change.After, "absent"), "no"
 	if b.TaskPath != "" && b.TaskPath[0] != '<' { // an ad hoc task has no file
 		task += " (" + b.TaskPath + ")"
+	}
+	if b.Change.Before == "" && b.Change.After == "" {
+		what = cmp.Or(b.Change.Note, what)
 	}
 	if b.Change.Observed {
 		what += " (observed)"

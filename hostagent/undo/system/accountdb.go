@@ -34,6 +34,9 @@ const (
 
 var accountFiles = [...]string{groupFile, gshadowFile, shadowFile, passwdFile, subuidFile, subgidFile}
 
+// AccountFiles returns the paths of the account database.
+func AccountFiles() [len(accountFiles)]string { return accountFiles }
+
 // fieldCounts tell entries from other lines.
 var fieldCounts = map[string]int{groupFile: 4, gshadowFile: 4, shadowFile: 9, passwdFile: 7, subuidFile: 3, subgidFile: 3}
 
