@@ -35,7 +35,7 @@ func TestPreviewUndoAndRedo(t *testing.T) {
 	wantVolant(l, "blame h1 "+root+"/h1/conf", 0, run, "Edit the configuration (site.yml:4)", "changed since  no")
 	wantVolant(l, "blame h1 "+root+"/h1/other", 1, "no change of")
 
-	wantVolant(l, "undo last --check --diff", 0, run, "undone: h1", "would restore", "-port 2", "+port 1")
+	wantVolant(l, "undo last --check --diff", 0, run, "undone: h1", "would restore", "would remove  file "+root+"/h1/new", "-port 2", "+port 1")
 	wantFile(t, root+"/h1/conf", "port 2\n")
 	wantVolant(l, "undo "+run+" --limit nothing", 1)
 	wantVolant(l, "undo "+run+" --limit @"+l.File("empty", "\n"), 1, "matches no host")
@@ -46,7 +46,7 @@ func TestPreviewUndoAndRedo(t *testing.T) {
 	elsewhere := *l
 	elsewhere.Home = t.TempDir() // the working directory
 	elsewhere.File("limit", "h1\n")
-	wantVolant(&elsewhere, "undo last --limit @limit", 0, run, "Hosts: 1 undone.")
+	wantVolant(&elsewhere, "undo last --limit @limit", 0, "Hosts: 1 undone.", "run 'volant undo "+run+"'")
 	undo := newRun(l, before)
 	wantFile(t, root+"/h1/conf", "port 1\n")
 	wantFile(t, root+"/h1/new", absent)
@@ -59,7 +59,10 @@ func TestPreviewUndoAndRedo(t *testing.T) {
 	wantFile(t, root+"/h2/conf", "port 3\n")
 	wantFile(t, root+"/h2/new", absent)
 
-	wantVolant(l, "runs changes "+undo, 0, root+"/h1/conf")
+	if out := wantVolant(l, "runs changes "+undo, 0, root+"/h1/conf"); strings.Contains(out, "<adhoc") {
+		t.Errorf("expected no file for the task of an undo:\n%s", out)
+	}
+	wantVolant(l, "runs show "+undo, 0, "removed: file "+root+"/h1/new")
 	wantVolant(l, "undo "+undo, 0, "undo of "+run)
 	wantFile(t, root+"/h1/conf", "port 2\n")
 	wantFile(t, root+"/h1/new", "new\n")

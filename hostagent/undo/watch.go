@@ -166,6 +166,8 @@ func (r *Recorder) observed(seen []resource.Observation) (entries []*entry) {
 		case o.Unrestorable != "":
 			e.giveUp(o.Unrestorable)
 			e.Unknown = o.Before.Equal(o.After)
+		case e.Packaged && e.Kind == wire.ChangeFile && !e.Before.Exists():
+			e.giveUp("it came with a package; only a purge can remove it")
 		case e.Packaged:
 			e.giveUp("packages changed during the task")
 		case kind == nil:

@@ -131,7 +131,7 @@ func printTask(b *strings.Builder, s *change.Step) {
 	if s.User != "" {
 		fmt.Fprintf(b, ", as %s", record.Cell(s.User))
 	}
-	if s.Path != "" {
+	if s.Path != "" && s.Path[0] != '<' { // an ad hoc task has no file
 		fmt.Fprintf(b, " (%s)", record.Cell(s.Path))
 	}
 	b.WriteString("\n")

@@ -168,7 +168,7 @@ func printReport(w io.Writer, r *record.Report, report *runReport) error {
 	if r.Cut {
 		b.WriteString("\nThis summary covers only the first part of the run, which is too large. Use volant runs log for the full output.\n")
 	}
-	printUndone(b, r.Undone)
+	printUndone(b, r.Undone, r.Hosts != nil && r.Check)
 	findings("FAILED", r.Wrong)
 	for i, l := range r.Lockouts() {
 		if i == 0 {

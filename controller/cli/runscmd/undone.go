@@ -76,7 +76,7 @@ func undoneHosts(path, id string) map[record.UndoState]int {
 }
 
 // printUndone writes the results of an undo: hosts with the same result together.
-func printUndone(b *strings.Builder, results []*record.Undone) {
+func printUndone(b *strings.Builder, results []*record.Undone, check bool) {
 	type result struct {
 		state   record.UndoState
 		details string
@@ -89,7 +89,10 @@ func printUndone(b *strings.Builder, results []*record.Undone) {
 			fmt.Fprintf(&details, "      %s\n", record.Cell(u.Reason))
 		}
 		for _, it := range u.Items {
-			text := fmt.Sprintf("%s: %s %s", strings.ReplaceAll(string(it.Status), "_", " "), it.Change.Kind, it.Change.Name)
+			text := fmt.Sprintf("%s: %s %s", record.UndoAction(it.Change, it.Status, check), it.Change.Kind, it.Change.Name)
+			if it.Change.Observed {
+				text += " (observed)"
+			}
 			if it.Reason != "" {
 				text += " (" + it.Reason + ")"
 			}

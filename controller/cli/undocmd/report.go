@@ -39,7 +39,15 @@ func show(j *cli.Session, opt *undoOptions, id, own string, results []*record.Un
 		return printJSON(j, id, own, results, opt.Check)
 	}
 	printReport(j, results, opt.Check)
+	incomplete := opt.Limit != nil || slices.ContainsFunc(results, func(r *record.Undone) bool { return r.State != record.HostUndone })
+	if incomplete && opt.Run == "last" && own != "" && !opt.Check && slices.ContainsFunc(results, restoredAny) {
+		say(j, opt, "To continue or repeat this undo, run 'volant undo %s'. 'volant undo last' would now reverse the undo.", id)
+	}
 	return nil
+}
+
+func restoredAny(r *record.Undone) bool {
+	return slices.ContainsFunc(r.Items, func(it wire.UndoItem) bool { return it.Status == wire.UndoRestored })
 }
 
 // printReport shows the results. Hosts with equal ones are grouped.
@@ -79,15 +87,25 @@ func details(d *events.Display, r *record.Undone, check bool) string {
 	if r.Reason != "" {
 		fmt.Fprintf(&b, "  %s\n", d.Masker.Mask(record.Cell(r.Reason)))
 	}
-	plain, hidden := 0, r.Omitted
+	plain, packaged, hidden, last := 0, 0, r.Omitted, ""
 	for _, it := range r.Items {
-		if reversal.Succeeded(it) && !it.Change.Observed && it.Diff.Dict == nil && d.Verbosity == 0 {
-			if plain++; plain > maxRestored {
-				hidden++
+		line := fmt.Sprintf("  %-13s %s\n", record.UndoAction(it.Change, it.Status, check), d.Masker.Mask(record.Cell(itemText(it))))
+		if reversal.Succeeded(it) && it.Diff.Dict == nil && d.Verbosity == 0 {
+			switch {
+			case line == last: // a loop has edited one file
 				continue
+			case goesWithPackage(it):
+				packaged++
+				continue
+			case !it.Change.Observed:
+				if plain++; plain > maxRestored {
+					hidden++
+					continue
+				}
 			}
 		}
-		fmt.Fprintf(&b, "  %-13s %s\n", statusText(it, check), d.Masker.Mask(record.Cell(itemText(it))))
+		last = line
+		b.WriteString(line)
 		if it.Diff.Dict != nil {
 			b.WriteString(d.Diff(it.Diff.Dict))
 		}
@@ -95,22 +113,17 @@ func details(d *events.Display, r *record.Undone, check bool) string {
 	if hidden > 0 {
 		fmt.Fprintf(&b, "  and %d more\n", hidden)
 	}
+	if packaged > 0 {
+		fmt.Fprintf(&b, "  Observed files that are removed with their packages: %d (-v lists them)\n", packaged)
+	}
 	return b.String()
 }
 
-func statusText(it wire.UndoItem, check bool) string {
-	repeated := slices.Contains([]wire.ChangeKind{wire.ChangeRestart, wire.ChangeReload, wire.ChangeProgram}, it.Change.Kind)
-	switch {
-	case it.Status != wire.UndoRestored:
-		return words(it.Status)
-	case repeated && check:
-		return "would repeat"
-	case repeated:
-		return "repeated"
-	case check:
-		return "would restore"
-	}
-	return "restored"
+// goesWithPackage reports whether an item is a new file that purging a package removes. The agent
+// reports no other irreversible change of an absent file as unchanged.
+func goesWithPackage(it wire.UndoItem) bool {
+	c := it.Change
+	return it.Status == wire.UndoUnchanged && c.Kind == wire.ChangeFile && c.Reversal == wire.ReversalNone && c.Before == ""
 }
 
 func itemText(it wire.UndoItem) string {
