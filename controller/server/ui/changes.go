@@ -40,8 +40,21 @@ var changeLabels = map[string]statusLabel{
 // changeLabel returns one of changeLabels. check is whether an undo is only a preview.
 func changeLabel(state any, check bool) statusLabel {
 	l := cmp.Or(changeLabels[fmt.Sprint(state)], statusLabel{"none", "Not listed"})
-	if check && slices.Contains([]string{"Restored", "Undone", "Partly undone"}, l.Word) {
+	if check && slices.Contains([]string{"Undone", "Partly undone"}, l.Word) {
 		l.Word = "Would be " + strings.ToLower(l.Word)
+	}
+	return l
+}
+
+// itemLabel returns the label of what an undo did with a change, or with check would do.
+func itemLabel(g *runindex.ChangeGroup, check bool) statusLabel {
+	l := changeLabel(g.Status, false)
+	if g.Status != wire.UndoRestored {
+		return l
+	}
+	action := record.UndoAction(g.Change, g.Status, false)
+	if l.Word = strings.ToUpper(action[:1]) + action[1:]; check {
+		l.Word = "Would be " + action
 	}
 	return l
 }

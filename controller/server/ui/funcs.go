@@ -20,6 +20,7 @@ func functions() template.FuncMap {
 		"at":           at,
 		"auditAction":  auditAction,
 		"changeLabel":  changeLabel,
+		"itemLabel":    itemLabel,
 		"class":        class,
 		"count":        count,
 		"dict":         dict,
@@ -205,6 +206,8 @@ func oneLine(s string) string {
 // loginHint says how to let a job log in to hosts that refused it, "" for other messages.
 func loginHint(message string) string {
 	switch {
+	case strings.Contains(message, "the host reverts this run"): // the run itself has broken the login
+		return ""
 	case strings.Contains(message, "Host key verification failed"):
 		return "The server's user does not know the SSH host keys of these hosts. Connect once as that user with `ssh`, or set `ssh_common_args = -o StrictHostKeyChecking=accept-new` under `[ssh_connection]` in the project's `ansible.cfg`."
 	case strings.Contains(message, "Permission denied (publickey"):

@@ -4,6 +4,9 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"volant/controller/server/runindex"
+	"volant/wire"
 )
 
 // TestLoginHint: whoever starts the first job learns what the server lacks.
@@ -27,6 +30,25 @@ func TestTook(t *testing.T) {
 	} {
 		if got := took(d); got != want {
 			t.Errorf("%v: %q, want %q", d, got, want)
+		}
+	}
+}
+
+func TestNoLoginHintAfterLockout(t *testing.T) {
+	if got := loginHint("No new login succeeded, so the host reverts this run: Permission denied (publickey)."); got != "" {
+		t.Errorf("expected no hint about the job's key, got %q", got)
+	}
+}
+
+func TestItemLabel(t *testing.T) {
+	for want, c := range map[string]wire.Change{
+		"removed":  {Kind: wire.ChangeUser, After: "uid 1000"},
+		"restored": {Kind: wire.ChangeUser, Before: "uid 1000"},
+		"repeated": {Kind: wire.ChangeRestart, After: "running"},
+	} {
+		g := &runindex.ChangeGroup{Change: c, Status: wire.UndoRestored}
+		if done, would := itemLabel(g, false).Word, itemLabel(g, true).Word; !strings.EqualFold(done, want) || would != "Would be "+want {
+			t.Errorf("expected labels with %q, got %q and %q", want, done, would)
 		}
 	}
 }
