@@ -31,6 +31,8 @@ type UndoScope struct {
 	Armed bool `cbor:"12,keyasint,omitempty"`
 	// Private says that the task has no_log: undo shows no difference of its changes.
 	Private bool `cbor:"13,keyasint,omitempty"`
+	// NoDiff says that the task has diff: false, which also hides the differences of its changes.
+	NoDiff bool `cbor:"14,keyasint,omitempty"`
 	// Guard is LockoutRequest.Guard. The sub-task runs only while that guard is armed.
 	Guard string `cbor:"20,keyasint,omitempty"`
 }
@@ -116,7 +118,8 @@ type UndoItem struct {
 	Reason string     `cbor:"4,keyasint,omitempty" json:"reason,omitempty"` // unless it succeeded
 	// Diff is, with Task.Diff, a mapping like the diff of a module's result.
 	Diff Dict `cbor:"5,keyasint,omitzero" json:"-"`
-	// Mode is the st_mode of the file that Diff shows, so that records can leave out private files.
+	// Mode is the st_mode of the file that Diff shows, so that records can leave out private files. Others have
+	// no permission if a directory above it denies them access.
 	Mode uint32 `cbor:"6,keyasint,omitempty" json:"-"`
 }
 

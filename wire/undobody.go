@@ -72,6 +72,7 @@ func (s *UndoScope) append(b []byte) []byte {
 	f.Bool(11, s.Handler)
 	f.Bool(12, s.Armed)
 	f.Bool(13, s.Private)
+	f.Bool(14, s.NoDiff)
 	f.Text(20, s.Guard)
 	return f.B
 }
@@ -105,6 +106,8 @@ func (s *UndoScope) parse(p *Parser) error {
 			return p.Bool(&s.Armed)
 		case 13:
 			return p.Bool(&s.Private)
+		case 14:
+			return p.Bool(&s.NoDiff)
 		case 20:
 			return p.Text(&s.Guard)
 		}

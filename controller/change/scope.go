@@ -100,6 +100,7 @@ type Task struct {
 	Path    string // FILE:LINE
 	Handler bool
 	Private bool // no_log
+	NoDiff  bool // diff: false
 }
 
 // Scope returns Task.Undo for a sub-task on a host, or nil if the run keeps no undo data. The
@@ -110,7 +111,7 @@ func (t *Tracker) Scope(host string, task Task) *wire.UndoScope {
 	}
 	const maxName = 500
 	s := t.scope
-	s.Host, s.Handler, s.Private, s.Commit = host, task.Handler, task.Private, t.opt.Commit()
+	s.Host, s.Handler, s.Private, s.NoDiff, s.Commit = host, task.Handler, task.Private, task.NoDiff, t.opt.Commit()
 	s.Task = t.opt.Record.Secrets.Hide(task.Name)
 	s.Task = strings.ToValidUTF8(s.Task[:min(len(s.Task), maxName)], "")
 	s.Path = task.Path

@@ -37,7 +37,7 @@ func inspects(t *wire.Task) bool {
 
 // trackedTask describes the item's task for undo.
 func (it *item) trackedTask() change.Task {
-	t := change.Task{ID: it.Shown.ID, Name: it.Shown.Name, Path: it.Shown.Path, Handler: it.Shown.Handler, Private: it.keywords.noLog}
+	t := change.Task{ID: it.Shown.ID, Name: it.Shown.Name, Path: it.Shown.Path, Handler: it.Shown.Handler, Private: it.keywords.noLog, NoDiff: it.keywords.diffOff}
 	if it.Shown.Templated {
 		t.Name = it.Task.Title(it.Task.RawName(), true)
 	}

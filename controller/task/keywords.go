@@ -18,7 +18,7 @@ type keywords struct {
 	reach.Keywords
 	environment                            []wire.EnvVar
 	noLog, ignoreErrors, ignoreUnreachable bool
-	check, diff                            bool
+	check, diff, diffOff                   bool
 	runOnce                                bool
 	delegateFacts                          bool
 	async, poll, retries                   int
@@ -186,7 +186,7 @@ func (f *keywords) set(k playbook.Keyword, v any) {
 	case playbook.CheckMode:
 		f.check = yes
 	case playbook.Diff:
-		f.diff = yes
+		f.diff, f.diffOff = yes, v != nil && !yes
 	case playbook.RunOnce:
 		f.runOnce = yes
 	case playbook.DelegateFacts:

@@ -34,6 +34,7 @@ type entry struct {
 	Unknown bool `cbor:"16,keyasint,omitempty"`
 	// Packaged says that it was observed while packages changed.
 	Packaged bool `cbor:"17,keyasint,omitempty"`
+	NoDiff   bool `cbor:"20,keyasint,omitempty"` // see wire.UndoScope
 
 	settled bool // After is known
 	inTree  bool

@@ -52,6 +52,8 @@ func (u *undoer) judge(ctx context.Context, e *entry) (now resource.State, err e
 		return now, errUnchanged
 	case !e.settled:
 		return now, errUnknown
+	case e.Kind == wire.ChangeFile && now.Summary == e.After.Summary && files.Resolve(e.Name) != e.Name:
+		return now, conflict("it changed after the task; a link leads to " + files.Resolve(e.Name))
 	default:
 		return now, conflict("it changed after the task; it is now " + cmp.Or(now.Summary, "absent"))
 	}

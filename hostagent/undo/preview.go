@@ -3,8 +3,11 @@ package undo
 import (
 	"context"
 	"io"
+	"os"
 	"path/filepath"
 	"slices"
+
+	"golang.org/x/sys/unix"
 
 	"volant/hostagent/undo/files"
 	"volant/hostagent/undo/resource"
@@ -74,9 +77,27 @@ func (u *undoer) private(e *entry) bool {
 	return slices.ContainsFunc(u.chains[e.subject()], func(e *entry) bool { return e.Private })
 }
 
+// hidesDiff reports whether any task with no_log or diff: false changed the resource of e.
+func (u *undoer) hidesDiff(e *entry) bool {
+	return slices.ContainsFunc(u.chains[e.subject()], func(e *entry) bool { return e.Private || e.NoDiff })
+}
+
+// reachable reports whether every user may enter the directories above a file, also before the run.
+func (u *undoer) reachable(name string) bool {
+	closed := func(s resource.State) bool { return isDir(s) && files.Mode(s)&unix.S_IXOTH == 0 }
+	for dir := filepath.Dir(name); dir != filepath.Dir(dir); dir = filepath.Dir(dir) {
+		st, err := os.Stat(dir)
+		if err == nil && st.Mode()&unix.S_IXOTH == 0 ||
+			slices.ContainsFunc(u.chains[subject{wire.ChangeFile, dir}], func(e *entry) bool { return closed(e.Before) || closed(e.After) }) {
+			return false
+		}
+	}
+	return true
+}
+
 // diff returns the difference that restoring a file makes, and the stricter of its two modes.
 func (u *undoer) diff(ctx context.Context, e *entry, now resource.State) (wire.Dict, uint32) {
-	if !u.opt.Diff || e.Kind != wire.ChangeFile || u.private(e) || u.diffBytes > maxDiffBytes {
+	if !u.opt.Diff || e.Kind != wire.ChangeFile || u.hidesDiff(e) || u.diffBytes > maxDiffBytes {
 		return wire.Dict{}, 0
 	}
 	var from, to limitedBuffer
@@ -97,6 +118,9 @@ func (u *undoer) diff(ctx context.Context, e *entry, now resource.State) (wire.D
 		mode = old
 	} else if isRegular(e.Before) {
 		mode &= old
+	}
+	if !u.reachable(e.Name) {
+		mode &^= unix.S_IRWXO
 	}
 	return files.Diff(e.Name, now, e.Before, from, to), mode
 }

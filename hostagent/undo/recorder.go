@@ -146,7 +146,7 @@ func (r *Recorder) add(e *entry) *entry {
 
 func (r *Recorder) number(e *entry) *entry {
 	r.out.entries++
-	e.N, e.Task, e.Private = r.out.entries, r.scope.Task, r.scope.Private
+	e.N, e.Task, e.Private, e.NoDiff = r.out.entries, r.scope.Task, r.scope.Private, r.scope.NoDiff
 	return e
 }
 

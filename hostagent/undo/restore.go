@@ -183,6 +183,9 @@ func (u *undoer) prepare(ctx context.Context, e *entry, now resource.State) {
 		u.describe(ctx, resource.Tool(wire.UndoModule))
 		return
 	}
+	if u.recorder != nil {
+		u.recorder.scope.NoDiff = u.hidesDiff(e)
+	}
 	c := resource.Change{Kind: e.Kind, Name: e.Name, Keys: e.Keys}
 	c.Metadata = e.Metadata && isRegular(e.Before) && isRegular(now)
 	u.describe(ctx, c)

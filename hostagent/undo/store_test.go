@@ -174,6 +174,7 @@ func TestUnsavedChangeIsNeverUndone(t *testing.T) {
 
 func TestFailedWriteIsReported(t *testing.T) {
 	h := newHost(t)
+	h.put("saved", strings.Repeat("x", 16<<20)) // the limit below also applies to the files of go test
 	h.write("saved", "x")
 	var limit syscall.Rlimit
 	h.check(syscall.Getrlimit(syscall.RLIMIT_FSIZE, &limit))

@@ -167,6 +167,8 @@ func TestDiffs(t *testing.T) {
 	h.write("secret", "s")
 	h.scope.Private = false
 	h.write("secret", "t")
+	h.scope.NoDiff = true
+	h.write("hidden", "h")
 	var got []string
 	for _, it := range h.serve(h.request("run"), Options{Check: true, Diff: true}).Items {
 		if it.Diff.Dict != nil {
@@ -176,4 +178,30 @@ func TestDiffs(t *testing.T) {
 	if d := cmp.Diff([]string{"c>b", "b>a"}, got); d != "" {
 		t.Errorf("diffs (-want +got):\n%s", d)
 	}
+}
+
+func TestFileInPrivateDirectoryIsPrivate(t *testing.T) {
+	h := newHost(t)
+	h.put("home/token", "a")
+	h.check(os.Chmod(h.path("home"), 0o700))
+	h.write("home/token", "b")
+	h.remove("home")
+	for _, it := range h.serve(h.request("run"), Options{Check: true, Diff: true}).Items {
+		if it.Diff.Dict == nil || it.Mode&0o007 != 0 {
+			t.Errorf("expected a diff of %s that others may not read, got mode %o", it.Change.Name, it.Mode)
+		}
+	}
+}
+
+func TestDirectorySwappedForLink(t *testing.T) {
+	h := newHost(t)
+	h.put("dir/conf", "a")
+	h.write("dir/conf", "b")
+	h.check(os.Rename(h.path("dir"), h.path("other")))
+	h.check(os.Symlink("other", h.path("dir")))
+	before := h.snapshot()
+	if got := h.undo("run", "dir/conf conflict").Items[0].Reason; !strings.Contains(got, "a link leads to "+h.path("other/conf")) {
+		t.Errorf("expected the reason to name the link, got %q", got)
+	}
+	h.expect(before)
 }
