@@ -125,7 +125,8 @@ type lister struct {
 	weight  int
 }
 
-const killed = "the controller stopped before the run ended, so its last changes may be missing"
+// Killed is Listing.Incomplete for a run that did not write its end.
+const Killed = "the controller stopped before the run ended, so its last changes may be missing"
 
 func (l *lister) host(name string) *Host {
 	if l.hosts[name] == nil {
@@ -139,7 +140,7 @@ func (l *lister) add(line record.Line) {
 	switch line := line.(type) {
 	case *record.Run:
 		if !l.ended {
-			l.Incomplete = killed
+			l.Incomplete = Killed
 		}
 		l.process, l.ended = l.process+1, false
 	case *record.Hosts:
@@ -202,8 +203,8 @@ func (l *lister) finish(running bool) *Listing {
 	switch {
 	case running:
 		l.Incomplete = "the run is still in progress"
-	case !l.ended:
-		l.Incomplete = killed
+	case !l.ended, l.process < 0:
+		l.Incomplete = Killed
 	}
 	l.Tracked = l.Tracked || !l.started // it changed nothing
 	l.Hosts = slices.SortedFunc(maps.Values(l.hosts), func(a, b *Host) int { return cmp.Compare(a.Name, b.Name) })

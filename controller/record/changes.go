@@ -27,6 +27,20 @@ var changeKinds = map[wire.ChangeKind]bool{
 	wire.ChangePassword: true, wire.ChangePackage: true, wire.ChangeProgram: true, wire.ChangeExternal: true,
 }
 
+// transparent are the actions that change nothing on a host, or whose changes the host's store has before they are made.
+var transparent = strings.Fields(`add_host assert async_status debug fail fetch find gather_facts getent group_by include_role include_tasks include_vars meta
+	pause ping set_fact set_stats setup slurp stat validate_argument_spec wait_for wait_for_connection
+	assemble authorized_key blockinfile copy cron file group hostname known_hosts lineinfile mount replace service sysctl systemd systemd_service
+	tempfile template user ` + wire.UndoModule)
+
+// Opaque reports whether an action may have effects that only its result shows, as commands and Python modules do.
+func Opaque(action string) bool {
+	for _, collection := range []string{"ansible.builtin.", "ansible.legacy.", "ansible.posix."} {
+		action = strings.TrimPrefix(action, collection)
+	}
+	return !slices.Contains(transparent, action) && !strings.HasSuffix(action, "_facts") && !strings.HasSuffix(action, "_info")
+}
+
 // validChange replaces an unknown kind or reversal by one that promises nothing.
 func validChange(c wire.Change) wire.Change {
 	if !changeKinds[c.Kind] {

@@ -106,8 +106,6 @@ func (r *Recorder) open(dir string, create func() (*writer, error)) error {
 	return nil
 }
 
-var commandActions = map[string]bool{"command": true, "shell": true, "raw": true, "script": true}
-
 // maxEarly bounds the lines that wait for Open.
 const maxEarly = 10_000
 
@@ -137,8 +135,8 @@ func (r *Recorder) Line(l Line) {
 		switch l := l.(type) {
 		case *Hosts, *Stopping, *Stopped: // others see at once what runs where
 			r.w.soon()
-		case *Task: // a run that is killed in a task has the earlier changes, and names a command that was running
-			if r.changed || !l.Check && commandActions[l.Action[strings.LastIndexByte(l.Action, '.')+1:]] {
+		case *Task: // a run that is killed in a task has the earlier changes, and names a program that was running
+			if r.changed || !l.Check && Opaque(l.Action) {
 				r.changed = false
 				r.w.soon()
 			}

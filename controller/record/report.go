@@ -75,7 +75,8 @@ type TaskReport struct {
 	Wall   int64  `json:"milliseconds"`
 	At     int64  `json:"-"` // when it began
 	// Handler marks a handler.
-	Handler bool `json:"-"`
+	Handler   bool `json:"-"`
+	Delegated bool `json:"-"`
 	// Play is the one that it belongs to.
 	Play *Play `json:"-"`
 	// Unjudged is why check mode cannot tell what the task would do.
@@ -193,6 +194,7 @@ func (b *Builder) Line(l Line) {
 			return
 		}
 		t := &TaskReport{ID: l.ID, Number: len(b.out.Tasks) + 1, Name: l.Name, Action: l.Action, Path: l.Path, At: l.At, Play: b.play, Handler: l.Handler, Unjudged: clip(l.Unjudged)}
+		t.Delegated = l.Delegate != ""
 		b.tasks[l.ID] = t
 		b.out.Tasks = append(b.out.Tasks, t)
 		b.weigh(400, t.Name, t.Action, t.Path, t.Unjudged)

@@ -1,6 +1,7 @@
 package undo
 
 import (
+	"errors"
 	"os"
 	"path/filepath"
 	"strings"
@@ -100,7 +101,9 @@ func TestFailedRunWithAddedHost(t *testing.T) {
 	putFile(t, root+"/observed", "old\n")
 	putFile(t, root+"/public", "public text\n")
 	putFile(t, root+"/private", "private text\n")
-	if err := os.Chmod(root+"/private", 0o600); err != nil {
+	putFile(t, root+"/closed/file", "closed text\n")
+	putFile(t, root+"/hidden", "hidden text\n")
+	if err := errors.Join(os.Chmod(root+"/private", 0o600), os.Chmod(root+"/closed", 0o700), os.Chmod(filepath.Dir(root), 0o755)); err != nil {
 		t.Fatal(err)
 	}
 	l.File("ansible.cfg", "[defaults]\ngathering = explicit\n[volant]\nundo_tracked = "+root+"\n[ssh_connection]\nssh_common_args = -F none -o UserKnownHostsFile="+l.Dir+"/keys/known_hosts\n")
@@ -114,21 +117,26 @@ func TestFailedRunWithAddedHost(t *testing.T) {
         ansible_user: "{{ ansible_user }}"
         ansible_ssh_private_key_file: "{{ ansible_ssh_private_key_file }}"
     - copy: {dest: "ROOT/{{ item }}", content: "replaced\n"}
-      loop: [public, private, !unsafe "{{ 1 + 1 }}"]
+      loop: [public, private, closed/file, hidden, !unsafe "{{ 1 + 1 }}"]
+      diff: "{{ item != 'hidden' }}"
       delegate_to: added
     - name: Run sed
-      shell: sed -i s/old/new/ ROOT/observed
+      shell: sed -i s/old/new/ ROOT/observed; touch "$(printf 'ROOT/odd\377')"
       delegate_to: h2
     - fail:
 `, "ROOT", root))
 	l.Want(out, code, 2, "changed=3")
 	before := runIDs(l)
-	wantVolant(l, "undo last --diff", 2, "\nundone: added", "+private text", "{{ 1 + 1 }}", "partly undone: h2", root+"/observed (observed)", "[task: Run sed]")
+	out = wantVolant(l, "undo last --diff", 2, "\nundone: added", "+private text", "+closed text", "{{ 1 + 1 }}", "partly undone: h2", root+"/observed (observed)", "[task: Run sed]")
+	if strings.Contains(out, "hidden text") {
+		t.Errorf("expected no diff of a task with diff: false:\n%s", out)
+	}
 	wantFile(t, root+"/observed", "old\n")
+	wantVolant(l, "blame h2 "+root+"/odd\xff", 0, "-> absent")
 	wantFile(t, root+"/private", "private text\n")
 	wantFile(t, root+"/{{ 1 + 1 }}", absent)
-	if out := wantVolant(l, "runs events --format record "+newRun(l, before), 0, "public text", `"state":"partly_undone"`); strings.Contains(out, "private text") {
-		t.Errorf("expected the record not to have the private file:\n%s", out)
+	if out := wantVolant(l, "runs events --format record "+newRun(l, before), 0, "public text", `"state":"partly_undone"`); strings.Contains(out, "private text") || strings.Contains(out, "closed text") {
+		t.Errorf("expected the record not to have the private files:\n%s", out)
 	}
 }
 
@@ -145,6 +153,8 @@ func TestNothingToUndo(t *testing.T) {
 	check := applyPlay(l, editPlay, "--check")
 	wantVolant(l, "undo "+check, 0, "was a check run")
 	wantVolant(l, "undo last", 0, converged, "changed nothing")
+	putFile(t, record.Dir(l.Home+"/state/records").Path(converged), "") // as after a power failure
+	wantVolant(l, "undo "+converged, 2, "record is incomplete")
 
 	out, code := l.Run(time.Minute, "volant", "adhoc", "all", "-i", l.Inventory(), "-m", "volant.undo")
 	if code == 0 {

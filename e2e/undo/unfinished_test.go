@@ -41,8 +41,25 @@ func TestUnfinishedRun(t *testing.T) {
 			wantVolant(l, "undo last", 0, "Hosts: 1 undone.")
 			wantFile(t, root+"/h1/conf", "port 1\n")
 			wantFile(t, root+"/h1/new", absent)
+			wantVolant(l, "playbook --resume last", 1, "has undone its tasks")
 		})
 	}
+	t.Run("in a Python module", func(t *testing.T) {
+		l, root := trackedLab(t, "1")
+		putFile(t, root+"/h1/conf", "port 1\n")
+		started := t.TempDir() + "/started"
+		l.File("library/slow.py", "import time\nimport ansible.module_utils.basic\nopen('"+started+"', 'w').close()\ntime.sleep(120)\n")
+		cmd := exec.CommandContext(t.Context(), filepath.Join(l.Bin, "volant"), "playbook", "-i", l.Inventory(), l.File("site.yml", editPlay+"    - slow:\n"))
+		cmd.Env, cmd.Dir = l.Env, l.Home
+		if err := cmd.Start(); err != nil {
+			t.Fatal(err)
+		}
+		testwait.Within(t, time.Minute, "the module to start", func() bool { return harness.Exists(started) })
+		_ = cmd.Process.Kill()
+		_ = cmd.Wait() // it ends by the signal
+		wantVolant(l, "undo last", 2, "partly undone: h1", "program slow")
+		wantFile(t, root+"/h1/conf", "port 1\n")
+	})
 }
 
 func TestHostsWithoutUndoData(t *testing.T) {

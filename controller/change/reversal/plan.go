@@ -11,13 +11,11 @@ import (
 	"slices"
 	"strings"
 
-	"volant/actions"
 	"volant/controller/change"
 	"volant/controller/record"
 	"volant/controller/run"
 	"volant/controller/usererr"
 	"volant/internal/py/value"
-	"volant/wire"
 )
 
 // Command is record.Run.Command of an undo.
@@ -38,8 +36,9 @@ type hostPlan struct {
 	name   string
 	steps  []change.Step
 	logins []change.Login
-	unsure bool // its stores may have changes that steps lacks
-	listed bool // the run's inventory had it
+	unsure bool   // its stores may have changes that steps lacks
+	lost   string // why steps may lack changes that no store has either
+	listed bool   // the run's inventory had it
 }
 
 func (h *hostPlan) changed() bool { return len(h.steps) > 0 || h.unsure && len(h.logins) > 0 }
@@ -90,6 +89,21 @@ func last(dir record.Dir) (*Plan, error) {
 	return nil, errors.New("no run that can have made changes was found")
 }
 
+// UndoOf returns the ID of an undo that has reversed changes of a run, or "". It skips records that cannot be read.
+func UndoOf(dir record.Dir, run string) string {
+	ids, _ := dir.IDs()
+	for _, id := range ids {
+		s, err := dir.Summary(id)
+		if err != nil || s.Command != Command || s.Hosts == nil || s.Check || s.Pattern != run {
+			continue
+		}
+		if p, err := load(s); err != nil || p.Changed() {
+			return id
+		}
+	}
+	return ""
+}
+
 func load(s *record.Summary) (*Plan, error) {
 	if s.State == record.StateRunning || record.Going(s.Path) {
 		return nil, fmt.Errorf("run %s is still in progress", s.ID)
@@ -101,11 +115,16 @@ func load(s *record.Summary) (*Plan, error) {
 	p := &Plan{Summary: s, Incomplete: list.Incomplete, hosts: map[string]*hostPlan{}, dir: s.Dir}
 	for _, h := range list.Hosts {
 		p.hosts[h.Name] = &hostPlan{name: h.Name, steps: h.Steps, logins: h.Logins, unsure: list.Incomplete != ""}
+		if list.Incomplete != change.Killed { // the record of a killed run names the task that was running
+			p.hosts[h.Name].lost = list.Incomplete
+		}
 	}
 	if !list.Tracked || list.Incomplete != "" {
-		if err := p.addUntracked(list.Tracked); err != nil {
+		report, err := readReport(s)
+		if err != nil {
 			return nil, fmt.Errorf("run %s: %w", s.ID, err)
 		}
+		p.addUntracked(report, list.Tracked)
 	}
 	if s.Hosts != nil {
 		for _, name := range s.Hosts.Hosts {
@@ -115,56 +134,6 @@ func load(s *record.Summary) (*Plan, error) {
 		}
 	}
 	return p, nil
-}
-
-var commands = map[string]bool{"command": true, "shell": true, "raw": true, "script": true}
-
-// addUntracked adds the effects that only the outcomes of tasks show: all of a release that did
-// not record changes, or else those of a command that was running when the controller was killed.
-func (p *Plan) addUntracked(tracked bool) error {
-	report, err := readReport(p.Summary)
-	if err != nil {
-		return err
-	}
-	add := func(host string, step change.Step) {
-		if p.hosts[host] == nil {
-			p.hosts[host] = &hostPlan{name: host}
-		}
-		p.hosts[host].steps = append(p.hosts[host].steps, step)
-	}
-	for i, t := range report.Tasks {
-		for n, host := range t.Play.Hosts {
-			outcome := byte(record.None)
-			if n < len(t.Outcomes) {
-				outcome = t.Outcomes[n]
-			}
-			switch {
-			case !tracked && outcome == record.Changed && !t.Play.Check:
-				add(host, change.Step{Task: t.Name, NotUndoable: "the run's release kept no undo data"})
-			case tracked && outcome == record.None && i == len(report.Tasks)-1 && commands[actions.Short(t.Action)] && p.hosts[host] != nil:
-				add(host, change.Step{Task: t.Name, Changes: []wire.Change{{
-					Kind: wire.ChangeProgram, Name: t.Action, Reversal: wire.ReversalNone, Note: "its result was not recorded, so its effects are unknown",
-				}}})
-			}
-		}
-	}
-	return nil
-}
-
-func readReport(s *record.Summary) (*record.Report, error) {
-	r, err := record.Open(s.Path)
-	if err != nil {
-		return nil, err
-	}
-	defer r.Close() //nolint:errcheck // only read
-	b := record.NewBuilder(s)
-	for {
-		line, err := r.Next()
-		if line == nil || err != nil {
-			return b.Report(), err
-		}
-		b.Line(line)
-	}
 }
 
 // Changed reports whether the run changed a host, or may have.

@@ -51,6 +51,9 @@ func TestOrderAndResult(t *testing.T) {
 		"no data":          {[]change.Step{step("root", file)}, root(""), scriptedStore{}, record.HostNotUndoable, nil},
 		"a task is lost":   {[]change.Step{step("root", file), step("root", file)}, root(wire.UndoRestored, 1), scriptedStore{}, record.HostPartlyUndone, []string{"root 1-1 finish"}},
 		"a store is empty": {[]change.Step{step("root", file), step("app", restart)}, root(wire.UndoRestored, 1), scriptedStore{uid: 1}, record.HostPartlyUndone, []string{"root 1-1 finish"}},
+		"a missing store has a change of the same file": {
+			[]change.Step{step("app", file), step("root", file)}, root(wire.UndoRestored, 2), scriptedStore{uid: 1}, record.HostPartlyUndone, []string{"root 2-2 finish"},
+		},
 		"an unreadable store stops everything": {
 			[]change.Step{step("root", file), step("app", file)}, root(wire.UndoRestored, 1), scriptedStore{listErr: errors.New("denied")}, record.HostUndoFailed, nil,
 		},

@@ -26,6 +26,7 @@ func (u *hostUndo) result(err error) *record.Undone {
 	}
 	recorded, lacking := u.unreversed()
 	out.Items = append(out.Items, recorded...)
+	u.note(u.lost)
 	out.Reason = strings.Join(u.gaps, "; ")
 	has := func(status wire.UndoStatus) bool {
 		return slices.ContainsFunc(out.Items, func(it wire.UndoItem) bool { return it.Status == status })
@@ -49,13 +50,14 @@ func (u *hostUndo) result(err error) *record.Undone {
 type itemKey struct {
 	kind       wire.ChangeKind
 	name, task string
+	missing    bool // its store is gone, so what another store did to the same resource does not reverse it
 }
 
 func keyOf(c wire.Change, task string) itemKey {
 	if c.Kind != wire.ChangeProgram && c.Kind != wire.ChangeExternal {
 		task = ""
 	}
-	return itemKey{c.Kind, c.Name, task}
+	return itemKey{kind: c.Kind, name: c.Name, task: task}
 }
 
 // unreversed returns the changes of the record that no store has reported. lacking says that
@@ -67,7 +69,8 @@ func (u *hostUndo) unreversed() (items []wire.UndoItem, lacking bool) {
 		unnamed[itemKey{kind: it.Change.Kind, task: it.Task}] = it.Change.Kind == wire.ChangeProgram || !Succeeded(it)
 	}
 	add := func(c wire.Change, task, reason string) {
-		if key := keyOf(c, task); !seen[key] {
+		key := keyOf(c, task)
+		if key.missing = reason == noData; !seen[key] {
 			seen[key] = true
 			items = append(items, wire.UndoItem{Change: c, Task: task, Status: wire.UndoNotReversed, Reason: reason})
 		}

@@ -138,7 +138,7 @@ func (u *undoing) action(ctx context.Context, r *actions.Run) (actions.Result, e
 	if u.added[plan.name] && plan.listed && len(h.logins) > 0 {
 		err = errors.New("the host has left the inventory; pass an inventory that has it with -i")
 	} else if err = h.undo(ctx); err != nil && ctx.Err() != nil {
-		err = errors.New("the undo was interrupted; run it again to continue")
+		err = fmt.Errorf("the undo was interrupted; `volant undo %s` continues it", u.plan.ID) // "last" would undo this undo
 	}
 	done := h.result(err)
 	u.report(done)

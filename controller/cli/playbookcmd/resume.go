@@ -4,12 +4,15 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"path/filepath"
 	"slices"
 	"strings"
 	"time"
 
+	"volant/controller/change/reversal"
 	"volant/controller/cli"
 	"volant/controller/cli/runscmd"
+	"volant/controller/record"
 	"volant/controller/record/recording"
 	"volant/controller/resumelog"
 	"volant/controller/usererr"
@@ -80,6 +83,11 @@ func resumeMain(ctx context.Context, p *cli.Process, t *tracker, name string, ar
 			return &cli.Exit{Code: int(past.End.Code)}
 		}
 		return nil
+	}
+	if undo := reversal.UndoOf(record.Dir(filepath.Join(j.StateDir(), "records")), id); undo != "" {
+		return errors.Join(&usererr.Error{
+			Msg: fmt.Sprintf("Run %s cannot be resumed, because run %s has undone its tasks.", id, undo), Help: "Start a new run.",
+		}, log.Close())
 	}
 	h := past.Header
 	again := *j.Process

@@ -34,6 +34,9 @@ func blameMain(ctx context.Context, p *cli.Process, args []string) error {
 	if !path.IsAbs(opt.Path) || len(opt.Path) > maxPath {
 		return cli.UsageError("the path must be absolute and at most %d bytes long", maxPath)
 	}
+	if i := slices.IndexFunc(args, func(a string) bool { return string([]rune(a)) == opt.Path }); i >= 0 {
+		opt.Path = args[i] // the parser replaces bytes that are not UTF-8
+	}
 	opt.Path = path.Clean(opt.Path)
 	j, err := cli.Configure(p, opt.Verbose)
 	if err != nil {

@@ -214,6 +214,8 @@ func describe(plan *reversal.Plan) string {
 func nothingToUndo(j *cli.Session, plan *reversal.Plan, opt *undoOptions) error {
 	why := "changed nothing"
 	switch {
+	case !plan.Changed() && plan.Incomplete != "" && (plan.Hosts == nil || !plan.Check):
+		return &cli.Exit{Code: codeNotUndone, Err: fmt.Errorf("run %s cannot be undone: its record is incomplete and names no changed host", plan.ID)}
 	case plan.Changed():
 		why = "changed nothing on the selected hosts"
 	case plan.Hosts != nil && plan.Check:
