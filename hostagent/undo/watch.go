@@ -20,8 +20,8 @@ import (
 type watch struct {
 	survey    func() []resource.Observation
 	window    *observe.Window
-	probe     func() []resource.Observation // a survey since the last progress
-	packaged  bool                          // packages have changed
+	probe     func() bool // reports whether packages differ from the start of the survey
+	packaged  bool        // packages have changed
 	announced func()
 	tracked   []string // with links resolved
 }
@@ -38,7 +38,7 @@ func (r *Recorder) observeProgram(ctx context.Context, c resource.Change) {
 	r.survey(ctx)
 	task := observe.Task{NoFastPaths: r.noFastPaths}
 	if !c.Described {
-		task.Progress, w.probe = r.progress, system.Survey(ctx)
+		task.Progress = r.progress
 	}
 	w.window = r.store.observer.Begin(ctx, withPAMState(r.scope.Tracked), task)
 }
@@ -61,7 +61,7 @@ func withPAMState(tracked []string) []string {
 
 func (r *Recorder) survey(ctx context.Context) {
 	if r.watch.survey == nil {
-		r.watch.survey = system.Survey(context.WithoutCancel(ctx))
+		r.watch.survey, r.watch.probe = system.Survey(context.WithoutCancel(ctx))
 	}
 }
 
@@ -96,9 +96,6 @@ func (w *watch) end() (seen []resource.Observation) {
 	if w.survey != nil {
 		seen = w.survey()
 	}
-	if w.probe != nil {
-		w.probe()
-	}
 	if w.window != nil {
 		found := w.window.End()
 		doubts := w.window.Doubts()
@@ -122,9 +119,7 @@ func (r *Recorder) progress(seen []resource.Observation) {
 		return
 	}
 	w := &r.watch
-	ended := w.probe
-	w.probe = system.Survey(context.Background())
-	w.packaged = slices.ContainsFunc(ended(), ofPackage) || w.packaged
+	w.packaged = w.packaged || w.probe()
 	entries := r.observed(seen)
 	r.flush(false)
 	r.buffer(new(entry), head{Kind: frameProgress}, encode(entries))

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"slices"
 	"strconv"
@@ -57,18 +58,43 @@ func (h *handle) close()       { _ = unix.Close(h.fd) }
 func (h *handle) kind() uint32 { return h.st.Mode & unix.S_IFMT }
 func (h *handle) path() string { return "/proc/self/fd/" + strconv.Itoa(h.fd) }
 
-// open opens a regular file or directory, if possible without changing its access time.
+// descriptor is an open file. An os.File would take three more system calls.
+type descriptor int
+
+func (d descriptor) close() { _ = unix.Close(int(d)) }
+
+func (d descriptor) Read(b []byte) (int, error) {
+	n, err := unix.Read(int(d), b)
+	for errors.Is(err, unix.EINTR) {
+		n, err = unix.Read(int(d), b)
+	}
+	if n == 0 && err == nil {
+		err = io.EOF
+	}
+	return max(n, 0), err
+}
+
+// open is openDescriptor for callers that need an os.File.
 func (h *handle) open(flags int) (*os.File, error) {
+	d, err := h.openDescriptor(flags)
+	if err != nil {
+		return nil, err
+	}
+	_ = unix.SetNonblock(int(d), false) // keeps it out of the runtime's poller
+	return os.NewFile(uintptr(d), "the file"), nil
+}
+
+// openDescriptor opens a regular file or directory, if possible without changing its access time.
+func (h *handle) openDescriptor(flags int) (descriptor, error) {
+	if h.kind() != unix.S_IFREG && h.kind() != unix.S_IFDIR {
+		return -1, unix.EINVAL
+	}
 	flags |= unix.O_NONBLOCK | unix.O_CLOEXEC
 	fd, err := unix.Open(h.path(), flags|unix.O_NOATIME, 0)
 	if errors.Is(err, unix.EPERM) {
 		fd, err = unix.Open(h.path(), flags, 0)
 	}
-	if err != nil {
-		return nil, err
-	}
-	_ = unix.SetNonblock(fd, false) // keeps it out of the runtime's poller
-	return os.NewFile(uintptr(fd), "the file"), nil
+	return descriptor(fd), err
 }
 
 // status returns what stat said of the file.
@@ -179,15 +205,16 @@ func flagLetters(flags uint32) (s string) {
 
 // flags returns the inode flags, or 0 if the file has none that the user can read.
 func (h *handle) flags() uint32 {
-	if h.kind() != unix.S_IFREG && h.kind() != unix.S_IFDIR {
-		return 0
-	}
-	fd, err := unix.Open(h.path(), unix.O_RDONLY|unix.O_NONBLOCK|unix.O_CLOEXEC, 0)
+	d, err := h.openDescriptor(unix.O_RDONLY)
 	if err != nil {
 		return 0
 	}
-	defer unix.Close(fd) //nolint:errcheck // only read
-	flags, _ := unix.IoctlGetUint32(fd, unix.FS_IOC_GETFLAGS)
+	defer d.close()
+	return d.flags()
+}
+
+func (d descriptor) flags() uint32 {
+	flags, _ := unix.IoctlGetUint32(int(d), unix.FS_IOC_GETFLAGS)
 	return flags
 }
 
@@ -197,10 +224,10 @@ func (h *handle) setFlags(want uint32) error {
 	if have&settableFlags == want {
 		return nil
 	}
-	f, err := h.open(unix.O_RDONLY)
+	d, err := h.openDescriptor(unix.O_RDONLY)
 	if err == nil {
-		defer f.Close() //nolint:errcheck // nothing was written
-		err = unix.IoctlSetPointerInt(int(f.Fd()), unix.FS_IOC_SETFLAGS, int(have&^settableFlags|want))
+		defer d.close()
+		err = unix.IoctlSetPointerInt(int(d), unix.FS_IOC_SETFLAGS, int(have&^settableFlags|want))
 	}
 	if err != nil {
 		return fmt.Errorf("setting the attributes %q: %w", flagLetters(want), err)

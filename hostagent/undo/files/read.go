@@ -56,7 +56,17 @@ func (k Kind) read(ctx context.Context, h *handle, name string, content io.Write
 	if f.Xattrs, err = h.xattrs(); err != nil {
 		return nil, err
 	}
-	f.Flags = h.flags() & settableFlags
+	in, errOpen := h.openDescriptor(unix.O_RDONLY)
+	if errOpen == nil {
+		defer in.close()
+		f.Flags = in.flags() & settableFlags
+	}
+	hash := func(content io.Writer) error {
+		if errOpen != nil {
+			return errOpen
+		}
+		return f.hash(ctx, h, in, content)
+	}
 	switch f.kind() {
 	case unix.S_IFLNK:
 		b := make([]byte, unix.PathMax)
@@ -69,7 +79,7 @@ func (k Kind) read(ctx context.Context, h *handle, name string, content io.Write
 		f.Keys = k.Keys || listsKeys(name)
 		if f.Keys && f.Size <= maxKeyFile {
 			var b bytes.Buffer
-			err := f.hash(ctx, h, io.MultiWriter(&b, cmp.Or(content, io.Discard)))
+			err := hash(io.MultiWriter(&b, cmp.Or(content, io.Discard)))
 			f.Lines = keyLines(b.Bytes())
 			return f, err
 		}
@@ -79,20 +89,15 @@ func (k Kind) read(ctx context.Context, h *handle, name string, content io.Write
 				break
 			}
 		}
-		if err := f.hash(ctx, h, content); err != nil && (content != nil || !errors.Is(err, unix.EACCES)) {
+		if err := hash(content); err != nil && (content != nil || !errors.Is(err, unix.EACCES)) {
 			return nil, err
 		}
 	}
 	return f, nil
 }
 
-// hash sets the digest and size of f from the content of h.
-func (f *file) hash(ctx context.Context, h *handle, content io.Writer) error {
-	in, err := h.open(unix.O_RDONLY)
-	if err != nil {
-		return err
-	}
-	defer in.Close() //nolint:errcheck // only read
+// hash sets the digest and size of f from the content of h, which is open as in.
+func (f *file) hash(ctx context.Context, h *handle, in descriptor, content io.Writer) (err error) {
 	if content == nil {
 		content = io.Discard
 	}

@@ -9,7 +9,6 @@ import (
 	"bytes"
 	"crypto/sha256"
 	"fmt"
-	"os/user"
 	"strconv"
 
 	"github.com/fxamacker/cbor/v2"
@@ -163,21 +162,4 @@ func (f *file) summary() string {
 		s += ", attributes " + flagLetters(f.Flags)
 	}
 	return s
-}
-
-func (f *file) owner() string {
-	name, group := "root", "root"
-	if f.UID != 0 {
-		name = strconv.FormatUint(uint64(f.UID), 10)
-		if u, err := user.LookupId(name); err == nil {
-			name = u.Username
-		}
-	}
-	if f.GID != 0 {
-		group = strconv.FormatUint(uint64(f.GID), 10)
-		if g, err := user.LookupGroupId(group); err == nil {
-			group = g.Name
-		}
-	}
-	return name + ":" + group
 }

@@ -4,10 +4,14 @@ import (
 	"os"
 	"strconv"
 	"strings"
+
+	"volant/internal/fileio"
 )
 
 // maxSampled bounds the threads in one sample.
 const maxSampled = 200
+
+const maxProcFile = 1 << 20 // bytes
 
 // activity is what the descendants of this process have done so far. Those that have been waited
 // for count for their parents.
@@ -26,9 +30,11 @@ func sampleActivity(since int64) (activity, bool) {
 	return a, ok && a == again
 }
 
+// readText reads a file of /proc with four system calls; os.ReadFile takes ten.
 func readText(path string) (string, bool) {
-	b, err := os.ReadFile(path)
-	return string(b), err == nil && len(b) > 0
+	var text strings.Builder
+	err := fileio.CopyFile(&text, path, maxProcFile)
+	return text.String(), err == nil
 }
 
 func (a *activity) add(pid int, self bool, since int64) bool {
@@ -42,11 +48,11 @@ func (a *activity) add(pid int, self bool, since int64) bool {
 		if self && !a.addWrites(at, -1) || !self && !a.addThread(at, since) {
 			return false
 		}
-		children, err := os.ReadFile(at + "/children")
-		if err != nil {
+		children, ok := readText(at + "/children")
+		if !ok {
 			return false
 		}
-		for word := range strings.FieldsSeq(string(children)) {
+		for word := range strings.FieldsSeq(children) {
 			if child, err := strconv.Atoi(word); err != nil || !a.add(child, false, since) {
 				return false
 			}
@@ -75,5 +81,5 @@ func (a *activity) addWrites(dir string, sign int64) bool {
 			a.written += sign * n
 		}
 	}
-	return ok
+	return ok && text != ""
 }

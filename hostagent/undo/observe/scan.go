@@ -16,6 +16,7 @@ import (
 	"volant/hostagent/undo/resource"
 	"volant/internal/compress"
 	"volant/internal/fileid"
+	"volant/internal/fileio"
 )
 
 // entry is a file, directory or link as it was last read. Only watched is changed afterward.
@@ -206,7 +207,7 @@ func (t *tree) list(path string, e *entry) error {
 		room += t.o.limits.entries + len(old.names) // a full baseline still takes new files
 	}
 	room = max(room, 0)
-	f, err := os.OpenFile(path, os.O_RDONLY|syscall.O_DIRECTORY|syscall.O_NOFOLLOW, 0)
+	f, err := fileio.OpenFile(path, os.O_RDONLY|syscall.O_DIRECTORY|syscall.O_NOFOLLOW, 0)
 	if err != nil {
 		return err
 	}

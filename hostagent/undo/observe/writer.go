@@ -123,16 +123,16 @@ type process struct {
 
 // readProcess reads a process or thread from its directory in /proc.
 func readProcess(dir string) (process, bool) {
-	b, _ := os.ReadFile(dir + "/stat")
-	open, end := bytes.IndexByte(b, '('), bytes.LastIndexByte(b, ')')
+	text, _ := readText(dir + "/stat")
+	open, end := strings.IndexByte(text, '('), strings.LastIndexByte(text, ')')
 	if open < 0 || end < open {
 		return process{}, false
 	}
-	fields := strings.Fields(string(b[end+1:]))
+	fields := strings.Fields(text[end+1:])
 	if len(fields) < 20 || fields[0] == "X" { // X: it is being reaped, and has no parent
 		return process{}, false
 	}
-	p := process{name: string(b[open+1 : end]), state: fields[0]}
+	p := process{name: text[open+1 : end], state: fields[0]}
 	p.parent, _ = strconv.Atoi(fields[1])
 	p.start, _ = strconv.ParseInt(fields[19], 10, 64)
 	return p, p.parent != 0 || fields[2] != "-1"

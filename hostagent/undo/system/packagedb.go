@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"maps"
 	"os"
 	"slices"
@@ -12,6 +13,7 @@ import (
 
 	"volant/hostagent/undo/resource"
 	"volant/internal/fileid"
+	"volant/internal/fileio"
 	"volant/wire"
 )
 
@@ -174,12 +176,12 @@ func readRPM(ctx context.Context) (packageList, error) {
 	})
 }
 
-func surveyPackages(ctx context.Context) (end func() []resource.Observation) {
+func surveyPackages(ctx context.Context) (changed func() []resource.Observation, release func()) {
 	if os.Geteuid() != 0 { // what changes is somebody else's doing
-		return func() []resource.Observation { return nil }
+		return func() []resource.Observation { return nil }, func() {}
 	}
 	// dpkg replaces its database by renaming, so the open file keeps the old state without being read.
-	status, _ := os.Open(dpkgStatus) // most hosts without it have no dpkg
+	status, _ := fileio.Open(dpkgStatus) // most hosts without it have no dpkg
 	var id fileid.ID
 	if info, err := status.Stat(); err == nil {
 		id = fileid.Of(info)
@@ -187,9 +189,8 @@ func surveyPackages(ctx context.Context) (end func() []resource.Observation) {
 	pending, _ := os.ReadDir(dpkgJournal)
 	oldRPM, errRPM := readRPM(ctx)
 	return func() (list []resource.Observation) {
-		defer status.Close() //nolint:errcheck // only read
 		if now := fileid.Stat(dpkgStatus); status != nil && now != id {
-			text, err1 := readAll(status)
+			text, err1 := readAll(io.NewSectionReader(status, 0, maxText+1))
 			after, err2 := readDpkg()
 			if info, err := status.Stat(); err != nil || fileid.Of(info).Mtime != id.Mtime || len(pending) > 0 {
 				err1 = errors.New("dpkg's database was being changed when the task started")
@@ -201,7 +202,7 @@ func surveyPackages(ctx context.Context) (end func() []resource.Observation) {
 			list = append(list, comparePackages(oldRPM, after, errors.Join(errRPM, err))...)
 		}
 		return list
-	}
+	}, func() { _ = status.Close() }
 }
 
 func comparePackages(before, after packageList, err error) (list []resource.Observation) {

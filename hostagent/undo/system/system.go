@@ -50,10 +50,13 @@ func Kinds() map[wire.ChangeKind]resource.Kind {
 
 // Survey notes the accounts and packages. end returns those that have changed since, and changes of the
 // mode and owner of the files that Owns names. It brackets every program, and every described change of such a file.
-func Survey(ctx context.Context) (end func() []resource.Observation) {
-	endPackages, endAccounts := surveyPackages(ctx), surveyAccounts()
+// Until end is called, packaged reports whether packages have changed.
+func Survey(ctx context.Context) (end func() []resource.Observation, packaged func() bool) {
+	changedPackages, release := surveyPackages(ctx)
+	endAccounts := surveyAccounts()
 	return func() []resource.Observation {
-		packages, accounts := endPackages(), endAccounts()
+		defer release()
+		packages, accounts := changedPackages(), endAccounts()
 		for i := range accounts {
 			if len(packages) > 0 {
 				accounts[i].Unrestorable = "a package's scripts changed it"
@@ -62,7 +65,7 @@ func Survey(ctx context.Context) (end func() []resource.Observation) {
 			}
 		}
 		return append(accounts, packages...)
-	}
+	}, func() bool { return len(changedPackages()) > 0 }
 }
 
 // byCounterAction is embedded by the kinds whose reversal may fail.

@@ -34,7 +34,7 @@ func shell(t *testing.T, script string) string {
 
 func surveyed(t *testing.T, script string) []resource.Observation {
 	t.Helper()
-	end := Survey(t.Context())
+	end, _ := Survey(t.Context())
 	shell(t, script)
 	return end()
 }
