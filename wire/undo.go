@@ -33,6 +33,8 @@ type UndoScope struct {
 	Private bool `cbor:"13,keyasint,omitempty"`
 	// NoDiff says that the task has diff: false, which also hides the differences of its changes.
 	NoDiff bool `cbor:"14,keyasint,omitempty"`
+	// Programs says that the run is likely to start programs, so the agent prepares to observe them.
+	Programs bool `cbor:"15,keyasint,omitempty"`
 	// Guard is LockoutRequest.Guard. The sub-task runs only while that guard is armed.
 	Guard string `cbor:"20,keyasint,omitempty"`
 }

@@ -73,6 +73,7 @@ func (s *UndoScope) append(b []byte) []byte {
 	f.Bool(12, s.Armed)
 	f.Bool(13, s.Private)
 	f.Bool(14, s.NoDiff)
+	f.Bool(15, s.Programs)
 	f.Text(20, s.Guard)
 	return f.B
 }
@@ -108,6 +109,8 @@ func (s *UndoScope) parse(p *Parser) error {
 			return p.Bool(&s.Private)
 		case 14:
 			return p.Bool(&s.NoDiff)
+		case 15:
+			return p.Bool(&s.Programs)
 		case 20:
 			return p.Text(&s.Guard)
 		}

@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"volant/controller/config"
@@ -56,6 +57,8 @@ type Tracker struct {
 
 	opt   Options
 	scope wire.UndoScope // the fields that all sub-tasks share
+
+	programs atomic.Bool // see wire.UndoScope.Programs
 }
 
 // NewTracker validates the settings and loads the undo identity. Its errors are configuration
@@ -93,6 +96,18 @@ func NewTracker(opt Options) (*Tracker, error) {
 	return t, nil
 }
 
+// programActions are the actions of ansible.builtin that start a program even on a converged host, or that include unknown tasks.
+var programActions = []string{"command", "expect", "include_role", "include_tasks", "raw", "script", "shell"}
+
+// Expect notes the resolved action of a task that the run has ahead. Once one is likely to start a program, agents
+// read the tracked directories in the background. Otherwise they do so only when a program starts. t may be nil.
+func (t *Tracker) Expect(action string) {
+	name, builtin := strings.CutPrefix(action, "ansible.builtin.")
+	if t != nil && (!builtin || slices.Contains(programActions, name)) {
+		t.programs.Store(true)
+	}
+}
+
 // Task describes the task that a sub-task belongs to.
 type Task struct {
 	ID      uint64 // as in the record
@@ -111,6 +126,7 @@ func (t *Tracker) Scope(host string, task Task) *wire.UndoScope {
 	}
 	const maxName = 500
 	s := t.scope
+	s.Programs = t.programs.Load()
 	s.Host, s.Handler, s.Private, s.NoDiff, s.Commit = host, task.Handler, task.Private, task.NoDiff, t.opt.Commit()
 	s.Task = t.opt.Record.Secrets.Hide(task.Name)
 	s.Task = strings.ToValidUTF8(s.Task[:min(len(s.Task), maxName)], "")

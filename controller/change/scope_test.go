@@ -62,6 +62,23 @@ func TestScope(t *testing.T) {
 	}
 }
 
+func TestAgentsPrepareOnlyForRunsWithPrograms(t *testing.T) {
+	for action, want := range map[string]bool{
+		"ansible.builtin.copy": false, "ansible.builtin.service": false,
+		"ansible.builtin.shell": true, "ansible.builtin.include_tasks": true, "community.general.ini_file": true, "": true,
+	} {
+		tracker, err := NewTracker(testOptions(t, t.TempDir(), nil))
+		if err != nil {
+			t.Fatal(err)
+		}
+		tracker.Expect(action)
+		tracker.Expect("ansible.builtin.meta")
+		if got := tracker.Scope("web1", Task{}).Programs; got != want {
+			t.Errorf("action %q: Programs is %t, expected %t", action, got, want)
+		}
+	}
+}
+
 func TestSettings(t *testing.T) {
 	for _, tc := range []struct{ name, text, want string }{
 		{"VOLANT_UNDO", "off", "off"},

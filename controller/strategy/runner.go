@@ -363,6 +363,9 @@ func (r *Runner) newBatch(p *playbook.Play, v *playbook.Values, hosts []string) 
 		return nil, err
 	}
 	r.opt.Bus.Event(events.Phase{Name: "compile", Took: time.Since(begin)})
+	for step := range plan.Steps() {
+		r.opt.Changes.Expect(step.Task.Resolved)
+	}
 	b := &batch{
 		runner: r, play: plan.Play, values: v, plan: plan, byName: map[string]*host{}, removed: map[string]int{},
 		notified: map[*playbook.Task]map[string]bool{}, allHandlerNames: map[*playbook.Task]*handlerNames{},

@@ -56,7 +56,10 @@ func (s *Store) Record(session string, task *wire.Task) *Recorder {
 	if s == nil || task.Undo == nil || task.Check || task.Module == wire.UndoModule {
 		return nil
 	}
-	if s.observer.Warm(task.Undo.Tracked); task.Mode != wire.ModeRun {
+	if task.Undo.Programs {
+		s.observer.Warm(task.Undo.Tracked)
+	}
+	if task.Mode != wire.ModeRun {
 		return nil
 	}
 	r := &Recorder{store: s, session: session, scope: task.Undo, module: task.Module, noFastPaths: task.NoFastPaths}

@@ -62,7 +62,7 @@ func (o *Observer) Close() {
 }
 
 // Warm builds the baselines in the background, or verifies those that have not been scanned lately.
-// Call it when a sub-task starts, except in check mode. It does not block.
+// It saves a later Begin that time, and does not block.
 func (o *Observer) Warm(tracked []string) {
 	for _, t := range o.treesOf(tracked) {
 		t.warm()
