@@ -44,6 +44,11 @@ type Change struct {
 	Note     string `cbor:"7,keyasint,omitempty" json:"note,omitempty"`
 }
 
+// Unnamed returns what may be recorded of the change of a task with no_log.
+func (c Change) Unnamed() Change {
+	return Change{Kind: c.Kind, Reversal: c.Reversal, Observed: c.Observed}
+}
+
 // MaxChanges bounds Changes.List.
 const MaxChanges = 2000
 

@@ -123,6 +123,8 @@ type UndoItem struct {
 	// Mode is the st_mode of the file that Diff shows, so that records can leave out private files. Others have
 	// no permission if a directory above it denies them access.
 	Mode uint32 `cbor:"6,keyasint,omitempty" json:"-"`
+	// Private says that a task with no_log made the change, so records leave out its details.
+	Private bool `cbor:"7,keyasint,omitempty" json:"-"`
 }
 
 // Blame is the last change of a file that a store knows.

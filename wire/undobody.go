@@ -238,6 +238,7 @@ func (i *UndoItem) append(b []byte) ([]byte, error) {
 		}
 	}
 	f.Int(6, int64(i.Mode))
+	f.Bool(7, i.Private)
 	return f.B, nil
 }
 
@@ -256,6 +257,8 @@ func (i *UndoItem) parse(p *Parser) error {
 			return p.dict(&i.Diff)
 		case 6:
 			return p.uint32(&i.Mode)
+		case 7:
+			return p.Bool(&i.Private)
 		}
 		return p.Skip()
 	})

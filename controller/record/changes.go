@@ -116,7 +116,7 @@ func (r *Recorder) Changes(l *Changes, owner string) {
 	l.User = secrets.keptTo(l.User, maxChangeText)
 	for i, c := range l.Changes {
 		if l.Private {
-			c = wire.Change{Kind: c.Kind, Reversal: c.Reversal, Observed: c.Observed}
+			c = c.Unnamed()
 		}
 		l.Changes[i] = secrets.Change(c)
 	}
@@ -150,6 +150,9 @@ func (r *Recorder) Undone(l *Undone) {
 		for i, it := range l.Items {
 			if (it.Status == wire.UndoRestored || it.Status == wire.UndoUnchanged) != succeeded || size > maxChangeBytes {
 				continue
+			}
+			if it.Private {
+				it.Change, it.Reason = it.Change.Unnamed(), ""
 			}
 			c := secrets.Change(it.Change)
 			keep[i] = &wire.UndoItem{Change: c, Task: secrets.keptTo(it.Task, maxChangeText), Status: it.Status, Reason: secrets.keptTo(it.Reason, maxChangeText)}

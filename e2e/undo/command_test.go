@@ -120,12 +120,15 @@ func TestFailedRunWithAddedHost(t *testing.T) {
       loop: [public, private, closed/file, hidden, !unsafe "{{ 1 + 1 }}"]
       diff: "{{ item != 'hidden' }}"
       delegate_to: added
+    - copy: {dest: ROOT/unnamed, content: x}
+      no_log: true
+      delegate_to: added
     - name: Run sed
       shell: sed -i s/old/new/ ROOT/observed; touch "$(printf 'ROOT/odd\377')"
       delegate_to: h2
     - fail:
 `, "ROOT", root))
-	l.Want(out, code, 2, "changed=3")
+	l.Want(out, code, 2, "changed=4")
 	before := runIDs(l)
 	out = wantVolant(l, "undo last --diff", 2, "\nundone: added", "+private text", "+closed text", "{{ 1 + 1 }}", "partly undone: h2", root+"/observed (observed)", "[task: Run sed]")
 	if strings.Contains(out, "hidden text") {
@@ -135,7 +138,7 @@ func TestFailedRunWithAddedHost(t *testing.T) {
 	wantVolant(l, "blame h2 "+root+"/odd\xff", 0, "-> absent")
 	wantFile(t, root+"/private", "private text\n")
 	wantFile(t, root+"/{{ 1 + 1 }}", absent)
-	if out := wantVolant(l, "runs events --format record "+newRun(l, before), 0, "public text", `"state":"partly_undone"`); strings.Contains(out, "private text") || strings.Contains(out, "closed text") {
+	if out := wantVolant(l, "runs events --format record "+newRun(l, before), 0, "public text", `"state":"partly_undone"`); strings.Contains(out, "private text") || strings.Contains(out, "closed text") || strings.Contains(out, "unnamed") {
 		t.Errorf("expected the record not to have the private files:\n%s", out)
 	}
 }

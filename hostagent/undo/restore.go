@@ -67,6 +67,9 @@ func (u *undoer) recorded(ctx context.Context, private bool, f func()) {
 	}
 	defer func() {
 		if c := u.recorder.End(ctx); c != nil {
+			for i := 0; u.recorder.scope.Private && i < len(c.List); i++ { // the undo's own task has no no_log
+				c.List[i] = c.List[i].Unnamed()
+			}
 			u.changes.List, u.changes.Omitted = append(u.changes.List, c.List...), u.changes.Omitted+c.Omitted
 			u.changes.StoreBytes = cmp.Or(c.StoreBytes, u.changes.StoreBytes)
 		}
@@ -193,7 +196,7 @@ func (u *undoer) prepare(ctx context.Context, e *entry, now resource.State) {
 
 // report adds the item of an entry.
 func (u *undoer) report(e *entry, err error) *wire.UndoItem {
-	item := wire.UndoItem{Change: e.change(), Task: clip(e.Task), Status: wire.UndoRestored}
+	item := wire.UndoItem{Change: e.change(), Task: clip(e.Task), Status: wire.UndoRestored, Private: e.Private}
 	reason := func(class error) string { return clip(strings.TrimPrefix(err.Error(), class.Error()+": ")) }
 	switch {
 	case err == nil:
