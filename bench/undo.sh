@@ -43,6 +43,9 @@ run() {
   VOLANT_UNDO=$1 volant playbook -i "$work/lab/inventory.ini" -e "version=v$2" "${@:3}" "$work/site.yml" >"$work/out" 2>&1 || { cat "$work/out" >&2; return 1; }
   echo $((${EPOCHREALTIME/[.,]/} - begin))
 }
+cool() {
+  VOLANT_UNDO=off volant playbook -i "$work/lab/inventory.ini" "$work/cool.yml" >"$work/out" 2>&1 || { cat "$work/out" >&2; return 1; }
+}
 median() { sort -n "$1" | awk '{v[NR] = $1} END {print v[int((NR + 1) / 2)]}'; }
 
 run on 0 >/dev/null
@@ -57,7 +60,7 @@ for spec in converged:0:2 changing:1:5 cold:0: cold-files:0:2; do
     ((i % 2)) || order=(off on)
     for undo in "${order[@]}"; do
       version=$((version + step))
-      [[ $name != cold* ]] || VOLANT_UNDO=off volant playbook -i "$work/lab/inventory.ini" "$work/cool.yml" >/dev/null
+      [[ $name != cold* ]] || cool
       run "$undo" "$version" "${options[@]}" >>"$work/$name.$undo"
     done
   done
